@@ -17,7 +17,7 @@
  *the pod's chain as their priority, and the first one, to which the bridge passes them next, looks
  *the chain up.  A packet loses its priority as it enters a container.
  *
- * docs/nftables.md shows the tables.  What an earlier process left is adopted: names are hashes of
+ * docs/kernel.md explains the tables.  What an earlier process left is adopted: names are hashes of
  * what they stand for.  The rest of it is removed together with the first change.
  */
 #ifndef POLICY_TABLE_H

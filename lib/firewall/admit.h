@@ -27,7 +27,7 @@
  * element, so the last of that kind leaves its bridge shut, for GC.  A release is decided and carried
  * out in one generation (nft.h), so no ADD can lose elements that it relies on.
  *
- * Source: docs/nftables.md, "Forwarding".
+ * Source: docs/kernel.md, "Forwarding".
  */
 #ifndef ADMIT_H
 #define ADMIT_H

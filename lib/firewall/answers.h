@@ -35,7 +35,7 @@ int answers_check(struct nl *nft, const char *ifname, struct err *e);
  * A server that listens on all addresses leaves the source of its answer to the kernel, which takes
  * that of the default route.  With two networks this may be the other one's, and the client drops
  * such an answer.  So the container gets a table that remembers the address that each client asked,
- * and gives its answers this source (docs/nftables.md, Containers in several networks).
+ * and gives its answers this source (docs/kernel.md, "Several networks").
  *
  * The route of an answer follows its source: rules of the routing policy do that (iface.c).
  *

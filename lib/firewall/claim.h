@@ -19,7 +19,7 @@
  * An owner without an interface and a namespace (living.h) is gone.  The first who wants one of its
  * keys removes all of them.
  *
- * Source: shared rules of docs/nftables.md, "Transactions".
+ * Source: docs/kernel.md, "Transactions".
  */
 #ifndef CLAIM_H
 #define CLAIM_H

@@ -5,7 +5,7 @@
  * The rules are ruleset.h's; the elements here make them apply to a port, and list
  * the port's own addresses.
  *
- * Source: docs/nftables.md, "Pins".
+ * Source: docs/kernel.md, "Forged packets".
  */
 #ifndef PIN_H
 #define PIN_H

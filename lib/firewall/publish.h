@@ -11,7 +11,7 @@
  * that follows keeps the first.  Where a network has conditions (gate.h), a second
  * element beside each leads to them.
  *
- * Source: docs/nftables.md, "Published ports".
+ * Source: docs/kernel.md, "Published ports".
  */
 #ifndef PUBLISH_H
 #define PUBLISH_H

@@ -17,7 +17,7 @@
  * containers of other nodes no plugin has added a rule.  Isolation of containers is the task of
  * other tables.
  *
- * The table is `inet heddle_overlay`; docs/nftables.md shows it.
+ * The table is `inet heddle_overlay`; docs/kernel.md explains it.
  */
 #include <errno.h>
 #include <net/if.h> /* before the kernel's */

@@ -42,7 +42,7 @@ static void pair_name(const struct cni_request *rq, const char *prefix, char ret
  * container.  The host itself gets neither.  Each of the two has a chain in the table netdev
  * heddle.
  *
- * Source: docs/nftables.md, "macvlan of ordinary users".
+ * Source: docs/kernel.md, "Ordinary users".
  */
 
 static const struct nft_table relay_table = { NFPROTO_NETDEV, "heddle" };

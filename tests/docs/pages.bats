@@ -35,10 +35,10 @@ teardown() { hosts_down; }
 	TYPIST_HAS="$TYPIST_HAS installed cluster" hosts_type docs/questions.md
 }
 
-@test "data-plane.md" {
+@test "kernel.md" {
 	hosts_up a
 	hosts_cluster
-	hosts_type docs/data-plane.md
+	hosts_type docs/kernel.md
 }
 
 @test "reference.md" {

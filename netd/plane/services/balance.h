@@ -8,7 +8,7 @@
  *
  * A connection to a virtual address (VIP) is sent to one of the service's tasks by NAT, on the
  * client's own host.  The rules are fixed: a service and a task are elements of nftables maps
- * (docs/data-plane.md).  Each port and protocol of the VIP leads to the same port of a task.
+ * (docs/kernel.md).  Each port and protocol of the VIP leads to the same port of a task.
  *
  * The caller passes whole services.  The difference from the last call is written before the loop
  * sleeps, in one transaction.  The kernel's elements are compared with the wanted ones at the

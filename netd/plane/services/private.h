@@ -40,8 +40,8 @@ struct watch;
  *			otherwise pass by this node
  *
  * There is a chain for each number of tasks, whatever the number of services.  Published ports have
- * chains of their own, which only hosts with such ports have.  docs/nftables.md
- * shows the table.
+ * chains of their own, which only hosts with such ports have.  docs/kernel.md
+ * explains the table.
  */
 #define LAYOUT_TABLE "heddle_services"
 

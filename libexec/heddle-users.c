@@ -15,8 +15,11 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/netlink.h>
+#include <linux/rtnetlink.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -30,11 +33,11 @@
 #include "cli/print/command.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/cni/error.h"
+#include "lib/kernel/nl.h"
 #include "libexec/users/attach.h"
 #include "libexec/users/caller.h"
-#include "libexec/users/ends.h"
 #include "libexec/users/lead.h"
-#include "libexec/users/packet.h"
 #include "libexec/users/request.h"
 #include "libexec/users/show.h"
 
@@ -45,6 +48,72 @@
 #define PLACES	      1024
 #define STOP_S	      20 /* for requests that are at work when the service stops */
 
+/* ---- packets: a request with its descriptor, and the answer -------------- */
+
+#define ROOM 100000 /* bytes that a socket has for a packet anyway */
+
+/*
+ * The descriptor that came with the request, which request_take() has read.  @ret: owned by the
+ * caller; -1: none.  Return: 0; -EINVAL for more than one.
+ */
+static int heddle_users_take_fd(int fd, int *ret, struct err *e)
+{
+	union {
+		char room[CMSG_SPACE(sizeof(int))];
+		struct cmsghdr align;
+	} control;
+	char byte;
+	struct iovec iov = { .iov_base = &byte, .iov_len = 1 };
+	struct msghdr m = { .msg_iov = &iov,
+			    .msg_iovlen = 1,
+			    .msg_control = control.room,
+			    .msg_controllen = sizeof(control.room) };
+	const struct cmsghdr *c;
+
+	if (recvmsg(fd, &m, MSG_CMSG_CLOEXEC) <= 0)
+		return err_sys(e, errno, "take a request's descriptor");
+	c = CMSG_FIRSTHDR(&m);
+	*ret = -1;
+	/* The kernel closes those without room, and this process, which ends soon, the others. */
+	if ((m.msg_flags & MSG_CTRUNC) ||
+	    (c && (c->cmsg_level != SOL_SOCKET || c->cmsg_type != SCM_RIGHTS ||
+		   c->cmsg_len != CMSG_LEN(sizeof(int)))))
+		return err_say(e, EINVAL, "one descriptor may come with a request");
+	if (c)
+		memcpy(ret, CMSG_DATA(c), sizeof(int));
+
+	return 0;
+}
+
+/*
+ * The same without a descriptor: the kernel alone closes it, which no file system draws out.  A
+ * caller whose packet stays hears of that before it hears the answer.
+ */
+static void heddle_users_drop(int fd)
+{
+	char byte;
+
+	(void)recv(fd, &byte, sizeof(byte), MSG_DONTWAIT);
+}
+
+/* {"result": …}, or {"error": …} for a NULL.  A caller that has gone gets none. */
+static void heddle_users_answer(int fd, json_t *result, const struct err *error)
+{
+	AUTO_JSON json_t *answer = json_object(), *why = json_object();
+	AUTO_FREE char *text = NULL;
+	int size;
+
+	if (!result)
+		(void)cni_error_put(error, why);
+	json_object_set(answer, result ? "result" : "error", result ? result : why);
+	text = json_dumps(answer, JSON_COMPACT);
+	/* One packet has it all, as a user may have many containers. */
+	if (text && (size = (int)strlen(text)) > ROOM)
+		(void)setsockopt(fd, SOL_SOCKET, SO_SNDBUFFORCE, &size, sizeof(size));
+	if (text)
+		(void)send(fd, text, strlen(text), MSG_NOSIGNAL);
+}
+
 /* ---- one request --------------------------------------------------------- */
 
 static int heddle_users_serve(const struct command_env *env, int fd, const struct caller *c,
@@ -54,9 +123,9 @@ static int heddle_users_serve(const struct command_env *env, int fd, const struc
 	int netns = -1, r = request_take(fd, &rq, e);
 
 	if (r == 0 && rq.method == REQUEST_ATTACH)
-		r = packet_take_fd(fd, &netns, e);
+		r = heddle_users_take_fd(fd, &netns, e);
 	else
-		packet_drop(fd);
+		heddle_users_drop(fd);
 	if (r < 0)
 		return r;
 	switch (rq.method) {
@@ -104,7 +173,61 @@ static void heddle_users_request(const struct command_env *env, int fd)
 		*end = ' ';
 	if (r < 0)
 		fprintf(stderr, "%s: refused: %s\n", c.name ? c.name : "?", e.msg);
-	packet_answer(fd, r < 0 ? NULL : result, &e);
+	heddle_users_answer(fd, r < 0 ? NULL : result, &e);
+}
+
+/* ---- containers that have ended, also by a kill -------------------------- */
+
+#define AGAIN_MS 1000 /* after a failure, or while a container is being changed */
+
+/* In a process of its own, which gives back all that it takes.  Return: whether it has worked. */
+static bool heddle_users_sweep(const struct command_env *env)
+{
+	struct err e = { 0 };
+	int status = -1;
+	pid_t child = fork();
+
+	if (child == 0) {
+		int r = attach_sweep(env, &e);
+
+		if (r < 0 && r != -EAGAIN)
+			fprintf(stderr, "heddle-users: detach what has ended: %s\n", e.msg);
+		_exit(r < 0);
+	}
+	if (child > 0)
+		(void)waitpid(child, &status, 0);
+	lead_wake();
+
+	return status == 0;
+}
+
+static void heddle_users_on_report(const struct nlmsghdr *report, void *ended)
+{
+	*(bool *)ended |= report->nlmsg_type == RTM_DELNSID;
+}
+
+/* Whether a namespace has ended, or a report was lost. */
+static bool heddle_users_hear(int fd)
+{
+	bool ended = false;
+
+	return nl_hear(fd, heddle_users_on_report, &ended) < 0 || ended;
+}
+
+/* Detaches them, now and from now on.  Return: only without the kernel's reports, an errno. */
+static int heddle_users_watch(const struct command_env *env, struct err *e)
+{
+	AUTO_FD int fd = nl_listen(NETLINK_ROUTE, 1u << (RTNLGRP_NSID - 1));
+	struct pollfd reports = { .fd = fd, .events = POLLIN };
+
+	if (fd < 0)
+		return err_sys(e, -fd, "watch the ends of network namespaces");
+	for (;;) {
+		bool done = heddle_users_sweep(env);
+
+		while (poll(&reports, 1, done ? -1 : AGAIN_MS) != 0 && !heddle_users_hear(fd))
+			;
+	}
 }
 
 /* ---- all requests -------------------------------------------------------- */
@@ -201,7 +324,7 @@ static void heddle_users_accept(struct heddle_users *u)
 		_exit(EXIT_SUCCESS);
 	}
 	if (child < 0) {
-		packet_answer(fd, NULL, &busy);
+		heddle_users_answer(fd, NULL, &busy);
 		return;
 	}
 	u->running[place].pid = child;
@@ -237,7 +360,7 @@ static int heddle_users_run(struct heddle_users *u, struct err *e)
 	u->watcher = heddle_users_fork();
 	if (u->watcher == 0) {
 		close(u->socket);
-		return ends_watch(u->env, e);
+		return heddle_users_watch(u->env, e);
 	}
 	u->leader = heddle_users_fork();
 	if (u->leader == 0) {

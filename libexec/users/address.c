@@ -3,19 +3,109 @@
 #include "libexec/users/address.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <time.h>
+#include <unistd.h>
 
 #include "cli/attachments/cache.h"
 #include "cli/attachments/endpoint-spec.h"
+#include "cli/users/policy.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/file.h"
 #include "lib/base/jnode.h"
 #include "lib/base/memory.h"
 #include "lib/cni/cni.h"
 #include "lib/network/network.h"
-#include "libexec/users/past.h"
-#include "cli/users/policy.h"
+
+/* ---- addresses that a user's containers have just had -------------------- */
+
+/*
+ * `podman network reload` detaches a container and asks for the same addresses at once.  Others get
+ * them again without asking: who attaches and detaches in a loop comes to no other user's address.
+ * Each line of a user's file is "SECOND WHAT", the oldest one first.
+ */
+#define PAST_FILE "/run/heddle/users.%u"
+#define PAST_SIZE ((size_t)1 << 20) /* a longer one counts as none */
+#define PAST_S	  600
+
+/* Return: owned by the caller; "" without a file. */
+static char *address_read_past(const char *path)
+{
+	AUTO_FD int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+	char *text = NULL;
+
+	return fd >= 0 && file_read(fd, PAST_SIZE, &text, NULL) == 0 ? text : xstrdup("");
+}
+
+static long long address_now(void)
+{
+	struct timespec now;
+
+	(void)clock_gettime(CLOCK_BOOTTIME, &now);
+
+	return now.tv_sec;
+}
+
+/* Return: what is behind the time of a line; NULL if that is long ago. */
+static const char *address_past_line(const char *line)
+{
+	char *what;
+	long long then = strtoll(line, &what, 10);
+
+	return *what == ' ' && address_now() - then <= PAST_S ? what + 1 : NULL;
+}
+
+/* @what: a line of address_line(). */
+static int address_add_past(uid_t uid, const char *what, struct err *e)
+{
+	AUTO_FREE char *path = xasprintf(PAST_FILE, uid);
+	AUTO_FREE char *temp = xasprintf("%s.%d", path, getpid());
+	AUTO_FREE char *old = address_read_past(path), *text = NULL;
+	char *rest = old, *line;
+	size_t len;
+	FILE *new = open_memstream(&text, &len);
+	int r;
+
+	if (!new)
+		return err_sys(e, errno, "write %s", path);
+	while ((line = strsep(&rest, "\n")))
+		if (address_past_line(line))
+			fprintf(new, "%s\n", line);
+	fprintf(new, "%lld %s\n", address_now(), what);
+	if (fclose(new) != 0)
+		return err_sys(e, errno, "write %s", path);
+	r = file_replace(AT_FDCWD, &(struct file_new){ .name = path,
+						       .temp = temp,
+						       .bytes = text,
+						       .len = len,
+						       .mode = 0600 });
+
+	return r < 0 ? err_sys(e, -r, "write %s", path) : 0;
+}
+
+/* The lines of the last ten minutes, the oldest one first.  Return: owned by the caller. */
+static char *address_list_past(uid_t uid)
+{
+	AUTO_FREE char *path = xasprintf(PAST_FILE, uid);
+	AUTO_FREE char *old = address_read_past(path);
+	char *rest = old, *line, *text = NULL;
+	size_t len;
+	FILE *f = xneed(open_memstream(&text, &len));
+
+	while ((line = strsep(&rest, "\n"))) {
+		const char *had = address_past_line(line);
+
+		if (had)
+			fprintf(f, "%s\n", had);
+	}
+
+	return xneed(fclose(f) == 0 ? text : NULL);
+}
 
 /* ---- what may be chosen -------------------------------------------------- */
 
@@ -30,7 +120,7 @@ static bool address_is_for_containers(const struct network_subnet *s, const stru
 	       !ip_net_is_broadcast(&s->subnet, ip);
 }
 
-/* As a line of past.  Return: owned by the caller. */
+/* For the file of past addresses.  Return: owned by the caller. */
 static char *address_line(const char *network, const char *container, const struct ip_addr *ip)
 {
 	char text[IP_STRLEN];
@@ -41,7 +131,7 @@ static char *address_line(const char *network, const char *container, const stru
 static bool address_is_granted(const struct address_rules *rules, const struct ip_addr *ip)
 {
 	AUTO_FREE char *had = address_line(rules->net->name, rules->container, ip);
-	AUTO_FREE char *all = past_list(rules->uid);
+	AUTO_FREE char *all = address_list_past(rules->uid);
 	char *rest = all, *line;
 
 	for (size_t i = 0; i < POLICY_ADDRESSES; i++)
@@ -106,7 +196,7 @@ static bool address_is_had(const struct cache *of, const struct ip_addr *ip)
 bool address_recall(const struct command_env *env, const struct address_rules *rules,
 		    struct endpoint_spec *spec)
 {
-	AUTO_FREE char *all = past_list(rules->uid);
+	AUTO_FREE char *all = address_list_past(rules->uid);
 	AUTO(cache_clear) struct cache cache = { 0 };
 	bool own[2] = { false, false };
 	char *rest = all, *line;
@@ -164,7 +254,7 @@ int address_keep(uid_t uid, const struct cache_entry *entry, struct err *e)
 		AUTO_FREE char *line =
 			address_line(entry->network, entry->container_id, &res.ips[i].address.addr);
 
-		r = past_add(uid, line, e);
+		r = address_add_past(uid, line, e);
 	}
 
 	return r;

@@ -13,6 +13,7 @@
 #include "lib/base/err.h"
 #include "lib/base/jnode.h"
 #include "lib/base/memory.h"
+#include "lib/base/text.h"
 
 static bool range_between(const struct ip_addr *ip, const struct ip_addr *low,
 			  const struct ip_addr *high)
@@ -112,15 +113,13 @@ uint64_t range_set_size(const struct range_set *set)
 const char *range_set_str(const struct range_set *set, char *buf, size_t len)
 {
 	char subnet[IP_NET_STRLEN], first[IP_STRLEN], last[IP_STRLEN];
-	size_t used = 0;
 
 	buf[0] = '\0';
-	for (size_t i = 0; i < set->n && used < len; i++) {
+	for (size_t i = 0; i < set->n && strlen(buf) + 1 < len; i++) {
 		const struct range *r = &set->ranges[i];
 
-		used += (size_t)snprintf(buf + used, len - used, "%s%s (%s to %s)", i ? ", " : "",
-					 ip_net_str(&r->subnet, subnet), ip_str(&r->first, first),
-					 ip_str(&r->last, last));
+		text_append(buf, len, ", ", "%s (%s to %s)", ip_net_str(&r->subnet, subnet),
+			    ip_str(&r->first, first), ip_str(&r->last, last));
 	}
 
 	return buf;

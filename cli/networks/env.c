@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "cli/print/command.h"
+#include "lib/base/text.h"
 #include "lib/cni/netd.h"
 
 #define PODMAN_DIR     "/etc/containers/networks"
@@ -61,10 +62,10 @@ static const char *env_plugin_path(void)
 
 	snprintf(path, sizeof(path), "%s", own);
 	while (*dir) {
-		const size_t len = strcspn(dir, ":"), used = strlen(path);
+		const size_t len = strcspn(dir, ":");
 
 		if (strlen(own) != len || strncmp(dir, own, len) != 0)
-			snprintf(path + used, sizeof(path) - used, ":%.*s", (int)len, dir);
+			text_append(path, sizeof(path), ":", "%.*s", (int)len, dir);
 		dir += len + (dir[len] == ':');
 	}
 

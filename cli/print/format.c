@@ -24,6 +24,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
+#include "lib/base/text.h"
 
 /* More than a useful template needs; it stops nested loops. */
 #define STEPS_MAX  1000000
@@ -275,7 +276,6 @@ static json_t *format_field(struct format *f, json_t *base, const struct format_
 	char names[256] = "";
 	const char *key;
 	json_t *member;
-	size_t len = 0;
 
 	if (f->skips || json_is_null(base))
 		return json_null();
@@ -288,9 +288,8 @@ static json_t *format_field(struct format *f, json_t *base, const struct format_
 	if (!is_dot && format_has_strings_only(base))
 		return json_string("");
 	json_object_foreach(base, key, member)
-		if (*key != '.' && len < sizeof(names))
-			len += (size_t)snprintf(names + len, sizeof(names) - len, "%s%s",
-						len > 0 ? ", " : "", key);
+		if (*key != '.')
+			text_append(names, sizeof(names), ", ", "%s", key);
 
 	return format_fail(f, head->at, "no field '%s'; there are: %s", hidden + 1, names);
 }

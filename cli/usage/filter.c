@@ -14,6 +14,7 @@
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
 #include "lib/base/pattern.h"
+#include "lib/base/text.h"
 #include "lib/network/network.h"
 
 /* ---- values -------------------------------------------------------------- */
@@ -199,12 +200,10 @@ static size_t filter_count_key(const struct filters *f, const char *key)
 static int filter_unknown_key(const char *key, unsigned int of, struct err *e)
 {
 	char known[128] = "";
-	size_t len = 0;
 
 	for (size_t i = 0; i < ARRAY_SIZE(rules); i++)
 		if (rules[i].of & of)
-			len += (size_t)snprintf(known + len, sizeof(known) - len, "%s%s",
-						len > 0 ? ", " : "", rules[i].key);
+			text_append(known, sizeof(known), ", ", "%s", rules[i].key);
 
 	return err_say(e, EINVAL, "invalid filter '%s': there are %s", key, known);
 }

@@ -17,6 +17,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/file.h"
 #include "lib/base/err.h"
+#include "lib/base/text.h"
 #include "lib/interface/trunk.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"
@@ -53,28 +54,16 @@ static int network_check_endpoints(const struct network_remover *m, const struct
 {
 	size_t n;
 	struct usage_endpoint *const *v = usage_of(&m->usage, net->name, &n);
-	int r = 0;
+	char alive[sizeof(e->msg)] = "";
 
-	for (size_t i = 0; i < n; i++) {
-		const struct usage_endpoint *ep = v[i];
-		size_t used;
+	for (size_t i = 0; i < n; i++)
+		if (v[i]->state == USAGE_ALIVE)
+			text_append(alive, sizeof(alive), ", ", "name:\"%s\" id:\"%.12s\"",
+				    v[i]->name, v[i]->id);
+	if (*alive)
+		return err_say(e, EBUSY, "network %s has active endpoints (%s)", net->name, alive);
 
-		if (ep->state != USAGE_ALIVE)
-			continue;
-		if (r == 0)
-			r = err_say(e, EBUSY, "network %s has active endpoints (", net->name);
-		else if (e)
-			strncat(e->msg, ", ", sizeof(e->msg) - strlen(e->msg) - 1);
-		if (!e)
-			break;
-		used = strlen(e->msg);
-		snprintf(e->msg + used, sizeof(e->msg) - used, "name:\"%s\" id:\"%.12s\"", ep->name,
-			 ep->id);
-	}
-	if (r < 0 && e)
-		strncat(e->msg, ")", sizeof(e->msg) - strlen(e->msg) - 1);
-
-	return r;
+	return 0;
 }
 
 int network_remover_check(const struct network_remover *m, const struct network *net, struct err *e)

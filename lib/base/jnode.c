@@ -91,26 +91,14 @@ int jn_parse(const char *text, size_t len, json_t **ret, struct err *e)
 	return 0;
 }
 
-/* Appends to @buf and never past its end. */
-static void __attribute__((format(printf, 3, 4)))
-jnode_put(char *buf, size_t len, const char *fmt, ...)
-{
-	size_t used = strlen(buf);
-	va_list ap;
-
-	va_start(ap, fmt);
-	vsnprintf(buf + used, len - used, fmt, ap);
-	va_end(ap);
-}
-
 static void jnode_put_path(const struct jnode *n, char *buf, size_t len)
 {
 	if (n->up)
 		jnode_put_path(n->up, buf, len);
 	if (n->key)
-		jnode_put(buf, len, "%s%s", *buf ? "." : "", n->key);
+		text_append(buf, len, "", "%s%s", *buf ? "." : "", n->key);
 	else if (n->up)
-		jnode_put(buf, len, "[%zu]", n->index);
+		text_append(buf, len, "", "[%zu]", n->index);
 }
 
 const char *jn_path(const struct jnode *n, char *buf, size_t len)
@@ -118,7 +106,7 @@ const char *jn_path(const struct jnode *n, char *buf, size_t len)
 	buf[0] = '\0';
 	jnode_put_path(n, buf, len);
 	if (!*buf)
-		jnode_put(buf, len, "config");
+		text_append(buf, len, "", "config");
 
 	return buf;
 }
@@ -282,16 +270,12 @@ static int jnode_word(const struct jnode *n, const char *words, struct err *e)
 	int r = jn_str(n, &text, e);
 
 	for (int i = 0; r == 0; i++) {
-		const size_t len = strcspn(at, " "), used = strlen(list);
+		const size_t len = strcspn(at, " ");
 		const bool last = !at[len];
 
 		if (strlen(text) == len && memcmp(text, at, len) == 0)
 			return i;
-		snprintf(list + used, sizeof(list) - used, "%s%.*s",
-			 i == 0 ? ""
-			 : last ? " nor "
-				: ", ",
-			 (int)len, at);
+		text_append(list, sizeof(list), last ? " nor " : ", ", "%.*s", (int)len, at);
 		if (last)
 			return jn_bad(n, e, "\"%s\" is neither %s", text, list);
 		at += len + 1;

@@ -3,6 +3,7 @@
 #include "lib/base/text.h"
 
 #include <errno.h>
+#include <stdarg.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -245,6 +246,18 @@ int boolean_parse(const char *text)
 	}
 
 	return -EINVAL;
+}
+
+void text_append(char *buf, size_t size, const char *between, const char *fmt, ...)
+{
+	size_t used = strlen(buf);
+	va_list ap;
+
+	while (*buf && *between && used + 1 < size)
+		buf[used++] = *between++;
+	va_start(ap, fmt);
+	vsnprintf(buf + used, size - used, fmt, ap);
+	va_end(ap);
 }
 
 /* ---- which of several words was meant ------------------------------------------------------- */

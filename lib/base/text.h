@@ -66,6 +66,14 @@ bool text_find_odd(const char *text, size_t len, struct text_place *ret);
  */
 int boolean_parse(const char *text);
 
+/**
+ * text_append() - add to the text in @buf, as much as there is room for
+ * @size:	of @buf in bytes, with the final NUL
+ * @between:	comes first, unless @buf is empty: ", " for a list
+ */
+__attribute__((format(printf, 4, 5))) void text_append(char *buf, size_t size, const char *between,
+						       const char *fmt, ...);
+
 /* ---- which of several words was meant ------------------------------------------------------- */
 
 /**

@@ -15,6 +15,7 @@
 #include "lib/base/err.h"
 #include "lib/base/ip.h"
 #include "lib/base/memory.h"
+#include "lib/base/text.h"
 
 #define REPLY_TIMEOUT_S 10
 #define RECV_SIZE                                                                                  \
@@ -191,11 +192,8 @@ static int nl_report(const struct nl *nl, const struct nlmsghdr *nlh, int sys, c
 	const char *what = at < nl->n_what ? nl->what[at].text : "";
 
 	err_sys(e, sys, "%s", *what ? what : "netlink");
-	if (words && e) {
-		size_t len = strlen(e->msg);
-
-		snprintf(e->msg + len, sizeof(e->msg) - len, " (%s)", words);
-	}
+	if (words && e)
+		text_append(e->msg, sizeof(e->msg), " ", "(%s)", words);
 
 	return -sys;
 }

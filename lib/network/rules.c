@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "lib/base/cleanup.h"
+#include "lib/base/text.h"
 #include "lib/cni/cni.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
@@ -157,10 +158,10 @@ int network_check_config(const struct network *net, struct err *e)
 		r = err_say(e, EINVAL, "invalid network config:");
 	/* One line as it is, several as a list. */
 	for (const char *line = c.text; e && line && *line; line += *line == '\n') {
-		size_t used = strlen(e->msg), len = strcspn(line, "\n");
+		size_t len = strcspn(line, "\n");
 
-		snprintf(e->msg + used, sizeof(e->msg) - used, "\n%s%.*s", c.n > 1 ? "* " : "",
-			 (int)len, line);
+		text_append(e->msg, sizeof(e->msg), "\n", "%s%.*s", c.n > 1 ? "* " : "", (int)len,
+			    line);
 		line += len;
 	}
 	free(c.text);

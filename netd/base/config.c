@@ -292,13 +292,11 @@ static int config_read_word(const char *value, const char *const *words, int n, 
 	char list[VALUE_SIZE] = "";
 
 	for (int i = 0; i < n; i++) {
-		size_t len = strlen(list);
-
 		if (strcmp(value, words[i]) == 0) {
 			*ret = i;
 			return 0;
 		}
-		snprintf(list + len, sizeof(list) - len, "%s%s", i > 0 ? ", " : "", words[i]);
+		text_append(list, sizeof(list), ", ", "%s", words[i]);
 	}
 
 	return config_bad(e, "it is one of %s", list);
@@ -764,14 +762,12 @@ void config_reload(struct config *now, struct config *next, char *ret, size_t le
 {
 	ret[0] = '\0';
 	for (size_t i = 0; i < CONFIG_KEYS; i++) {
-		size_t used = strlen(ret);
 		char *text = now->text[i];
 
 		if (strcmp(text, next->text[i]) == 0)
 			continue;
 		if (!keys[i].reload) {
-			snprintf(ret + used, len - used, "%s%s", used > 0 ? ", " : "",
-				 keys[i].name);
+			text_append(ret, len, ", ", "%s", keys[i].name);
 			continue;
 		}
 		(void)keys[i].read(now, (char *)now + keys[i].member, next->text[i],

@@ -14,6 +14,7 @@
 
 #include <stdio.h>
 
+#include "lib/base/text.h"
 #include "netd/base/log.h"
 #include "netd/base/underlay.h"
 #include "netd/cluster/private.h"
@@ -122,13 +123,11 @@ bool cluster_has_arrived(const struct cluster *c)
 static void arrival_name_unmet(const struct cluster *c, const char *between, char *buf, size_t size)
 {
 	const struct members *t = engine_members(c->engine);
-	size_t len = 0;
 
 	*buf = '\0';
-	for (uint32_t i = 0; i < members_slots(t) && len < size; i++)
+	for (uint32_t i = 0; i < members_slots(t); i++)
 		if (blocks_is_unmet(c->blocks, members_at(t, i)))
-			len += (size_t)snprintf(buf + len, size - len, "%s%s", len ? between : "",
-						members_at(t, i)->profile->name);
+			text_append(buf, size, between, "%s", members_at(t, i)->profile->name);
 }
 
 const char *cluster_why_no_addresses(struct cluster *c)

@@ -6,6 +6,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/memory.h"
+#include "lib/base/text.h"
 #include "lib/network/conf.h"
 #include "netd/base/metrics.h"
 #include "netd/networks/private.h"
@@ -184,16 +185,14 @@ static int networks_may_leave(void *ctx, struct err *e)
 {
 	const struct networks *nets = ctx;
 	char names[256] = "";
-	size_t len = 0;
 	int n = 0;
 
 	for (const struct endpoint *ep = nets->endpoints; ep; ep = ep->next) {
-		if (endpoints_is_gone(ep) || n++ >= NAMED_MAX || len >= sizeof(names))
+		if (endpoints_is_gone(ep) || n++ >= NAMED_MAX)
 			continue;
-		len += (size_t)snprintf(names + len, sizeof(names) - len, "%s%s%.12s on %s",
-					len ? ", " : "",
-					endpoints_is_old(ep) ? "Docker's endpoint " : "",
-					ep->container, ep->network->def.net.name);
+		text_append(names, sizeof(names), ", ", "%s%.12s on %s",
+			    endpoints_is_old(ep) ? "Docker's endpoint " : "", ep->container,
+			    ep->network->def.net.name);
 	}
 	if (n == 0)
 		return 0;

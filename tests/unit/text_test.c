@@ -116,6 +116,20 @@ static void a_character_that_cannot_be_read_is_named_with_its_place(void **state
 	}
 }
 
+static void a_list_ends_where_its_room_does(void **state)
+{
+	(void)state;
+	for (size_t size = 1; size <= sizeof("one, two, three"); size++) {
+		AUTO_FREE char *list = calloc(1, size),
+			       *whole = strndup("one, two, three", size - 1);
+
+		text_append(list, size, ", ", "%s", "one");
+		text_append(list, size, ", ", "%s", "two");
+		text_append(list, size, ", ", "%s", "three");
+		assert_string_equal(list, whole);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -123,6 +137,7 @@ int main(void)
 		cmocka_unit_test(half_a_character_of_utf_16_is_an_error),
 		cmocka_unit_test(json_is_read_as_a_person_sees_it),
 		cmocka_unit_test(a_character_that_cannot_be_read_is_named_with_its_place),
+		cmocka_unit_test(a_list_ends_where_its_room_does),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

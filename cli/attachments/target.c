@@ -114,7 +114,7 @@ int target_open(const char *text, struct target *ret, struct err *e)
 
 int target_new_netns(struct err *e)
 {
-	AUTO_FD int own = netns_open_self(e);
+	AUTO_FD int own = netns_open_home(e);
 	AUTO_FD int made = -1;
 	int r;
 

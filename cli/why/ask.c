@@ -330,12 +330,15 @@ int ask_read(struct why *w, struct err *e)
 	if (!w->from)
 		w->from = ask_guess_client(w);
 	r = ask_read_client(w, e);
-	if (r == 0 && w->client.is_container && !ask_is_root_of(w->self)) {
-		close(w->self);
-		w->self = fcntl(w->client.netns, F_DUPFD_CLOEXEC, 3);
-	}
+	if (r < 0 || !w->client.is_container || ask_is_root_of(w->self))
+		return r;
+	if (netns_enter(w->client.netns, NULL) < 0)
+		return err_say(e, EPERM, "No such container: %s is not one of yours: ask as root",
+			       w->from);
+	close(w->self);
+	w->self = netns_open_self(e);
 
-	return r;
+	return w->self < 0 ? w->self : 0;
 }
 
 /* ---- the answer -------------------------------------------------------------------------------------- */

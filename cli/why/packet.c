@@ -626,7 +626,7 @@ int outside_open(struct why *w, const struct ip_addr *ip, struct err *e)
 
 	if (r < 0 || (r = nl_open(NETLINK_ROUTE, &here, e)) < 0 ||
 	    (r = netns_nl_open(netns, NETLINK_ROUTE, &there, e)) < 0 ||
-	    (r = link_random_mac(mac, e)) < 0 || (r = link_random_mac(peer_mac, e)) < 0)
+	    (r = link_random_macs(mac, peer_mac, e)) < 0)
 		return r;
 	/* That of the last command may not be gone yet. */
 	snprintf(name, sizeof(name), "why%d-%u", getpid(), number++ % 100);

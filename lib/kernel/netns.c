@@ -91,9 +91,20 @@ int netns_enter(int fd, struct err *e)
 		       "lack: run this as root on the host itself");
 }
 
+int netns_open_home(struct err *e)
+{
+	static bool tried; /* each later one was entered or made, so it can be entered again */
+	AUTO_FD int home = netns_open_self(e);
+	const int r = home < 0 || tried ? home : netns_enter(home, e);
+
+	tried |= r >= 0;
+
+	return r < 0 ? r : MOVE_FD(home);
+}
+
 int netns_call(int fd, int (*fn)(void *data, struct err *e), void *data, struct err *e)
 {
-	AUTO_FD int home = netns_open_self(e);
+	AUTO_FD int home = netns_open_home(e);
 	int r;
 
 	if (home < 0)

@@ -39,6 +39,15 @@ bool netns_same(int a, int b);
 int netns_enter(int fd, struct err *e);
 
 /**
+ * netns_open_home() - the thread's own namespace, before it leaves that for a while
+ *
+ * Root of a user namespace may enter the namespaces that were made there, and not the host's again.
+ *
+ * Return: a descriptor, owned by the caller; -EPERM if the thread could not come back.
+ */
+int netns_open_home(struct err *e);
+
+/**
  * netns_call() - run a function inside a namespace, and come back
  * @fd:		from netns_open()
  * @fn:		called with the thread in @fd

@@ -209,8 +209,7 @@ static int maker_try_add(const struct cni_request *rq, struct cni_result *res, s
 	maker_begin(&m, rq, res);
 	/* Everything that can be wrong and can be seen before anything is changed. */
 	if ((r = maker_open(&m, e)) < 0 || (maker->look && (r = maker->look(&m, e)) < 0) ||
-	    (r = link_random_mac(m.host_mac, e)) < 0 ||
-	    (!m.conf->has_mac && (r = link_random_mac(m.conf->mac, e)) < 0))
+	    (r = link_random_macs(m.host_mac, m.conf->has_mac ? NULL : m.conf->mac, e)) < 0)
 		return r;
 	m.mac = m.conf->mac;
 	r = m.by_port || maker->kind ? 0 : maker_get_addresses(&m, e);

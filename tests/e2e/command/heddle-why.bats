@@ -333,6 +333,24 @@ is_full() { in_ns b ss -Hltn 'sport = 90' | awk '$2 > $3 { full = 1 } END { exit
 	[[ $status == 1 && $out == "port 99 is not published, and no program of this host listens there."* ]] || fail "no answer"
 }
 
+# As in `podman unshare`, where neither slirp4netns nor pasta works.
+@test "root of a user namespace, who cannot come back to the host's network" {
+	in_ns host unshare --user --map-root-user true || skip "kernel: no user namespaces"
+	as_user() {
+		capture in_ns host env _CONTAINERS_ROOTLESS_UID=1000 unshare --user --map-root-user --mount sh -ec '
+			mount -t tmpfs tmpfs /run
+			install -D /dev/null /run/netns/own
+			unshare --net=/run/netns/own ip link set lo up
+			exec "$@"' sh "$HEDDLE" --cni-conf-dir /run/none --state-dir /run/none --cache-dir /run/none "$@"
+	}
+	as_user why own 10.1.0.3:80
+	[[ $status == 1 && $out == "own is on no network."* ]] || fail "no answer"
+	as_user ps
+	assert_ok
+	as_user doctor
+	((status < 128)) || fail "doctor was ended by a signal"
+}
+
 @test "the client that is asked for is the one that is tried, and hears nothing of it" {
 	in_ns host ip route add default via 192.0.2.1
 	in_ns host nft 'table inet own { chain way { type filter hook forward priority 5; ip saddr 203.0.113.5 drop; }; }'

@@ -124,8 +124,8 @@ static json_t *conf_ipam_json(const struct network *net, const char *leases)
 /* ---- plugins ------------------------------------------------------------- */
 
 /*
- * The work of chained plugins, in one process with @plugin's (plugins/chained/parts.h).  A limit
- * is set where an engine requests one, as Kubernetes does by a pod's annotations.
+ * The work of chained plugins, in one process with bridge or overlay (plugins/chained/parts.h).  A
+ * limit is set where an engine requests one, as Kubernetes does by a pod's annotations.
  */
 static void conf_add_parts(json_t *plugin, const struct driver_options *o, json_t *firewall)
 {

@@ -35,28 +35,33 @@ docker_down() {
 	on_host ip link delete docker0
 }
 
-# Docker's own way out, which published ports come by, has no IPv6; ours has.  A network that
-# spans hosts is made by heddle, and joined by each host's Docker.
+# Docker makes the network of one host.  One that spans hosts is made by heddle, and each host's Docker gets it.
 docker_network_up() {
 	local options=()
+	[[ ${CHECK:-} != ipv6 ]] || options=(--opt ports=heddle)
 	case $1 in
-	bridge) ;;
+	bridge)
+		docker network create --driver heddle --ipam-driver heddle --ipv6 --subnet 10.70.0.0/24 \
+			--subnet fd00:70::/64 "${options[@]}" lows >/dev/null
+		;;
 	overlay)
 		network_up overlay
-		options=(--ipam-opt network=lows --opt network=lows)
+		wait_until docker_has_lows
 		;;
-	*) return 0 ;;
 	esac
-	[[ ${CHECK:-} != ipv6 ]] || options+=(--opt ports=heddle)
-	docker network create --driver heddle --ipam-driver heddle --ipv6 --subnet 10.70.0.0/24 \
-		--subnet fd00:70::/64 "${options[@]}" lows >/dev/null
 }
+
+docker_has_lows() { docker network inspect lows >/dev/null 2>&1; }
+docker_lacks_lows() { ! docker_has_lows; }
 
 docker_network_down() {
 	case $1 in
-	bridge | overlay) docker network rm lows >/dev/null ;;
+	bridge) docker network rm lows >/dev/null ;;
+	overlay)
+		network_down overlay
+		wait_until docker_lacks_lows
+		;;
 	esac
-	[[ $1 != overlay ]] || network_down overlay
 }
 
 docker_network() {

@@ -421,6 +421,20 @@ static bool answer_forwards_nothing(struct why *w)
 		      v6 ? "net.ipv6.conf.all.forwarding" : "net.ipv4.ip_forward");
 }
 
+/* The answer has come, and this host has sent it on by another interface than the client's. */
+static bool answer_goes_astray(struct why *w)
+{
+	const struct packet *p = &w->packet;
+	AUTO(nl_closep) struct nl *nl = NULL;
+	int index;
+
+	return w->client.is_container && *p->back_out && nl_open(NETLINK_ROUTE, &nl, NULL) == 0 &&
+	       (index = route_link_of(nl, &p->from, NULL)) > 0 &&
+	       index != (int)if_nametoindex(p->back_out) &&
+	       why_is(w, CAUSE_ANSWER_ASTRAY, p->back_out, cause_ip(&p->from),
+		      p->from.family == AF_INET6 ? "-6" : "-4");
+}
+
 /* It has left this host. */
 static bool answer_is_lost_outside(struct why *w)
 {
@@ -431,7 +445,7 @@ static bool answer_is_lost_outside(struct why *w)
 
 	if (w->server.netns >= 0 || (w->client.is_container && !*p->out))
 		return false;
-	if (forward_is_astray(w))
+	if (answer_goes_astray(w) || forward_is_astray(w))
 		return true;
 	/* An address of the LAN, and no machine says that it has it. */
 	if (nl_open(NETLINK_ROUTE, &nl, NULL) == 0)

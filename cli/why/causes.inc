@@ -85,6 +85,8 @@ CAUSE(NOT_MASQUERADED, NULL, "packets of {client} leave this host with the addre
       "Give the network masquerading, or that machine a route.")
 CAUSE(MACHINE_SILENT, NULL, "the packet leaves this host in order{1}{2}, and {ip} does not answer: a firewall there, or on the way",
       "Let the firewall there accept it.")
+CAUSE(ANSWER_ASTRAY, NULL, "{ip} answers, and a rule for routes (ip rule) of this host sends the answer by {1}, not to {client}",
+      "ip {3} rule add to {2} lookup main priority 1")
 CAUSE(MACHINE_REFUSES, NULL, "{server} itself refuses: no program listens on its port {port}", "Start the program there.")
 CAUSE(TASKS_REFUSE, NULL, "the tasks of {server} refuse: no program of theirs listens on port {1}", "Start the program there.")
 CAUSE(TTL, NULL, "its way to {ip} ends at {1} after too many routers: routes lead in a circle, or a rule sets a small TTL",

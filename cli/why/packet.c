@@ -223,6 +223,9 @@ static void packet_note_addresses(struct packet_run *run, const struct nftnl_tra
 			run->said = th[13] & 4 ? PACKET_REFUSED : PACKET_ACCEPTED;
 		if (nftnl_trace_is_set(t, NFTNL_TRACE_IIF))
 			(void)if_indextoname(nftnl_trace_get_u32(t, NFTNL_TRACE_IIF), p->back);
+		if (nftnl_trace_get_u32(t, NFTNL_TRACE_FAMILY) != NFPROTO_BRIDGE &&
+		    nftnl_trace_is_set(t, NFTNL_TRACE_OIF))
+			(void)if_indextoname(nftnl_trace_get_u32(t, NFTNL_TRACE_OIF), p->back_out);
 	}
 	if (p->proto == IPPROTO_TCP && memcmp(th + 4, &run->what.seq, 4) != 0)
 		return;
@@ -465,7 +468,7 @@ int packet_send(struct packet *p, struct err *e)
 	p->answer = PACKET_SILENT;
 	p->drop.found = p->tunneled = false;
 	p->n_passed = 0;
-	p->out[0] = p->back[0] = '\0';
+	p->out[0] = p->back[0] = p->back_out[0] = '\0';
 	p->answer_ms = 0;
 	p->last_from = p->last_to = (struct ip_addr){ 0 };
 	if (getrandom(&run.what.seq, sizeof(run.what.seq), 0) < 0)

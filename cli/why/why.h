@@ -121,10 +121,11 @@ struct packet {
 	size_t n_passed;
 	/* As it was seen last in the host's namespace. */
 	struct ip_addr last_from, last_to;
-	uint16_t last_port;  /* to which it was sent */
-	bool tunneled;	     /* this host has sent it into the tunnel of a cluster */
-	char out[IFNAMSIZ];  /* the interface by which it left; "": it did not */
-	char back[IFNAMSIZ]; /* … by which the answer came; "": none came */
+	uint16_t last_port;	 /* to which it was sent */
+	bool tunneled;		 /* this host has sent it into the tunnel of a cluster */
+	char out[IFNAMSIZ];	 /* the interface by which it left; "": it did not */
+	char back[IFNAMSIZ];	 /* … by which the answer came; "": none came */
+	char back_out[IFNAMSIZ]; /* … and by which the answer went on; "": it did not */
 	double answer_ms;
 };
 

@@ -514,6 +514,9 @@ do_and_connect() {
 	in_ns host ip link set vpn0 up
 	broken host 'ip route add default dev vpn0 table 200; ip rule add from 10.1.0.0/24 lookup 200 priority 100' 'a 192.0.2.1:80' \
 		"rule 100 of \`ip rule\` sends packets for containers past $bridge" 'ip rule del priority 100'
+	broken host 'ip rule add iif up0 lookup 200 priority 100' 'a 192.0.2.1:80' \
+		'192.0.2.1 answers, and a rule for routes (ip rule) of this host sends the answer by vpn0, not to a'
+	in_ns host ip rule del priority 100
 	broken host 'ip route add 10.1.0.3/32 via 192.0.2.1' 'outside 192.0.2.10:8080' "this host sends what is for b by up0, and not by $bridge"
 	broken host "nft 'table ip own { chain lead { type nat hook prerouting priority -150; tcp dport 8080 dnat to 10.1.0.99:80; }; }'" \
 		'outside 192.0.2.10:8080' 'a rule of this host leads it to port 80 of 10.1.0.99, which does not answer: table own, chain lead'

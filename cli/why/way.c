@@ -661,6 +661,7 @@ bool way_is_twice(struct why *w)
 	char buf[IFNAMSIZ], name[IFNAMSIZ], text[IP_NET_STRLEN];
 	const struct network *net;
 	struct route right;
+	struct link link;
 	const char *way;
 	size_t at = 0;
 	int index;
@@ -672,6 +673,9 @@ bool way_is_twice(struct why *w)
 	    !(subnet = network_subnet_of(net, &w->led_ip)) || nl_open(NETLINK_ROUTE, &nl, NULL) < 0)
 		return false;
 	way = network_way(net, buf);
+	/* A bridge that is down or gone has no route, and takes none. */
+	if (link_get(nl, way, &link, NULL) < 0 || !(link.flags & IFF_UP))
+		return false;
 	index = route_link_of(nl, &w->led_ip, NULL);
 	/* Behind a router. */
 	if (index == 0 && *w->packet.out && strcmp(w->packet.out, way) != 0)

@@ -507,6 +507,9 @@ do_and_connect() {
 	serve b UDP-LISTEN:80,fork
 	broken host "bridge link set dev $port hairpin off" 'b 192.0.2.10:8080' "the network of b lacks a part: $port has hairpin mode off"
 	broken host "ip link set $bridge down" 'a 192.0.2.1:80' "the network of a lacks a part: the bridge $bridge is down"
+	broken host "ip route add default via 192.0.2.1; ip link set $bridge down" 'outside 192.0.2.10:8080' \
+		"the network of b lacks a part: the bridge $bridge is down"
+	in_ns host ip route del default
 	broken b 'ip address del 10.1.0.3/24 dev eth0; ip address add 10.1.0.30/24 dev eth0' 'a 10.1.0.3:80' 'eth0 in the container has no address 10.1.0.3/24'
 	broken a 'ip route replace default via 10.1.0.77' 'a 192.0.2.1:80' 'the container has no route to 0.0.0.0/0 via 10.1.0.1'
 	broken host "ip link set $port down" 'a 10.1.0.3:80' "$port is down"

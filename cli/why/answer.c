@@ -464,7 +464,7 @@ static bool answer_is_lost_outside(struct why *w)
 /* Not to one of this host's containers, as published ports are. */
 static bool answer_is_led_away(struct why *w)
 {
-	return !w->server.is_container && rule_leads_away(w);
+	return !w->server.is_container && rule_leads_away(w, CAUSE_LED_AWAY);
 }
 
 /* It was not dropped by a rule, and nothing came back: the first that knows why. */
@@ -510,7 +510,7 @@ static bool answer_refused(struct why *w)
 {
 	if (w->server.netns >= 0)
 		return neighbour_is_other(w) || rule_does_not_track(w) ||
-		       (!w->published && rule_leads_away(w)) || way_is_twice(w) ||
+		       (!w->published && rule_leads_away(w, CAUSE_LED_AWAY)) || way_is_twice(w) ||
 		       answer_lacks_parts(w) || way_is_not_led(w);
 
 	return answer_is_led_away(w) ||

@@ -16,6 +16,7 @@ CAUSE(NAME_SERVER_INSIDE, NULL, "resolv.conf of {client} names {1}, which is {cl
 CAUSE(NAME_SERVER_OTHER, NULL, "resolv.conf of {client} names the server {1}, which does not know containers",
       "heddle attach --resolv-conf writes heddle's, 169.254.53.53.")
 CAUSE(NAME_SERVER_SILENT, NULL, "the name server of {client}, {1}, does not answer it", "Name another one in its resolv.conf.")
+CAUSE(NAME_LED_AWAY, NULL, "a rule of this host leads questions for names to {2}, which does not know {host}: table {4}, chain {5}", "{1}")
 CAUSE(NAME_HOST_SERVER_SILENT, NULL, "the host's name server {1} does not answer", "Name another one in /etc/resolv.conf of this host.")
 CAUSE(NAME_OF_HOST, NULL, "nothing defines the name {host} on Linux unless the container is started with it",
       "Start the container with --add-host {host}:host-gateway, or ask for the gateway's address.")

@@ -308,8 +308,8 @@ static const struct usage_endpoint *name_find_container(const struct why *w, boo
 	return any;
 }
 
-/* Whether a rule drops the question on its way to the server. */
-static bool name_is_dropped(struct why *w, const struct ip_addr *server)
+/* Whether a rule drops the question on its way to the server, or leads it to another one. */
+static bool name_is_dropped(struct why *w, const struct ip_addr *server, bool is_known)
 {
 	w->packet = (struct packet){ .to = *server,
 				     .port = 53,
@@ -320,7 +320,9 @@ static bool name_is_dropped(struct why *w, const struct ip_addr *server)
 				     .ends_here = true };
 	w->lost = "questions to the name server";
 
-	return packet_send(&w->packet, NULL) == 0 && w->packet.drop.found && rule_fault(w);
+	return packet_send(&w->packet, NULL) == 0 &&
+	       (w->packet.drop.found ? rule_fault(w)
+				     : is_known && rule_leads_away(w, CAUSE_NAME_LED_AWAY));
 }
 
 /* @own: this host's answer; @is_known: heddle's server would know the name */
@@ -347,7 +349,7 @@ static bool name_blame_server(struct why *w, const struct name_answer *a,
 		return why_is(w, CAUSE_NAME_SERVER_INSIDE, cause_ip(server));
 	if (w->client.is_container && is_known && !ip_equal(server, &heddles))
 		return why_is(w, CAUSE_NAME_SERVER_OTHER, cause_ip(server));
-	if (silent && name_is_dropped(w, server))
+	if ((silent || is_known) && name_is_dropped(w, server, is_known))
 		return true;
 	if (silent && w->client.is_container && !engines)
 		return why_is(w, CAUSE_NAME_SERVER_SILENT, cause_ip(server));

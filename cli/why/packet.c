@@ -227,7 +227,10 @@ static void packet_note_addresses(struct packet_run *run, const struct nftnl_tra
 		    nftnl_trace_is_set(t, NFTNL_TRACE_OIF))
 			(void)if_indextoname(nftnl_trace_get_u32(t, NFTNL_TRACE_OIF), p->back_out);
 	}
-	if (p->proto == IPPROTO_TCP && memcmp(th + 4, &run->what.seq, 4) != 0)
+	/* The rest is of the packet itself; an answer of UDP goes to its port from another one. */
+	if (p->proto == IPPROTO_TCP
+		    ? memcmp(th + 4, &run->what.seq, 4) != 0
+		    : memcmp(th + 2, &run->what.sport, 2) == 0 && memcmp(th, th + 2, 2) != 0)
 		return;
 	p->last_from = from;
 	p->last_to = to;

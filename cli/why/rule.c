@@ -280,7 +280,7 @@ static char *rule_except(const struct why *w, const struct trace_drop *d, const 
 			 uint16_t port)
 {
 	AUTO_FREE char *insert = rule_insert(d);
-	const char *proto = portmappings_proto_name(w->proto);
+	const char *proto = portmappings_proto_name(w->packet.proto);
 
 	if (rule_is_of_iptables(d))
 		return xasprintf("%s -d %s -p %s --dport %u -j RETURN", insert, cause_ip(to), proto,
@@ -299,7 +299,7 @@ bool rule_translates(struct why *w)
 	return d && why_is(w, CAUSE_TRANSLATED, cure, cause_ip(&p->last_from), d->table, d->chain);
 }
 
-bool rule_leads_away(struct why *w)
+bool rule_leads_away(struct why *w, enum cause cause)
 {
 	const struct packet *p = &w->packet;
 	const struct trace_drop *d = !ip_is_set(&p->last_to) || ip_equal(&p->last_to, &p->to)
@@ -307,8 +307,8 @@ bool rule_leads_away(struct why *w)
 					     : rule_find_passed(p, "dnat", "redirect");
 	AUTO_FREE char *cure = d ? rule_except(w, d, &p->to, p->port) : NULL;
 
-	return d && why_is(w, CAUSE_LED_AWAY, cure, cause_ip(&p->last_to),
-			   cause_number(p->last_port), d->table, d->chain);
+	return d && why_is(w, cause, cure, cause_ip(&p->last_to), cause_number(p->last_port),
+			   d->table, d->chain);
 }
 
 bool rule_does_not_track(struct why *w)

@@ -286,7 +286,7 @@ bool rule_fault(struct why *w);
 bool rule_icmp_fault(struct why *w, unsigned int bytes);
 /* A rule gives the packet another source, or leads it elsewhere, or does not track it. */
 bool rule_translates(struct why *w);
-bool rule_leads_away(struct why *w);
+bool rule_leads_away(struct why *w, enum cause cause);
 bool rule_does_not_track(struct why *w);
 bool rule_is_of_iptables(const struct trace_drop *d);
 /* "iptables -I FORWARD", or what else puts a rule before that one.  Return: owned by the caller. */

@@ -564,6 +564,16 @@ files() {
 	fails a b:80 'resolv.conf of a names no name server'
 	files a 'nameserver 169.254.53.53' ''
 	connects a b:80
+	# A name server that knows no name.
+	background outside python3 -c 'import socket
+s = socket.socket(type=socket.SOCK_DGRAM)
+s.bind(("192.0.2.1", 53))
+for i in range(1000):
+    question, client = s.recvfrom(512)
+    s.sendto(question[:2] + bytes([0x81, 0x83]) + question[4:], client)'
+	wait_for 30 serves outside UDP:53
+	broken host "nft 'table ip own { chain lead { type nat hook prerouting priority -150; udp dport 53 dnat to 192.0.2.1; }; }'" 'a b:80' \
+		'a rule of this host leads questions for names to 192.0.2.1, which does not know b: table own, chain lead'
 	fails a "$c:80" 'c is on the network shop only, and a is not'
 	do_and_connect "$cure" a "$c:80"
 	fails a "${b}b:80" 'no container and no machine has the name bb'

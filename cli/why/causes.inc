@@ -55,6 +55,11 @@ CAUSE(SUBNET_TAKEN, NULL, "this host sends what is for {server} by {1}: a rule f
 CAUSE(MACVLAN_OF_HOST, NULL, "{client} is on a macvlan of {1}, and by that no container reaches this host itself",
       "ip link add heddle-shim link {1} type macvlan mode bridge && ip address add {ip}/32 dev heddle-shim && "
       "ip link set heddle-shim up && ip route add {2} dev heddle-shim")
+CAUSE(MACVLAN_TARGET, NULL, "{server} is on a macvlan of {1}, and this host reaches no such container by {1} itself",
+      "ip link add heddle-shim link {1} type macvlan mode bridge && ip address add {2} dev heddle-shim && "
+      "ip link set heddle-shim up && ip route add {ip} dev heddle-shim")
+CAUSE(MACVLAN_NO_ROUTE, NULL, "{server} is on a macvlan of {1}, and this host has no route to it by heddle-shim",
+      "ip route add {ip} dev heddle-shim")
 
 /* ---- answer.c: the program that should answer --------------------------------------------------------------------- */
 

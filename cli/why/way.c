@@ -752,6 +752,26 @@ static bool way_is_own_macvlan(struct why *w)
 	       why_is(w, CAUSE_MACVLAN_OF_HOST, parent.name, cause_ip(&own));
 }
 
+/* The same from this host, unless its route leads by another interface. */
+static bool way_is_macvlan_target(struct why *w)
+{
+	const struct usage_endpoint *ep = way_find_endpoint(w, &w->ip);
+	AUTO(nl_closep) struct nl *inside = NULL, *nl = NULL;
+	struct link link, parent;
+	struct ip_addr own;
+
+	return ep && netns_same(w->client.netns, w->self) &&
+	       netns_nl_open(w->server.netns, NETLINK_ROUTE, &inside, NULL) == 0 &&
+	       link_get(inside, ep->ifname, &link, NULL) == 0 &&
+	       strcmp(link.kind, "macvlan") == 0 && nl_open(NETLINK_ROUTE, &nl, NULL) == 0 &&
+	       route_link_of(nl, &w->ip, NULL) == link.peer &&
+	       link_get_index(nl, link.peer, &parent, NULL) == 0 &&
+	       packet_find_own(&w->ip, 9, &own, NULL) == 0 &&
+	       (if_nametoindex("heddle-shim")
+			? why_is(w, CAUSE_MACVLAN_NO_ROUTE, parent.name)
+			: why_is(w, CAUSE_MACVLAN_TARGET, parent.name, cause_ip(&own)));
+}
+
 /* ---- the step ------------------------------------------------------------------------------------------------ */
 
 /* A machine with the client's address, or one beside the address that is asked for. */
@@ -795,7 +815,7 @@ bool way_target_step(struct why *w)
 		return !w->port ? why_is(w, CAUSE_NO_PORT)
 				: way_is_own_macvlan(w) || way_to_host(w);
 	if (way_find_place(w, &w->ip, &w->server))
-		return false;
+		return way_is_macvlan_target(w);
 	snprintf(w->server.name, sizeof(w->server.name), "%.127s", w->host);
 	if (!w->port)
 		return why_is(w, CAUSE_NO_PORT);

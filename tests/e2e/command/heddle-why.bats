@@ -433,6 +433,10 @@ has_two_connections() { [[ $(in_ns a ss -Htn dport = 80 | wc -l) == 2 ]]; }
 	serve host TCP-LISTEN:81,fork
 	fails d 10.3.0.3:80 "the network apart keeps its containers apart"
 	broken host : 'm 192.0.2.10:81' 'm is on a macvlan of up0, and by that no container reaches this host itself'
+	join n lan --ip 192.0.2.51
+	serve n TCP-LISTEN:80,fork
+	broken host : 'host 192.0.2.51:80' 'n is on a macvlan of up0, and this host has no route to it by heddle-shim'
+	broken host 'ip link del heddle-shim' 'host 192.0.2.51:80' 'n is on a macvlan of up0, and this host reaches no such container by up0 itself'
 }
 
 # do_and_connect COMMAND FROM TARGET: what a cure in words tells people to do

@@ -37,7 +37,8 @@ The command looks at names, routes and listening programs. Then it sends one pac
 through the rules of nftables and iptables: in the container, on this host and in the target.
 
 A client outside hears nothing of this: its packet is made here, comes in by the interface that leads to it, and the answer ends at the
-last rule of this host.
+last rule of this host. If it connects by TCP, a client behind the router of that address is tried, too. A note says so if *rp_filter*
+drops its packet, or if its answer leaves by another interface, such as a VPN's.
 
 The target's program notices nothing: no connection is accepted, and a datagram of UDP for a container of this host is dropped in
 front of its program. *A datagram for another machine does arrive there*; it is empty.

@@ -622,6 +622,7 @@ bool answer_step(struct why *w)
 		    (!w->stays && answer_loses_large_packets(w)))
 			return true;
 		(void)way_answers_elsewhere(w); /* as a note: the program may know what it does */
+		way_note_far_clients(w);
 		w->end = WHY_CONNECTS;
 		return true;
 	}

@@ -114,6 +114,10 @@ CAUSE(QUEUE, NULL, "a limit of tc on the interface {1} drops it: its queue has n
 CAUSE(RP_FILTER, "reverse-path", "this host drops what comes in by {1}, because its own way back is another one (rp_filter)",
       "sysctl -w net.ipv4.conf.{1}.rp_filter=2")
 
+CAUSE(FAR_ASTRAY, NULL, "clients behind the router of {1} may fail: this host sends their answers by {2}, as it does with a VPN",
+      "Mark the connections that come in by {1}, and let a rule for routes (ip rule) send their answers there.")
+CAUSE(FAR_FILTERED, NULL, "clients behind the router of {1} fail: this host drops their packets, as its way back is another one (rp_filter)",
+      "sysctl -w net/ipv4/conf/{1}/rp_filter=2")
 CAUSE(ANSWERS_ELSEWHERE, NULL, "a program that listens on all addresses of {server} may answer from {1}, which {client} has not asked",
       "Let it listen on {ip}, or ask for {1}.")
 

@@ -596,11 +596,10 @@ static int packet_address(struct nl *there, const struct ip_addr *ip, const stru
 
 /* Where its packets arrive, and where this host's go. */
 static int packet_connect(struct nl *here, const struct ip_addr *ip, const struct link *link,
-			  const struct link *peer, struct err *e)
+			  const struct link *peer, int way, struct err *e)
 {
 	const struct ip_addr made_up = outside_ip(ip->family);
 	struct ip_addr own;
-	int way;
 
 	if (ip_equal(ip, &made_up)) {
 		packet_put_neighbour(here, link->index, ip, peer->mac);
@@ -609,8 +608,8 @@ static int packet_connect(struct nl *here, const struct ip_addr *ip, const struc
 						     .scope = -1 });
 		return nl_commit(here, e);
 	}
-	if (packet_find_own(ip, 9, &own, NULL) < 0 ||
-	    (way = route_way_from(here, &own, ip, NULL)) <= 0)
+	if (!way && (packet_find_own(ip, 9, &own, NULL) < 0 ||
+		     (way = route_way_from(here, &own, ip, NULL)) <= 0))
 		return err_say(e, ENETUNREACH, "this host has no route to %s", cause_ip(ip));
 	/* A kernel without these modules takes them for packets of another interface. */
 	tc_put_ingress(here, link->index);
@@ -647,7 +646,7 @@ int outside_open(struct why *w, const struct ip_addr *ip, struct err *e)
 	w->outside.netns = MOVE_FD(netns);
 	/* Until both are up a link drops what it shall send. */
 	if ((r = packet_address(there, ip, &link, &peer, e)) < 0 ||
-	    (r = packet_connect(here, ip, &link, &peer, e)) < 0 ||
+	    (r = packet_connect(here, ip, &link, &peer, w->outside.way, e)) < 0 ||
 	    (r = link_wait_up(here, link.index, e)) < 0)
 		return r;
 

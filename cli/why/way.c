@@ -731,6 +731,38 @@ bool way_answers_elsewhere(struct why *w)
 	       !ip_equal(&own, &w->ip) && why_is(w, CAUSE_ANSWERS_ELSEWHERE, cause_ip(&own));
 }
 
+static int way_find_default(const struct route *route, void *family)
+{
+	return route->dst.len == 0 && route->dst.addr.family == *(uint8_t *)family ? -EEXIST : 0;
+}
+
+/* One is tried, as marks of rules may choose the answer's route. */
+void way_note_far_clients(struct why *w)
+{
+	struct why far = *w;
+	AUTO(nl_closep) struct nl *nl = NULL;
+	struct link link;
+
+	/* They come in by the interface that has the address, if that has a router. */
+	if (!w->from_outside || w->proto != IPPROTO_TCP || !way_find_link(w, false, &link) ||
+	    nl_open(NETLINK_ROUTE, &nl, NULL) < 0 ||
+	    route_each_by(nl, link.index, way_find_default, &w->ip.family, NULL) != -EEXIST)
+		return;
+	far.outside = (typeof(far.outside)){ .ip = outside_ip(w->ip.family), .way = link.index };
+	(void)ip_next(&far.outside.ip); /* outside_ip() itself gets a route of its own */
+	if (outside_open(&far, &far.outside.ip, NULL) == 0) {
+		far.client.netns = far.outside.netns;
+		answer_prepare(&far);
+		(void)packet_send(&far.packet, NULL);
+		if (*far.packet.back_out && strcmp(far.packet.back_out, link.name) != 0)
+			(void)why_is(w, CAUSE_FAR_ASTRAY, link.name, far.packet.back_out);
+		else if (far.packet.answer == PACKET_SILENT && !far.packet.drop.found &&
+			 route_arrives(nl, link.index, &far.outside.ip, &w->led_ip, NULL) == -EXDEV)
+			(void)why_is(w, CAUSE_FAR_FILTERED, link.name);
+	}
+	outside_close(&far);
+}
+
 /* The kernel passes nothing between a macvlan and the interface that it is on. */
 static bool way_is_own_macvlan(struct why *w)
 {

@@ -170,6 +170,7 @@ struct why {
 	struct {
 		struct ip_addr ip; /* that was asked for; unset: any */
 		int netns, index;  /* of the machine, and of its link on this host; 0: none */
+		int way; /* the interface that it comes in by; 0: that of the route to it */
 	} outside;
 	struct ip_addr others[NAME_IPS]; /* of the name, which a program tries next … */
 	size_t n_others;
@@ -247,6 +248,8 @@ bool way_find_place(const struct why *w, const struct ip_addr *ip, struct why_en
 bool way_is_twice(struct why *w);
 /* A UDP program that listens on all addresses answers from one that was not asked. */
 bool way_answers_elsewhere(struct why *w);
+/* A client of the LAN connects: says why those behind its router may not. */
+void way_note_far_clients(struct why *w);
 /* A port that is published, and no rule leads it to its container. */
 bool way_is_not_led(struct why *w);
 

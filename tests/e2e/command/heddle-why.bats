@@ -534,6 +534,25 @@ do_and_connect() {
 		"an administrator's rule drops the answer: table inet own, chain way"
 }
 
+@test "clients behind the router, whose answers take another way" {
+	in_ns host ip route add default via 192.0.2.1
+	noted ''
+	in_ns host sh -ec 'ip link add vpn0 type bridge; ip link set vpn0 up; ip route add default dev vpn0 table 200
+		ip rule add not fwmark 7 lookup 200 priority 200; ip rule add lookup main suppress_prefixlength 0 priority 100
+		sysctl -qw net.ipv4.conf.all.rp_filter=0 net.ipv4.conf.up0.rp_filter=1'
+	noted 'clients behind the router of up0 fail: this host drops their packets'
+	in_ns host sh -ec "$(sed -n 3p <<<"$out")"
+	noted 'clients behind the router of up0 may fail: this host sends their answers by vpn0'
+	in_ns host nft 'table ip own { chain back { type filter hook prerouting priority -150
+		iifname up0 ct state new ct mark set 7; ct direction reply meta mark set ct mark; }; }'
+	noted ''
+}
+# noted TEXT: a machine of the LAN connects, with this note or with none
+noted() {
+	connects outside 192.0.2.10:8080
+	[[ -n $1 && $cure == "$1"* || -z $1$cure ]] || fail "the note should be: $1"
+}
+
 # files NAME RESOLV.CONF HOSTS: a program there has files of its own
 files() {
 	printf '%s\n' "$2" >"$BATS_TEST_TMPDIR/resolv.conf"

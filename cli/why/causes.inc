@@ -160,6 +160,9 @@ CAUSE(NOT_TRACKED, NULL, "a rule takes port {port} out of connection tracking, w
 /* ---- way.c: this host's routes ------------------------------------------------------------------------------------ */
 
 CAUSE(HOST_WITHOUT_ROUTE, NULL, "this host has no route to {ip}", "ip route add default via ROUTER")
+CAUSE(ROUTERS_IGNORED, NULL,
+      "this host has no route to {ip}: it forwards IPv6, and so ignores the routes that routers advertise on {1} from time to time",
+      "sysctl -w net/ipv6/conf/{1}/accept_ra=2")
 CAUSE(UPLINK_DOWN, NULL, "this host has no route to {ip}: its interface {1} is down", "ip link set {1} up")
 CAUSE(ASTRAY, NULL, "{ip} is in the network of {1}, and this host sends it by {2}: a route, as of a VPN, leads there",
       "Remove that route, or let the VPN leave it out: ip route get {ip}")

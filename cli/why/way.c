@@ -395,12 +395,33 @@ static bool way_find_link(const struct why *w, bool down, struct link *ret)
 	return ret->index > 0;
 }
 
+/* A host that forwards ignores the advertisements of routers, unless accept_ra is 2. */
+static bool way_ignores_routers(struct why *w)
+{
+	const struct ip_net global = { { .family = AF_INET6, .b = { 0x20 } }, 3 };
+	AUTO(nl_closep) struct nl *nl = NULL;
+	AUTO(addr_list_clear) struct addr_list all = { 0 };
+	char name[IFNAMSIZ];
+
+	if (ip_net_contains(&global, &w->ip) && nl_open(NETLINK_ROUTE, &nl, NULL) == 0)
+		(void)addr_all(nl, 0, &all, NULL);
+	for (size_t i = 0; i < all.n; i++)
+		if (ip_net_contains(&global, &all.list[i].net.addr) &&
+		    if_indextoname((unsigned int)all.list[i].index, name) &&
+		    sysctl_is("1", "net/ipv6/conf/%s/accept_ra", name) &&
+		    !sysctl_is("0", "net/ipv6/conf/%s/forwarding", name))
+			return why_is(w, CAUSE_ROUTERS_IGNORED, name);
+
+	return false;
+}
+
 bool forward_no_route(struct why *w)
 {
 	struct link link;
 
-	return way_find_link(w, true, &link) ? why_is(w, CAUSE_UPLINK_DOWN, link.name)
-					     : why_is(w, CAUSE_HOST_WITHOUT_ROUTE);
+	return way_find_link(w, true, &link)
+		       ? why_is(w, CAUSE_UPLINK_DOWN, link.name)
+		       : way_ignores_routers(w) || why_is(w, CAUSE_HOST_WITHOUT_ROUTE);
 }
 
 bool forward_is_astray(struct why *w)

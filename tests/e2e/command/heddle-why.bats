@@ -553,6 +553,21 @@ noted() {
 	[[ -n $1 && $cure == "$1"* || -z $1$cure ]] || fail "the note should be: $1"
 }
 
+@test "a host that forwards IPv6 ignores its router" {
+	in_ns outside sh -ec 'ip link set lo up; ip address add 2001:db8:5::5/128 dev lo; ip address add 2001:db8:2::1/64 dev up0 nodad'
+	serve outside TCP6-LISTEN:81,fork
+	in_ns outside ip address add fe80::1/64 dev up0 nodad
+	in_ns host sysctl -qw net.ipv6.conf.up0.accept_ra=1
+	# A router's advertisement, RFC 4861.
+	background outside python3 -c 'import socket, time
+s = socket.socket(socket.AF_INET6, socket.SOCK_RAW, socket.IPPROTO_ICMPV6)
+s.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_MULTICAST_HOPS, 255)
+for i in range(3000):
+    s.sendto(bytes([134, 0, 0, 0, 64, 0, 7, 8]) + bytes(8), ("ff02::1", 0, 0, socket.if_nametoindex("up0")))
+    time.sleep(0.2)'
+	broken host : 'a [2001:db8:5::5]:81' 'it forwards IPv6, and so ignores the routes that routers advertise on up0'
+}
+
 # files NAME RESOLV.CONF HOSTS: a program there has files of its own
 files() {
 	printf '%s\n' "$2" >"$BATS_TEST_TMPDIR/resolv.conf"

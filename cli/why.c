@@ -53,7 +53,10 @@ static void why_try_others(struct why *w)
 		if (next.server.netns >= 0)
 			close(next.server.netns);
 		if (next.end == WHY_CONNECTS) {
-			why_is(w, CAUSE_NAME_FIRST_ADDRESS, cause_ip(&w->ip), cause_ip(&next.ip));
+			why_is(w,
+			       w->server.is_container ? CAUSE_NAME_FIRST_FAILS
+						      : CAUSE_NAME_FIRST_ADDRESS,
+			       asked.cure, cause_ip(&next.ip), asked.cause);
 			return;
 		}
 	}

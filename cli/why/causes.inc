@@ -22,8 +22,9 @@ CAUSE(NAME_OF_HOST, NULL, "nothing defines the name {host} on Linux unless the c
       "Start the container with --add-host {host}:host-gateway, or ask for the gateway's address.")
 CAUSE(NAME_OF_HOSTS_FILE, NULL, "{host} stands in /etc/hosts of this host alone, as {1}", "Ask for {1}, or start the container with --add-host {host}:{1}.")
 CAUSE(NAME_FIRST_ADDRESS, NULL,
-      "{host} is {1} first, which leads nowhere, and then {2}, which connects: programs that try one address fail, others begin late",
-      "Remove {1} from the name, or let it lead there.")
+      "{host} is {ip} first, which leads nowhere, and then {2}, which connects: programs that try one address fail, others begin late",
+      "Remove {ip} from the name, or let it lead there.")
+CAUSE(NAME_FIRST_FAILS, NULL, "{3}; {host} is {ip} first, and only programs that try {2} next connect", "{1}")
 CAUSE(NAME_OF_OWN_LINK, NULL, "no name server knows {host}, whose interface its engine has made", "Ask for its address, {1}.")
 CAUSE(NAME_SLIP, NULL, "no container and no machine has the name {host}", "Did you mean {1}?")
 CAUSE(NAME_UNKNOWN, NULL, "no container and no machine has the name {host}", "Ask for its address; `heddle ps` lists those of containers.")

@@ -592,6 +592,9 @@ files() {
 	fails a b:80 '/etc/hosts of a has an old address of b, 10.1.0.2: it has 10.1.0.3 now'
 	files a 'nameserver 169.254.53.53' $'fd00:1::99 dual.example\n10.1.0.3 dual.example'
 	fails a dual.example:80 'dual.example is fd00:1::99 first, which leads nowhere, and then 10.1.0.3, which connects'
+	files a 'nameserver 169.254.53.53' $'fd00:1::3 dual.example\n10.1.0.3 dual.example'
+	broken b 'ip6tables -A INPUT -p tcp -j DROP' 'a dual.example:80' \
+		'the firewall inside b drops it: chain INPUT of table filter; dual.example is fd00:1::3 first, and only programs that try 10.1.0.3 next'
 	fails a host.docker.internal:80 'nothing defines the name host.docker.internal on Linux'
 	files a 'nameserver 127.0.0.53' ''
 	fails a b:80 'resolv.conf of a names 127.0.0.53, which is a itself, and no name server runs there'

@@ -85,6 +85,8 @@ exit status is 2.
 
 Rules for one user (*-m owner*) see the packet of root.
 
+No program is asked. If one accepts the connection and then turns the client away, the answer is that it connects.
+
 # SEE ALSO
 
 *heddle*(8), *heddle-doctor*(8), *heddle-repair*(8), *nft*(8)

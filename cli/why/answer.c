@@ -168,6 +168,31 @@ static uint16_t answer_port_behind(const struct why *w, uint16_t host_port)
 	return 0;
 }
 
+/* The address was typed, and may be an old one of a neighbour that listens on the port. */
+static bool answer_is_next_door(struct why *w)
+{
+	size_t at = 0;
+	const struct usage_endpoint *own = way_next_of(w, w->server.name, &at);
+	struct program_ports p;
+	struct ip_addr typed;
+
+	if (!own || w->published || w->is_service || ip_parse(w->host, &typed) < 0)
+		return false;
+	for (size_t i = 0; i < w->usage.n; i++) {
+		const struct usage_endpoint *ep = w->usage.v[i];
+		AUTO_FD int fd = -1;
+
+		if (ep->state == USAGE_ALIVE && ep->netns &&
+		    strcmp(ep->network, own->network) == 0 &&
+		    strcmp(ep->name, w->client.name) != 0 &&
+		    (fd = netns_open(ep->netns, NULL)) >= 0 &&
+		    program_look(fd, w->proto, w->port, &typed, &p, NULL) == 0 && p.any)
+			return why_is(w, CAUSE_NEXT_DOOR, ep->name);
+	}
+
+	return false;
+}
+
 bool program_step(struct why *w)
 {
 	const char *name = w->server.name;
@@ -207,6 +232,8 @@ bool program_step(struct why *w)
 			      cause_number(p.others[0]), others);
 	if (p.elsewhere)
 		return why_is(w, CAUSE_ON_OTHER_ADDRESS, lead, cause_number(w->led_port));
+	if (p.n_others == 0 && answer_is_next_door(w))
+		return true;
 
 	return why_is(w, CAUSE_NO_PROGRAM, lead, cause_number(w->led_port),
 		      *others ? ", but on " : "", others);

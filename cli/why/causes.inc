@@ -74,6 +74,8 @@ CAUSE(ON_OTHER_ADDRESS, NULL, "{1}{server} refuses: its program on port {2} list
 CAUSE(PORT_OF_HOST, NULL, "{port} is a port of the host that leads to {server}, whose own port is {1}", "Ask for {host}:{1}.")
 CAUSE(WRONG_PORT, NULL, "port {port} of this host leads to port {1} of {server}, where no program listens: there is one on port {3}",
       "Start the container with -p {port}:{2}.")
+CAUSE(NEXT_DOOR, NULL, "no program of {server} listens on port {port}",
+      "Start the program there. Or ask for {1} by its name: it listens on that port, and {ip} may be its old address.")
 CAUSE(NO_PROGRAM, NULL, "{1}no program of {server} listens on port {2}{3}{4}", "Start the program there.")
 
 /* ---- answer.c: what the answer to a packet means, or its silence -------------------------------------------------- */

@@ -12,7 +12,7 @@ heddle-doctor - look for what keeps containers from their network
 
 ```
 # heddle doctor
-error    forwarding: the network of web lacks a part: net.ipv4.ip_forward is 0
+error    forwarding: the network lows-network of web lacks a part: net.ipv4.ip_forward is 0
          heddle repair
 warning  garbage: 3 things are left of c1 eth0 of lows-network: its namespace /run/netns/c1 is gone
          heddle gc

@@ -396,7 +396,8 @@ static bool host_lacks_part(struct doctor *d, const struct usage_endpoint *ep)
 				       : NULL;
 
 	if (part)
-		doctor_is_of(d, host_check_of(part), CAUSE_PART_MISSING, ep->name, part);
+		doctor_is_of(d, host_check_of(part), CAUSE_PART_MISSING, ep->name, part,
+			     ep->network);
 
 	return part;
 }

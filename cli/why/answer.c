@@ -409,7 +409,8 @@ static bool answer_lacks_parts(struct why *w)
 			AUTO_FREE char *part = trial_missing_part(w->env, &w->store, &c.entries[i]);
 
 			if (part)
-				return why_is(w, CAUSE_PART_MISSING, points[k]->name, part);
+				return why_is(w, CAUSE_PART_MISSING, points[k]->name, part,
+					      c.entries[i].network);
 		}
 	}
 

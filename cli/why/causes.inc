@@ -85,7 +85,7 @@ CAUSE(NO_DEFAULT_ROUTE, NULL, "{client} has no default route", "heddle repair")
 CAUSE(NO_SOURCE_PORT, NULL, "{client} has no free port to connect from: all of net.ipv4.ip_local_port_range are in use",
       "{in-client} sysctl -w net.ipv4.ip_local_port_range='32768 60999'")
 CAUSE(ROUTE_SAYS_NO, NULL, "{client} has a route of type {1} to {ip}", "Remove it: {in-client} ip {2} route show type {1}")
-CAUSE(PART_MISSING, NULL, "the network of {1} lacks a part: {2}", "heddle repair")
+CAUSE(PART_MISSING, NULL, "the network {3} of {1} lacks a part: {2}", "heddle repair")
 CAUSE(OWN_WAY, WHY_OWN_WAY, "{client} sends it by {1}, an interface of its own such as a VPN's",
       "Let the VPN leave it out: {in-client} ip route get {ip}")
 CAUSE(FORWARDS_NOTHING, "forwarding", "this host forwards nothing: {1} is 0", "sysctl -w {1}=1")

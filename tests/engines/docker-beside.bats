@@ -4,6 +4,7 @@
 # Docker's networks by netd beside those of its own bridge driver: who reaches whom, and which port.
 
 HEDDLE_PLUGINS=${HEDDLE_PLUGINS:-${PLUGINS:-}}
+bats_require_minimum_version 1.5.0
 load ../e2e/netd/lib.bash
 load ../e2e/engines/docker.bash
 setup() { netd_setup; }

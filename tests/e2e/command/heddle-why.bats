@@ -258,7 +258,7 @@ broken() {
 	in_ns host ip link set vpn0 up
 	broken host 'ip route add 192.0.2.1/32 dev vpn0' 'a 192.0.2.1:80' '192.0.2.1 is in the network of up0, and this host sends it by vpn0' 'ip route del 192.0.2.1/32 dev vpn0'
 	bridge=$(in_ns host ip -json route get 10.1.0.2 | jq -r '.[0].dev')
-	broken host "sysctl -qw net.ipv4.conf.$bridge.forwarding=0" 'a 192.0.2.1:80' "the network of a lacks a part: net.ipv4.conf.$bridge.forwarding is 0"
+	broken host "sysctl -qw net.ipv4.conf.$bridge.forwarding=0" 'a 192.0.2.1:80' "the network web of a lacks a part: net.ipv4.conf.$bridge.forwarding is 0"
 	# Without heddle's record of it, as a container of Docker has none.
 	mv "$CACHE_DIR/results" "$CACHE_DIR/lost"
 	broken host "sysctl -qw net.ipv4.conf.$bridge.forwarding=0" 'a 192.0.2.1:80' "this host forwards nothing that comes from $bridge"
@@ -459,8 +459,8 @@ do_and_connect() {
 	fails a 10.1.0.3:80 "d has the address of b, 10.1.0.3, too, and a talks to d"
 	in_ns a ip neigh flush dev eth0
 	do_and_connect "ip -n $d address del 10.1.0.3/24 dev eth0" a 10.1.0.3:80
-	broken host "ip link set $port nomaster" 'a 10.1.0.3:80' "the network of b lacks a part: $port is not a port of the bridge $bridge"
-	broken host "nft delete element inet heddle masq4 '{ 10.1.0.2 . \"$bridge\" }'" 'a 192.0.2.1:80' 'the network of a lacks a part: masquerade'
+	broken host "ip link set $port nomaster" 'a 10.1.0.3:80' "the network web of b lacks a part: $port is not a port of the bridge $bridge"
+	broken host "nft delete element inet heddle masq4 '{ 10.1.0.2 . \"$bridge\" }'" 'a 192.0.2.1:80' 'the network web of a lacks a part: masquerade'
 
 	fails a 10.2.0.2:80 "a and c are on different networks, web and shop"
 	do_and_connect "$cure" a 10.2.0.2:80
@@ -511,10 +511,10 @@ do_and_connect() {
 	port=$(in_ns host ip -json link | jq -r --argjson i "$port" '.[] | select(.ifindex == $i).ifname')
 	bridge=$(in_ns host ip -json route get 10.1.0.2 | jq -r '.[0].dev')
 	serve b UDP-LISTEN:80,fork
-	broken host "bridge link set dev $port hairpin off" 'b 192.0.2.10:8080' "the network of b lacks a part: $port has hairpin mode off"
-	broken host "ip link set $bridge down" 'a 192.0.2.1:80' "the network of a lacks a part: the bridge $bridge is down"
+	broken host "bridge link set dev $port hairpin off" 'b 192.0.2.10:8080' "the network web of b lacks a part: $port has hairpin mode off"
+	broken host "ip link set $bridge down" 'a 192.0.2.1:80' "the network web of a lacks a part: the bridge $bridge is down"
 	broken host "ip route add default via 192.0.2.1; ip link set $bridge down" 'outside 192.0.2.10:8080' \
-		"the network of b lacks a part: the bridge $bridge is down"
+		"the network web of b lacks a part: the bridge $bridge is down"
 	in_ns host ip route del default
 	broken b 'ip address del 10.1.0.3/24 dev eth0; ip address add 10.1.0.30/24 dev eth0' 'a 10.1.0.3:80' 'eth0 in the container has no address 10.1.0.3/24'
 	broken a 'ip route replace default via 10.1.0.77' 'a 192.0.2.1:80' 'the container has no route to 0.0.0.0/0 via 10.1.0.1'

@@ -4,6 +4,7 @@
 
 #include <netinet/in.h>
 #include <stdio.h>
+#include <time.h>
 
 #include "kubernetes/policy/judge.h"
 #include "lib/base/err.h"
@@ -295,6 +296,31 @@ static void a_pod_changes_the_sets_that_name_it(void **state)
 	assert_int_equal(p->selected - selected, 100);
 	policy_remove(p, POLICY_POD, "shop", "new");
 	assert_int_equal(policy_test_send(p), 1);
+	policy_free(p);
+}
+
+/* The time is printed, and no assertion. */
+static void a_changed_policy_compares_each_pod_once(void **state)
+{
+	struct policy *p = policy_test_begin();
+	uint64_t selected;
+	clock_t begin;
+
+	(void)state;
+	policy_test_fill(p);
+	policy_complete(p);
+	policy_test_send(p);
+	selected = p->selected;
+	begin = clock();
+	policy_test_put(p, POLICY_POLICY,
+			"{'metadata': {'namespace': 'shop', 'name': 'np1'}, 'spec': {"
+			"'podSelector': {'matchLabels': {'app': 'a1'}}, 'ingress': [{'from': "
+			"[{'podSelector': {'matchLabels': {'app': 'a7'}}}], "
+			"'ports': [{'port': 5000}]}]}}");
+	assert_true(policy_test_send(p) > 0);
+	print_message("a changed policy among %d, with %d pods: %.1f ms of CPU time\n", POLICIES,
+		      PODS, (double)(clock() - begin) * 1000 / CLOCKS_PER_SEC);
+	assert_int_equal(p->selected - selected, PODS);
 	policy_free(p);
 }
 
@@ -602,6 +628,7 @@ int main(void)
 		cmocka_unit_test(a_deleted_pod_is_guarded_while_it_runs),
 		cmocka_unit_test(places_may_be_known_before_all_else),
 		cmocka_unit_test(a_pod_changes_the_sets_that_name_it),
+		cmocka_unit_test(a_changed_policy_compares_each_pod_once),
 		cmocka_unit_test(policies_are_read_as_the_reference_reads_them),
 	};
 

@@ -10,6 +10,7 @@
 #define ENGINES_H
 
 #include <jansson.h>
+#include <stdbool.h>
 
 struct command_env;
 struct err;
@@ -19,6 +20,9 @@ void engines_add(const struct command_env *env, const struct network *net);
 
 /* @names: of networks that are gone, an array of texts */
 void engines_remove(const struct command_env *env, const json_t *names);
+
+/* Whether heddle itself asks dockerd to remove its entry @id, so that the network has to stay. */
+bool engines_keep_network(const struct command_env *env, const char *id);
 
 /* For an engine that was started later: all networks.  Return: 0, or as store_load(). */
 int engines_sync(const struct command_env *env, struct err *e);

@@ -142,3 +142,23 @@ bridge() { on_host a jq -r '.plugins[0].bridge' "$(conflist "$1")"; }
 	[[ -z $(heddle a network ls -q --filter driver=bridge --filter type=custom) ]]
 	nothing_is_left a
 }
+
+has_subnet() { [[ $(subnet_of a "$1" 2>/dev/null) == "$2 " ]]; }
+
+@test "dockerd: a network that was made anew while dockerd was off stays, and Docker gets its subnet" {
+	need_dockerd
+	docker_host a
+	heddle a network create --subnet 10.48.0.0/24 web
+	wait_for has_subnet web 10.48.0.0/24
+	dockerd_stop a
+	heddle a network rm web
+	heddle a network create --subnet 10.49.0.0/24 web
+	dockerd_start a
+	wait_for 60 has_subnet web 10.49.0.0/24
+	heddle a network inspect web >/dev/null
+	run_on a dock web
+	[[ $(docker_ip a dock web) == 10.49.0.* ]]
+	docker a rm -f dock
+	docker a network rm web
+	nothing_is_left a
+}

@@ -812,16 +812,26 @@ static void usage_judge_result(struct usage_endpoint *ep)
 		usage_decide(ep, USAGE_UNKNOWN, "its namespace %s: %s", path, strerror(-fd));
 }
 
+/* A host without a battery may start with an earlier time.  Results of engines have no boot's ID. */
+static bool usage_is_of_earlier_boot(const struct cache_entry *entry, const struct lease_host *host)
+{
+	const char *boot = json_text(entry->heddle, "boot");
+	struct timespec up = { 0 };
+
+	if (*boot && *host->boot && strcmp(boot, host->boot) != 0)
+		return true;
+	(void)clock_gettime(CLOCK_BOOTTIME, &up);
+
+	return cache_entry_attached(entry) < time(NULL) - up.tv_sec;
+}
+
 static void usage_judge(struct usage *u, const struct command_env *env)
 {
 	AUTO_FREE char *path = xasprintf("%s/results", env->cache_dir);
 	const bool has_results = access(path, X_OK) == 0;
-	struct timespec up = { 0 };
-	time_t boot;
+	struct lease_host host;
 
-	(void)clock_gettime(CLOCK_BOOTTIME, &up);
-	boot = time(NULL) - up.tv_sec;
-
+	lease_host_read(&host);
 	for (size_t i = 0; i < u->n; i++) {
 		struct usage_endpoint *ep = u->v[i];
 
@@ -848,7 +858,7 @@ static void usage_judge(struct usage *u, const struct command_env *env)
 			usage_decide(ep, USAGE_GONE,
 				     "no result is cached for it, and no interface has its mark");
 		ep->past = ep->state == USAGE_GONE &&
-			   (ep->stale || (ep->entry && cache_entry_attached(ep->entry) < boot));
+			   (ep->stale || (ep->entry && usage_is_of_earlier_boot(ep->entry, &host)));
 	}
 }
 

@@ -252,6 +252,6 @@ nothing_is_listed_twice() { [[ -z $(on_machine a heddle ps --format '{{.Name}}' 
 		"$event"
 		start
 		wait_for answers
-		wait_for nothing_is_listed_twice
+		wait_for nothing_is_listed_twice || { on_machine a heddle ps --wide; return 1; }
 	done
 }

@@ -168,6 +168,19 @@ own_ps() {
 	[[ $out == *"removed result n-c1-eth0"* ]] || fail "gc"
 }
 
+@test "a container of an earlier boot is not listed, also without its lease and with a clock that was set back" {
+	heddle network create --subnet 10.61.0.0/24 n
+	attach --network n
+	kill_container c1
+	rm "$CACHE_DIR/networks/n/10.61.0.2"
+	heddle ps --network n --format '{{.ID}} {{.Status}}'
+	[[ $out == 'c1 gone' ]] || fail "of this boot"
+	jq '.heddle.boot = "00000000-0000-4000-8000-000000000000"' "$CACHE_DIR/results/n-c1-eth0" >"$BATS_TEST_TMPDIR/entry"
+	cp "$BATS_TEST_TMPDIR/entry" "$CACHE_DIR/results/n-c1-eth0"
+	heddle ps --network n --quiet
+	assert_silent
+}
+
 @test "results and leases that were deleted: addresses are read in the container" {
 	heddle network create --subnet 10.61.0.0/24 n
 	heddle network create --subnet 10.63.0.0/24 o

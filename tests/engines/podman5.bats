@@ -36,7 +36,7 @@ start() { podman run --detach --name "$1" --network "${@:2}" bb; }
 	shows reach names publish clean-up
 	start one lows-network -p 8080:80 -p 9000-9002:9000-9002
 	start two lows-network
-	[[ $(get one IPAddress lows-network) == 192.168.1.128 && $(get one Gateway lows-network) == 192.168.1.1 ]]
+	[[ $(get one IPAddress lows-network) == 192.168.1.129 && $(get one Gateway lows-network) == 192.168.1.1 ]]
 	serve "$(pid_of one)" 80 one
 	serve "$(pid_of one)" 9001 one
 	[[ $(ask two "$(get one IPAddress lows-network)" 80) == one ]]

@@ -43,13 +43,16 @@ start() { alice_podman run --detach --name "$1" --network "${@:2}" bb; }
 }
 
 @test "published ports: the server sees the client's own address, from the LAN and from the host" {
+	local own
 	start one web -p 8080:80 -p 127.0.0.1:8081:80
 	serve "$(pid_of one)" 80 "\$SOCAT_PEERADDR"
 	# Until heddle-users has seen that Podman listens, Podman passes connections on.
 	wait_until sees '*cb00:7102*' on_host ip netns exec outside busybox nc -w 5 203.0.113.1 8080 # 203.0.113.2
 	sees '*cb00:7101*' on_host busybox nc -w 5 203.0.113.1 8080
 	sees '*2001:*db8*:*2]*' on_host ip netns exec outside busybox nc -w 5 2001:db8::1 8080
-	sees '*0a5a:0001*' on_host busybox nc -w 5 127.0.0.1 8081 # the host's on that network: 10.90.0.1
+	# A client at 127.0.0.1 is Podman's, which asks from the container's own address.
+	own=$(get one IPAddress web)
+	sees "*0a5a:$(printf %04x "${own##*.}")*" on_host busybox nc -w 5 127.0.0.1 8081
 	alice_podman restart --time 0 one
 	serve "$(pid_of one)" 80 "\$SOCAT_PEERADDR"
 	wait_until sees '*cb00:7102*' on_host ip netns exec outside busybox nc -w 5 203.0.113.1 8080

@@ -140,6 +140,7 @@ static int ipam_request_address(const struct driver *d, const json_t *rq, json_t
 {
 	const char *type = driver_text(json_object_get(rq, "Options"), "RequestAddressType");
 	const char *wanted = driver_text(rq, "Address");
+	const bool is_gateway = strcmp(type, GATEWAY) == 0;
 	AUTO(store_clear) struct store store = { 0 };
 	const struct network *net;
 	struct ip_net pool, at = { 0 };
@@ -152,7 +153,20 @@ static int ipam_request_address(const struct driver *d, const json_t *rq, json_t
 		return r;
 	at.len = pool.len;
 	net = ipam_find(&store, &pool);
-	if (strcmp(type, GATEWAY) == 0 || !net) {
+	/* A container may start before its new network has a name, and so a file. */
+	if (!net && !is_gateway) {
+		driver_wait_for_names(d);
+		store_clear(&store);
+		if ((r = store_load(d->env, NULL, &store, e)) < 0)
+			return r;
+		net = ipam_find(&store, &pool);
+	}
+	if (!net && !is_gateway && !*wanted)
+		return err_say(e, ENOENT,
+			       "no network of heddle has the subnet %s: remove Docker's network, "
+			       "and create it again",
+			       ip_net_str(&pool, text));
+	if (is_gateway || !net) {
 		/* No container gets a gateway's address, nor those of --aux-address. */
 		if (!*wanted)
 			at.addr = ip_net_first_host(&pool);

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""answers - ask netd's Docker driver as dockerd does, and take the time of each answer
+"""answers - ask heddle-docker as dockerd does, and take the time of each answer
 
 	answers.py SOCKET CONTAINERS JOBS SUBNET [NETWORK]
 

@@ -47,7 +47,7 @@ class Shell:
     """bash on a host, whose directory, variables and jobs last from one command to the next"""
 
     def __init__(self, pid):
-        enter = ["nsenter", "--target", pid, "--mount", "--net", "--pid", "--ipc", "--uts", "--cgroup"]
+        enter = ["nsenter", "--target", pid, "--mount", "--net", "--pid", "--ipc", "--uts", "--time", "--cgroup"]
         home = os.environ.get("TYPIST_DIR", "/")
         path = os.environ.get("TYPIST_PATH", "/usr/sbin:/usr/bin:/sbin:/bin")
         self.bash = subprocess.Popen(

@@ -91,7 +91,7 @@ void routes_free(struct routes *s); /* NULL is none */
  */
 int health_open(const struct node *node, struct metrics *m, struct health **ret, struct err *e);
 /* The agent ends: say so, for some seconds at most.  Runs the loop. */
-void health_end(struct health *h);
+void health_tell_end(struct health *h);
 /* NULL is none. */
 void health_close(struct health *h);
 

@@ -121,7 +121,7 @@ static void health_on_timer(struct ev_loop *loop, ev_timer *t, int)
 		health_tell(h, "False", "HeddleIsUp", "heddle's pod serves this node");
 }
 
-void health_end(struct health *h)
+void health_tell_end(struct health *h)
 {
 	h->ends = true;
 	health_tell(h, "True", "HeddleHasStopped", "heddle's pod has ended on this node");

@@ -142,7 +142,7 @@ static int kubernetes_run_loop(struct node *node, struct err *e)
 		ev_signal_start(node->loop, &term);
 		ev_signal_start(node->loop, &interrupt);
 		ev_run(node->loop, 0);
-		health_end(health);
+		health_tell_end(health);
 	}
 	health_close(health);
 	agent_free(agent);

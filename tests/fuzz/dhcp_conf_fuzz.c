@@ -9,9 +9,7 @@
 #define main dhcp_main
 #include "plugins/dhcp.c" /* NOLINT(bugprone-suspicious-include) */
 #undef main
-#define keeper_run keeper_run_fuzzed
 #include "plugins/dhcp/keeper.c" /* NOLINT(bugprone-suspicious-include) */
-#undef keeper_run
 
 #include "tests/fuzz/fuzz.h"
 

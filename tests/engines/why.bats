@@ -79,7 +79,7 @@ of_docker() {
 	db=$(docker_ip a db back)
 	of_docker 1 'no program of db listens on port 80' shop db:80
 	of_docker 1 'port 8080 of this host leads to db, and no program of db listens on port 80' outside 10.99.0.1:8080
-	in_docker a db socat TCP-LISTEN:80,fork,reuseaddr EXEC:cat 3>&- &
+	in_docker a db setpriv --pdeathsig KILL socat TCP-LISTEN:80,fork,reuseaddr EXEC:cat 3>&- &
 	STARTED+=($!)
 	wait_for of_docker 0 "It connects: shop → db ($db)" shop db:80
 	of_docker 0 'It connects: a machine outside → ' outside 10.99.0.1:8080

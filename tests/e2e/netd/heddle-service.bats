@@ -254,16 +254,16 @@ has_line() {
 	address=$(vip b)
 	for c in "a one" "b two"; do
 		# shellcheck disable=SC2086 # two words
-		in_container $c socat TCP-LISTEN:81,fork,reuseaddr EXEC:cat >/dev/null 2>&1 3>&- &
+		in_container $c setpriv --pdeathsig KILL socat TCP-LISTEN:81,fork,reuseaddr EXEC:cat >/dev/null 2>&1 3>&- &
 		NETD_PIDS["echo $c"]=$!
 		# shellcheck disable=SC2086
 		wait_for echoes $c
 	done
-	in_container b client socat PIPE "TCP:$address:81" >/dev/null 2>&1 3>&- &
+	in_container b client setpriv --pdeathsig KILL socat PIPE "TCP:$address:81" >/dev/null 2>&1 3>&- &
 	NETD_PIDS["client"]=$!
 	linked() { heddle b links --format '{{.Client}} {{.ServerAddress}} {{.Status}}' | grep -qx "client $address open"; }
 	wait_for linked
-	heddle b map >"$url" 2>/dev/null 3>&- &
+	on_host b setpriv --pdeathsig KILL "$HEDDLE" --cni-plugin-path "$PLUGINS" map >"$url" 2>/dev/null 3>&- &
 	NETD_PIDS["map"]=$!
 	wait_for test -s "$url"
 	# The browser ends with the driver.

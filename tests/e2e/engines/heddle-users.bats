@@ -371,8 +371,13 @@ asks() { [[ $("${@:3}" busybox nc -w 10 "$1" 8080 </dev/null) == *"$2"* ]]; }
 }
 
 @test "what the first release stored of a container that has ended" {
-	on_host install -D -m 600 "$TOP_DIR/tests/stored/user-1.json" /var/lib/cni/results/web-u2001_one-eth0
+	local result=/var/lib/cni/results/web-u2001_one-eth0
+	jq -c --arg boot "$(</proc/sys/kernel/random/boot_id)" '.heddle.boot = $boot' "$TOP_DIR/tests/stored/user-1.json" >"$DIR/this-boot"
+	on_host install -D -m 600 "$DIR/this-boot" "$result"
 	[[ $(host_heddle ps --format '{{.Name}} {{.Addresses}} {{.Status}}') == 'one.alice.users 10.90.0.2/24 gone' ]]
+	# As it was stored, it is of an earlier boot.
+	on_host install -m 600 "$TOP_DIR/tests/stored/user-1.json" "$result"
+	[[ -z $(host_heddle ps --quiet) ]]
 	run -1 as alice users.py "$(request detach id nobody)"	# starts heddle-users, if need be
 	start one
 	attach one

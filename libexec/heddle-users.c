@@ -85,17 +85,6 @@ static int heddle_users_take_fd(int fd, int *ret, struct err *e)
 	return 0;
 }
 
-/*
- * The same without a descriptor: the kernel alone closes it, which no file system draws out.  A
- * caller whose packet stays hears of that before it hears the answer.
- */
-static void heddle_users_drop(int fd)
-{
-	char byte;
-
-	(void)recv(fd, &byte, sizeof(byte), MSG_DONTWAIT);
-}
-
 /* {"result": …}, or {"error": …} for a NULL.  A caller that has gone gets none. */
 static void heddle_users_answer(int fd, json_t *result, const struct err *error)
 {
@@ -122,10 +111,14 @@ static int heddle_users_serve(const struct command_env *env, int fd, const struc
 	static struct request rq;
 	int netns = -1, r = request_take(fd, &rq, e);
 
+	/*
+	 * Other packets are dropped: the kernel alone closes their descriptors, which no file system
+	 * draws out.  A caller whose packet stays hears of that before it hears the answer.
+	 */
 	if (r == 0 && rq.method == REQUEST_ATTACH)
 		r = heddle_users_take_fd(fd, &netns, e);
 	else
-		heddle_users_drop(fd);
+		(void)recv(fd, &(char){ 0 }, 1, MSG_DONTWAIT);
 	if (r < 0)
 		return r;
 	switch (rq.method) {

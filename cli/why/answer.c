@@ -17,6 +17,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/base/text.h"
 #include "lib/cni/netd.h"
 #include "lib/cni/attached.h"
 #include "lib/firewall/publish.h"
@@ -198,7 +199,6 @@ bool program_step(struct why *w)
 	const char *name = w->server.name;
 	struct program_ports p;
 	char others[80] = "", lead[200] = "";
-	size_t len = 0;
 	uint16_t behind;
 
 	if (!w->port && w->server.netns >= 0 &&
@@ -216,9 +216,8 @@ bool program_step(struct why *w)
 	if (w->published)
 		snprintf(lead, sizeof(lead), "port %u of this host leads to %s, and ", w->port,
 			 name);
-	for (size_t i = 0; i < p.n_others && len + 8 < sizeof(others); i++)
-		len += (size_t)snprintf(others + len, sizeof(others) - len, "%s%u",
-					i > 0 ? ", " : "", p.others[i]);
+	for (size_t i = 0; i < p.n_others && strlen(others) + 8 < sizeof(others); i++)
+		text_append(others, sizeof(others), ", ", "%u", p.others[i]);
 	/* 127.0.0.1 within a container is no other place. */
 	if (netns_same(w->client.netns, w->server.netns) && ip_is_loopback(&w->led_ip))
 		return why_is(w, CAUSE_LOCALHOST, cause_number(w->led_port));

@@ -120,10 +120,36 @@ void proc_finish(struct proc *p, struct proc_end *ret)
 	ret->sample.rss_kb = (double)usage.ru_maxrss;
 }
 
+/* Return: a child that will end, or 0.  heddle-ports stays as long as a port is published. */
+static pid_t proc_find_orphan(void)
+{
+	FILE *children = fopen("/proc/thread-self/children", "re");
+	pid_t pid, found = 0;
+
+	if (!children)
+		die("open /proc/thread-self/children");
+	while (!found && fscanf(children, "%d", &pid) == 1) {
+		char path[64], name[32] = "";
+		FILE *comm;
+
+		format(path, sizeof(path), "/proc/%d/comm", pid);
+		comm = fopen(path, "re");
+		if (!comm || !fgets(name, sizeof(name), comm) ||
+		    strcmp(name, "heddle-ports\n") != 0)
+			found = pid;
+		if (comm)
+			fclose(comm);
+	}
+	fclose(children);
+
+	return found;
+}
+
 void proc_wait_orphans(void)
 {
-	while (wait(NULL) > 0)
+	for (pid_t pid; (pid = proc_find_orphan());)
+		if (waitpid(pid, NULL, 0) < 0)
+			die("wait for what a plugin left behind");
+	while (waitpid(-1, NULL, WNOHANG) > 0)
 		;
-	if (errno != ECHILD)
-		die("wait for what a plugin left behind");
 }

@@ -251,7 +251,8 @@ while True: print("from", s.recv(100).decode(), flush=True)' >"$1" 3>&- 4>&- &
 	on_host test -e /var/lib/cni/results/.heddle.lock || on_host sh -c 'mkdir -p /var/lib/cni/results; : >/var/lib/cni/results/.heddle.lock'
 	lock_all
 	as alice users.py "$(request attach network web id x)" "/proc/$pid/ns/net" >"$BATS_TEST_TMPDIR/answer" &
-	waits() { grep -q -- '-> OFDLCK' /proc/locks; }
+	# /proc/locks has the locks of other tests, too.
+	waits() { grep -q -- "-> OFDLCK.* $(on_host stat --printf '%Hd %Ld %i' /var/lib/cni/results/.heddle.lock | xargs printf %02x:%02x:%s) " /proc/locks; }
 	wait_for waits
 	kill "$main"
 	kill "$LOCKER"
@@ -263,18 +264,29 @@ while True: print("from", s.recv(100).decode(), flush=True)' >"$1" 3>&- 4>&- &
 }
 
 @test "slowness: heddle repair mends root's containers while a user's is being changed" {
-	local one byte
+	local one of_alice of_zz
+	byte_of() {
+		on_host strace -e trace=fcntl env CNI_PATH="$DIR/cni" "$DIR/bin/heddle" check "$1" 2>&1 |
+			sed -n 's/.*F_OFD_SETLK.*l_start=\([0-9]*\), l_len=1}.*/\1/p'
+	}
 	on web one alice one
-	root_has zz # its record is behind alice's
-	byte=$(on_host strace -f -e trace=fcntl env CNI_PATH="$DIR/cni" "$DIR/bin/heddle" repair one.alice.users 2>&1 |
-		sed -n 's/.*F_OFD_SETLK.*l_start=\([0-9]*\), l_len=1}.*/\1/p' | head -n 1)
-	lock_all "$byte"
+	root_has zz # the records of both are behind alice's
+	root_has zzz
+	lock_all "$(byte_of one.alice.users)"
+	of_alice=$LOCKER
+	lock_all "$(byte_of zz)"
+	of_zz=$LOCKER
 	on_host nft flush ruleset
-	run ! host_heddle check zz
+	run ! host_heddle check zzz
 	host_heddle repair 3>&- 4>&- &
 	PIDS+=" $!"
+	wait_for host_heddle check zzz
+	# zz was busy, too, when its turn came.
+	kill "$of_zz"
 	wait_for host_heddle check zz
-	kill "$LOCKER"
+	kill "$of_alice"
+	wait "$!"
+	host_heddle check one.alice.users
 }
 
 @test "slowness: heddle why reads no pipe that a container has as its /etc/hosts" {

@@ -10,7 +10,6 @@
 #define ENGINES_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 struct command_env;
 struct err;
@@ -20,12 +19,6 @@ void engines_add(const struct command_env *env, const struct network *net);
 
 /* @names: of networks that are gone, an array of texts */
 void engines_remove(const struct command_env *env, const json_t *names);
-
-/* Whether heddle itself asks dockerd to remove its entry @id, so that the network has to stay. */
-bool engines_keep_network(const struct command_env *env, const char *id);
-
-/* Whether heddle-docker knows an entry of Docker's by @name: it has a link ID -> NAME[/ports]. */
-bool engines_had_entry(const struct command_env *env, const char *name);
 
 /* For an engine that was started later: all networks.  Return: 0, or as store_load(). */
 int engines_sync(const struct command_env *env, struct err *e);

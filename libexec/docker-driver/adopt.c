@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "cli/attachments/chain.h"
+#include "cli/networks/docker-ids.h"
 #include "cli/networks/engines.h"
 #include "cli/networks/new.h"
 #include "cli/print/command.h"
@@ -73,8 +74,8 @@ static int adopt_network(const struct driver *d, const char *id, const json_t *o
 	int r = -EEXIST;
 
 	if (*shared)
-		return driver_remember(d, id, shared, json_is_true(json_object_get(old, "ports")),
-				       e);
+		return docker_ids_write(d->env, id, shared,
+					json_is_true(json_object_get(old, "ports")), e);
 	for (size_t i = 0; r == -EEXIST && i < ARRAY_SIZE(names); i++) {
 		AUTO(network_new_clear) struct network_new n = { .force = false };
 
@@ -83,7 +84,7 @@ static int adopt_network(const struct driver *d, const char *id, const json_t *o
 		adopt_describe(old, names[i], &n);
 		r = network_new_add(d->env, &n, e);
 		if (r == 0)
-			r = driver_remember(d, id, names[i], false, e);
+			r = docker_ids_write(d->env, id, names[i], false, e);
 		if (r == 0)
 			engines_add_podman(d->env, &n.net);
 	}
@@ -95,11 +96,9 @@ static int adopt_network(const struct driver *d, const char *id, const json_t *o
 
 static bool adopt_is_done(const struct driver *d, const json_t *records)
 {
-	AUTO_FREE char *path = xasprintf("%s/docker/" DONE, d->env->state_dir);
-	char done[32] = "";
+	AUTO_FREE char *done = docker_ids_read(d->env, DONE, NULL);
 
-	return readlink(path, done, sizeof(done) - 1) > 0 &&
-	       strcmp(done, driver_text(records, "number")) == 0;
+	return done && strcmp(done, driver_text(records, "number")) == 0;
 }
 
 static void adopt_say(const char *what, const char *id, const struct err *e)
@@ -131,13 +130,13 @@ bool driver_adopt(const struct driver *d, bool ask)
 		AUTO_FREE char *subnet = xstrdup(driver_text(doc, "net"));
 
 		subnet[strcspn(subnet, "/")] = '_';
-		if (driver_remember(d, id, subnet, false, &e) < 0)
+		if (docker_ids_write(d->env, id, subnet, false, &e) < 0)
 			adopt_say("subnet", subnet, &e);
 	}
 	json_object_foreach((json_t *)(uintptr_t)endpoints, id, doc)
 		if (driver_adopt_endpoint(d, id, doc, ask, &e) < 0)
 			adopt_say("endpoint", id, &e);
-	(void)driver_remember(d, DONE, driver_text(records, "number"), false, NULL);
+	(void)docker_ids_write(d->env, DONE, driver_text(records, "number"), false, NULL);
 
 	return true;
 }

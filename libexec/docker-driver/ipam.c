@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "cli/networks/new.h"
+#include "cli/networks/docker-ids.h"
 #include "cli/print/command.h"
 #include "ipam/hold.h"
 #include "lib/base/cleanup.h"
@@ -42,16 +43,18 @@ static const struct network *ipam_find(const struct store *s, const struct ip_ne
 static int ipam_read_pool(const struct driver *d, const json_t *rq, struct ip_net *ret)
 {
 	const char *id = driver_text(rq, "PoolID");
-	AUTO_FREE char *path = xasprintf("%s/docker/%s", d->env->state_dir, id);
-	char subnet[IP_NET_STRLEN + 1] = "", *c;
+	AUTO_FREE char *subnet = NULL;
+	char *c;
 
 	if (strchr(id, '/'))
 		return ip_net_parse(id, ret);
-	if (readlink(path, subnet, sizeof(subnet) - 1) <= 0) {
+	subnet = docker_ids_read(d->env, id, NULL);
+	if (!subnet) {
 		(void)driver_adopt(d, false);
-		if (readlink(path, subnet, sizeof(subnet) - 1) <= 0)
-			return -ENOENT;
+		subnet = docker_ids_read(d->env, id, NULL);
 	}
+	if (!subnet)
+		return -ENOENT;
 	c = strchr(subnet, '_');
 	if (c)
 		*c = '/';
@@ -155,7 +158,7 @@ static int ipam_request_address(const struct driver *d, const json_t *rq, json_t
 	net = ipam_find(&store, &pool);
 	/* A container may start before its new network has a name, and so a file. */
 	if (!net && !is_gateway) {
-		driver_wait_for_names(d);
+		docker_ids_await(d->env);
 		store_clear(&store);
 		if ((r = store_load(d->env, NULL, &store, e)) < 0)
 			return r;
@@ -200,11 +203,7 @@ static int ipam_release_address(const struct driver *d, const json_t *rq, json_t
 /* A pool is no more than its network; only a handed-over one has a link. */
 static int ipam_release_pool(const struct driver *d, const json_t *rq, json_t **, struct err *)
 {
-	const char *id = driver_text(rq, "PoolID");
-	AUTO_FREE char *path = xasprintf("%s/docker/%s", d->env->state_dir, id);
-
-	if (!strchr(id, '/'))
-		(void)unlink(path);
+	docker_ids_forget(d->env, driver_text(rq, "PoolID"));
 
 	return 0;
 }

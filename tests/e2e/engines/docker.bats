@@ -56,6 +56,23 @@ driver_network() {
 	nothing_is_left a
 }
 
+@test "the driver: files of a killed process stay only until Docker removes its entry" {
+	local ids=/var/lib/heddle/docker
+	host_start a
+	driver_start a
+	heddle a network create --subnet 10.5.0.0/24 web
+	driver_network a web
+	# n1 was being removed, and n2 had no name yet.
+	on_host a sh -c "cd $ids && : >n1.keep && ln -s '?' n2 && touch -h -d '1 hour ago' n2"
+	[[ $(plugin a NetworkDriver.CreateEndpoint '{"NetworkID": "n2", "EndpointID": "e1", "Interface": {"Address": "10.6.0.2/24"}}' |
+		jq -r .Err) == *'network n2: remove it by docker network rm'* ]]
+	[[ $(plugin a NetworkDriver.DeleteNetwork '{"NetworkID": "n2"}') == '{}' ]]
+	[[ $(plugin a NetworkDriver.DeleteNetwork '{"NetworkID": "n1"}') == '{}' ]]
+	[[ -z $(on_host a ls "$ids") ]]
+	heddle a network rm web
+	nothing_is_left a
+}
+
 @test "the driver: a connection that dockerd keeps ends with it" {
 	local driver end
 	host_start a

@@ -87,7 +87,7 @@ which listens at port 5300; port 53 of all other addresses of the host is not to
 such program, as for an ordinary user, two nftables rules do this for IPv4. The plugin *heddle-firewall*(8) opens the chain INPUT of
 iptables, also that of ufw, for these questions. Another firewall that drops packets of containers to the host has to accept UDP and TCP
 to port 53, and without BPF to port 5300. *heddle doctor* asks from a container of each network. If another program has port 5300 of all
-addresses first, the server does not start, and the error names the port: give that program an address or another port.
+addresses first, the server takes any free port. Without BPF it then does not start: give that program an address or another port.
 
 The result has the server three times. Alpine's libc asks three servers of _resolv.conf_ at once, and the first answer counts; Podman 4
 writes the host's servers behind those of the result, and one of them could say that a container's name does not exist. With

@@ -266,6 +266,7 @@ traced() {
 	in_ns host nft flush ruleset
 	names_teardown
 	wait_for 30 no_names_server
+	in_ns host sysctl -qw net.ipv4.ip_local_port_range='5300 5300' # no other port is free
 	background host busybox nc -l -p 5300
 	local stranger=$!
 	wait_for 30 is_listening

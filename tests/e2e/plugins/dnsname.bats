@@ -111,6 +111,20 @@ OTHER='.name = "other" | if .type == "bridge" then .bridge = "other0" | .ipam.ra
 	wait_for 30 no_names_server
 }
 
+@test "a program that has port 5300 first keeps no container from its names" {
+	background host socat -u UDP4-RECV:5300 "CREATE:$BATS_TEST_TMPDIR/heard"
+	background host socat -u TCP4-LISTEN:5300 "CREATE:$BATS_TEST_TMPDIR/heard"
+	both_listen() { (($(in_ns host ss -Hltun 'sport = 5300' | wc -l) == 2)); }
+	wait_for 30 both_listen
+	join web
+	join db
+	ask <<-END
+		web db A: NOERROR DB
+		db web A tcp: NOERROR WEB
+	END
+	[[ ! -s $BATS_TEST_TMPDIR/heard ]] || fail "the program has got a question"
+}
+
 # ask_during NETNS COUNT: questions in the background, from a container whose libc does not ask twice,
 # until the file "enough" exists
 ask_during() {

@@ -165,7 +165,7 @@ rename() {
 
 one_server_runs() { [[ $(names_pids | wc -w) == 1 ]]; }
 
-@test "one server runs on a host, ends with the last name, and does not share its port" {
+@test "one server runs on a host, ends with the last name, and without BPF needs its port" {
 	capture on_host "$PLUGINS/heddle-names"
 	assert_silent
 	# The process that was started just now may not have ended, or not have its own name yet.
@@ -184,7 +184,8 @@ one_server_runs() { [[ $(names_pids | wc -w) == 1 ]]; }
 
 	background host socat -u UDP-RECV:5300,bind=169.254.53.53 OPEN:/dev/null
 	wait_for 30 port_is_taken
-	capture on_host "$PLUGINS/heddle-names"
+	# Without BPF.
+	capture on_host setpriv --bounding-set -bpf,-sys_admin "$PLUGINS/heddle-names"
 	((status == 1)) && [[ $errout == *'169.254.53.53 port 5300: Address already in use'* ]] || fail "it should say so"
 }
 no_names_process() { [[ -z $(names_pids)$(names_pids names-keeper) ]]; }

@@ -7,6 +7,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/base/text.h"
+
 static void err_set(struct err *e, int sys, int cni, const char *fmt, va_list ap)
 {
 	e->sys = sys;
@@ -106,18 +108,12 @@ int err_wrap(struct err *e, int r, const char *fmt, ...)
 void err_detail(struct err *e, const char *fmt, ...)
 {
 	va_list ap;
-	size_t len;
 
 	if (!e)
 		return;
 
-	len = strlen(e->details);
-	if (len > 0 && len + 3 < sizeof(e->details)) {
-		memcpy(e->details + len, "; ", 3);
-		len += 2;
-	}
 	va_start(ap, fmt);
-	vsnprintf(e->details + len, sizeof(e->details) - len, fmt, ap);
+	text_vappend(e->details, sizeof(e->details), "; ", fmt, ap);
 	va_end(ap);
 }
 

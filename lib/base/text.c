@@ -248,15 +248,21 @@ int boolean_parse(const char *text)
 	return -EINVAL;
 }
 
-void text_append(char *buf, size_t size, const char *between, const char *fmt, ...)
+void text_vappend(char *buf, size_t size, const char *between, const char *fmt, va_list ap)
 {
 	size_t used = strlen(buf);
-	va_list ap;
 
 	while (*buf && *between && used + 1 < size)
 		buf[used++] = *between++;
-	va_start(ap, fmt);
 	vsnprintf(buf + used, size - used, fmt, ap);
+}
+
+void text_append(char *buf, size_t size, const char *between, const char *fmt, ...)
+{
+	va_list ap;
+
+	va_start(ap, fmt);
+	text_vappend(buf, size, between, fmt, ap);
 	va_end(ap);
 }
 

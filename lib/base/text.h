@@ -11,6 +11,7 @@
 #ifndef TEXT_H
 #define TEXT_H
 
+#include <stdarg.h>
 #include <stdbool.h>
 #include <stddef.h>
 
@@ -73,6 +74,8 @@ int boolean_parse(const char *text);
  */
 __attribute__((format(printf, 4, 5))) void text_append(char *buf, size_t size, const char *between,
 						       const char *fmt, ...);
+__attribute__((format(printf, 4, 0))) void text_vappend(char *buf, size_t size, const char *between,
+							const char *fmt, va_list ap);
 
 /* ---- which of several words was meant ------------------------------------------------------- */
 

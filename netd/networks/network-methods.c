@@ -11,6 +11,7 @@
 #include "lib/base/ip-json.h"
 #include "lib/base/mac.h"
 #include "lib/base/memory.h"
+#include "lib/base/text.h"
 #include "lib/network/meta.h"
 #include "lib/network/subnets.h"
 #include "netd/cluster/spaces.h"
@@ -292,17 +293,12 @@ struct removal_list {
 __attribute__((format(printf, 2, 3))) static void network_removal_add(struct removal_list *l,
 								      const char *fmt, ...)
 {
-	size_t used = strlen(l->text);
 	va_list args;
 
 	if (l->n++ >= REMOVAL_LISTED)
 		return;
-	if (used > 0)
-		used += (size_t)snprintf(l->text + used, sizeof(l->text) - used, ", ");
-	if (used >= sizeof(l->text))
-		return;
 	va_start(args, fmt);
-	(void)vsnprintf(l->text + used, sizeof(l->text) - used, fmt, args);
+	text_vappend(l->text, sizeof(l->text), ", ", fmt, args);
 	va_end(args);
 }
 

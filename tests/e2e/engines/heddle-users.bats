@@ -91,7 +91,7 @@ ip_of() { inside "$1" ip -json -4 address show dev "${2:-eth0}" | jq -r '.[].add
 	kill -KILL "$(pid_of one)"
 	wait_for 60 has_left one.alice.users
 	inside two ping -c 1 -W 10 10.90.0.1
-	kill "$(cat "$DIR/helper.pid")"
+	helper_stop
 	kill -KILL "$(pid_of two)"
 	helper_start
 	# The first request starts it.
@@ -184,7 +184,7 @@ ip_of() { inside "$1" ip -json -4 address show dev "${2:-eth0}" | jq -r '.[].add
 	wait_for 60 has_left db.alice.users
 	kill "$pid"
 	wait_for on_host sh -c '! pgrep --uid alice dockerd'
-	on_host umount /dev/net/tun
+	wait_for on_host umount /dev/net/tun # slirp4netns has it open, and ends after dockerd
 }
 
 @test "names: containers of Podman 4 find each other, and heddle attach knows their names" {
@@ -309,7 +309,7 @@ asks() { [[ $("${@:3}" busybox nc -w 10 "$1" 8080 </dev/null) == *"$2"* ]]; }
 @test "published ports: the server sees the client's own address, as long as the user listens there" {
 	local net call pid program
 	# As rootlessport does for `podman run -p`.
-	listens_as() { served as "$1" -- TCP4-LISTEN:8080,fork SYSTEM:'echo passed on' && program=$SERVER; }
+	listens_as() { served as "$1" -- TCP4-LISTEN:8080,fork,reuseaddr SYSTEM:'echo passed on' && program=$SERVER; }
 	lan_up
 	net=$(jq -nc '{name: "pweb", id: "1", driver: "heddle", dns_enabled: true, options: {network: "web"}}' | driver create)
 	start one
@@ -321,7 +321,7 @@ asks() { [[ $("${@:3}" busybox nc -w 10 "$1" 8080 </dev/null) == *"$2"* ]]; }
 	# Another user listens: the port is not the container's.
 	listens_as bob
 	wait_for asks 192.168.77.1 'passed on' on_host ip netns exec lan
-	kill -KILL "$program"
+	server_end "$program" 8080
 	listens_as alice
 	wait_for asks 192.168.77.1 'from 192.168.77.9' on_host ip netns exec lan
 	asks 192.168.77.1 'from 192.168.77.1' on_host
@@ -331,7 +331,7 @@ asks() { [[ $("${@:3}" busybox nc -w 10 "$1" 8080 </dev/null) == *"$2"* ]]; }
 	host_heddle repair
 	asks 192.168.77.1 'from 192.168.77.9' on_host ip netns exec lan
 	# It ends, and another program takes the port.
-	kill -KILL "$program"
+	server_end "$program" 8080
 	listens_as bob
 	wait_for asks 192.168.77.1 'passed on' on_host ip netns exec lan
 	driver teardown "/proc/$pid/ns/net" <<<"$call"
@@ -372,13 +372,16 @@ asks() { [[ $("${@:3}" busybox nc -w 10 "$1" 8080 </dev/null) == *"$2"* ]]; }
 
 @test "what the first release stored of a container that has ended" {
 	local result=/var/lib/cni/results/web-u2001_one-eth0
+	# It would remove the record when it hears of the end of an earlier test's namespace.
+	helper_stop
+	helper_start
 	jq -c --arg boot "$(</proc/sys/kernel/random/boot_id)" '.heddle.boot = $boot' "$TOP_DIR/tests/stored/user-1.json" >"$DIR/this-boot"
 	on_host install -D -m 600 "$DIR/this-boot" "$result"
 	[[ $(host_heddle ps --format '{{.Name}} {{.Addresses}} {{.Status}}') == 'one.alice.users 10.90.0.2/24 gone' ]]
 	# As it was stored, it is of an earlier boot.
 	on_host install -m 600 "$TOP_DIR/tests/stored/user-1.json" "$result"
 	[[ -z $(host_heddle ps --quiet) ]]
-	run -1 as alice users.py "$(request detach id nobody)"	# starts heddle-users, if need be
+	run -1 as alice users.py "$(request detach id nobody)"	# starts heddle-users
 	start one
 	attach one
 	[[ $(host_heddle ps --format '{{.Name}} {{.Status}}') == 'one.alice.users alive' ]]

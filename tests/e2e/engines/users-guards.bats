@@ -67,7 +67,7 @@ time.sleep(300)' "$@" 3>&- 4>&-)
 
 	# Another user's program, while alice's container cannot be changed.
 	lock_all
-	kill -KILL "$program"
+	server_end "$program" 8080
 	served as bob -- TCP4-LISTEN:8080,fork,reuseaddr SYSTEM:'echo program of bob'
 	wait_for lan_hears 8080 'program of bob'
 	kill "$LOCKER"
@@ -92,7 +92,7 @@ while True:
 	wait_for test -s "$heard"
 	PIDS+=" $(head -n 1 "$heard")"
 	wait_for grep -q 'container of alice' "$heard"
-	kill -KILL "$SERVER"
+	server_end "$SERVER" 5514
 	served as bob -- UDP4-RECVFROM:5514,fork SYSTEM:'echo program of bob'
 	wait_for grep -q 'program of bob' "$heard"
 }
@@ -102,16 +102,19 @@ while True:
 	local record=/var/lib/cni/results/web-u2001_one-eth0
 	publishes alice one 8080
 	served as alice -- TCP4-LISTEN:8080,fork,reuseaddr SYSTEM:'echo program of alice'
+	# It would move the port at once when it hears of the end of an earlier test's namespace.
+	helper_stop
 	on_host sh -c 'jq -c ".capabilityArgs.portMappings = .heddle.ports" "$0" >/run/record && cp /run/record "$0"' "$record"
 	host_heddle repair
 	on_host nft list map inet heddle port4 | grep 8080
-	kill "$(cat "$DIR/helper.pid")"
 	helper_start
 	run as alice users.py "$(request detach id nobody)"
 	moved() { [[ $(on_host nft list map inet heddle port4) != *8080* ]]; }
 	wait_for moved
 	wait_for lan_hears 8080 'container of alice'
-	run ! on_host grep portMappings "$record"
+	# The record is written after the map.
+	is_rewritten() { run on_host grep portMappings "$record"; ((status == 1)); }
+	wait_for is_rewritten
 }
 
 # inside USER PID COMMAND…: as root of that namespace
@@ -223,20 +226,21 @@ while True: print("from", s.recv(100).decode(), flush=True)' >"$1" 3>&- 4>&- &
 }
 
 @test "slowness: requests that never end leave other users their places" {
-	local user silent main request
+	local user silent main known n=2 # its own two children
 	main=$(cat "$DIR/helper.pid")
+	children_are() { [[ $(pgrep -P "$main" | wc -l) == "$1" ]]; }
 	run as alice users.py "$(request networks)" # starts it
-	request=$(pgrep -P "$main" | sort)
+	wait_for children_are "$n" # a request has its place a little longer than until its answer
 	for user in alice carl dave erin; do
+		known=$(pgrep -P "$main" | sort)
 		read -r silent < <(as "$user" users.py --silent 16)
 		PIDS+=" $silent"
-	done
-	all_wait() { [[ $(pgrep -P "$main" | wc -l) == 66 ]]; }
-	wait_for all_wait
-	# They would be cut after 5 s; a descriptor of some file systems takes for ever to close.
-	for silent in $(comm -13 <(echo "$request") <(pgrep -P "$main" | sort)); do
-		kill -STOP "$silent"
-		PIDS+=" $silent"
+		wait_for children_are $((n += 16))
+		# They would be cut after 5 s; a descriptor of some file systems takes for ever to close.
+		for silent in $(comm -13 <(echo "$known") <(pgrep -P "$main" | sort)); do
+			kill -STOP "$silent"
+			PIDS+=" $silent"
+		done
 	done
 	as bob users.py "$(request networks)"
 	run ! as carl users.py "$(request networks)"

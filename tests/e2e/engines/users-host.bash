@@ -91,8 +91,20 @@ helper_start() {
 	on_host sh -c 'echo $$ >"$0/helper.pid"
 		exec systemd-socket-activate --seqpacket --listen=/var/lib/heddle/users.sock \
 			--setenv=CNI_PATH="$0/cni" "$0/cni/heddle-users"' "$DIR" >>"$DIR/helper.log" 2>&1 3>&- 4>&- &
-	wait_for on_host chmod 666 /var/lib/heddle/users.sock 2>/dev/null
+	wait_for helper_listens
+	on_host chmod 666 /var/lib/heddle/users.sock
 }
+
+# The socket has its file a moment earlier.
+helper_listens() { [[ -n $(on_host ss -Hx state listening src /var/lib/heddle/users.sock) ]]; }
+
+# With its children, one of which may be detaching containers.
+helper_stop() {
+	kill "$(cat "$DIR/helper.pid")"
+	wait_for helper_is_gone
+}
+
+helper_is_gone() { ! helper_listens && ! pgrep --full "$DIR/cni/heddle-users" >/dev/null; }
 
 # bare VARIABLE USER: a process in a namespace of that user's, without an engine
 bare() {
@@ -116,12 +128,25 @@ lan_up() {
 	END
 }
 
-# served COMMAND… -- SOCAT…: socat by that command; its number is in SERVER
+# served COMMAND… -- TYPE:PORT,… ANSWER: socat by that command, which listens when this returns; its number is in SERVER.
+# Without -t it gives an answer half a second from the end of the client's input.
 served() {
-	local by=()
+	local by=() port
 	while [[ $1 != -- ]]; do by+=("$1"); shift; done
-	read -r SERVER < <("${by[@]}" sh -c 'echo $$; exec socat "$@" >/dev/null 2>&1' "$@")
+	read -r SERVER < <("${by[@]}" sh -c 'echo $$; exec socat -t30 "$@" >/dev/null 2>&1' "$@")
 	[[ -n $SERVER ]] && PIDS+=" $SERVER"
+	port=${2#*:}
+	wait_for port_is_taken "$SERVER" "${port%%,*}"
+}
+
+# port_is_taken PID PORT: in the network of that process
+port_is_taken() { [[ -n $(nsenter --target "$1" --net -- ss -Hlntu "sport = :$2") ]]; }
+port_is_free() { ! port_is_taken "$@"; }
+
+# server_end PID PORT: one on the host.  It has its port until it has got a CPU to end on.
+server_end() {
+	kill -KILL "$1"
+	wait_for port_is_free "$ENGINE_HOST" "$2"
 }
 
 # root_has NAME: a container of `ip netns` on the network

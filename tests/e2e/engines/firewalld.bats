@@ -243,6 +243,7 @@ has_source() { [[ $(sources) == 10.55.0.*/32 ]]; }
 	[[ $(zone_cure) == 'firewall-cmd --reload' ]]
 	background host "${HEDDLE_CMD[@]}" repair --watch
 	in_ns host sh -ec "$(zone_cure)"
+	wait_for 30 has_source # the reload has dropped it, and doctor says so until it is repaired
 	! zone_cure || fail "it should be cured"
 	[[ $(firewall-cmd --get-zone-of-interface=hb-+) == heddle ]]
 	wait_for reaches c1 203.0.113.2

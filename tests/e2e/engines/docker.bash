@@ -15,6 +15,9 @@ need_dockerd() {
 
 driver_has_socket() { on_host "$1" test -S /run/docker/plugins/heddle.sock; }
 
+# socket_listens HOST PATH: its file is there a moment earlier
+socket_listens() { [[ -n $(on_host "$1" ss -Hx state listening src "$2") ]]; }
+
 # driver_start HOST: heddle-docker, which its units start elsewhere
 driver_start() {
 	local word
@@ -23,7 +26,7 @@ driver_start() {
 			"$PLUGINS/heddle-docker" $word >>"$BATS_TEST_TMPDIR/driver-$1.log" 2>&1 3>&- 4>&- &
 		disown
 	done
-	wait_for driver_has_socket "$1"
+	wait_for socket_listens "$1" /run/docker/plugins/heddle.sock
 }
 
 # driver_end HOST

@@ -78,7 +78,7 @@ driver_network() {
 	host_start a
 	nsenter --target "${HOST_PIDS[a]}" --mount --net -- setpriv --pdeathsig KILL "$PLUGINS/heddle-docker" /run/driver.sock 3>&- 4>&- &
 	driver=$!
-	wait_for on_host a test -S /run/driver.sock
+	wait_for socket_listens a /run/driver.sock
 	mkfifo "$BATS_TEST_TMPDIR/calls"
 	nsenter --target "${HOST_PIDS[a]}" --mount --net -- setpriv --pdeathsig KILL \
 		timeout 60 socat - UNIX-CONNECT:/run/driver.sock <"$BATS_TEST_TMPDIR/calls" >"$BATS_TEST_TMPDIR/answers" 3>&- 4>&- &

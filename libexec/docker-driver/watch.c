@@ -18,13 +18,14 @@
 #include "cli/print/command.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/file.h"
 #include "lib/base/foreign.h"
 #include "lib/base/memory.h"
 #include "lib/docker/dockerd.h"
 #include "libexec/docker-driver/driver.h"
 
 #define AGAIN_MS 1000
-#define LOOK_MS	 60000 /* for a directory that was not there */
+#define LOOK_MS	 60000 /* for a directory that was made anew */
 
 /* {"event": ["rename", "enable", "destroy"], "type": ["container", "plugin"]} */
 #define EVENTS                                                                                     \
@@ -89,10 +90,12 @@ static void watch_follow(const struct driver *d, int files)
 	watch_name_all(d);
 	for (;;) {
 		adopted = adopted || driver_adopt(d, true);
-		if (networks && engines_sync(d->env, &e) < 0)
-			fprintf(stderr, "%s\n", e.msg);
+		/* First, as a network may come while the others are compared. */
+		(void)file_make_dirs(d->env->conf_dir, 0755);
 		(void)inotify_add_watch(files, d->env->conf_dir,
 					IN_MOVED_TO | IN_CREATE | IN_DELETE);
+		if (networks && engines_sync(d->env, &e) < 0)
+			fprintf(stderr, "%s\n", e.msg);
 		networks = poll(fds, ARRAY_SIZE(fds), adopted ? LOOK_MS : AGAIN_MS) == 0 && adopted;
 		while (read(files, news, sizeof(news)) > 0)
 			networks = true;

@@ -172,3 +172,27 @@ has_subnet() { [[ $(subnet_of a "$1" 2>/dev/null) == "$2 " ]]; }
 	docker a network rm web
 	nothing_is_left a
 }
+
+@test "dockerd: a network that comes while all are compared keeps its entry" {
+	local lock=/var/lib/heddle/docker.lock holder sync create id
+	need_dockerd
+	docker_host a
+	on_host a mkdir -p "${lock%/*}"
+	read -r holder < <(on_host a flock --no-fork "$lock" sh -c 'echo $$; exec setpriv --pdeathsig KILL sleep 300' 3>&- 4>&-)
+	waits() { pgrep --ns "${HOST_PIDS[a]}" --nslist net --full -- "$1" | sed 's/.*/-> FLOCK .* & /' | grep -qf - /proc/locks; }
+	on_host a "$PLUGINS/heddle-docker" --sync 3>&- 4>&- &
+	sync=$!
+	wait_for waits 'heddle-docker --sync'
+	heddle a network create --subnet 10.48.0.0/24 web 3>&- 4>&- &
+	create=$!
+	wait_for heddle a network inspect web
+	# As if that command had got the lock first.
+	id=$(docker a network create -d heddle -o network=web --ipam-driver heddle --ipam-opt network=web \
+		--subnet 10.48.0.0/24 --label heddle.network=web web)
+	kill "$holder"
+	wait "$sync"
+	wait "$create"
+	[[ $(docker a network ls -q --no-trunc -f name=web) == "$id" ]]
+	heddle a network rm web
+	nothing_is_left a
+}

@@ -53,6 +53,8 @@ start_server() {
 start_daemon() {
 	started "$DHCP" daemon -pidfile "$BATS_TEST_TMPDIR/dhcp.pid" -timeout "${TIMEOUT:-10s}" -resendmax 1s -socketpath "$BATS_TEST_TMPDIR/dhcp.sock"
 	wait_for 30 test -S "$BATS_TEST_TMPDIR/dhcp.sock"
+	# Ours writes it last, when it listens.
+	wait_for 30 grep -qsx "$!" "$BATS_TEST_TMPDIR/dhcp.pid"
 }
 
 dhcp_conf() {
@@ -132,7 +134,7 @@ has_port_68() { [[ -n $(in_ns c1 ss -Hlun 'sport = :68') ]]; }
 
 # daemon_again: the next one has the leases of the one that was killed
 daemon_again() {
-	kill -KILL "$(cat "$BATS_TEST_TMPDIR/dhcp.pid")"
+	kill_and_wait "$(cat "$BATS_TEST_TMPDIR/dhcp.pid")"
 	rm "$BATS_TEST_TMPDIR/dhcp.sock"
 	start_daemon
 }
@@ -147,7 +149,7 @@ has_lost_it() {
 	cni ADD bridge "$(dhcp_conf)" c1 c1 eth0
 	assert_ok
 	config=$(with_prev "$(dhcp_conf)")
-	kill -KILL "$(cat "$BATS_TEST_TMPDIR/udhcpd.pid")"
+	kill_and_wait "$(cat "$BATS_TEST_TMPDIR/udhcpd.pid")"
 	rm "$BATS_TEST_TMPDIR/udhcpd.leases"
 	start_server 192.168.1.131
 	daemon_again
@@ -168,13 +170,14 @@ has_lost_it() {
 	wait_for 30 keeps_nothing
 	[[ $(in_ns c1 ip -br link show dev eth0) == *DOWN* ]] || fail "the client has used another program's interface"
 	in_ns host ip link del other0
+	wait_for 30 no_host_links
 
-	kill -KILL "$(cat "$BATS_TEST_TMPDIR/udhcpd.pid")"
+	kill_and_wait "$(cat "$BATS_TEST_TMPDIR/udhcpd.pid")"
 	rm "$BATS_TEST_TMPDIR/udhcpd.leases"
 	start_server
 	cni ADD bridge "$config" c1 c1 eth0
 	assert_ok
-	kill -KILL "$(cat "$BATS_TEST_TMPDIR/dhcp.pid")"
+	kill_and_wait "$(cat "$BATS_TEST_TMPDIR/dhcp.pid")"
 	cni DEL bridge "$config" c1 c1 eth0
 	assert_silent
 	keeps_nothing || fail "the next daemon would renew the lease"
@@ -191,7 +194,7 @@ has_lost_it() {
 	# A program in the container has the client's port, as a DHCP relay does.
 	background c1 socat -u UDP4-LISTEN:68,bind=0.0.0.0 STDOUT
 	wait_for 30 has_port_68
-	kill -KILL "$(cat "$BATS_TEST_TMPDIR/dhcp.pid")"
+	kill_and_wait "$(cat "$BATS_TEST_TMPDIR/dhcp.pid")"
 	cni CHECK bridge "$config" c1 c1 eth0
 	assert_fails "dhcp daemon"
 	rm "$BATS_TEST_TMPDIR/dhcp.sock"
@@ -207,7 +210,7 @@ has_lost_it() {
 
 # forget: a daemon that starts again on a host whose /run was cleared
 forget() {
-	kill -KILL "$(cat "$BATS_TEST_TMPDIR/dhcp.pid")"
+	kill_and_wait "$(cat "$BATS_TEST_TMPDIR/dhcp.pid")"
 	rm -r "$BATS_TEST_TMPDIR/dhcp.sock" "$BATS_TEST_TMPDIR/dhcp.sock.leases"
 	start_daemon
 }
@@ -226,7 +229,7 @@ station_add() {
 
 @test "an address that another station has is declined, and the next one taken" {
 	station_add
-	kill -KILL "$(cat "$BATS_TEST_TMPDIR/udhcpd.pid")"
+	kill_and_wait "$(cat "$BATS_TEST_TMPDIR/udhcpd.pid")"
 	start_server 192.168.1.130 192.168.1.131
 	cni ADD bridge "$(dhcp_conf)" c1 c1 eth0
 	assert_ok
@@ -236,7 +239,7 @@ station_add() {
 
 @test "a server that gives none but a taken address: the error names the station" {
 	station_add
-	kill -KILL "$(cat "$BATS_TEST_TMPDIR/udhcpd.pid")"
+	kill_and_wait "$(cat "$BATS_TEST_TMPDIR/udhcpd.pid")"
 	LEASE="static_lease 02:00:00:00:00:55 192.168.1.130" start_server
 	cni ADD bridge "$(dhcp_conf '.runtimeConfig.mac = "02:00:00:00:00:55" | .capabilities.mac = true')" c1 c1 eth0
 	assert_fails "gives 192.168.1.130, which the station $(link_json station eth0 .address) has already"
@@ -254,7 +257,7 @@ given_by_router() {
 }
 
 @test "a router's route to another subnet of its link has no gateway" {
-	kill -KILL "$(cat "$BATS_TEST_TMPDIR/udhcpd.pid")"
+	kill_and_wait "$(cat "$BATS_TEST_TMPDIR/udhcpd.pid")"
 	LEASE='option staticroutes 10.9.0.0/16 0.0.0.0, 0.0.0.0/0 192.168.1.1' start_server
 	given_by_router
 	in_ns host ip address add 10.9.0.1/16 dev lows0
@@ -262,7 +265,7 @@ given_by_router() {
 }
 
 @test "a provider gives an address without a subnet, and a router beside it" {
-	kill -KILL "$(cat "$BATS_TEST_TMPDIR/udhcpd.pid")"
+	kill_and_wait "$(cat "$BATS_TEST_TMPDIR/udhcpd.pid")"
 	MASK=255.255.255.255 start_server
 	given_by_router
 	in_ns host ip address add 10.9.0.1/32 dev lows0
@@ -273,7 +276,7 @@ given_by_router() {
 	local said=$BATS_TEST_TMPDIR/said
 	cni ADD bridge "$(dhcp_conf)" c1 c1 eth0
 	assert_ok
-	kill -KILL "$(cat "$BATS_TEST_TMPDIR/udhcpd.pid")" "$(cat "$BATS_TEST_TMPDIR/dhcp.pid")"
+	kill_and_wait "$(cat "$BATS_TEST_TMPDIR/udhcpd.pid")" "$(cat "$BATS_TEST_TMPDIR/dhcp.pid")"
 	rm "$BATS_TEST_TMPDIR/dhcp.sock"
 	background host "$E2E_DIR/dhcp_nak.py" lows0 >"$said"
 	wait_for 30 grep -q ready "$said"
@@ -304,7 +307,7 @@ given_by_router() {
 	cni REPAIR bridge "$config" c1 c1 eth0
 	assert_silent
 	# By now the server has other addresses.
-	kill -KILL "$(cat "$BATS_TEST_TMPDIR/udhcpd.pid")"
+	kill_and_wait "$(cat "$BATS_TEST_TMPDIR/udhcpd.pid")"
 	rm "$BATS_TEST_TMPDIR/udhcpd.leases"
 	start_server 192.168.1.131
 	forget
@@ -327,7 +330,7 @@ gets_address() {
 	config=$(dhcp_conf '.cniVersion = "1.1.0"')
 	cni STATUS bridge "$config"
 	assert_silent
-	kill -KILL "$(cat "$BATS_TEST_TMPDIR/dhcp.pid")"
+	kill_and_wait "$(cat "$BATS_TEST_TMPDIR/dhcp.pid")"
 	wait_for 30 refuses
 	cni STATUS bridge "$config"
 	assert_silent

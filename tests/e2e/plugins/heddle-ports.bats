@@ -10,7 +10,6 @@ load ports
 
 pid() { in_ns host ss -Hltnp src 169.254.53.54 | sed 's/.*pid=//; s/,.*//'; }
 runs() { in_ns host ss -Hltnp src 169.254.53.54 | grep -q heddle-ports; }
-has_ended() { ! runs; }
 ended() { ! runs && [[ $(in_ns host nft list chains) != *'chain relay '* ]]; }
 
 ONLY_IP4='.ipam.ranges |= .[:1]'
@@ -107,8 +106,8 @@ is_near() { [[ -n $(near_of "$1" "$2") && -n $(in_ns "$1" ip -6 route show fe80:
 	assert_answer "c1 80 10.75.0.1" host tcp 127.0.0.1 8080
 
 	# One that was killed is missed, and an ADD or a repair starts it again.
-	kill -KILL "$(pid)"
-	wait_for 30 has_ended
+	kill_and_wait "$(pid)"
+	! runs || fail "it should have ended"
 	cni CHECK portmap "$(publishing "$(mapping 8080 80) $(mapping 5353 53 udp)")" c1 c1 eth0
 	assert_error 100 heddle-ports
 	add c1 "$(mapping 8080 80) $(mapping 5353 53 udp)"
@@ -117,7 +116,7 @@ is_near() { [[ -n $(near_of "$1" "$2") && -n $(in_ns "$1" ip -6 route show fe80:
 }
 
 @test "a new program replaces it, and answers by UDP as well" {
-	local old
+	local old socket
 	mkdir "$BATS_TEST_TMPDIR/plugins"
 	cp "$PLUGINS/portmap" "$PLUGINS/heddle-ports" "$BATS_TEST_TMPDIR/plugins"
 	plug c1
@@ -126,10 +125,15 @@ is_near() { [[ -n $(near_of "$1" "$2") && -n $(in_ns "$1" ip -6 route show fe80:
 	serve c1 80 53
 	old=$(readlink "/proc/$(pid)/exe")
 	[[ $old == "$BATS_TEST_TMPDIR/plugins/heddle-ports" ]]
+	# The inode of the socket that it opens last.
+	last_socket() { in_ns host ss -Hlune src '[fd53:6865:6464:6c65::54]' | grep -o 'ino:[0-9]*'; }
+	socket=$(last_socket)
 	cp "$old" "$old.new"
 	mv "$old.new" "$old"
 	renewed() { [[ $(stat -Lc %i "/proc/$(pid)/exe") == $(stat -c %i "$old") ]]; }
 	wait_for 30 renewed
+	listens_again() { [[ $(last_socket) != @(|"$socket") ]]; }
+	wait_for 30 listens_again
 	assert_answer "c1 80 *"$'\n'"c1 53 *" host tcp ::1 8080 , udp ::1 5353
 	assert_answer "c1 53 10.75.0.1 by $WAN4" outside broadcast 203.0.113.255 5353
 }

@@ -99,6 +99,14 @@ background() {
 	lab_kill_later $!
 }
 
+# kill_and_wait PID…: kill returns at once, and a process has its sockets and locks until it has ended
+kill_and_wait() {
+	local pid
+	kill -KILL "$@"
+	for pid; do wait_for 30 is_dead "$pid"; done
+}
+is_dead() { ! grep -qs '^State:.[^ZX]' "/proc/$1/status"; }
+
 # Bats notes each command that runs, for the line of a failure, which takes a sixth of a test's time.
 # set +T leaves out those of functions.  Then line 1 is blamed for a [[ ]] that was false, instead of
 # the line that bats has noted before.

@@ -56,11 +56,12 @@ with_address() {
 }
 
 @test "with another address: the first one is free for others, with its port" {
-	cni ADD bridge "$(with_address 10.76.0.50)" c1 c1 eth0
+	local id=c1-$$ # see restarted()
+	cni ADD bridge "$(with_address 10.76.0.50)" "$id" c1 eth0
 	assert_ok
 	netns_del c1
 	netns_add c1 c2
-	cni ADD bridge "$(with_address 10.76.0.60 | jq -c 'del(.runtimeConfig.portMappings)')" c1 c1 eth0
+	cni ADD bridge "$(with_address 10.76.0.60 | jq -c 'del(.runtimeConfig.portMappings)')" "$id" c1 eth0
 	assert_ok
 	cni ADD bridge "$(with_address 10.76.0.50)" c2 c2 eth0
 	assert_ok

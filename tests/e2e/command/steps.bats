@@ -23,7 +23,11 @@ inside() { in_ns web "$@"; }
 mends() {
 	heddle repair
 	[[ $status == 0 && $out == "repaired "* ]] || fail "CHECK should see and REPAIR mend: $1"
+	[[ $1 != *route_localnet* ]] || wait_for 30 has_no_detour
 }
+
+# heddle-ports fills this set while route_localnet is off, and empties it when it notices the repair.
+has_no_detour() { [[ $(outer nft list set inet heddle detour) != *elements* ]]; }
 
 # What the published port says is web's.  In a network that is the LAN's own, outside is a neighbour.
 talks() {

@@ -44,8 +44,9 @@ serve() {
 	wait_for 30 serves "$1" "$2"
 }
 serves() {
-	local port=${2#*:}
-	[[ -n $(in_ns "$1" ss -Htuln "sport = ${port%%,*}") ]]
+	local port=${2#*:} protocol=--tcp
+	[[ $2 != UDP* ]] || protocol=--udp
+	[[ -n $(in_ns "$1" ss -Hln "$protocol" "sport = ${port%%,*}") ]]
 }
 
 # why FROM TARGET: names of the test's namespaces are plain in $out, and whole in $cure
@@ -302,6 +303,7 @@ time.sleep(600)'
 	in_ns a ip link set vpn0 up
 	broken a 'ip route add 10.1.0.3/32 dev vpn0' 'a 10.1.0.3:80' 'a sends it by vpn0, an interface of its own' 'ip route del 10.1.0.3/32 dev vpn0'
 	kill -STOP "$SERVER"
+	wait_for 30 grep -q '^State:.T' "/proc/$SERVER/status"
 	fails a 127.0.0.1:91 'a is paused: its programs do not run'
 	kill -CONT "$SERVER"
 	connects a 127.0.0.1:91
@@ -494,6 +496,7 @@ do_and_connect() {
 	ip link add far0 mtu 1400 netns "$(netns_name outside)" type veth peer far0 netns "$(netns_name far)"
 	in_ns outside sh -ec 'ip link set far0 up; ip route add 203.0.113.6 dev far0; sysctl -qw net.ipv4.ip_forward=1'
 	in_ns far sh -ec 'ip address add 203.0.113.6/32 dev far0; ip link set far0 up; ip route add default via 203.0.113.5 dev far0 onlink'
+	wait_for 30 is_up outside far0
 	serve far TCP-LISTEN:80,fork,reuseaddr
 	in_ns host iptables -A FORWARD -p icmp -j DROP
 	fails a 203.0.113.6:80 "it connects, but packets of more than 1400 bytes are lost on the way to 203.0.113.6: chain FORWARD of table filter drops the ICMP"

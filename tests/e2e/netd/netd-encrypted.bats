@@ -147,9 +147,13 @@ peers() {
 }
 peers_are() { [[ $(peers "$1") == "$2" ]]; }
 
+# is_finished HOST INTERFACE: netd gives it its alias last
+is_finished() { [[ $(on_host "$1" ip link show "$2") == *'alias heddle wireguard '* ]]; }
+
 # key_is_old HOST INTERFACE DAYS: as if it had been made so long ago
 key_is_old() {
 	local words
+	wait_for is_finished "$1" "$2"
 	read -ra words < <(on_host "$1" ip -j link show "$2" | jq -r '.[0].ifalias')
 	on_host "$1" ip link set "$2" alias "heddle wireguard $((words[2] - $3 * 24 * 60 * 60)) ${words[3]}"
 }
@@ -268,6 +272,8 @@ needs_smaller() {
 
 	netd_ask c leave '{"force": true}'
 	wait_for sees a c left
+	# netd tells WireGuard at the end of the turn in which it has answered, so before its next answer.
+	netd_answers a
 	peers_are a 2
 	tunnels_are c ''
 
@@ -280,6 +286,7 @@ needs_smaller() {
 	peers_are a 2
 	wait_for 60 sees a d dead
 	netd_ask a node.forget '{"node": "d", "force": true}'
+	netd_answers a
 	peers_are a 1
 	wait_for peers_are b 1
 	pair_says a b

@@ -64,8 +64,10 @@ agent_run() {
 
 agent_stop() {
 	kill "${AGENT_PIDS[$1]}"
-	unset "AGENT_PIDS[$1]"
 	netd_kill "$1"
+	# It keeps its port until the API server has heard of its end.
+	wait "${AGENT_PIDS[$1]}" || :
+	unset "AGENT_PIDS[$1]"
 }
 
 # network_is HOST STATUS: what the condition NetworkUnavailable of its Node says
@@ -343,6 +345,7 @@ boots() { systemd-tmpfiles --root="$root" --remove "$@" heddle-kubernetes.conf; 
 		wait_for open "$pod"
 		# The next one reads a list with all of them.
 		kill "${AGENT_PIDS[a]}"
+		wait "${AGENT_PIDS[a]}" || :
 		agent_run a
 	done
 	! grep 'cannot be read' "$BATS_TEST_TMPDIR/a-agent.log" || false

@@ -194,7 +194,10 @@ boots() { (($(sed -n 's/^0[124]00000068656568\(.\{32\}\).*/\1/p' "$BATS_TEST_TMP
 router_forwards() {
 	on_host "$1" setpriv --pdeathsig KILL "$TOP_DIR/tests/e2e/pcp.py" "${@:2}" 3>&- &
 	ROUTERS+=("$!")
+	# netd asks for a few seconds, and then not for ten minutes.
+	wait_for router_listens "$1"
 }
+router_listens() { [[ -n $(on_host "$1" ss -Hlnu 'sport = :5351') ]]; }
 
 ls_says() { heddle "$1" node ls --format '{{.Name}}: {{.Tunnel}}' | grep -qx "$2"; }
 
@@ -269,10 +272,10 @@ leaves_to() { netd_ask "$1" path.list | jq -e --arg n "$2" --arg at "$3:51840" '
 	on_host r2 nft add rule ip router blocked ip daddr "$(host_ip a)" drop
 	cluster_join b a
 	cluster_join c d
-	on_host r1 nft flush chain ip router blocked
-	on_host r2 nft flush chain ip router blocked
-	udp_block r1
-	udp_block r2
+	# In one step, so that no UDP gets through in between.
+	for host in r1 r2; do
+		on_host "$host" nft 'flush chain ip router blocked; add rule ip router blocked meta l4proto udp drop'
+	done
 	cluster_join e a
 	wait_for leaves_to e d "$(host_ip d)"
 	arrive a b c e

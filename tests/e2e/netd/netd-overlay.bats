@@ -732,7 +732,9 @@ nobody_in() { [[ -z $(endpoints "$@") ]]; }
 		run heddle a repair
 		[[ $status == 0 && ($output == "repaired "* || $1 == *nomaster) ]] || { echo "CHECK should see and REPAIR mend: $1: $output" >&2; return 1; }
 	}
-	talks() { reaches a near "$ip" && host_reaches a "$ip" && will_reach b far "$ip"; }
+	# The bridge's entry for a port that is back is netd's, which makes it after REPAIR has ended.
+	has_entry() { [[ $(outer bridge fdb show dev "$port") == *"$(inside cat /sys/class/net/eth0/address) "* ]]; }
+	talks() { wait_for has_entry && reaches a near "$ip" && host_reaches a "$ip" && will_reach b far "$ip"; }
 	each_row overlay '
 		pair outer ip link set $port down
 		pair outer ip link set $port nomaster

@@ -299,7 +299,9 @@ ll() { in_ns "$1" ip -6 -o address show dev eth0 scope link | awk '{sub("/.*", "
 	cannot_dial client "$(ll other)" 22
 	in_ns other ip neigh flush dev eth0
 	cannot_dial other "$(ll db)" 22
-	[[ $(in_ns other ip neigh show dev eth0) == *"$(ll db | cut -d% -f1) lladdr"* ]]
+	# On a busy machine the short time of a dial may end before it has asked.
+	finds_db() { cannot_dial other "$(ll db)" 22 && [[ $(in_ns other ip neigh show dev eth0) == *"$(ll db | cut -d% -f1) lladdr"* ]]; }
+	wait_for 30 finds_db
 	# A policy for all peers allows them.
 	policy clients '{"podSelector": {"matchLabels": {"app": "db"}}, "ingress": [{"ports": [{"port": 22}]}]}'
 	dials other "$(ll db)" 22

@@ -301,6 +301,10 @@ at_terminal() {
 	heddle b network create --scope swarm --subnet 10.77.0.0/24 blau
 	network_everywhere blau b c d
 	for host in b c d; do attach "$host" blau c1; done
+	# Those that would tell it are gone in a moment.
+	for host in b c; do wait_for endpoints_are "$host" blau "c1-b b" "c1-c c" "c1-d d"; done
+	knows_range_of_d() { [[ $(netd_ask c node.inspect '{"node": "d"}' | jq 'any(.owns[]; .network == "blau")') == true ]]; }
+	wait_for knows_range_of_d
 	says "only node a holds the cluster's key" heddle c node forget --force a
 	netd_stop a
 	netd_kill b

@@ -233,11 +233,14 @@ unsaid() { [[ $(on_host "$1" sh -c 'cat /run/heddle/names/*/web' | grep -c ' hel
 }
 
 # browser PATH OPTION…: what WebDriver on host b answers
-browser() { on_host b curl -sSf -m 60 "http://127.0.0.1:9515$1" "${@:2}" | jq .value; }
+browser() {
+	local answer
+	answer=$(on_host b curl -sSf -m 60 "http://127.0.0.1:9515$1" "${@:2}") && jq .value <<<"$answer"
+}
 # has_line SESSION KEY: how the key of a line of the page begins
 has_line() {
 	browser "$1/execute/sync" -d '{"script": "return [...document.querySelectorAll(\"path[data-key]\")].map(p => p.dataset.key)", "args": []}' |
-		jq -e --arg key "$2" 'any(.[]; startswith($key))'
+		jq --arg key "$2" 'any(.[]; startswith($key))' | grep -qx true
 }
 
 @test "heddle map shows a service, its client and its tasks" {

@@ -716,7 +716,7 @@ unknown_are() { [[ $(netd_metric "$1" heddle_netd_endpoints_unknown) == "$2" ]];
 	netd_start a
 	wait_for all_see_all a b
 
-	wait_for netd_counted b heddle_netd_endpoints_taken_back_total 3
+	wait_for netd_counted b heddle_netd_endpoints_taken_back_total 3 || { netd_log b | grep -v '^<7>' | tail -n 30; false; }
 	for host in a b; do
 		wait_for endpoints_are "$host" warp "c1-a a" "c1-b b" "c2-b b"
 		wait_for endpoints_are "$host" weft "w1-a a" "w1-b b"

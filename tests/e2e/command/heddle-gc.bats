@@ -290,7 +290,7 @@ many_gone() {
 }
 
 @test "containers that are attached while gc runs keep everything" {
-	# The plugin is not one that gc can do without, so each container that is gone takes a while.
+	# The plugin is not one that gc can do without, and it waits for the test.
 	local i gc_pid
 	edit_network n '.plugins += [{"type": "slow"}]'
 	mkdir "$BATS_TEST_TMPDIR/plugins"
@@ -302,7 +302,7 @@ many_gone() {
 		ADD) jq .prevResult ;;
 		*)
 			echo "$CNI_COMMAND $CNI_CONTAINERID" >>"$SLOW_LOG"
-			[ -e "$SLOW_LOG.go" ] || sleep 0.05
+			[ "$CNI_CONTAINERID" = x60 ] || timeout 300 sh -c 'until [ -e "$SLOW_LOG.go" ] || [ ! -e "$SLOW_LOG" ]; do sleep 0.05; done'
 			;;
 		esac
 	EOF

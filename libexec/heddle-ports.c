@@ -50,6 +50,8 @@
 #define TALKS	  1024 /* by UDP, at once */
 #define TALK_S	  90.0 /* of silence, after which one ends */
 #define LOCK_MS	  1000
+#define ENDING_MS 1000 /* for the sockets of a process that ends */
+#define EVERY_MS  10
 #define LOCALNET  "net/ipv4/conf/%s/route_localnet"
 #define N_SOCKETS 4
 
@@ -659,26 +661,46 @@ static int ports_open_raw(int family)
 	return fd;
 }
 
-/* Return: 1, 0 if another process serves; or an errno. */
-static int ports_open(struct ports *p, struct err *e)
+/* The lock and the sockets.  Return: as ports_open(); -EADDRINUSE, holding nothing. */
+static int ports_take(struct ports *p, struct err *e)
 {
-	struct rlimit limit;
 	int r = p->runs = turn_take(PUBLISH_RELAYS, 0);
 
 	if (r < 0)
 		return r == -ETIMEDOUT ? 0 : err_sys(e, -r, "take the lock of heddle-ports");
-	if (getrlimit(RLIMIT_NOFILE, &limit) == 0) {
-		limit.rlim_cur = limit.rlim_max;
-		(void)setrlimit(RLIMIT_NOFILE, &limit);
-	}
 	for (int i = 0; i < N_SOCKETS; i++) {
 		r = ports_listen(i < 2 ? AF_INET : AF_INET6, i % 2 ? SOCK_DGRAM : SOCK_STREAM);
 		p->sockets[i] = r;
-		if (r == -EADDRINUSE) /* the lock's file was deleted */
-			return 0;
+		if (r == -EADDRINUSE) {
+			while (i-- > 0)
+				close(p->sockets[i]);
+			close(p->runs);
+			return r;
+		}
 		/* A host may have no IPv6. */
 		if (r < 0 && i < 2)
 			return err_sys(e, -r, "listen for clients of published ports");
+	}
+
+	return 1;
+}
+
+/* Return: 1, 0 if another process serves; or an errno. */
+static int ports_open(struct ports *p, struct err *e)
+{
+	struct rlimit limit;
+	int r = ports_take(p, e);
+
+	/* A process that ends has its sockets a little longer than its lock. */
+	for (int ms = 0; r == -EADDRINUSE && ms < ENDING_MS; ms += EVERY_MS) {
+		usleep(EVERY_MS * 1000);
+		r = ports_take(p, e);
+	}
+	if (r <= 0)
+		return r == -EADDRINUSE ? 0 : r; /* the lock's file was deleted */
+	if (getrlimit(RLIMIT_NOFILE, &limit) == 0) {
+		limit.rlim_cur = limit.rlim_max;
+		(void)setrlimit(RLIMIT_NOFILE, &limit);
 	}
 	p->raw[0] = ports_open_raw(AF_INET);
 	p->raw[1] = ports_open_raw(AF_INET6);

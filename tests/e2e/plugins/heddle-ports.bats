@@ -138,6 +138,17 @@ is_near() { [[ -n $(near_of "$1" "$2") && -n $(in_ns "$1" ip -6 route show fe80:
 	assert_answer "c1 53 10.75.0.1 by $WAN4" outside broadcast 203.0.113.255 5353
 }
 
+@test "it starts while a process that ends still has a socket" {
+	plug c1
+	add c1 "$(mapping 8080 80)"
+	assert_ok
+	serve c1 80
+	kill_and_wait "$(pid)"
+	in_ns host env ASAN_OPTIONS=detect_leaks=0 strace -qq -o /dev/null -e inject=bind:error=EADDRINUSE:when=2 "$PLUGINS/heddle-ports" 3>&-
+	runs
+	assert_answer "c1 80 *" host tcp ::1 8080
+}
+
 @test "in a nested container 127.0.0.1 leads to a port, or ADD says that it does not" {
 	read_only() {
 		capture feed "$1" env CNI_COMMAND=ADD CNI_PATH="$PLUGINS" CNI_CONTAINERID=c1 CNI_IFNAME=eth0 CNI_NETNS="$(netns_path c1)" \

@@ -109,7 +109,7 @@ for the second one. The key is not copied by itself, as its holder can do everyt
 *netd leave*
 	Leave the cluster for good: another node takes over the addresses, and the cluster's networks are removed here. The command
 	refuses while containers here use them, and names the containers; *-f* disconnects them. The last node with the cluster's key
-	also needs *-f*.
+	also needs *-f*. A node that the others have not answered since its reboot keeps its addresses: *node forget* frees them.
 
 # DOCKER
 

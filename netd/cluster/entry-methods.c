@@ -151,6 +151,9 @@ static void cluster_entry_methods_leave(void *ctx, struct control_call *call,
 			c->users[i].leaving(c->users[i].ctx);
 	runs = blocks_hand_over(c->blocks, cluster_now(c));
 	log_info("leaving: %d ranges of addresses passed to other nodes", runs);
+	if (!blocks_ready(c->blocks))
+		log_warning("the other members have not confirmed this node's addresses since its "
+			    "start, so it keeps them: run heddle node forget on another host");
 	engine_leave(c->engine, cluster_now(c));
 	c->phase = CLUSTER_LEAVING;
 	cluster_await_left(c, call);

@@ -576,7 +576,8 @@ static int block_give_run(struct blocks *b, const struct title *run, ms_t now)
 	struct peer heir;
 	uint32_t handle;
 
-	if (members_pick(t, 1, NULL, &heir) == 0 ||
+	/* The disk may be an old backup, with ranges that are another node's by now. */
+	if (!asking_may_use(b, run->by) || members_pick(t, 1, NULL, &heir) == 0 ||
 	    blocks_transfer(b, run->by, (struct span){ run->first, run->last }, &heir.id,
 			    members_at(t, members_find(t, &heir.id))->generation, 0, false, now,
 			    &handle) < 0)

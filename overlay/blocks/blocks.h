@@ -189,7 +189,10 @@ int blocks_forget(struct blocks *b, const struct node_id *id, ms_t now, struct e
  */
 int blocks_settle(struct blocks *b, const struct block_link_id *space, ms_t now, struct err *e);
 
-/* Before leaving: give all own numbers to a live member.  Return: the number of ranges given. */
+/*
+ * Before leaving: give own numbers to a live member.  A node that is not ready keeps those of its
+ * disk.  Return: the number of ranges given.
+ */
 int blocks_hand_over(struct blocks *b, ms_t now);
 
 #endif

@@ -22,6 +22,8 @@
 
 /* After a start, until unclaimed endpoints and entries are removed. */
 #define SETTLE_S 30
+/* For the titles to the addresses of running containers that the disk lacks. */
+#define TITLES_S 30
 
 /* ---- conflists ----------------------------------------------------------- */
 
@@ -165,6 +167,7 @@ static void networks_down(void *ctx, bool left)
 	nets->up = false;
 	waitings_kick(&nets->waitings);
 	ev_timer_stop(nets->d->loop, &nets->settle);
+	ev_timer_stop(nets->d->loop, &nets->titles);
 	nets->n_unsaid = 0;
 	if (left)
 		networks_forget_all(nets);
@@ -239,16 +242,40 @@ static void networks_on_rows(struct networks *nets, const struct event *ev)
 	if (!n)
 		return;
 	if (ev->kind == EVENT_ROWS_BACK)
-		endpoints_rows_back(n);
+		endpoints_rows_back(n, true);
 	else
 		networks_row_changed(n);
+	if (ev->kind == EVENT_ROWS_BACK && n->awaits_titles) {
+		log_info("network %s: the disk lacks the address ranges of running containers: "
+			 "waiting for other nodes",
+			 n->def.net.name);
+		timer_run(nets->d->loop, &nets->titles, TITLES_S);
+	}
 	names_changed(n);
+}
+
+static void networks_take_back_again(struct networks *nets, bool patient)
+{
+	for (struct cluster_network *n = nets->networks, *next; n; n = next) {
+		next = n->next;
+		if (!n->awaits_titles)
+			continue;
+		names_changed(n);
+		endpoints_rows_back(n, patient);
+	}
+}
+
+static void networks_on_titles_late(struct ev_loop *, struct ev_timer *t, int)
+{
+	networks_take_back_again(t->data, false);
 }
 
 static void networks_on_block(struct networks *nets, const struct event *ev)
 {
 	const struct block_event *more = ev->more;
 
+	if (ev->kind == EVENT_BLOCK_GAINED)
+		networks_take_back_again(nets, true);
 	for (struct cluster_network *n = nets->networks; n; n = n->next) {
 		for (size_t i = 0; i < n->def.net.n_subnets; i++) {
 			if (!numbers_are_of(n, i, more))
@@ -433,6 +460,8 @@ int networks_new(struct daemon *d, struct cluster *c, struct plane *p, struct un
 	waitings_init(&nets->waitings, d->loop);
 	ev_timer_init(&nets->settle, networks_on_settled, SETTLE_S, 0);
 	nets->settle.data = nets;
+	ev_timer_init(&nets->titles, networks_on_titles_late, TITLES_S, 0);
+	nets->titles.data = nets;
 	vanished_begin(nets);
 	names_new(nets);
 	if ((r = conflists_new(d->loop, d->config.cni_conf_dir, networks_conflists, nets,
@@ -477,6 +506,7 @@ void networks_free(struct networks *nets)
 	tunnels_free(nets);
 	wireguard_free(nets->wireguard);
 	ev_timer_stop(nets->d->loop, &nets->settle);
+	ev_timer_stop(nets->d->loop, &nets->titles);
 	ev_timer_stop(nets->d->loop, &nets->vanished);
 	waitings_clear(&nets->waitings);
 	endpoints_clear(nets);

@@ -34,13 +34,29 @@ static const struct block_link_id *number_space_of(const struct cluster_network 
 
 /* ---- owners -------------------------------------------------------------- */
 
+/* NULL: no node has it, by this node's ledger. */
+static const struct title *number_title(const struct cluster_network *n,
+					const struct network_subnet *s, const struct ip_addr *ip)
+{
+	const struct titles *t =
+		ledger_space(blocks_ledger(cluster_blocks(n->nets->c)), number_space_of(n, s));
+
+	return t ? titles_at(t, network_def_number(s, ip)) : NULL;
+}
+
+bool numbers_is_own(struct cluster_network *n, const struct ip_addr *ip)
+{
+	const struct network_subnet *s = number_subnet_of(n, ip);
+	const struct title *title = s ? number_title(n, s, ip) : NULL;
+
+	return title && cluster_is_self(n->nets->c, title_owner(title));
+}
+
 /* The node that assigns the number, by its name. */
 static const char *number_owner(const struct cluster_network *n, const struct network_subnet *s,
 				const struct ip_addr *ip, char ret[NODE_ID_TEXT + NODE_NAME_MAX])
 {
-	const struct titles *t =
-		ledger_space(blocks_ledger(cluster_blocks(n->nets->c)), number_space_of(n, s));
-	const struct title *title = t ? titles_at(t, network_def_number(s, ip)) : NULL;
+	const struct title *title = number_title(n, s, ip);
 
 	return title ? cluster_node_name(n->nets->c, title_owner(title), ret) : NULL;
 }
@@ -291,7 +307,8 @@ int numbers_take(struct cluster_network *n, size_t i, struct ip_addr *ip, struct
 	int r;
 
 	/* Containers missing on this node's disk may have any address, until its rows are back. */
-	if (n->n_strangers > 0 && !rows_ready(cluster_rows(n->nets->c), &n->id)) {
+	if (n->awaits_titles ||
+	    (n->n_strangers > 0 && !rows_ready(cluster_rows(n->nets->c), &n->id))) {
 		(void)err_cni(e, CNI_E_AGAIN,
 			      "network %s: %u running containers are missing on this node's disk: "
 			      "asking other nodes for their addresses",

@@ -713,7 +713,12 @@ unknown_are() { [[ $(netd_metric "$1" heddle_netd_endpoints_unknown) == "$2" ]];
 	netd_start b
 	# The only node that knows comes late.
 	wait_for log_has b "this one goes on alone"
+	# Rows come by datagrams, and the ranges of their addresses later, by TCP.
+	wire_bad 'tcp dport 4794 drop'
 	netd_start a
+	rows_are_back() { log_has b 'lacks the address ranges' || netd_counted b heddle_netd_endpoints_taken_back_total 3; }
+	wait_for rows_are_back
+	wire_good
 	wait_for all_see_all a b
 
 	wait_for netd_counted b heddle_netd_endpoints_taken_back_total 3 || { netd_log b | grep -v '^<7>' | tail -n 30; false; }

@@ -80,8 +80,11 @@ names_kill() {
 
 # names_teardown: call it before lab_teardown.  A server that misses its keeper makes another one.
 names_teardown() {
-	while [[ -n $(names_pids names-keeper)$(names_pids) ]]; do
-		names_kill KILL names-keeper
-		names_kill KILL
+	local pid pids
+	while pids="$(names_pids names-keeper) $(names_pids)" && [[ $pids != ' ' ]]; do
+		# shellcheck disable=SC2086 # a list
+		kill -KILL $pids 2>/dev/null || :
+		# A process leaves its namespace before it frees its lock and its port.
+		for pid in $pids; do wait_for 30 is_dead "$pid"; done
 	done
 }

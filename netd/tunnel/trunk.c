@@ -31,6 +31,7 @@
 #define TRIAL_MS      1000
 #define TRIAL_MOST_MS 60000
 #define TRIALS	      8	    /* in vain: they do not any more */
+#define TURN_MS	      6000  /* each node that is reached has answered a hello by then */
 #define FIRST_FREE    49152 /* of the ports that no service has */
 #define MUTE_MS	      60000 /* then a program of WireGuard that does not answer is started anew */
 
@@ -61,6 +62,7 @@ struct trunk {
 	struct node_id proof;  /* … this one did last */
 	bool took_tcp;	       /* from outside */
 	unsigned int trials;   /* since then */
+	struct node_id tried;  /* by the last of them */
 	ms_t trial_at;	       /* the next one */
 	struct wg_state state; /* as of @read_at */
 	ms_t read_at, check_at, since;
@@ -344,6 +346,11 @@ static void trunk_try(struct trunk *t, const struct trunk_node *n, const struct 
 
 	if (now < t->trial_at || trunk_is_near(t, n))
 		return;
+	/* Answers come in a fixed order, and the first node may be the only one that fails. */
+	if (t->trials > 0 && t->n > 1 && node_id_equal(&n->id, &t->tried) &&
+	    now < t->trial_at + TURN_MS)
+		return;
+	t->tried = n->id;
 	trunk_send_hello(t, HELLO_TRIAL, &n->id, at, NULL);
 	t->trial_at = now + (pause < TRIAL_MOST_MS ? pause : TRIAL_MOST_MS);
 	if (++t->trials > TRIALS && t->open)

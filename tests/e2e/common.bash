@@ -17,6 +17,12 @@ fail() {
 	return 1
 }
 
+# jq_true ARGUMENT…: as jq -e, and false without input, as after a command that failed.  jq 1.6 takes that for true.
+jq_true() {
+	local said
+	said=$(jq -e "$@") && [[ -n $said ]] && printf '%s\n' "$said"
+}
+
 # process_of PID: sets $process to "PID START", which no later process is.  The kernel gives numbers again, within a
 # minute on a busy machine, and then a test that ends what it has started would end another one's.
 process_of() {

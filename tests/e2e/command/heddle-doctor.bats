@@ -335,7 +335,7 @@ doctor_with_crio() {
 	doctor_with_crio ""
 	assert_json 'length == 1 and .[0].check == "crio-gc" and (.[0].finding | contains("detaches c1 from pods"))'
 	mend
-	jq -e '.disableGC == true and .name == "pods"' "$file"
+	jq_true '.disableGC == true and .name == "pods"' "$file"
 	doctor_with_crio ""
 	assert_json 'length == 0'
 }

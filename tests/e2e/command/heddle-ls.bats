@@ -208,7 +208,7 @@ other eth0 ' ]] || fail "the template"
 # no_containers NETWORK: inspect shows none
 no_containers() {
 	heddle network inspect "$1"
-	jq -e '.[0].Containers == {}' <<<"$out" >/dev/null
+	jq_true '.[0].Containers == {}' <<<"$out" >/dev/null
 }
 
 # ---- prune -------------------------------------------------------------------

@@ -36,7 +36,7 @@ driver_network() {
 	wait_for listens
 	for i in 1 2; do
 		driver_joins a "e$i" "10.5.0.1$i/24" "{\"com.docker.network.portmap\": [{\"Proto\": 6, \"Port\": 443, \"HostPort\": 443$i}, {\"Proto\": 6, \"Port\": 80, \"HostPort\": 8100, \"HostPortEnd\": 8102}]}" |
-			jq -e '.Gateway == "10.5.0.1"'
+			jq_true '.Gateway == "10.5.0.1"'
 	done
 	port=$(on_host a nft list map inet heddle port4)
 	[[ $port == *"tcp . 8100 comment"*": 10.5.0.11 . 80"* && $port == *"tcp . 8102 comment"*": 10.5.0.12 . 80"* ]]
@@ -115,7 +115,7 @@ swarm_answers() { swarm NetworkDriver.GetCapabilities '{}' >/dev/null 2>&1; }
 	netd_stop a
 	netd_start a
 	refused_to one
-	driver_joins a e1 10.20.0.9/24 | jq -e .InterfaceName.SrcName
+	driver_joins a e1 10.20.0.9/24 | jq_true .InterfaceName.SrcName
 	[[ $(heddle a ps --format '{{.Network}} {{.Addresses}}') == 'web 10.20.0.9/24' ]]
 	plugin a NetworkDriver.Leave '{"NetworkID": "n1", "EndpointID": "e1"}'
 	refused_to one

@@ -92,7 +92,7 @@ PORTS='{"portMappings":[{"HostPort":8080,"ContainerPort":80,"Protocol":"tcp","Ho
 	pid=$!
 	go_cni ADD "$list" "$runtime" c1 eth0 "$CRI_ARGS"
 	wait "$pid"
-	jq -e '.cniVersion == "0.3.1" and .interfaces[0].name == "lo"' "$BATS_TEST_TMPDIR/cache.cni-loopback.lo"
+	jq_true '.cniVersion == "0.3.1" and .interfaces[0].name == "lo"' "$BATS_TEST_TMPDIR/cache.cni-loopback.lo"
 	reaches c1 10.5.0.1
 	[[ $(in_ns host nft list map inet heddle port4) == *"udp . 5353"* ]]
 

@@ -147,7 +147,7 @@ no_port_on() { [[ -z $(on_host ip -oneline link show master "$1") ]]; }
 	pod_start p1
 	run cri run p2
 	[[ $output == *"no free address"* ]] || fail "the network should be full: $output"
-	cri status | jq -e .ready
+	cri status | jq_true .ready
 	mv "$DIR/10-pods.conflist" "$CNI_CONF_DIR"
 	rm "$CNI_CONF_DIR/10-tiny.conflist"
 	containerd_comes_to pods
@@ -161,7 +161,7 @@ no_port_on() { [[ -z $(on_host ip -oneline link show master "$1") ]]; }
 	mv "$DIR/10-pods.conflist" "$CNI_CONF_DIR"
 	assert_ok
 	[[ $errout == *warning*pods* ]] || fail "create should warn"
-	jq -e 'any(.[]; .check == "pod-network")' <<<"$capture_doctor"
+	jq_true 'any(.[]; .check == "pod-network")' <<<"$capture_doctor"
 }
 
 @test "containerd takes a network of ours, if it is the only one" {
@@ -170,14 +170,14 @@ no_port_on() { [[ -z $(on_host ip -oneline link show master "$1") ]]; }
 	wait_for 30 networks_are n
 	pod_start p1
 	[[ $(pod_ip 0) == 10.61.0.* ]]
-	heddle network inspect n | jq -e --arg id "${PODS[0]}" '.[0].Containers[$id].IPv4Address == "10.61.0.2/24"'
+	heddle network inspect n | jq_true --arg id "${PODS[0]}" '.[0].Containers[$id].IPv4Address == "10.61.0.2/24"'
 
 	# With the network of today containerd removes the pods of yesterday; gc knows better.
 	mv "$DIR/10-pods.conflist" "$CNI_CONF_DIR"
 	containerd_comes_to pods
 	cri remove "${PODS[0]}" >/dev/null
 	wait_for 30 no_port_on "$(bridge_of n)"
-	heddle gc --json | jq -e --arg id "${PODS[0]}" '[.removed[] | select(.container == $id) | .kind] |
+	heddle gc --json | jq_true --arg id "${PODS[0]}" '[.removed[] | select(.container == $id) | .kind] |
 		unique == ["element", "lease", "result"]'
 	PODS=()
 }
@@ -199,7 +199,7 @@ no_port_on() { [[ -z $(on_host ip -oneline link show master "$1") ]]; }
 	local before
 	pod_start p1
 	before=$(on_host find /var/lib/cni -type f ! -name '.*' | sort)
-	heddle gc --json | jq -e '.removed == []'
+	heddle gc --json | jq_true '.removed == []'
 	[[ $(on_host find /var/lib/cni -type f ! -name '.*' | sort) == "$before" ]]
 	on_host ping -n -c1 -W10 "$(pod_ip 0)" >/dev/null
 }
@@ -213,7 +213,7 @@ no_port_on() { [[ -z $(on_host ip -oneline link show master "$1") ]]; }
 	on_host sh -c 'kill -KILL $(ip netns pids "$1"); umount "$2" && rm "$2"' sh "${netns##*/}" \
 		"/run/netns/${netns##*/}"
 	wait_for 30 no_port_on pods0
-	heddle gc --json | jq -e --arg id "${PODS[0]}" '[.removed[] | select(.container == $id) | .kind] |
+	heddle gc --json | jq_true --arg id "${PODS[0]}" '[.removed[] | select(.container == $id) | .kind] |
 		unique == ["element", "lease", "result"]'
 }
 

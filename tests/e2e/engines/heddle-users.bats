@@ -283,12 +283,12 @@ driver() { as alice podman unshare env _CONTAINERS_ROOTLESS_UID=2001 "$DIR/netav
 @test "the driver of Podman 5 joins a network of the host" {
 	local net call answer mac
 	net=$(jq -nc '{name: "pweb", id: "1", driver: "heddle", dns_enabled: true, options: {network: "web"}}' | driver create)
-	jq -e '.subnets == [{subnet: "10.90.0.0/24", gateway: "10.90.0.1"}] and .ipam_options.driver == "none"' <<<"$net"
+	jq_true '.subnets == [{subnet: "10.90.0.0/24", gateway: "10.90.0.1"}] and .ipam_options.driver == "none"' <<<"$net"
 	start one
 	call=$(jq -c '{container_id: "4f0c4f0c4f0c4f0c", container_name: "one", port_mappings: null, network: .,
 		network_options: {interface_name: "eth0", aliases: ["4f0c4f0c4f0c"], static_ips: null, static_mac: null}}' <<<"$net")
 	answer=$(driver setup "/proc/$(pid_of one)/ns/net" <<<"$call")
-	jq -e '.dns_server_ips[0] == "169.254.53.53" and .dns_search_domains[0] == "alice.users"
+	jq_true '.dns_server_ips[0] == "169.254.53.53" and .dns_search_domains[0] == "alice.users"
 		and (.interfaces.eth0.subnets[0].ipnet | startswith("10.90.0."))' <<<"$answer"
 	inside one ping -c 1 -W 10 10.90.0.1
 	driver teardown "/proc/$(pid_of one)/ns/net" <<<"$call"

@@ -43,7 +43,7 @@ bridge() { on_host a jq -r '.plugins[0].bridge' "$(conflist "$1")"; }
 	[[ $(plugin a IpamDriver.RequestPool '{"AddressSpace": "heddle", "Options": {"network": "web"}}' | jq -r .PoolID) == 10.48.0.0/24 ]]
 	[[ $(plugin a NetworkDriver.CreateNetwork '{"NetworkID": "n1", "Options": {"com.docker.network.generic": {"network": "web"}}}') == '{}' ]]
 	address=$(plugin a IpamDriver.RequestAddress '{"PoolID": "10.48.0.0/24"}' | jq -r .Address)
-	plugin a NetworkDriver.CreateEndpoint "{\"NetworkID\": \"n1\", \"EndpointID\": \"e1\", \"Interface\": {\"Address\": \"$address\"}}" | jq -e .Interface.MacAddress
+	plugin a NetworkDriver.CreateEndpoint "{\"NetworkID\": \"n1\", \"EndpointID\": \"e1\", \"Interface\": {\"Address\": \"$address\"}}" | jq_true .Interface.MacAddress
 	container_new a dock
 	joined=$(plugin a NetworkDriver.Join '{"NetworkID": "n1", "EndpointID": "e1", "SandboxKey": "/run/netns/dock"}')
 	link=$(jq -r .InterfaceName.SrcName <<<"$joined")
@@ -60,7 +60,7 @@ bridge() { on_host a jq -r '.plugins[0].bridge' "$(conflist "$1")"; }
 	# dockerd publishes ports on docker_gwbridge, whose IPv6 addresses serve from the first moment.
 	on_host a ip link add docker_gwbridge type bridge
 	plugin a NetworkDriver.Join '{"NetworkID": "n1", "EndpointID": "e1", "SandboxKey": "/run/netns/dock",
-		"Options": {"com.docker.network.portmap": [{"Proto": 6, "Port": 80, "HostPort": 8080}]}}' | jq -e '.Gateway == null'
+		"Options": {"com.docker.network.portmap": [{"Proto": 6, "Port": 80, "HostPort": 8080}]}}' | jq_true '.Gateway == null'
 	[[ $(on_host a sysctl -n net.ipv6.conf.docker_gwbridge.accept_dad) == 0 ]]
 	on_host a ip link delete docker_gwbridge
 	plugin a NetworkDriver.Leave '{"NetworkID": "n1", "EndpointID": "e1"}'

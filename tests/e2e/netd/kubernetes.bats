@@ -71,7 +71,7 @@ agent_stop() {
 }
 
 # network_is HOST STATUS: what the condition NetworkUnavailable of its Node says
-network_is() { api GET "nodes/$1" | jq -e --arg is "$2" '.status.conditions[] | select(.type == "NetworkUnavailable").status == $is' >/dev/null; }
+network_is() { api GET "nodes/$1" | jq_true --arg is "$2" '.status.conditions[] | select(.type == "NetworkUnavailable").status == $is' >/dev/null; }
 
 agent_ready() { on_host "$1" curl -sf -m 60 http://127.0.0.1:4795/readyz >/dev/null; }
 

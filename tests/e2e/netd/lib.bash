@@ -108,7 +108,7 @@ on_underlay() { nsenter --target "$UNDERLAY_PID" --mount --net -- "$@"; }
 heddle() { on_host "$1" "$HEDDLE" --cni-plugin-path "$PLUGINS" "${@:2}"; }
 
 # finding HOST TEXT: the command that doctor gives for a finding with TEXT
-finding() { heddle "$1" doctor --json | jq -er --arg text "$2" '[.[] | select(.finding | contains($text))][0].mend'; }
+finding() { heddle "$1" doctor --json | jq_true -r --arg text "$2" '[.[] | select(.finding | contains($text))][0].mend'; }
 # cure HOST TEXT: runs that command
 cure() {
 	local command

@@ -21,7 +21,7 @@ driver() { on_host "$1" env CNI_PATH="$PLUGINS" "${PLUGINS%/*}/netavark/heddle" 
 	network_everywhere warp a b
 
 	call=$(driver a create <<<'{"name":"web","id":"0a","driver":"heddle","dns_enabled":true,"options":{"network":"warp"}}')
-	jq -e '.subnets[0].subnet == "10.20.0.0/16" and .ipam_options.driver == "none"' <<<"$call"
+	jq_true '.subnets[0].subnet == "10.20.0.0/16" and .ipam_options.driver == "none"' <<<"$call"
 	call=$(jq -c '{container_id: "0123456789abcdef", container_name: "shuttle", network: .,
 		network_options: {interface_name: "eth0", aliases: ["weft", "0123456789ab"], static_ips: null}}' <<<"$call")
 	container_new a shuttle

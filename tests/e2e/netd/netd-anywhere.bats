@@ -47,7 +47,7 @@ handshakes_block() {
 		add rule ip router blocked meta l4proto udp @th,64,32 { 0x01000000, 0x02000000 } drop'
 }
 
-is_public() { netd_ask "$1" path.list | jq -e .self.public >/dev/null; }
+is_public() { netd_ask "$1" path.list | jq_true .self.public >/dev/null; }
 wireguard_of() { on_host "$1" ip -j link show heddle-wg-all | jq '.[0].ifindex'; }
 told() { netd_log "$1" | grep -q "$2"; }
 
@@ -92,7 +92,7 @@ told() { netd_log "$1" | grep -q "$2"; }
 	[[ $(wireguard_of a) == "$index" ]]
 }
 
-is_seen_at() { netd_ask "$1" path.list | jq -e --arg at "$2:" 'any(.self.seen[]; startswith($at))' >/dev/null; }
+is_seen_at() { netd_ask "$1" path.list | jq_true --arg at "$2:" 'any(.self.seen[]; startswith($at))' >/dev/null; }
 
 @test "a public server that one host sees by a VPN, which translates its address, passes packets on for the others" {
 	host_start a
@@ -201,7 +201,7 @@ router_listens() { [[ -n $(on_host "$1" ss -Hlnu 'sport = :5351') ]]; }
 
 ls_says() { heddle "$1" node ls --format '{{.Name}}: {{.Tunnel}}' | grep -qx "$2"; }
 
-path_is() { netd_ask "$1" path.list | jq -e --arg n "$2" --arg p "$3" '.nodes[] | select(.name == $n).path == $p' >/dev/null; }
+path_is() { netd_ask "$1" path.list | jq_true --arg n "$2" --arg p "$3" '.nodes[] | select(.name == $n).path == $p' >/dev/null; }
 
 @test "a router at home that forwards a port on request: any host has a direct path" {
 	local host
@@ -241,7 +241,7 @@ vpn_end() {
 }
 
 # leaves_to HOST OTHER ADDRESS
-leaves_to() { netd_ask "$1" path.list | jq -e --arg n "$2" --arg at "$3:51840" '.nodes[] | select(.name == $n).outside == $at' >/dev/null; }
+leaves_to() { netd_ask "$1" path.list | jq_true --arg n "$2" --arg at "$3:51840" '.nodes[] | select(.name == $n).outside == $at' >/dev/null; }
 
 @test "a translated line, a narrow one without ICMP, another VPN, and hosts without UDP at different servers" {
 	local host pair

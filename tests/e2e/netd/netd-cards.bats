@@ -28,7 +28,7 @@ cards_add() {
 }
 
 # has_address HOST NODE ADDRESS: as HOST knows it
-has_address() { netd_ask "$1" node.list | jq -e --arg n "$2" --arg a "$3:$NETD_PORT" '.nodes[] | select(.name == $n).address == $a' >/dev/null; }
+has_address() { netd_ask "$1" node.list | jq_true --arg n "$2" --arg a "$3:$NETD_PORT" '.nodes[] | select(.name == $n).address == $a' >/dev/null; }
 
 @test "a node learns by which card the others reach it" {
 	host_start a b c

@@ -48,7 +48,7 @@ listens() { [[ -n $(on_host "$1" ss -Hlntu "sport = :$NETD_PORT") ]]; }
 	cluster_found a
 	netd_run b join "$(token_create a)" 10.99.0.77
 	netd_start b
-	tells() { netd_ask b status | jq -e --arg text "$1" '.why | contains($text)' >/dev/null; }
+	tells() { netd_ask b status | jq_true --arg text "$1" '.why | contains($text)' >/dev/null; }
 	wait_for tells "tries again: 10.99.0.77:4794: connect: "
 	run netd_ask b node.list
 	[[ $status -ne 0 && $output == *"tries again: 10.99.0.77"* ]]
@@ -109,7 +109,7 @@ knows() { [[ $(NETD_CONTROL=${3:-/run/heddle/netd.sock} netd_ask "$1" status | j
 	netd_start b
 	netd_run b join "$(token_create a)" "[$(host_ip6 a)]:$NETD_PORT"
 	wait_for phase_is b up
-	netd_ask b status | jq -e ".cluster.address == \"[$(host_ip6 b)]:$NETD_PORT\""
+	netd_ask b status | jq_true ".cluster.address == \"[$(host_ip6 b)]:$NETD_PORT\""
 	wait_for all_see_all a b
 }
 
@@ -159,7 +159,7 @@ knows() { [[ $(NETD_CONTROL=${3:-/run/heddle/netd.sock} netd_ask "$1" status | j
 
 	netd_stop b
 	wait_for sees a b dead
-	netd_ask a node.forget '{"node": "b", "dry_run": true}' | jq -e '.name == "b" and .owns == []'
+	netd_ask a node.forget '{"node": "b", "dry_run": true}' | jq_true '.name == "b" and .owns == []'
 	sees a b dead
 	netd_ask a node.forget '{"node": "b"}'
 	gone() { [[ $(nodes "$1") == $'a alive\nc alive' ]]; }
@@ -206,7 +206,7 @@ knows() { [[ $(NETD_CONTROL=${3:-/run/heddle/netd.sock} netd_ask "$1" status | j
 	on_host b ip address add 10.99.0.77/24 dev eth0
 	at_new_address() {
 		netd_ask "$1" node.list |
-			jq -e '.nodes[] | select(.name == "b") | .ip == "10.99.0.77" and .state == "alive"' \
+			jq_true '.nodes[] | select(.name == "b") | .ip == "10.99.0.77" and .state == "alive"' \
 				>/dev/null
 	}
 	wait_for 90 at_new_address a
@@ -226,7 +226,7 @@ knows() { [[ $(NETD_CONTROL=${3:-/run/heddle/netd.sock} netd_ask "$1" status | j
 	netd_start b
 	netd_run b join "$(token_create a)" 10.98.0.1
 	wait_for all_see_all a b
-	netd_ask a node.list | jq -e '.nodes[] | select(.name == "b").ip == "10.99.0.2"'
+	netd_ask a node.list | jq_true '.nodes[] | select(.name == "b").ip == "10.99.0.2"'
 	[[ $(netd_log b) != *"sends from"* ]]
 }
 
@@ -321,7 +321,7 @@ doctor_names_both() { doctor "$1" | grep -E 'copy of (its|the) disk' | grep -F 1
 	wait_for started_after "$was" a b
 	wait_for phase_is c up
 	netd_signal b CONT
-	at_home() { netd_ask a node.list | jq -e '.nodes[] | select(.name == "b") | .ip == "10.99.0.2" and .state == "alive"' >/dev/null; }
+	at_home() { netd_ask a node.list | jq_true '.nodes[] | select(.name == "b") | .ip == "10.99.0.2" and .state == "alive"' >/dev/null; }
 	for host in a b c; do
 		wait_for doctor_names_both "$host"
 	done
@@ -338,7 +338,7 @@ doctor_names_both() { doctor "$1" | grep -E 'copy of (its|the) disk' | grep -F 1
 	on_host b ip address delete "$(host_ip b)/24" dev eth0
 	on_host b ip address add 10.99.0.77/24 dev eth0
 	netd_start b
-	is_back() { netd_ask a node.list | jq -e '.nodes[] | select(.name == "b") | .ip == "10.99.0.77" and .state == "alive"' >/dev/null; }
+	is_back() { netd_ask a node.list | jq_true '.nodes[] | select(.name == "b") | .ip == "10.99.0.77" and .state == "alive"' >/dev/null; }
 	wait_for is_back
 	# Also when nobody else answers.
 	netd_stop a

@@ -26,12 +26,12 @@ all_share() {
 	from=$(crowd now)
 	wait_for answered "$from" $((40 * $#))
 	report=$(crowd report "$from")
-	jq -e '(.answered | keys) == ($ARGS.positional | sort) and (.answered | all(.[]; . >= 12))' --args "$@" \
+	jq_true '(.answered | keys) == ($ARGS.positional | sort) and (.answered | all(.[]; . >= 12))' --args "$@" \
 		<<<"$report" >/dev/null || { echo "of $*: $report" >&2; return 1; }
 }
 
 # have_answered FROM TASK…: each a request since then
-have_answered() { crowd report "$1" | jq -e '$ARGS.positional - (.answered | keys) == []' --args "${@:2}" >/dev/null; }
+have_answered() { crowd report "$1" | jq_true '$ARGS.positional - (.answered | keys) == []' --args "${@:2}" >/dev/null; }
 
 # say TEXT: to who runs the test
 say() { { echo "# $*" >&3; } 2>/dev/null || :; }

@@ -141,7 +141,7 @@ refused() {
 	netd_configure a "log-format = json" "vxlan-port = 8472"
 	netd_signal a HUP
 	wait_for log_has a 'a restart is needed for: vxlan-port'
-	netd_log a | grep 'a restart is needed' | jq -e '.level == "warning" and .area == "daemon"'
+	netd_log a | grep 'a restart is needed' | jq_true '.level == "warning" and .area == "daemon"'
 
 	netd_configure a "log-format = xml"
 	netd_signal a HUP
@@ -195,7 +195,7 @@ refused() {
 		((status == 0)) || break
 	done
 	[[ $status -ne 0 ]]
-	jq -e '.code == 5 and (.msg | contains("takes no data (No space left on device)"))' <<<"$output"
+	jq_true '.code == 5 and (.msg | contains("takes no data (No space left on device)"))' <<<"$output"
 	[[ $(why a) == "the disk takes no data"* ]]
 	[[ $(netd_metric a heddle_netd_store_trouble) == 1 ]]
 	run network_create a schwarz
@@ -231,6 +231,6 @@ refused() {
 		netd_start a
 		wait_for is_ready a
 		[[ $(node_id a) == "$id" ]]
-		netd_ask a network.list | jq -e --arg name "n$round-$round" 'tostring | contains($name)'
+		netd_ask a network.list | jq_true --arg name "n$round-$round" 'tostring | contains($name)'
 	done
 }

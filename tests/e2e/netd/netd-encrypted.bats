@@ -81,7 +81,7 @@ forge_vxlan() {
 	attach a secret c1
 	attach b secret c2
 	wait_for all_say
-	netd_ask a tunnel.list | jq -e '.tunnels[0].session and .encryption.interface == "heddle-wg0"'
+	netd_ask a tunnel.list | jq_true '.tunnels[0].session and .encryption.interface == "heddle-wg0"'
 	on_host a "${PLUGINS%/*}/heddle" node ls --format '{{.Name}} {{.Handshake}}' | grep -qE '^b [0-9]+$'
 
 	# All keys change, on both hosts, and no packet is lost.
@@ -185,7 +185,7 @@ is_traced() { grep -qs '^TracerPid:[[:space:]]*[1-9]' "/proc/${NETD_PIDS[$1]}/st
 has_failed() { netd_counted "$1" heddle_netd_encrypted_failures_total 1; }
 
 # key_is_new HOST INTERFACE: whether it says that it was made within the last minute
-key_is_new() { on_host "$1" ip -j link show "$2" | jq -e '.[0].ifalias | split(" ")[2] | tonumber | now - . | fabs < 60' >/dev/null; }
+key_is_new() { on_host "$1" ip -j link show "$2" | jq_true '.[0].ifalias | split(" ")[2] | tonumber | now - . | fabs < 60' >/dev/null; }
 
 @test "other hosts learn a new key whatever failed on the way, whoever is off, and after the clock was ahead" {
 	local tracer

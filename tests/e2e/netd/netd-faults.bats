@@ -277,7 +277,7 @@ try_on_all() {
 	on_host b ip address add 10.99.0.77/24 dev eth0
 	at_new_address() {
 		netd_ask "$1" node.list |
-			jq -e '.nodes[] | select(.name == "b") | .ip == "10.99.0.77" and .state == "alive"' >/dev/null
+			jq_true '.nodes[] | select(.name == "b") | .ip == "10.99.0.77" and .state == "alive"' >/dev/null
 	}
 	wait_for 120 at_new_address a
 	wait_for 120 at_new_address c

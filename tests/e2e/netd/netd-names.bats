@@ -107,7 +107,7 @@ pings() {
 		echo "$output"
 		[[ $status -ne 0 && $output == *"a container of host a is called "[dD][bB]".alice.users, or was"* ]]
 	}
-	knows_db() { inspect b warp | jq -e 'any(.endpoints[].names[]; . == "db.alice.users")'; }
+	knows_db() { inspect b warp | jq_true 'any(.endpoints[].names[]; . == "db.alice.users")'; }
 	wait_for knows_db
 	refused --name DB.alice.users
 	heddle a detach db

@@ -135,7 +135,7 @@ is_alone() { [[ $(netd_ask "$1" status | jq .cluster.alive) == 1 ]]; }
 	says "pieces of /24, and /20 is larger: name a subnet" \
 		heddle a network create --scope swarm --subnet 0.0.0.0/20 blau
 	heddle a network create --scope swarm weiss
-	netd_ask a network.list | jq -e '.networks[0].subnets[0].subnet == "10.99.1.0/24"'
+	netd_ask a network.list | jq_true '.networks[0].subnets[0].subnet == "10.99.1.0/24"'
 	says "all subnets of the cluster's pools are in use" heddle a network create --scope swarm rot
 }
 

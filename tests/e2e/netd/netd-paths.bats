@@ -12,8 +12,8 @@ setup() { netd_setup; }
 teardown() { netd_teardown; }
 
 # is_direct HOST OTHER; is_by HOST OTHER RELAY
-is_direct() { netd_ask "$1" path.list | jq -e --arg n "$2" '.nodes[] | select(.name == $n).path == "direct"' >/dev/null; }
-is_by() { netd_ask "$1" node.list | jq -e --arg n "$2" --arg r "$3" '.nodes[] | select(.name == $n).by == $r' >/dev/null; }
+is_direct() { netd_ask "$1" path.list | jq_true --arg n "$2" '.nodes[] | select(.name == $n).path == "direct"' >/dev/null; }
+is_by() { netd_ask "$1" node.list | jq_true --arg n "$2" --arg r "$3" '.nodes[] | select(.name == $n).by == $r' >/dev/null; }
 
 # says HOST TEXT…: doctor has one finding about paths there with the first text, and it has the others; its command is in
 # $cure

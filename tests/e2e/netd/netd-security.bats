@@ -81,7 +81,7 @@ revoke_invented() {
 	for ((i = 1; i <= $2; i++)); do
 		printf '{"id": %d, "method": "token.revoke", "params": {"id": "%016x"}}\n' "$i" "$i"
 	done | on_host "$1" socat -t 60 - UNIX-CONNECT:/run/heddle/netd.sock |
-		jq -s -e "length == $2 and all(has(\"error\") | not)"
+		jq_true -s "length == $2 and all(has(\"error\") | not)"
 }
 
 @test "tokens are listed where they were made, and revoked by their ids, for good" {
@@ -89,7 +89,7 @@ revoke_invented() {
 	cluster_start a b
 	host_start c
 	netd_start c
-	netd_ask a token.list | jq -e '.tokens | length == 1' # by which b has joined
+	netd_ask a token.list | jq_true '.tokens | length == 1' # by which b has joined
 	one=$(netd_ask a token.create) two=$(netd_ask a token.create '{"ttl_s": 86400}')
 	join=$(jq -r .token <<<"$one") second=$(jq -r .token <<<"$two") one=$(jq -r .id <<<"$one") two=$(jq -r .id <<<"$two")
 	[[ $(heddle a token ls -q) == *"$one"* ]]
@@ -265,8 +265,8 @@ closed() {
 	[[ $status -ne 0 && $output == *"only root may call it, not user 65534"* ]]
 	run on_host a "${as_user[@]}" games "$NETD_ASK" admitter.seal '{"node": "a"}'
 	[[ $status -ne 0 && $output == *"only root"* ]]
-	on_host a "${as_user[@]}" games "$NETD_ASK" token.create | jq -e .token
-	netd_ask a admitter.seal "{\"to\": \"$key\"}" | jq -e .sealed
+	on_host a "${as_user[@]}" games "$NETD_ASK" token.create | jq_true .token
+	netd_ask a admitter.seal "{\"to\": \"$key\"}" | jq_true .sealed
 
 	# Each method of the manual, but one that answers later.
 	# shellcheck disable=SC2016
@@ -295,7 +295,7 @@ closed() {
 # ---- keys ------------------------------------------------------------------------------
 
 order_is() { [[ $(netd_ask "$1" status | jq .cluster.keys.order) -eq $2 ]]; }
-holds_all() { netd_ask "$1" status | jq -e '.cluster.keys.keys | all(.held)' >/dev/null; }
+holds_all() { netd_ask "$1" status | jq_true '.cluster.keys.keys | all(.held)' >/dev/null; }
 
 # rotate STEP ORDER HOST…: a gives the order; all obey it, and have its keys
 rotate() {

@@ -174,7 +174,7 @@ task_of_two() {
 		chain out { type filter hook output priority 0; ct direction reply jump answer; }
 		chain answer { ct mark 1 oifname != eth0 counter; ct mark 2 oifname != eth1 counter; ct mark 0 counter; }; }'
 }
-answers_went_back() { in_container b "$1" nft -j list chain inet ways answer | jq -e '[.. | .packets? // empty] == [0, 0, 0]' >/dev/null; }
+answers_went_back() { in_container b "$1" nft -j list chain inet ways answer | jq_true '[.. | .packets? // empty] == [0, 0, 0]' >/dev/null; }
 
 @test "a task in two networks answers each published port by the network on which it was asked" {
 	local at port

@@ -58,7 +58,7 @@ of_process() {
 	unit start
 	# Type=notify: systemctl has come back, so it has said that it is ready.
 	[[ $(property Type) == notify && $(property ActiveState) == active ]]
-	on_machine a heddle netd status | jq -e '.why | contains("netd init founds one, netd join")'
+	on_machine a heddle netd status | jq_true '.why | contains("netd init founds one, netd join")'
 	wait_for journal_has "in no cluster: netd init founds one, netd join enters one"
 	run on_machine a heddle network create --scope swarm web
 	[[ $status -ne 0 && $output == *"netd init"* ]]
@@ -196,7 +196,7 @@ netd_is_called() { (($(on_host a ss -Hxl | awk '/heddle.netd.sock/ { print $3 }'
 	wait_for netd_is_called
 	on_machine a touch /run/go
 	wait $!
-	netd_ask a status | jq -e .pid
+	netd_ask a status | jq_true .pid
 	[[ $(on_machine a stat -c '%a %U %G' /run/heddle/netd.sock) == "660 heddle-netd heddle" ]]
 
 	# A stop is one: no call starts netd again, and it can be run by hand.
@@ -265,7 +265,7 @@ netd_is_called() { (($(on_host a ss -Hxl | awk '/heddle.netd.sock/ { print $3 }'
 }
 
 # cure_of PATTERN COMMAND…: what that doctor says, if it is such a command
-cure_of() { "${@:2}" doctor --json | jq -er --arg like "$1" '[.[].mend | select(test($like))] | first // empty'; }
+cure_of() { "${@:2}" doctor --json | jq_true -r --arg like "$1" '[.[].mend | select(test($like))] | first // empty'; }
 has_no_cure() { ! cure_of "$@" >/dev/null; }
 
 @test "doctor's commands start a netd that is stopped: on its host, and on another one" {

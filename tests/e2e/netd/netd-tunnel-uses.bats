@@ -13,7 +13,7 @@ setup() { netd_setup; crowd_start; }
 teardown() { crowd_stop; netd_teardown; }
 
 # path_is HOST OTHER PATH
-path_is() { netd_ask "$1" path.list | jq -e --arg n "$2" --arg p "$3" '.nodes[] | select(.name == $n).path == $p' >/dev/null; }
+path_is() { netd_ask "$1" path.list | jq_true --arg n "$2" --arg p "$3" '.nodes[] | select(.name == $n).path == $p' >/dev/null; }
 
 @test "whole packets and much data by each kind of path, also by a line with less than 1500 bytes" {
 	local host pair
@@ -79,7 +79,7 @@ secret() {
 }
 
 # called_by HOST: the member that it has called by TCP
-called_by() { netd_ask "$1" path.list | jq -er 'first(.nodes[] | select(.path == "tcp").name)'; }
+called_by() { netd_ask "$1" path.list | jq_true -r 'first(.nodes[] | select(.path == "tcp").name)'; }
 
 # served_by_c MEMBER: the names, the service and the encrypted network of c are there for b, by way of that member
 served_by_c() {

@@ -27,8 +27,8 @@ inside() { on_host "$1" ip -j -6 address show dev heddle-wg-all scope global | j
 }
 
 # is_direct HOST OTHER; is_by HOST OTHER RELAY
-is_direct() { netd_ask "$1" node.list | jq -e --arg n "$2" '.nodes[] | select(.name == $n) | .outside != null and .by == null' >/dev/null; }
-is_by() { netd_ask "$1" node.list | jq -e --arg n "$2" --arg r "$3" '.nodes[] | select(.name == $n).by == $r' >/dev/null; }
+is_direct() { netd_ask "$1" node.list | jq_true --arg n "$2" '.nodes[] | select(.name == $n) | .outside != null and .by == null' >/dev/null; }
+is_by() { netd_ask "$1" node.list | jq_true --arg n "$2" --arg r "$3" '.nodes[] | select(.name == $n).by == $r' >/dev/null; }
 
 @test "containers, names and services of hosts behind routers" {
 	local from to
@@ -194,7 +194,7 @@ has_come() { on_host "$1" nft list chain ip6 t in | grep -q 'packets [1-9]'; }
 }
 
 # is_over_tcp HOST OTHER
-is_over_tcp() { netd_ask "$1" node.list | jq -e --arg n "$2" '.nodes[] | select(.name == $n).over == "TCP"' >/dev/null; }
+is_over_tcp() { netd_ask "$1" node.list | jq_true --arg n "$2" '.nodes[] | select(.name == $n).over == "TCP"' >/dev/null; }
 
 ls_says() { heddle "$1" node ls | grep -q " $2 .* $3"; }
 
@@ -276,7 +276,7 @@ paths_are() {
 	wait_for paths_are c 2 2
 }
 
-knows_other_half() { netd_ask "$1" status | jq -e --arg n "$2" '.cluster.other_half[] | select(.name == $n)' >/dev/null; }
+knows_other_half() { netd_ask "$1" status | jq_true --arg n "$2" '.cluster.other_half[] | select(.name == $n)' >/dev/null; }
 
 @test "two halves that forgot each other are named on both sides, and one joins the other" {
 	local host

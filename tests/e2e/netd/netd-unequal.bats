@@ -127,7 +127,7 @@ packets_are_up_to() { in_container "$1" "$2" ip route get "$3" | grep -q "mtu $4
 subnet_of() { heddle "$1" network inspect "$2" | jq -r '.[0].IPAM.Config[0].Subnet'; }
 
 # knows_lan HOST NETWORK: that the network's subnet overlaps a LAN
-knows_lan() { netd_ask "$1" network.list | jq -e --arg name "$2" 'any(.networks[]; .name == $name and .lans != [])' >/dev/null; }
+knows_lan() { netd_ask "$1" network.list | jq_true --arg name "$2" 'any(.networks[]; .name == $name and .lans != [])' >/dev/null; }
 
 lan_answers() { on_host b ping -q -c 1 -W 10 "$1" >/dev/null; }
 
@@ -246,7 +246,7 @@ moves_to() {
 	on_host "$1" ip address delete "$(host_ip "$1")/24" dev eth0
 	on_host "$1" ip address add "$2/24" dev eth0
 }
-knows_own_address() { netd_ask "$1" node.list | jq -e --arg at "$2:$NETD_PORT" 'any(.nodes[]; .self and .address == $at)' >/dev/null; }
+knows_own_address() { netd_ask "$1" node.list | jq_true --arg at "$2:$NETD_PORT" 'any(.nodes[]; .self and .address == $at)' >/dev/null; }
 
 @test "all hosts have moved: a new seed finds the others, without a restart" {
 	host_start a b

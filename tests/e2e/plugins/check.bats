@@ -159,7 +159,7 @@ flush_elements() {
 
 @test "masquerade is flushed" {
 	attach bridge
-	in_ns host nft -j list tables | jq -e '[.nftables[].table? // empty] | length > 0'
+	in_ns host nft -j list tables | jq_true '[.nftables[].table? // empty] | length > 0'
 	flush_elements inet
 	assert_differs "$(address 0 | sed 's|/.*||')" masq
 }

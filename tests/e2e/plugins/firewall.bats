@@ -904,7 +904,7 @@ attach_iptables() {
 		config=$(chained firewall firewall 'del(.ingressPolicy) | .backend = ""' | with_version "$version")
 		cni ADD firewall "$config" id c1 eth0
 		assert_ok
-		jq -e --argjson config "$config" 'del(.dns) == $config.prevResult' <<<"$out" >/dev/null ||
+		jq_true --argjson config "$config" 'del(.dns) == $config.prevResult' <<<"$out" >/dev/null ||
 			fail "$version: prevResult differs"
 		cni DEL firewall "$config" id c1 eth0
 		assert_silent

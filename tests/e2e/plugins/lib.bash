@@ -243,7 +243,7 @@ assert_details() {
 assert_json() {
 	local filter=$1
 	shift
-	jq -e "$filter" "$@" <<<"$out" >/dev/null || fail "not true of stdout: $filter"
+	jq_true "$filter" "$@" <<<"$out" >/dev/null || fail "not true of stdout: $filter"
 }
 
 # result_ip [INDEX]: an address of the result without its prefix length

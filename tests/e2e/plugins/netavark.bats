@@ -78,7 +78,7 @@ cached() { on_host find /var/lib/cni -type f ! -name '.*' ! -name lock ! -name '
 refused() {
 	local text
 	((status == 1)) || fail "it should be refused"
-	jq -e 'keys == ["error"] and (.error | type == "string")' <<<"$out" >/dev/null || fail "Podman accepts only {\"error\":\"text\"}"
+	jq_true 'keys == ["error"] and (.error | type == "string")' <<<"$out" >/dev/null || fail "Podman accepts only {\"error\":\"text\"}"
 	for text; do
 		[[ $(jq -r .error <<<"$out") == *"$text"* ]] || fail "it should have: $text"
 	done

@@ -72,7 +72,7 @@ addresses() { cat "$BATS_TEST_TMPDIR"/ADD.*.out | jq -r '.ips[]?.address'; }
 		if [[ $(<"$BATS_TEST_TMPDIR/ADD.id$i.status") == 0 ]]; then
 			good=$((good + 1))
 		else
-			jq -e '.msg | contains("192.168.1.0/28")' "$BATS_TEST_TMPDIR/ADD.id$i.out" >/dev/null ||
+			jq_true '.msg | contains("192.168.1.0/28")' "$BATS_TEST_TMPDIR/ADD.id$i.out" >/dev/null ||
 				fail "$(<"$BATS_TEST_TMPDIR/ADD.id$i.out")"
 		fi
 	done

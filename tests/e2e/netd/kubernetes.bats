@@ -4,7 +4,7 @@
 # heddle-kubernetes: nodes find each other by the API server alone.  The API server is kube_api.py;
 # `make test-kubernetes` has a real one.
 
-# shellcheck disable=SC2030,SC2031,SC2154 # bats runs each test in a subshell; lib.bash sets what it says
+# shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell; lib.bash sets what it says
 load lib
 
 API=http://10.99.0.1:6443

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
-# shellcheck disable=SC2154 # bats and lib.bash set what they say
+# shellcheck disable=SC2016,SC2154 # jq programs; bats and lib.bash set what they say
 #
 # Providers, routers and firewalls that let some packets through, and others not.  What a host says of itself has been
 # tried, so containers reach each other wherever a way is open.

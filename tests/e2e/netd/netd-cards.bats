@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
-# shellcheck disable=SC2154 # bats and crowd.bash set what they say
+# shellcheck disable=SC2016,SC2154 # jq programs; bats and crowd.bash set what they say
 #
 # Hosts with two network cards: eth0 is for the hosts alone, eth1 has a public address.
 

@@ -3,6 +3,7 @@
 #
 # Nodes find each other, notice when one goes, and know it when it comes back.
 
+# shellcheck disable=SC2016 # jq programs
 bats_require_minimum_version 1.5.0
 load lib
 

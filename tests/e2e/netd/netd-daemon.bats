@@ -4,6 +4,7 @@
 # netd as a process: its configuration, who it is and who may ask it, signals, what
 # it tells the service manager, a disk that is full, and being killed.
 
+# shellcheck disable=SC2016 # jq programs
 load lib
 
 setup() { netd_setup; }

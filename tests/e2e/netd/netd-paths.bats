@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
-# shellcheck disable=SC2154 # bats and home.bash set what they say
+# shellcheck disable=SC2016,SC2154 # jq programs; bats and home.bash set what they say
 #
 # Hosts of a cluster with a tunnel that have no direct path to each other: heddle doctor and heddle
 # why say the reason, and the command that they advise opens one.

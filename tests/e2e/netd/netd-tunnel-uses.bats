@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
-# shellcheck disable=SC2154 # bats and crowd.bash set what they say
+# shellcheck disable=SC2016,SC2154 # jq programs; bats and crowd.bash set what they say
 #
 # What containers get over the tunnel of a cluster, by each kind of path: whole packets, much data,
 # and published ports on hosts at home.  Engines are in engines/tunnel-engines.bats.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
-# shellcheck disable=SC2154 # bats and crowd.bash set what they say
+# shellcheck disable=SC2016,SC2154 # jq programs; bats and crowd.bash set what they say
 #
 # A cluster with a tunnel: hosts at home, behind routers, beside one with a public address.  By the
 # kernel's WireGuard, or by wireguard-go where it has none.

@@ -4,6 +4,7 @@
 # Hosts that differ: in the MTU of their cards, in the LANs that they are on, and in what else runs there; and hosts
 # that move.
 
+# shellcheck disable=SC2016 # jq programs
 load lib
 
 setup() {

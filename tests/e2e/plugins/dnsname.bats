@@ -111,7 +111,7 @@ OTHER='.name = "other" | if .type == "bridge" then .bridge = "other0" | .ipam.ra
 	wait_for 30 no_names_server
 }
 
-@test "a program that has port 5300 first keeps no container from its names" {
+@test "a program at port 5300 gets no question" {
 	background host socat -u UDP4-RECV:5300 "CREATE:$BATS_TEST_TMPDIR/heard"
 	background host socat -u TCP4-LISTEN:5300 "CREATE:$BATS_TEST_TMPDIR/heard"
 	both_listen() { (($(in_ns host ss -Hltun 'sport = 5300' | wc -l) == 2)); }

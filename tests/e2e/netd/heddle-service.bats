@@ -232,6 +232,18 @@ unsaid() { [[ $(on_host "$1" sh -c 'cat /run/heddle/names/*/web' | grep -c ' hel
 	wait_for unsaid b 0
 }
 
+@test "a task that has answered gets no second start period when netd is killed at once" {
+	service_start a
+	heddle a service create --network web --health-tcp 80 --health-interval 100ms --health-start-period 1h hello
+	task a one
+	wait_for states a "one Running (healthy)"
+	netd_kill a
+	in_container a one nft 'add table ip own; add chain ip own in { type filter hook input priority 0; }
+		add rule ip own in tcp dport 80 reject with tcp reset'
+	netd_start a
+	wait_for states a "one Running (unhealthy)"
+}
+
 # browser PATH OPTION…: what WebDriver on host b answers
 browser() {
 	local answer

@@ -39,6 +39,8 @@ struct trunk_node {
 	struct node_id id;
 	struct card card;
 	struct node_addr wide;	   /* from where it last answered a long hello */
+	ms_t wide_until;	   /* then that way is tried again … */
+	unsigned int missed;	   /* … by so many long hellos without an answer */
 	unsigned int vain;	   /* long hellos since it was reached so */
 	struct ip_addr aside;	   /* its address that another line leads to; not set: none */
 	struct underlay_line line; /* that one */
@@ -398,15 +400,36 @@ static void trunk_answer(struct trunk *t, const struct hello *h, const struct no
 		hello_socket_send(t->socket, to, &from, 0, answer, (size_t)r);
 }
 
-#define LONG_VAIN 4 /* long hellos: then the way is narrow */
+#define LONG_VAIN     4	    /* long hellos: then the way is narrow */
+#define WIDE_MS	      30000 /* the answer to a long hello is true for so long */
+#define LONG_AGAIN_MS 1000  /* at least: after a stall many answers come at once */
+
+/* A wide way may become narrow: the line changes, or a relay takes another way to the node. */
+static void trunk_doubt_width(struct trunk *t, struct trunk_node *n)
+{
+	if (trunk_now() < n->wide_until)
+		return;
+	n->wide_until = trunk_now() + LONG_AGAIN_MS;
+	if (n->missed++ < LONG_VAIN) {
+		trunk_send_hello(t, HELLO_LONG, &n->id, &n->wide, NULL);
+		return;
+	}
+	n->wide = (struct node_addr){ 0 };
+	n->vain = LONG_VAIN;
+}
 
 static enum ways_fit trunk_fit(struct trunk *t, struct trunk_node *n, const struct hello *h,
 			       const struct node_addr *from, const struct ip_addr *here)
 {
 	const bool tells = n && n->card.tries && !ip_is_loopback(&from->ip);
 
-	if (tells && h->form == HELLO_LONG)
+	if (tells && h->form == HELLO_LONG) {
 		n->wide = *from;
+		n->wide_until = trunk_now() + WIDE_MS;
+		n->missed = 0;
+	}
+	if (tells && node_addr_equal(&n->wide, from))
+		trunk_doubt_width(t, n);
 	if (tells && !node_addr_equal(&n->wide, from)) {
 		trunk_send_hello(t, HELLO_LONG, &n->id, from, NULL);
 		n->vain++;

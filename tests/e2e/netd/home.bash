@@ -89,7 +89,7 @@ arrive() {
 	local from to
 	inspect "$1" web >/dev/null 2>&1 || network_create "$1" web
 	network_everywhere web "$@"
-	for from; do on_host "$from" test -e "/run/netns/c$from" || attach "$from" web "c$from"; done
+	for from; do on_host "$from" test -e "/run/netns/c$from" || container_attach "$from" "c$from" --network web; done
 	for from; do
 		for to; do
 			[[ $from == "$to" ]] || fits "$from" "$to" || {
@@ -99,10 +99,11 @@ arrive() {
 	done
 }
 
-# fits FROM TO: the largest packet that both containers take.  Their MTUs differ if a narrow line was found in between.  If
-# it was found after both were made, the first packet is answered by an error, and the next ones are cut to the size that it names.
-fits() {
+# fits FROM TO: the largest packet that both containers take.  If a narrow line is found after they were made, heddle-repair
+# lowers their MTU.
+fits() { wait_for fits_now "$@"; }
+fits_now() {
 	local mtu
 	mtu=$({ in_container "$1" "c$1" cat /sys/class/net/eth0/mtu; in_container "$2" "c$2" cat /sys/class/net/eth0/mtu; } | sort -n | head -n 1)
-	wait_for in_container "$1" "c$1" "${PING_ONCE[@]}" -M want -s $((mtu - 28)) "$(address "$2" "c$2" 4)" >/dev/null
+	in_container "$1" "c$1" "${PING_ONCE[@]}" -M want -s $((mtu - 28)) "$(address "$2" "c$2" 4)" >/dev/null
 }

@@ -263,7 +263,13 @@ build_before() {
 # ---- hosts that start again ---------------------------------------------------------
 
 # disk_keep HOST FILE, disk_back HOST FILE: what is durable
-disk_keep() { on_host "$1" tar -C /var/lib -cf "$2" .; }
+disk_keep() {
+	local pid=${NETD_PIDS[$1]:-}
+	# tar fails if netd writes a file that it reads.
+	[[ -z $pid ]] || kill -STOP "$pid"
+	on_host "$1" tar -C /var/lib -cf "$2" .
+	[[ -z $pid ]] || kill -CONT "$pid"
+}
 disk_back() { on_host "$1" sh -c "rm -rf /var/lib/heddle && tar -C /var/lib -xf $2"; }
 
 # host_off HOST: the power goes; host_on HOST [DISK]: the host comes back with that disk, or its own
@@ -408,6 +414,22 @@ attach() {
 detach() {
 	cni DEL "$@"
 	[[ $status -eq 0 && -z $output ]] || { echo "DEL on $1: $output" >&2; return 1; }
+}
+
+# container_attach HOST NAME OPTION…: a new one, by `heddle attach`
+container_attach() {
+	container_new "$1" "$2"
+	heddle "$1" attach "${@:3}" "$2" >/dev/null
+}
+
+# repair_watch HOST…: as the unit heddle-repair does
+repair_watch() {
+	local host
+	for host; do
+		nsenter --target "${HOST_PIDS[$host]}" --mount --net -- setpriv --pdeathsig KILL \
+			"$HEDDLE" --cni-plugin-path "$PLUGINS" repair --watch >>"$BATS_TEST_TMPDIR/repair-$host" 2>&1 3>&- &
+		NETD_PIDS["repair $host"]=$!
+	done
 }
 
 status_is_good() {

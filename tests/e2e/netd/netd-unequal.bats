@@ -7,30 +7,8 @@
 # shellcheck disable=SC2016 # jq programs
 load lib
 
-setup() {
-	REPAIRS=()
-	netd_setup
-}
-teardown() {
-	((${#REPAIRS[@]} == 0)) || kill -KILL "${REPAIRS[@]}" 2>/dev/null || :
-	netd_teardown
-}
-
-# repair_watch HOST…: as the unit heddle-repair does
-repair_watch() {
-	local host
-	for host; do
-		nsenter --target "${HOST_PIDS[$host]}" --mount --net -- setpriv --pdeathsig KILL \
-			"$HEDDLE" --cni-plugin-path "$PLUGINS" repair --watch >>"$BATS_TEST_TMPDIR/repair-$host" 2>&1 3>&- &
-		REPAIRS+=($!)
-	done
-}
-
-# container HOST NAME OPTION…: `heddle attach`
-container() {
-	container_new "$1" "$2"
-	heddle "$1" attach "${@:3}" "$2" >/dev/null
-}
+setup() { netd_setup; }
+teardown() { netd_teardown; }
 
 # together HOST…: one cluster of hosts that run
 together() {
@@ -98,9 +76,9 @@ packets_are_up_to() { in_container "$1" "$2" ip route get "$3" | grep -q "mtu $4
 	heddle a network create --scope swarm --ipv6 both
 	network_everywhere both a b c
 
-	container a c1 --network web --network both
+	container_attach a c1 --network web --network both
 	has_mtu a c1 8950
-	container b c1 --network web --network both
+	container_attach b c1 --network web --network both
 	has_mtu b c1 1450
 	wait_for has_mtu a c1 1450
 	packets_pass a c1 "$(address b c1 4)" 1450
@@ -108,7 +86,7 @@ packets_are_up_to() { in_container "$1" "$2" ip route get "$3" | grep -q "mtu $4
 	# One that is the first of its host.
 	on_host c ip link set eth0 mtu 1280
 	wait_for doctor_says c 'network both: IPv6'
-	container c c1 --network web --network both
+	container_attach c c1 --network web --network both
 	has_mtu c c1 1230
 	wait_for has_mtu a c1 1230
 	packets_pass a c1 "$(address c c1 4)" 1230

@@ -188,6 +188,9 @@ static void ways_look_for(const struct ways *w, struct way *y)
 	for (size_t i = 0; i < y->n_heard; i++)
 		if (!ways_card_has(&y->card, &y->heard[i]))
 			w->ops->ask(w->ctx, &y->id, &y->heard[i]);
+	/* The connection may still be there. */
+	if (!y->sure && ways_is_tcp(y))
+		w->ops->ask(w->ctx, &y->id, &y->at);
 	/*
 	 * The member itself has to be reached directly: else two that relay for each other pass a
 	 * packet round for ever.
@@ -276,6 +279,9 @@ void ways_answered(struct ways *w, const struct node_id *id, const struct node_a
 
 	if (!y)
 		return;
+	/* The answer was under way when a doubt began, and a better address was not asked yet. */
+	if (!y->sure && y->times == 0)
+		ways_look_for(w, y);
 	if (fit == WAYS_NARROW)
 		y->narrow = *from;
 	else if (node_addr_equal(&y->narrow, from))

@@ -503,6 +503,7 @@ static void at_rest_few_hellos_are_sent(void **state)
 struct blocked {
 	unsigned int calls[4]; /* by the first byte of the ID */
 	unsigned int direct;   /* hellos to addresses outside */
+	unsigned int carried;  /* hellos by TCP */
 	struct node_addr used;
 };
 
@@ -512,6 +513,7 @@ static void blocked_ask(void *ctx, const struct node_id *id, const struct node_a
 
 	(void)id;
 	b->direct += !ip_is_loopback(&at->ip) && !tunnel_has(&at->ip);
+	b->carried += ip_is_loopback(&at->ip);
 }
 
 static void blocked_use(void *ctx, const struct node_id *id, const struct node_addr *at,
@@ -657,6 +659,23 @@ static void a_relay_does_not_replace_tcp(void **state)
 	ways_free(w);
 }
 
+static void a_doubt_asks_each_way_though_an_answer_comes_first(void **state)
+{
+	const struct node_addr here = { ip_of("127.0.0.1"), 40000 };
+	const struct node_id first = { { 1 } };
+	struct blocked b = { 0 };
+	struct ways *w = blocked_begin(&b);
+
+	(void)state;
+	ways_answered(w, &first, &here, WAYS_GOOD, 1000);
+	b.direct = b.carried = 0;
+	ways_doubt(w, &first, 1000);
+	ways_answered(w, &first, &here, WAYS_GOOD, 1000);
+	assert_int_equal(b.direct, 1);
+	assert_int_equal(b.carried, 1);
+	ways_free(w);
+}
+
 /* Two nodes without UDP are at two members: what is sealed three times is too long. */
 static void a_member_is_called_by_tcp_when_only_short_packets_pass_by_others(void **state)
 {
@@ -693,6 +712,7 @@ int main(void)
 		cmocka_unit_test(the_next_member_is_called_when_one_is_silent),
 		cmocka_unit_test(the_next_member_is_called_when_one_answers_hellos_alone),
 		cmocka_unit_test(a_relay_does_not_replace_tcp),
+		cmocka_unit_test(a_doubt_asks_each_way_though_an_answer_comes_first),
 		cmocka_unit_test(a_member_is_called_by_tcp_when_only_short_packets_pass_by_others),
 	};
 

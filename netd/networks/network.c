@@ -419,7 +419,9 @@ void networks_give_address(struct cluster_network *n, const struct ip_addr *ip)
 	if (at == 0)
 		return;
 	(void)json_array_remove(doc, at);
+	/* The engine does not say it again.  A full disk takes it later. */
 	(void)network_store(n, doc, STORE_LAZY, NULL);
+	(void)store_flush(n->nets->d->store, NULL);
 	if (!endpoints_of_ip(n, ip))
 		numbers_release(n, ip);
 	networks_unuse(n);

@@ -228,7 +228,7 @@ void cluster_cards_begin(struct cluster *c)
 	engine_join(c->engine, &at, 1, cluster_now(c));
 }
 
-/* A member, or a node that was let in and may become one. */
+/* A member, or a node that was let in and may become one: its firewall may open hours later. */
 static bool card_is_wanted(const void *ctx, const struct node_id *id)
 {
 	const struct cluster *c = ctx;
@@ -237,7 +237,7 @@ static bool card_is_wanted(const void *ctx, const struct node_id *id)
 
 	for (size_t i = 0; !wanted && i < CLUSTER_RECENT; i++) {
 		node_id_of_key(c->recent[i].key, &one);
-		wanted = c->recent[i].until > cluster_now(c) && node_id_equal(&one, id);
+		wanted = c->recent[i].until != 0 && node_id_equal(&one, id);
 	}
 
 	return wanted;

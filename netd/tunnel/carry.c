@@ -256,12 +256,14 @@ bool carry_prove(struct carry *c, const struct node_addr *at, const struct node_
 	const struct carry_link *found = carry_at(c, at);
 	struct carry_link *l = found ? &c->links[found - c->links] : NULL;
 
-	if (!l || l->proved || (l->called && !node_id_equal(&l->id, id)))
+	if (!l || ((l->called || l->proved) && !node_id_equal(&l->id, id)))
 		return false;
-	l->id = *id;
-	l->proved = true;
-	ev_timer_stop(c->loop, &l->timer);
-	conn_prove(l->conn);
+	if (!l->proved) {
+		l->id = *id;
+		l->proved = true;
+		ev_timer_stop(c->loop, &l->timer);
+		conn_prove(l->conn);
+	}
 
 	return !l->called;
 }

@@ -49,8 +49,7 @@ void carry_accept(struct carry *c, struct conn *conn);
 
 /* Whether a connection has the port, and its node has yet to answer. */
 bool carry_is_strange(const struct carry *c, const struct node_addr *at);
-/* Node @id has answered there.  Return: whether it is the first answer by a connection that this
- * node has accepted. */
+/* Node @id has answered there.  Return: whether this node has accepted that connection. */
 bool carry_prove(struct carry *c, const struct node_addr *at, const struct node_id *id);
 
 /* What a message is, by its first bytes and its length. */

@@ -173,8 +173,9 @@ int tunnel_interface_cut(struct nl *nl, const struct node_id *self, const struct
 	if (cut)
 		return route_ensure(nl, &route, e);
 	route_put_del(nl, &route);
+	r = nl_commit(nl, e);
 
-	return nl_commit(nl, e);
+	return r == -ESRCH ? 0 : r;
 }
 
 int tunnel_line_put(struct nl *nl, const struct ip_addr *to, const struct underlay_line *line,

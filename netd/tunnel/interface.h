@@ -50,7 +50,7 @@ int tunnel_interface_ensure(struct nl *nl, const struct tunnel_interface *want, 
 			    struct err *e);
 
 /*
- * Cut packets to node @id into fragments that pass any line, also by way of a member; or not any
+ * Limit packets to node @id to a size that passes any line, also by way of a member; or not any
  * more.  Return: 0, or an errno.
  */
 int tunnel_interface_cut(struct nl *nl, const struct node_id *self, const struct node_id *id,

@@ -35,6 +35,9 @@
 #define FIRST_FREE    49152 /* of the ports that no service has */
 #define MUTE_MS	      60000 /* then a program of WireGuard that does not answer is started anew */
 
+/* Unknown: the route of an earlier process may be there. */
+enum trunk_cut { CUT_UNKNOWN, CUT_OFF, CUT_ON };
+
 struct trunk_node {
 	struct node_id id;
 	struct card card;
@@ -44,7 +47,7 @@ struct trunk_node {
 	unsigned int vain;	   /* long hellos since it was reached so */
 	struct ip_addr aside;	   /* its address that another line leads to; not set: none */
 	struct underlay_line line; /* that one */
-	bool cut;		   /* what is sent to it */
+	enum trunk_cut cut;	   /* what is sent to it */
 };
 
 struct trunk {
@@ -369,7 +372,10 @@ static void trunk_seen(struct trunk *t, const struct trunk_node *n, const struct
 		return;
 	if (card_see(&t->seen, at, trunk_now())) {
 		proof = trunk_find(t, &t->proof);
-		t->open = t->open && !(proof && trunk_is_near(t, proof));
+		if (t->open && proof && trunk_is_near(t, proof)) {
+			t->open = false;
+			t->trial_at = 0;
+		}
 		trunk_renew_card(t);
 	}
 	if (!t->conf.underlay)
@@ -440,16 +446,22 @@ static enum ways_fit trunk_fit(struct trunk *t, struct trunk_node *n, const stru
 									   : WAYS_GOOD;
 }
 
-/* Packets to a node whose way is narrow are cut into fragments inside the tunnel. */
+static void trunk_cut(struct trunk *t, struct trunk_node *n, enum trunk_cut cut)
+{
+	if (cut != n->cut && tunnel_interface_cut(t->nl, &t->conf.self->identity.id, &n->id,
+						  cut == CUT_ON, NULL) == 0)
+		n->cut = cut;
+}
+
+/* The route to a node whose way is narrow has a smaller MTU, which networks follow. */
 static void trunk_follow_width(struct trunk *t, struct trunk_node *n)
 {
-	const bool narrow = n->vain > LONG_VAIN && ways_is_narrow(t->ways, &n->id);
-
-	if (!ways_is_narrow(t->ways, &n->id))
+	if (!ways_is_narrow(t->ways, &n->id)) {
 		n->vain = 0;
-	if (narrow != n->cut &&
-	    tunnel_interface_cut(t->nl, &t->conf.self->identity.id, &n->id, narrow, NULL) == 0)
-		n->cut = narrow;
+		trunk_cut(t, n, CUT_OFF);
+	} else if (n->vain > LONG_VAIN) {
+		trunk_cut(t, n, CUT_ON);
+	}
 }
 
 /* ---- lines ---------------------------------------------------------------------------------- */
@@ -604,6 +616,8 @@ static int trunk_ensure(struct trunk *t, struct err *e)
 	sodium_memzero(want.secret, sizeof(want.secret));
 	if (r > 0)
 		t->read_at = 0;
+	for (size_t i = 0; r > 0 && i < t->n; i++)
+		t->v[i].cut = CUT_OFF;
 	t->mute_since = r >= 0 ? 0 : t->mute_since ? t->mute_since : trunk_now();
 
 	return r;
@@ -714,8 +728,10 @@ void trunk_remove_node(struct trunk *t, const struct node_id *id)
 	if (!n)
 		return;
 	memcpy(c.key, n->card.key, sizeof(c.key));
-	if (t->nl)
+	if (t->nl) {
 		trunk_leave_line(t, n);
+		trunk_cut(t, n, CUT_OFF);
+	}
 	*n = t->v[--t->n];
 	if (!t->nl)
 		return;

@@ -48,6 +48,10 @@ handshakes_block() {
 }
 
 is_public() { netd_ask "$1" path.list | jq_true .self.public >/dev/null; }
+# is_public_with HOST OTHER ADDRESS: as HOST knows the other one
+is_public_with() {
+	netd_ask "$1" path.list | jq_true --arg n "$2" --arg ip "$3" '.nodes[] | select(.name == $n) | .public and any(.own[]; . == $ip)' >/dev/null
+}
 wireguard_of() { on_host "$1" ip -j link show heddle-wg-all | jq '.[0].ifindex'; }
 told() { netd_log "$1" | grep -q "$2"; }
 
@@ -78,6 +82,11 @@ told() { netd_log "$1" | grep -q "$2"; }
 		is_public a
 		arrive a b
 	done
+
+	# A connection that goes on proves it again after a change of its addresses.
+	on_host a sh -ec 'ip link add eth1 type veth peer name end; ip link set end up; ip link set eth1 up
+		ip address add 10.0.1.5/24 dev eth1'
+	wait_for is_public_with b a 10.0.1.5
 
 	# A program of WireGuard that is slow for a moment is asked again.
 	program=$(pgrep -x wireguard-go | while read -r pid; do
@@ -240,6 +249,15 @@ vpn_end() {
 	ROUTERS+=("$!")
 }
 
+# line_narrow ROUTER NETWORK: it drops packets of more than 1492 bytes, and does not say so
+line_narrow() {
+	on_host "$1" sh -ec "
+		nft 'add chain ip router mute { type filter hook output priority 0; }
+			add rule ip router mute icmp type destination-unreachable drop'
+		ip route replace 10.99.0.0/24 dev eth0 src $(host_ip "$1") mtu lock 1492
+		ip route replace $2.0/24 dev lan src $2.1 mtu lock 1492"
+}
+
 # leaves_to HOST OTHER ADDRESS
 leaves_to() { netd_ask "$1" path.list | jq_true --arg n "$2" --arg at "$3:51840" '.nodes[] | select(.name == $n).outside == $at' >/dev/null; }
 
@@ -254,13 +272,9 @@ leaves_to() { netd_ask "$1" path.list | jq_true --arg n "$2" --arg at "$3:51840"
 	home_start e r3 192.168.3.10
 	udp_block r1
 	udp_block r2
-	on_host r3 sh -ec "
-		nft 'add chain ip router translate { type filter hook forward priority -10; }
-			add rule ip router translate udp checksum 0 drop
-			add chain ip router mute { type filter hook output priority 0; }
-			add rule ip router mute icmp type destination-unreachable drop'
-		ip route replace 10.99.0.0/24 dev eth0 src $(host_ip r3) mtu lock 1492
-		ip route replace 192.168.3.0/24 dev lan src 192.168.3.1 mtu lock 1492"
+	on_host r3 nft 'add chain ip router translate { type filter hook forward priority -10; }
+		add rule ip router translate udp checksum 0 drop'
+	line_narrow r3 192.168.3
 	vpn_end a 100.64.0.1 "$(host_ip r3)"
 	vpn_end e 100.64.0.2 "$(host_ip a)"
 	netd_run a init --tunnel
@@ -278,14 +292,60 @@ leaves_to() { netd_ask "$1" path.list | jq_true --arg n "$2" --arg at "$3:51840"
 	done
 	cluster_join e a
 	wait_for leaves_to e d "$(host_ip d)"
+	repair_watch a b c e
 	arrive a b c e
 	head -c 64K /dev/urandom >"$BATS_TEST_TMPDIR/much"
 	for pair in "b c" "c b" "e b" "b e" "e c" "c e"; do
 		# shellcheck disable=SC2086 # two words
 		much $pair
 	done
-	leaves_to a e "$(host_ip r3)"
-	leaves_to e a "$(host_ip a)"
+	# A late packet by the VPN turns WireGuard back for a moment.
+	wait_for leaves_to a e "$(host_ip r3)"
+	wait_for leaves_to e a "$(host_ip a)"
+}
+
+has_mtu() { [[ $(in_container "$1" "$2" cat /sys/class/net/eth0/mtu) == "$3" ]]; }
+is_cut() { on_host "$1" ip -6 route | grep -q 'heddle-wg-all .* mtu 1280'; }
+
+@test "a line that becomes narrow behind a relay is found" {
+	need_full
+	homes_start fully-random
+	wait_for path_is b c relayed
+	repair_watch a b c
+	arrive a b c
+	line_narrow r2 192.168.2
+	arrive a b c
+	has_mtu b cb 1210
+
+	# The route that limits the packets ends with its interface.
+	on_host c ip link delete heddle-wg-all
+	wait_for is_cut c
+	arrive a b c
+
+	# And it outlasts netd.
+	netd_stop b
+	on_host r2 sh -c 'ip route replace 10.99.0.0/24 dev eth0; ip route replace 192.168.2.0/24 dev lan'
+	netd_start b
+	wait_for has_mtu b cb 1280
+	arrive a b c
+}
+
+@test "a node that was let in joins when its port is opened minutes later" {
+	need_full
+	host_start a b c
+	netd_run a init --tunnel
+	netd_start a
+	cluster_join b a
+	on_host c nft 'add table inet own; add chain inet own in { type filter hook input priority 0; policy drop; }
+		add rule inet own in iifname != "heddle-wg-all" accept
+		add chain inet own out { type filter hook output priority 0; }; add rule inet own out oifname "heddle-wg-all" drop'
+	netd_start c
+	netd_run c join "$(token_create a)" "$(host_ip a)" 3>&- &
+	wait_for log_has a 'admitted node c'
+	# The time for which its name is kept, and a round of upkeep.
+	sleep 75
+	on_host c nft delete table inet own
+	wait_for all_see_all a b c
 }
 
 # paths_are: as docs/home.md says of each pair of kinds

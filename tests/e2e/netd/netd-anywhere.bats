@@ -342,8 +342,8 @@ is_cut() { on_host "$1" ip -6 route | grep -q 'heddle-wg-all .* mtu 1280'; }
 	netd_start c
 	netd_run c join "$(token_create a)" "$(host_ip a)" 3>&- &
 	wait_for log_has a 'admitted node c'
-	# The time for which its name is kept, and a round of upkeep.
-	sleep 75
+	# Its name is kept for a minute, and netd looks at its peers each minute.
+	sleep 125
 	on_host c nft delete table inet own
 	wait_for all_see_all a b c
 }

@@ -151,9 +151,10 @@ struct departed_entry {
 	int64_t at;	/* clock_ms(); 0: none */
 };
 
+/* netd reads it as a user of its own. */
 static int living_departed_open(int flags)
 {
-	return open(DEPARTED_FILE, flags | O_CLOEXEC | O_NOFOLLOW, 0600);
+	return open(DEPARTED_FILE, flags | O_CLOEXEC | O_NOFOLLOW, 0644);
 }
 
 /* The names are hashes themselves. */
@@ -199,13 +200,18 @@ void departed_forget(const char *host_ifname)
 		return;
 }
 
-bool departed_is(const char *host_ifname)
+int64_t departed_ago(const char *host_ifname)
 {
 	AUTO_FD int fd = living_departed_open(O_RDONLY);
 	struct departed_entry entry;
 
-	return fd >= 0 && living_departed_read(fd, host_ifname, &entry) &&
-	       clock_ms() - entry.at < DEPARTED_S * 1000;
+	return fd >= 0 && living_departed_read(fd, host_ifname, &entry) ? clock_ms() - entry.at
+									: DEPARTED_NEVER;
+}
+
+bool departed_is(const char *host_ifname)
+{
+	return departed_ago(host_ifname) < DEPARTED_S * 1000;
 }
 
 bool departed_lately(void)

@@ -10,6 +10,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 struct ip_addr;
 
@@ -42,11 +43,14 @@ bool living(const struct living *l);
  * /
  */
 
-#define DEPARTED_S 60 /* seconds that a note counts: a DEL may have failed for good */
+#define DEPARTED_S     60 /* seconds that a note counts: a DEL may have failed for good */
+#define DEPARTED_NEVER INT64_MAX
 
 void departed_note(const char *host_ifname);
 void departed_forget(const char *host_ifname);
 bool departed_is(const char *host_ifname);
+/* Return: the age of its note in milliseconds, also of an old one; DEPARTED_NEVER: it has none. */
+int64_t departed_ago(const char *host_ifname);
 /* Whether a DEL of any attachment has begun in the last two seconds. */
 bool departed_lately(void);
 

@@ -362,6 +362,18 @@ vanished_are() { netd_counted "$1" heddle_netd_endpoints_vanished_total "$2"; }
 	will_reach a portless "$(address a lives 4)"
 }
 
+@test "a container that is detached while netd is off, or just before a kill, holds nothing though it lives" {
+	cluster_start a
+	heddle a network create --scope swarm --subnet 10.77.0.0/24 blau
+	container_attach a one --network blau
+	container_attach a two --network blau
+	heddle a detach one
+	netd_kill a
+	heddle a detach two
+	netd_start a
+	wait_for heddle a network rm blau
+}
+
 @test "the addresses of a vanished container are free after a minute" {
 	need_full
 	cluster_start a b

@@ -673,6 +673,7 @@ mend_portmap() { rm "$BATS_TEST_TMPDIR/broken/portmap"; }
 	attach "$WEB" -p 8080:80
 	ip=$(address_of web)
 	netns_del web
+	wait_for 30 no_host_links
 	break_portmap
 	refused "out of order" -- detach "$WEB"
 	[[ $(cached) == "lows-network-$WEB-eth0" && -e $LEASES/lows-network/${ip%/*} ]] || fail "it was forgotten"

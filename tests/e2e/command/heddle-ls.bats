@@ -312,7 +312,8 @@ attached_at() { heddle ps --format '{{.AttachedAt}}'; }
 	local file before after
 	netns_add c1
 	heddle network create --subnet 10.61.0.0/24 n
-	before=$(date +%s)
+	# time() may be a tick behind the clock of date.
+	before=$(($(date +%s) - 1))
 	attach c1 n
 	after=$(date +%s)
 	heddle ps --format '{{.HostInterface}}'

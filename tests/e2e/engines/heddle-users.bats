@@ -505,12 +505,12 @@ asks() { [[ $("${@:3}" busybox nc -w 10 "$1" 8080 </dev/null) == *"$2"* ]]; }
 	local one two ip
 	bare one alice
 	bare two alice
-	as alice heddle attach --network web --name one "$one"
+	as alice heddle attach --network web --name earlier "$one"
 	ip=$(on_host nsenter --target "$one" --net ip -json -4 address show dev eth0 | jq -r '.[0].addr_info[0].local')
-	as alice heddle detach one
-	run as alice heddle attach --network web --name two --ip "$ip" "$two"
+	as alice heddle detach earlier
+	run as alice heddle attach --network web --name later --ip "$ip" "$two"
 	[[ $status -ne 0 && $output == *"addresses=$ip/32"* ]]
-	as alice heddle attach --network web --name one --ip "$ip" "$one"
+	as alice heddle attach --network web --name earlier --ip "$ip" "$one"
 }
 
 @test "amount: no more interfaces than allowed, also at once" {

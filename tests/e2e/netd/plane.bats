@@ -749,7 +749,10 @@ heap_of() { awk '/^Private_Dirty/ { print $2 }' "/proc/${PLANE_PID[$1]}/smaps_ro
 	plane a flush
 	echo "# 10,000 endpoints into the kernel: $(((${EPOCHREALTIME/./} - begin) / 1000)) ms" >&3
 	[[ $(fdb_entries a) == 20000 && $(neighbour_entries a) == 10000 ]]
+	# ip gives up if entries come back while it deletes them.
+	kill -STOP "${PLANE_PID[a]}"
 	in_ns a ip neigh flush dev "$BRIDGE" nud permanent
+	kill -CONT "${PLANE_PID[a]}"
 	wait_for 30 all_neighbours a
 	plane_stop a
 	plane_start a

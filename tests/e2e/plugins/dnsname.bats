@@ -243,6 +243,7 @@ guests_are_counted() {
 @test "the server outlives its keeper, and a new program replaces it" {
 	local server keeper
 	join web
+	wait_for 30 names_started
 	server=$(names_pids) keeper=$(names_pids names-keeper)
 	kill -KILL "$keeper"
 	wait_for 30 another_runs names-keeper "$keeper"
@@ -260,11 +261,12 @@ another_runs() { [[ $(names_pids "$1") =~ ^[0-9]+$ && $(names_pids "$1") != "$2"
 	on_host rm /run/cni/heddle.lock
 	join db
 	ask <<<'web db A: NOERROR DB'
-	[[ $(names_pids) =~ ^[0-9]+$ ]] || fail "servers: $(names_pids)"
+	names_started || fail "servers: $(names_pids)"
 }
 
 @test "the server's address goes with the last container, even if the server has ended before" {
 	join web
+	wait_for 30 names_started
 	in_ns web ip link delete eth0
 	wait_for 30 no_names_server
 	named_verb DEL web

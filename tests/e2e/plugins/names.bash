@@ -68,6 +68,9 @@ names_pids() {
 	return 0
 }
 
+# names_started: heddle-names returns to its caller before its child has become the keeper and has started the server
+names_started() { [[ $(names_pids names-keeper) =~ ^[0-9]+$ && $(names_pids) =~ ^[0-9]+$ ]]; }
+
 no_names_server() { [[ -z $(names_pids) ]]; }
 
 # names_kill SIGNAL [PROGRAM]: the processes may have ended by then

@@ -25,6 +25,7 @@ setup() {
 	container c3 red other '.bridge = "other0" | .ipam.ranges[0][0] = {subnet: "10.9.0.0/24"}'
 	capture on_host "$PLUGINS/heddle-names"
 	assert_silent
+	wait_for 30 names_started
 }
 teardown() {
 	names_teardown

@@ -1002,7 +1002,8 @@ calls() {
 		CNI_NETNS="$(netns_path c1)" ASAN_OPTIONS=detect_leaks=0 nsenter --net="$(netns_path host)" -- \
 		strace -f -c -S name -U name,calls -o "$BATS_TEST_TMPDIR/calls" "$PLUGINS/portmap"
 	assert_ok
-	grep -vE 'mmap|munmap|mprotect|brk|madvise|getppid|rt_sigtimedwait|total' "$BATS_TEST_TMPDIR/calls"
+	# pwrite64 takes back the note of a DEL, unless that of another test has replaced it.
+	grep -vE 'mmap|munmap|mprotect|brk|madvise|getppid|rt_sigtimedwait|pwrite64|total' "$BATS_TEST_TMPDIR/calls"
 }
 
 @test "the work of an ADD is the same with 2,000 mappings present" {

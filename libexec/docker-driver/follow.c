@@ -229,7 +229,7 @@ static void follow_name(const struct driver *d, const json_t *doc, int netns)
 	AUTO_JSON json_t *all = NULL, *names = json_array();
 	AUTO_FREE char *container = NULL, *what = NULL;
 	const char *id = driver_text(doc, "id"), *key;
-	const json_t *endpoint;
+	const json_t *endpoint, *own = NULL;
 	struct err e = { 0 };
 
 	for (int i = 0; i < 100 && !driver_ask(d, doc, &container, names); i++)
@@ -243,9 +243,11 @@ static void follow_name(const struct driver *d, const json_t *doc, int netns)
 	json_object_foreach(json_object_get(json_object_get(all, "NetworkSettings"), "Networks"),
 			    key, endpoint)
 		if (strcmp(driver_text(endpoint, "EndpointID"), id) == 0)
-			json_array_extend(names, json_object_get(endpoint, "Aliases"));
+			own = endpoint;
+	json_array_extend(names, json_object_get(own, "Aliases"));
 	follow_add_service(all, names);
-	if (json_array_size(names) > 1)
+	/* Also without an alias: only now the interface is sure to have its last name. */
+	if (own)
 		(void)follow_put_all(d, doc, netns, container, names, NULL);
 }
 

@@ -136,7 +136,8 @@ bridge() { on_host a jq -r '.plugins[0].bridge' "$(conflist "$1")"; }
 	heddle a network create --internal back
 	docker a network connect back dock
 	wait_for rows_are "dock back,dock rev,plain rev"
-	heddle a doctor
+	# The driver learns the name of the interface a moment after dockerd has answered.
+	wait_for heddle a doctor
 	docker a network disconnect back dock
 	heddle a network rm back
 	# Containers are back with their addresses when Docker is, and so are networks that it has missed.

@@ -228,7 +228,9 @@ void cluster_cards_begin(struct cluster *c)
 	engine_join(c->engine, &at, 1, cluster_now(c));
 }
 
-/* A member, or a node that was let in and may become one: its firewall may open hours later. */
+#define NEWCOMER_MS ((ms_t)24 * 3600 * 1000) /* its firewall may be opened hours later */
+
+/* A member, or a node that was let in and may become one. */
 static bool card_is_wanted(const void *ctx, const struct node_id *id)
 {
 	const struct cluster *c = ctx;
@@ -237,7 +239,9 @@ static bool card_is_wanted(const void *ctx, const struct node_id *id)
 
 	for (size_t i = 0; !wanted && i < CLUSTER_RECENT; i++) {
 		node_id_of_key(c->recent[i].key, &one);
-		wanted = c->recent[i].until != 0 && node_id_equal(&one, id);
+		wanted = c->recent[i].until != 0 &&
+			 cluster_now(c) < c->recent[i].until + NEWCOMER_MS &&
+			 node_id_equal(&one, id);
 	}
 
 	return wanted;

@@ -400,7 +400,7 @@ static void trunk_answer(struct trunk *t, const struct hello *h, const struct no
 	uint8_t answer[HELLO_MAX];
 	int r = hello_answer(&t->hello, h, to, answer);
 
-	if (h->form == HELLO_TRIAL)
+	while (h->form == HELLO_TRIAL && (from.port == 0 || from.port == t->conf.port))
 		from.port = (uint16_t)(FIRST_FREE + randombytes_uniform(UINT16_MAX - FIRST_FREE));
 	if (r > 0)
 		hello_socket_send(t->socket, to, &from, 0, answer, (size_t)r);
@@ -616,8 +616,6 @@ static int trunk_ensure(struct trunk *t, struct err *e)
 	sodium_memzero(want.secret, sizeof(want.secret));
 	if (r > 0)
 		t->read_at = 0;
-	for (size_t i = 0; r > 0 && i < t->n; i++)
-		t->v[i].cut = CUT_OFF;
 	t->mute_since = r >= 0 ? 0 : t->mute_since ? t->mute_since : trunk_now();
 
 	return r;
@@ -641,6 +639,9 @@ static void trunk_check_node(struct trunk *t, const struct trunk_node *n)
 	struct wg_change c = trunk_peer_of(t, n);
 	const bool right = trunk_peer_is_right(p, &c);
 
+	/* The kernel deletes it with the interface, and when that goes down. */
+	if (n->cut == CUT_ON)
+		(void)tunnel_interface_cut(t->nl, &t->conf.self->identity.id, &n->id, true, NULL);
 	c.renew = p && !right;
 	c.keepalive = has ? WG_KEEPALIVE_S : -1;
 	if (!p || !right || (has && p->keepalive != WG_KEEPALIVE_S))

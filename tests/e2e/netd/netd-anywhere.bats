@@ -318,6 +318,8 @@ is_cut() { on_host "$1" ip -6 route | grep -q 'heddle-wg-all .* mtu 1280'; }
 	has_mtu b cb 1210
 
 	# The route that limits the packets ends with its interface.
+	on_host c ip link set heddle-wg-all down
+	wait_for is_cut c
 	on_host c ip link delete heddle-wg-all
 	wait_for is_cut c
 	arrive a b c

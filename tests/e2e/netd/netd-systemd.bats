@@ -350,6 +350,19 @@ serve() { on_machine a ip netns exec "$1" timeout 1800 socat TCP-LISTEN:80,fork,
 	wait_for web_is_repaired
 }
 
+@test "from its sandbox it learns of a DEL that it has missed" {
+	unit start
+	on_machine a netd init
+	wait_for is_up
+	on_machine a heddle network create --scope swarm web
+	on_machine a ip netns add one
+	on_machine a heddle attach --network web one
+	unit stop
+	on_machine a heddle detach one
+	unit start
+	wait_for on_machine a heddle network rm web
+}
+
 @test "containers of another host are found by name, though root wrote names first" {
 	on_machine a sh -c ': >/etc/resolv.conf'
 	on_machine a heddle network create --dns lan

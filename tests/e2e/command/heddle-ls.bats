@@ -405,9 +405,10 @@ ps_says() {
 	heddle network create --subnet 10.61.0.0/24 n0
 	config=$(<"$file")
 	for i in {1..99}; do
-		config=${config//"n$((i - 1))"/"n$i"}
+		# With its quotes: the random name of the test's directory is in there, too.
+		config=${config//\"n$((i - 1))\"/\"n$i\"}
 		config=${config//10.61.$((i - 1))./10.61.$i.}
-		printf '%s' "${config//$(bridge_of n0)/hb-$i}" >"${file/n0/n$i}"
+		printf '%s' "${config//$(bridge_of n0)/hb-$i}" >"$CNI_CONF_DIR/zz-heddle-n$i.conflist"
 	done
 	heddle graph
 	[[ $out == *'packmode=array'* ]] || fail "one column is too long for dot"

@@ -4,7 +4,7 @@
 
 CRI_SOCKET=/run/containerd/containerd.sock
 
-cri() { on_host "$ENGINES_DIR/../e2e/cri.py" "$CRI_SOCKET" "$@"; }
+cri() { on_host "$ENGINE_TESTS_DIR/../e2e/cri.py" "$CRI_SOCKET" "$@"; }
 
 cri_probe() { command -v containerd >/dev/null || { echo "containerd is not installed"; return 1; }; }
 

@@ -5,7 +5,7 @@
 # ctr detaches them on exit only if it stays in the foreground.
 
 # shellcheck source=tests/engines/cri.bash
-source "$ENGINES_DIR/cri.bash"
+source "$ENGINE_TESTS_DIR/cri.bash"
 
 ctr() { on_host ctr "$@"; }
 

@@ -114,7 +114,7 @@ docker_names_are_done() {
 docker_hold() {
 	daemon_kill docker
 	on_host mv "$DOCKER_PLUGIN" "$DOCKER_PLUGIN_BEHIND"
-	daemon_start hold "$ENGINES_DIR/hold-docker" "$DOCKER_PLUGIN" "$DOCKER_PLUGIN_BEHIND" "$STATE/hold"
+	daemon_start hold "$ENGINE_TESTS_DIR/hold-docker" "$DOCKER_PLUGIN" "$DOCKER_PLUGIN_BEHIND" "$STATE/hold"
 	wait_until on_host test -S "$DOCKER_PLUGIN"
 	docker_daemon --live-restore
 }

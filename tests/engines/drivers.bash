@@ -14,4 +14,4 @@ LXC) DRIVER=lxc ;;
 *) echo "there is no engine $ENGINE" >&2; exit 1 ;;
 esac
 # shellcheck source=/dev/null
-source "$ENGINES_DIR/$DRIVER.bash"
+source "$ENGINE_TESTS_DIR/$DRIVER.bash"

@@ -12,9 +12,9 @@
 # servers.  Unlike those tests, these keep all default paths: engines are configured by `heddle install`.  State is kept in files
 # under $STATE, because each cell of the matrix is a separate process.
 
-ENGINES_DIR=$(cd "${BASH_SOURCE[0]%/*}" && pwd)
+ENGINE_TESTS_DIR=$(cd "${BASH_SOURCE[0]%/*}" && pwd)
 # shellcheck source=tests/e2e/engines/lib.bash
-source "$ENGINES_DIR/../e2e/engines/lib.bash"
+source "$ENGINE_TESTS_DIR/../e2e/engines/lib.bash"
 # shellcheck disable=SC2034 # for namespace_hold
 HOLD_SECONDS=7200
 HEDDLE=${HEDDLE:-$PLUGINS/../heddle}
@@ -118,7 +118,7 @@ make_rootfs() {
 	for applet in sh ip ping nc ls cat sleep true; do
 		ln -s busybox "$root/bin/$applet"
 	done
-	"$ENGINES_DIR/../e2e/cri.py" image "$STATE/bb.tar"
+	"$ENGINE_TESTS_DIR/../e2e/cri.py" image "$STATE/bb.tar"
 }
 
 # ---- daemons -----------------------------------------------------------------

@@ -157,7 +157,7 @@ explore: deps
 
 FUZZ_SECONDS ?= 60
 fuzz: deps-fuzz
-	@$(MAKE) --no-print-directory $(FUZZERS)
+	@$(AGAIN) $(FUZZERS)
 	@tests/fuzz/run $(FUZZ_SECONDS) $(FUZZERS)
 
 # Hide the symbols as elsewhere, but not with the flag in NETD_LIBS, which would hide the sanitizer's malloc() from libc.

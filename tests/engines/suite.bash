@@ -94,14 +94,14 @@ suite_up() {
 	# shellcheck disable=SC2016 # for that shell
 	read -r SUITE_HOST < <(cd / && exec unshare --net --mount --pid --fork --propagation private bash -ec '
 		suite_disk "$1" "$2"
-		make -s -C "$3" install DESTDIR="$2/root" >/dev/null 2>&1
+		make -s -C "$3" install DESTDIR="$2/root" FORCE=1 >&2 # in place of the upstream plugins
 		"$3/tests/engines/libraries" "$3/build/netd" . .
 		[ -z "$4" ] || { mkdir -p ".$4"; mount --bind "$4" ".$4"; mount -o remount,bind,ro ".$4"; }
 		read -r pid rest </proc/self/stat
 		suite_enter
 		echo "$pid"
 		exec catatonit sleep 3600 >/dev/null 2>&1 <&-' bash "$root" "$2" "$SUITE_TOP" "${PODMAN:-}" 2>"$2/log" 3>&- 4>&-)
-	[[ -n $SUITE_HOST ]] || return 1
+	[[ -n $SUITE_HOST ]] || { cat "$2/log" >&2; return 1; }
 	export SUITE_HOST
 	suite_configure
 }

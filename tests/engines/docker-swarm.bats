@@ -5,6 +5,7 @@
 
 # shellcheck disable=SC2030,SC2031,SC2154 # bats runs each test in a subshell; netd/lib.bash sets what it says
 HEDDLE_PLUGINS=${HEDDLE_PLUGINS:-${PLUGINS:-}}
+export HEDDLE_DOCKER=${HEDDLE_DOCKER:-20}
 load ../e2e/netd/lib.bash
 load ../e2e/engines/docker.bash
 setup() { netd_setup; }

@@ -114,6 +114,8 @@ why() {
 
 @test "heddle why names the cause, on heddle's networks and on Podman's own" {
 	local network
+	local -A isolated=([lows-network]='apart and lows-network, which heddle isolates from each other'
+		[own]='a rule of Podman drops the packet')
 	podman network create --subnet 10.83.0.0/24 own
 	podman network create --subnet 10.84.0.0/24 -o isolate=strict apart
 	start lone apart
@@ -126,7 +128,7 @@ why() {
 		wait_until why 0 'It connects: shop → db' shop db:80
 		why 0 'It connects: a machine outside → db' outside 203.0.113.1:8080
 		why 1 'no container and no machine has the name dbb' shop dbb:80
-		why 1 'drops the packet' lone "$(get db IPAddress "$network"):80"
+		why 1 "${isolated[$network]}" lone "$(get db IPAddress "$network"):80"
 		podman stop --time 0 db
 		why 1 'port 8080 was published for db, a container of podman that stopped at 20' outside 203.0.113.1:8080
 		podman rm --force --time 0 shop db

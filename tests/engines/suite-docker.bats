@@ -73,6 +73,7 @@ start() { docker run --detach --name "$1" --network "${@:2}" bb; }
 }
 
 @test "connect and disconnect, and a restart of dockerd under running containers" {
+	local ip
 	shows networks restart
 	create --subnet 10.31.0.0/24 front
 	create --internal --subnet 10.32.0.0/24 back
@@ -84,8 +85,10 @@ start() { docker run --detach --name "$1" --network "${@:2}" bb; }
 	docker_again
 	[[ $(ask two one 80) == one ]]
 	[[ $(ask outside 203.0.113.1 8080) == one ]]
+	ip=$(get one IPAddress back)
+	[[ $(ask two "$ip" 80) == one ]]
 	docker network disconnect back one
-	run ! docker exec two nc -w 1 10.32.0.2 80 </dev/null
+	run ! docker exec two nc -w 1 "$ip" 80 </dev/null
 	docker restart --time 0 one
 	serve "$(pid_of one)" 80 again
 	[[ $(ask outside 203.0.113.1 8080) == again ]]

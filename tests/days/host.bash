@@ -116,6 +116,10 @@ days_image() {
 	ln -s /usr/lib/cni "$DISK/image/opt/cni/bin"
 	mkdir -p "$etc/firewalld/zones"
 	sed 's|</zone>|<service name="heddle"/></zone>|' /usr/lib/firewalld/zones/public.xml >"$etc/firewalld/zones/public.xml"
+	# A flush or ufw resets the policy of FORWARD, and doctor would then warn that the host routes between eth0 and a VPN.  This
+	# only declares that intended: systemd-sysctl is masked, so heddle and dockerd still have to enable forwarding.
+	mkdir -p "$etc/sysctl.d"
+	echo 'net.ipv4.ip_forward = 1' >"$etc/sysctl.d/60-days.conf"
 	days_managers
 	tar --create --file "$DISK/image/bb.tar" --directory / --dereference bin/busybox
 	days_mask
@@ -184,15 +188,17 @@ days_set_up() {
 	days_power_on
 	on netd init
 	on systemctl start heddle-netd docker
-	on heddle network create --subnet 10.70.0.0/24 lows >/dev/null
+	# Without relay=force, doctor warns that ports are closed to IPv6 clients whenever an event adds a firewall.
+	on heddle network create -o relay=force --subnet 10.70.0.0/24 lows >/dev/null
 	wait_for days_cluster_is_up
-	on heddle network create --scope swarm --subnet 10.80.0.0/24 web >/dev/null
+	on heddle network create --scope swarm -o relay=force --subnet 10.80.0.0/24 web >/dev/null
 	docker import /bb.tar bb:latest >/dev/null
 	on podman import --quiet /bb.tar bb:latest >/dev/null
 	days_containerd_image
-	docker network create -d heddle --ipam-driver heddle -o ports=heddle --subnet 10.90.0.0/24 own >/dev/null
+	docker network create -d heddle --ipam-driver heddle -o ports=heddle -o relay=force --subnet 10.90.0.0/24 own >/dev/null
 	# Only heddle's inbound and outbound paths: a flush breaks Docker's own until it restarts.
-	docker network create -d heddle -o network=web -o ports=heddle --ipam-driver heddle --ipam-opt network=web outside >/dev/null
+	docker network create -d heddle -o network=web -o ports=heddle --ipam-driver heddle --ipam-opt network=web \
+		--subnet 10.80.0.0/24 outside >/dev/null
 	days_docker dock-1 own 8200
 	days_docker dock-2 own
 	days_docker web-3 outside 8201

@@ -114,12 +114,12 @@ check-suite: plugins heddle netavark netd man $(PLANE)
 		$(if $(WRITE),&& tests/engines/table.py --versions "$$shown")
 check-engines: export PLUGINS := $(CURDIR)/$(BUILD)/plugins
 check-engines: all
-	@tests/engines/run $(if $(WRITE),-w)
+	@tests/apart tests/engines/run $(if $(WRITE),-w)
 	@tests/apart --online bats $(filter-out $(SUITE_BATS) tests/engines/packages.bats,$(sort $(wildcard tests/engines/*.bats)))
 	@HEDDLE_PLUGINS=$(PLUGINS) tests/apart bats --filter 'heddle why' tests/e2e/engines/firewalld.bats
-	@HEDDLE_FULL=1 HEDDLE_PLUGINS=$(PLUGINS) bats --filter ufw tests/e2e/engines/why-faults.bats
-	@tests/engines/crowd $(if $(WRITE),-w)
-	@tests/engines/answers $(if $(WRITE),-w)
+	@HEDDLE_FULL=1 HEDDLE_PLUGINS=$(PLUGINS) tests/apart bats --filter ufw tests/e2e/engines/why-faults.bats
+	@tests/apart tests/engines/crowd $(if $(WRITE),-w)
+	@tests/apart tests/engines/answers $(if $(WRITE),-w)
 
 # Runs the commands of README and docs/ on fresh hosts, as a reader would, and compares their output; 10 minutes per
 # Debian release after the first run, and as long again for the packages that README builds there.
@@ -135,9 +135,9 @@ test-docs: deps-suite
 EVENTS ?= $(if $(SEEDS),3,30)
 test-days: deps-days
 	@$(AGAIN) plugins heddle netd man
-	@tests/days/run $(if $(SEED),-s $(SEED)) -n $(EVENTS) $(if $(SEEDS),-m $(SEEDS))
+	@tests/apart tests/days/run $(if $(SEED),-s $(SEED)) -n $(EVENTS) $(if $(SEEDS),-m $(SEEDS))
 	@seq $(or $(SEED),1) $$(($(or $(SEED),1) + $(or $(SEEDS),1) - 1)) | \
-		LUCK_EVENTS=$(EVENTS) xargs -P $(or $(JOBS),1) -I % env SEED=% bats tests/days/luck.bats
+		LUCK_EVENTS=$(EVENTS) xargs -P $(or $(JOBS),1) -I % env SEED=% tests/apart bats tests/days/luck.bats
 
 # The engine on a virtual clock: the quick set with its tables in build/, or the
 # full set, which takes an hour or two and writes the tables and plots of docs/sim.

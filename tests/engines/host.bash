@@ -66,6 +66,7 @@ host_up() {
 		mount --rbind /run/cgroup /sys/fs/cgroup")
 	link_host_and_outside
 	far_up
+	reset_sysctls on_host && reset_sysctls on_far && reset_sysctls on_outside || return
 	serve_caller 4 "$ENGINE_OUTSIDE"
 	serve_caller 6 "$ENGINE_OUTSIDE"
 	ENGINE_SERVERS=$SERVERS

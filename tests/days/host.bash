@@ -116,10 +116,6 @@ days_image() {
 	ln -s /usr/lib/cni "$DISK/image/opt/cni/bin"
 	mkdir -p "$etc/firewalld/zones"
 	sed 's|</zone>|<service name="heddle"/></zone>|' /usr/lib/firewalld/zones/public.xml >"$etc/firewalld/zones/public.xml"
-	# A flush or ufw resets the policy of FORWARD, and doctor would then warn that the host routes between eth0 and a VPN.  This
-	# only declares that intended: systemd-sysctl is masked, so heddle and dockerd still have to enable forwarding.
-	mkdir -p "$etc/sysctl.d"
-	echo 'net.ipv4.ip_forward = 1' >"$etc/sysctl.d/60-days.conf"
 	days_managers
 	tar --create --file "$DISK/image/bb.tar" --directory / --dereference bin/busybox
 	days_mask

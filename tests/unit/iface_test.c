@@ -520,6 +520,54 @@ static void stale_policy_rules_go_and_live_ones_of_the_same_address_stay(void **
 	lab_expect_in(netns, "ip rule | grep -c \"from 10.1.0.5 \"", "2\n");
 }
 
+/* Connect eth0 to eth2, each with a default route, and delete eth0 before eth2 is added. */
+static void replace_first_of_two_interfaces(struct nl *host)
+{
+	char peer[IFNAMSIZ], name[IFNAMSIZ], address[IP_NET_STRLEN];
+
+	for (int i = 0; i < 3; i++) {
+		AUTO(cni_result_clear) struct cni_result res = { 0 };
+
+		snprintf(peer, sizeof(peer), "eth%d", i);
+		snprintf(name, sizeof(name), "host%d", i);
+		snprintf(address, sizeof(address), "10.1.0.%d/24", 5 + i);
+		if (i > 0)
+			add_pair(host, name, peer);
+		if (i == 2)
+			lab_expect_in(netns, "ip link del eth0", "");
+		add_ip(&res, 0, address, "10.1.0.1");
+		add_route(&res, "0.0.0.0/0", NULL, NULL);
+		assert_done(configure(peer, &res, 0, &lab_err));
+	}
+}
+
+/*
+ * The container's rule pushes heddle's down to priority 0, which a delete request leaves
+ * unspecified.  Only the protocol number then tells the two apart.
+ */
+static void assert_own_rule_survives(struct nl *host, int priority)
+{
+	char command[128], rule[64];
+
+	snprintf(command, sizeof(command), "ip rule add priority %d from 10.1.0.5 lookup main",
+		 priority);
+	lab_expect_in(netns, command, "");
+	replace_first_of_two_interfaces(host);
+	snprintf(rule, sizeof(rule), "%d:\tfrom 10.1.0.5 lookup main\n", priority);
+	lab_expect_in(netns, "ip rule | grep 10.1.0.5 | grep -v proto", rule);
+	lab_expect_in(netns, "ip rule | grep -c \"from 10.1.0.5 lookup 104\" || :", "0\n");
+}
+
+static void a_containers_own_rule_at_priority_1_stays(void **state)
+{
+	assert_own_rule_survives(lab_nl(state), 1);
+}
+
+static void a_containers_own_rule_at_priority_2_stays(void **state)
+{
+	assert_own_rule_survives(lab_nl(state), 2);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -556,6 +604,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(
 			stale_policy_rules_go_and_live_ones_of_the_same_address_stay, setup,
 			teardown),
+		in_lab(a_containers_own_rule_at_priority_1_stays),
+		in_lab(a_containers_own_rule_at_priority_2_stays),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -109,14 +109,16 @@ static int build_dhcp_options(struct lease_process *k, struct err *e)
 /* Write the lease file.  CHECK reads its key "lost". */
 static int save_lease_file(const struct lease_process *k, struct err *e)
 {
-	char address[IP_NET_STRLEN], server[IP_STRLEN], next[PATH_MAX];
+	char address[IP_NET_STRLEN], server[IP_STRLEN], temp[PATH_MAX];
 	AUTO_JSON json_t *doc = json_copy(k->doc);
 	AUTO_FREE char *text = NULL;
 	int r;
 
 	ip_str(&k->lease.address.addr, address);
 	ip_str(&k->lease.server, server);
-	snprintf(next, sizeof(next), "%s.new", k->file);
+	/* Without a colon, the temporary name cannot be that of a lease. */
+	snprintf(temp, sizeof(temp), "%.*s/.heddle-%d.tmp", (int)(strrchr(k->file, '/') - k->file),
+		 k->file, getpid());
 	(void)json_object_set_new(doc, "address", json_string(address));
 	(void)json_object_set_new(doc, "server", json_string(server));
 	(void)json_object_set_new(doc, "cookie", json_integer((json_int_t)k->cookie));
@@ -131,7 +133,7 @@ static int save_lease_file(const struct lease_process *k, struct err *e)
 		(void)json_object_set(doc, "withdrawn", k->withdrawn);
 	text = json_dumps(doc, JSON_COMPACT);
 	r = file_replace(AT_FDCWD, &(struct file_new){ .name = k->file,
-						       .temp = next,
+						       .temp = temp,
 						       .bytes = text,
 						       .len = strlen(text),
 						       .mode = 0600 });

@@ -534,6 +534,32 @@ resume_stored() {
 	[[ $(<"$BATS_TEST_TMPDIR/log") != *other:eth0.new* ]] || fail "the daemon read a temporary file"
 }
 
+@test "a restarted daemon resumes the lease of an interface whose name ends in .new" {
+	local config
+	config=$(dhcp_conf)
+	cni ADD bridge "$config" c1 c1 eth0.new
+	assert_ok
+	config=$(with_prev "$config")
+	daemon_again
+	cni CHECK bridge "$config" c1 c1 eth0.new
+	assert_silent
+}
+
+@test "saving the lease of eth0 keeps that of eth0.new, and a copy under such a name is not resumed" {
+	local config leases=$BATS_TEST_TMPDIR/dhcp.sock.leases
+	config=$(dhcp_conf)
+	echo other >"$leases/c1:eth0.new"
+	cni ADD bridge "$config" c1 c1 eth0
+	assert_ok
+	[[ $(<"$leases/c1:eth0.new") == other ]]
+	# Earlier releases wrote a lease under this name, and then renamed it.
+	cp "$leases/c1:eth0" "$leases/c1:eth0.new"
+	daemon_again
+	cni DEL bridge "$config" c1 c1 eth0
+	assert_silent
+	[[ -z $(pgrep -P "$(<"$BATS_TEST_TMPDIR/dhcp.pid")") ]] || fail "a process still renews the lease"
+}
+
 @test "a lease file without an expiry, as earlier releases wrote it, is renewed" {
 	local file=$BATS_TEST_TMPDIR/dhcp.sock.leases/c1:eth0
 	cni ADD bridge "$(dhcp_conf)" c1 c1 eth0

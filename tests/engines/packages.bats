@@ -118,6 +118,7 @@ in_cluster() {
 	local before netd names dockerd
 	on_machine a podman info >/dev/null # it makes files
 	on_machine a mkdir -p /etc/docker # as Docker's package
+	on_machine a mkdir -p /etc/cni/net.d /etc/containers/networks /var/lib/cni/{networks,results} # the engines', which a purge leaves
 	before=$(files)
 	install_all old
 	[[ $(property heddle-netd ActiveState) == active ]]

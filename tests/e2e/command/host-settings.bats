@@ -166,6 +166,33 @@ remove_package() {
 	[[ -z $(in_ns host nft list tables) ]]
 }
 
+# purge_packages SETUP CHECK: run both postrm scripts between these commands, with empty /etc, /run and /var/lib
+purge_packages() {
+	capture unshare --mount sh -ec 'heddle=$(cat "$0/heddle.postrm") netd=$(cat "$0/heddle-netd.postrm")
+		for dir in /etc /run /var/lib; do mount -t tmpfs none $dir; done
+		printf "root:x:0:\nheddle-netd:x:900:\n" >/etc/group
+		eval "$1"
+		sh -c "$netd" postrm purge
+		sh -c "$heddle" postrm purge
+		eval "$2"' "$TOP_DIR/debian" "$@"
+	assert_ok
+}
+
+@test "a purge deletes heddle's files, and leaves the directories that it shares with engines" {
+	purge_packages 'mkdir -p /run/cni/heddle.attached /run/cni/dhcp.sock.leases /run/cni/tuning /var/lib/cni/results /etc/containers/networks
+		install -d -g heddle-netd -m 0775 /etc/cni/net.d
+		cd /run/cni
+		touch heddle.lock heddle.settings heddle.departed heddle.fastpath heddle.attached/1 dhcp.sock.leases/c1:eth0
+		touch /etc/cni/net.d/zz-heddle-web.conflist /etc/cni/net.d/.heddle.lock /var/lib/cni/results/.heddle.lock' \
+		'find /etc/cni/* /etc/containers/* /run/cni/* /var/lib/cni/* | xargs; stat -c "%G %a" /etc/cni/net.d'
+	[[ $out == '/etc/cni/net.d /etc/containers/networks /run/cni/tuning /var/lib/cni/results'$'\n''root 755' ]] || fail "left: $out"
+}
+
+@test "a purge keeps the record of sysctls that are not restored yet" {
+	purge_packages 'mkdir /run/cni; echo record >/run/cni/heddle.settings' 'cat /run/cni/heddle.settings'
+	[[ $out == record ]]
+}
+
 @test "a draft is only a file, and its first container creates the rest" {
 	heddle_ok --cni-conf-dir "$DRAFTS" network create --ipv6 draft
 	heddle_ok --cni-conf-dir "$DRAFTS" repair

@@ -59,20 +59,58 @@ static bool diagnose_probe_send_error(struct why *w)
 
 /* ---- no reply -------------------------------------------------------------- */
 
-bool diagnose_incomplete_attachment(struct why *w, const char *container)
+/* Whether the probe's source or destination is in a subnet of @ep. */
+static bool is_attachment_on_path(const struct why *w, const struct inventory_endpoint *ep)
+{
+	for (size_t i = 0; i < ep->n_ips; i++)
+		if (ip_net_contains(&ep->ips[i], &w->packet.from) ||
+		    ip_net_contains(&ep->ips[i], &w->dnat_ip))
+			return true;
+
+	return false;
+}
+
+/* Whether the probe is known to use another network of @container, and not @network. */
+static bool is_network_off_path(const struct why *w, const char *container, const char *network)
+{
+	const struct inventory_endpoint *ep;
+	bool uses_another = false;
+	size_t at = 0;
+
+	while ((ep = next_container_attachment(w, container, &at))) {
+		if (!is_attachment_on_path(w, ep))
+			continue;
+		if (strcmp(ep->network, network) == 0)
+			return false;
+		uses_another = true;
+	}
+
+	return uses_another;
+}
+
+/* @on_path_only: skip the container's networks that the probe does not use */
+static bool blame_missing_part(struct why *w, const char *container, bool on_path_only)
 {
 	AUTO(cache_clear) struct cache c = { 0 };
 
 	(void)container_find_attachments(w->env, container, &c, NULL);
 	for (size_t i = 0; i < c.n; i++) {
-		AUTO_FREE char *part = why_find_missing_resource(w->env, &w->store, &c.entries[i]);
+		AUTO_FREE char *part = NULL;
 
+		if (on_path_only && is_network_off_path(w, container, c.entries[i].network))
+			continue;
+		part = why_find_missing_resource(w->env, &w->store, &c.entries[i]);
 		if (part)
 			return why_blame(w, CAUSE_PART_MISSING, container, part,
 					 c.entries[i].network);
 	}
 
 	return false;
+}
+
+bool diagnose_incomplete_attachment(struct why *w, const char *container)
+{
+	return blame_missing_part(w, container, false);
 }
 
 /* Checks both containers for missing state, such as flushed rules or a veth outside its bridge. */
@@ -85,8 +123,8 @@ static bool diagnose_incomplete_endpoints(struct why *w)
 	    !ip_equal(&p->last_from, &p->from))
 		return false;
 
-	return (w->client.is_container && diagnose_incomplete_attachment(w, w->client.name)) ||
-	       (w->server.is_container && diagnose_incomplete_attachment(w, w->server.name));
+	return (w->client.is_container && blame_missing_part(w, w->client.name, true)) ||
+	       (w->server.is_container && blame_missing_part(w, w->server.name, true));
 }
 
 /* A VPN inside the client captures traffic for its network. */

@@ -233,6 +233,22 @@ nothing_left() { [[ $(tables) == "$1" && -z $(in_ns host ip -o route show 198.51
 	assert_fixed outside 192.0.2.10:8080
 }
 
+@test "a part that is missing on a container's other network is not blamed" {
+	local name index
+	for name in a b; do
+		heddle_ok network connect shop "$(netns_name "$name")"
+		index=$(in_ns "$name" ip -json link show eth1 | jq '.[0].link_index')
+		in_ns host ip link set "$(in_ns host ip -json link | jq -r --argjson i "$index" '.[] | select(.ifindex == $i).ifname')" nomaster
+	done
+	connects a 10.1.0.3:80
+	fails a 10.2.0.2:80 "the network shop of a is incomplete"
+	in_ns b ip link set eth0 arp off
+	in_ns b ip neigh flush dev eth0
+	in_ns a ip neigh flush dev eth0
+	why a 10.1.0.3:80
+	[[ $status != 0 && $out != *'network shop'* ]] || fail "shop is not on the way to 10.1.0.3"
+}
+
 @test "settings of the kernel: forwarding, the way back, a machine that is off" {
 	in_ns host sysctl -qw net.ipv4.ip_forward=0
 	fails a 192.0.2.1:80 "net.ipv4.ip_forward is 0"

@@ -2,9 +2,13 @@
 /*
  * inspect-after-join - learn from dockerd's API what it does not pass to drivers
  *
- * After Join, a background process waits until the container's namespace exists.  It then adds the
- * namespace, the interface's name inside it, and the container's ID and names to the cached result,
- * which `heddle ps`, check, repair, gc and why rely on.
+ * After Join, a background process waits until dockerd has configured the interface in the
+ * container.  It then adds the namespace, the interface's name inside it, and the container's ID and
+ * names to the cached result, which `heddle ps`, check, repair, gc and why rely on.
+ *
+ * Repair skips an endpoint until then, and it must: dockerd sets the interface up first and adds the
+ * route to heddle-names afterwards.  If that route already exists, the container fails to start, and
+ * no restart policy retries it.
  */
 #include <errno.h>
 #include <linux/netlink.h>
@@ -26,6 +30,7 @@
 #include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
+#include "lib/kernel/route.h"
 #include "lib/names/zone-file.h"
 #include "libexec/docker-driver/driver.h"
 #include "libexec/docker-driver/sandbox.h"
@@ -58,6 +63,41 @@ static void find_container_link(const json_t *record, int netns, struct link_sea
 	*ret = (struct link_search){ .mac = json_text(record, "mac") };
 	if (netns_nl_open(netns, NETLINK_ROUTE, &nl, NULL) == 0)
 		(void)link_each(nl, match_link_by_mac, ret, NULL);
+}
+
+/* Whether the namespace lacks the route to heddle-names that Join has asked dockerd to add. */
+static bool lacks_dns_route(const json_t *record, int netns)
+{
+	AUTO(route_list_clear) struct route_list routes = { 0 };
+	AUTO(nl_closep) struct nl *nl = NULL;
+	char text[IP_NET_STRLEN];
+	struct ip_addr next_hop;
+	struct ip_net to;
+
+	if (ip_parse(driver_get_dns_next_hop(record) ?: "", &next_hop) < 0 ||
+	    ip_net_parse(driver_get_dns_route(record, text), &to) < 0)
+		return false;
+	if (netns_nl_open(netns, NETLINK_ROUTE, &nl, NULL) == 0)
+		(void)route_list_all(nl, to.addr.family, &routes, NULL);
+	for (size_t i = 0; i < routes.n; i++)
+		if (ip_net_same(&routes.list[i].dst, &to) &&
+		    ip_equal(&routes.list[i].gw, &next_hop))
+			return false;
+
+	return true;
+}
+
+/* `docker inspect` blocks during a start or connect, so the endpoints that it lists are complete. */
+static bool is_endpoint_listed(const json_t *inspect, const json_t *record)
+{
+	const json_t *settings = json_object_get(inspect, "NetworkSettings"), *network;
+	const char *key;
+
+	json_object_foreach(json_object_get(settings, "Networks"), key, network)
+		if (strcmp(json_text(network, "EndpointID"), json_text(record, "id")) == 0)
+			return true;
+
+	return false;
 }
 
 static void set_cni_result_sandbox(struct cache_entry *entry, const char *path, const char *inside)
@@ -119,15 +159,20 @@ static void replace_cni_result_routes(const json_t *record, json_t *result)
 	json_object_set_new(result, "routes", routes);
 }
 
-int driver_record_sandbox(const json_t *record, int netns, struct cache_entry *entry, struct err *e)
+int driver_record_sandbox(const json_t *record, int netns, const json_t *inspect,
+			  struct cache_entry *entry, struct err *e)
 {
+	const bool was_recorded = json_object_get(entry->heddle, "inside");
 	struct link_search link;
 	json_t *heddle;
 
 	find_container_link(record, netns, &link);
 	/* The container may have set the interface down since. */
 	if (!*link.name)
-		return json_object_get(entry->heddle, "inside") != NULL;
+		return was_recorded;
+	/* If dockerd has finished, it is the container that has deleted the route. */
+	if (!was_recorded && !is_endpoint_listed(inspect, record) && lacks_dns_route(record, netns))
+		return 0;
 	heddle = cache_make_metadata(container_name(entry), netns, e);
 	if (!heddle)
 		return -EIO;
@@ -144,12 +189,13 @@ int driver_record_sandbox(const json_t *record, int netns, struct cache_entry *e
 }
 
 /*
- * Update the cached result.  @container, @names: NULL if not known yet; the container's own name is
- * first.  Return: 1; 0 if the interface is not in the container yet; -ENOENT if the endpoint has
- * left.
+ * Update the cached result.  @inspect, @container, @names: NULL if not known yet; the container's own
+ * name is first.  Return: 1; 0 if dockerd has not configured the interface yet; -ENOENT if the
+ * endpoint has left.
  */
 static int update_cached_result(const struct driver *d, const json_t *record, int netns,
-				const char *container, const json_t *names, struct err *e)
+				const json_t *inspect, const char *container, const json_t *names,
+				struct err *e)
 {
 	const char *id = json_text(record, "id"), *network = json_text(record, "network");
 	AUTO(cache_entry_clear) struct cache_entry entry = { 0 };
@@ -159,7 +205,7 @@ static int update_cached_result(const struct driver *d, const json_t *record, in
 	if (r < 0 || (r = cache_load_attachment(d->env, network, id, json_text(record, "ifname"),
 						&entry, e)) <= 0)
 		return r < 0 ? r : -ENOENT;
-	r = driver_record_sandbox(record, netns, &entry, e);
+	r = driver_record_sandbox(record, netns, inspect, &entry, e);
 	if (r <= 0)
 		return r;
 	if (container) {
@@ -265,9 +311,10 @@ static void add_swarm_service_names(const json_t *container, json_t *names)
 
 /* Return: 0, even if the endpoint has left meanwhile; a negative errno. */
 static int publish_dns_names(const struct driver *d, const json_t *record, int netns,
-			     const char *container, const json_t *names, struct err *e)
+			     const json_t *inspect, const char *container, const json_t *names,
+			     struct err *e)
 {
-	int r = update_cached_result(d, record, netns, container, names, e);
+	int r = update_cached_result(d, record, netns, inspect, container, names, e);
 
 	if (r == -ENOENT)
 		return 0;
@@ -305,7 +352,8 @@ static void refresh_endpoint_dns_names(const struct driver *d, const json_t *con
 	struct err e = { 0 };
 
 	if (netns >= 0 && !json_is_true(json_object_get(record, "old")) &&
-	    publish_dns_names(d, record, netns, json_text(container, "Id"), names, &e) < 0)
+	    publish_dns_names(d, record, netns, container, json_text(container, "Id"), names, &e) <
+		    0)
 		fprintf(stderr, "container %s: cannot publish its names on %s: %s\n",
 			json_string_value(json_array_get(names, 0)), json_text(record, "network"),
 			e.msg);
@@ -353,9 +401,9 @@ static bool is_endpoint_deleted(const json_t *record)
 }
 
 /*
- * Wait until the endpoint's interface is in the container.  Up to Docker 27 the namespace is created
- * after Join, and no call follows, so this process races the container's first instruction.  Later
- * releases call EndpointOperInfo in time.
+ * Wait until dockerd has configured the endpoint's interface.  Up to Docker 27 the namespace is
+ * created after Join, and no call follows, so this process races the container's first instruction.
+ * Later releases call EndpointOperInfo in time.
  *
  * Return: the namespace, or a negative errno.
  */
@@ -368,6 +416,7 @@ static int wait_for_sandbox(const struct driver *d, const json_t *record)
 	for (int ms = 0, step; ms < START_MS && !is_endpoint_deleted(record); ms += step) {
 		const struct timespec t = { .tv_nsec = 1000000L * (step = ms < 2000 ? 2 : 20) };
 		struct link_search link = { 0 };
+		bool is_configured;
 
 		if (netns < 0)
 			netns = netns_open(path, NULL);
@@ -377,11 +426,12 @@ static int wait_for_sandbox(const struct driver *d, const json_t *record)
 		has_resolver = netns >= 0;
 		if (netns >= 0)
 			find_container_link(record, netns, &link);
-		if (*link.name && !is_settled)
+		is_configured = *link.name && !lacks_dns_route(record, netns);
+		if (is_configured && !is_settled)
 			is_settled = sandbox_reconcile(d, path, SANDBOX_STARTING, NULL, NULL) != 0;
 		/* `docker inspect` waits for the rest of a slow start. */
-		if ((*link.name && is_settled) || (netns >= 0 && ms >= SETTLE_MS)) {
-			(void)update_cached_result(d, record, netns, NULL, NULL, NULL);
+		if ((is_configured && is_settled) || (netns >= 0 && ms >= SETTLE_MS)) {
+			(void)update_cached_result(d, record, netns, NULL, NULL, NULL, NULL);
 			return MOVE_FD(netns);
 		}
 		nanosleep(&t, NULL);
@@ -416,6 +466,6 @@ void driver_finish_endpoint_join(const struct driver *d, const json_t *record)
 				json_text(record, "id"));
 		return;
 	}
-	(void)publish_dns_names(d, record, netns, container, names, NULL);
+	(void)publish_dns_names(d, record, netns, NULL, container, names, NULL);
 	refresh_container_networking(d, container, json_text(record, "id"), SANDBOX_READY);
 }

@@ -217,7 +217,8 @@ static int set_port_mappings(const struct sandbox *s, const json_t *endpoint, js
 	had = json_object_get(entry.capability_args, "portMappings");
 	if (mappings ? json_equal(had, mappings) : !had)
 		return 0;
-	if (mappings && (r = driver_record_sandbox(endpoint, s->netns, &entry, e)) <= 0)
+	if (mappings &&
+	    (r = driver_record_sandbox(endpoint, s->netns, s->container, &entry, e)) <= 0)
 		return r;
 	if (had && (r = unpublish_ports(&entry, e)) < 0)
 		return r;

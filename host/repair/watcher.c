@@ -265,6 +265,9 @@ static void enqueue_newly_cached_containers(struct watcher *w, const struct cach
 		const struct cache_entry *entry = &all->entries[i];
 		struct owner owner;
 
+		/* Repair skips an endpoint that dockerd is still configuring, so keep polling. */
+		if (strcmp(cache_entry_netns(entry), CACHE_NETNS_PENDING) == 0)
+			continue;
 		owner_init_attachment_tags(&owner, entry->network, entry->container_id,
 					   entry->ifname);
 		for (size_t k = keys->n; k-- > 0;)

@@ -49,13 +49,17 @@ mock_api_start() {
 	wait_for socket_listens a /run/docker.sock
 }
 
-# join_and_set_up SANDBOX: dockerd's steps before it adds the route
-join_and_set_up() {
-	local joined
+# join_endpoint SANDBOX
+join_endpoint() {
 	plugin a NetworkDriver.CreateEndpoint '{"NetworkID": "n1", "EndpointID": "e1", "Interface": {"Address": "10.5.0.9/24"}}' >/dev/null
-	joined=$(plugin a NetworkDriver.Join "{\"NetworkID\": \"n1\", \"EndpointID\": \"e1\", \"SandboxKey\": \"$1\"}")
-	jq_true '.StaticRoutes == [{"Destination": "169.254.53.53/32", "RouteType": 0, "NextHop": "10.5.0.1"}]' <<<"$joined"
-	on_host a ip link set "$(jq -r .InterfaceName.SrcName <<<"$joined")" netns dock name eth0
+	plugin a NetworkDriver.Join "{\"NetworkID\": \"n1\", \"EndpointID\": \"e1\", \"SandboxKey\": \"$1\"}" |
+		jq_true '.InterfaceName.SrcName == "hde1" and
+			.StaticRoutes == [{"Destination": "169.254.53.53/32", "RouteType": 0, "NextHop": "10.5.0.1"}]'
+}
+
+# set_up_interface: dockerd's steps between Join and the route
+set_up_interface() {
+	on_host a ip link set hde1 netns dock name eth0
 	in_container a dock ip address add 10.5.0.9/24 dev eth0
 	in_container a dock ip link set eth0 up
 }
@@ -69,7 +73,8 @@ driver_is_inspecting() { on_host a test -e /run/inspecting; }
 repair_restores_route() { heddle a repair && [[ -n $(in_container a dock ip route show 169.254.53.53/32) ]]; }
 
 @test "the driver: a repair does not add the route that dockerd is about to add" {
-	join_and_set_up /run/netns/dock
+	join_endpoint /run/netns/dock
+	set_up_interface
 	wait_for driver_is_inspecting
 	heddle a repair
 	dns_route add
@@ -82,10 +87,32 @@ repair_restores_route() { heddle a repair && [[ -n $(in_container a dock ip rout
 
 @test "the driver: a repair restores the route that dockerd has added, before docker inspect responds" {
 	# The driver waits for the sandbox's path, so it first looks at a namespace that has the route.
-	join_and_set_up /run/netns/later
+	join_endpoint /run/netns/later
+	set_up_interface
 	dns_route add
 	on_host a ln -s dock /run/netns/later
 	wait_for driver_is_inspecting
 	dns_route delete
 	repair_restores_route
+}
+
+is_masqueraded() { [[ $(on_host a nft list set inet heddle masq4 2>&1) == *"$1 "* ]]; }
+
+# wait_for_watcher BRIDGE: the watcher restores an unused bridge after the containers that it has queued
+wait_for_watcher() {
+	on_host a ip link delete "$1"
+	wait_for on_host a ip link show "$1" >/dev/null 2>&1
+}
+
+@test "the watcher restores rules that were flushed while dockerd was starting the container" {
+	heddle a network create -o com.docker.network.bridge.name=unused0 unused
+	repair_watch a
+	wait_for_watcher unused0
+	join_endpoint /run/netns/dock
+	is_masqueraded 10.5.0.9
+	on_host a nft flush ruleset
+	wait_for_watcher unused0
+	set_up_interface
+	dns_route add
+	wait_for is_masqueraded 10.5.0.9
 }

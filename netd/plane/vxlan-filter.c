@@ -595,18 +595,24 @@ int vxlan_filter_install(struct nl *nl, struct err *e)
 	return r;
 }
 
+static int repair_leak_guard(struct plane *p, struct err *e)
+{
+	int r;
+
+	if (!p->leak_guard_installed && !p->leak_guard_failed)
+		return 0;
+	r = filter_ensure_wg_leak_guard(p->nft, &p->tunnel, p->leak_guard_failed, e);
+	p->leak_guard_installed |= r == 0;
+	p->leak_guard_failed &= r < 0;
+
+	return r;
+}
+
 /* Create missing chains and sets before the comparison. */
 static int ensure_vxlan_filter_chains(struct plane *p, uint32_t *drifted, struct err *e)
 {
-	int r = 0;
+	int r = ruleset_is_installed(p->nft, active_ruleset, e);
 
-	if (p->leak_guard_installed || p->leak_guard_failed) {
-		r = filter_ensure_wg_leak_guard(p->nft, &p->tunnel, p->leak_guard_failed, e);
-		p->leak_guard_installed |= r == 0;
-		p->leak_guard_failed &= r < 0;
-	}
-	if (r == 0)
-		r = ruleset_is_installed(p->nft, active_ruleset, e);
 	if (r != 0)
 		return r < 0 ? r : 0;
 	p->counted.input = p->counted.forward = p->counted.forged = 0;
@@ -615,7 +621,7 @@ static int ensure_vxlan_filter_chains(struct plane *p, uint32_t *drifted, struct
 	return vxlan_filter_install(p->nft, e);
 }
 
-int vxlan_filter_reconcile(struct plane *p, struct err *e)
+static int repair_vxlan_filter(struct plane *p, struct err *e)
 {
 	static struct log_ratelimit pace;
 	struct filter_dump look = { .p = p };
@@ -642,11 +648,22 @@ int vxlan_filter_reconcile(struct plane *p, struct err *e)
 		return r;
 	p->counters.repaired_filter += p->filter_settled ? drifted : 0;
 	p->filter_settled = true;
-	p->check_filter = false;
 	if (drifted)
 		log_warning("repaired the VXLAN filter, which was missing or changed");
 
 	return 0;
+}
+
+/* Without the VXLAN filter any host can inject frames, so it does not wait for the leak guard. */
+int vxlan_filter_reconcile(struct plane *p, struct err *e)
+{
+	struct err next;
+	int r = repair_leak_guard(p, e);
+
+	r = err_keep_first(r, e, repair_vxlan_filter(p, &next), &next);
+	p->check_filter = r < 0;
+
+	return r;
 }
 
 /* ---- counters --------------------------------------------------------------------------------- */

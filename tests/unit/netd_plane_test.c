@@ -43,6 +43,46 @@ static void a_failed_tunnel_filter_is_installed_later(void **state)
 	ev_loop_destroy(loop);
 }
 
+static void a_failing_tunnel_filter_does_not_block_the_vxlan_filter(void **state)
+{
+	static const struct plane_ports ports = { .netd = 4794, .vxlan = 4789, .wireguard = 51820 };
+	static const struct plane_network net = { .id = { "web" },
+						  .name = "web",
+						  .vni = 77,
+						  .port = 4789,
+						  .gateway_mac = { 2, 0, 0, 0, 0, 1 },
+						  .own_mac = { 2, 0, 0, 0, 0, 2 } };
+	static const struct ip_addr own = { AF_INET, { 192, 0, 2, 2 } };
+	struct ev_loop *loop;
+	struct plane *p;
+
+	(void)lab_nl(state);
+	loop = ev_loop_new(0);
+	assert_done(plane_new(loop, NULL, &p, &lab_err));
+	assert_done(plane_set_vtep(p, &own, &lab_err));
+	assert_done(plane_set_tunnel_udp_ports(p, &ports, &lab_err));
+	assert_done(plane_configure_network(p, &net, &lab_err));
+	assert_done(plane_flush_to_kernel(p, &lab_err));
+
+	/* A chain cannot be replaced while another chain jumps to it. */
+	lab_expect(
+		"nft 'delete table inet " FILTER_TABLE "; table inet " FILTER_TABLE
+		" { chain encrypted_received { }; chain own { jump encrypted_received; }; }' 2>&1",
+		"");
+	p->check_filter = true;
+	assert_int_equal(plane_flush_to_kernel(p, &lab_err), -EBUSY);
+	lab_expect("nft list chain inet " FILTER_TABLE " received | grep -c drop", "1\n");
+	lab_expect("nft list set inet " FILTER_TABLE " networks | grep -c 4789", "1\n");
+
+	lab_expect("nft flush chain inet " FILTER_TABLE " own 2>&1", "");
+	assert_done(plane_flush_to_kernel(p, &lab_err));
+	lab_expect("nft list chain inet " FILTER_TABLE " encrypted_input | grep -c 'dport 4794'",
+		   "2\n");
+
+	plane_free(p);
+	ev_loop_destroy(loop);
+}
+
 static int listen_on(uint16_t port)
 {
 	const struct sockaddr_in any = { .sin_family = AF_INET, .sin_port = htons(port) };
@@ -138,6 +178,9 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(a_failed_tunnel_filter_is_installed_later,
 						lab_setup, lab_teardown),
+		cmocka_unit_test_setup_teardown(
+			a_failing_tunnel_filter_does_not_block_the_vxlan_filter, lab_setup,
+			lab_teardown),
 		cmocka_unit_test_setup_teardown(a_failed_scan_keeps_the_ports_of_listeners,
 						lab_setup, lab_teardown),
 		cmocka_unit_test_setup_teardown(a_listener_is_found_among_many_published_ports,

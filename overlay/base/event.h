@@ -28,7 +28,7 @@ enum event_kind {
 	/* rows: from 32; definitions: from 48; blocks and forgets: from 64 */
 	EVENT_ROW = 32,	    /* more: struct row_event: a row was added, changed or removed */
 	EVENT_ROWS_REMOVED, /* more: struct network_id: all rows of @node in it were removed */
-	EVENT_OWN_ROWS_RECOVERED, /* more: struct network_id: own rows are recovered */
+	EVENT_OWN_ROWS_RECOVERED, /* more: struct network_id: own rows are recovered; may recur */
 	/* @node: the author; more: struct definition */
 	EVENT_DEFINED = 48, /* a new definition; it may have lost a name conflict already */
 	EVENT_UNDEFINED,    /* removed, expired, or replaced by a newer keyring version */

@@ -485,6 +485,8 @@ static bool pull_row_table_if_behind(struct message_batch *c, struct row_network
 	if (head_is_newer(version, digest, e->version, e->digest))
 		return true;
 	if (head_is_from_own_generation(r, e)) {
+		if (rows_supersede_own_table(r, n, e->version, now))
+			return true;
 		r->counters.own_elsewhere++;
 		return false;
 	}
@@ -708,6 +710,8 @@ static void finish_row_table_transfer(struct rows *r, const struct origin *origi
 		r->counters.replaced++;
 		reset_anti_entropy_backoff(r, now);
 		o->pulled_at = 0;
+		if (own && !n->recovering)
+			rows_emit_recovered_event(r, n, now);
 	} else {
 		r->counters.mismatch++;
 		if (t->reach < row_Reach_WHOLE)

@@ -188,6 +188,16 @@ void row_store_clear(struct rows *r);
 /* row-replication.c: count a member's reply to the request for this node's own rows. */
 void rows_on_recovery_reply(struct rows *r, struct row_network *n, const struct node_id *from);
 
+/* row-replication.c: tell the engine's host to check the own rows that other nodes returned. */
+void rows_emit_recovered_event(struct rows *r, const struct row_network *n, ms_t now);
+
+/*
+ * row-replication.c: a member has this node's table at @version, of the current generation.  If it
+ * dates from before this node left and rejoined the network, publish a newer head.  Return: whether
+ * it did.
+ */
+bool rows_supersede_own_table(struct rows *r, struct row_network *n, uint64_t version, ms_t now);
+
 /* row-replication.c: this node's encoded change with that version, or NULL if it is no longer kept. */
 const struct gossiped_change *rows_find_own_change(struct rows *r, struct row_network *n,
 						   uint64_t version);

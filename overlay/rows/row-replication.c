@@ -334,6 +334,15 @@ void rows_extend_recovery_timeout(struct rows *r)
 	r->alone_until = r->now + RECOVERY_LONG_TIMEOUT_MS;
 }
 
+void rows_emit_recovered_event(struct rows *r, const struct row_network *n, ms_t now)
+{
+	engine_emit_event(r->engine,
+			  &(struct event){ .kind = EVENT_OWN_ROWS_RECOVERED,
+					   .node = *engine_id(r->engine),
+					   .more = &n->id },
+			  now);
+}
+
 static void own_row_recovery_tick(struct rows *r, struct row_network *n, ms_t now)
 {
 	struct peer some[RECOVERY_REPLIES];
@@ -353,11 +362,7 @@ static void own_row_recovery_tick(struct rows *r, struct row_network *n, ms_t no
 			free(first->row);
 			free(first);
 		}
-		engine_emit_event(r->engine,
-				  &(struct event){ .kind = EVENT_OWN_ROWS_RECOVERED,
-						   .node = *engine_id(r->engine),
-						   .more = &n->id },
-				  now);
+		rows_emit_recovered_event(r, n, now);
 		return;
 	}
 	n->recovery_next = now + RECOVERY_RETRY_MS;
@@ -575,6 +580,19 @@ static struct row_content presence_row_content(const struct network_id *network)
 	return (struct row_content){ .kind = ROW_PRESENCE,
 				     .key_len = NETWORK_ID_LEN,
 				     .key = network->b };
+}
+
+bool rows_supersede_own_table(struct rows *r, struct row_network *n, uint64_t version, ms_t now)
+{
+	/* Presence rows exist only in the cluster network, so this removal only signs a new head. */
+	const struct row_content absent = presence_row_content(&n->id);
+	const uint64_t generation_start = (uint64_t)engine_own_generation(r->engine) << 32;
+
+	if (n == r->networks || n->recovering || version > generation_start + r->sequence ||
+	    rows_own_latest_version(r, &n->id) > generation_start)
+		return false;
+
+	return change_own_row(r, n, &absent, true, now) == 0;
 }
 
 int rows_join_network(struct rows *r, const struct network_id *network, ms_t now, struct err *e)

@@ -222,6 +222,81 @@ static void recovery_does_not_wait_for_a_dead_member(void **state)
 	assert_true(rows_own_are_recovered(nodes[0].rows, &network));
 }
 
+static void restart_first_node(void)
+{
+	stop_node(0);
+	start(0);
+	assert_int_equal(rows_join_network(nodes[0].rows, &network, now, NULL), 0);
+	run(10000);
+}
+
+/* Node 0 leaves the network and joins it again; node 1 receives neither change. */
+static void rejoin_unnoticed(void)
+{
+	nodes[1].drops_input = true;
+	rows_leave_network(nodes[0].rows, &network, now);
+	run(1000);
+	assert_int_equal(rows_join_network(nodes[0].rows, &network, now, NULL), 0);
+	run(60000);
+	assert_non_null(seen(1, &network, 0, "web"));
+	assert_null(seen(2, &network, 0, "web"));
+	nodes[1].drops_input = false;
+}
+
+static void assert_converged_without(const char *key)
+{
+	run(30000);
+	for (int i = 0; i < NODES; i++) {
+		assert_null(seen(i, &network, 0, key));
+		assert_true(rows_network_root_hash(nodes[i].rows, &network) ==
+			    rows_network_root_hash(nodes[0].rows, &network));
+	}
+}
+
+static void an_unnoticed_rejoin_leaves_no_old_rows(void **state)
+{
+	(void)state;
+	join_all_nodes();
+	/* Only the second round recovers own rows when it joins. */
+	for (int round = 0; round < 2; round++) {
+		put(0, &network, "web", "80");
+		run(1000);
+		rejoin_unnoticed();
+		assert_converged_without("web");
+		restart_first_node();
+	}
+}
+
+static void a_write_after_an_unnoticed_rejoin_replaces_the_old_rows(void **state)
+{
+	(void)state;
+	join_all_nodes();
+	put(0, &network, "web", "80");
+	run(1000);
+	rejoin_unnoticed();
+	put(0, &network, "dns", "53");
+	assert_converged_without("web");
+	assert_non_null(seen(1, &network, 0, "dns"));
+}
+
+/* Only the engine's host knows whether rows of an earlier process are still valid. */
+static void own_rows_that_arrive_after_recovery_are_reported(void **state)
+{
+	unsigned int reports;
+
+	(void)state;
+	join_all_nodes();
+	put(0, &network, "web", "80");
+	run(1000);
+	restart_first_node();
+	rejoin_unnoticed();
+	assert_true(rows_own_are_recovered(nodes[0].rows, &network));
+	reports = nodes[0].heard[EVENT_OWN_ROWS_RECOVERED];
+	run(30000);
+	assert_non_null(seen(0, &network, 0, "web"));
+	assert_int_equal(nodes[0].heard[EVENT_OWN_ROWS_RECOVERED], reports + 1);
+}
+
 static void an_equal_row_is_no_change(void **state)
 {
 	uint64_t applied;
@@ -329,6 +404,12 @@ int main(void)
 			a_node_with_an_outdated_disk_waits_for_each_live_member, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(recovery_does_not_wait_for_a_dead_member, set_up,
 						tear_down),
+		cmocka_unit_test_setup_teardown(an_unnoticed_rejoin_leaves_no_old_rows, set_up,
+						tear_down),
+		cmocka_unit_test_setup_teardown(
+			a_write_after_an_unnoticed_rejoin_replaces_the_old_rows, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(own_rows_that_arrive_after_recovery_are_reported,
+						set_up, tear_down),
 		cmocka_unit_test_setup_teardown(an_equal_row_is_no_change, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(a_row_that_gossip_lost_arrives_later, set_up,
 						tear_down),

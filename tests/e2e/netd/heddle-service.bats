@@ -90,7 +90,7 @@ attach_at() {
 	address=$(vip b)
 	netd_stop b
 	netd_start b
-	wait_for all_see_all a b c
+	settle a b c
 	says "is the virtual address of service hello" attach_at b one "$address"
 
 	host_stop a
@@ -211,7 +211,7 @@ unsaid() { [[ $(on_host "$1" sh -c 'cat /run/heddle/names/*/web' | grep -c ' hel
 	wait_for pages_are b client "$address" two
 	netd_kill a
 	netd_start a
-	wait_for all_see_all a b
+	settle a b
 	wait_for states b "one Running (unhealthy),two Running (healthy)" || { heddle b service ps hello; netd_log a | tail -n 20; false; }
 	# The kill may have lost the last second of state, which the next checks restore.
 	wait_for pages_are b client "$address" two

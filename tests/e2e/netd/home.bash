@@ -70,7 +70,7 @@ homes_start() {
 	netd_start a
 	cluster_join b a
 	cluster_join c a
-	wait_for all_see_all a b c
+	settle a b c
 }
 
 # send_file FROM TO: transfer the file "much" between two containers over one connection

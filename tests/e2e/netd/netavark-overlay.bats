@@ -16,7 +16,7 @@ driver() { on_host "$1" env CNI_PATH="$PLUGINS" "${PLUGINS%/*}/netavark/heddle" 
 	host_start a b
 	cluster_found a
 	cluster_join b a
-	wait_for all_see_all a b
+	settle a b
 	heddle a network create --driver overlay --subnet 10.20.0.0/16 --dns warp
 	network_everywhere warp a b
 

@@ -171,7 +171,7 @@ boots() { (($(sed -n 's/^0[124]00000068656568\(.\{32\}\).*/\1/p' "$BATS_TEST_TMP
 	netd_start a b
 	netd_run b join "$(token_create a)" "$(host_ip6 a)"
 	cluster_join c a
-	wait_for all_see_all a b c
+	settle a b c
 	wait_for is_public a
 	run is_public b
 	[[ $status -ne 0 ]]
@@ -189,13 +189,13 @@ boots() { (($(sed -n 's/^0[124]00000068656568\(.\{32\}\).*/\1/p' "$BATS_TEST_TMP
 	netd_run a init --tunnel
 	netd_start a
 	cluster_join b a
-	wait_for all_see_all a b
+	settle a b
 	# No other member is left to tell b.
 	netd_stop b
 	on_host a sh -c 'ip -4 address flush dev eth0; ip address add 10.99.0.101/24 dev eth0'
 	netd_start b
 	point_name_at b 10.99.0.101
-	wait_for 90 all_see_all a b
+	wait_for 90 is_settled a b
 	assert_connected a b
 }
 
@@ -392,13 +392,12 @@ paths_are() {
 	netd_run none init --tunnel
 	netd_start none
 	for host in "${!kinds[@]}"; do [[ $host == none ]] || cluster_join "$host" none; done
-	wait_for all_see_all "${!kinds[@]}"
+	settle "${!kinds[@]}"
 	wait_for 120 paths_are
 }
 
-@test "traffic fails over to a second uplink when the first dies behind its router, and fails back" {
-	need_full
-	host_start a
+# two_uplinks_start: a cluster of the existing host a, and of b with a default uplink through r1 and a second one through r2
+two_uplinks_start() {
 	router_start r1 192.168.1
 	router_start r2 192.168.2
 	home_start b r1 192.168.1.10
@@ -411,6 +410,12 @@ paths_are() {
 	netd_start a
 	cluster_join b a
 	wait_for path_is b a direct
+}
+
+@test "traffic fails over to a second uplink when the first dies behind its router, and fails back" {
+	need_full
+	host_start a
+	two_uplinks_start
 	assert_connected a b
 	on_host r1 ip link set eth0 down
 	wait_for leaves_by b eth1 "$(host_ip a)"
@@ -424,18 +429,7 @@ paths_are() {
 	need_full
 	host_start a
 	on_host a ip address add 10.99.0.200/32 dev eth0
-	router_start r1 192.168.1
-	router_start r2 192.168.2
-	home_start b r1 192.168.1.10
-	on_host b ip link add eth1 type veth peer name p-b1 netns "${HOST_PIDS[r2]}"
-	on_host r2 ip link set p-b1 master lan up
-	on_host b sh -ec 'ip address add 192.168.2.10/24 dev eth1
-		ip link set eth1 up
-		ip route add default via 192.168.2.1 metric 100'
-	netd_run a init --tunnel
-	netd_start a
-	cluster_join b a
-	wait_for path_is b a direct
+	two_uplinks_start
 	on_host r1 ip link set eth0 down
 	wait_for uplink_routes_are b 2
 	on_host r1 ip link set eth0 up
@@ -461,7 +455,7 @@ leaves_by() { on_host "$1" ip route get "$3" | grep -q " dev $2 "; }
 	NETD=$BEFORE netd_start a b
 	netd_start c d
 	for host in b c d; do cluster_join "$host" a; done
-	wait_for all_see_all a b c d
+	settle a b c d
 	wait_for path_is c a direct
 	wait_for path_is b c relayed
 	wait_for path_is c b relayed
@@ -472,7 +466,7 @@ leaves_by() { on_host "$1" ip route get "$3" | grep -q " dev $2 "; }
 	netd_start a
 	netd_stop c
 	NETD=$BEFORE netd_start c
-	wait_for all_see_all a b c d
+	settle a b c d
 	wait_for path_is b c relayed
 	wait_for path_is c b relayed
 	wait_for path_is d a tcp

@@ -307,12 +307,12 @@ needs_smaller() {
 	netd_kill b
 	disk_restore b "$BATS_TEST_TMPDIR/backup"
 	netd_start b
-	wait_for all_see_all a b
+	settle a b
 	pair_says a b
 	wait_for says a c1 "$(address b c2 4)"
 
 	host_reboot b
-	wait_for all_see_all a b
+	settle a b
 	wait_for has_conflist b secret
 	attach b secret c2
 	wait_for says b c2 "$(address a c1 4)"
@@ -328,7 +328,7 @@ needs_smaller() {
 	cluster_found a
 	cluster_join c a
 	NETD=$BEFORE cluster_join b a
-	wait_for all_see_all a b c
+	settle a b c
 	capture_start
 	secret_everywhere a c
 	pair_says a c
@@ -342,7 +342,7 @@ needs_smaller() {
 	pair_says a b
 	netd_stop b
 	NETD=$BEFORE netd_start b
-	wait_for all_see_all a b c
+	settle a b c
 	misses b c1 "$(address a c1 4)"
 	pair_says a c
 	run captured marked

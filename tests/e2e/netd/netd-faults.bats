@@ -46,11 +46,11 @@ flood_lost_nothing() {
 	netd_start a
 	netd_kill b
 	netd_start b
-	wait_for all_see_all a b c
+	settle a b c
 	netd_kill a
 	netd_stop b
 	netd_start a b
-	wait_for all_see_all a b c
+	settle a b c
 	netd_signal a HUP
 	netd_stop c
 	flood_lost_nothing
@@ -71,7 +71,7 @@ flood_lost_nothing() {
 	netd_kill a
 	wait_for sees c a dead
 	netd_start a b
-	wait_for all_see_all a b c
+	settle a b c
 	for host in a b c; do
 		wait_for endpoints_are "$host" warp "c1-a a" "c1-b b"
 	done
@@ -166,7 +166,7 @@ show_unlisted() {
 all_is_well() {
 	local network=$1 from to
 	shift
-	wait_for 90 all_see_all "$@"
+	wait_for 90 is_settled "$@"
 	wait_for 60 all_listed "$network" "$@" || show_unlisted "$network" "$@"
 	none_twice "$@"
 	for from; do
@@ -436,7 +436,7 @@ service_or_not() { netd_ask "$1" service.create "{\"name\": \"$2\", \"network\":
 	local id
 	id=$(node_id b)
 	host_reboot b
-	wait_for all_see_all a b
+	settle a b
 	[[ $(node_id b) == "$id" ]]
 	wait_for endpoints_are a warp "c1-a a"
 	container_new b c1
@@ -463,7 +463,7 @@ has_unmet() { [[ $(netd_ask "$1" status | jq .cluster.unmet) -gt 0 ]]; }
 	attach b warp c1
 	attach b warp c2
 	netd_start c
-	wait_for all_see_all a b c
+	settle a b c
 	attach c warp c2
 	all_is_well warp a b c
 }
@@ -474,7 +474,7 @@ has_unmet() { [[ $(netd_ask "$1" status | jq .cluster.unmet) -gt 0 ]]; }
 	host_start c d
 	cluster_join c a
 	cluster_join d a
-	wait_for all_see_all a b c d
+	settle a b c d
 	lost=$(node_id d)
 	netd_ask c leave
 	for host in a b d; do
@@ -498,7 +498,7 @@ has_unmet() { [[ $(netd_ask "$1" status | jq .cluster.unmet) -gt 0 ]]; }
 	warp_with_one_each a b c
 	for host in a b c; do netd_kill "$host"; done
 	for host in a b c; do host_reboot "$host"; done
-	wait_for all_see_all a b c
+	settle a b c
 	for host in a b c; do
 		wait_for has_conflist "$host" warp
 		container_new "$host" c1
@@ -609,7 +609,7 @@ with_heddle() { on_host "$1" env CNI_PATH="$PLUGINS" PATH="${PLUGINS%/*}:$PATH" 
 	network_create a warp '{"subnets": [{"subnet": "10.77.0.0/24"}]}'
 	with_heddle a heddle attach --network warp c1
 	wire_good
-	wait_for all_see_all a b
+	settle a b
 	is_found() {
 		fix=$(with_heddle b heddle doctor --json | jq -r '.[] | select(.finding | contains("removed and recreated")).mend')
 		[[ -n $fix ]]
@@ -684,7 +684,7 @@ unknown_are() { [[ $(netd_metric "$1" heddle_netd_endpoints_unknown) == "$2" ]];
 	netd_stop b
 	disk_save b "$BATS_TEST_TMPDIR/backup"
 	netd_start b
-	wait_for all_see_all a b
+	settle a b
 	attach b warp c2
 	attach b warp c3
 	# A network that b had not joined.
@@ -717,7 +717,7 @@ unknown_are() { [[ $(netd_metric "$1" heddle_netd_endpoints_unknown) == "$2" ]];
 	rows_are_back() { log_has b 'lacks the address ranges' || netd_counted b heddle_netd_endpoints_taken_back_total 3; }
 	wait_for rows_are_back
 	wire_good
-	wait_for all_see_all a b
+	settle a b
 
 	wait_for netd_counted b heddle_netd_endpoints_taken_back_total 3 || { netd_log b | grep -v '^<7>' | tail -n 30; false; }
 	for host in a b; do
@@ -757,7 +757,7 @@ unknown_are() { [[ $(netd_metric "$1" heddle_netd_endpoints_unknown) == "$2" ]];
 	netd_stop b
 	disk_save b "$BATS_TEST_TMPDIR/backup"
 	netd_start b
-	wait_for all_see_all a b c
+	settle a b c
 	for n in 2 3 4 5 6 7 8 9; do
 		attach b warp "c$n"
 	done
@@ -769,7 +769,7 @@ unknown_are() { [[ $(netd_metric "$1" heddle_netd_endpoints_unknown) == "$2" ]];
 	netd_kill b
 	disk_restore b "$BATS_TEST_TMPDIR/backup"
 	netd_start b
-	wait_for all_see_all a b c
+	settle a b c
 	wait_for has_conflist b weft
 	for n in 1 2 3 4; do
 		container_new b "late-$n"
@@ -784,7 +784,7 @@ unknown_are() { [[ $(netd_metric "$1" heddle_netd_endpoints_unknown) == "$2" ]];
 
 	# And after a reboot.
 	host_reboot b "$BATS_TEST_TMPDIR/backup"
-	wait_for all_see_all a b c
+	settle a b c
 	wait_for has_conflist b weft
 	for n in 1 2 3 4; do
 		container_new b "c$n"
@@ -806,7 +806,7 @@ unknown_are() { [[ $(netd_metric "$1" heddle_netd_endpoints_unknown) == "$2" ]];
 	for host in a b c; do
 		netd_stop "$host"
 		netd_start "$host"
-		wait_for all_see_all a b c
+		settle a b c
 		attach "$host" warp new
 	done
 	# Downgrade one host.
@@ -834,7 +834,7 @@ unknown_are() { [[ $(netd_metric "$1" heddle_netd_endpoints_unknown) == "$2" ]];
 	for host in a b c; do
 		netd_stop "$host"
 		netd_start "$host"
-		wait_for all_see_all a b c
+		settle a b c
 		attach "$host" warp new
 		attach "$host" secret new-s
 		for other in a b c; do

@@ -19,7 +19,7 @@ names_start() {
 	for host in "${@:2}"; do
 		cluster_join "$host" "$1"
 	done
-	wait_for all_see_all "$@"
+	settle "$@"
 	for host; do
 		on_host "$host" sh -c ': >/run/none && mount --bind /run/none /etc/resolv.conf'
 		on_host "$host" sh -c 'echo nameserver 169.254.53.53 >/run/resolv.conf'
@@ -288,7 +288,7 @@ page_names() { page_lines Start | sed '1,/heddle network create/d'; }
 	host_start a b
 	cluster_found a
 	cluster_join b a
-	wait_for all_see_all a b
+	settle a b
 	typed() { on_host "$1" env PATH="${PLUGINS%/*}:$PATH" CNI_PATH="$PLUGINS" sh -exc "$2"; }
 	typed a "$(page_lines Start | sed -n 's/^first \(heddle network create\)/\1/p')"
 	network_everywhere grid a b

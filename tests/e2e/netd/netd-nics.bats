@@ -37,7 +37,7 @@ has_address() { netd_ask "$1" node.list | jq_true --arg n "$2" --arg a "$3:$NETD
 	# It has no better information yet.
 	has_address a a "$(host_public a)"
 	cluster_join b a
-	wait_for all_see_all a b
+	settle a b
 	has_address b a "$(host_ip a)"
 	network_create a warp
 	network_everywhere warp a b
@@ -80,7 +80,7 @@ uplinks_add() {
 	uplinks_add a b
 	cluster_found a
 	cluster_join b a
-	wait_for all_see_all a b
+	settle a b
 	services_network a b
 	heddle a service create --network web -p 8080:80 -p 8080:80/udp hello
 	task b t1 hello

@@ -120,7 +120,7 @@ is_alone() { [[ $(netd_ask "$1" status | jq .cluster.alive) == 1 ]]; }
 	for host in a b c; do netd_stop "$host"; done
 	netd_start a b c
 	detach a blau c1
-	wait_for all_see_all a b c
+	settle a b c
 	wait_for 10 heddle a network rm blau
 }
 
@@ -147,7 +147,7 @@ phase_is_up() { [[ $(netd_ask "$1" status | jq -r .cluster.phase) == up ]]; }
 		heddle b network create --scope swarm --subnet 10.77.0.0/24 blau
 	wait_for is_alone b
 	on_host b ip link set eth0 up
-	wait_for all_see_all a b
+	settle a b
 	heddle b network create --scope swarm --subnet 10.77.0.0/24 blau
 }
 
@@ -239,7 +239,7 @@ is_cut_off() {
 	wait_for sees a c alive
 	attach_by_name c blau c1
 	netd_start b
-	wait_for all_see_all a b c
+	settle a b c
 	for host in a b c; do wait_for has_frozen "$host"; done
 
 	owner=$(frozen a)
@@ -252,7 +252,7 @@ is_cut_off() {
 	is_cut_off "$loser"
 	netd_stop "$loser"
 	netd_start "$loser"
-	wait_for all_see_all a b c
+	settle a b c
 	is_cut_off "$loser"
 	apply_fix "$loser" "address of container c1"
 	will_reach "$loser" c1 "$(address a c1 4)"
@@ -284,7 +284,7 @@ at_terminal() {
 	netd_start b c
 	run netd_run b join "$(token_create a)" "$(host_ip a)"
 	[[ $status -eq 0 && $output == *"only node a holds the cluster's key"*"heddle key seal b"*"heddle key open"* ]]
-	wait_for all_see_all a b
+	settle a b
 	run ! finding b "only this node holds"
 	sealed=$(apply_fix a "only this node holds the cluster's key")
 	heddle b key open "$sealed"
@@ -346,7 +346,7 @@ vanished_are() { netd_counted "$1" heddle_netd_endpoints_vanished_total "$2"; }
 	on_host a ip link delete "$port"
 	netd_stop a
 	netd_start a
-	wait_for all_see_all a b
+	settle a b
 	for n in {1..20}; do
 		container_new a "v$n"
 		adds() { heddle a attach --network blau "v$n"; }
@@ -437,7 +437,7 @@ forget_both() {
 		wait_for has_conflist "$host" blau
 		attach_by_name "$host" blau c1
 	done
-	wait_for all_see_all a b c d
+	settle a b c d
 	will_reach a c1 "$(address c c1 4)"
 	will_reach b c1 "$(address d c1 4)"
 	for host in a b c d; do

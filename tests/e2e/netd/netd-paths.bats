@@ -110,7 +110,7 @@ why() {
 	on_host d nft 'table inet own { chain in { type filter hook input priority 0; policy drop
 		iifname { lo, "heddle*" } accept; ct state established accept; icmpv6 type != echo-request accept; }; }'
 	cluster_join d a
-	wait_for all_see_all a b c d
+	settle a b c d
 	wait_for is_by d c a
 	wait_for says c 'packets to d are relayed by a' 'packets to UDP port 51840 of 10.99.0.4, an address of d, are dropped on that host'
 	wait_for says d 'chain in of table inet own, by its policy, drops packets to UDP port 51840' 'no direct path to hosts behind some routers'
@@ -148,7 +148,7 @@ why() {
 	netd_start a
 	cluster_join b a
 	cluster_join c a
-	wait_for all_see_all a b c
+	settle a b c
 	wait_for is_by b c a
 	wait_for says b 'both hosts are behind the router 10.99.0.2' 'allow UDP port 51840 between the two'
 	on_host r nft delete table bridge own

@@ -361,7 +361,7 @@ rotate() {
 	netd_stop b
 	disk_save b "$old"
 	netd_start b
-	wait_for all_see_all a b
+	settle a b
 	netd_ask b leave '{"force": true}'
 	wait_for sees a b left
 	host_stop b

@@ -325,7 +325,7 @@ answers_went_back() { in_container b "$1" nft -j list chain inet ways answer | j
 	netd_kill b
 	asks_all a/t1 b/t2 <<<"b c1 $at 80"
 	netd_start b
-	wait_for all_see_all a b
+	settle a b
 	# b has its own task first, and a's as soon as it has heard from it.
 	asks_all a/t1 b/t2 <<-END
 		a c1 $at 80

@@ -22,12 +22,12 @@ sees_only_itself() { [[ $(nodes "$1" | grep alive) == "$1 alive" ]]; }
 	netd_start a b c
 	for host in a b c; do wait_for sees_only_itself "$host"; done
 	on_underlay ip link set u0 up
-	wait_for all_see_all a b c
+	settle a b c
 
 	netd_ask b node.forget '{"node": "a", "force": true, "without_key": true}'
 	returns() { netd_log a | grep "this node was forgotten by its cluster, and is rejoining"; }
 	wait_for returns
-	wait_for all_see_all a b c
+	settle a b c
 	token_create a | grep -x 'heddle-join-1-.*'
 }
 

@@ -32,7 +32,7 @@ path_is() { netd_ask "$1" path.list | jq_true --arg n "$2" --arg p "$3" '.nodes[
 	netd_run a init --tunnel
 	netd_start a
 	for host in b c d; do cluster_join "$host" a; done
-	wait_for all_see_all a b c d
+	settle a b c d
 	network_create a web
 	network_everywhere web a b c d
 	for host in a b c d; do attach "$host" web "c$host"; done
@@ -57,7 +57,7 @@ path_is() { netd_ask "$1" path.list | jq_true --arg n "$2" --arg p "$3" '.nodes[
 	netd_run a init --tunnel
 	netd_start a
 	cluster_join b a
-	wait_for all_see_all a b
+	settle a b
 	services_network a b
 	heddle a service create --network web -p 8080:80 hello
 	task a t1 hello
@@ -114,7 +114,7 @@ served_by_c() {
 	netd_run a init --tunnel
 	netd_start a
 	for host in d b c; do cluster_join "$host" a; done
-	wait_for all_see_all a b c d
+	settle a b c d
 	services_network a b c d
 	network_create a secret '{"options": {"encrypted": ""}}'
 	network_everywhere secret a b c d

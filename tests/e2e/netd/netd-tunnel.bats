@@ -95,7 +95,7 @@ all_ping() {
 	homes_start
 	host_start d
 	cluster_join d a
-	wait_for all_see_all a b c d
+	settle a b c d
 	network_create a web
 	network_everywhere web a b c
 	for host in a b c; do attach "$host" web "c$host"; done
@@ -105,7 +105,7 @@ all_ping() {
 	netd_kill b
 	all_ping
 	netd_start b
-	wait_for all_see_all a b c d
+	settle a b c d
 	all_ping
 
 	# A public IP changes, as on home connections at night.
@@ -145,7 +145,7 @@ all_ping() {
 	wait_for is_direct c a
 	wait_for is_direct b a
 	wait_for is_direct c b
-	wait_for all_see_all a b c
+	settle a b c
 	for host in a b c; do attach "$host" web "c$host"; done
 	all_ping
 }
@@ -178,7 +178,7 @@ has_come() { on_host "$1" nft list chain ip6 t in | grep -q 'packets [1-9]'; }
 	homes_start fully-random
 	host_start d
 	cluster_join d a
-	wait_for all_see_all a b c d
+	settle a b c d
 	network_create a web
 	network_everywhere web b c
 	attach b web cb
@@ -217,7 +217,7 @@ ls_says() { heddle "$1" node ls | grep -q " $2 .* $3"; }
 	cluster_join c a
 	wait_for is_over_tcp c a
 	wait_for is_over_tcp a c
-	wait_for all_see_all a b c
+	settle a b c
 	wait_for is_by c b a
 	wait_for is_by b c a
 	network_create a web
@@ -264,7 +264,7 @@ paths_are() {
 	cluster_join b a
 	cluster_join e a
 	cluster_join c a
-	wait_for all_see_all a b c d e
+	settle a b c d e
 	wait_for is_by b c d
 	wait_for is_by c b d
 	wait_for is_direct b e
@@ -332,7 +332,7 @@ knows_other_half() { netd_ask "$1" status | jq_true --arg n "$2" '.cluster.other
 
 	heddle c netd leave -f
 	cluster_join c a
-	wait_for all_see_all a b c
+	settle a b c
 	wait_for is_direct b c
 }
 

@@ -14,7 +14,7 @@ together() {
 	local host
 	cluster_found "$1"
 	for host in "${@:2}"; do cluster_join "$host" "$1"; done
-	wait_for all_see_all "$@"
+	settle "$@"
 }
 
 mtu_of() { in_container "$1" "$2" cat /sys/class/net/eth0/mtu; }

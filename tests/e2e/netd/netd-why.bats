@@ -109,7 +109,7 @@ assert_fixed() {
 	netd_kill b
 	wait_for nothing_is_left b
 	netd_start b
-	wait_for all_see_all a b
+	settle a b
 	netd_stop b
 	why 1 '10.30.0.102 is on node b (10.99.0.2), and the tunnel'
 }

@@ -38,7 +38,7 @@ conflicts_are() { [[ $(conflicts "$1" "$2") == "$3" ]]; }
 	wait_for conflicts_are a "$younger" $'an older service has the name hello\nthe older service hello has port 8080'
 	[[ -z $(conflicts b "$older") ]]
 	heddle b doctor | grep "service hello .*an older service has the name"
-	wait_for all_see_all a b
+	settle a b
 	both() { [[ $(asked "$1" - "$2" "$3" tcp 20) == "a/t1 b/t2" ]]; }
 	for host in a b; do
 		wait_for both $host "$at" 80
@@ -122,7 +122,7 @@ create_two() {
 	host_start a b
 	cluster_found a
 	NETD=$BEFORE cluster_join b a
-	wait_for all_see_all a b
+	settle a b
 	services_network a b
 	changes_merge
 	heddle a service rm hello
@@ -131,7 +131,7 @@ create_two() {
 	netd_stop b
 	NETD=$BEFORE netd_start a
 	netd_start b
-	wait_for all_see_all a b
+	settle a b
 	changes_merge
 }
 is_listed_nowhere() { [[ -z $(heddle a service ls -q)$(heddle b service ls -q) ]]; }
@@ -153,7 +153,7 @@ is_listed_nowhere() { [[ -z $(heddle a service ls -q)$(heddle b service ls -q) ]
 	wait_for 200 is_out
 	heddle a service rm hello
 	netd_kill c
-	wait_for all_see_all a b d e
+	settle a b d e
 	is_gone() { ! on_host b nft list ruleset | grep -q hello && [[ $(asked b - "$(host_ip b)" 8080) == refused ]]; }
 	wait_for is_gone
 }
@@ -167,7 +167,7 @@ is_listed_nowhere() { [[ -z $(heddle a service ls -q)$(heddle b service ls -q) ]
 	task b t2 hello
 	crowd end b/
 	host_reboot b
-	wait_for all_see_all a b
+	settle a b
 	only_a() { [[ $(asked "$1" - "$2" "$3" tcp 10) == a/t1 ]]; }
 	for host in a b; do wait_for only_a $host "$(host_ip $host)" 8080; done
 	wait_for only_a a "$at" 80
@@ -212,7 +212,7 @@ netd_before() {
 	for host in a b; do
 		netd_stop "$host"
 		netd_start "$host"
-		wait_for all_see_all a b
+		settle a b
 		asks_all a/t1 b/t2 <<-END
 			$host c1 $at 80
 			outside - $(host_ip "$host") 8080

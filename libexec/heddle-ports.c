@@ -133,6 +133,9 @@ int main(int argc, char **argv)
 		fprintf(stderr, "usage: heddle-ports [--foreground]\n");
 		return 1;
 	}
+	/* A daemon must not keep the locks and pipes that the plugin has inherited. */
+	if (!foreground)
+		(void)syscall(SYS_close_range, STDERR_FILENO + 1U, ~0U, 0U);
 	openlog("heddle-ports", LOG_PID, LOG_DAEMON);
 	/* systemd restarts it with all capabilities; elsewhere the next ADD or repair does. */
 	k.degraded = foreground && !handover && has_old_capabilities();

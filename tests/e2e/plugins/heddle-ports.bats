@@ -173,6 +173,18 @@ is_near() { [[ -n $(near_of "$1" "$2") && -n $(in_ns "$1" ip -6 route show fe80:
 	assert_answer "c1 80 *" host tcp ::1 8080
 }
 
+@test "the relay does not keep a lock that the plugin's caller has held" {
+	plug c1
+	{
+		flock 7
+		add c1 "$(mapping 8080 80)"
+	} 7>"$BATS_TEST_TMPDIR/lock"
+	assert_ok
+	runs
+	# The plugin's short-lived children may still have the descriptor.
+	wait_for 30 flock --nonblock "$BATS_TEST_TMPDIR/lock" true
+}
+
 @test "in a nested container a port works on 127.0.0.1, or ADD reports that it does not" {
 	read_only() {
 		capture feed "$1" env CNI_COMMAND=ADD CNI_PATH="$PLUGINS" CNI_CONTAINERID=c1 CNI_IFNAME=eth0 CNI_NETNS="$(netns_path c1)" \

@@ -167,6 +167,20 @@ pings() {
 	END
 }
 
+@test "netd restores a modified names file although no container has changed" {
+	names_start a b
+	join a web
+	join b db
+	answers a <<<"web db A soon: NOERROR $IP4_db"
+	heddle a network create --driver overlay spare
+	settle a b
+	on_host a sh -c "sed -i '/ ${IP4_db}[ ,]/d' /run/heddle/names/*/warp"
+	# Removing a network rewrites all files, which otherwise happens twice a minute.
+	heddle a network rm spare
+	wait_for on_host a sh -c "grep -q ' ${IP4_db}[ ,]' /run/heddle/names/*/warp"
+	answers a <<<"web db A soon: NOERROR $IP4_db"
+}
+
 file_of() { on_host "$1" sh -c "stat -c %i /run/heddle/names/*/$2"; }
 
 @test "adding, renaming or removing a container changes one line of the shared names file" {

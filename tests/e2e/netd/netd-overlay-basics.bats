@@ -47,6 +47,8 @@ teardown() { netd_teardown; }
 
 	cni CHECK a warp c1 ". + {prevResult: $result}"
 	[[ $status -eq 0 && -z $output ]]
+	cni CHECK a warp c1 ". + {prevResult: ($result | .ips = [])}"
+	error_is 100 "netd has $(address a c1 4) for this attachment, but prevResult does not"
 	in_container a c1 ip address flush dev eth0 scope global
 	cni CHECK a warp c1 ". + {prevResult: $result}"
 	error_is 100 'eth0'

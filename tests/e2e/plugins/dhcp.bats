@@ -292,6 +292,35 @@ given_by_router() {
 	[[ $(grep -c DISCOVER "$said") -lt 20 ]] || fail "$(grep -c DISCOVER "$said") questions"
 }
 
+# start_mock_server: replace udhcpd with dhcp_bad_headers.py
+start_mock_server() {
+	kill_and_wait "$(cat "$BATS_TEST_TMPDIR/udhcpd.pid")"
+	background host "$E2E_DIR/dhcp_bad_headers.py" lows0 >"$BATS_TEST_TMPDIR/said"
+	wait_for 30 grep -q ready "$BATS_TEST_TMPDIR/said"
+}
+
+client_ids() { sed 1d "$BATS_TEST_TMPDIR/said" | uniq; }
+
+@test "an offer with a wrong length, protocol or port in its headers is ignored" {
+	start_mock_server
+	cni ADD bridge "$(dhcp_conf)" c1 c1 eth0
+	assert_ok
+	[[ $(result_ip) == 192.168.1.140 ]] || fail "it has accepted a malformed offer"
+}
+
+@test "the client identifier names the attachment, unless the config provides one" {
+	local config
+	start_mock_server
+	config=$(dhcp_conf '.name = "lan"')
+	cni ADD bridge "$config" c1 c1 eth0
+	assert_ok
+	cni DEL bridge "$config" c1 c1 eth0
+	assert_silent
+	cni ADD bridge "$(dhcp_conf '.ipam.provide = [{option: "dhcp-client-identifier", value: "web"}]')" c1 c1 eth0
+	assert_ok
+	[[ $(client_ids) == "[b'\\x00c1/lan/eth0']"$'\n'"[b'web']" ]] || fail "the server received: $(client_ids)"
+}
+
 @test "REPAIR reacquires a lease that the daemon has lost, and restores a flushed address" {
 	local config
 	cni ADD bridge "$(dhcp_conf)" c1 c1 eth0

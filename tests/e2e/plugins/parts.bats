@@ -209,6 +209,21 @@ bounded() {
 	at_most "netfilter sockets of ADD" 'NETLINK_NETFILTER' 0
 }
 
+@test "an ADD that rebuilds the lease index writes only its own lease and those that were deleted" {
+	local plain
+	plain=$(conf bridge 'del(.ipMasq)')
+	cni ADD bridge "$plain" c1 c1 eth0
+	assert_ok
+	cni ADD bridge "$plain" c1 c1 eth1
+	assert_ok
+	local deleted
+	deleted=$LEASES/$(jq -r .name <<<"$plain")/$(result_ip)
+	rm "$deleted"
+	traced ADD "$plain" c2
+	[[ $(<"$deleted") == c1*eth1 ]]
+	at_most "lease files of ADD" ' linkat\(.*"[0-9.]+"' 2
+}
+
 @test "a chained plugin with nothing to do opens no socket" {
 	local type
 	cni ADD bridge "$(whole 0 'del(.tuning, .portmap, .firewall, .bandwidth)')" c1 c1 eth0

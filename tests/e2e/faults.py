@@ -40,6 +40,7 @@ import time
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 PLUGINS = os.environ.get("HEDDLE_PLUGINS", os.path.join(TOP, "build", "plugins"))
 PREFIX = "heddle-e2e-%d-" % os.getpid()	# lib.bash sweeps these names when the process is gone
+RUN_DIR = "/run/cni"			# heddle's locks, and its record of the host's settings
 LIMIT_S = 60				# of one run; more is a hang
 
 # Neither undoes nor does anything that outlives the process.
@@ -101,6 +102,8 @@ class Lab:
 		self.watched = []	# containers whose links count too
 		atexit.register(self.clean)
 		self.leave_mounts()
+		os.makedirs(RUN_DIR, exist_ok=True)
+		command("mount", "-t", "tmpfs", "-o", "mode=755", "tmpfs", RUN_DIR)
 		for name in ("host", *containers):
 			command("ip", "netns", "add", PREFIX + name)
 			self.netns[name] = "/run/netns/" + PREFIX + name
@@ -173,6 +176,8 @@ class Lab:
 			if link["ifname"] != "lo":
 				command("ip", "link", "del", link["ifname"])
 		command("nft", "flush", "ruleset")
+		command("sysctl", "-qw", "net.ipv4.ip_forward=0", "net.ipv6.conf.all.forwarding=0")
+		command("find", RUN_DIR, "-mindepth", "1", "-delete")
 		shutil.rmtree(self.leases, ignore_errors=True)
 
 
@@ -445,9 +450,13 @@ class Add(Scenario):
 
 
 class AddFirst(Scenario):
-	"""ADD as the first on its host: no bridge, no table, no lease directory"""
+	"""ADD as the first on its host: no bridge, no table, no lease directory, no forwarding"""
 
 	holder = False
+
+	def stays(self, line):
+		"""These chains are part of heddle's tables, and shared by all attachments."""
+		return line in ("chain hairpin", "chain pinned", "chain target") or super().stays(line)
 
 
 class AddGc(Scenario):

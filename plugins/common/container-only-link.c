@@ -33,10 +33,13 @@ static int find_best_default_route(struct nl *nl, uint8_t family, struct route *
 	AUTO(route_list_clear) struct route_list l = { 0 };
 	int r = route_list_all(nl, family, &l, e);
 
-	for (const struct route *route = l.list; route < l.list + l.n; route++)
+	for (size_t i = 0; i < l.n; i++) {
+		const struct route *route = &l.list[i];
+
 		if (route->dst.len == 0 && route->table == RT_TABLE_MAIN && route->index &&
 		    (!best->index || route->priority < best->priority))
 			*best = *route;
+	}
 
 	return r;
 }

@@ -102,8 +102,8 @@ of_docker() {
 }
 
 @test "Kubernetes: kube-proxy" {
-	local proxy=${HEDDLE_KUBERNETES:-${XDG_CACHE_HOME:-$HOME/.cache}/heddle/kubernetes}/bin/kube-proxy
-	[[ -x $proxy ]] || skip "no kube-proxy: tests/kubernetes/programs builds it"
+	local proxy=${HEDDLE_KUBERNETES:-${XDG_CACHE_HOME:-$HOME/.cache}/heddle/kubernetes-1.34}/bin/kube-proxy
+	[[ -x $proxy ]] || skip "no kube-proxy: tests/kubernetes/programs fetches it"
 	start a python3 "$BATS_TEST_DIRNAME/apiserver.py" 8001
 	wait_for on_host a curl -sf -o /dev/null http://127.0.0.1:8001/api/v1/services
 	start a "$proxy" --master=http://127.0.0.1:8001 --proxy-mode=iptables --hostname-override=a --cluster-cidr=10.30.0.0/24 \

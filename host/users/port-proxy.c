@@ -116,8 +116,12 @@ static void accept_proxy_client(const struct port_proxy *p, size_t i,
 		return;
 	}
 	client = accept4(p->sockets[i].fd, NULL, NULL, SOCK_CLOEXEC);
-	if (client >= 0 && fork() == 0)
+	if (client >= 0 && fork() == 0) {
+		/* An idle connection outlives the attachment, and must not keep its ports. */
+		for (size_t k = 0; k < p->n; k++)
+			cleanup_fd(&p->sockets[k].fd);
 		proxy_tcp_connection(client, ip, p->ports[i].port);
+	}
 	if (client >= 0)
 		close(client);
 }
@@ -144,6 +148,18 @@ static bool is_container_attached(const struct port_proxy_target *to)
 	return found;
 }
 
+/* Close all but stdio and the sockets, which were opened in order and so have ascending numbers. */
+static void close_inherited_fds(const struct port_proxy *p)
+{
+	int fd = STDERR_FILENO + 1;
+
+	for (size_t i = 0; i < p->n; i++)
+		for (; fd <= p->sockets[i].fd; fd++)
+			if (fd != p->sockets[i].fd)
+				close(fd);
+	closefrom(fd);
+}
+
 int port_proxy_spawn(const struct port_proxy *p, const struct port_proxy_target *to, struct err *e)
 {
 	const pid_t child = fork();
@@ -151,10 +167,11 @@ int port_proxy_spawn(const struct port_proxy *p, const struct port_proxy_target 
 
 	if (child != 0)
 		return child < 0 ? err_sys(e, errno, "publish: start a process") : 0;
-	/* Detach from stdio, so that no caller waits for the end of our output. */
+	/* No caller must wait for the end of our output, or for a lock that we have inherited. */
 	null = open("/dev/null", O_RDWR | O_CLOEXEC);
 	for (int fd = 0; fd <= STDERR_FILENO; fd++)
 		(void)dup2(null, fd);
+	close_inherited_fds(p);
 	(void)setsid();
 	(void)!chdir("/");
 	(void)signal(SIGCHLD, SIG_IGN);

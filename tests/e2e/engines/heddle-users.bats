@@ -305,6 +305,7 @@ driver() { as alice podman unshare env _CONTAINERS_ROOTLESS_UID=2001 "$DIR/netav
 
 # asks ADDRESS WORDS [COMMAND…]: the server behind port 8080 of ADDRESS returns WORDS
 asks() { [[ $("${@:3}" busybox nc -w 10 "$1" 8080 </dev/null) == *"$2"* ]]; }
+is_free() { [[ -z $(on_host ss -Hltn 'sport = 8080') ]]; }
 
 @test "published ports: the server sees the client's own address, as long as the user listens there" {
 	local net call pid program
@@ -348,12 +349,35 @@ asks() { [[ $("${@:3}" busybox nc -w 10 "$1" 8080 </dev/null) == *"$2"* ]]; }
 	run as bob heddle attach --network web -p 8080:80 one
 	[[ $status -ne 0 ]]
 	as alice heddle detach one
-	is_free() { [[ -z $(on_host ss -Hltn 'sport = 8080') ]]; }
 	wait_for is_free
 	as alice heddle attach --network web -p 8080:80 one
 	as alice podman kill one
 	wait_for is_free
 	on_host ip netns del lan
+}
+
+@test "published ports: the proxy does not keep a lock that the caller of heddle attach has held" {
+	local lock=$DIR/caller.lock
+	start one
+	install -m 0666 /dev/null "$lock"
+	as alice flock "$lock" heddle attach --network web -p 8080:80 one
+	[[ -n $(on_host ss -Hltn 'sport = 8080') ]]
+	flock --nonblock "$lock" true
+}
+
+@test "published ports: an idle connection does not keep the port after a detach" {
+	local client
+	is_proxied() { [[ -n $(inside one ss -Htn state established 'sport = 80') ]]; }
+	start one
+	as alice heddle attach --network web -p 8080:80 one
+	served on_host nsenter --target "$(pid_of one)" --net -- TCP4-LISTEN:80,fork,reuseaddr EXEC:cat
+	nsenter --target "$ENGINE_HOST" --net socat -u TCP4:127.0.0.1:8080 /dev/null 3>&- &
+	client=$!
+	wait_for is_proxied
+	as alice heddle detach one
+	wait_for is_free
+	as alice heddle attach --network web -p 8080:80 one
+	kill "$client"
 }
 
 @test "heddle-users keeps running while its records are unreadable" {

@@ -20,7 +20,7 @@ struct nl;
 
 /*
  * Added to an ifindex, this gives the routing table for its replies.  The sbr plugin uses lower
- * tables.
+ * tables, unless its config names one.
  */
 #define IFACE_FIRST_TABLE 104000000u
 

@@ -254,11 +254,13 @@ static int vrf_check(const struct cni_request *rq, struct err *e)
 	if (!(vrf.flags & IFF_UP))
 		return cni_check_report_mismatch(e, "the VRF %s in the container is down",
 						 vrf.name);
+	if (conf.table && vrf.value != conf.table)
+		return cni_check_report_mismatch(e, "the VRF %s has table %u, not %u", vrf.name,
+						 vrf.value, conf.table);
+	if (strcmp(vrf.kind, "vrf") != 0)
+		return cni_check_report_mismatch(e, "%s in the container is not a VRF", vrf.name);
 
-	return conf.table && vrf.value != conf.table
-		       ? cni_check_report_mismatch(e, "the VRF %s has table %u, not %u", vrf.name,
-						   vrf.value, conf.table)
-		       : 0;
+	return 0;
 }
 
 static int vrf_repair(const struct cni_request *rq, struct err *e)

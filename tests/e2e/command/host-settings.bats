@@ -188,6 +188,11 @@ purge_packages() {
 	[[ $out == '/etc/cni/net.d /etc/containers/networks /run/cni/tuning /var/lib/cni/results'$'\n''root 755' ]] || fail "left: $out"
 }
 
+@test "a purge returns WireGuard's socket directory to root" {
+	purge_packages 'install -d -o 900 -g heddle-netd /run/wireguard' 'stat -c "%u %g %a" /run/wireguard'
+	[[ $out == '0 0 755' ]] || fail "left: $out"
+}
+
 @test "a purge keeps the record of sysctls that are not restored yet" {
 	purge_packages 'mkdir /run/cni; echo record >/run/cni/heddle.settings' 'cat /run/cni/heddle.settings'
 	[[ $out == record ]]

@@ -22,11 +22,13 @@
 
 static struct ev_loop *loop;
 static struct sockaddr_un at = { .sun_family = AF_UNIX };
+static char dir[] = "/tmp/netd_metrics_fuzz.XXXXXX";
 static uint64_t runs;
 
 static void clean_up(void)
 {
 	unlink(at.sun_path);
+	rmdir(dir);
 }
 
 static void start_server(void)
@@ -45,15 +47,16 @@ static void start_server(void)
 		return;
 	}
 	loop = ev_loop_new(EVBACKEND_EPOLL | EVFLAG_NOENV);
-	snprintf(at.sun_path, sizeof(at.sun_path), "/tmp/netd_metrics_fuzz.%d", (int)getpid());
+	MUST(mkdtemp(dir));
+	snprintf(at.sun_path, sizeof(at.sun_path), "%s/metrics.sock", dir);
 	atexit(clean_up);
 	metrics_register(m, table, &runs);
 	MUST(metrics_server_open(m, loop, &where, (gid_t)-1, &server, &e) == 0);
 }
 
 /* Send two chunks and read as much of the response as fits. */
-static size_t send_dockerd_http_request(const void *a, size_t a_len, const void *b, size_t b_len,
-					char *ret, size_t room)
+static size_t send_request(const void *a, size_t a_len, const void *b, size_t b_len, char *ret,
+			   size_t room)
 {
 	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	size_t have = 0;
@@ -84,10 +87,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 	runs++;
 	start_server();
-	n = send_dockerd_http_request(data, size / 2, data + size / 2, size - size / 2, said,
-				      sizeof(said));
+	n = send_request(data, size / 2, data + size / 2, size - size / 2, said, sizeof(said));
 	MUST(n < 5 || memcmp(said, "HTTP/", 5) == 0);
-	n = send_dockerd_http_request(get, sizeof(get) - 1, "", 0, said, sizeof(said) - 1);
+	n = send_request(get, sizeof(get) - 1, "", 0, said, sizeof(said) - 1);
 	said[n] = '\0';
 	MUST(strstr(said, "runs_total "));
 

@@ -37,8 +37,10 @@ plugin finds something missing, *repair* reports it, and you have to restart the
 ## Deleted cached results
 
 *repair* rebuilds a deleted cached result from the kernel's state and from the tags that heddle's plugins put on kernel objects (see
-LIVENESS in *heddle-gc*(8)). Two things cannot be recovered from the kernel: the match conditions of published ports, and which IP and MAC
-addresses the engine explicitly requested.
+LIVENESS in *heddle-gc*(8)). DNS names come from the network's zone file. Three things cannot be recovered: the match conditions of
+published ports, link aliases, and which IP and MAC addresses the engine explicitly requested. On a network without DNS, a Docker container
+is listed under its endpoint ID until it, dockerd or *heddle-docker*(8) restarts. The result of a rootless container is not rebuilt:
+restart the container.
 
 *repair* also builds results for containers whose runtime does not cache any. Once that runtime detaches the container, the result is
 ignored and later removed.

@@ -705,6 +705,17 @@ static void match_link_to_endpoint(struct netns_scan *s, const struct link *link
 		veth_ends_append(is_host_end ? &s->pairs : &s->found, link->index, ep);
 }
 
+/* Takes the names that do not fit into an owner tag from the record of the ADD. */
+static void expand_names_from_attach_record(struct inventory_endpoint *ep, const char *network)
+{
+	AUTO(attach_record_clear) struct attach_record record = { 0 };
+
+	if (*ep->container_id || !attach_record_read(ep->key, &record))
+		return;
+	inventory_expand_truncated_names(ep, network, record.container_id, record.ifname);
+	ep->fresh |= time(NULL) - attach_record_mtime(ep->key) / 1000000000 < FRESH_S;
+}
+
 /* Fills in an endpoint without a cached result from its interface in the container. */
 static int fill_endpoint_from_link(const struct veth_end *end, struct nl *nl, const char *path,
 				   struct err *e)
@@ -721,7 +732,11 @@ static int fill_endpoint_from_link(const struct veth_end *end, struct nl *nl, co
 	if (link.has_mac)
 		snprintf(ep->mac, sizeof(ep->mac), "%s", mac_str(link.mac, mac));
 	inventory_expand_truncated_names(ep, network, ep->name, link.name);
-	replace_string(&ep->ifname, link.name);
+	expand_names_from_attach_record(ep, network);
+	/* Docker renames the interface, but leases and owner tags keep the name that ADD had. */
+	if (!*ep->container_id)
+		replace_string(&ep->ifname, link.name);
+	ep->inside = memcpy(ep->found_ifname, link.name, sizeof(ep->found_ifname));
 	replace_string(&ep->netns, path);
 	r = addr_list_all(nl, end->index, &addrs, e);
 	for (size_t i = 0; i < addrs.n; i++)

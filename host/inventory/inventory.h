@@ -55,9 +55,10 @@ struct inventory_endpoint {
 	char *container_id, *ifname; /* "" if known only from a truncated owner tag */
 	const char *
 		engine_id; /* Docker's container ID, as container_id is then the endpoint's; NULL: the same.  Borrowed */
-	const char *inside; /* cache_entry_container_ifname(), NULL: no result is cached */
-	char *name;	    /* for display: the container's name, else its ID or a prefix of it */
-	char *netns;	    /* path, "" if it is not known */
+	const char *inside; /* the interface's name in the container, NULL: not known.  Borrowed */
+	char found_ifname[IFNAMSIZ]; /* holds @inside if no result is cached */
+	char *name;  /* for display: the container's name, else its ID or a prefix of it */
+	char *netns; /* path, "" if it is not known */
 	char mac[MAC_STRLEN];
 	char host_ifname[IFNAMSIZ]; /* the host's end of its veth pair, "": none */
 	struct ip_net *ips;	    /* n_ips of them; a lease gets its subnet's prefix length */

@@ -15,22 +15,75 @@
 #include "host/inventory/inventory.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/cni/result.h"
+#include "lib/docker/dockerd-client.h"
 #include "lib/kernel/addr.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
+#include "lib/names/zone-file.h"
+
+/* Whether @id starts with CNI_USER_ID. */
+static bool is_rootless_container_id(const char *id)
+{
+	const size_t n = *id == 'u' ? strspn(id + 1, "0123456789") : 0;
+
+	return n > 0 && id[n + 1] == '_';
+}
 
 /*
  * With a fresh lease the ADD may still be running.  A slower ADD just overwrites the rebuilt
- * result.
+ * result.  A rootless container's result has its user's ports and restrictions, which only
+ * heddle-users knows; a rebuilt one would be root's, and would lock the user out.
  */
 bool cache_rebuild_is_needed(const struct inventory_endpoint *ep)
 {
 	return ep->linked && !ep->entry && !ep->fresh && *ep->container_id && *ep->ifname &&
-	       *ep->netns;
+	       *ep->netns && !is_rootless_container_id(ep->container_id);
+}
+
+/* ---- what the kernel does not have ---------------------------------------------------- */
+
+/* The records of one attachment that are kept in /run.  All members are borrowed. */
+struct surviving_records {
+	const json_t *docker;		/* heddle-docker's; NULL: it is not Docker's endpoint */
+	const struct zone_entry *names; /* NULL: it has no DNS names */
+	const char *netns;		/* the path of its namespace */
+};
+
+/* Return: owned by the caller; NULL if @ep is not an endpoint of a Docker container. */
+static json_t *load_docker_record(const struct inventory_endpoint *ep)
+{
+	AUTO_FREE char *path = xasprintf(PLUGIN_ENDPOINTS "/%s", ep->container_id);
+	AUTO_JSON json_t *record = json_load_file(path, 0, NULL);
+
+	return *json_text(record, "sandbox") && strcmp(json_text(record, "ifname"), ep->ifname) == 0
+		       ? MOVE_PTR(record)
+		       : NULL;
+}
+
+/* @zone: the zone that was read last; replaced if @ep is on another network */
+static const struct zone_entry *find_dns_names(const struct inventory_endpoint *ep,
+					       struct dns_zone *zone)
+{
+	const struct zone_entry *entry;
+
+	if (!zone->name || strcmp(zone->name, ep->network) != 0) {
+		zone_clear(zone);
+		if (zone_read(zone_dir(), ep->network, zone, NULL) < 0)
+			return NULL;
+	}
+	for (size_t i = 0; i < ep->n_ips; i++)
+		for (size_t at = 0;
+		     (entry = zone_find_entry(zone, NAMES_IP, &ep->ips[i].addr, &at));)
+			if (entry->key && strncmp(entry->key, ep->key, OWNER_KEY_LEN) == 0 &&
+			    entry->names[0])
+				return entry;
+
+	return NULL;
 }
 
 /* ---- the result --------------------------------------------------------------------- */
@@ -77,10 +130,22 @@ static struct ip_addr find_gateway(const struct ip_net *address, const struct ne
 	return (struct ip_addr){ 0 };
 }
 
+/* Whether @route is the one that the Docker driver adds for heddle-names. */
+static bool is_dns_route(const struct route *route)
+{
+	struct ip_addr server;
+
+	(void)ip_parse(route->dst.addr.family == AF_INET ? NAMES_ADDRESS : NAMES_ADDRESS6, &server);
+
+	return route->dst.len >= 24 && ip_net_contains(&route->dst, &server);
+}
+
 static int read_cni_result_from_kernel(const struct inventory_endpoint *ep,
+				       const struct surviving_records *records,
 				       const struct network *net, int netns, struct cni_result *res,
 				       struct err *e)
 {
+	const char *ifname = inventory_get_ifname(ep);
 	AUTO(nl_closep) struct nl *host = NULL;
 	AUTO(nl_closep) struct nl *inside = NULL;
 	AUTO(route_list_clear) struct route_list routes = { 0 };
@@ -91,11 +156,11 @@ static int read_cni_result_from_kernel(const struct inventory_endpoint *ep,
 	owner_init_attachment_tags(&owner, ep->network, ep->container_id, ep->ifname);
 	if ((r = nl_open(NETLINK_ROUTE, &host, e)) < 0 ||
 	    (r = netns_nl_open(netns, NETLINK_ROUTE, &inside, e)) < 0 ||
-	    (r = link_get(inside, ep->ifname, &link, e)) < 0)
+	    (r = link_get(inside, ifname, &link, e)) < 0)
 		return r;
 	add_host_interface_to_result(res, host, net->link);
 	add_host_interface_to_result(res, host, owner.host_ifname);
-	own = cni_result_add_iface(res, ep->ifname, ep->mac, ep->netns);
+	own = cni_result_add_iface(res, ifname, ep->mac, records->netns);
 	r = route_list_all(inside, 0, &routes, e);
 	for (size_t i = 0; i < ep->n_ips; i++) {
 		const struct cni_ip ip = {
@@ -106,10 +171,14 @@ static int read_cni_result_from_kernel(const struct inventory_endpoint *ep,
 
 		cni_result_add_ip(res, &ip);
 	}
-	/* Skip connected routes, which the kernel creates. */
+	/*
+	 * Skip connected routes, which the kernel creates.  The default route of a Docker container
+	 * moves between its networks, so it is in no result.
+	 */
 	for (size_t i = 0; i < routes.n; i++)
 		if (routes.list[i].index == link.index && ip_is_set(&routes.list[i].gw) &&
-		    routes.list[i].table == RT_TABLE_MAIN)
+		    routes.list[i].table == RT_TABLE_MAIN &&
+		    (!records->docker || is_dns_route(&routes.list[i])))
 			cni_result_add_route(res, &(struct cni_route){ .dst = routes.list[i].dst,
 								       .gw = routes.list[i].gw,
 								       .scope = -1 });
@@ -119,14 +188,63 @@ static int read_cni_result_from_kernel(const struct inventory_endpoint *ep,
 
 /* ---- the entry ------------------------------------------------------------------------ */
 
+/* A repair registers the cached aliases again, so without them it would remove the DNS names. */
+static json_t *make_capability_args(const struct inventory_endpoint *ep,
+				    const struct zone_entry *names)
+{
+	json_t *args = json_object();
+
+	if (json_array_size(ep->ports) > 0)
+		json_object_set(args, "portMappings", ep->ports);
+	if (names) {
+		json_t *aliases = json_array();
+
+		for (const char **name = names->names; *name; name++)
+			(void)json_array_append_new(aliases, json_string(*name));
+		json_object_set_new(args, "aliases", json_pack("{s:o}", ep->network, aliases));
+	}
+
+	return args;
+}
+
+/* Adds the name of the interface in the container, if that differs from the name that ADD had. */
+static void add_renamed_ifname(json_t *heddle, const struct inventory_endpoint *ep)
+{
+	if (strcmp(inventory_get_ifname(ep), ep->ifname) != 0)
+		json_object_set_new(heddle, "inside", json_string(inventory_get_ifname(ep)));
+}
+
+/*
+ * Adds what heddle-docker stores in its results.  On a network without DNS, the container's ID and
+ * name are missing until heddle-docker next inspects it.
+ */
+static void add_docker_metadata(json_t *heddle, const struct inventory_endpoint *ep,
+				const struct surviving_records *records)
+{
+	const struct zone_entry *names = records->names;
+
+	json_object_set_new(heddle, "engine", json_true());
+	json_object_set_new(heddle, "container", json_string(names ? names->container : ""));
+	if (names)
+		json_object_set_new(heddle, "name", json_string(names->names[0]));
+	if (ep->ports && strcmp(json_text(records->docker, "publish"), "docker") == 0)
+		json_object_set_new(heddle, "reserved", json_true());
+}
+
 /*
  * Return: 1 with the entry; 0 if the container is busy, detached or cached by now; a negative
  * errno.
  */
 static int rebuild_cache_entry(const struct host_paths *env, const struct inventory_endpoint *ep,
-			       const struct network *net, bool dry_run, struct cache_entry *ret,
-			       struct err *e)
+			       const struct network *net, struct dns_zone *zone, bool dry_run,
+			       struct cache_entry *ret, struct err *e)
 {
+	AUTO_JSON json_t *docker = load_docker_record(ep);
+	const struct surviving_records records = {
+		.docker = docker,
+		.names = find_dns_names(ep, zone),
+		.netns = docker ? json_text(docker, "sandbox") : ep->netns,
+	};
 	AUTO(cni_result_clear) struct cni_result res = { 0 };
 	AUTO(cache_entry_clear) struct cache_entry there = { 0 };
 	AUTO(cache_entry_clear) struct cache_entry entry = { 0 };
@@ -138,8 +256,8 @@ static int rebuild_cache_entry(const struct host_paths *env, const struct invent
 	r = cache_load_attachment(env, ep->network, ep->container_id, ep->ifname, &there, e);
 	if (r != 0)
 		return r < 0 ? r : 0;
-	netns = netns_open(ep->netns, e);
-	r = netns < 0 ? netns : read_cni_result_from_kernel(ep, net, netns, &res, e);
+	netns = netns_open(records.netns, e);
+	r = netns < 0 ? netns : read_cni_result_from_kernel(ep, &records, net, netns, &res, e);
 	if (r == 0)
 		r = cni_result_to_json(&res, CNI_1_0_0, &entry.result, e);
 	if (r < 0)
@@ -149,13 +267,15 @@ static int rebuild_cache_entry(const struct host_paths *env, const struct invent
 	if (!entry.heddle)
 		return -EINVAL;
 	json_object_set_new(entry.heddle, "attached", json_integer(0)); /* not known */
+	add_renamed_ifname(entry.heddle, ep);
+	if (docker)
+		add_docker_metadata(entry.heddle, ep, &records);
 	entry.network = xstrdup(ep->network);
 	entry.container_id = xstrdup(ep->container_id);
 	entry.ifname = xstrdup(ep->ifname);
-	entry.netns = xstrdup(ep->netns);
+	entry.netns = xstrdup(records.netns);
 	entry.conf = json_incref(net->conf);
-	if (json_array_size(ep->ports) > 0)
-		entry.capability_args = json_pack("{s:O}", "portMappings", ep->ports);
+	entry.capability_args = make_capability_args(ep, records.names);
 	r = dry_run ? 0 : cache_write_attachment(env, &entry, e);
 	if (r < 0)
 		return r;
@@ -204,6 +324,7 @@ int cache_rebuild_results(const struct host_paths *env, bool dry_run, struct cac
 	AUTO(store_clear) struct store s = { 0 };
 	AUTO(inventory_clear_attachments) struct attachment_inventory u = { 0 };
 	AUTO(cache_clear) struct cache done = { 0 };
+	AUTO(zone_clear) struct dns_zone zone = { 0 };
 	int r = dry_run ? 0 : remove_obsolete_rebuilt_results(env, e);
 
 	if (r < 0 || (r = store_load(env, NULL, &s, e)) < 0 ||
@@ -216,7 +337,7 @@ int cache_rebuild_results(const struct host_paths *env, bool dry_run, struct cac
 		if (!cache_rebuild_is_needed(u.v[i]) ||
 		    store_find_network(&s, u.v[i]->network, &net, NULL) < 0 || !net->conf)
 			continue;
-		r = rebuild_cache_entry(env, u.v[i], net, dry_run, &done.entries[done.n], e);
+		r = rebuild_cache_entry(env, u.v[i], net, &zone, dry_run, &done.entries[done.n], e);
 		done.n += r > 0;
 	}
 	if (r < 0)
@@ -240,14 +361,16 @@ static struct cache list_uncached_attachments(struct attachment_inventory *u, co
 		/* A full ID on the command line can complete a truncated owner tag. */
 		if (*ep->container_id == '\0' && strncmp(ref, ep->name, strlen(ep->name)) == 0)
 			inventory_expand_truncated_names(ep, ep->network, ref, ep->ifname);
-		if (!ep->entry && ep->state != INVENTORY_RESERVED)
-			lost.entries[lost.n++] = (struct cache_entry){
-				.network = xstrdup(ep->network),
-				.container_id = xstrdup(ep->container_id),
-				.ifname = xstrdup(ep->ifname),
-				.netns = xstrdup(ep->netns),
-				.heddle = json_pack("{s:s}", "name", ep->name),
-			};
+		if (ep->entry || ep->state == INVENTORY_RESERVED)
+			continue;
+		lost.entries[lost.n] = (struct cache_entry){
+			.network = xstrdup(ep->network),
+			.container_id = xstrdup(ep->container_id),
+			.ifname = xstrdup(ep->ifname),
+			.netns = xstrdup(ep->netns),
+			.heddle = json_pack("{s:s}", "name", ep->name),
+		};
+		add_renamed_ifname(lost.entries[lost.n++].heddle, ep);
 	}
 
 	return lost;

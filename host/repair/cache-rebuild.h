@@ -3,8 +3,9 @@
  * cache-rebuild - cached results that were deleted under running containers
  *
  * People delete /var/lib/cni/results to get rid of errors.  Engines then detach without the result
- * of ADD, and CHECK has nothing to compare with.  The kernel still has all data of a result: marks
- * name the attachment, and its interface has the addresses and routes.
+ * of ADD, and CHECK has nothing to compare with.  The kernel still has most data of a result: owner
+ * tags name the attachment, and its interface has the addresses and routes.  The DNS names are in the
+ * zone file, and heddle-docker has a record of each of Docker's endpoints.
  *
  * The result may also be missing because the runtime keeps none.  Its DEL then leaves the rebuilt
  * one behind, so a rebuilt result is never evidence that an attachment is alive (lib/cni/attachment-liveness.h).

@@ -95,6 +95,24 @@ own_ps() {
 	[[ $status -eq 1 && $errout == *"No such container: c1"* ]]
 }
 
+@test "a rebuilt result has the container's DNS names, also without a lease and with a truncated owner tag" {
+	local network=a-network-whose-name-leaves-no-room-for-the-container-in-the-owner-tag names
+	heddle network create --subnet 10.61.0.0/24 "$network"
+	attach --network "name=$network,alias=shop"
+	heddle names "$network"
+	names=$out
+	[[ $names == *shop* ]] || fail "names"
+	rm -r "$CACHE_DIR/results" "$CACHE_DIR/networks/$network"
+	touch -d '11 seconds ago' /run/cni/heddle.attached/"$(stat -Lc %i "$(netns_path host)")"-*
+	heddle repair
+	[[ $out == "repaired c1 eth0 of $network: its cached result was deleted"* ]] || fail "repair"
+	in_ns host nft delete table inet heddle
+	heddle repair
+	assert_ok
+	heddle names "$network"
+	[[ $out == "$names" ]] || fail "the names were: $names"
+}
+
 @test "results that were deleted: the ports are listed, and repair writes them again" {
 	heddle network create --subnet 10.61.0.0/24 n
 	attach --network n -p 8080:80 -p 127.0.0.1:53:5353/udp
@@ -217,6 +235,8 @@ c1 o eth1 10.63.0.2/24 alive $(netns_path c1)" ]] || fail "ps"
 	heddle attach --name "$id" --network "$network" "$(netns_path c1)"
 	assert_ok
 	rm -r "$CACHE_DIR"
+	# Earlier releases wrote no record of the ADD.
+	rm /run/cni/heddle.attached/"$(stat -Lc %i "$(netns_path host)")"-*
 	heddle detach "${id:0:12}"
 	[[ $status -eq 1 ]]
 	heddle detach "$id"

@@ -293,3 +293,38 @@ fake_proxy() {
 	heddle a network connect --driver-opt com.docker.network.endpoint.ifname=back0 own app
 	docker a inspect app | jq -e '.[0].NetworkSettings.Networks.own.DriverOpts == {"com.docker.network.endpoint.ifname": "back0"}'
 }
+
+@test "deleted cached results: gc keeps the container, repair restores its result, and rm leaves nothing" {
+	local results=/var/lib/cni/results
+	# What heddle knows about the container, except for its attach time.
+	describe() {
+		on_host a sh -c "cat $results/*" | jq_sorted '{containerId, ifName, netns, heddle: (.heddle | del(.attached)),
+			routes: .result.routes, ips: .result.ips, ports: .capabilityArgs.portMappings}'
+	}
+	two_hosts
+	heddle a network create --subnet 10.7.1.0/24 front
+	wait_for docker_has a front
+	start web front --ip 10.7.1.2 -p 8080:80 --network-alias shop
+	listen web 80
+	wait_for is_healthy shop
+	wait_for has_ports web 'front 8080->80/tcp'
+	describe >"$BATS_TEST_TMPDIR/before"
+	on_host a sh -ec "rm -r $results; touch -d '2 minutes ago' /var/lib/cni/networks/front/10.*"
+
+	heddle a gc
+	on_host a test -e /var/lib/cni/networks/front/10.7.1.2
+	port_forwards_to 8080 10.7.1.2
+	heddle a repair
+	describe | diff "$BATS_TEST_TMPDIR/before" -
+	is_healthy shop
+
+	on_host a nft delete table inet heddle
+	heddle a repair web
+	wait_for port_forwards_to 8080 10.7.1.2
+	wait_for resolves web shop 10.7.1.2
+
+	on_host a rm -r $results
+	docker a rm --force web
+	[[ -z $(heddle a ps --format '{{.Name}}') && $(our_links a) != *' hv'* ]]
+	on_host a test ! -e /var/lib/cni/networks/front/10.7.1.2
+}

@@ -211,6 +211,17 @@ while True: print("from", s.recv(100).decode(), flush=True)' >"$1" 3>&- 4>&- &
 	[[ $(address) == "$first" ]]
 }
 
+@test "heddle repair does not rebuild a user's deleted result as root's" {
+	local pid results=/var/lib/cni/results
+	bare pid alice
+	as alice heddle attach --network web --name one "$pid"
+	on_host sh -ec "mv $results/web-u* /var/lib/cni/; touch -d '11 seconds ago' /var/lib/cni/networks/web/10.*"
+	host_heddle repair
+	run on_host ls $results
+	on_host sh -c "mv /var/lib/cni/web-u* $results/"
+	[[ $output != *web-u* ]]
+}
+
 @test "names: files and interfaces tell a user none of others' containers" {
 	local own
 	bare own bob

@@ -11,6 +11,7 @@ setup() {
 	lab_setup
 	heddle_setup
 	netns_add a b
+	forget_adds # of an earlier test whose host had the same inode number
 }
 teardown() { lab_teardown; }
 

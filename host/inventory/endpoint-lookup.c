@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* endpoint-lookup - look up a network's attachments in the inventory */
+/* endpoint-lookup - look up a network's attachments in the inventory, and what lists show of them */
 #include "host/inventory/inventory.h"
 
 #include <errno.h>
@@ -7,6 +7,8 @@
 
 #include "lib/base/strlist.h"
 #include "lib/base/err.h"
+#include "lib/base/json-reader.h"
+#include "lib/firewall/dnat.h"
 
 struct inventory_endpoint *const *inventory_network_endpoints(const struct attachment_inventory *u,
 							      const char *network, size_t *n)
@@ -85,4 +87,33 @@ int inventory_check_ids_known(const struct attachment_inventory *u, const char *
 				network, v[i]->key);
 
 	return 0;
+}
+
+bool inventory_is_endpoint_listed(const struct inventory_endpoint *ep)
+{
+	return !ep->past && (strcmp(ep->ifname, "lo") != 0 || strcmp(ep->network, "none") == 0);
+}
+
+struct publish_port *inventory_published_ports(const struct inventory_endpoint *ep, size_t *n)
+{
+	const struct jnode node = jn_root(ep->ports);
+	const struct ip_addr every = { 0 };
+	struct publish_port *ports = NULL;
+
+	*n = 0;
+	/* A damaged result is reported by another check. */
+	if (ep->ports && ep->state == INVENTORY_ALIVE)
+		(void)portmappings_parse(&node, &every, &ports, n, NULL);
+
+	return ports;
+}
+
+const char *inventory_state_str(enum inventory_state state)
+{
+	static const char *const words[] = { [INVENTORY_ALIVE] = "alive",
+					     [INVENTORY_RESERVED] = "reserved",
+					     [INVENTORY_UNKNOWN] = "unknown",
+					     [INVENTORY_GONE] = "gone" };
+
+	return words[state];
 }

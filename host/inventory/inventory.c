@@ -976,37 +976,6 @@ bool inventory_confirm_endpoint_gone(const struct host_paths *env,
 	       cache_entry_check_liveness(&now, &q, NULL) == LIVENESS_DEAD;
 }
 
-bool inventory_is_endpoint_listed(const struct inventory_endpoint *ep)
-{
-	return !ep->past && (strcmp(ep->ifname, "lo") != 0 || strcmp(ep->network, "none") == 0);
-}
-
-struct publish_port *inventory_published_ports(const struct inventory_endpoint *ep, size_t *n)
-{
-	const struct jnode node = jn_root(ep->ports);
-	const struct ip_addr every = { 0 };
-	struct publish_port *ports = NULL;
-
-	*n = 0;
-	/* A damaged result is reported by another check. */
-	if (ep->ports && ep->state == INVENTORY_ALIVE)
-		(void)portmappings_parse(&node, &every, &ports, n, NULL);
-
-	return ports;
-}
-
-/* ---- state names ----------------------------------------------------------- */
-
-const char *inventory_state_str(enum inventory_state state)
-{
-	static const char *const words[] = { [INVENTORY_ALIVE] = "alive",
-					     [INVENTORY_RESERVED] = "reserved",
-					     [INVENTORY_UNKNOWN] = "unknown",
-					     [INVENTORY_GONE] = "gone" };
-
-	return words[state];
-}
-
 /* ---- memory ---------------------------------------------------------------- */
 
 #define HEAP_RESERVE   (256UL << 20) /* address space; memory is committed only when used */

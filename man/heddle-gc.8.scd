@@ -48,7 +48,7 @@ The rule relies on owner tags: labels that heddle's plugins put on interfaces an
 	An attachment is alive if an interface with its owner tag exists, on the host or in any namespace. An attachment is also alive if the path
 	in its cached result still refers to the namespace that was attached. heddle recognises that namespace by the attachment's interface, or by
 	the inode and namespace cookie that ADD recorded in _/run/cni/heddle.attached_. Linux before 5.14 has no namespace cookie, so on those
-	kernels a new namespace with the same path and inode is mistaken for the old one.
+	kernels heddle uses the inode number of the namespace's kernel rtnetlink socket instead.
 
 *gone*
 	An attachment without an interface is gone in three cases: its namespace path no longer refers to the original namespace, it dates from an

@@ -29,7 +29,7 @@ struct cni_result;
 /* An inode number is reused as soon as its namespace is gone; a cookie only after a reboot. */
 struct netns_identity {
 	uint64_t inode;	 /* 0: not known */
-	uint64_t cookie; /* netns_cookie(); 0: not known, or a kernel before 5.14 */
+	uint64_t cookie; /* netns_cookie(); 0: not known */
 };
 
 /* Whether the open namespace @fd is that one.  Return: 1, 0 or a negative errno. */

@@ -5,6 +5,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <linux/net_namespace.h>
 #include <linux/magic.h>
 #include <linux/nsfs.h>
@@ -149,12 +150,52 @@ int netns_cookie_of_socket(int fd, uint64_t *ret, struct err *e)
 	return 0;
 }
 
+static void fclosep(FILE **file)
+{
+	if (*file)
+		fclose(*file);
+}
+
+/*
+ * The substitute for a cookie before Linux 5.14: the inode number of the kernel's own rtnetlink
+ * socket (protocol 0, port 0), which is created and destroyed with the current namespace.  Sockets
+ * take their inode numbers from a 32-bit counter, whereas a namespace takes the lowest free one.
+ */
+static int read_rtnetlink_inode(uint64_t *ret, struct err *e)
+{
+	static const char path[] = "/proc/thread-self/net/netlink";
+	AUTO(fclosep) FILE *sockets = fopen(path, "re");
+	char line[256];
+
+	if (!sockets)
+		return errno == ENOENT || errno == EACCES ? 0 : err_sys(e, errno, "open %s", path);
+	while (fgets(line, sizeof(line), sockets)) {
+		unsigned int protocol, port;
+		uint64_t inode;
+
+		/* sk Eth Pid Groups Rmem Wmem Dump Locks Drops Inode */
+		if (sscanf(line, "%*s %u %u %*s %*s %*s %*s %*s %*s %" SCNu64, &protocol, &port,
+			   &inode) == 3 &&
+		    protocol == NETLINK_ROUTE && port == 0) {
+			*ret = inode;
+			return 0;
+		}
+	}
+
+	return ferror(sockets) ? err_sys(e, EIO, "read %s", path) : 0;
+}
+
 static int netns_read_cookie(void *data, struct err *e)
 {
 	AUTO_FD int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	uint64_t *cookie = data;
+	int r;
 
-	return fd < 0 ? err_sys(e, errno, "create a socket in the network namespace")
-		      : netns_cookie_of_socket(fd, data, e);
+	if (fd < 0)
+		return err_sys(e, errno, "create a socket in the network namespace");
+	r = netns_cookie_of_socket(fd, cookie, e);
+
+	return r < 0 || *cookie != 0 ? r : read_rtnetlink_inode(cookie, e);
 }
 
 int netns_cookie(int fd, uint64_t *ret, struct err *e)
@@ -254,12 +295,6 @@ int netns_assign_nsid(struct nl *nl, int fd, struct err *e)
 }
 
 /* ---- iterating over all network namespaces --------------------------------- */
-
-static void fclosep(FILE **file)
-{
-	if (*file)
-		fclose(*file);
-}
 
 /* mountinfo escapes white space and backslashes as \ and three octal digits. */
 static void unescape_mount_path(char *path)

@@ -112,11 +112,11 @@ int netns_nsid_exists(struct nl *nl, int number, struct err *e);
 /**
  * netns_cookie() - get a namespace's cookie, which is unique until the next boot
  * @fd: from netns_open(); unlike the cookie, its inode number can be reused
- * @ret: 0 before Linux 5.14, which has no cookies
+ * @ret: before Linux 5.14, which has no cookies, a substitute from /proc; 0 if that is hidden
  */
 int netns_cookie(int fd, uint64_t *ret, struct err *e);
 
-/* As netns_cookie(), for the namespace that the socket @fd was made in. */
+/* The cookie of the namespace that the socket @fd was made in.  @ret: 0 before Linux 5.14. */
 int netns_cookie_of_socket(int fd, uint64_t *ret, struct err *e);
 
 /* nl_open() inside the namespace @fd. */

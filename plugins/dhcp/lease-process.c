@@ -244,12 +244,12 @@ static int run_in_container_netns(struct lease_process *k, int (*fn)(void *k, st
 	if (fd < 0 || (r = netns_cookie(fd, &cookie, e)) < 0)
 		return fd < 0 ? fd : r;
 	/* A path such as /proc/PID/ns/net may by now be another process's, or the host's. */
-	if (k->cookie && cookie != k->cookie)
+	if (k->cookie && cookie && cookie != k->cookie)
 		return err_msg(
 			e, ENOENT,
 			"the container's namespace is gone: %s now refers to a different one",
 			path);
-	k->cookie = cookie;
+	k->cookie = cookie ?: k->cookie;
 
 	return netns_run_inside(fd, fn, k, e);
 }

@@ -48,13 +48,30 @@ static int remove_main_table_ip_rules(struct nl *nl, const struct network *net, 
 	return r;
 }
 
+/*
+ * A VLAN interface on a bridge, such as another network's gateway, is not a port, but the kernel
+ * deletes it with the bridge.  Return: 1 if there is one, 0, or a negative errno.
+ */
+static int bridge_has_vlan_interfaces(struct nl *nl, int index, struct err *e)
+{
+	AUTO(link_list_clear) struct link_list all = { 0 };
+	int r = link_list_all(nl, &all, e);
+
+	for (const struct link *link = all.list; r >= 0 && link < all.list + all.n; link++)
+		if (strcmp(link->kind, "vlan") == 0 && link->peer == index &&
+		    link->peer_netns_id < 0)
+			return 1;
+
+	return r < 0 ? r : 0;
+}
+
 static int delete_bridge(struct nl *nl, const struct network *net, size_t *ports, struct err *e)
 {
 	char name[IFNAMSIZ];
 	struct link link;
 	int r;
 
-	/* With a VLAN, the gateway address is on a veth whose peer is a bridge port. */
+	/* With a VLAN, the gateway address is on an interface of its own. */
 	if (network_get_vlan_id(net)) {
 		r = link_get(nl, network_gateway_ifname(net, name), &link, e);
 		if (r < 0 && r != -ENODEV)
@@ -69,8 +86,11 @@ static int delete_bridge(struct nl *nl, const struct network *net, size_t *ports
 	if (strcmp(link.kind, "bridge") != 0)
 		return 0;
 	r = bridge_count_ports(nl, link.index, ports, e);
-	if (r < 0 || *ports > 0 || (r = remove_main_table_ip_rules(nl, net, e)) < 0)
+	if (r < 0 || *ports > 0)
 		return r;
+	r = bridge_has_vlan_interfaces(nl, link.index, e);
+	if (r != 0 || (r = remove_main_table_ip_rules(nl, net, e)) < 0)
+		return r < 0 ? r : 0;
 
 	return link_del_async(nl, link.index, e);
 }

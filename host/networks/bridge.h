@@ -16,7 +16,7 @@ struct network;
 /* The VLAN ID of the network's bridge ports; 0: none. */
 uint32_t network_get_vlan_id(const struct network *net);
 
-/* The interface with the gateway address: the bridge, or a VLAN's veth. @net->link must be set. */
+/* The interface with the gateway address: the bridge, or a VLAN's own. @net->link must be set. */
 const char *network_gateway_ifname(const struct network *net, char buf[IFNAMSIZ]);
 
 /* ---- removal --------------------------------------------------------------- */
@@ -25,8 +25,8 @@ const char *network_gateway_ifname(const struct network *net, char buf[IFNAMSIZ]
  * bridge_remove() - delete a network's bridge and its VLAN gateway interface
  * @ports: receives the number of remaining ports
  *
- * A bridge that still has ports, or was adopted, is kept. Its previous settings are restored unless
- * a container of another network is attached to it.
+ * A bridge that still has ports or VLAN interfaces, or was adopted, is kept. Its previous settings
+ * are restored unless a container of another network is attached to it.
  *
  * Return: 0, also if there is no bridge; a negative errno.
  */

@@ -576,7 +576,9 @@ beside_docker() {
 	create -o com.docker.network.bridge.name=two0 -o vlan=5 five && assert_ok
 	create -o com.docker.network.bridge.name=two0 -o vlan=6 six && assert_ok
 	heddle_ok network rm five
-	link_exists host two0
+	link_exists host two0 || fail "the bridge was deleted under the other network"
+	link_exists host two0.6 || fail "the other network has lost its gateway"
+	! link_exists host two0.5 || fail "the gateway is left"
 	heddle_ok network rm six
 	! link_exists host two0 || fail "the bridge is left"
 }

@@ -1,0 +1,17 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# faults-chained - fail and kill the chained plugins, built in and alone, at every system call; see faults.py.
+
+load lib
+load faults
+
+setup() { need_full; }
+
+@test "faults in DEL without port mappings in the request" { faults parts-del-bare portmap-del-bare; }
+
+@test "faults in GC, with all built-in plugins" { faults parts-gc parts-add-gc; }
+
+@test "faults in firewall's DEL and GC, and in its ADD with cleanup by GC" { faults firewall-del firewall-gc firewall-add-gc; }
+
+@test "faults in portmap" { faults portmap-add portmap-del portmap-gc portmap-add-gc; }

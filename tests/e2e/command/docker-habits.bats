@@ -207,7 +207,7 @@ edit_plugin() { on_host a sh -c 'jq ".plugins[0] |= ($1)" "$0" >/run/edited && c
 	[[ $(on_host a nft list ruleset) != *'comment "h1:'* ]]
 }
 
-# bats test_tags=kernel
+# bats test_tags=br_netfilter
 @test "a container's egress ACL applies to an address that it adds itself" {
 	[[ -d /proc/sys/net/bridge ]] || skip "kernel: no br_netfilter"
 	host_start a b

@@ -152,12 +152,12 @@ holds_before_and_after_a_flush() {
 	table 0 | sed -n '/^=/p; /^same.*loopback/s/-/10.75.0.3/p' | probe
 }
 
-# bats test_tags=kernel
+# bats test_tags=br_netfilter
 @test "the reachability matrix holds with br_netfilter, and after a flush and a repair" {
 	holds_before_and_after_a_flush 1
 }
 
-# bats test_tags=kernel
+# bats test_tags=kernel,br_netfilter
 @test "the reachability matrix holds with fastpath, with and without br_netfilter" {
 	local on
 	FASTPATH='"force"' start_containers

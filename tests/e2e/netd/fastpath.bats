@@ -7,7 +7,7 @@
 #	host a      host b		the overlay web, or on host a the bridge network web
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # jq programs; bats runs each test in a subshell
-# bats file_tags=kernel
+# bats file_tags=br_netfilter
 
 load lib
 
@@ -47,7 +47,7 @@ relax_conntrack() {
 		on_host "$host" sysctl -qw "net.netfilter.nf_conntrack_tcp_be_liberal=${LIBERAL:-1}"
 	done
 }
-need_br_netfilter() { [[ -d /proc/sys/net/bridge ]] || modprobe br_netfilter || skip "this kernel has no br_netfilter"; }
+need_br_netfilter() { [[ -d /proc/sys/net/bridge ]] || skip "kernel: no br_netfilter"; }
 
 # configure FILTER: changes the plugin of the bridge network
 configure() {
@@ -154,6 +154,7 @@ has_cleartext() { grep -aq marked "$BATS_TEST_TMPDIR/$1"; }
 
 # ---- one host -------------------------------------------------------------------------------
 
+# bats test_tags=kernel
 @test "traffic between neighbours bypasses the bridge in both families; NATed connections do not" {
 	local on name
 	bridge_start true
@@ -344,6 +345,7 @@ has_cleartext() { grep -aq marked "$BATS_TEST_TMPDIR/$1"; }
 
 # ---- two hosts ------------------------------------------------------------------------------
 
+# bats test_tags=kernel
 @test "overlay connections bypass the VXLAN device on all CPUs, and removing the network cleans up the uplink" {
 	local on cpu pids=()
 	overlay_start true

@@ -4,7 +4,8 @@
 
 lxc_probe() { command -v lxc-start >/dev/null || { echo "lxc is not installed"; return 1; }; }
 lxc_up() { :; }
-lxc_down() { :; }
+# A stopped container still refers to its network, and would keep other engines from removing one of that name.
+lxc_down() { on_host find /var/lib/lxc -mindepth 2 -maxdepth 2 -name config -delete; }
 
 # lxc_config NAME NETWORK [ip=ADDRESS] [port=PORTS]
 lxc_config() {

@@ -92,7 +92,14 @@ port() {
 		'.[] | select(.ifindex == $i).ifname'
 }
 vxlan() { on_host "$1" ip -j link show type vxlan | jq -r '[.[] | select(.master // "" | startswith("hb-6d657368") | not)][0].ifname'; }
-sent() { on_host "$1" ip -j -s link show "$2" | jq '.[0].stats64.tx.packets'; }
+# sent HOST DEVICE: its packet counter.  Starts no program: under load that takes seconds, in which leases expire.
+sent() {
+	local fields
+	while read -ra fields; do
+		[[ ${fields[0]} != "$2:" ]] || { echo "${fields[10]}"; return; }
+	done <<<"$(<"/proc/${HOST_PIDS[$1]}/net/dev")"
+	return 1
+}
 
 # slow_packets HOST DEVICE ADDRESS [SIZE [PORT]]: how many packets leave by DEVICE during 1000 round trips of c1
 slow_packets() {
@@ -410,9 +417,14 @@ has_cleartext() { grep -aq marked "$BATS_TEST_TMPDIR/$1"; }
 	overlay_start true
 	talk 20000
 	on_host a ip route add 10.99.0.2 dev eth0 mtu 1400
+	# The underlay is a bridge, which drops large frames without an ICMP error, so b needs the MTU too.
+	on_host b ip route add 10.99.0.1 dev eth0 mtu 1400
 	on_underlay ip link set a-eth0 mtu 1400
 	on_host a ethtool -K eth0 tso off gso off tx-udp_tnl-segmentation off tx-udp_tnl-csum-segmentation off
+	# GSO packets would pass whatever the MTU is.
+	in_container b c3 ethtool -K eth0 tso off gso off
 	goes_on 150
+	on_host b ip route replace 10.99.0.1 dev eth0 mtu 1350
 	on_host a ip link set eth0 mtu 1350
 	goes_on 150
 }

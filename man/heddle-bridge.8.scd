@@ -96,7 +96,8 @@ DEL and GC need neither the namespace nor a previous result.
 	VLAN of the port's untagged frames (PVID). Several networks can share a bridge this way, each in its own VLAN. The gateway address is
 	then assigned to an interface named BRIDGE.VLAN, or hw_HASH_.VLAN if that name would exceed 15 characters. Requires a kernel with
 	CONFIG_BRIDGE_VLAN_FILTERING. An existing bridge must already have VLAN filtering enabled:
-	_ip link set BRIDGE type bridge vlan\_filtering 1_.
+	_ip link set BRIDGE type bridge vlan\_filtering 1_. If filtering is turned off later, *heddle repair* turns it on again, unless the
+	bridge has a port that is not heddle's.
 
 *vlanTrunk* (list of {"id": N}, {"minID": N, "maxID": N}, or both in one object)
 	VLANs that the port carries tagged.

@@ -171,9 +171,23 @@ doctor() { heddle doctor --json; }
 	doctor
 	assert_json 'length == 1 and (.[0].finding | contains("VLAN"))'
 	[[ $(jq -r '.[0].mend' <<<"$out") == "heddle repair" ]]
-	heddle repair
+	heddle_ok repair
 	doctor
 	assert_json 'length == 0'
+	reaches c1 203.0.113.2
+}
+
+@test "repair does not turn VLAN filtering on for a third-party port, and says how to" {
+	create -o vlan=100 -o com.docker.network.bridge.name=br0 a
+	attach c1 a
+	in_ns host ip link add up0 master br0 type veth peer name up1
+	in_ns host ip link set br0 type bridge vlan_filtering 0
+	heddle repair
+	[[ $status == 1 && $out$errout == *"ip link set br0 type bridge vlan_filtering 1"* ]] || fail "repair should say what to do"
+	[[ $(link_json host br0 .linkinfo.info_data.vlan_filtering) == 0 ]] || fail "the bridge was changed"
+	in_ns host ip link set br0 type bridge vlan_filtering 1
+	heddle_ok repair
+	reaches c1 203.0.113.2
 }
 
 # ---- the plugin ----------------------------------------------------------------------------------

@@ -328,3 +328,15 @@ fake_proxy() {
 	[[ -z $(heddle a ps --format '{{.Name}}') && $(our_links a) != *' hv'* ]]
 	on_host a test ! -e /var/lib/cni/networks/front/10.7.1.2
 }
+
+@test "deleted cached results: rm does not leave a macvlan interface on the host" {
+	two_hosts
+	heddle a network create --driver macvlan -o parent=eth0 --subnet 10.99.0.0/24 --gateway $OUTSIDE --ip-range 10.99.0.128/25 lan
+	wait_for docker_has a lan
+	start web lan --ip 10.99.0.130
+	wait_for is_healthy web
+	on_host a rm -r /var/lib/cni/results
+	docker a rm --force web
+	on_host a ip link show type macvlan | diff /dev/null -
+	[[ -z $(heddle a ps --format '{{.Name}}') ]]
+}

@@ -638,6 +638,7 @@ struct veth_ends {
 	struct veth_end {
 		int index; /* ifindex in the namespace being scanned */
 		struct inventory_endpoint *ep;
+		bool is_peer; /* found as the peer of the host's end, not by a tag of its own */
 	} * v;
 	size_t n, room;
 };
@@ -652,10 +653,10 @@ struct netns_scan {
 	struct veth_ends found; /* their container ends */
 };
 
-static void veth_ends_append(struct veth_ends *ends, int index, struct inventory_endpoint *ep)
+static void veth_ends_append(struct veth_ends *ends, struct veth_end end)
 {
 	ends->v = array_grow(ends->v, ends->n, &ends->room, sizeof(*ends->v));
-	ends->v[ends->n++] = (struct veth_end){ index, ep };
+	ends->v[ends->n++] = end;
 }
 
 static int compare_by_ifindex(const void *a, const void *b)
@@ -685,7 +686,8 @@ static void match_link_to_endpoint(struct netns_scan *s, const struct link *link
 			pair = bsearch(&wanted, s->pairs.v, s->pairs.n, sizeof(wanted),
 				       compare_by_ifindex);
 		if (pair)
-			veth_ends_append(&s->found, link->index, pair->ep);
+			veth_ends_append(&s->found,
+					 (struct veth_end){ link->index, pair->ep, true });
 		return;
 	}
 	if (!is_tag_of_listed_network(s->u, link->alias) || is_network_wide_tag(link->alias))
@@ -702,7 +704,8 @@ static void match_link_to_endpoint(struct netns_scan *s, const struct link *link
 	if (is_host_end)
 		snprintf(ep->host_ifname, sizeof(ep->host_ifname), "%s", link->name);
 	if (!ep->entry)
-		veth_ends_append(is_host_end ? &s->pairs : &s->found, link->index, ep);
+		veth_ends_append(is_host_end ? &s->pairs : &s->found,
+				 (struct veth_end){ link->index, ep, false });
 }
 
 /* Takes the names that do not fit into an owner tag from the record of the ADD. */
@@ -716,23 +719,62 @@ static void expand_names_from_attach_record(struct inventory_endpoint *ep, const
 	ep->fresh |= time(NULL) - attach_record_mtime(ep->key) / 1000000000 < FRESH_S;
 }
 
-/* Fills in an endpoint without a cached result from its interface in the container. */
-static int fill_endpoint_from_link(const struct veth_end *end, struct nl *nl, const char *path,
-				   struct err *e)
+enum netns_evidence { EVIDENCE_NONE, EVIDENCE_THIS_NETNS, EVIDENCE_OTHER_NETNS };
+
+static enum netns_evidence check_docker_sandbox(const struct inventory_endpoint *ep, int netns)
+{
+	AUTO_FREE char *path = xasprintf(PLUGIN_ENDPOINTS "/%s", ep->container_id);
+	AUTO_JSON json_t *record = strchr(ep->container_id, '/') ? NULL
+								 : json_load_file(path, 0, NULL);
+	AUTO_FD int sandbox = -1;
+
+	if (strcmp(json_text(record, "network"), ep->network) != 0 ||
+	    strcmp(json_text(record, "ifname"), ep->ifname) != 0 ||
+	    (sandbox = netns_open(json_text(record, "sandbox"), NULL)) < 0)
+		return EVIDENCE_NONE;
+
+	return netns_same(sandbox, netns) ? EVIDENCE_THIS_NETNS : EVIDENCE_OTHER_NETNS;
+}
+
+/*
+ * What the host knows about the namespace of an endpoint.  A tag in @netns proves nothing: any user
+ * can create a namespace, and give an interface in it any alias.
+ */
+static enum netns_evidence find_netns_evidence(const struct veth_end *end, int netns)
+{
+	AUTO(attach_record_clear) struct attach_record record = { 0 };
+
+	if (end->is_peer)
+		return EVIDENCE_THIS_NETNS;
+	if (attach_record_read(end->ep->key, &record) && record.identity.inode != 0)
+		return netns_identity_matches(&record.identity, netns) == 1 ? EVIDENCE_THIS_NETNS
+									    : EVIDENCE_OTHER_NETNS;
+
+	return *end->ep->host_ifname ? EVIDENCE_OTHER_NETNS : check_docker_sandbox(end->ep, netns);
+}
+
+/* Fills in an endpoint without a cached result from its interface in the namespace @netns. */
+static int fill_endpoint_from_link(const struct veth_end *end, int netns, struct nl *nl,
+				   const char *path, struct err *e)
 {
 	struct inventory_endpoint *ep = end->ep;
 	char network[OWNER_TAG_SIZE], mac[MAC_STRLEN];
 	AUTO(addr_list_clear) struct addr_list addrs = { 0 };
+	enum netns_evidence evidence;
 	struct link link;
 	int r = link_get_by_index(nl, end->index, &link, e);
 
 	if (r < 0)
 		return r == -ENODEV ? 0 : r;
 	snprintf(network, sizeof(network), "%s", ep->network);
-	if (link.has_mac)
-		snprintf(ep->mac, sizeof(ep->mac), "%s", mac_str(link.mac, mac));
 	inventory_expand_truncated_names(ep, network, ep->name, link.name);
 	expand_names_from_attach_record(ep, network);
+	evidence = find_netns_evidence(end, netns);
+	if (evidence == EVIDENCE_OTHER_NETNS)
+		return 0;
+	ep->netns_proven = evidence == EVIDENCE_THIS_NETNS;
+	if (link.has_mac)
+		snprintf(ep->mac, sizeof(ep->mac), "%s", mac_str(link.mac, mac));
 	/* Docker renames the interface, but leases and owner tags keep the name that ADD had. */
 	if (!*ep->container_id)
 		replace_string(&ep->ifname, link.name);
@@ -773,7 +815,7 @@ static int scan_netns_links(int fd, const char *path, void *data, struct err *e)
 	} while (r >= 0 && s->unsure && s->host_id < 0 &&
 		 (r = netns_get_nsid(nl, s->host, &s->host_id, e)) == 0 && s->host_id >= 0);
 	for (size_t i = 0; i < s->found.n && r >= 0 && s->inside; i++)
-		r = fill_endpoint_from_link(&s->found.v[i], nl, path, e);
+		r = fill_endpoint_from_link(&s->found.v[i], fd, nl, path, e);
 
 	return r < 0 ? ignore_eperm_if_rootless(r) : 0;
 }

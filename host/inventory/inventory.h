@@ -57,8 +57,9 @@ struct inventory_endpoint {
 		engine_id; /* Docker's container ID, as container_id is then the endpoint's; NULL: the same.  Borrowed */
 	const char *inside; /* the interface's name in the container, NULL: not known.  Borrowed */
 	char found_ifname[IFNAMSIZ]; /* holds @inside if no result is cached */
-	char *name;  /* for display: the container's name, else its ID or a prefix of it */
-	char *netns; /* path, "" if it is not known */
+	char *name;	   /* for display: the container's name, else its ID or a prefix of it */
+	char *netns;	   /* path, "" if it is not known */
+	bool netns_proven; /* without a cached result: more than a tag in it points to @netns */
 	char mac[MAC_STRLEN];
 	char host_ifname[IFNAMSIZ]; /* the host's end of its veth pair, "": none */
 	struct ip_net *ips;	    /* n_ips of them; a lease gets its subnet's prefix length */

@@ -37,12 +37,13 @@ static bool is_rootless_container_id(const char *id)
 /*
  * With a fresh lease the ADD may still be running.  A slower ADD just overwrites the rebuilt
  * result.  A rootless container's result has its user's ports and restrictions, which only
- * heddle-users knows; a rebuilt one would be root's, and would lock the user out.
+ * heddle-users knows; a rebuilt one would be root's, and would lock the user out.  A result
+ * makes repair attach its namespace, so it needs more evidence than a tag that anyone can write.
  */
 bool cache_rebuild_is_needed(const struct inventory_endpoint *ep)
 {
 	return ep->linked && !ep->entry && !ep->fresh && *ep->container_id && *ep->ifname &&
-	       *ep->netns && !is_rootless_container_id(ep->container_id);
+	       ep->netns_proven && !is_rootless_container_id(ep->container_id);
 }
 
 /* ---- what the kernel does not have ---------------------------------------------------- */

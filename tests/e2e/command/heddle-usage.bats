@@ -113,6 +113,42 @@ own_ps() {
 	[[ $out == "$names" ]] || fail "the names were: $names"
 }
 
+# copy_tag_to_c2 TAG: give an interface that heddle did not create an owner tag and an address
+copy_tag_to_c2() {
+	netns_add c2
+	in_ns c2 ip link add eth0 type veth peer name other
+	in_ns c2 ip link set eth0 alias "$1" up
+	in_ns c2 ip address add 10.61.0.77/24 dev eth0
+}
+
+@test "repair builds no result for a namespace that only has an owner tag" {
+	local tag
+	heddle_ok network create --subnet 10.61.0.0/24 n
+	attach --network n
+	tag=$(in_ns host ip -j link | jq -r '.[].ifalias // empty | select(endswith(" n c1 eth0"))')
+	heddle_ok detach c1
+	copy_tag_to_c2 "$tag"
+	heddle_ok repair
+	[[ ! -e $CACHE_DIR/results/n-c1-eth0 ]] || fail "repair would attach c2"
+}
+
+@test "a copy of an owner tag in another namespace does not get into a rebuilt result" {
+	local network tag
+	heddle_ok network create --subnet 10.61.0.0/24 n
+	macvlan_create
+	for network in n m; do
+		attach --network $network
+		tag=$({ in_ns host ip -j link; in_ns c1 ip -j link; } | jq -r '.[].ifalias // empty | select(endswith(" c1 eth0"))')
+		if [[ $network == n ]]; then copy_tag_to_c2 "$tag"; else in_ns c2 ip link set eth0 alias "$tag"; fi
+		rm -r "$CACHE_DIR/results"
+		touch -d '11 seconds ago' "$CACHE_DIR/networks/$network"/10.*
+		heddle_ok repair
+		jq -e --arg netns "$(netns_path c1)" '.netns == $netns and (.result.ips | length) == 1' \
+			"$CACHE_DIR/results/$network-c1-eth0"
+		heddle_ok detach c1
+	done
+}
+
 @test "results that were deleted: the ports are listed, and repair writes them again" {
 	heddle network create --subnet 10.61.0.0/24 n
 	attach --network n -p 8080:80 -p 127.0.0.1:53:5353/udp

@@ -329,12 +329,14 @@ fake_proxy() {
 	on_host a test ! -e /var/lib/cni/networks/front/10.7.1.2
 }
 
-@test "deleted cached results: rm does not leave a macvlan interface on the host" {
+@test "deleted cached results: repair restores a macvlan's, and rm does not leave its interface on the host" {
 	two_hosts
 	heddle a network create --driver macvlan -o parent=eth0 --subnet 10.99.0.0/24 --gateway $OUTSIDE --ip-range 10.99.0.128/25 lan
 	wait_for docker_has a lan
 	start web lan --ip 10.99.0.130
 	wait_for is_healthy web
+	on_host a sh -ec "rm -r /var/lib/cni/results; touch -d '2 minutes ago' /var/lib/cni/networks/lan/10.* /run/cni/heddle.attached/*"
+	[[ $(heddle a repair) == *'its cached result was deleted'* ]]
 	on_host a rm -r /var/lib/cni/results
 	docker a rm --force web
 	on_host a ip link show type macvlan | diff /dev/null -

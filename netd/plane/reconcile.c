@@ -423,20 +423,23 @@ static void retry_failed_network_cleanups(struct plane *p)
 /* Offload established connections to the flowtable, if third-party rules allow it (fastpath.h). */
 static void update_flowtable_offload(struct plane *p)
 {
-	AUTO_FREE const char **names = xcalloc(p->counters.networks, sizeof(*names));
 	static struct log_ratelimit pace;
-	struct fastpath_request w = { .bridges = names };
+	AUTO_FREE const char **names = NULL;
+	struct fastpath_request w = { 0 };
 	struct err e = { 0 };
+	size_t room = 0;
 	int r, now;
 
 	/* An internal network has no routed connections. */
 	for (const struct plane_net *net = p->nets; net; net = net->next)
 		if (net->served && net->conf.fastpath && !net->conf.internal) {
+			names = array_grow(names, w.n, &room, sizeof(*names));
 			names[w.n++] = net->bridge;
 			w.mode = net->conf.fastpath;
 		}
 	if (w.n == 0)
 		return;
+	w.bridges = names;
 	r = fastpath_apply_mode(p->nft, &w, &e);
 	if (r < 0) {
 		log_ratelimited(&pace, LOG_WARNING, LOG_AREA, "fastpath: %s", e.msg);

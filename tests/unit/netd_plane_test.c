@@ -83,6 +83,35 @@ static void a_failing_tunnel_filter_does_not_block_the_vxlan_filter(void **state
 	ev_loop_destroy(loop);
 }
 
+/* The list of their bridges is built while the new network is not yet counted.  SAN=1 checks it. */
+static void several_networks_with_fastpath_are_served(void **state)
+{
+	static const struct ip_addr own = { AF_INET, { 192, 0, 2, 2 } };
+	struct ev_loop *loop;
+	struct plane *p;
+
+	(void)lab_nl(state);
+	loop = ev_loop_new(0);
+	assert_done(plane_new(loop, NULL, &p, &lab_err));
+	assert_done(plane_set_vtep(p, &own, &lab_err));
+	for (uint8_t i = 1; i <= 5; i++) {
+		const struct plane_network net = { .id = { { i } },
+						   .name = "web",
+						   .vni = i,
+						   .port = 4789,
+						   .fastpath = FASTPATH_FORCED,
+						   .gateway_mac = { 2, 0, 0, 0, i, 1 },
+						   .own_mac = { 2, 0, 0, 0, i, 2 } };
+
+		assert_done(plane_configure_network(p, &net, &lab_err));
+	}
+	assert_done(plane_flush_to_kernel(p, &lab_err));
+	lab_expect("ip -oneline link show type bridge | wc -l", "5\n");
+
+	plane_free(p);
+	ev_loop_destroy(loop);
+}
+
 static int listen_on(uint16_t port)
 {
 	const struct sockaddr_in any = { .sin_family = AF_INET, .sin_port = htons(port) };
@@ -181,6 +210,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(
 			a_failing_tunnel_filter_does_not_block_the_vxlan_filter, lab_setup,
 			lab_teardown),
+		cmocka_unit_test_setup_teardown(several_networks_with_fastpath_are_served,
+						lab_setup, lab_teardown),
 		cmocka_unit_test_setup_teardown(a_failed_scan_keeps_the_ports_of_listeners,
 						lab_setup, lab_teardown),
 		cmocka_unit_test_setup_teardown(a_listener_is_found_among_many_published_ports,

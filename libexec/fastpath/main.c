@@ -61,6 +61,7 @@ int main(int argc, char **argv)
 			"the kernel does not load them (%s); they need Linux 6.1 with BTF, and "
 			"root on the host\n",
 			strerror(-r));
+		bpf_object__close(object);
 		return 1;
 	}
 	for (size_t i = 0; i < FASTPATH_PROGRAMS; i++)

@@ -646,7 +646,8 @@ struct veth_ends {
 struct netns_scan {
 	struct attachment_inventory *u;
 	int host;		/* this host's namespace */
-	int host_id;		/* its nsid in the scanned namespace, -1: none */
+	int netns;		/* the scanned namespace */
+	int host_id;		/* the host's nsid in the scanned namespace, -1: none */
 	bool inside;		/* the scanned namespace is not the host's */
 	bool unsure;		/* an interface there has its parent in a third namespace */
 	struct veth_ends pairs; /* host ends of endpoints without a cached result */
@@ -664,6 +665,24 @@ static int compare_by_ifindex(const void *a, const void *b)
 	const struct veth_end *x = a, *y = b;
 
 	return (x->index > y->index) - (x->index < y->index);
+}
+
+/*
+ * Any user can write any tag in a namespace of their own, so there it needs a record on the host.
+ * If the ADD's record does not identify a namespace, any record will do: a live container must
+ * never be taken for dead.
+ */
+static bool is_tag_credible(const struct netns_scan *s, const char *tag)
+{
+	struct inventory_endpoint **known = tfind(tag, &s->u->by_key, compare_endpoint_keys);
+	AUTO(attach_record_clear) struct attach_record record = { 0 };
+
+	if (!s->inside || (known && (*known)->entry) || !netns_is_of_other_user(s->netns))
+		return true;
+	if (attach_record_read(tag, &record) && record.identity.inode != 0)
+		return netns_identity_matches(&record.identity, s->netns) != 0;
+
+	return known || attach_record_exists(tag);
 }
 
 /*
@@ -697,7 +716,8 @@ static void match_link_to_endpoint(struct netns_scan *s, const struct link *link
 		return;
 	}
 	is_host_end = strcmp(link->name, name) == 0;
-	if ((s->inside && is_host_end) || is_legacy_docker_tag(link->alias))
+	if ((s->inside && is_host_end) || is_legacy_docker_tag(link->alias) ||
+	    !is_tag_credible(s, link->alias))
 		return;
 	ep = get_endpoint_by_owner_tag(s->u, link->alias);
 	ep->linked = true;
@@ -796,6 +816,7 @@ static int scan_netns_links(int fd, const char *path, void *data, struct err *e)
 	struct netns_scan *s = data;
 	int r = netns_nl_open(fd, NETLINK_ROUTE, &nl, e);
 
+	s->netns = fd;
 	s->inside = !netns_same(s->host, fd);
 	s->host_id = -1;
 	if (r == 0 && s->inside && s->pairs.n > 0)

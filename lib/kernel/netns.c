@@ -89,6 +89,24 @@ bool netns_same(int a, int b)
 	       sa.st_ino == sb.st_ino;
 }
 
+bool netns_is_of_other_user(int fd)
+{
+	int user = ioctl(fd, NS_GET_USERNS);
+	uid_t owner = 0;
+
+	/* The outermost one decides.  The kernel hides the parent of the caller's own. */
+	while (user >= 0) {
+		const int parent = ioctl(user, NS_GET_PARENT);
+
+		if (parent < 0 ? errno != EPERM : ioctl(user, NS_GET_OWNER_UID, &owner) < 0)
+			owner = 0;
+		close(user);
+		user = parent;
+	}
+
+	return owner != 0 && owner != geteuid();
+}
+
 const char *netns_permission_advice(void)
 {
 	if (geteuid() != 0)

@@ -30,6 +30,12 @@ int netns_open_self(struct err *e);
 /* Whether both descriptors refer to the same namespace. */
 bool netns_same(int a, int b);
 
+/*
+ * Whether the namespace @fd belongs to a user namespace that was created, below the caller's, by a
+ * user other than root and the caller.  False if the kernel does not tell.
+ */
+bool netns_is_of_other_user(int fd);
+
 /* What a caller who may not enter a namespace should do, which depends on whether it is root.  Return: static. */
 const char *netns_permission_advice(void);
 

@@ -132,6 +132,61 @@ copy_tag_to_c2() {
 	[[ ! -e $CACHE_DIR/results/n-c1-eth0 ]] || fail "repair would attach c2"
 }
 
+# userns_add NAME UID: a network namespace in a user namespace that UID has created
+userns_add() {
+	local pid
+	setpriv --reuid "$2" --regid "$2" --clear-groups unshare --user --net true || skip "kernel: no user namespaces"
+	setpriv --reuid "$2" --regid "$2" --clear-groups unshare --user --net sleep 600 >/dev/null 2>&1 3>&- &
+	pid=$!
+	disown
+	wait_for 30 grep -qx sleep "/proc/$pid/comm"
+	lab_kill_later "$pid"
+	ip netns attach "$(netns_name "$1")" "$pid"
+}
+
+@test "an owner tag in an unprivileged user's namespace is not a container" {
+	local tag
+	userns_add user 65534
+	macvlan_create
+	attach --network m
+	tag=$(in_ns c1 ip -j link show eth0 | jq -r '.[0].ifalias')
+	in_ns user ip link set lo alias "$tag"
+	heddle_ok detach c1
+	heddle_ok ps --quiet
+	[[ -z $out ]] || fail "the tag is listed as a container"
+	heddle_ok network rm m
+}
+
+@test "a tag that a user has copied does not keep an exited container without a cached result alive" {
+	userns_add user 65534
+	macvlan_create
+	attach --network m
+	in_ns user ip link set lo alias "$(in_ns c1 ip -j link show eth0 | jq -r '.[0].ifalias')"
+	netns_del c1
+	rm "$CACHE_DIR"/results/*
+	heddle_ok network rm m
+}
+
+@test "containers in user namespaces are alive without a cached result" {
+	local name
+	userns_add remapped 0
+	userns_add rootless 65534
+	macvlan_create
+	for name in remapped rootless; do heddle_ok attach --name $name --network m "$(netns_path $name)"; done
+	both_are_alive() {
+		heddle_ok ps
+		[[ $(grep -c ' alive$' <<<"$out") == 2 ]] || fail "$1"
+	}
+	rm -r "$CACHE_DIR/results"
+	mv "$CACHE_DIR/networks" "$CACHE_DIR/away"
+	both_are_alive "with only the records of the ADDs"
+	rm /run/cni/heddle.attached/*
+	heddle_ok ps
+	[[ $out == *remapped*alive* ]] || fail "a tag is enough in a user namespace of root's"
+	mv "$CACHE_DIR/away" "$CACHE_DIR/networks"
+	both_are_alive "with only the leases"
+}
+
 @test "a copy of an owner tag in another namespace does not get into a rebuilt result" {
 	local network tag
 	heddle_ok network create --subnet 10.61.0.0/24 n

@@ -52,13 +52,13 @@ static int refuse_if_containers_attached(const struct attachment_inventory *usag
 static int remove_bridges(const struct store *s, struct err *e)
 {
 	struct err next;
-	size_t ports;
+	struct bridge_users users;
 	int r = 0;
 
 	for (const struct network *net = s->networks; net < s->networks + s->n; net++)
 		if ((net->origin == NETWORK_OURS || net->origin == NETWORK_BUILTIN) &&
 		    net->scope != NETWORK_SWARM && !net->config_only)
-			r = err_keep_first(r, e, bridge_remove(net, &ports, &next), &next);
+			r = err_keep_first(r, e, bridge_remove(net, &users, &next), &next);
 
 	return r;
 }

@@ -30,7 +30,8 @@ removes, in this order:
   lease, the nftables elements, the *bandwidth* qdisc and the *tuning* backup.
 . State that heddle cannot trace to an attachment: that of third-party plugins, and of *dhcp*, *overlay* and some other heddle plugins.
   *gc* runs CNI GC on these plugins with the list of attachments to keep. This step covers only networks that heddle, Podman or nerdctl created.
-. Bridges that have no ports and whose network no longer exists. A bridge that you named with com.docker.network.bridge.name is kept.
+. Bridges whose network no longer exists. A bridge is kept if it has ports, if you have stacked a VLAN or macvlan interface on it, or if
+  you named it with com.docker.network.bridge.name.
 . Container rules that came back from a saved firewall configuration: iptables rules restored by *netfilter-persistent* or
   *iptables-restore*, and firewalld sources saved by *firewall-cmd --runtime-to-permanent*.
 . Kubernetes NetworkPolicy rules, once no network and no running pod uses *heddle-policy*(8).

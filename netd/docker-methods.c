@@ -154,31 +154,68 @@ static int check_subnet_is_free(const json_t *all, const struct jnode *given, st
 	return 0;
 }
 
+/* Remove the gateway of the network in @conf: its VLAN interface, or its addresses on @bridge. */
+static int remove_docker_gateway(struct nl *nl, const json_t *conf, const struct link *bridge,
+				 struct err *e)
+{
+	const json_t *plugin = json_array_get(json_object_get(conf, "plugins"), 0), *subnet;
+	const uint32_t vlan = (uint32_t)json_integer_value(json_object_get(plugin, "vlan"));
+	char name[IFNAMSIZ];
+	struct ip_net gateway;
+	struct link link;
+	size_t i;
+	int r = 0;
+
+	if (!json_is_true(json_object_get(plugin, "isGateway")))
+		return 0;
+	if (vlan > 0) {
+		r = link_find(nl, bridge_vlan_gateway_name(name, bridge->name, vlan), &link, e);
+		return r > 0 ? link_del_async(nl, link.index, e) : r;
+	}
+	json_array_foreach(json_object_get(json_object_get(conf, "heddle"), "subnets"), i, subnet)
+		if (r == 0 && ip_net_parse(json_text(subnet, "subnet"), &gateway) == 0 &&
+		    ip_parse(json_text(subnet, "gateway"), &gateway.addr) == 0)
+			r = bridge_unset_gateway(nl, bridge->index, &gateway, e);
+
+	return r;
+}
+
 /* netd has no access to leases: `heddle gc` removes the remaining ones. */
 static int remove_docker_config_and_bridge(const json_t *row, struct err *e)
 {
 	AUTO(nl_closep) struct nl *nl = NULL;
 	struct link bridge = { 0 };
-	size_t ports = 0;
+	struct bridge_users users = { 0 };
 	int found = 0, r = 0;
 
 	if (json_is_true(json_object_get(row, "ownsBridge")) && *json_text(row, "bridge") &&
 	    (r = nl_open(NETLINK_ROUTE, &nl, e)) == 0)
 		r = found = bridge_find(nl, json_text(row, "bridge"), &bridge, e);
 	if (found > 0)
-		r = bridge_count_ports(nl, bridge.index, &ports, e);
+		r = bridge_find_users(nl, &bridge, false, &users, e);
 	if (r < 0)
 		return r;
-	if (ports > 0)
+	if (users.ports > 0)
 		return err_msg(
 			e, EBUSY,
 			"containers of other engines are on Docker's network %.12s: stop them "
 			"first",
 			json_text(row, "id"));
+	/* The stacked interface may be the network's own gateway. */
+	if (*users.stacked) {
+		AUTO_JSON json_t *conf = json_load_file(json_text(row, "file"), 0, NULL);
+
+		if ((r = remove_docker_gateway(nl, conf, &bridge, e)) < 0 ||
+		    (r = bridge_find_users(nl, &bridge, false, &users, e)) < 0)
+			return r;
+	}
 	if (unlink(json_text(row, "file")) < 0 && errno != ENOENT)
 		return err_sys(e, errno, "remove %s", json_text(row, "file"));
+	if (*users.stacked)
+		log_info("the bridge %s is kept: the interface %s is stacked on it", bridge.name,
+			 users.stacked);
 
-	return found > 0 ? link_del_async(nl, bridge.index, e) : 0;
+	return found > 0 && r == 0 ? link_del_async(nl, bridge.index, e) : 0;
 }
 
 static int remove_docker_network(const struct docker_methods *m, const struct jnode *params,

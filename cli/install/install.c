@@ -178,7 +178,7 @@ static int apply_install_plan(const struct install_request *rq, struct install_p
 			      struct err *e)
 {
 	bool any = p->n == 0;
-	size_t ports;
+	struct bridge_users users;
 
 	/* The files depend on each other, so refuse before the first one changes. */
 	for (size_t i = 0; i < p->n; i++) {
@@ -204,7 +204,7 @@ static int apply_install_plan(const struct install_request *rq, struct install_p
 		}
 	}
 	if (rq->o.undo && p->bridge) {
-		int r = bridge_remove(p->bridge, &ports, e);
+		int r = bridge_remove(p->bridge, &users, e);
 
 		if (r < 0)
 			return r;

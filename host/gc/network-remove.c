@@ -162,7 +162,7 @@ int network_remover_remove(const struct network_remover *m, const struct network
 	AUTO(gc_resume_cni_adds) struct add_pause pause = ADD_PAUSE_NONE;
 	struct gc_context c = { .env = m->env, .store = &m->store, .usage = &m->usage };
 	struct err why;
-	size_t ports;
+	struct bridge_users users;
 	int r = network_remover_check(m, net, e);
 
 	if (r < 0)
@@ -186,12 +186,15 @@ int network_remover_remove(const struct network_remover *m, const struct network
 	 */
 	if (gc_one_network(&c, net, &pause, &why) < 0)
 		notice_warn("%s", why.msg);
-	r = bridge_remove(net, &ports, e);
+	r = bridge_remove(net, &users, e);
 	if (r < 0)
 		return r;
-	if (ports > 0)
+	if (users.ports > 0)
 		notice_warn("the bridge %s is kept: it has %zu ports that are not heddle's",
-			    net->link, ports);
+			    net->link, users.ports);
+	else if (*users.stacked)
+		notice_warn("the bridge %s is kept: the interface %s is stacked on it", net->link,
+			    users.stacked);
 	if ((r = remove_vlan_parent(&m->store, net, e)) < 0 ||
 	    (r = remove_empty_lease_dir(net, e)) < 0)
 		return r;

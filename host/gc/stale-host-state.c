@@ -373,7 +373,7 @@ static bool is_heddle_bridge_name(const char *name)
 
 /* ---- finding --------------------------------------------------------------- */
 
-/* Finds heddle's bridges that belong to no network.  Those with ports go to @kept. */
+/* Finds heddle's bridges that belong to no network.  Those in use go to @kept. */
 static int find_orphaned_bridges(const struct host_paths *env, const struct store *store,
 				 json_t *gone, json_t *kept, struct err *e)
 {
@@ -387,16 +387,20 @@ static int find_orphaned_bridges(const struct host_paths *env, const struct stor
 		bool used = strcmp(links.list[i].kind, "bridge") != 0 ||
 			    !is_heddle_bridge_name(links.list[i].name) ||
 			    strncmp(links.list[i].alias, NETD_ALIAS, strlen(NETD_ALIAS)) == 0;
-		const char *why = NULL;
+		AUTO_FREE char *why = NULL;
+		struct bridge_users users;
 
 		for (size_t k = 0; k < store->n && !used; k++)
 			used = store->networks[k].link &&
 			       strcmp(store->networks[k].link, links.list[i].name) == 0;
 		used = used || draft_is_host_bridge(env, links.list[i].name);
-		for (size_t k = 0; k < links.n && !used; k++)
-			if (links.list[k].master == links.list[i].index)
-				why = "its network is gone, but it has ports: containers still use "
-				      "it";
+		if (!used && bridge_is_in_use(&links, &links.list[i], true, &users))
+			why = users.ports > 0
+				      ? xstrdup("its network is gone, but it has ports: containers "
+						"still use it")
+				      : xasprintf("its network is gone, but the interface %s is "
+						  "stacked on it",
+						  users.stacked);
 		if (!used)
 			(void)json_array_append_new(why ? kept : gone,
 						    json_pack("{s:s, s:s, s:s*}", "kind", "bridge",
@@ -440,7 +444,8 @@ int gc_remove_stale_host_state(const struct host_paths *env, json_t *gone, struc
 		AUTO(nl_closep) struct nl *nl = NULL;
 		struct link link;
 		struct err next;
-		size_t n_ports = 0;
+		struct bridge_users users;
+		int in_use = 0;
 		int r = remove_stale_firewall_rule(env, item, &next);
 
 		if (r == 0 && strcmp(kind, "resolv.conf") == 0)
@@ -449,12 +454,11 @@ int gc_remove_stale_host_state(const struct host_paths *env, json_t *gone, struc
 			r = remove_network_policy_tables(&next);
 		else if (r == 0 && (r = nl_open(NETLINK_ROUTE, &nl, &next)) == 0 &&
 			 (r = link_get(nl, name, &link, &next)) == 0 &&
-			 (r = bridge_count_ports(nl, link.index, &n_ports, &next)) == 0 &&
-			 n_ports == 0)
+			 (r = in_use = bridge_find_users(nl, &link, true, &users, &next)) == 0)
 			r = link_del_async(nl, link.index, &next);
 		r = r == -ENODEV ? 0 : r;
 		first = err_keep_first(first, e, r < 0 ? r : 0, &next);
-		if (r < 0 || n_ports > 0)
+		if (r < 0 || in_use > 0)
 			(void)json_array_remove(gone, i);
 		else
 			i++;

@@ -10,6 +10,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
+#include "lib/cni/owner-tag.h"
 #include "lib/firewall/route-localnet.h"
 #include "lib/kernel/bridge.h"
 #include "lib/kernel/host-settings.h"
@@ -49,23 +50,40 @@ static int remove_main_table_ip_rules(struct nl *nl, const struct network *net, 
 }
 
 /*
- * A VLAN interface on a bridge, such as another network's gateway, is not a port, but the kernel
- * deletes it with the bridge.  Return: 1 if there is one, 0, or a negative errno.
+ * For a bridge that is kept for a stacked interface.  The addresses stay while any port may use
+ * them, which is every port but the containers of other networks.
  */
-static int bridge_has_vlan_interfaces(struct nl *nl, int index, struct err *e)
+static int remove_gateway_addresses(struct nl *nl, const struct network *net, int bridge,
+				    struct err *e)
 {
 	AUTO(link_list_clear) struct link_list all = { 0 };
-	int r = link_list_all(nl, &all, e);
+	struct driver_options o;
+	struct owner owner;
+	int r;
 
-	for (const struct link *link = all.list; r >= 0 && link < all.list + all.n; link++)
-		if (strcmp(link->kind, "vlan") == 0 && link->peer == index &&
-		    link->peer_netns_id < 0)
-			return 1;
+	if (driver_options_parse(net, &o, NULL) < 0 || !o.bridge_address || o.vlan > 0)
+		return 0;
+	if ((r = link_list_all(nl, &all, e)) < 0)
+		return r;
+	owner_init_network(&owner, net->name);
+	for (const struct link *port = all.list; port < all.list + all.n; port++)
+		if (port->master == bridge &&
+		    (!is_heddle_ifname(port->name) ||
+		     owner_tag_matches_network(&owner, port->alias, strlen(port->alias))))
+			return 0;
+	for (size_t i = 0; r == 0 && i < net->n_subnets; i++) {
+		const struct ip_net gateway = { net->subnets[i].gateway,
+						net->subnets[i].subnet.len };
 
-	return r < 0 ? r : 0;
+		if (ip_is_set(&gateway.addr))
+			r = bridge_unset_gateway(nl, bridge, &gateway, e);
+	}
+
+	return r < 0 ? r : remove_main_table_ip_rules(nl, net, e);
 }
 
-static int delete_bridge(struct nl *nl, const struct network *net, size_t *ports, struct err *e)
+static int delete_bridge(struct nl *nl, const struct network *net, struct bridge_users *users,
+			 struct err *e)
 {
 	char name[IFNAMSIZ];
 	struct link link;
@@ -85,12 +103,11 @@ static int delete_bridge(struct nl *nl, const struct network *net, size_t *ports
 		return r == -ENODEV ? 0 : r;
 	if (strcmp(link.kind, "bridge") != 0)
 		return 0;
-	r = bridge_count_ports(nl, link.index, ports, e);
-	if (r < 0 || *ports > 0)
+	r = bridge_find_users(nl, &link, false, users, e);
+	if (r > 0)
+		return *users->stacked ? remove_gateway_addresses(nl, net, link.index, e) : 0;
+	if (r < 0 || (r = remove_main_table_ip_rules(nl, net, e)) < 0)
 		return r;
-	r = bridge_has_vlan_interfaces(nl, link.index, e);
-	if (r != 0 || (r = remove_main_table_ip_rules(nl, net, e)) < 0)
-		return r < 0 ? r : 0;
 
 	return link_del_async(nl, link.index, e);
 }
@@ -126,17 +143,17 @@ static int restore_bridge_settings(struct nl *nl, const struct network *net, str
 	return r < 0 ? r : host_settings_restore_link(net->link, e);
 }
 
-int bridge_remove(const struct network *net, size_t *ports, struct err *e)
+int bridge_remove(const struct network *net, struct bridge_users *users, struct err *e)
 {
 	AUTO(nl_closep) struct nl *nl = NULL;
 	AUTO(async_close_netlinkp) struct nl *nft = NULL;
 	int r;
 
-	*ports = 0;
+	*users = (struct bridge_users){ 0 };
 	if (!net->link || strcmp(net->driver, "bridge") != 0)
 		return 0;
 	if ((r = nl_open(NETLINK_ROUTE, &nl, e)) < 0 ||
-	    (!net->adopted && (r = delete_bridge(nl, net, ports, e)) < 0) ||
+	    (!net->adopted && (r = delete_bridge(nl, net, users, e)) < 0) ||
 	    (r = restore_bridge_settings(nl, net, e)) < 0)
 		return r;
 	/* A leftover route_localnet guard is harmless, so errors are ignored. */

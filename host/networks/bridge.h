@@ -8,6 +8,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "lib/kernel/bridge.h"
+
 struct err;
 struct network;
 
@@ -23,14 +25,15 @@ const char *network_gateway_ifname(const struct network *net, char buf[IFNAMSIZ]
 
 /**
  * bridge_remove() - delete a network's bridge and its VLAN gateway interface
- * @ports: receives the number of remaining ports
+ * @users: receives the interfaces for which the bridge is kept
  *
- * A bridge that still has ports or VLAN interfaces, or was adopted, is kept. Its previous settings
- * are restored unless a container of another network is attached to it.
+ * A bridge that is in use (bridge_is_in_use()), or was adopted, is kept. Its previous settings
+ * are restored unless a container of another network is attached to it. One that is kept for a
+ * stacked interface loses the network's gateway addresses, unless a port may still use them.
  *
  * Return: 0, also if there is no bridge; a negative errno.
  */
-int bridge_remove(const struct network *net, size_t *ports, struct err *e);
+int bridge_remove(const struct network *net, struct bridge_users *users, struct err *e);
 
 /* ---- creation -------------------------------------------------------------- */
 

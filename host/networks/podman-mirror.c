@@ -202,12 +202,12 @@ static void update_podman_network_backup(const struct host_paths *env, const str
 static int release_unreferenced_network(struct references *refs, const struct network *net,
 					struct err *e)
 {
-	size_t ports = 0;
+	struct bridge_users users;
 	int r = references_check_network_unused(refs, net, CREATOR_PODMAN, e);
 
 	if (r < 0 || network_check_overlap(net, refs->store, NULL) < 0)
 		return r;
-	if (bridge_remove(net, &ports, NULL) == 0 && ports > 0)
+	if (bridge_remove(net, &users, NULL) == 0 && users.ports > 0)
 		return err_msg(e, EBUSY, "containers are attached to it");
 
 	return 0;

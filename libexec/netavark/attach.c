@@ -63,14 +63,14 @@ static int remove_unused_bridge(const struct host_paths *env, const struct netwo
 {
 	AUTO_FD int lock = -1;
 	int r = cache_has_network_entries(env, net->name, e);
-	size_t ports;
+	struct bridge_users users;
 
 	if (r != 0)
 		return r < 0 ? r : 0;
 	lock = cache_lock_all_containers(env, e);
 	r = lock < 0 ? lock : cache_has_network_entries(env, net->name, e);
 
-	return r != 0 ? (r < 0 ? r : 0) : bridge_remove(net, &ports, e);
+	return r != 0 ? (r < 0 ? r : 0) : bridge_remove(net, &users, e);
 }
 
 /* ---- setup --------------------------------------------------------------- */

@@ -545,6 +545,17 @@ beside_docker() {
 	link_exists host mine0 && link_exists host two0
 }
 
+@test "rm: reports a bridge that is kept for a stacked interface, and removes the gateway addresses from it" {
+	create -o com.docker.network.bridge.name=two0 --subnet 10.48.0.0/24 --ipv6 --subnet fd00:48::/64 two && assert_ok
+	in_ns host ip link add mine0 link two0 type macvlan
+	in_ns host ip address add 10.49.0.1/24 dev two0
+	heddle_ok network rm two
+	link_exists host mine0 || fail "the interface was deleted with the bridge"
+	[[ $errout == *"the bridge two0 is kept: the interface mine0 is stacked on it"* ]]
+	[[ $(in_ns host ip -j address show two0 | jq -r '[.[0].addr_info[] | select(.scope == "global").local] | join(" ")') == 10.49.0.1 ]]
+	create --subnet 10.48.0.0/24 again && assert_ok
+}
+
 @test "create: the bridge exists before the first container, after a reboot, and until rm" {
 	local bridge listener
 	bridge=$(bridge_of one)
@@ -576,6 +587,7 @@ beside_docker() {
 	create -o com.docker.network.bridge.name=two0 -o vlan=5 five && assert_ok
 	create -o com.docker.network.bridge.name=two0 -o vlan=6 six && assert_ok
 	heddle_ok network rm five
+	[[ $errout == *"the bridge two0 is kept: the interface two0.6 is stacked on it"* ]]
 	link_exists host two0 || fail "the bridge was deleted under the other network"
 	link_exists host two0.6 || fail "the other network has lost its gateway"
 	! link_exists host two0.5 || fail "the gateway is left"

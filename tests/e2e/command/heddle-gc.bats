@@ -81,6 +81,30 @@ has_all_of() {
 	! link_exists host "$BRIDGE" || fail "the bridge is left"
 }
 
+@test "keeps the bridge of a deleted network while an interface is stacked on it" {
+	in_ns host ip link add mine0 link "$BRIDGE" type macvlan
+	rm "$CNI_CONF_DIR/zz-heddle-n.conflist"
+	gc
+	assert_ok
+	link_exists host mine0 || fail "the interface was deleted with the bridge"
+	assert_json '.removed == [] and any(.kept[]; .kind == "bridge" and (.why | contains("mine0")))'
+	in_ns host ip link del mine0
+	gc
+	! link_exists host "$BRIDGE" || fail "the bridge is left"
+}
+
+# bats test_tags=kernel
+@test "a deleted network's own VLAN interface does not keep its bridge, but another does" {
+	in_ns host ip link add probe0 type bridge vlan_filtering 1 2>/dev/null || skip "kernel: no bridges with VLANs"
+	heddle_ok network create -o vlan=5 five
+	in_ns host ip link add mine0 link "$BRIDGE" type vlan id 7
+	rm "$CNI_CONF_DIR"/zz-heddle-{n,five}.conflist
+	gc
+	assert_ok
+	link_exists host mine0 || fail "the VLAN interface was deleted with the bridge"
+	assert_json '[.removed[].name] == [$b]' --arg b "$(bridge_of five)"
+}
+
 @test "collects an attachment of a deleted network without a cached result" {
 	edit_network n '.plugins += [{"type": "bandwidth", "ingressRate": 1000000, "ingressBurst": 1000000,
 		"egressRate": 1000000, "egressBurst": 1000000}]'

@@ -78,3 +78,30 @@ counter() { on_host a curl -s --unix-socket /run/heddle/metrics.sock http://netd
 	has_no_links a
 	heddle a network create --subnet 10.71.0.0/24 again
 }
+
+@test "docker.remove frees the subnet but keeps a bridge with a stacked interface" {
+	plugin a NetworkDriver.CreateNetwork '{"NetworkID": "n2", "IPv4Data": [{"AddressSpace": "heddle", "Pool": "10.71.0.0/24"}]}'
+	has_network() { netd_ask a docker.list | jq_true '.networks[0].id == "n2"'; }
+	wait_for has_network
+	on_host a ip link add mine0 link "$(netd_ask a docker.list | jq -r '.networks[0].bridge')" type macvlan
+	[[ $(on_host a ip address) == *10.71.0.1/24* ]]
+	netd_ask a docker.remove '{"id": "n2"}'
+	on_host a ip link show mine0
+	heddle a network create --subnet 10.71.0.0/24 again
+}
+
+# bats test_tags=kernel
+@test "docker.remove deletes a bridge with its last VLAN network" {
+	local vlan
+	on_host a ip link add probe0 type bridge vlan_filtering 1 2>/dev/null || skip "kernel: no bridges with VLANs"
+	for vlan in 5 6; do
+		plugin a NetworkDriver.CreateNetwork "$(jq -nc --arg v $vlan '{NetworkID: "n\($v)",
+			IPv4Data: [{AddressSpace: "heddle", Pool: "10.7\($v).0.0/24"}],
+			Options: {"com.docker.network.generic": {"com.docker.network.bridge.name": "two0", vlan: $v}}}')"
+	done
+	on_host a ip link show two0.5
+	netd_ask a docker.remove '{"id": "n5"}'
+	[[ $(on_host a ip -j link show type vlan | jq -r '.[].ifname // empty') == two0.6 ]]
+	netd_ask a docker.remove '{"id": "n6"}'
+	[[ $(on_host a ip link) != *two0* ]]
+}

@@ -55,6 +55,9 @@ Without a command, netd runs in the foreground until it receives SIGTERM.
 	identifies the cluster. Keep the token secret until it expires. To keep the token out of the shell history, pass *-* to read it from
 	standard input, or pass a _FILE_ whose name contains a slash, such as _./token_.
 
+	A node can join again under its old name as soon as it has left. If the member still considers the name taken, netd retries until 20 seconds
+	after the leave, unless it was restarted in between.
+
 *check*
 	Validate the configuration file.
 

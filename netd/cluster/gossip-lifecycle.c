@@ -279,6 +279,7 @@ void cluster_end_membership(struct cluster *c)
 	cluster_close_sockets(c);
 	cluster_tunnel_destroy(c->trunk);
 	clear_membership_state(c);
+	c->left_at = cluster_now_ms(c);
 	if (node_state_erase_from_store(c->d->store, &c->d->self, &e) < 0)
 		log_error("cannot remove this node's records of the cluster: %s", e.msg);
 	cluster_complete_leave_call(c);

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "lib/base/clock.h"
 #include "lib/base/memory.h"
 #include "netd/loop/sockaddr.h"
 #include "netd/node/node-state.h"
@@ -20,6 +21,8 @@
 /* An overloaded member evicts some connections, so the initiator retries. */
 #define ROUNDS_MAX	5   /* each round tries all addresses */
 #define ROUND_BACKOFF_S 0.1 /* backoff: times the round number, times a random 1 to 5 */
+
+#define NAME_RETRY_INTERVAL_S 0.5
 
 /* Responder state of one inbound handshake.  It lives as long as its connection. */
 struct responder {
@@ -38,6 +41,8 @@ struct initiator {
 	size_t n, next;
 	unsigned int rounds; /* completed so far */
 	bool evicted;	     /* a member closed the connection without a response in this round */
+	bool name_taken;     /* a member refused the name in this round */
+	ms_t name_deadline;  /* such a round is repeated until then, by clock_ms() */
 	struct ip_addr from;
 	struct admit_result gift;
 	int missing; /* keys that the received keyring lacks */
@@ -275,6 +280,7 @@ static void join_initiator_fail_address(struct admission *a, int r, bool answere
 		q->err = *e;
 		q->answered = answered;
 	}
+	q->name_taken |= q->h.refusal == REFUSED_NAME;
 	handshake_wipe(&q->h);
 	if (q->conn)
 		conn_close(q->conn);
@@ -401,6 +407,15 @@ static void join_initiator_try_next_address(struct ev_loop *loop, struct ev_time
 	struct initiator *q = &a->request;
 	struct err e = { 0 };
 
+	if (q->next == q->n && q->name_taken && (ms_t)clock_ms() < q->name_deadline) {
+		/* Start over, so that the error reported is not one that has since gone away. */
+		q->next = 0;
+		q->r = 0;
+		q->name_taken = q->evicted = false;
+		ev_timer_set(&q->retry_timer, NAME_RETRY_INTERVAL_S, 0);
+		ev_timer_start(loop, &q->retry_timer);
+		return;
+	}
 	if (q->next == q->n && (!q->evicted || ++q->rounds == ROUNDS_MAX)) {
 		join_initiator_complete(a, q->r);
 		return;
@@ -443,14 +458,15 @@ static void join_initiator_set_seed_addrs(struct initiator *q, const struct node
 }
 
 int admit_request_join(struct admission *a, const struct token *token, const char *name,
-		       const struct node_addr *addrs, size_t n, const struct ip_addr *from,
-		       admit_done *done, struct err *e)
+		       ms_t name_retry_ms, const struct node_addr *addrs, size_t n,
+		       const struct ip_addr *from, admit_done *done, struct err *e)
 {
 	struct initiator q = { .with_token = true, .token = *token, .from = *from, .done = done };
 	int r;
 
 	assert(n > 0);
 	memcpy(q.name, name, strlen(name) + 1);
+	q.name_deadline = (ms_t)clock_ms() + name_retry_ms;
 	join_initiator_set_seed_addrs(&q, addrs, n);
 	r = join_initiator_start(a, &q, e);
 	sodium_memzero(&q, sizeof(q));

@@ -67,6 +67,7 @@ void admit_accept_handshake(struct admission *a, struct conn *c);
 /**
  * admit_request_join(), admit_request_gossip_keys() - try each of @addrs until one admits this node
  * @name:	the node name to request
+ * @name_retry_ms: for how long to retry while a member refuses @name as taken; 0: do not retry
  * @ring:	the current keyring; older versions are rejected
  * @from:	source address; unset: the kernel chooses
  * @done:	called once, from the loop
@@ -74,8 +75,8 @@ void admit_accept_handshake(struct admission *a, struct conn *c);
  * Return: 0, or -EAGAIN: a request is already pending.
  */
 int admit_request_join(struct admission *a, const struct token *token, const char *name,
-		       const struct node_addr *addrs, size_t n, const struct ip_addr *from,
-		       admit_done *done, struct err *e);
+		       ms_t name_retry_ms, const struct node_addr *addrs, size_t n,
+		       const struct ip_addr *from, admit_done *done, struct err *e);
 int admit_request_gossip_keys(struct admission *a, const struct keyring *ring,
 			      const struct node_addr *addrs, size_t n, const struct ip_addr *from,
 			      admit_done *done, struct err *e);

@@ -14,6 +14,7 @@
 #include "overlay/members/member-profile.h"
 
 #define NAME_RESERVATION_MS 60000 /* time for an admitted node to become a member */
+#define LEAVE_SPREAD_MS	    20000 /* time for a leave to reach a member that missed the gossip */
 
 /* ---- joining --------------------------------------------------------------- */
 
@@ -61,6 +62,17 @@ static void on_cluster_join_result(void *ctx, int r, const struct admit_result *
 	(void)cluster_complete_join_call(c, r < 0 ? &e : NULL);
 }
 
+/*
+ * How much longer an admitter may refuse this node's name only because it has not yet received this
+ * node's leave.
+ */
+static ms_t get_name_retry_ms(const struct cluster *c)
+{
+	const ms_t now = cluster_now_ms(c), until = c->left_at + LEAVE_SPREAD_MS;
+
+	return c->left_at != 0 && now < until ? until - now : 0;
+}
+
 void cluster_start_join(struct cluster *c)
 {
 	const struct node_state *self = &c->d->self;
@@ -74,8 +86,9 @@ void cluster_start_join(struct cluster *c)
 	if (r == 0)
 		r = cluster_listen_and_pick_address(c, &e);
 	if (r == 0)
-		r = admit_request_join(c->admit, &token, c->d->config.name, self->join_addrs.list,
-				       self->join_addrs.n, &c->addr.ip, on_cluster_join_result, &e);
+		r = admit_request_join(c->admit, &token, c->d->config.name, get_name_retry_ms(c),
+				       self->join_addrs.list, self->join_addrs.n, &c->addr.ip,
+				       on_cluster_join_result, &e);
 	if (r < 0) {
 		fail_cluster_join(c, &e);
 		return;

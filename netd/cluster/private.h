@@ -219,6 +219,7 @@ struct cluster {
 	unsigned int retries;
 	uint64_t up_s; /* when the engine started, by its clock */
 	ms_t heard_at; /* when the last message from another member arrived */
+	ms_t left_at;  /* when this process last left a cluster or was forgotten; 0: never */
 	bool fresh;    /* this process created the identity */
 	bool draining;
 	/* Set by events, and handled after all events have been dispatched. */

@@ -310,7 +310,9 @@ static int check_expected_handshake_message(struct handshake *h, unsigned int nu
 			[REFUSED_PROOF] = ("the token is invalid or belongs to another cluster"),
 			[REFUSED_NAME] =
 				("another member has this node's name: choose another (name in "
-				 "netd.conf), or forget that member if this node replaces it"),
+				 "netd.conf), or forget that member if this node replaces it. "
+				 "If that member has just left or been forgotten, retry in a few "
+				 "seconds"),
 			[REFUSED_FORGOTTEN] =
 				"this node has left, or was forgotten: join again with a token",
 			[REFUSED_FAMILY] =
@@ -323,6 +325,8 @@ static int check_expected_handshake_message(struct handshake *h, unsigned int nu
 		};
 		int sys = why == REFUSED_ELSEWHERE ? EADDRINUSE : ECONNREFUSED;
 		bool known = why < sizeof(text) / sizeof(text[0]) && text[why];
+
+		h->refusal = why;
 
 		return err_msg(e, sys, "the other side refused (unverified): %s",
 			       known ? text[why] : "an unknown reason");

@@ -90,6 +90,7 @@ struct handshake {
 	uint8_t mode; /* enum handshake_mode */
 	uint8_t next; /* number of the next message, in or out; 0: ended */
 	bool initiator;
+	uint8_t refusal; /* initiator: the enum handshake_refusal that it received, or 0 */
 	uint8_t transcript[32];
 	uint8_t secret[32]; /* of the ephemeral key, then the shared secret */
 	uint8_t psk[TOKEN_SECRET_LEN];

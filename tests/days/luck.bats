@@ -89,15 +89,10 @@ forget() {
 	host_on "${chosen[0]}"
 }
 
-# knows_has_left HOST NODE: HOST lists NODE, under each identity that it has had, as left
-knows_has_left() { [[ $(nodes "$1" | grep "^$2 " | uniq) == "$2 left" ]]; }
-
 leave() {
 	choose 2
 	container_stop "${chosen[0]}" c1
 	netd_ask "${chosen[0]}" leave >&2
-	# The leave spreads by gossip, and until it arrives the name is taken.
-	wait_for knows_has_left "${chosen[1]}" "${chosen[0]}"
 	cluster_join "${chosen[0]}" "${chosen[1]}" >&2
 	wait_for sees "${chosen[1]}" "${chosen[0]}" alive
 	key_share "${chosen[0]}" "${chosen[1]}" >&2

@@ -10,7 +10,6 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
-#include "lib/cni/owner-tag.h"
 #include "lib/firewall/route-localnet.h"
 #include "lib/kernel/bridge.h"
 #include "lib/kernel/host-settings.h"
@@ -49,28 +48,15 @@ static int remove_main_table_ip_rules(struct nl *nl, const struct network *net, 
 	return r;
 }
 
-/*
- * For a bridge that is kept for a stacked interface.  The addresses stay while any port may use
- * them, which is every port but the containers of other networks.
- */
+/* For a bridge without ports that is kept for a stacked interface. */
 static int remove_gateway_addresses(struct nl *nl, const struct network *net, int bridge,
 				    struct err *e)
 {
-	AUTO(link_list_clear) struct link_list all = { 0 };
 	struct driver_options o;
-	struct owner owner;
-	int r;
+	int r = 0;
 
 	if (driver_options_parse(net, &o, NULL) < 0 || !o.bridge_address || o.vlan > 0)
 		return 0;
-	if ((r = link_list_all(nl, &all, e)) < 0)
-		return r;
-	owner_init_network(&owner, net->name);
-	for (const struct link *port = all.list; port < all.list + all.n; port++)
-		if (port->master == bridge &&
-		    (!is_heddle_ifname(port->name) ||
-		     owner_tag_matches_network(&owner, port->alias, strlen(port->alias))))
-			return 0;
 	for (size_t i = 0; r == 0 && i < net->n_subnets; i++) {
 		const struct ip_net gateway = { net->subnets[i].gateway,
 						net->subnets[i].subnet.len };
@@ -104,8 +90,9 @@ static int delete_bridge(struct nl *nl, const struct network *net, struct bridge
 	if (strcmp(link.kind, "bridge") != 0)
 		return 0;
 	r = bridge_find_users(nl, &link, false, users, e);
+	/* Any port may use the gateway, also a container of another network. */
 	if (r > 0)
-		return *users->stacked ? remove_gateway_addresses(nl, net, link.index, e) : 0;
+		return users->ports == 0 ? remove_gateway_addresses(nl, net, link.index, e) : 0;
 	if (r < 0 || (r = remove_main_table_ip_rules(nl, net, e)) < 0)
 		return r;
 

@@ -29,7 +29,7 @@ const char *network_gateway_ifname(const struct network *net, char buf[IFNAMSIZ]
  *
  * A bridge that is in use (bridge_is_in_use()), or was adopted, is kept. Its previous settings
  * are restored unless a container of another network is attached to it. One that is kept for a
- * stacked interface loses the network's gateway addresses, unless a port may still use them.
+ * stacked interface loses the network's gateway addresses, unless it has ports.
  *
  * Return: 0, also if there is no bridge; a negative errno.
  */

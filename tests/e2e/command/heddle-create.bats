@@ -556,6 +556,17 @@ beside_docker() {
 	create --subnet 10.48.0.0/24 again && assert_ok
 }
 
+@test "rm: keeps a gateway address that another network's container uses" {
+	create -o com.docker.network.bridge.name=two0 --subnet 10.48.0.0/24 two && assert_ok
+	jq -n --arg leases "$LEASES" '{cniVersion: "1.0.0", name: "other", plugins: [{type: "bridge", bridge: "two0",
+		isGateway: true, ipam: {type: "host-local", dataDir: $leases, subnet: "10.48.0.0/24"}}]}' >"$CNI_CONF_DIR/other.conflist"
+	netns_add c1
+	heddle_ok attach --network other "$(netns_path c1)"
+	in_ns host ip link add mine0 link two0 type macvlan
+	heddle_ok network rm two
+	[[ $(in_ns host ip address show two0) == *10.48.0.1/24* ]] || fail "the container has lost its gateway"
+}
+
 @test "create: the bridge exists before the first container, after a reboot, and until rm" {
 	local bridge listener
 	bridge=$(bridge_of one)

@@ -567,6 +567,15 @@ beside_docker() {
 	[[ $(in_ns host ip address show two0) == *10.48.0.1/24* ]] || fail "the container has lost its gateway"
 }
 
+@test "rm: keeps a secondary address of a bridge that is kept" {
+	create -o com.docker.network.bridge.name=two0 --subnet 10.48.0.0/24 two && assert_ok
+	in_ns host sysctl -qw net.ipv4.conf.{all,two0}.promote_secondaries=0
+	in_ns host ip link add mine0 link two0 type macvlan
+	in_ns host ip address add 10.48.0.250/24 dev two0
+	heddle_ok network rm two
+	[[ $(in_ns host ip address show two0) == *10.48.0.250/24* ]] || fail "it was deleted with the gateway"
+}
+
 @test "create: the bridge exists before the first container, after a reboot, and until rm" {
 	local bridge listener
 	bridge=$(bridge_of one)

@@ -670,17 +670,21 @@ static int compare_by_ifindex(const void *a, const void *b)
 /*
  * Any user can write any tag in a namespace of their own, so there it needs a record on the host.
  * If the ADD's record does not identify a namespace, any record will do: a live container must
- * never be taken for dead.
+ * never be taken for dead.  An interface whose parent is the host's may have been moved since the
+ * ADD; a user cannot create one from scratch.
  */
-static bool is_tag_credible(const struct netns_scan *s, const char *tag)
+static bool is_tag_credible(const struct netns_scan *s, const struct link *link)
 {
+	const char *tag = link->alias;
+	const bool has_host_parent = s->host_id >= 0 && link->peer_netns_id == s->host_id &&
+				     strcmp(link->kind, "veth") != 0;
 	struct inventory_endpoint **known = tfind(tag, &s->u->by_key, compare_endpoint_keys);
 	AUTO(attach_record_clear) struct attach_record record = { 0 };
 
 	if (!s->inside || (known && (*known)->entry) || !netns_is_of_other_user(s->netns))
 		return true;
 	if (attach_record_read(tag, &record) && record.identity.inode != 0)
-		return netns_identity_matches(&record.identity, s->netns) != 0;
+		return has_host_parent || netns_identity_matches(&record.identity, s->netns) != 0;
 
 	return known || attach_record_exists(tag);
 }
@@ -717,7 +721,7 @@ static void match_link_to_endpoint(struct netns_scan *s, const struct link *link
 	}
 	is_host_end = strcmp(link->name, name) == 0;
 	if ((s->inside && is_host_end) || is_legacy_docker_tag(link->alias) ||
-	    !is_tag_credible(s, link->alias))
+	    !is_tag_credible(s, link))
 		return;
 	ep = get_endpoint_by_owner_tag(s->u, link->alias);
 	ep->linked = true;

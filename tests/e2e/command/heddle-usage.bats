@@ -167,6 +167,18 @@ userns_add() {
 	heddle_ok network rm m
 }
 
+@test "a macvlan that a user has moved to another namespace keeps its lease without a cached result" {
+	userns_add first 65534
+	userns_add second 65534
+	macvlan_create
+	heddle_ok attach --name first --network m "$(netns_path first)"
+	in_ns first ip link set eth0 netns "$(netns_name second)"
+	rm "$CACHE_DIR"/results/*
+	age_leases
+	heddle_ok gc
+	[[ -e $CACHE_DIR/networks/m/10.62.0.2 ]] || fail "the address of a live interface was released"
+}
+
 @test "containers in user namespaces are alive without a cached result" {
 	local name
 	userns_add remapped 0

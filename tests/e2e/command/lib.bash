@@ -101,11 +101,14 @@ bridge_of() { printf 'hb-%.12s' "$(printf %s "$1" | sha256sum)"; }
 
 # kill_container NAME: delete its namespace without DEL; the host veth disappears a moment later
 kill_container() {
+	local peers
+	peers=$(in_ns "$1" ip -j link show type veth | jq -c '[.[].link_index | numbers]')
 	netns_del "$1"
-	wait_for 30 no_link_of "$1"
+	wait_for 30 host_lacks_links "$peers"
 }
 
-no_link_of() {
+# host_lacks_links INDEXES: a JSON array
+host_lacks_links() {
 	# shellcheck disable=SC2016 # jq's
-	! in_ns host ip -j link show type veth | jq -e --arg c " $1 " 'any(.[]; .ifalias // "" | contains($c))'
+	in_ns host ip -j link show | jq -e --argjson gone "$1" '$gone - [.[].ifindex] == $gone'
 }

@@ -363,6 +363,8 @@ is_free() { [[ -z $(on_host ss -Hltn 'sport = 8080') ]]; }
 	as alice flock "$lock" heddle attach --network web -p 8080:80 one
 	[[ -n $(on_host ss -Hltn 'sport = 8080') ]]
 	flock --nonblock "$lock" true
+	as alice heddle detach one
+	wait_for is_free
 }
 
 @test "published ports: an idle connection does not keep the port after a detach" {
@@ -378,6 +380,8 @@ is_free() { [[ -z $(on_host ss -Hltn 'sport = 8080') ]]; }
 	wait_for is_free
 	as alice heddle attach --network web -p 8080:80 one
 	kill "$client"
+	as alice heddle detach one
+	wait_for is_free
 }
 
 @test "heddle-users keeps running while its records are unreadable" {

@@ -78,7 +78,8 @@ inside() { nsenter --target "${PLACE_PIDS[$1]}" --mount --root --wd /bin/busybox
 	podman5 a network create --driver heddle --subnet 10.48.0.0/24 front >/dev/null
 	podman5 a network create --driver heddle second >/dev/null
 	podman5 a run --detach --name first --network front -p 8080:80 --stop-signal KILL bb >/dev/null
-	podman5 a run --detach --name web --network front --network second --stop-signal KILL bb >/dev/null
+	podman5 a run --detach --name web --network front:interface_name=eth0 --network second:interface_name=eth1 \
+		--stop-signal KILL bb >/dev/null
 	says ''
 	podman5 a network disconnect second web
 	says ''

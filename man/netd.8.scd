@@ -48,7 +48,7 @@ Without a command, netd runs in the foreground until it receives SIGTERM.
 
 *init*
 	Create a cluster with this host as its first node. The cluster's keys are generated on this host, and are always encrypted when they are
-	sent to other nodes.
+	sent to other nodes. The command cancels a join that netd is retrying in the background, and fails while a *join* command is still waiting.
 
 *join* _TOKEN_|*-*|_FILE_ _ADDRESS_[:_PORT_]...
 	Join a cluster through the members at these addresses. One of those members must hold the cluster key. The token, from *heddle token create*,

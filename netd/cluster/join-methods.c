@@ -16,6 +16,16 @@
 #include "overlay/members/member-profile.h"
 #include "overlay/secure/join-token.h"
 
+/* Return: whether @call was refused, because another caller is waiting for a join. */
+static bool refuse_if_joining(const struct cluster *c, struct control_call *call)
+{
+	if (!c->calls.join)
+		return false;
+	control_reply_error_msg(call, CNI_E_AGAIN, "this node is already joining a cluster");
+
+	return true;
+}
+
 static void handle_cluster_init(void *ctx, struct control_call *call, const struct jnode *params)
 {
 	struct cluster *c = ctx;
@@ -23,8 +33,11 @@ static void handle_cluster_init(void *ctx, struct control_call *call, const stru
 	uint8_t key[CLUSTER_KEY_LEN];
 	bool given = false, tunnel = false;
 	struct err e = { 0 };
-	int r = jn_get_str(params, "name", &name, &e);
+	int r;
 
+	if (refuse_if_joining(c, call))
+		return;
+	r = jn_get_str(params, "name", &name, &e);
 	if (r == 0)
 		r = cluster_parse_key_param(params, "key", key, &given, &e);
 	if (r == 0)
@@ -39,6 +52,9 @@ static void handle_cluster_init(void *ctx, struct control_call *call, const stru
 		control_reply_error(call, &e);
 		return;
 	}
+	/* The result of a join that outlived its caller would stop or replace the new cluster. */
+	admit_cancel_join_request(c->admit);
+	c->phase = CLUSTER_NONE;
 	if (cluster_start_gossip(c, &e) == 0) {
 		control_reply(call, cluster_local_node_json(c));
 		return;
@@ -81,11 +97,8 @@ static void handle_cluster_join(void *ctx, struct control_call *call, const stru
 	struct token token;
 	struct err e = { 0 };
 
-	if (c->calls.join) {
-		control_reply_error_msg(call, CNI_E_AGAIN,
-					"this node is already joining a cluster");
+	if (refuse_if_joining(c, call))
 		return;
-	}
 	if (jn_get_str(params, "token", &text, &e) < 0 ||
 	    parse_join_addresses(params, &addrs, &e) < 0 ||
 	    token_parse(text, (uint64_t)time(NULL), &token, &e) < 0 ||

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# A join right after a leave, while the admitter may still list the node as a member.
+# Joins that take time: right after a leave, while the admitter may still list the node as a member, or behind a firewall.
 
 load lib
 
@@ -52,4 +52,44 @@ NAME_REFUSALS='heddle_netd_handshakes_total{outcome="name"}'
 	netd_counted a "$NAME_REFUSALS" 2
 	netd_ask b status | jq_true '.cluster.phase == "none"'
 	[[ $(netd_ask a node.list | jq -r '.nodes[] | select(.name == "b" and .state != "left").id') == "$id" ]]
+}
+
+# connecting_from HOST: print the local address and port of each connection attempt; fails if there is none
+connecting_from() { on_host "$1" ss -Htn state syn-sent | awk '{ print $3 }' | grep .; }
+
+# start_stalled_join: b joins a, whose firewall drops the connection; sets $join to the background job
+start_stalled_join() {
+	local token
+	cluster_start a
+	host_start b
+	netd_start b
+	token=$(token_create a)
+	on_host a nft 'add table ip cut; add chain ip cut input { type filter hook input priority 0; iifname eth0 drop; }'
+	# shellcheck disable=SC2016 # for that shell
+	on_host b sh -c 'echo $$ >/run/join.pid; exec "$@"' sh "$NETD" --config /run/netd.conf join "$token" "$(host_ip a)" 3>&- &
+	join=$!
+	wait_for connecting_from b
+}
+
+@test "init cancels a join whose command was interrupted" {
+	local attempt
+	start_stalled_join
+	attempt=$(connecting_from b)
+	# shellcheck disable=SC2016 # for that shell
+	on_host b sh -c 'kill "$(cat /run/join.pid)"'
+	wait "$join" || :
+	netd_run b init
+	! connecting_from b | grep -qxF "$attempt" || fail "the join is still running, and its result would replace the new cluster"
+	host_start c
+	cluster_join c b
+	wait_for sees b c alive
+}
+
+@test "init is refused while a join command is waiting" {
+	start_stalled_join
+	run netd_run b init
+	[[ $status -ne 0 && $output == *"this node is already joining a cluster"* ]]
+	on_host a nft delete table ip cut
+	wait "$join"
+	wait_for sees a b alive
 }

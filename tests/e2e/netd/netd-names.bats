@@ -253,7 +253,7 @@ podman_asks() {
 	at_b=$(podman b inspect pb | jq -r '.[0].NetworkSettings.Networks.warp.IPAddress')
 	id=$(podman b inspect --format '{{.Id}}' pb)
 	podman_asks a pa <<-END
-		pb A: NOERROR $at_b
+		pb A soon: NOERROR $at_b
 		${id:0:12} A: NOERROR $at_b
 		both A times=2: $(in_turn "$at_a" "$at_b")
 	END

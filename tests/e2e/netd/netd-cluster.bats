@@ -75,7 +75,7 @@ crowd_start() {
 	# shellcheck disable=SC2034,SC2154 # lib.bash ends it; a key, no variable
 	NETD_PIDS[crowd]=$!
 }
-crowd_answers() { [[ $(on_host "$1" sh -c 'ls /run/n*/netd.sock' 2>/dev/null | wc -l) -eq $2 ]]; }
+crowd_answers() { [[ $(on_host "$1" ss -Hxl | grep -c '/netd[.]sock ') -eq $2 ]]; }
 # knows HOST N [SOCKET]: one of them reports N members alive
 knows() { [[ $(NETD_CONTROL=${3:-/run/heddle/netd.sock} netd_ask "$1" status | jq .cluster.alive) -eq $2 ]]; }
 
@@ -251,22 +251,19 @@ knows() { [[ $(NETD_CONTROL=${3:-/run/heddle/netd.sock} netd_ask "$1" status | j
 	phase_is b none
 }
 
-save_disk() { on_host "$1" tar -C /var/lib -c heddle; }
-put_back_disk() { on_host "$1" sh -c 'rm -r /var/lib/heddle; tar -C /var/lib -x'; }
-
 @test "a node restored from a backup keeps its identity, and its generation keeps increasing" {
 	need_full
 	local was
 	cluster_start a b
 	netd_stop b
-	save_disk b >"$BATS_TEST_TMPDIR/disk"
+	disk_save b "$BATS_TEST_TMPDIR/disk"
 	for _ in 1 2 3; do
 		netd_start b
 		wait_for all_see_all a b
 		was=$(generation a b)
 		netd_stop b
 	done
-	put_back_disk b <"$BATS_TEST_TMPDIR/disk"
+	disk_restore b "$BATS_TEST_TMPDIR/disk"
 	netd_start b
 	wait_for started_after "$was" a b
 	wait_for all_see_all a b
@@ -280,8 +277,8 @@ doctor_names_both() { doctor "$1" | grep -E 'copy of (its|the) disk' | grep -F 1
 	cluster_start a b
 	was=$(generation a b)
 	host_start c
-	on_host c mkdir -p /var/lib/heddle
-	save_disk b | put_back_disk c
+	disk_save b "$BATS_TEST_TMPDIR/disk"
+	disk_restore c "$BATS_TEST_TMPDIR/disk"
 	nsenter --target "${HOST_PIDS[c]}" --mount --net -- timeout 1000 \
 		socat -u UNIX-RECV:/run/notify OPEN:/run/told,creat,append 3>&- &
 	listener=$!
@@ -313,8 +310,8 @@ doctor_names_both() { doctor "$1" | grep -E 'copy of (its|the) disk' | grep -F 1
 	local was host
 	cluster_start a b
 	host_start c
-	on_host c mkdir -p /var/lib/heddle
-	save_disk b | put_back_disk c
+	disk_save b "$BATS_TEST_TMPDIR/disk"
+	disk_restore c "$BATS_TEST_TMPDIR/disk"
 	was=$(generation a b)
 	netd_signal b STOP
 	wait_for sees a b dead

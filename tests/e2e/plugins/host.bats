@@ -10,8 +10,16 @@ load lib
 setup() {
 	lab_setup
 	outside_add
+	wait_for 30 has_local_routes
 }
 teardown() { lab_teardown; }
+
+# Even without DAD, the kernel completes wan0's IPv6 addresses a moment after the carrier.  Their routes come last.
+has_local_routes() {
+	local routes
+	routes=$(in_ns host ip -6 route show table local dev wan0)
+	[[ $routes == *'local 2001:db8::1 '* && $routes == *'local fe80:'* ]]
+}
 
 # Everything that ADD could have changed.
 host_state() {

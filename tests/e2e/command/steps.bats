@@ -54,6 +54,7 @@ attach_whole() {
 	IP=$(link_json web eth0 '.addr_info[] | select(.family == "inet") | .local')
 	IP6=$(link_json web eth0 '.addr_info[] | select(.family == "inet6" and .scope == "global") | .local')
 	background web socat TCP-LISTEN:80,reuseaddr,fork SYSTEM:'printf web'
+	wait_for_server tcp 80 in_ns web
 }
 # The chains of heddle-ports come and go with it.
 everything() {

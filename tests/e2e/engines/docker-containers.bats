@@ -333,8 +333,8 @@ fake_proxy() {
 	two_hosts
 	heddle a network create --driver macvlan -o parent=eth0 --subnet 10.99.0.0/24 --gateway $OUTSIDE --ip-range 10.99.0.128/25 lan
 	wait_for docker_has a lan
-	start web lan --ip 10.99.0.130
-	wait_for is_healthy web
+	start web lan --ip 10.99.0.130 --network-alias shop
+	wait_for is_healthy shop # the driver's last write of the result adds the alias
 	on_host a sh -ec "rm -r /var/lib/cni/results; touch -d '2 minutes ago' /var/lib/cni/networks/lan/10.* /run/cni/heddle.attached/*"
 	[[ $(heddle a repair) == *'its cached result was deleted'* ]]
 	on_host a rm -r /var/lib/cni/results

@@ -190,8 +190,8 @@ int network_remover_remove(const struct network_remover *m, const struct network
 	if (r < 0)
 		return r;
 	if (users.ports > 0)
-		notice_warn("the bridge %s is kept: it has %zu ports that are not heddle's",
-			    net->link, users.ports);
+		notice_warn("the bridge %s is kept: it still has %zu port%s", net->link,
+			    users.ports, users.ports == 1 ? "" : "s");
 	else if (*users.stacked)
 		notice_warn("the bridge %s is kept: the interface %s is stacked on it", net->link,
 			    users.stacked);

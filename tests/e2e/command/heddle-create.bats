@@ -541,7 +541,7 @@ beside_docker() {
 	in_ns host ip link set up0 master two0
 	heddle network rm one two
 	assert_ok
-	[[ $errout == *"the bridge two0 is kept: it has 1 ports that are not heddle's"* ]]
+	[[ $errout == *"the bridge two0 is kept: it still has 1 port"* ]]
 	link_exists host mine0 && link_exists host two0
 }
 

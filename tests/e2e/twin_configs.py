@@ -84,7 +84,7 @@ class Made:
     def portmap(self):
         if self.kind not in ("bridge", "ptp") or not self.chance(0.5):
             return
-        # With masqAll behind ptp the packaged version opens no port.
+        # twins.py drops masqAll if the installed reference does not have the key.
         keys = self.some(snat=FLAG, markMasqBit=[5], conditionsV4=[["-s", "192.0.2.0/24"], ["!", "-s", "192.0.2.0/24"]],
                          **({"masqAll": FLAG} if self.kind == "bridge" else {}))
         self.plugins.append(dict(keys, type="portmap", capabilities={"portMappings": True}))

@@ -274,11 +274,11 @@ class Cluster:
             pod.state = "known" if (pod.space, pod.name) in self.server.objects["Pod"] else "unknown"
         self.learn()
 
-    def learn(self):
-        """The agent has what the server has."""
-        for kind, objects in self.server.objects.items():
-            self.seen.objects[kind] = dict(objects)
-        for pod in self.pods:
+    def learn(self, kinds=KINDS):
+        """The agent's watches of these kinds have delivered all that the server has."""
+        for kind in kinds:
+            self.seen.objects[kind] = dict(self.server.objects[kind])
+        for pod in self.pods if "Pod" in kinds else []:
             known = self.server.objects["Pod"].get((pod.space, pod.name))
             if known:
                 pod.labels = known["metadata"]["labels"]
@@ -317,10 +317,12 @@ class Cluster:
             self.put("Pod", pod.space, pod.name, pod.object())
             for node in self.nodes:
                 node.await_pod(pod)
-        # Of a server that is late it has asked for this pod and its policies.
-        self.seen.objects["Pod"][pod.space, pod.name] = pod.object()
-        self.seen.objects["NetworkPolicy"].update(
-            {key: value for key, value in self.server.objects["NetworkPolicy"].items() if key[0] == pod.space})
+        # ADD waits until the watches have delivered this pod and the policies of its namespace.
+        # A late watch that catches up also delivers every other change of its kind.
+        self.learn(["Pod"])
+        if any(key[0] == pod.space and self.seen.objects["NetworkPolicy"].get(key) is not value
+               for key, value in self.server.objects["NetworkPolicy"].items()):
+            self.learn(["NetworkPolicy"])
 
     def end_pod(self):
         pod = self.pods.pop(random.randrange(len(self.pods)))

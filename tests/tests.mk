@@ -45,7 +45,8 @@ run_tests = $(AGAIN) built CHANGED= TESTS='$(1)' && $(MAKE) --no-print-directory
 .PHONY: test-first-tier test-unprivileged
 ifdef SUITE
 test: deps-suite
-	@tests/engines/inside '$(SUITE)' '$(sort $(DEPS_TEST) $(DEPS_FIREWALLD) git)' \
+	@tests/engines/fetch docker-28 podman-5
+	@tests/engines/inside '$(SUITE)' '$(sort $(DEPS_TEST) $(DEPS_BROWSER) $(DEPS_FIREWALLD) git)' \
 		make --no-print-directory test OFFLINE=1 $(if $(ALL),ALL=1) SAN='$(SAN)' TESTS='$(TESTS)'
 else ifeq ($(ALL)$(REST)$(CHANGED)$(TESTS),)
 test:

@@ -147,6 +147,10 @@ mac_of() { printf '02:00:00:00:02:%02x' "${1#c}"; }
 ip4_of() { echo "10.1.0.$((100 + ${1#c}))"; }
 ip6_of() { echo "fd01::$((100 + ${1#c}))"; }
 
+# is_local NAMESPACE IPV6-ADDRESS: it accepts packets for the address.  Even with nodad, the kernel adds the local route
+# later, from a work queue.  Senders do not wait for that, since their own host answers the neighbour solicitation.
+is_local() { [[ -n $(in_ns "$1" ip -6 route show table local type local "$2") ]]; }
+
 # port_of HOST CONTAINER
 port_of() {
 	plane "$1" port blue "$2"
@@ -168,6 +172,7 @@ container_add() {
 	in_ns "$2" ip route add default via 10.1.0.1
 	in_ns "$2" ip route add default via fd01::1
 	wait_for "$WORK_SECONDS" is_up "$2" eth0
+	wait_for "$WORK_SECONDS" is_local "$2" "$(ip6_of "$2")"
 	attach "$1" "$2"
 	for o in $(other_hosts "$1"); do
 		announce_endpoint "$o" "$2" "$1"

@@ -53,6 +53,7 @@ floods() { in_ns "$1" bridge fdb show dev "$VXLAN" | grep -q 00:00:00:00:00:00; 
 	in_ns guest ip addr add fd30::2/64 dev eth0 nodad
 	in_ns guest ip route add default via 172.30.0.1
 	in_ns guest ip route add default via fd30::1
+	wait_for 30 is_local guest fd30::2
 	in_ns a nft -f - <<-END
 		table inet other {
 			chain postrouting {
@@ -71,6 +72,7 @@ floods() { in_ns "$1" bridge fdb show dev "$VXLAN" | grep -q 00:00:00:00:00:00; 
 	plane_start a
 	told_again a c1 c2
 	plane a flush
+	wait_for 30 is_local a fd01::1
 	host_is_known_by_its_own
 	reaches c1 10.1.0.1
 	reaches c1 fd01::1
@@ -169,6 +171,7 @@ guards() { has_elements "$1" heddle spanning; }
 	in_ns c2 ip addr flush dev eth0
 	in_ns c3 ip addr add "$(ip4_of c2)/24" dev eth0
 	in_ns c3 ip addr add "$(ip6_of c2)/64" dev eth0 nodad
+	wait_for 30 is_local c3 "$(ip6_of c2)"
 	plane c attach "$ID" blue c3 "$(mac_of c3)" "$(ip4_of c3)" "$(ip6_of c3)" "$(ip4_of c2)" "$(ip6_of c2)"
 	for ip in "$(ip4_of c2)" "$(ip6_of c2)"; do plane a endpoint "$ID" "$ip" "$(mac_of c3)" "$(vtep_of c)"; done
 	plane a flush
@@ -237,26 +240,29 @@ lossless() {
 	local from=$1 ip pids=() pid lost=0
 	shift
 	for ip; do
-		in_ns "$from" ping -q -n -i 0.02 -c "${PACKETS:-200}" -W 5 "$ip" >"$BATS_TEST_TMPDIR/ping-$from-$ip" 3>&- &
+		in_ns "$from" ping -D -O -n -i 0.02 -c "${PACKETS:-200}" -W 5 "$ip" >"$BATS_TEST_TMPDIR/ping-$from-$ip" 3>&- &
 		pids+=($!)
 	done
 	for pid in "${pids[@]}"; do wait "$pid" || lost=1; done
 	for ip; do
-		grep -q ' 0% packet loss' "$BATS_TEST_TMPDIR/ping-$from-$ip" || fail "from $from to $ip: $(<"$BATS_TEST_TMPDIR/ping-$from-$ip")"
+		grep -q ' 0% packet loss' "$BATS_TEST_TMPDIR/ping-$from-$ip" && continue
+		echo "from $from to $ip: $(grep -v ' bytes from ' "$BATS_TEST_TMPDIR/ping-$from-$ip")"
+		lost=1
 	done
 	((lost == 0))
 }
 none_fresh() { ! in_ns "$1" ip neigh show dev eth0 | grep -qE 'REACHABLE|DELAY|PROBE'; }
 
 @test "plane: traffic between hosts loses nothing during neighbour probes and after an idle period" {
-	local on c
+	local on c round
 	lab_of_two
 	for c in c1 c2; do hasten_checks $c; done
 	for on in 1 0; do
 		for h in a b; do
 			in_ns $h sysctl -qw net.bridge.bridge-nf-call-iptables=$on net.bridge.bridge-nf-call-ip6tables=$on
 		done
-		for _ in 1 2; do
+		for round in 1 2; do
+			echo "br_netfilter $on, round $round, at $EPOCHREALTIME"
 			lossless c1 "$(ip4_of c2)" "$(ip6_of c2)" 10.1.0.1 fd01::1 10.1.0.3 fd01::3 10.1.0.2 fd01::2
 			lossless a "$(ip4_of c2)" "$(ip6_of c2)"
 			for c in c1 c2; do wait_for 30 none_fresh $c; done

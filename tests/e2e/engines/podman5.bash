@@ -56,6 +56,8 @@ podman5_configure() {
 	on_host "$1" tee /etc/containers/containers.conf >/dev/null <<-END
 		[containers]
 		default_ulimits = ["nofile=1024:1024", "nproc=1024:1024"]
+		# Another Debian's root has no pids controller if the machine uses cgroups v1.
+		pids_limit = 0
 		[network]
 		network_backend = "netavark"
 		network_config_dir = "/etc/containers/networks"

@@ -245,13 +245,14 @@ static bool is_docker_mirror_current(const struct sync_pass *p, const json_t *en
 }
 
 /* The entry that created @net, or else the one that has its name, which may be Docker's own. */
-static const json_t *find_docker_network(const struct sync_pass *p, const struct network *net)
+static const json_t *find_docker_network(const struct sync_pass *p, const json_t *entries,
+					 const struct network *net)
 {
 	AUTO_FREE char *name = format_docker_network_name(p, net);
 	const json_t *entry, *named = NULL;
 	size_t i;
 
-	json_array_foreach(p->entries, i, entry) {
+	json_array_foreach(entries, i, entry) {
 		if (strcmp(json_text(entry, "Id"), ownership_get_docker_id(net)) == 0)
 			return entry;
 		if (strcmp(json_text(entry, "Name"), name) == 0)
@@ -259,6 +260,14 @@ static const json_t *find_docker_network(const struct sync_pass *p, const struct
 	}
 
 	return named;
+}
+
+/* Asks dockerd again.  Return: false also if it does not answer. */
+static bool is_unlisted_now(const struct sync_pass *p, const struct network *net)
+{
+	AUTO_JSON json_t *entries = dockerd_get_json(DOCKERD_SOCKET, "/networks");
+
+	return json_is_array(entries) && !find_docker_network(p, entries, net);
 }
 
 /* Whether the entry maps to network @name, and either has that name or created the network. */
@@ -358,7 +367,8 @@ static bool survives_docker_network_rm(const struct host_paths *env, const struc
 	AUTO_FD __attribute__((unused)) int lock = -1;
 
 	for (int ms = 0; *id && ms < REMOVAL_MS; ms += POLL_MS) {
-		AUTO_FREE char *linked = docker_ids_resolve_nowait(env, id);
+		/* The driver saves a new network before it links the ID, so wait for that. */
+		AUTO_FREE char *linked = docker_ids_resolve_network(env, id, NULL);
 
 		if (!linked)
 			break;
@@ -369,6 +379,23 @@ static bool survives_docker_network_rm(const struct host_paths *env, const struc
 	return access(net->file, F_OK) == 0;
 }
 
+/*
+ * `docker network create` does not take the pass's lock, so a network that it made may be newer
+ * than the pass's list.  The driver saves it after dockerd lists it, so a later list has it.  That
+ * is checked before the wait, which must start with the entry hidden, and again after it, as the
+ * network may have been removed and created anew.
+ */
+static bool needs_docker_entry(const struct sync_pass *p, const struct network *net)
+{
+	if (!can_mirror_network(net) || find_docker_network(p, p->entries, net))
+		return false;
+	if (!*ownership_get_docker_id(net))
+		return survives_docker_network_rm(p->env, net);
+
+	return is_unlisted_now(p, net) && survives_docker_network_rm(p->env, net) &&
+	       is_unlisted_now(p, net);
+}
+
 void docker_mirror_add_network(const struct host_paths *env, const struct network *net)
 {
 	AUTO(docker_sync_close) struct sync_pass p = { .lock = -1 };
@@ -376,7 +403,7 @@ void docker_mirror_add_network(const struct host_paths *env, const struct networ
 
 	if (!can_mirror_network(net) || docker_sync_open(&p, env, NULL) <= 0)
 		return;
-	entry = find_docker_network(&p, net);
+	entry = find_docker_network(&p, p.entries, net);
 	if (!entry || delete_stale_docker_mirror(&p, entry))
 		create_docker_network(&p, net);
 	else if (!is_docker_mirror_of(&p, entry, net->name))
@@ -419,8 +446,7 @@ int docker_mirror_sync_networks(const struct host_paths *env, struct err *e)
 	for (size_t i = 0; i < p.store.n; i++) {
 		const struct network *net = &p.store.networks[i];
 
-		if (can_mirror_network(net) && !find_docker_network(&p, net) &&
-		    survives_docker_network_rm(env, net))
+		if (needs_docker_entry(&p, net))
 			create_docker_network(&p, net);
 	}
 

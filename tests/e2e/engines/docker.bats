@@ -73,6 +73,44 @@ driver_network() {
 	nothing_is_left a
 }
 
+# late_dockerd HOST: a mock that starts to list n1 at the query for the swarm plugin, which a sync pass sends between reading
+# dockerd's list and reading the store.  It logs the requests.
+late_dockerd() {
+	nsenter --target "${HOST_PIDS[$1]}" --mount --net -- setpriv --pdeathsig KILL python3 -uc '
+import http.server, json, socketserver
+networks = []
+class Handler(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        if self.path.startswith("/plugins/"):
+            networks[:] = [{"Id": "n1", "Name": "web", "Driver": "heddle"}]
+        self.send_response(200)
+        self.end_headers()
+        self.wfile.write(json.dumps(networks if self.path == "/networks" else []).encode())
+    def do_POST(self):
+        self.rfile.read(int(self.headers["Content-Length"]))
+        self.do_GET()
+    def log_message(self, *_):
+        print(self.command, self.path)
+socketserver.UnixStreamServer("/run/docker.sock", Handler).serve_forever()' >"$BATS_TEST_TMPDIR/requests" 2>&1 3>&- 4>&- &
+	disown
+	wait_for socket_listens "$1" /run/docker.sock
+}
+
+@test "the driver: a sync pass registers a network that Docker has lost, but not one that it has just created" {
+	local name
+	host_start a
+	heddle a network create --subnet 10.5.0.0/24 web
+	heddle a network create --subnet 10.6.0.0/24 lost
+	for name in web:n1 lost:n2; do
+		on_host a sed -i "s/\"creator\": \"heddle\"/\"creator\": \"docker\", \"creatorID\": \"${name#*:}\"/" "$(conflist "${name%:*}")"
+	done
+	on_host a sh -ec 'mkdir -p /run/docker/plugins; touch /run/docker.pid /run/docker/plugins/heddle.sock'
+	late_dockerd a
+	on_host a "$PLUGINS/heddle-docker" --sync
+	[[ $(grep -c '^POST /networks/create' "$BATS_TEST_TMPDIR/requests") == 1 ]] || fail "$(<"$BATS_TEST_TMPDIR/requests")"
+	grep -qx 'GET /networks/lost' "$BATS_TEST_TMPDIR/requests"
+}
+
 @test "the driver: dockerd's keep-alive connection is closed when the driver exits" {
 	local driver end
 	host_start a

@@ -247,7 +247,7 @@ has_cleartext() { grep -aq marked "$BATS_TEST_TMPDIR/$1"; }
 	kill -KILL $!
 	on_host a tc qdisc del dev "$(port a c2)" root
 	heddle a detach c1
-	configure '.bandwidth = {egressRate: 1e9, egressBurst: 1e7, ingressRate: 1e9, ingressBurst: 1e7}'
+	configure '.bandwidth = {egressRate: 1000000000, egressBurst: 10000000, ingressRate: 1000000000, ingressBurst: 10000000}'
 	heddle a attach --network web c1
 	ifb=$(on_host a ip -j link show type ifb | jq -r '[.[] | select(.flags | index("UP"))][0].ifname')
 	is_slow a "$ifb" "$IP4"
@@ -263,7 +263,7 @@ has_cleartext() { grep -aq marked "$BATS_TEST_TMPDIR/$1"; }
 	PLUGINS=$BATS_TEST_TMPDIR/plugins
 	bridge_start true
 	on_host a sh -ec 'f=$(echo /etc/cni/net.d/*-web.conflist); jq "$1" "$f" >/run/new; cat /run/new >"$f"' sh \
-		'del(.cniVersions) | .cniVersion = "1.0.0" | .plugins += [{type: "bandwidth", egressRate: 1e9, egressBurst: 1e7}]'
+		'del(.cniVersions) | .cniVersion = "1.0.0" | .plugins += [{type: "bandwidth", egressRate: 1000000000, egressBurst: 10000000}]'
 	container_attach a c3 --network web
 	[[ $(on_host a tc filter show dev "$(port a c3)" ingress) == *mirred* ]]
 	will_reach a c3 "$IP4"

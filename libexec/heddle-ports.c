@@ -32,6 +32,7 @@
 
 #include "lib/base/err.h"
 #include "lib/base/helper-daemon.h"
+#include "lib/base/subprocess.h"
 #include "lib/firewall/dnat.h"
 #include "lib/kernel/nl.h"
 #include "libexec/ports/ports.h"
@@ -141,6 +142,11 @@ int main(int argc, char **argv)
 	k.degraded = foreground && !handover && has_old_capabilities();
 	if (k.degraded && getenv("NOTIFY_SOCKET"))
 		return EX_TEMPFAIL;
+	/* At a handover argv[0] is the path, also if the old program has to run itself again. */
+	if (handover)
+		snprintf(k.binary_path, sizeof(k.binary_path), "%s", argv[0]);
+	else if (sibling_program_path("heddle-ports", k.binary_path, &e) < 0)
+		syslog(LOG_WARNING, "upgrades will need a restart: %s", e.msg);
 	raise_open_file_limit();
 	relay_sockets_inherit(&s, handover ? (int)strtol(handover, NULL, 10) : -1);
 	r = open_port_relay(&k, &s, handover != NULL, &e);

@@ -22,6 +22,7 @@
 #define PORTS_H
 
 #include <ev.h>
+#include <limits.h>
 #include <net/if.h>
 #include <netinet/in.h>
 #include <stdatomic.h>
@@ -150,6 +151,11 @@ struct keeper {
 	struct generations *generations;
 	ev_io request, setting, notification;
 	ev_timer reconcile, search;
+	/*
+	 * Resolved at startup: once the caller's mount namespace is gone, the link /proc/self/exe
+	 * lacks the mount point of the program's file system.
+	 */
+	char binary_path[PATH_MAX];
 };
 
 /* Return: 1; 0 if another process has the lock after @wait_ms; or a negative errno. */

@@ -217,16 +217,23 @@ static void reconcile_port_relay(struct keeper *k)
 	record_forward_filter_scan(k, was_filtered);
 }
 
+static bool is_binary_unlinked(void)
+{
+	static const char gone[] = " (deleted)";
+	char path[PATH_MAX] = "";
+	const ssize_t len = readlink("/proc/self/exe", path, sizeof(path) - 1);
+
+	return len >= (ssize_t)sizeof(gone) && strcmp(path + len - strlen(gone), gone) == 0;
+}
+
 /* After an upgrade has replaced the program's file, the new one takes over all connections. */
 static void reexec_if_binary_replaced(const struct keeper *k)
 {
-	static const char gone[] = " (deleted)";
-	char path[PATH_MAX] = "", number[16];
-	const ssize_t len = readlink("/proc/self/exe", path, sizeof(path) - 1);
+	const char *path = k->binary_path;
+	char number[16];
 
-	if (len < (ssize_t)sizeof(gone) || strcmp(path + len - strlen(gone), gone) != 0)
+	if (!is_binary_unlinked())
 		return;
-	path[(size_t)len - strlen(gone)] = '\0';
 	snprintf(number, sizeof(number), "%d", k->channel);
 	if (access(path, X_OK) < 0 || setenv(HANDOVER_VARIABLE, number, 1) < 0 ||
 	    fcntl(k->channel, F_SETFD, 0) < 0)

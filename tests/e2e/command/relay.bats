@@ -407,6 +407,8 @@ wait_for_link_local() { wait_for 30 has_link_local "$1" eth0 && wait_for 30 has_
 	mkdir "$plugins"
 	cp "$PLUGINS"/{bridge,host-local,heddle-ports} "$plugins"
 	HEDDLE_CMD[-1]=$plugins
+	# The plugins are on a mount of their own, in a mount namespace that ends with the caller.
+	HEDDLE_IN+=(unshare --mount --propagation private sh -c 'mount --bind "$0" "$0" && exec "$@"' "$plugins")
 	web
 	attach c2 web -p 9000:90
 	server c2 echo 90

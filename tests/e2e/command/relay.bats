@@ -501,12 +501,15 @@ need_old_release() {
 }
 
 @test "an idle relay of release b131ae54 execs the new binary, and repair takes its user away" {
-	local new=("${HEDDLE_CMD[@]}") plugins=$BATS_TEST_TMPDIR/plugins
+	local new=("${HEDDLE_CMD[@]}") wrapper=("${HEDDLE_IN[@]}") plugins=$BATS_TEST_TMPDIR/plugins
 	need_old_release
 	mkdir "$plugins"
 	cp "$HEDDLE_OLD_RELAY"/plugins/{bridge,host-local,heddle-ports} "$plugins"
 	HEDDLE_CMD[0]=$HEDDLE_OLD_RELAY/heddle HEDDLE_CMD[-1]=$plugins
+	# That release finds its binary on a separate file system only while its caller's mount namespace exists.
+	HEDDLE_IN=()
 	web
+	HEDDLE_IN=("${wrapper[@]}")
 	cp "$PLUGINS/heddle-ports" "$plugins/new"
 	mv "$plugins/new" "$plugins/heddle-ports"
 	has_new_port() { [[ $(in_ns host ss -Hltn src 169.254.53.54:14) && $(in_ns host nft list chains) == *relay_select* ]]; }

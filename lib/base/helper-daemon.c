@@ -158,16 +158,14 @@ static bool is_used_mount(const struct mntent *m, char *const resolved[])
 	return false;
 }
 
-static void detach_unused_mounts(void)
+/* @resolved: the real path of each of used_paths, or NULL. */
+static void detach_unused_mounts(char *const resolved[])
 {
 	FILE *f = setmntent("/proc/self/mounts", "re");
-	char *resolved[ARRAY_SIZE(used_paths)];
 	AUTO_FREE char **unused = NULL;
 	const struct mntent *m;
 	size_t n = 0, room = 0;
 
-	for (size_t i = 0; i < ARRAY_SIZE(used_paths); i++)
-		resolved[i] = realpath(used_paths[i], NULL);
 	while (f && (m = getmntent(f))) {
 		if (is_used_mount(m, resolved))
 			continue;
@@ -181,6 +179,19 @@ static void detach_unused_mounts(void)
 		(void)umount2(unused[i], MNT_DETACH | UMOUNT_NOFOLLOW);
 		free(unused[i]);
 	}
+}
+
+static void enter_private_mount_namespace(void)
+{
+	char *resolved[ARRAY_SIZE(used_paths)];
+
+	/* First: if unshare() ends the caller's namespace, /proc/self/exe loses its mount point. */
+	for (size_t i = 0; i < ARRAY_SIZE(used_paths); i++)
+		resolved[i] = realpath(used_paths[i], NULL);
+	if (unshare(CLONE_NEWNS) < 0 || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0)
+		syslog(LOG_INFO, "cannot create a private mount namespace: %m");
+	else
+		detach_unused_mounts(resolved);
 	for (size_t i = 0; i < ARRAY_SIZE(resolved); i++)
 		free(resolved[i]);
 }
@@ -201,11 +212,7 @@ void helper_daemonize(void)
 	 * the mounts that the daemon uses, so that it neither outlives a host that is itself a
 	 * container, nor keeps a disk busy that the host has unmounted.
 	 */
-	if (unshare(CLONE_NEWNS) < 0 || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0) {
-		syslog(LOG_INFO, "cannot create a private mount namespace: %m");
-		return;
-	}
-	detach_unused_mounts();
+	enter_private_mount_namespace();
 }
 
 void helper_sd_notify(const char *text, int fd)

@@ -289,3 +289,24 @@ port_is_taken() { in_ns host ss -Hlun | grep -q 169.254.53.53:5300; }
 	names_kill KILL
 	wait_for 30 no_names_process
 }
+
+@test "an upgrade replaces a server on a separate mount, whose caller's mount namespace has ended" {
+	local bin=$BATS_TEST_TMPDIR/plugins
+	cp "$NAMES/blue" "$BATS_TEST_TMPDIR/blue"
+	rm "$NAMES"/*
+	wait_for 30 no_names_process
+	cp "$BATS_TEST_TMPDIR/blue" "$NAMES/blue"
+
+	# Without the mount, the server's path leads nowhere.
+	mkdir "$bin" "$bin.mount"
+	cp "$PLUGINS/heddle-names" "$bin"
+	# shellcheck disable=SC2016 # for that shell
+	capture on_host unshare --mount --propagation private sh -c 'mount --bind "$0" "$0.mount" && exec "$0.mount/heddle-names"' "$bin"
+	assert_silent
+	wait_for 30 names_started
+	cp "$bin/heddle-names" "$bin/new"
+	mv "$bin/new" "$bin/heddle-names"
+	is_upgraded() { [[ /proc/$(names_pids)/exe -ef $bin/heddle-names ]]; }
+	wait_for 30 is_upgraded
+	ask <<<'c2 web A: NOERROR IP1'
+}

@@ -121,12 +121,15 @@ static bool is_process_frozen(pid_t process)
 	if (end && strncmp(end, ") T", 3) == 0)
 		return true;
 	if (freezer) {
-		freezer += strlen(":freezer:");
-		file = xasprintf("/sys/fs/cgroup/freezer%.*s/freezer.state",
-				 (int)strcspn(freezer, "\n"), freezer);
-		events = why_read_file(file, NULL);
-		return strcmp(events, "FROZEN\n") == 0;
+		const char *name = freezer + strlen(":freezer:");
+		AUTO_FREE char *state_file = xasprintf("/sys/fs/cgroup/freezer%.*s/freezer.state",
+						       (int)strcspn(name, "\n"), name);
+		AUTO_FREE char *state = why_read_file(state_file, NULL);
+
+		if (strcmp(state, "FROZEN\n") == 0)
+			return true;
 	}
+	/* The kernel lists a v1 hierarchy even where only v2 is mounted, as in a container. */
 	if (!group)
 		return false;
 	file = xasprintf("/sys/fs/cgroup%.*s/cgroup.events", (int)strcspn(group + 3, "\n"),

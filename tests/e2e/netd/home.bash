@@ -106,3 +106,32 @@ fits_now() {
 	mtu=$({ in_container "$1" "c$1" cat /sys/class/net/eth0/mtu; in_container "$2" "c$2" cat /sys/class/net/eth0/mtu; } | sort -n | head -n 1)
 	in_container "$1" "c$1" "${PING_ONCE[@]}" -M want -s $((mtu - 28)) "$(address "$2" "c$2" 4)" >/dev/null
 }
+
+# needs_mixed_endpoints: skip the test if WireGuard cannot have IPv4 and IPv6 endpoints at once.  A relayed path has an IPv6 endpoint.
+# After a packet to an IPv4 endpoint, wireguard-go 0.0.20231211 sets only the first 4 bytes of the next IPv6 destination.
+needs_mixed_endpoints() {
+	local verdict
+	verdict=$(unshare --net --mount --pid --fork --kill-child bash -ec \
+		"$(declare -f wait_for probe_mixed_endpoints); WAIT_FACTOR=$WAIT_FACTOR; probe_mixed_endpoints" 3>&-)
+	[[ $verdict != misaddressed ]] || skip "this wireguard-go sends IPv6 packets to wrong addresses if it also has IPv4 endpoints"
+}
+
+# probe_mixed_endpoints: in new namespaces, start a handshake with a local IPv4 endpoint, then with a local IPv6 one.  Prints
+# "misaddressed" if the second has no route.
+probe_mixed_endpoints() {
+	! ip link add probe type wireguard 2>/dev/null || return 0
+	mount -t tmpfs tmpfs /run
+	ip link set lo up
+	ip address add fd00::1/128 dev lo nodad
+	# The faulty address buffer is per thread.
+	GOMAXPROCS=1 wireguard-go probe >/dev/null 2>&1
+	ip link set probe up
+	configure() { printf '%s\n' set=1 "$@" '' | socat -t 30 - UNIX-CONNECT:/run/wireguard/probe.sock | grep -qx errno=0; }
+	counted() { nstat -as "$@" | grep -q '^[IU]'; }
+	wait_for configure "private_key=$(printf '1%.0s' {1..64})"
+	configure "public_key=$(printf '2%.0s' {1..64})" endpoint=127.0.0.1:9 persistent_keepalive_interval=60
+	wait_for counted UdpOutDatagrams
+	configure "public_key=$(printf '3%.0s' {1..64})" 'endpoint=[fd00::1]:9' persistent_keepalive_interval=60
+	wait_for counted Udp6OutDatagrams Ip6OutNoRoutes
+	counted Udp6OutDatagrams || echo misaddressed
+}

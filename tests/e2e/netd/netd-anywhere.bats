@@ -57,6 +57,7 @@ told() { netd_log "$1" | grep -q "$2"; }
 
 @test "a cloud server behind 1:1 NAT and a firewall connects to hosts whose routers drop UDP or WireGuard" {
 	local host index program
+	needs_mixed_endpoints
 	router_start p 10.0.0
 	router_start r1 192.168.1
 	router_start r2 192.168.2
@@ -104,6 +105,7 @@ told() { netd_log "$1" | grep -q "$2"; }
 is_seen_at() { netd_ask "$1" path.list | jq_true --arg at "$2:" 'any(.self.seen[]; startswith($at))' >/dev/null; }
 
 @test "a public server relays for the others although one host reaches it through a VPN with NAT" {
+	needs_mixed_endpoints
 	host_start a
 	router_start r1 192.168.1
 	router_start r2 192.168.2 fully-random
@@ -262,6 +264,7 @@ leaves_to() { netd_ask "$1" path.list | jq_true --arg n "$2" --arg at "$3:51840"
 
 @test "paths work with NAT, a PMTU black hole, another VPN, and hosts without UDP at different servers" {
 	local host pair
+	needs_mixed_endpoints
 	host_start a d
 	router_start r1 192.168.1
 	router_start r2 192.168.2

@@ -105,6 +105,7 @@ why() {
 }
 
 @test "a public host's firewall accepts only established traffic: the rule is named, and the fix opens the port" {
+	needs_mixed_endpoints
 	homes_start fully-random
 	host_start d
 	on_host d nft 'table inet own { chain in { type filter hook input priority 0; policy drop

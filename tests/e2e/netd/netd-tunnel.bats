@@ -31,6 +31,7 @@ is_by() { netd_ask "$1" node.list | jq_true --arg n "$2" --arg r "$3" '.nodes[] 
 
 @test "containers, DNS and services work between hosts behind NAT" {
 	local from to
+	needs_mixed_endpoints
 	crowd_start
 	# This router is a symmetric NAT, so a relays between b and c.
 	homes_start fully-random

@@ -7,8 +7,12 @@
 load lib
 load crowd
 
-setup() { netd_setup; crowd_start; }
-teardown() { crowd_stop; netd_teardown; }
+setup() { REPAIR_PIDS=(); netd_setup; crowd_start; }
+teardown() {
+	((${#REPAIR_PIDS[@]} == 0)) || kill "${REPAIR_PIDS[@]}" 2>/dev/null || :
+	crowd_stop
+	netd_teardown
+}
 
 @test "containers, hosts and tasks on every node reach a service's tasks through its VIP" {
 	services_start a b c
@@ -366,15 +370,26 @@ engine_prepare() {
 		/run/image.tar docker.io/library/nginx:latest && podman tag nginx docker.io/library/busybox:latest" >/dev/null
 }
 
+# start_podman_registration HOST: as after an installation, where heddle-repair starts with netd and registers cluster
+# networks with Podman 5 if the driver is in one of Podman's default directories
+start_podman_registration() {
+	on_host "$1" sh -ec 'mount -t tmpfs tmpfs /usr/local/lib; ln -s /run/lib/netavark /usr/local/lib/netavark'
+	nsenter --target "${HOST_PIDS[$1]}" --mount --net -- \
+		timeout 1800 /run/bin/heddle repair --watch >"$BATS_TEST_TMPDIR/repair-$1.log" 2>&1 3>&- 4>&- &
+	REPAIR_PIDS+=($!)
+}
+
 # typed HOST LINE: run LINE on HOST as a user would
 typed() { on_host "$1" env PATH="/run/bin:$PATH" sh -c "$2"; }
 
 @test "the commands in docs/services.md work as written" {
-	local host has=
+	local host
 	cluster_start a b
-	for host in a b; do engine_prepare "$host"; done
-	podman_has_cni || has=trixie
-	TYPIST_HAS=$has TYPIST_PATH=/run/bin:$PATH run /usr/bin/python3 "$TOP_DIR/tests/docs/typist.py" \
+	for host in a b; do
+		engine_prepare "$host"
+		podman_has_cni || start_podman_registration "$host"
+	done
+	TYPIST_PATH=/run/bin:$PATH run /usr/bin/python3 "$TOP_DIR/tests/docs/typist.py" \
 		"$TOP_DIR/docs/services.md" "a=${HOST_PIDS[a]}" "b=${HOST_PIDS[b]}"
 	echo "$output"
 	[[ $status -eq 0 ]]

@@ -194,7 +194,8 @@ netd_is_called() { (($(on_host a ss -Hxl | awk '/heddle.netd.sock/ { print $3 }'
 @test "a request during a restart waits for its response, and engines are ordered around the unit" {
 	unit start
 	[[ $(status_of heddle-netd.socket) == active ]]
-	local engine
+	local engine socket
+	socket=$(on_machine a systemctl show -P InvocationID heddle-netd.socket)
 	for engine in docker podman-restart containerd crio; do
 		[[ " $(property Before) " == *" $engine.service "* ]]
 	done
@@ -208,6 +209,7 @@ netd_is_called() { (($(on_host a ss -Hxl | awk '/heddle.netd.sock/ { print $3 }'
 	on_machine a touch /run/go
 	wait $!
 	netd_ask a status | jq_true .pid
+	[[ $(on_machine a systemctl show -P InvocationID heddle-netd.socket) == "${socket:?}" ]]
 	[[ $(on_machine a stat -c '%a %U %G' /run/heddle/netd.sock) == "660 heddle-netd heddle" ]]
 
 	# A stop is final: no request reactivates netd, and it can be run by hand.
@@ -218,6 +220,22 @@ netd_is_called() { (($(on_host a ss -Hxl | awk '/heddle.netd.sock/ { print $3 }'
 	on_machine a sh -c 'netd >/dev/null 2>&1 & echo $! >/run/by-hand' 3>&-
 	wait_for netd_answers a
 	on_machine a sh -c 'kill $(cat /run/by-hand)'
+}
+
+@test "a request during a stop does not start netd again" {
+	on_machine a sh -c 'mkdir -p /run/systemd/system/heddle-netd.service.d
+		printf "[Service]\nExecStopPost=sh -c \"until test -e /run/go; do sleep 0.1; done\"\n" >/run/systemd/system/heddle-netd.service.d/slow.conf'
+	on_machine a systemctl daemon-reload
+	unit start
+	on_machine a systemctl stop --no-block heddle-netd
+	is_in_state() { [[ $(property SubState) == "$1" ]]; }
+	wait_for is_in_state stop-post
+	netd_answers a 3>&- &
+	wait_for netd_is_called
+	on_machine a touch /run/go
+	if wait $!; then return 1; fi
+	wait_for is_in_state dead
+	wait_for on_machine a test ! -e /run/heddle/netd.sock
 }
 
 @test "the unit works if dockerd has already created its root-only directory in /run" {

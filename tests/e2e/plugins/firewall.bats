@@ -396,7 +396,7 @@ mark_rules() {
 	reaches c1 10.74.1.1
 	reaches c1 fd00:74:1::1
 	cannot_reach outside 203.0.113.1
-	[[ -z $(in_ns c1 timeout 1 socat -u TCP:10.74.1.1:22 - 2>&1) ]] || fail "port 22 of the host should be closed"
+	[[ $(in_ns c1 socat -u TCP:10.74.1.1:22,connect-timeout=1 - 2>&1) == *'timed out'* ]] || fail "port 22 of the host should be closed"
 	in_ns host iptables -S INPUT | tail -n1 | grep -qx -- '-A INPUT -m mark --mark 0x2000000/0x2000000 -j ACCEPT'
 
 	in_ns host nft delete chain inet heddle input

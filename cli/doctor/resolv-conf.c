@@ -188,7 +188,7 @@ static bool check_container_nameservers(struct doctor *d, const struct sample_co
 	still_there = netns_open(ep->netns, NULL);
 	if (still_there < 0)
 		return false;
-	/* Of the engines only Podman writes the file anew at a restart. */
+	/* Of the engines only Podman rewrites the file at a restart. */
 	if (conf->n_servers == 0 && c->engine == SAMPLE_PODMAN)
 		doctor_report(d, CAUSE_RESOLV_CONF_EMPTY, restart, ep->name);
 	else if (conf->n_servers == 0)

@@ -383,7 +383,7 @@ static bool survives_docker_network_rm(const struct host_paths *env, const struc
  * `docker network create` does not take the pass's lock, so a network that it made may be newer
  * than the pass's list.  The driver saves it after dockerd lists it, so a later list has it.  That
  * is checked before the wait, which must start with the entry hidden, and again after it, as the
- * network may have been removed and created anew.
+ * network may have been removed and created again.
  */
 static bool needs_docker_entry(const struct sync_pass *p, const struct network *net)
 {

@@ -92,7 +92,8 @@ plugin returns CNI error 11, and engines retry. Containers can still exit. When 
 addresses of containers that exited in the meantime, and repairs any differences.
 
 Under systemd, *heddle-netd.socket* keeps the control socket open during a restart, so callers wait instead of failing. The socket
-starts and stops with the service. Docker, *podman-restart*, containerd and CRI-O start after netd and stop before it.
+starts and stops with the service. If netd cannot start, systemd retries every second and callers time out; *journalctl -u heddle-netd*
+shows the cause. Docker, *podman-restart*, containerd and CRI-O start after netd and stop before it.
 
 The unit *heddle-repair* starts together with netd. That unit restores containers' interfaces, addresses and rules when another program
 deletes them; see *heddle-repair*(8).

@@ -233,7 +233,9 @@ class Crowd:
                 again = asyncio.create_task(asyncio.sleep(TALK_S))
                 try:
                     await loop.sock_sendto(s, b"?", to)
-                    self.answered[name] = (await asyncio.wait_for(loop.sock_recv(s, 4096), TALK_S)).split()[0].decode()
+                    # Not wait_for(): before Python 3.12 it ignores a cancellation that coincides with the reply.
+                    async with asyncio.timeout(TALK_S):
+                        self.answered[name] = (await loop.sock_recv(s, 4096)).split()[0].decode()
                 except OSError:
                     self.answered[name] = "-"
                 await again

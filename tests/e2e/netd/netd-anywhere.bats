@@ -311,6 +311,7 @@ is_cut() { on_host "$1" ip -6 route | grep -q 'heddle-wg-all .* mtu 1280'; }
 
 @test "a reduced path MTU behind a relay is detected" {
 	need_full
+	needs_mixed_endpoints
 	homes_start fully-random
 	wait_for path_is b c relayed
 	repair_watch a b c

@@ -86,6 +86,7 @@ why() {
 }
 
 @test "two routers that keep hosts apart: a port that one of them forwards opens a direct path" {
+	needs_mixed_endpoints
 	homes_start fully-random
 	wait_for is_by b c a
 	wait_for says b 'packets to c are relayed by a' 'the routers 10.99.0.2 of this host and 10.99.0.3 of c' 'forward UDP port 51840 of the router 10.99.0.2 to 192.168.1.10'

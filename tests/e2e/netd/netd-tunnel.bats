@@ -176,6 +176,7 @@ has_come() { on_host "$1" nft list chain ip6 t in | grep -q 'packets [1-9]'; }
 @test "another relay takes over when one dies, and none is used once a direct path opens" {
 	local host
 	need_full
+	needs_mixed_endpoints
 	homes_start fully-random
 	host_start d
 	cluster_join d a

@@ -123,7 +123,7 @@ static void undrain_pod(const struct host_paths *env, uint32_t pid)
 		if (format_drain_marker_path(id, path) < 0 || !read_netns_symlink(path, netns) ||
 		    strcmp(netns, own) != 0)
 			continue;
-		(void)service_undrain_container(env, id, NULL);
+		(void)service_undrain_restarted(env, id, NULL);
 		(void)unlink(path);
 	}
 }

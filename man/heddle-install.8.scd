@@ -142,7 +142,8 @@ above the new line. *--undo* removes heddle's lines, restores the replaced ones,
 *--drain* makes the engine use the wrappers _heddle-runc_ and _heddle-crun_ as its OCI runtimes. The wrappers pass every call on to runc or crun.
 When the engine stops a container that is a task of a service (*heddle-service*(8)), the wrapper first takes the container out of the load
 balancer. The wrapper holds back the stop signal until the existing connections have closed, for at most 10 seconds. The engine's own stop
-timeout starts only after this wait. Stopping one container of a pod drains the whole pod.
+timeout starts only after this wait. Stopping one container of a pod drains the whole pod. When a container of the pod starts, the pod
+gets connections again: after its next successful probe if the service has a health check, otherwise at once.
 
 To change the 10-second limit, set an annotation: *podman run --annotation io.heddle.drain=60* waits up to 60 seconds, and _0_ disables the
 wait. There is no wait with *--time 0*, for *kill* with another signal, or for containers that belong to no service.

@@ -44,4 +44,7 @@ int service_drain_if_task(const struct host_paths *env, const char *ref, unsigne
 /* Stop draining, so that the container gets new connections again. */
 int service_undrain_container(const struct host_paths *env, const char *ref, struct err *e);
 
+/* As service_undrain_container(), but a service with a health check first waits for a new probe. */
+int service_undrain_restarted(const struct host_paths *env, const char *ref, struct err *e);
+
 #endif

@@ -756,12 +756,13 @@ static int drain_container_endpoints(struct drain_call *m, const struct jnode *p
 				     struct err *e)
 {
 	const char *ref = "", *network = "", *id;
-	bool on = true;
+	bool on = true, starting = false;
 	int r;
 
 	if ((r = jn_get_str(params, "container", &ref, e)) < 0 ||
 	    (r = jn_get_str(params, "network", &network, e)) < 0 ||
-	    (r = jn_get_bool(params, "on", &on, e)) < 0)
+	    (r = jn_get_bool(params, "on", &on, e)) < 0 ||
+	    (r = jn_get_bool(params, "starting", &starting, e)) < 0)
 		return r;
 	id = resolve_container_id(m->nets, ref, e);
 	if (!id)
@@ -771,7 +772,7 @@ static int drain_container_endpoints(struct drain_call *m, const struct jnode *p
 		    strcmp(ep->container, id) != 0 ||
 		    (*network && strcmp(ep->network->def.net.name, network) != 0))
 			continue;
-		r = endpoints_drain(ep, on, e);
+		r = endpoints_drain(ep, on, starting, e);
 		if (r < 0)
 			return r;
 		json_array_append_new(m->endpoints, endpoint_drain_json(ep));

@@ -88,6 +88,9 @@ static void update_task_from_endpoint(struct task *t, const struct endpoint_info
 	if (memcmp(t->ips, ips, sizeof(ips)) == 0 && t->draining == text->draining &&
 	    t->health == health)
 		return;
+	/* A restarted task gets a new start period: programming the service starts its checks. */
+	if (t->draining && !text->draining && health == ENDPOINT_STARTING)
+		health_stop_task_checks(t);
 	t->of->svcs->n_unhealthy += health == ENDPOINT_UNHEALTHY;
 	t->of->svcs->n_unhealthy -= t->health == ENDPOINT_UNHEALTHY;
 	t->health = health;

@@ -145,7 +145,10 @@ cri() { on_host "$1" "$TOP_DIR/tests/e2e/cri.py" /run/containerd.sock "${@:2}"; 
 	client_start
 	cri a stop "${containers[a]}"
 	[[ $(heddle b service ps --format '{{.CurrentState}}' hello | grep -ci drain) == 1 ]]
-	cri a start "${pods[a]}" "$command"
+	# The new server starts slowly: it listens only after a connection to port 81.  Until then the pod must get no request.
+	cri a start "${pods[a]}" "busybox nc -l -p 81 </dev/null; $command"
+	wait_for asked_more $(($(wc -l <"$BATS_TEST_TMPDIR/answers") + 40))
+	wait_for on_host a socat -u /dev/null "TCP:$(cri a ip "${pods[a]}"):81"
 	wait_for ready 2
 	[[ -z $(on_host a ls /run/heddle/drained) ]]
 	cri b stop "${containers[b]}"

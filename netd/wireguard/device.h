@@ -6,7 +6,7 @@
  * socket in /run/wireguard.  Both keep working without netd.  wireguard-go exits when its interface
  * is deleted.
  *
- * Each operation on wireguard-go's socket times out after half a second.
+ * Each operation on wireguard-go's socket times out after half a second, the first after three.
  *
  * Source: linux/wireguard.h; https://www.wireguard.com/xplatform/
  */

@@ -21,10 +21,11 @@
 #include "lib/base/subprocess.h"
 #include "netd/wireguard/device.h"
 
-#define SOCKETS "/var/run/wireguard"
-#define TUN	"/dev/net/tun"
-#define WAIT_MS 500 /* netd blocks meanwhile; callers retry after a timeout */
-#define CHUNK	16384
+#define SOCKETS	 "/var/run/wireguard"
+#define TUN	 "/dev/net/tun"
+#define WAIT_MS	 500  /* netd blocks meanwhile; callers retry after a timeout */
+#define START_MS 3000 /* for the first request, which also waits for wireguard-go to start */
+#define CHUNK	 16384
 
 static void uapi_socket_address(const char *name, struct sockaddr_un *ret)
 {
@@ -135,9 +136,10 @@ static int uapi_receive(int fd, char **ret)
 	return 0;
 }
 
-static int uapi_request(const char *name, const char *text, size_t len, char **ret, struct err *e)
+static int uapi_request(const char *name, const char *text, size_t len, int ms, char **ret,
+			struct err *e)
 {
-	const struct timeval limit = { .tv_usec = WAIT_MS * 1000 };
+	const struct timeval limit = { .tv_sec = ms / 1000, .tv_usec = ms % 1000 * 1000 };
 	AUTO_FD int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
 	struct sockaddr_un at;
 	int r;
@@ -165,7 +167,8 @@ static void uapi_print_hex_key(FILE *f, const char *word, const uint8_t key[WG_K
 }
 
 /* Close the memory stream @f, and send its contents @text as a "set" request. */
-static int uapi_send_settings(const char *name, FILE *f, char **text, size_t *len, struct err *e)
+static int uapi_send_settings(const char *name, FILE *f, char **text, size_t *len, int ms,
+			      struct err *e)
 {
 	AUTO_FREE char *answer = NULL;
 	struct wg_state none = { .n_peers = 0 };
@@ -174,7 +177,7 @@ static int uapi_send_settings(const char *name, FILE *f, char **text, size_t *le
 	fputc('\n', f);
 	fclose(f);
 	xcheck_alloc(*text);
-	r = uapi_request(name, *text, *len, &answer, e);
+	r = uapi_request(name, *text, *len, ms, &answer, e);
 	sodium_memzero(*text, *len);
 	if (r < 0)
 		return r;
@@ -221,7 +224,7 @@ static int uapi_set_private_key_and_port(const char *name, const uint8_t secret[
 	uapi_print_hex_key(f, "private_key", secret);
 	fprintf(f, "listen_port=%u\n", port);
 
-	return uapi_send_settings(name, f, &text, &len, e);
+	return uapi_send_settings(name, f, &text, &len, START_MS, e);
 }
 
 static int uapi_change_peers(const char *name, const struct wg_change *v, size_t n, struct err *e)
@@ -254,7 +257,7 @@ static int uapi_change_peers(const char *name, const struct wg_change *v, size_t
 			fprintf(f, "persistent_keepalive_interval=%d\n", c->keepalive);
 	}
 
-	return uapi_send_settings(name, f, &text, &len, e);
+	return uapi_send_settings(name, f, &text, &len, WAIT_MS, e);
 }
 
 /* ---- reading -------------------------------------------------------------------------------- */
@@ -361,7 +364,7 @@ static int uapi_read_state(const char *name, struct wg_state *ret, struct err *e
 {
 	static const char get[] = "get=1\n\n";
 	AUTO_FREE char *text = NULL;
-	int r = uapi_request(name, get, sizeof(get) - 1, &text, e);
+	int r = uapi_request(name, get, sizeof(get) - 1, WAIT_MS, &text, e);
 	size_t len;
 
 	if (r < 0)

@@ -366,3 +366,24 @@ lacks() {
 	lacks 'modprobe tun' netd_run b init --tunnel
 	netd_run b init
 }
+
+@test "a host joins although its wireguard-go is slow to answer the first request" {
+	local bin=$BATS_TEST_TMPDIR/slow
+	host_start a b
+	! on_host a ip link add type wireguard 2>/dev/null || skip "this kernel has WireGuard"
+	netd_run a init --tunnel
+	netd_start a
+	mkdir "$bin"
+	cat >"$bin/wireguard-go" <<-END
+		#!/bin/sh
+		$(type -P wireguard-go) "\$@" || exit
+		[ "\$1" = heddle-wg-all ] || exit 0
+		pid=\$(pgrep -n --ns \$\$ --nslist net -x wireguard-go)
+		kill -STOP \$pid
+		(sleep 1; kill -CONT \$pid) &
+	END
+	chmod +x "$bin/wireguard-go"
+	PATH=$bin:$PATH netd_start b
+	cluster_join b a
+	wait_for all_see_all a b
+}

@@ -220,8 +220,41 @@ engine_is_killed() {
 	on_machine a kill -KILL "${pids[@]}"
 	podman rm --force --time 0 db || : # Podman itself refuses the first command after that
 }
-start_is_killed() { on_machine a timeout --signal KILL "0.$((RANDOM % 9 + 1))" \
-	podman --storage-driver vfs run --replace --detach --name db --network web -p 8080:80 bb:latest /usr/bin/busybox httpd -f 3>&- || :; }
+
+# none_runs_for ID: kill that container's conmon and runtime; true once there is none
+none_runs_for() {
+	local pids
+	mapfile -t pids < <(on_machine a pgrep -f "^[^ ]*/(conmon|crun) .*$1")
+	((${#pids[@]} > 0)) || return 0
+	on_machine a kill -KILL "${pids[@]}" 2>/dev/null || :
+	return 1
+}
+
+# Podman hands the published ports to conmon, and records conmon only after the runtime has created the container.  If it is killed
+# in between, no command of Podman ends those two, and they hold the ports, also on Podman's own bridge.  After SIGKILL conmon runs
+# no cleanup, so the container's attachment is left for heddle to deal with.
+end_unrecorded_conmon() {
+	local state
+	state=$(podman container inspect --format '{{.State.Status}} {{.State.ConmonPid}} {{.Id}}' db 2>/dev/null) || return 0
+	[[ $state != 'created 0 '* ]] || wait_for none_runs_for "${state##* }"
+}
+
+KILLED_RUN=(--storage-driver vfs run --replace --detach --name db --network web -p 8080:80 bb:latest /usr/bin/busybox httpd -f)
+start_is_killed() {
+	on_machine a timeout --signal KILL "0.$((RANDOM % 9 + 1))" podman "${KILLED_RUN[@]}" 3>&- || :
+	end_unrecorded_conmon
+}
+# The moment that start_is_killed meets only by chance.  Podman knows what a runtime supports by its file name.
+start_is_killed_before_conmon_is_recorded() {
+	on_machine a sh -c 'cat >"$0" && chmod +x "$0"' /opt/crun <<-'END'
+		#!/bin/sh
+		case " $* " in *' create '*) kill -KILL "$(cat /run/podman.pid)" ;; esac
+		exec /usr/bin/crun "$@"
+	END
+	on_machine a sh -c 'echo $$ >/run/podman.pid; exec podman --runtime /opt/crun "$@"' sh "${KILLED_RUN[@]}" 3>&- || :
+	[[ $(podman container inspect --format '{{.State.Status}} {{.State.ConmonPid}}' db) == 'created 0' ]]
+	end_unrecorded_conmon
+}
 # After the commands that the removal prints, the container keeps running without heddle.
 packages_go_and_come() {
 	apt_get remove "${PACKAGES[@]}"
@@ -245,9 +278,18 @@ power_is_cut() {
 
 nothing_is_listed_twice() { [[ -z $(on_machine a heddle ps --format '{{.Name}}' | sort | uniq -d) ]]; }
 
+# recovers_from EVENT
+recovers_from() {
+	echo "# $1" >&3
+	"$1"
+	start
+	wait_for answers
+	wait_for nothing_is_listed_twice || { on_machine a heddle ps --wide; return 1; }
+}
+
 # SEED=N for other events, EVENTS=N for so many.
 @test "after any failure the same run command works immediately, and nothing is listed twice" {
-	local events=(container_is_killed engine_is_killed start_is_killed packages_go_and_come power_is_cut) event
+	local events=(container_is_killed engine_is_killed start_is_killed packages_go_and_come power_is_cut)
 	RANDOM=${SEED:-1}
 	install_all new
 	on_machine a sh -c 'tar c -C / usr/bin/busybox | podman --storage-driver vfs import --quiet - bb:latest' 3>&-
@@ -259,11 +301,7 @@ nothing_is_listed_twice() { [[ -z $(on_machine a heddle ps --format '{{.Name}}' 
 	fi
 	start
 	for ((i = 0; i < ${EVENTS:-8}; i++)); do
-		event=${events[RANDOM % ${#events[@]}]}
-		echo "# $event" >&3
-		"$event"
-		start
-		wait_for answers
-		wait_for nothing_is_listed_twice || { on_machine a heddle ps --wide; return 1; }
+		recovers_from "${events[RANDOM % ${#events[@]}]}"
 	done
+	recovers_from start_is_killed_before_conmon_is_recorded
 }

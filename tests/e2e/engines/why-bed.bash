@@ -88,6 +88,7 @@ stack_up() {
 	END
 	compose shop up --detach
 	podman5 a run --detach --stop-signal KILL --name mon --network front -p 9090:80 bb httpd -f -p 80 -h /etc >/dev/null
+	wait_for_program mon 80
 	works shop-proxy-1 app:80
 	works shop-app-1 db:5432
 	works mon proxy:80
@@ -101,8 +102,12 @@ undo() { printf '%s\n' "$1" >>"$BATS_TEST_TMPDIR/undo"; }
 # start ENGINE NAME [OPTION…]: a container with a web server on port 80
 start() {
 	undo "$1 rm --force $2"
-	sh_a "$1 run --detach --stop-signal KILL --name $2 ${*:3} bb httpd -f -p 80 -h /etc" >/dev/null
+	sh_a "$1 run --detach --stop-signal KILL --name $2 ${*:3} bb httpd -f -p 80 -h /etc" >/dev/null || return
+	wait_for_program "$2" 80
 }
+
+# wait_for_program CONTAINER PORT: an engine's command returns before the program listens, and the diagnosis depends on that
+wait_for_program() { wait_for_server tcp "$2" nsenter --target "$(pid_of "$1")" --net; }
 
 # ask 'WORD…': heddle why, on host a or on $ON; sets $code, $answer and $fix
 ask() {

@@ -107,6 +107,8 @@ fault_network_modes() {
 	undo 'docker rm --force native side'
 	sh_a 'docker run --detach --name native --network host -p 7002:7001 bb httpd -f -p 7001 -h /etc 2>&1
 		docker run --detach --name side --network container:shop-app-1 bb httpd -f -p 82 -h /etc' >/dev/null
+	wait_for_program native 7001
+	wait_for_program side 82
 	says 1 'app native:7001' "native uses the host's network" 'Use host.docker.internal instead of native.'
 	works shop-app-1 host.docker.internal:7001
 	says 1 'native app:80' "native uses the host's network, where names of containers such as app do not resolve"
@@ -114,6 +116,7 @@ fault_network_modes() {
 	says 1 'proxy side:82' 'side uses the network namespace of shop-app-1' 'Use app instead of side.'
 	works side db:5432
 	sh_a 'docker restart shop-app-1' >/dev/null
+	wait_for_program shop-app-1 80
 	says 1 'side db:5432' 'side uses a network namespace that shop-app-1 left' 'docker restart side'
 	run_fix
 	works side db:5432

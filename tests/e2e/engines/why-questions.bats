@@ -37,11 +37,15 @@ fails() {
 
 # project NAME NETWORK 'SERVICE: {…}'…: a Compose project.  NETWORK is the definition of its default network; *web is a web server.
 project() {
+	local name command
 	printf '%s\n' 'x-web: &web {image: bb, stop_signal: SIGKILL, command: httpd -f -p 80 -h /etc}' "networks: {default: $2}" services: \
 		>"$BATS_TEST_TMPDIR/$1.yaml"
 	printf '  %s\n' "${@:3}" >>"$BATS_TEST_TMPDIR/$1.yaml"
 	undo "'$COMPOSE_BIN' --progress quiet -p $1 -f '$BATS_TEST_TMPDIR/$1.yaml' down"
 	compose "$1" up --detach
+	while read -r name command; do
+		[[ ! $command =~ ^\"httpd\ -f\ -p\ ([^ ]*:)?([0-9]+) ]] || wait_for_program "$name" "${BASH_REMATCH[2]}"
+	done < <(docker a ps --no-trunc --filter "label=com.docker.compose.project=$1" --format '{{.Names}} {{.Command}}')
 }
 FRONT='{name: front, external: true}'
 

@@ -270,6 +270,9 @@ static void add_container_from_endpoint(const struct inventory_endpoint *ep)
 	size_t n = 0;
 	AUTO_FREE struct publish_port *ports = inventory_published_ports(ep, &n);
 
+	/* The attachment is of an earlier or later run.  A second item would hide the restarts. */
+	if (c && strcmp(c->status, "restarting") == 0)
+		return;
 	if (!c || !c->running)
 		c = get_local_container(ep->name);
 	if (!c || !c->running)

@@ -492,10 +492,14 @@ bool diagnose_shadowed_name(struct why *w)
 		return explain_etc_hosts_shadowing(w);
 	if (!w->from_dns || !w->client.is_container || w->is_service || strchr(w->host, '.'))
 		return false;
-	if (w->server.netns >= 0)
-		return (!w->listens || w->end != WHY_FAULT) &&
-		       diagnose_container_restart_loop(w,
-						       inventory_get_container(w, w->server.name));
+	if (w->server.netns >= 0) {
+		if (w->listens && w->end == WHY_FAULT)
+			return false;
+		/* A container that started after the inventory was read is not known by its address. */
+		c = inventory_get_container(w, w->server.name) ?: find_target_container(w);
+
+		return diagnose_container_restart_loop(w, c);
+	}
 	c = find_target_container(w);
 
 	return (c && c != inventory_get_container_by_ip(w, &w->ip) &&

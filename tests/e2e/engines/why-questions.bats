@@ -286,6 +286,28 @@ fault_crash_loop() {
 	[[ $(sh_a "$fix") == 'no config'* ]]
 }
 
+waits_for_restart() { [[ $(docker a inspect --format '{{.State.Status}} {{.RestartCount}}' "$1") == 'restarting '[7-9] ]]; }
+
+# heddle why asks Docker, then Podman, and then resolves the name.  This Podman answers once Docker has started the container again.
+# After seven exits Docker waits more than six seconds before each start.
+fault_restart_during_question() {
+	local dir=$BATS_TEST_TMPDIR/late
+	mkdir "$dir"
+	cat >"$dir/podman" <<-END
+		#!/bin/sh
+		touch '$dir/asked'
+		timeout 60 sh -c 'until [ -e "$dir/runs" ]; do sleep 0.1; done'
+		PATH=\${PATH#*:} exec podman "\$@"
+	END
+	chmod +x "$dir/podman"
+	project late "$FRONT" \
+		"crash: {<<: *web, command: sh -c 'test -e /late/asked || exit 1; >/late/runs; sleep 1000', restart: always, volumes: ['$dir:/late']}"
+	wait_for 60 waits_for_restart late-crash-1
+	answer=$(sh_a "PATH='$dir':\$PATH heddle why proxy crash:80") || :
+	echo "$answer"
+	[[ -e $dir/runs && $answer == *'keeps restarting'*'docker logs late-crash-1' ]]
+}
+
 fault_ipv6_only_listener() {
 	project dev "$FRONT" "vite: {<<: *web, command: 'httpd -f -p [::1]:80 -h /etc', sysctls: [net.ipv6.conf.lo.disable_ipv6=0]}"
 	fails shop-proxy-1 vite:80
@@ -307,5 +329,6 @@ fault_ipv6_only_listener() {
 }
 
 @test "questions about programs and ports" {
-	try_faults expose_only random_host_port host_mode_ports udp_only not_listening_yet crash_loop ipv6_only_listener
+	try_faults expose_only random_host_port host_mode_ports udp_only not_listening_yet crash_loop restart_during_question \
+		ipv6_only_listener
 }

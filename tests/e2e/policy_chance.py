@@ -177,6 +177,12 @@ class Pod:
         self.link_local = ipaddress.IPv6Address(
             b"\xfe\x80" + bytes(6) + bytes([mac[0] ^ 2]) + mac[1:3] + b"\xff\xfe" + mac[3:])
         enter(self.netns)
+        # A pod's replies wait for neighbours that may never answer, such as link-local addresses on another node.
+        # Queued ICMP is charged to a per-CPU socket that all namespaces share: once that is full, no namespace can
+        # answer a ping on this CPU.  With a limit of 0, the kernel queues one packet per neighbour.
+        for family in ("ipv4", "ipv6"):
+            with open(f"/proc/sys/net/{family}/neigh/eth0/unres_qlen_bytes", "w", encoding="ascii") as limit:
+                limit.write("0")
         self.socket = socket.socket(socket.AF_PACKET, socket.SOCK_RAW, socket.htons(ETH_P_ALL))
         self.socket.bind(("eth0", 0))
         self.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 23)

@@ -249,7 +249,13 @@ lossless() {
 		echo "from $from to $ip: $(grep -v ' bytes from ' "$BATS_TEST_TMPDIR/ping-$from-$ip")"
 		lost=1
 	done
+	((lost == 0)) || unsent_replies a b c2
 	((lost == 0))
+}
+# unsent_replies NAMESPACE…: print their ICMP send errors, which rise if another test has filled the kernel's ICMP socket
+unsent_replies() {
+	local ns
+	for ns; do echo "$ns: $(in_ns "$ns" nstat -asz IcmpOutErrors Icmp6OutErrors | awk '/^Icmp/ { print $1, $2 }' | xargs)"; done
 }
 none_fresh() { ! in_ns "$1" ip neigh show dev eth0 | grep -qE 'REACHABLE|DELAY|PROBE'; }
 

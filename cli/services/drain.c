@@ -343,8 +343,8 @@ int service_undrain_container(const struct host_paths *env, const char *ref, str
 
 int service_undrain_restarted(const struct host_paths *env, const char *ref, struct err *e)
 {
-	return netd_request_send(
-		env, "endpoint.drain",
-		json_pack("{s:s, s:b, s:b}", "container", ref, "on", false, "starting", true),
-		NETD_REQUEST_MS, NULL, e);
+	return netd_request_send(env, "endpoint.drain",
+				 json_pack("{s:s, s:b, s:b}", "container", ref, "on", false,
+					   "starting", true),
+				 NETD_REQUEST_MS, NULL, e);
 }

@@ -349,7 +349,26 @@ static bool is_key_rotation_due(const struct wireguard *w, const struct wg_inter
 	return age >= KEY_LIFETIME_S || age < -KEY_LIFETIME_S || i->epoch != w->epoch;
 }
 
-/* Whether any node has a session only on the old interface.  Nodes that are down do not count. */
+/*
+ * Whether packets for @n can move from @old to @now.  If both nodes rotate, @old may send to the
+ * node's new key already.  The node then deletes its idle old key at any moment, so packets must
+ * not go back to it.
+ */
+static bool can_move_node(const struct wg_interface *old, const struct wg_interface *now,
+			  const struct wg_node *n)
+{
+	const struct ip_addr at = tunnel_address_of_node(&n->id);
+	const struct wg_peer *p = wg_find_active_peer(&now->state, n);
+	const struct wg_peer *newest_on_old = wg_find_peer(&old->state, n->tunnels[0].key);
+
+	/* A handshake may be more recent than the last update of the allowed IPs. */
+	if (!p || !p->last_handshake || !wg_peer_allows_ip(p, &at))
+		return false;
+
+	return p == wg_find_peer(&now->state, n->tunnels[0].key) || !wg_has_session(newest_on_old);
+}
+
+/* Whether any node can be reached only on the old interface.  Nodes that are down do not count. */
 static bool is_old_wg_key_in_use(const struct wireguard *w, const struct wg_interface *old,
 				 const struct wg_interface *now)
 {
@@ -358,7 +377,8 @@ static bool is_old_wg_key_in_use(const struct wireguard *w, const struct wg_inte
 	for (size_t i = 0; i < w->n_nodes; i++) {
 		char at[IP_STRLEN];
 
-		if (wg_has_session(wg_find_active_peer(&now->state, &w->nodes[i])) ||
+		if ((wg_has_session(wg_find_active_peer(&now->state, &w->nodes[i])) &&
+		     can_move_node(old, now, &w->nodes[i])) ||
 		    !wg_has_session(wg_find_active_peer(&old->state, &w->nodes[i])))
 			continue;
 		/* By now, a node that is down would have no session on the old one either. */
@@ -382,10 +402,9 @@ static void continue_key_rotation(struct wireguard *w, struct wg_interface *old)
 
 	/* Move the nodes that have completed a handshake with the new key. */
 	for (size_t i = 0; i < w->n_nodes; i++) {
-		const struct wg_peer *p = wg_find_active_peer(&now->state, &w->nodes[i]);
 		const struct ip_addr at = tunnel_address_of_node(&w->nodes[i].id);
 
-		if (p && p->last_handshake)
+		if (can_move_node(old, now, &w->nodes[i]))
 			(void)route_prefix_via_wg_interface(w, now, ip_host_net(&at), NULL);
 	}
 	for (size_t i = 0; i < old->state.n_peers; i++)

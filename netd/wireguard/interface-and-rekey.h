@@ -12,8 +12,9 @@
  * time.  So traffic keeps flowing while netd is down, and the next netd adopts everything.
  *
  * To rotate the key, a second interface is created and both keys are advertised.  Traffic to each
- * node moves to the new interface as soon as a handshake on it succeeds.  The old interface is
- * deleted once all nodes have moved and it has received nothing for QUIET_S.
+ * node moves to the new interface as soon as a handshake on it succeeds, unless that would take it
+ * from the node's new key back to its old one.  The old interface is deleted once all nodes have
+ * moved and it has received nothing for QUIET_S.
  *
  * While the interface is missing, a blackhole route and the rules of netd/plane/vxlan-filter.c keep
  * packets from leaking to the underlay.

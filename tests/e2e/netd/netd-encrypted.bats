@@ -181,6 +181,72 @@ told() { netd_log "$1" | grep -q "$2"; }
 	pair_says a b
 }
 
+# The sessions between two rotating hosts, named after a's key and b's key, as the UDP ports of a and b.
+declare -gA SESSION_PORTS=([old_new]='51840 51841' [new_old]='51841 51840' [new_new]='51841 51841')
+
+# sessions_block: drop the packets of these sessions on host a, and count what a sends and receives
+sessions_block() {
+	local name mine theirs
+	on_host a nft 'add table inet shut; add chain inet shut in { type filter hook prerouting priority -400; };
+		add chain inet shut out { type filter hook postrouting priority 400; }'
+	for name in "${!SESSION_PORTS[@]}"; do
+		read -r mine theirs <<<"${SESSION_PORTS[$name]}"
+		# Message type 4 is data, and a keepalive has a UDP length of 40.
+		on_host a nft -f - <<-EOF
+			table inet shut {
+				counter ${name}_tried { }
+				counter ${name}_answered { }
+				counter ${name}_up { }
+				counter ${name}_used { }
+				chain $name { drop; }
+			}
+			add rule inet shut in udp sport $theirs udp dport $mine counter name ${name}_answered jump $name
+			add rule inet shut in udp sport $theirs udp dport $mine @th,64,8 4 counter name ${name}_up
+			add rule inet shut out udp sport $mine udp dport $theirs counter name ${name}_tried
+			add rule inet shut out udp sport $mine udp dport $theirs @th,64,8 4 counter name ${name}_up
+			add rule inet shut out udp sport $mine udp dport $theirs @th,64,8 4 udp length > 40 counter name ${name}_used
+		EOF
+	done
+}
+session_allow() { on_host a nft flush chain inet shut "$1"; }
+session_is() { on_host a nft list counter inet shut "$1_$2" | grep -q 'packets [1-9]'; }
+has_moved() { [[ -n $(on_host "$1" ip -6 route show dev heddle-wg1 proto 104) ]]; }
+new_mtu_is_repaired() { on_host a ip -j link show heddle-wg1 | jq_true '.[0].mtu > 1280' >/dev/null; }
+
+@test "when both hosts rotate, packets do not go back to a key that the peer is about to delete" {
+	cluster_start a b
+	secret_everywhere a b
+	pair_says a b
+	sessions_block
+	ping_start a c1 "$(address b c1 4)"
+	key_is_old a heddle-wg0 1
+	wait_for session_is new_old answered
+	key_is_old b heddle-wg0 1
+	wait_for session_is old_new tried
+
+	# Both directions move to b's new key.  The pauses keep b from deleting the old one yet.
+	netd_signal a STOP
+	session_allow old_new
+	wait_for has_moved b
+	netd_signal b STOP
+	netd_signal a CONT
+	wait_for session_is old_new used
+
+	# a's new key completes its first handshake, with b's idle old key.  The repair shows that netd has looked since.
+	session_allow new_old
+	wait_for session_is new_old up
+	on_host a ip link set heddle-wg1 mtu 1280
+	wait_for new_mtu_is_repaired
+	netd_answers a
+
+	# This is b's next step if it read its counters before that handshake.
+	on_host b ip link delete heddle-wg0
+	netd_signal b CONT
+	session_allow new_new
+	wait_for 60 tunnels_are a heddle-wg1
+	ping_loses_none
+}
+
 is_traced() { grep -qs '^TracerPid:[[:space:]]*[1-9]' "/proc/${NETD_PIDS[$1]}/status"; }
 has_failed() { netd_counted "$1" heddle_netd_encrypted_failures_total 1; }
 

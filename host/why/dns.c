@@ -484,6 +484,20 @@ static bool explain_etc_hosts_shadowing(struct why *w)
 	return false;
 }
 
+/* A container that started after the inventory was read is known only by the name in the query. */
+static const struct inventory_item *find_server_container(const struct why *w)
+{
+	const struct inventory_item *c = inventory_get_container(w, w->server.name);
+	const char *shared;
+
+	if (c || !w->server.is_container)
+		return c;
+	c = find_target_container(w);
+	shared = inventory_find_shared_network(why_get_client_container(w), c);
+
+	return shared && inventory_has_name_on_network(c, shared, w->host) ? c : NULL;
+}
+
 bool diagnose_shadowed_name(struct why *w)
 {
 	const struct inventory_item *c;
@@ -492,14 +506,9 @@ bool diagnose_shadowed_name(struct why *w)
 		return explain_etc_hosts_shadowing(w);
 	if (!w->from_dns || !w->client.is_container || w->is_service || strchr(w->host, '.'))
 		return false;
-	if (w->server.netns >= 0) {
-		if (w->listens && w->end == WHY_FAULT)
-			return false;
-		/* A container that started after the inventory was read is not known by its address. */
-		c = inventory_get_container(w, w->server.name) ?: find_target_container(w);
-
-		return diagnose_container_restart_loop(w, c);
-	}
+	if (w->server.netns >= 0)
+		return (!w->listens || w->end != WHY_FAULT) &&
+		       diagnose_container_restart_loop(w, find_server_container(w));
 	c = find_target_container(w);
 
 	return (c && c != inventory_get_container_by_ip(w, &w->ip) &&

@@ -10,7 +10,7 @@
 #	    db     back           port 5432, alias postgres; back is internal
 #	  Podman
 #	    mon    front          -p 9090:80
-#	  a web server on port 7000; a name server at 127.0.0.53, for which *.example.com is b
+#	  a web server on port 7000; a name server at 127.0.0.53, for which *.example.com is b and nas is a
 #
 # A fault is a function fault_NAME.  It breaks something, registers the reverse with `undo`, and checks the diagnosis with `says`.
 # If the fix is a command, `run_fix` runs it, and `works` verifies connectivity with a real request.  Containers from `start` are
@@ -43,8 +43,8 @@ if pid := os.fork():
 for _ in range(100000):
     query, client = s.recvfrom(512)
     question = query[12 : query.index(0, 12) + 5]
-    known = question[:-4].endswith(b"\7example\3com\0")
-    record = b"\xc0\x0c\0\1\0\1\0\0\0\0\0\4" + bytes([10, 99, 0, 2]) if known and question[-4:-2] == b"\0\1" else b""
+    known = 1 if question[:-4] == b"\3nas\0" else 2 if question[:-4].endswith(b"\7example\3com\0") else 0
+    record = b"\xc0\x0c\0\1\0\1\0\0\0\0\0\4" + bytes([10, 99, 0, known]) if known and question[-4:-2] == b"\0\1" else b""
     s.sendto(query[:2] + bytes([0x81, 0x80 if known else 0x83, 0, 1, 0, bool(record), 0, 0, 0, 0]) + question + record, client)
 ' >/dev/null 2>&1 3>&- 4>&-
 }

@@ -308,6 +308,29 @@ fault_restart_during_question() {
 	[[ -e $dir/runs && $answer == *'keeps restarting'*'docker logs late-crash-1' ]]
 }
 
+# A container that keeps restarting on another network has the name in the question, but the name does not resolve to it.
+fault_restarting_namesake() {
+	local dir=$BATS_TEST_TMPDIR/namesake
+	project other '{name: back, external: true}' \
+		"nas: {<<: *web, command: sh -c 'mkdir /1 || mkdir /2 || sleep 1000; exit 1', restart: always, networks: {default: {aliases: [fresh]}}}"
+	wait_for has_restarted_twice other-nas-1
+	fails shop-proxy-1 nas:7009
+	says 1 'proxy nas:7009' 'no program of this host listens there'
+
+	# This Podman starts the real target, after heddle why has asked Docker.
+	mkdir "$dir"
+	cat >"$dir/podman" <<-END
+		#!/bin/sh
+		! mkdir '$dir/once' 2>/dev/null || docker run --detach --name fresh --network front bb sleep 1000 >/dev/null
+		PATH=\${PATH#*:} exec podman "\$@"
+	END
+	chmod +x "$dir/podman"
+	undo 'docker rm --force fresh'
+	answer=$(sh_a "PATH='$dir':\$PATH heddle why proxy fresh:80") || :
+	echo "$answer"
+	[[ $answer == *'no program of 10.7.1.'*' listens'* ]]
+}
+
 fault_ipv6_only_listener() {
 	project dev "$FRONT" "vite: {<<: *web, command: 'httpd -f -p [::1]:80 -h /etc', sysctls: [net.ipv6.conf.lo.disable_ipv6=0]}"
 	fails shop-proxy-1 vite:80
@@ -330,5 +353,5 @@ fault_ipv6_only_listener() {
 
 @test "questions about programs and ports" {
 	try_faults expose_only random_host_port host_mode_ports udp_only not_listening_yet crash_loop restart_during_question \
-		ipv6_only_listener
+		restarting_namesake ipv6_only_listener
 }

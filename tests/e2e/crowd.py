@@ -182,9 +182,12 @@ class Crowd:
             await task.listen(netns, int(port), self.read_by)
 
     async def end(self, name):
-        for each in [t for t in self.tasks if t.startswith(name)]:
+        def is_named(each):
+            return each.startswith(name) if name.endswith("/") else each == name
+
+        for each in [t for t in self.tasks if is_named(t)]:
             self.tasks.pop(each).end()
-        for each in [c for c in self.clients if c.startswith(name)]:
+        for each in [c for c in self.clients if is_named(c)]:
             for client in self.clients.pop(each):
                 client.cancel()
             self.answered.pop(each, None)

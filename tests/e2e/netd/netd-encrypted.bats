@@ -293,11 +293,12 @@ key_is_new() { on_host "$1" ip -j link show "$2" | jq_true '.[0].ifalias | split
 	on_host a ip -6 route flush dev heddle-wg0
 	on_host a ip link set heddle-wg0 mtu 1280
 	pair_says a b
-	wait_for tunnel_mtu_is a "$(on_host b cat /sys/class/net/heddle-wg0/mtu)"
+	wait_for tunnel_mtu_is a "$(tunnel_mtu b)"
 	[[ $(tunnel_key a) == "$key" ]]
 }
 tunnel_key() { on_host "$1" ip -j link show heddle-wg0 | jq -r '.[0].ifalias'; }
-tunnel_mtu_is() { [[ $(on_host "$1" cat /sys/class/net/heddle-wg0/mtu) == "$2" ]]; }
+tunnel_mtu() { on_host "$1" ip -j link show heddle-wg0 | jq '.[0].mtu'; }
+tunnel_mtu_is() { [[ $(tunnel_mtu "$1") == "${2:?}" ]]; }
 
 mtu_is() { [[ $(inspect "$1" secret | jq .mtu) == "$2" ]]; }
 

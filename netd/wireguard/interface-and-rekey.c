@@ -375,11 +375,16 @@ static bool is_old_wg_key_in_use(const struct wireguard *w, const struct wg_inte
 	static struct log_ratelimit pace;
 
 	for (size_t i = 0; i < w->n_nodes; i++) {
+		const struct ip_addr inside = tunnel_address_of_node(&w->nodes[i].id);
+		const struct wg_peer *on_old = wg_find_active_peer(&old->state, &w->nodes[i]);
 		char at[IP_STRLEN];
 
+		/* The session of a copied key belongs to the node that holds the key. */
+		if (w->nodes[i].copies && on_old && !wg_peer_allows_ip(on_old, &inside))
+			continue;
 		if ((wg_has_session(wg_find_active_peer(&now->state, &w->nodes[i])) &&
 		     can_move_node(old, now, &w->nodes[i])) ||
-		    !wg_has_session(wg_find_active_peer(&old->state, &w->nodes[i])))
+		    !wg_has_session(on_old))
 			continue;
 		/* By now, a node that is down would have no session on the old one either. */
 		if (time(NULL) - now->created_at > WG_SESSION_S)

@@ -247,6 +247,32 @@ new_mtu_is_repaired() { on_host a ip -j link show heddle-wg1 | jq_true '.[0].mtu
 	ping_loses_none
 }
 
+# key_copy HOST OTHER: give OTHER the private key of HOST
+key_copy() {
+	local socket=/run/wireguard/heddle-wg0.sock key
+	if on_host "$1" test -S $socket; then
+		key=$(printf 'get=1\n\n' | on_host "$1" socat -t 5 - UNIX-CONNECT:$socket | grep ^private_key)
+		printf 'set=1\n%s\n\n' "$key" | on_host "$2" socat -t 5 - UNIX-CONNECT:$socket | grep -x errno=0
+	else
+		on_host "$1" wg show heddle-wg0 private-key | on_host "$2" wg set heddle-wg0 private-key /dev/stdin
+	fi
+}
+
+@test "a node that advertises another node's key does not hold up a rotation" {
+	cluster_start a b c
+	secret_everywhere a b c
+	pair_says a b
+	wait_for peers_are a 2
+	# Only b completes handshakes with the key.
+	on_host c nft 'add table inet shut; add chain inet shut out { type filter hook postrouting priority 400; };
+		add rule inet shut out udp sport 51840 drop'
+	key_copy b c
+	wait_for peers_are a 1
+	key_is_old a heddle-wg0 1
+	wait_for 40 tunnels_are a heddle-wg1
+	pair_says a b
+}
+
 is_traced() { grep -qs '^TracerPid:[[:space:]]*[1-9]' "/proc/${NETD_PIDS[$1]}/status"; }
 has_failed() { netd_counted "$1" heddle_netd_encrypted_failures_total 1; }
 

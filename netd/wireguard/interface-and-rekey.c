@@ -59,7 +59,7 @@ struct wireguard {
 	size_t n_nodes;
 	bool complete;
 	uint64_t old_received; /* bytes received on the old interface */
-	int64_t old_since;     /* when that count last changed, by clock_ms() */
+	int64_t old_since;     /* when it last received or was needed, by clock_ms() */
 	ev_timer timer;
 	uint32_t peers, silent; /* nodes, and those without a session */
 	uint64_t key_changes, failures;
@@ -414,11 +414,12 @@ static void continue_key_rotation(struct wireguard *w, struct wg_interface *old)
 	}
 	for (size_t i = 0; i < old->state.n_peers; i++)
 		received += old->state.peers[i].received;
-	if (received != w->old_received || !w->old_since) {
+	/* If both nodes rotate, @old may only send.  Its queue needs time to drain as well. */
+	if (is_old_wg_key_in_use(w, old, now) || received != w->old_received || !w->old_since) {
 		w->old_received = received;
 		w->old_since = clock_ms();
 	}
-	if (is_old_wg_key_in_use(w, old, now) || clock_ms() - w->old_since < QUIET_S * 1000)
+	if (clock_ms() - w->old_since < QUIET_S * 1000)
 		return;
 
 	if (route_prefix_via_wg_interface(w, now, tunnel_direct_prefix(), &e) < 0) {

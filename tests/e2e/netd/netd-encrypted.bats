@@ -247,6 +247,40 @@ new_mtu_is_repaired() { on_host a ip -j link show heddle-wg1 | jq_true '.[0].mtu
 	ping_loses_none
 }
 
+replies_exceed() { (($(grep -c icmp_seq= "$BATS_TEST_TMPDIR/ping") > $1)); }
+has_moved_or_finished() { has_moved "$1" || tunnels_are "$1" heddle-wg1; }
+
+@test "an old interface that only sends is not deleted in the step that moves its traffic" {
+	cluster_start a b
+	secret_everywhere a b
+	pair_says a b
+	sessions_block
+	key_is_old a heddle-wg0 1
+	key_is_old b heddle-wg0 1
+	wait_for session_is old_new tried
+	wait_for session_is new_old answered
+	wait_for session_is new_new tried
+
+	# Each host sends from its old key to the other's new key, for longer than the quiet period.
+	netd_signal a STOP
+	netd_signal b STOP
+	session_allow old_new
+	session_allow new_old
+	wait_for session_is old_new up
+	wait_for session_is new_old up
+	pair_says a b
+	netd_signal a CONT
+	netd_signal b CONT
+	ping_start a c1 "$(address b c1 4)"
+	wait_for 60 replies_exceed 700
+
+	session_allow new_new
+	wait_for has_moved_or_finished a
+	tunnels_are a 'heddle-wg0 heddle-wg1'
+	wait_for 60 tunnels_are a heddle-wg1
+	ping_loses_none
+}
+
 # key_copy HOST OTHER: give OTHER the private key of HOST
 key_copy() {
 	local socket=/run/wireguard/heddle-wg0.sock key

@@ -87,15 +87,15 @@ event_ipv6() {
 }
 event_flush() { on_host "$1" nft flush ruleset; }
 event_no_rule() { [[ -n $VIP ]] && on_host "$1" sh -c 'ip -6 rule del table 1045104; ip rule del table 1045104' 2>/dev/null; }
-# on_bridges HOST COMMAND: run it for each of heddle's bridges, named in $dev.  Fails if there is none.  /sys shows another namespace.
+# on_bridges HOST COMMAND…: run it with the name of each of heddle's bridges; fails if there is none.  /sys shows another namespace.
 on_bridges() {
 	local dev bridges
 	bridges=$(on_host "$1" ip -j link show type bridge | jq -r '.[].ifname // empty | select(startswith("hb-"))')
 	[[ -n $bridges ]] || return
-	for dev in $bridges; do on_host "$1" env "dev=$dev" sh -c "$2" || :; done
+	for dev in $bridges; do on_host "$@" "$dev" || :; done
 }
-event_no_route() { on_bridges "$1" 'ip route flush dev $dev; ip -6 route flush dev $dev'; }
-event_no_address() { on_bridges "$1" 'ip address flush dev $dev'; }
+event_no_route() { on_bridges "$1" ip route flush dev && on_bridges "$1" ip -6 route flush dev; }
+event_no_address() { on_bridges "$1" ip address flush dev; }
 event_no_device() { [[ -n $VIP ]] && on_host "$1" ip link delete "$MESH" 2>/dev/null; }
 event_netd_restart() { netd_kill "$1" && netd_start "$1"; }
 # Something else happens to another host meanwhile.

@@ -57,7 +57,8 @@ teardown() {
 
 # What a kubelet asks.
 cri() { "$SUITE_TOP/tests/e2e/cri.py" "/proc/$SUITE_HOST/root/run/containerd/containerd.sock" "$@"; }
-has_network() { cri status 2>/dev/null | jq -e --arg name "$1" 'any(.networks[]; . == $name)' >/dev/null; }
+# "input" fails if containerd does not respond; jq 1.6 treats an empty stdin as true.
+has_network() { cri status 2>/dev/null | jq -en --arg name "$1" 'input | any(.networks[]; . == $name)' >/dev/null; }
 containerd_pid() { on_host pgrep --exact containerd; }
 containerd_is_gone() { ! containerd_pid; }
 pod_pid() { on_host ctr -n k8s.io task ls | awk -v id="$1" '$1 == id { print $2 }'; }
@@ -119,7 +120,7 @@ from_pod() { on_host nsenter --target "$(pod_pid "$1")" --net -- "${@:2}"; }
 # containerd from 2.0.1 calls STATUS each time that a kubelet asks.  Earlier ones do not, so it is called here, too.
 ready() {
 	# shellcheck disable=SC2016 # for that shell
-	cri status | jq -e .ready &&
+	cri status | jq -en input.ready &&
 		on_host sh -ec 'cd /usr/lib/heddle/cni 2>/dev/null || cd /usr/lib/cni
 			jq "{name, cniVersion: \"1.1.0\"} + .plugins[0]" /etc/cni/net.d/*few.conflist |
 			CNI_COMMAND=STATUS CNI_PATH=$PWD ./overlay'
@@ -139,7 +140,7 @@ note_callers() {
 @test "pods reach each other in both families, outside reaches their ports, and nothing is left" {
 	local one two ip6
 	shows reach names publish ipv6 clean-up
-	cri status | jq -e '.plugins | index("bridge") != null'
+	cri status | jq -en 'input | .plugins | index("bridge") != null'
 	one=$(cri run one 8080:80)
 	two=$(cri run two)
 	serve "$(pod_pid "$one")" 80 one

@@ -169,7 +169,7 @@ back() {
 	container_new b other
 	heddle b attach --network web other >/dev/null
 	ip=$(address b other 4)
-	find_fix() { heddle b doctor --json | jq -er --arg like "$1" '[.[].mend | select(test($like))] | first // empty'; }
+	find_fix() { heddle b doctor --json | jq_true -r --arg like "$1" '[.[].mend | select(test($like))] | first // empty'; }
 
 	driver_end b
 	docker b network rm heddle-web >/dev/null

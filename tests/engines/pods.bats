@@ -80,17 +80,17 @@ pods_network() {
 	cri_start c0 bridge port=8081:81
 	cri_remove c0 # what stays for good: a bridge, our tables
 	before=$(attachments)
-	cri status | jq -en 'input | (.plugins | sort) == ["bridge", "loopback"]'
+	cri status | jq_true '(.plugins | sort) == ["bridge", "loopback"]'
 	cri_start c1 bridge port=8080:80 port=kubernetes.io/ingress-bandwidth=8M
 	cri_start c2 bridge
 	DRIVER=cri
 	pid=$(cri_pid c1)
 	[[ $(cri ip "$(<"$STATE/c1.pod")") == "$(address c1 4)" ]]
-	inside c1 ip -json link show dev lo | jq -en 'input | .[0].flags | index("UP")'
+	inside c1 ip -json link show dev lo | jq_true '.[0].flags | index("UP")'
 	pings c2 "$(address c1 6)"
 	serve_caller 4 "$pid"
 	[[ $(on_outside nc -w "$PATIENCE" "$HOST_IP" 8080 </dev/null) == "$OUTSIDE_IP" ]]
-	on_host tc -json qdisc show | jq -en 'input | any(.[]; .kind == "tbf" and .options.rate == 1000000)'
+	on_host tc -json qdisc show | jq_true 'any(.[]; .kind == "tbf" and .options.rate == 1000000)'
 	cri_remove c1
 	cri_remove c2
 	wait_until attachments_are "$before"

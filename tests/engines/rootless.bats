@@ -87,7 +87,7 @@ shed() { user podman network create --ipv6 --subnet 10.71.0.0/24 --subnet fd00:7
 	shed
 	start one
 	# In the user's namespace, where the other end of the container's interface is.
-	user podman unshare --rootless-netns ip -json link | jq -en 'input | any(.[]; .ifname | startswith("hv"))'
+	user podman unshare --rootless-netns ip -json link | jq_true 'any(.[]; .ifname | startswith("hv"))'
 	user podman unshare --rootless-netns nft list tables | grep -qx 'table inet heddle'
 }
 

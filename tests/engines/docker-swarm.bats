@@ -169,6 +169,7 @@ back() {
 	container_new b other
 	heddle b attach --network web other >/dev/null
 	ip=$(address b other 4)
+	# shellcheck disable=SC2016 # for jq
 	find_fix() { heddle b doctor --json | jq_true -r --arg like "$1" '[.[].mend | select(test($like))] | first // empty'; }
 
 	driver_end b

@@ -10,6 +10,7 @@
 # tests/e2e/engines/docker.bats tests the driver in more depth, with this Debian's Docker.
 
 bats_require_minimum_version 1.5.0
+load ../e2e/common
 load suite
 export ENGINE=docker
 
@@ -184,8 +185,8 @@ start() { docker run --detach --name "$1" --network "${@:2}" bb; }
 	docker network prune --force
 	create --ipv6 --subnet 10.33.0.0/24 --subnet fd00:33::/64 six
 	start one six -p 8080:80 -p '[::1]:8081:80' # a port at ::1 keeps it on docker_gwbridge
-	run ! docker exec one busybox ping -q -c 1 -W 1 2001:db8::2
-	fix=$(on_host heddle doctor --json | jq -re '.[] | select(.check == "docker-ipv6") | .mend')
+	unanswered on_host nsenter --target "$(pid_of one)" --net ping -q -c 1 -W 1 2001:db8::2
+	fix=$(on_host heddle doctor --json | jq_true -r '.[] | select(.check == "docker-ipv6") | .mend')
 	docker stop --time 0 one
 	on_host sh -c "$fix"
 	docker start one

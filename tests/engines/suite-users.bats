@@ -9,6 +9,7 @@
 # tests/e2e/engines/heddle-users.bats tests what users may not do.
 
 bats_require_minimum_version 1.5.0
+load ../e2e/common
 load suite
 load alice
 
@@ -137,7 +138,7 @@ sees() { [[ $("${@:2}" </dev/null 2>/dev/null) == $1 ]]; }
 	[[ $(ask outside "$(get one GlobalIPv6Address lan)" 80) == *2001:*db8*:*2]* ]]
 	[[ -n $(ask two "$(get one IPAddress lan)" 80) ]]
 	on_host nsenter --target "$(pid_of one)" --net ip address add 203.0.113.99/24 dev eth0
-	run ! on_host nsenter --target "$(pid_of one)" --net ping -c 2 -W 1 -I 203.0.113.99 203.0.113.2
+	unanswered on_host nsenter --target "$(pid_of one)" --net ping -c 2 -W 1 -I 203.0.113.99 203.0.113.2
 	alice_podman rm --all --force --time 0
 	alice_podman network rm lan
 	on_host heddle network rm lan
@@ -160,7 +161,7 @@ sees() { [[ $("${@:2}" </dev/null 2>/dev/null) == $1 ]]; }
 	[[ $(ask outside "$(get one IPAddress lan)" 80) == *cb00:7102* ]] # 203.0.113.2
 	[[ $(on_host ip -netns outside neigh show "$(get one IPAddress lan)") == *"$(get one MacAddress lan)"* ]]
 	on_host nsenter --target "$(pid_of one)" --net ip address add 203.0.113.99/24 dev eth0
-	run ! on_host nsenter --target "$(pid_of one)" --net ping -c 2 -W 1 -I 203.0.113.99 203.0.113.2
+	unanswered on_host nsenter --target "$(pid_of one)" --net ping -c 2 -W 1 -I 203.0.113.99 203.0.113.2
 	alice_podman rm --all --force --time 0
 	alice_podman network rm lan
 	on_host heddle network rm lan
@@ -182,7 +183,7 @@ sees() { [[ $("${@:2}" </dev/null 2>/dev/null) == $1 ]]; }
 	[[ $(ask two one 80) == one ]]
 	[[ $(on_host ip netns exec root socat -u -T30 "TCP4:$(get one IPAddress span):80" STDOUT) == one ]]
 	on_host nsenter --target "$(pid_of two)" --net ip address add 10.93.0.99/24 dev eth0
-	run ! on_host nsenter --target "$(pid_of two)" --net ping -c 2 -W 1 -I 10.93.0.99 "$(get one IPAddress span)"
+	unanswered on_host nsenter --target "$(pid_of two)" --net ping -c 2 -W 1 -I 10.93.0.99 "$(get one IPAddress span)"
 	alice_podman rm --all --force --time 0
 	on_host heddle detach root
 	on_host ip netns del root

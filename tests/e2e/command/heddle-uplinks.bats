@@ -67,7 +67,7 @@ all_answer() {
 	# The kernel now accepts packets with this source from the bridge.
 	in_ns host nft 'table ip seen { chain input { type filter hook input priority 0; iifname "hb-*" ip saddr 198.51.1.10 counter; }; }'
 	in_ns web ip address add 198.51.1.10/32 dev lo
-	! in_ns web ping -c 1 -W 0.3 -I 198.51.1.10 10.61.0.1 >/dev/null || fail "a container pretends to be the host"
+	unanswered in_ns web ping -c 1 -W 0.3 -I 198.51.1.10 10.61.0.1 || fail "a container pretends to be the host"
 	in_ns host nft list table ip seen | grep 'packets 0 '
 }
 

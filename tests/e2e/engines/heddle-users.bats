@@ -600,10 +600,10 @@ is_free() { [[ -z $(on_host ss -Hltn 'sport = 8080') ]]; }
 	as_root_of_one() { as alice podman unshare nsenter --net="/proc/$(pid_of one)/ns/net" "$@"; }
 	as_root_of_one ping -c 1 -W 10 10.90.0.1
 	as_root_of_one ip address add 10.90.0.99/24 dev eth0
-	run ! as_root_of_one ping -c 2 -W 1 -I 10.90.0.99 10.90.0.1
+	unanswered as_root_of_one ping -c 2 -W 1 -I 10.90.0.99 10.90.0.1
 	as_root_of_one ping -c 1 -W 10 10.90.0.1
 	as_root_of_one ip link set eth0 address 02:11:22:33:44:55
-	run ! as_root_of_one ping -c 2 -W 1 10.90.0.1
+	unanswered as_root_of_one ping -c 2 -W 1 10.90.0.1
 }
 
 @test "anti-spoofing: still enforced after root's repair" {
@@ -613,7 +613,7 @@ is_free() { [[ -z $(on_host ss -Hltn 'sport = 8080') ]]; }
 	host_heddle repair
 	inside one ping -c 1 -W 10 10.90.0.1
 	inside one ip address add 10.90.0.99/24 dev eth0
-	run ! inside one ping -c 2 -W 1 -I 10.90.0.99 10.90.0.1
+	unanswered inside one ping -c 2 -W 1 -I 10.90.0.99 10.90.0.1
 }
 
 # plugins/macvlan.bats tests the other forbidden frames.
@@ -633,11 +633,11 @@ is_free() { [[ -z $(on_host ss -Hltn 'sport = 8080') ]]; }
 	[[ $(as_root_of_one ip -details link show eth0) != *macvlan* ]]
 	as_root_of_one ip address add 192.168.77.99/24 dev eth0
 	as_root_of_one ip address add fd00:77::99/64 dev eth0 nodad
-	run ! as_root_of_one ping -c 2 -W 1 -I 192.168.77.99 192.168.77.9
-	run ! as_root_of_one ping -c 2 -W 1 -I fd00:77::99 fd00:77::9
+	unanswered as_root_of_one ping -c 2 -W 1 -I 192.168.77.99 192.168.77.9
+	unanswered as_root_of_one ping -c 2 -W 1 -I fd00:77::99 fd00:77::9
 	as_root_of_one ping -c 1 -W 10 192.168.77.9
 	as_root_of_one ip link set eth0 address 02:11:22:33:44:55
-	run ! as_root_of_one ping -c 2 -W 1 192.168.77.9
+	unanswered as_root_of_one ping -c 2 -W 1 192.168.77.9
 	run ! host_heddle check one.alice.users
 	kill -KILL "$own"
 	PIDS=

@@ -185,7 +185,7 @@ while True: print("from", s.recv(100).decode(), flush=True)' >"$1" 3>&- 4>&- &
 	host_heddle network connect other one.alice.users
 	inside alice "$one" ping -c 1 -W 10 10.91.0.1
 	inside alice "$one" ip address add 10.91.0.99/24 dev eth1
-	run ! inside alice "$one" ping -c 2 -W 1 -I 10.91.0.99 10.91.0.1
+	unanswered inside alice "$one" ping -c 2 -W 1 -I 10.91.0.99 10.91.0.1
 	host_heddle network create -d macvlan -o parent=lan0 -o macvlan_mode=passthru --subnet 192.168.77.0/24 lan
 	run host_heddle network connect lan one.alice.users
 	[[ $status -ne 0 && $output == *passthru* ]]

@@ -46,7 +46,7 @@ see_each_other() {
 }
 
 # cannot HOST CONTAINER ADDRESS
-cannot() { ! in_container "$1" "$2" ping -q -c 1 -W 2 "$3" >/dev/null; }
+cannot() { unanswered in_container "$1" "$2" ping -q -c 1 -W 2 "$3"; }
 
 two_hosts() {
 	cluster_start a b

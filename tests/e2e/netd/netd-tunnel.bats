@@ -78,7 +78,7 @@ router_move() {
 host_move() { on_host "$1" sh -c "ip -4 address flush dev eth0; ip address add $2/24 dev eth0"; }
 
 # netd_lost HOST OTHER: it does not answer any more
-netd_lost() { ! on_host "$1" ping -q -c 1 -W 1 "$(inside "$2")" >/dev/null; }
+netd_lost() { unanswered on_host "$1" ping -q -c 1 -W 1 "$(inside "$2")"; }
 
 # all_ping: containers of all hosts reach each other over the current paths
 all_ping() {

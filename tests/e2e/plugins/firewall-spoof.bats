@@ -69,7 +69,7 @@ assert_forged_are() {
 	in_ns c2 ip neigh flush all
 	see c2 c1
 	in_ns c1 ip addr add 10.74.1.77/24 dev eth0
-	! in_ns c1 ping -n -c1 -W0.3 -I 10.74.1.77 "$(ip4 c2)" >/dev/null || fail "another address is let through"
+	unanswered in_ns c1 ping -n -c1 -W0.3 -I 10.74.1.77 "$(ip4 c2)" || fail "another address is let through"
 }
 
 @test "spoofchk: DEL cleans up with and without a result, even after another plugin has changed the MAC" {

@@ -31,9 +31,8 @@ teardown() { lab_teardown; }
 	local before
 	before=$(in_ns host nft list tables)
 	background c2 socat TCP-LISTEN:80,fork /dev/null
-	wait_for 30 listens
+	wait_for_server tcp 80 in_ns c2
 	heddle why c1 "$(in_ns c2 ip -j -4 address show eth0 | jq -r '.[0].addr_info[0].local'):80"
 	[[ $out$errout == *"tables with an owner (Linux 5.13)"* ]] || fail "why said: $out$errout"
 	[[ $(in_ns host nft list tables) == "$before" ]]
 }
-listens() { [[ -n $(in_ns c2 ss -Hltn 'sport = 80') ]]; }

@@ -10,7 +10,6 @@ load ../e2e/netd/services
 setup() { lab_setup; }
 teardown() { lab_teardown; }
 
-listens() { [[ -n $(in_ns c1 ss -Hlun 'sport = 9') ]]; }
 received() { grep -q "$1" "$BATS_TEST_TMPDIR/received"; }
 dropped() { in_ns a nft list chain inet heddle_overlay "$1" | grep -oP 'packets \K[1-9]\d*'; }
 logged() { grep -qF "$2" "$BATS_TEST_TMPDIR/plane-$1/log"; }
@@ -31,7 +30,7 @@ inject() {
 	in_ns a ip link set dev guest0 up
 	in_ns guest ip link set dev eth0 up
 	background c1 socat -u UDP4-RECV:9 "OPEN:$BATS_TEST_TMPDIR/received,creat,append"
-	wait_for 30 listens
+	wait_for_server udp 9 in_ns c1
 	a_mac=$(link_json a eth0 .address)
 
 	inject wire w0 "$a_mac" 10.99.0.254 stranger

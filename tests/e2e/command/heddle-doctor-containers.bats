@@ -38,7 +38,6 @@ finds() {
 }
 finds_nothing() { doctor && assert_json 'length == 0'; }
 assert_fixed() { on_host sh -ec "$(jq -r '.[0].mend' <<<"$out")" >/dev/null && finds_nothing; }
-listens() { [[ -n $(in_ns c1 ss -Hltn "sport = 80") ]]; }
 packets_of() { in_ns "$1" nft -j list counter inet count seen | jq '.nftables[].counter.packets // empty'; }
 
 @test "the probe of a published port reaches neither the container nor the LAN, and leaves nothing" {
@@ -63,7 +62,7 @@ packets_of() { in_ns "$1" nft -j list counter inet count seen | jq '.nftables[].
 	finds port-path error 'port 8080 is published for c1, but another DNAT rule comes first and sends its traffic to port 81 of 203.0.113.2: table other, chain early'
 	assert_fixed
 	background c1 socat TCP-LISTEN:80,fork,reuseaddr 'EXEC:echo c1'
-	wait_for 30 listens
+	wait_for_server tcp 80 in_ns c1
 	[[ $(in_ns outside socat -u TCP:203.0.113.1:8080 -) == c1 ]]
 	in_ns host nft 'table ip second { chain early { type nat hook prerouting priority -150; udp dport 5353 redirect to :54; }; }'
 	finds port-path error 'port 54 of'
@@ -84,7 +83,7 @@ packets_of() { in_ns "$1" nft -j list counter inet count seen | jq '.nftables[].
 @test "doctor reports a published port whose server listens only on loopback" {
 	in_ns c1 ip link set lo up
 	background c1 socat TCP-LISTEN:80,bind=127.0.0.1,fork,reuseaddr EXEC:cat
-	wait_for 30 listens
+	wait_for_server tcp 80 in_ns c1
 	finds port-path warning 'tcp port 8080 is published for c1, whose program listens on port 80 of its loopback interface only'
 	background c1 socat TCP-LISTEN:80,bind=10.1.0.2,fork,reuseaddr EXEC:cat
 	wait_for 30 eval '[[ $(in_ns c1 ss -Hltn src 10.1.0.2:80) ]]'

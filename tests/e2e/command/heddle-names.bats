@@ -269,7 +269,7 @@ traced() {
 	in_ns host sysctl -qw net.ipv4.ip_local_port_range='5300 5300' # no other port is free
 	background host busybox nc -l -p 5300
 	local stranger=$!
-	wait_for 30 is_listening
+	wait_for_server tcp 5300 in_ns host
 	refused 'port 5300: Address already in use' repair
 	[[ $(in_ns host nft list map inet heddle port4) == *8080*10.85.0.2* ]] || fail "the port should be open"
 	kill -KILL "$stranger"
@@ -277,5 +277,4 @@ traced() {
 	heddle_ok repair
 	answers <<<'web web A: NOERROR 10.85.0.2'
 }
-is_listening() { [[ -n $(in_ns host ss -Htln 'sport = 5300') ]]; }
-is_free() { ! is_listening; }
+is_free() { ! has_server tcp 5300 in_ns host; }

@@ -26,10 +26,9 @@ spawn() {
 	nsenter --target "${HOST_PIDS[$1]}" --mount --net -- ip netns exec "$2" setpriv --pdeathsig KILL "${@:3}" 3>&- &
 	NETD_PIDS["job $!"]=$!
 }
-listens() { [[ -n $(in_container "$1" "$2" ss -Hltn 'sport = :7') ]]; }
 serve() {
 	spawn "$1" "$2" "$ECHO" serve
-	wait_for listens "$1" "$2"
+	wait_for_server tcp 7 in_container "$1" "$2"
 }
 
 # filter_bridges 0|1: set br_netfilter on all hosts, if the kernel has it

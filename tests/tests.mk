@@ -49,8 +49,11 @@ test: deps-suite
 	@tests/engines/inside '$(SUITE)' '$(sort $(DEPS_TEST) $(DEPS_BROWSER) $(DEPS_FIREWALLD) git)' \
 		make --no-print-directory test OFFLINE=1 $(if $(ALL),ALL=1) SAN='$(SAN)' TESTS='$(TESTS)'
 else ifeq ($(ALL)$(REST)$(CHANGED)$(TESTS),)
+# The second probe has ip and nft, which a new system may lack for the first.
 test:
-	+@if tests/probe; then tier=first-tier; else tier=unprivileged; fi; $(MAKE) --no-print-directory test-$$tier
+	+@tier=unprivileged; \
+	if tests/probe; then $(MAKE) --no-print-directory deps-quick || exit; ! tests/probe || tier=first-tier; fi; \
+	$(MAKE) --no-print-directory test-$$tier
 else ifeq ($(if $(CHANGED),$(TESTS),some),)
 test:
 	@echo 'No test belongs to the files that differ from $(SINCE).'

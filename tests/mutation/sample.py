@@ -4,10 +4,11 @@
 
     tests/mutation/sample.py SEED
 
-A mutation removes one clause of a one-line `if`, or moves the boundary of a comparison by one.  Clauses that only check
-for a failed call are left out.  All mutations are compiled into a clone of HEAD in build/mutation, and mutant.h switches
-them on by the environment.  A first run with all of them off records which tests reach each one.  A mutant is killed if
-a test that passed in that run fails twice, at least once with only this mutant on.
+A mutation removes one clause of a one-line `if`, or moves the boundary of a comparison by one.  Clauses that assign, or
+that test `r`, errno or a value's sign, are left out: nearly all of them only pass on an error.  All mutations are
+compiled into a clone of HEAD in build/mutation, and mutant.h switches them on by the environment.  A first run with all of
+them off records which tests reach each one.  A mutant is killed if such a test fails twice, at least once with only this
+mutant on, and then passes with none.
 
 The result is a lower bound: a program that starts with an empty environment runs unmutated.
 """
@@ -15,7 +16,6 @@ import os
 import random
 import re
 import shutil
-import signal
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
@@ -24,6 +24,7 @@ from pathlib import Path
 
 DIRECTORIES = ("ipam", "plugins", "lib/firewall", "netd/networks")
 SAMPLE_SIZE = 25
+BATCH_SIZE = 8  # tests per run of bats, which cannot stop at the first failure
 ERROR_CHECK = re.compile(r"^!?r$|^r [<>=!]|\berrno\b|-E[A-Z]+| (<|>=) 0$| = ")
 BOUNDARIES = {"<": "<=", "<=": "<", ">": ">=", ">=": ">"}
 
@@ -97,45 +98,45 @@ def run_baseline(log: Path) -> None:
 
 
 def read_passed_tests(file: str) -> dict[int, str]:
-    """The tests that passed in the first run, by number.  A unit test program passes or fails as a whole."""
+    """The tests that passed in the first run, by number.  A unit test program counts as one test."""
     log = Path("build/logs", Path(file).name + ".tap")
-    text = log.read_text(errors="replace") if log.exists() else ""
-    if not file.endswith(".bats") and re.search(r"^not ok", text, re.M):
+    if not log.exists():
         return {}
+    text = log.read_text(errors="replace")
+    if not file.endswith(".bats"):
+        return {} if re.search(r"^not ok", text, re.M) else {0: ""}
     return {int(number): name for number, name in re.findall(r"^ok (\d+) (.*)$", text, re.M) if " # skip" not in name}
 
 
-def find_first_failure(file: str, names: list[str], enabled: list[Mutant]) -> str:
-    """The name of the first test that fails, or an empty string."""
+def find_failures(file: str, names: list[str], enabled: list[Mutant]) -> list[str]:
+    """Runs the named tests, and returns those that did not pass."""
     command = [file]
     if file.endswith(".bats"):
         pattern = "|".join(re.sub(r"[][(){}.*+?^$|\\]", r"\\\g<0>", name) for name in names)
         command = ["bats", "--tap", "--filter", f"^({pattern})$", file]
-    env = os.environ | {"MUTANTS": "".join(f",{m.number}," for m in enabled), "CMOCKA_MESSAGE_OUTPUT": "TAP", "LC_ALL": "C.UTF-8",
+    env = os.environ | {"MUTANTS": "".join(f",{m.number}," for m in enabled), "LC_ALL": "C.UTF-8",
                         "PATH": f"{Path.cwd()}/build/logs/bin:/usr/sbin:/usr/bin:/sbin:/bin"}
-    with subprocess.Popen(["timeout", "-s", "KILL", "900", "tests/apart", *command], env=env, stdin=subprocess.DEVNULL,
-                          stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, errors="replace", start_new_session=True) as process:
-        for text in process.stdout or ():
-            if failure := re.match(r"not ok \d+ (?!# SKIP)(.*)", text):
-                os.killpg(process.pid, signal.SIGKILL)
-                return failure[1]
-    return f"exit status {process.returncode}" if process.returncode else ""
+    result = subprocess.run(["timeout", "-k", "10", "900", "tests/apart", *command], env=env, stdin=subprocess.DEVNULL,
+                            capture_output=True, errors="replace", check=False)
+    passed = re.findall(r"^ok \d+ (.*)$", result.stdout, re.M)
+    return [name for name in names if name not in passed] if result.returncode else []
 
 
 def kill_mutants(file: str, sample: list[Mutant]) -> None:
-    """Runs the file with all live mutants on, and each failed test again with one at a time."""
-    tests = read_passed_tests(file)
-    for _ in sample:
-        live = [m for m in sample if not m.killed_by and file in m.reached_by]
-        names = [name for number, name in tests.items() if any({0, number} & m.reached_by[file] for m in live)]
-        failure = find_first_failure(file, names, live) if names else ""
-        if not failure:
-            return
-        for mutant in live:
-            if not mutant.killed_by and (name := find_first_failure(file, [failure] if failure in names else names, [mutant])):
-                mutant.killed_by = f"{file}: {name}"
-                print(f"{mutant.number} killed by {mutant.killed_by}", file=sys.stderr)
-        tests = {number: name for number, name in tests.items() if name != failure}
+    """Runs the file's tests with all live mutants on, and each failed test again with one at a time."""
+    numbers = {name: number for number, name in read_passed_tests(file).items()}
+
+    def find_live(names: list[str]) -> list[Mutant]:
+        return [m for m in sample if not m.killed_by and m.reached_by.get(file, set()) & {0, *map(numbers.get, names)}]
+
+    pending = list(numbers)
+    while pending := [name for name in pending if find_live([name])]:
+        batch, pending = pending[:BATCH_SIZE], pending[BATCH_SIZE:]
+        for name in find_failures(file, batch, find_live(batch)):
+            for mutant in find_live([name]):
+                if find_failures(file, [name], [mutant]) and not find_failures(file, [name], []):
+                    mutant.killed_by = f"{file} {name}".strip()
+                    print(f"{mutant.number} killed by {mutant.killed_by}", file=sys.stderr)
 
 
 def evaluate(sample: list[Mutant], log: Path) -> None:

@@ -268,12 +268,53 @@ guests_are_counted() {
 another_runs() { [[ $(names_pids "$1") =~ ^[0-9]+$ && $(names_pids "$1") != "$2" ]]; }
 
 @test "an ADD finds the running server after the lock file was deleted" {
-	on_host mount -t tmpfs none /run/cni
+	local keeper
 	join web
-	on_host rm /run/cni/heddle.lock
+	wait_for 30 names_started
+	keeper=$(names_pids names-keeper)
+	delete_lock_file
 	join db
 	ask <<<'web db A: NOERROR DB'
 	names_started || fail "servers: $(names_pids)"
+	[[ $(names_pids names-keeper) == "$keeper" ]] || fail "the first server was replaced"
+}
+
+# delete_lock_file: returns when the server has taken its locks in a new one, which it does before it answers
+delete_lock_file() {
+	on_host rm /run/cni/heddle.lock
+	wait_for 30 on_host test -e /run/cni/heddle.lock
+	ask <<<'web web A: NOERROR WEB'
+}
+
+@test "a server that is too slow to retake its deleted lock gives way to the one that an ADD has started" {
+	local server keeper
+	join web
+	wait_for 30 names_started
+	server=$(names_pids) keeper=$(names_pids names-keeper)
+	kill -STOP "$server"
+	on_host rm /run/cni/heddle.lock
+	join db
+	kill -CONT "$server"
+	wait_for 30 is_dead "$keeper"
+	ask <<-END
+		web db A: NOERROR DB
+		db web A tcp: NOERROR WEB
+	END
+	names_started || fail "servers: $(names_pids)"
+	named_verb CHECK db
+	assert_silent
+}
+
+@test "after the lock file was deleted, a server restarts while a forwarded query is pending" {
+	local server
+	name_servers 127.0.0.1=1:-1
+	join web
+	delete_lock_file
+	server=$(names_pids)
+	ask <<<'web web A ahead=1: NOERROR WEB'
+	kill -TERM "$server"
+	wait_for 30 is_dead "$server"
+	ask <<<'web web A: NOERROR WEB'
 }
 
 @test "the server's address is removed with the last container, even if the server has exited" {

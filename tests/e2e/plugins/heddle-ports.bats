@@ -189,7 +189,7 @@ is_near() { [[ -n $(near_of "$1" "$2") && -n $(in_ns "$1" ip -6 route show fe80:
 	read_only() {
 		capture feed "$1" env CNI_COMMAND=ADD CNI_PATH="$PLUGINS" CNI_CONTAINERID=c1 CNI_IFNAME=eth0 CNI_NETNS="$(netns_path c1)" \
 			nsenter --net="$(netns_path host)" unshare -m sh -c \
-			'mount -t tmpfs none /run/cni && mount --bind /proc/sys /proc/sys && mount -o remount,ro,bind /proc/sys && exec "$0"' \
+			'mount --mkdir -t tmpfs none /run/cni && mount --bind /proc/sys /proc/sys && mount -o remount,ro,bind /proc/sys && exec "$0"' \
 			"$PLUGINS/portmap"
 	}
 	local limits='.conditionsV4 = ["ip daddr 127.0.0.1"]'

@@ -216,27 +216,39 @@ static struct jnode find_interface_plugin(const struct jnode *plugins)
 	return jn_item(plugins, 0);
 }
 
-/* Copy gateways and ranges from @read. Return: whether both networks have the same subnets. */
-static bool merge_edited_subnets(struct network *net, const struct network *read)
+/* Replace the subnets of @net by those of @read.  One that stays keeps its auxiliary addresses. */
+static void merge_edited_subnets(struct network *net, const struct network *read)
 {
-	bool same = net->n_subnets == read->n_subnets;
+	const size_t n_before = net->n_subnets;
 
-	for (size_t i = 0; same && i < read->n_subnets; i++) {
-		const struct network_subnet *is = &read->subnets[i];
-		struct network_subnet *s = find_subnet(net, &is->subnet);
+	net->n_subnets = 0;
+	for (size_t i = 0; i < n_before; i++) {
+		struct network_subnet *s = &net->subnets[i];
 
-		same = s != NULL;
-		if (same && ip_is_set(&is->gateway))
-			s->gateway = is->gateway;
-		if (same && ip_is_set(&is->range.addr))
-			s->range = is->range;
-		if (same) {
-			s->first = is->first;
-			s->last = is->last;
-		}
+		if (find_subnet(read, &s->subnet) && !find_subnet(net, &s->subnet))
+			net->subnets[net->n_subnets++] = *s;
+		else
+			network_subnet_clear(s);
 	}
+	if (net->n_subnets != n_before || net->n_subnets != read->n_subnets) {
+		net->ipv4 = read->ipv4;
+		net->ipv6 = read->ipv6;
+	}
+	for (size_t i = 0; i < read->n_subnets; i++) {
+		const struct network_subnet *edited = &read->subnets[i];
+		struct network_subnet *s = find_subnet(net, &edited->subnet);
 
-	return same;
+		if (!s)
+			s = network_add_subnet(net, &edited->subnet);
+		if (ip_is_set(&edited->gateway))
+			s->gateway = edited->gateway;
+		/* An --ip-range that is the whole subnet is read back as no range. */
+		if (ip_is_set(&edited->range.addr) || ip_is_set(&edited->first) ||
+		    s->range.len != s->subnet.len)
+			s->range = edited->range;
+		s->first = edited->first;
+		s->last = edited->last;
+	}
 }
 
 /*
@@ -260,18 +272,10 @@ static int apply_manual_conflist_edits(const struct jnode *doc, struct network *
 		if (was && jn_get(&plugin, "mtu", &mtu) && json_is_integer(mtu.json))
 			import_integer_option(net, &plugin, "mtu", mtu_keys[i]);
 	}
-	if (r < 0 || read.n_subnets == 0 || merge_edited_subnets(net, &read))
-		return r;
-	for (size_t i = 0; i < net->n_subnets; i++)
-		network_subnet_clear(&net->subnets[i]);
-	free(net->subnets);
-	net->subnets = MOVE_PTR(read.subnets);
-	net->n_subnets = read.n_subnets;
-	read.n_subnets = 0;
-	net->ipv4 = read.ipv4;
-	net->ipv6 = read.ipv6;
+	if (r == 0 && read.n_subnets > 0)
+		merge_edited_subnets(net, &read);
 
-	return 0;
+	return r;
 }
 
 /*

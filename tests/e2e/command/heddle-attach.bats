@@ -746,6 +746,23 @@ restore_portmap() { rm "$BATS_TEST_TMPDIR/broken/portmap"; }
 	[[ $(sort -u "$BATS_TEST_TMPDIR"/ports* | wc -l) == 8 ]]
 }
 
+@test "inspect follows an edited ipRange, and an added subnet leaves the auxiliary addresses" {
+	local edit
+	heddle_ok network create --subnet 10.8.0.0/24 --ip-range 10.8.0.128/25 --aux-address nas=10.8.0.130 n
+	for edit in 'del(.ipRange)' '.ipRange = "10.8.0.0/24"' '.ipRange = "10.8.0.10-10.8.0.20"'; do
+		edit_network n ".plugins[0].ipam.ranges[0][0] |= ($edit)"
+		heddle_ok network inspect n
+		assert_json '.[0].IPAM.Config[0] | .Subnet == "10.8.0.0/24" and .IPRange != "10.8.0.128/25"'
+	done
+	edit_network n '.plugins[0].ipam.ranges += [[{subnet: "fd08::/64"}]]'
+	heddle_ok network inspect n
+	assert_json '.[0] | .EnableIPv6 and (.IPAM.Config | map(.Subnet) == ["10.8.0.0/24", "fd08::/64"])'
+	assert_json '.[0].IPAM.Config[0].AuxiliaryAddresses == {nas: "10.8.0.130"}'
+	heddle_ok network create --subnet 10.9.0.0/24 --ip-range 10.9.0.0/24 whole
+	heddle_ok network inspect whole
+	assert_json '.[0].IPAM.Config[0].IPRange == "10.9.0.0/24"'
+}
+
 @test "manual edits to a network's file apply to plugins and commands" {
 	edit_network lows-network '.plugins[0].ipam.ranges[0][0] = {subnet: "10.8.0.0/24"} | .plugins[0].mtu = 1300'
 	heddle network inspect -f '{{range .IPAM.Config}}{{.Subnet}}{{end}}' lows-network

@@ -208,6 +208,11 @@ int reconcile_container(const struct host_paths *env, const char *id,
 static int reconcile_bridges(const struct host_paths *env, struct reconcile_report *report,
 			     struct err *e)
 {
+	static const char *const reasons[] = {
+		[BRIDGE_MISSING] = "it was not there",
+		[BRIDGE_DOWN] = "it was down",
+		[BRIDGE_LACKS_GATEWAY] = "a gateway address was missing",
+	};
 	AUTO(store_clear) struct store s = { 0 };
 	AUTO_FD int lock = -1;
 	int r;
@@ -220,13 +225,13 @@ static int reconcile_bridges(const struct host_paths *env, struct reconcile_repo
 	for (size_t i = 0; r >= 0 && i < s.n; i++) {
 		const struct network *net = &s.networks[i];
 		struct err why = { 0 };
-		const int made = network_ensure_bridge(net, report->how == REPAIR_DRY_RUN, &why);
+		const int state = network_ensure_bridge(net, report->how == REPAIR_DRY_RUN, &why);
 
-		if (made != 0)
+		if (state != BRIDGE_INTACT)
 			(void)json_array_append_new(
-				made < 0 ? report->failed : report->repaired,
+				state < 0 ? report->failed : report->repaired,
 				make_repair_report_row(net->name, "bridge", "", net->link,
-						       made < 0 ? why.msg : "it was not there"));
+						       state < 0 ? why.msg : reasons[state]));
 	}
 
 	return r < 0 ? r : 0;

@@ -11,6 +11,7 @@
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
 #include "lib/firewall/route-localnet.h"
+#include "lib/kernel/addr.h"
 #include "lib/kernel/bridge.h"
 #include "lib/kernel/host-settings.h"
 #include "lib/kernel/async-close.h"
@@ -196,21 +197,46 @@ static int check_gateways_unassigned(struct nl *nl, const struct network *net, s
 	return r;
 }
 
+/* @bridge: set if it exists.  Return: an enum bridge_state, or a negative errno. */
+static int read_bridge_state(struct nl *nl, const struct network *net, struct link *bridge,
+			     struct err *e)
+{
+	int r = bridge_find(nl, net->link, bridge, e);
+	struct link gateway_link;
+	char name[IFNAMSIZ];
+
+	if (r <= 0)
+		return r < 0 ? r : BRIDGE_MISSING;
+	if (!(bridge->flags & IFF_UP))
+		return BRIDGE_DOWN;
+	if (link_get(nl, network_gateway_ifname(net, name), &gateway_link, NULL) < 0)
+		return BRIDGE_LACKS_GATEWAY;
+	for (size_t i = 0; i < net->n_subnets && r > 0; i++) {
+		const struct ip_net gateway = { net->subnets[i].gateway,
+						net->subnets[i].subnet.len };
+
+		if (ip_is_set(&gateway.addr))
+			r = addr_exists_on_link(nl, gateway_link.index, &gateway, e);
+	}
+
+	return r < 0 ? r : r > 0 ? BRIDGE_INTACT : BRIDGE_LACKS_GATEWAY;
+}
+
 int network_ensure_bridge(const struct network *net, bool dry_run, struct err *e)
 {
 	AUTO(nl_closep) struct nl *nl = NULL;
 	struct link bridge = { 0 }, gateway_link;
 	struct driver_options o;
-	int found, r;
+	int state, r;
 
 	if (!needs_own_bridge(net, &o))
-		return 0;
+		return BRIDGE_INTACT;
 	if ((r = nl_open(NETLINK_ROUTE, &nl, e)) < 0 ||
-	    (found = r = bridge_find(nl, net->link, &bridge, e)) < 0)
+	    (state = r = read_bridge_state(nl, net, &bridge, e)) < 0)
 		return r;
 	if (dry_run)
-		return !found;
-	if ((!found && (r = check_gateways_unassigned(nl, net, e)) < 0) ||
+		return state;
+	if ((state == BRIDGE_MISSING && (r = check_gateways_unassigned(nl, net, e)) < 0) ||
 	    (r = bridge_ensure(nl,
 			       &(struct bridge_conf){ .name = net->link,
 						      .mtu = o.mtu,
@@ -223,5 +249,5 @@ int network_ensure_bridge(const struct network *net, bool dry_run, struct err *e
 		return r;
 	r = assign_gateway_addresses(nl, net, &gateway_link, e);
 
-	return r < 0 ? r : !found;
+	return r < 0 ? r : state;
 }

@@ -37,14 +37,16 @@ int bridge_remove(const struct network *net, struct bridge_users *users, struct 
 
 /* ---- creation -------------------------------------------------------------- */
 
+enum bridge_state { BRIDGE_INTACT, BRIDGE_MISSING, BRIDGE_DOWN, BRIDGE_LACKS_GATEWAY };
+
 /**
  * network_ensure_bridge() - ensure that a network's bridge exists and has the gateway addresses
- * @dry_run: only check whether it exists
+ * @dry_run: only check its state
  *
  * This lets host processes bind to the gateway before the first container starts. The bridge is set
  * up as the plugin would do it. Does nothing for a network without a bridge of its own.
  *
- * Return: 1 if the bridge was missing, 0, or a negative errno.
+ * Return: the enum bridge_state that it had before, or a negative errno.
  */
 int network_ensure_bridge(const struct network *net, bool dry_run, struct err *e);
 

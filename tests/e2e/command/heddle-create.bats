@@ -601,6 +601,24 @@ beside_docker() {
 	! link_exists host "$bridge" || fail "the bridge is left"
 }
 
+@test "repair reports what it restores on the bridge of an empty network" {
+	repairs() {
+		heddle_ok repair --dry-run
+		[[ $out == "would repair bridge one0 of one: $1" ]] || fail "it should find: $1"
+		heddle_ok repair
+		[[ $out == "repaired bridge one0 of one: $1" ]] || fail "it should report: $1"
+		heddle_ok repair
+		[[ $out == 'nothing to repair'* ]] || fail "one repair should be enough"
+	}
+	heddle_ok network create --subnet 10.48.0.0/24 --ipv6 --subnet fd00:48::/64 -o com.docker.network.bridge.name=one0 one
+	in_ns host ip address del 10.48.0.1/24 dev one0
+	repairs 'a gateway address was missing'
+	in_ns host ip address del fd00:48::1/64 dev one0
+	repairs 'a gateway address was missing'
+	in_ns host ip link set one0 down
+	repairs 'it was down'
+}
+
 # bats test_tags=kernel
 @test "rm: a bridge is deleted with its last VLAN network" {
 	in_ns host ip link add probe0 type bridge vlan_filtering 1 2>/dev/null || skip "kernel: no bridges with VLANs"

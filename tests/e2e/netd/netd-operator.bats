@@ -138,6 +138,18 @@ is_alone() { [[ $(netd_ask "$1" status | jq .cluster.alive) == 1 ]]; }
 	says "all subnets of the cluster's pools are in use" heddle a network create --scope swarm rot
 }
 
+@test "a failed create returns its subnet to the pool" {
+	host_start a
+	netd_configure a "default-pools = 10.88.0.0/24 size 24"
+	cluster_found a
+	wait_for phase_is_up a
+	# The IPv4 subnet is allocated before the IPv6 one is refused.
+	says "/40 is larger: specify a subnet" heddle a network create --scope swarm --ipv6 --subnet 0.0.0.0/24 --subnet ::/40 first
+	# A released subnet is quarantined for a minute.
+	wait_for 90 heddle a network create --scope swarm second 2>/dev/null
+	netd_ask a network.list | jq_true '.networks[0].subnets[0].subnet == "10.88.0.0/24"'
+}
+
 phase_is_up() { [[ $(netd_ask "$1" status | jq -r .cluster.phase) == up ]]; }
 
 @test "a node that is cut off before it owns VNIs names the nodes that it waits for" {

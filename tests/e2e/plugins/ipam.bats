@@ -601,6 +601,9 @@ static() {
 	assert_silent
 	cni CHECK static "$(jq -c '.prevResult.ips[0].gateway = "10.1.0.9"' <<<"$config")" a c1 eth0
 	assert_error 100 10.1.0.5 10.1.0.9 10.1.0.1
+	# Where the config has no gateway, bridge chooses one.
+	cni CHECK static "$(jq -c '.prevResult.ips[1].gateway = "fd00::1"' <<<"$config")" a c1 eth0
+	assert_silent
 	cni CHECK static "$(jq -c 'del(.prevResult.ips[1])' <<<"$config")" a c1 eth0
 	assert_error 100 fd00::5
 	cni DEL static "$config" a c1 eth0

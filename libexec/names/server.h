@@ -70,15 +70,6 @@ int sockets_open_dns_listeners(struct sockets *s, struct err *e);
 /* Under systemd: put all descriptors into its fd store, and report readiness. */
 void sockets_store_in_systemd(const struct sockets *s);
 
-/*
- * Take inherited locks again if their file was deleted, waiting up to a second for each.
- * Return: false if another server holds them now.
- */
-bool sockets_retake_deleted_locks(struct sockets *s);
-
-/* Close this process's lock descriptors.  A duplicate in the supervisor keeps its lock. */
-void sockets_close_server_locks(struct sockets *s);
-
 /* Release the locks, also for all duplicates of their descriptors. */
 void sockets_release_server_locks(const struct sockets *s);
 

@@ -286,23 +286,26 @@ delete_lock_file() {
 	ask <<<'web web A: NOERROR WEB'
 }
 
-@test "a server that is too slow to retake its deleted lock gives way to the one that an ADD has started" {
-	local server keeper
+@test "a server that is too slow to retake its deleted lock keeps answering, and takes it when it is free" {
+	local server keeper second
 	join web
 	wait_for 30 names_started
 	server=$(names_pids) keeper=$(names_pids names-keeper)
 	kill -STOP "$server"
 	on_host rm /run/cni/heddle.lock
-	join db
+	join db # starts a second server
 	kill -CONT "$server"
-	wait_for 30 is_dead "$keeper"
-	ask <<-END
-		web db A: NOERROR DB
-		db web A tcp: NOERROR WEB
-	END
-	names_started || fail "servers: $(names_pids)"
-	named_verb CHECK db
-	assert_silent
+	ask <<<'web db A: NOERROR DB'
+	kill_and_wait "$server"
+	ask <<<'db web A tcp: NOERROR WEB'
+
+	# As when the engine in whose cgroup it runs is stopped.
+	second=$(names_pids names-keeper | grep -vx "$keeper")
+	kill_and_wait "$second" "$(pgrep -P "$second")"
+	passes_check() { named_verb CHECK db && ((status == 0)); }
+	wait_for 30 passes_check
+	ask <<<'web db A: NOERROR DB'
+	[[ $(names_pids names-keeper) == "$keeper" ]] || fail "only the first supervisor should be left"
 }
 
 @test "after the lock file was deleted, a server restarts while a forwarded query is pending" {

@@ -268,6 +268,25 @@ class Fault:
 		return "%s:%d:%s" % (self.call, self.k, self.error)
 
 
+def traced_calls(trace):
+	"""
+	(pid, call, line) of each call in a recorded trace, without the kernel's restarts:
+	it restarts a sysctl write for as long as any process on the machine holds RTNL.
+	"""
+	restarted = set()
+	with open(trace, encoding="utf-8", errors="replace") as file:
+		for line in file:
+			match = re.match(r"(\d+)\s+(<\.\.\. )?(\w+)(?:\(| resumed>)", line)
+			if not match:
+				continue
+			pid, resumed, call = match.groups()
+			if not resumed and (pid, call) not in restarted:
+				yield pid, call, line
+			restarted.discard((pid, call))
+			if "= ? ERESTARTNOINTR" in line:
+				restarted.add((pid, call))
+
+
 def pairs(trace, begins="SIGPIPE"):
 	"""
 	(call, k) of each call after main(), in order, from a recorded trace.  Where
@@ -275,23 +294,18 @@ def pairs(trace, begins="SIGPIPE"):
 	with @begins ends the loading: of plugins, what cni_main() sets first.
 	"""
 	counts, loading, found, early = {}, {}, [], set()
-	with open(trace, encoding="utf-8", errors="replace") as file:
-		for line in file:
-			match = re.match(r"(\d+)\s+(\w+)\(", line)
-			if not match:
-				continue
-			pid, call = match.groups()
-			count = counts.setdefault(pid, {})
-			count[call] = count.get(call, 0) + 1
-			if call == "execve":
-				loading[pid] = True
-			elif re.search(begins, line):
-				loading[pid] = False
-			pair = (call, count[call])
-			if loading.get(pid):
-				early.add(pair)
-			elif not HARMLESS.fullmatch(call) and pair not in found:
-				found.append(pair)
+	for pid, call, line in traced_calls(trace):
+		count = counts.setdefault(pid, {})
+		count[call] = count.get(call, 0) + 1
+		if call == "execve":
+			loading[pid] = True
+		elif re.search(begins, line):
+			loading[pid] = False
+		pair = (call, count[call])
+		if loading.get(pid):
+			early.add(pair)
+		elif not HARMLESS.fullmatch(call) and pair not in found:
+			found.append(pair)
 	return [pair for pair in found if pair not in early]
 
 

@@ -19,3 +19,16 @@ load faults
 		"$E2E_DIR/faults.py" --each 5 "portmap-$scenario"
 	done
 }
+
+@test "a system call that the kernel restarts is one place for a fault" {
+	cd "$E2E_DIR"
+	python3 -BSc 'import faults; print(*faults.pairs("/dev/stdin"))' >"$BATS_TEST_TMPDIR/pairs" <<-'END'
+		7 pwrite64(6, "1", 1, 0) = ? ERESTARTNOINTR (To be restarted)
+		7 pwrite64(6, "1", 1, 0 <unfinished ...>
+		8 setsid() = 8
+		7 <... pwrite64 resumed>) = ? ERESTARTNOINTR (To be restarted)
+		7 pwrite64(6, "1", 1, 0) = 1
+		7 pwrite64(6, "0", 1, 0) = 1
+	END
+	diff "$BATS_TEST_TMPDIR/pairs" - <<<"('pwrite64', 1) ('setsid', 1) ('pwrite64', 2)"
+}

@@ -148,9 +148,9 @@ nothing_left() {
 
 # ---- work --------------------------------------------------------------------
 
-# Memory and signals are left out: they differ from build to build.
+# Memory and signals are left out: they differ from build to build.  So are the restarts of a call while RTNL is contended.
 CALLS='^[0-9]+ +([a-z0-9_]+)\('
-HARMLESS='^[0-9]+ +(rt_|mmap|munmap|mprotect|mremap|madvise|brk|sigaltstack)'
+HARMLESS='^[0-9]+ +(rt_|mmap|munmap|mprotect|mremap|madvise|brk|sigaltstack)|ERESTARTNOINTR'
 
 # traced VERB CONF ID: the system calls of that call, with those of its children
 traced() {

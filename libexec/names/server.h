@@ -70,6 +70,9 @@ int sockets_open_dns_listeners(struct sockets *s, struct err *e);
 /* Under systemd: put all descriptors into its fd store, and report readiness. */
 void sockets_store_in_systemd(const struct sockets *s);
 
+/* Close this process's lock descriptors.  A duplicate in the supervisor keeps its lock. */
+void sockets_close_server_locks(struct sockets *s);
+
 /* Release the locks, also for all duplicates of their descriptors. */
 void sockets_release_server_locks(const struct sockets *s);
 

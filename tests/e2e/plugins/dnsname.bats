@@ -286,6 +286,8 @@ delete_lock_file() {
 	ask <<<'web web A: NOERROR WEB'
 }
 
+passes_check() { named_verb CHECK "$1" && ((status == 0)); }
+
 @test "a server that is too slow to retake its deleted lock keeps answering, and takes it when it is free" {
 	local server keeper second
 	join web
@@ -302,14 +304,33 @@ delete_lock_file() {
 	# As when the engine in whose cgroup it runs is stopped.
 	second=$(names_pids names-keeper | grep -vx "$keeper")
 	kill_and_wait "$second" "$(pgrep -P "$second")"
-	passes_check() { named_verb CHECK db && ((status == 0)); }
-	wait_for 30 passes_check
+	wait_for 30 passes_check db
 	ask <<<'web db A: NOERROR DB'
 	[[ $(names_pids names-keeper) == "$keeper" ]] || fail "only the first supervisor should be left"
 }
 
+@test "a server retakes both of its locks if their holder exits while it waits for the second" {
+	local server keeper second calls=$BATS_TEST_TMPDIR/calls
+	join web
+	wait_for 30 names_started
+	server=$(names_pids) keeper=$(names_pids names-keeper)
+	kill -STOP "$server"
+	on_host rm /run/cni/heddle.lock
+	join db # starts a second server
+	has_second() { second=$(names_pids names-keeper | grep -vx "$keeper") && pgrep -P "$second"; }
+	wait_for 30 has_second
+	strace -f -qq -o "$calls" -e trace=fcntl -p "$keeper" 3>&- &
+	wait_for 30 grep -q '^TracerPid:.[1-9]' "/proc/$keeper/status"
+	kill_and_wait "$server"
+	waits_for_both() { (($(grep EAGAIN "$calls" | grep -o 'l_start=[0-9]*' | sort -u | wc -l) == 2)); }
+	wait_for 30 waits_for_both
+	kill_and_wait "$second" "$(pgrep -P "$second")"
+	wait_for 30 passes_check db
+	ask <<<'web db A: NOERROR DB'
+}
+
 @test "after the lock file was deleted, a server restarts while a forwarded query is pending" {
-	local server
+	local server draining
 	name_servers 127.0.0.1=1:-1
 	join web
 	delete_lock_file
@@ -318,6 +339,10 @@ delete_lock_file() {
 	kill -TERM "$server"
 	wait_for 30 is_dead "$server"
 	ask <<<'web web A: NOERROR WEB'
+	server=$(pgrep -P "$(names_pids names-keeper)")
+	for draining in $(names_pids | grep -vx "$server"); do
+		[[ $(ls -l "/proc/$draining/fd") != *heddle.lock* ]] || fail "the draining child holds a lock"
+	done
 }
 
 @test "the server's address is removed with the last container, even if the server has exited" {

@@ -29,7 +29,8 @@ its open connections survive.
 
 _TARGET_ is a container's name, ID, ID prefix or network namespace. Without a target, *repair* checks every live container in the result
 cache: those of *heddle attach*, Docker, Podman, containerd, CRI-O and nerdctl. *repair* then checks the bridges of networks that
-*heddle network create* created, including empty ones. It recreates a missing bridge, sets it up and restores its gateway addresses.
+*heddle network create* created, including empty ones. It recreates a missing bridge, brings up one that is down, and restores missing
+gateway addresses. This check skips cluster networks, bridges without an address, and bridges that existed before their network.
 
 Each heddle plugin repairs its own part, using the cached config and result. Third-party plugins have no repair operation. If a third-party
 plugin finds something missing, *repair* reports it, and you have to restart the container with its engine.

@@ -27,7 +27,7 @@ crowd_start() {
 
 crowd_stop() { kill -KILL "$CROWD_PID" 2>/dev/null || :; }
 
-# crowd COMMAND…: see crowd.py.  It limits each request to 10 s, so wait longer than a whole series can take: socat gives up silently.
+# crowd COMMAND…: see crowd.py.  It limits each request to 10 s, so this covers a series of 60.  After that, socat gives up silently.
 crowd() { socat -t 600 - "UNIX-CONNECT:$CROWD" <<<"$*"; }
 
 # failed FROM [KILLED]: failed requests since FROM, except those that were connected at the time of the kill

@@ -149,8 +149,7 @@ nothing_left() {
 # ---- work --------------------------------------------------------------------
 
 # Memory and signals are left out: they differ from build to build.  So are the restarts of a call while RTNL is contended.
-CALLS='^[0-9]+ +([a-z0-9_]+)\('
-HARMLESS='^[0-9]+ +(rt_|mmap|munmap|mprotect|mremap|madvise|brk|sigaltstack)|ERESTARTNOINTR'
+HARMLESS='^[0-9]+ +(rt_|mmap|munmap|mprotect|mremap|madvise|brk|sigaltstack)'
 
 # traced VERB CONF ID: the system calls of that call, with those of its children
 traced() {
@@ -158,7 +157,9 @@ traced() {
 		CNI_IFNAME=eth0 ASAN_OPTIONS=detect_leaks=0 nsenter --net="$(netns_path host)" -- \
 		strace -f -qq -s 64 -o "$BATS_TEST_TMPDIR/calls" "$PLUGINS/bridge"
 	assert_ok
-	grep -vE "$HARMLESS" "$BATS_TEST_TMPDIR/calls" | grep -E "$CALLS" >"$BATS_TEST_TMPDIR/trace"
+	PYTHONPATH=$BATS_TEST_DIRNAME/.. python3 -BSc 'import faults
+for _, _, line in faults.traced_calls("/dev/stdin"): print(line, end="")' <"$BATS_TEST_TMPDIR/calls" |
+		grep -vE "$HARMLESS" >"$BATS_TEST_TMPDIR/trace"
 }
 
 # at_most WHAT PATTERN NUMBER: at most NUMBER lines of the trace match
@@ -180,7 +181,7 @@ bounded() {
 		traced "$verb" "$config" c2
 		at_most "programs of $verb" 'execve\(' 1
 		at_most "nftables transactions of $verb" 'sendto.*NFNL_MSG_BATCH_BEGIN' "$2"
-		at_most "system calls of $verb" "$CALLS" $((start + $3))
+		at_most "system calls of $verb" . $((start + $3))
 	done
 }
 

@@ -252,7 +252,7 @@ guests_are_counted() {
 	ask <<<'web db A: NOERROR DB'
 }
 
-@test "the server outlives its supervisor, and an upgraded binary replaces it" {
+@test "the server outlives its supervisor, and the new supervisor restarts it" {
 	local server keeper
 	join web
 	wait_for 30 names_started
@@ -288,14 +288,19 @@ delete_lock_file() {
 
 passes_check() { named_verb CHECK "$1" && ((status == 0)); }
 
-@test "a server that is too slow to retake its deleted lock keeps answering, and takes it when it is free" {
-	local server keeper second
+# start_two_servers: sets $server to the first one, which is left stopped, and $keeper to its supervisor
+start_two_servers() {
 	join web
 	wait_for 30 names_started
 	server=$(names_pids) keeper=$(names_pids names-keeper)
 	kill -STOP "$server"
 	on_host rm /run/cni/heddle.lock
 	join db # starts a second server
+}
+
+@test "a server that is too slow to retake its deleted lock keeps answering, and takes it when it is free" {
+	local server keeper second
+	start_two_servers
 	kill -CONT "$server"
 	ask <<<'web db A: NOERROR DB'
 	kill_and_wait "$server"
@@ -311,12 +316,7 @@ passes_check() { named_verb CHECK "$1" && ((status == 0)); }
 
 @test "a server retakes both of its locks if their holder exits while it waits for the second" {
 	local server keeper second calls=$BATS_TEST_TMPDIR/calls
-	join web
-	wait_for 30 names_started
-	server=$(names_pids) keeper=$(names_pids names-keeper)
-	kill -STOP "$server"
-	on_host rm /run/cni/heddle.lock
-	join db # starts a second server
+	start_two_servers
 	has_second() { second=$(names_pids names-keeper | grep -vx "$keeper") && pgrep -P "$second"; }
 	wait_for 30 has_second
 	strace -f -qq -o "$calls" -e trace=fcntl -p "$keeper" 3>&- &

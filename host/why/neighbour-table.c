@@ -75,10 +75,26 @@ static int has_ip6_input_chain(void *, struct err *e)
 	       strstr(end.output, "hook input");
 }
 
+/*
+ * Above gc_thresh1, which counts the entries of all namespaces, the kernel may collect a FAILED
+ * entry at any moment.  If there is no entry, another probe restarts the resolution.
+ */
+static bool is_target_unresolved(const struct why *w)
+{
+	struct neighbour_lookup n = { .ip = cause_arg_ip(&w->ip) };
+	struct packet again = w->packet;
+
+	again.ms = TRACE_WAIT_MS;
+	(void)netns_run_inside(w->client.netns, read_neighbour_entry, &n, NULL);
+	if (!n.asked && why_send_probe(&again, NULL) == 0)
+		(void)netns_run_inside(w->client.netns, read_neighbour_entry, &n, NULL);
+
+	return n.asked && !*n.mac;
+}
+
 bool diagnose_neighbour_failure(struct why *w)
 {
 	const struct inventory_endpoint *ep = find_attachment_by_ip(w, &w->ip);
-	struct neighbour_lookup n = { .ip = cause_arg_ip(&w->ip) };
 	AUTO(nl_closep) struct nl *nl = NULL;
 	struct driver_options o;
 	const struct network *net;
@@ -89,8 +105,7 @@ bool diagnose_neighbour_failure(struct why *w)
 	if (netns_nl_open(w->server.netns, NETLINK_ROUTE, &nl, NULL) == 0 &&
 	    link_get(nl, inventory_get_ifname(ep), &link, NULL) == 0 && link.flags & IFF_NOARP)
 		return why_blame(w, CAUSE_NO_ARP, inventory_get_ifname(ep));
-	if (netns_run_inside(w->client.netns, read_neighbour_entry, &n, NULL) < 0 || !n.asked ||
-	    *n.mac)
+	if (!is_target_unresolved(w))
 		return false;
 	if (store_find_network(&w->store, ep->network, &net, NULL) == 0 &&
 	    driver_options_parse(net, &o, NULL) == 0 && !o.icc)

@@ -453,6 +453,25 @@ time.sleep(600)'
 }
 has_two_connections() { [[ $(in_ns a ss -Htn dport = 80 | wc -l) == 2 ]]; }
 
+@test "failed neighbour resolution is reported even if the kernel has collected the entry" {
+	# The collector's thresholds belong to the machine, so ip removes the entry instead: at the lookup
+	# for a wrong MAC address, and at the first one for a failed resolution.
+	cat >"$BATS_TEST_TMPDIR/bin/ip" <<-END
+		#!/bin/sh
+		if [ "\$1 \$2" = 'neigh show' ]; then
+			echo >>"\$0.\$4"
+			[ "\$(wc -l <"\$0.\$4")" -gt 2 ] || $(type -P ip) neigh del "\$4" dev eth0
+		fi
+		exec $(type -P ip) "\$@"
+	END
+	chmod +x "$BATS_TEST_TMPDIR/bin/ip"
+	in_ns b ip6tables -A INPUT -p icmpv6 -j DROP
+	PATH=$BATS_TEST_TMPDIR/bin:$PATH fails a '[fd00:1::3]:80' 'the firewall inside b drops ICMPv6'
+	in_ns b sysctl -qw net.ipv4.conf.eth0.arp_ignore=8
+	PATH=$BATS_TEST_TMPDIR/bin:$PATH fails a 10.1.0.3:80 ARP
+	(($(cat "$BATS_TEST_TMPDIR"/bin/ip.* | wc -l) >= 6)) || fail "each entry should be looked up again after its removal"
+}
+
 @test "the fix for rp_filter works for an interface with a dot in its name" {
 	in_ns host ip link add up1.10 type veth peer name up1 netns "$(netns_name outside)"
 	in_ns host ip address add 198.18.0.10/24 dev up1.10

@@ -72,7 +72,8 @@ If you give no client address, the simulated client has an address on the LAN. I
 blocklist does, a note says that the result depends on the client.
 
 Without *--connect* the server program notices nothing: the TCP handshake is not completed, and a datagram for a local container is
-dropped just before its socket. *A UDP probe for another machine is delivered*, as an empty datagram.
+dropped just before its socket. *A UDP probe for another machine is delivered*, as an empty datagram. So is one for a local container
+if it is still queued for ARP or neighbour discovery when the command ends, and the resolution then succeeds.
 
 ## Clusters
 

@@ -36,6 +36,7 @@ provider_add() {
 	in_ns host ip link set "up$1" up
 	in_ns world ip link set "up$1" up
 	wait_for 30 is_up host "up$1"
+	wait_for 30 is_up world "up$1"
 	in_ns world nft "table inet provider$1 { chain input { type filter hook input priority 0
 		iifname up$1 ip saddr != 198.51.$1.0/24 drop; iifname up$1 ip6 saddr 2001:db8::/32 ip6 saddr != 2001:db8:$1::/64 drop; }; }"
 }

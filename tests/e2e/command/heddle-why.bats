@@ -19,6 +19,8 @@ setup() {
 	in_ns outside ip addr add 192.0.2.1/24 dev up0
 	in_ns host ip link set up0 up
 	in_ns outside ip link set up0 up
+	wait_for 30 is_up host up0
+	wait_for 30 is_up outside up0
 	heddle network create --subnet 10.1.0.0/24 --ipv6 --subnet fd00:1::/64 web
 	assert_ok
 	heddle network create --subnet 10.2.0.0/24 shop

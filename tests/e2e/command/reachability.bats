@@ -89,6 +89,8 @@ wire() {
 	in_ns "$1" sh -ec "ip link add $2 up type veth peer name eth0 netns $(netns_name "$5")
 		ip address add $3/24 dev $2; ip address add $4/64 dev $2 nodad"
 	in_ns "$5" sh -ec "ip link set eth0 up; ip address add $6/24 dev eth0; ip address add $7/64 dev eth0 nodad"
+	wait_for 30 is_up "$1" "$2"
+	wait_for 30 is_up "$5" eth0
 	route_by "$5" "$3" "$4"
 }
 

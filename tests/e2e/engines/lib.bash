@@ -74,10 +74,12 @@ link_host_and_outside() {
 	on_outside ip address add $OUTSIDE_IP/24 dev uplink
 	on_outside ip address add $OUTSIDE_IP6/64 dev uplink nodad
 	on_outside ip link set uplink up
-	wait_for uplink_is_up on_host
-	wait_for uplink_is_up on_outside
+	wait_for link_is_up uplink on_host
+	wait_for link_is_up uplink on_outside
 }
-uplink_is_up() { [[ $("$1" ip link show dev uplink) == *' state UP '* ]]; }
+
+# link_is_up IFNAME COMMAND…: in the network namespace that COMMAND enters
+link_is_up() { [[ $("${@:2}" ip link show dev "$1") == *' state UP '* ]]; }
 
 # ---- engines -----------------------------------------------------------------
 

@@ -126,6 +126,8 @@ lan_up() {
 		link set eth0 up
 		link set lo up
 	END
+	wait_for link_is_up lan0 on_host
+	wait_for link_is_up eth0 on_host ip netns exec lan
 }
 
 # served COMMAND… -- TYPE:PORT,… ANSWER: run socat through COMMAND and wait until it listens; $SERVER is its PID.  Without -t it

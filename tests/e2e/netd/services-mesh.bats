@@ -230,6 +230,8 @@ guest_add() {
 	in_ns guest ip route add default via fd30::1
 	in_ns "$1" iptables -t nat -A POSTROUTING -s 172.30.0.0/24 ! -o br9 -j MASQUERADE
 	in_ns "$1" ip6tables -t nat -A POSTROUTING -s fd30::/64 ! -o br9 -j MASQUERADE
+	wait_for 30 is_up "$1" br9
+	wait_for 30 is_up guest eth0
 }
 
 @test "mesh: masqueraded guests of another program reach every task" {

@@ -68,10 +68,10 @@ test-unprivileged: deps
 	+@$(call run_tests,$(UNPRIVILEGED_UNITS))
 	@echo 'Only the unit tests that need no privileges have run.' "$$(tests/probe 2>&1)"
 
-# Every suite that CI leaves out; hours.  PARTS='deb docs': only these.
+# The checks that CI leaves out.  STAGES='packages docs': only these.
 .PHONY: test-release
 test-release:
-	@env -u MAKEFLAGS tests/release $(PARTS)
+	@env -u MAKEFLAGS tests/release $(STAGES)
 
 # Some tests run make, which must not share this one's jobserver.
 .PHONY: built check check-full

@@ -3,7 +3,7 @@
 #
 # The ARM archives of `make release` in qemu, and the arm64 image.
 
-load ../e2e/common
+load ../lib/base
 
 setup() {
 	JOB=$BATS_TEST_TMPDIR/job

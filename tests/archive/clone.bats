@@ -5,7 +5,7 @@
 # archive as this tree.
 
 # shellcheck disable=SC2016 # the scripts are for the inner shell
-load ../e2e/common
+load ../lib/base
 
 setup_file() {
 	export CLONE=$BATS_FILE_TMPDIR/clone

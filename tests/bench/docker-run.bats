@@ -6,10 +6,10 @@
 #
 #	HEDDLE_PREVIOUS=BUILD-DIRECTORY tests/apart bats tests/bench/docker-run.bats
 
-# shellcheck disable=SC2154 # netd/lib.bash sets what it says
+# shellcheck disable=SC2154 # lib/cluster.bash sets what it says
 
-load ../e2e/netd/lib
-load ../e2e/engines/docker
+load ../lib/cluster
+load ../lib/engine
 
 setup() { need_dockerd; netd_setup; }
 teardown() { docker_teardown; netd_teardown; }

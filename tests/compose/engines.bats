@@ -3,7 +3,7 @@
 #
 # The README's example: "one" of Docker, "two" of Podman and "three" of heddle attach on the network web, without --dns.
 
-# shellcheck disable=SC2154 # netd/lib.bash sets what it says
+# shellcheck disable=SC2154 # lib/cluster.bash sets what it says
 
 load lib
 

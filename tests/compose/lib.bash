@@ -1,14 +1,13 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# shellcheck shell=bash disable=SC2154,SC2016 # netd/lib.bash sets what it says; programs for other shells
+# shellcheck shell=bash disable=SC2154,SC2016 # lib/cluster.bash sets what it says; programs for other shells
 #
 # lib - hosts with Podman and systemd-resolved, and images of Debian's nginx and Redis
 #
 # The host "world" is everything outside: the router, the upstream name server, and a web server at WORLD_WEB, to which
 # all names resolve.
 
-load ../e2e/netd/lib
-load ../e2e/engines/docker
-load ../e2e/engines/podman5
+load ../lib/cluster
+load ../lib/engine
 
 SERVERS_DIR=$ENGINES_DIR/servers
 WORLD_WEB=192.0.2.7

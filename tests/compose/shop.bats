@@ -6,7 +6,7 @@
 #	world -> :80 proxy (nginx) --front-- app (nginx) --back (internal)-- db (Redis)
 #	              `--shared-- mon (nginx, run by Podman)
 
-# shellcheck disable=SC2154 # netd/lib.bash sets what it says
+# shellcheck disable=SC2154 # lib/cluster.bash sets what it says
 
 bats_require_minimum_version 1.5.0
 load lib

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# shellcheck shell=bash disable=SC2154 # netd/lib.bash and the caller set what is not set here
+# shellcheck shell=bash disable=SC2154 # lib/cluster.bash and the caller set what is not set here
 #
 # host - a systemd host with containers of Docker, Podman, containerd and plain namespaces
 #
@@ -125,7 +125,7 @@ days_image() {
 # ---- power -----------------------------------------------------------------------
 
 days_power_on() {
-	# shellcheck disable=SC2034 # of netd/lib.bash: the same address at each boot
+	# shellcheck disable=SC2034 # of lib/cluster.bash: the same address at each boot
 	HOSTS_MADE=0
 	host_start a
 	on_host a ip route add default via "$OUTSIDE"

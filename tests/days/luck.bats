@@ -6,7 +6,7 @@
 # of events.
 
 # shellcheck disable=SC2154,SC2317 # lib.bash sets variables; events are called by their names
-load ../e2e/netd/lib
+load ../lib/cluster
 
 HOSTS=(a b c d e f)
 EVENTS=(cut_off power_cut_of_some power_cut_of_all switch_comes_late forget leave restart restart_in_a_cut)

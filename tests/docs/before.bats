@@ -9,7 +9,7 @@
 
 # shellcheck disable=SC2030,SC2031,SC2034,SC2154 # bats runs each test in a subshell; hosts.bash reads HOSTS
 bats_require_minimum_version 1.5.0
-load ../e2e/netd/lib
+load ../lib/cluster
 load ../e2e/netd/systemd
 load hosts
 

@@ -9,7 +9,7 @@
 
 # shellcheck disable=SC2034,SC2154 # hosts.bash reads and sets what is not here
 bats_require_minimum_version 1.5.0
-load ../e2e/netd/lib
+load ../lib/cluster
 load ../e2e/netd/systemd
 load hosts
 

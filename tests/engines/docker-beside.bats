@@ -7,8 +7,8 @@ HEDDLE_PLUGINS=${HEDDLE_PLUGINS:-${PLUGINS:-}}
 # The expected results for Docker's own bridges are those of 20.10.  e2e/engines/docker-parity.bats compares with Docker 28.
 export HEDDLE_DOCKER=20
 bats_require_minimum_version 1.5.0
-load ../e2e/netd/lib.bash
-load ../e2e/engines/docker.bash
+load ../lib/cluster
+load ../lib/engine
 setup() { netd_setup; }
 teardown() { docker_teardown; netd_teardown; }
 

@@ -3,11 +3,11 @@
 #
 # Docker Swarm services on cluster networks: a manager and a worker, each with a real dockerd
 
-# shellcheck disable=SC2030,SC2031,SC2154 # bats runs each test in a subshell; netd/lib.bash sets what it says
+# shellcheck disable=SC2030,SC2031,SC2154 # bats runs each test in a subshell; lib/cluster.bash sets what it says
 HEDDLE_PLUGINS=${HEDDLE_PLUGINS:-${PLUGINS:-}}
 export HEDDLE_DOCKER=${HEDDLE_DOCKER:-20}
-load ../e2e/netd/lib.bash
-load ../e2e/engines/docker.bash
+load ../lib/cluster
+load ../lib/engine
 setup() { netd_setup; }
 teardown() { docker_teardown; netd_teardown; }
 

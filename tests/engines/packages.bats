@@ -9,9 +9,9 @@
 #
 # Without BEFORE the upgrade is from the same packages with a lower version.
 
-# shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # bats runs each test in a subshell; netd/lib.bash sets what it says
+# shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # bats runs each test in a subshell; lib/cluster.bash sets what it says
 bats_require_minimum_version 1.5.0
-load ../e2e/netd/lib
+load ../lib/cluster
 load ../e2e/netd/systemd
 
 PACKAGES=(heddle heddle-netd heddle-podman)

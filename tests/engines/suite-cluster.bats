@@ -11,9 +11,9 @@
 #
 # All four are on one network of the cluster.  Each host has a real systemd, which starts its containers.
 
-# shellcheck disable=SC2030,SC2031,SC2034,SC2154 # bats runs each test in a subshell; netd/lib.bash and host.bash set what they say
+# shellcheck disable=SC2030,SC2031,SC2034,SC2154 # bats runs each test in a subshell; lib/cluster.bash and host.bash set what they say
 bats_require_minimum_version 1.5.0
-load ../e2e/netd/lib
+load ../lib/cluster
 load ../e2e/netd/systemd
 load ../days/host
 DAYS_DIR=$BATS_TEST_DIRNAME/../days

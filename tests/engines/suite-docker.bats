@@ -10,7 +10,7 @@
 # tests/e2e/engines/docker.bats tests the driver in more depth, with this Debian's Docker.
 
 bats_require_minimum_version 1.5.0
-load ../e2e/common
+load ../lib/base
 load suite
 export ENGINE=docker
 

@@ -7,9 +7,9 @@
 #
 # The host has a real systemd, which starts the container from a lingering user's Quadlet unit.
 
-# shellcheck disable=SC2030,SC2031,SC2034,SC2154 # bats runs each test in a subshell; netd/lib.bash and host.bash set what they say
+# shellcheck disable=SC2030,SC2031,SC2034,SC2154 # bats runs each test in a subshell; lib/cluster.bash and host.bash set what they say
 bats_require_minimum_version 1.5.0
-load ../e2e/netd/lib
+load ../lib/cluster
 load ../e2e/netd/systemd
 load ../days/host
 

@@ -9,7 +9,7 @@
 # tests/e2e/engines/heddle-users.bats tests what users may not do.
 
 bats_require_minimum_version 1.5.0
-load ../e2e/common
+load ../lib/base
 load suite
 load alice
 

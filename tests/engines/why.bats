@@ -6,8 +6,8 @@
 #	host a: container web 10.30.0.2, port 81 of the host ── host b 10.99.0.2: port 80
 
 HEDDLE_PLUGINS=${HEDDLE_PLUGINS:-${PLUGINS:-}}
-load ../e2e/netd/lib.bash
-load ../e2e/engines/docker.bash
+load ../lib/cluster
+load ../lib/engine
 
 setup() {
 	netd_setup

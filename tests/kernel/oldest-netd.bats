@@ -3,7 +3,7 @@
 #
 # heddle doctor beside netd on Linux 5.10.  tests/kernel/oldest runs this.
 
-load ../e2e/netd/lib
+load ../lib/cluster
 
 setup() { netd_setup; }
 teardown() { netd_teardown; }

@@ -4,7 +4,7 @@
 # The static archive, as `make archive` packs it, in a root that has only busybox; and its install script there.
 
 # shellcheck disable=SC2016 # the scripts are for the shell in that root
-load ../common
+load ../../lib/base
 
 setup_file() {
 	local archives=("$PLUGINS"/../static/heddle-*-linux-*.tar.gz)

@@ -4,9 +4,9 @@
 # Behaviour that users of Docker's bridge expect, for the containers of every engine.  Host b is
 # another machine on host a's LAN.
 
-# shellcheck disable=SC2016,SC2154 # scripts for other shells; variables of netd/lib.bash
+# shellcheck disable=SC2016,SC2154 # scripts for other shells; variables of lib/cluster.bash
 
-load ../netd/lib
+load ../../lib/cluster
 
 setup() { netd_setup; }
 teardown() { netd_teardown; }

@@ -3,10 +3,10 @@
 #
 # Which addresses Docker's containers get, and those of other engines beside them.
 
-# shellcheck disable=SC2016,SC2154 # scripts for other shells; variables of netd/lib.bash
+# shellcheck disable=SC2016,SC2154 # scripts for other shells; variables of lib/cluster.bash
 
-load ../netd/lib
-load docker
+load ../../lib/cluster
+load ../../lib/engine
 
 setup() {
 	netd_setup

@@ -7,10 +7,10 @@
 #	outside -> :80 proxy --front-- app --back (internal)-- db
 #	               `--shared-- mon, attached by heddle attach
 
-# shellcheck disable=SC2154,SC2016 # netd/lib.bash sets what it says; programs for other shells
+# shellcheck disable=SC2154,SC2016 # lib/cluster.bash sets what it says; programs for other shells
 
-load ../netd/lib
-load docker
+load ../../lib/cluster
+load ../../lib/engine
 
 setup() {
 	need_dockerd

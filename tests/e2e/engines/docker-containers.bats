@@ -4,10 +4,10 @@
 # A Docker container as a whole: its default route, ports and resolver, on several networks.  Host a runs dockerd; host b is
 # a machine outside.
 
-# shellcheck disable=SC2154,SC2016 # netd/lib.bash sets what it says; programs for other shells
+# shellcheck disable=SC2154,SC2016 # lib/cluster.bash sets what it says; programs for other shells
 
-load ../netd/lib
-load docker
+load ../../lib/cluster
+load ../../lib/engine
 
 setup() { need_dockerd; netd_setup; }
 teardown() { docker_teardown; netd_teardown; }

@@ -3,10 +3,10 @@
 #
 # What command/docker-habits.bats tests, for containers of a real dockerd.
 
-# shellcheck disable=SC2154 # set by netd/lib.bash
+# shellcheck disable=SC2154 # set by lib/cluster.bash
 
-load ../netd/lib
-load docker
+load ../../lib/cluster
+load ../../lib/engine
 
 setup() {
 	netd_setup

@@ -4,10 +4,10 @@
 # The same observations on networks of Docker's driver "bridge" and on heddle's, with the same names and subnets.  Each
 # difference is listed here, and explained in docs/docker.md.  Host a runs dockerd; host b is a machine outside.
 
-# shellcheck disable=SC2154,SC2016 # netd/lib.bash sets what it says; jq programs
+# shellcheck disable=SC2154,SC2016 # lib/cluster.bash sets what it says; jq programs
 
-load ../netd/lib
-load docker
+load ../../lib/cluster
+load ../../lib/engine
 
 setup() { need_dockerd; netd_setup; }
 teardown() { docker_teardown; netd_teardown; }

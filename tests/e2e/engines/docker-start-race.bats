@@ -4,10 +4,10 @@
 # A repair while dockerd configures a container's interface.  dockerd sets the interface up and then adds the route from Join's
 # response, and the start fails if that route exists.  The tests do dockerd's steps themselves, to run a repair between the two.
 
-# shellcheck disable=SC2154 # set by netd/lib.bash
+# shellcheck disable=SC2154 # set by lib/cluster.bash
 
-load ../netd/lib
-load docker
+load ../../lib/cluster
+load ../../lib/engine
 
 setup() {
 	netd_setup

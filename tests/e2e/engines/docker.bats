@@ -4,8 +4,8 @@
 # Docker containers on heddle's local and cluster networks: heddle-docker's API responses, and tests with a real dockerd.  The
 # long tests run in make test-full.
 
-load ../netd/lib
-load docker
+load ../../lib/cluster
+load ../../lib/engine
 
 setup() { netd_setup; }
 teardown() { docker_teardown; netd_teardown; }

@@ -3,11 +3,10 @@
 #
 # heddle doctor checks what programs in containers of Docker and Podman see.  Host b is the router and the name server of host a.
 
-# shellcheck disable=SC2154,SC2016 # netd/lib.bash sets what it says; jq programs
+# shellcheck disable=SC2154,SC2016 # lib/cluster.bash sets what it says; jq programs
 
-load ../netd/lib
-load docker
-load podman5
+load ../../lib/cluster
+load ../../lib/engine
 
 setup() {
 	netd_setup

@@ -15,8 +15,8 @@
 #
 # Only the plugins in build/plugins are available.  PLUGINS=/usr/lib/cni runs the same tests with the upstream plugins.
 
-# shellcheck source=tests/e2e/common.bash
-. "${BASH_SOURCE[0]%/*}/../common.bash"
+# shellcheck source=tests/lib/base.bash
+. "${BASH_SOURCE[0]%/*}/../../lib/base.bash"
 # shellcheck disable=SC2034 # for the tests
 DEBIAN_PLUGINS=/usr/lib/cni
 HOLD_SECONDS=1800

@@ -8,10 +8,10 @@
 #
 #	HEDDLE_SCREENSHOTS=DIRECTORY		keeps pictures at desktop and phone size
 
-# shellcheck disable=SC2154,SC2016 # netd/lib.bash sets what it says; jq programs
+# shellcheck disable=SC2154,SC2016 # lib/cluster.bash sets what it says; jq programs
 
-load ../netd/lib
-load docker
+load ../../lib/cluster
+load ../../lib/engine
 
 setup() {
 	need_dockerd

@@ -3,10 +3,10 @@
 #
 # One network, one name: after heddle network create, all engines of the host have it.
 
-# shellcheck disable=SC2154 # netd/lib.bash sets what it says
+# shellcheck disable=SC2154 # lib/cluster.bash sets what it says
 
-load ../netd/lib
-load docker
+load ../../lib/cluster
+load ../../lib/engine
 
 setup() {
 	netd_setup

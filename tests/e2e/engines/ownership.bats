@@ -6,11 +6,10 @@
 # The first six tests are a matrix.  Each makes the nine networks CREATOR-CONTAINER: created by heddle, docker or podman, with no
 # container, a stopped one or a running one.  It then lets one tool remove or prune them all, and names those that must go.
 
-# shellcheck disable=SC2154 # netd/lib.bash sets what it says
+# shellcheck disable=SC2154 # lib/cluster.bash sets what it says
 
-load ../netd/lib
-load docker
-load podman5
+load ../../lib/cluster
+load ../../lib/engine
 
 CREATORS=(heddle docker podman)
 ALL=({heddle,docker,podman}-{none,stopped,running})

@@ -7,11 +7,10 @@
 #
 # A scenario has one expected result for both drivers, or one for each and a row in the table of docs/podman.md.
 
-# shellcheck disable=SC2154 # netd/lib.bash sets what it says
+# shellcheck disable=SC2154 # lib/cluster.bash sets what it says
 
-load ../netd/lib
-load docker
-load podman5
+load ../../lib/cluster
+load ../../lib/engine
 load podman-scenarios
 
 setup() {

@@ -6,9 +6,9 @@
 #
 #	a: public, user's namespace	b: at home, Docker	c: at another home, Podman
 
-load ../netd/lib
+load ../../lib/cluster
 load ../netd/home
-load docker
+load ../../lib/engine
 
 setup() { netd_setup; }
 teardown() {

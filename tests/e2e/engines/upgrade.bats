@@ -5,10 +5,10 @@
 #
 #	HEDDLE_OLD=DIRECTORY bats upgrade.bats		the build of release f64306c9
 
-# shellcheck disable=SC2154 # netd/lib.bash sets what it says
+# shellcheck disable=SC2154 # lib/cluster.bash sets what it says
 
-load ../netd/lib
-load docker
+load ../../lib/cluster
+load ../../lib/engine
 
 setup() {
 	[[ -n ${HEDDLE_OLD:-} ]] || skip "HEDDLE_OLD names no build of an earlier release"
@@ -69,7 +69,7 @@ all_reach() {
 	netd_stop a
 	NETD=$new
 	unset -f driver_start
-	load docker
+	load ../../lib/engine
 	driver_start a
 	netd_start a
 	has_all() { heddle a network inspect plain ipam maps >/dev/null 2>&1; }

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# shellcheck shell=bash disable=SC2154,SC2016 # netd/lib.bash sets what it says; programs for other shells
+# shellcheck shell=bash disable=SC2154,SC2016 # lib/cluster.bash sets what it says; programs for other shells
 #
 # why-bed - one host with Docker, Compose and Podman, on which faults are injected one after another
 #

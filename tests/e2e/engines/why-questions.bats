@@ -6,9 +6,8 @@
 
 # shellcheck disable=SC2154,SC2016 # the libraries set what they say; programs for other shells
 
-load ../netd/lib
-load docker
-load podman5
+load ../../lib/cluster
+load ../../lib/engine
 load why-bed
 
 setup() {

@@ -4,7 +4,7 @@
 # The static archive's install script on a host with a real systemd.
 
 # shellcheck disable=SC2016,SC2154 # for inner shells; lib.bash sets what it says
-load lib
+load ../../lib/cluster
 load systemd
 
 setup() {

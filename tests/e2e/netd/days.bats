@@ -4,7 +4,7 @@
 # The short form of `make test-days`: a reboot, a flushed firewall and a clean-up.
 
 # shellcheck disable=SC2154 # lib.bash sets what it says
-load lib
+load ../../lib/cluster
 load systemd
 
 @test "containers of all engines have connectivity after a reboot, a firewall flush and a cleanup" {

@@ -4,7 +4,7 @@
 # A host with systemd, heddle's units and a real dockerd reboots: Docker still sets the policy of FORWARD to DROP.
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # for inner shells and lib.bash; bats runs each test in a subshell
-load lib
+load ../../lib/cluster
 load systemd
 
 setup() {

@@ -9,7 +9,7 @@
 # shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # jq programs; bats runs each test in a subshell
 # bats file_tags=br_netfilter
 
-load lib
+load ../../lib/cluster
 
 ECHO=$E2E_DIR/echo.py
 

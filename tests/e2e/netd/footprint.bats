@@ -11,9 +11,8 @@
 # Each variant has a host of its own, and all take each step together, so that they wait for helpers to exit only once.
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # for inner shells; bats runs each test in a subshell
-load lib
-load ../engines/docker
-load ../engines/podman5
+load ../../lib/cluster
+load ../../lib/engine
 
 setup() { netd_setup; }
 teardown() {

@@ -5,7 +5,7 @@
 # real one.
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell; lib.bash sets what it says
-load lib
+load ../../lib/cluster
 
 API=http://10.99.0.1:6443
 AGENT=${PLUGINS%/*}/heddle-kubernetes

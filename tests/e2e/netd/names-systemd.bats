@@ -4,7 +4,7 @@
 # heddle-names under a real systemd: it runs as its own service, whoever starts it
 
 # shellcheck disable=SC2016,SC2154 # for the inner shell; lib.bash sets what it says
-load lib
+load ../../lib/cluster
 load systemd
 
 setup_file() {

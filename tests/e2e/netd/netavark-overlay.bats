@@ -4,7 +4,7 @@
 # Podman 5's driver on a network of a cluster, called as netavark calls it
 # shellcheck disable=SC2154 # bats sets output
 
-load lib
+load ../../lib/cluster
 
 setup() { netd_setup; }
 teardown() { netd_teardown; }

@@ -5,7 +5,7 @@
 # ISPs, NATs and firewalls that pass only some traffic.  Hosts advertise only verified reachability, so containers connect
 # whenever a path exists.
 
-load lib
+load ../../lib/cluster
 load home
 
 setup() {

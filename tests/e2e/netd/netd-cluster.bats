@@ -5,7 +5,7 @@
 
 # shellcheck disable=SC2016 # jq programs
 bats_require_minimum_version 1.5.0
-load lib
+load ../../lib/cluster
 
 setup() { netd_setup; }
 teardown() { netd_teardown; }

@@ -3,7 +3,7 @@
 #
 # Coexistence with Docker: br_netfilter is on, and `ip filter FORWARD` has policy DROP.
 
-load lib
+load ../../lib/cluster
 load iptables-lock
 
 MARK=0x2000000/0x2000000

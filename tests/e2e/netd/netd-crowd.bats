@@ -7,7 +7,7 @@
 # A request may fail only if it was connected to a task when that was killed.  A SYN sent to a dead task is retransmitted by the
 # client's kernel and then reaches another task.
 
-load lib
+load ../../lib/cluster
 load crowd
 
 setup() { netd_setup; crowd_start; }

@@ -4,7 +4,7 @@
 # The netd process: configuration, user and access control, signals, systemd notification, a full disk, and SIGKILL.
 
 # shellcheck disable=SC2016 # jq programs
-load lib
+load ../../lib/cluster
 
 setup() { netd_setup; }
 teardown() { netd_teardown; }

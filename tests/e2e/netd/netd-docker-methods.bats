@@ -4,8 +4,8 @@
 # netd's docker.* methods and metrics describe what heddle-docker serves.  The tests call the driver as dockerd does.
 
 # shellcheck disable=SC2154 # lib.bash sets what it says
-load lib
-load ../engines/docker
+load ../../lib/cluster
+load ../../lib/engine
 
 setup() {
 	netd_setup

@@ -4,7 +4,7 @@
 # Draining: `heddle node drain`, used before long maintenance of a host.
 
 # shellcheck disable=SC2030,SC2031,SC2154 # bats runs each test in a subshell; lib.bash sets what it says
-load lib
+load ../../lib/cluster
 
 setup() { netd_setup; }
 teardown() { netd_teardown; }

@@ -4,7 +4,7 @@
 # Encrypted networks: no cleartext reaches the underlay, whatever happens to netd, the keys or the interface.  Uses kernel
 # WireGuard, or wireguard-go as a fallback.
 
-load lib
+load ../../lib/cluster
 
 setup() { netd_setup; }
 teardown() {

@@ -4,7 +4,7 @@
 # netd's methods for endpoints and packets, in states that other tests pass through too quickly
 
 # shellcheck disable=SC2154 # bats sets output
-load lib
+load ../../lib/cluster
 
 setup() { netd_setup; }
 teardown() { netd_teardown; }

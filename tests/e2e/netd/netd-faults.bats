@@ -4,7 +4,7 @@
 #
 # Cluster faults: no avoidable packet loss, no duplicate address, no lost network, and automatic recovery.
 
-load lib
+load ../../lib/cluster
 
 setup() { netd_setup; }
 teardown() { netd_teardown; }

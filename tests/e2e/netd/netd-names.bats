@@ -5,7 +5,7 @@
 
 # shellcheck disable=SC2154 # bats sets output
 
-load lib
+load ../../lib/cluster
 
 setup() { netd_setup; }
 teardown() { netd_teardown; }

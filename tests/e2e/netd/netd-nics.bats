@@ -4,7 +4,7 @@
 #
 # Hosts with two NICs: eth0 is private to the hosts, eth1 has a public address.
 
-load lib
+load ../../lib/cluster
 load crowd
 
 setup() { netd_setup; crowd_start; }

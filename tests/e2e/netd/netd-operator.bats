@@ -5,7 +5,7 @@
 
 # shellcheck disable=SC2030,SC2031,SC2154 # bats runs each test in a subshell; lib.bash sets what it says
 bats_require_minimum_version 1.5.0
-load lib
+load ../../lib/cluster
 
 setup() { netd_setup; }
 teardown() { netd_teardown; }

@@ -3,7 +3,7 @@
 #
 # One overlay network over several hosts: ADD, traffic, CHECK and DEL.  Part of the first tier, so it needs no engine.
 
-load lib
+load ../../lib/cluster
 
 setup() { netd_setup; }
 teardown() { netd_teardown; }

@@ -4,7 +4,7 @@
 #
 # Tunnel peers without a direct path: heddle doctor and heddle why explain why, and their suggested fix opens one.
 
-load lib
+load ../../lib/cluster
 load home
 
 setup() { netd_setup; }

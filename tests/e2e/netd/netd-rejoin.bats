@@ -3,7 +3,7 @@
 #
 # Joins that take time: right after a leave, while the admitter may still list the node as a member, or behind a firewall.
 
-load lib
+load ../../lib/cluster
 
 setup() { netd_setup; }
 teardown() { netd_teardown; }

@@ -3,7 +3,7 @@
 #
 # Traffic from non-members, and join authorization: invalid input is rejected and counted, with no other effect.
 
-load lib
+load ../../lib/cluster
 
 setup() { netd_setup; }
 teardown() { netd_teardown; }

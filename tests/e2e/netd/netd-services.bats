@@ -4,7 +4,7 @@
 #
 # Services: one VIP for the tasks of all hosts, and a published port on every node.
 
-load lib
+load ../../lib/cluster
 load crowd
 
 setup() { REPAIR_PIDS=(); netd_setup; crowd_start; }

@@ -4,8 +4,8 @@
 # A real engine stops a container under client load: the task is drained before it gets the signal.
 
 # shellcheck disable=SC2154 # lib.bash sets what it says
-load lib
-load ../engines/docker
+load ../../lib/cluster
+load ../../lib/engine
 
 setup() { netd_setup; CONTAINERD_PIDS=(); }
 teardown() {

@@ -4,7 +4,7 @@
 # The unit from `make install` under a real systemd: readiness, user, sandbox, and the effects of a stop, a restart and a crash.
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # awk; bats runs each test in a subshell; lib.bash sets what it says
-load lib
+load ../../lib/cluster
 load systemd
 
 # LeakSanitizer uses ptrace on its own process, which the sandbox forbids.

@@ -5,7 +5,7 @@
 
 # shellcheck disable=SC2016,SC2030,SC2031 # jq programs; bats runs each test in a subshell
 
-load lib
+load ../../lib/cluster
 setup() { netd_setup; }
 teardown() { netd_teardown; }
 

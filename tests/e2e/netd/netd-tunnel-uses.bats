@@ -5,7 +5,7 @@
 # Container traffic over the cluster tunnel, on each path type: full-size packets, bulk transfers, and published ports on hosts
 # behind NAT.  Engines are in engines/tunnel-engines.bats.
 
-load lib
+load ../../lib/cluster
 load crowd
 load home
 

@@ -4,7 +4,7 @@
 #
 # A cluster with a tunnel: hosts behind NAT and one with a public address.  Uses kernel WireGuard, or wireguard-go as a fallback.
 
-load lib
+load ../../lib/cluster
 load crowd
 load home
 

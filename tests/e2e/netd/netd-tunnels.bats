@@ -3,7 +3,7 @@
 #
 # Tunnel probes: container traffic dropped by a firewall between hosts is reported with the host, direction and size.
 
-load lib
+load ../../lib/cluster
 
 setup() { netd_setup; }
 teardown() { netd_teardown; }

@@ -4,7 +4,7 @@
 # Hosts that differ in NIC MTU, attached LANs and other software, and hosts that change address.
 
 # shellcheck disable=SC2016 # jq programs
-load lib
+load ../../lib/cluster
 
 setup() { netd_setup; }
 teardown() { netd_teardown; }

@@ -5,7 +5,7 @@
 #
 #	host a: web 10.30.0.101 ── tunnel ── host b: db 10.30.0.102, port 80
 
-load lib
+load ../../lib/cluster
 
 setup() {
 	netd_setup

@@ -4,7 +4,7 @@
 # NetworkPolicies between pods on two nodes of an overlay.  policy.bats covers one node.
 
 # shellcheck disable=SC2154 # lib.bash sets what it says
-load lib
+load ../../lib/cluster
 
 setup() { netd_setup; }
 teardown() { netd_teardown; }

@@ -6,7 +6,7 @@
 # `make test-docs` runs all pages on a Debian with systemd and engines.
 
 # shellcheck disable=SC2154 # lib.bash sets what it says
-load lib
+load ../../lib/cluster
 
 setup() {
 	netd_setup

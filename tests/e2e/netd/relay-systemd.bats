@@ -4,7 +4,7 @@
 # heddle-ports under a real systemd.  Host a is the machine; host b is an IPv6 client outside.
 
 # shellcheck disable=SC2016,SC2154 # for the inner shell; lib.bash sets what it says
-load lib
+load ../../lib/cluster
 load systemd
 
 setup() {

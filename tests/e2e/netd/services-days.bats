@@ -4,7 +4,7 @@
 #
 # Day-two operation of services: healed partitions, a reboot, an upgrade.
 
-load lib
+load ../../lib/cluster
 load crowd
 
 setup() { netd_setup; crowd_start; }

@@ -9,7 +9,7 @@
 #
 #	SEED=7 EVENTS=40 bats tests/e2e/netd/services-seeds.bats
 
-load lib
+load ../../lib/cluster
 load crowd
 
 setup() { netd_setup; crowd_start; }

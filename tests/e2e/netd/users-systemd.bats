@@ -5,7 +5,7 @@
 # engines/heddle-users.bats.
 
 # shellcheck disable=SC2016,SC2154 # text for other shells; lib.bash sets what it says
-load lib
+load ../../lib/cluster
 load systemd
 
 setup() {

@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # shellcheck shell=bash disable=SC2034,SC2154 # for the tests; capture sets what a command said
 #
-# common - paths, failure reporting and waiting, shared by each test directory's lib.bash
+# base - paths, failure reporting and waiting, for every test
 
-E2E_DIR=$(cd "${BASH_SOURCE[0]%/*}" && pwd)
-TOP_DIR=$(cd "$E2E_DIR/../.." && pwd)
+TOP_DIR=$(cd "${BASH_SOURCE[0]%/*}/../.." && pwd)
+E2E_DIR=$TOP_DIR/tests/e2e
 PLUGINS=${PLUGINS:-${HEDDLE_PLUGINS:-$TOP_DIR/build/plugins}}
 
 # Engines that tests/engines/fetch has unpacked.  HEDDLE_DOCKER=20 or 26 selects an older Docker.

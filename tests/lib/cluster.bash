@@ -1,11 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # shellcheck shell=bash disable=SC2016,SC2034,SC2154 # jq programs; variables for the tests; bats sets some
 #
-# lib - hosts made of namespaces, an underlay between them, and netd on each
-#
-#	host a     host b     host c		10.99.0.1, 10.99.0.2 …
-#	eth0 │     eth0 │     eth0 │		fd00:99::1, fd00:99::2 …
-#	     └──────────┴──────────┘ bridge u0, in a namespace of its own
+# cluster - netd on the hosts of host.bash, and containers in its networks
 #
 #	setup()    { netd_setup; }
 #	teardown() { netd_teardown; }
@@ -15,150 +11,14 @@
 #		wait_for sees a b alive
 #	}
 #
-# A host is a network and a mount namespace with private /run, /var/lib, /etc/cni and /etc/netns.  A holder process keeps it
-# alive, and exits on its own if a test is killed.
-#
 # If HEDDLE_PLUGINS is set, netd comes from that build; HEDDLE_NETD overrides it.  HEDDLE_FASTPATH=true or force runs every netd
 # with that value of fastpath.
 
-# shellcheck source=tests/e2e/common.bash
-. "${BASH_SOURCE[0]%/*}/../common.bash"
-HEDDLE=${HEDDLE:-${PLUGINS%/*}/heddle}
+# shellcheck source=tests/lib/host.bash
+. "${BASH_SOURCE[0]%/*}/host.bash"
 NETD=${HEDDLE_NETD:-${PLUGINS%/*}/netd}
 NETD_ASK=${PLUGINS%/*}/ask
 NETD_PORT=4794
-NETD_HOLD_SECONDS=1800
-
-# ---- hosts ----------------------------------------------------------------------
-
-# hold_namespace SCRIPT: create network and mount namespaces and run SCRIPT in them; prints the holder's PID
-hold_namespace() {
-	local pid=
-	read -r pid < <(exec unshare --net --mount --propagation private sh -ec "
-		ip link set lo up
-		$1
-		echo \$\$
-		exec sleep $NETD_HOLD_SECONDS >/dev/null 2>&1" 3>&- 4>&-)
-	[[ -n $pid ]] && reset_sysctls nsenter --target "$pid" --net && echo "$pid"
-}
-
-netd_setup() {
-	trace_test_body_only
-	declare -gA HOST_PIDS=() NETD_PIDS=()
-	HOSTS_MADE=0
-	UNDERLAY_PID=$(hold_namespace "ip link add u0 type bridge; ip link set u0 up")
-}
-
-# networks_of PID…: their network namespaces
-networks_of() {
-	local pid
-	for pid; do readlink "/proc/$pid/ns/net" || :; done
-}
-
-# names_stop NETWORK…: stop heddle-ports, heddle-names and its supervisor.  The last two restart each other unless they are killed
-# together.  On a systemd machine (systemd.bash) systemd would restart them, and they exit with the machine.
-names_stop() {
-	local pid network found=(none)
-	while ((${#found[@]})); do
-		found=()
-		for pid in $(pgrep -x '(names|ports)-keeper|heddle-(names|ports)' 2>/dev/null); do
-			network=$(networks_of "$pid")
-			[[ -z $network || " $* " != *" $network "* || ! /proc/$pid/ns/pid -ef /proc/self/ns/pid ]] || found+=("$pid")
-		done
-		((${#found[@]} == 0)) || kill -KILL "${found[@]}" 2>/dev/null || :
-	done
-}
-
-# wireguard_stop NETWORK…: stop the wireguard-go processes of encrypted networks, used if the kernel lacks WireGuard
-wireguard_stop() {
-	local pid network
-	for pid in $(pgrep -x wireguard-go); do
-		network=$(networks_of "$pid")
-		[[ -n $network && " $* " == *" $network "* ]] || continue
-		kill -KILL "$pid" 2>/dev/null || :
-	done
-}
-
-netd_teardown() {
-	blame_line
-	local pid networks running
-	# The others have exited, and their PIDs may have been reused.
-	running=$(jobs -rp)
-	disown -a
-	mapfile -t networks < <(networks_of "${HOST_PIDS[@]}")
-	for pid in $(printf '%s\n' "${NETD_PIDS[@]}" | grep -xF "$running"); do
-		kill -KILL "$pid" 2>/dev/null || :
-	done
-	# The kernel reuses the ID of an empty network namespace, possibly for another test's host.
-	names_stop "${networks[@]}"
-	wireguard_stop "${networks[@]}"
-	for pid in "${HOST_PIDS[@]}" $UNDERLAY_PID; do
-		kill -KILL "$pid" 2>/dev/null || :
-	done
-}
-
-on_host() {
-	local pid=${HOST_PIDS[$1]}
-	shift
-	nsenter --target "$pid" --mount --net -- "$@"
-}
-
-on_underlay() { nsenter --target "$UNDERLAY_PID" --mount --net -- "$@"; }
-
-# heddle HOST ARGUMENT…
-heddle() { on_host "$1" "$HEDDLE" --cni-plugin-path "$PLUGINS" "${@:2}"; }
-
-# finding HOST TEXT: print the fix that doctor suggests for a finding that contains TEXT
-finding() { heddle "$1" doctor --json | jq_true -r --arg text "$2" '[.[] | select(.finding | contains($text))][0].mend'; }
-# apply_fix HOST TEXT: run that fix
-apply_fix() {
-	local command
-	command=$(finding "$1" "$2") || { heddle "$1" doctor >&2; return 1; }
-	on_host "$1" env PATH="${PLUGINS%/*}:$PATH" CNI_PATH="$PLUGINS" sh -c "$command"
-}
-
-host_ip() { on_host "$1" cat /run/ip; }
-host_ip6() { on_host "$1" cat /run/ip6; }
-
-# host_plug NAME DEVICE: connect a device of the host to the underlay
-host_plug() {
-	local port=$1-$2
-	on_host "$1" ip link add "$2" type veth peer name "$port" netns "$UNDERLAY_PID"
-	on_host "$1" ip link set "$2" up
-	on_underlay ip link set "$port" master u0 up
-}
-
-# host_make NAME ADDRESS [ADDRESS6]: create a host with private files, not yet connected
-host_make() {
-	HOST_PIDS[$1]=$(hold_namespace "
-		mount -t tmpfs tmpfs /run
-		mount -t tmpfs tmpfs /var/lib
-		for dir in /etc/cni /etc/netns; do mkdir -p \$dir && mount -t tmpfs tmpfs \$dir; done
-		echo $2 >/run/ip
-		echo ${3:-} >/run/ip6")
-}
-
-# host_start NAME…: each with the next addresses of the underlay
-host_start() {
-	local name n
-	for name; do
-		n=$((++HOSTS_MADE))
-		host_make "$name" "10.99.0.$n" "fd00:99::$n"
-		host_plug "$name" eth0
-		on_host "$name" ip address add "10.99.0.$n/24" dev eth0
-		on_host "$name" ip address add "fd00:99::$n/64" dev eth0 nodad
-	done
-}
-
-# host_stop NAME: power off without a shutdown
-host_stop() {
-	netd_kill "$1" || :
-	names_stop "$(networks_of "${HOST_PIDS[$1]}")"
-	wireguard_stop "$(networks_of "${HOST_PIDS[$1]}")"
-	kill -KILL "${HOST_PIDS[$1]}"
-	unset "HOST_PIDS[$1]"
-	on_underlay ip link delete "$1-eth0" 2>/dev/null || :
-}
 
 # ---- netd -----------------------------------------------------------------------
 

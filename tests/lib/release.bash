@@ -1,0 +1,29 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+# shellcheck shell=bash disable=SC2034,SC2154 # variables for the tests; base.bash sets TOP_DIR
+#
+# release - builds of the earlier releases that tests/releases lists
+
+# release_commit [NAME]: print the commit of a release, by default of the latest.  Any other NAME is taken as a commit.
+release_commit() {
+	awk -v name="${1:-}" '!/^#/ && (name == "" || $1 == name) { commit = $2 } END { print commit ? commit : name }' \
+		"$TOP_DIR/tests/releases"
+}
+
+# has_release [NAME]: false in a tarball, or where the history is cut
+has_release() { git -C "$TOP_DIR" rev-parse -q --verify "$(release_commit "${1:-}")^{commit}" >/dev/null 2>&1; }
+
+# old_release [NAME]: build that release once, below build/releases.  Sets OLD_TREE to its sources, and OLD_BUILD to the directory
+# with heddle, netd, plugins/ and netavark/.  The first call takes minutes, so it belongs in a test with need_full.
+old_release() {
+	local commit
+	has_release "${1:-}" || { echo "the history lacks the release $(release_commit "${1:-}")" >&2; return 1; }
+	commit=$(git -C "$TOP_DIR" rev-parse --short=12 "$(release_commit "${1:-}")")
+	OLD_TREE=$TOP_DIR/build/releases/$commit OLD_BUILD=$TOP_DIR/build/releases/$commit/build
+	mkdir -p "$OLD_TREE"
+	(
+		flock 9
+		[[ ! -e $OLD_TREE/built ]] || exit 0
+		git -C "$TOP_DIR" archive "$commit" | tar -C "$OLD_TREE" -x &&
+			env -u MAKEFLAGS make -C "$OLD_TREE" -s -j"$(nproc)" SAN= WERROR= >&2 && touch "$OLD_TREE/built"
+	) 9>"$OLD_TREE.lock"
+}

@@ -19,6 +19,7 @@
 #include "kubernetes/policy/agent.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/memory.h"
+#include "lib/base/version.h"
 #include "netd/loop/log.h"
 #include "netd/loop/metrics.h"
 
@@ -66,7 +67,7 @@ static error_t parse_command_line_option(int key, char *arg, struct argp_state *
 	}
 	switch (key) {
 	case 'V':
-		printf("heddle-kubernetes %s\n", HEDDLE_VERSION);
+		printf("heddle-kubernetes %s\n", heddle_version);
 		exit(0);
 	case ARGP_KEY_ARG:
 		if (a->command || strcmp(arg, "install") != 0)

@@ -18,6 +18,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/cni/netd-client.h"
+#include "lib/base/version.h"
 #include "netd/node/config.h"
 #include "netd/node/node-state.h"
 #include "netd/daemon.h"
@@ -72,7 +73,7 @@ static error_t netd_parse_option(int key, char *arg, struct argp_state *state)
 		a->name = arg;
 		return 0;
 	case 'V':
-		printf("netd %s\n", HEDDLE_VERSION);
+		printf("netd %s\n", heddle_version);
 		exit(0);
 	case ARGP_KEY_ARGS:
 		a->args = state->argv + state->next;

@@ -16,7 +16,7 @@
 #include <link.h>
 #include <stdbool.h>
 
-enum stamp_type { STAMP_BUILD = 1, STAMP_PLUGIN = 2 };
+enum stamp_type { STAMP_BUILD = 1, STAMP_PLUGIN = 2, STAMP_VERSION = 3 };
 
 #define STAMP_OWNER "heddle" /* padded to 8 bytes in the note */
 

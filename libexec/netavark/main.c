@@ -28,6 +28,7 @@
 #include "lib/base/file.h"
 #include "lib/base/json-reader.h"
 #include "lib/base/json.h"
+#include "lib/base/version.h"
 #include "libexec/netavark/dns.h"
 #include "libexec/netavark/plugin.h"
 
@@ -54,7 +55,7 @@ static int run_netavark_command(const struct host_paths *env, const char *comman
 	int r;
 
 	if (!command || strcmp(command, "info") == 0) {
-		response = json_pack("{s:s, s:s}", "version", HEDDLE_VERSION, "api_version",
+		response = json_pack("{s:s, s:s}", "version", heddle_version, "api_version",
 				     API_VERSION);
 		return print_json_response(response, e);
 	}

@@ -19,6 +19,7 @@
 #include "lib/base/memory.h"
 #include "lib/cni/error.h"
 #include "lib/base/err.h"
+#include "lib/base/version.h"
 #include "netd/loop/unix-listener.h"
 #include "netd/loop/log.h"
 #include "netd/loop/metrics.h"
@@ -329,7 +330,7 @@ static int control_check_request(struct client *cl, json_t *request,
 	*method = control_find_method(cl->control, name, ret_ctx);
 	if (!*method)
 		return err_cni(e, CNI_E_ENV, "there is no method \"%s\" in netd %s", name,
-			       HEDDLE_VERSION);
+			       heddle_version);
 	if ((*method)->root && cl->peer.uid != 0 && cl->peer.uid != geteuid())
 		return err_cni(e, CNI_E_CONFIG, "%s: only root may call it, not user %u", name,
 			       cl->peer.uid);

@@ -8,6 +8,7 @@
 
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
+#include "lib/base/version.h"
 #include "netd/loop/control-server.h"
 
 struct section {
@@ -28,7 +29,7 @@ static void handle_status_call(void *ctx, struct control_call *call, const struc
 {
 	const struct status *s = ctx;
 	const char *why = s->why(s->ctx);
-	json_t *doc = json_pack("{s:s, s:i, s:I, s:b}", "version", HEDDLE_VERSION, "pid",
+	json_t *doc = json_pack("{s:s, s:i, s:I, s:b}", "version", heddle_version, "pid",
 				(int)getpid(), "since", (json_int_t)s->since, "ready", !why);
 
 	if (why)

@@ -25,6 +25,7 @@
 #include "lib/base/ip.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"
+#include "lib/base/version.h"
 
 /* ---- mock plugin ----------------------------------------------------------- */
 
@@ -438,13 +439,15 @@ static void version_answers_while_stdin_is_still_open(void **state)
 
 static void without_a_command_the_plugin_prints_its_name_and_versions(void **state)
 {
+	AUTO_FREE char *about = xasprintf(
+		"CNI young plugin v%s\nCNI protocol versions supported: 0.4.0, 1.0.0, 1.1.0\n",
+		heddle_version);
 	struct call c = { .plugin = &young };
 
 	(void)state;
 	call(&c);
 	assert_silent_success();
-	assert_string_equal(said.err, "CNI young plugin v" HEDDLE_VERSION "\n"
-				      "CNI protocol versions supported: 0.4.0, 1.0.0, 1.1.0\n");
+	assert_string_equal(said.err, about);
 }
 
 /* ---- environment --------------------------------------------------------- */

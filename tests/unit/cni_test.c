@@ -25,6 +25,7 @@
 #include "lib/base/ip.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"
+#include "lib/base/memory.h"
 #include "lib/base/version.h"
 
 /* ---- mock plugin ----------------------------------------------------------- */

@@ -21,8 +21,8 @@ warning  garbage: 3 leftover resources belong to c1 eth0 of lows-network: its na
 # DESCRIPTION
 
 *heddle doctor* runs the checks below and prints their findings. Each finding has a severity, the name of its check, and a suggested
-fix. An *error* means that something is broken now; a *warning* is a leftover, or something that may break later. Running a suggested
-command never interrupts traffic that currently works. Where a fix needs your decision, the suggested command only shows more information.
+fix. An *error* means that something is broken now; a *warning* is a leftover, or something that may break later; a *note* is advice
+about a host that works. Running a suggested command never interrupts traffic that currently works. Where a fix needs your decision, the suggested command only shows more information.
 
 *doctor* changes nothing on the host. Kernel features are tested in a temporary network namespace. To test connectivity, *doctor* sends
 a probe from a container and traces the probe as *heddle-why*(8) does. The probe is dropped before it leaves the host. To diagnose one
@@ -243,9 +243,9 @@ _net.netfilter.nf_conntrack_max_
 # EXIT STATUS
 
 *0*
-	Nothing was found.
+	Nothing was found, or only notes.
 *1*
-	There are findings, or the host could not be examined.
+	There are errors or warnings, or the host could not be examined.
 *125*
 	Usage error.
 

@@ -57,7 +57,7 @@ static json_t *to_json_string(const char *text)
 	return json_string(copy);
 }
 
-void doctor_add_finding(struct doctor *d, const char *check, bool warning, const char *text,
+static void add_finding(struct doctor *d, const char *check, const char *severity, const char *text,
 			const char *fix)
 {
 	AUTO_JSON json_t *message = to_json_string(text);
@@ -69,8 +69,14 @@ void doctor_add_finding(struct doctor *d, const char *check, bool warning, const
 			return;
 	json_array_append_new(d->findings,
 			      json_pack("{s:s, s:s, s:O, s:o}", "check", check ? check : d->check,
-					"severity", warning ? "warning" : "error", "finding",
-					message, "mend", to_json_string(fix)));
+					"severity", severity, "finding", message, "mend",
+					to_json_string(fix)));
+}
+
+void doctor_add_finding(struct doctor *d, const char *check, bool warning, const char *text,
+			const char *fix)
+{
+	add_finding(d, check, warning ? "warning" : "error", text, fix);
 }
 
 void doctor_report_cause(struct doctor *d, const char *check, enum cause cause,
@@ -79,8 +85,19 @@ void doctor_report_cause(struct doctor *d, const char *check, enum cause cause,
 	AUTO_FREE char *text = cause_format_message(cause, false, NULL, args);
 	AUTO_FREE char *fix = cause_format_message(cause, true, NULL, args);
 
-	doctor_add_finding(d, check ? check : causes[cause].check, causes[cause].warning, text,
-			   fix);
+	add_finding(d, check ? check : causes[cause].check, causes[cause].severity, text, fix);
+}
+
+static bool has_only_notes(const struct doctor *d)
+{
+	const json_t *finding;
+	size_t i;
+
+	json_array_foreach(d->findings, i, finding)
+		if (strcmp(json_text(finding, "severity"), "note") != 0)
+			return false;
+
+	return true;
 }
 
 static void doctor_clear(struct doctor *d)
@@ -104,7 +121,7 @@ int command_doctor(const struct host_paths *env, struct command_line *line, stru
 		"Check container networking for problems: kernel settings, other tools' "
 		"firewall rules, overlapping subnets, missing state and leftovers. Each "
 		"finding comes with a suggested fix; nothing is changed.\vThe exit status is "
-		"0 if all is well, and 1 if there are findings.");
+		"0 if all is well, and 1 if there are errors or warnings.");
 	if ((r = nl_open(NETLINK_ROUTE, &d.route, e)) < 0 ||
 	    (r = nl_open(NETLINK_NETFILTER, &d.nft, e)) < 0 ||
 	    (r = store_load(env, NULL, &d.store, e)) < 0 ||
@@ -122,7 +139,7 @@ int command_doctor(const struct host_paths *env, struct command_line *line, stru
 
 	if (line->json) {
 		command_print_json(d.findings, JSON_INDENT(2));
-		return json_array_size(d.findings) == 0 ? COMMAND_OK : COMMAND_FAILED;
+		return has_only_notes(&d) ? COMMAND_OK : COMMAND_FAILED;
 	}
 	json_array_foreach(d.findings, i, finding) {
 		const char *fix = json_text(finding, "mend");
@@ -132,9 +149,10 @@ int command_doctor(const struct host_paths *env, struct command_line *line, stru
 		if (*fix)
 			printf("         %s\n", fix);
 	}
-	if (json_array_size(d.findings) > 0)
+	if (!has_only_notes(&d))
 		return COMMAND_FAILED;
-	printf("%zu checks, nothing found\n", ARRAY_SIZE(checks));
+	printf("%zu checks, nothing found%s\n", ARRAY_SIZE(checks),
+	       json_array_size(d.findings) > 0 ? " apart from these notes" : "");
 
 	return COMMAND_OK;
 }

@@ -28,11 +28,13 @@
 /* ---- causes -------------------------------------------------------------------------------------- */
 
 const struct cause_row causes[] = {
-#define CAUSE(name, check, sentence, fix) [CAUSE_##name] = { check, sentence, fix, false },
-#define WARN(name, check, sentence, fix)  [CAUSE_##name] = { check, sentence, fix, true },
+#define CAUSE(name, check, sentence, fix) [CAUSE_##name] = { check, sentence, fix, "error" },
+#define WARN(name, check, sentence, fix)  [CAUSE_##name] = { check, sentence, fix, "warning" },
+#define NOTE(name, check, sentence, fix)  [CAUSE_##name] = { check, sentence, fix, "note" },
 #include "host/why/causes.inc"
 #undef CAUSE
 #undef WARN
+#undef NOTE
 };
 
 static char *next_cause_arg_buffer(void)

@@ -72,15 +72,17 @@ struct why_end_point;
 enum cause {
 #define CAUSE(name, check, sentence, fix) CAUSE_##name,
 #define WARN(name, check, sentence, fix)  CAUSE_##name,
+#define NOTE(name, check, sentence, fix)  CAUSE_##name,
 #include "host/why/causes.inc"
 #undef CAUSE
 #undef WARN
+#undef NOTE
 };
 
 extern const struct cause_row {
 	const char *check; /* name of doctor's check; NULL: the running one */
 	const char *sentence, *fix;
-	bool warning; /* nothing is broken yet */
+	const char *severity; /* "error"; "warning": nothing is broken yet; "note": advice */
 } causes[];
 
 /*

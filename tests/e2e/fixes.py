@@ -11,7 +11,7 @@ import re
 import sys
 
 TOP = pathlib.Path(sys.argv[1] if len(sys.argv) > 1 else pathlib.Path(__file__).resolve().parents[2])
-ROW = re.compile(r'^(?:CAUSE|WARN)\((\w+),(.*?)\)$', re.S | re.M)
+ROW = re.compile(r'^(?:CAUSE|WARN|NOTE)\((\w+),(.*?)\)$', re.S | re.M)
 # They only show something, or lead to another command that helps.
 SHOWS = re.compile(
     r"`?heddle (node ls|ps|netd status|service inspect|network inspect)|heddle attach --resolv|journalctl|nft list|cat |ls |df |ping |"

@@ -60,17 +60,13 @@ static int run_cni_del_for_cache_entry(const struct host_paths *env, const struc
 {
 	struct chain_attachment a = attachment_from_cache_entry(entry);
 	AUTO_FD int netns = cache_entry_open_netns(entry, NULL);
-	int r;
+	const struct host_paths call_env = cache_entry_with_docker_env(env, entry);
 
 	a.force = force;
-	cache_entry_export_docker_env(entry);
 	if (netns < 0)
 		a.netns = "";
 
-	r = plugin_chain_run_del(env, store_network_by_name(store, entry->network), &a, e);
-	cache_entry_export_docker_env(NULL);
-
-	return r;
+	return plugin_chain_run_del(&call_env, store_network_by_name(store, entry->network), &a, e);
 }
 
 int container_detach(const struct host_paths *env, const struct store *store,
@@ -149,14 +145,11 @@ int container_check_attachment(const struct host_paths *env, const struct store 
 	const struct network *net = store_network_by_name(store, entry->network);
 	AUTO_JSON json_t *conf = bridge_settings_merge(entry, net);
 	struct chain_attachment a = attachment_from_cache_entry(entry);
-	int r;
+	const struct host_paths call_env = cache_entry_with_docker_env(env, entry);
 
 	a.conf = conf;
-	cache_entry_export_docker_env(entry);
-	r = plugin_chain_run_check(env, net, &a, e);
-	cache_entry_export_docker_env(NULL);
 
-	return r;
+	return plugin_chain_run_check(&call_env, net, &a, e);
 }
 
 /* ---- container ---------------------------------------------------------------------- */

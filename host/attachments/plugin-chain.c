@@ -144,12 +144,14 @@ static int chain_run_plugin(const struct chain_call *v, size_t i, char **ret, si
 		.command = v->command,
 		.args = v->args,
 		.cni_path = v->env->plugin_path,
+		.env = v->env->plugin_env,
 		.config = text,
 		.config_len = strlen(text),
 		.timeout_ms = v->command == CNI_ADD ? PLUGIN_ADD_TIMEOUT_MS : PLUGIN_TIMEOUT_MS,
 	};
 	int r;
 
+	x.env.strict_check = true;
 	if (v->a) {
 		x.container_id = v->a->container_id;
 		x.ifname = v->a->ifname;
@@ -550,7 +552,8 @@ int plugin_chain_run_repair(const struct host_paths *env, const struct cache_ent
 	const struct chain_attachment a = { .container_id = entry->container_id,
 					    .ifname = entry->ifname,
 					    .netns = cache_entry_netns(entry) };
-	struct chain_call v = { .env = env,
+	const struct host_paths call_env = cache_entry_with_docker_env(env, entry);
+	struct chain_call v = { .env = &call_env,
 				.conf = &conf,
 				.a = &a,
 				.args = args,
@@ -560,7 +563,6 @@ int plugin_chain_run_repair(const struct host_paths *env, const struct cache_ent
 	if (!entry->conf || !entry->result)
 		return err_msg(e, ENOENT, "network %s: no result of %s is cached", entry->network,
 			       entry->ifname);
-	cache_entry_export_docker_env(entry);
 	r = conflist_parse(entry->conf, &conf, e);
 	/* Continue after a failure, so that ports and isolation are restored in any case. */
 	for (size_t i = 0; i < conf.n; i++) {
@@ -568,7 +570,6 @@ int plugin_chain_run_repair(const struct host_paths *env, const struct cache_ent
 
 		r = err_keep_first(r, e, chain_repair_plugin(&v, entry, i, how, ret, &next), &next);
 	}
-	cache_entry_export_docker_env(NULL);
 
 	return r < 0 ? err_wrap(e, r, "network %s", entry->network) : 0;
 }

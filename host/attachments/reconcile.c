@@ -23,7 +23,6 @@
 #include "lib/cni/attach-record.h"
 #include "lib/cni/del-marker.h"
 #include "lib/cni/owner-tag.h"
-#include "lib/cni/repair-preconditions.h"
 #include "lib/docker/dockerd-client.h"
 #include "lib/firewall/route-localnet.h"
 #include "lib/firewall/ruleset.h"
@@ -108,16 +107,14 @@ int reconcile_attachment(const struct host_paths *env, const struct cache_entry 
 {
 	struct cache_entry merged = *entry;
 	AUTO_JSON json_t *used = NULL;
+	struct host_paths call_env = *env;
 	struct owner owner;
-	bool was_recorded;
 	int r = 0;
 
 	owner_init_attachment_tags(&owner, entry->network, entry->container_id, entry->ifname);
-	was_recorded = attach_record_exists(owner.tag);
+	call_env.plugin_env.was_recorded = attach_record_exists(owner.tag);
 	if (!can_repair_attachment(entry))
 		return 0;
-	if (was_recorded)
-		(void)setenv(REPAIR_WAS_RECORDED, "1", 1);
 	for (int i = 0; i < CONFIG_TRIES; i++) {
 		const size_t n_found = json_array_size(found);
 		AUTO_JSON json_t *conf = NULL;
@@ -127,11 +124,10 @@ int reconcile_attachment(const struct host_paths *env, const struct cache_entry 
 			break;
 		json_decref(used);
 		merged.conf = used = MOVE_PTR(conf);
-		r = plugin_chain_run_repair(env, &merged, how, found, e);
+		r = plugin_chain_run_repair(&call_env, &merged, how, found, e);
 		if (r < 0 || how == REPAIR_DRY_RUN || json_array_size(found) == n_found)
 			break;
 	}
-	(void)unsetenv(REPAIR_WAS_RECORDED);
 
 	return r < 0 ? r : 1;
 }

@@ -123,20 +123,17 @@ const char *cache_entry_container_ifname(const struct cache_entry *entry)
 	return inside && *inside ? inside : entry->ifname;
 }
 
-static void set_or_unset_env(const char *name, const char *value)
+struct host_paths cache_entry_with_docker_env(const struct host_paths *env,
+					      const struct cache_entry *entry)
 {
-	(void)(value && *value ? setenv(name, value, 1) : unsetenv(name));
-}
+	const json_t *heddle = entry->heddle;
+	struct host_paths copy = *env;
 
-void cache_entry_export_docker_env(const struct cache_entry *entry)
-{
-	const json_t *heddle = entry ? entry->heddle : NULL;
+	copy.plugin_env.inside_ifname = json_string_value(json_object_get(heddle, "inside"));
+	copy.plugin_env.engine_id = json_string_value(json_object_get(heddle, "container"));
+	copy.plugin_env.ports_reserved = json_is_true(json_object_get(heddle, "reserved"));
 
-	set_or_unset_env("HEDDLE_INSIDE", json_string_value(json_object_get(heddle, "inside")));
-	set_or_unset_env("HEDDLE_ENGINE_ID",
-			 json_string_value(json_object_get(heddle, "container")));
-	set_or_unset_env("HEDDLE_PORTS_RESERVED",
-			 json_is_true(json_object_get(heddle, "reserved")) ? "1" : NULL);
+	return copy;
 }
 
 bool cache_entry_is_engine_owned(const struct cache_entry *entry)

@@ -77,12 +77,13 @@ bool cache_entry_may_match_netns(const struct cache_entry *entry, int netns);
  * cache_entry_container_ifname() returns the interface's name in the container: "inside" of heddle's
  * metadata, as Docker chooses the name, or else ifname.
  *
- * cache_entry_export_docker_env() exports Docker's choices to the environment of the plugins that this
- * process runs: that name; "container", Docker's ID; and "reserved", if dockerd has bound the
- * container's published ports.  A NULL @entry unsets them.
+ * cache_entry_with_docker_env() returns a copy of @env that passes Docker's choices to the plugins:
+ * that name; "container", Docker's ID; and "reserved", if dockerd has bound the container's
+ * published ports.  The copy borrows from both arguments.
  */
 const char *cache_entry_container_ifname(const struct cache_entry *entry);
-void cache_entry_export_docker_env(const struct cache_entry *entry);
+struct host_paths cache_entry_with_docker_env(const struct host_paths *env,
+					      const struct cache_entry *entry);
 
 /*
  * Whether the container's engine requested the attachment, rather than a user by `heddle attach`.

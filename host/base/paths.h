@@ -11,6 +11,8 @@
 
 #include <stdbool.h>
 
+#include "lib/cni/plugin-env.h"
+
 /* Default directories. */
 #define DEFAULT_CNI_CONF_DIR	 "/etc/cni/net.d"
 #define DEFAULT_HEDDLE_STATE_DIR "/var/lib/heddle"
@@ -28,6 +30,8 @@ struct host_paths {
 	bool default_plugins;	 /* plugin_path is the default */
 	const char *netd_socket; /* --netd-socket, HEDDLE_NETD_SOCKET, or netd's own */
 	bool json;		 /* --json */
+	/* Passed to every plugin of a chain. A caller that needs a parameter sets it in a copy. */
+	struct plugin_env plugin_env;
 };
 
 /* Fill @ret from the environment and the defaults. The strings stay valid until exit. */

@@ -137,6 +137,7 @@ static int remove_dead_attachment(struct gc_context *c, struct inventory_endpoin
 		.ifname = ep->ifname,
 		.netns = "",
 	};
+	struct host_paths call_env = *c->env;
 	AUTO_FD int lock = -1, turn = -1;
 	int r = 1;
 
@@ -145,14 +146,13 @@ static int remove_dead_attachment(struct gc_context *c, struct inventory_endpoin
 	if (r <= 0 || !lock_attachment(ep->key, &turn) ||
 	    !inventory_confirm_endpoint_gone(c->env, c->usage, ep))
 		return r < 0 ? r : 0;
-	(void)setenv(CNI_HAS_LOCK, "1", 1);
+	call_env.plugin_env.has_lock = true;
 	if (*ep->container_id && *ep->ifname &&
 	    ((ep->entry && ep->entry->conf) ||
 	     (net && net->conf && (ep->entry || net->origin != NETWORK_FOREIGN))))
-		r = plugin_chain_run_del(c->env, net, &a, e);
+		r = plugin_chain_run_del(&call_env, net, &a, e);
 	else if ((r = remove_tagged_resources(ep, e)) == 0 && ep->entry)
 		r = cache_remove_attachment(c->env, ep->entry, e);
-	(void)unsetenv(CNI_HAS_LOCK);
 
 	return r < 0 ? r : 1;
 }

@@ -51,6 +51,7 @@ int exec_find_plugin(const char *dirs, const char *type, char ret[PATH_MAX])
 
 struct environment {
 	char *ours[N_VARIABLES]; /* owned; NULL: not set */
+	char **heddle;		 /* owned, of plugin_env_format() */
 	char **all;		 /* owned, ours and borrowed ones */
 };
 
@@ -58,6 +59,9 @@ static void exec_environment_clear(struct environment *env)
 {
 	for (size_t i = 0; i < N_VARIABLES; i++)
 		free(env->ours[i]);
+	for (size_t i = 0; env->heddle && env->heddle[i]; i++)
+		free(env->heddle[i]);
+	free(env->heddle);
 	free(env->all);
 }
 
@@ -73,7 +77,7 @@ static bool exec_is_cni_variable(const char *assignment, const char *const names
 	return false;
 }
 
-/* The caller's environment, with the variables of the protocol as in @x. */
+/* The caller's environment, with the variables of the protocol and heddle's own as in @x. */
 static void build_plugin_environment(const struct exec *x, struct environment *env)
 {
 	static const char *const commands[] = {
@@ -89,13 +93,18 @@ static void build_plugin_environment(const struct exec *x, struct environment *e
 	};
 	size_t n = 0;
 
+	env->heddle = plugin_env_format(&x->env);
 	while (environ[n])
+		n++;
+	for (char **own = env->heddle; *own; own++)
 		n++;
 	env->all = xcalloc(n + N_VARIABLES + 1, sizeof(*env->all));
 	n = 0;
 	for (char **old = environ; *old; old++)
-		if (!exec_is_cni_variable(*old, names))
+		if (!exec_is_cni_variable(*old, names) && !plugin_env_is_variable(*old))
 			env->all[n++] = *old;
+	for (char **own = env->heddle; *own; own++)
+		env->all[n++] = *own;
 	for (size_t i = 0; i < N_VARIABLES; i++) {
 		if (!values[i] || !*values[i])
 			continue;
@@ -307,7 +316,7 @@ int exec_plugin(const struct exec *x, char **ret, size_t *ret_len, struct err *e
 int exec_delegate(const struct cni_request *rq, const char *path, const char *name,
 		  enum cni_command command, char **ret, size_t *ret_len, struct err *e)
 {
-	const struct exec x = {
+	struct exec x = {
 		.path = path,
 		.name = name,
 		.command = command,
@@ -316,11 +325,13 @@ int exec_delegate(const struct cni_request *rq, const char *path, const char *na
 		.ifname = rq->own_ifname ?: rq->ifname,
 		.args = rq->args,
 		.cni_path = rq->path,
+		.env = plugin_env_get(),
 		.config = rq->text,
 		.config_len = rq->text_len,
 	};
 
-	(void)setenv(CNI_HAS_LOCK, "1", 1);
+	x.env.has_lock = true;
+	x.env.strict_check = cni_check_is_strict(rq);
 
 	return exec_plugin(&x, ret, ret_len, e);
 }

@@ -15,6 +15,7 @@
 #include <stddef.h>
 
 #include "lib/cni/cni.h"
+#include "lib/cni/plugin-env.h"
 
 /* All borrowed; a variable that is NULL or "" is not set. */
 struct exec {
@@ -22,7 +23,8 @@ struct exec {
 	const char *name; /* prefix of error messages */
 	enum cni_command command;
 	const char *container_id, *netns, *ifname, *args, *cni_path;
-	const char *config; /* its stdin, @config_len bytes */
+	struct plugin_env env; /* heddle's own variables */
+	const char *config;    /* its stdin, @config_len bytes */
 	size_t config_len;
 	int timeout_ms; /* kill it after this time; 0: no limit */
 };

@@ -14,6 +14,7 @@
 #include "lib/cni/cni.h"
 #include "lib/cni/del-marker.h"
 #include "lib/cni/attachment-liveness.h"
+#include "lib/cni/plugin-env.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
@@ -61,7 +62,7 @@ int repair_check_preconditions(const struct cni_request *rq, bool may_record, st
 	int r;
 
 	if (del_marker_exists(rq->owner.host_ifname) ||
-	    (getenv(REPAIR_WAS_RECORDED) && !attach_record_exists(rq->owner.tag)))
+	    (plugin_env_get().was_recorded && !attach_record_exists(rq->owner.tag)))
 		return err_cni(e, CNI_E_AGAIN, "%s is being detached", rq->container_id);
 	if (rq->netns_fd < 0)
 		return 0;

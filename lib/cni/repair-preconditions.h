@@ -8,12 +8,6 @@
 struct cni_request;
 struct err;
 
-/*
- * Set in the environment by a caller that has seen the attachment's record.  If the record is gone
- * once the plugin has the lock, a DEL has run in between, however long ago.
- */
-#define REPAIR_WAS_RECORDED "HEDDLE_WAS_RECORDED"
-
 /**
  * repair_check_preconditions() - refuse to repair in a namespace or an interface that is not the attachment's
  * @rq:		a REPAIR with prevResult, under the attachment's lock

@@ -18,6 +18,7 @@
 #include "lib/base/file.h"
 #include "lib/base/memory.h"
 #include "lib/cni/cni.h"
+#include "lib/cni/plugin-env.h"
 #include "lib/firewall/ruleset.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/sock-diag.h"
@@ -319,7 +320,7 @@ int for_each_shadowed_listener(const struct publish *p, listener_fn *fn, void *d
 	int r;
 
 	/* dockerd has bound these ports for this container, so the listeners are its own. */
-	if (p->container_id && getenv("HEDDLE_PORTS_RESERVED"))
+	if (p->container_id && plugin_env_get().ports_reserved)
 		return 0;
 	r = nl_open(NETLINK_SOCK_DIAG, &nl, e);
 	if (r < 0)

@@ -37,7 +37,7 @@ typedef bool listener_fn(const struct publish_port *port, const struct listener 
  * @data: for @fn
  *
  * Sockets of the engine that runs this plugin are skipped.  Nothing is found on a kernel without
- * sock_diag, or if dockerd has reserved the attachment's ports (cache_entry_export_docker_env()).
+ * sock_diag, or if dockerd has reserved the attachment's ports (lib/cni/plugin-env.h).
  *
  * Return: 0, or a negative errno.
  */

@@ -13,6 +13,7 @@
 #include "lib/base/memory.h"
 #include "lib/cni/cni.h"
 #include "lib/cni/gc.h"
+#include "lib/cni/plugin-env.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
@@ -170,7 +171,7 @@ static int build_dns_registration(const struct cni_request *rq, const char *doma
 	d->entry.key = rq->owner.tag;
 	d->entry.internal = is_internal_network(rq, res);
 	/* Docker's containers have an ID per network, and are one container by the engine's ID. */
-	d->entry.container = getenv("HEDDLE_ENGINE_ID") ?: rq->container_id;
+	d->entry.container = plugin_env_get().engine_id ?: rq->container_id;
 
 	if (cni_get_runtime_config(rq, "aliases", &parent, &aliases) &&
 	    jn_get(&aliases, rq->network, &list) && (r = jn_array(&list, e)) < 0)
@@ -219,7 +220,7 @@ static int add_dns_server_route(const struct registration *d, struct nl *host, s
 	int r;
 
 	/* A Docker container has this route from dockerd, and in its cached result. */
-	if (getenv("HEDDLE_BARE") || getenv("HEDDLE_INSIDE"))
+	if (plugin_env_get().bare || plugin_env_get().inside_ifname)
 		return 0;
 	/* Via the first gateway of the server's family, if that gateway is this host. */
 	while (i < d->res->n_ips && d->res->ips[i].gateway.family != d->family)

@@ -15,6 +15,7 @@
 #include "host/attachments/result-cache.h"
 #include "host/attachments/plugin-chain.h"
 #include "host/attachments/published-ports.h"
+#include "host/base/paths.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/json.h"
@@ -150,8 +151,8 @@ static int run_portmap_repair(const struct driver *d, struct cache_entry entry, 
 {
 	AUTO_JSON json_t *conf = json_copy(entry.conf), *repaired = json_array();
 	json_t *plugins = json_array(), *plugin;
+	struct host_paths call_env = *d->env;
 	size_t i;
-	int r;
 
 	json_array_foreach(json_object_get(conf, "plugins"), i, plugin)
 		if (strcmp(json_text(plugin, "type"), "portmap") == 0 ||
@@ -159,11 +160,9 @@ static int run_portmap_repair(const struct driver *d, struct cache_entry entry, 
 			json_array_append(plugins, plugin);
 	json_object_set_new(conf, "plugins", plugins);
 	entry.conf = conf;
-	(void)setenv("HEDDLE_PORTS_ONLY", "1", 1);
-	r = plugin_chain_run_repair(d->env, &entry, REPAIR_OURS, repaired, e);
-	(void)unsetenv("HEDDLE_PORTS_ONLY");
+	call_env.plugin_env.ports_only = true;
 
-	return r;
+	return plugin_chain_run_repair(&call_env, &entry, REPAIR_OURS, repaired, e);
 }
 
 /*

@@ -8,6 +8,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/cni/interface-plugin.h"
+#include "lib/cni/plugin-env.h"
 #include "lib/firewall/forward-policy.h"
 #include "lib/firewall/owned-nft-elements.h"
 #include "lib/firewall/masquerade.h"
@@ -62,7 +63,7 @@ static int find_configured_chained_plugins(const struct cni_request *rq, struct 
 		part->rq.whole = &rq->conf;
 	}
 	/* Docker's driver publishes ports while dockerd is still configuring the container. */
-	if (rq->command == CNI_REPAIR && getenv("HEDDLE_PORTS_ONLY"))
+	if (rq->command == CNI_REPAIR && plugin_env_get().ports_only)
 		for (size_t i = 0; i < N_PARTS; i++)
 			if (i != PORTMAP)
 				ret->list[i].plugin = NULL;

@@ -117,6 +117,22 @@ static void a_delegate_gets_the_original_ifname(void **state)
 	assert_memory_equal(text, "hd0", 3);
 }
 
+static void heddles_variables_replace_inherited_ones(void **state)
+{
+	struct lab *lab = *state;
+	AUTO_FREE char *text = NULL;
+	size_t len;
+
+	install_plugin(lab,
+		       "printf %s \"$HEDDLE_STRICT_CHECK,$HEDDLE_INSIDE,${HEDDLE_BARE-unset}\"\n");
+	lab->x.env = (struct plugin_env){ .strict_check = true, .inside_ifname = "eth1" };
+	assert_int_equal(setenv("HEDDLE_BARE", "1", 1), 0);
+	assert_int_equal(exec_plugin(&lab->x, &text, &len, &lab->e), 0);
+	assert_int_equal(unsetenv("HEDDLE_BARE"), 0);
+	assert_int_equal(len, strlen("1,eth1,unset"));
+	assert_memory_equal(text, "1,eth1,unset", len);
+}
+
 static void the_whole_output_of_a_plugin_is_read(void **state)
 {
 	struct lab *lab = *state;
@@ -159,6 +175,7 @@ int main(void)
 		TEST(an_error_without_a_message_gets_a_default_one),
 		TEST(a_process_left_behind_is_not_waited_for),
 		TEST(a_delegate_gets_the_original_ifname),
+		TEST(heddles_variables_replace_inherited_ones),
 		TEST(the_whole_output_of_a_plugin_is_read),
 		TEST(a_plugin_with_endless_output_is_killed),
 		TEST(the_first_regular_file_of_the_directories_is_found),

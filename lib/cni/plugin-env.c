@@ -1,0 +1,81 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* plugin-env - see plugin-env.h */
+#include "lib/cni/plugin-env.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/memory.h"
+#include "lib/cni/cni.h"
+
+static const struct plugin_variable {
+	const char *name;
+	size_t offset;	/* in struct plugin_env */
+	bool is_string; /* otherwise a flag */
+} variables[] = {
+	{ "HEDDLE_STRICT_CHECK", offsetof(struct plugin_env, strict_check), false },
+	{ "HEDDLE_HAS_TURN", offsetof(struct plugin_env, has_lock), false },
+	{ "HEDDLE_WAS_RECORDED", offsetof(struct plugin_env, was_recorded), false },
+	{ "HEDDLE_BARE", offsetof(struct plugin_env, bare), false },
+	{ "HEDDLE_PORTS_ONLY", offsetof(struct plugin_env, ports_only), false },
+	{ "HEDDLE_PORTS_RESERVED", offsetof(struct plugin_env, ports_reserved), false },
+	{ "HEDDLE_INSIDE", offsetof(struct plugin_env, inside_ifname), true },
+	{ "HEDDLE_ENGINE_ID", offsetof(struct plugin_env, engine_id), true },
+};
+
+struct plugin_env plugin_env_get(void)
+{
+	struct plugin_env env = { 0 };
+
+	for (size_t i = 0; i < ARRAY_SIZE(variables); i++) {
+		const char *value = getenv(variables[i].name);
+		void *member = (char *)&env + variables[i].offset;
+
+		if (!value || !*value)
+			continue;
+		if (variables[i].is_string)
+			*(const char **)member = value;
+		else
+			*(bool *)member = true;
+	}
+
+	return env;
+}
+
+bool plugin_env_is_variable(const char *assignment)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(variables); i++) {
+		const size_t len = strlen(variables[i].name);
+
+		if (strncmp(assignment, variables[i].name, len) == 0 && assignment[len] == '=')
+			return true;
+	}
+
+	return false;
+}
+
+char **plugin_env_format(const struct plugin_env *env)
+{
+	char **list = xcalloc(ARRAY_SIZE(variables) + 1, sizeof(*list));
+	size_t n = 0;
+
+	for (size_t i = 0; i < ARRAY_SIZE(variables); i++) {
+		const void *member = (const char *)env + variables[i].offset;
+		const char *value = NULL;
+
+		if (variables[i].is_string)
+			value = *(const char *const *)member;
+		else if (*(const bool *)member)
+			value = "1";
+		if (value && *value)
+			list[n++] = xasprintf("%s=%s", variables[i].name, value);
+	}
+
+	return list;
+}
+
+bool cni_check_is_strict(const struct cni_request *rq)
+{
+	return rq->command != CNI_CHECK || plugin_env_get().strict_check;
+}

@@ -1,0 +1,68 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * plugin-env - heddle's own parameters of a plugin call, which are passed as environment variables
+ *
+ * CNI has no place for them, and engines set none.  A caller fills in a struct plugin_env, and
+ * exec_plugin() puts it into the child's environment in place of any inherited values.  A plugin
+ * passes its own on to its delegates.
+ *
+ * Caller and plugin may be of different releases during an upgrade, so never rename a variable.
+ * To add one, add a member here and a row to the table in plugin-env.c.
+ */
+#ifndef PLUGIN_ENV_H
+#define PLUGIN_ENV_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+struct cni_request;
+
+/* A flag is set if its variable is not empty.  Strings are borrowed; NULL: not set. */
+struct plugin_env {
+	/* HEDDLE_STRICT_CHECK: CHECK reports every difference; see cni_check_is_strict(). */
+	bool strict_check;
+
+	/* HEDDLE_HAS_TURN: the caller, a plugin or gc, already holds the attachment's lock. */
+	bool has_lock;
+
+	/*
+	 * HEDDLE_WAS_RECORDED: the caller of REPAIR has seen the attachment's record.  If the record
+	 * is gone once the plugin has the lock, a DEL has run in between, however long ago.
+	 */
+	bool was_recorded;
+
+	/* HEDDLE_BARE: ADD sets no addresses or routes on the interface, because dockerd does. */
+	bool bare;
+
+	/* HEDDLE_PORTS_ONLY: REPAIR of an interface plugin runs only its built-in portmap. */
+	bool ports_only;
+
+	/* HEDDLE_PORTS_RESERVED: the listeners on the published ports are dockerd's reservations. */
+	bool ports_reserved;
+
+	/* HEDDLE_INSIDE: the name that dockerd has given the interface.  CNI_IFNAME stays the key. */
+	const char *inside_ifname;
+
+	/* HEDDLE_ENGINE_ID: Docker's ID of the container.  CNI_CONTAINERID is the endpoint's. */
+	const char *engine_id;
+};
+
+/* The parameters with which this process was started. */
+struct plugin_env plugin_env_get(void);
+
+/* Whether @assignment, "NAME=VALUE", sets one of these variables. */
+bool plugin_env_is_variable(const char *assignment);
+
+/* Return: "NAME=VALUE" of each variable that is set, then NULL.  The caller owns array and strings. */
+char **plugin_env_format(const struct plugin_env *env);
+
+/**
+ * cni_check_is_strict() - the level at which a plugin checks an attachment
+ *
+ * An engine's CHECK fails only if the container's network is broken, because an engine may destroy
+ * the container on a failure, as Nomad does.  The strict level reports every difference from what
+ * ADD sets up, and helpers that are not running.  REPAIR and all of heddle's commands use it.
+ */
+bool cni_check_is_strict(const struct cni_request *rq);
+
+#endif

@@ -74,7 +74,10 @@ static json_t *format_node_row(const json_t *node)
 	/* With a cluster tunnel, show the outer address: the inner one means nothing to users. */
 	static const struct {
 		const char *from, *to;
-	} texts[] = { { "by", "By" }, { "over", "Over" }, { "outside", "Address" } };
+	} texts[] = { { "by", "By" },
+		      { "over", "Over" },
+		      { "outside", "Address" },
+		      { "version", "Version" } };
 	json_int_t alone_s = json_integer_value(json_object_get(node, "alone_s"));
 	const char *why = json_string_value(json_object_get(node, "why"));
 	AUTO_JSON json_t *row = json_object();
@@ -92,6 +95,7 @@ static json_t *format_node_row(const json_t *node)
 	for (size_t i = 0; i < ARRAY_SIZE(members); i++)
 		if (json_object_set(row, members[i].to, json_object_get(node, members[i].from)) < 0)
 			return NULL;
+	(void)json_object_set_new(row, "Version", json_string("unknown"));
 	for (size_t i = 0; i < ARRAY_SIZE(texts); i++)
 		if (json_is_string(json_object_get(node, texts[i].from)))
 			(void)json_object_set(row, texts[i].to,
@@ -184,6 +188,7 @@ static int cmd_node_ls(const struct host_paths *env, struct command_line *line, 
 		{ .heading = "ADDRESS", .field = "Address" },
 		{ .heading = "TUNNEL", .field = "Tunnel" },
 		{ .heading = "SELF", .field = "Self" },
+		{ .heading = "VERSION", .field = "Version" },
 		{ .heading = "NOTES", .field = "Notes" },
 		{ .heading = "HANDSHAKE", .field = "Handshake", .extra = true },
 		{ .heading = "DRAINED", .field = "Drained", .extra = true },

@@ -16,7 +16,7 @@ const char heddle_build_id[] = HEDDLE_STAMP;
 #define ELF_HEAD_SIZE 4096
 
 struct elf_head {
-	const uint8_t *bytes;
+	uint8_t bytes[ELF_HEAD_SIZE];
 	size_t len;
 };
 
@@ -25,81 +25,99 @@ static bool is_in_bounds(const struct elf_head *f, uint64_t at, uint64_t len)
 	return len <= f->len && at <= f->len - len;
 }
 
-static size_t align_to_4(size_t n)
+static uint64_t align_to_4(uint64_t n)
 {
-	return (n + 3) & ~(size_t)3;
+	return (n + 3) & ~(uint64_t)3;
 }
 
-/*
- * Whether the note segment at offset @at has a heddle note of @type with @text (any text if NULL).
- */
-static bool segment_has_elf_note(const struct elf_head *f, uint64_t at, uint64_t len, uint32_t type,
-				 const char *text)
+/* Return: the text of heddle's note of @type in the segment at offset @at, or NULL. */
+static const char *find_note_in_segment(const struct elf_head *f, uint64_t at, uint64_t len,
+					uint32_t type)
 {
 	const uint64_t end = at + len;
 	ElfW(Nhdr) n;
 
 	if (!is_in_bounds(f, at, len))
-		return false;
+		return NULL;
 	while (end - at >= sizeof(n)) {
-		const uint8_t *owner = f->bytes + at + sizeof(n);
+		const char *owner = (const char *)f->bytes + at + sizeof(n), *text;
 		uint64_t size;
 
 		memcpy(&n, f->bytes + at, sizeof(n));
 		size = sizeof(n) + align_to_4(n.n_namesz) + align_to_4(n.n_descsz);
 		if (size > end - at)
-			return false;
+			return NULL;
+		text = owner + align_to_4(n.n_namesz);
 		if (n.n_type == type && n.n_namesz == sizeof(STAMP_OWNER) &&
 		    memcmp(owner, STAMP_OWNER, sizeof(STAMP_OWNER)) == 0)
-			return !text ||
-			       (n.n_descsz == strlen(text) + 1 &&
-				memcmp(owner + align_to_4(n.n_namesz), text, n.n_descsz) == 0);
+			return n.n_descsz > 0 && text[n.n_descsz - 1] == '\0' ? text : NULL;
 		at += size;
 	}
 
-	return false;
+	return NULL;
 }
 
-static bool file_has_elf_note(const struct elf_head *f, uint32_t type, const char *text)
+/* Return: the text of heddle's note of @type, which points into @f, or NULL. */
+static const char *find_note(const struct elf_head *f, uint32_t type)
 {
+	const char *text = NULL;
 	ElfW(Ehdr) elf;
 	ElfW(Phdr) segment;
 
 	if (!is_in_bounds(f, 0, sizeof(elf)))
-		return false;
+		return NULL;
 	memcpy(&elf, f->bytes, sizeof(elf));
 	if (memcmp(elf.e_ident, ELFMAG, SELFMAG) != 0 || elf.e_ident[EI_CLASS] != OUR_CLASS)
-		return false;
+		return NULL;
 
-	for (size_t i = 0; i < elf.e_phnum; i++) {
+	for (size_t i = 0; !text && i < elf.e_phnum; i++) {
 		uint64_t at = elf.e_phoff + i * sizeof(segment);
 
 		if (!is_in_bounds(f, at, sizeof(segment)))
-			return false;
+			return NULL;
 		memcpy(&segment, f->bytes + at, sizeof(segment));
-		if (segment.p_type == PT_NOTE &&
-		    segment_has_elf_note(f, segment.p_offset, segment.p_filesz, type, text))
-			return true;
+		if (segment.p_type == PT_NOTE)
+			text = find_note_in_segment(f, segment.p_offset, segment.p_filesz, type);
 	}
 
-	return false;
+	return text;
+}
+
+static void read_elf_head(int fd, struct elf_head *f)
+{
+	const ssize_t len = pread(fd, f->bytes, sizeof(f->bytes), 0);
+
+	f->len = len < 0 ? 0 : (size_t)len;
 }
 
 bool build_id_matches_plugin(int fd, const char *name)
 {
-	uint8_t bytes[ELF_HEAD_SIZE];
-	ssize_t len = pread(fd, bytes, sizeof(bytes), 0);
-	const struct elf_head f = { bytes, len < 0 ? 0 : (size_t)len };
+	const char *build, *plugin;
+	struct elf_head f;
 
-	return file_has_elf_note(&f, STAMP_BUILD, heddle_build_id) &&
-	       file_has_elf_note(&f, STAMP_PLUGIN, name);
+	read_elf_head(fd, &f);
+	build = find_note(&f, STAMP_BUILD);
+	plugin = find_note(&f, STAMP_PLUGIN);
+
+	return build && plugin && strcmp(build, heddle_build_id) == 0 && strcmp(plugin, name) == 0;
 }
 
 bool is_heddle_binary(int fd)
 {
-	uint8_t bytes[ELF_HEAD_SIZE];
-	ssize_t len = pread(fd, bytes, sizeof(bytes), 0);
-	const struct elf_head f = { bytes, len < 0 ? 0 : (size_t)len };
+	struct elf_head f;
 
-	return file_has_elf_note(&f, STAMP_BUILD, NULL);
+	read_elf_head(fd, &f);
+
+	return find_note(&f, STAMP_BUILD) != NULL;
+}
+
+struct version build_id_read_version(int fd)
+{
+	struct elf_head f;
+	const char *text;
+
+	read_elf_head(fd, &f);
+	text = find_note(&f, STAMP_VERSION);
+
+	return version_parse(text ? text : "");
 }

@@ -3,7 +3,7 @@
  * build-id - identify heddle's binaries and their build by ELF notes, without running them
  *
  * Each carries ELF notes of the owner "heddle": one with a hash of the sources
- * that all binaries share, and, if others may call its code instead of running
+ * that all binaries share, one with the version, and, if others may call its code instead of running
  * it, one with its name.  Such a plugin is made of shared sources alone.  The
  * notes are in the first page of the file and survive strip(1).  `readelf -n`
  * shows them.
@@ -15,6 +15,8 @@
 
 #include <link.h>
 #include <stdbool.h>
+
+#include "lib/base/version.h"
 
 enum stamp_type { STAMP_BUILD = 1, STAMP_PLUGIN = 2, STAMP_VERSION = 3 };
 
@@ -48,5 +50,8 @@ bool build_id_matches_plugin(int fd, const char *name);
 
 /* Whether a file is a heddle binary of any build. */
 bool is_heddle_binary(int fd);
+
+/* Return: the version of the program in a file; unknown if it is not heddle's, or older than 2.1.0. */
+struct version build_id_read_version(int fd);
 
 #endif

@@ -145,6 +145,7 @@ static int create_gossip_engine(struct cluster *c, struct err *e)
 	struct env env = { .ops = &cluster_env, .ctx = c };
 	struct engine_self of = { .addr = c->addr,
 				  .generation = self->generation,
+				  .software = version_parse(heddle_version),
 				  .drained = c->draining,
 				  .admitter = self->admitter };
 	int r;

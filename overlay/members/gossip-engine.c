@@ -51,6 +51,7 @@ static const struct profile *sign_own_member_profile(struct engine *e)
 	struct profile of = { .addr = e->self.addr,
 			      .generation = e->self.generation,
 			      .version = e->profile_version,
+			      .software = e->self.software,
 			      .drained = e->self.drained,
 			      .admitter = e->self.admitter };
 	struct profile *p;

@@ -15,6 +15,7 @@
 #ifndef OVERLAY_GOSSIP_ENGINE_H
 #define OVERLAY_GOSSIP_ENGINE_H
 
+#include "lib/base/version.h"
 #include "overlay/base/module.h"
 #include "overlay/base/gossip-settings.h"
 
@@ -29,6 +30,7 @@ struct engine_self {
 	struct node_addr addr;
 	uint32_t generation; /* the caller has incremented and persisted it */
 	uint8_t admission[NODE_SIG_LEN];
+	struct version software;
 	bool drained, admitter; /* node flags; see struct profile */
 };
 

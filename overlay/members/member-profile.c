@@ -52,6 +52,10 @@ struct profile *member_profile_sign(const struct env *env, const struct profile 
 	memcpy(m.admission, admission, sizeof(m.admission));
 	memcpy(m.ip.bytes, of->addr.ip.b, m.ip.size);
 	memcpy(m.name, of->name, sizeof(m.name));
+	if (version_is_known(&of->software)) {
+		version_pack(&of->software, m.software.bytes);
+		m.software.size = VERSION_PACKED_LEN;
+	}
 	/* Both buffers have room for the largest message, as asserted above. */
 	(void)pb_encode(&inner, member_Profile_fields, &m);
 	s.profile.size = (pb_size_t)inner.bytes_written;
@@ -70,6 +74,7 @@ struct profile *member_profile_sign(const struct env *env, const struct profile 
 	p->drained = of->drained;
 	p->admitter = of->admitter;
 	p->brief = true;
+	p->software = of->software;
 	return p;
 }
 
@@ -106,6 +111,8 @@ static int member_profile_from_protobuf(struct profile *p, const member_Profile 
 	p->drained = m->drained;
 	p->admitter = m->admitter;
 	p->brief = m->brief;
+	if (m->software.size == VERSION_PACKED_LEN)
+		p->software = version_unpack(m->software.bytes);
 	node_id_of_key(p->key, &p->id);
 	return 0;
 }

@@ -9,6 +9,7 @@
 #ifndef OVERLAY_PROFILE_H
 #define OVERLAY_PROFILE_H
 
+#include "lib/base/version.h"
 #include "overlay/base/env.h"
 
 #define PROFILE_MAX	 320 /* bytes of a signed profile */
@@ -23,6 +24,7 @@ struct profile {
 	uint32_t version;
 	uint32_t protocol;
 	uint32_t refs; /* references, counted by the code that shares it */
+	struct version software;
 	char name[NODE_NAME_MAX + 1];
 	bool drained;	 /* takes no new containers */
 	bool admitter;	 /* holds the cluster's key */
@@ -34,8 +36,8 @@ struct profile {
 /**
  * member_profile_sign() - sign a profile of this node
  * @env:	sign()
- * @of:		key, addr, generation, version, name, drained and admitter; other fields are
- *		ignored
+ * @of:		key, addr, generation, version, software, name, drained and admitter; other
+ *		fields are ignored
  * @admission:	the cluster's signature over key and name
  *
  * Return: a new profile for member_profile_free().

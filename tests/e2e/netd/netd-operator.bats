@@ -172,6 +172,7 @@ is_said_alone() { [[ $(notes "$1" "$1") == "alone for "* ]]; }
 	cluster_start a b
 	wait_for notes_are b a "cluster's key"
 	notes_are b b ""
+	[[ $(heddle b node ls --format 'netd {{.Version}}' | uniq) == "$("$NETD" --version)" ]]
 	heddle b node drain
 	wait_for notes_are a b drained
 	netd_stop b

@@ -30,6 +30,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "lib/base/helper-daemon.h"
+
 #define NAME	       "org.fedoraproject.FirewallD1"
 #define PATH	       "/org/fedoraproject/FirewallD1"
 #define ZONE	       NAME ".zone"
@@ -341,6 +343,8 @@ int main(int argc, char **argv)
 	DBusConnection *bus;
 	int r = DONE;
 
+	if (argc == 1)
+		return helper_print_version("heddle-firewalld");
 	for (size_t i = 0; argc > 2 && i < sizeof(verbs) / sizeof(verbs[0]); i++)
 		if (strcmp(argv[1], verbs[i].name) == 0)
 			verb = &verbs[i];

@@ -2,12 +2,13 @@
 /*
  * heddle-ports - relays clients of published ports that DNAT cannot handle
  *
- *	heddle-ports [--foreground]
+ *	heddle-ports --daemon | --foreground
  *
  * These are broadcasts, clients at ::1 or at a link-local address, IPv6 clients of an IPv4-only
  * container, and 127.0.0.1 where route_localnet is off.  The plugin portmap starts the program,
- * through systemd where it can.  It returns when it listens, while a child continues, or at once if
- * one runs already.  It exits when no container has a published port.
+ * through systemd where it can.  With --daemon it returns when it listens, while a child continues,
+ * or at once if one runs already.  It exits when no container has a published port.  Without
+ * arguments it prints its version.
  *
  * tproxy rules (lib/firewall/ruleset-relay.c) deliver the clients of all ports to a few sockets.
  * ports/ports.h describes the two processes, lib/firewall/port-relay-policy.h the policy.
@@ -123,6 +124,7 @@ static int daemonize_port_relay(struct keeper *k, struct sockets *s, struct err 
 
 int main(int argc, char **argv)
 {
+	const bool background = argc == 2 && strcmp(argv[1], HELPER_DAEMON_OPTION) == 0;
 	const bool foreground = argc == 2 && strcmp(argv[1], "--foreground") == 0;
 	const char *handover = getenv(HANDOVER_VARIABLE);
 	static struct keeper k = { .locks = { -1, -1 } };
@@ -130,8 +132,10 @@ int main(int argc, char **argv)
 	struct err e = { 0 };
 	int r;
 
-	if (argc > 1 && !foreground) {
-		fprintf(stderr, "usage: heddle-ports [--foreground]\n");
+	if (argc == 1 && !helper_is_started_implicitly())
+		return helper_print_version("heddle-ports");
+	if (argc > 1 && !background && !foreground) {
+		fprintf(stderr, "usage: heddle-ports --daemon | --foreground\n");
 		return 1;
 	}
 	/* A daemon must not keep the locks and pipes that the plugin has inherited. */

@@ -33,6 +33,7 @@
 #include "host/base/progress-and-warnings.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/helper-daemon.h"
 #include "lib/base/socket-activation.h"
 #include "lib/cni/error.h"
 #include "lib/kernel/nl.h"
@@ -388,14 +389,13 @@ static int run_accept_loop(struct heddle_users *u, struct err *e)
 }
 
 /* The socket that systemd has made. */
-static int take_systemd_listen_socket(struct err *e)
+static int get_systemd_listen_socket(int n_activated, struct err *e)
 {
 	const int fd = SOCKET_ACTIVATION_FIRST_FD;
 	int type = 0, listens = 0;
 	socklen_t len = sizeof(int);
 
-	if (socket_activation_take_fds(NULL) != 1 ||
-	    getsockopt(fd, SOL_SOCKET, SO_TYPE, &type, &len) < 0 ||
+	if (n_activated != 1 || getsockopt(fd, SOL_SOCKET, SO_TYPE, &type, &len) < 0 ||
 	    getsockopt(fd, SOL_SOCKET, SO_ACCEPTCONN, &listens, &len) < 0 ||
 	    type != SOCK_SEQPACKET || !listens)
 		return err_msg(e, EINVAL,
@@ -405,16 +405,19 @@ static int take_systemd_listen_socket(struct err *e)
 	return fd;
 }
 
-int main(void)
+int main(int argc, char **)
 {
+	const int n_activated = socket_activation_take_fds(NULL);
 	struct host_paths env;
 	struct heddle_users u = { .env = &env };
 	struct err e = { 0 };
 	int r;
 
+	if (argc == 1 && n_activated == 0 && !helper_is_started_implicitly())
+		return helper_print_version("heddle-users");
 	stderr_escape_control_chars();
 	host_paths_init(&env);
-	r = u.socket = take_systemd_listen_socket(&e);
+	r = u.socket = get_systemd_listen_socket(n_activated, &e);
 	if (r >= 0)
 		r = run_accept_loop(&u, &e);
 	if (r < 0)

@@ -76,8 +76,11 @@ With Docker's own IPAM, Docker chooses addresses from the bottom of the range, a
 
 Without systemd, start *heddle-docker* and *heddle-docker --watch* before dockerd, and stop them after it.
 
-*heddle-netd-docker.socket* is an alias for *heddle-docker.socket*, and *heddle-docker-names.service* for *heddle-docker-sync.service*. The
-program *heddle-docker-names* is equivalent to *heddle-docker --watch*.
+Run by hand without arguments, *heddle-docker* only prints its version if the host has systemd or a driver is already running, because Nomad
+runs every program in the plugin directory. It never replaces a socket that accepts connections.
+
+*heddle-netd-docker.socket* is an alias for *heddle-docker.socket*, and *heddle-docker-names.service* for *heddle-docker-sync.service*. As
+the command of a unit, the program *heddle-docker-names* is equivalent to *heddle-docker --watch*.
 
 # ENVIRONMENT
 

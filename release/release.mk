@@ -78,7 +78,7 @@ $(STATIC_DIR)/heddle-docker: $(BUILD)/obj/libexec/heddle-docker.o $(DOCKER_DRIVE
 $(STATIC_DIR)/heddle-users: $(BUILD)/obj/libexec/heddle-users.o $(USERS_SRC:%.c=$(BUILD)/obj/%.o) $(HOSTA) $(LIBA) \
                             $(STATIC_DIR)/libsmartcols.a
 	$(call link_release)
-$(STATIC_DIR)/heddle-firewalld: $(BUILD)/obj/libexec/heddle-firewalld.o
+$(STATIC_DIR)/heddle-firewalld: $(BUILD)/obj/libexec/heddle-firewalld.o $(LIBA)
 	$(call link_release,-ldbus-1)
 $(STATIC_DIR)/netd: $(BUILD)/obj/netd/main.o $(NETDA) $(OVERLAYA) $(LIBA) $(STATIC_DIR)/libnl-genl-3.a $(STATIC_DIR)/libnl-3.a
 	$(call link_release,-lev -llmdb -lmicrohttpd $(OVERLAY_LIBS) $(WITHOUT_TLS))

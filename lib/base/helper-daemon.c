@@ -114,7 +114,7 @@ int helper_start(const struct helper *h, struct err *e)
 {
 	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
 	char path[PATH_MAX];
-	const char *const argv[] = { path, NULL };
+	const char *const argv[] = { path, HELPER_DAEMON_OPTION, NULL };
 	int r = find_helper_executable(h, path, e);
 
 	if (r < 0 || (can_start_via_systemd(h, path) && start_systemd_unit(h, path) == 0))
@@ -128,6 +128,19 @@ int helper_start(const struct helper *h, struct err *e)
 }
 
 /* ---- called by the daemon itself ------------------------------------------- */
+
+/* The old plugins are recognised by the standard input that their subprocess_run() creates. */
+bool helper_is_started_implicitly(void)
+{
+	const char *unit_pid = getenv("SYSTEMD_EXEC_PID");
+	char input[32] = "";
+
+	if (unit_pid && strtol(unit_pid, NULL, 10) == getpid())
+		return true;
+
+	return readlink("/proc/self/fd/0", input, sizeof(input) - 1) > 0 &&
+	       strcmp(input, "/memfd:program (deleted)") == 0;
+}
 
 /* Whether @path is @dir or lies below it. */
 static bool is_path_within(const char *path, const char *dir)

@@ -9,8 +9,15 @@
 #define HELPER_DAEMON_H
 
 #include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "lib/base/version.h"
 
 struct err;
+
+/* Start in the background, and return once the daemon is ready. */
+#define HELPER_DAEMON_OPTION "--daemon"
 
 struct helper {
 	const char *name; /* of the executable and the unit: "heddle-names" */
@@ -31,6 +38,23 @@ int helper_check_installed(const struct helper *h, struct err *e);
 int helper_start(const struct helper *h, struct err *e);
 
 /* ---- called by the daemon itself ------------------------------------------- */
+
+/*
+ * Print the version to stderr, as a plugin does.  A helper does only this when it has no arguments:
+ * Nomad runs every program in the plugin directory to learn its version.  Return: an exit status.
+ */
+static inline int helper_print_version(const char *program)
+{
+	fprintf(stderr, "%s v%s\n", program, heddle_version);
+
+	return EXIT_SUCCESS;
+}
+
+/*
+ * Whether a helper without arguments is meant to start nevertheless: it is the command of a systemd
+ * unit, or a plugin of release 2.0.0 has run it.
+ */
+bool helper_is_started_implicitly(void);
 
 /* Daemonize: start a new session, and drop the parent's stdio and unneeded mounts. */
 void helper_daemonize(void);

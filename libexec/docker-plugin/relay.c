@@ -50,8 +50,11 @@ static int listen_unix(const char *path)
 
 	if (fd < 0 || r < 0)
 		return fd < 0 ? -errno : r;
+	if (connect(fd, (const struct sockaddr *)&at, sizeof(at)) == 0)
+		return -EADDRINUSE;
 	/* A relay that was killed leaves its socket. */
-	(void)unlink(path);
+	if (errno == ECONNREFUSED)
+		(void)unlink(path);
 	if (bind(fd, (const struct sockaddr *)&at, sizeof(at)) < 0 || listen(fd, BACKLOG) < 0)
 		return -errno;
 

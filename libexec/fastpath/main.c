@@ -14,6 +14,7 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/helper-daemon.h"
 #include "lib/firewall/fastpath-tc.h"
 #include "lib/firewall/conntrack-port-flush.h"
 #include "lib/kernel/nl.h"
@@ -38,6 +39,8 @@ int main(int argc, char **argv)
 	struct err e = { 0 };
 	uint32_t ms;
 
+	if (argc == 1)
+		return helper_print_version("heddle-fastpath");
 	if (!bridge) {
 		fprintf(stderr, "usage: heddle-fastpath BRIDGE; heddle's plugins run it\n");
 		return 2;

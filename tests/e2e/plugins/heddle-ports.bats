@@ -168,7 +168,7 @@ is_near() { [[ -n $(near_of "$1" "$2") && -n $(in_ns "$1" ip -6 route show fe80:
 	assert_ok
 	serve c1 80
 	kill_relay
-	in_ns host env ASAN_OPTIONS=detect_leaks=0 strace -qq -o /dev/null -e inject=bind:error=EADDRINUSE:when=2 "$PLUGINS/heddle-ports" 3>&-
+	in_ns host env ASAN_OPTIONS=detect_leaks=0 strace -qq -o /dev/null -e inject=bind:error=EADDRINUSE:when=2 "$PLUGINS/heddle-ports" --daemon 3>&-
 	runs
 	assert_answer "c1 80 *" host tcp ::1 8080
 }

@@ -23,7 +23,7 @@ setup() {
 	container c1 blue web,www,0a1b2c3d4e5f
 	container c2 blue db,www
 	container c3 red other '.bridge = "other0" | .ipam.ranges[0][0] = {subnet: "10.9.0.0/24"}'
-	capture on_host "$PLUGINS/heddle-names"
+	capture on_host "$PLUGINS/heddle-names" --daemon
 	assert_silent
 	wait_for 30 names_started
 }
@@ -216,7 +216,7 @@ rename() {
 	# A host may lack this capability, as in a Docker container, while netd's user owns the files.
 	chown -R nobody "$BATS_TEST_TMPDIR/run"
 	chmod 700 "${NAMES%/*}" "$NAMES"
-	capture on_host setpriv --bounding-set=-dac_read_search prlimit --nofile=64:64 "$PLUGINS/heddle-names"
+	capture on_host setpriv --bounding-set=-dac_read_search prlimit --nofile=64:64 "$PLUGINS/heddle-names" --daemon
 	assert_silent
 	ask <<<'c2 web A: NOERROR IP1' # it has read the file
 
@@ -243,7 +243,7 @@ rename() {
 one_server_runs() { [[ $(names_pids | wc -w) == 1 ]]; }
 
 @test "one server runs per host, exits with the last name, and needs its port free without BPF" {
-	capture on_host "$PLUGINS/heddle-names"
+	capture on_host "$PLUGINS/heddle-names" --daemon
 	assert_silent
 	# The process just started may not have exited or renamed itself yet.
 	wait_for 30 one_server_runs
@@ -253,7 +253,7 @@ one_server_runs() { [[ $(names_pids | wc -w) == 1 ]]; }
 	wait_for 30 no_names_server
 
 	# Neither does one whose directory was deleted, and which is started again after a crash.
-	capture on_host "$PLUGINS/heddle-names"
+	capture on_host "$PLUGINS/heddle-names" --daemon
 	assert_silent
 	rm -r "$NAMES"
 	names_kill KILL
@@ -262,7 +262,7 @@ one_server_runs() { [[ $(names_pids | wc -w) == 1 ]]; }
 	background host socat -u UDP-RECV:5300,bind=169.254.53.53 OPEN:/dev/null
 	wait_for 30 port_is_taken
 	# Without BPF.
-	capture on_host setpriv --bounding-set -bpf,-sys_admin "$PLUGINS/heddle-names"
+	capture on_host setpriv --bounding-set -bpf,-sys_admin "$PLUGINS/heddle-names" --daemon
 	((status == 1)) && [[ $errout == *'169.254.53.53 port 5300: Address already in use'* ]] || fail "it should say so"
 }
 no_names_process() { [[ -z $(names_pids)$(names_pids names-keeper) ]]; }
@@ -272,7 +272,7 @@ port_is_taken() { in_ns host ss -Hlun | grep -q 169.254.53.53:5300; }
 	rm "$NAMES"/*
 	wait_for 30 no_names_process
 	on_host sh -c 'mkdir -p /run/cni && mount -t tmpfs tmpfs /run/cni'
-	capture on_host "$PLUGINS/heddle-names"
+	capture on_host "$PLUGINS/heddle-names" --daemon
 	assert_silent
 	on_host test -e /run/cni/heddle.lock
 	rm -r "$NAMES"
@@ -301,7 +301,7 @@ port_is_taken() { in_ns host ss -Hlun | grep -q 169.254.53.53:5300; }
 	mkdir "$bin" "$bin.mount"
 	cp "$PLUGINS/heddle-names" "$bin"
 	# shellcheck disable=SC2016 # for that shell
-	capture on_host unshare --mount --propagation private sh -c 'mount --bind "$0" "$0.mount" && exec "$0.mount/heddle-names"' "$bin"
+	capture on_host unshare --mount --propagation private sh -c 'mount --bind "$0" "$0.mount" && exec "$0.mount/heddle-names" --daemon' "$bin"
 	assert_silent
 	wait_for 30 names_started
 	cp "$bin/heddle-names" "$bin/new"

@@ -349,6 +349,46 @@ results_read() {
 	assert_ok
 }
 
+@test "published ports of a container on several networks reply by TCP and UDP, whatever the metrics, with rp_filter=1" {
+	local ports='.port_mappings = [{host_ip: "", host_port: 8080, container_port: 80, protocol: ("tcp", "udp"), range: 1}]'
+	outside_add
+	podman_create front '.subnets = [{subnet: "10.81.0.0/24"}, {subnet: "fd00:81::/64"}]'
+	podman_create back '.subnets = [{subnet: "10.82.0.0/24"}, {subnet: "fd00:82::/64"}]'
+	podman_create slow '.subnets = [{subnet: "10.83.0.0/24"}, {subnet: "fd00:83::/64"}] | .options = {metric: "200"}'
+	metrics() { in_container app ip -json "-$1" route show default | jq -r '.[] | "\(.dev):\(.metric)"' | xargs; }
+	join() { podman_run app "$1" "$ports | .network_options.interface_name = \"$2\"" && assert_ok; }
+	assert_replies() {
+		local to protocol
+		for to in 203.0.113.1 2001:db8::1; do
+			for protocol in tcp udp; do
+				[[ $(in_ns outside python3 "$E2E_DIR/ports.py" ask $protocol $to 8080) == 'app 80 '* ]] ||
+					fail "no reply by $protocol at $to"
+			done
+		done
+		[[ $(metrics 4) == "$1" && $(metrics 6) == "$1" ]] || fail "default routes: $(metrics 4); $(metrics 6)"
+		heddle check app
+		assert_ok
+	}
+	join front eth0
+	in_container app sysctl -qw net.ipv4.conf.{all,default,eth0}.rp_filter=1
+	nsenter --target "$HOST" --mount -- nsenter --net=/run/netns/app python3 "$E2E_DIR/ports.py" serve app 80 3>&- &
+	lab_kill_later $!
+	wait_for_server udp 80 in_container app
+	# Among equal metrics the newest route is preferred.
+	join back eth1
+	assert_replies 'eth1:100 eth0:101'
+	# An interface that repair recreates is the newest.
+	in_container app ip link delete eth0
+	heddle repair app
+	assert_replies 'eth0:100 eth1:101'
+	# The new network's own route may be the less preferred one.
+	podman_stop app back '.network_options.interface_name = "eth1"'
+	podman_stop app front "$ports"
+	podman_run app back '.network_options.interface_name = "eth1"'
+	join slow eth2
+	assert_replies 'eth1:100 eth2:200'
+}
+
 @test "isolate=strict separates a network from those with isolate=false, in both directions and families" {
 	podman_create vault '.subnets = [{subnet: "10.81.0.0/24"}, {subnet: "fd00:81::/64"}] | .options = {isolate: "strict"}'
 	podman_create open '.subnets = [{subnet: "10.82.0.0/24"}, {subnet: "fd00:82::/64"}] | .options = {isolate: "false"}'
@@ -469,8 +509,9 @@ own_server() { jq -r '.dns_server_ips[1]' <<<"$out"; }
 
 @test "a hostname with a trailing dot resolves, and one that is invalid in DNS only gives a warning" {
 	podman_create web "$NAMED"' | .subnets = [{subnet: "10.81.0.0/24"}]'
-	podman_run mail web '.network_options.aliases += ["mail.example.com.", "x" * 64, "bücher", "smtp"]'
+	podman_run mail web '.network_options.aliases += ["mail.example.com.", "x" * 64, "bücher", "smtp", "two\nlines"]'
 	((status == 0)) && [[ $errout == *'"bücher" will not resolve'*'xxx" will not resolve'* ]] || fail "two warnings"
+	[[ $errout == *'"two\nlines" will not resolve'* && $(wc -l <<<"$errout") == 3 ]] || fail "one line for each warning"
 	answers <<-END
 		mail mail.example.com A: NOERROR 10.81.0.2
 		mail smtp A: NOERROR 10.81.0.2

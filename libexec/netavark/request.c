@@ -76,6 +76,7 @@ void request_normalize_aliases(json_t *doc)
 	for (size_t i = json_array_size(aliases); i-- > 0;) {
 		json_t *alias = json_array_get(aliases, i);
 		size_t len = json_string_length(alias);
+		AUTO_FREE char *quoted = NULL;
 
 		if (!json_is_string(alias))
 			continue;
@@ -83,11 +84,12 @@ void request_normalize_aliases(json_t *doc)
 			(void)json_string_setn(alias, json_string_value(alias), len - 1);
 		if (dns_name_is_valid(json_string_value(alias)))
 			continue;
+		quoted = json_dumps(alias, JSON_ENCODE_ANY); /* escapes control characters */
 		fprintf(stderr,
-			"heddle: the alias \"%s\" will not resolve: a DNS name has ASCII labels of "
-			"1 to "
+			"heddle: the alias %s will not resolve: a DNS name has ASCII labels of 1 "
+			"to "
 			"63 characters, without spaces or commas\n",
-			json_string_value(alias));
+			quoted);
 		(void)json_array_remove(aliases, i);
 	}
 }

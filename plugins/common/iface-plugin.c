@@ -174,6 +174,7 @@ bool iface_plugin_may_have_host_state(const struct plugin_call *m)
  */
 static int delegate_to_bridge_plugin(const struct cni_request *rq, struct err *e)
 {
+	static const char prefix[] = "bridge: ";
 	char path[PATH_MAX];
 	int r = sibling_program_path("bridge", path, e);
 	AUTO_FD int fd = r < 0 ? -1 : open(path, O_RDONLY | O_CLOEXEC);
@@ -181,6 +182,9 @@ static int delegate_to_bridge_plugin(const struct cni_request *rq, struct err *e
 	if (fd < 0 || !is_heddle_binary(fd))
 		return r;
 	r = exec_delegate(rq, path, "bridge", rq->command, NULL, NULL, e);
+	/* The config does not name bridge, so report the error as this plugin's own. */
+	if (r < 0 && e && strncmp(e->msg, prefix, strlen(prefix)) == 0)
+		memmove(e->msg, e->msg + strlen(prefix), strlen(e->msg) - strlen(prefix) + 1);
 
 	return r < 0 ? r : 1;
 }

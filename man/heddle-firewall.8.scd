@@ -26,8 +26,8 @@ An isolated network with anti-spoofing. Its containers accept only ICMP, and TCP
 
 This is a chained plugin: list it after the plugin that creates the interface.
 The previous plugin's result is returned unchanged. The plugin reads the container's addresses from the result, and takes the result's first
-host interface as the bridge and the second as the container's bridge port. If the result has no host interface, as with macvlan, the plugin
-does nothing.
+host interface as the bridge and the second as the container's bridge port, wherever the container's own interface is listed. If the result
+has no host interface, as with macvlan, the plugin does nothing.
 
 The plugin accepts these forwarded packets:
 

@@ -8,6 +8,7 @@
 #include <strings.h>
 
 #include "lib/cni/cni.h"
+#include "lib/cni/ifb-name.h"
 #include "lib/kernel/bridge.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"
@@ -106,9 +107,22 @@ struct cni_iface *attachment_add_to_result(struct cni_result *res, const char *n
 	return &res->ifaces[at];
 }
 
+const char *attachment_nth_host_ifname(const struct cni_result *res, size_t n)
+{
+	for (size_t i = 0; i < res->n_ifaces; i++) {
+		const struct cni_iface *iface = &res->ifaces[i];
+
+		/* An ifb follows both ends of the veth pair; a bridge may have any name. */
+		if (!iface->sandbox && (i < 2 || !ifb_is_name(iface->name)) && n-- == 0)
+			return iface->name;
+	}
+
+	return "";
+}
+
 const char *attachment_host_ifname(const struct cni_result *prev)
 {
-	const char *first = prev->n_ifaces && !prev->ifaces[0].sandbox ? prev->ifaces[0].name : "";
+	const char *first = attachment_nth_host_ifname(prev, 0);
 
 	for (size_t i = 1; *first && i < prev->n_ifaces; i++)
 		if (!prev->ifaces[i].sandbox && bridge_vlan_is_name(prev->ifaces[i].name, first))

@@ -8,6 +8,7 @@
 #define INTERFACE_PLUGIN_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 struct cni_iface;
@@ -65,8 +66,14 @@ struct cni_iface *attachment_add_to_result(struct cni_result *res, const char *n
 					   const uint8_t *mac, const char *sandbox);
 
 /*
- * The host interface through which the container is routed: the result's first interface, or the
- * bridge's VLAN gateway if there is one.  "" if the first interface is not on the host.
+ * Host interface number @n of a result, counted from 0 and without bandwidth's ifb; "" if there are
+ * fewer.  CNI does not prescribe whether they precede the container's interface.
+ */
+const char *attachment_nth_host_ifname(const struct cni_result *res, size_t n);
+
+/*
+ * The host interface through which the container is routed: the result's first host interface, or
+ * the bridge's VLAN gateway if there is one.  "" if it has no host interface.
  */
 const char *attachment_host_ifname(const struct cni_result *prev);
 

@@ -35,12 +35,6 @@
 
 /* ---- the attachment ------------------------------------------------------------ */
 
-/* Interface @i of a result if it is on the host, or "". */
-static const char *result_host_iface_name(const struct cni_result *res, size_t i)
-{
-	return i < res->n_ifaces && !res->ifaces[i].sandbox ? res->ifaces[i].name : "";
-}
-
 void forward_policy_init(struct forward_policy *a, const struct cni_request *rq)
 {
 	const struct cni_result *prev = rq->prev;
@@ -50,8 +44,8 @@ void forward_policy_init(struct forward_policy *a, const struct cni_request *rq)
 	a->container_id = rq->container_id;
 	owner_init_attachment_tags(&a->of_network, rq->network, "", "");
 	a->ifname = prev ? attachment_host_ifname(prev) : "";
-	a->bridge = prev ? result_host_iface_name(prev, 0) : "";
-	a->port = *a->ifname ? result_host_iface_name(prev, 1) : "";
+	a->bridge = prev ? attachment_nth_host_ifname(prev, 0) : "";
+	a->port = *a->ifname ? attachment_nth_host_ifname(prev, 1) : "";
 	/* The MAC of its interface in the result. */
 	for (size_t i = 0; prev && i < prev->n_ifaces; i++) {
 		const struct cni_iface *iface = &prev->ifaces[i];

@@ -13,8 +13,7 @@
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"
 
-/* Upstream's name: this prefix and the first hex digits of SHA-512(network, container ID). */
-#define UPSTREAM_PREFIX	    "bwp"
+/* Upstream's name: its prefix and the first hex digits of SHA-512(network, container ID). */
 #define UPSTREAM_HASH_BYTES 6
 
 static void format_ifb_name(const struct owner *owner, char ret[IFNAMSIZ])
@@ -75,15 +74,9 @@ static void format_upstream_ifb_name(const struct cni_request *rq, char ret[IFNA
 	SHA512Update(&ctx, (const uint8_t *)rq->network, strlen(rq->network));
 	SHA512Update(&ctx, (const uint8_t *)rq->container_id, strlen(rq->container_id));
 	SHA512Final(digest, &ctx);
-	len = snprintf(ret, IFNAMSIZ, "%s", UPSTREAM_PREFIX);
+	len = snprintf(ret, IFNAMSIZ, "%s", IFB_UPSTREAM_PREFIX);
 	for (size_t i = 0; i < UPSTREAM_HASH_BYTES; i++)
 		len += snprintf(ret + len, IFNAMSIZ - (size_t)len, "%02x", digest[i]);
-}
-
-bool ifb_is_name(const char *name)
-{
-	return strncmp(name, IFB_PREFIX, strlen(IFB_PREFIX)) == 0 ||
-	       strncmp(name, UPSTREAM_PREFIX, strlen(UPSTREAM_PREFIX)) == 0;
 }
 
 int ifb_find(struct nl *nl, const struct cni_request *rq, struct link *ret, struct err *e)

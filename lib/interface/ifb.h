@@ -15,15 +15,13 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "lib/cni/ifb-name.h"
+
 struct cni_request;
 struct err;
 struct link;
 struct nl;
 struct owner;
-
-#define IFB_PREFIX "hi"
-
-bool ifb_is_name(const char *name); /* has heddle's or upstream's ifb prefix */
 
 /**
  * ifb_add() - create an attachment's ifb device

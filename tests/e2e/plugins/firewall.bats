@@ -22,6 +22,21 @@ load forwarding
 	assert_silent
 }
 
+@test "a container is admitted if the result lists its interface before the host's" {
+	in_ns host iptables -P FORWARD DROP
+	in_ns host ip6tables -P FORWARD DROP
+	join c1 a
+	results[c1]=$(jq -c '.interfaces |= [.[2], .[0], .[1]] | .ips[].interface = 0' <<<"${results[c1]}")
+	keys[a]='.spoofchk = true'
+	admit c1 a
+	assert_ok
+	see_outside c1
+	check c1 a
+	assert_silent
+	leave c1 a
+	assert_none_left
+}
+
 @test "same-bridge: neighbours reach each other, networks do not, all reach the outside" {
 	local on
 	policies=([a]=same-bridge [b]=same-bridge)

@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* ifb-name - see ifb-name.h */
+#include "lib/cni/ifb-name.h"
+
+#include <net/if.h>
+#include <string.h>
+
+bool ifb_is_name(const char *name)
+{
+	return strlen(name) == IFNAMSIZ - 1 &&
+	       (strncmp(name, IFB_PREFIX, strlen(IFB_PREFIX)) == 0 ||
+		strncmp(name, IFB_UPSTREAM_PREFIX, strlen(IFB_UPSTREAM_PREFIX)) == 0);
+}

@@ -257,6 +257,15 @@ scenarios_two_networks() {
 	network detour --subnet 10.86.0.0/24 --route 10.96.0.0/16,10.81.0.9
 	differs route-by-other-network accepted refused outcome pod network connect detour app
 
+	# Equal metrics.  Podman's own driver sends the UDP reply from the other network's address.
+	network side --subnet 10.87.0.0/24
+	container both front -p 8081:80 -p 8081:81/udp --sysctl net.ipv4.conf.all.rp_filter=1
+	pod network connect side both
+	same two-port-rp-filter "both $OUTSIDE" fetch outside "$HOST_IP:8081"
+	nsenter --target "${PIDS[both]}" --net -- timeout 120 "$E2E_DIR/ports.py" serve both 81 >/dev/null 2>&1 &
+	differs two-udp-port '*' "both 81 $OUTSIDE" on_host outside "$E2E_DIR/ports.py" ask briefly udp "$HOST_IP" 8081
+	kill $!
+
 	same internal-no-default-route '' routes vault 4 default
 	same internal-outside blocked fetch vault $OUTSIDE
 	same internal-external-name '' records vault www.example.com a

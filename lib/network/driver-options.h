@@ -19,6 +19,13 @@ struct network;
 
 #define IFPREFIX_MAX 12 /* leaves room for a number within IFNAMSIZ */
 
+/* Whether Docker lists the ports that containers expose but do not publish. */
+enum list_exposed {
+	LIST_EXPOSED_AUTO, /* if a container on the network needs it */
+	LIST_EXPOSED_TRUE,
+	LIST_EXPOSED_FALSE,
+};
+
 struct driver_options {
 	const char *bridge;   /* bridge name; NULL: derived from the network ID */
 	const char *parent;   /* macvlan parent; NULL: the default route's interface */
@@ -45,6 +52,7 @@ struct driver_options {
 	bool spans;		     /* scope=swarm */
 	bool internal;		     /* com.docker.network.internal */
 	bool maps;		     /* heddle, not dockerd, publishes the ports */
+	enum list_exposed list_exposed;
 };
 
 /**

@@ -13,12 +13,15 @@
 
 #include "cli/install/engine-config.h"
 #include "cli/install/config-edit-plan.h"
+#include "host/networks/docker-gwbridge.h"
 #include "host/networks/engine-sync.h"
 #include "host/base/paths.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/subprocess.h"
+#include "lib/base/text.h"
 
 /*
  * Runs the docker command @argv.  @ret: its output, may be NULL
@@ -135,6 +138,29 @@ static int gwbridge_check_unused(struct err *e)
 		       atoi(n));
 }
 
+/* @ret: the options of `docker network create` for a new docker_gwbridge, owned by the caller */
+static int gwbridge_make_options(char **ret, struct err *e)
+{
+	AUTO_JSON json_t *request = NULL;
+	const json_t *config, *value;
+	struct host_paths env;
+	char text[1024] = "";
+	const char *key;
+	int r;
+
+	host_paths_init(&env);
+	r = docker_gwbridge_make_request(&env, &request, e);
+	if (r < 0)
+		return r;
+	config = json_array_get(json_object_get(json_object_get(request, "IPAM"), "Config"), 0);
+	text_append(text, sizeof(text), " ", "--subnet=%s", json_text(config, "Subnet"));
+	json_object_foreach(json_object_get(request, "Options"), key, value)
+		text_append(text, sizeof(text), " ", "--opt=%s=%s", key, json_string_value(value));
+	*ret = xstrdup(text);
+
+	return 0;
+}
+
 static int gwbridge_create_with_ipv6(struct install_gwbridge *g, struct err *e)
 {
 	static const char *const inspect[] = { "docker",   "network",		"inspect",
@@ -153,13 +179,12 @@ static int gwbridge_create_with_ipv6(struct install_gwbridge *g, struct err *e)
 	snprintf(subnet, sizeof(subnet), "fd%02x:%02x%02x:%02x%02x::/64", id[0], id[1], id[2],
 		 id[3], id[4]);
 
-	/* Keep the options of the existing network, or else use dockerd's defaults. */
+	/* An existing network keeps its options. */
 	if (g->state == INSTALL_MISSING)
-		options = xstrdup("--opt=com.docker.network.bridge.name=" NETWORK
-				  " --opt=com.docker.network.bridge.enable_icc=false"
-				  " --opt=com.docker.network.bridge.enable_ip_masquerade=true");
-	else if ((r = run_docker(inspect, &options, e)) < 0 || (r = gwbridge_check_unused(e)) < 0 ||
-		 (r = run_docker(gwbridge_rm, NULL, e)) < 0)
+		r = gwbridge_make_options(&options, e);
+	else if ((r = run_docker(inspect, &options, e)) == 0 && (r = gwbridge_check_unused(e)) == 0)
+		r = run_docker(gwbridge_rm, NULL, e);
+	if (r < 0)
 		return r;
 	r = run_docker_with_args(create, options, NULL, e);
 	if (r == 0)

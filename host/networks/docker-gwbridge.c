@@ -1,0 +1,95 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* docker-gwbridge - see docker-gwbridge.h */
+#include "host/networks/docker-gwbridge.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <net/if.h>
+#include <unistd.h>
+
+#include "host/networks/create.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/file.h"
+#include "lib/base/ip-json.h"
+#include "lib/base/memory.h"
+#include "lib/docker/dockerd-client.h"
+
+/* Together they stay below the 30 s for which dockerd waits for a driver. */
+#define PROBE_MS  3000
+#define CREATE_MS 10000
+
+#define BRIDGE_OPTION "com.docker.network.bridge."
+
+int docker_gwbridge_make_request(const struct host_paths *env, json_t **ret, struct err *e)
+{
+	AUTO(network_request_clear) struct network_request n = { .net.ipv4 = true };
+	json_t *options;
+	int r;
+
+	n.net.name = xasprintf("docker-gwbridge-%d", getpid());
+	r = network_prepare_for_engine(env, &n, e);
+	if (r < 0)
+		return r;
+	/*
+	 * dockerd's own options, and a single gratuitous ARP: dockerd logs a warning if it cannot
+	 * send the repeats because heddle has set the interface down.
+	 */
+	options = json_pack("{s:s, s:s, s:s, s:s}", BRIDGE_OPTION "name", DOCKER_GWBRIDGE,
+			    BRIDGE_OPTION "enable_icc", "false",
+			    BRIDGE_OPTION "enable_ip_masquerade", "true",
+			    "com.docker.network.advertise_addr_nmsgs", "1");
+	*ret = json_pack("{s:s, s:s, s:b, s:b, s:o, s:{s:[{s:o}]}}", "Name", DOCKER_GWBRIDGE,
+			 "Driver", "bridge", "CheckDuplicate", true, "EnableIPv6", false, "Options",
+			 options, "IPAM", "Config", "Subnet",
+			 ip_net_json(&n.net.subnets[0].subnet));
+
+	return 0;
+}
+
+static bool has_gwbridge_device(void)
+{
+	return if_nametoindex(DOCKER_GWBRIDGE) > 0;
+}
+
+/* At boot dockerd accepts connections, but responds only after it has started its containers. */
+static bool is_gwbridge_reported_missing(void)
+{
+	AUTO_FREE char *why = NULL;
+
+	dockerd_set_timeout(PROBE_MS);
+
+	return dockerd_is_running() &&
+	       dockerd_call(DOCKERD_SOCKET, "GET", "/networks/" DOCKER_GWBRIDGE, NULL, &why) == 404;
+}
+
+/* dockerd accepts two networks of one name if they are created at the same time. */
+static int create_gwbridge_once(const struct host_paths *env, struct err *e)
+{
+	AUTO_FD int lock = open(PLUGIN_ENDPOINTS, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	AUTO_JSON json_t *request = NULL;
+	AUTO_FREE char *why = NULL;
+	int r = lock < 0 ? -errno : file_lock(lock, CREATE_MS);
+
+	if (r < 0)
+		return err_sys(e, -r, "lock " PLUGIN_ENDPOINTS);
+	if (has_gwbridge_device() || (r = docker_gwbridge_make_request(env, &request, e)) < 0)
+		return r;
+	dockerd_set_timeout(CREATE_MS);
+	r = dockerd_call(DOCKERD_SOCKET, "POST", "/networks/create", request, &why);
+
+	return r < 0 || why ? err_msg(e, EIO, "dockerd: %s", why ?: "no response") : 0;
+}
+
+int docker_gwbridge_ensure(const struct host_paths *env, struct err *e)
+{
+	int r = 0;
+
+	if (has_gwbridge_device())
+		return 1;
+	if (is_gwbridge_reported_missing())
+		r = create_gwbridge_once(env, e);
+	dockerd_set_timeout(0);
+
+	return has_gwbridge_device() ? 1 : r;
+}

@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * docker-gwbridge - create Docker's network docker_gwbridge before dockerd does
+ *
+ * dockerd creates it for the first container whose networks have no gateway, on the next subnet of
+ * its own pools.  That is usually 172.18.0.0/16, which many Compose files ask for, so heddle creates
+ * the network with a subnet from its own pools.  An existing docker_gwbridge is never changed.
+ *
+ * Source: moby, libnetwork/default_gateway_linux.go.
+ */
+#ifndef NETWORKS_DOCKER_GWBRIDGE_H
+#define NETWORKS_DOCKER_GWBRIDGE_H
+
+#include <jansson.h>
+
+struct err;
+struct host_paths;
+
+/*
+ * Choose the IPv4 subnet and the options of a new docker_gwbridge.  The subnet is reserved for ten
+ * seconds.  @ret: the body for dockerd's POST /networks/create, owned by the caller.
+ *
+ * Return: 0; -ENOSPC if no subnet is free; the errno of reading the networks.
+ */
+int docker_gwbridge_make_request(const struct host_paths *env, json_t **ret, struct err *e);
+
+/*
+ * Create docker_gwbridge unless Docker has it.  May be called while dockerd waits for the driver.
+ *
+ * Return: 1 if its device exists and is called docker_gwbridge; 0 if the device has another name,
+ * or dockerd does not serve its API yet; -EIO if dockerd refuses; as docker_gwbridge_make_request().
+ */
+int docker_gwbridge_ensure(const struct host_paths *env, struct err *e);
+
+#endif

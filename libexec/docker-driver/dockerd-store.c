@@ -3,15 +3,60 @@
 #include "libexec/docker-driver/dockerd-store.h"
 
 #include <fcntl.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "lib/base/cleanup.h"
 #include "lib/base/file.h"
+#include "lib/base/json-lenient.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/docker/dockerd-client.h"
 
 #define DATABASE_MAX (64U << 20)
 #define RECORD_START "{\"addrSpace\":" /* Go writes the keys of a map in order */
+
+/* Return: the content, owned by the caller; NULL if the file cannot be read. */
+static char *read_dockerd_file(const char *path, size_t *len)
+{
+	AUTO_FD int fd = open(path, O_RDONLY | O_CLOEXEC);
+	char *bytes;
+
+	return fd >= 0 && file_read(fd, DATABASE_MAX, &bytes, len) == 0 ? bytes : NULL;
+}
+
+/* Return: the value of "@flag VALUE" or "@flag=VALUE" in a command line, or NULL. */
+static const char *find_dockerd_flag(const char *args, size_t len, const char *flag)
+{
+	const size_t n = strlen(flag);
+
+	for (const char *at = args; at < args + len; at += strlen(at) + 1)
+		if (strncmp(at, flag, n) == 0 && (at[n] == '=' || !at[n]) && at + n < args + len)
+			return at + n + 1;
+
+	return NULL;
+}
+
+/* Return: the path of @name in dockerd's data root, owned by the caller. */
+static char *get_data_root_path(const char *name)
+{
+	size_t len = 0;
+	AUTO_FREE char *pid = read_dockerd_file(DOCKERD_PIDFILE, &len);
+	AUTO_JSON json_t *config = NULL;
+	const char *root;
+	char args[4096];
+
+	len = pid ? file_read_proc(atoi(pid), "cmdline", args, sizeof(args)) : 0;
+	root = find_dockerd_flag(args, len, "--data-root");
+	if (!root) {
+		config = json_load_file(find_dockerd_flag(args, len, "--config-file")
+						?: "/etc/docker/daemon.json",
+					0, NULL);
+		root = json_text(config, "data-root");
+	}
+
+	return xasprintf("%s/%s", *root ? root : "/var/lib/docker", name);
+}
 
 /* @text: a JSON array in a string */
 static void add_ipam_configs(json_t *configs, const char *text)
@@ -41,16 +86,12 @@ static json_t *convert_network_to_api_json(const json_t *record)
 
 json_t *dockerd_store_read_networks(void)
 {
-	AUTO_JSON json_t *daemon = json_load_file("/etc/docker/daemon.json", 0, NULL);
-	const char *root = json_text(daemon, "data-root");
-	AUTO_FREE char *path =
-		xasprintf("%s/network/files/local-kv.db", *root ? root : "/var/lib/docker");
-	AUTO_FD int fd = open(path, O_RDONLY | O_CLOEXEC);
-	AUTO_FREE char *bytes = NULL;
-	json_t *networks = json_object();
+	AUTO_FREE char *path = get_data_root_path("network/files/local-kv.db");
 	size_t len = 0;
+	AUTO_FREE char *bytes = read_dockerd_file(path, &len);
+	json_t *networks = json_object();
 
-	if (fd < 0 || file_read(fd, DATABASE_MAX, &bytes, &len) < 0)
+	if (!bytes)
 		return networks;
 	for (const char *at = bytes, *end = bytes + len;
 	     (at = memmem(at, (size_t)(end - at), RECORD_START, strlen(RECORD_START))); at++) {
@@ -63,4 +104,22 @@ json_t *dockerd_store_read_networks(void)
 	}
 
 	return networks;
+}
+
+json_t *dockerd_store_read_containers(const char *text)
+{
+	AUTO_FREE char *root = get_data_root_path("containers");
+	AUTO_DIR DIR *dir = opendir(root);
+	json_t *containers = json_array();
+
+	for (const struct dirent *entry; dir && (entry = readdir(dir));) {
+		AUTO_FREE char *path = xasprintf("%s/%s/config.v2.json", root, entry->d_name);
+		size_t len = 0;
+		AUTO_FREE char *bytes = read_dockerd_file(path, &len);
+
+		if (bytes && memmem(bytes, len, text, strlen(text)))
+			json_array_append_new(containers, json_load_lenient(bytes, len, NULL));
+	}
+
+	return containers;
 }

@@ -10,6 +10,8 @@
 #ifndef DOCKER_FLUSH_REUSED_ADDRESS_H
 #define DOCKER_FLUSH_REUSED_ADDRESS_H
 
+#include <stdbool.h>
+
 struct err;
 struct network;
 
@@ -25,5 +27,12 @@ struct network;
  */
 int address_reuse_flush_and_announce(const struct network *net, const char *ipv4, const char *ipv6,
 				     const char *mac, struct err *e);
+
+/* Whether neighbours miss that announcement, as on a macvlan or in a VLAN. */
+bool address_reuse_needs_container_announcement(const struct network *net);
+
+/* Announce the addresses, given as above, from the interface @ifname in the container's @netns. */
+void address_reuse_announce_from_container(int netns, const char *ifname, const char *ipv4,
+					   const char *ipv6, const char *mac);
 
 #endif

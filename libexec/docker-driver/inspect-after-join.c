@@ -33,6 +33,7 @@
 #include "lib/kernel/route.h"
 #include "lib/names/zone-file.h"
 #include "libexec/docker-driver/driver.h"
+#include "libexec/docker-driver/flush-reused-address.h"
 #include "libexec/docker-driver/sandbox.h"
 
 #define NETD_TIMEOUT_MS 10000
@@ -133,10 +134,25 @@ static json_t *filter_valid_dns_names(const json_t *names)
 	return list;
 }
 
+/* In a CNI result, the unspecified gateway marks a connected route. */
+static json_t *make_subnet_route(const json_t *record)
+{
+	const bool ipv4 = *json_text(record, "ipv4");
+	char text[IP_NET_STRLEN];
+	struct ip_net subnet;
+
+	if (ip_net_parse(json_text(record, ipv4 ? "ipv4" : "ipv6"), &subnet) < 0)
+		return NULL;
+	subnet.addr = ip_net_first(&subnet);
+
+	return json_pack("{s:s, s:s}", "dst", ip_net_str(&subnet, text), "gw",
+			 ipv4 ? "0.0.0.0" : "::");
+}
+
 /*
  * Default routes belong to the container, not to one endpoint (sandbox.h), so check and repair must
  * not expect them.  The route to heddle-names stays, as an empty route list marks an internal
- * network.
+ * network.  An endpoint without that route gets the route to its subnet instead.
  */
 static void replace_cni_result_routes(const json_t *record, json_t *result)
 {
@@ -152,10 +168,12 @@ static void replace_cni_result_routes(const json_t *record, json_t *result)
 		if (!gateway && strchr(json_text(ip, "gateway"), separator))
 			gateway = json_object_get(ip, "gateway");
 	routes = json_array();
-	if (gateway && json_is_true(json_object_get(record, "names")))
+	if (gateway && driver_has_dns_route(record))
 		json_array_append_new(routes,
 				      json_pack("{s:s, s:O}", "dst",
 						driver_get_dns_route(record, to), "gw", gateway));
+	else if (gateway && json_is_true(json_object_get(record, "names")))
+		json_array_append_new(routes, make_subnet_route(record));
 	json_object_set_new(result, "routes", routes);
 }
 
@@ -432,6 +450,11 @@ static int wait_for_sandbox(const struct driver *d, const json_t *record)
 		/* `docker inspect` waits for the rest of a slow start. */
 		if ((is_configured && is_settled) || (netns >= 0 && ms >= SETTLE_MS)) {
 			(void)update_cached_result(d, record, netns, NULL, NULL, NULL, NULL);
+			if (json_object_get(record, "announce"))
+				address_reuse_announce_from_container(netns, link.name,
+								      json_text(record, "ipv4"),
+								      json_text(record, "ipv6"),
+								      json_text(record, "mac"));
 			return MOVE_FD(netns);
 		}
 		nanosleep(&t, NULL);

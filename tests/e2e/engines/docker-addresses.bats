@@ -77,7 +77,7 @@ attached() {
 }
 
 @test "a reused address has no conntrack, neighbour or name entries of its previous container" {
-	local pool=10.48.0.0/24 bridge
+	local pool=10.48.0.0/24 bridge mac
 	flows() { on_host a conntrack -L 2>/dev/null | grep -cF "src=$1 " || :; }
 	mac_is() { [[ $(in_container a stays ip neighbour show 10.48.0.2) == *"$1"* ]]; }
 	heddle a network create --subnet $pool web
@@ -93,10 +93,11 @@ attached() {
 
 	plugin a NetworkDriver.CreateNetwork '{"NetworkID": "n1", "Options": {"com.docker.network.generic": {"network": "web"}}}'
 	[[ $(request $pool) == 10.48.0.2/24 ]]
-	plugin a NetworkDriver.CreateEndpoint '{"NetworkID": "n1", "EndpointID": "e1", "Interface": {"Address": "10.48.0.2/24"}}'
+	mac=$(plugin a NetworkDriver.CreateEndpoint '{"NetworkID": "n1", "EndpointID": "e1", "Interface": {"Address": "10.48.0.2/24"}}' |
+		jq -er .Interface.MacAddress)
 	(($(flows 10.48.0.2) == 0 && $(flows 10.48.0.3) > 0))
 	[[ -z $(on_host a ip neighbour show 10.48.0.2 dev "$bridge") ]]
-	wait_for mac_is 02:42:0a:30:00:02
+	wait_for mac_is "$mac"
 	[[ $(heddle a names) == *stays* && $(heddle a names) != *10.48.0.2* ]]
 }
 

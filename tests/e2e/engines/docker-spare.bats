@@ -1,0 +1,227 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# The spare interface on docker_gwbridge, by which dockerd lists a container's ports: who gets one, and that it carries no
+# traffic.  Host a runs dockerd; host b is a machine outside.
+
+# shellcheck disable=SC2154,SC2016 # lib/cluster.bash sets what it says; jq programs
+
+load ../../lib/cluster
+load ../../lib/engine
+
+setup() { need_dockerd; netd_setup; host_start a b; behind_router a b; }
+teardown() { docker_teardown; netd_teardown; }
+
+HOST=10.99.0.1 OUTSIDE=10.99.0.2
+ROUTER=traefik.http.routers.app.entrypoints=web PORT_LABEL=traefik.http.services.app.loadBalancer.server.port=80
+BINDING=com.docker.network.bridge.host_binding_ipv4
+
+start() { run_on a "$@" && track "$1"; }
+listed() { docker a inspect "$1" | jq -r '.[0].NetworkSettings.Ports // {} | keys | join(" ")'; }
+routes_via() { [[ $(default_route "$1") == "via $2 "* ]]; }
+# spares [up]: the number of docker_gwbridge's ports
+spares() { on_host a ip -o link show master docker_gwbridge "$@" | wc -l; }
+has_unused_spares() { [[ $(spares) == "$1" && $(spares up) == 0 ]]; }
+# is_listed CONTAINER GATEWAY: Docker lists its port 80, and it sends through GATEWAY
+is_listed() { [[ $(listed "$1") == 80/tcp ]] && wait_for routes_via "$1" "$2"; }
+is_unlisted() { [[ -z $(listed "$1") ]] && wait_for routes_via "$1" "$2"; }
+forwards() { [[ $(at b "$E2E_DIR/addresses.py" tcp "$1" 8080 1) == "$OUTSIDE to $2" ]]; }
+driver_is_silent() { diff /dev/null "$BATS_TEST_TMPDIR/driver-a.log"; }
+
+@test "docker_gwbridge gets a free subnet of heddle's pools, and a container cannot leave through its spare" {
+	local port
+	docker_host a
+	on_host a ip route add 10.48.0.0/20 via $OUTSIDE
+	network_new a web --subnet 10.7.1.0/24
+	docker a network create --internal --subnet 10.7.9.0/24 closed
+	start web web -p 8080:80
+	docker a network inspect docker_gwbridge | jq_true '.[0] | .IPAM.Config[0].Subnet == "10.48.16.0/20" and
+		.Options["com.docker.network.bridge.enable_icc"] == "false" and .Options["com.docker.network.advertise_addr_nmsgs"] == "1"'
+
+	listen b 7000
+	wait_for has_unused_spares 1
+	wait_for routes_via web 10.7.1.1
+	connects web $OUTSIDE 7000
+	at web ip link set eth1 up
+	at web ip route add $OUTSIDE via 10.48.16.1
+	[[ $(connect_briefly web $OUTSIDE 7000) == nothing ]]
+	at web ip link set eth1 down
+
+	# An earlier release left the host's end up.
+	port=$(on_host a ip -j link show master docker_gwbridge | jq -r '.[].ifname')
+	on_host a ip link set "$port" up
+	driver_end a
+	driver_start a
+	wait_for has_unused_spares 1
+
+	# The spare stays while the container has a network that needs it, and nothing of it is left afterwards.
+	network_new a other --subnet 10.7.2.0/24
+	docker a network connect other web
+	docker a network disconnect web web
+	has_unused_spares 1
+	docker a network disconnect other web
+	[[ $(spares) == 0 && $(at web ip -o link | wc -l) == 1 ]]
+	docker a network connect web web
+	wait_for routes_via web 10.7.1.1
+	wait_for has_unused_spares 1
+	docker a stop -t 0 web
+	[[ $(spares) == 0 && -z $(docker a port web) ]]
+	docker a start web
+	wait_for has_unused_spares 1
+	docker a network connect closed web
+	docker a rm --force web
+	[[ -z $(on_host a ip -o link show type veth | grep -v ' eth0@' || :) ]]
+	[[ $(docker a network inspect -f '{{len .Containers}}' docker_gwbridge) == 0 ]]
+	driver_is_silent
+}
+
+@test "the last Leave deletes the spare, unless another interface is up" {
+	local sandbox endpoint
+	leave() {
+		read -r sandbox endpoint < <(docker a inspect -f '{{with .NetworkSettings}}{{.SandboxKey}} {{.Networks.web.EndpointID}}{{end}}' "$1")
+		[[ -n $sandbox && $(plugin a NetworkDriver.Leave "{\"EndpointID\": \"$endpoint\"}") == '{}' ]]
+	}
+	need_full
+	docker_host a
+	network_new a web --subnet 10.7.1.0/24
+	start alone web -p 8080:80
+	start shared web -p 8081:80
+	wait_for has_unused_spares 2
+	wait_for routes_via alone 10.7.1.1
+	wait_for routes_via shared 10.7.1.1
+	at shared ip link add other up type veth peer name peer
+	leave shared
+	has_unused_spares 2
+	leave alone
+	has_unused_spares 1
+	[[ $(at alone ip -o link | wc -l) == 1 ]]
+}
+
+@test "exposed ports are listed on request, and for Traefik from a container's first start" {
+	docker_host a
+	network_new a plain --subnet 10.7.1.0/24
+	network_new a always --subnet 10.7.2.0/24 -o list_exposed=true
+	network_new a never --subnet 10.7.3.0/24 -o list_exposed=false
+	start labelled plain --expose 80 --label $ROUTER --label $PORT_LABEL
+	start disabled plain --expose 80 --label traefik.enable=false
+	start refused never --expose 80 --label $ROUTER
+	start silent always
+	is_unlisted labelled 10.7.1.1
+	is_unlisted disabled 10.7.1.1
+	is_unlisted refused 10.7.3.1
+	docker_refused a docker_gwbridge network inspect docker_gwbridge
+
+	start asked always --expose 80
+	is_listed asked 10.7.2.1
+	start app plain --expose 80 --label $ROUTER
+	is_listed app 10.7.1.1
+	wait_for has_unused_spares 2
+	wait_for heddle a check app
+
+	# Further networks leave the port listed, and the default route follows Docker's order.
+	docker a network connect never asked
+	is_listed asked 10.7.2.1
+	docker a network connect always app
+	is_listed app 10.7.2.1
+	docker a network connect always disabled
+	is_unlisted disabled 10.7.2.1
+	has_unused_spares 2
+	driver_is_silent
+}
+
+@test "exposed ports: Docker's own names and data root, a restart of dockerd, and Docker's own networks" {
+	local id
+	need_full
+	docker_host a --data-root /var/lib/elsewhere
+	docker a network create -d heddle --subnet 10.7.1.0/24 'my net'
+	id=$(docker a network create -d heddle --subnet 10.7.2.0/24 by-id)
+	docker a network create -d heddle --subnet 10.7.3.0/24 vpn -o ports=heddle
+	docker a network create -d heddle --subnet 10.7.4.0/24 stack
+	docker a network create --subnet 10.7.9.0/24 own
+	start app 'my net' --expose 80 --label $ROUTER --restart always --stop-timeout 0
+	is_listed app 10.7.1.1
+	start short "${id:0:10}" --expose 80 --label $ROUTER --stop-timeout 0
+	is_listed short 10.7.2.1
+	start tunnel vpn --expose 80 --label $ROUTER --stop-timeout 0
+	is_unlisted tunnel 10.7.3.1
+
+	docker a network connect own app
+	wait_for routes_via app 10.7.9.1
+	docker a network disconnect own app
+	is_listed app 10.7.1.1
+
+	# dockerd starts the container before it serves its API.
+	docker a network connect stack app
+	dockerd_stop a
+	dockerd_start a --data-root /var/lib/elsewhere
+	track app
+	[[ $(listed app) == 80/tcp ]]
+	wait_for eval 'routes_via app 10.7.1.1 || routes_via app 10.7.4.1'
+	wait_for has_unused_spares 1
+	driver_is_silent
+}
+
+@test "an existing docker_gwbridge stays as it is, and one with another device name gets no exposed ports" {
+	local before
+	need_full
+	docker_host a
+	docker a network create --subnet 10.7.0.0/24 -o com.docker.network.bridge.name=gw0 docker_gwbridge
+	before=$(docker a network inspect docker_gwbridge)
+	network_new a always --subnet 10.7.2.0/24 -o list_exposed=true
+	start app always --expose 80
+	is_unlisted app 10.7.2.1
+	[[ $(docker a network inspect docker_gwbridge) == "$before" ]]
+
+	# Containers that start at once create a single one.
+	docker a network rm docker_gwbridge
+	for _ in 1 2 3 4; do docker a create --network always --expose 80 bb; done >"$BATS_TEST_TMPDIR/created"
+	xargs -P 4 -n 1 nsenter --target "${HOST_PIDS[a]}" --mount --net -- "$DOCKER_BIN" -H unix:///run/docker.sock start <"$BATS_TEST_TMPDIR/created"
+	wait_for has_unused_spares 4
+	[[ $(subnet_of a docker_gwbridge) == '10.48.0.0/20 ' ]]
+
+	xargs nsenter --target "${HOST_PIDS[a]}" --mount --net -- "$DOCKER_BIN" -H unix:///run/docker.sock rm --force <"$BATS_TEST_TMPDIR/created"
+	docker a network rm docker_gwbridge
+	on_host a "$HEDDLE" install --engine docker --ipv6 --write
+	[[ $(subnet_of a docker_gwbridge) == *10.48.*/20* ]]
+	driver_is_silent
+}
+
+@test "a network's host address reserves a port at that address only" {
+	local n
+	need_full
+	docker_host a
+	for n in 11 12; do
+		on_host a ip address add "10.99.0.$n/24" dev eth0
+		network_new a "site$n" --subnet "10.7.$n.0/24" -o "$BINDING=10.99.0.$n"
+		start "web$n" "site$n" -p 8080:80
+		listen "web$n" 80
+	done
+	wait_for forwards 10.99.0.11 10.7.11.2
+	wait_for forwards 10.99.0.12 10.7.12.2
+	[[ -z $(docker a port web11) && -z $(on_host a ss -Hltn sport 8080) && $(connect_briefly b $HOST 8080) == nothing ]]
+	docker_refused a 8080 run --rm --network site11 -p 8080:80 bb true
+	docker a rm --force web12
+
+	# A host program keeps its port, and Docker still shows a port that it has chosen.
+	listen a 7000
+	docker_refused a 'address already in use' run --rm --network site11 -p 7000:80 bb true
+	start random site11 -p 80
+	[[ -n $(docker a port random 80) ]]
+
+	# The network with the default route decides on the address.
+	network_new a all --subnet 10.7.1.0/24
+	docker a network connect all web11
+	wait_for forwards $HOST 10.7.1.2
+	docker a network disconnect all web11
+	wait_for forwards 10.99.0.11 10.7.11.2
+	[[ $(connect_briefly b $HOST 8080) == nothing ]]
+	docker a network create --subnet 10.7.9.0/24 own
+	docker a network connect own web11
+	wait_for forwards 10.99.0.11 10.7.9.2
+	docker a network disconnect own web11
+	wait_for forwards 10.99.0.11 10.7.11.2
+
+	network_new a shown --subnet 10.7.2.0/24 -o $BINDING=127.0.0.1 -o ports=docker
+	start shown shown -p 8081:80
+	[[ $(docker a port shown) == *:8081* ]]
+}

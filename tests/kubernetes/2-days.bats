@@ -185,7 +185,7 @@ left_is() { [[ $(left) == "$1" ]]; }
 	local n target=()
 	addresses
 	for n in n1 n2 n3; do
-		on "$n" ctr -n k8s.io images tag --force docker.io/library/heddle:2.0.0 docker.io/library/heddle:next >/dev/null
+		on "$n" ctr -n k8s.io images tag --force "docker.io/library/heddle:$(<"$TESTS/../../VERSION")" docker.io/library/heddle:next >/dev/null
 		target+=("tcp/${POD[$n 4]}/8080" "udp/${POD[$n 6]}/8080" "tcp/${SERVICE[$n 4]}/80")
 	done
 	watch_begin n1 "${target[@]}"

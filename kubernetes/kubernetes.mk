@@ -11,7 +11,6 @@ KUBERNETES_FUZZERS := $(filter build/fuzz/kubernetes_%,$(FUZZERS))
 C_FILES   += $(KUBERNETES_SRC)
 C_FILES   += $(wildcard tests/policy/*.c)
 H_FILES   += $(wildcard kubernetes/*.h kubernetes/*/*.h)
-SH_FILES  += kubernetes/image kubernetes/oci $(addprefix tests/kubernetes/,programs node run start-times upstream) $(wildcard tests/kubernetes/*.bash tests/kubernetes/*.bats)
 
 $(KUBERNETES_SRC:%.c=$(BUILD)/obj/%.o) $(KUBERNETES_UNITS:$(BUILD)/%=$(BUILD)/obj/tests/%.o): | $(OVERLAY_GEN)
 $(KUBERNETES_SRC:%.c=build/fuzz/obj/%.o) $(KUBERNETES_FUZZERS:build/fuzz/%=build/fuzz/obj/tests/fuzz/%.o): | $(OVERLAY_GEN)
@@ -49,7 +48,7 @@ image:
 	@$(call make_for,$(CHOSEN_ARCH)) pack-image
 endif
 pack-image: $(BUILD)/heddle-kubernetes netd heddle plugins
-	@grep -q 'image: heddle:$(VERSION)$$' kubernetes/heddle.yaml || { echo 'kubernetes/heddle.yaml names another version than $(VERSION)' >&2; exit 1; }
+	@grep -q 'image: heddle:$(file <VERSION)$$' kubernetes/heddle.yaml || { echo 'kubernetes/heddle.yaml names another release than $(file <VERSION)' >&2; exit 1; }
 	@CC='$(CC)' TOOL_PREFIX=$(TOOL_PREFIX) IMAGE_ARCH=$(BUILD_ARCH) kubernetes/image $(VERSION) $(BUILD) \
 		build/dist/heddle-image-$(VERSION)$(CHOSEN_ARCH:%=-%).tar
 

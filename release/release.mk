@@ -110,7 +110,6 @@ archive: all $(STATIC_PROGRAMS)
 
 # ---- tests ---------------------------------------------------------------------
 
-SH_FILES += $(filter-out %.mk,$(wildcard release/* tests/archive/*))
 built: $(if $(filter $(ARCHIVE_TESTS),$(BATS)),archive)
 
 # The archives of `make release` and the arm64 image in qemu; a clone's installation, and its archive.

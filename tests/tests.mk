@@ -211,8 +211,10 @@ build/fuzz/%_fuzz: build/fuzz/obj/tests/fuzz/%_fuzz.o build/fuzz/libheddle.a
 
 H_FILES  := $(wildcard lib/*/*.h libexec/*/*.h ipam/*.h plugins/*/*.h host/*/*.h cli/*.h cli/*/*.h overlay/*/*.h netd/*.h netd/*/*.h netd/*/*/*.h tests/*/*.h)
 C_FILES  := $(LIB_SRC) $(wildcard lib/static/*.c) $(PLUGIN_SRC) $(HELPER_SRC) $(NAMES_SRC) $(PORTS_SRC) $(FASTPATH_SRC) $(wildcard libexec/docker-driver/*.c libexec/docker-plugin/*.c) $(NETAVARK_SRC) $(USERS_SRC) $(CLI_SRC) $(OVERLAY_SRC) $(NETD_SRC) $(SIM_SRC) $(EXPLORE_SRC) $(PLANE_SRC) tests/e2e/ask.c $(UNIT_SRC) $(FUZZ_SRC)
-SH_FILES := init/install-tree tests/run tests/release tests/apart tests/probe tests/lint tests/changed tests/arrows tests/keys tests/limits tests/named tests/demo tests/demo-overlay .ci/run completions/heddle.bash $(wildcard tests/*/run tests/lib/*.bash tests/docs/*.ba* tests/days/*.bash tests/days/plain tests/e2e/*.bash tests/e2e/*/*.bash tests/e2e/*/*.bats) \
-            $(wildcard tests/engines/*.bash tests/engines/*.bats tests/compose/*.ba*) $(addprefix tests/engines/,answers cell crowd fetch hold inside suite) $(addprefix tests/kernel/,all boot list oldest one) $(wildcard tests/kernel/*.bats) tests/bench/work
+# Every file that says in its name or its first lines that it is for a shell.
+SH_FILES  = $(sort $(shell find . \( -name .git -o -path ./build -o -name corpus \) -prune -o -type f -exec awk ' \
+                FILENAME ~ /\.(bash|bats)$$/ || /^\043!.*[\/ ](ba)?sh( |$$)|^\043 shellcheck shell=/ { print substr(FILENAME, 3); nextfile } \
+                FNR > 1 { nextfile }' {} +))
 changed   = $(if $(CHANGED),$(filter $(CHANGED_FILES),$(1)),$(1))
 lint: deps-lint $(OVERLAY_GEN)
 	@tests/lint '$(HEDDLE_CPPFLAGS)' '$(call changed,$(C_FILES))' '$(call changed,$(H_FILES))' '$(call changed,$(SH_FILES))'

@@ -10,6 +10,7 @@
 #include "ipam/requested-ips.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/memory.h"
+#include "lib/cni/plugin-env.h"
 
 static int parse_configured_addresses(const struct cni_request *rq, struct requested *list,
 				      struct err *e)
@@ -170,7 +171,8 @@ static int static_check(const struct cni_request *rq, struct err *e)
 	if (!rq->prev)
 		return err_cni(e, CNI_E_CONFIG, "CHECK needs prevResult");
 	r = static_read_addresses(rq, &list, e);
-	if (r < 0)
+	/* A container keeps working with the addresses of an earlier config. */
+	if (r < 0 || !cni_check_is_strict(rq))
 		return r;
 	for (size_t i = 0; i < list.n; i++)
 		r = err_keep_first(r, e, static_check_address(rq->prev, &list.ips[i], &next),

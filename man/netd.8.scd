@@ -146,7 +146,7 @@ _/run/heddle/metrics.sock_
 	Prometheus metrics: *curl --unix-socket /run/heddle/metrics.sock http://netd/metrics*.
 
 _/run/heddle/netd.sock.answered_
-	This file's timestamp records when netd last responded to a CNI STATUS; see *heddle-overlay*(8).
+	Exists once netd has answered a CNI ADD or STATUS since boot; see *heddle-overlay*(8).
 
 # EXIT STATUS
 

@@ -15,6 +15,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/cni/netd-client.h"
 #include "lib/cni/cni.h"
+#include "lib/cni/plugin-env.h"
 #include "plugins/dhcp/rpc.h"
 #include "plugins/dhcp/message.h"
 
@@ -286,6 +287,7 @@ static int request_dhcp_lease(const struct cni_request *rq, const struct ip_addr
 	r = call_dhcp_daemon(rq, &conf, "ADD", &answer, e);
 	if (r < 0)
 		return r;
+	daemon_status_mark_answered(conf.socket);
 	root = jn_root(answer);
 	if (!jn_get(&root, "result", &result))
 		return err_msg(e, EPROTO, "the dhcp daemon returned no lease");
@@ -322,8 +324,12 @@ static int dhcp_del(const struct cni_request *rq, struct err *e)
 static int dhcp_check(const struct cni_request *rq, struct err *e)
 {
 	struct err why = { 0 };
-	int r = read_conf_and_call_dhcp_daemon(rq, "CHECK", &why);
+	int r;
 
+	/* The address works without the daemon, and the interface plugin notices if it is gone. */
+	if (!cni_check_is_strict(rq))
+		return 0;
+	r = read_conf_and_call_dhcp_daemon(rq, "CHECK", &why);
 	/* EIO is an error reported by the daemon: it has no valid lease. */
 	if (r == -EIO)
 		return cni_check_report_mismatch(e, "%s", why.msg);

@@ -24,6 +24,7 @@
 #include "lib/base/file.h"
 #include "lib/base/memory.h"
 #include "lib/cni/interface-plugin.h"
+#include "lib/cni/plugin-env.h"
 #include "lib/interface/host-device-move.h"
 #include "lib/kernel/nl.h"
 #include "plugins/common/container-only-link.h"
@@ -294,8 +295,8 @@ static int host_device_check_alias(struct plugin_call *m, struct err *e)
 	struct link link;
 
 	/* iface_plugin_check_link() reports a missing interface. */
-	if (m->userspace_driver || link_get(m->inside, m->rq->ifname, &link, NULL) < 0 ||
-	    hostdev_is_moved(m->rq, &link))
+	if (m->userspace_driver || !cni_check_is_strict(m->rq) ||
+	    link_get(m->inside, m->rq->ifname, &link, NULL) < 0 || hostdev_is_moved(m->rq, &link))
 		return 0;
 
 	return cni_check_report_mismatch(

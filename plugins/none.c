@@ -12,6 +12,7 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/cni/cni.h"
+#include "lib/cni/plugin-env.h"
 #include "lib/kernel/link.h"
 #include "lib/interface/loopback-link.h"
 #include "lib/kernel/netns.h"
@@ -90,7 +91,7 @@ static int none_network_check(const struct cni_request *rq, struct err *e)
 	if ((r < 0 && r != -ESTALE) || (r = link_list_all(inside, &all, e)) < 0)
 		return r;
 	for (size_t i = 0; i < all.n; i++)
-		if (is_network_interface(&all.list[i]))
+		if (is_network_interface(&all.list[i]) && cni_check_is_strict(rq))
 			(void)cni_check_report_mismatch(
 				&found, "the container has the interface %s besides lo",
 				all.list[i].name);

@@ -29,6 +29,7 @@
 #include "lib/base/ip-json.h"
 #include "lib/base/json-reader.h"
 #include "lib/cni/netd-client.h"
+#include "lib/cni/plugin-env.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
 #include "lib/kernel/sysctl.h"
@@ -622,7 +623,8 @@ static int overlay_check_port(struct plugin_call *m, struct err *e)
 	if (!(m->port.flags & IFF_UP))
 		r = cni_check_report_mismatch(e, "%s is down", name);
 	/* A port that netd has reattached has lost hairpin mode. */
-	if (!(m->port.port & LINK_PORT_HAIRPIN) == ((struct overlay *)m->own)->hairpin)
+	if (!(m->port.port & LINK_PORT_HAIRPIN) == ((struct overlay *)m->own)->hairpin &&
+	    cni_check_is_strict(m->rq))
 		r = cni_check_report_mismatch(e, "%s has hairpin mode %s", name,
 					      m->port.port & LINK_PORT_HAIRPIN ? "on" : "off");
 
@@ -638,13 +640,30 @@ static int check_netd_last_error(struct plugin_call *m, struct err *e)
 				       : 0;
 }
 
+/* Whether netd's error says that the endpoint is gone, rather than that netd cannot answer. */
+static bool is_endpoint_lost(const struct err *why)
+{
+	return why->cni == CNI_E_CHECK || why->cni == CNI_E_UNKNOWN;
+}
+
 static int check_endpoint_and_port(struct plugin_call *m, struct err *e)
 {
-	int r = fetch_endpoint_from_netd(m, e);
+	const bool is_strict = cni_check_is_strict(m->rq);
+	struct err why = { 0 };
+	int r = fetch_endpoint_from_netd(m, &why);
 
-	if (r < 0)
+	/* The kernel forwards without netd. */
+	if (r < 0 && !is_strict && !is_endpoint_lost(&why)) {
+		((struct overlay *)m->own)->bridge_name = attachment_host_ifname(m->made);
+		return overlay_check_port(m, e);
+	}
+	if (r < 0) {
+		if (e)
+			*e = why;
 		return r;
-	CNI_CHECK_STEP(r, check_netd_last_error(m, e));
+	}
+	if (is_strict)
+		CNI_CHECK_STEP(r, check_netd_last_error(m, e));
 	CNI_CHECK_STEP(r, overlay_check_port(m, e));
 	CNI_CHECK_STEP(r, overlay_check_addresses(m, e));
 
@@ -695,6 +714,7 @@ static int commit_endpoint_to_netd(struct plugin_call *m, struct err *e)
 	r = netd_receive_response(o->netd, ADD_MS, &answer, e);
 	if (r < 0)
 		return r;
+	daemon_status_mark_answered(netd_socket(o->socket));
 	mtu = overlay_read_mtu(answer);
 	/* Nothing to do if the veth pair already has this MTU and it suits both families. */
 	if (mtu != m->conf->mtu || effective_mtu(res, mtu) != mtu)
@@ -708,6 +728,9 @@ static int overlay_check_mtu(struct plugin_call *m, struct err *e)
 {
 	const uint32_t mtu = overlay_read_mtu(((struct overlay *)m->own)->lease);
 	struct link link;
+
+	if (!cni_check_is_strict(m->rq))
+		return 0;
 
 	/* An earlier step has reported a missing interface. */
 	return m->port.index && link_get(m->inside, m->rq->ifname, &link, NULL) == 0

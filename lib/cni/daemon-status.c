@@ -18,16 +18,20 @@ static bool is_transient_daemon_error(int r)
 	       r == -EAGAIN;
 }
 
+/* If the file cannot be created (read-only /run), STATUS fails during the next restart. */
+void daemon_status_mark_answered(const char *socket)
+{
+	AUTO_FREE char *file = xasprintf("%s.answered", socket);
+
+	(void)mknod(file, S_IFREG | 0644, 0);
+}
+
 int daemon_status_result(const char *socket, int r, const struct err *why, struct err *e)
 {
 	AUTO_FREE char *file = xasprintf("%s.answered", socket);
 
 	if (r >= 0) {
-		/*
-		 * If the file cannot be created (read-only /run), STATUS fails during the next
-		 * restart.
-		 */
-		(void)mknod(file, S_IFREG | 0644, 0);
+		daemon_status_mark_answered(socket);
 		return 0;
 	}
 	if (is_transient_daemon_error(r) && access(file, F_OK) == 0)

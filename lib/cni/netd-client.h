@@ -89,6 +89,9 @@ int netd_call_idempotent(const char *path, const char *method, const json_t *par
  * the file SOCKET.answered in /run.
  */
 
+/* For an ADD that the daemon has served.  Nomad calls STATUS before DEL, but not before its first ADD. */
+void daemon_status_mark_answered(const char *socket);
+
 /**
  * daemon_status_result() - derive the result of CNI STATUS from a query to a daemon
  * @socket: path of the daemon's socket

@@ -77,5 +77,8 @@ char **plugin_env_format(const struct plugin_env *env)
 
 bool cni_check_is_strict(const struct cni_request *rq)
 {
-	return rq->command != CNI_CHECK || plugin_env_get().strict_check;
+	const bool is_check = rq ? rq->command == CNI_CHECK
+				 : strcmp(getenv("CNI_COMMAND") ?: "", "CHECK") == 0;
+
+	return !is_check || plugin_env_get().strict_check;
 }

@@ -58,6 +58,7 @@ char **plugin_env_format(const struct plugin_env *env);
 
 /**
  * cni_check_is_strict() - the level at which a plugin checks an attachment
+ * @rq: NULL in library code that has no request; then this process's CNI_COMMAND counts
  *
  * An engine's CHECK fails only if the container's network is broken, because an engine may destroy
  * the container on a failure, as Nomad does.  The strict level reports every difference from what

@@ -18,6 +18,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
+#include "lib/cni/plugin-env.h"
 #include "lib/firewall/iptables.h"
 #include "lib/firewall/nft.h"
 #include "lib/firewall/ruleset.h"
@@ -436,7 +437,7 @@ int coexist_check_mark_rule(const struct coexist *c, struct err *e)
 	struct coexist_view v;
 	int r = inspect_filter_chain(c, &v, e);
 
-	if (r == 0 && is_mark_rule_misplaced(&v))
+	if (r == 0 && is_mark_rule_misplaced(&v) && cni_check_is_strict(NULL))
 		return err_cni(e, CNI_E_CHECK,
 			       "chain %s of nftables table %s filter has rules that containers "
 			       "bypass, because heddle's rule that accepts the mark 0x%x/0x%x "

@@ -31,6 +31,7 @@
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
 #include "lib/cni/gc.h"
+#include "lib/cni/plugin-env.h"
 #include "lib/firewall/iptables.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"
@@ -284,13 +285,21 @@ static int gc_forward_rules(const struct iptables_edit *ed, struct err *)
 	return 0;
 }
 
+/* Whether containers have no connectivity without @rule. */
+static bool is_needed_to_forward(const char *listing, const struct forward_rule *rule)
+{
+	return strstr(listing, "-P FORWARD DROP") &&
+	       (strcmp(rule->target, FORWARD) == 0 || strcmp(rule->target, "ACCEPT") == 0);
+}
+
 static int check_forward_rules(const struct iptables_edit *ed, struct err *e)
 {
 	AUTO(forward_rules_clear) struct forward_rules rules = { 0 };
 
 	list_expected_forward_rules(&rules, ed->what, ed->family);
 	for (const struct forward_rule *rule = rules.list; rule < rules.list + rules.n; rule++)
-		if (!listing_has_forward_rule(ed->listing, ed->what, rule))
+		if ((cni_check_is_strict(NULL) || is_needed_to_forward(ed->listing, rule)) &&
+		    !listing_has_forward_rule(ed->listing, ed->what, rule))
 			return err_cni(e, CNI_E_CHECK,
 				       "iptables: chain %s of table filter has no rule `%s -j %s`",
 				       rule->chain, rule->text, rule->target);

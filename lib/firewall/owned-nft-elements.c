@@ -13,6 +13,7 @@
 #include "lib/base/memory.h"
 #include "lib/cni/gc.h"
 #include "lib/cni/attachment-liveness.h"
+#include "lib/cni/plugin-env.h"
 #include "lib/kernel/nl.h"
 
 #define TAKE_TRIES 1000
@@ -490,14 +491,40 @@ int owned_elements_prune(struct nl *nl, const struct owned_elements *c,
 
 /* ---- check ----------------------------------------------------------------- */
 
+/* Whether an earlier release has installed the table: it is not current, but no base chain is empty. */
+static bool is_ruleset_outdated(struct nl *nl, const struct ruleset *rs)
+{
+	struct ruleset_state view;
+	bool has_rules = false;
+
+	if (ruleset_probe_installed(nl, rs, &view, NULL) < 0 || view.stands)
+		return false;
+	for (size_t i = 0; i < rs->n_chains; i++) {
+		struct nft_chain_state state;
+
+		if (!rs->chains[i].chain.type ||
+		    nft_get_chain(nl, &rs->chains[i].chain, &state, NULL) <= 0)
+			continue;
+		if (state.n_rules == 0)
+			return false;
+		has_rules = true;
+	}
+
+	return has_rules;
+}
+
 int owned_elements_check(struct nl *nl, const struct ruleset *rs, struct owned_elements *c,
 			 const struct owner *owner, struct err *e)
 {
 	struct nft_lookup lookup[NFT_MAX_LOOKUPS];
 	char key[NFT_KEY_STRLEN];
 	struct err next;
-	int r = ruleset_check(nl, rs, e), n;
+	int r, n;
 
+	/* Such a table works, but its sets may differ from this release's. */
+	if (!cni_check_is_strict(NULL) && is_ruleset_outdated(nl, rs))
+		return 0;
+	r = ruleset_check(nl, rs, e);
 	for (size_t i = 0; i < c->n; i += NFT_MAX_LOOKUPS) {
 		n = lookup_nft_key_batch(nl, c->list + i, c->n - i, lookup, NULL, &next);
 		if (n < 0)

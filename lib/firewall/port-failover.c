@@ -13,6 +13,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
+#include "lib/cni/plugin-env.h"
 #include "lib/firewall/owned-nft-elements.h"
 #include "lib/firewall/dnat.h"
 #include "lib/kernel/addr.h"
@@ -321,8 +322,8 @@ int port_check_take_over(struct nl *nl, const struct owned_elements *c, const st
 	char key[NFT_KEY_STRLEN];
 	int r = p->netns_fd > 0 ? find_ports_to_take_over(nl, c, p, &worse, e) : 0;
 
-	if (r < 0 || worse.n == 0)
-		return r;
+	if (r < 0 || worse.n == 0 || !cni_check_is_strict(NULL))
+		return r < 0 ? r : 0;
 
 	return err_cni(e, CNI_E_CHECK,
 		       "%s in nftables map %s points to the container's address in another "

@@ -11,14 +11,11 @@
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
 
+#define LO_INDEX 1 /* in every namespace */
+
 int lo_set_up_or_down(struct nl *inside, bool up, struct err *e)
 {
-	struct link lo;
-	int r = link_get(inside, "lo", &lo, e);
-
-	if (r < 0)
-		return r;
-	link_put_flags(inside, lo.index, up ? IFF_UP : 0, IFF_UP);
+	link_put_flags(inside, LO_INDEX, up ? IFF_UP : 0, IFF_UP);
 
 	return nl_commit(inside, e);
 }

@@ -23,6 +23,7 @@
 #include "lib/cni/interface-plugin.h"
 #include "lib/base/cleanup.h"
 #include "lib/cni/cni.h"
+#include "lib/cni/plugin-env.h"
 #include "lib/interface/ifb.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"
@@ -393,6 +394,25 @@ static int bandwidth_check_egress(struct bandwidth_call *c, struct err *e)
 	return r;
 }
 
+/* A missing limit breaks nothing, but packets that are redirected to an unusable ifb are dropped. */
+static int check_redirect_target(struct bandwidth_call *c, struct err *e)
+{
+	struct tc_redirect redirect;
+	struct link ifb;
+	int r = tc_get_redirect(c->host, c->port.index, &redirect, e);
+
+	if (r <= 0)
+		return r;
+	if (redirect.to && link_get_by_index(c->host, redirect.to, &ifb, NULL) == 0 &&
+	    (ifb.flags & IFF_UP))
+		return 0;
+
+	return cni_check_report_mismatch(e,
+					 "egressRate: packets from %s are redirected to an ifb "
+					 "device that is missing or down",
+					 c->port.name);
+}
+
 static int check_bandwidth_limits(struct bandwidth_call *c, struct err *e)
 {
 	int r = find_host_veth(c->rq, c->host, &c->port, e);
@@ -403,6 +423,8 @@ static int check_bandwidth_limits(struct bandwidth_call *c, struct err *e)
 		       : r < 0	    ? r
 			       : cni_check_report_mismatch(e, "%s has no veth peer on the host",
 							   c->rq->ifname);
+	if (!cni_check_is_strict(c->rq))
+		return c->conf.egress.rate ? check_redirect_target(c, e) : 0;
 	r = 0;
 	if (c->conf.ingress.rate)
 		CNI_CHECK_STEP(r, bandwidth_check_tbf(c, &c->port, &c->conf.ingress, "ingress", e));

@@ -11,6 +11,7 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/cni/cni.h"
+#include "lib/cni/plugin-env.h"
 #include "lib/names/register-names.h"
 #include "lib/names/server-setup.h"
 
@@ -44,7 +45,7 @@ static int dnsname_cni_check(const struct cni_request *rq, struct err *e)
 	struct dnsname d;
 	int r = dnsname_read_conf(rq, &d, e);
 
-	return r < 0 ? r : dns_registration_check(rq, d.domain, e);
+	return r < 0 || !cni_check_is_strict(rq) ? r : dns_registration_check(rq, d.domain, e);
 }
 
 static int dnsname_repair(const struct cni_request *rq, struct err *e)

@@ -19,8 +19,10 @@
 #include "lib/base/cleanup.h"
 #include "lib/cni/interface-plugin.h"
 #include "lib/cni/cni.h"
+#include "lib/cni/foreign-attachment.h"
 #include "lib/firewall/firewall-coexist.h"
 #include "lib/cni/gc.h"
+#include "lib/cni/plugin-env.h"
 #include "lib/firewall/fastpath.h"
 #include "lib/firewall/iptables.h"
 #include "lib/kernel/async-close.h"
@@ -246,13 +248,19 @@ static int firewall_check(const struct cni_request *rq, struct err *e)
 	struct err next;
 	int r, other;
 
-	if ((r = firewall_conf_read(rq, &a, e)) < 0)
+	if ((r = firewall_conf_read(rq, &a, e)) < 0 || !cni_check_expects_own_rules(rq))
 		return r;
 	forward_policy_init(&a, rq);
 	if ((r = nl_open(NETLINK_NETFILTER, &nft, e)) < 0 ||
 	    (r = forward_policy_choose_backend(nft, &a, e)) < 0)
 		return r;
-	r = forward_policy_check(nft, &a, e);
+	/* Missing rules cut a container off only where the host's own firewall drops its packets. */
+	if (cni_check_is_strict(rq))
+		r = forward_policy_check(nft, &a, e);
+	else if (a.backend == FORWARD_BACKEND_IPTABLES && *a.ifname)
+		r = iptables_run_op(forward_policy_iptables, FIREWALL_CHECK, &a, e);
+	else
+		r = 0;
 	other = check_third_party_chains(nft, &a, &next);
 
 	return err_keep_first(r, e, other, &next);

@@ -25,6 +25,7 @@
 #include "lib/cni/pod-registry.h"
 #include "lib/cni/cni.h"
 #include "lib/cni/netd-client.h"
+#include "lib/cni/plugin-env.h"
 
 #define WAIT_MS	 30000
 #define START_MS 5000 /* the agent starts a moment after netd, in the same pod */
@@ -166,6 +167,8 @@ static int enforce_pod_policies(const struct cni_request *rq, const struct cni_r
 		if (r == 0)
 			r = netd_receive_response(agent, WAIT_MS, NULL, e);
 	}
+	if (r == 0)
+		daemon_status_mark_answered(conf.socket);
 
 	return r < 0 ? err_wrap(e, r, "enforce the pod's NetworkPolicies") : 0;
 }
@@ -225,9 +228,10 @@ static int policy_add(const struct cni_request *rq, struct cni_result *res, stru
 	return r;
 }
 
+/* A pod's network works while the agent is not running. */
 static int policy_check(const struct cni_request *rq, struct err *e)
 {
-	return enforce_pod_policies(rq, rq->prev, e);
+	return cni_check_is_strict(rq) ? enforce_pod_policies(rq, rq->prev, e) : 0;
 }
 
 struct policy_gc {

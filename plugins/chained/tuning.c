@@ -23,6 +23,7 @@
 #include "lib/base/memory.h"
 #include "lib/cni/cni.h"
 #include "lib/cni/gc.h"
+#include "lib/cni/plugin-env.h"
 #include "lib/firewall/antispoof.h"
 #include "lib/interface/iface.h"
 #include "lib/kernel/async-close.h"
@@ -517,9 +518,10 @@ static int tuning_check(const struct cni_request *rq, struct err *e)
 	if ((r = tuning_conf_read(rq, &conf, e)) < 0)
 		return r;
 	r = 0;
-	if (conf.n_settings > 0)
+	/* A container may change these settings, and still has its network. */
+	if (conf.n_settings > 0 && cni_check_is_strict(rq))
 		CNI_CHECK_STEP(r, netns_run_inside(rq->netns_fd, check_sysctls, &conf, e));
-	if (conf.want.set)
+	if (conf.want.set && cni_check_is_strict(rq))
 		CNI_CHECK_STEP(r, tuning_check_link(rq, &conf, e));
 	tuning_conf_clear(&conf);
 

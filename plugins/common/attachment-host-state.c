@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "lib/base/cleanup.h"
+#include "lib/cni/foreign-attachment.h"
 #include "lib/cni/interface-plugin.h"
 #include "lib/cni/gc.h"
 #include "lib/firewall/owned-nft-elements.h"
@@ -67,9 +68,12 @@ int iface_plugin_add_masquerade(struct plugin_call *m, struct err *e)
 int iface_plugin_check_masquerade(struct plugin_call *m, struct err *e)
 {
 	struct err step = { 0 };
-	int r = m->conf->ip_masq ? prepare_masquerade(m, &step) : 0;
+	int r;
 
-	if (r == 0 && m->conf->ip_masq)
+	if (!m->conf->ip_masq || !cni_check_expects_own_veth(m->rq))
+		return 0;
+	r = prepare_masquerade(m, &step);
+	if (r == 0)
 		r = masq_check(m->nft, &m->masq, &step);
 
 	return cni_check_merge_error(e, r, &step);

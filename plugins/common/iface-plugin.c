@@ -6,6 +6,8 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <poll.h>
+#include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -15,9 +17,12 @@
 #include "lib/base/memory.h"
 #include "lib/base/subprocess.h"
 #include "lib/base/build-id.h"
+#include "lib/base/file.h"
 #include "lib/cni/interface-plugin.h"
 #include "lib/cni/exec.h"
 #include "lib/cni/netd-client.h"
+#include "lib/cni/plugin-env.h"
+#include "lib/interface/loopback-link.h"
 #include "lib/kernel/async-close.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
@@ -127,7 +132,14 @@ int iface_plugin_run_ipam(struct plugin_call *m, struct err *e)
 
 int iface_plugin_configure_link(struct plugin_call *m, struct err *e)
 {
-	return m->userspace_driver ? 0 : iface_configure(m->inside, &m->iface, &m->index, e);
+	int r;
+
+	if (m->userspace_driver)
+		return 0;
+	/* Nomad runs only the network's plugins, and a container needs lo for its own address too. */
+	r = plugin_env_get().bare ? 0 : lo_set_up_or_down(m->inside, true, e);
+
+	return r < 0 ? r : iface_configure(m->inside, &m->iface, &m->index, e);
 }
 
 int iface_plugin_check_link(struct plugin_call *m, struct err *e)
@@ -230,12 +242,38 @@ struct peer_search {
 	bool found;
 };
 
-static int find_peer_netns(int fd, const char *, void *data, struct err *e)
+#define PF_EXITING 0x4 /* in the flags of /proc/PID/stat */
+
+/* Whether @path is /proc/PID/ns/net of a process that exits, or has been killed and will. */
+static bool is_netns_of_exiting_process(const char *path)
+{
+	unsigned long long pending = 0;
+	unsigned int flags = 0;
+	char text[4096];
+	const char *at;
+	int pid;
+
+	if (sscanf(path, "/proc/%d/ns/net", &pid) != 1)
+		return false;
+	if (file_read_proc(pid, "stat", text, sizeof(text)) == 0)
+		return true;
+	if ((at = strrchr(text, ')')))
+		(void)sscanf(at, ") %*c %*d %*d %*d %*d %*d %u", &flags);
+	/* The kernel marks each thread of a killed process with SIGKILL. */
+	(void)file_read_proc(pid, "status", text, sizeof(text));
+	if ((at = strstr(text, "\nSigPnd:")))
+		(void)sscanf(at, "\nSigPnd: %llx", &pending);
+
+	return (flags & PF_EXITING) || (pending & 1ULL << (SIGKILL - 1));
+}
+
+static int find_peer_netns(int fd, const char *path, void *data, struct err *e)
 {
 	struct peer_search *s = data;
 	int id, r = netns_get_nsid(s->host, fd, &id, e);
 
-	s->found |= r == 0 && id >= 0 && id == s->port.peer_netns_id;
+	s->found |= r == 0 && id >= 0 && id == s->port.peer_netns_id &&
+		    !is_netns_of_exiting_process(path);
 
 	return r;
 }
@@ -243,7 +281,8 @@ static int find_peer_netns(int fd, const char *, void *data, struct err *e)
 /*
  * After a crash an engine starts a container again without a DEL.  Its old namespace is unmounted, but
  * the veth pair stays until the last process has left it and the kernel has cleaned up.  This waits
- * for that before IPAM takes any lock.  If the pair stays, the ADD fails later.
+ * for that before IPAM takes any lock.  If the pair stays, the ADD fails later; it fails without
+ * waiting if the namespace is mounted, or a process keeps running in it.
  */
 static void wait_for_old_veth_removal(const struct plugin_call *m)
 {
@@ -252,8 +291,11 @@ static void wait_for_old_veth_removal(const struct plugin_call *m)
 	int64_t deadline;
 
 	if (!m->host || !maker->host || link_find(m->host, name, &s.port, NULL) <= 0 ||
-	    strcmp(s.port.kind, "veth") != 0 || netns_each(find_peer_netns, &s, NULL) < 0 ||
-	    s.found)
+	    strcmp(s.port.kind, "veth") != 0)
+		return;
+	/* An error concerns one namespace, and the search goes on. */
+	(void)netns_each_incl_processes(find_peer_netns, &s, NULL);
+	if (s.found)
 		return;
 	deadline = clock_ms() + TEARDOWN_WAIT_MS;
 	while (link_find(m->host, name, &s.port, NULL) > 0 && clock_ms() < deadline)

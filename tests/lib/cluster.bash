@@ -266,12 +266,12 @@ in_container() {
 	on_host "$host" ip netns exec "$name" "$@"
 }
 
-# cni_run VERB HOST NETWORK CONTAINER [FILTER]
+# cni_run VERB HOST NETWORK CONTAINER [FILTER]: CHECK is strict, unless HEDDLE_STRICT_CHECK is set and empty
 cni_run() {
 	local verb=$1 host=$2 network=$3 container=$4
 	on_host "$host" env CNI_COMMAND="$verb" CNI_CONTAINERID="$container-$host" CNI_IFNAME=eth0 \
 		CNI_NETNS="/run/netns/$container" CNI_PATH="$PLUGINS" ${CNI_ARGS:+CNI_ARGS="$CNI_ARGS"} \
-		"$PLUGINS/overlay" < <(plugin_conf "$host" "$network" overlay "${5:-.}")
+		HEDDLE_STRICT_CHECK="${HEDDLE_STRICT_CHECK-1}" "$PLUGINS/overlay" < <(plugin_conf "$host" "$network" overlay "${5:-.}")
 }
 
 # cni …: like cni_run, but sets $status and $output

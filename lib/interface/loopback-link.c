@@ -11,8 +11,6 @@
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
 
-#define LO_INDEX 1 /* in every namespace */
-
 int lo_set_up_or_down(struct nl *inside, bool up, struct err *e)
 {
 	link_put_flags(inside, LO_INDEX, up ? IFF_UP : 0, IFF_UP);

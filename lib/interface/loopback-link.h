@@ -14,6 +14,8 @@ struct cni_result;
 struct err;
 struct nl;
 
+#define LO_INDEX 1 /* lo's ifindex in every namespace */
+
 /* Bring lo up or down.  Return: 0, or -ENODEV in a namespace without one. */
 int lo_set_up_or_down(struct nl *inside, bool up, struct err *e);
 

@@ -21,8 +21,6 @@
 #include "lib/cni/interface-plugin.h"
 #include "lib/cni/exec.h"
 #include "lib/cni/netd-client.h"
-#include "lib/cni/plugin-env.h"
-#include "lib/interface/loopback-link.h"
 #include "lib/kernel/async-close.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
@@ -132,14 +130,7 @@ int iface_plugin_run_ipam(struct plugin_call *m, struct err *e)
 
 int iface_plugin_configure_link(struct plugin_call *m, struct err *e)
 {
-	int r;
-
-	if (m->userspace_driver)
-		return 0;
-	/* Nomad runs only the network's plugins, and a container needs lo for its own address too. */
-	r = plugin_env_get().bare ? 0 : lo_set_up_or_down(m->inside, true, e);
-
-	return r < 0 ? r : iface_configure(m->inside, &m->iface, &m->index, e);
+	return m->userspace_driver ? 0 : iface_configure(m->inside, &m->iface, &m->index, e);
 }
 
 int iface_plugin_check_link(struct plugin_call *m, struct err *e)

@@ -60,9 +60,39 @@ static void print_gc_report(const char *verb, const json_t *list)
 	}
 }
 
+/* For --own: gc keeps what is unknown, and reports the reason. */
+static void keep_other_attachments(struct attachment_inventory *u)
+{
+	for (size_t i = 0; i < u->n; i++) {
+		struct inventory_endpoint *ep = u->v[i];
+
+		if (ep->state != INVENTORY_GONE || ep->origin != ORIGIN_OTHER)
+			continue;
+		ep->state = INVENTORY_UNKNOWN;
+		snprintf(ep->why, sizeof(ep->why), "%s", ORIGIN_OTHER_REASON);
+	}
+}
+
+/* @only_own: leave out the saved rules of others' networks; upstream's look the same as heddle's */
+static int find_stale_resources(const struct host_paths *env, const struct store *store,
+				bool only_own, json_t *gone, json_t *kept, struct err *e)
+{
+	const int r = gc_find_stale_host_state(env, store, gone, kept, e);
+
+	for (size_t i = json_array_size(gone); only_own && i-- > 0;) {
+		const struct network *net =
+			store_network_by_name(store, json_text(json_array_get(gone, i), "network"));
+
+		if (net && net->origin != NETWORK_OURS && net->origin != NETWORK_BUILTIN)
+			(void)json_array_remove(gone, i);
+	}
+
+	return r;
+}
+
 /* Scans again with attachments paused: a container may have started since @gone was listed. */
-static int remove_stale_resources(const struct host_paths *env, json_t *gone, json_t *kept,
-				  struct err *e)
+static int remove_stale_resources(const struct host_paths *env, bool only_own, json_t *gone,
+				  json_t *kept, struct err *e)
 {
 	AUTO(gc_resume_cni_adds) struct add_pause pause = ADD_PAUSE_NONE;
 	AUTO(store_clear) struct store store = { 0 };
@@ -74,7 +104,7 @@ static int remove_stale_resources(const struct host_paths *env, json_t *gone, js
 	(void)json_array_clear(kept);
 	if ((r = gc_pause_cni_adds(env, &pause, e)) < 0 ||
 	    (r = store_load(env, NULL, &store, e)) < 0 ||
-	    (r = gc_find_stale_host_state(env, &store, gone, kept, e)) < 0) {
+	    (r = find_stale_resources(env, &store, only_own, gone, kept, e)) < 0) {
 		(void)json_array_clear(gone);
 		return r;
 	}
@@ -97,6 +127,7 @@ int command_gc(const struct host_paths *env, struct command_line *line, struct e
 	struct err next;
 	const struct command_option options[] = {
 		{ "dry-run", 'n', NULL, "Only print what would be removed", .flag = &dry_run },
+		{ "own", 0, NULL, "Keep what other CNI plugins left behind", .flag = &c.only_own },
 		{ 0 },
 	};
 	int r, status = COMMAND_OK;
@@ -110,12 +141,15 @@ int command_gc(const struct host_paths *env, struct command_line *line, struct e
 		return lock;
 	if ((r = store_load(env, NULL, &store, e)) < 0 ||
 	    (r = inventory_load_attachments(env, &store, &usage, e)) < 0 ||
-	    (r = gc_find_stale_host_state(env, &store, leftovers, kept, e)) < 0)
+	    (r = find_stale_resources(env, &store, c.only_own, leftovers, kept, e)) < 0)
 		return r;
+	if (c.only_own)
+		keep_other_attachments(&usage);
 	if (!dry_run) {
 		progress_bar_begin(&progress, "Collecting garbage", gc_count_dead_attachments(&c));
 		r = gc_all_networks(&c, e);
-		r = err_keep_first(r, e, remove_stale_resources(env, leftovers, kept, &next),
+		r = err_keep_first(r, e,
+				   remove_stale_resources(env, c.only_own, leftovers, kept, &next),
 				   &next);
 		progress_bar_hide(&progress);
 		if (r < 0)

@@ -12,6 +12,7 @@
 #include "host/inventory/inventory.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/json.h"
 #include "lib/firewall/firewall-coexist.h"
 #include "lib/firewall/fastpath-tc.h"
 #include "lib/firewall/route-localnet.h"
@@ -23,8 +24,38 @@
 
 static const uint8_t families[] = { AF_INET, AF_INET6 };
 
+static bool is_attachment_veth(const struct link *link)
+{
+	char name[IFNAMSIZ];
+
+	return owner_tag_to_ifname(link->alias, strlen(link->alias), name) &&
+	       strcmp(link->name, name) == 0;
+}
+
+/* Upstream's plugins may have taken over a network or a bridge that heddle has set up. */
+static bool depends_on_heddle(const struct store *s, const struct inventory_endpoint *ep)
+{
+	const struct network *net = store_network_by_name(s, ep->network);
+	const json_t *iface;
+	size_t i;
+
+	if (ep->origin != ORIGIN_OTHER || (net && net->origin == NETWORK_OURS))
+		return true;
+	json_array_foreach(ep->entry ? json_object_get(ep->entry->result, "interfaces") : NULL, i,
+			   iface) {
+		const char *name = json_text(iface, "name");
+
+		if (!*json_text(iface, "sandbox") &&
+		    host_setting_is_recorded(SETTING_ROUTE_LOCALNET, name))
+			return true;
+	}
+
+	return false;
+}
+
 /* Also checks the kernel: @usage lacks attachments made with another cache directory. */
-static int refuse_if_containers_attached(const struct attachment_inventory *usage, struct err *e)
+static int refuse_if_containers_attached(const struct store *s,
+					 const struct attachment_inventory *usage, struct err *e)
 {
 	AUTO(link_list_clear) struct link_list all = { 0 };
 	AUTO(nl_closep) struct nl *route = NULL;
@@ -34,10 +65,11 @@ static int refuse_if_containers_attached(const struct attachment_inventory *usag
 	if ((r = nl_open(NETLINK_ROUTE, &route, e)) < 0 || (r = link_list_all(route, &all, e)) < 0)
 		return r;
 	for (size_t i = 0; i < all.n; i++)
-		if (strcmp(all.list[i].kind, "veth") == 0 && is_heddle_ifname(all.list[i].name))
+		if (is_attachment_veth(&all.list[i]))
 			user = all.list[i].name;
 	for (size_t i = 0; i < usage->n; i++)
-		if (usage->v[i]->state == INVENTORY_ALIVE && strcmp(usage->v[i]->ifname, "lo") != 0)
+		if (usage->v[i]->state == INVENTORY_ALIVE &&
+		    strcmp(usage->v[i]->ifname, "lo") != 0 && depends_on_heddle(s, usage->v[i]))
 			user = usage->v[i]->name;
 
 	return user ? err_msg(e, EBUSY,
@@ -146,7 +178,7 @@ int command_restore_host(const struct host_paths *env, struct command_line *line
 		"unless another program has asked for it. The networks' files stay.");
 	if ((r = store_load(env, NULL, &store, e)) < 0 ||
 	    (r = inventory_load_attachments(env, &store, &usage, e)) < 0 ||
-	    (r = refuse_if_containers_attached(&usage, e)) < 0 ||
+	    (r = refuse_if_containers_attached(&store, &usage, e)) < 0 ||
 	    (r = restore_host_settings(&store, e)) < 0)
 		return r;
 	if (line->json)

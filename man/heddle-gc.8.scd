@@ -6,7 +6,7 @@ heddle-gc - remove the stale network state of containers that no longer exist
 
 # SYNOPSIS
 
-*heddle* [_GLOBAL OPTIONS_] *gc* [*--dry-run*] [*--json*]
+*heddle* [_GLOBAL OPTIONS_] *gc* [*--dry-run*] [*--own*] [*--json*]
 
 # EXAMPLE
 
@@ -93,6 +93,10 @@ restarting a crashed container on that network.
 
 *-n*, *--dry-run*
 	Print what would be removed, and change nothing.
+
+*--own*
+	Keep the attachments that only other projects' plugins made, and run neither CNI GC nor the cleanup of saved rules for other programs'
+	networks. The Debian package runs *gc* with this option.
 
 *--json*
 	Print a JSON object with *dryRun* and the arrays *removed* and *kept*. Each item has *kind* (result, lease, element, interface, bridge,

@@ -493,7 +493,7 @@ int doctor_check_bridges(struct doctor *d, struct err *)
 
 /* ---- outbound connectivity ------------------------------------------------- */
 
-/* The next attachment after @after that can send a probe; NULL if there is none. */
+/* The next attachment of heddle's after @after that can send a probe; NULL if there is none. */
 static const struct inventory_endpoint *
 next_running_attachment(const struct doctor *d, const struct network *net,
 			const struct inventory_endpoint *after)
@@ -503,7 +503,8 @@ next_running_attachment(const struct doctor *d, const struct network *net,
 	bool found = !after;
 
 	for (size_t i = 0; i < n; i++) {
-		if (found && v[i]->state == INVENTORY_ALIVE && *v[i]->netns && v[i]->n_ips > 0)
+		if (found && v[i]->state == INVENTORY_ALIVE && v[i]->origin != ORIGIN_OTHER &&
+		    *v[i]->netns && v[i]->n_ips > 0)
 			return v[i];
 		found = found || v[i] == after;
 	}

@@ -17,6 +17,7 @@
 #include "host/attachments/network-flag-parse.h"
 #include "host/attachments/published-ports.h"
 #include "host/attachments/reconcile.h"
+#include "host/attachments/attachment-origin.h"
 #include "host/attachments/bridge-settings.h"
 #include "host/networks/hook-attached-containers.h"
 #include "host/networks/store.h"
@@ -143,10 +144,14 @@ int container_check_attachment(const struct host_paths *env, const struct store 
 			       const struct cache_entry *entry, struct err *e)
 {
 	const struct network *net = store_network_by_name(store, entry->network);
-	AUTO_JSON json_t *conf = bridge_settings_merge(entry, net);
+	const enum attachment_origin origin = attachment_find_origin(entry);
+	AUTO_JSON json_t *merged = bridge_settings_merge(entry, net);
+	AUTO_JSON json_t *conf = attachment_filter_conflist(env, merged, origin);
 	struct chain_attachment a = attachment_from_cache_entry(entry);
 	const struct host_paths call_env = cache_entry_with_docker_env(env, entry);
 
+	if (origin == ORIGIN_OTHER && json_array_size(json_object_get(conf, "plugins")) == 0)
+		return err_msg(e, ENOTSUP, "network %s: " ORIGIN_OTHER_REASON, entry->network);
 	a.conf = conf;
 
 	return plugin_chain_run_check(&call_env, net, &a, e);

@@ -10,6 +10,7 @@
 
 #include "host/attachments/result-cache.h"
 #include "host/attachments/attach-detach.h"
+#include "host/attachments/attachment-origin.h"
 #include "host/attachments/bridge-settings.h"
 #include "host/networks/bridge.h"
 #include "host/networks/conf-dir-without-engine.h"
@@ -90,21 +91,25 @@ static bool can_repair_attachment(const struct cache_entry *entry)
 
 /* @ret: owned by the caller, NULL if the entry has no config.  Return: 0 or a negative errno. */
 static int load_attachment_conflist(const struct host_paths *env, const struct cache_entry *entry,
-				    json_t **ret, struct err *e)
+				    enum attachment_origin origin, json_t **ret, struct err *e)
 {
 	AUTO(store_clear) struct store s = { 0 };
+	AUTO_JSON json_t *conf = NULL;
 	int r = store_load_skip_bridge_subnet(env, &s, e);
 
-	if (r == 0)
-		*ret = bridge_settings_merge(entry, store_network_by_name(&s, entry->network));
+	if (r < 0)
+		return r;
+	conf = bridge_settings_merge(entry, store_network_by_name(&s, entry->network));
+	*ret = attachment_filter_conflist(env, conf, origin);
 
-	return r;
+	return 0;
 }
 
 /* If the config was edited during a repair, that repair may have undone the edit. */
 int reconcile_attachment(const struct host_paths *env, const struct cache_entry *entry,
 			 enum repair_mode how, json_t *found, struct err *e)
 {
+	const enum attachment_origin origin = attachment_find_origin(entry);
 	struct cache_entry merged = *entry;
 	AUTO_JSON json_t *used = NULL;
 	struct host_paths call_env = *env;
@@ -113,13 +118,13 @@ int reconcile_attachment(const struct host_paths *env, const struct cache_entry 
 
 	owner_init_attachment_tags(&owner, entry->network, entry->container_id, entry->ifname);
 	call_env.plugin_env.was_recorded = attach_record_exists(owner.tag);
-	if (!can_repair_attachment(entry))
+	if (origin == ORIGIN_OTHER || !can_repair_attachment(entry))
 		return 0;
 	for (int i = 0; i < CONFIG_TRIES; i++) {
 		const size_t n_found = json_array_size(found);
 		AUTO_JSON json_t *conf = NULL;
 
-		if ((r = load_attachment_conflist(env, entry, &conf, e)) < 0 ||
+		if ((r = load_attachment_conflist(env, entry, origin, &conf, e)) < 0 ||
 		    json_equal(conf, used))
 			break;
 		json_decref(used);

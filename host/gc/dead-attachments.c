@@ -328,7 +328,8 @@ int gc_all_networks(struct gc_context *c, struct err *e)
 		const struct network *net = &c->store->networks[i];
 		int listed = 0;
 
-		if (!needs_plugin_gc(c->env, net, &is_heddle))
+		if (!needs_plugin_gc(c->env, net, &is_heddle) ||
+		    (c->only_own && net->origin != NETWORK_OURS && net->origin != NETWORK_BUILTIN))
 			continue;
 		if (pause.containers >= 0 && clock_ms() > until) {
 			gc_resume_cni_adds(&pause);

@@ -15,6 +15,7 @@
 #ifndef GC_DEAD_ATTACHMENTS_H
 #define GC_DEAD_ATTACHMENTS_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 struct host_paths;
@@ -29,6 +30,7 @@ struct gc_context {
 	const struct store *store;
 	const struct attachment_inventory *usage;
 	struct progress *progress; /* of gc_count_dead_attachments(), NULL: not shown */
+	bool only_own;		   /* run CNI GC only for heddle's networks */
 };
 
 /* While these locks are held, no attachment is added by heddle's commands or by its plugins. */

@@ -905,6 +905,18 @@ static void check_endpoint_liveness(struct inventory_endpoint *ep, struct livene
 	set_endpoint_state(ep, states[l.state], l.why);
 }
 
+/* A lease's stamp outlasts a reboot.  Without a cached result, only a lease can be another's. */
+static enum attachment_origin find_endpoint_origin(const struct inventory_endpoint *ep)
+{
+	if (ep->linked || ep->stale || ep->old)
+		return ORIGIN_HEDDLE;
+	if (ep->entry)
+		return attachment_find_recorded_origin(ep->entry);
+
+	return ep->foreign && ep->elements.n == 0 && !attach_record_exists(ep->key) ? ORIGIN_OTHER
+										    : ORIGIN_HEDDLE;
+}
+
 static void set_endpoint_states(struct attachment_inventory *u, const struct host_paths *env)
 {
 	AUTO_FREE char *path = xasprintf("%s/results", env->cache_dir);
@@ -920,6 +932,7 @@ static void set_endpoint_states(struct attachment_inventory *u, const struct hos
 			set_endpoint_state(ep, INVENTORY_RESERVED, "its address is reserved");
 		else
 			check_endpoint_liveness(ep, &scan, has_results);
+		ep->origin = find_endpoint_origin(ep);
 		ep->past = ep->state == INVENTORY_GONE &&
 			   (ep->stale || (ep->entry && cache_entry_is_before_boot(ep->entry)));
 	}

@@ -32,6 +32,7 @@
 #include <stddef.h>
 #include <sys/stat.h>
 
+#include "host/attachments/attachment-origin.h"
 #include "host/attachments/result-cache.h"
 #include "lib/base/ip.h"
 #include "lib/cni/owner-tag.h"
@@ -77,6 +78,7 @@ struct inventory_endpoint {
 	bool old;   /* a Docker endpoint that an earlier release's netd created */
 	bool past;  /* it is gone, and was made before this boot */
 	bool ended; /* garbage collection has removed it */
+	enum attachment_origin origin;
 	enum inventory_state state;
 	char why[256]; /* for display: the reason for the state */
 };

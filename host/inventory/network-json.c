@@ -254,7 +254,7 @@ json_t *ps_format_attachment_row(const struct inventory_endpoint *ep)
 	for (size_t i = 0; i < ep->n_ips; i++)
 		(void)json_array_append_new(addresses, json_string(ip_net_str(&ep->ips[i], text)));
 
-	return json_pack("{s:s, s:s, s:s, s:s, s:s, s:O, s:s, s:o, s:s, s:s, s:s, s:o}", "ID",
+	return json_pack("{s:s, s:s, s:s, s:s, s:s, s:O, s:s, s:o, s:s, s:s, s:s, s:o, s:s}", "ID",
 			 ep->engine_id	     ? ep->engine_id
 			 : *ep->container_id ? ep->container_id
 					     : ep->name,
@@ -263,7 +263,7 @@ json_t *ps_format_attachment_row(const struct inventory_endpoint *ep)
 			 "Addresses", addresses, "MacAddress", ep->mac, "Ports",
 			 port_mappings_format(ep->ports), "NetNS", ep->netns, "Status",
 			 inventory_state_str(ep->state), "EndpointID", ep->id, "AttachedAt",
-			 attach_time_json(ep));
+			 attach_time_json(ep), "Origin", attachment_origin_str(ep->origin));
 }
 
 int ps_list_attachment_rows(const struct host_paths *env, const char *network, json_t **ret,

@@ -21,6 +21,7 @@
 #include "host/repair/forward-guard.h"
 #include "host/networks/podman-mirror.h"
 #include "host/repair/cache-rebuild.h"
+#include "host/repair/misplaced-elements.h"
 #include "host/repair/work-queue.h"
 #include "host/base/paths.h"
 #include "host/base/progress-and-warnings.h"
@@ -94,6 +95,8 @@ static int run_repair_job(const struct host_paths *env, const char *key, int out
 	reconcile_report_init(&report, REPAIR_OURS);
 	if (strcmp(key, KEY_RESULTS) == 0) {
 		r = restore_cached_cni_results(env, &report, &e);
+		if (r == 0)
+			r = misplaced_elements_remove(env, &report, &e);
 	} else if (strcmp(key, KEY_HOST) == 0) {
 		r = reconcile_host(env, &report, &e);
 	} else {

@@ -78,7 +78,8 @@ static struct netns_identity get_netns_identity(const struct cni_request *rq)
 }
 
 /* Return: owned by the caller; NULL if a name is not UTF-8. */
-static char *format_attach_record(const struct cni_request *rq, const struct cni_result *res)
+static char *format_attach_record(const struct cni_request *rq, const struct cni_result *res,
+				  bool is_chained)
 {
 	const struct netns_identity id = get_netns_identity(rq);
 	AUTO_JSON json_t *ips = json_array(), *doc = NULL;
@@ -91,15 +92,18 @@ static char *format_attach_record(const struct cni_request *rq, const struct cni
 			"container", rq->container_id, "ifname", rq->own_ifname, "netns", rq->netns,
 			"inode", (json_int_t)id.inode, "cookie", (json_int_t)id.cookie, "hostMac",
 			attach_record_find_host_mac(rq->owner.tag, res), "ips", ips);
+	if (doc && is_chained)
+		(void)json_object_set_new(doc, "chained", json_true());
 
 	return doc ? json_dumps(doc, JSON_COMPACT) : NULL;
 }
 
 /* No temporary file is needed: a torn record is not valid JSON, and counts as none. */
-void attach_record_write(const struct cni_request *rq, const struct cni_result *res)
+static void write_attach_record(const struct cni_request *rq, const struct cni_result *res,
+				bool is_chained)
 {
 	const int flags = O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW;
-	AUTO_FREE char *text = format_attach_record(rq, res);
+	AUTO_FREE char *text = format_attach_record(rq, res, is_chained);
 	char path[RECORD_PATH_SIZE];
 	AUTO_FD int fd = open(attach_record_path(rq->owner.tag, path), flags, 0600);
 
@@ -110,6 +114,20 @@ void attach_record_write(const struct cni_request *rq, const struct cni_result *
 	}
 	if (fd < 0 || !text || file_write(fd, text, strlen(text)) < 0)
 		(void)unlink(path);
+}
+
+void attach_record_write(const struct cni_request *rq, const struct cni_result *res)
+{
+	write_attach_record(rq, res, false);
+}
+
+void attach_record_write_chained(const struct cni_request *rq, const struct cni_result *res)
+{
+	AUTO(attach_record_clear) struct attach_record record = { 0 };
+
+	if (!attach_record_find_host_mac(rq->owner.tag, res) &&
+	    (!attach_record_read(rq->owner.tag, &record) || record.is_chained))
+		write_attach_record(rq, res, true);
 }
 
 void attach_record_remove(const char *key)
@@ -158,6 +176,7 @@ bool attach_record_read(const char *key, struct attach_record *ret)
 		.identity.inode = (uint64_t)json_integer_value(json_object_get(doc, "inode")),
 		.identity.cookie = (uint64_t)json_integer_value(json_object_get(doc, "cookie")),
 		.ips = xcalloc(json_array_size(ips) + 1, sizeof(*ret->ips)),
+		.is_chained = json_is_true(json_object_get(doc, "chained")),
 	};
 	memcpy(ret->key, key, OWNER_KEY_LEN);
 	snprintf(ret->host_mac, sizeof(ret->host_mac), "%s", json_text(doc, "hostMac"));

@@ -43,10 +43,17 @@ struct attach_record {
 	char host_mac[MAC_STRLEN];	/* of the veth's host end, new at each ADD; "": none */
 	struct ip_addr *ips;
 	size_t n_ips;
+	bool is_chained; /* written by a chained plugin: the interface is another project's */
 };
 
 /* Records that @rq's attachment has @res.  After a failure there is no record. */
 void attach_record_write(const struct cni_request *rq, const struct cni_result *res);
+
+/*
+ * The same for a chained plugin, unless heddle's interface plugin has made @res.  Nothing else shows,
+ * after a flush, that the ports of another project's interface are heddle's to restore.
+ */
+void attach_record_write_chained(const struct cni_request *rq, const struct cni_result *res);
 
 /* @key: a tag of owner-tag.h, here and below. */
 void attach_record_remove(const char *key);

@@ -70,7 +70,7 @@ int repair_check_preconditions(const struct cni_request *rq, bool may_record, st
 	if (l.netns == LIVENESS_NETNS_OTHER)
 		return err_msg(e, ESTALE, "container %s is not repaired: %s", rq->container_id,
 			       l.why);
-	r = has_foreign_interface(rq, is_recorded, e);
+	r = has_foreign_interface(rq, is_recorded && !record.is_chained, e);
 	if (r > 0)
 		return err_msg(
 			e, EEXIST,

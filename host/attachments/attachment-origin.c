@@ -1,0 +1,132 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* attachment-origin - see attachment-origin.h */
+#include "host/attachments/attachment-origin.h"
+
+#include <string.h>
+
+#include "host/attachments/plugin-chain.h"
+#include "host/attachments/result-cache.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/json-reader.h"
+#include "lib/base/json.h"
+#include "lib/base/strlist.h"
+#include "lib/cni/attach-record.h"
+#include "lib/cni/owner-tag.h"
+#include "lib/cni/result.h"
+
+#define UPSTREAM_VETH_PREFIX "veth"
+
+/* ---- evidence -------------------------------------------------------------- */
+
+static bool has_host_interface(const struct cache_entry *entry, const char *prefix)
+{
+	const json_t *iface;
+	size_t i;
+
+	json_array_foreach(json_object_get(entry->result, "interfaces"), i, iface)
+		if (!*json_text(iface, "sandbox") &&
+		    strncmp(json_text(iface, "name"), prefix, strlen(prefix)) == 0)
+			return true;
+
+	return false;
+}
+
+/*
+ * Upstream's DEL leaves heddle's record behind, and its ADD may then reuse the container's ID.  The
+ * caller has found no veth of heddle's in the result; before CNI 0.3.0 a result lists no interfaces.
+ */
+static bool is_record_of_entry(const struct attach_record *record, const struct cache_entry *entry)
+{
+	AUTO(cni_result_clear) struct cni_result res = { 0 };
+	const struct jnode root = jn_root(entry->result);
+	enum cni_version version;
+
+	if (cni_version_parse(json_text(entry->result, "cniVersion"), &version) == 0)
+		(void)cni_result_from_json(&root, version, &res, NULL);
+
+	return (!*record->host_mac || res.n_ifaces == 0) && attach_record_has_result(record, &res);
+}
+
+enum attachment_origin attachment_find_recorded_origin(const struct cache_entry *entry)
+{
+	AUTO(attach_record_clear) struct attach_record record = { 0 };
+	struct owner owner;
+
+	owner_init_attachment_tags(&owner, entry->network, entry->container_id, entry->ifname);
+	if (has_host_interface(entry, owner.host_ifname))
+		return ORIGIN_HEDDLE;
+	/* Only root can read a record. */
+	if (attach_record_read(owner.tag, &record) ? is_record_of_entry(&record, entry)
+						   : attach_record_exists(owner.tag))
+		return record.is_chained ? ORIGIN_CHAINED : ORIGIN_HEDDLE;
+
+	/* With --cni-plugin-path, `heddle attach` also runs upstream's plugins. */
+	return entry->heddle && !has_host_interface(entry, UPSTREAM_VETH_PREFIX) ? ORIGIN_HEDDLE
+										 : ORIGIN_OTHER;
+}
+
+enum attachment_origin attachment_find_origin(const struct cache_entry *entry)
+{
+	const enum attachment_origin recorded = attachment_find_recorded_origin(entry);
+	struct liveness l;
+
+	if (recorded != ORIGIN_OTHER)
+		return recorded;
+	(void)cache_entry_check_liveness(entry, NULL, &l);
+
+	return l.has_interface ? ORIGIN_HEDDLE : ORIGIN_OTHER;
+}
+
+const char *attachment_origin_str(enum attachment_origin origin)
+{
+	static const char *const names[] = {
+		[ORIGIN_HEDDLE] = "heddle", [ORIGIN_CHAINED] = "chained", [ORIGIN_OTHER] = "other"
+	};
+
+	return names[origin];
+}
+
+/* ---- the plugins that took part ---------------------------------------------- */
+
+static bool is_heddle_plugin(const struct host_paths *env, const json_t *plugin)
+{
+	char path[PATH_MAX];
+
+	return plugin_find(env, json_text(plugin, "type"), path, NULL) == 0 &&
+	       plugin_is_heddle(path);
+}
+
+bool attachment_is_heddle_interface_plugin(const struct host_paths *env, const json_t *plugin)
+{
+	static const char chained[] = " bandwidth dnsname firewall policy portmap sbr tuning vrf ";
+	static const char prefix[] = "heddle-";
+	const char *type = json_text(plugin, "type");
+
+	if (strncmp(type, prefix, strlen(prefix)) == 0)
+		type += strlen(prefix);
+
+	return !word_in_list(chained, type) && is_heddle_plugin(env, plugin);
+}
+
+json_t *attachment_filter_conflist(const struct host_paths *env, json_t *conf,
+				   enum attachment_origin origin)
+{
+	json_t *all = json_object_get(conf, "plugins"), *filtered, *kept, *plugin;
+	AUTO_JSON json_t *single = NULL;
+	size_t i;
+
+	if (!conf || origin == ORIGIN_HEDDLE)
+		return json_incref(conf);
+	/* A config of one plugin. */
+	if (!all)
+		all = single = json_pack("[O]", conf);
+	kept = json_array();
+	json_array_foreach(all, i, plugin)
+		if (origin == ORIGIN_CHAINED ? !attachment_is_heddle_interface_plugin(env, plugin)
+					     : !is_heddle_plugin(env, plugin))
+			(void)json_array_append(kept, plugin);
+	filtered = json_copy(conf);
+	(void)json_object_set_new(filtered, "plugins", kept);
+
+	return filtered;
+}

@@ -1,0 +1,250 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# heddle changes only what it can show that it made: attachments of the upstream plugins, and objects with similar names
+
+# shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # jq programs; bats runs each test in a subshell
+
+bats_require_minimum_version 1.5.0
+
+load lib
+load engine
+load ../../lib/release
+
+UPSTREAM=/usr/lib/cni
+
+setup() {
+	lab_setup
+	heddle_setup
+	netns_add a
+	netns_add b
+	CONFLIST=$CNI_CONF_DIR/theirs.conflist
+	mkdir -p "$CNI_CONF_DIR"
+	jq -n --arg leases "$CACHE_DIR/networks" '{cniVersion: "1.0.0", name: "theirs", plugins: [
+		{type: "bridge", bridge: "theirs0", isDefaultGateway: true, ipMasq: true,
+			ipam: {type: "host-local", subnet: "10.56.0.0/24", dataDir: $leases}},
+		{type: "firewall", backend: "iptables"},
+		{type: "portmap", capabilities: {portMappings: true}}]}' >"$CONFLIST"
+}
+teardown() { lab_teardown; }
+
+need_upstream() { [[ -x $UPSTREAM/portmap ]] || skip "no upstream plugins in $UPSTREAM: install containernetworking-plugins"; }
+
+# engine CNI_PATH ADD|DEL NAME [HOST_PORT]
+engine() {
+	on_host env CNI_PATH="$1" "$E2E_DIR/run_conflist.py" "$2" "$CONFLIST" "$CACHE_DIR" "$3" "$(netns_path "$3")" "${@:4}"
+}
+
+# mixed_plugins TYPE: sets $MIXED to a path with upstream's bridge, named TYPE in $CONFLIST, and heddle's chained plugins
+mixed_plugins() {
+	MIXED=$BATS_TEST_TMPDIR/mixed
+	mkdir "$MIXED"
+	ln -s "$UPSTREAM/bridge" "$MIXED/$1"
+	ln -s "$UPSTREAM/host-local" "$MIXED"
+	sed -i "s/\"type\": \"bridge\"/\"type\": \"$1\"/" "$CONFLIST"
+	HEDDLE_CMD+=(--cni-plugin-path "$PLUGINS:$MIXED")
+	MIXED+=:$PLUGINS
+}
+
+# Upstream's DEL fails if its masquerading rules are missing.
+without_masquerading() { sed -i 's/"ipMasq": true/"ipMasq": false/' "$CONFLIST"; }
+
+host_state() { on_host sh -c 'iptables -S; iptables -t nat -S; nft list tables; ip -br link | cut -d" " -f1; ip route'; }
+tagged_elements() { on_host nft list ruleset | grep -o "h1:[^\"]* theirs $1 eth0" || :; }
+has_no_elements_of() { [[ -z $(tagged_elements "$1") ]]; }
+origins() { heddle_ok ps --format '{{.ID}}={{.Origin}}' && [[ ${out//$'\n'/ } == "$*" ]] || fail "expected $*"; }
+
+# prerm FUNCTION: run a function of the package's prerm
+prerm() {
+	capture in_ns host "${HEDDLE_IN[@]}" env PATH="$BATS_TEST_TMPDIR/bin:$PATH" sh -ec \
+		'prerm=$1 step=$2; set -- nothing; . "$prerm"; $step' sh "$TOP_DIR/debian/heddle.prerm" "$1"
+	assert_ok
+}
+
+# repair_as_before NAME PORT: the REPAIR of portmap, which earlier releases ran for any cached result
+repair_as_before() {
+	cni REPAIR portmap "$(jq -c '{cniVersion: "1.1.0", name: "theirs", type: "portmap", runtimeConfig: .capabilityArgs,
+		prevResult: (.result | .cniVersion = "1.1.0")}' "$CACHE_DIR/results/theirs-$1-eth0")" "$1" "$1" eth0
+	assert_ok
+	is_published "$2"
+}
+
+@test "upstream's containers are listed, but neither repaired, checked nor touched by the package's scripts" {
+	local before
+	need_upstream
+	engine "$UPSTREAM" ADD a 8080
+	engine "$UPSTREAM" ADD b 8081
+	kill_container b
+	before=$(host_state)
+	origins a=other b=other
+
+	heddle_ok repair
+	[[ $out == 'nothing to repair: 0 attachments'* ]] || fail "repair"
+	heddle repair a
+	[[ $status == 1 && $errout == *"heddle's plugins did not attach it"* ]] || fail "repair a"
+	heddle_ok check --json a
+	assert_json '.[0] | .State == "unchecked" and (.Why | contains("did not attach it"))'
+	heddle doctor --json
+	assert_json 'all(.[]; .mend | contains("heddle repair") | not)'
+	prerm tell_before
+	[[ -z $errout ]] || fail "prerm has named them"
+	prerm remove_unused
+	heddle_ok restore-host
+	diff <(echo "$before") <(host_state)
+	[[ -e $CACHE_DIR/results/theirs-b-eth0 && -e $CACHE_DIR/networks/theirs/10.56.0.3 ]]
+
+	heddle_ok gc
+	[[ ! -e $CACHE_DIR/results/theirs-b-eth0 && ! -e $CACHE_DIR/networks/theirs/10.56.0.3 ]]
+	origins a=other
+}
+
+@test "after a flush the watcher restores heddle's container, and not upstream's on the same network" {
+	need_upstream
+	engine "$UPSTREAM" ADD a 8080
+	engine "$PLUGINS" ADD b 8081
+	# As under a release that recorded no ADD.
+	forget_adds
+	watcher_start
+	on_host nft flush ruleset
+	wait_for is_published 8081
+	heddle_ok repair
+	origins a=other b=heddle
+	has_no_elements_of a
+	[[ $(<"$LOG") != *' a eth0 '* ]] || fail "$(<"$LOG")"
+}
+
+@test "the record of heddle's ADD does not count for upstream's later ADD of the same container" {
+	need_upstream
+	without_masquerading
+	engine "$PLUGINS" ADD a
+	engine "$UPSTREAM" DEL a
+	rm "$CACHE_DIR"/networks/theirs/last_reserved_ip*
+	engine "$UPSTREAM" ADD a 8080
+	compgen -G "$(records)*"
+	origins a=other
+	heddle_ok repair
+	run ! is_published
+}
+
+@test "a macvlan without a record is heddle's by its tag" {
+	on_host ip link add lan0 up type veth
+	network_write lan 10.55.0.0/24 '{type: "macvlan", master: "lan0", ipam}'
+	engine_add lan a a
+	forget_adds
+	in_ns a ip address flush dev eth0
+	heddle_ok repair a
+	[[ $(addresses_of a) == "$IP/24" ]]
+}
+
+@test "heddle's portmap is repaired behind another project's interface" {
+	need_upstream
+	without_masquerading
+	mixed_plugins bridge
+	engine "$MIXED" ADD a 8080
+	on_host nft flush ruleset
+	origins a=chained
+	heddle_ok repair
+	is_published
+	heddle_ok check a
+	engine "$MIXED" DEL a 8080
+	has_no_elements_of a
+	run ! compgen -G "$(records)*"
+}
+
+@test "repair removes the elements that it once added for upstream's container, and keeps those of an ADD" {
+	need_upstream
+	engine "$UPSTREAM" ADD a 8080
+	repair_as_before a 8080
+	mixed_plugins bridge
+	engine "$MIXED" ADD b 8081
+	forget_adds
+	heddle_ok repair --dry-run
+	[[ $out == 'would repair a eth0 of theirs: an earlier release added rules'* && $out != *' b eth0 '* ]] || fail "dry run"
+	is_published 8080
+
+	watcher_start
+	wait_for has_no_elements_of a
+	wait_for origins a=other b=chained
+	is_published 8081
+	[[ $(on_host iptables -t nat -S) == *'--dport 8080 -j DNAT'* ]]
+}
+
+@test "after a flush, misplaced elements are told from an ADD's by the interface plugin" {
+	need_upstream
+	engine "$UPSTREAM" ADD a 8080
+	mixed_plugins their-bridge
+	engine "$MIXED" ADD b 8081
+	on_host sh -ec 'iptables -t nat -F; iptables -F'
+	repair_as_before a 8080
+	forget_adds
+	heddle repair
+	has_no_elements_of a
+	is_published 8081
+	origins a=other b=chained
+}
+
+@test "the upgrade removes what the last release's repair added for upstream's containers, and nothing else" {
+	local before own
+	need_full
+	need_upstream
+	has_release 2.0.0-5 || skip "the history lacks the release"
+	old_release 2.0.0-5
+	netns_add c
+	engine "$UPSTREAM" ADD a 8080
+	engine "$OLD_BUILD/plugins" ADD c 8082
+	before=$(host_state) own=$(tagged_elements c)
+	engine "$UPSTREAM" ADD b 8081
+	run in_ns host "${HEDDLE_IN[@]}" "$OLD_BUILD/heddle" "${HEDDLE_CMD[@]:1}" --cni-plugin-path "$OLD_BUILD/plugins" repair
+	is_published 8080 && is_published 8081 || fail "$output"
+	engine "$UPSTREAM" DEL b 8081
+	netns_del b
+
+	capture in_ns host "${HEDDLE_IN[@]}" env PATH="$BATS_TEST_TMPDIR/bin:$PATH" sh "$TOP_DIR/debian/heddle.postinst" configure 2.0.0
+	assert_ok
+	has_no_elements_of a
+	has_no_elements_of b
+	[[ -n $own && $(tagged_elements c) == "$own" ]]
+	diff <(echo "$before") <(host_state)
+}
+
+@test "the package's removal deletes heddle's interfaces and tables, and none with a similar name" {
+	local before
+	on_host sh -ec 'ip link add hb-ring0 up type veth peer name hvabcdefgh01234
+		ip link add hb-0123456789ab type veth peer name hv-0123456789ab
+		ip link add hb-lab up type bridge
+		ip link add hb-busy type bridge; ip link set hb-ring0 master hb-busy
+		ip tuntap add heddle-wg-home mode tun
+		nft add table inet heddle_admin'
+	before=$(host_state)
+	heddle_ok network create web
+	heddle_ok attach --network web -p 8080:80 "$(netns_name a)"
+	heddle_ok detach "$(netns_name a)"
+	# As netd leaves them.
+	on_host sh -ec 'ip link add hb-0011aabbccdd type bridge; ip link add hv-0011aabbccdd master hb-0011aabbccdd type vxlan id 7 dstport 4789
+		ip tuntap add heddle-wg0 mode tun'
+	# The tables on the host, by the manual.
+	sed -n '/^| table | created by/,/^$/p' "$TOP_DIR/docs/nftables.md" | grep -v 'inside a' | cut -d'|' -f2 |
+		grep -oE '[a-z0-9]+ heddle[a-z_]*' | sed 's/^/add table /' | on_host nft -f -
+	[[ $(on_host nft list tables) == *heddle_overlay* ]]
+	prerm remove_unused
+	diff <(echo "$before") <(host_state)
+}
+
+@test "a purge keeps configs and leases that only have a name like heddle's" {
+	heddle_ok network create web
+	capture unshare --mount sh -ec 'postrm=$(cat "$0") web=$(cat "$1")
+		for dir in /etc /run /var/lib; do mount -t tmpfs none $dir; done
+		mkdir -p /etc/cni/net.d /var/lib/cni/networks
+		cd /var/lib/cni/networks
+		mkdir web shared mine
+		cd /etc/cni/net.d
+		echo "$web" >zz-heddle-web.conflist
+		echo "$web" | sed s/web/shared/ >zz-heddle-shared.conflist
+		echo "{\"name\": \"shared\"}" >10-converted.conflist
+		echo "{\"name\": \"mine\"}" >zz-heddle-mine.conflist
+		touch zz-heddle-.conflist
+		sh -c "$postrm" postrm purge
+		LC_ALL=C ls -m . /var/lib/cni/networks | xargs' "$TOP_DIR/debian/heddle.postrm" "$CNI_CONF_DIR/zz-heddle-web.conflist"
+	assert_ok
+	[[ $out == '.: 10-converted.conflist, zz-heddle-.conflist, zz-heddle-mine.conflist /var/lib/cni/networks: mine, shared' ]] || fail "left"
+}

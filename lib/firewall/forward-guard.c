@@ -14,11 +14,11 @@
 #include "lib/base/clock.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
-#include "lib/cni/owner-tag.h"
 #include "lib/firewall/nft-rule.h"
 #include "lib/firewall/nft.h"
 #include "lib/firewall/ruleset.h"
 #include "lib/kernel/forwarding.h"
+#include "lib/kernel/host-settings.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"
 
@@ -118,8 +118,7 @@ static int list_links_to_guard(struct nl *route, const struct guard_rules *guard
 		bool unasked;
 
 		if (link->master || !(link->flags & IFF_UP) || link->flags & IFF_LOOPBACK ||
-		    strncmp(link->name, "hb-", 3) == 0 ||
-		    strncmp(link->name, OWNER_LINK_PREFIX, strlen(OWNER_LINK_PREFIX)) == 0)
+		    is_heddle_ifname(link->name))
 			continue;
 		unasked = forwarding_is_side_effect(guard->family, link->name);
 		if (!unasked && !is_source(guard->family, link))

@@ -185,10 +185,21 @@ static const char *format_sysctl_path(enum host_setting id, const char *ifname,
 
 /* ---- changing -------------------------------------------------------------------------------- */
 
+/* Whether @ifname has the full length, and consists of @prefix and then of @digits. */
+static bool is_generated_ifname(const char *ifname, const char *prefix, const char *digits)
+{
+	const size_t len = strlen(prefix);
+
+	return strlen(ifname) == IFNAMSIZ - 1 && strncmp(ifname, prefix, len) == 0 &&
+	       len + strspn(ifname + len, digits) == IFNAMSIZ - 1;
+}
+
 bool is_heddle_ifname(const char *ifname)
 {
-	return strncmp(ifname, "hb-", 3) == 0 ||
-	       (strncmp(ifname, "hv", 2) == 0 && strlen(ifname) == IFNAMSIZ - 1);
+	static const char hex[] = "0123456789abcdef", base32[] = "abcdefghijklmnopqrstuvwxyz234567";
+
+	return strcmp(ifname, "hb-bridge") == 0 || is_generated_ifname(ifname, "hb-", hex) ||
+	       is_generated_ifname(ifname, "hv-", hex) || is_generated_ifname(ifname, "hv", base32);
 }
 
 /* Return: whether the setting has @value already. */

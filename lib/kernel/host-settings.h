@@ -67,7 +67,10 @@ int host_settings_restore_link(const char *ifname, struct err *e);
 /* Let netd's group write records, too.  Return: 0 or a negative errno. */
 int host_settings_allow_group(gid_t gid);
 
-/* Whether heddle generated this interface name: hb-… for a bridge, hv… for a host-side veth. */
+/*
+ * Whether heddle generated this interface name: hb-bridge; hb- or hv- and 12 hex digits, for a bridge
+ * and its VXLAN device; hv and 13 digits of base32, for a host-side veth.  A prefix alone says nothing.
+ */
 bool is_heddle_ifname(const char *ifname);
 
 #endif

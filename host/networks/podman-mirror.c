@@ -27,6 +27,7 @@
 #include "lib/base/file.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/kernel/async-close.h"
 #include "lib/network/conflist-metadata.h"
 
 #define LOCK_MS		10000
@@ -198,16 +199,23 @@ static void update_podman_network_backup(const struct host_paths *env, const str
 		save_podman_network(dir, net->name, doc, true);
 }
 
+/* For run_in_child().  Return: 1 if the bridge stays because it has ports. */
+static int remove_bridge_unless_used(const void *net)
+{
+	struct bridge_users users;
+
+	return bridge_remove(net, &users, NULL) == 0 && users.ports > 0;
+}
+
 /* Removes the bridge of an unused network. Return: 0; -EBUSY or -EAGAIN with the reason. */
 static int release_unreferenced_network(struct references *refs, const struct network *net,
 					struct err *e)
 {
-	struct bridge_users users;
 	int r = references_check_network_unused(refs, net, CREATOR_PODMAN, e);
 
 	if (r < 0 || network_check_overlap(net, refs->store, NULL) < 0)
 		return r;
-	if (bridge_remove(net, &users, NULL) == 0 && users.ports > 0)
+	if (run_in_child(remove_bridge_unless_used, net) != 0)
 		return err_msg(e, EBUSY, "containers are attached to it");
 
 	return 0;

@@ -11,6 +11,7 @@
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/syscall.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "lib/base/memory.h"
@@ -29,6 +30,22 @@ int run_detached(int keep, void (*job)(void *data), void *data)
 	    syscall(SYS_close_range, keep < 0 ? 0U : 1U, ~0U, 0) == 0)
 		job(data);
 	_exit(0);
+}
+
+int run_in_child(int (*job)(const void *data), const void *data)
+{
+	const pid_t pid = fork();
+	int status;
+
+	if (pid < 0)
+		return job(data);
+	if (pid == 0)
+		_exit(job(data));
+	while (waitpid(pid, &status, 0) < 0)
+		if (errno != EINTR)
+			return UINT8_MAX;
+
+	return WIFEXITED(status) ? WEXITSTATUS(status) : UINT8_MAX;
 }
 
 /* ---- a child that shares the caller's memory (CLONE_VM) -------------------- */

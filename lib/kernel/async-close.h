@@ -36,6 +36,16 @@ struct nlmsghdr;
 int run_detached(int keep, void (*job)(void *data), void *data);
 
 /**
+ * run_in_child() - run a function that starts such children, in a process that exits
+ * @job: called with @data; returns 0 to 254.  If fork() fails, it runs in the caller
+ *
+ * For long-running processes, which would otherwise keep those children, or their zombies.
+ *
+ * Return: the result of @job; 255 if the child was killed or could not be waited for.
+ */
+int run_in_child(int (*job)(const void *data), const void *data);
+
+/**
  * async_netlink_send() - send a slow netlink request from a child
  * @socket: receives the reply, possibly while the child is still blocked
  * @message: up to LINGER_MESSAGE_MAX bytes, copied

@@ -20,6 +20,7 @@
 #include "lib/base/err.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/kernel/async-close.h"
 #include "lib/network/conflist.h"
 #include "lib/network/validate.h"
 #include "libexec/docker-driver/adopt.h"
@@ -235,13 +236,15 @@ static bool has_pending_rename(const struct driver *d)
 	return found;
 }
 
-void adopt_finish_network_renames(const struct driver *d)
+/* For run_in_child(). */
+static int rename_unused_networks(const void *driver)
 {
+	const struct driver *d = driver;
 	AUTO(network_remover_close) struct network_remover m = NETWORK_REMOVER_CLOSED;
 	struct err e = { 0 };
 
-	if (!has_pending_rename(d) || network_remover_open(&m, d->env, NULL) < 0)
-		return;
+	if (network_remover_open(&m, d->env, NULL) < 0)
+		return 0;
 	for (size_t i = 0; i < m.store.n; i++) {
 		const struct network *net = &m.store.networks[i];
 
@@ -251,4 +254,12 @@ void adopt_finish_network_renames(const struct driver *d)
 			fprintf(stderr, "cannot rename network %s to %s: %s\n", net->name,
 				ownership_get_network_alias(net), e.msg);
 	}
+
+	return 0;
+}
+
+void adopt_finish_network_renames(const struct driver *d)
+{
+	if (has_pending_rename(d))
+		(void)run_in_child(rename_unused_networks, d);
 }

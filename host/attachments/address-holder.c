@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* address-holder - see address-holder.h */
+#include "host/attachments/address-holder.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "host/attachments/attach-detach.h"
+#include "host/attachments/result-cache.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/memory.h"
+
+#define LEASED_TO " is leased to " /* followed by lease_describe_holder(): "ID (IFNAME)" */
+
+void address_holder_name_in_error(const struct host_paths *env, struct err *e)
+{
+	char *holder = e ? strstr(e->msg, LEASED_TO) : NULL;
+	AUTO(cache_clear) struct cache cache = { 0 };
+	AUTO_FREE char *id = NULL, *rest = NULL;
+	const char *end;
+
+	if (!holder)
+		return;
+	holder += strlen(LEASED_TO);
+	id = xstrndup(holder, strcspn(holder, " ;"));
+	if (cache_load_attachments(env, NULL, id, &cache, NULL) < 0 || cache.n == 0 ||
+	    strcmp(container_name(cache.entries), id) == 0)
+		return;
+	end = holder + strlen(id);
+	if (strncmp(end, " (", 2) == 0 && strchr(end, ')'))
+		end = strchr(end, ')') + 1;
+	rest = xstrdup(end);
+	snprintf(holder, sizeof(e->msg) - (size_t)(holder - e->msg), "the container %s%s",
+		 container_name(cache.entries), rest);
+}

@@ -142,8 +142,7 @@ static int docker_sync_open(struct sync_pass *p, const struct host_paths *env, s
 
 /* ---- desired entries ------------------------------------------------------- */
 
-/* Docker needs a subnet, which a macvlan network with DHCP does not have. */
-static bool can_mirror_network(const struct network *net)
+bool docker_mirror_is_possible(const struct network *net)
 {
 	return (net->origin == NETWORK_OURS ||
 		ownership_get_network_creator(net) == CREATOR_PODMAN) &&
@@ -387,7 +386,7 @@ static bool survives_docker_network_rm(const struct host_paths *env, const struc
  */
 static bool needs_docker_entry(const struct sync_pass *p, const struct network *net)
 {
-	if (!can_mirror_network(net) || find_docker_network(p, p->entries, net))
+	if (!docker_mirror_is_possible(net) || find_docker_network(p, p->entries, net))
 		return false;
 	if (!*ownership_get_docker_id(net))
 		return survives_docker_network_rm(p->env, net);
@@ -401,7 +400,7 @@ void docker_mirror_add_network(const struct host_paths *env, const struct networ
 	AUTO(docker_sync_close) struct sync_pass p = { .lock = -1 };
 	const json_t *entry;
 
-	if (!can_mirror_network(net) || docker_sync_open(&p, env, NULL) <= 0)
+	if (!docker_mirror_is_possible(net) || docker_sync_open(&p, env, NULL) <= 0)
 		return;
 	entry = find_docker_network(&p, p.entries, net);
 	if (!entry || delete_stale_docker_mirror(&p, entry))

@@ -17,6 +17,9 @@ struct host_paths;
 struct err;
 struct network;
 
+/* Other tools' networks get no entry, nor does a macvlan with DHCP: Docker needs a subnet. */
+bool docker_mirror_is_possible(const struct network *net);
+
 /* Create the entry, unless it exists.  Warns if Docker refuses.  Do not hold store_lock(). */
 void docker_mirror_add_network(const struct host_paths *env, const struct network *net);
 

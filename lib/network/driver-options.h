@@ -26,6 +26,9 @@ enum list_exposed {
 	LIST_EXPOSED_FALSE,
 };
 
+#define DRIVER_OPTION_IPV4 "com.docker.network.enable_ipv4"
+#define DRIVER_OPTION_IPV6 "com.docker.network.enable_ipv6"
+
 struct driver_options {
 	const char *bridge;   /* bridge name; NULL: derived from the network ID */
 	const char *parent;   /* macvlan parent; NULL: the default route's interface */
@@ -63,5 +66,37 @@ struct driver_options {
  * Return: 0; -EINVAL for an invalid option.
  */
 int driver_options_parse(const struct network *net, struct driver_options *ret, struct err *e);
+
+/**
+ * driver_options_check_applied() - check that adding an option would not change a network
+ *
+ * That is so if @net has the same value under any alias of @key, or by default.
+ *
+ * Return: 0; -EEXIST if @net has another value; -EINVAL for an invalid option.
+ */
+int driver_options_check_applied(const struct network *net, const char *key, const char *value,
+				 struct err *e);
+
+/**
+ * driver_options_apply_families() - turn DRIVER_OPTION_IPV4 and _IPV6 into a new network's families
+ * @ipv4_given, @ipv6_given: the user has already chosen @net->ipv4 or @net->ipv6
+ *
+ * As in dockerd.  The two options are removed from @net.
+ *
+ * Return: 0; -EINVAL if an option is invalid, or contradicts the user's choice.
+ */
+int driver_options_apply_families(struct network *net, bool ipv4_given, bool ipv6_given,
+				  struct err *e);
+
+/**
+ * driver_options_normalize() - prepare the options of a new network for storing
+ *
+ * Removes the options that only ask for what heddle does anyway.  Earlier releases, such as another
+ * node's netd, refuse these, and read host_binding_ipv4=0.0.0.0 as "IPv4 only".  A stored network
+ * keeps that meaning, so that an upgrade opens no port.
+ *
+ * Return: 0; -EINVAL for an invalid option, or for two aliases with different values.
+ */
+int driver_options_normalize(struct network *net, struct err *e);
 
 #endif

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "host/attachments/address-holder.h"
 #include "host/networks/docker-id-map.h"
 #include "host/networks/create.h"
 #include "host/users/recent-addresses.h"
@@ -222,19 +223,45 @@ static bool overlaps_host_route(const struct ip_net *subnet)
 	return false;
 }
 
+static int refuse_unknown_ipam_options(const json_t *rq, struct err *e)
+{
+	const json_t *value;
+	const char *key;
+
+	json_object_foreach(json_object_get(rq, "Options"), key, value)
+		if (strcmp(key, "network") != 0)
+			return err_msg(e, EINVAL,
+				       "unknown IPAM option %s: heddle's IPAM driver has only the "
+				       "option network",
+				       key);
+
+	return 0;
+}
+
+static bool subnet_has_ip_range(const struct network_subnet *subnet, const char *text)
+{
+	struct ip_net range;
+
+	return ip_net_parse(text, &range) == 0 &&
+	       ip_net_same(&range,
+			   ip_is_set(&subnet->range.addr) ? &subnet->range : &subnet->subnet);
+}
+
 static int ipam_request_pool(const struct driver *d, const json_t *rq, json_t **reply,
 			     struct err *e)
 {
 	const char *name = json_text(json_object_get(rq, "Options"), "network");
-	const char *pool = json_text(rq, "Pool");
+	const char *pool = json_text(rq, "Pool"), *range = json_text(rq, "SubPool");
 	const bool ipv6 = json_is_true(json_object_get(rq, "V6"));
 	AUTO(store_clear) struct store store = { 0 };
 	const struct network_subnet *subnet;
 	const struct network *net;
 	char text[IP_NET_STRLEN];
 	struct ip_net given;
-	int r;
+	int r = refuse_unknown_ipam_options(rq, e);
 
+	if (r < 0)
+		return r;
 	if (!*name &&
 	    (!*pool || (ip_net_parse(pool, &given) == 0 && ip_is_unspecified(&given.addr))))
 		return request_automatic_ipam_pool(d, *pool ? given.addr.family == AF_INET6 : ipv6,
@@ -252,6 +279,11 @@ static int ipam_request_pool(const struct driver *d, const json_t *rq, json_t **
 	if (*pool && strcmp(pool, text) != 0)
 		return err_msg(e, EINVAL, "network %s has the subnet %s, not %s", net->name, text,
 			       pool);
+	if (*range && !subnet_has_ip_range(subnet, range))
+		return err_msg(e, EINVAL,
+			       "network %s does not have the ip-range %s, and cannot be changed: "
+			       "leave out --ip-range",
+			       net->name, range);
 	if (!*pool && overlaps_host_route(&subnet->subnet))
 		return err_msg(e, EINVAL,
 			       "this host has a route to the subnet of network %s, so Docker needs "
@@ -302,6 +334,8 @@ static int ipam_request_address(const struct driver *d, const json_t *rq, json_t
 			at.addr = ip_net_first_host(&pool.subnet);
 	} else if (*wanted) {
 		r = prealloc_reserve_address(net, &at.addr, e);
+		if (r < 0)
+			address_holder_name_in_error(d->env, e);
 	} else {
 		/*
 		 * Avoid recent addresses: `podman network reload` of a rootless container requests

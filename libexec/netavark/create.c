@@ -13,11 +13,26 @@
 #include "host/base/progress-and-warnings.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/json.h"
+#include "lib/network/conflist-metadata.h"
 #include "libexec/netavark/plugin.h"
+
+#define BRIDGE_NAME "com.docker.network.bridge.name"
 
 static bool is_json_key_true(const json_t *doc, const char *key)
 {
 	return json_is_true(json_object_get(doc, key));
+}
+
+static const char *get_ipam_driver(const json_t *doc)
+{
+	return json_text(json_object_get(doc, "ipam_options"), "driver");
+}
+
+/* Whether the user has asked for another IPAM driver than heddle's. */
+static bool has_ipam_driver(const json_t *doc)
+{
+	return *get_ipam_driver(doc) && strcmp(get_ipam_driver(doc), "host-local") != 0;
 }
 
 /* ---- a reference to a heddle network --------------------------------------- */
@@ -27,7 +42,9 @@ int netavark_refuse_join_settings(const json_t *doc, const char *name, struct er
 	if (json_object_size(json_object_get(doc, "options")) == 1 &&
 	    json_array_size(json_object_get(doc, "subnets")) == 0 &&
 	    json_array_size(json_object_get(doc, "routes")) == 0 &&
-	    !is_json_key_true(doc, "internal") && !is_json_key_true(doc, "ipv6_enabled") &&
+	    json_array_size(json_object_get(doc, "network_dns_servers")) == 0 &&
+	    !has_ipam_driver(doc) && !is_json_key_true(doc, "internal") &&
+	    !is_json_key_true(doc, "ipv6_enabled") &&
 	    !json_string_value(json_object_get(doc, "network_interface")))
 		return 0;
 
@@ -66,15 +83,24 @@ static int create_network_reference(const struct host_paths *env, json_t *doc, c
 
 static int refuse_unsupported_options(const json_t *doc, struct err *e)
 {
-	const char *ipam =
-		json_string_value(json_object_get(json_object_get(doc, "ipam_options"), "driver"));
+	const json_t *options = json_object_get(doc, "options");
+	const char *bridge = json_text(options, BRIDGE_NAME),
+		   *link = json_text(doc, "network_interface");
 	const json_t *dns = json_array_get(json_object_get(doc, "network_dns_servers"), 0);
 
-	if (ipam && *ipam && strcmp(ipam, "host-local") != 0)
+	if (json_object_get(options, "network"))
+		return err_cni(e, CNI_E_CONFIG, "option network: must be the name of a network");
+	if (*bridge && *link && strcmp(bridge, link) != 0)
+		return err_cni(e, CNI_E_CONFIG,
+			       "option " BRIDGE_NAME
+			       "=%s contradicts --interface-name %s: remove one "
+			       "of the two",
+			       bridge, link);
+	if (has_ipam_driver(doc))
 		return err_cni(e, CNI_E_CONFIG,
 			       "IPAM driver %s is not supported: heddle allocates addresses from "
 			       "the network's subnets; leave out --ipam-driver",
-			       ipam);
+			       get_ipam_driver(doc));
 	/* Containers query heddle-names, which forwards other names to the host's servers. */
 	if (dns)
 		return err_cni(
@@ -86,12 +112,24 @@ static int refuse_unsupported_options(const json_t *doc, struct err *e)
 	return 0;
 }
 
+/* Podman stores @doc, which must lose the options that driver_options_normalize() has removed. */
+static void remove_redundant_options(json_t *doc, json_t *given, const struct network *net)
+{
+	const json_t *value;
+	const char *key;
+
+	json_object_foreach(given, key, value)
+		if (!network_pairs_get(&net->options, key))
+			json_object_del(json_object_get(doc, "options"), key);
+}
+
 int netavark_handle_network_create(const struct host_paths *env, json_t *doc, struct err *e)
 {
 	const bool wants_ipv6 = is_json_key_true(doc, "ipv6_enabled");
 	const char *joins = netavark_get_joined_network(doc);
 	AUTO(network_request_clear) struct network_request n = { 0 };
 	AUTO(network_clear) struct network again = { 0 };
+	AUTO_JSON json_t *given = NULL;
 	struct network *net = &n.net;
 	int r;
 
@@ -109,19 +147,26 @@ int netavark_handle_network_create(const struct host_paths *env, json_t *doc, st
 			s->gateway = ip_net_first_host(&s->subnet);
 	}
 	free(MOVE_PTR(net->driver)); /* network_prepare_for_engine() sets it */
+	n.ipv4_given = net->n_subnets > 0;
+	n.ipv6_given = net->ipv6 || wants_ipv6;
 	/* With "ipv6_enabled" a network has both families, whichever subnets were given. */
 	net->ipv4 = net->ipv4 || net->n_subnets == 0 || wants_ipv6;
 	net->ipv6 = net->ipv6 || wants_ipv6;
-	net->dns = is_json_key_true(doc, "dns_enabled");
+	/* netavark_parse_settings() has read -o dns=. */
+	if (!json_object_get(json_object_get(doc, "options"), "dns"))
+		net->dns = is_json_key_true(doc, "dns_enabled");
 	if (net->link)
-		network_pairs_set(&net->options, "com.docker.network.bridge.name", net->link);
+		network_pairs_set(&net->options, BRIDGE_NAME, net->link);
+	given = network_pairs_to_json(&net->options);
 
 	r = network_prepare_for_engine(env, &n, e);
 	if (r == -EEXIST)
 		err_detail(e, "to use the existing network, pass -o network=NAME");
-	if (r == 0)
-		netavark_update_network_json(net, doc);
+	if (r < 0)
+		return r;
+	remove_redundant_options(doc, given, net);
+	netavark_update_network_json(net, doc);
 
 	/* Routes are parsed when the conflist is generated, at each setup.  Validate them now. */
-	return r < 0 ? r : netavark_parse_network(doc, NULL, &again, e);
+	return netavark_parse_network(doc, NULL, &again, e);
 }

@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* docker-options - see docker-options.h */
+#include "host/networks/docker-options.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "lib/base/err.h"
+#include "lib/base/text.h"
+#include "lib/network/driver-options.h"
+#include "lib/network/network.h"
+
+bool docker_option_is_family_switch(const char *key, const char *value)
+{
+	return (strcmp(key, DRIVER_OPTION_IPV4) == 0 || strcmp(key, DRIVER_OPTION_IPV6) == 0) &&
+	       boolean_parse(value) >= 0;
+}
+
+/* The options that describe the entry, or the kind of its network. */
+static int check_entry_option(const struct network *net, const char *key, const char *value,
+			      struct err *e)
+{
+	struct network_pair pair = { (char *)(uintptr_t)key, (char *)(uintptr_t)value };
+	const struct network entry = { .driver = (char *)(uintptr_t) "heddle",
+				       .options = { &pair, 1 } };
+	struct driver_options wanted, has;
+	const char *state = NULL;
+	int r;
+
+	if ((r = driver_options_parse(&entry, &wanted, e)) < 0 ||
+	    (r = driver_options_parse(net, &has, e)) < 0)
+		return r;
+	if (strcmp(key, "scope") == 0 && wanted.spans != (net->scope == NETWORK_SWARM))
+		state = wanted.spans ? "does not span hosts" : "spans hosts";
+	else if (strcmp(key, DOCKER_OPTION_INTERNAL) == 0 && wanted.internal != net->internal)
+		state = net->internal ? "is internal" : "is not internal";
+	else if (strcmp(key, "ports") == 0 && !wanted.maps && has.maps)
+		state = "has ports=heddle";
+	else if (wanted.encrypted && !has.encrypted)
+		state = "is not encrypted";
+
+	return state ? err_msg(e, EEXIST, "network %s %s", net->name, state) : 0;
+}
+
+int docker_option_check_applied(const struct network *net, const char *key, const char *value,
+				struct err *e)
+{
+	const char *own = network_pairs_get(&net->options, key);
+	const bool encrypts = (strcmp(key, "encrypted") == 0 || strcmp(key, "secure") == 0) &&
+			      boolean_parse(value) != 0;
+
+	/* A mirror repeats the network's options. */
+	if (strcmp(key, "network") == 0 || (own && strcmp(own, value) == 0) ||
+	    docker_option_is_family_switch(key, value))
+		return 0;
+	if (encrypts || strcmp(key, "scope") == 0 || strcmp(key, "ports") == 0 ||
+	    strcmp(key, DOCKER_OPTION_INTERNAL) == 0)
+		return check_entry_option(net, key, value, e);
+
+	return driver_options_check_applied(net, key, value, e);
+}

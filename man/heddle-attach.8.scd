@@ -130,7 +130,8 @@ address. Run *detach* again, or run *heddle gc* once the container is gone.
 difference, and *heddle repair* fixes it.
 
 CHECK requires cniVersion 0.4.0 or later, so attachments to older networks are shown as _unchecked_. One example is containerd's
-_cni-loopback_ network, which brings up _lo_ in each pod.
+_cni-loopback_ network, which brings up _lo_ in each pod. heddle's plugins check only attachments that they made, so those of the
+upstream plugins are _unchecked_ too.
 
 # CONCURRENCY
 

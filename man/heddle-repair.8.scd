@@ -27,8 +27,8 @@ repaired web eth0 of lan: published ports: nftables table inet heddle is missing
 and their addresses, interfaces, routes, rate limits, settings and leases. The container keeps its IP address, MAC address and ports, and
 its open connections survive.
 
-_TARGET_ is a container's name, ID, ID prefix or network namespace. Without a target, *repair* checks every live container in the result
-cache: those of *heddle attach*, Docker, Podman, containerd, CRI-O and nerdctl. *repair* then checks the bridges of networks that
+_TARGET_ is a container's name, ID, ID prefix or network namespace. Without a target, *repair* checks every live container that heddle's plugins
+attached: those of *heddle attach*, Docker, Podman, containerd, CRI-O and nerdctl. *repair* then checks the bridges of networks that
 *heddle network create* created, including empty ones. It recreates a missing bridge, brings up one that is down, and restores missing
 gateway addresses. This check skips cluster networks, bridges without an address, and bridges that existed before their network.
 
@@ -67,6 +67,17 @@ only if it is the one that was attached (see LIVENESS in *heddle-gc*(8)). *repai
 - an attachment whose interface name is now used by a different interface
 - a deleted interface whose address is now leased to another container
 - a cached result from an earlier ADD of the same container
+
+# OTHER PLUGINS' CONTAINERS
+
+The result cache also lists containers of the upstream plugins, which have the same names as heddle's. *repair* skips an attachment unless
+there is evidence that heddle made it: heddle's veth in the cached result, the record of the ADD, a cache entry that heddle itself wrote, or
+an owner tag on an interface. The field _Origin_ of *heddle-ps*(8) shows the outcome. Naming such a container as _TARGET_ is an error.
+
+If another project's plugin made the interface and heddle's chained plugins, such as *portmap*, ran after it, only those are repaired.
+
+heddle 2.0.0 added nftables elements for upstream's containers. *repair* without a target, and the watcher when it starts, remove these
+elements. Those of containers that have ended since are removed by *heddle-gc*(8).
 
 # OPTIONS
 

@@ -29,6 +29,7 @@
 #include "lib/firewall/dnat.h"
 #include "lib/firewall/firewalld.h"
 #include "lib/kernel/addr.h"
+#include "lib/kernel/host-settings.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/route.h"
 #include "lib/network/conflist.h"
@@ -351,7 +352,8 @@ int doctor_check_dhcpcd(struct doctor *d, struct err *e)
 		if (net->addr.family != AF_INET || net->len != 16 ||
 		    !ip_is_link_local(&net->addr) ||
 		    !if_indextoname((unsigned int)all.list[i].index, name) ||
-		    strncmp(name, OWNER_LINK_PREFIX, strlen(OWNER_LINK_PREFIX)) != 0)
+		    strncmp(name, OWNER_LINK_PREFIX, strlen(OWNER_LINK_PREFIX)) != 0 ||
+		    !is_heddle_ifname(name))
 			continue;
 		if (found++ == 0)
 			strcpy(first, name);

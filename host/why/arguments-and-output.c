@@ -156,15 +156,37 @@ char *cause_format_message(enum cause cause, bool fix, const struct why *w,
 	return xcheck_alloc(fclose(to) == 0 ? ret : NULL);
 }
 
+/* Return: an end of the connection that other plugins attached; NULL if heddle attached either. */
+static const char *find_unrepairable_container(const struct why *w)
+{
+	const struct why_end_point *const ends[] = { &w->server, &w->client };
+	const struct inventory_endpoint *ep;
+	const char *found = NULL;
+
+	for (size_t i = 0; i < ARRAY_SIZE(ends); i++)
+		for (size_t at = 0; (ep = next_container_attachment(w, ends[i]->name, &at));) {
+			if (ep->origin != ORIGIN_OTHER)
+				return NULL;
+			found = ends[i]->name;
+		}
+
+	return found;
+}
+
 bool why_set_cause(struct why *w, enum cause cause, const char *const args[])
 {
 	AUTO_FREE char *sentence = cause_format_message(cause, false, w, args);
 	AUTO_FREE char *fix = cause_format_message(cause, true, w, args);
+	const char *other;
 
 	if (causes[cause].check)
 		w->area = causes[cause].check;
 	snprintf(w->cause, sizeof(w->cause), "%s", sentence);
 	snprintf(w->fix, sizeof(w->fix), "%s", fix);
+	if (cause != CAUSE_RULE_OF_HEDDLE && strstr(fix, "heddle repair") &&
+	    (other = find_unrepairable_container(w)))
+		snprintf(w->fix, sizeof(w->fix),
+			 "Restart %s with its engine: " ORIGIN_OTHER_REASON ".", other);
 	w->end = WHY_FAULT;
 
 	return true;

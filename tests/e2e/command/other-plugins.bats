@@ -96,6 +96,10 @@ repair_as_before() {
 	heddle_ok gc
 	[[ ! -e $CACHE_DIR/results/theirs-b-eth0 && ! -e $CACHE_DIR/networks/theirs/10.56.0.3 ]]
 	origins a=other
+
+	in_ns a ip route delete default
+	heddle why a 198.51.100.1:80
+	[[ $status == 1 && $out == *'no default route'*'Restart a with its engine'* ]] || fail "why"
 }
 
 @test "after a flush the watcher restores heddle's container, and not upstream's on the same network" {
@@ -146,6 +150,8 @@ repair_as_before() {
 	heddle_ok repair
 	is_published
 	heddle_ok check a
+	cp "$TOP_DIR/tests/stored/attached-chained-1.json" "$(records)"*
+	origins a=chained
 	engine "$MIXED" DEL a 8080
 	has_no_elements_of a
 	run ! compgen -G "$(records)*"

@@ -98,6 +98,10 @@ _/run/heddle/docker.sock_
 _/run/docker.sock_
 	dockerd's API, which the driver queries for the names of networks and containers.
 
+_/var/lib/docker_
+	dockerd's data root, or the one that its command line or config file names. The driver reads containers' labels there for the
+	network option *list_exposed*.
+
 _/etc/heddle/netd.conf_
 	With *docker-socket = off* the driver does not start. If systemd activates the driver anyway, the driver creates no networks and attaches
 	no containers.

@@ -119,8 +119,8 @@ above the new line. *--undo* removes heddle's lines, restores the replaced ones,
 	With *--engine docker*, give Docker's network _docker_gwbridge_ an IPv6 subnet. Containers that publish a port on _[::1]_ use that network
 	for their published ports and egress. dockerd must be running.
 
-	*--write* creates the network. If docker_gwbridge already exists without IPv6 and no container is running on it, the command recreates it
-	with the same options and IPv4 subnet. *--undo* removes the network, and Docker creates docker_gwbridge again when a container needs it.
+	*--write* creates the network, with an IPv4 subnet from heddle's pools. If docker_gwbridge already exists without IPv6 and no container is running on it, the command recreates it
+	with the same options and IPv4 subnet. *--undo* removes the network, and docker_gwbridge is created again when a container needs it.
 
 *--drain*
 	With *--engine podman*, *docker* or *containerd*, drain a service's containers before they stop. See DRAINING ON STOP.

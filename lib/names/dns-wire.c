@@ -229,6 +229,27 @@ size_t dns_response_finish(struct dns_response *a)
 
 /* ---- upstream responses ---------------------------------------------------- */
 
+int dns_parse_first_address(const uint8_t *response, size_t len, const struct dns_query *q,
+			    struct ip_addr *ret)
+{
+	struct ip_addr ip = { .family = q->type == DNS_A ? AF_INET : AF_INET6 };
+	const size_t size = ip_size(ip.family);
+	size_t at;
+
+	if (len < q->end || dns_rcode(response) != DNS_OK || dns_get16(response + 4) != 1)
+		return -ENOENT;
+	if (dns_get16(response + 6) == 0)
+		return 0;
+	at = dns_skip_name(response, len, q->end);
+	if (at + RECORD_FIXED + size > len || dns_get16(response + at) != q->type ||
+	    dns_get16(response + at + 8) != size)
+		return -ENOENT;
+	memcpy(ip.b, response + at + RECORD_FIXED, size);
+	*ret = ip;
+
+	return 1;
+}
+
 /* Servers may change the case of the name, and may omit a question that they cannot parse. */
 bool dns_is_response_to(const uint8_t *answer, size_t answer_len, const uint8_t *query,
 			size_t query_len)

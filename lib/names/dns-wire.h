@@ -102,6 +102,13 @@ static inline int dns_rcode(const uint8_t *packet)
 	return packet[3] & 15;
 }
 
+/*
+ * The address in the first record of a response to @q.  Return: 1; 0 if it has no error and no
+ * records (NODATA); -ENOENT for any other response.
+ */
+int dns_parse_first_address(const uint8_t *response, size_t len, const struct dns_query *q,
+			    struct ip_addr *ret);
+
 /**
  * dns_is_response_to() - whether a response matches a query's ID and question
  * @answer: @answer_len bytes

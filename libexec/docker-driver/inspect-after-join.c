@@ -34,6 +34,7 @@
 #include "lib/names/zone-file.h"
 #include "libexec/docker-driver/driver.h"
 #include "libexec/docker-driver/flush-reused-address.h"
+#include "libexec/docker-driver/network-order.h"
 #include "libexec/docker-driver/sandbox.h"
 
 #define NETD_TIMEOUT_MS 10000
@@ -395,6 +396,9 @@ static void refresh_container_networking(const struct driver *d, const char *id,
 	struct err e = { 0 };
 	const char *key;
 
+	/* First: a resolver that finds the names below relies on this file. */
+	if (network_order_save(d, container, &e) < 0)
+		fprintf(stderr, "container %s: %s\n", json_text(container, "Name") + 1, e.msg);
 	if (sandbox_reconcile(d, json_text(settings, "SandboxKey"), stage, container, &e) < 0 &&
 	    is_container_running(d, what))
 		fprintf(stderr, "container %s: %s\n", json_text(container, "Name") + 1, e.msg);

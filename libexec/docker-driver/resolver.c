@@ -46,7 +46,7 @@
 struct pending {
 	struct sockaddr_in client;
 	int64_t deadline; /* ms */
-	bool has_fallback;
+	struct lookup_verdict verdict;
 	uint8_t *response; /* the fallback response, or SERVFAIL */
 	size_t len;
 };
@@ -112,9 +112,9 @@ static size_t make_servfail(const uint8_t *packet, size_t len, uint8_t *ret)
 	return dns_response_finish(&a);
 }
 
-static bool is_dns_noerror(const uint8_t *response)
+static int choose_forward_timeout_ms(const struct lookup_verdict *v)
 {
-	return dns_rcode(response) == DNS_OK;
+	return v->result == LOOKUP_UNKNOWN ? FORWARD_MS : FALLBACK_MS;
 }
 
 /* ---- UDP ------------------------------------------------------------------ */
@@ -132,11 +132,12 @@ static void finish_pending_dns_query(struct resolver *r, size_t i, size_t len)
 {
 	struct pending *p = &r->pending[i];
 
-	if (len >= DNS_HEADER && (!p->has_fallback || is_dns_noerror(remote)))
+	if (lookup_verdict_prefers_docker(&p->verdict, remote, len))
 		send_dns_udp_response(r, &p->client, remote, len);
 	else
 		send_dns_udp_response(r, &p->client, p->response, p->len);
 	free(p->response);
+	lookup_verdict_clear(&p->verdict);
 	close(r->fds[LISTENERS + i].fd);
 	r->n_pending--;
 	*p = r->pending[r->n_pending];
@@ -149,22 +150,21 @@ static void handle_dns_udp_query(struct resolver *r)
 	socklen_t size = sizeof(p.client);
 	const ssize_t len =
 		recvfrom(r->fds[UDP].fd, query, DNS_SIZE, 0, (struct sockaddr *)&p.client, &size);
-	enum lookup_result result;
 	AUTO_FD int fd = -1;
 
 	if (len < DNS_HEADER)
 		return;
-	result = dns_lookup_answer_query(r->lookup, query, (size_t)len, false, local, &p.len);
-	if (result == LOOKUP_UNKNOWN)
+	p.verdict = dns_lookup_answer_query(r->lookup, query, (size_t)len, false, local, &p.len);
+	if (p.verdict.result == LOOKUP_UNKNOWN)
 		p.len = make_servfail(query, (size_t)len, local);
-	if (result != LOOKUP_FOUND && r->n_pending < UDP_PENDING)
+	if (p.verdict.result != LOOKUP_FOUND && r->n_pending < UDP_PENDING)
 		fd = connect_to_docker_dns(SOCK_DGRAM | SOCK_NONBLOCK);
 	if (fd < 0 || send(fd, query, (size_t)len, 0) < 0) {
 		send_dns_udp_response(r, &p.client, local, p.len);
+		lookup_verdict_clear(&p.verdict);
 		return;
 	}
-	p.has_fallback = result == LOOKUP_FALLBACK;
-	p.deadline = clock_ms() + (p.has_fallback ? FALLBACK_MS : FORWARD_MS);
+	p.deadline = clock_ms() + choose_forward_timeout_ms(&p.verdict);
 	p.response = memcpy(xmalloc(p.len + 1), local, p.len);
 	r->fds[LISTENERS + r->n_pending] = (struct pollfd){ .fd = MOVE_FD(fd), .events = POLLIN };
 	r->pending[r->n_pending++] = p;
@@ -217,21 +217,19 @@ static bool handle_dns_tcp_query(struct lookup *lookup, int client)
 {
 	const size_t len = dns_tcp_receive_message(client, query, IDLE_MS);
 	size_t local_len = 0, remote_len = 0;
-	enum lookup_result result;
+	AUTO(lookup_verdict_clear) struct lookup_verdict v = { 0 };
 	AUTO_FD int docker = -1;
 
 	if (len == 0)
 		return false;
-	result = dns_lookup_answer_query(lookup, query + 2, len, true, local + 2, &local_len);
-	if (result != LOOKUP_FOUND)
+	v = dns_lookup_answer_query(lookup, query + 2, len, true, local + 2, &local_len);
+	if (v.result != LOOKUP_FOUND)
 		docker = connect_to_docker_dns(SOCK_STREAM);
 	if (docker >= 0 && dns_tcp_send_message(docker, query, len))
-		remote_len = dns_tcp_receive_message(docker, remote,
-						     result == LOOKUP_FALLBACK ? FALLBACK_MS
-									       : FORWARD_MS);
-	if (remote_len > 0 && (result == LOOKUP_UNKNOWN || is_dns_noerror(remote + 2)))
+		remote_len = dns_tcp_receive_message(docker, remote, choose_forward_timeout_ms(&v));
+	if (lookup_verdict_prefers_docker(&v, remote + 2, remote_len))
 		return dns_tcp_send_message(client, remote, remote_len);
-	if (result == LOOKUP_UNKNOWN)
+	if (v.result == LOOKUP_UNKNOWN)
 		local_len = make_servfail(query + 2, len, local + 2);
 
 	return dns_tcp_send_message(client, local, local_len);

@@ -10,6 +10,10 @@
  *	client -> 127.0.0.11:53 -DNAT-> 127.0.0.11:4 -+-> the names files, as heddle-names reads them
  *						      +-> 127.0.0.11:53 -DNAT-> Docker's resolver
  *
+ * As in Docker, the first of the container's networks that has a name answers (network-order.h).  If
+ * one of Docker's own networks comes before the heddle network that has it, Docker's resolver is
+ * asked too, provided that it knows the name and so will not forward it.
+ *
  * No packet leaves the loopback interface.  So the container needs no route_localnet, its firewall
  * does not matter, and Docker still decides about --dns, --link and internal networks.  The nftables
  * table is owned by the process: if it dies, queries go straight to Docker's resolver.
@@ -20,6 +24,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+
+#include "lib/names/dns-wire.h"
 
 struct err;
 struct nl;
@@ -50,19 +56,38 @@ void dns_redirect_remove_rules(struct nl *nft);
 struct lookup;
 
 enum lookup_result {
-	LOOKUP_UNKNOWN,	 /* ask Docker's resolver */
-	LOOKUP_FOUND,	 /* send the response */
-	LOOKUP_FALLBACK, /* ask Docker's resolver, and send the response if that has no record */
+	LOOKUP_UNKNOWN,	  /* ask Docker's resolver */
+	LOOKUP_FOUND,	  /* send the response */
+	LOOKUP_FALLBACK,  /* ask Docker's resolver, and send the response if that has no record */
+	LOOKUP_CONTESTED, /* the same, if that has none on a network that precedes the response's */
 };
 
-/* Call it in the host's network namespace.  @state_file: of the sandbox, borrowed */
+struct lookup_verdict {
+	enum lookup_result result;
+	/* Only with LOOKUP_CONTESTED: */
+	struct dns_query query;
+	struct ip_net *subnets; /* of the preceding networks; owned */
+	size_t n_subnets;
+	bool is_preceded; /* one of those networks is known to have the name */
+};
+
+void lookup_verdict_clear(struct lookup_verdict *v);
+
+/* Whether the client gets Docker's @response of @len bytes, instead of heddle's. */
+bool lookup_verdict_prefers_docker(const struct lookup_verdict *v, const uint8_t *response,
+				   size_t len);
+
+/* Call it in the host's network namespace.  @state_file: of the sandbox */
 struct lookup *dns_lookup_create(const char *state_file);
 
 /* Free the names that were read.  The next query reads them again. */
 void dns_lookup_flush_zones(struct lookup *l);
 
-/* Look a query up in the current names of the container's networks.  @ret: DNS_SIZE bytes */
-enum lookup_result dns_lookup_answer_query(struct lookup *l, const uint8_t *query, size_t len,
-					   bool by_tcp, uint8_t *ret, size_t *ret_len);
+/*
+ * Look a query up in the current names of the container's networks.  Just after the container has
+ * joined a network, this may wait up to a second for Docker's order.  @ret: DNS_SIZE bytes
+ */
+struct lookup_verdict dns_lookup_answer_query(struct lookup *l, const uint8_t *query, size_t len,
+					      bool by_tcp, uint8_t *ret, size_t *ret_len);
 
 #endif

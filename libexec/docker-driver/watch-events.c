@@ -27,6 +27,7 @@
 #include "lib/docker/dockerd-client.h"
 #include "libexec/docker-driver/adopt.h"
 #include "libexec/docker-driver/driver.h"
+#include "libexec/docker-driver/network-order.h"
 #include "libexec/docker-driver/sandbox.h"
 #include "libexec/docker-driver/stale-endpoints.h"
 
@@ -85,6 +86,7 @@ static void follow_docker_events(const struct driver *d, int files)
 	setvbuf(events, NULL, _IONBF, 0); /* so that poll() sees all unread data */
 	fds[1].fd = fileno(events);
 	stale_endpoints_remove(d);
+	network_order_prune();
 	refresh_all_containers(d);
 	for (;;) {
 		if (networks || (!adopted && adopt_can_read_netd_records(d)))

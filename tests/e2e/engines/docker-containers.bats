@@ -95,7 +95,7 @@ is_healthy() { heddle a check "$1" >/dev/null; }
 
 	docker a rm --force app db
 	wait_for has_no_resolver
-	[[ -z $(on_host a ls /run/heddle/docker-sandboxes) ]]
+	wait_for eval '[[ -z $(on_host a ls /run/heddle/docker-sandboxes) ]]'
 }
 
 # fake_proxy PORT ADDRESS COMMAND…: a process that looks like docker-proxy, started by COMMAND

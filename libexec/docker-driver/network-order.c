@@ -1,0 +1,247 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* network-order - see network-order.h */
+#include "libexec/docker-driver/network-order.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/file.h"
+#include "lib/base/json.h"
+#include "lib/base/memory.h"
+#include "lib/docker/dockerd-client.h"
+#include "libexec/docker-driver/driver.h"
+#include "libexec/docker-driver/sandbox.h"
+
+#define FILE_MAX (1U << 20) /* bytes */
+
+/* ---- Docker's order ------------------------------------------------------- */
+
+struct ranked_network {
+	const char *name;
+	bool is_swarm, is_internal;
+	json_int_t priority;
+	size_t n_gateways;
+	json_t *saved; /* its item of "networks" */
+};
+
+static int compare_ranked_networks(const void *one, const void *other)
+{
+	const struct ranked_network *a = one, *b = other;
+
+	if (a->is_swarm != b->is_swarm)
+		return a->is_swarm ? -1 : 1;
+	if (a->priority != b->priority)
+		return a->priority > b->priority ? -1 : 1;
+	if (a->is_internal != b->is_internal)
+		return a->is_internal ? 1 : -1;
+	if (!a->is_internal && a->n_gateways != b->n_gateways)
+		return a->n_gateways > b->n_gateways ? -1 : 1;
+
+	return strcmp(a->name, b->name);
+}
+
+static const json_t *find_listed_network(const json_t *all, const char *id)
+{
+	const json_t *network;
+	size_t i;
+
+	json_array_foreach(all, i, network)
+		if (strcmp(json_text(network, "Id"), id) == 0)
+			return network;
+
+	return NULL;
+}
+
+static void add_lower_case_name(json_t *names, const char *name)
+{
+	AUTO_FREE char *lower = xstrdup(name);
+
+	for (char *at = lower; *at; at++)
+		*at = (char)tolower((unsigned char)*at);
+	json_array_append_new(names, json_string(lower));
+}
+
+/* @endpoint, here and below: an entry of the container's NetworkSettings.Networks */
+static json_t *list_docker_names(const json_t *container, const json_t *endpoint)
+{
+	static const char *const keys[] = { "Aliases", "DNSNames" };
+	const char *name = json_text(container, "Name");
+	json_t *names = json_array();
+	const json_t *alias;
+	size_t i;
+
+	add_lower_case_name(names, name + (*name == '/'));
+	for (size_t k = 0; k < ARRAY_SIZE(keys); k++)
+		json_array_foreach(json_object_get(endpoint, keys[k]), i, alias)
+			add_lower_case_name(names, json_string_value(alias) ?: "");
+
+	return names;
+}
+
+static json_t *list_endpoint_addresses(const json_t *endpoint)
+{
+	static const char *const keys[][2] = { { "IPAddress", "IPPrefixLen" },
+					       { "GlobalIPv6Address", "GlobalIPv6PrefixLen" } };
+	json_t *list = json_array();
+
+	for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
+		const char *ip = json_text(endpoint, keys[i][0]);
+		const int len = (int)json_integer_value(json_object_get(endpoint, keys[i][1]));
+
+		if (*ip)
+			json_array_append_new(list, json_sprintf("%s/%d", ip, len));
+	}
+
+	return list;
+}
+
+/* @all: dockerd's list of networks, or NULL */
+static struct ranked_network rank_network(const json_t *container, const char *name,
+					  const json_t *endpoint, const json_t *all)
+{
+	const char *id = json_text(endpoint, "NetworkID");
+	AUTO_FREE char *path = xasprintf(PLUGIN_ENDPOINTS "/%s", json_text(endpoint, "EndpointID"));
+	AUTO_JSON json_t *record = json_load_file(path, 0, NULL);
+	const json_t *network = find_listed_network(all, id);
+	const json_t *gateways = json_object_get(record, "gateways");
+	const bool has_zone = json_is_true(json_object_get(record, "names"));
+
+	return (struct ranked_network){
+		.name = name,
+		.is_swarm = strcmp(json_text(network, "Scope"), "swarm") == 0,
+		.is_internal = json_is_true(json_object_get(network, "Internal")),
+		.priority = json_integer_value(json_object_get(endpoint, "GwPriority")),
+		/* dockerd does not know the gateways of an endpoint with a spare (sandbox.h). */
+		.n_gateways = gateways ? json_array_size(gateways)
+				       : (size_t) !!*json_text(endpoint, "Gateway") +
+						 !!*json_text(endpoint, "IPv6Gateway"),
+		.saved = json_pack("{s:s, s:s*, s:o, s:o}", "id", id, "zone",
+				   has_zone ? json_text(record, "network") : NULL, "addresses",
+				   list_endpoint_addresses(endpoint), "names",
+				   list_docker_names(container, endpoint)),
+	};
+}
+
+/* Return: the value of "networks", owned by the caller. */
+static json_t *list_ordered_networks(const struct driver *d, const json_t *container)
+{
+	json_t *endpoints =
+		json_object_get(json_object_get(container, "NetworkSettings"), "Networks");
+	const size_t count = json_object_size(endpoints);
+	AUTO_JSON json_t *all = count > 1 ? dockerd_get_json(d->dockerd, "/networks") : NULL;
+	AUTO_FREE struct ranked_network *ranked = xcalloc(count + 1, sizeof(*ranked));
+	json_t *list = json_array();
+	const json_t *endpoint;
+	const char *name;
+	size_t n = 0;
+
+	json_object_foreach(endpoints, name, endpoint)
+		if (*json_text(endpoint, "EndpointID"))
+			ranked[n++] = rank_network(container, name, endpoint, all);
+	qsort(ranked, n, sizeof(*ranked), compare_ranked_networks);
+	for (size_t i = 0; i < n; i++)
+		json_array_append_new(list, ranked[i].saved);
+
+	return list;
+}
+
+/* ---- the files ------------------------------------------------------------ */
+
+int network_order_save(const struct driver *d, const json_t *container, struct err *e)
+{
+	const char *sandbox =
+		json_text(json_object_get(container, "NetworkSettings"), "SandboxKey");
+	AUTO_FREE char *state_file = sandbox_get_state_file(sandbox);
+	AUTO_FREE char *file = xasprintf("%s" NETWORK_ORDER_SUFFIX, state_file);
+	AUTO_FREE char *next = xasprintf("%s.%d", file, getpid());
+	AUTO_JSON json_t *saved = NULL, *order = NULL;
+
+	if (!*sandbox ||
+	    !json_is_true(json_object_get(json_object_get(container, "State"), "Running"))) {
+		network_order_prune();
+		return 0;
+	}
+	order = json_pack("{s:s, s:o}", "sandbox", sandbox, "networks",
+			  list_ordered_networks(d, container));
+	saved = json_load_file(file, 0, NULL);
+	if (!json_equal(saved, order) &&
+	    (file_make_dirs(SANDBOX_DIR, 0700) < 0 || json_dump_file(order, next, 0) < 0 ||
+	     rename(next, file) < 0))
+		return err_sys(e, errno, "write %s", file);
+	/* The container may have stopped meanwhile, and its last event been handled. */
+	if (access(sandbox, F_OK) < 0)
+		(void)unlink(file);
+
+	return 0;
+}
+
+/* Return: owned by the caller; NULL if @name is no such file, or does not contain @text. */
+static json_t *load_order_file(const char *name, const char *text)
+{
+	const char *suffix = strrchr(name, '.');
+	AUTO_FREE char *path = NULL, *bytes = NULL;
+	AUTO_FD int fd = -1;
+	size_t len;
+
+	if (!suffix || strcmp(suffix, NETWORK_ORDER_SUFFIX) != 0)
+		return NULL;
+	path = xasprintf(SANDBOX_DIR "/%s", name);
+	fd = open(path, O_RDONLY | O_CLOEXEC);
+	if (fd < 0 || file_read(fd, FILE_MAX, &bytes, &len) < 0 || !strstr(bytes, text))
+		return NULL;
+
+	return json_loadb(bytes, len, 0, NULL);
+}
+
+void network_order_prune(void)
+{
+	AUTO_DIR DIR *dir = opendir(SANDBOX_DIR);
+	const struct dirent *entry;
+
+	while (dir && (entry = readdir(dir))) {
+		AUTO_JSON json_t *order = load_order_file(entry->d_name, "");
+
+		if (order && access(json_text(order, "sandbox"), F_OK) < 0)
+			(void)unlinkat(dirfd(dir), entry->d_name, 0);
+	}
+}
+
+static bool has_docker_name(const json_t *network, const char *name)
+{
+	const json_t *item;
+	size_t i;
+
+	json_array_foreach(json_object_get(network, "names"), i, item)
+		if (strcmp(json_string_value(item) ?: "", name) == 0)
+			return true;
+
+	return false;
+}
+
+json_t *network_order_find_name(const char *name)
+{
+	AUTO_FREE char *quoted = xasprintf("\"%s\"", name);
+	AUTO_DIR DIR *dir = opendir(SANDBOX_DIR);
+	json_t *found = json_object();
+	const struct dirent *entry;
+
+	while (dir && (entry = readdir(dir))) {
+		AUTO_JSON json_t *order = load_order_file(entry->d_name, quoted);
+		const json_t *network;
+		size_t i;
+
+		json_array_foreach(json_object_get(order, "networks"), i, network)
+			if (has_docker_name(network, name))
+				json_object_set(found, json_text(network, "id"),
+						json_object_get(network, "zone") ?: json_null());
+	}
+
+	return found;
+}

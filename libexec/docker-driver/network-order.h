@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * network-order - a Docker container's networks in the order in which Docker searches them for a name
+ *
+ * dockerd tells a driver neither a container's other networks nor their priorities.  They are taken
+ * from `docker inspect`, and saved for the resolvers in SANDBOX_DIR/ID.networks:
+ *
+ *	"sandbox"	Docker's SandboxKey; the file is outdated once that is gone
+ *	"networks"	an array in Docker's order, of objects with:
+ *	  "id"		Docker's network ID
+ *	  "zone"	the name of heddle's zone file; absent if only Docker's resolver has its names
+ *	  "addresses"	the container's, each with the subnet's prefix length
+ *	  "names"	the container's names that Docker's resolver knows there, in lower case
+ *
+ * Containers without a heddle network have such a file too.  Docker's resolver forwards a name that
+ * it does not know, and the "names" tell beforehand whether it would.
+ *
+ * Source: moby, libnetwork/sandbox.go, Endpoint.Less() and Sandbox.ResolveName().
+ */
+#ifndef DOCKER_NETWORK_ORDER_H
+#define DOCKER_NETWORK_ORDER_H
+
+#include <jansson.h>
+
+struct driver;
+struct err;
+
+#define NETWORK_ORDER_SUFFIX ".networks" /* follows the name of the sandbox's state file */
+
+/*
+ * Save the file of a running container; for any other, remove all outdated files.  @container: the
+ * response to `docker inspect`, or NULL.  Return: 0 or a negative errno.
+ */
+int network_order_save(const struct driver *d, const json_t *container, struct err *e);
+
+/* Remove the files of containers that have stopped. */
+void network_order_prune(void);
+
+/*
+ * The networks on which a running Docker container has @name, which is in lower case.  Return: an
+ * object that maps their IDs to their "zone" or to null, owned by the caller.
+ */
+json_t *network_order_find_name(const char *name);
+
+#endif

@@ -1,0 +1,70 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# A name on several of a Docker container's networks, of which some are Docker's own and some heddle's.  docker-parity.bats
+# compares the order of heddle's networks with that of Docker's bridges.
+
+# shellcheck disable=SC2154 # lib/cluster.bash sets what it says
+
+load ../../lib/cluster
+load ../../lib/engine
+
+setup() { need_dockerd; netd_setup; }
+teardown() { docker_teardown; netd_teardown; }
+
+has_name() { heddle a names "$1" | grep -qw "$2"; }
+sorted() { lookup "$@" | xargs -n 1 | sort | xargs; }
+other_engine() {
+	container_new a "$1"
+	heddle a attach --network "name=proxy,ip=$2" "$1" >/dev/null
+}
+
+@test "the first network that has a name answers, whether it is Docker's own or heddle's" {
+	local by
+	host_start a
+	stub_resolver a
+	docker_host a
+	docker a network create --subnet 10.7.1.0/24 blog
+	network_new a proxy --subnet 10.7.2.0/24 --ipv6 --subnet fd00:2::/64 --internal
+	network_new a shop --subnet 10.7.3.0/24
+	docker a network create --subnet 10.7.4.0/24 wiki
+	run_on a blog-db blog --network-alias db --network-alias Queue
+	run_on a wiki-db wiki --network-alias db --network-alias mail
+	run_on a shop-db shop --network-alias db --network-alias mail
+	run_on a proxy-db proxy --network-alias db
+	other_engine queue 10.7.2.201
+	other_engine cache 10.7.2.202
+	wait_for has_name proxy db
+	wait_for has_name shop mail
+
+	# With a published port, dockerd takes shop for a network without a gateway, and would prefer wiki.
+	docker a create --name app --network shop -p 8080:80 bb sh -c 'busybox nslookup -type=a db >/first; exec sleep 100000'
+	for by in blog proxy wiki; do docker a network connect $by app; done
+	docker a start app
+	track app
+	wait_for docker a exec app busybox grep -q 'Address: 10' /first
+	[[ $(docker a exec app busybox grep 'Address: 10' /first) == 'Address: 10.7.1.2' ]]
+	for by in '' tcp; do
+		[[ $(lookup app db A $by) == 'NOERROR 10.7.1.2' ]]
+		[[ $(lookup app db AAAA $by) == NOERROR ]]
+		[[ $(lookup app mail A $by) == 'NOERROR 10.7.3.2' ]]
+		# Docker's resolver knows only the first of these two names.
+		[[ $(lookup app queue A $by) == 'NOERROR 10.7.1.2' ]]
+		[[ $(lookup app cache A $by) == 'NOERROR 10.7.2.202' ]]
+	done
+	resolves app db.proxy 10.7.2.2
+
+	docker a rm --force blog-db
+	resolves app db 10.7.3.2
+	wait_for eval '! on_host a grep -rqs \"blog-db\" /run/heddle/docker-sandboxes'
+	resolves app queue 10.7.2.201
+	container_new a replica
+	heddle a attach --network name=shop,ip=10.7.3.200,alias=db replica
+	[[ $(sorted app db) == '10.7.3.2 10.7.3.200 NOERROR' ]]
+	docker a network disconnect shop app
+	resolves app db 10.7.4.2
+
+	resolves app www.example.com 192.0.2.7
+	[[ $(cut -d' ' -f3 "$BATS_TEST_TMPDIR/dns-a" | sort -u) == www.example.com ]]
+	[[ ! -s $BATS_TEST_TMPDIR/driver-a.log ]]
+}

@@ -101,6 +101,46 @@ static void diagnose_round_robin_addresses(struct why *w)
 	}
 }
 
+/*
+ * ":PORT" has been tried over IPv4, but visitors with both families try IPv6 first.  The verdict stays
+ * that of IPv4, to which they fall back.
+ */
+static void diagnose_host_port_over_ipv6(struct why *w)
+{
+	const struct why four = *w;
+	struct why six = { .env = w->env,
+			   .store = w->store,
+			   .usage = w->usage,
+			   .from = w->from,
+			   .target = w->target,
+			   .client.netns = -1,
+			   .server.netns = -1,
+			   .from_outside = true,
+			   .outside.is_guessed = true,
+			   .port = w->port,
+			   .proto = w->proto,
+			   .verbose = w->verbose };
+
+	if (*w->host || !w->outside.is_guessed || w->ip.family != AF_INET ||
+	    !why_find_host_address(w, AF_INET6, &six.ip))
+		return;
+	simulated_host_destroy(w);
+	six.self = fcntl(w->self, F_DUPFD_CLOEXEC, 3);
+	snprintf(six.client.name, sizeof(six.client.name), "%s", w->client.name);
+	(void)ip_str(&six.ip, six.host);
+	why_print_verbose(w, "over IPv6, to %s:", six.host);
+	run_diagnosis_steps(&six);
+	why_release_namespaces(&six);
+	if (six.end == WHY_CONNECTS && four.end == WHY_CONNECTS)
+		why_print_verbose(w, "it connects over IPv6, too");
+	else if (six.end == WHY_CONNECTS && four.end == WHY_FAULT)
+		(void)why_blame(w, CAUSE_ONLY_IPV6_CONNECTS, four.fix, four.cause, six.host);
+	else if (four.end == WHY_CONNECTS) /* which may have a note already */
+		(void)why_blame(w, CAUSE_ONLY_IPV4_CONNECTS, *six.fix ? six.fix : four.fix,
+				six.cause, six.host, four.cause, *four.cause ? ". " : "");
+	w->end = four.end;
+}
+
 /* @connect: the target's program may see a connection */
 static void diagnose_connection(struct why *w, bool connect)
 {
@@ -115,6 +155,7 @@ static void diagnose_connection(struct why *w, bool connect)
 	}
 	if (w->end == WHY_CONNECTS && connect)
 		(void)diagnose_full_tcp_handshake(w);
+	diagnose_host_port_over_ipv6(w);
 }
 
 /* ---- without root ---------------------------------------------------------- */

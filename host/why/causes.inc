@@ -112,6 +112,8 @@ CAUSE(PORT_OTHER_PROTO, NULL, "port {port} is published for {1}, not for {proto}
 CAUSE(PORT_OTHER_ADDRESS, NULL, "port {port} is published on {1} only, for {3}", "Start {3} with -p {port}:{2}.")
 CAUSE(PORT_WITHOUT_IPV6, NULL, "port {port} is published for {1}, which has no IPv6 address, and heddle-ports does not relay this client",
       "Connect over IPv4, or give the container a network with IPv6. heddle-portmap(8) lists the clients that are relayed.")
+CAUSE(ONLY_IPV4_CONNECTS, NULL, "{4}{5}IPv6 clients do not connect to {3}: {2}", "{1}")
+CAUSE(ONLY_IPV6_CONNECTS, NULL, "{2}. IPv6 clients do connect, to {3}", "{1}")
 CAUSE(RELAY_FILTERED, NULL,
       "port {port} is published for a container without IPv6, and IPv6 clients are not relayed to it: they would bypass {1}, which can "
       "drop forwarded packets",

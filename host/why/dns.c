@@ -533,26 +533,53 @@ static bool is_hosts_entry_stale(struct why *w, const struct ip_addr *listed)
 				any->n_ips > 0 ? cause_arg_ip(&any->ips[0].addr) : "another one");
 }
 
-/*
- * The address for ":8080": the source address of the default route, or else the host's first one.
- */
-static bool find_host_address(struct ip_addr *ret)
+/* Every interface has a link-local IPv6 address, and no visitor uses that of a container bridge. */
+static bool is_ipv6_address_for_visitors(const struct why *w, const struct ip_addr *ip,
+					 const char *ifname)
 {
-	const struct ip_addr far = simulated_host_ip(AF_INET);
+	static const char *const bridges[] = { "docker", "br-", "podman", "cni" };
+
+	for (size_t i = 0; i < ARRAY_SIZE(bridges); i++)
+		if (strncmp(ifname, bridges[i], strlen(bridges[i])) == 0)
+			return false;
+
+	return !ip_is_link_local(ip) && !find_network_by_ip(w, ip);
+}
+
+bool why_find_host_address(const struct why *w, uint8_t family, struct ip_addr *ret)
+{
+	const struct ip_addr far = simulated_host_ip(family);
 	struct ifaddrs *all = NULL;
-	bool found = why_find_source_address(&far, 53, ret, NULL) == 0;
+	struct ip_addr ip;
+	bool found = why_find_source_address(&far, 53, &ip, NULL) == 0 &&
+		     (family == AF_INET ||
+		      (!ip_is_loopback(&ip) && is_ipv6_address_for_visitors(w, &ip, "")));
 
 	if (!found && getifaddrs(&all) == 0) {
 		for (struct ifaddrs *a = all; a && !found; a = a->ifa_next)
-			if (a->ifa_addr && a->ifa_addr->sa_family == AF_INET &&
+			if (a->ifa_addr && a->ifa_addr->sa_family == family &&
 			    !(a->ifa_flags & IFF_LOOPBACK)) {
-				*ret = ip_from_sockaddr(a->ifa_addr, NULL);
-				found = true;
+				ip = ip_from_sockaddr(a->ifa_addr, NULL);
+				found = family == AF_INET ||
+					is_ipv6_address_for_visitors(w, &ip, a->ifa_name);
 			}
 		freeifaddrs(all);
 	}
+	if (found)
+		*ret = ip;
 
 	return found;
+}
+
+/* For ":8080": in the family of the client's address, if one is given; else IPv4 first. */
+static bool choose_host_address(struct why *w)
+{
+	if (ip_is_set(&w->outside.ip))
+		return why_find_host_address(w, w->outside.ip.family, &w->ip) ||
+		       why_find_host_address(w, AF_INET, &w->ip);
+
+	return why_find_host_address(w, AF_INET, &w->ip) ||
+	       why_find_host_address(w, AF_INET6, &w->ip);
 }
 
 bool diagnose_name_resolution(struct why *w)
@@ -563,7 +590,7 @@ bool diagnose_name_resolution(struct why *w)
 	if (ip_parse(w->host, &w->ip) == 0)
 		return false;
 	if (!*w->host)
-		return !find_host_address(&w->ip) && why_blame(w, CAUSE_NO_ADDRESS);
+		return !choose_host_address(w) && why_blame(w, CAUSE_NO_ADDRESS);
 	if (w->from_outside)
 		return why_blame(w, CAUSE_NAME_OUTSIDE);
 	if (resolve_name(w->client.is_container || w->client.pid ? &w->client : NULL, w->host, &a,

@@ -351,6 +351,11 @@ void why_prepare_probe(struct why *w);
  * -ETIMEDOUT.
  */
 int why_query_dns_server(int netns, const struct ip_addr *server, const char *name, int family);
+/*
+ * The address for ":8080": the source address of the default route, or else the host's first one.
+ * Return: whether the host has one of @family.
+ */
+bool why_find_host_address(const struct why *w, uint8_t family, struct ip_addr *ret);
 bool why_service_exists(const struct why *w, const char *name);
 
 /*

@@ -34,7 +34,7 @@ static int find_host_ipv6_address(struct doctor *d, struct ip_addr *ret, struct 
 
 /* Return: the first port of @ep that only the forward rule closes to IPv6 clients, or 0. */
 static uint16_t find_ipv6_filtered_port(struct doctor *d, const struct inventory_endpoint *ep,
-					const struct ip_addr *host)
+					const struct ip_addr *host, enum forward_filter filtered)
 {
 	size_t n = 0;
 	AUTO_FREE struct publish_port *ports = inventory_published_ports(ep, &n);
@@ -49,7 +49,7 @@ static uint16_t find_ipv6_filtered_port(struct doctor *d, const struct inventory
 		if (ports[i].host_ip.family != AF_INET6)
 			continue;
 		/* The ports of one container are alike, and may be thousands. */
-		return relay_find_container_target(d->nft, d->route, &client, true, &target) ==
+		return relay_find_container_target(d->nft, d->route, &client, filtered, &target) ==
 					       -EPERM &&
 				       target.ip.family == AF_INET
 			       ? client.port
@@ -69,16 +69,20 @@ int doctor_check_ipv6_port_relay(struct doctor *d, struct err *e)
 		return r;
 	for (size_t i = 0; i < d->usage.n; i++) {
 		const struct inventory_endpoint *ep = d->usage.v[i];
-		const uint16_t port =
-			ep->state == INVENTORY_ALIVE ? find_ipv6_filtered_port(d, ep, &host) : 0;
+		uint16_t port;
 
+		/* The rules are searched only if some rule could close a port. */
+		if (ep->state != INVENTORY_ALIVE ||
+		    find_ipv6_filtered_port(d, ep, &host, FORWARD_FILTER_IPV6) == 0)
+			continue;
+		if (r == 0 && (r = forward_filter_find_drop(d->nft, chain, e)) <= 0)
+			return r;
+		port = find_ipv6_filtered_port(d, ep, &host, (enum forward_filter)r);
 		if (port == 0)
 			continue;
-		r = forward_filter_find_drop(d->nft, chain, e);
-		if (r > 0)
-			doctor_report(d, CAUSE_RELAY_CLOSED, chain, cause_arg_int(port), ep->name);
+		doctor_report(d, CAUSE_RELAY_CLOSED, chain, cause_arg_int(port), ep->name);
 		break;
 	}
 
-	return r < 0 ? r : 0;
+	return 0;
 }

@@ -599,6 +599,8 @@ int network_create_and_save(const struct host_paths *env, struct network_request
 		return r;
 	if (!n->net.config_only && is_cluster_network(env, &n->net))
 		return create_cluster_network(env, n, e);
+	/* Not for an adopted network: an upgrade must not open its ports to more clients. */
+	n->net.relay_lenient = n->creator == CREATOR_DOCKER && !n->is_in_use;
 	lock = store_lock(env, e);
 	if (lock < 0)
 		return lock;

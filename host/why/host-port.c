@@ -317,6 +317,15 @@ static bool is_host_port_dnatted(struct why *w)
 	       (!ip_equal(&w->packet.last_to, &w->ip) || w->packet.last_port != w->port);
 }
 
+static bool has_ipv6_address(const struct inventory_endpoint *ep)
+{
+	for (size_t i = 0; i < ep->n_ips; i++)
+		if (ep->ips[i].addr.family == AF_INET6)
+			return true;
+
+	return false;
+}
+
 bool diagnose_host_port(struct why *w)
 {
 	const struct inventory_endpoint *ep;
@@ -339,6 +348,9 @@ bool diagnose_host_port(struct why *w)
 		set_dnat_target(w, to, to_port);
 		return false;
 	}
+	/* These clients are reset before docker-proxy sees them. */
+	if (ep && port.reserved && w->ip.family == AF_INET6 && !has_ipv6_address(ep))
+		return why_blame(w, CAUSE_PORT_WITHOUT_IPV6, ep->name);
 	/* An engine reserves a published port by a socket, which accepts what no rule translates. */
 	if (why_find_listeners(w->self, w->proto, w->port, &w->ip, &p, NULL) == 0 && p.any)
 		return ep ? diagnose_incomplete_attachment(w, ep->name)

@@ -28,8 +28,10 @@ bool diagnose_ipv6_relay(struct why *w, struct ip_addr *ret_ip, uint16_t *ret_po
 	if (w->ip.family != AF_INET6 || nl_open(NETLINK_NETFILTER, &nft, NULL) < 0 ||
 	    nl_open(NETLINK_ROUTE, &route, NULL) < 0)
 		return false;
+	r = forward_filter_find_drop(nft, chain, NULL);
 	r = relay_find_container_target(nft, route, &client,
-					forward_filter_find_drop(nft, chain, NULL) > 0, &target);
+					r > 0 ? (enum forward_filter)r : FORWARD_FILTER_NONE,
+					&target);
 	if (r == -EPERM)
 		return why_blame(w, CAUSE_RELAY_FILTERED,
 				 w->discreet ? "the host's firewall" : chain);

@@ -28,25 +28,38 @@ static const struct family {
 	const struct nft_set *keep_source;
 	const struct nft_set *masq_all;
 	const struct nft_set *direct;
+	const struct nft_set *any_reserved, *one_reserved;
 } families[] = {
 	{ &ruleset_port4, &ruleset_hostport4, &ruleset_gate4, &ruleset_hostgate4,
-	  &ruleset_published4, &ruleset_keepsource4, &ruleset_masqall4, &ruleset_direct4 },
+	  &ruleset_published4, &ruleset_keepsource4, &ruleset_masqall4, &ruleset_direct4,
+	  &ruleset_reserved4, &ruleset_hostreserved4 },
 	{ &ruleset_port6, &ruleset_hostport6, &ruleset_gate6, &ruleset_hostgate6,
-	  &ruleset_published6, &ruleset_keepsource6, &ruleset_masqall6, &ruleset_direct6 },
+	  &ruleset_published6, &ruleset_keepsource6, &ruleset_masqall6, &ruleset_direct6,
+	  &ruleset_reserved6, &ruleset_hostreserved6 },
 };
 
 #define TWINS RULESET_BOTH_FAMILIES
 
 static const struct nft_set *const sets[] = {
-	TWINS(port),	  TWINS(hostport),
-	TWINS(gate),	  TWINS(hostgate),
-	TWINS(masqall),	  TWINS(keepsource),
-	TWINS(spare),	  TWINS(direct),
-	TWINS(relay),	  &ruleset_near6,
-	TWINS(outside),	  TWINS(forced),
-	TWINS(relayable), NULL,
+	TWINS(port),
+	TWINS(hostport),
+	TWINS(gate),
+	TWINS(hostgate),
+	TWINS(masqall),
+	TWINS(keepsource),
+	TWINS(spare),
+	TWINS(direct),
+	TWINS(relay),
+	&ruleset_near6,
+	TWINS(outside),
+	TWINS(forced),
+	TWINS(relayable),
+	&ruleset_lenient6,
+	TWINS(reserved),
+	TWINS(hostreserved),
+	NULL,
 };
-/* Elements of these sets apply to all networks of a container; `forced` is per network. */
+/* Elements of these sets apply to all networks of a container; `forced` and `lenient6` do not. */
 static const struct nft_set *const shared_relay_sets[] = { TWINS(relay), &ruleset_near6,
 							   TWINS(outside), NULL };
 static const struct nft_set *const published[] = { TWINS(published), NULL };
@@ -147,6 +160,8 @@ static void list_relay_elements(struct owned_elements *ret, const struct publish
 		if (outside && relay == PUBLISH_RELAY_FORCED)
 			owned_elements_append(ret, v4 ? &ruleset_forced4 : &ruleset_forced6,
 					      port->proto, port->host_port);
+		if (outside && !v4 && relay >= PUBLISH_RELAY_LENIENT)
+			owned_elements_append(ret, &ruleset_lenient6, port->proto, port->host_port);
 		any_outside |= outside;
 		last = port;
 	}
@@ -155,6 +170,23 @@ static void list_relay_elements(struct owned_elements *ret, const struct publish
 	if (any_outside && ip_is_set(&p->ip6))
 		owned_elements_append(ret, &ruleset_relayable6, &p->ip6);
 	ret->network = NULL;
+}
+
+/* Also in a family in which the container has no address: that is where DNAT leaves clients. */
+static void list_reserved_port_elements(struct owned_elements *ret, const struct publish *p)
+{
+	for (size_t i = 0; i < p->n_ports; i++) {
+		const struct publish_port *port = &p->ports[i];
+		const struct family *f = &families[port->host_ip.family == AF_INET6];
+
+		if (!port->reserved || port->proto != IPPROTO_TCP)
+			continue;
+		if (ip_is_unspecified(&port->host_ip))
+			owned_elements_append(ret, f->any_reserved, port->host_port);
+		else
+			owned_elements_append(ret, f->one_reserved, &port->host_ip,
+					      port->host_port);
+	}
 }
 
 /* @all: every key that the attachment may have had, not only those of its current config. */
@@ -185,6 +217,7 @@ static void list_desired_dnat_elements(struct owned_elements *ret, const struct 
 	list_dnat_elements(ret, p, false);
 	if (p->relay && ret->n > 0)
 		list_relay_elements(ret, p, p->relay);
+	list_reserved_port_elements(ret, p);
 }
 
 /* ---- other attachments of the container ------------------------------------- */
@@ -475,8 +508,10 @@ static int delete_port_mappings(struct nl *nl, const void *what, struct err *e)
 	int r, more;
 
 	list_dnat_elements(&c, p, true);
-	if (c.n > 0)
+	if (c.n > 0) {
 		list_relay_elements(&c, p, PUBLISH_RELAY_FORCED);
+		list_reserved_port_elements(&c, p);
+	}
 	/* Dumping the maps is faster than looking up many ports. */
 	if (c.n == 0 || c.n > DEL_BY_KEY)
 		return delete_port_mappings_by_owner(nl, p, e);

@@ -42,13 +42,15 @@ enum publish_relay {
 	PUBLISH_RELAY_HOST,	  /* the host's own clients */
 	PUBLISH_RELAY_BROADCASTS, /* from outside */
 	PUBLISH_RELAY_IP6,	  /* IPv6 clients outside */
-	PUBLISH_RELAY_FORCED,	  /* in spite of the administrator's forward rules */
+	PUBLISH_RELAY_LENIENT,	  /* these in spite of forward rules below FORWARD_FILTER_IPV6 */
+	PUBLISH_RELAY_FORCED,	  /* in spite of all the administrator's forward rules */
 };
 
 struct publish_port {
 	uint8_t proto;		  /* IPPROTO_TCP, IPPROTO_UDP or IPPROTO_SCTP */
 	uint16_t host_port, port; /* on the host, in the container; neither is 0 */
 	struct ip_addr host_ip;	  /* 0.0.0.0 or ::: every one of that family */
+	bool reserved;		  /* the engine's proxy listens on it, and serves no client */
 };
 
 /* Extra iptables arguments for the rule that jumps to the container's chain. */
@@ -129,7 +131,8 @@ int dnat_gc_ports(struct nl *nl, bool iptables, const struct gc *gc, struct err 
  *
  * 	[{"hostPort": 8080, "containerPort": 80, "protocol": "tcp", "hostIP": "127.0.0.1"}]
  *
- * "range": N stands for N ports in a row, on both sides, as netavark has it.
+ * "range": N stands for N ports in a row, on both sides, as netavark has it.  "reserved": true
+ * is from heddle's Docker driver, see struct publish_port.
  *
  * Source: CNI conventions, "portMappings"; engines as they send it: keys in any
  * case, protocol in any case or absent (tcp), hostIP absent or "" for every

@@ -44,6 +44,26 @@ static bool is_container_engine_chain(const char *name)
 	       has_prefix(name, "LIBVIRT_");
 }
 
+/* The administrator's `ufw route` rules are in ufw6-user-forward, which is not among these. */
+static bool is_stock_ufw_chain(const char *name)
+{
+	static const char *const stock[] = { "ufw6-before-forward", "ufw6-after-forward",
+					     "ufw6-reject-forward", "ufw6-skip-to-policy-forward" };
+
+	for (size_t i = 0; i < ARRAY_SIZE(stock); i++)
+		if (strcmp(name, stock[i]) == 0)
+			return true;
+
+	return false;
+}
+
+/* Whether a search for rules of @kind ignores those of the chain @name.  Its jumps still count. */
+static bool is_exempt_chain(const char *name, enum forward_filter kind)
+{
+	return is_container_engine_chain(name) ||
+	       (kind == FORWARD_FILTER_IPV6 && is_stock_ufw_chain(name));
+}
+
 /* iptables targets that drop a packet, or leave the verdict to userspace. */
 static bool is_dropping_target(const char *name)
 {
@@ -62,6 +82,7 @@ struct chain {
 struct search {
 	struct chain *chains; /* that the forward hook reaches; grows during the search */
 	size_t n, room;
+	enum forward_filter kind;
 	uint32_t mark;
 	struct chain current;
 	bool accepted; /* the rule for heddle's mark has been seen in the current chain */
@@ -77,6 +98,8 @@ static void queue_chain_for_drop_search(struct search *s, uint8_t family, const 
 {
 	struct chain chain = { .family = family, .drops = drops };
 
+	if (family == NFPROTO_IPV4 && s->kind == FORWARD_FILTER_IPV6)
+		return;
 	snprintf(chain.table, sizeof(chain.table), "%s", table);
 	snprintf(chain.name, sizeof(chain.name), "%s", name);
 	for (size_t i = 0; i < s->n; i++)
@@ -117,6 +140,8 @@ struct effect {
 	bool drops, accepts;
 	size_t n_conditions;
 	bool tests_mark; /* heddle's */
+	bool only_ipv4;	 /* nft adds this test to every IPv4 match in a table inet */
+	bool is_masked;	 /* the register has been changed since it was loaded */
 	uint32_t loaded; /* NFT_META_* in the register; UINT32_MAX: something else */
 	char in[IFNAMSIZ], out[IFNAMSIZ]; /* the interfaces that it is limited to, or "" */
 };
@@ -130,6 +155,8 @@ static void parse_nft_cmp_expr(const struct nftnl_expr *x, struct effect *f)
 		return;
 	if (f->loaded == NFT_META_MARK && len == sizeof(uint32_t))
 		f->tests_mark = memcmp(value, &f->search->mark, len) == 0;
+	else if (f->loaded == NFT_META_NFPROTO && len == 1 && !f->is_masked)
+		f->only_ipv4 |= *(const uint8_t *)value == NFPROTO_IPV4;
 	/* Without the NUL it is a prefix. */
 	else if ((f->loaded == NFT_META_IIFNAME || f->loaded == NFT_META_OIFNAME) &&
 		 len <= IFNAMSIZ && memchr(value, 0, len))
@@ -164,6 +191,8 @@ static int scan_nft_expr_for_drop(struct nftnl_expr *x, void *data)
 {
 	struct effect *f = data;
 
+	if (f->only_ipv4 && f->search->kind == FORWARD_FILTER_IPV6)
+		return 0;
 	if (nft_expr_is(x, "immediate") && nftnl_expr_is_set(x, NFTNL_EXPR_IMM_VERDICT)) {
 		parse_nft_verdict_expr(x, f);
 	} else if (nft_expr_is(x, "reject") || nft_expr_is(x, "queue")) {
@@ -183,7 +212,8 @@ static int scan_nft_expr_for_drop(struct nftnl_expr *x, void *data)
 		f->n_conditions += strcmp(nftnl_expr_get_str(x, NFTNL_EXPR_MT_NAME), "comment") !=
 				   0;
 	}
-	if (!nft_expr_is(x, "bitwise"))
+	f->is_masked = nft_expr_is(x, "bitwise");
+	if (!f->is_masked)
 		f->loaded = nft_expr_is(x, "meta") ? nftnl_expr_get_u32(x, NFTNL_EXPR_META_KEY)
 						   : UINT32_MAX;
 
@@ -207,7 +237,7 @@ static int scan_nft_rule_for_drop(const struct nlmsghdr *nlh, void *data)
 	nftnl_rule_free(rule);
 	s->accepted = f.accepts && f.tests_mark && f.n_conditions == 1;
 	/* Docker before 28 writes icc=false into FORWARD itself, as `-i BRIDGE -o BRIDGE -j DROP`. */
-	s->current.drops = f.drops && !is_container_engine_chain(s->current.name) &&
+	s->current.drops = f.drops && !is_exempt_chain(s->current.name, s->kind) &&
 			   !(*f.in && strcmp(f.in, f.out) == 0);
 
 	return 0;
@@ -224,9 +254,10 @@ static struct nlmsghdr *put_nft_dump_request(struct nl *nft, uint16_t type, uint
 	return nlh;
 }
 
-static int find_nft_forward_drop(struct nl *nft, char ret[FORWARD_FILTER_STRLEN], struct err *e)
+static int find_nft_forward_drop(struct nl *nft, enum forward_filter kind,
+				 char ret[FORWARD_FILTER_STRLEN], struct err *e)
 {
-	AUTO(drop_search_clear) struct search s = { 0 };
+	AUTO(drop_search_clear) struct search s = { .kind = kind };
 	int r = ruleset_get_mark(nft, 0, &s.mark, e);
 
 	if (r < 0)
@@ -310,7 +341,7 @@ struct legacy_chain {
 
 /* @end: of the built-in chain at @start.  Return: the name of a chain that drops, or NULL. */
 static const char *find_drop_in_legacy_chain(const struct legacy_table *t, uint32_t start,
-					     uint32_t end)
+					     uint32_t end, enum forward_filter kind)
 {
 	AUTO_FREE struct legacy_chain *all = NULL;
 	size_t n = 0, room = 0, n_reached = 1;
@@ -332,7 +363,7 @@ static const char *find_drop_in_legacy_chain(const struct legacy_table *t, uint3
 		     at = rule.next) {
 			if ((rule.verdict == -NF_DROP - 1 ||
 			     is_dropping_target(rule.target->u.user.name)) &&
-			    !rule.stays_on_bridge && !is_container_engine_chain(all[i].name))
+			    !rule.stays_on_bridge && !is_exempt_chain(all[i].name, kind))
 				return all[i].name;
 			for (size_t k = n_reached; rule.verdict >= 0 && k < n; k++) {
 				const struct legacy_chain chain = all[k];
@@ -349,7 +380,8 @@ static const char *find_drop_in_legacy_chain(const struct legacy_table *t, uint3
 }
 
 /* The requests of ip6tables have the same numbers and headers as those of iptables. */
-static int find_drop_in_legacy_table(bool v4, const char *name, char ret[FORWARD_FILTER_STRLEN])
+static int find_drop_in_legacy_table(bool v4, const char *name, enum forward_filter kind,
+				     char ret[FORWARD_FILTER_STRLEN])
 {
 	AUTO_FD int fd = socket(v4 ? AF_INET : AF_INET6, SOCK_RAW | SOCK_CLOEXEC, IPPROTO_RAW);
 	const int level = v4 ? IPPROTO_IP : IPPROTO_IPV6;
@@ -372,7 +404,7 @@ static int find_drop_in_legacy_table(bool v4, const char *name, char ret[FORWARD
 	chain = find_drop_in_legacy_chain(
 		&(struct legacy_table){ v4, (const uint8_t *)entries + sizeof(*entries),
 					info.size },
-		info.hook_entry[NF_INET_FORWARD], info.underflow[NF_INET_FORWARD]);
+		info.hook_entry[NF_INET_FORWARD], info.underflow[NF_INET_FORWARD], kind);
 	if (chain)
 		snprintf(ret, FORWARD_FILTER_STRLEN, "chain %.32s of table %s of %s-legacy", chain,
 			 name, v4 ? "iptables" : "ip6tables");
@@ -381,7 +413,8 @@ static int find_drop_in_legacy_table(bool v4, const char *name, char ret[FORWARD
 }
 
 /* Only tables that are listed: asking for another one would load it. */
-static int find_legacy_forward_drop(bool v4, char ret[FORWARD_FILTER_STRLEN], struct err *e)
+static int find_legacy_forward_drop(bool v4, enum forward_filter kind,
+				    char ret[FORWARD_FILTER_STRLEN], struct err *e)
 {
 	FILE *f = fopen(v4 ? "/proc/thread-self/net/ip_tables_names"
 			   : "/proc/thread-self/net/ip6_tables_names",
@@ -391,7 +424,7 @@ static int find_legacy_forward_drop(bool v4, char ret[FORWARD_FILTER_STRLEN], st
 
 	while (r == 0 && f && fgets(name, sizeof(name), f)) {
 		name[strcspn(name, "\n")] = '\0';
-		r = find_drop_in_legacy_table(v4, name, ret);
+		r = find_drop_in_legacy_table(v4, name, kind, ret);
 	}
 	if (f)
 		fclose(f);
@@ -399,14 +432,26 @@ static int find_legacy_forward_drop(bool v4, char ret[FORWARD_FILTER_STRLEN], st
 	return r < 0 ? err_sys(e, -r, "read table %s of legacy iptables", name) : r;
 }
 
-int forward_filter_find_drop(struct nl *nft, char ret[FORWARD_FILTER_STRLEN], struct err *e)
+/* Return: 1 if there is a rule of at least @kind; 0; a negative errno. */
+static int find_forward_drop(struct nl *nft, enum forward_filter kind,
+			     char ret[FORWARD_FILTER_STRLEN], struct err *e)
 {
 	int r = -ERESTART, tries = 0;
 
 	while (nft_should_retry(&r, &tries, e))
-		r = find_nft_forward_drop(nft, ret, e);
-	if (r == 0)
-		r = find_legacy_forward_drop(true, ret, e);
+		r = find_nft_forward_drop(nft, kind, ret, e);
+	if (r == 0 && kind != FORWARD_FILTER_IPV6)
+		r = find_legacy_forward_drop(true, kind, ret, e);
 
-	return r == 0 ? find_legacy_forward_drop(false, ret, e) : r;
+	return r == 0 ? find_legacy_forward_drop(false, kind, ret, e) : r;
+}
+
+int forward_filter_find_drop(struct nl *nft, char ret[FORWARD_FILTER_STRLEN], struct err *e)
+{
+	int r = find_forward_drop(nft, FORWARD_FILTER_SOME, ret, e);
+
+	if (r <= 0 || (r = find_forward_drop(nft, FORWARD_FILTER_IPV6, ret, e)) < 0)
+		return r;
+
+	return r > 0 ? FORWARD_FILTER_IPV6 : FORWARD_FILTER_SOME;
 }

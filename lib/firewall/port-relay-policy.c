@@ -153,7 +153,7 @@ static int get_interface_name(struct nl *route, int index, const struct ip_addr 
 
 static int check_external_relay_client(struct nl *nft, struct nl *route,
 				       const struct relay_client *c, const struct nft_elem *port,
-				       const struct ip_addr *ip, bool filtered)
+				       const struct ip_addr *ip, enum forward_filter filtered)
 {
 	const bool v4 = c->asked.family == AF_INET;
 	char from[IFNAMSIZ], to[IFNAMSIZ];
@@ -169,15 +169,17 @@ static int check_external_relay_client(struct nl *nft, struct nl *route,
 	/* The bridge itself has delivered a neighbour's broadcast. */
 	if (v4 && *from && strcmp(from, to) == 0)
 		return -EACCES;
-	if (!filtered)
+	if (filtered == FORWARD_FILTER_NONE)
 		return 0;
 	r = is_port_in_relay_set(nft, v4 ? &ruleset_forced4 : &ruleset_forced6, c, port);
+	if (r == 0 && !v4 && filtered != FORWARD_FILTER_IPV6)
+		r = is_port_in_relay_set(nft, &ruleset_lenient6, c, port);
 
 	return r == 0 ? -EPERM : r < 0 ? r : 0;
 }
 
 int relay_find_container_target(struct nl *nft, struct nl *route, const struct relay_client *c,
-				bool filtered, struct relay_target *ret)
+				enum forward_filter filtered, struct relay_target *ret)
 {
 	struct relay_target target = { 0 };
 	struct nft_elem port;

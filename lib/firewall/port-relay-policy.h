@@ -16,6 +16,7 @@
 #include <stdint.h>
 
 #include "lib/base/ip.h"
+#include "lib/firewall/forward-drop-search.h"
 
 struct nl;
 
@@ -36,7 +37,7 @@ struct relay_target {
 /**
  * relay_find_container_target() - the container's address and port for a client
  * @nft, @route:	open NETLINK_NETFILTER and NETLINK_ROUTE sockets of the host's namespace
- * @filtered:		the host has an administrator's forward rule (forward-drop-search.h)
+ * @filtered:		the kind of the administrator's forward rules
  * @ret:		also set with -EPERM
  *
  * Return: 0; -ENOENT if the port is not published for this client; -EACCES if conditions, an allow
@@ -44,6 +45,6 @@ struct relay_target {
  * another errno.
  */
 int relay_find_container_target(struct nl *nft, struct nl *route, const struct relay_client *c,
-				bool filtered, struct relay_target *ret);
+				enum forward_filter filtered, struct relay_target *ret);
 
 #endif

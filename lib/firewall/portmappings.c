@@ -42,6 +42,7 @@ struct portmappings_entry {
 	uint32_t host_port, port, range;
 	struct ip_addr host_ip;
 	uint8_t proto;
+	bool reserved;
 };
 
 static int parse_port_mapping_protocol(const struct jnode *n, void *data, struct err *e)
@@ -91,6 +92,7 @@ static int parse_port_mapping(const struct jnode *n, const struct ip_addr *bind,
 		{ "range", JN_U32, offsetof(struct portmappings_entry, range), 1, PORTS_MAX },
 		{ "protocol", JN_CALL, 0, .call = parse_port_mapping_protocol },
 		{ "hostIP", JN_CALL, 0, .call = parse_mapping_host_ip },
+		{ "reserved", JN_BOOL, offsetof(struct portmappings_entry, reserved) },
 		{ 0 },
 	};
 	struct portmappings_entry entry = { .proto = IPPROTO_TCP, .range = 1, .host_ip = *bind };
@@ -126,6 +128,7 @@ static void append_port_mapping_per_family(struct portmappings_list *list,
 		.host_port = (uint16_t)(entry->host_port + i),
 		.port = (uint16_t)(entry->port + i),
 		.host_ip = entry->host_ip,
+		.reserved = entry->reserved,
 	};
 
 	if (!ip_is_set(&port.host_ip)) {

@@ -75,6 +75,9 @@ static const struct nft_rule relay_outside[] = {
 	{ "no forward rule could drop it", "meta l4proto != @filtered jump relayed_outside" },
 	{ "forced", "meta nfproto ipv4 meta l4proto . th dport @forced4 jump relayed_outside" },
 	{ "forced", "meta nfproto ipv6 meta l4proto . th dport @forced6 jump relayed_outside" },
+	{ "no forward rule could drop IPv6",
+	  "meta nfproto ipv6 meta l4proto != @filtered6 meta l4proto . th dport @lenient6 "
+	  "jump relayed_outside" },
 	{ 0 },
 };
 
@@ -119,6 +122,23 @@ static const struct nft_rule relay_source[] = {
 	{ 0 },
 };
 
+#define RESET " socket transparent 0 reject with tcp reset"
+
+/*
+ * docker-proxy listens on the ports that dockerd reserves, and connects to an interface that is down.
+ * A client that it accepts would hang, and not fall back to the other address family.  The relay's
+ * sockets are transparent.  nft would omit `meta nfproto` when it saves these rules, so an address
+ * selects the family.
+ */
+static const struct nft_rule unserved[] = {
+	{ "no new connection", "tcp flags ! syn return" },
+	{ "neither translated nor relayed", "ip daddr != 0.0.0.0 tcp dport @reserved4" RESET },
+	{ "neither translated nor relayed", "ip6 daddr != :: tcp dport @reserved6" RESET },
+	{ "neither translated nor relayed", "ip daddr . tcp dport @hostreserved4" RESET },
+	{ "neither translated nor relayed", "ip6 daddr . tcp dport @hostreserved6" RESET },
+	{ 0 },
+};
+
 #define CHAIN(name) { &ruleset_inet_table, #name }, .lines = name
 #define HOOK(name, type, hook, priority)                                                           \
 	{ &ruleset_inet_table, #name, type, NF_INET_##hook, priority }, .lines = name
@@ -140,6 +160,18 @@ const struct ruleset ruleset_relay = {
 	.sets = ruleset_inet_sets,
 	.chains = chains,
 	.n_chains = ARRAY_SIZE(chains),
+};
+
+/* After the host's firewall, so that a port which it drops stays silent. */
+static const struct ruleset_chain reset_chain = { HOOK(unserved, "filter", LOCAL_IN,
+						       NF_IP_PRI_FILTER + 200) };
+
+const struct ruleset ruleset_reset = {
+	.table = &ruleset_inet_table,
+	.comment = RULESET_INET_COMMENT,
+	.sets = ruleset_inet_sets,
+	.chains = &reset_chain,
+	.n_chains = 1,
 };
 
 static_assert(ARRAY_SIZE(chains) <= RULESET_CHAINS, "chains");

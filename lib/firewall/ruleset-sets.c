@@ -74,9 +74,15 @@ SET(outside4, "relayed for broadcasts from outside the host", PROTO, PORT);
 SET(outside6, "relayed for IPv6 clients outside the host that DNAT cannot handle", PROTO, PORT);
 SET(forced4, "relayed in spite of the administrator's forward rules", PROTO, PORT);
 SET(forced6, "relayed in spite of the administrator's forward rules", PROTO, PORT);
+SET(lenient6, "relayed in spite of ufw's own chains and of rules for IPv4", PROTO, PORT);
 SET(relayable4, "containers that outside clients may be relayed to", NFT_TYPE_IPV4);
 SET(relayable6, "containers that outside clients may be relayed to", NFT_TYPE_IPV6);
 SET(filtered, "not relayed from outside, as a forward rule of the administrator can drop", PROTO);
+SET(filtered6, "not relayed even if lenient, as such a rule can drop IPv6", PROTO);
+#define RESERVED "an engine's proxy listens here, but cannot reach the container: TCP port"
+SET(reserved4, RESERVED, PORT);
+SET(reserved6, RESERVED, PORT);
+SETS(hostreserved, RESERVED " of one address", PORT);
 SET(detour, "127.0.0.0/8 by heddle-ports, as route_localnet is off", PROTO);
 SETS(admitted, "forwarded: container address . interface that leads to it", IFNAME);
 SETS(listed, "let in if on its list: container address . interface that leads to it", IFNAME);
@@ -146,8 +152,12 @@ const struct nft_set *const ruleset_inet_sets[] = {
 	&ruleset_near6,
 	TWINS(outside),
 	TWINS(forced),
+	&ruleset_lenient6,
 	TWINS(relayable),
 	&ruleset_filtered,
+	&ruleset_filtered6,
+	TWINS(reserved),
+	TWINS(hostreserved),
 	&ruleset_detour,
 	&ruleset_shut,
 	&ruleset_shut_own,

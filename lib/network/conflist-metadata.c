@@ -136,6 +136,7 @@ int network_metadata_parse(const struct jnode *heddle, struct network *net, stru
 		{ "dns", JN_BOOL, offsetof(struct network, dns) },
 		{ "routesPublished", JN_BOOL, offsetof(struct network, routes_published) },
 		{ "fromTop", JN_BOOL, offsetof(struct network, from_top) },
+		{ "relayLenient", JN_BOOL, offsetof(struct network, relay_lenient) },
 		{ "subnets", JN_CALL, .call = parse_subnets_json },
 		{ "options", JN_CALL, offsetof(struct network, options),
 		  .call = network_pairs_from_json },
@@ -201,7 +202,7 @@ static json_t *subnets_to_json(const struct network *net)
 json_t *network_metadata_to_json(const struct network *net)
 {
 	return json_pack("{s:i, s:s, s:s, s:b, s:b, s:b, s:b, s:b, s:b, s:o, s:o, s:o, s:s*, s:s*, "
-			 "s:o*, s:o*, s:o*}",
+			 "s:o*, s:o*, s:o*, s:o*}",
 			 "version", VERSION, "driver", net->driver, "scope",
 			 network_scope_str(net->scope), "ipv4", net->ipv4, "ipv6", net->ipv6,
 			 "internal", net->internal, "attachable", net->attachable, "configOnly",
@@ -210,5 +211,6 @@ json_t *network_metadata_to_json(const struct network *net)
 			 network_pairs_to_json(&net->labels), "created", net->created, "configFrom",
 			 net->config_from, "dns", net->dns ? json_true() : NULL, "routesPublished",
 			 net->routes_published ? json_true() : NULL, "fromTop",
-			 net->from_top ? json_true() : NULL);
+			 net->from_top ? json_true() : NULL, "relayLenient",
+			 net->relay_lenient ? json_true() : NULL);
 }

@@ -189,6 +189,9 @@ static json_t *format_bridge_plugin(const struct network *net, const struct driv
 					      "internal", net->internal ? json_true() : NULL,
 					      "strict", o->strict ? json_true() : NULL,
 					      "unpublished", unpublished));
+	if (net->relay_lenient && !o->relay)
+		json_object_set_new(json_object_get(plugin, "portmap"), "relayLenient",
+				    json_true());
 
 	return plugin;
 }

@@ -68,6 +68,7 @@ struct network {
 	bool adopted;	       /* the bridge existed before and is never deleted */
 	bool routes_published; /* routed mode opens only published ports; false: all */
 	bool from_top;	       /* allocate downwards, as Docker's IPAM allocates upwards */
+	bool relay_lenient;    /* the default of the option relay is portmap's "relayLenient" */
 	char *config_from;     /* NULL: none */
 	struct network_subnet *subnets;
 	size_t n_subnets;

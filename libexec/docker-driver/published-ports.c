@@ -199,13 +199,27 @@ static int unpublish_ports(const struct cache_entry *entry, struct err *e)
 	return r < 0 ? r : dnat_del_ports(nft, &p, e);
 }
 
-/* @mappings: NULL for none */
-static int set_port_mappings(const struct sandbox *s, const json_t *endpoint, json_t *mappings,
+/* Tell portmap which ports have a docker-proxy.  Return: a new array; NULL if @ports is. */
+static json_t *mark_reserved_ports(const json_t *ports, const json_t *endpoint)
+{
+	json_t *mappings = json_deep_copy(ports), *mapping;
+	size_t i;
+
+	if (sandbox_ports_published_by(endpoint, "docker"))
+		json_array_foreach(mappings, i, mapping)
+			json_object_set_new(mapping, "reserved", json_true());
+
+	return mappings;
+}
+
+/* @ports: NULL for none */
+static int set_port_mappings(const struct sandbox *s, const json_t *endpoint, const json_t *ports,
 			     struct err *e)
 {
 	const struct driver *d = s->driver;
 	const char *id = json_text(endpoint, "id");
 	AUTO(cache_entry_clear) struct cache_entry entry = { 0 };
+	AUTO_JSON json_t *mappings = mark_reserved_ports(ports, endpoint);
 	AUTO_FD int lock = cache_lock_container(d->env, id, e);
 	const json_t *had;
 	int r = lock;
@@ -219,7 +233,8 @@ static int set_port_mappings(const struct sandbox *s, const json_t *endpoint, js
 	if (mappings &&
 	    (r = driver_record_sandbox(endpoint, s->netns, s->container, &entry, e)) <= 0)
 		return r;
-	if (had && (r = unpublish_ports(&entry, e)) < 0)
+	/* The ports of an earlier release lack only the mark, and stay open meanwhile. */
+	if (had && !json_equal(had, ports) && (r = unpublish_ports(&entry, e)) < 0)
 		return r;
 	if (mappings)
 		json_object_set(entry.capability_args, "portMappings", mappings);

@@ -32,6 +32,8 @@
 #include <sys/queue.h>
 #include <sys/socket.h>
 
+#include "lib/firewall/forward-drop-search.h"
+
 struct err;
 struct nl;
 
@@ -116,13 +118,13 @@ struct rules {
 		bool routed; /* its route_localnet has been on */
 	} * links;	     /* host interfaces towards containers with published ports */
 	size_t n_links;
-	bool filtered;	   /* see forward-filter.h */
+	enum forward_filter filtered;
 	bool bridge_hooks; /* br_netfilter's hooks existed when the chains were created */
 };
 
 /* Return: true if a live container has a published port, or if the sets cannot be read. */
 bool relay_rules_are_needed(struct rules *r);
-/* Ensure the chains, and fill the sets `detour` and `filtered`.  Return: 0 or a negative errno. */
+/* Ensure the chains, and fill the sets `detour`, `filtered` and `filtered6`.  Return: 0 or a negative errno. */
 int relay_rules_reconcile(struct rules *r, struct err *e);
 /* Only rescan for an administrator's forward rules. */
 void relay_rescan_forward_filter(struct rules *r);

@@ -60,19 +60,19 @@ int keeper_acquire_locks(struct keeper *k, int wait_ms)
 
 /* ---- ruleset changes ------------------------------------------------------- */
 
-static void record_forward_filter_scan(struct keeper *k, bool was_filtered)
+static void record_forward_filter_scan(struct keeper *k, enum forward_filter was_filtered)
 {
 	k->rules_changed = false;
 	k->searched = ev_now(EV_DEFAULT);
 	if (k->rules.filtered == was_filtered)
 		return;
 	k->generations->ruleset++;
-	k->generations->filter += k->rules.filtered;
+	k->generations->filter += k->rules.filtered > was_filtered;
 }
 
 static void scan_forward_filter(struct keeper *k)
 {
-	const bool was_filtered = k->rules.filtered;
+	const enum forward_filter was_filtered = k->rules.filtered;
 
 	relay_rescan_forward_filter(&k->rules);
 	record_forward_filter_scan(k, was_filtered);
@@ -202,7 +202,7 @@ static void exit_if_no_published_ports(struct keeper *k)
 
 static void reconcile_port_relay(struct keeper *k)
 {
-	const bool was_filtered = k->rules.filtered;
+	const enum forward_filter was_filtered = k->rules.filtered;
 	struct err e;
 
 	if (!relay_rules_are_needed(&k->rules))

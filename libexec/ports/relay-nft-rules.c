@@ -145,13 +145,19 @@ void relay_rescan_forward_filter(struct rules *r)
 	char chain[FORWARD_FILTER_STRLEN];
 	struct err e = { 0 };
 	const int found = forward_filter_find_drop(r->nft, chain, &e);
-
 	/* If the rules cannot be read, assume that they drop. */
-	if (found != 0 && !r->filtered)
-		syslog(LOG_NOTICE, "not relaying clients from outside the host: %s%s",
+	const enum forward_filter kind = found < 0 ? FORWARD_FILTER_IPV6
+						   : (enum forward_filter)found;
+
+	if (kind > r->filtered)
+		syslog(LOG_NOTICE, "not relaying clients from outside the host%s: %s%s",
+		       kind == FORWARD_FILTER_SOME
+			       ? ", except over IPv6 to networks that Docker has created"
+			       : "",
 		       found > 0 ? chain : e.msg, found > 0 ? " can drop forwarded packets" : "");
-	r->filtered = found != 0;
-	toggle_nft_flag_set(r, &ruleset_filtered, r->filtered);
+	r->filtered = kind;
+	toggle_nft_flag_set(r, &ruleset_filtered6, kind == FORWARD_FILTER_IPV6);
+	toggle_nft_flag_set(r, &ruleset_filtered, kind != FORWARD_FILTER_NONE);
 }
 
 /* ---- chains -------------------------------------------------------------------------------- */
@@ -193,6 +199,7 @@ void relay_rules_remove(struct rules *r)
 	nft_begin_batch(&b, r->nft, 0);
 	nft_flush_set(&b, &ruleset_detour);
 	nft_flush_set(&b, &ruleset_filtered);
+	nft_flush_set(&b, &ruleset_filtered6);
 	for (size_t i = 0; i < ruleset_relay.n_chains; i++)
 		nft_del_chain(&b, &ruleset_relay.chains[i].chain);
 	(void)nft_commit(&b, NULL);

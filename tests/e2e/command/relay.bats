@@ -120,6 +120,65 @@ wait_for_link_local() { wait_for 30 has_link_local "$1" eth0 && wait_for 30 has_
 	assert_relayed
 }
 
+@test "relayLenient: only a rule that can drop IPv6, outside of ufw's stock chains, disables the relay for IPv6" {
+	local rule
+	create --subnet 10.75.0.0/24 web
+	edit_network web '.plugins[0].portmap.relayLenient = true'
+	attach c1 web -p 8080:80 -p 8080:80/udp
+	create strict
+	attach c2 strict -p 8081:80
+	serve c1 80
+	serve c2 80
+	in_ns host sh -ec 'for chain in before user reject; do ip6tables -N ufw6-$chain-forward; done
+		ip6tables -A FORWARD -j ufw6-before-forward
+		ip6tables -A FORWARD -j ufw6-reject-forward
+		ip6tables -A ufw6-before-forward -m rt --rt-type 0 -j DROP
+		ip6tables -A ufw6-before-forward -j ufw6-user-forward
+		ip6tables -A ufw6-reject-forward -j REJECT
+		iptables -A FORWARD -s 198.51.100.7 -j DROP
+		nft add rule inet heddle admin ip saddr 198.51.100.7 drop
+		nft "table inet own { chain pass { type filter hook forward priority 0; }; }"'
+	wait_for 30 is_filtered
+	assert_closed outside tcp "$WAN6" 8081
+	is_unanswered outside broadcast 203.0.113.255 8080
+	is_filtered6() { [[ $(in_ns host nft list set inet heddle filtered6) == *elements* ]]; }
+	while read -r rule; do
+		assert_relayed
+		in_ns host sh -c "${rule% | *}"
+		[[ $(ask outside tcp "$WAN6" 8080) != c1* ]] || fail "relayed in spite of: $rule"
+		wait_for 30 is_filtered6
+		assert_closed outside tcp "$WAN6" 8080
+		in_ns host sh -c "${rule#* | }"
+		wait_for 30 eval '! is_filtered6'
+	done <<-'END'
+		ip6tables -A ufw6-user-forward -s 2001:db8:bad::/48 -j DROP | ip6tables -F ufw6-user-forward
+		nft add rule inet own pass tcp dport 23 drop | nft flush chain inet own pass
+		nft add rule inet own pass meta nfproto != ipv4 drop | nft flush chain inet own pass
+		nft 'add chain inet own pass { policy drop; }' | nft 'add chain inet own pass { policy accept; }'
+	END
+	assert_relayed
+	heddle doctor --json
+	assert_json '[.[] | select(.check == "relay").finding] | length == 1 and (.[0] | startswith("port 8081 of c2"))'
+
+	heddle_ok why :8080
+	[[ $out == 'It connects'* && $out != *IPv6* ]] || fail "both families connect"
+	heddle_ok why :8081
+	[[ $out == 'It connects'*"IPv6 clients do not connect to $WAN6"*'can drop forwarded packets'*'-o relay=force'* ]] || fail "why should try IPv6"
+	heddle_ok why "$OUTSIDE6" :8080
+	[[ $out == *"($WAN6)"* ]] || fail "why should follow the client's family"
+	in_ns host iptables -I FORWARD -p tcp --dport 80 -j DROP
+	heddle why :8080
+	[[ $status == 1 && $out == *"IPv6 clients do connect, to $WAN6"* ]] || fail "why should report both families"
+	in_ns host sh -c "$(tail -n 1 <<<"$out")"
+	in_ns host sh -ec 'ip6tables -A INPUT -p tcp --dport 8080 -j DROP'
+	heddle_ok why :8080
+	[[ $out == *"IPv6 clients do not connect to $WAN6"* ]] || fail "the input rules decide"
+	in_ns host sh -c "$(tail -n 1 <<<"$out")"
+	assert_answer "c1 80 $OUTSIDE4"$'\n'"c1 80 $RELAYED" outside tcp "$WAN4" 8080 , tcp "$WAN6" 8080
+	heddle_ok detach c1
+	[[ $(in_ns host nft list set inet heddle lenient6) != *elements* ]]
+}
+
 @test "a blocking rule also ends connections, UDP flows and broadcasts that are being relayed" {
 	web
 	attach c2 web -p 9000:90

@@ -16,6 +16,8 @@ HOST=10.99.0.1 HOST6=fd00:99::1 OUTSIDE=10.99.0.2 OUTSIDE6=fd00:99::2
 
 is_relayed() { [[ $(at b "$E2E_DIR/addresses.py" "${2:-tcp}" $HOST6 "$1" 2) == 192.0.0.8* ]]; }
 is_closed() { [[ $(at b "$E2E_DIR/addresses.py" "${2:-tcp}" $HOST6 "$1" 2) == nothing ]]; }
+# is_refused PLACE ADDRESS PORT: connect() itself fails, so that a client tries its next address
+is_refused() { [[ $(at "$1" timeout 20 bash -c ": </dev/tcp/$2/$3" 2>&1) == *'Connection refused'* ]]; }
 is_filtered() { [[ $(on_host a nft list set inet heddle filtered) == *elements* ]]; }
 
 # check_modes CHAIN: the ports 8080, 8081 and 8082 are on networks with the default, relay=force and relay=off
@@ -24,12 +26,13 @@ check_modes() {
 	wait_for is_relayed 8080 udp
 	wait_for is_relayed 8081
 	wait_for connects b $HOST 8082
-	is_closed 8082
+	is_refused b $HOST6 8082
+	is_refused a ::1 8082
 	[[ $(connect a ::1 8080) == 10.7.0.*" to "* ]]
 
 	on_host a ip6tables -I "$1" -s $OUTSIDE6 -j DROP
 	wait_for is_filtered
-	is_closed 8080
+	is_refused b $HOST6 8080
 	is_closed 8080 udp
 	is_relayed 8081
 	[[ $(connect b $HOST 8080) == "$OUTSIDE to "* ]]
@@ -55,6 +58,25 @@ check_modes() {
 	# Before 27, dockerd has no chains for IPv6.
 	on_host a sh -c '! ip6tables -N DOCKER-USER 2>/dev/null || ip6tables -I FORWARD -j DOCKER-USER'
 	check_modes DOCKER-USER
+
+	# The relay serves no port of a single address.  heddle's own networks keep the strict default.
+	heddle a network create --subnet 10.7.3.0/24 net3
+	wait_for docker_has a net3
+	run_on a web3 net3 -p 8083:80 -p "[$HOST6]:8084:80" -p 0.0.0.0:8085:80
+	track web3
+	listen web3 80
+	wait_for is_relayed 8083
+	is_refused b $HOST6 8084
+	on_host a iptables -I DOCKER-USER -s 198.51.100.7 -j DROP
+	wait_for is_filtered
+	is_relayed 8080
+	is_refused b $HOST6 8083
+	[[ $(heddle a why :8082) == 'It connects'*"IPv6 clients do not connect to $HOST6"*'heddle-ports does not relay'* ]]
+	# dockerd does not hold this port for IPv6, so a program of the host may.
+	on_host a busybox httpd -p "[$HOST6]:8085" -h /etc 3>&- 4>&-
+	at b curl -sf "http://[$HOST6]:8085/passwd" >/dev/null
+	docker a rm --force web0 web1 web2 web3
+	wait_for has_no_elements a
 }
 
 @test "Podman: the relay option, and a ban in FORWARD" {

@@ -1,0 +1,77 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* confine - see confine.h */
+#include "lib/base/confine.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <grp.h>
+#include <linux/capability.h>
+#include <sys/prctl.h>
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "lib/base/err.h"
+
+#define NOBODY 65534
+/* A directory that every host has, and in which nothing can be created or run. */
+#define EMPTY_ROOT "/proc/self/fdinfo"
+
+int confine_drop_capabilities(uint32_t keep)
+{
+	struct __user_cap_header_struct header = { .version = _LINUX_CAPABILITY_VERSION_3 };
+	struct __user_cap_data_struct caps[2] = { 0 };
+
+	if (syscall(SYS_capget, &header, caps) < 0)
+		return -errno;
+	keep &= caps[0].permitted;
+	caps[0] = (struct __user_cap_data_struct){ .effective = keep, .permitted = keep };
+	caps[1] = (struct __user_cap_data_struct){ 0 };
+	if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0 || syscall(SYS_capset, &header, caps) < 0)
+		return -errno;
+
+	return 0;
+}
+
+int confine_close_other_fds(int fd)
+{
+	const int first = STDERR_FILENO + 1;
+
+	if (fd != first && dup3(fd, first, O_CLOEXEC) < 0)
+		return -errno;
+	closefrom(first + 1);
+
+	return first;
+}
+
+/* A service may lack CAP_SYS_CHROOT. */
+static bool enter_empty_root(void)
+{
+	return chroot(EMPTY_ROOT) < 0 || chdir("/") == 0;
+}
+
+/* A user namespace may have no such IDs, or forbid setgroups(). */
+static bool become_nobody(void)
+{
+	return prctl(PR_SET_KEEPCAPS, 1, 0, 0, 0) == 0 &&
+	       (setgroups(0, NULL) == 0 || errno == EPERM) &&
+	       (setresgid(NOBODY, NOBODY, NOBODY) == 0 || errno == EPERM || errno == EINVAL) &&
+	       (setresuid(NOBODY, NOBODY, NOBODY) == 0 || errno == EPERM || errno == EINVAL);
+}
+
+int confine_process(const struct confinement *c, struct err *e)
+{
+	int r;
+
+	/* Otherwise the first syslog() would try to open /etc/localtime. */
+	tzset();
+	syscall_filter_open_log(c->name);
+	if (!c->watches_paths && (!enter_empty_root() || !become_nobody()))
+		return err_sys(e, errno, "drop the privileges of %s", c->name);
+	r = confine_drop_capabilities(c->capabilities);
+	if (r < 0)
+		return err_sys(e, -r, "drop the capabilities of %s", c->name);
+	syscall_filter_install(c->syscalls);
+
+	return 0;
+}

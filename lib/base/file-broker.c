@@ -1,0 +1,323 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* file-broker - see file-broker.h */
+#include "lib/base/file-broker.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <signal.h>
+#include <stdbool.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <syslog.h>
+#include <unistd.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/confine.h"
+#include "lib/base/err.h"
+
+#define OPEN_FLAGS	(O_ACCMODE | O_DIRECTORY | O_NOFOLLOW | O_NONBLOCK)
+#define MESSAGE_FDS	(1 + FILE_BROKER_FDS_MAX)
+#define REFUSALS_LOGGED 10
+
+enum request_kind { REQUEST_OPEN, REQUEST_UNLINK, REQUEST_SPAWN };
+
+/* Its first descriptor gets the response: an int, 0 or a negative errno, and the opened file. */
+struct request {
+	uint32_t kind;
+	uint32_t
+		flags; /* of open(); for REQUEST_SPAWN, a bit for each slot that has a descriptor */
+	char path[PATH_MAX];
+};
+
+struct fd_list {
+	int fd[MESSAGE_FDS];
+	size_t n;
+};
+
+static int broker_channel = -1;
+
+/* ---- messages -------------------------------------------------------------- */
+
+static void fd_list_close(struct fd_list *fds)
+{
+	while (fds->n > 0)
+		close(fds->fd[--fds->n]);
+}
+
+static int send_with_fds(int to, const void *data, size_t len, const struct fd_list *fds, int flags)
+{
+	_Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(fds->fd))] = { 0 };
+	struct iovec iov = { (void *)(uintptr_t)data, len };
+	struct msghdr msg = { .msg_iov = &iov, .msg_iovlen = 1 };
+	struct cmsghdr *c = (void *)control;
+
+	if (fds->n > 0) {
+		*c = (struct cmsghdr){ CMSG_LEN(fds->n * sizeof(int)), SOL_SOCKET, SCM_RIGHTS };
+		memcpy(CMSG_DATA(c), fds->fd, fds->n * sizeof(int));
+		msg.msg_control = control;
+		msg.msg_controllen = CMSG_SPACE(fds->n * sizeof(int));
+	}
+
+	return TEMP_FAILURE_RETRY(sendmsg(to, &msg, flags | MSG_NOSIGNAL)) < 0 ? -errno : 0;
+}
+
+/* The caller closes @fds in any case.  Return: the length, 0 at EOF, or a negative errno. */
+static ssize_t receive_with_fds(int from, void *data, size_t size, struct fd_list *fds)
+{
+	_Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(fds->fd))];
+	struct iovec iov = { data, size };
+	struct msghdr msg = { NULL, 0, &iov, 1, control, CMSG_LEN(sizeof(fds->fd)) };
+	const ssize_t len = TEMP_FAILURE_RETRY(recvmsg(from, &msg, MSG_CMSG_CLOEXEC));
+	const struct cmsghdr *c = len < 0 ? NULL : CMSG_FIRSTHDR(&msg);
+
+	if (len < 0)
+		return -errno;
+	if (c && c->cmsg_type == SCM_RIGHTS) {
+		fds->n = (c->cmsg_len - CMSG_LEN(0)) / sizeof(int);
+		memcpy(fds->fd, CMSG_DATA(c), fds->n * sizeof(int));
+	}
+
+	return msg.msg_flags & MSG_CTRUNC ? -EMFILE : len;
+}
+
+/* ---- the broker ------------------------------------------------------------ */
+
+static bool is_allowed_entry(const struct file_rule *rule, const char *path)
+{
+	const size_t len = strlen(rule->path);
+	const char *suffix = rule->suffix ?: "", *name;
+
+	if (!(rule->access & FILE_ACCESS_ENTRIES) || strncmp(path, rule->path, len) != 0 ||
+	    path[len] != '/')
+		return false;
+	name = path + len + 1;
+
+	return !strchr(name, '/') && strcmp(name, ".") != 0 && strcmp(name, "..") != 0 &&
+	       strlen(name) > strlen(suffix) &&
+	       strcmp(name + strlen(name) - strlen(suffix), suffix) == 0;
+}
+
+static void log_refusal(const char *path)
+{
+	static int count;
+	char text[256] = "";
+
+	if (count == REFUSALS_LOGGED)
+		return;
+	for (size_t i = 0; path[i] && i < sizeof(text) - 1; i++)
+		text[i] = (char)(path[i] >= ' ' && path[i] <= '~' ? path[i] : '?');
+	syslog(LOG_WARNING, "refused access to %s%s", text,
+	       ++count == REFUSALS_LOGGED ? "; further refusals are not logged" : "");
+}
+
+/* Return: a descriptor for REQUEST_OPEN, 0 for REQUEST_UNLINK, or a negative errno. */
+static int access_file(const struct file_rule *rules, const struct request *rq)
+{
+	/* A FIFO must not block the broker. */
+	const int flags = (int)(rq->flags & OPEN_FLAGS) | O_CLOEXEC | O_NOCTTY | O_NONBLOCK;
+
+	for (const struct file_rule *rule = rules; rule->path; rule++) {
+		const bool is_entry = is_allowed_entry(rule, rq->path);
+		int r;
+
+		if (!is_entry && strcmp(rq->path, rule->path) != 0)
+			continue;
+		if (rq->kind == REQUEST_UNLINK && is_entry && (rule->access & FILE_ACCESS_UNLINK))
+			r = unlink(rq->path);
+		else if (rq->kind == REQUEST_OPEN &&
+			 ((flags & O_ACCMODE) == O_RDONLY || (rule->access & FILE_ACCESS_WRITE)))
+			r = open(rq->path, flags | (is_entry ? O_NOFOLLOW : 0));
+		else
+			continue;
+
+		return r < 0 ? -errno : r;
+	}
+	log_refusal(rq->path);
+
+	return -EACCES;
+}
+
+/* It does not wait for a client that does not read. */
+static void send_response(int to, int result, int fd)
+{
+	const struct fd_list fds = { { fd }, fd >= 0 };
+
+	(void)send_with_fds(to, &result, sizeof(result), &fds, MSG_DONTWAIT);
+}
+
+/* A successful exec closes the response's socket. */
+static _Noreturn void exec_broker_program(const struct file_broker *b, uint32_t slots,
+					  const struct fd_list *received)
+{
+	/* Out of the range to which @exec may move its descriptors. */
+	const int response = fcntl(received->fd[0], F_DUPFD_CLOEXEC, 2 * MESSAGE_FDS);
+	int fds[FILE_BROKER_FDS_MAX];
+
+	for (size_t i = 0, next = 1; i < ARRAY_SIZE(fds); i++)
+		fds[i] = (slots >> i & 1) && next < received->n ? received->fd[next++] : -1;
+	signal(SIGCHLD, SIG_DFL);
+	if (response < 0)
+		send_response(received->fd[0], -errno, -1);
+	else
+		send_response(response, b->exec(fds), -1);
+	_exit(1);
+}
+
+static void handle_request(const struct file_broker *b, const struct request *rq,
+			   const struct fd_list *fds)
+{
+	AUTO_FD int file = -1;
+	int r;
+
+	if (rq->kind == REQUEST_SPAWN && b->exec) {
+		const pid_t child = fork();
+
+		if (child == 0)
+			exec_broker_program(b, rq->flags, fds);
+		if (child < 0)
+			send_response(fds->fd[0], -errno, -1);
+		return;
+	}
+	r = access_file(b->rules, rq);
+	if (rq->kind == REQUEST_OPEN)
+		file = r;
+	send_response(fds->fd[0], r < 0 ? r : 0, file);
+}
+
+static _Noreturn void run_broker(const struct file_broker *b, int channel)
+{
+	sigset_t none;
+
+	(void)prctl(PR_SET_NAME, b->name);
+	signal(SIGTERM, SIG_DFL);
+	signal(SIGCHLD, SIG_IGN);
+	sigemptyset(&none);
+	sigprocmask(SIG_SETMASK, &none, NULL);
+	closelog();
+	openlog(b->name, LOG_PID, LOG_DAEMON);
+	channel = confine_close_other_fds(channel);
+	if (channel < 0 || confine_drop_capabilities(b->capabilities) < 0)
+		_exit(1);
+	send_response(channel, 0, -1);
+	for (;;) {
+		AUTO(fd_list_close) struct fd_list fds = { .n = 0 };
+		struct request rq = { 0 };
+		/* The path's last byte stays zero. */
+		const ssize_t len = receive_with_fds(channel, &rq, sizeof(rq) - 1, &fds);
+
+		if (len <= 0)
+			_exit(len < 0);
+		if (fds.n > 0)
+			handle_request(b, &rq, &fds);
+	}
+}
+
+pid_t file_broker_start(const struct file_broker *b, struct err *e)
+{
+	AUTO_FD int ours = -1, its = -1;
+	int pair[2], ready;
+	pid_t child;
+
+	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) < 0)
+		return err_sys(e, errno, "start %s", b->name);
+	ours = pair[0];
+	its = pair[1];
+	child = fork();
+	if (child < 0)
+		return err_sys(e, errno, "start %s", b->name);
+	if (child == 0) {
+		close(ours);
+		run_broker(b, its);
+	}
+	close(MOVE_FD(its));
+	if (TEMP_FAILURE_RETRY(recv(ours, &ready, sizeof(ready), 0)) <= 0)
+		return err_msg(e, ECHILD, "cannot start %s: it could not drop its privileges",
+			       b->name);
+	broker_channel = MOVE_FD(ours);
+
+	return child;
+}
+
+/* ---- clients --------------------------------------------------------------- */
+
+/* @fds: its first slot is free.  Return: the received descriptor, else 0; or a negative errno. */
+static int call_broker(enum request_kind kind, uint32_t flags, const char *path,
+		       struct fd_list *fds)
+{
+	AUTO(fd_list_close) struct fd_list received = { .n = 0 };
+	struct request rq = { .kind = kind, .flags = flags };
+	const size_t len = strlen(path);
+	AUTO_FD int response = -1;
+	int pair[2], result = 0;
+	ssize_t r;
+
+	if (len >= sizeof(rq.path))
+		return -ENAMETOOLONG;
+	memcpy(rq.path, path, len);
+	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) < 0)
+		return -errno;
+	response = pair[0];
+	fds->fd[0] = pair[1];
+	r = send_with_fds(broker_channel, &rq, offsetof(struct request, path) + len, fds, 0);
+	close(pair[1]);
+	if (r == 0)
+		r = receive_with_fds(response, &result, sizeof(result), &received);
+	if (r == -EPIPE || r == -ECONNRESET || (r == 0 && kind != REQUEST_SPAWN))
+		_exit(1);
+	if (r < 0 || received.n == 0)
+		return r < 0 ? (int)r : result;
+
+	return received.fd[--received.n];
+}
+
+static int call_broker_with_errno(enum request_kind kind, int flags, const char *path)
+{
+	const int r = call_broker(kind, (uint32_t)flags, path, &(struct fd_list){ .n = 1 });
+
+	if (r >= 0)
+		return r;
+	errno = -r;
+
+	return -1;
+}
+
+int file_broker_open(const char *path, int flags)
+{
+	return broker_channel < 0 ? open(path, (flags & OPEN_FLAGS) | O_CLOEXEC)
+				  : call_broker_with_errno(REQUEST_OPEN, flags, path);
+}
+
+DIR *file_broker_opendir(const char *path)
+{
+	const int fd = file_broker_open(path, O_RDONLY | O_DIRECTORY);
+	DIR *dir = fd < 0 ? NULL : fdopendir(fd);
+
+	if (fd >= 0 && !dir)
+		close(fd);
+
+	return dir;
+}
+
+int file_broker_unlink(const char *path)
+{
+	return broker_channel < 0 ? unlink(path) : call_broker_with_errno(REQUEST_UNLINK, 0, path);
+}
+
+int file_broker_spawn(const int *fds, size_t n)
+{
+	struct fd_list list = { .n = 1 };
+	uint32_t slots = 0;
+
+	if (broker_channel < 0 || n > FILE_BROKER_FDS_MAX)
+		return -EINVAL;
+	for (size_t i = 0; i < n; i++) {
+		if (fds[i] < 0)
+			continue;
+		list.fd[list.n++] = fds[i];
+		slots |= 1U << i;
+	}
+
+	return call_broker(REQUEST_SPAWN, slots, "", &list);
+}

@@ -79,6 +79,11 @@ static int bring_up_dhcp_interface(struct dhcp_transaction *t, struct err *e)
 						 : 0;
 }
 
+int dhcp_client_bring_up(const struct dhcp_client *c, struct err *e)
+{
+	return bring_up_dhcp_interface(&(struct dhcp_transaction){ .c = c }, e);
+}
+
 static int open_packet_socket(struct dhcp_transaction *t, struct err *e)
 {
 	const struct sockaddr_ll at = { .sll_family = AF_PACKET,
@@ -190,7 +195,7 @@ static bool wait_for_dhcp_cancel(const struct dhcp_client *c, int64_t ms)
 	return poll(in, ARRAY_SIZE(in), (int)MAX(ms, 0)) > 0;
 }
 
-static int report_dhcp_cancelled(const struct dhcp_client *c, struct err *e)
+int dhcp_client_report_cancelled(const struct dhcp_client *c, struct err *e)
 {
 	return err_msg(e, ECANCELED, "the DHCP request on %s was cancelled", c->ifname);
 }
@@ -222,7 +227,7 @@ static int send_dhcp_and_await_reply(const struct dhcp_transaction *t, int answe
 		if (poll(in, ARRAY_SIZE(in), (int)((next < end ? next : end) - now)) <= 0)
 			continue;
 		if (in[2].revents || in[3].revents)
-			return report_dhcp_cancelled(t->c, e);
+			return dhcp_client_report_cancelled(t->c, e);
 		r = receive_dhcp_reply(t, in[0].revents ? t->fd : t->broadcast_fd, ret, why);
 		if (r == answer || r == DHCP_NAK)
 			return r;
@@ -322,7 +327,7 @@ int dhcp_client_acquire(const struct dhcp_client *c, const struct ip_addr *wante
 		if (r == DHCP_NAK) {
 			/* Back off: a server may keep NAKing its own offer. */
 			if (wait_for_dhcp_cancel(c, MIN(backoff, end - dhcp_now_ms())))
-				return report_dhcp_cancelled(c, e);
+				return dhcp_client_report_cancelled(c, e);
 			backoff = MIN(2 * backoff, c->timeout);
 		}
 		if (r != DHCP_ACK)

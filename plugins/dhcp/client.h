@@ -30,6 +30,12 @@ struct dhcp_client {
 /* Milliseconds of CLOCK_BOOTTIME, since a lease also ages while the host is suspended. */
 int64_t dhcp_now_ms(void);
 
+/* Bring the interface up, which the exchanges can do only with CAP_NET_ADMIN.  Return: 0 or an errno. */
+int dhcp_client_bring_up(const struct dhcp_client *c, struct err *e);
+
+/* Return: -ECANCELED. */
+int dhcp_client_report_cancelled(const struct dhcp_client *c, struct err *e);
+
 /**
  * dhcp_client_acquire() - get a lease for an interface without an address, and bring it up
  * @wanted:	the address to ask for; unset: any.  The server may lease another one

@@ -22,7 +22,7 @@
 #include "lib/kernel/netns.h"
 #include "plugins/dhcp/suspend-address.h"
 #include "plugins/dhcp/rpc.h"
-#include "plugins/dhcp/client.h"
+#include "plugins/dhcp/confined-client.h"
 
 #define RETRY_MS   60000   /* after a failed renewal: RFC 2131, section 4.4.5 */
 #define UNKNOWN_MS 3600000 /* assumed if the lease time is unknown */
@@ -166,10 +166,10 @@ static int acquire_initial_lease(void *data, struct err *e)
 	int r;
 
 	(void)ip_parse(k->call.address, &had);
-	r = dhcp_client_acquire(&k->client, &had,
-				ip_is_set(&had) ? MIN(k->o->timeout, k->o->resend_timeout)
-						: k->o->resend_timeout,
-				&lease, e);
+	r = dhcp_confined_acquire(&k->client, &had,
+				  ip_is_set(&had) ? MIN(k->o->timeout, k->o->resend_timeout)
+						  : k->o->resend_timeout,
+				  &lease, e);
 	if (r == 0)
 		enter_dhcp_bound_state(k, &lease);
 
@@ -181,8 +181,8 @@ static int renew_dhcp_lease(void *data, struct err *e)
 	struct lease_process *k = data;
 	const bool rebinding = dhcp_now_ms() >= k->rebind_at;
 	struct dhcp_lease lease = k->lease;
-	int r = dhcp_client_renew(&k->client, &lease, rebinding,
-				  rebinding ? k->expires_at : k->rebind_at, e);
+	int r = dhcp_confined_renew(&k->client, &lease, rebinding,
+				    rebinding ? k->expires_at : k->rebind_at, e);
 
 	if (r == 0)
 		enter_dhcp_bound_state(k, &lease);
@@ -214,7 +214,7 @@ static int reacquire_lost_lease(void *data, struct err *e)
 	/* Saved first, so that the next daemon can restore the routes if this one is killed. */
 	(void)save_lease_file(k, NULL);
 	if ((r = dhcp_address_remove(k->call.ifname, &address, e)) < 0 ||
-	    (r = dhcp_client_acquire(&k->client, &address, k->o->timeout, &next, e)) < 0)
+	    (r = dhcp_confined_acquire(&k->client, &address, k->o->timeout, &next, e)) < 0)
 		return r;
 	if (!ip_equal(&next.address.addr, &address)) {
 		(void)dhcp_client_release(&k->client, &next, NULL);

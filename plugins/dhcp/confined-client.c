@@ -1,0 +1,153 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* confined-client - see confined-client.h */
+#include "plugins/dhcp/confined-client.h"
+
+#include <errno.h>
+#include <linux/capability.h>
+#include <poll.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/confine.h"
+#include "lib/base/err.h"
+
+#define ERRNO_MAX 4095
+
+struct exchange {
+	const struct ip_addr *wanted; /* NULL: renew */
+	int timeout;		      /* of acquiring */
+	bool any;		      /* of renewing, as is @end */
+	int64_t end;
+};
+
+struct exchange_result {
+	int r;
+	struct dhcp_lease lease;
+	char msg[sizeof((struct err){ 0 }.msg)];
+};
+
+static const struct confinement client_confinement = {
+	.name = "dhcp-client",
+	.capabilities = 1U << CAP_NET_RAW | 1U << CAP_NET_BIND_SERVICE,
+	.syscalls = SYSCALLS_IPV4 | SYSCALLS_PACKET,
+};
+
+/* The exchange is cancelled when the parent closes @channel. */
+static _Noreturn void run_child(struct dhcp_client c, const struct exchange *x,
+				const struct dhcp_lease *lease, int channel)
+{
+	struct exchange_result result = { .lease = *lease };
+	struct err e = { 0 };
+
+	(void)prctl(PR_SET_NAME, client_confinement.name);
+	c.cancel_fd = confine_close_other_fds(channel);
+	c.caller_fd = -1;
+	if (c.cancel_fd < 0)
+		_exit(1);
+	result.r = confine_process(&client_confinement, &e);
+	if (result.r == 0 && x->wanted)
+		result.r = dhcp_client_acquire(&c, x->wanted, x->timeout, &result.lease, &e);
+	else if (result.r == 0)
+		result.r = dhcp_client_renew(&c, &result.lease, x->any, x->end, &e);
+	memcpy(result.msg, e.msg, sizeof(result.msg));
+	_exit(send(c.cancel_fd, &result, sizeof(result), MSG_NOSIGNAL) < 0);
+}
+
+static bool is_ipv4_or_unset(const struct ip_addr *ip)
+{
+	return ip->family == AF_INET || ip->family == 0;
+}
+
+static bool is_ipv4_net(const struct ip_net *net)
+{
+	return net->addr.family == AF_INET && net->len <= ip_bits(AF_INET);
+}
+
+static bool is_valid_lease(const struct dhcp_lease *l)
+{
+	bool ok = is_ipv4_net(&l->address) && is_ipv4_or_unset(&l->server) &&
+		  is_ipv4_or_unset(&l->router) && l->n_routes <= DHCP_ROUTES &&
+		  l->n_dns <= DHCP_DNS && memchr(l->domain, '\0', sizeof(l->domain)) &&
+		  l->begin >= 0 && l->begin <= dhcp_now_ms();
+
+	for (size_t i = 0; ok && i < l->n_routes; i++)
+		ok = is_ipv4_net(&l->routes[i].dst) && is_ipv4_or_unset(&l->routes[i].gw);
+	for (size_t i = 0; ok && i < l->n_dns; i++)
+		ok = l->dns[i].family == AF_INET;
+
+	return ok;
+}
+
+static int receive_result(const struct dhcp_client *c, int channel, struct dhcp_lease *ret,
+			  struct err *e)
+{
+	struct pollfd in[] = { { .fd = channel, .events = POLLIN },
+			       { .fd = c->cancel_fd, .events = POLLIN },
+			       { .fd = c->caller_fd } };
+	struct exchange_result result;
+
+	if (TEMP_FAILURE_RETRY(poll(in, ARRAY_SIZE(in), -1)) < 0)
+		return err_sys(e, errno, "wait for the DHCP client of %s", c->ifname);
+	if (!in[0].revents)
+		return dhcp_client_report_cancelled(c, e);
+	if (recv(channel, &result, sizeof(result), 0) != sizeof(result) || result.r > 0 ||
+	    result.r < -ERRNO_MAX || (result.r == 0 && !is_valid_lease(&result.lease)))
+		return err_msg(e, EIO, "the DHCP client of %s ended without a valid result",
+			       c->ifname);
+	if (result.r < 0)
+		return err_msg(e, -result.r, "%.*s", (int)sizeof(result.msg) - 1, result.msg);
+	*ret = result.lease;
+
+	return 0;
+}
+
+static int run_exchange(const struct dhcp_client *c, const struct exchange *x,
+			struct dhcp_lease *lease, struct err *e)
+{
+	int pair[2], r = dhcp_client_bring_up(c, e);
+	pid_t child;
+
+	if (r < 0)
+		return r;
+	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) < 0)
+		return err_sys(e, errno, "start the DHCP client of %s", c->ifname);
+	child = fork();
+	if (child == 0)
+		run_child(*c, x, lease, pair[1]);
+	r = child < 0 ? err_sys(e, errno, "start the DHCP client of %s", c->ifname) : 0;
+	close(pair[1]);
+	if (r == 0)
+		r = receive_result(c, pair[0], lease, e);
+	close(pair[0]);
+	/* The child would keep the namespace alive. */
+	if (child > 0) {
+		(void)kill(child, SIGKILL);
+		(void)TEMP_FAILURE_RETRY(waitpid(child, NULL, 0));
+	}
+
+	return r;
+}
+
+int dhcp_confined_acquire(const struct dhcp_client *c, const struct ip_addr *wanted, int timeout,
+			  struct dhcp_lease *ret, struct err *e)
+{
+	const struct exchange x = { .wanted = wanted, .timeout = timeout };
+	struct dhcp_lease lease = { 0 };
+	const int r = run_exchange(c, &x, &lease, e);
+
+	if (r == 0)
+		*ret = lease;
+
+	return r;
+}
+
+int dhcp_confined_renew(const struct dhcp_client *c, struct dhcp_lease *lease, bool any,
+			int64_t end, struct err *e)
+{
+	return run_exchange(c, &(struct exchange){ .any = any, .end = end }, lease, e);
+}

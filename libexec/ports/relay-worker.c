@@ -1,19 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* relay-worker - the unprivileged process of the relay, see ports.h */
 #include <errno.h>
-#include <grp.h>
-#include <linux/capability.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/resource.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "lib/base/cleanup.h"
+#include "lib/base/confine.h"
 #include "libexec/ports/ports.h"
 
-#define NOBODY	65534
 #define TICK_S	1.0
 #define MAX_TCP 16384 /* connections of outside clients */
 #define MAX_UDP 4096  /* flows of outside clients; the host's own get as many again */
@@ -150,24 +146,6 @@ static void on_flow_expiry_timer(struct ev_loop *, ev_timer *timer, int)
 	w->filter_seen = filter;
 }
 
-/*
- * A user namespace may map only one UID, and a service may lack CAP_SYS_CHROOT.  The worker then
- * keeps its UID or its root directory, but never a capability.
- */
-static void drop_privileges(void)
-{
-	struct __user_cap_header_struct header = { .version = _LINUX_CAPABILITY_VERSION_3 };
-	const struct __user_cap_data_struct none[2] = { 0 };
-
-	/* A directory that every host has, and in which nothing can be created or run. */
-	if ((chroot("/proc/self/fdinfo") == 0 && chdir("/") < 0) ||
-	    (setgroups(0, NULL) < 0 && errno != EPERM) ||
-	    (setresgid(NOBODY, NOBODY, NOBODY) < 0 && errno != EPERM && errno != EINVAL) ||
-	    (setresuid(NOBODY, NOBODY, NOBODY) < 0 && errno != EPERM && errno != EINVAL) ||
-	    prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0 || syscall(SYS_capset, &header, none) < 0)
-		_exit(1);
-}
-
 static void adopt_inherited_flows(struct worker *w)
 {
 	for (size_t i = 0; i < w->sockets.n_flows; i++) {
@@ -185,6 +163,9 @@ static void adopt_inherited_flows(struct worker *w)
 
 void worker_run_relay_loop(struct sockets *s, int channel, const struct generations *generations)
 {
+	/* A UDP socket finds the source address of replies. */
+	static const struct confinement confinement = { .name = "heddle-ports",
+							.syscalls = SYSCALLS_IPV4 };
 	static struct worker w;
 
 	w.loop = ev_default_loop(EVFLAG_AUTO);
@@ -194,7 +175,8 @@ void worker_run_relay_loop(struct sockets *s, int channel, const struct generati
 	TAILQ_INIT(&w.tcp.list);
 	TAILQ_INIT(&w.udp.list);
 	set_flow_limits(&w);
-	drop_privileges();
+	if (confine_process(&confinement, NULL) < 0)
+		_exit(1);
 	if (!w.loop || channel_send_message(channel, &(struct message){ MESSAGE_READY,
 									.fds = { -1, -1 } }) < 0)
 		_exit(1);

@@ -12,6 +12,7 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/clock.h"
+#include "lib/base/file-broker.h"
 #include "lib/base/file.h"
 
 #define NETD_DIR	 "/run/heddle" /* owned by netd's user */
@@ -24,7 +25,7 @@ static int grant_group_lock_access(int fd, gid_t gid)
 
 static int open_lock_file(void)
 {
-	int fd = open(LOCK_FILE, O_RDWR | O_CLOEXEC | O_NOFOLLOW), r;
+	int fd = file_broker_open(LOCK_FILE, O_RDWR | O_NOFOLLOW), r;
 	struct stat st;
 
 	if (fd >= 0 || errno != ENOENT)

@@ -15,6 +15,7 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/file-broker.h"
 #include "lib/base/file.h"
 #include "lib/base/hash-table.h"
 #include "lib/base/lock.h"
@@ -355,7 +356,7 @@ int zone_parse(char *text, const char *name, struct dns_zone *ret, struct err *e
 
 int read_zone_text_from_offset(const char *path, size_t from, ino_t *ino, char **ret)
 {
-	AUTO_FD int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+	AUTO_FD int fd = file_broker_open(path, O_RDONLY | O_NOFOLLOW);
 	AUTO_FREE char *text = NULL;
 	struct stat st;
 	ssize_t len;

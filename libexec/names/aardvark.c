@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "lib/base/cleanup.h"
+#include "lib/base/file-broker.h"
 #include "lib/base/file.h"
 #include "lib/base/memory.h"
 #include "lib/names/aardvark-file.h"
@@ -23,9 +24,10 @@
 #define RETRY_S	 1.0 /* until the files are read again, when one could not be read */
 
 /* Return: 0 or an errno. */
-static int read_aardvark_file(int dir, const char *file, struct dns_zone *ret)
+static int read_aardvark_file(const char *dir, const char *file, struct dns_zone *ret)
 {
-	AUTO_FD int fd = openat(dir, file, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+	AUTO_FREE char *path = xasprintf("%s/%s", dir, file);
+	AUTO_FD int fd = file_broker_open(path, O_RDONLY | O_NONBLOCK);
 	AUTO_FREE char *text = NULL;
 	int r = fd < 0 ? -errno : file_read(fd, FILE_MAX, &text, NULL);
 
@@ -35,7 +37,7 @@ static int read_aardvark_file(int dir, const char *file, struct dns_zone *ret)
 /* Return: 0, or a transient errno such as -EMFILE. All readable files are read anyway. */
 static int read_aardvark_dir(struct aardvark *a)
 {
-	DIR *d = opendir(a->dir);
+	DIR *d = file_broker_opendir(a->dir);
 	int failure = d || errno == ENOENT ? 0 : -errno;
 	const struct dirent *item;
 
@@ -47,10 +49,10 @@ static int read_aardvark_dir(struct aardvark *a)
 		if (*item->d_name == '.' || strcmp(item->d_name, "aardvark.pid") == 0)
 			continue;
 		a->nets = xreallocarray(a->nets, a->n + 1, sizeof(*a->nets));
-		r = read_aardvark_file(dirfd(d), item->d_name, &a->nets[a->n]);
+		r = read_aardvark_file(a->dir, item->d_name, &a->nets[a->n]);
 		if (r == 0)
 			a->n++;
-		else if (r != -ENOENT && r != -EISDIR && r != -EFBIG)
+		else if (r != -ENOENT && r != -EISDIR && r != -ELOOP && r != -EFBIG)
 			failure = r;
 	}
 	if (d)

@@ -3,10 +3,13 @@
 #include "libexec/names/resolv-conf.h"
 
 #include <arpa/inet.h>
+#include <fcntl.h>
 #include <net/if.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/base/cleanup.h"
+#include "lib/base/file-broker.h"
 #include "lib/names/zone-file.h"
 
 #define DNS_PORT 53
@@ -47,6 +50,7 @@ void resolv_conf_reload_if_changed(const char *path, struct resolv *resolv)
 	struct resolv new = { .n = 0 };
 	char line[512], server[128];
 	struct stat now;
+	AUTO_FD int fd = -1;
 	FILE *f;
 
 	if (stat(path, &now) == 0 && resolv->n > 0 && !resolv->zoned &&
@@ -54,7 +58,10 @@ void resolv_conf_reload_if_changed(const char *path, struct resolv *resolv)
 	    now.st_size == resolv->seen.st_size &&
 	    memcmp(&now.st_mtim, &resolv->seen.st_mtim, sizeof(now.st_mtim)) == 0)
 		return;
-	f = fopen(path, "re");
+	fd = file_broker_open(path, O_RDONLY);
+	f = fd < 0 ? NULL : fdopen(fd, "r");
+	if (f)
+		fd = -1;
 	if (!f && resolv->n > 0)
 		return;
 	if (f && fstat(fileno(f), &new.seen) == 0)

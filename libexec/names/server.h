@@ -21,6 +21,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "lib/base/file-broker.h"
 #include "lib/names/responder.h"
 #include "libexec/names/aardvark.h"
 #include "libexec/names/resolv-conf.h"
@@ -101,8 +102,9 @@ int fd_reserve_reject_reserved_fd(int fd);
 
 /*
  * Without systemd, a second process, "names-keeper", holds the server's descriptors and waits for
- * it to exit. If that supervisor dies, the server creates another. A new server is executed from
- * the binary on disk, which may be another release by then.
+ * it to exit. If that supervisor dies, the confined server has its file broker start another, and
+ * makes way for that one's server. A new server is executed from the binary on disk, which may be
+ * another release by then.
  */
 
 /*
@@ -128,8 +130,11 @@ bool supervisor_is_binary_replaced(void);
  */
 pid_t supervisor_run(struct sockets *s, pid_t server);
 
-/* Re-execute as the supervisor of the child @server. Exits on failure. */
-void supervisor_reexec_self(struct sockets *s, pid_t server) __attribute__((noreturn));
+/*
+ * Execute the binary as a supervisor without a server.  @fds: those of struct sockets.
+ * Return: a negative errno.
+ */
+int supervisor_exec_replacement(const int fds[FILE_BROKER_FDS_MAX]);
 
 /* ---- zones ----------------------------------------------------------------- */
 

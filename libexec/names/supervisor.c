@@ -8,6 +8,7 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
@@ -20,6 +21,8 @@
 #define SHORT_MS       1000 /* a server that exits sooner is restarted with backoff */
 #define BACKOFF_MS     50   /* doubled after each early exit */
 #define BACKOFF_MAX_MS 5000
+
+_Static_assert(SOCKETS_KINDS <= FILE_BROKER_FDS_MAX, "the broker passes all to a new supervisor");
 
 static char binary_path[PATH_MAX];
 static struct stat binary_at_start, binary_last_seen;
@@ -124,8 +127,12 @@ pid_t supervisor_run(struct sockets *s, pid_t server)
 	}
 }
 
-void supervisor_reexec_self(struct sockets *s, pid_t server)
+int supervisor_exec_replacement(const int fds[FILE_BROKER_FDS_MAX])
 {
-	reexec_server_binary(s, server);
-	_exit(1);
+	struct sockets s;
+
+	memcpy(s.fd, fds, sizeof(s.fd));
+	reexec_server_binary(&s, 0);
+
+	return -ENOEXEC;
 }

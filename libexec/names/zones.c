@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "lib/base/err.h"
+#include "lib/base/file-broker.h"
 #include "lib/base/hash-table.h"
 #include "lib/base/memory.h"
 #include "lib/kernel/nl.h"
@@ -154,7 +155,7 @@ static void load_dns_zone_changes(struct dns_zones *zones, const char *name)
 
 int zones_reload_files(struct dns_zones *zones)
 {
-	DIR *d = opendir(zones->dir);
+	DIR *d = file_broker_opendir(zones->dir);
 	int r = d ? 0 : -errno;
 	const struct dirent *item;
 	char path[PATH_MAX];
@@ -190,7 +191,7 @@ void zones_delete_files(const struct dns_zones *zones)
 
 	for (size_t i = 0; i < zones->n; i++) {
 		snprintf(path, sizeof(path), "%s/%s", zones->dir, zones->nets[i].name);
-		unlink(path);
+		file_broker_unlink(path);
 	}
 }
 

@@ -613,7 +613,7 @@ podman_names() {
 @test "rootless Podman has the names of its own networks in the user's runtime directory" {
 	upstream
 	podman_create new "$NAMED | .internal = true"
-	on_host env _CONTAINERS_ROOTLESS_UID=1000 XDG_RUNTIME_DIR=/run/user/1000 "$PLUGINS/heddle-names" 3>&-
+	on_host env _CONTAINERS_ROOTLESS_UID=1000 XDG_RUNTIME_DIR=/run/user/1000 "$PLUGINS/heddle-names" --daemon 3>&-
 	podman_run app new
 	podman_names /run/user/1000
 }

@@ -113,12 +113,16 @@ archive: all $(STATIC_PROGRAMS)
 built: $(if $(filter $(ARCHIVE_TESTS),$(BATS)),archive)
 
 # The archives of `make release` and the arm64 image in qemu; a clone's installation, and its archive.
-.PHONY: test-arm test-clone
+.PHONY: test-arm test-armhf test-clone
 test-arm:
 	@$(call need,qemu-system-arm busybox-static bats jq)
 	@$(MAKE) --no-print-directory release ARCH='arm64 armhf'
 	@$(MAKE) --no-print-directory image ARCH=arm64
 	@VERSION=$(VERSION) tests/apart --online bats tests/archive/arm.bats
+test-armhf:
+	@$(call need,qemu-system-arm busybox-static bats jq)
+	@$(MAKE) --no-print-directory release ARCH=armhf
+	@VERSION=$(VERSION) tests/apart --online bats --filter '^armhf' tests/archive/arm.bats
 test-clone:
 	@$(call need,git busybox-static bats iproute2)
 	@$(MAKE) --no-print-directory release-$(HOST_ARCH)

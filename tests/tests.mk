@@ -83,7 +83,14 @@ built: $(filter-out %.bats,$(or $(TESTS),$(ALL_TESTS))) \
 check: built
 	@HEDDLE_PLUGINS=$(CURDIR)/$(BUILD)/plugins tests/run -l $(BUILD)/logs $(or $(TESTS),$(ALL_TESTS))
 
+# The tests that CI skips because they take more than 30 s, with CI's numbers of seeds and faults.
+.PHONY: test-slow
+test-slow: deps-test
+	@tests/engines/fetch nomad traefik cni-plugins
+	+@HEDDLE_SLOW=only $(MAKE) --no-print-directory test TESTS="$$(tests/slow --files $(E2E) | xargs)"
+
 test-full: deps-test
+	@tests/engines/fetch nomad traefik cni-plugins
 	@$(AGAIN) built SAN=$(SAN)
 	@$(MAKE) --no-print-directory check-full SAN=$(SAN)
 # The model uses none of heddle's code, so only a change to the model can make it fail.
@@ -159,6 +166,23 @@ explore: deps
 	@$(MAKE) --no-print-directory $(EXPLORE) SAN=$(SAN)
 	@$(EXPLORE) --full
 
+# Each fuzz target on its seeds alone, built by the usual compiler; useful with SAN=1.
+REPLAYS := $(FUZZERS:build/fuzz/%=$(BUILD)/replay/%)
+.PHONY: test-seeds
+test-seeds: deps
+	+@$(call run_tests,$(REPLAYS))
+$(BUILD)/obj/tests/fuzz/keys_%_fuzz.o: tests/fuzz/plugin_keys.c plugins/%.c Makefile
+	@mkdir -p $(@D)
+	$(call say,CC)
+	$(Q)$(CC) $(HEDDLE_CPPFLAGS) $(CPPFLAGS) -DPLUGIN='"plugins/$*.c"' $(HEDDLE_CFLAGS) $(CFLAGS) -MMD -MP -c -o $@ $<
+$(BUILD)/libcli.a: $(filter-out %/main.o,$(CLI_SRC:%.c=$(BUILD)/obj/%.o)) $(BUILD)/obj/libexec/users/request.o
+	$(archive)
+$(filter $(BUILD)/replay/overlay_% $(BUILD)/replay/netd_%,$(REPLAYS)): $(BUILD)/replay/%: $(BUILD)/obj/tests/fuzz/%.o \
+		$(BUILD)/obj/tests/fuzz/replay.o $(NETDA) $(OVERLAYA) $(LIBA)
+	$(call link,$(NETD_LIBS))
+$(BUILD)/replay/%: $(BUILD)/obj/tests/fuzz/%.o $(BUILD)/obj/tests/fuzz/replay.o $(BUILD)/libcli.a $(LIBA)
+	$(call link,$(HEDDLE_LDLIBS) $(CLI_LIBS))
+
 FUZZ_SECONDS ?= 60
 fuzz: deps-fuzz
 	@$(AGAIN) $(FUZZERS)
@@ -210,7 +234,7 @@ build/fuzz/%_fuzz: build/fuzz/obj/tests/fuzz/%_fuzz.o build/fuzz/libheddle.a
 	$(Q)clang $(FUZZ_CFLAGS) -fsanitize=fuzzer -o $@ $^ $(HEDDLE_LDLIBS)
 
 H_FILES  := $(wildcard lib/*/*.h libexec/*/*.h ipam/*.h plugins/*/*.h host/*/*.h cli/*.h cli/*/*.h overlay/*/*.h netd/*.h netd/*/*.h netd/*/*/*.h tests/*/*.h)
-C_FILES  := $(LIB_SRC) $(wildcard lib/static/*.c) $(PLUGIN_SRC) $(HELPER_SRC) $(NAMES_SRC) $(PORTS_SRC) $(FASTPATH_SRC) $(wildcard libexec/docker-driver/*.c libexec/docker-plugin/*.c) $(NETAVARK_SRC) $(USERS_SRC) $(CLI_SRC) $(OVERLAY_SRC) $(NETD_SRC) $(SIM_SRC) $(EXPLORE_SRC) $(PLANE_SRC) tests/e2e/ask.c $(UNIT_SRC) $(FUZZ_SRC)
+C_FILES  := $(LIB_SRC) $(wildcard lib/static/*.c) $(PLUGIN_SRC) $(HELPER_SRC) $(NAMES_SRC) $(PORTS_SRC) $(FASTPATH_SRC) $(wildcard libexec/docker-driver/*.c libexec/docker-plugin/*.c) $(NETAVARK_SRC) $(USERS_SRC) $(CLI_SRC) $(OVERLAY_SRC) $(NETD_SRC) $(SIM_SRC) $(EXPLORE_SRC) $(PLANE_SRC) tests/e2e/ask.c tests/fuzz/replay.c $(UNIT_SRC) $(FUZZ_SRC)
 # Every file that says in its name or its first lines that it is for a shell.
 SH_FILES  = $(sort $(shell find . \( -name .git -o -path ./build -o -name corpus \) -prune -o -type f -exec awk ' \
                 FILENAME ~ /\.(bash|bats)$$/ || /^\043!.*[\/ ](ba)?sh( |$$)|^\043 shellcheck shell=/ { print substr(FILENAME, 3); nextfile } \
@@ -222,3 +246,5 @@ lint: deps-lint $(OVERLAY_GEN)
 .PHONY: format
 format:
 	$(Q)clang-format -i $(C_FILES) $(H_FILES)
+
+include tests/soak.mk

@@ -122,8 +122,9 @@ reboot_host() {
 	check_host
 }
 
-@test "the stack of release b131ae54 works after the upgrade, and after its next restart" {
-	local old=${HEDDLE_PREVIOUS:?the build directory of release b131ae54}
+@test "the stack of an earlier release works after the upgrade, and after its next restart" {
+	old_release "${FROM:-}"
+	local old=$OLD_BUILD
 	PLUGINS=$old/plugins HEDDLE=$old/heddle NETD=$old/netd start_stack
 	has_all() { [[ $(on_host a "$old/heddle" ps | grep -c shop-) == 5 ]]; }
 	wait_for has_all
@@ -137,8 +138,8 @@ reboot_host() {
 	netd_start a
 	driver_start a
 	heddle a repair
-	# The proxy keeps docker_gwbridge until it restarts.
-	PROXY_INTERFACES=3 check_stack "the upgrade"
+	# A proxy that 2.0.0-4 started keeps docker_gwbridge until it restarts.
+	PROXY_INTERFACES=$([[ ${FROM:-} != 2.0.0-4 ]] || echo 3) check_stack "the upgrade"
 	check_host
 	compose restart
 	check_stack "a restart"

@@ -52,8 +52,9 @@ plain_host() {
 }
 
 @test "README.md, from the source archive" {
+	[[ -z ${DEBS:-} ]] || skip "DEBS has the packages that this test would build"
 	local archive
-	archive=$("$TOP_DIR/debian/archive" 0 "$BATS_TEST_TMPDIR")
+	archive=$("$TOP_DIR/debian/archive" "$("$TOP_DIR/release/version")" "$BATS_TEST_TMPDIR")
 	plain_host
 	xz --decompress --stdout "$archive" | on_machine a tar --extract --directory /srv/heddle --strip-components 1
 	run ! on_machine a sh -c 'command -v make || command -v git'

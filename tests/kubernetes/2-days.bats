@@ -6,6 +6,8 @@
 
 load pods
 
+need_soak() { [[ -n ${HEDDLE_SOAK:-} ]] || skip "only in make soak-kubernetes"; }
+
 # many NUMBER: scale a Deployment to NUMBER pods
 many() {
 	kubectl scale deployment many --replicas="$1" >/dev/null
@@ -80,6 +82,7 @@ left_is() { [[ $(left) == "$1" ]]; }
 # ---- tests --------------------------------------------------------------------
 
 @test "scaling from 1 pod to 100 and back, and a rolling restart, duplicate no address and leave nothing" {
+	need_soak
 	local before
 	before=$(left)
 	many_create 1
@@ -97,6 +100,7 @@ left_is() { [[ $(left) == "$1" ]]; }
 }
 
 @test "starting 60 pods at once, updating them and draining a node lose no request" {
+	need_soak
 	local ip shop=()
 	addresses
 	shop 6

@@ -16,6 +16,8 @@
 
 # shellcheck source=tests/lib/host.bash
 . "${BASH_SOURCE[0]%/*}/host.bash"
+# shellcheck source=tests/lib/release.bash
+. "${BASH_SOURCE[0]%/*}/release.bash"
 NETD=${HEDDLE_NETD:-${PLUGINS%/*}/netd}
 NETD_ASK=${PLUGINS%/*}/ask
 NETD_PORT=4794
@@ -109,16 +111,10 @@ netd_without_wireguard() {
 	echo "$BATS_TEST_TMPDIR/netd"
 }
 
-# build_before COMMIT [TARGET…]: build that commit's netd ($BEFORE) and other targets.  Each commit needs its own tree, because
-# make would consider an earlier commit's sources older than a later one's objects.
+# build_before NAME [TARGET…]: need_release for netd ($BEFORE) and other targets
 build_before() {
-	local commit tree
-	commit=$(git -C "$TOP_DIR" rev-parse -q --verify "$1^{commit}") || skip "there is no commit $1"
-	tree=$BATS_FILE_TMPDIR/$commit
-	mkdir -p "$tree"
-	git -C "$TOP_DIR" archive "$commit" | tar -C "$tree" -x
-	make -C "$tree" -s BUILD=build netd "${@:2}" >&2
-	BEFORE=$tree/build/netd
+	need_release "$1" netd "${@:2}"
+	BEFORE=$OLD_BUILD/netd
 }
 
 # ---- reboots ------------------------------------------------------------------------

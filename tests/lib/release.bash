@@ -12,8 +12,8 @@ release_commit() {
 # has_release [NAME]: false in a tarball, or where the history is cut
 has_release() { git -C "$TOP_DIR" rev-parse -q --verify "$(release_commit "${1:-}")^{commit}" >/dev/null 2>&1; }
 
-# old_release [NAME]: build that release once, below build/releases.  Sets OLD_TREE to its sources, and OLD_BUILD to the directory
-# with heddle, netd, plugins/ and netavark/.  The first call takes minutes, so it belongs in a test with need_full.
+# old_release [NAME [TARGET…]]: build that release ('' is the latest) once, below build/releases.  Sets OLD_TREE to its sources, and
+# OLD_BUILD to the directory with heddle, netd, plugins/ and netavark/.  The first call takes minutes.
 old_release() {
 	local commit
 	has_release "${1:-}" || { echo "the history lacks the release $(release_commit "${1:-}")" >&2; return 1; }
@@ -22,8 +22,14 @@ old_release() {
 	mkdir -p "$OLD_TREE"
 	(
 		flock 9
-		[[ ! -e $OLD_TREE/built ]] || exit 0
-		git -C "$TOP_DIR" archive "$commit" | tar -C "$OLD_TREE" -x &&
-			env -u MAKEFLAGS make -C "$OLD_TREE" -s -j"$(nproc)" SAN= WERROR= >&2 && touch "$OLD_TREE/built"
-	) 9>"$OLD_TREE.lock"
+		[[ -e $OLD_TREE/unpacked ]] || { git -C "$TOP_DIR" archive "$commit" | tar -C "$OLD_TREE" -x && touch "$OLD_TREE/unpacked"; }
+		env -u MAKEFLAGS make -C "$OLD_TREE" -s -j"$(nproc)" SAN= WERROR= "${@:2}" >/dev/null
+	) 9>"$OLD_TREE.lock" 3>&-
+}
+
+# need_release [NAME [TARGET…]]: old_release for a bats test, which becomes a slow one
+need_release() {
+	need_full
+	has_release "${1:-}" || skip "the history lacks the release $(release_commit "${1:-}")"
+	old_release "$@"
 }

@@ -1,7 +1,9 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
 
+load ../../lib/base
+
 @test "a container keeps its connectivity alongside VPNs, kill switches and hardening" {
-	[[ ${HEDDLE_FULL:-} ]] || skip "a minute: make test-full"
+	need_full
 	"${BATS_TEST_DIRNAME}/../../beside"
 }

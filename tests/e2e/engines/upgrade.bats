@@ -2,8 +2,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # A host whose netd was Docker's driver is upgraded, restarted, rebooted and downgraded.
-#
-#	HEDDLE_OLD=DIRECTORY bats upgrade.bats		the build of release f64306c9
 
 # shellcheck disable=SC2154 # lib/cluster.bash sets what it says
 
@@ -11,8 +9,9 @@ load ../../lib/cluster
 load ../../lib/engine
 
 setup() {
-	[[ -n ${HEDDLE_OLD:-} ]] || skip "HEDDLE_OLD names no build of an earlier release"
+	need_full
 	need_dockerd
+	need_release 2.0.0-3 netd heddle
 	netd_setup
 }
 teardown() { docker_teardown; netd_teardown; }
@@ -44,14 +43,14 @@ all_reach() {
 
 @test "eight containers on four network types survive an upgrade, a restart, a reboot and a downgrade" {
 	local new=$NETD i ids port=8080
-	NETD=$HEDDLE_OLD/netd
+	NETD=$OLD_BUILD/netd
 	# shellcheck disable=SC2317 # docker_host calls it
 	driver_start() { :; } # netd has the driver's socket
 	cluster_start a b
 	key_share b a
 	docker_host a
-	on_host a "$HEDDLE_OLD/heddle" network create --scope swarm --subnet 10.20.0.0/24 web >/dev/null
-	on_host a env DOCKER_HOST=unix:///run/docker.sock PATH="/usr/bin:$PATH" "$HEDDLE_OLD/heddle" docker-join --run web >/dev/null
+	on_host a "$OLD_BUILD/heddle" network create --scope swarm --subnet 10.20.0.0/24 web >/dev/null
+	on_host a env DOCKER_HOST=unix:///run/docker.sock PATH="/usr/bin:$PATH" "$OLD_BUILD/heddle" docker-join --run web >/dev/null
 	docker a network create -d heddle plain >/dev/null
 	network_new a ipam --subnet 192.168.7.0/24
 	network_new a maps -o ports=heddle
@@ -108,7 +107,7 @@ all_reach() {
 	dockerd_stop a
 	driver_end a
 	netd_stop a
-	NETD=$HEDDLE_OLD/netd
+	NETD=$OLD_BUILD/netd
 	netd_start a
 	dockerd_start a
 	all_reach

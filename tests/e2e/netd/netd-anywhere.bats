@@ -446,7 +446,7 @@ leaves_by() { on_host "$1" ip route get "$3" | grep -q " dev $2 "; }
 @test "nodes that support only plain hellos interoperate with newer nodes and relay for them" {
 	local BEFORE host
 	need_full
-	build_before f64306c9
+	build_before 2.0.0-3
 	host_start a
 	router_start r1 192.168.1
 	router_start r2 192.168.2 fully-random

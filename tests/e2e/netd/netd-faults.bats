@@ -795,10 +795,10 @@ unknown_are() { [[ $(netd_metric "$1" heddle_netd_endpoints_unknown) == "$2" ]];
 
 # ---- upgrade -------------------------------------------------------------------------------------
 
-@test "a rolling upgrade from the previous commit works under a flood ping" {
+@test "a rolling upgrade from the previous release works under a flood ping" {
 	need_full
 	local BEFORE now=$NETD
-	build_before HEAD~1
+	build_before ''
 	NETD=$BEFORE
 	warp_with_one_each a b c
 	flood_start a c1 "$(address b c1 4)"
@@ -820,7 +820,7 @@ unknown_are() { [[ $(netd_metric "$1" heddle_netd_endpoints_unknown) == "$2" ]];
 @test "netd and the plugins of an earlier release are replaced host by host, under flood pings, also of an encrypted network" {
 	need_full
 	local BEFORE now=$NETD plugins=$PLUGINS host other plain plain_pid
-	build_before d1cc9629 plugins
+	build_before 2.0.0-2 plugins
 	NETD=$BEFORE PLUGINS=${BEFORE%/*}/plugins
 	warp_with_one_each a b c
 	network_create a secret '{"options": {"encrypted": ""}}'
@@ -856,7 +856,7 @@ unknown_are() { [[ $(netd_metric "$1" heddle_netd_endpoints_unknown) == "$2" ]];
 @test "hosts of an earlier release and of this one reboot, one by one and all at once, while one is off" {
 	need_full
 	local BEFORE now=$NETD host
-	build_before d1cc9629
+	build_before 2.0.0-2
 	NETD=$BEFORE
 	warp_with_one_each a b c d
 	host_off d

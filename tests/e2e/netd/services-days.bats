@@ -118,7 +118,7 @@ create_two() {
 @test "concurrent updates of one service also survive with a host of an earlier release" {
 	need_full
 	local BEFORE
-	build_before d1cc9629
+	build_before 2.0.0-2
 	host_start a b
 	cluster_found a
 	NETD=$BEFORE cluster_join b a
@@ -182,20 +182,11 @@ is_listed_nowhere() { [[ -z $(heddle a service ls -q)$(heddle b service ls -q) ]
 	done
 }
 
-# netd_before: builds the netd of an earlier commit, and prints its path
-netd_before() {
-	local dir=$BATS_TEST_TMPDIR/before
-	mkdir "$dir"
-	git -C "$TOP_DIR" archive "${HEDDLE_BEFORE:-HEAD~1}" | tar -x -C "$dir"
-	make -s -C "$dir" -j"$(nproc)" build/netd >&2 3>&-
-	echo "$dir/build/netd"
-}
-
-@test "a rolling upgrade of netd from an earlier commit loses no request" {
+@test "a rolling upgrade of netd from the previous release loses no request" {
 	need_full
-	git -C "$TOP_DIR" rev-parse -q --verify "${HEDDLE_BEFORE:-HEAD~1}" >/dev/null || skip "no earlier commit here"
-	local after=$NETD from at host
-	NETD=$(netd_before)
+	local BEFORE after=$NETD from at host
+	build_before ''
+	NETD=$BEFORE
 	services_start a b
 	host_start outside
 	heddle a service create --network web -p 8080:80 hello

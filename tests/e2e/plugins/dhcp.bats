@@ -438,7 +438,7 @@ keeps_nothing() { [[ -z $(ls "$BATS_TEST_TMPDIR/dhcp.sock.leases") ]]; }
 }
 
 @test "without a server, ADD returns the daemon's error and leaves nothing" {
-	[[ -n ${HEDDLE_FULL:-} ]] || skip "only in make test-full: it waits for the daemon's retries"
+	need_full # it waits for the daemon's retries
 	cni ADD bridge "$(dhcp_conf '.bridge = "lonely0"')" c1 c1 eth0
 	((status != 0)) || fail "there is no server on lonely0"
 	assert_nothing_left

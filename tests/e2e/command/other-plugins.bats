@@ -50,7 +50,7 @@ mixed_plugins() {
 without_masquerading() { sed -i 's/"ipMasq": true/"ipMasq": false/' "$CONFLIST"; }
 
 host_state() { on_host sh -c 'iptables -S; iptables -t nat -S; nft list tables; ip -br link | cut -d" " -f1; ip route'; }
-tagged_elements() { on_host nft list ruleset | grep -o "h1:[^\"]* theirs $1 eth0" || :; }
+tagged_elements() { on_host nft list ruleset 2>/dev/null | grep -o "h1:[^\"]* theirs $1 eth0" || :; }
 has_no_elements_of() { [[ -z $(tagged_elements "$1") ]]; }
 origins() { heddle_ok ps --format '{{.ID}}={{.Origin}}' && [[ ${out//$'\n'/ } == "$*" ]] || fail "expected $*"; }
 
@@ -198,6 +198,9 @@ repair_as_before() {
 	netns_add c
 	engine "$UPSTREAM" ADD a 8080
 	engine "$OLD_BUILD/plugins" ADD c 8082
+	# Upstream's first DEL creates a table.
+	engine "$UPSTREAM" ADD b 8081
+	engine "$UPSTREAM" DEL b 8081
 	before=$(host_state) own=$(tagged_elements c)
 	engine "$UPSTREAM" ADD b 8081
 	run in_ns host "${HEDDLE_IN[@]}" "$OLD_BUILD/heddle" "${HEDDLE_CMD[@]:1}" --cni-plugin-path "$OLD_BUILD/plugins" repair

@@ -112,7 +112,7 @@ The host's firewall must accept the published port in INPUT, as it would for a l
 
 - into or out of an internal network, or between the containers of an isolated network
 - to a container with an _ingress_ ACL, or from a network with an _egress_ ACL
-- while any of the administrator's rules can drop forwarded packets, unless *relay* is "force"
+- while any of the administrator's rules can drop forwarded packets, unless *relay* is "force" or *relayLenient* exempts the rule
 - over IPv6 if portmap runs as a separate plugin in a chain, unless *relay* is "auto" or "force"
 
 Relayed traffic does not traverse the forward hook, so it would bypass any rule in that hook that blocks a client. To prevent such a bypass,
@@ -120,6 +120,11 @@ heddle-ports inspects every chain that is reachable from the forward hook, for I
 inspected chains include DOCKER-USER and heddle's chain _admin_. The relay stops relaying outside clients if it finds a rule that drops,
 rejects or queues, a verdict map, or a drop policy. The relay does not evaluate which packets a rule matches, so the rules of firewalld and
 ufw also stop it. The inspection ignores the chains of Docker, Podman and libvirt, and the policy of the iptables FORWARD chain.
+
+With *relayLenient*, two kinds of rules do not stop IPv6 clients: those for IPv4 only, and those in ufw's stock chains _ufw6-before-forward_,
+_ufw6-after-forward_, _ufw6-reject-forward_ and _ufw6-skip-to-policy-forward_. A rule is for IPv4 only if it is in iptables or in a table of
+the family _ip_, or if it tests that family, as _ip saddr_ does. Any other rule still stops the relay, including those of *ufw route deny*.
+A ban that you add to a stock chain does not apply to relayed clients, unless it is in an input chain too.
 
 The inspection is repeated whenever nftables changes, and within five seconds for iptables-legacy. A new rule that stops the relay also
 closes the connections that are being relayed. *heddle why* and *heddle doctor* name the chain that blocks the relay. To serve IPv6 clients
@@ -173,6 +178,8 @@ starts the relay once the port is free.
 	- *hostIP*: the host address to publish on; by default, all addresses. "0.0.0.0" and "::" mean all addresses of that family. Publishing
 	  only on "::1" is refused, because the kernel does not route the IPv6 loopback address.
 	- *range*: the number of consecutive ports to map, on both sides; by default, 1.
+	- *reserved*: true if the engine listens on the host port but cannot serve it; *heddle-docker*(8) sets it. A TCP client that is neither
+	  translated nor relayed is then reset, after the host's input rules, and can fall back to the other address family.
 
 *hostIP* (string, default: all addresses)
 	The default for mappings that have no _hostIP_.
@@ -194,6 +201,10 @@ starts the relay once the port is free.
 	The default is "auto" if portmap is built into another plugin, as on networks from *heddle network create* (see PARTS in
 	*heddle-bridge*(8)). As a separate plugin in a chain, portmap also defaults to "auto", but does not relay IPv6 clients from outside the
 	host, because the upstream plugin leaves the port closed to them.
+
+*relayLenient* (boolean, default false)
+	Like "auto", but rules for IPv4 and ufw's stock chains do not stop IPv6 clients; the host's input rules decide, as for docker-proxy. It has
+	no effect if *relay* is "off" or "force". Single-host networks that Docker creates without the option *relay* have this key.
 
 *snat* (boolean, default true)
 	If false, clients are never masqueraded, so the container always sees their real address. The port is then unreachable at 127.0.0.1, from

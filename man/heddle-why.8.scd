@@ -46,6 +46,9 @@ _FROM_ is one of:
 
 _FROM_ defaults to *outside* if the target is a port of this host, as in *heddle why :8080*. For any other target, _FROM_ defaults to *host*.
 
+From *outside*, :_PORT_ is tried over IPv4 and, if the host has an IPv6 address, over IPv6. The exit status is that of IPv4, to which
+visitors fall back; if IPv6 has another result, the output adds it. If _FROM_ is an address, only its family is tried.
+
 _TARGET_ is an address, a name, a URL or a service of the cluster. Names are resolved as the client would resolve them, with the client's
 _resolv.conf_, _hosts_ and _nsswitch.conf_. _PORT_ defaults to the port that the target listens on, or to the target port of a service's
 first published port.

@@ -65,6 +65,6 @@ other_engine() {
 	resolves app db 10.7.4.2
 
 	resolves app www.example.com 192.0.2.7
-	[[ $(cut -d' ' -f3 "$BATS_TEST_TMPDIR/dns-a" | sort -u) == www.example.com ]]
+	[[ $(cut -s -d' ' -f3 "$BATS_TEST_TMPDIR/dns-a" | sort -u) == www.example.com ]]
 	[[ ! -s $BATS_TEST_TMPDIR/driver-a.log ]]
 }

@@ -6,7 +6,7 @@ heddle-repair - restore the flushed or deleted network state of running containe
 
 # SYNOPSIS
 
-*heddle* [_GLOBAL OPTIONS_] *repair* [*--dry-run*] [*--json*] [_TARGET_...]++
+*heddle* [_GLOBAL OPTIONS_] *repair* [*--automatic*] [*--dry-run*] [*--json*] [_TARGET_...]++
 *heddle* [_GLOBAL OPTIONS_] *repair* *--watch*
 
 # EXAMPLE
@@ -58,6 +58,29 @@ config.
 If you change a network's subnet, repairing a container from the old subnet therefore does not put the old gateway address back on the
 bridge. *repair* reports that it cannot repair such a container, and you have to restart the container.
 
+# THE INSIDE OF A CONTAINER
+
+The routes, addresses, link state and sysctls in a running container belong to its owner. A VPN client may delete the default route as a kill
+switch, or disable IPv6 against leaks. Every form of *repair* restores the host's side, but they differ inside:
+
+*heddle repair --watch*, *heddle repair --automatic*
+	Change nothing inside, unless the interface is gone and has to be recreated. The new interface is configured as by *heddle repair*.
+	A DHCP lease is still renewed, and a cluster network's MTU is still applied.
+
+*heddle repair*
+	Also restores the inside, with two exceptions. IPv6 stays disabled where it is disabled. A container that has a tun or WireGuard
+	device, or the capability NET_ADMIN, gets no default route. *repair* prints a line "left ..." for such a container, and
+	*heddle-doctor*(8) a note.
+
+*heddle repair* _TARGET_
+	Restores everything. This enables IPv6 and adds the default route again, so traffic may bypass the container's VPN.
+
+A container has NET_ADMIN if that is in the bounding set of one of its processes. Only processes with a root directory of their own count, so
+a namespace of *ip-netns*(8) without an engine does not have it.
+
+The kernel forgets an interface's sysctls with the interface. A recreated interface therefore keeps IPv6 off only if the container has disabled
+it with *net.ipv6.conf.all.disable_ipv6*, not if it has done so for that interface alone.
+
 # WHAT IS LEFT ALONE
 
 PIDs and namespace names are reused, so the path in a cached result may now refer to a different namespace. *repair* changes a namespace
@@ -81,6 +104,10 @@ elements. Those of containers that have ended since are removed by *heddle-gc*(8
 
 # OPTIONS
 
+*--automatic*
+	Repair once, and leave the inside of containers alone as the watcher does, even with a _TARGET_. Upgrades run this form. See THE INSIDE
+	OF A CONTAINER.
+
 *-n*, *--dry-run*
 	Print what is missing, and change nothing.
 
@@ -88,7 +115,7 @@ elements. Those of containers that have ended since are removed by *heddle-gc*(8
 	Keep running, and repair automatically. See WATCH MODE.
 
 *--json*
-	Print a JSON object with *dryRun*, *checked* (the number of attachments), and the arrays *repaired* and *failed*. Each item has
+	Print a JSON object with *dryRun*, *checked* (the number of attachments), and the arrays *repaired*, *failed* and *left*. Each item has
 	*network*, *container*, *id*, *interface* and *why*. For a Docker container, *id* is the endpoint ID and *engineID* is the container ID.
 
 # WATCH MODE
@@ -98,7 +125,7 @@ The systemd unit *heddle-repair* runs *heddle repair --watch*. The Debian packag
 
 The watcher listens for the kernel's notifications of deleted interfaces, addresses, routes and rules on the host, and repairs the affected
 containers within a second. The watcher recreates a macvlan, ipvlan or VLAN interface as soon as the parent interface returns. The watcher
-does not see changes inside a container. Run *heddle repair* to undo such changes.
+does not undo changes inside a container; *heddle repair* does.
 
 A container that is locked by another command, or whose repair is slow, does not delay the others. If the ruleset is flushed while a
 container is starting, the watcher waits up to a minute for the engine to cache the container's CNI result, and then repairs the container.

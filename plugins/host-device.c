@@ -295,7 +295,7 @@ static int host_device_check_alias(struct plugin_call *m, struct err *e)
 	struct link link;
 
 	/* iface_plugin_check_link() reports a missing interface. */
-	if (m->userspace_driver || !cni_check_is_strict(m->rq) ||
+	if (m->userspace_driver || !cni_check_is_strict(m->rq) || plugin_env_get().keep_inside ||
 	    link_get(m->inside, m->rq->ifname, &link, NULL) < 0 || hostdev_is_moved(m->rq, &link))
 		return 0;
 
@@ -310,8 +310,11 @@ static int host_device_check_alias(struct plugin_call *m, struct err *e)
 static int host_device_repair(struct plugin_call *m, struct err *e)
 {
 	struct link link;
-	int r = m->userspace_driver ? 1 : link_find(m->inside, m->rq->ifname, &link, e);
+	int r;
 
+	if (m->userspace_driver || plugin_env_get().keep_inside)
+		return 0;
+	r = link_find(m->inside, m->rq->ifname, &link, e);
 	if (r == 0 && (r = host_device_find(m, e)) == 0)
 		r = host_device_move_in(m, e);
 

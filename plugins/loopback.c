@@ -50,6 +50,7 @@ int main(void)
 {
 	static const struct cni_plugin loopback = {
 		.name = "loopback",
+		.inside_only = true,
 		.add = loopback_add,
 		.del = lo_bring_down_on_del,
 		.check = loopback_check,

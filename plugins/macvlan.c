@@ -168,7 +168,8 @@ static int macvlan_check_mode(struct plugin_call *m, struct err *e)
 	if (v->pinned)
 		return macvlan_relay_check(m->rq, link.mac, v->mode, e);
 
-	return link.macvlan_mode == v->mode || !cni_check_is_strict(m->rq)
+	return link.macvlan_mode == v->mode || plugin_env_get().keep_inside ||
+			       !cni_check_is_strict(m->rq)
 		       ? 0
 		       : cni_check_report_mismatch(e, "%s in the container has the mode %s, not %s",
 						   link.name, macvlan_mode_name(link.macvlan_mode),

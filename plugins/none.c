@@ -106,6 +106,7 @@ int main(void)
 {
 	static const struct cni_plugin none = {
 		.name = "none",
+		.inside_only = true,
 		.add = none_network_add,
 		.del = none_network_del,
 		.check = none_network_check,

@@ -20,6 +20,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/memory.h"
 #include "lib/cni/cni.h"
+#include "lib/cni/plugin-env.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
@@ -398,6 +399,45 @@ static bool sbr_has_default_route(const struct sbr *s, const struct srcroute_sou
 	return false;
 }
 
+static bool has_default_route_of_family(const struct sbr *s, uint8_t family)
+{
+	for (const struct route *route = s->routes.list; route < s->routes.list + s->routes.n;
+	     route++)
+		if (route->dst.len == 0 && route->index == s->link.index &&
+		    route->dst.addr.family == family)
+			return true;
+
+	return false;
+}
+
+static bool has_route_in_table(const struct sbr *s, uint32_t table)
+{
+	for (size_t i = 0; i < s->routes.n; i++)
+		if (s->routes.list[i].index == s->link.index && s->routes.list[i].table == table)
+			return true;
+
+	return false;
+}
+
+/* Drops the addresses and gateways that CHECK and REPAIR leave to the container's owner. */
+static void drop_skipped_sources(struct sbr *s)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < s->n_sources; i++) {
+		struct srcroute_source source = s->sources[i];
+		const uint8_t family = source.net.addr.family;
+
+		if (plugin_env_get().no_default_route && !has_default_route_of_family(s, family)) {
+			source.gateway = (struct ip_addr){ 0 };
+			source.fixed = false;
+		}
+		if (!plugin_env_skips_family(family))
+			s->sources[n++] = source;
+	}
+	s->n_sources = n;
+}
+
 /* Other routes are checked by the plugins that made them. */
 static int sbr_check_source(const struct sbr *s, const struct srcroute_source *source,
 			    struct err *e)
@@ -418,6 +458,12 @@ static int sbr_check_source(const struct sbr *s, const struct srcroute_source *s
 		r = cni_check_report_mismatch(
 			e, "table %u (for source %s) has no default route via %s", rule->table, ip,
 			ip_str(&source->gateway, gateway));
+	/* The rule outlives a deleted interface.  Usually the default route reveals the empty table. */
+	if (plugin_env_get().no_default_route && !s->conf.table &&
+	    source->net.len < ip_bits(source->net.addr.family) &&
+	    !has_route_in_table(s, rule->table))
+		r = cni_check_report_mismatch(e, "table %u (for source %s) is empty", rule->table,
+					      ip);
 	if (s->conf.add_source_hints && !s->conf.table &&
 	    source->net.len < ip_bits(source->net.addr.family) &&
 	    !srcroute_has_prefsrc_route(&s->routes, s->link.index, source))
@@ -445,6 +491,7 @@ static int sbr_check(const struct cni_request *rq, struct err *e)
 		return cni_check_report_mismatch(e, "%s is missing in the container", rq->ifname);
 	if (r < 0)
 		return cni_check_merge_error(e, r, &step);
+	drop_skipped_sources(&s);
 	for (size_t i = 0; i < s.n_sources; i++)
 		CNI_CHECK_STEP(r, sbr_check_source(&s, &s.sources[i], e));
 
@@ -503,8 +550,10 @@ static int sbr_repair(const struct cni_request *rq, struct err *e)
 	if ((r = sbr_conf_read(rq, &s.conf, e)) < 0)
 		return r;
 	add_sources_from_prev_result(&s);
-	if ((r = lock_netns_and_read_routing(&s, e)) < 0 ||
-	    (!s.conf.table && (r = restore_main_table_routes(&s, e)) < 0) ||
+	if ((r = lock_netns_and_read_routing(&s, e)) < 0)
+		return r;
+	drop_skipped_sources(&s);
+	if ((!s.conf.table && (r = restore_main_table_routes(&s, e)) < 0) ||
 	    (r = delete_stale_rules_and_routes(&s, e)) < 0)
 		return r;
 
@@ -524,6 +573,7 @@ int main(void)
 {
 	static const struct cni_plugin sbr = {
 		.name = "sbr",
+		.inside_only = true,
 		.chained = true,
 		.add = sbr_add,
 		.del = sbr_del,

@@ -279,6 +279,7 @@ int main(void)
 {
 	static const struct cni_plugin vrf = {
 		.name = "vrf",
+		.inside_only = true,
 		.chained = true,
 		.min_version = CNI_0_3_0,
 		.add = vrf_add,

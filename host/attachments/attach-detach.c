@@ -97,7 +97,8 @@ void container_republish_ports(const struct host_paths *env, const char *id)
 		if (json_array_size(cache_entry_port_mappings(&c.entries[i])) > 0)
 			first = err_keep_first(first, &e,
 					       reconcile_attachment(env, &c.entries[i], REPAIR_OURS,
-								    found, &step),
+								    REPAIR_SCOPE_AUTOMATIC, found,
+								    &step),
 					       &step);
 	}
 	if (first < 0)

@@ -34,6 +34,9 @@
 void reconcile_report_init(struct reconcile_report *report, enum repair_mode how)
 {
 	*report = (struct reconcile_report){ .how = how,
+					     .scope = how == REPAIR_OURS ? REPAIR_SCOPE_AUTOMATIC
+									 : REPAIR_SCOPE_PLAIN,
+					     .left = json_array(),
 					     .repaired = json_array(),
 					     .failed = json_array() };
 }
@@ -42,6 +45,7 @@ void reconcile_report_clear(struct reconcile_report *report)
 {
 	json_decref(report->repaired);
 	json_decref(report->failed);
+	json_decref(report->left);
 }
 
 static json_t *make_repair_report_row(const char *network, const char *container, const char *id,
@@ -107,7 +111,8 @@ static int load_attachment_conflist(const struct host_paths *env, const struct c
 
 /* If the config was edited during a repair, that repair may have undone the edit. */
 int reconcile_attachment(const struct host_paths *env, const struct cache_entry *entry,
-			 enum repair_mode how, json_t *found, struct err *e)
+			 enum repair_mode how, enum repair_scope scope, json_t *found,
+			 struct err *e)
 {
 	const enum attachment_origin origin = attachment_find_origin(entry);
 	struct cache_entry merged = *entry;
@@ -129,7 +134,7 @@ int reconcile_attachment(const struct host_paths *env, const struct cache_entry 
 			break;
 		json_decref(used);
 		merged.conf = used = MOVE_PTR(conf);
-		r = plugin_chain_run_repair(&call_env, &merged, how, found, e);
+		r = inside_run_repair(&call_env, &merged, how, scope, found, e);
 		if (r < 0 || how == REPAIR_DRY_RUN || json_array_size(found) == n_found)
 			break;
 	}
@@ -164,6 +169,21 @@ static int add_repaired_row(json_t *rows, const struct cache_entry *entry, const
 	return reconcile_add_report_row(rows, entry, text, e);
 }
 
+static int add_row_if_closed(json_t *rows, const struct cache_entry *entry, struct err *e)
+{
+	AUTO_FREE char *reopening = NULL, *text = NULL;
+	struct inside_state state;
+
+	inside_read_state(entry, &state);
+	if (!inside_is_closed(&state))
+		return 0;
+	reopening = inside_describe_reopening(&state);
+	text = xasprintf("it may be closed on purpose; `heddle repair %s` would reopen %s",
+			 container_name(entry), reopening);
+
+	return reconcile_add_report_row(rows, entry, text, e);
+}
+
 int reconcile_cached_attachments(const struct host_paths *env, const struct cache *c,
 				 struct reconcile_report *report, struct err *e)
 {
@@ -173,13 +193,16 @@ int reconcile_cached_attachments(const struct host_paths *env, const struct cach
 		const struct cache_entry *entry = &c->entries[i];
 		AUTO_JSON json_t *found = json_array();
 		struct err why = { 0 };
-		const int done = reconcile_attachment(env, entry, report->how, found, &why);
+		const int done =
+			reconcile_attachment(env, entry, report->how, report->scope, found, &why);
 
 		report->checked += done != 0;
 		/* For the watcher it is no failure that a container has just ended. */
 		if (done < 0 && (report->how != REPAIR_OURS ||
 				 (!is_being_detached(entry) && can_repair_attachment(entry))))
 			r = reconcile_add_report_row(report->failed, entry, why.msg, e);
+		if (done > 0 && report->scope == REPAIR_SCOPE_PLAIN)
+			r = add_row_if_closed(report->left, entry, e);
 		for (size_t k = 0; k < json_array_size(found) && r == 0; k++)
 			r = add_repaired_row(report->repaired, entry,
 					     json_string_value(json_array_get(found, k)), e);

@@ -11,17 +11,21 @@
 #include <jansson.h>
 #include <stdio.h>
 
+#include "host/attachments/container-inside.h"
 #include "host/attachments/plugin-chain.h"
 
 struct cache;
 
 struct reconcile_report {
 	enum repair_mode how;
+	enum repair_scope scope;
 	json_t *repaired,
 		*failed; /* arrays of {"network", "container", "id", "interface", "why"} */
+	json_t *left;	 /* likewise: closed containers, with REPAIR_SCOPE_PLAIN */
 	size_t checked;	 /* attachments */
 };
 
+/* The scope is automatic for REPAIR_OURS, and plain otherwise; the caller may change it. */
 void reconcile_report_init(struct reconcile_report *report, enum repair_mode how);
 void reconcile_report_clear(struct reconcile_report *report);
 
@@ -33,7 +37,7 @@ int reconcile_add_report_row(json_t *rows, const struct cache_entry *entry, cons
 void reconcile_print_report_rows(FILE *to, const char *verb, const json_t *rows);
 
 /**
- * reconcile_attachment() - plugin_chain_run_repair() of an attachment that is alive
+ * reconcile_attachment() - inside_run_repair() of an attachment that is alive
  * @found:	an array; a text of each difference is appended
  *
  * The caller holds the container's lock.  What a bridge shares comes from the network's current
@@ -42,7 +46,8 @@ void reconcile_print_report_rows(FILE *to, const char *verb, const json_t *rows)
  * Return: 1; 0 if it was left alone; the error of plugin_chain_run_repair().
  */
 int reconcile_attachment(const struct host_paths *env, const struct cache_entry *entry,
-			 enum repair_mode how, json_t *found, struct err *e);
+			 enum repair_mode how, enum repair_scope scope, json_t *found,
+			 struct err *e);
 
 /* The same for each entry of @c.  Failed repairs are rows of @report.  Return: 0 or an errno. */
 int reconcile_cached_attachments(const struct host_paths *env, const struct cache *c,

@@ -148,6 +148,21 @@ int64_t attach_record_mtime(const char *key)
 	return (int64_t)st.st_mtim.tv_sec * 1000000000 + st.st_mtim.tv_nsec;
 }
 
+void attach_record_set_unfinished(const char *key, bool is_unfinished)
+{
+	char path[RECORD_PATH_SIZE];
+
+	(void)chmod(attach_record_path(key, path), 0600 | (is_unfinished ? S_ISVTX : 0));
+}
+
+bool attach_record_is_unfinished(const char *key)
+{
+	char path[RECORD_PATH_SIZE];
+	struct stat st;
+
+	return stat(attach_record_path(key, path), &st) == 0 && (st.st_mode & S_ISVTX);
+}
+
 bool attach_record_exists(const char *key)
 {
 	char path[RECORD_PATH_SIZE];

@@ -64,6 +64,14 @@ bool attach_record_exists(const char *key);
 /* When it was written, in nanoseconds; 0 if there is none.  Shows that a new ADD has replaced it. */
 int64_t attach_record_mtime(const char *key);
 
+/*
+ * Marks the record while a repair recreates the interface.  If that repair fails half way, the next
+ * one can tell the unconfigured interface from one that the container's owner has changed.  The mark
+ * is the file's sticky bit, so it goes with the record and leaves its mtime.
+ */
+void attach_record_set_unfinished(const char *key, bool is_unfinished);
+bool attach_record_is_unfinished(const char *key);
+
 /* Return: whether there is a readable one.  @ret: owned by the caller, attach_record_clear(). */
 bool attach_record_read(const char *key, struct attach_record *ret);
 void attach_record_clear(struct attach_record *record);

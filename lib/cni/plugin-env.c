@@ -17,6 +17,9 @@ static const struct plugin_variable {
 	{ "HEDDLE_STRICT_CHECK", offsetof(struct plugin_env, strict_check), false },
 	{ "HEDDLE_HAS_TURN", offsetof(struct plugin_env, has_lock), false },
 	{ "HEDDLE_WAS_RECORDED", offsetof(struct plugin_env, was_recorded), false },
+	{ "HEDDLE_KEEP_INSIDE", offsetof(struct plugin_env, keep_inside), false },
+	{ "HEDDLE_KEEP_IPV6_OFF", offsetof(struct plugin_env, keep_ipv6_off), false },
+	{ "HEDDLE_NO_DEFAULT_ROUTE", offsetof(struct plugin_env, no_default_route), false },
 	{ "HEDDLE_BARE", offsetof(struct plugin_env, bare), false },
 	{ "HEDDLE_PORTS_ONLY", offsetof(struct plugin_env, ports_only), false },
 	{ "HEDDLE_PORTS_RESERVED", offsetof(struct plugin_env, ports_reserved), false },
@@ -41,6 +44,11 @@ struct plugin_env plugin_env_get(void)
 	}
 
 	return env;
+}
+
+bool plugin_env_skips_family(uint8_t family)
+{
+	return family == AF_INET6 && plugin_env_get().keep_ipv6_off;
 }
 
 bool plugin_env_is_variable(const char *assignment)

@@ -14,6 +14,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 struct cni_request;
 
@@ -30,6 +31,16 @@ struct plugin_env {
 	 * is gone once the plugin has the lock, a DEL has run in between, however long ago.
 	 */
 	bool was_recorded;
+
+	/*
+	 * What CHECK and REPAIR leave to the container's owner (host/attachments/container-inside.h).
+	 *
+	 * HEDDLE_KEEP_INSIDE: all links, addresses, routes and sysctls in the container, except a
+	 * cluster network's MTU.  REPAIR recreates no interface.
+	 * HEDDLE_KEEP_IPV6_OFF: IPv6 in the container, which is disabled.
+	 * HEDDLE_NO_DEFAULT_ROUTE: the container's default routes.
+	 */
+	bool keep_inside, keep_ipv6_off, no_default_route;
 
 	/* HEDDLE_BARE: ADD sets no addresses or routes on the interface, because dockerd does. */
 	bool bare;
@@ -49,6 +60,9 @@ struct plugin_env {
 
 /* The parameters with which this process was started. */
 struct plugin_env plugin_env_get(void);
+
+/* Whether CHECK and REPAIR leave out the container's addresses and routes of @family. */
+bool plugin_env_skips_family(uint8_t family);
 
 /* Whether @assignment, "NAME=VALUE", sets one of these variables. */
 bool plugin_env_is_variable(const char *assignment);

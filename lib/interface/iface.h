@@ -5,6 +5,8 @@
  * Each plugin that creates an interface uses this: bring it up, set the addresses
  * and routes of the result, announce it to the neighbours.
  *
+ * Check and repair leave out IPv6 and default routes if struct plugin_env says so.
+ *
  * @inside is an rtnetlink socket opened in the container's namespace.
  */
 #ifndef IFACE_H
@@ -16,6 +18,8 @@
 
 struct cni_request;
 struct err;
+struct link;
+struct link_list;
 struct nl;
 
 /*
@@ -69,11 +73,25 @@ int iface_announce_addresses(struct nl *inside, int index, const uint8_t mac[6],
  * @e:		may hold earlier differences
  *
  * Checks the interface, its MAC if the result has one, its addresses, and the routes.  Each
- * difference is reported with cni_check_report_mismatch().
+ * difference is reported with cni_check_report_mismatch().  An engine's CHECK (plugin-env.h) accepts
+ * another MAC, no link-local address, disabled IPv6, and missing routes beside a tunnel.
  *
  * Return: 0, -ESTALE with the differences, or another negative errno.
  */
 int iface_check_against_result(struct nl *inside, const struct cni_request *rq, struct err *e);
+
+/*
+ * The name of a container's tun or WireGuard device, borrowed from @links; "" if it has none.  Kernel
+ * modules put other tunnels, such as sit0, into every namespace, and a tap is a VM's or pasta's.
+ */
+const char *iface_find_tunnel(const struct link_list *links);
+
+/*
+ * Whether @link, which is interface @iface of @res, has route @i of @res.  Return: 1, 0 or a
+ * negative errno.
+ */
+int iface_has_result_route(struct nl *inside, const struct link *link, const struct cni_result *res,
+			   int iface, size_t i);
 
 /* As iface_check_against_result(), for the routes of iface_conf.by_gateway. */
 int iface_check_by_gateway(struct nl *inside, const struct cni_request *rq, struct err *e);

@@ -9,6 +9,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/cni/cni.h"
 #include "lib/base/mac.h"
+#include "lib/cni/plugin-env.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
@@ -108,10 +109,14 @@ int veth_repair(struct nl *host, struct nl *inside, const struct cni_request *rq
 {
 	const char *name = rq->owner.host_ifname;
 	int r = link_get(host, name, ret, e), joined = r == -ENODEV;
+	const bool keep_inside = plugin_env_get().keep_inside;
 
+	/* A new pair would stay without addresses.  The caller sees that it is gone, and retries. */
+	if (r == -ENODEV && keep_inside)
+		return r;
 	if (r == -ENODEV && (r = recreate_veth_pair(host, inside, rq, mtu, master, e)) == 0)
 		r = link_get(host, name, ret, e);
-	if (r < 0 || (r = restore_container_ifname(inside, rq, ret, e)) < 0)
+	if (r < 0 || (!keep_inside && (r = restore_container_ifname(inside, rq, ret, e)) < 0))
 		return r;
 	if (ret->master != master) {
 		link_put_master(host, ret->index, master);

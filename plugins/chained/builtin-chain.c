@@ -283,8 +283,10 @@ static int builtin_chain_check(const struct cni_request *rq, struct err *e)
 		struct err step = { 0 };
 
 		if (part->plugin)
-			CNI_CHECK_STEP(r, cni_check_merge_error(
-						  e, part->plugin->check(&part->rq, &step), &step));
+			CNI_CHECK_STEP(r, cni_check_merge_error(e,
+								cni_run_check(part->plugin,
+									      &part->rq, &step),
+								&step));
 	}
 
 	return r;
@@ -302,7 +304,7 @@ static int builtin_chain_repair(const struct cni_request *rq, struct err *e)
 		const struct part *part = &p.list[i];
 		struct err next = { 0 };
 
-		if (part->plugin && part->plugin->check(&part->rq, NULL) < 0)
+		if (part->plugin && cni_run_check(part->plugin, &part->rq, NULL) < 0)
 			r = err_keep_first(r, e, part->plugin->repair(&part->rq, &next), &next);
 	}
 

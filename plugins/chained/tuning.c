@@ -62,6 +62,14 @@ static struct setting *find_sysctl(const struct tuning_conf *conf, size_t n, con
 	return NULL;
 }
 
+/* Whether @s would enable IPv6 in a container whose owner has disabled it. */
+static bool would_reopen_ipv6(const struct setting *s)
+{
+	return plugin_env_skips_family(AF_INET6) &&
+	       strcmp(strrchr(s->path, '/'), "/disable_ipv6") == 0 &&
+	       netsysctl_values_equal(s->value, "0");
+}
+
 /* Reads the config, or its args.cni, which override it. */
 static int parse_tuning_keys(const struct jnode *obj, struct tuning_conf *conf, struct err *e)
 {
@@ -85,6 +93,8 @@ static int parse_tuning_keys(const struct jnode *obj, struct tuning_conf *conf, 
 			return r;
 		if (netsysctl_key_to_path(s.key, conf->ifname, s.path) < 0)
 			return jn_error(&item, e, "not a sysctl under /proc/sys/net");
+		if (would_reopen_ipv6(&s))
+			continue;
 		same = find_sysctl(conf, conf->n_settings, s.path);
 		if (same && same - conf->settings >= (ptrdiff_t)n_before)
 			return jn_error(&item, e, "\"%s\" names the same setting; keep one of them",
@@ -571,6 +581,7 @@ static int tuning_status(const struct cni_request *rq, struct err *e)
 
 const struct cni_plugin tuning_plugin = {
 	.name = "tuning",
+	.inside_only = true,
 	.chained = true,
 	.add = tuning_add,
 	.del = tuning_del,

@@ -10,6 +10,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/cni/interface-plugin.h"
 #include "lib/cni/gc.h"
+#include "lib/cni/plugin-env.h"
 #include "lib/interface/host-device-move.h"
 #include "lib/interface/vlan-parent.h"
 #include "lib/kernel/link.h"
@@ -143,7 +144,7 @@ int container_link_check(struct plugin_call *m, struct err *e)
 	int r = 0;
 
 	/* iface_plugin_check_link() has reported a missing interface. */
-	if (link_get(m->inside, name, &a->link, NULL) < 0)
+	if (plugin_env_get().keep_inside || link_get(m->inside, name, &a->link, NULL) < 0)
 		return 0;
 	if (strcmp(a->link.kind, a->kind) != 0)
 		return cni_check_report_mismatch(e, "%s in the container is not a %s interface",
@@ -177,8 +178,8 @@ int container_link_repair(struct plugin_call *m, struct err *e)
 	struct container_link *a = m->own;
 	int r = link_find(m->inside, m->rq->ifname, &a->link, e), index = 0;
 
-	if (r < 0)
-		return r;
+	if (r < 0 || plugin_env_get().keep_inside)
+		return r < 0 ? r : 0;
 	if (r > 0 && (!owner_tag_matches(owner, a->link.alias, strlen(a->link.alias)) ||
 		      container_link_check(m, NULL) != -ESTALE))
 		return 0;

@@ -21,6 +21,7 @@
 #include "lib/cni/interface-plugin.h"
 #include "lib/cni/exec.h"
 #include "lib/cni/netd-client.h"
+#include "lib/cni/plugin-env.h"
 #include "lib/kernel/async-close.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
@@ -135,8 +136,11 @@ int iface_plugin_configure_link(struct plugin_call *m, struct err *e)
 
 int iface_plugin_check_link(struct plugin_call *m, struct err *e)
 {
-	int r = m->userspace_driver ? 0 : iface_check_against_result(m->inside, m->rq, e);
+	int r;
 
+	if (plugin_env_get().keep_inside)
+		return 0;
+	r = m->userspace_driver ? 0 : iface_check_against_result(m->inside, m->rq, e);
 	if (m->iface.by_gateway)
 		CNI_CHECK_STEP(r, iface_check_by_gateway(m->inside, m->rq, e));
 
@@ -148,7 +152,7 @@ int iface_plugin_repair_link(struct plugin_call *m, struct err *e)
 	/* An address from DHCP is not put back if its lease has expired. */
 	int r = m->ipam_needs_link ? ipam_repair(m->rq, e) : 0;
 
-	return r < 0 || m->userspace_driver
+	return r < 0 || m->userspace_driver || plugin_env_get().keep_inside
 		       ? r
 		       : iface_repair_from_result(m->inside, &m->iface, &m->index, e);
 }

@@ -1,0 +1,307 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* container-inside - see container-inside.h */
+#include "host/attachments/container-inside.h"
+
+#include <dirent.h>
+#include <fcntl.h>
+#include <linux/capability.h>
+#include <linux/netlink.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "host/attachments/result-cache.h"
+#include "host/base/paths.h"
+#include "lib/base/build-id.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/file.h"
+#include "lib/base/json.h"
+#include "lib/base/memory.h"
+#include "lib/cni/attach-record.h"
+#include "lib/cni/cni.h"
+#include "lib/cni/plugin-env.h"
+#include "lib/interface/iface.h"
+#include "lib/kernel/link.h"
+#include "lib/kernel/netns.h"
+#include "lib/kernel/nl.h"
+#include "lib/kernel/sysctl.h"
+#include "lib/network/conflist.h"
+
+#define PROC_STATUS_SIZE 8192
+
+/* A running container, as one attachment sees it. */
+struct inside_view {
+	struct owner owner;
+	const char *ifname;
+	struct cni_result result;
+	int iface; /* the interface's index in @result */
+	int netns;
+	struct nl *nl;
+	struct link_list links;
+	const struct link *own; /* the attachment's interface in @links; NULL: not there */
+	bool needs_interface;
+};
+
+static void inside_view_clear(struct inside_view *v)
+{
+	cni_result_clear(&v->result);
+	cleanup_fd(&v->netns);
+	nl_close(v->nl);
+	link_list_clear(&v->links);
+}
+
+static int find_iface_in_result(const struct cni_result *res, const char *ifname)
+{
+	for (size_t i = 0; i < res->n_ifaces; i++)
+		if (res->ifaces[i].sandbox && strcmp(res->ifaces[i].name, ifname) == 0)
+			return (int)i;
+
+	return -1;
+}
+
+/* A veth's end that the container has renamed or moved has no tag, but its peer is on the host. */
+static bool has_host_veth(const struct owner *owner)
+{
+	return if_nametoindex(owner->host_ifname) != 0;
+}
+
+/* Return: false if the namespace cannot be read, or the result has no such interface. */
+static bool open_inside_view(const struct cache_entry *entry, struct inside_view *v)
+{
+	const struct jnode root = jn_root(entry->result);
+	enum cni_version version;
+
+	*v = (struct inside_view){ .ifname = cache_entry_container_ifname(entry), .netns = -1 };
+	owner_init_attachment_tags(&v->owner, entry->network, entry->container_id, entry->ifname);
+	if (cni_version_parse(json_text(entry->result, "cniVersion"), &version) < 0 ||
+	    cni_result_from_json(&root, version, &v->result, NULL) < 0 ||
+	    (v->iface = find_iface_in_result(&v->result, v->ifname)) < 0 ||
+	    (v->netns = cache_entry_open_netns(entry, NULL)) < 0 ||
+	    netns_nl_open(v->netns, NETLINK_ROUTE, &v->nl, NULL) < 0 ||
+	    link_list_all(v->nl, &v->links, NULL) < 0)
+		return false;
+	for (const struct link *link = v->links.list; link < v->links.list + v->links.n; link++)
+		if (strcmp(link->name, v->ifname) == 0 ||
+		    owner_tag_matches(&v->owner, link->alias, strlen(link->alias)))
+			v->own = link;
+	v->needs_interface = (!v->own && !has_host_veth(&v->owner)) ||
+			     attach_record_is_unfinished(v->owner.tag);
+
+	return true;
+}
+
+static bool needs_interface(const struct cache_entry *entry)
+{
+	AUTO(inside_view_clear) struct inside_view v;
+
+	return open_inside_view(entry, &v) && v.needs_interface;
+}
+
+/* ---- IPv6 ------------------------------------------------------------------ */
+
+static bool has_ipv6_address(const struct inside_view *v)
+{
+	for (size_t i = 0; i < v->result.n_ips; i++)
+		if (v->result.ips[i].iface == v->iface &&
+		    v->result.ips[i].address.addr.family == AF_INET6)
+			return true;
+
+	return false;
+}
+
+/*
+ * Runs inside the container.  A new interface inherits the setting "default", but older Docker
+ * releases set that in every container.  ADD enabled IPv6 on lo, so lo shows a later change.
+ */
+static int is_ipv6_disabled(void *data, struct err *)
+{
+	const struct inside_view *v = data;
+
+	if (v->own && !v->needs_interface)
+		return sysctl_equals("1", "net/ipv6/conf/%s/disable_ipv6", v->own->name);
+
+	return sysctl_equals("1", "net/ipv6/conf/default/disable_ipv6") &&
+	       sysctl_equals("1", "net/ipv6/conf/lo/disable_ipv6");
+}
+
+/* ---- signs of a VPN --------------------------------------------------------- */
+
+/* Does not wait for the file system, which may be a container's FUSE mount. */
+static bool is_same_file(const char *path, const struct statx *other)
+{
+	struct statx st;
+
+	return statx(AT_FDCWD, path, AT_STATX_DONT_SYNC, STATX_INO, &st) == 0 &&
+	       st.stx_ino == other->stx_ino && st.stx_dev_major == other->stx_dev_major &&
+	       st.stx_dev_minor == other->stx_dev_minor;
+}
+
+/* The bounding set is what the engine granted; a VPN client may have dropped its privileges. */
+static bool can_have_net_admin(pid_t pid)
+{
+	char status[PROC_STATUS_SIZE];
+	const char *line = file_read_proc(pid, "status", status, sizeof(status))
+				   ? strstr(status, "\nCapBnd:")
+				   : NULL;
+
+	return line && (strtoull(line + strlen("\nCapBnd:"), NULL, 16) >> CAP_NET_ADMIN & 1);
+}
+
+/* heddle's resolver and DHCP client run in the container's namespace, but in this PID namespace. */
+static bool is_heddle_helper(pid_t pid, const struct statx *own_pid_ns)
+{
+	AUTO_FREE char *pid_ns = xasprintf("/proc/%d/ns/pid", pid);
+	AUTO_FREE char *exe = xasprintf("/proc/%d/exe", pid);
+	AUTO_FD int fd = is_same_file(pid_ns, own_pid_ns) ? open(exe, O_RDONLY | O_CLOEXEC) : -1;
+
+	return fd >= 0 && is_heddle_binary(fd);
+}
+
+/*
+ * Only a process with a root directory of its own belongs to an engine's container.  Those of
+ * `ip netns exec` and nsenter have all capabilities, which says nothing about the container.
+ */
+static bool has_net_admin_process(int netns)
+{
+	AUTO_DIR DIR *proc = opendir("/proc");
+	struct statx net, root, pid_ns;
+	const struct dirent *process;
+
+	if (!proc || statx(netns, "", AT_EMPTY_PATH, STATX_INO, &net) < 0 ||
+	    statx(AT_FDCWD, "/", 0, STATX_INO, &root) < 0 ||
+	    statx(AT_FDCWD, "/proc/self/ns/pid", 0, STATX_INO, &pid_ns) < 0)
+		return false;
+	while ((process = readdir(proc))) {
+		const pid_t pid = (pid_t)strtol(process->d_name, NULL, 10);
+		char its_net[64], its_root[64];
+
+		snprintf(its_net, sizeof(its_net), "/proc/%d/ns/net", pid);
+		snprintf(its_root, sizeof(its_root), "/proc/%d/root", pid);
+		/* The namespace is compared again, as a process that has exited has no root. */
+		if (pid > 0 && is_same_file(its_net, &net) && !is_same_file(its_root, &root) &&
+		    can_have_net_admin(pid) && !is_heddle_helper(pid, &pid_ns) &&
+		    is_same_file(its_net, &net))
+			return true;
+	}
+
+	return false;
+}
+
+/* ---- the state --------------------------------------------------------------- */
+
+static bool lacks_default_route(const struct inside_view *v, bool is_ipv6_off)
+{
+	for (size_t i = 0; i < v->result.n_routes; i++) {
+		const struct ip_net *dst = &v->result.routes[i].dst;
+
+		if (dst->len == 0 && !(is_ipv6_off && dst->addr.family == AF_INET6) &&
+		    (!v->own ||
+		     iface_has_result_route(v->nl, v->own, &v->result, v->iface, i) <= 0))
+			return true;
+	}
+
+	return false;
+}
+
+void inside_read_state(const struct cache_entry *entry, struct inside_state *ret)
+{
+	AUTO(inside_view_clear) struct inside_view v;
+
+	*ret = (struct inside_state){ 0 };
+	if (!open_inside_view(entry, &v))
+		return;
+	ret->needs_interface = v.needs_interface;
+	ret->is_ipv6_off = has_ipv6_address(&v) &&
+			   netns_run_inside(v.netns, is_ipv6_disabled, &v, NULL) > 0;
+	ret->lacks_default_route = lacks_default_route(&v, ret->is_ipv6_off);
+	/* sbr adds default routes that are in no result. */
+	if (!ret->lacks_default_route && !conflist_find_plugin(entry->conf, "sbr"))
+		return;
+	snprintf(ret->tunnel, sizeof(ret->tunnel), "%s", iface_find_tunnel(&v.links));
+	ret->has_net_admin = !*ret->tunnel && has_net_admin_process(v.netns);
+}
+
+static bool may_run_vpn(const struct inside_state *state)
+{
+	return *state->tunnel || state->has_net_admin;
+}
+
+bool inside_is_closed(const struct inside_state *state)
+{
+	return state->is_ipv6_off || (state->lacks_default_route && may_run_vpn(state));
+}
+
+void inside_keep_closed(const struct inside_state *state, struct plugin_env *env)
+{
+	env->keep_ipv6_off = state->is_ipv6_off;
+	env->no_default_route = may_run_vpn(state);
+}
+
+char *inside_describe_reopening(const struct inside_state *state)
+{
+	const char *ipv6 = state->is_ipv6_off ? "IPv6 (it is disabled)" : "";
+	char sign[IFNAMSIZ + sizeof(" (it has the tunnel )")] = "";
+
+	if (!state->lacks_default_route)
+		return xstrdup(ipv6);
+	if (*state->tunnel)
+		snprintf(sign, sizeof(sign), " (it has the tunnel %s)", state->tunnel);
+	else if (state->has_net_admin)
+		snprintf(sign, sizeof(sign), " (it has NET_ADMIN)");
+	/* The container chooses the tunnel's name, which need not be printable or UTF-8. */
+	for (char *c = sign; *c; c++)
+		if (*c < ' ' || *c > '~')
+			*c = '?';
+
+	return xasprintf("its route to the outside%s%s%s", sign, *ipv6 ? " and " : "", ipv6);
+}
+
+/* ---- the repair -------------------------------------------------------------- */
+
+static int repair_host_side(const struct host_paths *env, const struct cache_entry *entry,
+			    enum repair_mode how, json_t *found, struct err *e)
+{
+	struct host_paths call_env = *env;
+
+	call_env.plugin_env.keep_inside = true;
+
+	return plugin_chain_run_repair(&call_env, entry, how, found, e);
+}
+
+static int repair_both_sides(const struct host_paths *env, const struct cache_entry *entry,
+			     enum repair_mode how, bool reopens, json_t *found, struct err *e)
+{
+	struct host_paths call_env = *env;
+	struct inside_state state;
+	struct owner owner;
+	int r;
+
+	owner_init_attachment_tags(&owner, entry->network, entry->container_id, entry->ifname);
+	inside_read_state(entry, &state);
+	if (!reopens)
+		inside_keep_closed(&state, &call_env.plugin_env);
+	if (!state.needs_interface || how == REPAIR_DRY_RUN)
+		return plugin_chain_run_repair(&call_env, entry, how, found, e);
+	attach_record_set_unfinished(owner.tag, true);
+	r = plugin_chain_run_repair(&call_env, entry, how, found, e);
+	attach_record_set_unfinished(owner.tag, r < 0);
+
+	return r;
+}
+
+int inside_run_repair(const struct host_paths *env, const struct cache_entry *entry,
+		      enum repair_mode how, enum repair_scope scope, json_t *found, struct err *e)
+{
+	if (scope == REPAIR_SCOPE_AUTOMATIC && !needs_interface(entry)) {
+		const size_t n_found = json_array_size(found);
+		struct err why = { 0 };
+		const int r = repair_host_side(env, entry, how, found, &why);
+
+		/* The interface may have gone meanwhile, or with a host-side part that was replaced. */
+		if ((r == 0 && json_array_size(found) == n_found) || !needs_interface(entry))
+			return err_keep_first(0, e, r, &why);
+	}
+
+	return repair_both_sides(env, entry, how, scope == REPAIR_SCOPE_NAMED, found, e);
+}

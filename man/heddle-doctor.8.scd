@@ -189,6 +189,8 @@ Each entry describes the state in which the check passes.
 
 *attachments*
 	Each attachment has all of its remaining kernel state. This check reports the findings of *heddle repair --dry-run* that no other check covers.
+	For a change inside a container it suggests *heddle repair* _NAME_, and says what that would reopen. A container that has only disabled
+	IPv6, or that may run a VPN and has no default route, gets a note (see THE INSIDE OF A CONTAINER in *heddle-repair*(8)).
 
 *limits*
 	The kernel's neighbour tables and its conntrack table are less than 90% full. See *KERNEL LIMITS*.

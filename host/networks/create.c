@@ -111,6 +111,10 @@ static int validate_create_flags(struct network_request *n, struct err *e)
 			e, ENOTSUP,
 			"IPAM plugin \"%s\" not found: only default (host-local) is supported",
 			n->ipam_driver);
+	if (n->net.config_from && n->net.options.n > 0)
+		return err_msg(e, EINVAL,
+			       "network driver options are not supported if the network depends "
+			       "on a configuration network");
 	if ((r = resolve_scope_and_driver(n, e)) < 0)
 		return r;
 	driver = n->driver ? n->driver : "bridge";
@@ -118,6 +122,7 @@ static int validate_create_flags(struct network_request *n, struct err *e)
 		return r;
 	n->net.driver = xstrdup(n->net.config_only ? "null" : driver);
 	if ((n->net.config_only && (r = validate_config_only_network(n, e)) < 0) ||
+	    (r = driver_options_apply_families(&n->net, n->ipv4_given, n->ipv6_given, e)) < 0 ||
 	    (r = network_parse_ipam_flags(&n->ipam, &n->net, e)) < 0 ||
 	    (r = network_check_config(&n->net, e)) < 0)
 		return r;
@@ -153,10 +158,6 @@ static int apply_config_from_network(struct network_request *n, struct store *s,
 		return err_msg(e, EINVAL,
 			       "user specified configurations are not supported if the network "
 			       "depends on a configuration network");
-	if (n->net.options.n > 0)
-		return err_msg(e, EINVAL,
-			       "network driver options are not supported if the network depends "
-			       "on a configuration network");
 
 	n->net.ipv4 = from->ipv4;
 	n->net.ipv6 = from->ipv6;
@@ -544,6 +545,7 @@ static int complete_network_config(const struct host_paths *env, struct network_
 		return network_build_conflist(&n->net, leases, e);
 	drop_disabled_family_subnets(&n->net);
 	if ((r = network_check_driver_config(&n->net, e)) < 0 ||
+	    (r = driver_options_normalize(&n->net, e)) < 0 ||
 	    (r = inspect_host_interfaces(n, s, e)) < 0 || (r = subnet_pools_init(&pools, e)) < 0)
 		return r;
 
@@ -582,6 +584,7 @@ static int create_cluster_network(const struct host_paths *env, struct network_r
 		return r;
 	drop_disabled_family_subnets(&n->net);
 	if ((r = network_check_driver_config(&n->net, e)) < 0 ||
+	    (r = driver_options_normalize(&n->net, e)) < 0 ||
 	    (r = network_check_overlap(&n->net, &s, e)) < 0)
 		return r;
 

@@ -123,10 +123,23 @@ int forward_policy_choose_backend(struct nl *nl, struct forward_policy *a, struc
 /* ---- elements of one attachment -------------------------------------------- */
 
 static const struct nft_set *const own_sets[] = {
-	TWINS(admitted), TWINS(ingress),	   TWINS(egress),
-	TWINS(listed),	 &ruleset_floating_egress, NULL
+	TWINS(admitted),	  TWINS(ingress),   TWINS(egress), TWINS(listed),
+	&ruleset_floating_egress, &ruleset_routers, NULL
 };
-static const struct nft_set *const other_sets[] = { TWINS(zoned), &ruleset_isolated_ports, NULL };
+static const struct nft_set *const other_sets[] = { TWINS(zoned), &ruleset_isolated_ports,
+						    &ruleset_hairpin_ports, NULL };
+
+static bool has_hairpin(const struct forward_policy *a)
+{
+	return a->hairpin && a->policy == INGRESS_ISOLATED &&
+	       a->backend != FORWARD_BACKEND_IPTABLES;
+}
+
+static bool may_route_sources(const struct forward_policy *a)
+{
+	return a->routed_sources && a->has_mac && a->backend != FORWARD_BACKEND_IPTABLES &&
+	       a->policy != INGRESS_ISOLATED && !a->internal && !a->spoofchk && !has_acls(a);
+}
 
 /*
  * The elements keyed by address and host interface, which together identify a container's packets.
@@ -169,6 +182,14 @@ static void list_container_address_elements(struct owned_elements *ret,
 				      a->egress.name);
 }
 
+/* Containers of one bridge may have the same MAC.  The first one's element then serves them all. */
+static void list_router_element(struct owned_elements *ret, const struct forward_policy *a,
+				bool all)
+{
+	if (all ? a->has_mac : may_route_sources(a))
+		owned_elements_append(ret, &ruleset_routers, a->mac, a->ifname);
+}
+
 /* The elements keyed by the attachment's bridge port. */
 static void list_bridge_port_elements(struct owned_elements *ret, const struct forward_policy *a,
 				      bool all)
@@ -180,6 +201,8 @@ static void list_bridge_port_elements(struct owned_elements *ret, const struct f
 	if (*a->port &&
 	    (all || (a->backend != FORWARD_BACKEND_IPTABLES && a->policy == INGRESS_ISOLATED)))
 		owned_elements_append(ret, &ruleset_isolated_ports, a->port);
+	if (*a->port && a->has_mac && (all || has_hairpin(a)))
+		owned_elements_append(ret, &ruleset_hairpin_ports, a->port, a->mac);
 }
 
 /* The elements that record which of its addresses are sources of a firewalld zone. */
@@ -195,10 +218,11 @@ static void list_firewalld_elements(struct owned_elements *ret, const struct for
 
 /* ---- elements that the attachments of a bridge share ----------------------- */
 
-static const struct nft_set *const shared_sets[] = { &ruleset_shut,	&ruleset_shut_own,
-						     &ruleset_isolated, &ruleset_internal,
-						     &ruleset_strict,	&ruleset_reached,
-						     &ruleset_closed,	NULL };
+static const struct nft_set *const shared_sets[] = {
+	&ruleset_shut,	   &ruleset_shut_own,	      &ruleset_isolated,
+	&ruleset_internal, &ruleset_strict,	      &ruleset_reached,
+	&ruleset_closed,   &ruleset_isolated_hairpin, NULL
+};
 
 /* The set shut_own also permits traffic between the containers of an internal network. */
 static bool bridge_belongs_in_set(const struct forward_policy *a, const struct nft_set *set)
@@ -211,10 +235,11 @@ static bool bridge_belongs_in_set(const struct forward_policy *a, const struct n
 	       : set == &ruleset_isolated ? a->policy == INGRESS_ISOLATED
 	       : set == &ruleset_shut_own
 		       ? a->policy != INGRESS_ISOLATED && (!open || a->internal || closed)
-	       : set == &ruleset_internal ? a->internal
-	       : set == &ruleset_strict	  ? a->strict
-	       : set == &ruleset_reached  ? !open && a->unpublished == UNPUBLISHED_OPEN
-					  : closed;
+	       : set == &ruleset_isolated_hairpin ? has_hairpin(a)
+	       : set == &ruleset_internal	  ? a->internal
+	       : set == &ruleset_strict		  ? a->strict
+	       : set == &ruleset_reached	  ? !open && a->unpublished == UNPUBLISHED_OPEN
+						  : closed;
 }
 
 /* The key is the bridge, or bridge . bridge.  The iptables backend has chains for the policy. */
@@ -246,6 +271,11 @@ static bool tag_matches_other_network(const char *tag, size_t len, const void *n
 	char link[IFNAMSIZ];
 
 	return owner_tag_to_ifname(tag, len, link) && !owner_tag_matches_network(network, tag, len);
+}
+
+static bool tag_matches_other_attachment(const char *tag, size_t len, const void *owner)
+{
+	return !owner_tag_matches(owner, tag, len);
 }
 
 /* The interface name ends a key of admitted4 or admitted6, and begins a key of a shared set. */
@@ -398,6 +428,23 @@ static int enable_br_netfilter_for_acls(const struct forward_policy *a, struct e
 	return r < 0 ? r : bridge_enable_netfilter(nl, a->bridge, e);
 }
 
+/* Appends the router's element to @own, unless another attachment has it. */
+static int list_router_element_if_free(struct nl *nl, const struct forward_policy *a,
+				       struct owned_elements *own, struct err *e)
+{
+	const struct element_filter others = { .match = tag_matches_other_attachment,
+					       .data = a->owner };
+	AUTO(owned_elements_clear) struct owned_elements c = { 0 };
+	int r;
+
+	list_router_element(&c, a, false);
+	r = c.n > 0 ? owned_elements_match(nl, &c, others, e) : 0;
+	if (r == 0)
+		list_router_element(own, a, false);
+
+	return r < 0 ? r : 0;
+}
+
 /*
  * The port's elements are added first.  The table is created or repaired even if there is no
  * address. Zone sources are recorded before firewalld gets them, so that DEL always finds them.
@@ -418,7 +465,8 @@ static int add_forward_elements(struct nl *nl, const struct forward_policy *a, s
 	    ((r = owned_elements_acquire(nl, &ruleset_bridge, &port, a->owner, e)) < 0 ||
 	     (r = owned_elements_prune(nl, &port, antispoof_sets, a->owner, e)) < 0))
 		return r;
-	if ((r = owned_elements_acquire(nl, &rs, &own, a->owner, e)) < 0 ||
+	if ((r = list_router_element_if_free(nl, a, &own, e)) < 0 ||
+	    (r = owned_elements_acquire(nl, &rs, &own, a->owner, e)) < 0 ||
 	    (r = owned_elements_prune(nl, &own, own_sets, a->owner, e)) < 0 || zoned.n == 0)
 		return r < 0 ? r : 0;
 	if ((r = owned_elements_acquire(nl, &ruleset_inet, &zoned, a->owner, e)) < 0 ||
@@ -544,6 +592,7 @@ static int delete_forward_elements(struct nl *nl, const void *what, struct err *
 	if (*a->ifname) {
 		list_firewalld_elements(&c, a, true);
 		list_container_address_elements(&c, a, true);
+		list_router_element(&c, a, true);
 		list_bridge_port_elements(&c, a, true);
 	} else if ((r = find_forward_elements(nl, element_filter_by_owner(a->owner), &c, e)) < 0) {
 		return r;
@@ -628,7 +677,9 @@ static int check_forward_elements(struct nl *nl, const struct forward_policy *a,
 	list_bridge_elements(&own, a, true);
 	list_firewalld_elements(&own, a, false);
 	list_bridge_port_elements(&port, a, false);
-	r = owned_elements_check(nl, &rs, &own, a->owner, e);
+	r = list_router_element_if_free(nl, a, &own, e);
+	if (r == 0)
+		r = owned_elements_check(nl, &rs, &own, a->owner, e);
 	if (port.n > 0)
 		r = err_keep_first(r, e,
 				   owned_elements_check(nl, &ruleset_bridge, &port, a->owner,
@@ -731,6 +782,7 @@ int firewall_add_in_one_transaction(struct nl *nl, const struct firewall_batch *
 	}
 	if (j->admit) {
 		list_container_address_elements(&c, j->admit, false);
+		list_router_element(&c, j->admit, false);
 		list_bridge_elements(&c, j->admit, true);
 		rs.mark = j->admit->mark;
 		owner = j->admit->owner;

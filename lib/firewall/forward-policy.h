@@ -11,6 +11,12 @@
  *  - same-bridge: no traffic between this bridge and another one of that set
  *  - isolated: in addition, none between the containers of this bridge
  *
+ * With hairpin, the containers of an isolated bridge still reach each other's published ports.
+ *
+ * With routed_sources, a container may forward packets of a subnet behind it, as a VPN server does.
+ * They are accepted if this host routes their source back through the same bridge, and so are the
+ * replies.  They are not masqueraded.  An internal or isolated bridge, spoofchk and ACLs turn it off.
+ *
  * With strict, either policy also separates the bridge from the containers of open bridges.  An
  * internal bridge forwards only between its own containers, whatever its policy.  A network's ACLs
  * (acl.h) limit new connections.  spoofchk drops packets with a spoofed source (antispoof.h).
@@ -62,6 +68,8 @@ struct forward_policy {
 	enum unpublished_ports unpublished;
 	bool internal; /* nothing is routed into or out of its bridge */
 	bool strict;
+	bool hairpin;
+	bool routed_sources;
 	bool spoofchk;
 	bool has_fastpath_key; /* the config has the key */
 	enum fastpath_mode fastpath;

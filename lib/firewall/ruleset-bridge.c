@@ -8,7 +8,13 @@
 #include "lib/firewall/nft-rule.h"
 #include "lib/firewall/ruleset.h"
 
+/*
+ * With br_netfilter, a packet that NAT turns back into its bridge is bridged, not routed.  Only such
+ * a frame has arrived for the host and now has a container's MAC.  Table inet heddle sees it next.
+ */
 static const struct nft_rule isolation[] = {
+	{ "translated by the host",
+	  "meta pkttype host oifname . ether daddr @hairpin_ports accept" },
 	{ "isolated from its neighbours", "iifname @isolated_ports oifname @isolated_ports drop" },
 	{ 0 },
 };

@@ -59,7 +59,18 @@ static const struct nft_rule prerouting_dns[] = {
 	{ 0 },
 };
 
+/* A packet from a container that may route a subnet behind it.  1 is ARPHRD_ETHER. */
+#define FROM_ROUTER "meta iiftype 1 ether saddr . iifname @routers "
+#define SET_ROUTED  " ct mark set ct mark | 0x80000000"
+#define IS_ROUTED   "ct mark & 0x80000000 != 0 "
+static_assert(RULESET_ROUTED_CT_MARK == 0x80000000, "SET_ROUTED, IS_ROUTED");
+
+/* The reverse path is checked here, because `forward` can do that only since Linux 5.19. */
 static const struct nft_rule prerouting[] = {
+	{ "from a subnet behind a container",
+	  FROM_ROUTER "ip saddr . iifname != @admitted4" RPF SET_ROUTED },
+	{ "from a subnet behind a container",
+	  FROM_ROUTER "ip6 saddr . iifname != @admitted6" RPF SET_ROUTED },
 	{ "no router passes on what a link-local address sends", "ip6 saddr fe80::/10 return" },
 	{ "DNS queries", "th dport 53 jump prerouting_dns" },
 	{ "to this host", "fib daddr type local jump ports" },
@@ -140,6 +151,9 @@ static const struct nft_rule hairpin[] = {
 	{ "published, asked by a neighbour",
 	  "ip daddr . iifname @published4 ip daddr . oifname @published4 "
 	  "ip daddr . oifname != @keepsource4 masquerade" },
+	{ "published, asked by an isolated neighbour",
+	  "oifname @isolated_hairpin ip saddr . oifname @admitted4 ip daddr . oifname @published4 "
+	  "masquerade" },
 	{ "published, asked at 127.0.0.1", "ip saddr 127.0.0.0/8 ip daddr . oifname @published4 "
 					   "ip daddr . oifname != @keepsource4 masquerade" },
 	{ "published with masqAll", "ip6 daddr . oifname @masqall6 masquerade" },
@@ -149,6 +163,9 @@ static const struct nft_rule hairpin[] = {
 	{ "published, asked by a neighbour",
 	  "ip6 daddr . iifname @published6 ip6 daddr . oifname @published6 "
 	  "ip6 daddr . oifname != @keepsource6 masquerade" },
+	{ "published, asked by an isolated neighbour",
+	  "oifname @isolated_hairpin ip6 saddr . oifname @admitted6 ip6 daddr . oifname "
+	  "@published6 masquerade" },
 	{ 0 },
 };
 
@@ -208,7 +225,9 @@ static const struct nft_rule forward[] = {
 	{ "a first reply, by a known way",
 	  "ct state established " IFINDEX_PAIR " @ways_by_index" ACCEPT },
 	{ "a known connection", "ct state established,related jump known" },
-	{ "isolated from its neighbours", "iifname . oifname @isolated drop" },
+	{ "isolated from its neighbours", "iifname . oifname @isolated ct status ! dnat drop" },
+	{ "isolated from its neighbours' published ports",
+	  "iifname . oifname @isolated oifname != @isolated_hairpin drop" },
 	{ "another network",
 	  "ct status ! dnat iifname @shut oifname @shut iifname . oifname != @shut_own drop" },
 	{ "out of a strictly isolated network",
@@ -233,6 +252,9 @@ static const struct nft_rule forward[] = {
 	{ "to a container with a list", NOT_ESTABLISHED "ip daddr . oifname vmap @ingress4" },
 	{ "to a container with a list", NOT_ESTABLISHED "ip6 daddr . oifname vmap @ingress6" },
 
+	/* Without br_netfilter, conntrack has not seen the bridged request. */
+	{ "a reply to a subnet behind a neighbour",
+	  "ct state invalid " FROM_ROUTER "iifname . oifname @shut_own" ACCEPT },
 	{ "from a container, of no known connection",
 	  "ct state invalid ip saddr . iifname @admitted4 drop" },
 	{ "from a container", "ip saddr . iifname @admitted4 oifname != @foreign4" ACCEPT },
@@ -269,6 +291,17 @@ static const struct nft_rule forward[] = {
 	  "ct direction reply ct status snat oifname @shut" ACCEPT },
 	{ "to a floating address: replies",
 	  "ct direction reply ct status snat oifname @closed" ACCEPT },
+
+	{ "from a subnet behind a container",
+	  IS_ROUTED FROM_ROUTER "meta nfproto ipv4 oifname != @foreign4" ACCEPT },
+	{ "from a subnet behind a container",
+	  IS_ROUTED FROM_ROUTER "meta nfproto ipv6 oifname != @foreign6" ACCEPT },
+	/* Another rule has let the first packet in. */
+	{ "from a subnet behind a container: replies", "ct direction reply " FROM_ROUTER ACCEPT },
+	{ "to a subnet behind a container: replies",
+	  IS_ROUTED "ct direction reply oifname @shut" ACCEPT },
+	{ "to a subnet behind a container: replies",
+	  IS_ROUTED "ct direction reply oifname @closed" ACCEPT },
 	{ 0 },
 };
 
@@ -330,6 +363,8 @@ static const struct nft_rule strict[] = {
 	{ "another network", "ip6 saddr . iifname @admitted6 ip6 daddr . oifname @admitted6 drop" },
 	{ "another network", FLOATING4 "iifname @floating4 ip daddr . oifname @admitted4 drop" },
 	{ "another network", FLOATING6 "iifname @floating6 ip6 daddr . oifname @admitted6 drop" },
+	{ "another network", FROM_ROUTER "ip daddr . oifname @admitted4 drop" },
+	{ "another network", FROM_ROUTER "ip6 daddr . oifname @admitted6 drop" },
 	{ 0 },
 };
 

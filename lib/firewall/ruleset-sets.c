@@ -90,6 +90,9 @@ SETS(listed, "let in if on its list: container address . interface that leads to
 SET(shut, "bridges that do not see each other", IFNAME);
 SET(shut_own, "the same bridges, but each sees itself", IFNAME, IFNAME);
 SET(isolated, "bridges that do not even see themselves", IFNAME, IFNAME);
+SET(isolated_hairpin, "isolated bridges whose containers reach each other's published ports",
+    IFNAME);
+SET(routers, "may route a subnet behind it: container's MAC . interface", NFT_TYPE_MAC, IFNAME);
 SET(internal, "bridges that nothing enters or leaves", IFNAME);
 SET(strict, "shut bridges that do not see open ones either", IFNAME);
 SET(reached, "shut bridges whose unpublished ports are open", IFNAME);
@@ -172,6 +175,8 @@ const struct nft_set *const ruleset_inet_sets[] = {
 	&ruleset_reached,
 	&ruleset_closed,
 	&ruleset_spanning,
+	&ruleset_isolated_hairpin,
+	&ruleset_routers,
 	TWINS(foreign),
 	&ways_by_name,
 	&ruleset_established_cache,
@@ -217,9 +222,21 @@ const struct nft_set ruleset_pinned_nd = { &ruleset_bridge_table,
 					   .raw_offset = 64,
 					   .raw_bits = 128 };
 SET(isolated_ports, "bridge ports that do not see each other", NFT_TYPE_IFNAME);
+SET(hairpin_ports, "isolated port . MAC that neighbours reach at published ports", NFT_TYPE_IFNAME,
+    NFT_TYPE_MAC);
 
 const struct nft_set *const ruleset_bridge_sets[] = {
-	&ruleset_guarded,     &ruleset_allowed_mac,   &ruleset_isolated_ports, &ruleset_pinned,
-	&ruleset_pinned_mac,  &ruleset_pinned4,	      &ruleset_pinned6,	       &ruleset_pinned_own4,
-	&ruleset_pinned_own6, &ruleset_pinned_nd_mac, &ruleset_pinned_nd,      NULL,
+	&ruleset_guarded,
+	&ruleset_allowed_mac,
+	&ruleset_isolated_ports,
+	&ruleset_pinned,
+	&ruleset_pinned_mac,
+	&ruleset_pinned4,
+	&ruleset_pinned6,
+	&ruleset_pinned_own4,
+	&ruleset_pinned_own6,
+	&ruleset_pinned_nd_mac,
+	&ruleset_pinned_nd,
+	&ruleset_hairpin_ports,
+	NULL,
 };

@@ -185,7 +185,9 @@ static json_t *format_bridge_plugin(const struct network *net, const struct driv
 	if (!o->reached && strcmp(policy, "open") == 0)
 		unpublished = "closed";
 	add_builtin_chained_plugins(plugin, o,
-				    json_pack("{s:s, s:o*, s:o*, s:s*}", "ingressPolicy", policy,
+				    json_pack("{s:s, s:o*, s:o*, s:o*, s:s*}", "ingressPolicy",
+					      policy, "hairpin",
+					      o->icc || net->internal ? NULL : json_true(),
 					      "internal", net->internal ? json_true() : NULL,
 					      "strict", o->strict ? json_true() : NULL,
 					      "unpublished", unpublished));

@@ -91,6 +91,8 @@ static const struct jn_key conf_keys[] = {
 	{ "fastpath", JN_CALL, 0, .call = firewall_read_fastpath },
 	{ "internal", JN_BOOL, offsetof(struct forward_policy, internal) },
 	{ "strict", JN_BOOL, offsetof(struct forward_policy, strict) },
+	{ "hairpin", JN_BOOL, offsetof(struct forward_policy, hairpin) },
+	{ "routedSources", JN_BOOL, offsetof(struct forward_policy, routed_sources) },
 	{ "spoofchk", JN_BOOL, offsetof(struct forward_policy, spoofchk) },
 	{ 0 },
 };

@@ -83,7 +83,9 @@ void doctor_report_cause(struct doctor *d, const char *check, enum cause cause,
 			 const char *const args[])
 {
 	AUTO_FREE char *text = cause_format_message(cause, false, NULL, args);
-	AUTO_FREE char *fix = cause_format_message(cause, true, NULL, args);
+	const struct why host = { .env = d->env, .store = d->store, .usage = d->usage };
+	AUTO_FREE char *fix = compose_format_fix(cause, &host, args)
+				      ?: cause_format_message(cause, true, NULL, args);
 
 	add_finding(d, check ? check : causes[cause].check, causes[cause].severity, text, fix);
 }

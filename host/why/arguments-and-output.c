@@ -125,11 +125,9 @@ static void write_shell_quoted(FILE *to, const char *word)
 	fputc('\'', to);
 }
 
-char *cause_format_message(enum cause cause, bool fix, const struct why *w,
-			   const char *const args[])
+char *cause_expand_text(const char *text, bool quoted, const struct why *w,
+			const char *const args[])
 {
-	const char *text = fix ? causes[cause].fix : causes[cause].sentence;
-	const bool quoted = fix && strcmp(text, "{1}") != 0 && !isupper((unsigned char)*text);
 	char *ret = NULL;
 	size_t size;
 	FILE *to = xcheck_alloc(open_memstream(&ret, &size));
@@ -171,6 +169,16 @@ static const char *find_unrepairable_container(const struct why *w)
 		}
 
 	return found;
+}
+
+char *cause_format_message(enum cause cause, bool fix, const struct why *w,
+			   const char *const args[])
+{
+	const char *text = fix ? causes[cause].fix : causes[cause].sentence;
+	const bool quoted = fix && strcmp(text, "{1}") != 0 && !isupper((unsigned char)*text);
+	char *for_compose = fix && w ? compose_format_fix(cause, w, args) : NULL;
+
+	return for_compose ?: cause_expand_text(text, quoted, w, args);
 }
 
 bool why_set_cause(struct why *w, enum cause cause, const char *const args[])

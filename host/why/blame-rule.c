@@ -20,6 +20,7 @@
 #include "lib/firewall/dnat.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
+#include "lib/network/driver-options.h"
 #include "lib/network/network.h"
 
 #define RULE_SHOWN 200 /* characters of a rule that may list thousands of addresses */
@@ -128,12 +129,30 @@ char *suggest_accept_rule(const struct why *w, const struct trace_drop *d, const
 
 /* ---- who owns the rule ----------------------------------------------------- */
 
+/* Client and server are on a network with enable_icc=false. */
+static bool diagnose_icc_off(struct why *w)
+{
+	const struct inventory_endpoint *server = find_attachment_by_ip(w, &w->dnat_ip), *client;
+	const struct network *net = server ? store_network_by_name(&w->store, server->network)
+					   : NULL;
+	struct driver_options o;
+	size_t at = 0;
+
+	if (!net || !w->client.is_container || driver_options_parse(net, &o, NULL) < 0 || o.icc)
+		return false;
+	while ((client = next_container_attachment(w, w->client.name, &at)))
+		if (strcmp(client->network, net->name) == 0)
+			return why_blame(w, CAUSE_ICC_OFF, net->name);
+
+	return false;
+}
+
 static bool blame_heddle_rule(struct why *w, const char *verb, const char *it)
 {
 	const struct trace_drop *d = &w->packet.drop;
 
 	if ((!w->server.is_container && diagnose_internal_network(w)) ||
-	    diagnose_network_isolation(w, NULL, NULL))
+	    diagnose_network_isolation(w, NULL, NULL) || diagnose_icc_off(w))
 		return true;
 	if (w->from_outside && w->server.is_container && !w->published)
 		return why_blame(w, CAUSE_NOT_FROM_OUTSIDE);
@@ -165,12 +184,18 @@ static bool is_service_without_endpoints(struct why *w)
 	return false;
 }
 
+/* DOCKER-USER is the administrator's. */
+static bool is_dockers_own_chain(const struct trace_drop *d)
+{
+	return strncmp(d->chain, "DOCKER", 6) == 0 && strcmp(d->chain, "DOCKER-USER") != 0;
+}
+
 /* The engine whose rules isolate its own networks; NULL: the rule is not one of those. */
 static const char *get_isolating_engine(const struct why *w, const struct trace_drop *d)
 {
 	if (strncasecmp(d->chain, "NETAVARK", 8) == 0 || strcmp(d->table, "netavark") == 0)
 		return "Podman";
-	if (strncmp(d->chain, "DOCKER", 6) == 0 && strcmp(d->chain, "DOCKER-USER") != 0)
+	if (is_dockers_own_chain(d))
 		return "Docker";
 
 	/* Since version 28 Docker protects each container of its bridges in the raw table. */
@@ -409,7 +434,8 @@ void note_source_blocklist(struct why *w)
 			"nft",	  "--stateless", "list", "chain", nft_family_name(d->family),
 			d->table, d->chain,	 NULL
 		};
-		AUTO_FREE char *rules = why_run_command(argv);
+		/* Docker's own rules match the subnets of its internal networks, not clients. */
+		AUTO_FREE char *rules = is_dockers_own_chain(d) ? NULL : why_run_command(argv);
 		char *rest = rules;
 
 		for (const char *line; (line = strsep(&rest, "\n"));)

@@ -58,6 +58,9 @@ CAUSE(CRASHED, NULL, "{1} is not running: its program has exited with status {3}
 CAUSE(KEEPS_RESTARTING, NULL, "{1} keeps restarting: its program has exited {3} times, last within a minute", "{2} logs {1}")
 CAUSE(OUT_OF_MEMORY, NULL, "{1} is not running: the kernel killed it when it ran out of memory", "Start it with a higher --memory limit.")
 CAUSE(START_FAILED, NULL, "{1} could not start: {3}", "Fix that error, and run `{2} start {1}`.")
+CAUSE(FIXED_ADDRESS_TAKEN, NULL, "{1} could not start: the container {3} has its fixed address, {2}",
+      "Stop {3}, start {1}, and then start {3} again. To prevent this, keep fixed addresses outside the network's --ip-range (ip_range in "
+      "compose.yaml).")
 CAUSE(OWNER_RESTARTED, NULL, "{1} uses a network namespace that {3} left when it was restarted", "{2} restart {1}")
 CAUSE(DISCONNECTED, NULL, "{client} is on no network", "{1} network connect {2} {client}")
 CAUSE(MODE_NONE, NULL, "{1} is on no network: it was started with --network none",
@@ -190,6 +193,7 @@ CAUSE(NEXT_DOOR, NULL, "no program of {server} listens on port {port}",
       "Start the program in {server}. Or use the name {1}: that container listens on the port, and {ip} may be its old address.")
 CAUSE(PROGRAM_OTHER_PROTO, NULL, "{1}no program of {server} listens on port {2}/{proto}, but one does on {2}/{3}",
       "Use {3}, also in -p, or make the program listen on {proto}, too.")
+CAUSE(PROGRAM_OTHER_PORT, NULL, "no program of {server} listens on port {port}, but on {1}", "Use {2}, or start the program on port {port}.")
 CAUSE(NO_PROGRAM, NULL, "{1}no program of {server} listens on port {2}{3}{4}", "Start the program there.")
 
 /* ---- probe-result.c: what a reply or a timeout means -------------------------------------------------- */
@@ -528,6 +532,20 @@ WARN(USER_UNKNOWN, NULL, "/etc/heddle/users, line {1}: this host has no {2} {3}"
 WARN(USER_NETWORK, NULL, "/etc/heddle/users, line {1}: this host has no network {2}", "heddle network create {2}")
 WARN(USER_ADDRESSES, NULL, "/etc/heddle/users, line {1}: addresses={2} is outside the subnets of network {3}",
      "sed -i '{1}s/^/# /' /etc/heddle/users")
+
+/* ---- network-options.c: advice about networks that work ------------------------------------------------------------ */
+
+NOTE(OPTIONS_IGNORED, NULL, "Docker's network {1} ignores {2}, because it only refers to the network {3}, which has other settings",
+     "If you need these settings, remove both networks, and create the network again with them.")
+NOTE(BINDS_IPV4_ONLY, NULL,
+     "the published ports of the network {1} are closed to IPv6 clients: an earlier release created it with host_binding_ipv4=0.0.0.0",
+     "To publish them in both families, as Docker does, remove the network and create it again.")
+NOTE(ICC_CLOSES_PORTS, NULL,
+     "the containers of the network {1} do not reach each other's published ports: an earlier release created it with enable_icc=false",
+     "To open these ports to them, as Docker does, remove the network and create it again.")
+NOTE(FIXED_IN_RANGE, NULL,
+     "the network {1} may give these fixed addresses to other containers that start first, as after a reboot: {2}",
+     "Create the network with an --ip-range (ip_range in compose.yaml) that does not contain them.")
 
 /* ---- third-party.c: other programs -------------------------------------------------------------------------------- */
 

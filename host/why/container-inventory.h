@@ -48,6 +48,7 @@ struct inventory_item {
 	pid_t pid;	   /* 0: not known */
 	json_t *networks;  /* {NETWORK: [ALIAS, …]} */
 	json_t *addresses; /* [ADDRESS, …] */
+	json_t *fixed;	   /* [ADDRESS, …] of --ip and --ip6, also while it is stopped */
 	const json_t *dns; /* [ADDRESS, …] of --dns; may be NULL */
 	struct inventory_port *ports;
 	size_t n_ports;

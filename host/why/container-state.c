@@ -39,6 +39,25 @@ bool container_exited_cleanly(const struct inventory_item *c)
 		c->exit_code == BY_SIGNAL + SIGTERM);
 }
 
+/* Docker's own IPAM says only "Address already in use". */
+static bool diagnose_fixed_address_taken(struct why *w, const struct inventory_item *c)
+{
+	const json_t *fixed;
+	size_t i;
+
+	json_array_foreach(c->fixed, i, fixed) {
+		const struct inventory_item *holder;
+		struct ip_addr ip;
+
+		if (ip_parse(json_string_value(fixed) ?: "", &ip) == 0 &&
+		    (holder = inventory_get_container_by_ip(w, &ip)) && holder != c)
+			return why_blame(w, CAUSE_FIXED_ADDRESS_TAKEN, c->name, cause_arg_ip(&ip),
+					 holder->name);
+	}
+
+	return false;
+}
+
 bool diagnose_stopped_container(struct why *w, const struct inventory_item *c)
 {
 	const char *code = cause_arg_int(c->exit_code);
@@ -46,7 +65,7 @@ bool diagnose_stopped_container(struct why *w, const struct inventory_item *c)
 	if (c->running)
 		return false;
 	if (*c->error)
-		return diagnose_port_in_use(w, c) ||
+		return diagnose_fixed_address_taken(w, c) || diagnose_port_in_use(w, c) ||
 		       why_blame(w, CAUSE_START_FAILED, c->name, c->engine, c->error);
 	if (c->out_of_memory)
 		return why_blame(w, CAUSE_OUT_OF_MEMORY, c->name);

@@ -189,7 +189,7 @@ static bool explain_port_without_dnat(struct why *w, const struct inventory_item
 	if (port->proto != w->proto)
 		return !is_held &&
 		       why_blame(w, CAUSE_PORT_OTHER_PROTO, portmappings_proto_name(port->proto),
-				 cause_arg_int(port->port));
+				 cause_arg_int(port->port), c->name);
 	if (!matches_queried_port(w, port))
 		return !is_held &&
 		       why_blame(w, CAUSE_PORT_OTHER_ADDRESS, cause_arg_ip(&port->host_ip),

@@ -219,6 +219,16 @@ static bool explain_localhost_target(struct why *w)
 	return why_blame(w, CAUSE_LOCALHOST, port);
 }
 
+/* @ports: all that have a listener, as text */
+static bool explain_other_port(struct why *w, const char *ports, uint16_t first)
+{
+	const bool is_ipv6 = strchr(w->host, ':');
+	AUTO_FREE char *target =
+		xasprintf("%s%s%s:%u", is_ipv6 ? "[" : "", w->host, is_ipv6 ? "]" : "", first);
+
+	return why_blame(w, CAUSE_PROGRAM_OTHER_PORT, ports, target);
+}
+
 bool diagnose_target_listener(struct why *w)
 {
 	const uint8_t other_proto = w->proto == IPPROTO_TCP ? IPPROTO_UDP : IPPROTO_TCP;
@@ -269,6 +279,8 @@ bool diagnose_target_listener(struct why *w)
 				 portmappings_proto_name(other_proto));
 	if (p.n_others == 0 && diagnose_stale_address(w))
 		return true;
+	if (p.n_others > 0 && w->server.is_container && !w->is_service)
+		return explain_other_port(w, others, p.others[0]);
 
 	return why_blame(w, CAUSE_NO_PROGRAM, lead, cause_arg_int(w->dnat_port),
 			 *others ? ", but on " : "", others);

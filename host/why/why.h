@@ -11,6 +11,7 @@
  *	read-file-run-command.c		files and commands of the host
  *	container-inventory.c		the containers of all engines, also stopped and remote ones
  *	container-state.c		causes in a container's state and networks
+ *	compose-fix.c			fixes for Compose's containers, as keys of compose.yaml
  *	client-interfaces.c		the client's interfaces
  *	address-owner.c			the attachment, container or network that has an address
  *	service-vip.c			the task behind a service's address
@@ -91,6 +92,14 @@ extern const struct cause_row {
  */
 char *cause_format_message(enum cause cause, bool fix, const struct why *w,
 			   const char *const args[]);
+/* Likewise for any @text.  @quoted: shell-quote the values.  Return: owned by the caller. */
+char *cause_expand_text(const char *text, bool quoted, const struct why *w,
+			const char *const args[]);
+/*
+ * The fix of @cause as a change to compose.yaml, if it is about a container of Compose.  Of @w,
+ * doctor needs only env, store and usage.  Return: owned by the caller; NULL: the usual fix applies.
+ */
+char *compose_format_fix(enum cause cause, const struct why *w, const char *const args[]);
 /*
  * The command prefix that enters the namespace of @at, such as "ip netns exec web "; "" for the
  * host. Valid until the next call.

@@ -1,0 +1,147 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* network-options - the checks "options" and "fixed-addresses": notes about networks that work */
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/doctor/doctor.h"
+#include "host/networks/docker-id-map.h"
+#include "host/networks/docker-options.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/json.h"
+#include "lib/base/memory.h"
+#include "lib/base/text.h"
+#include "lib/docker/dockerd-client.h"
+#include "lib/network/conflist.h"
+#include "lib/network/driver-options.h"
+
+#define DOCKER_TIMEOUT_MS 5000
+
+/* Return: owned by the caller; NULL if dockerd does not answer. */
+static json_t *query_dockerd(const char *path)
+{
+	dockerd_set_timeout(DOCKER_TIMEOUT_MS);
+
+	return geteuid() == 0 && dockerd_is_running() ? dockerd_get_json(DOCKERD_SOCKET, path)
+						      : NULL;
+}
+
+/* Return: the network behind Docker's entry @id; NULL if that is not heddle's. */
+static const struct network *find_linked_network(const struct doctor *d, const char *id)
+{
+	AUTO_FREE char *name = *id ? docker_ids_resolve_nowait(d->env, id) : NULL;
+
+	return name ? store_network_by_name(&d->store, name) : NULL;
+}
+
+/* ---- options --------------------------------------------------------------- */
+
+/* Earlier releases accepted any option for an entry that links a network. */
+static void check_docker_entry_options(struct doctor *d, const json_t *entry)
+{
+	const struct network *net = find_linked_network(d, json_text(entry, "Id"));
+	json_t *options = json_object_get(entry, "Options"), *value;
+	char ignored[512] = "";
+	const char *key;
+
+	if (!net)
+		return;
+	if (json_is_true(json_object_get(entry, "Internal")) && !net->internal)
+		text_append(ignored, sizeof(ignored), ", ", "--internal");
+	/* A mirror's options are heddle's own copy. */
+	if (json_object_get(json_object_get(entry, "Labels"), "heddle.network"))
+		options = NULL;
+	json_object_foreach(options, key, value)
+		if (docker_option_check_applied(net, key, json_text(options, key), NULL) < 0)
+			text_append(ignored, sizeof(ignored), ", ", "%s=%s", key,
+				    json_text(options, key));
+	if (*ignored)
+		doctor_report(d, CAUSE_OPTIONS_IGNORED, json_text(entry, "Name"), ignored,
+			      net->name);
+}
+
+/* A network keeps the meaning that its options had when it was created. */
+static void check_options_of_earlier_release(struct doctor *d, const struct network *net)
+{
+	const json_t *firewall = conflist_find_plugin(net->conf, "firewall");
+	struct driver_options o;
+
+	if ((net->origin != NETWORK_OURS && net->origin != NETWORK_PODMAN) || net->config_only ||
+	    driver_options_parse(net, &o, NULL) < 0)
+		return;
+	if (o.host_ip.family == AF_INET && ip_is_unspecified(&o.host_ip))
+		doctor_report(d, CAUSE_BINDS_IPV4_ONLY, net->name);
+	if (net->origin == NETWORK_OURS && !o.icc && !net->internal && firewall &&
+	    !json_object_get(firewall, "hairpin"))
+		doctor_report(d, CAUSE_ICC_CLOSES_PORTS, net->name);
+}
+
+int doctor_check_network_options(struct doctor *d, struct err *)
+{
+	AUTO_JSON json_t *entries = query_dockerd("/networks");
+	const json_t *entry;
+	size_t i;
+
+	json_array_foreach(entries, i, entry)
+		check_docker_entry_options(d, entry);
+	for (i = 0; i < d->store.n; i++)
+		check_options_of_earlier_release(d, &d->store.networks[i]);
+
+	return 0;
+}
+
+/* ---- fixed addresses ------------------------------------------------------- */
+
+static bool is_in_automatic_range(const struct network *net, const struct ip_addr *ip)
+{
+	const struct network_subnet *s = network_find_subnet(net, ip);
+
+	if (s && ip_is_set(&s->first))
+		return ip_cmp(&s->first, ip) <= 0 && ip_cmp(ip, &s->last) <= 0;
+
+	return s && (!ip_is_set(&s->range.addr) || ip_net_contains(&s->range, ip));
+}
+
+/* Appends "ADDRESS of NAME" to @text, for each such address that @container has on @net. */
+static void list_fixed_addresses_at_risk(const struct doctor *d, const json_t *container,
+					 const struct network *net, char *text, size_t size)
+{
+	static const char *const keys[] = { "IPv4Address", "IPv6Address" };
+	const char *name =
+		json_string_value(json_array_get(json_object_get(container, "Names"), 0));
+	const json_t *endpoint;
+	const char *network;
+
+	json_object_foreach(json_object_get(json_object_get(container, "NetworkSettings"),
+					    "Networks"),
+			    network, endpoint)
+		for (size_t i = 0; name && i < ARRAY_SIZE(keys); i++) {
+			const char *fixed =
+				json_text(json_object_get(endpoint, "IPAMConfig"), keys[i]);
+			struct ip_addr ip;
+
+			if (ip_parse(fixed, &ip) == 0 && is_in_automatic_range(net, &ip) &&
+			    find_linked_network(d, json_text(endpoint, "NetworkID")) == net)
+				text_append(text, size, ", ", "%s of %s", fixed,
+					    name + (*name == '/'));
+		}
+}
+
+int doctor_check_fixed_addresses(struct doctor *d, struct err *)
+{
+	AUTO_JSON json_t *containers = query_dockerd("/containers/json?all=1");
+	const json_t *container;
+	size_t k;
+
+	for (size_t i = 0; i < d->store.n; i++) {
+		const struct network *net = &d->store.networks[i];
+		char addresses[256] = "";
+
+		json_array_foreach(containers, k, container)
+			list_fixed_addresses_at_risk(d, container, net, addresses,
+						     sizeof(addresses));
+		if (*addresses)
+			doctor_report(d, CAUSE_FIXED_IN_RANGE, net->name, addresses);
+	}
+
+	return 0;
+}

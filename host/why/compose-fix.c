@@ -1,0 +1,144 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * compose-fix - suggested fixes for the containers of Compose, as changes to compose.yaml; see why.h
+ *
+ * The next `compose up` undoes a `docker network connect`, and Compose has no -p or --dns.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "host/why/container-inventory.h"
+#include "host/why/why.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/memory.h"
+#include "lib/base/text.h"
+
+/*
+ * The texts have the placeholders of their cause's row in causes.inc, up to {6}, and these:
+ *
+ *	{7}	the change that joins the row's network
+ *	{8}	the container's engine
+ *	{9}	its service
+ */
+enum { ARG_JOIN = 7, ARG_ENGINE, ARG_SERVICE, N_ARGS };
+
+#define IN_FILE	   " of the service {9} in compose.yaml"
+#define UP	   ". Then run `{8} compose up -d`."
+#define DOWN_UP	   ". Then run `{8} compose down` and `{8} compose up -d`."
+#define NEW_SHARED "Run `heddle network create NETWORK`, and put both containers on it. {7}" UP
+#define RECREATE   "Run `{8} compose up -d --force-recreate {9}` in the directory of compose.yaml."
+#define IPV6	   "Set enable_ipv6: true for the network" IN_FILE DOWN_UP
+
+static const struct compose_fix {
+	enum cause cause;
+	const char *container; /* the one that has to change */
+	const char *text;
+	const char *network; /* for {7}, or NULL */
+} fixes[] = {
+	{ CAUSE_CONNECT, "{3}", "{7}" UP, "{2}" },
+	{ CAUSE_CONNECT_AS, "{3}", "{7}. The service needs the name or alias {4} there" UP, "{2}" },
+	{ CAUSE_CONNECT_BOTH, "{2}", NEW_SHARED, "NETWORK" },
+	{ CAUSE_CONNECT_BOTH, "{4}", NEW_SHARED, "NETWORK" },
+	{ CAUSE_DISCONNECTED, "{client}", "{7}" UP, "{2}" },
+	{ CAUSE_INTERNAL, "{client}", "{7}" UP, "NETWORK" },
+	{ CAUSE_PORT_INTERNAL, "{1}", "{7}" UP, "NETWORK" },
+	{ CAUSE_MODE_NONE, "{1}", "Remove network_mode. {7}" UP, "{2}" },
+	{ CAUSE_MODE_NONE_FIXED, "{1}", "Remove network_mode. {7}" UP, "{2}" },
+
+	{ CAUSE_PORT_ELSEWHERE, "{1}",
+	  "Use port {2}, or add \"{port}:{port}/{proto}\" to ports" IN_FILE UP },
+	{ CAUSE_PORT_SWAPPED, "{1}",
+	  "Use port {2}, or write \"{port}:{2}/{proto}\" in ports" IN_FILE UP },
+	{ CAUSE_PORT_NOT_PUBLISHED_BY, "{1}", "Add \"{port}:{port}{2}\" to ports" IN_FILE UP },
+	{ CAUSE_PORT_OTHER_ADDRESS, "{3}",
+	  "Write \"{port}:{2}/{proto}\", without an address, in ports" IN_FILE UP },
+	{ CAUSE_PORT_OTHER_PROTO, "{3}", "Add \"{port}:{2}/{proto}\" to ports" IN_FILE UP },
+	{ CAUSE_WRONG_PORT, "{server}", "Write \"{port}:{2}/{proto}\" in ports" IN_FILE UP },
+	{ CAUSE_NOT_FROM_OUTSIDE, "{server}",
+	  "Connect to an address of this host, and add \"{port}:{port}/{proto}\" to ports" IN_FILE
+		  UP },
+
+	{ CAUSE_NAME_SERVER_OWN, "{client}",
+	  "Remove dns, or the mount of resolv.conf, from the settings" IN_FILE UP },
+	{ CAUSE_NAME_UPSTREAM, "{client}", "Remove or change dns" IN_FILE UP },
+	{ CAUSE_NAME_IS_OWN, "{client}", "Use {1}, or change hostname" IN_FILE UP },
+	{ CAUSE_NAME_OLD, "{client}", "Remove {host} from extra_hosts" IN_FILE UP },
+	{ CAUSE_NAME_OF_HOST, "{client}", "Add \"{host}:host-gateway\" to extra_hosts" IN_FILE UP },
+	{ CAUSE_NAME_OF_HOSTS_FILE, "{client}",
+	  "Use {1}, or add \"{host}:{1}\" to extra_hosts" IN_FILE UP },
+	{ CAUSE_HTTP_PROXY, "{client}", "Add {host} to no_proxy in environment" IN_FILE UP },
+	{ CAUSE_RESOLV_CONF_LOOPBACK, "{1}", "Name another server in dns" IN_FILE UP },
+
+	{ CAUSE_NO_ROUTE6, "{client}", IPV6 },
+	{ CAUSE_RELAY_CLOSED, "{3}",
+	  "Set enable_ipv6: true, or relay: force in driver_opts, for the network" IN_FILE
+		  DOWN_UP },
+	{ CAUSE_PORT_WITHOUT_IPV6, "{1}", IPV6 },
+	{ CAUSE_LARGE_PACKETS, "{client}",
+	  "Set com.docker.network.driver.mtu: {1} in driver_opts for the network" IN_FILE DOWN_UP },
+	{ CAUSE_OUT_OF_MEMORY, "{1}", "Raise mem_limit" IN_FILE UP },
+	/* A container that is connected again by hand has lost its service's name. */
+	{ CAUSE_NETWORK_REPLACED, "{1}", RECREATE },
+	{ CAUSE_ADDRESS_LOST, "{1}", RECREATE },
+};
+
+/* Compose calls a network that it creates PROJECT_KEY.  Return: KEY; NULL for any other network. */
+static const char *get_project_network_key(const struct inventory_item *c, const char *network)
+{
+	const size_t len = strlen(c->project);
+
+	return strncmp(network, c->project, len) == 0 && network[len] == '_' ? network + len + 1
+									     : NULL;
+}
+
+/*
+ * Names the present networks too: a service that lists none is on `default`, and would leave it.
+ * Return: owned by the caller.
+ */
+static char *format_join_network(const struct inventory_item *c, const char *network)
+{
+	const char *key = get_project_network_key(c, network), *name;
+	char present[256] = "";
+	const json_t *aliases;
+
+	json_object_foreach(c->networks, name, aliases)
+		text_append(present, sizeof(present), ", ", "%s",
+			    get_project_network_key(c, name) ?: name);
+
+	return xasprintf(
+		"Add %s to networks of the service %s in compose.yaml%s%s%s", key ?: network,
+		c->service, *present ? ", next to " : "", present,
+		key ? ""
+		    : "; if the file does not declare that network, do so with external: true");
+}
+
+char *compose_format_fix(enum cause cause, const struct why *w, const char *const args[])
+{
+	for (const struct compose_fix *f = fixes; f < fixes + ARRAY_SIZE(fixes); f++) {
+		AUTO_FREE char *name = NULL, *network = NULL, *join = NULL;
+		const char *all[N_ARGS] = { 0 };
+		const struct inventory_item *c;
+
+		if (f->cause != cause)
+			continue;
+		name = cause_expand_text(f->container, false, w, args);
+		c = inventory_get_container(w, name);
+		if (!c || !*c->service || !*c->project)
+			continue;
+		/* @args is only as long as its cause needs. */
+		for (const char *at = f->text; (at = strchr(at, '{')); at++)
+			if (at[1] >= '1' && at[1] < '0' + ARG_JOIN)
+				all[at[1] - '0'] = args[at[1] - '0'];
+		if (f->network) {
+			network = cause_expand_text(f->network, false, w, args);
+			join = format_join_network(c, network);
+		}
+		all[ARG_JOIN] = join;
+		all[ARG_ENGINE] = c->engine;
+		all[ARG_SERVICE] = c->service;
+
+		return cause_expand_text(f->text, false, w, all);
+	}
+
+	return NULL;
+}

@@ -132,6 +132,8 @@ static const struct syscall_rule rules[] = {
 	CALL(ALWAYS, recvfrom), CALL(ALWAYS, recvmsg), CALL(ALWAYS, recvmmsg), CALL(ALWAYS, read),
 	CALL(ALWAYS, sendto), CALL(ALWAYS, sendmsg), CALL(ALWAYS, sendmmsg), CALL(ALWAYS, write),
 	CALL(ALWAYS, epoll_pwait), CALL(ALWAYS, epoll_ctl), CALL(ALWAYS, ppoll), CALL(ALWAYS, close),
+	/* libev starts over after an event of a closed descriptor that another process still has. */
+	CALL(ALWAYS, epoll_create1),
 #ifndef __aarch64__
 	CALL(ALWAYS, epoll_wait), CALL(ALWAYS, poll),
 	CALL(SYSCALLS_WATCH, access), CALL(SYSCALLS_WATCH, dup2),
@@ -193,7 +195,7 @@ static const struct syscall_rule rules[] = {
 
 	CALL(SYSCALLS_WATCH, inotify_init1), CALL(SYSCALLS_WATCH, inotify_add_watch),
 	CALL(SYSCALLS_WATCH, inotify_rm_watch), CALL(SYSCALLS_WATCH, faccessat),
-	CALL(SYSCALLS_WATCH, statfs), CALL(SYSCALLS_WATCH, epoll_create1),
+	CALL(SYSCALLS_WATCH, statfs),
 	CALL(SYSCALLS_WATCH, eventfd2), CALL(SYSCALLS_WATCH, dup3),
 };
 /* clang-format on */

@@ -61,9 +61,9 @@ static const struct nft_rule prerouting_dns[] = {
 
 /* A packet from a container that may route a subnet behind it.  1 is ARPHRD_ETHER. */
 #define FROM_ROUTER "meta iiftype 1 ether saddr . iifname @routers "
-#define SET_ROUTED  " ct mark set ct mark | 0x80000000"
-#define IS_ROUTED   "ct mark & 0x80000000 != 0 "
-static_assert(RULESET_ROUTED_CT_MARK == 0x80000000, "SET_ROUTED, IS_ROUTED");
+#define SET_ROUTED  " ct mark set ct mark | 0x1000000"
+#define IS_ROUTED   "ct mark & 0x1000000 != 0 "
+static_assert(RULESET_ROUTED_CT_MARK == 0x1000000, "SET_ROUTED, IS_ROUTED");
 
 /* The reverse path is checked here, because `forward` can do that only since Linux 5.19. */
 static const struct nft_rule prerouting[] = {

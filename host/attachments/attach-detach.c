@@ -14,6 +14,7 @@
 
 #include "host/attachments/result-cache.h"
 #include "host/attachments/plugin-chain.h"
+#include "host/attachments/address-holder.h"
 #include "host/attachments/network-flag-parse.h"
 #include "host/attachments/published-ports.h"
 #include "host/attachments/reconcile.h"
@@ -745,8 +746,10 @@ int container_attach(const struct host_paths *env, const struct store *store,
 		if (pending_signal)
 			raise(pending_signal);
 	}
-	if (r < 0)
+	if (r < 0) {
 		memory_set_oom_handler(NULL, NULL);
+		address_holder_name_in_error(env, e);
+	}
 	if (r == 0 && ret)
 		*ret = MOVE_PTR(rows);
 

@@ -25,16 +25,17 @@ static char *read_dockerd_file(const char *path, size_t *len)
 	return fd >= 0 && file_read(fd, DATABASE_MAX, &bytes, len) == 0 ? bytes : NULL;
 }
 
-/* Return: the value of "@flag VALUE" or "@flag=VALUE" in a command line, or NULL. */
+/* Return: the value of the last "@flag VALUE" or "@flag=VALUE" in a command line, or NULL. */
 static const char *find_dockerd_flag(const char *args, size_t len, const char *flag)
 {
 	const size_t n = strlen(flag);
+	const char *value = NULL;
 
 	for (const char *at = args; at < args + len; at += strlen(at) + 1)
 		if (strncmp(at, flag, n) == 0 && (at[n] == '=' || !at[n]) && at + n < args + len)
-			return at + n + 1;
+			value = at + n + 1;
 
-	return NULL;
+	return value;
 }
 
 /* Return: the path of @name in dockerd's data root, owned by the caller. */

@@ -97,6 +97,26 @@ driver_is_silent() { diff /dev/null "$BATS_TEST_TMPDIR/driver-a.log"; }
 	[[ $(at alone ip -o link | wc -l) == 1 ]]
 }
 
+@test "a container that is left on an overlay of Docker's gets docker_gwbridge back" {
+	need_full
+	docker_host a
+	docker a swarm init --advertise-addr $HOST --listen-addr $HOST
+	docker a network create --driver overlay --attachable over
+	network_new a always --subnet 10.7.2.0/24 -o list_exposed=true
+	listen b 7000
+	start app always --expose 80
+	docker a network connect over app
+	is_listed app 10.7.2.1
+	for _ in 1 2; do
+		docker a network disconnect always app
+		wait_for connects app $OUTSIDE 7000
+		docker a network connect always app
+		is_listed app 10.7.2.1
+	done
+	docker a rm --force app
+	docker a swarm leave --force
+}
+
 @test "exposed ports are listed on request, and for Traefik from a container's first start" {
 	docker_host a
 	network_new a plain --subnet 10.7.1.0/24

@@ -49,6 +49,20 @@ teardown() { netd_teardown; }
 	[[ $status -eq 0 && -z $output ]]
 	cni CHECK a warp c1 ". + {prevResult: ($result | .ips = [])}"
 	error_is 100 "netd has $(address a c1 4) for this attachment, but prevResult does not"
+
+	# Without netd the container works, so an engine's CHECK passes.  STATUS does too, after an ADD.
+	netd_stop a
+	cni CHECK a warp c1 ". + {prevResult: $result}"
+	error_is 11 'netd does not answer'
+	HEDDLE_STRICT_CHECK='' cni CHECK a warp c1 ". + {prevResult: $result}"
+	[[ $status -eq 0 && -z $output ]]
+	status_is_good a warp c1
+	on_host a ip link set "$(jq -r '.interfaces[1].name' <<<"$result")" nomaster
+	HEDDLE_STRICT_CHECK='' cni CHECK a warp c1 ". + {prevResult: $result}"
+	error_is 100 'is not a port of the bridge'
+	netd_start a
+	wait_for cni_run CHECK a warp c1 ". + {prevResult: $result}"
+
 	in_container a c1 ip address flush dev eth0 scope global
 	cni CHECK a warp c1 ". + {prevResult: $result}"
 	error_is 100 'eth0'

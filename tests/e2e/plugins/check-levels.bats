@@ -1,0 +1,196 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# check-levels - an engine's CHECK fails only for a broken network, while the strict one reports every difference; and
+# the second ADD with which Nomad answers a failed CHECK
+
+# shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
+
+load lib
+load ../../lib/release
+
+setup() {
+	lab_setup
+	netns_add c1
+	ID=c1-$$
+}
+teardown() { lab_teardown; }
+
+PORTS='.runtimeConfig.portMappings = [{hostPort: 8080, containerPort: 80, protocol: "tcp"}]'
+
+# attach [FILTER]: ADD of a bridge with built-in portmap and firewall; sets $config, $port and $ip
+attach() {
+	config=$(conf bridge ".portmap = {} | .firewall = {} | $PORTS | ${1:-.}")
+	cni ADD bridge "$config" "$ID" c1 eth0
+	assert_ok
+	port=$(result_host_ifname)
+	ip=$(result_ip)
+	config=$(with_prev "$config")
+}
+
+engine_check() { HEDDLE_STRICT_CHECK='' cni CHECK "${1:-bridge}" "${2:-$config}" "$ID" c1 eth0; }
+
+# only_strict_reports WORD…
+only_strict_reports() {
+	engine_check
+	assert_silent
+	cni CHECK bridge "$config" "$ID" c1 eth0
+	assert_error 100
+	assert_details "$@"
+}
+
+# engine_reports WORD…
+engine_reports() {
+	engine_check
+	assert_error 100
+	assert_details "$@"
+}
+
+# stop_helper NAME…: kill these processes of the test's host, together
+stop_helper() {
+	local pid found=()
+	for pid in $(pgrep -x "$1"); do
+		[[ ! /proc/$pid/ns/net -ef $(netns_path host) ]] || found+=("$pid")
+	done
+	((${#found[@]})) || fail "no process $1"
+	kill -STOP "${found[@]}"
+	kill -KILL "${found[@]}"
+	for pid in "${found[@]}"; do wait_for 30 is_dead "$pid"; done
+}
+
+# nomad_chain VERB [RUNNER]: the plugins of Nomad's mode "bridge"; ADD sets $prev, and the first failure ends the chain
+nomad_chain() {
+	local plugin
+	[[ $1 != ADD ]] || prev=null
+	for plugin in '{type: "bridge", bridge: "nomad", ipMasq: true, isGateway: true, forceAddress: true,
+			ipam: {type: "host-local", subnet: "172.26.64.0/20", routes: [{dst: "0.0.0.0/0"}], dataDir: $leases}}' \
+		'{type: "firewall", backend: "iptables", iptablesAdminChainName: "NOMAD-ADMIN"}' \
+		'{type: "portmap", snat: true} | '"$PORTS"; do
+		plugin=$(jq -nc --arg leases "$LEASES" --argjson prev "$prev" \
+			"$plugin"' | .cniVersion = "0.4.0" | .name = "nomad" | if $prev then .prevResult = $prev else . end')
+		"${2:-cni}" "$1" "$(jq -r .type <<<"$plugin")" "$plugin" "$ID" c1 eth0
+		((status == 0)) || return 0
+		[[ $1 != ADD ]] || prev=$out
+	done
+}
+upstream() { CNI_PATH=/usr/lib/cni cni_reference "$@"; }
+
+is_in_namespace() { [[ /proc/$1/ns/net -ef $(netns_path "$2") ]]; }
+
+# replace_namespace: as Nomad does, while a task keeps running in the old one; sets $task
+replace_namespace() {
+	background c1 sleep 600
+	task=$!
+	wait_for 30 is_in_namespace "$task" c1
+	netns_del c1
+	netns_add c1
+}
+
+@test "an engine's CHECK passes while the container works: helpers stopped, lease and optional settings gone" {
+	attach '.hairpinMode = true | .macspoofchk = true | .names = "" | .portmap.relay = "force"
+		| .tuning = {txQLen: 500} | .bandwidth = {ingressRate: 8000000, ingressBurst: 800000}'
+	stop_helper 'heddle-ports|ports-keeper'
+	only_strict_reports 'heddle-ports does not run'
+	stop_helper 'heddle-names|names-keeper'
+	in_ns host ip link set "$port" type bridge_slave hairpin off
+	in_ns host tc qdisc del dev "$port" root
+	in_ns host nft delete table bridge heddle
+	in_ns c1 ip link set eth0 txqueuelen 100
+	rm "$LEASES"/*/"$ip"
+	only_strict_reports 'heddle-names is not running' hairpin ingress 'bridge heddle' txQLen 'is not leased'
+	reaches c1 192.168.1.1
+}
+
+@test "an engine's CHECK fails for what cuts the container off" {
+	attach
+	engine_check
+	assert_silent
+	printf 'other\r\neth0' >"$(echo "$LEASES"/*/"$ip")"
+	engine_reports 'but to' other
+	in_ns host nft flush table inet heddle
+	engine_reports masquerade 'published ports'
+	in_ns c1 ip route del default
+	engine_reports 0.0.0.0/0
+	in_ns host ip link set "$port" nomaster
+	engine_reports "$port is not a port"
+	in_ns c1 ip address flush dev eth0
+	engine_reports "$ip"
+}
+
+@test "flushed iptables rules fail an engine's CHECK only if FORWARD drops" {
+	nomad_chain ADD
+	assert_ok
+	in_ns host iptables -F
+	HEDDLE_STRICT_CHECK='' nomad_chain CHECK
+	assert_silent
+	nomad_chain CHECK
+	assert_error 100 CNI-FORWARD
+	in_ns host iptables -P FORWARD DROP
+	HEDDLE_STRICT_CHECK='' nomad_chain CHECK
+	assert_error 100 CNI-FORWARD
+}
+
+@test "an engine's CHECK accepts a container of the last release before any repair" {
+	need_full
+	has_release || skip "the history lacks the last release"
+	old_release
+	PLUGINS=$OLD_BUILD/plugins attach
+	engine_check
+	assert_silent
+}
+
+@test "after a switch from upstream, an engine's CHECK passes, and the running container keeps its address" {
+	reference bridge
+	nomad_chain ADD upstream
+	assert_ok
+	HEDDLE_STRICT_CHECK='' nomad_chain CHECK
+	assert_silent
+	port=$(jq -r '.interfaces[1].name' <<<"$prev")
+	in_ns host ip link set "$port" down
+	HEDDLE_STRICT_CHECK='' nomad_chain CHECK
+	assert_error 100 "$port is down"
+	in_ns host ip link set "$port" up
+
+	replace_namespace
+	nomad_chain ADD
+	assert_fails 172.26.64.2 'a second ADD needs a DEL'
+	kill_and_wait "$task"
+	wait_for 30 no_host_links
+	nomad_chain ADD
+	assert_ok
+	[[ $(result_ip) == 172.26.64.2 ]]
+}
+
+@test "an engine's CHECK accepts upstream's ptp and macvlan" {
+	local plugin
+	reference ptp
+	in_ns host ip link add up0 up type veth peer name up1
+	in_ns host ip link set up1 up
+	for plugin in ptp macvlan; do
+		config=$(jq -nc --arg type $plugin --arg leases "$LEASES" '{cniVersion: "1.0.0", name: $type, type: $type,
+			ipam: {type: "host-local", subnet: "10.1.0.0/24", routes: [{dst: "0.0.0.0/0"}], dataDir: $leases}}
+			| if $type == "ptp" then .ipMasq = true else .master = "up0" end')
+		upstream ADD $plugin "$config" "$ID" c1 eth0
+		assert_ok
+		engine_check $plugin "$(with_prev "$config")"
+		assert_silent
+		upstream DEL $plugin "$config" "$ID" c1 eth0
+	done
+}
+
+@test "a second ADD does not wait for the veth of a namespace in which a process runs" {
+	local calls=$BATS_TEST_TMPDIR/calls
+	attach
+	replace_namespace
+	capture feed "$config" env CNI_COMMAND=ADD CNI_PATH="$PLUGINS" CNI_CONTAINERID="$ID" CNI_IFNAME=eth0 \
+		CNI_NETNS="$(netns_path c1)" ASAN_OPTIONS=detect_leaks=0 nsenter --net="$(netns_path host)" -- \
+		strace -qq -o "$calls" -e 'trace=/^p?poll' "$PLUGINS/bridge"
+	assert_fails 'a second ADD needs a DEL'
+	! grep 'poll[_a-z0-9]*(NULL' "$calls" || fail "it has waited"
+}
+
+@test "ADD brings lo up" {
+	attach
+	reaches c1 127.0.0.1
+	reaches c1 "$ip"
+}

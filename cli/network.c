@@ -37,6 +37,7 @@
 #include "lib/base/err.h"
 #include "lib/base/ip-json.h"
 #include "lib/base/memory.h"
+#include "lib/cni/config-dir.h"
 #include "lib/docker/dockerd-client.h"
 
 #define ENDPOINT_IFNAME "com.docker.network.endpoint.ifname"
@@ -77,8 +78,8 @@ static void warn_if_default_pod_network(const struct host_paths *env, const stru
 	char file[NAME_MAX + 1];
 
 	snprintf(file, sizeof(file), "zz-heddle-%s.conflist", net->name);
-	if (!socket || net->config_only || find_first_cni_config(env, &first, NULL) < 0 || !first ||
-	    strcmp(first, file) != 0)
+	if (!socket || net->config_only || cni_find_first_config(env->conf_dir, &first, NULL) < 0 ||
+	    !first || strcmp(first, file) != 0)
 		return;
 	notice_warn("%s sorts first in %s: if the runtime at %s reads its network from there, pods "
 		    "are put on %s until you add a config file that sorts earlier",

@@ -5,7 +5,6 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <fnmatch.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,6 +16,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/file.h"
 #include "lib/base/memory.h"
+#include "lib/cni/config-dir.h"
 
 #define LOG_AREA "install"
 #include "netd/loop/log.h"
@@ -71,10 +71,8 @@ static bool has_other_cni_configs(const char *dir)
 	bool found = false;
 
 	while (d && !found && (entry = readdir(d)))
-		found = strcmp(entry->d_name, PODS_FILE) != 0 &&
-			(fnmatch("?*.conflist", entry->d_name, 0) == 0 ||
-			 fnmatch("?*.conf", entry->d_name, 0) == 0 ||
-			 fnmatch("?*.json", entry->d_name, 0) == 0);
+		found = strcmp(entry->d_name, CNI_PODS_FILE) != 0 &&
+			is_cni_config_name(entry->d_name);
 	if (d)
 		closedir(d);
 
@@ -87,8 +85,8 @@ static bool has_other_cni_configs(const char *dir)
  * directory and that of k3s.
  */
 static const char tmpfiles_text[] = "# heddle's agent writes them when pods can have a network.\n"
-				    "r! /etc/cni/net.d/" PODS_FILE "\n"
-				    "r! /var/lib/rancher/*/agent/etc/cni/net.d/" PODS_FILE "\n";
+				    "r! /etc/cni/net.d/" CNI_PODS_FILE "\n"
+				    "r! /var/lib/rancher/*/agent/etc/cni/net.d/" CNI_PODS_FILE "\n";
 
 /* Best effort: the node works without it. */
 static void install_tmpfiles_rule(const struct settings *s)
@@ -113,7 +111,7 @@ int install_plugins_and_netd_conf(const struct settings *s, struct err *e)
 {
 	AUTO_FREE char *loopback = xasprintf("%s/loopback", s->bin_dir);
 	AUTO_FREE char *conf = xasprintf("%s/" CONF_FILE, s->run_dir);
-	AUTO_FREE char *conflist = xasprintf("%s/" PODS_FILE, s->conf_dir);
+	AUTO_FREE char *conflist = xasprintf("%s/" CNI_PODS_FILE, s->conf_dir);
 	int r;
 
 	/*

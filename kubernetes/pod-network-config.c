@@ -4,8 +4,10 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <net/if.h>
 #include <stdbool.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -15,6 +17,7 @@
 #include "lib/base/file.h"
 #include "lib/base/ip.h"
 #include "lib/base/memory.h"
+#include "lib/cni/config-dir.h"
 
 #define LOG_AREA "pods"
 #include "netd/loop/log.h"
@@ -143,13 +146,13 @@ int replace_host_file(const char *dir, const char *name, const void *bytes, size
 int pod_network_write_conflist(const char *dir, const json_t *doc, struct err *e)
 {
 	AUTO_FREE char *text = json_dumps(doc, JSON_INDENT(2));
-	AUTO_FREE char *path = xasprintf("%s/" PODS_FILE, dir);
+	AUTO_FREE char *path = xasprintf("%s/" CNI_PODS_FILE, dir);
 	AUTO_JSON json_t *found = json_load_file(path, 0, NULL);
 	int r;
 
 	if (found && json_equal(found, doc))
 		return 0;
-	r = replace_host_file(dir, PODS_FILE, text, strlen(text), 0644, e);
+	r = replace_host_file(dir, CNI_PODS_FILE, text, strlen(text), 0644, e);
 	if (r < 0)
 		return r;
 	log_info("wrote %s: pods can start", path);
@@ -157,9 +160,28 @@ int pod_network_write_conflist(const char *dir, const json_t *doc, struct err *e
 	return 1;
 }
 
+/* Logs each change once. */
+static void log_earlier_config(const char *dir)
+{
+	static char logged[NAME_MAX + 1] = CNI_PODS_FILE;
+	AUTO_FREE char *first = NULL;
+
+	if (cni_find_first_config(dir, &first, NULL) < 0 || !first || strcmp(first, logged) == 0)
+		return;
+	snprintf(logged, sizeof(logged), "%s", first);
+	if (strcmp(first, CNI_PODS_FILE) == 0)
+		log_info(CNI_PODS_FILE " sorts first in %s: new pods use heddle", dir);
+	else
+		log_warning("%s sorts before " CNI_PODS_FILE
+			    " in %s, so the runtime attaches pods with that file: unless it "
+			    "delegates to heddle, remove it and restart the pods",
+			    first, dir);
+}
+
 int pod_network_publish_conflist(const char *dir, const char *bridge, json_t *doc, struct err *e)
 {
 	AUTO_JSON json_t *owned = doc;
+	int r;
 
 	if (access("/proc/sys/net/bridge", F_OK) < 0)
 		return err_msg(e, EOPNOTSUPP,
@@ -167,6 +189,9 @@ int pod_network_publish_conflist(const char *dir, const char *bridge, json_t *do
 			       "br_netfilter, and list it in /etc/modules-load.d)");
 	if (if_nametoindex(bridge) == 0)
 		return err_msg(e, EAGAIN, "netd is not in the pods' network yet");
+	r = pod_network_write_conflist(dir, owned, e);
+	if (r >= 0)
+		log_earlier_config(dir);
 
-	return pod_network_write_conflist(dir, owned, e);
+	return r;
 }

@@ -9,7 +9,6 @@
 struct err;
 
 #define PODS_NETWORK "pods"
-#define PODS_FILE    "10-heddle.conflist"
 
 /* Not "bridge" and "host-local": on many nodes those files belong to another package. */
 #define PODS_BRIDGE	"heddle-bridge"
@@ -49,7 +48,8 @@ int pod_network_write_conflist(const char *dir, const json_t *doc, struct err *e
  * @doc: the conflist; the reference is stolen
  *
  * kube-proxy's DNAT rules must see replies, even those that only cross the bridge. The policy agent
- * enables br_netfilter on the bridge before a pod starts (policy/nft.h).
+ * enables br_netfilter on the bridge before a pod starts (policy/nft.h).  Logs a warning if the
+ * runtime prefers another file; that is no error, as Multus and service meshes rely on it.
  *
  * Return: as pod_network_write_conflist(); -EAGAIN if netd has not created the bridge yet; -EOPNOTSUPP
  * without the module br_netfilter.

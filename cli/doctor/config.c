@@ -24,6 +24,7 @@
 #include "lib/base/file.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/cni/config-dir.h"
 #include "lib/cni/exec.h"
 #include "lib/network/conflist.h"
 
@@ -71,7 +72,7 @@ int doctor_check_pod_network(struct doctor *d, struct err *e)
 {
 	const char *socket = find_cri_runtime_socket();
 	AUTO_FREE char *first = NULL;
-	int r = socket ? find_first_cni_config(d->env, &first, e) : 0;
+	int r = socket ? cni_find_first_config(d->env->conf_dir, &first, e) : 0;
 
 	for (size_t i = 0; r == 0 && first && i < d->store.n; i++) {
 		const struct network *net = &d->store.networks[i];

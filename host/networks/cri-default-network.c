@@ -85,33 +85,3 @@ const char *find_cri_runtime_socket(void)
 
 	return NULL;
 }
-
-static int is_config_file(const struct dirent *d)
-{
-	return is_cni_config_name(d->d_name);
-}
-
-/* Byte order, as in Go; alphasort() would depend on the locale. */
-static int compare_file_names(const struct dirent **a, const struct dirent **b)
-{
-	return strcmp((*a)->d_name, (*b)->d_name);
-}
-
-int find_first_cni_config(const struct host_paths *env, char **ret, struct err *e)
-{
-	struct dirent **list;
-	char *first = NULL;
-	int n = scandir(env->conf_dir, &list, is_config_file, compare_file_names);
-
-	if (n < 0 && errno != ENOENT)
-		return err_sys(e, errno, "read %s", env->conf_dir);
-	if (n > 0)
-		first = xstrdup(list[0]->d_name);
-	for (int i = 0; i < n; i++)
-		free(list[i]);
-	if (n >= 0)
-		free(list);
-	*ret = first;
-
-	return 0;
-}

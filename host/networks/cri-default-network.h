@@ -13,9 +13,6 @@
 
 #include <stdbool.h>
 
-struct host_paths;
-struct err;
-
 /* CRI-O serves its settings here. Source: server/inspect.go, which `crio status config` uses. */
 
 #define CRIO_SOCKET "/run/crio/crio.sock"
@@ -28,13 +25,5 @@ bool crio_socket_exists(void);
  * excludes a containerd that only serves Docker, and a CRI-O with cni_default_network set.
  */
 const char *find_cri_runtime_socket(void);
-
-/**
- * find_first_cni_config() - the file that sorts first
- * @ret:	its name in the directory, owned by the caller; NULL if there is none
- *
- * Return: 0, or the errno of reading the directory.
- */
-int find_first_cni_config(const struct host_paths *env, char **ret, struct err *e);
 
 #endif

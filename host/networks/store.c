@@ -21,6 +21,7 @@
 #include "lib/base/err.h"
 #include "lib/base/file.h"
 #include "lib/base/memory.h"
+#include "lib/cni/config-dir.h"
 #include "lib/kernel/nl.h"
 #include "lib/network/network.h"
 
@@ -400,12 +401,6 @@ static bool has_suffix(const char *name, const char *end)
 	size_t len = strlen(name), end_len = strlen(end);
 
 	return len > end_len && strcmp(name + len - end_len, end) == 0;
-}
-
-bool is_cni_config_name(const char *name)
-{
-	return has_suffix(name, ".conflist") || has_suffix(name, ".conf") ||
-	       has_suffix(name, ".json");
 }
 
 static int is_config_file(const struct dirent *d)

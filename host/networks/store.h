@@ -164,9 +164,6 @@ int store_remove_network(const struct network *net, struct err *e);
 /* fsync the config directory, once for any number of removals. */
 void store_fsync_conf_dir(const struct host_paths *env);
 
-/* Whether engines load a file with this name from the config directory. */
-bool is_cni_config_name(const char *name);
-
 /* Return: the lease directory for network_build_conflist(), owned by the caller. */
 char *store_get_lease_dir(const struct host_paths *env);
 

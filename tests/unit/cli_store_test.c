@@ -18,6 +18,7 @@
 #include "host/networks/store.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/cni/config-dir.h"
 #include "lib/network/conflist.h"
 
 static struct err err;

@@ -16,6 +16,7 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/cni/config-dir.h"
 
 static void pod_cidrs_become_network_parameters(void **state)
 {
@@ -61,7 +62,7 @@ static void the_conflist_is_written(void **state)
 
 	(void)state;
 	assert_non_null(mkdtemp(dir));
-	snprintf(path, sizeof(path), "%s/" PODS_FILE, dir);
+	snprintf(path, sizeof(path), "%s/" CNI_PODS_FILE, dir);
 	assert_int_equal(pod_network_write_conflist(dir, overlay, &e), 1);
 	assert_int_equal(pod_network_write_conflist(dir, overlay, &e), 0);
 	assert_int_equal(truncate(path, 10), 0);

@@ -9,6 +9,7 @@
 #include "host/inventory/network-json.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/ip.h"
+#include "lib/cni/container-name.h"
 #include "lib/kernel/netns.h"
 #include "lib/names/zone-file.h"
 
@@ -24,7 +25,8 @@ static void add_remote_dns_names(const char *network, json_t *names)
 		for (size_t k = 0; net.entries[i].names[0] && k < net.entries[i].n_addrs; k++)
 			if (!json_object_get(names, ip_str(&net.entries[i].addrs[k], ip)))
 				(void)json_object_set_new(names, ip,
-							  json_string(net.entries[i].names[0]));
+							  json_string(container_name_strip_mark(
+								  net.entries[i].names[0])));
 }
 
 /* Return: {address: name} for services and for containers whose sockets are readable. */

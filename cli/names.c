@@ -10,6 +10,7 @@
 #include "cli/print/table.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/cni/container-name.h"
 #include "lib/names/zone-file.h"
 #include "lib/network/network.h"
 
@@ -21,7 +22,8 @@ static json_t *format_dns_name_row(const struct dns_zone *net, const struct zone
 	char text[IP_STRLEN];
 
 	for (size_t i = 0; entry->names[i]; i++)
-		(void)json_array_append_new(names, json_string(entry->names[i]));
+		(void)json_array_append_new(names, json_string(container_name_strip_mark(
+							   entry->names[i])));
 	for (size_t i = 0; i < entry->n_addrs; i++)
 		(void)json_array_append_new(addrs, json_string(ip_str(&entry->addrs[i], text)));
 

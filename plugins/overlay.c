@@ -28,6 +28,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/ip-json.h"
 #include "lib/base/json-reader.h"
+#include "lib/cni/container-name.h"
 #include "lib/cni/netd-client.h"
 #include "lib/cni/plugin-env.h"
 #include "lib/kernel/nl.h"
@@ -232,7 +233,7 @@ static int build_endpoint_reserve_request(const struct cni_request *rq, const st
 					  json_t **ret, struct err *e)
 {
 	AUTO_JSON json_t *params = overlay_attachment_json(rq);
-	AUTO_FREE char *name = cni_arg(rq->args, CNI_ARG_NAME);
+	AUTO_FREE char *name = container_name_for_dns(rq->args, rq->container_id);
 	int r;
 
 	if (!params)

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "cli/doctor/doctor.h"
+#include "host/attachments/result-cache.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/memory.h"
 #include "lib/kernel/netns.h"
@@ -144,7 +145,9 @@ static void check_default_route(struct doctor *d, const struct sample_container 
 		const struct network *net = store_network_by_name(&d->store, ep->network);
 		AUTO_FREE char *restart = NULL;
 
-		if (!net || !doctor_network_has_egress(net) || !lacks_default_route(c, ep))
+		if (!net || !doctor_network_has_egress(net) ||
+		    cache_entry_omits_default_route(ep->entry, ep->ips[0].addr.family) ||
+		    !lacks_default_route(c, ep))
 			continue;
 		restart = sample_get_restart_command(c);
 		doctor_report(d, CAUSE_DEFAULT_ROUTE_MISSING, restart, ep->name, ep->network);

@@ -20,6 +20,7 @@
 #include "host/attachments/netns-target.h"
 #include "cli/doctor/doctor.h"
 #include "cli/doctor/group-similar-attachments.h"
+#include "host/attachments/result-cache.h"
 #include "host/networks/bridge.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
@@ -563,12 +564,24 @@ static int report_egress_failure(struct doctor *d, const struct network *net,
 	return 0;
 }
 
+/* `nerdctl network create --ipv6` writes a config without an IPv6 default route. */
+static const struct inventory_endpoint *
+next_attachment_with_default_route(const struct doctor *d, const struct network *net,
+				   const struct inventory_endpoint *ep, uint8_t family)
+{
+	do {
+		ep = next_running_attachment(d, net, ep);
+	} while (ep && cache_entry_omits_default_route(ep->entry, family));
+
+	return ep;
+}
+
 static int check_network_egress(struct doctor *d, const struct network *net, uint8_t family,
 				struct err *e)
 {
 	const struct inventory_endpoint *ep = NULL;
 
-	while ((ep = next_running_attachment(d, net, ep))) {
+	while ((ep = next_attachment_with_default_route(d, net, ep, family))) {
 		AUTO(why_release_namespaces) struct why w;
 		int r = why_probe_egress(d->env, &d->store, &d->usage, ep, family, &w, e);
 

@@ -16,6 +16,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
+#include "lib/cni/container-name.h"
 
 /* Minimum column width and gap, as in Docker. */
 #define WIDTH_MIN 7
@@ -85,6 +86,9 @@ static char *format_table_cell(const struct listing *l, const struct table_colum
 	size_t cut = c->cut ? c->cut + (digits && text[digits + 1] == '_' ? digits + 2 : 0) : 0;
 
 	if (cut > 0 && !l->style->no_trunc && strlen(text) > cut) {
+		const char *id = container_id_strip_namespace(text);
+
+		memmove(text, id, strlen(id) + 1);
 		while (cut > 0 && (text[cut] & 0xc0) == 0x80)
 			cut--;
 		text[cut] = '\0';

@@ -14,6 +14,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
+#include "lib/cni/container-name.h"
 #include "lib/cni/owner-tag.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"
@@ -27,7 +28,7 @@ const char *container_engine_id(const struct cache_entry *entry)
 }
 
 /* The ways in which a reference can match a container, in the order in which they are tried. */
-enum match_kind { BY_ID, BY_NAME, BY_NETNS, BY_PREFIX, BY_ALIAS, N_MATCH_KINDS };
+enum match_kind { BY_ID, BY_NAME, BY_NETNS, BY_PREFIX, BY_ALIAS, BY_DERIVED_NAME, N_MATCH_KINDS };
 
 /* Whether @ref is a DNS alias of the attachment, such as its Compose service's name. */
 static bool attachment_has_dns_alias(const struct cache_entry *entry, const char *ref)
@@ -46,8 +47,11 @@ static bool attachment_has_dns_alias(const struct cache_entry *entry, const char
 static bool attachment_matches_ref(const struct cache_entry *entry, enum match_kind by,
 				   const char *ref, int fd)
 {
+	AUTO_FREE char *derived = by == BY_DERIVED_NAME ? cache_entry_derive_name(entry) : NULL;
 	AUTO_FD int own = -1;
 
+	if (by == BY_DERIVED_NAME)
+		return derived && strcmp(derived, ref) == 0;
 	if (by == BY_ID)
 		return strcmp(entry->container_id, ref) == 0;
 	if (by == BY_NAME)
@@ -58,6 +62,8 @@ static bool attachment_matches_ref(const struct cache_entry *entry, enum match_k
 		       attachment_has_dns_alias(entry, ref);
 	if (by == BY_PREFIX)
 		return *ref && (strncmp(entry->container_id, ref, strlen(ref)) == 0 ||
+				strncmp(container_id_strip_namespace(entry->container_id), ref,
+					strlen(ref)) == 0 ||
 				strncmp(container_engine_id(entry), ref, strlen(ref)) == 0);
 	/* Compare paths first, which also works if the namespace is gone. */
 	if (strchr(ref, '/') && strcmp(cache_entry_netns(entry), ref) == 0)

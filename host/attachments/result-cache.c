@@ -14,15 +14,18 @@
 #include <unistd.h>
 
 #include "host/attachments/base64.h"
+#include "host/attachments/plugin-chain.h"
 #include "host/base/paths.h"
 #include "ipam/lease.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/file.h"
+#include "lib/base/ip.h"
 #include "lib/base/json-reader.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/cni/attach-record.h"
+#include "lib/cni/container-name.h"
 #include "lib/cni/result.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
@@ -51,6 +54,34 @@ const char *cache_entry_container_name(const struct cache_entry *entry)
 	}
 
 	return NULL;
+}
+
+char *cache_entry_derive_name(const struct cache_entry *entry)
+{
+	AUTO_FREE char *args = NULL;
+
+	if (!entry || !entry->args || cache_entry_container_name(entry))
+		return NULL;
+	args = cni_args_from_json(entry->args);
+
+	return args ? container_name_derive(args, entry->container_id) : NULL;
+}
+
+bool cache_entry_omits_default_route(const struct cache_entry *entry, uint8_t family)
+{
+	const json_t *route;
+	struct ip_net dst;
+	size_t i;
+
+	/* Results before CNI 0.3.0 have no "ips", and their routes elsewhere. */
+	if (!entry || entry->heddle || !json_object_get(entry->result, "ips"))
+		return false;
+	json_array_foreach(json_object_get(entry->result, "routes"), i, route)
+		if (ip_net_parse(json_text(route, "dst"), &dst) == 0 && dst.len == 0 &&
+		    dst.addr.family == family)
+			return false;
+
+	return true;
 }
 
 static bool has_port_mappings_capability(const json_t *plugin)

@@ -124,6 +124,15 @@ time_t cache_entry_attach_time(const struct cache_entry *entry);
 const char *cache_entry_container_name(const struct cache_entry *entry);
 
 /*
+ * For a container without such a name, a derived one (lib/cni/container-name.h), which several
+ * containers may share.  @entry may be NULL.  Return: owned by the caller; NULL: none.
+ */
+char *cache_entry_derive_name(const struct cache_entry *entry);
+
+/* Whether an engine has cached a result without a default route of @family.  @entry may be NULL. */
+bool cache_entry_omits_default_route(const struct cache_entry *entry, uint8_t family);
+
+/*
  * Its published ports, as "portMappings" has them: borrowed, or NULL.  Engines give a container's
  * ports to all of its networks, also to those that publish none, such as containerd's cni-loopback.
  */

@@ -14,6 +14,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/ip-json.h"
+#include "lib/cni/container-name.h"
 #include "lib/names/zone-file.h"
 #include "lib/network/conflist-metadata.h"
 #include "lib/network/network.h"
@@ -146,7 +147,8 @@ static json_t *dns_names_json(const struct inventory_endpoint *ep, const struct 
 	if (names->n > 0 && *ep->container_id)
 		entry = zone_find_entry(names, NAMES_CONTAINER, inventory_get_engine_id(ep), &at);
 	for (size_t i = 0; entry && entry->names[i]; i++)
-		(void)json_array_append_new(list, json_string(entry->names[i]));
+		(void)json_array_append_new(list, json_string(container_name_strip_mark(
+							  entry->names[i])));
 
 	return entry ? MOVE_PTR(list) : NULL;
 }
@@ -248,6 +250,7 @@ json_t *ps_format_attachment_row(const struct inventory_endpoint *ep)
 	/* A generated ID is not shown again as the name. */
 	const bool is_named = strcmp(ep->name, ep->container_id) != 0 ||
 			      strlen(ep->name) <= NAME_MAX_LEN;
+	AUTO_FREE char *derived = cache_entry_derive_name(ep->entry);
 	AUTO_JSON json_t *addresses = json_array();
 	char text[IP_NET_STRLEN];
 
@@ -258,12 +261,16 @@ json_t *ps_format_attachment_row(const struct inventory_endpoint *ep)
 			 ep->engine_id	     ? ep->engine_id
 			 : *ep->container_id ? ep->container_id
 					     : ep->name,
-			 "Name", is_named ? ep->name : "", "Network", ep->network, "Interface",
-			 ep->inside ? ep->inside : ep->ifname, "HostInterface", ep->host_ifname,
-			 "Addresses", addresses, "MacAddress", ep->mac, "Ports",
-			 port_mappings_format(ep->ports), "NetNS", ep->netns, "Status",
-			 inventory_state_str(ep->state), "EndpointID", ep->id, "AttachedAt",
-			 attach_time_json(ep), "Origin", attachment_origin_str(ep->origin));
+			 "Name",
+			 derived
+				 ?: is_named ? ep->name
+					     : "",
+			 "Network", ep->network, "Interface", ep->inside ? ep->inside : ep->ifname,
+			 "HostInterface", ep->host_ifname, "Addresses", addresses, "MacAddress",
+			 ep->mac, "Ports", port_mappings_format(ep->ports), "NetNS", ep->netns,
+			 "Status", inventory_state_str(ep->state), "EndpointID", ep->id,
+			 "AttachedAt", attach_time_json(ep), "Origin",
+			 attachment_origin_str(ep->origin));
 }
 
 int ps_list_attachment_rows(const struct host_paths *env, const char *network, json_t **ret,

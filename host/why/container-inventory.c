@@ -16,6 +16,7 @@
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/text.h"
+#include "lib/cni/container-name.h"
 #include "lib/docker/dockerd-client.h"
 #include "lib/firewall/dnat.h"
 #include "lib/network/network.h"
@@ -269,6 +270,7 @@ static void add_container_from_endpoint(const struct inventory_endpoint *ep)
 	struct inventory_item *c = get_local_container(inventory_get_engine_id(ep));
 	size_t n = 0;
 	AUTO_FREE struct publish_port *ports = inventory_published_ports(ep, &n);
+	AUTO_FREE char *derived = cache_entry_derive_name(ep->entry);
 
 	/* The attachment is of an earlier or later run.  A second item would hide the restarts. */
 	if (c && strcmp(c->status, "restarting") == 0)
@@ -282,6 +284,10 @@ static void add_container_from_endpoint(const struct inventory_endpoint *ep)
 		c->netns = retain_string(ep->netns);
 	add_container_network(c, ep->network,
 			      json_object_get(json_object_get(args, "aliases"), ep->network));
+	/* As an alias, since replicas share it and an explicit name goes first. */
+	if (derived)
+		(void)json_array_append_new(json_object_get(c->networks, ep->network),
+					    json_string(derived));
 	for (size_t i = 0; i < ep->n_ips; i++)
 		(void)json_array_append_new(c->addresses,
 					    json_string(cause_arg_ip(&ep->ips[i].addr)));
@@ -405,7 +411,9 @@ const struct inventory_item *inventory_get_netns_owner(const struct why *w,
 static bool is_container_name_or_id(const struct inventory_item *c, const char *word)
 {
 	return strcasecmp(c->name, word) == 0 ||
-	       (strlen(word) >= SHORT_ID && strncmp(c->id, word, strlen(word)) == 0);
+	       (strlen(word) >= SHORT_ID &&
+		(strncmp(c->id, word, strlen(word)) == 0 ||
+		 strncmp(container_id_strip_namespace(c->id), word, strlen(word)) == 0));
 }
 
 bool inventory_has_name_on_network(const struct inventory_item *c, const char *network,

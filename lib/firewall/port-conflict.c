@@ -18,7 +18,9 @@
 #include "lib/base/file.h"
 #include "lib/base/memory.h"
 #include "lib/cni/cni.h"
+#include "lib/cni/container-name.h"
 #include "lib/cni/plugin-env.h"
+#include "lib/firewall/nerdctl-reserver.h"
 #include "lib/firewall/ruleset.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/sock-diag.h"
@@ -96,8 +98,12 @@ static int compare_socket_inodes(const void *a, const void *b)
 static void list_port_proxy_sockets(pid_t also, struct socket_owners *ret)
 {
 	const struct dirent *entry;
+	AUTO_FREE struct nerdctl_reserver *reservers = NULL;
+	const size_t n_reservers = nerdctl_list_reservers(&reservers);
 	DIR *dir = opendir("/proc");
 
+	for (size_t i = 0; i < n_reservers; i++)
+		list_process_sockets(ret, reservers[i].pid);
 	if (also)
 		list_process_sockets(ret, also);
 	while (dir && (entry = readdir(dir))) {
@@ -220,7 +226,16 @@ bool port_proxy_describe_container(pid_t pid, const char *container_id,
 	char args[8192];
 	size_t len = file_read_proc(pid, "cmdline", args, sizeof(args));
 	int kind = find_port_proxy_type(pid);
+	AUTO_FREE struct nerdctl_reserver *reservers = NULL;
+	const size_t n_reservers = kind < 0 ? nerdctl_list_reservers(&reservers) : 0;
 
+	for (size_t i = 0; i < n_reservers; i++) {
+		if (reservers[i].pid != pid)
+			continue;
+		snprintf(text, SOCKET_OWNER_STRLEN, "container %.*s of nerdctl", CONTAINER_SHORT_ID,
+			 container_id_strip_namespace(reservers[i].container_id));
+		return strcmp(reservers[i].container_id, container_id) == 0;
+	}
 	if (kind < 0)
 		snprintf(text, SOCKET_OWNER_STRLEN, "process %d", pid);
 	else

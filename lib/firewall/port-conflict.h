@@ -45,7 +45,8 @@ int for_each_shadowed_listener(const struct publish *p, listener_fn *fn, void *d
 
 /*
  * Port proxies: processes that hold host ports for an engine's container, and exit with it.  These
- * are conmon for Podman, docker-proxy for Docker, and rootlessport for rootless containers.
+ * are conmon for Podman, docker-proxy for Docker, rootlessport for rootless containers, and
+ * nerdctl's reserver (nerdctl-reserver.h).
  *
  * Source: proc(5); conmon(8).
  */

@@ -12,6 +12,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/memory.h"
 #include "lib/cni/cni.h"
+#include "lib/cni/container-name.h"
 #include "lib/cni/gc.h"
 #include "lib/cni/plugin-env.h"
 #include "lib/kernel/netns.h"
@@ -22,15 +23,13 @@
 #include "lib/names/zone-file.h"
 #include "lib/names/server-setup.h"
 
-#define SHORT_ID 12 /* characters of a container's ID that engines show */
-
 struct registration {
 	const struct cni_request *rq;
 	const struct cni_result *res; /* the attachment */
 	const char *domain;
-	char *name;  /* owned, K8S_POD_NAME; NULL: none */
+	char *name;  /* owned, container_name_for_dns(); NULL: none */
 	char *links; /* owned, HEDDLE_LINKS; NULL: none */
-	char id[SHORT_ID + 1];
+	char id[CONTAINER_SHORT_ID + 1];
 	struct zone_entry entry; /* its lists are owned */
 	size_t n_names;
 	int family; /* of the server's address: AF_INET6 for a container without IPv4 */
@@ -62,7 +61,7 @@ static void add_dns_name_if_valid(struct registration *d, const char *name)
 		add_unique_dns_name(d, name);
 	else
 		fprintf(stderr, "names: \"%s\" is not a valid DNS name: not registered on %s\n",
-			name, d->rq->network);
+			container_name_strip_mark(name), d->rq->network);
 }
 
 static int report_invalid_link_alias(const char *item, struct err *e)
@@ -177,7 +176,7 @@ static int build_dns_registration(const struct cni_request *rq, const char *doma
 	    jn_get(&aliases, rq->network, &list) && (r = jn_array(&list, e)) < 0)
 		return r;
 	d->entry.names = xcalloc(jn_count(&list) + 3, sizeof(*d->entry.names));
-	d->name = cni_arg(rq->args, CNI_ARG_NAME);
+	d->name = container_name_for_dns(rq->args, rq->container_id);
 	if (d->name)
 		add_dns_name_if_valid(d, d->name);
 	for (size_t i = 0; i < jn_count(&list); i++) {
@@ -194,7 +193,7 @@ static int build_dns_registration(const struct cni_request *rq, const char *doma
 					text);
 		add_unique_dns_name(d, text);
 	}
-	snprintf(d->id, sizeof(d->id), "%s", rq->container_id);
+	snprintf(d->id, sizeof(d->id), "%s", container_id_strip_namespace(rq->container_id));
 	add_dns_name_if_valid(d, d->id);
 
 	return 0;

@@ -8,6 +8,7 @@
 #include <strings.h>
 
 #include "lib/base/cleanup.h"
+#include "lib/cni/container-name.h"
 #include "lib/names/dns-wire.h"
 
 #define MAX_ADDRESSES 1024     /* per name */
@@ -24,6 +25,7 @@ struct lookup {
 	bool is_in_domain;     /* it ends in the domain of a network */
 	struct ip_addr *addrs; /* MAX_ADDRESSES entries */
 	size_t n;
+	bool is_derived; /* look for derived names instead of explicit ones */
 };
 
 static bool is_container_alive(const struct dns_zone_view *view, const struct zone_entry *entry)
@@ -106,7 +108,7 @@ static size_t collect_addresses_for_name(struct lookup *s, const struct dns_zone
 		    !is_container_alive(s->view, entry))
 			continue;
 		s->is_known = true;
-		s->is_exact |= strcmp(name, s->q->name) == 0;
+		s->is_exact |= strcmp(container_name_strip_mark(name), s->q->name) == 0;
 		if (!of.draining && is_container_draining(net, entry, name))
 			continue;
 		for (size_t i = 0; i < entry->n_addrs && s->n < MAX_ADDRESSES; i++) {
@@ -134,6 +136,13 @@ static void collect_container_addresses(struct lookup *s, const struct dns_zone 
 static void lookup_service_or_container(struct lookup *s, const struct dns_zone *net,
 					const char *name)
 {
+	char marked[sizeof(DERIVED_NAME_MARK) + DNS_NAME_SIZE];
+
+	if (s->is_derived) {
+		snprintf(marked, sizeof(marked), DERIVED_NAME_MARK "%s", name);
+		collect_container_addresses(s, net, marked);
+		return;
+	}
 	if (collect_addresses_for_name(s, net, name, (struct entry_filter){ .services = true }) ==
 	    0)
 		collect_container_addresses(s, net, name);
@@ -229,7 +238,8 @@ static enum dns_action respond_to_reverse_query(const struct lookup *s, const st
 			if (!entry->names[0] || entry->draining ||
 			    !is_container_alive(s->view, entry))
 				continue;
-			snprintf(name, sizeof(name), "%s%s%s", entry->names[0],
+			snprintf(name, sizeof(name), "%s%s%s",
+				 container_name_strip_mark(entry->names[0]),
 				 *net->domain ? "." : "", net->domain);
 			if (strlen(name) < DNS_NAME_SIZE - 2 && s->q->class == DNS_IN &&
 			    (s->q->type == DNS_PTR || s->q->type == DNS_ANY))
@@ -342,6 +352,13 @@ static enum dns_action respond_to_host_name(const struct lookup *s, struct dns_r
 	return DNS_FORWARD_WITH_FALLBACK;
 }
 
+static void lookup_name_in_client_networks(struct lookup *s)
+{
+	for (size_t i = 0; i < s->view->n; i++)
+		if (is_client_on_network(s, &s->view->nets[i]))
+			lookup_name_in_network(s, &s->view->nets[i]);
+}
+
 static enum dns_action respond_to_name_query(struct lookup *s, struct dns_response *a)
 {
 	const char *linked = resolve_link_alias(s);
@@ -352,9 +369,10 @@ static enum dns_action respond_to_name_query(struct lookup *s, struct dns_respon
 
 	s->name = linked ? linked : s->q->name;
 	s->is_inside = linked;
-	for (size_t i = 0; i < s->view->n; i++)
-		if (is_client_on_network(s, &s->view->nets[i]))
-			lookup_name_in_network(s, &s->view->nets[i]);
+	lookup_name_in_client_networks(s);
+	s->is_derived = !s->is_known;
+	if (s->is_derived)
+		lookup_name_in_client_networks(s);
 	if (!s->is_known && !s->is_inside)
 		return respond_to_host_name(s, a);
 	if (is_public_dns_record(s) && has_external_network(s))

@@ -14,7 +14,8 @@
  * bridge or LINK itself. The container's own name comes first. The last three fields are optional:
  * link aliases that only this container resolves; the word "internal" for a network without
  * external connectivity; and "host=ADDRESS,ADDRESS", this host's addresses as the container sees
- * them. "-" is an empty field. Further fields are reserved for later releases.
+ * them. "-" is an empty field. Further fields are reserved for later releases. A name that begins
+ * with "~" is a derived one (lib/cni/container-name.h).
  *
  * netd also writes two kinds of lines with another word in place of "internal". "service": the name
  * resolves only to these addresses, even if containers have the same name. "draining": the

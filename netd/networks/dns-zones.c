@@ -14,6 +14,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/memory.h"
 #include "lib/cni/cni.h"
+#include "lib/cni/container-name.h"
 #include "lib/names/zone-file.h"
 #include "lib/network/conflist.h"
 #include "netd/networks/private.h"
@@ -92,7 +93,8 @@ static void print_endpoint_dns_records(struct zone_output *text, const struct en
 	struct ip_addr ips[ENDPOINT_IPS];
 	size_t n = 0;
 
-	snprintf(short_id, sizeof(short_id), "%.*s", ENDPOINT_SHORT_ID, t->container);
+	snprintf(short_id, sizeof(short_id), "%.*s", ENDPOINT_SHORT_ID,
+		 container_id_strip_namespace(t->container));
 	for (size_t i = 0; i < t->n_names; i++)
 		add_unique_dns_name(list, &n, t->names[i]);
 	add_unique_dns_name(list, &n, short_id);

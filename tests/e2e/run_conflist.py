@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """run_conflist.py - attach or detach eth0 of a container as an engine with libcni does, cached result included
 
-	CNI_PATH=DIRECTORY run_conflist.py ADD|DEL CONFLIST CACHE_DIR ID NETNS [HOST_PORT]
+	CNI_PATH=DIRECTORY [CNI_ARGS=…] run_conflist.py ADD|DEL CONFLIST CACHE_DIR ID NETNS [HOST_PORT]
 
 HOST_PORT is published, and leads to TCP port 80.
 """
@@ -44,7 +44,8 @@ def main(command, conflist, cache_dir, container, netns, host_port=None):
     cache.parent.mkdir(parents=True, exist_ok=True)
     cache.write_text(json.dumps({
         "kind": "cniCacheV1", "containerId": container, "ifName": "eth0", "networkName": network["name"], "netns": netns,
-        "config": base64.b64encode(text).decode(), "capabilityArgs": capabilities, "result": result}))
+        "config": base64.b64encode(text).decode(), "capabilityArgs": capabilities, "result": result,
+        "cniArgs": [pair.split("=", 1) for pair in os.environ.get("CNI_ARGS", "").split(";") if pair]}))
 
 
 main(*sys.argv[1:])

@@ -296,6 +296,28 @@ page_lines() { sed -n "/^## $1\$/,/^## /s/^\(first\|other\)#  */\1 /p" "$TOP_DIR
 # page_names: the commands that follow the network's creation
 page_names() { page_lines Start | sed '1,/heddle network create/d'; }
 
+@test "a derived name resolves on other hosts, yields to an explicit one, and selects no service's tasks" {
+	local id
+	id=$(printf '0123456789abcdef%.0s' 1 2 3 4)
+	names_start a b
+	join a client
+	container_new b derived
+	on_host b env CNI_PATH="$PLUGINS" CNI_ARGS='IgnoreUnknown=1;NERDCTL_CNI_DHCP_HOSTNAME=web' \
+		"$E2E_DIR/run_conflist.py" ADD "$(conflist warp)" /var/lib/cni "default-$id" /run/netns/derived
+	answers a <<-END
+		client web A soon: NOERROR $(address b derived 4)
+		client ${id:0:12} A: NOERROR $(address b derived 4)
+		client tasks.web A: NXDOMAIN
+	END
+	[[ $(heddle a network inspect warp) == *'"web"'* ]]
+
+	join b task --alias web
+	answers a <<<"client web A soon: NOERROR $IP4_task"
+	heddle a service create --network warp web
+	settle a b
+	[[ $(netd_ask a service.inspect '{"name": "web"}' | jq -c '[.tasks[].name]') == '["task"]' ]]
+}
+
 @test "the documented commands for multi-host DNS work and clean up" {
 	local host line
 	declare -A where=([first]=a [other]=b)

@@ -192,6 +192,9 @@ Each entry describes the state in which the check passes.
 	For a change inside a container it suggests *heddle repair* _NAME_, and says what that would reopen. A container that has only disabled
 	IPv6, or that may run a VPN and has no default route, gets a note (see THE INSIDE OF A CONTAINER in *heddle-repair*(8)).
 
+*versions*
+	No driver, helper or daemon of heddle on this host runs an older version than the command. A finding is a note.
+
 *limits*
 	The kernel's neighbour tables and its conntrack table are less than 90% full. See *KERNEL LIMITS*.
 

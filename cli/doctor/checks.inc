@@ -39,6 +39,7 @@ CHECK("docker-gwbridge", doctor_check_docker_gwbridge)
 CHECK("docker-swarm", doctor_check_docker_swarm)
 CHECK("options", doctor_check_network_options)
 CHECK("fixed-addresses", doctor_check_fixed_addresses)
+CHECK("versions", doctor_check_versions)
 CHECK("limits", doctor_check_kernel_table_limits)
 CHECK("names", doctor_check_container_dns)	       /* if there is no other error */
 CHECK("containers", doctor_check_containers) /* likewise */

@@ -729,3 +729,11 @@ WARN(ENCRYPTED_IN, NULL,
      "nft list table inet heddle_overlay")
 CAUSE(NODE_UNREACHED, NULL, "node {1} cannot be reached by TCP at {2}: {3}; open that port (UDP and TCP) and the VXLAN port on both hosts",
       "nft list ruleset")
+
+/* ---- cli/doctor/versions.c ------------------------------------------------------------------------------ */
+
+NOTE(OLD_UNIT, NULL, "{1} still runs as version {2}, and this is heddle {3}", "systemctl restart {1}")
+NOTE(OLD_PROCESS, NULL, "{1} still runs as version {2}, and this is heddle {3}", "Restart it.")
+NOTE(OLD_HELPER, NULL, "{1} still runs as version {2}, and this is heddle {3}", "It restarts by itself within ten seconds.")
+NOTE(OLD_PROGRAM, NULL, "{1} runs as version {2}, and this is heddle {3}",
+     "That file belongs to another installation of heddle. Upgrade that one too, or stop using it.")

@@ -1,0 +1,130 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* versions - find heddle's daemons on this host that still run an older build */
+#include "cli/doctor/doctor.h"
+
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "lib/base/build-id.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/file.h"
+#include "lib/base/version.h"
+
+static const struct daemon {
+	const char *comm;
+	const char *argument; /* that the daemon has, unlike a short run of the same program */
+	bool is_shared_name;  /* other projects have a program of that name */
+	bool follows_file;    /* it runs its program file again when that is replaced */
+} daemons[] = {
+	{ "heddle-docker" },
+	{ "heddle-users" },
+	{ "heddle", .argument = "--watch" },
+	{ "netd", .is_shared_name = true },
+	{ "dhcp", .argument = "daemon", .is_shared_name = true },
+	{ "heddle-names", .follows_file = true },
+	{ "ports-keeper", .follows_file = true },
+};
+
+static bool has_argument(pid_t pid, const char *argument)
+{
+	char line[PATH_MAX];
+	const size_t len = file_read_proc(pid, "cmdline", line, sizeof(line));
+
+	for (size_t at = 0; at < len; at += strlen(line + at) + 1)
+		if (strcmp(line + at, argument) == 0)
+			return true;
+
+	return false;
+}
+
+static bool is_in_own_netns(pid_t pid)
+{
+	struct stat own, its;
+	char path[64];
+
+	snprintf(path, sizeof(path), "/proc/%d/ns/net", pid);
+
+	return stat("/proc/self/ns/net", &own) == 0 && stat(path, &its) == 0 &&
+	       own.st_dev == its.st_dev && own.st_ino == its.st_ino;
+}
+
+static const struct daemon *find_daemon(pid_t pid)
+{
+	char comm[32];
+
+	file_read_proc(pid, "comm", comm, sizeof(comm));
+	comm[strcspn(comm, "\n")] = '\0';
+	for (size_t i = 0; i < ARRAY_SIZE(daemons); i++)
+		if (strcmp(comm, daemons[i].comm) == 0 && is_in_own_netns(pid) &&
+		    (!daemons[i].argument || has_argument(pid, daemons[i].argument)))
+			return &daemons[i];
+
+	return NULL;
+}
+
+/* Return: the name of heddle's systemd unit that has the process, in @buf; or NULL. */
+static const char *find_unit(pid_t pid, char *buf, size_t size)
+{
+	char *unit, *end;
+
+	file_read_proc(pid, "cgroup", buf, size);
+	unit = strstr(buf, "/system.slice/heddle-");
+	end = unit ? strstr(unit, ".service") : NULL;
+	if (!end)
+		return NULL;
+	*end = '\0';
+
+	return strrchr(unit, '/') + 1;
+}
+
+static void check_daemon(struct doctor *d, pid_t pid, const struct daemon *daemon)
+{
+	const struct version own = version_parse(heddle_version);
+	char path[64], program[PATH_MAX] = "", cgroups[PATH_MAX], text[VERSION_STRLEN];
+	const char *version, *unit;
+	struct version running;
+	AUTO_FD int fd = -1;
+	char *deleted;
+
+	snprintf(path, sizeof(path), "/proc/%d/exe", pid);
+	fd = open(path, O_RDONLY | O_CLOEXEC);
+	if (fd < 0 || readlink(path, program, sizeof(program) - 1) < 0)
+		return;
+	running = build_id_read_version(fd);
+	if (version_cmp(&running, &own) >= 0 || (daemon->is_shared_name && !is_heddle_binary(fd)))
+		return;
+
+	/* No release before 2.1.0 has a version note. */
+	version = version_is_known(&running) ? version_format(&running, text) : "2.0.0";
+	if ((deleted = strstr(program, " (deleted)")))
+		*deleted = '\0';
+	if (!deleted)
+		doctor_report(d, CAUSE_OLD_PROGRAM, program, version, heddle_version);
+	else if (daemon->follows_file)
+		doctor_report(d, CAUSE_OLD_HELPER, program, version, heddle_version);
+	else if ((unit = find_unit(pid, cgroups, sizeof(cgroups))))
+		doctor_report(d, CAUSE_OLD_UNIT, unit, version, heddle_version);
+	else
+		doctor_report(d, CAUSE_OLD_PROCESS, program, version, heddle_version);
+}
+
+int doctor_check_versions(struct doctor *d, struct err *)
+{
+	AUTO_DIR DIR *proc = opendir("/proc");
+	const struct dirent *entry;
+
+	while (proc && (entry = readdir(proc))) {
+		const pid_t pid = (pid_t)strtol(entry->d_name, NULL, 10);
+		const struct daemon *daemon = pid > 0 ? find_daemon(pid) : NULL;
+
+		if (daemon)
+			check_daemon(d, pid, daemon);
+	}
+
+	return 0;
+}

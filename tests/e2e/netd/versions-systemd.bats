@@ -1,0 +1,51 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# heddle doctor names the daemons that still run an older build
+
+# shellcheck disable=SC2016,SC2154 # for the inner shell; cluster.bash sets what it says
+load ../../lib/cluster
+load systemd
+
+setup() { netd_setup; host_start a; }
+teardown() { netd_teardown; machine_leave; }
+
+# make_older PROGRAM COPY: the same code with the version 1.0.0
+make_older() { LC_ALL=C sed "s/$(sed 's/\./\\./g' "$TOP_DIR/VERSION")\([+\x00]\)/1.0.0\1/g" "$1" | install -D /dev/stdin "$2"; }
+
+# notes DOCTOR…: the findings of the check "versions"
+notes() { "$@" doctor --json | jq -r '.[] | select(.check == "versions") | "\(.severity): \(.finding): \(.mend)"'; }
+has_notes() { [[ -n $(notes "$@") ]]; }
+
+@test "doctor notes a daemon of an older build, on its own host only, and says whether its file was replaced" {
+	local old=$BATS_TEST_TMPDIR/old/heddle
+	host_start b
+	make_older "$HEDDLE" "$old"
+	HEDDLE=$old repair_watch a
+	repair_watch b
+	wait_for has_notes heddle a
+	[[ $(notes heddle a) == "note: $old runs as version 1.0.0"*'another installation'* ]]
+	heddle a doctor
+	[[ -z $(notes heddle b) ]]
+
+	cp --remove-destination "$HEDDLE" "$old"
+	[[ $(notes heddle a) == "note: $old still runs as version 1.0.0"*'Restart it.' ]]
+	kill_and_wait "${NETD_PIDS['repair a']}"
+	HEDDLE=$old repair_watch a
+	[[ -z $(notes heddle a) ]]
+}
+
+@test "doctor suggests restarting a unit of an older build" {
+	local here=$BATS_TEST_TMPDIR/a
+	machine_needs
+	mkdir "$here"
+	install_into "$here/image"
+	make_older "$HEDDLE" "$here/image/usr/bin/heddle"
+	machine_boot a "$here"
+	on_machine a systemctl start heddle-repair
+	on_machine a cp --remove-destination "$HEDDLE" /usr/bin/heddle
+	wait_for has_notes on_machine a heddle
+	[[ $(notes on_machine a heddle) == 'note: heddle-repair.service still runs as version 1.0.0'* ]]
+	on_machine a sh -c "$(notes on_machine a heddle | sed 's/.*: //')"
+	[[ -z $(notes on_machine a heddle) ]]
+}

@@ -12,6 +12,7 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/file-broker.h"
 #include "lib/base/file.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
@@ -193,7 +194,7 @@ static json_t *load_order_file(const char *name, const char *text)
 	if (!suffix || strcmp(suffix, NETWORK_ORDER_SUFFIX) != 0)
 		return NULL;
 	path = xasprintf(SANDBOX_DIR "/%s", name);
-	fd = open(path, O_RDONLY | O_CLOEXEC);
+	fd = file_broker_open(path, O_RDONLY);
 	if (fd < 0 || file_read(fd, FILE_MAX, &bytes, &len) < 0 || !strstr(bytes, text))
 		return NULL;
 
@@ -228,7 +229,7 @@ static bool has_docker_name(const json_t *network, const char *name)
 json_t *network_order_find_name(const char *name)
 {
 	AUTO_FREE char *quoted = xasprintf("\"%s\"", name);
-	AUTO_DIR DIR *dir = opendir(SANDBOX_DIR);
+	AUTO_DIR DIR *dir = file_broker_opendir(SANDBOX_DIR);
 	json_t *found = json_object();
 	const struct dirent *entry;
 

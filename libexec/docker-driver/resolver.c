@@ -11,7 +11,6 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <grp.h>
 #include <linux/capability.h>
 #include <linux/netlink.h>
 #include <poll.h>
@@ -21,17 +20,20 @@
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "lib/base/cleanup.h"
 #include "lib/base/clock.h"
+#include "lib/base/confine.h"
 #include "lib/base/err.h"
+#include "lib/base/file-broker.h"
 #include "lib/base/memory.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
 #include "lib/names/dns-wire.h"
+#include "lib/names/zone-file.h"
+#include "libexec/docker-driver/network-order.h"
 #include "libexec/docker-driver/sandbox.h"
 
 #define UDP_PENDING 960	  /* forwarded queries; below the usual limit of 1,024 descriptors */
@@ -40,7 +42,6 @@
 #define FALLBACK_MS 2000  /* the same if there is a fallback response */
 #define IDLE_MS	    10000 /* of a TCP client; and between checks that the container exists */
 #define BIND_TRIES  200	  /* 10 ms apart, while the previous resolver is exiting */
-#define NOBODY	    65534
 
 /* A UDP query that Docker's resolver has not answered yet. */
 struct pending {
@@ -56,6 +57,8 @@ enum { UDP, TCP, LISTENERS };
 struct resolver {
 	struct lookup *lookup;
 	struct nl *nft;
+	int netns;
+	pid_t broker;
 	struct pollfd fds[LISTENERS + UDP_PENDING];
 	struct pending pending[UDP_PENDING]; /* of fds[LISTENERS + i] */
 	size_t n_pending, n_clients;
@@ -260,12 +263,28 @@ static void on_resolver_signal(int number)
 	stopping |= number == SIGTERM;
 }
 
-static bool is_current_netns(const char *sandbox)
+/* dockerd may have removed the container while the driver was not running. */
+static bool is_sandbox_gone(const struct resolver *r, const char *sandbox)
 {
+	AUTO_FD int fd = file_broker_open(sandbox, O_RDONLY);
 	struct stat its, ours;
 
-	return stat(sandbox, &its) == 0 && stat("/proc/self/ns/net", &ours) == 0 &&
-	       its.st_dev == ours.st_dev && its.st_ino == ours.st_ino;
+	if (fd < 0)
+		return errno != EMFILE && errno != ENFILE;
+
+	return fstat(fd, &its) < 0 || fstat(r->netns, &ours) < 0 || its.st_dev != ours.st_dev ||
+	       its.st_ino != ours.st_ino;
+}
+
+/* Return: false if the file broker has died. */
+static bool reap_children(struct resolver *r)
+{
+	pid_t child;
+
+	while ((child = waitpid(-1, NULL, WNOHANG)) > 0 && child != r->broker)
+		r->n_clients--;
+
+	return child != r->broker;
 }
 
 static void serve_dns_queries(struct resolver *r, const char *sandbox)
@@ -280,8 +299,8 @@ static void serve_dns_queries(struct resolver *r, const char *sandbox)
 		const struct timespec timeout = { .tv_sec = ms / 1000,
 						  .tv_nsec = ms % 1000 * 1000000 };
 
-		while (waitpid(-1, NULL, WNOHANG) > 0)
-			r->n_clients--;
+		if (!reap_children(r))
+			return;
 		r->fds[TCP].events = r->n_clients < TCP_CLIENTS ? POLLIN : 0;
 		if (ppoll(r->fds, LISTENERS + r->n_pending, &timeout, &none) < 0)
 			continue;
@@ -291,8 +310,7 @@ static void serve_dns_queries(struct resolver *r, const char *sandbox)
 			accept_dns_tcp_connection(r);
 		was_used |= r->fds[UDP].revents != 0;
 		if (clock_ms() >= check) {
-			/* dockerd may have removed the container while the driver was not running. */
-			if (!is_current_netns(sandbox))
+			if (is_sandbox_gone(r, sandbox))
 				return;
 			if (!was_used)
 				dns_lookup_flush_zones(r->lookup);
@@ -330,32 +348,36 @@ static int open_dns_listeners(struct resolver *r, struct err *e)
 	return ret;
 }
 
-/* A user namespace may have no such IDs, or forbid setgroups(). */
-static bool become_nobody(void)
+/* The files are in directories of root and of netd's user.  Call it in the host's namespace. */
+static pid_t start_file_broker(const char *sandbox, const char *state_file, struct err *e)
 {
-	return prctl(PR_SET_KEEPCAPS, 1, 0, 0, 0) == 0 &&
-	       (setgroups(0, NULL) == 0 || errno == EPERM) &&
-	       (setresgid(NOBODY, NOBODY, NOBODY) == 0 || errno == EINVAL) &&
-	       (setresuid(NOBODY, NOBODY, NOBODY) == 0 || errno == EINVAL);
+	const struct file_rule rules[] = {
+		{ zone_dir(), FILE_ACCESS_ENTRIES },
+		{ SANDBOX_DIR, FILE_ACCESS_ENTRIES, NETWORK_ORDER_SUFFIX },
+		{ state_file },
+		{ sandbox },
+		{ 0 },
+	};
+	const struct file_broker broker = { .name = "resolver-files",
+					    .rules = rules,
+					    .capabilities = 1U << CAP_DAC_READ_SEARCH };
+
+	return file_broker_start(&broker, e);
 }
 
-/*
- * This process parses what the container sends, and UID 0 could write root's files and use dockerd's
- * socket even without capabilities.  The names files, the state and the sandbox are in directories
- * of root.  Without an owned table, CAP_NET_ADMIN is needed to remove the rules at the end.
- */
-static int drop_privileges(bool keep_net_admin, struct err *e)
+/* Without an owned table, CAP_NET_ADMIN is needed to remove the rules at the end. */
+static int confine_resolver(bool keep_net_admin, struct err *e)
 {
-	struct __user_cap_header_struct header = { .version = _LINUX_CAPABILITY_VERSION_3 };
-	const uint32_t kept = 1U << CAP_DAC_READ_SEARCH |
-			      (keep_net_admin ? 1U << CAP_NET_ADMIN : 0);
-	const struct __user_cap_data_struct caps[2] = { { .effective = kept, .permitted = kept } };
+	const struct confinement confinement = {
+		.name = "heddle-resolver",
+		.capabilities = keep_net_admin ? 1U << CAP_NET_ADMIN : 0,
+		.syscalls = SYSCALLS_FORK | SYSCALLS_BROKER | SYSCALLS_IPV4,
+	};
 
-	if (!become_nobody() || prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0 ||
-	    syscall(SYS_capset, &header, caps) < 0)
-		return err_sys(e, errno, "drop privileges");
+	/* Otherwise the first JSON object would make jansson open /dev/urandom. */
+	json_object_seed(0);
 
-	return 0;
+	return confine_process(&confinement, e);
 }
 
 /* The lock is held until the process exits; resolver_find_pid() reads the PID from it. */
@@ -388,14 +410,16 @@ int resolver_main(const char *sandbox)
 	static struct resolver r;
 	AUTO_FREE char *state_file = sandbox_get_state_file(sandbox);
 	struct err e = { 0 };
-	AUTO_FD int netns = netns_open(sandbox, &e);
 	int owned = -1;
 
 	(void)prctl(PR_SET_NAME, "heddle-resolver");
 	install_signal_handlers();
 	r.lookup = dns_lookup_create(state_file);
-	if (netns < 0 || take_resolver_lock(state_file, &e) < 0 || netns_enter(netns, &e) < 0 ||
-	    (owned = open_dns_listeners(&r, &e)) < 0 || drop_privileges(!owned, &e) < 0) {
+	r.netns = netns_open(sandbox, &e);
+	if (r.netns < 0 || take_resolver_lock(state_file, &e) < 0 ||
+	    (r.broker = start_file_broker(sandbox, state_file, &e)) < 0 ||
+	    netns_enter(r.netns, &e) < 0 || (owned = open_dns_listeners(&r, &e)) < 0 ||
+	    confine_resolver(!owned, &e) < 0) {
 		if (dprintf(RESOLVER_READY, "%s", e.msg) < 0)
 			fprintf(stderr, "heddle-docker: %s\n", e.msg);
 		return EXIT_FAILURE;
@@ -404,6 +428,5 @@ int resolver_main(const char *sandbox)
 	serve_dns_queries(&r, sandbox);
 	if (!owned)
 		dns_redirect_remove_rules(r.nft);
-
-	return EXIT_SUCCESS;
+	_exit(EXIT_SUCCESS);
 }

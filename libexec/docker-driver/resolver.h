@@ -17,6 +17,8 @@
  * No packet leaves the loopback interface.  So the container needs no route_localnet, its firewall
  * does not matter, and Docker still decides about --dns, --link and internal networks.  The nftables
  * table is owned by the process: if it dies, queries go straight to Docker's resolver.
+ *
+ * The process is confined (lib/base/confine.h), and opens files with file_broker_open().
  */
 #ifndef DOCKER_RESOLVER_H
 #define DOCKER_RESOLVER_H

@@ -1,0 +1,12 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# confined - the processes that parse containers' packets; tests/unit/confine_test.c has what they cannot do
+
+load lib
+
+@test "the resolver, the DNS server, the relay and the DHCP client work confined, and the resolver opens no file outside its zones" {
+	grep -q '^Seccomp_filters:' /proc/self/status || skip "machine: the kernel has no seccomp filters"
+	[[ $(uname -m) == @(x86_64|aarch64|armv*l) ]] || skip "machine: no seccomp filter for $(uname -m)"
+	PLUGINS=$PLUGINS "$TOP_DIR/tests/apart" "$TOP_DIR/tests/e2e/confined"
+}

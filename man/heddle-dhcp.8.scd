@@ -54,6 +54,9 @@ The daemon runs one process per lease to renew it, and drops the lease when the 
 directory _PATH_.leases, where _PATH_ is the daemon's socket, so they survive a restart of the daemon. While the daemon is not running, no
 address is renewed or removed.
 
+Servers' replies are parsed by a short-lived child, *dhcp-client*, which runs as the user nobody, under a seccomp filter and without file
+system access.
+
 When a lease expires or the server revokes it, the daemon removes the address and its routes from the interface and keeps requesting the
 same address. Once a server leases that address again, the daemon restores the address and its routes, and the container does not need a
 restart. If the server only offers a different address, reattach the container. While the address is missing, *heddle check* and the

@@ -67,6 +67,9 @@ On a host with systemd, the first ADD creates the service *heddle-names*; see *s
 *names-keeper* supervises the server. If the server is killed, crashes or is upgraded, no query is lost: its sockets stay open, and the next
 server starts within milliseconds.
 
+The server has no capabilities and runs under a seccomp filter. Its child *names-files* opens the few files that it needs. See
+_/usr/share/doc/heddle/confinement.md_.
+
 ## Responses
 
 The upstream servers in this table are the name servers in the host's _/etc/resolv.conf_.

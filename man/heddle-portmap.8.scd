@@ -158,7 +158,8 @@ systemd the relay runs as the service _heddle-ports_. After an upgrade, the new 
 connections.
 
 The relay consists of two processes. _ports-keeper_ runs as root, maintains the rules and decides whether to accept each client. Its child
-_heddle-ports_ handles the clients' data as the user nobody, without capabilities or file system access. In a user namespace that maps only one
+_heddle-ports_ handles the clients' data as the user nobody, under a seccomp filter, without capabilities or file system access.
+In a user namespace that maps only one
 user, _heddle-ports_ keeps its user ID.
 
 The relay listens on port 14, which IANA has not assigned, at four addresses that are not on any interface: 169.254.53.54, 169.254.53.55,

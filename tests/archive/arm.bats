@@ -8,7 +8,7 @@ load ../lib/base
 setup() {
 	JOB=$BATS_TEST_TMPDIR/job
 	mkdir "$JOB"
-	cp "$TOP_DIR"/tests/{demo,apart} "$BATS_TEST_DIRNAME"/arm-{host,cluster} "$JOB"
+	cp "$TOP_DIR"/tests/{demo,apart,e2e/confined} "$BATS_TEST_DIRNAME"/arm-{host,cluster} "$JOB"
 }
 
 # unpack ARCH
@@ -36,6 +36,16 @@ boot() {
 	[[ $(readelf -h "$JOB/armhf/bin/heddle") == *ELF32*'hard-float ABI'* ]]
 	boot arm-host armhf
 	[[ $output == *'That is the main job'*$'\n50 different addresses'* ]]
+}
+
+@test "arm64 and armhf: the confined processes work, and none of their system calls is refused" {
+	unpack arm64
+	unpack armhf
+	install -m 0755 /dev/stdin "$JOB/start" <<-'END'
+		#!/bin/bash -e
+		for arch in arm64 armhf; do PLUGINS=/job/$arch/lib/heddle/plugins ./apart ./confined; done
+	END
+	boot start
 }
 
 @test "an arm64 and an armhf node form a cluster, and their containers reach each other by name" {

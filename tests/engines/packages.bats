@@ -70,7 +70,7 @@ property() { on_machine a systemctl show -P "$2" "$1"; }
 runs_new() { [[ $(property "$1" ActiveState) == active && $(on_machine a readlink "/proc/$(property "$1" MainPID)/exe") == "$2" ]]; }
 in_netns() { on_machine a ip netns exec "$@"; }
 # no_process: no heddle process is running
-no_process() { diff /dev/null <(on_machine a pgrep -al 'heddle|netd|names-keeper|ports-keeper'); }
+no_process() { diff /dev/null <(on_machine a pgrep -al 'heddle|netd|names-keeper|ports-keeper|names-files|resolver-files'); }
 # serves ADDRESS:PORT…: heddle-ports relays clients at [::1] to a container
 serves() { local at; for at; do on_machine a curl -sf -m 30 -o /dev/null "http://$at/usr/bin/busybox" || return; done; }
 finds() { in_netns two busybox nslookup one.heddle.internal 169.254.53.53 | grep -q 192.168.1.129; }

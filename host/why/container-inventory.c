@@ -71,6 +71,7 @@ static struct inventory_item *add_container(const char *name, const char *id, co
 	c->running = true;
 	c->networks = retain_json(json_object());
 	c->addresses = retain_json(json_array());
+	c->fixed = retain_json(json_array());
 	inventory.items = array_grow(inventory.items, inventory.n, &inventory.room, sizeof(void *));
 	inventory.items[inventory.n++] = c;
 
@@ -119,6 +120,12 @@ static void add_port_bindings(struct inventory_item *c, json_t *bindings, bool a
 				add_container_port(c, &port);
 		}
 	}
+}
+
+static void add_fixed_addresses(struct inventory_item *c, const json_t *ipam_config)
+{
+	(void)json_array_append(c->fixed, json_object_get(ipam_config, "IPv4Address"));
+	(void)json_array_append(c->fixed, json_object_get(ipam_config, "IPv6Address"));
 }
 
 static void read_container_run_state(struct inventory_item *c, const json_t *state)
@@ -182,6 +189,7 @@ static void add_inspected_container(const char *engine, const json_t *inspected)
 		(void)json_array_append(c->addresses, json_object_get(endpoint, "IPAddress"));
 		(void)json_array_append(c->addresses,
 					json_object_get(endpoint, "GlobalIPv6Address"));
+		add_fixed_addresses(c, json_object_get(endpoint, "IPAMConfig"));
 	}
 	if (c->running)
 		add_port_bindings(c, json_object_get(settings, "Ports"), true);

@@ -187,6 +187,13 @@ Each entry describes the state in which the check passes.
 	Docker has what swarm services need to use the cluster's networks on this host: the plugin *heddle:swarm*, and a config-only network
 	*heddle-*_NAME_ for each cluster network. See *heddle-install*(8).
 
+*options*
+	No Docker network has an option that the heddle network behind it ignores. No network has *host_binding_ipv4=0.0.0.0* or
+	*enable_icc=false* with the stricter meaning of earlier releases. The findings are notes.
+
+*fixed-addresses*
+	No Docker container has a fixed address inside the range from which its heddle network assigns addresses. The findings are notes.
+
 *attachments*
 	Each attachment has all of its remaining kernel state. This check reports the findings of *heddle repair --dry-run* that no other check covers.
 	For a change inside a container it suggests *heddle repair* _NAME_, and says what that would reopen. A container that has only disabled

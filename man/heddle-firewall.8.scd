@@ -74,6 +74,15 @@ The key _unpublished_ controls new connections to ports that are not published. 
 	With the policy "same-bridge" or "isolated", also block traffic to and from containers on networks whose policy is "open", except to
 	published ports. Not supported with the iptables backend.
 
+*hairpin* (boolean, default false)
+	With the policy "isolated", let the bridge's containers reach their own and each other's published ports at the host's address. The server
+	sees the gateway's address. *heddle network create -o icc=false* sets it. Has no effect with the iptables backend.
+
+*routedSources* (boolean, default false)
+	Accept packets that the container forwards from a subnet behind it, and their replies, if the host routes that subnet back through the
+	container's bridge. They are not masqueraded, and connections into the subnet are not accepted. Docker's driver sets it for its
+	containers. Has no effect with _internal_, _spoofchk_, an ACL, the policy "isolated" or the iptables backend.
+
 *fastpath* (true, false or "force"; default false)
 	Save CPU time by letting established connections bypass the rules. Routed connections use a flowtable, and TCP between the network's
 	containers uses BPF programs. On a kernel without flowtables or BPF, those packets are forwarded as usual.

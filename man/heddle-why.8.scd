@@ -58,6 +58,9 @@ containers that are stopped, that are on an engine's own network, or that share 
 netd supplies the containers of other hosts, including hosts that are down. If several containers match _TARGET_, those in the client's
 networks and Compose project are preferred. A _FROM_ that matches containers of several projects is an error.
 
+For a container of Compose, a fix that changes its networks, ports or names is given as a change to _compose.yaml_, because the next
+*compose up* would undo a command.
+
 ## Probes
 
 The command first checks name resolution, routes and listening sockets. The command then sends a probe (a TCP SYN or a UDP datagram) and

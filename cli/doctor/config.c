@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* config - checks of network configs, plugins, leftovers, leases and /etc/heddle/users */
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
@@ -46,10 +47,32 @@ static void report_config_warning(const char *text)
 		doctor_report(warned, CAUSE_CONFIG_DIR, text, warned->env->conf_dir);
 }
 
+/* minikube renames every *bridge* and *podman* file.  With --driver=none, that is on this host. */
+static void report_configs_disabled_by_minikube(struct doctor *d)
+{
+	static const char prefix[] = "zz-heddle-", suffix[] = ".mk_disabled";
+	AUTO_DIR DIR *dir = opendir(d->env->conf_dir);
+	const struct dirent *file;
+
+	while (dir && (file = readdir(dir))) {
+		const char *end = strrchr(file->d_name, '.');
+		AUTO_FREE char *path = NULL;
+
+		if (strncmp(file->d_name, prefix, strlen(prefix)) != 0 || !end ||
+		    strcmp(end, suffix) != 0)
+			continue;
+		path = xasprintf("%s/%.*s", d->env->conf_dir, (int)(end - file->d_name),
+				 file->d_name);
+		if (access(path, F_OK) < 0)
+			doctor_report(d, CAUSE_CONFIG_DISABLED, path);
+	}
+}
+
 int doctor_check_config_dir(struct doctor *d, struct err *e)
 {
 	AUTO(store_clear) struct store again = { 0 };
 
+	report_configs_disabled_by_minikube(d);
 	warned = d;
 
 	return store_load(d->env, report_config_warning, &again, e);
@@ -72,9 +95,13 @@ int doctor_check_pod_network(struct doctor *d, struct err *e)
 {
 	const char *socket = find_cri_runtime_socket();
 	AUTO_FREE char *first = NULL;
-	int r = socket ? cni_find_first_config(d->env->conf_dir, &first, e) : 0;
+	AUTO_FREE char *agent_file = xasprintf("%s/" CNI_PODS_FILE, d->env->conf_dir);
+	const bool has_agent = access(agent_file, F_OK) == 0;
+	int r = socket || has_agent ? cni_find_first_config(d->env->conf_dir, &first, e) : 0;
 
-	for (size_t i = 0; r == 0 && first && i < d->store.n; i++) {
+	if (has_agent && first && strcmp(first, CNI_PODS_FILE) != 0)
+		doctor_report(d, CAUSE_PODS_ON_OTHER, first, d->env->conf_dir);
+	for (size_t i = 0; socket && r == 0 && first && i < d->store.n; i++) {
 		const struct network *net = &d->store.networks[i];
 		const char *name = net->file ? strrchr(net->file, '/') : NULL;
 

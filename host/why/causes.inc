@@ -202,6 +202,8 @@ CAUSE(INTERNAL, NULL, "the network {1} is internal: nothing leaves it", "{2} net
 CAUSE(OWN_NO_DEFAULT_ROUTE, NULL, "{client} has no default route", "{1} restart {client}")
 CAUSE(NO_ROUTE6, NULL, "{client} has no IPv6 route to {ip}", "Create its network with --ipv6, or use an IPv4 address.")
 CAUSE(NO_DEFAULT_ROUTE, NULL, "{client} has no default route", "heddle repair")
+CAUSE(CONFIG_NO_DEFAULT_ROUTE, NULL, "{client} has no {1} default route: the config of its network {2} has none",
+      "Add a route to {3} under ipam.routes in that config, and restart the container.")
 CAUSE(NO_SOURCE_PORT, NULL, "{client} has no free source port: all ports of net.ipv4.ip_local_port_range are in use",
       "{in-client} sysctl -w net.ipv4.ip_local_port_range='32768 60999'")
 CAUSE(ROUTE_SAYS_NO, NULL, "{client} has a route of type {1} to {ip}", "Remove it: {in-client} ip {2} route show type {1}")
@@ -511,6 +513,11 @@ WARN(CONFIG_DIR, NULL, "{1}", "ls -l {2}")
 WARN(PODS_ON_OURS, NULL,
      "{1} sorts first in {2}, so pods of {3} are put on {4}: define a separate pod network in a config file that sorts earlier, such "
      "as 10-pods.conflist, and set \"disableGC\": true", "ls -l {2}")
+NOTE(PODS_ON_OTHER, NULL,
+     "{1} sorts before 10-heddle.conflist in {2}, so the runtime attaches pods with that file: unless it delegates to heddle, as Multus "
+     "does, no pod is on heddle's network and no NetworkPolicy applies",
+     "Remove {2}/{1} on every node, and restart the pods.")
+WARN(CONFIG_DISABLED, NULL, "minikube has renamed {1} to {1}.mk_disabled, so that network is gone", "mv {1}.mk_disabled {1}")
 WARN(CRIO_GC, NULL,
      "CRI-O detaches {1} from {2} when CRI-O restarts, because it keeps only its own pods on that network: {3} lacks \"disableGC\": true",
      "sed -i '0,/{/s//{ \"disableGC\": true,/' {3}")

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "host/attachments/attach-detach.h"
+#include "host/attachments/result-cache.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/interface/dad.h"
@@ -24,7 +25,8 @@
 static bool diagnose_probe_send_error(struct why *w)
 {
 	const int error = w->packet.error;
-	bool known = false, has_family = false;
+	bool known = false, has_family = false, may_have_route = false;
+	const char *routeless = NULL;
 	const struct inventory_endpoint *ep;
 	const char *engine;
 	size_t at = 0;
@@ -47,7 +49,14 @@ static bool diagnose_probe_send_error(struct why *w)
 		known = true;
 		for (size_t i = 0; i < ep->n_ips; i++)
 			has_family |= ep->ips[i].addr.family == w->ip.family;
+		if (cache_entry_omits_default_route(ep->entry, w->ip.family))
+			routeless = ep->network;
+		else
+			may_have_route = true;
 	}
+	if (has_family && !may_have_route)
+		return why_blame(w, CAUSE_CONFIG_NO_DEFAULT_ROUTE, ip_family_name(w->ip.family),
+				 routeless, w->ip.family == AF_INET ? "0.0.0.0/0" : "::/0");
 	engine = known ? "heddle" : why_get_container_engine(w, &w->client);
 	if (strcmp(engine, "heddle") != 0)
 		return w->ip.family == AF_INET ? why_blame(w, CAUSE_OWN_NO_DEFAULT_ROUTE, engine)

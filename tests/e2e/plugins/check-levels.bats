@@ -117,6 +117,15 @@ replace_namespace() {
 	engine_reports "$ip"
 }
 
+@test "an engine's CHECK accepts a container that has changed its MAC, or routes through a tunnel" {
+	attach
+	in_ns c1 ip tuntap add tun0 mode tun || skip "kernel: no tun devices"
+	in_ns c1 ip route del default
+	in_ns c1 ip link set eth0 address 02:00:00:00:00:55
+	engine_check
+	assert_silent
+}
+
 @test "flushed iptables rules fail an engine's CHECK only if FORWARD drops" {
 	nomad_chain ADD
 	assert_ok

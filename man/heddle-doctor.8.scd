@@ -78,12 +78,12 @@ Each entry describes the state in which the check passes.
 	containers (*heddle-portmap*(8)).
 
 *config-dir*
-	The files in the config directory are valid network configs.
+	The files in the config directory are valid network configs, and minikube has renamed none of heddle's.
 
 *pod-network*
 	While containerd or CRI-O is running, the first file in the config directory is not one of heddle's networks. These runtimes attach pods to
 	the network whose file sorts first. The check ignores a containerd that serves Docker and has no pods, and a CRI-O with
-	_cni_default_network_.
+	_cni_default_network_. On a Kubernetes node, a note names a file that sorts before _10-heddle.conflist_.
 
 *podman*
 	After an upgrade to Podman 5, the settings that *heddle install* wrote for Podman 4 have been removed. Those settings make every Podman 5

@@ -78,11 +78,12 @@ The plugin implements versions 0.1.0 to 1.1.0 of the CNI specification, with ADD
 
 Running containers are not affected, because the kernel forwards their traffic without netd.
 
-*ADD* fails with code 11 and names the socket. *CHECK* also fails with code 11.
+*ADD* fails with code 11 and names the socket. So does the strict CHECK of *heddle check*. An engine's *CHECK* verifies only the kernel's
+state, and passes if that is intact.
 
 *DEL* succeeds. DEL removes the veth pair, and netd notices the removal when it next starts.
 
-*STATUS* fails with code 50 only if netd has not answered any STATUS since boot. To protect running pods, STATUS still succeeds during a
+*STATUS* fails with code 50 only if netd has not answered any ADD or STATUS since boot. To protect running pods, STATUS still succeeds during a
 later outage of netd, and when the network has run out of addresses. containerd and CRI-O call STATUS every few seconds, and report the node
 as not ready if the call fails. Kubernetes would then evict the node's pods five minutes later.
 

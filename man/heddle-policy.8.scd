@@ -41,7 +41,7 @@ CNI_ARGS, and does nothing for a container that has no pod namespace or name.
 	never runs without its policies. Running pods are not affected, because their rules stay in the kernel while the agent is down.
 
 *CHECK*
-	Like ADD, sends the pod to the agent and waits for its rules.
+	Like ADD, sends the pod to the agent and waits for its rules. An engine's CHECK does nothing.
 
 *DEL*
 	Ends the enforcement of the pod's policies, and succeeds even if the agent is down. The rules apply until DEL, even if the pod object was

@@ -128,6 +128,9 @@ The plugins implement every operation of CNI 0.1.0 to 1.1.0. Each plugin has its
 *host-local*, *static*, *dhcp*
 	IPAM: allocate addresses from local ranges, assign fixed addresses, or lease them from a DHCP server.
 
+The plugins' pages describe the strict CHECK of *heddle check*, *repair* and *doctor*. An engine's CHECK fails only if the container's
+network is broken, because the engine may destroy the container on a failure.
+
 # GLOBAL OPTIONS
 
 Global options go before the command.

@@ -171,6 +171,50 @@ observe_ipv6_and_internal() {
 	observe "internal: names" lookups db db cache www.example.com
 }
 
+# What Compose stacks depend on, beyond one network with published ports
+observe_stacks() {
+	local i mac
+	DRIVER=$1
+	network proxy --subnet 10.8.0.0/24
+	network near --subnet 10.8.1.0/24 -o com.docker.network.container_iface_prefix=lan -o com.docker.network.bridge.host_binding_ipv4=127.0.0.1
+	network far --subnet 10.8.2.0/24 -o com.docker.network.bridge.host_binding_ipv4=$HOST
+	start site proxy --expose 99 --label traefik.enable=true
+	follow routes_via site 10.8.0.1
+	observe "docker ps, exposed for Traefik" docker_ps_ports site
+	observe "default route, exposed for Traefik" default_route site
+
+	start inner near -p 8080:80
+	start outer far -p 8080:80
+	listen inner 80
+	listen outer 80
+	observe "interface prefix" interfaces inner
+	observe "one port at two networks' addresses" eval 'connect a 127.0.0.1 8080; connect b $HOST 8080'
+	observe "docker port, network's address" docker_port inner
+
+	start router proxy -p 8081:80
+	follow publishes router proxy 8081
+	observe "metric of the default route" eval 'at router ip -j route show default | jq ".[].metric // 0"'
+	for i in {11..21}; do
+		network "stack$i" --subnet "10.8.$i.0/24"
+		docker a network connect "stack$i" router
+	done
+	start last stack21 --ip 10.8.21.9
+	docker a restart -t 0 router >/dev/null
+	track router
+	follow resolves router last 10.8.21.9
+	observe "twelve networks, after a restart" lookups router last
+
+	mac=$(inspect site '{{.NetworkSettings.Networks.proxy.MacAddress}}')
+	docker a rm --force site >/dev/null
+	start next proxy
+	start site proxy --mac-address "$mac"
+	((MAJOR < 28)) || observe "recreated with its old MAC address" eval 'docker_pings a site 10.8.0.2 && echo reaches its successor'
+	observe "dockerd's warnings about ARP" grep -c 'level=warning.*unsolicited ARP' "$BATS_TEST_TMPDIR/dockerd-a.log"
+	stop_listeners
+	docker a rm --force site next last router inner outer >/dev/null
+	docker a network rm proxy near far stack{11..21} >/dev/null
+}
+
 observe_all() {
 	DRIVER=$1
 	network one --subnet 10.7.1.0/24 -o com.docker.network.bridge.name=br-one
@@ -219,5 +263,23 @@ expected_differences() {
 	grep -qxF "port from outside: $OUTSIDE to 10.7.1.2" bridge
 	grep -qxF -- "--dns: NOERROR 192.0.2.8 NOERROR 10.7.1.200" bridge
 	diff <(expected_differences) <(grep -vxFf bridge heddle)
+	[[ ! -s driver-a.log ]]
+}
+
+@test "Traefik's containers, host addresses and twelve networks behave as on Docker's own bridge" {
+	need_full
+	host_start a b
+	behind_router a b
+	docker_host a
+	MAJOR=$(docker_major a)
+	observe_stacks bridge
+	observe_stacks heddle
+
+	cd "$BATS_TEST_TMPDIR"
+	diff bridge heddle || :
+	(($(wc -l <heddle) == (MAJOR >= 28 ? 9 : 8)))
+	grep -qxF "docker ps, exposed for Traefik: 99/tcp" bridge
+	grep -qxF "twelve networks, after a restart: NOERROR 10.8.21.9" bridge
+	diff <(printf '%s\n' "docker port, network's address: " "metric of the default route: 1") <(grep -vxFf bridge heddle)
 	[[ ! -s driver-a.log ]]
 }

@@ -234,6 +234,9 @@ static int add_dns_server_route(const struct registration *d, struct nl *host, s
 	add.dst = ip_host_net(&server);
 	route_put_add(inside, &add);
 	r = nl_commit(inside, e);
+	/* Since the ADD, sbr may have moved this route and the gateway's out of the main table. */
+	if (d->rq->command == CNI_REPAIR && (r == -ENETUNREACH || r == -EHOSTUNREACH))
+		return 0;
 
 	return r == -EEXIST ? 0 : r;
 }
@@ -270,6 +273,12 @@ int dns_unregister(const struct cni_request *rq, struct err *e)
 	return r < 0 || !last ? r : dns_server_release(e);
 }
 
+/* A VPN client may have deleted the route to the server, so that no query leaks. */
+static bool is_route_left_to_owner(const struct registration *d)
+{
+	return plugin_env_get().keep_inside || plugin_env_skips_family(d->family);
+}
+
 static int apply_dns_registration(const struct registration *d, const struct dns_server_host *host,
 				  struct err *e)
 {
@@ -285,6 +294,8 @@ static int apply_dns_registration(const struct registration *d, const struct dns
 	r = dns_server_ensure(d->family, host, e);
 	if (r < 0)
 		return r;
+	if (is_route_left_to_owner(d))
+		return 0;
 	if (host)
 		return add_dns_server_route(d, host->route, host->inside, e);
 	r = nl_open(NETLINK_ROUTE, &outside, e);
@@ -402,7 +413,7 @@ int dns_registration_repair(const struct cni_request *rq, const char *domain, st
 	if (r >= 0)
 		r = apply_dns_registration(&d, NULL, e);
 
-	return r < 0 ? r : repair_per_network_dns_route(&d, e);
+	return r < 0 || is_route_left_to_owner(&d) ? r : repair_per_network_dns_route(&d, e);
 }
 
 static bool is_stale_zone_entry(const char *key, const void *data)

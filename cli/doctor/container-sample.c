@@ -8,6 +8,7 @@
 
 #include "cli/doctor/doctor.h"
 #include "host/attachments/result-cache.h"
+#include "host/why/incomplete-attachment.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/memory.h"
 #include "lib/kernel/netns.h"
@@ -87,6 +88,7 @@ static void sample_running_containers(const struct attachment_inventory *u, stru
 		struct sample_container c = { .engine = get_endpoint_engine(ep) };
 
 		if (taken[c.engine] == SAMPLE_PER_ENGINE ||
+		    attachment_is_closed(ep->entry, ep->ips[0].addr.family) ||
 		    (c.netns = netns_open(ep->netns, NULL)) < 0)
 			continue;
 		for (size_t k = 0; k < u->n; k++) {

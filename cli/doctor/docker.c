@@ -13,6 +13,7 @@
 #include "host/networks/docker-mirror.h"
 #include "host/networks/creator-and-alias.h"
 #include "cli/print/subcommand-args.h"
+#include "host/why/incomplete-attachment.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/json.h"
 #include "lib/docker/dockerd-client.h"
@@ -97,13 +98,15 @@ static void check_adopted_containers(struct doctor *d)
 	for (size_t i = 0; i < adopted.n; i++) {
 		const struct cache_entry *entry = &adopted.entries[i];
 		AUTO_FD int netns = cache_entry_open_netns(entry, NULL);
-		AUTO_FREE char *part =
-			netns < 0 ? NULL : why_find_missing_resource(&env, &d->store, entry);
+		AUTO(attachment_gaps_clear) struct attachment_gaps gaps = { 0 };
 		AUTO_FREE char *network = docker_ids_resolve_nowait(d->env, entry->network);
 
-		if (part)
+		if (netns >= 0)
+			attachment_gaps_find(&env, &d->store, entry, &gaps);
+		/* Only a repair without a target reads this cache. */
+		if (gaps.part)
 			doctor_report_as(d, d->check, CAUSE_PART_MISSING, container_name(entry),
-					 part, network ?: entry->network);
+					 gaps.part, network ?: entry->network);
 	}
 }
 

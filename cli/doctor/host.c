@@ -23,6 +23,7 @@
 #include "host/attachments/result-cache.h"
 #include "host/networks/bridge.h"
 #include "host/why/why.h"
+#include "host/why/incomplete-attachment.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/memory.h"
 #include "lib/firewall/nft.h"
@@ -414,15 +415,19 @@ static const char *map_error_to_check_name(const char *text)
 	return "attachments";
 }
 
+/* Return: whether it is an error.  A container that has closed itself gets only a note. */
 static bool report_incomplete_attachment(struct doctor *d, const struct inventory_endpoint *ep)
 {
-	AUTO_FREE char *part = why_find_missing_resource(d->env, &d->store, ep->entry);
+	AUTO(attachment_gaps_clear) struct attachment_gaps gaps;
 
-	if (part)
-		doctor_report_as(d, map_error_to_check_name(part), CAUSE_PART_MISSING, ep->name,
-				 part, ep->network);
+	attachment_gaps_find(d->env, &d->store, ep->entry, &gaps);
+	if (gaps.part)
+		doctor_report_as(d, map_error_to_check_name(gaps.part), gaps.cause, ep->name,
+				 gaps.part, ep->network, gaps.caution);
+	else if (inside_is_closed(&gaps.inside))
+		doctor_report(d, CAUSE_CONTAINER_CLOSED, ep->name, gaps.reopening, ep->network);
 
-	return part;
+	return gaps.part;
 }
 
 /* Reports only the first incomplete attachment of a network. Return: whether there is one. */
@@ -564,14 +569,15 @@ static int report_egress_failure(struct doctor *d, const struct network *net,
 	return 0;
 }
 
-/* `nerdctl network create --ipv6` writes a config without an IPv6 default route. */
+/* `nerdctl network create --ipv6` writes a config without an IPv6 default route.  A closed container has a note. */
 static const struct inventory_endpoint *
 next_attachment_with_default_route(const struct doctor *d, const struct network *net,
 				   const struct inventory_endpoint *ep, uint8_t family)
 {
 	do {
 		ep = next_running_attachment(d, net, ep);
-	} while (ep && cache_entry_omits_default_route(ep->entry, family));
+	} while (ep && (cache_entry_omits_default_route(ep->entry, family) ||
+			attachment_is_closed(ep->entry, family)));
 
 	return ep;
 }

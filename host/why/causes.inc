@@ -102,7 +102,7 @@ CAUSE(PORT_NOT_PUBLISHED_BY, NULL, "port {port} is not published: {1} listens on
 
 /* ---- client-interfaces.c, route.c: interfaces, networks and published ports on the way --------------------------------------------------- */
 
-CAUSE(LINK_DOWN, NULL, "{1} of {client} is down", "heddle repair")
+CAUSE(LINK_DOWN, NULL, "{1} of {client} is down{2}", "heddle repair {client}")
 CAUSE(OWN_LINK_DOWN, NULL, "{1} of {client} is down", "Restart the container, which restores its routes, too.")
 CAUSE(LO_DOWN, NULL, "lo of {client} is down", "{in-client} ip link set lo up")
 CAUSE(NO_NETWORK, NULL, "{client} is on no network", "heddle attach --network NETWORK {client}")
@@ -201,13 +201,16 @@ CAUSE(NO_PROGRAM, NULL, "{1}no program of {server} listens on port {2}{3}{4}", "
 CAUSE(INTERNAL, NULL, "the network {1} is internal: nothing leaves it", "{2} network connect NETWORK {client}")
 CAUSE(OWN_NO_DEFAULT_ROUTE, NULL, "{client} has no default route", "{1} restart {client}")
 CAUSE(NO_ROUTE6, NULL, "{client} has no IPv6 route to {ip}", "Create its network with --ipv6, or use an IPv4 address.")
-CAUSE(NO_DEFAULT_ROUTE, NULL, "{client} has no default route", "heddle repair")
+CAUSE(NO_DEFAULT_ROUTE, NULL, "{client} has no default route{1}", "heddle repair {client}")
 CAUSE(CONFIG_NO_DEFAULT_ROUTE, NULL, "{client} has no {1} default route: the config of its network {2} has none",
       "Add a route to {3} under ipam.routes in that config, and restart the container.")
 CAUSE(NO_SOURCE_PORT, NULL, "{client} has no free source port: all ports of net.ipv4.ip_local_port_range are in use",
       "{in-client} sysctl -w net.ipv4.ip_local_port_range='32768 60999'")
 CAUSE(ROUTE_SAYS_NO, NULL, "{client} has a route of type {1} to {ip}", "Remove it: {in-client} ip {2} route show type {1}")
 CAUSE(PART_MISSING, NULL, "the network {3} of {1} is incomplete: {2}", "heddle repair")
+CAUSE(INSIDE_CHANGED, NULL, "the network {3} of {1} is incomplete: {2}{4}", "heddle repair {1}")
+NOTE(CONTAINER_CLOSED, "attachments", "{1} may be closed on purpose on network {3}: only a repair that names it would reopen {2}",
+     "heddle repair {1}")
 CAUSE(OWN_WAY, WHY_OWN_WAY, "{client} routes the packet via {1}, an interface that it created itself, such as a VPN's",
       "Exclude the target from the VPN: {in-client} ip route get {ip}")
 CAUSE(FORWARDS_NOTHING, "forwarding", "IP forwarding is disabled on this host: {1} is 0", "sysctl -w {1}=1")

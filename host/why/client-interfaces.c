@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "host/why/why.h"
+#include "host/why/incomplete-attachment.h"
 #include "lib/base/cleanup.h"
 #include "lib/docker/dockerd-client.h"
 #include "lib/kernel/link.h"
@@ -24,6 +25,7 @@ bool diagnose_client_links(struct why *w)
 {
 	AUTO(nl_closep) struct nl *nl = NULL;
 	AUTO(link_list_clear) struct link_list links = { 0 };
+	AUTO_FREE char *caution = NULL;
 	const char *down = NULL;
 	int others = 0;
 
@@ -47,5 +49,9 @@ bool diagnose_client_links(struct why *w)
 	if (down && !next_container_attachment(w, w->client.name, &(size_t){ 0 }))
 		return why_blame(w, CAUSE_OWN_LINK_DOWN, down);
 
-	return down && why_blame(w, CAUSE_LINK_DOWN, down);
+	if (!down)
+		return false;
+	caution = why_format_reopening_caution(w->env, w->client.name);
+
+	return why_blame(w, CAUSE_LINK_DOWN, down, caution);
 }

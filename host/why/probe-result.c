@@ -8,6 +8,7 @@
 #include "host/attachments/attach-detach.h"
 #include "host/attachments/result-cache.h"
 #include "host/why/why.h"
+#include "host/why/incomplete-attachment.h"
 #include "lib/base/cleanup.h"
 #include "lib/interface/dad.h"
 #include "lib/kernel/link.h"
@@ -21,6 +22,16 @@
 #define ANSWER6_MS 2500 /* allows a second solicitation, after DAD on a new bridge */
 
 /* ---- the probe cannot be sent ---------------------------------------------- */
+
+static bool blame_missing_default_route(struct why *w)
+{
+	AUTO_FREE char *caution = why_format_reopening_caution(w->env, w->client.name);
+	const char *engine = *caution ? "" : why_get_container_engine(w, &w->client);
+
+	/* A Docker container's default route is in no result, so no repair restores it. */
+	return strcmp(engine, "docker") == 0 ? why_blame(w, CAUSE_OWN_NO_DEFAULT_ROUTE, engine)
+					     : why_blame(w, CAUSE_NO_DEFAULT_ROUTE, caution);
+}
 
 static bool diagnose_probe_send_error(struct why *w)
 {
@@ -63,7 +74,7 @@ static bool diagnose_probe_send_error(struct why *w)
 					       : why_blame(w, CAUSE_NO_ROUTE6);
 
 	return known && !has_family ? why_blame(w, CAUSE_NO_FAMILY, ip_family_name(w->ip.family))
-				    : why_blame(w, CAUSE_NO_DEFAULT_ROUTE);
+				    : blame_missing_default_route(w);
 }
 
 /* ---- no reply -------------------------------------------------------------- */
@@ -97,6 +108,14 @@ static bool is_network_off_path(const struct why *w, const char *container, cons
 	return uses_another;
 }
 
+/* Two containers on one network need no default route. */
+static bool is_closed_for_probe(const struct why *w, const struct inside_state *inside)
+{
+	return inside_is_closed(inside) && ((inside->is_ipv6_off && w->ip.family == AF_INET6) ||
+					    (inside->lacks_default_route &&
+					     !(w->client.is_container && w->server.is_container)));
+}
+
 /* @on_path_only: skip the container's networks that the probe does not use */
 static bool blame_missing_part(struct why *w, const char *container, bool on_path_only)
 {
@@ -104,14 +123,18 @@ static bool blame_missing_part(struct why *w, const char *container, bool on_pat
 
 	(void)container_find_attachments(w->env, container, &c, NULL);
 	for (size_t i = 0; i < c.n; i++) {
-		AUTO_FREE char *part = NULL;
+		AUTO(attachment_gaps_clear) struct attachment_gaps gaps = { 0 };
+		const char *network = c.entries[i].network;
 
-		if (on_path_only && is_network_off_path(w, container, c.entries[i].network))
+		if (on_path_only && is_network_off_path(w, container, network))
 			continue;
-		part = why_find_missing_resource(w->env, &w->store, &c.entries[i]);
-		if (part)
-			return why_blame(w, CAUSE_PART_MISSING, container, part,
-					 c.entries[i].network);
+		attachment_gaps_find(w->env, &w->store, &c.entries[i], &gaps);
+		if (gaps.part)
+			return why_blame(w, gaps.cause, container, gaps.part, network,
+					 gaps.caution);
+		if (is_closed_for_probe(w, &gaps.inside))
+			return why_blame(w, CAUSE_CONTAINER_CLOSED, container, gaps.reopening,
+					 network);
 	}
 
 	return false;

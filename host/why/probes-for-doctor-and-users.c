@@ -116,18 +116,6 @@ int why_probe_user_connection(const struct host_paths *env, const struct store *
 	return 0;
 }
 
-char *why_find_missing_resource(const struct host_paths *env, const struct store *store,
-				const struct cache_entry *entry)
-{
-	struct err e = { 0 };
-	char *list = e.details;
-
-	if (container_check_attachment(env, store, entry, &e) != -ESTALE)
-		return NULL;
-
-	return xstrdup(*list ? strsep(&list, ";") : e.msg);
-}
-
 void why_release_namespaces(struct why *w)
 {
 	const int fds[] = { w->self, w->client.netns, w->server.netns };

@@ -31,6 +31,7 @@
  *	tcp-handshake.c			a complete TCP connection, for --connect
  *	probe-progress.c		how far the packet got, when no probe shows a cause
  *	kubernetes-pod-query.c		queries about pods, which heddle's agent answers
+ *	incomplete-attachment.c		what CHECK finds missing, and which repair restores it
  *	probes-for-doctor-and-users.c	the probes of `heddle doctor` and heddle-users
  */
 #ifndef WHY_H
@@ -542,11 +543,5 @@ int why_probe_user_connection(const struct host_paths *env, const struct store *
 			      const struct inventory_endpoint *to, const struct why *question,
 			      struct why *ret, struct err *e);
 void why_release_namespaces(struct why *w);
-/*
- * The first missing resource that CNI CHECK reports for an attachment; `heddle repair` restores it.
- * Return: owned by the caller; NULL if nothing is missing.
- */
-char *why_find_missing_resource(const struct host_paths *env, const struct store *store,
-				const struct cache_entry *entry);
 
 #endif

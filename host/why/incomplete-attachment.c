@@ -1,0 +1,91 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* incomplete-attachment - see incomplete-attachment.h */
+#include "host/why/incomplete-attachment.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "host/attachments/attach-detach.h"
+#include "host/attachments/result-cache.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/memory.h"
+
+/* Return: owned by the caller; NULL if CHECK reports no difference. */
+static char *find_first_difference(const struct host_paths *env, const struct store *store,
+				   const struct cache_entry *entry)
+{
+	struct err e = { 0 };
+	char *list = e.details;
+
+	if (container_check_attachment(env, store, entry, &e) != -ESTALE)
+		return NULL;
+
+	return xstrdup(*list ? strsep(&list, ";") : e.msg);
+}
+
+bool attachment_is_closed(const struct cache_entry *entry, uint8_t family)
+{
+	struct inside_state state;
+
+	if (!entry)
+		return false;
+	inside_read_state(entry, &state);
+	state.is_ipv6_off &= family == AF_INET6;
+
+	return inside_is_closed(&state);
+}
+
+char *why_format_reopening_caution(const struct host_paths *env, const char *container)
+{
+	AUTO(cache_clear) struct cache c = { 0 };
+	AUTO_FREE char *reopening = NULL;
+	struct inside_state all = { 0 };
+
+	(void)container_find_attachments(env, container, &c, NULL);
+	for (size_t i = 0; i < c.n; i++) {
+		const bool is_ipv6_off = all.is_ipv6_off;
+		struct inside_state one;
+
+		inside_read_state(&c.entries[i], &one);
+		if (one.lacks_default_route)
+			all = one;
+		all.is_ipv6_off = is_ipv6_off || one.is_ipv6_off;
+	}
+	reopening = inside_describe_reopening(&all);
+
+	return *reopening ? xasprintf("; the repair would reopen %s", reopening) : xstrdup("");
+}
+
+void attachment_gaps_find(const struct host_paths *env, const struct store *store,
+			  const struct cache_entry *entry, struct attachment_gaps *ret)
+{
+	struct host_paths call_env = *env;
+	char *on_host;
+
+	*ret = (struct attachment_gaps){ .cause = CAUSE_PART_MISSING };
+	inside_read_state(entry, &ret->inside);
+	inside_keep_closed(&ret->inside, &call_env.plugin_env);
+	ret->reopening = inside_describe_reopening(&ret->inside);
+	ret->part = find_first_difference(&call_env, store, entry);
+	if (ret->part && !ret->inside.needs_interface) {
+		call_env.plugin_env.keep_inside = true;
+		on_host = find_first_difference(&call_env, store, entry);
+		if (on_host) {
+			free(ret->part);
+			ret->part = on_host;
+		} else {
+			ret->cause = CAUSE_INSIDE_CHANGED;
+		}
+	}
+	ret->caution = ret->cause == CAUSE_INSIDE_CHANGED
+			       ? why_format_reopening_caution(env, container_engine_id(entry))
+			       : xstrdup("");
+}
+
+void attachment_gaps_clear(struct attachment_gaps *gaps)
+{
+	free(gaps->part);
+	free(gaps->reopening);
+	free(gaps->caution);
+}

@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* incomplete-attachment - what an attachment lacks, and which form of `heddle repair` restores it */
+#ifndef WHY_INCOMPLETE_ATTACHMENT_H
+#define WHY_INCOMPLETE_ATTACHMENT_H
+
+#include "host/attachments/container-inside.h"
+#include "host/why/why.h"
+
+struct attachment_gaps {
+	/* The first difference that CHECK reports, apart from what is closed.  Owned; NULL: none. */
+	char *part;
+	/* For @part: CAUSE_PART_MISSING, or CAUSE_INSIDE_CHANGED if the host's side is complete. */
+	enum cause cause;
+	struct inside_state inside;
+	char *reopening; /* inside_describe_reopening(); owned */
+	char *caution;	 /* the same as a clause to append to a message, or ""; owned */
+};
+
+/* Runs CHECK, and changes nothing.  @ret: attachment_gaps_clear() frees it. */
+void attachment_gaps_find(const struct host_paths *env, const struct store *store,
+			  const struct cache_entry *entry, struct attachment_gaps *ret);
+void attachment_gaps_clear(struct attachment_gaps *gaps);
+
+/* Whether the container may have cut itself off from the outside on purpose.  @entry: may be NULL. */
+bool attachment_is_closed(const struct cache_entry *entry, uint8_t family);
+
+/*
+ * The clause that says what `heddle repair @container` would reopen on any of its networks.
+ * Return: owned by the caller; "" if there is nothing.
+ */
+char *why_format_reopening_caution(const struct host_paths *env, const char *container);
+
+#endif

@@ -172,14 +172,18 @@ static void list_relay_elements(struct owned_elements *ret, const struct publish
 	ret->network = NULL;
 }
 
-/* Also in a family in which the container has no address: that is where DNAT leaves clients. */
-static void list_reserved_port_elements(struct owned_elements *ret, const struct publish *p)
+/*
+ * Also in a family in which the container has no address: that is where DNAT leaves clients.  @all:
+ * unmarked ports too, as a cached result that was rebuilt from the kernel has no marks.
+ */
+static void list_reserved_port_elements(struct owned_elements *ret, const struct publish *p,
+					bool all)
 {
 	for (size_t i = 0; i < p->n_ports; i++) {
 		const struct publish_port *port = &p->ports[i];
 		const struct family *f = &families[port->host_ip.family == AF_INET6];
 
-		if (!port->reserved || port->proto != IPPROTO_TCP)
+		if (!(all || port->reserved) || port->proto != IPPROTO_TCP)
 			continue;
 		if (ip_is_unspecified(&port->host_ip))
 			owned_elements_append(ret, f->any_reserved, port->host_port);
@@ -217,7 +221,7 @@ static void list_desired_dnat_elements(struct owned_elements *ret, const struct 
 	list_dnat_elements(ret, p, false);
 	if (p->relay && ret->n > 0)
 		list_relay_elements(ret, p, p->relay);
-	list_reserved_port_elements(ret, p);
+	list_reserved_port_elements(ret, p, false);
 }
 
 /* ---- other attachments of the container ------------------------------------- */
@@ -510,7 +514,7 @@ static int delete_port_mappings(struct nl *nl, const void *what, struct err *e)
 	list_dnat_elements(&c, p, true);
 	if (c.n > 0) {
 		list_relay_elements(&c, p, PUBLISH_RELAY_FORCED);
-		list_reserved_port_elements(&c, p);
+		list_reserved_port_elements(&c, p, true);
 	}
 	/* Dumping the maps is faster than looking up many ports. */
 	if (c.n == 0 || c.n > DEL_BY_KEY)

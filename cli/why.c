@@ -135,8 +135,8 @@ static void diagnose_host_port_over_ipv6(struct why *w)
 		why_print_verbose(w, "it connects over IPv6, too");
 	else if (six.end == WHY_CONNECTS && four.end == WHY_FAULT)
 		(void)why_blame(w, CAUSE_ONLY_IPV6_CONNECTS, four.fix, four.cause, six.host);
-	else if (four.end == WHY_CONNECTS) /* which may have a note already */
-		(void)why_blame(w, CAUSE_ONLY_IPV4_CONNECTS, *six.fix ? six.fix : four.fix,
+	else if (four.end == WHY_CONNECTS) /* which may have a note and a fix already */
+		(void)why_blame(w, CAUSE_ONLY_IPV4_CONNECTS, *four.fix ? four.fix : six.fix,
 				six.cause, six.host, four.cause, *four.cause ? ". " : "");
 	w->end = four.end;
 }

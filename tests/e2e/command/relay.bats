@@ -122,8 +122,9 @@ wait_for_link_local() { wait_for 30 has_link_local "$1" eth0 && wait_for 30 has_
 
 @test "relayLenient: only a rule that can drop IPv6, outside of ufw's stock chains, disables the relay for IPv6" {
 	local rule
-	create --subnet 10.75.0.0/24 web
-	edit_network web '.plugins[0].portmap.relayLenient = true'
+	mkdir -p "$CNI_CONF_DIR"
+	jq --arg leases "$CACHE_DIR/networks" '.plugins[0].ipam.dataDir = $leases' \
+		"$TOP_DIR/tests/stored/lenient-1.conflist" >"$CNI_CONF_DIR/zz-heddle-web.conflist"
 	attach c1 web -p 8080:80 -p 8080:80/udp
 	create strict
 	attach c2 strict -p 8081:80
@@ -135,8 +136,8 @@ wait_for_link_local() { wait_for 30 has_link_local "$1" eth0 && wait_for 30 has_
 		ip6tables -A ufw6-before-forward -m rt --rt-type 0 -j DROP
 		ip6tables -A ufw6-before-forward -j ufw6-user-forward
 		ip6tables -A ufw6-reject-forward -j REJECT
-		iptables -A FORWARD -s 198.51.100.7 -j DROP
-		nft add rule inet heddle admin ip saddr 198.51.100.7 drop
+		iptables -A FORWARD -d 198.51.100.7 -j DROP
+		nft add rule inet heddle admin ip daddr 198.51.100.7 drop
 		nft "table inet own { chain pass { type filter hook forward priority 0; }; }"'
 	wait_for 30 is_filtered
 	assert_closed outside tcp "$WAN6" 8081

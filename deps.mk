@@ -36,7 +36,7 @@ deps:      ; @$(call need,$(DEPS) $(DEPS_UNITS))
 deps-demo: ; @$(call need,$(DEPS_DEMO))
 deps-quick: ; @$(call need,$(DEPS_QUICK))
 deps-test: ; @tests/probe || exit 1; $(call need,$(DEPS_TEST) $(DEPS_BROWSER)) && tests/engines/fetch docker-28 podman-5
-deps-engines: ; @$(call need,$(DEPS_ENGINES)) && tests/engines/fetch docker-20 docker-28
+deps-engines: ; @$(call need,$(DEPS_ENGINES)) && tests/engines/fetch docker-20 docker-28 podman-5 traefik
 deps-days: ; @$(call need,$(DEPS_DAYS))
 deps-suite: ; @$(call need,$(DEPS_SUITE))
 deps-kernel: ; @$(call need,$(DEPS_KERNEL))

@@ -129,6 +129,7 @@ check-engines: all
 	@tests/apart --online bats $(filter-out $(SUITE_BATS) tests/engines/packages.bats,$(sort $(wildcard tests/engines/*.bats)))
 	@HEDDLE_PLUGINS=$(PLUGINS) tests/apart bats --filter 'heddle why' tests/e2e/engines/firewalld.bats
 	@HEDDLE_FULL=1 HEDDLE_PLUGINS=$(PLUGINS) tests/apart bats --filter ufw tests/e2e/engines/why-faults.bats
+	@HEDDLE_FULL=1 HEDDLE_PLUGINS=$(PLUGINS) tests/apart bats tests/e2e/engines/docker-traefik.bats
 	@tests/apart tests/engines/crowd $(if $(WRITE),-w)
 	@tests/apart tests/engines/answers $(if $(WRITE),-w)
 

@@ -111,15 +111,15 @@ bool attachment_is_heddle_interface_plugin(const struct host_paths *env, const j
 json_t *attachment_filter_conflist(const struct host_paths *env, json_t *conf,
 				   enum attachment_origin origin)
 {
-	json_t *all = json_object_get(conf, "plugins"), *filtered, *kept, *plugin;
-	AUTO_JSON json_t *single = NULL;
+	AUTO_JSON json_t *all = json_incref(json_object_get(conf, "plugins"));
+	json_t *filtered, *kept, *plugin;
 	size_t i;
 
 	if (!conf || origin == ORIGIN_HEDDLE)
 		return json_incref(conf);
 	/* A config of one plugin. */
 	if (!all)
-		all = single = json_pack("[O]", conf);
+		all = json_pack("[O]", conf);
 	kept = json_array();
 	json_array_foreach(all, i, plugin)
 		if (origin == ORIGIN_CHAINED ? !attachment_is_heddle_interface_plugin(env, plugin)

@@ -61,8 +61,8 @@ static void read_upstream_rules(struct nl *nft, struct upstream_rules *ret)
 	}
 }
 
-/* @prefix: as for iptables_parse_comment() */
-static bool has_commented_rule(char *const listings[2], const char *prefix,
+/* @listings: of both families.  @prefix: as for iptables_parse_comment() */
+static bool has_commented_rule(char *const *listings, const char *prefix,
 			       const struct inventory_endpoint *ep)
 {
 	char network[IPTABLES_COMMENT_SIZE], id[IPTABLES_COMMENT_SIZE];

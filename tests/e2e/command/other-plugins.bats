@@ -52,7 +52,12 @@ without_masquerading() { sed -i 's/"ipMasq": true/"ipMasq": false/' "$CONFLIST";
 host_state() { on_host sh -c 'iptables -S; iptables -t nat -S; nft list tables; ip -br link | cut -d" " -f1; ip route'; }
 tagged_elements() { on_host nft list ruleset 2>/dev/null | grep -o "h1:[^\"]* theirs $1 eth0" || :; }
 has_no_elements_of() { [[ -z $(tagged_elements "$1") ]]; }
-origins() { heddle_ok ps --format '{{.ID}}={{.Origin}}' && [[ ${out//$'\n'/ } == "$*" ]] || fail "expected $*"; }
+
+# origins ID=ORIGIN…: what ps lists
+origins() {
+	heddle ps --format '{{.ID}}={{.Origin}}'
+	[[ ${out//$'\n'/ } == "$*" ]] || fail "expected $*"
+}
 
 # prerm FUNCTION: run a function of the package's prerm
 prerm() {
@@ -204,7 +209,8 @@ repair_as_before() {
 	before=$(host_state) own=$(tagged_elements c)
 	engine "$UPSTREAM" ADD b 8081
 	run in_ns host "${HEDDLE_IN[@]}" "$OLD_BUILD/heddle" "${HEDDLE_CMD[@]:1}" --cni-plugin-path "$OLD_BUILD/plugins" repair
-	is_published 8080 && is_published 8081 || fail "$output"
+	is_published 8080 || fail "$output"
+	is_published 8081
 	engine "$UPSTREAM" DEL b 8081
 	netns_del b
 

@@ -307,7 +307,7 @@ page_names() { page_lines Start | sed '1,/heddle network create/d'; }
 	answers a <<-END
 		client web A soon: NOERROR $(address b derived 4)
 		client ${id:0:12} A: NOERROR $(address b derived 4)
-		client tasks.web A: NXDOMAIN
+		client tasks.web.heddle.internal A: NXDOMAIN
 	END
 	[[ $(heddle a network inspect warp) == *'"web"'* ]]
 

@@ -57,9 +57,10 @@ teardown() { netd_teardown; }
 	HEDDLE_STRICT_CHECK='' cni CHECK a warp c1 ". + {prevResult: $result}"
 	[[ $status -eq 0 && -z $output ]]
 	status_is_good a warp c1
-	on_host a ip link set "$(jq -r '.interfaces[1].name' <<<"$result")" nomaster
+	on_host a ip link set "$(jq -r '.interfaces[1].name' <<<"$result")" down
 	HEDDLE_STRICT_CHECK='' cni CHECK a warp c1 ". + {prevResult: $result}"
-	error_is 100 'is not a port of the bridge'
+	error_is 100 'is down'
+	on_host a ip link set "$(jq -r '.interfaces[1].name' <<<"$result")" up
 	netd_start a
 	wait_for cni_run CHECK a warp c1 ". + {prevResult: $result}"
 

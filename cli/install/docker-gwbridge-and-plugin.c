@@ -18,7 +18,6 @@
 #include "host/base/paths.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
-#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/subprocess.h"
 #include "lib/base/text.h"
@@ -138,27 +137,18 @@ static int gwbridge_check_unused(struct err *e)
 		       atoi(n));
 }
 
-/* @ret: the options of `docker network create` for a new docker_gwbridge, owned by the caller */
-static int gwbridge_make_options(char **ret, struct err *e)
+/* Return: docker_gwbridge_make_request()'s @request as command-line options, owned by the caller. */
+static char *gwbridge_format_options(const json_t *request)
 {
-	AUTO_JSON json_t *request = NULL;
-	const json_t *config, *value;
-	struct host_paths env;
+	const json_t *value;
 	char text[1024] = "";
 	const char *key;
-	int r;
 
-	host_paths_init(&env);
-	r = docker_gwbridge_make_request(&env, &request, e);
-	if (r < 0)
-		return r;
-	config = json_array_get(json_object_get(json_object_get(request, "IPAM"), "Config"), 0);
-	text_append(text, sizeof(text), " ", "--subnet=%s", json_text(config, "Subnet"));
+	text_append(text, sizeof(text), " ", "--subnet=%s", docker_gwbridge_get_subnet(request));
 	json_object_foreach(json_object_get(request, "Options"), key, value)
 		text_append(text, sizeof(text), " ", "--opt=%s=%s", key, json_string_value(value));
-	*ret = xstrdup(text);
 
-	return 0;
+	return xstrdup(text);
 }
 
 static int gwbridge_create_with_ipv6(struct install_gwbridge *g, struct err *e)
@@ -170,6 +160,8 @@ static int gwbridge_create_with_ipv6(struct install_gwbridge *g, struct err *e)
 	const char *const create[] = { "docker", "network", "create",	    "--ipv6", "--subnet",
 				       subnet,	 "--label", gwbridge_label, NETWORK,  NULL };
 	AUTO_FREE char *options = NULL;
+	AUTO_JSON json_t *request = NULL;
+	struct host_paths env;
 	uint8_t id[5];
 	int r = 0;
 
@@ -180,13 +172,16 @@ static int gwbridge_create_with_ipv6(struct install_gwbridge *g, struct err *e)
 		 id[3], id[4]);
 
 	/* An existing network keeps its options. */
+	host_paths_init(&env);
 	if (g->state == INSTALL_MISSING)
-		r = gwbridge_make_options(&options, e);
+		r = docker_gwbridge_make_request(&env, &request, e);
 	else if ((r = run_docker(inspect, &options, e)) == 0 && (r = gwbridge_check_unused(e)) == 0)
 		r = run_docker(gwbridge_rm, NULL, e);
 	if (r < 0)
 		return r;
+	options = options ?: gwbridge_format_options(request);
 	r = run_docker_with_args(create, options, NULL, e);
+	docker_gwbridge_release_subnet(&env, request);
 	if (r == 0)
 		g->state = INSTALL_UP_TO_DATE;
 

@@ -503,6 +503,11 @@ static void set_subnet_reservations(const struct host_paths *env, const struct n
 	}
 }
 
+void network_release_subnets(const struct host_paths *env, const struct network *net)
+{
+	set_subnet_reservations(env, net, false);
+}
+
 static void load_subnet_reservations(const struct host_paths *env, struct pools *p)
 {
 	AUTO_FREE char *path = xasprintf("%s/subnets", env->state_dir);

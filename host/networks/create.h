@@ -98,6 +98,9 @@ int network_create_and_save(const struct host_paths *env, struct network_request
 int network_prepare_for_engine(const struct host_paths *env, struct network_request *n,
 			       struct err *e);
 
+/* End that reservation early, once the subnets are routed on this host or no longer wanted. */
+void network_release_subnets(const struct host_paths *env, const struct network *net);
+
 /**
  * network_allocate_subnets() - choose missing subnets and gateways
  * @net: validated by network_check_config()

@@ -12,6 +12,7 @@
 #include "lib/base/err.h"
 #include "lib/base/file.h"
 #include "lib/base/ip-json.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/docker/dockerd-client.h"
 
@@ -47,6 +48,22 @@ int docker_gwbridge_make_request(const struct host_paths *env, json_t **ret, str
 	return 0;
 }
 
+const char *docker_gwbridge_get_subnet(const json_t *request)
+{
+	const json_t *config = json_object_get(json_object_get(request, "IPAM"), "Config");
+
+	return json_text(json_array_get(config, 0), "Subnet");
+}
+
+void docker_gwbridge_release_subnet(const struct host_paths *env, const json_t *request)
+{
+	struct network_subnet subnet = { 0 };
+
+	if (ip_net_parse(docker_gwbridge_get_subnet(request), &subnet.subnet) == 0)
+		network_release_subnets(env,
+					&(struct network){ .subnets = &subnet, .n_subnets = 1 });
+}
+
 static bool has_gwbridge_device(void)
 {
 	return if_nametoindex(DOCKER_GWBRIDGE) > 0;
@@ -77,6 +94,7 @@ static int create_gwbridge_once(const struct host_paths *env, struct err *e)
 		return r;
 	dockerd_set_timeout(CREATE_MS);
 	r = dockerd_call(DOCKERD_SOCKET, "POST", "/networks/create", request, &why);
+	docker_gwbridge_release_subnet(env, request);
 
 	return r < 0 || why ? err_msg(e, EIO, "dockerd: %s", why ?: "no response") : 0;
 }

@@ -24,6 +24,12 @@ struct host_paths;
  */
 int docker_gwbridge_make_request(const struct host_paths *env, json_t **ret, struct err *e);
 
+/* The subnet in such a @request, borrowed. */
+const char *docker_gwbridge_get_subnet(const json_t *request);
+
+/* End its reservation, once dockerd has created the network or refused it. */
+void docker_gwbridge_release_subnet(const struct host_paths *env, const json_t *request);
+
 /*
  * Create docker_gwbridge unless Docker has it.  May be called while dockerd waits for the driver.
  *

@@ -215,6 +215,37 @@ observe_stacks() {
 	docker a network rm proxy near far stack{11..21} >/dev/null
 }
 
+succeeds() { if "$@" >/dev/null 2>&1; then echo yes; else echo no; fi; }
+
+observe_network_options() {
+	local o=com.docker.network filtered
+	# Docker turns br_netfilter on for enable_icc=false.
+	filtered=$(on_host a sysctl -e net.bridge.bridge-nf-call-iptables | tr -d ' ')
+	network game --subnet 10.7.4.0/24 -o $o.bridge.enable_icc=false -o $o.bridge.host_binding_ipv4=0.0.0.0 -o $o.enable_ipv6=false \
+		-o $o.bridge.default_bridge=false -o encryption=false
+	start wings game -p 8091:80
+	start player game
+	listen wings 80
+	follow publishes wings game 8091
+	observe "options that ask for nothing: egress" connect player $OUTSIDE 7000
+	observe "host_binding_ipv4=0.0.0.0: IPv6 clients" eval 'succeeds wait_for connects b $HOST6 8091; succeeds connects a ::1 8091'
+	observe "enable_icc=false: published port" eval 'connect player $HOST 8091; connect wings $HOST 8091'
+	observe "enable_icc=false: neighbour, directly" connect_briefly player 10.7.4.2 80
+	docker a rm --force wings player >/dev/null
+	docker a network rm game >/dev/null
+	[[ -z $filtered ]] || on_host a sysctl -qw "$filtered"
+}
+
+observe_subnet_behind_container() {
+	start tunnel two --ip 10.7.2.88
+	at tunnel ip address add 10.200.0.2/32 dev lo
+	on_host a ip route add 10.200.0.0/24 via 10.7.2.88
+	on_host b ip route replace 10.200.0.0/24 via $HOST
+	observe "subnet behind a container: out" succeeds at tunnel ping -c 1 -W 10 -I 10.200.0.2 $OUTSIDE
+	observe "subnet behind a container: in" succeeds at b ping -c 1 -W 0.5 10.200.0.2
+	on_host a ip route delete 10.200.0.0/24
+}
+
 observe_all() {
 	DRIVER=$1
 	network one --subnet 10.7.1.0/24 -o com.docker.network.bridge.name=br-one
@@ -228,6 +259,8 @@ observe_all() {
 	observe_second_network
 	observe_restart
 	observe_ipv6_and_internal
+	observe_network_options
+	observe_subnet_behind_container
 	stop_listeners
 	docker a ps --all --quiet | xargs nsenter --target "${HOST_PIDS[a]}" --mount --net -- "$DOCKER_BIN" -H unix:///run/docker.sock rm --force >/dev/null
 }
@@ -258,10 +291,12 @@ expected_differences() {
 
 	cd "$BATS_TEST_TMPDIR"
 	diff bridge heddle || :
-	(($(wc -l <heddle) == (MAJOR >= 28 ? 55 : 54)))
+	(($(wc -l <heddle) == (MAJOR >= 28 ? 61 : 60)))
 	# Agreement means little if Docker's side did not work.
 	grep -qxF "port from outside: $OUTSIDE to 10.7.1.2" bridge
 	grep -qxF -- "--dns: NOERROR 192.0.2.8 NOERROR 10.7.1.200" bridge
+	grep -qxF "subnet behind a container: out: yes" bridge
+	grep -qxF "host_binding_ipv4=0.0.0.0: IPv6 clients: yes yes" bridge
 	diff <(expected_differences) <(grep -vxFf bridge heddle)
 	[[ ! -s driver-a.log ]]
 }

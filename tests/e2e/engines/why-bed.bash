@@ -132,6 +132,16 @@ says() {
 # run_fix [NETWORK]: run the last suggested command, with NETWORK for the placeholder
 run_fix() { sh_a "${fix//NETWORK/${1:-}}" >/dev/null; }
 
+# run_compose_fix PROJECT SCRIPT: make the suggested change to the project's file with sed's SCRIPT, and run the suggested command
+run_compose_fix() {
+	local file=$BATS_TEST_TMPDIR/$1.yaml
+	[[ $fix == *'Then run `docker compose up -d`.' ]] || fail "not a change to compose.yaml: $fix"
+	cp "$file" "$file.before"
+	undo "mv '$file.before' '$file' && '$COMPOSE_BIN' --progress quiet -p $1 -f '$file' up --detach"
+	sed -i "$2" "$file"
+	compose "$1" up --detach
+}
+
 pid_of() { sh_a "docker inspect -f '{{.State.Pid}}' $1 2>/dev/null || podman inspect -f '{{.State.Pid}}' $1" | tail -n 1; }
 
 # works FROM HOST:PORT: a real request is answered, and why agrees.  FROM is a container's full name, host or outside.

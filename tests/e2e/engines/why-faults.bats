@@ -19,14 +19,17 @@ teardown() { podman5_teardown; docker_teardown; netd_teardown; }
 
 # ---- names -----------------------------------------------------------------------------
 
+UP='Then run `docker compose up -d`.'
+EXTERNAL='if the file does not declare that network, do so with external: true'
+JOIN_BACK="Add back to networks of the service proxy in compose.yaml, next to front; $EXTERNAL. $UP"
+
 fault_other_network() {
-	says 1 'shop-proxy-1 shop-db-1:5432' 'shop-db-1 is on the network back only, and shop-proxy-1 is not' 'docker network connect back shop-proxy-1'
+	says 1 'shop-proxy-1 shop-db-1:5432' 'shop-db-1 is on the network back only, and shop-proxy-1 is not' "$JOIN_BACK"
 }
 
 fault_other_network_by_service() {
-	says 1 'proxy db:5432' 'db is on the network back only, and shop-proxy-1 is not' 'docker network connect back shop-proxy-1'
-	undo 'docker network disconnect back shop-proxy-1'
-	run_fix
+	says 1 'proxy db:5432' 'db is on the network back only, and shop-proxy-1 is not' "$JOIN_BACK"
+	run_compose_fix shop 's/networks: \[front\]/networks: [front, back]/'
 	works shop-proxy-1 db:5432
 }
 
@@ -158,9 +161,9 @@ fault_namesakes() {
 
 fault_internal_network() {
 	says 1 "db $ROUTER:80" 'the network back is internal'
-	says 1 'db www.example.com:80' 'the network back is internal' 'docker network connect NETWORK shop-db-1'
-	undo 'docker network disconnect front shop-db-1'
-	run_fix front
+	says 1 'db www.example.com:80' 'the network back is internal' \
+		"Add NETWORK to networks of the service db in compose.yaml, next to back; $EXTERNAL. $UP"
+	run_compose_fix shop 's/networks: {back: /networks: {front: {}, back: /'
 	works shop-db-1 www.example.com:80
 }
 
@@ -194,7 +197,7 @@ fault_dns_option() {
 
 # ---- programs and ports ------------------------------------------------------------------
 
-fault_wrong_port() { says 1 'app db:5433' 'no program of shop-db-1 listens on port 5433, but on 5432'; }
+fault_wrong_port() { says 1 'app db:5433' 'no program of shop-db-1 listens on port 5433, but on 5432' 'Use db:5432, or start the program on port 5433.'; }
 fault_listens_on_loopback() { says 1 'proxy app:81' 'shop-app-1 refuses: its program on port 81 listens on 127.0.0.1 only'; }
 fault_host_port_between_containers() { says 1 'app mon:9090' '9090 is the host port that is published for mon' 'Use mon:80.'; }
 fault_unpublished() { says 1 ':5432' 'port 5432 is not published: shop-db-1 listens on that port'; }
@@ -206,12 +209,16 @@ fault_localhost() {
 
 fault_swapped_ports() {
 	says 1 ':80' 'is forwarded to port 8081 of shop-proxy-1, where no program listens; a program listens on port 80'
-	says 1 ':8081' 'shop-proxy-1 has -p 80:8081' 'Use port 80, or start shop-proxy-1 with -p 8081:80.'
+	says 1 ':8081' 'shop-proxy-1 has -p 80:8081' \
+		"Use port 80, or write \"8081:80/tcp\" in ports of the service proxy in compose.yaml. $UP"
 	says 1 'localhost:80' 'is forwarded to port 8081 of shop-proxy-1'
 }
 
 fault_published_on_loopback() {
-	says 1 ':8082' 'port 8082 is published on 127.0.0.1 only, for shop-proxy-1' 'Start shop-proxy-1 with -p 8082:80.'
+	says 1 ':8082' 'port 8082 is published on 127.0.0.1 only, for shop-proxy-1' \
+		"Write \"8082:80/tcp\", without an address, in ports of the service proxy in compose.yaml. $UP"
+	run_compose_fix shop 's|127.0.0.1:8082:80|8082:80/tcp|'
+	works outside "$HOST:8082"
 }
 
 fault_published_on_internal() {
@@ -219,6 +226,11 @@ fault_published_on_internal() {
 	says 1 ':8083' 'port 8083 of hidden is not published: its network back is internal' 'docker network connect NETWORK hidden'
 	run_fix front
 	works outside "$HOST:8083"
+	undo 'docker rm --force closed'
+	sh_a 'docker run --detach --stop-signal KILL --name closed --network back bb' >/dev/null
+	says 1 'closed www.example.com:80' 'the network back is internal' 'docker network connect NETWORK closed'
+	run_fix front
+	works closed www.example.com:80
 }
 
 fault_host_docker_internal() {

@@ -147,7 +147,8 @@ fault_two_projects() {
 	project wiki '{driver: heddle}' 'pages: *web'
 	fails blog-ghost-1 pages:80
 	says 1 'ghost pages:80' 'pages is on the network wiki_default only, and blog-ghost-1 is not'
-	run_fix
+	[[ $fix == 'Add wiki_default to networks of the service ghost in compose.yaml, next to default; '*'external: true'* ]]
+	run_compose_fix blog 's/^networks: {/&wiki_default: {external: true}, /; s/ghost: .*/ghost: {<<: *web, networks: [default, wiki_default]}/'
 	works blog-ghost-1 pages:80
 }
 
@@ -225,6 +226,9 @@ fault_host_hosts_file() {
 	sh_a "{ cat /etc/hosts; echo $ROUTER nas.lan; } >/run/hosts; mount --bind /run/hosts /etc/hosts"
 	fails shop-proxy-1 nas.lan:80
 	says 1 'proxy nas.lan:80' 'nas.lan is defined only in /etc/hosts of this host'
+	[[ $fix == "Use $ROUTER, or add \"nas.lan:$ROUTER\" to extra_hosts of the service proxy in compose.yaml."* ]]
+	run_compose_fix shop "s/^  proxy:/&\n    extra_hosts: [\"nas.lan:$ROUTER\"]/"
+	works shop-proxy-1 nas.lan:80
 }
 
 fault_host_mode_client() {
@@ -245,6 +249,9 @@ fault_expose_only() {
 	project dash "$FRONT" 'grafana: {<<: *web, command: httpd -f -p 3000 -h /etc, expose: [3000]}'
 	fails outside "$HOST:3000"
 	says 1 ':3000' 'port 3000 is not published: dash-grafana-1 listens on that port'
+	[[ $fix == 'Add "3000:3000" to ports of the service grafana in compose.yaml.'* ]]
+	run_compose_fix dash 's/expose: \[3000\]/ports: ["3000:3000"]/'
+	works outside "$HOST:3000"
 }
 
 fault_random_host_port() {

@@ -150,7 +150,8 @@ static void use_broker(void)
 
 	EXPECT(file_broker_start(&(struct file_broker){ "test-files", rules }, NULL) > 0);
 	EXPECT(confine_process(&c, NULL) == 0);
-	EXPECT_ERRNO(stat("/dev/secret", &st), ENOENT);
+	/* Only root can search the empty root directory of older kernels. */
+	EXPECT(stat("/dev/secret", &st) < 0 && (errno == ENOENT || errno == EACCES));
 	for (size_t i = 0; i < sizeof(refused) / sizeof(*refused); i++)
 		EXPECT_ERRNO(file_broker_open(refused[i], O_RDONLY), EACCES);
 	EXPECT_ERRNO(file_broker_open("/dev/zones/link", O_RDONLY), ELOOP);

@@ -79,7 +79,7 @@ static ssize_t receive_with_fds(int from, void *data, size_t size, struct fd_lis
 		memcpy(fds->fd, CMSG_DATA(c), fds->n * sizeof(int));
 	}
 
-	return msg.msg_flags & MSG_CTRUNC ? -EMFILE : len;
+	return (msg.msg_flags & MSG_CTRUNC) ? -EMFILE : len;
 }
 
 /* ---- the broker ------------------------------------------------------------ */
@@ -106,7 +106,7 @@ static void log_refusal(const char *path)
 
 	if (count == REFUSALS_LOGGED)
 		return;
-	for (size_t i = 0; path[i] && i < sizeof(text) - 1; i++)
+	for (size_t i = 0; i < sizeof(text) - 1 && path[i]; i++)
 		text[i] = (char)(path[i] >= ' ' && path[i] <= '~' ? path[i] : '?');
 	syslog(LOG_WARNING, "refused access to %s%s", text,
 	       ++count == REFUSALS_LOGGED ? "; further refusals are not logged" : "");

@@ -7,8 +7,8 @@
 #include <net/if.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
-#include "lib/base/cleanup.h"
 #include "lib/base/file-broker.h"
 #include "lib/names/zone-file.h"
 
@@ -50,8 +50,8 @@ void resolv_conf_reload_if_changed(const char *path, struct resolv *resolv)
 	struct resolv new = { .n = 0 };
 	char line[512], server[128];
 	struct stat now;
-	AUTO_FD int fd = -1;
 	FILE *f;
+	int fd;
 
 	if (stat(path, &now) == 0 && resolv->n > 0 && !resolv->zoned &&
 	    now.st_ino == resolv->seen.st_ino && now.st_dev == resolv->seen.st_dev &&
@@ -60,8 +60,8 @@ void resolv_conf_reload_if_changed(const char *path, struct resolv *resolv)
 		return;
 	fd = file_broker_open(path, O_RDONLY);
 	f = fd < 0 ? NULL : fdopen(fd, "r");
-	if (f)
-		fd = -1;
+	if (fd >= 0 && !f)
+		close(fd);
 	if (!f && resolv->n > 0)
 		return;
 	if (f && fstat(fileno(f), &new.seen) == 0)

@@ -45,7 +45,7 @@ has_notes() { [[ -n $(notes "$@") ]]; }
 	on_machine a systemctl start heddle-repair
 	on_machine a cp --remove-destination "$HEDDLE" /usr/bin/heddle
 	wait_for has_notes on_machine a heddle
-	[[ $(notes on_machine a heddle) == 'note: heddle-repair.service still runs as version 1.0.0'* ]]
+	[[ $(notes on_machine a heddle) == 'note: heddle-repair still runs as version 1.0.0'* ]]
 	on_machine a sh -c "$(notes on_machine a heddle | sed 's/.*: //')"
 	[[ -z $(notes on_machine a heddle) ]]
 }

@@ -34,7 +34,7 @@ scan() {
 	ln -sf "$PLUGINS/heddle-docker" "$BATS_TEST_TMPDIR/heddle-docker-names"
 	for program in "$PLUGINS"/* "$BATS_TEST_TMPDIR/heddle-docker-names"; do
 		capture on_host timeout 30 "$program" </dev/null
-		((status == 0)) && [[ $errout =~ ${program##*/}.*\ v[0-9]+\.[0-9]+\.[0-9]+ ]] || fail "$program printed no version"
+		[[ $status -eq 0 && $errout =~ ${program##*/}.*\ v[0-9]+\.[0-9]+\.[0-9]+ ]] || fail "$program printed no version"
 	done
 	wait_for 30 host_runs_only "${1:-}"
 	[[ -z $(on_host nft list tables) ]]

@@ -42,7 +42,7 @@ run_as_container() {
 inside_of() {
 	in_ns "$1" sh -c 'ip -j address | jq -c ".[] | [.ifname, .address, .mtu, (.flags | index(\"UP\") != null),
 			[.addr_info[] | select(.scope == \"global\").local]]"
-		ip route show table all | sed "s/ linkdown//"; ip -6 route show | sed "s/ linkdown//"; ip rule
+		ip -4 route show table all | sed "s/ linkdown//"; ip -6 route show | sed "s/ linkdown//"; ip rule
 		grep -r . /proc/sys/net/ipv6/conf/*/disable_ipv6 /proc/sys/net/core/somaxconn'
 }
 
@@ -180,4 +180,21 @@ run_fix() { PATH=$BATS_TEST_TMPDIR/bin:$PATH in_ns host sh -ec "$1" >/dev/null; 
 	heddle_ok repair vpn
 	has_routes vpn '4 6'
 	heddle_ok check vpn
+}
+
+@test "automatic repair leaves a macvlan's inside alone, and configures a pinned one that it has to replace" {
+	local why before
+	why=$(in_ns host ip link add probe0 link wan0 type macvlan 2>&1) || skip "kernel: no macvlan: $why"
+	in_ns host ip link delete probe0
+	heddle_ok network create -d macvlan -o parent=wan0 --subnet 10.56.0.0/24 --gateway 10.56.0.1 wire
+	netns_add own pinned
+	heddle_ok attach --network wire "$(netns_path own)"
+	edit_network wire '.plugins[0].pinned = true'
+	heddle_ok attach --network wire "$(netns_path pinned)"
+	in_ns own sh -ec 'ip route del default; ip link set eth0 type macvlan mode private'
+	before=$(inside_of own)
+	in_ns host ip link delete "$(in_ns host ip -j link show type macvlan | jq -r '.[0].ifname')"
+	heddle_ok repair --automatic
+	heddle_ok check "$(netns_path pinned)"
+	diff <(echo "$before") <(inside_of own)
 }

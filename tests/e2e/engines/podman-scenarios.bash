@@ -258,7 +258,7 @@ scenarios_two_networks() {
 	differs route-by-other-network accepted refused outcome pod network connect detour app
 
 	# Equal metrics.  Podman's own driver sends the UDP reply from the other network's address.
-	network side --subnet 10.87.0.0/24
+	network side --subnet 10.80.0.0/24
 	container both front -p 8081:80 -p 8081:81/udp --sysctl net.ipv4.conf.all.rp_filter=1
 	pod network connect side both
 	same two-port-rp-filter "both $OUTSIDE" fetch outside "$HOST_IP:8081"

@@ -246,6 +246,38 @@ observe_subnet_behind_container() {
 	on_host a ip route delete 10.200.0.0/24
 }
 
+# Every network has the name "shared".  The published port makes dockerd's own order on heddle's networks differ from that on its bridges.
+observe_name_on_several_networks() {
+	local net
+	run_on a namesake one --network-alias shared
+	start client closed -p 8090:80
+	for net in two six closed; do docker a network connect --alias shared $net namesake; done
+	for net in two one; do docker a network connect $net client; done
+	for net in one two six closed; do follow has_name $net shared; done
+	subnet_of_answer() { lookup client shared | sed -E 's/\.[0-9]+( |$)/.X\1/g'; }
+	observe "name on several networks: by name, internal last" subnet_of_answer
+	docker a network connect six client
+	observe "name on several networks: dual stack first" subnet_of_answer
+	((MAJOR >= 28)) || return 0
+	docker a network disconnect two client
+	docker a network connect --gw-priority 100 two client
+	observe "name on several networks: gw-priority" subnet_of_answer
+}
+
+# visit PORT: as a visitor with both families, who tries IPv6 first
+visit() { at b curl -sS --noproxy '*' --max-time 20 --happy-eyeballs-timeout-ms 20000 -o /dev/null -w '%{remote_ip}' --resolve "site.test:$1:[$HOST6],$HOST" "site.test:$1/hostname"; }
+
+observe_visitor_behind_firewall() {
+	start site one -p 8091:80
+	docker a exec site httpd -p 80 -h /etc
+	follow publishes site one 8091
+	on_host a sh -ec 'ip6tables -N ufw6-before-forward; ip6tables -A ufw6-before-forward -m rt --rt-type 0 -j DROP
+		ip6tables -I FORWARD -j ufw6-before-forward; iptables -I DOCKER-USER -s 198.51.100.7 -j DROP'
+	observe "IPv6 visitor of an IPv4 network, with ufw's chain and a ban" visit 8091
+	on_host a sh -ec 'ip6tables -D FORWARD -j ufw6-before-forward; ip6tables -F ufw6-before-forward; ip6tables -X ufw6-before-forward
+		iptables -D DOCKER-USER -s 198.51.100.7 -j DROP'
+}
+
 observe_all() {
 	DRIVER=$1
 	network one --subnet 10.7.1.0/24 -o com.docker.network.bridge.name=br-one
@@ -259,6 +291,8 @@ observe_all() {
 	observe_second_network
 	observe_restart
 	observe_ipv6_and_internal
+	observe_name_on_several_networks
+	observe_visitor_behind_firewall
 	observe_network_options
 	observe_subnet_behind_container
 	stop_listeners
@@ -291,12 +325,14 @@ expected_differences() {
 
 	cd "$BATS_TEST_TMPDIR"
 	diff bridge heddle || :
-	(($(wc -l <heddle) == (MAJOR >= 28 ? 61 : 60)))
+	(($(wc -l <heddle) == (MAJOR >= 28 ? 65 : 63)))
 	# Agreement means little if Docker's side did not work.
 	grep -qxF "port from outside: $OUTSIDE to 10.7.1.2" bridge
 	grep -qxF -- "--dns: NOERROR 192.0.2.8 NOERROR 10.7.1.200" bridge
 	grep -qxF "subnet behind a container: out: yes" bridge
 	grep -qxF "host_binding_ipv4=0.0.0.0: IPv6 clients: yes yes" bridge
+	grep -qxF "name on several networks: by name, internal last: NOERROR 10.7.1.X" bridge
+	grep -qxF "IPv6 visitor of an IPv4 network, with ufw's chain and a ban: $HOST6" bridge
 	diff <(expected_differences) <(grep -vxFf bridge heddle)
 	[[ ! -s driver-a.log ]]
 }

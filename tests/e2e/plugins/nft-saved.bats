@@ -32,7 +32,8 @@ everything() {
 	keys[a]='.spoofchk = true | .egress = [{cidr: "203.0.113.0/24", protocol: "tcp", port: "1-9"}]
 		| .ingress = [{cidr: "2001:db8::/64", protocol: "udp", port: 53}]'
 	nft_loads_lists || keys[a]='.spoofchk = true'
-	keys[b]='.unpublished = "open" | .strict = true'
+	keys[a]+=' | .hairpin = true'
+	keys[b]='.unpublished = "open" | .strict = true | .routedSources = true'
 	keys[c]='.unpublished = "closed"'
 	keys[d]='.internal = true'
 	netns_add c4 c5
@@ -56,7 +57,9 @@ everything() {
 	assert_ok
 	publish c2 b '.snat = false | .conditionsV4 = ["ip", "saddr", "203.0.113.0/24"]
 		| .conditionsV6 = ["ip6", "saddr", "2001:db8::/64"]'
-	publish c4 c '.relay = "force" | .masqAll = true | .routedV4 = true | .routedV6 = true | .runtimeConfig.portMappings[].hostPort += 10'
+	publish c4 c '.relay = "force" | .masqAll = true | .routedV4 = true | .routedV6 = true | .runtimeConfig.portMappings[].hostPort += 10
+		| .runtimeConfig.portMappings += [{hostPort: 7790}, {hostPort: 7791, hostIP: ("203.0.113.1", "2001:db8::1")}
+			| . + {containerPort: 80, protocol: "tcp", reserved: true}]'
 	# Its second network has the same ports on standby.
 	cni ADD bridge "$(bridge_conf b)" c4 c4 eth1
 	results[c4]=$out

@@ -250,7 +250,7 @@ observe_subnet_behind_container() {
 observe_name_on_several_networks() {
 	local net
 	run_on a namesake one --network-alias shared
-	start client closed -p 8090:80
+	start client closed -p 8190:80
 	for net in two six closed; do docker a network connect --alias shared $net namesake; done
 	for net in two one; do docker a network connect $net client; done
 	for net in one two six closed; do follow has_name $net shared; done
@@ -268,12 +268,12 @@ observe_name_on_several_networks() {
 visit() { at b curl -sS --noproxy '*' --max-time 20 --happy-eyeballs-timeout-ms 20000 -o /dev/null -w '%{remote_ip}' --resolve "site.test:$1:[$HOST6],$HOST" "site.test:$1/hostname"; }
 
 observe_visitor_behind_firewall() {
-	start site one -p 8091:80
+	start site one -p 8191:80
 	docker a exec site httpd -p 80 -h /etc
-	follow publishes site one 8091
+	follow publishes site one 8191
 	on_host a sh -ec 'ip6tables -N ufw6-before-forward; ip6tables -A ufw6-before-forward -m rt --rt-type 0 -j DROP
 		ip6tables -I FORWARD -j ufw6-before-forward; iptables -I DOCKER-USER -s 198.51.100.7 -j DROP'
-	observe "IPv6 visitor of an IPv4 network, with ufw's chain and a ban" visit 8091
+	observe "IPv6 visitor of an IPv4 network, with ufw's chain and a ban" visit 8191
 	on_host a sh -ec 'ip6tables -D FORWARD -j ufw6-before-forward; ip6tables -F ufw6-before-forward; ip6tables -X ufw6-before-forward
 		iptables -D DOCKER-USER -s 198.51.100.7 -j DROP'
 }

@@ -191,12 +191,16 @@ static int read_cni_result_from_kernel(const struct inventory_endpoint *ep,
 
 /* A repair registers the cached aliases again, so without them it would remove the DNS names. */
 static json_t *make_capability_args(const struct inventory_endpoint *ep,
-				    const struct zone_entry *names)
+				    const struct zone_entry *names, bool is_reserved)
 {
-	json_t *args = json_object();
+	json_t *args = json_object(), *mapping;
+	size_t i;
 
 	if (json_array_size(ep->ports) > 0)
-		json_object_set(args, "portMappings", ep->ports);
+		json_object_set_new(args, "portMappings", json_deep_copy(ep->ports));
+	if (is_reserved)
+		json_array_foreach(json_object_get(args, "portMappings"), i, mapping)
+			json_object_set_new(mapping, "reserved", json_true());
 	if (names) {
 		json_t *aliases = json_array();
 
@@ -276,7 +280,9 @@ static int rebuild_cache_entry(const struct host_paths *env, const struct invent
 	entry.ifname = xstrdup(ep->ifname);
 	entry.netns = xstrdup(records.netns);
 	entry.conf = json_incref(net->conf);
-	entry.capability_args = make_capability_args(ep, records.names);
+	entry.capability_args =
+		make_capability_args(ep, records.names,
+				     strcmp(json_text(records.docker, "publish"), "docker") == 0);
 	r = dry_run ? 0 : cache_write_attachment(env, &entry, e);
 	if (r < 0)
 		return r;

@@ -174,7 +174,7 @@ static void list_relay_elements(struct owned_elements *ret, const struct publish
 
 /*
  * Also in a family in which the container has no address: that is where DNAT leaves clients.  @all:
- * unmarked ports too, as a cached result that was rebuilt from the kernel has no marks.
+ * unmarked ports too, as the arguments of a DEL may lack the marks.
  */
 static void list_reserved_port_elements(struct owned_elements *ret, const struct publish *p,
 					bool all)

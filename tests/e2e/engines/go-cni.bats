@@ -106,6 +106,6 @@ PORTS='{"portMappings":[{"HostPort":8080,"ContainerPort":80,"Protocol":"tcp","Ho
 	capture env -i "$PLUGINS/firewall"
 	assert_silent
 	# The expected prefix, then a version that nerdctl compares: bridges are isolated from 1.1.0 on.
-	[[ ${errout%%$'\n'*} =~ ^CNI\ firewall\ plugin\ v([0-9]+)\.[0-9]+\.[0-9]+$ ]]
+	[[ ${errout%%$'\n'*} =~ ^CNI\ firewall\ plugin\ v([0-9]+)\.[0-9]+\.[0-9]+(\+[0-9A-Za-z.-]+)?$ ]]
 	((BASH_REMATCH[1] >= 2))
 }

@@ -967,5 +967,5 @@ attach_iptables() {
 
 @test "the version string is where nerdctl looks for it" {
 	capture "$PLUGINS/firewall"
-	[[ $errout =~ ^'CNI firewall plugin v'[2-9]+\.[0-9]+\.[0-9]+$'\n' ]] || fail "stderr: $errout"
+	[[ $errout =~ ^'CNI firewall plugin v'[2-9]+\.[0-9]+\.[0-9]+(\+[0-9A-Za-z.-]+)?$'\n' ]] || fail "stderr: $errout"
 }

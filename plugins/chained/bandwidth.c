@@ -112,9 +112,14 @@ static int find_host_veth(const struct cni_request *rq, struct nl *host, struct 
 {
 	AUTO(nl_closep) struct nl *inside = NULL;
 	struct link inner = { 0 }, port;
-	int r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &inside, e);
 	bool known;
+	int r;
 
+	/* The container may have renamed or moved its end, and the limits still apply. */
+	if (plugin_env_get().keep_inside && link_get(host, rq->owner.host_ifname, ret, NULL) == 0 &&
+	    strcmp(ret->kind, "veth") == 0)
+		return 1;
+	r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &inside, e);
 	if (r == 0)
 		r = link_get(inside, rq->ifname, &inner, e);
 	if (r < 0 || strcmp(inner.kind, "veth") != 0)

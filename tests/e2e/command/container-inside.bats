@@ -88,6 +88,20 @@ run_fix() { PATH=$BATS_TEST_TMPDIR/bin:$PATH in_ns host sh -ec "$1" >/dev/null; 
 	diff <(echo "$before") <(all_insides)
 }
 
+@test "automatic repair keeps and restores the bandwidth limits of an interface that the container has renamed" {
+	local port
+	edit_network lan '.plugins += [{type: "bandwidth", ingressRate: 1e6, ingressBurst: 1e5, egressRate: 1e6, egressBurst: 1e5}]'
+	join web
+	port=$(port_of web)
+	in_ns web sh -ec 'ip link set eth0 down; ip link set eth0 name wan'
+	heddle_ok repair --automatic
+	[[ $out == 'nothing to repair'* ]] || fail "the name is no reason for a repair"
+	in_ns host tc qdisc del dev "$port" root
+	heddle_ok repair --automatic
+	[[ $(in_ns host tc qdisc | grep -c '^qdisc tbf') == 2 ]]
+	link_exists web wan
+}
+
 @test "a recreated interface leaves IPv6 off, and gets no default route beside a tunnel or NET_ADMIN" {
 	local name names=(plain nosix tunnel admin unprivileged)
 	for name in "${names[@]}"; do join "$name"; done

@@ -97,7 +97,7 @@ The result cache also lists containers of the upstream plugins, which have the s
 there is evidence that heddle made it: heddle's veth in the cached result, the record of the ADD, a cache entry that heddle itself wrote, or
 an owner tag on an interface. The field _Origin_ of *heddle-ps*(8) shows the outcome. Naming such a container as _TARGET_ is an error.
 
-If another project's plugin made the interface and heddle's chained plugins, such as *portmap*, ran after it, only those are repaired.
+If another project's plugin made the interface and heddle's chained plugins, such as *portmap*, ran after it, only those that ran are repaired.
 
 heddle 2.0.0 added nftables elements for upstream's containers. *repair* without a target, and the watcher when it starts, remove these
 elements. Those of containers that have ended since are removed by *heddle-gc*(8).

@@ -148,7 +148,7 @@ int container_check_attachment(const struct host_paths *env, const struct store 
 	const struct network *net = store_network_by_name(store, entry->network);
 	const enum attachment_origin origin = attachment_find_origin(entry);
 	AUTO_JSON json_t *merged = bridge_settings_merge(entry, net);
-	AUTO_JSON json_t *conf = attachment_filter_conflist(env, merged, origin);
+	AUTO_JSON json_t *conf = attachment_filter_conflist(env, entry, merged, origin);
 	struct chain_attachment a = attachment_from_cache_entry(entry);
 	const struct host_paths call_env = cache_entry_with_docker_env(env, entry);
 

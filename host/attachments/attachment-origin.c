@@ -108,22 +108,35 @@ bool attachment_is_heddle_interface_plugin(const struct host_paths *env, const j
 	return !word_in_list(chained, type) && is_heddle_plugin(env, plugin);
 }
 
-json_t *attachment_filter_conflist(const struct host_paths *env, json_t *conf,
-				   enum attachment_origin origin)
+/* Whether @plugin would run one of heddle's plugins, where the ADD ran another project's. */
+static bool is_substitute(const struct host_paths *env, const json_t *plugin,
+			  enum attachment_origin origin, const struct attach_record *record)
 {
+	if (origin == ORIGIN_CHAINED && attach_record_has_plugin(record, json_text(plugin, "type")))
+		return attachment_is_heddle_interface_plugin(env, plugin);
+
+	return is_heddle_plugin(env, plugin);
+}
+
+json_t *attachment_filter_conflist(const struct host_paths *env, const struct cache_entry *entry,
+				   json_t *conf, enum attachment_origin origin)
+{
+	AUTO(attach_record_clear) struct attach_record record = { 0 };
 	AUTO_JSON json_t *all = json_incref(json_object_get(conf, "plugins"));
 	json_t *filtered, *kept, *plugin;
+	struct owner owner;
 	size_t i;
 
 	if (!conf || origin == ORIGIN_HEDDLE)
 		return json_incref(conf);
+	owner_init_attachment_tags(&owner, entry->network, entry->container_id, entry->ifname);
+	(void)attach_record_read(owner.tag, &record);
 	/* A config of one plugin. */
 	if (!all)
 		all = json_pack("[O]", conf);
 	kept = json_array();
 	json_array_foreach(all, i, plugin)
-		if (origin == ORIGIN_CHAINED ? !attachment_is_heddle_interface_plugin(env, plugin)
-					     : !is_heddle_plugin(env, plugin))
+		if (!is_substitute(env, plugin, origin, &record))
 			(void)json_array_append(kept, plugin);
 	filtered = json_copy(conf);
 	(void)json_object_set_new(filtered, "plugins", kept);

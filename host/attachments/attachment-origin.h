@@ -41,12 +41,12 @@ enum attachment_origin attachment_find_recorded_origin(const struct cache_entry 
 
 /**
  * attachment_filter_conflist() - leave out those of heddle's plugins that took no part in an ADD
- * @conf:	the attachment's conflist, borrowed; may be NULL
+ * @conf:	the conflist of @entry, borrowed; may be NULL
  *
  * Return: owned by the caller; NULL if @conf is.  Its "plugins" may be empty.
  */
-json_t *attachment_filter_conflist(const struct host_paths *env, json_t *conf,
-				   enum attachment_origin origin);
+json_t *attachment_filter_conflist(const struct host_paths *env, const struct cache_entry *entry,
+				   json_t *conf, enum attachment_origin origin);
 
 /* Whether @plugin, an item of a conflist, would run one of heddle's plugins that create interfaces. */
 bool attachment_is_heddle_interface_plugin(const struct host_paths *env, const json_t *plugin);

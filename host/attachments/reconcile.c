@@ -104,7 +104,7 @@ static int load_attachment_conflist(const struct host_paths *env, const struct c
 	if (r < 0)
 		return r;
 	conf = bridge_settings_merge(entry, store_network_by_name(&s, entry->network));
-	*ret = attachment_filter_conflist(env, conf, origin);
+	*ret = attachment_filter_conflist(env, entry, conf, origin);
 
 	return 0;
 }

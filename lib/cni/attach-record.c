@@ -77,9 +77,9 @@ static struct netns_identity get_netns_identity(const struct cni_request *rq)
 	return id;
 }
 
-/* Return: owned by the caller; NULL if a name is not UTF-8. */
+/* @plugins: borrowed, may be NULL.  Return: owned by the caller; NULL if a name is not UTF-8. */
 static char *format_attach_record(const struct cni_request *rq, const struct cni_result *res,
-				  bool is_chained)
+				  bool is_chained, json_t *plugins)
 {
 	const struct netns_identity id = get_netns_identity(rq);
 	AUTO_JSON json_t *ips = json_array(), *doc = NULL;
@@ -94,16 +94,18 @@ static char *format_attach_record(const struct cni_request *rq, const struct cni
 			attach_record_find_host_mac(rq->owner.tag, res), "ips", ips);
 	if (doc && is_chained)
 		(void)json_object_set_new(doc, "chained", json_true());
+	if (doc && plugins)
+		(void)json_object_set(doc, "plugins", plugins);
 
 	return doc ? json_dumps(doc, JSON_COMPACT) : NULL;
 }
 
 /* No temporary file is needed: a torn record is not valid JSON, and counts as none. */
 static void write_attach_record(const struct cni_request *rq, const struct cni_result *res,
-				bool is_chained)
+				bool is_chained, json_t *plugins)
 {
 	const int flags = O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW;
-	AUTO_FREE char *text = format_attach_record(rq, res, is_chained);
+	AUTO_FREE char *text = format_attach_record(rq, res, is_chained, plugins);
 	char path[RECORD_PATH_SIZE];
 	AUTO_FD int fd = open(attach_record_path(rq->owner.tag, path), flags, 0600);
 
@@ -118,16 +120,39 @@ static void write_attach_record(const struct cni_request *rq, const struct cni_r
 
 void attach_record_write(const struct cni_request *rq, const struct cni_result *res)
 {
-	write_attach_record(rq, res, false);
+	write_attach_record(rq, res, false, NULL);
 }
 
 void attach_record_write_chained(const struct cni_request *rq, const struct cni_result *res)
 {
 	AUTO(attach_record_clear) struct attach_record record = { 0 };
+	const char *type = json_text(rq->conf.json, "type");
+	AUTO_JSON json_t *plugins = NULL;
 
-	if (!attach_record_find_host_mac(rq->owner.tag, res) &&
-	    (!attach_record_read(rq->owner.tag, &record) || record.is_chained))
-		write_attach_record(rq, res, true);
+	if (attach_record_find_host_mac(rq->owner.tag, res) ||
+	    (attach_record_read(rq->owner.tag, &record) && !record.is_chained))
+		return;
+	/* Another project's DEL may have left the record of an earlier namespace behind. */
+	if (record.plugins && netns_identity_matches(&record.identity, rq->netns_fd) == 0)
+		(void)json_array_clear(record.plugins);
+	if (*type) {
+		plugins = json_incref(record.plugins) ?: json_array();
+		if (!record.plugins || !attach_record_has_plugin(&record, type))
+			(void)json_array_append_new(plugins, json_string(type));
+	}
+	write_attach_record(rq, res, true, plugins);
+}
+
+bool attach_record_has_plugin(const struct attach_record *record, const char *type)
+{
+	const json_t *plugin;
+	size_t i;
+
+	json_array_foreach(record->plugins, i, plugin)
+		if (strcmp(json_string_value(plugin) ?: "", type) == 0)
+			return true;
+
+	return !record->plugins;
 }
 
 void attach_record_remove(const char *key)
@@ -192,6 +217,7 @@ bool attach_record_read(const char *key, struct attach_record *ret)
 		.identity.cookie = (uint64_t)json_integer_value(json_object_get(doc, "cookie")),
 		.ips = xcalloc(json_array_size(ips) + 1, sizeof(*ret->ips)),
 		.is_chained = json_is_true(json_object_get(doc, "chained")),
+		.plugins = json_incref(json_object_get(doc, "plugins")),
 	};
 	memcpy(ret->key, key, OWNER_KEY_LEN);
 	snprintf(ret->host_mac, sizeof(ret->host_mac), "%s", json_text(doc, "hostMac"));
@@ -208,6 +234,7 @@ void attach_record_clear(struct attach_record *record)
 	free(record->ifname);
 	free(record->netns);
 	free(record->ips);
+	json_decref(record->plugins);
 	*record = (struct attach_record){ 0 };
 }
 

@@ -15,6 +15,7 @@
 #ifndef ATTACH_RECORD_H
 #define ATTACH_RECORD_H
 
+#include <jansson.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -44,6 +45,7 @@ struct attach_record {
 	struct ip_addr *ips;
 	size_t n_ips;
 	bool is_chained; /* written by a chained plugin: the interface is another project's */
+	json_t *plugins; /* the types of the chained plugins that wrote it; NULL: not known */
 };
 
 /* Records that @rq's attachment has @res.  After a failure there is no record. */
@@ -51,9 +53,13 @@ void attach_record_write(const struct cni_request *rq, const struct cni_result *
 
 /*
  * The same for a chained plugin, unless heddle's interface plugin has made @res.  Nothing else shows,
- * after a flush, that the ports of another project's interface are heddle's to restore.
+ * after a flush, that the ports of another project's interface are heddle's to restore.  The type in
+ * @rq's config, if it has one, is added to the record's plugins.
  */
 void attach_record_write_chained(const struct cni_request *rq, const struct cni_result *res);
+
+/* Whether heddle's chained plugin @type took part in the ADD; true if @record names no plugins. */
+bool attach_record_has_plugin(const struct attach_record *record, const char *type);
 
 /* @key: a tag of owner-tag.h, here and below. */
 void attach_record_remove(const char *key);

@@ -18,6 +18,8 @@ setup() {
 	heddle_setup
 	netns_add a
 	netns_add b
+	# An earlier test's host may have had the same inode, so that its DEL would count here.
+	rm -f /run/cni/heddle.departed
 	CONFLIST=$CNI_CONF_DIR/theirs.conflist
 	mkdir -p "$CNI_CONF_DIR"
 	jq -n --arg leases "$CACHE_DIR/networks" '{cniVersion: "1.0.0", name: "theirs", plugins: [
@@ -49,7 +51,8 @@ mixed_plugins() {
 # Upstream's DEL fails if its masquerading rules are missing.
 without_masquerading() { sed -i 's/"ipMasq": true/"ipMasq": false/' "$CONFLIST"; }
 
-host_state() { on_host sh -c 'iptables -S; iptables -t nat -S; nft list tables; ip -br link | cut -d" " -f1; ip route'; }
+host_state() { on_host sh -c 'iptables -S; iptables -t nat -S; nft list tables; ip -br link | cut -d" " -f1; ip route
+	ip -6 route show type blackhole; ip rule; ip -6 rule'; }
 tagged_elements() { on_host nft list ruleset 2>/dev/null | grep -o "h1:[^\"]* theirs $1 eth0" || :; }
 has_no_elements_of() { [[ -z $(tagged_elements "$1") ]]; }
 
@@ -162,6 +165,21 @@ repair_as_before() {
 	run ! compgen -G "$(records)*"
 }
 
+@test "behind another project's interface, repair runs only those of heddle's plugins that the ADD ran" {
+	need_upstream
+	without_masquerading
+	mixed_plugins bridge
+	ln -s "$UPSTREAM/portmap" "${MIXED%%:*}"
+	engine "$MIXED" ADD a 8080
+	diff <(jq .plugins "$TOP_DIR/tests/stored/attached-chained-plugins-1.json") <(jq .plugins "$(records)"*)
+	on_host iptables -F CNI-FORWARD
+	origins a=chained
+	heddle_ok repair --automatic
+	[[ $out == 'repaired a eth0 '*CNI-FORWARD* ]] || fail "the firewall is heddle's"
+	has_no_elements_of a
+	heddle_ok check a
+}
+
 @test "repair removes the elements that it once added for upstream's container, and keeps those of an ADD" {
 	need_upstream
 	engine "$UPSTREAM" ADD a 8080
@@ -222,21 +240,30 @@ repair_as_before() {
 	diff <(echo "$before") <(host_state)
 }
 
-@test "the package's removal deletes heddle's interfaces and tables, and none with a similar name" {
+@test "the package's removal deletes heddle's interfaces, tables and routes, and no similar ones" {
 	local before
 	on_host sh -ec 'ip link add hb-ring0 up type veth peer name hvabcdefgh01234
 		ip link add hb-0123456789ab type veth peer name hv-0123456789ab
 		ip link add hb-lab up type bridge
 		ip link add hb-busy type bridge; ip link set hb-ring0 master hb-busy
 		ip tuntap add heddle-wg-home mode tun
-		nft add table inet heddle_admin'
+		nft add table inet heddle_admin
+		for protocol in 104 105; do
+			ip route add blackhole 10.$protocol.0.0/16 proto $protocol; ip -6 route add blackhole fd00:$protocol::/64 proto $protocol
+			ip rule add from 10.$protocol.0.0/16 table 7 protocol $protocol
+		done'
 	before=$(host_state)
 	heddle_ok network create web
 	heddle_ok attach --network web -p 8080:80 "$(netns_name a)"
 	heddle_ok detach "$(netns_name a)"
 	# As netd leaves them.
 	on_host sh -ec 'ip link add hb-0011aabbccdd type bridge; ip link add hv-0011aabbccdd master hb-0011aabbccdd type vxlan id 7 dstport 4789
-		ip tuntap add heddle-wg0 mode tun'
+		ip tuntap add heddle-wg0 mode tun
+		ip -6 route add blackhole fd53:6865:6464:7767::/64 proto 104 metric 4096
+		ip -6 route add blackhole fd53:6865:6464:7772::/64 proto 104 metric 4096
+		ip route add 198.51.100.9 dev lo proto 104 metric 1025
+		ip rule add to 10.7.0.0/24 lookup main suppress_prefixlength 0 protocol 104
+		for family in -4 -6; do ip $family rule add fwmark 0x4000000/0xfffff000 lookup 1045104 protocol 105; done'
 	# The tables on the host, by the manual.
 	sed -n '/^| table | created by/,/^$/p' "$TOP_DIR/docs/nftables.md" | grep -v 'inside a' | cut -d'|' -f2 |
 		grep -oE '[a-z0-9]+ heddle[a-z_]*' | sed 's/^/add table /' | on_host nft -f -

@@ -23,10 +23,29 @@
 
 /* ---- the probe cannot be sent ---------------------------------------------- */
 
+/* Whether a repair of the client would restore a default route, or the probe's address family. */
+static bool can_repair_reopen_client(struct why *w)
+{
+	const struct inventory_endpoint *ep;
+	struct inside_state state;
+	size_t at = 0;
+
+	while ((ep = next_container_attachment(w, w->client.name, &at))) {
+		if (!ep->entry)
+			continue;
+		inside_read_state(ep->entry, &state);
+		if (state.lacks_default_route || (state.is_ipv6_off && w->ip.family == AF_INET6))
+			return true;
+	}
+
+	return false;
+}
+
 static bool blame_missing_default_route(struct why *w)
 {
 	AUTO_FREE char *caution = why_format_reopening_caution(w->env, w->client.name);
-	const char *engine = *caution ? "" : why_get_container_engine(w, &w->client);
+	const char *engine = can_repair_reopen_client(w) ? ""
+							 : why_get_container_engine(w, &w->client);
 
 	/* A Docker container's default route is in no result, so no repair restores it. */
 	return strcmp(engine, "docker") == 0 ? why_blame(w, CAUSE_OWN_NO_DEFAULT_ROUTE, engine)

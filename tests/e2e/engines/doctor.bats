@@ -92,3 +92,20 @@ inside() { nsenter --target "${PLACE_PIDS[$1]}" --mount --root --wd /bin/busybox
 	assert_fixed
 	nothing_left_the_host
 }
+
+@test "Docker: why suggests a restart for a lost default route, also if the container has disabled IPv6" {
+	need_full
+	need_dockerd
+	docker_host a
+	docker a network create -d heddle --ipv6 --subnet fd00:8::/64 front >/dev/null
+	run_on a web front --stop-signal KILL
+	track web
+	wait_for says ''
+	at web sh -ec 'sysctl -qw net.ipv6.conf.all.disable_ipv6=1; ip route delete default'
+	run heddle a why web 10.99.0.2:80
+	[[ $output == *'web has no default route'*'docker restart web' ]] || fail "$output"
+	FIX=${lines[-1]}
+	assert_fixed
+	track web
+	[[ $(default_route web) == via* ]]
+}

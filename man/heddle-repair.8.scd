@@ -75,6 +75,9 @@ switch, or disable IPv6 against leaks. Every form of *repair* restores the host'
 *heddle repair* _TARGET_
 	Restores everything. This enables IPv6 and adds the default route again, so traffic may bypass the container's VPN.
 
+No form restores the default route of a Docker container, because it is in no cached result. Use *docker restart*. On a macvlan network with
+IPv6, the kernel may give a recreated interface a default route from the LAN's router advertisements.
+
 A container has NET_ADMIN if that is in the bounding set of one of its processes. Only processes with a root directory of their own count, so
 a namespace of *ip-netns*(8) without an engine does not have it.
 

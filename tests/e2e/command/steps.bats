@@ -108,6 +108,29 @@ detach_whole() {
 	detach_whole
 }
 
+# assert_set_is_repaired FAMILY SET
+assert_set_is_repaired() {
+	snapshot outer >"$BATS_TEST_TMPDIR/host"
+	outer nft flush set "$1" heddle "$2"
+	assert_repaired "$2"
+	as_it_was "$BATS_TEST_TMPDIR/host" outer "$2"
+}
+
+@test "bridge: the elements of hairpin are checked and repaired" {
+	local port PUBLISHED=1
+	attach_whole '.firewall += {ingressPolicy: "isolated", hairpin: true}'
+	assert_set_is_repaired inet isolated_hairpin
+	assert_set_is_repaired bridge hairpin_ports
+	detach_whole
+}
+
+@test "bridge: the element of routedSources is checked and repaired" {
+	local port PUBLISHED=1
+	attach_whole '.firewall.routedSources = true'
+	assert_set_is_repaired inet routers
+	detach_whole
+}
+
 @test "ptp: every step of ADD is checked and repaired, with all built-in plugins" {
 	local port PUBLISHED=1
 	attach_whole '.type = "ptp" | .firewall = {unpublished: "open"}'

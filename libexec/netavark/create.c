@@ -54,6 +54,17 @@ int netavark_refuse_join_settings(const json_t *doc, const char *name, struct er
 		       name, name);
 }
 
+int netavark_refuse_disabled_dns(const json_t *doc, const char *name, struct err *e)
+{
+	if (!json_is_false(json_object_get(doc, "dns_enabled")))
+		return 0;
+
+	return err_cni(e, CNI_E_CONFIG,
+		       "-o network=%s: network %s has DNS, and cannot be changed: leave out "
+		       "--disable-dns (in Podman's API, set dns_enabled)",
+		       name, name);
+}
+
 static int create_network_reference(const struct host_paths *env, json_t *doc, const char *name,
 				    struct err *e)
 {
@@ -71,6 +82,8 @@ static int create_network_reference(const struct host_paths *env, json_t *doc, c
 		return err_cni(e, CNI_E_CONFIG,
 			       "-o network=%s: containers cannot be attached to this network",
 			       name);
+	if (found->dns && (r = netavark_refuse_disabled_dns(doc, name, e)) < 0)
+		return r;
 	net = *found;
 	net.dns = net.adopted = false; /* only networks that Podman defines have these keys */
 

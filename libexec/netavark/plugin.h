@@ -79,6 +79,9 @@ int netavark_handle_teardown(const struct host_paths *env, const char *netns, js
 /* A reference to the network @name takes no settings.  Return: 0, or -EINVAL if @doc has any. */
 int netavark_refuse_join_settings(const json_t *doc, const char *name, struct err *e);
 
+/* For a reference to a network @name that has DNS.  Return: 0, or -EINVAL if @doc turns DNS off. */
+int netavark_refuse_disabled_dns(const json_t *doc, const char *name, struct err *e);
+
 /*
  * Handle `podman network create --driver heddle`; Podman stores the result.  heddle allocates the
  * addresses, so Podman gets the IPAM driver "none".  Return: 0; -EEXIST if another network has the

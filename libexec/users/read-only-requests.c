@@ -40,7 +40,7 @@ static json_t *network_to_json(const struct network *net)
 		(void)ip_json_set(item, "gateway", &net->subnets[i].gateway);
 	}
 
-	return json_pack("{s:s, s:o}", "Name", net->name, "Subnets", subnets);
+	return json_pack("{s:s, s:o, s:b}", "Name", net->name, "Subnets", subnets, "DNS", net->dns);
 }
 
 int show_permitted_network(const struct host_paths *env, const struct caller *c,

@@ -299,6 +299,8 @@ driver() { as alice podman unshare env _CONTAINERS_ROOTLESS_UID=2001 "$DIR/netav
 	call=$(jq -c --argjson a "$answer" '.network_options.static_mac = $a.interfaces.eth0.mac_address
 		| .network_options.static_ips = [$a.interfaces.eth0.subnets[].ipnet | sub("/.*"; "")]' <<<"$call")
 	[[ $(driver setup "/proc/$(pid_of one)/ns/net" <<<"$call" | jq -r .interfaces.eth0.mac_address) == "$mac" ]]
+	run driver create <<<'{"name": "x", "id": "1", "driver": "heddle", "dns_enabled": false, "options": {"network": "web"}}'
+	[[ $status -ne 0 && $output == *'leave out --disable-dns'* ]]
 	run driver create <<<'{"name": "x", "id": "1", "driver": "heddle", "options": {"network": "other"}}'
 	[[ $status -ne 0 && $output == *'alice may not use network other'* ]]
 }

@@ -138,6 +138,8 @@ nothing_left() {
 	refused 'DNS server 203.0.113.2' '--volume FILE:/etc/resolv.conf:ro'
 	podman_create looms '.routes = [{destination: "10.9.0.0/16", gateway: "here"}]'
 	refused 'routes[0].gateway'
+	podman_create looms '.options = {"com.docker.network.bridge.name": "br1"} | .network_interface = "br2"'
+	refused 'contradicts --interface-name br2'
 	podman_create looms '.options = {network: "nope"}'
 	refused 'network nope not found'
 	driver '{"name":' create
@@ -621,10 +623,17 @@ podman_names() {
 # ---- aliases of heddle networks ---------------------------------------------
 
 @test "-o network=NAME joins an existing heddle network" {
+	local setting
 	heddle network create --subnet 10.44.0.0/24 --internal web
-	podman_create pw '.options = {network: "web"} | .subnets = [{subnet: "10.45.0.0/24"}]'
+	podman_create pw '.dns_enabled = true | .options = {network: "web"} | .subnets = [{subnet: "10.45.0.0/24"}]'
 	refused 'all settings come from network web'
-	podman_create pw '.options = {network: "web"} | .labels = {a: "b"}'
+	for setting in '.ipam_options = {driver: "dhcp"}' '.network_dns_servers = ["203.0.113.2"]' '.routes = [{destination: "10.9.0.0/16"}]'; do
+		podman_create pw ".dns_enabled = true | .options = {network: \"web\"} | $setting"
+		refused 'all settings come from network web'
+	done
+	podman_create pw '.dns_enabled = false | .options = {network: "web"}'
+	refused 'network web has DNS' 'leave out --disable-dns'
+	podman_create pw '.dns_enabled = true | .options = {network: "web"} | .labels = {a: "b"}'
 	assert_ok
 	assert_json '.subnets[0].subnet == "10.44.0.0/24" and .internal and .options == {network: "web"}'
 	podman_run one pw
@@ -641,7 +650,7 @@ podman_names() {
 
 @test "doctor and Podman report an alias whose network was removed" {
 	heddle network create --subnet 10.44.0.0/24 web
-	podman_create pw '.options = {network: "web"}'
+	podman_create pw '.dns_enabled = true | .options = {network: "web"}'
 	heddle doctor
 	assert_ok
 	heddle network rm web
@@ -661,10 +670,10 @@ podman_names() {
 
 @test "doctor's fix removes a second name whose network is gone, and no other" {
 	heddle network create --subnet 10.44.0.0/24 web
-	podman_create pw '.options = {network: "web"}'
+	podman_create pw '.dns_enabled = true | .options = {network: "web"}'
 	heddle network rm web
 	heddle network create --subnet 10.45.0.0/24 lan
-	podman_create other '.options = {network: "lan"}'
+	podman_create other '.dns_enabled = true | .options = {network: "lan"}'
 	podman_run one other
 	assert_ok
 	heddle doctor --json
@@ -679,7 +688,7 @@ podman_names() {
 @test "a container stops although the file of the network that it joined is gone" {
 	local ports='.port_mappings = [{host_ip: "", host_port: 8080, container_port: 80, protocol: "tcp", range: 1}]'
 	heddle network create --subnet 10.44.0.0/24 web
-	podman_create pw '.options = {network: "web"}'
+	podman_create pw '.dns_enabled = true | .options = {network: "web"}'
 	podman_run one pw "$ports"
 	assert_ok
 	on_host sh -c 'rm /etc/cni/net.d/*web*'

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "host/networks/docker-mirror.h"
 #include "lib/base/err.h"
 #include "lib/base/text.h"
 #include "lib/network/driver-options.h"
@@ -42,6 +43,23 @@ static int check_entry_option(const struct network *net, const char *key, const 
 	return state ? err_msg(e, EEXIST, "network %s %s", net->name, state) : 0;
 }
 
+/* Of another tool's conflist only a few options are read, and heddle's defaults need not hold there. */
+static int check_driver_option(const struct network *net, const char *key, const char *value,
+			       struct err *e)
+{
+	struct network defaults = *net; /* a shallow copy */
+	const int r = driver_options_check_applied(net, key, value, e);
+
+	if (r < 0 || net->origin == NETWORK_BUILTIN || docker_mirror_is_possible(net))
+		return r;
+	defaults.options = (struct network_pairs){ 0 };
+
+	return driver_options_check_applied(&defaults, key, value, NULL) < 0
+		       ? 0
+		       : err_msg(e, EEXIST, "network %s is another tool's, may not have %s=%s",
+				 net->name, key, value);
+}
+
 int docker_option_check_applied(const struct network *net, const char *key, const char *value,
 				struct err *e)
 {
@@ -57,5 +75,5 @@ int docker_option_check_applied(const struct network *net, const char *key, cons
 	    strcmp(key, DOCKER_OPTION_INTERNAL) == 0)
 		return check_entry_option(net, key, value, e);
 
-	return driver_options_check_applied(net, key, value, e);
+	return check_driver_option(net, key, value, e);
 }

@@ -64,6 +64,12 @@ place_in_namespace() {
 		'{"AddressSpace": "heddle", "Pool": "10.82.0.0/24", "SubPool": "10.82.0.0/25", "Options": {"network": "base"}}' 'leave out --ip-range'
 	plugin_refused a IpamDriver.RequestPool '{"AddressSpace": "heddle", "Options": {"foo": "bar"}}' 'unknown IPAM option foo'
 
+	# Another tool's conflist does not have heddle's defaults.
+	on_host a tee /etc/cni/net.d/10-theirs.conflist <<<'{"cniVersion": "1.0.0", "name": "theirs", "plugins": [{"type": "bridge", "mtu": 1400,
+		"bridge": "cni7", "isGateway": true, "ipam": {"type": "host-local", "subnet": "10.71.0.0/24"}}]}'
+	links '{network: "theirs", mtu: "1400", ports: "heddle"}'
+	link_refused 'may not have isolate=true' '{network: "theirs", isolate: "true"}'
+
 	# A new cluster network gets the options, apart from those that an older netd would refuse.
 	local subnet='.IPv4Data = [{AddressSpace: "heddle", Pool: "10.81.0.0/24", Gateway: "10.81.0.1/24"}]'
 	link_refused 'unknown option nonsense' '{scope: "swarm", network: "shop", nonsense: "1"}' "$subnet"
@@ -176,6 +182,54 @@ driver_has_no_helpers() { heddle_processes | awk '$2 == $3 { exit 1 }'; }
 	docker a network rm game lan shop
 	[[ -z $(heddle a network ls --quiet --filter type=custom) ]] || fail "$(heddle a network ls; cat "$BATS_TEST_TMPDIR/driver-a.log")"
 	wait_for driver_has_no_helpers || { heddle_processes; false; }
+}
+
+watcher_end() {
+	local pid
+	for pid in $(processes_of a); do
+		! grep -qaxz -- --watch "/proc/$pid/cmdline" 2>/dev/null || kill_and_wait "$pid"
+	done
+}
+
+@test "dockerd: a subnet, relay and routedSources are not overridden, and doctor advises in Compose's terms" {
+	need_dockerd
+	need_full
+	local id fix
+	host_start a b
+	behind_router a b
+	docker_host a
+	watcher_end
+
+	# A network that Docker does not list has the name.
+	on_host a sh -c 'mkdir -p /etc/heddle; echo "docker-socket = off" >/etc/heddle/netd.conf'
+	heddle a network create --subnet 10.82.0.0/24 shop
+	on_host a rm /etc/heddle/netd.conf
+	id=$(docker a network create -d heddle --subnet 10.64.0.0/24 --gateway 10.64.0.1 shop)
+	run_on a wiki shop --stop-signal KILL --label com.docker.compose.project=blog --label com.docker.compose.service=wiki
+	[[ $(docker_ip a wiki shop) == 10.64.0.2 && $(routers) == 1 ]]
+
+	# Without the option, the relay of a network that Docker has created serves more clients than with relay=auto.
+	link_refused 'does not have relay=auto' "{network: \"docker-${id:0:12}\", relay: \"auto\"}"
+	links '{network: "shop", relay: "auto"}'
+
+	docker a exec wiki sh -c 'echo nameserver 127.0.0.53 >/etc/resolv.conf'
+	on_host a "$PLUGINS/heddle-docker" --sync
+	fix=$(heddle a doctor --json | jq -r '.[] | select(.check == "resolv-conf").mend') || :
+	[[ $fix == 'Name another server in dns of the service wiki in compose.yaml. Then run `docker compose up -d`.' ]] || fail "$fix"
+	docker a rm --force wiki
+
+	id=$(conflist "docker-${id:0:12}")
+	on_host a sh -c "jq '.plugins[0].firewall.routedSources = false' $id >/run/new && cat /run/new >$id"
+	run_on a wiki shop --stop-signal KILL -p 8080:80
+	[[ $(routers) == 0 ]]
+
+	# Docker's rules for an internal network of its own drop by source address, but are no blocklist.
+	docker a network create --internal own
+	on_host a iptables -S | grep -E '^-A DOCKER.* ! -s .* -j DROP'
+	track wiki
+	listen wiki 80
+	run heddle a why :8080
+	[[ $status == 0 && $output != *'depends on the client'* ]] || fail "$output"
 }
 
 # behind CONTAINER NAME NUMBER: a machine NAME with 10.NUMBER.0.2 and fd00:NUMBER::2, to which CONTAINER routes

@@ -81,7 +81,8 @@ The key _unpublished_ controls new connections to ports that are not published. 
 *routedSources* (boolean, default false)
 	Accept packets that the container forwards from a subnet behind it, and their replies, if the host routes that subnet back through the
 	container's bridge. They are not masqueraded, and connections into the subnet are not accepted. Docker's driver sets it for its
-	containers. Has no effect with _internal_, _spoofchk_, an ACL, the policy "isolated" or the iptables backend.
+	containers, unless the conflist has the key. Has no effect with _internal_, _spoofchk_, an ACL, the policy "isolated" or the iptables
+	backend.
 
 *fastpath* (true, false or "force"; default false)
 	Save CPU time by letting established connections bypass the rules. Routed connections use a flowtable, and TCP between the network's

@@ -155,7 +155,7 @@ static const struct syscall_rule rules[] = {
 	CALL(ALWAYS, fstat), CALL(ALWAYS, statx),
 	CALL(ALWAYS, pread64), CALL(ALWAYS, lseek), CALL(ALWAYS, writev),
 
-	CALL(ALWAYS, accept4), CALL(ALWAYS, bind), CALL(ALWAYS, connect), CALL(ALWAYS, shutdown),
+	CALL(ALWAYS, accept4), CALL(SYSCALLS_BIND, bind), CALL(ALWAYS, connect), CALL(ALWAYS, shutdown),
 	CALL(ALWAYS, getsockname), CALL(ALWAYS, getpeername),
 	CALL(ALWAYS, getsockopt), CALL(ALWAYS, setsockopt),
 	SOCKET(SYSCALLS_IPV4, socket, AF_INET, SOCK_DGRAM),

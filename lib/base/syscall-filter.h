@@ -19,6 +19,7 @@ enum syscall_group {
 	SYSCALLS_IPV4 = 1 << 4,	  /* new UDP and TCP sockets */
 	SYSCALLS_IPV6 = 1 << 5,	  /* the same */
 	SYSCALLS_PACKET = 1 << 6, /* new packet sockets */
+	SYSCALLS_BIND = 1 << 7,	  /* bind(), which for a Unix socket creates a file */
 };
 
 /*

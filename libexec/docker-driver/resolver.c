@@ -371,7 +371,7 @@ static int confine_resolver(bool keep_net_admin, struct err *e)
 	const struct confinement confinement = {
 		.name = "heddle-resolver",
 		.capabilities = keep_net_admin ? 1U << CAP_NET_ADMIN : 0,
-		.syscalls = SYSCALLS_FORK | SYSCALLS_BROKER | SYSCALLS_IPV4,
+		.syscalls = SYSCALLS_FORK | SYSCALLS_BROKER | SYSCALLS_IPV4 | SYSCALLS_BIND,
 	};
 
 	/* Otherwise the first JSON object would make jansson open /dev/urandom. */

@@ -34,7 +34,7 @@ struct exchange_result {
 static const struct confinement client_confinement = {
 	.name = "dhcp-client",
 	.capabilities = 1U << CAP_NET_RAW | 1U << CAP_NET_BIND_SERVICE,
-	.syscalls = SYSCALLS_IPV4 | SYSCALLS_PACKET,
+	.syscalls = SYSCALLS_IPV4 | SYSCALLS_PACKET | SYSCALLS_BIND,
 };
 
 /* The exchange is cancelled when the parent closes @channel. */

@@ -18,6 +18,7 @@
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
+#include <sys/un.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -97,8 +98,10 @@ static void need_filter(void)
 /* This process stays root and sees all files, so only the filter refuses. */
 static void make_refused_calls(void)
 {
-	const struct confinement c = { "test", .syscalls = SYSCALLS_IPV4 | SYSCALLS_FORK,
+	const struct confinement c = { "test",
+				       .syscalls = SYSCALLS_IPV4 | SYSCALLS_FORK | SYSCALLS_SYSLOG,
 				       .watches_paths = true };
+	const struct sockaddr_un new_file = { AF_UNIX, "/dev/new" };
 	const pid_t parent = getppid();
 	int fd;
 
@@ -118,6 +121,9 @@ static void make_refused_calls(void)
 	fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 	EXPECT(fd >= 0 && fcntl(fd, F_GETFL) & O_NONBLOCK);
 	EXPECT_ERRNO(fcntl(fd, F_SETOWN, parent), EPERM);
+	fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	EXPECT(fd >= 0);
+	EXPECT_ERRNO(bind(fd, (const struct sockaddr *)&new_file, sizeof(new_file)), EPERM);
 }
 
 static void a_refused_call_returns_an_error_and_is_logged_once(void **)

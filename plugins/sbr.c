@@ -24,6 +24,7 @@
 #include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
+#include "lib/interface/iface.h"
 #include "lib/interface/source-routing.h"
 
 #define LOCK_WAIT_MS 10000
@@ -432,7 +433,8 @@ static void drop_skipped_sources(struct sbr *s)
 			source.gateway = (struct ip_addr){ 0 };
 			source.fixed = false;
 		}
-		if (!plugin_env_skips_family(family))
+		if (!plugin_env_skips_family(family) &&
+		    !iface_is_owners_choice(s->inside, s->rq, family, true))
 			s->sources[n++] = source;
 	}
 	s->n_sources = n;

@@ -87,6 +87,13 @@ int iface_check_against_result(struct nl *inside, const struct cni_request *rq, 
 const char *iface_find_tunnel(const struct link_list *links);
 
 /*
+ * Whether an engine's CHECK accepts that an address or a route of @family is missing: the container
+ * has disabled IPv6, or a VPN client has replaced its routes.  False at the strict level.
+ */
+bool iface_is_owners_choice(struct nl *inside, const struct cni_request *rq, uint8_t family,
+			    bool is_route);
+
+/*
  * Whether @link, which is interface @iface of @res, has route @i of @res.  Return: 1, 0 or a
  * negative errno.
  */

@@ -126,6 +126,38 @@ replace_namespace() {
 	assert_silent
 }
 
+@test "an engine's CHECK accepts a container that has chosen another gateway" {
+	attach
+	in_ns c1 ip route replace default via 192.168.1.254 dev eth0
+	only_strict_reports 0.0.0.0/0
+	in_ns c1 ip route replace blackhole default
+	engine_reports 0.0.0.0/0
+}
+
+@test "an engine's CHECK accepts a container that has disabled IPv6, also behind sbr" {
+	local sbr='{"cniVersion": "1.0.0", "name": "sbr", "type": "sbr"}'
+	attach '.isDefaultGateway = true | .ipam = {type: "host-local", dataDir: $leases,
+		ranges: [[{subnet: "192.168.1.0/24"}], [{subnet: "fd00:1::/64"}]]}'
+	cni ADD sbr "$(with_prev "$sbr")" "$ID" c1 eth0
+	assert_ok
+	sbr=$(with_prev "$sbr")
+	in_ns c1 sysctl -qw net.ipv6.conf.all.disable_ipv6=1
+	only_strict_reports fd00:1::2
+	engine_check sbr "$sbr"
+	assert_silent
+	in_ns c1 ip rule del from 192.168.1.2
+	engine_check sbr "$sbr"
+	assert_error 100 'no rule from 192.168.1.2'
+}
+
+@test "an engine's CHECK does not ask the DHCP daemon or the policy agent" {
+	attach
+	for config in "$(jq -c '.ipam = {type: "dhcp"}' <<<"$config")" "$(jq -c '.type = "policy"' <<<"$config")"; do
+		engine_check "$(jq -r .type <<<"$config")"
+		assert_silent
+	done
+}
+
 @test "flushed iptables rules fail an engine's CHECK only if FORWARD drops" {
 	nomad_chain ADD
 	assert_ok
@@ -185,6 +217,21 @@ replace_namespace() {
 		assert_silent
 		upstream DEL $plugin "$config" "$ID" c1 eth0
 	done
+}
+
+@test "an engine's CHECK accepts the routes that upstream's sbr has moved" {
+	local sbr='{"cniVersion": "1.0.0", "name": "sbr", "type": "sbr"}'
+	reference sbr
+	config=$(conf bridge '.cniVersion = "1.0.0" | .isDefaultGateway = true | del(.ipam.routes)')
+	upstream ADD bridge "$config" "$ID" c1 eth0
+	assert_ok
+	upstream ADD sbr "$(with_prev "$sbr")" "$ID" c1 eth0
+	assert_ok
+	config=$(with_prev "$config")
+	engine_check sbr "$(with_prev "$sbr")"
+	assert_silent
+	engine_check
+	assert_silent
 }
 
 @test "a second ADD does not wait for the veth of a namespace in which a process runs" {

@@ -60,13 +60,14 @@ static const json_t *find_listed_network(const json_t *all, const char *id)
 	return NULL;
 }
 
-static void add_lower_case_name(json_t *names, const char *name)
+static json_t *make_lower_case_name(const char *name)
 {
 	AUTO_FREE char *lower = xstrdup(name);
 
 	for (char *at = lower; *at; at++)
 		*at = (char)tolower((unsigned char)*at);
-	json_array_append_new(names, json_string(lower));
+
+	return json_string(lower);
 }
 
 /* @endpoint, here and below: an entry of the container's NetworkSettings.Networks */
@@ -78,12 +79,32 @@ static json_t *list_docker_names(const json_t *container, const json_t *endpoint
 	const json_t *alias;
 	size_t i;
 
-	add_lower_case_name(names, name + (*name == '/'));
+	json_array_append_new(names, make_lower_case_name(name + (*name == '/')));
 	for (size_t k = 0; k < ARRAY_SIZE(keys); k++)
 		json_array_foreach(json_object_get(endpoint, keys[k]), i, alias)
-			add_lower_case_name(names, json_string_value(alias) ?: "");
+			json_array_append_new(names,
+					      make_lower_case_name(json_string_value(alias) ?: ""));
 
 	return names;
+}
+
+/* dockerd lists a link as NAME:ALIAS, or as NAME. */
+static json_t *map_link_aliases(const json_t *endpoint)
+{
+	json_t *links = json_object();
+	const json_t *link;
+	size_t i;
+
+	json_array_foreach(json_object_get(endpoint, "Links"), i, link) {
+		AUTO_FREE char *name = xstrdup(json_string_value(link) ?: "");
+		char *colon = strchr(name, ':');
+
+		if (colon)
+			*colon = '\0';
+		json_object_set_new(links, colon ? colon + 1 : name, make_lower_case_name(name));
+	}
+
+	return links;
 }
 
 static json_t *list_endpoint_addresses(const json_t *endpoint)
@@ -113,6 +134,9 @@ static struct ranked_network rank_network(const json_t *container, const char *n
 	const json_t *network = find_listed_network(all, id);
 	const json_t *gateways = json_object_get(record, "gateways");
 	const bool has_zone = json_is_true(json_object_get(record, "names"));
+	/* Docker's resolver has no names of the default network, and forwards them. */
+	json_t *names = strcmp(name, "bridge") == 0 ? json_array()
+						    : list_docker_names(container, endpoint);
 
 	return (struct ranked_network){
 		.name = name,
@@ -123,10 +147,10 @@ static struct ranked_network rank_network(const json_t *container, const char *n
 		.n_gateways = gateways ? json_array_size(gateways)
 				       : (size_t) !!*json_text(endpoint, "Gateway") +
 						 !!*json_text(endpoint, "IPv6Gateway"),
-		.saved = json_pack("{s:s, s:s*, s:o, s:o}", "id", id, "zone",
+		.saved = json_pack("{s:s, s:s*, s:o, s:o, s:o}", "id", id, "zone",
 				   has_zone ? json_text(record, "network") : NULL, "addresses",
-				   list_endpoint_addresses(endpoint), "names",
-				   list_docker_names(container, endpoint)),
+				   list_endpoint_addresses(endpoint), "names", names, "links",
+				   map_link_aliases(endpoint)),
 	};
 }
 

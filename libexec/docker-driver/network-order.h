@@ -11,6 +11,7 @@
  *	  "zone"	the name of heddle's zone file; absent if only Docker's resolver has its names
  *	  "addresses"	the container's, each with the subnet's prefix length
  *	  "names"	the container's names that Docker's resolver knows there, in lower case
+ *	  "links"	an object that maps each alias of its --link options there to the linked name
  *
  * Containers without a heddle network have such a file too.  Docker's resolver forwards a name that
  * it does not know, and the "names" tell beforehand whether it would.

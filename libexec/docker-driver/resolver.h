@@ -12,7 +12,8 @@
  *
  * As in Docker, the first of the container's networks that has a name answers (network-order.h).  If
  * one of Docker's own networks comes before the heddle network that has it, Docker's resolver is
- * asked too, provided that it knows the name and so will not forward it.
+ * asked too, provided that it knows the name and so will not forward it.  The same holds for the alias
+ * of a link, and while the order is not known.
  *
  * No packet leaves the loopback interface.  So the container needs no route_localnet, its firewall
  * does not matter, and Docker still decides about --dns, --link and internal networks.  The nftables

@@ -4,7 +4,7 @@
 # A name on several of a Docker container's networks, of which some are Docker's own and some heddle's.  docker-parity.bats
 # compares the order of heddle's networks with that of Docker's bridges.
 
-# shellcheck disable=SC2154 # lib/cluster.bash sets what it says
+# shellcheck disable=SC2154,SC2016 # lib/cluster.bash sets what it says; conditions for eval
 
 load ../../lib/cluster
 load ../../lib/engine
@@ -20,7 +20,7 @@ other_engine() {
 }
 
 @test "the first network that has a name answers, whether it is Docker's own or heddle's" {
-	local by
+	local by order
 	host_start a
 	stub_resolver a
 	docker_host a
@@ -53,6 +53,22 @@ other_engine() {
 		[[ $(lookup app cache A $by) == 'NOERROR 10.7.2.202' ]]
 	done
 	resolves app db.proxy 10.7.2.2
+
+	# After a reboot, other containers' names may be saved before the client's order.
+	order=/run/heddle/docker-sandboxes/$(basename "$(docker a inspect -f '{{.NetworkSettings.SandboxKey}}' app)").networks
+	on_host a sh -c "cp $order /run/order && rm $order"
+	resolves app db 10.7.1.2
+	resolves app cache 10.7.2.202
+	on_host a mv /run/order "$order"
+
+	# A link's alias comes first.  Docker's resolver would forward the names of its default network.
+	run_on a linked proxy --link proxy-db:cache --link absent:queue
+	run_on a queue bridge
+	docker a network connect bridge linked
+	track linked
+	wait_for eval '[[ $(on_host a sh -c "grep -ls 172.17.0. /run/heddle/docker-sandboxes/*.networks" | wc -l) == 2 ]]'
+	resolves linked cache 10.7.2.2
+	resolves linked queue 10.7.2.201
 
 	docker a rm --force blog-db
 	resolves app db 10.7.3.2

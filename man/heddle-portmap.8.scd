@@ -181,6 +181,7 @@ starts the relay once the port is free.
 	- *range*: the number of consecutive ports to map, on both sides; by default, 1.
 	- *reserved*: true if the engine listens on the host port but cannot serve it; *heddle-docker*(8) sets it. A TCP client that is neither
 	  translated nor relayed is then reset, after the host's input rules, and can fall back to the other address family.
+	- *reservedAllIPv4*, *reservedAllIPv6*: with *reserved*, true if the engine listens on all addresses of that family, whatever *hostIP* is.
 
 *hostIP* (string, default: all addresses)
 	The default for mappings that have no _hostIP_.

@@ -179,17 +179,25 @@ static void list_relay_elements(struct owned_elements *ret, const struct publish
 static void list_reserved_port_elements(struct owned_elements *ret, const struct publish *p,
 					bool all)
 {
+	uint16_t last[ARRAY_SIZE(families)] = { 0 }; /* the ports are sorted */
+
 	for (size_t i = 0; i < p->n_ports; i++) {
 		const struct publish_port *port = &p->ports[i];
-		const struct family *f = &families[port->host_ip.family == AF_INET6];
+		const size_t own = port->host_ip.family == AF_INET6;
+		const bool is_wildcard = ip_is_unspecified(&port->host_ip);
 
 		if (!(all || port->reserved) || port->proto != IPPROTO_TCP)
 			continue;
-		if (ip_is_unspecified(&port->host_ip))
-			owned_elements_append(ret, f->any_reserved, port->host_port);
-		else
-			owned_elements_append(ret, f->one_reserved, &port->host_ip,
+		if (!is_wildcard)
+			owned_elements_append(ret, families[own].one_reserved, &port->host_ip,
 					      port->host_port);
+		for (size_t k = 0; k < ARRAY_SIZE(families); k++) {
+			if (last[k] == port->host_port ||
+			    !(all || port->reserved_all[k] || (is_wildcard && k == own)))
+				continue;
+			owned_elements_append(ret, families[k].any_reserved, port->host_port);
+			last[k] = port->host_port;
+		}
 	}
 }
 

@@ -51,6 +51,8 @@ struct publish_port {
 	uint16_t host_port, port; /* on the host, in the container; neither is 0 */
 	struct ip_addr host_ip;	  /* 0.0.0.0 or ::: every one of that family */
 	bool reserved;		  /* the engine's proxy listens on it, and serves no client */
+	bool reserved_all
+		[2]; /* that proxy has every IPv4, every IPv6 address, whatever @host_ip is */
 };
 
 /* Extra iptables arguments for the rule that jumps to the container's chain. */
@@ -131,8 +133,8 @@ int dnat_gc_ports(struct nl *nl, bool iptables, const struct gc *gc, struct err 
  *
  * 	[{"hostPort": 8080, "containerPort": 80, "protocol": "tcp", "hostIP": "127.0.0.1"}]
  *
- * "range": N stands for N ports in a row, on both sides, as netavark has it.  "reserved": true
- * is from heddle's Docker driver, see struct publish_port.
+ * "range": N stands for N ports in a row, on both sides, as netavark has it.  "reserved",
+ * "reservedAllIPv4" and "reservedAllIPv6" are from heddle's Docker driver, see struct publish_port.
  *
  * Source: CNI conventions, "portMappings"; engines as they send it: keys in any
  * case, protocol in any case or absent (tcp), hostIP absent or "" for every

@@ -42,7 +42,7 @@ struct portmappings_entry {
 	uint32_t host_port, port, range;
 	struct ip_addr host_ip;
 	uint8_t proto;
-	bool reserved;
+	bool reserved, reserved_all4, reserved_all6;
 };
 
 static int parse_port_mapping_protocol(const struct jnode *n, void *data, struct err *e)
@@ -93,6 +93,8 @@ static int parse_port_mapping(const struct jnode *n, const struct ip_addr *bind,
 		{ "protocol", JN_CALL, 0, .call = parse_port_mapping_protocol },
 		{ "hostIP", JN_CALL, 0, .call = parse_mapping_host_ip },
 		{ "reserved", JN_BOOL, offsetof(struct portmappings_entry, reserved) },
+		{ "reservedAllIPv4", JN_BOOL, offsetof(struct portmappings_entry, reserved_all4) },
+		{ "reservedAllIPv6", JN_BOOL, offsetof(struct portmappings_entry, reserved_all6) },
 		{ 0 },
 	};
 	struct portmappings_entry entry = { .proto = IPPROTO_TCP, .range = 1, .host_ip = *bind };
@@ -129,6 +131,7 @@ static void append_port_mapping_per_family(struct portmappings_list *list,
 		.port = (uint16_t)(entry->port + i),
 		.host_ip = entry->host_ip,
 		.reserved = entry->reserved,
+		.reserved_all = { entry->reserved_all4, entry->reserved_all6 },
 	};
 
 	if (!ip_is_set(&port.host_ip)) {

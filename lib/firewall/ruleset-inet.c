@@ -42,6 +42,14 @@ static const struct nft_rule ports[] = {
 	  "meta nfproto ipv6 meta l4proto . th dport vmap @gate6" },
 	{ "port of any address",
 	  "meta nfproto ipv6 dnat ip6 addr . port to meta l4proto . th dport map @port6" },
+	/*
+	 * dockerd's own DNAT comes next, and leads to an interface that is down.  A mapping to itself
+	 * ends the search without setting `ct status dnat`, so the client is relayed or reset.
+	 */
+	{ "reserved by an engine", "ip daddr != 0.0.0.0 tcp dport @reserved4 dnat ip to ip daddr" },
+	{ "reserved by an engine", "ip6 daddr != :: tcp dport @reserved6 dnat ip6 to ip6 daddr" },
+	{ "reserved by an engine", "ip daddr . tcp dport @hostreserved4 dnat ip to ip daddr" },
+	{ "reserved by an engine", "ip6 daddr . tcp dport @hostreserved6 dnat ip6 to ip6 daddr" },
 	{ 0 },
 };
 

@@ -133,8 +133,13 @@ static json_t *apply_bind_address(const json_t *mappings, const json_t *endpoint
 		if (binds && strcmp(ip, "::") == 0)
 			continue;
 		copy = json_deep_copy(mapping);
-		if (binds && (!*ip || strcmp(ip, "0.0.0.0") == 0))
+		if (binds && (!*ip || strcmp(ip, "0.0.0.0") == 0)) {
 			json_object_set(copy, "hostIP", json_object_get(endpoint, "bind"));
+			/* docker-proxy still listens on the other addresses. */
+			json_object_set_new(copy, "reservedAllIPv4", json_true());
+			if (!*ip)
+				json_object_set_new(copy, "reservedAllIPv6", json_true());
+		}
 		json_array_append_new(list, copy);
 	}
 
@@ -212,6 +217,21 @@ static json_t *mark_reserved_ports(const json_t *ports, const json_t *endpoint)
 	return mappings;
 }
 
+/* Whether @had is @ports as an earlier release has published them: without any mark. */
+static bool lacks_only_marks(const json_t *had, const json_t *ports)
+{
+	AUTO_JSON json_t *unmarked = json_deep_copy(ports);
+	json_t *mapping;
+	size_t i;
+
+	json_array_foreach(unmarked, i, mapping) {
+		json_object_del(mapping, "reservedAllIPv4");
+		json_object_del(mapping, "reservedAllIPv6");
+	}
+
+	return json_equal(had, unmarked);
+}
+
 /* @ports: NULL for none */
 static int set_port_mappings(const struct sandbox *s, const json_t *endpoint, const json_t *ports,
 			     struct err *e)
@@ -233,8 +253,8 @@ static int set_port_mappings(const struct sandbox *s, const json_t *endpoint, co
 	if (mappings &&
 	    (r = driver_record_sandbox(endpoint, s->netns, s->container, &entry, e)) <= 0)
 		return r;
-	/* The ports of an earlier release lack only the mark, and stay open meanwhile. */
-	if (had && !json_equal(had, ports) && (r = unpublish_ports(&entry, e)) < 0)
+	/* Ports that only get their marks stay open meanwhile. */
+	if (had && !lacks_only_marks(had, ports) && (r = unpublish_ports(&entry, e)) < 0)
 		return r;
 	if (mappings)
 		json_object_set(entry.capability_args, "portMappings", mappings);

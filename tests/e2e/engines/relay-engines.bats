@@ -80,6 +80,28 @@ check_modes() {
 	wait_for has_no_elements a
 }
 
+@test "Docker: neither dockerd's DNAT nor a default host address leaves a client to the spare" {
+	need_dockerd
+	host_start a b
+	docker_host a
+	on_host a "$HEDDLE" install --engine docker --ipv6 --write
+	network_new a plain --subnet 10.7.0.0/24
+	network_new a bound --subnet 10.7.1.0/24 -o com.docker.network.bridge.host_binding_ipv4=$HOST -o list_exposed=true
+	run_on a plain plain -p 8080:80 -p "[$HOST6]:8081:80"
+	run_on a bound bound -p 8082:80
+	track plain bound
+	listen plain 80
+	listen bound 80
+	wait_for is_relayed 8080
+	is_refused b $HOST6 8081
+	wait_for connects b $HOST 8082
+	is_refused b $HOST6 8082
+	is_refused a 127.0.0.1 8082
+	is_refused a 10.7.1.1 8082
+	docker a rm --force plain bound
+	wait_for has_no_elements a
+}
+
 @test "an upgrade opens no port of a running Docker container, and ends the hanging of its clients" {
 	local new=$PLUGINS program
 	need_dockerd

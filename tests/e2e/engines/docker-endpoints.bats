@@ -42,7 +42,7 @@ mac_of() { docker_ip a "$1" "$2" MacAddress; }
 	# start ID IPV4 IPV6 SYSCTLS
 	start() {
 		endpoint CreateEndpoint "$1" "{\"Interface\": {\"Address\": \"$2/24\", \"AddressIPv6\": \"$3/64\"},
-			\"Options\": {\"com.docker.network.endpoint.sysctls\": \"$4\"}}" | jq_true '.Err == null'
+			\"Options\": {\"com.docker.network.endpoint.sysctls\": \"$4\"}}" | jq_true '.Err == null' >/dev/null
 		endpoint Join "$1" "{\"SandboxKey\": \"/run/netns/$1\"}"
 	}
 	driver_start a

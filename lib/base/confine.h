@@ -28,7 +28,7 @@ struct confinement {
 };
 
 /*
- * Confine this single-threaded process and its future children, for good.
+ * Confine this single-threaded process and its future children.  This cannot be undone.
  * Return: 0, or a negative errno if the process may still be privileged, and must exit.
  */
 int confine_process(const struct confinement *c, struct err *e);

@@ -2,7 +2,7 @@
 /*
  * file-broker - a child process that opens a fixed set of files for a confined process (confine.h)
  *
- * The broker looks each path up anew, so files and directories may be replaced or appear later,
+ * The broker resolves the path at each request, so files and directories may be replaced or appear later,
  * which neither bind mounts nor Landlock rules allow.  It reads no packets, and exits after its last
  * client.  A request carries its own socket for the response, so forked clients can share a broker.
  *

@@ -24,7 +24,7 @@ enum syscall_group {
 
 /*
  * Connect to the system log, while its socket is still visible.  Without one, refusals go to stderr.
- * @name: borrowed for good
+ * @name: borrowed until the process exits
  */
 void syscall_filter_open_log(const char *name);
 

@@ -2,7 +2,7 @@
 /*
  * container-name - names for the containers of callers that pass none, as Nomad and nerdctl
  *
- * Such a name is derived from other CNI_ARGS.  Nobody chose it for the network, so it counts only
+ * Such a name is derived from other CNI_ARGS.  The user did not choose it, so it counts only
  * where no container or service has that name explicitly, and it never selects a service's tasks.
  * Zone files and netd's rows therefore store it behind DERIVED_NAME_MARK.  To an earlier release
  * that is just another name, which no service has.

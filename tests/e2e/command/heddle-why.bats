@@ -717,5 +717,5 @@ for i in range(1000):
 	assert_ok
 	[[ $(jq -r .result <<<"$out") == connects && $(pgrep -c -P "$SERVER" || :) == "$before" ]]
 	heddle why --json "$(netns_name a)" 10.1.0.3:85
-	[[ $status == 1 && $(jq -r '.result, .cure' <<<"$out") == $'fault\nStart the program there.' ]]
+	[[ $status == 1 && $(jq -r '.result, .cure' <<<"$out") == $'fault\nUse 10.1.0.3:'*', or start the program on port 85.' ]]
 }

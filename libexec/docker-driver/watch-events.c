@@ -99,7 +99,7 @@ static void follow_docker_events(const struct driver *d, int files)
 			synced_at = clock_ms();
 			sandbox_restart_resolvers(d);
 		}
-		(void)poll(fds, ARRAY_SIZE(fds), adopted ? RESYNC_MS : RETRY_MS);
+		(void)driver_poll_and_reap(fds, ARRAY_SIZE(fds), adopted ? RESYNC_MS : RETRY_MS);
 		networks = store_has_changed(files) || clock_ms() - synced_at >= RESYNC_MS;
 		if (!fds[1].revents)
 			continue;

@@ -311,11 +311,11 @@ add_beside_gc() {
 
 is_waiting() { grep -qE 'poll\(NULL|nanosleep' "$BATS_TEST_TMPDIR/calls"; }
 
-# restart_while_held: ADD of web in b while a process still holds its old namespace, $HOLDER.  The ADD is $ADD.
+# restart_while_held: ADD of web in b while its old namespace has no process, but is not gone yet, as during its teardown.  $HOLDER
+# has a descriptor of it.  The ADD is $ADD.
 restart_while_held() {
-	background a sleep 1800
+	background host sleep 1800 5<"$(netns_path a)"
 	HOLDER=$!
-	wait_for 30 test "/proc/$HOLDER/ns/net" -ef "$(netns_path a)"
 	netns_del a
 	: >"$BATS_TEST_TMPDIR/calls"
 	jq -c '{cniVersion, name} + .plugins[0]' "$CNI_CONF_DIR"/*lan.conflist |

@@ -21,7 +21,7 @@ links() { [[ $(plugin a NetworkDriver.CreateNetwork "$(link_request "$@")") == '
 # link_refused TEXT OPTIONS [FILTER]
 link_refused() { plugin_refused a NetworkDriver.CreateNetwork "$(link_request "${@:2}")" "$1"; }
 
-options_of() { heddle a network inspect "$1" | jq -cS '.[0].Options'; }
+options_of() { heddle a network inspect "$1" | jq_sorted -c '.[0].Options'; }
 # note TEXT: doctor has such a note, and nothing worse
 note() {
 	heddle a doctor --json >"$BATS_TEST_TMPDIR/doctor" || { cat "$BATS_TEST_TMPDIR/doctor"; false; }

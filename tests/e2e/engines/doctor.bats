@@ -88,7 +88,7 @@ inside() { nsenter --target "${PLACE_PIDS[$1]}" --mount --root --wd /bin/busybox
 	assert_fixed
 	pid=$(podman5 a inspect -f '{{.State.Pid}}' web)
 	nsenter --target "$pid" --net ip route delete default
-	says 'attachments: the network front of web is incomplete: the container has no route to 0.0.0.0/0 via 10.48.0.1 on eth0'
+	says 'attachments: the network front of web is incomplete: the container has no route to 0.0.0.0/0 via 10.48.0.1 on eth0; the repair would reopen its route to the outside'
 	assert_fixed
 	nothing_left_the_host
 }

@@ -32,9 +32,9 @@ heddle-join-1-qk0…
 node2# netd join - 10.0.0.1
 Token: heddle-join-1-qk0…
 node2# heddle node ls
-ID            NAME   STATE  ADDRESS         TUNNEL  SELF   VERSION  NOTES
-4f0c0f1c9b1e  node1  alive  10.0.0.1:4794   -       false  2.1.0    cluster's key
-b7b1a6d2c0aa  node2  alive  10.0.0.2:4794   -       true   2.1.0
+ID            NAME   STATE  ADDRESS         TUNNEL  SELF   NOTES          VERSION
+4f0c0f1c9b1e  node1  alive  10.0.0.1:4794   -       false  cluster's key  2.1.0
+b7b1a6d2c0aa  node2  alive  10.0.0.2:4794   -       true                  2.1.0
 node2# heddle network create --scope swarm --subnet 10.20.0.0/16 web
 ```
 
@@ -57,10 +57,10 @@ _NODE_ is a node's name, its ID, or a unique prefix of its ID.
 	being dropped. In a cluster with a tunnel, *by* _NODE_ names the relay in use, and *over TCP* means that UDP is blocked. With
 	*--format*, the field *Handshake* gives the seconds since the last WireGuard handshake.
 
-	VERSION is that of the node's netd, or *unknown* before 2.1.0.
-
 	NOTES marks drained nodes and holders of the cluster key. For the local node, NOTES also shows how long the node has been isolated, and any
 	reason why the node refuses new containers.
+
+	VERSION is that of the node's netd, or *unknown* before 2.1.0.
 
 *node inspect*
 	Show a node and the ranges of addresses, VNIs and subnets that it allocates from.

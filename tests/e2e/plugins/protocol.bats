@@ -57,7 +57,7 @@ run_bare() {
 	for plugin in bridge host none loopback host-local static ptp macvlan host-device; do
 		run_plugin "$plugin" ''
 		assert_silent
-		[[ ${errout%%$'\n'*} =~ ^CNI\ $plugin\ plugin\ v[0-9]+\.[0-9]+\.[0-9]+$ ]] ||
+		[[ ${errout%%$'\n'*} =~ ^CNI\ $plugin\ plugin\ v[0-9]+\.[0-9]+\.[0-9]+(\+[0-9]+\.g[0-9a-f]{7})?$ ]] ||
 			fail "first line of the about text"
 		[[ ${errout#*$'\n'} == "CNI protocol versions supported: 0.1.0, 0.2.0, 0.3.0, 0.3.1, 0.4.0, 1.0.0, 1.1.0" ]] ||
 			fail "second line of the about text"

@@ -27,6 +27,11 @@ $(KUBERNETES_FUZZERS): build/fuzz/%: build/fuzz/obj/tests/fuzz/%.o \
 	$(call say,LINK)
 	$(Q)clang $(FUZZ_CFLAGS) -fsanitize=fuzzer -o $@ $^ $(filter-out $(NETD_LIBS),$(KUBERNETES_LIBS)) $(FUZZ_NETD_LIBS)
 
+$(KUBERNETES_FUZZERS:build/fuzz/%=$(BUILD)/obj/tests/fuzz/%.o): | $(OVERLAY_GEN)
+$(KUBERNETES_FUZZERS:build/fuzz/%=$(BUILD)/replay/%): $(BUILD)/replay/%: $(BUILD)/obj/tests/fuzz/%.o \
+		$(BUILD)/obj/tests/fuzz/replay.o $(KUBERNETESA) $(NETDA) $(OVERLAYA) $(LIBA)
+	$(call link,$(KUBERNETES_LIBS))
+
 $(BUILD)/heddle-kubernetes: $(BUILD)/obj/kubernetes/main.o $(KUBERNETESA) $(NETDA) $(OVERLAYA) $(LIBA)
 	$(call link,$(KUBERNETES_LIBS))
 

@@ -172,6 +172,8 @@ REPLAYS := $(FUZZERS:build/fuzz/%=$(BUILD)/replay/%)
 .PHONY: test-seeds
 test-seeds: deps
 	+@$(call run_tests,$(REPLAYS))
+# Some targets include a program's source, and rename its main().
+$(BUILD)/obj/tests/fuzz/%.o: HEDDLE_CFLAGS += -Wno-missing-prototypes
 $(BUILD)/obj/tests/fuzz/keys_%_fuzz.o: tests/fuzz/plugin_keys.c plugins/%.c Makefile
 	@mkdir -p $(@D)
 	$(call say,CC)

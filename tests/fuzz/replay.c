@@ -7,6 +7,7 @@
 #include <fcntl.h>
 #include <glob.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "lib/base/cleanup.h"
 #include "lib/base/file.h"
@@ -35,6 +36,7 @@ int main(int, char **argv)
 	/* The fuzzers of the plugins' config keys share their seeds. */
 	const size_t len = strncmp(name, "keys_", 5) == 0 ? 4 : strlen(name) - strlen("_fuzz");
 	AUTO_FREE char *pattern = xasprintf("tests/fuzz/corpus/%.*s/*", (int)len, name);
+	AUTO_FD int tap = dup(STDOUT_FILENO); /* some targets redirect stdout */
 	glob_t seeds;
 
 	MUST(glob(pattern, 0, NULL, &seeds) == 0);
@@ -42,7 +44,7 @@ int main(int, char **argv)
 		fprintf(stderr, "# %s\n", seeds.gl_pathv[i]);
 		replay(seeds.gl_pathv[i]);
 	}
-	printf("\n1..1\nok 1 %s: %zu seeds\n", name, seeds.gl_pathc);
+	dprintf(tap, "\n1..1\nok 1 %s: %zu seeds\n", name, seeds.gl_pathc);
 	globfree(&seeds);
 
 	return 0;

@@ -4,7 +4,6 @@
 
 #include <errno.h>
 #include <netinet/in.h>
-#include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,12 +14,10 @@
 #include "lib/base/json-reader.h"
 #include "lib/firewall/dnat.h"
 #include "lib/network/conflist-metadata.h"
+#include "netd/model/change-history.h"
 #include "netd/model/network-def.h"
 
 #define SERVICE_DEF_VERSION 1
-#define INCLUDES	    "includes"
-#define INCLUDES_MAX	    16 /* authors tracked; older ones count as included */
-#define INCLUDES_ID	    4  /* bytes of an author's ID */
 
 void service_settings_clear(struct service_settings *s)
 {
@@ -268,69 +265,13 @@ static json_t *copy_mutable_service_fields(const struct definition *before)
 	return rest;
 }
 
-/* Return: the author whose last change has the lowest revision. */
-static const char *find_oldest_edit_author(json_t *includes, json_int_t *ret_revision)
-{
-	const char *oldest = NULL, *key;
-	json_t *value;
-
-	json_object_foreach(includes, key, value) {
-		if (oldest && json_integer_value(value) >= *ret_revision)
-			continue;
-		oldest = key;
-		*ret_revision = json_integer_value(value);
-	}
-
-	return oldest;
-}
-
-/* Record @c under "includes" in @body, which holds the previous change's entries. */
-static void record_included_edit_revision(json_t *body, const struct service_change *c,
-					  const struct node_id *by)
-{
-	AUTO_JSON json_t *includes = json_incref(json_object_get(body, INCLUDES));
-	char key[2 * INCLUDES_ID + 1];
-	json_int_t revision;
-
-	if (!json_is_object(includes)) {
-		json_decref(includes);
-		includes = json_object();
-	}
-	sodium_bin2hex(key, sizeof(key), by->b, INCLUDES_ID);
-	json_object_set_new(includes, key, json_integer(c->revision));
-	while (json_object_size(includes) > INCLUDES_MAX)
-		(void)json_object_del(includes, find_oldest_edit_author(includes, &revision));
-	json_object_set(body, INCLUDES, includes);
-}
-
-uint32_t service_edit_included_revision(const struct definition *of, const struct node_id *by)
-{
-	AUTO_JSON json_t *doc = NULL;
-	char key[2 * INCLUDES_ID + 1];
-	json_int_t revision = 0;
-	json_t *includes;
-
-	if (jn_parse((const char *)of->body, of->body_len, &doc, NULL) < 0)
-		return 0;
-	includes = json_object_get(doc, INCLUDES);
-	sodium_bin2hex(key, sizeof(key), by->b, INCLUDES_ID);
-	if (json_object_get(includes, key))
-		revision = json_integer_value(json_object_get(includes, key));
-	else if (json_object_size(includes) >= INCLUDES_MAX)
-		(void)find_oldest_edit_author(includes, &revision);
-
-	return revision > 0 && revision <= UINT32_MAX ? (uint32_t)revision : 0;
-}
-
 char *service_edit_serialize(const struct service_change *c, const struct node_id *by,
 			     const struct definition *before)
 {
 	AUTO_JSON json_t *body = copy_mutable_service_fields(before);
 
-	record_included_edit_revision(body, c, by);
-	json_object_update_new(body, json_pack("{s:o, s:I}", "service",
-					       json_hex_string(c->service.b, DEFINITION_ID_LEN),
-					       "revision", (json_int_t)c->revision));
+	change_set_revision(body, c->revision, by);
+	json_object_set_new(body, "service", json_hex_string(c->service.b, DEFINITION_ID_LEN));
 
 	return serialize_with_service_settings(MOVE_PTR(body), &c->settings);
 }
@@ -448,30 +389,6 @@ int service_edit_parse(const struct definition *of, struct service_change *ret, 
 #define PORTS	  "ports"
 #define PUBLISHED "publishedPort"
 
-/* Apply the difference between @before and @after to @now.  Return: whether @now changed. */
-static bool merge_json_three_way(json_t *before, json_t *after, json_t *now)
-{
-	bool changed = false;
-	const char *key;
-	json_t *value;
-
-	json_object_foreach(after, key, value) {
-		json_t *was = json_object_get(before, key), *is = json_object_get(now, key);
-
-		if (json_equal(value, was) || json_equal(value, is))
-			continue;
-		if (json_is_object(value) && json_is_object(is))
-			changed |= merge_json_three_way(was, value, is);
-		else
-			changed |= json_object_set(now, key, value) == 0;
-	}
-	json_object_foreach(before, key, value)
-		if (!json_object_get(after, key))
-			changed |= json_object_del(now, key) == 0;
-
-	return changed;
-}
-
 /* Return: the ports of @settings, keyed by protocol and published port, such as "tcp/8080". */
 static json_t *index_ports_by_proto_and_number(json_t *settings)
 {
@@ -533,7 +450,7 @@ static int service_merge_ports(json_t *before, json_t *after, json_t *now, struc
 	json_t *port;
 	int r = resolve_port_conflicts(was, wanted, is, e);
 
-	if (r < 0 || !merge_json_three_way(was, wanted, is))
+	if (r < 0 || !change_merge(was, wanted, is))
 		return r;
 	json_object_foreach(is, key, port)
 		(void)json_array_append(list, port);
@@ -554,5 +471,5 @@ int service_merge_settings(json_t *before, json_t *after, json_t *now, struct er
 	(void)json_object_del(was, PORTS);
 	(void)json_object_del(wanted, PORTS);
 
-	return merge_json_three_way(was, wanted, now) || r > 0;
+	return change_merge(was, wanted, now) || r > 0;
 }

@@ -10,12 +10,9 @@
  *
  * "return" is the signed grant that releases the address to the network (blocks_unreserve_vip()).  A
  * change of the settings is a definition of its own, of the kind DEFINITION_SERVICE_CHANGE; the one
- * with the highest revision wins:
+ * with the highest revision wins (change-history.h):
  *
  *	{"version": 1, "service": "<32 hex>", "revision": 2, "includes": {"<8 hex>": 2}, SETTINGS}
- *
- * "includes" is a version vector: it maps a prefix of each author's ID to the revision of its last
- * change that this one contains.  From it an author detects that a concurrent change lost its own.
  *
  * SETTINGS are also params of service.create and service.update:
  *
@@ -130,7 +127,5 @@ char *service_edit_serialize(const struct service_change *c, const struct node_i
 /* Parse and validate a definition from any node.  Return: 0, or -EINVAL with the reason in @e. */
 int service_def_parse(const struct definition *of, struct service_def *ret, struct err *e);
 int service_edit_parse(const struct definition *of, struct service_change *ret, struct err *e);
-/* Return: the revision of the last change by @by that the change @of includes, or 0. */
-uint32_t service_edit_included_revision(const struct definition *of, const struct node_id *by);
 
 #endif

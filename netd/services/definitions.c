@@ -3,12 +3,7 @@
  * definitions - build services from their definitions, and resolve conflicts; see private.h
  *
  * During a network partition, two services may get the same name or port.  The older one wins.
- *
- * Two nodes may change one service concurrently.  The changes have the same revision, or different
- * ones after a partition, and all nodes choose the same one, as a whole.  The author of the other
- * change notices that the winner does not include it, and reapplies it on top.  So a node keeps its
- * latest changes until another node makes a change that includes them.  Earlier releases do not
- * track their changes, so the winner's author merges for them.
+ * Concurrent changes of one service are merged (netd/model/change-history.h).
  */
 #include <stdlib.h>
 #include <string.h>
@@ -21,8 +16,6 @@
 
 #define LOG_AREA "services"
 #include "netd/loop/log.h"
-
-#define OWN_MAX 16 /* local changes that are kept */
 
 /* Docker's range for published ports that the user has not chosen. */
 #define PORTS_FIRST 30000
@@ -86,110 +79,7 @@ int service_assign_ports(const struct services *svcs, const struct service *own,
 	return r;
 }
 
-/* ---- concurrent changes ---------------------------------------------------- */
-
-/* Drop this node's changes up to @revision, and all but the newest OWN_MAX. */
-static void prune_local_service_edits(struct service *s, json_int_t revision)
-{
-	json_int_t of;
-
-	for (size_t n = json_array_size(s->own); n > 0; n--) {
-		of = json_integer_value(json_object_get(json_array_get(s->own, n - 1), "revision"));
-		if (of > revision && n <= OWN_MAX)
-			break;
-		json_array_remove(s->own, n - 1);
-	}
-}
-
-/* Queue the change @id to be reapplied.  @own: an entry of @s->own.  @after: ownership is taken */
-static void queue_lost_service_edit(struct service *s, const struct definition_id *id,
-				    const json_t *own, json_t *after)
-{
-	struct lost_change *lost = xcalloc(1, sizeof(*lost)), **at = &s->lost;
-
-	while (*at)
-		at = &(*at)->next;
-	lost->id = *id;
-	lost->before = json_incref(json_object_get(own, "before"));
-	lost->after = after;
-	*at = lost;
-	s->svcs->unsettled = true;
-}
-
-/* Return: the oldest lost change, for free_lost_service_edit(); NULL if there is none. */
-static struct lost_change *dequeue_lost_service_edit(struct service *s)
-{
-	struct lost_change *lost = s->lost;
-
-	if (lost)
-		s->lost = lost->next;
-
-	return lost;
-}
-
-static void free_lost_service_edit(struct lost_change *lost)
-{
-	json_decref(lost->before);
-	json_decref(lost->after);
-	free(lost);
-}
-
-/* The change @of is about to replace the current settings: queue local changes that it lacks. */
-static void queue_overwritten_service_edits(struct service *s, const struct definition *of)
-{
-	const uint32_t included = service_edit_included_revision(of, local_node_id(s));
-	size_t n;
-
-	if (node_id_equal(&of->author, local_node_id(s)))
-		return;
-	prune_local_service_edits(s, included);
-	n = json_array_size(s->own);
-	/* After a restart netd no longer knows what its change was. */
-	if (n == 0 && s->revision > 1 && included < s->revision &&
-	    node_id_equal(&s->changed_by, local_node_id(s)))
-		log_warning("service %s was changed on two nodes at the same moment, and this "
-			    "node's change is lost: repeat it",
-			    s->name);
-	if (n > 0)
-		queue_lost_service_edit(s, &s->change, json_array_get(s->own, n - 1),
-					service_settings_json(&s->settings));
-	json_array_clear(s->own);
-}
-
-/*
- * The change @of, parsed as @c, has lost against the current settings: merge it if its author
- * won't.
- */
-static void requeue_losing_service_edit(struct service *s, const struct service_change *c,
-					const struct definition *of)
-{
-	const json_t *own;
-	size_t i;
-
-	if (definition_id_equal(&of->id, &s->change) ||
-	    service_edit_included_revision(of, &of->author) == c->revision)
-		return;
-	json_array_foreach(s->own, i, own) {
-		if (json_integer_value(json_object_get(own, "revision")) != c->revision)
-			continue;
-		queue_lost_service_edit(s, &of->id, own, service_settings_json(&c->settings));
-		return;
-	}
-}
-
 /* ---- changes -------------------------------------------------------------------- */
-
-/* Whether @c replaces the current settings.  All nodes reach the same decision. */
-static bool service_edit_wins(const struct service *s, const struct service_change *c,
-			      const struct definition *of)
-{
-	if (c->revision != s->revision)
-		return c->revision > s->revision;
-	if (of->created != s->updated)
-		return of->created < s->updated;
-
-	return memcmp(of->id.b, s->change.b, DEFINITION_ID_LEN) < 0;
-}
 
 /*
  * Apply a change.  Its settings stay if it is removed, as its successor may not have arrived yet.
@@ -207,8 +97,12 @@ static void apply_service_edit(struct services *svcs, const struct definition *o
 	}
 	s = service_find_by_id(svcs, &c.service);
 	svcs->has_orphans |= !s;
-	if (s && service_edit_wins(s, &c, of)) {
-		queue_overwritten_service_edits(s, of);
+	if (s && change_history_is_superseded_by(&s->history, of, c.revision)) {
+		if (!change_history_advance(&s->history, of, c.revision, local_node_id(s),
+					    service_settings_json(&s->settings)))
+			log_warning("service %s was changed on two nodes at the same moment, and "
+				    "this node's change is lost: repeat it",
+				    s->name);
 		/* The author's release knows no health checks, so keep the original one. */
 		if (c.settings.health.type == SERVICE_HEALTH_UNSET)
 			c.settings.health = s->def.settings.health;
@@ -218,14 +112,12 @@ static void apply_service_edit(struct services *svcs, const struct definition *o
 		if (!service_health_is_enabled(&s->settings.health))
 			health_reset_service_tasks(s);
 		networks_mark_dns_names_dirty(svcs->nets, &s->def.network);
-		s->revision = c.revision;
-		s->updated = of->created;
-		s->change = of->id;
-		s->changed_by = of->author;
 		service_claim_ports(s, s->settings.n_ports);
 	} else if (s) {
-		requeue_losing_service_edit(s, &c, of);
+		change_history_reject(&s->history, of, c.revision,
+				      service_settings_json(&c.settings));
 	}
+	svcs->unsettled |= s && s->history.lost;
 	service_edit_clear(&c);
 }
 
@@ -234,14 +126,14 @@ static int publish_service_edit(struct service *s, const struct service_settings
 {
 	/* The caller keeps ownership of the settings. */
 	const struct service_change c = { .service = s->id,
-					  .revision = s->revision + 1,
+					  .revision = s->history.revision + 1,
 					  .settings = *settings };
 	struct definitions *defs = cluster_definitions(s->svcs->c);
-	const struct definition_id before = s->change;
+	const struct definition_id before = s->history.change;
 	AUTO_FREE char *body = NULL;
 	struct definition_id id;
 	struct definition of;
-	bool found = definitions_find_by_id(defs, s->revision > 1 ? &before : &s->id, &of);
+	bool found = definitions_find_by_id(defs, s->history.revision > 1 ? &before : &s->id, &of);
 	int r;
 
 	body = service_edit_serialize(&c, local_node_id(s), found ? &of : NULL);
@@ -266,10 +158,7 @@ int service_update_settings(struct service *s, const struct service_settings *se
 
 	if (r < 0)
 		return r;
-	json_array_insert_new(s->own, 0,
-			      json_pack("{s:I, s:O}", "revision", (json_int_t)s->revision, "before",
-					before));
-	prune_local_service_edits(s, 0);
+	change_history_record_own(&s->history, MOVE_PTR(before));
 
 	return 0;
 }
@@ -320,7 +209,7 @@ static void reassign_lost_published_ports(struct service *s)
 		lost |= p->chosen &&
 			service_find_by_published_port(s->svcs, p->proto, p->published) != s;
 	}
-	if (!lost || !node_id_equal(&s->changed_by, local_node_id(s)))
+	if (!lost || !node_id_equal(&s->history.changed_by, local_node_id(s)))
 		return;
 	now = service_settings_json(&s->settings);
 	if (parse_settings_and_assign_ports(s, now, &settings, &e) < 0 ||
@@ -339,9 +228,9 @@ void services_resolve_conflicts(struct services *svcs)
 	for (struct service *s = svcs->services; s; s = s->next) {
 		struct lost_change *lost;
 
-		while ((lost = dequeue_lost_service_edit(s))) {
+		while ((lost = change_history_dequeue_lost(&s->history))) {
 			reapply_lost_service_edit(s, lost);
-			free_lost_service_edit(lost);
+			lost_change_free(lost);
 		}
 		if (s->ports_dirty)
 			reassign_lost_published_ports(s);
@@ -380,11 +269,9 @@ static void add_service_from_definition(struct services *svcs, const struct defi
 	s->svcs = svcs;
 	s->id = of->id;
 	memcpy(s->name, of->name, sizeof(s->name));
-	s->changed_by = of->author;
-	s->created = s->updated = of->created;
+	s->created = of->created;
 	s->wins = of->wins;
-	s->revision = 1;
-	s->own = json_array();
+	change_history_init(&s->history, of);
 	s->reload = true;
 	s->next = svcs->services;
 	s->at = &svcs->services;
@@ -404,16 +291,13 @@ static void free_service(struct service *s)
 {
 	struct services *svcs = s->svcs;
 	struct service **at = &svcs->dirty;
-	struct lost_change *lost;
 
 	*s->at = s->next;
 	if (s->next)
 		s->next->at = s->at;
 	svcs->n_services--;
 	service_claim_ports(s, 0);
-	json_decref(s->own);
-	while ((lost = dequeue_lost_service_edit(s)))
-		free_lost_service_edit(lost);
+	change_history_clear(&s->history);
 	tasks_remove_all_of_service(s);
 	hash_table_remove(&svcs->names, &s->by_name);
 	hash_table_remove(&svcs->ids, &s->by_id);

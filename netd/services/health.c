@@ -73,7 +73,7 @@ static void set_initial_task_health(struct task *t)
 {
 	if (t->health == ENDPOINT_UNCHECKED)
 		publish_task_health(t,
-				    t->of->revision == 1 && t->of->svcs->complete
+				    t->of->history.revision == 1 && t->of->svcs->complete
 					    ? ENDPOINT_STARTING
 					    : ENDPOINT_HEALTHY,
 				    NULL);

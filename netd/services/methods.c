@@ -103,9 +103,9 @@ static json_t *service_to_json(const struct service *s, bool with_tasks)
 			      network_id_text(&s->def.network, network), "mode",
 			      service_endpoint_mode_name(s->def.dnsrr), "vips", vips, "running",
 			      running, "unready", unready, "draining", draining, "revision",
-			      (json_int_t)s->revision, "created", (json_int_t)s->created, "updated",
-			      (json_int_t)s->updated, "conflicts", service_conflicts_to_json(s))) <
-		    0 ||
+			      (json_int_t)s->history.revision, "created", (json_int_t)s->created,
+			      "updated", (json_int_t)s->history.updated, "conflicts",
+			      service_conflicts_to_json(s))) < 0 ||
 	    (with_tasks && json_object_set(obj, "tasks", tasks) < 0))
 		return NULL;
 
@@ -377,17 +377,17 @@ static int apply_service_update_params(struct service *s, const struct jnode *pa
 	AUTO(service_settings_clear) struct service_settings settings = { 0 };
 	AUTO_JSON json_t *before = service_settings_json(&s->settings);
 	const struct jnode root = jn_root(before);
-	uint64_t revision = s->revision;
+	uint64_t revision = s->history.revision;
 	int r;
 
 	if ((r = store_check_writable(s->svcs->d->store, e)) < 0 ||
 	    (r = jn_get_uint(params, "revision", 1, UINT32_MAX, &revision, e)) < 0)
 		return r;
-	if (revision != s->revision)
+	if (revision != s->history.revision)
 		return err_cni(e, CNI_E_AGAIN,
 			       "update out of sequence: service %s was changed meanwhile, and has "
 			       "revision %u",
-			       s->name, s->revision);
+			       s->name, s->history.revision);
 	/* Start from the current settings, and apply @params on top. */
 	if ((r = service_settings_read(&root, &settings, e)) < 0 ||
 	    (r = service_settings_read(params, &settings, e)) < 0 ||

@@ -36,6 +36,7 @@
 #include "netd/plane/services/load-balancer.h"
 #include "netd/services/services.h"
 #include "netd/loop/control-server.h"
+#include "netd/model/change-history.h"
 #include "netd/model/service-def.h"
 #include "netd/node/daemon-context.h"
 #include "netd/loop/deferred-call.h"
@@ -68,13 +69,6 @@ struct port_claim {
 	uint16_t port;
 };
 
-/* A local change that a concurrent one has overwritten, and that must be reapplied. */
-struct lost_change {
-	struct lost_change *next;
-	struct definition_id id;
-	json_t *before, *after; /* settings */
-};
-
 /* A service of the cluster. */
 struct service {
 	struct service *next, **at;
@@ -83,19 +77,11 @@ struct service {
 	struct services *svcs;
 	struct definition_id id;
 	char name[DEFINITION_NAME_MAX + 1];
-	uint64_t created, updated; /* seconds since the epoch */
-	bool wins;		   /* no older service has its name */
+	uint64_t created; /* seconds since the epoch */
+	bool wins;	  /* no older service has its name */
 	struct service_def def;
 	struct service_settings settings; /* of the latest change */
-	uint32_t revision;
-	struct definition_id change; /* that set them; unset: the original definition */
-	struct node_id changed_by;
-	/*
-	 * This node's changes that other nodes' changes may not include, newest first:
-	 * [{"revision": 2, "before": the settings that it started from}]
-	 */
-	json_t *own;
-	struct lost_change *lost; /* oldest first */
+	struct change_history history;
 	bool ports_dirty; /* another service may have won a port that netd chose for this one */
 	struct port_claim claims[SERVICE_PORTS];
 	size_t n_claims;

@@ -10,6 +10,7 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "netd/model/change-history.h"
 #include "netd/model/service-def.h"
 
 static struct definition service_def_define(uint8_t kind, const char *text, size_t len)
@@ -62,7 +63,7 @@ static void as_change(const char *data, size_t size)
 		return;
 	}
 	MUST(c.revision >= 2);
-	(void)service_edit_included_revision(&of, &(struct node_id){ { 1 } });
+	(void)change_get_included_revision(&of, &(struct node_id){ { 1 } });
 	check_settings(&c.settings);
 }
 

@@ -10,6 +10,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/memory.h"
 #include "netd/loop/sockaddr.h"
+#include "netd/cluster/member-features.h"
 #include "netd/cluster/private.h"
 #include "netd/loop/log.h"
 #include "netd/node/lmdb-store.h"
@@ -146,6 +147,7 @@ static int create_gossip_engine(struct cluster *c, struct err *e)
 	struct engine_self of = { .addr = c->addr,
 				  .generation = self->generation,
 				  .software = version_parse(heddle_version),
+				  .features = cluster_local_features(),
 				  .drained = c->draining,
 				  .admitter = self->admitter };
 	int r;

@@ -52,6 +52,7 @@ static const struct profile *sign_own_member_profile(struct engine *e)
 			      .generation = e->self.generation,
 			      .version = e->profile_version,
 			      .software = e->self.software,
+			      .features = e->self.features,
 			      .drained = e->self.drained,
 			      .admitter = e->self.admitter };
 	struct profile *p;

@@ -31,6 +31,7 @@ struct engine_self {
 	uint32_t generation; /* the caller has incremented and persisted it */
 	uint8_t admission[NODE_SIG_LEN];
 	struct version software;
+	uint32_t features;	/* bits of enum member_feature */
 	bool drained, admitter; /* node flags; see struct profile */
 };
 

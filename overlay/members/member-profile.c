@@ -43,6 +43,7 @@ struct profile *member_profile_sign(const struct env *env, const struct profile 
 		.drained = of->drained,
 		.admitter = of->admitter,
 		.brief = true,
+		.features = of->features,
 		.signed_kind = SIGNED_PROFILE,
 		.ip.size = (pb_size_t)ip_size(of->addr.ip.family),
 	};
@@ -75,6 +76,7 @@ struct profile *member_profile_sign(const struct env *env, const struct profile 
 	p->admitter = of->admitter;
 	p->brief = true;
 	p->software = of->software;
+	p->features = of->features;
 	return p;
 }
 
@@ -111,6 +113,7 @@ static int member_profile_from_protobuf(struct profile *p, const member_Profile 
 	p->drained = m->drained;
 	p->admitter = m->admitter;
 	p->brief = m->brief;
+	p->features = m->features;
 	if (m->software.size == VERSION_PACKED_LEN)
 		p->software = version_unpack(m->software.bytes);
 	node_id_of_key(p->key, &p->id);

@@ -25,6 +25,7 @@ struct profile {
 	uint32_t protocol;
 	uint32_t refs; /* references, counted by the code that shares it */
 	struct version software;
+	uint32_t features; /* bits of enum member_feature */
 	char name[NODE_NAME_MAX + 1];
 	bool drained;	 /* takes no new containers */
 	bool admitter;	 /* holds the cluster's key */
@@ -36,8 +37,8 @@ struct profile {
 /**
  * member_profile_sign() - sign a profile of this node
  * @env:	sign()
- * @of:		key, addr, generation, version, software, name, drained and admitter; other
- *		fields are ignored
+ * @of:		key, addr, generation, version, software, features, name, drained and admitter;
+ *		other fields are ignored
  * @admission:	the cluster's signature over key and name
  *
  * Return: a new profile for member_profile_free().

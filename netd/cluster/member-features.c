@@ -1,0 +1,62 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* member-features - see member-features.h */
+#include "netd/cluster/member-features.h"
+
+#include <stdio.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/json-reader.h"
+#include "netd/cluster/cluster.h"
+#include "overlay/members/member-profile.h"
+
+#define NAMES_SHOWN 4 /* in an error */
+
+uint32_t cluster_local_features(void)
+{
+	uint32_t features = 0;
+
+	return features;
+}
+
+json_t *cluster_list_members_lacking(const struct cluster *c, enum member_feature feature)
+{
+	const struct members *all = engine_members(cluster_gossip_engine(c));
+	json_t *names = json_array();
+
+	for (uint32_t i = 0; i < members_slot_count(all); i++) {
+		const struct member *m = members_at(all, i);
+		size_t at = json_array_size(names);
+
+		if (!m->profile || m->state == MEMBER_LEFT || (m->profile->features & feature))
+			continue;
+		while (at > 0 && strcmp(json_string_value(json_array_get(names, at - 1)),
+					m->profile->name) > 0)
+			at--;
+		json_array_insert_new(names, at, json_string(m->profile->name));
+	}
+
+	return names;
+}
+
+int cluster_require_feature(const struct cluster *c, enum member_feature feature, const char *what,
+			    struct err *e)
+{
+	AUTO_JSON json_t *names = cluster_list_members_lacking(c, feature);
+	const size_t n = json_array_size(names);
+	char list[NAMES_SHOWN * (NODE_NAME_MAX + 2) + 32];
+	size_t len = 0;
+
+	if (n == 0)
+		return 0;
+	for (size_t i = 0; i < n && i < NAMES_SHOWN; i++)
+		len += (size_t)snprintf(list + len, sizeof(list) - len, "%s%s", i ? ", " : "",
+					json_string_value(json_array_get(names, i)));
+	if (n > NAMES_SHOWN)
+		snprintf(list + len, sizeof(list) - len, " and %zu more", n - NAMES_SHOWN);
+
+	return err_cni(e, CNI_E_CONFIG,
+		       "%s needs a newer release of heddle on %s %s: upgrade heddle there and "
+		       "restart netd, or use `heddle node forget` if the host is gone",
+		       what, n == 1 ? "node" : "nodes", list);
+}

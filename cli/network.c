@@ -16,6 +16,7 @@
 #include "host/attachments/netns-target.h"
 #include "host/repair/forward-guard.h"
 #include "cli/commands.h"
+#include "cli/network-option-flags.h"
 #include "host/networks/conf-dir-without-engine.h"
 #include "host/networks/engine-sync.h"
 #include "host/networks/create.h"
@@ -43,32 +44,6 @@
 #define ENDPOINT_IFNAME "com.docker.network.endpoint.ifname"
 
 /* ---- network create ----------------------------------------------------------------- */
-
-/* jansson and all readers of the file need UTF-8. */
-static int validate_utf8(const char *text, struct err *e)
-{
-	AUTO_JSON json_t *is_utf8 = json_string(text);
-
-	return is_utf8 ? 0 : err_msg(e, EINVAL, "\"%s\" is not UTF-8", text);
-}
-
-/* A bare "key" has an empty value. */
-static int parse_key_value_option(const struct command_option *o, const char *text, struct err *e)
-{
-	const char *equals = strchr(text, '=');
-	AUTO_FREE char *key = xstrndup(text, strcspn(text, "="));
-
-	if (!equals && strcmp(o->value, "NAME=IP") == 0)
-		return err_msg(e, EINVAL,
-			       "invalid argument \"%s\" for \"--%s\" flag: it must be NAME=IP",
-			       text, o->name);
-	if (validate_utf8(text, e) < 0)
-		return -EINVAL;
-
-	network_pairs_set(o->to, key, equals ? equals + 1 : "");
-
-	return 0;
-}
 
 /* Builds the file name, because @net->file is not set for a network that netd creates. */
 static void warn_if_default_pod_network(const struct host_paths *env, const struct network *net)
@@ -105,7 +80,7 @@ static void parse_create_options(struct command_line *line, struct network_reque
 		{ "gateway", 0, "IP", "Gateway of a subnet (repeatable)",
 		  .words = &new->ipam.gateways },
 		{ "aux-address", 0, "NAME=IP", "Address that no container gets (repeatable)",
-		  .read = parse_key_value_option, .to = &new->ipam.aux },
+		  .read = network_flag_parse_pair, .to = &new->ipam.aux },
 		{ "ipv4", 0, "BOOL", "IPv4 addresses (default: true)", .flag = &new->net.ipv4,
 		  .given = &new->ipv4_given },
 		{ "ipv6", 0, "BOOL", "IPv6 addresses", .flag = &new->net.ipv6,
@@ -122,9 +97,8 @@ static void parse_create_options(struct command_line *line, struct network_reque
 		  "local (the default); global: every node gets its own copy of the network; "
 		  "swarm: one network spans all nodes, with the driver overlay",
 		  .text = &new->scope },
-		{ "opt", 'o', "KEY=VALUE", "Option of the driver (repeatable)",
-		  .read = parse_key_value_option, .to = &new->net.options },
-		{ "label", 0, "KEY=VALUE", "Label (repeatable)", .read = parse_key_value_option,
+		{ "options", .rows = network_option_flags, .to = &new->net.options },
+		{ "label", 0, "KEY=VALUE", "Label (repeatable)", .read = network_flag_parse_pair,
 		  .to = &new->net.labels },
 		{ "force", 0, NULL, "Allow a subnet that overlaps a LAN of this host",
 		  .flag = &new->force },
@@ -142,8 +116,8 @@ static void parse_create_options(struct command_line *line, struct network_reque
 	};
 
 	command_parse_args(line, options, "NETWORK", "Create a network, and print its ID.");
-	if (validate_utf8(line->argv[0], e) < 0 ||
-	    (config_from && validate_utf8(config_from, e) < 0))
+	if (network_flag_check_utf8(line->argv[0], e) < 0 ||
+	    (config_from && network_flag_check_utf8(config_from, e) < 0))
 		command_exit_usage(line, "%s", e->msg);
 
 	new->net.name = xstrdup(line->argv[0]);

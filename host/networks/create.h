@@ -11,7 +11,7 @@
 #include <stdbool.h>
 
 #include "host/networks/creator-and-alias.h"
-#include "lib/base/strlist.h"
+#include "lib/network/ipam-flags.h"
 #include "lib/network/network.h"
 
 struct host_paths;
@@ -19,31 +19,6 @@ struct err;
 struct network;
 struct pools;
 struct store;
-
-/*
- * Parse --subnet, --ip-range, --gateway and --aux-address into subnets.
- *
- * A range, gateway or auxiliary address is assigned to the subnet that contains it, regardless of
- * the order of the flags. network_check_config() validates the result. Messages match Docker's CLI.
- */
-
-struct network_ipam {
-	struct strlist subnets, ranges, gateways;
-	struct network_pairs aux; /* name and address */
-};
-
-void network_ipam_clear(struct network_ipam *ipam);
-
-/* Whether any of the options was given. */
-bool network_ipam_is_set(const struct network_ipam *ipam);
-
-/**
- * network_parse_ipam_flags() - parse the flags into a network's subnets
- * @net: must have no subnets yet
- *
- * Return: 0; -EINVAL for a malformed address, or one outside all subnets.
- */
-int network_parse_ipam_flags(const struct network_ipam *ipam, struct network *net, struct err *e);
 
 /*
  * Validate a new network against its driver and the existing networks.

@@ -17,6 +17,8 @@
 #include "lib/network/conflist-metadata.h"
 #include "lib/network/network.h"
 
+#define JUMBO_MTU 9000
+
 static void set_json_int_if_nonzero(json_t *obj, const char *key, uint32_t number)
 {
 	if (number)
@@ -125,20 +127,45 @@ static json_t *format_ipam_config(const struct network *net, const char *leases)
 /* ---- plugins ------------------------------------------------------------- */
 
 /*
+ * The burst is 25 ms of traffic, which lets TCP reach the rate.  It must also hold the largest
+ * packet, and an overlay's MTU is not known here.
+ */
+static void set_rate_limit(json_t *bandwidth, const char *rate_key, const char *burst_key,
+			   uint64_t rate, uint32_t mtu)
+{
+	const uint64_t least = 2 * 8 * (uint64_t)(mtu > JUMBO_MTU ? mtu : JUMBO_MTU);
+
+	if (!rate)
+		return;
+	json_object_set_new(bandwidth, rate_key, json_integer((json_int_t)rate));
+	json_object_set_new(bandwidth, burst_key,
+			    json_integer((json_int_t)(rate / 40 > least ? rate / 40 : least)));
+}
+
+/*
  * Configures the chained plugins that are built into bridge and overlay (see plugins/chained).
- * Bandwidth limits apply only if the engine requests them, as Kubernetes does for annotated pods.
+ * Without limits of its own, a network applies those that the engine requests, as Kubernetes does
+ * for annotated pods.
  */
 static void add_builtin_chained_plugins(json_t *plugin, const struct driver_options *o,
 					json_t *firewall)
 {
 	json_t *capabilities = json_object_get(plugin, "capabilities"), *portmap = json_object();
+	json_t *bandwidth = json_object();
 
+	set_rate_limit(bandwidth, "ingressRate", "ingressBurst", o->ingress_rate, o->mtu);
+	set_rate_limit(bandwidth, "egressRate", "egressBurst", o->egress_rate, o->mtu);
+	if (o->fastpath)
+		json_object_set_new(firewall, "fastpath",
+				    strcmp(o->fastpath, "force") == 0
+					    ? json_string(o->fastpath)
+					    : json_boolean(strcmp(o->fastpath, "true") == 0));
 	ip_json_set(portmap, "hostIP", &o->host_ip);
 	if (o->relay)
 		json_object_set_new(portmap, "relay", json_string(o->relay));
 	json_object_set_new(plugin, "firewall", firewall);
 	json_object_set_new(plugin, "portmap", portmap);
-	json_object_set_new(plugin, "bandwidth", json_object());
+	json_object_set_new(plugin, "bandwidth", bandwidth);
 	json_object_set_new(capabilities, "portMappings", json_true());
 	json_object_set_new(capabilities, "bandwidth", json_true());
 }

@@ -26,6 +26,13 @@ enum list_exposed {
 	LIST_EXPOSED_FALSE,
 };
 
+/* What `heddle network update` does with a setting. */
+enum update_class {
+	UPDATE_REFUSED,
+	UPDATE_LIVE,	       /* running containers follow */
+	UPDATE_NEW_CONTAINERS, /* a container follows at its next start */
+};
+
 #define DRIVER_OPTION_IPV4 "com.docker.network.enable_ipv4"
 #define DRIVER_OPTION_IPV6 "com.docker.network.enable_ipv6"
 
@@ -35,21 +42,23 @@ struct driver_options {
 	const char *mode;     /* macvlan mode; NULL: the plugin's default */
 	const char *ifprefix; /* "net": containers have net0, net1 …; NULL: the caller's default */
 	const char *relay;    /* portmap's "relay" key; NULL: not given */
-	uint32_t mtu, vlan;   /* 0: not given */
-	struct ip_addr host_ip;		 /* default address of published ports; unset: all */
-	struct ip_addr source4, source6; /* SNAT addresses; unset: the egress interface's */
-	bool icc;			 /* inter-container communication within the network */
-	bool isolate;			 /* block traffic from other networks */
-	bool strict;			 /* also isolate from networks that don't set @isolate */
-	bool masquerade;		 /* masquerade outbound traffic */
-	bool routed4, routed6;		 /* route this family without NAT, published ports too */
-	bool bridge_address;		 /* the bridge holds the gateway address */
-	bool link_local;		 /* keep link-local addresses even without IPv6 */
-	bool reached;			 /* unpublished ports are reachable from outside */
-	uint32_t vni;			 /* overlay VNI; 0: not given */
-	bool multicast;			 /* the overlay forwards multicast between hosts */
-	bool pin;			 /* anti-spoofing on an overlay */
-	bool encrypted;			 /* encrypt overlay traffic between hosts */
+	const char *fastpath;		    /* "true", "false" or "force"; NULL: not given */
+	uint64_t ingress_rate, egress_rate; /* of each container, in bits per second; 0: no limit */
+	uint32_t mtu, vlan;		    /* 0: not given */
+	struct ip_addr host_ip;		    /* default address of published ports; unset: all */
+	struct ip_addr source4, source6;    /* SNAT addresses; unset: the egress interface's */
+	bool icc;			    /* inter-container communication within the network */
+	bool isolate;			    /* block traffic from other networks */
+	bool strict;			    /* also isolate from networks that don't set @isolate */
+	bool masquerade;		    /* masquerade outbound traffic */
+	bool routed4, routed6;		    /* route this family without NAT, published ports too */
+	bool bridge_address;		    /* the bridge holds the gateway address */
+	bool link_local;		    /* keep link-local addresses even without IPv6 */
+	bool reached;			    /* unpublished ports are reachable from outside */
+	uint32_t vni;			    /* overlay VNI; 0: not given */
+	bool multicast;			    /* the overlay forwards multicast between hosts */
+	bool pin;			    /* anti-spoofing on an overlay */
+	bool encrypted;			    /* encrypt overlay traffic between hosts */
 	/* Options of the Docker network driver. */
 	const char *cluster_network; /* the heddle network to join; NULL: not given */
 	bool spans;		     /* scope=swarm */
@@ -66,6 +75,19 @@ struct driver_options {
  * Return: 0; -EINVAL for an invalid option.
  */
 int driver_options_parse(const struct network *net, struct driver_options *ret, struct err *e);
+
+/* An option's row of the table.  The strings are static. */
+struct driver_option_info {
+	const char *name; /* the same for all aliases */
+	enum update_class update;
+	const char *fixed;	/* with UPDATE_REFUSED: the reason */
+	bool is_list;		/* the value has entries, separated by commas */
+	const char *empty_list; /* the value of a list without entries; NULL: it is removed */
+};
+
+/* Look up @key for the driver of @net.  Return: 0; -EINVAL, with a hint, for an unknown option. */
+int driver_option_describe(const struct network *net, const char *key,
+			   struct driver_option_info *ret, struct err *e);
 
 /**
  * driver_options_check_applied() - check that adding an option would not change a network

@@ -36,6 +36,47 @@ void network_clear(struct network *net)
 	*net = (struct network){ 0 };
 }
 
+static char *copy_optional_text(const char *text)
+{
+	return text ? xstrdup(text) : NULL;
+}
+
+static struct network_pairs copy_pairs(const struct network_pairs *pairs)
+{
+	struct network_pairs copy = { 0 };
+
+	for (size_t i = 0; i < pairs->n; i++)
+		network_pairs_add(&copy, pairs->v[i].key, pairs->v[i].value);
+
+	return copy;
+}
+
+void network_copy(const struct network *net, struct network *ret)
+{
+	*ret = *net;
+	ret->name = copy_optional_text(net->name);
+	ret->driver = copy_optional_text(net->driver);
+	ret->created = copy_optional_text(net->created);
+	ret->config_from = copy_optional_text(net->config_from);
+	ret->link = copy_optional_text(net->link);
+	ret->options = copy_pairs(&net->options);
+	ret->labels = copy_pairs(&net->labels);
+	ret->file = NULL;
+	ret->conf = NULL;
+	ret->subnets = NULL;
+	ret->n_subnets = 0;
+	for (size_t i = 0; i < net->n_subnets; i++) {
+		const struct network_subnet *from = &net->subnets[i];
+		struct network_subnet *to = network_add_subnet(ret, &from->subnet);
+
+		*to = *from;
+		to->aux = NULL;
+		to->n_aux = 0;
+		for (size_t k = 0; k < from->n_aux; k++)
+			network_add_aux_address(to, from->aux[k].name, &from->aux[k].addr);
+	}
+}
+
 struct network_subnet *network_add_subnet(struct network *net, const struct ip_net *subnet)
 {
 	net->subnets = xreallocarray(net->subnets, net->n_subnets + 1, sizeof(*net->subnets));
@@ -162,6 +203,18 @@ const char *network_pairs_get(const struct network_pairs *pairs, const char *key
 	const struct network_pair *pair = network_find_pair(pairs, key);
 
 	return pair ? pair->value : NULL;
+}
+
+void network_pairs_remove(struct network_pairs *pairs, const char *key)
+{
+	struct network_pair *pair = network_find_pair(pairs, key);
+
+	if (!pair)
+		return;
+	free(pair->key);
+	free(pair->value);
+	pairs->n--;
+	memmove(pair, pair + 1, (size_t)(pairs->v + pairs->n - pair) * sizeof(*pair));
 }
 
 void network_pairs_clear(struct network_pairs *pairs)

@@ -80,6 +80,9 @@ struct network {
 
 void network_clear(struct network *net); /* frees the members and zeroes @net */
 
+/* Copy the settings of @net, but not its file and conflist.  Free @ret with network_clear(). */
+void network_copy(const struct network *net, struct network *ret);
+
 void network_subnet_clear(struct network_subnet *s);
 /* The number of subnets of @family. */
 size_t network_count_subnets(const struct network *net, uint8_t family);
@@ -119,6 +122,8 @@ void network_pairs_set(struct network_pairs *pairs, const char *key, const char 
 void network_pairs_add(struct network_pairs *pairs, const char *key, const char *value);
 /* Return: the value of @key, or NULL. */
 const char *network_pairs_get(const struct network_pairs *pairs, const char *key);
+/* Remove @key, if it is present. */
+void network_pairs_remove(struct network_pairs *pairs, const char *key);
 void network_pairs_clear(struct network_pairs *pairs);
 
 #endif

@@ -1,14 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Parse --subnet, --ip-range, --gateway and --aux-address; see create.h. */
-#include "host/networks/create.h"
+/* ipam-flags - see ipam-flags.h */
+#include "lib/network/ipam-flags.h"
 
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "ipam/range.h"
 #include "lib/base/err.h"
-#include "lib/kernel/addr.h"
 #include "lib/network/network.h"
 
 void network_ipam_clear(struct network_ipam *ipam)

@@ -1,0 +1,76 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* network-option-flags - see network-option-flags.h */
+#include "cli/network-option-flags.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/json-reader.h"
+#include "lib/base/memory.h"
+#include "lib/network/update.h"
+
+int network_flag_check_utf8(const char *text, struct err *e)
+{
+	AUTO_JSON json_t *is_utf8 = json_string(text);
+
+	return is_utf8 ? 0 : err_msg(e, EINVAL, "\"%s\" is not UTF-8", text);
+}
+
+int network_flag_parse_pair(const struct command_option *o, const char *text, struct err *e)
+{
+	const char *equals = strchr(text, '=');
+	AUTO_FREE char *key = xstrndup(text, strcspn(text, "="));
+
+	if (!equals && strcmp(o->value, "NAME=IP") == 0)
+		return err_msg(e, EINVAL,
+			       "invalid argument \"%s\" for \"--%s\" flag: it must be NAME=IP",
+			       text, o->name);
+	if (network_flag_check_utf8(text, e) < 0)
+		return -EINVAL;
+
+	network_pairs_set(o->to, key, equals ? equals + 1 : "");
+
+	return 0;
+}
+
+/* The flag has the option's name.  If it is repeated, its values are joined by commas. */
+static int __attribute__((unused))
+parse_list_flag(const struct command_option *o, const char *text, struct err *e)
+{
+	const char *before = network_pairs_get(o->to, o->name);
+	AUTO_FREE char *list = xasprintf("%s%s%s", before ?: "", before ? "," : "", text);
+
+	if (network_flag_check_utf8(text, e) < 0)
+		return -EINVAL;
+	network_pairs_set(o->to, o->name, list);
+
+	return 0;
+}
+
+/* The flag has the option's name, followed by -add or -rm. */
+static int __attribute__((unused))
+parse_entry_flag(const struct command_option *o, const char *text, struct err *e)
+{
+	struct network_update *u = o->to;
+	const char *suffix = strrchr(o->name, '-');
+	AUTO_FREE char *option = xstrndup(o->name, (size_t)(suffix - o->name));
+
+	if (network_flag_check_utf8(text, e) < 0)
+		return -EINVAL;
+	network_pairs_add(strcmp(suffix, "-add") == 0 ? &u->entries_add : &u->entries_rm, option,
+			  text);
+
+	return 0;
+}
+
+const struct command_option network_option_flags[] = {
+	{ "opt", 'o', "KEY=VALUE", "Option of the driver (repeatable)",
+	  .read = network_flag_parse_pair },
+	{ 0 },
+};
+
+const struct command_option network_list_flags[] = {
+	{ 0 },
+};

@@ -1,0 +1,157 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* conflist-patch - see conflist-patch.h */
+#include "lib/network/conflist-patch.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/json-reader.h"
+#include "lib/base/json.h"
+#include "lib/base/memory.h"
+#include "lib/network/conflist.h"
+#include "lib/network/network.h"
+
+static void patch_object(json_t *doc, json_t *old, json_t *new);
+
+static bool is_same_json(const json_t *a, const json_t *b)
+{
+	return a == b || json_equal(a, b);
+}
+
+static bool has_element(const json_t *array, const json_t *element)
+{
+	for (size_t i = 0; i < json_array_size(array); i++)
+		if (json_equal(json_array_get(array, i), element))
+			return true;
+
+	return false;
+}
+
+/* For arrays whose order has no meaning.  Elements that the user added stay. */
+static void patch_set(json_t *doc, const json_t *old, const json_t *new)
+{
+	json_t *element;
+	size_t i;
+
+	for (i = json_array_size(doc); i-- > 0;)
+		if (has_element(old, json_array_get(doc, i)) &&
+		    !has_element(new, json_array_get(doc, i)))
+			json_array_remove(doc, i);
+	json_array_foreach(new, i, element)
+		if (!has_element(old, element) && !has_element(doc, element))
+			json_array_append(doc, element);
+}
+
+/* @sets: host-local's "ranges", an array of arrays.  Return: the range of @subnet, or NULL. */
+static json_t *find_range(const json_t *sets, const char *subnet)
+{
+	json_t *set, *range;
+	size_t i, k;
+
+	json_array_foreach(sets, i, set)
+		json_array_foreach(set, k, range)
+			if (strcmp(json_text(range, "subnet"), subnet) == 0)
+				return range;
+
+	return NULL;
+}
+
+/* An update removes no subnet, and adds one only together with its family, which is a new set. */
+static void patch_ranges(json_t *doc, const json_t *old, const json_t *new)
+{
+	json_t *set, *range;
+	size_t i, k;
+
+	json_array_foreach(new, i, set)
+		json_array_foreach(set, k, range) {
+			json_t *was = find_range(old, json_text(range, "subnet"));
+			json_t *written = find_range(doc, json_text(range, "subnet"));
+
+			if (written)
+				patch_object(written, was, range);
+			else if (!was)
+				json_array_append(doc, set);
+		}
+}
+
+/* @old and @new: the generated values of @key, NULL where it is absent. */
+static void patch_key(json_t *doc, const char *key, json_t *old, json_t *new)
+{
+	json_t *written = json_object_get(doc, key);
+
+	if (is_same_json(old, new))
+		return;
+	if (json_is_object(written) && json_is_object(new ?: old))
+		patch_object(written, old, new);
+	else if (json_is_array(written) && strcmp(key, "ranges") == 0)
+		patch_ranges(written, old, new);
+	else if (json_is_array(written) &&
+		 (strcmp(key, "routes") == 0 || strcmp(key, "exclude") == 0))
+		patch_set(written, old, new);
+	else
+		written = NULL;
+
+	if (!new &&json_object_size(written) == 0 && json_array_size(written) == 0)
+		json_object_del(doc, key);
+	else if (!written)
+		json_object_set(doc, key, new);
+}
+
+static void patch_object(json_t *doc, json_t *old, json_t *new)
+{
+	const char *key;
+	json_t *value;
+
+	json_object_foreach(old, key, value)
+		if (!json_object_get(new, key))
+			patch_key(doc, key, value, NULL);
+	json_object_foreach(new, key, value)
+		patch_key(doc, key, json_object_get(old, key), value);
+}
+
+/* The user, or an earlier release, may have chained these plugins instead of building them in. */
+static void patch_chained_plugins(const json_t *doc, json_t *old, json_t *new)
+{
+	static const char *const types[] = { "firewall", "portmap", "bandwidth" };
+
+	for (size_t i = 0; i < ARRAY_SIZE(types); i++) {
+		json_t *written = conflist_find_plugin(doc, types[i]);
+
+		if (!written)
+			continue;
+		patch_object(written, json_object_get(old, types[i]),
+			     json_object_get(new, types[i]));
+		json_object_del(old, types[i]);
+		json_object_del(new, types[i]);
+	}
+}
+
+int conflist_patch(json_t *doc, const struct network *old, const struct network *new, struct err *e)
+{
+	AUTO(network_clear) struct network from = { 0 }, to = { 0 };
+	json_t *plugin = conflist_find_plugin(doc, old->driver), *was, *is;
+	int r;
+
+	if (!plugin)
+		return err_msg(
+			e, EINVAL,
+			"cannot update network %s: its conflist no longer has the plugin %s; "
+			"edit the file instead, and run heddle repair",
+			old->name, old->driver);
+	network_copy(old, &from);
+	network_copy(new, &to);
+	if ((r = network_build_conflist(&from, NULL, e)) < 0 ||
+	    (r = network_build_conflist(&to, NULL, e)) < 0)
+		return r;
+	was = conflist_find_plugin(from.conf, old->driver);
+	is = conflist_find_plugin(to.conf, old->driver);
+	patch_chained_plugins(doc, was, is);
+	patch_object(plugin, was, is);
+	json_object_del(from.conf, "plugins");
+	json_object_del(to.conf, "plugins");
+	patch_object(doc, from.conf, to.conf);
+
+	return 0;
+}

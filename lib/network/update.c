@@ -1,0 +1,474 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* update - see update.h */
+#include "lib/network/update.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/memory.h"
+#include "lib/network/validate.h"
+
+#define MTU_IPV6_MIN 1280 /* RFC 8200 */
+
+#define FIXED_GATEWAY "the containers' default routes lead to it"
+#define FIXED_SUBNET  "the containers have addresses in it; only an IPv6 subnet can be added"
+
+void network_update_clear(struct network_update *u)
+{
+	network_pairs_clear(&u->options);
+	network_pairs_clear(&u->labels);
+	network_pairs_clear(&u->entries_add);
+	network_pairs_clear(&u->entries_rm);
+	strlist_clear(&u->options_rm);
+	strlist_clear(&u->labels_rm);
+	strlist_clear(&u->aux_rm);
+	network_ipam_clear(&u->ipam);
+}
+
+int network_update_refuse(const struct network *net, const char *setting, const char *why,
+			  struct err *e)
+{
+	(void)err_msg(e, ENOTSUP, "cannot change %s of network %s: %s", setting, net->name, why);
+	err_detail(e, "create a new network with that setting, and move the containers to it");
+
+	return -ENOTSUP;
+}
+
+/* ---- applying options ------------------------------------------------------ */
+
+static bool is_alias_of(const struct network *net, const char *key,
+			const struct driver_option_info *option)
+{
+	struct driver_option_info other;
+
+	return driver_option_describe(net, key, &other, NULL) == 0 &&
+	       strcmp(other.name, option->name) == 0;
+}
+
+/* Return: the pair that sets @option under any of its aliases, or NULL. */
+static const struct network_pair *find_option(const struct network *net,
+					      const struct driver_option_info *option)
+{
+	for (size_t i = net->options.n; i-- > 0;)
+		if (is_alias_of(net, net->options.v[i].key, option))
+			return &net->options.v[i];
+
+	return NULL;
+}
+
+/* An option keeps the alias that it has, which users' scripts may look for.  @value NULL: remove. */
+static int set_option(struct network *net, const char *key, const char *value, struct err *e)
+{
+	struct driver_option_info option;
+	bool is_set = false;
+	const int r = driver_option_describe(net, key, &option, e);
+
+	if (r < 0)
+		return r;
+	/* Repeating a fixed setting is no change. */
+	if (option.update == UPDATE_REFUSED && value) {
+		if (driver_options_check_applied(net, key, value, NULL) < 0)
+			network_pairs_set(&net->options, key, value);
+		return 0;
+	}
+	for (size_t i = net->options.n; i-- > 0;) {
+		const char *alias = net->options.v[i].key;
+
+		if (!is_alias_of(net, alias, &option))
+			continue;
+		if (value && !is_set)
+			network_pairs_set(&net->options, alias, value);
+		else
+			network_pairs_remove(&net->options, alias);
+		is_set = true;
+	}
+	if (value && !is_set)
+		network_pairs_add(&net->options, key, value);
+
+	return 0;
+}
+
+/* Only the requested options are normalized: a stored one keeps the meaning that it had. */
+static int set_requested_options(struct network *net, const struct network_pairs *options,
+				 struct err *e)
+{
+	AUTO(network_clear) struct network given = { 0 };
+	int r;
+
+	network_copy(net, &given);
+	network_pairs_clear(&given.options);
+	for (size_t i = 0; i < options->n; i++)
+		network_pairs_add(&given.options, options->v[i].key, options->v[i].value);
+	r = driver_options_normalize(&given, e);
+	for (size_t i = 0; r == 0 && i < options->n; i++)
+		r = set_option(net, options->v[i].key,
+			       network_pairs_get(&given.options, options->v[i].key), e);
+
+	return r;
+}
+
+static bool has_entry(char *const *entries, size_t n, const char *entry)
+{
+	for (size_t i = 0; i < n; i++)
+		if (strcmp(entries[i], entry) == 0)
+			return true;
+
+	return false;
+}
+
+/* Adds or removes the entries @edit->value of the list option @edit->key. */
+static int edit_list_option(struct network *net, const struct network_pair *edit, bool add,
+			    struct err *e)
+{
+	AUTO(strlist_clear) struct strlist entries = { 0 }, removed = { 0 };
+	AUTO_FREE char *list = NULL;
+	struct driver_option_info option;
+	const struct network_pair *pair;
+	const int r = driver_option_describe(net, edit->key, &option, e);
+
+	if (r < 0)
+		return r;
+	if (!option.is_list)
+		return err_msg(e, EINVAL, "option %s is not a list for driver %s", edit->key,
+			       net->driver);
+	pair = find_option(net, &option);
+	if (!pair && !add)
+		return 0;
+	if (pair && strcmp(pair->value, option.empty_list ?: "") != 0)
+		strlist_add_csv(&entries, pair->value);
+	strlist_add_csv(add ? &entries : &removed, edit->value);
+	for (size_t i = 0; i < entries.n; i++) {
+		const char *entry = entries.v[i];
+		char *longer;
+
+		if (has_entry(entries.v, i, entry) || has_entry(removed.v, removed.n, entry))
+			continue;
+		longer = xasprintf("%s%s%s", list ?: "", list ? "," : "", entry);
+		free(list);
+		list = longer;
+	}
+
+	return set_option(net, edit->key, list ?: option.empty_list, e);
+}
+
+static int apply_options(struct network *net, const struct network_update *u, struct err *e)
+{
+	int r = 0;
+
+	for (size_t i = 0; r == 0 && i < u->options_rm.n; i++)
+		r = set_option(net, u->options_rm.v[i], NULL, e);
+	if (r == 0)
+		r = set_requested_options(net, &u->options, e);
+	for (size_t i = 0; r == 0 && i < u->entries_rm.n; i++)
+		r = edit_list_option(net, &u->entries_rm.v[i], false, e);
+	for (size_t i = 0; r == 0 && i < u->entries_add.n; i++)
+		r = edit_list_option(net, &u->entries_add.v[i], true, e);
+
+	return r;
+}
+
+/* ---- applying addresses ---------------------------------------------------- */
+
+static void remove_aux_address(struct network *net, const char *name)
+{
+	for (struct network_subnet *s = net->subnets; s < net->subnets + net->n_subnets; s++)
+		for (size_t i = s->n_aux; i-- > 0;) {
+			if (strcmp(s->aux[i].name, name) != 0)
+				continue;
+			free(s->aux[i].name);
+			memmove(s->aux + i, s->aux + i + 1, (--s->n_aux - i) * sizeof(*s->aux));
+		}
+}
+
+static bool has_subnet(const struct network *net, const char *text)
+{
+	const struct network_subnet *s;
+	struct ip_net subnet;
+
+	return ip_net_parse(text, &subnet) == 0 && (s = network_find_subnet(net, &subnet.addr)) &&
+	       ip_net_same(&s->subnet, &subnet);
+}
+
+/* Parses the flags as `create` would, after a --subnet for each subnet of @net, in their order. */
+static int parse_address_flags(const struct network *net, const struct network_ipam *given,
+			       struct network *ret, struct err *e)
+{
+	AUTO(strlist_clear) struct strlist subnets = { 0 };
+	struct network_ipam ipam = *given; /* a shallow copy */
+	char text[IP_NET_STRLEN];
+
+	for (size_t i = 0; i < net->n_subnets; i++)
+		strlist_add_csv(&subnets, ip_net_str(&net->subnets[i].subnet, text));
+	for (size_t i = 0; i < given->subnets.n; i++) {
+		struct ip_net subnet;
+
+		if (has_subnet(net, given->subnets.v[i]))
+			continue;
+		if (ip_net_parse(given->subnets.v[i], &subnet) == 0 &&
+		    (subnet.addr.family == AF_INET || net->ipv6))
+			return network_update_refuse(net, "the subnet", FIXED_SUBNET, e);
+		strlist_add_csv(&subnets, given->subnets.v[i]);
+	}
+	ipam.subnets = subnets;
+
+	return network_parse_ipam_flags(&ipam, ret, e);
+}
+
+static int apply_addresses(struct network *net, const struct network_update *u, struct err *e)
+{
+	const size_t n_old = net->n_subnets;
+	AUTO(network_clear) struct network given = { 0 };
+	const int r = parse_address_flags(net, &u->ipam, &given, e);
+
+	if (r < 0)
+		return r;
+	for (size_t i = 0; i < u->aux_rm.n; i++)
+		remove_aux_address(net, u->aux_rm.v[i]);
+	for (size_t i = 0; i < u->ipam.aux.n; i++)
+		remove_aux_address(net, u->ipam.aux.v[i].key);
+	for (size_t i = 0; i < given.n_subnets; i++) {
+		const struct network_subnet *from = &given.subnets[i];
+		struct network_subnet *to = i < n_old ? &net->subnets[i]
+						      : network_add_subnet(net, &from->subnet);
+
+		if (ip_is_set(&from->gateway))
+			to->gateway = from->gateway;
+		if (ip_is_set(&from->range.addr)) {
+			to->range = ip_net_same(&from->range, &to->subnet) ? (struct ip_net){ 0 }
+									   : from->range;
+			to->first = to->last = (struct ip_addr){ 0 };
+		}
+		for (size_t k = 0; k < from->n_aux; k++)
+			network_add_aux_address(to, from->aux[k].name, &from->aux[k].addr);
+	}
+	if (u->ipv6_given && !u->ipv6 && net->n_subnets > n_old)
+		return err_msg(e, EINVAL, "an IPv6 subnet contradicts --ipv6=false");
+	if (u->ipv6 && !net->ipv6 && net->n_subnets == n_old)
+		(void)network_add_subnet(net, &(struct ip_net){ .addr.family = AF_INET6 });
+	net->ipv6 = u->ipv6_given ? u->ipv6 : net->ipv6 || net->n_subnets > n_old;
+
+	return 0;
+}
+
+int network_update_apply(const struct network *old, const struct network_update *u,
+			 struct network *ret, struct err *e)
+{
+	AUTO(network_clear) struct network net = { 0 };
+	int r;
+
+	network_copy(old, &net);
+	if (u->internal_given)
+		net.internal = u->internal;
+	for (size_t i = 0; i < u->labels_rm.n; i++)
+		network_pairs_remove(&net.labels, u->labels_rm.v[i]);
+	for (size_t i = 0; i < u->labels.n; i++)
+		network_pairs_set(&net.labels, u->labels.v[i].key, u->labels.v[i].value);
+	if ((r = apply_addresses(&net, u, e)) < 0 || (r = apply_options(&net, u, e)) < 0)
+		return r;
+	*ret = net;
+	net = (struct network){ 0 };
+
+	return 0;
+}
+
+/* ---- comparing ------------------------------------------------------------- */
+
+void network_changes_clear(struct network_changes *c)
+{
+	for (size_t i = 0; i < c->n; i++) {
+		free(c->v[i].name);
+		free(c->v[i].from);
+		free(c->v[i].to);
+	}
+	free(c->v);
+	*c = (struct network_changes){ 0 };
+}
+
+const char *network_change_kind_str(enum network_change_kind kind)
+{
+	static const char *const names[] = {
+		[CHANGE_OPTION] = "option",	[CHANGE_LABEL] = "label",
+		[CHANGE_INTERNAL] = "internal", [CHANGE_SUBNET] = "subnet",
+		[CHANGE_IP_RANGE] = "ip-range", [CHANGE_AUX_ADDRESS] = "aux-address",
+	};
+
+	return names[kind];
+}
+
+static bool is_same_value(const char *a, const char *b)
+{
+	return a && b ? strcmp(a, b) == 0 : a == b;
+}
+
+/* Adds nothing if the two values are the same. */
+static void add_change(struct network_changes *c, enum network_change_kind kind, const char *name,
+		       const char *from, const char *to, enum update_class update)
+{
+	if (is_same_value(from, to))
+		return;
+	c->v = xreallocarray(c->v, c->n + 1, sizeof(*c->v));
+	c->v[c->n++] = (struct network_change){
+		.kind = kind,
+		.name = name ? xstrdup(name) : NULL,
+		.from = from ? xstrdup(from) : NULL,
+		.to = to ? xstrdup(to) : NULL,
+		.update = update,
+	};
+}
+
+static void compare_pairs(const struct network_pairs *old, const struct network_pairs *new,
+			  enum network_change_kind kind, enum update_class update,
+			  struct network_changes *c)
+{
+	for (size_t i = 0; i < old->n; i++)
+		add_change(c, kind, old->v[i].key, old->v[i].value,
+			   network_pairs_get(new, old->v[i].key), update);
+	for (size_t i = 0; i < new->n; i++)
+		if (!network_pairs_get(old, new->v[i].key))
+			add_change(c, kind, new->v[i].key, NULL, new->v[i].value, update);
+}
+
+static int compare_options(const struct network *old, const struct network *new,
+			   struct network_changes *c, struct err *e)
+{
+	const size_t first = c->n;
+
+	compare_pairs(&old->options, &new->options, CHANGE_OPTION, UPDATE_REFUSED, c);
+	for (size_t i = first; i < c->n; i++) {
+		AUTO_FREE char *setting = xasprintf("the option %s", c->v[i].name);
+		struct driver_option_info option;
+		const int r = driver_option_describe(new, c->v[i].name, &option, e);
+
+		if (r < 0)
+			return r;
+		if (option.update == UPDATE_REFUSED)
+			return network_update_refuse(old, setting, option.fixed, e);
+		c->v[i].update = option.update;
+	}
+
+	return 0;
+}
+
+static void list_aux_addresses(const struct network *net, struct network_pairs *ret)
+{
+	char text[IP_STRLEN];
+
+	for (const struct network_subnet *s = net->subnets; s < net->subnets + net->n_subnets; s++)
+		for (size_t i = 0; i < s->n_aux; i++)
+			network_pairs_add(ret, s->aux[i].name, ip_str(&s->aux[i].addr, text));
+}
+
+static int compare_aux_addresses(const struct network *old, const struct network *new,
+				 struct network_changes *c, struct err *e)
+{
+	AUTO(network_pairs_clear) struct network_pairs from = { 0 }, to = { 0 };
+
+	list_aux_addresses(old, &from);
+	list_aux_addresses(new, &to);
+	/* These two names replace the gateway in the containers' default routes. */
+	if (!is_same_value(network_pairs_get(&from, "DefaultGatewayIPv4"),
+			   network_pairs_get(&to, "DefaultGatewayIPv4")) ||
+	    (old->ipv6 && !is_same_value(network_pairs_get(&from, "DefaultGatewayIPv6"),
+					 network_pairs_get(&to, "DefaultGatewayIPv6"))))
+		return network_update_refuse(old, "the default gateway", FIXED_GATEWAY, e);
+	compare_pairs(&from, &to, CHANGE_AUX_ADDRESS, UPDATE_NEW_CONTAINERS, c);
+
+	return 0;
+}
+
+static const char *format_ip_range(const struct network_subnet *s, char buf[IP_NET_STRLEN])
+{
+	return s && ip_is_set(&s->range.addr) ? ip_net_str(&s->range, buf) : NULL;
+}
+
+static int compare_subnets(const struct network *old, const struct network *new,
+			   struct network_changes *c, struct err *e)
+{
+	const bool adds_ipv6 = new->ipv6 && !old->ipv6;
+	char from[IP_NET_STRLEN], to[IP_NET_STRLEN];
+
+	if (adds_ipv6 && network_has_dhcp(old))
+		return network_update_refuse(old, "the address families",
+					     "its containers get their addresses by DHCP", e);
+	if (old->ipv4 != new->ipv4 || (old->ipv6 && !new->ipv6))
+		return network_update_refuse(old, "the address families",
+					     "the containers have such addresses", e);
+	if (new->n_subnets != old->n_subnets + adds_ipv6)
+		return network_update_refuse(old, "the subnet", FIXED_SUBNET, e);
+	for (size_t i = 0; i < new->n_subnets; i++) {
+		const struct network_subnet *is = &new->subnets[i];
+		const struct network_subnet *was = i < old->n_subnets ? &old->subnets[i] : NULL;
+
+		if (was ? !ip_net_same(&was->subnet, &is->subnet)
+			: is->subnet.addr.family != AF_INET6)
+			return network_update_refuse(old, "the subnet", FIXED_SUBNET, e);
+		if (was && (ip_is_set(&was->gateway) || ip_is_set(&is->gateway)) &&
+		    !ip_equal(&was->gateway, &is->gateway))
+			return network_update_refuse(old, "the gateway", FIXED_GATEWAY, e);
+		if (!was)
+			add_change(c, CHANGE_SUBNET, NULL, NULL, ip_net_str(&is->subnet, to),
+				   UPDATE_NEW_CONTAINERS);
+		add_change(c, CHANGE_IP_RANGE, NULL, format_ip_range(was, from),
+			   format_ip_range(is, to), UPDATE_NEW_CONTAINERS);
+	}
+
+	return compare_aux_addresses(old, new, c, e);
+}
+
+static int check_kind_unchanged(const struct network *old, const struct network *new, struct err *e)
+{
+	if (strcmp(old->driver, new->driver) != 0)
+		return network_update_refuse(old, "the driver",
+					     "the containers' interfaces were created by it", e);
+	if (old->scope != new->scope)
+		return network_update_refuse(old, "the scope",
+					     "it decides who allocates the addresses", e);
+	if (old->dns != new->dns)
+		return network_update_refuse(old, "--dns", "it is in the containers' resolv.conf",
+					     e);
+
+	return 0;
+}
+
+/* A network of an earlier release may have a small MTU already, and must still accept a label. */
+static int validate_new_settings(const struct network *old, const struct network *new,
+				 struct err *e)
+{
+	struct driver_options was = { 0 }, is;
+	int r;
+
+	if ((r = network_check_config(new, e)) < 0 || (r = network_check_addresses(new, e)) < 0 ||
+	    (r = driver_options_parse(new, &is, e)) < 0)
+		return r;
+	(void)driver_options_parse(old, &was, NULL);
+	if (new->ipv6 && is.mtu &&is.mtu < MTU_IPV6_MIN && (is.mtu != was.mtu || !old->ipv6))
+		return err_msg(e, EINVAL,
+			       "network %s cannot have both IPv6 and the MTU %u: IPv6 needs at "
+			       "least %d",
+			       new->name, is.mtu, MTU_IPV6_MIN);
+
+	return 0;
+}
+
+int network_update_compare(const struct network *old, const struct network *new,
+			   struct network_changes *ret, struct err *e)
+{
+	AUTO(network_changes_clear) struct network_changes c = { 0 };
+	int r;
+
+	add_change(&c, CHANGE_INTERNAL, NULL, old->internal ? "true" : "false",
+		   new->internal ? "true" : "false", UPDATE_LIVE);
+	if ((r = check_kind_unchanged(old, new, e)) < 0 ||
+	    (r = compare_options(old, new, &c, e)) < 0 ||
+	    (r = compare_subnets(old, new, &c, e)) < 0 ||
+	    (r = validate_new_settings(old, new, e)) < 0)
+		return r;
+	compare_pairs(&old->labels, &new->labels, CHANGE_LABEL, UPDATE_LIVE, &c);
+	*ret = c;
+	c = (struct network_changes){ 0 };
+
+	return 0;
+}

@@ -1,0 +1,90 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * update - change the settings of an existing network
+ *
+ *	network_update_apply()		old settings + request -> new settings
+ *	network_update_compare()	old and new settings -> a list of changes, or a refusal
+ *	conflist_patch()		the keys of the conflist that follow (conflist-patch.h)
+ *
+ * The table in driver-options.c says which options can change.  No I/O, so nothing here is checked
+ * against the host or against other networks.
+ */
+#ifndef NETWORK_UPDATE_H
+#define NETWORK_UPDATE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "lib/base/strlist.h"
+#include "lib/network/driver-options.h"
+#include "lib/network/ipam-flags.h"
+#include "lib/network/network.h"
+
+struct err;
+
+/* What the user asks for.  Removals are applied first; removing what is absent is no error. */
+struct network_update {
+	struct network_pairs options, labels; /* to set; an option may have any of its aliases */
+	struct strlist options_rm, labels_rm, aux_rm;
+	/* Single entries of list options: the option and "a,b".  A key may be repeated. */
+	struct network_pairs entries_add, entries_rm;
+	struct network_ipam ipam; /* a range that is the whole subnet removes the range */
+	bool internal, internal_given;
+	bool ipv6, ipv6_given;
+};
+
+void network_update_clear(struct network_update *u);
+
+/**
+ * network_update_apply() - compute a network's new settings
+ * @ret: has no conflist; free with network_clear()
+ *
+ * Existing gateways stay.  An added IPv6 subnet is the last one.  It may be ::/LENGTH, and may lack
+ * a gateway: the caller completes it, and then calls network_update_compare().
+ *
+ * Return: 0; -EINVAL for an unknown option or a malformed value; -ENOTSUP for another subnet.
+ */
+int network_update_apply(const struct network *old, const struct network_update *u,
+			 struct network *ret, struct err *e);
+
+enum network_change_kind {
+	CHANGE_OPTION,
+	CHANGE_LABEL,
+	CHANGE_INTERNAL,
+	CHANGE_SUBNET,
+	CHANGE_IP_RANGE,
+	CHANGE_AUX_ADDRESS,
+};
+
+struct network_change {
+	enum network_change_kind kind;
+	char *name;	 /* of the option, label or auxiliary address; otherwise NULL */
+	char *from, *to; /* NULL: not set */
+	enum update_class update;
+};
+
+struct network_changes {
+	struct network_change *v;
+	size_t n;
+};
+
+void network_changes_clear(struct network_changes *c);
+
+/* Return: "option", "label", "internal", "subnet", "ip-range" or "aux-address". */
+const char *network_change_kind_str(enum network_change_kind kind);
+
+/**
+ * network_update_compare() - validate new settings, and list how they differ from the old ones
+ * @ret: free with network_changes_clear(); none of its changes is UPDATE_REFUSED
+ *
+ * Return: 0; -ENOTSUP with the reason if a setting that cannot change differs; -EINVAL or
+ * -EADDRINUSE if @new is invalid.
+ */
+int network_update_compare(const struct network *old, const struct network *new,
+			   struct network_changes *ret, struct err *e);
+
+/* Report that @setting cannot be changed, because of @why.  Return: -ENOTSUP. */
+int network_update_refuse(const struct network *net, const char *setting, const char *why,
+			  struct err *e);
+
+#endif

@@ -1,0 +1,618 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* allow-list - see allow-list.h. */
+#include "lib/base/allow-list.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <net/if.h>
+#include <netinet/in.h>
+#include <sha256.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/memory.h"
+
+#define SEPARATORS  ", \t\r\n"
+#define DIGITS	    "0123456789"
+#define LOWER_CASE  "abcdefghijklmnopqrstuvwxyz"
+#define UPPER_CASE  "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
+#define LABEL_MAX   63
+#define OWN_NETWORK "network"
+
+static const char *const keywords[] = {
+	[ALLOW_ANY] = "any",   [ALLOW_INTERNET] = "internet", [ALLOW_LAN] = "lan",
+	[ALLOW_HOST] = "host", [ALLOW_DNS] = "dns",
+};
+
+static const struct {
+	const char *name;
+	uint8_t number;
+} protocols[] = {
+	{ "tcp", IPPROTO_TCP },
+	{ "udp", IPPROTO_UDP },
+	{ "sctp", IPPROTO_SCTP },
+	{ "icmp", IPPROTO_ICMP },
+};
+
+/* Return: 0 for an unknown name. */
+static uint8_t find_protocol_number(const char *name)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(protocols); i++)
+		if (strcasecmp(name, protocols[i].name) == 0)
+			return protocols[i].number;
+
+	return 0;
+}
+
+static const char *find_protocol_name(uint8_t number)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(protocols); i++)
+		if (protocols[i].number == number)
+			return protocols[i].name;
+
+	return NULL;
+}
+
+/* ---- entries.  Each parser returns NULL, or why the text is invalid. ---------------------------- */
+
+static const char *parse_ports(const char *text, struct allow_entry *ret)
+{
+	static const char bad[] = "the port must be a number or a range FROM-TO within 1 to 65535";
+	const size_t len = strspn(text, DIGITS);
+	const char *last = text[len] == '-' ? text + len + 1 : text;
+	const size_t last_len = strspn(last, DIGITS);
+	unsigned long from, to;
+
+	if (len == 0 || len > 5 || last_len == 0 || last_len > 5 || last[last_len])
+		return bad;
+	from = strtoul(text, NULL, 10);
+	to = strtoul(last, NULL, 10);
+	if (from < 1 || from > to || to > UINT16_MAX)
+		return bad;
+	ret->first_port = (uint16_t)from;
+	ret->last_port = (uint16_t)to;
+
+	return NULL;
+}
+
+static const char *parse_cidr(const char *text, struct allow_entry *ret)
+{
+	struct ip_addr ip;
+
+	if (ip_parse(text, &ip) == 0)
+		ret->cidr = ip_host_net(&ip);
+	else if (ip_net_parse(text, &ret->cidr) < 0)
+		return "not an IP address or a CIDR";
+
+	return ip_net_has_host_bits(&ret->cidr)
+		       ? "the CIDR has host bits set: write the subnet's address"
+		       : NULL;
+}
+
+/* The name is written into a rule, where a final * would match a prefix. */
+static const char *parse_interface(const char *text, struct allow_entry *ret)
+{
+	if (!*text || strlen(text) >= IFNAMSIZ ||
+	    text[strspn(text, LOWER_CASE UPPER_CASE DIGITS "_.-")])
+		return "an interface name has 1 to 15 letters, digits, '_', '.' and '-'";
+	snprintf(ret->name, sizeof(ret->name), "%s", text);
+
+	return NULL;
+}
+
+/* A name needs a dot, so that a misspelt keyword is an error. */
+static const char *parse_name(const char *text, struct allow_entry *ret)
+{
+	static const char bad[] =
+		"use a CIDR, internet, lan, host, dns, dev=INTERFACE, except=CIDR, "
+		"or a name such as example.com or *.example.com";
+	size_t len = strlen(text);
+	const char *label = ret->name;
+
+	len -= len > 0 && text[len - 1] == '.';
+	if (len > ALLOW_NAME_MAX)
+		return "a name has at most 253 characters";
+	for (size_t i = 0; i < len; i++)
+		ret->name[i] = (char)tolower((unsigned char)text[i]);
+	if (!strchr(ret->name, '.'))
+		return bad;
+	if (strncmp(label, "*.", 2) == 0)
+		label += 2;
+	for (;; label += len + 1) {
+		len = strspn(label, LOWER_CASE DIGITS "-_");
+		if (len == 0 || len > LABEL_MAX || (label[len] && label[len] != '.'))
+			return bad;
+		if (!label[len])
+			return isdigit((unsigned char)*label) ? "not an IP address or a CIDR"
+							      : NULL;
+	}
+}
+
+static const char *parse_where(const char *text, struct allow_entry *ret)
+{
+	struct ip_addr ip;
+
+	for (size_t i = 0; i < ARRAY_SIZE(keywords); i++) {
+		if (keywords[i] && strcmp(text, keywords[i]) == 0) {
+			ret->kind = (enum allow_kind)i;
+			return NULL;
+		}
+	}
+	if (strncmp(text, "except=", strlen("except=")) == 0) {
+		ret->kind = ALLOW_EXCEPT;
+		return parse_cidr(text + strlen("except="), ret);
+	}
+	if (strncmp(text, "dev=", strlen("dev=")) == 0) {
+		ret->kind = ALLOW_DEV;
+		return parse_interface(text + strlen("dev="), ret);
+	}
+	if (strpbrk(text, "/:") || ip_parse(text, &ip) == 0) {
+		ret->kind = ALLOW_CIDR;
+		return parse_cidr(text, ret);
+	}
+	ret->kind = ALLOW_NAME;
+
+	return parse_name(text, ret);
+}
+
+static const char *validate_entry(const struct allow_entry *entry, enum allow_direction direction)
+{
+	if (direction == ALLOW_INGRESS && entry->kind > ALLOW_ANY)
+		return "a client is an IP address, a CIDR, except=CIDR or any";
+	if (direction == ALLOW_EGRESS && entry->kind == ALLOW_ANY)
+		return "any stands for clients: use internet, lan and host, or all for no list";
+	if (entry->kind == ALLOW_DNS && entry->protocol)
+		return "dns takes no port or protocol";
+	if (entry->first_port && (!entry->protocol || entry->protocol == IPPROTO_ICMP))
+		return "a port needs protocol tcp, udp or sctp";
+
+	return NULL;
+}
+
+/* Cut ":PORT" off @text, and remove the brackets of an address.  Return: the port, or NULL. */
+static char *split_port(char *text)
+{
+	char *open = strchr(text, '['), *close = strchr(text, ']'), *slash = strchr(text, '/');
+	char *colon = strrchr(text, ':');
+
+	if (open && close > open && (open == text || open[-1] == '=') &&
+	    (!close[1] || close[1] == ':')) {
+		char *port = close[1] ? close + 2 : NULL;
+
+		memmove(open, open + 1, (size_t)(close - open - 1));
+		close[-1] = '\0';
+		return port;
+	}
+	/* The colons of an IPv6 address end at its prefix length. */
+	if (!colon || (colon != strchr(text, ':') && !(slash && slash < colon)))
+		return NULL;
+	*colon = '\0';
+
+	return colon + 1;
+}
+
+int allow_entry_parse(const char *text, enum allow_direction direction, struct allow_entry *ret,
+		      struct err *e)
+{
+	struct allow_entry entry = { 0 };
+	char copy[ALLOW_ENTRY_STRLEN], *slash, *port;
+	const char *why = NULL;
+
+	if (snprintf(copy, sizeof(copy), "%s", text) >= (int)sizeof(copy))
+		return err_cni(e, CNI_E_CONFIG, "invalid entry \"%.64s...\": it is too long", text);
+	slash = strrchr(copy, '/');
+	if (slash && isalpha((unsigned char)slash[1])) {
+		*slash = '\0';
+		entry.protocol = find_protocol_number(slash + 1);
+		why = entry.protocol ? NULL : "the protocol must be tcp, udp, sctp or icmp";
+	}
+	port = split_port(copy);
+	if (!why && port) {
+		why = parse_ports(port, &entry);
+		entry.protocol = entry.protocol ?: IPPROTO_TCP;
+	}
+	why = why ?: parse_where(copy, &entry);
+	if (!why || (direction == ALLOW_INGRESS && entry.kind == ALLOW_NAME))
+		why = validate_entry(&entry, direction);
+	if (why)
+		return err_cni(e, CNI_E_CONFIG, "invalid entry \"%s\": %s", text, why);
+	*ret = entry;
+
+	return 0;
+}
+
+static const char *format_where(const struct allow_entry *entry, bool before_port,
+				char buf[ALLOW_ENTRY_STRLEN])
+{
+	const char *except = entry->kind == ALLOW_EXCEPT ? "except=" : "";
+	const struct ip_net *net = &entry->cidr;
+	char text[IP_NET_STRLEN];
+
+	if (entry->kind == ALLOW_DEV || entry->kind == ALLOW_NAME)
+		snprintf(buf, ALLOW_ENTRY_STRLEN, "%s%s", entry->kind == ALLOW_DEV ? "dev=" : "",
+			 entry->name);
+	else if (entry->kind != ALLOW_CIDR && entry->kind != ALLOW_EXCEPT)
+		snprintf(buf, ALLOW_ENTRY_STRLEN, "%s", keywords[entry->kind]);
+	else if (net->len < ip_bits(net->addr.family))
+		snprintf(buf, ALLOW_ENTRY_STRLEN, "%s%s", except, ip_net_str(net, text));
+	else if (before_port && net->addr.family == AF_INET6)
+		snprintf(buf, ALLOW_ENTRY_STRLEN, "%s[%s]", except, ip_str(&net->addr, text));
+	else
+		snprintf(buf, ALLOW_ENTRY_STRLEN, "%s%s", except, ip_str(&net->addr, text));
+
+	return buf;
+}
+
+const char *allow_entry_format(const struct allow_entry *entry, char buf[ALLOW_ENTRY_STRLEN])
+{
+	size_t len = strlen(format_where(entry, entry->first_port != 0, buf));
+
+	if (entry->first_port)
+		len += (size_t)snprintf(buf + len, ALLOW_ENTRY_STRLEN - len, ":%u",
+					entry->first_port);
+	if (entry->last_port != entry->first_port)
+		len += (size_t)snprintf(buf + len, ALLOW_ENTRY_STRLEN - len, "-%u",
+					entry->last_port);
+	if (entry->protocol && !(entry->first_port && entry->protocol == IPPROTO_TCP))
+		snprintf(buf + len, ALLOW_ENTRY_STRLEN - len, "/%s",
+			 find_protocol_name(entry->protocol));
+
+	return buf;
+}
+
+/* ---- lists ------------------------------------------------------------------------------------- */
+
+void allow_list_clear(struct allow_list *list)
+{
+	free(list->entries);
+	*list = (struct allow_list){ 0 };
+}
+
+/* Return: the entry's index, or @list->n. */
+static size_t find_entry(const struct allow_list *list, const struct allow_entry *b)
+{
+	for (size_t i = 0; i < list->n; i++) {
+		const struct allow_entry *a = &list->entries[i];
+
+		if (a->kind == b->kind && a->protocol == b->protocol &&
+		    a->first_port == b->first_port && a->last_port == b->last_port &&
+		    a->cidr.len == b->cidr.len && ip_equal(&a->cidr.addr, &b->cidr.addr) &&
+		    strcmp(a->name, b->name) == 0)
+			return i;
+	}
+
+	return list->n;
+}
+
+static size_t count_entries(const struct allow_list *list, enum allow_kind kind)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < list->n; i++)
+		n += list->entries[i].kind == kind;
+
+	return n;
+}
+
+static int report_too_many_entries(struct err *e)
+{
+	return err_cni(e, CNI_E_CONFIG,
+		       "the list has more than %d entries: use wider CIDRs or port ranges",
+		       ALLOW_MAX_ENTRIES);
+}
+
+int allow_list_add(struct allow_list *list, const struct allow_entry *entry, struct err *e)
+{
+	if (find_entry(list, entry) < list->n)
+		return 0;
+	if (list->n == ALLOW_MAX_ENTRIES)
+		return report_too_many_entries(e);
+	if (entry->kind == ALLOW_NAME && count_entries(list, ALLOW_NAME) == ALLOW_MAX_NAMES)
+		return err_cni(e, CNI_E_CONFIG, "the list has more than %d names: use wildcards",
+			       ALLOW_MAX_NAMES);
+	list->entries = array_grow(list->entries, list->n, &list->room, sizeof(*list->entries));
+	list->entries[list->n++] = *entry;
+	list->is_set = true;
+
+	return 0;
+}
+
+bool allow_list_remove(struct allow_list *list, const struct allow_entry *entry)
+{
+	const size_t i = find_entry(list, entry);
+
+	if (i == list->n)
+		return false;
+	memmove(&list->entries[i], &list->entries[i + 1], (--list->n - i) * sizeof(*entry));
+
+	return true;
+}
+
+bool allow_list_has_kind(const struct allow_list *list, enum allow_kind kind)
+{
+	return count_entries(list, kind) > 0;
+}
+
+int allow_list_parse(const char *text, enum allow_direction direction, struct allow_list *ret,
+		     struct err *e)
+{
+	AUTO(allow_list_clear) struct allow_list list = { 0 };
+	const char *at = text + strspn(text, SEPARATORS);
+
+	if (!*at)
+		return err_cni(
+			e, CNI_E_CONFIG,
+			"the list is empty: write none to allow nothing, or all for no list");
+	for (size_t n = 0; *at; n++) {
+		const size_t len = strcspn(at, SEPARATORS);
+		char word[ALLOW_ENTRY_STRLEN + 1];
+		struct allow_entry entry;
+		int r;
+
+		if (n == ALLOW_MAX_ENTRIES)
+			return report_too_many_entries(e);
+		snprintf(word, sizeof(word), "%.*s", (int)(len < sizeof(word) ? len : sizeof(word)),
+			 at);
+		at += len + strspn(at + len, SEPARATORS);
+		if (strcmp(word, "none") == 0 || strcmp(word, "all") == 0) {
+			if (n > 0 || *at)
+				return err_cni(e, CNI_E_CONFIG,
+					       "%s cannot be combined with other entries", word);
+			list.is_set = strcmp(word, "none") == 0;
+		} else if ((r = allow_entry_parse(word, direction, &entry, e)) < 0 ||
+			   (r = allow_list_add(&list, &entry, e)) < 0) {
+			return r;
+		}
+	}
+	*ret = list;
+	list = (struct allow_list){ 0 };
+
+	return 0;
+}
+
+char *allow_list_format(const struct allow_list *list)
+{
+	char *text, *end;
+
+	if (list->n == 0)
+		return xstrdup(list->is_set ? "none" : "all");
+	end = text = xcalloc(list->n, ALLOW_ENTRY_STRLEN);
+	for (size_t i = 0; i < list->n; i++) {
+		if (i > 0)
+			*end++ = ',';
+		end += strlen(allow_entry_format(&list->entries[i], end));
+	}
+
+	return text;
+}
+
+/* ---- JSON -------------------------------------------------------------------------------------- */
+
+static const char *get_keyword_key(enum allow_direction direction)
+{
+	return direction == ALLOW_EGRESS ? "to" : "from";
+}
+
+json_t *allow_list_to_json(const struct allow_list *list, enum allow_direction direction)
+{
+	const char *key = get_keyword_key(direction);
+	json_t *rules = list->is_set ? json_pack("[{s:s}]", key, OWN_NETWORK) : NULL;
+
+	for (size_t i = 0; i < list->n; i++) {
+		const struct allow_entry *entry = &list->entries[i];
+		char text[ALLOW_ENTRY_STRLEN];
+		json_t *port = NULL;
+
+		if (entry->first_port != entry->last_port)
+			port = json_sprintf("%u-%u", entry->first_port, entry->last_port);
+		else if (entry->first_port)
+			port = json_integer(entry->first_port);
+		json_array_append_new(
+			rules,
+			json_pack("{s:s, s:s*, s:o*}", entry->kind == ALLOW_CIDR ? "cidr" : key,
+				  entry->kind == ALLOW_CIDR ? ip_net_str(&entry->cidr, text)
+							    : format_where(entry, false, text),
+				  "protocol", find_protocol_name(entry->protocol), "port", port));
+	}
+
+	return rules;
+}
+
+bool allow_json_has_keywords(const json_t *rules)
+{
+	json_t *rule;
+	size_t i;
+
+	json_array_foreach(rules, i, rule)
+		if (json_object_get(rule, "to") || json_object_get(rule, "from"))
+			return true;
+
+	return false;
+}
+
+/* Read the keys of a rule.  @ret_where: its "cidr", "to" or "from"; NULL if it has none. */
+static const char *parse_json_keys(json_t *rule, enum allow_direction direction,
+				   struct allow_entry *ret, const char **ret_where)
+{
+	const char *key, *why = json_is_object(rule) ? NULL : "not an object";
+	json_t *value;
+
+	json_object_foreach(rule, key, value) {
+		const char *text = json_string_value(value) ?: "";
+		char number[32];
+
+		if (strcasecmp(key, "port") == 0) {
+			snprintf(number, sizeof(number), "%lld",
+				 (long long)json_integer_value(value));
+			why = parse_ports(json_is_integer(value) ? number : text, ret);
+		} else if (strcasecmp(key, "protocol") == 0) {
+			ret->protocol = find_protocol_number(text);
+			why = ret->protocol ? NULL : "the protocol must be tcp, udp, sctp or icmp";
+		} else if (!*ret_where && strcasecmp(key, "cidr") == 0) {
+			why = parse_cidr(*ret_where = text, ret);
+		} else if (!*ret_where && strcmp(key, get_keyword_key(direction)) == 0) {
+			*ret_where = text;
+			why = strcmp(text, OWN_NETWORK) == 0 ? NULL : parse_where(text, ret);
+		} else {
+			why = direction == ALLOW_EGRESS
+				      ? "a rule has the keys protocol, port, and either cidr or to"
+				      : "a rule has the keys protocol, port, and either cidr or "
+					"from";
+		}
+		if (why)
+			break;
+	}
+
+	return why;
+}
+
+static int add_json_rule(struct allow_list *list, const json_t *rules, size_t i,
+			 enum allow_direction direction, struct err *e)
+{
+	struct allow_entry entry = { 0 };
+	const char *where = NULL;
+	const char *why = parse_json_keys(json_array_get(rules, i), direction, &entry, &where);
+	int r;
+
+	if (!why && where && strcmp(where, OWN_NETWORK) == 0) {
+		if (!entry.protocol && !entry.first_port)
+			return 0;
+		why = "network takes no port or protocol";
+	}
+	why = why ?: validate_entry(&entry, direction);
+	if (why)
+		return err_cni(e, CNI_E_CONFIG, "invalid rule %zu: %s", i, why);
+	if (where)
+		return allow_list_add(list, &entry, e);
+	/* As in a plain ACL, a rule without an address covers both families. */
+	entry.cidr.addr.family = AF_INET;
+	r = allow_list_add(list, &entry, e);
+	entry.cidr.addr.family = AF_INET6;
+
+	return r < 0 ? r : allow_list_add(list, &entry, e);
+}
+
+int allow_list_from_json(const json_t *rules, enum allow_direction direction,
+			 struct allow_list *ret, struct err *e)
+{
+	AUTO(allow_list_clear) struct allow_list list = { .is_set = rules != NULL };
+
+	if (rules && !json_is_array(rules))
+		return err_cni(e, CNI_E_CONFIG, "the list is not an array of rules");
+	if (json_array_size(rules) > ALLOW_MAX_ENTRIES + 1)
+		return report_too_many_entries(e);
+	for (size_t i = 0; i < json_array_size(rules); i++) {
+		const int r = add_json_rule(&list, rules, i, direction, e);
+
+		if (r < 0)
+			return r;
+	}
+	*ret = list;
+	list = (struct allow_list){ 0 };
+
+	return 0;
+}
+
+/* ---- matching ---------------------------------------------------------------------------------- */
+
+bool allow_list_resolves_all(const struct allow_list *list)
+{
+	return !list->is_set || allow_list_has_kind(list, ALLOW_DNS) ||
+	       allow_list_has_kind(list, ALLOW_INTERNET);
+}
+
+bool allow_entry_matches_name(const struct allow_entry *entry, const char *name)
+{
+	const char *suffix = entry->name + 1;
+	const size_t len = strlen(name);
+
+	if (entry->kind != ALLOW_NAME)
+		return false;
+	if (*entry->name != '*')
+		return strcasecmp(name, entry->name) == 0;
+
+	return len > strlen(suffix) && strcasecmp(name + len - strlen(suffix), suffix) == 0;
+}
+
+bool allow_entry_matches_port(const struct allow_entry *entry, uint8_t protocol, uint16_t port)
+{
+	if (protocol == IPPROTO_ICMPV6)
+		protocol = IPPROTO_ICMP;
+
+	return (!entry->protocol || entry->protocol == protocol) &&
+	       (!entry->first_port || (entry->first_port <= port && port <= entry->last_port));
+}
+
+/* Source: the IANA special-purpose address registries. */
+const struct allow_prefix allow_prefixes[] = {
+	{ "10.0.0.0/8", ALLOW_SCOPE_PRIVATE },
+	{ "100.64.0.0/10", ALLOW_SCOPE_PRIVATE },
+	{ "172.16.0.0/12", ALLOW_SCOPE_PRIVATE },
+	{ "192.168.0.0/16", ALLOW_SCOPE_PRIVATE },
+	{ "0.0.0.0/8", ALLOW_SCOPE_SPECIAL },
+	{ "127.0.0.0/8", ALLOW_SCOPE_SPECIAL },
+	{ "169.254.0.0/16", ALLOW_SCOPE_SPECIAL },
+	{ "192.0.0.0/24", ALLOW_SCOPE_SPECIAL },
+	{ "224.0.0.0/3", ALLOW_SCOPE_SPECIAL },
+	{ "0.0.0.0/0", ALLOW_SCOPE_PUBLIC },
+	{ "2000::/3", ALLOW_SCOPE_PUBLIC },
+	{ "64:ff9b::/96", ALLOW_SCOPE_PUBLIC }, /* NAT64, which is for public IPv4 addresses only */
+	{ "fc00::/7", ALLOW_SCOPE_PRIVATE },
+	{ "::/0", ALLOW_SCOPE_SPECIAL },
+};
+const size_t allow_n_prefixes = ARRAY_SIZE(allow_prefixes);
+
+enum allow_scope allow_get_scope(const struct ip_addr *ip)
+{
+	for (size_t i = 0; i < allow_n_prefixes; i++) {
+		struct ip_net net;
+
+		if (ip_net_parse(allow_prefixes[i].cidr, &net) == 0 && ip_net_contains(&net, ip))
+			return allow_prefixes[i].scope;
+	}
+
+	return ALLOW_SCOPE_SPECIAL;
+}
+
+/* ---- names of nftables objects ----------------------------------------------------------------- */
+
+#define HASH_STRLEN 13
+
+static const char *format_hash(const char *text, char buf[HASH_STRLEN])
+{
+	uint8_t digest[SHA256_DIGEST_LENGTH];
+	SHA256_CTX ctx;
+
+	SHA256_Init(&ctx);
+	SHA256_Update(&ctx, (const uint8_t *)text, strlen(text));
+	SHA256_Final(digest, &ctx);
+	for (size_t i = 0; i < HASH_STRLEN / 2; i++)
+		snprintf(buf + 2 * i, 3, "%02x", digest[i]);
+
+	return buf;
+}
+
+const char *allow_object_name(const char *network, const char *suffix,
+			      char buf[ALLOW_OBJECT_STRLEN])
+{
+	char hash[HASH_STRLEN];
+
+	snprintf(buf, ALLOW_OBJECT_STRLEN, "allow_%s_%.28s", format_hash(network, hash), suffix);
+
+	return buf;
+}
+
+const char *allow_name_set(const char *network, const struct allow_entry *entry, uint8_t family,
+			   char buf[ALLOW_OBJECT_STRLEN])
+{
+	char text[ALLOW_ENTRY_STRLEN], hash[HASH_STRLEN], suffix[24];
+
+	snprintf(suffix, sizeof(suffix), "name_%s_%c",
+		 format_hash(allow_entry_format(entry, text), hash), family == AF_INET ? '4' : '6');
+
+	return allow_object_name(network, suffix, buf);
+}

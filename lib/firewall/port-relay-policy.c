@@ -124,14 +124,9 @@ static int check_relay_client_origin(struct nl *nft, char from[IFNAMSIZ], const 
 /* An ingress list names clients, which the container cannot tell apart behind the relay. */
 static int check_relay_destination(struct nl *nft, const struct ip_addr *ip, const char *to)
 {
-	const bool v4 = ip->family == AF_INET;
-	const struct nft_set *relayable = v4 ? &ruleset_relayable4 : &ruleset_relayable6;
-	const struct nft_set *listed = v4 ? &ruleset_listed4 : &ruleset_listed6;
-	int r = nft_set_has_key(nft, relayable, nft_build_key(relayable, ip));
+	const struct nft_set *listed = ip->family == AF_INET ? &ruleset_listed4 : &ruleset_listed6;
+	int r = nft_set_has_key(nft, listed, nft_build_key(listed, ip, to));
 
-	if (r <= 0)
-		return r < 0 ? r : -EACCES;
-	r = nft_set_has_key(nft, listed, nft_build_key(listed, ip, to));
 	if (r == 0)
 		r = nft_set_has_key(nft, &ruleset_internal, nft_build_key(&ruleset_internal, to));
 
@@ -151,24 +146,39 @@ static int get_interface_name(struct nl *route, int index, const struct ip_addr 
 	return if_indextoname((unsigned int)index, ret) ? 0 : -errno;
 }
 
-static int check_external_relay_client(struct nl *nft, struct nl *route,
-				       const struct relay_client *c, const struct nft_elem *port,
-				       const struct ip_addr *ip, enum forward_filter filtered)
+/* The policies of the client's and the container's networks.  Return: 0, -EACCES or an errno. */
+static int check_network_policies(struct nl *nft, struct nl *route, const struct relay_client *c,
+				  const struct ip_addr *ip)
 {
-	const bool v4 = c->asked.family == AF_INET;
 	char from[IFNAMSIZ], to[IFNAMSIZ];
-	int r = is_port_in_relay_set(nft, v4 ? &ruleset_outside4 : &ruleset_outside6, c, port);
+	int r;
 
-	if (r <= 0)
-		return r < 0 ? r : -EACCES;
 	if ((r = get_interface_name(route, 0, ip, to)) < 0 ||
 	    (r = check_relay_destination(nft, ip, to)) < 0 ||
 	    (r = get_interface_name(route, c->index, &c->from, from)) < 0 ||
 	    (*from && (r = check_relay_client_origin(nft, from, to)) < 0))
 		return r;
+
 	/* The bridge itself has delivered a neighbour's broadcast. */
-	if (v4 && *from && strcmp(from, to) == 0)
-		return -EACCES;
+	return c->asked.family == AF_INET && *from && strcmp(from, to) == 0 ? -EACCES : 0;
+}
+
+static int check_external_relay_client(struct nl *nft, struct nl *route,
+				       const struct relay_client *c, const struct nft_elem *port,
+				       const struct ip_addr *ip, enum forward_filter filtered)
+{
+	const bool v4 = c->asked.family == AF_INET;
+	const struct nft_set *relayable = ip->family == AF_INET ? &ruleset_relayable4
+								: &ruleset_relayable6;
+	int r = is_port_in_relay_set(nft, v4 ? &ruleset_outside4 : &ruleset_outside6, c, port);
+
+	if (r > 0)
+		r = nft_set_has_key(nft, relayable, nft_build_key(relayable, ip));
+	if (r <= 0)
+		return r < 0 ? r : -EACCES;
+	r = check_network_policies(nft, route, c, ip);
+	if (r < 0)
+		return r;
 	if (filtered == FORWARD_FILTER_NONE)
 		return 0;
 	r = is_port_in_relay_set(nft, v4 ? &ruleset_forced4 : &ruleset_forced6, c, port);
@@ -178,24 +188,52 @@ static int check_external_relay_client(struct nl *nft, struct nl *route,
 	return r == 0 ? -EPERM : r < 0 ? r : 0;
 }
 
+static struct relay_target parse_port_target(const struct nft_elem *port)
+{
+	const uint8_t family = port->data.len > sizeof(struct in6_addr) ? AF_INET6 : AF_INET;
+	const size_t size = ip_size(family);
+	struct relay_target target = { .ip.family = family };
+
+	memcpy(target.ip.b, port->data.b, size);
+	target.port = (uint16_t)(port->data.b[size] << 8 | port->data.b[size + 1]);
+
+	return target;
+}
+
 int relay_find_container_target(struct nl *nft, struct nl *route, const struct relay_client *c,
 				enum forward_filter filtered, struct relay_target *ret)
 {
-	struct relay_target target = { 0 };
+	struct relay_target target;
 	struct nft_elem port;
 	int r = find_published_port(nft, c, &port);
-	size_t size;
 
 	if (r <= 0)
 		return r < 0 ? r : -ENOENT;
-	target.ip.family = port.data.len > sizeof(struct in6_addr) ? AF_INET6 : AF_INET;
-	size = ip_size(target.ip.family);
-	memcpy(target.ip.b, port.data.b, size);
-	target.port = (uint16_t)(port.data.b[size] << 8 | port.data.b[size + 1]);
+	target = parse_port_target(&port);
 	r = c->outside ? check_external_relay_client(nft, route, c, &port, &target.ip, filtered)
 		       : 0;
 	if (r == 0 || r == -EPERM)
 		*ret = target;
 
 	return r;
+}
+
+int relay_check_connection(struct nl *nft, struct nl *route, const struct relay_client *c,
+			   enum forward_filter filtered, const struct relay_target *target)
+{
+	struct relay_target mapped;
+	struct nft_elem port;
+
+	if (find_published_port(nft, c, &port) > 0) {
+		mapped = parse_port_target(&port);
+		if (ip_equal(&mapped.ip, &target->ip))
+			return check_external_relay_client(nft, route, c, &port, &target->ip,
+							   filtered);
+		/* The port has moved to another address, but forward rules concern both. */
+		if (check_external_relay_client(nft, route, c, &port, &mapped.ip, filtered) ==
+		    -EPERM)
+			return -EPERM;
+	}
+
+	return check_network_policies(nft, route, c, &target->ip);
 }

@@ -47,4 +47,12 @@ struct relay_target {
 int relay_find_container_target(struct nl *nft, struct nl *route, const struct relay_client *c,
 				enum forward_filter filtered, struct relay_target *ret);
 
+/*
+ * Whether the open connection of the outside client @c to @target may stay.  As with DNAT it outlives
+ * its port mapping: engines remove mappings and add them again.  Return: 0; -EACCES or -EPERM, as
+ * above; or another errno.
+ */
+int relay_check_connection(struct nl *nft, struct nl *route, const struct relay_client *c,
+			   enum forward_filter filtered, const struct relay_target *target);
+
 #endif

@@ -65,7 +65,8 @@ enum message_kind {
 	MESSAGE_LOOKUP,	       /* the response has @id.to, or @error */
 	MESSAGE_CONNECT,       /* the same, and a socket that connects there */
 	MESSAGE_LISTENER,      /* handed over: its socket */
-	MESSAGE_FLOW, /* handed over: the sockets of the client (TCP) and of the container */
+	MESSAGE_FLOW,	 /* handed over: the sockets of the client (TCP) and of the container */
+	MESSAGE_RECHECK, /* of an open connection; @error is that of relay_check_connection() */
 };
 
 struct message {
@@ -132,10 +133,9 @@ void relay_rules_remove(struct rules *r);
 
 /* ---- privileged-keeper.c ------------------------------------------------------------------------------ */
 
-/* In memory that both processes share.  The keeper increments them, the worker compares. */
+/* In memory that both processes share.  The keeper increments, the worker compares. */
 struct generations {
-	atomic_uint ruleset; /* any nftables change: a port's target may differ */
-	atomic_uint filter;  /* an administrator's forward rule has appeared */
+	atomic_uint ruleset; /* any change of rules: a port's target or policy may differ */
 };
 
 /* In the environment of a new program: the channel to the previous worker. */
@@ -193,10 +193,10 @@ struct worker {
 	struct ev_loop *loop;
 	int channel;
 	const struct generations *generations;
-	unsigned int filter_seen;
+	unsigned int rechecked; /* the ruleset generation of the last run of @recheck */
 	struct sockets sockets;
 	ev_io listeners[N_LISTENERS], shutdown;
-	ev_timer tick;
+	ev_timer tick, recheck;
 	struct flows tcp, udp;
 	char buffer[1 << 16];
 };
@@ -205,8 +205,8 @@ _Noreturn void worker_run_relay_loop(struct sockets *s, int channel,
 				     const struct generations *generations);
 
 /*
- * Send a request to the keeper, and set @id->to.  Return: a socket for MESSAGE_CONNECT, 0 for
- * MESSAGE_LOOKUP; -EPIPE if the worker is about to hand over; or an errno of relay_find_container_target() or
+ * Send a request to the keeper, and set @id->to.  Return: a socket for MESSAGE_CONNECT, else
+ * 0; -EPIPE if the worker is about to hand over; or an errno of relay_find_container_target() or
  * connect().
  */
 int worker_request_from_keeper(struct worker *w, enum message_kind kind, struct flow_id *id);
@@ -229,8 +229,13 @@ void tcp_relay_accept_client(struct worker *w, int listener, bool outside);
 void tcp_relay_adopt_connection(struct worker *w, const struct flow_id *id, int client,
 				int container);
 void tcp_relay_hand_over_streams(struct worker *w);
-/* Reset the connections of outside clients that the keeper would refuse now. */
-void tcp_relay_revalidate_streams(struct worker *w);
+/* Give up on peers that do not read the data which precedes a reset. */
+void tcp_relay_expire_streams(struct worker *w);
+/*
+ * Recheck some of the connections that were last allowed before the ruleset @generation, and reset
+ * those that are now forbidden.  Return: true if none is left.
+ */
+bool tcp_relay_recheck_streams(struct worker *w, unsigned int generation);
 
 void udp_relay_forward_datagram(struct worker *w, int listener, bool outside);
 void udp_relay_adopt_flow(struct worker *w, const struct flow_id *id, int container);

@@ -64,10 +64,7 @@ static void record_forward_filter_scan(struct keeper *k, enum forward_filter was
 {
 	k->rules_changed = false;
 	k->searched = ev_now(EV_DEFAULT);
-	if (k->rules.filtered == was_filtered)
-		return;
-	k->generations->ruleset++;
-	k->generations->filter += k->rules.filtered > was_filtered;
+	k->generations->ruleset += k->rules.filtered != was_filtered;
 }
 
 static void scan_forward_filter(struct keeper *k)
@@ -119,7 +116,8 @@ static bool is_ip_sockaddr(const union address *a)
 	return a->any.sa_family == AF_INET || a->any.sa_family == AF_INET6;
 }
 
-static int find_flow_container_address(struct keeper *k, struct flow_id *id)
+/* Set @id->to; for MESSAGE_RECHECK, only test it.  Return: 0 or a negative errno. */
+static int find_flow_container_address(struct keeper *k, uint32_t kind, struct flow_id *id)
 {
 	struct relay_client c = { .proto = id->proto,
 				  .outside = id->outside,
@@ -138,6 +136,14 @@ static int find_flow_container_address(struct keeper *k, struct flow_id *id)
 		read_nftables_events(k);
 		if (k->rules_changed || ev_now(EV_DEFAULT) - k->searched > LEGACY_S)
 			scan_forward_filter(k);
+	}
+	if (kind == MESSAGE_RECHECK) {
+		if (!is_ip_sockaddr(&id->to))
+			return -EINVAL;
+		target.ip = ip_from_sockaddr(&id->to, &target.port);
+
+		return relay_check_connection(k->rules.nft, k->route, &c, k->rules.filtered,
+					      &target);
 	}
 	r = relay_find_container_target(k->rules.nft, k->route, &c, k->rules.filtered, &target);
 	if (r < 0)
@@ -177,7 +183,7 @@ static void on_worker_request(struct ev_loop *, ev_io *io, int)
 		_exit(1);
 	}
 	message_close_fds(&m);
-	r = find_flow_container_address(k, &m.id);
+	r = find_flow_container_address(k, m.kind, &m.id);
 	if (r == 0 && m.kind == MESSAGE_CONNECT)
 		r = m.fds[0] = connect_to_container(&m.id);
 	m.error = r < 0 ? r : 0;

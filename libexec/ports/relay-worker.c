@@ -10,9 +10,10 @@
 #include "lib/base/confine.h"
 #include "libexec/ports/ports.h"
 
-#define TICK_S	1.0
-#define MAX_TCP 16384 /* connections of outside clients */
-#define MAX_UDP 4096  /* flows of outside clients; the host's own get as many again */
+#define TICK_S	  1.0
+#define RECHECK_S 0.01	/* between two batches */
+#define MAX_TCP	  16384 /* connections of outside clients */
+#define MAX_UDP	  4096	/* flows of outside clients; the host's own get as many again */
 
 /* ---- limits -------------------------------------------------------------------------------- */
 
@@ -133,17 +134,28 @@ static void start_relay_listeners(struct worker *w)
 			ev_io_start(w->loop, &w->listeners[i]);
 }
 
-static void on_flow_expiry_timer(struct ev_loop *, ev_timer *timer, int)
+/* A busy connection is rechecked before it carries data; this is for the idle ones. */
+static void on_recheck_timer(struct ev_loop *loop, ev_timer *timer, int)
 {
 	struct worker *w = timer->data;
-	const unsigned int filter = w->generations->filter;
+
+	if (tcp_relay_recheck_streams(w, w->rechecked))
+		ev_timer_stop(loop, timer);
+}
+
+static void on_flow_expiry_timer(struct ev_loop *loop, ev_timer *timer, int)
+{
+	struct worker *w = timer->data;
+	const unsigned int generation = w->generations->ruleset;
 
 	/* A listener may have been stopped for lack of descriptors. */
 	start_relay_listeners(w);
 	udp_relay_expire_flows(w);
-	if (filter != w->filter_seen)
-		tcp_relay_revalidate_streams(w);
-	w->filter_seen = filter;
+	tcp_relay_expire_streams(w);
+	if (generation != w->rechecked && !ev_is_active(&w->recheck)) {
+		w->rechecked = generation;
+		ev_timer_again(loop, &w->recheck);
+	}
 }
 
 static void adopt_inherited_flows(struct worker *w)
@@ -187,7 +199,9 @@ void worker_run_relay_loop(struct sockets *s, int channel, const struct generati
 	start_relay_listeners(&w);
 	ev_io_init(&w.shutdown, on_keeper_shutdown, channel, EV_READ);
 	ev_timer_init(&w.tick, on_flow_expiry_timer, TICK_S, TICK_S);
-	w.shutdown.data = w.tick.data = &w;
+	ev_timer_init(&w.recheck, on_recheck_timer, 0, RECHECK_S);
+	w.rechecked = generations->ruleset - 1;
+	w.shutdown.data = w.tick.data = w.recheck.data = &w;
 	ev_io_start(w.loop, &w.shutdown);
 	ev_timer_start(w.loop, &w.tick);
 	adopt_inherited_flows(&w);

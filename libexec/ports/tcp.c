@@ -4,6 +4,9 @@
  *
  * Data leaves a socket's receive queue only when the other socket has taken it.  So a slow reader
  * costs the worker no memory, and two descriptors are all the state that an upgrade hands over.
+ *
+ * A reset is passed on after the data that preceded it: a server may refuse an upload with a reply,
+ * and close while the client is still sending.
  */
 #include <errno.h>
 #include <netinet/tcp.h>
@@ -14,8 +17,10 @@
 #include "lib/base/memory.h"
 #include "libexec/ports/ports.h"
 
-#define IDLE_S	    600.0 /* idle time after which a new connection over a limit evicts this one */
-#define KEEPALIVE_S 300	  /* idle time before the first keepalive probe */
+#define IDLE_S	      600.0 /* idle time after which a new connection over a limit evicts this one */
+#define KEEPALIVE_S   300   /* idle time before the first keepalive probe */
+#define DRAIN_S	      60.0  /* how long a reset waits for a peer that reads nothing */
+#define RECHECK_BATCH 64    /* connections that are rechecked between two runs of the event loop */
 
 enum { CLIENT, CONTAINER };
 
@@ -23,13 +28,16 @@ struct side {
 	struct stream *stream;
 	int fd; /* -1: none */
 	ev_io readable, writable;
-	bool eof;
+	bool eof;   /* everything that it has received is forwarded */
+	bool reset; /* its peer has reset the connection */
+	bool fin;   /* with @reset: its peer had ended its data before */
 };
 
 struct stream {
 	struct flow flow; /* must be first: the lists link this member */
 	struct side sides[2];
 	bool connected;
+	unsigned int generation; /* of the last ruleset that allowed it */
 };
 
 static struct side *get_stream_peer_side(struct side *side)
@@ -68,46 +76,130 @@ static void close_tcp_stream(struct stream *s, bool failed)
 	free(s);
 }
 
-static void on_tcp_stream_readable(struct ev_loop *loop, ev_io *io, int)
+static bool is_stream_reset(const struct stream *s)
 {
-	struct side *from = io->data, *to = get_stream_peer_side(from);
-	struct stream *s = from->stream;
-	struct worker *w = s->flow.worker;
-	const ssize_t n = recv(from->fd, w->buffer, sizeof(w->buffer), MSG_PEEK);
-	ssize_t sent;
+	return s->sides[CLIENT].reset || s->sides[CONTAINER].reset;
+}
 
-	if (n == 0) {
-		ev_io_stop(loop, io);
-		from->eof = true;
+/* Return: false if the stream was closed, as the rules now forbid it. */
+static bool recheck_stream(struct stream *s)
+{
+	struct worker *w = s->flow.worker;
+	const unsigned int generation = w->generations->ruleset;
+	struct flow_id id = s->flow.id;
+	int r;
+
+	if (!id.outside || s->generation == generation)
+		return true;
+	s->generation = generation;
+	r = worker_request_from_keeper(w, MESSAGE_RECHECK, &id);
+	if (r != -EACCES && r != -EPERM)
+		return true;
+	close_tcp_stream(s, true);
+
+	return false;
+}
+
+/* A reset discards unsent data, so it waits for @to to become writable with an empty queue. */
+static void pass_on_reset(struct side *from, struct side *to)
+{
+	struct ev_loop *loop = from->stream->flow.worker->loop;
+	const int empty = 1;
+
+	if (from->fin)
 		(void)shutdown(to->fd, SHUT_WR);
-		if (to->eof)
-			close_tcp_stream(s, false);
+	from->eof = true;
+	ev_io_stop(loop, &from->readable);
+	(void)setsockopt(to->fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &empty, sizeof(empty));
+	ev_io_start(loop, &to->writable);
+}
+
+/* @error: of the call on @side that failed.  Linux reports EPIPE for a reset that follows a FIN. */
+static void handle_reset(struct side *side, int error)
+{
+	struct side *peer = get_stream_peer_side(side);
+
+	if (peer->reset) {
+		close_tcp_stream(side->stream, true);
 		return;
 	}
-	sent = n < 0 ? n : send(to->fd, w->buffer, (size_t)n, MSG_NOSIGNAL);
-	if ((sent < 0 && errno != EAGAIN) ||
-	    (sent > 0 && recv(from->fd, w->buffer, (size_t)sent, MSG_TRUNC) != sent)) {
+	side->reset = true;
+	side->fin = error == EPIPE;
+	if (side->eof)
+		pass_on_reset(side, peer);
+	/* The peer may read only once it has sent everything, so its data is discarded from now on. */
+	ev_io_stop(side->stream->flow.worker->loop, &side->writable);
+	if (!peer->eof)
+		ev_io_start(side->stream->flow.worker->loop, &peer->readable);
+}
+
+static void handle_end_of_data(struct side *from, struct side *to)
+{
+	if (from->reset) {
+		pass_on_reset(from, to);
+		return;
+	}
+	ev_io_stop(from->stream->flow.worker->loop, &from->readable);
+	from->eof = true;
+	(void)shutdown(to->fd, SHUT_WR);
+	if (to->eof && !to->reset)
+		close_tcp_stream(from->stream, false);
+}
+
+static void forward_data(struct side *from, struct side *to, size_t len)
+{
+	struct stream *s = from->stream;
+	struct worker *w = s->flow.worker;
+	const ssize_t sent = send(to->fd, w->buffer, len, MSG_NOSIGNAL);
+
+	if (sent < 0 && errno != EAGAIN) {
+		handle_reset(to, errno);
+		return;
+	}
+	if (sent > 0 && recv(from->fd, w->buffer, (size_t)sent, MSG_TRUNC) != sent) {
 		close_tcp_stream(s, true);
 		return;
 	}
 	flow_lru_touch(&w->tcp, &s->flow);
-	if (sent < n) {
-		ev_io_stop(loop, io);
-		ev_io_start(loop, &to->writable);
+	if (sent < (ssize_t)len) {
+		ev_io_stop(w->loop, &from->readable);
+		ev_io_start(w->loop, &to->writable);
 	}
+}
+
+static void on_tcp_stream_readable(struct ev_loop *, ev_io *io, int)
+{
+	struct side *from = io->data, *to = get_stream_peer_side(from);
+	struct worker *w = from->stream->flow.worker;
+	ssize_t n;
+
+	if (!recheck_stream(from->stream))
+		return;
+	n = recv(from->fd, w->buffer, sizeof(w->buffer), to->reset ? MSG_TRUNC : MSG_PEEK);
+	if (n < 0 && errno != EAGAIN && !from->reset)
+		handle_reset(from, errno);
+	else if (n == 0 || (n < 0 && errno != EAGAIN))
+		handle_end_of_data(from, to);
+	else if (n > 0 && !to->reset)
+		forward_data(from, to, (size_t)n);
 }
 
 static void connect_stream_to_container(struct stream *s);
 
 static void on_tcp_stream_writable(struct ev_loop *loop, ev_io *io, int)
 {
-	struct side *side = io->data;
+	struct side *side = io->data, *peer = get_stream_peer_side(side);
 	struct stream *s = side->stream;
 	int error = 0;
 
 	if (!s->connected)
 		(void)getsockopt(side->fd, SOL_SOCKET, SO_ERROR, &error,
 				 &(socklen_t){ sizeof(error) });
+	/* The server has accepted, and may have replied before its reset. */
+	if (error == ECONNRESET || error == EPIPE) {
+		handle_reset(side, error);
+		error = 0;
+	}
 	/*
 	 * The server may listen only on 0.0.0.0.  The client's connect() has succeeded, so it will
 	 * not fall back to IPv4 itself.
@@ -116,14 +208,14 @@ static void on_tcp_stream_writable(struct ev_loop *loop, ev_io *io, int)
 		close_tcp_stream_side(side, false);
 		s->flow.id.fallback = true;
 		connect_stream_to_container(s);
-	} else if (error) {
+	} else if (error || (peer->reset && peer->eof)) {
 		close_tcp_stream(s, true);
 	} else {
 		if (!s->connected)
 			ev_io_start(loop, &side->readable);
 		s->connected = true;
 		ev_io_stop(loop, io);
-		ev_io_start(loop, &get_stream_peer_side(side)->readable);
+		ev_io_start(loop, &peer->readable);
 	}
 }
 
@@ -144,8 +236,10 @@ static void open_tcp_stream_side(struct side *side, int fd)
 static void connect_stream_to_container(struct stream *s)
 {
 	struct worker *w = s->flow.worker;
-	const int fd = worker_request_from_keeper(w, MESSAGE_CONNECT, &s->flow.id);
+	int fd;
 
+	s->generation = w->generations->ruleset;
+	fd = worker_request_from_keeper(w, MESSAGE_CONNECT, &s->flow.id);
 	/* The worker is about to hand over, and its successor connects. */
 	if (fd == -EPIPE)
 		return;
@@ -172,6 +266,7 @@ void tcp_relay_adopt_connection(struct worker *w, const struct flow_id *id, int 
 	}
 	open_tcp_stream_side(&s->sides[CONTAINER], container);
 	s->connected = true;
+	s->generation = w->generations->ruleset - 1;
 	ev_io_start(w->loop, &s->sides[CLIENT].readable);
 	ev_io_start(w->loop, &s->sides[CONTAINER].readable);
 }
@@ -212,20 +307,37 @@ void tcp_relay_hand_over_streams(struct worker *w)
 					   .fds = { s->sides[CLIENT].fd,
 						    s->connected ? s->sides[CONTAINER].fd : -1 } };
 
-		(void)channel_send_message(w->channel, &m);
+		/* The next worker would take a socket that was reset for one that has ended. */
+		if (is_stream_reset(s))
+			close_with_rst(s->sides[s->sides[CLIENT].reset].fd);
+		else
+			(void)channel_send_message(w->channel, &m);
 	}
 }
 
-/*
- * A connection outlives its port mapping, as with DNAT: engines remove mappings and add them again.
- */
-void tcp_relay_revalidate_streams(struct worker *w)
+void tcp_relay_expire_streams(struct worker *w)
 {
-	for (struct flow *f = TAILQ_FIRST(&w->tcp.list), *next; f; f = next) {
-		struct flow_id id = f->id;
-
-		next = TAILQ_NEXT(f, list);
-		if (id.outside && worker_request_from_keeper(w, MESSAGE_LOOKUP, &id) == -EPERM)
+	for (struct flow *f = TAILQ_LAST(&w->tcp.list, flow_list), *newer;
+	     f && ev_now(w->loop) - f->last > DRAIN_S; f = newer) {
+		newer = TAILQ_PREV(f, flow_list, list);
+		if (is_stream_reset((struct stream *)f))
 			close_tcp_stream((struct stream *)f, true);
 	}
+}
+
+bool tcp_relay_recheck_streams(struct worker *w, unsigned int generation)
+{
+	int budget = RECHECK_BATCH;
+
+	for (struct flow *f = TAILQ_FIRST(&w->tcp.list), *next; f && budget > 0; f = next) {
+		struct stream *s = (struct stream *)f;
+
+		next = TAILQ_NEXT(f, list);
+		if (f->id.outside && (int)(generation - s->generation) > 0) {
+			(void)recheck_stream(s);
+			budget--;
+		}
+	}
+
+	return budget > 0;
 }

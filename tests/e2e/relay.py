@@ -4,10 +4,13 @@
 
 Servers print a line once they listen, on IPv4 only.
 """
+import contextlib
 import ctypes
+import fcntl
 import os
 import socket
 import sys
+import termios
 import threading
 import time
 
@@ -130,6 +133,38 @@ def bulk(address, port):
 	assert sock.makefile("rb").read() == data
 
 
+def refuse(port, size):
+	"""Answers the start of an upload with @size bytes, and closes once the relay has them all."""
+	listener = socket.create_server(("", int(port)))
+	print("listening", flush=True)
+	while True:
+		with listener.accept()[0] as sock:
+			sock.recv(1)
+			sock.sendall(bytes(int(size)))
+			for _ in range(WAIT_S * 1000):
+				if not any(fcntl.ioctl(sock, termios.TIOCOUTQ, bytes(4))):
+					break
+				time.sleep(0.001)
+
+
+def upload(address, port, size, count):
+	"""Sends before it reads, into a small buffer; prints how often all @size bytes came back."""
+	data, complete = bytes(4 << 20), 0
+	for _ in range(int(count)):
+		with socket.socket(socket.AF_INET6) as sock:
+			sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+			sock.settimeout(WAIT_S)
+			sock.connect((address, int(port)))
+			received = 0
+			with contextlib.suppress(ConnectionError):
+				sock.sendall(data)
+			with contextlib.suppress(ConnectionError):
+				while part := sock.recv(1 << 16):
+					received += len(part)
+			complete += received == int(size)
+	print(complete)
+
+
 def nodelay(pid):
 	"""Prints TCP_NODELAY of each connected TCP socket of a process."""
 	process, values = os.pidfd_open(int(pid)), []
@@ -142,4 +177,4 @@ def nodelay(pid):
 	print(*values)
 
 
-{f.__name__: f for f in (echo, log, bind, send, query, hold, flood, bulk, nodelay)}[sys.argv[1]](*sys.argv[2:])
+{f.__name__: f for f in (echo, log, bind, send, query, hold, flood, bulk, refuse, upload, nodelay)}[sys.argv[1]](*sys.argv[2:])

@@ -443,6 +443,38 @@ wait_for_link_local() { wait_for 30 has_link_local "$1" eth0 && wait_for 30 has_
 	client host bulk ::1 8080
 }
 
+@test "a server's last reply arrives although it closes during an upload, also at a slow reader" {
+	create web
+	attach c1 web -p 8080:80
+	attach c2 web -p 9000:90
+	server c1 refuse 80 100
+	server c2 refuse 90 200000
+	[[ $(client outside upload "$WAN6" 8080 100 200) == 200 ]]
+	[[ $(client host upload ::1 9000 200000 5) == 5 ]]
+}
+
+@test "a relayed connection ends when its network becomes internal, and outlives other changes" {
+	hold() {
+		background outside python3 -S "$E2E_DIR/relay.py" hold "$WAN6" "$1" "$BATS_TEST_TMPDIR/go" >"$BATS_TEST_TMPDIR/held.$1"
+		wait_for 30 grep -q connected "$BATS_TEST_TMPDIR/held.$1"
+	}
+	create web
+	create db
+	attach c1 web -p 8080:80
+	attach c2 db -p 9000:90
+	server c1 echo 80
+	server c2 echo 90
+	hold 8080
+	hold 9000
+	# An engine removes a mapping before it adds it again.
+	in_ns host nft 'delete element inet heddle port4 { tcp . 8080 }; delete element inet heddle outside6 { tcp . 8080 }'
+	in_ns host nft add element inet heddle internal "{ \"$(bridge_of db)\" }"
+	is_cut() { [[ -z $(in_ns outside ss -Htn state established dport 9000) ]]; }
+	wait_for 30 is_cut
+	touch "$BATS_TEST_TMPDIR/go"
+	wait_for 30 grep -q 'still connected' "$BATS_TEST_TMPDIR/held.8080"
+}
+
 @test "a client may use its source port again after the relay has reset its connection" {
 	local bridged source=40000
 	create web

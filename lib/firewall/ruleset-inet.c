@@ -223,6 +223,7 @@ static const struct nft_rule postrouting[] = {
  * marked, so that one rule in another tool's chain can accept them, too (firewall-coexist.h).
  */
 static const struct nft_rule forward[] = {
+	RULESET_RELAY_GUARD,
 	{ "the operator's rules", "jump admin" },
 	{ "a known connection, by a known way",
 	  "ct status assured " IFINDEX_PAIR " @ways_by_index" ACCEPT },

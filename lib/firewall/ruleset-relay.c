@@ -3,7 +3,11 @@
  * ruleset-relay - the chains of table inet heddle that deliver clients to heddle-ports, see ruleset.h
  *
  * tproxy gives a packet a socket of the relay and leaves its addresses alone, so the host's INPUT
- * rules see the published port.  Without the program these rules do nothing.  It needs the first packet of a TCP connection, and every UDP packet.
+ * rules see the published port.  It needs the first packet of a TCP connection, and every UDP packet.
+ * Without the program these rules do nothing.
+ *
+ * The two prerouting hooks cost time for every packet of the host.  Where it can, heddle-ports does
+ * without them, and makes the same selection in BPF (libexec/ports/steering.c): change both.
  */
 #include <assert.h>
 #include <limits.h>
@@ -19,20 +23,11 @@
 /* Neither replies to the host's or containers' own packets, nor what any tool has translated. */
 #define INBOUND "ct direction original ct status ! dnat jump relay_select"
 
-/* ICMP errors pass: a router without an IPv4 address sends them from 192.0.0.8 (RFC 7600). */
-#define UNRELATED " ct state ! related drop"
-
 /* A SYN is "established" if conntrack still has a connection with its ports that the server reset. */
 static const struct nft_rule relay[] = {
 	{ "known connections have their sockets", "tcp flags ! syn ct state established return" },
-	{ "only the relay has this source",
-	  "ip saddr " RULESET_RELAY_SOURCE4 " ip daddr @relayable4" UNRELATED },
-	{ "only the relay has this source",
-	  "ip6 saddr " RULESET_RELAY_SOURCE6 " ip6 daddr @relayable6" UNRELATED },
-	{ "to the relay's source, of no connection",
-	  "ip daddr " RULESET_RELAY_SOURCE4 " ip saddr @relayable4 drop" },
-	{ "to the relay's source, of no connection",
-	  "ip6 daddr " RULESET_RELAY_SOURCE6 " ip6 saddr @relayable6 drop" },
+	/* Also in `forward`, but that chain may still be of an older layout. */
+	RULESET_RELAY_GUARD,
 	{ "inbound, and not translated", INBOUND },
 	{ 0 },
 };
@@ -160,6 +155,14 @@ const struct ruleset ruleset_relay = {
 	.sets = ruleset_inet_sets,
 	.chains = chains,
 	.n_chains = ARRAY_SIZE(chains),
+};
+
+const struct ruleset ruleset_relay_source = {
+	.table = &ruleset_inet_table,
+	.comment = RULESET_INET_COMMENT,
+	.sets = ruleset_inet_sets,
+	.chains = &chains[ARRAY_SIZE(chains) - 1],
+	.n_chains = 1,
 };
 
 /* After the host's firewall, so that a port which it drops stays silent. */

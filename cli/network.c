@@ -17,6 +17,7 @@
 #include "host/repair/forward-guard.h"
 #include "cli/commands.h"
 #include "cli/network-option-flags.h"
+#include "cli/network-update.h"
 #include "host/networks/conf-dir-without-engine.h"
 #include "host/networks/engine-sync.h"
 #include "host/networks/create.h"
@@ -700,6 +701,7 @@ const struct command network_commands[] = {
 	{ "create", "Create a network", cmd_network_create },
 	{ "ls", "List networks", cmd_network_ls, .alias = "list" },
 	{ "inspect", "Show details of networks", cmd_network_inspect },
+	{ "update", "Change a network while its containers run", command_network_update },
 	{ "rm", "Remove networks", cmd_network_rm, .alias = "remove" },
 	{ "prune", "Remove networks that nothing is attached to", cmd_network_prune },
 	{ "connect", "Connect a container to a network", cmd_network_connect },

@@ -261,8 +261,7 @@ static int check_host_subnet_overlap(const struct network_request *n, const stru
 	return 0;
 }
 
-/* Runs host-local's own parser, so that the plugin cannot reject the ranges later. */
-static int validate_ipam_ranges(const struct network *net, struct err *e)
+int network_check_ipam_ranges(const struct network *net, struct err *e)
 {
 	struct jnode root = jn_root(net->conf), plugins, plugin, ipam, ranges = { .json = NULL };
 	int r = 0;
@@ -536,11 +535,54 @@ static int check_new_network_overlap(const struct network_request *n, const stru
 	return n->is_in_use ? 0 : network_check_overlap(&n->net, s, e);
 }
 
+/* Checks the given subnets against the host and its networks, and chooses the missing ones. */
+static int complete_subnets(const struct host_paths *env, struct network_request *n,
+			    const struct store *s, struct err *e)
+{
+	AUTO(subnet_pools_clear) struct pools pools = { 0 };
+	int r = subnet_pools_init(&pools, e);
+
+	if (r < 0)
+		return r;
+	/* Subnets of all networks count as used, including those of other tools. */
+	mark_subnets_used(&pools, s->networks, s->n);
+	mark_subnets_used(&pools, s->apart, s->n_apart);
+	load_subnet_reservations(env, &pools);
+	r = check_new_network_overlap(n, s, e); /* first, or their bridges look like LANs */
+	if (r == 0)
+		r = check_host_subnet_overlap(n, &pools, e);
+	if (r == 0 && !network_has_dhcp(&n->net))
+		r = network_allocate_subnets(&n->net, &pools, e);
+	if (r == 0 && is_macvlan(&n->net))
+		r = warn_if_gateway_is_local(&n->net, e);
+	else if (r == 0 && !n->force)
+		r = check_adopted_bridge_addresses(&n->net, e);
+
+	return r;
+}
+
+int network_complete_added_subnet(const struct host_paths *env, struct network *net,
+				  const struct store *s, bool force, struct err *e)
+{
+	/* A shallow copy with only the added subnet, and without the bridge, which @s has already. */
+	struct network_request n = { .net = *net, .force = force };
+	int r = network_check_config(net, e);
+
+	n.net.subnets = &net->subnets[net->n_subnets - 1];
+	n.net.n_subnets = 1;
+	n.net.ipv4 = false;
+	n.net.ipv6 = true;
+	n.net.link = NULL;
+	if (r == 0 && is_macvlan(net))
+		r = inspect_host_interfaces(&n, s, e);
+
+	return r < 0 ? r : complete_subnets(env, &n, s, e);
+}
+
 static int complete_network_config(const struct host_paths *env, struct network_request *n,
 				   struct store *s, struct err *e)
 {
 	AUTO_FREE char *leases = store_get_lease_dir(env);
-	AUTO(subnet_pools_clear) struct pools pools = { 0 };
 	int r;
 
 	if ((r = network_check_name_unused(&n->net, s, e)) < 0 ||
@@ -551,29 +593,15 @@ static int complete_network_config(const struct host_paths *env, struct network_
 	drop_disabled_family_subnets(&n->net);
 	if ((r = network_check_driver_config(&n->net, e)) < 0 ||
 	    (r = driver_options_normalize(&n->net, e)) < 0 ||
-	    (r = inspect_host_interfaces(n, s, e)) < 0 || (r = subnet_pools_init(&pools, e)) < 0)
+	    (r = inspect_host_interfaces(n, s, e)) < 0 || (r = complete_subnets(env, n, s, e)) < 0)
 		return r;
 
-	/* Subnets of all networks count as used, including those of other tools. */
-	mark_subnets_used(&pools, s->networks, s->n);
-	mark_subnets_used(&pools, s->apart, s->n_apart);
-	load_subnet_reservations(env, &pools);
-	if ((r = check_new_network_overlap(n, s, e)) ==
-	    0) /* first, or their bridges look like LANs */
-		r = check_host_subnet_overlap(n, &pools, e);
-	if (r == 0 && !network_has_dhcp(&n->net))
-		r = network_allocate_subnets(&n->net, &pools, e);
-	if (r == 0 && is_macvlan(&n->net))
-		r = warn_if_gateway_is_local(&n->net, e);
-	else if (r == 0 && !n->force)
-		r = check_adopted_bridge_addresses(&n->net, e);
-
-	if (r < 0 || (r = network_check_addresses(&n->net, e)) < 0 ||
+	if ((r = network_check_addresses(&n->net, e)) < 0 ||
 	    (r = network_build_conflist(&n->net, leases, e)) < 0 ||
 	    (r = check_new_network_overlap(n, s, e)) < 0)
 		return r;
 
-	return validate_ipam_ranges(&n->net, e);
+	return network_check_ipam_ranges(&n->net, e);
 }
 
 /* netd chooses the missing settings: it knows networks that have no file on this host yet. */

@@ -73,7 +73,17 @@ int network_create_and_save(const struct host_paths *env, struct network_request
 int network_prepare_for_engine(const struct host_paths *env, struct network_request *n,
 			       struct err *e);
 
-/* End that reservation early, once the subnets are routed on this host or no longer wanted. */
+/*
+ * Validate and complete the IPv6 subnet that an update has appended to @net, as for a new network.
+ * @force: as in struct network_request.  Return: as network_create_and_save().
+ */
+int network_complete_added_subnet(const struct host_paths *env, struct network *net,
+				  const struct store *s, bool force, struct err *e);
+
+/* Run host-local's parser on @net->conf, so that the plugin cannot reject the ranges later. */
+int network_check_ipam_ranges(const struct network *net, struct err *e);
+
+/* End the reservation of network_prepare_for_engine() once the subnets are routed or unwanted. */
 void network_release_subnets(const struct host_paths *env, const struct network *net);
 
 /**

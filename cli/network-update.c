@@ -1,0 +1,286 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * heddle network update: change a network while its containers run.
+ *
+ * Saves the new settings, repairs the network's attachments, updates the engines' entries, and
+ * prints what changed and what did not follow.
+ */
+#include "cli/network-update.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/network-option-flags.h"
+#include "host/attachments/reconcile.h"
+#include "host/attachments/result-cache.h"
+#include "host/networks/bridge.h"
+#include "host/networks/conf-dir-without-engine.h"
+#include "host/networks/creator-and-alias.h"
+#include "host/networks/docker-mirror.h"
+#include "host/networks/podman-mirror.h"
+#include "host/networks/store.h"
+#include "host/update/local-network.h"
+#include "host/update/restarts.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/json-reader.h"
+#include "lib/base/json.h"
+#include "lib/base/memory.h"
+
+/* ---- command line ---------------------------------------------------------- */
+
+/* create's flags for what cannot change.  They may repeat the network's present values. */
+struct fixed_flags {
+	const char *driver, *scope;
+	bool ipv4, ipv4_given, dns, dns_given, no_dns;
+};
+
+/* Unlike the other repeatable flags it is not split at commas, which a label's key may contain. */
+static int parse_label_key(const struct command_option *o, const char *text, struct err *)
+{
+	struct strlist *keys = o->to;
+
+	keys->v = xreallocarray(keys->v, keys->n + 1, sizeof(*keys->v));
+	keys->v[keys->n++] = xstrdup(text);
+
+	return 0;
+}
+
+static void parse_update_options(struct command_line *line, struct update_job *job,
+				 struct fixed_flags *fixed)
+{
+	struct network_update *u = &job->request;
+	const struct command_option options[] = {
+		{ "options", .rows = network_option_flags, .to = &u->options },
+		{ "opt-rm", 0, "KEY", "Reset an option to its default (repeatable)",
+		  .words = &u->options_rm },
+		{ "lists", .rows = network_list_flags, .to = u },
+		{ "internal", 0, "BOOL", "No traffic to or from outside the network",
+		  .flag = &u->internal, .given = &u->internal_given },
+		{ "label", 0, "KEY=VALUE", "Add or change a label (repeatable)",
+		  .read = network_flag_parse_pair, .to = &u->labels },
+		{ "label-add" },
+		{ "label-rm", 0, "KEY", "Remove a label (repeatable)", .read = parse_label_key,
+		  .to = &u->labels_rm },
+		{ "ip-range", 0, "CIDR",
+		  "Part of a subnet that new containers get addresses from (repeatable)",
+		  .words = &u->ipam.ranges },
+		{ "aux-address", 0, "NAME=IP", "Address that no new container gets (repeatable)",
+		  .read = network_flag_parse_pair, .to = &u->ipam.aux },
+		{ "aux-address-rm", 0, "NAME", "Remove an auxiliary address (repeatable)",
+		  .words = &u->aux_rm },
+		{ "ipv6", 0, "BOOL", "Add IPv6 for new containers", .flag = &u->ipv6,
+		  .given = &u->ipv6_given },
+		{ "subnet", 0, "CIDR", "IPv6 subnet to add", .words = &u->ipam.subnets },
+		{ "gateway", 0, "IP", "Gateway of the added subnet", .words = &u->ipam.gateways },
+		{ "force", 0, NULL, "Allow a subnet that overlaps a LAN of this host",
+		  .flag = &job->force },
+		{ "dry-run", 'n', NULL, "Print the changes, and change nothing",
+		  .flag = &job->dry_run },
+		{ "driver", 'd', "DRIVER", "Refused unless unchanged", .text = &fixed->driver },
+		{ "scope", 0, "SCOPE", "Refused unless unchanged", .text = &fixed->scope },
+		{ "ipv4", 0, "BOOL", "Refused unless unchanged", .flag = &fixed->ipv4,
+		  .given = &fixed->ipv4_given },
+		{ "dns", 0, "BOOL", "Refused unless unchanged", .flag = &fixed->dns,
+		  .given = &fixed->dns_given },
+		{ "disable-dns", 0, NULL, "Refused unless unchanged", .flag = &fixed->no_dns },
+		{ "attachable", .refused = "containers may always attach" },
+		{ "config-only", .refused = "a network cannot become a template" },
+		{ "config-from", .refused = "a template is copied only when a network is created" },
+		{ "ingress", .refused = "publish ports with -p" },
+		{ "ipam-driver", .refused = "the containers have their addresses from host-local" },
+		{ "ipam-opt", .refused = "host-local has no options" },
+		{ "name", .refused = "engines and leases refer to a network by its name" },
+		{ 0 },
+	};
+
+	command_parse_args(line, options, "NETWORK",
+			   "Change a network while its containers run. Prints what changed, and "
+			   "which containers need a restart.");
+}
+
+static int check_fixed_flags(const struct network *net, const struct fixed_flags *fixed,
+			     struct err *e)
+{
+	AUTO(network_changes_clear) struct network_changes none = { 0 };
+	const struct network has = { .name = net->name,
+				     .driver = net->driver,
+				     .scope = net->scope,
+				     .ipv4 = net->ipv4,
+				     .dns = net->dns };
+	struct network wanted = has;
+
+	if (fixed->scope && network_scope_parse(fixed->scope, &wanted.scope) < 0)
+		return err_msg(e, EINVAL, "invalid scope %s: must be local, global or swarm",
+			       fixed->scope);
+	if (fixed->driver)
+		wanted.driver = (char *)(uintptr_t)fixed->driver;
+	if (fixed->ipv4_given)
+		wanted.ipv4 = fixed->ipv4;
+	if (fixed->dns_given || fixed->no_dns)
+		wanted.dns = fixed->dns && !fixed->no_dns;
+
+	return network_update_compare(&has, &wanted, &none, e);
+}
+
+/* ---- applying -------------------------------------------------------------- */
+
+static bool is_managed_by_netd(const struct network *net)
+{
+	return *json_text(json_object_get(net->conf, "heddle"), "netd");
+}
+
+static int update_cluster_network(const struct host_paths *, const struct network *net,
+				  struct update_job *, struct err *e)
+{
+	return err_msg(e, ENOTSUP, "cannot update network %s: it is a network of the cluster",
+		       net->name);
+}
+
+static bool has_change(const struct update_job *job, enum network_change_kind kind)
+{
+	for (size_t i = 0; i < job->changes.n; i++)
+		if (job->changes.v[i].kind == kind)
+			return true;
+
+	return false;
+}
+
+static int repair_attachments(const struct host_paths *env, const char *name,
+			      struct reconcile_report *report, struct err *e)
+{
+	AUTO(cache_clear) struct cache c = { 0 };
+	AUTO_FD int lock = cache_lock_all_containers(env, e);
+	const int r = lock < 0 ? lock : cache_load_attachments(env, name, NULL, &c, e);
+
+	return r < 0 ? r : reconcile_cached_attachments(env, &c, report, e);
+}
+
+/* Also runs if no setting has changed: that finishes an update that was killed. */
+static int apply_saved_settings(const struct host_paths *env, const struct update_job *job,
+				struct reconcile_report *report, struct err *e)
+{
+	AUTO(store_clear) struct store s = { 0 };
+	const struct network *net;
+	struct err why = { 0 };
+	int r;
+
+	if ((r = repair_attachments(env, job->net.name, report, e)) < 0 ||
+	    (r = store_load_skip_bridge_subnet(env, &s, e)) < 0 ||
+	    (r = store_find_network(&s, job->net.name, &net, e)) < 0)
+		return r;
+	if (has_change(job, CHANGE_SUBNET) && network_ensure_bridge(net, false, &why) < 0)
+		notice_warn("%s", why.msg);
+	if (podman_mirror_sync_networks(env, &why) < 0)
+		notice_warn("cannot update Podman's networks: %s", why.msg);
+	/* Docker's entry cannot be changed, and only these two of its settings have an effect. */
+	if (has_change(job, CHANGE_SUBNET) || has_change(job, CHANGE_INTERNAL))
+		docker_mirror_add_network(env, net);
+
+	return 0;
+}
+
+/* ---- output ---------------------------------------------------------------- */
+
+static const char *format_update_class(enum update_class update)
+{
+	return update == UPDATE_LIVE ? "live" : "for new containers";
+}
+
+static void print_json(const struct update_job *job, const struct reconcile_report *report,
+		       json_t *restart)
+{
+	json_t *changes = json_array();
+	AUTO_JSON json_t *all = json_pack("{s:s, s:b, s:o, s:O, s:O, s:O}", "network",
+					  job->net.name, "dryRun", job->dry_run, "changes", changes,
+					  "restart", restart, "left", report->left, "failed",
+					  report->failed);
+
+	for (const struct network_change *c = job->changes.v; c < job->changes.v + job->changes.n;
+	     c++)
+		json_array_append_new(changes, json_pack("{s:s, s:s*, s:s?, s:s?, s:b}", "setting",
+							 network_change_kind_str(c->kind), "name",
+							 c->name, "from", c->from, "to", c->to,
+							 "live", c->update == UPDATE_LIVE));
+	command_print_json(all, JSON_INDENT(2));
+}
+
+static const char *format_value(const char *value)
+{
+	return !value ? "unset" : *value ? value : "\"\"";
+}
+
+static void print_text(const struct update_job *job, const struct reconcile_report *report,
+		       const json_t *restart)
+{
+	if (job->changes.n == 0)
+		printf("network %s already has these settings\n", job->net.name);
+	for (const struct network_change *c = job->changes.v; c < job->changes.v + job->changes.n;
+	     c++)
+		printf("%s %s%s%s: %s -> %s (%s)\n", job->dry_run ? "would change" : "changed",
+		       network_change_kind_str(c->kind), c->name ? " " : "", c->name ?: "",
+		       format_value(c->from), format_value(c->to), format_update_class(c->update));
+	reconcile_print_report_rows(stdout, job->dry_run ? "would have to restart" : "restart",
+				    restart);
+	reconcile_print_report_rows(stdout, "left", report->left);
+	reconcile_print_report_rows(stderr, "heddle: cannot update", report->failed);
+}
+
+static void warn_about_docker_network(const struct network *net, const struct update_job *job)
+{
+	if (job->changes.n == 0 || ownership_get_network_creator(net) != CREATOR_DOCKER)
+		return;
+	notice_warn("Docker created network %s, and docker network inspect still shows the old "
+		    "settings; put the new ones into the Compose file or script too, or they are "
+		    "lost when it creates the network again",
+		    net->name);
+	if (has_change(job, CHANGE_SUBNET))
+		notice_warn("Docker's containers get IPv6 addresses only after Docker has created "
+			    "network %s again, with IPv6",
+			    net->name);
+	if (net->from_top &&
+	    (has_change(job, CHANGE_IP_RANGE) || has_change(job, CHANGE_AUX_ADDRESS)))
+		notice_warn("Docker's own IPAM driver allocates the addresses of its containers on "
+			    "network %s, and ignores the new range and auxiliary addresses",
+			    net->name);
+}
+
+int command_network_update(const struct host_paths *env, struct command_line *line, struct err *e)
+{
+	AUTO(reconcile_report_clear) struct reconcile_report report = { 0 };
+	AUTO(update_job_clear) struct update_job job = { 0 };
+	AUTO(store_clear) struct store s = { 0 };
+	AUTO_JSON json_t *restart = json_array();
+	struct fixed_flags fixed = { 0 };
+	const struct network *net;
+	int r;
+
+	parse_update_options(line, &job, &fixed);
+	if ((r = store_load(env, notice_warn_text, &s, e)) < 0 ||
+	    (r = store_find_network(&s, line->argv[0], &net, e)) < 0 ||
+	    (r = update_check_owner(net, e)) < 0 || (r = check_fixed_flags(net, &fixed, e)) < 0)
+		return r;
+	r = is_managed_by_netd(net) ? update_cluster_network(env, net, &job, e)
+				    : update_save_local_network(env, net->name, &job, e);
+	if (r < 0)
+		return r;
+
+	reconcile_report_init(&report, REPAIR_OURS);
+	if (!is_draft_conf_dir(env)) {
+		r = job.dry_run ? 0 : apply_saved_settings(env, &job, &report, e);
+		if (r < 0)
+			err_detail(e, "the new settings are saved: heddle repair applies them");
+		else
+			r = update_list_restarts(env, &job.net, &job.changes, restart, e);
+	}
+	if (line->json)
+		print_json(&job, &report, restart);
+	else
+		print_text(&job, &report, restart);
+	warn_about_docker_network(net, &job);
+	if (r < 0)
+		return r;
+
+	return json_array_size(report.failed) > 0 ? COMMAND_FAILED : COMMAND_OK;
+}

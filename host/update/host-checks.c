@@ -1,0 +1,289 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* host-checks - see host-checks.h */
+#include "host/update/host-checks.h"
+
+#include <errno.h>
+#include <linux/rtnetlink.h>
+#include <net/if.h>
+#include <string.h>
+
+#include "host/attachments/attach-detach.h"
+#include "host/attachments/result-cache.h"
+#include "host/base/progress-and-warnings.h"
+#include "host/networks/container-references.h"
+#include "host/networks/docker-id-map.h"
+#include "host/networks/store.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/json-reader.h"
+#include "lib/base/json.h"
+#include "lib/docker/dockerd-client.h"
+#include "lib/interface/vlan-parent.h"
+#include "lib/kernel/host-settings.h"
+#include "lib/kernel/link.h"
+#include "lib/kernel/nl.h"
+#include "lib/kernel/route.h"
+#include "lib/network/driver-options.h"
+#include "lib/network/network.h"
+
+#define VETH_MTU	  1500 /* the kernel's default */
+#define DOCKER_TIMEOUT_MS 10000
+
+static const struct link *find_link(const struct link_list *all, const char *name)
+{
+	for (size_t i = 0; name && i < all->n; i++)
+		if (strcmp(all->list[i].name, name) == 0)
+			return &all->list[i];
+
+	return NULL;
+}
+
+static int list_links(struct link_list *ret, struct err *e)
+{
+	AUTO(nl_closep) struct nl *nl = NULL;
+	const int r = nl_open(NETLINK_ROUTE, &nl, e);
+
+	return r < 0 ? r : link_list_all(nl, ret, e);
+}
+
+/* ---- MTU ------------------------------------------------------------------- */
+
+static int foreign_mtu_error(const struct network *net, uint32_t mtu, const char *role,
+			     const struct link *link, struct err *e)
+{
+	return err_msg(
+		e, ERANGE,
+		"cannot set the MTU of network %s to %u: its %s %s has the MTU %u, and heddle "
+		"does not own that interface; change it first with `ip link set %s mtu %u`",
+		net->name, mtu, role, link->name, link->mtu, link->name, mtu);
+}
+
+/*
+ * The kernel lowers a bridge's MTU to that of its smallest port, so containers with a smaller MTU
+ * would change an adopted bridge, too.
+ */
+static int check_bridge_mtu(const struct store *s, const struct network *net, uint32_t mtu,
+			    struct err *e)
+{
+	AUTO(link_list_clear) struct link_list all = { 0 };
+	const int r = list_links(&all, e);
+	const struct link *bridge = find_link(&all, net->link);
+
+	if (r < 0)
+		return r;
+	if (net->adopted)
+		return bridge && bridge->mtu != mtu
+			       ? foreign_mtu_error(net, mtu, "bridge", bridge, e)
+			       : 0;
+	for (const struct network *other = s->networks; other < s->networks + s->n; other++)
+		if (net->link && other->link && strcmp(other->link, net->link) == 0 &&
+		    strcmp(other->driver, "bridge") == 0 && strcmp(other->name, net->name) != 0)
+			return err_msg(e, EBUSY,
+				       "cannot change the MTU of network %s: network %s shares its "
+				       "bridge %s, which has only one MTU",
+				       net->name, other->name, net->link);
+	for (const struct link *port = all.list; bridge && port < all.list + all.n; port++)
+		if (port->master == bridge->index && port->mtu < mtu &&
+		    !is_heddle_ifname(port->name))
+			return foreign_mtu_error(net, mtu, "bridge's port", port, e);
+
+	return 0;
+}
+
+/* Return: the ifindex of the best default route, as the plugin chooses it; 0: none; an errno. */
+static int find_default_route_link(struct nl *nl, struct err *e)
+{
+	AUTO(route_list_clear) struct route_list routes = { 0 };
+	const int r = route_list_all(nl, 0, &routes, e);
+
+	/* The kernel dumps IPv4 first, and in the order of the metrics. */
+	for (size_t i = 0; r == 0 && i < routes.n; i++)
+		if (routes.list[i].dst.len == 0 && routes.list[i].table == RT_TABLE_MAIN &&
+		    routes.list[i].index)
+			return routes.list[i].index;
+
+	return r;
+}
+
+static int check_macvlan_mtu(const struct network *net, uint32_t mtu, struct err *e)
+{
+	AUTO(nl_closep) struct nl *nl = NULL;
+	struct link parent = { 0 };
+	int r = nl_open(NETLINK_ROUTE, &nl, e);
+
+	if (r < 0)
+		return r;
+	if (!net->link && (r = find_default_route_link(nl, e)) > 0)
+		r = link_get_by_index(nl, r, &parent, e);
+	else if (net->link && (r = link_find(nl, net->link, &parent, e)) == 0)
+		r = vlan_find_parent(nl, net->link, &parent, e);
+	if (r < 0)
+		return r;
+
+	return parent.index && mtu > parent.mtu ? foreign_mtu_error(net, mtu, "parent", &parent, e)
+						: 0;
+}
+
+static int check_mtu(const struct store *s, const struct network *old, const struct network *new,
+		     struct err *e)
+{
+	struct driver_options was = { 0 }, is;
+	const int r = driver_options_parse(new, &is, e);
+
+	(void)driver_options_parse(old, &was, NULL);
+	if (r < 0 || is.mtu == was.mtu)
+		return r;
+	if (strcmp(old->driver, "macvlan") == 0)
+		return check_macvlan_mtu(old, is.mtu, e);
+
+	return strcmp(old->driver, "bridge") == 0 ? check_bridge_mtu(s, old, is.mtu ?: VETH_MTU, e)
+						  : 0;
+}
+
+/* ---- shared subnets ---------------------------------------------------------- */
+
+/* The ranges keep such networks apart, and are part of the IDs of Docker's pools. */
+static int check_ranges_unshared(const struct store *s, const struct network *old,
+				 const struct network *new, struct err *e)
+{
+	for (size_t i = 0; strcmp(old->driver, "macvlan") == 0 && i < old->n_subnets; i++) {
+		const struct network_subnet *was = &old->subnets[i];
+
+		if (!ip_is_set(&was->range.addr) ||
+		    ip_net_same(&was->range, &new->subnets[i].range))
+			continue;
+		for (const struct network *other = s->networks; other < s->networks + s->n; other++)
+			if (!other->config_only && strcmp(other->name, old->name) != 0 &&
+			    network_find_subnet(other, &was->subnet.addr))
+				return err_msg(
+					e, EBUSY,
+					"cannot change the ip-range of network %s: it divides "
+					"the subnet between this network and %s",
+					old->name, other->name);
+	}
+
+	return 0;
+}
+
+/* ---- Docker ------------------------------------------------------------------ */
+
+/* Whether a port of @gwbridge that is up leads to the namespace of @entry.  The spare's is down. */
+static bool has_gwbridge_port(const struct link_list *all, const struct link *gwbridge,
+			      const struct cache_entry *entry)
+{
+	const json_t *interface;
+	size_t i;
+
+	json_array_foreach(json_object_get(entry->result, "interfaces"), i, interface) {
+		const struct link *own = *json_text(interface, "sandbox")
+						 ? NULL
+						 : find_link(all, json_text(interface, "name"));
+
+		for (size_t k = 0; own && own->peer_netns_id >= 0 && k < all->n; k++)
+			if (all->list[k].master == gwbridge->index &&
+			    (all->list[k].flags & IFF_UP) &&
+			    all->list[k].peer_netns_id == own->peer_netns_id)
+				return true;
+	}
+
+	return false;
+}
+
+/* docker_gwbridge is a way out that heddle's rules do not cover. */
+static int check_gwbridge_unused(const struct host_paths *env, const struct network *net,
+				 struct err *e)
+{
+	AUTO(link_list_clear) struct link_list all = { 0 };
+	AUTO(cache_clear) struct cache c = { 0 };
+	int r = list_links(&all, e);
+	const struct link *gwbridge = find_link(&all, DOCKER_GWBRIDGE);
+
+	if (r < 0 || !gwbridge || (r = cache_load_attachments(env, net->name, NULL, &c, e)) < 0)
+		return r;
+	for (size_t i = 0; i < c.n; i++)
+		if (has_gwbridge_port(&all, gwbridge, &c.entries[i]))
+			return err_msg(e, EBUSY,
+				       "cannot restrict network %s: container %s would still get "
+				       "out through " DOCKER_GWBRIDGE
+				       ", which it uses for a port on "
+				       "[::1] or for one of Docker's networks; stop the container "
+				       "first",
+				       net->name, container_name(&c.entries[i]));
+
+	return 0;
+}
+
+/* heddle replaces an outdated entry of Docker only if it is an unused mirror (docker-mirror.h). */
+static int check_entry_replaceable(struct references *refs, const struct network *net,
+				   const json_t *entry, struct err *e)
+{
+	struct err why = { 0 };
+
+	if (!json_object_get(json_object_get(entry, "Labels"), "heddle.network"))
+		return err_msg(
+			e, EBUSY,
+			"cannot open network %s: Docker's network %s was created as internal, "
+			"so Docker would give its containers no DNS, route or ports; remove "
+			"it, and create it again without that setting",
+			net->name, json_text(entry, "Name"));
+	if (references_check_docker_network(refs, entry, &why) < 0)
+		return err_msg(
+			e, EBUSY,
+			"cannot open network %s: Docker lists it as internal, and that entry "
+			"cannot be replaced because %s; remove or disconnect Docker's "
+			"containers on it first",
+			net->name, why.msg);
+
+	return 0;
+}
+
+static int check_docker_can_open(const struct host_paths *env, const struct store *s,
+				 const struct network *net, struct err *e)
+{
+	AUTO(references_clear) struct references refs = { .env = env, .store = s };
+	AUTO_JSON json_t *entries = NULL;
+	const json_t *entry;
+	size_t i;
+	int r = 0;
+
+	if (!docker_ids_has_network(env, net->name))
+		return 0;
+	if (!dockerd_is_running()) {
+		notice_warn("Docker is not running: if it lists network %s as internal, its "
+			    "containers on it must be created again",
+			    net->name);
+		return 0;
+	}
+	dockerd_set_timeout(DOCKER_TIMEOUT_MS);
+	entries = dockerd_get_json(DOCKERD_SOCKET, "/networks");
+	if (!json_is_array(entries))
+		return err_msg(
+			e, EAGAIN,
+			"cannot open network %s: Docker does not answer, so its entry cannot "
+			"be checked; try again",
+			net->name);
+	json_array_foreach(entries, i, entry) {
+		AUTO_FREE char *name = docker_ids_resolve_nowait(env, json_text(entry, "Id"));
+
+		if (r == 0 && name && strcmp(name, net->name) == 0 &&
+		    json_is_true(json_object_get(entry, "Internal")))
+			r = check_entry_replaceable(&refs, net, entry, e);
+	}
+
+	return r;
+}
+
+int update_check_host(const struct host_paths *env, const struct store *s,
+		      const struct network *old, const struct network *new, struct err *e)
+{
+	int r = check_mtu(s, old, new, e);
+
+	if (r == 0)
+		r = check_ranges_unshared(s, old, new, e);
+	if (r == 0 && new->internal && !old->internal)
+		r = check_gwbridge_unused(env, old, e);
+	if (r == 0 && old->internal && !new->internal)
+		r = check_docker_can_open(env, s, old, e);
+
+	return r;
+}

@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* host-checks - refuse an update of a network that this host's interfaces or Docker cannot follow */
+#ifndef UPDATE_HOST_CHECKS_H
+#define UPDATE_HOST_CHECKS_H
+
+struct err;
+struct host_paths;
+struct network;
+struct store;
+
+/**
+ * update_check_host() - check new settings against this host; changes nothing
+ * @old, @new: accepted by network_update_compare()
+ *
+ * Return: 0; -ERANGE if the MTU does not fit an interface that heddle does not own; -EBUSY if a
+ * container or another network is in the way; the errno of reading the host's state.
+ */
+int update_check_host(const struct host_paths *env, const struct store *s,
+		      const struct network *old, const struct network *new, struct err *e);
+
+#endif

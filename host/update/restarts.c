@@ -1,0 +1,98 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* restarts - see restarts.h */
+#include "host/update/restarts.h"
+
+#include <string.h>
+
+#include "host/attachments/reconcile.h"
+#include "host/attachments/result-cache.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/json.h"
+#include "lib/base/text.h"
+#include "lib/network/update.h"
+
+/* Whether @entry has an address that @change no longer gives to new containers. */
+static bool has_excluded_address(const struct cache_entry *entry, const struct network *net,
+				 const struct network_change *change)
+{
+	const json_t *item;
+	size_t i;
+
+	json_array_foreach(json_object_get(entry->result, "ips"), i, item) {
+		struct ip_net own, range;
+		struct ip_addr aux;
+
+		if (!change->to || ip_net_parse(json_text(item, "address"), &own) < 0)
+			continue;
+		if (change->kind == CHANGE_AUX_ADDRESS && ip_parse(change->to, &aux) == 0 &&
+		    ip_equal(&aux, &own.addr))
+			return true;
+		if (change->kind == CHANGE_IP_RANGE && ip_net_parse(change->to, &range) == 0 &&
+		    network_find_subnet(net, &range.addr) == network_find_subnet(net, &own.addr) &&
+		    !ip_net_contains(&range, &own.addr))
+			return true;
+	}
+
+	return false;
+}
+
+/* The routes of a container's start stay in its cached config, and an internal network has none. */
+static bool was_started_internal(const struct cache_entry *entry)
+{
+	const json_t *plugin = json_array_get(json_object_get(entry->conf, "plugins"), 0);
+	const json_t *routes = json_object_get(json_object_get(plugin, "ipam"), "routes");
+
+	return json_is_array(routes) && json_array_size(routes) == 0;
+}
+
+/* Return: why @entry does not follow @change; NULL if it does, or if that is irrelevant. */
+static const char *get_restart_reason(const struct cache_entry *entry, const struct network *net,
+				      const struct network_change *change)
+{
+	switch (change->kind) {
+	case CHANGE_INTERNAL:
+		return !net->internal && was_started_internal(entry)
+			       ? "it was started without a default route and published ports"
+			       : NULL;
+	case CHANGE_SUBNET:
+		return "it has no IPv6 address";
+	case CHANGE_IP_RANGE:
+		return has_excluded_address(entry, net, change)
+			       ? "its address is outside the new range"
+			       : NULL;
+	case CHANGE_AUX_ADDRESS:
+		return has_excluded_address(entry, net, change)
+			       ? "it has an address that is now reserved"
+			       : NULL;
+	case CHANGE_OPTION:
+		return strstr(change->name, "host_binding") &&
+				       json_array_size(cache_entry_port_mappings(entry)) > 0
+			       ? "its ports stay published on the previous address"
+			       : NULL;
+	default:
+		return NULL;
+	}
+}
+
+int update_list_restarts(const struct host_paths *env, const struct network *net,
+			 const struct network_changes *changes, json_t *rows, struct err *e)
+{
+	AUTO(cache_clear) struct cache c = { 0 };
+	int r = cache_load_attachments(env, net->name, NULL, &c, e);
+
+	for (const struct cache_entry *entry = c.entries; r == 0 && entry < c.entries + c.n;
+	     entry++) {
+		char why[256] = "";
+
+		for (size_t i = 0; i < changes->n; i++) {
+			const char *reason = get_restart_reason(entry, net, &changes->v[i]);
+
+			if (reason && !strstr(why, reason))
+				text_append(why, sizeof(why), "; ", "%s", reason);
+		}
+		if (*why && cache_entry_check_liveness(entry, NULL, NULL) != LIVENESS_DEAD)
+			r = reconcile_add_report_row(rows, entry, why, e);
+	}
+
+	return r;
+}

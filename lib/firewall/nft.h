@@ -95,6 +95,8 @@ struct nft_set {
 	 * the destination port; a third one is the input interface's index.
 	 */
 	uint8_t raw_offset, raw_bits;
+	uint32_t size;		/* with @timeout_s: the most elements; 0: 65,535 */
+	bool filled_by_netlink; /* with @timeout_s: not by rules */
 };
 
 /* A base chain with policy accept, or a regular chain. */

@@ -38,6 +38,7 @@ static const char *const state_names[] = { "unknown", "ok", "small", "none" };
 struct peer_tunnel {
 	struct node_id node;
 	struct network_id network; /* that the probes go through */
+	uint32_t generation;	   /* of the peer's netd */
 	int64_t since;		   /* ms; all times are of clock_ms() */
 	int64_t small_received_at, large_received_at;
 	uint8_t told; /* PROBE_HEARD_* of the node's last probe */
@@ -175,8 +176,9 @@ static struct peer_tunnel *find_peer_tunnel(const struct tunnels *t, const struc
 }
 
 /* Add or refresh the peer. Return: the index at which to start the next search. */
-static size_t track_peer_tunnel(struct tunnels *t, const struct node_id *node, size_t next)
+static size_t track_peer_tunnel(struct tunnels *t, const struct member *m, size_t next)
 {
+	const struct node_id *node = &m->profile->id;
 	const struct cluster_network *n = t->nets->networks;
 	struct peer_tunnel *w;
 
@@ -190,6 +192,10 @@ static size_t track_peer_tunnel(struct tunnels *t, const struct node_id *node, s
 		w = &t->v[t->n++];
 		*w = (struct peer_tunnel){ .node = *node, .since = clock_ms() };
 	}
+	/* A restarted netd sent no probes for a while, and reports that it has received none. */
+	if (w->generation != m->generation && !tunnel_is_broken(w))
+		w->since = clock_ms();
+	w->generation = m->generation;
 	w->network = n->id;
 	w->seen = true;
 
@@ -210,7 +216,7 @@ static void refresh_tunnel_list(struct tunnels *t)
 
 		if (m->profile && m->state <= MEMBER_SUSPECT &&
 		    !node_id_equal(&m->profile->id, engine_id(engine)))
-			next = track_peer_tunnel(t, &m->profile->id, next);
+			next = track_peer_tunnel(t, m, next);
 	}
 	for (size_t i = 0; i < t->n; i++)
 		if (t->v[i].seen)

@@ -62,3 +62,23 @@ shut() {
 	run heddle b doctor
 	[[ $output == *'packets of 1450 bytes'*'node a'*'do not arrive here'* ]]
 }
+
+@test "a restart of netd raises no alarm about the tunnel on the other node" {
+	need_full
+	cluster_start a b
+	heddle a network create --scope swarm web
+	network_everywhere web b
+	container_attach a one --network web
+	container_attach b two --network web
+	wait_for tunnel_is a b ok ok
+	# Alarms are held back until a tunnel has been known for 17.5 s.
+	local known=$SECONDS
+	is_known_long_enough() { ((SECONDS - known > 18)); }
+	wait_for is_known_long_enough
+	netd_stop b
+	netd_start b
+	# b knows that its probes arrive only after a has received one of them and has sent its own.
+	wait_for tunnel_is b a ok ok
+	wait_for tunnel_is a b ok ok
+	[[ $(netd_log a) != *'is faulty'* ]]
+}

@@ -19,6 +19,7 @@
 #include "lib/base/text.h"
 #include "netd/loop/log.h"
 #include "netd/node/link-liveness.h"
+#include "netd/cluster/forgotten-member.h"
 #include "netd/cluster/private.h"
 #include "overlay/members/members.h"
 #include "overlay/members/member-profile.h"
@@ -139,6 +140,9 @@ const char *cluster_why_cannot_allocate_ips(struct cluster *c)
 {
 	char names[128], forget[128];
 
+	if (cluster_is_locked_out(c))
+		return "this node was forgotten, and a key rotation has locked it out of its "
+		       "cluster: run heddle cluster leave --force, and join again with a new token";
 	if (!c->engine || (c->arrival.done && blocks_can_alloc_address(c->blocks)))
 		return NULL;
 	if (!c->arrival.done && c->arrival.link_at == MS_NEVER &&

@@ -281,6 +281,7 @@ static void join_initiator_fail_address(struct admission *a, int r, bool answere
 		q->answered = answered;
 	}
 	q->name_taken |= q->h.refusal == REFUSED_NAME;
+	q->gift.forgotten |= q->h.refusal == REFUSED_FORGOTTEN;
 	handshake_wipe(&q->h);
 	if (q->conn)
 		conn_close(q->conn);
@@ -302,7 +303,7 @@ static int refuse_join_through_nat(const struct conn *c, struct err *e)
 		       "it sees this node at %s, but the connection left from %s: there is address "
 		       "translation (NAT) in between, which overlay traffic cannot pass. Give the "
 		       "nodes mutually reachable addresses and set advertise to this node's, or "
-		       "create a cluster for hosts behind NAT (netd init --tunnel)",
+		       "create a cluster for hosts behind NAT (heddle cluster init --tunnel)",
 		       ip_str(seen, seen_text), ip_str(&local, local_text));
 }
 

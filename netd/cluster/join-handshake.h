@@ -31,6 +31,7 @@ struct admit_result {
 	bool tunnel;	      /* the cluster has a tunnel; only then are the next two set */
 	struct node_id by_id;
 	struct endpoint_advert card; /* of that member */
+	bool forgotten; /* also set on failure: a member refused this node as forgotten */
 };
 
 struct admit_ops {

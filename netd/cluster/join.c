@@ -6,9 +6,9 @@
 #include <time.h>
 
 #include "netd/loop/sockaddr.h"
+#include "netd/cluster/forgotten-member.h"
 #include "netd/cluster/private.h"
 #include "netd/loop/log.h"
-#include "overlay/blocks/distributed-ipam.h"
 #include "overlay/base/bytes.h"
 #include "overlay/members/members.h"
 #include "overlay/members/member-profile.h"
@@ -145,7 +145,7 @@ static int check_node_admission_policy(void *ctx, const struct handshake *h,
 	uint32_t slot;
 
 	node_id_of_key(h->peer_key, &id);
-	if (ledger_is_forgotten(blocks_get_grant_ledger(c->blocks), &id, 0, true))
+	if (cluster_node_is_forgotten(c, &id))
 		return REFUSED_FORGOTTEN;
 	slot = members_find(t, &id);
 	m = slot == MEMBER_NONE ? NULL : members_at(t, slot);

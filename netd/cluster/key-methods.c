@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* key-methods - key.rotate and admitter.*: rotate frame keys, and share the cluster key */
+/* key-methods - key.rotate, node.readmit and admitter.*: decide which nodes get which keys */
 #define LOG_AREA "cluster"
 
 #include <errno.h>
@@ -8,6 +8,7 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/json-reader.h"
+#include "netd/cluster/forgotten-member.h"
 #include "netd/cluster/private.h"
 #include "netd/loop/log.h"
 #include "overlay/members/members.h"
@@ -48,6 +49,22 @@ static void handle_key_rotate(void *ctx, struct control_call *call, const struct
 					      (json_int_t)c->d->self.ring.order.number));
 }
 
+static void handle_node_readmit(void *ctx, struct control_call *call, const struct jnode *params)
+{
+	struct cluster *c = ctx;
+	const struct member *m;
+	struct err e = { 0 };
+	int r;
+
+	if ((r = cluster_require_up(c, &e)) < 0 || (r = cluster_require_admitter(c, &e)) < 0 ||
+	    (r = cluster_find_node_from_params(c, params, false, &m, &e)) < 0 ||
+	    (r = cluster_readmit_member(c, m, &e)) < 0)
+		control_reply_error(call, &e);
+	else
+		control_reply(call,
+			      json_pack("{s:s, s:b}", "name", m->profile->name, "changed", r > 0));
+}
+
 /* ---- adding admitters ------------------------------------------------------ */
 
 #define SEALED_LEN (IDENTITY_SEED_LEN + SEAL_OVERHEAD)
@@ -63,10 +80,16 @@ static int parse_recipient_key(const struct cluster *c, const struct jnode *para
 	if (r < 0 || given)
 		return r;
 	r = cluster_find_node_from_params(c, params, false, &m, e);
-	if (r == 0)
-		memcpy(ret, m->profile->key, NODE_KEY_LEN);
+	if (r < 0)
+		return r;
+	if (cluster_node_is_forgotten(c, &m->profile->id))
+		return err_cni(e, CNI_E_CONFIG,
+			       "node %s was forgotten, so it gets no keys: if you trust its host, "
+			       "run heddle node readmit %s first",
+			       m->profile->name, m->profile->name);
+	memcpy(ret, m->profile->key, NODE_KEY_LEN);
 
-	return r;
+	return 0;
 }
 
 static void handle_export_sealed_cluster_key(void *ctx, struct control_call *call,
@@ -159,6 +182,7 @@ static void handle_import_cluster_key(void *ctx, struct control_call *call,
 
 const struct control_method cluster_key_methods[] = {
 	{ "key.rotate", handle_key_rotate },
+	{ "node.readmit", handle_node_readmit },
 	/* The key gives full control of the cluster, and cannot be revoked. */
 	{ "admitter.seal", handle_export_sealed_cluster_key, .root = true },
 	{ "admitter.open", handle_import_cluster_key },

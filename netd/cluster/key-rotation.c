@@ -105,6 +105,7 @@ void cluster_apply_stored_keyring(struct cluster *c)
 	struct definition order;
 	struct err e = { 0 };
 
+	c->keys_refused_at = 0;
 	for (uint32_t at = 0;
 	     definitions_next_of_kind(c->definitions, DEFINITION_KEY_ORDER, &at, &order);)
 		apply_keyring_version(c, &order);
@@ -179,6 +180,8 @@ static void on_rekey_done(void *ctx, int r, const struct admit_result *gift, con
 		return;
 	if (r < 0) {
 		log_warning("cannot fetch the current keys: %s", e->msg);
+		if (gift->forgotten)
+			c->keys_refused_at = cluster_now_ms(c);
 		/*
 		 * Restart with a higher generation, so that the other process detects the conflict
 		 * too.
@@ -193,6 +196,7 @@ static void on_rekey_done(void *ctx, int r, const struct admit_result *gift, con
 	log_info("fetched the current keys with this node's certificate: keyring version %llu",
 		 (unsigned long long)gift->ring.order.number);
 	merge_keyring(c, &gift->ring);
+	c->keys_refused_at = 0;
 	c->unknown_since = MS_NEVER;
 	if (count_missing_keyring_keys(&c->d->self.ring) > 0)
 		schedule_rekey(c, REKEY_AGAIN_MS);

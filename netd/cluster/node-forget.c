@@ -144,6 +144,20 @@ static int check_node_not_alive(const struct cluster *c, const struct forget_req
 	return 0;
 }
 
+/* A running holder of the cluster key would rejoin at once, without its containers' addresses. */
+static int check_node_would_leave(const struct member *m, struct err *e)
+{
+	if (!m->profile->admitter || m->state > MEMBER_SUSPECT)
+		return 0;
+
+	return err_cni(
+		e, CNI_E_CONFIG,
+		"node %s is alive and holds the cluster's key, so it would stay a member and "
+		"only its containers would be cut off. Run heddle cluster leave there, or "
+		"turn the host off and wait until heddle node ls shows it as dead",
+		m->profile->name);
+}
+
 static void start_forgetting_node(struct cluster *c, struct control_call *call,
 				  const struct node_id *id)
 {
@@ -318,7 +332,8 @@ void cluster_handle_node_forget(void *ctx, struct control_call *call, const stru
 	under_way = ledger_is_forgotten(blocks_get_grant_ledger(c->blocks), &w.id, m->generation,
 					false);
 	if (check_node_not_alive(c, &w, m, &e) < 0 ||
-	    (!under_way && check_cluster_key_survives(c, &w, m, &e) < 0))
+	    (!under_way && check_cluster_key_survives(c, &w, m, &e) < 0) ||
+	    check_node_would_leave(m, &e) < 0)
 		control_reply_error(call, &e);
 	else if (!w.force && !under_way && m->state == MEMBER_DEAD && node_owns_addresses(c, &w.id))
 		probe_node_before_forget(c, call, &w, m);

@@ -23,6 +23,7 @@
  *	advertise-address.c		this node's advertised address
  *	pending-calls.c		pending control calls
  *	status.c		status, metrics
+ *	forgotten-member.c		forgotten nodes that have returned
  *	misbehaving-nodes.c		misbehaving members
  *	owned-ranges-json.c		ranges of addresses, and their owners
  *	clone-detect.c		clone detection
@@ -213,6 +214,7 @@ struct cluster {
 	ms_t upkeep_at;		   /* MS_NEVER unless up */
 	ms_t rekey_at;		   /* when to request missing keys; MS_NEVER: none are missing */
 	ms_t unknown_since;	   /* since when all frames have had unknown keys; or MS_NEVER */
+	ms_t keys_refused_at;	   /* when a member last refused this node as forgotten; 0: never */
 	struct node_id rekey_from; /* a node that should have the missing keys; unset: any */
 	ms_t retry_at;		   /* when to retry a failed start or join; MS_NEVER: no retry */
 	struct err retry_why;	   /* empty: no error */

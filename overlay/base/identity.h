@@ -33,6 +33,7 @@ enum sign_purpose {
 	SIGN_ADMISSION = 2,	  /* by the cluster: a node's key and name */
 	SIGN_KEYRING_VERSION = 3, /* by the cluster: the frame keys in use */
 	SIGN_HANDSHAKE = 4,	  /* by a node: the messages of this handshake */
+	SIGN_READMISSION = 5,	  /* by the cluster: a forgotten node's ID and generation */
 };
 
 struct identity {

@@ -40,6 +40,9 @@ static const struct {
 	[DEFINITION_REVOKED] = { true, true, DEFINITION_REVOKED_LEN },
 	[DEFINITION_SERVICE] = { false, false, 0 },
 	[DEFINITION_SERVICE_CHANGE] = { true, false, 0 },
+	[DEFINITION_NETWORK_CHANGE] = { true, false, 0 },
+	/* Not final, because earlier releases would apply a removal. */
+	[DEFINITION_READMISSION] = { true, false, DEFINITION_READMISSION_LEN },
 };
 
 _Static_assert(sizeof(kinds) / sizeof(kinds[0]) == DEFINITION_KINDS, "every kind is there");

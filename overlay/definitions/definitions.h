@@ -27,10 +27,11 @@
 #include "overlay/rows/row.h"
 #include "overlay/secure/join-token.h"
 
-#define DEFINITION_ID_LEN      16
-#define DEFINITION_NAME_MAX    63
-#define DEFINITION_BODY_MAX    8192
-#define DEFINITION_REVOKED_LEN 12 /* token id, then seconds since 1970, little-endian */
+#define DEFINITION_ID_LEN	   16
+#define DEFINITION_NAME_MAX	   63
+#define DEFINITION_BODY_MAX	   8192
+#define DEFINITION_REVOKED_LEN	   12 /* token id, then seconds since 1970, little-endian */
+#define DEFINITION_READMISSION_LEN 84 /* see netd/cluster/forgotten-member.c */
 /* Quota of live definitions per node.  Twice as many are accepted from another node. */
 #define DEFINITIONS_LIVE    4096
 #define DEFINITIONS_REMOVED 65536 /* the same for tombstones */
@@ -46,6 +47,8 @@ enum definition_kind {
 	DEFINITION_REVOKED = 4,	       /* without a name; body: DEFINITION_REVOKED_LEN */
 	DEFINITION_SERVICE = 5,	       /* a name with a virtual address */
 	DEFINITION_SERVICE_CHANGE = 6, /* without a name; later settings of a service */
+	DEFINITION_NETWORK_CHANGE = 7, /* without a name; later settings of a network */
+	DEFINITION_READMISSION = 8,    /* without a name; body: DEFINITION_READMISSION_LEN */
 	DEFINITION_KINDS,	       /* upper bound of the kinds */
 };
 

@@ -69,10 +69,10 @@ of_process() {
 	unit start
 	# Type=notify: systemctl has returned, so netd has reported readiness.
 	[[ $(property Type) == notify && $(property ActiveState) == active ]]
-	on_machine a heddle netd status | jq_true '.why | contains("create one with netd init, or join one with netd join")'
-	wait_for journal_has "in no cluster: create one with netd init, or join one with netd join"
+	on_machine a heddle netd status | jq_true '.why | contains("create one with heddle cluster init, or join one with heddle cluster join")'
+	wait_for journal_has "in no cluster: create one with heddle cluster init, or join one with heddle cluster join"
 	run on_machine a heddle network create --scope swarm web
-	[[ $status -ne 0 && $output == *"netd init"* ]]
+	[[ $status -ne 0 && $output == *"heddle cluster init"* ]]
 
 	on_machine a netd init
 	wait_for is_up
@@ -101,7 +101,7 @@ of_process() {
 		[[ $status -ne 0 ]] || { echo "$dir" >&2; return 1; }
 	done
 	[[ $(on_machine a stat -c '%a %U %G' /run/heddle/netd.sock) == "660 heddle-netd heddle" ]]
-	on_machine a setpriv --reuid nobody --regid nogroup --groups heddle heddle node ls 2>&1 | grep "netd init"
+	on_machine a setpriv --reuid nobody --regid nogroup --groups heddle heddle node ls 2>&1 | grep "heddle cluster init"
 	run on_machine a setpriv --reuid nobody --regid nogroup --clear-groups heddle node ls
 	[[ $status -ne 0 && $output == *"Permission denied; only root and"* ]]
 }

@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * forgotten-member - nodes that were forgotten and have returned: readmission and lockout
+ *
+ * A forget record covers the generations of a node up to the one that was lost.  When the host
+ * starts again, its gossip key still works, so it becomes a member with a later generation.  But
+ * the host may be stolen, so no member gives it another key, and the next rotation locks it out.
+ *
+ * A readmission ends that state.  It is a definition in which the cluster key signs the node's ID
+ * and its present generation, and it cancels the forget records of earlier generations.  Releases
+ * before 2.1.0 replicate it and keep refusing the node, which then gets its keys from another one.
+ */
+#ifndef NETD_CLUSTER_FORGOTTEN_MEMBER_H
+#define NETD_CLUSTER_FORGOTTEN_MEMBER_H
+
+#include <stdbool.h>
+
+struct cluster;
+struct err;
+struct member;
+struct node_id;
+
+/* Whether the node was forgotten, and not readmitted since.  This node must be up. */
+bool cluster_node_is_forgotten(const struct cluster *c, const struct node_id *id);
+
+/*
+ * Readmit @m; this node must hold the cluster key.  Return: 1; 0 if @m is not forgotten; -EINVAL if
+ * it has left; errnos of definitions_add().
+ */
+int cluster_readmit_member(struct cluster *c, const struct member *m, struct err *e);
+
+/* Whether the members refuse this node their keys, and it no longer communicates with them. */
+bool cluster_is_locked_out(const struct cluster *c);
+
+#endif

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* heddle node, token, key and netd: cluster administration through netd. */
+#include "cli/cluster.h"
+
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -8,15 +10,16 @@
 #include <unistd.h>
 
 #include "cli/commands.h"
+#include "cli/doctor/cluster-checks.h"
 #include "cli/print/subcommand-args.h"
 #include "cli/print/table.h"
+#include "cli/print/terminal-report.h"
 #include "host/base/netd-request.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 
-#define LEAVE_MS	30000 /* netd waits until other nodes know of the departure */
 #define TOKEN_ID_DIGITS 16
 
 /* Prints netd's response. Consumes @params. */
@@ -80,10 +83,15 @@ static json_t *format_node_row(const json_t *node)
 		      { "version", "Version" } };
 	json_int_t alone_s = json_integer_value(json_object_get(node, "alone_s"));
 	const char *why = json_string_value(json_object_get(node, "why"));
+	const bool is_locked_out = json_is_true(json_object_get(node, "locked_out"));
 	AUTO_JSON json_t *row = json_object();
 	AUTO_JSON json_t *notes = json_array();
 
-	if (why)
+	if (is_locked_out)
+		json_array_append_new(notes, json_string("forgotten and locked out"));
+	else if (json_is_true(json_object_get(node, "forgotten")))
+		json_array_append_new(notes, json_string("forgotten"));
+	if (why && !is_locked_out)
 		json_array_append_new(notes, json_sprintf("no new containers: %s", why));
 	if (alone_s > 0)
 		json_array_append_new(notes, json_sprintf("alone for %d s", (int)alone_s));
@@ -179,6 +187,55 @@ static void add_lan_overlap_note(const json_t *net, json_t *row)
 		}
 }
 
+/* How packets get to @node. In a cluster with a tunnel, "outside" is null without a direct path. */
+static json_t *format_node_path(const json_t *node)
+{
+	if (json_is_true(json_object_get(node, "self")) ||
+	    strcmp(json_text(node, "state"), "alive") != 0)
+		return json_string("-");
+	if (json_object_get(node, "by"))
+		return json_sprintf("relayed by %s", json_text(node, "by"));
+	if (json_object_get(node, "over"))
+		return json_sprintf("over %s", json_text(node, "over"));
+
+	return json_string(json_is_null(json_object_get(node, "outside")) ? "none" : "direct");
+}
+
+json_t *cluster_format_node_rows(const struct host_paths *env, const json_t *nodes)
+{
+	AUTO_JSON json_t *tunnels = NULL, *networks = NULL;
+	json_t *rows = json_array();
+	const json_t *node, *net;
+	size_t i, k;
+
+	/* Optional: an older netd doesn't have this method. */
+	(void)netd_request_send(env, "tunnel.list", json_object(), NETD_REQUEST_MS, &tunnels, NULL);
+	(void)netd_request_send(env, "network.list", json_object(), NETD_REQUEST_MS, &networks,
+				NULL);
+	json_array_foreach(nodes, i, node) {
+		json_t *row = format_node_row(node);
+		const json_t *tunnel =
+			find_tunnel_to_node(json_object_get(tunnels, "tunnels"), row);
+		const json_t *age_s = json_object_get(tunnel, "handshake_s");
+
+		if (!row)
+			continue;
+		(void)json_object_set_new(row, "Tunnel", format_tunnel_status(tunnel, row));
+		/* The same in two columns, for heddle cluster status. */
+		(void)json_object_set_new(row, "Traffic", format_tunnel_status(tunnel, NULL));
+		(void)json_object_set_new(row, "Path", format_node_path(node));
+		(void)json_object_set_new(row, "Handshake",
+					  age_s && json_integer_value(age_s) >= 0
+						  ? json_integer(json_integer_value(age_s))
+						  : json_string("-"));
+		json_array_foreach(json_object_get(networks, "networks"), k, net)
+			add_lan_overlap_note(net, row);
+		(void)json_array_append_new(rows, row);
+	}
+
+	return rows;
+}
+
 static int cmd_node_ls(const struct host_paths *env, struct command_line *line, struct err *e)
 {
 	static const struct table_column columns[] = {
@@ -205,38 +262,23 @@ static int cmd_node_ls(const struct host_paths *env, struct command_line *line, 
 		{ "quiet", 'q', NULL, "Print IDs only", .flag = &style.quiet },
 		{ 0 },
 	};
-	AUTO_JSON json_t *rows = NULL, *tunnels = NULL, *networks = NULL;
-	const json_t *net;
-	json_t *row;
-	size_t i, k;
+	AUTO_JSON json_t *list = NULL, *rows = NULL;
 	int r;
 
 	command_parse_args(line, options, NULL,
 			   "List the nodes of the cluster, as this one sees them.");
 	style.json = line->json;
-	if ((r = netd_list_rows(env, "node.list", "nodes", format_node_row, &rows, e)) < 0)
+	if ((r = netd_request_send(env, "node.list", json_object(), NETD_REQUEST_MS, &list, e)) < 0)
 		return r;
-
-	/* Optional: an older netd doesn't have this method. */
-	(void)netd_request_send(env, "tunnel.list", json_object(), NETD_REQUEST_MS, &tunnels, NULL);
-	json_array_foreach(rows, i, row) {
-		const json_t *tunnel =
-			find_tunnel_to_node(json_object_get(tunnels, "tunnels"), row);
-		const json_t *age_s = json_object_get(tunnel, "handshake_s");
-
-		(void)json_object_set_new(row, "Tunnel", format_tunnel_status(tunnel, row));
-		(void)json_object_set_new(row, "Handshake",
-					  age_s && json_integer_value(age_s) >= 0
-						  ? json_integer(json_integer_value(age_s))
-						  : json_string("-"));
+	rows = cluster_format_node_rows(env, json_object_get(list, "nodes"));
+	r = table_print(columns, ARRAY_SIZE(columns), rows, &style, e);
+	/* Scripts get the note in the row. */
+	if (r == 0 && !style.json && !style.quiet && !style.format) {
+		fflush(stdout);
+		doctor_warn_of_forgotten_nodes(json_object_get(list, "nodes"));
 	}
-	(void)netd_request_send(env, "network.list", json_object(), NETD_REQUEST_MS, &networks,
-				NULL);
-	json_array_foreach(json_object_get(networks, "networks"), i, net)
-		json_array_foreach(rows, k, row)
-			add_lan_overlap_note(net, row);
 
-	return table_print(columns, ARRAY_SIZE(columns), rows, &style, e);
+	return r;
 }
 
 /* ---- other node commands --------------------------------------------------- */
@@ -303,7 +345,8 @@ static void warn_of_dead_voters(const struct host_paths *env, const char *node)
 }
 
 /*
- * Prompts before forgetting the last holder of the cluster key; without a terminal netd refuses.
+ * Prompts before forgetting the last holder of the cluster key; without a terminal, or if that node
+ * is alive, netd refuses.
  * Return: 1 if confirmed, 0 if there was no prompt, -ECANCELED if declined.
  */
 static int confirm_cluster_key_loss(const struct host_paths *env, const char *node, struct err *e)
@@ -315,7 +358,8 @@ static int confirm_cluster_key_loss(const struct host_paths *env, const char *no
 	    netd_request_send(env, "node.forget",
 			      json_pack("{s:s, s:b}", "node", node, "dry_run", true),
 			      NETD_REQUEST_MS, &subject, NULL) < 0 ||
-	    !json_is_true(json_object_get(subject, "last_key")))
+	    !json_is_true(json_object_get(subject, "last_key")) ||
+	    strcmp(json_text(subject, "state"), "alive") == 0)
 		return 0;
 	question =
 		xasprintf("Only node %s holds the cluster's key: without it no host can join any "
@@ -365,8 +409,38 @@ static int cmd_node_forget(const struct host_paths *env, struct command_line *li
 			"node %s: not all others have agreed within %u s; the removal continues in "
 			"the background until the remaining nodes agree: see heddle node ls",
 			line->argv[0], wait_s);
-	if (r == 0 && dry_run)
+	if (r < 0)
+		return r;
+	if (dry_run) {
 		command_print_json(response, JSON_INDENT(4));
+		return 0;
+	}
+	command_report_at_terminal(line, "Node %s is forgotten.", line->argv[0]);
+	notice_warn("node %s still has the gossip key, so its host can return. Only a rotation "
+		    "revokes that key: heddle key rotate add, then use, then remove",
+		    line->argv[0]);
+
+	return 0;
+}
+
+static int cmd_node_readmit(const struct host_paths *env, struct command_line *line, struct err *e)
+{
+	AUTO_JSON json_t *response = NULL;
+	int r;
+
+	command_parse_args(
+		line, NULL, "NODE",
+		"Make a forgotten node that has returned a full member again, which gets "
+		"new keys. Run this on a node that holds the cluster key, and only if you "
+		"trust the host.");
+	r = netd_request_send(env, "node.readmit", json_pack("{s:s}", "node", line->argv[0]),
+			      NETD_REQUEST_MS, &response, e);
+	if (r == 0)
+		command_report_at_terminal(line,
+					   json_is_true(json_object_get(response, "changed"))
+						   ? "Node %s is readmitted."
+						   : "Node %s is already a full member.",
+					   json_text(response, "name"));
 
 	return r;
 }
@@ -455,14 +529,22 @@ static int cmd_token_create(const struct host_paths *env, struct command_line *l
 		  .read = parse_token_ttl_option, .to = &ttl_s },
 		{ 0 },
 	};
+	AUTO_JSON json_t *response = NULL;
+	json_t *params;
+	int r;
 
 	command_parse_args(line, options, NULL,
-			   "Print a token that lets a node join the cluster: netd join TOKEN "
-			   "ADDRESS.  Keep it secret: anyone who has it can join.");
+			   "Print a token for heddle cluster join; at a terminal, also the command "
+			   "to run.  Keep the token secret: anyone who has it can join.");
+	params = ttl_s ? json_pack("{s:I}", "ttl_s", ttl_s) : json_object();
+	if (!command_is_at_terminal(line))
+		return print_netd_response_field(env, "token.create", params, "token", line->json,
+						 e);
+	r = netd_request_send(env, "token.create", params, NETD_REQUEST_MS, &response, e);
+	if (r == 0)
+		cluster_print_join_hint(env, response);
 
-	return print_netd_response_field(env, "token.create",
-					 ttl_s ? json_pack("{s:I}", "ttl_s", ttl_s) : json_object(),
-					 "token", line->json, e);
+	return r;
 }
 
 /* Returns "" if netd sent no time. */
@@ -521,30 +603,69 @@ static int cmd_token_ls(const struct host_paths *env, struct command_line *line,
 
 static int cmd_token_revoke(const struct host_paths *env, struct command_line *line, struct err *e)
 {
+	int r;
+
 	command_parse_args(line, NULL, "TOKEN|ID",
 			   "Permanently revoke a join token on all nodes. token ls shows the IDs.");
 
 	/* netd reports an invalid token. */
-	return netd_request_send(env, "token.revoke",
-				 json_pack("{s:s}",
-					   strlen(line->argv[0]) == TOKEN_ID_DIGITS ? "id"
-										    : "token",
-					   line->argv[0]),
-				 NETD_REQUEST_MS, NULL, e);
+	r = netd_request_send(env, "token.revoke",
+			      json_pack("{s:s}",
+					strlen(line->argv[0]) == TOKEN_ID_DIGITS ? "id" : "token",
+					line->argv[0]),
+			      NETD_REQUEST_MS, NULL, e);
+	if (r == 0)
+		command_report_at_terminal(line, "The token is revoked.");
+
+	return r;
 }
 
 /* ---- key ---------------------------------------------------------------------------- */
 
+static const char *describe_rotation_step(const char *step)
+{
+	if (strcmp(step, "add") == 0)
+		return "Added a new gossip key, which the nodes now fetch. Next: heddle key rotate "
+		       "use";
+	if (strcmp(step, "use") == 0)
+		return "The nodes now encrypt with the new key. Next: heddle key rotate remove";
+
+	return "Removed the oldest key that was not in use.";
+}
+
+static void warn_of_nodes_without_new_key(const struct host_paths *env)
+{
+	AUTO_JSON json_t *list = NULL;
+	const json_t *node;
+	size_t i;
+
+	(void)netd_request_send(env, "node.list", json_object(), NETD_REQUEST_MS, &list, NULL);
+	json_array_foreach(json_object_get(list, "nodes"), i, node)
+		if (json_is_true(json_object_get(node, "forgotten")) &&
+		    !json_is_true(json_object_get(node, "self")))
+			notice_warn("node %s was forgotten and gets no new key, so this rotation "
+				    "locks it out. To keep it, run heddle node readmit %s",
+				    json_text(node, "name"), json_text(node, "name"));
+}
+
 static int cmd_key_rotate(const struct host_paths *env, struct command_line *line, struct err *e)
 {
+	int r;
+
 	command_parse_args(
 		line, NULL, "add|use|remove",
 		"Change the key that encrypts messages between nodes, in three steps: add a "
 		"new one, use it once all nodes hold it, remove the old ones.  Between use "
 		"and remove, wait as long as any node may be offline.");
 
-	return netd_request_send(env, "key.rotate", json_pack("{s:s}", "step", line->argv[0]),
-				 NETD_REQUEST_MS, NULL, e);
+	r = netd_request_send(env, "key.rotate", json_pack("{s:s}", "step", line->argv[0]),
+			      NETD_REQUEST_MS, NULL, e);
+	if (r < 0)
+		return r;
+	command_report_at_terminal(line, "%s", describe_rotation_step(line->argv[0]));
+	warn_of_nodes_without_new_key(env);
+
+	return 0;
 }
 
 static int cmd_key_seal(const struct host_paths *env, struct command_line *line, struct err *e)
@@ -561,13 +682,19 @@ static int cmd_key_seal(const struct host_paths *env, struct command_line *line,
 
 static int cmd_key_open(const struct host_paths *env, struct command_line *line, struct err *e)
 {
+	int r;
+
 	command_parse_args(
 		line, NULL, "SEALED",
 		"Import the cluster key that heddle key seal printed for this node, which can "
 		"then create tokens, admit nodes and rotate keys.");
 
-	return netd_request_send(env, "admitter.open", json_pack("{s:s}", "sealed", line->argv[0]),
-				 NETD_REQUEST_MS, NULL, e);
+	r = netd_request_send(env, "admitter.open", json_pack("{s:s}", "sealed", line->argv[0]),
+			      NETD_REQUEST_MS, NULL, e);
+	if (r == 0)
+		command_report_at_terminal(line, "This node now holds the cluster key.");
+
+	return r;
 }
 
 /* ---- netd --------------------------------------------------------------------------- */
@@ -581,26 +708,6 @@ static int cmd_netd_status(const struct host_paths *env, struct command_line *li
 	return print_netd_response(env, "status", json_object(), e);
 }
 
-static int cmd_netd_leave(const struct host_paths *env, struct command_line *line, struct err *e)
-{
-	bool force = false;
-	const struct command_option options[] = {
-		{ "force", 'f', NULL,
-		  "Leave even if containers are attached (they are disconnected), or if no other "
-		  "node can admit new nodes",
-		  .flag = &force },
-		{ 0 },
-	};
-
-	command_parse_args(
-		line, options, NULL,
-		"Leave the cluster: hand this node's addresses to the others, and remove the "
-		"cluster's networks from it.");
-
-	return netd_request_send(env, "leave", json_pack("{s:b}", "force", force), LEAVE_MS, NULL,
-				 e);
-}
-
 /* ---- command tables, in the order of the help ------------------------------ */
 
 const struct command node_commands[] = {
@@ -608,6 +715,7 @@ const struct command node_commands[] = {
 	{ "inspect", "Show a node and the addresses it owns", cmd_node_inspect },
 	{ "drain", "Stop accepting new containers on this node", cmd_node_drain },
 	{ "forget", "Remove a lost node from the cluster", cmd_node_forget },
+	{ "readmit", "Accept a forgotten node that has returned", cmd_node_readmit },
 	{ "settle", "Unfreeze addresses that two nodes claimed", cmd_node_settle },
 	{ 0 },
 };
@@ -628,6 +736,6 @@ const struct command key_commands[] = {
 
 const struct command netd_commands[] = {
 	{ "status", "Show the state of netd", cmd_netd_status },
-	{ "leave", "Leave the cluster", cmd_netd_leave },
+	{ "leave", "Leave the cluster", command_cluster_leave },
 	{ 0 },
 };

@@ -18,6 +18,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/cni/netd-client.h"
+#include "lib/cni/netd-join.h"
 #include "lib/base/version.h"
 #include "netd/node/config.h"
 #include "netd/node/node-state.h"
@@ -29,9 +30,7 @@
 #include "netd/tunnel/interface.h"
 #include "overlay/secure/join-token.h"
 
-#define JOIN_TIMEOUT_MS 60000
-#define TOKEN_BUF_SIZE	256 /* allows for trailing whitespace */
-#define PATH_WAIT_TRIES 300 /* at intervals of 100 ms */
+#define INIT_TIMEOUT_MS 60000
 
 enum { KEY_ALONE = 0x100, KEY_NAME, KEY_TUNNEL };
 
@@ -126,6 +125,7 @@ static int netd_open_store(struct config *c, struct store **ret_store, struct no
 			   struct err *e)
 {
 	AUTO(store_closep) struct store *s = NULL;
+	const bool is_root = geteuid() == 0;
 	int r;
 
 	privileges_use_data_dir_owner(c);
@@ -136,6 +136,13 @@ static int netd_open_store(struct config *c, struct store **ret_store, struct no
 		r = node_state_load(s, ret, e);
 	if (r == 0)
 		*ret_store = MOVE_PTR(s);
+	if (r == -EACCES && !is_root)
+		return err_msg(
+			e, EACCES,
+			"no permission to use netd's data in %s: run this command as root. "
+			"While netd runs, members of the group heddle can use heddle cluster "
+			"init and heddle cluster join",
+			c->data_dir);
 
 	return r;
 }
@@ -152,7 +159,7 @@ static int call_running_netd(const struct config *c, const char *method, json_t 
 	if (r < 0)
 		return r;
 
-	return netd_call(netd, method, owned, JOIN_TIMEOUT_MS, ret, e);
+	return netd_call(netd, method, owned, INIT_TIMEOUT_MS, ret, e);
 }
 
 static int netd_command_init_cluster(struct arguments *a, struct config *c, struct err *e)
@@ -212,97 +219,25 @@ static int parse_join_addresses(char **args, int n, struct config_addrs *ret, st
 	return 0;
 }
 
-static json_t *build_join_request_params(const char *token, const struct config_addrs *addrs)
+static int join_with_running_netd(const struct config *c, const char *token,
+				  const struct config_addrs *addrs, struct err *e)
 {
+	char text[ADDRESS_STRLEN], buf[CONFIG_SOCKET_LEN];
+	const char *socket = config_control_socket_path(c, buf);
 	AUTO_JSON json_t *list = json_array();
-	char text[ADDRESS_STRLEN];
+	AUTO_FREE char *advice = NULL;
+	int r;
 
 	for (size_t i = 0; i < addrs->n; i++)
 		json_array_append_new(list, json_string(format_ip_and_port(&addrs->list[i], text)));
-
-	return json_pack("{s:s, s:O}", "token", token, "addresses", list);
-}
-
-/* Return: the number of known admitters.  @ret: one's name; @ret_self: this node's name. */
-static size_t count_admitter_nodes(const json_t *nodes, const char **ret, const char **ret_self)
-{
-	const json_t *node;
-	size_t i, n = 0;
-
-	json_array_foreach(nodes, i, node) {
-		const char *name = json_string_value(json_object_get(node, "name"));
-
-		if (json_is_true(json_object_get(node, "self")))
-			*ret_self = name;
-		if (json_is_true(json_object_get(node, "admitter"))) {
-			*ret = name;
-			n++;
-		}
-	}
-
-	return n;
-}
-
-/*
- * Wait for a path to another node: a join over TCP can succeed even though UDP is blocked.  Return:
- * -EAGAIN on timeout, with the ports to open in @e.
- */
-static int wait_for_peer_path(const struct config *c, struct err *e)
-{
-	const struct timespec pause = { .tv_nsec = 100 * 1000 * 1000 };
-
-	for (int i = 0;; i++) {
-		AUTO_JSON json_t *answer = NULL;
-		int r = call_running_netd(c, "path.list", json_object(), &answer, e);
-		const json_t *alone = json_object_get(answer, "alone");
-
-		if (r < 0 || !alone)
-			return r;
-		if (i == PATH_WAIT_TRIES)
-			return err_msg(e, EAGAIN, "%s.  This node keeps trying",
-				       json_string_value(alone));
-		nanosleep(&pause, NULL);
-	}
-}
-
-/* Warn if only one node holds the cluster key, which would be lost with its disk. */
-static void warn_if_single_admitter(const struct config *c)
-{
-	const char *holder = NULL, *self = NULL;
-	AUTO_JSON json_t *answer = NULL;
-	size_t n;
-
-	if (call_running_netd(c, "node.list", json_object(), &answer, NULL) < 0)
-		return;
-	n = count_admitter_nodes(json_object_get(answer, "nodes"), &holder, &self);
-	if (n == 1 && holder && self)
-		printf("only node %s holds the cluster's key: if that node is lost, no host can "
-		       "join any more.  To copy the key to this node, run heddle key seal %s on "
-		       "that node, then pass its output to heddle key open here\n",
-		       holder, self);
-}
-
-/*
- * Read the token from stdin ("-"), from a file (tokens contain no slash), or from @word itself.  In
- * that case overwrite @word, since any user can read a command line.
- */
-static int netd_read_join_token(char *word, char ret[TOKEN_BUF_SIZE], struct err *e)
-{
-	const bool in_file = strchr(word, '/');
-
-	if (!in_file && strcmp(word, "-") != 0) {
-		snprintf(ret, TOKEN_BUF_SIZE, "%s", word);
-		memset(word, 'x', strlen(word));
-		return 0;
-	}
-	if (in_file && !freopen(word, "re", stdin))
-		return err_sys(e, errno, "join: open token file %s", word);
-	if (!in_file && isatty(STDIN_FILENO))
-		fputs("Token: ", stderr);
-	if (!fgets(ret, TOKEN_BUF_SIZE, stdin))
-		return err_msg(e, EINVAL, "join: there is no token in %s",
-			       in_file ? word : "standard input");
-	ret[strcspn(ret, " \r\n")] = '\0';
+	r = netd_join_cluster(socket, token, list, e);
+	if (r < 0)
+		return r;
+	if (r > 0)
+		fprintf(stderr, "netd: warning: %s\n", e->msg);
+	puts("this node is in the cluster: heddle node ls");
+	if ((advice = netd_join_get_key_advice(socket)))
+		puts(advice);
 
 	return 0;
 }
@@ -312,7 +247,7 @@ static int netd_command_join_cluster(struct arguments *a, struct config *c, stru
 	AUTO(store_closep) struct store *s = NULL;
 	struct config_addrs addrs = { .n = 0 };
 	struct node_state self = { 0 };
-	char token_input[TOKEN_BUF_SIZE], text[TOKEN_TEXT_LEN + 1];
+	char token_input[NETD_JOIN_TOKEN_SIZE], text[TOKEN_TEXT_LEN + 1];
 	struct token token;
 	int r;
 
@@ -321,21 +256,12 @@ static int netd_command_join_cluster(struct arguments *a, struct config *c, stru
 			       "join: expected a token and at least one member's address");
 	r = parse_join_addresses(a->args + 2, a->n_args - 2, &addrs, e);
 	if (r == 0)
-		r = netd_read_join_token(a->args[1], token_input, e);
+		r = netd_join_read_token(a->args[1], token_input, e);
 	if (r < 0)
 		return r;
 	r = netd_open_store(c, &s, &self, e);
-	if (r == -EBUSY) {
-		r = call_running_netd(c, "cluster.join",
-				      build_join_request_params(token_input, &addrs), NULL, e);
-		if (r == 0)
-			r = wait_for_peer_path(c, e);
-		if (r == 0) {
-			puts("this node is in the cluster: heddle node ls");
-			warn_if_single_admitter(c);
-		}
-		return r;
-	}
+	if (r == -EBUSY)
+		return join_with_running_netd(c, token_input, &addrs, e);
 	if (r == 0)
 		r = token_parse(token_input, (uint64_t)time(NULL), &token, e);
 	if (r == 0) {
@@ -371,6 +297,9 @@ static int run_subcommand(struct arguments *a, struct err *e)
 		if (strcmp(a->args[0], commands[i].name) == 0)
 			command = &commands[i];
 
+	if (!command && (strcmp(a->args[0], "leave") == 0 || strcmp(a->args[0], "status") == 0))
+		return err_msg(e, EINVAL, "unknown command \"%s\": use heddle cluster %s",
+			       a->args[0], a->args[0]);
 	if (!command)
 		return err_msg(e, EINVAL,
 			       "unknown command \"%s\": use init, join or check, or give no "

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cli/doctor/cluster-checks.h"
 #include "cli/print/subcommand-args.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
@@ -111,11 +112,56 @@ static void doctor_clear(struct doctor *d)
 	json_decref(d->findings);
 }
 
+/* A check that fails is reported as a finding; the others continue. */
+static void run_check(struct doctor *d, const struct doctor_check *check)
+{
+	struct err why = { 0 };
+
+	d->check = check->name;
+	if (check->run(d, &why) < 0)
+		doctor_report(d, CAUSE_CANNOT_LOOK, why.msg);
+}
+
+void doctor_print_findings(const json_t *findings)
+{
+	const json_t *finding;
+	size_t i;
+
+	json_array_foreach(findings, i, finding) {
+		const char *fix = json_text(finding, "mend");
+
+		printf("%-7s  %s: %s\n", json_text(finding, "severity"),
+		       json_text(finding, "check"), json_text(finding, "finding"));
+		if (*fix)
+			printf("         %s\n", fix);
+	}
+}
+
+int doctor_run_cluster_checks(const struct host_paths *env, json_t **ret, struct err *e)
+{
+	static const char *const names[] = { "netd", "tunnels", "paths", "versions" };
+	AUTO(doctor_clear) struct doctor d = { .env = env, .findings = json_array() };
+	int r = nl_open(NETLINK_ROUTE, &d.route, e);
+
+	if (r < 0 || (r = nl_open(NETLINK_NETFILTER, &d.nft, e)) < 0)
+		return r;
+	if ((r = store_load(env, NULL, &d.store, e)) >= 0)
+		r = inventory_load_attachments(env, &d.store, &d.usage, e);
+	/* Only root can read the records of containers. */
+	if (r < 0 && r != -EACCES && r != -EPERM)
+		return r;
+	for (size_t i = 0; i < ARRAY_SIZE(checks); i++)
+		for (size_t k = 0; k < ARRAY_SIZE(names); k++)
+			if (strcmp(checks[i].name, names[k]) == 0)
+				run_check(&d, &checks[i]);
+	*ret = MOVE_PTR(d.findings);
+
+	return 0;
+}
+
 int command_doctor(const struct host_paths *env, struct command_line *line, struct err *e)
 {
 	AUTO(doctor_clear) struct doctor d = { .env = env, .findings = json_array() };
-	const json_t *finding;
-	size_t i;
 	int r;
 
 	command_parse_args(
@@ -130,27 +176,14 @@ int command_doctor(const struct host_paths *env, struct command_line *line, stru
 	    (r = inventory_load_attachments(env, &d.store, &d.usage, e)) < 0)
 		return r;
 
-	/* A check that fails is reported as a finding; the others continue. */
-	for (i = 0; i < ARRAY_SIZE(checks); i++) {
-		struct err why = { 0 };
-
-		d.check = checks[i].name;
-		if (checks[i].run(&d, &why) < 0)
-			doctor_report(&d, CAUSE_CANNOT_LOOK, why.msg);
-	}
+	for (size_t i = 0; i < ARRAY_SIZE(checks); i++)
+		run_check(&d, &checks[i]);
 
 	if (line->json) {
 		command_print_json(d.findings, JSON_INDENT(2));
 		return has_only_notes(&d) ? COMMAND_OK : COMMAND_FAILED;
 	}
-	json_array_foreach(d.findings, i, finding) {
-		const char *fix = json_text(finding, "mend");
-
-		printf("%-7s  %s: %s\n", json_text(finding, "severity"),
-		       json_text(finding, "check"), json_text(finding, "finding"));
-		if (*fix)
-			printf("         %s\n", fix);
-	}
+	doctor_print_findings(d.findings);
 	if (!has_only_notes(&d))
 		return COMMAND_FAILED;
 	printf("%zu checks, nothing found%s\n", ARRAY_SIZE(checks),

@@ -678,6 +678,30 @@ CAUSE(NETWORK_REPLACED, NULL,
 CAUSE(ADDRESS_LOST, NULL,
       "the address of container {1} in network {2} now belongs to another node, and the container is cut off: restart or reconnect it",
       "{3} network disconnect {2} {1} && {3} network connect {2} {1}")
+CAUSE(CUT_OFF, NULL,
+      "container {1} is cut off from network {2}: netd has no record of it, because this host left the cluster while it was running; "
+      "restart or reconnect it",
+      "{3} network disconnect {2} {1} && {3} network connect {2} {1}")
+CAUSE(CUT_OFF_NO_CLUSTER, NULL, "container {1} is cut off from network {2}, because this host has left the cluster",
+      "Stop the container, or join the cluster again and then restart the container.")
+WARN(FORGOTTEN, NULL,
+     "node {1} was forgotten and has returned, and the next key rotation locks it out. To lock it out now, run heddle node forget "
+     "--force {1} on another node, and rotate the key (heddle key rotate add, use, remove). If you trust its host, readmit it on a node "
+     "that holds the cluster's key",
+     "heddle node readmit {1}")
+WARN(FORGOTTEN_WITH_KEY, NULL,
+     "node {1} was forgotten and has returned, and the next key rotation on another node locks it out. It holds the cluster's key, which "
+     "cannot be revoked: if the host was stolen, create a new cluster. To remove it, run heddle cluster leave there. If you trust its "
+     "host, readmit it on a node that holds the cluster's key",
+     "heddle node readmit {1}")
+WARN(FORGOTTEN_SILENT, NULL,
+     "node {1} was forgotten, returned, and no longer answers: a key rotation has locked it out, or it is down. To remove it, run heddle "
+     "node forget --force {1}. If you trust its host, readmit it on a node that holds the cluster's key",
+     "heddle node readmit {1}")
+CAUSE(LOCKED_OUT, NULL,
+      "this node was forgotten, and a key rotation has locked it out: it assigns no addresses. If a node with the cluster's key still "
+      "lists it, run heddle node readmit {1} there. Otherwise join again with a new token (heddle cluster join), after leaving",
+      "heddle cluster leave --force")
 WARN(FROZEN, NULL,
      "another node also claims this node's {1}{2}, so this node has stopped assigning them: restart the containers that heddle doctor "
      "lists on other nodes, then settle the conflict",

@@ -1,0 +1,262 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* heddle cluster init, join and leave: this host's membership in a cluster. */
+#include <errno.h>
+#include <netdb.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "cli/cluster.h"
+#include "cli/commands.h"
+#include "cli/print/terminal-report.h"
+#include "host/base/netd-request.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/json.h"
+#include "lib/base/memory.h"
+#include "lib/base/subprocess.h"
+#include "lib/cni/netd-client.h"
+#include "lib/cni/netd-join.h"
+
+#define LEAVE_MS     30000 /* netd waits until other nodes know of the departure */
+#define DEFAULT_PORT "4794"
+#define NETD_UNIT    "heddle-netd"
+
+/* Enable and start netd's unit if nothing listens on its socket.  Other failures show in the next request. */
+static int start_netd_if_stopped(const struct host_paths *env, const struct command_line *line,
+				 struct err *e)
+{
+	static const char *const enable[] = { "systemctl", "enable", "--now", NETD_UNIT, NULL };
+	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
+	AUTO(netd_closep) struct netd *netd = NULL;
+	int r = netd_connect(env->netd_socket, &netd, NULL);
+
+	if ((r != -ENOENT && r != -ECONNREFUSED) ||
+	    strcmp(netd_socket(env->netd_socket), NETD_SOCKET) != 0 ||
+	    access("/run/systemd/system", F_OK) < 0)
+		return 0;
+	if (geteuid() != 0)
+		return err_msg(e, EPERM,
+			       "netd is not running, and only root can start it: run this command "
+			       "as root");
+	if ((r = subprocess_run(enable, "", &end, e)) < 0)
+		return r;
+	if (end.status != 0)
+		return err_msg(e, EIO,
+			       "cannot start netd: systemctl enable --now " NETD_UNIT
+			       ": %.*s Check that the package " NETD_UNIT
+			       " is installed, and see journalctl -u " NETD_UNIT,
+			       (int)strcspn(end.said, "\n"), end.said);
+	if (!line->json)
+		puts("Enabled and started " NETD_UNIT ".service.");
+
+	return 0;
+}
+
+/* ---- init ------------------------------------------------------------------- */
+
+/* Where other hosts reach this node, without a default port.  Return: owned by the caller. */
+static char *get_join_address(const struct host_paths *env)
+{
+	AUTO_JSON json_t *list = NULL;
+	const char *address = "", *port;
+	const json_t *node;
+	size_t i;
+
+	(void)netd_request_send(env, "node.list", json_object(), NETD_REQUEST_MS, &list, NULL);
+	json_array_foreach(json_object_get(list, "nodes"), i, node)
+		if (json_is_true(json_object_get(node, "self")))
+			/* In a cluster with a tunnel, "address" is the one inside it. */
+			address = json_text(node, json_object_get(node, "outside") ? "outside"
+										   : "address");
+	port = strrchr(address, ':');
+	if (!port)
+		return xstrdup("ADDRESS");
+	if (strcmp(port + 1, DEFAULT_PORT) != 0)
+		return xasprintf(*address == '[' ? "'%s'" : "%s", address);
+	if (*address == '[')
+		return xasprintf("%.*s", (int)(port - address) - 2, address + 1);
+
+	return xasprintf("%.*s", (int)(port - address), address);
+}
+
+void cluster_print_join_hint(const struct host_paths *env, const json_t *response)
+{
+	const time_t expires = (time_t)json_integer_value(json_object_get(response, "expires"));
+	AUTO_FREE char *address = get_join_address(env);
+	char until[32] = "it expires";
+	struct tm tm;
+
+	if (localtime_r(&expires, &tm))
+		(void)strftime(until, sizeof(until), "%F %R", &tm);
+	printf("To add a host, run this command on it:\n\n"
+	       "    heddle cluster join - %s\n\n"
+	       "and enter this token. Keep it secret: anyone who has it can join until %s.\n\n"
+	       "%s\n",
+	       address, until, json_text(response, "token"));
+}
+
+static int cmd_cluster_init(const struct host_paths *env, struct command_line *line, struct err *e)
+{
+	AUTO_JSON json_t *node = NULL, *token = NULL;
+	const char *name = NULL;
+	bool tunnel = false;
+	const struct command_option options[] = {
+		{ "name", 0, "NAME", "Name of this node (the host name, or name in netd.conf)",
+		  .text = &name },
+		{ "tunnel", 0, NULL,
+		  "Connect the nodes through a WireGuard tunnel, which works behind NAT",
+		  .flag = &tunnel },
+		{ "advertise-addr", 0, "ADDRESS",
+		  .refused = "set advertise in /etc/heddle/netd.conf instead" },
+		{ 0 },
+	};
+	struct err why = { 0 };
+	int r;
+
+	command_parse_args(line, options, NULL,
+			   "Create a cluster with this host as its first node, and start netd if "
+			   "it is not running. At a terminal, also show how to add hosts.");
+	if ((r = start_netd_if_stopped(env, line, e)) < 0 ||
+	    (r = netd_request_send(env, "cluster.init",
+				   name ? json_pack("{s:s, s:b}", "name", name, "tunnel", tunnel)
+					: json_pack("{s:b}", "tunnel", tunnel),
+				   NETD_REQUEST_MS, &node, e)) < 0)
+		return r;
+	if (line->json) {
+		command_print_json(node, JSON_INDENT(4));
+		return 0;
+	}
+	printf("Created a cluster with this host as node %s.\n", json_text(node, "name"));
+	if (!command_is_at_terminal(line))
+		puts("To add a host, get a token with heddle token create.");
+	else if (netd_request_send(env, "token.create", json_object(), NETD_REQUEST_MS, &token,
+				   &why) < 0)
+		notice_warn("cannot create a join token: %s; run heddle token create", why.msg);
+	else
+		cluster_print_join_hint(env, token);
+
+	return 0;
+}
+
+/* ---- join ------------------------------------------------------------------- */
+
+/* Append the addresses of @word, which is HOST[:PORT].  netd parses and checks IP addresses. */
+static int resolve_member_address(const char *word, json_t *addresses, struct err *e)
+{
+	const struct addrinfo hints = { .ai_socktype = SOCK_STREAM };
+	const char *port = strchrnul(word, ':');
+	AUTO_FREE char *host = xasprintf("%.*s", (int)(port - word), word);
+	struct addrinfo *found;
+	char ip[NI_MAXHOST];
+	int r;
+
+	if (port != (strrchr(word, ':') ?: port) || host[strspn(host, "0123456789.")] == '\0')
+		return json_array_append_new(addresses, json_string(word)) == 0
+			       ? 0
+			       : err_msg(e, EINVAL, "join: an address is not UTF-8");
+	r = getaddrinfo(host, NULL, &hints, &found);
+	if (r != 0)
+		return err_msg(e, ENOENT, "join: %s has no address: %s", host, gai_strerror(r));
+	for (const struct addrinfo *a = found; a; a = a->ai_next)
+		if (getnameinfo(a->ai_addr, a->ai_addrlen, ip, sizeof(ip), NULL, 0,
+				NI_NUMERICHOST) == 0)
+			(void)json_array_append_new(addresses,
+						    json_sprintf(a->ai_family == AF_INET6 && *port
+									 ? "[%s]%s"
+									 : "%s%s",
+								 ip, port));
+	freeaddrinfo(found);
+
+	return 0;
+}
+
+static int cmd_cluster_join(const struct host_paths *env, struct command_line *line, struct err *e)
+{
+	const struct command_option options[] = {
+		{ "token", 0, "TOKEN",
+		  .refused = "run heddle cluster join - ADDRESS, and enter the token" },
+		{ 0 },
+	};
+	AUTO_JSON json_t *addresses = json_array(), *status = NULL;
+	char token[NETD_JOIN_TOKEN_SIZE];
+	AUTO_FREE char *advice = NULL;
+	const json_t *self;
+	int r = 0;
+
+	command_parse_args(
+		line, options, "TOKEN|-|FILE ADDRESS...",
+		"Join a cluster through the node at ADDRESS, which must hold the cluster key, and "
+		"wait up to 30 s for the cluster's networks. netd is started if it is not running. "
+		"With -, the token is read from standard input; heddle token create prints one.");
+	for (int i = 1; r == 0 && i < line->n; i++)
+		r = resolve_member_address(line->argv[i], addresses, e);
+	if (r < 0 || (r = netd_join_read_token(line->argv[0], token, e)) < 0 ||
+	    (r = start_netd_if_stopped(env, line, e)) < 0 ||
+	    (r = netd_join_cluster(env->netd_socket, token, addresses, e)) < 0)
+		return r;
+	if (r > 0)
+		notice_warn_text(e->msg);
+	if ((r = netd_request_send(env, "status", json_object(), NETD_REQUEST_MS, &status, e)) < 0)
+		return r;
+	self = json_object_get(status, "cluster");
+	if (line->json) {
+		AUTO_JSON json_t *node = json_pack("{s:s, s:s}", "name", json_text(self, "name"),
+						   "id", json_text(self, "id"));
+
+		command_print_json(node, JSON_INDENT(4));
+		return 0;
+	}
+	printf("This host has joined the cluster as node %s.\n", json_text(self, "name"));
+	if ((advice = netd_join_get_key_advice(env->netd_socket)))
+		printf("Note: %s.\n", advice);
+
+	return 0;
+}
+
+/* ---- leave ------------------------------------------------------------------ */
+
+int command_cluster_leave(const struct host_paths *env, struct command_line *line, struct err *e)
+{
+	bool force = false;
+	const struct command_option options[] = {
+		{ "force", 'f', NULL,
+		  "Leave even if containers are attached (they are cut off), or if no other node "
+		  "can admit new nodes",
+		  .flag = &force },
+		{ 0 },
+	};
+	AUTO_JSON json_t *before = NULL;
+	json_int_t endpoints;
+	int r;
+
+	command_parse_args(
+		line, options, NULL,
+		"Leave the cluster: hand this node's addresses to the others, and remove the "
+		"cluster's networks from it.");
+	if (force)
+		(void)netd_request_send(env, "status", json_object(), NETD_REQUEST_MS, &before,
+					NULL);
+	r = netd_request_send(env, "leave", json_pack("{s:b}", "force", force), LEAVE_MS, NULL, e);
+	if (r < 0)
+		return r;
+	command_report_at_terminal(line, "This host has left the cluster.");
+	endpoints = json_integer_value(
+		json_object_get(json_object_get(before, "networks"), "endpoints"));
+	if (endpoints > 0)
+		command_report_at_terminal(line,
+					   "Its containers on the cluster's networks are cut off "
+					   "(%d). After a new join, restart them.",
+					   (int)endpoints);
+
+	return 0;
+}
+
+const struct command cluster_commands[] = {
+	{ "init", "Create a cluster with this host", cmd_cluster_init },
+	{ "join", "Join a cluster", cmd_cluster_join },
+	{ "leave", "Leave the cluster", command_cluster_leave },
+	{ "status", "Show the nodes, the keys and any problems", command_cluster_status },
+	{ 0 },
+};

@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* cluster-checks - doctor's findings about the cluster, for other commands */
+#ifndef DOCTOR_CLUSTER_CHECKS_H
+#define DOCTOR_CLUSTER_CHECKS_H
+
+#include <jansson.h>
+
+struct err;
+struct host_paths;
+
+/**
+ * doctor_run_cluster_checks() - run the checks of netd, the other nodes and the paths to them
+ * @ret: the findings, as `heddle doctor --json` prints them; owned by the caller
+ *
+ * A user who may use netd's socket but is not root gets the findings that come from netd.
+ *
+ * Return: 0 or a negative errno.
+ */
+int doctor_run_cluster_checks(const struct host_paths *env, json_t **ret, struct err *e);
+
+/* Print each finding and its fix on stdout. */
+void doctor_print_findings(const json_t *findings);
+
+/* Print doctor's finding on stderr for each forgotten or locked-out one of node.list's @nodes. */
+void doctor_warn_of_forgotten_nodes(const json_t *nodes);
+
+#endif

@@ -1,0 +1,128 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* netd-join - see netd-join.h */
+#include "lib/cni/netd-join.h"
+
+#include <errno.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/clock.h"
+#include "lib/base/err.h"
+#include "lib/base/json.h"
+#include "lib/base/memory.h"
+#include "lib/cni/netd-client.h"
+
+#define CALL_MS 60000 /* a join tries each address in turn */
+#define WAIT_MS 30000
+
+static const struct timespec poll_interval = { .tv_nsec = 50 * 1000 * 1000 };
+
+int netd_join_read_token(char *word, char ret[NETD_JOIN_TOKEN_SIZE], struct err *e)
+{
+	const bool in_file = strchr(word, '/');
+
+	if (!in_file && strcmp(word, "-") != 0) {
+		snprintf(ret, NETD_JOIN_TOKEN_SIZE, "%s", word);
+		memset(word, 'x', strlen(word));
+		return 0;
+	}
+	if (in_file && !freopen(word, "re", stdin))
+		return err_sys(e, errno, "join: open token file %s", word);
+	if (!in_file && isatty(STDIN_FILENO))
+		fputs("Token: ", stderr);
+	if (!fgets(ret, NETD_JOIN_TOKEN_SIZE, stdin))
+		return err_msg(e, EINVAL, "join: there is no token in %s",
+			       in_file ? word : "standard input");
+	ret[strcspn(ret, " \r\n")] = '\0';
+
+	return 0;
+}
+
+/* A join over TCP can succeed even though UDP is blocked. */
+static int wait_for_peer_path(const char *socket, struct err *e)
+{
+	const int64_t until = clock_ms() + WAIT_MS;
+
+	for (;;) {
+		AUTO_JSON json_t *paths = NULL;
+		int r = netd_call_idempotent(socket, "path.list", NULL, CALL_MS, &paths, e);
+
+		if (r < 0 || !json_object_get(paths, "alone"))
+			return r;
+		if (clock_ms() >= until)
+			return err_msg(e, EAGAIN, "%s.  This node keeps trying",
+				       json_text(paths, "alone"));
+		nanosleep(&poll_interval, NULL);
+	}
+}
+
+/* netd writes a network's conflist before it answers the next request. */
+static int wait_for_definitions(const char *socket, struct err *e)
+{
+	const int64_t until = clock_ms() + WAIT_MS;
+
+	for (;;) {
+		AUTO_JSON json_t *status = NULL;
+		int r = netd_call_idempotent(socket, "status", NULL, CALL_MS, &status, e);
+
+		/* A netd before 2.1.0 does not report it. */
+		if (r < 0 ||
+		    !json_is_false(json_object_get(json_object_get(status, "cluster"), "synced")))
+			return r;
+		if (clock_ms() >= until)
+			break;
+		nanosleep(&poll_interval, NULL);
+	}
+	(void)err_msg(e, ETIMEDOUT,
+		      "the cluster's networks have not all arrived within %d s: netd keeps trying, "
+		      "and heddle cluster status shows what is wrong",
+		      WAIT_MS / 1000);
+
+	return 1;
+}
+
+int netd_join_cluster(const char *socket, const char *token, json_t *addresses, struct err *e)
+{
+	AUTO_JSON json_t *params = json_pack("{s:s, s:O}", "token", token, "addresses", addresses);
+	AUTO(netd_closep) struct netd *netd = NULL;
+	int r;
+
+	if (!params)
+		return err_msg(e, EINVAL, "join: the token is not UTF-8: copy it again");
+	if ((r = netd_connect(socket, &netd, e)) < 0 ||
+	    (r = netd_call(netd, "cluster.join", params, CALL_MS, NULL, e)) < 0 ||
+	    (r = wait_for_peer_path(socket, e)) < 0)
+		return r;
+
+	return wait_for_definitions(socket, e);
+}
+
+char *netd_join_get_key_advice(const char *socket)
+{
+	const char *holder = NULL, *self = NULL;
+	AUTO_JSON json_t *list = NULL;
+	size_t i, holders = 0;
+	const json_t *node;
+
+	if (netd_call_idempotent(socket, "node.list", NULL, CALL_MS, &list, NULL) < 0)
+		return NULL;
+	json_array_foreach(json_object_get(list, "nodes"), i, node) {
+		if (json_is_true(json_object_get(node, "self")))
+			self = json_text(node, "name");
+		if (json_is_true(json_object_get(node, "admitter"))) {
+			holder = json_text(node, "name");
+			holders++;
+		}
+	}
+	if (holders != 1 || !self)
+		return NULL;
+
+	return xasprintf("only node %s holds the cluster's key: if that node is lost, no host can "
+			 "join any more.  To copy the key to this node, run heddle key seal %s on "
+			 "that node, then pass its output to heddle key open here",
+			 holder, self);
+}

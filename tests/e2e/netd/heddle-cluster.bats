@@ -1,0 +1,86 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# heddle cluster init, join, status and leave, and what the cluster's commands print at a terminal.
+
+# shellcheck disable=SC2016,SC2030,SC2031 # jq programs; bats runs each test in a subshell
+
+load ../../lib/cluster
+setup() { netd_setup; }
+teardown() { netd_teardown; }
+
+# at_terminal HOST ARGUMENT…: run heddle with a terminal
+at_terminal() {
+	script --quiet --return --command \
+		"$(printf '%q ' nsenter --target "${HOST_PIDS[$1]}" --mount --net -- "$HEDDLE" "${@:2}")" /dev/null </dev/null | tr -d '\r'
+}
+
+@test "a host joins by the hint of init, status shows the cluster, and doctor names what leaving cuts off" {
+	local hint token
+	host_start a b
+	netd_start a b
+	run heddle a cluster status
+	[[ $status -eq 1 && $output == *"heddle cluster init"* ]]
+
+	hint=$(at_terminal a cluster init)
+	grep -x "    heddle cluster join - $(host_ip a)" <<<"$hint"
+	token=$(grep -x 'heddle-join-1-[^ ]*' <<<"$hint")
+	heddle a network create --scope swarm web
+	run heddle b cluster join - "$(host_ip a)" <<<"${token}x"
+	[[ $status -eq 1 ]]
+	heddle b cluster join - "$(host_ip a)" <<<"$token" | grep 'joined the cluster as node b'
+	# No waiting: the network has arrived.
+	container_attach b one --network web
+
+	at_terminal a token create | grep -x "    heddle cluster join - $(host_ip a)"
+	[[ $(heddle a token create) =~ ^heddle-join-1-[^[:space:]]+$ ]]
+	heddle a cluster status | grep 'heddle key seal b'
+	at_terminal b key open "$(heddle a key seal b)" | grep 'now holds the cluster key'
+	at_terminal a key rotate add | grep 'Next: heddle key rotate use'
+	heddle a cluster status | grep -x 'Gossip key: .*(next: heddle key rotate use)'
+	wait_for netd_counted a 'heddle_netd_handshakes_total{outcome="rekeyed"}' 1
+	[[ -z $(heddle a key rotate use 2>&1) ]]
+	heddle a cluster status | grep -x 'Gossip key: .*(next: heddle key rotate remove)'
+	heddle a key rotate remove
+	settle a b
+	run heddle b cluster status
+	[[ $status -eq 0 && $output == *"2 of 2 alive"*"no rotation in progress"*"No problems found." ]]
+	grep -E "^a +alive +$(host_ip a):4794 +[0-9][^ ]+ +direct " <<<"$output"
+	heddle b cluster status --json | jq_true '(.nodes | length) == 2 and .findings == [] and .cluster.name == "b"'
+
+	run heddle b cluster leave
+	[[ $status -eq 1 && $output == *"still has containers"* ]]
+	at_terminal b cluster leave --force | grep 'are cut off (1)'
+	finding b 'container one is cut off from network web, because this host has left'
+	on_host b sh -c "echo '$(host_ip a) first.test' >/run/hosts && mount --bind /run/hosts /etc/hosts"
+	heddle a token create | on_host b tee /run/token >/dev/null
+	heddle b cluster join /run/token first.test:4794
+	heddle b cluster status | grep 'container one is cut off from network web'
+	apply_fix b 'container one is cut off from network web'
+	container_attach a two --network web
+	will_reach b one "$(address a two 4)"
+	[[ $(heddle b cluster status) != *"cut off"* ]]
+}
+
+@test "without a terminal init makes no token, and near misses name the right command" {
+	host_start a
+	netd_start a
+	run heddle a cluster init --name first
+	[[ $status -eq 0 && $output == *"as node first"* && $output != *heddle-join* ]]
+	[[ -z $(heddle a token ls -q) ]]
+	run heddle a cluster init
+	[[ $status -eq 1 && $output == *"in a cluster already"* ]]
+	[[ -z $(heddle a cluster leave 2>&1) ]]
+
+	names() {
+		run heddle a "${@:2}"
+		[[ $status -eq 125 && $output == *"$1"* ]]
+	}
+	names "'heddle cluster init'" init
+	names "'heddle cluster'" swarm init
+	names "'heddle node forget'" node rm a
+	names "'heddle cluster join'" netd join
+	names "heddle cluster join - ADDRESS" cluster join --token x "$(host_ip a)"
+	run netd_run a leave
+	[[ $status -eq 1 && $output == *"heddle cluster leave"* ]]
+}

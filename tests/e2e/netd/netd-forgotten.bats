@@ -1,0 +1,128 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# A forgotten host that returns: every node says so, a key rotation locks it out, and an operator can readmit it.
+
+# shellcheck disable=SC2016,SC2030,SC2031 # jq programs; bats runs each test in a subshell
+
+bats_require_minimum_version 1.5.0
+load ../../lib/cluster
+setup() { netd_setup; }
+teardown() { netd_teardown; }
+
+# is_forgotten HOST NODE, is_readmitted HOST NODE: as HOST sees it
+is_forgotten() { netd_ask "$1" node.inspect "{\"node\": \"$2\"}" | jq_true '.forgotten' >/dev/null; }
+is_readmitted() { netd_ask "$1" node.inspect "{\"node\": \"$2\"}" | jq_true '.forgotten | not' >/dev/null; }
+is_locked_out() { netd_ask "$1" status | jq_true '.cluster.locked_out' >/dev/null; }
+
+# has_keys_of HOST OTHER: it has the same keyring, with all keys
+has_keys_of() { [[ $(netd_ask "$1" status | jq .cluster.keys) == "$(netd_ask "$2" status | jq .cluster.keys)" ]]; }
+
+# rotate BY HOST…: all steps, each of which reaches these hosts
+rotate() {
+	local step host
+	for step in add use remove; do
+		heddle "$1" key rotate "$step"
+		for host in "${@:2}"; do wait_for has_keys_of "$host" "$1"; done
+	done
+}
+
+# forget_while_off BY HOST
+forget_while_off() {
+	host_off "$2"
+	wait_for sees "$1" "$2" dead
+	run heddle "$1" node forget --force --without-key "$2"
+	[[ $status -eq 0 && $output == *"Only a rotation revokes"* ]]
+}
+
+@test "every node reports a forgotten host that has returned, and once readmitted it survives a rotation" {
+	local host
+	cluster_start a b c
+	forget_while_off a c
+	host_on c
+	settle a b c
+	for host in a b c; do
+		wait_for is_forgotten "$host" c
+		run heddle "$host" node ls
+		grep -E '^[0-9a-f]+ +c +alive .* forgotten' <<<"$output"
+		[[ $output == *"next key rotation locks it out"*"heddle node forget --force c"*"heddle node readmit c"* ]]
+		heddle "$host" cluster status | grep 'node c was forgotten and has returned'
+	done
+	run heddle a key seal c
+	[[ $status -eq 1 && $output == *"heddle node readmit c"* ]]
+	run heddle c node readmit c
+	[[ $status -eq 1 && $output == *"does not hold the cluster's key"* ]]
+
+	run heddle a key rotate add
+	[[ $status -eq 0 && $output == *"node c was forgotten and gets no new key"* ]]
+	wait_for log_has c 'this node has left, or was forgotten'
+	run ! has_keys_of c a
+	run ! is_locked_out c
+	apply_fix a 'node c was forgotten and has returned'
+	for host in a b c; do wait_for is_readmitted "$host" c; done
+	for host in b c; do wait_for has_keys_of "$host" a; done
+	[[ -z $(heddle a key rotate use 2>&1) ]]
+	for host in b c; do wait_for has_keys_of "$host" a; done
+	heddle a key rotate remove
+	settle a b c
+	has_keys_of c a
+}
+
+@test "a host that is locked out says so and assigns no addresses, until it is readmitted or joins again" {
+	need_full
+	cluster_start a b
+	gateway_answers a b
+	heddle a network create --scope swarm web
+	network_everywhere web b
+	container_attach a one --network web
+	forget_while_off a b
+	host_on b
+	settle a b
+	container_attach b two --network web
+	rotate a
+	wait_for is_locked_out b
+	container_new b three
+	run heddle b attach --network web three
+	[[ $status -eq 1 && $output == *"a key rotation has locked it out"* ]]
+	heddle b node ls | grep 'forgotten and locked out'
+	run heddle b doctor
+	[[ $output == *"a key rotation has locked it out"* && $output != *"firewall closes"* ]]
+	wait_for sees a b dead
+	run heddle a doctor
+	[[ $output == *"no longer answers: a key rotation has locked it out"* && $output != *firewall*close* ]]
+	apply_fix a 'node b was forgotten, returned, and no longer answers'
+	wait_for has_keys_of b a
+	settle a b
+	heddle b attach --network web three
+
+	# The readmission does not cover a later forget.  This time the host is off during the rotation.
+	forget_while_off a b
+	rotate a
+	host_on b
+	wait_for is_locked_out b
+	run heddle a node readmit b
+	[[ $status -eq 1 && $output == *"no such node"* ]]
+	apply_fix b 'a key rotation has locked it out'
+	heddle a token create | heddle b cluster join - "$(host_ip a)"
+	settle a b
+	is_readmitted a b
+	container_attach b four --network web
+	will_reach b four "$(address a one 4)"
+}
+
+@test "a forgotten holder of the cluster key can be readmitted while a node of the last release is a member" {
+	build_before ''
+	cluster_start a b
+	key_share b a
+	host_start old
+	NETD=$BEFORE cluster_join old a
+	settle a b old
+	forget_while_off a b
+	host_on b
+	settle a b old
+	apply_fix a "It holds the cluster's key, which cannot be revoked"
+	wait_for is_readmitted b b
+	settle a b old
+	rotate a b old
+	settle a b old
+}

@@ -94,6 +94,8 @@ static char *format_attach_record(const struct cni_request *rq, const struct cni
 			attach_record_find_host_mac(rq->owner.tag, res), "ips", ips);
 	if (doc && is_chained)
 		(void)json_object_set_new(doc, "chained", json_true());
+	if (doc && rq->command == CNI_ADD)
+		(void)json_object_set_new(doc, "follows", json_true());
 	if (doc && plugins)
 		(void)json_object_set(doc, "plugins", plugins);
 
@@ -217,6 +219,7 @@ bool attach_record_read(const char *key, struct attach_record *ret)
 		.identity.cookie = (uint64_t)json_integer_value(json_object_get(doc, "cookie")),
 		.ips = xcalloc(json_array_size(ips) + 1, sizeof(*ret->ips)),
 		.is_chained = json_is_true(json_object_get(doc, "chained")),
+		.follows_config = json_is_true(json_object_get(doc, "follows")),
 		.plugins = json_incref(json_object_get(doc, "plugins")),
 	};
 	memcpy(ret->key, key, OWNER_KEY_LEN);

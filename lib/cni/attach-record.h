@@ -44,8 +44,9 @@ struct attach_record {
 	char host_mac[MAC_STRLEN];	/* of the veth's host end, new at each ADD; "": none */
 	struct ip_addr *ips;
 	size_t n_ips;
-	bool is_chained; /* written by a chained plugin: the interface is another project's */
-	json_t *plugins; /* the types of the chained plugins that wrote it; NULL: not known */
+	bool is_chained;     /* written by a chained plugin: the interface is another project's */
+	bool follows_config; /* the ADD was by 2.1.0 or later, whose repair follows an edited config */
+	json_t *plugins;     /* the types of the chained plugins that wrote it; NULL: not known */
 };
 
 /* Records that @rq's attachment has @res.  After a failure there is no record. */

@@ -7,6 +7,7 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/memory.h"
+#include "lib/base/strlist.h"
 #include "lib/cni/cni.h"
 
 static const struct plugin_variable {
@@ -25,6 +26,7 @@ static const struct plugin_variable {
 	{ "HEDDLE_PORTS_RESERVED", offsetof(struct plugin_env, ports_reserved), false },
 	{ "HEDDLE_INSIDE", offsetof(struct plugin_env, inside_ifname), true },
 	{ "HEDDLE_ENGINE_ID", offsetof(struct plugin_env, engine_id), true },
+	{ "HEDDLE_PRUNE", offsetof(struct plugin_env, prune), true },
 };
 
 struct plugin_env plugin_env_get(void)
@@ -49,6 +51,11 @@ struct plugin_env plugin_env_get(void)
 bool plugin_env_skips_family(uint8_t family)
 {
 	return family == AF_INET6 && plugin_env_get().keep_ipv6_off;
+}
+
+bool plugin_env_prunes(const char *part)
+{
+	return word_in_list(plugin_env_get().prune ?: "", part);
 }
 
 bool plugin_env_is_variable(const char *assignment)

@@ -56,6 +56,14 @@ struct plugin_env {
 
 	/* HEDDLE_ENGINE_ID: Docker's ID of the container.  CNI_CONTAINERID is the endpoint's. */
 	const char *engine_id;
+
+	/*
+	 * HEDDLE_PRUNE: the parts for which this config replaces that of the ADD, as words with a space
+	 * on both sides.  CHECK reports, and REPAIR removes, what the config no longer wants of them:
+	 * firewall, masquerade, portmap, bandwidth.  "shared-bridge" says that the firewall's settings
+	 * also cover the other networks on the bridge.  Without a word, REPAIR only adds.
+	 */
+	const char *prune;
 };
 
 /* The parameters with which this process was started. */
@@ -63,6 +71,9 @@ struct plugin_env plugin_env_get(void);
 
 /* Whether CHECK and REPAIR leave out the container's addresses and routes of @family. */
 bool plugin_env_skips_family(uint8_t family);
+
+/* Whether HEDDLE_PRUNE has the word @part. */
+bool plugin_env_prunes(const char *part);
 
 /* Whether @assignment, "NAME=VALUE", sets one of these variables. */
 bool plugin_env_is_variable(const char *assignment);

@@ -14,6 +14,7 @@
 #include "lib/firewall/owned-nft-elements.h"
 #include "lib/firewall/port-conditions.h"
 #include "lib/firewall/iptables.h"
+#include "lib/firewall/surplus-nft-elements.h"
 #include "lib/firewall/ruleset.h"
 #include "lib/firewall/port-failover.h"
 
@@ -563,6 +564,55 @@ static int check_port_mappings(struct nl *nl, const void *what, struct err *e)
 	}
 
 	return r;
+}
+
+/* The elements that the relay's settings, snat, masqAll and routed mode can add. */
+static void list_surplus_port_elements(struct owned_elements *ret, const struct publish *p)
+{
+	AUTO(owned_elements_clear) struct owned_elements wanted = { 0 };
+
+	if (p->iptables)
+		return;
+	list_dnat_elements(ret, p, true);
+	list_relay_elements(ret, p, PUBLISH_RELAY_FORCED);
+	list_desired_dnat_elements(&wanted, p);
+	surplus_elements_subtract(ret, &wanted);
+}
+
+int dnat_check_surplus(struct nl *nl, const struct publish *p, struct err *e)
+{
+	AUTO(owned_elements_clear) struct owned_elements c = { 0 };
+	int r;
+
+	list_surplus_port_elements(&c, p);
+	r = surplus_elements_check(nl, &c, element_filter_by_owner(p->owner), e);
+
+	return r < 0 ? err_wrap(e, r, "published ports") : 0;
+}
+
+int dnat_remove_surplus(struct nl *nl, const struct publish *p, struct err *e)
+{
+	AUTO(owned_elements_clear) struct owned_elements c = { 0 };
+
+	list_surplus_port_elements(&c, p);
+
+	return surplus_elements_remove(nl, &c, element_filter_by_owner(p->owner), e);
+}
+
+bool dnat_has_ports_of_add(struct nl *nl, const struct publish *p)
+{
+	static const struct nft_set *const counted[] = { TWINS(port),	   TWINS(hostport),
+							 TWINS(gate),	   TWINS(hostgate),
+							 TWINS(published), NULL };
+	AUTO(owned_elements_clear) struct owned_elements c = { 0 }, none = { 0 };
+
+	if (owned_elements_check(nl, &ruleset_publish, &none, p->owner, NULL) < 0 ||
+	    owned_elements_find(nl, counted, element_filter_by_owner(p->owner), &c, NULL) < 0)
+		return false;
+	for (size_t i = 0; i < c.n; i++)
+		c.list[i].state = OWNERSHIP_OURS;
+
+	return were_all_ports_found(&c);
 }
 
 static int gc_port_mappings(struct nl *nl, const void *gc, struct err *e)

@@ -125,6 +125,16 @@ int dnat_del_ports(struct nl *nl, const struct publish *p, struct err *e);
  */
 int dnat_check_ports(struct nl *nl, const struct publish *p, struct err *e);
 
+/*
+ * Check for, or delete, the attachment's elements that @p's settings no longer want.
+ * Return: as surplus_elements_check() and surplus_elements_remove().
+ */
+int dnat_check_surplus(struct nl *nl, const struct publish *p, struct err *e);
+int dnat_remove_surplus(struct nl *nl, const struct publish *p, struct err *e);
+
+/* Whether the attachment has as many mappings as its ADD made, on whichever host addresses. */
+bool dnat_has_ports_of_add(struct nl *nl, const struct publish *p);
+
 /* Remove garbage elements of @gc's network.  Return: how many, or a negative errno. */
 int dnat_gc_ports(struct nl *nl, bool iptables, const struct gc *gc, struct err *e);
 

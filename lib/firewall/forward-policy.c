@@ -16,6 +16,7 @@
 #include "lib/cni/interface-plugin.h"
 #include "lib/cni/cni.h"
 #include "lib/cni/gc.h"
+#include "lib/cni/plugin-env.h"
 #include "lib/firewall/owned-nft-elements.h"
 #include "lib/firewall/firewall-coexist.h"
 #include "lib/firewall/port-conditions.h"
@@ -25,6 +26,7 @@
 #include "lib/firewall/dnat.h"
 #include "lib/firewall/ruleset.h"
 #include "lib/firewall/firewalld.h"
+#include "lib/firewall/surplus-nft-elements.h"
 #include "lib/kernel/bridge.h"
 #include "lib/kernel/nl.h"
 
@@ -40,6 +42,8 @@ void forward_policy_init(struct forward_policy *a, const struct cni_request *rq)
 	const struct cni_result *prev = rq->prev;
 
 	a->owner = &rq->owner;
+	a->prune = rq->command != CNI_ADD && plugin_env_prunes("firewall");
+	a->keep_surplus = rq->command == CNI_REPAIR && !a->prune;
 	a->network = rq->network;
 	a->container_id = rq->container_id;
 	owner_init_attachment_tags(&a->of_network, rq->network, "", "");
@@ -285,28 +289,93 @@ static bool nft_keys_share_bridge(const struct nft_value *admitted, const struct
 	       memcmp(shared->b, admitted->b + admitted->len - IFNAMSIZ, IFNAMSIZ) == 0;
 }
 
+static const struct element_filter of_any_network = { .match = tag_matches_network };
+
 /*
- * After a config change, remove the bridge from the sets that no longer apply, unless it also has
- * containers of another network.
+ * After a config change, find the bridge's elements that no longer apply.  There are none if the
+ * bridge also has containers of another network, whose settings are unknown.
+ *
+ * Return: their number, or a negative errno.
  */
+static int find_obsolete_bridge_elements(struct nl *nl, const struct forward_policy *a,
+					 struct owned_elements *ret, struct err *e)
+{
+	static const struct nft_set *const admitted[] = { TWINS(admitted), NULL };
+	const struct element_filter others = { .match = tag_matches_other_network,
+					       .data = a->owner };
+	AUTO(owned_elements_clear) struct owned_elements all = { 0 };
+	int n, r;
+
+	list_bridge_elements(ret, a, false);
+	n = owned_elements_match(nl, ret, of_any_network, e);
+	if (n <= 0 || (a->prune && plugin_env_prunes("shared-bridge")))
+		return n;
+	r = owned_elements_find(nl, admitted, others, &all, e);
+	for (size_t i = 0; r == 0 && i < all.n; i++)
+		if (nft_keys_share_bridge(&all.list[i].key, &ret->list[0].key))
+			return 0;
+
+	return r < 0 ? r : n;
+}
+
 static int remove_obsolete_bridge_elements(struct nl *nl, const struct forward_policy *a,
 					   struct err *e)
 {
-	static const struct nft_set *const admitted[] = { TWINS(admitted), NULL };
-	const struct element_filter ours = { .match = tag_matches_network };
-	const struct element_filter others = { .match = tag_matches_other_network,
-					       .data = a->owner };
-	AUTO(owned_elements_clear) struct owned_elements c = { 0 }, all = { 0 };
+	AUTO(owned_elements_clear) struct owned_elements c = { 0 };
+	int r = a->keep_surplus ? 0 : find_obsolete_bridge_elements(nl, a, &c, e);
+
+	if (r > 0)
+		r = owned_elements_release(nl, &c, of_any_network, e);
+
+	return r < 0 ? r : 0;
+}
+
+/* ---- elements that the config no longer wants ------------------------------- */
+
+static void list_surplus_elements(struct owned_elements *ret, const struct forward_policy *a)
+{
+	AUTO(owned_elements_clear) struct owned_elements wanted = { 0 };
+
+	list_container_address_elements(ret, a, true);
+	/* A rebuilt cache entry has lost the key routedSources. */
+	list_router_element(ret, a, a->routed_sources);
+	list_bridge_port_elements(ret, a, true);
+	list_container_address_elements(&wanted, a, false);
+	list_router_element(&wanted, a, false);
+	list_bridge_port_elements(&wanted, a, false);
+	/* No update turns anti-spoofing off, and netd has elements for an overlay's ports. */
+	if (*a->port)
+		antispoof_list_elements(&wanted, &(struct antispoof){ a->port, a->mac, a->addrs,
+								      a->n_addrs });
+	surplus_elements_subtract(ret, &wanted);
+}
+
+static int check_surplus_elements(struct nl *nl, const struct forward_policy *a, struct err *e)
+{
+	AUTO(owned_elements_clear) struct owned_elements own = { 0 }, shared = { 0 };
+	int r = find_obsolete_bridge_elements(nl, a, &shared, e);
+	struct err next;
+
+	if (r > 0)
+		r = surplus_elements_check(nl, &shared, of_any_network, e);
+	list_surplus_elements(&own, a);
+
+	return err_keep_first(r, e,
+			      surplus_elements_check(nl, &own, element_filter_by_owner(a->owner),
+						     &next),
+			      &next);
+}
+
+/* The chain of a former ACL goes with the last jump to it. */
+static int remove_surplus_elements(struct nl *nl, const struct forward_policy *a, struct err *e)
+{
+	AUTO(owned_elements_clear) struct owned_elements c = { 0 };
 	int r;
 
-	list_bridge_elements(&c, a, false);
-	if ((r = owned_elements_match(nl, &c, ours, e)) <= 0 ||
-	    (r = owned_elements_find(nl, admitted, others, &all, e)) < 0)
-		return r;
-	for (size_t i = 0; i < all.n; i++)
-		if (nft_keys_share_bridge(&all.list[i].key, &c.list[0].key))
-			return 0;
-	r = owned_elements_release(nl, &c, ours, e);
+	list_surplus_elements(&c, a);
+	r = surplus_elements_remove(nl, &c, element_filter_by_owner(a->owner), e);
+	if (r == 0)
+		r = shared_chain_prune(nl, &a->of_network, SHARED_CHAIN_ACLS, e);
 
 	return r < 0 ? r : 0;
 }
@@ -467,7 +536,9 @@ static int add_forward_elements(struct nl *nl, const struct forward_policy *a, s
 		return r;
 	if ((r = list_router_element_if_free(nl, a, &own, e)) < 0 ||
 	    (r = owned_elements_acquire(nl, &rs, &own, a->owner, e)) < 0 ||
-	    (r = owned_elements_prune(nl, &own, own_sets, a->owner, e)) < 0 || zoned.n == 0)
+	    (!a->prune && !a->keep_surplus &&
+	     (r = owned_elements_prune(nl, &own, own_sets, a->owner, e)) < 0) ||
+	    zoned.n == 0)
 		return r < 0 ? r : 0;
 	if ((r = owned_elements_acquire(nl, &ruleset_inet, &zoned, a->owner, e)) < 0 ||
 	    (r = firewalld_add_sources(a->zone, a->addrs, a->n_addrs, e)) < 0)
@@ -535,9 +606,12 @@ int forward_policy_add(struct nl *nl, const struct forward_policy *a, struct err
 		r = iptables_run_op(forward_policy_iptables, FIREWALL_ADD, a, e);
 	if (r == 0 && nftables)
 		r = remove_obsolete_bridge_elements(nl, a, e);
+	if (r == 0 && nftables && a->prune)
+		r = remove_surplus_elements(nl, a, e);
 	if (r == 0 && nftables)
 		r = for_each_address_family(nl, a, docker_bridges_sync, e);
-	if (r < 0 && nftables)
+	/* A failed REPAIR must not lift the restrictions of a running container. */
+	if (r < 0 && nftables && !a->prune && !a->keep_surplus)
 		(void)delete_forward_elements(nl, a, NULL);
 
 	return r < 0 ? err_wrap(e, r, "add forwarding rules") : 0;
@@ -725,6 +799,8 @@ int forward_policy_check(struct nl *nl, const struct forward_policy *a, struct e
 	if (!*a->ifname)
 		return 0;
 	r = nftables ? check_forward_elements(nl, a, e) : 0;
+	if (nftables && a->prune)
+		r = err_keep_first(r, e, check_surplus_elements(nl, a, &next), &next);
 	r = err_keep_first(r, e, check_br_netfilter(a, &next), &next);
 	r = err_keep_first(r, e, acl_check_chain(nl, &a->ingress, &next), &next);
 	r = err_keep_first(r, e, acl_check_chain(nl, &a->egress, &next), &next);

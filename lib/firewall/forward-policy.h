@@ -71,6 +71,8 @@ struct forward_policy {
 	bool hairpin;
 	bool routed_sources;
 	bool spoofchk;
+	bool prune; /* elements that the config no longer wants are differences (plugin-env.h) */
+	bool keep_surplus;     /* a REPAIR without @prune, which removes nothing */
 	bool has_fastpath_key; /* the config has the key */
 	enum fastpath_mode fastpath;
 	uint32_t mark;	  /* of accepted packets, 0: the host's current one */

@@ -14,6 +14,7 @@
 #include "lib/cni/gc.h"
 #include "lib/firewall/owned-nft-elements.h"
 #include "lib/firewall/iptables.h"
+#include "lib/firewall/surplus-nft-elements.h"
 
 void masq_init(struct masq *m, const struct cni_request *rq, enum masq_backend backend,
 	       const char *ifname, const struct cni_result *res)
@@ -28,6 +29,7 @@ void masq_init(struct masq *m, const struct cni_request *rq, enum masq_backend b
 			    .network = rq->network,
 			    .container_id = rq->container_id,
 			    .ifname = ifname,
+			    .is_repair = rq->command == CNI_REPAIR,
 			    .addrs = addrs,
 			    .n_addrs = n_addrs };
 	if (res)
@@ -140,7 +142,10 @@ void masq_list_elements(struct owned_elements *ret, const struct masq *m)
 int masq_drop_stale_floating(struct nl *nl, const struct masq *m,
 			     const struct owned_elements *taken, struct err *e)
 {
-	const int r = m->floating ? owned_elements_prune(nl, taken, sets, m->owner, e) : 0;
+	/* A REPAIR has the MAC of the ADD, and the search would read all containers' elements. */
+	const int r = m->floating && !m->is_repair
+			      ? owned_elements_prune(nl, taken, sets, m->owner, e)
+			      : 0;
 
 	return r < 0 ? r : 0;
 }
@@ -220,6 +225,42 @@ static int check_masq_elements(struct nl *nl, const void *what, struct err *e)
 	r = owned_elements_check(nl, &ruleset_masq, &c, m->owner, e);
 
 	return r < 0 ? r : check_floating_masq_elements(nl, m, e);
+}
+
+static void list_surplus_masq_elements(struct owned_elements *ret, const struct masq *all,
+				       const struct masq *wanted)
+{
+	AUTO(owned_elements_clear) struct owned_elements keep = { 0 };
+
+	if (!all->ifname)
+		return;
+	list_assigned_address_elements(ret, all, true);
+	list_floating_address_elements(ret, all, true);
+	if (wanted)
+		masq_list_elements(&keep, wanted);
+	surplus_elements_subtract(ret, &keep);
+}
+
+int masq_check_surplus(struct nl *nl, const struct masq *all, const struct masq *wanted,
+		       struct err *e)
+{
+	AUTO(owned_elements_clear) struct owned_elements c = { 0 };
+	int r;
+
+	list_surplus_masq_elements(&c, all, wanted);
+	r = surplus_elements_check(nl, &c, element_filter_by_owner(all->owner), e);
+
+	return r < 0 ? err_wrap(e, r, "masquerade (ipMasq)") : 0;
+}
+
+int masq_remove_surplus(struct nl *nl, const struct masq *all, const struct masq *wanted,
+			struct err *e)
+{
+	AUTO(owned_elements_clear) struct owned_elements c = { 0 };
+
+	list_surplus_masq_elements(&c, all, wanted);
+
+	return surplus_elements_remove(nl, &c, element_filter_by_owner(all->owner), e);
 }
 
 static int gc_masq_elements(struct nl *nl, const void *gc, struct err *e)

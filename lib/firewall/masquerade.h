@@ -47,6 +47,7 @@ struct masq {
 	size_t n_addrs;
 	struct ip_addr source[2]; /* SNAT address for IPv4 and IPv6; unset: the interface's */
 	bool floating;		  /* floating addresses too; needs @mac, and nftables */
+	bool is_repair;
 	bool has_mac;
 	uint8_t mac[6]; /* the container's */
 };
@@ -107,6 +108,16 @@ int masq_repair(struct nl *nl, const struct masq *m, struct err *e);
 
 /* Return: 0; -ESTALE with CNI_E_CHECK if it is not masqueraded as masq_add() would do it. */
 int masq_check(struct nl *nl, const struct masq *m, struct err *e);
+
+/*
+ * Check for, or delete, the attachment's nftables elements that @wanted does not have.
+ * @all: the attachment with all its addresses; @wanted: NULL if it is not masqueraded
+ * Return: as surplus_elements_check() and surplus_elements_remove().
+ */
+int masq_check_surplus(struct nl *nl, const struct masq *all, const struct masq *wanted,
+		       struct err *e);
+int masq_remove_surplus(struct nl *nl, const struct masq *all, const struct masq *wanted,
+			struct err *e);
 
 /* Remove garbage elements of @gc's network.  Return: 0 or a negative errno. */
 int masq_gc(struct nl *nl, enum masq_backend backend, const struct gc *gc, struct err *e);

@@ -16,11 +16,6 @@
 /* Upstream's name: its prefix and the first hex digits of SHA-512(network, container ID). */
 #define UPSTREAM_HASH_BYTES 6
 
-static void format_ifb_name(const struct owner *owner, char ret[IFNAMSIZ])
-{
-	snprintf(ret, IFNAMSIZ, "%s%s", IFB_PREFIX, owner->host_ifname + strlen(OWNER_LINK_PREFIX));
-}
-
 int ifb_add(struct nl *nl, const struct owner *owner, uint32_t mtu, struct link *ret, struct err *e)
 {
 	char name[IFNAMSIZ];
@@ -33,7 +28,7 @@ int ifb_add(struct nl *nl, const struct owner *owner, uint32_t mtu, struct link 
 
 	if (r < 0)
 		return r;
-	format_ifb_name(owner, name);
+	ifb_format_name(owner, name);
 	/* Set the MAC explicitly, or udev may change it after the result has been reported. */
 	req = nl_put(nl, RTM_NEWLINK, NLM_F_CREATE | NLM_F_EXCL, "add the ifb %s", name);
 	ifi = mnl_nlmsg_put_extra_header(req, sizeof(*ifi));
@@ -85,7 +80,7 @@ int ifb_find(struct nl *nl, const struct cni_request *rq, struct link *ret, stru
 	struct link link;
 	int r;
 
-	format_ifb_name(&rq->owner, name);
+	ifb_format_name(&rq->owner, name);
 	r = link_get(nl, name, &link, e);
 	if (r == -ENODEV) {
 		format_upstream_ifb_name(rq, name);

@@ -335,7 +335,8 @@ static int bandwidth_del(const struct cni_request *rq, struct err *e)
 	if (r < 0)
 		return r;
 	/* No ifb and no limits in the config: an ingress limit would vanish with the veth. */
-	if (r == 0 && bandwidth_conf_read(rq, &conf, NULL) == 0 && has_no_bandwidth_limits(&conf))
+	if (r == 0 && rq->command != CNI_REPAIR && bandwidth_conf_read(rq, &conf, NULL) == 0 &&
+	    has_no_bandwidth_limits(&conf))
 		return 0;
 	first = remove_veth_qdiscs(rq, host, &ifb, e);
 	r = ifb.index ? link_del_async(host, ifb.index, &next) : 0;
@@ -418,10 +419,31 @@ static int check_redirect_target(struct bandwidth_call *c, struct err *e)
 					 c->port.name);
 }
 
+/* Reports the limits that are in effect, but no longer in the config. */
+static int check_surplus_limits(struct bandwidth_call *c, struct err *e)
+{
+	struct tc_tbf_state tbf;
+	struct link ifb;
+	int r = 0;
+
+	if (!c->conf.ingress.rate && tc_get_tbf(c->host, c->port.index, &tbf, NULL) > 0)
+		r = cni_check_report_mismatch(
+			e, "ingressRate: %s has a limit that is no longer in the config",
+			c->port.name);
+	if (!c->conf.egress.rate && ifb_find(c->host, c->rq, &ifb, NULL) > 0)
+		r = cni_check_report_mismatch(
+			e, "egressRate: %s has a limit that is no longer in the config", ifb.name);
+
+	return r;
+}
+
 static int check_bandwidth_limits(struct bandwidth_call *c, struct err *e)
 {
 	int r = find_host_veth(c->rq, c->host, &c->port, e);
 
+	/* The interface plugin reports a missing veth. */
+	if (r <= 0 && has_no_bandwidth_limits(&c->conf))
+		return 0;
 	if (r <= 0)
 		return r == -ENODEV ? cni_check_report_mismatch(e, "%s is missing in the container",
 								c->rq->ifname)
@@ -430,7 +452,7 @@ static int check_bandwidth_limits(struct bandwidth_call *c, struct err *e)
 							   c->rq->ifname);
 	if (!cni_check_is_strict(c->rq))
 		return c->conf.egress.rate ? check_redirect_target(c, e) : 0;
-	r = 0;
+	r = plugin_env_prunes("bandwidth") ? check_surplus_limits(c, e) : 0;
 	if (c->conf.ingress.rate)
 		CNI_CHECK_STEP(r, bandwidth_check_tbf(c, &c->port, &c->conf.ingress, "ingress", e));
 	if (c->conf.egress.rate)
@@ -444,7 +466,8 @@ static int bandwidth_check(const struct cni_request *rq, struct err *e)
 	struct bandwidth_call c = { .rq = rq };
 	int r;
 
-	if ((r = bandwidth_conf_read(rq, &c.conf, e)) < 0 || has_no_bandwidth_limits(&c.conf) ||
+	if ((r = bandwidth_conf_read(rq, &c.conf, e)) < 0 ||
+	    (has_no_bandwidth_limits(&c.conf) && !plugin_env_prunes("bandwidth")) ||
 	    (r = nl_open(NETLINK_ROUTE, &c.host, e)) < 0)
 		return r;
 	r = check_bandwidth_limits(&c, e);
@@ -462,7 +485,8 @@ static int bandwidth_repair(const struct cni_request *rq, struct err *e)
 	struct bandwidth_call a = { .rq = rq };
 	int r;
 
-	if ((r = bandwidth_conf_read(rq, &a.conf, e)) < 0 || (r = bandwidth_del(rq, e)) < 0)
+	if ((r = bandwidth_conf_read(rq, &a.conf, e)) < 0 || (r = bandwidth_del(rq, e)) < 0 ||
+	    has_no_bandwidth_limits(&a.conf))
 		return r;
 	r = check_qdisc_conflicts(&a, e);
 	if (r == 0)

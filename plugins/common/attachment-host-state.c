@@ -7,6 +7,8 @@
 #include "lib/cni/foreign-attachment.h"
 #include "lib/cni/interface-plugin.h"
 #include "lib/cni/gc.h"
+#include "lib/cni/ifb-name.h"
+#include "lib/cni/plugin-env.h"
 #include "lib/firewall/owned-nft-elements.h"
 #include "lib/firewall/antispoof.h"
 #include "lib/interface/link-gc.h"
@@ -65,29 +67,51 @@ int iface_plugin_add_masquerade(struct plugin_call *m, struct err *e)
 	return r < 0 ? r : masq_add(m->nft, &m->masq, e);
 }
 
+/* Runs masq_check_surplus() or masq_remove_surplus(), after prepare_masquerade(). */
+static int handle_surplus_masquerade(const struct plugin_call *m,
+				     typeof(masq_check_surplus) *handle, struct err *e)
+{
+	AUTO(masq_clear) struct masq all;
+
+	masq_init(&all, m->rq, m->masq.backend, m->masq.ifname, m->made);
+	all.routed = m->masq.routed;
+
+	return handle(m->nft, &all, m->conf->ip_masq ? &m->masq : NULL, e);
+}
+
 int iface_plugin_check_masquerade(struct plugin_call *m, struct err *e)
 {
+	const bool prunes = plugin_env_prunes("masquerade");
 	struct err step = { 0 };
 	int r;
 
-	if (!m->conf->ip_masq || !cni_check_expects_own_veth(m->rq))
+	if ((!m->conf->ip_masq && !prunes) || !cni_check_expects_own_veth(m->rq))
 		return 0;
 	r = prepare_masquerade(m, &step);
-	if (r == 0)
+	/* heddle's networks can be updated, so an engine's config may not be the one in effect. */
+	if (r == 0 && m->conf->masq_backend == MASQ_HEDDLE && !cni_check_is_strict(m->rq))
+		r = owned_elements_check(m->nft, &ruleset_masq, &(struct owned_elements){ 0 },
+					 &m->rq->owner, &step);
+	else if (r == 0 && m->conf->ip_masq)
 		r = masq_check(m->nft, &m->masq, &step);
+	if (r == 0 && prunes)
+		r = handle_surplus_masquerade(m, masq_check_surplus, &step);
 
 	return cni_check_merge_error(e, r, &step);
 }
 
 int iface_plugin_repair_masquerade(struct plugin_call *m, struct err *e)
 {
+	const bool prunes = plugin_env_prunes("masquerade");
 	int r;
 
-	if (!m->conf->ip_masq || m->made->n_ips == 0)
+	if ((!m->conf->ip_masq && !prunes) || m->made->n_ips == 0)
 		return 0;
 	r = prepare_masquerade(m, e);
+	if (r == 0 && m->conf->ip_masq)
+		r = masq_repair(m->nft, &m->masq, e);
 
-	return r < 0 ? r : masq_repair(m->nft, &m->masq, e);
+	return r == 0 && prunes ? handle_surplus_masquerade(m, masq_remove_surplus, e) : r;
 }
 
 /* ---- DEL ---------------------------------------------------------------------- */
@@ -112,6 +136,21 @@ static int delete_antispoof_rules(struct plugin_call *m, struct err *e)
 	return macspoof_del(m->nft, &spoof, e);
 }
 
+/* An egress limit that was added to a running container has an ifb that is not in prevResult. */
+static int delete_ifb_of_update(struct nl *host, const struct cni_request *rq, struct err *e)
+{
+	char name[IFNAMSIZ];
+	struct link ifb;
+
+	if (!json_object_get(rq->conf.json, "bandwidth"))
+		return 0;
+	ifb_format_name(&rq->owner, name);
+
+	return link_find(host, name, &ifb, NULL) > 0 && strcmp(ifb.kind, "ifb") == 0
+		       ? link_del_async(host, ifb.index, e)
+		       : 0;
+}
+
 /* Delete the interface, whichever plugin created it: the config's type may have changed. */
 static int delete_attachment_link(struct plugin_call *m, struct err *e)
 {
@@ -128,6 +167,8 @@ static int delete_attachment_link(struct plugin_call *m, struct err *e)
 	if (m->res)
 		return container_link_delete(m, kind, e);
 	r = nl_open(NETLINK_ROUTE, &host, e);
+	if (r == 0)
+		r = delete_ifb_of_update(host, m->rq, e);
 	if (r == 0)
 		r = link_find(host, m->rq->owner.host_ifname, &link, e);
 	if (r > 0 && *link.alias)

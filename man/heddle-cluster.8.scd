@@ -2,14 +2,19 @@ heddle-cluster(8)
 
 # NAME
 
-heddle node, token, key, netd, docker-join - manage this host's cluster
+heddle cluster, node, token, key, netd, docker-join - manage this host's cluster
 
 # SYNOPSIS
 
+*heddle cluster init* [*--name* _NAME_] [*--tunnel*]++
+*heddle cluster join* _TOKEN_|*-*|_FILE_ _ADDRESS_[:_PORT_]...++
+*heddle cluster leave* [*-f*]++
+*heddle cluster status*++
 *heddle node ls* [*--format* _FORMAT_] [*--no-trunc*] [*-q*]++
 *heddle node inspect* _NODE_++
 *heddle node drain* [*--off*]++
 *heddle node forget* [*--dry-run*] [*--force*] [*--wait* _SECONDS_] [*--without-key*] _NODE_++
+*heddle node readmit* _NODE_++
 *heddle node settle* [*--dry-run*]++
 *heddle token create* [*--ttl* _TIME_]++
 *heddle token ls* [*--format* _FORMAT_] [*-q*]++
@@ -23,18 +28,20 @@ heddle node, token, key, netd, docker-join - manage this host's cluster
 
 # EXAMPLE
 
-netd is running on both hosts, and node1 has the address 10.0.0.1:
+node1 has the address 10.0.0.1:
 
 ```
-node1# netd init                          # create the cluster
-node1# heddle token create --ttl 1h
+node1# heddle cluster init
+Created a cluster with this host as node node1.
+To add a host, run this command on it:
+
+    heddle cluster join - 10.0.0.1
+
+and enter this token. …
+
 heddle-join-1-qk0…
-node2# netd join - 10.0.0.1
+node2# heddle cluster join - 10.0.0.1
 Token: heddle-join-1-qk0…
-node2# heddle node ls
-ID            NAME   STATE  ADDRESS         TUNNEL  SELF   NOTES          VERSION
-4f0c0f1c9b1e  node1  alive  10.0.0.1:4794   -       false  cluster's key  2.1.0
-b7b1a6d2c0aa  node2  alive  10.0.0.2:4794   -       true                  2.1.0
 node2# heddle network create --scope swarm --subnet 10.20.0.0/16 web
 ```
 
@@ -44,7 +51,34 @@ A cluster is a group of hosts, or nodes, that run *netd*(8) and have joined each
 network with scope *global* is defined once, and each node runs a separate instance of the network. The commands below talk to the local netd
 through its control socket.
 
-_NODE_ is a node's name, its ID, or a unique prefix of its ID.
+_NODE_ is a node's name, its ID, or a unique prefix of its ID. A command that has no result to print confirms what it did only if
+standard output is a terminal.
+
+# MEMBERSHIP
+
+*cluster init*
+	Create a cluster with this host as its first node. *--name* overrides the node name of *netd.conf*(5). *--tunnel* connects all nodes
+	through a WireGuard tunnel that works behind NAT; it cannot be changed later. At a terminal, the command also creates a token and
+	shows how to join with it. Otherwise, and with *--json*, it creates none.
+
+*cluster join*
+	Join a cluster through the members at these addresses or host names. One of them must hold the cluster key. *-* reads the token from
+	standard input, which keeps it out of the shell history. The name of a _FILE_ must contain a slash, such as _./token_. The command
+	waits up to 30 seconds for the cluster's networks. If they have not arrived by then, it warns and exits with 0.
+
+	If netd is not running, *cluster init* and *cluster join* run *systemctl enable --now heddle-netd*. Without systemd, start netd first.
+
+*cluster leave*
+	Leave the cluster permanently. Another node takes over this node's address ranges, and the cluster's networks are removed from this
+	host. If local containers use the cluster's networks, the command fails and lists the containers. With *-f*, the containers keep
+	running but are cut off, even after a new join, until you restart or reconnect them; *heddle doctor* lists them. The last node with the
+	cluster key also needs *-f*. A node that has had no response from the others since its last reboot cannot hand over its address
+	ranges. To free those ranges, run *node forget* on another node.
+
+*cluster status*
+	Show the holders of the cluster key, the next step of a key rotation, the nodes, and the findings of *heddle-doctor*(8) about the
+	cluster. PATH is *direct*, *relayed by* _NODE_, *over TCP* or *none*. TRAFFIC is what *node ls* shows as TUNNEL. With *--json*, the
+	result has *cluster*, *nodes* and *findings*. Findings do not change the exit status, which is 1 if this host is not in a cluster.
 
 # NODES
 
@@ -57,7 +91,7 @@ _NODE_ is a node's name, its ID, or a unique prefix of its ID.
 	being dropped. In a cluster with a tunnel, *by* _NODE_ names the relay in use, and *over TCP* means that UDP is blocked. With
 	*--format*, the field *Handshake* gives the seconds since the last WireGuard handshake.
 
-	NOTES marks drained nodes and holders of the cluster key. For the local node, NOTES also shows how long the node has been isolated, and any
+	NOTES marks drained nodes, forgotten ones and holders of the cluster key. For the local node, NOTES also shows how long the node has been isolated, and any
 	reason why the node refuses new containers.
 
 	VERSION is that of the node's netd, or *unknown* before 2.1.0.
@@ -83,8 +117,17 @@ _NODE_ is a node's name, its ID, or a unique prefix of its ID.
 	  the same address.
 	- The node owns container addresses and has been silent for less than three minutes.
 
-	To forget the only node with the cluster key, alive or not, confirm with *y* at the terminal or pass *--without-key*. Once that node is
-	forgotten, no further host can join the cluster.
+	To forget the only node with the cluster key, confirm with *y* at the terminal or pass *--without-key*. Once that node is forgotten, no
+	further host can join the cluster. A live node with the cluster key is always refused, because it would stay a member: run
+	*cluster leave* there.
+
+	The host keeps the gossip key, and becomes a member again if it starts before the next rotation. It gets no new key, so that rotation
+	locks it out. *node ls*, *cluster status* and *heddle doctor* report such a node on all nodes, and *key rotate* names it. A node that
+	is locked out refuses new containers; *cluster leave -f* and *cluster join* with a new token make its host a new node.
+
+*node readmit*
+	Let a forgotten node that has returned get new keys again, even if it is locked out already. Run this on a node that holds the cluster
+	key, and only if you trust the host. The node must be listed by *node ls*. It does not get its old addresses back.
 
 *node settle*
 	Make addresses that two nodes claimed available for allocation again. Two nodes can claim the same addresses when a live node is forgotten,
@@ -95,7 +138,8 @@ _NODE_ is a node's name, its ID, or a unique prefix of its ID.
 # TOKENS
 
 *token create*
-	Print a token for *netd join*. Anyone who has the token can join until it expires. A token is valid for one hour, or for the time given
+	Print a token for *cluster join*; at a terminal, also the command to run on the new host.
+	Anyone who has the token can join until it expires. A token is valid for one hour, or for the time given
 	with *--ttl* (such as 90s, 30m, 12h or 7d). Run this command on a node that holds the cluster key, such as the first node.
 
 *token ls*
@@ -118,12 +162,12 @@ All nodes encrypt their messages with one shared key. Rotate it in three steps:
 *key rotate remove*
 	Invalidate the old keys.
 
-A node that missed the whole rotation authenticates with its own identity and requests the new key.
+A node that missed the whole rotation authenticates with its own identity and requests the new key, unless it was forgotten.
 
 # THE CLUSTER KEY
 
 The cluster key admits new nodes. Initially only the node that created the cluster has this key. Copy the key to a second node, so that you
-can still add hosts if one node is lost. *netd join* and *heddle doctor* remind you to make that copy. The key is never copied
+can still add hosts if one node is lost. *cluster join* and *heddle doctor* remind you to make that copy. The key is never copied
 automatically, because its holder has full control of the cluster.
 
 *key seal*
@@ -138,10 +182,7 @@ automatically, because its holder has full control of the cluster.
 	Print netd's state as JSON.
 
 *netd leave*
-	Leave the cluster permanently. Another node takes over this node's address ranges, and the cluster's networks are removed from this
-	host. If local containers use the cluster's networks, the command fails and lists the containers. With *-f*, the command disconnects the
-	containers instead. The last node with the cluster key also needs *-f*. A node that has had no response from the others since its last
-	reboot cannot hand over its address ranges. To free those ranges, run *node forget* on another node.
+	The same as *cluster leave*.
 
 # DOCKER
 

@@ -144,6 +144,8 @@ Each entry describes the state in which the check passes.
 	- a cluster key that only this node holds
 	- a clone of a node's disk
 	- a split brain
+	- a forgotten node that has returned, or that a key rotation has locked out
+	- containers that were cut off when this host left the cluster
 	- containers whose address now belongs to another node, and addresses that two nodes claim
 	- networks whose name, VNI or subnet conflicts with that of an older network
 	- services whose name or port is already in use

@@ -44,7 +44,9 @@ To encrypt the network's traffic, add *-o encrypted*, and open UDP 51840 and 518
 bridge and a VXLAN device on the hosts that use the network. The CNI plugin *overlay* attaches containers to these networks. Single-host networks
 do not need netd.
 
-Without a command, netd runs in the foreground until it receives SIGTERM.
+Without a command, netd runs in the foreground until it receives SIGTERM. *heddle cluster init* and *heddle cluster join* do the same as
+the next two commands, and also start netd; see *heddle-cluster*(8). The commands here also work while netd is stopped, for example to
+prepare an image.
 
 *init*
 	Create a cluster with this host as its first node. The cluster's keys are generated on this host, and are always encrypted when they are
@@ -53,7 +55,8 @@ Without a command, netd runs in the foreground until it receives SIGTERM.
 *join* _TOKEN_|*-*|_FILE_ _ADDRESS_[:_PORT_]...
 	Join a cluster through the members at these addresses. One of those members must hold the cluster key. The token, from *heddle token create*,
 	identifies the cluster. Keep the token secret until it expires. To keep the token out of the shell history, pass *-* to read it from
-	standard input, or pass a _FILE_ whose name contains a slash, such as _./token_.
+	standard input, or pass a _FILE_ whose name contains a slash, such as _./token_. If netd is running, the command waits up to 30
+	seconds for the cluster's networks.
 
 	A node can join again under its old name as soon as it has left. If the member still considers the name taken, netd retries until 20 seconds
 	after the leave, unless it was restarted in between.
@@ -104,7 +107,7 @@ pending data is written once there is space.
 # SIGNALS
 
 SIGTERM, SIGINT
-	Stop. The node remains a member of the cluster. To leave the cluster, use *heddle netd leave*.
+	Stop. The node remains a member of the cluster. To leave the cluster, use *heddle cluster leave*.
 
 SIGHUP
 	Reload the configuration.
@@ -114,8 +117,8 @@ SIGHUP
 The systemd unit runs netd in a sandbox, as the user *heddle-netd* with CAP_NET_ADMIN and CAP_NET_RAW. When root starts netd manually,
 it switches to the user that owns its data directory.
 
-The control socket is accessible to root and to the group *heddle*. Members of that group can change the host's networks and administer
-the cluster; see *control-group* in *netd.conf*(5).
+The control socket is accessible to root and to the group *heddle*. Members of that group can change the cluster's networks, nodes, tokens
+and keys, but cannot read the records of containers; see *control-group* in *netd.conf*(5).
 
 # THE CONTROL SOCKET
 

@@ -14,10 +14,11 @@ with that heading alone.
 	web  one  one  …			prints; "…" is any text.  Such a command may fail
 
 	a# heddle token create			on the host a.  A line that is a word in capitals stands for
-	TOKEN					the word that was printed
+	TOKEN					the word that was printed last
 	b# netd join TOKEN 10.0.0.1		and here it is typed
 
 	<!-- test: prints TEXT -->		the next block prints it, and the page does not show that
+	<!-- test: at a terminal -->		the next block's commands write to a terminal
 	<!-- test: needs WORDS -->		the next block is typed if TYPIST_HAS has one of these words
 	<!-- test: not typed, REASON -->	the next block is not
 
@@ -30,6 +31,7 @@ networks and containers a moment later.
 import argparse
 import os
 import re
+import shlex
 import subprocess
 import sys
 import threading
@@ -155,19 +157,21 @@ class Typist:
         self.first = hosts[0][0]
         self.words = {}  # that were printed, by those in capitals that stand for them
 
-    def type(self, number, host, command, printed):
+    def type(self, number, host, command, printed, terminal):
         if host and host not in self.shells:
             sys.exit(f"{self.page}:{number}: there is no host {host}")
         shell = self.shells[host or self.first]
         for word, text in self.words.items():
             command = re.sub(rf"\b{word}\b", text, command)
         print(f"{host or self.first}# {command}", flush=True)
+        typed = f"SHELL=/bin/bash script --quiet --return --command {shlex.quote(command)} /dev/null" if terminal else command
+        before, _, last = (printed or "").rpartition("\n")
         end = time.monotonic() + PATIENCE
         while True:
-            status, text = shell.run(command)
-            if printed and re.fullmatch("[A-Z]+", printed):
-                good = status == 0 and len(text.split()) == 1
-                self.words[printed] = text.strip()
+            status, text = shell.run(typed)
+            if re.fullmatch("[A-Z]+", last):
+                good = status == 0 and (says(text, before) if before else len(text.split()) == 1)
+                self.words[last] = text.split()[-1] if good else ""
             else:
                 good = says(text, printed) if printed else status == 0
             if good or len(self.shells) == 1 and not ASKS.search(command) or time.monotonic() > end:
@@ -186,7 +190,7 @@ class Typist:
             if note.startswith("not typed, ") or note.startswith("needs ") and not set(note.split()[1:]) & set(has):
                 print(f"-- {self.page}:{number}: {note}")
                 return False
-        text = "".join(self.type(number, *command) for command in commands(block))
+        text = "".join(self.type(number, *command, "at a terminal" in notes) for command in commands(block))
         for note in notes:
             if note.startswith("prints ") and not says(text, note[7:]):
                 sys.exit(f"{self.page}:{number}: the block should print {note[7:]}")

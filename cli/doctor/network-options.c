@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "cli/doctor/doctor.h"
+#include "host/networks/creator-and-alias.h"
 #include "host/networks/docker-id-map.h"
 #include "host/networks/docker-options.h"
 #include "lib/base/cleanup.h"
@@ -47,8 +48,9 @@ static void check_docker_entry_options(struct doctor *d, const json_t *entry)
 		return;
 	if (json_is_true(json_object_get(entry, "Internal")) && !net->internal)
 		text_append(ignored, sizeof(ignored), ", ", "--internal");
-	/* A mirror's options are heddle's own copy. */
-	if (json_object_get(json_object_get(entry, "Labels"), "heddle.network"))
+	/* A mirror's options are heddle's own copy.  The creator's differ only after an update. */
+	if (json_object_get(json_object_get(entry, "Labels"), "heddle.network") ||
+	    strcmp(json_text(entry, "Id"), ownership_get_docker_id(net)) == 0)
 		options = NULL;
 	json_object_foreach(options, key, value)
 		if (docker_option_check_applied(net, key, json_text(options, key), NULL) < 0)

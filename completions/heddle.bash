@@ -65,7 +65,7 @@ _heddle_values() {
 # _heddle_names COMMAND...: what a command takes as its arguments
 _heddle_names() {
 	case $* in
-	'network rm' | 'network inspect' | lxc-config | docker-join) _heddle_networks ;;
+	'network rm' | 'network update' | 'network inspect' | lxc-config | docker-join) _heddle_networks ;;
 	'network connect' | 'network disconnect') _heddle_networks; _heddle_attachments ;;
 	'node inspect' | 'node forget' | 'key seal') _heddle_nodes ;;
 	'service ps' | 'service inspect' | 'service update' | 'service rm') _heddle_services ;;

@@ -60,6 +60,8 @@ zsh_completes() {
 	offers --dry-run --json --help
 	completes network rm l
 	offers lows-network
+	completes network update l
+	offers lows-network
 	completes --json network inspect l
 	offers lows-network
 	completes detach ''

@@ -54,8 +54,8 @@ Every command accepts *--help*, and *--json* for machine-readable output.
 *heddle names*
 	List the DNS names of containers. See *heddle-names*(8).
 
-*heddle node*, *token*, *key*, *netd*, *docker-join*
-	Manage the cluster: its nodes, join tokens and keys, and the local daemon. See *heddle-cluster*(8).
+*heddle cluster*, *node*, *token*, *key*, *netd*, *docker-join*
+	Create, join and manage a cluster: its nodes, join tokens and keys, and the local daemon. See *heddle-cluster*(8).
 
 *heddle service create*, *ls*, *ps*, *inspect*, *update*, *scale*, *drain*, *rm*
 	Load-balance a virtual IP address (VIP) and published ports over containers in a cluster. See *heddle-service*(8).

@@ -124,9 +124,9 @@ static int detach_all_fastpath_programs(struct err *e)
 
 	if ((r = nl_open(NETLINK_ROUTE, &route, e)) < 0 || (r = link_list_all(route, &all, e)) < 0)
 		return r;
-	for (size_t i = 0; i < all.n; i++)
-		fastpath_tc_detach(route, &all, &all.list[i]);
-	fastpath_tc_prune_uplinks(route, &all);
+	if ((r = fastpath_tc_reconcile(route, &all, &(struct fastpath_tc_request){ 0 }, e)) < 0 ||
+	    (r = host_setting_restore(SETTING_TCP_IGNORE_INVALID_RST, e)) < 0)
+		return r;
 
 	return host_setting_restore(SETTING_TCP_BE_LIBERAL, e);
 }

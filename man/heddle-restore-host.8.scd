@@ -97,6 +97,9 @@ the transit filter, which keeps the host from routing between its other networks
 *net.netfilter.nf_conntrack_tcp_be_liberal* = 1
 	heddle sets this sysctl only if fastpath is force and br_netfilter is enabled. conntrack then sees only a few packets of each connection, and would otherwise mark them invalid. Restored by *restore-host*.
 
+*net.netfilter.nf_conntrack_tcp_ignore_invalid_rst* = 1
+	heddle sets this sysctl only if fastpath is force, and br_netfilter or the flowtable is in use. conntrack would otherwise mark a connection's RST invalid after 2 GiB. It then passes an RST with any sequence number on all of the host's connections, and leaves that check to the endpoints. Restored by *restore-host*.
+
 *ip address: 169.254.53.53 and fd53:6865:6464:6c65::53 on lo*
 	heddle-names answers containers' DNS queries at these addresses. Deleted when nothing needs it any more.
 

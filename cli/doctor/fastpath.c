@@ -1,58 +1,135 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* fastpath - whether networks with the option fastpath have its BPF programs, see doctor.h */
+/* fastpath - the kernel's state of the fast path for each network with the option, see doctor.h */
 #include <fcntl.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "cli/doctor/doctor.h"
+#include "host/attachments/fastpath-repair.h"
 #include "host/base/paths.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/file.h"
+#include "lib/base/memory.h"
+#include "lib/firewall/fastpath-filters.h"
+#include "lib/firewall/fastpath-table.h"
 #include "lib/firewall/fastpath-tc.h"
 #include "lib/firewall/fastpath.h"
 #include "lib/kernel/link.h"
 #include "lib/network/conflist.h"
 
+struct host_state {
+	struct fastpath_table table;
+	struct fastpath_filters filters;
+	char *loader_output; /* NULL: it has not failed */
+};
+
+static void host_state_clear(struct host_state *s)
+{
+	fastpath_table_clear(&s->table);
+	free(s->loader_output);
+}
+
 /* libbpf's messages come first, and the loader's own is the last line. */
 static const char *last_line(char *text)
 {
-	char *end = strrchr(text, '\n');
+	const size_t len = strlen(text);
 
-	if (end)
-		*end = '\0';
+	if (len > 0 && text[len - 1] == '\n')
+		text[len - 1] = '\0';
 
 	return strrchr(text, '\n') ? strrchr(text, '\n') + 1 : text;
 }
 
-int doctor_check_fastpath(struct doctor *d, struct err *)
+static enum fastpath_flowtable get_flowtable(const struct fastpath_table *t, const char *bridge)
+{
+	return ifname_list_contains(t->only_forced ? &t->forced : &t->bridges, bridge)
+		       ? t->flowtable
+		       : FLOWTABLE_OFF;
+}
+
+/* Return: allocated text. */
+static char *describe_flowtable(const struct host_state *s, const char *bridge)
+{
+	const enum fastpath_flowtable state = get_flowtable(&s->table, bridge);
+
+	if (state == FLOWTABLE_ON)
+		return xstrdup("on");
+	if (state == FLOWTABLE_WITHOUT_TCP)
+		return xstrdup("on for UDP only, because TCP needs "
+			       "net.netfilter.nf_conntrack_tcp_ignore_invalid_rst = 1");
+	if (s->table.no_flowtables)
+		return xstrdup("off, because this kernel has no flowtables");
+
+	return s->filters.kinds & FILTERS_FLOWTABLE
+		       ? xasprintf("off, because %s may need to see every packet", s->filters.name)
+		       : xstrdup("off");
+}
+
+static void explain_missing_programs(struct doctor *d, const struct host_state *s,
+				     const struct network *n, const struct link *bridge,
+				     bool is_forced)
+{
+	const enum fastpath_conntrack conntrack = is_forced ? CONNTRACK_ALLOWS
+							    : fastpath_check_conntrack(bridge);
+	char plugin[PATH_MAX];
+
+	if (!is_forced && s->filters.kinds & FILTERS_NEIGHBOURS)
+		doctor_report(d,
+			      get_flowtable(&s->table, n->link) == FLOWTABLE_OFF
+				      ? CAUSE_FASTPATH_FILTERED
+				      : CAUSE_FASTPATH_PROGRAMS_FILTERED,
+			      n->name, s->filters.name);
+	else if (conntrack == CONNTRACK_CHECKS_WINDOWS)
+		doctor_report(d, CAUSE_FASTPATH_CONNTRACK, n->name);
+	else if (conntrack == CONNTRACK_CHECKS_RST)
+		doctor_report(d, CAUSE_FASTPATH_ACL, n->name);
+	else if (!is_forced && fastpath_tc_has_conflicting_plugin(d->env->plugin_path, plugin))
+		doctor_report(d, CAUSE_FASTPATH_PLUGIN, n->name, plugin);
+	else if (s->loader_output)
+		doctor_report(d, CAUSE_FASTPATH_NOT_LOADED, n->name, last_line(s->loader_output));
+}
+
+static void report_network(struct doctor *d, const struct host_state *s, const struct network *n)
+{
+	static const char *const words[] = { [PROGRAMS_NONE] = "off",
+					     [PROGRAMS_OUTDATED] = "those of another build",
+					     [PROGRAMS_CURRENT] = "on" };
+	const json_t *value =
+		json_object_get(conflist_find_plugin(n->conf, "firewall"), "fastpath");
+	const bool is_wanted = value && !json_is_false(value) && !n->internal;
+	AUTO_FREE char *flowtable = NULL;
+	enum fastpath_programs programs;
+	char loader[PATH_MAX];
+	struct link bridge;
+
+	if (!n->link || (!is_wanted && !ifname_list_contains(&s->table.bridges, n->link)) ||
+	    link_find(d->route, n->link, &bridge, NULL) <= 0)
+		return;
+	programs = fastpath_tc_get_programs(d->route, bridge.index,
+					    fastpath_find_loader(d->env, loader));
+	flowtable = describe_flowtable(s, n->link);
+	doctor_report(d, CAUSE_FASTPATH_STATE, n->name, words[programs], flowtable);
+	if (is_wanted && programs == PROGRAMS_NONE)
+		explain_missing_programs(d, s, n, &bridge, !json_is_true(value));
+}
+
+int doctor_check_fastpath(struct doctor *d, struct err *e)
 {
 	AUTO_FD int fd = open(FASTPATH_ERROR_FILE, O_RDONLY | O_CLOEXEC);
-	AUTO_FREE char *text = NULL;
-	const char *error = fd >= 0 && file_read(fd, 1 << 24, &text, NULL) >= 0 ? last_line(text)
-										: NULL;
+	AUTO(host_state_clear) struct host_state s = { 0 };
+	struct fastpath_request w = { .dry_run = true };
+	int r;
 
-	for (const struct network *n = d->store.networks; n < d->store.networks + d->store.n; n++) {
-		const json_t *firewall = conflist_find_plugin(n->conf, "firewall");
-		const json_t *value = json_object_get(firewall, "fastpath");
-		struct fastpath_filters filters;
-		char plugin[PATH_MAX];
-		struct link bridge;
+	if (!d->nft || fastpath_table_read(d->nft, &s.table, NULL) < 0)
+		return 0;
+	if (fd >= 0)
+		(void)file_read(fd, 1 << 24, &s.loader_output, NULL);
+	(void)fastpath_find_packet_filters(d->nft, &s.filters, NULL);
+	for (const struct network *n = d->store.networks; n < d->store.networks + d->store.n; n++)
+		report_network(d, &s, n);
+	r = fastpath_repair_host(d->env, &w, e);
+	if (r == 0 && *w.change)
+		doctor_report(d, CAUSE_FASTPATH_STALE, w.change);
 
-		if (!value || json_is_false(value) || n->internal || !n->link || !d->nft ||
-		    link_find(d->route, n->link, &bridge, NULL) <= 0 ||
-		    fastpath_tc_bridge_has_programs(d->route, bridge.index))
-			continue;
-		if (json_is_true(value) &&
-		    fastpath_find_packet_filters(d->nft, &filters, NULL) == 0 &&
-		    filters.kinds & FILTERS_NEIGHBOURS)
-			doctor_report(d, CAUSE_FASTPATH_FILTERED, n->name, filters.name);
-		else if (json_is_true(value) && fastpath_has_strict_conntrack(&bridge))
-			doctor_report(d, CAUSE_FASTPATH_CONNTRACK, n->name);
-		else if (json_is_true(value) &&
-			 fastpath_tc_has_conflicting_plugin(d->env->plugin_path, plugin))
-			doctor_report(d, CAUSE_FASTPATH_PLUGIN, n->name, plugin);
-		else if (error)
-			doctor_report(d, CAUSE_FASTPATH_NOT_LOADED, n->name, error);
-	}
-
-	return 0;
+	return r;
 }

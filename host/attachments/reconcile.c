@@ -12,6 +12,7 @@
 #include "host/attachments/attach-detach.h"
 #include "host/attachments/attachment-origin.h"
 #include "host/attachments/bridge-settings.h"
+#include "host/attachments/fastpath-repair.h"
 #include "host/networks/bridge.h"
 #include "host/networks/conf-dir-without-engine.h"
 #include "host/networks/podman-mirror.h"
@@ -25,6 +26,7 @@
 #include "lib/cni/del-marker.h"
 #include "lib/cni/owner-tag.h"
 #include "lib/docker/dockerd-client.h"
+#include "lib/firewall/fastpath.h"
 #include "lib/firewall/route-localnet.h"
 #include "lib/firewall/ruleset.h"
 #include "lib/kernel/nl.h"
@@ -282,6 +284,20 @@ static void reconcile_localnet_guard(struct reconcile_report *report)
 					       "that protect 127.0.0.0/8"));
 }
 
+/* For the watcher it is no repair that the fast path follows other tools' rules. */
+static void reconcile_fastpath(const struct host_paths *env, struct reconcile_report *report)
+{
+	struct fastpath_request w = { .dry_run = report->how == REPAIR_DRY_RUN };
+	struct err why = { 0 };
+	const int r = fastpath_repair_host(env, &w, &why);
+
+	if (r < 0 || (*w.change && report->how != REPAIR_OURS))
+		(void)json_array_append_new(r < 0 ? report->failed : report->repaired,
+					    make_repair_report_row("this host", "fastpath", "",
+								   "state",
+								   r < 0 ? why.msg : w.change));
+}
+
 /* Docker containers that an earlier release's netd attached are in a separate cache. */
 static int reconcile_adopted_containers(const struct host_paths *env,
 					struct reconcile_report *report, struct err *e)
@@ -304,6 +320,7 @@ int reconcile_host(const struct host_paths *env, struct reconcile_report *report
 	int r = reconcile_adopted_containers(env, report, e);
 
 	reconcile_localnet_guard(report);
+	reconcile_fastpath(env, report);
 	if (report->how == REPAIR_ALL)
 		r = err_keep_first(r, e, podman_mirror_sync_networks(env, &next), &next);
 

@@ -10,6 +10,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
+#include "lib/firewall/fastpath-table.h"
 #include "lib/firewall/route-localnet.h"
 #include "lib/kernel/addr.h"
 #include "lib/kernel/bridge.h"
@@ -144,9 +145,12 @@ int bridge_remove(const struct network *net, struct bridge_users *users, struct 
 	    (!net->adopted && (r = delete_bridge(nl, net, users, e)) < 0) ||
 	    (r = restore_bridge_settings(nl, net, e)) < 0)
 		return r;
-	/* A leftover route_localnet guard is harmless, so errors are ignored. */
-	if (nl_open(NETLINK_NETFILTER, &nft, NULL) == 0)
-		(void)localnet_release_guard(nft, NULL);
+	/* A leftover route_localnet guard or set element is harmless, so errors are ignored. */
+	if (nl_open(NETLINK_NETFILTER, &nft, NULL) < 0)
+		return 0;
+	(void)localnet_release_guard(nft, NULL);
+	if (fastpath_table_get_mode(nft, net->link, NULL) > 0)
+		(void)fastpath_reconcile(nft, &(struct fastpath_request){ .n = 0 }, NULL);
 
 	return 0;
 }

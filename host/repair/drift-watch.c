@@ -23,6 +23,8 @@
 #include "lib/base/memory.h"
 #include "lib/cni/del-marker.h"
 #include "lib/cni/owner-tag.h"
+#include "lib/firewall/fastpath-filters.h"
+#include "lib/firewall/fastpath.h"
 #include "lib/firewall/nft.h"
 #include "lib/firewall/ruleset.h"
 #include "lib/firewall/firewalld.h"
@@ -34,7 +36,7 @@
 #define ID_SIZE	  33 /* an owner tag may have no room for more */
 
 #define RTNL_GROUPS                                                                                \
-	(RTMGRP_LINK | RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR | RTMGRP_IPV4_ROUTE |               \
+	(RTMGRP_LINK | RTMGRP_TC | RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR | RTMGRP_IPV4_ROUTE |   \
 	 RTMGRP_IPV6_ROUTE | 1u << (RTNLGRP_IPV4_NETCONF - 1) | 1u << (RTNLGRP_IPV6_NETCONF - 1) | \
 	 1u << (RTNLGRP_IPV4_RULE - 1) | 1u << (RTNLGRP_IPV6_RULE - 1))
 #define NFT_GROUPS (1u << (NFNLGRP_NFTABLES - 1))
@@ -43,6 +45,7 @@ struct drift_watch {
 	int rtnl, nft;	  /* netlink notification sockets */
 	struct nl *links; /* to look up interfaces by index */
 	bool all;
+	bool filters; /* rules or qdiscs that the fast path depends on have changed */
 	char names[NAMES_MAX][IFNAMSIZ];
 	size_t n_names;
 	char closed[NAMES_MAX][ID_SIZE]; /* ID prefixes of containers that lost a published port */
@@ -77,7 +80,7 @@ bool drift_affects_all_attachments(const struct drift_watch *l)
 
 void drift_watch_reset(struct drift_watch *l)
 {
-	l->all = false;
+	l->all = l->filters = false;
 	l->n_names = l->n_closed = 0;
 	memset(l->names, 0, sizeof(l->names));
 }
@@ -191,6 +194,7 @@ static void handle_rtnetlink_event(const struct nlmsghdr *nlh, void *data)
 	struct drift_watch *l = data;
 	const struct ifaddrmsg *ifa = mnl_nlmsg_get_payload(nlh);
 
+	l->filters |= fastpath_is_filter_event(nlh);
 	switch (nlh->nlmsg_type) {
 	case RTM_NEWLINK:
 	case RTM_DELLINK:
@@ -264,6 +268,7 @@ static void handle_nftables_event(const struct nlmsghdr *nlh, void *data)
 	if (NFNL_SUBSYS_ID(nlh->nlmsg_type) != NFNL_SUBSYS_NFTABLES ||
 	    mnl_nlmsg_get_payload_len(nlh) < header)
 		return;
+	l->filters |= fastpath_is_filter_event(nlh);
 	/* The first attribute of all of these is the table's name. */
 	table = get_string_attr(nlh, header, NFTA_TABLE_NAME);
 	chain = get_string_attr(nlh, header,
@@ -319,8 +324,9 @@ bool drift_watch_read_events(struct drift_watch *l)
 
 	if (nl_drain_events(l->nft, handle_nftables_event, l) < 0 || changes < 0)
 		l->all = true;
+	l->filters = l->filters && fastpath_is_in_use();
 
-	return l->all || l->n_names > 0 || l->n_closed > 0;
+	return l->all || l->filters || l->n_names > 0 || l->n_closed > 0;
 }
 
 void drift_watch_closep(struct drift_watch **l)

@@ -127,6 +127,14 @@ WARN(RELAY_CLOSED, NULL,
      "Create the container's network with --ipv6, so that the rule applies; with -o relay=force, to relay anyway; or with -o relay=off.")
 WARN(FASTPATH_FILTERED, NULL, "fastpath is off for network {1}: {2} may need to see every packet",
      "If it only needs to see one packet per second of each connection, set fastpath to force.")
+WARN(FASTPATH_PROGRAMS_FILTERED, NULL, "fastpath has no BPF programs for network {1}: {2} may need to see every packet",
+     "If it only needs to see one packet per second of each connection, set fastpath to force.")
+NOTE(FASTPATH_STATE, NULL, "fastpath of network {1}: the BPF programs are {2}; the flowtable is {3}", "")
+WARN(FASTPATH_STALE, NULL, "fastpath has not followed a change on this host: {1}", "heddle repair")
+WARN(FASTPATH_ACL, NULL,
+     "fastpath has no BPF programs for network {1}: its ACLs would drop the RST that ends a connection after 2 GiB on the fast path",
+     "Set net.netfilter.nf_conntrack_tcp_ignore_invalid_rst to 1, or set fastpath to force, which does that. It turns off conntrack's "
+     "check of RST segments for the whole host.")
 WARN(FASTPATH_CONNTRACK, NULL,
      "fastpath has no BPF programs for network {1}: br_netfilter is active, so conntrack would mark connections that use the fast path"
      " as invalid",

@@ -2,28 +2,19 @@
 /* fastpath - see fastpath.h. */
 #include "lib/firewall/fastpath.h"
 
-#include <arpa/inet.h>
-#include <assert.h>
 #include <errno.h>
-#include <libmnl/libmnl.h>
-#include <linux/netfilter.h>
-#include <linux/netfilter/nf_tables.h>
-#include <linux/netfilter/nfnetlink.h>
 #include <linux/netlink.h>
 #include <net/if_arp.h>
-#include <stdbool.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
-#include "lib/base/hash-table.h"
 #include "lib/base/memory.h"
-#include "lib/firewall/reply-routing.h"
+#include "lib/firewall/fastpath-filters.h"
+#include "lib/firewall/fastpath-table.h"
 #include "lib/firewall/fastpath-tc.h"
-#include "lib/firewall/nft-rule.h"
 #include "lib/firewall/nft.h"
 #include "lib/firewall/ruleset.h"
 #include "lib/kernel/host-settings.h"
@@ -31,160 +22,17 @@
 #include "lib/kernel/nl.h"
 #include "lib/kernel/sysctl.h"
 
-/* heddle's tables whose verdicts depend only on the connection and its interfaces, or on VXLAN. */
-static const char *const own_tables[] = { "heddle",	     "heddle_overlay", "heddle_services",
-					  "heddle_fastpath", "heddle_transit", "heddle_answers" };
+#define BE_LIBERAL	   "net/netfilter/nf_conntrack_tcp_be_liberal"
+#define IGNORE_INVALID_RST "net/netfilter/nf_conntrack_tcp_ignore_invalid_rst"
 
-/* Whether a base chain may look at each packet of a connection.  Return: FILTER_*, or 0. */
-static unsigned int base_chain_filter_kind(uint8_t family, const char *table, uint32_t hook)
-{
-	if (strncmp(table, "heddle_why_", strlen("heddle_why_")) == 0) /* it traces one probe */
-		return 0;
-	if (strcmp(table, "heddle_policy") == 0)
-		return FILTER_OWN;
-	if (family == NFPROTO_BRIDGE)
-		return FILTER_BRIDGE;
-	if (family != NFPROTO_IPV4 && family != NFPROTO_IPV6 && family != NFPROTO_INET)
-		return 0;
+/* The lock's holder may be loading the programs.  netd, which only detaches them, cannot wait. */
+#define LOAD_WAIT_MS   30000
+#define DETACH_WAIT_MS 200
 
-	return hook == NF_INET_LOCAL_IN || hook == NF_INET_LOCAL_OUT ? FILTER_LOCAL
-								     : FILTER_FORWARD;
-}
-
-static int classify_base_chain(const struct nlmsghdr *nlh, void *data)
-{
-	const uint8_t family = ((const struct nfgenmsg *)mnl_nlmsg_get_payload(nlh))->nfgen_family;
-	const char *of = "", *name = "", *type = "";
-	uint32_t hook = 0, n_rules = 0, policy = NF_ACCEPT;
-	struct fastpath_filters *s = data;
-	unsigned int kind;
-	const struct nlattr *attr, *each;
-
-	mnl_attr_for_each(attr, nlh, sizeof(struct nfgenmsg)) {
-		const uint16_t what = mnl_attr_get_type(attr);
-
-		if (what == NFTA_CHAIN_TABLE)
-			of = mnl_attr_get_str(attr);
-		else if (what == NFTA_CHAIN_NAME)
-			name = mnl_attr_get_str(attr);
-		else if (what == NFTA_CHAIN_TYPE)
-			type = mnl_attr_get_str(attr);
-		else if (what == NFTA_CHAIN_USE)
-			n_rules = ntohl(mnl_attr_get_u32(attr));
-		else if (what == NFTA_CHAIN_POLICY)
-			policy = ntohl(mnl_attr_get_u32(attr));
-		else if (what == NFTA_CHAIN_HOOK)
-			mnl_attr_for_each_nested(each, attr)
-				if (mnl_attr_get_type(each) == NFTA_HOOK_HOOKNUM)
-					hook = ntohl(mnl_attr_get_u32(each));
-	}
-	for (size_t i = 0; i < ARRAY_SIZE(own_tables); i++)
-		if (strcmp(of, own_tables[i]) == 0)
-			return 0;
-	if ((strcmp(type, "filter") != 0 && strcmp(type, "route") != 0) ||
-	    (n_rules == 0 && policy != NF_DROP))
-		return 0;
-	kind = base_chain_filter_kind(family, of, hook);
-	if (kind & FILTERS_NEIGHBOURS && !(s->kinds & FILTERS_FLOWTABLE))
-		snprintf(s->name, sizeof(s->name), "%s %s %s", nft_family_name(family), of, name);
-	s->kinds |= kind;
-
-	return 0;
-}
-
-/* The table nat does not count: it sees only the first packet of a connection. */
-static bool find_legacy_filter_table(const char *file, char *ret, size_t size)
-{
-	FILE *f = fopen(file, "re");
-	char name[32];
-	bool found = false;
-
-	while (!found && f && fgets(name, sizeof(name), f)) {
-		name[strcspn(name, "\n")] = '\0';
-		found = strcmp(name, "nat") != 0;
-	}
-	if (found)
-		snprintf(ret, size, "legacy iptables' table %s", name);
-	if (f)
-		fclose(f);
-
-	return found;
-}
-
-/*
- * Find rules other than heddle's that may need every packet, such as a rate limit or a trace, and
- * would miss offloaded ones.  A rule's intent cannot be determined, so every rule counts.  Empty
- * chains with policy accept and NAT chains do not.  Legacy iptables' chains are invisible here, so
- * its loaded tables count.
- */
-int fastpath_find_packet_filters(struct nl *nl, struct fastpath_filters *ret, struct err *e)
-{
-	int r = nft_count_rules(nl, ruleset_inet.own, e);
-	struct fastpath_filters s = { r > 0 ? FILTER_OWN : 0, "inet heddle admin" };
-	struct nlmsghdr *nlh;
-	struct nfgenmsg *nfg;
-
-	if (r < 0)
-		return r;
-	nlh = nl_put(nl, NFNL_SUBSYS_NFTABLES << 8 | NFT_MSG_GETCHAIN, NLM_F_DUMP,
-		     "list the chains of nftables");
-	nfg = mnl_nlmsg_put_extra_header(nlh, sizeof(*nfg));
-	nfg->nfgen_family = NFPROTO_UNSPEC;
-	r = nl_query(nl, classify_base_chain, &s, e);
-	if (r < 0)
-		return r;
-	if (find_legacy_filter_table("/proc/thread-self/net/ip_tables_names", s.name,
-				     sizeof(s.name)) ||
-	    find_legacy_filter_table("/proc/thread-self/net/ip6_tables_names", s.name,
-				     sizeof(s.name)))
-		s.kinds |= FILTER_FORWARD;
-	*ret = s;
-
-	return 0;
-}
-
-#define FLOWTABLE     "ways"
-#define PRIORITY_LAST 300 /* after all filters, so that only accepted packets get here */
-
-static const struct nft_table table = { .family = NFPROTO_INET, .name = FASTPATH_TABLE };
-
-static const struct nft_set bridges = {
-	.table = &table,
-	.name = "bridges",
-	.comment = "interfaces that lead to containers of networks with `fastpath`",
-	.key = { NFT_TYPE_IFNAME },
-};
-
-static const struct nft_set forced = {
-	.table = &table,
-	.name = "forced",
-	.comment = "those of them that keep it beside other tools' rules",
-	.key = { NFT_TYPE_IFNAME },
-};
-
-static const struct nft_chain forward = { .table = &table,
-					  .name = "forward",
-					  .type = "filter",
-					  .hook = NF_INET_FORWARD,
-					  .priority = PRIORITY_LAST };
-
-/* An empty chain that records a kernel without flowtables: a failed transaction takes milliseconds. */
-static const struct nft_chain unsupported = { .table = &table, .name = "no_flowtables" };
-
-/* ---- desired state --------------------------------------------------------- */
-
-struct ifname_list {
-	char (*list)[IFNAMSIZ];
-	size_t n, capacity;
-};
-
-struct set_diff {
-	struct ifname_list actual, wanted;
-};
+enum operation { RECONCILE_ALL, FLUSH_FLOWTABLE, PAUSE_FLOWTABLE };
 
 struct fastpath_state {
-	struct set_diff bridges, forced;
-	struct ifname_list devices; /* interfaces of the host that are no ports of a bridge */
+	struct fastpath_table actual, wanted;
 	struct nl *route;
 	struct link_list all;
 	struct fastpath_filters filters;
@@ -192,190 +40,13 @@ struct fastpath_state {
 
 static void fastpath_state_clear(struct fastpath_state *v)
 {
-	free(v->bridges.actual.list);
-	free(v->bridges.wanted.list);
-	free(v->forced.actual.list);
-	free(v->forced.wanted.list);
-	free(v->devices.list);
+	fastpath_table_clear(&v->actual);
+	fastpath_table_clear(&v->wanted);
 	nl_close(v->route);
 	link_list_clear(&v->all);
 }
 
-static void ifname_list_add(struct ifname_list *names, const char *name)
-{
-	names->list = array_grow(names->list, names->n, &names->capacity, sizeof(*names->list));
-	memset(names->list[names->n], 0, IFNAMSIZ);
-	snprintf(names->list[names->n++], IFNAMSIZ, "%s", name);
-}
-
-static bool ifname_list_contains(const struct ifname_list *names, const char *name)
-{
-	for (size_t i = 0; i < names->n; i++)
-		if (strcmp(names->list[i], name) == 0)
-			return true;
-
-	return false;
-}
-
-static void ifname_list_remove(struct ifname_list *names, const char *name)
-{
-	for (size_t i = 0; i < names->n; i++)
-		if (strcmp(names->list[i], name) == 0)
-			memmove(names->list[i], names->list[--names->n], IFNAMSIZ);
-}
-
-static int collect_bridge_name(const struct nft_elem *elem, void *data)
-{
-	char name[IFNAMSIZ] = "";
-
-	memcpy(name, elem->key.b, IFNAMSIZ - 1);
-
-	ifname_list_add(data, name);
-
-	return 0;
-}
-
-/* ---- changes ------------------------------------------------------------------------------- */
-
-/*
- * A flowtable entry costs as much as about ten packets on the normal path.  Sampling one packet in
- * 16 offloads long connections and few short ones.  Connections with reply routing or of a
- * service's published port are excluded: they need marks, and the latter another MAC (netd's
- * routing-mesh.c).
- */
-#define RULES(set)                                                                                 \
-	{ "a long connection gets here soon enough", "numgen random mod 16 != 0 accept" },         \
-		{ "published port with a way of its own", "ct mark & 0x48000000 != 0 accept" },    \
-		{ "out of a network", "ct state established iifname @" set                         \
-				      " oifname != @bridges flow add @" FLOWTABLE },               \
-	{                                                                                          \
-		"into a network", "ct state established oifname @" set                             \
-				  " iifname != @bridges flow add @" FLOWTABLE                      \
-	}
-static const struct nft_rule rules[] = { RULES("bridges"), { 0 } };
-static const struct nft_rule forced_rules[] = { RULES("forced"), { 0 } };
-static_assert((RULESET_PORT_CT_MARK | REPLY_ROUTING_CT_MARK) == 0x48000000, "rules");
-
-/* Read a set's elements, and derive the desired ones from @w. */
-static int read_fastpath_set(struct nl *nft, const struct nft_set *set,
-			     const struct fastpath_request *w, bool on, struct set_diff *s,
-			     struct err *e)
-{
-	int r = nft_dump_elems(nft, set, collect_bridge_name, &s->actual, e);
-
-	for (size_t i = 0; i < s->actual.n; i++)
-		ifname_list_add(&s->wanted, s->actual.list[i]);
-	for (size_t i = 0; i < w->n; i++) {
-		if (!on)
-			ifname_list_remove(&s->wanted, w->bridges[i]);
-		else if (!ifname_list_contains(&s->wanted, w->bridges[i]))
-			ifname_list_add(&s->wanted, w->bridges[i]);
-	}
-
-	return r;
-}
-
-/* Return: 1, 0 if no network has it or wants it, or a negative errno. */
-static int read_fastpath_state(struct nl *nft, const struct fastpath_request *w,
-			       struct fastpath_state *v, struct err *e)
-{
-	int r = read_fastpath_set(nft, &bridges, w, w->mode != FASTPATH_DISABLED, &v->bridges, e);
-
-	if (r < 0 || v->bridges.actual.n + v->bridges.wanted.n == 0)
-		return r < 0 ? r : 0;
-	if ((r = read_fastpath_set(nft, &forced, w, w->mode == FASTPATH_FORCED, &v->forced, e)) <
-		    0 ||
-	    (r = fastpath_find_packet_filters(nft, &v->filters, e)) < 0 ||
-	    (r = nl_open(NETLINK_ROUTE, &v->route, e)) < 0 ||
-	    (r = link_list_all(v->route, &v->all, e)) < 0)
-		return r;
-	for (const struct link *link = v->all.list; link < v->all.list + v->all.n; link++)
-		if (!link->master && link->flags & IFF_UP && link->type == ARPHRD_ETHER &&
-		    strcmp(link->name, RULESET_MESH) != 0)
-			ifname_list_add(&v->devices, link->name);
-
-	return 1;
-}
-
-static bool flowtable_has_any_device(const struct fastpath_state *v,
-				     const struct ifname_list *names)
-{
-	for (size_t i = 0; i < names->n; i++)
-		if (ifname_list_contains(&v->devices, names->list[i]))
-			return true;
-
-	return false;
-}
-
-/*
- * The flowtable's rules, or NULL if it is to be off.  Its connections never pass a rule again, so
- * even "force" leaves it off beside NetworkPolicies and the chain admin.
- */
-static const struct nft_rule *select_flowtable_rules(const struct fastpath_state *v)
-{
-	if (!(v->filters.kinds & FILTERS_FLOWTABLE))
-		return flowtable_has_any_device(v, &v->bridges.wanted) ? rules : NULL;
-
-	return !(v->filters.kinds & FILTER_OWN) && flowtable_has_any_device(v, &v->forced.wanted)
-		       ? forced_rules
-		       : NULL;
-}
-
-/* Add and delete elements until the set has the desired ones. */
-static void put_nft_set_diff(struct nft_batch *b, const struct nft_set *set,
-			     const struct set_diff *s)
-{
-	if (s->wanted.n > s->actual.n) {
-		nft_add_table(b, &table, "a short way for connections, see docs/nftables.md");
-		nft_add_set(b, set);
-	}
-	for (size_t i = 0; i < s->wanted.n; i++)
-		if (!ifname_list_contains(&s->actual, s->wanted.list[i]))
-			nft_add_elem_fields(b, set, NULL, s->wanted.list[i]);
-	for (size_t i = 0; i < s->actual.n; i++) {
-		const struct nft_value key = nft_build_key(set, s->actual.list[i]);
-
-		if (!ifname_list_contains(&s->wanted, s->actual.list[i]))
-			nft_del_elem(b, set, &key);
-	}
-}
-
-/* @on: the flowtable's rules, or NULL. */
-static int commit_fastpath_table(struct nl *nft, uint32_t genid, const struct fastpath_state *v,
-				 const struct nft_rule *on, bool is_unsupported, struct err *e)
-{
-	struct nft_chain_state state = { .comment = "" };
-	const int exists = nft_get_chain(nft, &forward, &state, e);
-	char comment[NFT_COMMENT_SIZE];
-	struct nft_batch b;
-
-	if (exists < 0)
-		return exists;
-	/* The chain's comment identifies the interfaces that the flowtable was created for. */
-	snprintf(comment, sizeof(comment), "heddle fastpath 3%s, for %zu interfaces: %08x",
-		 on == forced_rules ? ", forced" : "", v->devices.n,
-		 hash_table_fnv1a(v->devices.list, v->devices.n * IFNAMSIZ));
-	nft_begin_batch(&b, nft, genid);
-	put_nft_set_diff(&b, &bridges, &v->bridges);
-	put_nft_set_diff(&b, &forced, &v->forced);
-	if (is_unsupported)
-		nft_add_chain(&b, &unsupported, "this kernel has no flowtables");
-	if (exists && (!on || strcmp(state.comment, comment) != 0)) {
-		nft_del_chain(&b, &forward);
-		nft_del_flowtable(&b, &table, FLOWTABLE);
-	}
-	if (on && (!exists || strcmp(state.comment, comment) != 0)) {
-		AUTO_FREE const char **names = xcalloc(v->devices.n, sizeof(*names));
-
-		for (size_t i = 0; i < v->devices.n; i++)
-			names[i] = v->devices.list[i];
-		nft_add_flowtable(&b, &table, FLOWTABLE, names, v->devices.n);
-		nft_add_chain(&b, &forward, comment);
-		nft_add_rules(&b, &forward, on, 0);
-	}
-
-	return nft_commit(&b, e);
-}
+/* ---- conntrack ----------------------------------------------------------------------------- */
 
 static bool is_sysctl_on(const char *name)
 {
@@ -384,82 +55,203 @@ static bool is_sysctl_on(const char *name)
 	return sysctl_get(value, sizeof(value), "%s", name) == 0 && *value != '0';
 }
 
-bool fastpath_has_strict_conntrack(const struct link *bridge)
+/* Whether conntrack sees connections within @bridge.  ACLs turn that on for their bridge. */
+static bool is_tracked(const struct link *bridge)
 {
-	return (bridge->filters_ip || is_sysctl_on("net/bridge/bridge-nf-call-iptables") ||
-		is_sysctl_on("net/bridge/bridge-nf-call-ip6tables")) &&
-	       !is_sysctl_on("net/netfilter/nf_conntrack_tcp_be_liberal");
+	return bridge->filters_ip || is_sysctl_on("net/bridge/bridge-nf-call-iptables") ||
+	       is_sysctl_on("net/bridge/bridge-nf-call-ip6tables");
 }
 
-/* The sysctl relaxes conntrack for the whole host, so only "force" sets it. */
-static void attach_fastpath_bpf_programs(const struct fastpath_state *v,
-					 const struct fastpath_request *w,
-					 const struct link *bridge, bool is_forced)
+enum fastpath_conntrack fastpath_check_conntrack(const struct link *bridge)
 {
-	const bool uplink = is_forced || !(v->filters.kinds & FILTER_LOCAL);
-	char plugin[PATH_MAX];
+	if (is_tracked(bridge) && !is_sysctl_on(BE_LIBERAL))
+		return CONNTRACK_CHECKS_WINDOWS;
 
-	if (!is_forced && fastpath_tc_has_conflicting_plugin(w->cni_path, plugin))
-		return;
-	if (fastpath_tc_attach(v->route, &v->all, bridge, w->port, uplink, NULL) == 0 &&
-	    is_forced && fastpath_has_strict_conntrack(bridge))
+	return bridge->filters_ip && !is_sysctl_on(IGNORE_INVALID_RST) ? CONNTRACK_CHECKS_RST
+								       : CONNTRACK_ALLOWS;
+}
+
+/* These sysctls relax conntrack for the whole host, so only "force" sets them. */
+static void relax_conntrack(void)
+{
+	if (!is_sysctl_on(IGNORE_INVALID_RST))
+		(void)host_setting_set(SETTING_TCP_IGNORE_INVALID_RST, NULL, "1", NULL);
+	if (!is_sysctl_on(BE_LIBERAL))
 		(void)host_setting_set(SETTING_TCP_BE_LIBERAL, NULL, "1", NULL);
 }
 
-/* Errors are ignored: packets then take the kernel's path, and heddle doctor reports it. */
-static void reconcile_bpf_programs(const struct fastpath_state *v, const struct fastpath_request *w)
-{
-	for (const struct link *l = v->all.list; l < v->all.list + v->all.n; l++) {
-		const bool is_forced = ifname_list_contains(&v->forced.wanted, l->name);
+/* ---- desired state ------------------------------------------------------------------------- */
 
-		if (strcmp(l->kind, "bridge") != 0)
-			continue;
-		if (!ifname_list_contains(&v->bridges.wanted, l->name) ||
-		    (!is_forced &&
-		     (v->filters.kinds & FILTERS_NEIGHBOURS || fastpath_has_strict_conntrack(l)))) {
-			if (ifname_list_contains(&v->bridges.actual, l->name))
-				fastpath_tc_detach(v->route, &v->all, l);
-		} else if (w->port && strcmp(l->name, w->bridges[0]) == 0) {
-			attach_fastpath_bpf_programs(v, w, l, is_forced);
-		}
-	}
-	if (v->bridges.wanted.n < v->bridges.actual.n)
-		fastpath_tc_prune_uplinks(v->route, &v->all);
+static bool is_requested(const struct fastpath_request *w, const char *name)
+{
+	for (size_t i = 0; i < w->n; i++)
+		if (strcmp(w->bridges[i], name) == 0)
+			return true;
+
+	return false;
 }
 
-static int try_reconcile_fastpath(struct nl *nft, struct fastpath_request *w, bool is_first,
-				  struct err *e)
+static enum fastpath_mode get_mode(const struct fastpath_table *t, const char *name)
+{
+	return ifname_list_contains(&t->forced, name)	 ? FASTPATH_FORCED
+	       : ifname_list_contains(&t->bridges, name) ? FASTPATH_ENABLED
+							 : FASTPATH_DISABLED;
+}
+
+static void derive_modes_and_devices(struct fastpath_state *v, const struct fastpath_request *w)
+{
+	for (struct link *l = v->all.list; l < v->all.list + v->all.n; l++) {
+		const bool requested = is_requested(w, l->name);
+		const enum fastpath_mode mode = requested ? w->mode : get_mode(&v->actual, l->name);
+
+		l->filters_ip |= requested && w->has_acls;
+		if (mode != FASTPATH_DISABLED)
+			ifname_list_add(&v->wanted.bridges, l->name);
+		if (mode == FASTPATH_FORCED)
+			ifname_list_add(&v->wanted.forced, l->name);
+		if (!l->master && l->flags & IFF_UP && l->type == ARPHRD_ETHER &&
+		    strcmp(l->name, RULESET_MESH) != 0)
+			ifname_list_add(&v->wanted.devices, l->name);
+	}
+}
+
+/*
+ * Offloaded connections never pass a rule again, so even "force" leaves the flowtable off beside
+ * NetworkPolicies and the chain admin.
+ */
+static void derive_flowtable(struct fastpath_state *v, struct fastpath_request *w)
+{
+	struct fastpath_table *t = &v->wanted;
+	const struct ifname_list *users;
+
+	w->no_flowtables |= v->actual.no_flowtables;
+	t->no_flowtables = w->no_flowtables && t->bridges.n > 0;
+	t->only_forced = v->filters.kinds & FILTERS_FLOWTABLE;
+	if (t->only_forced)
+		snprintf(w->why, sizeof(w->why), "%s may need to see every packet",
+			 v->filters.name);
+	else if (w->no_flowtables)
+		snprintf(w->why, sizeof(w->why), "this kernel has no flowtables");
+	if (w->no_flowtables || v->filters.kinds & FILTER_OWN)
+		return;
+	users = t->only_forced ? &t->forced : &t->bridges;
+	for (size_t i = 0; i < users->n && t->flowtable == FLOWTABLE_OFF; i++)
+		if (ifname_list_contains(&t->devices, users->list[i]))
+			t->flowtable = is_sysctl_on(IGNORE_INVALID_RST) ? FLOWTABLE_ON
+									: FLOWTABLE_WITHOUT_TCP;
+}
+
+/* Return: 1, 0 if there is nothing to do, or a negative errno. */
+static int read_fastpath_state(struct nl *nft, struct fastpath_request *w, enum operation op,
+			       struct fastpath_state *v, struct err *e)
+{
+	int r = fastpath_table_read(nft, &v->actual, e);
+
+	if (r < 0 || (op != RECONCILE_ALL && v->actual.flowtable == FLOWTABLE_OFF))
+		return r;
+	if ((r = nl_open(NETLINK_ROUTE, &v->route, e)) < 0)
+		return r;
+	/* After `nft flush ruleset` there are programs without a table. */
+	if (w->mode == FASTPATH_DISABLED && fastpath_table_matches(&v->actual, &v->wanted) &&
+	    !fastpath_tc_has_any_clsact(v->route))
+		return 0;
+	if ((r = fastpath_find_packet_filters(nft, &v->filters, e)) < 0 ||
+	    (r = link_list_all(v->route, &v->all, e)) < 0)
+		return r;
+	derive_modes_and_devices(v, w);
+	if (op != PAUSE_FLOWTABLE)
+		derive_flowtable(v, w);
+
+	return 1;
+}
+
+/* ---- changes ------------------------------------------------------------------------------- */
+
+static int reconcile_programs(const struct fastpath_state *v, struct fastpath_request *w,
+			      struct err *e)
+{
+	AUTO_FREE struct fastpath_tc_bridge *list = xcalloc(v->wanted.bridges.n + 1, sizeof(*list));
+	struct fastpath_tc_request rq = {
+		.bridges = list, .loader = w->loader, .port = w->port, .dry_run = w->dry_run
+	};
+	char plugin[PATH_MAX];
+	int r;
+
+	for (const struct link *l = v->all.list; l < v->all.list + v->all.n; l++) {
+		const enum fastpath_mode mode = strcmp(l->kind, "bridge") == 0
+							? get_mode(&v->wanted, l->name)
+							: FASTPATH_DISABLED;
+
+		if (mode == FASTPATH_FORCED)
+			list[rq.n++] = (struct fastpath_tc_bridge){ l, true, true };
+		else if (mode == FASTPATH_ENABLED && !(v->filters.kinds & FILTERS_NEIGHBOURS) &&
+			 fastpath_check_conntrack(l) == CONNTRACK_ALLOWS)
+			list[rq.n++] = (struct fastpath_tc_bridge){
+				l, !fastpath_tc_has_conflicting_plugin(w->cni_path, plugin),
+				!(v->filters.kinds & FILTER_LOCAL)
+			};
+	}
+	r = fastpath_tc_reconcile(v->route, &v->all, &rq, e);
+	if (!*w->change)
+		memcpy(w->change, rq.change, sizeof(w->change));
+	for (size_t i = 0; i < rq.n && !w->dry_run; i++)
+		if (list[i].is_active && is_tracked(list[i].link) &&
+		    get_mode(&v->wanted, list[i].link->name) == FASTPATH_FORCED)
+			relax_conntrack();
+
+	return r;
+}
+
+static int reconcile_table(struct nl *nft, uint32_t genid, const struct fastpath_state *v,
+			   struct fastpath_request *w, enum operation op, struct err *e)
+{
+	const bool differs = !fastpath_table_matches(&v->actual, &v->wanted);
+	int r = 0;
+
+	if (differs && !*w->change)
+		snprintf(w->change, sizeof(w->change), "%s",
+			 v->wanted.flowtable == FLOWTABLE_OFF &&
+					 v->actual.flowtable != FLOWTABLE_OFF
+				 ? "the flowtable is on, and must be off"
+				 : "the table " FASTPATH_TABLE " is outdated");
+	if (w->dry_run)
+		return 0;
+	if (differs || op != RECONCILE_ALL)
+		r = fastpath_table_replace(nft, genid, &v->wanted, e);
+	/* Only now is it known that the kernel has flowtables, and so that the sysctl is of use. */
+	if (r == 0 && v->wanted.flowtable == FLOWTABLE_WITHOUT_TCP && v->wanted.forced.n > 0 &&
+	    host_setting_set(SETTING_TCP_IGNORE_INVALID_RST, NULL, "1", NULL) == 0 &&
+	    is_sysctl_on(IGNORE_INVALID_RST))
+		return -ERESTART;
+
+	return r;
+}
+
+/* Return: the flowtable's new state; for PAUSE_FLOWTABLE, whether there was one; or an errno. */
+static int try_reconcile(struct nl *nft, struct fastpath_request *w, enum operation op,
+			 struct err *e)
 {
 	AUTO(fastpath_state_clear) struct fastpath_state v = { 0 };
-	const struct nft_rule *on;
 	uint32_t genid;
-	bool is_known;
 	int r;
 
 	snprintf(w->why, sizeof(w->why), "no network has it");
 	if ((r = nft_get_genid(nft, &genid, e)) < 0 ||
-	    (r = read_fastpath_state(nft, w, &v, e)) <= 0)
+	    (r = read_fastpath_state(nft, w, op, &v, e)) <= 0 ||
+	    (r = reconcile_table(nft, genid, &v, w, op, e)) < 0 ||
+	    (op == RECONCILE_ALL && (r = reconcile_programs(&v, w, e)) < 0))
 		return r;
-	if (is_first)
-		reconcile_bpf_programs(&v, w);
-	is_known = nft_get_chain(nft, &unsupported, &(struct nft_chain_state){ 0 }, NULL) > 0;
-	w->no_flowtables |= is_known;
-	on = w->no_flowtables ? NULL : select_flowtable_rules(&v);
-	if (v.filters.kinds & FILTERS_FLOWTABLE)
-		snprintf(w->why, sizeof(w->why), "%s may need to see every packet", v.filters.name);
-	else if (w->no_flowtables)
-		snprintf(w->why, sizeof(w->why), "this kernel has no flowtables");
-	r = commit_fastpath_table(nft, genid, &v, on, w->no_flowtables && !is_known, e);
 
-	return r < 0 ? r : on != NULL;
+	return op == PAUSE_FLOWTABLE ? 1 : (int)v.wanted.flowtable;
 }
 
-int fastpath_apply_mode(struct nl *nft, struct fastpath_request *w, struct err *e)
+static int reconcile_with_retries(struct nl *nft, struct fastpath_request *w, enum operation op,
+				  struct err *e)
 {
 	int r = -ERESTART, tries = 0, missing = 0;
 
-	for (bool is_first = true; nft_should_retry(&r, &tries, e) || missing; is_first = false) {
-		r = try_reconcile_fastpath(nft, w, is_first, e);
+	while (nft_should_retry(&r, &tries, e) || missing) {
+		r = try_reconcile(nft, w, op, e);
 		/* An interface that was deleted since it was listed gives ENOENT, too. */
 		missing = (r == -ENOENT || r == -EOPNOTSUPP) && !w->no_flowtables ? missing + 1 : 0;
 		w->no_flowtables |= missing > 2;
@@ -468,10 +260,92 @@ int fastpath_apply_mode(struct nl *nft, struct fastpath_request *w, struct err *
 	return r;
 }
 
+/* tc has no transactions, hence the lock.  Without it, the next reconciliation corrects a race. */
+int fastpath_reconcile(struct nl *nft, struct fastpath_request *w, struct err *e)
+{
+	AUTO_FD int lock = -1;
+
+	if (!w->dry_run)
+		lock = lock_acquire(FASTPATH_LOADER, w->loader ? LOAD_WAIT_MS : DETACH_WAIT_MS);
+
+	return reconcile_with_retries(nft, w, RECONCILE_ALL, e);
+}
+
 int fastpath_unset_mode(struct nl *nft, const char *bridge, struct err *e)
 {
 	struct fastpath_request w = { .bridges = &bridge, .n = 1, .mode = FASTPATH_DISABLED };
-	int r = fastpath_apply_mode(nft, &w, e);
+	int r = fastpath_reconcile(nft, &w, e);
 
 	return r < 0 ? r : 0;
+}
+
+int fastpath_flush_flowtable(struct nl *nft, struct err *e)
+{
+	int r = reconcile_with_retries(nft, &(struct fastpath_request){ .n = 0 }, FLUSH_FLOWTABLE,
+				       e);
+
+	return r < 0 ? r : 0;
+}
+
+int fastpath_pause_flowtable(struct nl *nft, struct err *e)
+{
+	return reconcile_with_retries(nft, &(struct fastpath_request){ .n = 0 }, PAUSE_FLOWTABLE,
+				      e);
+}
+
+/* ---- queries ------------------------------------------------------------------------------- */
+
+bool fastpath_is_in_use(void)
+{
+	AUTO(fastpath_table_clear) struct fastpath_table t = { 0 };
+	AUTO(nl_closep) struct nl *nft = NULL;
+
+	return nl_open(NETLINK_NETFILTER, &nft, NULL) == 0 &&
+	       (fastpath_table_read(nft, &t, NULL) == -EINTR || t.bridges.n > 0);
+}
+
+static int check_programs(const struct fastpath_request *w, struct err *e)
+{
+	AUTO(nl_closep) struct nl *route = NULL;
+	enum fastpath_programs programs;
+	char plugin[PATH_MAX];
+	struct link link;
+	int r;
+
+	if ((r = nl_open(NETLINK_ROUTE, &route, e)) < 0 ||
+	    (r = link_find(route, w->bridges[0], &link, e)) <= 0)
+		return r;
+	programs = fastpath_tc_get_programs(route, link.index, w->loader);
+	if (programs == PROGRAMS_NONE)
+		return 0;
+	if (w->mode == FASTPATH_DISABLED)
+		return err_cni(e, CNI_E_CHECK, "%s has the BPF programs of fastpath, which is off",
+			       link.name);
+	if (programs == PROGRAMS_OUTDATED)
+		return err_cni(e, CNI_E_CHECK, "%s has the BPF programs of another build of heddle",
+			       link.name);
+	if (w->port && *w->port && link_find(route, w->port, &link, NULL) > 0 &&
+	    fastpath_tc_port_lacks_programs(route, &link) &&
+	    (w->mode == FASTPATH_FORCED ||
+	     !fastpath_tc_has_conflicting_plugin(w->cni_path, plugin)))
+		return err_cni(e, CNI_E_CHECK, "%s lacks the BPF programs of fastpath", link.name);
+
+	return 0;
+}
+
+int fastpath_check(struct nl *nft, const struct fastpath_request *w, struct err *e)
+{
+	static const char *const words[] = { [FASTPATH_DISABLED] = "false",
+					     [FASTPATH_ENABLED] = "true",
+					     [FASTPATH_FORCED] = "force" };
+	const int mode = fastpath_table_get_mode(nft, w->bridges[0], e);
+
+	/* The iptables backend works on a kernel without nftables. */
+	if (mode < 0)
+		return w->mode == FASTPATH_DISABLED ? 0 : mode;
+	if (mode != (int)w->mode)
+		return err_cni(e, CNI_E_CHECK, "fastpath is %s for %s, and should be %s",
+			       words[mode], w->bridges[0], words[w->mode]);
+
+	return check_programs(w, e);
 }

@@ -14,6 +14,7 @@
 #include "lib/cni/gc.h"
 #include "lib/cni/attachment-liveness.h"
 #include "lib/cni/plugin-env.h"
+#include "lib/firewall/fastpath.h"
 #include "lib/kernel/nl.h"
 
 #define TAKE_TRIES 1000
@@ -260,6 +261,8 @@ static int try_add_owned_nft_elements(struct nl *nl, const struct ruleset *rs,
 	if (isolates)
 		nft_flush_set(&b, &ruleset_established_cache);
 	r = nft_commit(&b, e);
+	if (r == 0 && isolates)
+		return fastpath_flush_flowtable(nl, e);
 
 	return r == -EEXIST ? -ERESTART : r;
 }

@@ -261,9 +261,7 @@ static const struct nft_rule forward[] = {
 	{ "to a container with a list", NOT_ESTABLISHED "ip daddr . oifname vmap @ingress4" },
 	{ "to a container with a list", NOT_ESTABLISHED "ip6 daddr . oifname vmap @ingress6" },
 
-	/* Without br_netfilter, conntrack has not seen the bridged request. */
-	{ "a reply to a subnet behind a neighbour",
-	  "ct state invalid " FROM_ROUTER "iifname . oifname @shut_own" ACCEPT },
+	{ "of no known connection", "ct state invalid jump invalid_local" },
 	{ "from a container, of no known connection",
 	  "ct state invalid ip saddr . iifname @admitted4 drop" },
 	{ "from a container", "ip saddr . iifname @admitted4 oifname != @foreign4" ACCEPT },
@@ -339,6 +337,23 @@ static const struct nft_rule known[] = {
 			    "iifname != @internal" CACHE_IFINDEX_PAIR ACCEPT },
 	{ "to a container", "iifname != @shut ip6 daddr . oifname @admitted6 oifname != @internal "
 			    "iifname != @internal" CACHE_IFINDEX_PAIR ACCEPT },
+	{ 0 },
+};
+
+/*
+ * Invalid packets that may stay within their network.  Conntrack takes an RST for an old one if it has
+ * missed 2 GiB of the connection, as on the fast path, even if that is off by now.  The receiver
+ * checks the sequence number itself, as it does without br_netfilter.
+ */
+static const struct nft_rule invalid_local[] = {
+	/* Without br_netfilter, conntrack has not seen the bridged request. */
+	{ "a reply to a subnet behind a neighbour",
+	  FROM_ROUTER "iifname . oifname @shut_own" ACCEPT },
+	{ "an RST within one network", "tcp flags rst iifname . oifname @shut_own" ACCEPT },
+	{ "an RST within one network",
+	  "tcp flags rst ip saddr . iifname @admitted4 ip saddr . oifname @admitted4" ACCEPT },
+	{ "an RST within one network",
+	  "tcp flags rst ip6 saddr . iifname @admitted6 ip6 saddr . oifname @admitted6" ACCEPT },
 	{ 0 },
 };
 
@@ -467,6 +482,7 @@ static const struct ruleset_chain inet_chains[] = {
 	{ HOOK(forward, "filter", FORWARD, NF_IP_PRI_FILTER - 10), .marks = true },
 	{ CHAIN(known), .marks = true },
 	{ CHAIN(segments) },
+	{ CHAIN(invalid_local), .marks = true },
 	{ CHAIN(unpublished) },
 	{ CHAIN(internal) },
 	{ CHAIN(strict) },

@@ -40,6 +40,8 @@ SETTING(GWBRIDGE_DAD, "net/ipv6/conf/*/accept_dad", WITH_PACKAGE, "0",
 	"heddle sets this sysctl only on docker_gwbridge. Otherwise docker-proxy's first connection would get no reply while the bridge's address is tentative.")
 SETTING(TCP_BE_LIBERAL, "net/netfilter/nf_conntrack_tcp_be_liberal", WITH_PACKAGE, "1",
 	"heddle sets this sysctl only if fastpath is force and br_netfilter is enabled. conntrack then sees only a few packets of each connection, and would otherwise mark them invalid.")
+SETTING(TCP_IGNORE_INVALID_RST, "net/netfilter/nf_conntrack_tcp_ignore_invalid_rst", WITH_PACKAGE, "1",
+	"heddle sets this sysctl only if fastpath is force, and br_netfilter or the flowtable is in use. conntrack would otherwise mark a connection's RST invalid after 2 GiB. It then passes an RST with any sequence number on all of the host's connections, and leaves that check to the endpoints.")
 
 RULE("ip address: 169.254.53.53 and fd53:6865:6464:6c65::53 on lo", WITH_USE,
      "heddle-names answers containers' DNS queries at these addresses.")

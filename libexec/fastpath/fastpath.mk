@@ -19,6 +19,7 @@ $(GEN)/flows.bpf.o: libexec/fastpath/flows.bpf.c libexec/fastpath/kernel-types.i
 
 $(BUILD)/obj/libexec/fastpath/main.o: $(GEN)/flows.bpf.o
 
+# The build ID tells whether loaded programs are those of this file.
 $(BUILD)/plugins/heddle-fastpath: $(BUILD)/obj/libexec/fastpath/main.o $(LIBA)
-	$(call link,$(shell $(PKG_CONFIG) --libs libbpf) $(HEDDLE_LDLIBS))
+	$(call link,-Wl$(comma)--build-id $(shell $(PKG_CONFIG) --libs libbpf) $(HEDDLE_LDLIBS))
 endif

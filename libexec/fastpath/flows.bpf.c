@@ -49,6 +49,7 @@
 #define ECN_ECT0      2
 #define VXLAN_HAS_VNI bpf_htonl(0x08000000)
 #define DECAP_L3_IPV6 (1ull << 8) /* BPF_F_ADJ_ROOM_DECAP_L3_IPV6, since Linux 6.3 */
+#define NFCT_PTRMASK  (~7ull)
 #define INLINE	      static __always_inline
 #define PACKED	      __attribute__((packed, aligned(2)))
 
@@ -260,10 +261,15 @@ INLINE bool has_ipsec(const struct flow *flow)
 /*
  * Conntrack sees only the samples.  It must not check their sequence numbers, and must not take
  * their data for unacknowledged, which would end an idle connection's entry after five minutes.
+ *
+ * The lookup is in zone 0, so a packet whose own entry it does not find is in another zone.  At the
+ * uplink that entry is VXLAN's, but a lease also needs the opposite direction, which leaves by a port.
  */
 INLINE bool conntrack_allows(struct __sk_buff *skb, const struct net *net,
-			     const struct flow_key *key)
+			     const struct flow_key *key, bool is_encapsulated)
 {
+	const __u64 own =
+		is_encapsulated ? 0 : BPF_CORE_READ((struct sk_buff *)skb, _nfct) & NFCT_PTRMASK;
 	struct bpf_ct_opts opts = { .netns_get_nsid = BPF_F_CURRENT_NETNS, .l4proto = IPPROTO_TCP };
 	struct bpf_sock_tuple t = { .ipv6 = { .sport = key->sport, .dport = key->dport } };
 	struct nf_conn *ct;
@@ -281,8 +287,8 @@ INLINE bool conntrack_allows(struct __sk_buff *skb, const struct net *net,
 		ct = bpf_skb_ct_lookup(skb, &t, sizeof(t.ipv6), &opts, sizeof(opts));
 	}
 	if (!ct)
-		return opts.error == -2; /* ENOENT: a bridge without br_netfilter */
-	allows = ct->proto.tcp.state == TCP_CONNTRACK_ESTABLISHED &&
+		return !own && opts.error == -2; /* ENOENT: a bridge without br_netfilter */
+	allows = (!own || own == (__u64)ct) && ct->proto.tcp.state == TCP_CONNTRACK_ESTABLISHED &&
 		 !(ct->status & (IPS_NAT_MASK | IPS_SEQ_ADJUST | IPS_HELPER)) &&
 		 BPF_CORE_READ(net, ct.nf_ct_proto.tcp.tcp_be_liberal);
 	if (allows)
@@ -305,7 +311,7 @@ INLINE void learn(struct __sk_buff *skb, const struct sample *s, __u32 offset, s
 		return;
 	p.key.in = s->packet.key.in;
 	if (!words_equal(&p, &s->packet, offsetof(struct packet, segment)) ||
-	    !conntrack_allows(skb, net, &p.key))
+	    !conntrack_allows(skb, net, &p.key, offset != 0))
 		return;
 	if (bpf_core_field_exists(net->xfrm.policy_count))
 		new->xfrm_counts = &net->xfrm.policy_count;

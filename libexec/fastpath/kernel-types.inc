@@ -28,6 +28,7 @@ struct net_device {
 
 struct sk_buff {
 	struct net_device *dev;
+	unsigned long _nfct; /* its conntrack entry, and enum ip_conntrack_info in the low bits */
 };
 
 struct nf_conn {

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * heddle-fastpath BRIDGE - load the programs of flows.bpf.c, and let the bridge hold them
+ * heddle-fastpath BRIDGE BUILD - load the programs of flows.bpf.c, and let the bridge hold them
  *
- * Plugins run it (lib/firewall/fastpath-tc.h).  Exit status 1: the kernel refuses them; 2: other errors.
+ * Plugins run it; BUILD goes into the filters' name (lib/firewall/fastpath-tc.h).
+ * Exit status 1: the kernel refuses them; 2: other errors.
  */
 #include <bpf/libbpf.h>
 #include <errno.h>
@@ -31,7 +32,7 @@ static const char *const names[] = { "port_ingress", "port_egress", "uplink_ingr
 
 int main(int argc, char **argv)
 {
-	const int bridge = argc == 2 ? (int)if_nametoindex(argv[1]) : 0;
+	const int bridge = argc == 3 ? (int)if_nametoindex(argv[1]) : 0;
 	AUTO(nl_closep) struct nl *route = NULL, *conntrack = NULL;
 	int fds[FASTPATH_PROGRAMS], r;
 	struct bpf_object *object;
@@ -42,7 +43,7 @@ int main(int argc, char **argv)
 	if (argc == 1)
 		return helper_print_version("heddle-fastpath");
 	if (!bridge) {
-		fprintf(stderr, "usage: heddle-fastpath BRIDGE; heddle's plugins run it\n");
+		fprintf(stderr, "usage: heddle-fastpath BRIDGE BUILD; heddle's plugins run it\n");
 		return 2;
 	}
 	/* The programs call functions of conntrack, whose module this request loads. */
@@ -70,7 +71,7 @@ int main(int argc, char **argv)
 	for (size_t i = 0; i < FASTPATH_PROGRAMS; i++)
 		fds[i] = bpf_program__fd(bpf_object__find_program_by_name(object, names[i]));
 	if ((r = nl_open(NETLINK_ROUTE, &route, &e)) < 0 ||
-	    (r = fastpath_tc_attach_to_bridge(route, bridge, fds, &e)) < 0)
+	    (r = fastpath_tc_attach_to_bridge(route, bridge, argv[2], fds, &e)) < 0)
 		fprintf(stderr, "%s\n", e.msg);
 	bpf_object__close(object);
 

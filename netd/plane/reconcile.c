@@ -440,7 +440,7 @@ static void update_flowtable_offload(struct plane *p)
 	if (w.n == 0)
 		return;
 	w.bridges = names;
-	r = fastpath_apply_mode(p->nft, &w, &e);
+	r = fastpath_reconcile(p->nft, &w, &e);
 	if (r < 0) {
 		log_ratelimited(&pace, LOG_WARNING, LOG_AREA, "fastpath: %s", e.msg);
 		return;

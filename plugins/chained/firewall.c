@@ -17,13 +17,15 @@
 
 #include "lib/firewall/forward-policy.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/subprocess.h"
 #include "lib/cni/interface-plugin.h"
 #include "lib/cni/cni.h"
 #include "lib/cni/foreign-attachment.h"
 #include "lib/firewall/firewall-coexist.h"
 #include "lib/cni/gc.h"
 #include "lib/cni/plugin-env.h"
-#include "lib/firewall/fastpath.h"
+#include "lib/firewall/fastpath-table.h"
+#include "lib/firewall/fastpath-tc.h"
 #include "lib/firewall/iptables.h"
 #include "lib/kernel/async-close.h"
 #include "lib/kernel/nl.h"
@@ -149,15 +151,53 @@ static void add_third_party_input_accept(const struct coexist *forward)
 		fprintf(stderr, "firewall: DNS may be unreachable from containers: %s\n", e.msg);
 }
 
-/* It is not an error if the fast path is off for now: packets then go through the rules. */
-static int configure_fastpath(struct nl *nft, const struct forward_policy *a, const char *cni_path,
-			      struct err *e)
+static struct fastpath_request describe_fastpath(const struct cni_request *rq,
+						 const struct forward_policy *a,
+						 char loader[PATH_MAX])
 {
-	struct fastpath_request w = { &a->ifname, 1, a->internal ? FASTPATH_DISABLED : a->fastpath,
-				      a->port, cni_path };
-	const int r = a->has_fastpath_key && *a->ifname ? fastpath_apply_mode(nft, &w, e) : 0;
+	const enum fastpath_mode mode = a->internal ? FASTPATH_DISABLED : a->fastpath;
+	const bool has_loader = mode && sibling_program_path(FASTPATH_LOADER, loader, NULL) == 0;
+
+	return (struct fastpath_request){
+		.bridges = &a->ifname,
+		.n = 1,
+		.mode = mode,
+		.has_acls = acl_is_set(&a->ingress) || acl_is_set(&a->egress),
+		.port = a->port,
+		.loader = has_loader ? loader : NULL,
+		.cni_path = rq->path,
+	};
+}
+
+/*
+ * It is not an error if the fast path is off for now: packets then go through the rules.  The usual
+ * ADD, on a network without it, costs one lookup.
+ */
+static int configure_fastpath(struct nl *nft, const struct cni_request *rq,
+			      const struct forward_policy *a, struct err *e)
+{
+	char loader[PATH_MAX];
+	struct fastpath_request w = describe_fastpath(rq, a, loader);
+	int r;
+
+	if (!*a->ifname)
+		return 0;
+	if (!a->has_fastpath_key &&
+	    (rq->command == CNI_ADD ? fastpath_table_get_mode(nft, a->ifname, NULL) <= 0
+				    : fastpath_check(nft, &w, NULL) == 0))
+		return 0;
+	r = fastpath_reconcile(nft, &w, e);
 
 	return r < 0 ? r : 0;
+}
+
+static int check_fastpath(struct nl *nft, const struct cni_request *rq,
+			  const struct forward_policy *a, struct err *e)
+{
+	char loader[PATH_MAX];
+	const struct fastpath_request w = describe_fastpath(rq, a, loader);
+
+	return *a->ifname && cni_check_is_strict(rq) ? fastpath_check(nft, &w, e) : 0;
 }
 
 int firewall_prepare_add(struct nl *nft, const struct cni_request *rq, struct forward_policy *ret,
@@ -184,7 +224,7 @@ int firewall_prepare_add(struct nl *nft, const struct cni_request *rq, struct fo
 			add_third_party_input_accept(&c);
 	}
 
-	return r < 0 ? r : configure_fastpath(nft, ret, rq->path, e);
+	return r < 0 ? r : configure_fastpath(nft, rq, ret, e);
 }
 
 /* Idempotent, so REPAIR uses it too. */
@@ -263,6 +303,7 @@ static int firewall_check(const struct cni_request *rq, struct err *e)
 		r = iptables_run_op(forward_policy_iptables, FIREWALL_CHECK, &a, e);
 	else
 		r = 0;
+	r = err_keep_first(r, e, check_fastpath(nft, rq, &a, &next), &next);
 	other = check_third_party_chains(nft, &a, &next);
 
 	return err_keep_first(r, e, other, &next);
@@ -282,8 +323,13 @@ static int firewall_gc(const struct cni_request *rq, struct err *e)
 	gc_init_valid_attachments(&gc, rq->network, rq->valid, rq->n_valid);
 	gc.zone = conf.zone;
 	r = forward_policy_gc(nft, conf.backend, &gc, e);
-	if (r >= 0 && conf.fastpath)
-		r = fastpath_apply_mode(nft, &(struct fastpath_request){ .n = 0 }, e);
+	if (r >= 0 && conf.fastpath) {
+		char loader[PATH_MAX];
+		struct fastpath_request w = describe_fastpath(rq, &conf, loader);
+
+		w.n = 0; /* GC has no interface, so the modes stay */
+		r = fastpath_reconcile(nft, &w, e);
+	}
 
 	return r < 0 ? r : 0;
 }

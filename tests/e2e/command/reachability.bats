@@ -126,7 +126,7 @@ transit_is_closed() {
 probe() {
 	local host
 	host=$(netns_path host)
-	python3 -S "$E2E_DIR/reachability.py" "${host%host}"
+	python3 -S "$E2E_DIR/reachability.py" "${host%host}" "$@"
 }
 
 assert_table() {
@@ -159,13 +159,33 @@ holds_before_and_after_a_flush() {
 	holds_before_and_after_a_flush 1
 }
 
+has_flowtable() { [[ $(in_ns host nft list table inet heddle_fastpath) == *'flow add'* ]]; }
+is_open_or_over() { [[ -e $BATS_TEST_TMPDIR/open ]] || is_dead "$1"; }
+
+# assert_open_connections BR_NETFILTER: the table holds, and when the network two becomes internal, only its connections end
+assert_open_connections() {
+	local pid
+	in_ns host conntrack -F 2>/dev/null
+	probe "$BATS_TEST_TMPDIR" < <(table "$1"; printf 'x other %s\n' published published4 office) 3>&- &
+	pid=$!
+	wait_for 300 is_open_or_over "$pid"
+	if [[ -n ${FASTPATH:-} && -e $BATS_TEST_TMPDIR/open ]] && has_flowtable; then
+		[[ $(in_ns host conntrack -L -p tcp -s 10.76.0.2 -d 10.8.0.2) == *OFFLOAD* ]]
+	fi
+	edit_network two '.plugins[0].firewall.internal = true'
+	heddle_ok repair
+	touch "$BATS_TEST_TMPDIR/changed"
+	wait "$pid"
+}
+
 # bats test_tags=kernel,br_netfilter
-@test "the reachability matrix holds with fastpath, with and without br_netfilter" {
-	local on
-	FASTPATH='"force"' start_containers
+@test "the reachability matrix holds with fastpath, with and without br_netfilter, and for open connections" {
+	local on FASTPATH='"force"'
+	start_containers
 	[[ $(in_ns host nft list set inet heddle_fastpath forced) == *hb-* ]]
 	for on in $(br_netfilter_values); do
 		br_netfilter "$on"
 		assert_table "$on"
 	done
+	assert_open_connections "$on"
 }

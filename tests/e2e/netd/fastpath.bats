@@ -10,6 +10,7 @@
 # bats file_tags=br_netfilter
 
 load ../../lib/cluster
+load ../../lib/release
 
 ECHO=$E2E_DIR/echo.py
 
@@ -149,6 +150,27 @@ doctor_says() {
 	[[ $output == *"$1"* ]] || fail "doctor: $output"
 }
 liberal() { on_host a sysctl -n net.netfilter.nf_conntrack_tcp_be_liberal; }
+ignores_rst() { on_host a sysctl -n net.netfilter.nf_conntrack_tcp_ignore_invalid_rst; }
+has_programs() { [[ $(on_host "$1" tc filter show dev "$2" ingress) == *heddle-fastpath* ]]; }
+lacks_programs() { ! has_programs "$@"; }
+# program_ids HOST: of all programs in its filters
+program_ids() { filters "$1" | sed -n 's/.* id \([0-9]*\) .*/\1/p' | sort -nu | xargs; }
+
+watcher_start() {
+	nsenter --target "${HOST_PIDS[$1]}" --mount --net -- setpriv --pdeathsig KILL "$HEDDLE" --cni-plugin-path "$PLUGINS" repair --watch >/dev/null 3>&- &
+	NETD_PIDS["watcher $1"]=$!
+}
+
+# resets_after MIB ADDRESS: c1 sends that much to the server and aborts; the server must learn of it
+resets_after() {
+	local pid
+	spawn "${SERVER[@]}" python3 -S "$E2E_DIR/abort.py" receive "$1"
+	pid=$!
+	wait_for_server tcp 9 in_container "${SERVER[@]}"
+	in_container a c1 python3 -S "$E2E_DIR/abort.py" send "$1" "$2"
+	wait_for is_dead "$pid"
+	wait "$pid"
+}
 
 capture_start() {
 	nsenter --target "$UNDERLAY_PID" --net -- tcpdump -i u0 --immediate-mode -U -w "$BATS_TEST_TMPDIR/$1" 2>"$BATS_TEST_TMPDIR/$1.log" 3>&- &
@@ -176,7 +198,8 @@ has_cleartext() { grep -aq marked "$BATS_TEST_TMPDIR/$1"; }
 	on_host a "$ECHO" 127.0.0.1 300 100 8007
 	(($(in_container a c2 ip -j -s link show eth0 | jq '.[0].stats64.rx.packets') > 6000))
 	heddle a why c1 "$IP4:7"
-	[[ $(heddle a doctor) != *fastpath* ]]
+	doctor_says 'note     fastpath: fastpath of network web: the BPF programs are on; the flowtable is '
+	((status == 0))
 }
 
 @test "conntrack keeps an idle connection for days, and sees it close" {
@@ -232,6 +255,10 @@ has_cleartext() { grep -aq marked "$BATS_TEST_TMPDIR/$1"; }
 	heddle a attach --network web --ip 10.20.0.2 c1
 	heddle a attach --network web --ip "$IP4" c2
 	container_attach a c3 --network web
+	has_no_filters a
+	doctor_says 'Set net.netfilter.nf_conntrack_tcp_ignore_invalid_rst to 1'
+	on_host a sysctl -qw net.netfilter.nf_conntrack_tcp_ignore_invalid_rst=1
+	heddle a repair
 	is_fast a "$(port a c2)" "$IP4"
 	run in_container a c3 socat -u /dev/null "TCP:$IP4:7,connect-timeout=1"
 	[[ $output == *'timed out'* ]]
@@ -303,14 +330,14 @@ has_cleartext() { grep -aq marked "$BATS_TEST_TMPDIR/$1"; }
 	is_fast a "$(port a c2)" "$IP4"
 	filter_bridges 1
 	is_slow a "$(port a c2)" "$IP4"
-	[[ $(liberal) == 0 ]]
+	[[ $(liberal) == 0 && $(ignores_rst) == 0 ]]
 	configure '.firewall.fastpath = "force"'
 	container_attach a c4 --network web
 	is_fast a "$(port a c2)" "$IP4"
 	for c in c1 c2 c3 c4; do heddle a detach "$c"; done
-	[[ $(liberal) == 1 ]]
+	[[ $(liberal) == 1 && $(ignores_rst) == 1 ]]
 	heddle a restore-host
-	[[ $(liberal) == 0 ]]
+	[[ $(liberal) == 0 && $(ignores_rst) == 0 ]]
 }
 
 @test "an address and a MAC that move to a new container reset the old connection" {
@@ -347,6 +374,201 @@ has_cleartext() { grep -aq marked "$BATS_TEST_TMPDIR/$1"; }
 	on_host a rm /run/cni/heddle.fastpath
 	container_attach a c4 --network web
 	is_fast a "$(port a c2)" "$IP4"
+}
+
+@test "a connection can be reset after 2.5 GiB, and true sets no sysctl for that" {
+	local before
+	need_br_netfilter
+	bridge_start true
+	before=$(sent a "$(port a c2)")
+	resets_after 2560 "$IP4"
+	# The normal path would need 40,960 packets of 64 KiB.
+	(($(sent a "$(port a c2)") - before < 20000))
+	[[ $(ignores_rst) == 0 ]]
+}
+
+@test "a connection can be reset after 2.5 GiB over IPv6, with force beside an ACL and a rule that drops invalid packets" {
+	need_full
+	need_br_netfilter
+	bridge_start true
+	resets_after 2560 "$IP6"
+	on_host a iptables -A FORWARD -m conntrack --ctstate INVALID -j DROP
+	configure '.firewall += {fastpath: "force", egress: [{protocol: "tcp", port: 7}, {protocol: "tcp", port: 9}]}'
+	container_attach a c3 --network web
+	is_fast a "$(port a c2)" "$IP4"
+	resets_after 2560 "$IP4"
+}
+
+@test "repair replaces the programs of another build" {
+	local real=$PLUGINS old
+	cp -rL "$real" "$BATS_TEST_TMPDIR/old"
+	# Bytes 9 to 15 of an ELF header are padding.
+	printf x | dd of="$BATS_TEST_TMPDIR/old/heddle-fastpath" bs=1 seek=15 conv=notrunc status=none
+	PLUGINS=$BATS_TEST_TMPDIR/old
+	bridge_start true
+	talk
+	old=$(program_ids a)
+	heddle a check c1
+	PLUGINS=$real
+	run heddle a check c1
+	[[ $status != 0 && $output == *'BPF programs of another build'* ]]
+	heddle a repair
+	heddle a check c1
+	[[ $(program_ids a | wc -w) == 4 && $(xargs -n 1 <<<"$old $(program_ids a)" | sort -u | wc -l) == 8 ]]
+	wait_for is_bypassed
+}
+
+@test "repair replaces the programs of the last release" {
+	local real=$PLUGINS old
+	need_release
+	PLUGINS=$OLD_BUILD/plugins
+	[[ -x $PLUGINS/heddle-fastpath ]] || skip "the last release was built without clang or libbpf"
+	HEDDLE=$OLD_BUILD/heddle bridge_start true
+	talk
+	old=$(program_ids a)
+	PLUGINS=$real
+	heddle a repair
+	[[ $(xargs -n 1 <<<"$old $(program_ids a)" | sort -u | wc -l) == 8 ]]
+	wait_for is_bypassed
+	configure 'del(.firewall.fastpath)'
+	heddle a repair
+	has_no_filters a
+}
+
+@test "deleting the key turns it off, also after a ruleset flush, and network rm leaves no table" {
+	has_no_table() { [[ $(on_host a nft list tables) != *heddle_fastpath* ]]; }
+	bridge_start true
+	configure 'del(.firewall.fastpath)'
+	container_attach a c3 --network web
+	has_no_filters a
+	has_no_table
+	configure '.firewall.fastpath = true'
+	heddle a repair
+	is_fast a "$(port a c2)" "$IP4"
+	on_host a tc qdisc del dev "$(port a c2)" clsact
+	heddle a repair c2
+	has_programs a "$(port a c2)"
+	on_host a nft flush ruleset
+	configure 'del(.firewall.fastpath)'
+	heddle a repair
+	has_no_filters a
+	configure '.firewall.fastpath = true'
+	heddle a repair
+	for c in c1 c2 c3; do heddle a detach "$c"; done
+	heddle a network rm web
+	has_no_table
+}
+
+@test "doctor notices, and repair and the watcher follow, rules that come and go" {
+	local name
+	bridge_start true
+	name=$(port a c2)
+	on_host a nft 'add table netdev mine; add chain netdev mine in { type filter hook ingress device eth0 priority 0; }
+		add rule netdev mine in counter'
+	doctor_says 'fastpath has not followed a change on this host'
+	[[ $output == *'the BPF programs are on'* ]]
+	apply_fix a 'fastpath has not followed'
+	has_no_filters a
+	doctor_says 'fastpath is off for network web: netdev mine in'
+	[[ $output != *'has not followed'* ]]
+	watcher_start a
+	on_host a nft delete table netdev mine
+	wait_for has_programs a "$name"
+	on_host a nft add rule inet heddle admin counter
+	wait_for has_no_filters a
+	on_host a nft flush chain inet heddle admin
+	wait_for has_programs a "$name"
+	is_fast a "$name" "$IP4"
+}
+
+@test "connections in a conntrack zone take the normal path" {
+	need_br_netfilter
+	bridge_start '"force"'
+	on_host a nft 'add table inet zones; add chain inet zones in { type filter hook prerouting priority raw; }
+		add rule inet zones in meta nfproto ipv4 ct zone set 5'
+	is_slow a "$(port a c2)" "$IP4"
+	is_fast a "$(port a c2)" "$IP6"
+}
+
+# ---- the flowtable --------------------------------------------------------------------------
+
+# flowtable_start VALUE: bridge_start without br_netfilter, and a server on the LAN at $LAN: host b's own namespace, named lan
+flowtable_start() {
+	local why
+	host_start b
+	why=$(on_host b nft 'add table inet probe; add flowtable inet probe f { hook ingress priority 0; devices = { eth0 }; }
+		delete table inet probe' 2>&1) || skip "kernel: no flowtables: $why"
+	bridge_start "$@"
+	filter_bridges 0
+	LAN=$(on_host b ip -j -4 address show dev eth0 | jq -r '.[0].addr_info[0].local')
+	on_host b sh -c 'mkdir -p /run/netns && ip netns attach lan $$'
+	serve b lan
+}
+# stream NAME CONTAINER ADDRESS: a long-lived connection, whose round trips the file NAME counts
+stream() {
+	: >"$BATS_TEST_TMPDIR/$1"
+	spawn a "$2" "$ECHO" "$3" "$BATS_TEST_TMPDIR/$1" 100
+	flows "$1" 100
+}
+has_size() { (($(stat -c %s "$BATS_TEST_TMPDIR/$1") >= $2)); }
+flows() { wait_for has_size "$1" $(($(stat -c %s "$BATS_TEST_TMPDIR/$1") + ${2:-20})); }
+is_offloaded() { [[ $(on_host a conntrack -L -p tcp "$@" 2>/dev/null) == *OFFLOAD* ]]; }
+is_not_offloaded() { ! is_offloaded "$@"; }
+stalls() { in_container a "$1" ss -Hti "dst $2" | grep -qE 'backoff:([3-9]|1[0-9])'; }
+
+# bats test_tags=kernel
+@test "flowtable: true leaves TCP to the rules, and with force a connection can be reset after 2.5 GiB" {
+	flowtable_start true
+	stream out c1 "$LAN"
+	is_not_offloaded
+	[[ $(ignores_rst) == 0 ]]
+	doctor_says 'the flowtable is on for UDP only'
+	configure '.firewall.fastpath = "force"'
+	heddle a repair
+	wait_for is_offloaded -d "$LAN"
+	[[ $(ignores_rst) == 1 ]]
+	touch "$BATS_TEST_TMPDIR/out.end"
+	SERVER=(b lan)
+	resets_after 2560 "$LAN"
+	# The normal path would need 40,960 packets of 64 KiB.
+	(($(on_host a ip -j -s link show type bridge | jq '[.[].stats64.tx.packets] | add') < 20000))
+}
+
+# bats test_tags=kernel
+@test "flowtable: isolation ends only the connections that it forbids; false and the chain admin end the offload" {
+	local other
+	flowtable_start true -o isolate=false
+	on_host a sysctl -qw net.netfilter.nf_conntrack_tcp_ignore_invalid_rst=1
+	heddle a network create --subnet 10.21.0.0/24 other
+	heddle a network create --subnet 10.22.0.0/24 third
+	on_host a sh -ec 'f=$(echo /etc/cni/net.d/*-third.conflist); jq ".plugins[0].firewall.fastpath = true" "$f" >/run/new; cat /run/new >"$f"'
+	container_attach a o1 --network other
+	container_attach a t1 --network third
+	other=$(address a o1 4)
+	stream across o1 "$IP4"
+	stream out c1 "$LAN"
+	stream third t1 "$LAN"
+	wait_for is_offloaded -s "$other"
+
+	configure '.firewall.ingressPolicy = "same-bridge"'
+	container_attach a c3 --network web
+	wait_for stalls o1 "$IP4"
+	flows out
+	wait_for is_offloaded -s 10.20.0.2
+
+	configure 'del(.firewall.fastpath)'
+	heddle a repair
+	wait_for is_not_offloaded -s 10.20.0.2
+	flows out
+	wait_for is_offloaded -s 10.22.0.2
+
+	on_host a nft add rule inet heddle admin ip saddr 10.22.0.2 drop
+	doctor_says 'the flowtable is on, and must be off'
+	watcher_start a
+	wait_for stalls t1 "$LAN"
+	flows out
+	on_host a nft flush chain inet heddle admin
+	wait_for is_offloaded -s 10.22.0.2
 }
 
 # ---- two hosts ------------------------------------------------------------------------------
@@ -436,6 +658,43 @@ has_cleartext() { grep -aq marked "$BATS_TEST_TMPDIR/$1"; }
 	[[ -z $(on_host a tc filter show dev eth0 ingress) ]]
 	is_slow a "$(vxlan a)" "$IP4"
 	(($(on_host b iptables -vnxL INPUT | awk '/4789/ { print $1 }') >= 1000))
+}
+
+@test "the uplink follows later input rules and a qdisc on the VXLAN device, and keeps a clsact qdisc that it had" {
+	host_start a b
+	on_host a tc qdisc add dev eth0 clsact
+	overlay_start true
+	watcher_start a
+	has_programs a eth0
+	on_host a iptables -A INPUT -p udp --dport 4789
+	wait_for lacks_programs a eth0
+	is_slow a "$(vxlan a)" "$IP4"
+	(($(on_host a iptables -vnxL INPUT | awk '/4789/ { print $1 }') >= 1000))
+	on_host a iptables -F INPUT
+	wait_for has_programs a eth0
+	on_host a tc qdisc add dev "$(vxlan a)" root tbf rate 1gbit burst 1m limit 1m
+	wait_for lacks_programs a eth0
+	is_slow a "$(vxlan a)" "$IP4"
+	[[ $(on_host a tc qdisc show dev eth0) == *clsact* ]]
+	on_host a tc qdisc del dev "$(vxlan a)" root
+	wait_for has_programs a eth0
+	is_fast a "$(vxlan a)" "$IP4"
+}
+
+@test "an overlay connection can be reset after 2.5 GiB, and takes the normal path in a conntrack zone" {
+	need_full
+	need_br_netfilter
+	overlay_start true
+	is_fast a "$(vxlan a)" "$IP4"
+	resets_after 2560 "$IP4"
+	netd_stop a
+	netd_configure a 'fastpath = force'
+	netd_start a
+	on_host a nft 'add table inet zones; add chain inet zones in { type filter hook prerouting priority raw; }
+		add rule inet zones in meta nfproto ipv4 tcp dport 7 ct zone set 5; add rule inet zones in meta nfproto ipv4 tcp sport 7 ct zone set 5'
+	attach a web c2
+	is_fast a "$(vxlan a)" "$IP6"
+	is_slow a "$(vxlan a)" "$IP4"
 }
 
 @test "virtio NICs: non-linear packets and software checksums" {

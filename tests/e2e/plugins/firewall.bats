@@ -165,6 +165,7 @@ fastpath_gc() {
 # bats test_tags=kernel
 @test "fastpath: established connections are offloaded to a flowtable, unless something filters packets" {
 	need_flowtables
+	in_ns host sysctl -qw net.netfilter.nf_conntrack_tcp_ignore_invalid_rst=1
 	keys[a]='.fastpath = true'
 	attach c1 a
 	route_from_outside
@@ -193,7 +194,7 @@ fastpath_gc() {
 	keys[a]='.fastpath = false'
 	admit c1 a
 	assert_ok
-	[[ $(in_ns host nft list table inet heddle_fastpath) != *flowtable* ]]
+	[[ $(in_ns host nft list tables) != *heddle_fastpath* ]]
 }
 
 @test "fastpath: container traffic is forwarded on any kernel" {

@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* fastpath-repair - see fastpath-repair.h */
+#include "host/attachments/fastpath-repair.h"
+
+#include <errno.h>
+#include <linux/netlink.h>
+
+#include "host/base/paths.h"
+#include "lib/base/cleanup.h"
+#include "lib/cni/exec.h"
+#include "lib/firewall/fastpath-tc.h"
+#include "lib/firewall/fastpath.h"
+#include "lib/kernel/nl.h"
+
+const char *fastpath_find_loader(const struct host_paths *env, char buf[PATH_MAX])
+{
+	return exec_find_plugin(env->plugin_path, FASTPATH_LOADER, buf) == 0 ? buf : NULL;
+}
+
+int fastpath_repair_host(const struct host_paths *env, struct fastpath_request *w, struct err *e)
+{
+	AUTO(nl_closep) struct nl *nft = NULL;
+	char loader[PATH_MAX];
+	int r;
+
+	if (nl_open(NETLINK_NETFILTER, &nft, NULL) < 0)
+		return 0;
+	w->loader = fastpath_find_loader(env, loader);
+	w->cni_path = env->plugin_path;
+	r = fastpath_reconcile(nft, w, e);
+	w->loader = NULL;
+
+	return r < 0 && r != -EOPNOTSUPP ? r : 0;
+}

@@ -10,7 +10,8 @@
  * or at once if one runs already.  It exits when no container has a published port.  Without
  * arguments it prints its version.
  *
- * tproxy rules (lib/firewall/ruleset-relay.c) deliver the clients of all ports to a few sockets.
+ * An sk_lookup program (ports/steering.h) or tproxy rules (lib/firewall/ruleset-relay.c) deliver the
+ * clients of all ports to a few sockets.
  * ports/ports.h describes the two processes, lib/firewall/port-relay-policy.h the policy.
  *
  * Exit status: 0; 1 with the reason on standard error.  Under systemd also 75 to be restarted, and
@@ -35,6 +36,8 @@
 #include "lib/base/helper-daemon.h"
 #include "lib/base/subprocess.h"
 #include "lib/firewall/dnat.h"
+#include "lib/firewall/port-relay-sync.h"
+#include "lib/firewall/ruleset.h"
 #include "lib/kernel/nl.h"
 #include "libexec/ports/ports.h"
 
@@ -61,9 +64,24 @@ static void raise_open_file_limit(void)
 	}
 }
 
+/* Without the program, tproxy delivers all clients. */
+static void load_steering(struct keeper *k, const struct sockets *s)
+{
+	int r = k->sync = relay_sync_listen();
+
+	if (r >= 0)
+		r = steering_load(&k->rules.steering, s->listeners[LISTENER_IP6],
+				  s->listeners[LISTENER_IP6 | LISTENER_OUTSIDE]);
+	if (r < 0)
+		syslog(LOG_INFO, "using tproxy, which costs time for every packet: cannot %s: %s",
+		       k->sync < 0 ? "listen on @heddle-ports" : "load an sk_lookup program",
+		       strerror(-r));
+	steering_refresh(&k->rules.steering, k->rules.nft, k->route);
+}
+
 /*
- * Take the locks, install the rules and open the sockets.  The rules come first: if another program
- * has the port they stay, so CHECK reports the missing relay and repair starts it again.
+ * Take the locks, open the sockets and install the rules.  One chain comes first: if another program
+ * has the port it stays, so CHECK reports the missing relay and repair starts it again.
  *
  * Return: 1; 0 if another relay is running; or a negative errno.
  */
@@ -82,13 +100,17 @@ static int open_port_relay(struct keeper *k, struct sockets *s, bool replaces, s
 		return err_sys(e, -k->monitor, "subscribe to changes of nftables");
 	k->rules.inotify = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
 	(void)relay_rules_are_needed(&k->rules);
-	r = relay_rules_reconcile(&k->rules, e);
+	r = ruleset_ensure(k->rules.nft, &ruleset_relay_source, e);
 	if (r < 0)
 		return r;
 	/* An exiting worker keeps its sockets a little longer than its keeper holds the lock. */
 	for (int ms = 0; (r = relay_sockets_open(s, e)) == -EADDRINUSE && ms < wait_ms;
 	     ms += RETRY_MS)
 		usleep(RETRY_MS * 1000);
+	if (r < 0)
+		return r;
+	load_steering(k, s);
+	r = relay_rules_reconcile(&k->rules, e);
 
 	return r < 0 ? r : 1;
 }
@@ -127,7 +149,7 @@ int main(int argc, char **argv)
 	const bool background = argc == 2 && strcmp(argv[1], HELPER_DAEMON_OPTION) == 0;
 	const bool foreground = argc == 2 && strcmp(argv[1], "--foreground") == 0;
 	const char *handover = getenv(HANDOVER_VARIABLE);
-	static struct keeper k = { .locks = { -1, -1 } };
+	static struct keeper k;
 	static struct sockets s;
 	struct err e = { 0 };
 	int r;
@@ -141,6 +163,7 @@ int main(int argc, char **argv)
 	/* A daemon must not keep the locks and pipes that the plugin has inherited. */
 	if (!foreground)
 		(void)syscall(SYS_close_range, STDERR_FILENO + 1U, ~0U, 0U);
+	k.locks[0] = k.locks[1] = -1;
 	openlog("heddle-ports", LOG_PID, LOG_DAEMON);
 	/* systemd restarts it with all capabilities; elsewhere the next ADD or repair does. */
 	k.degraded = foreground && !handover && has_old_capabilities();
@@ -152,6 +175,7 @@ int main(int argc, char **argv)
 	else if (sibling_program_path("heddle-ports", k.binary_path, &e) < 0)
 		syslog(LOG_WARNING, "upgrades will need a restart: %s", e.msg);
 	raise_open_file_limit();
+	steering_init(&k.rules.steering);
 	relay_sockets_inherit(&s, handover ? (int)strtol(handover, NULL, 10) : -1);
 	r = open_port_relay(&k, &s, handover != NULL, &e);
 	if (r > 0 && !foreground)

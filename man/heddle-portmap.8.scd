@@ -126,8 +126,8 @@ _ufw6-after-forward_, _ufw6-reject-forward_ and _ufw6-skip-to-policy-forward_. A
 the family _ip_, or if it tests that family, as _ip saddr_ does. Any other rule still stops the relay, including those of *ufw route deny*.
 A ban that you add to a stock chain does not apply to relayed clients, unless it is in an input chain too.
 
-The inspection is repeated whenever nftables changes, and within five seconds for iptables-legacy. A new rule that stops the relay also
-closes the connections that are being relayed. *heddle why* and *heddle doctor* name the chain that blocks the relay. To serve IPv6 clients
+The inspection is repeated whenever nftables changes, and within five seconds for iptables-legacy. A new rule or policy that
+forbids a relayed connection also closes it. *heddle why* and *heddle doctor* name the chain that blocks the relay. To serve IPv6 clients
 without the relay, enable IPv6 on the network: the kernel then forwards their packets, and your rules apply to them.
 
 ## Limits
@@ -150,6 +150,17 @@ The limits are lower if the hard limit on open files is below 65536.
 A new TCP connection that exceeds a limit is reset. However, if an existing connection under that limit has been idle for ten minutes, the
 relay resets the idle connection and accepts the new one. A new UDP flow that exceeds a limit replaces the least recently used flow. UDP
 flows expire after 90 idle seconds, or as soon as their port is mapped elsewhere.
+
+## Cost for other packets
+
+On Linux 5.17 and later, a BPF program gives TCP clients to the relay, which costs forwarded packets nothing. Otherwise two nftables
+hooks do, which every packet of the host passes. They exist:
+
+- while a UDP port is relayed, or _route_localnet_ is off
+- on older kernels, in user namespaces, and where the relay lacks CAP_BPF
+- after an upgrade from version 2.0.0, until the relay has exited with the last published port or the host has rebooted
+- once another tool's DNAT rule has sent an IPv6 client to a published port of the host itself. That first client is reset. Later ones
+  reach the host's own listener, as they do over IPv4.
 
 ## Processes
 

@@ -14,6 +14,7 @@
  *	keeper-worker-channel.c	messages with descriptors
  *	privileged-keeper.c	the keeper's event loop, and its responses
  *	relay-nft-rules.c		the chains and sets that the keeper maintains
+ *	steering.c	the sk_lookup program that replaces most of those chains
  *	sockets.c	the listeners and raw sockets
  *	relay-worker.c	the worker's event loop, privileges and limits
  *	tcp.c, udp.c	relaying
@@ -33,6 +34,7 @@
 #include <sys/socket.h>
 
 #include "lib/firewall/forward-drop-search.h"
+#include "libexec/ports/steering.h"
 
 struct err;
 struct nl;
@@ -65,8 +67,9 @@ enum message_kind {
 	MESSAGE_LOOKUP,	       /* the response has @id.to, or @error */
 	MESSAGE_CONNECT,       /* the same, and a socket that connects there */
 	MESSAGE_LISTENER,      /* handed over: its socket */
-	MESSAGE_FLOW,	 /* handed over: the sockets of the client (TCP) and of the container */
-	MESSAGE_RECHECK, /* of an open connection; @error is that of relay_check_connection() */
+	MESSAGE_FLOW,	    /* handed over: the sockets of the client (TCP) and of the container */
+	MESSAGE_RECHECK,    /* of an open connection; @error is that of relay_check_connection() */
+	MESSAGE_REDIRECTED, /* the listener has accepted a client that another tool had DNATed */
 };
 
 struct message {
@@ -121,12 +124,24 @@ struct rules {
 	size_t n_links;
 	enum forward_filter filtered;
 	bool bridge_hooks; /* br_netfilter's hooks existed when the chains were created */
+	struct steering steering;
+	bool detour;	   /* the set `detour` is filled */
+	bool keeps_tproxy; /* for a reason that lasts as long as this program */
+	bool is_guarded;   /* outside clients get the relay's source address, and nobody else */
+	bool uses_tproxy;  /* as of the last relay_rules_ensure_chains() */
 };
 
 /* Return: true if a live container has a published port, or if the sets cannot be read. */
 bool relay_rules_are_needed(struct rules *r);
 /* Ensure the chains, and fill the sets `detour`, `filtered` and `filtered6`.  Return: 0 or a negative errno. */
 int relay_rules_reconcile(struct rules *r, struct err *e);
+/*
+ * Deliver clients by the sk_lookup program if it suffices, and else by tproxy, without a gap between
+ * the two.  Return: 0 or a negative errno.
+ */
+int relay_rules_ensure_chains(struct rules *r, struct err *e);
+/* Whether that has to run again for the ports that are published now. */
+bool relay_rules_lag_behind_ports(const struct rules *r);
 /* Only rescan for an administrator's forward rules. */
 void relay_rescan_forward_filter(struct rules *r);
 void relay_rules_remove(struct rules *r);
@@ -147,11 +162,13 @@ struct keeper {
 	int locks[2];  /* PUBLISH_RELAYS_CURRENT, PUBLISH_RELAYS; -1: not held */
 	bool degraded; /* cannot change the worker's UID, and asks to be replaced */
 	int channel;
-	int monitor;	    /* nftables notifications */
-	bool rules_changed; /* since the last scan for forward rules */
+	int monitor;	     /* nftables notifications */
+	int sync;	     /* see port-relay-sync.h; negative: none */
+	bool rules_changed;  /* since the last scan for forward rules */
+	bool chains_changed; /* in heddle's table, since the relay's were last ensured */
 	ev_tstamp searched;
 	struct generations *generations;
-	ev_io request, setting, notification;
+	ev_io request, setting, notification, address, plugin;
 	ev_timer reconcile, search;
 	/*
 	 * Resolved at startup: once the caller's mount namespace is gone, the link /proc/self/exe

@@ -2,6 +2,7 @@
 /* privileged-keeper - the privileged process of the relay, see ports.h */
 #include <errno.h>
 #include <fcntl.h>
+#include <libmnl/libmnl.h>
 #include <limits.h>
 #include <linux/capability.h>
 #include <linux/netfilter/nf_tables.h>
@@ -75,13 +76,47 @@ static void scan_forward_filter(struct keeper *k)
 	record_forward_filter_scan(k, was_filtered);
 }
 
+/* The first attribute of every notification but NFT_MSG_NEWGEN is the table's name. */
+static bool is_about_own_table(const struct nlmsghdr *nlh)
+{
+	const struct nfgenmsg *header = mnl_nlmsg_get_payload(nlh);
+	const struct nlattr *attr;
+
+	mnl_attr_for_each(attr, nlh, sizeof(*header))
+		if (mnl_attr_get_type(attr) == NFTA_TABLE_NAME)
+			return header->nfgen_family == ruleset_inet_table.family &&
+			       strcmp(mnl_attr_get_str(attr), ruleset_inet_table.name) == 0;
+
+	return false;
+}
+
 static void note_ruleset_change(const struct nlmsghdr *nlh, void *data)
 {
 	const int type = NFNL_MSG_TYPE(nlh->nlmsg_type);
+	const bool is_element = type == NFT_MSG_NEWSETELEM || type == NFT_MSG_DELSETELEM;
 	struct keeper *k = data;
 
-	k->rules_changed |= type != NFT_MSG_NEWSETELEM && type != NFT_MSG_DELSETELEM &&
-			    type != NFT_MSG_NEWGEN;
+	if (type == NFT_MSG_NEWGEN)
+		return;
+	k->rules_changed |= !is_element;
+	if (is_about_own_table(nlh)) {
+		k->chains_changed |= !is_element;
+		steering_note_event(&k->rules.steering, nlh);
+	}
+}
+
+/* Without a relayed port nothing is restored: the administrator may have deleted the table. */
+static void follow_published_ports(struct keeper *k)
+{
+	struct err e;
+
+	steering_refresh(&k->rules.steering, k->rules.nft, k->route);
+	if (k->rules.steering.n_relayed == 0 ||
+	    !(k->chains_changed || relay_rules_lag_behind_ports(&k->rules)))
+		return;
+	k->chains_changed = false;
+	if (relay_rules_ensure_chains(&k->rules, &e) < 0)
+		syslog(LOG_WARNING, "%s", e.msg);
 }
 
 static void read_nftables_events(struct keeper *k)
@@ -89,7 +124,12 @@ static void read_nftables_events(struct keeper *k)
 	const int r = nl_drain_events(k->monitor, note_ruleset_change, k);
 
 	k->generations->ruleset += r != 0;
-	k->rules_changed |= r < 0;
+	if (r < 0) {
+		k->rules_changed = k->chains_changed = true;
+		steering_note_event(&k->rules.steering, NULL);
+	}
+	if (r != 0)
+		follow_published_ports(k);
 	if (k->rules_changed && !ev_is_active(&k->search)) {
 		ev_timer_set(&k->search, SCAN_DELAY_S, 0);
 		ev_timer_start(EV_DEFAULT, &k->search);
@@ -99,6 +139,19 @@ static void read_nftables_events(struct keeper *k)
 static void on_nftables_event(struct ev_loop *, ev_io *io, int)
 {
 	read_nftables_events(io->data);
+}
+
+static void on_address_change(struct ev_loop *, ev_io *io, int)
+{
+	follow_published_ports(io->data);
+}
+
+static void on_plugin_waiting(struct ev_loop *, ev_io *io, int)
+{
+	AUTO_FD int plugin = accept4(io->fd, NULL, NULL, SOCK_CLOEXEC);
+
+	if (plugin >= 0)
+		read_nftables_events(io->data);
 }
 
 static void on_filter_scan_timer(struct ev_loop *, ev_timer *timer, int)
@@ -136,6 +189,9 @@ static int find_flow_container_address(struct keeper *k, uint32_t kind, struct f
 		read_nftables_events(k);
 		if (k->rules_changed || ev_now(EV_DEFAULT) - k->searched > LEGACY_S)
 			scan_forward_filter(k);
+		/* Without the chain relay_source, the container would take it for the host. */
+		if (!k->rules.is_guarded)
+			return -EAGAIN;
 	}
 	if (kind == MESSAGE_RECHECK) {
 		if (!is_ip_sockaddr(&id->to))
@@ -172,6 +228,18 @@ static int connect_to_container(const struct flow_id *id)
 	return MOVE_FD(fd);
 }
 
+/* The sk_lookup program cannot tell such clients from those of a published port, but the rules can. */
+static int leave_redirected_clients_alone(struct keeper *k)
+{
+	if (!k->rules.keeps_tproxy)
+		syslog(LOG_NOTICE, "using tproxy from now on: another tool's DNAT rule leads to a "
+				   "published port of this host");
+	k->rules.keeps_tproxy = true;
+	follow_published_ports(k);
+
+	return -EACCES;
+}
+
 static void on_worker_request(struct ev_loop *, ev_io *io, int)
 {
 	struct keeper *k = io->data;
@@ -183,7 +251,8 @@ static void on_worker_request(struct ev_loop *, ev_io *io, int)
 		_exit(1);
 	}
 	message_close_fds(&m);
-	r = find_flow_container_address(k, m.kind, &m.id);
+	r = m.kind == MESSAGE_REDIRECTED ? leave_redirected_clients_alone(k)
+					 : find_flow_container_address(k, m.kind, &m.id);
 	if (r == 0 && m.kind == MESSAGE_CONNECT)
 		r = m.fds[0] = connect_to_container(&m.id);
 	m.error = r < 0 ? r : 0;
@@ -218,6 +287,9 @@ static void reconcile_port_relay(struct keeper *k)
 		keeper_release_locks(k);
 		(void)keeper_acquire_locks(k, LOCK_MS);
 	}
+	/* A bridge may have been created anew under its name. */
+	k->rules.steering.internal_stale = true;
+	steering_refresh(&k->rules.steering, k->rules.nft, k->route);
 	if (relay_rules_reconcile(&k->rules, &e) < 0)
 		syslog(LOG_WARNING, "%s", e.msg);
 	record_forward_filter_scan(k, was_filtered);
@@ -233,7 +305,7 @@ static bool is_binary_unlinked(void)
 }
 
 /* After an upgrade has replaced the program's file, the new one takes over all connections. */
-static void reexec_if_binary_replaced(const struct keeper *k)
+static void reexec_if_binary_replaced(struct keeper *k)
 {
 	const char *path = k->binary_path;
 	char number[16];
@@ -244,6 +316,9 @@ static void reexec_if_binary_replaced(const struct keeper *k)
 	if (access(path, X_OK) < 0 || setenv(HANDOVER_VARIABLE, number, 1) < 0 ||
 	    fcntl(k->channel, F_SETFD, 0) < 0)
 		return;
+	/* The sk_lookup program ends with this one, and the rules deliver clients meanwhile. */
+	k->rules.keeps_tproxy = true;
+	(void)relay_rules_ensure_chains(&k->rules, NULL);
 	(void)shutdown(k->channel, SHUT_WR);
 	execl(path, path, "--foreground", NULL);
 	syslog(LOG_WARNING, "cannot run the new %s, continuing with the old one: %m", path);
@@ -286,6 +361,9 @@ int keeper_start_worker(struct keeper *k, struct sockets *s, int private_fd, str
 		closelog();
 		close(k->rules.inotify);
 		close(k->monitor);
+		if (k->sync >= 0)
+			close(k->sync);
+		steering_close(&k->rules.steering);
 		close(pair[0]);
 		if (private_fd >= 0)
 			close(private_fd);
@@ -301,7 +379,7 @@ int keeper_start_worker(struct keeper *k, struct sockets *s, int private_fd, str
 }
 
 /*
- * Keep only the capabilities for nftables, and those that a new program needs to start its worker.
+ * Keep only the capabilities for nftables and BPF, and those that a new program needs to start its worker.
  */
 static void drop_capabilities(void)
 {
@@ -313,7 +391,8 @@ static void drop_capabilities(void)
 	(void)syscall(SYS_capget, &header, caps);
 	keep &= caps[0].permitted;
 	caps[0] = (struct __user_cap_data_struct){ .effective = keep, .permitted = keep };
-	caps[1] = (struct __user_cap_data_struct){ 0 };
+	keep = caps[1].permitted & CAP_TO_MASK(CAP_BPF);
+	caps[1] = (struct __user_cap_data_struct){ .effective = keep, .permitted = keep };
 	if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0 || syscall(SYS_capset, &header, caps) < 0)
 		syslog(LOG_WARNING, "cannot drop capabilities: %m");
 }
@@ -336,6 +415,8 @@ void keeper_run_event_loop(struct keeper *k)
 	start_read_watcher(k, &k->request, on_worker_request, k->channel);
 	start_read_watcher(k, &k->setting, on_route_localnet_change, k->rules.inotify);
 	start_read_watcher(k, &k->notification, on_nftables_event, k->monitor);
+	start_read_watcher(k, &k->address, on_address_change, k->rules.steering.route_events);
+	start_read_watcher(k, &k->plugin, on_plugin_waiting, k->sync);
 	ev_timer_init(&k->search, on_filter_scan_timer, SCAN_DELAY_S, 0);
 	ev_timer_init(&k->reconcile, on_port_relay_reconcile_timer, RECONCILE_S, RECONCILE_S);
 	k->search.data = k->reconcile.data = k;

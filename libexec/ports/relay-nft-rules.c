@@ -156,6 +156,7 @@ void relay_rescan_forward_filter(struct rules *r)
 			       : "",
 		       found > 0 ? chain : e.msg, found > 0 ? " can drop forwarded packets" : "");
 	r->filtered = kind;
+	steering_set_forward_filter(&r->steering, kind);
 	toggle_nft_flag_set(r, &ruleset_filtered6, kind == FORWARD_FILTER_IPV6);
 	toggle_nft_flag_set(r, &ruleset_filtered, kind != FORWARD_FILTER_NONE);
 }
@@ -178,7 +179,7 @@ static bool has_br_netfilter_hooks(void)
 	return false;
 }
 
-int relay_rules_reconcile(struct rules *r, struct err *e)
+static int ensure_tproxy_chains(struct rules *r, struct err *e)
 {
 	/* The chain `relay_bridged` has to be newer than those hooks, see ruleset-relay.c. */
 	const bool renew = !r->bridge_hooks && has_br_netfilter_hooks();
@@ -186,8 +187,66 @@ int relay_rules_reconcile(struct rules *r, struct err *e)
 				 : ruleset_ensure(r->nft, &ruleset_relay, e);
 
 	r->bridge_hooks |= renew && result == 0;
-	toggle_nft_flag_set(r, &ruleset_detour, lacks_route_localnet(r));
+
+	return result;
+}
+
+/* Delete those of the first @n chains of ruleset_relay that exist. */
+static void delete_relay_chains(struct rules *r, size_t n)
+{
+	struct ruleset_state view;
+	struct nft_batch b;
+
+	if (ruleset_probe_installed(r->nft, &ruleset_relay, &view, NULL) < 0)
+		return;
+	nft_begin_batch(&b, r->nft, 0);
+	for (size_t i = 0; i < n; i++)
+		if (view.chain_exists[i])
+			nft_del_chain(&b, &ruleset_relay.chains[i].chain);
+	(void)nft_commit(&b, NULL);
+}
+
+/* sk_lookup sees no UDP broadcast, and the program handles only IPv6. */
+static bool needs_tproxy(const struct rules *r)
+{
+	return r->keeps_tproxy || r->detour || r->steering.n_datagram > 0 || r->steering.error < 0;
+}
+
+bool relay_rules_lag_behind_ports(const struct rules *r)
+{
+	return needs_tproxy(r) != r->uses_tproxy;
+}
+
+int relay_rules_ensure_chains(struct rules *r, struct err *e)
+{
+	int result;
+
+	/* `forward` guards the relay's source addresses only if it is of this layout. */
+	r->is_guarded = ruleset_check(r->nft, &ruleset_inet, NULL) == 0 &&
+			ruleset_ensure(r->nft, &ruleset_relay_source, NULL) == 0;
+	r->uses_tproxy = needs_tproxy(r);
+	if (!r->uses_tproxy && r->is_guarded && steering_attach(&r->steering)) {
+		delete_relay_chains(r, ruleset_relay.n_chains - ruleset_relay_source.n_chains);
+		return 0;
+	}
+	result = ensure_tproxy_chains(r, e);
+	r->is_guarded |= result == 0;
+	if (result == 0 || !r->is_guarded)
+		steering_detach(&r->steering);
+
+	return result;
+}
+
+int relay_rules_reconcile(struct rules *r, struct err *e)
+{
+	/* The sets come with the chains, and the program must know the filter before it is attached. */
+	int result = ruleset_ensure(r->nft, &ruleset_relay_source, e);
+
+	r->detour = lacks_route_localnet(r);
 	relay_rescan_forward_filter(r);
+	if (result == 0)
+		result = relay_rules_ensure_chains(r, e);
+	toggle_nft_flag_set(r, &ruleset_detour, r->detour);
 
 	return result;
 }
@@ -200,7 +259,7 @@ void relay_rules_remove(struct rules *r)
 	nft_flush_set(&b, &ruleset_detour);
 	nft_flush_set(&b, &ruleset_filtered);
 	nft_flush_set(&b, &ruleset_filtered6);
-	for (size_t i = 0; i < ruleset_relay.n_chains; i++)
-		nft_del_chain(&b, &ruleset_relay.chains[i].chain);
 	(void)nft_commit(&b, NULL);
+	steering_detach(&r->steering);
+	delete_relay_chains(r, ruleset_relay.n_chains);
 }

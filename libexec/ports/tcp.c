@@ -271,6 +271,21 @@ void tcp_relay_adopt_connection(struct worker *w, const struct flow_id *id, int 
 	ev_io_start(w->loop, &s->sides[CONTAINER].readable);
 }
 
+/* IP6T_SO_ORIGINAL_DST, whose header conflicts with those of the C library. */
+#define ORIGINAL_DESTINATION 80
+
+/* Whether a DNAT rule has changed the destination of the connection @fd to @local. */
+static bool was_redirected(int fd, const union address *local)
+{
+	struct sockaddr_in6 original;
+
+	return local->any.sa_family == AF_INET6 &&
+	       getsockopt(fd, SOL_IPV6, ORIGINAL_DESTINATION, &original,
+			  &(socklen_t){ sizeof(original) }) == 0 &&
+	       (original.sin6_port != local->ip6.sin6_port ||
+		!IN6_ARE_ADDR_EQUAL(&original.sin6_addr, &local->ip6.sin6_addr));
+}
+
 void tcp_relay_accept_client(struct worker *w, int listener, bool outside)
 {
 	struct flow_id id = { .proto = IPPROTO_TCP, .outside = outside };
@@ -287,6 +302,11 @@ void tcp_relay_accept_client(struct worker *w, int listener, bool outside)
 	excess = outside ? flow_find_over_limit(&w->tcp, &id) : NULL;
 	if ((excess && ev_now(w->loop) - excess->last < IDLE_S) ||
 	    getsockname(fd, &id.original_dst.any, &asked_size) < 0) {
+		close_with_rst(fd);
+		return;
+	}
+	if (was_redirected(fd, &id.original_dst)) {
+		(void)worker_request_from_keeper(w, MESSAGE_REDIRECTED, &id);
 		close_with_rst(fd);
 		return;
 	}

@@ -15,6 +15,7 @@
 #include "lib/base/lock.h"
 #include "lib/cni/cni.h"
 #include "lib/firewall/dnat.h"
+#include "lib/firewall/port-relay-sync.h"
 #include "lib/firewall/ruleset.h"
 
 #define WAIT_MS 2000
@@ -83,9 +84,14 @@ static void wait_for_port_relay_restart(void)
 	}
 }
 
-int relay_process_ensure(struct err *e)
+int relay_process_ensure(struct nl *nft, struct err *e)
 {
-	if (helper_is_running(PUBLISH_RELAYS_CURRENT) || helper_check_installed(&relay, NULL) < 0)
+	/* One that does not answer uses tproxy, and needs seconds to restore its rules after a flush. */
+	const bool answers = relay_sync_wait();
+
+	if (helper_is_running(PUBLISH_RELAYS_CURRENT))
+		return answers ? 0 : ruleset_ensure(nft, &ruleset_relay, e);
+	if (helper_check_installed(&relay, NULL) < 0)
 		return 0;
 	if (helper_is_running(PUBLISH_RELAYS) && stop_old_port_relay())
 		wait_for_port_relay_restart();
@@ -97,7 +103,7 @@ int relay_process_ensure(struct err *e)
 int relay_process_check(struct nl *nft, struct err *e)
 {
 	struct nft_chain_state state;
-	int r = nft_get_chain(nft, &ruleset_relay.chains[0].chain, &state, e);
+	int r = nft_get_chain(nft, &ruleset_relay_source.chains[0].chain, &state, e);
 
 	if (r <= 0 || helper_is_running(PUBLISH_RELAYS_CURRENT))
 		return r < 0 ? r : 0;

@@ -6,8 +6,8 @@
 struct err;
 struct nl;
 
-/* Return: 0 if it runs now, or is not installed; or a negative errno. */
-int relay_process_ensure(struct err *e);
+/* Return: 0 if it now serves the published ports, or is not installed; or a negative errno. */
+int relay_process_ensure(struct nl *nft, struct err *e);
 
 /*
  * Return: 0; -ESTALE with CNI_E_CHECK if it was killed, or is that of an earlier release; or another

@@ -83,6 +83,27 @@ def query(address, port, source_port):
 		print(sock.recv(256).decode())
 
 
+def ask_from(source, address, port):
+	"""Prints the reply to a TCP connection from a chosen address."""
+	with socket.create_connection((address, int(port)), WAIT_S, socket.getaddrinfo(source, 0)[0][4]) as sock:
+		print(sock.recv(256).decode())
+
+
+def keep_asking(address, port, stop):
+	"""Connects again and again until the file @stop exists; prints each distinct reply or error."""
+	seen = set()
+	for _ in range(100000):
+		try:
+			with socket.create_connection((address, int(port)), WAIT_S) as sock:
+				seen.add(sock.recv(256).decode())
+		except OSError as error:
+			seen.add(str(error))
+		if os.path.exists(stop):
+			break
+		time.sleep(0.001)
+	print(*sorted(seen), sep=", ")
+
+
 def is_echoed(sock):
 	try:
 		sock.sendall(b"?")
@@ -177,4 +198,4 @@ def nodelay(pid):
 	print(*values)
 
 
-{f.__name__: f for f in (echo, log, bind, send, query, hold, flood, bulk, refuse, upload, nodelay)}[sys.argv[1]](*sys.argv[2:])
+{f.__name__: f for f in (echo, log, bind, send, query, ask_from, keep_asking, hold, flood, bulk, refuse, upload, nodelay)}[sys.argv[1]](*sys.argv[2:])

@@ -2,62 +2,12 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # relay - heddle-ports on heddle's own networks: its policy, its limits, and what it leaves to the host
-#
-# plugins/ports.bash has the host, the machine outside and the servers; relay.py has the special clients.
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2153,SC2154 # jq programs; bats runs each test in a subshell; variables of lib.bash
 
 load lib
 load ../plugins/ports
-
-RELAYED=192.0.0.8
-
-setup() {
-	lab_setup
-	heddle_setup
-	in_ns host sysctl -qw net.ipv6.conf.default.accept_dad=0
-	br_netfilter 0
-	netns_add c1 c2
-	outside_add
-}
-
-create() { heddle_ok network create --disable-dns "$@"; }
-# attach CONTAINER NETWORK ARGUMENT…
-attach() { heddle_ok attach --name "$1" --network "$2" "${@:3}" "$(netns_path "$1")"; }
-# engine VERB CONTAINER NETWORK IFNAME MAPPING…: engines pass a container's ports to each of its networks
-engine() {
-	local ports
-	printf -v ports '%s,' "${@:5}"
-	cni "$1" bridge "$(jq -c --argjson ports "[${ports%,}]" '.plugins[0] + {name, cniVersion, runtimeConfig: {portMappings: $ports}}' \
-		"$CNI_CONF_DIR/zz-heddle-$3.conflist")" "$2" "$2" "$4"
-	assert_ok
-}
-# web [OPTION…]: c1 publishes 8080 by TCP and UDP on an IPv4-only network
-web() {
-	create --subnet 10.75.0.0/24 "$@" web
-	attach c1 web -p 8080:80 -p 8080:80/udp
-	serve c1 80
-}
-client() { in_ns "$1" python3 -S "$E2E_DIR/relay.py" "${@:2}"; }
-# server CONTAINER KIND…: in the background, once it listens
-server() {
-	background "$1" python3 -S "$E2E_DIR/relay.py" "${@:2}" >"$BATS_TEST_TMPDIR/server.$1"
-	wait_for 30 test -s "$BATS_TEST_TMPDIR/server.$1"
-}
-worker() { in_ns host ss -Hltnp src 169.254.53.54 | sed 's/.*pid=//; s/,.*//'; }
-is_filtered() { [[ $(in_ns host nft list set inet heddle filtered) == *elements* ]]; }
-is_unfiltered() { ! is_filtered; }
-# is_unanswered FROM QUESTION: no container answers
-is_unanswered() { [[ $(ask "$1" briefly "${@:2}") != c[12]\ * ]] || fail "$*: a container answers"; }
-assert_relayed() { assert_answer "c1 80 $RELAYED"$'\n'"c1 80 $RELAYED" outside tcp "$WAN6" 8080 , udp "$WAN6" 8080; }
-assert_not_relayed() {
-	assert_closed outside tcp "$WAN6" 8080
-	is_unanswered outside udp "$WAN6" 8080
-}
-link_local() { in_ns "$1" ip -6 -j address show dev "$2" scope link -tentative | jq -r '.[].addr_info[]?.local // empty'; }
-has_link_local() { [[ -n $(link_local "$1" "$2") && -n $(in_ns "$1" ip -6 route show fe80::/64 dev "$2") ]]; }
-# wait_for_link_local CLIENT HOST-INTERFACE: the kernel adds these addresses a moment after the carrier
-wait_for_link_local() { wait_for 30 has_link_local "$1" eth0 && wait_for 30 has_link_local host "$2"; }
+load relay
 
 @test "port 53 stays free for name servers that start later" {
 	web
@@ -604,7 +554,7 @@ need_old_release() {
 	HEDDLE_IN=("${wrapper[@]}")
 	cp "$PLUGINS/heddle-ports" "$plugins/new"
 	mv "$plugins/new" "$plugins/heddle-ports"
-	has_new_port() { [[ $(in_ns host ss -Hltn src 169.254.53.54:14) && $(in_ns host nft list chains) == *relay_select* ]]; }
+	has_new_port() { [[ $(in_ns host ss -Hltn src 169.254.53.54:14) && $(in_ns host nft list chains) == *relay_source* ]]; }
 	wait_for 60 has_new_port
 	client host bind 53
 	assert_answer "c1 80 10.75.0.1" host tcp ::1 8080

@@ -18,7 +18,7 @@ kill_relay() {
 	# The supervisor exits with its worker.
 	wait_for 30 is_dead "$keeper"
 }
-ended() { ! runs && [[ $(in_ns host nft list chains) != *'chain relay '* ]]; }
+ended() { ! runs && [[ $(in_ns host nft list chains) != *'chain relay'* ]]; }
 
 ONLY_IP4='.ipam.ranges |= .[:1]'
 AUTO='.relay = "auto"'

@@ -1,0 +1,63 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * steering - deliver IPv6 clients of published TCP ports to the relay with an sk_lookup program
+ *
+ * The program makes the selection of the chains relay_select and relay_outside (ruleset-relay.c),
+ * but runs only when the host looks for a listener, so forwarded packets cost nothing.  It cannot
+ * read nftables' sets or routes: the keeper copies them into its maps whenever they change.
+ *
+ * The program also runs for other tools' socket lookups in prerouting, such as `-m socket`.  So it
+ * takes neither packets that are routed nor those that DNAT is about to translate.
+ */
+#ifndef STEERING_H
+#define STEERING_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "lib/firewall/forward-drop-search.h"
+
+struct nl;
+struct nlmsghdr;
+
+/* The keys that one of the maps has, sorted. */
+struct map_keys {
+	struct map_key *list;
+	size_t n, room;
+};
+
+struct steering {
+	/* Descriptors; -1: none.  Without the program, only the copy of the sets is kept. */
+	int program, link, ports, addresses, internal;
+	int route_events; /* readable when steering_refresh() should run */
+	struct map_keys local_routes, internal_links;
+	enum forward_filter filtered;
+	bool sets_stale, internal_stale, routes_stale;
+	bool lacks_link;	  /* an internal network's bridge does not exist yet */
+	int error;		  /* of a map update; the program must not be used then */
+	size_t n_relayed;	  /* elements of the relay's sets */
+	size_t n_datagram;	  /* of these, those that only tproxy can serve */
+	uint8_t sets[2][1 << 16]; /* for TCP and UDP, by port: a bit for each set that has it */
+};
+
+void steering_init(struct steering *s);
+/*
+ * Load the program for the listeners of the host's own and of outside clients.  Return: 0, or a
+ * negative errno: it needs Linux 5.17 and CAP_BPF.
+ */
+int steering_load(struct steering *s, int local_listener, int outside_listener);
+/* Close the descriptors, which detaches the program unless another process has them too. */
+void steering_close(struct steering *s);
+
+/* Take a notification of nftables about table inet heddle; NULL if some were lost. */
+void steering_note_event(struct steering *s, const struct nlmsghdr *nlh);
+/* Read what the notifications have left open, and the host's addresses if they have changed. */
+void steering_refresh(struct steering *s, struct nl *nft, struct nl *route);
+void steering_set_forward_filter(struct steering *s, enum forward_filter filtered);
+
+/* Attach the program if it is loaded and its maps are complete.  Return: whether it is attached. */
+bool steering_attach(struct steering *s);
+void steering_detach(struct steering *s);
+
+#endif

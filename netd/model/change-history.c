@@ -2,17 +2,19 @@
 /* change-history - see change-history.h */
 #include "netd/model/change-history.h"
 
+#include <errno.h>
 #include <sodium.h>
 #include <stdlib.h>
 
 #include "lib/base/cleanup.h"
 #include "lib/base/json-reader.h"
 #include "lib/base/memory.h"
+#include "netd/model/network-def.h"
 
 #define INCLUDES     "includes"
 #define INCLUDES_MAX 16 /* authors tracked; older ones count as included */
 #define INCLUDES_ID  4	/* bytes of an author's ID */
-#define OWN_MAX	     16 /* local changes that are kept */
+#define RECENT_MAX   16 /* changes that are kept */
 
 /* ---- the version vector ---------------------------------------------------- */
 
@@ -96,16 +98,16 @@ bool change_merge(json_t *before, json_t *after, json_t *now)
 
 /* ---- lost changes ---------------------------------------------------------- */
 
-/* Queue the change @id to be reapplied.  @own: an entry of @h->own */
+/* Queue the change @id to be reapplied.  @base: an entry of @h->recent */
 static void queue_lost_change(struct change_history *h, const struct definition_id *id,
-			      const json_t *own, json_t *after)
+			      const json_t *base, json_t *after)
 {
 	struct lost_change *lost = xcalloc(1, sizeof(*lost)), **at = &h->lost;
 
 	while (*at)
 		at = &(*at)->next;
 	lost->id = *id;
-	lost->before = json_incref(json_object_get(own, "before"));
+	lost->before = json_incref(json_object_get(base, "before"));
 	lost->after = json_incref(after);
 	*at = lost;
 }
@@ -131,40 +133,78 @@ void lost_change_free(struct lost_change *lost)
 
 void change_history_init(struct change_history *h, const struct definition *of)
 {
-	*h = (struct change_history){
-		.revision = 1, .updated = of->created, .changed_by = of->author, .own = json_array()
-	};
+	*h = (struct change_history){ .revision = 1,
+				      .updated = of->created,
+				      .changed_by = of->author,
+				      .recent = json_array() };
 }
 
 void change_history_clear(struct change_history *h)
 {
 	struct lost_change *lost;
 
-	json_decref(h->own);
+	json_decref(h->recent);
 	while ((lost = change_history_dequeue_lost(h)))
 		lost_change_free(lost);
 	*h = (struct change_history){ 0 };
 }
 
-/* Drop this node's changes up to @revision, and all but the newest OWN_MAX. */
-static void prune_own_changes(struct change_history *h, json_int_t revision)
+static bool read_hex(json_t *obj, const char *key, uint8_t *ret, size_t len)
 {
-	json_int_t of;
+	const struct jnode root = jn_root(obj);
 
-	for (size_t n = json_array_size(h->own); n > 0; n--) {
-		of = json_integer_value(json_object_get(json_array_get(h->own, n - 1), "revision"));
-		if (of > revision && n <= OWN_MAX)
-			break;
-		json_array_remove(h->own, n - 1);
-	}
+	return network_def_parse_hex_field(&root, key, ret, len, NULL, NULL) == 0;
+}
+
+json_t *change_history_to_json(const struct change_history *h)
+{
+	return json_pack("{s:I, s:I, s:o, s:o, s:O}", "revision", (json_int_t)h->revision,
+			 "updated", (json_int_t)h->updated, "change",
+			 json_hex_string(h->change.b, DEFINITION_ID_LEN), "author",
+			 json_hex_string(h->changed_by.b, NODE_ID_LEN), "recent", h->recent);
+}
+
+int change_history_from_json(struct change_history *h, json_t *stored)
+{
+	const json_int_t revision = json_integer_value(json_object_get(stored, "revision"));
+	struct change_history read = {
+		.revision = (uint32_t)revision,
+		.updated = (uint64_t)json_integer_value(json_object_get(stored, "updated")),
+		.recent = json_object_get(stored, "recent"),
+	};
+
+	if (revision < 1 || revision > UINT32_MAX || !json_is_array(read.recent) ||
+	    !read_hex(stored, "change", read.change.b, DEFINITION_ID_LEN) ||
+	    !read_hex(stored, "author", read.changed_by.b, NODE_ID_LEN))
+		return -EINVAL;
+	json_incref(read.recent);
+	change_history_clear(h);
+	*h = read;
+
+	return 0;
+}
+
+/* Add the current revision to @h->recent. */
+static void record_change(struct change_history *h, bool is_own, json_t *before)
+{
+	json_array_insert_new(h->recent, 0,
+			      json_pack("{s:I, s:o, s:b, s:O}", "revision", (json_int_t)h->revision,
+					"author", json_hex_string(h->changed_by.b, NODE_ID_LEN),
+					"own", is_own, "before", before));
+	if (json_array_size(h->recent) > RECENT_MAX)
+		json_array_remove(h->recent, RECENT_MAX);
 }
 
 void change_history_record_own(struct change_history *h, json_t *before)
 {
-	json_array_insert_new(h->own, 0,
-			      json_pack("{s:I, s:o}", "revision", (json_int_t)h->revision, "before",
-					before));
-	prune_own_changes(h, 0);
+	record_change(h, true, before);
+	json_decref(before);
+}
+
+static bool is_own_change(const json_t *entry, uint32_t revision)
+{
+	return json_is_true(json_object_get(entry, "own")) &&
+	       json_integer_value(json_object_get(entry, "revision")) == revision;
 }
 
 bool change_history_is_superseded_by(const struct change_history *h, const struct definition *of,
@@ -178,53 +218,65 @@ bool change_history_is_superseded_by(const struct change_history *h, const struc
 	return memcmp(of->id.b, h->change.b, DEFINITION_ID_LEN) < 0;
 }
 
-/* Queue the local changes that another node's change @of lacks.  Return: false if it cannot. */
-static bool queue_overwritten_changes(struct change_history *h, const struct definition *of,
-				      const struct node_id *self, json_t *current)
+/* Return: how many entries of @h->recent, from the newest one on, the change @of has overwritten. */
+static size_t count_overwritten_changes(const struct change_history *h, const struct definition *of)
 {
-	const uint32_t included = change_get_included_revision(of, self);
-	size_t n;
+	size_t n = json_array_size(h->recent);
+	struct node_id author;
 
-	prune_own_changes(h, included);
-	n = json_array_size(h->own);
-	if (n == 0)
-		return h->revision == 1 || included >= h->revision ||
-		       !node_id_equal(&h->changed_by, self);
-	queue_lost_change(h, &h->change, json_array_get(h->own, n - 1), current);
-	json_array_clear(h->own);
+	for (; n > 0; n--) {
+		json_t *entry = json_array_get(h->recent, n - 1);
 
-	return true;
+		if (read_hex(entry, "author", author.b, NODE_ID_LEN) &&
+		    json_integer_value(json_object_get(entry, "revision")) >
+			    change_get_included_revision(of, &author))
+			break;
+	}
+
+	return n;
 }
 
 bool change_history_advance(struct change_history *h, const struct definition *of,
 			    uint32_t revision, const struct node_id *self, json_t *current)
 {
-	const bool kept = node_id_equal(&of->author, self) ||
-			  queue_overwritten_changes(h, of, self, current);
+	const bool is_remote = !node_id_equal(&of->author, self);
+	const size_t n = is_remote ? count_overwritten_changes(h, of) : 0;
+	const bool must_merge = is_remote && h->revision > 1 &&
+				node_id_equal(&h->changed_by, self) &&
+				change_get_included_revision(of, self) < h->revision;
+	const bool can_merge = n > 0 && is_own_change(json_array_get(h->recent, 0), h->revision);
+	/* The oldest overwritten change started from the common ancestor. */
+	AUTO_JSON json_t *base = n > 0 ? json_incref(json_array_get(h->recent, n - 1)) : NULL;
 
-	json_decref(current);
+	if (must_merge && can_merge)
+		queue_lost_change(h, &h->change, base, current);
+	for (size_t i = 0; i < n; i++)
+		json_array_remove(h->recent, 0);
 	h->revision = revision;
 	h->updated = of->created;
 	h->change = of->id;
 	h->changed_by = of->author;
+	if (is_remote && change_get_included_revision(of, &of->author) == revision)
+		record_change(h, false, base ? json_object_get(base, "before") : current);
+	json_decref(current);
 
-	return kept;
+	return can_merge || !must_merge;
 }
 
 void change_history_reject(struct change_history *h, const struct definition *of, uint32_t revision,
 			   json_t *settings)
 {
 	AUTO_JSON json_t *after = settings;
-	const json_t *own;
+	const json_t *entry;
 	size_t i;
 
 	if (definition_id_equal(&of->id, &h->change) ||
 	    change_get_included_revision(of, &of->author) == revision)
 		return;
-	json_array_foreach(h->own, i, own) {
-		if (json_integer_value(json_object_get(own, "revision")) != revision)
+	json_array_foreach(h->recent, i, entry) {
+		if (!is_own_change(entry, revision))
 			continue;
-		queue_lost_change(h, &of->id, own, after);
+		queue_lost_change(h, &of->id, entry, after);
 		return;
 	}
 }

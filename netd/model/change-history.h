@@ -14,9 +14,10 @@
  *
  * Two nodes may make changes concurrently.  These have the same revision, or different ones after a
  * partition, and all nodes choose the same one, as a whole.  The author of the other change notices
- * that the winner does not include it, and reapplies it on top with a three-way merge.  So a node
- * keeps its latest changes until another node makes a change that includes them.  Releases without
- * "includes" do not track their changes, so the winner's author merges for them.
+ * that the winner does not include it, and reapplies it on top with a three-way merge.  The base of
+ * that merge is the last revision that the winner includes, so it also carries the earlier changes of
+ * other nodes on the losing side.  Releases without "includes" do not track their changes, so the
+ * winner's author merges for them.
  *
  * Settings are opaque JSON objects here.  This module does no I/O.
  */
@@ -41,16 +42,21 @@ struct change_history {
 	struct definition_id change; /* unset: the original definition */
 	struct node_id changed_by;
 	/*
-	 * This node's changes that other nodes' changes may not include, newest first:
-	 * [{"revision": 2, "before": the settings that it started from}]
+	 * The latest changes that led to these settings, newest first:
+	 * [{"revision": 2, "author": "<32 hex>", "own": true, "before": the settings that it started from}]
 	 */
-	json_t *own;
+	json_t *recent;
 	struct lost_change *lost; /* oldest first */
 };
 
 /* Start at revision 1, with the original definition @of. */
 void change_history_init(struct change_history *h, const struct definition *of);
 void change_history_clear(struct change_history *h);
+
+/* Return: a new reference to the stored form of @h, which omits @h->lost. */
+json_t *change_history_to_json(const struct change_history *h);
+/* Replace an initialized history.  Return: 0, or -EINVAL with @h unchanged. */
+int change_history_from_json(struct change_history *h, json_t *stored);
 
 /* Whether the change @of, with @revision, replaces the current settings.  All nodes agree. */
 bool change_history_is_superseded_by(const struct change_history *h, const struct definition *of,
@@ -63,7 +69,7 @@ bool change_history_is_superseded_by(const struct change_history *h, const struc
  *
  * Local changes that @of does not include are queued in @h->lost.
  *
- * Return: false if a local change is lost and cannot be reapplied, because @h->own lacks it, as
+ * Return: false if a local change is lost and cannot be reapplied, because @h->recent lacks it, as
  * after a restart.
  */
 bool change_history_advance(struct change_history *h, const struct definition *of,

@@ -20,6 +20,7 @@
 #include "host/networks/docker-mirror.h"
 #include "host/networks/podman-mirror.h"
 #include "host/networks/store.h"
+#include "host/update/cluster-update.h"
 #include "host/update/local-network.h"
 #include "host/update/restarts.h"
 #include "lib/base/cleanup.h"
@@ -74,7 +75,8 @@ static void parse_update_options(struct command_line *line, struct update_job *j
 		  .given = &u->ipv6_given },
 		{ "subnet", 0, "CIDR", "IPv6 subnet to add", .words = &u->ipam.subnets },
 		{ "gateway", 0, "IP", "Gateway of the added subnet", .words = &u->ipam.gateways },
-		{ "force", 0, NULL, "Allow a subnet that overlaps a LAN of this host",
+		{ "force", 0, NULL,
+		  "Allow a subnet that overlaps a LAN of this host, or nodes of an older release",
 		  .flag = &job->force },
 		{ "dry-run", 'n', NULL, "Print the changes, and change nothing",
 		  .flag = &job->dry_run },
@@ -131,13 +133,6 @@ static bool is_managed_by_netd(const struct network *net)
 	return *json_text(json_object_get(net->conf, "heddle"), "netd");
 }
 
-static int update_cluster_network(const struct host_paths *, const struct network *net,
-				  struct update_job *, struct err *e)
-{
-	return err_msg(e, ENOTSUP, "cannot update network %s: it is a network of the cluster",
-		       net->name);
-}
-
 static bool has_change(const struct update_job *job, enum network_change_kind kind)
 {
 	for (size_t i = 0; i < job->changes.n; i++)
@@ -189,13 +184,13 @@ static const char *format_update_class(enum update_class update)
 }
 
 static void print_json(const struct update_job *job, const struct reconcile_report *report,
-		       json_t *restart)
+		       json_t *restart, json_t *pending)
 {
 	json_t *changes = json_array();
-	AUTO_JSON json_t *all = json_pack("{s:s, s:b, s:o, s:O, s:O, s:O}", "network",
+	AUTO_JSON json_t *all = json_pack("{s:s, s:b, s:o, s:O, s:O, s:O, s:O*}", "network",
 					  job->net.name, "dryRun", job->dry_run, "changes", changes,
 					  "restart", restart, "left", report->left, "failed",
-					  report->failed);
+					  report->failed, "pendingNodes", pending);
 
 	for (const struct network_change *c = job->changes.v; c < job->changes.v + job->changes.n;
 	     c++)
@@ -251,7 +246,7 @@ int command_network_update(const struct host_paths *env, struct command_line *li
 	AUTO(reconcile_report_clear) struct reconcile_report report = { 0 };
 	AUTO(update_job_clear) struct update_job job = { 0 };
 	AUTO(store_clear) struct store s = { 0 };
-	AUTO_JSON json_t *restart = json_array();
+	AUTO_JSON json_t *restart = json_array(), *pending = NULL;
 	struct fixed_flags fixed = { 0 };
 	const struct network *net;
 	int r;
@@ -261,7 +256,7 @@ int command_network_update(const struct host_paths *env, struct command_line *li
 	    (r = store_find_network(&s, line->argv[0], &net, e)) < 0 ||
 	    (r = update_check_owner(net, e)) < 0 || (r = check_fixed_flags(net, &fixed, e)) < 0)
 		return r;
-	r = is_managed_by_netd(net) ? update_cluster_network(env, net, &job, e)
+	r = is_managed_by_netd(net) ? update_save_cluster_network(env, &s, net, &job, e)
 				    : update_save_local_network(env, net->name, &job, e);
 	if (r < 0)
 		return r;
@@ -274,8 +269,10 @@ int command_network_update(const struct host_paths *env, struct command_line *li
 		else
 			r = update_list_restarts(env, &job.net, &job.changes, restart, e);
 	}
+	if (is_managed_by_netd(net) && !job.dry_run)
+		pending = update_wait_for_nodes(env, net->name);
 	if (line->json)
-		print_json(&job, &report, restart);
+		print_json(&job, &report, restart, pending);
 	else
 		print_text(&job, &report, restart);
 	warn_about_docker_network(net, &job);

@@ -10,6 +10,7 @@
 #include "host/base/netd-request.h"
 #include "host/base/paths.h"
 #include "host/base/progress-and-warnings.h"
+#include "ipam/subnet-pools.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/ip-json.h"
@@ -77,6 +78,22 @@ int cluster_network_remove_by_id(const struct host_paths *env, const char *id, b
 
 /* ---- conflicts between networks -------------------------------------------- */
 
+void cluster_mark_subnets_in_use(const struct host_paths *env, struct pools *pools)
+{
+	AUTO_JSON json_t *response = NULL;
+	const json_t *subnet;
+	size_t i;
+
+	if (netd_request_send(env, "subnet.list", json_object(), LIST_MS, &response, NULL) < 0)
+		return;
+	json_array_foreach(json_object_get(response, "subnets"), i, subnet) {
+		struct pools_use use = { .on_link = true };
+
+		if (ip_net_parse(json_string_value(subnet) ?: "", &use.net) == 0)
+			subnet_pools_mark_used(pools, &use);
+	}
+}
+
 void cluster_network_warn_conflicts(const struct host_paths *env)
 {
 	AUTO_JSON json_t *response = NULL;
@@ -85,13 +102,16 @@ void cluster_network_warn_conflicts(const struct host_paths *env)
 
 	if (netd_request_send(env, "network.list", json_object(), LIST_MS, &response, NULL) < 0)
 		return;
-	json_array_foreach(json_object_get(response, "networks"), i, net)
+	json_array_foreach(json_object_get(response, "networks"), i, net) {
+		if (json_object_get(net, "unsupported"))
+			notice_warn("%s", json_text(net, "unsupported"));
 		json_array_foreach(json_object_get(net, "conflicts"), k, c)
 			notice_warn("network %s (%s) has lost %s in a conflict with network %s "
 				    "(%s), and takes no new containers: see heddle doctor",
 				    json_text(net, "name"), json_text(net, "id"),
 				    json_text(c, "text"), json_text(c, "network"),
 				    json_text(c, "id"));
+	}
 }
 
 /* ---- containers of other nodes ------------------------------------------- */

@@ -15,6 +15,7 @@
 struct host_paths;
 struct err;
 struct network;
+struct pools;
 
 /* Whether netd manages @net: always for swarm scope, and for global scope if netd is running. */
 bool is_cluster_network(const struct host_paths *env, const struct network *net);
@@ -58,7 +59,16 @@ bool is_cluster_network_id(const char *ref);
 int cluster_network_remove_by_id(const struct host_paths *env, const char *id, bool force,
 				 struct err *e);
 
-/* Warn about networks that lost a conflict with an older network; no listing shows that. */
+/*
+ * Mark the subnets of all nodes' LANs and networks as used in @pools.  Does nothing outside a
+ * cluster, or if netd does not answer.
+ */
+void cluster_mark_subnets_in_use(const struct host_paths *env, struct pools *pools);
+
+/*
+ * Warn about networks that lost a conflict with an older network, or that this node's release
+ * cannot serve; no listing shows that.
+ */
 void cluster_network_warn_conflicts(const struct host_paths *env);
 
 #endif

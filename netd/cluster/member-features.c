@@ -14,9 +14,7 @@
 
 uint32_t cluster_local_features(void)
 {
-	uint32_t features = 0;
-
-	return features;
+	return FEATURE_NETWORK_CHANGES;
 }
 
 json_t *cluster_list_members_lacking(const struct cluster *c, enum member_feature feature)

@@ -22,6 +22,7 @@
 #include "lib/base/err.h"
 #include "lib/base/file.h"
 #include "lib/base/json-reader.h"
+#include "lib/base/json.h"
 
 #define LOG_AREA "networks"
 #include "lib/base/memory.h"
@@ -45,7 +46,9 @@ struct conflists {
 	int inotify, watch;
 	struct ev_io io;
 	struct ev_timer timer;
-	json_t *known; /* {FILE: true}: written by this process, or found correct */
+	json_t *known; /* {FILE: conflist}: written by this process, or found correct */
+	json_t *local; /* as conflists_get_local_subnets() */
+	bool local_changed;
 	bool failed;
 	struct log_ratelimit pace;
 	struct conflist_counters counters;
@@ -79,7 +82,8 @@ static bool is_netd_conflist(const json_t *doc)
 static void write_conflist(struct conflists *c, int dir, const char *file, const json_t *doc,
 			   const json_t *found, json_t *now)
 {
-	bool before = json_object_get(c->known, file);
+	const json_t *before = json_object_get(c->known, file);
+	const bool is_restored = before && !json_equal(before, found);
 	AUTO_FREE char *text = json_dumps(doc, JSON_INDENT(2));
 	size_t len = strlen(text);
 	int r;
@@ -101,12 +105,12 @@ static void write_conflist(struct conflists *c, int dir, const char *file, const
 		return;
 	}
 	c->counters.written++;
-	c->counters.restored += before;
-	if (before)
+	c->counters.restored += is_restored;
+	if (is_restored)
 		log_warning("%s/%s was %s and is written again, because it defines a cluster "
 			    "network: use heddle network rm to remove the network on all nodes",
 			    c->dir, file, found ? "changed" : "removed");
-	json_object_set_new(now, file, json_true());
+	json_object_set_new(now, file, json_deep_copy(doc));
 }
 
 static void reconcile_conflist(struct conflists *c, int dir, const char *name, const json_t *doc,
@@ -119,7 +123,7 @@ static void reconcile_conflist(struct conflists *c, int dir, const char *name, c
 	snprintf(file, sizeof(file), PREFIX "%s" SUFFIX, name);
 	found = load_conflist(dir, file);
 	if (found && json_equal(found, doc)) {
-		json_object_set_new(now, file, json_true());
+		json_object_set(now, file, found);
 		return;
 	}
 	if (!json_object_get(c->known, file) && !is_netd_conflist(found) &&
@@ -136,9 +140,23 @@ static void reconcile_conflist(struct conflists *c, int dir, const char *name, c
 
 /* ---- all of them --------------------------------------------------------- */
 
-/* Remove netd's files of removed networks. */
-static void remove_stale_conflists(struct conflists *c, int dir, const json_t *now)
+/* Macvlan networks share their subnet with a LAN, and templates reserve none. */
+static void add_local_subnets(json_t *local, const json_t *doc)
 {
+	const json_t *metadata = json_object_get(doc, "heddle"), *subnet;
+	size_t i;
+
+	if (strcmp(json_text(metadata, "driver"), "bridge") != 0)
+		return;
+	json_array_foreach(json_object_get(metadata, "subnets"), i, subnet)
+		(void)json_object_set_new(local, json_text(subnet, "subnet"),
+					  json_string(json_text(doc, "name")));
+}
+
+/* Remove netd's files of removed networks, and read the subnets of this host's own networks. */
+static void scan_other_conflists(struct conflists *c, int dir, const json_t *now)
+{
+	AUTO_JSON json_t *local = json_object();
 	int copy = openat(dir, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	DIR *d = copy < 0 ? NULL : fdopendir(copy);
 	const struct dirent *entry;
@@ -152,11 +170,17 @@ static void remove_stale_conflists(struct conflists *c, int dir, const json_t *n
 		    json_object_get(now, entry->d_name))
 			continue;
 		doc = load_conflist(dir, entry->d_name);
-		if (is_netd_conflist(doc) && unlinkat(dir, entry->d_name, 0) == 0)
+		if (!is_netd_conflist(doc))
+			add_local_subnets(local, doc);
+		else if (unlinkat(dir, entry->d_name, 0) == 0)
 			c->counters.removed++;
 	}
-	if (d)
-		closedir(d);
+	if (!d)
+		return;
+	closedir(d);
+	c->local_changed |= !json_equal(c->local, local);
+	json_decref(c->local);
+	c->local = MOVE_PTR(local);
 }
 
 static int open_and_watch_conf_dir(struct conflists *c)
@@ -173,8 +197,8 @@ static int open_and_watch_conf_dir(struct conflists *c)
 		return -errno;
 	/* Idempotent; adds a new watch only if the directory was replaced. */
 	c->watch = inotify_add_watch(c->inotify, c->dir,
-				     IN_CLOSE_WRITE | IN_DELETE | IN_MOVE | IN_DELETE_SELF |
-					     IN_MOVE_SELF | IN_ONLYDIR);
+				     IN_CLOSE_WRITE | IN_CREATE | IN_DELETE | IN_MOVE |
+					     IN_DELETE_SELF | IN_MOVE_SELF | IN_ONLYDIR);
 
 	return fd;
 }
@@ -197,7 +221,7 @@ void conflists_sync_to_disk(struct conflists *c)
 		wanted = c->wanted(c->ctx);
 		json_object_foreach(wanted, name, doc)
 			reconcile_conflist(c, dir, name, doc, now);
-		remove_stale_conflists(c, dir, now);
+		scan_other_conflists(c, dir, now);
 		/*
 		 * After a failure keep the old entries, so that the retry still counts as a
 		 * restore.
@@ -259,8 +283,28 @@ void conflist_writer_free(struct conflists *c)
 	ev_timer_stop(c->loop, &c->timer);
 	close(c->inotify);
 	json_decref(c->known);
+	json_decref(c->local);
 	free(c->dir);
 	free(c);
+}
+
+json_t *conflists_get_local_subnets(const struct conflists *c)
+{
+	return c->local;
+}
+
+bool conflists_take_local_change(struct conflists *c)
+{
+	const bool changed = c->local_changed;
+
+	c->local_changed = false;
+
+	return changed;
+}
+
+bool conflists_are_synced(const struct conflists *c)
+{
+	return !c->failed;
 }
 
 const struct conflist_counters *conflists_counters(const struct conflists *c)

@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * lan-overlap - detects overlay subnets that overlap a node's LAN; see private.h
+ * lan-overlap - detects overlay subnets that overlap a node's LAN or local network; see private.h
  *
  * A bridge with a LAN's subnet cuts its host off from that LAN. Each node therefore publishes its
  * LANs as cluster-wide rows, which all nodes have:
  *
  *	key: prefix length, prefix	value: the node's address there, or a router's
+ *
+ * The subnets of the node's local networks count as LANs.  Their value is the prefix itself, and any
+ * overlap with one of them would cut containers off.
  *
  * The rows reuse the kind of service ports with a different key length, because an earlier release
  * rejects unknown kinds but ignores these.
@@ -14,6 +17,8 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/ip-json.h"
+#include "lib/base/memory.h"
 #include "netd/node/underlay.h"
 #include "netd/networks/private.h"
 #include "overlay/members/member-profile.h"
@@ -21,7 +26,9 @@
 #define LOG_AREA "networks"
 #include "netd/loop/log.h"
 
-#define LANS_MAX 64
+#define LANS_MAX    64
+#define BRIDGES_MAX 256
+#define ROWS_MAX    512 /* of the 2,048 that a node may have; further subnets are only checked here */
 
 static const struct network_id lans_cluster;
 
@@ -41,19 +48,65 @@ static bool parse_gossiped_lan_subnet(const struct row *row, struct underlay_lan
 	return true;
 }
 
-/* ---- publishing local LANs ------------------------------------------------- */
+static bool is_local_network(const struct underlay_lan *lan)
+{
+	return lan->net.len + 1u < ip_bits(lan->net.addr.family) &&
+	       ip_equal(&lan->at, &lan->net.addr);
+}
+
+/* ---- this host's LANs ------------------------------------------------------ */
+
+static bool has_subnet(const struct underlay_lan *list, size_t n, const struct ip_net *subnet)
+{
+	for (size_t i = 0; i < n; i++)
+		if (ip_net_same(&list[i].net, subnet))
+			return true;
+
+	return false;
+}
+
+/*
+ * A local network may have no bridge yet, as after a reboot; and the predefined network and Podman's
+ * have no conflist.  @ret: for free().  Return: their number.
+ */
+static size_t list_own_lans(const struct networks *nets, struct underlay_lan **ret)
+{
+	json_t *files = conflists_get_local_subnets(nets->conflists), *name;
+	struct underlay_lan *list =
+		xcalloc(LANS_MAX + BRIDGES_MAX + json_object_size(files), sizeof(*list));
+	size_t n = nets->u ? underlay_list_lan_subnets(nets->u, LANS_MAX, list) : 0;
+	struct underlay_lan bridges[BRIDGES_MAX];
+	const size_t n_bridges =
+		nets->u ? underlay_list_bridge_subnets(nets->u, BRIDGES_MAX, bridges) : 0;
+	struct ip_net subnet;
+	const char *text;
+
+	for (size_t i = 0; i < n_bridges; i++) {
+		bridges[i].at = bridges[i].net.addr;
+		if (!has_subnet(list, n, &bridges[i].net))
+			list[n++] = bridges[i];
+	}
+	json_object_foreach(files, text, name)
+		if (ip_net_parse(text, &subnet) == 0 && !has_subnet(list, n, &subnet))
+			list[n++] = (struct underlay_lan){ .net = subnet, .at = subnet.addr };
+	*ret = list;
+
+	return n;
+}
 
 void lans_publish_local_subnets(struct networks *nets)
 {
 	struct rows *all = cluster_gossip_rows(nets->c);
 	AUTO_FREE struct owned_row *rows = NULL;
-	struct underlay_lan now[LANS_MAX], lan;
+	AUTO_FREE struct underlay_lan *now = NULL;
+	struct underlay_lan lan;
 	struct err e = { 0 };
-	size_t n, k;
+	size_t n;
 
 	if (!nets->u || !rows_own_are_recovered(all, &lans_cluster))
 		return;
-	n = underlay_list_lan_subnets(nets->u, LANS_MAX, now);
+	n = list_own_lans(nets, &now);
+	n = n < ROWS_MAX ? n : ROWS_MAX;
 	for (size_t i = 0; i < n; i++) {
 		const uint8_t len = ip_size(now[i].at.family);
 		uint8_t key[1 + sizeof(now[i].net.addr.b)] = { now[i].net.len };
@@ -72,9 +125,7 @@ void lans_publish_local_subnets(struct networks *nets)
 		if (!cluster_is_local_node(nets->c, at->owner) ||
 		    !parse_gossiped_lan_subnet(at->row, &lan))
 			continue;
-		for (k = 0; k < n && !ip_net_same(&now[k].net, &lan.net);)
-			k++;
-		if (k == n)
+		if (!has_subnet(now, n, &lan.net))
 			networks_withdraw_own_gossip_row(nets, &lans_cluster, at->row);
 	}
 }
@@ -92,7 +143,9 @@ static enum lan_overlap classify_lan_overlap(const struct cluster_network *n,
 	/* Only overlays: other networks may be on a host's LAN on purpose. */
 	for (size_t i = 0; n->def.net.scope == NETWORK_SWARM && i < n->def.net.n_subnets; i++) {
 		const struct ip_net *s = &n->def.net.subnets[i].subnet;
-		enum lan_overlap now = ip_net_contains(s, &lan->at)    ? LAN_CUT_OFF
+		const bool cuts_off = is_local_network(lan) ? ip_net_overlaps(s, &lan->net)
+							    : ip_net_contains(s, &lan->at);
+		enum lan_overlap now = cuts_off			       ? LAN_CUT_OFF
 				       : ip_net_overlaps(s, &lan->net) ? LAN_OVERLAPS
 								       : LAN_DISJOINT;
 
@@ -105,26 +158,59 @@ static enum lan_overlap classify_lan_overlap(const struct cluster_network *n,
 	return found;
 }
 
+static int err_local_overlap(const struct cluster_network *n, const struct ip_net *subnet,
+			     const struct underlay_lan *own, struct err *e)
+{
+	char lan[IP_NET_STRLEN], text[IP_NET_STRLEN];
+	const char *name =
+		json_string_value(json_object_get(conflists_get_local_subnets(n->nets->conflists),
+						  ip_net_str(&own->net, lan)));
+
+	ip_net_str(subnet, text);
+	if (is_local_network(own))
+		return err_cni(e, CNI_E_CONFIG,
+			       "network %s: its subnet %s overlaps %s of this host's %s %s, and a "
+			       "container here would cut that network off: create one of the two "
+			       "networks again with another subnet",
+			       n->def.net.name, text, lan, name ? "network" : "bridge",
+			       name ?: own->ifname);
+
+	return err_cni(
+		e, CNI_E_CONFIG,
+		"network %s: its subnet %s overlaps %s, which this host reaches by %s, and a "
+		"container here would cut the host off from that LAN: create the network "
+		"with another subnet",
+		n->def.net.name, text, lan, own->ifname);
+}
+
 int lans_check_local_overlap(const struct cluster_network *n, struct err *e)
 {
-	struct underlay_lan own[LANS_MAX];
-	size_t n_own = n->nets->u ? underlay_list_lan_subnets(n->nets->u, LANS_MAX, own) : 0;
-	char lan[IP_NET_STRLEN], text[IP_NET_STRLEN];
+	AUTO_FREE struct underlay_lan *own = NULL;
+	const size_t n_own = list_own_lans(n->nets, &own);
 	const struct ip_net *subnet;
 
 	for (size_t i = 0; i < n_own; i++)
 		if (classify_lan_overlap(n, &own[i], &subnet) == LAN_CUT_OFF)
-			return err_cni(e, CNI_E_CONFIG,
-				       "network %s: its subnet %s overlaps %s, which this host "
-				       "reaches by %s, and a container here would cut the host off "
-				       "from that LAN: create the network with another subnet",
-				       n->def.net.name, ip_net_str(subnet, text),
-				       ip_net_str(&own[i].net, lan), own[i].ifname);
+			return err_local_overlap(n, subnet, &own[i], e);
 
 	return 0;
 }
 
 /* ---- overlap with any node's LANs ------------------------------------------ */
+
+json_t *lans_subnets_json(const struct networks *nets)
+{
+	AUTO_FREE struct owned_row *rows =
+		rows_list_in_network(cluster_gossip_rows(nets->c), &lans_cluster, ROWS_ALL);
+	json_t *list = json_array();
+	struct underlay_lan lan;
+
+	for (const struct owned_row *at = rows; at->row; at++)
+		if (parse_gossiped_lan_subnet(at->row, &lan))
+			json_array_append_new(list, ip_net_json(&lan.net));
+
+	return list;
+}
 
 bool lans_overlap_subnet(const struct networks *nets, const struct ip_net *subnet)
 {
@@ -158,11 +244,12 @@ json_t *lans_overlaps_json(const struct cluster_network *n)
 
 		if (how != LAN_DISJOINT && by)
 			(void)json_array_append_new(list,
-						    json_pack("{s:s, s:s, s:s, s:b}", "node",
+						    json_pack("{s:s, s:s, s:s, s:b, s:b}", "node",
 							      by->profile->name, "lan",
 							      ip_net_str(&lan.net, hidden),
 							      "subnet", ip_net_str(subnet, text),
-							      "refuses", how == LAN_CUT_OFF));
+							      "refuses", how == LAN_CUT_OFF,
+							      "local", is_local_network(&lan)));
 	}
 
 	return list;
@@ -182,10 +269,11 @@ int lans_check_cluster_overlap(const struct cluster_network *n, struct err *e)
 		return 0;
 
 	return err_cni(e, CNI_E_CONFIG,
-		       "network %s: its subnet %s overlaps %s, a LAN of node %s, %s: create the "
+		       "network %s: its subnet %s overlaps %s, a %s of node %s, %s: create the "
 		       "network with another subnet",
 		       n->def.net.name, json_string_value(json_object_get(lan, "subnet")),
 		       json_string_value(json_object_get(lan, "lan")),
+		       json_is_true(json_object_get(lan, "local")) ? "local network" : "LAN",
 		       json_string_value(json_object_get(lan, "node")),
 		       json_is_true(json_object_get(lan, "refuses"))
 			       ? "which takes no containers of this network"

@@ -132,6 +132,17 @@ static const struct cluster_network *find_same_name_network_in_use(const struct 
 	return m;
 }
 
+int network_check_supported(const struct cluster_network *n, struct err *e)
+{
+	if (network_is_supported(n))
+		return 0;
+
+	return err_cni(e, CNI_E_CONFIG,
+		       "network %s has settings of a newer release, and takes no new containers on "
+		       "this node (%s): upgrade heddle here, and restart netd",
+		       n->def.net.name, n->unsupported.msg);
+}
+
 int network_check_conflicts(const struct cluster_network *n, const char *ref, struct err *e)
 {
 	const struct cluster_network *other = find_same_name_network_in_use(n);
@@ -148,7 +159,7 @@ int network_check_conflicts(const struct cluster_network *n, const char *ref, st
 			       n->def.net.name, network_id_text(&n->id, id), other->n_endpoints,
 			       network_id_text(&other->id, lost), id);
 
-	return 0;
+	return network_check_supported(n, e);
 }
 
 /* ---- status and metrics ---------------------------------------------------- */

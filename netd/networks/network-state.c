@@ -12,6 +12,7 @@
 #include "netd/loop/timer.h"
 #include "netd/node/underlay.h"
 #include "netd/cluster/vni-subnet-alloc.h"
+#include "netd/model/network-change.h"
 #include "netd/networks/private.h"
 
 #define LOG_AREA "networks"
@@ -111,6 +112,17 @@ uint32_t network_mtu(const struct cluster_network *n)
 	return min_nonzero(min_nonzero(n->def.options.mtu, n->peer_min_mtu), network_local_mtu(n));
 }
 
+enum fastpath_mode network_fastpath_mode(const struct cluster_network *n)
+{
+	const enum fastpath_mode host = n->nets->d->config.fastpath;
+
+	if (!n->def.options.fastpath)
+		return host;
+
+	return strcmp(n->def.options.fastpath, "false") == 0 ? FASTPATH_DISABLED
+							     : host ?: FASTPATH_ENABLED;
+}
+
 /* ---- the table ----------------------------------------------------------- */
 
 static void on_network_idle_timer(struct ev_loop *loop, struct ev_timer *t, int revents);
@@ -134,6 +146,10 @@ void network_free_state(struct cluster_network *n)
 		ev_timer_stop(nets->d->loop, &n->idle);
 		ev_timer_stop(nets->d->loop, &n->retry);
 		network_def_clear(&n->def);
+		change_history_clear(&n->history);
+		json_decref(n->settings);
+		json_decref(n->applied);
+		free(n->dropped);
 		free(n->used);
 		zones_clear_pending_updates(n);
 		free(n);
@@ -152,10 +168,16 @@ create_network_from_definition(struct networks *nets, const struct definition *o
 {
 	struct cluster_network *n = xcalloc(1, sizeof(*n));
 
-	if (network_def_parse(of, &n->def, e) < 0) {
+	/* A network with a later release's options still has its name, subnets and VNI. */
+	if (network_def_parse(of, &n->def, &n->unsupported) < 0 &&
+	    network_def_parse_known_options(of, &n->def, e) < 0) {
 		free(n);
 		return NULL;
 	}
+	change_history_init(&n->history, of);
+	n->settings = network_settings_from_definition(of);
+	n->applied = network_is_supported(n) ? json_incref(n->settings) : NULL;
+	n->has_new_option = !n->applied || network_find_new_option(&n->def.net);
 	n->nets = nets;
 	n->id = definition_network(&of->id);
 	n->author = of->author;
@@ -205,6 +227,10 @@ void networks_add_definition(struct networks *nets, const struct definition *of)
 		return;
 	}
 	log_info("network %s is defined, with VNI %u", n->def.net.name, n->def.vni);
+	if (network_check_supported(n, &e) < 0) {
+		log_warning("%s", e.msg);
+		nets->reports_due = true;
+	}
 	network_conflicts_recompute(n);
 
 	/* Mark the subnets and VNI as used; an earlier process may have allocated them. */
@@ -620,7 +646,7 @@ bool networks_local_state(const struct networks *nets, const struct network_id *
 {
 	const struct cluster_network *n = nets->up ? networks_find_by_id(nets, id) : NULL;
 
-	if (!n || n->removed)
+	if (!n || n->removed || !n->applied)
 		return false;
 	*ret = (struct networks_local_state){ .name = n->def.net.name,
 					      .internal = n->def.net.internal };

@@ -37,6 +37,7 @@ struct underlay_link {
 	uint32_t mtu;
 	bool for_containers; /* made for containers by heddle, Docker or similar tools */
 	bool is_vpn;	     /* a tunnel */
+	bool is_overlay;     /* a device of the data plane */
 };
 
 /* A growable array. */
@@ -350,6 +351,22 @@ size_t underlay_list_lan_subnets(const struct underlay *u, size_t max, struct un
 	return found.n;
 }
 
+size_t underlay_list_bridge_subnets(const struct underlay *u, size_t max, struct underlay_lan *ret)
+{
+	struct underlay_lans_found found = { .list = ret, .max = max };
+
+	EACH(struct addr, addr, u->t.addrs)
+	{
+		const struct underlay_link *link = underlay_find_link(&u->t, addr->index);
+
+		if (link && !link->is_overlay && addr->net.len < ip_bits(addr->net.addr.family) &&
+		    strncmp(link->name, PLANE_BRIDGE_PREFIX, strlen(PLANE_BRIDGE_PREFIX)) == 0)
+			underlay_add_lan(&found, &addr->net, &addr->net.addr, link);
+	}
+
+	return found.n;
+}
+
 bool underlay_address_is_on_vpn(const struct underlay *u, const struct ip_addr *ip)
 {
 	EACH(struct addr, addr, u->t.addrs)
@@ -376,6 +393,8 @@ static struct underlay_link underlay_link_from_netlink(const struct link *s)
 		.for_containers =
 			strcmp(s->kind, "bridge") == 0 || strcmp(s->kind, "vxlan") == 0 ||
 			strncmp(s->name, TUNNEL_DEVICE_PREFIX, strlen(TUNNEL_DEVICE_PREFIX)) == 0,
+		.is_overlay = strncmp(s->alias, PLANE_ALIAS_PREFIX, strlen(PLANE_ALIAS_PREFIX)) ==
+			      0,
 	};
 
 	memcpy(link.name, s->name, sizeof(link.name));
@@ -514,7 +533,8 @@ static bool link_event_is_relevant(const struct underlay *u, const struct nlmsgh
 		return was != NULL;
 	now = underlay_link_from_netlink(&s);
 
-	return was->flags != now.flags || was->mtu != now.mtu || strcmp(was->name, now.name) != 0;
+	return was->flags != now.flags || was->mtu != now.mtu ||
+	       was->is_overlay != now.is_overlay || strcmp(was->name, now.name) != 0;
 }
 
 static bool netlink_event_is_relevant(const struct underlay *u, const struct nlmsghdr *nlh)

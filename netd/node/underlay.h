@@ -23,6 +23,8 @@ struct underlay;
 
 /* Name prefix of overlay bridges, which are not part of the underlay. */
 #define PLANE_BRIDGE_PREFIX "hb-"
+/* Local networks use that prefix too; only the devices of overlays have an alias that starts so. */
+#define PLANE_ALIAS_PREFIX "heddle overlay "
 
 /* Return: 0; the errno of a netlink socket. */
 int underlay_monitor_new(struct ev_loop *loop, struct underlay **ret, struct err *e);
@@ -79,12 +81,15 @@ struct underlay_lan {
 /**
  * underlay_list_lan_subnets() - the subnets that this host reaches without a router, and its routers
  *
- * Overlay bridges and heddle's tunnels are excluded.  For an IPv4 prefix shorter than /12, which is
+ * heddle's own bridges and tunnels are excluded.  For an IPv4 prefix shorter than /12, which is
  * too large to avoid, only the host's own address is listed.
  *
  * Return: their number, @max at most.
  */
 size_t underlay_list_lan_subnets(const struct underlay *u, size_t max, struct underlay_lan *ret);
+
+/* Likewise for the subnets on the bridges of heddle's local networks. */
+size_t underlay_list_bridge_subnets(const struct underlay *u, size_t max, struct underlay_lan *ret);
 
 /*
  * Call @fn from the loop when a result may have changed.  At most four callbacks; none is removed.

@@ -78,17 +78,16 @@ struct device_conf {
 	uint32_t mtu;
 };
 
-#define ALIAS_PREFIX "heddle overlay "
-#define ALIAS_SIZE   160
+#define ALIAS_SIZE 160
 
 /* ---- aliases -------------------------------------------------------------------- */
 
 bool plane_is_overlay_device(const struct link *s, struct network_id *ret)
 {
-	const char *at = s->alias + strlen(ALIAS_PREFIX);
+	const char *at = s->alias + strlen(PLANE_ALIAS_PREFIX);
 	struct network_id id;
 
-	if (strncmp(s->alias, ALIAS_PREFIX, strlen(ALIAS_PREFIX)) != 0)
+	if (strncmp(s->alias, PLANE_ALIAS_PREFIX, strlen(PLANE_ALIAS_PREFIX)) != 0)
 		return false;
 	for (size_t i = 0; i < NETWORK_ID_LEN; i++)
 		if (sscanf(at + 2 * i, "%2hhx", &id.b[i]) != 1)
@@ -159,7 +158,7 @@ static void disable_link_local(struct nl *nl, const struct link *s)
 static void put_link_alias(struct nl *nl, const struct device_conf *c, const char *name)
 {
 	char alias[ALIAS_SIZE];
-	int len = snprintf(alias, sizeof(alias), "%s", ALIAS_PREFIX);
+	int len = snprintf(alias, sizeof(alias), "%s", PLANE_ALIAS_PREFIX);
 
 	for (size_t i = 0; i < NETWORK_ID_LEN; i++)
 		len += snprintf(alias + len, sizeof(alias) - (size_t)len, "%02x", c->net->id.b[i]);

@@ -237,7 +237,7 @@ int plane_isolate_network(const struct plane *p, const struct plane_net *net, st
 
 /*
  * Release the bridge's pair only together with the internal element. Otherwise it belongs to the
- * firewall plugin, which uses the same owner tag.
+ * firewall plugin, which uses the same owner tag; so it does while the network has containers.
  */
 int plane_release_network_isolation(const struct plane *p, const struct plane_net *net,
 				    struct err *e)
@@ -254,7 +254,7 @@ int plane_release_network_isolation(const struct plane *p, const struct plane_ne
 	owned_elements_append(&guard, &ruleset_spanning, net->bridge, net->bridge);
 	if (!net->conf.internal)
 		r = owned_elements_release(p->nft, &internal, element_filter_by_owner(&owner), e);
-	if (r > 0)
+	if (r > 0 && !net->locals)
 		r = owned_elements_release(p->nft, &own, element_filter_by_owner(&owner), e);
 	if (!network_has_ingress_guard(net))
 		each = owned_elements_release(p->nft, &guard, element_filter_by_owner(&owner),

@@ -1,0 +1,100 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* cluster-update - see cluster-update.h */
+#include "host/update/cluster-update.h"
+
+#include <string.h>
+
+#include "host/base/netd-request.h"
+#include "host/base/progress-and-warnings.h"
+#include "host/networks/create.h"
+#include "host/update/host-checks.h"
+#include "host/update/local-network.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/json-reader.h"
+#include "lib/base/json.h"
+#include "lib/network/conflist-metadata.h"
+
+static int check_addresses_can_change(const struct network *old, const struct update_job *job,
+				      struct err *e)
+{
+	for (const struct network_change *c = job->changes.v; c < job->changes.v + job->changes.n;
+	     c++)
+		if (old->scope == NETWORK_SWARM &&
+		    (c->kind == CHANGE_IP_RANGE || c->kind == CHANGE_AUX_ADDRESS))
+			return network_update_refuse(old, "the addresses",
+						     "the nodes have divided them among themselves",
+						     e);
+
+	return 0;
+}
+
+int update_save_cluster_network(const struct host_paths *env, const struct store *s,
+				const struct network *old, struct update_job *job, struct err *e)
+{
+	struct network *net = &job->net;
+	int r = network_update_apply(old, &job->request, net, e);
+
+	if (r < 0)
+		return r;
+	if (net->n_subnets != old->n_subnets)
+		return network_update_refuse(old, "the subnets",
+					     "the cluster allocates them when it creates a network",
+					     e);
+	if ((r = network_update_compare(old, net, &job->changes, e)) < 0 ||
+	    (r = check_addresses_can_change(old, job, e)) < 0 ||
+	    (r = network_check_driver_config(net, e)) < 0 ||
+	    (r = update_check_host(env, s, old, net, e)) < 0)
+		return r;
+
+	return netd_request_send(env, "network.update",
+				 json_pack("{s:s, s:o, s:o, s:b, s:b}", "name",
+					   json_text(json_object_get(old->conf, "heddle"), "netd"),
+					   "before", network_metadata_to_json(old), "after",
+					   network_metadata_to_json(net), "force", job->force,
+					   "dry_run", job->dry_run),
+				 NETD_REQUEST_MS, NULL, e);
+}
+
+const char *update_describe_pending(const char *reason)
+{
+	if (strcmp(reason, "old") == 0 || strcmp(reason, "unsupported") == 0)
+		return "runs a release of heddle that does not support them";
+	if (strcmp(reason, "unrepaired") == 0)
+		return "has not applied them to its running containers";
+
+	return strcmp(reason, "unreachable") == 0
+		       ? "is unreachable, and applies them when it returns"
+		       : "has not confirmed them, and applies them when they reach it";
+}
+
+json_t *update_wait_for_nodes(const struct host_paths *env, const char *name)
+{
+	AUTO_JSON json_t *response = NULL;
+	json_t *pending = json_array();
+	struct err e = { 0 };
+	const json_t *node;
+	size_t i;
+	int r;
+
+	notice_wait_begin("the cluster's other hosts");
+	r = netd_request_send(env, "network.wait", json_pack("{s:s}", "name", name),
+			      NETD_REQUEST_MS, &response, &e);
+	notice_wait_end();
+	if (r < 0)
+		notice_warn("cannot tell which nodes have the new settings: %s; see heddle doctor",
+			    e.msg);
+	json_array_foreach(json_object_get(response, "pending"), i, node) {
+		/* The command itself reports this host's containers. */
+		if (json_is_true(json_object_get(node, "self")))
+			continue;
+		notice_warn("the settings of network %s are not in force everywhere: node %s %s",
+			    name, json_text(node, "node"),
+			    update_describe_pending(json_text(node, "reason")));
+		json_array_append_new(pending,
+				      json_pack("{s:s, s:s}", "node", json_text(node, "node"),
+						"reason", json_text(node, "reason")));
+	}
+
+	return pending;
+}

@@ -1,0 +1,356 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* network-change - see network-change.h */
+#include "netd/model/network-change.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/json-reader.h"
+#include "lib/base/json.h"
+#include "lib/base/memory.h"
+#include "lib/network/update.h"
+#include "netd/model/change-history.h"
+
+#define NETWORK_CHANGE_VERSION 1
+
+static const char *const setting_keys[] = { "internal", "options", "labels" };
+static const char *const pool_keys[] = { "ipRange", "auxAddresses" };
+
+/* Make @keys of @to equal to those of @from, where they may be absent. */
+static void copy_keys(json_t *to, const json_t *from, const char *const *keys, size_t n)
+{
+	for (size_t i = 0; i < n; i++)
+		if (json_object_get(from, keys[i]))
+			json_object_set(to, keys[i], json_object_get(from, keys[i]));
+		else
+			(void)json_object_del(to, keys[i]);
+}
+
+/* Return: a new reference; NULL if the body is not JSON. */
+static json_t *parse_body(const struct definition *of)
+{
+	json_t *doc = NULL;
+
+	(void)jn_parse((const char *)of->body, of->body_len, &doc, NULL);
+
+	return doc;
+}
+
+/* ---- changes --------------------------------------------------------------- */
+
+void network_edit_clear(struct network_edit *c)
+{
+	json_decref(c->settings);
+	*c = (struct network_edit){ 0 };
+}
+
+int network_edit_parse(const struct definition *of, struct network_edit *ret, struct err *e)
+{
+	static const char *const header[] = { "version", "network", "revision", "includes" };
+	uint64_t version = 0, revision = 0;
+	AUTO_JSON json_t *doc = NULL;
+	struct network_id network;
+	struct jnode root;
+	int r = jn_parse((const char *)of->body, of->body_len, &doc, e);
+
+	root = jn_root(doc);
+	if (r < 0 || (r = jn_object(&root, e)) < 0 ||
+	    (r = jn_get_uint(&root, "version", 0, UINT32_MAX, &version, e)) < 0 ||
+	    (r = jn_get_uint(&root, "revision", 2, UINT32_MAX, &revision, e)) < 0 ||
+	    (r = network_def_parse_hex_field(&root, "network", network.b, NETWORK_ID_LEN, NULL,
+					     e)) < 0)
+		return err_wrap(e, r, "change of a network");
+	if (version != NETWORK_CHANGE_VERSION || revision == 0)
+		return err_cni(e, CNI_E_CONFIG, "change of a network: %s",
+			       revision ? "its version is not known to this netd"
+					: "it has no revision");
+	copy_keys(doc, NULL, header, ARRAY_SIZE(header));
+	*ret = (struct network_edit){ network, (uint32_t)revision, MOVE_PTR(doc) };
+
+	return 0;
+}
+
+char *network_edit_serialize(const struct network_edit *c, const struct node_id *by,
+			     const struct definition *before)
+{
+	AUTO_JSON json_t *previous = before ? parse_body(before) : NULL;
+	AUTO_JSON json_t *body = json_pack("{s:i, s:o, s:O*}", "version", NETWORK_CHANGE_VERSION,
+					   "network", json_hex_string(c->network.b, NETWORK_ID_LEN),
+					   "includes", json_object_get(previous, "includes"));
+
+	change_set_revision(body, c->revision, by);
+	json_object_update_missing(body, c->settings);
+
+	return json_dumps(body, JSON_COMPACT);
+}
+
+/* ---- settings -------------------------------------------------------------- */
+
+json_t *network_settings_from_metadata(const json_t *metadata)
+{
+	json_t *settings = json_object(), *pools;
+	const json_t *subnet;
+	size_t i;
+
+	copy_keys(settings, metadata, setting_keys, ARRAY_SIZE(setting_keys));
+	if (strcmp(json_text(metadata, "scope"), network_scope_str(NETWORK_GLOBAL)) != 0)
+		return settings;
+	pools = json_object();
+	json_array_foreach(json_object_get(metadata, "subnets"), i, subnet) {
+		json_t *pool = json_object();
+
+		copy_keys(pool, subnet, pool_keys, ARRAY_SIZE(pool_keys));
+		json_object_set_new(pools, json_text(subnet, "subnet"), pool);
+	}
+	json_object_set_new(settings, "pools", pools);
+
+	return settings;
+}
+
+json_t *network_settings_from_definition(const struct definition *of)
+{
+	AUTO_JSON json_t *body = parse_body(of);
+
+	return network_settings_from_metadata(body);
+}
+
+/* Parse the definition @of as if it had @body. */
+static int parse_with_body(const struct definition *of, const json_t *body, struct network_def *ret,
+			   struct err *e)
+{
+	AUTO_FREE char *text = json_dumps(body, JSON_COMPACT);
+	struct definition changed = *of;
+
+	if (!text || strlen(text) > UINT16_MAX)
+		return err_cni(e, CNI_E_CONFIG, "the settings of network %s are too large",
+			       of->name);
+	changed.body = (const uint8_t *)text;
+	changed.body_len = (uint16_t)strlen(text);
+
+	return network_def_parse(&changed, ret, e);
+}
+
+int network_settings_apply(const struct definition *of, const struct network_def *current,
+			   json_t *settings, struct network_def *ret, struct err *e)
+{
+	AUTO(network_changes_clear) struct network_changes changes = { 0 };
+	AUTO(network_def_clear) struct network_def d = { 0 };
+	const json_t *pools = json_object_get(settings, "pools");
+	AUTO_JSON json_t *body = parse_body(of);
+	json_t *subnet;
+	size_t i;
+	int r;
+
+	if (pools && current->net.scope != NETWORK_GLOBAL)
+		return err_cni(e, CNI_E_CONFIG, "the addresses of network %s cannot be changed",
+			       of->name);
+	copy_keys(body, settings, setting_keys, ARRAY_SIZE(setting_keys));
+	json_array_foreach(json_object_get(body, "subnets"), i, subnet) {
+		const json_t *pool = json_object_get(pools, json_text(subnet, "subnet"));
+
+		if (pool)
+			copy_keys(subnet, pool, pool_keys, ARRAY_SIZE(pool_keys));
+	}
+	if ((r = parse_with_body(of, body, &d, e)) < 0 ||
+	    (r = network_update_compare(&current->net, &d.net, &changes, e)) < 0)
+		return r;
+	*ret = d;
+	d = (struct network_def){ 0 };
+
+	return 0;
+}
+
+/* ---- merging --------------------------------------------------------------- */
+
+/*
+ * For change_merge(), the options are expanded to
+ *
+ *	{NAME: {"key": the user's alias, "value": "a,b", "entries": {"a": true, "b": true}}}
+ *
+ * Only lists have "entries".
+ */
+
+static json_t *split_list(const char *value, const struct driver_option_info *option)
+{
+	AUTO_FREE char *copy = xstrdup(value);
+	json_t *entries = json_object();
+	char *rest = NULL;
+
+	if (option->empty_list && strcmp(value, option->empty_list) == 0)
+		return entries;
+	for (char *entry = strtok_r(copy, ",", &rest); entry; entry = strtok_r(NULL, ",", &rest))
+		json_object_set_new(entries, entry, json_true());
+
+	return entries;
+}
+
+/* Return: a new reference; NULL if an empty list has no value. */
+static json_t *join_list(json_t *entries, const struct driver_option_info *option)
+{
+	json_t *value = NULL, *unused;
+	const char *entry;
+
+	json_object_foreach(entries, entry, unused) {
+		AUTO_JSON json_t *head = value;
+
+		value = head ? json_sprintf("%s,%s", json_string_value(head), entry)
+			     : json_string(entry);
+	}
+
+	return value ?: json_string(option->empty_list);
+}
+
+/* Options that cannot change keep their key: the keys of such a row need not be aliases. */
+static struct driver_option_info describe_option(const struct network *net, const char *key)
+{
+	struct driver_option_info option;
+
+	if (driver_option_describe(net, key, &option, NULL) < 0 || option.update == UPDATE_REFUSED)
+		option = (struct driver_option_info){ .name = key };
+
+	return option;
+}
+
+static json_t *expand_settings(const struct network *net, json_t *settings)
+{
+	json_t *ret = json_deep_copy(settings), *options = json_object(), *value;
+	const char *key;
+
+	json_object_foreach(json_object_get(settings, "options"), key, value) {
+		const struct driver_option_info option = describe_option(net, key);
+
+		if (!json_is_string(value))
+			continue;
+		json_object_set_new(
+			options, option.name,
+			json_pack("{s:s, s:O, s:o*}", "key", key, "value", value, "entries",
+				  option.is_list ? split_list(json_string_value(value), &option)
+						 : NULL));
+	}
+	json_object_set_new(ret, "options", options);
+
+	return ret;
+}
+
+static json_t *collapse_options(const struct network *net, json_t *expanded)
+{
+	json_t *options = json_object(), *one;
+	const char *name;
+
+	json_object_foreach(expanded, name, one) {
+		const char *key = json_text(one, "key");
+		const struct driver_option_info option = describe_option(net, key);
+		json_t *entries = json_object_get(one, "entries");
+		AUTO_JSON json_t *listed = entries ? split_list(json_text(one, "value"), &option)
+						   : NULL;
+
+		/* A list that one side has written as it is now keeps that side's order. */
+		if (!entries || json_equal(listed, entries))
+			json_object_set(options, key, json_object_get(one, "value"));
+		else
+			(void)json_object_set_new(options, key, join_list(entries, &option));
+	}
+
+	return options;
+}
+
+/* Append the keys of the object @part that @after and @now have both changed, and differently. */
+static void list_replaced_keys(json_t *before, json_t *after, json_t *now, const char *part,
+			       json_t *ret)
+{
+	json_t *was = json_object_get(before, part), *wanted = json_object_get(after, part);
+	json_t *is = json_object_get(now, part), *unused;
+	AUTO_JSON json_t *all = json_object();
+	const char *key;
+
+	(void)json_object_update(all, was);
+	(void)json_object_update(all, wanted);
+	json_object_foreach(all, key, unused) {
+		json_t *a = json_object_get(was, key), *b = json_object_get(wanted, key);
+		json_t *c = json_object_get(is, key);
+		const bool are_lists = json_object_get(b, "entries") &&
+				       json_object_get(c, "entries");
+
+		if (!are_lists && a != c && b != c && !json_equal(a, b) && !json_equal(a, c) &&
+		    !json_equal(b, c))
+			(void)json_array_append_new(ret, json_string(key));
+	}
+}
+
+json_t *network_settings_merge(const struct network *net, json_t *before, json_t *after,
+			       json_t *now, json_t *replaced)
+{
+	AUTO_JSON json_t *was = expand_settings(net, before);
+	AUTO_JSON json_t *wanted = expand_settings(net, after);
+	json_t *merged = expand_settings(net, now);
+
+	list_replaced_keys(was, wanted, merged, "options", replaced);
+	list_replaced_keys(was, wanted, merged, "labels", replaced);
+	(void)change_merge(was, wanted, merged);
+	json_object_set_new(merged, "options",
+			    collapse_options(net, json_object_get(merged, "options")));
+
+	return merged;
+}
+
+/* ---- other releases -------------------------------------------------------- */
+
+#define OPTIONS_TRIED 64 /* bounds the work for one definition */
+
+int network_def_parse_known_options(const struct definition *of, struct network_def *ret,
+				    struct err *e)
+{
+	AUTO_JSON json_t *body = parse_body(of);
+	AUTO_JSON json_t *given = json_incref(json_object_get(body, "options"));
+	AUTO_JSON json_t *known = json_object();
+	size_t tried = 0;
+	const char *key;
+	json_t *value;
+
+	if (json_object_set(body, "options", known) < 0)
+		return network_def_parse(of, ret, e);
+	json_object_foreach(given, key, value) {
+		AUTO(network_def_clear) struct network_def d = { 0 };
+
+		if (tried++ == OPTIONS_TRIED)
+			break;
+		json_object_set(known, key, value);
+		if (parse_with_body(of, body, &d, NULL) < 0)
+			(void)json_object_del(known, key);
+	}
+
+	return parse_with_body(of, body, ret, e);
+}
+
+#define BRIDGE	"com.docker.network.bridge."
+#define NETWORK "com.docker.network."
+
+const char *network_find_new_option(const struct network *net)
+{
+	/* Those of release 2.0.0, so this list never changes. */
+	/* clang-format off */
+	static const char *const old[] = {
+		BRIDGE "name", BRIDGE "enable_icc", BRIDGE "enable_ip_masquerade",
+		BRIDGE "inhibit_ipv4", BRIDGE "gateway_mode_ipv4", BRIDGE "gateway_mode_ipv6",
+		BRIDGE "host_binding_ipv4", NETWORK "host_ipv4", NETWORK "host_ipv6",
+		NETWORK "driver.mtu", NETWORK "container_iface_prefix",
+		NETWORK "driver.overlay.vxlanid_list", "icc", "isolate", "ip-masq", "gateway_mode",
+		"outbound_addr4", "outbound_addr6", "mtu", "link_local", "relay", "vlan", "parent",
+		"macvlan_mode", "mode", "vni", "multicast", "pin", "encrypted", "secure", "ports",
+	};
+	/* clang-format on */
+
+	for (size_t i = 0; i < net->options.n; i++) {
+		size_t k = 0;
+
+		while (k < ARRAY_SIZE(old) && strcmp(old[k], net->options.v[i].key) != 0)
+			k++;
+		if (k == ARRAY_SIZE(old))
+			return net->options.v[i].key;
+	}
+
+	return NULL;
+}

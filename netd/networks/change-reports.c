@@ -1,0 +1,200 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * change-reports - which nodes have applied a network's settings; see private.h
+ *
+ * For each network that was changed, or that it cannot serve, a node publishes a cluster-wide row:
+ *
+ *	key: "net", network ID		value: ID of the newest change, enum report_state, text
+ *
+ * The text says why the node has dropped a change in a merge; usually it is empty.  The rows have
+ * the kind of service ports and another key length, so earlier releases ignore them.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/base/cleanup.h"
+#include "netd/cluster/member-features.h"
+#include "netd/model/network-change.h"
+#include "netd/networks/private.h"
+#include "overlay/members/member-profile.h"
+
+#define LOG_AREA "networks"
+#include "netd/loop/log.h"
+
+/* These values are gossiped, so they must not change. */
+enum report_state {
+	REPORT_APPLIED,
+	REPORT_UNSUPPORTED, /* the node's release rejects the settings */
+	REPORT_UNREPAIRED, /* netd has applied them, but running containers have not followed yet */
+};
+
+struct report_key {
+	char prefix[3];
+	struct network_id network;
+};
+
+struct report {
+	struct definition_id change;
+	uint8_t state;
+	char dropped[256]; /* the row has no NUL */
+};
+
+#define REPORT_MIN_LEN offsetof(struct report, dropped)
+
+static const struct network_id cluster_wide;
+
+static struct report_key make_report_key(const struct network_id *network)
+{
+	return (struct report_key){ { 'n', 'e', 't' }, *network };
+}
+
+static bool find_report(const struct cluster_network *n, const struct node_id *node,
+			struct report *ret)
+{
+	const struct report_key key = make_report_key(&n->id);
+	const struct row *row = rows_find(cluster_gossip_rows(n->nets->c), &cluster_wide, node,
+					  ROW_SERVICE, (const uint8_t *)&key, sizeof(key));
+
+	if (!row || row->value_len < REPORT_MIN_LEN || row->value_len >= sizeof(*ret))
+		return false;
+	*ret = (struct report){ 0 };
+	memcpy(ret, row->bytes + row->key_len, row->value_len);
+
+	return true;
+}
+
+/* ---- this node's reports --------------------------------------------------- */
+
+static bool needs_report(const struct cluster_network *n)
+{
+	return !n->removed && (n->history.revision > 1 || !network_is_supported(n));
+}
+
+static void publish_report(const struct cluster_network *n)
+{
+	const struct report_key key = make_report_key(&n->id);
+	struct report now = { .change = n->history.change }, was;
+	struct row_content text = { .kind = ROW_SERVICE,
+				    .key = (const uint8_t *)&key,
+				    .key_len = sizeof(key),
+				    .value = (const uint8_t *)&now };
+	struct cluster *c = n->nets->c;
+	struct err e = { 0 };
+
+	now.state = !network_is_supported(n) ? REPORT_UNSUPPORTED
+		    : n->awaits_repair	     ? REPORT_UNREPAIRED
+					     : REPORT_APPLIED;
+	snprintf(now.dropped, sizeof(now.dropped), "%s", n->dropped ?: "");
+	text.value_len = (uint16_t)(REPORT_MIN_LEN + strlen(now.dropped));
+	if (find_report(n, engine_id(cluster_gossip_engine(c)), &was) &&
+	    memcmp(&was, &now, sizeof(now)) == 0)
+		return;
+	if (rows_put_own(cluster_gossip_rows(c), &cluster_wide, &text, cluster_now_ms(c), &e) < 0)
+		log_warning("network %s: cannot report its revision: %s", n->def.net.name, e.msg);
+}
+
+static void withdraw_stale_reports(struct networks *nets)
+{
+	AUTO_FREE struct owned_row *rows =
+		rows_list_in_network(cluster_gossip_rows(nets->c), &cluster_wide, ROWS_ALL);
+	const struct report_key any = make_report_key(&cluster_wide);
+	const struct cluster_network *n;
+	struct report_key key;
+
+	for (const struct owned_row *at = rows; at->row; at++) {
+		if (at->row->kind != ROW_SERVICE || at->row->key_len != sizeof(key) ||
+		    memcmp(at->row->bytes, any.prefix, sizeof(any.prefix)) != 0 ||
+		    !cluster_is_local_node(nets->c, at->owner))
+			continue;
+		memcpy(&key, at->row->bytes, sizeof(key));
+		n = networks_find_by_id(nets, &key.network);
+		if (!n || !needs_report(n))
+			networks_withdraw_own_gossip_row(nets, &cluster_wide, at->row);
+	}
+}
+
+void change_reports_publish(struct networks *nets)
+{
+	if (!nets->up || !nets->reports_due || !conflists_are_synced(nets->conflists) ||
+	    !rows_own_are_recovered(cluster_gossip_rows(nets->c), &cluster_wide))
+		return;
+	nets->reports_due = false;
+	nets->kick_due = true;
+	for (const struct cluster_network *n = nets->networks; n; n = n->next) {
+		if (!needs_report(n))
+			continue;
+		/* The kernel may lack the settings while the reconciler retries. */
+		if (n->state == NETWORK_SERVED && n->delay > 0 && !n->only_endpoints)
+			nets->reports_due = true;
+		else
+			publish_report(n);
+	}
+	withdraw_stale_reports(nets);
+}
+
+/* ---- all nodes' reports ---------------------------------------------------- */
+
+/* Return: why the member lacks the network's newest settings; NULL if it has them. */
+static const char *why_pending(const struct cluster_network *n, const struct member *m)
+{
+	struct report report;
+	const bool is_current = find_report(n, &m->profile->id, &report) &&
+				definition_id_equal(&report.change, &n->history.change);
+	const bool is_changed = n->history.revision > 1;
+
+	if (!(m->profile->features & FEATURE_NETWORK_CHANGES))
+		return is_changed || n->has_new_option ? "old" : NULL;
+	if (is_current && report.state == REPORT_UNSUPPORTED)
+		return "unsupported";
+	if (is_current ? report.state == REPORT_APPLIED : !is_changed)
+		return NULL;
+	if (m->state != MEMBER_ALIVE)
+		return "unreachable";
+
+	return is_current ? "unrepaired" : "behind";
+}
+
+json_t *network_pending_nodes_json(const struct cluster_network *n)
+{
+	json_t *list = json_array();
+	const struct members *all;
+
+	if (!n->nets->up || n->removed)
+		return list;
+	all = engine_members(cluster_gossip_engine(n->nets->c));
+	for (uint32_t i = 0; i < members_slot_count(all); i++) {
+		const struct member *m = members_at(all, i);
+		const char *why = m->profile && m->state != MEMBER_LEFT ? why_pending(n, m) : NULL;
+
+		if (why)
+			json_array_append_new(list,
+					      json_pack("{s:s, s:s, s:b}", "node", m->profile->name,
+							"reason", why, "self",
+							cluster_is_local_node(n->nets->c,
+									      &m->profile->id)));
+	}
+
+	return list;
+}
+
+json_t *network_dropped_changes_json(const struct cluster_network *n)
+{
+	json_t *list = json_array();
+	const struct members *all;
+	struct report report;
+
+	if (!n->nets->up || n->removed || n->history.revision == 1)
+		return list;
+	all = engine_members(cluster_gossip_engine(n->nets->c));
+	for (uint32_t i = 0; i < members_slot_count(all); i++) {
+		const struct profile *p = members_at(all, i)->profile;
+
+		if (p && find_report(n, &p->id, &report) && report.dropped[0] &&
+		    definition_id_equal(&report.change, &n->history.change))
+			json_array_append_new(list, json_pack("{s:s, s:o}", "node", p->name, "why",
+							      json_string(report.dropped)
+								      ?: json_string("")));
+	}
+
+	return list;
+}

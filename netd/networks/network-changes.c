@@ -1,0 +1,303 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * network-changes - apply, publish and merge the changes of networks; see private.h
+ *
+ * A network's settings are those of its newest change (netd/model/change-history.h).  Applying one
+ * replaces the parsed definition; the data plane and the conflist follow, and the watcher of
+ * `heddle repair` then updates the running containers.
+ *
+ * Settings that this release rejects come from a later one.  The node then keeps the ones that it
+ * has, and refuses new containers.
+ *
+ * Each node stores the history, so that a restart neither loses a pending merge nor returns to the
+ * original settings while the newest change is still on its way:
+ *
+ *	STORE_CLUSTER, "network-change" + ID: {"history": …, "settings": …, "applied": …, "dropped": …}
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/json-reader.h"
+#include "lib/base/memory.h"
+#include "netd/model/network-change.h"
+#include "netd/networks/private.h"
+#include "netd/node/lmdb-store.h"
+
+#define LOG_AREA "networks"
+#include "netd/loop/log.h"
+
+#define KEY_PREFIX "network-change"
+
+struct history_key {
+	char prefix[sizeof(KEY_PREFIX)];
+	struct network_id id;
+};
+
+static const struct node_id *local_node_id(const struct networks *nets)
+{
+	return engine_id(cluster_gossip_engine(nets->c));
+}
+
+int network_build_changed_def(const struct cluster_network *n, json_t *settings,
+			      struct network_def *ret, struct err *e)
+{
+	struct definition_id id;
+	struct definition of;
+
+	memcpy(id.b, n->id.b, DEFINITION_ID_LEN);
+	if (!definitions_find_by_id(cluster_definitions(n->nets->c), &id, &of))
+		return err_cni(e, CNI_E_UNKNOWN, "network %s was removed", n->def.net.name);
+
+	return network_settings_apply(&of, &n->def, settings, ret, e);
+}
+
+/* ---- applying settings ----------------------------------------------------- */
+
+static int replace_network_def(struct cluster_network *n, json_t *settings, struct err *e)
+{
+	struct network_def def;
+	const int r = network_build_changed_def(n, settings, &def, e);
+
+	if (r < 0)
+		return r;
+	network_def_clear(&n->def);
+	n->def = def;
+	json_incref(settings);
+	json_decref(n->applied);
+	n->applied = settings;
+
+	return 0;
+}
+
+/* Make @settings the newest ones, and the ones in force if this release supports them. */
+static void apply_settings(struct cluster_network *n, json_t *settings)
+{
+	json_incref(settings);
+	json_decref(n->settings);
+	n->settings = settings;
+	n->unsupported = (struct err){ 0 };
+	if (replace_network_def(n, settings, &n->unsupported) < 0)
+		log_warning("network %s keeps its previous settings on this node, and takes no new "
+			    "containers: %s",
+			    n->def.net.name, n->unsupported.msg);
+	n->nets->conflists_due = n->nets->reports_due = true;
+	network_mark_dirty(n);
+	zones_mark_dirty(n);
+	notify_watcher_network_changed(n);
+}
+
+/* ---- the stored history ---------------------------------------------------- */
+
+static void save_history(const struct cluster_network *n)
+{
+	const struct history_key key = { KEY_PREFIX, n->id };
+	AUTO_JSON json_t *doc =
+		json_pack("{s:o, s:O, s:O*, s:s*}", "history", change_history_to_json(&n->history),
+			  "settings", n->settings, "applied", n->applied, "dropped", n->dropped);
+	AUTO_FREE char *text = json_dumps(doc, JSON_COMPACT);
+	struct store *store = n->nets->d->store;
+
+	/* A full disk gets it later. */
+	if (text && store_put(store, STORE_CLUSTER, &key, sizeof(key), text, strlen(text),
+			      STORE_LAZY, NULL) == 0)
+		(void)store_flush(store, NULL);
+}
+
+static void load_history(struct cluster_network *n)
+{
+	const struct history_key key = { KEY_PREFIX, n->id };
+	const char *dropped;
+	AUTO_JSON json_t *doc = NULL;
+	AUTO_FREE void *text = NULL;
+	size_t len;
+
+	if (store_get(n->nets->d->store, STORE_CLUSTER, &key, sizeof(key), &text, &len, NULL) < 0 ||
+	    jn_parse(text, len, &doc, NULL) < 0 ||
+	    !json_is_object(json_object_get(doc, "settings")) ||
+	    change_history_from_json(&n->history, json_object_get(doc, "history")) < 0)
+		return;
+	if (json_object_get(doc, "applied"))
+		(void)replace_network_def(n, json_object_get(doc, "applied"), NULL);
+	apply_settings(n, json_object_get(doc, "settings"));
+	dropped = json_string_value(json_object_get(doc, "dropped"));
+	n->dropped = dropped ? xstrdup(dropped) : NULL;
+}
+
+/* ---- changes of any node --------------------------------------------------- */
+
+static void record_dropped_change(struct cluster_network *n, const char *why)
+{
+	log_warning("network %s was changed on two nodes at the same moment, and one change is "
+		    "lost (%s): check the result with `heddle network inspect %s`",
+		    n->def.net.name, why, n->def.net.name);
+	free(n->dropped);
+	n->dropped = xstrdup(why);
+	n->nets->reports_due = true;
+}
+
+static void accept_change(struct cluster_network *n, const struct definition *of,
+			  const struct network_edit *c)
+{
+	char author[NODE_ID_TEXT + NODE_NAME_MAX];
+
+	free(MOVE_PTR(n->dropped));
+	if (!change_history_advance(&n->history, of, c->revision, local_node_id(n->nets),
+				    json_incref(n->settings)))
+		record_dropped_change(n, "netd had no record of it after a restart");
+	apply_settings(n, c->settings);
+	log_info("network %s has revision %u, by node %s", n->def.net.name, c->revision,
+		 cluster_node_name(n->nets->c, &of->author, author));
+}
+
+/* @only: NULL, or the one network whose changes are wanted */
+static void receive_change(struct networks *nets, const struct definition *of,
+			   const struct network_id *only)
+{
+	AUTO(network_edit_clear) struct network_edit c = { 0 };
+	struct cluster_network *n;
+	struct err e = { 0 };
+
+	if (network_edit_parse(of, &c, &e) < 0) {
+		if (!only)
+			log_warning("ignoring an invalid %s", e.msg);
+		return;
+	}
+	n = only && !network_id_equal(only, &c.network) ? NULL
+							: networks_find_by_id(nets, &c.network);
+	if (!n || n->removed || !change_history_is_superseded_by(&n->history, of, c.revision))
+		return;
+	accept_change(n, of, &c);
+	/* Until the merge is done, the stored history is the one from which a restart redoes it. */
+	if (n->history.lost)
+		nets->merges_due = true;
+	else
+		save_history(n);
+}
+
+void network_changes_on_definition(struct networks *nets, const struct definition *of)
+{
+	const struct network_id id = definition_network(&of->id);
+	struct definition change;
+
+	if (of->kind == DEFINITION_NETWORK_CHANGE)
+		receive_change(nets, of, NULL);
+	/* The changes of a network may arrive before it. */
+	for (uint32_t at = 0; of->kind == DEFINITION_NETWORK &&
+			      definitions_next_of_kind(cluster_definitions(nets->c),
+						       DEFINITION_NETWORK_CHANGE, &at, &change);)
+		receive_change(nets, &change, &id);
+}
+
+void network_changes_load(struct networks *nets)
+{
+	struct definition of;
+
+	for (struct cluster_network *n = nets->networks; n; n = n->next)
+		load_history(n);
+	for (uint32_t at = 0; definitions_next_of_kind(cluster_definitions(nets->c),
+						       DEFINITION_NETWORK_CHANGE, &at, &of);)
+		receive_change(nets, &of, NULL);
+}
+
+void network_changes_remove(struct networks *nets, const struct network_id *id, bool of_all_nodes)
+{
+	const struct history_key key = { KEY_PREFIX, *id };
+	struct definitions *defs = cluster_definitions(nets->c);
+	struct definition of;
+
+	for (uint32_t at = 0;
+	     definitions_next_of_kind(defs, DEFINITION_NETWORK_CHANGE, &at, &of);) {
+		AUTO(network_edit_clear) struct network_edit c = { 0 };
+
+		if ((of_all_nodes || cluster_is_local_node(nets->c, &of.author)) &&
+		    network_edit_parse(&of, &c, NULL) == 0 && network_id_equal(&c.network, id))
+			(void)definitions_remove(defs, &of.id, cluster_now_ms(nets->c), NULL);
+	}
+	(void)store_put(nets->d->store, STORE_CLUSTER, &key, sizeof(key), NULL, 0, STORE_LAZY,
+			NULL);
+	nets->reports_due = true;
+}
+
+/* ---- changes of this node -------------------------------------------------- */
+
+int network_publish_change(struct cluster_network *n, json_t *settings, bool dry_run, struct err *e)
+{
+	const struct network_edit c = { n->id, n->history.revision + 1, settings };
+	struct definitions *defs = cluster_definitions(n->nets->c);
+	const struct definition_id previous = n->history.change;
+	const ms_t now = cluster_now_ms(n->nets->c);
+	AUTO(network_def_clear) struct network_def def = { 0 };
+	AUTO_JSON json_t *before = json_incref(n->settings);
+	AUTO_FREE char *body = NULL;
+	struct definition_id id;
+	struct definition of;
+	int r = network_build_changed_def(n, settings, &def, e);
+
+	if (r < 0)
+		return r;
+	if (c.revision == 0)
+		return err_cni(e, CNI_E_CONFIG,
+			       "network %s has reached its last revision: create a new network",
+			       n->def.net.name);
+	body = network_edit_serialize(&c, local_node_id(n->nets),
+				      definitions_find_by_id(defs, &previous, &of) ? &of : NULL);
+	if (strlen(body) > DEFINITION_BODY_MAX)
+		return err_cni(e, CNI_E_CONFIG,
+			       "the options and labels of network %s would take %zu bytes, and a "
+			       "cluster network has room for %d: remove some",
+			       n->def.net.name, strlen(body), DEFINITION_BODY_MAX);
+	if (dry_run)
+		return 0;
+	r = definitions_add(defs, DEFINITION_NETWORK_CHANGE, NULL, (const uint8_t *)body,
+			    strlen(body), &id, now, e);
+	if (r < 0 || !definitions_find_by_id(defs, &id, &of))
+		return r;
+	accept_change(n, &of, &c);
+	change_history_record_own(&n->history, MOVE_PTR(before));
+	save_history(n);
+	/* If this fails, the previous change stays stored until the network is removed. */
+	if (c.revision > 2)
+		(void)definitions_remove(defs, &previous, now, NULL);
+
+	return 0;
+}
+
+static void reapply_lost_change(struct cluster_network *n, const struct lost_change *lost)
+{
+	AUTO_JSON json_t *replaced = json_array();
+	AUTO_JSON json_t *merged = network_settings_merge(&n->def.net, lost->before, lost->after,
+							  n->settings, replaced);
+	const json_t *key;
+	struct err e = { 0 };
+	size_t i;
+
+	if (!json_equal(merged, n->settings) && network_publish_change(n, merged, false, &e) < 0) {
+		record_dropped_change(n, e.msg);
+	} else {
+		log_info("network %s was changed on two nodes at the same moment: it has both "
+			 "changes",
+			 n->def.net.name);
+		json_array_foreach(replaced, i, key)
+			log_warning("network %s: both changes set %s, and this node's value wins",
+				    n->def.net.name, json_string_value(key));
+	}
+	save_history(n);
+	(void)definitions_remove(cluster_definitions(n->nets->c), &lost->id,
+				 cluster_now_ms(n->nets->c), NULL);
+}
+
+void network_changes_merge_lost(struct networks *nets)
+{
+	struct lost_change *lost;
+
+	if (!nets->up || !nets->merges_due)
+		return;
+	nets->merges_due = false;
+	for (struct cluster_network *n = nets->networks; n; n = n->next)
+		while ((lost = change_history_dequeue_lost(&n->history))) {
+			if (!n->removed)
+				reapply_lost_change(n, lost);
+			lost_change_free(lost);
+		}
+}

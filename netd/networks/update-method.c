@@ -1,0 +1,183 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* update-method - network.update, network.wait and network.repaired; see docs/control.md */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/json-reader.h"
+#include "lib/base/json.h"
+#include "lib/base/memory.h"
+#include "netd/cluster/member-features.h"
+#include "netd/model/network-change.h"
+#include "netd/networks/private.h"
+
+#define WAIT_MS 5000 /* for the other nodes to apply a change */
+
+/* ---- network.update -------------------------------------------------------- */
+
+/* @ret: a new reference */
+static int read_settings(const struct jnode *params, const char *key, json_t **ret, struct err *e)
+{
+	struct jnode n;
+	int r;
+
+	if (!jn_get(params, key, &n))
+		return jn_error(params, e, "%s is missing", key);
+	r = jn_object(&n, e);
+	if (r == 0)
+		*ret = network_settings_from_metadata(n.json);
+
+	return r;
+}
+
+/* What a change must satisfy on the node where it is made; other nodes cannot refuse it. */
+static int check_settings_here(const struct cluster_network *n, json_t *settings, struct err *e)
+{
+	AUTO(network_def_clear) struct network_def def = { 0 };
+	const uint32_t room = n->def.net.scope == NETWORK_SWARM ? network_local_mtu(n) : 0;
+	const int r = network_build_changed_def(n, settings, &def, e);
+
+	if (r < 0)
+		return r;
+	if (room > 0 && def.options.mtu > room && def.options.mtu != n->def.options.mtu)
+		return err_cni(e, CNI_E_CONFIG,
+			       "the MTU %u does not fit network %s: this host's link to the other "
+			       "nodes leaves %u after encapsulation; choose at most that, or raise "
+			       "the link's MTU on all hosts",
+			       def.options.mtu, n->def.net.name, room);
+
+	return 0;
+}
+
+static int require_support(const struct cluster_network *n, struct err *e)
+{
+	struct err why = { 0 };
+
+	if (cluster_require_feature(n->nets->c, FEATURE_NETWORK_CHANGES,
+				    "updating a cluster network", &why) == 0)
+		return 0;
+
+	return err_cni(
+		e, CNI_E_CONFIG,
+		"%s. With --force, such nodes keep the original settings until their upgrade",
+		why.msg);
+}
+
+/*
+ * The caller's change is merged like a concurrent one, because the network may have changed since
+ * the caller read it.
+ */
+static int update_network(struct cluster_network *n, const struct jnode *params, struct err *e)
+{
+	AUTO_JSON json_t *before = NULL, *after = NULL, *merged = NULL, *dropped = NULL;
+	bool force = false, dry_run = false;
+	int r;
+
+	if ((r = jn_get_bool(params, "force", &force, e)) < 0 ||
+	    (r = jn_get_bool(params, "dry_run", &dry_run, e)) < 0 ||
+	    (r = read_settings(params, "before", &before, e)) < 0 ||
+	    (r = read_settings(params, "after", &after, e)) < 0 ||
+	    (r = network_check_supported(n, e)) < 0)
+		return r;
+	merged = network_settings_merge(&n->def.net, before, after, n->settings, NULL);
+	/* A new revision ends the report of a dropped change, even with the same settings. */
+	dropped = network_dropped_changes_json(n);
+	if (json_equal(merged, n->settings) && json_array_size(dropped) == 0)
+		return 0;
+	if ((r = check_settings_here(n, merged, e)) < 0 ||
+	    (!force && (r = require_support(n, e)) < 0))
+		return r;
+
+	return network_publish_change(n, merged, dry_run, e);
+}
+
+static void handle_network_update(void *ctx, struct control_call *call, const struct jnode *params)
+{
+	struct networks *nets = ctx;
+	struct cluster_network *n = networks_require_writable_store(nets, call)
+					    ? networks_find_from_params(nets, call, params)
+					    : NULL;
+	struct err e = { 0 };
+	uint32_t revision;
+
+	if (!n)
+		return;
+	if (update_network(n, params, &e) < 0) {
+		control_reply_error(call, &e);
+		return;
+	}
+	revision = n->history.revision;
+	networks_reconcile(nets);
+	zone_writer_flush(nets->names);
+	conflists_sync_to_disk(nets->conflists);
+	control_reply(call, json_pack("{s:I}", "revision", (json_int_t)revision));
+}
+
+/* ---- network.wait ---------------------------------------------------------- */
+
+struct wait_call {
+	struct deferred_call c;
+	struct networks *nets;
+	struct network_id id;
+};
+
+static int poll_pending_nodes(struct deferred_op *w, struct err *)
+{
+	const struct wait_call *m = (struct wait_call *)w;
+	const struct cluster_network *n = networks_find_by_id(m->nets, &m->id);
+	AUTO_JSON json_t *pending = n ? network_pending_nodes_json(n) : NULL;
+	const json_t *node;
+	size_t i;
+
+	json_array_foreach(pending, i, node)
+		if (strcmp(json_text(node, "reason"), "behind") == 0 ||
+		    (strcmp(json_text(node, "reason"), "unrepaired") == 0 &&
+		     !json_is_true(json_object_get(node, "self"))))
+			return -EAGAIN;
+
+	return 0;
+}
+
+static void reply_to_network_wait(struct deferred_call *c, int, const struct err *)
+{
+	const struct wait_call *m = (struct wait_call *)c;
+	const struct cluster_network *n = networks_find_by_id(m->nets, &m->id);
+
+	control_reply(c->call, json_pack("{s:o}", "pending",
+					 n ? network_pending_nodes_json(n) : json_array()));
+}
+
+static void free_network_wait_call(struct deferred_call *c)
+{
+	free(c);
+}
+
+static void handle_network_wait(void *ctx, struct control_call *call, const struct jnode *params)
+{
+	struct networks *nets = ctx;
+	const struct cluster_network *n = networks_find_from_params(nets, call, params);
+	struct wait_call *m;
+
+	if (!n)
+		return;
+	m = xcalloc(1, sizeof(*m));
+	*m = (struct wait_call){ { { .step = poll_pending_nodes },
+				   call,
+				   reply_to_network_wait,
+				   free_network_wait_call },
+				 .nets = nets,
+				 .id = n->id };
+	deferred_call_start(&nets->waitings, &m->c, WAIT_MS);
+}
+
+void update_methods_register(struct networks *nets)
+{
+	static const struct control_method methods[] = {
+		{ "network.update", handle_network_update },
+		{ "network.wait", handle_network_wait },
+		{ 0 },
+	};
+
+	control_register_methods(nets->d->control, methods, nets);
+}

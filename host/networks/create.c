@@ -548,6 +548,8 @@ static int complete_subnets(const struct host_paths *env, struct network_request
 	mark_subnets_used(&pools, s->networks, s->n);
 	mark_subnets_used(&pools, s->apart, s->n_apart);
 	load_subnet_reservations(env, &pools);
+	if (n->may_span)
+		cluster_mark_subnets_in_use(env, &pools);
 	r = check_new_network_overlap(n, s, e); /* first, or their bridges look like LANs */
 	if (r == 0)
 		r = check_host_subnet_overlap(n, &pools, e);

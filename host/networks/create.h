@@ -48,6 +48,7 @@ struct network_request {
 	bool has_bridge;    /* the bridge exists, but is deleted with the network */
 	bool names_default; /* enable DNS, unless containers cannot reach the host */
 	bool is_in_use;	    /* it already has containers, so overlaps are tolerated */
+	bool may_span;	    /* it may become a cluster network: avoid all nodes' subnets */
 	enum creator creator;
 	const char *docker_id; /* with CREATOR_DOCKER; borrowed */
 };

@@ -139,9 +139,13 @@ static int refuse_overlapping_pool(const struct store *s, const struct pool *poo
 			    !network_can_share_subnet(net, &net->subnets[k], &wanted))
 				return err_msg(e, EEXIST,
 					       "Pool overlaps with other one on this address "
-					       "space: the network %s has %s",
-					       net->name,
-					       ip_net_str(&net->subnets[k].subnet, text));
+					       "space: the network %s has %s%s",
+					       net->name, ip_net_str(&net->subnets[k].subnet, text),
+					       net->scope == NETWORK_SWARM
+						       ? "; to use that cluster network, declare "
+							 "it with its name and `external: true` in "
+							 "the Compose file"
+						       : "");
 
 	return 0;
 }
@@ -185,19 +189,34 @@ static json_t *format_ipam_pool_response(const struct store *s, const struct net
 }
 
 /* @size: ADDRESS/LENGTH with an unspecified address, or "" for the default size. */
+static int choose_pool(const struct driver *d, bool ipv6, const char *size,
+		       struct network_request *fresh, struct err *e)
+{
+	fresh->net.name = xasprintf("docker-pool-%d", getpid());
+	fresh->net.ipv4 = !ipv6;
+	fresh->net.ipv6 = ipv6;
+	if (*size)
+		strlist_add_csv(&fresh->ipam.subnets, size);
+
+	return network_prepare_for_engine(d->env, fresh, e);
+}
+
+/*
+ * dockerd requests the pool before it tells the network's scope.  So the subnet is free on all nodes
+ * of the cluster, unless they have used up this host's pools.
+ */
 static int request_automatic_ipam_pool(const struct driver *d, bool ipv6, const char *size,
 				       json_t **reply, struct err *e)
 {
-	AUTO(network_request_clear) struct network_request fresh = { .force = false };
+	AUTO(network_request_clear) struct network_request fresh = { .may_span = true };
 	const struct store none = { 0 };
-	int r;
+	int r = choose_pool(d, ipv6, size, &fresh, e);
 
-	fresh.net.name = xasprintf("docker-pool-%d", getpid());
-	fresh.net.ipv4 = !ipv6;
-	fresh.net.ipv6 = ipv6;
-	if (*size)
-		strlist_add_csv(&fresh.ipam.subnets, size);
-	r = network_prepare_for_engine(d->env, &fresh, e);
+	if (r == -ENOSPC) {
+		network_request_clear(&fresh);
+		fresh = (struct network_request){ .may_span = false };
+		r = choose_pool(d, ipv6, size, &fresh, e);
+	}
 	if (r == 0)
 		r = pending_ip_range_write(&fresh.net.subnets[0].subnet, "", e);
 	if (r == 0)

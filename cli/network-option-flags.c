@@ -36,8 +36,7 @@ int network_flag_parse_pair(const struct command_option *o, const char *text, st
 }
 
 /* The flag has the option's name.  If it is repeated, its values are joined by commas. */
-static int __attribute__((unused))
-parse_list_flag(const struct command_option *o, const char *text, struct err *e)
+static int parse_list_flag(const struct command_option *o, const char *text, struct err *e)
 {
 	const char *before = network_pairs_get(o->to, o->name);
 	AUTO_FREE char *list = xasprintf("%s%s%s", before ?: "", before ? "," : "", text);
@@ -50,8 +49,7 @@ parse_list_flag(const struct command_option *o, const char *text, struct err *e)
 }
 
 /* The flag has the option's name, followed by -add or -rm. */
-static int __attribute__((unused))
-parse_entry_flag(const struct command_option *o, const char *text, struct err *e)
+static int parse_entry_flag(const struct command_option *o, const char *text, struct err *e)
 {
 	struct network_update *u = o->to;
 	const char *suffix = strrchr(o->name, '-');
@@ -68,9 +66,13 @@ parse_entry_flag(const struct command_option *o, const char *text, struct err *e
 const struct command_option network_option_flags[] = {
 	{ "opt", 'o', "KEY=VALUE", "Option of the driver (repeatable)",
 	  .read = network_flag_parse_pair },
+	{ "dns-servers", 0, "IP,...", "Forward DNS queries to these servers, not to the host's",
+	  .read = parse_list_flag },
 	{ 0 },
 };
 
 const struct command_option network_list_flags[] = {
+	{ "dns-servers-add", 0, "IP,...", "Add DNS servers", .read = parse_entry_flag },
+	{ "dns-servers-rm", 0, "IP,...", "Remove DNS servers", .read = parse_entry_flag },
 	{ 0 },
 };

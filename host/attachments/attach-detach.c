@@ -12,6 +12,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "host/attachments/external-dns.h"
 #include "host/attachments/result-cache.h"
 #include "host/attachments/plugin-chain.h"
 #include "host/attachments/address-holder.h"
@@ -33,6 +34,7 @@
 #include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
+#include "lib/names/forward-policy.h"
 #include "lib/names/zone-file.h"
 #include "lib/network/driver-options.h"
 #include "lib/network/network.h"
@@ -353,6 +355,8 @@ static int build_cni_args(struct planned_add *j, const char *name, struct err *e
 
 	for (size_t i = 0; i < links->n; i++)
 		fprintf(f, "%s%s", i ? "," : ";HEDDLE_LINKS=", links->v[i]);
+	if (j->spec->dns_servers)
+		fprintf(f, ";" DNS_SERVERS_ARG "=%s", j->spec->dns_servers);
 	(void)xcheck_alloc(fclose(f) == 0 ? j->args : NULL);
 
 	return 0;
@@ -735,6 +739,7 @@ int container_attach(const struct host_paths *env, const struct store *store,
 	AUTO(attach_plan_clear) struct attach_plan p = { .c = c };
 	AUTO_JSON json_t *rows = json_array();
 	struct sigaction saved[3];
+	struct err why = { 0 };
 	int r = attach_plan_build(&p, env, store, request, e);
 
 	for (size_t i = 0; r == 0 && request->hook && i < p.n; i++)
@@ -750,6 +755,8 @@ int container_attach(const struct host_paths *env, const struct store *store,
 		memory_set_oom_handler(NULL, NULL);
 		address_holder_name_in_error(env, e);
 	}
+	if (r == 0 && p.n + p.cached.n > 1 && external_dns_register(env, c->id, &why) < 0)
+		notice_warn("%s may be unable to resolve external names: %s", c->name, why.msg);
 	if (r == 0 && ret)
 		*ret = MOVE_PTR(rows);
 

@@ -19,6 +19,7 @@ void endpoint_spec_clear(struct endpoint_spec *spec)
 	free(spec->mac);
 	strlist_clear(&spec->aliases);
 	strlist_clear(&spec->links);
+	free(spec->dns_servers);
 	*spec = (struct endpoint_spec){ 0 };
 }
 

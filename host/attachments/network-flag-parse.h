@@ -28,6 +28,7 @@ struct endpoint_spec {
 	struct ip_addr ip4, ip6; /* unset: any */
 	struct strlist aliases;	 /* additional DNS names on the network */
 	struct strlist links;	 /* NAME:ALIAS of other containers, visible only to this one */
+	char *dns_servers;	 /* precede the network's, with commas between them; NULL: none */
 };
 
 void endpoint_spec_clear(struct endpoint_spec *spec);

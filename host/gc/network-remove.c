@@ -20,6 +20,7 @@
 #include "ipam/lease.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/names/lookup-log.h"
 #include "lib/base/file.h"
 #include "lib/base/text.h"
 #include "lib/interface/vlan-parent.h"
@@ -167,6 +168,7 @@ int network_remover_remove(const struct network_remover *m, const struct network
 
 	if (r < 0)
 		return r;
+	lookup_log_remove(net->name);
 	if (net->origin == NETWORK_OURS && !net->config_only && is_cluster_network(m->env, net)) {
 		r = cluster_network_remove(m->env, net, m->force, e);
 		/*

@@ -7,6 +7,7 @@
 #include "host/networks/conf-file.h"
 #include "lib/base/text.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/dns-servers.h"
 #include "lib/base/err.h"
 #include "lib/base/ip-json.h"
 #include "lib/base/json-reader.h"
@@ -315,6 +316,35 @@ void netavark_default_route_metrics(json_t *conf)
 			(void)json_object_set_new(route, "priority", json_integer(NETAVARK_METRIC));
 }
 
+/* ---- DNS servers ----------------------------------------------------------- */
+
+int netavark_add_dns_servers(json_t *doc, struct dns_servers *servers, struct err *e)
+{
+	const struct jnode root = jn_root(doc);
+	struct jnode list;
+
+	return jn_get(&root, "network_dns_servers", &list) ? dns_servers_add_json(&list, servers, e)
+							   : 0;
+}
+
+/* Podman's servers come before those of the option dns-servers. */
+static int apply_dns_servers(json_t *doc, const struct network *net, struct err *e)
+{
+	const char *option = network_pairs_get(&net->options, "dns-servers");
+	struct dns_servers servers = { .n = 0 };
+	int r = net->dns ? netavark_add_dns_servers(doc, &servers, e) : 0;
+
+	if (r == 0 && option)
+		r = dns_servers_add_text(&servers, option, e);
+	if (r == 0 && servers.n > 0)
+		json_object_set_new(conflist_find_plugin(net->conf, "bridge"), "dnsServers",
+				    dns_servers_to_json(&servers));
+
+	return r;
+}
+
+/* ---- the network ----------------------------------------------------------- */
+
 int netavark_parse_network(json_t *doc, const char *leases, struct network *ret, struct err *e)
 {
 	AUTO(network_clear) struct network net = { 0 };
@@ -329,6 +359,8 @@ int netavark_parse_network(json_t *doc, const char *leases, struct network *ret,
 		r = network_build_conflist(&net, leases, e);
 	if (r == 0)
 		r = apply_route_settings(doc, &net, e);
+	if (r == 0)
+		r = apply_dns_servers(doc, &net, e);
 	if (r < 0)
 		return r;
 	netavark_default_route_metrics(net.conf);

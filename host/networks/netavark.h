@@ -26,6 +26,7 @@
 #include <jansson.h>
 #include <stdbool.h>
 
+struct dns_servers;
 struct err;
 struct network;
 
@@ -65,5 +66,11 @@ void netavark_default_route_metrics(json_t *conf);
  * @net: with its subnets and bridge set
  */
 void netavark_update_network_json(const struct network *net, json_t *doc);
+
+/*
+ * Append the servers of the key "network_dns_servers", which `podman network update --dns-add`
+ * writes.  heddle never changes that list.  Return: as dns_servers_add_json().
+ */
+int netavark_add_dns_servers(json_t *doc, struct dns_servers *servers, struct err *e);
 
 #endif

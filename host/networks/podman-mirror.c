@@ -134,6 +134,9 @@ static void write_podman_mirror(const struct host_paths *env, const struct netwo
 	AUTO_JSON json_t *wanted = format_podman_mirror_json(net, name),
 			 *there = load_podman_network(env->podman_dir, name);
 
+	/* `podman network update` owns this list. */
+	(void)json_object_set(wanted, "network_dns_servers",
+			      json_object_get(there, "network_dns_servers"));
 	if (wanted && strcmp(name, DEFAULT_NETWORK) != 0 &&
 	    (!there || (is_podman_mirror(there) && !json_equal(there, wanted))))
 		save_podman_network(env->podman_dir, name, wanted, there);

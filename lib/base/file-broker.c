@@ -16,6 +16,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/confine.h"
 #include "lib/base/err.h"
+#include "lib/base/fd-passing.h"
 
 #define OPEN_FLAGS	(O_ACCMODE | O_DIRECTORY | O_NOFOLLOW | O_NONBLOCK)
 #define MESSAGE_FDS	(1 + FILE_BROKER_FDS_MAX)
@@ -31,56 +32,9 @@ struct request {
 	char path[PATH_MAX];
 };
 
-struct fd_list {
-	int fd[MESSAGE_FDS];
-	size_t n;
-};
+_Static_assert(MESSAGE_FDS == FD_LIST_MAX, "a request has a socket and the client's descriptors");
 
 static int broker_channel = -1;
-
-/* ---- messages -------------------------------------------------------------- */
-
-static void fd_list_close(struct fd_list *fds)
-{
-	while (fds->n > 0)
-		close(fds->fd[--fds->n]);
-}
-
-static int send_with_fds(int to, const void *data, size_t len, const struct fd_list *fds, int flags)
-{
-	_Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(fds->fd))] = { 0 };
-	struct iovec iov = { (void *)(uintptr_t)data, len };
-	struct msghdr msg = { .msg_iov = &iov, .msg_iovlen = 1 };
-	struct cmsghdr *c = (void *)control;
-
-	if (fds->n > 0) {
-		*c = (struct cmsghdr){ CMSG_LEN(fds->n * sizeof(int)), SOL_SOCKET, SCM_RIGHTS };
-		memcpy(CMSG_DATA(c), fds->fd, fds->n * sizeof(int));
-		msg.msg_control = control;
-		msg.msg_controllen = CMSG_SPACE(fds->n * sizeof(int));
-	}
-
-	return TEMP_FAILURE_RETRY(sendmsg(to, &msg, flags | MSG_NOSIGNAL)) < 0 ? -errno : 0;
-}
-
-/* The caller closes @fds in any case.  Return: the length, 0 at EOF, or a negative errno. */
-static ssize_t receive_with_fds(int from, void *data, size_t size, struct fd_list *fds)
-{
-	_Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(fds->fd))];
-	struct iovec iov = { data, size };
-	struct msghdr msg = { NULL, 0, &iov, 1, control, CMSG_LEN(sizeof(fds->fd)) };
-	const ssize_t len = TEMP_FAILURE_RETRY(recvmsg(from, &msg, MSG_CMSG_CLOEXEC));
-	const struct cmsghdr *c = len < 0 ? NULL : CMSG_FIRSTHDR(&msg);
-
-	if (len < 0)
-		return -errno;
-	if (c && c->cmsg_type == SCM_RIGHTS) {
-		fds->n = (c->cmsg_len - CMSG_LEN(0)) / sizeof(int);
-		memcpy(fds->fd, CMSG_DATA(c), fds->n * sizeof(int));
-	}
-
-	return (msg.msg_flags & MSG_CTRUNC) ? -EMFILE : len;
-}
 
 /* ---- the broker ------------------------------------------------------------ */
 
@@ -144,7 +98,7 @@ static void send_response(int to, int result, int fd)
 {
 	const struct fd_list fds = { { fd }, fd >= 0 };
 
-	(void)send_with_fds(to, &result, sizeof(result), &fds, MSG_DONTWAIT);
+	(void)fd_passing_send(to, &result, sizeof(result), &fds, MSG_DONTWAIT);
 }
 
 /* A successful exec closes the response's socket. */
@@ -205,7 +159,7 @@ static _Noreturn void run_broker(const struct file_broker *b, int channel)
 		AUTO(fd_list_close) struct fd_list fds = { .n = 0 };
 		struct request rq = { 0 };
 		/* The path's last byte stays zero. */
-		const ssize_t len = receive_with_fds(channel, &rq, sizeof(rq) - 1, &fds);
+		const ssize_t len = fd_passing_receive(channel, &rq, sizeof(rq) - 1, &fds);
 
 		if (len <= 0)
 			_exit(len < 0);
@@ -260,10 +214,10 @@ static int call_broker(enum request_kind kind, uint32_t flags, const char *path,
 		return -errno;
 	response = pair[0];
 	fds->fd[0] = pair[1];
-	r = send_with_fds(broker_channel, &rq, offsetof(struct request, path) + len, fds, 0);
+	r = fd_passing_send(broker_channel, &rq, offsetof(struct request, path) + len, fds, 0);
 	close(pair[1]);
 	if (r == 0)
-		r = receive_with_fds(response, &result, sizeof(result), &received);
+		r = fd_passing_receive(response, &result, sizeof(result), &received);
 	if (r == -EPIPE || r == -ECONNRESET || (r == 0 && kind != REQUEST_SPAWN))
 		_exit(1);
 	if (r < 0 || received.n == 0)

@@ -48,7 +48,8 @@ static struct ip_addr get_route_source_address(const struct ip_addr *to)
 
 void host_address_fill_zone_entry(const struct cni_request *rq, struct zone_entry *entry)
 {
-	if (entry->internal || is_kubernetes_pod(rq) || is_rootless(rq))
+	if ((entry->internal && entry->list == ZONE_LIST_NONE) || is_kubernetes_pod(rq) ||
+	    is_rootless(rq))
 		return;
 	for (size_t i = 0; i < entry->n_addrs; i++) {
 		struct ip_addr *host = &entry->host[entry->addrs[i].family == AF_INET6];

@@ -18,6 +18,9 @@
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
+#include "lib/names/docker-dns.h"
+#include "lib/names/forward-policy.h"
+#include "lib/names/lookup-log.h"
 #include "lib/names/per-network-server-address.h"
 #include "lib/names/host-docker-internal.h"
 #include "lib/names/zone-file.h"
@@ -31,6 +34,7 @@ struct registration {
 	char *links; /* owned, HEDDLE_LINKS; NULL: none */
 	char id[CONTAINER_SHORT_ID + 1];
 	struct zone_entry entry; /* its lists are owned */
+	struct dns_policy_text policy;
 	size_t n_names;
 	int family; /* of the server's address: AF_INET6 for a container without IPv4 */
 };
@@ -39,6 +43,7 @@ static void dns_registration_clear(struct registration *d)
 {
 	free(d->name);
 	free(d->links);
+	dns_policy_text_clear(&d->policy);
 	free((void *)d->entry.links);
 	free(d->entry.addrs);
 	free((void *)d->entry.names);
@@ -169,6 +174,9 @@ static int build_dns_registration(const struct cni_request *rq, const char *doma
 		return r;
 	d->entry.key = rq->owner.tag;
 	d->entry.internal = is_internal_network(rq, res);
+	r = dns_policy_fill_zone_entry(rq, &d->entry, &d->policy, e);
+	if (r < 0)
+		return r;
 	/* Docker's containers have an ID per network, and are one container by the engine's ID. */
 	d->entry.container = plugin_env_get().engine_id ?: rq->container_id;
 
@@ -289,6 +297,11 @@ static int apply_dns_registration(const struct registration *d, const struct dns
 
 	host_address_fill_zone_entry(d->rq, &entry);
 	r = zone_put_entry(zone_dir(), d->rq->network, d->domain, &entry, e);
+	if (r == 0 && entry.list != ZONE_LIST_NONE)
+		r = lookup_log_create(d->rq->network, e);
+	/* After an ADD, the Docker driver does this. */
+	if (r == 0 && d->rq->command == CNI_REPAIR)
+		r = docker_dns_guard_sync(d->rq->netns, NULL, e);
 	if (r < 0)
 		return r;
 	r = dns_server_ensure(d->family, host, e);
@@ -380,12 +393,22 @@ int dns_registration_check(const struct cni_request *rq, const char *domain, str
 		first = cni_check_report_mismatch(
 			e, "%s/%s has no name in %s: heddle repair restores it", rq->container_id,
 			rq->ifname, zone_dir());
-	else if (net.entries[i].internal != d.entry.internal) /* earlier releases left it out */
+	else if (net.entries[i].internal != d.entry.internal && net.entries[i].list == d.entry.list)
 		first = cni_check_report_mismatch(
 			e,
 			"%s/%s is %s an internal network, but the zone file %s/%s says otherwise",
 			rq->container_id, rq->ifname, d.entry.internal ? "on" : "not on",
 			zone_dir(), rq->network);
+	else if (!dns_policy_equal(&net.entries[i], &d.entry))
+		first = cni_check_report_mismatch(e,
+						  "%s/%s has other DNS servers or another egress "
+						  "list than the zone file %s/%s",
+						  rq->container_id, rq->ifname, zone_dir(),
+						  rq->network);
+	else
+		first = docker_dns_guard_check(rq->netns, e);
+	if (first < 0 && first != -ESTALE)
+		return first;
 	r = dns_server_check(d.family, e);
 
 	return r < 0 && r != -ESTALE ? r : first < 0 ? first : r;
@@ -414,6 +437,46 @@ int dns_registration_repair(const struct cni_request *rq, const char *domain, st
 		r = apply_dns_registration(&d, NULL, e);
 
 	return r < 0 || is_route_left_to_owner(&d) ? r : repair_per_network_dns_route(&d, e);
+}
+
+/* Return: the attachment's entry in @net, which is read here, if it is nameless and outdated. */
+static struct zone_entry *find_outdated_nameless_entry(const struct cni_request *rq,
+						       struct dns_zone *net)
+{
+	const json_t *firewall = json_object_get(rq->conf.json, "firewall");
+
+	if (!firewall || zone_read(zone_dir(), rq->network, net, NULL) < 0)
+		return NULL;
+	for (struct zone_entry *entry = net->entries; entry < net->entries + net->n; entry++)
+		if (entry->n_addrs == 0 && is_own_zone_entry(entry->key, &rq->owner) &&
+		    entry->internal != json_is_true(json_object_get(firewall, "internal")))
+			return entry;
+
+	return NULL;
+}
+
+int dns_nameless_entry_check(const struct cni_request *rq, struct err *e)
+{
+	AUTO(zone_clear) struct dns_zone net = { 0 };
+
+	if (!find_outdated_nameless_entry(rq, &net))
+		return 0;
+
+	return cni_check_report_mismatch(
+		e, "the zone file %s/%s is wrong about whether %s/%s is on an internal network",
+		zone_dir(), rq->network, rq->container_id, rq->ifname);
+}
+
+int dns_nameless_entry_repair(const struct cni_request *rq, struct err *e)
+{
+	AUTO(zone_clear) struct dns_zone net = { 0 };
+	struct zone_entry *entry = find_outdated_nameless_entry(rq, &net);
+
+	if (!entry)
+		return 0;
+	entry->internal = !entry->internal;
+
+	return zone_put_entry(zone_dir(), rq->network, net.domain, entry, e);
 }
 
 static bool is_stale_zone_entry(const char *key, const void *data)

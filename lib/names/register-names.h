@@ -33,6 +33,13 @@ int dns_unregister(const struct cni_request *rq, struct err *e);
 int dns_registration_check(const struct cni_request *rq, const char *domain, struct err *e);
 int dns_registration_repair(const struct cni_request *rq, const char *domain, struct err *e);
 
+/*
+ * The same for a network without DNS: if the attachment has an entry without names (zone-file.h), its
+ * flag "internal" follows the config.
+ */
+int dns_nameless_entry_check(const struct cni_request *rq, struct err *e);
+int dns_nameless_entry_repair(const struct cni_request *rq, struct err *e);
+
 /* Unregister all attachments that are not in the request's list of valid ones. */
 int dns_registration_gc(const struct cni_request *rq, struct err *e);
 

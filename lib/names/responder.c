@@ -10,6 +10,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/cni/container-name.h"
 #include "lib/names/dns-wire.h"
+#include "lib/names/forward-policy.h"
 
 #define MAX_ADDRESSES 1024     /* per name */
 #define TASKS	      "tasks." /* prefix that resolves a service to its containers */
@@ -263,21 +264,33 @@ bool dns_query_is_single_label(const struct dns_query *q)
 	return q->labels == 1 && !is_tld_zone_query(q);
 }
 
-/* Queries from internal networks are not forwarded, since they could exfiltrate data. */
-static bool has_external_network(const struct lookup *s)
+/*
+ * Whether one of the client's networks forwards the name.  An internal network forwards none, and
+ * an egress list only its own, since queries could exfiltrate data.  @route: filled in, or NULL
+ */
+static bool find_route(const struct lookup *s, struct dns_route *route)
 {
 	const struct zone_entry *entry;
+	bool can_forward = false;
 
 	for (size_t i = 0; i < s->view->n; i++) {
 		size_t at = 0;
 
 		while ((entry = zone_find_entry(&s->view->nets[i], NAMES_CONTAINER,
-						s->client->container, &at)))
-			if (!entry->internal && is_container_alive(s->view, entry))
-				return true;
+						s->client->container, &at))) {
+			if (!is_container_alive(s->view, entry))
+				continue;
+			can_forward |= dns_policy_can_forward(entry, s->q->name);
+			if (route && route->n < ARRAY_SIZE(route->v) &&
+			    (entry->servers || entry->list != ZONE_LIST_NONE))
+				route->v[route->n++] =
+					(struct dns_route_entry){ s->view->nets[i].name, entry };
+		}
 	}
+	if (route)
+		memcpy(route->name, s->q->name, sizeof(route->name));
 
-	return false;
+	return can_forward;
 }
 
 /* An alias like shop.example.com overrides the addresses of that public name, not its other records. */
@@ -349,7 +362,7 @@ static enum dns_action respond_to_host_name(const struct lookup *s, struct dns_r
 		if (ip_is_set(&entry->host[i]) && (s->q->type == types[i] || s->q->type == DNS_ANY))
 			(void)dns_response_add_ip(a, &entry->host[i]);
 
-	return DNS_FORWARD_WITH_FALLBACK;
+	return find_route(s, NULL) ? DNS_FORWARD_WITH_FALLBACK : DNS_RESPOND;
 }
 
 static void lookup_name_in_client_networks(struct lookup *s)
@@ -375,7 +388,7 @@ static enum dns_action respond_to_name_query(struct lookup *s, struct dns_respon
 		lookup_name_in_client_networks(s);
 	if (!s->is_known && !s->is_inside)
 		return respond_to_host_name(s, a);
-	if (is_public_dns_record(s) && has_external_network(s))
+	if (is_public_dns_record(s) && find_route(s, NULL))
 		return DNS_FORWARD;
 	first = next_dns_answer_rotation(s);
 	if (!s->is_known)
@@ -390,6 +403,16 @@ static enum dns_action respond_to_name_query(struct lookup *s, struct dns_respon
 enum dns_action dns_respond(const struct dns_zone_view *view, const struct dns_client *client,
 			    const uint8_t *packet, size_t len, uint8_t *ret, size_t *ret_len)
 {
+	struct dns_route route;
+
+	return dns_respond_and_route(view, client, packet, len, ret, ret_len, &route);
+}
+
+enum dns_action dns_respond_and_route(const struct dns_zone_view *view,
+				      const struct dns_client *client, const uint8_t *packet,
+				      size_t len, uint8_t *ret, size_t *ret_len,
+				      struct dns_route *route)
+{
 	struct ip_addr addrs[MAX_ADDRESSES]; /* too large to zero for each query */
 	struct lookup s = { .view = view, .addrs = addrs };
 	enum dns_action kind;
@@ -398,6 +421,7 @@ enum dns_action dns_respond(const struct dns_zone_view *view, const struct dns_c
 	struct ip_addr ip;
 	int r = dns_parse_query(packet, len, &q);
 
+	route->n = 0;
 	if (r == -EBADMSG)
 		return DNS_DROP;
 	s.client = find_client_zone_entry(view, client);
@@ -418,7 +442,7 @@ enum dns_action dns_respond(const struct dns_zone_view *view, const struct dns_c
 	}
 	kind = dns_parse_reverse_name(q.name, &ip) ? respond_to_reverse_query(&s, &ip, &a)
 						   : respond_to_name_query(&s, &a);
-	if (kind == DNS_FORWARD && !has_external_network(&s)) {
+	if (kind != DNS_RESPOND && !find_route(&s, route)) {
 		a.packet[3] |= DNS_NXDOMAIN;
 		kind = DNS_RESPOND;
 	}

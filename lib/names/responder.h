@@ -14,8 +14,8 @@
  *	host.containers.internal       forwarded; without an upstream record, this host's address
  *	another name in a network's
  *	domain                         NXDOMAIN
- *	any other name, if all of the
- *	client's networks are internal NXDOMAIN
+ *	any other name that none of the
+ *	client's networks forwards     NXDOMAIN (forward-policy.h)
  *
  * The client is a container, identified by its source address and ingress interface. It sees only
  * the names of networks that it is attached to.
@@ -27,9 +27,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "lib/names/dns-wire.h"
 #include "lib/names/zone-file.h"
-
-struct dns_query;
 
 #define ANSWER_ROTATIONS 4096
 
@@ -66,6 +65,27 @@ enum dns_action {
  */
 enum dns_action dns_respond(const struct dns_zone_view *view, const struct dns_client *asker,
 			    const uint8_t *packet, size_t len, uint8_t *ret, size_t *ret_len);
+
+#define DNS_ROUTE_ENTRIES 32 /* further ones open no address */
+
+/* For an outside name: the client's attachments that have servers or an egress list. */
+struct dns_route {
+	char name[DNS_NAME_SIZE];
+	struct dns_route_entry {
+		const char *network; /* borrowed from the view, as is @entry */
+		const struct zone_entry *entry;
+	} v[DNS_ROUTE_ENTRIES];
+	size_t n;
+};
+
+/*
+ * As dns_respond().  @route: has no entries unless the query is to be forwarded, or was refused
+ * because no network forwards it
+ */
+enum dns_action dns_respond_and_route(const struct dns_zone_view *view,
+				      const struct dns_client *client, const uint8_t *packet,
+				      size_t len, uint8_t *ret, size_t *ret_len,
+				      struct dns_route *route);
 
 /**
  * dns_query_is_single_label() - whether a query is for a single-label host name, such as "db" or "nas"

@@ -28,6 +28,13 @@
 #define SERVICE	 "service"
 #define DRAINING "draining"
 #define HOST	 "host="
+#define SERVERS	 "servers="
+#define LIST	 "list="
+#define LISTED	 "listed="
+
+static const char *const list_modes[] = { [ZONE_LIST_ENFORCED] = "enforced",
+					  [ZONE_LIST_AUDITED] = "audited",
+					  [ZONE_LIST_RESOLVES_ALL] = "resolves-all" };
 
 /* A name, ID or address of an entry, in its bucket's ring. Indexes are 1-based. */
 struct names_key {
@@ -234,6 +241,20 @@ static void parse_host_addresses(char *list, struct zone_entry *ret)
 			ret->host[ip.family == AF_INET6] = ip;
 }
 
+static void parse_named_field(char *field, struct zone_entry *ret)
+{
+	if (strncmp(field, HOST, strlen(HOST)) == 0)
+		parse_host_addresses(field + strlen(HOST), ret);
+	else if (strncmp(field, SERVERS, strlen(SERVERS)) == 0)
+		ret->servers = field + strlen(SERVERS);
+	else if (strncmp(field, LISTED, strlen(LISTED)) == 0)
+		ret->listed = field + strlen(LISTED);
+	else if (strncmp(field, LIST, strlen(LIST)) == 0)
+		for (size_t i = ZONE_LIST_ENFORCED; i < ARRAY_SIZE(list_modes); i++)
+			if (strcmp(field + strlen(LIST), list_modes[i]) == 0)
+				ret->list = (enum zone_list)i;
+}
+
 /* Return: whether the line is a valid entry. */
 static bool parse_zone_line(char *line, struct dns_zone *net, struct list_pool *pool,
 			    struct zone_entry *ret)
@@ -270,8 +291,8 @@ static bool parse_zone_line(char *line, struct dns_zone *net, struct list_pool *
 	ret->draining = flag && strcmp(flag, DRAINING) == 0;
 	net->has_draining |= ret->draining;
 	while ((item = strsep(&line, " ")))
-		if (strncmp(item, HOST, strlen(HOST)) == 0)
-			parse_host_addresses(item + strlen(HOST), ret);
+		parse_named_field(item, ret);
+	net->has_listed |= ret->listed != NULL;
 
 	return true;
 }
@@ -507,11 +528,18 @@ void zone_print_entry(FILE *f, const struct zone_entry *entry)
 		fputs(i % 2 ? ":" : i ? "," : " ", f);
 		print_lowercase(f, entry->links[i]);
 	}
-	if (flag || ip_is_set(&entry->host[0]) || ip_is_set(&entry->host[1]))
+	if (flag || ip_is_set(&entry->host[0]) || ip_is_set(&entry->host[1]) || entry->servers ||
+	    entry->list != ZONE_LIST_NONE)
 		fprintf(f, "%s %s", entry->links && entry->links[0] ? "" : " -", flag ?: "-");
 	for (size_t i = 0, n = 0; i < ARRAY_SIZE(entry->host); i++)
 		if (ip_is_set(&entry->host[i]))
 			fprintf(f, "%s%s", n++ ? "," : " " HOST, ip_str(&entry->host[i], text));
+	if (entry->servers)
+		fprintf(f, " " SERVERS "%s", entry->servers);
+	if (entry->list != ZONE_LIST_NONE)
+		fprintf(f, " " LIST "%s", list_modes[entry->list]);
+	if (entry->list != ZONE_LIST_NONE && entry->listed)
+		fprintf(f, " " LISTED "%s", entry->listed);
 	fputc('\n', f);
 }
 

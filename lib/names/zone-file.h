@@ -17,14 +17,18 @@
  * them. "-" is an empty field. Further fields are reserved for later releases. A name that begins
  * with "~" is a derived one (lib/cni/container-name.h).
  *
+ * Three such fields hold the forwarding policy (forward-policy.h): "servers=ADDRESS,ADDRESS";
+ * "list=" and the mode of the egress list; and "listed=ENTRY,ENTRY", the list's entries that are
+ * names.  An enforced list also sets "internal", so that earlier releases forward nothing.
+ *
  * netd also writes two kinds of lines with another word in place of "internal". "service": the name
  * resolves only to these addresses, even if containers have the same name. "draining": the
  * container with these addresses is about to stop, and is returned only if there is no other. If a
  * draining line has names, it applies only to those: they are services whose task the container no
  * longer is.
  *
- * A line without addresses and names records that a Podman container has external connectivity
- * through this network, which has no DNS itself (libexec/netavark/dns.h).
+ * A line without addresses and names records that a container has external connectivity through
+ * this network, which has no DNS itself (host/attachments/external-dns.h).
  *
  * A container that netd registered has no KEY. A remote container has no DEVICE either: its LINK is
  * the network's bridge, and "@" and the host's name are appended to its CONTAINER-ID, so that it
@@ -56,6 +60,14 @@ struct err;
 #define NAMES_SERVER_LOCK    "names server" /* held while the server listens */
 #define NAMES_SK_LOOKUP_LOCK "names lookup" /* held while sk_lookup steers port 53 to it */
 
+/* What a network's egress list means for DNS. */
+enum zone_list {
+	ZONE_LIST_NONE,		/* no list, or one that has no names and lets all resolve */
+	ZONE_LIST_ENFORCED,	/* only its names are forwarded */
+	ZONE_LIST_AUDITED,	/* other names are forwarded too, and logged as unlisted */
+	ZONE_LIST_RESOLVES_ALL, /* it has names, and "dns" or "internet" */
+};
+
 struct zone_entry {
 	const char *key, *link, *device, *container;
 	struct ip_addr *addrs; /* n_addrs of them */
@@ -64,9 +76,12 @@ struct zone_entry {
 	const char **names;	/* lower case, NULL-terminated */
 	const char **links;	/* name, alias, name, …, NULL; or NULL */
 	struct ip_addr host[2]; /* host.docker.internal, IPv4 and IPv6; unset: no such address */
-	bool internal;		/* the network has no external connectivity */
-	bool service;		/* the name resolves only to these addresses */
-	bool draining;		/* the container with these addresses is stopping or unhealthy */
+	const char *servers;	/* upstream servers, with commas between them; NULL: the host's */
+	const char *listed;	/* the list's names, as entries with commas between them; or NULL */
+	enum zone_list list;
+	bool internal; /* no query is forwarded, except for @listed */
+	bool service;  /* the name resolves only to these addresses */
+	bool draining; /* the container with these addresses is stopping or unhealthy */
 };
 
 struct dns_zone {
@@ -80,6 +95,7 @@ struct dns_zone {
 	struct names_key *keys;
 	size_t n_keys;
 	bool has_draining; /* some entry is or was draining */
+	bool has_listed;   /* some entry has or had @listed */
 	ino_t ino;	   /* of the file */
 	size_t len;	   /* bytes of the file read so far */
 	void **pieces;	   /* allocations that hold the entries' strings and lists */

@@ -10,6 +10,7 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/network/driver-options.h"
+#include "lib/base/dns-servers.h"
 #include "lib/base/err.h"
 #include "lib/base/ip-json.h"
 #include "lib/base/json-reader.h"
@@ -170,6 +171,14 @@ static void add_builtin_chained_plugins(json_t *plugin, const struct driver_opti
 	json_object_set_new(capabilities, "bandwidth", json_true());
 }
 
+static void set_dns_servers(json_t *plugin, const struct driver_options *o)
+{
+	struct dns_servers servers = { .n = 0 };
+
+	if (o->dns_servers && dns_servers_add_text(&servers, o->dns_servers, NULL) == 0)
+		json_object_set_new(plugin, "dnsServers", dns_servers_to_json(&servers));
+}
+
 /*
  * ipMasqBackend "heddle" makes upstream's bridge plugin and earlier releases reject the config.
  * They would otherwise ignore the built-in chained plugins and attach containers without them.
@@ -200,6 +209,7 @@ static json_t *format_bridge_plugin(const struct network *net, const struct driv
 		json_object_set_new(plugin, "linkLocal", json_false());
 	if (net->dns) {
 		json_object_set_new(plugin, "names", json_string(NETWORK_DOMAIN));
+		set_dns_servers(plugin, o);
 		json_object_set_new(json_object_get(plugin, "capabilities"), "aliases",
 				    json_true());
 	}
@@ -257,6 +267,7 @@ static json_t *format_overlay_plugin(const struct network *net, const struct dri
 	if (net->dns)
 		json_object_set_new(plugin, "dnsname",
 				    json_pack("{s:s}", "domainName", NETWORK_DOMAIN));
+	set_dns_servers(json_object_get(plugin, "dnsname"), o);
 
 	return plugin;
 }
@@ -308,6 +319,12 @@ int network_build_conflist(struct network *net, const char *leases, struct err *
 		r = driver_options_parse(net, &o, e);
 		if (r < 0)
 			return r;
+		if (o.dns_servers && !net->dns)
+			return err_cni(
+				e, CNI_E_CONFIG,
+				"network %s has no DNS, so it cannot have DNS servers: create it "
+				"without --disable-dns",
+				net->name);
 		link = o.parent;
 		if (strcmp(net->driver, "bridge") == 0) {
 			snprintf(name, sizeof(name), "hb-%.12s", net->id);

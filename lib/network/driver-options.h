@@ -42,6 +42,7 @@ struct driver_options {
 	const char *mode;     /* macvlan mode; NULL: the plugin's default */
 	const char *ifprefix; /* "net": containers have net0, net1 …; NULL: the caller's default */
 	const char *relay;    /* portmap's "relay" key; NULL: not given */
+	const char *dns_servers;	    /* with commas between them; NULL: the host's */
 	const char *fastpath;		    /* "true", "false" or "force"; NULL: not given */
 	uint64_t ingress_rate, egress_rate; /* of each container, in bits per second; 0: no limit */
 	uint32_t mtu, vlan;		    /* 0: not given */

@@ -8,6 +8,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "lib/base/cleanup.h"
@@ -134,6 +136,9 @@ static struct ranked_network rank_network(const json_t *container, const char *n
 	const json_t *network = find_listed_network(all, id);
 	const json_t *gateways = json_object_get(record, "gateways");
 	const bool has_zone = json_is_true(json_object_get(record, "names"));
+	/* An endpoint of heddle's that is leaving has no record either. */
+	const bool is_external = !record && !strstr(json_text(network, "Driver"), "heddle") &&
+				 !json_is_true(json_object_get(network, "Internal"));
 	/* Docker's resolver has no names of the default network, and forwards them. */
 	json_t *names = strcmp(name, "bridge") == 0 ? json_array()
 						    : list_docker_names(container, endpoint);
@@ -147,8 +152,9 @@ static struct ranked_network rank_network(const json_t *container, const char *n
 		.n_gateways = gateways ? json_array_size(gateways)
 				       : (size_t) !!*json_text(endpoint, "Gateway") +
 						 !!*json_text(endpoint, "IPv6Gateway"),
-		.saved = json_pack("{s:s, s:s*, s:o, s:o, s:o}", "id", id, "zone",
-				   has_zone ? json_text(record, "network") : NULL, "addresses",
+		.saved = json_pack("{s:s, s:s*, s:o*, s:o, s:o, s:o}", "id", id, "zone",
+				   has_zone ? json_text(record, "network") : NULL, "external",
+				   is_external ? json_true() : NULL, "addresses",
 				   list_endpoint_addresses(endpoint), "names", names, "links",
 				   map_link_aliases(endpoint)),
 	};
@@ -187,6 +193,7 @@ int network_order_save(const struct driver *d, const json_t *container, struct e
 	AUTO_FREE char *file = xasprintf("%s" NETWORK_ORDER_SUFFIX, state_file);
 	AUTO_FREE char *next = xasprintf("%s.%d", file, getpid());
 	AUTO_JSON json_t *saved = NULL, *order = NULL;
+	bool affects_guard;
 
 	if (!*sandbox ||
 	    !json_is_true(json_object_get(json_object_get(container, "State"), "Running"))) {
@@ -196,6 +203,12 @@ int network_order_save(const struct driver *d, const json_t *container, struct e
 	order = json_pack("{s:s, s:o}", "sandbox", sandbox, "networks",
 			  list_ordered_networks(d, container));
 	saved = json_load_file(file, 0, NULL);
+	/* A container on one network has had its guard since it joined. */
+	affects_guard = !json_equal(saved, order) &&
+			(saved || json_array_size(json_object_get(order, "networks")) > 1);
+	/* The resolver may ask Docker's as soon as it sees the file. */
+	if (affects_guard)
+		(void)docker_dns_guard_sync(sandbox, order, NULL);
 	if (!json_equal(saved, order) &&
 	    (file_make_dirs(SANDBOX_DIR, 0700) < 0 || json_dump_file(order, next, 0) < 0 ||
 	     rename(next, file) < 0))
@@ -204,11 +217,11 @@ int network_order_save(const struct driver *d, const json_t *container, struct e
 	if (access(sandbox, F_OK) < 0)
 		(void)unlink(file);
 
-	return 0;
+	return affects_guard ? docker_dns_guard_sync(sandbox, NULL, e) : 0;
 }
 
-/* Return: owned by the caller; NULL if @name is no such file, or does not contain @text. */
-static json_t *load_order_file(const char *name, const char *text)
+/* Return: owned by the caller; NULL if @name is no such file. */
+static json_t *load_order_file(const char *name)
 {
 	const char *suffix = strrchr(name, '.');
 	AUTO_FREE char *path = NULL, *bytes = NULL;
@@ -219,7 +232,7 @@ static json_t *load_order_file(const char *name, const char *text)
 		return NULL;
 	path = xasprintf(SANDBOX_DIR "/%s", name);
 	fd = file_broker_open(path, O_RDONLY);
-	if (fd < 0 || file_read(fd, FILE_MAX, &bytes, &len) < 0 || !strstr(bytes, text))
+	if (fd < 0 || file_read(fd, FILE_MAX, &bytes, &len) < 0)
 		return NULL;
 
 	return json_loadb(bytes, len, 0, NULL);
@@ -231,42 +244,85 @@ void network_order_prune(void)
 	const struct dirent *entry;
 
 	while (dir && (entry = readdir(dir))) {
-		AUTO_JSON json_t *order = load_order_file(entry->d_name, "");
+		AUTO_JSON json_t *order = load_order_file(entry->d_name);
 
 		if (order && access(json_text(order, "sandbox"), F_OK) < 0)
 			(void)unlinkat(dirfd(dir), entry->d_name, 0);
 	}
 }
 
-static bool has_docker_name(const json_t *network, const char *name)
+/* ---- the index of names ---------------------------------------------------- */
+
+#define TICK_NS 20000000 /* changes within a tick of the kernel's clock get the same mtime */
+
+static struct {
+	json_t *names;	       /* name -> the result of network_order_find_name() */
+	DIR *dir;	       /* open while there is an index */
+	struct timespec mtime; /* of @dir, before it was read */
+	bool is_settled;       /* any later change gets another mtime */
+} name_index;
+
+void network_order_flush_index(void)
+{
+	json_decref(MOVE_PTR(name_index.names));
+	if (name_index.dir)
+		closedir(MOVE_PTR(name_index.dir));
+}
+
+static void index_network_names(const json_t *network)
 {
 	const json_t *item;
 	size_t i;
 
-	json_array_foreach(json_object_get(network, "names"), i, item)
-		if (strcmp(json_string_value(item) ?: "", name) == 0)
-			return true;
+	json_array_foreach(json_object_get(network, "names"), i, item) {
+		const char *name = json_string_value(item) ?: "";
 
-	return false;
+		if (!json_object_get(name_index.names, name))
+			json_object_set_new(name_index.names, name, json_object());
+		json_object_set(json_object_get(name_index.names, name), json_text(network, "id"),
+				json_object_get(network, "zone") ?: json_null());
+	}
 }
 
-json_t *network_order_find_name(const char *name)
+static bool is_index_current(void)
 {
-	AUTO_FREE char *quoted = xasprintf("\"%s\"", name);
-	AUTO_DIR DIR *dir = file_broker_opendir(SANDBOX_DIR);
-	json_t *found = json_object();
-	const struct dirent *entry;
+	struct stat st;
 
-	while (dir && (entry = readdir(dir))) {
-		AUTO_JSON json_t *order = load_order_file(entry->d_name, quoted);
+	return name_index.dir && name_index.is_settled && fstat(dirfd(name_index.dir), &st) == 0 &&
+	       st.st_nlink > 0 && st.st_mtim.tv_sec == name_index.mtime.tv_sec &&
+	       st.st_mtim.tv_nsec == name_index.mtime.tv_nsec;
+}
+
+static void build_index(void)
+{
+	const struct dirent *entry;
+	struct timespec now;
+	struct stat st;
+
+	network_order_flush_index();
+	name_index.dir = file_broker_opendir(SANDBOX_DIR);
+	name_index.is_settled = false;
+	if (!name_index.dir || clock_gettime(CLOCK_REALTIME, &now) < 0 ||
+	    fstat(dirfd(name_index.dir), &st) < 0)
+		return;
+	name_index.names = json_object();
+	name_index.mtime = st.st_mtim;
+	name_index.is_settled = llabs((long long)(now.tv_sec - st.st_mtim.tv_sec) * 1000000000 +
+				      now.tv_nsec - st.st_mtim.tv_nsec) > TICK_NS;
+	while ((entry = readdir(name_index.dir))) {
+		AUTO_JSON json_t *order = load_order_file(entry->d_name);
 		const json_t *network;
 		size_t i;
 
 		json_array_foreach(json_object_get(order, "networks"), i, network)
-			if (has_docker_name(network, name))
-				json_object_set(found, json_text(network, "id"),
-						json_object_get(network, "zone") ?: json_null());
+			index_network_names(network);
 	}
+}
 
-	return found;
+json_t *network_order_find_name(const char *name)
+{
+	if (!is_index_current())
+		build_index();
+
+	return json_incref(json_object_get(name_index.names, name));
 }

@@ -9,6 +9,7 @@
  *	"networks"	an array in Docker's order, of objects with:
  *	  "id"		Docker's network ID
  *	  "zone"	the name of heddle's zone file; absent if only Docker's resolver has its names
+ *	  "external"	true for another driver's network that is not internal
  *	  "addresses"	the container's, each with the subnet's prefix length
  *	  "names"	the container's names that Docker's resolver knows there, in lower case
  *	  "links"	an object that maps each alias of its --link options there to the linked name
@@ -23,10 +24,10 @@
 
 #include <jansson.h>
 
+#include "lib/names/docker-dns.h"
+
 struct driver;
 struct err;
-
-#define NETWORK_ORDER_SUFFIX ".networks" /* follows the name of the sandbox's state file */
 
 /*
  * Save the file of a running container; for any other, remove all outdated files.  @container: the
@@ -39,8 +40,13 @@ void network_order_prune(void);
 
 /*
  * The networks on which a running Docker container has @name, which is in lower case.  Return: an
- * object that maps their IDs to their "zone" or to null, owned by the caller.
+ * object that maps their IDs to their "zone" or to null, owned by the caller; NULL if there is none.
+ *
+ * The files are indexed at the first call, and again only after their directory has changed.
  */
 json_t *network_order_find_name(const char *name);
+
+/* Free that index. */
+void network_order_flush_index(void);
 
 #endif

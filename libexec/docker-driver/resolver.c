@@ -102,6 +102,20 @@ static int connect_to_docker_dns(int type)
 										   : MOVE_FD(fd);
 }
 
+static int connect_upstream(const struct lookup_verdict *v, int type)
+{
+	struct sockaddr_storage to;
+	AUTO_FD int fd = -1;
+	socklen_t len;
+
+	if (!ip_is_set(&v->names_server))
+		return connect_to_docker_dns(type);
+	len = ip_to_sockaddr(&v->names_server, 53, &to);
+	fd = socket(v->names_server.family, type | SOCK_CLOEXEC, 0);
+
+	return fd < 0 || connect(fd, (const struct sockaddr *)&to, len) < 0 ? -1 : MOVE_FD(fd);
+}
+
 /* Return: the length of the SERVFAIL response in @ret; 0 if @packet is not a query. */
 static size_t make_servfail(const uint8_t *packet, size_t len, uint8_t *ret)
 {
@@ -161,7 +175,7 @@ static void handle_dns_udp_query(struct resolver *r)
 	if (p.verdict.result == LOOKUP_UNKNOWN)
 		p.len = make_servfail(query, (size_t)len, local);
 	if (p.verdict.result != LOOKUP_FOUND && r->n_pending < UDP_PENDING)
-		fd = connect_to_docker_dns(SOCK_DGRAM | SOCK_NONBLOCK);
+		fd = connect_upstream(&p.verdict, SOCK_DGRAM | SOCK_NONBLOCK);
 	if (fd < 0 || send(fd, query, (size_t)len, 0) < 0) {
 		send_dns_udp_response(r, &p.client, local, p.len);
 		lookup_verdict_clear(&p.verdict);
@@ -227,7 +241,7 @@ static bool handle_dns_tcp_query(struct lookup *lookup, int client)
 		return false;
 	v = dns_lookup_answer_query(lookup, query + 2, len, true, local + 2, &local_len);
 	if (v.result != LOOKUP_FOUND)
-		docker = connect_to_docker_dns(SOCK_STREAM);
+		docker = connect_upstream(&v, SOCK_STREAM);
 	if (docker >= 0 && dns_tcp_send_message(docker, query, len))
 		remote_len = dns_tcp_receive_message(docker, remote, choose_forward_timeout_ms(&v));
 	if (lookup_verdict_prefers_docker(&v, remote + 2, remote_len))
@@ -371,7 +385,8 @@ static int confine_resolver(bool keep_net_admin, struct err *e)
 	const struct confinement confinement = {
 		.name = "heddle-resolver",
 		.capabilities = keep_net_admin ? 1U << CAP_NET_ADMIN : 0,
-		.syscalls = SYSCALLS_FORK | SYSCALLS_BROKER | SYSCALLS_IPV4 | SYSCALLS_BIND,
+		.syscalls = SYSCALLS_FORK | SYSCALLS_BROKER | SYSCALLS_IPV4 | SYSCALLS_IPV6 |
+			    SYSCALLS_BIND,
 	};
 
 	/* Otherwise the first JSON object would make jansson open /dev/urandom. */

@@ -19,6 +19,9 @@
  * does not matter, and Docker still decides about --dns, --link and internal networks.  The nftables
  * table is owned by the process: if it dies, queries go straight to Docker's resolver.
  *
+ * Networks with DNS servers or an egress list are the exception: their queries for outside names go
+ * to heddle-names (lib/names/docker-dns.h).
+ *
  * The process is confined (lib/base/confine.h), and opens files with file_broker_open().
  */
 #ifndef DOCKER_RESOLVER_H
@@ -29,13 +32,12 @@
 #include <stdint.h>
 
 #include "lib/names/dns-wire.h"
+#include "lib/names/docker-dns.h"
 
 struct err;
 struct nl;
 
-#define RESOLVER_OPTION	 "--resolver"
-#define RESOLVER_ADDRESS "127.0.0.11"
-#define RESOLVER_PORT	 4 /* unassigned by IANA; port 53 stays free for servers in the container */
+#define RESOLVER_OPTION "--resolver"
 #define RESOLVER_READY                                                                             \
 	3 /* descriptor: gets the reason if the resolver cannot start, and is closed */
 
@@ -67,6 +69,7 @@ enum lookup_result {
 
 struct lookup_verdict {
 	enum lookup_result result;
+	struct ip_addr names_server; /* ask heddle-names there, in place of Docker; unset: do not */
 	/* Only with LOOKUP_CONTESTED: */
 	struct dns_query query;
 	struct ip_net *subnets; /* of the preceding networks; owned */

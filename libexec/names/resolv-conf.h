@@ -14,6 +14,7 @@
 #include <sys/socket.h>
 #include <sys/stat.h>
 
+#include "lib/base/dns-servers.h"
 #include "lib/base/ip.h"
 
 #define RESOLV_FILE    "/etc/resolv.conf"
@@ -26,7 +27,7 @@ union resolv_address {
 };
 
 struct resolv {
-	union resolv_address servers[RESOLV_SERVERS];
+	union resolv_address servers[DNS_SERVERS_MAX]; /* a network can have more than the file */
 	size_t n;
 	struct stat seen; /* of the file */
 	bool zoned;	  /* a server has a scope ID, whose interface may be recreated */

@@ -9,7 +9,9 @@
  *	zones.c       the zones of all networks
  *	aardvark.c    the zones of Podman's own networks
  *	udp.c, tcp.c  receive queries, and respond or forward
- *	upstream.c    forwarding to the host's name servers
+ *	forwarding.c  chooses the servers, and applies egress lists
+ *	upstream.c    the exchange with those servers
+ *	set-writer.c  adds the addresses of listed names to nftables sets
  */
 #ifndef NAMES_SERVER_H
 #define NAMES_SERVER_H
@@ -24,6 +26,7 @@
 #include "lib/base/file-broker.h"
 #include "lib/names/responder.h"
 #include "libexec/names/aardvark.h"
+#include "libexec/names/forwarding.h"
 #include "libexec/names/resolv-conf.h"
 
 struct err;
@@ -43,11 +46,12 @@ enum sockets_kind {
 	SOCKETS_TCP6,
 	SOCKETS_UDP6,
 	SOCKETS_RAW6,
-	SOCKETS_LOOKUP, /* BPF link that steers port 53 to the sockets */
-	SOCKETS_RUNS,	/* the lock NAMES_SERVER_LOCK */
-	SOCKETS_DIRECT, /* the lock NAMES_SK_LOOKUP_LOCK */
-	SOCKETS_PACKET, /* sends responses that a firewall blocks on raw4 */
-	SOCKETS_BATCH,	/* memfd with the queries in progress */
+	SOCKETS_LOOKUP,	    /* BPF link that steers port 53 to the sockets */
+	SOCKETS_RUNS,	    /* the lock NAMES_SERVER_LOCK */
+	SOCKETS_DIRECT,	    /* the lock NAMES_SK_LOOKUP_LOCK */
+	SOCKETS_PACKET,	    /* sends responses that a firewall blocks on raw4 */
+	SOCKETS_BATCH,	    /* memfd with the queries in progress */
+	SOCKETS_SET_WRITER, /* only for a new supervisor, whose servers have no capabilities */
 	SOCKETS_KINDS
 };
 
@@ -164,8 +168,10 @@ struct dns_zones {
 	struct dns_zone *nets;
 	size_t n;
 	ev_io watch;
-	ev_timer again;	    /* reloads all files */
-	bool is_incomplete; /* the last reload failed for some file */
+	ev_timer again;		       /* reloads all files */
+	bool is_incomplete;	       /* the last reload failed for some file */
+	void (*on_change)(void *data); /* called before any later query; or NULL */
+	void *data;
 	struct link_cache links;
 	struct aardvark aardvark;
 	unsigned int rotation[ANSWER_ROTATIONS]; /* see struct dns_zone_view */
@@ -182,6 +188,9 @@ int zones_load_and_watch(struct dns_zones *zones, struct ev_loop *loop, struct e
 /* Whether any registered local container exists. True while a file cannot be read. */
 bool zones_have_live_container(struct dns_zones *zones);
 
+/* Whether the egress list of some container has or had names. */
+bool zones_have_listed_names(const struct dns_zones *zones);
+
 /* Reload all files. Return: 0 or an errno. */
 int zones_reload_files(struct dns_zones *zones);
 
@@ -191,10 +200,10 @@ int zones_reload_files(struct dns_zones *zones);
  */
 void zones_delete_files(const struct dns_zones *zones);
 
-/* As dns_respond(). @ifindex: the query's ingress interface */
+/* As dns_respond_and_route(), and logs a refused name. @ifindex: the query's ingress interface */
 enum dns_action zones_answer_dns_query(struct dns_zones *zones, const struct ip_addr *asker,
 				       int ifindex, bool by_tcp, const uint8_t *packet, size_t len,
-				       uint8_t *ret, size_t *ret_len);
+				       uint8_t *ret, size_t *ret_len, struct dns_route *route);
 
 /* ---- queries --------------------------------------------------------------- */
 
@@ -212,8 +221,7 @@ struct udp_port {
 struct udp {
 	struct ev_loop *loop;
 	struct dns_zones *zones;
-	struct resolv *resolv;
-	const char *resolv_file;
+	struct forwarder *forwarder;
 	struct udp_port ports[2];  /* IPv4, IPv6 */
 	int packet;		   /* a packet socket; -1: none */
 	struct udp_query *open;	   /* list of forwarded queries */
@@ -224,14 +232,13 @@ struct udp {
 struct tcp {
 	struct ev_loop *loop;
 	struct dns_zones *zones;
-	struct resolv *resolv;
-	const char *resolv_file;
+	struct forwarder *forwarder;
 	ev_io io[2];		 /* IPv4, IPv6 */
 	ev_timer rest;		 /* resumes accepting after an error */
 	struct tcp_client *open; /* list of connections */
 };
 
-/* Start serving queries; the caller sets the first four members. Return: 0 or an errno. */
+/* Start serving queries; the caller sets the first three members. Return: 0 or an errno. */
 int dns_udp_server_start(struct udp *udp, const struct sockets *s, struct err *e);
 void dns_tcp_server_start(struct tcp *tcp, const struct sockets *s);
 /* Stop receiving queries; pending ones continue. */

@@ -33,7 +33,7 @@ struct upstream_query {
 	struct ev_loop *loop;
 	struct upstream_request rq; /* points to the copies below */
 	struct resolv servers;
-	struct attempt attempts[RESOLV_SERVERS];
+	struct attempt attempts[DNS_SERVERS_MAX];
 	size_t n_attempts;
 	ev_timer next, timeout;
 	uint16_t client_id;
@@ -63,7 +63,7 @@ static double monotonic_seconds(void)
 /* Return: NULL for a query's only server, which cannot be skipped.  Evicts the oldest entry. */
 static struct health *get_nameserver_health(const struct attempt *a)
 {
-	static struct health table[2 * RESOLV_SERVERS];
+	static struct health table[8 * DNS_SERVERS_MAX];
 	const bool by_tcp = a->query->rq.by_tcp;
 	struct health *oldest = table;
 

@@ -183,6 +183,8 @@ static void on_zone_reload_timer(struct ev_loop *, ev_timer *timer, int)
 
 	(void)zones_reload_files(zones);
 	zones->is_incomplete = ev_is_active(timer);
+	if (zones->on_change)
+		zones->on_change(zones->data);
 }
 
 void zones_delete_files(const struct dns_zones *zones)
@@ -214,6 +216,8 @@ static void on_zone_dir_change(struct ev_loop *, ev_io *io, int)
 				load_dns_zone(zones, change->name);
 		}
 	}
+	if (zones->on_change)
+		zones->on_change(zones->data);
 }
 
 int zones_load_and_watch(struct dns_zones *zones, struct ev_loop *loop, struct err *e)
@@ -262,6 +266,15 @@ bool zones_have_live_container(struct dns_zones *zones)
 	return false;
 }
 
+bool zones_have_listed_names(const struct dns_zones *zones)
+{
+	for (size_t i = 0; i < zones->n; i++)
+		if (zones->nets[i].has_listed)
+			return true;
+
+	return false;
+}
+
 /* Append shallow copies of Podman's networks to ours. Return: the total count. */
 static size_t append_podman_networks(struct dns_zones *zones)
 {
@@ -300,7 +313,7 @@ static const char *find_ingress_device(struct dns_zones *zones, const struct ip_
 
 enum dns_action zones_answer_dns_query(struct dns_zones *zones, const struct ip_addr *asker,
 				       int ifindex, bool by_tcp, const uint8_t *packet, size_t len,
-				       uint8_t *ret, size_t *ret_len)
+				       uint8_t *ret, size_t *ret_len, struct dns_route *route)
 {
 	const struct dns_client from = { .ip = *asker,
 					 .device = find_ingress_device(zones, asker, ifindex),
@@ -311,9 +324,13 @@ enum dns_action zones_answer_dns_query(struct dns_zones *zones, const struct ip_
 					    .lives = is_container_alive,
 					    .data = zones,
 					    .rotation = zones->rotation };
+	enum dns_action action;
 
 	if (!from.device)
 		return DNS_DROP;
+	action = dns_respond_and_route(&view, &from, packet, len, ret, ret_len, route);
+	if (action == DNS_RESPOND)
+		forwarding_log_refusal(route);
 
-	return dns_respond(&view, &from, packet, len, ret, ret_len);
+	return action;
 }

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* attach - setup and teardown: attach one container to one network, or detach it; see plugin.h */
 #include <jansson.h>
-#include <stdio.h>
 
 #include "host/attachments/result-cache.h"
 #include "host/attachments/attach-detach.h"
@@ -12,7 +11,6 @@
 #include "lib/base/ip-json.h"
 #include "lib/base/json-reader.h"
 #include "lib/cni/result.h"
-#include "libexec/netavark/dns.h"
 #include "libexec/netavark/plugin.h"
 
 /* ---- the response ---------------------------------------------------------- */
@@ -87,17 +85,12 @@ static int attach_container(const struct host_paths *env, const struct request *
 		.starts = true,
 	};
 	AUTO_JSON json_t *rows = NULL;
-	struct err why = { 0 };
 	AUTO_FD int lock = cache_lock_container(env, request->id, e);
 	int r = lock < 0 ? lock : container_attach(env, &request->store, &c, &wish, &rows, e);
 
 	if (r < 0)
 		return r;
 	*ret = netavark_format_status(json_array_get(rows, 0));
-	if ((request->net->internal || !request->net->dns) &&
-	    dns_register_external_networks(env, request->id, &why) < 0)
-		fprintf(stderr, "heddle: %s may be unable to resolve external names: %s\n",
-			request->name, why.msg);
 
 	return 0;
 }

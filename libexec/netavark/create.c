@@ -12,6 +12,7 @@
 #include "host/base/paths.h"
 #include "host/base/progress-and-warnings.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/dns-servers.h"
 #include "lib/base/err.h"
 #include "lib/base/json.h"
 #include "lib/network/conflist-metadata.h"
@@ -99,7 +100,6 @@ static int refuse_unsupported_options(const json_t *doc, struct err *e)
 	const json_t *options = json_object_get(doc, "options");
 	const char *bridge = json_text(options, BRIDGE_NAME),
 		   *link = json_text(doc, "network_interface");
-	const json_t *dns = json_array_get(json_object_get(doc, "network_dns_servers"), 0);
 
 	if (json_object_get(options, "network"))
 		return err_cni(e, CNI_E_CONFIG, "option network: must be the name of a network");
@@ -114,13 +114,29 @@ static int refuse_unsupported_options(const json_t *doc, struct err *e)
 			       "IPAM driver %s is not supported: heddle allocates addresses from "
 			       "the network's subnets; leave out --ipam-driver",
 			       get_ipam_driver(doc));
-	/* Containers query heddle-names, which forwards other names to the host's servers. */
-	if (dns)
-		return err_cni(
-			e, CNI_E_CONFIG,
-			"DNS server %s is not supported: containers on a heddle network use the "
-			"host's servers; to override them, use --volume FILE:/etc/resolv.conf:ro",
-			json_is_string(dns) ? json_string_value(dns) : "?");
+
+	return 0;
+}
+
+/*
+ * Podman refuses a new network that has servers and no IPAM driver of its own, so they become the
+ * option dns-servers.  `podman network update --dns-add` has no such check.
+ */
+static int move_dns_servers_to_option(json_t *doc, struct err *e)
+{
+	const char *option = json_text(json_object_get(doc, "options"), "dns-servers");
+	struct dns_servers servers = { .n = 0 };
+	int r = netavark_add_dns_servers(doc, &servers, e);
+	AUTO_FREE char *text = NULL;
+
+	if (r < 0 || servers.n == 0 ||
+	    (*option && (r = dns_servers_add_text(&servers, option, e)) < 0))
+		return r;
+	text = dns_servers_format(&servers);
+	if (!json_is_object(json_object_get(doc, "options")))
+		json_object_set_new(doc, "options", json_object());
+	json_object_set_new(json_object_get(doc, "options"), "dns-servers", json_string(text));
+	json_object_del(doc, "network_dns_servers");
 
 	return 0;
 }
@@ -149,6 +165,7 @@ int netavark_handle_network_create(const struct host_paths *env, json_t *doc, st
 	if (joins)
 		return create_network_reference(env, doc, joins, e);
 	if ((r = refuse_unsupported_options(doc, e)) < 0 ||
+	    (r = move_dns_servers_to_option(doc, e)) < 0 ||
 	    (r = netavark_parse_settings(doc, net, e)) < 0)
 		return r;
 

@@ -4,17 +4,12 @@
 
 #include <sys/socket.h>
 
-#include "host/attachments/result-cache.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/ip-json.h"
-#include "lib/cni/owner-tag.h"
 #include "lib/kernel/netns.h"
 #include "lib/names/per-network-server-address.h"
 #include "lib/names/zone-file.h"
-#include "lib/network/conflist.h"
-
-/* ---- a server address for each network ------------------------------------ */
 
 static bool read_dns_server_address(const json_t *servers, size_t i, struct ip_addr *ret)
 {
@@ -51,53 +46,4 @@ int dns_add_network_server(const char *network, const char *netns, json_t *statu
 		(void)json_array_insert_new(servers, i, ip_json(&ours.list[i]));
 
 	return 0;
-}
-
-/* ---- external networks without DNS ----------------------------------------- */
-
-static bool network_has_dns(const struct cache_entry *entry)
-{
-	return json_object_get(conflist_find_plugin(entry->conf, "bridge"), "names") ||
-	       conflist_find_plugin(entry->conf, "dnsname");
-}
-
-static bool is_internal_network(const struct cache_entry *entry)
-{
-	return json_is_true(
-		json_object_get(conflist_find_plugin(entry->conf, "firewall"), "internal"));
-}
-
-static int register_external_dns_entry(const struct cache_entry *entry, struct err *e)
-{
-	struct owner owner;
-	const struct zone_entry line = { .key = owner.tag,
-					 .link = owner.host_ifname,
-					 .device = owner.host_ifname,
-					 .container = entry->container_id,
-					 .names = (const char *[]){ NULL } };
-
-	owner_init_attachment_tags(&owner, entry->network, entry->container_id, entry->ifname);
-
-	return zone_put_entry(zone_dir(), entry->network, "", &line, e);
-}
-
-int dns_register_external_networks(const struct host_paths *env, const char *container,
-				   struct err *e)
-{
-	AUTO(cache_clear) struct cache cache = { 0 };
-	int r = cache_load_attachments(env, NULL, container, &cache, e);
-	bool is_confined = false;
-
-	for (size_t i = 0; i < cache.n; i++)
-		is_confined |= network_has_dns(&cache.entries[i]) &&
-			       is_internal_network(&cache.entries[i]);
-	for (size_t i = 0; r == 0 && is_confined && i < cache.n; i++) {
-		const struct cache_entry *entry = &cache.entries[i];
-
-		if (conflist_find_plugin(entry->conf, "firewall") && !network_has_dns(entry) &&
-		    !is_internal_network(entry))
-			r = register_external_dns_entry(entry, e);
-	}
-
-	return r;
 }

@@ -5,7 +5,6 @@
 
 #include <jansson.h>
 
-struct host_paths;
 struct err;
 
 /**
@@ -21,18 +20,5 @@ struct err;
  * Return: 0, or an errno; @status is then unchanged.
  */
 int dns_add_network_server(const char *network, const char *netns, json_t *status, struct err *e);
-
-/**
- * dns_register_external_networks() - register a container's external networks that have no DNS
- * @container: its ID; the caller holds cache_lock_container()
- *
- * heddle-names forwards no queries from a container that it knows only on internal networks.  If
- * the container is on such a network, each of its other attachments gets an entry without names,
- * which that attachment's DEL removes.
- *
- * Return: 0 or a negative errno.
- */
-int dns_register_external_networks(const struct host_paths *env, const char *container,
-				   struct err *e);
 
 #endif

@@ -15,6 +15,7 @@
 #include "host/networks/store.h"
 #include "host/base/paths.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/dns-servers.h"
 #include "lib/base/err.h"
 #include "lib/base/json-reader.h"
 #include "lib/base/memory.h"
@@ -153,6 +154,21 @@ static int parse_network_options(const struct jnode *root, struct request *c, st
 	return c->net->dns ? copy_list_option(&options, "aliases", "alias", spec, e) : 0;
 }
 
+/* heddle's own file of the network lacks the servers that Podman has for its mirror. */
+static int parse_mirror_dns_servers(const json_t *doc, struct request *c, struct err *e)
+{
+	struct dns_servers servers = { .n = 0 };
+	int r;
+
+	if (c->is_own || !c->net->dns)
+		return 0;
+	r = netavark_add_dns_servers(json_object_get(doc, "network"), &servers, e);
+	if (r == 0)
+		c->spec.v[0].dns_servers = dns_servers_format(&servers);
+
+	return r;
+}
+
 /* ---- published ports ----------------------------------------------------- */
 
 struct port_mapping {
@@ -232,6 +248,7 @@ int netavark_parse_setup_request(const struct host_paths *env, json_t *doc, stru
 	if (!ret->net || !ret->net->conf)
 		return err_cni(e, CNI_E_CONFIG, "network: it has no CNI plugin configuration");
 	if ((r = parse_network_options(&root, ret, e)) < 0 ||
+	    (r = parse_mirror_dns_servers(doc, ret, e)) < 0 ||
 	    (r = conflist_parse(ret->net->conf, &conf, e)) < 0)
 		return r;
 	/* Podman passes a container's ports to all its networks, even those that cannot publish. */

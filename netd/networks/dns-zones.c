@@ -109,18 +109,26 @@ static void print_endpoint_dns_records(struct zone_output *text, const struct en
 		print_draining_dns_record(text, t, unhealthy);
 }
 
+/* Only the plugin knows such a network's policy; until it has written its line, nothing leaves. */
+static bool has_forward_policy(const struct network *net)
+{
+	return network_pairs_get(&net->options, "allow-egress") ||
+	       network_pairs_get(&net->options, "dns-servers");
+}
+
 /*
  * Lines with a key were written by the dnsname plugin, which has more details. Docker endpoints
  * that an earlier netd release attached have no such line.
  */
 static void print_local_endpoint_dns(struct zone_output *text, const struct endpoint *ep)
 {
-	const struct zone_entry entry = { .key = endpoint_is_legacy_docker(ep) ? "-"
-									       : ep->owner.tag,
-					  .link = ep->owner.host_ifname,
-					  .device = text->bridge,
-					  .container = endpoints_get_id(ep),
-					  .internal = text->n->def.net.internal };
+	const struct zone_entry entry = {
+		.key = endpoint_is_legacy_docker(ep) ? "-" : ep->owner.tag,
+		.link = ep->owner.host_ifname,
+		.device = text->bridge,
+		.container = endpoints_get_id(ep),
+		.internal = text->n->def.net.internal || has_forward_policy(&text->n->def.net)
+	};
 
 	print_endpoint_dns_records(text, &ep->text, entry);
 }

@@ -78,8 +78,8 @@ start() { podman run --detach --name "$1" --network "${@:2}" bb; }
 	[[ $output == *'the network full has 10.82.0.0/24'* ]]
 	run ! podman network create --driver heddle --ipam-driver dhcp more
 	[[ $output == *'IPAM driver dhcp'* ]]
-	run ! podman network create --driver heddle --dns 203.0.113.2 more
-	[[ $output == *'DNS server 203.0.113.2'* ]]
+	run ! podman network create --driver heddle --dns 169.254.53.53 more
+	[[ $output == *'DNS server 169.254.53.53'* ]]
 }
 
 @test "several networks, connect, disconnect, restart and reload" {

@@ -22,7 +22,7 @@ static const char names[] = "heddle-names 1 heddle.internal\n"
 
 struct server {
 	struct dns_zones zones;
-	struct resolv resolv;
+	struct forwarder forwarder;
 	struct udp udp;
 	struct sockets sockets;
 	struct sockaddr_in at;
@@ -85,7 +85,8 @@ static int open_server(void **state)
 	s.sockets.fd[SOCKETS_BATCH] = memfd_create("batch", MFD_CLOEXEC);
 	s.silent = server_bind("127.0.0.9", 53, &silent);
 	s.zones.dir = dir;
-	s.udp = (struct udp){ ev_default_loop(EVFLAG_AUTO), &s.zones, &s.resolv, resolv };
+	s.forwarder = (struct forwarder){ ev_default_loop(EVFLAG_AUTO), resolv, .set_writer = -1 };
+	s.udp = (struct udp){ s.forwarder.loop, &s.zones, &s.forwarder };
 	assert_done(zones_load_and_watch(&s.zones, s.udp.loop, &lab_err));
 	assert_done(dns_udp_server_start(&s.udp, &s.sockets, &lab_err));
 	*state = &s;

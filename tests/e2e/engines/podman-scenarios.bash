@@ -165,7 +165,7 @@ scenarios_create_options() {
 	same ipv6-only fd00:85::2/64 addresses four
 	same ipv6-only-name fd00:85::2 resolves four vier
 
-	differs network-dns accepted refused outcome network more1 --ignore --dns $OUTSIDE
+	expect network-dns accepted outcome network more1 --ignore --dns $OUTSIDE
 	differs ipam-none accepted refused outcome network more2 --ignore --ipam-driver none
 	differs vrf accepted refused outcome network more3 --ignore -o vrf=blue
 	differs unmanaged accepted refused outcome network more4 --ignore -o mode=unmanaged

@@ -134,8 +134,8 @@ nothing_left() {
 	refused 'unknown option mtux'
 	podman_create looms '.ipam_options = {driver: "dhcp"}'
 	refused 'IPAM driver dhcp'
-	podman_create looms '.network_dns_servers = ["203.0.113.2"]'
-	refused 'DNS server 203.0.113.2' '--volume FILE:/etc/resolv.conf:ro'
+	podman_create looms '.network_dns_servers = ["169.254.53.53"]'
+	refused "DNS server 169.254.53.53 is heddle's own"
 	podman_create looms '.routes = [{destination: "10.9.0.0/16", gateway: "here"}]'
 	refused 'routes[0].gateway'
 	podman_create looms '.options = {"com.docker.network.bridge.name": "br1"} | .network_interface = "br2"'

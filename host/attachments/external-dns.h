@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * external-dns - tell heddle-names about a container's networks that have no DNS
+ *
+ * heddle-names forwards no queries from a container that it knows only on internal networks.  So if
+ * a container has a network with DNS, each of its other attachments gets a zone entry without names
+ * and addresses, which that attachment's DEL removes.  A network can become internal at any time, so
+ * this does not wait until one is.
+ */
+#ifndef ATTACHMENTS_EXTERNAL_DNS_H
+#define ATTACHMENTS_EXTERNAL_DNS_H
+
+struct err;
+struct host_paths;
+
+/* @container: its ID; the caller holds cache_lock_container().  Return: 0 or a negative errno. */
+int external_dns_register(const struct host_paths *env, const char *container, struct err *e);
+
+#endif

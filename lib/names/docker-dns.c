@@ -1,0 +1,244 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* docker-dns - see docker-dns.h */
+#include "lib/names/docker-dns.h"
+
+#include <netinet/in.h> /* before the kernel's headers, which leave out what it has */
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/netfilter.h>
+#include <linux/netlink.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/lock.h"
+#include "lib/base/memory.h"
+#include "lib/cni/cni.h"
+#include "lib/firewall/nft-rule.h"
+#include "lib/firewall/nft.h"
+#include "lib/kernel/netns.h"
+#include "lib/kernel/nl.h"
+#include "lib/names/forward-policy.h"
+#include "lib/names/zone-file.h"
+
+#define LOCK_WAIT_MS 10000
+
+/* ---- the policy ------------------------------------------------------------ */
+
+/* Return: the container's entry in the zone at index @i, or NULL.  The last one is the newest. */
+static const struct zone_entry *find_own_entry(const struct docker_dns_view *view, size_t i)
+{
+	const json_t *addresses = json_object_get(view->state, "names");
+	const char *address = json_string_value(json_object_get(addresses, view->zones[i].name));
+	const struct zone_entry *entry, *last = NULL;
+	struct ip_net ip;
+	size_t at = 0;
+
+	if (!address || ip_net_parse(address, &ip) < 0)
+		return NULL;
+	while ((entry = zone_find_entry(&view->zones[i], NAMES_IP, &ip.addr, &at)))
+		if (strcmp(entry->device, "-") != 0)
+			last = entry;
+
+	return last;
+}
+
+/* Whether the container has a network that is not internal and has no zone. */
+static bool has_other_external_network(const struct docker_dns_view *view)
+{
+	const json_t *network;
+	const char *name;
+	size_t i;
+
+	json_object_foreach(json_object_get(view->state, "external"), name, network)
+		if (!json_object_get(json_object_get(view->state, "names"), name))
+			return true;
+	json_array_foreach(json_object_get(view->order, "networks"), i, network)
+		if (json_is_true(json_object_get(network, "external")))
+			return true;
+
+	return false;
+}
+
+/* On a network that was internal when the container joined it, dockerd forwards nothing itself. */
+bool docker_dns_is_closed(const struct docker_dns_view *view)
+{
+	const json_t *external = json_object_get(view->state, "external");
+	bool is_restricted = false;
+
+	for (size_t i = 0; i < view->n; i++) {
+		const struct zone_entry *entry = find_own_entry(view, i);
+
+		if (entry && !entry->internal)
+			return false;
+		is_restricted |= entry && (entry->list == ZONE_LIST_ENFORCED ||
+					   json_object_get(external, view->zones[i].name));
+	}
+
+	return is_restricted && !has_other_external_network(view);
+}
+
+enum docker_dns_upstream docker_dns_choose_upstream(const struct docker_dns_view *view,
+						    const char *name)
+{
+	bool has_list = false;
+
+	for (size_t i = 0; i < view->n; i++) {
+		const struct zone_entry *entry = find_own_entry(view, i);
+
+		if (!entry)
+			continue;
+		if ((!entry->internal && (entry->servers || entry->list == ZONE_LIST_AUDITED)) ||
+		    dns_policy_is_listed(entry, name))
+			return DOCKER_DNS_HEDDLE_NAMES;
+		has_list |= entry->list == ZONE_LIST_ENFORCED;
+	}
+	if (!docker_dns_is_closed(view))
+		return DOCKER_DNS_DOCKER;
+
+	/* heddle-names refuses the name too, and logs it. */
+	return has_list ? DOCKER_DNS_HEDDLE_NAMES : DOCKER_DNS_NONE;
+}
+
+/* ---- the guard ------------------------------------------------------------- */
+
+static const struct nft_table table = { .family = NFPROTO_INET, .name = "heddle-dns-guard" };
+static const struct nft_chain input = {
+	.table = &table, .name = "input", .type = "filter", .hook = NF_INET_LOCAL_IN
+};
+static const char *const protocols[] = { "udp", "tcp" };
+
+enum guard_state { GUARD_ABSENT, GUARD_PRESENT, GUARD_UNKNOWN };
+
+static char *format_sandbox_file(const char *sandbox, const char *suffix)
+{
+	const char *slash = strrchr(sandbox, '/');
+
+	return xasprintf(SANDBOX_DIR "/%s%s", slash ? slash + 1 : sandbox, suffix);
+}
+
+static json_t *load_sandbox_file(const char *sandbox, const char *suffix)
+{
+	AUTO_FREE char *path = format_sandbox_file(sandbox, suffix);
+
+	return json_load_file(path, 0, NULL);
+}
+
+static enum guard_state find_wanted_state(const char *sandbox, const json_t *order)
+{
+	AUTO_JSON json_t *state = load_sandbox_file(sandbox, "");
+	json_t *names = json_object_get(state, "names");
+	AUTO_JSON json_t *saved =
+		order || !names ? NULL : load_sandbox_file(sandbox, NETWORK_ORDER_SUFFIX);
+	AUTO_FREE struct dns_zone *zones = xcalloc(json_object_size(names) + 1, sizeof(*zones));
+	struct docker_dns_view view = { .state = state, .order = order ?: saved, .zones = zones };
+	enum guard_state wanted = GUARD_ABSENT;
+	const json_t *address;
+	const char *name;
+
+	json_object_foreach(names, name, address)
+		if (zone_read(zone_dir(), name, &zones[view.n], NULL) < 0 ||
+		    !find_own_entry(&view, view.n++))
+			wanted = GUARD_UNKNOWN;
+	if (docker_dns_is_closed(&view))
+		wanted = GUARD_PRESENT;
+	while (view.n > 0)
+		zone_clear(&zones[--view.n]);
+
+	return wanted;
+}
+
+/* Return: 1 if the guard is complete; 0 if it is not; or a negative errno. */
+static int open_and_find_guard(const char *sandbox, struct nl **ret, struct err *e)
+{
+	AUTO_FD int netns = netns_open(sandbox, e);
+	struct nft_chain_state state;
+	int r = netns < 0 ? netns : netns_nl_open(netns, NETLINK_NETFILTER, ret, e);
+
+	if (r == 0)
+		r = nft_get_chain(*ret, &input, &state, e);
+
+	return r <= 0 ? r : state.n_rules == ARRAY_SIZE(protocols);
+}
+
+/* The rules do not use conntrack: with a raw socket, a query can be made to look like a reply. */
+static int set_guard(const char *sandbox, bool wanted, struct err *e)
+{
+	AUTO(nl_closep) struct nl *nft = NULL;
+	const int r = open_and_find_guard(sandbox, &nft, e);
+	struct nft_batch b;
+
+	if (r < 0 || (r > 0 && wanted))
+		return r < 0 && !netns_is_gone(r) ? r : 0;
+	nft_begin_batch(&b, nft, 0);
+	nft_add_table(&b, &table, "the container's networks do not forward all DNS queries");
+	if (!wanted) {
+		nft_del_table(&b, &table);
+		return nft_commit(&b, e);
+	}
+	nft_ensure_chain(&b, &input, "only heddle's resolver answers");
+	nft_flush_chain(&b, &input);
+	for (size_t i = 0; i < ARRAY_SIZE(protocols); i++)
+		nft_add_rule(&b, &input, "Docker's resolver would forward the query",
+			     "ip daddr %s %s dport != %d reject", RESOLVER_ADDRESS, protocols[i],
+			     RESOLVER_PORT);
+
+	return nft_commit(&b, e);
+}
+
+static bool needs_no_guard(enum guard_state wanted, const char *marker)
+{
+	return wanted == GUARD_UNKNOWN || (wanted == GUARD_ABSENT && access(marker, F_OK) < 0);
+}
+
+int docker_dns_guard_sync(const char *sandbox, const json_t *order, struct err *e)
+{
+	AUTO_FREE char *marker = format_sandbox_file(sandbox, ".guard");
+	AUTO_FD int lock = -1, file = -1;
+	enum guard_state wanted;
+	int r;
+
+	if (needs_no_guard(find_wanted_state(sandbox, order), marker))
+		return 0;
+	/* The driver and a repair may both be here, and the later one must read the later state. */
+	lock = lock_acquire(marker, LOCK_WAIT_MS);
+	if (lock < 0)
+		return err_sys(e, -lock, "lock the DNS guard of %s", sandbox);
+	wanted = find_wanted_state(sandbox, order);
+	if (wanted == GUARD_UNKNOWN)
+		return 0;
+	if (wanted == GUARD_PRESENT &&
+	    (file = open(marker, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600)) < 0)
+		return err_sys(e, errno, "create %s", marker);
+	r = set_guard(sandbox, wanted == GUARD_PRESENT, e);
+	if (r < 0)
+		return err_wrap(e, r, "%s Docker's resolver in %s",
+				wanted == GUARD_PRESENT ? "block" : "unblock", sandbox);
+	if (wanted == GUARD_ABSENT)
+		(void)unlink(marker);
+
+	return 0;
+}
+
+int docker_dns_guard_check(const char *sandbox, struct err *e)
+{
+	AUTO_FREE char *marker = format_sandbox_file(sandbox, ".guard");
+	const enum guard_state wanted = find_wanted_state(sandbox, NULL);
+	AUTO(nl_closep) struct nl *nft = NULL;
+	int r;
+
+	if (needs_no_guard(wanted, marker))
+		return 0;
+	r = open_and_find_guard(sandbox, &nft, e);
+	if (r < 0 || r == (wanted == GUARD_PRESENT))
+		return r < 0 ? r : 0;
+
+	return cni_check_report_mismatch(
+		e,
+		r ? "Docker's resolver is blocked, although the container may resolve all names: "
+		    "heddle repair unblocks it"
+		  : "Docker's resolver is not blocked, so DNS queries can leave: heddle repair "
+		    "blocks it");
+}

@@ -1,0 +1,70 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * docker-dns - keep a Docker container's queries from Docker's resolver where its networks require it
+ *
+ * Docker's resolver forwards every name that it does not know, often from the host's namespace,
+ * where no egress list applies.  So heddle-resolver asks heddle-names instead if a network has its
+ * own DNS servers or a list that decides about the name.
+ *
+ * Any process in the container can also query Docker's resolver at its real port.  If none of the
+ * container's networks forwards all names, the container is *closed*, and the *guard* rejects that:
+ * the table inet heddle-dns-guard in its namespace, which stays if heddle-resolver dies.  It has no
+ * exception for heddle-resolver, since a container can forge any address, port, user or mark.
+ */
+#ifndef NAMES_DOCKER_DNS_H
+#define NAMES_DOCKER_DNS_H
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stddef.h>
+
+struct dns_zone;
+struct err;
+
+/*
+ * Per sandbox ID: what the driver has applied, as JSON; ID.networks; ID.lock; ID.resolver, locked by
+ * its resolver; and ID.guard, which exists while the container may have the guard.
+ */
+#define SANDBOX_DIR	     "/run/heddle/docker-sandboxes"
+#define NETWORK_ORDER_SUFFIX ".networks" /* libexec/docker-driver/network-order.h */
+#define RESOLVER_ADDRESS     "127.0.0.11"
+#define RESOLVER_PORT	     4 /* unassigned by IANA; port 53 stays free for servers in the container */
+
+struct docker_dns_view {
+	/*
+	 * The sandbox's state.  "names" maps each network with DNS to the container's address.
+	 * "external" has a key for each of heddle's networks on which dockerd forwards queries.
+	 */
+	const json_t *state;
+	const json_t *order;	      /* the content of ID.networks; NULL: not known yet */
+	const struct dns_zone *zones; /* those of "names" that exist */
+	size_t n;
+};
+
+enum docker_dns_upstream {
+	DOCKER_DNS_DOCKER,
+	DOCKER_DNS_HEDDLE_NAMES,
+	DOCKER_DNS_NONE, /* respond with NXDOMAIN */
+};
+
+/* Where a query goes if no container of heddle's networks has @name, which is in lower case. */
+enum docker_dns_upstream docker_dns_choose_upstream(const struct docker_dns_view *view,
+						    const char *name);
+
+bool docker_dns_is_closed(const struct docker_dns_view *view);
+
+/**
+ * docker_dns_guard_sync() - add or remove a container's guard
+ * @sandbox: the path of its namespace; nothing is done if it is not Docker's
+ * @order: in place of the saved one; or NULL
+ *
+ * The guard stays while the container's entry is missing from one of its zones.
+ *
+ * Return: 0, also if the container is gone; or a negative errno.
+ */
+int docker_dns_guard_sync(const char *sandbox, const json_t *order, struct err *e);
+
+/* Return: 0; -ESTALE (cni_check_report_mismatch()) if the guard is missing or surplus; an errno. */
+int docker_dns_guard_check(const char *sandbox, struct err *e);
+
+#endif

@@ -1,0 +1,271 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* set-writer - see set-writer.h */
+#include "libexec/names/set-writer.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <linux/capability.h>
+#include <linux/netlink.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/clock.h"
+#include "lib/base/confine.h"
+#include "lib/base/err.h"
+#include "lib/base/fd-passing.h"
+#include "lib/base/hash-table.h"
+#include "lib/firewall/nft.h"
+#include "lib/firewall/ruleset.h"
+#include "lib/kernel/nl.h"
+
+#define PROCESS_NAME "names-sets"
+#define SET_PATTERN  "allow_############_name_############_4" /* '#' is a hexadecimal digit */
+#define ADDED_AT     "resolved at second " /* an element's comment; of the monotonic clock */
+#define FULL_MS	     1000		   /* how long a set that was full is not written */
+#define FULL_SLOTS   64
+#define QUEUE_BYTES  (4 << 20) /* of requests that wait for the writer */
+
+/*
+ * A failed transaction blocks all of nftables' other writers for many milliseconds, and a container
+ * can fill a wildcard's set.
+ */
+static struct full_set {
+	char name[ALLOW_OBJECT_STRLEN];
+	int64_t until_ms;
+} full_sets[FULL_SLOTS];
+
+/* ---- writing --------------------------------------------------------------- */
+
+static bool is_recent_element(const struct nft_lookup *look, int64_t now_s)
+{
+	int64_t added;
+
+	if (!look->found || strncmp(look->elem.comment, ADDED_AT, strlen(ADDED_AT)) != 0)
+		return false;
+	added = strtoll(look->elem.comment + strlen(ADDED_AT), NULL, 10);
+
+	return added <= now_s && added > now_s - ALLOW_NAME_SET_TIMEOUT_S / 2;
+}
+
+/* Older kernels renew an element's timeout only if it is replaced. */
+static int renew_elements(struct nl *nl, struct nft_lookup *looks, size_t n)
+{
+	const char *name = looks->set->name;
+	struct full_set *full = &full_sets[hash_table_fnv1a(name, strlen(name)) % FULL_SLOTS];
+	const int64_t now_ms = clock_ms();
+	const bool is_full = now_ms < full->until_ms && strcmp(full->name, name) == 0;
+	int r = nft_lookup_elems(nl, looks, n, NULL, NULL);
+	char comment[NFT_COMMENT_SIZE];
+	bool lacks_room = false;
+	struct nft_batch b;
+
+	if (r < 0)
+		return r;
+	snprintf(comment, sizeof(comment), ADDED_AT "%" PRId64, now_ms / 1000);
+	nft_begin_batch(&b, nl, 0);
+	for (const struct nft_lookup *look = looks; look < looks + n; look++) {
+		lacks_room |= is_full && !look->found;
+		if (is_recent_element(look, now_ms / 1000) || (is_full && !look->found))
+			continue;
+		if (look->found)
+			nft_del_elem(&b, look->set, look->key);
+		nft_add_elem(&b, look->set, look->key, NULL, comment);
+	}
+	r = nft_commit(&b, NULL);
+	if (r == -ENFILE) {
+		snprintf(full->name, sizeof(full->name), "%s", name);
+		full->until_ms = now_ms + FULL_MS;
+	}
+
+	return r == 0 && lacks_room ? -ENFILE : r;
+}
+
+/* @ips: @n different addresses, of which those of @family are written */
+static int write_set(struct nl *nl, const char *ipv4_name, uint8_t family,
+		     const struct ip_addr *ips, size_t n)
+{
+	char name[ALLOW_OBJECT_STRLEN];
+	const struct nft_set set = { .table = &ruleset_inet_table,
+				     .name = name,
+				     .key = { family == AF_INET ? NFT_TYPE_IPV4 : NFT_TYPE_IPV6 } };
+	struct nft_lookup looks[NFT_MAX_LOOKUPS];
+	struct nft_value keys[NFT_MAX_LOOKUPS];
+	size_t used = 0;
+	int r = 0;
+
+	memcpy(name, ipv4_name, sizeof(name));
+	name[strlen(SET_PATTERN) - 1] = family == AF_INET ? '4' : '6';
+	for (size_t i = 0; r == 0 && i < n; i++) {
+		if (ips[i].family == family) {
+			keys[used] = nft_build_key(&set, &ips[i]);
+			looks[used] = (struct nft_lookup){ .set = &set, .key = &keys[used] };
+			used++;
+		}
+		if (used == NFT_MAX_LOOKUPS || (used > 0 && i == n - 1)) {
+			r = renew_elements(nl, looks, used);
+			used = 0;
+		}
+	}
+
+	return r;
+}
+
+/* ---- requests -------------------------------------------------------------- */
+
+static bool is_set_of_a_name(const char name[ALLOW_OBJECT_STRLEN])
+{
+	for (size_t i = 0; i < sizeof(SET_PATTERN); i++)
+		if (SET_PATTERN[i] == '#' ? !memchr("0123456789abcdef", name[i], 16)
+					  : name[i] != SET_PATTERN[i])
+			return false;
+
+	return true;
+}
+
+static bool is_valid_request(const struct set_request *rq)
+{
+	if (rq->n_sets > ARRAY_SIZE(rq->sets) || rq->n_addresses > ARRAY_SIZE(rq->addresses))
+		return false;
+	for (size_t i = 0; i < rq->n_sets; i++)
+		if (!is_set_of_a_name(rq->sets[i]))
+			return false;
+	for (size_t i = 0; i < rq->n_addresses; i++)
+		if (rq->addresses[i].family != AF_INET && rq->addresses[i].family != AF_INET6)
+			return false;
+
+	return true;
+}
+
+/* Move the public addresses to the front, each once.  Return: their number. */
+static size_t keep_public_addresses(struct ip_addr *ips, size_t n)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < n; i++) {
+		size_t k = 0;
+
+		while (k < kept && !ip_equal(&ips[k], &ips[i]))
+			k++;
+		if (k == kept && allow_get_scope(&ips[i]) == ALLOW_SCOPE_PUBLIC)
+			ips[kept++] = ips[i];
+	}
+
+	return kept;
+}
+
+static int handle_request(struct nl *nl, struct set_request *rq)
+{
+	static const uint8_t families[] = { AF_INET, AF_INET6 };
+	int first = 0;
+	size_t n;
+
+	if (!is_valid_request(rq))
+		return -EINVAL;
+	n = keep_public_addresses(rq->addresses, rq->n_addresses);
+	for (size_t i = 0; i < rq->n_sets; i++)
+		for (size_t k = 0; k < ARRAY_SIZE(families); k++) {
+			const int r = write_set(nl, rq->sets[i], families[k], rq->addresses, n);
+
+			first = first ?: r;
+		}
+
+	return first;
+}
+
+/* ---- the process ----------------------------------------------------------- */
+
+static int prepare_writer(struct nl **ret)
+{
+	static const struct confinement confinement = { .name = PROCESS_NAME,
+							.capabilities = 1U << CAP_NET_ADMIN };
+	sigset_t none;
+	uint32_t genid;
+	int r;
+
+	signal(SIGTERM, SIG_DFL);
+	sigemptyset(&none);
+	sigprocmask(SIG_SETMASK, &none, NULL);
+	if ((r = nl_open(NETLINK_NETFILTER, ret, NULL)) < 0 ||
+	    (r = confine_process(&confinement, NULL)) < 0)
+		return r;
+
+	/* This fails without the capability. */
+	return nft_get_genid(*ret, &genid, NULL);
+}
+
+static _Noreturn void run_writer(int channel)
+{
+	static struct set_request rq;
+	struct nl *nl = NULL;
+	int r;
+
+	(void)prctl(PR_SET_NAME, PROCESS_NAME);
+	channel = confine_close_other_fds(channel);
+	r = channel < 0 ? channel : prepare_writer(&nl);
+	if (send(channel, &r, sizeof(r), MSG_NOSIGNAL) < 0 || r < 0)
+		_exit(1);
+	for (;;) {
+		AUTO(fd_list_close) struct fd_list fds = { .n = 0 };
+		const ssize_t len = fd_passing_receive(channel, &rq, sizeof(rq), &fds);
+
+		if (len <= 0)
+			_exit(len < 0);
+		if (fds.n != 1)
+			continue;
+		r = len == sizeof(rq) ? handle_request(nl, &rq) : -EINVAL;
+		(void)send(fds.fd[0], &r, sizeof(r), MSG_DONTWAIT | MSG_NOSIGNAL);
+	}
+}
+
+int set_writer_start(struct err *e)
+{
+	const int queue_bytes = QUEUE_BYTES;
+	AUTO_FD int ours = -1, its = -1;
+	int pair[2], r;
+	pid_t child;
+
+	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) < 0)
+		return err_sys(e, errno, "start " PROCESS_NAME);
+	ours = pair[0];
+	its = pair[1];
+	child = fork();
+	if (child < 0)
+		return err_sys(e, errno, "start " PROCESS_NAME);
+	if (child == 0) {
+		close(ours);
+		run_writer(its);
+	}
+	close(MOVE_FD(its));
+	if (setsockopt(ours, SOL_SOCKET, SO_SNDBUFFORCE, &queue_bytes, sizeof(queue_bytes)) < 0)
+		(void)setsockopt(ours, SOL_SOCKET, SO_SNDBUF, &queue_bytes, sizeof(queue_bytes));
+	r = set_writer_receive(ours);
+
+	return r < 0 ? err_sys(e, -r, "start " PROCESS_NAME) : MOVE_FD(ours);
+}
+
+int set_writer_send(int writer, const struct set_request *rq)
+{
+	AUTO_FD int ours = -1, its = -1;
+	int pair[2], r;
+
+	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) < 0)
+		return -errno;
+	ours = pair[0];
+	its = pair[1];
+	r = fd_passing_send(writer, rq, sizeof(*rq), &(struct fd_list){ { its }, 1 }, MSG_DONTWAIT);
+
+	return r == -ECONNRESET ? -EPIPE : r < 0 ? r : MOVE_FD(ours);
+}
+
+int set_writer_receive(int response)
+{
+	int r;
+
+	return TEMP_FAILURE_RETRY(recv(response, &r, sizeof(r), 0)) == sizeof(r) ? r : -EPIPE;
+}

@@ -92,6 +92,7 @@ static const struct nft_rule prerouting[] = {
  */
 static const struct nft_rule output[] = {
 	{ "::1 leads to no container", "ip6 daddr ::1 return" },
+	{ "nor does a link-local address", "ip6 saddr fe80::/10 return" },
 	{ "nor does 127.0.0.1, where the kernel does not route it",
 	  "ip daddr 127.0.0.0/8 meta l4proto @detour return" },
 	{ "to this host", "fib daddr type local jump ports" },

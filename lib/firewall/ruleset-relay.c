@@ -54,9 +54,14 @@ static const struct nft_rule relay_select[] = {
 	{ "127.0.0.1, which the kernel does not route",
 	  "iifname lo ip daddr 127.0.0.0/8 meta l4proto @detour meta l4proto . th dport @relay4 "
 	  "jump relayed" },
-	{ "the host at ::1 or a link-local address", "iifname lo " TO_HOST6("near6") "relayed" },
+	{ "the host at ::1", "iifname lo " TO_HOST6("near6") "relayed" },
 	{ "the host, over IPv6 to a container without it",
 	  "iifname lo " TO_HOST6("relay6") "relayed" },
+	/* For lo, `fib` finds no link-local address. */
+	{ "the host at a link-local address, to a container without IPv6",
+	  "iifname lo ip6 daddr fe80::/10 meta l4proto . th dport @relay6 jump relayed" },
+	{ "the host at a link-local address",
+	  "iifname lo ip6 daddr fe80::/10 meta l4proto . th dport @near6 jump relayed" },
 	{ "the host at other ports", "iifname lo return" },
 	{ "the host's own broadcast", BROADCAST "fib saddr type local jump relayed" },
 	{ "nothing leaves an internal network", "iifname @internal return" },

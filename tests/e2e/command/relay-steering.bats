@@ -57,12 +57,13 @@ both_ways() {
 	check() {
 		assert_answer "c1 80 10.75.0.1"$'\n'"c1 80 10.75.0.1" host tcp ::1 8080 , tcp "$WAN6" 8080
 		[[ $(client host ask_from 2001:db8:1::1 "$WAN6" 8080) == "c1 80 10.75.0.1" ]]
+		assert_answer "c1 80 10.75.0.1" host tcp "$near%wan0" 8080
 		assert_answer "c1 80 $RELAYED"$'\n'"c1 80 $RELAYED" outside tcp "$WAN6" 8080 , tcp 2001:db8::7 8080
 		assert_answer "c1 80 $RELAYED" outside tcp 2001:db8:2::5 8080
 		[[ $(client outside ask_from fe80::99%eth0 "$near%eth0" 8080) == "c1 80 $RELAYED" ]]
 		assert_answer "c1 80 $RELAYED" c3 tcp fd00:77::1 8080
 		assert_answer "c3 80 $OUTSIDE6"$'\n'"c3 80 100:0:0:1::8" outside tcp "$WAN6" 8083 , tcp "$near%eth0" 8083
-		assert_answer "c3 80 fd00:77::1" host tcp ::1 8083
+		assert_answer "c3 80 fd00:77::1"$'\n'"c3 80 fd00:77::1" host tcp ::1 8083 , tcp "$near%wan0" 8083
 		assert_answer "host 8080 fd00:76::2" c2 tcp fd00:76::1 8080
 		assert_answer "host 8081 $OUTSIDE6"$'\n'"host 8084 $OUTSIDE6" outside tcp "$WAN6" 8081 , tcp "$WAN6" 8084
 		assert_closed outside tcp "$WAN6" 8082

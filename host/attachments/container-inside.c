@@ -293,7 +293,7 @@ static int repair_both_sides(const struct host_paths *env, const struct cache_en
 int inside_run_repair(const struct host_paths *env, const struct cache_entry *entry,
 		      enum repair_mode how, enum repair_scope scope, json_t *found, struct err *e)
 {
-	if (scope == REPAIR_SCOPE_AUTOMATIC && !needs_interface(entry)) {
+	if (scope <= REPAIR_SCOPE_UPDATE && !needs_interface(entry)) {
 		const size_t n_found = json_array_size(found);
 		struct err why = { 0 };
 		const int r = repair_host_side(env, entry, how, found, &why);

@@ -11,7 +11,7 @@
 #include "host/attachments/result-cache.h"
 #include "host/attachments/attach-detach.h"
 #include "host/attachments/attachment-origin.h"
-#include "host/attachments/bridge-settings.h"
+#include "host/attachments/applied-config.h"
 #include "host/attachments/fastpath-repair.h"
 #include "host/networks/bridge.h"
 #include "host/networks/conf-dir-without-engine.h"
@@ -39,6 +39,7 @@ void reconcile_report_init(struct reconcile_report *report, enum repair_mode how
 					     .scope = how == REPAIR_OURS ? REPAIR_SCOPE_AUTOMATIC
 									 : REPAIR_SCOPE_PLAIN,
 					     .left = json_array(),
+					     .restart = json_array(),
 					     .repaired = json_array(),
 					     .failed = json_array() };
 }
@@ -48,6 +49,7 @@ void reconcile_report_clear(struct reconcile_report *report)
 	json_decref(report->repaired);
 	json_decref(report->failed);
 	json_decref(report->left);
+	json_decref(report->restart);
 }
 
 static json_t *make_repair_report_row(const char *network, const char *container, const char *id,
@@ -74,6 +76,13 @@ int reconcile_add_report_row(json_t *rows, const struct cache_entry *entry, cons
 		       : 0;
 }
 
+void reconcile_add_network_row(json_t *rows, const struct network *net, const char *what,
+			       const char *why)
+{
+	(void)json_array_append_new(rows, make_repair_report_row(net->name, what, "",
+								 net->link ?: "-", why));
+}
+
 void reconcile_print_report_rows(FILE *to, const char *verb, const json_t *rows)
 {
 	const json_t *row;
@@ -86,7 +95,7 @@ void reconcile_print_report_rows(FILE *to, const char *verb, const json_t *rows)
 }
 
 /* An entry without a result is being attached, or its ADD has failed. */
-static bool can_repair_attachment(const struct cache_entry *entry)
+bool reconcile_can_repair_attachment(const struct cache_entry *entry)
 {
 	struct liveness l;
 
@@ -95,9 +104,10 @@ static bool can_repair_attachment(const struct cache_entry *entry)
 	       l.netns == LIVENESS_NETNS_SAME;
 }
 
-/* @ret: owned by the caller, NULL if the entry has no config.  Return: 0 or a negative errno. */
+/* @ret: attachment_config_clear() frees it.  Return: 0 or a negative errno. */
 static int load_attachment_conflist(const struct host_paths *env, const struct cache_entry *entry,
-				    enum attachment_origin origin, json_t **ret, struct err *e)
+				    enum attachment_origin origin, enum repair_scope scope,
+				    struct attachment_config *ret, struct err *e)
 {
 	AUTO(store_clear) struct store s = { 0 };
 	AUTO_JSON json_t *conf = NULL;
@@ -105,8 +115,9 @@ static int load_attachment_conflist(const struct host_paths *env, const struct c
 
 	if (r < 0)
 		return r;
-	conf = bridge_settings_merge(entry, store_network_by_name(&s, entry->network));
-	*ret = attachment_filter_conflist(env, entry, conf, origin);
+	attachment_config_load(env, &s, entry, scope != REPAIR_SCOPE_AUTOMATIC, ret);
+	conf = ret->conf;
+	ret->conf = attachment_filter_conflist(env, entry, conf, origin);
 
 	return 0;
 }
@@ -125,17 +136,18 @@ int reconcile_attachment(const struct host_paths *env, const struct cache_entry 
 
 	owner_init_attachment_tags(&owner, entry->network, entry->container_id, entry->ifname);
 	call_env.plugin_env.was_recorded = attach_record_exists(owner.tag);
-	if (origin == ORIGIN_OTHER || !can_repair_attachment(entry))
+	if (origin == ORIGIN_OTHER || !reconcile_can_repair_attachment(entry))
 		return 0;
 	for (int i = 0; i < CONFIG_TRIES; i++) {
 		const size_t n_found = json_array_size(found);
-		AUTO_JSON json_t *conf = NULL;
+		AUTO(attachment_config_clear) struct attachment_config config = { 0 };
 
-		if ((r = load_attachment_conflist(env, entry, origin, &conf, e)) < 0 ||
-		    json_equal(conf, used))
+		if ((r = load_attachment_conflist(env, entry, origin, scope, &config, e)) < 0 ||
+		    json_equal(config.conf, used))
 			break;
 		json_decref(used);
-		merged.conf = used = MOVE_PTR(conf);
+		merged.conf = used = MOVE_PTR(config.conf);
+		call_env.plugin_env.prune = config.prune;
 		r = inside_run_repair(&call_env, &merged, how, scope, found, e);
 		if (r < 0 || how == REPAIR_DRY_RUN || json_array_size(found) == n_found)
 			break;
@@ -200,8 +212,9 @@ int reconcile_cached_attachments(const struct host_paths *env, const struct cach
 
 		report->checked += done != 0;
 		/* For the watcher it is no failure that a container has just ended. */
-		if (done < 0 && (report->how != REPAIR_OURS ||
-				 (!is_being_detached(entry) && can_repair_attachment(entry))))
+		if (done < 0 &&
+		    (report->how != REPAIR_OURS ||
+		     (!is_being_detached(entry) && reconcile_can_repair_attachment(entry))))
 			r = reconcile_add_report_row(report->failed, entry, why.msg, e);
 		if (done > 0 && report->scope == REPAIR_SCOPE_PLAIN)
 			r = add_row_if_closed(report->left, entry, e);
@@ -254,10 +267,9 @@ static int reconcile_bridges(const struct host_paths *env, struct reconcile_repo
 		const int state = network_ensure_bridge(net, report->how == REPAIR_DRY_RUN, &why);
 
 		if (state != BRIDGE_INTACT)
-			(void)json_array_append_new(
-				state < 0 ? report->failed : report->repaired,
-				make_repair_report_row(net->name, "bridge", "", net->link,
-						       state < 0 ? why.msg : reasons[state]));
+			reconcile_add_network_row(state < 0 ? report->failed : report->repaired,
+						  net, "bridge",
+						  state < 0 ? why.msg : reasons[state]);
 	}
 
 	return r < 0 ? r : 0;

@@ -15,13 +15,15 @@
 #include "host/attachments/plugin-chain.h"
 
 struct cache;
+struct network;
 
 struct reconcile_report {
 	enum repair_mode how;
 	enum repair_scope scope;
 	json_t *repaired,
 		*failed; /* arrays of {"network", "container", "id", "interface", "why"} */
-	json_t *left;	 /* likewise: closed containers, with REPAIR_SCOPE_PLAIN */
+	json_t *left;	 /* likewise: what the container's owner has changed */
+	json_t *restart; /* likewise: containers that get a changed setting only by a restart */
 	size_t checked;	 /* attachments */
 };
 
@@ -33,6 +35,13 @@ void reconcile_report_clear(struct reconcile_report *report);
 int reconcile_add_report_row(json_t *rows, const struct cache_entry *entry, const char *why,
 			     struct err *e);
 
+/* Appends a row about no container, but about @what of a network, such as "bridge". */
+void reconcile_add_network_row(json_t *rows, const struct network *net, const char *what,
+			       const char *why);
+
+/* Whether the attachment has a result, and its container is alive in the cached namespace. */
+bool reconcile_can_repair_attachment(const struct cache_entry *entry);
+
 /* Prints a line for each row: "@verb CONTAINER INTERFACE of NETWORK: WHY". */
 void reconcile_print_report_rows(FILE *to, const char *verb, const json_t *rows);
 
@@ -40,8 +49,8 @@ void reconcile_print_report_rows(FILE *to, const char *verb, const json_t *rows)
  * reconcile_attachment() - inside_run_repair() of an attachment that is alive
  * @found:	an array; a text of each difference is appended
  *
- * The caller holds the container's lock.  What a bridge shares comes from the network's current
- * config (bridge-settings.h).
+ * The caller holds the container's lock.  The network's current config applies (applied-config.h),
+ * unless an upgrade has held it and @scope is automatic.
  *
  * Return: 1; 0 if it was left alone; the error of plugin_chain_run_repair().
  */

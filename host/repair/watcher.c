@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/inotify.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
@@ -20,7 +21,9 @@
 #include "host/attachments/reconcile.h"
 #include "host/repair/forward-guard.h"
 #include "host/networks/podman-mirror.h"
+#include "host/networks/store.h"
 #include "host/repair/cache-rebuild.h"
+#include "host/repair/network-reconcile.h"
 #include "host/repair/misplaced-elements.h"
 #include "host/repair/work-queue.h"
 #include "host/base/paths.h"
@@ -44,6 +47,11 @@
 /* Queue keys of the items that are not containers; an ID never starts with a slash. */
 #define KEY_RESULTS "/results"
 #define KEY_HOST    "/host"
+#define KEY_NETWORK "/network/" /* followed by its name */
+
+/* The config files are read again after a change, for ADDs that had read the former one. */
+#define RESCAN_MS     3000
+#define POLL_FILES_MS 5000 /* if the host has run out of inotify instances */
 
 struct worker {
 	struct work_item *item;
@@ -63,6 +71,9 @@ struct watcher {
 	/* ADDs that had no cached result when drift was seen, and when to poll the cache again. */
 	struct attach_record_keys uncached;
 	int64_t uncached_at;
+	int files;	  /* inotify on the config directories */
+	int64_t files_at; /* when to look for changed files */
+	bool files_changed;
 	struct work_queue queue;
 	struct worker workers[N_WORKERS];
 	size_t n_workers;
@@ -99,6 +110,8 @@ static int run_repair_job(const struct host_paths *env, const char *key, int out
 			r = misplaced_elements_remove(env, &report, &e);
 	} else if (strcmp(key, KEY_HOST) == 0) {
 		r = reconcile_host(env, &report, &e);
+	} else if (strncmp(key, KEY_NETWORK, strlen(KEY_NETWORK)) == 0) {
+		r = network_reconcile_if_changed(env, key + strlen(KEY_NETWORK), &report, &e);
 	} else {
 		r = reconcile_container(env, key, &report, &e);
 		is_busy = r == 0;
@@ -154,6 +167,10 @@ static void finish_repair_job(struct watcher *w, struct work_item *item, const j
 			    "delayed by up to %d s: find the program that undoes them",
 			    json_text(row, "container"), json_text(row, "interface"),
 			    json_text(row, "network"), WORK_HOLD_LAST_MS / 1000);
+	/* A container that has not followed its network's new file is retried by itself. */
+	if (strncmp(item->key, KEY_NETWORK, strlen(KEY_NETWORK)) == 0)
+		json_array_foreach(failed, i, row)
+			work_queue_add(&w->queue, json_text(row, "id"), clock_ms());
 	/* A container can only be repaired once it has a result. */
 	if (strcmp(item->key, KEY_RESULTS) == 0)
 		json_array_foreach(repaired, i, row)
@@ -295,6 +312,28 @@ static void scan_cache_for_new_containers(struct watcher *w)
 	netns_path_close_all();
 }
 
+/* ---- changed config files ------------------------------------------------------------------ */
+
+/* A file that is missing or cannot be parsed is not in the store, and so changes nothing. */
+static void enqueue_changed_networks(struct watcher *w)
+{
+	AUTO(store_clear) struct store s = { 0 };
+	const int64_t now = clock_ms();
+
+	store_watch_conf_dirs(w->env, w->files);
+	(void)store_load_skip_bridge_subnet(w->env, &s, NULL);
+	for (size_t i = 0; i < s.n; i++) {
+		AUTO_FREE char *key = xasprintf(KEY_NETWORK "%s", s.networks[i].name);
+
+		if (network_has_new_file(w->env, &s.networks[i]))
+			work_queue_add(&w->queue, key, now);
+	}
+	w->files_at = w->files_changed ? now + RESCAN_MS
+		      : w->files < 0   ? now + POLL_FILES_MS
+				       : WORK_NEVER;
+	w->files_changed = false;
+}
+
 /* ---- the loop ----------------------------------------------------------------------------- */
 
 /*
@@ -343,19 +382,24 @@ static int poll_timeout_ms(struct watcher *w)
 		at = w->enqueue_at;
 	if (at > w->uncached_at)
 		at = w->uncached_at;
+	if (at > w->files_at)
+		at = w->files_at;
 
 	return at == WORK_NEVER ? -1 : at > now ? (int)(at - now) : 0;
 }
 
 static int poll_drift_and_workers(struct watcher *w, struct err *e)
 {
-	struct pollfd fds[DRIFT_WATCH_N_FDS + N_WORKERS];
+	struct pollfd fds[DRIFT_WATCH_N_FDS + N_WORKERS + 1];
+	struct pollfd *files = &fds[DRIFT_WATCH_N_FDS + w->n_workers];
 
 	drift_watch_get_fds(w->losses, fds);
 	for (size_t i = 0; i < w->n_workers; i++)
 		fds[DRIFT_WATCH_N_FDS + i] =
 			(struct pollfd){ .fd = w->workers[i].exited, .events = POLLIN };
-	if (poll(fds, DRIFT_WATCH_N_FDS + w->n_workers, poll_timeout_ms(w)) < 0 && errno != EINTR)
+	*files = (struct pollfd){ .fd = w->files, .events = POLLIN };
+	if (poll(fds, DRIFT_WATCH_N_FDS + w->n_workers + 1, poll_timeout_ms(w)) < 0 &&
+	    errno != EINTR)
 		return err_sys(e, errno, "wait for the kernel's notifications");
 	/* Backwards, as the last worker takes the place of a finished one. */
 	for (size_t i = w->n_workers; i-- > 0;)
@@ -363,6 +407,12 @@ static int poll_drift_and_workers(struct watcher *w, struct err *e)
 			reap_repair_worker(w, i);
 	if (drift_watch_read_events(w->losses) && w->enqueue_at == WORK_NEVER)
 		w->enqueue_at = clock_ms() + DEBOUNCE_MS;
+	if (files->revents && store_has_changed(w->files) && !w->files_changed) {
+		w->files_changed = true;
+		w->files_at = clock_ms() + DEBOUNCE_MS;
+	}
+	if (w->files_at <= clock_ms())
+		enqueue_changed_networks(w);
 	if (w->enqueue_at <= clock_ms())
 		enqueue_drifted_containers(w);
 	if (w->uncached_at <= clock_ms())
@@ -375,6 +425,7 @@ static int poll_drift_and_workers(struct watcher *w, struct err *e)
 static void repair_watcher_clear(struct watcher *w)
 {
 	drift_watch_closep(&w->losses);
+	cleanup_fd(&w->files);
 	attach_record_keys_clear(&w->uncached);
 	work_queue_clear(&w->queue);
 }
@@ -382,11 +433,16 @@ static void repair_watcher_clear(struct watcher *w)
 int repair_watcher_run(const struct host_paths *env, struct err *e)
 {
 	AUTO(repair_watcher_clear)
-	struct watcher w = { .env = env, .enqueue_at = clock_ms(), .uncached_at = WORK_NEVER };
+	struct watcher w = { .env = env,
+			     .enqueue_at = clock_ms(),
+			     .uncached_at = WORK_NEVER,
+			     .files = -1,
+			     .files_at = clock_ms() };
 	int r;
 
 	forward_guard_start_process(env);
 	podman_mirror_start_watch(env);
+	w.files = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
 	r = drift_watch_open(&w.losses, e);
 	setvbuf(stdout, NULL, _IOLBF, 0);
 	while (r == 0)

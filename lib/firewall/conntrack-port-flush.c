@@ -64,6 +64,8 @@ static void parse_conntrack_tuple(const struct nlattr *nest, struct conntrack_tu
 					   &t->dst);
 			else if (!ip && type == CTA_PROTO_NUM)
 				t->proto = nl_attr_u8(attr);
+			else if (!ip && type == CTA_PROTO_SRC_PORT)
+				t->sport = ntohs(nl_attr_u16(attr));
 			else if (!ip && type == CTA_PROTO_DST_PORT)
 				t->dport = ntohs(nl_attr_u16(attr));
 		}

@@ -55,7 +55,7 @@ int conntrack_flush_container(struct nl *nl, const struct publish *p, struct err
 
 struct conntrack_tuple {
 	struct ip_addr src, dst;
-	uint16_t dport;
+	uint16_t sport, dport;
 	uint8_t proto;
 };
 

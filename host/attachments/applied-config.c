@@ -1,0 +1,225 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* applied-config - see applied-config.h */
+#include "host/attachments/applied-config.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "host/attachments/attachment-origin.h"
+#include "host/attachments/live-settings.h"
+#include "host/attachments/plugin-chain.h"
+#include "host/attachments/result-cache.h"
+#include "host/base/paths.h"
+#include "host/networks/store.h"
+#include "ipam/lease.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/file.h"
+#include "lib/base/json-reader.h"
+#include "lib/base/json.h"
+#include "lib/base/lock.h"
+#include "lib/base/memory.h"
+#include "lib/cni/attach-record.h"
+#include "lib/network/conflist.h"
+
+#define RECORD_DIR     LOCK_DIR "/heddle.applied"
+#define RECORD_BYTES   (2u << 20) /* size limit */
+#define RECORD_VERSION 1
+
+/* ---- the record ------------------------------------------------------------ */
+
+/* Return: owned by the caller. */
+static char *format_record_name(const struct host_paths *env, const char *network)
+{
+	return xasprintf("%llu-%016" PRIx64 "-%s", (unsigned long long)own_netns(),
+			 lease_hash_owner(env->conf_dir, strlen(env->conf_dir)), network);
+}
+
+void applied_config_read(const struct host_paths *env, const char *network,
+			 struct applied_config *ret)
+{
+	AUTO_FREE char *name = format_record_name(env, network), *text = NULL;
+	AUTO_FREE char *path = xasprintf(RECORD_DIR "/%s", name);
+	AUTO_FD int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+	AUTO_JSON json_t *doc = NULL;
+	size_t len;
+
+	*ret = (struct applied_config){ 0 };
+	if (fd < 0 || file_read(fd, RECORD_BYTES, &text, &len) < 0 ||
+	    jn_parse(text, len, &doc, NULL) < 0 ||
+	    json_integer_value(json_object_get(doc, "version")) != RECORD_VERSION)
+		return;
+	*ret = (struct applied_config){
+		.exists = true,
+		.is_held = json_is_true(json_object_get(doc, "held")),
+		.conf = json_incref(json_object_get(doc, "conflist")),
+		.mtus = json_incref(json_object_get(doc, "mtus")),
+		.applied = (time_t)json_integer_value(json_object_get(doc, "applied")),
+	};
+}
+
+void applied_config_clear(struct applied_config *record)
+{
+	json_decref(record->conf);
+	json_decref(record->mtus);
+	*record = (struct applied_config){ 0 };
+}
+
+int applied_config_write(const struct host_paths *env, const char *network,
+			 const struct applied_config *record, struct err *e)
+{
+	AUTO_JSON json_t *doc = json_pack("{s:i, s:b, s:I, s:O*, s:O*}", "version", RECORD_VERSION,
+					  "held", record->is_held, "applied",
+					  (json_int_t)record->applied, "mtus", record->mtus,
+					  "conflist", record->conf);
+	AUTO_FREE char *text = json_dumps(doc, JSON_COMPACT);
+	AUTO_FREE char *name = format_record_name(env, network);
+	AUTO_FREE char *temp = xasprintf(".%s", name);
+	int r = file_make_dirs(RECORD_DIR, 0700);
+	AUTO_FD int dir = r < 0 ? -1 : open(RECORD_DIR, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+	if (r >= 0)
+		r = dir < 0 ? -errno
+			    : file_replace(dir, &(struct file_new){ .name = name,
+								    .temp = temp,
+								    .bytes = text,
+								    .len = strlen(text),
+								    .mode = 0600 });
+
+	return r < 0 ? err_sys(e, -r, "write " RECORD_DIR "/%s", name) : 0;
+}
+
+void applied_config_remove_stale(const struct host_paths *env, const struct store *s)
+{
+	AUTO_FREE char *prefix = format_record_name(env, "");
+	AUTO_DIR DIR *dir = opendir(RECORD_DIR);
+	const size_t len = strlen(prefix);
+	const struct dirent *file;
+
+	while (dir && (file = readdir(dir)))
+		if (strncmp(file->d_name, prefix, len) == 0 &&
+		    !store_network_by_name(s, file->d_name + len) &&
+		    cache_has_network_entries(env, file->d_name + len, NULL) == 0)
+			(void)unlinkat(dirfd(dir), file->d_name, 0);
+}
+
+bool applied_config_is_held(const struct applied_config *record, const struct network *net,
+			    const struct cache_entry *entry)
+{
+	AUTO(attach_record_clear) struct attach_record add = { 0 };
+	struct owner owner;
+
+	if (record->exists)
+		return record->is_held && json_equal(record->conf, net->conf);
+	owner_init_attachment_tags(&owner, entry->network, entry->container_id, entry->ifname);
+
+	return !attach_record_read(owner.tag, &add) || !add.follows_config;
+}
+
+/* ---- validation ------------------------------------------------------------ */
+
+/*
+ * STATUS parses a config, and changes nothing.  IPAM is left out, as running containers do not follow
+ * it, and a full range would hide an error in a later part.  netd has validated an overlay network.
+ */
+static int run_status_of_own_plugins(const struct host_paths *env, const json_t *conf,
+				     struct err *e)
+{
+	AUTO_JSON json_t *own = json_array();
+	struct network probe = { .name = (char *)(uintptr_t)json_text(conf, "name") };
+	AUTO_JSON json_t *doc = json_pack("{s:s, s:s, s:O}", "cniVersion", "1.1.0", "name",
+					  probe.name, "plugins", own);
+	json_t *plugin;
+	size_t i;
+
+	json_array_foreach(json_object_get(conf, "plugins"), i, plugin) {
+		AUTO_JSON json_t *copy = json_copy(plugin);
+		const char *type = json_text(plugin, "type");
+		char path[PATH_MAX];
+
+		(void)json_object_del(copy, "ipam");
+		if (strcmp(type, "overlay") != 0 && plugin_find(env, type, path, NULL) == 0 &&
+		    plugin_is_heddle(path))
+			(void)json_array_append(own, copy);
+	}
+	probe.conf = doc;
+
+	return json_array_size(own) > 0 ? plugin_chain_run_status(env, &probe, e) : 0;
+}
+
+int applied_config_validate(const struct host_paths *env, const struct network *net, struct err *e)
+{
+	/* A repair asks once for each container. */
+	static json_t *last_valid;
+	struct err why = { 0 };
+
+	if (json_equal(last_valid, net->conf))
+		return 0;
+	if (run_status_of_own_plugins(env, net->conf, &why) < 0 &&
+	    (why.cni == CNI_E_CONFIG || why.cni == CNI_E_FIELD || why.cni == CNI_E_DECODE))
+		return err_msg(e, EINVAL, "%s", why.msg);
+	json_decref(last_valid);
+	last_valid = json_deep_copy(net->conf);
+
+	return 0;
+}
+
+/* ---- the config of one attachment -------------------------------------------- */
+
+/* Return: whether another network has containers on @net's bridge. */
+static bool tighten_for_shared_bridge(const struct host_paths *env, const struct store *s,
+				      const struct network *net, json_t *conf)
+{
+	bool is_shared = false;
+
+	for (const struct network *other = s->networks; other < s->networks + s->n; other++)
+		if (other != net && live_settings_share_firewall(conf, other->conf) &&
+		    cache_has_network_entries(env, other->name, NULL) > 0) {
+			live_settings_tighten(conf, other->conf);
+			is_shared = true;
+		}
+
+	return is_shared;
+}
+
+void attachment_config_load(const struct host_paths *env, const struct store *s,
+			    const struct cache_entry *entry, bool ignores_hold,
+			    struct attachment_config *ret)
+{
+	const struct network *net = store_network_by_name(s, entry->network);
+	AUTO(applied_config_clear) struct applied_config record;
+	AUTO_JSON json_t *merged = NULL;
+	bool is_held, is_shared;
+
+	*ret = (struct attachment_config){ 0 };
+	applied_config_read(env, entry->network, &record);
+	is_held = net && !ignores_hold && applied_config_is_held(&record, net, entry);
+	merged = live_settings_merge(entry, net, net ? net->conf : NULL, is_held);
+	if (!net || (!json_equal(merged, entry->conf) && !json_equal(record.conf, net->conf) &&
+		     applied_config_validate(env, net, NULL) < 0)) {
+		/* An attachment that is younger than the record has a newer config. */
+		ret->conf = live_settings_merge(entry, net,
+						cache_entry_attach_time(entry) <= record.applied
+							? record.conf
+							: NULL,
+						record.is_held);
+		return;
+	}
+	if (!is_held && live_settings_can_follow(entry->conf, net->conf)) {
+		is_shared = tighten_for_shared_bridge(env, s, net, merged);
+		ret->prune = live_settings_list_prunable(entry, merged, net->conf, is_shared);
+	}
+	ret->conf = MOVE_PTR(merged);
+}
+
+void attachment_config_clear(struct attachment_config *config)
+{
+	json_decref(config->conf);
+	free(config->prune);
+	*config = (struct attachment_config){ 0 };
+}

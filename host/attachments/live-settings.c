@@ -1,0 +1,292 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* live-settings - see live-settings.h */
+#include "host/attachments/live-settings.h"
+
+#include <string.h>
+
+#include "host/attachments/result-cache.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/ip.h"
+#include "lib/base/json-reader.h"
+#include "lib/base/json.h"
+#include "lib/base/memory.h"
+#include "lib/base/strlist.h"
+#include "lib/cni/result.h"
+#include "lib/network/conflist.h"
+#include "lib/network/network.h"
+
+json_t *live_settings_get_interface_plugin(json_t *conf)
+{
+	return json_array_get(json_object_get(conf, "plugins"), 0) ?: conf;
+}
+
+static bool has_same_json_string(const json_t *a, const json_t *b, const char *key)
+{
+	return strcmp(json_text(a, key), json_text(b, key)) == 0;
+}
+
+static bool has_current_gateways(const struct cache_entry *entry, const struct network *current)
+{
+	AUTO(cni_result_clear) struct cni_result res = { 0 };
+	const struct jnode root = jn_root(entry->result);
+	enum cni_version version;
+
+	if (cni_version_parse(json_text(entry->result, "cniVersion"), &version) < 0 ||
+	    cni_result_from_json(&root, version, &res, NULL) < 0)
+		return false;
+	for (const struct cni_ip *ip = res.ips; ip < res.ips + res.n_ips; ip++) {
+		const struct network_subnet *subnet =
+			network_find_subnet(current, &ip->address.addr);
+		struct ip_addr gateway;
+
+		if (!subnet || subnet->subnet.len != ip->address.len)
+			return false;
+		gateway = ip_is_set(&subnet->gateway) ? subnet->gateway
+						      : ip_net_first_host(&subnet->subnet);
+		if (!ip_equal(&gateway, &ip->gateway))
+			return false;
+	}
+
+	return true;
+}
+
+static bool has_same_json_value(const json_t *a, const json_t *b, const char *key)
+{
+	const json_t *x = json_object_get(a, key), *y = json_object_get(b, key);
+
+	return x == y || json_equal(x, y);
+}
+
+bool live_settings_can_follow(json_t *cached, json_t *current)
+{
+	const json_t *was = live_settings_get_interface_plugin(cached);
+	const json_t *now = live_settings_get_interface_plugin(current);
+
+	return was && now && has_same_json_string(was, now, "type") &&
+	       has_same_json_string(was, now, "bridge") && has_same_json_string(was, now, "master");
+}
+
+/* ---- heddle's networks ------------------------------------------------------- */
+
+/* The chained plugins that follow, built in or not. */
+static const struct live_part {
+	const char *type;
+	const char *fixed; /* keys that keep the value of the ADD, as word_in_list() takes them */
+	bool can_be_added;
+} parts[] = {
+	/* Docker's driver sets routedSources for its own endpoints. */
+	{ "firewall",
+	  " type capabilities backend firewalldZone iptablesAdminChainName markBit routedSources "
+	  "spoofchk ",
+	  true },
+	{ "portmap",
+	  " type capabilities backend hostIP conditionsV4 conditionsV6 externalSetMarkChain "
+	  "markMasqBit ",
+	  false },
+	{ "bandwidth", " type capabilities ", true },
+	{ "dnsname", " type capabilities domainName ", false },
+};
+
+static const char fixed_interface_keys[] =
+	" type capabilities args runtimeConfig ipam dns names bridge network socket master mode "
+	"vlan "
+	"vlanTrunk preserveDefaultVlan isGateway isDefaultGateway forceAddress ipMasqBackend "
+	"linkLocal "
+	"mac pinned macspoofchk enabledad disableContainerInterface linkInContainer bcqueuelen "
+	"tuning policy firewall portmap bandwidth dnsname ";
+
+/* @from: may be NULL */
+static void replace_live_keys(json_t *to, json_t *from, const char *fixed)
+{
+	const char *key;
+	json_t *value;
+	void *next;
+
+	json_object_foreach_safe(to, next, key, value)
+		if (!word_in_list(fixed, key))
+			(void)json_object_del(to, key);
+	json_object_foreach(from, key, value)
+		if (!word_in_list(fixed, key))
+			(void)json_object_set_new(to, key, json_deep_copy(value));
+}
+
+/* Return: an array of the configs of plugin @type, chained or built in; owned by the caller. */
+static json_t *list_parts(const json_t *conf, const char *type)
+{
+	json_t *list = json_array(), *plugin;
+	size_t i;
+
+	json_array_foreach(json_object_get(conf, "plugins"), i, plugin) {
+		if (strcmp(json_text(plugin, "type"), type) == 0)
+			(void)json_array_append(list, plugin);
+		else if (json_is_object(json_object_get(plugin, type)))
+			(void)json_array_append(list, json_object_get(plugin, type));
+	}
+
+	return list;
+}
+
+/* A firewall that the current config lacks stays: new attachments leave the bridge's settings too. */
+static void follow_part(json_t *conf, const json_t *current, const struct live_part *part)
+{
+	AUTO_JSON json_t *have = list_parts(conf, part->type);
+	AUTO_JSON json_t *want = list_parts(current, part->type);
+	json_t *to, *from;
+	size_t i;
+
+	json_array_foreach(have, i, to) {
+		from = json_array_get(want, i);
+		if (from ? has_same_json_string(to, from, "backend")
+			 : strcmp(part->type, "bandwidth") == 0)
+			replace_live_keys(to, from, part->fixed);
+	}
+	for (; part->can_be_added && (from = json_array_get(want, i)); i++) {
+		if (json_object_get(from, "type"))
+			(void)json_array_append_new(json_object_get(conf, "plugins"),
+						    json_deep_copy(from));
+		else if (i == 0)
+			(void)json_object_set_new(live_settings_get_interface_plugin(conf),
+						  part->type, json_deep_copy(from));
+	}
+}
+
+static bool is_heddle_conflist(const json_t *conf)
+{
+	return json_is_object(json_object_get(conf, "heddle"));
+}
+
+/* ---- other conflists, and held networks ---------------------------------------- */
+
+static void copy_shared_settings(json_t *to, const json_t *from, bool is_held)
+{
+	static const char *const keys[] = { "internal", "ingressPolicy", "unpublished",
+					    "fastpath" };
+
+	if (!to || !from || !has_same_json_string(to, from, "backend"))
+		return;
+	for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
+		json_t *value = json_object_get(from, keys[i]);
+
+		/* This one loosens by adding an element, which even a held network's repair does. */
+		if (is_held && strcmp(keys[i], "unpublished") == 0 &&
+		    strcmp(json_text(from, keys[i]), "open") == 0)
+			continue;
+		(void)(value ? json_object_set(to, keys[i], value) : json_object_del(to, keys[i]));
+	}
+}
+
+json_t *live_settings_merge(const struct cache_entry *entry, const struct network *net,
+			    json_t *current, bool is_held)
+{
+	json_t *conf = json_deep_copy(entry->conf);
+	json_t *plugin = live_settings_get_interface_plugin(conf);
+	const bool can_follow = live_settings_can_follow(conf, current);
+
+	if (can_follow && !is_held && is_heddle_conflist(current)) {
+		replace_live_keys(plugin, live_settings_get_interface_plugin(current),
+				  fixed_interface_keys);
+		for (size_t i = 0; i < ARRAY_SIZE(parts); i++)
+			follow_part(conf, current, &parts[i]);
+	} else if (can_follow) {
+		copy_shared_settings(conflist_find_plugin(conf, "firewall"),
+				     conflist_find_plugin(current, "firewall"), is_held);
+	}
+	if (json_object_get(plugin, "forceAddress") &&
+	    (!can_follow || !net || !has_current_gateways(entry, net)))
+		(void)json_object_del(plugin, "forceAddress");
+
+	return conf;
+}
+
+/* ---- conflists that share a bridge ---------------------------------------------- */
+
+bool live_settings_share_firewall(json_t *conf, json_t *other)
+{
+	const json_t *a = live_settings_get_interface_plugin(conf);
+	const json_t *b = live_settings_get_interface_plugin(other);
+	const json_t *own = conflist_find_plugin(conf, "firewall");
+	const json_t *theirs = conflist_find_plugin(other, "firewall");
+
+	return own && theirs && strcmp(json_text(a, "type"), "bridge") == 0 &&
+	       live_settings_can_follow(conf, other) && has_same_json_value(a, b, "vlan") &&
+	       strcmp(json_text(own, "backend"), "iptables") != 0 &&
+	       strcmp(json_text(theirs, "backend"), "iptables") != 0;
+}
+
+static const char *const policies[] = { "open", "same-bridge", "isolated" };
+enum { POLICY_OPEN, POLICY_SAME_BRIDGE, POLICY_ISOLATED };
+
+static int rank_ingress_policy(const json_t *firewall)
+{
+	int rank = POLICY_ISOLATED;
+
+	while (rank > POLICY_OPEN &&
+	       strcmp(json_text(firewall, "ingressPolicy"), policies[rank]) != 0)
+		rank--;
+
+	return rank;
+}
+
+bool live_settings_closes_unpublished(const json_t *firewall)
+{
+	const char *value = json_text(firewall, "unpublished");
+
+	return rank_ingress_policy(firewall) == POLICY_OPEN ? strcmp(value, "closed") == 0
+							    : strcmp(value, "open") != 0;
+}
+
+static bool allows_hairpin(const json_t *firewall)
+{
+	return rank_ingress_policy(firewall) != POLICY_ISOLATED ||
+	       json_is_true(json_object_get(firewall, "hairpin"));
+}
+
+void live_settings_tighten(json_t *conf, const json_t *other)
+{
+	static const char *const flags[] = { "internal", "strict" };
+	json_t *own = conflist_find_plugin(conf, "firewall");
+	const json_t *theirs = conflist_find_plugin(other, "firewall");
+	const bool is_closed = live_settings_closes_unpublished(own) ||
+			       live_settings_closes_unpublished(theirs);
+	const bool has_hairpin = allows_hairpin(own) && allows_hairpin(theirs);
+
+	if (rank_ingress_policy(theirs) > rank_ingress_policy(own))
+		(void)json_object_set_new(own, "ingressPolicy",
+					  json_string(policies[rank_ingress_policy(theirs)]));
+	(void)json_object_set_new(own, "unpublished", json_string(is_closed ? "closed" : "open"));
+	(void)json_object_set_new(own, "hairpin", json_boolean(has_hairpin));
+	for (size_t i = 0; i < ARRAY_SIZE(flags); i++)
+		if (json_is_true(json_object_get(theirs, flags[i])))
+			(void)json_object_set_new(own, flags[i], json_true());
+	if (!has_same_json_value(own, theirs, "fastpath"))
+		(void)json_object_set_new(own, "fastpath", json_false());
+}
+
+/* ---- what may be removed --------------------------------------------------------- */
+
+/* Two plugins of one type would each remove what the other adds. */
+static bool is_only_part(const json_t *conf, const char *type)
+{
+	AUTO_JSON json_t *list = list_parts(conf, type);
+
+	return json_array_size(list) == 1;
+}
+
+char *live_settings_list_prunable(const struct cache_entry *entry, const json_t *merged,
+				  const json_t *current, bool is_shared)
+{
+	const bool is_heddle = is_heddle_conflist(current);
+	const bool firewall = is_only_part(merged, "firewall") &&
+			      conflist_find_plugin(current, "firewall");
+	/* A rebuilt entry has lost the limits that the engine asked for. */
+	const bool bandwidth =
+		is_heddle && is_only_part(merged, "bandwidth") &&
+		(!cache_entry_is_rebuilt(entry) ||
+		 json_object_get(conflist_find_plugin(entry->conf, "bandwidth"), "ingressRate") ||
+		 json_object_get(conflist_find_plugin(entry->conf, "bandwidth"), "egressRate"));
+
+	return xasprintf(" %s%s%s%s%s", firewall ? "firewall " : "",
+			 is_shared ? "shared-bridge " : "", is_heddle ? "masquerade " : "",
+			 is_heddle && is_only_part(merged, "portmap") ? "portmap " : "",
+			 bandwidth ? "bandwidth " : "");
+}

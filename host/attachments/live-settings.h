@@ -1,0 +1,59 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * live-settings - the keys of a running attachment that follow its network's current config
+ *
+ * An attachment is repaired by the config that was cached at its ADD, with these keys replaced:
+ *
+ *	heddle's networks	all of the interface plugin, firewall, portmap, bandwidth and dnsname,
+ *				except those that identify the attachment or shape its inside
+ *	other conflists		what all containers of a bridge share: the firewall's internal,
+ *				ingressPolicy, unpublished and fastpath
+ *
+ * forceAddress applies only to a gateway that is still configured.  No I/O.
+ */
+#ifndef ATTACHMENTS_LIVE_SETTINGS_H
+#define ATTACHMENTS_LIVE_SETTINGS_H
+
+#include <jansson.h>
+#include <stdbool.h>
+
+struct cache_entry;
+struct network;
+
+/* The interface plugin of a conflist, or of a config of one plugin.  Return: borrowed. */
+json_t *live_settings_get_interface_plugin(json_t *conf);
+
+/* Whether @current still describes the plugin and the link that @cached has attached to. */
+bool live_settings_can_follow(json_t *cached, json_t *current);
+
+/**
+ * live_settings_merge() - the config by which an attachment is checked and repaired
+ * @net: the network of that name, for its gateways; NULL if this host has no file for it
+ * @current: the conflist to follow, NULL: none
+ * @is_held: take only the shared keys, and none that opens ports (applied-config.h)
+ *
+ * Return: a conflist, owned by the caller; NULL if @entry has none.
+ */
+json_t *live_settings_merge(const struct cache_entry *entry, const struct network *net,
+			    json_t *current, bool is_held);
+
+/* Whether two conflists, each of which may be NULL, have a firewall for the same bridge and VLAN. */
+bool live_settings_share_firewall(json_t *conf, json_t *other);
+
+/* Gives each shared setting of @conf's firewall the stricter of its value and @other's. */
+void live_settings_tighten(json_t *conf, const json_t *other);
+
+/* Whether @firewall closes unpublished ports to other hosts. */
+bool live_settings_closes_unpublished(const json_t *firewall);
+
+/**
+ * live_settings_list_prunable() - the value of HEDDLE_PRUNE (lib/cni/plugin-env.h)
+ * @merged: the result of live_settings_merge() with @current
+ * @is_shared: live_settings_tighten() was applied for the other networks of the bridge
+ *
+ * Return: owned by the caller.
+ */
+char *live_settings_list_prunable(const struct cache_entry *entry, const json_t *merged,
+				  const json_t *current, bool is_shared);
+
+#endif

@@ -1,0 +1,200 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* forbidden-connections - see forbidden-connections.h */
+#include "host/repair/forbidden-connections.h"
+
+#include <errno.h>
+#include <linux/netfilter/nf_conntrack_common.h>
+#include <linux/netlink.h>
+#include <string.h>
+
+#include "host/attachments/live-settings.h"
+#include "host/networks/store.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/json.h"
+#include "lib/firewall/conntrack-port-flush.h"
+#include "lib/kernel/addr.h"
+#include "lib/kernel/nl.h"
+#include "lib/network/conflist.h"
+
+enum end_kind {
+	END_NETWORK,	   /* a container of the changed network */
+	END_HOST,	   /* an address of this host */
+	END_OTHER_NETWORK, /* a container of a network that has a firewall */
+	END_OUTSIDE,
+};
+
+struct connection_end {
+	struct ip_addr addr;
+	enum end_kind kind;
+	const json_t *firewall; /* of END_OTHER_NETWORK */
+};
+
+struct connection {
+	struct connection_end client, server; /* the server after DNAT */
+	struct ip_addr dialled;		      /* the destination before DNAT */
+	uint8_t proto;
+	uint16_t port, dialled_port;
+	bool is_dnat;
+};
+
+/* One version of the network's config. */
+struct policy {
+	const json_t *plugin, *firewall;
+};
+
+struct connection_search {
+	const struct store *store;
+	const struct network *net;
+	struct policy former, current;
+	struct addr_list local;
+	struct conntrack_delete_queue to_delete;
+};
+
+/* ---- the rules of lib/firewall/ruleset-inet.c, for a first packet ---------------------------- */
+
+static bool has_flag(const json_t *object, const char *key)
+{
+	return json_is_true(json_object_get(object, key));
+}
+
+static bool is_isolated(const json_t *firewall)
+{
+	return strcmp(json_text(firewall, "ingressPolicy"), "isolated") == 0;
+}
+
+static bool is_shut(const json_t *firewall)
+{
+	return is_isolated(firewall) ||
+	       strcmp(json_text(firewall, "ingressPolicy"), "same-bridge") == 0;
+}
+
+static bool is_overlay(const struct policy *p)
+{
+	return strcmp(json_text(p->plugin, "type"), "overlay") == 0;
+}
+
+/*
+ * An entry does not show the exceptions: a service's port, the published ports of a routed network,
+ * and the clients on an ingress list.  A network that may have them keeps these connections.
+ */
+static bool is_closed_to_outside(const struct policy *p, const struct connection *c)
+{
+	const char *routed = c->server.addr.family == AF_INET ? "routedV4" : "routedV6";
+
+	if (is_overlay(p))
+		return false;
+
+	return has_flag(p->firewall, "internal") ||
+	       (!c->is_dnat && live_settings_closes_unpublished(p->firewall) &&
+		!has_flag(p->plugin, routed) && !json_object_get(p->firewall, "ingress"));
+}
+
+static bool is_forbidden(const struct policy *p, const struct connection *c)
+{
+	const struct connection_end *peer = c->client.kind == END_NETWORK ? &c->server : &c->client;
+
+	switch (peer->kind) {
+	case END_NETWORK:
+		return is_isolated(p->firewall) &&
+		       !(c->is_dnat && has_flag(p->firewall, "hairpin"));
+	case END_OTHER_NETWORK:
+		return has_flag(p->firewall, "internal") ||
+		       (!c->is_dnat &&
+			(has_flag(p->firewall, "strict") || has_flag(peer->firewall, "strict") ||
+			 (is_shut(p->firewall) && is_shut(peer->firewall))));
+	case END_OUTSIDE:
+		return peer == &c->server ? has_flag(p->firewall, "internal")
+					  : is_closed_to_outside(p, c);
+	default:
+		return false;
+	}
+}
+
+/* ---- conntrack --------------------------------------------------------------------------------- */
+
+static struct connection_end classify_end(const struct connection_search *s,
+					  const struct ip_addr *ip)
+{
+	struct connection_end end = { .addr = *ip, .kind = END_HOST };
+
+	if (ip_is_loopback(ip))
+		return end;
+	for (const struct addr *own = s->local.list; own < s->local.list + s->local.n; own++)
+		if (ip_equal(&own->net.addr, ip))
+			return end;
+	end.kind = network_find_subnet(s->net, ip) ? END_NETWORK : END_OUTSIDE;
+	for (size_t i = 0; end.kind == END_OUTSIDE && i < s->store->n; i++) {
+		const struct network *other = &s->store->networks[i];
+
+		if (!network_find_subnet(other, ip) ||
+		    !(end.firewall = conflist_find_plugin(other->conf, "firewall")))
+			continue;
+		end.kind = live_settings_share_firewall(s->net->conf, other->conf)
+				   ? END_NETWORK
+				   : END_OTHER_NETWORK;
+	}
+
+	return end;
+}
+
+static int queue_if_newly_forbidden(const struct nlmsghdr *nlh, void *data)
+{
+	struct connection_search *s = data;
+	struct conntrack_entry f;
+	struct connection c;
+
+	conntrack_parse_entry(nlh, &f);
+	c = (struct connection){ .client = classify_end(s, &f.orig.src),
+				 .server = classify_end(s, &f.reply.src),
+				 .dialled = f.orig.dst,
+				 .proto = f.orig.proto,
+				 .port = f.reply.sport,
+				 .dialled_port = f.orig.dport,
+				 .is_dnat = f.status & IPS_DST_NAT };
+	if ((c.client.kind == END_NETWORK || c.server.kind == END_NETWORK) &&
+	    is_forbidden(&s->current, &c) && !is_forbidden(&s->former, &c))
+		conntrack_queue_delete(&s->to_delete, &f);
+
+	return 0;
+}
+
+static void connection_search_clear(struct connection_search *s)
+{
+	addr_list_clear(&s->local);
+	free(s->to_delete.list);
+}
+
+static struct policy get_policy(const json_t *conf)
+{
+	return (struct policy){ .plugin = json_array_get(json_object_get(conf, "plugins"), 0),
+				.firewall = conflist_find_plugin(conf, "firewall") };
+}
+
+int forbidden_connections_cut(const struct store *s, const struct network *net,
+			      const json_t *former, struct err *e)
+{
+	AUTO(connection_search_clear)
+	struct connection_search search = { .store = s,
+					    .net = net,
+					    .former = get_policy(former),
+					    .current = get_policy(net->conf) };
+	AUTO(nl_closep) struct nl *route = NULL, *ct = NULL;
+	size_t n;
+	int r;
+
+	if (!search.current.firewall ||
+	    json_equal(search.former.firewall, search.current.firewall) || conntrack_is_empty())
+		return 0;
+	if ((r = nl_open(NETLINK_ROUTE, &route, e)) < 0 ||
+	    (r = addr_list_all(route, 0, &search.local, e)) < 0 ||
+	    (r = nl_open(NETLINK_NETFILTER, &ct, e)) < 0)
+		return r;
+	conntrack_put_dump(ct);
+	r = nl_query(ct, queue_if_newly_forbidden, &search, e);
+	n = search.to_delete.n;
+	if (r == 0 && n > 0)
+		r = conntrack_delete_queued(ct, &search.to_delete, e);
+
+	return r < 0 ? err_wrap(e, r, "end the connections that are now forbidden") : (int)n;
+}

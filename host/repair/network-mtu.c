@@ -1,0 +1,398 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* network-mtu - see network-mtu.h */
+#include "host/repair/network-mtu.h"
+
+#include <errno.h>
+#include <linux/if_ether.h>
+#include <linux/netlink.h>
+#include <string.h>
+
+#include "host/attachments/live-settings.h"
+#include "host/attachments/reconcile.h"
+#include "host/attachments/result-cache.h"
+#include "host/networks/bridge.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/json.h"
+#include "lib/base/memory.h"
+#include "lib/cni/ifb-name.h"
+#include "lib/cni/owner-tag.h"
+#include "lib/kernel/link.h"
+#include "lib/kernel/netns.h"
+#include "lib/kernel/nl.h"
+#include "lib/kernel/sysctl.h"
+#include "lib/network/conflist.h"
+#include "lib/network/driver-options.h"
+#include "lib/network/network.h"
+
+/* An attachment with a link that is to change. */
+struct mtu_change {
+	const struct cache_entry *entry;
+	struct link port, ifb; /* on the host; index 0: none */
+	int inside_index;
+	uint32_t inside_mtu;
+	bool has_failed;
+};
+
+struct mtu_plan {
+	const struct network *net;
+	const json_t *former;
+	struct reconcile_report *report;
+	struct nl *host;
+	uint32_t want, fallback; /* @fallback: without the key mtu */
+	bool is_macvlan;
+	struct mtu_change *changes;
+	size_t n;
+};
+
+static void mtu_plan_clear(struct mtu_plan *p)
+{
+	nl_close(p->host);
+	free(p->changes);
+}
+
+json_int_t network_mtu_of_conflist(json_t *conf)
+{
+	return json_integer_value(json_object_get(live_settings_get_interface_plugin(conf), "mtu"));
+}
+
+/* Whether a config, and not a person, has given a link this MTU.  @entry: may be NULL */
+static bool is_configured_mtu(const struct mtu_plan *p, const struct cache_entry *entry,
+			      uint32_t mtu)
+{
+	const json_t *value;
+	size_t i;
+
+	json_array_foreach(p->former, i, value)
+		if (mtu == (json_integer_value(value) ?: p->fallback))
+			return true;
+
+	return mtu == p->want ||
+	       (entry && mtu == (network_mtu_of_conflist(entry->conf) ?: p->fallback));
+}
+
+/* A link that has just been deleted is no error. */
+static int set_link_mtu(struct nl *nl, int index, uint32_t mtu, struct err *e)
+{
+	int r;
+
+	link_put_mtu(nl, index, mtu);
+	r = nl_commit(nl, e);
+
+	return r == -ENODEV ? 0 : r;
+}
+
+/* ---- containers -------------------------------------------------------------- */
+
+static int open_container_netlink(const struct cache_entry *entry, struct nl **ret, struct err *e)
+{
+	AUTO_FD int netns = cache_entry_open_netns(entry, e);
+
+	return netns < 0 ? netns : netns_nl_open(netns, NETLINK_ROUTE, ret, e);
+}
+
+/* A container may have renamed its end of a veth pair. */
+static bool find_attachment_links(const struct mtu_plan *p, struct mtu_change *c)
+{
+	const struct cache_entry *entry = c->entry;
+	AUTO(nl_closep) struct nl *nl = NULL;
+	char ifb[IFNAMSIZ];
+	struct owner owner;
+	struct link inside;
+
+	owner_init_attachment_tags(&owner, entry->network, entry->container_id, entry->ifname);
+	ifb_format_name(&owner, ifb);
+	if (!reconcile_can_repair_attachment(entry) || open_container_netlink(entry, &nl, NULL) < 0)
+		return false;
+	if (p->is_macvlan) {
+		if (link_get(nl, cache_entry_container_ifname(entry), &inside, NULL) < 0 ||
+		    !owner_tag_matches(&owner, inside.alias, strlen(inside.alias)))
+			return false;
+	} else if (link_get(p->host, owner.host_ifname, &c->port, NULL) < 0 ||
+		   link_get_by_index(nl, c->port.peer, &inside, NULL) < 0 ||
+		   inside.peer != c->port.index) {
+		return false;
+	}
+	(void)link_find(p->host, ifb, &c->ifb, NULL);
+	c->inside_index = inside.index;
+	c->inside_mtu = inside.mtu;
+
+	return true;
+}
+
+/* A smaller port would make the kernel lower the MTU of a bridge that is not heddle's. */
+static bool must_change_port(const struct mtu_plan *p, const struct link *port)
+{
+	return port->index && (port->mtu < p->want || (port->mtu > p->want && !p->net->adopted));
+}
+
+static bool has_ipv6_address(const struct cache_entry *entry)
+{
+	const json_t *ip;
+	size_t i;
+
+	json_array_foreach(json_object_get(entry->result, "ips"), i, ip)
+		if (strchr(json_text(ip, "address"), ':'))
+			return true;
+
+	return false;
+}
+
+static int plan_attachment(struct mtu_plan *p, const struct cache_entry *entry, struct err *e)
+{
+	struct mtu_change c = { .entry = entry };
+	const json_t *plugin = live_settings_get_interface_plugin(entry->conf);
+	AUTO_FREE char *text = NULL;
+
+	if (!live_settings_can_follow(entry->conf, p->net->conf) ||
+	    json_object_get(conflist_find_plugin(entry->conf, "tuning"), "mtu") ||
+	    json_is_true(json_object_get(plugin, "pinned")) || !find_attachment_links(p, &c) ||
+	    (c.inside_mtu == p->want && !must_change_port(p, &c.port)))
+		return 0;
+	if (!is_configured_mtu(p, entry, c.inside_mtu) ||
+	    (c.port.index && !p->net->adopted && !is_configured_mtu(p, entry, c.port.mtu))) {
+		text = xasprintf("its MTU of %u was set by hand, and the network now has %u",
+				 c.inside_mtu, p->want);
+		/* That is news only when the network's MTU changes. */
+		return json_array_size(p->former) > 1
+			       ? reconcile_add_report_row(p->report->left, entry, text, e)
+			       : 0;
+	}
+	if (p->want < IPV6_MIN_MTU && has_ipv6_address(entry)) {
+		text = xasprintf("an MTU of %u would disable IPv6, which needs %d: raise mtu",
+				 p->want, IPV6_MIN_MTU);
+		return reconcile_add_report_row(p->report->failed, entry, text, e);
+	}
+	p->changes[p->n++] = c;
+
+	return 0;
+}
+
+static int set_container_ends(struct mtu_plan *p, struct err *e)
+{
+	int r = 0;
+
+	for (struct mtu_change *c = p->changes; r == 0 && c < p->changes + p->n; c++) {
+		AUTO(nl_closep) struct nl *nl = NULL;
+		struct err why = { 0 };
+
+		c->has_failed = c->inside_mtu != p->want &&
+				(open_container_netlink(c->entry, &nl, &why) < 0 ||
+				 set_link_mtu(nl, c->inside_index, p->want, &why) < 0);
+		if (c->has_failed && reconcile_can_repair_attachment(c->entry))
+			r = reconcile_add_report_row(p->report->failed, c->entry, why.msg, e);
+	}
+
+	return r;
+}
+
+static int set_host_ends(const struct mtu_plan *p, bool raises, struct err *e)
+{
+	int r = 0;
+
+	for (const struct mtu_change *c = p->changes; r == 0 && c < p->changes + p->n; c++) {
+		if (c->has_failed || !must_change_port(p, &c->port) ||
+		    raises != (c->port.mtu < p->want))
+			continue;
+		if (c->ifb.index)
+			r = set_link_mtu(p->host, c->ifb.index, p->want, e);
+		if (r == 0)
+			r = set_link_mtu(p->host, c->port.index, p->want, e);
+		/* The kernel gives the port IPv6 again, with default settings. */
+		if (c->port.mtu < IPV6_MIN_MTU && p->want >= IPV6_MIN_MTU)
+			(void)sysctl_set("1", NULL, "net/ipv6/conf/%s/disable_ipv6", c->port.name);
+	}
+
+	return r;
+}
+
+static int report_changed_containers(const struct mtu_plan *p, struct err *e)
+{
+	int r = 0;
+
+	for (const struct mtu_change *c = p->changes; r == 0 && c < p->changes + p->n; c++) {
+		AUTO_FREE char *text =
+			xasprintf("its MTU is %u, but its network now has %u",
+				  c->inside_mtu != p->want ? c->inside_mtu : c->port.mtu, p->want);
+
+		if (!c->has_failed)
+			r = reconcile_add_report_row(p->report->repaired, c->entry, text, e);
+	}
+
+	return r;
+}
+
+/* ---- the bridge -------------------------------------------------------------- */
+
+/* Before an interface's MTU rises to IPv6's minimum, it has no IPv6 settings to keep. */
+static int set_gateway_mtu(struct nl *nl, const struct link *link, uint32_t mtu, struct err *e)
+{
+	const int r = link->mtu == mtu ? 0 : set_link_mtu(nl, link->index, mtu, e);
+
+	if (r == 0 && link->mtu < IPV6_MIN_MTU && mtu >= IPV6_MIN_MTU) {
+		(void)sysctl_set("0", NULL, "net/ipv6/conf/%s/accept_ra", link->name);
+		(void)sysctl_set("0", NULL, "net/ipv6/conf/%s/accept_dad", link->name);
+	}
+
+	return r < 0 ? err_wrap(e, r, "%s", link->name) : 0;
+}
+
+/* The gateway of a VLAN is a vlan device on the bridge, or a veth pair whose other end is a port. */
+static int set_vlan_gateway_mtu(const struct mtu_plan *p, uint32_t bridge_mtu, struct err *e)
+{
+	char name[IFNAMSIZ];
+	struct link gateway;
+	int r;
+
+	if (!network_get_vlan_id(p->net) ||
+	    link_find(p->host, network_gateway_ifname(p->net, name), &gateway, NULL) <= 0)
+		return 0;
+	if (strcmp(gateway.kind, "veth") != 0)
+		return set_gateway_mtu(p->host, &gateway,
+				       p->want < bridge_mtu ? p->want : bridge_mtu, e);
+	r = set_link_mtu(p->host, gateway.peer, p->want, e);
+
+	return r < 0 ? r : set_gateway_mtu(p->host, &gateway, p->want, e);
+}
+
+/*
+ * A bridge has the MTU of its smallest port until its own is changed.  Its ports accept four bytes
+ * more than their MTU, so one more byte for a moment loses nothing.
+ */
+static int pin_bridge_mtu(struct nl *nl, const struct link *bridge, struct err *e)
+{
+	const int r = set_link_mtu(nl, bridge->index, bridge->mtu + 1, e);
+
+	return r < 0 ? r : set_link_mtu(nl, bridge->index, bridge->mtu, e);
+}
+
+/*
+ * The MTU for heddle's bridge: the config's, or that of a smaller port that stays as it is.
+ * Return: that; the present one if it is not for this network to change; or a negative errno.
+ */
+static int choose_bridge_mtu(const struct mtu_plan *p, const struct link *bridge, struct err *e)
+{
+	AUTO(link_list_clear) struct link_list all = { 0 };
+	struct link gateway = { 0 };
+	uint32_t mtu = p->want;
+	bool has_ports = false;
+	char name[IFNAMSIZ];
+	struct owner network;
+	int r;
+
+	if (p->net->adopted || (bridge->mtu == p->want && p->n == 0) ||
+	    (p->want < IPV6_MIN_MTU && p->net->ipv6))
+		return (int)bridge->mtu;
+	if ((r = link_list_all(p->host, &all, e)) < 0)
+		return r;
+	owner_init_attachment_tags(&network, p->net->name, "", "");
+	(void)link_find(p->host, network_gateway_ifname(p->net, name), &gateway, NULL);
+	for (const struct link *port = all.list; port < all.list + all.n; port++) {
+		if (port->master != bridge->index || port->index == gateway.peer)
+			continue;
+		has_ports = true;
+		if (port->group != network.group && port->mtu < mtu)
+			mtu = port->mtu;
+	}
+
+	return (int)(p->n > 0 || is_configured_mtu(p, NULL, bridge->mtu) ||
+				     (!has_ports && json_array_size(p->former) == 0)
+			     ? mtu
+			     : bridge->mtu);
+}
+
+static int apply_to_bridge_network(struct mtu_plan *p, struct err *e)
+{
+	struct link bridge, after;
+	int r = link_find(p->host, p->net->link, &bridge, e);
+	uint32_t mtu;
+
+	if (r <= 0 || strcmp(bridge.kind, "bridge") != 0 ||
+	    (r = choose_bridge_mtu(p, &bridge, e)) < 0)
+		return r < 0 ? r : 0;
+	mtu = (uint32_t)r;
+	if (mtu != bridge.mtu && p->n == 0) {
+		AUTO_FREE char *text =
+			xasprintf("its MTU is %u, but its network now has %u", bridge.mtu, mtu);
+
+		reconcile_add_network_row(p->report->repaired, p->net, "bridge", text);
+	}
+	if (p->report->how == REPAIR_DRY_RUN || (mtu == bridge.mtu && p->n == 0))
+		return 0;
+	r = mtu < bridge.mtu   ? set_gateway_mtu(p->host, &bridge, mtu, e)
+	    : mtu > bridge.mtu ? pin_bridge_mtu(p->host, &bridge, e)
+			       : 0;
+	if (r < 0 || (mtu < bridge.mtu && (r = set_vlan_gateway_mtu(p, mtu, e)) < 0) ||
+	    (r = set_host_ends(p, true, e)) < 0 || (r = set_container_ends(p, e)) < 0 ||
+	    (r = set_host_ends(p, false, e)) < 0 ||
+	    (r = link_get_by_index(p->host, bridge.index, &after, e)) < 0)
+		return r;
+	/* This also puts back another program's bridge, if the kernel has raised it with its ports. */
+	r = set_gateway_mtu(p->host, &after, mtu, e);
+
+	return r < 0 ? r : set_vlan_gateway_mtu(p, mtu, e);
+}
+
+/* ---- overlay networks ---------------------------------------------------------- */
+
+/* A container that has kept a larger MTU still needs large devices. */
+static int lower_overlay_devices(const struct mtu_plan *p, struct err *e)
+{
+	AUTO(link_list_clear) struct link_list all = { 0 };
+	const struct link *vxlan = NULL;
+	struct driver_options o;
+	struct link bridge;
+	int r;
+
+	if (p->report->how == REPAIR_DRY_RUN || driver_options_parse(p->net, &o, NULL) < 0 ||
+	    o.mtu == 0 || (o.mtu < IPV6_MIN_MTU && p->net->ipv6) ||
+	    link_find(p->host, p->net->link, &bridge, NULL) <= 0 || bridge.mtu <= o.mtu)
+		return 0;
+	if ((r = link_list_all(p->host, &all, e)) < 0)
+		return r;
+	for (const struct link *port = all.list; port < all.list + all.n; port++) {
+		if (port->master == bridge.index && strcmp(port->kind, "vxlan") == 0)
+			vxlan = port;
+		else if (port->master == bridge.index && port->mtu > o.mtu)
+			return 0;
+	}
+	r = vxlan ? set_link_mtu(p->host, vxlan->index, o.mtu, e) : 0;
+
+	return r < 0 ? r : set_link_mtu(p->host, bridge.index, o.mtu, e);
+}
+
+int network_mtu_reconcile(const struct network *net, const struct cache *attachments,
+			  const json_t *former, struct reconcile_report *report, struct err *e)
+{
+	const char *type = json_text(live_settings_get_interface_plugin(net->conf), "type");
+	AUTO(mtu_plan_clear)
+	struct mtu_plan p = { .net = net,
+			      .former = former,
+			      .report = report,
+			      .fallback = ETH_DATA_LEN,
+			      .is_macvlan = strcmp(type, "macvlan") == 0 };
+	struct link parent;
+	int r;
+
+	if (!net->link || !json_object_get(net->conf, "heddle"))
+		return 0;
+	if ((r = nl_open(NETLINK_ROUTE, &p.host, e)) < 0)
+		return r;
+	if (strcmp(type, "overlay") == 0)
+		return lower_overlay_devices(&p, e);
+	if (p.is_macvlan ? link_find(p.host, net->link, &parent, NULL) <= 0
+			 : strcmp(type, "bridge") != 0)
+		return 0;
+	if (p.is_macvlan)
+		p.fallback = parent.mtu;
+	p.want = (uint32_t)network_mtu_of_conflist(net->conf) ?: p.fallback;
+	p.changes = xcalloc(attachments->n + 1, sizeof(*p.changes));
+	for (size_t i = 0; r == 0 && i < attachments->n; i++)
+		r = plan_attachment(&p, &attachments->entries[i], e);
+	if (r == 0 && !p.is_macvlan)
+		r = apply_to_bridge_network(&p, e);
+	else if (r == 0 && report->how != REPAIR_DRY_RUN)
+		r = set_container_ends(&p, e);
+
+	return r < 0 ? err_wrap(e, r, "set the MTU") : report_changed_containers(&p, e);
+}

@@ -1,0 +1,410 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* network-reconcile - see network-reconcile.h */
+#include "host/repair/network-reconcile.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "host/attachments/applied-config.h"
+#include "host/attachments/attach-detach.h"
+#include "host/attachments/attachment-origin.h"
+#include "host/attachments/live-settings.h"
+#include "host/attachments/result-cache.h"
+#include "host/base/paths.h"
+#include "host/networks/store.h"
+#include "host/repair/forbidden-connections.h"
+#include "host/repair/network-mtu.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/json.h"
+#include "lib/base/lock.h"
+#include "lib/base/memory.h"
+#include "lib/network/conflist.h"
+
+#define LOCK_MS (10 * 60 * 1000) /* the holder may be repairing thousands of containers */
+
+#define RECENT_S 10 /* an ADD that has read the former file may take this long to end */
+
+enum repair_attachments { ATTACHMENTS_NEVER, ATTACHMENTS_IF_CHANGED, ATTACHMENTS_ALWAYS };
+
+struct network_run {
+	const struct host_paths *env;
+	struct reconcile_report *report;
+	struct store store;
+	const struct network *net;
+	struct cache attachments;
+	struct applied_config record;
+	json_t *former; /* borrowed; the conflist that was in effect, NULL: there were no containers */
+	time_t started;
+};
+
+static void network_run_clear(struct network_run *run)
+{
+	store_clear(&run->store);
+	cache_clear(&run->attachments);
+	applied_config_clear(&run->record);
+}
+
+/* Predefined networks and templates have no file that could change. */
+static bool has_conflist_file(const struct network *net)
+{
+	return net && net->conf && net->file && !net->config_only;
+}
+
+/* Whether the file has a live setting that the attachment's ADD did not. */
+static bool differs_from_add(const struct network *net, const struct cache_entry *entry)
+{
+	AUTO_JSON json_t *merged = live_settings_merge(entry, net, net->conf, false);
+
+	return merged && !json_equal(merged, entry->conf);
+}
+
+bool network_has_unapplied_edit(const struct host_paths *env, const struct network *net,
+				const struct cache_entry *entry)
+{
+	AUTO(applied_config_clear) struct applied_config record = { 0 };
+
+	if (!has_conflist_file(net))
+		return false;
+	applied_config_read(env, net->name, &record);
+
+	return record.conf && !record.is_held ? !json_equal(record.conf, net->conf)
+					      : differs_from_add(net, entry);
+}
+
+bool network_has_new_file(const struct host_paths *env, const struct network *net)
+{
+	AUTO(applied_config_clear) struct applied_config record = { 0 };
+
+	if (!has_conflist_file(net))
+		return false;
+	applied_config_read(env, net->name, &record);
+
+	return !json_equal(record.conf, net->conf) || record.applied + RECENT_S > time(NULL);
+}
+
+/* ---- what was in effect ---------------------------------------------------------- */
+
+static bool is_running_attachment(const struct cache_entry *entry)
+{
+	return attachment_find_recorded_origin(entry) != ORIGIN_OTHER &&
+	       reconcile_can_repair_attachment(entry);
+}
+
+static bool is_network_held(const struct network_run *run)
+{
+	const struct cache *c = &run->attachments;
+
+	if (run->record.exists)
+		return applied_config_is_held(&run->record, run->net, NULL);
+	for (const struct cache_entry *entry = c->entries; entry < c->entries + c->n; entry++)
+		if (applied_config_is_held(&run->record, run->net, entry) &&
+		    is_running_attachment(entry))
+			return true;
+
+	return false;
+}
+
+/* A record that is older than all attachments may be of an earlier network with the same name. */
+static json_t *find_former_conflist(const struct network_run *run)
+{
+	const struct cache *c = &run->attachments;
+	const struct cache_entry *oldest = NULL;
+
+	for (const struct cache_entry *entry = c->entries; entry < c->entries + c->n; entry++)
+		if (entry->conf && attachment_find_recorded_origin(entry) != ORIGIN_OTHER &&
+		    (!oldest || cache_entry_attach_time(entry) < cache_entry_attach_time(oldest)))
+			oldest = entry;
+	if (!oldest)
+		return NULL;
+
+	return run->record.conf && !run->record.is_held &&
+			       cache_entry_attach_time(oldest) <= run->record.applied
+		       ? run->record.conf
+		       : oldest->conf;
+}
+
+/* Before the first change: ends the hold, and notes the MTU that some links are about to get. */
+static int record_intent(struct network_run *run, struct err *e)
+{
+	struct applied_config *record = &run->record;
+	AUTO_JSON json_t *mtu = json_integer(network_mtu_of_conflist(run->net->conf));
+	bool is_known = false;
+	const json_t *value;
+	size_t i;
+
+	if (record->is_held)
+		applied_config_clear(record);
+	json_array_foreach(record->mtus, i, value)
+		is_known |= json_equal(value, mtu);
+	if (is_known)
+		return 0;
+	if (!record->mtus)
+		record->mtus = json_array();
+	if (json_array_size(record->mtus) == 0 && run->former &&
+	    network_mtu_of_conflist(run->former) != json_integer_value(mtu))
+		(void)json_array_append_new(record->mtus,
+					    json_integer(network_mtu_of_conflist(run->former)));
+	(void)json_array_append(record->mtus, mtu);
+
+	return run->report->how == REPAIR_DRY_RUN
+		       ? 0
+		       : applied_config_write(run->env, run->net->name, record, e);
+}
+
+static int record_file(const struct network_run *run, bool is_held, struct err *e)
+{
+	AUTO_JSON json_t *mtus = json_pack("[I]", network_mtu_of_conflist(run->net->conf));
+	const struct applied_config record = {
+		.is_held = is_held, .conf = run->net->conf, .mtus = mtus, .applied = run->started
+	};
+
+	return run->report->how == REPAIR_DRY_RUN
+		       ? 0
+		       : applied_config_write(run->env, run->net->name, &record, e);
+}
+
+/* ---- attachments ----------------------------------------------------------------- */
+
+static bool has_relay_changed(const struct network_run *run)
+{
+	return !json_equal(conflist_find_plugin(run->former, "portmap"),
+			   conflist_find_plugin(run->net->conf, "portmap"));
+}
+
+/* The entry is read again under the container's lock: the container may be detached by then. */
+static int repair_listed_attachment(const struct network_run *run, const struct cache_entry *listed,
+				    struct err *e)
+{
+	AUTO(cache_entry_clear) struct cache_entry entry = { 0 };
+	AUTO_FD int lock = cache_lock_container(run->env, listed->container_id, e);
+	int r = lock < 0 ? lock
+			 : cache_load_attachment(run->env, listed->network, listed->container_id,
+						 listed->ifname, &entry, e);
+
+	if (r <= 0)
+		return r;
+	r = reconcile_cached_attachments(run->env, &(struct cache){ &entry, 1 }, run->report, e);
+	/* The container's other networks may still want the relay that this one has given up. */
+	if (r == 0 && run->report->how != REPAIR_DRY_RUN && has_relay_changed(run) &&
+	    json_array_size(cache_entry_port_mappings(&entry)) > 0)
+		container_republish_ports(run->env, entry.container_id);
+
+	return r;
+}
+
+static bool is_internal(json_t *conf)
+{
+	return json_is_true(json_object_get(conflist_find_plugin(conf, "firewall"), "internal"));
+}
+
+static bool has_ipam_routes(json_t *conf)
+{
+	const json_t *ipam = json_object_get(live_settings_get_interface_plugin(conf), "ipam");
+
+	return json_array_size(json_object_get(ipam, "routes")) > 0;
+}
+
+/* Return: why only a new attachment gets all of @conf; NULL if @entry has it all. */
+static const char *find_restart_reason(const struct cache_entry *entry, json_t *conf)
+{
+	const json_t *plugin = live_settings_get_interface_plugin(entry->conf);
+	const bool had_routes = has_ipam_routes(entry->conf);
+
+	if (!live_settings_can_follow(entry->conf, conf))
+		return "it is attached to the network's former interface";
+	if ((is_internal(entry->conf) && !is_internal(conf)) ||
+	    (!had_routes && has_ipam_routes(conf)))
+		return "it has no default route, because it was started while the network was "
+		       "internal";
+	if (strcmp(json_text(plugin, "type"), "macvlan") != 0)
+		return NULL;
+	if (had_routes && !has_ipam_routes(conf))
+		return "it still has its default route, which an internal network does not give";
+
+	return json_is_true(json_object_get(plugin, "pinned")) &&
+			       network_mtu_of_conflist(entry->conf) != network_mtu_of_conflist(conf)
+		       ? "the MTU of a pinned macvlan cannot be changed"
+		       : NULL;
+}
+
+/* An ADD that read the former file may have ended after the new one was applied. */
+static int repair_late_attachments(struct network_run *run, struct err *e)
+{
+	const struct cache *c = &run->attachments;
+	int r = 0;
+
+	for (size_t i = 0; r == 0 && i < c->n; i++)
+		if (cache_entry_attach_time(&c->entries[i]) >= run->record.applied - RECENT_S &&
+		    differs_from_add(run->net, &c->entries[i]))
+			r = repair_listed_attachment(run, &c->entries[i], e);
+
+	return r;
+}
+
+static int repair_network_attachments(struct network_run *run, struct err *e)
+{
+	struct cache *c = &run->attachments;
+	int r = 0;
+
+	for (size_t i = 0; r == 0 && i < c->n; i++)
+		r = repair_listed_attachment(run, &c->entries[i], e);
+	if (r < 0)
+		return r;
+	/* An ADD that was in progress has a result now. */
+	cache_clear(c);
+	r = cache_load_attachments(run->env, run->net->name, NULL, c, e);
+	for (size_t i = 0; r == 0 && i < c->n; i++) {
+		const char *reason = find_restart_reason(&c->entries[i], run->net->conf);
+
+		if (reason && is_running_attachment(&c->entries[i]))
+			r = reconcile_add_report_row(run->report->restart, &c->entries[i], reason,
+						     e);
+	}
+
+	return r;
+}
+
+/* ---- the network ----------------------------------------------------------------- */
+
+static int apply_network_file(struct network_run *run, enum repair_attachments when, struct err *e)
+{
+	const bool is_changed = run->record.is_held ||
+				!json_equal(run->record.conf, run->net->conf);
+	AUTO_JSON json_t *former = json_incref(find_former_conflist(run));
+	/* A held attachment may have what an edit added that has been undone since. */
+	const bool was_held = run->record.is_held;
+	/* Without a record, nothing is known about the bridge of an empty network. */
+	const bool knows_mtus = former || run->record.exists;
+	struct err next = { 0 };
+	int r = 0;
+
+	run->former = former;
+	if (is_changed && former && !json_equal(former, run->net->conf))
+		r = applied_config_validate(run->env, run->net, e);
+	if (r < 0 || (is_changed && (r = record_intent(run, e)) < 0))
+		return r;
+	if (when == ATTACHMENTS_ALWAYS || (when == ATTACHMENTS_IF_CHANGED && is_changed && former &&
+					   (was_held || !json_equal(former, run->net->conf))))
+		r = repair_network_attachments(run, e);
+	else if (when == ATTACHMENTS_IF_CHANGED)
+		r = repair_late_attachments(run, e);
+	if (r == 0 && is_changed && former && run->report->how != REPAIR_DRY_RUN)
+		r = forbidden_connections_cut(&run->store, run->net, former, e);
+	r = err_keep_first(r < 0 ? r : 0, e,
+			   network_mtu_reconcile(run->net, &run->attachments,
+						 knows_mtus ? run->record.mtus : NULL, run->report,
+						 &next),
+			   &next);
+
+	return r == 0 && is_changed ? record_file(run, false, e) : r;
+}
+
+/* Return: an array of what a repair by a person would change, or fail to; owned by the caller. */
+static json_t *list_held_changes(const struct host_paths *env, const char *name)
+{
+	AUTO(reconcile_report_clear) struct reconcile_report report;
+	struct err e = { 0 };
+
+	reconcile_report_init(&report, REPAIR_DRY_RUN);
+	report.scope = REPAIR_SCOPE_UPDATE;
+	if (network_reconcile(env, name, &report, &e) < 0)
+		(void)json_array_append_new(report.failed, json_pack("{s:s}", "why", e.msg));
+	(void)json_array_extend(report.repaired, report.failed);
+
+	return json_incref(report.repaired);
+}
+
+/* A network whose attachments all agree with its file needs no hold. */
+static int record_hold(const struct network_run *run, struct err *e)
+{
+	AUTO_JSON json_t *changes = list_held_changes(run->env, run->net->name);
+
+	return record_file(run, json_array_size(changes) > 0, e);
+}
+
+static int open_network_run(struct network_run *run, const char *name, struct err *e)
+{
+	const int r = store_load_skip_bridge_subnet(run->env, &run->store, e);
+
+	run->started = time(NULL);
+	run->net = store_network_by_name(&run->store, name);
+	if (r < 0 || !has_conflist_file(run->net))
+		return r;
+	applied_config_read(run->env, name, &run->record);
+
+	return cache_load_attachments(run->env, name, NULL, &run->attachments, e);
+}
+
+json_t *network_list_held_changes(const struct host_paths *env, const struct network *net)
+{
+	AUTO(network_run_clear) struct network_run run = { .env = env, .net = net };
+
+	if (!has_conflist_file(net))
+		return NULL;
+	applied_config_read(env, net->name, &run.record);
+	if (!run.record.exists)
+		(void)cache_load_attachments(env, net->name, NULL, &run.attachments, NULL);
+
+	return is_network_held(&run) ? list_held_changes(env, net->name) : NULL;
+}
+
+static int reconcile_one_network(const struct host_paths *env, const char *name,
+				 enum repair_attachments when, bool ignores_hold,
+				 struct reconcile_report *report, struct err *e)
+{
+	AUTO(network_run_clear) struct network_run run = { .env = env, .report = report };
+	AUTO_FREE char *lock_name = xasprintf("network %s", name);
+	AUTO_FD int lock = report->how == REPAIR_DRY_RUN ? -1 : lock_acquire(lock_name, LOCK_MS);
+	int r;
+
+	if (lock == -ETIMEDOUT)
+		return err_msg(e, EAGAIN, "another process is still repairing it: try again");
+	if ((r = open_network_run(&run, name, e)) < 0 || !has_conflist_file(run.net))
+		return r;
+	if (!ignores_hold && is_network_held(&run))
+		return report->how == REPAIR_DRY_RUN ? 0 : record_hold(&run, e);
+
+	return apply_network_file(&run, when, e);
+}
+
+int network_reconcile(const struct host_paths *env, const char *name,
+		      struct reconcile_report *report, struct err *e)
+{
+	int r;
+
+	if (report->scope == REPAIR_SCOPE_AUTOMATIC)
+		report->scope = REPAIR_SCOPE_UPDATE;
+	r = reconcile_one_network(env, name, ATTACHMENTS_ALWAYS, true, report, e);
+
+	return r < 0 ? err_wrap(e, r, "apply the config of network %s", name) : 0;
+}
+
+int network_reconcile_if_changed(const struct host_paths *env, const char *name,
+				 struct reconcile_report *report, struct err *e)
+{
+	const int r = reconcile_one_network(env, name, ATTACHMENTS_IF_CHANGED, false, report, e);
+
+	return r < 0 ? err_wrap(e, r, "apply the config of network %s", name) : 0;
+}
+
+int network_reconcile_finish_all(const struct host_paths *env, struct reconcile_report *report,
+				 struct err *e)
+{
+	AUTO(store_clear) struct store s = { 0 };
+	const int r = store_load_skip_bridge_subnet(env, &s, e);
+
+	for (const struct network *net = s.networks; net < s.networks + s.n; net++) {
+		struct err why = { 0 };
+
+		if (has_conflist_file(net) &&
+		    reconcile_one_network(env, net->name, ATTACHMENTS_NEVER,
+					  report->scope != REPAIR_SCOPE_AUTOMATIC, report,
+					  &why) < 0)
+			reconcile_add_network_row(report->failed, net, "network", why.msg);
+	}
+	if (r == 0 && report->how != REPAIR_DRY_RUN)
+		applied_config_remove_stale(env, &s);
+
+	return r;
+}

@@ -1,0 +1,56 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * network-reconcile - apply a network's file to its running attachments
+ *
+ *	1. repair each attachment by the current config (host/attachments/applied-config.h)
+ *	2. end the connections that are now forbidden (forbidden-connections.h)
+ *	3. set the MTU (network-mtu.h)
+ *	4. record the file as applied
+ *
+ * Each step is idempotent and the record comes last, so the next repair finishes an interrupted one.
+ * A lock per network keeps `heddle network update` and the watcher apart.
+ */
+#ifndef REPAIR_NETWORK_RECONCILE_H
+#define REPAIR_NETWORK_RECONCILE_H
+
+#include <stdbool.h>
+
+#include "host/attachments/reconcile.h"
+
+/**
+ * network_reconcile() - apply a network's file for a person, also if an upgrade has held it
+ * @name: of the network; the caller must not hold store_lock() or a container's lock
+ * @report: with REPAIR_OURS, only the MTU changes inside a container.  Its rows say what did not
+ *	follow (failed), what was left alone (left), and which containers need a restart
+ *
+ * Return: 0, also with failed rows or without such a network; -EINVAL if the plugins refuse the file;
+ * or another negative errno.
+ */
+int network_reconcile(const struct host_paths *env, const char *name,
+		      struct reconcile_report *report, struct err *e);
+
+/* The same for the watcher: a held network is left alone, and an unchanged file costs little. */
+int network_reconcile_if_changed(const struct host_paths *env, const char *name,
+				 struct reconcile_report *report, struct err *e);
+
+/*
+ * Steps 2 to 4 for all networks, after the caller has repaired all attachments with @report.  A
+ * network's failure is a row.  Return: 0 or a negative errno.
+ */
+int network_reconcile_finish_all(const struct host_paths *env, struct reconcile_report *report,
+				 struct err *e);
+
+/*
+ * What a repair by a person would change in a network that an upgrade has held.
+ * Return: rows as in struct reconcile_report, owned by the caller; NULL if it is not held.
+ */
+json_t *network_list_held_changes(const struct host_paths *env, const struct network *net);
+
+/* Whether network_reconcile_if_changed() may have work: the file is not recorded, or only just. */
+bool network_has_new_file(const struct host_paths *env, const struct network *net);
+
+/* Whether the file of @entry's network @net, which may be NULL, has changed and is not applied yet. */
+bool network_has_unapplied_edit(const struct host_paths *env, const struct network *net,
+				const struct cache_entry *entry);
+
+#endif

@@ -122,8 +122,8 @@ Each entry describes the state in which the check passes.
 	If _bridge-nf-call-iptables_ is 1, containers on the same network can still reach each other.
 
 *fastpath*
-	Networks with the option _fastpath_ have their BPF programs. The warning names the chain, sysctl or plugin that prevents the fast path, or
-	gives the loader's error.
+	For each network with the option _fastpath_, a note gives the kernel's state of the BPF programs and of the flowtable. A warning names the
+	chain, sysctl or plugin that prevents the programs, gives the loader's error, or says that the state has not followed a change of rules.
 
 *ways*
 	A container on each network with a gateway can send to the outside, over IPv4 and IPv6. If *doctor* can tell which firewall drops its

@@ -31,7 +31,7 @@ has no host interface, as with macvlan, the plugin does nothing.
 
 The plugin accepts these forwarded packets:
 
-- packets from the container, except those with the conntrack state invalid, which it drops
+- packets from the container, except those with the conntrack state invalid, which it drops unless they are a TCP RST within the network
 - replies to the container
 - connections to the container's published ports (see *heddle-portmap*(8))
 
@@ -90,10 +90,11 @@ The key _unpublished_ controls new connections to ports that are not published. 
 
 	With true, the fast path is off while anything else filters forwarded packets: another tool's chain, or one of your rules in the chain
 	_admin_. "force" keeps the fast path on despite other tools' chains, although NetworkPolicies and rules in _admin_ still turn the flowtable
-	off. Every ADD, GC and REPAIR on a network with this key checks again for such chains and rules.
+	off. Every ADD, GC and REPAIR on a network with this key checks again for such chains and rules, and so does *heddle-repair*(8).
 
-	With br_netfilter, the BPF programs need _nf_conntrack_tcp_be_liberal_, which only "force" sets. See _/usr/share/doc/heddle/fastpath.md_
-	for the other side effects.
+	With br_netfilter, the BPF programs need _nf_conntrack_tcp_be_liberal_. TCP in the flowtable, and the programs on a network with ACLs, need
+	_nf_conntrack_tcp_ignore_invalid_rst_. Only "force" sets these sysctls. They turn off conntrack's checks of the TCP window and of an RST's
+	sequence number for the whole host. See _/usr/share/doc/heddle/fastpath.md_ for the other side effects.
 
 *ingress* (list)
 	ACL of the clients that may connect to the network's containers. All other clients are dropped, so an empty list allows none. Listed

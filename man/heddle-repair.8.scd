@@ -130,6 +130,9 @@ The watcher listens for the kernel's notifications of deleted interfaces, addres
 containers within a second. The watcher recreates a macvlan, ipvlan or VLAN interface as soon as the parent interface returns. The watcher
 does not undo changes inside a container; *heddle repair* does.
 
+On a host with the option _fastpath_, the watcher also turns the flowtable and the BPF programs off and on as other tools' rules and qdiscs
+come and go. *heddle repair* does the same, and replaces the programs of another build.
+
 A container that is locked by another command, or whose repair is slow, does not delay the others. If the ruleset is flushed while a
 container is starting, the watcher waits up to a minute for the engine to cache the container's CNI result, and then repairs the container.
 

@@ -497,7 +497,7 @@ flowtable_start() {
 	local why
 	host_start b
 	why=$(on_host b nft 'add table inet probe; add flowtable inet probe f { hook ingress priority 0; devices = { eth0 }; }
-		delete table inet probe' 2>&1) || skip "kernel: no flowtables: $why"
+		delete table inet probe' 2>&1) || skip "kernel: no flowtables: ${why%%$'\n'*}"
 	bridge_start "$@"
 	filter_bridges 0
 	LAN=$(on_host b ip -j -4 address show dev eth0 | jq -r '.[0].addr_info[0].local')

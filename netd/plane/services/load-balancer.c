@@ -121,6 +121,7 @@ static void release_service_nft_elements(struct balance *b, struct kernel_servic
 		routing_mesh_unref(b);
 	free(of->tasks);
 	free(of->ports);
+	free(of->clients);
 }
 
 /* A service with DNS round robin has no VIP.  @f: 0: IPv4; 1: IPv6 */
@@ -167,6 +168,8 @@ static int rebuild_service_nft_elements(struct balance *b, struct kernel_service
 		add_remote_backend_fwmarks(&w, f, false);
 		add_remote_backend_fwmarks(&w, f, true);
 	}
+	/* Last, because the newest elements are sent first. */
+	lb_add_desired_client_filter(b, of, now, s->clients);
 	lb_queue_conntrack_flushes(b, of, now);
 	for (int f = 0; f < 2; f++)
 		now->publishes[f] = s->n_ports > 0 && service_has_ip_family(s, f);

@@ -72,6 +72,7 @@ struct balance_service {
 	struct ip_addr own[2];	/* this node's addresses in the network; unset: none yet */
 	bool internal;		/* the network is internal */
 	bool affinity;		/* hash only the client's address */
+	const char *clients;	/* the allow-ingress list that restricts @ports; NULL: none */
 	const struct balance_port *ports;
 	size_t n_ports;
 	const struct balance_task *tasks; /* in the same order on every node */

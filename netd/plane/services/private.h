@@ -7,6 +7,7 @@
  *	routing-mesh.c		the routing mesh: published ports across nodes
  *	port-conflict.c		conflicts with local owners of published ports
  *	conntrack-flush.c	conntrack flushes for removed tasks
+ *	client-filter.c		allow-ingress lists on published ports
  *	ruleset.c		the nftables ruleset
  *
  * Each file calls only those below it.
@@ -43,7 +44,8 @@ struct watch;
  * have separate chains, which exist only on hosts with such ports. docs/kernel.md explains the
  * table.
  */
-#define LB_TABLE "heddle_services"
+#define LB_TABLE	 "heddle_services"
+#define LB_TABLE_COMMENT "services of heddle's netd, see docs/nftables.md"
 
 /* Each IPv4 map is followed by its IPv6 twin; the maps for both families come last. */
 enum lb_map {
@@ -62,10 +64,14 @@ enum lb_map {
 	MAP_ZONE,		      /* MAC of a node : its conntrack zone */
 	MAP_BACK,		      /* zone : fwmark of that node */
 	MAP_NODE,		      /* fwmark : MAC of that node */
+	MAP_CLIENTS,		      /* protocol . published port : chain of its allowed clients */
+	MAP_LISTED,		      /* the keys of that map */
 	LB_MAPS,
 };
 
 extern const struct nft_set *const lb_maps[LB_MAPS];
+/* These two exist only once a service has had a list of clients. */
+extern const struct nft_set lb_map_clients, lb_set_listed;
 
 /* Add a desired element: its key fields, then its data fields, as for nft_build_key(). */
 void lb_add_desired_nft_element(struct elements *t, struct element_list *l, enum lb_map map, ...);
@@ -82,6 +88,11 @@ void lb_add_desired_nft_element(struct elements *t, struct element_list *l, enum
 
 /* The routing mesh's bridge. */
 #define MESH_BRIDGE RULESET_MESH
+#define MESH4(last) "169.254.77." last
+#define MESH6(last) "fd53:6865:6464:6c65:77::" last
+/* An SNAT source that no host owns (ruleset.c). */
+#define MESH_SOURCE4 MESH4("3")
+#define MESH_SOURCE6 MESH6("3")
 
 /* Create the table or its missing parts, keeping elements. Return: 1 if created, 0 or an errno. */
 int lb_ensure_vip_chains(struct nl *nl, struct err *e);
@@ -174,6 +185,8 @@ struct kernel_service {
 	bool publishes[2]; /* IPv4, IPv6: it has ports, and a VIP or a task of that family */
 	struct backend_retention *tasks; /* all, of both families, sorted */
 	size_t n_tasks;
+	char *clients;		/* as in struct balance_service; NULL also without ports */
+	bool has_client_chains; /* this process has written them for @clients */
 };
 
 struct balance {
@@ -190,10 +203,11 @@ struct balance {
 	struct selector_chains choices;
 	struct conntrack_flush forget;
 	bool check_elements, check_vips;
-	bool changed;	   /* by the caller: flush before the loop sleeps */
-	bool settled;	   /* the table was installed once: later differences are drift */
-	bool held;	   /* the kernel refused a change: wait for the retry timer */
-	uint32_t refusals; /* consecutive failures; @trouble has the last error */
+	bool write_clients; /* a service lacks its client chains */
+	bool changed;	    /* by the caller: flush before the loop sleeps */
+	bool settled;	    /* the table was installed once: later differences are drift */
+	bool held;	    /* the kernel refused a change: wait for the retry timer */
+	uint32_t refusals;  /* consecutive failures; @trouble has the last error */
 	char trouble[BALANCE_TROUBLE_STRLEN];
 	ev_prepare prepare;
 	ev_timer reconcile_timer, full;
@@ -223,6 +237,14 @@ int routing_mesh_reconcile(struct balance *b, struct err *e);
 const char *mesh_device_error(const struct balance *b);
 
 void routing_mesh_free(struct balance *b);
+
+/* Add the elements that restrict the ports of @now to @clients, if any.  @was: its previous state */
+void lb_add_desired_client_filter(struct balance *b, const struct kernel_service *was,
+				  struct kernel_service *now, const char *clients);
+/* Write the chains that those elements need; with @all, also repair those written earlier. */
+int lb_reconcile_client_filters(struct balance *b, bool all, struct err *e);
+/* Delete the chains that no service needs.  The kernel's elements must be up to date. */
+int lb_prune_client_filters(struct balance *b, struct err *e);
 
 /* Scan for local processes that listen on published ports. */
 int lb_scan_host_listeners(struct balance *b, struct err *e);

@@ -358,12 +358,16 @@ static bool lb_has_services(const struct balance *b)
 /* Run every step, so that a persistent error in one does not block the others. */
 static int reconcile_load_balancer(struct balance *b, struct err *e)
 {
+	const bool check_clients = b->check_elements;
 	struct err next;
 	int r = 0;
 
 	b->changed = false;
 	if (b->check_elements && lb_has_services(b))
 		r = diff_lb_table_with_kernel(b, e);
+	if (check_clients || b->write_clients)
+		r = err_keep_first(r, e, lb_reconcile_client_filters(b, check_clients, &next),
+				   &next);
 	if (b->mesh.check)
 		r = err_keep_first(r, e, routing_mesh_reconcile(b, &next), &next);
 	r = err_keep_first(r, e, send_pending_lb_elements(b, &next), &next);
@@ -444,7 +448,8 @@ static void on_full_lb_reconcile_timer(struct ev_loop *, ev_timer *timer, int)
 	struct balance *b = timer->data;
 	struct err e;
 
-	if (b->elements.complete && !b->elements.work && prune_unused_backend_chains(b, &e) < 0)
+	if (b->elements.complete && !b->elements.work &&
+	    (prune_unused_backend_chains(b, &e) < 0 || lb_prune_client_filters(b, &e) < 0))
 		log_debug("%s", e.msg);
 	schedule_full_lb_reconcile(b);
 }

@@ -83,7 +83,8 @@ static const struct nft_set *const inet_maps[] = { INET_MAPS, NULL };
 static const struct nft_set *const netdev_maps[] = { &map_node, NULL };
 
 /* In the order of enum lb_map. */
-const struct nft_set *const lb_maps[LB_MAPS] = { INET_MAPS, &map_node };
+const struct nft_set *const lb_maps[LB_MAPS] = { INET_MAPS, &map_node, &lb_map_clients,
+						 &lb_set_listed };
 
 void lb_add_desired_nft_element(struct elements *t, struct element_list *l, enum lb_map map, ...)
 {
@@ -158,9 +159,6 @@ static_assert(LB_CT_MARK == 0x08000000 && LB_CT_ASYMMETRIC == 0x20000000, "BY_PO
 #define BY_MESH	 "meta mark set 0x04000000" /* MESH_MARK */
 static_assert((MESH_MARK | MESH_MARK_NODE_MASK) == 0x04000fff, "BY_MESH");
 
-#define MESH4(last) "169.254.77." last
-#define MESH6(last) "fd53:6865:6464:6c65:77::" last
-
 /* The mesh bridge's address, the same on every node (routing-mesh.c). */
 #define OWN4 MESH4("2")
 #define OWN6 MESH6("2")
@@ -170,8 +168,8 @@ static_assert((MESH_MARK | MESH_MARK_NODE_MASK) == 0x04000fff, "BY_MESH");
  * containers that may share a bridge with the task, and for other nodes, which may run the task
  * themselves.
  */
-#define SOURCE4 "snat ip to " MESH4("3")
-#define SOURCE6 "snat ip6 to " MESH6("3")
+#define SOURCE4 "snat ip to " MESH_SOURCE4
+#define SOURCE6 "snat ip6 to " MESH_SOURCE6
 
 /*
  * Replaces the mesh bridge's address on the wire. Other programs masquerade their containers and
@@ -379,11 +377,10 @@ static const struct ruleset_chain netdev_chains[] = {
 	  to_node },
 };
 
-#define COMMENT	       "services of heddle's netd, see docs/nftables.md"
 #define NETDEV_COMMENT "published ports of heddle's netd"
 
-static const struct ruleset vips = RULESET(table, COMMENT, inet_maps, chains);
-static const struct ruleset mesh = RULESET(table, COMMENT, inet_maps, mesh_chains);
+static const struct ruleset vips = RULESET(table, LB_TABLE_COMMENT, inet_maps, chains);
+static const struct ruleset mesh = RULESET(table, LB_TABLE_COMMENT, inet_maps, mesh_chains);
 static const struct ruleset to_nodes =
 	RULESET(netdev_table, NETDEV_COMMENT, netdev_maps, netdev_chains);
 

@@ -20,7 +20,7 @@
 #include "host/attachments/published-ports.h"
 #include "host/attachments/reconcile.h"
 #include "host/attachments/attachment-origin.h"
-#include "host/attachments/bridge-settings.h"
+#include "host/attachments/applied-config.h"
 #include "host/networks/hook-attached-containers.h"
 #include "host/networks/store.h"
 #include "host/base/paths.h"
@@ -149,11 +149,14 @@ int container_check_attachment(const struct host_paths *env, const struct store 
 {
 	const struct network *net = store_network_by_name(store, entry->network);
 	const enum attachment_origin origin = attachment_find_origin(entry);
-	AUTO_JSON json_t *merged = bridge_settings_merge(entry, net);
-	AUTO_JSON json_t *conf = attachment_filter_conflist(env, entry, merged, origin);
+	AUTO(attachment_config_clear) struct attachment_config config;
+	AUTO_JSON json_t *conf = NULL;
 	struct chain_attachment a = attachment_from_cache_entry(entry);
-	const struct host_paths call_env = cache_entry_with_docker_env(env, entry);
+	struct host_paths call_env = cache_entry_with_docker_env(env, entry);
 
+	attachment_config_load(env, store, entry, false, &config);
+	conf = attachment_filter_conflist(env, entry, config.conf, origin);
+	call_env.plugin_env.prune = config.prune;
 	if (origin == ORIGIN_OTHER && json_array_size(json_object_get(conf, "plugins")) == 0)
 		return err_msg(e, ENOTSUP, "network %s: " ORIGIN_OTHER_REASON, entry->network);
 	a.conf = conf;

@@ -154,6 +154,8 @@ static int rebuild_service_nft_elements(struct balance *b, struct kernel_service
 		release_service_nft_elements(b, now);
 		return err_sys(e, -r, "balance service %s", s->name);
 	}
+	/* First, because elements are sent in this order. */
+	lb_add_desired_client_filter(b, of, now, s->clients);
 	/* Internal networks have no default route, so their clients are masqueraded. */
 	if (s->internal && s->n_ports > 0 && s->bridge[0])
 		WANT(&w, MAP_INTERNAL, s->bridge);
@@ -168,8 +170,6 @@ static int rebuild_service_nft_elements(struct balance *b, struct kernel_service
 		add_remote_backend_fwmarks(&w, f, false);
 		add_remote_backend_fwmarks(&w, f, true);
 	}
-	/* Last, because the newest elements are sent first. */
-	lb_add_desired_client_filter(b, of, now, s->clients);
 	lb_queue_conntrack_flushes(b, of, now);
 	for (int f = 0; f < 2; f++)
 		now->publishes[f] = s->n_ports > 0 && service_has_ip_family(s, f);

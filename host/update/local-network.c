@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "host/base/progress-and-warnings.h"
 #include "host/networks/conf-file.h"
 #include "host/networks/create.h"
 #include "host/networks/creator-and-alias.h"
@@ -17,6 +18,7 @@
 #include "lib/base/json-reader.h"
 #include "lib/base/memory.h"
 #include "lib/network/conflist-patch.h"
+#include "lib/network/conflist.h"
 
 void update_job_clear(struct update_job *job)
 {
@@ -86,6 +88,50 @@ static int patch_podman_network(json_t *doc, const struct network *old,
 	return 0;
 }
 
+/* ---- hand edits -------------------------------------------------------------- */
+
+/*
+ * After `-o icc=true`, say, a hand-written "isolated" still holds, because the generated key has not
+ * changed.  The user would otherwise believe that the option is in effect.
+ */
+static void warn_about_overriding_edits(const json_t *doc, const struct network *net,
+					const char *file)
+{
+	static const struct {
+		const char *plugin, *key; /* @plugin NULL: the driver's */
+	} keys[] = {
+		{ NULL, "mtu" },
+		{ NULL, "ipMasq" },
+		{ NULL, "ipMasqSourceV4" },
+		{ NULL, "ipMasqSourceV6" },
+		{ "firewall", "ingressPolicy" },
+		{ "firewall", "internal" },
+		{ "firewall", "fastpath" },
+		{ "firewall", "egress" },
+		{ "firewall", "ingress" },
+		{ "portmap", "relay" },
+		{ "portmap", "hostIP" },
+		{ "bandwidth", "ingressRate" },
+		{ "bandwidth", "egressRate" },
+	};
+	AUTO(network_clear) struct network generated = { 0 };
+
+	network_copy(net, &generated);
+	if (network_build_conflist(&generated, NULL, NULL) < 0)
+		return;
+	for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
+		const char *type = keys[i].plugin ?: net->driver;
+		const json_t *has = json_object_get(conflist_find_plugin(doc, type), keys[i].key);
+		const json_t *wanted =
+			json_object_get(conflist_find_plugin(generated.conf, type), keys[i].key);
+
+		if (!json_equal(has ?: json_false(), wanted ?: json_false()))
+			notice_warn("the key %s of the plugin %s in %s was edited by hand, and "
+				    "overrides the network's settings",
+				    keys[i].key, type, file);
+	}
+}
+
 /* ---- saving ------------------------------------------------------------------ */
 
 /* The store's copy of the file has the drop-in plugins appended, so the file is read again. */
@@ -108,8 +154,12 @@ static int rewrite_network_file(const struct network *old, const struct update_j
 		r = patch_podman_network(doc, old, job, e);
 		r = r < 0 ? r : netavark_parse_network(doc, NULL, &result, e);
 	}
-	if (r < 0 || (r = network_check_ipam_ranges(&result, e)) < 0 || job->dry_run)
+	if (r < 0 || (r = network_check_ipam_ranges(&result, e)) < 0)
 		return r;
+	if (old->origin == NETWORK_OURS)
+		warn_about_overriding_edits(doc, &job->net, old->file);
+	if (job->dry_run || job->changes.n == 0)
+		return 0;
 
 	return store_replace_network(&(struct network){ .file = old->file, .conf = doc }, e);
 }
@@ -138,5 +188,5 @@ int update_save_local_network(const struct host_paths *env, const char *name,
 	    (r = update_check_host(env, &s, old, net, e)) < 0)
 		return r;
 
-	return job->changes.n > 0 ? rewrite_network_file(old, job, e) : 0;
+	return rewrite_network_file(old, job, e);
 }

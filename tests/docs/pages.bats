@@ -46,6 +46,11 @@ teardown() { hosts_down; }
 	hosts_type docs/reference.md
 }
 
+@test "update.md" {
+	hosts_up a
+	hosts_type docs/update.md
+}
+
 @test "names.md" {
 	hosts_up a
 	hosts_podman

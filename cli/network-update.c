@@ -13,13 +13,13 @@
 
 #include "cli/network-option-flags.h"
 #include "host/attachments/reconcile.h"
-#include "host/attachments/result-cache.h"
 #include "host/networks/bridge.h"
 #include "host/networks/conf-dir-without-engine.h"
 #include "host/networks/creator-and-alias.h"
 #include "host/networks/docker-mirror.h"
 #include "host/networks/podman-mirror.h"
 #include "host/networks/store.h"
+#include "host/repair/network-reconcile.h"
 #include "host/update/cluster-update.h"
 #include "host/update/local-network.h"
 #include "host/update/restarts.h"
@@ -142,14 +142,18 @@ static bool has_change(const struct update_job *job, enum network_change_kind ki
 	return false;
 }
 
-static int repair_attachments(const struct host_paths *env, const char *name,
-			      struct reconcile_report *report, struct err *e)
+/* A container that needs a restart for several reasons gets one row. */
+static void add_missing_restarts(json_t *rows, const json_t *more)
 {
-	AUTO(cache_clear) struct cache c = { 0 };
-	AUTO_FD int lock = cache_lock_all_containers(env, e);
-	const int r = lock < 0 ? lock : cache_load_attachments(env, name, NULL, &c, e);
+	AUTO_JSON json_t *listed = json_object();
+	json_t *row;
+	size_t i;
 
-	return r < 0 ? r : reconcile_cached_attachments(env, &c, report, e);
+	json_array_foreach(rows, i, row)
+		json_object_set(listed, json_text(row, "id"), row);
+	json_array_foreach(more, i, row)
+		if (!json_object_get(listed, json_text(row, "id")))
+			json_array_append(rows, row);
 }
 
 /* Also runs if no setting has changed: that finishes an update that was killed. */
@@ -161,10 +165,12 @@ static int apply_saved_settings(const struct host_paths *env, const struct updat
 	struct err why = { 0 };
 	int r;
 
-	if ((r = repair_attachments(env, job->net.name, report, e)) < 0 ||
+	if ((r = network_reconcile(env, job->net.name, report, e)) < 0 ||
 	    (r = store_load_skip_bridge_subnet(env, &s, e)) < 0 ||
 	    (r = store_find_network(&s, job->net.name, &net, e)) < 0)
 		return r;
+	if (is_draft_conf_dir(env))
+		return 0;
 	if (has_change(job, CHANGE_SUBNET) && network_ensure_bridge(net, false, &why) < 0)
 		notice_warn("%s", why.msg);
 	if (podman_mirror_sync_networks(env, &why) < 0)
@@ -262,12 +268,13 @@ int command_network_update(const struct host_paths *env, struct command_line *li
 		return r;
 
 	reconcile_report_init(&report, REPAIR_OURS);
-	if (!is_draft_conf_dir(env)) {
+	if (!draft_network_is_shadowed(env, net)) {
 		r = job.dry_run ? 0 : apply_saved_settings(env, &job, &report, e);
 		if (r < 0)
 			err_detail(e, "the new settings are saved: heddle repair applies them");
 		else
 			r = update_list_restarts(env, &job.net, &job.changes, restart, e);
+		add_missing_restarts(restart, report.restart);
 	}
 	if (is_managed_by_netd(net) && !job.dry_run)
 		pending = update_wait_for_nodes(env, net->name);

@@ -568,9 +568,10 @@ int network_complete_added_subnet(const struct host_paths *env, struct network *
 {
 	/* A shallow copy with only the added subnet, and without the bridge, which @s has already. */
 	struct network_request n = { .net = *net, .force = force };
-	int r = network_check_config(net, e);
+	struct network_subnet *added = &net->subnets[net->n_subnets - 1];
+	int r = added->subnet.len > 0 ? network_check_config(net, e) : 0; /* ::/0 means any */
 
-	n.net.subnets = &net->subnets[net->n_subnets - 1];
+	n.net.subnets = added;
 	n.net.n_subnets = 1;
 	n.net.ipv4 = false;
 	n.net.ipv6 = true;

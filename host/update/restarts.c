@@ -9,6 +9,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/json.h"
 #include "lib/base/text.h"
+#include "lib/network/conflist.h"
 #include "lib/network/update.h"
 
 /* Whether @entry has an address that @change no longer gives to new containers. */
@@ -36,13 +37,11 @@ static bool has_excluded_address(const struct cache_entry *entry, const struct n
 	return false;
 }
 
-/* The routes of a container's start stay in its cached config, and an internal network has none. */
+/* The cached config stays that of the ADD. */
 static bool was_started_internal(const struct cache_entry *entry)
 {
-	const json_t *plugin = json_array_get(json_object_get(entry->conf, "plugins"), 0);
-	const json_t *routes = json_object_get(json_object_get(plugin, "ipam"), "routes");
-
-	return json_is_array(routes) && json_array_size(routes) == 0;
+	return json_is_true(
+		json_object_get(conflist_find_plugin(entry->conf, "firewall"), "internal"));
 }
 
 /* Return: why @entry does not follow @change; NULL if it does, or if that is irrelevant. */

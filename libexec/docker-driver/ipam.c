@@ -300,8 +300,8 @@ static int ipam_request_pool(const struct driver *d, const json_t *rq, json_t **
 			       pool);
 	if (*range && !subnet_has_ip_range(subnet, range))
 		return err_msg(e, EINVAL,
-			       "network %s does not have the ip-range %s, and cannot be changed: "
-			       "leave out --ip-range",
+			       "network %s does not have the ip-range %s: leave out --ip-range, or "
+			       "change it with heddle network update",
 			       net->name, range);
 	if (!*pool && overlaps_host_route(&subnet->subnet))
 		return err_msg(e, EINVAL,

@@ -2,7 +2,7 @@ heddle-repair(8)
 
 # NAME
 
-heddle-repair - restore the flushed or deleted network state of running containers
+heddle-repair - restore the network state of running containers, and apply edited networks
 
 # SYNOPSIS
 
@@ -23,7 +23,7 @@ repaired web eth0 of lan: published ports: nftables table inet heddle is missing
 
 # DESCRIPTION
 
-*repair* reconciles each attachment with its cached CNI result. The command restores missing nftables and iptables rules, published ports, bridges
+*repair* reconciles each attachment with its cached CNI result and its network's config. The command restores missing nftables and iptables rules, published ports, bridges
 and their addresses, interfaces, routes, rate limits, settings and leases. The container keeps its IP address, MAC address and ports, and
 its open connections survive.
 
@@ -32,7 +32,7 @@ attached: those of *heddle attach*, Docker, Podman, containerd, CRI-O and nerdct
 *heddle network create* created, including empty ones. It recreates a missing bridge, brings up one that is down, and restores missing
 gateway addresses. This check skips cluster networks, bridges without an address, and bridges that existed before their network.
 
-Each heddle plugin repairs its own part, using the cached config and result. Third-party plugins have no repair operation. If a third-party
+Each heddle plugin repairs its own part, using the cached result. Third-party plugins have no repair operation. If a third-party
 plugin finds something missing, *repair* reports it, and you have to restart the container with its engine.
 
 ## Deleted cached results
@@ -49,14 +49,50 @@ host's end of the veth pair, by the record of the ADD in _/run/cni/heddle.attach
 *repair* also builds results for containers whose runtime does not cache any. Once that runtime detaches the container, the result is
 ignored and later removed.
 
-## Edited networks
+# EDITED NETWORKS
 
-Settings that all containers on a bridge share are taken from the network's current config, not from the cache. The shared settings are
-*internal*, *ingressPolicy*, *unpublished* and *fastpath*. *forceAddress* applies only to a gateway address that is still in the current
-config.
+*repair* applies a network's current file to its running containers, and removes what the file no longer asks for. It follows *plugins* as
+written, and never regenerates it from the object *heddle*. *heddle network update* (*heddle-network*(8)) changes both, and then repairs.
 
-If you change a network's subnet, repairing a container from the old subnet therefore does not put the old gateway address back on the
-bridge. *repair* reports that it cannot repair such a container, and you have to restart the container.
+[[ *network*
+:< *keys that running containers follow*
+|  created by heddle
+:  all of the interface plugin, *firewall*, *portmap*, *bandwidth* and *dnsname*, except those below
+|  any other conflist
+:  the firewall's *internal*, *ingressPolicy*, *unpublished* and *fastpath*
+
+A container keeps these until it is restarted: *ipam* with its routes, *tuning*, *linkLocal*, *names*, anti-spoofing, the backends, the bridge,
+VLAN and parent, and the *hostIP* and conditions of published ports. If a chain has a plugin twice, that plugin's state is only added to.
+
+*forceAddress* applies only to a gateway address that is still in the file. If you change a network's subnet, repairing a container from the old
+subnet therefore does not put the old gateway address back on the bridge. *repair* reports that it cannot repair such a container, and you have
+to restart it.
+
+If several conflists have containers on one bridge, the strictest value of *internal*, *ingressPolicy*, *strict*, *hairpin* and *unpublished*
+applies to all of them.
+
+While a file is missing, is not valid JSON, or has a value that the plugins refuse, containers are repaired by the version that was last applied.
+An edit concerns the whole bridge, so *repair* _TARGET_ applies it to the network's other containers too.
+
+## Open connections
+
+When an edit forbids connections that were permitted before, *repair* deletes their conntrack entries, and no others. A change of masquerading
+applies to new connections only. Closing unpublished ports does not end the connections to them on a routed or overlay network.
+
+## MTU
+
+*mtu* is applied to the bridge, to both ends of each veth pair, and to a macvlan interface. An overlay network's MTU comes from netd; its bridge
+and VXLAN device are lowered once no container has a larger MTU. Senders get a smaller MTU first and a larger one last, so traffic with the host
+and through it loses no packet. Two containers differ for the moment between their two changes, and may then lose a packet that only fits the
+larger MTU.
+
+*repair* does not change the MTU of a bridge, a parent or a port that heddle did not create, nor an MTU that was set by hand or by *tuning*.
+
+## After an upgrade
+
+Releases before 2.1.0 never lifted a restriction or changed an MTU, so their containers may differ from the file. The upgrade leaves them as they
+are: the watcher and *--automatic* only restore such a network, until its file changes again or you run *heddle repair* or *heddle network
+update*. *heddle-doctor*(8) has a note for it, and *heddle repair --dry-run* lists the differences.
 
 # THE INSIDE OF A CONTAINER
 
@@ -65,7 +101,7 @@ switch, or disable IPv6 against leaks. Every form of *repair* restores the host'
 
 *heddle repair --watch*, *heddle repair --automatic*
 	Change nothing inside, unless the interface is gone and has to be recreated. The new interface is configured as by *heddle repair*.
-	A DHCP lease is still renewed, and a cluster network's MTU is still applied.
+	A DHCP lease is still renewed, and the network's MTU is still applied.
 
 *heddle repair*
 	Also restores the inside, with two exceptions. IPv6 stays disabled where it is disabled. A container that has a tun or WireGuard
@@ -128,7 +164,7 @@ The systemd unit *heddle-repair* runs *heddle repair --watch*. The Debian packag
 
 The watcher listens for the kernel's notifications of deleted interfaces, addresses, routes and rules on the host, and repairs the affected
 containers within a second. The watcher recreates a macvlan, ipvlan or VLAN interface as soon as the parent interface returns. The watcher
-does not undo changes inside a container; *heddle repair* does.
+does not undo changes inside a container; *heddle repair* does. It also applies a network's file when that changes (see EDITED NETWORKS).
 
 On a host with the option _fastpath_, the watcher also turns the flowtable and the BPF programs off and on as other tools' rules and qdiscs
 come and go. *heddle repair* does the same, and replaces the programs of another build.
@@ -154,6 +190,9 @@ A host with Docker also gets the filter, until dockerd starts and sets the polic
 _/run/cni/heddle.attached/_
 	One record per ADD since boot, with the attachment's namespace and addresses. DEL removes the record. *repair* recreates a missing record
 	if the container's interface exists.
+
+_/run/cni/heddle.applied/_
+	For each network, the conflist that was last applied to its containers since boot.
 
 _/var/lib/heddle/forwarding_
 	Selects whether the host gets the transit filter. With *containers*, the host forwards only container traffic. With *all*, the host

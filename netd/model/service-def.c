@@ -163,6 +163,27 @@ static int service_settings_read_labels(const struct jnode *n, void *data, struc
 	return network_pairs_from_json(n, &s->labels, e);
 }
 
+static int service_settings_read_engine_health(const struct jnode *n, void *data, struct err *e)
+{
+	struct service_settings *s = data;
+	bool on;
+	int r = jn_bool(n, &on, e);
+
+	if (r == 0)
+		s->engine_health = on ? SERVICE_ENGINE_HEALTH_ON : SERVICE_ENGINE_HEALTH_OFF;
+
+	return r;
+}
+
+enum service_check service_get_check(const struct service_settings *s)
+{
+	if (service_health_is_enabled(&s->health))
+		return SERVICE_CHECK_OWN;
+
+	return s->engine_health == SERVICE_ENGINE_HEALTH_ON ? SERVICE_CHECK_ENGINE
+							    : SERVICE_CHECK_NONE;
+}
+
 int service_settings_read(const struct jnode *n, struct service_settings *s, struct err *e)
 {
 	static const struct jn_key keys[] = {
@@ -171,6 +192,7 @@ int service_settings_read(const struct jnode *n, struct service_settings *s, str
 		{ "labels", JN_CALL, .call = service_settings_read_labels },
 		{ "health", JN_CALL, offsetof(struct service_settings, health),
 		  .call = service_health_read_config },
+		{ "engineHealth", JN_CALL, .call = service_settings_read_engine_health },
 		{ 0 },
 	};
 
@@ -192,9 +214,12 @@ json_t *service_settings_json(const struct service_settings *s)
 						"chosen", p->chosen ? json_true() : NULL));
 	}
 
-	return json_pack("{s:o, s:b, s:o, s:o}", "ports", ports, "affinity", s->affinity, "labels",
-			 network_pairs_to_json(&s->labels), "health",
-			 service_health_config_json(&s->health));
+	return json_pack("{s:o, s:b, s:o, s:o, s:o*}", "ports", ports, "affinity", s->affinity,
+			 "labels", network_pairs_to_json(&s->labels), "health",
+			 service_health_config_json(&s->health), "engineHealth",
+			 s->engine_health == SERVICE_ENGINE_HEALTH_UNSET
+				 ? NULL
+				 : json_boolean(s->engine_health == SERVICE_ENGINE_HEALTH_ON));
 }
 
 const char *service_endpoint_mode_name(bool dnsrr)

@@ -18,7 +18,7 @@
  *
  *	"ports": [{"protocol": "tcp", "publishedPort": 8080, "targetPort": 80,
  *		   "publishMode": "ingress"}], "affinity": false, "labels": {…},
- *	"health": {…}			(service-health.h)
+ *	"health": {…} (service-health.h), "engineHealth": true
  *
  * Unknown keys are ignored, and a change keeps them; an unknown version is rejected.  No I/O.
  */
@@ -44,12 +44,20 @@ struct service_port {
 	bool chosen;	    /* assigned by netd, which may reassign it */
 };
 
+/* Whether the engines' health checks count while the service has none of its own. */
+enum service_engine_health {
+	SERVICE_ENGINE_HEALTH_UNSET, /* no: it was last written by a release that ignores them */
+	SERVICE_ENGINE_HEALTH_OFF,
+	SERVICE_ENGINE_HEALTH_ON,
+};
+
 struct service_settings {
 	struct service_port ports[SERVICE_PORTS];
 	size_t n_ports;
 	bool affinity; /* session affinity: a client sticks to one task */
 	struct network_pairs labels;
 	struct service_health health;
+	enum service_engine_health engine_health;
 };
 
 struct service_vip {
@@ -77,6 +85,8 @@ void service_edit_clear(struct service_change *c);
 
 /* Check that @name is a single DNS label.  Return: 0, or -EINVAL with Docker's message. */
 int service_def_check_name(const char *name, struct err *e);
+
+enum service_check service_get_check(const struct service_settings *s);
 
 /* Whether the settings publish host port @port. */
 bool service_publishes_port(const struct service_settings *s, uint8_t proto, uint16_t port);

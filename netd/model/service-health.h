@@ -33,6 +33,13 @@ enum service_health_type {
 	SERVICE_HEALTH_HTTP, /* the HTTP status is 200 to 399 */
 };
 
+/* Whose check decides the health of a service's tasks. */
+enum service_check {
+	SERVICE_CHECK_NONE,
+	SERVICE_CHECK_ENGINE, /* Docker's or Podman's, for containers that have one */
+	SERVICE_CHECK_OWN,    /* netd's probe */
+};
+
 struct service_health {
 	enum service_health_type type;
 	uint32_t port;

@@ -14,6 +14,8 @@
 #include "lib/base/memory.h"
 #include "lib/cni/cni.h"
 #include "netd/node/lmdb-store.h"
+#include "netd/networks/engine-health.h"
+#include "netd/networks/node-drain.h"
 #include "netd/networks/private.h"
 #include "overlay/blocks/distributed-ipam.h"
 
@@ -127,7 +129,8 @@ struct reserve_call {
 	struct deferred_call c;
 	struct networks *nets;
 	/* Borrowed from the request, which lasts as long as the call. */
-	const char *network, *list, *container, *ifname, *netns;
+	const char *network, *list, *container, *ifname, *netns, *name;
+	bool anonymous; /* @container is another ID at each start */
 	struct endpoint_info text;
 	bool has_mac;
 	struct ip_addr want[2]; /* IPv4, IPv6; unset: any free one */
@@ -179,6 +182,8 @@ static int parse_endpoint_reserve_params(const struct jnode *params, struct rese
 		{ "container", JN_STR, offsetof(struct reserve_call, container) },
 		{ "ifname", JN_STR, offsetof(struct reserve_call, ifname) },
 		{ "netns", JN_STR, offsetof(struct reserve_call, netns) },
+		{ "name", JN_STR, offsetof(struct reserve_call, name) },
+		{ "anonymous", JN_BOOL, offsetof(struct reserve_call, anonymous) },
 		{ "ips", JN_CALL, .call = parse_requested_ips },
 		{ "mac", JN_CALL, .call = parse_requested_mac },
 		{ 0 },
@@ -312,7 +317,9 @@ static int try_reserve_endpoint(struct deferred_op *w, struct err *e)
 			       m->network, n->def.net.driver);
 	m->id = n->id;
 	network_stop_idle_timer(n);
-	if ((r = networks_check_attach_allowed(n, m->network, e)) < 0 ||
+	if ((r = node_drain_check_admission(m->nets, m->anonymous ? NULL : m->container, m->name,
+					    e)) < 0 ||
+	    (r = networks_check_attach_allowed(n, m->network, e)) < 0 ||
 	    (r = validate_endpoint_reservation(m, n, e)) < 0 ||
 	    (r = network_start_forwarding(n, e)) < 0 ||
 	    (r = plane_check_host_firewall(m->nets->p, e)) < 0 ||
@@ -579,13 +586,15 @@ void networks_handle_endpoint_rename(struct networks *nets, struct control_call 
 				     const char *id_key)
 {
 	struct endpoint_info text = { 0 };
+	enum endpoint_health health = ENDPOINT_UNCHECKED;
 	const char *engine_id = "";
 	struct endpoint *ep;
 	struct err e = { 0 };
-	int r;
+	const int has_health = engine_health_read(params, "health", &health, &e);
+	int r = has_health;
 
 	ep = endpoints_find_by_key(nets, owner->tag);
-	if ((r = jn_get_str(params, id_key, &engine_id, &e)) == 0)
+	if (r >= 0 && (r = jn_get_str(params, id_key, &engine_id, &e)) == 0)
 		r = cni_validate_id(engine_id, id_key, CNI_E_CONFIG, &e);
 	if (ep && !ep->network->def.net.dns)
 		ep = NULL;
@@ -598,7 +607,9 @@ void networks_handle_endpoint_rename(struct networks *nets, struct control_call 
 	if (r == 0 && ep &&
 	    (strcmp(ep->text.engine_id, engine_id) != 0 || text.n_names != ep->text.n_names ||
 	     memcmp(text.names, ep->text.names, sizeof(text.names)) != 0))
-		r = endpoints_rename(ep, &text, engine_id, &e);
+		r = endpoints_rename(ep, &text, engine_id, has_health ? &health : NULL, &e);
+	else if (r == 0 && ep && has_health)
+		engine_health_publish(ep, health);
 	if (r < 0)
 		control_reply_error(call, &e);
 	else
@@ -738,20 +749,6 @@ static const char *resolve_container_id(const struct networks *nets, const char 
 	return found ? found->container : NULL;
 }
 
-static json_t *endpoint_drain_json(const struct endpoint *ep)
-{
-	char service[DEFINITION_NAME_MAX + 1];
-	json_t *services = json_array();
-
-	for (uint32_t at = 0; network_next_service(ep->network, NULL, &at, service);)
-		if (endpoint_has_name(&ep->text, service))
-			(void)json_array_append_new(services, json_string(service));
-
-	return json_pack("{s:s, s:s, s:s, s:o, s:o}", "network", ep->network->def.net.name,
-			 "container", endpoints_get_id(ep), "ifname", ep->text.ifname, "ips",
-			 ip_list_json(ep->text.ips, ep->text.n_ips), "services", services);
-}
-
 static int drain_container_endpoints(struct drain_call *m, const struct jnode *params,
 				     struct err *e)
 {
@@ -883,8 +880,10 @@ static int parse_ip_request_params(const struct jnode *params, struct address_ca
 static int preallocate_address(struct address_call *t, struct cluster_network *n, size_t i,
 			       struct err *e)
 {
-	int r = networks_check_attach_allowed(n, t->network, e);
+	int r = node_drain_check_admission(t->nets, NULL, NULL, e);
 
+	if (r == 0)
+		r = networks_check_attach_allowed(n, t->network, e);
 	if (r == 0 && t->subnet.addr.family == AF_INET6 && network_mtu_too_small_for_ipv6(n))
 		r = network_err_ipv6_mtu(n, e);
 	if (r < 0)
@@ -1016,4 +1015,6 @@ void endpoint_methods_register(struct networks *nets)
 	};
 
 	control_register_methods(nets->d->control, methods, nets);
+	node_drain_register_methods(nets);
+	engine_health_init(nets);
 }

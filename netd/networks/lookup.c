@@ -362,17 +362,17 @@ void notify_watcher_endpoint_changed(const struct endpoint *ep, bool gone)
 			    gone);
 }
 
-bool service_has_health_check(const struct cluster_network *n, const char *name)
+enum service_check service_get_health_check(const struct cluster_network *n, const char *name)
 {
 	const struct networks_watcher *w = &n->nets->watcher;
 
-	return w->checks && w->checks(w->ctx, &n->id, name);
+	return w->checks ? w->checks(w->ctx, &n->id, name) : SERVICE_CHECK_NONE;
 }
 
 void endpoint_mark_health_starting(const struct cluster_network *n, struct endpoint_info *t)
 {
 	for (size_t i = 0; i < t->n_names; i++)
 		if (endpoint_health(t, t->names[i]) == ENDPOINT_UNCHECKED &&
-		    service_has_health_check(n, t->names[i]))
+		    service_get_health_check(n, t->names[i]) == SERVICE_CHECK_OWN)
 			endpoint_set_health(t, t->names[i], ENDPOINT_STARTING);
 }

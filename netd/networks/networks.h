@@ -126,6 +126,9 @@ const struct endpoint_info *networks_find_local_endpoint(const struct networks *
 int networks_set_endpoint_health(struct networks *nets, const uint8_t *key, const char *name,
 				 enum endpoint_health health, struct err *e);
 
+/* Whether a local container is drained by itself, rather than with this node.  @key: its row key */
+bool networks_is_endpoint_drained(const struct networks *nets, const uint8_t *key);
+
 typedef void networks_named_fn(void *ctx, const char *name, const struct ip_addr *ips, size_t n);
 
 /* Callbacks for netd/services. They may only record the change. */
@@ -136,8 +139,8 @@ struct networks_watcher {
 	void (*vtep)(void *ctx);		    /* this node's address on the underlay is set */
 	/* Call @fn for each service of a network with a virtual address. */
 	void (*names)(void *ctx, const struct network_id *id, networks_named_fn *fn, void *arg);
-	/* Whether the service with this name checks the health of its tasks. */
-	bool (*checks)(void *ctx, const struct network_id *id, const char *name);
+	/* How the service with this name checks the health of its tasks. */
+	enum service_check (*checks)(void *ctx, const struct network_id *id, const char *name);
 	/* End of this iteration's events: apply them before they are acknowledged to peers. */
 	void (*flush)(void *ctx);
 	void *ctx;

@@ -232,7 +232,7 @@ bool task_node_is_live(const struct task *t)
 
 bool task_is_healthy(const struct task *t)
 {
-	return !service_health_is_enabled(&t->of->settings.health) ||
+	return service_get_check(&t->of->settings) == SERVICE_CHECK_NONE ||
 	       t->health == ENDPOINT_UNCHECKED || t->health == ENDPOINT_HEALTHY;
 }
 

@@ -109,7 +109,8 @@ static void apply_service_edit(struct services *svcs, const struct definition *o
 		before = s->settings;
 		s->settings = c.settings;
 		c.settings = before;
-		if (!service_health_is_enabled(&s->settings.health))
+		if (service_get_check(&s->settings) != SERVICE_CHECK_OWN &&
+		    service_get_check(&s->settings) != service_get_check(&before))
 			health_reset_service_tasks(s);
 		networks_mark_dns_names_dirty(svcs->nets, &s->def.network);
 		service_claim_ports(s, s->settings.n_ports);

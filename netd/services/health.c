@@ -43,7 +43,8 @@ static const char *const health_names[] = {
 
 const char *task_health_status_name(const struct task *t)
 {
-	return service_health_is_enabled(&t->of->settings.health) ? health_names[t->health] : NULL;
+	return service_get_check(&t->of->settings) != SERVICE_CHECK_NONE ? health_names[t->health]
+									 : NULL;
 }
 
 /* Gossip a task's health if it has changed.  @why: the reason of a failed check, or NULL */
@@ -167,7 +168,9 @@ static void on_health_check_timer(struct ev_loop *, ev_timer *timer, int)
 		return;
 	}
 	set_initial_task_health(h->t);
-	if (h->t->draining) {
+	/* A rolling update keeps a new task drained until it has passed. */
+	if (h->t->health != ENDPOINT_STARTING &&
+	    networks_is_endpoint_drained(h->t->of->svcs->nets, h->t->key)) {
 		schedule_next_health_check(h);
 		return;
 	}

@@ -8,6 +8,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/ip-json.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "netd/node/lmdb-store.h"
 #include "netd/services/private.h"
@@ -69,7 +70,7 @@ static json_t *service_conflicts_to_json(const struct service *s)
 static json_t *service_to_json(const struct service *s, bool with_tasks)
 {
 	AUTO_JSON json_t *obj = service_settings_json(&s->settings);
-	AUTO_JSON json_t *tasks = json_array();
+	AUTO_JSON json_t *tasks = json_array(), *lost = json_array();
 	AUTO_FREE const struct task **sorted = NULL;
 	char id[DEFINITION_ID_TEXT], network[NETWORK_ID_TEXT];
 	struct networks_local_state place = { 0 };
@@ -80,8 +81,12 @@ static json_t *service_to_json(const struct service *s, bool with_tasks)
 
 	sorted = tasks_of_service_sorted(s, &n);
 	for (size_t i = 0; i < n; i++) {
-		if (!task_node_is_live(sorted[i]))
+		if (!task_node_is_live(sorted[i])) {
+			/* A task that was drained first is no loss. */
+			if (!sorted[i]->draining)
+				(void)json_array_append_new(lost, service_task_to_json(sorted[i]));
 			continue;
+		}
 		++*(sorted[i]->draining		 ? &draining
 		    : task_is_healthy(sorted[i]) ? &running
 						 : &unready);
@@ -106,7 +111,9 @@ static json_t *service_to_json(const struct service *s, bool with_tasks)
 			      (json_int_t)s->history.revision, "created", (json_int_t)s->created,
 			      "updated", (json_int_t)s->history.updated, "conflicts",
 			      service_conflicts_to_json(s))) < 0 ||
-	    (with_tasks && json_object_set(obj, "tasks", tasks) < 0))
+	    json_object_set_new(obj, "lost", json_integer((json_int_t)json_array_size(lost))) < 0 ||
+	    (with_tasks && (json_object_set(obj, "tasks", tasks) < 0 ||
+			    json_object_set(obj, "lostTasks", lost) < 0)))
 		return NULL;
 
 	return MOVE_PTR(obj);
@@ -269,6 +276,18 @@ static int check_service_name_unused(const struct create_call *m, struct err *e)
 	return 0;
 }
 
+/* Apply a request's settings.  The engines' checks count from now on, unless a user opts out. */
+static int read_requested_settings(const struct jnode *params, struct service_settings *s,
+				   struct err *e)
+{
+	if (strcmp(json_text(json_object_get(params->json, "health"), "type"), "none") == 0)
+		s->engine_health = SERVICE_ENGINE_HEALTH_OFF;
+	else if (s->engine_health == SERVICE_ENGINE_HEALTH_UNSET)
+		s->engine_health = SERVICE_ENGINE_HEALTH_ON;
+
+	return service_settings_read(params, s, e);
+}
+
 static int parse_service_create_params(struct create_call *m, const struct jnode *params,
 				       struct err *e)
 {
@@ -286,7 +305,7 @@ static int parse_service_create_params(struct create_call *m, const struct jnode
 	snprintf(m->name, sizeof(m->name), "%s", name);
 	if ((r = networks_get_summary_by_name(m->svcs->nets, network, &net, e)) < 0 ||
 	    (r = service_read_endpoint_mode(params, &m->def.dnsrr, e)) < 0 ||
-	    (r = service_settings_read(params, &m->def.settings, e)) < 0 ||
+	    (r = read_requested_settings(params, &m->def.settings, e)) < 0 ||
 	    (r = check_service_name_unused(m, e)) < 0)
 		return r;
 	m->def.network = m->t.network = net.id;
@@ -390,7 +409,7 @@ static int apply_service_update_params(struct service *s, const struct jnode *pa
 			       s->name, s->history.revision);
 	/* Start from the current settings, and apply @params on top. */
 	if ((r = service_settings_read(&root, &settings, e)) < 0 ||
-	    (r = service_settings_read(params, &settings, e)) < 0 ||
+	    (r = read_requested_settings(params, &settings, e)) < 0 ||
 	    (r = service_assign_ports(s->svcs, s, s->name, &settings, e)) < 0)
 		return r;
 
@@ -434,12 +453,13 @@ static void handle_service_remove(void *ctx, struct control_call *call, const st
 	struct services *svcs = ctx;
 	const struct service *s = find_requested_service(svcs, call, params);
 	struct definition of = { .kind = DEFINITION_SERVICE };
-	char id[DEFINITION_ID_TEXT];
+	char id[DEFINITION_ID_TEXT], name[DEFINITION_NAME_MAX + 1];
 	struct err e = { 0 };
 
 	if (!s)
 		return;
 	of.id = s->id;
+	memcpy(name, s->name, sizeof(name));
 	if (definitions_remove(cluster_definitions(svcs->c), &of.id, cluster_now_ms(svcs->c), &e) <
 	    0) {
 		control_reply_error(call, &e);
@@ -447,7 +467,8 @@ static void handle_service_remove(void *ctx, struct control_call *call, const st
 	}
 	services_on_definition_removed(svcs, &of);
 	remove_service_edits(svcs, &of.id);
-	control_reply(call, json_pack("{s:s}", "id", service_id_str(&of.id, id)));
+	control_reply(call,
+		      json_pack("{s:s, s:s}", "id", service_id_str(&of.id, id), "name", name));
 }
 
 void services_register_rpc_methods(struct services *svcs)

@@ -153,17 +153,19 @@ static void list_service_dns_names(void *ctx, const struct network_id *id, netwo
 	}
 }
 
-static bool named_service_has_health_check(void *ctx, const struct network_id *id, const char *name)
+static enum service_check get_named_service_check(void *ctx, const struct network_id *id,
+						  const char *name)
 {
+	enum service_check check = SERVICE_CHECK_NONE;
 	const struct services *svcs = ctx;
 	struct hash_node *at = NULL;
 	const struct service *s;
 
 	while (svcs->up && (s = service_next_by_name(svcs, id, name, &at)))
-		if (service_health_is_enabled(&s->settings.health))
-			return true;
+		if (service_get_check(&s->settings) > check)
+			check = service_get_check(&s->settings);
 
-	return false;
+	return check;
 }
 
 /* Program dirty services.  Runs before this node acknowledges other nodes' rows. */
@@ -278,7 +280,7 @@ struct services *services_manager_new(struct daemon *d, struct cluster *c, struc
 			     &(struct networks_watcher){ .endpoint = on_local_endpoint_changed,
 							 .place = on_network_joined_or_left,
 							 .names = list_service_dns_names,
-							 .checks = named_service_has_health_check,
+							 .checks = get_named_service_check,
 							 .vtep = on_local_vtep_changed,
 							 .flush = flush_load_balancer,
 							 .ctx = svcs });

@@ -1,0 +1,258 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* node-drain - see node-drain.h */
+#include "netd/networks/node-drain.h"
+
+#include <errno.h>
+#include <sodium.h>
+#include <stdlib.h>
+#include <time.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/clock.h"
+#include "lib/base/json-reader.h"
+#include "lib/base/memory.h"
+#include "netd/cluster/drain-flag.h"
+#include "netd/networks/private.h"
+#include "netd/node/lmdb-store.h"
+
+#define LOG_AREA "endpoints"
+#include "netd/loop/log.h"
+
+/* ---- containers that ran here ---------------------------------------------- */
+
+#define HISTORY_PREFIX	    "ran"
+#define HISTORY_MAX	    4096 /* IDs and names */
+#define HISTORY_PRUNE_EVERY 256	 /* released containers */
+
+/* A key of STORE_CLUSTER.  Its value is the time of the release: int64_t seconds since the epoch. */
+struct history_key {
+	char prefix[sizeof(HISTORY_PREFIX)];
+	uint8_t hash[crypto_generichash_BYTES_MIN];
+};
+
+struct history_entry {
+	struct history_key key;
+	int64_t released;
+};
+
+struct history {
+	struct history_entry *entries;
+	size_t n;
+};
+
+static struct history_key make_history_key(const char *id_or_name)
+{
+	struct history_key key = { .prefix = HISTORY_PREFIX };
+
+	crypto_generichash(key.hash, sizeof(key.hash), (const uint8_t *)id_or_name,
+			   strlen(id_or_name), NULL, 0);
+
+	return key;
+}
+
+static int collect_history_entry(void *ctx, const void *key, size_t key_len, const void *value,
+				 size_t len)
+{
+	struct history *h = ctx;
+	struct history_entry entry;
+
+	if (key_len != sizeof(entry.key) || len != sizeof(entry.released) ||
+	    memcmp(key, HISTORY_PREFIX, sizeof(HISTORY_PREFIX)) != 0)
+		return 0;
+	memcpy(&entry.key, key, key_len);
+	memcpy(&entry.released, value, len);
+	h->entries = xreallocarray(h->entries, h->n + 1, sizeof(entry));
+	h->entries[h->n++] = entry;
+
+	return 0;
+}
+
+static int compare_newest_first(const void *a, const void *b)
+{
+	const struct history_entry *x = a, *y = b;
+
+	return (x->released < y->released) - (x->released > y->released);
+}
+
+static void prune_history(struct store *store)
+{
+	struct history h = { .n = 0 };
+
+	(void)store_each(store, STORE_CLUSTER, collect_history_entry, &h, NULL);
+	if (h.n > HISTORY_MAX)
+		qsort(h.entries, h.n, sizeof(*h.entries), compare_newest_first);
+	for (size_t i = HISTORY_MAX; i < h.n; i++)
+		(void)store_put(store, STORE_CLUSTER, &h.entries[i].key, sizeof(struct history_key),
+				NULL, 0, STORE_LAZY, NULL);
+	free(h.entries);
+}
+
+static void add_to_history(struct store *store, const char *id_or_name)
+{
+	const struct history_key key = make_history_key(id_or_name);
+	const int64_t now = time(NULL);
+
+	(void)store_put(store, STORE_CLUSTER, &key, sizeof(key), &now, sizeof(now), STORE_LAZY,
+			NULL);
+}
+
+void node_drain_remember_container(const struct endpoint *ep)
+{
+	struct networks *nets = ep->nets;
+
+	/* Docker's endpoint IDs never return. */
+	if (*ep->text.engine_id)
+		return;
+	/* A drained node forgets nothing, however many containers it has had. */
+	if (!cluster_is_draining(nets->c) && nets->n_remembered++ % HISTORY_PRUNE_EVERY == 0)
+		prune_history(nets->d->store);
+	add_to_history(nets->d->store, ep->container);
+	if (ep->text.n_names > 0)
+		add_to_history(nets->d->store, ep->text.names[0]);
+}
+
+static bool has_run_here(const struct networks *nets, const char *id_or_name)
+{
+	const struct history_key key = make_history_key(id_or_name);
+	AUTO_FREE void *value = NULL;
+
+	for (const struct endpoint *ep = nets->endpoints; ep; ep = ep->next)
+		if (strcmp(ep->container, id_or_name) == 0 ||
+		    (ep->text.n_names > 0 && strcmp(ep->text.names[0], id_or_name) == 0))
+			return true;
+
+	return store_get(nets->d->store, STORE_CLUSTER, &key, sizeof(key), &value, NULL, NULL) == 0;
+}
+
+int node_drain_check_admission(const struct networks *nets, const char *container, const char *name,
+			       struct err *e)
+{
+	if (!cluster_is_draining(nets->c))
+		return 0;
+	if (cluster_drain_moves_traffic(nets->c) &&
+	    (!container || has_run_here(nets, container) || (name && has_run_here(nets, name))))
+		return 0;
+	(void)err_cni(e, CNI_E_AGAIN,
+		      "this node is being drained and takes no new containers: run heddle node "
+		      "drain --off to accept them again");
+
+	return -ECANCELED;
+}
+
+/* ---- node.drain ------------------------------------------------------------ */
+
+/* The reply waits until the peers have acknowledged the changed rows. */
+struct node_drain_call {
+	struct deferred_call c;
+	struct networks *nets;
+	struct ack_wait *waits; /* one for each network with containers */
+	size_t n;
+};
+
+static int poll_acks(struct deferred_op *w, struct err *)
+{
+	const struct node_drain_call *m = (struct node_drain_call *)w;
+	int r = 0;
+
+	for (size_t i = 0; r == 0 && i < m->n; i++)
+		r = acks_poll_all_received(m->nets, &m->waits[i]);
+
+	return r;
+}
+
+static void reply_to_node_drain(struct deferred_call *c, int r, const struct err *)
+{
+	const struct node_drain_call *m = (struct node_drain_call *)c;
+	json_t *endpoints = json_array();
+	bool programmed = r == 0;
+
+	for (size_t i = 0; programmed && i < m->n; i++)
+		programmed = !acks_are_skipped(m->nets, &m->waits[i]);
+	for (const struct endpoint *ep = m->nets->endpoints; ep; ep = ep->next)
+		if (endpoint_is_published(ep))
+			(void)json_array_append_new(endpoints, endpoint_drain_json(ep));
+	control_reply(c->call,
+		      json_pack("{s:b, s:b, s:o}", "draining", cluster_is_draining(m->nets->c),
+				"programmed", programmed, "endpoints", endpoints));
+}
+
+static void free_node_drain_call(struct deferred_call *c)
+{
+	free(((struct node_drain_call *)c)->waits);
+	free(c);
+}
+
+static void handle_node_drain(void *ctx, struct control_call *call, const struct jnode *params)
+{
+	struct networks *nets = ctx;
+	struct node_drain_call *m;
+	struct err e = { 0 };
+	bool on = true;
+
+	if (jn_get_bool(params, "on", &on, &e) < 0 || cluster_set_draining(nets->c, on, &e) < 0) {
+		control_reply_error(call, &e);
+		return;
+	}
+	for (struct endpoint *ep = nets->endpoints; ep; ep = ep->next) {
+		ep->text.draining = on || ep->drained;
+		if (endpoint_is_published(ep) && endpoint_reconcile(ep, NULL) < 0)
+			endpoint_mark_dirty(ep);
+	}
+	m = xcalloc(1, sizeof(*m));
+	*m = (struct node_drain_call){
+		{ { .step = poll_acks }, call, reply_to_node_drain, free_node_drain_call },
+		.nets = nets,
+	};
+	for (const struct cluster_network *n = nets->networks; n; n = n->next) {
+		if (n->n_endpoints == 0)
+			continue;
+		m->waits = xreallocarray(m->waits, m->n + 1, sizeof(*m->waits));
+		m->waits[m->n++] = acks_begin_dataplane_wait(nets, &n->id);
+	}
+	deferred_call_start(&nets->waitings, &m->c, DATAPLANE_ACK_MS);
+}
+
+/* ---- endpoint.hold --------------------------------------------------------- */
+
+#define HOLD_MAX_S 86400
+
+bool node_drain_is_held(const struct networks *nets, const struct endpoint_info *t)
+{
+	return t->n_names > 0 &&
+	       json_integer_value(json_object_get(nets->holds, t->names[0])) > clock_ms();
+}
+
+static void handle_endpoint_hold(void *ctx, struct control_call *call, const struct jnode *params)
+{
+	struct networks *nets = ctx;
+	const char *name = "", *key;
+	struct err e = { 0 };
+	uint64_t seconds = 0;
+	json_t *until;
+	void *next;
+
+	if (jn_get_str(params, "name", &name, &e) < 0 ||
+	    jn_get_uint(params, "seconds", 0, HOLD_MAX_S, &seconds, &e) < 0) {
+		control_reply_error(call, &e);
+		return;
+	}
+	if (!nets->holds)
+		nets->holds = json_object();
+	(void)json_object_set_new(nets->holds, name,
+				  json_integer(clock_ms() + 1000 * (int64_t)seconds));
+	json_object_foreach_safe(nets->holds, next, key, until)
+		if (json_integer_value(until) <= clock_ms())
+			(void)json_object_del(nets->holds, key);
+	control_reply(call, NULL);
+}
+
+void node_drain_register_methods(struct networks *nets)
+{
+	static const struct control_method methods[] = {
+		{ "node.drain", handle_node_drain },
+		{ "endpoint.hold", handle_endpoint_hold },
+		{ 0 },
+	};
+
+	control_register_methods(nets->d->control, methods, nets);
+}

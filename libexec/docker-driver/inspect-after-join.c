@@ -20,6 +20,7 @@
 
 #include "host/attachments/result-cache.h"
 #include "host/attachments/attach-detach.h"
+#include "host/health/engine-health.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/json.h"
@@ -290,17 +291,23 @@ bool driver_find_container(const struct driver *d, const json_t *record, char **
 	return false;
 }
 
-/* On a cluster network, netd gossips the names to the other hosts. */
-static int send_dns_names_to_netd(const json_t *record, const char *container, const json_t *names,
-				  struct err *e)
+/*
+ * On a cluster network, netd gossips the names to the other hosts.  A name can make the container a
+ * task, so its health goes along; until @inspect is known, it counts as starting.
+ */
+static int send_dns_names_to_netd(const json_t *record, const json_t *inspect,
+				  const char *container, const json_t *names, struct err *e)
 {
+	AUTO_JSON json_t *history = json_object();
+	const char *health = inspect ? engine_health_get_status(inspect, history, true, 0)
+				     : "starting";
 	AUTO_JSON json_t *aliases = filter_valid_dns_names(names);
-	AUTO_JSON json_t *params = json_pack("{s:O, s:O, s:O, s:s, s:O, s:O}", "owner",
+	AUTO_JSON json_t *params = json_pack("{s:O, s:O, s:O, s:s, s:O, s:O, s:s}", "owner",
 					     json_object_get(record, "network"), "container",
 					     json_object_get(record, "id"), "ifname",
 					     json_object_get(record, "ifname"), "engineID",
 					     container, "name", json_array_get(names, 0), "names",
-					     aliases);
+					     aliases, "health", health);
 
 	if (json_equal(json_array_get(aliases, 0), json_array_get(names, 0)))
 		json_array_remove(aliases, 0);
@@ -340,7 +347,7 @@ static int publish_dns_names(const struct driver *d, const json_t *record, int n
 	if (r >= 0)
 		r = write_dns_names(record, container, names, e);
 
-	return r < 0 ? r : send_dns_names_to_netd(record, container, names, e);
+	return r < 0 ? r : send_dns_names_to_netd(record, inspect, container, names, e);
 }
 
 /*

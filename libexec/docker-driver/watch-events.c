@@ -4,7 +4,7 @@
  *
  * The heddle command registers the networks that it creates itself.  Those from other hosts appear
  * as files that netd writes.  dockerd's events report renamed, connected and disconnected
- * containers, and the plugin heddle:swarm, which needs networks in another form (docker-mirror.c).
+ * containers, changes of their health, and the plugin heddle:swarm, which needs networks in another form (docker-mirror.c).
  */
 #include <errno.h>
 #include <poll.h>
@@ -12,8 +12,10 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/inotify.h>
+#include <sys/param.h>
 #include <unistd.h>
 
+#include "host/health/engine-health.h"
 #include "host/networks/docker-mirror.h"
 #include "host/networks/engine-sync.h"
 #include "host/base/paths.h"
@@ -36,12 +38,12 @@
 
 /*
  * {"type": ["container", "plugin", "network"],
- *  "event": ["rename", "enable", "destroy", "connect", "disconnect"]}
+ *  "event": ["rename", "enable", "destroy", "connect", "disconnect", "health_status"]}
  */
 #define EVENTS                                                                                     \
 	"/events?filters=%7B%22type%22%3A%5B%22container%22%2C%22plugin%22%2C%22network%22%5D%2C"  \
 	"%22event%22%3A%5B%22rename%22%2C%22enable%22%2C%22destroy%22%2C%22connect%22%2C%22"       \
-	"disconnect%22%5D%7D"
+	"disconnect%22%2C%22health_status%22%5D%7D"
 
 /* Events were missed while dockerd or this process was not running. */
 static void refresh_all_containers(const struct driver *d)
@@ -54,7 +56,28 @@ static void refresh_all_containers(const struct driver *d)
 		driver_refresh_container(d, json_text(container, "Id"), REFRESH_ALL);
 }
 
-static void handle_docker_event(const struct driver *d, char *line, bool *networks)
+/* A health_reporter.inspect.  @ctx: the driver */
+static json_t *inspect_containers(const json_t *ids, const void *ctx)
+{
+	const struct driver *d = ctx;
+	json_t *all = json_array(), *id;
+	size_t i;
+
+	json_array_foreach(ids, i, id) {
+		AUTO_FREE char *what = xasprintf("/containers/%s/json", json_string_value(id));
+
+		(void)json_array_append_new(all, dockerd_get_json(d->dockerd, what));
+	}
+
+	/* netd lists only containers that exist, so a missing one is worth another attempt. */
+	if (json_array_size(all) == 0)
+		json_decref(MOVE_PTR(all));
+
+	return all;
+}
+
+static void handle_docker_event(const struct driver *d, struct health_reporter *health, char *line,
+				bool *networks)
 {
 	AUTO_JSON json_t *event = json_load_lenient(line, strlen(line), NULL);
 	const json_t *actor = json_object_get(event, "Actor");
@@ -63,6 +86,8 @@ static void handle_docker_event(const struct driver *d, char *line, bool *networ
 
 	if (strcmp(type, "plugin") == 0)
 		*networks = true;
+	else if (strncmp(action, "health_status", strlen("health_status")) == 0)
+		(void)health_reporter_run(health, json_text(actor, "ID"));
 	else if (strcmp(action, "rename") == 0)
 		driver_refresh_container(d, json_text(actor, "ID"), REFRESH_NAMES);
 	/* dockerd may have moved the gateway and the ports.  After a Join this is also a retry. */
@@ -71,7 +96,7 @@ static void handle_docker_event(const struct driver *d, char *line, bool *networ
 }
 
 /* Returns when dockerd closes the event stream. */
-static void follow_docker_events(const struct driver *d, int files)
+static void follow_docker_events(const struct driver *d, struct health_reporter *health, int files)
 {
 	AUTO(dockerd_closep) FILE *events = dockerd_open(d->dockerd, EVENTS);
 	struct pollfd fds[] = { { .fd = files, .events = POLLIN }, { .events = POLLIN } };
@@ -79,6 +104,7 @@ static void follow_docker_events(const struct driver *d, int files)
 	bool networks = true, adopted = false;
 	int64_t synced_at = 0;
 	size_t size = 0;
+	int wait_ms;
 	struct err e;
 
 	if (!events)
@@ -99,23 +125,28 @@ static void follow_docker_events(const struct driver *d, int files)
 			synced_at = clock_ms();
 			sandbox_restart_resolvers(d);
 		}
-		(void)driver_poll_and_reap(fds, ARRAY_SIZE(fds), adopted ? RESYNC_MS : RETRY_MS);
+		wait_ms = health_reporter_run(health, NULL);
+		(void)driver_poll_and_reap(fds, ARRAY_SIZE(fds),
+					   adopted ? wait_ms : MIN(wait_ms, RETRY_MS));
 		networks = store_has_changed(files) || clock_ms() - synced_at >= RESYNC_MS;
 		if (!fds[1].revents)
 			continue;
 		if (getline(&line, &size, events) <= 0)
 			return;
-		handle_docker_event(d, line, &networks);
+		handle_docker_event(d, health, line, &networks);
 	}
 }
 
 void driver_watch_docker_events(const struct driver *d)
 {
 	const int files = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
+	struct health_reporter health = { .engine = "docker",
+					  .inspect = inspect_containers,
+					  .ctx = d };
 
 	for (;;) {
 		if (dockerd_is_running() && !docker_mirror_is_disabled())
-			follow_docker_events(d, files);
+			follow_docker_events(d, &health, files);
 		(void)poll(NULL, 0, RETRY_MS);
 	}
 }

@@ -1,0 +1,192 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* engine-health - see engine-health.h */
+#include "host/health/engine-health.h"
+
+#include <string.h>
+#include <sys/param.h>
+#include <unistd.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/clock.h"
+#include "lib/base/err.h"
+#include "lib/base/json.h"
+#include "lib/cni/netd-client.h"
+
+#define NS_PER_MS	   1000000
+#define NETD_MS		   2000	 /* timeout of a request */
+#define LIST_MS		   2000	 /* between two requests for netd's list */
+#define INSPECT_MIN_MS	   1000	 /* between two inspections of a container */
+#define INSPECT_MAX_MS	   10000 /* well below the lifetime of a result in netd */
+#define CHECK_DELAY_MS	   15000 /* that a timer may be late on a busy host */
+#define DEFAULT_TIMEOUT_MS 30000 /* of a check, in both engines */
+
+/* ---- one container --------------------------------------------------------- */
+
+static int64_t get_check_ms(const json_t *inspect, const char *key)
+{
+	const json_t *check = json_object_get(json_object_get(inspect, "Config"), "Healthcheck");
+
+	return json_integer_value(json_object_get(check, key)) / NS_PER_MS;
+}
+
+/* Return: State.Health, which Podman before 4.0 calls Healthcheck; NULL without a check. */
+static const json_t *get_health(const json_t *inspect)
+{
+	const json_t *state = json_object_get(inspect, "State");
+	const json_t *check = json_object_get(json_object_get(inspect, "Config"), "Healthcheck");
+	const char *kind = json_string_value(json_array_get(json_object_get(check, "Test"), 0));
+
+	if (!kind || strcmp(kind, "NONE") == 0)
+		return NULL;
+
+	return json_object_get(state, "Health") ?: json_object_get(state, "Healthcheck");
+}
+
+/* Whether Podman runs the check of a container that is starting, judging by its log of checks. */
+static bool podman_runs_check(const json_t *inspect, json_t *history, bool has_timers, int64_t now)
+{
+	const json_t *log = json_object_get(get_health(inspect), "Log");
+	const json_t *last = json_array_get(log, json_array_size(log) - 1);
+	const int64_t interval = get_check_ms(inspect, "Interval");
+	const int64_t timeout = get_check_ms(inspect, "Timeout") ?: DEFAULT_TIMEOUT_MS;
+	AUTO_JSON json_t *progress =
+		json_sprintf("%s %s", json_text(json_object_get(inspect, "State"), "StartedAt"),
+			     json_text(last, "Start"));
+
+	if (!last && (!has_timers || interval <= 0))
+		return false;
+	/* A startup check comes first, and is not logged. */
+	if (has_timers && json_is_object(json_object_get(json_object_get(inspect, "Config"),
+							 "StartupHealthCheck")))
+		return true;
+	if (!json_equal(progress, json_object_get(history, "progress"))) {
+		(void)json_object_set(history, "progress", progress);
+		(void)json_object_set_new(history, "progressAt", json_integer(now));
+	}
+
+	/* The first check runs when the container starts. */
+	return now - json_integer_value(json_object_get(history, "progressAt")) <
+	       (last ? interval : 0) + timeout + CHECK_DELAY_MS;
+}
+
+const char *engine_health_get_status(const json_t *inspect, json_t *history, bool has_timers,
+				     int64_t now)
+{
+	const bool is_podman = json_object_get(inspect, "OCIRuntime");
+	const json_t *health = get_health(inspect);
+	const char *status = json_text(health, "Status");
+
+	if (!health)
+		return "none";
+	if (strcmp(status, "healthy") == 0)
+		return "healthy";
+	if (strcmp(status, "unhealthy") == 0)
+		return "unhealthy";
+
+	return !is_podman || podman_runs_check(inspect, history, has_timers, now) ? "starting"
+										  : "none";
+}
+
+bool engine_health_has_timers(void)
+{
+	return access("/run/systemd/system", F_OK) == 0;
+}
+
+/* ---- reporting ------------------------------------------------------------- */
+
+/* @results: {ID: status}, or NULL.  Return: netd's response; NULL if there is none. */
+static json_t *exchange_with_netd(const struct health_reporter *h, json_t *results)
+{
+	AUTO_JSON json_t *params =
+		json_pack("{s:s, s:O*}", "engine", h->engine, "results", results);
+	json_t *response = NULL;
+	struct err e = { 0 };
+
+	(void)netd_call_idempotent(h->netd_socket, "endpoint.health", params, NETD_MS, &response,
+				   &e);
+
+	return response;
+}
+
+/*
+ * Make @h->containers those of @listed, which is {ID: status in netd}.  Return: the IDs of those
+ * that are due, as a new array.
+ */
+static json_t *select_due_containers(struct health_reporter *h, json_t *listed, const char *changed)
+{
+	AUTO_JSON json_t *before = MOVE_PTR(h->containers);
+	json_t *ids = json_array(), *status;
+	const char *id;
+
+	h->containers = json_object();
+	json_object_foreach(listed, id, status) {
+		json_t *history = json_incref(json_object_get(before, id)) ?: json_object();
+
+		(void)json_object_set_new(h->containers, id, history);
+		/* netd has another status if the container or netd has started again. */
+		if (!json_equal(status, json_object_get(history, "status")) ||
+		    clock_ms() >= json_integer_value(json_object_get(history, "due")) ||
+		    (changed && strcmp(id, changed) == 0))
+			(void)json_array_append_new(ids, json_string(id));
+	}
+
+	return ids;
+}
+
+static const json_t *find_container(const json_t *all, const char *id)
+{
+	const json_t *inspect;
+	size_t i;
+
+	json_array_foreach(all, i, inspect)
+		if (strcmp(json_text(inspect, "Id"), id) == 0)
+			return inspect;
+
+	return NULL;
+}
+
+/* Record a container's status and its next inspection.  @all: as from @h->inspect() */
+static json_t *update_history(json_t *history, const json_t *all, const char *id)
+{
+	const json_t *inspect = find_container(all, id);
+	const int64_t now = clock_ms(), interval = get_check_ms(inspect, "Interval");
+	const char *status =
+		engine_health_get_status(inspect, history, engine_health_has_timers(), now);
+	const bool has_check = json_object_get(json_object_get(inspect, "Config"), "Healthcheck") !=
+			       NULL;
+	int64_t due = now + MAX(INSPECT_MIN_MS, MIN(interval ?: INSPECT_MAX_MS, INSPECT_MAX_MS));
+
+	if (strcmp(status, "starting") == 0)
+		due = now + INSPECT_MIN_MS;
+	else if (all && !has_check)
+		due = INT64_MAX;
+	(void)json_object_set_new(history, "due", json_integer(due));
+	(void)json_object_set_new(history, "status", json_string(status));
+
+	return json_object_get(history, "status");
+}
+
+int health_reporter_run(struct health_reporter *h, const char *changed)
+{
+	AUTO_JSON json_t *list = exchange_with_netd(h, NULL);
+	AUTO_JSON json_t *ids =
+		select_due_containers(h, json_object_get(list, "containers"), changed);
+	AUTO_JSON json_t *all = json_array_size(ids) > 0 ? h->inspect(ids, h->ctx) : NULL;
+	AUTO_JSON json_t *results = json_object();
+	const json_t *item;
+	int64_t wait = LIST_MS;
+	const char *id;
+	size_t i;
+
+	json_array_foreach(ids, i, item) {
+		id = json_string_value(item);
+		(void)json_object_set(results, id,
+				      update_history(json_object_get(h->containers, id), all, id));
+	}
+	if (json_object_size(results) > 0)
+		json_decref(exchange_with_netd(h, results));
+	json_object_foreach(h->containers, id, item)
+		wait = MIN(wait, json_integer_value(json_object_get(item, "due")) - clock_ms());
+
+	return (int)MAX(wait, INSPECT_MIN_MS / 2);
+}

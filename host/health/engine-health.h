@@ -1,0 +1,63 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * engine-health - report the results of Docker's and Podman's health checks to netd
+ *
+ * netd lists the containers whose results count, which are the tasks of services without a check of
+ * their own (netd/networks/engine-health.h).  Each is inspected about as often as its engine checks
+ * it.  `heddle-docker --watch` does this for Docker, and `heddle repair --watch` for Podman.
+ *
+ * A status is "starting", "healthy", "unhealthy", or "none" for a container without a check, with
+ * one that the engine does not run, or that cannot be inspected.
+ *
+ * Source: State.Health and Config.Healthcheck in Docker's Engine API, which Podman follows.
+ */
+#ifndef HOST_HEALTH_ENGINE_HEALTH_H
+#define HOST_HEALTH_ENGINE_HEALTH_H
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+struct host_paths;
+
+/**
+ * engine_health_get_status() - the status of one container
+ * @inspect: its entry in the output of `docker inspect` or `podman inspect`; NULL: unreadable
+ * @history: an object, at first empty, that the caller keeps for this container
+ * @has_timers: whether systemd runs, whose timers start Podman's checks
+ * @now: ms of clock_ms()
+ *
+ * Podman shows a check that nothing runs as "starting" forever.  That is "none" here.
+ *
+ * Return: a static string.
+ */
+const char *engine_health_get_status(const json_t *inspect, json_t *history, bool has_timers,
+				     int64_t now);
+
+/* Whether systemd is this host's service manager: @has_timers above. */
+bool engine_health_has_timers(void);
+
+struct health_reporter {
+	const char *engine;	 /* "docker" or "podman" */
+	const char *netd_socket; /* NULL: the default */
+	/*
+	 * Inspect the containers with these IDs.  Return: a new array with those that the engine
+	 * knows; NULL if it does not respond.
+	 */
+	json_t *(*inspect)(const json_t *ids, const void *ctx);
+	const void *ctx;
+	json_t *containers; /* {ID: history}; NULL at first, and the caller releases it */
+};
+
+/**
+ * health_reporter_run() - inspect the containers that are due, and report them
+ * @changed: the ID of a container that is due in any case, or NULL
+ *
+ * Failures are retried by the next call.  Return: ms until that call.
+ */
+int health_reporter_run(struct health_reporter *h, const char *changed);
+
+/* Start a child process that reports on root's Podman until this process ends. */
+void health_reporter_start_podman(const struct host_paths *env);
+
+#endif

@@ -14,6 +14,7 @@
 #include "cli/print/subcommand-args.h"
 #include "cli/print/table.h"
 #include "cli/print/terminal-report.h"
+#include "cli/services/node-drain.h"
 #include "host/base/netd-request.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
@@ -292,23 +293,6 @@ static int cmd_node_inspect(const struct host_paths *env, struct command_line *l
 
 	return print_netd_response(env, "node.inspect", json_pack("{s:s}", "node", line->argv[0]),
 				   e);
-}
-
-static int cmd_node_drain(const struct host_paths *env, struct command_line *line, struct err *e)
-{
-	bool off = false;
-	const struct command_option options[] = {
-		{ "off", 0, NULL, "Accept new containers again", .flag = &off },
-		{ 0 },
-	};
-
-	command_parse_args(
-		line, options, NULL,
-		"Stop attaching new containers to cluster networks on this node, for example "
-		"before a long shutdown. Running containers are not affected.");
-
-	return netd_request_send(env, "node.drain", json_pack("{s:b}", "on", !off), NETD_REQUEST_MS,
-				 NULL, e);
 }
 
 /* All other nodes must agree, so this prints the dead ones that block the command. */
@@ -713,7 +697,7 @@ static int cmd_netd_status(const struct host_paths *env, struct command_line *li
 const struct command node_commands[] = {
 	{ "ls", "List the nodes of the cluster", cmd_node_ls, .alias = "list" },
 	{ "inspect", "Show a node and the addresses it owns", cmd_node_inspect },
-	{ "drain", "Stop accepting new containers on this node", cmd_node_drain },
+	{ "drain", "Move traffic away from this node", command_node_drain },
 	{ "forget", "Remove a lost node from the cluster", cmd_node_forget },
 	{ "readmit", "Accept a forgotten node that has returned", cmd_node_readmit },
 	{ "settle", "Unfreeze addresses that two nodes claimed", cmd_node_settle },

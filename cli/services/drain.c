@@ -39,12 +39,23 @@
 struct connections {
 	struct ip_addr ips[CONNECTIONS_IPS]; /* the container's */
 	size_t n_ips;
-	uint8_t ports[65536 / 8]; /* bitmap of ports seen listening so far */
-	size_t open;		  /* TCP connections */
-	bool has_udp;		  /* it has an unconnected UDP socket */
-	uint64_t datagrams;	  /* received since the namespace was created */
-	bool found;		  /* a namespace has one of the addresses */
+	uint8_t ports[65536 / 8];     /* bitmap of ports seen listening so far */
+	uint8_t reachable[65536 / 8]; /* of those, the ones that are not bound to loopback */
+	bool accepts;		      /* there is such a port */
+	size_t open;		      /* TCP connections */
+	bool has_udp;		      /* it has an unconnected UDP socket */
+	uint64_t datagrams;	      /* received since the namespace was created */
+	bool found;		      /* a namespace has one of the addresses */
 };
+
+static bool is_container_address(const struct connections *c, const struct ip_addr *ip)
+{
+	for (size_t i = 0; i < c->n_ips; i++)
+		if (ip_equal(&c->ips[i], ip))
+			return true;
+
+	return false;
+}
 
 /* Listeners are dumped first, and their ports identify the inbound connections. */
 static int count_tcp_socket(const struct nlmsghdr *nlh, void *data)
@@ -54,11 +65,15 @@ static int count_tcp_socket(const struct nlmsghdr *nlh, void *data)
 	const uint16_t port = ntohs(m->id.idiag_sport);
 	struct connections *c = data;
 
-	if (m->idiag_state == TCP_LISTEN)
-		c->ports[port / 8] |= (uint8_t)(1 << port % 8);
-	else if (c->ports[port / 8] >> port % 8 & 1)
-		for (size_t i = 0; i < c->n_ips; i++)
-			c->open += ip_equal(&c->ips[i], &own);
+	if (m->idiag_state != TCP_LISTEN) {
+		c->open += (c->ports[port / 8] >> port % 8 & 1) && is_container_address(c, &own);
+		return 0;
+	}
+	c->ports[port / 8] |= (uint8_t)(1 << port % 8);
+	if (ip_is_unspecified(&own) || is_container_address(c, &own)) {
+		c->reachable[port / 8] |= (uint8_t)(1 << port % 8);
+		c->accepts = true;
+	}
 
 	return 0;
 }
@@ -70,9 +85,7 @@ static int note_udp_listener(const struct nlmsghdr *nlh, void *data)
 	const struct ip_addr own = sock_diag_parse_ip(m, m->id.idiag_src);
 	struct connections *c = data;
 
-	c->has_udp |= ip_is_unspecified(&own);
-	for (size_t i = 0; i < c->n_ips; i++)
-		c->has_udp |= ip_equal(&c->ips[i], &own);
+	c->has_udp |= ip_is_unspecified(&own) || is_container_address(c, &own);
 
 	return 0;
 }
@@ -255,21 +268,12 @@ static int drain_timeout_error(const char *ref, const struct connections *c, uns
 		       ref, c->open, wait_s);
 }
 
-static int wait_until_drained(const struct host_paths *env, const char *ref,
-			      const json_t *endpoints, unsigned int wait_s, struct err *e)
+/* Return: the container's ID, with its addresses in @c; NULL if @endpoints is empty. */
+static const char *read_endpoints(const json_t *endpoints, struct connections *c)
 {
-	const char *container =
-		json_string_value(json_object_get(json_array_get(endpoints, 0), "container"));
-	const int64_t end = clock_ms() + 1000 * (int64_t)wait_s;
-	AUTO_FREE struct connections *c = xcalloc(1, sizeof(*c));
-	struct udp_activity udp = { .at = 0 };
-	int r;
 	const json_t *endpoint, *ip;
 	size_t i, k;
 
-	if (!container)
-		return err_msg(e, EPROTO, "cannot drain %s: netd's response names no container",
-			       ref);
 	json_array_foreach(endpoints, i, endpoint) {
 		json_array_foreach(json_object_get(endpoint, "ips"), k, ip) {
 			if (c->n_ips < CONNECTIONS_IPS && json_is_string(ip) &&
@@ -277,14 +281,59 @@ static int wait_until_drained(const struct host_paths *env, const char *ref,
 				c->n_ips++;
 		}
 	}
+
+	return json_string_value(json_object_get(json_array_get(endpoints, 0), "container"));
+}
+
+int drain_wait_for_endpoints(const struct host_paths *env, const char *ref, const json_t *endpoints,
+			     int64_t deadline, unsigned int wait_s, struct err *e)
+{
+	AUTO_FREE struct connections *c = xcalloc(1, sizeof(*c));
+	const char *container = read_endpoints(endpoints, c);
+	struct udp_activity udp = { .at = 0 };
+	int r;
+
+	if (!container)
+		return err_msg(e, EPROTO, "cannot drain %s: netd's response names no container",
+			       ref);
 	while ((r = count_container_connections(env, container, c, e)) == 0 &&
 	       (!poll_udp_idle(c, &udp) || c->open > 0)) {
-		if (clock_ms() >= end)
+		if (clock_ms() >= deadline)
 			return drain_timeout_error(ref, c, wait_s, e);
 		sleep_ms(POLL_MS);
 	}
 
 	return r;
+}
+
+bool service_task_listens(const struct host_paths *env, json_t *task, const char *proto,
+			  uint16_t port)
+{
+	AUTO_FREE struct connections *c = xcalloc(1, sizeof(*c));
+	AUTO_JSON json_t *endpoints = json_pack("[O]", task);
+	const char *container = read_endpoints(endpoints, c);
+	struct err e = { 0 };
+
+	if (!container || count_container_connections(env, container, c, &e) < 0)
+		return false;
+	if (strcmp(proto, "udp") == 0)
+		return c->has_udp;
+
+	return port ? c->reachable[port / 8] >> port % 8 & 1 : c->accepts;
+}
+
+int service_hold_container(const struct host_paths *env, const char *name, bool on, struct err *e)
+{
+	return netd_request_send(env, "endpoint.hold",
+				 json_pack("{s:s, s:i}", "name", name, "seconds",
+					   on ? DRAIN_WAIT_MAX_S : 0),
+				 NETD_REQUEST_MS, NULL, e);
+}
+
+void drain_wait_for_peers(const json_t *response)
+{
+	if (!json_is_true(json_object_get(response, "programmed")))
+		sleep_ms(GOSSIP_MS);
 }
 
 /* Whether the container is a task of any service.  Assumed if netd is too old to report that. */
@@ -312,10 +361,10 @@ static int drain_container(const struct host_paths *env, const char *ref, const 
 	if (r < 0 || wait_s == 0 ||
 	    (only_task && !is_service_task(json_object_get(answer, "endpoints"))))
 		return r;
-	if (!json_is_true(json_object_get(answer, "programmed")))
-		sleep_ms(GOSSIP_MS);
+	drain_wait_for_peers(answer);
 
-	return wait_until_drained(env, ref, json_object_get(answer, "endpoints"), wait_s, e);
+	return drain_wait_for_endpoints(env, ref, json_object_get(answer, "endpoints"),
+					clock_ms() + 1000 * (int64_t)wait_s, wait_s, e);
 }
 
 int service_drain_container(const struct host_paths *env, const char *ref, unsigned int wait_s,

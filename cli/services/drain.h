@@ -41,6 +41,30 @@ int service_drain_on_network(const struct host_paths *env, const char *ref, cons
 int service_drain_if_task(const struct host_paths *env, const char *ref, unsigned int wait_s,
 			  struct err *e);
 
+/* After netd's @response to a drain, give the nodes that have not acknowledged it time to follow. */
+void drain_wait_for_peers(const json_t *response);
+
+/**
+ * drain_wait_for_endpoints() - wait for the connections of a container that is draining
+ * @ref, @wait_s: its name and the whole time limit, for the error
+ * @endpoints: its entries in netd's response
+ * @deadline: ms of clock_ms()
+ *
+ * Return: as service_drain_container().
+ */
+int drain_wait_for_endpoints(const struct host_paths *env, const char *ref, const json_t *endpoints,
+			     int64_t deadline, unsigned int wait_s, struct err *e);
+
+/*
+ * Whether a local @task of service.inspect listens on its address.  @proto: "tcp" or "udp"
+ * @port: 0 for any; UDP ports are not told apart
+ */
+bool service_task_listens(const struct host_paths *env, json_t *task, const char *proto,
+			  uint16_t port);
+
+/* While @on, a new container with this name begins as drained.  Return: 0, or netd's error. */
+int service_hold_container(const struct host_paths *env, const char *name, bool on, struct err *e);
+
 /* Stop draining, so that the container gets new connections again. */
 int service_undrain_container(const struct host_paths *env, const char *ref, struct err *e);
 

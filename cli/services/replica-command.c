@@ -5,16 +5,19 @@
 #include <ctype.h>
 #include <errno.h>
 #include <stdbool.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/hash-table.h"
 #include "lib/base/memory.h"
 #include "lib/base/strlist.h"
 
-#define LABEL	   "heddle.service"
-#define NUMBER_MAX 10000
+#define LABEL	      "heddle.service"
+#define COMMAND_LABEL "heddle.command"
+#define NUMBER_MAX    10000
 
 static const char *get_command_argument(const json_t *command, size_t i)
 {
@@ -67,23 +70,92 @@ static bool takes_next_word(const char *option)
 	return strlen(option + 1 + strspn(option + 1, "diPqt")) == 1;
 }
 
-/* Looks only between "run" and the image: later words are arguments of the container's command. */
-static bool command_has_option(const json_t *command, const char *option)
+/* An option of `run`. */
+struct run_option {
+	char name[32]; /* without dashes; of -itp the last letter */
+	const char *value;
+};
+
+/*
+ * Iterate over the options between "run" and the image: later words are arguments of the container's
+ * command.  *@at: 0 at first
+ */
+static bool next_run_option(const json_t *command, size_t *at, struct run_option *ret)
 {
-	const size_t len = strlen(option);
-	bool value_follows = false;
+	const char *word, *name;
+	size_t len;
 
-	for (size_t i = find_run_argument(command) + 1; i < json_array_size(command); i++) {
-		const char *word = get_command_argument(command, i);
+	if (*at == 0)
+		*at = find_run_argument(command) + 1;
+	word = get_command_argument(command, (*at)++);
+	if (!is_option(word) || strcmp(word, "--") == 0)
+		return false;
+	name = word[1] == '-' ? word + 2 : word + 1 + strspn(word + 1, "diPqt");
+	len = word[1] == '-' ? strcspn(name, "=") : strnlen(name, 1);
+	snprintf(ret->name, sizeof(ret->name), "%.*s", (int)len, name);
+	ret->value = name + len + (name[len] == '=');
+	/* An unknown option that another one follows has no value. */
+	if (takes_next_word(word) && !is_option(get_command_argument(command, *at)))
+		ret->value = get_command_argument(command, (*at)++);
 
-		if (strcmp(word, "--") == 0 || (!is_option(word) && !value_follows))
-			break;
-		if (strncmp(word, option, len) == 0 && (!word[len] || word[len] == '='))
+	return true;
+}
+
+static bool command_has_option(const json_t *command, const char *name)
+{
+	struct run_option o;
+
+	for (size_t at = 0; next_run_option(command, &at, &o);)
+		if (strcmp(o.name, name) == 0)
 			return true;
-		value_follows = is_option(word) && takes_next_word(word);
-	}
 
 	return false;
+}
+
+/* Whether @field is one of the parts of @value between colons and commas. */
+static bool has_field(const char *value, const char *field)
+{
+	for (const char *at = value; *at; at += strcspn(at, ":,"), at += *at != '\0')
+		if (strcspn(at, ":,") == strlen(field) && strncmp(at, field, strlen(field)) == 0)
+			return true;
+
+	return false;
+}
+
+static bool is_writable_volume(const struct run_option *o)
+{
+	static const char *const harmless[] = { "ro",	      "ro=true",       "ro=1",
+						"readonly",   "readonly=true", "readonly=1",
+						"type=tmpfs", "type=image" };
+
+	if (word_in_list(" v volume volumes-from ", o->name))
+		return !has_field(strchrnul(o->value, ':'), "ro");
+	if (strcmp(o->name, "mount") != 0)
+		return false;
+	for (size_t i = 0; i < ARRAY_SIZE(harmless); i++)
+		if (has_field(o->value, harmless[i]))
+			return false;
+
+	return true;
+}
+
+const char *replica_find_exclusive_resource(const json_t *command)
+{
+	struct run_option o;
+
+	for (size_t at = 0; next_run_option(command, &at, &o);) {
+		if (is_writable_volume(&o))
+			return "a writable volume";
+		if (word_in_list(" p publish ", o.name))
+			return "a host port";
+		if (word_in_list(" ip ip6 mac-address ", o.name) ||
+		    (word_in_list(" net network ", o.name) &&
+		     (strstr(o.value, "ip=") || strstr(o.value, "ip6=") ||
+		      strstr(o.value, "mac=") || strstr(o.value, "mac-address="))))
+			return "a fixed address";
+	}
+
+	return NULL;
 }
 
 /* ---- building commands ----------------------------------------------------- */
@@ -106,18 +178,38 @@ static void append_arguments(json_t *command, const char *const words[])
 		(void)json_array_append_new(command, json_string(words[i]));
 }
 
+bool replica_commands_share_engine(const json_t *a, const json_t *b)
+{
+	AUTO_JSON json_t *of_a = copy_engine_argv_prefix(a), *of_b = copy_engine_argv_prefix(b);
+
+	return json_equal(of_a, of_b);
+}
+
+char *replica_get_name(const struct replica_service *s, unsigned int number)
+{
+	return xasprintf("%s.%u", s->name, number);
+}
+
+/* Return: the label that tells the tasks of this command from those of others, for free(). */
+static char *make_command_label(const struct replica_service *s)
+{
+	AUTO_FREE char *text = xcheck_alloc(json_dumps(s->command, JSON_COMPACT));
+
+	return xasprintf(COMMAND_LABEL "=%08x", hash_table_fnv1a(text, strlen(text)));
+}
+
 json_t *replica_build_run_command(const struct replica_service *s, unsigned int number)
 {
 	json_t *ret = copy_engine_argv_prefix(s->command);
-	AUTO_FREE char *name = xasprintf("%s.%u", s->name, number);
-	AUTO_FREE char *label = xasprintf(LABEL "=%s", s->name);
+	AUTO_FREE char *name = replica_get_name(s, number);
+	AUTO_FREE char *label = xasprintf(LABEL "=%s", s->name), *hash = make_command_label(s);
 	/* The engines reject --restart together with --rm. */
-	bool restarts = !command_has_option(s->command, "--rm") &&
-			!command_has_option(s->command, "--restart");
+	bool restarts = !command_has_option(s->command, "rm") &&
+			!command_has_option(s->command, "restart");
 
 	append_arguments(ret, (const char *const[]){ "run", "--detach", "--name", name, "--network",
 						     s->network, "--network-alias", s->name,
-						     "--label", label, NULL });
+						     "--label", label, "--label", hash, NULL });
 	if (restarts)
 		append_arguments(ret, (const char *const[]){ "--restart", "always", NULL });
 	for (size_t i = find_run_argument(s->command) + 1; i < json_array_size(s->command); i++)
@@ -137,14 +229,32 @@ json_t *replica_build_list_command(const struct replica_service *s)
 	return ret;
 }
 
-json_t *replica_build_remove_command(const struct replica_service *s, unsigned int number)
+json_t *replica_build_list_current_command(const struct replica_service *s)
 {
-	json_t *ret = copy_engine_argv_prefix(s->command);
-	AUTO_FREE char *name = xasprintf("%s.%u", s->name, number);
+	json_t *ret = replica_build_list_command(s);
+	AUTO_FREE char *hash = make_command_label(s), *filter = xasprintf("label=%s", hash);
 
-	append_arguments(ret, (const char *const[]){ "rm", "--force", name, NULL });
+	append_arguments(ret, (const char *const[]){ "--filter", filter, NULL });
 
 	return ret;
+}
+
+json_t *replica_build_command(const struct replica_service *s, const char *words,
+			      unsigned int number)
+{
+	json_t *ret = copy_engine_argv_prefix(s->command);
+	AUTO_FREE char *name = replica_get_name(s, number);
+
+	for (const char *at = words; *at; at += strcspn(at, " "), at += *at == ' ')
+		(void)json_array_append_new(ret, json_stringn(at, strcspn(at, " ")));
+	append_arguments(ret, (const char *const[]){ name, NULL });
+
+	return ret;
+}
+
+json_t *replica_build_remove_command(const struct replica_service *s, unsigned int number)
+{
+	return replica_build_command(s, "rm --force", number);
 }
 
 /* ---- parsing the engine's list --------------------------------------------- */

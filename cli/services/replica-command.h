@@ -4,7 +4,7 @@
  *
  *	podman run IMAGE	as stored
  *	podman run --detach --restart always --name hello.1 --network web --network-alias hello \
- *		--label heddle.service=hello IMAGE
+ *		--label heddle.service=hello --label heddle.command=HASH IMAGE
  *	podman ps --all --filter label=heddle.service=hello --format {{.Names}} {{.State}}
  *	podman rm --force hello.1
  *
@@ -14,6 +14,7 @@
 #define SERVICES_REPLICA_COMMAND_H
 
 #include <jansson.h>
+#include <stdbool.h>
 
 struct err;
 
@@ -26,9 +27,26 @@ struct replica_service {
 /* Return: 0, or -EINVAL if @command is not `ENGINE run … IMAGE`. */
 int replica_command_check(const json_t *command, struct err *e);
 
+/* Whether two checked commands have the same words before "run", and so see the same containers. */
+bool replica_commands_share_engine(const json_t *a, const json_t *b);
+
+/*
+ * Return: what two containers of this command could not share, such as "a writable volume"; NULL if
+ * there is nothing.
+ */
+const char *replica_find_exclusive_resource(const json_t *command);
+
+/* Return: the container's name, for free(). */
+char *replica_get_name(const struct replica_service *s, unsigned int number);
+
 /* Build an engine command from a checked @s->command.  Return: a new array. */
 json_t *replica_build_run_command(const struct replica_service *s, unsigned int number);
 json_t *replica_build_list_command(const struct replica_service *s);
+/* The list of only those that @s->command has started. */
+json_t *replica_build_list_current_command(const struct replica_service *s);
+/* @words: a subcommand and its options, separated by spaces; the container's name follows */
+json_t *replica_build_command(const struct replica_service *s, const char *words,
+			      unsigned int number);
 json_t *replica_build_remove_command(const struct replica_service *s, unsigned int number);
 
 /**

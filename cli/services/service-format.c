@@ -111,10 +111,11 @@ static json_t *format_docker_port(const json_t *port)
 
 /* ---- rows --------------------------------------------------------------------------- */
 
-/* The number of running tasks, including unhealthy ones. */
+/* The number of tasks that should serve, including unhealthy ones and those on dead nodes. */
 static int count_replicas(const json_t *service)
 {
-	return get_json_integer(service, "running") + get_json_integer(service, "unready");
+	return get_json_integer(service, "running") + get_json_integer(service, "unready") +
+	       get_json_integer(service, "lost");
 }
 
 json_t *service_format_row(const json_t *service)
@@ -154,6 +155,24 @@ json_t *service_format_task(const json_t *service, const json_t *task)
 			 json_text(task, "node"), "DesiredState", draining ? "Shutdown" : "Running",
 			 "CurrentState", format_task_state(task, draining), "Health",
 			 json_text(task, "health"), "Address", json_object_get(task, "ips"));
+}
+
+json_t *service_format_tasks(const json_t *service)
+{
+	json_t *rows = json_array(), *task;
+	size_t i;
+
+	json_array_foreach(json_object_get(service, "tasks"), i, task)
+		(void)json_array_append_new(rows, service_format_task(service, task));
+	json_array_foreach(json_object_get(service, "lostTasks"), i, task) {
+		json_t *row = service_format_task(service, task);
+
+		(void)json_object_set_new(row, "CurrentState", json_string("Lost (node is dead)"));
+		(void)json_object_set_new(row, "Health", json_string(""));
+		(void)json_array_append_new(rows, row);
+	}
+
+	return rows;
 }
 
 static int compare_by_name_and_node(const void *a, const void *b)
@@ -210,12 +229,7 @@ json_t *service_format_inspect(const json_t *service)
 	AUTO_JSON json_t *ports = format_service_ports(service, format_docker_port);
 	AUTO_JSON json_t *spec =
 		json_pack("{s:s, s:O}", "Mode", json_text(service, "mode"), "Ports", ports);
-	AUTO_JSON json_t *tasks = json_array();
-	const json_t *task;
-	size_t i;
-
-	json_array_foreach(json_object_get(service, "tasks"), i, task)
-		(void)json_array_append_new(tasks, service_format_task(service, task));
+	AUTO_JSON json_t *tasks = service_format_tasks(service);
 
 	return json_pack("{s:s, s:{s:i}, s:o, s:o, s:{s:s, s:O, s:{s:{s:i}}, s:O}, s:{s:O, s:O, "
 			 "s:o}, s:s, s:b, s:o, s:O, s:O}",
@@ -266,6 +280,8 @@ char *service_format_pretty(const json_t *service)
 		count_replicas(service), json_text(service, "network"), json_text(service, "mode"));
 	if (health)
 		fprintf(f, "Health Check:\t%s\n", health);
+	else if (json_is_true(json_object_get(service, "engineHealth")))
+		fputs("Health Check:\tthe engine's, for tasks that have one\n", f);
 	print_string_list(f, "Virtual IPs", json_object_get(service, "vips"));
 	if (json_array_size(ports) > 0)
 		fputs("Ports:\n", f);

@@ -15,6 +15,8 @@ char *service_format_health(const json_t *health);
 /* A row of `service ls`, and of `service ps`. */
 json_t *service_format_row(const json_t *service);
 json_t *service_format_task(const json_t *service, const json_t *task);
+/* An array with such a row for each task, including those on dead nodes. */
+json_t *service_format_tasks(const json_t *service);
 
 /* Sort rows by name in natural order, then by node. */
 void service_sort_rows(json_t *rows);

@@ -18,7 +18,7 @@
 
 #include "cli/print/subcommand-args.h"
 #include "cli/services/replica-command.h"
-#include "cli/services/replicas.h"
+#include "cli/services/replica-set.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 
@@ -73,10 +73,11 @@ static void engine_commands_are_built_for_replicas(void **state)
 		replica_build_run_command(&s, 3),
 		"podman --root /srv run --detach --name hello.3 --network web --network-alias "
 		"hello "
-		"--label heddle.service=hello --restart always -e A=1 nginx --fast");
+		"--label heddle.service=hello --label heddle.command=e40f37d3 --restart always -e "
+		"A=1 nginx --fast");
 	assert_command(replica_build_run_command(&t, 1),
 		       "docker run --detach --name hello.1 --network web --network-alias hello "
-		       "--label heddle.service=hello --rm nginx");
+		       "--label heddle.service=hello --label heddle.command=3e969b67 --rm nginx");
 	assert_command(replica_build_remove_command(&s, 12),
 		       "podman --root /srv rm --force hello.12");
 }
@@ -113,6 +114,33 @@ static void only_options_before_the_image_suppress_the_restart_policy(void **sta
 	}
 }
 
+static void resources_that_two_tasks_cannot_share_are_found(void **state)
+{
+	static const char *const rows[][2] = {
+		{ "docker run -v data:/data image", "a writable volume" },
+		{ "docker run -v ro:/data image", "a writable volume" },
+		{ "docker run -itv/srv:/srv:z image", "a writable volume" },
+		{ "docker run --volumes-from=db image", "a writable volume" },
+		{ "docker run --mount type=bind,src=/a,dst=/b,ro=false image",
+		  "a writable volume" },
+		{ "docker run -v /a:/b:z,ro --mount type=volume,dst=/c,readonly image", "" },
+		{ "docker run --mount=type=tmpfs,dst=/c -e p -P image -v /a -p 80", "" },
+		{ "docker run --init -p80:80 image", "a host port" },
+		{ "docker run --publish=80:80 image", "a host port" },
+		{ "docker run --ip 10.1.0.5 image", "a fixed address" },
+		{ "podman run --network back:ip=10.1.0.5 image", "a fixed address" },
+		{ "podman run --network back image", "" },
+	};
+
+	(void)state;
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		AUTO_JSON json_t *command = split_command(rows[i][0]);
+
+		if (strcmp(replica_find_exclusive_resource(command) ?: "", rows[i][1]) != 0)
+			fail_msg("%s", rows[i][0]);
+	}
+}
+
 static void the_replica_list_is_split_into_running_and_exited(void **state)
 {
 	const struct replica_service s = { "hello", "web", NULL };
@@ -133,9 +161,10 @@ static void the_replica_list_is_split_into_running_and_exited(void **state)
 /* A directory occupies the file's path. */
 static void a_failed_save_leaves_no_file_behind(void **state)
 {
-	char *command[] = { (char[]){ "podman" }, (char[]){ "run" }, (char[]){ "nginx" }, NULL };
+	AUTO_JSON json_t *command = split_command("podman run nginx");
 	char dir[] = "/tmp/heddle-replicas-XXXXXX", services[64], file[80];
 	const struct host_paths env = { .state_dir = dir };
+	AUTO(replica_set_clear) struct replica_set set = { .env = &env, .lock = -1 };
 	struct err e;
 
 	(void)state;
@@ -144,7 +173,8 @@ static void a_failed_save_leaves_no_file_behind(void **state)
 	snprintf(file, sizeof(file), "%s/1.json", services);
 	assert_int_equal(mkdir(services, 0700), 0);
 	assert_int_equal(mkdir(file, 0700), 0);
-	assert_int_equal(replicas_save_command(&env, "1", "hello", "web", command, &e), -EISDIR);
+	assert_int_equal(replica_set_store_command(&set, "1", "hello", "web", command, &e),
+			 -EISDIR);
 	assert_int_equal(rmdir(file), 0);
 	assert_int_equal(rmdir(services), 0);
 	assert_int_equal(rmdir(dir), 0);
@@ -156,6 +186,7 @@ int main(void)
 		cmocka_unit_test(only_run_commands_with_arguments_are_accepted),
 		cmocka_unit_test(engine_commands_are_built_for_replicas),
 		cmocka_unit_test(only_options_before_the_image_suppress_the_restart_policy),
+		cmocka_unit_test(resources_that_two_tasks_cannot_share_are_found),
 		cmocka_unit_test(the_replica_list_is_split_into_running_and_exited),
 		cmocka_unit_test(a_failed_save_leaves_no_file_behind),
 	};

@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * rolling-update - replace the tasks that heddle has started on this host, one at a time
+ *
+ * A new task begins as drained, and gets connections once it is ready (task-readiness.h).  One that
+ * fails is removed.  Progress is stored (replica-set.h), so that the same command continues after
+ * an interruption.
+ */
+#ifndef SERVICES_ROLLING_UPDATE_H
+#define SERVICES_ROLLING_UPDATE_H
+
+#include <jansson.h>
+#include <stdbool.h>
+
+#include "cli/services/replica-set.h"
+
+#define UPDATE_PORT_WAIT_S 60 /* default time for a task without a health check to listen */
+
+struct rolling_update {
+	const json_t *service; /* netd's service.inspect */
+	json_t *command;       /* the new one */
+	bool stop_first;
+	unsigned int drain_s;	/* time limit for an old task's connections */
+	unsigned int start_s;	/* for a new task; 0: its check decides, or UPDATE_PORT_WAIT_S */
+	bool quiet;		/* print no progress */
+	struct replica_set set; /* zeroed by the caller, and freed by rolling_update_clear() */
+};
+
+/*
+ * Lock the tasks, and check that the update is possible.  Changes nothing.  Return: 0; -ENOENT if
+ * heddle has started no task here; -EINVAL for another engine; or as replica_set_open().
+ */
+int rolling_update_prepare(const struct host_paths *env, struct rolling_update *u, struct err *e);
+
+/* Return: 0, or a negative errno after the first failure; @e says which tasks are serving. */
+int rolling_update_run(struct rolling_update *u, struct err *e);
+
+void rolling_update_clear(struct rolling_update *u);
+
+#endif

@@ -1,0 +1,231 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# Services whose tasks Docker or Podman run: the engines' health checks, rolling updates, and the maintenance of a host.
+
+# shellcheck disable=SC2016,SC2030,SC2031,SC2154 # scripts of other shells; bats runs each test in a subshell
+load ../../lib/cluster
+load ../../lib/engine
+
+setup() {
+	need_full
+	netd_setup
+}
+
+teardown() {
+	touch "$BATS_TEST_TMPDIR/stop"
+	podman5_teardown
+	docker_teardown
+	netd_teardown
+}
+
+# engine HOST ARGUMENT…, and service HOST ARGUMENT…: $ENGINE, and heddle service with it on the PATH
+engine() { on_host "$1" env PATH="$PODMAN5_PATH:$PATH" "$ENGINE" "${@:2}" 3>&- 4>&-; }
+service() { PATH=$PODMAN5_PATH:$PATH heddle "$1" service "${@:2}" 3>&- 4>&-; }
+
+# podman_units HOST: the network, heddle-repair, and a loop in place of the systemd timers that run Podman's checks
+podman_units() {
+	PATH=$PODMAN5_PATH:$PATH repair_watch "$1"
+	engine "$1" network create --driver heddle -o network=web web
+	on_host "$1" mkdir -p /run/systemd/system
+	nsenter --target "${HOST_PIDS[$1]}" --mount --net -- setpriv --pdeathsig KILL sh -c '
+		for round in $(seq 1200); do
+			[ ! -e "$1/stop" ] || exit
+			for id in $("$0" ps --quiet); do "$0" healthcheck run "$id"; done
+			sleep 1
+		done' "$PODMAN5_PATH/podman" "$BATS_TEST_TMPDIR" >/dev/null 2>&1 3>&- 4>&- &
+	NETD_PIDS["timers $1"]=$!
+}
+
+engine_start() {
+	if [[ $ENGINE == docker ]]; then
+		docker_host "$1"
+	else
+		podman5_host "$1"
+		podman_units "$1"
+	fi
+	wait_for 60 engine "$1" network inspect web >/dev/null 2>&1
+}
+
+# cluster_with_engine HOST… -- HOST…: all hosts, and those with the engine
+cluster_with_engine() {
+	local all="$*" host
+	# shellcheck disable=SC2086 # words
+	cluster_start ${all% -- *}
+	heddle a network create --driver overlay web
+	for host in ${all#* -- }; do
+		network_everywhere web "$host"
+		engine_start "$host"
+	done
+}
+
+# server TEXT [SECONDS]: a script that listens after SECONDS, serves TEXT, and ends at SIGTERM.  Without TEXT it answers 404.
+server() {
+	echo "trap 'exit 0' TERM; sleep ${2:-0}; ${1:+echo $1 >/tmp/index.html;} httpd -h /tmp; while :; do sleep 1 & wait; done"
+}
+CHECK=(--health-cmd 'busybox wget -q -O /dev/null http://127.0.0.1/' --health-interval 1s)
+
+request() { on_host a curl -sS -f -m 20 http://127.0.0.1:8080/ 2>&1; }
+answers_are() { [[ $(for _ in {1..30}; do request; done | sort -u | paste -sd ' ') == "$1" ]]; }
+states_are() { [[ $(service "$1" ps --format '{{.CurrentState}}' shop | sort | paste -sd ,) == "$2" ]]; }
+containers() { engine "$1" ps --all --format '{{.Names}}' | sort | paste -sd ' '; }
+
+requests_start() {
+	nsenter --target "${HOST_PIDS[a]}" --net -- setpriv --pdeathsig KILL sh -c '
+		for i in $(seq 20000); do
+			[ ! -e "$0/stop-requests" ] || exit 0
+			curl -sS -f -m 20 http://127.0.0.1:8080/ 2>&1
+			sleep 0.05
+		done; exit 1' "$BATS_TEST_TMPDIR" >"$BATS_TEST_TMPDIR/answers" 3>&- 4>&- &
+	REQUESTS=$!
+}
+
+# requests_end ANSWERS: no request has got anything else
+requests_end() {
+	touch "$BATS_TEST_TMPDIR/stop-requests"
+	wait "$REQUESTS"
+	sort "$BATS_TEST_TMPDIR/answers" | uniq -c | sed 's/^/# /' >&3
+	[[ $(sort -u "$BATS_TEST_TMPDIR/answers" | paste -sd ' ') == "$1" ]]
+}
+
+# engine_reboot HOST: an orderly shutdown and a boot, after which the engine starts what has --restart always
+engine_reboot() {
+	if [[ $ENGINE == docker ]]; then
+		dockerd_stop "$1"
+		driver_end "$1"
+		host_reboot "$1"
+		machine_up "$1"
+		dockerd_start "$1"
+		return
+	fi
+	kill_and_wait "${NETD_PIDS[timers $1]}"
+	kill_and_wait "${NETD_PIDS[repair $1]}"
+	engine "$1" stop --all
+	host_reboot "$1"
+	podman5_mount "$1"
+	podman5_configure "$1"
+	podman_units "$1"
+	engine "$1" start --all --filter restart-policy=always
+}
+
+deploy_update_and_drain() {
+	cluster_with_engine a b c -- b c
+	service b create --network web -p 8080:80 --replicas 2 shop -- "$ENGINE" run "${CHECK[@]}" bb sh -c "$(server b1)"
+	wait_for 60 states_are a 'Running (healthy),Running (healthy)'
+	wait_for answers_are b1
+	requests_start
+	service c scale shop=1 -- "$ENGINE" run "${CHECK[@]}" --health-start-period 5m bb sh -c "$(server c1 3)"
+	wait_for 60 answers_are 'b1 c1'
+
+	service b update shop -- "$ENGINE" run "${CHECK[@]}" --health-start-period 5m bb sh -c "$(server b2 2)"
+	answers_are 'b2 c1'
+	local before
+	before=$(containers b)
+	run service b update shop -- "$ENGINE" run "${CHECK[@]}" --health-retries 2 bb sh -c "$(server '')"
+	[[ $status -ne 0 && $output == *'it is unhealthy; 2 old and 0 new tasks'* ]] || { echo "$output"; return 1; }
+	[[ $(containers b) == "$before" ]]
+	on_host b sh -c 'grep -q b2 /var/lib/heddle/services/*.json'
+
+	heddle b node drain
+	answers_are c1
+	engine_reboot b
+	wait_for 60 states_are a 'Draining,Draining,Running (healthy)'
+	[[ $(engine b ps --quiet | wc -l) == 2 ]]
+	answers_are c1
+	heddle b node drain --off
+	wait_for 60 answers_are 'b2 c1'
+	requests_end 'b1 b2 c1'
+}
+
+@test "no request fails during a deployment, rolling updates and the maintenance of a host, with Docker" {
+	need_dockerd
+	ENGINE=docker
+	deploy_update_and_drain
+}
+
+@test "no request fails during a deployment, rolling updates and the maintenance of a host, with Podman" {
+	need_podman5
+	ENGINE=podman
+	deploy_update_and_drain
+}
+
+@test "tasks without a check are replaced once they listen, also after an interruption; scale and rm find their tasks" {
+	need_dockerd
+	ENGINE=docker
+	cluster_with_engine a b -- b
+	service b create --network web -p 8080:80 --replicas 2 shop -- docker run bb sh -c "$(server one)"
+	docker b run --detach --name shop.9 --network web bb
+	wait_for states_are a Running,Running
+	wait_for answers_are one
+	requests_start
+
+	run service b update --start-timeout 2 shop -- docker run bb
+	[[ $status -ne 0 && $output == *'does not listen on port 80/tcp'* ]]
+	run service b update shop -- docker run bb sh -c 'echo bad config; exit 3'
+	[[ $status -ne 0 && $output == *'bad config'*'it has exited'* ]]
+	nsenter --target "${HOST_PIDS[b]}" --mount --net -- "$HEDDLE" service update shop -- docker run bb 3>&- &
+	local update=$!
+	wait_for states_are b Draining,Running,Running
+	kill -KILL "$update"
+	wait "$update" || :
+	service b update shop -- docker run bb sh -c "$(server two 1)"
+	answers_are two
+	[[ $(containers b) == 'shop.2 shop.3 shop.9' ]]
+	[[ $(service b update shop -- docker run bb sh -c "$(server two 1)" 2>&1) == *'2 of 2 tasks on this host already run'* ]]
+
+	run service b update shop -- docker run -v data:/data bb
+	[[ $status -eq 125 && $output == *'a writable volume'*--order* ]]
+	requests_end 'one two'
+	run service b update --order stop-first --start-timeout 1 shop -- docker run -v data:/data bb
+	[[ $status -ne 0 && $output == *'started again'*'2 old and 0 new'* ]]
+	wait_for answers_are two
+	service b update --order stop-first shop -- docker run -v data:/data bb sh -c "$(server three)"
+	answers_are three
+	[[ $(docker b volume ls --quiet) == data ]]
+
+	[[ $(service b scale shop=4 -- docker run bb sh -c "$(server four)" 2>&1) == *'an earlier command: 2'* ]]
+	wait_for answers_are 'four three'
+	service b scale shop=2
+	answers_are four
+
+	service a rm shop
+	has_no_service() { ! service b inspect shop; }
+	wait_for has_no_service
+	service b scale shop=0
+	[[ $(containers b) == shop.9 ]]
+	service b rm shop
+	run service b rm shop
+	[[ $status -ne 0 && $output == *'not found'* ]]
+}
+
+# checks_count: tasks that the engine started by itself
+checks_count() {
+	cluster_with_engine a -- a
+	service a create --network web -p 8080:80 shop
+	local run=(run --detach --network web --network-alias shop "${CHECK[@]}" --health-retries 1)
+	engine a "${run[@]}" --name good bb sh -c "$(server good)"
+	engine a "${run[@]}" --name sick bb sh -c "$(server sick)"
+	engine a "${run[@]}" --name slow --health-start-period 10m --health-retries 1000 bb
+	wait_for 60 states_are a 'Running (health: starting),Running (healthy),Running (healthy)'
+	answers_are 'good sick'
+	engine a rm --force slow
+	engine a exec sick busybox mv /tmp/index.html /tmp/page
+	wait_for 60 states_are a 'Running (healthy),Running (unhealthy)'
+	answers_are good
+	service a update --no-healthcheck shop
+	states_are a Running,Running
+	service a update --label-add tier=front shop
+	[[ $(netd_ask a service.inspect '{"name": "shop"}' | jq .engineHealth) == false ]]
+}
+
+@test "a task gets connections only while Docker's health check passes, unless the service opts out" {
+	need_dockerd
+	ENGINE=docker
+	checks_count
+}
+
+@test "a task gets connections only while Podman's health check passes, unless the service opts out" {
+	need_podman5
+	ENGINE=podman
+	checks_count
+}

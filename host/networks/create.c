@@ -566,20 +566,31 @@ static int complete_subnets(const struct host_paths *env, struct network_request
 int network_complete_added_subnet(const struct host_paths *env, struct network *net,
 				  const struct store *s, bool force, struct err *e)
 {
-	/* A shallow copy with only the added subnet, and without the bridge, which @s has already. */
-	struct network_request n = { .net = *net, .force = force };
 	struct network_subnet *added = &net->subnets[net->n_subnets - 1];
-	int r = added->subnet.len > 0 ? network_check_config(net, e) : 0; /* ::/0 means any */
+	const bool is_any = added->subnet.len == 0 && !ip_is_set(&added->gateway) &&
+			    !ip_is_set(&added->range.addr) && added->n_aux == 0;
+	AUTO(network_request_clear) struct network_request n = { .force = force };
+	struct network_subnet completed;
+	int r = is_any ? 0 : network_check_config(net, e);
 
-	n.net.subnets = added;
-	n.net.n_subnets = 1;
+	/* A network with only the added subnet, and without the bridge, which @s has already. */
+	network_copy(net, &n.net);
+	for (size_t i = 0; i + 1 < n.net.n_subnets; i++)
+		network_subnet_clear(&n.net.subnets[i]);
+	n.net.subnets[0] = n.net.subnets[n.net.n_subnets - 1];
+	n.net.n_subnets = is_any ? 0 : 1;
 	n.net.ipv4 = false;
 	n.net.ipv6 = true;
-	n.net.link = NULL;
+	free(MOVE_PTR(n.net.link));
 	if (r == 0 && is_macvlan(net))
 		r = inspect_host_interfaces(&n, s, e);
+	if (r < 0 || (r = complete_subnets(env, &n, s, e)) < 0)
+		return r;
+	completed = n.net.subnets[0];
+	n.net.subnets[0] = *added;
+	*added = completed;
 
-	return r < 0 ? r : complete_subnets(env, &n, s, e);
+	return 0;
 }
 
 static int complete_network_config(const struct host_paths *env, struct network_request *n,

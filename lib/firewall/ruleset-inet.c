@@ -73,12 +73,15 @@ static const struct nft_rule prerouting_dns[] = {
 #define IS_ROUTED   "ct mark & 0x1000000 != 0 "
 static_assert(RULESET_ROUTED_CT_MARK == 0x1000000, "SET_ROUTED, IS_ROUTED");
 
-/* The reverse path is checked here, because `forward` can do that only since Linux 5.19. */
+/*
+ * The reverse path is checked here, because `forward` can do that only since Linux 5.19.  As in all
+ * chains, a rule's cheap matches precede its set lookups.
+ */
 static const struct nft_rule prerouting[] = {
 	{ "from a subnet behind a container",
 	  FROM_ROUTER "ip saddr . iifname != @admitted4" RPF SET_ROUTED },
 	{ "from a subnet behind a container",
-	  FROM_ROUTER "ip6 saddr . iifname != @admitted6" RPF SET_ROUTED },
+	  "ip6 saddr != :: " FROM_ROUTER "ip6 saddr . iifname != @admitted6" RPF SET_ROUTED },
 	{ "no router passes on what a link-local address sends", "ip6 saddr fe80::/10 return" },
 	{ "DNS queries", "th dport 53 jump prerouting_dns" },
 	{ "to this host", "fib daddr type local jump ports" },
@@ -224,7 +227,6 @@ static const struct nft_rule postrouting[] = {
  * marked, so that one rule in another tool's chain can accept them, too (firewall-coexist.h).
  */
 static const struct nft_rule forward[] = {
-	RULESET_RELAY_GUARD,
 	{ "the operator's rules", "jump admin" },
 	{ "a known connection, by a known way",
 	  "ct status assured " IFINDEX_PAIR " @ways_by_index" ACCEPT },
@@ -235,9 +237,10 @@ static const struct nft_rule forward[] = {
 	{ "a first reply, by a known way",
 	  "ct state established " IFINDEX_PAIR " @ways_by_index" ACCEPT },
 	{ "a known connection", "ct state established,related jump known" },
-	{ "isolated from its neighbours", "iifname . oifname @isolated ct status ! dnat drop" },
+	RULESET_RELAY_GUARD,
+	{ "isolated from its neighbours", "ct status ! dnat iifname . oifname @isolated drop" },
 	{ "isolated from its neighbours' published ports",
-	  "iifname . oifname @isolated oifname != @isolated_hairpin drop" },
+	  "ct status dnat iifname . oifname @isolated oifname != @isolated_hairpin drop" },
 	{ "another network",
 	  "ct status ! dnat iifname @shut oifname @shut iifname . oifname != @shut_own drop" },
 	{ "out of a strictly isolated network",
@@ -269,7 +272,7 @@ static const struct nft_rule forward[] = {
 	{ "to a container: answers",
 	  "ct state established,related ip daddr . oifname @admitted4" ACCEPT },
 	{ "to a container: a published port",
-	  "ip daddr . oifname @admitted4 ct status dnat" ACCEPT },
+	  "ct status dnat ip daddr . oifname @admitted4" ACCEPT },
 	{ "to a container: on its list", "ip daddr . oifname @listed4" ACCEPT },
 	{ "to a container: a published port, untranslated",
 	  "ip daddr . meta l4proto . th dport @direct4" ACCEPT },
@@ -279,7 +282,7 @@ static const struct nft_rule forward[] = {
 	{ "to a container: answers",
 	  "ct state established,related ip6 daddr . oifname @admitted6" ACCEPT },
 	{ "to a container: a published port",
-	  "ip6 daddr . oifname @admitted6 ct status dnat" ACCEPT },
+	  "ct status dnat ip6 daddr . oifname @admitted6" ACCEPT },
 	{ "to a container: on its list", "ip6 daddr . oifname @listed6" ACCEPT },
 	{ "to a container: a published port, untranslated",
 	  "ip6 daddr . meta l4proto . th dport @direct6" ACCEPT },

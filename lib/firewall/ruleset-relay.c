@@ -113,6 +113,8 @@ static const struct nft_rule relayed_outside[] = {
  * which the client's next datagrams are replies, and these are not relayed.
  */
 static const struct nft_rule relay_source[] = {
+	/* For what the chain `admin` has accepted before the guard in `forward`. */
+	RULESET_RELAY_GUARD,
 	{ "an outside client",
 	  FROM_OUTSIDE " meta nfproto ipv4 snat ip to " RULESET_RELAY_SOURCE4 },
 	{ "an outside client",

@@ -152,7 +152,9 @@ wait. There is no wait with *--time 0*, for *kill* with another signal, or for c
 	The setting is in _/etc/containers/containers.conf.d/50-heddle-drain.conf_. The setting also applies to containers that are already running.
 
 *Docker*
-	The setting is in _/etc/docker/daemon.json_, and *--drain --undo* removes that file. The setting applies only to containers that are
+	The setting is in _/etc/docker/daemon.json_. *--write* creates that file if there is none, and *--drain --undo* removes it. heddle
+	never writes or removes a daemon.json with other content: add the printed lines yourself, and the command then reports the file as correct.
+	The setting applies only to containers that are
 	created later. heddle must stay installed for as long as those containers exist.
 
 *containerd*

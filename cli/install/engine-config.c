@@ -17,6 +17,7 @@
 #include "host/base/paths.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
 
 /* ---- overriding drop-ins --------------------------------------------------- */
@@ -397,6 +398,43 @@ static int plan_crio_config(const struct host_paths *env, const struct install_o
 
 /* ---- Docker ----------------------------------------------------------------------- */
 
+#define DOCKER_CONFIG  "/etc/docker/daemon.json"
+#define DOCKER_RUNTIME "heddle-runc"
+
+/*
+ * @ours: the file as heddle creates it.  Any other daemon.json is the administrator's: it is never
+ * written or removed, but it may have our settings.
+ */
+static int plan_docker_daemon_json(const struct install_options *o, const char *ours,
+				   struct install_plan *p, struct err *e)
+{
+	AUTO_FREE char *text = NULL, *path = xasprintf("%s-runc", o->program);
+	AUTO_JSON json_t *config = NULL;
+	const json_t *runtime;
+	int r = install_read_config_file(o->root, DOCKER_CONFIG, &text, e);
+
+	if (r < 0)
+		return r;
+	if (text && strcmp(text, ours) != 0)
+		config = json_loads(text, 0, NULL);
+	runtime = json_object_get(json_object_get(config, "runtimes"), DOCKER_RUNTIME);
+	if (o->undo && runtime)
+		return err_msg(e, EEXIST,
+			       "%s" DOCKER_CONFIG " was edited, or not written by heddle install: "
+			       "remove " DOCKER_RUNTIME
+			       " from \"default-runtime\" and \"runtimes\" "
+			       "yourself, then run systemctl reload docker",
+			       o->root);
+	if (!config ||
+	    (!o->undo && (strcmp(json_text(runtime, "path"), path) != 0 ||
+			  strcmp(json_text(config, "default-runtime"), DOCKER_RUNTIME) != 0)))
+		return install_plan_add_owned_file(p, o->root, DOCKER_CONFIG, ours, false, e);
+	install_plan_add_shared_file(p, o->root, DOCKER_CONFIG, text, text, text);
+	p->files[p->n - 1].lines = "\"default-runtime\": \"" DOCKER_RUNTIME "\"\n";
+
+	return 0;
+}
+
 /* The plugin's .spec file holds only the address, so it cannot have a checksum comment. */
 static int plan_docker_config(const struct host_paths *, const struct install_options *o,
 			      struct install_plan *p, struct err *e)
@@ -423,7 +461,7 @@ static int plan_docker_config(const struct host_paths *, const struct install_op
 	if (!o->drain)
 		return 0;
 
-	r = install_plan_add_owned_file(p, o->root, "/etc/docker/daemon.json", runtimes, false, e);
+	r = plan_docker_daemon_json(o, runtimes, p, e);
 	if (r == 0)
 		install_plan_add_note(
 			p, "%sto make dockerd read the file, run systemctl reload docker",

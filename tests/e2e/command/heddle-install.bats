@@ -486,6 +486,17 @@ dockerd_start() {
 	on_host sh -c 'mkdir -p /etc/docker && echo "{\"debug\": true}" >/etc/docker/daemon.json'
 	install docker --drain --write
 	[[ $status -ne 0 && $(<"$ROOT/etc/docker/daemon.json") == '{"debug": true}' ]]
+	install docker --drain --undo
+	[[ $status -eq 0 && $(<"$ROOT/etc/docker/daemon.json") == '{"debug": true}' ]]
+	# The lines were added by hand.
+	before=$(jq -n --arg path "$HEDDLE-runc" '{debug: true, runtimes: {"heddle-runc": {path: $path}}, "default-runtime": "heddle-runc"}')
+	echo "$before" >"$ROOT/etc/docker/daemon.json"
+	install docker --drain
+	[[ $status -eq 0 && $out == *"daemon.json is as it should be"* && $out != *"add these lines"* ]]
+	install docker --drain --write
+	[[ $status -eq 0 ]]
+	install docker --drain --undo
+	[[ $status -eq 1 && $errout == *"remove heddle-runc from"* && $(<"$ROOT/etc/docker/daemon.json") == "$before" ]]
 
 	written containerd --drain
 	containerd_dump | grep -A 30 'runtimes.runc]' >"$BATS_TEST_TMPDIR/dump"

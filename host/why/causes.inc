@@ -110,6 +110,9 @@ CAUSE(NO_PORT, NULL, "{target} needs a port", "Add the port, as in db:5432.")
 CAUSE(NO_FAMILY, NULL, "{client} has no {1} address", "Give one of its networks an {1} subnet, or use another address.")
 CAUSE(PORT_UNPUBLISHED, NULL, "port {port} is not published, and no program of this host listens there",
       "Start the container with -p {port}:PORT.")
+CAUSE(PORT_NOT_VISIBLE, NULL,
+      "none of your containers publishes port {port}, and only root can see whether a service or another user's container has it",
+      "Run heddle why as root. If the port is free, start your container with -p {port}:PORT.")
 CAUSE(PORT_ENDED, NULL, "port {port} was published for {1}, a container of {2} that stopped at {3}", "{2} start {1}")
 CAUSE(PORT_OTHER_PROTO, NULL, "port {port} is published for {1}, not for {proto}", "Start the container with -p {port}:{2}/{proto}, too.")
 CAUSE(PORT_OTHER_ADDRESS, NULL, "port {port} is published on {1} only, for {3}", "Start {3} with -p {port}:{2}.")
@@ -383,6 +386,8 @@ CAUSE(TUNNEL_LARGE, NULL,
 
 /* ---- service-vip.c: services ---------------------------------------------------------------------------------------------- */
 
+CAUSE(SERVICE_NO_FAMILY, NULL, "the service {1} has no {3} address, because its network {2} has no {3} subnet",
+      "To serve such clients, create the service on a network with {3}.")
 CAUSE(NO_TASK, NULL, "the service {1} has no task: no container has the service's name as its name or alias",
       "heddle attach --network {2} --alias {1} CONTAINER")
 

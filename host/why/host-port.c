@@ -272,9 +272,15 @@ static bool explain_unpublished_port(struct why *w)
 							  : CAUSE_PORT_SWAPPED,
 						 c->name, cause_arg_int(c->ports[i].host_port));
 
-	return listener ? why_blame(w, CAUSE_PORT_NOT_PUBLISHED_BY, listener->name,
-				    w->proto == IPPROTO_UDP ? "/udp" : "")
-			: why_blame(w, CAUSE_PORT_UNPUBLISHED);
+	if (listener)
+		return why_blame(w, CAUSE_PORT_NOT_PUBLISHED_BY, listener->name,
+				 w->proto == IPPROTO_UDP ? "/udp" : "");
+	if (!host_is_rootless())
+		return why_blame(w, CAUSE_PORT_UNPUBLISHED);
+	(void)why_blame(w, CAUSE_PORT_NOT_VISIBLE);
+	w->end = WHY_UNKNOWN;
+
+	return true;
 }
 
 /* @p: the listeners of this host, of which none has the address that is asked for */

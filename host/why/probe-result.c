@@ -387,6 +387,8 @@ void why_prepare_probe(struct why *w)
 
 	*p = (struct packet){ .to = w->ip,
 			      .port = w->port,
+			      /* The load balancer hashes the source port: stay with one task. */
+			      .own_port = w->is_service ? p->from_port : 0,
 			      .proto = w->proto,
 			      .ms = w->ip.family == AF_INET6 ? ANSWER6_MS : ANSWER_MS,
 			      .simulated_sender = w->from_outside &&

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "host/networks/bridge.h"
+#include "host/why/service-vip.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/subprocess.h"
@@ -372,8 +373,10 @@ bool diagnose_target_address(struct why *w)
 
 	if (w->from_outside && open_simulated_client(w))
 		return true;
-	if (w->is_service)
+	if (w->is_service) {
+		why_select_service_task(w);
 		return false;
+	}
 	if (w->client.is_container && ip_is_loopback(&w->ip)) {
 		w->server = w->client;
 		w->server.netns = fcntl(w->client.netns, F_DUPFD_CLOEXEC, 3);

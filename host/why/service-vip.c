@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* service-vip - resolve a service's VIP or published port to one of its tasks; see why.h */
+#include "host/why/service-vip.h"
+
 #include <stdio.h>
 #include <string.h>
 
@@ -82,10 +84,24 @@ bool why_service_exists(const struct why *w, const char *name)
 	return whole;
 }
 
+/* Whether the service has a VIP, but none in the query's address family. */
+static bool lacks_query_family(const struct why *w, const json_t *service)
+{
+	const json_t *vips = json_object_get(service, "vips"), *vip;
+	struct ip_net net;
+	size_t i;
+
+	json_array_foreach(vips, i, vip)
+		if (ip_net_parse(json_string_value(vip), &net) == 0 &&
+		    net.addr.family == w->ip.family)
+			return false;
+
+	return json_array_size(vips) > 0;
+}
+
 bool diagnose_service_vip(struct why *w)
 {
 	AUTO_JSON json_t *list = NULL, *whole = NULL;
-	const struct inventory_endpoint *ep;
 	const json_t *service;
 	const char *network;
 
@@ -104,15 +120,31 @@ bool diagnose_service_vip(struct why *w)
 	snprintf(w->server.name, sizeof(w->server.name), "service %s", json_text(service, "name"));
 	w->is_service = true;
 	network = json_text(service, "network");
+	if (lacks_query_family(w, service))
+		return why_blame(w, CAUSE_SERVICE_NO_FAMILY, json_text(service, "name"), network,
+				 ip_family_name(w->ip.family));
 	if (!find_active_service_task_ip(w, whole, &w->dnat_ip))
 		return why_blame(w, CAUSE_NO_TASK, json_text(service, "name"),
 				 *network ? network : "NETWORK");
-	ep = find_attachment_by_ip(w, &w->dnat_ip);
-	if (ep) {
-		snprintf(w->server.name, sizeof(w->server.name), "%s", ep->name);
-		w->server.netns = ep->netns ? netns_open(ep->netns, NULL) : -1;
-		w->server.is_container = true;
-	}
 
 	return false;
+}
+
+void why_select_service_task(struct why *w)
+{
+	const struct inventory_endpoint *ep;
+
+	why_prepare_probe(w);
+	w->packet.stays = true;
+	if (w->port && why_send_probe(&w->packet, NULL) == 0 && ip_is_set(&w->packet.last_to) &&
+	    !ip_equal(&w->packet.last_to, &w->ip))
+		w->dnat_ip = w->packet.last_to;
+	why_print_verbose(w, "%s: following the task at %s", w->server.name,
+			  cause_arg_ip(&w->dnat_ip));
+	ep = find_attachment_by_ip(w, &w->dnat_ip);
+	if (!ep)
+		return;
+	snprintf(w->server.name, sizeof(w->server.name), "%s", ep->name);
+	w->server.netns = ep->netns ? netns_open(ep->netns, NULL) : -1;
+	w->server.is_container = true;
 }

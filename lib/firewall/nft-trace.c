@@ -13,12 +13,19 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/random.h>
+#include <sys/socket.h>
 
 #include "lib/base/err.h"
 #include "lib/firewall/nft-rule.h"
 #include "lib/firewall/nft.h"
 
 #define TRACED " meta nftrace set 1"
+
+/*
+ * The kernel queues an event for each chain and matching rule before the reader runs, and drops what
+ * does not fit.  With Docker's rules, a probe and its reply through a tunnel overflow the default.
+ */
+#define EVENT_BUFFER_BYTES (4 << 20)
 
 /* Offsets of the sequence and acknowledgment numbers in a TCP header. */
 #define TRACE_SEQ 4
@@ -80,6 +87,7 @@ void trace_add_tunnel_rules(struct nft_batch *b, const struct nft_chain *chain,
 int trace_subscribe_nft_events(struct mnl_socket **ret, struct err *e)
 {
 	struct mnl_socket *s = mnl_socket_open2(NETLINK_NETFILTER, SOCK_CLOEXEC | SOCK_NONBLOCK);
+	const int size = EVENT_BUFFER_BYTES;
 	int group = NFNLGRP_NFTRACE, r;
 
 	if (!s || mnl_socket_bind(s, 0, MNL_SOCKET_AUTOPID) < 0 ||
@@ -89,6 +97,9 @@ int trace_subscribe_nft_events(struct mnl_socket **ret, struct err *e)
 			mnl_socket_close(s);
 		return r;
 	}
+	/* In a user namespace, only net.core.rmem_max is available. */
+	if (setsockopt(mnl_socket_get_fd(s), SOL_SOCKET, SO_RCVBUFFORCE, &size, sizeof(size)) < 0)
+		(void)setsockopt(mnl_socket_get_fd(s), SOL_SOCKET, SO_RCVBUF, &size, sizeof(size));
 	*ret = s;
 
 	return 0;

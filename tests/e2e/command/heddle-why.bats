@@ -362,7 +362,7 @@ is_full() { in_ns b ss -Hltn 'sport = 90' | awk '$2 > $3 { full = 1 } END { exit
 	exec 9<"$HEDDLE"
 	capture in_ns host setpriv --reuid 65534 --regid 65534 --clear-groups env HOME=/nonexistent \
 		/proc/self/fd/9 --cni-conf-dir /nonexistent --state-dir /nonexistent --cache-dir /nonexistent why host 127.0.0.1:99
-	[[ $status == 1 && $out == "port 99 is not published, and no program of this host listens there."* ]] || fail "no answer"
+	[[ $status == 2 && $out == "none of your containers publishes port 99, and only root can see"* ]] || fail "no answer"
 }
 
 # As in `podman unshare`, where neither slirp4netns nor pasta works.

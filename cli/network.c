@@ -8,8 +8,10 @@
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "cli/attach-options.h"
+#include "host/base/netd-request.h"
 #include "host/attachments/result-cache.h"
 #include "host/attachments/attach-detach.h"
 #include "host/attachments/network-flag-parse.h"
@@ -38,6 +40,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/ip-json.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/cni/config-dir.h"
 #include "lib/docker/dockerd-client.h"
@@ -135,7 +138,9 @@ static int cmd_network_create(const struct host_paths *env, struct command_line 
 	int r;
 
 	parse_create_options(line, &new, e);
-	if (!is_draft_conf_dir(env) && forward_guard_save_policy(env, e) < 0)
+	/* A member of the group heddle creates networks through netd, and cannot write this file. */
+	if (!is_draft_conf_dir(env) && forward_guard_save_policy(env, e) < 0 &&
+	    (e->sys != EACCES || geteuid() == 0))
 		notice_warn("%s", e->msg);
 	r = network_create_and_save(env, &new, e);
 	if (r < 0)
@@ -177,10 +182,33 @@ static bool add_user_allowed_column(const struct host_paths *env, json_t *rows)
 	return true;
 }
 
+/* A cluster tunnel encrypts all overlay networks.  Return: whether @rows has an overlay network. */
+static bool complete_encrypted_column(const struct host_paths *env, json_t *rows)
+{
+	AUTO_JSON json_t *list = NULL;
+	bool has_overlay = false;
+	json_t *row;
+	size_t i;
+
+	json_array_foreach(rows, i, row) {
+		if (strcmp(json_text(row, "Scope"), network_scope_str(NETWORK_SWARM)) != 0)
+			continue;
+		if (!has_overlay)
+			(void)netd_request_send(env, "node.list", json_object(), NETD_REQUEST_MS,
+						&list, NULL);
+		has_overlay = true;
+		/* Only with a tunnel do nodes have an outer address. */
+		if (json_object_get(json_array_get(json_object_get(list, "nodes"), 0), "outside"))
+			json_object_set_new(row, "Encrypted", json_true());
+	}
+
+	return has_overlay;
+}
+
 /* Attachments are read only for --filter dangling. */
 static int cmd_network_ls(const struct host_paths *env, struct command_line *line, struct err *e)
 {
-	static const struct table_column columns[] = {
+	struct table_column columns[] = {
 		{ .heading = "NETWORK ID", .field = "ID", .cut = TABLE_ID_LEN },
 		{ .heading = "NAME", .field = "Name" },
 		{ .heading = "DRIVER", .field = "Driver" },
@@ -192,9 +220,12 @@ static int cmd_network_ls(const struct host_paths *env, struct command_line *lin
 		{ .heading = "INTERNAL", .field = "Internal", .extra = true },
 		{ .heading = "LABELS", .field = "Labels", .extra = true },
 		{ .heading = "ORIGIN", .field = "Origin", .extra = true },
-		/* Must be last: it is omitted except for rootless users. */
+		/* Only for rootless users. */
 		{ .heading = "ALLOWED", .field = "Allowed" },
+		/* In the table only if it has an overlay network. */
+		{ .heading = "ENCRYPTED", .field = "Encrypted" },
 	};
+	size_t n_columns = ARRAY_SIZE(columns);
 	AUTO(filters_clear) struct filters filters = { 0 };
 	struct table_style style = { 0 };
 	const struct command_option options[] = {
@@ -236,9 +267,13 @@ static int cmd_network_ls(const struct host_paths *env, struct command_line *lin
 			(void)json_array_append_new(rows, network_json_ls_row(net));
 	}
 	style.json = line->json;
+	columns[n_columns - 1].extra = !complete_encrypted_column(env, rows);
+	if (!add_user_allowed_column(env, rows)) {
+		columns[n_columns - 2] = columns[n_columns - 1];
+		n_columns--;
+	}
 
-	return table_print(columns, ARRAY_SIZE(columns) - !add_user_allowed_column(env, rows), rows,
-			   &style, e);
+	return table_print(columns, n_columns, rows, &style, e);
 }
 
 /* ---- network inspect ---------------------------------------------------------------- */

@@ -18,6 +18,7 @@
 #include "lib/names/zone-file.h"
 #include "lib/network/conflist-metadata.h"
 #include "lib/network/network.h"
+#include "lib/network/driver-options.h"
 
 const char *network_origin_name(enum network_origin origin)
 {
@@ -71,19 +72,22 @@ json_t *network_json_ls_row(const struct network *net)
 {
 	json_t *subnets = json_array();
 	char text[IP_NET_STRLEN];
+	struct driver_options o;
 
 	for (size_t i = 0; i < net->n_subnets; i++)
 		(void)json_array_append_new(subnets,
 					    json_string(ip_net_str(&net->subnets[i].subnet, text)));
 
-	return json_pack("{s:s, s:s, s:s, s:s, s:o, s:o, s:b, s:b, s:b, s:o, s:s, s:o}", "ID",
+	return json_pack("{s:s, s:s, s:s, s:s, s:o, s:o, s:b, s:b, s:b, s:o, s:s, s:b, s:o}", "ID",
 			 net->id, "Name", net->name, "Driver", net->driver, "Scope",
 			 network_scope_str(net->scope), "Subnets", subnets, "CreatedAt",
 			 network_json_format_time(net->created), "IPv4", net->ipv4, "IPv6",
 			 net->ipv6, "Internal", net->internal, "Labels",
 			 network_pairs_to_json(&net->labels), "Origin",
-			 network_origin_name(net->origin), ".Label",
-			 network_pairs_to_json(&net->labels));
+			 network_origin_name(net->origin), "Encrypted",
+			 net->scope == NETWORK_SWARM && driver_options_parse(net, &o, NULL) == 0 &&
+				 o.encrypted,
+			 ".Label", network_pairs_to_json(&net->labels));
 }
 
 /* ---- addresses of a network ---------------------------------------------- */

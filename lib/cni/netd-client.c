@@ -60,9 +60,9 @@ int netd_connect(const char *path, struct netd **ret, struct err *e)
 		sys = errno;
 		(void)err_cni(e, CNI_E_AGAIN, "netd does not answer at %s: %s; %s", path,
 			      strerror(sys),
-			      sys == EACCES
-				      ? "only root and members of netd's control-group have access"
-				      : "start it: systemctl start heddle-netd");
+			      sys == EACCES ? "only root and members of the group heddle "
+					      "(control-group in netd.conf) have access"
+					    : "start it: systemctl start heddle-netd");
 		if (e)
 			e->sys = sys;
 		return -sys;

@@ -84,3 +84,28 @@ at_terminal() {
 	run netd_run a leave
 	[[ $status -eq 1 && $output == *"heddle cluster leave"* ]]
 }
+
+@test "a member of the control group sees the status and creates networks, and network ls shows encryption" {
+	host_start a
+	netd_configure a "control-group = games"
+	netd_start a
+	# Through a descriptor: the user may have no access to the binary's directory.
+	exec 8<"$NETD" 9<"$HEDDLE"
+	as_member() { on_host a setpriv --reuid 65534 --regid games --clear-groups "$@"; }
+	run as_member /proc/self/fd/8 --config /run/netd.conf init
+	[[ $status -eq 1 && $output == *"run this command as root"*"heddle cluster init"* ]]
+	run on_host a setpriv --reuid 65534 --regid 65534 --clear-groups /proc/self/fd/9 cluster status
+	[[ $status -eq 1 && $output == *"members of the group heddle"* ]]
+
+	as_member /proc/self/fd/9 cluster init
+	run as_member /proc/self/fd/9 network create --scope swarm plain
+	[[ $status -eq 0 && $output != *warning* ]]
+	heddle a network create --scope swarm -o encrypted vault
+	container_attach a one --network plain
+	as_member /proc/self/fd/9 cluster status | tee /dev/stderr | grep -x 'No problems found.'
+	as_member /proc/self/fd/9 service create --network plain hello
+	as_member /proc/self/fd/9 service ls | grep hello
+	as_member /proc/self/fd/9 service rm hello
+	[[ $(as_member /proc/self/fd/9 network ls --filter scope=swarm | awk '{ print $NF }' | xargs) == "ENCRYPTED false true" ]]
+	as_member /proc/self/fd/9 network rm vault
+}

@@ -74,6 +74,23 @@ time.sleep(300)' "$@" 3>&- 4>&-)
 }
 
 # A client such as syslog sends continuously from one source port.
+@test "ports: one that a service publishes is refused" {
+	local netd pid
+	on_host sh -c 'printf "%s\n" "name = solo" "advertise = 192.168.77.1" >/run/netd.conf'
+	read -r netd < <(on_host sh -c 'echo $$; exec "$0" --config /run/netd.conf >/dev/null 2>&1' "$PLUGINS/../netd" 3>&- 4>&-)
+	PIDS+=" $netd"
+	wait_for host_heddle netd status >/dev/null
+	host_heddle cluster init
+	host_heddle network create --scope swarm --subnet 10.92.0.0/24 grid
+	host_heddle service create --network grid --publish 8080:80 hello
+	bare pid alice
+	run as alice users.py '{"method": "attach", "params": {"network": "web", "id": "one",
+		"ports": [{"hostPort": 8080, "containerPort": 80, "protocol": "tcp"}]}}' "/proc/$pid/ns/net"
+	[[ $output == *"cannot publish port 8080/tcp: a service of the cluster has it"* ]]
+	publishes alice two 8080 udp
+	host_heddle cluster leave
+}
+
 @test "ports: who gives one up gets no more of its datagrams" {
 	local heard="$BATS_TEST_TMPDIR/heard"
 	publishes alice one 5514 udp

@@ -14,12 +14,12 @@ Create a network, attach a network namespace with a published port, then detach 
 
 ```
 heddle network create --driver bridge --attachable --scope local \\
-	--subnet 192.168.1.0/24 --ip-range 192.168.1.128/25 lows-network
+	--subnet 192.168.1.0/24 --ip-range 192.168.1.128/25 web
 ip netns add c1
-heddle attach --network lows-network -p 8080:80 c1
-heddle network inspect lows-network
+heddle attach --network web -p 8080:80 c1
+heddle network inspect web
 heddle detach c1
-heddle network rm lows-network
+heddle network rm web
 ```
 
 # DESCRIPTION
@@ -29,7 +29,7 @@ such as Podman 4, nerdctl, containerd and CRI-O use it directly. Docker and Podm
 itself attaches *runc* and *crun* bundles, LXC containers and plain network namespaces. *heddle* can also list and use the networks that Podman
 and nerdctl created.
 
-Single-host networks have no central daemon. Each command reads its state from files and from the kernel, runs the CNI plugins as an engine
+Single-host networks need no central daemon, and only the package heddle. Each command reads its state from files and from the kernel, runs the CNI plugins as an engine
 would, and exits. Separate processes answer DNS queries (*heddle-dnsname*(8)), relay clients that DNAT cannot handle (*heddle-portmap*(8)),
 restore deleted state (*heddle-repair*(8)) and serve Docker (*heddle-docker*(8)).
 

@@ -641,6 +641,15 @@ void networks_leave_stale_subscriptions(struct networks *nets)
 	}
 }
 
+static const char *get_enforced_ingress_list(const struct network *net)
+{
+	const char *mode = network_pairs_get(&net->options, "allow-mode");
+
+	return mode && strcmp(mode, "audit") == 0
+		       ? NULL
+		       : network_pairs_get(&net->options, "allow-ingress");
+}
+
 bool networks_local_state(const struct networks *nets, const struct network_id *id,
 			  struct networks_local_state *ret)
 {
@@ -649,7 +658,8 @@ bool networks_local_state(const struct networks *nets, const struct network_id *
 	if (!n || n->removed || !n->applied)
 		return false;
 	*ret = (struct networks_local_state){ .name = n->def.net.name,
-					      .internal = n->def.net.internal };
+					      .internal = n->def.net.internal,
+					      .clients = get_enforced_ingress_list(&n->def.net) };
 	if (n->state == NETWORK_SERVED)
 		plane_bridge_name(&n->id, ret->bridge);
 	for (size_t i = 0; i < n->def.net.n_subnets; i++) {

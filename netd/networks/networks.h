@@ -80,6 +80,7 @@ struct networks_local_state {
 	struct ip_addr own[NETWORK_DEF_SUBNETS]; /* this node's addresses: IPv4, IPv6 */
 	uint8_t len[NETWORK_DEF_SUBNETS];	 /* prefix lengths */
 	bool internal;
+	const char *clients; /* its allow-ingress list, if that is enforced; borrowed like @name */
 };
 
 /* Return: false if the cluster has no such network. */

@@ -405,6 +405,7 @@ static int send_service_to_load_balancer(struct service *s,
 				      .name = s->name,
 				      .network = s->def.network,
 				      .internal = place->internal,
+				      .clients = place->clients,
 				      .affinity = s->settings.affinity,
 				      .ports = ports };
 

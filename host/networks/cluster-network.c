@@ -76,6 +76,18 @@ int cluster_network_remove_by_id(const struct host_paths *env, const char *id, b
 				 NULL, e);
 }
 
+void cluster_network_report_repaired(const struct host_paths *env, const struct network *net)
+{
+	const json_t *metadata = json_object_get(net->conf, "heddle");
+	json_t *change = json_object_get(metadata, "change");
+
+	if (change)
+		(void)netd_request_send(env, "network.repaired",
+					json_pack("{s:s, s:O}", "name", json_text(metadata, "netd"),
+						  "change", change),
+					LIST_MS, NULL, NULL);
+}
+
 /* ---- conflicts between networks -------------------------------------------- */
 
 void cluster_mark_subnets_in_use(const struct host_paths *env, struct pools *pools)

@@ -60,6 +60,12 @@ int cluster_network_remove_by_id(const struct host_paths *env, const char *id, b
 				 struct err *e);
 
 /*
+ * Tell netd that this host's containers follow the conflist of @net, so that the other nodes count
+ * its settings as applied here.  Does nothing unless @net is a cluster network that was updated.
+ */
+void cluster_network_report_repaired(const struct host_paths *env, const struct network *net);
+
+/*
  * Mark the subnets of all nodes' LANs and networks as used in @pools.  Does nothing outside a
  * cluster, or if netd does not answer.
  */

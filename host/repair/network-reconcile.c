@@ -11,6 +11,7 @@
 #include "host/attachments/live-settings.h"
 #include "host/attachments/result-cache.h"
 #include "host/base/paths.h"
+#include "host/networks/cluster-network.h"
 #include "host/networks/store.h"
 #include "host/repair/forbidden-connections.h"
 #include "host/repair/network-mtu.h"
@@ -267,6 +268,18 @@ static int repair_network_attachments(struct network_run *run, struct err *e)
 
 /* ---- the network ----------------------------------------------------------------- */
 
+static bool has_failed_attachment(const struct network_run *run)
+{
+	const json_t *row;
+	size_t i;
+
+	json_array_foreach(run->report->failed, i, row)
+		if (strcmp(json_text(row, "network"), run->net->name) == 0)
+			return true;
+
+	return false;
+}
+
 static int apply_network_file(struct network_run *run, enum repair_attachments when, struct err *e)
 {
 	const bool is_changed = run->record.is_held ||
@@ -297,7 +310,12 @@ static int apply_network_file(struct network_run *run, enum repair_attachments w
 						 &next),
 			   &next);
 
-	return r == 0 && is_changed ? record_file(run, false, e) : r;
+	if (r == 0 && is_changed)
+		r = record_file(run, false, e);
+	if (r == 0 && run->report->how != REPAIR_DRY_RUN && !has_failed_attachment(run))
+		cluster_network_report_repaired(run->env, run->net);
+
+	return r;
 }
 
 /* Return: an array of what a repair by a person would change, or fail to; owned by the caller. */

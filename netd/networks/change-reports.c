@@ -113,8 +113,34 @@ static void withdraw_stale_reports(struct networks *nets)
 	}
 }
 
+void change_reports_mark_repaired(struct cluster_network *n)
+{
+	if (!n->awaits_repair)
+		return;
+	n->awaits_repair = false;
+	n->nets->reports_due = true;
+	network_save_history(n);
+}
+
+/* netd does not see the containers of a global network, but their first ADD creates its bridge. */
+static bool may_have_containers(const struct cluster_network *n)
+{
+	const struct network *net = &n->def.net;
+
+	if (net->scope == NETWORK_SWARM)
+		return n->n_endpoints > 0;
+
+	return n->wins &&
+	       (strcmp(net->driver, "bridge") != 0 || !net->link || if_nametoindex(net->link) != 0);
+}
+
 void change_reports_publish(struct networks *nets)
 {
+	for (struct cluster_network *n = nets->networks; n; n = n->next)
+		if (n->awaits_repair && !n->removed &&
+		    (n->def.net.scope == NETWORK_SWARM || nets->reports_due) &&
+		    !may_have_containers(n))
+			change_reports_mark_repaired(n);
 	if (!nets->up || !nets->reports_due || !conflists_are_synced(nets->conflists) ||
 	    !rows_own_are_recovered(cluster_gossip_rows(nets->c), &cluster_wide))
 		return;

@@ -12,7 +12,8 @@
  * Each node stores the history, so that a restart neither loses a pending merge nor returns to the
  * original settings while the newest change is still on its way:
  *
- *	STORE_CLUSTER, "network-change" + ID: {"history": …, "settings": …, "applied": …, "dropped": …}
+ *	STORE_CLUSTER, "network-change" + ID: {"history": …, "settings": …, "applied": …,
+ *					       "dropped": …, "unrepaired": …}
  */
 #include <stdlib.h>
 #include <string.h>
@@ -89,12 +90,13 @@ static void apply_settings(struct cluster_network *n, json_t *settings)
 
 /* ---- the stored history ---------------------------------------------------- */
 
-static void save_history(const struct cluster_network *n)
+void network_save_history(const struct cluster_network *n)
 {
 	const struct history_key key = { KEY_PREFIX, n->id };
-	AUTO_JSON json_t *doc =
-		json_pack("{s:o, s:O, s:O*, s:s*}", "history", change_history_to_json(&n->history),
-			  "settings", n->settings, "applied", n->applied, "dropped", n->dropped);
+	AUTO_JSON json_t *doc = json_pack("{s:o, s:O, s:O*, s:s*, s:b}", "history",
+					  change_history_to_json(&n->history), "settings",
+					  n->settings, "applied", n->applied, "dropped", n->dropped,
+					  "unrepaired", n->awaits_repair);
 	AUTO_FREE char *text = json_dumps(doc, JSON_COMPACT);
 	struct store *store = n->nets->d->store;
 
@@ -120,6 +122,7 @@ static void load_history(struct cluster_network *n)
 	if (json_object_get(doc, "applied"))
 		(void)replace_network_def(n, json_object_get(doc, "applied"), NULL);
 	apply_settings(n, json_object_get(doc, "settings"));
+	n->awaits_repair = json_is_true(json_object_get(doc, "unrepaired"));
 	dropped = json_string_value(json_object_get(doc, "dropped"));
 	n->dropped = dropped ? xstrdup(dropped) : NULL;
 }
@@ -146,6 +149,7 @@ static void accept_change(struct cluster_network *n, const struct definition *of
 				    json_incref(n->settings)))
 		record_dropped_change(n, "netd had no record of it after a restart");
 	apply_settings(n, c->settings);
+	n->awaits_repair = true;
 	log_info("network %s has revision %u, by node %s", n->def.net.name, c->revision,
 		 cluster_node_name(n->nets->c, &of->author, author));
 }
@@ -172,7 +176,7 @@ static void receive_change(struct networks *nets, const struct definition *of,
 	if (n->history.lost)
 		nets->merges_due = true;
 	else
-		save_history(n);
+		network_save_history(n);
 }
 
 void network_changes_on_definition(struct networks *nets, const struct definition *of)
@@ -255,7 +259,7 @@ int network_publish_change(struct cluster_network *n, json_t *settings, bool dry
 		return r;
 	accept_change(n, &of, &c);
 	change_history_record_own(&n->history, MOVE_PTR(before));
-	save_history(n);
+	network_save_history(n);
 	/* If this fails, the previous change stays stored until the network is removed. */
 	if (c.revision > 2)
 		(void)definitions_remove(defs, &previous, now, NULL);
@@ -282,7 +286,7 @@ static void reapply_lost_change(struct cluster_network *n, const struct lost_cha
 			log_warning("network %s: both changes set %s, and this node's value wins",
 				    n->def.net.name, json_string_value(key));
 	}
-	save_history(n);
+	network_save_history(n);
 	(void)definitions_remove(cluster_definitions(n->nets->c), &lost->id,
 				 cluster_now_ms(n->nets->c), NULL);
 }

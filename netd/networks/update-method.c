@@ -171,11 +171,33 @@ static void handle_network_wait(void *ctx, struct control_call *call, const stru
 	deferred_call_start(&nets->waitings, &m->c, WAIT_MS);
 }
 
+/* ---- network.repaired ------------------------------------------------------ */
+
+static void handle_network_repaired(void *ctx, struct control_call *call,
+				    const struct jnode *params)
+{
+	struct cluster_network *n = networks_find_from_params(ctx, call, params);
+	struct err e = { 0 };
+	struct definition_id change;
+
+	if (!n)
+		return;
+	if (network_def_parse_hex_field(params, "change", change.b, DEFINITION_ID_LEN, NULL, &e) <
+	    0) {
+		control_reply_error(call, &e);
+		return;
+	}
+	if (definition_id_equal(&change, &n->history.change) && !n->removed)
+		change_reports_mark_repaired(n);
+	control_reply(call, NULL);
+}
+
 void update_methods_register(struct networks *nets)
 {
 	static const struct control_method methods[] = {
 		{ "network.update", handle_network_update },
 		{ "network.wait", handle_network_wait },
+		{ "network.repaired", handle_network_repaired },
 		{ 0 },
 	};
 

@@ -292,6 +292,18 @@ static int builtin_chain_check(const struct cni_request *rq, struct err *e)
 	return r;
 }
 
+/* Return: whether @part had to be repaired.  @r keeps the first error. */
+static bool repair_part(const struct part *part, int *r, struct err *e)
+{
+	struct err next = { 0 };
+
+	if (!part->plugin || cni_run_check(part->plugin, &part->rq, NULL) >= 0)
+		return false;
+	*r = err_keep_first(*r, e, part->plugin->repair(&part->rq, &next), &next);
+
+	return true;
+}
+
 /* Continue after a failure, so that port mappings and isolation are restored regardless. */
 static int builtin_chain_repair(const struct cni_request *rq, struct err *e)
 {
@@ -300,13 +312,10 @@ static int builtin_chain_repair(const struct cni_request *rq, struct err *e)
 
 	if (r < 0)
 		return r;
-	for (size_t i = 0; i < N_PARTS; i++) {
-		const struct part *part = &p.list[i];
-		struct err next = { 0 };
-
-		if (part->plugin && cni_run_check(part->plugin, &part->rq, NULL) < 0)
-			r = err_keep_first(r, e, part->plugin->repair(&part->rq, &next), &next);
-	}
+	/* The firewall's fast path skips a port for as long as a limit's ingress qdisc is on it. */
+	for (size_t i = 0; i < N_PARTS; i++)
+		if (repair_part(&p.list[i], &r, e) && i == BANDWIDTH)
+			(void)repair_part(&p.list[FIREWALL], &r, e);
 
 	return r;
 }

@@ -168,6 +168,36 @@ refused() {
 	[[ $out == 'nothing to repair'* ]]
 }
 
+@test "the next repair finishes an update that is killed after it has saved the file" {
+	heddle_ok network create --subnet 10.60.0.0/24 -o icc=false web
+	attach c1
+	attach c2
+	# The command starts its first process to run a plugin.
+	capture in_ns host "${HEDDLE_IN[@]}" strace -o /dev/null -e 'inject=?fork,?vfork,clone,?clone3:signal=KILL' \
+		"${HEDDLE_CMD[@]}" network update -o icc=true -o mtu=1300 web
+	((status == 137))
+	file_has '.plugins[0].mtu == 1300'
+	cannot_reach c1 10.60.0.3
+
+	heddle_ok repair --automatic
+	reaches c1 10.60.0.3
+	[[ $(link_json c1 eth0 .mtu) == 1300 && $(link_json c2 eth0 .mtu) == 1300 ]]
+}
+
+@test "the relay follows its option" {
+	ask() { in_ns outside "$E2E_DIR/addresses.py" tcp 2001:db8::1 8080 "$1"; }
+	outside_add
+	heddle_ok network create --subnet 10.60.0.0/24 -o relay=off web
+	attach c1 -p 8080:80
+	background c1 "$E2E_DIR/addresses.py" serve 80
+	wait_for_server tcp 80 in_ns c1
+	update -o relay=force
+	[[ $(ask 20) == *' to 10.60.0.2' ]]
+	update -o relay=off
+	[[ $(ask 0.5) == nothing ]]
+	heddle_ok detach c1
+}
+
 # limits: the rates of all tbf qdiscs, the container's ingress first
 limits() {
 	local link
@@ -188,6 +218,11 @@ limits() {
 	update --opt-rm egress_rate
 	[[ -z $(limits) && $(host_links | wc -l) == 1 ]]
 	reaches c1 10.60.0.1
+
+	# The ifb of a limit that came after the ADD goes with the container.
+	update -o egress_rate=1mbit
+	heddle_ok detach c1
+	wait_for 30 no_host_links
 }
 
 @test "a conflist that an earlier release wrote can be updated, and one that update wrote still opens" {

@@ -185,6 +185,10 @@ Each entry describes the state in which the check passes.
 	While Docker containers with published ports are on heddle's networks, none of the administrator's firewall rules refers to
 	docker_gwbridge or its subnet. Those containers' traffic does not cross docker_gwbridge, so a rule for that bridge would not match it.
 
+*docker-dns*
+	Notes each Docker container whose *--dns* or *--link* has no effect, because its network has DNS servers or an egress list, or has
+	become internal.
+
 *docker-swarm*
 	Docker has what swarm services need to use the cluster's networks on this host: the plugin *heddle:swarm*, and a config-only network
 	*heddle-*_NAME_ for each cluster network. See *heddle-install*(8).

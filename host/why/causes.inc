@@ -21,6 +21,13 @@ CAUSE(NAME_UPSTREAM, NULL, "{client} was started with --dns {1}, and when querie
       "Start the container without --dns, or with another server.")
 CAUSE(NAME_UPSTREAM_IGNORED, NULL, "{1} knows {host}, but {client} does not query it: Podman does not pass --dns to heddle's networks",
       "List that server in a file, and start the container with --volume FILE:/etc/resolv.conf:ro.")
+CAUSE(NAME_NETWORK_SERVER, NULL, "the network {1} has its own name servers, and when queried for {host}, the first one, {2}, {3}",
+      "Fix that server, or choose others with heddle network update --dns-servers.")
+NOTE(DOCKER_DNS_IGNORED, NULL, "--dns of the Docker container {1} has no effect: the settings of network {2} decide where its queries go",
+     "Remove --dns, and give the network its servers with heddle network update --dns-servers.")
+NOTE(DOCKER_LINK_IGNORED, NULL,
+     "--link of the Docker container {1} has no effect: network {2} blocks Docker's resolver, which would let queries leave",
+     "Use the linked container's name, or give that container a --network-alias.")
 CAUSE(NAME_IS_OWN, NULL, "{host} resolves to {client} itself instead of {1}, because of an entry in /etc/hosts of {client}",
       "Give {client} another hostname, or use {1}.")
 CAUSE(HTTP_PROXY, NULL, "{client} has http_proxy set, and no_proxy does not list {host}: its HTTP requests go to the proxy instead",

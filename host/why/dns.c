@@ -34,6 +34,7 @@
 #include "lib/kernel/route.h"
 #include "lib/names/dns-wire.h"
 #include "lib/names/zone-file.h"
+#include "lib/network/conflist.h"
 
 #define MAX_FILE_BYTES	  (1 << 20) /* of a file */
 #define LOOKUP_TIMEOUT_MS 15000	    /* for all names of the search list, and their servers */
@@ -293,6 +294,14 @@ static bool diagnose_blocked_dns(struct why *w, const struct ip_addr *server, bo
 				     : is_known && diagnose_dnat(w, CAUSE_NAME_LED_AWAY));
 }
 
+/* @code: from why_query_dns_server() */
+static const char *describe_dns_failure(int code)
+{
+	return code == -ETIMEDOUT     ? "does not answer"
+	       : code == DNS_NXDOMAIN ? "does not know that name"
+				      : "answers with an error";
+}
+
 /* The server that the engine forwards the container's queries to, by --dns. */
 static bool blame_upstream_dns_server(struct why *w, const struct resolver_result *a)
 {
@@ -311,10 +320,34 @@ static bool blame_upstream_dns_server(struct why *w, const struct resolver_resul
 	if (code == -ETIMEDOUT && diagnose_blocked_dns(w, &server, false))
 		return true;
 
-	return code != DNS_OK && why_blame(w, CAUSE_NAME_UPSTREAM, first,
-					   code == -ETIMEDOUT	  ? "does not answer"
-					   : code == DNS_NXDOMAIN ? "does not know that name"
-								  : "answers with an error");
+	return code != DNS_OK &&
+	       why_blame(w, CAUSE_NAME_UPSTREAM, first, describe_dns_failure(code));
+}
+
+/* The first server of a network that has its own, which heddle-names queries from this host. */
+static bool blame_network_dns_server(struct why *w)
+{
+	const struct inventory_endpoint *ep;
+	size_t at = 0;
+
+	while (w->client.is_container && (ep = next_container_attachment(w, w->client.name, &at))) {
+		const struct network *net = store_network_by_name(&w->store, ep->network);
+		const json_t *plugin = !net ? NULL
+					    : conflist_find_plugin(net->conf, "dnsname")
+						      ?: conflist_find_plugin(net->conf, "bridge");
+		const json_t *first = json_array_get(json_object_get(plugin, "dnsServers"), 0);
+		struct ip_addr server;
+		int code;
+
+		if (ip_parse(json_string_value(first) ?: "", &server) < 0)
+			continue;
+		code = why_query_dns_server(w->self, &server, w->host, AF_INET);
+		if (code != DNS_OK)
+			return why_blame(w, CAUSE_NAME_NETWORK_SERVER, net->name,
+					 cause_arg_ip(&server), describe_dns_failure(code));
+	}
+
+	return false;
 }
 
 /* @own: what this host's resolver has found */
@@ -422,7 +455,8 @@ static bool explain_external_dns_name(struct why *w, const struct resolver_resul
 	if (similar)
 		return why_blame(w, CAUSE_NAME_SLIP, similar);
 	if (((own.n > 0 || strchr(w->host, '.')) && diagnose_internal_network(w)) ||
-	    ((own.n > 0 || strchr(w->host, '.')) && blame_upstream_dns_server(w, a)) ||
+	    ((own.n > 0 || strchr(w->host, '.')) &&
+	     (blame_network_dns_server(w) || blame_upstream_dns_server(w, a))) ||
 	    blame_client_dns_server(w, a, false) || blame_host_dns_server(w, &own))
 		return true;
 	if (own.n == 0)

@@ -110,8 +110,6 @@ static const struct nft_chain input = {
 };
 static const char *const protocols[] = { "udp", "tcp" };
 
-enum guard_state { GUARD_ABSENT, GUARD_PRESENT, GUARD_UNKNOWN };
-
 static char *format_sandbox_file(const char *sandbox, const char *suffix)
 {
 	const char *slash = strrchr(sandbox, '/');
@@ -126,7 +124,7 @@ static json_t *load_sandbox_file(const char *sandbox, const char *suffix)
 	return json_load_file(path, 0, NULL);
 }
 
-static enum guard_state find_wanted_state(const char *sandbox, const json_t *order)
+static enum docker_dns_mode find_mode(const char *sandbox, const json_t *order)
 {
 	AUTO_JSON json_t *state = load_sandbox_file(sandbox, "");
 	json_t *names = json_object_get(state, "names");
@@ -134,20 +132,28 @@ static enum guard_state find_wanted_state(const char *sandbox, const json_t *ord
 		order || !names ? NULL : load_sandbox_file(sandbox, NETWORK_ORDER_SUFFIX);
 	AUTO_FREE struct dns_zone *zones = xcalloc(json_object_size(names) + 1, sizeof(*zones));
 	struct docker_dns_view view = { .state = state, .order = order ?: saved, .zones = zones };
-	enum guard_state wanted = GUARD_ABSENT;
+	enum docker_dns_mode mode = DOCKER_DNS_UNCHANGED;
 	const json_t *address;
 	const char *name;
 
 	json_object_foreach(names, name, address)
 		if (zone_read(zone_dir(), name, &zones[view.n], NULL) < 0 ||
 		    !find_own_entry(&view, view.n++))
-			wanted = GUARD_UNKNOWN;
+			mode = DOCKER_DNS_UNKNOWN;
 	if (docker_dns_is_closed(&view))
-		wanted = GUARD_PRESENT;
+		mode = DOCKER_DNS_CLOSED;
+	else if (mode != DOCKER_DNS_UNKNOWN &&
+		 docker_dns_choose_upstream(&view, "") != DOCKER_DNS_DOCKER)
+		mode = DOCKER_DNS_REDIRECTED;
 	while (view.n > 0)
 		zone_clear(&zones[--view.n]);
 
-	return wanted;
+	return mode;
+}
+
+enum docker_dns_mode docker_dns_get_mode(const char *sandbox)
+{
+	return find_mode(sandbox, NULL);
 }
 
 /* Return: 1 if the guard is complete; 0 if it is not; or a negative errno. */
@@ -188,35 +194,36 @@ static int set_guard(const char *sandbox, bool wanted, struct err *e)
 	return nft_commit(&b, e);
 }
 
-static bool needs_no_guard(enum guard_state wanted, const char *marker)
+static bool needs_no_guard(enum docker_dns_mode mode, const char *marker)
 {
-	return wanted == GUARD_UNKNOWN || (wanted == GUARD_ABSENT && access(marker, F_OK) < 0);
+	return mode == DOCKER_DNS_UNKNOWN ||
+	       (mode != DOCKER_DNS_CLOSED && access(marker, F_OK) < 0);
 }
 
 int docker_dns_guard_sync(const char *sandbox, const json_t *order, struct err *e)
 {
 	AUTO_FREE char *marker = format_sandbox_file(sandbox, ".guard");
 	AUTO_FD int lock = -1, file = -1;
-	enum guard_state wanted;
+	enum docker_dns_mode mode;
 	int r;
 
-	if (needs_no_guard(find_wanted_state(sandbox, order), marker))
+	if (needs_no_guard(find_mode(sandbox, order), marker))
 		return 0;
 	/* The driver and a repair may both be here, and the later one must read the later state. */
 	lock = lock_acquire(marker, LOCK_WAIT_MS);
 	if (lock < 0)
 		return err_sys(e, -lock, "lock the DNS guard of %s", sandbox);
-	wanted = find_wanted_state(sandbox, order);
-	if (wanted == GUARD_UNKNOWN)
+	mode = find_mode(sandbox, order);
+	if (mode == DOCKER_DNS_UNKNOWN)
 		return 0;
-	if (wanted == GUARD_PRESENT &&
+	if (mode == DOCKER_DNS_CLOSED &&
 	    (file = open(marker, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600)) < 0)
 		return err_sys(e, errno, "create %s", marker);
-	r = set_guard(sandbox, wanted == GUARD_PRESENT, e);
+	r = set_guard(sandbox, mode == DOCKER_DNS_CLOSED, e);
 	if (r < 0)
 		return err_wrap(e, r, "%s Docker's resolver in %s",
-				wanted == GUARD_PRESENT ? "block" : "unblock", sandbox);
-	if (wanted == GUARD_ABSENT)
+				mode == DOCKER_DNS_CLOSED ? "block" : "unblock", sandbox);
+	if (mode != DOCKER_DNS_CLOSED)
 		(void)unlink(marker);
 
 	return 0;
@@ -225,14 +232,14 @@ int docker_dns_guard_sync(const char *sandbox, const json_t *order, struct err *
 int docker_dns_guard_check(const char *sandbox, struct err *e)
 {
 	AUTO_FREE char *marker = format_sandbox_file(sandbox, ".guard");
-	const enum guard_state wanted = find_wanted_state(sandbox, NULL);
+	const enum docker_dns_mode mode = find_mode(sandbox, NULL);
 	AUTO(nl_closep) struct nl *nft = NULL;
 	int r;
 
-	if (needs_no_guard(wanted, marker))
+	if (needs_no_guard(mode, marker))
 		return 0;
 	r = open_and_find_guard(sandbox, &nft, e);
-	if (r < 0 || r == (wanted == GUARD_PRESENT))
+	if (r < 0 || r == (mode == DOCKER_DNS_CLOSED))
 		return r < 0 ? r : 0;
 
 	return cni_check_report_mismatch(

@@ -53,6 +53,16 @@ enum docker_dns_upstream docker_dns_choose_upstream(const struct docker_dns_view
 
 bool docker_dns_is_closed(const struct docker_dns_view *view);
 
+enum docker_dns_mode {
+	DOCKER_DNS_UNCHANGED,  /* Docker's resolver gets the names that no list has */
+	DOCKER_DNS_REDIRECTED, /* it gets only its own names, so `docker run --dns` has no effect */
+	DOCKER_DNS_CLOSED,     /* it gets nothing, so --link has none either */
+	DOCKER_DNS_UNKNOWN,    /* the container's entry is missing from one of its zones */
+};
+
+/* @sandbox: the path of a container's namespace */
+enum docker_dns_mode docker_dns_get_mode(const char *sandbox);
+
 /**
  * docker_dns_guard_sync() - add or remove a container's guard
  * @sandbox: the path of its namespace; nothing is done if it is not Docker's

@@ -54,6 +54,8 @@ refused() {
 	heddle_ok network update --dns-servers 127.0.0.9 office
 	answers <<<'web unreachable.example.com A: SERVFAIL'
 	[[ $(asked | grep '^1 ') == '1 udp www.example.com' ]] || fail "only the other network may use the host's server"
+	heddle why web www.example.com:80
+	[[ $out == *'the network office has its own name servers'*127.0.0.9* ]] || fail "why should name the network's server"
 
 	heddle_ok network update --internal office
 	answers <<<'web secret.example.com A: NXDOMAIN'

@@ -1,0 +1,123 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# Where the DNS queries of Docker's and Podman's containers go, on networks with servers of their own, --internal or an
+# egress list.  Server N of dns.py answers 192.0.2.N, and the host's is number 7.
+
+# shellcheck disable=SC2154,SC2016 # lib/cluster.bash sets what it says; programs for other shells
+
+load ../../lib/cluster
+load ../../lib/engine
+
+setup() { netd_setup; }
+teardown() { podman5_teardown; docker_teardown; netd_teardown; }
+
+dns_host() {
+	need_dockerd
+	host_start a
+	stub_resolver a
+	name_server a 127.0.0.8 8
+	docker_host a
+}
+network() { heddle a network create "${@:2}" "$1" && wait_for docker_has a "$1"; }
+start() { run_on a "$@" && track "$1"; }
+has_left() { grep -q "$1" "$BATS_TEST_TMPDIR/dns-a"; }
+is_guarded() { at "$1" nft list table inet heddle-dns-guard >/dev/null 2>&1; }
+
+# ask_everywhere CONTAINER NAME: through heddle's resolver, and at the real ports of Docker's
+ask_everywhere() {
+	local udp tcp
+	udp=$(at "$1" ss -Hlun src 127.0.0.11 | grep -o '11:[0-9]*' | grep -vx 11:4)
+	tcp=$(at "$1" ss -Hltn src 127.0.0.11 | grep -o '11:[0-9]*' | grep -vx 11:4)
+	echo "$(lookup "$1" "$2"), $(lookup "$1" "$2" A tcp), $(lookup "$1" "$2" A "port=${udp#*:}" wait=5)," \
+		"$(lookup "$1" "$2" A tcp "port=${tcp#*:}" wait=5)"
+}
+OPEN='NOERROR 192.0.2.7, NOERROR 192.0.2.7, NOERROR 192.0.2.7, NOERROR 192.0.2.7'
+CLOSED='NXDOMAIN, NXDOMAIN, silence, silence'
+
+@test "Docker: --dns-servers and --internal apply to running containers, in both directions" {
+	dns_host
+	network web --subnet 10.7.1.0/24
+	start db web --ip 10.7.1.9
+	start app web --link db:sql
+	wait_for resolves app sql 10.7.1.9
+	[[ $(ask_everywhere app www.example.com) == "$OPEN" ]]
+
+	heddle a network update --dns-servers 127.0.0.8 web
+	resolves app www.example.com 192.0.2.8
+	[[ $(lookup app www.example.com A tcp) == 'NOERROR 192.0.2.8' ]]
+	resolves app db 10.7.1.9
+	resolves app sql 10.7.1.9
+
+	heddle a network update --dns-servers-rm 127.0.0.8 --internal web
+	[[ $(ask_everywhere app secret.example.com) == "$CLOSED" ]]
+	resolves app db 10.7.1.9
+	[[ $(heddle a doctor) == *'--link of the Docker container app has no effect'* ]]
+	at app nft delete table inet heddle-dns-guard
+	run ! heddle a check app
+	heddle a repair
+	[[ $(ask_everywhere app secret.example.com) == "$CLOSED" ]]
+	run ! has_left secret
+
+	heddle a network update --internal=false web
+	[[ $(ask_everywhere app www.example.com) == "$OPEN" ]]
+	run ! is_guarded app
+	[[ $(heddle a doctor) != *'has no effect'* ]]
+}
+
+@test "Docker: only the names of an egress list leave, from the first query and without heddle's resolver" {
+	need_full
+	dns_host
+	network agents --subnet 10.7.1.0/24 --allow-egress good.example.com:443
+	network six --ipv4=false --ipv6 --subnet fd00:7::/64 --allow-egress good.example.com:443
+	if (($(docker_major a) >= 28)); then
+		run docker a run --rm --network agents bb /bin/busybox nslookup -type=a secret.example.com.
+		[[ $output == *NXDOMAIN* ]]
+		start only6 six
+		resolves only6 good.example.com 192.0.2.7
+		[[ $(ask_everywhere only6 secret.example.com) == "$CLOSED" ]]
+	fi
+	start app agents --dns 127.0.0.8
+	wait_for is_guarded app
+	resolves app good.example.com 192.0.2.7
+	resolves app host.docker.internal 10.7.1.1
+	[[ $(ask_everywhere app secret.example.com) == "$CLOSED" ]]
+	[[ $(heddle a doctor) == *'--dns of the Docker container app has no effect'* ]]
+
+	# A second network with a way out is a way around the list, for as long as the container has it.
+	docker a network create --subnet 10.7.2.0/24 open
+	docker a network connect open app
+	wait_for eval '! is_guarded app'
+	docker a network disconnect open app
+	wait_for is_guarded app
+
+	driver_end a
+	resolvers_of a | xargs kill -KILL
+	wait_for eval '[[ $(lookup app secret.example.com A wait=5) == silence ]]'
+	run ! has_left secret
+	driver_start a
+}
+
+@test "Podman: the servers of network create --dns and of network update --dns-add, which heddle keeps" {
+	need_full
+	need_podman5
+	host_start a
+	podman5_host a
+	name_server a 127.0.0.1 7
+	name_server a 127.0.0.8 8
+	finds() { podman5 a run --rm --network "$1" bb /bin/busybox nslookup -type=a "$2." | grep -qx "Address: $3"; }
+	podman5 a network create --driver heddle --subnet 10.7.1.0/24 --dns 127.0.0.8 office
+	podman5 a run --detach --name db --network office --ip 10.7.1.9 bb
+	finds office www.example.com 192.0.2.8
+	finds office db 10.7.1.9
+
+	heddle a network create --subnet 10.7.2.0/24 mirrored
+	podman5 a network update --dns-add 127.0.0.8 mirrored
+	podman5 a run --detach --name app --network mirrored bb
+	heddle a network update --label tier=2 mirrored
+	heddle a repair
+	[[ $(podman5 a network inspect -f '{{.NetworkDNSServers}}' mirrored) == '[127.0.0.8]' ]]
+	podman5 a exec app /bin/busybox nslookup -type=a www.example.com. | grep -qx 'Address: 192.0.2.8'
+	podman5 a network update --dns-drop 127.0.0.8 mirrored
+	finds mirrored www.example.com 192.0.2.7
+}

@@ -72,7 +72,7 @@ _/usr/share/doc/heddle/confinement.md_.
 
 ## Responses
 
-The upstream servers in this table are the name servers in the host's _/etc/resolv.conf_.
+The upstream servers in this table are the _dnsServers_ of the client's networks, or else the name servers in the host's _/etc/resolv.conf_.
 
 [[ *Query*
 :[ *Response*
@@ -98,7 +98,9 @@ The upstream servers in this table are the name servers in the host's _/etc/reso
 :  the upstream record if there is one, otherwise the host's address on the client's network; not available on internal and macvlan networks, in pods or in rootless containers
 |  any other name in _domainName_ or dns.podman
 :  NXDOMAIN
-|  anything else, if the client is only on internal networks
+|  a name in the egress list of one of the client's networks
+:  forwarded upstream. The response is held until its public addresses are allowed, and its TTLs are at most 60 seconds; SERVFAIL if they cannot be allowed
+|  anything else, if each of the client's networks is internal or has an egress list that does not let all names resolve
 :  NXDOMAIN
 |  anything else, including single-label names such as *nas*
 :  forwarded upstream
@@ -107,6 +109,8 @@ A response contains at most 1,024 addresses.
 
 A network is internal if its config contains *"firewall": {"internal": true}*. If _firewall.internal_ is not set at all, the server treats
 the network as internal when the CNI result has no routes.
+
+An egress list affects DNS if it is empty or has keywords, and only if *firewall* is an object in the same plugin's config.
 
 ## Forwarding
 
@@ -152,16 +156,25 @@ resolve.
 *domainName* (string, default none)
 	A domain under which the names also resolve: "db.named.internal" is the same as "db". This domain becomes the first search domain.
 
+*dnsServers* (list of up to 8 IP addresses, default the host's servers)
+	The upstream servers for this network's containers. If they all fail, the host's are not tried.
+
 *runtimeConfig.aliases* (object)
 	A list of names for each network. Each label of a name may have up to 63 characters. Names must not contain spaces or commas.
 
 *HEDDLE_LINKS* in CNI_ARGS
 	Aliases for other containers that only this container can resolve, as a comma-separated list of _NAME_:_ALIAS_.
 
+*HEDDLE_DNS_SERVERS* in CNI_ARGS
+	Upstream servers that precede _dnsServers_, with commas between them.
+
 # FILES
 
 _/run/heddle/names/INODE/NETWORK_
 	The names of a network's containers. INODE identifies the host's network namespace: *stat -Lc %i /proc/self/ns/net*.
+
+_/run/cni/heddle.lookups/INODE/NETWORK_
+	Up to 1,024 outside names that the containers of a network with an egress list have looked up. It is removed with the network.
 
 # SEE ALSO
 

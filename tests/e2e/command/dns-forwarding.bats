@@ -71,7 +71,7 @@ refused() {
 		web host.docker.internal A: NOERROR 10.81.0.1
 		web db A: NOERROR 10.81.0.3
 	END
-	jq '.plugins[0].firewall.egress = [{cidr: "198.51.100.0/24"}]' "$conf" >"$conf.new" && mv "$conf.new" "$conf"
+	jq '.plugins[0].firewall.egress = [{cidr: "169.254.53.53/32"}]' "$conf" >"$conf.new" && mv "$conf.new" "$conf"
 	heddle_ok repair
 	answers <<<'web www.example.com A: NOERROR 192.0.2.1'
 	! asked | grep -E 'secret|docker' || fail "a query has left"

@@ -103,6 +103,8 @@ CLOSED='NXDOMAIN, NXDOMAIN, silence, silence'
 	need_podman5
 	host_start a
 	podman5_host a
+	# heddle mirrors networks only if Podman's driver is in one of its usual places.
+	on_host a sh -ec "mount -t tmpfs tmpfs /usr/local/lib; ln -s '${PLUGINS%/*}/netavark' /usr/local/lib/netavark"
 	name_server a 127.0.0.1 7
 	name_server a 127.0.0.8 8
 	finds() { podman5 a run --rm --network "$1" bb /bin/busybox nslookup -type=a "$2." | grep -qx "Address: $3"; }

@@ -757,6 +757,13 @@ CAUSE(NETWORK_CONFLICT, NULL,
       " and remove it",
       "heddle network rm {2}")
 WARN(NETWORK_HIDES_LAN, NULL, "{1}", "heddle network rm {2}")
+WARN(NETWORK_UNSUPPORTED, NULL, "{1}", "Upgrade heddle on this host, and restart heddle-netd.service.")
+WARN(SETTINGS_NEED_UPGRADE, NULL, "the settings of network {2} are not in force everywhere: node {1} {3}",
+     "Upgrade heddle on {1}, and restart heddle-netd.service there.")
+WARN(SETTINGS_NEED_REPAIR, NULL, "the settings of network {2} are not in force everywhere: node {1} {3}", "On {1}: heddle repair")
+WARN(SETTINGS_NOT_RECEIVED, NULL, "the settings of network {2} are not in force everywhere: node {1} {3}", "On {1}: heddle doctor")
+WARN(UPDATE_DROPPED, NULL, "node {1} could not merge its update of network {2} with a concurrent one, and has dropped it: {3}",
+     "Check the settings with heddle network inspect {2}, and set the ones that you want with heddle network update.")
 WARN(NETWORK_WITHOUT_IPV6, NULL, "{1}", "ip link show")
 WARN(SERVICE_CONFLICT, NULL, "service {1} ({2}): {3}", "heddle service inspect {2}")
 CAUSE(NODE_MTU, NULL,

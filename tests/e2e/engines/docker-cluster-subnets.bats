@@ -1,0 +1,88 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# Cluster networks that Docker or Compose creates: their subnets, and a second creation
+
+# shellcheck disable=SC2154 # bats sets output
+
+load ../../lib/cluster
+load ../../lib/engine
+
+setup() { netd_setup; }
+teardown() { docker_teardown; netd_teardown; }
+
+first_subnet() { heddle "$1" network inspect "$2" | jq -r '.[0].IPAM.Config[0].Subnet'; }
+knows_subnet() { netd_ask "$1" subnet.list | jq_true --arg subnet "$2" 'any(.subnets[]; . == $subnet)' >/dev/null; }
+has_forgotten_subnet() { ! knows_subnet "$@"; }
+
+@test "automatic subnets avoid other nodes' local networks, and a node refuses to cut one off" {
+	local home pool
+	cluster_start a b
+	heddle b network create home
+	home=$(first_subnet b home)
+	# In netd's pool, and without a bridge, as after a reboot.
+	heddle b network create --subnet 10.64.0.0/23 idle
+	on_host b ip link del "$(on_host b jq -r '.plugins[0].bridge' "$(conflist idle)")"
+	wait_for knows_subnet a "$home"
+	wait_for knows_subnet a 10.64.0.0/23
+
+	heddle a network create --scope swarm shop
+	[[ $(first_subnet a shop) == 10.64.2.0/24 ]]
+	driver_start a
+	pool=$(plugin a IpamDriver.RequestPool '{"AddressSpace": "heddle"}' | jq -r .Pool)
+	[[ $home == 10.48.0.0/20 && $pool == 10.48.16.0/20 ]]
+
+	# It contains neither the gateway nor a container.
+	run heddle a network create --scope swarm --subnet 10.64.1.0/24 clash
+	[[ $status -eq 0 && $output == *'overlaps 10.64.0.0/23, a local network of node b, which takes no containers'* ]] || fail "$output"
+	network_everywhere clash b
+	container_attach a c1 --network clash
+	container_new b c2
+	run heddle b attach --network clash c2
+	[[ $status -ne 0 && $output == *"overlaps 10.64.0.0/23 of this host's network idle"* ]] || fail "$output"
+	heddle b network rm idle
+	wait_for has_forgotten_subnet a 10.64.0.0/23
+	heddle b attach --network clash c2
+	reaches b c2 "$(address a c1 4)"
+}
+
+compose() {
+	on_host "$1" env DOCKER_HOST=unix:///run/docker.sock DOCKER_CONFIG=/run/docker-config \
+		"$COMPOSE_BIN" --progress quiet -p shop -f "$BATS_TEST_TMPDIR/compose.yaml" "${@:2}"
+}
+
+# write_stack SETTINGS: of the network
+write_stack() {
+	cat >"$BATS_TEST_TMPDIR/compose.yaml" <<-END
+		services: {web: {image: bb, networks: [back], stop_signal: SIGKILL}}
+		networks: {back: {$1}}
+	END
+}
+
+@test "Compose is refused a second creation of its cluster network, and the advice works" {
+	need_full
+	need_dockerd
+	[[ -x $COMPOSE_BIN ]] || skip "no Compose: run tests/engines/fetch podman-5"
+	local host ipam creates='driver: heddle, driver_opts: {scope: swarm, network: back}'
+	cluster_start a b
+	docker_host a
+	docker_host b
+	write_stack "$creates, ipam: {driver: heddle}"
+	compose a up --detach
+	compose a down
+	wait_for docker_has b back
+
+	for ipam in '' ", config: [{subnet: $(first_subnet a back)}]"; do
+		write_stack "$creates, ipam: {driver: heddle$ipam}"
+		for host in a b; do
+			run compose "$host" up --detach
+			[[ $status -ne 0 && $output == *'`external: true`'* ]] || fail "$output"
+			[[ $(docker "$host" network ls) != *shop_back* ]]
+		done
+	done
+
+	write_stack 'name: back, external: true'
+	compose a up --detach
+	compose b up --detach
+	wait_for docker_pings b shop-web-1 "$(docker_ip a shop-web-1 back)"
+}

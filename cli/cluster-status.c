@@ -14,7 +14,7 @@
 
 static void print_summary(const json_t *cluster, const json_t *nodes)
 {
-	size_t i, members = 0, alive = 0;
+	size_t i, members = 0, alive = 0, forgotten = 0;
 	char holders[512] = "";
 	const json_t *node;
 
@@ -23,12 +23,16 @@ static void print_summary(const json_t *cluster, const json_t *nodes)
 			continue;
 		members++;
 		alive += strcmp(json_text(node, "state"), "alive") == 0;
+		forgotten += json_is_true(json_object_get(node, "forgotten"));
 		if (json_is_true(json_object_get(node, "admitter")))
 			text_append(holders, sizeof(holders), ", ", "%s", json_text(node, "name"));
 	}
 	printf("Cluster:      %.*s\n", TABLE_ID_LEN, json_text(cluster, "cluster"));
 	printf("This node:    %s\n", json_text(cluster, "name"));
-	printf("Nodes:        %zu of %zu alive\n", alive, members);
+	printf("Nodes:        %zu of %zu alive", alive, members);
+	if (forgotten > 0)
+		printf(", %zu forgotten", forgotten);
+	putchar('\n');
 	printf("Cluster key:  %s%s\n", *holders ? "held by " : "no node holds it: no host can join",
 	       holders);
 }

@@ -85,12 +85,16 @@ static json_t *format_node_row(const json_t *node)
 	json_int_t alone_s = json_integer_value(json_object_get(node, "alone_s"));
 	const char *why = json_string_value(json_object_get(node, "why"));
 	const bool is_locked_out = json_is_true(json_object_get(node, "locked_out"));
+	const bool is_forgotten = json_is_true(json_object_get(node, "forgotten"));
+	const bool has_returned = is_forgotten && strcmp(json_text(node, "state"), "alive") == 0;
 	AUTO_JSON json_t *row = json_object();
 	AUTO_JSON json_t *notes = json_array();
 
 	if (is_locked_out)
-		json_array_append_new(notes, json_string("forgotten and locked out"));
-	else if (json_is_true(json_object_get(node, "forgotten")))
+		json_array_append_new(notes, json_string("locked out"));
+	else if (has_returned)
+		json_array_append_new(notes, json_string("the next key rotation locks it out"));
+	else if (is_forgotten)
 		json_array_append_new(notes, json_string("forgotten"));
 	if (why && !is_locked_out)
 		json_array_append_new(notes, json_sprintf("no new containers: %s", why));
@@ -104,6 +108,9 @@ static json_t *format_node_row(const json_t *node)
 	for (size_t i = 0; i < ARRAY_SIZE(members); i++)
 		if (json_object_set(row, members[i].to, json_object_get(node, members[i].from)) < 0)
 			return NULL;
+	/* "alive" would pass it off as a full member. */
+	if (has_returned || is_locked_out)
+		(void)json_object_set_new(row, "State", json_string("forgotten"));
 	(void)json_object_set_new(row, "Version", json_string("unknown"));
 	for (size_t i = 0; i < ARRAY_SIZE(texts); i++)
 		if (json_is_string(json_object_get(node, texts[i].from)))

@@ -83,7 +83,8 @@ standard output is a terminal.
 # NODES
 
 *node ls*
-	List the nodes. STATE is *alive*, *suspect* (not responding), *dead* or *left*. A dead node's containers are omitted from DNS and
+	List the nodes. STATE is *alive*, *suspect* (not responding), *dead*, *left*, or *forgotten* (running, but not a full member; see
+	*node forget*). A dead node's containers are omitted from DNS and
 	from listings. Packets are still forwarded to a dead node's containers, because often only netd is down and the containers still run.
 
 	TUNNEL shows whether container traffic passes between this node and the listed one. The value is *ok*, or says which packets are lost

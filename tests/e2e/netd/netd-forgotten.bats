@@ -44,7 +44,7 @@ forget_while_off() {
 	for host in a b c; do
 		wait_for is_forgotten "$host" c
 		run heddle "$host" node ls
-		grep -E '^[0-9a-f]+ +c +alive .* forgotten' <<<"$output"
+		grep -E '^[0-9a-f]+ +c +forgotten .* the next key rotation locks it out' <<<"$output"
 		[[ $output == *"next key rotation locks it out"*"heddle node forget --force c"*"heddle node readmit c"* ]]
 		heddle "$host" cluster status | grep 'node c was forgotten and has returned'
 	done
@@ -84,7 +84,7 @@ forget_while_off() {
 	container_new b three
 	run heddle b attach --network web three
 	[[ $status -eq 1 && $output == *"a key rotation has locked it out"* ]]
-	heddle b node ls | grep 'forgotten and locked out'
+	heddle b node ls | grep -E ' b +forgotten .* locked out'
 	run heddle b doctor
 	[[ $output == *"a key rotation has locked it out"* && $output != *"firewall closes"* ]]
 	wait_for sees a b dead

@@ -10,11 +10,14 @@
 #include <linux/netfilter/nfnetlink.h>
 #include <linux/netfilter/nfnetlink_conntrack.h>
 #include <netinet/in.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "lib/base/cleanup.h"
+#include "lib/base/clock.h"
 #include "lib/base/memory.h"
+#include "lib/firewall/fastpath.h"
 #include "lib/kernel/nl.h"
 
 #define TUPLE_SIZE 128
@@ -124,6 +127,7 @@ void conntrack_queue_delete(struct conntrack_delete_queue *d, const struct connt
 	if (len > TUPLE_SIZE)
 		return;
 	d->list = array_grow(d->list, d->n, &d->room, sizeof(*d->list));
+	d->has_offloaded |= (f->status & IPS_OFFLOAD) != 0;
 	copy = &d->list[d->n++];
 	*copy = (struct conntrack_key){ .len = (uint16_t)len,
 					.id = f->id,
@@ -131,18 +135,50 @@ void conntrack_queue_delete(struct conntrack_delete_queue *d, const struct connt
 	memcpy(copy->tuple, mnl_attr_get_payload(f->orig_attr), len);
 }
 
+#define RELEASE_WAIT_MS	 5000
+#define RELEASE_GRACE_MS 200
+
+static int delete_entries(struct nl *nl, const struct conntrack_key *keys, size_t n, struct err *e)
+{
+	for (const struct conntrack_key *key = keys; key < keys + n; key++) {
+		struct nlmsghdr *req =
+			put_conntrack_request(nl, IPCTNL_MSG_CT_DELETE, 0, key->family);
+
+		mnl_attr_put(req, CTA_TUPLE_ORIG | NLA_F_NESTED, key->len, key->tuple);
+		mnl_attr_put_u32(req, CTA_ID, key->id);
+	}
+
+	return nl_commit(nl, e);
+}
+
+/*
+ * Linux 6.1 refuses to delete the entry of an offloaded connection, and releases it shortly after its
+ * flowtable is gone.  Without ours, that may have just happened, or the flowtable is another tool's.
+ */
+static int delete_offloaded_entries(struct nl *nl, const struct conntrack_delete_queue *d,
+				    struct err *e)
+{
+	const bool is_paused = fastpath_pause_flowtable(nl, NULL) > 0;
+	const int64_t deadline = clock_ms() + (is_paused ? RELEASE_WAIT_MS : RELEASE_GRACE_MS);
+	int r = 0;
+
+	for (size_t i = 0; i < d->n && (r == 0 || r == -ENOENT); i++)
+		while ((r = delete_entries(nl, &d->list[i], 1, e)) == -EBUSY &&
+		       clock_ms() < deadline)
+			(void)poll(NULL, 0, 5);
+	if (is_paused)
+		(void)fastpath_reconcile(nl, &(struct fastpath_request){ .n = 0 }, NULL);
+
+	return r;
+}
+
 int conntrack_delete_queued(struct nl *nl, struct conntrack_delete_queue *d, struct err *e)
 {
-	int r;
+	int r = delete_entries(nl, d->list, d->n, e);
 
-	for (size_t i = 0; i < d->n; i++) {
-		struct nlmsghdr *req =
-			put_conntrack_request(nl, IPCTNL_MSG_CT_DELETE, 0, d->list[i].family);
-
-		mnl_attr_put(req, CTA_TUPLE_ORIG | NLA_F_NESTED, d->list[i].len, d->list[i].tuple);
-		mnl_attr_put_u32(req, CTA_ID, d->list[i].id);
-	}
-	r = nl_commit(nl, e);
+	/* Only the first error is reported. */
+	if (r == -EBUSY || (r == -ENOENT && d->has_offloaded))
+		r = delete_offloaded_entries(nl, d, e);
 	free(d->list);
 	*d = (struct conntrack_delete_queue){ .list = NULL };
 

@@ -70,6 +70,7 @@ struct conntrack_entry {
 struct conntrack_delete_queue {
 	struct conntrack_key *list; /* owned */
 	size_t n, room;
+	bool has_offloaded; /* one was in a flowtable */
 };
 
 /*

@@ -49,9 +49,9 @@ relax_conntrack() {
 }
 need_br_netfilter() { [[ -d /proc/sys/net/bridge ]] || skip "kernel: no br_netfilter"; }
 
-# configure FILTER: changes the plugin of the bridge network
+# configure FILTER: changes the plugin of the bridge network web, or of $NETWORK
 configure() {
-	on_host a sh -ec 'f=$(echo /etc/cni/net.d/*-web.conflist); jq "$1" "$f" >/run/new; cat /run/new >"$f"' sh ".plugins[0] |= ($1)"
+	on_host a sh -ec 'f=$(echo /etc/cni/net.d/*-$2.conflist); jq "$1" "$f" >/run/new; cat /run/new >"$f"' sh ".plugins[0] |= ($1)" "${NETWORK:-web}"
 }
 
 # bridge_start VALUE [OPTION…]: c1, and the server c2 at $IP4 and $IP6
@@ -500,7 +500,7 @@ flowtable_start() {
 		delete table inet probe' 2>&1) || skip "kernel: no flowtables: ${why%%$'\n'*}"
 	bridge_start "$@"
 	filter_bridges 0
-	LAN=$(on_host b ip -j -4 address show dev eth0 | jq -r '.[0].addr_info[0].local')
+	LAN=$(host_ip b)
 	on_host b sh -c 'mkdir -p /run/netns && ip netns attach lan $$'
 	serve b lan
 }
@@ -541,7 +541,7 @@ stalls() { in_container a "$1" ss -Hti "dst $2" | grep -qE 'backoff:([3-9]|1[0-9
 	on_host a sysctl -qw net.netfilter.nf_conntrack_tcp_ignore_invalid_rst=1
 	heddle a network create --subnet 10.21.0.0/24 other
 	heddle a network create --subnet 10.22.0.0/24 third
-	on_host a sh -ec 'f=$(echo /etc/cni/net.d/*-third.conflist); jq ".plugins[0].firewall.fastpath = true" "$f" >/run/new; cat /run/new >"$f"'
+	NETWORK=third configure '.firewall += {fastpath: true, unpublished: "open"}'
 	container_attach a o1 --network other
 	container_attach a t1 --network third
 	other=$(address a o1 4)
@@ -568,6 +568,17 @@ stalls() { in_container a "$1" ss -Hti "dst $2" | grep -qE 'backoff:([3-9]|1[0-9
 	wait_for stalls t1 "$LAN"
 	flows out
 	on_host a nft flush chain inet heddle admin
+	wait_for is_offloaded -s 10.22.0.2
+
+	# The rules pass established connections here, so this one's conntrack entry has to go.
+	serve a t1
+	on_host b ip route add 10.22.0.0/24 via "$(host_ip a)"
+	: >"$BATS_TEST_TMPDIR/in"
+	spawn b lan "$ECHO" 10.22.0.2 "$BATS_TEST_TMPDIR/in" 100
+	wait_for is_offloaded -s "$LAN"
+	NETWORK=third configure '.firewall.unpublished = "closed"'
+	wait_for eval '[[ -z $(on_host a conntrack -L -p tcp -s "$LAN" 2>/dev/null) ]]'
+	flows third
 	wait_for is_offloaded -s 10.22.0.2
 }
 

@@ -97,6 +97,24 @@ static int find_lowest_free_address(const struct host_local_conf *conf, const st
 	return -ENOSPC;
 }
 
+/* As find_lowest_free_address(), among the addresses without a lease; or another errno. */
+static int find_lowest_unleased_address(struct lease_store *s, const struct host_local_conf *conf,
+					const struct ip_net *subnet, const struct ip_addr *avoid,
+					size_t n_avoid, struct ip_addr *ret, struct err *e)
+{
+	AUTO_FREE struct ip_addr *taken = NULL;
+	size_t n = 0;
+	int r = lease_list(s, &taken, &n, e);
+
+	if (r < 0)
+		return r;
+	taken = xreallocarray(taken, n + n_avoid + 1, sizeof(*taken));
+	for (size_t i = 0; i < n_avoid; i++)
+		taken[n + i] = avoid[i];
+
+	return find_lowest_free_address(conf, subnet, taken, n + n_avoid, ret);
+}
+
 int prealloc_reserve_lowest(const struct network *net, const struct ip_net *subnet,
 			    const struct ip_addr *avoid, size_t n_avoid, struct ip_addr *ret,
 			    struct err *e)
@@ -104,27 +122,25 @@ int prealloc_reserve_lowest(const struct network *net, const struct ip_net *subn
 	const struct jnode ipam = jn_root(network_get_ipam_config(net));
 	AUTO(host_local_conf_clear) struct host_local_conf conf = { 0 };
 	AUTO(lease_store_close) struct lease_store s = LEASE_CLOSED;
-	AUTO_FREE struct ip_addr *taken = NULL;
 	struct ip_addr ip, last;
 	struct lease_owner o;
-	size_t n = 0;
 	int set, r;
 
 	if (net->scope == NETWORK_SWARM)
 		return call_netd_for_address("address.take", net, "subnet", ip_net_json(subnet),
 					     ret, e);
 	if ((r = host_local_read_ranges(&ipam, &conf, e)) < 0 ||
-	    (r = open_lease_store(net, &s, e)) < 0 || (r = lease_remove_stale(&s, e)) < 0 ||
-	    (r = lease_list(&s, &taken, &n, e)) < 0)
+	    (r = open_lease_store(net, &s, e)) < 0)
 		return r;
-	taken = xreallocarray(taken, n + n_avoid + 1, sizeof(*taken));
-	for (size_t i = 0; i < n_avoid; i++)
-		taken[n + i] = avoid[i];
-	set = find_lowest_free_address(&conf, subnet, taken, n + n_avoid, &ip);
+	set = find_lowest_unleased_address(&s, &conf, subnet, avoid, n_avoid, &ip, e);
+	/* This reads every lease.  Loading the index has already removed those of an earlier boot. */
+	if (set == -ENOSPC && (set = lease_remove_stale(&s, e)) == 0)
+		set = find_lowest_unleased_address(&s, &conf, subnet, avoid, n_avoid, &ip, e);
+	if (set == -ENOSPC)
+		set = find_lowest_unleased_address(&s, &conf, subnet, NULL, 0, &ip, e);
 	if (set < 0)
-		set = find_lowest_free_address(&conf, subnet, taken, n, &ip);
-	if (set < 0)
-		return err_msg(e, ENOSPC, "no available addresses on this pool");
+		return set == -ENOSPC ? err_msg(e, ENOSPC, "no available addresses on this pool")
+				      : set;
 	if ((r = init_placeholder_owner(&ip, &o, e)) < 0 || (r = lease_create(&s, &o, &ip, e)) < 0)
 		return r;
 	/* The round robin skips this address, so that it is still free after a restart. */

@@ -113,11 +113,11 @@ _/run/heddle/adopted_
 	Cached CNI results for running containers that an earlier release of netd attached, and that this driver now manages.
 
 _/run/heddle/docker-sandboxes_
-	The default routes, ports and resolver of each running container. For name resolution, also the networks and names of every running Docker
+	The endpoints, default routes, ports and resolver of each running container. For name resolution, also the networks and names of every running Docker
 	container, including those without a heddle network.
 
 _/run/heddle/docker_
-	A record for each endpoint.
+	A record for each endpoint, and the IDs of the containers whose labels need no listed ports.
 
 # EXIT STATUS
 

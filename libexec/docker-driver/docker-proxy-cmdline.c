@@ -15,6 +15,7 @@
 #include "lib/base/file.h"
 #include "lib/base/memory.h"
 #include "lib/firewall/dnat.h"
+#include "lib/kernel/sysctl.h"
 #include "libexec/docker-driver/sandbox.h"
 
 static bool shares_namespace(int pid, const char *kind)
@@ -92,8 +93,17 @@ static bool json_array_has_string(const json_t *list, const char *text)
 	return false;
 }
 
-size_t docker_proxy_find_ports(const json_t *addresses, struct publish_port **ret)
+int docker_proxy_get_last_pid(void)
 {
+	char text[16];
+
+	return sysctl_get(text, sizeof(text), "kernel/ns_last_pid") == 0 ? atoi(text) : 0;
+}
+
+size_t docker_proxy_find_ports(const json_t *addresses, int after, struct publish_port **ret)
+{
+	const int last = after ? docker_proxy_get_last_pid() : 0;
+	const bool has_wrapped = last < after;
 	AUTO_DIR DIR *dir = opendir("/proc");
 	const struct dirent *entry;
 	size_t n = 0, room = 0;
@@ -101,11 +111,19 @@ size_t docker_proxy_find_ports(const json_t *addresses, struct publish_port **re
 	char args[1024];
 
 	*ret = NULL;
+	/* /proc lists processes in order, each at an offset that is a little above its PID. */
+	if (dir && last && !has_wrapped)
+		seekdir(dir, after);
 	while (dir && (entry = readdir(dir))) {
 		const int pid = atoi(entry->d_name);
-		const int parent = pid > 0 ? get_trusted_parent_pid(pid, "docker-proxy\n") : 0;
+		const bool is_new = !last ||
+				    (has_wrapped ? pid > after || pid <= last : pid > after);
+		int parent;
 		size_t len;
 
+		if (last && !has_wrapped && pid > last)
+			break;
+		parent = pid > 0 && is_new ? get_trusted_parent_pid(pid, "docker-proxy\n") : 0;
 		if (!parent || (parent != dockerd && !get_trusted_parent_pid(parent, "dockerd\n")))
 			continue;
 		dockerd = parent;

@@ -107,20 +107,23 @@ json_t *dockerd_store_read_networks(void)
 	return networks;
 }
 
-json_t *dockerd_store_read_containers(const char *text)
+DIR *dockerd_store_open_containers(void)
 {
 	AUTO_FREE char *root = get_data_root_path("containers");
-	AUTO_DIR DIR *dir = opendir(root);
-	json_t *containers = json_array();
 
-	for (const struct dirent *entry; dir && (entry = readdir(dir));) {
-		AUTO_FREE char *path = xasprintf("%s/%s/config.v2.json", root, entry->d_name);
-		size_t len = 0;
-		AUTO_FREE char *bytes = read_dockerd_file(path, &len);
+	return opendir(root);
+}
 
-		if (bytes && memmem(bytes, len, text, strlen(text)))
-			json_array_append_new(containers, json_load_lenient(bytes, len, NULL));
-	}
+json_t *dockerd_store_read_container(DIR *containers, const char *id, const char *text)
+{
+	AUTO_FREE char *path = xasprintf("%s/config.v2.json", id);
+	AUTO_FD int fd = openat(dirfd(containers), path, O_RDONLY | O_CLOEXEC);
+	AUTO_FREE char *bytes = NULL;
+	size_t len = 0;
 
-	return containers;
+	if (fd < 0 || file_read(fd, DATABASE_MAX, &bytes, &len) < 0 || len == 0)
+		return NULL;
+
+	return memmem(bytes, len, text, strlen(text)) ? json_load_lenient(bytes, len, NULL)
+						      : json_object();
 }

@@ -11,15 +11,19 @@
 #ifndef DOCKERD_STORE_H
 #define DOCKERD_STORE_H
 
+#include <dirent.h>
 #include <jansson.h>
 
 /* Return: {ID: {"Name", "Labels", "IPAM"}} in the form of Docker's API, owned by the caller. */
 json_t *dockerd_store_read_networks(void);
 
+/* Return: a directory with the ID of each container, running or not; NULL if there is none. */
+DIR *dockerd_store_open_containers(void);
+
 /*
- * The containers, running or not, whose file contains @text.  Return: an array, owned by the caller;
- * "Config" and "NetworkSettings" are as in Docker's API.
+ * Return: a container, owned by the caller, with "Config" and "NetworkSettings" as in Docker's API; {}
+ * if its file does not contain @text; NULL if that cannot be read.
  */
-json_t *dockerd_store_read_containers(const char *text);
+json_t *dockerd_store_read_container(DIR *containers, const char *id, const char *text);
 
 #endif

@@ -2,17 +2,26 @@
 /* exposed-ports - see exposed-ports.h */
 #include "libexec/docker-driver/exposed-ports.h"
 
+#include <fcntl.h>
 #include <fnmatch.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "lib/base/cleanup.h"
+#include "lib/base/file.h"
 #include "lib/base/json.h"
+#include "lib/base/memory.h"
 #include "lib/base/text.h"
+#include "lib/docker/dockerd-client.h"
 #include "lib/network/driver-options.h"
 #include "lib/network/network.h"
 #include "libexec/docker-driver/dockerd-store.h"
 
 #define TRAEFIK "traefik."
+
+/* The IDs of containers that need no listed ports.  Labels never change, so each is read only once. */
+#define PLAIN_FILE     PLUGIN_ENDPOINTS "/.plain-containers"
+#define PLAIN_FILE_MAX (16U << 20)
 
 /* Traefik ignores the case of a label, except in its prefix. */
 static bool is_port_label(const char *key)
@@ -63,21 +72,62 @@ static bool is_on_network(const json_t *container, const struct network *net, co
 	return false;
 }
 
+/* A lost update only costs the next start a few reads. */
+static void save_plain_containers(const json_t *ids)
+{
+	AUTO_FREE char *text = json_dumps(ids, JSON_COMPACT);
+	AUTO_FREE char *temp = xasprintf(PLAIN_FILE ".%d", getpid());
+
+	if (text)
+		(void)file_replace(AT_FDCWD, &(struct file_new){ .name = PLAIN_FILE,
+								 .temp = temp,
+								 .bytes = text,
+								 .len = strlen(text),
+								 .mode = 0600 });
+}
+
+static json_t *load_plain_containers(void)
+{
+	AUTO_FD int fd = open(PLAIN_FILE, O_RDONLY | O_CLOEXEC);
+	AUTO_FREE char *text = NULL;
+
+	return fd >= 0 && file_read(fd, PLAIN_FILE_MAX, &text, NULL) == 0
+		       ? json_loads(text, 0, NULL)
+		       : NULL;
+}
+
+static bool has_container_for_traefik(const struct network *net, const char *docker_id)
+{
+	AUTO_JSON json_t *known = load_plain_containers(), *plain = json_object(), *networks = NULL;
+	AUTO_DIR DIR *dir = dockerd_store_open_containers();
+	bool found = false;
+
+	for (const struct dirent *entry; dir && (entry = readdir(dir));) {
+		const char *id = entry->d_name;
+		const bool is_known = json_object_get(known, id);
+		AUTO_JSON json_t *container =
+			is_known || found || *id == '.'
+				? NULL
+				: dockerd_store_read_container(dir, id, "\"" TRAEFIK);
+
+		if (container && needs_listed_ports(container))
+			found = is_on_network(container, net, docker_id, &networks);
+		else if (container || is_known)
+			json_object_set_new(plain, id, json_true());
+	}
+	if (!json_equal(known, plain))
+		save_plain_containers(plain);
+
+	return found;
+}
+
 bool exposed_ports_are_listed(const struct network *net, const char *docker_id, bool direct_ports)
 {
-	AUTO_JSON json_t *containers = NULL, *networks = NULL;
 	struct driver_options o = { .list_exposed = LIST_EXPOSED_AUTO };
-	const json_t *container;
-	size_t i;
 
 	(void)driver_options_parse(net, &o, NULL);
 	if (o.list_exposed != LIST_EXPOSED_AUTO || direct_ports)
 		return o.list_exposed == LIST_EXPOSED_TRUE;
-	containers = dockerd_store_read_containers("\"" TRAEFIK);
-	json_array_foreach(containers, i, container)
-		if (needs_listed_ports(container) &&
-		    is_on_network(container, net, docker_id, &networks))
-			return true;
 
-	return false;
+	return has_container_for_traefik(net, docker_id);
 }

@@ -78,6 +78,32 @@ static json_t *make_port_mappings(struct publish_port *ports, size_t n)
 }
 
 /*
+ * dockerd starts a container's proxies after its first Join, so older processes are read only if
+ * `docker inspect` shows that some may be missing: the container had another driver's network before,
+ * or the PIDs have wrapped around since.  @ret: owned by the caller.  Return: their number.
+ */
+static size_t read_proxied_ports(const struct sandbox *s, enum sandbox_stage stage,
+				 struct publish_port **ret)
+{
+	const json_t *addresses = json_object_get(json_object_get(s->state, "spare"), "addresses");
+	const json_t *settings = json_object_get(s->container, "NetworkSettings");
+	const bool has_other_networks = json_object_size(json_object_get(settings, "Networks")) >
+					json_array_size(s->endpoints);
+	const int after = stage == SANDBOX_RESTORED
+				  ? 0
+				  : (int)json_integer_value(json_object_get(s->state, "pid"));
+	AUTO_FREE struct publish_port *inspected = NULL;
+	const size_t n = docker_proxy_find_ports(addresses, after, ret);
+
+	if (!after || n >= read_inspected_ports(s->container, &inspected) ||
+	    (n == 0 && !has_other_networks)) /* --userland-proxy=false */
+		return n;
+	free(*ret);
+
+	return docker_proxy_find_ports(addresses, 0, ret);
+}
+
+/*
  * Reservations last as long as the spare interface.  Return: the mappings, borrowed; NULL if not
  * known yet.
  */
@@ -93,7 +119,7 @@ static const json_t *find_reserved_ports(struct sandbox *s, enum sandbox_stage s
 	 * `docker inspect` is only the fallback: its ports are outdated after `docker network
 	 * disconnect`.
 	 */
-	n = docker_proxy_find_ports(json_object_get(spare, "addresses"), &ports);
+	n = read_proxied_ports(s, stage, &ports);
 	if (n == 0)
 		n = read_inspected_ports(s->container, &ports);
 	if (n > 0)

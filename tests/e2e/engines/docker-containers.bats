@@ -147,8 +147,12 @@ fake_proxy() {
 	docker a network connect own web
 	wait_for port_forwards_to 8080 10.7.9.2
 	routes_via web 10.7.9.1
+	# Unlike the first two, these are younger than the container.
+	fake_proxy 2224 10.7.0.2 setpriv --reuid 65534 /run/dockerd
+	fake_proxy 2225 10.7.0.2 sh
 	docker a network disconnect own web
 	wait_for port_forwards_to 8080 10.7.2.2
+	has_ports web 'two 8080->80/tcp'
 	routes_via web 10.7.2.1
 
 	# repair restores the port although docker-proxy listens there.

@@ -1,0 +1,121 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# What the driver does for one start and stop of a container does not depend on the other containers, and its shortcuts
+# survive `docker stats` and live restore.  HEDDLE_OTHERS is the number of other containers, by default 30.
+
+# shellcheck disable=SC2154,SC2016 # lib/cluster.bash sets what it says; awk programs
+
+load ../../lib/cluster
+load ../../lib/engine
+
+setup() { need_full; need_dockerd; netd_setup; host_start a b; behind_router a b; }
+teardown() { docker_teardown; netd_teardown; }
+
+HOST=10.99.0.1
+
+driver_pids() {
+	local pid
+	for pid in $(processes_of a); do
+		[[ $(cat "/proc/$pid/comm" 2>/dev/null) != heddle-docker ]] || echo "$pid"
+	done
+}
+is_traced() { ! grep -qs '^TracerPid:.0$' "/proc/$1/status"; }
+has_name() { [[ $(heddle a names web) == *" $1"* ]]; }
+# The process that follows a Join publishes the aliases last, and does not wait for requests in poll().
+driver_is_idle() {
+	local pid
+	for pid in $(driver_pids); do [[ $(cat "/proc/$pid/wchan" 2>/dev/null) == *poll* ]] || return 1; done
+}
+
+# calls_per_start OPTION…: the system calls of the driver and its children, the least of three starts: it polls while dockerd works
+calls_per_start() {
+	local i pid pids tracer log=$BATS_TEST_TMPDIR/calls
+	for i in 1 2 3; do
+		docker a create --name one --network web --network-alias "alias$i" "$@" bb >/dev/null
+		wait_for driver_is_idle
+		mapfile -t pids < <(driver_pids)
+		strace -q -f -o "$log" "${pids[@]/#/-p}" 3>&- 4>&- &
+		tracer=$!
+		for pid in "${pids[@]}"; do wait_for is_traced "$pid"; done
+		docker a start one >/dev/null
+		wait_for has_name "alias$i"
+		wait_for driver_is_idle
+		kill "$tracer"
+		wait "$tracer" || :
+		docker a rm --force one >/dev/null
+		# Without the idle rounds of that polling: a few calls, and a sleep.
+		awk '/ resumed>|^[0-9]+ +(\+\+\+|---)/ { next } { n++; round[$1]++ }
+			/nanosleep/ { if (round[$1] < 40) n -= round[$1]; round[$1] = 0 } END { print n }' "$log"
+	done | sort -n | head -1
+}
+
+@test "a start makes as many system calls beside other containers as on an empty host" {
+	local others=${HEDDLE_OTHERS:-30} i published exposed beside
+	strace -o /dev/null true || skip "machine: strace does not work"
+	docker_host a
+	network_new a web
+	run_on a first web -p 9000:80
+	published=$(calls_per_start -p 8080:80)
+	exposed=$(calls_per_start --expose 80)
+	((published > 500 && exposed > 500))
+	for ((i = 1; i <= others; i++)); do run_on a "other$i" web -p $((9000 + i)):80; done
+	beside=$(calls_per_start -p 8080:80)
+	echo "# with -p: $published system calls, and $beside beside $others containers" >&3
+	((beside * 10 <= published * 12))
+	beside=$(calls_per_start --expose 80)
+	echo "# with EXPOSE: $exposed system calls, and $beside beside $others containers" >&3
+	((beside * 10 <= exposed * 12))
+}
+
+forwards() { connects b $HOST "$1"; }
+has_no_veths() { [[ -z $(on_host a ip -o link show type veth | grep -v ' eth0@') ]]; }
+start_web() { docker a start web >/dev/null && track web && listen web 80 && wait_for forwards 8080; }
+
+@test "a container with ports stops and starts again while docker stats runs, and after a live restore" {
+	local stats=$BATS_TEST_TMPDIR/stats before
+	has_samples() { (($(grep -c 'web [1-9]' "$stats") > $1)); }
+	docker_host a --live-restore
+	network_new a net --subnet 10.7.1.0/24
+	docker a create --name web --network net -p 8080:80 bb
+	start_web
+	docker a stats --all --format '{{.Name}} {{.NetIO}}' >"$stats" 2>&1 3>&- 4>&- &
+	wait_for has_samples 0
+	docker a stop -t 0 web
+	stop_listeners
+	wait_for has_no_veths
+	start_web
+	before=$(grep -c 'web [1-9]' "$stats")
+	wait_for has_samples "$before"
+
+	dockerd_kill a
+	dockerd_start a --live-restore
+	wait_for forwards 8080
+	[[ $(docker a stats --no-stream --format '{{.NetIO}}' web) == [1-9]* ]]
+	docker a stop -t 0 web
+	stop_listeners
+	wait_for has_no_veths
+	start_web
+	docker a rm --force web
+	stop_listeners
+	wait_for has_no_veths
+	[[ $(docker a network inspect -f '{{len .Containers}}' docker_gwbridge) == 0 ]]
+	wait_for has_no_elements_of_ports
+}
+has_no_elements_of_ports() { [[ $(on_host a nft list map inet heddle port4) != *8080* ]]; }
+
+@test "a container that an earlier release has started keeps its ports, and gets and loses a network" {
+	local state
+	docker_host a
+	network_new a net --subnet 10.7.1.0/24
+	network_new a first --subnet 10.7.2.0/24
+	docker a create --name web --network net -p 8080:80 bb
+	start_web
+	wait_for driver_is_idle
+	state=/run/heddle/docker-sandboxes/$(basename "$(docker a inspect -f '{{.NetworkSettings.SandboxKey}}' web)")
+	on_host a sh -ec 'jq "del(.endpoints, .pid)" "$1" >/run/state; cat /run/state >"$1"' sh "$state"
+	docker a network connect first web
+	wait_for eval '[[ $(connect_briefly b $HOST 8080) == *" to 10.7.2.2" ]]'
+	docker a network disconnect first web
+	wait_for eval '[[ $(connect_briefly b $HOST 8080) == *" to 10.7.1.2" ]]'
+}

@@ -243,13 +243,12 @@ json_t *lans_overlaps_json(const struct cluster_network *n)
 		const struct member *by = cluster_find_member(n->nets->c, at->owner);
 
 		if (how != LAN_DISJOINT && by)
-			(void)json_array_append_new(list,
-						    json_pack("{s:s, s:s, s:s, s:b, s:b}", "node",
-							      by->profile->name, "lan",
-							      ip_net_str(&lan.net, hidden),
-							      "subnet", ip_net_str(subnet, text),
-							      "refuses", how == LAN_CUT_OFF,
-							      "local", is_local_network(&lan)));
+			(void)json_array_append_new(
+				list,
+				json_pack("{s:s, s:s, s:s, s:b, s:o*}", "node", by->profile->name,
+					  "lan", ip_net_str(&lan.net, hidden), "subnet",
+					  ip_net_str(subnet, text), "refuses", how == LAN_CUT_OFF,
+					  "local", is_local_network(&lan) ? json_true() : NULL));
 	}
 
 	return list;

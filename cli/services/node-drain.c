@@ -3,11 +3,10 @@
 #include "cli/services/node-drain.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "cli/print/subcommand-args.h"
+#include "cli/print/terminal-report.h"
 #include "cli/services/drain.h"
 #include "host/base/netd-request.h"
 #include "host/base/progress-and-warnings.h"
@@ -112,7 +111,6 @@ int command_node_drain(const struct host_paths *env, struct command_line *line, 
 		{ 0 },
 	};
 	AUTO_JSON json_t *response = NULL, *tasks = NULL;
-	bool reports;
 	int r;
 
 	command_parse_args(
@@ -120,11 +118,11 @@ int command_node_drain(const struct host_paths *env, struct command_line *line, 
 		"Prepare this node for maintenance: send the services' new connections to other "
 		"nodes, wait for the open ones, and refuse containers that have not run here "
 		"before. No container is stopped.");
-	reports = !line->json && isatty(STDOUT_FILENO);
 	r = netd_request_send(env, "node.drain", json_pack("{s:b}", "on", !off), NETD_REQUEST_MS,
 			      &response, e);
-	if (r == 0 && off && reports)
-		puts("This node accepts new connections and containers again.");
+	if (r == 0 && off)
+		command_report_at_terminal(
+			line, "This node accepts new connections and containers again.");
 	if (r < 0 || off)
 		return r;
 	if (!json_object_get(response, "endpoints")) {
@@ -138,10 +136,11 @@ int command_node_drain(const struct host_paths *env, struct command_line *line, 
 		drain_wait_for_peers(response);
 		closed = wait_for_tasks(env, tasks, wait_s);
 	}
-	if (reports)
-		printf("This node is drained. Tasks that get no new connections: %zu%s. To resume: "
-		       "heddle node drain --off\n",
-		       json_object_size(tasks), closed ? ", and none is open" : "");
+	command_report_at_terminal(
+		line,
+		"This node is drained. Tasks that get no new connections: %zu%s. To resume: "
+		"heddle node drain --off",
+		json_object_size(tasks), closed ? ", and none is open" : "");
 
 	return 0;
 }

@@ -80,10 +80,13 @@ static int get_json_integer(const json_t *obj, const char *key)
 
 /* ---- ports ------------------------------------------------------------------------ */
 
-/* "*:8080->80/tcp" */
+/* "*:8080->80/tcp", "127.0.0.1:8080->80/tcp" */
 static json_t *format_published_port(const json_t *port)
 {
-	return json_sprintf("*:%d->%d/%s", get_json_integer(port, "publishedPort"),
+	const char *at = json_string_value(json_object_get(port, "hostIP")) ?: "*";
+
+	return json_sprintf(strchr(at, ':') ? "[%s]:%d->%d/%s" : "%s:%d->%d/%s", at,
+			    get_json_integer(port, "publishedPort"),
 			    get_json_integer(port, "targetPort"), json_text(port, "protocol"));
 }
 
@@ -103,10 +106,10 @@ static json_t *format_service_ports(const json_t *service, json_t *(*of)(const j
 
 static json_t *format_docker_port(const json_t *port)
 {
-	return json_pack("{s:s, s:i, s:i, s:s}", "Protocol", json_text(port, "protocol"),
+	return json_pack("{s:s, s:i, s:i, s:s, s:O*}", "Protocol", json_text(port, "protocol"),
 			 "TargetPort", get_json_integer(port, "targetPort"), "PublishedPort",
 			 get_json_integer(port, "publishedPort"), "PublishMode",
-			 json_text(port, "publishMode"));
+			 json_text(port, "publishMode"), "HostIP", json_object_get(port, "hostIP"));
 }
 
 /* ---- rows --------------------------------------------------------------------------- */
@@ -232,7 +235,7 @@ json_t *service_format_inspect(const json_t *service)
 	AUTO_JSON json_t *tasks = service_format_tasks(service);
 
 	return json_pack("{s:s, s:{s:i}, s:o, s:o, s:{s:s, s:O, s:{s:{s:i}}, s:O}, s:{s:O, s:O, "
-			 "s:o}, s:s, s:b, s:o, s:O, s:O}",
+			 "s:o}, s:s, s:b, s:b, s:o, s:O, s:O}",
 			 "ID", json_text(service, "id"), "Version", "Index",
 			 get_json_integer(service, "revision"), "CreatedAt",
 			 format_timestamp(service, "created"), "UpdatedAt",
@@ -241,7 +244,8 @@ json_t *service_format_inspect(const json_t *service)
 			 "Mode", "Replicated", "Replicas", count_replicas(service), "EndpointSpec",
 			 spec, "Endpoint", "Spec", spec, "Ports", ports, "VirtualIPs",
 			 format_vips(service), "Network", json_text(service, "network"), "Affinity",
-			 json_is_true(json_object_get(service, "affinity")), "Healthcheck",
+			 json_is_true(json_object_get(service, "affinity")), "PreferLocal",
+			 json_is_true(json_object_get(service, "preferLocal")), "Healthcheck",
 			 format_docker_healthcheck(json_object_get(service, "health")), "Tasks",
 			 tasks, "Conflicts", json_object_get(service, "conflicts"));
 }
@@ -278,6 +282,8 @@ char *service_format_pretty(const json_t *service)
 		fprintf(f, " %s=%s\n", key, json_string_value(value));
 	fprintf(f, "Service Mode:\tReplicated\n Replicas:\t%d\nNetwork:\t%s\nEndpoint Mode:\t%s\n",
 		count_replicas(service), json_text(service, "network"), json_text(service, "mode"));
+	if (json_is_true(json_object_get(service, "preferLocal")))
+		fputs("Prefer Local:\ttrue\n", f);
 	if (health)
 		fprintf(f, "Health Check:\t%s\n", health);
 	else if (json_is_true(json_object_get(service, "engineHealth")))
@@ -285,12 +291,15 @@ char *service_format_pretty(const json_t *service)
 	print_string_list(f, "Virtual IPs", json_object_get(service, "vips"));
 	if (json_array_size(ports) > 0)
 		fputs("Ports:\n", f);
-	json_array_foreach(ports, i, port)
+	json_array_foreach(ports, i, port) {
 		fprintf(f,
 			" PublishedPort = %d\n  Protocol = %s\n  TargetPort = %d\n"
 			"  PublishMode = %s\n",
 			get_json_integer(port, "publishedPort"), json_text(port, "protocol"),
 			get_json_integer(port, "targetPort"), json_text(port, "publishMode"));
+		if (json_object_get(port, "hostIP"))
+			fprintf(f, "  HostIP = %s\n", json_text(port, "hostIP"));
+	}
 	print_string_list(f, "Conflicts", json_object_get(service, "conflicts"));
 
 	return xcheck_alloc(fclose(f) == 0 ? text : NULL);

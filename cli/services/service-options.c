@@ -100,19 +100,47 @@ int service_parse_health_option(const struct command_option *o, const char *text
 
 /* ---- published ports ------------------------------------------------------- */
 
+/*
+ * Split off the address or CIDR of ADDRESS:[PUBLISHED]:TARGET, in brackets if it is IPv6.  @ports:
+ * gets the rest.  Return: the address without brackets, for free(); NULL if there is none.
+ */
+static char *split_host_address(const char *text, const char **ports)
+{
+	const char *last = strrchr(text, ':');
+	const char *end = last ? memrchr(text, ':', (size_t)(last - text)) : NULL;
+	char *address, *to;
+
+	*ports = text;
+	if (!end)
+		return NULL;
+	*ports = end + 1 == last ? last + 1 : end + 1;
+	to = address = xstrndup(text, (size_t)(end - text));
+	for (const char *from = address; *from; from++)
+		if (*from != '[' && *from != ']')
+			*to++ = *from;
+	*to = '\0';
+	if (!*address)
+		free(MOVE_PTR(address));
+
+	return address;
+}
+
 /* Append the ports of the short syntax in @text, which may have two ranges of equal length. */
 static int add_short_syntax_ports(const char *text, const char *mode, json_t *ports, struct err *e)
 {
+	const char *numbers;
+	AUTO_FREE char *address = split_host_address(text, &numbers);
 	struct port_spec spec;
-	int r = port_spec_parse(text, &spec, e);
+	struct ip_net net;
+	struct ip_addr ip;
+	int r = port_spec_parse(numbers, &spec, e);
 
 	if (r < 0)
 		return r;
-	if (ip_is_set(&spec.host_ip))
+	if (address && ip_parse(address, &ip) < 0 && ip_net_parse(address, &net) < 0)
 		return err_cni(e, CNI_E_CONFIG,
-			       "publish %.64s: a service's port is published on all host "
-			       "addresses: leave the address out",
-			       text);
+			       "publish %.64s: \"%.64s\" is neither an address nor a CIDR", text,
+			       address);
 	if (spec.host_port && port_spec_needs_host_port(&spec))
 		return err_cni(e, CNI_E_CONFIG,
 			       "publish %.64s: the published and target ranges differ in length",
@@ -120,9 +148,10 @@ static int add_short_syntax_ports(const char *text, const char *mode, json_t *po
 	for (uint32_t i = 0; i <= (uint32_t)(spec.last - spec.port); i++) {
 		uint16_t published = spec.host_port ? (uint16_t)(spec.host_port + i) : 0;
 		uint16_t target = (uint16_t)(spec.port + i);
-		json_t *port = json_pack("{s:s, s:i, s:i, s:s}", "protocol",
+		json_t *port = json_pack("{s:s, s:i, s:i, s:s, s:s*}", "protocol",
 					 portmappings_proto_name(spec.proto), "publishedPort",
-					 published, "targetPort", target, "publishMode", mode);
+					 published, "targetPort", target, "publishMode", mode,
+					 "hostIP", address);
 
 		(void)json_array_append_new(ports, port);
 	}
@@ -133,7 +162,7 @@ static int add_short_syntax_ports(const char *text, const char *mode, json_t *po
 /* ---- published=8080,target=80 ------------------------------------------------ */
 
 struct publish_long {
-	const char *published, *target, *protocol, *mode;
+	const char *published, *target, *protocol, *mode, *host_ip;
 };
 
 static int publish_syntax_error(const char *text, const char *why, const char *what, struct err *e)
@@ -149,7 +178,8 @@ static int parse_publish_field(const char *text, char *field, struct publish_lon
 	} keys[] = { { "published", &l->published },
 		     { "target", &l->target },
 		     { "protocol", &l->protocol },
-		     { "mode", &l->mode } };
+		     { "mode", &l->mode },
+		     { "host_ip", &l->host_ip } };
 	char *value = strchr(field, '=');
 
 	if (!value)
@@ -162,13 +192,14 @@ static int parse_publish_field(const char *text, char *field, struct publish_lon
 		return 0;
 	}
 
-	return publish_syntax_error(text, "the keys are published, target, protocol and mode",
+	return publish_syntax_error(text,
+				    "the keys are published, target, protocol, mode and host_ip",
 				    field, e);
 }
 
 static int add_long_syntax_ports(const char *text, json_t *ports, struct err *e)
 {
-	struct publish_long l = { "", "", "tcp", "ingress" };
+	struct publish_long l = { "", "", "tcp", "ingress", "" };
 	AUTO_FREE char *copy = xstrdup(text), *spec = NULL;
 	char *rest = copy, *field;
 	int r = 0;
@@ -182,7 +213,8 @@ static int add_long_syntax_ports(const char *text, json_t *ports, struct err *e)
 	if (strcmp(l.mode, "ingress") != 0 && strcmp(l.mode, "host") != 0)
 		return publish_syntax_error(text, "the mode is neither ingress nor host", l.mode,
 					    e);
-	spec = xasprintf("%s%s%s/%s", l.published, *l.published ? ":" : "", l.target, l.protocol);
+	spec = xasprintf("%s%s%s%s%s/%s", l.host_ip, *l.host_ip ? ":" : "", l.published,
+			 *l.published || *l.host_ip ? ":" : "", l.target, l.protocol);
 
 	return add_short_syntax_ports(spec, l.mode, ports, e);
 }

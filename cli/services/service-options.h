@@ -34,7 +34,8 @@ int service_parse_health_http(const char *text, json_t *health, struct err *e);
  * publish - the ports of a service, from the values of --publish
  *
  *	8080:80  8080:80/udp  80  8000-8002:80-82
- *	published=8080,target=80,protocol=tcp,mode=ingress
+ *	127.0.0.1:8080:80  10.0.0.0/24:8080:80  [fd00::/64]:8080:80
+ *	published=8080,target=80,protocol=tcp,mode=ingress,host_ip=127.0.0.1
  *
  * Without a published port netd chooses one.
  *

@@ -7,6 +7,7 @@
 
 #include "host/why/why.h"
 #include "host/base/netd-request.h"
+#include "host/base/service-port.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/json.h"
 #include "lib/firewall/dnat.h"
@@ -29,6 +30,7 @@ static const json_t *find_service_by_vip_or_port(struct why *w, const json_t *li
 	json_array_foreach(json_object_get(list, "services"), i, service) {
 		json_array_foreach(own ? json_object_get(service, "ports") : NULL, k, port) {
 			if (json_integer_value(json_object_get(port, "publishedPort")) != w->port ||
+			    !service_port_covers_address(port, &w->ip) ||
 			    strcmp(json_text(port, "protocol"),
 				   portmappings_proto_name(w->proto)) != 0)
 				continue;

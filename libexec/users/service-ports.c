@@ -7,6 +7,7 @@
 
 #include "host/base/netd-request.h"
 #include "host/base/paths.h"
+#include "host/base/service-port.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/json.h"
@@ -23,7 +24,9 @@ static bool service_publishes_port(const json_t *service, const struct publish_p
 			    wanted->host_port &&
 		    strcmp(json_text(port, "protocol"), portmappings_proto_name(wanted->proto)) ==
 			    0 &&
-		    strcmp(json_text(port, "publishMode"), "ingress") == 0)
+		    strcmp(json_text(port, "publishMode"), "ingress") == 0 &&
+		    (!ip_is_set(&wanted->host_ip) || ip_is_unspecified(&wanted->host_ip) ||
+		     service_port_covers_address(port, &wanted->host_ip)))
 			return true;
 
 	return false;

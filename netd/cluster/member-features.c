@@ -14,7 +14,7 @@
 
 uint32_t cluster_local_features(void)
 {
-	return FEATURE_NETWORK_CHANGES;
+	return FEATURE_NETWORK_CHANGES | FEATURE_SERVICE_OPTIONS;
 }
 
 json_t *cluster_list_members_lacking(const struct cluster *c, enum member_feature feature)

@@ -18,6 +18,8 @@ struct err;
 enum member_feature {
 	/* Applies DEFINITION_NETWORK_CHANGE, and knows the network options that came with it. */
 	FEATURE_NETWORK_CHANGES = 1 << 0,
+	/* Knows a service's restricted ports, and its preference for local tasks. */
+	FEATURE_SERVICE_OPTIONS = 1 << 1,
 };
 
 /* Return: the bits of enum member_feature that this build announces. */

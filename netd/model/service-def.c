@@ -18,6 +18,7 @@
 #include "netd/model/network-def.h"
 
 #define SERVICE_DEF_VERSION 1
+#define RESTRICTED_PORTS    "restrictedPorts"
 
 void service_settings_clear(struct service_settings *s)
 {
@@ -89,6 +90,37 @@ static int service_port_read_publish_mode(const struct jnode *n, void *data, str
 		       : jn_error(n, e, "\"%.16s\" is neither ingress nor host", text);
 }
 
+static int service_port_read_host_ip(const struct jnode *n, void *data, struct err *e)
+{
+	struct service_port *p = data;
+	struct ip_addr ip;
+	const char *text;
+	int r = jn_str(n, &text, e);
+
+	if (r < 0)
+		return r;
+	if (ip_parse(text, &ip) == 0)
+		p->at = ip_host_net(&ip);
+	else if (ip_net_parse(text, &p->at) < 0 || ip_net_has_host_bits(&p->at))
+		return jn_error(n, e, "\"%.64s\" is neither an address nor a network's CIDR", text);
+	if (ip_is_unspecified(&p->at.addr) && p->at.len == 8 * ip_size(p->at.addr.family))
+		p->at.len = 0;
+	if (p->at.addr.family == AF_INET6 && ip_is_loopback(&p->at.addr))
+		return jn_error(n, e, "the kernel cannot forward from ::1: use 127.0.0.1");
+
+	return 0;
+}
+
+/* Return: the value of "hostIP"; NULL if the port is not restricted. */
+static json_t *host_ip_json(const struct service_port *p)
+{
+	if (!ip_is_set(&p->at.addr))
+		return NULL;
+
+	return p->at.len == 8 * ip_size(p->at.addr.family) ? ip_json(&p->at.addr)
+							   : ip_net_json(&p->at);
+}
+
 struct service_port_numbers {
 	struct service_port p; /* must be first: the callbacks above cast to it */
 	uint32_t published, target;
@@ -99,6 +131,7 @@ static int service_port_read(const struct jnode *n, struct service_port *ret, st
 	static const struct jn_key keys[] = {
 		{ "protocol", JN_CALL, .call = service_port_read_proto },
 		{ "publishMode", JN_CALL, .call = service_port_read_publish_mode },
+		{ "hostIP", JN_CALL, .call = service_port_read_host_ip },
 		{ "publishedPort", JN_U32, offsetof(struct service_port_numbers, published), 0,
 		  UINT16_MAX },
 		{ "targetPort", JN_U32, offsetof(struct service_port_numbers, target), 1,
@@ -189,6 +222,7 @@ int service_settings_read(const struct jnode *n, struct service_settings *s, str
 	static const struct jn_key keys[] = {
 		{ "ports", JN_CALL, .call = service_settings_read_ports },
 		{ "affinity", JN_BOOL, offsetof(struct service_settings, affinity) },
+		{ "preferLocal", JN_BOOL, offsetof(struct service_settings, prefer_local) },
 		{ "labels", JN_CALL, .call = service_settings_read_labels },
 		{ "health", JN_CALL, offsetof(struct service_settings, health),
 		  .call = service_health_read_config },
@@ -207,15 +241,17 @@ json_t *service_settings_json(const struct service_settings *s)
 		const struct service_port *p = &s->ports[i];
 
 		json_array_append_new(ports,
-				      json_pack("{s:s, s:i, s:i, s:s, s:o*}", "protocol",
+				      json_pack("{s:s, s:i, s:i, s:s, s:o*, s:o*}", "protocol",
 						portmappings_proto_name(p->proto), "publishedPort",
 						p->published, "targetPort", p->target,
 						"publishMode", p->host_mode ? "host" : "ingress",
-						"chosen", p->chosen ? json_true() : NULL));
+						"chosen", p->chosen ? json_true() : NULL, "hostIP",
+						host_ip_json(p)));
 	}
 
-	return json_pack("{s:o, s:b, s:o, s:o, s:o*}", "ports", ports, "affinity", s->affinity,
-			 "labels", network_pairs_to_json(&s->labels), "health",
+	return json_pack("{s:o, s:o*, s:b, s:o, s:o, s:o*}", "ports", ports, "preferLocal",
+			 s->prefer_local ? json_true() : NULL, "affinity", s->affinity, "labels",
+			 network_pairs_to_json(&s->labels), "health",
 			 service_health_config_json(&s->health), "engineHealth",
 			 s->engine_health == SERVICE_ENGINE_HEALTH_UNSET
 				 ? NULL
@@ -246,10 +282,23 @@ int service_read_endpoint_mode(const struct jnode *n, bool *ret_dnsrr, struct er
 /* Add the version and the settings to @body and serialize it.  Takes ownership of @body. */
 static char *serialize_with_service_settings(json_t *body, const struct service_settings *s)
 {
-	AUTO_JSON json_t *owned = body;
+	AUTO_JSON json_t *owned = body, *restricted = json_array();
+	json_t *ports;
 
 	json_object_set_new(owned, "version", json_integer(SERVICE_DEF_VERSION));
+	/* These two may be left from the settings before, and are absent by default. */
+	json_object_del(owned, "preferLocal");
+	json_object_del(owned, RESTRICTED_PORTS);
 	json_object_update_new(owned, service_settings_json(s));
+	ports = json_object_get(owned, "ports");
+	for (size_t i = json_array_size(ports); i-- > 0;) {
+		if (!json_object_get(json_array_get(ports, i), "hostIP"))
+			continue;
+		json_array_insert(restricted, 0, json_array_get(ports, i));
+		json_array_remove(ports, i);
+	}
+	if (json_array_size(restricted) > 0)
+		json_object_set(owned, RESTRICTED_PORTS, restricted);
 
 	return json_dumps(owned, JSON_COMPACT);
 }
@@ -330,6 +379,30 @@ static int service_def_read_vips(const struct jnode *n, struct service_def *d, s
 	return 0;
 }
 
+/* A node that does not know these ports may have published the same number since, which stays. */
+static int read_restricted_ports(const struct jnode *root, struct service_settings *s,
+				 struct err *e)
+{
+	struct jnode list;
+	int r;
+
+	if (!jn_get(root, RESTRICTED_PORTS, &list))
+		return 0;
+	r = jn_array(&list, e);
+	for (size_t i = 0; r == 0 && i < jn_count(&list) && s->n_ports < SERVICE_PORTS; i++) {
+		const struct jnode item = jn_item(&list, i);
+		struct service_port p;
+
+		r = service_port_read(&item, &p, e);
+		if (r == 0 && !ip_is_set(&p.at.addr))
+			r = jn_error(&item, e, "hostIP is missing");
+		if (r == 0 && !service_publishes_port(s, p.proto, p.published))
+			s->ports[s->n_ports++] = p;
+	}
+
+	return r;
+}
+
 /* Parse the version and the settings.  The caller owns @ret, even after an error. */
 static int parse_version_and_settings(const struct definition *of, json_t **ret,
 				      struct service_settings *s, struct err *e)
@@ -346,8 +419,8 @@ static int parse_version_and_settings(const struct definition *of, json_t **ret,
 		return r;
 	if (version != SERVICE_DEF_VERSION)
 		return err_cni(e, CNI_E_CONFIG, "its version is not known to this netd");
-	r = service_settings_read(&root, s, e);
-	if (r < 0)
+	if ((r = service_settings_read(&root, s, e)) < 0 ||
+	    (r = read_restricted_ports(&root, s, e)) < 0)
 		return r;
 	/* Unlike a request, a definition must have every published port assigned. */
 	for (size_t i = 0; i < s->n_ports; i++)

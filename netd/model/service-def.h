@@ -18,7 +18,10 @@
  *
  *	"ports": [{"protocol": "tcp", "publishedPort": 8080, "targetPort": 80,
  *		   "publishMode": "ingress"}], "affinity": false, "labels": {…},
- *	"health": {…} (service-health.h), "engineHealth": true
+ *	"health": {…} (service-health.h), "engineHealth": true, "preferLocal": true
+ *
+ * A port with "hostIP", an address or a CIDR, is restricted.  Definitions keep those ports under
+ * "restrictedPorts" instead, because earlier releases would publish them at all addresses.
  *
  * Unknown keys are ignored, and a change keeps them; an unknown version is rejected.  No I/O.
  */
@@ -42,6 +45,7 @@ struct service_port {
 	uint16_t target;    /* in the tasks' containers */
 	bool host_mode;	    /* published only on hosts that run a task */
 	bool chosen;	    /* assigned by netd, which may reassign it */
+	struct ip_net at;   /* only at the hosts' addresses in this network; unset: at all */
 };
 
 /* Whether the engines' health checks count while the service has none of its own. */
@@ -54,7 +58,8 @@ enum service_engine_health {
 struct service_settings {
 	struct service_port ports[SERVICE_PORTS];
 	size_t n_ports;
-	bool affinity; /* session affinity: a client sticks to one task */
+	bool affinity;	   /* session affinity: a client sticks to one task */
+	bool prefer_local; /* a node uses its own tasks if it has any */
 	struct network_pairs labels;
 	struct service_health health;
 	enum service_engine_health engine_health;

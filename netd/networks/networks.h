@@ -164,6 +164,7 @@ void networks_handle_endpoint_rename(struct networks *nets, struct control_call 
 
 struct vip_allocation {
 	struct network_id network; /* set by the caller */
+	struct ip_addr want[2];	   /* likewise: IPv4, IPv6; unset: any free one */
 	/* Result: one address per subnet, reserved so that no container gets it. */
 	struct service_vip vips[SERVICE_VIPS];
 	size_t n_vips;

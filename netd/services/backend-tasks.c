@@ -10,6 +10,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
+#include "netd/cluster/member-features.h"
 #include "netd/loop/timer.h"
 #include "netd/services/private.h"
 #include "netd/services/backend-rank.h"
@@ -178,6 +179,14 @@ void tasks_mark_node_services_dirty(struct services *svcs, const struct node_id 
 		if (t)
 			service_mark_dirty(s);
 	}
+}
+
+void services_mark_restricted_dirty(struct services *svcs)
+{
+	for (struct service *s = svcs->services; s; s = s->next)
+		for (size_t i = 0; i < s->settings.n_ports; i++)
+			if (ip_is_set(&s->settings.ports[i].at.addr))
+				service_mark_dirty(s);
 }
 
 void tasks_remove_all_of_service(struct service *s)
@@ -389,6 +398,9 @@ static struct balance_task make_ranked_backend(const struct task *t)
 	backend_rank_compute(&rank, &ret);
 	memcpy(ret.ips, t->ips, sizeof(ret.ips));
 	ret.local = cluster_is_local_node(c, &t->node);
+	ret.lacks_restricted_ports =
+		!ret.local &&
+		!(cluster_find_member(c, &t->node)->profile->features & FEATURE_SERVICE_OPTIONS);
 	ret.vtep = ret.local ? cluster_advertised_addr(c)->ip
 			     : cluster_find_member(c, &t->node)->profile->addr.ip;
 
@@ -407,6 +419,7 @@ static int send_service_to_load_balancer(struct service *s,
 				      .internal = place->internal,
 				      .clients = place->clients,
 				      .affinity = s->settings.affinity,
+				      .prefer_local = s->settings.prefer_local,
 				      .ports = ports };
 
 	sorted = tasks_of_service_sorted(s, &to.n_tasks);
@@ -419,7 +432,8 @@ static int send_service_to_load_balancer(struct service *s,
 
 		if (service_find_by_published_port(s->svcs, p->proto, p->published) == s)
 			ports[to.n_ports++] = (struct balance_port){ p->published, p->target,
-								     p->proto, p->host_mode };
+								     p->proto, p->host_mode,
+								     p->at };
 	}
 	memcpy(to.bridge, place->bridge, sizeof(to.bridge));
 	memcpy(to.own, place->own, sizeof(to.own));

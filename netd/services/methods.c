@@ -10,6 +10,7 @@
 #include "lib/base/ip-json.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "netd/cluster/member-features.h"
 #include "netd/node/lmdb-store.h"
 #include "netd/services/private.h"
 #include "overlay/members/member-profile.h"
@@ -193,7 +194,8 @@ static void reply_to_service_query(struct deferred_call *c, int, const struct er
 	list = json_array();
 	for (const struct service *s = svcs->services; s; s = s->next)
 		(void)json_array_append_new(list, service_to_json(s, false));
-	control_reply(c->call, json_pack("{s:o}", "services", list));
+	control_reply(c->call, json_pack("{s:o, s:[s, s, s]}", "services", list, "options",
+					 "hostIP", "ips", "preferLocal"));
 }
 
 static void free_service_query_call(struct deferred_call *c)
@@ -276,6 +278,57 @@ static int check_service_name_unused(const struct create_call *m, struct err *e)
 	return 0;
 }
 
+static bool has_restricted_port(const struct service_settings *s, const struct service_port *p)
+{
+	for (size_t i = 0; i < s->n_ports; i++)
+		if (s->ports[i].proto == p->proto && s->ports[i].published == p->published &&
+		    ip_net_same(&s->ports[i].at, &p->at))
+			return true;
+
+	return false;
+}
+
+/* Refuse to add what a member would ignore.  @before: NULL for a new service */
+static int check_members_support(const struct services *svcs, const struct service_settings *before,
+				 const struct service_settings *s, struct err *e)
+{
+	if (s->prefer_local && !(before && before->prefer_local))
+		return cluster_require_feature(svcs->c, FEATURE_SERVICE_OPTIONS, "--prefer-local",
+					       e);
+	for (size_t i = 0; i < s->n_ports; i++)
+		if (ip_is_set(&s->ports[i].at.addr) &&
+		    !(before && has_restricted_port(before, &s->ports[i])))
+			return cluster_require_feature(svcs->c, FEATURE_SERVICE_OPTIONS,
+						       "a port at one address or CIDR", e);
+
+	return 0;
+}
+
+static int read_requested_vips(struct create_call *m, const struct jnode *params, struct err *e)
+{
+	struct jnode list;
+	int r;
+
+	if (!jn_get(params, "ips", &list))
+		return 0;
+	r = jn_array(&list, e);
+	for (size_t i = 0; r == 0 && i < jn_count(&list); i++) {
+		const struct jnode item = jn_item(&list, i);
+		struct ip_addr ip;
+
+		if ((r = jn_ip(&item, &ip, e)) < 0)
+			break;
+		if (m->def.dnsrr)
+			r = jn_error(&item, e, "a service with the endpoint mode dnsrr has no VIP");
+		else if (ip_is_set(&m->t.want[ip.family == AF_INET6]))
+			r = jn_error(&item, e, "a service has only one %s VIP",
+				     ip_family_name(ip.family));
+		m->t.want[ip.family == AF_INET6] = ip;
+	}
+
+	return r;
+}
+
 /* Apply a request's settings.  The engines' checks count from now on, unless a user opts out. */
 static int read_requested_settings(const struct jnode *params, struct service_settings *s,
 				   struct err *e)
@@ -306,6 +359,8 @@ static int parse_service_create_params(struct create_call *m, const struct jnode
 	if ((r = networks_get_summary_by_name(m->svcs->nets, network, &net, e)) < 0 ||
 	    (r = service_read_endpoint_mode(params, &m->def.dnsrr, e)) < 0 ||
 	    (r = read_requested_settings(params, &m->def.settings, e)) < 0 ||
+	    (r = read_requested_vips(m, params, e)) < 0 ||
+	    (r = check_members_support(m->svcs, NULL, &m->def.settings, e)) < 0 ||
 	    (r = check_service_name_unused(m, e)) < 0)
 		return r;
 	m->def.network = m->t.network = net.id;
@@ -410,6 +465,7 @@ static int apply_service_update_params(struct service *s, const struct jnode *pa
 	/* Start from the current settings, and apply @params on top. */
 	if ((r = service_settings_read(&root, &settings, e)) < 0 ||
 	    (r = read_requested_settings(params, &settings, e)) < 0 ||
+	    (r = check_members_support(s->svcs, &s->settings, &settings, e)) < 0 ||
 	    (r = service_assign_ports(s->svcs, s, s->name, &settings, e)) < 0)
 		return r;
 

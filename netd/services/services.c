@@ -48,6 +48,8 @@ static void on_cluster_member_event(struct services *svcs, const struct event *e
 	if (moved || ranked ||
 	    (ev->kind != EVENT_MEMBER_SUSPECT && ev->kind != EVENT_MEMBER_CHANGED))
 		tasks_mark_node_services_dirty(svcs, &ev->node);
+	else if (ev->kind == EVENT_MEMBER_CHANGED)
+		services_mark_restricted_dirty(svcs);
 }
 
 static void services_on_cluster_event(void *ctx, const struct event *ev)

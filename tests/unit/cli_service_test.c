@@ -71,7 +71,7 @@ static void an_invalid_publish_is_refused_with_the_reason(void **state)
 	static const struct {
 		const char *text, *why;
 	} cases[] = {
-		{ "127.0.0.1:8080:80", "leave the address out" },
+		{ "localhost:8080:80", "neither an address nor a CIDR" },
 		{ "8000-8002:80", "differ in length" },
 		{ "published=8080", "target port is missing" },
 		{ "target=80,mode=all", "neither ingress nor host" },

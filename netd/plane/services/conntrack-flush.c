@@ -269,7 +269,8 @@ static bool has_port_mapping(const struct kernel_service *now, const struct bala
 		const struct balance_port *p = &now->ports[i];
 
 		if (p->published == was->published && p->proto == was->proto &&
-		    p->target == was->target)
+		    p->target == was->target &&
+		    (!ip_is_set(&p->at.addr) || ip_net_same(&p->at, &was->at)))
 			return true;
 	}
 

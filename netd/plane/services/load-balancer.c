@@ -28,6 +28,9 @@ struct service_build {
 static bool backend_is_eligible(const struct balance_task *task, const struct balance_port *port,
 				int f)
 {
+	if (port && ip_is_set(&port->at.addr) && task->lacks_restricted_ports)
+		return false;
+
 	return ip_is_set(&task->ips[f]) && (task->local || !port || !port->host_mode);
 }
 
@@ -37,15 +40,20 @@ static uint32_t add_backend_map_slots(struct service_build *w, const struct bala
 {
 	const struct balance_service *s = w->s;
 	uint8_t rank = BALANCE_RANK_NONE;
+	bool only_local = false;
 	uint32_t n = 0;
 
 	for (size_t i = 0; i < s->n_tasks; i++)
 		if (backend_is_eligible(&s->tasks[i], port, f) && s->tasks[i].rank < rank)
 			rank = s->tasks[i].rank;
+	for (size_t i = 0; s->prefer_local && i < s->n_tasks; i++)
+		only_local |= s->tasks[i].local && s->tasks[i].rank == rank &&
+			      backend_is_eligible(&s->tasks[i], port, f);
 	for (size_t i = 0; rank < BALANCE_RANK_NONE && i < s->n_tasks && n < BALANCE_TASKS; i++) {
 		const struct ip_addr *ip = &s->tasks[i].ips[f];
 
-		if (s->tasks[i].rank != rank || !backend_is_eligible(&s->tasks[i], port, f))
+		if (s->tasks[i].rank != rank || !backend_is_eligible(&s->tasks[i], port, f) ||
+		    (only_local && !s->tasks[i].local))
 			continue;
 		if (port)
 			WANT(w, MAP_PORT_TASK + f, port->proto, port->published, n++, ip);
@@ -80,6 +88,16 @@ static void add_vip_nft_elements(struct service_build *w, int f)
 	lb_add_desired_vip(w->b, &w->now.vips, w->s->bridge, vip);
 }
 
+static void add_restricted_port(struct kernel_service *s, const struct balance_port *port,
+				const char chain[IFNAMSIZ])
+{
+	struct restricted_port p = { .port = *port };
+
+	memcpy(p.chain, chain, IFNAMSIZ);
+	s->restricted = xreallocarray(s->restricted, s->n_restricted + 1, sizeof(p));
+	s->restricted[s->n_restricted++] = p;
+}
+
 /* A port without an eligible task rejects connections, unless the service has other tasks. */
 static void add_published_port_nft_elements(struct service_build *w,
 					    const struct balance_port *port, int f)
@@ -87,10 +105,16 @@ static void add_published_port_nft_elements(struct service_build *w,
 	bool has_tasks = port->host_mode;
 	char choice[IFNAMSIZ];
 
+	if (ip_is_set(&port->at.addr) && (port->at.addr.family == AF_INET6) != f)
+		return;
 	WANT(w, MAP_TARGET, port->proto, port->published, port->target);
 	for (size_t i = 0; i < w->s->n_tasks; i++)
 		has_tasks = has_tasks || w->s->tasks[i].rank != BALANCE_RANK_NONE;
-	if (add_backend_map_slots(w, port, f, choice) > 0 || !has_tasks)
+	if (add_backend_map_slots(w, port, f, choice) == 0 && has_tasks)
+		return;
+	if (ip_is_set(&port->at.addr))
+		add_restricted_port(&w->now, port, choice);
+	else
 		WANT(w, MAP_PORT + f, port->proto, port->published, choice);
 }
 
@@ -116,11 +140,13 @@ static void add_remote_backend_fwmarks(struct service_build *w, int family, bool
 static void release_service_nft_elements(struct balance *b, struct kernel_service *of)
 {
 	element_list_unref_all(&b->elements, &of->elements);
+	element_list_unref_all(&b->elements, &of->bound);
 	element_list_unref_all(&b->vips, &of->vips);
 	if (of->n_ports > 0)
 		routing_mesh_unref(b);
 	free(of->tasks);
 	free(of->ports);
+	free(of->restricted);
 	free(of->clients);
 }
 
@@ -170,6 +196,7 @@ static int rebuild_service_nft_elements(struct balance *b, struct kernel_service
 		add_remote_backend_fwmarks(&w, f, false);
 		add_remote_backend_fwmarks(&w, f, true);
 	}
+	lb_bind_restricted_ports(b, now);
 	lb_queue_conntrack_flushes(b, of, now);
 	for (int f = 0; f < 2; f++)
 		now->publishes[f] = s->n_ports > 0 && service_has_ip_family(s, f);

@@ -42,6 +42,7 @@ struct balance_port {
 	uint16_t published, target;
 	uint8_t proto; /* IPPROTO_TCP, IPPROTO_UDP or IPPROTO_SCTP */
 	bool host_mode;
+	struct ip_net at; /* restricted to the host's addresses in this network; unset: at all */
 };
 
 #define BALANCE_RANK_NONE UINT8_MAX
@@ -56,8 +57,9 @@ enum balance_keeps {
 struct balance_task {
 	struct ip_addr ips[2]; /* IPv4, IPv6; unset: none */
 	struct node_id node;
-	struct ip_addr vtep; /* of its node */
-	bool local;	     /* on this node */
+	struct ip_addr vtep;	     /* of its node */
+	bool local;		     /* on this node */
+	bool lacks_restricted_ports; /* its node does not know them, and may have no routing mesh */
 	uint8_t rank; /* the lowest rank gets new connections; BALANCE_RANK_NONE never does */
 	enum balance_keeps keeps;
 };
@@ -73,6 +75,7 @@ struct balance_service {
 	bool internal;		/* the network is internal */
 	bool affinity;		/* hash only the client's address */
 	const char *clients;	/* the allow-ingress list that restricts @ports; NULL: none */
+	bool prefer_local; /* of the tasks with the lowest rank, use this node's if it has any */
 	const struct balance_port *ports;
 	size_t n_ports;
 	const struct balance_task *tasks; /* in the same order on every node */

@@ -5,6 +5,7 @@
  *	load-balancer.c		services, their elements and VIPs; startup and shutdown
  *	reconcile.c		reconciliation of elements and VIPs with the kernel
  *	routing-mesh.c		the routing mesh: published ports across nodes
+ *	restricted-ports.c	ports that are published at some of the host's addresses
  *	port-conflict.c		conflicts with local owners of published ports
  *	conntrack-flush.c	conntrack flushes for removed tasks
  *	client-filter.c		allow-ingress lists on published ports
@@ -49,23 +50,24 @@ struct watch;
 
 /* Each IPv4 map is followed by its IPv6 twin; the maps for both families come last. */
 enum lb_map {
-	MAP_VIP,		      /* interface . VIP : selector chain */
-	MAP_TASK = MAP_VIP + 2,	      /* VIP . slot : task */
-	MAP_OWN = MAP_TASK + 2,	      /* VIP : this node's address in the network */
-	MAP_SELF = MAP_OWN + 2,	      /* local task . the same task (hairpin) */
-	MAP_PORT = MAP_SELF + 2,      /* protocol . published port : selector chain */
-	MAP_PORT_TASK = MAP_PORT + 2, /* protocol . published port . slot : task */
-	MAP_AWAY = MAP_PORT_TASK + 2, /* remote task : fwmark of its node */
-	MAP_PEER = MAP_AWAY + 2,      /* address of another node */
-	MAP_TAKEN = MAP_PEER + 2,     /* protocol . port with a local listener */
-	MAP_TAKEN_LOCAL,	      /* the same, listening only on 127.0.0.0/8 */
-	MAP_INTERNAL,		      /* bridge of an internal network */
-	MAP_TARGET,		      /* protocol . published port : port of the tasks */
-	MAP_ZONE,		      /* MAC of a node : its conntrack zone */
-	MAP_BACK,		      /* zone : fwmark of that node */
-	MAP_NODE,		      /* fwmark : MAC of that node */
-	MAP_CLIENTS,		      /* protocol . published port : chain of its allowed clients */
-	MAP_LISTED,		      /* the keys of that map */
+	MAP_VIP,		    /* interface . VIP : selector chain */
+	MAP_TASK = MAP_VIP + 2,	    /* VIP . slot : task */
+	MAP_OWN = MAP_TASK + 2,	    /* VIP : this node's address in the network */
+	MAP_SELF = MAP_OWN + 2,	    /* local task . the same task (hairpin) */
+	MAP_PORT = MAP_SELF + 2,    /* protocol . published port : selector chain */
+	MAP_PORT_AT = MAP_PORT + 2, /* host address . protocol . restricted port : selector chain */
+	MAP_PORT_TASK = MAP_PORT_AT + 2, /* protocol . published port . slot : task */
+	MAP_AWAY = MAP_PORT_TASK + 2,	 /* remote task : fwmark of its node */
+	MAP_PEER = MAP_AWAY + 2,	 /* address of another node */
+	MAP_TAKEN = MAP_PEER + 2,	 /* protocol . port with a local listener */
+	MAP_TAKEN_LOCAL,		 /* the same, listening only on 127.0.0.0/8 */
+	MAP_INTERNAL,			 /* bridge of an internal network */
+	MAP_TARGET,			 /* protocol . published port : port of the tasks */
+	MAP_ZONE,			 /* MAC of a node : its conntrack zone */
+	MAP_BACK,			 /* zone : fwmark of that node */
+	MAP_NODE,			 /* fwmark : MAC of that node */
+	MAP_CLIENTS, /* protocol . published port : chain of its allowed clients */
+	MAP_LISTED,  /* the keys of that map */
 	LB_MAPS,
 };
 
@@ -174,12 +176,20 @@ struct backend_retention {
 	enum balance_keeps keeps;
 };
 
+struct restricted_port {
+	struct balance_port port;
+	char chain[IFNAMSIZ]; /* the selector chain */
+};
+
 struct kernel_service {
 	struct hash_node node;
 	struct definition_id id;
 	struct element_list elements, vips;
 	struct balance_port *ports;
 	size_t n_ports;
+	struct restricted_port *restricted; /* those of @ports that are restricted and served */
+	size_t n_restricted;
+	struct element_list bound; /* their elements of MAP_PORT_AT */
 	char bridge[IFNAMSIZ];
 	struct ip_addr vips_of[2];
 	bool publishes[2]; /* IPv4, IPv6: it has ports, and a VIP or a task of that family */
@@ -245,6 +255,11 @@ void lb_add_desired_client_filter(struct balance *b, const struct kernel_service
 int lb_reconcile_client_filters(struct balance *b, bool all, struct err *e);
 /* Delete the chains that no service needs.  The kernel's elements must be up to date. */
 int lb_prune_client_filters(struct balance *b, struct err *e);
+
+/* Publish the service's restricted ports at the host's present addresses. */
+void lb_bind_restricted_ports(struct balance *b, struct kernel_service *s);
+/* Likewise for all services, as the addresses may have changed. */
+void lb_rebind_restricted_ports(struct balance *b);
 
 /* Scan for local processes that listen on published ports. */
 int lb_scan_host_listeners(struct balance *b, struct err *e);

@@ -31,7 +31,7 @@
 static bool element_jumps_to_backend_chain(const struct element *el)
 {
 	return el->map == MAP_VIP || el->map == MAP_VIP + 1 || el->map == MAP_PORT ||
-	       el->map == MAP_PORT + 1;
+	       el->map == MAP_PORT + 1 || el->map == MAP_PORT_AT || el->map == MAP_PORT_AT + 1;
 }
 
 /* Whether the change starts DNAT for a VIP or port whose traffic was delivered locally so far. */
@@ -460,6 +460,7 @@ static void on_host_listener_scan_timer(struct ev_loop *loop, ev_timer *timer, i
 	struct balance *b = timer->data;
 
 	(void)lb_scan_host_listeners(b, NULL);
+	lb_rebind_restricted_ports(b);
 	if (b->mesh.users == 0)
 		ev_timer_stop(loop, timer);
 }

@@ -50,6 +50,8 @@ MAPS(set_self, "self", "tasks of this node: address . the same",
      TYPES(IP4, IP4), NFT_TYPE_NONE, TYPES(IP6, IP6), NFT_TYPE_NONE);
 MAPS(map_port, "port", "published by a service: choice of a task",
      TYPES(PORT), NFT_TYPE_GOTO, TYPES(PORT), NFT_TYPE_GOTO);
+MAPS(map_port_at, "port_at", "published by a service at this address: choice of a task",
+     TYPES(IP4, PORT), NFT_TYPE_GOTO, TYPES(IP6, PORT), NFT_TYPE_GOTO);
 MAPS(map_behind, "port_task", "published port . slot : task",
      TYPES(PORT_SLOT), IP4, TYPES(PORT_SLOT), IP6);
 MAPS(map_away, "away", "task : mark of its node", IP4, NFT_TYPE_MARK, IP6, NFT_TYPE_MARK);
@@ -76,8 +78,8 @@ static const struct nft_set map_node = {
 #define BOTH(map) &map##4, &map##6
 #define INET_MAPS                                                                                  \
 	BOTH(map_vip), BOTH(map_task), BOTH(map_own), BOTH(set_self), BOTH(map_port),              \
-		BOTH(map_behind), BOTH(map_away), BOTH(set_peer), &set_taken, &set_taken_local,    \
-		&set_internal, &map_target, &map_zone, &map_back
+		BOTH(map_port_at), BOTH(map_behind), BOTH(map_away), BOTH(set_peer), &set_taken,   \
+		&set_taken_local, &set_internal, &map_target, &map_zone, &map_back
 
 static const struct nft_set *const inet_maps[] = { INET_MAPS, NULL };
 static const struct nft_set *const netdev_maps[] = { &map_node, NULL };
@@ -280,6 +282,13 @@ static const struct nft_rule mesh_way_out[] = {
 	{ 0 },
 };
 
+#define BY_SERVICE_AT(v, ip)                                                                       \
+	{                                                                                          \
+		"published by a service at this address",                                          \
+			"meta nfproto ipv" #v " fib daddr type local " #ip                         \
+			" daddr . meta l4proto . th dport vmap @port_at" #v                        \
+	}
+
 #define BY_SERVICE                                                                                 \
 	{ "published by a service", "meta nfproto ipv4 fib daddr type local "                      \
 				    "meta l4proto . th dport vmap @port4" },                       \
@@ -294,6 +303,8 @@ static const struct nft_rule mesh_ports[] = {
 	{ "a program of this host listens",
 	  "fib daddr type local meta l4proto . th dport @taken socket wildcard 1 return" },
 	BY_SERVICE,
+	BY_SERVICE_AT(4, ip),
+	BY_SERVICE_AT(6, ip6),
 	{ 0 },
 };
 
@@ -304,6 +315,8 @@ static const struct nft_rule mesh_ports_out[] = {
 	{ "a program of this host listens at 127.0.0.1",
 	  "ip daddr 127.0.0.0/8 meta l4proto . th dport @taken_local return" },
 	BY_SERVICE,
+	BY_SERVICE_AT(4, ip),
+	BY_SERVICE_AT(6, ip6),
 	{ 0 },
 };
 

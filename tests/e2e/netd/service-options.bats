@@ -1,0 +1,148 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# A service's port at one address or CIDR, --prefer-local and --ip; and services in a cluster with a node of the last release.
+
+# shellcheck disable=SC2030,SC2031,SC2154 # bats runs each test in a subshell; lib.bash sets what it says
+load ../../lib/cluster
+
+setup() { netd_setup; }
+teardown() { netd_teardown; }
+
+# says TEXT COMMAND…: COMMAND fails, and its output contains TEXT
+says() {
+	run "${@:2}"
+	[[ $status -ne 0 && $output == *"$1"* ]] || { echo "status $status: $output" >&2; return 1; }
+}
+
+web_create() {
+	heddle a network create --driver overlay --subnet 10.77.0.0/24 web
+	network_everywhere web "$@"
+}
+
+# task HOST: the container on-HOST, with the alias shop, which returns its name on port 80
+task() {
+	container_attach "$1" "on-$1" --network web --alias shop
+	nsenter --target "${HOST_PIDS[$1]}" --mount --net -- ip netns exec "on-$1" \
+		socat TCP-LISTEN:80,fork,reuseaddr "SYSTEM:echo on-$1" >/dev/null 2>&1 3>&- &
+	# shellcheck disable=SC2034 # netd_teardown ends it
+	NETD_PIDS["task $1"]=$!
+	wait_for_server tcp 80 in_container "$1" "on-$1"
+}
+
+# answers_are HOST ADDRESS:PORT TASKS: the tasks that 25 connections reach
+answers_are() {
+	[[ $(on_host "$1" sh -c "for i in \$(seq 25); do socat -T 30 - TCP:$2,connect-timeout=3 </dev/null || echo failed; done" |
+		sort -u | paste -sd ' ') == "$3" ]]
+}
+is_closed() { says 'Connection refused' on_host "$1" socat /dev/null "TCP:$2"; }
+ports_are() { [[ $(heddle "$1" service ls --format '{{.Ports}}') == "$2" ]]; }
+
+@test "a port is published at one address or CIDR, local tasks are preferred, and the VIP can be chosen" {
+	cluster_start a b
+	web_create a b
+	task a
+	task b
+	heddle a service create --network web --ip 10.77.0.200 -p 127.0.0.1:8080:80 -p 10.99.0.0/16:8081:80 shop
+	wait_for ports_are b '127.0.0.1:8080->80/tcp, 10.99.0.0/16:8081->80/tcp'
+	wait_for answers_are b 10.77.0.200:80 'on-a on-b'
+	wait_for answers_are b 127.0.0.1:8080 'on-a on-b'
+	wait_for answers_are a "$(host_ip b):8081" 'on-a on-b'
+	is_closed a "$(host_ip b):8080"
+	is_closed b "$(host_ip b):8080"
+	is_closed b 127.0.0.1:8081
+	on_host b ip address add 10.99.7.7/32 dev lo
+	on_host b ip address add 10.98.7.7/32 dev lo
+	wait_for answers_are b 10.99.7.7:8081 'on-a on-b'
+	is_closed b 10.98.7.7:8081
+
+	says 10.77.0.200 heddle b service create --network web --ip 10.77.0.200 other
+	says 'no configured subnet' heddle b service create --network web --ip 10.78.0.1 other
+	says 'has no VIP' heddle b service create --network web --ip 10.77.0.201 --endpoint-mode dnsrr other
+	says 'neither an address nor a CIDR' heddle b service create --network web -p localhost:9090:80 other
+	says 'use 127.0.0.1' heddle b service create --network web -p '[::1]:9090:80' other
+
+	heddle b service update --prefer-local shop
+	wait_for answers_are b 10.77.0.200:80 on-b
+	wait_for answers_are a 127.0.0.1:8080 on-a
+	heddle b service drain -t 0 on-b
+	wait_for answers_are b 10.77.0.200:80 on-a
+	heddle b service drain --off on-b
+	heddle b service update --prefer-local=false --publish-rm 80 --publish-add 8080:80 shop
+	wait_for ports_are a '*:8080->80/tcp'
+	wait_for answers_are a "$(host_ip b):8080" 'on-a on-b'
+	is_closed a "$(host_ip b):8081"
+}
+
+# old COMMAND…: with the programs of the last release
+old() { NETD=$OLD_BUILD/netd HEDDLE=$OLD_BUILD/heddle PLUGINS=$OLD_BUILD/plugins "$@"; }
+counts_engine_checks() { [[ $(netd_ask "$1" service.inspect '{"name": "shop"}' | jq .engineHealth) == "$2" ]]; }
+
+@test "with a node of release 2.0.0, services work, new options are refused with its name, and old state keeps its meaning" {
+	need_release 1b3e46a3 netd heddle plugins
+	cluster_start a b
+	host_start c
+	old cluster_join c a
+	settle a b c
+	web_create a b c
+	old heddle c service create --network web -p 8080:80 shop
+	task b
+	old task c
+	wait_for answers_are c 127.0.0.1:8080 'on-b on-c'
+	wait_for answers_are a 127.0.0.1:8080 'on-b on-c'
+
+	says 'on node c' heddle a service create --network web -p 127.0.0.1:9090:80 other
+	says 'on node c' heddle a service update --publish-add 10.99.0.0/16:9090:80 shop
+	says 'on node c' heddle a service update --prefer-local shop
+	says 'restart heddle-netd' heddle c service update --publish-add 127.0.0.1:9090:80 shop
+	heddle a service create --network web --ip 10.77.0.200 on-b
+	wait_for answers_are c 10.77.0.200:80 on-b
+
+	counts_engine_checks a null
+	heddle a service update --label-add by=a shop
+	wait_for counts_engine_checks b true
+
+	heddle b node drain
+	wait_for answers_are c 127.0.0.1:8080 on-c
+	heddle b node drain --off
+
+	old heddle c node drain
+	netd_stop c
+	netd_start c
+	wait_for answers_are a 127.0.0.1:8080 'on-b on-c'
+	heddle c detach on-c
+	says 'is being drained' heddle c attach --network web --alias shop on-c
+	heddle c node drain
+	heddle c attach --network web --alias shop on-c
+	answers_are a 127.0.0.1:8080 on-b
+	# The upgraded node has the new maps.
+	heddle a service update --publish-add 127.0.0.1:9090:80 shop
+	wait_for answers_are c 127.0.0.1:9090 on-b
+}
+
+@test "a node of release 2.0.0 that joins later never serves a restricted port, and its changes keep the restriction" {
+	need_release 1b3e46a3 netd heddle plugins
+	cluster_start a
+	web_create a
+	task a
+	heddle a service create --network web -p 10.99.0.0/16:8080:80 -p 127.0.0.1:8081:80 shop
+	host_start b
+	old cluster_join b a
+	settle a b
+	network_everywhere web b
+	old task b
+	wait_for ports_are b ''
+	has_two_tasks() { [[ $(heddle a service ps -q shop | wc -l) == 2 ]]; }
+	wait_for has_two_tasks
+	answers_are b "$(host_ip a):8080" on-a
+
+	old heddle b service update --publish-add 9090:80 shop
+	wait_for ports_are a '*:9090->80/tcp, 10.99.0.0/16:8080->80/tcp, 127.0.0.1:8081->80/tcp'
+	heddle a service update --label-add by=a shop
+	settle a b
+	wait_for answers_are a "$(host_ip b):9090" 'on-a on-b'
+	is_closed a "$(host_ip b):8080"
+	is_closed a "$(host_ip b):8081"
+	is_closed b 127.0.0.1:8081
+	is_closed b "$(host_ip a):8081"
+}

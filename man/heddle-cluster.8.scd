@@ -12,7 +12,7 @@ heddle cluster, node, token, key, netd, docker-join - manage this host's cluster
 *heddle cluster status*++
 *heddle node ls* [*--format* _FORMAT_] [*--no-trunc*] [*-q*]++
 *heddle node inspect* _NODE_++
-*heddle node drain* [*--off*]++
+*heddle node drain* [*--off*] [*-t* _SECONDS_]++
 *heddle node forget* [*--dry-run*] [*--force*] [*--wait* _SECONDS_] [*--without-key*] _NODE_++
 *heddle node readmit* _NODE_++
 *heddle node settle* [*--dry-run*]++
@@ -101,8 +101,13 @@ standard output is a terminal.
 	Show a node and the ranges of addresses, VNIs and subnets that it allocates from.
 
 *node drain*
-	Make this node refuse new containers on cluster networks. Running containers are not affected. *--off* ends the drain. If Kubernetes pods
-	use a cluster network, Kubernetes marks the drained node NotReady and evicts its pods after five minutes.
+	Prepare this node for maintenance. Its tasks get no new service connections, and the command waits for the open ones. After *-t*
+	_SECONDS_ (default: 60) it warns and exits with 0; *-t 0* does not wait. No container is stopped. A service's last healthy tasks keep
+	serving, with a warning. The drain lasts across reboots, until *--off*.
+
+	The node refuses containers on cluster networks, unless one with the same ID or name has run here before. Docker does not identify
+	a container to its drivers, so Docker's containers are always admitted. If Kubernetes pods use a cluster network, Kubernetes marks
+	the drained node NotReady and evicts its pods after five minutes.
 
 *node forget*
 	Remove a permanently lost node and take over its address ranges. Every remaining node must acknowledge the removal first, because any of

@@ -11,7 +11,7 @@ heddle-service - load-balance connections across the containers of a cluster
 *heddle service ls* [_OPTIONS_]++
 *heddle service ps* [_OPTIONS_] _SERVICE_...++
 *heddle service inspect* [*--pretty*] [*-f* _FORMAT_] _SERVICE_...++
-*heddle service update* [_OPTIONS_] _SERVICE_++
+*heddle service update* [_OPTIONS_] _SERVICE_ [*--* _COMMAND_]++
 *heddle service drain* [*--off*] [*-t* _SECONDS_] _CONTAINER_++
 *heddle service rm* _SERVICE_...
 
@@ -47,6 +47,18 @@ _SERVICE_ is a name, an ID or an ID prefix. A name consists of up to 63 letters,
 	*published=*_8080_*,target=*_80_*,protocol=*_tcp_*,mode=*_ingress_. With *mode=host* the port is published only on hosts that run a
 	task. Repeatable, up to 64 ports.
 
+	_127.0.0.1:8080:80_ publishes the port at one address only, and _10.0.0.0/24:8080:80_ at each host's own addresses in that CIDR.
+	Write IPv6 in brackets; the long form has *host_ip=*. This selects the hosts' addresses, not the clients. A port number still belongs
+	to one service, at one address or CIDR. All nodes must run release 2.1.0 or later. An older node that joins afterwards does not
+	serve the port, and its tasks get no connections through it.
+
+*--prefer-local*
+	Send a connection to the tasks on the host that the client is on, or has connected to. Other hosts' tasks are used while that host has
+	none that is healthy and not draining. All nodes must run release 2.1.0 or later.
+
+*--ip* _ADDRESS_
+	Use this free address of the network as the VIP. On a dual-stack network it can be given once for each family.
+
 *--endpoint-mode* *vip*|*dnsrr*
 	With *vip*, the default, the name resolves to the VIP. With *dnsrr* it resolves to the addresses of all tasks, in round-robin order.
 
@@ -64,9 +76,14 @@ _SERVICE_ is a name, an ID or an ID prefix. A name consists of up to 63 letters,
 
 # HEALTH
 
-Each host probes its own tasks. A task gets no connections before its first successful probe, or while it is unhealthy. If no task is
-healthy, all unhealthy tasks are used, so that a misconfigured check cannot take the service down. *service create* and *service update*
-accept these options:
+A task gets no connections before it has passed its health check, or while it is unhealthy. If no task is healthy, all unhealthy tasks are
+used, so that a misconfigured check cannot take the service down.
+
+By default, the container's own health check counts, if it has one. _heddle-docker-sync.service_ reports Docker's results, and
+_heddle-repair.service_ those of root's Podman. A check that the engine does not run, or whose status cannot be read, counts as none. A
+service that release 2.0.0 created ignores these checks until its next *service update*.
+
+With *--health-tcp* or *--health-http*, each host probes its own tasks instead. *service create* and *service update* accept these options:
 
 *--health-tcp* _PORT_
 	A probe succeeds if this port accepts a TCP connection.
@@ -85,7 +102,8 @@ accept these options:
 	During the start period, a task that has not passed a probe yet counts as starting rather than unhealthy. Default: 0s.
 
 *--no-healthcheck*
-	Disable health checks, so that all tasks get connections.
+	Disable health checks, including the containers' own, so that all tasks get connections. To count the containers' checks again,
+	create the service again.
 
 # SCALE
 
@@ -97,10 +115,13 @@ heddle service scale hello-world=5
 ```
 
 _COMMAND_ is *podman run* or *docker run*, with any options. heddle adds a container name such as _hello-world.1_, the network, the alias
-and the label _heddle.service_. heddle also adds *--restart always* unless the command has *--restart* or *--rm* before the image.
+and the labels _heddle.service_ and _heddle.command_. heddle also adds *--restart always* unless the command has *--restart* or *--rm* before
+the image.
 
 The command is saved on the local host, in _/var/lib/heddle/services_, so give _COMMAND_ once on each host that you scale. When scaling down,
-heddle drains tasks before it removes them; see DRAIN. *service rm* removes all tasks that heddle started on this host.
+heddle removes the tasks of an earlier command first, and drains them before; see DRAIN. A new _COMMAND_ changes no running task; see ROLLING
+UPDATE. *service rm* removes all tasks that heddle started on this host. On other hosts they keep running, until you run *service rm* or
+*service scale* _SERVICE_*=0* there too.
 
 *-t*, *--timeout* _SECONDS_
 	When scaling down, wait this long for connections to close. Connections that are still open after the timeout are dropped when their task
@@ -111,7 +132,8 @@ heddle drains tasks before it removes them; see DRAIN. *service rm* removes all 
 
 # LS, PS, INSPECT
 
-*service ls* lists services, and *service ps* lists a service's tasks.
+*service ls* lists services, and *service ps* lists a service's tasks. REPLICAS is the number of healthy tasks, and of all that are not
+draining. Tasks on a dead node count among the latter, and are listed as _Lost_, until the node returns or is forgotten.
 
 *-f*, *--filter* _KEY=VALUE_
 	Keys for *ls*: _id_, _label_, _mode_, _name_. Keys for *ps*: _desired-state_ (running or shutdown), _id_, _name_, _node_.
@@ -144,10 +166,41 @@ human-readable summary instead.
 *--affinity* _BOOL_
 	Turn client affinity on or off.
 
+*--prefer-local*[=*false*]
+	Turn the preference for local tasks on or off.
+
 *--health-…*, *--no-healthcheck*
 	Change or disable the health check; see HEALTH.
 
 A service's name, network and VIPs cannot be changed.
+
+# ROLLING UPDATE
+
+*service update* _SERVICE_ *--* _COMMAND_ replaces the tasks that heddle started on this host with another command. Run it on each host that
+has such tasks; the command is never sent to other nodes.
+
+```
+heddle service update hello-world -- podman run IMAGE:2
+```
+
+heddle starts one task, which gets no connections until it is ready. It then drains, stops and removes an old task, and repeats this. A task
+is ready once it is healthy. Without a health check, it is ready once it listens on the target ports of the service. If the service
+publishes none, any port will do, and none is needed if the old task listens on none.
+
+If a new task exits, becomes unhealthy or is not ready in time, heddle prints the end of its log, removes it, and fails. The remaining old
+tasks keep serving. The saved command changes when the first new task is ready. After a failure or an interruption, run the command again to
+continue, or with the previous _COMMAND_ to roll back. Tasks that already run _COMMAND_ are kept, so name each version by its own tag or
+digest. Stopped tasks are replaced too. heddle removes no volume.
+
+*--order* *start-first*|*stop-first*
+	With *stop-first*, an old task is stopped before the new one starts, and is started again if the new one fails. The default is
+	*start-first*. The option is required if _COMMAND_ has a writable volume, a host port or a fixed address.
+
+*--start-timeout* _SECONDS_
+	How long a new task may take to become ready. Default: until its health check decides, or 60 without one.
+
+*-t*, *--timeout* _SECONDS_
+	How long to wait for each old task's connections to close, before it is stopped anyway. Default: 60.
 
 # DRAIN
 
@@ -156,7 +209,7 @@ the container has received no UDP packet for 3 seconds. You can then stop the co
 task left, the drained container still gets the service's new connections.
 
 After *heddle install --drain*, Podman, Docker and containerd drain a container automatically before they stop it; see
-*heddle-install*(8). *heddle detach --drain* drains a network namespace before detaching it.
+*heddle-install*(8). *heddle detach --drain* drains a network namespace before detaching it, and *heddle node drain* all tasks of a host.
 
 *-t*, *--timeout* _SECONDS_
 	How long to wait for connections to close; 0 does not wait. On timeout the command fails, and the container stays drained.

@@ -50,6 +50,10 @@ place_in_namespace() {
 		"com.docker.network.enable_ipv6": "false", "com.docker.network.bridge.host_binding_ipv4": "0.0.0.0"}' \
 		'.IPv4Data = [{Pool: "10.82.0.0/24", Gateway: "10.82.0.254/24"}]'
 	link_refused 'network base does not have mtu=1300, and cannot be changed' '{network: "base", mtu: "1300"}'
+	link_refused 'try heddle network update' '{network: "base", icc: "false"}'
+	heddle a network update -o icc=false base
+	links '{network: "base", icc: "false"}'
+	heddle a network update --opt-rm icc base
 	link_refused 'does not have gateway_mode=routed' '{network: "base", gateway_mode: "routed"}'
 	link_refused 'does not have isolate=strict' '{network: "base", isolate: "strict"}'
 	link_refused 'unknown option nonsense' '{network: "base", nonsense: "1"}'

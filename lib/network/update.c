@@ -237,8 +237,9 @@ static int apply_addresses(struct network *net, const struct network_update *u, 
 		if (ip_is_set(&from->gateway))
 			to->gateway = from->gateway;
 		if (ip_is_set(&from->range.addr)) {
-			to->range = ip_net_same(&from->range, &to->subnet) ? (struct ip_net){ 0 }
-									   : from->range;
+			to->range = from->range;
+			if (ip_net_same(&to->range, &to->subnet))
+				to->range = (struct ip_net){ 0 };
 			to->first = to->last = (struct ip_addr){ 0 };
 		}
 		for (size_t k = 0; k < from->n_aux; k++)

@@ -73,11 +73,11 @@ static void engine_commands_are_built_for_replicas(void **state)
 		replica_build_run_command(&s, 3),
 		"podman --root /srv run --detach --name hello.3 --network web --network-alias "
 		"hello "
-		"--label heddle.service=hello --label heddle.command=e40f37d3 --restart always -e "
+		"--label heddle.service=hello --label heddle.command=e40e1bc3 --restart always -e "
 		"A=1 nginx --fast");
 	assert_command(replica_build_run_command(&t, 1),
 		       "docker run --detach --name hello.1 --network web --network-alias hello "
-		       "--label heddle.service=hello --label heddle.command=3e969b67 --rm nginx");
+		       "--label heddle.service=hello --label heddle.command=3e96d8dc --rm nginx");
 	assert_command(replica_build_remove_command(&s, 12),
 		       "podman --root /srv rm --force hello.12");
 }

@@ -188,6 +188,12 @@ deploy_update_and_drain() {
 	service b scale shop=2
 	answers_are four
 
+	# The service's own check decides, also for a task that listens.
+	run service b update --health-http :80/ --health-interval 500ms --health-retries 2 shop -- docker run bb sh -c "$(server '')"
+	[[ $status -ne 0 && $output == *'it is unhealthy; 2 old and 0 new'* ]]
+	service b update --health-start-period 5m shop -- docker run bb sh -c "$(server five 1)"
+	answers_are five
+
 	service a rm shop
 	has_no_service() { ! service b inspect shop; }
 	wait_for has_no_service

@@ -63,6 +63,86 @@ A restarted container therefore usually keeps its address. On a cluster network,
 
 With Docker's own IPAM, Docker chooses addresses from the bottom of the range, and containers of other engines get theirs from the top.
 
+On a cluster network (*-o scope=swarm*) that uses Docker's own IPAM, only the dockerd that created the network honours *--ip-range*, because
+dockerd does not pass the range to network drivers. Other hosts and engines allocate from the upper half of the IPv4 subnet. Add
+*--ipam-driver heddle*, which applies the range everywhere, or keep the range in the lower half.
+
+# THE SPARE INTERFACE
+
+Docker displays ports only for its built-in bridge driver. So with _ports=docker_, a container that publishes a port gets a second interface,
+on docker_gwbridge, where dockerd reserves the ports. heddle sets both ends of this spare down, and DNATs the same ports to the container's
+address on the heddle network. The spare cannot be deleted, because *docker stats* and live restore need it. With a spare, the default route
+has metric 1, because *docker network connect* to one of Docker's own bridges fails if a route with metric 0 exists.
+
+If docker_gwbridge does not exist, heddle creates it with a free subnet from its own pools, so Docker's 172.18.0.0/16 stays available. An
+existing one is not changed. If it is missing at boot, when dockerd's API is not up yet, dockerd creates it from its own pools. Docker 28
+then logs "Failed to send unsolicited ARP" for each spare, which is harmless.
+
+Port ranges
+	With *-p 8100-8110:80*, each container gets one host port from the range.
+
+macvlan
+	These networks publish no ports, as with Docker's own driver. If the container is also on a heddle bridge network, that network gets the
+	ports and the default route. If dockerd happens to connect the macvlan network first, heddle falls back to _ports=heddle_: the ports
+	work, but *docker ps* does not show them.
+
+A default host address
+	dockerd does not know a heddle network's _host_binding_ipv4_, and would reserve a port on all addresses. So heddle allocates the ports
+	of a container with *-p 8080:80* as with _ports=heddle_, and others can use the same port at other addresses. Docker still allocates the
+	ports, and shows them at 0.0.0.0, if it chooses all their numbers, if the network lists exposed ports, or with _ports=docker_.
+
+Relayed clients
+	A container that an allow-list or isolation bars from the relay is accepted first, and then reset. If docker_gwbridge has IPv6, only TCP is
+	relayed.
+
+Late settings
+	The driver reads the _gw-priority_ of a container with a spare from dockerd's API, and with *--userland-proxy=false* also its ports. These
+	take effect a few milliseconds after the container starts; after a reboot, once dockerd has started all containers.
+
+## Containers that use docker_gwbridge
+
+In two cases, all of a container's published ports and its egress go through docker_gwbridge, and your firewall rules must match that bridge:
+
+- The container publishes a port on _[::1]_. DNAT cannot forward ::1, so docker-proxy connects to the container's address on docker_gwbridge.
+- docker_gwbridge's device has another name. This affects every container with published ports.
+
+docker_gwbridge is created without IPv6. IPv6 clients of these containers then go through docker-proxy, and bypass your rules in DOCKER-USER.
+*heddle install --engine docker --ipv6 --write* creates it with IPv6, or recreates it with the same options while no container runs on it. The
+containers then have IPv6 egress and IPv6 published ports, as on Docker's own bridges. *docker network prune* removes an unused
+docker_gwbridge, and it is later recreated without IPv6. *heddle doctor* detects that; run the command again.
+
+# THE RESOLVER
+
+One *heddle-resolver* runs in each container's network namespace, confined and as the user nobody. The nftables table _inet heddle-docker_ in that
+namespace redirects 127.0.0.11:53 to the resolver's port 4. It answers from the same zone files as the host's DNS server, which need not run.
+Queries stay on the loopback interface, so a firewall in the container does not affect them. For reverse lookups, Docker's answer is used.
+
+If the resolver is killed, its table disappears with it (Linux 5.13 and later), and queries go straight to Docker's resolver.
+*heddle-docker --watch* restarts it within a minute.
+
+Docker does not pass container names to network drivers, so heddle reads them from dockerd's API when a container starts or is renamed. After a
+reboot, heddle learns the names and the order of networks only once dockerd has started all containers. Until then Docker's resolver answers
+for Docker's containers, and a client that has a spare and is also on one of Docker's own networks prefers that network.
+
+For a container on another host, *heddle service ps* and *heddle names* may show the endpoint ID instead of Docker's container ID: if the
+container's names total more than about 300 characters, or if that host runs an earlier release.
+
+Only a container's first nine networks give it a route to 169.254.53.53, which keeps *--dns 169.254.53.53* working on internal networks.
+
+# OTHER VERSIONS OF DOCKER
+
+Docker 29
+	heddle sees that IPv6 is off for a container only from the endpoint's sysctl _net.ipv6.conf.IFNAME.disable_ipv6_
+	(_com.docker.network.endpoint.sysctls_), not from *--sysctl net.ipv6.conf.all.disable_ipv6=1*.
+
+Docker 27 and earlier
+	dockerd does not call the driver between creating the network namespace and starting the container's process. The default route, ports
+	and names are usually ready before the process starts, but heddle cannot delay the start to guarantee it.
+
+Docker 26 and earlier
+	Unlike on Docker's own bridge, IPv6 clients keep their source address, and containers have IPv6 egress. docker_gwbridge masquerades IPv6
+	only with _"experimental": true_ and _"ip6tables": true_ in _/etc/docker/daemon.json_.
+
 # UNITS
 
 *heddle-docker.socket*

@@ -154,12 +154,12 @@ static uint32_t select_clients(uint8_t sets, enum forward_filter filtered)
 {
 	const bool unfiltered = filtered == FORWARD_FILTER_NONE || sets & IN(FORCED6) ||
 				(sets & IN(LENIENT6) && filtered != FORWARD_FILTER_IPV6);
-	const uint32_t local = sets & (IN(RELAY6) | IN(NEAR6)) ? FROM_HOST : 0;
+	const uint32_t local = (sets & (IN(RELAY6) | IN(NEAR6))) ? FROM_HOST : 0;
 
 	if (!(sets & IN(OUTSIDE6)) || !unfiltered)
 		return local;
 
-	return local | FROM_LINK_LOCAL | (sets & IN(PORT6) ? 0 : FROM_OUTSIDE);
+	return local | FROM_LINK_LOCAL | ((sets & IN(PORT6)) ? 0 : FROM_OUTSIDE);
 }
 
 static void set_port_sets(struct steering *s, bool udp, uint32_t port, uint8_t sets)

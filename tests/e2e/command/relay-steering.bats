@@ -15,9 +15,9 @@ need_sk_lookup() {
 }
 has_hooks() { [[ $(in_ns host nft list chains) == *'chain relay '* ]]; }
 has_no_hooks() { ! has_hooks && [[ $(in_ns host nft list chains) != *relay_bridged* ]]; }
-# tcp_web [OPTION…]: c1 publishes 8080 by TCP on an IPv4-only network
+# tcp_web: c1 publishes 8080 by TCP on an IPv4-only network
 tcp_web() {
-	create --subnet 10.75.0.0/24 "$@" web
+	create --subnet 10.75.0.0/24 web
 	attach c1 web -p 8080:80
 	serve c1 80
 }

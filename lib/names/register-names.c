@@ -386,7 +386,7 @@ int dns_registration_check(const struct cni_request *rq, const char *domain, str
 
 	if (r < 0)
 		return r;
-	if (zone_read(zone_dir(), rq->network, &net, NULL) == 0)
+	if (zone_read_entry(zone_dir(), rq->network, rq->owner.tag, &net, NULL) == 0)
 		while (i < net.n && !is_own_zone_entry(net.entries[i].key, &rq->owner))
 			i++;
 	if (i == net.n)
@@ -445,7 +445,7 @@ static struct zone_entry *find_outdated_nameless_entry(const struct cni_request 
 {
 	const json_t *firewall = json_object_get(rq->conf.json, "firewall");
 
-	if (!firewall || zone_read(zone_dir(), rq->network, net, NULL) < 0)
+	if (!firewall || zone_read_entry(zone_dir(), rq->network, rq->owner.tag, net, NULL) < 0)
 		return NULL;
 	for (struct zone_entry *entry = net->entries; entry < net->entries + net->n; entry++)
 		if (entry->n_addrs == 0 && is_own_zone_entry(entry->key, &rq->owner) &&

@@ -91,9 +91,10 @@ static bool zone_needs_compaction(const struct edit *edit)
 	size_t lost = 0, len = 0;
 
 	for (const char *line = edit->text, *end; *line; line = end + 1) {
-		end = strchr(line, '\n');
+		/* A removed line is a run of newlines. */
+		end = *line == '\n' ? line + strspn(line, "\n") - 1 : strchr(line, '\n');
 		len += (size_t)(end - line) + 1;
-		if (end == line || is_zone_tombstone_line(line))
+		if (*line == '\n' || is_zone_tombstone_line(line))
 			lost += (size_t)(end - line) + 1;
 	}
 	for (size_t i = 0; i < edit->n_gone; i++)
@@ -202,9 +203,9 @@ static int edit_zone_in_place(const char *path, char *text, const struct zone_ch
 	if (c->entry && !memmem(text, strlen(text), c->entry->key, OWNER_KEY_LEN))
 		line += strlen(line);
 	for (; *line; line = end + 1) {
-		end = strchr(line, '\n');
+		end = *line == '\n' ? line + strspn(line, "\n") - 1 : strchr(line, '\n');
 		*end = '\0';
-		if (*line && !is_zone_tombstone_line(line)) {
+		if (*line && *line != '\n' && !is_zone_tombstone_line(line)) {
 			if (c->goes(line, c->data))
 				zone_edit_remove_line(&edit, line);
 			else

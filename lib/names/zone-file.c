@@ -410,6 +410,44 @@ static size_t strip_partial_line(char *text)
 	return end ? (size_t)(end + 1 - text) : 0;
 }
 
+/* Return: the line of @key that has no tombstone, or "". */
+static const char *find_live_zone_line(const char *text, size_t len, const char *key)
+{
+	const char *end = text + len, *at = text;
+
+	while ((at = memmem(at + 1, (size_t)(end - at - 1), key, OWNER_KEY_LEN))) {
+		char tombstone[32];
+		const int n = snprintf(tombstone, sizeof(tombstone), "\n- %td - ", at - text);
+
+		if (at[-1] == '\n' && !memmem(at, (size_t)(end - at), tombstone, (size_t)n))
+			return at;
+	}
+
+	return "";
+}
+
+int zone_read_entry(const char *dir, const char *name, const char *key, struct dns_zone *ret,
+		    struct err *e)
+{
+	AUTO_FREE char *text = NULL;
+	char path[PATH_MAX];
+	const char *line;
+	ino_t ino = 0;
+	size_t len;
+	int r;
+
+	snprintf(path, sizeof(path), "%s/%s", dir, name);
+	r = read_zone_text_from_offset(path, 0, &ino, &text);
+	if (!text)
+		return err_sys(e, -r, "read %s", path);
+	len = strip_partial_line(text);
+	line = len > 0 ? find_live_zone_line(text, len, key) : "";
+
+	return zone_parse(xasprintf("%.*s\n%.*s\n", (int)strcspn(text, "\n"), text,
+				    (int)strcspn(line, "\n"), line),
+			  name, ret, e);
+}
+
 int zone_read(const char *dir, const char *name, struct dns_zone *ret, struct err *e)
 {
 	char path[PATH_MAX];

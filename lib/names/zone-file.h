@@ -131,6 +131,9 @@ void zone_dir_set_owner(void);
  * Return: 0; -ENOENT; -EINVAL for an unknown file format; or another errno.
  */
 int zone_read(const char *dir, const char *name, struct dns_zone *ret, struct err *e);
+/* As zone_read(), but parses only the entry with @key, OWNER_KEY_LEN characters: none or one. */
+int zone_read_entry(const char *dir, const char *name, const char *key, struct dns_zone *ret,
+		    struct err *e);
 /* As zone_read(), from a string. @text: from malloc(); @ret takes ownership. */
 int zone_parse(char *text, const char *name, struct dns_zone *ret, struct err *e);
 void zone_clear(struct dns_zone *net);

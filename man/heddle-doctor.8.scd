@@ -114,6 +114,10 @@ Each entry describes the state in which the check passes.
 	to the subnet. Each attachment passes CNI CHECK. On a bridge with more than 16 attachments, *doctor* groups attachments that have the same
 	kinds of interfaces, addresses, routes and rules, and checks only one per group. *heddle repair --dry-run* checks every attachment.
 
+*held-networks*
+	A note names each network whose containers have kept settings from before an upgrade that differ from the network's file (see EDITED
+	NETWORKS in *heddle-repair*(8)).
+
 *mtu*
 	Each bridge's MTU is at most that of the default route's interface. A larger MTU is accepted if the network uses *heddle-firewall*(8),
 	which does MSS clamping.

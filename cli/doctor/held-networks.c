@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* held-networks - networks whose containers an upgrade has left different from their file; see doctor.h */
+#include "cli/doctor/doctor.h"
+#include "host/repair/network-reconcile.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/json.h"
+
+int doctor_check_held_networks(struct doctor *d, struct err *)
+{
+	for (const struct network *net = d->store.networks; net < d->store.networks + d->store.n;
+	     net++) {
+		AUTO_JSON json_t *changes = network_list_held_changes(d->env, net);
+		const json_t *first = json_array_get(changes, 0);
+
+		if (json_object_get(first, "container"))
+			doctor_report(d, CAUSE_NETWORK_HELD, net->name, net->file,
+				      json_text(first, "container"), json_text(first, "why"));
+	}
+
+	return 0;
+}

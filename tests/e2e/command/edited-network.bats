@@ -1,0 +1,268 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# heddle repair and its watcher apply an edited conflist to running containers, in both directions.
+
+# shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # jq programs; bats runs each test in a subshell
+load lib
+load engine
+load ../../lib/release
+
+A=10.60.0.2 B=10.60.0.3 OUTSIDE=203.0.113.2
+
+setup() {
+	lab_setup
+	heddle_setup
+	netns_add a b
+	BRIDGE=$(bridge_of web)
+	rm -rf /run/cni/heddle.applied # of earlier tests, whose host may have had this inode number
+}
+teardown() { lab_teardown; }
+
+# web_with_two [OPTION…]: a and b on the network web; a publishes port 8080
+web_with_two() {
+	heddle_ok network create --subnet 10.60.0.0/24 "$@" web
+	heddle_ok attach --name a --network web -p 8080:80 "$(netns_path a)"
+	heddle_ok attach --name b --network web "$(netns_path b)"
+}
+
+edit() { edit_network web ".plugins[0] |= ($1)"; }
+
+# apply FILTER: edit, and repair once; nothing is left to do then
+apply() {
+	edit "$1"
+	heddle_ok repair
+	heddle_ok repair --dry-run
+	[[ $out == "nothing to repair"* ]] || fail "after $1: $out"
+}
+
+state() {
+	nft_elements | sort
+	on_host nft list chains inet | grep chain | sort
+	on_host ip -j link show | jq -c '.[] | [.ifname, .mtu]' | sort
+	on_host tc qdisc show | grep -v noqueue | sort
+}
+
+in_set() { [[ $(on_host nft list set inet heddle "$1" 2>/dev/null) == *"$2"* ]]; }
+not_in_set() { ! in_set "$@"; }
+
+# mtus: those of the bridge, its ports and the containers, each value once
+mtus() {
+	{ on_host ip -j link show "$BRIDGE"; on_host ip -j link show master "$BRIDGE"
+	  in_ns a ip -j link show eth0; in_ns b ip -j link show eth0; } | jq '.[].mtu' | sort -u | xargs
+}
+has_mtus() { [[ $(mtus) == "$1" ]]; }
+
+@test "each setting is applied, and undoing it restores the former rules and links" {
+	local before filter file=$CNI_CONF_DIR/zz-heddle-web.conflist
+	outside_add
+	web_with_two --ipv6 --subnet fd60::/64
+	cp "$file" "$BATS_TEST_TMPDIR/first"
+	before=$(state)
+	for filter in '.firewall.internal = true' '.firewall += {ingressPolicy: "isolated", hairpin: true}' \
+		'.firewall += {strict: true, unpublished: "open"}' '.ipMasq = false' '.ipMasqSourceV4 = "203.0.113.9"' \
+		'.portmap.relay = "force"' '.portmap.relay = "off"' '.mtu = 1300' '.mtu = 9000' \
+		'.bandwidth = {ingressRate: 8000000, ingressBurst: 800000, egressRate: 8000000, egressBurst: 800000}'; do
+		apply "$filter"
+		[[ $(state) != "$before" ]] || fail "$filter has no effect"
+		cp "$BATS_TEST_TMPDIR/first" "$file"
+		heddle_ok repair
+		diff <(echo "$before") <(state) || fail "$filter is not undone"
+	done
+	reaches a $B
+	reaches a $OUTSIDE
+	# DEL has the config and result of the ADD, which had no limit.
+	apply '.bandwidth = {egressRate: 8000000, egressBurst: 800000} | .ipMasqSourceV4 = "203.0.113.9"'
+	heddle_ok detach a
+	heddle_ok detach b
+	wait_for 30 no_ifb
+	[[ $(nft_elements) != *10.60.0.* ]] || fail "left: $(nft_elements)"
+}
+no_ifb() { [[ -z $(on_host ip link show type ifb) ]]; }
+
+@test "the watcher applies an edit, and keeps the last good config while the file is missing or invalid" {
+	local file=$CNI_CONF_DIR/zz-heddle-web.conflist broken
+	web_with_two
+	watcher_start
+	edit '.firewall.internal = true | .mtu = 1400'
+	wait_for 30 in_set internal "$BRIDGE"
+	wait_for 30 has_mtus 1400
+	wait_for 30 grep -q '"internal":true' "$(applied)"
+	cp "$file" "$BATS_TEST_TMPDIR/good"
+	for broken in 'rm "$file"' 'head -c 200 "$BATS_TEST_TMPDIR/good" >"$file"' \
+		"edit 'del(.firewall.internal) | .firewall.ingressPolicy = \"ajar\"'"; do
+		eval "$broken"
+		on_host nft flush ruleset
+		wait_for 30 in_set admitted4 $A
+		wait_for 30 in_set admitted4 $B
+		in_set internal "$BRIDGE" || fail "open after: $broken"
+		cp "$BATS_TEST_TMPDIR/good" "$file"
+	done
+	edit 'del(.firewall.internal, .mtu)'
+	wait_for 30 not_in_set internal "$BRIDGE"
+	wait_for 30 has_mtus 1500
+}
+applied() { echo /run/cni/heddle.applied/"$(stat -Lc %i "$(netns_path host)")"-*-"${1:-web}"; }
+
+@test "a stored record of the applied config stands in for a deleted file" {
+	network_write lan 10.55.0.0/24 '.firewall = {}'
+	engine_add lan a a
+	heddle_ok repair
+	cp "$TOP_DIR/tests/stored/applied-1.json" "$(applied lan)"
+	rm "$CNI_CONF_DIR/zz-heddle-lan.conflist"
+	heddle_ok repair
+	in_set internal lan0
+}
+
+@test "the MTU is left alone where a person has set it, and on another program's bridge and ports" {
+	on_host ip link add lan0 type bridge
+	on_host ip link add wire0 up master lan0 type veth peer name wire1
+	web_with_two -o com.docker.network.bridge.name=lan0
+	in_ns b ip link set eth0 mtu 1111
+	edit '.mtu = 1300'
+	heddle_ok repair
+	[[ $out == *"left b eth0 of web: its MTU of 1111 was set by hand"* ]] || fail "$out"
+	[[ $(link_json a eth0 .mtu) == 1300 && $(link_json b eth0 .mtu) == 1111 ]]
+	[[ $(link_json host lan0 .mtu) == 1500 && $(link_json host wire0 .mtu) == 1500 ]]
+	apply 'del(.mtu)'
+	[[ $(link_json a eth0 .mtu) == 1500 && $(link_json host lan0 .mtu) == 1500 ]]
+
+	netns_add c
+	on_host ip link set wire1 up
+	heddle_ok network create -d macvlan -o parent=wire1 --subnet 10.61.0.0/24 lan
+	heddle_ok attach --name c --network lan "$(netns_path c)"
+	edit_network lan '.plugins[0].mtu = 1280'
+	heddle_ok repair --automatic
+	[[ $(link_json c eth0 .mtu) == 1280 && $(link_json host wire1 .mtu) == 1500 ]]
+}
+
+@test "senders get a smaller MTU first, and a larger one last" {
+	local events=$BATS_TEST_TMPDIR/events
+	web_with_two
+	background host ip -o monitor link all-nsid >"$events"
+	wait_for 30 is_monitored
+	apply '.mtu = 1300'
+	wait_for 30 changed_in_order 1300 'hb eth eth hv hv'
+	: >"$events"
+	apply '.mtu = 1400'
+	wait_for 30 changed_in_order 1400 'hv hv eth eth hb'
+}
+is_monitored() { on_host ip link set lo alias "$RANDOM" && [[ -s $events ]]; }
+# changed_in_order MTU PREFIXES: the links in the order of their first notification with that MTU
+changed_in_order() {
+	[[ $(tr -d '\0' <"$events" | sed -n "s/^\(.*: \(hb\|hv\|eth\)[^ @:]*\)[@:].* mtu $1 .*/\2 \1/p" |
+		awk '!seen[$0]++ { print $1 }' | xargs) == "$2" ]]
+}
+
+@test "where conflists share a bridge, the strictest with a container wins" {
+	network_write one 10.55.0.0/24 '.bridge = "lan0" | .firewall = {internal: true}'
+	network_write two 10.55.0.0/24 '.bridge = "lan0" | .firewall = {} | .ipam.rangeStart = "10.55.0.100"'
+	engine_add one a a
+	engine_add two b b
+	heddle_ok repair
+	in_set internal lan0
+	network_write one 10.55.0.0/24 '.bridge = "lan0" | .firewall = {}'
+	network_write two 10.55.0.0/24 '.bridge = "lan0" | .firewall = {ingressPolicy: "isolated"} | .ipam.rangeStart = "10.55.0.100"'
+	heddle_ok repair
+	not_in_set internal lan0
+	cannot_reach a 10.55.0.100
+	heddle_ok repair
+	[[ $out == "nothing to repair"* ]] || fail "$out"
+	network_write two 10.55.0.0/24 '.bridge = "lan0" | .firewall = {} | .ipam.rangeStart = "10.55.0.100"'
+	heddle_ok repair
+	in_ns a ip neigh flush dev eth0
+	reaches a 10.55.0.100
+}
+
+# connect FROM ADDRESS:PORT: hold a TCP connection open
+connect() {
+	background "$1" socat -u "TCP:$2" /dev/null
+	wait_for 30 is_tracked "${2#*:}"
+}
+is_tracked() { [[ -n $(on_host conntrack -L -p tcp --state ESTABLISHED --orig-port-dst "$1" 2>/dev/null) ]]; }
+serve() {
+	background "$1" socat "TCP-LISTEN:$2,fork,reuseaddr" PIPE
+	wait_for_server tcp "$2" in_ns "$1"
+}
+
+@test "tightening ends the connections that are now forbidden, and no others" {
+	outside_add
+	in_ns outside ip route add 10.60.0.0/24 via 203.0.113.1
+	web_with_two
+	apply '.firewall.unpublished = "open"'
+	serve outside 7001; serve host 7002; serve a 80; serve b 7003
+	connect a $OUTSIDE:7001
+	connect a 10.60.0.1:7002
+	connect outside 203.0.113.1:8080
+	connect outside $B:7003
+	apply 'del(.firewall.unpublished) | .ipMasq = false | .firewall.ingressPolicy = "isolated"'
+	! is_tracked 7003 || fail "the unpublished port is still connected"
+	is_tracked 7001; is_tracked 7002; is_tracked 8080
+	apply '.firewall.internal = true'
+	! is_tracked 7001 && ! is_tracked 8080 || fail "$(on_host conntrack -L)"
+	is_tracked 7002
+}
+
+@test "an engine's CHECK passes with the old and the new config, before and after the repair" {
+	local file=$CNI_CONF_DIR/zz-heddle-web.conflist result conf step
+	heddle_ok network create --subnet 10.60.0.0/24 web
+	engine_add web a a "$PORT_8080"
+	result=$out
+	cp "$file" "$BATS_TEST_TMPDIR/old"
+	edit '.mtu = 1400 | .ipMasqSourceV4 = "203.0.113.9" | .portmap = {relay: "force", hostIP: "127.0.0.1"}
+		| .firewall = {ingressPolicy: "isolated", internal: true} | .bandwidth = {egressRate: 8000000, egressBurst: 800000}
+		| .ipam.routes = [] | .ipam.ranges = [[{subnet: "10.60.0.0/24", ipRange: "10.60.0.128/25", gateway: "10.60.0.1"}], [{subnet: "fd60::/64"}]]'
+	for step in : 'heddle_ok repair' "apply '.ipMasq = false'"; do
+		eval "$step"
+		for conf in "$BATS_TEST_TMPDIR/old" "$file"; do
+			HEDDLE_STRICT_CHECK='' cni CHECK bridge "$(jq -c --argjson runtime "$PORT_8080" --argjson prev "$result" \
+				'{cniVersion, name, runtimeConfig: $runtime, prevResult: $prev} + .plugins[0]' "$conf")" a a eth0
+			assert_ok
+		done
+	done
+}
+
+# assert_held_until COMMAND…: the containers of web are internal and isolated with an MTU of 1500, but the file is not
+assert_held_until() {
+	heddle_ok repair --automatic
+	heddle_ok repair --automatic
+	in_set internal "$BRIDGE"
+	cannot_reach a $B
+	has_mtus 1500
+	heddle doctor
+	[[ $out == *"network web"*"before the upgrade"*"heddle repair"* ]] || fail "$out"
+	"$@"
+	not_in_set internal "$BRIDGE"
+	has_mtus 1400
+	in_ns a ip neigh flush dev eth0
+	reaches a $B
+	heddle doctor
+	[[ $out != *"before the upgrade"* ]] || fail "$out"
+}
+
+loosen() { edit 'del(.firewall.internal, .firewall.hairpin) | .firewall.ingressPolicy = "same-bridge" | .mtu = 1400'; }
+edit_again() {
+	edit '.promiscMode = false'
+	heddle_ok repair --automatic
+}
+
+@test "attachments of an earlier release stay as they are until the file changes again" {
+	web_with_two -o icc=false
+	apply '.firewall.internal = true'
+	rm "$(applied)"
+	sed -i 's/,"follows":true//' "$(records)"*
+	loosen
+	assert_held_until edit_again
+}
+
+@test "the upgrade from the last release loosens nothing, until a person runs heddle repair" {
+	local new=("${HEDDLE_CMD[@]}")
+	need_release ''
+	HEDDLE_CMD=("$OLD_BUILD/heddle" "${new[@]:1}" --cni-plugin-path "$OLD_BUILD/plugins")
+	web_with_two
+	edit '.firewall += {internal: true, ingressPolicy: "isolated"}'
+	heddle_ok repair
+	loosen
+	HEDDLE_CMD=("${new[@]}")
+	assert_held_until heddle_ok repair
+}

@@ -6,6 +6,8 @@
 
 # shellcheck disable=SC2154,SC2016 # lib/cluster.bash sets what it says; programs for other shells
 
+bats_require_minimum_version 1.5.0
+
 load ../../lib/cluster
 load ../../lib/engine
 
@@ -32,6 +34,16 @@ ask_everywhere() {
 	echo "$(lookup "$1" "$2"), $(lookup "$1" "$2" A tcp), $(lookup "$1" "$2" A "port=${udp#*:}" wait=5)," \
 		"$(lookup "$1" "$2" A tcp "port=${tcp#*:}" wait=5)"
 }
+
+# reads_no_file CONTAINER NAME…: no resolver calls read() while the names are looked up
+reads_no_file() {
+	local before name
+	before=$(count_reads)
+	for name in "${@:2}"; do [[ $(lookup "$1" "$name" A times=10) == NOERROR* ]] || return; done
+	[[ $(count_reads) == "$before" ]]
+}
+count_reads() { resolvers_of a | xargs -I '{}' grep syscr '/proc/{}/io'; }
+
 OPEN='NOERROR 192.0.2.7, NOERROR 192.0.2.7, NOERROR 192.0.2.7, NOERROR 192.0.2.7'
 CLOSED='NXDOMAIN, NXDOMAIN, silence, silence'
 
@@ -48,6 +60,13 @@ CLOSED='NXDOMAIN, NXDOMAIN, silence, silence'
 	[[ $(lookup app www.example.com A tcp) == 'NOERROR 192.0.2.8' ]]
 	resolves app db 10.7.1.9
 	resolves app sql 10.7.1.9
+	# Each of these needs the names of all Docker containers.
+	wait_for reads_no_file app sql db www.example.com
+	start late web --ip 10.7.1.10
+	docker a network create --subnet 10.7.2.0/24 --internal own
+	docker a network connect --ip 10.7.2.9 --alias cache own late
+	docker a network connect own app
+	wait_for resolves app cache 10.7.2.9
 
 	heddle a network update --dns-servers-rm 127.0.0.8 --internal web
 	[[ $(ask_everywhere app secret.example.com) == "$CLOSED" ]]
@@ -63,6 +82,10 @@ CLOSED='NXDOMAIN, NXDOMAIN, silence, silence'
 	[[ $(ask_everywhere app www.example.com) == "$OPEN" ]]
 	run ! is_guarded app
 	[[ $(heddle a doctor) != *'has no effect'* ]]
+
+	network_new a composed --subnet 10.7.3.0/24 -o dns-servers=127.0.0.8
+	start first composed
+	wait_for resolves first www.example.com 192.0.2.8
 }
 
 @test "Docker: only the names of an egress list leave, from the first query and without heddle's resolver" {

@@ -339,3 +339,22 @@ page_names() { page_lines Start | sed '1,/heddle network create/d'; }
 	done 3< <(page_names)
 	[[ -z $(typed a 'heddle ps --format "{{.Name}}"')$(typed b 'heddle ps --format "{{.Name}}"') ]]
 }
+
+@test "an overlay's DNS servers apply on another host, and running containers follow a change" {
+	need_full
+	names_start a b
+	on_host b "$E2E_DIR/dns.py" serve "$BATS_TEST_TMPDIR/asked" 127.0.0.1=1 127.0.0.2=2 >/dev/null 2>&1 3>&- 4>&- &
+	disown
+	wait_for grep -qs ready "$BATS_TEST_TMPDIR/asked"
+	heddle a network update --dns-servers 127.0.0.2 warp
+	join b db
+	answers b <<<'db www.example.com A: NOERROR 192.0.2.2'
+
+	join a web
+	answers b <<-END
+		db web A soon: NOERROR $IP4_web
+		db www.example.com A: NOERROR 192.0.2.2
+	END
+	heddle b network update --dns-servers-rm 127.0.0.2 warp
+	answers b <<<'db www.example.com A soon: NOERROR 192.0.2.1'
+}

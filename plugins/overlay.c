@@ -37,6 +37,7 @@
 #include "lib/interface/veth.h"
 #include "lib/names/zone-file.h"
 #include "plugins/chained/builtin-chain.h"
+#include "plugins/common/bridge-lists.h"
 #include "plugins/common/iface-plugin.h"
 
 /*
@@ -535,6 +536,19 @@ static int install_antispoof_rules(struct plugin_call *m, struct err *e)
 	return antispoof_install(m->nft, m->rq, m->res, m->mac, e);
 }
 
+static int check_lists(struct plugin_call *m, struct err *e)
+{
+	return bridge_lists_check(m, true, e);
+}
+
+/* Runs before the port joins the bridge. */
+static int apply_lists_and_seal_port(struct plugin_call *m, struct err *e)
+{
+	const int r = bridge_lists_apply(m, true, e);
+
+	return r < 0 ? r : bridge_lists_seal_port(m, e);
+}
+
 /* One netlink batch creates the veth pair and sets the alias. */
 static int create_veth_pair(struct plugin_call *m, struct err *e)
 {
@@ -817,6 +831,7 @@ int main(void)
 			{
 				{ install_antispoof_rules },
 				{ create_veth_pair, check_endpoint_and_port, repair_veth_pair },
+				{ apply_lists_and_seal_port, check_lists, apply_lists_and_seal_port },
 				{ iface_plugin_configure_link, iface_plugin_check_link, iface_plugin_repair_link },
 				{ overlay_join_bridge },
 				{ commit_endpoint_to_netd, overlay_check_mtu, overlay_repair_mtu },

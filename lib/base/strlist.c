@@ -80,6 +80,20 @@ void strlist_add_csv(struct strlist *w, const char *text)
 	append_string_copy(w, text, strlen(text));
 }
 
+void strlist_add(struct strlist *w, const char *text)
+{
+	append_string_copy(w, text, strlen(text));
+}
+
+bool strlist_has(const struct strlist *w, const char *text)
+{
+	for (size_t i = 0; i < w->n; i++)
+		if (strcmp(w->v[i], text) == 0)
+			return true;
+
+	return false;
+}
+
 void strlist_clear(struct strlist *w)
 {
 	for (size_t i = 0; i < w->n; i++)

@@ -25,6 +25,8 @@ struct strlist {
  * @text: for example "10.1.0.0/24,fd00::/64"
  */
 void strlist_add_csv(struct strlist *w, const char *text);
+void strlist_add(struct strlist *w, const char *text); /* appends a copy */
+bool strlist_has(const struct strlist *w, const char *text);
 void strlist_clear(struct strlist *w);
 
 /* Whether @word is in @list, which is space-separated and begins and ends with a space. */

@@ -11,6 +11,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "lib/base/allow-list.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/ip.h"
@@ -91,8 +92,7 @@ static int acl_subtract_match(struct acl *ret, struct acl_box box, const struct 
 }
 
 /* Add the parts of @box that the ACL does not cover yet, by subtracting each existing box. */
-static int acl_add_disjoint_matches(struct acl *a, const struct acl_box *box,
-				    const struct jnode *rule, struct err *e)
+static int acl_add_disjoint_matches(struct acl *a, const struct acl_box *box)
 {
 	AUTO(acl_clear) struct acl pieces = { 0 };
 	int r = acl_append_match(&pieces, box);
@@ -110,11 +110,6 @@ static int acl_add_disjoint_matches(struct acl *a, const struct acl_box *box,
 	}
 	for (size_t i = 0; r == 0 && i < pieces.n; i++)
 		r = acl_append_match(a, &pieces.list[i]);
-	if (r == -E2BIG)
-		return jn_error(rule, e,
-				"the list expands to more than %d disjoint ranges of address, "
-				"protocol and port: use fewer rules, or rules that overlap less",
-				ACL_MAX);
 
 	return r;
 }
@@ -268,6 +263,19 @@ static struct acl_box acl_rule_to_match(const struct acl_rule *rule, uint8_t fam
 	return box;
 }
 
+int acl_add_entry(struct acl *a, const struct allow_entry *entry)
+{
+	struct acl_rule rule = { entry->cidr, NULL, entry->first_port, entry->last_port };
+	struct acl_box box;
+
+	for (size_t i = 0; i < ARRAY_SIZE(protocols); i++)
+		if (protocols[i].number == entry->protocol)
+			rule.protocol = protocols[i].name;
+	box = acl_rule_to_match(&rule, entry->cidr.addr.family);
+
+	return acl_add_disjoint_matches(a, &box);
+}
+
 /* The name has 56 bits of a hash, which is ample for two ACLs per network. */
 static void compute_acl_name(struct acl *a, enum acl_direction way, const char *network)
 {
@@ -307,7 +315,13 @@ int acl_parse(const struct jnode *n, const char *network, enum acl_direction way
 			if (ip_is_set(&rule.cidr.addr) && rule.cidr.addr.family != families[j])
 				continue;
 			box = acl_rule_to_match(&rule, families[j]);
-			r = acl_add_disjoint_matches(&a, &box, &item, e);
+			if (acl_add_disjoint_matches(&a, &box) < 0)
+				r = jn_error(&item, e,
+					     "the list expands to more than %d disjoint ranges of "
+					     "address, "
+					     "protocol and port: use fewer rules, or rules that "
+					     "overlap less",
+					     ACL_MAX);
 		}
 	}
 	if (r < 0)
@@ -360,15 +374,36 @@ static struct nft_value acl_match_to_nft_key(const struct acl_box *box)
 	return key;
 }
 
+static bool belongs_in_set(const struct acl_box *box, const struct nft_set *set)
+{
+	return (box->family == AF_INET) == (set->key[0] == NFT_TYPE_IPV4);
+}
+
+size_t acl_count_boxes(const struct acl *list, const struct nft_set *set)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < list->n; i++)
+		n += belongs_in_set(&list->list[i], set);
+
+	return n;
+}
+
+void acl_put_boxes(struct nft_batch *b, const struct acl *list, const struct nft_set *set,
+		   const char *tag)
+{
+	for (size_t i = 0; i < list->n; i++) {
+		const struct nft_value key = acl_match_to_nft_key(&list->list[i]);
+
+		if (belongs_in_set(&list->list[i], set))
+			nft_add_elem(b, set, &key, NULL, tag);
+	}
+}
+
 static void put_acl_elements(struct nft_batch *b, const struct shared_chain *c, const char *tag)
 {
-	const struct acl *list = c->data;
-
-	for (size_t i = 0; i < list->n; i++) {
-		struct nft_value key = acl_match_to_nft_key(&list->list[i]);
-
-		nft_add_elem(b, &c->sets[list->list[i].family == AF_INET6], &key, NULL, tag);
-	}
+	for (size_t i = 0; i < c->n_sets; i++)
+		acl_put_boxes(b, c->data, &c->sets[i], tag);
 }
 
 static void init_acl_chain(struct acl_chain *c, const struct acl *list)

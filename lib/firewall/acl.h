@@ -25,6 +25,9 @@
  *
  * A verdict map (ruleset.h) jumps to it for each attachment's addresses.  There is one chain per
  * network, not per container, so a packet needs only two lookups.
+ *
+ * That is a plain ACL.  A list with keywords (lib/base/allow-list.h) keeps its CIDRs in the same
+ * boxes, and has the chains of acl-rules.h.  acl-bridge.h applies both kinds to a whole bridge.
  */
 #ifndef ACL_H
 #define ACL_H
@@ -34,8 +37,11 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct allow_entry;
 struct err;
 struct jnode;
+struct nft_batch;
+struct nft_set;
 struct nl;
 struct owner;
 
@@ -81,6 +87,14 @@ struct acl {
 int acl_parse(const struct jnode *n, const char *network, enum acl_direction way, struct acl *ret,
 	      struct err *e);
 void acl_clear(struct acl *a); /* resets it to "no ACL" */
+
+/* Add the boxes of an allow-list's CIDR.  Return: 0, or -E2BIG for more than ACL_MAX boxes. */
+int acl_add_entry(struct acl *a, const struct allow_entry *entry);
+
+/* Count the boxes of an interval set's family, or add them to it with the comment @tag or NULL. */
+size_t acl_count_boxes(const struct acl *list, const struct nft_set *set);
+void acl_put_boxes(struct nft_batch *b, const struct acl *list, const struct nft_set *set,
+		   const char *tag);
 
 static inline bool acl_is_set(const struct acl *a)
 {

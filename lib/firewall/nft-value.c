@@ -333,7 +333,7 @@ static uint8_t *put_fields_typeof(uint8_t *to, uint8_t type, const struct nft_se
 }
 
 /*
- * Without the byte order, nft takes a lone interface name, mark, priority or zone for one in network
+ * Without the byte order, nft takes a lone interface name, group, mark, priority or zone for one in network
  * byte order, and shows it as "".  In a concatenation it needs no hint.
  */
 static uint8_t *put_byteorder_udata(uint8_t *to, uint8_t type,
@@ -342,7 +342,8 @@ static uint8_t *put_byteorder_udata(uint8_t *to, uint8_t type,
 	const uint32_t host = 1; /* enum byteorder in nft's datatype.h */
 
 	return (types[0] != NFT_TYPE_IFNAME && types[0] != NFT_TYPE_MARK &&
-		types[0] != NFT_TYPE_CLASSID && types[0] != NFT_TYPE_RAW_ZONE) ||
+		types[0] != NFT_TYPE_GROUP && types[0] != NFT_TYPE_CLASSID &&
+		types[0] != NFT_TYPE_RAW_ZONE) ||
 			       types[1] != NFT_TYPE_NONE
 		       ? to
 		       : nft_append_udata(to, type, &host, sizeof(host));

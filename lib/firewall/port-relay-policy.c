@@ -9,6 +9,7 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/cni/owner-tag.h"
+#include "lib/firewall/acl-bridge.h"
 #include "lib/firewall/ruleset.h"
 #include "lib/kernel/route.h"
 
@@ -127,6 +128,8 @@ static int check_relay_destination(struct nl *nft, const struct ip_addr *ip, con
 	const struct nft_set *listed = ip->family == AF_INET ? &ruleset_listed4 : &ruleset_listed6;
 	int r = nft_set_has_key(nft, listed, nft_build_key(listed, ip, to));
 
+	if (r == 0)
+		r = acl_bridge_filters_clients(nft, to);
 	if (r == 0)
 		r = nft_set_has_key(nft, &ruleset_internal, nft_build_key(&ruleset_internal, to));
 

@@ -16,6 +16,7 @@
 #include <sys/socket.h>
 
 #include "lib/firewall/forward-policy.h"
+#include "lib/firewall/acl-rules.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/subprocess.h"
 #include "lib/cni/interface-plugin.h"
@@ -99,16 +100,35 @@ static const struct jn_key conf_keys[] = {
 	{ 0 },
 };
 
+/* The interface plugin applies such a list, before the container's first packet (bridge-lists.h). */
+static int report_keywords_unsupported(struct err *e)
+{
+	return err_cni(e, CNI_E_CONFIG,
+		       "egress, ingress: rules with \"to\" or \"from\" work only in the object "
+		       "\"firewall\" of the plugin bridge or overlay: move them there");
+}
+
+static bool has_keyword_list(const struct cni_request *rq)
+{
+	struct jnode list;
+
+	return (jn_get(&rq->conf, "egress", &list) && allow_json_has_keywords(list.json)) ||
+	       (jn_get(&rq->conf, "ingress", &list) && allow_json_has_keywords(list.json));
+}
+
 static int parse_firewall_acls(const struct cni_request *rq, struct forward_policy *conf,
 			       struct err *e)
 {
+	AUTO(acl_lists_clear) struct acl_lists lists = { 0 };
 	struct jnode list;
-	int r = 0;
+	int r = acl_lists_parse(&rq->conf, rq->network, &lists, e);
 
-	if (jn_get(&rq->conf, "ingress", &list))
+	if (r == 0 && acl_lists_have_keywords(&lists) && !rq->whole)
+		return report_keywords_unsupported(e);
+	if (r == 0 && !lists.ingress.is_set && jn_get(&rq->conf, "ingress", &list))
 		r = acl_parse(&list, rq->network, ACL_INGRESS, &conf->ingress, e);
-	if (r == 0 && jn_get(&rq->conf, "egress", &list))
-		r = acl_parse(&list, rq->network, ACL_EGRESS, &conf->egress, e);
+	conf->egress = lists.plain;
+	lists.plain = (struct acl){ 0 };
 
 	return r;
 }
@@ -210,6 +230,8 @@ int firewall_prepare_add(struct nl *nft, const struct cni_request *rq, struct fo
 	if (r < 0)
 		return r;
 	forward_policy_init(ret, rq);
+	if (!*ret->port && has_keyword_list(rq))
+		return report_keywords_unsupported(e);
 	r = forward_policy_choose_backend(nft, ret, e);
 	if (r < 0)
 		return r;

@@ -50,6 +50,7 @@ struct plugin_call {
 	struct iface_conf iface;  /* the settings of the container's interface */
 	int index;		  /* its ifindex in the container */
 	struct masq masq;
+	bool seals_port; /* see bridge-lists.h */
 };
 
 typedef int plugin_step_fn(struct plugin_call *m, struct err *e);
@@ -82,7 +83,7 @@ struct iface_plugin {
 	plugin_step_fn *ready;	  /* optional; STATUS */
 	plugin_step_fn *gc;	  /* optional; GC: plugin-specific cleanup */
 	void (*clear)(struct plugin_call *m); /* optional; frees what @own holds */
-	struct plugin_step steps[10];
+	struct plugin_step steps[12];
 };
 
 /* cni_main() for such a plugin.  Return: the exit status. */

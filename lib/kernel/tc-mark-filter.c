@@ -1,0 +1,153 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* tc-mark-filter - see tc-mark-filter.h. */
+#include "lib/kernel/tc-mark-filter.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <linux/bpf.h>
+#include <linux/filter.h>
+#include <linux/if_ether.h>
+#include <linux/pkt_cls.h>
+#include <linux/rtnetlink.h>
+#include <string.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/kernel/nl.h"
+#include "lib/kernel/tc.h"
+
+#define NAME   "heddle-allow-lists"
+#define HANDLE 0x68646c /* identifies the filter: classic BPF has no name */
+#define INFO   TC_H_MAKE(TC_MARK_FILTER_PREF << 16, htons(ETH_P_ALL))
+
+static struct nlmsghdr *put_request(struct nl *nl, uint16_t type, uint16_t flags, int index,
+				    uint32_t parent, uint32_t handle, uint32_t info)
+{
+	struct nlmsghdr *req = nl_put(nl, type, flags, "tc filter of interface number %d", index);
+
+	*(struct tcmsg *)mnl_nlmsg_put_extra_header(req, sizeof(struct tcmsg)) =
+		(struct tcmsg){ .tcm_ifindex = index,
+				.tcm_parent = TC_H_MAKE(TC_H_CLSACT, parent),
+				.tcm_handle = handle,
+				.tcm_info = info };
+
+	return req;
+}
+
+static int commit_clsact(struct nl *nl, uint16_t type, uint16_t flags, int index, struct err *e)
+{
+	mnl_attr_put_strz(put_request(nl, type, flags, index, TC_H_CLSACT,
+				      TC_H_MAKE(TC_H_CLSACT, 0), 0),
+			  TCA_KIND, "clsact");
+
+	return nl_commit(nl, e);
+}
+
+struct filters {
+	bool has_ours, has_any;
+};
+
+static int note_filter(const struct nlmsghdr *nlh, void *data)
+{
+	const struct tcmsg *tcm = mnl_nlmsg_get_payload(nlh);
+	struct filters *f = data;
+
+	f->has_any = true;
+	f->has_ours |= tcm->tcm_handle == HANDLE && tcm->tcm_info == INFO;
+
+	return 0;
+}
+
+static int list_filters(struct nl *nl, int index, uint32_t parent, struct filters *f, struct err *e)
+{
+	(void)put_request(nl, RTM_GETTFILTER, NLM_F_DUMP, index, parent, 0, 0);
+
+	return nl_query(nl, note_filter, f, e);
+}
+
+int tc_mark_filter_exists(struct nl *nl, int index, struct err *e)
+{
+	struct filters f = { false, false };
+	const int r = list_filters(nl, index, TC_H_MIN_INGRESS, &f, e);
+
+	return r < 0 ? r : f.has_ours;
+}
+
+/* Return: the program's descriptor, or -1.  TC_ACT_UNSPEC passes a packet on to later filters. */
+static int load_program(void)
+{
+	static const struct bpf_insn program[] = {
+		{ BPF_LDX | BPF_MEM | BPF_W, BPF_REG_2, BPF_REG_1,
+		  offsetof(struct __sk_buff, mark) },
+		{ BPF_JMP | BPF_JSET | BPF_K, BPF_REG_2, 0, 2, TC_MARK_FILTER_BIT },
+		{ BPF_ALU64 | BPF_MOV | BPF_K, BPF_REG_0, 0, 0, TC_ACT_SHOT },
+		{ BPF_JMP | BPF_EXIT },
+		{ BPF_ALU | BPF_AND | BPF_K, BPF_REG_2, 0, 0, ~TC_MARK_FILTER_BIT },
+		{ BPF_STX | BPF_MEM | BPF_W, BPF_REG_1, BPF_REG_2,
+		  offsetof(struct __sk_buff, mark) },
+		{ BPF_ALU64 | BPF_MOV | BPF_K, BPF_REG_0, 0, 0, TC_ACT_UNSPEC },
+		{ BPF_JMP | BPF_EXIT },
+	};
+	union bpf_attr attr;
+
+	memset(&attr, 0, sizeof(attr));
+	attr.prog_type = BPF_PROG_TYPE_SCHED_CLS;
+	attr.insns = (uintptr_t)program;
+	attr.insn_cnt = ARRAY_SIZE(program);
+	attr.license = (uintptr_t) "GPL";
+
+	return (int)syscall(SYS_bpf, BPF_PROG_LOAD, &attr, sizeof(attr));
+}
+
+int tc_mark_filter_add(struct nl *nl, int index, struct err *e)
+{
+	static const struct sock_filter classic[] = {
+		BPF_STMT(BPF_LD | BPF_W | BPF_ABS, (uint32_t)(SKF_AD_OFF + SKF_AD_MARK)),
+		BPF_JUMP(BPF_JMP | BPF_JSET | BPF_K, TC_MARK_FILTER_BIT, 0, 1),
+		BPF_STMT(BPF_RET | BPF_K, (uint32_t)TC_ACT_UNSPEC),
+		BPF_STMT(BPF_RET | BPF_K, TC_ACT_SHOT),
+	};
+	AUTO_FD int fd = load_program();
+	struct nlattr *options;
+	struct nlmsghdr *req;
+
+	/* The filter also fits another tool's ingress qdisc.  If there is none, adding it fails. */
+	(void)commit_clsact(nl, RTM_NEWQDISC, NLM_F_CREATE | NLM_F_EXCL, index, NULL);
+	req = put_request(nl, RTM_NEWTFILTER, NLM_F_CREATE, index, TC_H_MIN_INGRESS, HANDLE, INFO);
+	mnl_attr_put_strz(req, TCA_KIND, "bpf");
+	options = mnl_attr_nest_start(req, TCA_OPTIONS);
+	if (fd >= 0) {
+		mnl_attr_put_u32(req, TCA_BPF_FD, (uint32_t)fd);
+		mnl_attr_put_strz(req, TCA_BPF_NAME, NAME);
+	} else {
+		mnl_attr_put_u16(req, TCA_BPF_OPS_LEN, ARRAY_SIZE(classic));
+		mnl_attr_put(req, TCA_BPF_OPS, sizeof(classic), classic);
+	}
+	mnl_attr_put_u32(req, TCA_BPF_FLAGS, TCA_BPF_FLAG_ACT_DIRECT);
+	mnl_attr_put_u32(req, TCA_BPF_FLAGS_GEN, TCA_CLS_FLAGS_SKIP_HW);
+	mnl_attr_nest_end(req, options);
+
+	return nl_commit(nl, e);
+}
+
+int tc_mark_filter_del(struct nl *nl, int index, struct err *e)
+{
+	struct filters left = { false, false };
+	int r = tc_mark_filter_exists(nl, index, e);
+
+	if (r <= 0)
+		return r;
+	mnl_attr_put_strz(put_request(nl, RTM_DELTFILTER, 0, index, TC_H_MIN_INGRESS, HANDLE, INFO),
+			  TCA_KIND, "bpf");
+	r = nl_commit(nl, e);
+	if (r < 0 && r != -ENOENT)
+		return r;
+	if (list_filters(nl, index, TC_H_MIN_INGRESS, &left, NULL) == 0 &&
+	    list_filters(nl, index, TC_H_MIN_EGRESS, &left, NULL) == 0 && !left.has_any &&
+	    tc_get_ingress(nl, index, NULL) == TC_CLSACT)
+		(void)commit_clsact(nl, RTM_DELQDISC, 0, index, NULL);
+
+	return 0;
+}

@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * tc-mark-filter - a tc filter that drops an interface's incoming packets unless they have a mark
+ *
+ * If only an nftables rule sets the mark, the interface receives nothing after `nft flush ruleset`.
+ * The filter clears the bit, so that routing rules never see it.  In a user namespace, which cannot
+ * load eBPF, the filter is classic BPF and the bit stays.
+ *
+ * Source: tc-bpf(8); net/sched/cls_bpf.c of the kernel.
+ */
+#ifndef TC_MARK_FILTER_H
+#define TC_MARK_FILTER_H
+
+struct err;
+struct nl;
+
+#define TC_MARK_FILTER_BIT  0x1000000
+#define TC_MARK_FILTER_PREF 104 /* as in `tc filter del dev NAME ingress pref 104` */
+
+/* Whether the interface @index has the filter.  Return: 1, 0 or a negative errno. */
+int tc_mark_filter_exists(struct nl *nl, int index, struct err *e);
+
+/* Add or replace the filter.  Return: 0; -ENOENT if the kernel lacks cls_bpf; or another errno. */
+int tc_mark_filter_add(struct nl *nl, int index, struct err *e);
+
+/* Delete it, and a clsact qdisc that has no other filter.  Return: 0, also without it; or an errno. */
+int tc_mark_filter_del(struct nl *nl, int index, struct err *e);
+
+#endif

@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* bridge-lists - see bridge-lists.h. */
+#include "plugins/common/bridge-lists.h"
+
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/cni/plugin-env.h"
+#include "lib/firewall/acl-bridge.h"
+#include "lib/firewall/acl-rules.h"
+#include "plugins/common/iface-plugin.h"
+
+/* Return: 1 if @ret is ready for use, 0 if there is nothing to do, or a negative errno. */
+static int prepare(struct plugin_call *m, bool is_routed, struct acl_lists *lists,
+		   struct acl_bridge *ret, struct err *e)
+{
+	const bool is_add = m->rq->command == CNI_ADD;
+	struct jnode firewall;
+	int r = 0;
+
+	lists->network = m->rq->network;
+	if (jn_get(&m->rq->conf, "firewall", &firewall))
+		r = acl_lists_parse(&firewall, m->rq->network, lists, e);
+	if (r < 0 || !m->bridge.index || !acl_bridge_may_change(&m->bridge, lists))
+		return r;
+	r = iface_plugin_open_nft(m, e);
+	if (r < 0)
+		return acl_lists_have_keywords(lists) || acl_is_set(&lists->plain) ? r : 0;
+	*ret = (struct acl_bridge){ .route = m->host,
+				    .nft = m->nft,
+				    .link = &m->bridge,
+				    .lists = lists,
+				    .is_routed = is_routed,
+				    .is_add = is_add,
+				    .prune = is_add || plugin_env_prunes("firewall") };
+
+	return 1;
+}
+
+int bridge_lists_apply(struct plugin_call *m, bool is_routed, struct err *e)
+{
+	AUTO(acl_lists_clear) struct acl_lists lists = { 0 };
+	struct acl_bridge a;
+	int r = prepare(m, is_routed, &lists, &a, e);
+
+	if (r > 0)
+		r = acl_bridge_apply(&a, e);
+	m->seals_port = r > 0;
+
+	return r < 0 ? r : 0;
+}
+
+int bridge_lists_seal_port(struct plugin_call *m, struct err *e)
+{
+	return m->seals_port ? acl_bridge_seal_port(m->rq->owner.host_ifname, e) : 0;
+}
+
+int bridge_lists_check(struct plugin_call *m, bool is_routed, struct err *e)
+{
+	AUTO(acl_lists_clear) struct acl_lists lists = { 0 };
+	const char *port = m->rq->owner.host_ifname;
+	struct err step = { 0 };
+	struct acl_bridge a;
+	int r = cni_check_is_strict(m->rq) ? prepare(m, is_routed, &lists, &a, &step) : 0;
+
+	if (r > 0)
+		r = acl_bridge_check(&a, &step);
+	if (r > 0 && !acl_bridge_is_port_sealed(port))
+		return cni_check_report_mismatch(
+			e, "the port %s accepts IP packets, which bypass the allow-list", port);
+
+	return r < 0 ? cni_check_merge_error(e, r, &step) : 0;
+}

@@ -66,12 +66,26 @@ static int parse_entry_flag(const struct command_option *o, const char *text, st
 const struct command_option network_option_flags[] = {
 	{ "opt", 'o', "KEY=VALUE", "Option of the driver (repeatable)",
 	  .read = network_flag_parse_pair },
+	{ "allow-egress", 0, "LIST",
+	  "Where containers may connect: CIDRs, names, internet, lan, host; none or all",
+	  .read = parse_list_flag },
+	{ "allow-ingress", 0, "LIST",
+	  "Clients that may connect to published ports: CIDRs, any:PORT; none or all",
+	  .read = parse_list_flag },
 	{ "dns-servers", 0, "IP,...", "Forward DNS queries to these servers, not to the host's",
 	  .read = parse_list_flag },
 	{ 0 },
 };
 
 const struct command_option network_list_flags[] = {
+	{ "allow-egress-add", 0, "LIST", "Add entries to the egress list",
+	  .read = parse_entry_flag },
+	{ "allow-egress-rm", 0, "LIST", "Remove entries from the egress list",
+	  .read = parse_entry_flag },
+	{ "allow-ingress-add", 0, "LIST", "Add entries to the ingress list",
+	  .read = parse_entry_flag },
+	{ "allow-ingress-rm", 0, "LIST", "Remove entries from the ingress list",
+	  .read = parse_entry_flag },
 	{ "dns-servers-add", 0, "IP,...", "Add DNS servers", .read = parse_entry_flag },
 	{ "dns-servers-rm", 0, "IP,...", "Remove DNS servers", .read = parse_entry_flag },
 	{ 0 },

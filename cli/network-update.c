@@ -28,6 +28,8 @@
 #include "lib/base/json-reader.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/firewall/acl-bridge.h"
+#include "lib/network/conflist.h"
 
 /* ---- command line ---------------------------------------------------------- */
 
@@ -156,6 +158,13 @@ static void add_missing_restarts(json_t *rows, const json_t *more)
 			json_array_append(rows, row);
 }
 
+static bool has_allow_list(const struct network *net)
+{
+	const json_t *firewall = conflist_find_plugin(net->conf, "firewall");
+
+	return json_object_get(firewall, "egress") || json_object_get(firewall, "ingress");
+}
+
 /* Also runs if no setting has changed: that finishes an update that was killed. */
 static int apply_saved_settings(const struct host_paths *env, const struct update_job *job,
 				struct reconcile_report *report, struct err *e)
@@ -171,6 +180,10 @@ static int apply_saved_settings(const struct host_paths *env, const struct updat
 		return r;
 	if (is_draft_conf_dir(env))
 		return 0;
+	/* Without containers, no plugin has run that would remove the last list. */
+	if (net->link && has_change(job, CHANGE_OPTION) && !has_allow_list(net) &&
+	    acl_bridge_remove(net->name, net->link, &why) < 0)
+		notice_warn("%s", why.msg);
 	if (has_change(job, CHANGE_SUBNET) && network_ensure_bridge(net, false, &why) < 0)
 		notice_warn("%s", why.msg);
 	if (podman_mirror_sync_networks(env, &why) < 0)

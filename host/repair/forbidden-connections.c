@@ -9,6 +9,7 @@
 
 #include "host/attachments/live-settings.h"
 #include "host/networks/store.h"
+#include "host/repair/allow-list-change.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/json.h"
@@ -47,6 +48,7 @@ struct connection_search {
 	const struct store *store;
 	const struct network *net;
 	struct policy former, current;
+	struct allow_list_change lists;
 	struct addr_list local;
 	struct conntrack_delete_queue to_delete;
 };
@@ -111,6 +113,25 @@ static bool is_forbidden(const struct policy *p, const struct connection *c)
 	}
 }
 
+/* On an overlay, a client that was not translated here came through a service's port on another node. */
+static bool is_cut_by_allow_list(const struct connection_search *s, const struct connection *c)
+{
+	const bool knows_port = c->is_dnat || !is_overlay(&s->current);
+
+	if (c->client.kind == END_NETWORK && c->server.kind != END_NETWORK)
+		return allow_list_change_cuts_egress(&s->lists,
+						     (struct acl_flow){ c->dialled, c->proto,
+									c->dialled_port },
+						     c->is_dnat);
+
+	return c->server.kind == END_NETWORK && c->client.kind != END_NETWORK &&
+	       c->client.kind != END_HOST &&
+	       allow_list_change_cuts_ingress(&s->lists,
+					      (struct acl_flow){ c->client.addr, c->proto,
+								 knows_port ? c->dialled_port
+									    : 0 });
+}
+
 /* ---- conntrack --------------------------------------------------------------------------------- */
 
 static struct connection_end classify_end(const struct connection_search *s,
@@ -153,7 +174,8 @@ static int queue_if_newly_forbidden(const struct nlmsghdr *nlh, void *data)
 				 .dialled_port = f.orig.dport,
 				 .is_dnat = f.status & IPS_DST_NAT };
 	if ((c.client.kind == END_NETWORK || c.server.kind == END_NETWORK) &&
-	    is_forbidden(&s->current, &c) && !is_forbidden(&s->former, &c))
+	    ((is_forbidden(&s->current, &c) && !is_forbidden(&s->former, &c)) ||
+	     is_cut_by_allow_list(s, &c)))
 		conntrack_queue_delete(&s->to_delete, &f);
 
 	return 0;
@@ -161,6 +183,7 @@ static int queue_if_newly_forbidden(const struct nlmsghdr *nlh, void *data)
 
 static void connection_search_clear(struct connection_search *s)
 {
+	allow_list_change_clear(&s->lists);
 	addr_list_clear(&s->local);
 	free(s->to_delete.list);
 }
@@ -188,6 +211,7 @@ int forbidden_connections_cut(const struct store *s, const struct network *net,
 		return 0;
 	if ((r = nl_open(NETLINK_ROUTE, &route, e)) < 0 ||
 	    (r = addr_list_all(route, 0, &search.local, e)) < 0 ||
+	    (r = allow_list_change_init(&search.lists, net->name, former, net->conf, e)) < 0 ||
 	    (r = nl_open(NETLINK_NETFILTER, &ct, e)) < 0)
 		return r;
 	conntrack_put_dump(ct);

@@ -23,6 +23,7 @@
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
+#include "lib/network/allow-options.h"
 #include "lib/network/driver-options.h"
 #include "lib/network/network.h"
 
@@ -213,6 +214,14 @@ static int check_gwbridge_unused(const struct host_paths *env, const struct netw
 	return 0;
 }
 
+static bool starts_restricting_egress(const struct network *old, const struct network *new)
+{
+	struct driver_options o;
+
+	return !allow_conf_restricts_egress(old->conf) &&
+	       driver_options_parse(new, &o, NULL) == 0 && o.allow_egress && !o.allow_audit;
+}
+
 /* heddle replaces an outdated entry of Docker only if it is an unused mirror (docker-mirror.h). */
 static int check_entry_replaceable(struct references *refs, const struct network *net,
 				   const json_t *entry, struct err *e)
@@ -280,7 +289,7 @@ int update_check_host(const struct host_paths *env, const struct store *s,
 
 	if (r == 0)
 		r = check_ranges_unshared(s, old, new, e);
-	if (r == 0 && new->internal && !old->internal)
+	if (r == 0 && ((new->internal && !old->internal) || starts_restricting_egress(old, new)))
 		r = check_gwbridge_unused(env, old, e);
 	if (r == 0 && old->internal && !new->internal)
 		r = check_docker_can_open(env, s, old, e);

@@ -15,6 +15,7 @@
 #include "lib/base/ip-json.h"
 #include "lib/base/json-reader.h"
 #include "lib/base/memory.h"
+#include "lib/network/allow-options.h"
 #include "lib/network/conflist-metadata.h"
 #include "lib/network/network.h"
 
@@ -164,6 +165,7 @@ static void add_builtin_chained_plugins(json_t *plugin, const struct driver_opti
 	ip_json_set(portmap, "hostIP", &o->host_ip);
 	if (o->relay)
 		json_object_set_new(portmap, "relay", json_string(o->relay));
+	allow_options_to_conf(o, firewall);
 	json_object_set_new(plugin, "firewall", firewall);
 	json_object_set_new(plugin, "portmap", portmap);
 	json_object_set_new(plugin, "bandwidth", bandwidth);
@@ -316,8 +318,8 @@ int network_build_conflist(struct network *net, const char *leases, struct err *
 		doc = json_pack("{s:s, s:o}", "name", net->name, "heddle",
 				network_metadata_to_json(net));
 	} else {
-		r = driver_options_parse(net, &o, e);
-		if (r < 0)
+		if ((r = driver_options_parse(net, &o, e)) < 0 ||
+		    (r = allow_options_validate(net, &o, e)) < 0)
 			return r;
 		if (o.dns_servers && !net->dns)
 			return err_cni(

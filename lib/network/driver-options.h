@@ -60,6 +60,8 @@ struct driver_options {
 	bool multicast;			    /* the overlay forwards multicast between hosts */
 	bool pin;			    /* anti-spoofing on an overlay */
 	bool encrypted;			    /* encrypt overlay traffic between hosts */
+	const char *allow_egress, *allow_ingress; /* allow-options.h; NULL: no list */
+	bool allow_audit;
 	/* Options of the Docker network driver. */
 	const char *cluster_network; /* the heddle network to join; NULL: not given */
 	bool spans;		     /* scope=swarm */

@@ -9,6 +9,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
+#include "lib/network/allow-options.h"
 #include "lib/network/validate.h"
 
 #define MTU_IPV6_MIN 1280 /* RFC 8200 */
@@ -135,6 +136,10 @@ static int edit_list_option(struct network *net, const struct network_pair *edit
 		return err_msg(e, EINVAL, "option %s is not a list for driver %s", edit->key,
 			       net->driver);
 	pair = find_option(net, &option);
+	if (allow_option_is_list(edit->key, NULL))
+		return allow_option_edit(edit->key, pair ? pair->value : NULL, edit->value, add,
+					 &list, e)
+			       ?: set_option(net, edit->key, list, e);
 	if (!pair && !add)
 		return 0;
 	if (pair && strcmp(pair->value, option.empty_list ?: "") != 0)

@@ -1,0 +1,104 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* allow-list-change - see allow-list-change.h */
+#include "host/repair/allow-list-change.h"
+
+#include <linux/netlink.h>
+#include <string.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/kernel/nl.h"
+#include "lib/network/allow-options.h"
+
+static void get_enforced_list(const json_t *conf, enum allow_direction d, struct allow_list *ret)
+{
+	if (!allow_conf_is_audit(conf))
+		allow_conf_get_list(conf, d, ret);
+}
+
+int allow_list_change_init(struct allow_list_change *c, const char *network, const json_t *former,
+			   const json_t *current, struct err *e)
+{
+	int r;
+
+	*c = (struct allow_list_change){ .network = network };
+	for (enum allow_direction d = ALLOW_EGRESS; d <= ALLOW_INGRESS; d++) {
+		AUTO_FREE char *was = NULL, *is = NULL;
+
+		get_enforced_list(former, d, &c->former[d]);
+		get_enforced_list(current, d, &c->current[d]);
+		was = allow_list_format(&c->former[d]);
+		is = allow_list_format(&c->current[d]);
+		c->is_changed[d] = c->current[d].is_set && strcmp(was, is) != 0;
+	}
+	if (!c->is_changed[ALLOW_EGRESS])
+		return 0;
+	r = nl_open(NETLINK_ROUTE, &c->route, e);
+
+	return r < 0 ? r : nl_open(NETLINK_NETFILTER, &c->nft, e);
+}
+
+void allow_list_change_clear(struct allow_list_change *c)
+{
+	for (enum allow_direction d = ALLOW_EGRESS; d <= ALLOW_INGRESS; d++) {
+		allow_list_clear(&c->former[d]);
+		allow_list_clear(&c->current[d]);
+	}
+	nl_closep(&c->route);
+	nl_closep(&c->nft);
+}
+
+/* Whether a name that could have opened @f is covered by no entry that could do so now. */
+static bool has_lost_name(const struct allow_list *former, const struct allow_list *current,
+			  const struct acl_flow *f)
+{
+	for (size_t i = 0; i < former->n; i++) {
+		bool is_lost = acl_name_could_allow(&former->entries[i], f);
+
+		for (size_t k = 0; is_lost && k < current->n; k++)
+			is_lost = !acl_name_could_allow(&current->entries[k], f) ||
+				  !allow_entry_matches_name(&current->entries[k],
+							    former->entries[i].name);
+		if (is_lost)
+			return true;
+	}
+
+	return false;
+}
+
+/* A connection that neither list explains belongs to a name whose address has left its set. */
+bool allow_list_change_cuts_egress(const struct allow_list_change *c, struct acl_flow flow,
+				   bool is_dnat)
+{
+	const struct allow_list *former = &c->former[ALLOW_EGRESS],
+				*current = &c->current[ALLOW_EGRESS];
+
+	if (!c->is_changed[ALLOW_EGRESS])
+		return false;
+	acl_flow_locate(c->route, &flow, is_dnat);
+	if (acl_allows(current, &flow) || acl_allows_by_name(c->nft, c->network, current, &flow))
+		return false;
+	if (acl_allows(former, &flow) || acl_find_exception(current, &flow) ||
+	    has_lost_name(former, current, &flow))
+		return true;
+	for (size_t i = 0; i < former->n; i++)
+		if (acl_name_could_allow(&former->entries[i], &flow))
+			return false;
+
+	return true;
+}
+
+bool allow_list_change_cuts_ingress(const struct allow_list_change *c, struct acl_flow flow)
+{
+	const struct allow_list *current = &c->current[ALLOW_INGRESS];
+	const bool knows_port = flow.port != 0;
+
+	if (!c->is_changed[ALLOW_INGRESS] || acl_allows(current, &flow))
+		return false;
+	for (size_t i = 0; !knows_port && i < current->n; i++) {
+		flow.port = current->entries[i].first_port;
+		if (acl_allows(current, &flow))
+			return false;
+	}
+
+	return true;
+}

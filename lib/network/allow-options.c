@@ -1,0 +1,181 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* allow-options - see allow-options.h */
+#include "lib/network/allow-options.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/json.h"
+#include "lib/network/conflist.h"
+#include "lib/network/driver-options.h"
+#include "lib/network/network.h"
+
+/* ---- values ---------------------------------------------------------------- */
+
+bool allow_option_is_list(const char *key, enum allow_direction *ret)
+{
+	const bool is_egress = strcmp(key, OPTION_ALLOW_EGRESS) == 0;
+
+	if (ret)
+		*ret = is_egress ? ALLOW_EGRESS : ALLOW_INGRESS;
+
+	return is_egress || strcmp(key, OPTION_ALLOW_INGRESS) == 0;
+}
+
+static int parse_value(const char *key, const char *value, struct allow_list *ret, struct err *e)
+{
+	enum allow_direction direction;
+	int r;
+
+	(void)allow_option_is_list(key, &direction);
+	r = allow_list_parse(value ?: "all", direction, ret, e);
+
+	return r < 0 ? err_wrap(e, r, "%s", key) : 0;
+}
+
+char *allow_option_canonicalize(const char *key, const char *value, struct err *e)
+{
+	AUTO(allow_list_clear) struct allow_list list = { 0 };
+
+	return parse_value(key, value, &list, e) < 0 ? NULL : allow_list_format(&list);
+}
+
+/* Either mistake would leave the network more open, or more closed, than the user thinks. */
+int allow_option_edit(const char *key, const char *value, const char *entries, bool add, char **ret,
+		      struct err *e)
+{
+	AUTO(allow_list_clear) struct allow_list list = { 0 }, edit = { 0 };
+	char text[ALLOW_ENTRY_STRLEN];
+	int r;
+
+	if ((r = parse_value(key, value, &list, e)) < 0 ||
+	    (r = parse_value(key, entries, &edit, e)) < 0)
+		return r;
+	if (edit.n == 0)
+		return err_msg(e, EINVAL, "none and all are not entries: use --%s %s", key,
+			       edit.is_set ? "none" : "all");
+	if (!list.is_set)
+		return err_msg(
+			e, EINVAL,
+			"the network has no %s list, so it allows everything: start one with "
+			"--%s LIST",
+			key, key);
+	for (size_t i = 0; i < edit.n; i++) {
+		if (add && (r = allow_list_add(&list, &edit.entries[i], e)) < 0)
+			return err_wrap(e, r, "%s", key);
+		if (!add && !allow_list_remove(&list, &edit.entries[i]))
+			return err_msg(
+				e, EINVAL,
+				"%s has no entry %s: remove an entry as `heddle network inspect` "
+				"shows it, or add one with except=",
+				key, allow_entry_format(&edit.entries[i], text));
+	}
+	*ret = allow_list_format(&list);
+
+	return 0;
+}
+
+/* ---- a network's options --------------------------------------------------- */
+
+static const char *find_bridge_obstacle(const struct network *net, const struct driver_options *o)
+{
+	if (net->adopted)
+		return "heddle did not create its bridge, which may have other ports; omit the "
+		       "bridge's name";
+	if (o->vlan)
+		return "the networks of several VLANs share one bridge; omit the option vlan";
+	if (!o->bridge_address)
+		return "its bridge has no address, so this host does not route its traffic";
+
+	return NULL;
+}
+
+static const char *find_egress_obstacle(const struct network *net, const struct driver_options *o,
+					const struct allow_list *egress)
+{
+	/* Only masquerading ends a connection when its route moves to another interface. */
+	if (allow_list_has_kind(egress, ALLOW_DEV) && !net->internal &&
+	    (!o->masquerade || o->routed4 || o->routed6 || ip_is_set(&o->source4) ||
+	     ip_is_set(&o->source6)))
+		return "dev= needs masquerading, without a routed gateway mode or an outbound "
+		       "address";
+	if (!net->dns &&
+	    (!allow_list_resolves_all(egress) || allow_list_has_kind(egress, ALLOW_NAME)))
+		return "without heddle's DNS server, an engine's resolver forwards every query; "
+		       "keep "
+		       "DNS on, or list dns and no names";
+
+	return NULL;
+}
+
+int allow_options_validate(const struct network *net, const struct driver_options *o, struct err *e)
+{
+	AUTO(allow_list_clear) struct allow_list egress = { 0 };
+	const char *why;
+	int r;
+
+	if (!o->allow_egress && !o->allow_ingress)
+		return 0;
+	r = parse_value(OPTION_ALLOW_EGRESS, o->allow_egress, &egress, e);
+	if (r < 0)
+		return r;
+	why = find_bridge_obstacle(net, o) ?: find_egress_obstacle(net, o, &egress);
+
+	return why ? err_cni(e, CNI_E_CONFIG, "network %s cannot have this allow-list: %s",
+			     net->name, why)
+		   : 0;
+}
+
+/* ---- the conflist ---------------------------------------------------------- */
+
+static const char *get_conf_key(enum allow_direction direction)
+{
+	return direction == ALLOW_EGRESS ? "egress" : "ingress";
+}
+
+void allow_options_to_conf(const struct driver_options *o, json_t *firewall)
+{
+	for (enum allow_direction d = ALLOW_EGRESS; d <= ALLOW_INGRESS; d++) {
+		AUTO(allow_list_clear) struct allow_list list = { 0 };
+		const char *value = d == ALLOW_EGRESS ? o->allow_egress : o->allow_ingress;
+
+		if (!value)
+			continue;
+		/* driver_options_parse() has validated it. */
+		list.is_set = allow_list_parse(value, d, &list, NULL) < 0 || list.is_set;
+		json_object_set_new(firewall, get_conf_key(d), allow_list_to_json(&list, d));
+		if (o->allow_audit)
+			json_object_set_new(firewall, "allowMode", json_string("audit"));
+	}
+}
+
+bool allow_conf_is_audit(const json_t *conf)
+{
+	return strcmp(json_text(conflist_find_plugin(conf, "firewall"), "allowMode"), "audit") == 0;
+}
+
+bool allow_conf_restricts_egress(const json_t *conf)
+{
+	const json_t *rules = json_object_get(conflist_find_plugin(conf, "firewall"), "egress");
+
+	return json_is_array(rules) &&
+	       !(allow_conf_is_audit(conf) && allow_json_has_keywords(rules));
+}
+
+bool allow_conf_has_list(const json_t *conf, enum allow_direction direction)
+{
+	return allow_json_has_keywords(
+		json_object_get(conflist_find_plugin(conf, "firewall"), get_conf_key(direction)));
+}
+
+void allow_conf_get_list(const json_t *conf, enum allow_direction direction, struct allow_list *ret)
+{
+	const json_t *rules =
+		json_object_get(conflist_find_plugin(conf, "firewall"), get_conf_key(direction));
+
+	*ret = (struct allow_list){ 0 };
+	if (allow_json_has_keywords(rules))
+		(void)allow_list_from_json(rules, direction, ret, NULL);
+}

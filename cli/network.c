@@ -33,6 +33,7 @@
 #include "cli/print/table.h"
 #include "host/inventory/lease-count.h"
 #include "host/gc/network-remove.h"
+#include "host/inventory/allow-refusals.h"
 #include "host/inventory/network-json.h"
 #include "host/repair/cache-rebuild.h"
 #include "host/inventory/inventory.h"
@@ -331,6 +332,10 @@ static int cmd_network_inspect(const struct host_paths *env, struct command_line
 		    net->scope == NETWORK_SWARM && cluster_network_inspect(env, net, doc, &why) < 0)
 			notice_warn("containers of other nodes on network %s are not shown: %s",
 				    net->name, why.msg);
+		if (allow_refusals_add_to_inspect(net, &usage, doc, &why) < 0)
+			notice_warn(
+				"what the allow-lists of network %s have refused is not shown: %s",
+				net->name, why.msg);
 		json_array_append_new(docs, doc);
 	}
 

@@ -19,6 +19,7 @@ CHECK("plugins", doctor_check_plugins)
 CHECK("configs", doctor_check_cni_status)
 CHECK("subnets", doctor_check_subnet_overlap)
 CHECK("routes", doctor_check_route_conflicts)
+CHECK("allow-lists", doctor_check_allow_lists)
 CHECK("bridges", doctor_check_bridges) /* also reports missing tables, forwarding and leases */
 CHECK("held-networks", doctor_check_held_networks)
 CHECK("localnet", doctor_check_route_localnet)

@@ -19,6 +19,7 @@
 #include "host/attachments/attach-detach.h"
 #include "host/attachments/netns-target.h"
 #include "cli/doctor/doctor.h"
+#include "host/why/allow-list.h"
 #include "cli/doctor/group-similar-attachments.h"
 #include "host/attachments/result-cache.h"
 #include "host/networks/bridge.h"
@@ -38,6 +39,7 @@
 #include "lib/names/dns-wire.h"
 #include "lib/names/zone-file.h"
 #include "lib/names/server-setup.h"
+#include "lib/network/allow-options.h"
 #include "lib/network/conflist.h"
 #include "lib/network/validate.h"
 
@@ -594,7 +596,8 @@ static int check_network_egress(struct doctor *d, const struct network *net, uin
 		if (r < 0)
 			return r == -EAFNOSUPPORT ? 0 : r;
 		/* A missing kernel feature is a finding of the check "kernel". */
-		if (w.end == WHY_CONNECTS || w.packet.failure == -ENOSYS)
+		if (w.end == WHY_CONNECTS || w.packet.failure == -ENOSYS ||
+		    is_allow_list_rule(&w.packet.drop))
 			return 0;
 		if (w.packet.failure < 0)
 			return err_msg(e, -w.packet.failure, "%s", w.cause);
@@ -624,8 +627,8 @@ bool doctor_network_has_egress(const struct network *net)
 int doctor_check_egress(struct doctor *d, struct err *e)
 {
 	/* An error of these checks already explains a failure here. */
-	static const char *const others[] = { "forwarding", "firewalld",      "tables",
-					      "bridges",    "forward-chains", NULL };
+	static const char *const others[] = { "forwarding",	"firewalld",   "tables", "bridges",
+					      "forward-chains", "allow-lists", NULL };
 	int r = 0;
 
 	if (doctor_has_error(d, others))
@@ -633,7 +636,8 @@ int doctor_check_egress(struct doctor *d, struct err *e)
 	for (size_t i = 0; i < d->store.n && r == 0; i++) {
 		const struct network *net = &d->store.networks[i];
 
-		if (!doctor_network_has_egress(net))
+		/* A list would record the probe as a connection that it has refused. */
+		if (!doctor_network_has_egress(net) || allow_conf_has_list(net->conf, ALLOW_EGRESS))
 			continue;
 		r = check_network_egress(d, net, AF_INET, e);
 		if (r == 0)
@@ -664,7 +668,8 @@ int doctor_check_bridge_netfilter(struct doctor *d, struct err *e)
 				  to->netns, &w, e);
 		if (r < 0)
 			return r;
-		if (w.packet.drop.found && w.packet.drop.place == 1)
+		if (w.packet.drop.found && w.packet.drop.place == 1 &&
+		    !is_allow_list_rule(&w.packet.drop))
 			doctor_report(d, CAUSE_BRIDGE_NETFILTER, net->link, from->name, to->name,
 				      net->name, w.cause);
 	}

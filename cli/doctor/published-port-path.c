@@ -20,6 +20,8 @@
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
+#include "lib/network/allow-options.h"
+#include "lib/network/network.h"
 
 #define PORTS_PER_CONTAINER 4
 #define PROBES_PER_ENGINE   8
@@ -118,8 +120,12 @@ static int probe_published_port(struct prober *p, const struct sample_container 
 {
 	struct why *w = &p->w;
 	const struct packet *seen = &w->packet;
+	const struct network *net = store_network_by_name(&p->d->store, ep->network);
 	bool is_translated;
-	int r = open_simulated_lan_client(p, e);
+	/* A list would record the probe as a client that it has refused. */
+	int r = net && allow_conf_has_list(net->conf, ALLOW_INGRESS)
+			? 0
+			: open_simulated_lan_client(p, e);
 
 	if (r <= 0)
 		return r;

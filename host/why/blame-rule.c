@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "host/why/allow-list.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/memory.h"
@@ -151,7 +152,8 @@ static bool blame_heddle_rule(struct why *w, const char *verb, const char *it)
 {
 	const struct trace_drop *d = &w->packet.drop;
 
-	if ((!w->server.is_container && diagnose_internal_network(w)) ||
+	if (diagnose_allow_list_rule(w) ||
+	    (!w->server.is_container && diagnose_internal_network(w)) ||
 	    diagnose_network_isolation(w, NULL, NULL) || diagnose_icc_off(w))
 		return true;
 	if (w->from_outside && w->server.is_container && !w->published)

@@ -298,6 +298,24 @@ CAUSE(ARP_DROPPED, NULL, "ARP between {client} and {server} is dropped by a brid
 CAUSE(DISCOVERY_DROPPED, NULL, "the firewall inside {server} drops ICMPv6, which IPv6 neighbour discovery needs",
       "{in-server} ip6tables -I INPUT -p icmpv6 -j ACCEPT")
 
+/* ---- allow-list.c, and doctor's allow-lists.c ------------------------------------------------------------------------- */
+
+CAUSE(NOT_ON_ALLOW_LIST, NULL, "the list {1} of network {2} has no entry that allows {3}", "heddle network update --{1}-add {3} {2}")
+CAUSE(ALLOW_LIST_EXCEPTS, NULL, "the list {1} of network {2} refuses it by the entry {3}", "heddle network update --{1}-rm {3} {2}")
+CAUSE(NAME_NOT_ON_ALLOW_LIST, NULL, "the list allow-egress of network {1} does not let {client} resolve {host}",
+      "heddle network update --allow-egress-add {2} {1}")
+CAUSE(NOT_ON_ACL, NULL, "the {1} list of network {2} has no rule for {3} and port {4}", "Add such a rule to the firewall's key {1} in {5}.")
+CAUSE(ALLOW_LIST_SOURCE, NULL, "a network with an egress list drops packets from {1}, which this host does not route to that network",
+      "Send from the container's own address.")
+CAUSE(ALLOW_LIST_FILTER, NULL,
+      "the allow-list of network {1} is missing from nftables, so the tc filter on its bridge {2} drops all that its containers send to or "
+      "through this host",
+      "heddle repair")
+NOTE(ALLOW_LIST_AUDIT, NULL, "the allow-lists of network {1} block nothing: they are in audit mode", "heddle network update --opt-rm allow-mode {1}")
+WARN(ALLOW_LIST_NO_GATEWAY, NULL,
+     "the egress list of network {1} takes the {3} internet for lan, because the default route on {2} has no {3} gateway",
+     "Give that route a gateway, or use CIDRs in place of internet, lan and names.")
+
 /* ---- blame-rule.c: rules of nftables and iptables; {1} is the fix where it is a rule, too ------------------------------ */
 
 CAUSE(RULE, "forward-chains", "{2} {3} {4}: table {5} {6}, chain {7}{8}{9}", "{1}")

@@ -24,6 +24,7 @@
 
 #include "host/why/confined-file-read.h"
 #include "host/why/container-inventory.h"
+#include "host/why/allow-list.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/file.h"
@@ -448,6 +449,8 @@ static bool explain_external_dns_name(struct why *w, const struct resolver_resul
 
 	if (strncmp(w->host, "host.", 5) == 0 && strstr(w->host, ".internal"))
 		return why_blame(w, CAUSE_NAME_OF_HOST);
+	if (diagnose_unlisted_name(w))
+		return true;
 	if (resolve_name(NULL, w->host, &own, NULL) == 0 && w->client.is_container &&
 	    ip_is_set(&own.listed))
 		return why_blame(w, CAUSE_NAME_OF_HOSTS_FILE, cause_arg_ip(&own.listed));
@@ -471,6 +474,8 @@ static bool diagnose_unresolved_name(struct why *w, const struct resolver_result
 	const struct inventory_item *c = find_target_container(w);
 	AUTO_FREE char *fact = NULL;
 
+	if (diagnose_allow_list_filter(w))
+		return true;
 	if (c && (diagnose_container_name_lookup(w, c) || diagnose_container_restart_loop(w, c)))
 		return true;
 	if (!c && !why_service_exists(w, w->host)) {

@@ -7,6 +7,7 @@
 
 #include "host/attachments/attach-detach.h"
 #include "host/attachments/result-cache.h"
+#include "host/why/allow-list.h"
 #include "host/why/why.h"
 #include "host/why/incomplete-attachment.h"
 #include "lib/base/cleanup.h"
@@ -456,6 +457,8 @@ bool diagnose_with_probe(struct why *w)
 	}
 	if (p->drop.found)
 		return diagnose_dropping_rule(w);
+	if (diagnose_allow_list_filter(w))
+		return true;
 	if (p->answer == PACKET_REPORTED)
 		return diagnose_icmp_error(w);
 

@@ -1,0 +1,64 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* allow-lists - doctor's check of the networks' allow-lists; a list that works is no finding */
+#include <linux/rtnetlink.h>
+#include <net/if_arp.h>
+
+#include "cli/doctor/doctor.h"
+#include "lib/base/cleanup.h"
+#include "lib/firewall/acl-bridge.h"
+#include "lib/kernel/link.h"
+#include "lib/kernel/route.h"
+#include "lib/network/allow-options.h"
+#include "lib/network/network.h"
+
+/* Without a gateway every destination is its own next hop, which the rules take for the LAN. */
+static int check_default_routes(struct doctor *d, const struct network *net, struct err *e)
+{
+	AUTO(route_list_clear) struct route_list all = { 0 };
+	const int r = route_list_all(d->route, 0, &all, e);
+
+	for (size_t i = 0; i < all.n; i++) {
+		const struct route *x = &all.list[i];
+		struct link link;
+
+		if (x->dst.len == 0 && x->table == RT_TABLE_MAIN && x->index &&
+		    x->gw.family != x->dst.addr.family &&
+		    (x->dst.addr.family == AF_INET ? net->ipv4 : net->ipv6) &&
+		    link_get_by_index(d->route, x->index, &link, NULL) == 0 &&
+		    link.type == ARPHRD_ETHER)
+			doctor_report(d, CAUSE_ALLOW_LIST_NO_GATEWAY, net->name, link.name,
+				      ip_family_name(x->dst.addr.family));
+	}
+
+	return r;
+}
+
+static int check_network(struct doctor *d, const struct network *net, struct err *e)
+{
+	AUTO(allow_list_clear) struct allow_list egress = { 0 }, ingress = { 0 };
+
+	allow_conf_get_list(net->conf, ALLOW_EGRESS, &egress);
+	allow_conf_get_list(net->conf, ALLOW_INGRESS, &ingress);
+	/* Without containers nothing is cut off, and the next ADD restores the rules. */
+	if (net->link && inventory_find_live_endpoint(&d->usage, net->name) &&
+	    acl_bridge_is_cut_off(net->name, net->link) > 0)
+		doctor_report(d, CAUSE_ALLOW_LIST_FILTER, net->name, net->link);
+	if ((egress.is_set || ingress.is_set) && allow_conf_is_audit(net->conf))
+		doctor_report(d, CAUSE_ALLOW_LIST_AUDIT, net->name);
+
+	return allow_list_has_kind(&egress, ALLOW_INTERNET) ||
+			       allow_list_has_kind(&egress, ALLOW_LAN) ||
+			       allow_list_has_kind(&egress, ALLOW_NAME)
+		       ? check_default_routes(d, net, e)
+		       : 0;
+}
+
+int doctor_check_allow_lists(struct doctor *d, struct err *e)
+{
+	int r = 0;
+
+	for (size_t i = 0; r == 0 && i < d->store.n; i++)
+		r = check_network(d, &d->store.networks[i], e);
+
+	return r;
+}

@@ -1,0 +1,253 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* allow-refusals - see allow-refusals.h */
+#include "host/inventory/allow-refusals.h"
+
+#include <errno.h>
+#include <linux/netlink.h>
+#include <netinet/in.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "host/inventory/inventory.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/json-reader.h"
+#include "lib/base/memory.h"
+#include "lib/firewall/acl-match.h"
+#include "lib/firewall/acl-rules.h"
+#include "lib/kernel/nl.h"
+#include "lib/names/lookup-log.h"
+#include "lib/network/allow-options.h"
+#include "lib/network/network.h"
+
+struct refusal {
+	struct ip_addr container, peer;
+	uint8_t protocol;
+	uint16_t port; /* 0: not recorded for this protocol */
+};
+
+/* The report about one direction. */
+struct report {
+	const struct network *net;
+	const struct attachment_inventory *usage;
+	enum allow_direction direction;
+	struct nl *route, *nft;
+	struct allow_list list, suggested;
+	struct lookup_record *lookups;
+	size_t n_lookups;
+	struct refusal *refusals;
+	size_t n, room;
+	uint8_t family; /* of the set that is being read */
+	bool has_port;
+	json_t *rows; /* borrowed */
+};
+
+static void report_clear(struct report *p)
+{
+	nl_closep(&p->route);
+	nl_closep(&p->nft);
+	allow_list_clear(&p->list);
+	allow_list_clear(&p->suggested);
+	free(p->lookups);
+	free(p->refusals);
+}
+
+/* ---- the kernel's sets ------------------------------------------------------ */
+
+static int collect_refusal(const struct nft_elem *elem, void *data)
+{
+	struct report *p = data;
+	const size_t size = ip_size(p->family);
+	const uint8_t *rest = elem->key.b + 2 * size;
+	struct refusal x = { .container.family = p->family,
+			     .peer.family = p->family,
+			     .protocol = *rest };
+	const bool is_egress = p->direction == ALLOW_EGRESS;
+
+	memcpy(is_egress ? x.container.b : x.peer.b, elem->key.b, size);
+	memcpy(is_egress ? x.peer.b : x.container.b, elem->key.b + size, size);
+	if (p->has_port)
+		x.port = (uint16_t)(rest[4] << 8 | rest[5]);
+	p->refusals = array_grow(p->refusals, p->n, &p->room, sizeof(x));
+	p->refusals[p->n++] = x;
+
+	return 0;
+}
+
+static int compare_refusals(const void *a, const void *b)
+{
+	const struct refusal *x = a, *y = b;
+
+	return ip_cmp(&x->container, &y->container) ?: ip_cmp(&x->peer, &y->peer) ?: x->protocol - y->protocol ?: x->port - y->port;
+}
+
+/* A repeated dump yields duplicates, which sorting puts next to each other. */
+static int read_refusals(struct report *p, struct err *e)
+{
+	int r = 0;
+
+	for (int i = 0; r >= 0 && i < 4; i++) {
+		struct acl_set s;
+
+		p->family = i < 2 ? AF_INET : AF_INET6;
+		p->has_port = i % 2;
+		acl_init_refused_set(&s, p->net->name, p->direction, p->family, p->has_port);
+		r = nft_dump_elems_complete(p->nft, &s.set, collect_refusal, p, e);
+	}
+	if (p->n > 0)
+		qsort(p->refusals, p->n, sizeof(*p->refusals), compare_refusals);
+
+	return r < 0 ? r : 0;
+}
+
+/* ---- rows ------------------------------------------------------------------- */
+
+/* The log of lookups still has the name of a container that has exited. */
+static const char *find_container_name(const struct report *p, const struct ip_addr *ip,
+				       char buf[IP_STRLEN])
+{
+	size_t n;
+	struct inventory_endpoint *const *v =
+		inventory_network_endpoints(p->usage, p->net->name, &n);
+
+	for (size_t i = 0; i < n; i++)
+		for (size_t k = 0; k < v[i]->n_ips; k++)
+			if (ip_equal(&v[i]->ips[k].addr, ip))
+				return v[i]->name;
+	for (size_t i = 0; i < p->n_lookups; i++)
+		if (ip_equal(&p->lookups[i].client, ip))
+			return p->lookups[i].container;
+
+	return ip_str(ip, buf);
+}
+
+/* @f: NULL to ask whether @name may be resolved. */
+static bool has_name(const struct allow_list *list, const char *name, const struct acl_flow *f)
+{
+	for (size_t i = 0; name && i < list->n; i++)
+		if (allow_entry_matches_name(&list->entries[i], name) &&
+		    (!f || acl_name_could_allow(&list->entries[i], f)))
+			return true;
+
+	return name && !f && allow_list_resolves_all(list);
+}
+
+static json_t *format_protocol(uint8_t protocol)
+{
+	switch (protocol) {
+	case IPPROTO_TCP:
+		return json_string("tcp");
+	case IPPROTO_UDP:
+		return json_string("udp");
+	case IPPROTO_SCTP:
+		return json_string("sctp");
+	case IPPROTO_ICMP:
+	case IPPROTO_ICMPV6:
+		return json_string("icmp");
+	default:
+		return json_sprintf("%u", protocol);
+	}
+}
+
+/* @entry: NULL if no entry would help. */
+static void add_row(struct report *p, const char *container, const struct refusal *x,
+		    const char *name, const struct allow_entry *entry)
+{
+	char address[IP_STRLEN], text[ALLOW_ENTRY_STRLEN];
+
+	json_array_append_new(p->rows,
+			      json_pack("{s:s, s:s, s:s, s:s, s:i, s:o, s:s}", "Container",
+					container, "Direction",
+					p->direction == ALLOW_EGRESS ? "egress" : "ingress", "Name",
+					name ?: "", "Address", x ? ip_str(&x->peer, address) : "",
+					"Port", x ? x->port : 0, "Protocol",
+					x ? format_protocol(x->protocol) : json_string("dns"),
+					"Entry", entry ? allow_entry_format(entry, text) : ""));
+	/* A full list stays as it is. */
+	if (entry)
+		(void)allow_list_add(&p->suggested, entry, NULL);
+}
+
+static void add_connection(struct report *p, const struct refusal *x)
+{
+	struct acl_flow f = { .peer = x->peer, .protocol = x->protocol, .port = x->port };
+	const char *name = lookup_log_find_name(p->lookups, p->n_lookups, &x->peer);
+	char address[IP_STRLEN];
+	struct allow_entry entry;
+	bool is_excepted;
+
+	if (p->direction == ALLOW_EGRESS)
+		acl_flow_locate(p->route, &f, false);
+	is_excepted = acl_find_exception(&p->list, &f);
+	if (acl_allows(&p->list, &f) || (!is_excepted && has_name(&p->list, name, &f)))
+		return;
+	entry = acl_suggest_entry(&f, name);
+	add_row(p, find_container_name(p, &x->container, address), x, name,
+		is_excepted ? NULL : &entry);
+}
+
+/* A row for a name, unless the suggested list lets it resolve already. */
+static void add_lookup(struct report *p, const struct lookup_record *record)
+{
+	struct allow_entry entry;
+
+	/* In audit mode the name was forwarded, and without an address it does not exist. */
+	if (!record->is_unlisted || has_name(&p->suggested, record->name, NULL) ||
+	    (allow_conf_is_audit(p->net->conf) && record->n_addresses == 0) ||
+	    allow_entry_parse(record->name, ALLOW_EGRESS, &entry, NULL) < 0)
+		return;
+	add_row(p, record->container, NULL, record->name, &entry);
+}
+
+static int add_direction(struct report *p, json_t *lists, struct err *e)
+{
+	const bool is_egress = p->direction == ALLOW_EGRESS;
+	AUTO_FREE char *list = NULL, *suggested = NULL;
+	int r;
+
+	allow_conf_get_list(p->net->conf, p->direction, &p->list);
+	allow_conf_get_list(p->net->conf, p->direction, &p->suggested);
+	if (!p->list.is_set)
+		return 0;
+	if ((r = nl_open(NETLINK_ROUTE, &p->route, e)) < 0 ||
+	    (r = nl_open(NETLINK_NETFILTER, &p->nft, e)) < 0 || (r = read_refusals(p, e)) < 0 ||
+	    (is_egress && (r = lookup_log_read(p->net->name, &p->lookups, &p->n_lookups, e)) < 0))
+		return r;
+	for (size_t i = 0; i < p->n; i++)
+		if (i == 0 || compare_refusals(&p->refusals[i - 1], &p->refusals[i]) != 0)
+			add_connection(p, &p->refusals[i]);
+	for (size_t i = 0; i < p->n_lookups; i++)
+		add_lookup(p, &p->lookups[i]);
+	list = allow_list_format(&p->list);
+	suggested = allow_list_format(&p->suggested);
+	json_object_set_new(lists, is_egress ? "Egress" : "Ingress", json_string(list));
+	json_object_set_new(lists, is_egress ? "SuggestedEgress" : "SuggestedIngress",
+			    json_string(suggested));
+
+	return 1;
+}
+
+int allow_refusals_add_to_inspect(const struct network *net,
+				  const struct attachment_inventory *usage, json_t *doc,
+				  struct err *e)
+{
+	AUTO_JSON json_t *lists =
+		json_pack("{s:s}", "Mode", allow_conf_is_audit(net->conf) ? "audit" : "enforce");
+	AUTO_JSON json_t *rows = json_array();
+	bool has_list = false;
+
+	for (enum allow_direction d = ALLOW_EGRESS; d <= ALLOW_INGRESS; d++) {
+		AUTO(report_clear)
+		struct report p = { .net = net, .usage = usage, .direction = d, .rows = rows };
+		const int r = add_direction(&p, lists, e);
+
+		if (r < 0)
+			return r;
+		has_list |= r > 0;
+	}
+	json_object_set(lists, "Refused", rows);
+	if (has_list)
+		json_object_set(doc, "AllowLists", lists);
+
+	return 0;
+}

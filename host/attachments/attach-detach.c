@@ -758,7 +758,7 @@ int container_attach(const struct host_paths *env, const struct store *store,
 		memory_set_oom_handler(NULL, NULL);
 		address_holder_name_in_error(env, e);
 	}
-	if (r == 0 && p.n + p.cached.n > 1 && external_dns_register(env, c->id, &why) < 0)
+	if (r == 0 && p.n + p.cached.n > 1 && external_dns_register(env, store, c->id, &why) < 0)
 		notice_warn("%s may be unable to resolve external names: %s", c->name, why.msg);
 	if (r == 0 && ret)
 		*ret = MOVE_PTR(rows);

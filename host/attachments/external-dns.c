@@ -3,6 +3,7 @@
 #include "host/attachments/external-dns.h"
 
 #include "host/attachments/result-cache.h"
+#include "host/networks/store.h"
 #include "lib/base/cleanup.h"
 #include "lib/cni/owner-tag.h"
 #include "lib/names/zone-file.h"
@@ -22,28 +23,38 @@ static bool can_register(const struct cache_entry *entry)
 		conflist_find_plugin(entry->conf, "firewall"));
 }
 
+static bool is_internal(const struct store *store, const struct cache_entry *entry)
+{
+	const struct network *net = store_network_by_name(store, entry->network);
+	const json_t *firewall = conflist_find_plugin(net ? net->conf : entry->conf, "firewall");
+
+	return firewall ? json_is_true(json_object_get(firewall, "internal"))
+			: json_array_size(json_object_get(entry->result, "routes")) == 0;
+}
+
+/* An existing entry stays: a repair may have marked it as internal. */
 static int register_attachment(const struct cache_entry *entry, struct err *e)
 {
-	const json_t *firewall = conflist_find_plugin(entry->conf, "firewall");
-	const bool has_routes = json_array_size(json_object_get(entry->result, "routes")) > 0;
+	AUTO(zone_clear) struct dns_zone zone = { 0 };
 	struct owner owner;
 	/* A macvlan has no interface on the host. */
 	const struct zone_entry line = {
 		.key = owner.tag,
-		.link = firewall ? owner.host_ifname : "lo",
+		.link = conflist_find_plugin(entry->conf, "macvlan") ? "lo" : owner.host_ifname,
 		.device = "-",
 		.container = entry->container_id,
 		.names = (const char *[]){ NULL },
-		.internal = firewall ? json_is_true(json_object_get(firewall, "internal"))
-				     : !has_routes,
 	};
 
 	owner_init_attachment_tags(&owner, entry->network, entry->container_id, entry->ifname);
+	if (zone_read_entry(zone_dir(), entry->network, owner.tag, &zone, NULL) == 0 && zone.n > 0)
+		return 0;
 
 	return zone_put_entry(zone_dir(), entry->network, "", &line, e);
 }
 
-int external_dns_register(const struct host_paths *env, const char *container, struct err *e)
+int external_dns_register(const struct host_paths *env, const struct store *store,
+			  const char *container, struct err *e)
 {
 	AUTO(cache_clear) struct cache cache = { 0 };
 	int r = cache_load_attachments(env, NULL, container, &cache, e);
@@ -52,7 +63,8 @@ int external_dns_register(const struct host_paths *env, const char *container, s
 	for (size_t i = 0; i < cache.n; i++)
 		uses_names_server |= has_dns(&cache.entries[i]);
 	for (size_t i = 0; r == 0 && uses_names_server && i < cache.n; i++)
-		if (!has_dns(&cache.entries[i]) && can_register(&cache.entries[i]))
+		if (!has_dns(&cache.entries[i]) && can_register(&cache.entries[i]) &&
+		    !is_internal(store, &cache.entries[i]))
 			r = register_attachment(&cache.entries[i], e);
 
 	return r;

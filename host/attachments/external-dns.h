@@ -3,7 +3,7 @@
  * external-dns - tell heddle-names about a container's networks that have no DNS
  *
  * heddle-names forwards no queries from a container that it knows only on internal networks.  So if
- * a container has a network with DNS, each of its other attachments gets a zone entry without names
+ * a container has a network with DNS, each of its other external networks gets a zone entry without names
  * and addresses, which that attachment's DEL removes.  A network can become internal at any time, so
  * this does not wait until one is.
  */
@@ -12,8 +12,13 @@
 
 struct err;
 struct host_paths;
+struct store;
 
-/* @container: its ID; the caller holds cache_lock_container().  Return: 0 or a negative errno. */
-int external_dns_register(const struct host_paths *env, const char *container, struct err *e);
+/*
+ * @store: current settings, where it has the network.  @container: its ID; the caller holds
+ * cache_lock_container().  Return: 0 or a negative errno.
+ */
+int external_dns_register(const struct host_paths *env, const struct store *store,
+			  const char *container, struct err *e);
 
 #endif

@@ -13,6 +13,7 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/json.h"
 #include "lib/base/lock.h"
 #include "lib/base/memory.h"
 #include "lib/cni/cni.h"
@@ -124,6 +125,20 @@ static json_t *load_sandbox_file(const char *sandbox, const char *suffix)
 	return json_load_file(path, 0, NULL);
 }
 
+/* Parsing a whole zone for each container would make a network's repair quadratic. */
+static int read_own_zone(const json_t *state, const char *network, struct dns_zone *ret)
+{
+	const char *tag = json_text(json_object_get(state, "tags"), network);
+
+	if (strlen(tag) >= OWNER_KEY_LEN &&
+	    zone_read_entry(zone_dir(), network, tag, ret, NULL) == 0 && ret->n > 0)
+		return 0;
+	zone_clear(ret);
+
+	/* The line of an endpoint that an earlier netd attached has no key. */
+	return zone_read(zone_dir(), network, ret, NULL);
+}
+
 static enum docker_dns_mode find_mode(const char *sandbox, const json_t *order)
 {
 	AUTO_JSON json_t *state = load_sandbox_file(sandbox, "");
@@ -137,7 +152,7 @@ static enum docker_dns_mode find_mode(const char *sandbox, const json_t *order)
 	const char *name;
 
 	json_object_foreach(names, name, address)
-		if (zone_read(zone_dir(), name, &zones[view.n], NULL) < 0 ||
+		if (read_own_zone(state, name, &zones[view.n]) < 0 ||
 		    !find_own_entry(&view, view.n++))
 			mode = DOCKER_DNS_UNKNOWN;
 	if (docker_dns_is_closed(&view))

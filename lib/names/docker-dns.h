@@ -34,6 +34,7 @@ struct docker_dns_view {
 	/*
 	 * The sandbox's state.  "names" maps each network with DNS to the container's address.
 	 * "external" has a key for each of heddle's networks on which dockerd forwards queries.
+	 * "tags" has the attachments' owner tags by network; earlier releases did not write it.
 	 */
 	const json_t *state;
 	const json_t *order;	      /* the content of ID.networks; NULL: not known yet */

@@ -48,21 +48,21 @@ static const json_t *find_service_by_vip_or_port(struct why *w, const json_t *li
 	return NULL;
 }
 
-/* The address of the first task that is not draining, in the query's address family. */
-static bool find_active_service_task_ip(const struct why *w, const json_t *service,
-					struct ip_addr *ret)
+/* The address of the first task, in the query's family.  Even a draining one serves if it is the last. */
+static bool find_service_task_ip(const struct why *w, const json_t *service, struct ip_addr *ret)
 {
 	const json_t *task, *ip;
 	size_t i, k;
 
-	json_array_foreach(json_object_get(service, "tasks"), i, task)
-		json_array_foreach(json_is_true(json_object_get(task, "draining"))
-					   ? NULL
-					   : json_object_get(task, "ips"),
-				   k, ip)
-			if (ip_parse(json_string_value(ip), ret) == 0 &&
-			    ret->family == w->ip.family)
-				return true;
+	for (int draining = 0; draining <= 1; draining++)
+		json_array_foreach(json_object_get(service, "tasks"), i, task) {
+			if (json_is_true(json_object_get(task, "draining")) != draining)
+				continue;
+			json_array_foreach(json_object_get(task, "ips"), k, ip)
+				if (ip_parse(json_string_value(ip), ret) == 0 &&
+				    ret->family == w->ip.family)
+					return true;
+		}
 
 	return false;
 }
@@ -125,7 +125,7 @@ bool diagnose_service_vip(struct why *w)
 	if (lacks_query_family(w, service))
 		return why_blame(w, CAUSE_SERVICE_NO_FAMILY, json_text(service, "name"), network,
 				 ip_family_name(w->ip.family));
-	if (!find_active_service_task_ip(w, whole, &w->dnat_ip))
+	if (!find_service_task_ip(w, whole, &w->dnat_ip))
 		return why_blame(w, CAUSE_NO_TASK, json_text(service, "name"),
 				 *network ? network : "NETWORK");
 

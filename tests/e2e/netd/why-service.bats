@@ -63,6 +63,10 @@ start_service() {
 	wait_for has_tasks a 2
 	settle a b
 	verdicts_name 2 :8080/udp
+	# A service's last tasks keep serving on a drained node.
+	heddle a node drain -t 0
+	verdicts_name 1 :8080
+	heddle a node drain --off
 	container_attach a mute --network web --alias hello
 	blames_mute() { [[ $(heddle a why :8080) == *"is forwarded to mute, and "* ]]; }
 	wait_for blames_mute

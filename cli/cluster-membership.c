@@ -2,6 +2,7 @@
 /* heddle cluster init, join and leave: this host's membership in a cluster. */
 #include <errno.h>
 #include <netdb.h>
+#include <stddef.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
@@ -56,29 +57,48 @@ static int start_netd_if_stopped(const struct host_paths *env, const struct comm
 
 /* ---- init ------------------------------------------------------------------- */
 
-/* Where other hosts reach this node, without a default port.  Return: owned by the caller. */
+/*
+ * The IP address at which other hosts reach this node, which is @self of node.list.  In a cluster
+ * with a tunnel, "ip" is the one inside it.  Return: owned by the caller; NULL if it is unknown.
+ */
+static char *get_outer_ip(const struct host_paths *env, const json_t *self)
+{
+	const char *outside = json_text(self, "outside"), *port = strrchr(outside, ':');
+	const ptrdiff_t brackets = *outside == '[';
+	AUTO_JSON json_t *paths = NULL;
+	const char *advertise;
+
+	if (!json_object_get(self, "outside"))
+		return xstrdup(json_text(self, "ip"));
+	(void)netd_request_send(env, "path.list", json_object(), NETD_REQUEST_MS, &paths, NULL);
+	advertise = json_text(json_object_get(paths, "self"), "advertise");
+	if (*advertise)
+		return xstrdup(advertise);
+
+	/* Its port is WireGuard's. */
+	return port ? xstrndup(outside + brackets, (size_t)(port - outside - 2 * brackets)) : NULL;
+}
+
+/* The last argument of heddle cluster join, quoted for a shell.  Return: owned by the caller. */
 static char *get_join_address(const struct host_paths *env)
 {
 	AUTO_JSON json_t *list = NULL;
-	const char *address = "", *port;
-	const json_t *node;
+	const json_t *node, *self = NULL;
+	AUTO_FREE char *ip = NULL;
+	const char *port;
 	size_t i;
 
 	(void)netd_request_send(env, "node.list", json_object(), NETD_REQUEST_MS, &list, NULL);
 	json_array_foreach(json_object_get(list, "nodes"), i, node)
 		if (json_is_true(json_object_get(node, "self")))
-			/* In a cluster with a tunnel, "address" is the one inside it. */
-			address = json_text(node, json_object_get(node, "outside") ? "outside"
-										   : "address");
-	port = strrchr(address, ':');
-	if (!port)
+			self = node;
+	port = strrchr(json_text(self, "address"), ':');
+	if (!port || !(ip = get_outer_ip(env, self)))
 		return xstrdup("ADDRESS");
-	if (strcmp(port + 1, DEFAULT_PORT) != 0)
-		return xasprintf(*address == '[' ? "'%s'" : "%s", address);
-	if (*address == '[')
-		return xasprintf("%.*s", (int)(port - address) - 2, address + 1);
+	if (strcmp(port + 1, DEFAULT_PORT) == 0)
+		return MOVE_PTR(ip);
 
-	return xasprintf("%.*s", (int)(port - address), address);
+	return xasprintf(strchr(ip, ':') ? "'[%s]%s'" : "%s%s", ip, port);
 }
 
 void cluster_print_join_hint(const struct host_paths *env, const json_t *response)

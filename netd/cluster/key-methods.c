@@ -56,8 +56,8 @@ static void handle_node_readmit(void *ctx, struct control_call *call, const stru
 	struct err e = { 0 };
 	int r;
 
-	if ((r = cluster_require_up(c, &e)) < 0 || (r = cluster_require_admitter(c, &e)) < 0 ||
-	    (r = cluster_find_node_from_params(c, params, false, &m, &e)) < 0 ||
+	if (cluster_require_up(c, &e) < 0 || cluster_require_admitter(c, &e) < 0 ||
+	    cluster_find_node_from_params(c, params, false, &m, &e) < 0 ||
 	    (r = cluster_readmit_member(c, m, &e)) < 0)
 		control_reply_error(call, &e);
 	else

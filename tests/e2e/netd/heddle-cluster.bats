@@ -6,6 +6,7 @@
 # shellcheck disable=SC2016,SC2030,SC2031 # jq programs; bats runs each test in a subshell
 
 load ../../lib/cluster
+load home
 setup() { netd_setup; }
 teardown() { netd_teardown; }
 
@@ -108,4 +109,17 @@ at_terminal() {
 	as_member /proc/self/fd/9 service rm hello
 	[[ $(as_member /proc/self/fd/9 network ls --filter scope=swarm | awk '{ print $NF }' | xargs) == "ENCRYPTED false true" ]]
 	as_member /proc/self/fd/9 network rm vault
+}
+
+@test "with a tunnel, the hint has the outer address, status names the relay, and all overlays are encrypted" {
+	need_full
+	needs_mixed_endpoints
+	# This router is a symmetric NAT, so a relays between b and c.
+	homes_start fully-random
+	at_terminal a token create | grep -x "    heddle cluster join - $(host_ip a)"
+	shows() { heddle b cluster status | grep -E "$1"; }
+	wait_for shows '^a +alive .* direct '
+	wait_for 60 shows '^c +alive .* relayed by a '
+	heddle a network create --scope swarm web
+	[[ $(heddle a network ls --filter name=web --format '{{.Encrypted}}') == true ]]
 }

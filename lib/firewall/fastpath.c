@@ -263,10 +263,8 @@ static int reconcile_with_retries(struct nl *nft, struct fastpath_request *w, en
 /* tc has no transactions, hence the lock.  Without it, the next reconciliation corrects a race. */
 int fastpath_reconcile(struct nl *nft, struct fastpath_request *w, struct err *e)
 {
-	AUTO_FD int lock = -1;
-
-	if (!w->dry_run)
-		lock = lock_acquire(FASTPATH_LOADER, w->loader ? LOAD_WAIT_MS : DETACH_WAIT_MS);
+	const int wait_ms = w->loader ? LOAD_WAIT_MS : DETACH_WAIT_MS;
+	AUTO_FD int lock = w->dry_run ? -1 : lock_acquire(FASTPATH_LOADER, wait_ms);
 
 	return reconcile_with_retries(nft, w, RECONCILE_ALL, e);
 }

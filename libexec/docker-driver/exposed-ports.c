@@ -4,6 +4,7 @@
 
 #include <fcntl.h>
 #include <fnmatch.h>
+#include <stdint.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -20,8 +21,7 @@
 #define TRAEFIK "traefik."
 
 /* The IDs of containers that need no listed ports.  Labels never change, so each is read only once. */
-#define PLAIN_FILE     PLUGIN_ENDPOINTS "/.plain-containers"
-#define PLAIN_FILE_MAX (16U << 20)
+#define PLAIN_FILE PLUGIN_ENDPOINTS "/.plain-containers"
 
 /* Traefik ignores the case of a label, except in its prefix. */
 static bool is_port_label(const char *key)
@@ -91,9 +91,8 @@ static json_t *load_plain_containers(void)
 	AUTO_FD int fd = open(PLAIN_FILE, O_RDONLY | O_CLOEXEC);
 	AUTO_FREE char *text = NULL;
 
-	return fd >= 0 && file_read(fd, PLAIN_FILE_MAX, &text, NULL) == 0
-		       ? json_loads(text, 0, NULL)
-		       : NULL;
+	return fd >= 0 && file_read(fd, INT32_MAX, &text, NULL) == 0 ? json_loads(text, 0, NULL)
+								     : NULL;
 }
 
 static bool has_container_for_traefik(const struct network *net, const char *docker_id)

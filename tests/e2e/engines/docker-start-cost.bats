@@ -69,7 +69,8 @@ calls_per_start() {
 }
 
 forwards() { connects b $HOST "$1"; }
-has_no_veths() { [[ -z $(on_host a ip -o link show type veth | grep -v ' eth0@') ]]; }
+# Apart from the host's uplink.
+has_no_veths() { (($(on_host a ip -o link show type veth | wc -l) == 1)); }
 start_web() { docker a start web >/dev/null && track web && listen web 80 && wait_for forwards 8080; }
 
 @test "a container with ports stops and starts again while docker stats runs, and after a live restore" {

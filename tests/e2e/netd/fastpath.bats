@@ -520,7 +520,7 @@ stalls() { in_container a "$1" ss -Hti "dst $2" | grep -qE 'backoff:([3-9]|1[0-9
 @test "flowtable: true leaves TCP to the rules, and with force a connection can be reset after 2.5 GiB" {
 	flowtable_start true
 	stream out c1 "$LAN"
-	is_not_offloaded
+	is_not_offloaded -d "$LAN"
 	[[ $(ignores_rst) == 0 ]]
 	doctor_says 'the flowtable is on for UDP only'
 	configure '.firewall.fastpath = "force"'

@@ -143,6 +143,7 @@ static int run_status_of_own_plugins(const struct host_paths *env, const json_t 
 		char path[PATH_MAX];
 
 		(void)json_object_del(copy, "ipam");
+		(void)json_object_del(copy, "pinned"); /* it needs ipam */
 		if (strcmp(type, "overlay") != 0 && plugin_find(env, type, path, NULL) == 0 &&
 		    plugin_is_heddle(path))
 			(void)json_array_append(own, copy);

@@ -40,7 +40,7 @@ struct mtu_plan {
 	struct reconcile_report *report;
 	struct nl *host;
 	uint32_t want, fallback; /* @fallback: without the key mtu */
-	bool is_macvlan;
+	bool is_macvlan, is_foreign_bridge;
 	struct mtu_change *changes;
 	size_t n;
 };
@@ -123,7 +123,8 @@ static bool find_attachment_links(const struct mtu_plan *p, struct mtu_change *c
 /* A smaller port would make the kernel lower the MTU of a bridge that is not heddle's. */
 static bool must_change_port(const struct mtu_plan *p, const struct link *port)
 {
-	return port->index && (port->mtu < p->want || (port->mtu > p->want && !p->net->adopted));
+	return port->index &&
+	       (port->mtu < p->want || (port->mtu > p->want && !p->is_foreign_bridge));
 }
 
 static bool has_ipv6_address(const struct cache_entry *entry)
@@ -150,7 +151,7 @@ static int plan_attachment(struct mtu_plan *p, const struct cache_entry *entry, 
 	    (c.inside_mtu == p->want && !must_change_port(p, &c.port)))
 		return 0;
 	if (!is_configured_mtu(p, entry, c.inside_mtu) ||
-	    (c.port.index && !p->net->adopted && !is_configured_mtu(p, entry, c.port.mtu))) {
+	    (c.port.index && !p->is_foreign_bridge && !is_configured_mtu(p, entry, c.port.mtu))) {
 		text = xasprintf("its MTU of %u was set by hand, and the network now has %u",
 				 c.inside_mtu, p->want);
 		/* That is news only when the network's MTU changes. */
@@ -255,6 +256,18 @@ static int set_vlan_gateway_mtu(const struct mtu_plan *p, uint32_t bridge_mtu, s
 	return r < 0 ? r : set_gateway_mtu(p->host, &gateway, p->want, e);
 }
 
+/* A bridge that only a hand edit of the plugin's key names is not heddle's either. */
+static bool has_foreign_bridge(const struct network *net)
+{
+	struct driver_options o;
+
+	if (net->adopted || driver_options_parse(net, &o, NULL) < 0)
+		return true;
+
+	return strncmp(net->link, "hb-", strlen("hb-")) != 0 &&
+	       (!o.bridge || strcmp(o.bridge, net->link) != 0);
+}
+
 /*
  * A bridge has the MTU of its smallest port until its own is changed.  Its ports accept four bytes
  * more than their MTU, so one more byte for a moment loses nothing.
@@ -280,7 +293,7 @@ static int choose_bridge_mtu(const struct mtu_plan *p, const struct link *bridge
 	struct owner network;
 	int r;
 
-	if (p->net->adopted || (bridge->mtu == p->want && p->n == 0) ||
+	if (p->is_foreign_bridge || (bridge->mtu == p->want && p->n == 0) ||
 	    (p->want < IPV6_MIN_MTU && p->net->ipv6))
 		return (int)bridge->mtu;
 	if ((r = link_list_all(p->host, &all, e)) < 0)
@@ -295,8 +308,9 @@ static int choose_bridge_mtu(const struct mtu_plan *p, const struct link *bridge
 			mtu = port->mtu;
 	}
 
+	/* The kernel may have reset an empty bridge's MTU.  One former value: the key is unchanged. */
 	return (int)(p->n > 0 || is_configured_mtu(p, NULL, bridge->mtu) ||
-				     (!has_ports && json_array_size(p->former) == 0)
+				     (!has_ports && json_array_size(p->former) != 1)
 			     ? mtu
 			     : bridge->mtu);
 }
@@ -311,7 +325,7 @@ static int apply_to_bridge_network(struct mtu_plan *p, struct err *e)
 	    (r = choose_bridge_mtu(p, &bridge, e)) < 0)
 		return r < 0 ? r : 0;
 	mtu = (uint32_t)r;
-	if (mtu != bridge.mtu && p->n == 0) {
+	if (mtu != bridge.mtu && p->n == 0 && json_array_size(p->former) > 0) {
 		AUTO_FREE char *text =
 			xasprintf("its MTU is %u, but its network now has %u", bridge.mtu, mtu);
 
@@ -385,6 +399,8 @@ int network_mtu_reconcile(const struct network *net, const struct cache *attachm
 		return 0;
 	if (p.is_macvlan)
 		p.fallback = parent.mtu;
+	else
+		p.is_foreign_bridge = has_foreign_bridge(net);
 	p.want = (uint32_t)network_mtu_of_conflist(net->conf) ?: p.fallback;
 	p.changes = xcalloc(attachments->n + 1, sizeof(*p.changes));
 	for (size_t i = 0; r == 0 && i < attachments->n; i++)

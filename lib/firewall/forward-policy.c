@@ -557,6 +557,20 @@ static int for_each_address_family(struct nl *nl, const struct forward_policy *a
 	return r == 0 && forward_policy_has_family(a, AF_INET6) ? fn(nl, AF_INET6, e) : r;
 }
 
+int forward_policy_validate_config(const struct forward_policy *a, struct err *e)
+{
+	if (a->internal && a->backend == FORWARD_BACKEND_IPTABLES)
+		return err_cni(
+			e, CNI_E_FIELD,
+			"internal: not supported with backend iptables: omit the key backend");
+	if (a->strict && (a->policy == INGRESS_OPEN || a->backend == FORWARD_BACKEND_IPTABLES))
+		return err_cni(e, CNI_E_FIELD,
+			       "strict: needs the ingressPolicy \"same-bridge\" or \"isolated\", "
+			       "and a backend other than iptables");
+
+	return 0;
+}
+
 /* Refuses settings that could not be enforced. */
 static int validate_forward_policy(const struct forward_policy *a, struct err *e)
 {
@@ -571,20 +585,12 @@ static int validate_forward_policy(const struct forward_policy *a, struct err *e
 			       "%s: needs a bridge on the host, but prevResult.interfaces[0] is "
 			       "not a host interface",
 			       key);
-	if (a->internal && a->backend == FORWARD_BACKEND_IPTABLES)
-		return err_cni(
-			e, CNI_E_FIELD,
-			"internal: not supported with backend iptables: omit the key backend");
-	if (a->strict && (a->policy == INGRESS_OPEN || a->backend == FORWARD_BACKEND_IPTABLES))
-		return err_cni(e, CNI_E_FIELD,
-			       "strict: needs the ingressPolicy \"same-bridge\" or \"isolated\", "
-			       "and a backend other than iptables");
 	if (a->spoofchk && (!*a->port || !a->has_mac))
 		return err_cni(e, CNI_E_CONFIG,
 			       "spoofchk: needs the container's bridge port, as "
 			       "prevResult.interfaces[1], and its MAC in prevResult.interfaces");
 
-	return 0;
+	return forward_policy_validate_config(a, e);
 }
 
 static int delete_forward_elements(struct nl *nl, const void *what, struct err *e);

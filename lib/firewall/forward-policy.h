@@ -114,6 +114,9 @@ void forward_policy_free_fields(struct forward_policy *a);
  */
 int forward_policy_choose_backend(struct nl *nl, struct forward_policy *a, struct err *e);
 
+/* Refuses keys that exclude each other.  Return: 0, or -EINVAL with CNI_E_FIELD. */
+int forward_policy_validate_config(const struct forward_policy *a, struct err *e);
+
 /* Whether it uses nftables: with the iptables backend, only for ACLs and anti-spoofing. */
 bool forward_policy_uses_nftables(const struct forward_policy *a);
 

@@ -363,6 +363,8 @@ static int firewall_status(const struct cni_request *rq, struct err *e)
 	int r = firewall_conf_read(rq, &conf, e);
 
 	if (r == 0)
+		r = forward_policy_validate_config(&conf, e);
+	if (r == 0)
 		r = nl_open(NETLINK_NETFILTER, &nft, e);
 
 	return r < 0 ? r : forward_policy_choose_backend(nft, &conf, e);

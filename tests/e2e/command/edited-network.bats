@@ -90,7 +90,8 @@ no_ifb() { [[ -z $(on_host ip link show type ifb) ]]; }
 	wait_for 30 grep -q '"internal":true' "$(applied)"
 	cp "$file" "$BATS_TEST_TMPDIR/good"
 	for broken in 'rm "$file"' 'head -c 200 "$BATS_TEST_TMPDIR/good" >"$file"' \
-		"edit 'del(.firewall.internal) | .firewall.ingressPolicy = \"ajar\"'"; do
+		"edit 'del(.firewall.internal) | .firewall.ingressPolicy = \"ajar\"'" \
+		"edit '.firewall = {strict: true}'"; do
 		eval "$broken"
 		on_host nft flush ruleset
 		wait_for 30 in_set admitted4 $A
@@ -126,6 +127,13 @@ applied() { echo /run/cni/heddle.applied/"$(stat -Lc %i "$(netns_path host)")"-*
 	[[ $(link_json host lan0 .mtu) == 1500 && $(link_json host wire0 .mtu) == 1500 ]]
 	apply 'del(.mtu)'
 	[[ $(link_json a eth0 .mtu) == 1500 && $(link_json host lan0 .mtu) == 1500 ]]
+
+	heddle_ok network create --subnet 10.62.0.0/24 moved
+	on_host ip link del "$(bridge_of moved)"
+	on_host ip link add lan1 type bridge
+	edit_network moved '.plugins[0] += {bridge: "lan1", mtu: 1400}'
+	heddle_ok repair
+	[[ $(link_json host lan1 .mtu) == 1500 ]]
 
 	netns_add c
 	on_host ip link set wire1 up

@@ -12,6 +12,8 @@ teardown() { netd_teardown; }
 
 settings() { heddle "$1" network inspect "$2" | jq -c '.[0] | .Labels + .Options | to_entries | sort_by(.key) | from_entries'; }
 settings_are() { [[ $(settings "$1" "$2") == "$3" ]]; }
+# devices_have_mtu HOST MTU: its bridge, VXLAN device and veths
+devices_have_mtu() { [[ $(on_host "$1" ip -j link show | jq -c '[.[] | select(.ifname | test("^h[bv]")) | .mtu] | unique') == "[$2]" ]]; }
 mtu_is() { [[ $(in_container "$1" "$2" ip -j link show eth0 | jq '.[0].mtu') == "$3" ]]; }
 doctor_says() { [[ $(heddle "$1" doctor) == *"$2"* ]]; }
 unplug() { on_underlay ip link set "$1-eth0" nomaster; }
@@ -98,6 +100,8 @@ update_refused() {
 	wait_for pending_is a web ''
 	mtu_is a c1 1300
 	mtu_is b c2 1300
+	wait_for devices_have_mtu a 1300
+	wait_for devices_have_mtu b 1300
 	on_host b tc qdisc show | grep -q 'tbf .* rate 10Mbit'
 	misses b c2 10.99.0.254
 	reaches b c2 "$(address a c1 4)"
@@ -105,6 +109,7 @@ update_refused() {
 	heddle a network update --internal=false --opt-rm mtu --opt-rm egress_rate -o fastpath=true web
 	wait_for pending_is a web ''
 	mtu_is b c2 1450
+	wait_for devices_have_mtu b 1450
 	reaches b c2 10.99.0.254
 	[[ $(on_host b tc qdisc show) != *tbf* ]]
 	[[ $(on_host b jq .plugins[0].firewall.fastpath "$(conflist web)") == true ]]

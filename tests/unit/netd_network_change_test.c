@@ -48,7 +48,14 @@ static void options_merge_by_name_and_lists_by_entry(void **)
 		  "[]" },
 		{ "{}", "{'mtu': '1300'}", "{'com.docker.network.driver.mtu': '1400'}",
 		  "{'mtu': '1300'}", "['com.docker.network.driver.mtu']" },
-		/* LISTS */
+#define EGRESS(list) "{'allow-egress': '" list "'}"
+		{ EGRESS("lan,host"), EGRESS("lan"), EGRESS("lan,host,dns"), EGRESS("lan,dns"),
+		  "[]" },
+		{ EGRESS("lan,host"), EGRESS("lan"), EGRESS("host"), EGRESS("none"), "[]" },
+		{ EGRESS("none"), EGRESS("lan"), EGRESS("host"), EGRESS("host,lan"), "[]" },
+		{ "{}", EGRESS("none"), EGRESS("host"), EGRESS("host"), "[]" },
+		{ EGRESS("lan"), EGRESS("none"), "{}", EGRESS("none"), "['allow-egress']" },
+		{ EGRESS("lan"), EGRESS("host,lan"), EGRESS("lan"), EGRESS("host,lan"), "[]" },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
@@ -148,7 +155,7 @@ struct node {
 };
 
 static struct node nodes[NODES];
-static struct definition changes[CHANGES_MAX];
+static struct definition *changes;
 static int sides[CHANGES_MAX]; /* where each change was made */
 static size_t n_changes;
 
@@ -282,6 +289,9 @@ static void run_partition(int n_sides, json_t *expected)
 
 static void all_changes_of_all_sides_survive_a_partition(void **)
 {
+	AUTO_FREE struct definition *room = xcalloc(CHANGES_MAX, sizeof(*room));
+
+	changes = room;
 	for (unsigned int seed = 1; seed <= 1000; seed++) {
 		AUTO_JSON json_t *expected = json_object();
 

@@ -3,7 +3,7 @@
 #
 # Cluster networks that Docker or Compose creates: their subnets, and a second creation
 
-# shellcheck disable=SC2154 # bats sets output
+# shellcheck disable=SC2154,SC2016 # bats sets output; programs for jq
 
 load ../../lib/cluster
 load ../../lib/engine

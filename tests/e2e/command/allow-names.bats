@@ -1,0 +1,134 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# Names in --allow-egress: only they resolve, and they open only their public addresses
+#
+#	web ---- host 198.51.100.10 ---- 198.51.100.1 far, which also has 203.0.113.1 to .3, 192.168.50.1 and 169.254.7.7
+#
+# dns.py answers a name that begins with "ip-" with the address in its first label.
+
+# shellcheck disable=SC2030,SC2031,SC2034,SC2154 # bats runs each test in a subshell; lib.bash sets out
+
+load lib
+load ../plugins/names
+
+setup() {
+	local address
+	lab_setup
+	heddle_setup
+	netns_add web far
+	names_setup
+	HEDDLE_IN=(nsenter --mount="/proc/$NAMES_HOST/ns/mnt" -- "$E2E_DIR/alone" "$(netns_name '')")
+	name_servers 127.0.0.1=1
+	in_ns host ip link add wan0 up type veth peer name eth0 netns "$(netns_name far)"
+	in_ns host ip address add 198.51.100.10/24 dev wan0
+	in_ns far ip link set eth0 up
+	for address in 198.51.100.1/24 203.0.113.{1,2,3} 192.168.50.1 169.254.7.7; do
+		in_ns far ip address add "$address" dev eth0
+	done
+	for address in 203.0.113.0/24 192.168.50.1 169.254.7.7; do
+		in_ns host ip route add "$address" via 198.51.100.1
+	done
+	background far "$E2E_DIR/addresses.py" serve 80 443 >/dev/null
+	background host "$E2E_DIR/addresses.py" serve 443 >/dev/null
+	wait_for_server tcp 443 in_ns far
+	wait_for_server tcp 443 in_ns host
+}
+teardown() {
+	names_teardown
+	lab_teardown
+}
+
+attach_with() {
+	heddle_ok network create --subnet 10.81.0.0/24 "$@" agents
+	heddle_ok attach --network agents --name web "$(netns_path web)"
+}
+reaches() { [[ $(in_ns web "$E2E_DIR/addresses.py" tcp "$1" "${2:-443}" 20) != nothing ]]; }
+is_open() { reaches "$@" || fail "$* should be open"; }
+is_closed() { ! reaches "$@" || fail "$* should be closed"; }
+# resolve ADDRESS DOMAIN [OPTION]
+resolve() { answers <<<"web ip-${1//./-}.$2 A ${3:-}: NOERROR $1"; }
+name_sets() { in_ns host nft -j list sets | jq -r '.nftables[].set.name // empty | select(test("_name_.*4$"))'; }
+
+@test "only listed names resolve, and they open their public addresses until they leave the list" {
+	local address
+	attach_with --allow-egress 'ip-203-0-113-1.a.example:443,*.b.example:443'
+	is_closed 203.0.113.1
+	resolve 203.0.113.1 a.example
+	is_open 203.0.113.1
+	is_closed 203.0.113.1 80
+	resolve 203.0.113.2 deep.B.example tcp
+	is_open 203.0.113.2
+	answers <<-END
+		web ip-203-0-113-3.a.example A: NXDOMAIN
+		web ip-203-0-113-3.secretb.example A tcp: NXDOMAIN
+		web secret.ip-203-0-113-1.a.example TXT: NXDOMAIN
+		web b.example A: NXDOMAIN
+	END
+	is_closed 203.0.113.3
+	[[ $(asked | wc -l) == 2 ]] || fail "an unlisted name has left: $(asked)"
+
+	# Private, link-local, on the host's link, and the host's own.
+	for address in 192.168.50.1 169.254.7.7 198.51.100.1 198.51.100.10; do
+		resolve "$address" b.example
+		is_closed "$address"
+	done
+
+	heddle_ok network update --allow-egress-rm '*.b.example:443' agents
+	is_closed 203.0.113.2
+	is_open 203.0.113.1
+	answers <<<'web ip-203-0-113-2.b.example A: NXDOMAIN'
+	heddle_ok network update --allow-egress-add '*.b.example:443' agents
+	is_closed 203.0.113.2
+
+	in_ns host nft flush ruleset
+	heddle_ok repair
+	is_closed 203.0.113.1
+	resolve 203.0.113.1 a.example
+	is_open 203.0.113.1
+
+	# The addresses were closed by the list, and not by the test's network.
+	heddle_ok network update --allow-egress all agents
+	for address in 203.0.113.3 192.168.50.1 169.254.7.7 198.51.100.1 198.51.100.10; do is_open "$address"; done
+}
+
+@test "a connection outlives its address in the set, and a full set or a dead writer opens nothing" {
+	local set writer line
+	attach_with --allow-egress '*.b.example'
+	set=$(name_sets)
+	background far socat TCP-LISTEN:7000,reuseaddr PIPE
+	wait_for_server tcp 7000 in_ns far
+	resolve 203.0.113.1 b.example
+	coproc HELD { in_ns web socat - TCP:203.0.113.1:7000 3>&-; }
+	echo before >&"${HELD[1]}" && read -rt 60 line <&"${HELD[0]}"
+	in_ns host nft flush set inet heddle "$set"
+	is_closed 203.0.113.1
+	echo after >&"${HELD[1]}" && read -rt 60 line <&"${HELD[0]}"
+	[[ $line == after ]] || fail "the connection should stay"
+
+	in_ns host nft -f - <<<"add element inet heddle $set { $(printf '%s,' 198.18.{0..15}.{0..255}) }"
+	answers <<<'web ip-203-0-113-2.b.example A: SERVFAIL'
+	is_closed 203.0.113.2
+	in_ns host nft flush set inet heddle "$set"
+	resolve 203.0.113.2 b.example soon
+	is_open 203.0.113.2
+
+	writer=$(names_pids names-sets)
+	[[ $(awk '/^(Uid|CapEff|Seccomp):/ { print $2 }' "/proc/$writer/status" | xargs) == '65534 0000000000001000 2' ]]
+	[[ $(awk '/^CapEff:/ { print $2 }' "/proc/$(names_pids)/status") == 0000000000000000 ]]
+	kill_and_wait "$writer"
+	answers <<<'web ip-203-0-113-3.b.example A: SERVFAIL'
+	resolve 203.0.113.3 b.example soon
+	is_open 203.0.113.3
+}
+
+@test "audit mode forwards every name, and the keyword dns does so without opening addresses" {
+	attach_with --allow-egress '*.b.example:443' -o allow-mode=audit
+	resolve 203.0.113.3 a.example
+	is_open 203.0.113.3
+	heddle_ok network update --allow-egress-add dns -o allow-mode=enforce agents
+	resolve 203.0.113.2 a.example
+	is_closed 203.0.113.2
+	resolve 203.0.113.2 b.example
+	is_open 203.0.113.2
+}

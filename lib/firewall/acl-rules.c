@@ -530,7 +530,7 @@ static void put_refuse_chain(struct writer *w)
 		return;
 	}
 	/* With br_netfilter a reset goes straight to the port, and NAT does not restore its source. */
-	RULE(w, "not on the list", "ct status dnat meta iifkind bridge reject");
+	RULE(w, "not on the list", "tcp flags syn ct status dnat meta iifkind bridge reject");
 	RULE(w, "not on the list", "meta l4proto tcp reject with tcp reset");
 	RULE(w, "not on the list", "reject");
 }

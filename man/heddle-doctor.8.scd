@@ -125,6 +125,10 @@ Each entry describes the state in which the check passes.
 *bridge-netfilter*
 	If _bridge-nf-call-iptables_ is 1, containers on the same network can still reach each other.
 
+*allow-lists*
+	No network is cut off by the tc filter of its allow-list, as after a flush of nftables. A warning says that a default route without a
+	gateway defeats the keywords _internet_ and _lan_, and a note names each network in audit mode. What a list refuses is no finding.
+
 *fastpath*
 	For each network with the option _fastpath_, a note gives the kernel's state of the BPF programs and of the flowtable. A warning names the
 	chain, sysctl or plugin that prevents the programs, gives the loader's error, or says that the state has not followed a change of rules.

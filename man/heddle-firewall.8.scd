@@ -103,6 +103,9 @@ The key _unpublished_ controls new connections to ports that are not published. 
 *egress* (list)
 	ACL of the destinations that the containers may connect to. See ACLS.
 
+*allowMode* ("enforce" or "audit", default "enforce")
+	With "audit", lists with keywords only record what they would refuse. See ACLS.
+
 *spoofchk* (boolean, default false)
 	Enable anti-spoofing on the container's bridge port. The port then drops:
 
@@ -126,7 +129,7 @@ The key _unpublished_ controls new connections to ports that are not published. 
 
 # ACLS
 
-_ingress_ and _egress_ are lists of allow rules. A rule may have these keys, and no others:
+_ingress_ and _egress_ are lists of allow rules. A rule may have these keys, and a keyword (see below):
 
 *cidr* (string)
 	The remote address: the client for _ingress_, the server for _egress_. Default: any IPv4 or IPv6 address.
@@ -152,6 +155,18 @@ An _egress_ ACL must allow the container's name server, unless the server runs o
 ```
 "egress": [ { "cidr": "192.0.2.53/32", "protocol": "udp", "port": 53 },
             { "cidr": "198.51.100.0/24", "protocol": "tcp", "port": 443 } ]
+```
+
+These ACLs are keyed on a container's addresses, and are installed just after its interface. An _egress_ ACL in the object _firewall_ of
+*heddle-bridge*(8) or *heddle-overlay*(8) also holds from the first packet and for any source address, and cuts the containers off after
+*nft flush ruleset*, but only while the bridge is the containers' gateway, was created by heddle, and has no VLANs and no ports of others.
+
+A rule may have the key *to* in _egress_, or *from* in _ingress_, in place of *cidr*. Its value is "network", or the _WHERE_ of an entry in
+*heddle-network*(8). A list with such a rule is an allow-list: it behaves as that page says, not as above. It works only in the object
+_firewall_ of those two plugins, and no other network can use the bridge.
+
+```
+"egress": [ { "to": "network" }, { "to": "internet", "protocol": "tcp", "port": 443 } ]
 ```
 
 # YOUR OWN RULES

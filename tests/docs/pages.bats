@@ -46,6 +46,11 @@ teardown() { hosts_down; }
 	hosts_type docs/reference.md
 }
 
+@test "allow-lists.md" {
+	hosts_up a
+	hosts_type docs/allow-lists.md
+}
+
 @test "update.md" {
 	hosts_up a
 	hosts_type docs/update.md

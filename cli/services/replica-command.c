@@ -290,7 +290,9 @@ void replica_parse_list(const struct replica_service *s, const char *text, json_
 	*ended = json_array();
 	for (const char *line = text; *line; line += strcspn(line, "\n"), line += *line == '\n') {
 		unsigned int number = parse_replica_number(s, line);
-		bool runs = strncmp(line + strcspn(line, " \n"), " running", 8) == 0;
+		const char *state = line + strcspn(line, " \n");
+		/* Podman 4.3 prints the status instead: "Up 2 seconds ago". */
+		bool runs = strncmp(state, " running", 8) == 0 || strncmp(state, " Up ", 4) == 0;
 
 		if (number > 0)
 			insert_sorted_integer(runs ? *running : *ended, number);

@@ -149,7 +149,7 @@ static void the_replica_list_is_split_into_running_and_exited(void **state)
 
 	(void)state;
 	replica_parse_list(&s,
-			   "hello.10 running\nhello.2 exited\nhello.1 running\n"
+			   "hello.10 running\nhello.2 exited\nhello.1 Up 2 seconds ago\n"
 			   "hello.x running\nhello running\nhellos.4 running\n",
 			   &running, &ended);
 	a = json_dumps(running, JSON_COMPACT);

@@ -136,6 +136,23 @@ static int admit_new_task(struct rolling_update *u, unsigned int number, struct 
 	return replica_set_store_progress(&u->set, "drained", 0, e);
 }
 
+/* Start an old task again.  Like a new one, it gets no connections while it starts. */
+static int restart_task(struct rolling_update *u, unsigned int number, bool must_listen,
+			struct err *e)
+{
+	AUTO_FREE char *name = replica_get_name(&u->set.service, number);
+	struct err ignored = { 0 };
+	int r;
+
+	if ((r = replica_set_store_progress(&u->set, "drained", number, e)) < 0 ||
+	    (r = service_hold_container(u->set.env, name, true, e)) < 0 ||
+	    (r = run_on_task(u, "start", number, e)) < 0)
+		return r;
+	(void)wait_until_ready(u, number, must_listen, &ignored);
+
+	return replica_set_recover(&u->set, e);
+}
+
 /* On failure the task is removed.  @stopped: an old task to start again then, or 0 */
 static int add_task(struct rolling_update *u, bool must_listen, unsigned int stopped, struct err *e)
 {
@@ -150,7 +167,7 @@ static int add_task(struct rolling_update *u, bool must_listen, unsigned int sto
 	if (r == 0)
 		r = admit_new_task(u, number, e);
 	else if (replica_set_recover(&u->set, &why) < 0 ||
-		 (stopped && run_on_task(u, "start", stopped, &why) < 0))
+		 (stopped && restart_task(u, stopped, must_listen, &why) < 0))
 		notice_warn("%s", why.msg);
 	else if (stopped)
 		print_progress(u, stopped, "started again");

@@ -159,8 +159,8 @@ deploy_update_and_drain() {
 	wait_for answers_are one
 	requests_start
 
-	run service b update --start-timeout 2 shop -- docker run bb
-	[[ $status -ne 0 && $output == *'does not listen on port 80/tcp'* ]]
+	run service b update --start-timeout 5 shop -- docker run bb
+	[[ $status -ne 0 && $output == *'not ready after 5 s'* ]]
 	run service b update shop -- docker run bb sh -c 'echo bad config; exit 3'
 	[[ $status -ne 0 && $output == *'bad config'*'it has exited'* ]]
 	nsenter --target "${HOST_PIDS[b]}" --mount --net -- "$HEDDLE" service update shop -- docker run bb 3>&- &
@@ -175,12 +175,12 @@ deploy_update_and_drain() {
 
 	run service b update shop -- docker run -v data:/data bb
 	[[ $status -eq 125 && $output == *'a writable volume'*--order* ]]
-	requests_end 'one two'
-	run service b update --order stop-first --start-timeout 1 shop -- docker run -v data:/data bb
+	run service b update --order stop-first shop -- docker run -v data:/data bb sh -c 'exit 3'
 	[[ $status -ne 0 && $output == *'started again'*'2 old and 0 new'* ]]
-	wait_for answers_are two
+	answers_are two
 	service b update --order stop-first shop -- docker run -v data:/data bb sh -c "$(server three)"
 	answers_are three
+	requests_end 'one three two'
 	[[ $(docker b volume ls --quiet) == data ]]
 
 	[[ $(service b scale shop=4 -- docker run bb sh -c "$(server four)" 2>&1) == *'an earlier command: 2'* ]]

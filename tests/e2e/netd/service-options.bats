@@ -74,6 +74,28 @@ ports_are() { [[ $(heddle "$1" service ls --format '{{.Ports}}') == "$2" ]]; }
 	is_closed a "$(host_ip b):8081"
 }
 
+health_is() { [[ $(heddle a service ps --format '{{.Health}}' shop) == "$1" ]]; }
+
+@test "a new container waits for the report of Podman's watcher, and a result that is not repeated expires" {
+	need_full
+	local id
+	id=$(printf 'a%.0s' {1..64})
+	cluster_start a
+	web_create a
+	heddle a service create --network web shop
+	container_new a one
+	netd_ask a endpoint.health '{"engine": "podman"}'
+	plugin_conf a web overlay '.runtimeConfig.aliases.web = ["shop"]' | on_host a env CNI_COMMAND=ADD CNI_CONTAINERID="$id" \
+		CNI_IFNAME=eth0 CNI_NETNS=/run/netns/one CNI_PATH="$PLUGINS" "$PLUGINS/overlay"
+	health_is starting
+	refused a endpoint.health "{\"engine\": \"podman\", \"results\": {\"$id\": \"fine\"}}" 'must be starting'
+	netd_ask a endpoint.health "{\"engine\": \"podman\", \"results\": {\"$id\": \"unhealthy\"}}"
+	netd_stop a
+	netd_start a
+	wait_for health_is unhealthy
+	wait_for 90 health_is ''
+}
+
 # old COMMAND…: with the programs of the last release
 old() { NETD=$OLD_BUILD/netd HEDDLE=$OLD_BUILD/heddle PLUGINS=$OLD_BUILD/plugins "$@"; }
 counts_engine_checks() { [[ $(netd_ask "$1" service.inspect '{"name": "shop"}' | jq .engineHealth) == "$2" ]]; }

@@ -93,7 +93,8 @@ static char *get_join_address(const struct host_paths *env)
 		if (json_is_true(json_object_get(node, "self")))
 			self = node;
 	port = strrchr(json_text(self, "address"), ':');
-	if (!port || !(ip = get_outer_ip(env, self)))
+	ip = get_outer_ip(env, self);
+	if (!port || !ip)
 		return xstrdup("ADDRESS");
 	if (strcmp(port + 1, DEFAULT_PORT) == 0)
 		return MOVE_PTR(ip);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "lib/base/cleanup.h"
+#include "lib/firewall/mesh-addresses.h"
 #include "lib/kernel/nl.h"
 #include "lib/network/allow-options.h"
 
@@ -87,12 +88,21 @@ bool allow_list_change_cuts_egress(const struct allow_list_change *c, struct acl
 	return true;
 }
 
+static bool is_mesh_address(const struct ip_addr *ip)
+{
+	struct ip_net mesh;
+
+	return ip_net_parse(ip->family == AF_INET ? MESH_PREFIX4 : MESH_PREFIX6, &mesh) == 0 &&
+	       ip_net_contains(&mesh, ip);
+}
+
 bool allow_list_change_cuts_ingress(const struct allow_list_change *c, struct acl_flow flow)
 {
 	const struct allow_list *current = &c->current[ALLOW_INGRESS];
 	const bool knows_port = flow.port != 0;
 
-	if (!c->is_changed[ALLOW_INGRESS] || acl_allows(current, &flow))
+	if (!c->is_changed[ALLOW_INGRESS] || acl_allows(current, &flow) ||
+	    is_mesh_address(&flow.peer))
 		return false;
 	for (size_t i = 0; !knows_port && i < current->n; i++) {
 		flow.port = current->entries[i].first_port;

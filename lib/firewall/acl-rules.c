@@ -12,6 +12,7 @@
 #include "lib/base/err.h"
 #include "lib/base/json-reader.h"
 #include "lib/base/memory.h"
+#include "lib/firewall/mesh-addresses.h"
 #include "lib/firewall/nft-rule.h"
 #include "lib/firewall/ruleset.h"
 
@@ -476,7 +477,21 @@ static void put_lan_chain(struct writer *w)
 	put_entries(w, ALLOW_LAN);
 }
 
-/* Another node has translated the port of a client that comes through the mesh. */
+/*
+ * The node that a service's client has reached has tested the list, and translated the port.  Only
+ * the client can be tested again here, in case that node lacks the list.
+ */
+static void put_mesh_client_rules(const struct writer *w, const struct allow_list *list)
+{
+	char comment[ALLOW_ENTRY_STRLEN], peer[MATCH_STRLEN];
+
+	for (const struct allow_entry *x = list->entries; x < list->entries + list->n; x++)
+		if (x->kind != ALLOW_EXCEPT && x->first_port)
+			RULE(w, allow_entry_format(x, comment), "iifname " RULESET_MESH " %sreturn",
+			     format_peer_match(w, x, x->cidr.addr.family, peer));
+	RULE(w, "not on the list", "iifname " RULESET_MESH " goto %s", w->refuse);
+}
+
 static void put_in_chain(struct writer *w)
 {
 	const struct allow_list *list = &w->r->lists->ingress;
@@ -484,12 +499,15 @@ static void put_in_chain(struct writer *w)
 
 	w->is_translated = true;
 	RULE(w, "its own network", "iifname \"%s\" return", w->r->bridge);
+	RULE(w, "tested by another node",
+	     "iifname " RULESET_MESH " ip saddr " MESH_PREFIX4 " return");
+	RULE(w, "tested by another node",
+	     "iifname " RULESET_MESH " ip6 saddr " MESH_PREFIX6 " return");
 	put_entries(w, ALLOW_EXCEPT);
 	put_box_lookups(w, "return");
 	for (int has_port = 0; has_port < 2; has_port++) {
 		if (has_port)
-			RULE(w, "the published port is unknown", "iifname " RULESET_MESH " goto %s",
-			     w->refuse);
+			put_mesh_client_rules(w, list);
 		for (const struct allow_entry *x = list->entries; x < list->entries + list->n; x++)
 			if (x->kind != ALLOW_EXCEPT && (x->first_port != 0) == has_port &&
 			    !(has_boxes && is_box(x, ALLOW_INGRESS)))

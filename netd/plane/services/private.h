@@ -21,6 +21,7 @@
 #include "lib/base/hash-table.h"
 #include "lib/firewall/conntrack-port-flush.h"
 #include "netd/plane/services/load-balancer.h"
+#include "lib/firewall/mesh-addresses.h"
 #include "lib/firewall/nft-element-sync.h"
 #include "lib/firewall/nft.h"
 #include "lib/firewall/ruleset.h"
@@ -90,8 +91,6 @@ void lb_add_desired_nft_element(struct elements *t, struct element_list *l, enum
 
 /* The routing mesh's bridge. */
 #define MESH_BRIDGE RULESET_MESH
-#define MESH4(last) "169.254.77." last
-#define MESH6(last) "fd53:6865:6464:6c65:77::" last
 /* An SNAT source that no host owns (ruleset.c). */
 #define MESH_SOURCE4 MESH4("3")
 #define MESH_SOURCE6 MESH6("3")

@@ -1,0 +1,107 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# Allow-lists on cluster networks, and on their services' published ports
+
+# shellcheck disable=SC2154 # bats sets output
+
+load ../../lib/cluster
+
+setup() { netd_setup; }
+teardown() { netd_teardown; }
+
+# serve HOST CONTAINER: an echo server on port 80, in both families
+serve() {
+	nsenter --target "${HOST_PIDS[$1]}" --mount --net -- ip netns exec "$2" \
+		socat TCP6-LISTEN:80,fork,reuseaddr PIPE >/dev/null 2>&1 3>&- &
+	NETD_PIDS["server $2"]=$!
+	wait_for_server tcp 80 in_container "$1" "$2"
+}
+
+# echoes ADDRESS:PORT COMMAND…, is_refused ADDRESS:PORT COMMAND…: COMMAND enters the client's namespace
+echoes() { [[ $(echo hi | "${@:2}" socat -t 10 - "TCP:$1,connect-timeout=10" 2>/dev/null) == hi ]]; }
+is_refused() { [[ $("${@:2}" socat - "TCP:$1,connect-timeout=10" 2>&1 </dev/null) == *'Connection refused'* ]]; }
+
+is_applied() { netd_ask a network.list | jq_true '.networks[0].pending == []' >/dev/null; }
+update() { heddle a network update "$@" web && wait_for is_applied; }
+
+@test "an ingress list holds for a service's port on the task's node, and on a node without a container" {
+	local node at
+	cluster_start a b
+	host_start friend stranger
+	heddle a network create --scope swarm --ipv6 --allow-ingress "$(host_ip friend):8080,[$(host_ip6 friend)]:8080,any:8081" web
+	network_everywhere web a b
+	container_attach a t1 --network web --alias echo
+	serve a t1
+	heddle a service create --network web -p 8080:80 -p 8081:80 -p 8082:80 echo
+	for node in a b; do
+		for at in "$(host_ip "$node")" "[$(host_ip6 "$node")]"; do
+			wait_for echoes "$at:8081" on_host stranger
+			echoes "$at:8080" on_host friend
+			is_refused "$at:8080" on_host stranger
+			is_refused "$at:8082" on_host friend
+			# The node itself is always allowed.
+			echoes "$at:8082" on_host "$node"
+		done
+	done
+
+	at=$(host_ip b)
+	on_host b nft flush ruleset
+	wait_for echoes "$at:8080" on_host friend
+	is_refused "$at:8080" on_host stranger
+
+	# A narrower list ends the connections that it forbids, and no others.
+	coproc KEPT { on_host friend socat - "TCP:$at:8081" 3>&-; }
+	echo one >&"${KEPT[1]}" && read -r -t 10 _ <&"${KEPT[0]}"
+	mkfifo "$BATS_TEST_TMPDIR/in"
+	on_host stranger socat - "TCP:$at:8081" <>"$BATS_TEST_TMPDIR/in" >"$BATS_TEST_TMPDIR/out" 2>/dev/null 3>&- &
+	NETD_PIDS[client]=$!
+	echo one >"$BATS_TEST_TMPDIR/in"
+	wait_for grep -q one "$BATS_TEST_TMPDIR/out"
+	update --allow-ingress-add "except=$(host_ip stranger)"
+	echo two >"$BATS_TEST_TMPDIR/in"
+	wait_for is_dead "${NETD_PIDS[client]}"
+	[[ $(<"$BATS_TEST_TMPDIR/out") == one ]]
+	echo two >&"${KEPT[1]}" && read -r -t 10 output <&"${KEPT[0]}"
+	[[ $output == two ]]
+	eval "exec ${KEPT[1]}>&-"
+	is_refused "$at:8081" on_host stranger
+
+	update -o allow-mode=audit
+	echoes "$at:8080" on_host stranger
+	update --opt-rm allow-mode
+	is_refused "$at:8080" on_host stranger
+	update --allow-ingress all
+	echoes "$at:8082" on_host stranger
+}
+
+list_is() { [[ $(heddle "$1" network inspect web | jq -r '.[0].Options["allow-egress"] | split(",") | sort | join(",")') == "$2" ]]; }
+
+@test "an entry added on one side of a partition and one removed on the other hold on both hosts" {
+	need_full
+	local host
+	cluster_start a b
+	host_start x y z
+	gateway_answers a b
+	repair_watch a b
+	heddle a network create --scope swarm --allow-egress "$(host_ip x),$(host_ip y)" web
+	network_everywhere web a b
+	for host in a b; do
+		container_attach "$host" c --network web --alias "$host"
+		will_reach "$host" c "$(host_ip x)"
+		misses "$host" c "$(host_ip z)"
+	done
+
+	on_underlay ip link set b-eth0 nomaster
+	heddle a network update --allow-egress-rm "$(host_ip x)" web
+	heddle b network update --allow-egress-add "$(host_ip z)" web
+	on_underlay ip link set b-eth0 master u0
+	for host in a b; do wait_for list_is "$host" "$(host_ip y),$(host_ip z)"; done
+	wait_for is_applied
+	for host in a b; do
+		misses "$host" c "$(host_ip x)"
+		reaches "$host" c "$(host_ip y)"
+		reaches "$host" c "$(host_ip z)"
+	done
+	will_reach a c "$(address b c 4)"
+}

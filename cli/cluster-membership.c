@@ -97,7 +97,7 @@ static char *get_join_address(const struct host_paths *env)
 	if (!port || !ip)
 		return xstrdup("ADDRESS");
 	if (strcmp(port + 1, DEFAULT_PORT) == 0)
-		return MOVE_PTR(ip);
+		return xstrdup(ip);
 
 	return xasprintf(strchr(ip, ':') ? "'[%s]%s'" : "%s%s", ip, port);
 }

@@ -264,9 +264,12 @@ static int reconcile_with_retries(struct nl *nft, struct fastpath_request *w, en
 int fastpath_reconcile(struct nl *nft, struct fastpath_request *w, struct err *e)
 {
 	const int wait_ms = w->loader ? LOAD_WAIT_MS : DETACH_WAIT_MS;
-	AUTO_FD int lock = w->dry_run ? -1 : lock_acquire(FASTPATH_LOADER, wait_ms);
+	int lock = w->dry_run ? -1 : lock_acquire(FASTPATH_LOADER, wait_ms);
+	const int r = reconcile_with_retries(nft, w, RECONCILE_ALL, e);
 
-	return reconcile_with_retries(nft, w, RECONCILE_ALL, e);
+	cleanup_fd(&lock);
+
+	return r;
 }
 
 int fastpath_unset_mode(struct nl *nft, const char *bridge, struct err *e)

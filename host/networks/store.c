@@ -141,9 +141,24 @@ int store_add_network(const struct host_paths *env, struct network *net, struct 
 	return 0;
 }
 
+/* A loaded conflist ends with its drop-in plugins, which would run twice if they were saved in it. */
 int store_replace_network(const struct network *net, struct err *e)
 {
-	return write_conflist_file(net, net->file, false, e);
+	AUTO_JSON json_t *doc = json_deep_copy(net->conf);
+	json_t *plugins = json_object_get(doc, "plugins");
+	struct conf_file saved;
+	struct stat st;
+	size_t n_inline;
+	const int r = conf_file_read(net->file, false, &saved, &st, e);
+
+	if (r < 0)
+		return err_wrap(e, r, "%s", net->file);
+	n_inline = json_array_size(json_object_get(saved.doc, "plugins"));
+	json_decref(saved.doc);
+	while (json_array_size(plugins) > n_inline)
+		(void)json_array_remove(plugins, n_inline);
+
+	return write_conflist_file(&(struct network){ .conf = doc }, net->file, false, e);
 }
 
 int store_remove_network(const struct network *net, struct err *e)

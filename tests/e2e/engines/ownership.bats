@@ -258,6 +258,8 @@ docker_id() { docker a network inspect --format '{{.Id}}' "$1"; }
 	file=$(conflist old)
 	before=$(on_host a jq 'del(.heddle.creator, .heddle.creatorID, .plugins[0].ipMasqSubnet) | .plugins[0].ipam.routes += [{dst: "10.9.0.0/16"}] |
 		.plugins += [{type: "tuning", txQLen: 500}]' "$file")
+	# A drop-in plugin must not be copied into the file.
+	on_host a sh -c "mkdir /etc/cni/net.d/old && echo '{\"type\": \"tuning\"}' >/etc/cni/net.d/old/10.conf"
 	# The reserved address is lost, too.
 	jq '.heddle.subnets[0] |= {subnet, gateway} | del(.plugins[0].ipam.ranges[0][0].exclude)' <<<"$before" |
 		on_host a sh -c "cat >$file.next && mv $file.next $file"

@@ -64,6 +64,9 @@ written, and never regenerates it from the object *heddle*. *heddle network upda
 A container keeps these until it is restarted: *ipam* with its routes, *tuning*, *linkLocal*, *names*, anti-spoofing, the backends, the bridge,
 VLAN and parent, and the *hostIP* and conditions of published ports. If a chain has a plugin twice, that plugin's state is only added to.
 
+On a network without an ingress limit, *repair* removes a tbf from a container's veth only if it has the handle 1: and the latency of 25 ms that
+*bandwidth* uses. Your own qdiscs stay.
+
 *forceAddress* applies only to a gateway address that is still in the file. If you change a network's subnet, repairing a container from the old
 subnet therefore does not put the old gateway address back on the bridge. *repair* reports that it cannot repair such a container, and you have
 to restart it.
@@ -93,6 +96,9 @@ larger MTU.
 Releases before 2.1.0 never lifted a restriction or changed an MTU, so their containers may differ from the file. The upgrade leaves them as they
 are: the watcher and *--automatic* only restore such a network, until its file changes again or you run *heddle repair* or *heddle network
 update*. *heddle-doctor*(8) has a note for it, and *heddle repair --dry-run* lists the differences.
+
+As in earlier releases, a new container gives the bridge the file's *internal* and *ingressPolicy*, and so does the repair after a flush of the
+ruleset.
 
 # THE INSIDE OF A CONTAINER
 

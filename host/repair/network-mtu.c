@@ -28,8 +28,8 @@
 /* An attachment with a link that is to change. */
 struct mtu_change {
 	const struct cache_entry *entry;
-	struct link port, ifb; /* on the host; index 0: none */
-	int inside_index;
+	struct link port, ifb;		/* on the host; index 0: none */
+	int inside_index, parent_index; /* the second is a macvlan's, on the host */
 	uint32_t inside_mtu;
 	bool has_failed;
 };
@@ -106,8 +106,10 @@ static bool find_attachment_links(const struct mtu_plan *p, struct mtu_change *c
 		return false;
 	if (p->is_macvlan) {
 		if (link_get(nl, cache_entry_container_ifname(entry), &inside, NULL) < 0 ||
-		    !owner_tag_matches(&owner, inside.alias, strlen(inside.alias)))
+		    !owner_tag_matches(&owner, inside.alias, strlen(inside.alias)) ||
+		    inside.peer_netns_id < 0)
 			return false;
+		c->parent_index = inside.peer;
 	} else if (link_get(p->host, owner.host_ifname, &c->port, NULL) < 0 ||
 		   link_get_by_index(nl, c->port.peer, &inside, NULL) < 0 ||
 		   inside.peer != c->port.index) {
@@ -139,16 +141,27 @@ static bool has_ipv6_address(const struct cache_entry *entry)
 	return false;
 }
 
+static void set_fallback_mtu(struct mtu_plan *p, uint32_t mtu)
+{
+	p->fallback = mtu;
+	p->want = (uint32_t)network_mtu_of_conflist(p->net->conf) ?: mtu;
+}
+
 static int plan_attachment(struct mtu_plan *p, const struct cache_entry *entry, struct err *e)
 {
 	struct mtu_change c = { .entry = entry };
 	const json_t *plugin = live_settings_get_interface_plugin(entry->conf);
 	AUTO_FREE char *text = NULL;
+	struct link parent;
 
 	if (!live_settings_can_follow(entry->conf, p->net->conf) ||
 	    json_object_get(conflist_find_plugin(entry->conf, "tuning"), "mtu") ||
 	    json_is_true(json_object_get(plugin, "pinned")) || !find_attachment_links(p, &c) ||
-	    (c.inside_mtu == p->want && !must_change_port(p, &c.port)))
+	    (p->is_macvlan && link_get_by_index(p->host, c.parent_index, &parent, NULL) < 0))
+		return 0;
+	if (p->is_macvlan)
+		set_fallback_mtu(p, parent.mtu);
+	if (c.inside_mtu == p->want && !must_change_port(p, &c.port))
 		return 0;
 	if (!is_configured_mtu(p, entry, c.inside_mtu) ||
 	    (c.port.index && !p->is_foreign_bridge && !is_configured_mtu(p, entry, c.port.mtu))) {
@@ -375,6 +388,25 @@ static int lower_overlay_devices(const struct mtu_plan *p, struct err *e)
 	return r < 0 ? r : set_link_mtu(p->host, bridge.index, o.mtu, e);
 }
 
+/* ---- macvlan networks ---------------------------------------------------------- */
+
+/* One at a time: without the key master, each has the parent that had the default route at its ADD. */
+static int apply_to_macvlans(struct mtu_plan *p, const struct cache *attachments, struct err *e)
+{
+	int r = 0;
+
+	for (size_t i = 0; r == 0 && i < attachments->n; i++) {
+		p->n = 0;
+		r = plan_attachment(p, &attachments->entries[i], e);
+		if (r == 0 && p->report->how != REPAIR_DRY_RUN)
+			r = set_container_ends(p, e);
+		if (r == 0)
+			r = report_changed_containers(p, e);
+	}
+
+	return r;
+}
+
 int network_mtu_reconcile(const struct network *net, const struct cache *attachments,
 			  const json_t *former, struct reconcile_report *report, struct err *e)
 {
@@ -383,32 +415,26 @@ int network_mtu_reconcile(const struct network *net, const struct cache *attachm
 	struct mtu_plan p = { .net = net,
 			      .former = former,
 			      .report = report,
-			      .fallback = ETH_DATA_LEN,
 			      .is_macvlan = strcmp(type, "macvlan") == 0 };
-	struct link parent;
 	int r;
 
-	if (!net->link || !json_object_get(net->conf, "heddle"))
+	if ((!net->link && !p.is_macvlan) || !json_object_get(net->conf, "heddle"))
 		return 0;
 	if ((r = nl_open(NETLINK_ROUTE, &p.host, e)) < 0)
 		return r;
 	if (strcmp(type, "overlay") == 0)
 		return lower_overlay_devices(&p, e);
-	if (p.is_macvlan ? link_find(p.host, net->link, &parent, NULL) <= 0
-			 : strcmp(type, "bridge") != 0)
-		return 0;
-	if (p.is_macvlan)
-		p.fallback = parent.mtu;
-	else
-		p.is_foreign_bridge = has_foreign_bridge(net);
-	p.want = (uint32_t)network_mtu_of_conflist(net->conf) ?: p.fallback;
 	p.changes = xcalloc(attachments->n + 1, sizeof(*p.changes));
+	if (p.is_macvlan)
+		return apply_to_macvlans(&p, attachments, e);
+	if (strcmp(type, "bridge") != 0)
+		return 0;
+	p.is_foreign_bridge = has_foreign_bridge(net);
+	set_fallback_mtu(&p, ETH_DATA_LEN);
 	for (size_t i = 0; r == 0 && i < attachments->n; i++)
 		r = plan_attachment(&p, &attachments->entries[i], e);
-	if (r == 0 && !p.is_macvlan)
+	if (r == 0)
 		r = apply_to_bridge_network(&p, e);
-	else if (r == 0 && report->how != REPAIR_DRY_RUN)
-		r = set_container_ends(&p, e);
 
 	return r < 0 ? err_wrap(e, r, "set the MTU") : report_changed_containers(&p, e);
 }

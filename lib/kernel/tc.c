@@ -56,6 +56,19 @@ bool tc_tbf_matches(const struct tc_tbf_state *have, const struct tc_tbf *want)
 	return have->buffer + rounding >= ticks && have->buffer <= ticks + rounding;
 }
 
+bool tc_tbf_has_own_latency(const struct tc_tbf_state *have)
+{
+	const uint64_t queue = have->rate / (1000 / LATENCY_MS);
+
+	if (have->limit == UINT32_MAX)
+		return true;
+
+	return have->rate > 0 && have->limit > queue &&
+	       tc_tbf_matches(have, &(struct tc_tbf){ .rate = have->rate,
+						      .burst = (uint32_t)(have->limit - queue),
+						      .limit = have->limit });
+}
+
 /* ---- requests ------------------------------------------------------------ */
 
 static void tc_put_header(struct nlmsghdr *req, int index, uint32_t parent, uint32_t handle)

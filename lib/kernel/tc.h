@@ -67,6 +67,9 @@ struct tc_tbf_state {
 /* Whether @have is @want, as far as the kernel's values show it. */
 bool tc_tbf_matches(const struct tc_tbf_state *have, const struct tc_tbf *want);
 
+/* Whether tc_tbf_of_bits() gives @have for some burst.  That shows who has probably added a tbf. */
+bool tc_tbf_has_own_latency(const struct tc_tbf_state *have);
+
 /* Get an interface's root tbf.  Return: 1, 0 if it has a different qdisc or none, or an errno. */
 int tc_get_tbf(struct nl *nl, int index, struct tc_tbf_state *ret, struct err *e);
 

@@ -306,10 +306,19 @@ static int bandwidth_add(const struct cni_request *rq, struct cni_result *res, s
 
 /* ---- DEL ----------------------------------------------------------------- */
 
+/* An administrator's tbf often has the same handle, and is no leftover of an earlier config. */
+static bool has_own_tbf(struct nl *host, int index)
+{
+	struct tc_tbf_state tbf;
+
+	return tc_get_tbf(host, index, &tbf, NULL) > 0 && tc_tbf_has_own_latency(&tbf);
+}
+
 /* Restore the veth to its state before ADD; an earlier plugin of the chain deletes it. */
 static int remove_veth_qdiscs(const struct cni_request *rq, struct nl *host, const struct link *ifb,
 			      struct err *e)
 {
+	struct bandwidth_conf conf;
 	struct link port;
 	int r;
 
@@ -317,6 +326,9 @@ static int remove_veth_qdiscs(const struct cni_request *rq, struct nl *host, con
 	if (r <= 0)
 		return r == -ENODEV ? 0 : r;
 	r = bandwidth_remove_redirect(host, port.index, ifb, e);
+	if (rq->command == CNI_REPAIR && bandwidth_conf_read(rq, &conf, NULL) == 0 &&
+	    !conf.ingress.rate && !has_own_tbf(host, port.index))
+		return r;
 
 	return r < 0 ? r : bandwidth_remove_tbf(host, port.index, e);
 }
@@ -422,11 +434,10 @@ static int check_redirect_target(struct bandwidth_call *c, struct err *e)
 /* Reports the limits that are in effect, but no longer in the config. */
 static int check_surplus_limits(struct bandwidth_call *c, struct err *e)
 {
-	struct tc_tbf_state tbf;
 	struct link ifb;
 	int r = 0;
 
-	if (!c->conf.ingress.rate && tc_get_tbf(c->host, c->port.index, &tbf, NULL) > 0)
+	if (!c->conf.ingress.rate && has_own_tbf(c->host, c->port.index))
 		r = cni_check_report_mismatch(
 			e, "ingressRate: %s has a limit that is no longer in the config",
 			c->port.name);

@@ -134,6 +134,20 @@ refused() {
 	refused 'divides the subnet between this network and other' --ip-range 203.0.113.128/25
 }
 
+@test "a macvlan without the option parent follows a new MTU, also after the default route has moved" {
+	in_ns host ip link add lan0 up mtu 1450 type veth peer name lan1
+	in_ns host ip link set lan1 up
+	in_ns host ip route replace default dev lan0
+	heddle_ok network create -d macvlan --subnet 10.60.0.0/24 web
+	attach c1
+	in_ns host ip route replace default dev lan1
+	attach c2
+	update -o mtu=1400
+	[[ $(link_json c1 eth0 .mtu) == 1400 && $(link_json c2 eth0 .mtu) == 1400 ]]
+	update --opt-rm mtu
+	[[ $(link_json c1 eth0 .mtu) == 1450 && $(link_json c2 eth0 .mtu) == "$(link_json host lan1 .mtu)" ]]
+}
+
 @test "new addresses are for new containers, and update names those that need a restart" {
 	outside_add
 	heddle_ok network create --subnet 10.60.0.0/24 web
@@ -218,6 +232,13 @@ limits() {
 	update --opt-rm egress_rate
 	[[ -z $(limits) && $(host_links | wc -l) == 1 ]]
 	reaches c1 10.60.0.1
+
+	# An administrator's own limit stays.
+	in_ns host tc qdisc add dev "$(host_links)" root handle 1: tbf rate 3mbit burst 32k latency 50ms
+	update -o egress_rate=2mbit
+	update --opt-rm egress_rate
+	heddle_ok repair
+	[[ $out == 'nothing to repair'* && $(limits) == 3Mbit ]]
 
 	# The ifb of a limit that came after the ADD goes with the container.
 	update -o egress_rate=1mbit

@@ -75,6 +75,31 @@ update() { heddle a network update "$@" web && wait_for is_applied; }
 	echoes "$at:8082" on_host stranger
 }
 
+has_client_chains() { [[ $(on_host a nft list table inet heddle_services) == *'chain '@(clients|from)-* ]]; }
+has_no_client_chains() { ! has_client_chains; }
+
+@test "the rules for a service's clients exist only while its network has a list, and outlive netd" {
+	need_full
+	cluster_start a
+	host_start stranger
+	heddle a network create --scope swarm web
+	container_attach a t1 --network web --alias echo
+	serve a t1
+	heddle a service create --network web -p 8080:80 echo
+	wait_for echoes "$(host_ip a):8080" on_host stranger
+	has_no_client_chains
+
+	update --allow-ingress none
+	has_client_chains
+	netd_kill a
+	is_refused "$(host_ip a):8080" on_host stranger
+	netd_start a
+	is_refused "$(host_ip a):8080" on_host stranger
+	update --allow-ingress all
+	wait_for has_no_client_chains
+	echoes "$(host_ip a):8080" on_host stranger
+}
+
 list_is() { [[ $(heddle "$1" network inspect web | jq -r '.[0].Options["allow-egress"] | split(",") | sort | join(",")') == "$2" ]]; }
 
 @test "an entry added on one side of a partition and one removed on the other hold on both hosts" {

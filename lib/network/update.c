@@ -447,7 +447,8 @@ static int validate_new_settings(const struct network *old, const struct network
 	int r;
 
 	if ((r = network_check_config(new, e)) < 0 || (r = network_check_addresses(new, e)) < 0 ||
-	    (r = driver_options_parse(new, &is, e)) < 0)
+	    (r = driver_options_parse(new, &is, e)) < 0 ||
+	    (r = allow_options_validate(new, &is, e)) < 0)
 		return r;
 	(void)driver_options_parse(old, &was, NULL);
 	if (new->ipv6 && is.mtu &&is.mtu < MTU_IPV6_MIN && (is.mtu != was.mtu || !old->ipv6))

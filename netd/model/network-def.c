@@ -10,6 +10,7 @@
 #include "lib/base/err.h"
 #include "lib/base/json-reader.h"
 #include "lib/base/memory.h"
+#include "lib/network/allow-options.h"
 #include "lib/network/conflist-metadata.h"
 #include "lib/network/validate.h"
 
@@ -204,7 +205,8 @@ static int parse_network_user_settings(const char *name, const struct jnode *n,
 	network_id(name, net->id);
 	if ((r = network_metadata_parse(n, net, e)) < 0 || (r = network_check_scope(net, e)) < 0 ||
 	    (r = network_check_ip_families(net, e)) < 0 || (r = network_check_config(net, e)) < 0 ||
-	    (r = driver_options_parse(net, &d->options, e)) < 0)
+	    (r = driver_options_parse(net, &d->options, e)) < 0 ||
+	    (r = allow_options_validate(net, &d->options, e)) < 0)
 		return r;
 	/*
 	 * A network created from a config-only network has copied its values, so netd needs none.

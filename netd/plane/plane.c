@@ -11,6 +11,7 @@
 #include "lib/base/err.h"
 #include "lib/base/mac.h"
 #include "lib/base/memory.h"
+#include "lib/firewall/acl-bridge.h"
 #include "lib/firewall/fastpath.h"
 #include "lib/firewall/route-localnet.h"
 #include "lib/kernel/link.h"
@@ -181,8 +182,11 @@ int plane_remove_network(struct plane *p, const struct network_id *id, struct er
 	struct err next;
 	int r = 0;
 
-	if (!net)
-		return plane_remove_bridge_and_vxlan(p, id, e);
+	if (!net) {
+		r = plane_remove_bridge_and_vxlan(p, id, e);
+		(void)acl_bridge_prune(p->nft, NULL);
+		return r;
+	}
 	while (net->locals) {
 		r = err_keep_first(r, e,
 				   plane_detach_endpoint(p, id, net->locals->ep.owner.host_ifname,
@@ -192,6 +196,7 @@ int plane_remove_network(struct plane *p, const struct network_id *id, struct er
 	for (size_t i = 0; i < net->conf.n_subnets; i++)
 		(void)main_table_rule_remove(p->route, &net->conf.subnets[i].net, NULL);
 	r = err_keep_first(r, e, plane_remove_bridge_and_vxlan(p, id, &next), &next);
+	(void)acl_bridge_prune(p->nft, NULL);
 	(void)localnet_release_guard(p->nft, NULL);
 	r = err_keep_first(r, e, vxlan_filter_remove_network(p, net, &next), &next);
 	net->conf.internal = net->conf.guarded = false;

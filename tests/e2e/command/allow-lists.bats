@@ -126,6 +126,39 @@ has_counted() { (($(counted "$1") > 0)); }
 	allow_table egress --container c1 --unchanged --skip-published -- all
 }
 
+@test "removing the package removes the filter, and leaves the list to running containers" {
+	need_full
+	allow_world --allow-egress internet:443
+	attach_c1
+	has_filter
+	with_heddle sh -ec 'prerm=$1; set -- nothing; . "$prerm"; remove_unused' sh "$TOP_DIR/debian/heddle.prerm"
+	run ! has_filter
+	allow_table egress --container c1 --unchanged -- internet:443
+}
+
+@test "an overlay has the same table, also after a flush, and its lists go with it" {
+	need_full
+	host_start a
+	allow_outside
+	cluster_found a
+	is_rejected "keep DNS on" network create -d overlay --disable-dns --allow-egress none quiet
+	heddle a network create -d overlay "${WEB_SUBNETS[@]}" --allow-egress internet:443 web
+	WEB_BRIDGE=$(heddle a network inspect -f '{{.Interface}}' web)
+	allow_neighbours
+	container_attach a c1 --network web
+	allow_table egress --container c1 --unchanged -- internet:443
+	allow_table egress --container c1 -- none lan,host
+	pin_gateway in_container a c1
+	on_host a nft flush ruleset
+	allow_table egress --container c1 --unchanged --closed -- lan,host
+	heddle a repair
+	allow_table egress --container c1 --unchanged -- lan,host
+	heddle a detach c1
+	heddle a detach neighbour
+	heddle a network rm web
+	wait_for has_no_trace_of_lists
+}
+
 @test "the firewall's own key egress holds from the first packet, for any source, and after a flush" {
 	host_start a
 	allow_outside

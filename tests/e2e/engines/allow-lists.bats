@@ -42,8 +42,8 @@ compare_with_model() {
 	[[ $(docker a port app 80/tcp) == *:8081* ]]
 	docker a stats --no-stream app
 	docker_refused a "publish them on 127.0.0.1" run --rm --network web -p '[::1]:8090:80' bb true
-	gateway=$(docker a network inspect -f '{{range .IPAM.Config}}{{.Gateway}}{{end}}' docker_gwbridge)
-	docker a exec app sh -ec "ip link set eth1 up; ip route replace default via $gateway dev eth1; ip route add 0.0.0.0/1 via $gateway dev eth1"
+	gateway=$(on_host a ip -4 -j address show docker_gwbridge | jq -r '.[0].addr_info[0].local')
+	docker a exec app sh -ec "ip link set eth1 up; ip route add 203.0.113.1 via $gateway dev eth1"
 	run ! docker a exec app ping -c 1 -W 2 203.0.113.1
 	on_host a ip -j link show master docker_gwbridge | jq_true 'length == 1 and all(.flags | index("UP") | not)'
 }

@@ -148,7 +148,7 @@ int dns_answer_parse(const uint8_t *response, size_t len, struct dns_answer *ret
 {
 	struct dns_answer found = { .n = 0 };
 	struct wire_name name;
-	struct reader reader;
+	struct reader reader = { 0 };
 	int r = 1;
 
 	if (len >= DNS_HEADER && dns_rcode(response) != DNS_OK)

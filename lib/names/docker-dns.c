@@ -175,7 +175,7 @@ enum docker_dns_mode docker_dns_get_mode(const char *sandbox)
 static int open_and_find_guard(const char *sandbox, struct nl **ret, struct err *e)
 {
 	AUTO_FD int netns = netns_open(sandbox, e);
-	struct nft_chain_state state;
+	struct nft_chain_state state = { .n_rules = 0 };
 	int r = netns < 0 ? netns : netns_nl_open(netns, NETLINK_NETFILTER, ret, e);
 
 	if (r == 0)

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <ev.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -165,7 +166,7 @@ static void on_upstream_response(const uint8_t *response, size_t len, void *data
 		fail_listed_query(q, r);
 		/* The next server starts a new writer. */
 		if (r == -EPIPE)
-			ev_feed_signal_event(EV_DEFAULT_ SIGTERM);
+			ev_feed_signal_event(q->forwarder->loop, SIGTERM);
 		return;
 	}
 	q->response = memcpy(xmalloc(len), response, len);

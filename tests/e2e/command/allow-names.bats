@@ -67,6 +67,8 @@ name_sets() { in_ns host nft -j list sets | jq -r '.nftables[].set.name // empty
 	END
 	is_closed 203.0.113.3
 	[[ $(asked | wc -l) == 2 ]] || fail "an unlisted name has left: $(asked)"
+	heddle_ok network inspect agents
+	assert_json 'any(.[0].AllowLists.Refused[]; .Container == "web" and .Name == "b.example")'
 
 	# Private, link-local, on the host's link, and the host's own.
 	for address in 192.168.50.1 169.254.7.7 198.51.100.1 198.51.100.10; do
@@ -126,6 +128,8 @@ name_sets() { in_ns host nft -j list sets | jq -r '.nftables[].set.name // empty
 	attach_with --allow-egress '*.b.example:443' -o allow-mode=audit
 	resolve 203.0.113.3 a.example
 	is_open 203.0.113.3
+	heddle_ok network inspect agents
+	assert_json 'any(.[0].AllowLists.Refused[]; .Container == "web" and .Entry == "ip-203-0-113-3.a.example:443")'
 	heddle_ok network update --allow-egress-add dns -o allow-mode=enforce agents
 	resolve 203.0.113.2 a.example
 	is_closed 203.0.113.2

@@ -162,11 +162,11 @@ static void on_upstream_response(const uint8_t *response, size_t len, void *data
 	}
 	if (r == 0)
 		r = request_set_update(q, &answer);
+	/* The next server starts a new writer. */
+	if (r == -EPIPE)
+		ev_feed_signal_event(q->forwarder->loop, SIGTERM);
 	if (r < 0) {
 		fail_listed_query(q, r);
-		/* The next server starts a new writer. */
-		if (r == -EPIPE)
-			ev_feed_signal_event(q->forwarder->loop, SIGTERM);
 		return;
 	}
 	q->response = memcpy(xmalloc(len), response, len);

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "host/attachments/attach-detach.h"
+#include "host/attachments/live-settings.h"
 #include "host/attachments/result-cache.h"
 #include "host/base/progress-and-warnings.h"
 #include "host/networks/container-references.h"
@@ -24,6 +25,7 @@
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
 #include "lib/network/allow-options.h"
+#include "lib/network/conflist.h"
 #include "lib/network/driver-options.h"
 #include "lib/network/network.h"
 
@@ -166,6 +168,38 @@ static int check_ranges_unshared(const struct store *s, const struct network *ol
 	return 0;
 }
 
+/* ---- shared bridges ---------------------------------------------------------- */
+
+static bool has_icc(const struct network *net)
+{
+	struct driver_options o;
+
+	return driver_options_parse(net, &o, NULL) < 0 || o.icc;
+}
+
+/* The strictest conflist of a bridge wins, so the user would wait in vain for such a change. */
+static void warn_about_stricter_networks(const struct host_paths *env, const struct store *s,
+					 const struct network *old, const struct network *new)
+{
+	for (const struct network *other = s->networks; other < s->networks + s->n; other++) {
+		const json_t *firewall = conflist_find_plugin(other->conf, "firewall");
+		const bool stays_internal =
+			old->internal &&
+			!new->internal &&json_is_true(json_object_get(firewall, "internal"));
+		const bool stays_isolated =
+			!has_icc(old) && has_icc(new) &&
+			strcmp(json_text(firewall, "ingressPolicy"), "isolated") == 0;
+
+		if ((stays_internal || stays_isolated) && strcmp(other->name, old->name) != 0 &&
+		    live_settings_share_firewall(old->conf, other->conf) &&
+		    cache_has_network_entries(env, other->name, NULL) > 0)
+			notice_warn("network %s stays %s while network %s has containers on its "
+				    "bridge %s; change %s too",
+				    old->name, stays_internal ? "internal" : "isolated",
+				    other->name, old->link, other->file);
+	}
+}
+
 /* ---- Docker ------------------------------------------------------------------ */
 
 /* Whether a port of @gwbridge that is up leads to the namespace of @entry.  The spare's is down. */
@@ -293,6 +327,8 @@ int update_check_host(const struct host_paths *env, const struct store *s,
 		r = check_gwbridge_unused(env, old, e);
 	if (r == 0 && old->internal && !new->internal)
 		r = check_docker_can_open(env, s, old, e);
+	if (r == 0)
+		warn_about_stricter_networks(env, s, old, new);
 
 	return r;
 }

@@ -148,6 +148,19 @@ refused() {
 	[[ $(link_json c1 eth0 .mtu) == 1450 && $(link_json c2 eth0 .mtu) == "$(link_json host lan1 .mtu)" ]]
 }
 
+@test "on a shared bridge, update refuses an MTU and names the network that is stricter" {
+	heddle_ok network create --subnet 10.60.0.0/24 --internal -o icc=false web
+	jq '{cniVersion, name: "other", plugins} | .plugins[0].ipam.ranges[0][0].rangeStart = "10.60.0.100"' "$FILE" \
+		>"$CNI_CONF_DIR/other.conflist"
+	netns_add c1
+	heddle_ok attach --network other "$(netns_name c1)"
+	refused 'network other shares its bridge' -o mtu=1400
+	update --internal=false
+	[[ $errout == *'network web stays internal while network other has containers'* ]]
+	update -o icc=true
+	[[ $errout == *'network web stays isolated while'* ]]
+}
+
 @test "new addresses are for new containers, and update names those that need a restart" {
 	outside_add
 	heddle_ok network create --subnet 10.60.0.0/24 web

@@ -344,7 +344,7 @@ static bool blame_network_dns_server(struct why *w)
 			continue;
 		code = why_query_dns_server(w->self, &server, w->host, AF_INET);
 		if (code != DNS_OK)
-			return why_blame(w, CAUSE_NAME_NETWORK_SERVER, net->name,
+			return why_blame(w, CAUSE_NAME_NETWORK_SERVER, ep->network,
 					 cause_arg_ip(&server), describe_dns_failure(code));
 	}
 

@@ -231,8 +231,9 @@ int docker_dns_guard_sync(const char *sandbox, const json_t *order, struct err *
 	mode = find_mode(sandbox, order);
 	if (mode == DOCKER_DNS_UNKNOWN)
 		return 0;
-	if (mode == DOCKER_DNS_CLOSED &&
-	    (file = open(marker, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600)) < 0)
+	if (mode == DOCKER_DNS_CLOSED)
+		file = open(marker, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+	if (mode == DOCKER_DNS_CLOSED && file < 0)
 		return err_sys(e, errno, "create %s", marker);
 	r = set_guard(sandbox, mode == DOCKER_DNS_CLOSED, e);
 	if (r < 0)

@@ -29,7 +29,8 @@ update() { heddle a network update "$@" web && wait_for is_applied; }
 	local node at
 	cluster_start a b
 	host_start friend stranger
-	heddle a network create --scope swarm --ipv6 --allow-ingress "$(host_ip friend):8080,[$(host_ip6 friend)]:8080,any:8081" web
+	heddle a network create --scope swarm --ipv6 --allow-egress none \
+		--allow-ingress "$(host_ip friend):8080,[$(host_ip6 friend)]:8080,any:8081" web
 	network_everywhere web a b
 	container_attach a t1 --network web --alias echo
 	serve a t1
@@ -44,6 +45,8 @@ update() { heddle a network update "$@" web && wait_for is_applied; }
 			echoes "$at:8082" on_host "$node"
 		done
 	done
+
+	echoes "$(heddle a service inspect -f '{{(index .Endpoint.VirtualIPs 0).Addr}}' echo | cut -d/ -f1):80" in_container a t1
 
 	at=$(host_ip b)
 	on_host b nft flush ruleset

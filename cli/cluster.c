@@ -636,7 +636,9 @@ static void warn_of_nodes_without_new_key(const struct host_paths *env)
 		    !json_is_true(json_object_get(node, "self")))
 			notice_warn("node %s was forgotten and gets no new key, so this rotation "
 				    "locks it out. To keep it, run heddle node readmit %s",
-				    json_text(node, "name"), json_text(node, "name"));
+				    json_text(node, "name"),
+				    doctor_get_unique_node_name(json_object_get(list, "nodes"),
+								node));
 }
 
 static int cmd_key_rotate(const struct host_paths *env, struct command_line *line, struct err *e)

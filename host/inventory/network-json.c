@@ -8,6 +8,7 @@
 
 #include "host/attachments/published-ports.h"
 #include "host/networks/store.h"
+#include "host/inventory/cut-off-endpoint.h"
 #include "host/inventory/lease-count.h"
 #include "host/inventory/inventory.h"
 #include "host/users/users-daemon-client.h"
@@ -15,6 +16,7 @@
 #include "lib/base/err.h"
 #include "lib/base/ip-json.h"
 #include "lib/cni/container-name.h"
+#include "lib/kernel/nl.h"
 #include "lib/names/zone-file.h"
 #include "lib/network/conflist-metadata.h"
 #include "lib/network/network.h"
@@ -249,11 +251,14 @@ static json_t *attach_time_json(const struct inventory_endpoint *ep)
 	return network_json_format_time(text);
 }
 
-json_t *ps_format_attachment_row(const struct inventory_endpoint *ep)
+json_t *ps_format_attachment_row(struct nl *route, const struct inventory_endpoint *ep)
 {
 	/* A generated ID is not shown again as the name. */
 	const bool is_named = strcmp(ep->name, ep->container_id) != 0 ||
 			      strlen(ep->name) <= NAME_MAX_LEN;
+	const char *status = inventory_is_endpoint_cut_off(route, ep)
+				     ? "disconnected"
+				     : inventory_state_str(ep->state);
 	AUTO_FREE char *derived = cache_entry_derive_name(ep->entry);
 	AUTO_JSON json_t *addresses = json_array();
 	char text[IP_NET_STRLEN];
@@ -272,9 +277,8 @@ json_t *ps_format_attachment_row(const struct inventory_endpoint *ep)
 			 "Network", ep->network, "Interface", ep->inside ? ep->inside : ep->ifname,
 			 "HostInterface", ep->host_ifname, "Addresses", addresses, "MacAddress",
 			 ep->mac, "Ports", port_mappings_format(ep->ports), "NetNS", ep->netns,
-			 "Status", inventory_state_str(ep->state), "EndpointID", ep->id,
-			 "AttachedAt", attach_time_json(ep), "Origin",
-			 attachment_origin_str(ep->origin));
+			 "Status", status, "EndpointID", ep->id, "AttachedAt", attach_time_json(ep),
+			 "Origin", attachment_origin_str(ep->origin));
 }
 
 int ps_list_attachment_rows(const struct host_paths *env, const char *network, json_t **ret,
@@ -283,6 +287,7 @@ int ps_list_attachment_rows(const struct host_paths *env, const char *network, j
 	AUTO(store_clear) struct store s = { 0 };
 	AUTO(inventory_clear_attachments) struct attachment_inventory usage = { 0 };
 	AUTO_JSON json_t *rows = json_array();
+	AUTO(nl_closep) struct nl *route = NULL;
 	const struct network *net = NULL;
 	int r;
 
@@ -296,11 +301,11 @@ int ps_list_attachment_rows(const struct host_paths *env, const char *network, j
 		return users_daemon_call("containers",
 					 json_pack("{s:s}", "network", net ? net->name : ""), -1,
 					 ret, e);
-	if (r < 0)
+	if (r < 0 || (r = nl_open(NETLINK_ROUTE, &route, e)) < 0)
 		return r;
 	for (size_t i = 0; i < usage.n; i++)
 		if (inventory_is_endpoint_listed(usage.v[i]) &&
-		    json_array_append_new(rows, ps_format_attachment_row(usage.v[i])) < 0)
+		    json_array_append_new(rows, ps_format_attachment_row(route, usage.v[i])) < 0)
 			return err_msg(e, EINVAL,
 				       "cannot list the attachments of %s: a name is not UTF-8",
 				       usage.v[i]->network);

@@ -22,6 +22,7 @@ struct err;
 struct leases_count;
 struct attachment_inventory;
 struct inventory_endpoint;
+struct nl;
 
 /* "heddle", "builtin", "podman", "nerdctl", "other". */
 const char *network_origin_name(enum network_origin origin);
@@ -43,8 +44,11 @@ json_t *network_json_ls_row(const struct network *net);
 json_t *network_json_inspect(const struct network *net, const struct attachment_inventory *usage,
 			     const struct leases_count *counts, size_t n_counts, bool verbose);
 
-/* An attachment with the fields of heddle-ps(8).  Return: owned by the caller; NULL: a name is not UTF-8. */
-json_t *ps_format_attachment_row(const struct inventory_endpoint *ep);
+/*
+ * An attachment with the fields of heddle-ps(8).  @route: a NETLINK_ROUTE socket.  Return: owned by
+ * the caller; NULL: a name is not UTF-8.
+ */
+json_t *ps_format_attachment_row(struct nl *route, const struct inventory_endpoint *ep);
 
 /*
  * The rows of a network, by name or ID, or of all (NULL); without root the user's own.  Return: 0

@@ -17,6 +17,7 @@
 #include "lib/base/ip-json.h"
 #include "lib/base/memory.h"
 #include "lib/cni/cni.h"
+#include "lib/kernel/nl.h"
 #include "lib/names/zone-file.h"
 #include "lib/network/network.h"
 #include "lib/network/rootless-antispoof.h"
@@ -138,6 +139,7 @@ int show_user_containers(const struct host_paths *env, const struct caller *c,
 	AUTO(store_clear) struct store store = { 0 };
 	AUTO(user_containers_clear) struct user_containers s = { 0 };
 	AUTO_JSON json_t *rows = json_array();
+	AUTO(nl_closep) struct nl *route = NULL;
 	struct acl_grant grant;
 	struct network *net;
 	int r;
@@ -150,10 +152,10 @@ int show_user_containers(const struct host_paths *env, const struct caller *c,
 		r = *rq->network
 			    ? authorize_user_for_network(c, &store, rq->network, &grant, &net, e)
 			    : authorize_user_for_any_network(c, &store, e);
-	if (r < 0)
+	if (r < 0 || (r = nl_open(NETLINK_ROUTE, &route, e)) < 0)
 		return r;
 	for (size_t i = 0; i < s.own.n; i++) {
-		json_t *row = ps_format_attachment_row(s.own.v[i]);
+		json_t *row = ps_format_attachment_row(route, s.own.v[i]);
 
 		json_object_set_new(row, "ID",
 				    json_string(unprefixed_container_id(&s, s.own.v[i])));

@@ -57,7 +57,9 @@ at_terminal() {
 	heddle a token create | on_host b tee /run/token >/dev/null
 	heddle b cluster join /run/token first.test:4794
 	heddle b cluster status | grep 'container one is cut off from network web'
+	[[ $(heddle b ps --format '{{.Status}}') == disconnected ]]
 	apply_fix b 'container one is cut off from network web'
+	[[ $(heddle b ps --format '{{.Status}}') == alive ]]
 	container_attach a two --network web
 	will_reach b one "$(address a two 4)"
 	[[ $(heddle b cluster status) != *"cut off"* ]]

@@ -4,13 +4,17 @@
 
 #include "netd/cluster/forgotten-member.h"
 
+#include <stdlib.h>
 #include <string.h>
 
+#include "lib/base/cleanup.h"
 #include "netd/cluster/private.h"
 #include "netd/loop/log.h"
+#include "netd/node/lmdb-store.h"
 #include "overlay/base/bytes.h"
 #include "overlay/members/member-profile.h"
 #include "overlay/members/members.h"
+#include "overlay/rows/desired-fdb.h"
 
 /* A readmission's body: node ID, generation (little-endian), and the cluster key's signature. */
 #define READMISSION_SIGNED_LEN (NODE_ID_LEN + 4)
@@ -22,6 +26,9 @@ _Static_assert(DEFINITION_READMISSION_LEN == READMISSION_SIGNED_LEN + NODE_SIG_L
 #define FIRST_CONTACT_S 3
 /* Every member pings once a second. */
 #define SILENCE_MS 5000
+
+/* Key in STORE_CLUSTER: this node is locked out. */
+static const char key_locked_out[] = "locked-out";
 
 /* ---- readmission ----------------------------------------------------------- */
 
@@ -107,8 +114,11 @@ bool cluster_is_locked_out(const struct cluster *c)
 	const ms_t now = cluster_now_ms(c);
 	bool lacks_key = false;
 
-	if (!c->engine || c->keys_refused_at == 0 ||
-	    members_count(engine_members(c->engine)) == 1 || now / 1000 - c->up_s < FIRST_CONTACT_S)
+	if (!c->engine || c->keys_refused_at == 0 || members_count(engine_members(c->engine)) == 1)
+		return false;
+	if (c->heard_at <= c->lockout_loaded_at)
+		return true;
+	if (now / 1000 - c->up_s < FIRST_CONTACT_S)
 		return false;
 	for (unsigned int i = 0; i < ring->order.n; i++)
 		lacks_key |= !ring->held[i];
@@ -116,4 +126,59 @@ bool cluster_is_locked_out(const struct cluster *c)
 		return false;
 
 	return now - c->heard_at >= SILENCE_MS || !has_live_full_member(c);
+}
+
+void cluster_load_lockout(struct cluster *c)
+{
+	AUTO_FREE void *value = NULL;
+
+	c->is_lockout_stored = store_get(c->d->store, STORE_CLUSTER, key_locked_out,
+					 sizeof(key_locked_out), &value, NULL, NULL) == 0;
+	c->lockout_loaded_at = c->keys_refused_at = c->is_lockout_stored ? c->heard_at : 0;
+}
+
+static void save_lockout_if_changed(struct cluster *c)
+{
+	const bool is_locked_out = cluster_is_locked_out(c);
+	struct err e = { 0 };
+
+	if (is_locked_out == c->is_lockout_stored)
+		return;
+	c->is_lockout_stored = is_locked_out;
+	if (store_put(c->d->store, STORE_CLUSTER, key_locked_out, sizeof(key_locked_out),
+		      is_locked_out ? "" : NULL, is_locked_out, STORE_DURABLE, &e) < 0)
+		log_error("cannot record whether this node is locked out: %s", e.msg);
+	if (is_locked_out)
+		log_warning("this node was forgotten, and a key rotation has locked it out: see "
+			    "heddle cluster status");
+	else
+		log_info("this node is no longer locked out");
+}
+
+/*
+ * A dead member normally keeps its forwarding entries, and a node that is locked out looks dead.  A
+ * node without a VTEP has no entries, so its packets are dropped.
+ */
+static void cut_off_dead_forgotten_members(struct cluster *c)
+{
+	static const struct ip_addr no_vtep;
+	const struct members *t = engine_members(c->engine);
+
+	for (uint32_t i = 0; i < members_slot_count(t); i++) {
+		const struct member *m = members_at(t, i);
+		const struct profile *p = m->profile;
+
+		if (p && m->state == MEMBER_DEAD)
+			desired_fdb_update_member(c->wanted, &p->id,
+						  cluster_node_is_forgotten(c, &p->id)
+							  ? &no_vtep
+							  : &p->addr.ip,
+						  false);
+	}
+}
+
+void cluster_enforce_lockouts(struct cluster *c)
+{
+	save_lockout_if_changed(c);
+	cut_off_dead_forgotten_members(c);
 }

@@ -5,6 +5,7 @@
  * A forget record covers the generations of a node up to the one that was lost.  When the host
  * starts again, its gossip key still works, so it becomes a member with a later generation.  But
  * the host may be stolen, so no member gives it another key, and the next rotation locks it out.
+ * It then counts as dead, and the members exchange no container traffic with it.
  *
  * A readmission ends that state.  It is a definition in which the cluster key signs the node's ID
  * and its present generation, and it cancels the forget records of earlier generations.  Releases
@@ -31,5 +32,11 @@ int cluster_readmit_member(struct cluster *c, const struct member *m, struct err
 
 /* Whether the members refuse this node their keys, and it no longer communicates with them. */
 bool cluster_is_locked_out(const struct cluster *c);
+
+/* When gossip starts: a stored lockout lasts until a member is heard, or sends the keys. */
+void cluster_load_lockout(struct cluster *c);
+
+/* Periodically, while up: store this node's lockout, and stop the traffic of locked-out members. */
+void cluster_enforce_lockouts(struct cluster *c);
 
 #endif

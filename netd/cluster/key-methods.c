@@ -49,6 +49,35 @@ static void handle_key_rotate(void *ctx, struct control_call *call, const struct
 					      (json_int_t)c->d->self.ring.order.number));
 }
 
+/* A name means the forgotten node, whose replacement often has the same name. */
+static int find_node_to_readmit(const struct cluster *c, const struct jnode *params,
+				const struct member **ret, struct err *e)
+{
+	const struct members *t = engine_members(c->engine);
+	const char *name = "";
+	unsigned int n = 0;
+	const int r = jn_get_str(params, "node", &name, e);
+
+	if (r < 0)
+		return r;
+	for (uint32_t i = 0; i < members_slot_count(t); i++) {
+		const struct member *m = members_at(t, i);
+
+		if (!m->profile || m->state == MEMBER_LEFT || strcmp(m->profile->name, name) != 0 ||
+		    !cluster_node_is_forgotten(c, &m->profile->id))
+			continue;
+		*ret = m;
+		n++;
+	}
+	if (n > 1)
+		return err_cni(e, CNI_E_CONFIG,
+			       "%u forgotten nodes are named %s: give the ID of the one that you "
+			       "trust, from heddle node ls",
+			       n, name);
+
+	return n == 1 ? 0 : cluster_find_node_from_params(c, params, false, ret, e);
+}
+
 static void handle_node_readmit(void *ctx, struct control_call *call, const struct jnode *params)
 {
 	struct cluster *c = ctx;
@@ -57,7 +86,7 @@ static void handle_node_readmit(void *ctx, struct control_call *call, const stru
 	int r;
 
 	if (cluster_require_up(c, &e) < 0 || cluster_require_admitter(c, &e) < 0 ||
-	    cluster_find_node_from_params(c, params, false, &m, &e) < 0 ||
+	    find_node_to_readmit(c, params, &m, &e) < 0 ||
 	    (r = cluster_readmit_member(c, m, &e)) < 0)
 		control_reply_error(call, &e);
 	else

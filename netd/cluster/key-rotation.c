@@ -14,6 +14,7 @@
 #include <sodium.h>
 
 #include "lib/base/err.h"
+#include "netd/cluster/forgotten-member.h"
 #include "netd/cluster/private.h"
 #include "netd/loop/log.h"
 #include "overlay/base/bytes.h"
@@ -105,7 +106,7 @@ void cluster_apply_stored_keyring(struct cluster *c)
 	struct definition order;
 	struct err e = { 0 };
 
-	c->keys_refused_at = 0;
+	cluster_load_lockout(c);
 	for (uint32_t at = 0;
 	     definitions_next_of_kind(c->definitions, DEFINITION_KEY_ORDER, &at, &order);)
 		apply_keyring_version(c, &order);

@@ -215,10 +215,12 @@ struct cluster {
 	ms_t rekey_at;		   /* when to request missing keys; MS_NEVER: none are missing */
 	ms_t unknown_since;	   /* since when all frames have had unknown keys; or MS_NEVER */
 	ms_t keys_refused_at;	   /* when a member last refused this node as forgotten; 0: never */
+	ms_t lockout_loaded_at;	   /* when gossip started with a stored lockout; 0: it did not */
 	struct node_id rekey_from; /* a node that should have the missing keys; unset: any */
 	ms_t retry_at;		   /* when to retry a failed start or join; MS_NEVER: no retry */
 	struct err retry_why;	   /* empty: no error */
 	unsigned int retries;
+	bool is_lockout_stored;
 	uint64_t up_s; /* when the engine started, by its clock */
 	ms_t heard_at; /* when the last message from another member arrived */
 	ms_t left_at;  /* when this process last left a cluster or was forgotten; 0: never */

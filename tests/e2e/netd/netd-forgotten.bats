@@ -79,8 +79,11 @@ forget_while_off() {
 	host_on b
 	settle a b
 	container_attach b two --network web
+	will_reach b two "$(address a one 4)"
 	rotate a
-	wait_for is_locked_out b
+	wait_for log_has b 'a key rotation has locked it out'
+	netd_kill b
+	netd_start b
 	container_new b three
 	run heddle b attach --network web three
 	[[ $status -eq 1 && $output == *"a key rotation has locked it out"* ]]
@@ -88,12 +91,18 @@ forget_while_off() {
 	run heddle b doctor
 	[[ $output == *"a key rotation has locked it out"* && $output != *"firewall closes"* ]]
 	wait_for sees a b dead
+	wait_for misses b two "$(address a one 4)"
+	netd_kill a
+	netd_start a
+	wait_for sees a b dead
+	wait_for misses b two "$(address a one 4)"
 	run heddle a doctor
 	[[ $output == *"no longer answers: a key rotation has locked it out"* && $output != *firewall*close* ]]
 	apply_fix a 'node b was forgotten, returned, and no longer answers'
 	wait_for has_keys_of b a
 	settle a b
 	heddle b attach --network web three
+	will_reach b two "$(address a one 4)"
 
 	# The readmission does not cover a later forget.  This time the host is off during the rotation.
 	forget_while_off a b
@@ -108,6 +117,25 @@ forget_while_off() {
 	is_readmitted a b
 	container_attach b four --network web
 	will_reach b four "$(address a one 4)"
+}
+
+@test "advice and readmit name the forgotten node, not its replacement of the same name" {
+	local id
+	need_full
+	cluster_start a b
+	id=$(node_id b)
+	forget_while_off a b
+	host_start new
+	netd_configure new
+	on_host new sed -i 's/^name = new$/name = b/' /run/netd.conf
+	cluster_join new a
+	host_on b
+	wait_for is_forgotten a "$id"
+	[[ $(heddle a node ls 2>&1) == *"heddle node forget --force $id "*"heddle node readmit $id"* ]]
+	[[ $(heddle a cluster status) == *"heddle node readmit $id"* ]]
+	[[ $(heddle a key rotate add 2>&1) == *"heddle node readmit $id"* ]]
+	heddle a node readmit b
+	is_readmitted a "$id"
 }
 
 @test "a forgotten holder of the cluster key can be readmitted while a node of the last release is a member" {

@@ -23,6 +23,8 @@ SETTINGS=(
 	'ingress_rate - 100mbit 200mbit'
 	'egress_rate - 100mbit 200mbit'
 	'dns-servers - 203.0.113.53'
+	'allow-egress - none 203.0.113.2 203.0.113.0/24,dns'
+	'allow-ingress - 203.0.113.0/24 any:8080'
 )
 
 setup() {
@@ -33,7 +35,7 @@ teardown() { lab_teardown; }
 
 # new_host: replace the host, its LAN and its containers
 new_host() {
-	process_kill "${LAB_PROCESSES[@]}"
+	process_kill "${LAB_PROCESSES[@]}" || : # a server may be exiting by itself
 	[[ ! -e $(netns_path a) ]] || netns_del a b outside
 	netns_del host
 	rm -rf "$CNI_CONF_DIR" "$CACHE_DIR" "$BATS_TEST_TMPDIR/state" /run/cni/heddle.applied
@@ -71,7 +73,7 @@ choose() {
 	key=${words[0]} new=${words[1 + RANDOM % (${#words[@]} - 1)]}
 }
 
-# update_randomly: change one to three settings.  A refused combination changes nothing.
+# update_randomly: change one to three settings.
 update_randomly() {
 	local i key new name flags=()
 	local -A wanted=()
@@ -92,7 +94,6 @@ update_randomly() {
 	((${#flags[@]} > 0)) || return 0
 	heddle network update --json "${flags[@]}" web
 	echo "update ${flags[*]}: $status $errout"
-	[[ $status == 0 || -n $out ]] || return 0
 	assert_ok
 	for key in "${!wanted[@]}"; do value[$key]=${wanted[$key]}; done
 	for name in $(jq -r '.restart[].container' <<<"$out"); do to_restart[$name]=1; done
@@ -133,16 +134,20 @@ assert_reachability() {
 	if [[ ${value[icc]:--} == - ]]; then
 		in_ns a ping -n -c1 -W10 -M 'do' -s $((${mtu/-/1500} - 28)) $B >/dev/null || fail "a does not reach b"
 	else
-		cannot_reach a $B
+		cannot_reach a $B || fail "a reaches b: $(on_host nft list table bridge heddle)"
 	fi
 	if [[ ${value[internal]:--} != - ]]; then
 		in_ns a ip route replace default via 10.60.0.1
-		cannot_reach a $OUTSIDE
+		cannot_reach a $OUTSIDE || fail "a leaves an internal network"
 		return
 	fi
 	[[ ${value[outbound_addr4]:--} == - ]] || source=${value[outbound_addr4]}
 	[[ ${value[ip-masq]:--} == - ]] || source=$B
-	[[ $(tcp_source b outside $OUTSIDE) == "$source" ]] || fail "b should leave as $source"
+	if [[ ${value[allow-egress]:-} == none ]]; then
+		cannot_reach b $OUTSIDE || fail "b passes an empty list"
+	else
+		[[ $(tcp_source b outside $OUTSIDE) == "$source" ]] || fail "b should leave as $source"
+	fi
 	background a socat TCP-LISTEN:80,reuseaddr SYSTEM:'echo a'
 	wait_for_server tcp 80 in_ns a
 	[[ $(read_from outside TCP:203.0.113.1:8080) == a ]] || fail "the published port is closed"

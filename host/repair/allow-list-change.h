@@ -12,7 +12,7 @@ struct allow_list_change {
 	const char *network;
 	/* By enum allow_direction.  A list in audit mode counts as none. */
 	struct allow_list former[2], current[2];
-	bool is_changed[2];
+	bool is_narrowed[2];	/* false if the change only allows more */
 	struct nl *route, *nft; /* of its own, because the caller is in the middle of a dump */
 };
 

@@ -78,7 +78,7 @@ static int compare_refusals(const void *a, const void *b)
 {
 	const struct refusal *x = a, *y = b;
 
-	return ip_cmp(&x->container, &y->container) ?: ip_cmp(&x->peer, &y->peer) ?: x->protocol - y->protocol ?: x->port - y->port;
+	return ip_cmp(&x->container, &y->container) ?: ip_cmp(&x->peer, &y->peer) ?: (x->protocol - y->protocol) ?: (x->port - y->port);
 }
 
 /* A repeated dump yields duplicates, which sorting puts next to each other. */

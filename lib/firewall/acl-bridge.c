@@ -78,22 +78,39 @@ static const struct nft_rule prerouting[] = {
 };
 
 /* A plain ACL filters neither neighbour discovery nor multicasts between containers. */
-#define UNKNOWN "ct state ! untracked meta pkttype host "
+#define UNKNOWN(ip, admitted)                                                                      \
+	{                                                                                          \
+		"from an unknown address",                                                         \
+			"ct state ! untracked meta pkttype host " ip                               \
+			" saddr . iifname != @" admitted " iifname vmap @allow_unknown"            \
+	}
 
+/*
+ * An address is looked up both before and after the jumps by address in `forward`.  A packet that
+ * passes while ADD or DEL commits would otherwise miss its jump there, yet count as known here.
+ */
+static const struct nft_rule before_forward[] = {
+	{ "a known connection", "ct state established,related accept" },
+	UNKNOWN("ip", "admitted4"),
+	UNKNOWN("ip6", "admitted6"),
+	{ 0 },
+};
+
+/* An egress list always gives a verdict, so a packet gets past its jump only while that is being deleted. */
 static const struct nft_rule forward[] = {
 	{ "a known connection", "ct state established,related accept" },
 	{ "to a network with a list", "oifname vmap @allow_in" },
 	{ "from a network with a list", "iifname vmap @allow_out" },
-	{ "from an unknown address",
-	  UNKNOWN "ip saddr . iifname != @admitted4 iifname vmap @allow_unknown" },
-	{ "from an unknown address",
-	  UNKNOWN "ip6 saddr . iifname != @admitted6 iifname vmap @allow_unknown" },
+	{ "its jump is being deleted", "iifname @allow_own_sources drop" },
+	UNKNOWN("ip", "admitted4"),
+	UNKNOWN("ip6", "admitted6"),
 	{ 0 },
 };
 
 static const struct nft_rule input[] = {
 	{ "a known connection", "ct state established,related accept" },
 	{ "from a network with a list", "iifname vmap @allow_host" },
+	{ "its jump is being deleted", "iifname @allow_own_sources drop" },
 	{ 0 },
 };
 
@@ -106,11 +123,15 @@ static const struct nft_rule frames[] = {
 	{ 0 },
 };
 
-#define AFTER_FORWARD (NF_IP_PRI_FILTER - 9)
+#define BEFORE_FORWARD (NF_IP_PRI_FILTER - 11)
+#define AFTER_FORWARD  (NF_IP_PRI_FILTER - 9)
 
 static const struct ruleset_chain inet_chains[] = {
 	{ { &ruleset_inet_table, "allow_prerouting", "filter", NF_INET_PRE_ROUTING, NF_IP_PRI_RAW },
 	  prerouting },
+	{ { &ruleset_inet_table, "allow_before_forward", "filter", NF_INET_FORWARD,
+	    BEFORE_FORWARD },
+	  before_forward },
 	{ { &ruleset_inet_table, "allow_forward", "filter", NF_INET_FORWARD, AFTER_FORWARD },
 	  forward },
 	{ { &ruleset_inet_table, "allow_input", "filter", NF_INET_LOCAL_IN, AFTER_FORWARD },

@@ -72,7 +72,7 @@ has_counted() { (($(counted "$1") > 0)); }
 }
 
 @test "a container that changes its address, MAC and routes stays within the list, and nothing is reflected to a forged source" {
-	allow_world --allow-egress internet:443 -o fastpath=true
+	allow_world --allow-egress internet:443
 	attach_c1
 	in_container a c1 ip -batch - <<-END
 		link set eth0 address 02:00:00:00:00:77
@@ -180,6 +180,10 @@ for _ in range(500000):
 		heddle a detach c1
 	done
 	heddle a attach --network web c1
+	[[ $(counted far) == 0 ]]
+	# Packets can pass while the flush itself is running.
+	kill_and_wait "$(<"$BATS_TEST_TMPDIR/pids")"
+	: >"$BATS_TEST_TMPDIR/pids"
 	pin_gateway in_container a c1
 	in_container a c1 sh -ec 'ip address add 10.99.9.9/32 dev eth0; ip address add fd99::9/128 dev eth0 nodad'
 	send() { in_container a c1 socat -u - "UDP:$1:7777${2:+,bind=$2}" <<<x; }
@@ -293,8 +297,8 @@ is_cut() {
 was_refused() { heddle a network inspect web | jq_true --arg entry "$1" 'any(.[0].AllowLists.Refused[]; .Entry == $entry)'; }
 tracked() { on_host a conntrack -L -o id -d "$1" 2>/dev/null | grep -o ' id=[0-9]*'; }
 
-@test "narrowing a list cuts exactly the connections that it now forbids, also on the fast path" {
-	allow_world -o fastpath=true
+@test "narrowing a list cuts exactly the connections that it now forbids, with the fast path forced" {
+	allow_world -o fastpath=force
 	attach_c1
 	echo_server far 7000
 	echo_server other 90

@@ -186,7 +186,8 @@ static bool is_same_network(const char *name_or_comment, const char *comment)
 
 static bool has_prefix(const char *text)
 {
-	return strncmp(text, PREFIX, strlen(PREFIX)) == 0 && strlen(text) >= PREFIX_LEN;
+	return strncmp(text, PREFIX, strlen(PREFIX)) == 0 && strlen(text) >= PREFIX_LEN &&
+	       text[PREFIX_LEN - 1] == '_';
 }
 
 static bool has_lists(const struct acl_lists *l)

@@ -3,11 +3,13 @@
 #include "host/repair/network-reconcile.h"
 
 #include <errno.h>
+#include <linux/netlink.h>
 #include <string.h>
 
 #include "host/attachments/applied-config.h"
 #include "host/attachments/attach-detach.h"
 #include "host/attachments/attachment-origin.h"
+#include "host/attachments/gwbridge-port.h"
 #include "host/attachments/live-settings.h"
 #include "host/attachments/result-cache.h"
 #include "host/base/paths.h"
@@ -20,6 +22,10 @@
 #include "lib/base/json.h"
 #include "lib/base/lock.h"
 #include "lib/base/memory.h"
+#include "lib/docker/dockerd-client.h"
+#include "lib/kernel/link.h"
+#include "lib/kernel/nl.h"
+#include "lib/network/allow-options.h"
 #include "lib/network/conflist.h"
 
 #define LOCK_MS (10 * 60 * 1000) /* the holder may be repairing thousands of containers */
@@ -266,6 +272,40 @@ static int repair_network_attachments(struct network_run *run, struct err *e)
 	return r;
 }
 
+static bool has_gained_restriction(const struct cache_entry *entry, json_t *conf)
+{
+	for (enum allow_direction d = ALLOW_EGRESS; d <= ALLOW_INGRESS; d++)
+		if (allow_conf_enforces_list(conf, d) && !allow_conf_enforces_list(entry->conf, d))
+			return true;
+
+	return is_internal(conf) && !is_internal(entry->conf);
+}
+
+/*
+ * `heddle network update` refuses to restrict a container that uses docker_gwbridge, but sees only
+ * its own node.  A failed row keeps this node among those that have not applied the change.
+ */
+static int report_gwbridge_users(const struct network_run *run, struct err *e)
+{
+	static const char why[] = "it bypasses the network's restrictions through " DOCKER_GWBRIDGE
+				  ": stop the container, and run heddle repair";
+	AUTO(link_list_clear) struct link_list all = { 0 };
+	AUTO(nl_closep) struct nl *route = NULL;
+	const struct cache *c = &run->attachments;
+	int r = 0;
+
+	for (size_t i = 0; r >= 0 && i < c->n; i++) {
+		if (!has_gained_restriction(&c->entries[i], run->net->conf))
+			continue;
+		if (!route && (r = nl_open(NETLINK_ROUTE, &route, e)) >= 0)
+			r = link_list_all(route, &all, e);
+		if (r >= 0 && attachment_has_gwbridge_port(&c->entries[i], &all))
+			r = reconcile_add_report_row(run->report->failed, &c->entries[i], why, e);
+	}
+
+	return r < 0 ? r : 0;
+}
+
 /* ---- the network ----------------------------------------------------------------- */
 
 static bool has_failed_attachment(const struct network_run *run)
@@ -312,6 +352,8 @@ static int apply_network_file(struct network_run *run, enum repair_attachments w
 
 	if (r == 0 && is_changed)
 		r = record_file(run, false, e);
+	if (r == 0 && run->net->scope == NETWORK_SWARM)
+		r = report_gwbridge_users(run, e);
 	if (r == 0 && run->report->how != REPAIR_DRY_RUN && !has_failed_attachment(run))
 		cluster_network_report_repaired(run->env, run->net);
 

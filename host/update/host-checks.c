@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "host/attachments/attach-detach.h"
+#include "host/attachments/gwbridge-port.h"
 #include "host/attachments/live-settings.h"
 #include "host/attachments/result-cache.h"
 #include "host/base/progress-and-warnings.h"
@@ -202,29 +203,7 @@ static void warn_about_stricter_networks(const struct host_paths *env, const str
 
 /* ---- Docker ------------------------------------------------------------------ */
 
-/* Whether a port of @gwbridge that is up leads to the namespace of @entry.  The spare's is down. */
-static bool has_gwbridge_port(const struct link_list *all, const struct link *gwbridge,
-			      const struct cache_entry *entry)
-{
-	const json_t *interface;
-	size_t i;
-
-	json_array_foreach(json_object_get(entry->result, "interfaces"), i, interface) {
-		const struct link *own = *json_text(interface, "sandbox")
-						 ? NULL
-						 : find_link(all, json_text(interface, "name"));
-
-		for (size_t k = 0; own && own->peer_netns_id >= 0 && k < all->n; k++)
-			if (all->list[k].master == gwbridge->index &&
-			    (all->list[k].flags & IFF_UP) &&
-			    all->list[k].peer_netns_id == own->peer_netns_id)
-				return true;
-	}
-
-	return false;
-}
-
-/* docker_gwbridge is a way out that heddle's rules do not cover. */
+/* docker_gwbridge is a way in and out that heddle's rules do not cover. */
 static int check_gwbridge_unused(const struct host_paths *env, const struct network *net,
 				 struct err *e)
 {
@@ -236,24 +215,25 @@ static int check_gwbridge_unused(const struct host_paths *env, const struct netw
 	if (r < 0 || !gwbridge || (r = cache_load_attachments(env, net->name, NULL, &c, e)) < 0)
 		return r;
 	for (size_t i = 0; i < c.n; i++)
-		if (has_gwbridge_port(&all, gwbridge, &c.entries[i]))
+		if (attachment_has_gwbridge_port(&c.entries[i], &all))
 			return err_msg(e, EBUSY,
 				       "cannot restrict network %s: container %s would still get "
 				       "out through " DOCKER_GWBRIDGE
-				       ", which it uses for a port on "
-				       "[::1] or for one of Docker's networks; stop the container "
-				       "first",
+				       ", or be reached there; it uses "
+				       "that bridge for a port on [::1] or for one of Docker's "
+				       "networks; stop the container first",
 				       net->name, container_name(&c.entries[i]));
 
 	return 0;
 }
 
-static bool starts_restricting_egress(const struct network *old, const struct network *new)
+static bool starts_enforcing_list(const struct network *old, const struct network *new)
 {
 	struct driver_options o;
 
-	return !allow_conf_restricts_egress(old->conf) &&
-	       driver_options_parse(new, &o, NULL) == 0 && o.allow_egress && !o.allow_audit;
+	return driver_options_parse(new, &o, NULL) == 0 && !o.allow_audit &&
+	       ((o.allow_egress && !allow_conf_enforces_list(old->conf, ALLOW_EGRESS)) ||
+		(o.allow_ingress && !allow_conf_enforces_list(old->conf, ALLOW_INGRESS)));
 }
 
 /* heddle replaces an outdated entry of Docker only if it is an unused mirror (docker-mirror.h). */
@@ -323,7 +303,7 @@ int update_check_host(const struct host_paths *env, const struct store *s,
 
 	if (r == 0)
 		r = check_ranges_unshared(s, old, new, e);
-	if (r == 0 && ((new->internal && !old->internal) || starts_restricting_egress(old, new)))
+	if (r == 0 && ((new->internal && !old->internal) || starts_enforcing_list(old, new)))
 		r = check_gwbridge_unused(env, old, e);
 	if (r == 0 && old->internal && !new->internal)
 		r = check_docker_can_open(env, s, old, e);

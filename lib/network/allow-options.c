@@ -170,6 +170,11 @@ bool allow_conf_has_list(const json_t *conf, enum allow_direction direction)
 		json_object_get(conflist_find_plugin(conf, "firewall"), get_conf_key(direction)));
 }
 
+bool allow_conf_enforces_list(const json_t *conf, enum allow_direction direction)
+{
+	return allow_conf_has_list(conf, direction) && !allow_conf_is_audit(conf);
+}
+
 void allow_conf_get_list(const json_t *conf, enum allow_direction direction, struct allow_list *ret)
 {
 	const json_t *rules =

@@ -53,4 +53,7 @@ void allow_conf_get_list(const json_t *conf, enum allow_direction direction,
 bool allow_conf_has_list(const json_t *conf, enum allow_direction direction);
 bool allow_conf_is_audit(const json_t *conf);
 
+/* Whether the conflist @conf has that list with keywords, and is not in audit mode. */
+bool allow_conf_enforces_list(const json_t *conf, enum allow_direction direction);
+
 #endif

@@ -54,8 +54,34 @@ compare_with_model() {
 	docker_host a
 	network_new a web
 	run_on a app web -p '[::1]:8090:80'
+	for flag in --allow-egress --allow-ingress; do
+		run heddle a network update $flag none web
+		[[ $status -ne 0 && $output == *docker_gwbridge* ]]
+	done
+
+	# dockerd would publish all ports of this container there, for any client.
+	network_new a closed -o allow-ingress=none
+	docker_refused a "publish them on 127.0.0.1" run --rm --network closed -p '[::1]:8091:80' -p 8092:80 bb true
+}
+
+@test "Docker: a node has not applied a list while one of its containers uses docker_gwbridge" {
+	need_dockerd
+	cluster_start a b
+	docker_host b
+	repair_watch b
+	heddle a network create --scope swarm web
+	wait_for docker_has b web
+	run_on b app web -p '[::1]:8090:80'
+	run_on b plain web -p 8091:80
 	run heddle a network update --allow-egress none web
-	[[ $status -ne 0 && $output == *docker_gwbridge* ]]
+	[[ $status -eq 0 && $output == *"node b has not applied"* ]] || fail "$output"
+	run heddle b repair
+	[[ $status -ne 0 && $output == *app*docker_gwbridge* && $output != *"cannot repair"*plain* ]] || fail "$output"
+	[[ $(heddle a cluster status) == *"node b has not applied"* ]]
+	docker b rm --force app
+	heddle b repair
+	has_applied() { [[ $(heddle a doctor) != *"has not applied"* ]]; }
+	wait_for has_applied
 }
 
 @test "Podman: the driver option gives the same table, also after a flush" {

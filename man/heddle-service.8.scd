@@ -190,11 +190,11 @@ publishes none, any port will do, and none is needed if the old task listens on 
 If a new task exits, becomes unhealthy or is not ready in time, heddle prints the end of its log, removes it, and fails. The remaining old
 tasks keep serving. The saved command changes when the first new task is ready. After a failure or an interruption, run the command again to
 continue, or with the previous _COMMAND_ to roll back. Tasks that already run _COMMAND_ are kept, so name each version by its own tag or
-digest. Stopped tasks are replaced too. heddle removes no volume.
+digest. Stopped tasks are replaced too, and are kept until a new one is ready. heddle removes no volume.
 
 *--order* *start-first*|*stop-first*
-	With *stop-first*, an old task is stopped before the new one starts, and is started again if the new one fails. The default is
-	*start-first*. The option is required if _COMMAND_ has a writable volume, a host port or a fixed address.
+	With *stop-first*, an old task is stopped before the new one starts, and is started again if the new one fails, unless it ran with *--rm*.
+	The default is *start-first*. The option is required if _COMMAND_ has a writable volume, a host port or a fixed address.
 
 *--start-timeout* _SECONDS_
 	How long a new task may take to become ready. Default: until its health check decides, or 60 without one.

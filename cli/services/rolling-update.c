@@ -212,6 +212,20 @@ static int remove_ended_tasks(struct rolling_update *u, struct err *e)
 	return r;
 }
 
+/*
+ * Tasks that do not run stay until a new one is ready, so that a failed update deletes none of them.
+ * But one that the engine keeps restarting must release its volume, port or address.
+ */
+static int stop_ended_tasks(const struct rolling_update *u, struct err *e)
+{
+	int r = 0;
+
+	for (size_t i = 0; r == 0 && i < json_array_size(u->set.ended); i++)
+		r = run_on_task(u, "stop", replica_number_at(u->set.ended, i), e);
+
+	return r;
+}
+
 /* Add a task, remove one, or with stop-first replace one.  Return: 1; 0 if nothing is left to do. */
 static int take_step(struct rolling_update *u, size_t replicas, struct err *e)
 {
@@ -299,7 +313,8 @@ int rolling_update_run(struct rolling_update *u, struct err *e)
 	int r;
 
 	if ((r = replica_set_store_progress(set, "replicas", (unsigned int)replicas, e)) < 0 ||
-	    (r = replica_set_recover(set, e)) < 0 || (r = remove_ended_tasks(u, e)) < 0)
+	    (r = replica_set_recover(set, e)) < 0 || (r = replica_set_list(set, e)) < 0 ||
+	    (u->stop_first && (r = stop_ended_tasks(u, e)) < 0))
 		return r;
 	/* Each task takes at most two steps, unless new ones end after they were ready. */
 	for (size_t limit = replicas + json_array_size(set->outdated);
@@ -307,6 +322,8 @@ int rolling_update_run(struct rolling_update *u, struct err *e)
 		;
 	if (r > 0)
 		r = err_msg(e, EIO, "new tasks exit after they were ready");
+	if (r == 0 && json_array_size(set->ended) > 0)
+		r = remove_ended_tasks(u, e);
 	if (r < 0)
 		return describe_failure(u, replicas, r, e);
 	if (!u->quiet)

@@ -204,6 +204,23 @@ deploy_update_and_drain() {
 	[[ $status -ne 0 && $output == *'not found'* ]]
 }
 
+@test "an update that fails deletes no stopped task, and one that succeeds replaces it" {
+	need_dockerd
+	ENGINE=docker
+	cluster_with_engine a -- a
+	service a create --network web -p 8080:80 --replicas 1 shop -- docker run bb sh -c "$(server one)"
+	docker a stop shop.1
+	local order
+	for order in start-first stop-first; do
+		run service a update --order "$order" shop -- docker run bb sh -c 'exit 3'
+		[[ $status -ne 0 && $output == *'it has exited'* ]] || { echo "$output"; return 1; }
+		[[ $(containers a) == shop.1 ]]
+	done
+	service a update shop -- docker run bb sh -c "$(server two)"
+	[[ $(containers a) == shop.2 ]]
+	answers_are two
+}
+
 # checks_count: tasks that the engine started by itself
 checks_count() {
 	cluster_with_engine a -- a

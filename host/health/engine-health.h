@@ -4,7 +4,8 @@
  *
  * netd lists the containers whose results count, which are the tasks of services without a check of
  * their own (netd/networks/engine-health.h).  Each is inspected about as often as its engine checks
- * it.  `heddle-docker --watch` does this for Docker, and `heddle repair --watch` for Podman.
+ * it.  `heddle-docker --watch` does this for Docker, and `heddle repair --watch` for Podman,
+ * both only while the host has a network that can have services.
  *
  * A status is "starting", "healthy", "unhealthy", or "none" for a container without a check, with
  * one that the engine does not run, or that cannot be inspected.
@@ -17,6 +18,7 @@
 #include <jansson.h>
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/types.h>
 
 struct host_paths;
 
@@ -57,7 +59,10 @@ struct health_reporter {
  */
 int health_reporter_run(struct health_reporter *h, const char *changed);
 
-/* Start a child process that reports on root's Podman until this process ends. */
-void health_reporter_start_podman(const struct host_paths *env);
+/*
+ * Start or stop the child process that reports on root's Podman.  It ends with this process.
+ * *@child: its ID; 0 while there is none
+ */
+void health_reporter_run_for_podman(const struct host_paths *env, bool is_wanted, pid_t *child);
 
 #endif

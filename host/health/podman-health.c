@@ -13,6 +13,7 @@
 #include <string.h>
 #include <sys/inotify.h>
 #include <sys/prctl.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "host/base/paths.h"
@@ -72,16 +73,27 @@ static void run_reporter(const struct host_paths *env, pid_t parent)
 	json_decref(reporter.containers);
 }
 
-void health_reporter_start_podman(const struct host_paths *env)
+/* Return: the child's ID, or 0. */
+static pid_t start_reporter(const struct host_paths *env)
 {
 	const pid_t parent = getpid(), pid = fork();
 
 	if (pid < 0)
 		notice_warn("cannot report Podman's health checks to netd: %s", strerror(errno));
 	if (pid != 0)
-		return;
+		return pid < 0 ? 0 : pid;
 	(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
 	(void)prctl(PR_SET_NAME, "heddle-health");
 	run_reporter(env, parent);
 	_exit(0);
+}
+
+void health_reporter_run_for_podman(const struct host_paths *env, bool is_wanted, pid_t *child)
+{
+	if (*child && !is_wanted)
+		(void)kill(*child, SIGKILL);
+	if (*child && waitpid(*child, NULL, is_wanted ? WNOHANG : 0) != 0)
+		*child = 0;
+	if (!*child && is_wanted)
+		*child = start_reporter(env);
 }

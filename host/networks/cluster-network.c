@@ -9,6 +9,7 @@
 
 #include "host/base/netd-request.h"
 #include "host/base/paths.h"
+#include "host/networks/store.h"
 #include "host/base/progress-and-warnings.h"
 #include "ipam/subnet-pools.h"
 #include "lib/base/cleanup.h"
@@ -31,6 +32,15 @@ bool is_cluster_network(const struct host_paths *env, const struct network *net)
 
 	return net->scope == NETWORK_SWARM ||
 	       (net->scope == NETWORK_GLOBAL && netd_connect(env->netd_socket, &netd, NULL) == 0);
+}
+
+bool store_has_service_network(const struct store *s)
+{
+	for (size_t i = 0; i < s->n; i++)
+		if (s->networks[i].scope == NETWORK_SWARM)
+			return true;
+
+	return false;
 }
 
 int cluster_network_create(const struct host_paths *env, const struct network *net, struct err *e)

@@ -16,9 +16,13 @@ struct host_paths;
 struct err;
 struct network;
 struct pools;
+struct store;
 
 /* Whether netd manages @net: always for swarm scope, and for global scope if netd is running. */
 bool is_cluster_network(const struct host_paths *env, const struct network *net);
+
+/* Whether @s has a network that can have services.  netd is not asked. */
+bool store_has_service_network(const struct store *s);
 
 /**
  * cluster_network_create() - create a network on all nodes

@@ -20,6 +20,8 @@
 #include "host/repair/drift-watch.h"
 #include "host/attachments/reconcile.h"
 #include "host/repair/forward-guard.h"
+#include "host/health/engine-health.h"
+#include "host/networks/cluster-network.h"
 #include "host/networks/podman-mirror.h"
 #include "host/networks/store.h"
 #include "host/repair/cache-rebuild.h"
@@ -74,6 +76,7 @@ struct watcher {
 	int files;	  /* inotify on the config directories */
 	int64_t files_at; /* when to look for changed files */
 	bool files_changed;
+	pid_t health_reporter;
 	struct work_queue queue;
 	struct worker workers[N_WORKERS];
 	size_t n_workers;
@@ -321,7 +324,9 @@ static void enqueue_changed_networks(struct watcher *w)
 	const int64_t now = clock_ms();
 
 	store_watch_conf_dirs(w->env, w->files);
-	(void)store_load_skip_bridge_subnet(w->env, &s, NULL);
+	if (store_load_skip_bridge_subnet(w->env, &s, NULL) == 0)
+		health_reporter_run_for_podman(w->env, store_has_service_network(&s),
+					       &w->health_reporter);
 	for (size_t i = 0; i < s.n; i++) {
 		AUTO_FREE char *key = xasprintf(KEY_NETWORK "%s", s.networks[i].name);
 

@@ -16,8 +16,10 @@
 #include <unistd.h>
 
 #include "host/health/engine-health.h"
+#include "host/networks/cluster-network.h"
 #include "host/networks/docker-mirror.h"
 #include "host/networks/engine-sync.h"
+#include "host/networks/store.h"
 #include "host/base/paths.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/clock.h"
@@ -76,6 +78,14 @@ static json_t *inspect_containers(const json_t *ids, const void *ctx)
 	return all;
 }
 
+static bool can_have_services(const struct driver *d)
+{
+	AUTO(store_clear) struct store s = { 0 };
+
+	return store_load_skip_bridge_subnet(d->env, &s, NULL) < 0 || store_has_service_network(&s);
+}
+
+/* @health: NULL if no service can exist */
 static void handle_docker_event(const struct driver *d, struct health_reporter *health, char *line,
 				bool *networks)
 {
@@ -86,7 +96,7 @@ static void handle_docker_event(const struct driver *d, struct health_reporter *
 
 	if (strcmp(type, "plugin") == 0)
 		*networks = true;
-	else if (strncmp(action, "health_status", strlen("health_status")) == 0)
+	else if (health && strncmp(action, "health_status", strlen("health_status")) == 0)
 		(void)health_reporter_run(health, json_text(actor, "ID"));
 	else if (strcmp(action, "rename") == 0)
 		driver_refresh_container(d, json_text(actor, "ID"), REFRESH_NAMES);
@@ -101,7 +111,7 @@ static void follow_docker_events(const struct driver *d, struct health_reporter 
 	AUTO(dockerd_closep) FILE *events = dockerd_open(d->dockerd, EVENTS);
 	struct pollfd fds[] = { { .fd = files, .events = POLLIN }, { .events = POLLIN } };
 	AUTO_FREE char *line = NULL;
-	bool networks = true, adopted = false;
+	bool networks = true, adopted = false, reports_health = false;
 	int64_t synced_at = 0;
 	size_t size = 0;
 	int wait_ms;
@@ -124,8 +134,9 @@ static void follow_docker_events(const struct driver *d, struct health_reporter 
 		if (networks) {
 			synced_at = clock_ms();
 			sandbox_restart_resolvers(d);
+			reports_health = can_have_services(d);
 		}
-		wait_ms = health_reporter_run(health, NULL);
+		wait_ms = reports_health ? health_reporter_run(health, NULL) : RESYNC_MS;
 		(void)driver_poll_and_reap(fds, ARRAY_SIZE(fds),
 					   adopted ? wait_ms : MIN(wait_ms, RETRY_MS));
 		networks = store_has_changed(files) || clock_ms() - synced_at >= RESYNC_MS;
@@ -133,7 +144,7 @@ static void follow_docker_events(const struct driver *d, struct health_reporter 
 			continue;
 		if (getline(&line, &size, events) <= 0)
 			return;
-		handle_docker_event(d, health, line, &networks);
+		handle_docker_event(d, reports_health ? health : NULL, line, &networks);
 	}
 }
 

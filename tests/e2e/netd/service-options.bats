@@ -74,6 +74,20 @@ ports_are() { [[ $(heddle "$1" service ls --format '{{.Ports}}') == "$2" ]]; }
 	is_closed a "$(host_ip b):8081"
 }
 
+reporters_are() { [[ $(pgrep -c -x -P "${NETD_PIDS[repair a]}" heddle-health) == "$1" ]]; }
+
+@test "the process that reports Podman's health checks runs only while the host has an overlay network" {
+	cluster_start a
+	heddle a network create lan
+	repair_watch a
+	wait_for sh -c "ls -l /proc/${NETD_PIDS[repair a]}/fd | grep -q inotify"
+	reporters_are 0
+	web_create a
+	wait_for reporters_are 1
+	heddle a network rm web
+	wait_for reporters_are 0
+}
+
 health_is() { [[ $(heddle a service ps --format '{{.Health}}' shop) == "$1" ]]; }
 
 @test "a new container waits for the report of Podman's watcher, and a result that is not repeated expires" {

@@ -287,8 +287,11 @@ static void reconcile_port_relay(struct keeper *k)
 		keeper_release_locks(k);
 		(void)keeper_acquire_locks(k, LOCK_MS);
 	}
-	/* A bridge may have been created anew under its name. */
-	k->rules.steering.internal_stale = true;
+	/*
+	 * A bridge may have been created anew under its name.  With skip_notify_on_dev_down, an
+	 * interface that goes down loses its local routes without a notification.
+	 */
+	k->rules.steering.internal_stale = k->rules.steering.routes_stale = true;
 	steering_refresh(&k->rules.steering, k->rules.nft, k->route);
 	if (relay_rules_reconcile(&k->rules, &e) < 0)
 		syslog(LOG_WARNING, "%s", e.msg);

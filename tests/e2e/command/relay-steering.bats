@@ -73,6 +73,22 @@ both_ways() {
 	assert_answer "host 8080 ::1" host tcp ::1 8080
 }
 
+@test "an address that the host has lost with an interface is an outside client's" {
+	need_full
+	need_sk_lookup
+	in_ns host sh -ec 'sysctl -qw net.ipv6.route.skip_notify_on_dev_down=1
+		ip link add d0 type veth peer name d1; ip link set d0 addrgenmode none up; ip address add 2001:db8::77/128 dev d0 nodad'
+	tcp_web
+	assert_answer "c1 80 10.75.0.1" host tcp 2001:db8::77 8080
+	# A new link-local address would have the relay read the routes again.
+	wait_for_link_local outside wan0
+	wait_for 30 has_link_local host "$(bridge_of web)"
+	in_ns host ip link set d0 down
+	in_ns outside ip address add 2001:db8::77/64 dev eth0 nodad
+	is_outside() { [[ $(client outside ask_from 2001:db8::77 "$WAN6" 8080) == "c1 80 $RELAYED" ]]; }
+	wait_for 30 is_outside
+}
+
 @test "input rules see the published port, and forward rules close all but forced ports" {
 	need_sk_lookup
 	tcp_web

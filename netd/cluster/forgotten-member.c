@@ -59,6 +59,12 @@ bool cluster_node_is_forgotten(const struct cluster *c, const struct node_id *id
 	       ledger_is_forgotten(l, id, find_readmitted_generation(c, id), true);
 }
 
+bool cluster_is_forgetting_member(const struct cluster *c, const struct member *m)
+{
+	return m->profile && ledger_is_forgotten(blocks_get_grant_ledger(c->blocks),
+						 &m->profile->id, m->generation, false);
+}
+
 int cluster_readmit_member(struct cluster *c, const struct member *m, struct err *e)
 {
 	const struct profile *p = m->profile;
@@ -70,6 +76,12 @@ int cluster_readmit_member(struct cluster *c, const struct member *m, struct err
 		return err_cni(e, CNI_E_CONFIG,
 			       "node %s has left the cluster: join its host again with a token",
 			       p->name);
+	if (cluster_is_forgetting_member(c, m))
+		return err_cni(
+			e, CNI_E_CONFIG,
+			"node %s is still being forgotten, so it cannot be readmitted: on its "
+			"host, run heddle cluster leave --force, and join again with a new token",
+			p->name);
 	if (!cluster_node_is_forgotten(c, &p->id))
 		return 0;
 	memcpy(body, p->id.b, NODE_ID_LEN);

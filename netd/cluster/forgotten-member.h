@@ -24,9 +24,12 @@ struct node_id;
 /* Whether the node was forgotten, and not readmitted since.  This node must be up. */
 bool cluster_node_is_forgotten(const struct cluster *c, const struct node_id *id);
 
+/* Whether a forget record covers @m's present generation, even if not all members have agreed yet. */
+bool cluster_is_forgetting_member(const struct cluster *c, const struct member *m);
+
 /*
  * Readmit @m; this node must hold the cluster key.  Return: 1; 0 if @m is not forgotten; -EINVAL if
- * it has left; errnos of definitions_add().
+ * it has left, or is still being forgotten; errnos of definitions_add().
  */
 int cluster_readmit_member(struct cluster *c, const struct member *m, struct err *e);
 

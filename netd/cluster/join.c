@@ -155,6 +155,9 @@ static int check_node_admission_policy(void *ctx, const struct handshake *h,
 	 */
 	if (h->mode == HANDSHAKE_REKEY && (!m || m->state == MEMBER_LEFT))
 		return REFUSED_FORGOTTEN;
+	/* Another member that is off delays the removal, and must not delay the lockout. */
+	if (h->mode == HANDSHAKE_REKEY && cluster_is_forgetting_member(c, m))
+		return REFUSED_FORGOTTEN;
 	/*
 	 * Members ignore the older of two processes with the same key.  That process then requests
 	 * keys, and the refusal tells it why.  A node whose address has just changed retries.  With

@@ -119,6 +119,29 @@ forget_while_off() {
 	will_reach b four "$(address a one 4)"
 }
 
+@test "a rotation locks a host out although its removal waits for a node that is off" {
+	need_full
+	cluster_start a b c
+	host_off b
+	host_off c
+	wait_for sees a b dead
+	wait_for sees a c dead
+	run heddle a node forget --force --wait 1 c
+	[[ $status -eq 1 && $output == *"continues in the background"* ]]
+	rotate a
+	host_on c
+	wait_for is_locked_out c
+	run ! has_keys_of c a
+	run heddle a node readmit c
+	[[ $status -eq 1 && $output == *"still being forgotten"* ]]
+	heddle c cluster leave --force
+	host_on b
+	wait_for has_keys_of b a
+	settle a b
+	heddle a token create | heddle c cluster join - "$(host_ip a)"
+	settle a b c
+}
+
 @test "advice and readmit name the forgotten node, not its replacement of the same name" {
 	local id
 	need_full

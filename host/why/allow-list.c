@@ -21,8 +21,18 @@ static bool is_plain_acl_chain(const char *chain)
 	       !chain[1 + strspn(chain + 1, "0123456789abcdef")];
 }
 
+/* netd tests a network's ingress list on its services' ports in chains of its own. */
+static bool is_service_client_rule(const struct trace_drop *d)
+{
+	return d->found && strcmp(d->table, "heddle_services") == 0 &&
+	       strncmp(d->chain, "from-", strlen("from-")) == 0;
+}
+
 bool is_allow_list_rule(const struct trace_drop *d)
 {
+	if (is_service_client_rule(d))
+		return true;
+
 	return d->found && strcmp(d->table, ruleset_inet_table.name) == 0 &&
 	       (is_plain_acl_chain(d->chain) || strncmp(d->chain, "allow_", strlen("allow_")) == 0);
 }
@@ -66,7 +76,8 @@ static bool blame_list(struct why *w, const struct network *net, enum allow_dire
 bool diagnose_allow_list_rule(struct why *w)
 {
 	const char *chain = w->packet.drop.chain, *suffix = strrchr(chain, '_');
-	const bool is_ingress = suffix ? strcmp(suffix, "_in") == 0 : *chain == 'i';
+	const bool is_ingress = is_service_client_rule(&w->packet.drop) ||
+				(suffix ? strcmp(suffix, "_in") == 0 : *chain == 'i');
 	const enum allow_direction direction = is_ingress ? ALLOW_INGRESS : ALLOW_EGRESS;
 	struct acl_flow f = { .peer = is_ingress ? w->packet.from : w->ip,
 			      .protocol = w->proto,

@@ -414,6 +414,8 @@ CAUSE(TUNNEL_LARGE, NULL,
 
 /* ---- service-vip.c: services ---------------------------------------------------------------------------------------------- */
 
+CAUSE(SERVICE_OTHER_ADDRESS, NULL, "port {port} is published on {1} only, for the service {2}",
+      "Connect to such an address, or publish the service's port without one.")
 CAUSE(SERVICE_NO_FAMILY, NULL, "the service {1} has no {3} address, because its network {2} has no {3} subnet",
       "To serve such clients, create the service on a network with {3}.")
 CAUSE(NO_TASK, NULL, "the service {1} has no task: no container has the service's name as its name or alias",

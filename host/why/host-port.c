@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "host/why/container-inventory.h"
+#include "host/why/service-vip.h"
 #include "host/why/why.h"
 #include "host/base/paths.h"
 #include "lib/base/cleanup.h"
@@ -260,6 +261,8 @@ static bool explain_unpublished_port(struct why *w)
 	const struct inventory_item *listener = find_listening_container(w), *c;
 	size_t at = 0;
 
+	if (diagnose_restricted_service_port(w))
+		return true;
 	if (w->client.is_container)
 		return listener ? why_blame(w, CAUSE_HOST_NO_PROGRAM_BUT, listener->name)
 				: why_blame(w, CAUSE_HOST_NO_PROGRAM);

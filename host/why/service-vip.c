@@ -17,6 +17,40 @@
 #include "lib/kernel/route.h"
 #include "lib/network/network.h"
 
+static bool is_queried_port(const struct why *w, const json_t *port)
+{
+	return json_integer_value(json_object_get(port, "publishedPort")) == w->port &&
+	       strcmp(json_text(port, "protocol"), portmappings_proto_name(w->proto)) == 0;
+}
+
+/* Return: netd's service.list, owned by the caller; NULL if there is no answer. */
+static json_t *list_services(const struct why *w)
+{
+	json_t *list = NULL;
+
+	if (access(w->env->netd_socket, F_OK) == 0)
+		(void)netd_request_send(w->env, "service.list", json_object(), NETD_REQUEST_MS,
+					&list, NULL);
+
+	return list;
+}
+
+bool diagnose_restricted_service_port(struct why *w)
+{
+	AUTO_JSON json_t *list = list_services(w);
+	const json_t *service, *port;
+	size_t i, k;
+
+	json_array_foreach(json_object_get(list, "services"), i, service)
+		json_array_foreach(json_object_get(service, "ports"), k, port)
+			if (is_queried_port(w, port) && !service_port_covers_address(port, &w->ip))
+				return why_blame(w, CAUSE_SERVICE_OTHER_ADDRESS,
+						 json_text(port, "hostIP"),
+						 json_text(service, "name"));
+
+	return false;
+}
+
 /* Finds the service by its VIP, or by a port that it publishes on all hosts. Return: borrowed. */
 static const json_t *find_service_by_vip_or_port(struct why *w, const json_t *list)
 {
@@ -29,10 +63,7 @@ static const json_t *find_service_by_vip_or_port(struct why *w, const json_t *li
 
 	json_array_foreach(json_object_get(list, "services"), i, service) {
 		json_array_foreach(own ? json_object_get(service, "ports") : NULL, k, port) {
-			if (json_integer_value(json_object_get(port, "publishedPort")) != w->port ||
-			    !service_port_covers_address(port, &w->ip) ||
-			    strcmp(json_text(port, "protocol"),
-				   portmappings_proto_name(w->proto)) != 0)
+			if (!is_queried_port(w, port) || !service_port_covers_address(port, &w->ip))
 				continue;
 			w->dnat_port =
 				(uint16_t)json_integer_value(json_object_get(port, "targetPort"));
@@ -103,16 +134,13 @@ static bool lacks_query_family(const struct why *w, const json_t *service)
 
 bool diagnose_service_vip(struct why *w)
 {
-	AUTO_JSON json_t *list = NULL, *whole = NULL;
+	AUTO_JSON json_t *list = list_services(w), *whole = NULL;
 	const json_t *service;
 	const char *network;
 
 	w->dnat_ip = w->ip;
 	w->dnat_port = w->port;
-	if (access(w->env->netd_socket, F_OK) < 0 ||
-	    netd_request_send(w->env, "service.list", json_object(), NETD_REQUEST_MS, &list, NULL) <
-		    0 ||
-	    !(service = find_service_by_vip_or_port(w, list)) ||
+	if (!list || !(service = find_service_by_vip_or_port(w, list)) ||
 	    !(whole = query_netd_for_service(w, json_text(service, "name"))))
 		return false;
 	if (!w->port)

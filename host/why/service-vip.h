@@ -3,6 +3,8 @@
 #ifndef WHY_SERVICE_VIP_H
 #define WHY_SERVICE_VIP_H
 
+#include <stdbool.h>
+
 struct why;
 
 /*
@@ -11,5 +13,8 @@ struct why;
  * the task is the one that diagnose_service_vip() chose.  The client must be open.
  */
 void why_select_service_task(struct why *w);
+
+/* Nothing has the host's port at this address.  Return: whether a service has it at another. */
+bool diagnose_restricted_service_port(struct why *w);
 
 #endif

@@ -51,6 +51,7 @@ ports_are() { [[ $(heddle "$1" service ls --format '{{.Ports}}') == "$2" ]]; }
 	is_closed a "$(host_ip b):8080"
 	is_closed b "$(host_ip b):8080"
 	is_closed b 127.0.0.1:8081
+	says 'port 8080 is published on 127.0.0.1 only, for the service shop' heddle b why :8080
 	on_host b ip address add 10.99.7.7/32 dev lo
 	on_host b ip address add 10.98.7.7/32 dev lo
 	wait_for answers_are b 10.99.7.7:8081 'on-a on-b'
@@ -72,6 +73,36 @@ ports_are() { [[ $(heddle "$1" service ls --format '{{.Ports}}') == "$2" ]]; }
 	wait_for ports_are a '*:8080->80/tcp'
 	wait_for answers_are a "$(host_ip b):8080" 'on-a on-b'
 	is_closed a "$(host_ip b):8081"
+}
+
+# echoes HOST PROTOCOL ADDRESS:PORT
+echoes() { [[ $(echo hi | on_host "$1" socat -t 1 - "$2:$3" 2>/dev/null) == hi ]]; }
+
+@test "a network's ingress list holds for restricted ports, over TCP and UDP in both families, and why names it" {
+	need_full
+	local protocol at
+	cluster_start a b
+	host_start friend stranger
+	heddle a network create --driver overlay --ipv6 --allow-ingress "$(host_ip friend),$(host_ip6 friend)" web
+	network_everywhere web a b
+	container_attach a one --network web --alias shop
+	for at in TCP6-LISTEN UDP6-RECVFROM; do
+		nsenter --target "${HOST_PIDS[a]}" --mount --net -- ip netns exec one socat "$at:80,fork" PIPE >/dev/null 2>&1 3>&- &
+		NETD_PIDS[$at]=$!
+	done
+	heddle a service create --network web -p 10.99.0.0/16:8080:80 -p 10.99.0.0/16:8080:80/udp \
+		-p "[$(host_ip6 b)]:8081:80" -p "[$(host_ip6 b)]:8081:80/udp" shop
+	for protocol in TCP UDP; do
+		for at in "$(host_ip a):8080" "$(host_ip b):8080" "[$(host_ip6 b)]:8081"; do
+			wait_for echoes friend "$protocol" "$at"
+			says 'Connection refused' on_host stranger sh -c "echo hi | socat -t 10 - '$protocol:$at'"
+		done
+	done
+	is_closed friend "[$(host_ip6 a)]:8081"
+	is_closed friend "[$(host_ip6 b)]:8080"
+	for at in a b; do
+		says 'the list allow-ingress of network web has no entry' heddle "$at" why :8080
+	done
 }
 
 reporters_are() { [[ $(pgrep -c -x -P "${NETD_PIDS[repair a]}" heddle-health) == "$1" ]]; }

@@ -119,3 +119,26 @@ compare_with_model() {
 	[[ $(counted other) == 0 ]]
 	has_filter
 }
+
+@test "Docker and Podman have the same tables on an overlay" {
+	need_dockerd
+	need_podman5
+	host_start a
+	allow_outside
+	cluster_found a
+	docker_host a
+	podman5_host a
+	heddle a network create -d overlay "${WEB_SUBNETS[@]}" --allow-egress "$LIST" web
+	podman5 a network create --driver heddle -o network=web joined
+	allow_neighbours
+	wait_for docker_has a web
+	run_on a app web -p 8080:443 -p 8080:443/udp -p 8081:80 --ip 10.60.0.20 --ip6 fd60::20
+	podman5 a run --detach --name app --network joined -p 8180:443 -p 8180:443/udp -p 8181:80 --ip 10.60.0.30 --ip6 fd60::30 bb
+	of_docker=(--container "/proc/$(docker a inspect -f '{{.State.Pid}}' app)/ns/net")
+	of_podman=(--container "/proc/$(podman5 a inspect -f '{{.State.Pid}}' app)/ns/net")
+	allow_table egress "${of_docker[@]}" "${of_podman[@]}" --unchanged -- "$LIST"
+	allow_table egress "${of_docker[@]}" "${of_podman[@]}" -- none lan,host dev=vpn0 all
+	allow_table ingress "${of_docker[@]}" --address 10.60.0.20 --address fd60::20 -- none 192.0.2.0/24,2001:db8::/64 any:8081
+	allow_table ingress "${of_podman[@]}" --address 10.60.0.30 --address fd60::30 --published 8180 -- none any:8181 all
+	has_no_trace_of_lists
+}

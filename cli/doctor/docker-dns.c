@@ -50,7 +50,7 @@ static void check_container(struct doctor *d, const char *id, const char *networ
 						   : DOCKER_DNS_UNCHANGED;
 
 	name += *name == '/';
-	if ((mode == DOCKER_DNS_REDIRECTED || mode == DOCKER_DNS_CLOSED) &&
+	if (mode != DOCKER_DNS_UNCHANGED && mode != DOCKER_DNS_UNKNOWN &&
 	    json_array_size(servers) > 0)
 		doctor_report(d, CAUSE_DOCKER_DNS_IGNORED, name, network);
 	if (mode == DOCKER_DNS_CLOSED && has_links(container))

@@ -9,7 +9,7 @@
 #include "lib/names/zone-file.h"
 #include "lib/network/conflist.h"
 
-static bool has_dns(const struct cache_entry *entry)
+bool cache_entry_has_dns(const struct cache_entry *entry)
 {
 	return json_object_get(conflist_find_plugin(entry->conf, "bridge"), "names") ||
 	       conflist_find_plugin(entry->conf, "dnsname");
@@ -61,9 +61,9 @@ int external_dns_register(const struct host_paths *env, const struct store *stor
 	bool uses_names_server = false;
 
 	for (size_t i = 0; i < cache.n; i++)
-		uses_names_server |= has_dns(&cache.entries[i]);
+		uses_names_server |= cache_entry_has_dns(&cache.entries[i]);
 	for (size_t i = 0; r == 0 && uses_names_server && i < cache.n; i++)
-		if (!has_dns(&cache.entries[i]) && can_register(&cache.entries[i]) &&
+		if (!cache_entry_has_dns(&cache.entries[i]) && can_register(&cache.entries[i]) &&
 		    !is_internal(store, &cache.entries[i]))
 			r = register_attachment(&cache.entries[i], e);
 

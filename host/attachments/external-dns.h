@@ -10,9 +10,15 @@
 #ifndef ATTACHMENTS_EXTERNAL_DNS_H
 #define ATTACHMENTS_EXTERNAL_DNS_H
 
+#include <stdbool.h>
+
+struct cache_entry;
 struct err;
 struct host_paths;
 struct store;
+
+/* Whether the attachment was made with heddle's DNS. */
+bool cache_entry_has_dns(const struct cache_entry *entry);
 
 /*
  * @store: current settings, where it has the network.  @container: its ID; the caller holds

@@ -9,6 +9,7 @@
 #include "host/attachments/applied-config.h"
 #include "host/attachments/attach-detach.h"
 #include "host/attachments/attachment-origin.h"
+#include "host/attachments/external-dns.h"
 #include "host/attachments/gwbridge-port.h"
 #include "host/attachments/live-settings.h"
 #include "host/attachments/result-cache.h"
@@ -224,6 +225,10 @@ static const char *find_restart_reason(const struct cache_entry *entry, json_t *
 	    (!had_routes && has_ipam_routes(conf)))
 		return "it has no default route, because it was started while the network was "
 		       "internal";
+	/* Only Docker's attachments have "container". */
+	if (is_internal(conf) && !is_internal(entry->conf) && !cache_entry_has_dns(entry) &&
+	    json_object_get(entry->heddle, "container"))
+		return "Docker still forwards its DNS queries, because the network has no DNS";
 	if (strcmp(json_text(plugin, "type"), "macvlan") != 0)
 		return NULL;
 	if (had_routes && !has_ipam_routes(conf))

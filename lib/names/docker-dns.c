@@ -63,7 +63,7 @@ static bool has_other_external_network(const struct docker_dns_view *view)
 	return false;
 }
 
-/* On a network that was internal when the container joined it, dockerd forwards nothing itself. */
+/* On a network that was internal when the container joined it, dockerd 26 and later forward nothing. */
 bool docker_dns_is_closed(const struct docker_dns_view *view)
 {
 	const json_t *external = json_object_get(view->state, "external");
@@ -101,6 +101,18 @@ enum docker_dns_upstream docker_dns_choose_upstream(const struct docker_dns_view
 
 	/* heddle-names refuses the name too, and logs it. */
 	return has_list ? DOCKER_DNS_HEDDLE_NAMES : DOCKER_DNS_NONE;
+}
+
+static bool has_own_servers(const struct docker_dns_view *view)
+{
+	for (size_t i = 0; i < view->n; i++) {
+		const struct zone_entry *entry = find_own_entry(view, i);
+
+		if (entry && !entry->internal && entry->servers)
+			return true;
+	}
+
+	return false;
 }
 
 /* ---- the guard ------------------------------------------------------------- */
@@ -157,6 +169,8 @@ static enum docker_dns_mode find_mode(const char *sandbox, const json_t *order)
 			mode = DOCKER_DNS_UNKNOWN;
 	if (docker_dns_is_closed(&view))
 		mode = DOCKER_DNS_CLOSED;
+	else if (mode != DOCKER_DNS_UNKNOWN && has_own_servers(&view))
+		mode = DOCKER_DNS_OWN_SERVERS;
 	else if (mode != DOCKER_DNS_UNKNOWN &&
 		 docker_dns_choose_upstream(&view, "") != DOCKER_DNS_DOCKER)
 		mode = DOCKER_DNS_REDIRECTED;
@@ -171,7 +185,16 @@ enum docker_dns_mode docker_dns_get_mode(const char *sandbox)
 	return find_mode(sandbox, NULL);
 }
 
-/* Return: 1 if the guard is complete; 0 if it is not; or a negative errno. */
+/* Return: 0 if @mode has no guard.  The number also tells the two kinds of guard apart. */
+static int count_guard_rules(enum docker_dns_mode mode)
+{
+	if (mode != DOCKER_DNS_CLOSED && mode != DOCKER_DNS_OWN_SERVERS)
+		return 0;
+
+	return (int)ARRAY_SIZE(protocols) + (mode == DOCKER_DNS_OWN_SERVERS);
+}
+
+/* Return: the number of the guard's rules, or a negative errno. */
 static int open_and_find_guard(const char *sandbox, struct nl **ret, struct err *e)
 {
 	AUTO_FD int netns = netns_open(sandbox, e);
@@ -181,26 +204,30 @@ static int open_and_find_guard(const char *sandbox, struct nl **ret, struct err 
 	if (r == 0)
 		r = nft_get_chain(*ret, &input, &state, e);
 
-	return r <= 0 ? r : state.n_rules == ARRAY_SIZE(protocols);
+	return r <= 0 ? r : (int)state.n_rules;
 }
 
 /* The rules do not use conntrack: with a raw socket, a query can be made to look like a reply. */
-static int set_guard(const char *sandbox, bool wanted, struct err *e)
+static int set_guard(const char *sandbox, enum docker_dns_mode mode, struct err *e)
 {
+	const int wanted = count_guard_rules(mode);
 	AUTO(nl_closep) struct nl *nft = NULL;
 	const int r = open_and_find_guard(sandbox, &nft, e);
 	struct nft_batch b;
 
-	if (r < 0 || (r > 0 && wanted))
+	if (r < 0 || (r > 0 && r == wanted))
 		return r < 0 && !netns_is_gone(r) ? r : 0;
 	nft_begin_batch(&b, nft, 0);
-	nft_add_table(&b, &table, "the container's networks do not forward all DNS queries");
+	nft_add_table(&b, &table, "heddle decides where the container's DNS queries go");
 	if (!wanted) {
 		nft_del_table(&b, &table);
 		return nft_commit(&b, e);
 	}
 	nft_ensure_chain(&b, &input, "only heddle's resolver answers");
 	nft_flush_chain(&b, &input);
+	if (mode == DOCKER_DNS_OWN_SERVERS)
+		nft_add_rule(&b, &input, "between heddle's resolver and Docker's",
+			     "ip saddr " RESOLVER_ADDRESS " accept");
 	for (size_t i = 0; i < ARRAY_SIZE(protocols); i++)
 		nft_add_rule(&b, &input, "Docker's resolver would forward the query",
 			     "ip daddr %s %s dport != %d reject", RESOLVER_ADDRESS, protocols[i],
@@ -212,7 +239,7 @@ static int set_guard(const char *sandbox, bool wanted, struct err *e)
 static bool needs_no_guard(enum docker_dns_mode mode, const char *marker)
 {
 	return mode == DOCKER_DNS_UNKNOWN ||
-	       (mode != DOCKER_DNS_CLOSED && access(marker, F_OK) < 0);
+	       (count_guard_rules(mode) == 0 && access(marker, F_OK) < 0);
 }
 
 int docker_dns_guard_sync(const char *sandbox, const json_t *order, struct err *e)
@@ -220,6 +247,7 @@ int docker_dns_guard_sync(const char *sandbox, const json_t *order, struct err *
 	AUTO_FREE char *marker = format_sandbox_file(sandbox, ".guard");
 	AUTO_FD int lock = -1, file = -1;
 	enum docker_dns_mode mode;
+	bool is_guarded;
 	int r;
 
 	if (needs_no_guard(find_mode(sandbox, order), marker))
@@ -231,15 +259,16 @@ int docker_dns_guard_sync(const char *sandbox, const json_t *order, struct err *
 	mode = find_mode(sandbox, order);
 	if (mode == DOCKER_DNS_UNKNOWN)
 		return 0;
-	if (mode == DOCKER_DNS_CLOSED)
+	is_guarded = count_guard_rules(mode) > 0;
+	if (is_guarded)
 		file = open(marker, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
-	if (mode == DOCKER_DNS_CLOSED && file < 0)
+	if (is_guarded && file < 0)
 		return err_sys(e, errno, "create %s", marker);
-	r = set_guard(sandbox, mode == DOCKER_DNS_CLOSED, e);
+	r = set_guard(sandbox, mode, e);
 	if (r < 0)
 		return err_wrap(e, r, "%s Docker's resolver in %s",
-				mode == DOCKER_DNS_CLOSED ? "block" : "unblock", sandbox);
-	if (mode != DOCKER_DNS_CLOSED)
+				is_guarded ? "block" : "unblock", sandbox);
+	if (!is_guarded)
 		(void)unlink(marker);
 
 	return 0;
@@ -255,13 +284,14 @@ int docker_dns_guard_check(const char *sandbox, struct err *e)
 	if (needs_no_guard(mode, marker))
 		return 0;
 	r = open_and_find_guard(sandbox, &nft, e);
-	if (r < 0 || r == (mode == DOCKER_DNS_CLOSED))
+	if (r < 0 || r == count_guard_rules(mode))
 		return r < 0 ? r : 0;
 
-	return cni_check_report_mismatch(
-		e,
-		r ? "Docker's resolver is blocked, although the container may resolve all names: "
-		    "heddle repair unblocks it"
-		  : "Docker's resolver is not blocked, so DNS queries can leave: heddle repair "
-		    "blocks it");
+	return cni_check_report_mismatch(e, r > 0 && mode != DOCKER_DNS_CLOSED
+						    ? "Docker's resolver is blocked, although the "
+						      "container may resolve all names: "
+						      "heddle repair unblocks it"
+						    : "Docker's resolver is not blocked, so DNS "
+						      "queries can leave: heddle repair "
+						      "blocks it");
 }

@@ -10,6 +10,9 @@
  * container's networks forwards all names, the container is *closed*, and the *guard* rejects that:
  * the table inet heddle-dns-guard in its namespace, which stays if heddle-resolver dies.  It has no
  * exception for heddle-resolver, since a container can forge any address, port, user or mark.
+ *
+ * A container whose network has its own servers gets the guard with such an exception.  That is no
+ * boundary: it keeps queries from the host's servers while heddle-resolver is not running.
  */
 #ifndef NAMES_DOCKER_DNS_H
 #define NAMES_DOCKER_DNS_H
@@ -57,8 +60,9 @@ bool docker_dns_is_closed(const struct docker_dns_view *view);
 enum docker_dns_mode {
 	DOCKER_DNS_UNCHANGED,  /* Docker's resolver gets the names that no list has */
 	DOCKER_DNS_REDIRECTED, /* it gets only its own names, so `docker run --dns` has no effect */
-	DOCKER_DNS_CLOSED,     /* it gets nothing, so --link has none either */
-	DOCKER_DNS_UNKNOWN,    /* the container's entry is missing from one of its zones */
+	DOCKER_DNS_OWN_SERVERS, /* the same, and only from heddle-resolver */
+	DOCKER_DNS_CLOSED,	/* it gets nothing, so --link has none either */
+	DOCKER_DNS_UNKNOWN,	/* the container's entry is missing from one of its zones */
 };
 
 /* @sandbox: the path of a container's namespace */

@@ -73,23 +73,29 @@ int dns_policy_fill_zone_entry(const struct cni_request *rq, struct zone_entry *
 	const json_t *rules = json_object_get(firewall, "egress");
 	AUTO(allow_list_clear) struct allow_list list = { 0 };
 	int r = read_servers(rq, &text->servers, e);
+	bool is_audited;
 
-	if (r < 0 || entry->internal)
+	if (r < 0)
 		return r;
-	entry->servers = text->servers;
+	entry->servers = entry->internal ? NULL : text->servers;
 	if (!restricts_dns(rules))
 		return 0;
 	r = allow_list_from_json(rules, ALLOW_EGRESS, &list, e);
 	if (r < 0)
 		return r;
+	is_audited = json_array_size(rules) > 0 &&
+		     strcmp(json_text(firewall, "allowMode"), "audit") == 0;
+	/* Docker 25 and earlier forward on an internal network, so a list must still block that. */
+	if (entry->internal) {
+		if (!is_audited && !allow_list_resolves_all(&list))
+			entry->list = ZONE_LIST_ENFORCED;
+		return 0;
+	}
 	entry->listed = text->listed = format_listed_names(&list);
 	if (allow_list_resolves_all(&list))
 		entry->list = entry->listed ? ZONE_LIST_RESOLVES_ALL : ZONE_LIST_NONE;
-	else if (json_array_size(rules) > 0 &&
-		 strcmp(json_text(firewall, "allowMode"), "audit") == 0)
-		entry->list = ZONE_LIST_AUDITED;
 	else
-		entry->list = ZONE_LIST_ENFORCED;
+		entry->list = is_audited ? ZONE_LIST_AUDITED : ZONE_LIST_ENFORCED;
 	entry->internal = entry->list == ZONE_LIST_ENFORCED;
 
 	return 0;

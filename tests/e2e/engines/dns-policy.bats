@@ -86,6 +86,85 @@ CLOSED='NXDOMAIN, NXDOMAIN, silence, silence'
 	network_new a composed --subnet 10.7.3.0/24 -o dns-servers=127.0.0.8
 	start first composed
 	wait_for resolves first www.example.com 192.0.2.8
+
+	# Without heddle's resolver, Docker's would ask the host's server.
+	driver_end a
+	resolvers_of a | xargs kill -KILL
+	wait_for resolves app www.example.com 192.0.2.7
+	wait_for eval '[[ $(lookup first private.example.com A wait=5) == silence ]]'
+	[[ $(lookup first private.example.com A tcp wait=5) == silence ]]
+	run ! has_left '^7 .*private'
+	driver_start a
+	wait_for resolves first www.example.com 192.0.2.8
+	heddle a check first
+}
+
+@test "Docker: a list stops forwarding on an internal network, and without DNS --internal needs a restart" {
+	need_full
+	dns_host
+	network sealed --subnet 10.7.1.0/24 --internal --allow-egress good.example.com
+	start app sealed
+	wait_for is_guarded app
+	[[ $(ask_everywhere app secret.example.com) == "$CLOSED" ]]
+	[[ $(lookup app good.example.com) == NXDOMAIN ]]
+	heddle a check app
+
+	run ! heddle a network create --disable-dns --allow-egress none bare
+	[[ $output == *"an engine's resolver forwards every query"* ]]
+	network bare --subnet 10.7.2.0/24 --disable-dns
+	start job bare --stop-signal KILL
+	run ! heddle a network update --allow-egress none bare
+	[[ $(heddle a network update --internal bare) == *'Docker still forwards its DNS queries'* ]]
+	if (($(docker_major a) >= 26)); then
+		docker a restart job
+		track job
+		[[ $(ask_everywhere job secret.example.com) != *NOERROR* ]]
+	fi
+	run ! has_left 'secret\|good'
+}
+
+@test "Docker: the names and servers of an overlay apply, also after netd has restarted" {
+	need_full
+	need_dockerd
+	cluster_start a
+	stub_resolver a
+	name_server a 127.0.0.8 8
+	docker_host a
+	network warp --driver overlay --attachable --subnet 10.7.1.0/24 --allow-egress '*.b.example' --dns-servers 127.0.0.8
+	start app warp
+	wait_for is_guarded app
+	resolves app ip-203-0-113-1.b.example 203.0.113.1
+	netd_stop a
+	netd_start a
+	start db warp --ip 10.7.1.9
+	wait_for resolves app db 10.7.1.9
+	resolves app ip-203-0-113-2.b.example 203.0.113.2
+	on_host a nft list sets inet | grep -w 203.0.113.2
+	[[ $(ask_everywhere app secret.example.com) == "$CLOSED" ]]
+
+	heddle a network update --allow-egress all warp
+	wait_for resolves app www.example.com 192.0.2.8
+	run ! has_left 'secret\|^7 .*example'
+}
+
+@test "Docker: after an upgrade, a list and servers apply to a container that the last release started" {
+	need_dockerd
+	need_release
+	local new=$PLUGINS PLUGINS=$BATS_TEST_TMPDIR/plugins program
+	cp -a "$OLD_BUILD/plugins" "$PLUGINS"
+	dns_host
+	HEDDLE=$OLD_BUILD/heddle network web --subnet 10.7.1.0/24
+	start app web
+	[[ $(ask_everywhere app www.example.com) == "$OPEN" ]]
+	for program in "$new"/*; do cp --remove-destination "$program" "$PLUGINS"; done
+	driver_end a
+	driver_start a
+
+	heddle a network update --allow-egress '*.b.example' --dns-servers 127.0.0.8 web
+	wait_for resolves app ip-203-0-113-1.b.example 203.0.113.1
+	on_host a nft list sets inet | grep -w 203.0.113.1
+	[[ $(ask_everywhere app secret.example.com) == "$CLOSED" ]]
+	run ! has_left 'secret\|^7 .*b.example'
 }
 
 @test "Docker: only the names of an egress list leave, from the first query and without heddle's resolver" {
@@ -106,6 +185,11 @@ CLOSED='NXDOMAIN, NXDOMAIN, silence, silence'
 	resolves app host.docker.internal 10.7.1.1
 	[[ $(ask_everywhere app secret.example.com) == "$CLOSED" ]]
 	[[ $(heddle a doctor) == *'--dns of the Docker container app has no effect'* ]]
+
+	heddle a network update -o allow-mode=audit agents
+	resolves app audited.example.com 192.0.2.7
+	[[ $(heddle a network inspect agents) == *audited.example.com* ]]
+	heddle a network update --opt-rm allow-mode agents
 
 	# A second network with a way out is a way around the list, for as long as the container has it.
 	docker a network create --subnet 10.7.2.0/24 open
@@ -145,4 +229,12 @@ CLOSED='NXDOMAIN, NXDOMAIN, silence, silence'
 	podman5 a exec app /bin/busybox nslookup -type=a www.example.com. | grep -qx 'Address: 192.0.2.8'
 	podman5 a network update --dns-drop 127.0.0.8 mirrored
 	finds mirrored www.example.com 192.0.2.7
+
+	podman5 a network create --driver heddle --subnet 10.7.3.0/24 -o allow-egress=good.example.com:443 agents
+	podman5 a run --detach --name job --network agents bb
+	PLACE_PIDS[job]=$(podman5 a inspect -f '{{.State.Pid}}' job)
+	finds agents good.example.com 192.0.2.7
+	run ! finds agents secret.example.com 192.0.2.7
+	[[ $(at job "$E2E_DIR/dns.py" lookup secret.example.com A tcp) == NXDOMAIN ]]
+	run ! has_left secret
 }

@@ -7,7 +7,7 @@
 		answer 192.0.2.NUMBER to A, 3000 bytes to TXT, and CODE to all if there is one; -1 is no
 		answer.  A name whose first label is "NUMBER-CODE" gets that code from that server alone;
 		one whose first label is "slow" is answered after 3.5 seconds, by TCP.
-		A name whose first label is "ip-A-B-C-D" has that address.
+		A name whose first label is "ip-A-B-C-D" has that address, and 2001:db8::D.
 		LOG gets "NUMBER PROTOCOL NAME PORT ID" for each question.
 	dns.py ask PREFIX
 		asks 169.254.53.53 from network namespaces, and compares.  Each line of its input is
@@ -65,6 +65,8 @@ def answer(query, number, code):
     data = {1: bytes([192, 0, 2, number]), 16: (b"\xfa" + b"x" * 250) * 12}.get(kind)
     if kind == 1 and name.startswith("ip-"):
         data = bytes(map(int, name.split(".")[0].split("-")[1:]))
+    if kind == 28 and name.startswith("ip-"):
+        data = socket.inet_pton(socket.AF_INET6, "2001:db8::" + name.split(".")[0].split("-")[4])
     if code or data is None:
         return query[:2] + struct.pack(">5H", 0x8180 | code, 1, 0, 0, 0) + query[12 : end + 4]
     record = struct.pack(">3HIH", 0xC00C, kind, 1, 60, len(data)) + data

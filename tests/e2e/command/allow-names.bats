@@ -94,6 +94,42 @@ name_sets() { in_ns host nft -j list sets | jq -r '.nftables[].set.name // empty
 	for address in 203.0.113.3 192.168.50.1 169.254.7.7 198.51.100.1 198.51.100.10; do is_open "$address"; done
 }
 
+@test "a listed name opens its IPv6 address, and its AAAA record resolves without IPv6 too" {
+	in_ns host ip address add 2001:db8:1::10/64 dev wan0 nodad
+	in_ns far ip address add 2001:db8:1::1/64 dev eth0 nodad
+	in_ns far ip address add 2001:db8::1 dev eth0 nodad
+	in_ns host ip route add 2001:db8::/64 via 2001:db8:1::1
+	attach_with --allow-egress '*.b.example:443'
+	answers <<<'web ip-203-0-113-1.b.example AAAA: NOERROR 2001:db8::1'
+	heddle_ok detach web
+	heddle_ok network rm agents
+	attach_with --allow-egress '*.b.example:443' --ipv6 --subnet fd00:81::/64
+	is_closed 2001:db8::1
+	answers <<<'web ip-203-0-113-1.b.example AAAA: NOERROR 2001:db8::1'
+	is_open 2001:db8::1
+	is_closed 2001:db8::1 80
+	is_closed 203.0.113.1
+}
+
+@test "the stored samples of a zone's forwarding policy and of a lookup log still open" {
+	local stored=$TOP_DIR/tests/stored
+	attach_with --allow-egress '*.b.example:443'
+	set_servers 127.0.0.9
+	zcat "$stored/lookups-1.gz" | on_host tee "/run/cni/heddle.lookups/${NAMES##*/}/agents" >/dev/null
+	heddle_ok network inspect agents
+	assert_json 'any(.[0].AllowLists.Refused[]; .Container == "web" and .Name == "files.example")'
+
+	# The key and the interfaces are those of this attachment.
+	awk -v own="$(tail -n 1 "$NAMES/agents" | cut -d ' ' -f 1-3)" 'NR == 2 { sub(/^[^ ]+ [^ ]+ [^ ]+/, own) } 1' \
+		"$stored/zone-1.txt" >"$BATS_TEST_TMPDIR/run/zone"
+	mv "$BATS_TEST_TMPDIR/run/zone" "$NAMES/agents"
+	answers <<-END
+		web pypi.example TXT soon size=4096: NOERROR 3012 bytes
+		web files.example A: NXDOMAIN
+	END
+	resolve 203.0.113.1 b.example
+}
+
 @test "a connection outlives its address in the set, and a full set or a dead writer opens nothing" {
 	local set writer line
 	attach_with --allow-egress '*.b.example'
@@ -135,4 +171,7 @@ name_sets() { in_ns host nft -j list sets | jq -r '.nftables[].set.name // empty
 	is_closed 203.0.113.2
 	resolve 203.0.113.2 b.example
 	is_open 203.0.113.2
+	heddle_ok network update --allow-egress internet:80 agents
+	resolve 203.0.113.1 a.example
+	is_closed 203.0.113.1
 }

@@ -35,6 +35,7 @@ refused() {
 	refused 'not an IP address' network create --dns-servers dns.example office
 	refused "heddle's own" network create --dns-servers 169.254.53.53 office
 	refused 'without --disable-dns' network create --disable-dns --dns-servers 127.0.0.2 office
+	refused 8 network create --dns-servers "$(echo 127.0.0.{1..9} | tr ' ' ,)" office
 	heddle_ok network create --subnet 10.81.0.0/24 --dns-servers 127.0.0.2 --dns-servers 127.0.0.3 office
 	heddle_ok network create --subnet 10.82.0.0/24 plain
 	heddle_ok attach --network office --name web "$(netns_path web)"
@@ -75,6 +76,18 @@ refused() {
 	heddle_ok repair
 	answers <<<'web www.example.com A: NOERROR 192.0.2.1'
 	! asked | grep -E 'secret|docker' || fail "a query has left"
+}
+
+@test "a container on several networks uses the servers of all that have some" {
+	heddle_ok network create --subnet 10.81.0.0/24 plain
+	heddle_ok network create --subnet 10.82.0.0/24 --dns-servers 127.0.0.2 office
+	heddle_ok network create --subnet 10.83.0.0/24 --dns-servers 127.0.0.3 lab
+	heddle_ok attach --network plain --network office --network lab --name web "$(netns_path web)"
+	answers <<-END
+		web 2-2.example.com A: NOERROR 192.0.2.3
+		web 3-2.example.com A tcp: NOERROR 192.0.2.2
+	END
+	! asked | grep '^1 ' || fail "the host's server was asked"
 }
 
 @test "a network without DNS but with a way out lets a container on an internal one resolve outside names" {

@@ -24,6 +24,7 @@
 #include "lib/base/lock.h"
 #include "lib/base/memory.h"
 #include "lib/docker/dockerd-client.h"
+#include "lib/firewall/acl-bridge.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"
 #include "lib/network/allow-options.h"
@@ -325,6 +326,17 @@ static bool has_failed_attachment(const struct network_run *run)
 	return false;
 }
 
+/* On a node without containers, no plugin runs that would remove a cluster network's last list. */
+static int remove_unused_lists(const struct network *net, struct err *e)
+{
+	if (net->scope != NETWORK_SWARM || !net->link || allow_conf_restricts_egress(net->conf) ||
+	    allow_conf_has_list(net->conf, ALLOW_EGRESS) ||
+	    allow_conf_has_list(net->conf, ALLOW_INGRESS))
+		return 0;
+
+	return acl_bridge_remove(net->name, net->link, e);
+}
+
 static int apply_network_file(struct network_run *run, enum repair_attachments when, struct err *e)
 {
 	const bool is_changed = run->record.is_held ||
@@ -349,6 +361,8 @@ static int apply_network_file(struct network_run *run, enum repair_attachments w
 		r = repair_late_attachments(run, e);
 	if (r == 0 && is_changed && former && run->report->how != REPAIR_DRY_RUN)
 		r = forbidden_connections_cut(&run->store, run->net, former, e);
+	if (r == 0 && is_changed && !former && run->report->how != REPAIR_DRY_RUN)
+		r = remove_unused_lists(run->net, e);
 	r = err_keep_first(r < 0 ? r : 0, e,
 			   network_mtu_reconcile(run->net, &run->attachments,
 						 knows_mtus ? run->record.mtus : NULL, run->report,

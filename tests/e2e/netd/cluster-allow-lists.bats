@@ -133,3 +133,37 @@ list_is() { [[ $(heddle "$1" network inspect web | jq -r '.[0].Options["allow-eg
 	done
 	will_reach a c "$(address b c 4)"
 }
+
+has_filter() { [[ $(on_host "$1" tc filter show dev "$(heddle "$1" network inspect -f '{{.Interface}}' web)" ingress) == *"pref 104"* ]]; }
+
+@test "a service's port counts as host, the lists spare the network and the nodes, and they leave a node without containers" {
+	need_full
+	local at
+	cluster_start a b
+	repair_watch a b
+	heddle a network create --scope swarm --ipv6 --allow-egress none --allow-ingress none web
+	heddle a network create --scope swarm --ipv6 back
+	network_everywhere web a b
+	network_everywhere back a b
+	container_attach a c1 --network web
+	container_attach b c2 --network web
+	container_attach b t1 --network back --alias echo
+	serve b c2
+	serve b t1
+	heddle a service create --network back -p 8080:80 echo
+	for at in "$(address b c2 4)" "[$(address b c2 6)]"; do wait_for echoes "$at:80" in_container a c1; done
+	wait_for echoes "$(address b c2 4):80" on_host a
+
+	for at in "$(host_ip a)" "[$(host_ip6 a)]"; do
+		wait_for echoes "$at:8080" on_host a
+		update --allow-egress internet,lan,host:80
+		is_refused "$at:8080" in_container a c1
+		update --allow-egress host:8080
+		echoes "$at:8080" in_container a c1
+	done
+
+	heddle b detach c2
+	has_filter b
+	update --allow-egress all --allow-ingress all
+	if has_filter b || on_host b nft list ruleset | grep -q allow_; then fail "node b still has the lists"; fi
+}

@@ -49,14 +49,21 @@ BY_BRIDGE(allow_out, "bridge : its egress list", NFT_TYPE_VERDICT);
 BY_BRIDGE(allow_host, "bridge : its egress list, for this host", NFT_TYPE_VERDICT);
 BY_BRIDGE(allow_in, "bridge : its ingress list", NFT_TYPE_VERDICT);
 BY_BRIDGE(allow_unknown, "bridge : its egress list, for unknown sources", NFT_TYPE_VERDICT);
+
+/*
+ * These two are maps for the sake of `nft flush ruleset`.  Some kernels run a deleted base chain until
+ * they unregister its hook, and may get to the lists' hooks first.  Elements of maps end at once.
+ */
 static const struct nft_set allow_groups = { &ruleset_bridge_table,
 					     "allow_groups",
 					     "containers' ports of bridges that fail closed",
-					     { NFT_TYPE_GROUP } };
+					     { NFT_TYPE_GROUP },
+					     { NFT_TYPE_VERDICT } };
 static const struct nft_set allow_ports = { &ruleset_bridge_table,
 					    "allow_ports",
 					    "other ports of bridges that fail closed",
-					    { NFT_TYPE_IFNAME } };
+					    { NFT_TYPE_IFNAME },
+					    { NFT_TYPE_VERDICT } };
 
 #define INET_SETS                                                                                  \
 	&allow_bridges, &allow_exclusive, &allow_own_sources, &allow_no_relay, &allow_out,         \
@@ -115,11 +122,17 @@ static const struct nft_rule input[] = {
 };
 
 static_assert(TC_MARK_FILTER_BIT == 0x1000000, "MARK");
-#define MARK " meta mark set meta mark | 0x1000000 accept"
+
+/* Not part of a struct ruleset, whose chains are deleted for a new layout: elements jump to it. */
+static const struct nft_chain mark_chain = { &ruleset_bridge_table, "allow_mark" };
+static const struct nft_rule mark[] = {
+	{ "the lists are in place", "meta mark set meta mark | 0x1000000 accept" },
+	{ 0 },
+};
 
 static const struct nft_rule frames[] = {
-	{ "the lists are in place", "iifgroup @allow_groups" MARK },
-	{ "the lists are in place", "iifname @allow_ports" MARK },
+	{ "from a container with a list", "iifgroup vmap @allow_groups" },
+	{ "from another port of its bridge", "iifname vmap @allow_ports" },
 	{ 0 },
 };
 
@@ -299,9 +312,10 @@ static int desired_init(struct desired *d, const struct acl_bridge *a, struct ot
 	list_bridge_elements(d, l, a->link->name);
 	d->fails_closed = !l->audit || acl_is_set(&l->plain);
 	if (d->fails_closed)
-		owned_elements_append(&d->elements, &allow_groups, owner.group);
+		owned_elements_append(&d->elements, &allow_groups, owner.group, mark_chain.name);
 	for (size_t i = 0; d->fails_closed && i < others->names.n; i++)
-		owned_elements_append(&d->elements, &allow_ports, others->names.v[i]);
+		owned_elements_append(&d->elements, &allow_ports, others->names.v[i],
+				      mark_chain.name);
 
 	return 0;
 }
@@ -314,7 +328,7 @@ struct actual {
 	struct strlist chains, sets; /* of the network */
 	struct strlist shared_sets;
 	struct owned_elements elements;
-	bool has_other_networks;
+	bool has_other_networks, has_mark_chain;
 };
 
 static void actual_clear(struct actual *s)
@@ -355,8 +369,12 @@ static bool comment_matches(const char *text, size_t, const void *comment)
 static int actual_read(struct nl *nft, struct actual *s, struct err *e)
 {
 	const struct element_filter ours = { comment_matches, s->comment };
-	int r = nft_each_chain(nft, &ruleset_inet_table, note_chain, s, e);
+	struct nft_chain_state state;
+	int r = nft_get_chain(nft, &mark_chain, &state, e);
 
+	s->has_mark_chain = r > 0;
+	if (r >= 0)
+		r = nft_each_chain(nft, &ruleset_inet_table, note_chain, s, e);
 	for (size_t i = 0; r >= 0 && i < N_RULESETS; i++)
 		if ((r = ruleset_probe_installed(nft, &rulesets[i], &s->shared[i], e)) >= 0)
 			r = nft_each_set(nft, rulesets[i].table, note_set, s, e);
@@ -493,6 +511,9 @@ static void put_additions(struct nft_batch *b, const struct desired *d, const st
 
 	for (size_t i = 0; i < N_RULESETS; i++)
 		ruleset_build(b, &rulesets[i], &s->shared[i]);
+	nft_ensure_chain(b, &mark_chain, NULL);
+	nft_flush_chain(b, &mark_chain);
+	nft_add_rules(b, &mark_chain, mark, 0);
 	for (const struct acl_set *x = rules->sets; x < rules->sets + rules->n_sets; x++) {
 		if (x->boxes || !strlist_has(&s->sets, x->name))
 			nft_add_set(b, &x->set);
@@ -520,6 +541,8 @@ static void put_shared_deletions(struct nft_batch *b, const struct actual *s)
 	for (size_t i = 0; shared_sets[i]; i++)
 		if (strlist_has(&s->shared_sets, shared_sets[i]->name))
 			nft_del_set(b, shared_sets[i]);
+	if (s->has_mark_chain)
+		nft_del_chain(b, &mark_chain);
 }
 
 /* Return: 1 if nftables differed from @d, 0, -ERESTART or -EINTR to retry, or another errno. */

@@ -73,7 +73,6 @@ time.sleep(300)' "$@" 3>&- 4>&-)
 	kill "$LOCKER"
 }
 
-# A client such as syslog sends continuously from one source port.
 @test "ports: one that a service publishes is refused" {
 	local netd pid
 	on_host sh -c 'printf "%s\n" "name = solo" "advertise = 192.168.77.1" >/run/netd.conf'
@@ -82,15 +81,24 @@ time.sleep(300)' "$@" 3>&- 4>&-)
 	wait_for host_heddle netd status >/dev/null
 	host_heddle cluster init
 	host_heddle network create --scope swarm --subnet 10.92.0.0/24 grid
-	host_heddle service create --network grid --publish 8080:80 hello
+	host_heddle service create --network grid --publish 8080:80 --publish 127.0.0.1:8081:80 hello
 	bare pid alice
 	run as alice users.py '{"method": "attach", "params": {"network": "web", "id": "one",
 		"ports": [{"hostPort": 8080, "containerPort": 80, "protocol": "tcp"}]}}' "/proc/$pid/ns/net"
 	[[ $output == *"cannot publish port 8080/tcp: a service of the cluster has it"* ]]
 	publishes alice two 8080 udp
+	local request='{"method": "attach", "params": {"network": "web", "id": "one",
+		"ports": [{"hostIP": "AT", "hostPort": 8081, "containerPort": 80, "protocol": "tcp"}]}}' at
+	for at in 0.0.0.0 127.0.0.1; do
+		run as alice users.py "${request/AT/$at}" "/proc/$pid/ns/net"
+		[[ $output == *"cannot publish port 8081/tcp: a service of the cluster has it"* ]]
+	done
+	run as alice users.py "${request/AT/192.168.77.1}" "/proc/$pid/ns/net"
+	[[ $output == *'"result"'* ]] || { echo "$output"; return 1; }
 	host_heddle cluster leave
 }
 
+# A client such as syslog sends continuously from one source port.
 @test "ports: who gives one up gets no more of its datagrams" {
 	local heard="$BATS_TEST_TMPDIR/heard"
 	publishes alice one 5514 udp

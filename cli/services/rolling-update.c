@@ -292,7 +292,8 @@ static int describe_failure(struct rolling_update *u, size_t replicas, int r, st
 
 	if (replica_set_recover(set, &why) < 0 || replica_set_list(set, &why) < 0)
 		return r;
-	if (json_array_size(set->running) == replicas)
+	/* Without the saved number, the next update would count a replaced task as well. */
+	if (json_array_size(set->running) == replicas && json_array_size(set->ended) == 0)
 		(void)replica_set_store_progress(set, "replicas", 0, &why);
 
 	return err_msg(e, -r,

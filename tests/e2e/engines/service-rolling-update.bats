@@ -219,6 +219,14 @@ deploy_update_and_drain() {
 	service a update shop -- docker run bb sh -c "$(server two)"
 	[[ $(containers a) == shop.2 ]]
 	answers_are two
+
+	# As after an update that was killed between the stop and the removal of an old task.
+	docker a create --name shop.1 --label heddle.service=shop bb
+	on_host a sh -c 'sed -i "1a \"update\": {\"replicas\": 1}," /var/lib/heddle/services/*.json'
+	run service a update shop -- docker run bb sh -c 'exit 3'
+	[[ $status -ne 0 ]]
+	service a update shop -- docker run bb sh -c "$(server three)"
+	[[ $(containers a) == shop.3 ]]
 }
 
 # checks_count: tasks that the engine started by itself

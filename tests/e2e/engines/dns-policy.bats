@@ -171,10 +171,10 @@ CLOSED='NXDOMAIN, NXDOMAIN, silence, silence'
 	need_full
 	dns_host
 	network agents --subnet 10.7.1.0/24 --allow-egress good.example.com:443
-	network six --ipv4=false --ipv6 --subnet fd00:7::/64 --allow-egress good.example.com:443
 	if (($(docker_major a) >= 28)); then
 		run docker a run --rm --network agents bb /bin/busybox nslookup -type=a secret.example.com.
 		[[ $output == *NXDOMAIN* ]]
+		network six --ipv4=false --ipv6 --subnet fd00:7::/64 --allow-egress good.example.com:443
 		start only6 six
 		resolves only6 good.example.com 192.0.2.7
 		[[ $(ask_everywhere only6 secret.example.com) == "$CLOSED" ]]

@@ -535,6 +535,16 @@ stalls() { in_container a "$1" ss -Hti "dst $2" | grep -qE 'backoff:([3-9]|1[0-9
 }
 
 # bats test_tags=kernel
+@test "flowtable: an allow-list's connections are offloaded, and narrowing it stops one" {
+	flowtable_start '"force"' --allow-egress lan
+	stream out c1 "$LAN"
+	wait_for is_offloaded -d "$LAN"
+	heddle a network update --allow-egress internet web
+	is_closed() { [[ -z $(in_container a c1 ss -Ht state established "dst $LAN") ]]; }
+	wait_for is_closed
+}
+
+# bats test_tags=kernel
 @test "flowtable: isolation ends only the connections that it forbids; false and the chain admin end the offload" {
 	local other
 	flowtable_start true -o isolate=false

@@ -610,12 +610,12 @@ WARN(PORT_OF_PROGRAM, NULL,
      "{1}")
 WARN(PORTS_OPEN, NULL,
      "all ports of the containers of {1} are open to any host that has a route to them, because an earlier release created the network"
-     " with gateway mode routed. After the following command, newly started containers expose only their published ports",
+     " with gateway mode routed. After the following command, its containers expose only their published ports",
      "sed -i 's/\"unpublished\": \"open\"/\"unpublished\": \"\"/; s/\"type\": \"\\(bridge\\|portmap\\)\"/&, \"routedV4\": true, "
-     "\"routedV6\": true/' {2}")
+     "\"routedV6\": true/' {2} && heddle repair")
 WARN(PODMAN_PORTS_OPEN, NULL,
      "all ports of the containers of {1} are open to any host that has a route to them, because an earlier release created the network"
-     " with gateway mode routed. To expose only the published ports of newly started containers, add the option \"routes_published\": "
+     " with gateway mode routed. To expose only the containers' published ports, restart them after adding the option \"routes_published\": "
      "\"true\"",
      "${EDITOR:-vi} {2}")
 CAUSE(VXLAN_PORT, NULL,

@@ -349,8 +349,8 @@ follow_why() { with_heddle sh -c "$(heddle a why --json "$@" | jq -r .cure)"; }
 	use_network
 	run ! has_filter
 	heddle a doctor
-	[[ $(lists '.Refused[] | select(.Port == 9090)') == \
-		'{"Container":"c1","Direction":"egress","Name":"","Address":"192.0.2.10","Port":9090,"Protocol":"tcp","Entry":"host:9090"}' ]]
+	[[ $(lists '.Refused[] | select(.Port == 9090) == {Container: "c1", Direction: "egress", Name: "", Address: "192.0.2.10", Port: 9090,
+		Protocol: "tcp", Entry: "host:9090"}') == true ]]
 	egress='203.0.113.2,192.0.2.1/icmp,host:9090,203.0.113.1:7000,[fd00:50::1]:7000'
 	[[ $(lists '[.Mode, .SuggestedEgress, .SuggestedIngress]') == "[\"audit\",\"$egress\",\"192.0.2.1:8081\"]" ]]
 	update --allow-egress "$egress" --allow-ingress 192.0.2.1:8081

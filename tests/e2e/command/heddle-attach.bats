@@ -451,6 +451,8 @@ ask() { in_ns "$1" python3 "$E2E_DIR/ports.py" ask "${@:2}"; }
 	assert_json 'length == 1 and .[0].check == "ports"'
 	PATH=$BATS_TEST_TMPDIR/bin:$PATH in_ns host sh -ec "$(jq -r '.[0].mend' <<<"$out")"
 	heddle_ok doctor
+	[[ $(ask outside tcp fd58::2 80) == "web 80 2001:db8::2" ]]
+	! ask outside briefly tcp fd58::2 5432 || fail "the running container's port 5432 should be closed"
 	heddle_ok detach "$WEB"
 	heddle_ok attach --network front --ip6 fd58::2 -p 8080:80 "$WEB"
 	[[ $(ask outside tcp fd58::2 80) == "web 80 2001:db8::2" ]]

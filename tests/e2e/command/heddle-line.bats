@@ -126,7 +126,7 @@ zsh_completes() {
 	[[ $errout == "heddle: heddle has no command 'netwrok': did you mean 'network'?" ]]
 	heddle network craete
 	[[ $status -eq 125 && $errout == *"did you mean 'create'?" ]]
-	heddle swarm
+	heddle volumes
 	[[ $status -eq 125 && $errout == *"see 'heddle --help'" ]]
 }
 

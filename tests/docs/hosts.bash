@@ -84,11 +84,13 @@ hosts_up() {
 	hosts_install
 }
 
-# hosts_install: as `make install` does on the hosts that are up
+# hosts_install: as `make install` does on the hosts that are up.  They have no git, so make would find another version
+# than the one that is built, and need a compiler.
 hosts_install() {
-	local host
+	local host version
+	version=$(<"$TOP_DIR/build/gen/version")
 	for host in "${HOSTS[@]}"; do
-		on_machine "$host" make -s -C "$TOP_DIR" install >"$BATS_TEST_TMPDIR/$host.install" 2>&1 ||
+		on_machine "$host" make -s -C "$TOP_DIR" install VERSION="$version" >"$BATS_TEST_TMPDIR/$host.install" 2>&1 ||
 			{ cat "$BATS_TEST_TMPDIR/$host.install"; return 1; }
 	done
 }

@@ -16,13 +16,13 @@ Attach the namespace _web_ with a published port, and the namespace of process 4
 
 ```
 # ip netns add web
-# heddle attach --network lows-network -p 8080:80 web
+# heddle attach --network home-network -p 8080:80 web
 NETWORK        INTERFACE   IP ADDRESS         MAC ADDRESS         PORTS
-lows-network   eth0        192.168.1.129/24   1a:7f:60:0c:55:e1   8080->80/tcp
-# heddle attach --name box --network lows-network:ip=192.168.1.9 --network back-end 4711
+home-network   eth0        192.168.1.129/24   1a:7f:60:0c:55:e1   8080->80/tcp
+# heddle attach --name box --network home-network:ip=192.168.1.9 --network back-end 4711
 # heddle check web
 NETWORK        INTERFACE   STATE   WHY
-lows-network   eth0        ok
+home-network   eth0        ok
 # heddle detach web
 ```
 

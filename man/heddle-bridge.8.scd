@@ -6,15 +6,15 @@ bridge - CNI plugin that connects a container to a Linux bridge on the host
 
 # EXAMPLE
 
-A masqueraded network on the bridge lows0, which assigns addresses from the upper half of its subnet:
+A masqueraded network on the bridge home0, which assigns addresses from the upper half of its subnet:
 
 ```
 {
   "cniVersion": "1.1.0",
-  "name": "lows-network",
+  "name": "home-network",
   "plugins": [{
     "type": "bridge",
-    "bridge": "lows0",
+    "bridge": "home0",
     "isDefaultGateway": true,
     "ipMasq": true,
     "capabilities": { "ips": true, "mac": true },
@@ -150,7 +150,7 @@ with its name to the config:
 ```
 {
   "type": "bridge",
-  "bridge": "lows0",
+  "bridge": "home0",
   "isDefaultGateway": true,
   "ipMasq": true,
   "ipMasqBackend": "heddle",

@@ -12,7 +12,7 @@ request any other address in the subnet, except .5 and .6, which are reserved fo
 ```
 {
   "cniVersion": "1.1.0",
-  "name": "lows-network",
+  "name": "home-network",
   "plugins": [{
     "type": "bridge",
     "isDefaultGateway": true,
@@ -144,7 +144,7 @@ as the first ADD after a reboot does, it removes the leases from earlier boots o
 attribute, and leases on NFS, SMB, AFS, Ceph, 9p, GFS2 and OCFS2. To keep a lease across reboots:
 
 ```
-setfattr -n user.heddle.boot -v keep /var/lib/cni/networks/lows-network/192.168.1.130
+setfattr -n user.heddle.boot -v keep /var/lib/cni/networks/home-network/192.168.1.130
 ```
 
 # EXIT STATUS

@@ -15,7 +15,7 @@ heddle-lxc, heddle-lxc-hook, heddle-lxc-config - attach LXC, Incus and LXD conta
 First create the network:
 
 ```
-# heddle network create lows-network
+# heddle network create home-network
 ```
 
 Then append these lines to _/var/lib/lxc/NAME/config_, after those that *lxc-create* wrote. The container gets the same features as with
@@ -24,7 +24,7 @@ Then append these lines to _/var/lib/lxc/NAME/config_, after those that *lxc-cre
 ```
 lxc.net.0.type = empty
 lxc.hook.version = 1
-lxc.hook.start-host = /usr/bin/heddle lxc-hook --network lows-network -p 8080:80
+lxc.hook.start-host = /usr/bin/heddle lxc-hook --network home-network -p 8080:80
 lxc.hook.post-stop = /usr/bin/heddle lxc-hook
 ```
 
@@ -34,7 +34,7 @@ _start-host_ line, so that the interface is named _net0_.
 Alternatively, let LXC create the interface, and have heddle only reserve an address:
 
 ```
-# heddle lxc-config --name box lows-network >>/var/lib/lxc/box/config
+# heddle lxc-config --name box home-network >>/var/lib/lxc/box/config
 ```
 
 # LXC-HOOK
@@ -66,7 +66,7 @@ To share the same hook lines among many containers, set each container's network
 spaces:
 
 ```
-lxc.environment = HEDDLE_NETWORK=lows-network:ip=192.168.1.7
+lxc.environment = HEDDLE_NETWORK=home-network:ip=192.168.1.7
 lxc.environment = HEDDLE_PUBLISH=8080:80 8443:443
 ```
 
@@ -79,7 +79,7 @@ HEDDLE_PUBLISH as *environment.* keys of the container or of another profile:
 
 ```
 incus launch IMAGE web --profile heddle --storage POOL \\
-	--config environment.HEDDLE_NETWORK=lows-network --config environment.HEDDLE_PUBLISH=8080:80
+	--config environment.HEDDLE_NETWORK=home-network --config environment.HEDDLE_PUBLISH=8080:80
 ```
 
 Changes take effect at the container's next start. The profile names the interfaces _net0_, _net1_ and so on, to keep them away from the

@@ -10,12 +10,12 @@ heddle-oci-hook - attach bare runc and crun containers to networks
 
 # EXAMPLE
 
-To put a container on _lows-network_ and publish a port, add this to its bundle's config.json:
+To put a container on _home-network_ and publish a port, add this to its bundle's config.json:
 
 ```
 {
 	"annotations": {
-		"io.heddle.networks": "lows-network",
+		"io.heddle.networks": "home-network",
 		"io.heddle.ports": "8080:80"
 	},
 	"hooks": {
@@ -46,7 +46,7 @@ _/etc/resolv.conf_. The root filesystem is not modified. A resolv.conf that alre
 # ANNOTATIONS
 
 *io.heddle.networks*
-	The networks, separated by ';' or whitespace, in the syntax of *heddle attach --network*: _lows-network:ip=192.168.1.5; back-end_
+	The networks, separated by ';' or whitespace, in the syntax of *heddle attach --network*: _home-network:ip=192.168.1.5; back-end_
 
 *io.heddle.ports*
 	The ports to publish, separated by ',' or whitespace, in the syntax of *heddle attach --publish*: _8080:80, 53:53/udp_

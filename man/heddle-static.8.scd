@@ -9,7 +9,7 @@ static - CNI IPAM plugin that assigns fixed addresses
 ```
 {
   "cniVersion": "1.1.0",
-  "name": "lows-network",
+  "name": "home-network",
   "plugins": [{
     "type": "bridge",
     "ipam": {

@@ -86,8 +86,10 @@ check: built
 # The tests that CI skips because they take more than 30 s, with CI's numbers of seeds and faults.
 .PHONY: test-slow
 test-slow: deps-test
-	@tests/engines/fetch nomad traefik cni-plugins
+	@tests/engines/fetch nomad traefik cni-plugins docker-20 docker-26
 	+@HEDDLE_SLOW=only $(MAKE) --no-print-directory test TESTS="$$(tests/slow --files $(E2E) | xargs)"
+	@for version in 20 26; do HEDDLE_DOCKER=$$version HEDDLE_SLOW=1 \
+		tests/apart bats -f 'docker stats|earlier release' tests/e2e/engines/docker-start-cost.bats || exit 1; done
 
 test-full: deps-test
 	@tests/engines/fetch nomad traefik cni-plugins

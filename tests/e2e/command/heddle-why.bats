@@ -434,7 +434,7 @@ time.sleep(600)'
 	in_ns host nft delete table ip raw
 	broken host "nft 'table ip own { chain out { type nat hook postrouting priority 90; ip saddr 10.1.0.0/24 snat to 198.51.100.99; }; }'" \
 		'a 192.0.2.1:80' 'an SNAT rule changes the source address to 198.51.100.99, and replies to that address do not reach this host: table own, chain out'
-	broken host "kill $(in_ns host ss -Hltnp src 169.254.53.54 | sed 's/.*pid=//; s/,.*//'); nft 'add chain inet heddle relay; delete chain inet heddle relay'; sysctl -qw net.ipv4.conf.$bridge.route_localnet=0" \
+	broken host "kill $(in_ns host ss -Hltnp src 169.254.53.54 | sed 's/.*pid=//; s/,.*//'); nft delete chain inet heddle relay_source; sysctl -qw net.ipv4.conf.$bridge.route_localnet=0" \
 		'host 127.0.0.1:8080' 'this host does not forward 127.0.0.1 to containers'
 	broken host 'ip link add old0 type bridge; ip link set old0 up; ip address add 10.1.0.1/24 dev old0 noprefixroute
 		ip route replace 10.1.0.0/24 dev old0 src 10.1.0.1' 'outside 192.0.2.10:8080' 'this host routes packets for b via old0, which has the same subnet as the network web'

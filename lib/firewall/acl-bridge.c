@@ -208,10 +208,13 @@ static bool has_lists(const struct acl_lists *l)
 	return acl_lists_have_keywords(l) || acl_is_set(&l->plain);
 }
 
-/* heddle sets no_linklocal_learn on its bridges, and records what it changes on the others. */
+/*
+ * heddle sets no_linklocal_learn on its bridges, and records what it changes on the others.  A bridge
+ * that has lists keeps them if that flag is cleared.
+ */
 static bool is_created_by_heddle(const struct link *bridge)
 {
-	return strncmp(bridge->name, "hb-", 3) == 0 ||
+	return strncmp(bridge->name, "hb-", 3) == 0 || has_prefix(bridge->alias) ||
 	       (bridge->guarded &&
 		!host_setting_is_recorded(SETTING_BRIDGE_ACCEPT_RA, bridge->name));
 }

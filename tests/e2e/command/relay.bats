@@ -3,7 +3,7 @@
 #
 # relay - heddle-ports on heddle's own networks: its policy, its limits, and what it leaves to the host
 
-# shellcheck disable=SC2016,SC2030,SC2031,SC2153,SC2154 # jq programs; bats runs each test in a subshell; variables of lib.bash
+# shellcheck disable=SC2016,SC2030,SC2031,SC2153,SC2154,SC2317 # jq programs; bats runs each test in a subshell; variables of lib.bash; callbacks
 
 load lib
 load ../plugins/ports

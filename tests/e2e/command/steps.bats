@@ -73,7 +73,7 @@ detach_whole() {
 	names=/run/heddle/names/$(stat -Lc %i "$(netns_path host)")/whole
 	br_netfilter 0
 	attach_whole '.macspoofchk = true | .names = "" | .firewall += {spoofchk: true, ingress: [{protocol: "tcp", port: 80},
-		{protocol: "icmp"}]}
+		{protocol: "icmp"}], egress: [{cidr: "0.0.0.0/0"}, {cidr: "::/0"}]}
 		| .bandwidth = {ingressRate: 1000000000, ingressBurst: 100000000, egressRate: 1000000000, egressBurst: 100000000}'
 	limit=$(outer ip -j link show type ifb | jq -r '.[0].ifname')
 	each_row bridge '
@@ -87,6 +87,8 @@ detach_whole() {
 		check_bridge_and_gateways outer sysctl -qw net.ipv6.conf.$bridge.forwarding=0
 		firewall outer ip link set $bridge type bridge nf_call_iptables 0
 		check_bridge_and_gateways outer ip link set $bridge type bridge no_linklocal_learn 0
+		check_lists outer tc qdisc del dev $bridge clsact
+		check_lists outer nft flush map bridge heddle allow_groups
 		check_veth_pair outer ip link set $port down
 		check_veth_pair outer ip link set $port nomaster
 		check_veth_pair outer ip link set $port type bridge_slave hairpin off

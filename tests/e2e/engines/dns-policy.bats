@@ -4,7 +4,7 @@
 # Where the DNS queries of Docker's and Podman's containers go, on networks with servers of their own, --internal or an
 # egress list.  Server N of dns.py answers 192.0.2.N, and the host's is number 7.
 
-# shellcheck disable=SC2154,SC2016 # lib/cluster.bash sets what it says; programs for other shells
+# shellcheck disable=SC2154,SC2034,SC2016,SC2030,SC2031 # variables of lib/cluster.bash; programs for other shells; each test is a subshell
 
 bats_require_minimum_version 1.5.0
 

@@ -88,7 +88,7 @@ echoes() { [[ $(echo hi | on_host "$1" socat -t 1 - "$2:$3" 2>/dev/null) == hi ]
 	container_attach a one --network web --alias shop
 	for at in TCP6-LISTEN UDP6-RECVFROM; do
 		nsenter --target "${HOST_PIDS[a]}" --mount --net -- ip netns exec one socat "$at:80,fork" PIPE >/dev/null 2>&1 3>&- &
-		NETD_PIDS[$at]=$!
+		NETD_PIDS["$at"]=$!
 	done
 	heddle a service create --network web -p 10.99.0.0/16:8080:80 -p 10.99.0.0/16:8080:80/udp \
 		-p "[$(host_ip6 b)]:8081:80" -p "[$(host_ip6 b)]:8081:80/udp" shop

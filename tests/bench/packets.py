@@ -141,8 +141,8 @@ def attach(host, plugins, publish=True):
 
 
 def allow_fastpath(host):
-    """With br_netfilter, fastpath's BPF programs need this setting."""
-    host.sh("echo 1 >/proc/sys/net/netfilter/nf_conntrack_tcp_be_liberal")
+    """With br_netfilter, fastpath's BPF programs need the first setting.  Its flowtable needs both."""
+    host.sh("cd /proc/sys/net/netfilter; echo 1 | tee nf_conntrack_tcp_be_liberal >nf_conntrack_tcp_ignore_invalid_rst")
 
 
 def expect_fastpath(host):

@@ -293,8 +293,8 @@ podman_asks() {
 # page_lines HEADING: the commands of several hosts in that section of docs/operations.md, "first#  heddle …"
 page_lines() { sed -n "/^## $1\$/,/^## /s/^\(first\|other\)#  */\1 /p" "$TOP_DIR/docs/operations.md"; }
 
-# page_names: the commands that follow the network's creation
-page_names() { page_lines Start | sed '1,/heddle network create/d'; }
+# page_names: the commands between the network's creation and the copy of the cluster key
+page_names() { page_lines Start | sed '1,/heddle network create/d; /heddle key seal/,$d'; }
 
 @test "a derived name resolves on other hosts, yields to an explicit one, and selects no service's tasks" {
 	local id

@@ -514,7 +514,8 @@ has_size() { (($(stat -c %s "$BATS_TEST_TMPDIR/$1") >= $2)); }
 flows() { wait_for has_size "$1" $(($(stat -c %s "$BATS_TEST_TMPDIR/$1") + ${2:-20})); }
 is_offloaded() { [[ $(on_host a conntrack -L -p tcp "$@" 2>/dev/null) == *OFFLOAD* ]]; }
 is_not_offloaded() { ! is_offloaded "$@"; }
-stalls() { in_container a "$1" ss -Hti "dst $2" | grep -qE 'backoff:([3-9]|1[0-9])'; }
+# stalls CLIENT SERVER-ADDRESS HOST SERVER CLIENT-ADDRESS: whichever end has sent last retransmits in vain
+stalls() { { in_container a "$1" ss -Hti "dst $2"; in_container "$3" "$4" ss -Hti "dst $5"; } | grep -qE 'backoff:([3-9]|1[0-9])'; }
 
 # bats test_tags=kernel
 @test "flowtable: true leaves TCP to the rules, and with force a connection can be reset after 2.5 GiB" {
@@ -562,7 +563,7 @@ stalls() { in_container a "$1" ss -Hti "dst $2" | grep -qE 'backoff:([3-9]|1[0-9
 
 	configure '.firewall.ingressPolicy = "same-bridge"'
 	container_attach a c3 --network web
-	wait_for stalls o1 "$IP4"
+	wait_for stalls o1 "$IP4" a c2 "$other"
 	flows out
 	wait_for is_offloaded -s 10.20.0.2
 
@@ -575,7 +576,7 @@ stalls() { in_container a "$1" ss -Hti "dst $2" | grep -qE 'backoff:([3-9]|1[0-9
 	on_host a nft add rule inet heddle admin ip saddr 10.22.0.2 drop
 	doctor_says 'the flowtable is on, and must be off'
 	watcher_start a
-	wait_for stalls t1 "$LAN"
+	wait_for stalls t1 "$LAN" b lan "$(host_ip a)"
 	flows out
 	on_host a nft flush chain inet heddle admin
 	wait_for is_offloaded -s 10.22.0.2

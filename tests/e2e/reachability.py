@@ -31,6 +31,7 @@ KINDS = (("TCP", socket.SOCK_STREAM), ("UDP", socket.SOCK_DGRAM))
 
 arrived = {}	# probe: the source that its server has seen
 answered = set()
+table_is_done = threading.Event()	# on a slow machine, busy connections would starve the other probes
 rounds = {}	# probe: the round trips of its open connection
 
 
@@ -77,6 +78,7 @@ def listen(namespace, addresses, port):
 
 def keep_busy(probe, sock):
 	"""Round trips until the connection fails.  A lost datagram is sent again."""
+	table_is_done.wait()
 	if sock.type == socket.SOCK_STREAM:
 		sock.settimeout(None)
 	while True:
@@ -153,6 +155,7 @@ def main():
 		 if arrived.get(probe, "-") != source]
 	wrong += [f"{probe}: no reply" for probe in sorted(must - answered) if probe in arrived]
 	if DIRECTORY and not wrong:
+		table_is_done.set()
 		prefixes = tuple(f"{row[1]} to {row[2]}," for row in rows if row[0] == "x")
 		wrong = check_open_connections(must, {probe for probe in must if probe.startswith(prefixes)})
 	print("\n".join(wrong) or f"{len(expected)} probes as expected")

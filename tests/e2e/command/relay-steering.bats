@@ -3,7 +3,7 @@
 #
 # relay-steering - heddle-ports selects the same TCP clients by sk_lookup as by tproxy, which a UDP port brings back
 
-# shellcheck disable=SC2016,SC2030,SC2031,SC2153,SC2154,SC2317 # that shell's variable; bats runs each test in a subshell; variables of lib.bash; callbacks
+# shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2153,SC2154,SC2317 # that shell's variable; bats runs each test in a subshell; variables of lib.bash; callbacks
 
 load lib
 load ../plugins/ports

@@ -94,6 +94,7 @@ static int open_server(void **state)
 	return 0;
 }
 
+/* The event loop stays: its timers own the queries that the tests leave pending. */
 static int close_server(void **state)
 {
 	struct server *s = *state;
@@ -103,7 +104,6 @@ static int close_server(void **state)
 		return 0;
 	snprintf(line, sizeof(line), "rm -r '%s'", s->zones.dir);
 	free(lab_run(line));
-	ev_loop_destroy(s->udp.loop);
 
 	return 0;
 }

@@ -110,6 +110,8 @@ static void follow_published_ports(struct keeper *k)
 {
 	struct err e;
 
+	/* A flush notifies of its rules before its sets, so the copy of those may be behind. */
+	k->rules.steering.sets_stale |= k->chains_changed && k->rules.steering.n_relayed > 0;
 	steering_refresh(&k->rules.steering, k->rules.nft, k->route);
 	if (k->rules.steering.n_relayed == 0 ||
 	    !(k->chains_changed || relay_rules_lag_behind_ports(&k->rules)))

@@ -35,8 +35,8 @@ APT       := DEBIAN_FRONTEND=noninteractive apt-get -y -q -o Acquire::Retries=5 
 deps:      ; @$(call need,$(DEPS) $(DEPS_UNITS))
 deps-demo: ; @$(call need,$(DEPS_DEMO))
 deps-quick: ; @$(call need,$(DEPS_QUICK))
-deps-test: ; @tests/probe || exit 1; $(call need,$(DEPS_TEST) $(DEPS_BROWSER)) && tests/engines/fetch docker-28 podman-5
-deps-engines: ; @$(call need,$(DEPS_ENGINES)) && tests/engines/fetch docker-20 docker-28 podman-5 traefik
+deps-test: ; @tests/lib/bin/probe || exit 1; $(call need,$(DEPS_TEST) $(DEPS_BROWSER)) && tests/lib/bin/fetch docker-28 podman-5
+deps-engines: ; @$(call need,$(DEPS_ENGINES)) && tests/lib/bin/fetch docker-20 docker-28 podman-5 traefik
 deps-days: ; @$(call need,$(DEPS_DAYS))
 deps-suite: ; @$(call need,$(DEPS_SUITE))
 deps-kernel: ; @$(call need,$(DEPS_KERNEL))

@@ -9,7 +9,7 @@ KUBERNETES_UNITS := $(filter $(BUILD)/unit/kubernetes_%,$(UNITS))
 KUBERNETES_FUZZERS := $(filter build/fuzz/kubernetes_%,$(FUZZERS))
 
 C_FILES   += $(KUBERNETES_SRC)
-C_FILES   += $(wildcard tests/policy/*.c)
+C_FILES   += tests/lib/c/policy.c
 H_FILES   += $(wildcard kubernetes/*.h kubernetes/*/*.h)
 
 $(KUBERNETES_SRC:%.c=$(BUILD)/obj/%.o) $(KUBERNETES_UNITS:$(BUILD)/%=$(BUILD)/obj/tests/%.o): | $(OVERLAY_GEN)
@@ -36,7 +36,7 @@ $(BUILD)/heddle-kubernetes: $(BUILD)/obj/kubernetes/main.o $(KUBERNETESA) $(NETD
 	$(call link,$(KUBERNETES_LIBS))
 
 # The agent's policies, with objects from a test instead of an API server.
-$(BUILD)/policy: $(BUILD)/obj/tests/policy/main.o $(KUBERNETESA) $(NETDA) $(OVERLAYA) $(LIBA)
+$(BUILD)/policy: $(BUILD)/obj/tests/lib/c/policy.o $(KUBERNETESA) $(NETDA) $(OVERLAYA) $(LIBA)
 	$(call link,$(KUBERNETES_LIBS))
 
 # ---- image -------------------------------------------------------------------
@@ -69,8 +69,8 @@ deps-image: ; @$(call need,$(DEPS) libcurl4-openssl-dev binutils)
 NODE_SUITE := $(or $(SUITE),$(if $(UPSTREAM)$(filter 1.20,$(KUBERNETES)),,forky))
 DEPS_KUBERNETES := $(DEPS_TEST) $(if $(filter 1.20,$(KUBERNETES)),golang-go dpkg-dev) \
                    $(if $(UPSTREAM),bind9-dnsutils busybox-static curl netcat-openbsd openssl wget xz-utils)
-deps-kubernetes: ; @$(call need,$(DEPS_KUBERNETES)); tests/kubernetes/programs
+deps-kubernetes: ; @$(call need,$(DEPS_KUBERNETES)); tests/system/kubernetes/programs
 
 .PHONY: test-kubernetes
 test-kubernetes: deps-kubernetes $(if $(NODE_SUITE),deps-suite) image
-	@SUITE='$(NODE_SUITE)' tests/kubernetes/run $(if $(UPSTREAM),-u '$(UPSTREAM)' '$(FILTER)',$(if $(FILTER),-f '$(FILTER)'))
+	@SUITE='$(NODE_SUITE)' tests/system/kubernetes/run $(if $(UPSTREAM),-u '$(UPSTREAM)' '$(FILTER)',$(if $(FILTER),-f '$(FILTER)'))

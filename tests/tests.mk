@@ -8,19 +8,19 @@ AGAIN = $(MAKE) --no-print-directory -j$(shell nproc)
 .PHONY: demo test test-full fuzz lint
 demo: deps-demo
 	@$(AGAIN) plugins heddle
-	@HEDDLE=$(BUILD)/heddle PLUGINS=$(BUILD)/plugins tests/demo
+	@HEDDLE=$(BUILD)/heddle PLUGINS=$(BUILD)/plugins tests/demos/local
 
 .PHONY: demo-overlay
 demo-overlay: deps-demo
 	@$(AGAIN) plugins heddle netd $(BUILD)/ask
-	@HEDDLE=$(abspath $(BUILD))/heddle PLUGINS=$(abspath $(BUILD))/plugins NETD=$(abspath $(BUILD))/netd tests/demo-overlay
+	@HEDDLE=$(abspath $(BUILD))/heddle PLUGINS=$(abspath $(BUILD))/plugins NETD=$(abspath $(BUILD))/netd tests/demos/overlay
 
 # SUITE=trixie: in that Debian, with its compiler and libraries.  TESTS='tests/e2e/plugins/bridge.bats …': only these.
 # CHANGED=1: the tests of directories that differ from the upstream branch; CHANGED=COMMIT: from that commit.
 ifdef CHANGED
 SINCE := $(if $(filter 1,$(CHANGED)),$(shell git merge-base HEAD '@{upstream}' 2>/dev/null || echo HEAD),$(CHANGED))
 CHANGED_FILES := $(shell git diff --name-only '$(SINCE)' && git ls-files --others --exclude-standard)
-TESTS := $(shell tests/changed '$(BUILD)' $(CHANGED_FILES))
+TESTS := $(shell tests/lib/bin/changed '$(BUILD)' $(CHANGED_FILES))
 endif
 # The first tier: the unit tests and each program's basic workflow.  Long files come first.
 FIRST_TIER := $(patsubst %,tests/e2e/%.bats,$(addprefix netd/netd-,cluster overlay-basics names-create) \
@@ -45,14 +45,14 @@ run_tests = $(AGAIN) built CHANGED= TESTS='$(1)' && $(MAKE) --no-print-directory
 .PHONY: test-first-tier test-unprivileged
 ifdef SUITE
 test: deps-suite
-	@tests/engines/fetch docker-28 podman-5
-	@tests/engines/inside '$(SUITE)' '$(sort $(DEPS_TEST) $(DEPS_BROWSER) $(DEPS_FIREWALLD) git)' \
+	@tests/lib/bin/fetch docker-28 podman-5
+	@tests/lib/bin/in-debian '$(SUITE)' '$(sort $(DEPS_TEST) $(DEPS_BROWSER) $(DEPS_FIREWALLD) git)' \
 		make --no-print-directory test OFFLINE=1 $(if $(ALL),ALL=1) SAN='$(SAN)' TESTS='$(TESTS)'
 else ifeq ($(ALL)$(REST)$(CHANGED)$(TESTS),)
 # The second probe has ip and nft, which a new system may lack for the first.
 test:
 	+@tier=unprivileged; \
-	if tests/probe; then $(MAKE) --no-print-directory deps-quick || exit; ! tests/probe || tier=first-tier; fi; \
+	if tests/lib/bin/probe; then $(MAKE) --no-print-directory deps-quick || exit; ! tests/lib/bin/probe || tier=first-tier; fi; \
 	$(MAKE) --no-print-directory test-$$tier
 else ifeq ($(if $(CHANGED),$(TESTS),some),)
 test:
@@ -66,12 +66,12 @@ test-first-tier: deps-quick
 	@echo 'That was the first tier. make test ALL=1 adds engines, clusters and the simulator; make test-release runs the rest.'
 test-unprivileged: deps
 	+@$(call run_tests,$(UNPRIVILEGED_UNITS))
-	@echo 'Only the unit tests that need no privileges have run.' "$$(tests/probe 2>&1)"
+	@echo 'Only the unit tests that need no privileges have run.' "$$(tests/lib/bin/probe 2>&1)"
 
 # The checks that CI leaves out.  STAGES='packages docs': only these.
 .PHONY: test-release
 test-release:
-	@env -u MAKEFLAGS tests/release $(STAGES)
+	@env -u MAKEFLAGS tests/system/run $(STAGES)
 
 # Some tests run make, which must not share this one's jobserver.
 .PHONY: built check check-full
@@ -86,13 +86,13 @@ check: built
 # The tests that CI skips because they take more than 30 s, with CI's numbers of seeds and faults.
 .PHONY: test-slow
 test-slow: deps-test
-	@tests/engines/fetch nomad traefik cni-plugins docker-20 docker-26
-	+@HEDDLE_SLOW=only $(MAKE) --no-print-directory test TESTS="$$(tests/slow --files $(E2E) | xargs)"
+	@tests/lib/bin/fetch nomad traefik cni-plugins docker-20 docker-26
+	+@HEDDLE_SLOW=only $(MAKE) --no-print-directory test TESTS="$$(tests/lib/bin/slow --files $(E2E) | xargs)"
 	@for version in 20 26; do HEDDLE_DOCKER=$$version HEDDLE_SLOW=1 \
-		tests/apart bats -f 'docker stats|earlier release' tests/e2e/engines/docker-start-cost.bats || exit 1; done
+		tests/lib/bin/apart bats -f 'docker stats|earlier release' tests/e2e/engines/docker-start-cost.bats || exit 1; done
 
 test-full: deps-test
-	@tests/engines/fetch nomad traefik cni-plugins
+	@tests/lib/bin/fetch nomad traefik cni-plugins
 	@$(AGAIN) built SAN=$(SAN)
 	@$(MAKE) --no-print-directory check-full SAN=$(SAN)
 # The model uses none of heddle's code, so only a change to the model can make it fail.
@@ -105,14 +105,14 @@ check-full: built $(EXPLORE)
 PART ?= 1/1
 test-kernel: deps-kernel
 	@$(AGAIN) all $(PLANE) $(BUILD)/ask $(BUILD)/policy
-	@KERNEL_SECONDS=7200 tests/kernel/run '$(PART)' $(if $(FILTER),'$(FILTER)')
+	@KERNEL_SECONDS=7200 tests/system/kernel/run '$(PART)' $(if $(FILTER),'$(FILTER)')
 
 # The service and encryption tests with fastpath on every netd: under this kernel, then some of them under Debian's.
 .PHONY: test-fastpath
 test-fastpath: export HEDDLE_FASTPATH := force
 test-fastpath: deps-kernel
 	@$(MAKE) --no-print-directory test TESTS='tests/e2e/netd/netd-services.bats tests/e2e/netd/netd-encrypted.bats'
-	@KERNEL_SECONDS=7200 tests/kernel/run -l $(BUILD)/logs/fastpath -f tests/kernel/fastpath.tsv
+	@KERNEL_SECONDS=7200 tests/system/kernel/run -l $(BUILD)/logs/fastpath -f tests/system/kernel/fastpath.tsv
 
 # Every engine on every kind of network, many containers at once, and more of Podman and
 # the CRI; some 20 minutes.  WRITE=1 puts the tables into docs/bench/engines.md.  SUITE=trixie runs the
@@ -120,27 +120,27 @@ test-fastpath: deps-kernel
 .PHONY: test-engines check-engines check-suite
 test-engines: $(if $(SUITE),deps-suite,deps-engines)
 	@$(MAKE) --no-print-directory $(if $(SUITE),check-suite,check-engines) SAN=$(SAN)
-SUITE_BATS := tests/engines/podman5.bats $(wildcard tests/engines/suite-*.bats)
+SUITE_BATS := $(sort $(wildcard tests/system/debian-13/*.bats))
 check-suite: plugins heddle netavark netd man $(PLANE)
 	@shown=$$(mktemp) && trap 'rm "$$shown"' EXIT && SUITE=$(SUITE) PODMAN='$(PODMAN)' ENGINES_SHOWN=$$shown \
-		tests/apart --online bats $(if $(PODMAN),tests/engines/podman5.bats,$(SUITE_BATS) tests/e2e/plugins/nft-saved.bats) \
-		$(if $(WRITE),&& tests/engines/table.py --versions "$$shown")
+		tests/lib/bin/apart --online bats $(if $(PODMAN),tests/system/debian-13/podman5.bats,$(SUITE_BATS) tests/e2e/plugins/nft-saved.bats) \
+		$(if $(WRITE),&& tests/soak/engines/table.py --versions "$$shown")
 check-engines: export PLUGINS := $(CURDIR)/$(BUILD)/plugins
 check-engines: all
-	@tests/apart tests/engines/run $(if $(WRITE),-w)
-	@tests/apart --online bats $(filter-out $(SUITE_BATS) tests/engines/packages.bats,$(sort $(wildcard tests/engines/*.bats)))
-	@HEDDLE_PLUGINS=$(PLUGINS) tests/apart bats --filter 'heddle why' tests/e2e/engines/firewalld.bats
-	@HEDDLE_FULL=1 HEDDLE_PLUGINS=$(PLUGINS) tests/apart bats --filter ufw tests/e2e/engines/why-faults.bats
-	@HEDDLE_FULL=1 HEDDLE_PLUGINS=$(PLUGINS) tests/apart bats tests/e2e/engines/docker-traefik.bats
-	@tests/apart tests/engines/crowd $(if $(WRITE),-w)
-	@tests/apart tests/engines/answers $(if $(WRITE),-w)
+	@tests/lib/bin/apart tests/soak/engines/run $(if $(WRITE),-w)
+	@tests/lib/bin/apart --online bats tests/soak/engines/*.bats
+	@HEDDLE_PLUGINS=$(PLUGINS) tests/lib/bin/apart bats --filter 'heddle why' tests/e2e/engines/firewalld.bats
+	@HEDDLE_FULL=1 HEDDLE_PLUGINS=$(PLUGINS) tests/lib/bin/apart bats --filter ufw tests/e2e/engines/why-faults.bats
+	@HEDDLE_FULL=1 HEDDLE_PLUGINS=$(PLUGINS) tests/lib/bin/apart bats tests/e2e/engines/docker-traefik.bats
+	@tests/lib/bin/apart tests/soak/engines/crowd $(if $(WRITE),-w)
+	@tests/lib/bin/apart tests/soak/engines/answers $(if $(WRITE),-w)
 
 # Runs the commands of README and docs/ on fresh hosts, as a reader would, and compares their output; 10 minutes per
 # Debian release after the first run, and as long again for the packages that README builds there.
 .PHONY: test-docs
 test-docs: deps-suite
 	@$(AGAIN) all $(PLANE)
-	@for suite in $(or $(SUITE),bookworm trixie); do SUITE=$$suite tests/apart --online bats tests/docs/*.bats || exit 1; done
+	@for suite in $(or $(SUITE),bookworm trixie); do SUITE=$$suite tests/lib/bin/apart --online bats tests/system/docs/*.bats || exit 1; done
 
 # Reboots, flushes, restarts and clean-ups on a host with containers of three engines, then partitions, power failures
 # and `node forget` in a cluster of six: EVENTS events, chosen by SEED; 15 to 30 minutes.  SEEDS=200 runs that many
@@ -149,9 +149,9 @@ test-docs: deps-suite
 EVENTS ?= $(if $(SEEDS),3,30)
 test-days: deps-days
 	@$(AGAIN) plugins heddle netd man
-	@tests/apart tests/days/run $(if $(SEED),-s $(SEED)) -n $(EVENTS) $(if $(SEEDS),-m $(SEEDS))
+	@tests/lib/bin/apart tests/soak/days/run $(if $(SEED),-s $(SEED)) -n $(EVENTS) $(if $(SEEDS),-m $(SEEDS))
 	@seq $(or $(SEED),1) $$(($(or $(SEED),1) + $(or $(SEEDS),1) - 1)) | \
-		LUCK_EVENTS=$(EVENTS) xargs -P $(or $(JOBS),1) -I % env SEED=% tests/apart bats tests/days/luck.bats
+		LUCK_EVENTS=$(EVENTS) xargs -P $(or $(JOBS),1) -I % env SEED=% tests/lib/bin/apart bats tests/soak/days/cluster-failures.bats
 
 # The engine on a virtual clock: the quick set with its tables in build/, or the
 # full set, which takes an hour or two and writes the tables and plots of docs/sim.
@@ -238,8 +238,8 @@ build/fuzz/%_fuzz: build/fuzz/obj/tests/fuzz/%_fuzz.o build/fuzz/libheddle.a
 	$(call say,LINK)
 	$(Q)clang $(FUZZ_CFLAGS) -fsanitize=fuzzer -o $@ $^ $(HEDDLE_LDLIBS)
 
-H_FILES  := $(wildcard lib/*/*.h libexec/*/*.h ipam/*.h plugins/*/*.h host/*/*.h cli/*.h cli/*/*.h overlay/*/*.h netd/*.h netd/*/*.h netd/*/*/*.h tests/*/*.h)
-C_FILES  := $(LIB_SRC) $(wildcard lib/static/*.c) $(PLUGIN_SRC) $(HELPER_SRC) $(NAMES_SRC) $(PORTS_SRC) $(FASTPATH_SRC) $(wildcard libexec/docker-driver/*.c libexec/docker-plugin/*.c) $(NETAVARK_SRC) $(USERS_SRC) $(CLI_SRC) $(OVERLAY_SRC) $(NETD_SRC) $(SIM_SRC) $(EXPLORE_SRC) $(PLANE_SRC) tests/e2e/ask.c tests/fuzz/replay.c $(UNIT_SRC) $(FUZZ_SRC)
+H_FILES  := $(wildcard lib/*/*.h libexec/*/*.h ipam/*.h plugins/*/*.h host/*/*.h cli/*.h cli/*/*.h overlay/*/*.h netd/*.h netd/*/*.h netd/*/*/*.h tests/*/*.h tests/*/*/*.h tests/lib/c/*/*.h)
+C_FILES  := $(LIB_SRC) $(wildcard lib/static/*.c) $(PLUGIN_SRC) $(HELPER_SRC) $(NAMES_SRC) $(PORTS_SRC) $(FASTPATH_SRC) $(wildcard libexec/docker-driver/*.c libexec/docker-plugin/*.c) $(NETAVARK_SRC) $(USERS_SRC) $(CLI_SRC) $(OVERLAY_SRC) $(NETD_SRC) $(SIM_SRC) $(EXPLORE_SRC) $(PLANE_SRC) tests/lib/c/ask.c tests/fuzz/replay.c $(UNIT_SRC) $(FUZZ_SRC)
 # Every file that says in its name or its first lines that it is for a shell.
 SH_FILES  = $(sort $(shell find . \( -name .git -o -path ./build -o -name corpus \) -prune -o -type f -exec awk ' \
                 FILENAME ~ /\.(bash|bats)$$/ || /^\043!.*[\/ ](ba)?sh( |$$)|^\043 shellcheck shell=/ { print substr(FILENAME, 3); nextfile } \
@@ -252,4 +252,4 @@ lint: deps-lint $(OVERLAY_GEN)
 format:
 	$(Q)clang-format -i $(C_FILES) $(H_FILES)
 
-include tests/soak.mk
+include tests/soak/soak.mk

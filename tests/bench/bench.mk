@@ -6,7 +6,7 @@
 BENCH_SRC := $(filter-out $(addprefix tests/bench/,ask.c ends.c least.c steps.c),$(wildcard tests/bench/*.c))
 BENCH_ARGS ?=
 
-# The newest peers that Debian and conda-forge have (tests/engines/fetch).  netavark is left out if it is not there.
+# The newest peers that Debian and conda-forge have (tests/lib/bin/fetch).  netavark is left out if it is not there.
 BENCH_PEERS      := $(or $(HEDDLE_ENGINES),$(or $(XDG_CACHE_HOME),$(HOME)/.cache)/heddle/engines)
 UPSTREAM_CNI     := $(BENCH_PEERS)/cni-plugins/usr/lib/cni
 UPSTREAM_VERSION  = $(shell cut -f2 $(BENCH_PEERS)/cni-plugins/versions)
@@ -15,7 +15,7 @@ PEER_NETAVARK    ?= $(shell ls $(BENCH_PEERS)/podman-5/lib/podman/netavark 2>/de
 .PHONY: deps-bench bench bench-run
 deps-bench:
 	@$(call need,$(DEPS) iptables nftables iproute2 jq strace)
-	@tests/engines/fetch cni-plugins podman-5
+	@tests/lib/bin/fetch cni-plugins podman-5
 
 bench: deps-bench
 	@$(MAKE) --no-print-directory bench-run SAN=
@@ -53,7 +53,7 @@ bench-packets-time: bench-packets-needs
 	@tests/bench/replace-section docs/bench/packets.md $(BUILD)/packets.md
 
 bench-packets-instructions: bench-packets-needs deps-bench-ipvs
-	@KERNEL_COUNT=1 tests/kernel/boot sh -c 'modprobe -a bridge veth vxlan br_netfilter && $(PACKETS) -i -n 3 $(BUILD)' >$(BUILD)/packets.md
+	@KERNEL_COUNT=1 tests/lib/bin/boot sh -c 'modprobe -a bridge veth vxlan br_netfilter && $(PACKETS) -i -n 3 $(BUILD)' >$(BUILD)/packets.md
 	@tests/bench/replace-section docs/bench/packets.md $(BUILD)/packets.md
 
 $(BUILD)/bench/ends.so: tests/bench/ends.c
@@ -71,7 +71,7 @@ bench-services: deps-bench-overlay netd heddle plugins $(PLANE)
 .PHONY: bench-services-ipvs deps-bench-ipvs
 deps-bench-ipvs: ; @$(call need,$(DEPS_DEMO) python3 ipvsadm iptables qemu-system-x86 busybox-static xz-utils)
 bench-services-ipvs: deps-bench-ipvs netd heddle plugins $(PLANE)
-	@KERNEL_COUNT=1 tests/kernel/boot env HEDDLE_PLUGINS=$(CURDIR)/$(BUILD)/plugins tests/bench/services page-ipvs >$(BUILD)/services-ipvs.md
+	@KERNEL_COUNT=1 tests/lib/bin/boot env HEDDLE_PLUGINS=$(CURDIR)/$(BUILD)/plugins tests/bench/services page-ipvs >$(BUILD)/services-ipvs.md
 	@cp $(BUILD)/services-ipvs.md docs/bench/services-ipvs.md
 	@cat docs/bench/services-ipvs.md
 
@@ -80,13 +80,13 @@ ENCRYPTED_MODULES := bridge veth vxlan wireguard nft_ct nft_fib_inet nft_masq nf
 .PHONY: bench-encrypted deps-bench-encrypted
 deps-bench-encrypted: ; @$(call need,$(DEPS_DEMO) python3 curl wireguard-tools qemu-system-x86 busybox-static xz-utils)
 bench-encrypted: deps-bench-encrypted netd plugins
-	@KERNEL_COUNT=1 tests/kernel/boot sh -c 'modprobe -a $(ENCRYPTED_MODULES) && mkdir -p /run/netns && \
+	@KERNEL_COUNT=1 tests/lib/bin/boot sh -c 'modprobe -a $(ENCRYPTED_MODULES) && mkdir -p /run/netns && \
 		CHUNK_MIB=4 HEDDLE_PLUGINS=$(CURDIR)/$(BUILD)/plugins tests/bench/overlay encrypted 8'
 
 # The same for a cluster with a tunnel, also against plain WireGuard.
 .PHONY: bench-tunnel
 bench-tunnel: deps-bench-encrypted netd plugins
-	@KERNEL_COUNT=1 tests/kernel/boot sh -c 'modprobe -a $(ENCRYPTED_MODULES) && mkdir -p /run/netns && \
+	@KERNEL_COUNT=1 tests/lib/bin/boot sh -c 'modprobe -a $(ENCRYPTED_MODULES) && mkdir -p /run/netns && \
 		CHUNK_MIB=2 HEDDLE_PLUGINS=$(CURDIR)/$(BUILD)/plugins tests/bench/overlay tunnel 2'
 
 # Many hosts with netd, then with Serf; with 100 hosts it writes docs/bench/cluster.md.  Half an hour on an idle

@@ -5,7 +5,7 @@
 	tests/bench/listed-names.py [LOOKUPS]
 
 Run it as root after `make`.  Two containers send queries in turns, one from a network without a list and one from a network
-whose list has 100 names, in namespaces that end with the script.  The upstream server is tests/e2e/dns.py.
+whose list has 100 names, in namespaces that end with the script.  The upstream server is tests/lib/py/dns.py.
 """
 import ctypes
 import os
@@ -63,7 +63,7 @@ def lookup_us(client: socket.socket, number: int) -> float:
 def main() -> None:
     count = min(int(sys.argv[1]) if len(sys.argv) > 1 else 2000, 4096)  # the size of a set
     run("ip", "link", "set", "lo", "up")
-    with subprocess.Popen([f"{TOP}/tests/e2e/dns.py", "serve", "/run/queries", "127.0.0.1=1"]) as server:
+    with subprocess.Popen([f"{TOP}/tests/lib/py/dns.py", "serve", "/run/queries", "127.0.0.1=1"]) as server:
         try:
             plain, listed = start_container("plain"), start_container("listed", "--allow-egress", LIST)
             print("| lookup of a listed name | without a list, µs | with the list, µs | more, µs |\n|---|--:|--:|--:|")
@@ -80,4 +80,4 @@ def main() -> None:
 if os.environ.get("HEDDLE_APART"):
     main()
 else:
-    os.execv(f"{TOP}/tests/apart", ["apart", sys.executable, *sys.argv])
+    os.execv(f"{TOP}/tests/lib/bin/apart", ["apart", sys.executable, *sys.argv])

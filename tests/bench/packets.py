@@ -5,7 +5,7 @@
     tests/bench/packets.py [-i] [-n ROUNDS] [-k ROWS] [-r UPSTREAM -v VERSION] [-a NETAVARK] BUILD
 
 Prints one section of docs/bench/packets.md: CPU time, or with -i instructions, where the clock counts them (KERNEL_COUNT of
-tests/kernel/boot).  UPSTREAM is a directory of containernetworking/plugins, NETAVARK a program, ROWS a regular expression.
+tests/lib/bin/boot).  UPSTREAM is a directory of containernetworking/plugins, NETAVARK a program, ROWS a regular expression.
 Run as root.
 """
 import argparse

@@ -4,7 +4,7 @@
 # allow - the surroundings of host a for tests of allow-lists; load it after cluster.bash
 #
 #	host a		192.0.2.10 and 2001:db8::10 on up0, with the default routes; vpn0 leads to 198.51.100.0/24 and 2001:db8:e::/64
-#	far		a namespace at the other end of both, with every address outside (tests/e2e/allow_table.py)
+#	far		a namespace at the other end of both, with every address outside (tests/lib/py/allow_table.py)
 #	web		the network with the lists: 10.60.0.0/24 and fd60::/64; the container `neighbour` has .100 and ::100
 #	other		a container on a network without IPv6, whose ports 90 and 91 are published as 9090 and 9091
 
@@ -13,7 +13,7 @@ WEB_SUBNETS=(--ipv6 --subnet 10.60.0.0/24 --subnet fd60::/64)
 
 # with_heddle COMMAND…: on host a, with heddle on PATH
 with_heddle() { on_host a env PATH="${PLUGINS%/*}:$PATH" CNI_PATH="$PLUGINS" "$@"; }
-allow_table() { with_heddle "$E2E_DIR/allow_table.py" "$@"; }
+allow_table() { with_heddle "$PY_DIR/allow_table.py" "$@"; }
 
 allow_outside() {
 	container_new a far

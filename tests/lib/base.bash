@@ -4,17 +4,19 @@
 # base - paths, failure reporting and waiting, for every test
 
 TOP_DIR=$(cd "${BASH_SOURCE[0]%/*}/../.." && pwd)
-E2E_DIR=$TOP_DIR/tests/e2e
+BIN_DIR=$TOP_DIR/tests/lib/bin
+PY_DIR=$TOP_DIR/tests/lib/py
+GOLDEN=$TOP_DIR/tests/e2e/golden
 PLUGINS=${PLUGINS:-${HEDDLE_PLUGINS:-$TOP_DIR/build/plugins}}
 
-# Engines that tests/engines/fetch has unpacked.  HEDDLE_DOCKER=20 or 26 selects an older Docker.
+# Engines that tests/lib/bin/fetch has unpacked.  HEDDLE_DOCKER=20 or 26 selects an older Docker.
 ENGINES_DIR=${HEDDLE_ENGINES:-${XDG_CACHE_HOME:-$HOME/.cache}/heddle/engines}
 DOCKER_DIR=$ENGINES_DIR/docker-${HEDDLE_DOCKER:-28}
 PODMAN5_DIR=$ENGINES_DIR/podman-5
 COMPOSE_BIN=$PODMAN5_DIR/bin/docker-compose
 
 # For names that are global to the machine, such as a cgroup's.  PIDs are not unique: each file has its own PID namespace
-# (tests/apart).
+# (tests/lib/bin/apart).
 TEST_ID=${BATS_RUN_TMPDIR:+${BATS_RUN_TMPDIR##*-}-}$$
 
 # Bats records each command to report the line of a failure, which is slow.  This limits it to the commands of the test's own

@@ -3,8 +3,8 @@
 #
 # cluster - netd on the hosts of host.bash, and containers in its networks
 #
-#	setup()    { netd_setup; }
-#	teardown() { netd_teardown; }
+#	setup()    { hosts_setup; }
+#	teardown() { hosts_teardown; }
 #
 #	@test "two nodes see each other" {
 #		cluster_start a b
@@ -96,11 +96,11 @@ netd_counted() { (($(netd_metric "$1" "$2") >= $3)); }
 # metrics_are_known PREFIX <PAGE: the page has exactly the metrics of golden/metrics.txt with this prefix, including all that
 # docs/metrics.md lists
 metrics_are_known() {
-	diff <(grep -E "^$1" "$E2E_DIR/golden/metrics.txt" | LC_ALL=C sort) <(
+	diff <(grep -E "^$1" "$GOLDEN/metrics.txt" | LC_ALL=C sort) <(
 		awk '/^# HELP/ { name = $3; sub(/^# HELP [^ ]+ /, ""); sub(/\.$/, ""); help = $0 }
 			/^# TYPE/ { print name, $4, help }' | LC_ALL=C sort
 	)
-	comm -13 <(cut -d ' ' -f 1 "$E2E_DIR/golden/metrics.txt" | LC_ALL=C sort) \
+	comm -13 <(cut -d ' ' -f 1 "$GOLDEN/metrics.txt" | LC_ALL=C sort) \
 		<(grep -oE '^\| .heddle_[a-z_]+' "$TOP_DIR/docs/metrics.md" | cut -c 4- | LC_ALL=C sort -u) | diff /dev/null -
 }
 

@@ -6,8 +6,8 @@
 #	load ../../lib/cluster
 #	load ../../lib/engine
 #
-#	setup()    { need_dockerd; need_podman5; netd_setup; host_start a; docker_host a; podman5_host a; }
-#	teardown() { podman5_teardown; docker_teardown; netd_teardown; }
+#	setup()    { need_dockerd; need_podman5; hosts_setup; host_start a; docker_host a; podman5_host a; }
+#	teardown() { podman5_teardown; docker_teardown; hosts_teardown; }
 #
 # dockerd's state is in the host's private /run and /var/lib, and it finds heddle-docker's socket in /run/docker/plugins.  All
 # containers use one image, a static busybox that sleeps.
@@ -22,7 +22,7 @@ if [[ -e $DOCKER_DIR/complete ]]; then
 fi
 
 need_dockerd() {
-	command -v dockerd >/dev/null || skip "no dockerd: run tests/engines/fetch docker-28"
+	command -v dockerd >/dev/null || skip "no dockerd: run tests/lib/bin/fetch docker-28"
 	[[ -n $(ls /sys/fs/cgroup) ]] || skip "machine: no cgroups in /sys/fs/cgroup"
 }
 
@@ -245,7 +245,7 @@ at() { nsenter --target "${PLACE_PIDS[$1]:-${HOST_PIDS[$1]}}" --net -- "${@:2}";
 listen() {
 	local pid
 	{ read -r pid && read -r _; } < <(echo "$BASHPID"
-		exec nsenter --target "${PLACE_PIDS[$1]:-${HOST_PIDS[$1]}}" --net -- "$E2E_DIR/addresses.py" serve "${@:2}" 3>&- 4>&-)
+		exec nsenter --target "${PLACE_PIDS[$1]:-${HOST_PIDS[$1]}}" --net -- "$PY_DIR/addresses.py" serve "${@:2}" 3>&- 4>&-)
 	echo "$pid" >>"$BATS_TEST_TMPDIR/listeners"
 }
 
@@ -256,19 +256,19 @@ stop_listeners() {
 }
 
 # connect PLACE ADDRESS PORT [udp]: prints the addresses that the server sees
-connect() { at "$1" "$E2E_DIR/addresses.py" "${4:-tcp}" "$2" "$3" 20; }
+connect() { at "$1" "$PY_DIR/addresses.py" "${4:-tcp}" "$2" "$3" 20; }
 # connect_briefly PLACE ADDRESS PORT: the same, where no response is expected
-connect_briefly() { at "$1" "$E2E_DIR/addresses.py" tcp "$2" "$3" 0.5; }
-connects() { [[ $(at "$1" "$E2E_DIR/addresses.py" tcp "$2" "$3" 1) != nothing ]]; }
+connect_briefly() { at "$1" "$PY_DIR/addresses.py" tcp "$2" "$3" 0.5; }
+connects() { [[ $(at "$1" "$PY_DIR/addresses.py" tcp "$2" "$3" 1) != nothing ]]; }
 
 # lookup CONTAINER NAME [TYPE [OPTION…]]: the answer of its name server; see dns.py
-lookup() { at "$1" "$E2E_DIR/dns.py" lookup "$2" "${3:-A}" at=127.0.0.11 "${@:4}"; }
+lookup() { at "$1" "$PY_DIR/dns.py" lookup "$2" "${3:-A}" at=127.0.0.11 "${@:4}"; }
 resolves() { [[ $(lookup "$1" "$2") == "NOERROR $3" ]]; }
 
 # name_server HOST ADDRESS NUMBER: answers 192.0.2.NUMBER to all names
 name_server() {
 	nsenter --target "${HOST_PIDS[$1]}" --mount --net -- setpriv --pdeathsig KILL \
-		"$E2E_DIR/dns.py" serve "$BATS_TEST_TMPDIR/dns-$1" "$2=$3" >/dev/null 2>&1 3>&- 4>&- &
+		"$PY_DIR/dns.py" serve "$BATS_TEST_TMPDIR/dns-$1" "$2=$3" >/dev/null 2>&1 3>&- 4>&- &
 	disown
 	wait_for has_name_server "$1" "$2"
 }
@@ -291,7 +291,7 @@ default_route() { at "$1" ip -j route get 203.0.113.1 | jq -r '.[] | "via \(.gat
 
 # ---- Podman 5, with netavark, aardvark-dns and heddle's driver -----------------------
 #
-# Podman is the one that tests/engines/fetch has unpacked.  Its state is in the host's own /run and /var/lib, and its
+# Podman is the one that tests/lib/bin/fetch has unpacked.  Its state is in the host's own /run and /var/lib, and its
 # networks are in the host's own /etc/containers/networks.  The host gets a private /etc, so a test may write resolv.conf.
 # `podman` in $PODMAN5_PATH is the same Podman, for programs that run it, such as heddle and Compose.
 
@@ -299,7 +299,7 @@ PODMAN5_PATH=/run/podman5/bin
 PODMAN5_HOSTS=()
 
 need_podman5() {
-	[[ -e $PODMAN5_DIR/complete ]] || skip "no Podman 5: run tests/engines/fetch podman-5"
+	[[ -e $PODMAN5_DIR/complete ]] || skip "no Podman 5: run tests/lib/bin/fetch podman-5"
 	[[ -n $(ls /sys/fs/cgroup) ]] || skip "machine: no cgroups in /sys/fs/cgroup"
 }
 

@@ -26,7 +26,7 @@ hold_namespace() {
 	[[ -n $pid ]] && reset_sysctls nsenter --target "$pid" --net && echo "$pid"
 }
 
-netd_setup() {
+hosts_setup() {
 	trace_test_body_only
 	declare -gA HOST_PIDS=() NETD_PIDS=()
 	HOSTS_MADE=0
@@ -63,7 +63,7 @@ wireguard_stop() {
 	done
 }
 
-netd_teardown() {
+hosts_teardown() {
 	blame_line
 	local pid networks running
 	# The others have exited, and their PIDs may have been reused.

@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # shellcheck shell=bash disable=SC2034,SC2154 # variables for the tests; base.bash sets TOP_DIR
 #
-# release - builds of the earlier releases that tests/releases lists
+# release - builds of the earlier releases that tests/lib/releases lists
 
 # release_commit [NAME]: print the commit of a release, by default of the latest.  Any other NAME is taken as a commit.
 release_commit() {
 	awk -v name="${1:-}" '!/^#/ && (name == "" || $1 == name) { commit = $2 } END { print commit ? commit : name }' \
-		"$TOP_DIR/tests/releases"
+		"$TOP_DIR/tests/lib/releases"
 }
 
 # has_release [NAME]: false in a tarball, or where the history is cut

@@ -7,8 +7,8 @@
 load ../../lib/cluster
 load ../../lib/allow
 
-setup() { netd_setup; }
-teardown() { netd_teardown; }
+setup() { hosts_setup; }
+teardown() { hosts_teardown; }
 
 @test "a flooding container gets at most the one packet out that is in transit during a flush" {
 	need_full

@@ -9,8 +9,8 @@ load ../../lib/cluster
 load ../../lib/allow
 load ../../lib/release
 
-setup() { need_full; netd_setup; }
-teardown() { netd_teardown; }
+setup() { need_full; hosts_setup; }
+teardown() { hosts_teardown; }
 
 WEB_FILE=/etc/cni/net.d/zz-heddle-web.conflist
 

@@ -8,10 +8,10 @@ bats_require_minimum_version 1.5.0
 load ../../lib/cluster
 load ../../lib/allow
 
-setup() { netd_setup; }
+setup() { hosts_setup; }
 teardown() {
 	[[ ! -s $BATS_TEST_TMPDIR/pids ]] || xargs kill <"$BATS_TEST_TMPDIR/pids" 2>/dev/null || :
-	netd_teardown
+	hosts_teardown
 }
 
 WEB_FILE=/etc/cni/net.d/zz-heddle-web.conflist
@@ -121,7 +121,7 @@ has_counted() { (($(counted "$1") > 0)); }
 	allow_table egress --container c1 --unchanged -- internet:443
 
 	on_host a nft flush ruleset
-	on_host a sh -c "$(grep -o '`for [^`]*pref 104[^`]*`' "$E2E_DIR/../../NEWS.md" | tr -d '`')"
+	on_host a sh -c "$(grep -o '`for [^`]*pref 104[^`]*`' "$TOP_DIR/NEWS.md" | tr -d '`')"
 	run ! has_filter
 	allow_table egress --container c1 --unchanged --skip-published -- all
 }

@@ -9,7 +9,7 @@
 
 # shellcheck disable=SC2030,SC2031,SC2034,SC2154 # bats runs each test in a subshell; lib.bash sets out
 
-load lib
+load ../../lib/command
 load ../plugins/names
 
 setup() {
@@ -18,7 +18,7 @@ setup() {
 	heddle_setup
 	netns_add web far
 	names_setup
-	HEDDLE_IN=(nsenter --mount="/proc/$NAMES_HOST/ns/mnt" -- "$E2E_DIR/alone" "$(netns_name '')")
+	HEDDLE_IN=(nsenter --mount="/proc/$NAMES_HOST/ns/mnt" -- "$BIN_DIR/alone" "$(netns_name '')")
 	name_servers 127.0.0.1=1
 	in_ns host ip link add wan0 up type veth peer name eth0 netns "$(netns_name far)"
 	in_ns host ip address add 198.51.100.10/24 dev wan0
@@ -29,8 +29,8 @@ setup() {
 	for address in 203.0.113.0/24 192.168.50.1 169.254.7.7; do
 		in_ns host ip route add "$address" via 198.51.100.1
 	done
-	background far "$E2E_DIR/addresses.py" serve 80 443 >/dev/null
-	background host "$E2E_DIR/addresses.py" serve 443 >/dev/null
+	background far "$PY_DIR/addresses.py" serve 80 443 >/dev/null
+	background host "$PY_DIR/addresses.py" serve 443 >/dev/null
 	wait_for_server tcp 443 in_ns far
 	wait_for_server tcp 443 in_ns host
 }
@@ -43,7 +43,7 @@ attach_with() {
 	heddle_ok network create --subnet 10.81.0.0/24 "$@" agents
 	heddle_ok attach --network agents --name web "$(netns_path web)"
 }
-reaches() { [[ $(in_ns web "$E2E_DIR/addresses.py" tcp "$1" "${2:-443}" 20) != nothing ]]; }
+reaches() { [[ $(in_ns web "$PY_DIR/addresses.py" tcp "$1" "${2:-443}" 20) != nothing ]]; }
 is_open() { reaches "$@" || fail "$* should be open"; }
 is_closed() { ! reaches "$@" || fail "$* should be closed"; }
 # resolve ADDRESS DOMAIN [OPTION]

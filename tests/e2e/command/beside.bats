@@ -5,5 +5,5 @@ load ../../lib/base
 
 @test "a container keeps its connectivity alongside VPNs, kill switches and hardening" {
 	need_full
-	"${BATS_TEST_DIRNAME}/../../beside"
+	"${BATS_TEST_DIRNAME}/../../soak/beside"
 }

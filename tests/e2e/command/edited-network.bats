@@ -4,7 +4,7 @@
 # heddle repair and its watcher apply an edited conflist to running containers, in both directions.
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # jq programs; bats runs each test in a subshell
-load lib
+load ../../lib/command
 load engine
 load ../../lib/release
 

@@ -11,7 +11,7 @@
 # web and db are namespaces of `ip netns`.
 # shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # jq programs; bats runs each test in a subshell
 
-load lib
+load ../../lib/command
 
 setup() {
 	lab_setup
@@ -378,12 +378,12 @@ serve() {
 		}
 	END
 	# The server listens on the wildcard address.
-	background web python3 "$E2E_DIR/ports.py" serve web 80
+	background web python3 "$PY_DIR/ports.py" serve web 80
 	wait_for_server udp 80 in_ns web
 	for ip in 4 6; do
 		address=$(in_ns web ip -j -"$ip" addr show eth0 scope global | jq -r '.[0].addr_info[0].local')
 		reaches outside "$address"
-		[[ $(in_ns outside python3 "$E2E_DIR/ports.py" ask udp "$address" 80) == "web 80 "* ]]
+		[[ $(in_ns outside python3 "$PY_DIR/ports.py" ask udp "$address" 80) == "web 80 "* ]]
 	done
 	# Other traffic takes the preferred default route, or the route to each network's subnet.
 	[[ $(in_ns web ip -j route get 203.0.113.2 | jq -r '.[0].dev') == eth1 ]]
@@ -412,7 +412,7 @@ bridge_of() { jq -r '.plugins[0].bridge' "$CNI_CONF_DIR/zz-heddle-$1.conflist"; 
 	heddle_ok check "$WEB"
 }
 
-ask() { in_ns "$1" python3 "$E2E_DIR/ports.py" ask "${@:2}"; }
+ask() { in_ns "$1" python3 "$PY_DIR/ports.py" ask "${@:2}"; }
 
 @test "gateway mode routed applies per family, and opens published ports on the container's address" {
 	outside_add
@@ -421,7 +421,7 @@ ask() { in_ns "$1" python3 "$E2E_DIR/ports.py" ask "${@:2}"; }
 	in_ns outside ip route add 10.58.0.0/24 via 203.0.113.1
 	in_ns outside ip route add fd58::/64 via 2001:db8::1
 	heddle_ok attach --network front -p 8080:80 -p 8081:80/tcp "$WEB"
-	background web python3 "$E2E_DIR/ports.py" serve web 80 5432
+	background web python3 "$PY_DIR/ports.py" serve web 80 5432
 	wait_for_server udp 5432 in_ns web
 	[[ $(ask outside tcp fd58::2 80) == "web 80 2001:db8::2" ]]
 	[[ $(ask outside tcp 2001:db8::1 8080) == "web 80 "* ]]
@@ -444,7 +444,7 @@ ask() { in_ns "$1" python3 "$E2E_DIR/ports.py" ask "${@:2}"; }
 		"$TOP_DIR/tests/stored/routed-1.conflist" >"$CNI_CONF_DIR/zz-heddle-front.conflist"
 	in_ns outside ip route add fd58::/64 via 2001:db8::1
 	heddle_ok attach --network front -p 8080:80 "$WEB"
-	background web python3 "$E2E_DIR/ports.py" serve web 80 5432
+	background web python3 "$PY_DIR/ports.py" serve web 80 5432
 	wait_for_server udp 5432 in_ns web
 	[[ $(ask outside tcp fd58::2 5432) == "web 5432 2001:db8::2" ]]
 	heddle doctor --json

@@ -5,7 +5,7 @@
 # heddle network create and rm: the files written, the errors and their wording, and that concurrent creates never share
 # a resource.
 
-load lib
+load ../../lib/command
 
 setup() {
 	lab_setup

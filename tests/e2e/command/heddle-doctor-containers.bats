@@ -7,7 +7,7 @@
 #	outside 203.0.113.2 -> host 203.0.113.1:8080 -> c1 10.1.0.2:80
 
 # shellcheck disable=SC2016,SC2154 # jq programs; lib sets what it says
-load lib
+load ../../lib/command
 
 setup() {
 	lab_setup

@@ -6,7 +6,7 @@
 
 # shellcheck disable=SC2030,SC2031,SC2034,SC2154 # bats runs each test in a subshell; lib.bash sets out
 
-load lib
+load ../../lib/command
 load ../plugins/names
 
 setup() {
@@ -14,7 +14,7 @@ setup() {
 	heddle_setup
 	netns_add c{10..26}
 	names_setup
-	HEDDLE_IN=(nsenter --mount="/proc/$NAMES_HOST/ns/mnt" -- "$E2E_DIR/alone" "$(netns_name '')")
+	HEDDLE_IN=(nsenter --mount="/proc/$NAMES_HOST/ns/mnt" -- "$BIN_DIR/alone" "$(netns_name '')")
 }
 teardown() {
 	names_teardown

@@ -10,7 +10,7 @@
 # netd is mocked here; netd-*.bats test the real one's responses.
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
-load lib
+load ../../lib/command
 
 ANSWERS='{
 	"status": {"ready": true, "cluster": {"phase": "up"}, "networks": {"unknown": 0}},
@@ -33,7 +33,7 @@ netd_answers() {
 	jq "$@" <<<"$ANSWERS" >"$BATS_TEST_TMPDIR/new"
 	mv "$BATS_TEST_TMPDIR/new" "$BATS_TEST_TMPDIR/answers"
 	[[ -S $SOCKET ]] && return
-	background host python3 "$TOP_DIR/tests/e2e/netd.py" answer "$SOCKET" "$BATS_TEST_TMPDIR/answers"
+	background host python3 "$TOP_DIR/tests/lib/py/netd.py" answer "$SOCKET" "$BATS_TEST_TMPDIR/answers"
 	wait_for 20 test -S "$SOCKET"
 }
 

@@ -4,7 +4,7 @@
 # heddle doctor: provoke each finding, and check that its suggested fix clears it.
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
-load lib
+load ../../lib/command
 
 setup() {
 	lab_setup
@@ -304,7 +304,7 @@ doctor_with_crio() {
 	printf '[crio]\n  [crio.network]\n    cni_default_network = "%s"\n    network_dir = "%s"\n' "$1" "$CNI_CONF_DIR" \
 		>>"$BATS_TEST_TMPDIR/settings"
 	mkdir -p "$BATS_TEST_TMPDIR/netns"
-	capture in_ns host "$E2E_DIR/alone" "$(netns_name '')" unshare --mount --propagation private sh -c '
+	capture in_ns host "$BIN_DIR/alone" "$(netns_name '')" unshare --mount --propagation private sh -c '
 		settings=$1 kept=$2
 		shift 2
 		mount --rbind /run/netns "$kept"
@@ -511,7 +511,7 @@ on_small_disk() {
 	shift
 	mkdir -p "$CACHE_DIR"
 	# shellcheck disable=SC2016 # for that shell
-	capture in_ns host "$E2E_DIR/alone" "$(netns_name '')" sh -c '
+	capture in_ns host "$BIN_DIR/alone" "$(netns_name '')" sh -c '
 		mount -t tmpfs -o "$1" tmpfs "$2"
 		head -c 60000 /dev/zero 2>/dev/null >"$2/file" || :
 		shift 2
@@ -644,17 +644,17 @@ with_dockerd() {
 
 @test "every suggested fix command is run by a test, and a new one without a test is reported" {
 	local tree=$BATS_TEST_TMPDIR/tree
-	capture "$E2E_DIR/fixes.py"
+	capture "$PY_DIR/fixes.py"
 	assert_silent
 	mkdir -p "$tree/host/why" "$tree/tests/e2e"
-	printf 'LINK_DOWN\te2e/some.bats\ta link\n' >"$tree/tests/e2e/fixes.tsv"
+	printf 'LINK_DOWN\te2e/some.bats\ta link\n' >"$tree/tests/checks/fixes.tsv"
 	echo '@test "a link" {' >"$tree/tests/e2e/some.bats"
 	printf 'CAUSE(LINK_DOWN, NULL, "{1} is down",\n      "ip link set {1} "\n      "up")\n' >"$tree/host/why/causes.inc"
-	capture "$E2E_DIR/fixes.py" "$tree"
+	capture "$PY_DIR/fixes.py" "$tree"
 	assert_silent
 	echo 'WARN(ALL_LOST, "netd", "all is lost", "rm -r /srv/new")' >>"$tree/host/why/causes.inc"
 	echo '@test "another" {' >"$tree/tests/e2e/some.bats"
-	capture "$E2E_DIR/fixes.py" "$tree"
+	capture "$PY_DIR/fixes.py" "$tree"
 	[[ $status -eq 1 && $out == *"some.bats has no test 'a link'"*"has ALL_LOST: rm -r /srv/new"* ]] || fail "both should be named"
 }
 

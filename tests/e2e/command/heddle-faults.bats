@@ -4,7 +4,7 @@
 # heddle-faults - fail and kill the command at every system call of a recorded run; see heddle_faults.py.  make test
 # covers all of create and samples the others, whose faults mostly hit plugins; HEDDLE_FULL=1 covers everything.
 
-load ../plugins/lib
+load ../../lib/cni
 
 teardown_file() { netns_sweep; }
 
@@ -16,7 +16,7 @@ faults() {
 	# would not repeat the recorded system calls.
 	# shellcheck disable=SC2016 # the shell in there is meant
 	unshare --mount --pid --fork --kill-child --mount-proc sh -c 'mount -t tmpfs none /run && exec "$@"' sh \
-		"$E2E_DIR/heddle_faults.py" "${sample[@]}" "$1"
+		"$PY_DIR/heddle_faults.py" "${sample[@]}" "$1"
 }
 
 @test "network create" { faults create 1; }

@@ -9,7 +9,7 @@
 #	                             c1
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
-load lib
+load ../../lib/command
 
 setup() {
 	lab_setup

@@ -4,7 +4,7 @@
 # heddle gc: removes orphaned state, and keeps whatever may be alive.
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
-load lib
+load ../../lib/command
 
 setup() {
 	lab_setup

@@ -8,7 +8,7 @@
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 bats_require_minimum_version 1.5.0
-load lib
+load ../../lib/command
 
 setup() {
 	lab_setup

@@ -6,7 +6,7 @@
 # Output is compared with tests/e2e/golden, which has networks of heddle, Podman, nerdctl and a third party, and their
 # attachments.  HEDDLE_GOLDEN=write updates the golden files instead (lib.bash).
 
-load lib
+load ../../lib/command
 
 setup() {
 	lab_setup

@@ -7,7 +7,7 @@
 
 # shellcheck disable=SC2030,SC2031,SC2034,SC2154 # bats runs each test in a subshell; lib.bash sets out
 
-load lib
+load ../../lib/command
 load ../plugins/names
 
 setup() {
@@ -15,7 +15,7 @@ setup() {
 	heddle_setup
 	netns_add web db other
 	names_setup
-	HEDDLE_IN=(nsenter --mount="/proc/$NAMES_HOST/ns/mnt" -- "$E2E_DIR/alone" "$(netns_name '')")
+	HEDDLE_IN=(nsenter --mount="/proc/$NAMES_HOST/ns/mnt" -- "$BIN_DIR/alone" "$(netns_name '')")
 }
 teardown() {
 	names_teardown

@@ -7,7 +7,7 @@
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 
-load lib
+load ../../lib/command
 
 setup() {
 	lab_setup
@@ -212,11 +212,11 @@ refused() {
 }
 
 @test "the relay follows its option" {
-	ask() { in_ns outside "$E2E_DIR/addresses.py" tcp 2001:db8::1 8080 "$1"; }
+	ask() { in_ns outside "$PY_DIR/addresses.py" tcp 2001:db8::1 8080 "$1"; }
 	outside_add
 	heddle_ok network create --subnet 10.60.0.0/24 -o relay=off web
 	attach c1 -p 8080:80
-	background c1 "$E2E_DIR/addresses.py" serve 80
+	background c1 "$PY_DIR/addresses.py" serve 80
 	wait_for_server tcp 80 in_ns c1
 	update -o relay=force
 	[[ $(ask 20) == *' to 10.60.0.2' ]]

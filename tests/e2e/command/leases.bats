@@ -4,7 +4,7 @@
 # leases - lease files that were deleted under running containers, and those of an earlier boot
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # jq programs; bats runs each test in a subshell
-load lib
+load ../../lib/command
 load engine
 
 setup() {

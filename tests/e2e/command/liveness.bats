@@ -4,7 +4,7 @@
 # liveness - repair touches only what is alive, and gc only what is dead, whatever an engine does meanwhile
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # jq programs; bats runs each test in a subshell
-load lib
+load ../../lib/command
 load engine
 
 setup() {

@@ -7,7 +7,7 @@
 
 bats_require_minimum_version 1.5.0
 
-load lib
+load ../../lib/command
 load engine
 load ../../lib/release
 
@@ -34,7 +34,7 @@ need_upstream() { [[ -x $UPSTREAM/portmap ]] || skip "no upstream plugins in $UP
 
 # engine CNI_PATH ADD|DEL NAME [HOST_PORT]
 engine() {
-	on_host env CNI_PATH="$1" "$E2E_DIR/run_conflist.py" "$2" "$CONFLIST" "$CACHE_DIR" "$3" "$(netns_path "$3")" "${@:4}"
+	on_host env CNI_PATH="$1" "$PY_DIR/run_conflist.py" "$2" "$CONFLIST" "$CACHE_DIR" "$3" "$(netns_path "$3")" "${@:4}"
 }
 
 # mixed_plugins TYPE: sets $MIXED to a path with upstream's bridge, named TYPE in $CONFLIST, and heddle's chained plugins

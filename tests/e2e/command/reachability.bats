@@ -10,7 +10,7 @@
 # The host did not forward before heddle was installed.  Every client routes everything through the host.
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # that shell's variable; bats runs each test in a subshell
-load lib
+load ../../lib/command
 
 # table BR_NETFILTER: see reachability.py
 table() {
@@ -126,7 +126,7 @@ transit_is_closed() {
 probe() {
 	local host
 	host=$(netns_path host)
-	python3 -S "$E2E_DIR/reachability.py" "${host%host}" "$@"
+	python3 -S "$PY_DIR/reachability.py" "${host%host}" "$@"
 }
 
 assert_table() {

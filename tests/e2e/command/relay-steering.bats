@@ -5,7 +5,7 @@
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2153,SC2154,SC2317 # that shell's variable; bats runs each test in a subshell; variables of lib.bash; callbacks
 
-load lib
+load ../../lib/command
 load ../plugins/ports
 load relay
 
@@ -165,7 +165,7 @@ both_ways() {
 	old=$(worker)
 	cp "$plugins/heddle-ports" "$plugins/new"
 	mv "$plugins/new" "$plugins/heddle-ports"
-	background outside python3 -S "$E2E_DIR/relay.py" keep_asking "$WAN6" 8080 "$BATS_TEST_TMPDIR/stop" >"$BATS_TEST_TMPDIR/answers"
+	background outside python3 -S "$PY_DIR/relay.py" keep_asking "$WAN6" 8080 "$BATS_TEST_TMPDIR/stop" >"$BATS_TEST_TMPDIR/answers"
 	is_replaced() { [[ ! -e /proc/$old && /proc/$(worker)/exe -ef $plugins/heddle-ports ]] && has_no_hooks; }
 	wait_for 60 is_replaced
 	touch "$BATS_TEST_TMPDIR/stop"

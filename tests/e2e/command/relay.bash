@@ -33,10 +33,10 @@ web() {
 	attach c1 web -p 8080:80 -p 8080:80/udp
 	serve c1 80
 }
-client() { in_ns "$1" python3 -S "$E2E_DIR/relay.py" "${@:2}"; }
+client() { in_ns "$1" python3 -S "$PY_DIR/relay.py" "${@:2}"; }
 # server CONTAINER KIND…: in the background, once it listens
 server() {
-	background "$1" python3 -S "$E2E_DIR/relay.py" "${@:2}" >"$BATS_TEST_TMPDIR/server.$1"
+	background "$1" python3 -S "$PY_DIR/relay.py" "${@:2}" >"$BATS_TEST_TMPDIR/server.$1"
 	wait_for 30 test -s "$BATS_TEST_TMPDIR/server.$1"
 }
 worker() { in_ns host ss -Hltnp src 169.254.53.54 | sed 's/.*pid=//; s/,.*//'; }

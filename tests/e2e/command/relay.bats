@@ -5,7 +5,7 @@
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2153,SC2154,SC2317 # jq programs; bats runs each test in a subshell; variables of lib.bash; callbacks
 
-load lib
+load ../../lib/command
 load ../plugins/ports
 load relay
 
@@ -134,7 +134,7 @@ load relay
 	web
 	attach c2 web -p 9000:90
 	server c2 echo 90
-	background outside python3 -S "$E2E_DIR/relay.py" hold "$WAN6" 9000 "$BATS_TEST_TMPDIR/go" >"$BATS_TEST_TMPDIR/held"
+	background outside python3 -S "$PY_DIR/relay.py" hold "$WAN6" 9000 "$BATS_TEST_TMPDIR/go" >"$BATS_TEST_TMPDIR/held"
 	wait_for 30 grep -q connected "$BATS_TEST_TMPDIR/held"
 	assert_answer "c1 80 $RELAYED"$'\n'"c1 80 $RELAYED by $WAN4" outside udp "$WAN6" 8080 40000 , broadcast 203.0.113.255 8080
 	in_ns host iptables -I FORWARD -s "$OUTSIDE4" -j DROP
@@ -302,7 +302,7 @@ load relay
 	attach c1 web -p 8080:80 -p 8080:80/udp
 	server c1 echo 80
 	[[ $(client host query ::1 8080 0) == '?' ]]
-	background host python3 -S "$E2E_DIR/relay.py" hold ::1 8080 "$BATS_TEST_TMPDIR/go" >"$BATS_TEST_TMPDIR/held"
+	background host python3 -S "$PY_DIR/relay.py" hold ::1 8080 "$BATS_TEST_TMPDIR/go" >"$BATS_TEST_TMPDIR/held"
 	wait_for 30 grep -q connected "$BATS_TEST_TMPDIR/held"
 	[[ $(client host nodelay "$(worker)") == '1 1' ]]
 }
@@ -405,7 +405,7 @@ load relay
 
 @test "a relayed connection ends when its network becomes internal, and outlives other changes" {
 	hold() {
-		background outside python3 -S "$E2E_DIR/relay.py" hold "$WAN6" "$1" "$BATS_TEST_TMPDIR/go" >"$BATS_TEST_TMPDIR/held.$1"
+		background outside python3 -S "$PY_DIR/relay.py" hold "$WAN6" "$1" "$BATS_TEST_TMPDIR/go" >"$BATS_TEST_TMPDIR/held.$1"
 		wait_for 30 grep -q connected "$BATS_TEST_TMPDIR/held.$1"
 	}
 	create web
@@ -454,7 +454,7 @@ load relay
 	web
 	attach c2 web -p 9000:90
 	server c2 echo 90
-	background outside python3 -S "$E2E_DIR/relay.py" hold "$WAN6" 9000 "$BATS_TEST_TMPDIR/go" >"$BATS_TEST_TMPDIR/held"
+	background outside python3 -S "$PY_DIR/relay.py" hold "$WAN6" 9000 "$BATS_TEST_TMPDIR/go" >"$BATS_TEST_TMPDIR/held"
 	wait_for 30 grep -q connected "$BATS_TEST_TMPDIR/held"
 	old=$(worker)
 	cp "$plugins/heddle-ports" "$plugins/new"
@@ -528,7 +528,7 @@ need_old_release() {
 	web
 	attach c2 web -p 9000:90
 	server c2 echo 90
-	background host python3 -S "$E2E_DIR/relay.py" hold ::1 9000 "$BATS_TEST_TMPDIR/go" >"$BATS_TEST_TMPDIR/held"
+	background host python3 -S "$PY_DIR/relay.py" hold ::1 9000 "$BATS_TEST_TMPDIR/go" >"$BATS_TEST_TMPDIR/held"
 	wait_for 30 grep -q connected "$BATS_TEST_TMPDIR/held"
 	assert_answer "c1 80 10.75.0.1" outside tcp "$WAN6" 8080
 

@@ -5,7 +5,7 @@
 # the final settings, once the containers that the command named are restarted.  SEEDS='7 8' runs other sequences.
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # jq programs; bats runs each test in a subshell
-load lib
+load ../../lib/command
 load engine
 
 A=10.60.0.2 B=10.60.0.3 OUTSIDE=203.0.113.2 STEPS=8

@@ -11,8 +11,8 @@ bats_require_minimum_version 1.5.0
 load ../../lib/cluster
 load ../../lib/engine
 
-setup() { netd_setup; }
-teardown() { podman5_teardown; docker_teardown; netd_teardown; }
+setup() { hosts_setup; }
+teardown() { podman5_teardown; docker_teardown; hosts_teardown; }
 
 dns_host() {
 	need_dockerd
@@ -235,6 +235,6 @@ CLOSED='NXDOMAIN, NXDOMAIN, silence, silence'
 	PLACE_PIDS[job]=$(podman5 a inspect -f '{{.State.Pid}}' job)
 	finds agents good.example.com 192.0.2.7
 	run ! finds agents secret.example.com 192.0.2.7
-	[[ $(at job "$E2E_DIR/dns.py" lookup secret.example.com A tcp) == NXDOMAIN ]]
+	[[ $(at job "$PY_DIR/dns.py" lookup secret.example.com A tcp) == NXDOMAIN ]]
 	run ! has_left secret
 }

@@ -25,7 +25,7 @@ ask() {
 	local line
 	while read -r line; do
 		echo "$(container_pid "${line%% *}")/ns/net ${line#* }"
-	done | "$TOP_DIR/tests/e2e/dns.py" ask /proc/
+	done | "$TOP_DIR/tests/lib/py/dns.py" ask /proc/
 }
 
 @test "Podman containers resolve each other by name and alias, but not across networks" {

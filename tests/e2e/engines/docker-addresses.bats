@@ -9,14 +9,14 @@ load ../../lib/cluster
 load ../../lib/engine
 
 setup() {
-	netd_setup
+	hosts_setup
 	host_start a
 	driver_start a
 }
 
 teardown() {
 	docker_teardown
-	netd_teardown
+	hosts_teardown
 }
 
 # request POOL: prints the address, or the error

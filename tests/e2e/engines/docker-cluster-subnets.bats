@@ -8,8 +8,8 @@
 load ../../lib/cluster
 load ../../lib/engine
 
-setup() { netd_setup; }
-teardown() { docker_teardown; netd_teardown; }
+setup() { hosts_setup; }
+teardown() { docker_teardown; hosts_teardown; }
 
 first_subnet() { heddle "$1" network inspect "$2" | jq -r '.[0].IPAM.Config[0].Subnet'; }
 knows_subnet() { netd_ask "$1" subnet.list | jq_true --arg subnet "$2" 'any(.subnets[]; . == $subnet)' >/dev/null; }
@@ -62,7 +62,7 @@ write_stack() {
 @test "Compose is refused a second creation of its cluster network, and the advice works" {
 	need_full
 	need_dockerd
-	[[ -x $COMPOSE_BIN ]] || skip "no Compose: run tests/engines/fetch podman-5"
+	[[ -x $COMPOSE_BIN ]] || skip "no Compose: run tests/lib/bin/fetch podman-5"
 	local host ipam creates='driver: heddle, driver_opts: {scope: swarm, network: back}'
 	cluster_start a b
 	docker_host a

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# A Compose stack of busybox containers.  Host a runs the stack; host b is a machine outside.  tests/compose has the same
+# A Compose stack of busybox containers.  Host a runs the stack; host b is a machine outside.  tests/system/compose has the same
 # topology with real servers, through restarts of dockerd, a reboot and an upgrade.
 #
 #	outside -> :80 proxy --front-- app --back (internal)-- db
@@ -14,10 +14,10 @@ load ../../lib/engine
 
 setup() {
 	need_dockerd
-	[[ -x $COMPOSE_BIN ]] || skip "no Compose: run tests/engines/fetch podman-5"
-	netd_setup
+	[[ -x $COMPOSE_BIN ]] || skip "no Compose: run tests/lib/bin/fetch podman-5"
+	hosts_setup
 }
-teardown() { docker_teardown; netd_teardown; }
+teardown() { docker_teardown; hosts_teardown; }
 
 HOST=10.99.0.1 OUTSIDE=10.99.0.2
 

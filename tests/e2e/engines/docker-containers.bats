@@ -9,8 +9,8 @@
 load ../../lib/cluster
 load ../../lib/engine
 
-setup() { need_dockerd; netd_setup; }
-teardown() { docker_teardown; netd_teardown; }
+setup() { need_dockerd; hosts_setup; }
+teardown() { docker_teardown; hosts_teardown; }
 
 HOST=10.99.0.1 HOST6=fd00:99::1 OUTSIDE=10.99.0.2
 
@@ -25,7 +25,7 @@ two_hosts() {
 start() { run_on a "$@" && track "$1"; }
 ports_of() { heddle a ps --format '{{.Name}} {{.Network}} {{.Ports}}' | sed -n "s/^$1 \(.*->.*\)/\1/p"; }
 has_ports() { [[ $(ports_of "$1") == "$2" ]]; }
-port_forwards_to() { [[ $(at b "$E2E_DIR/addresses.py" tcp $HOST "$1" 1) == "$OUTSIDE to $2" ]]; }
+port_forwards_to() { [[ $(at b "$PY_DIR/addresses.py" tcp $HOST "$1" 1) == "$OUTSIDE to $2" ]]; }
 routes_via() { [[ $(default_route "$1") == "via $2 "* ]]; }
 has_no_resolver() { [[ -z $(resolvers_of a) ]]; }
 is_healthy() { heddle a check "$1" >/dev/null; }
@@ -64,7 +64,7 @@ is_healthy() { heddle a check "$1" >/dev/null; }
 	in_container a other ip route add 127.0.0.11 via 10.7.1.2 table local
 	in_container a other sysctl -qw net.ipv4.conf.all.route_localnet=1
 	for name in 10.7.1.2 127.0.0.11; do
-		[[ $(in_container a other "$E2E_DIR/dns.py" lookup db A at=$name port=4 wait=0.5) == silence ]]
+		[[ $(in_container a other "$PY_DIR/dns.py" lookup db A at=$name port=4 wait=0.5) == silence ]]
 	done
 	resolves app other 10.7.1.200
 

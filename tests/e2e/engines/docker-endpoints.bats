@@ -8,8 +8,8 @@
 load ../../lib/cluster
 load ../../lib/engine
 
-setup() { netd_setup; host_start a; }
-teardown() { docker_teardown; netd_teardown; }
+setup() { hosts_setup; host_start a; }
+teardown() { docker_teardown; hosts_teardown; }
 
 # link_network NETWORK: create Docker's entry n1 for it
 link_network() {

@@ -9,8 +9,8 @@
 load ../../lib/cluster
 load ../../lib/engine
 
-setup() { need_dockerd; netd_setup; }
-teardown() { docker_teardown; netd_teardown; }
+setup() { need_dockerd; hosts_setup; }
+teardown() { docker_teardown; hosts_teardown; }
 
 has_name() { heddle a names "$1" | grep -qw "$2"; }
 sorted() { lookup "$@" | xargs -n 1 | sort | xargs; }

@@ -9,8 +9,8 @@ load ../../lib/cluster
 load ../../lib/engine
 load ../../lib/release
 
-setup() { netd_setup; }
-teardown() { docker_teardown; netd_teardown; }
+setup() { hosts_setup; }
+teardown() { docker_teardown; hosts_teardown; }
 
 HOST=10.99.0.1 HOST6=fd00:99::1 OUTSIDE=10.99.0.2
 BRIDGE=com.docker.network.bridge

@@ -9,8 +9,8 @@
 load ../../lib/cluster
 load ../../lib/engine
 
-setup() { need_dockerd; netd_setup; }
-teardown() { docker_teardown; netd_teardown; }
+setup() { need_dockerd; hosts_setup; }
+teardown() { docker_teardown; hosts_teardown; }
 
 HOST=10.99.0.1 HOST6=fd00:99::1 OUTSIDE=10.99.0.2 OUTSIDE6=fd00:99::2
 
@@ -164,7 +164,7 @@ observe_ipv6_and_internal() {
 	listen mail 25
 	follow publishes mail six 25
 	observe "IPv6: port from outside" connect b $HOST6 25
-	observe "IPv6: egress" at mail "$E2E_DIR/addresses.py" tcp $OUTSIDE6 7000 $((MAJOR >= 27 ? 20 : 3))
+	observe "IPv6: egress" at mail "$PY_DIR/addresses.py" tcp $OUTSIDE6 7000 $((MAJOR >= 27 ? 20 : 3))
 	start db closed
 	other_engine cache closed 10.7.9.200
 	observe "internal: egress" connect_briefly db $OUTSIDE 7000

@@ -9,8 +9,8 @@
 load ../../lib/cluster
 load ../../lib/engine
 
-setup() { need_dockerd; netd_setup; host_start a b; behind_router a b; }
-teardown() { docker_teardown; netd_teardown; }
+setup() { need_dockerd; hosts_setup; host_start a b; behind_router a b; }
+teardown() { docker_teardown; hosts_teardown; }
 
 HOST=10.99.0.1 OUTSIDE=10.99.0.2
 ROUTER=traefik.http.routers.app.entrypoints=web PORT_LABEL=traefik.http.services.app.loadBalancer.server.port=80
@@ -25,7 +25,7 @@ has_unused_spares() { [[ $(spares) == "$1" && $(spares up) == 0 ]]; }
 # is_listed CONTAINER GATEWAY: Docker lists its port 80, and it sends through GATEWAY
 is_listed() { [[ $(listed "$1") == 80/tcp ]] && wait_for routes_via "$1" "$2"; }
 is_unlisted() { [[ -z $(listed "$1") ]] && wait_for routes_via "$1" "$2"; }
-forwards() { [[ $(at b "$E2E_DIR/addresses.py" tcp "$1" 8080 1) == "$OUTSIDE to $2" ]]; }
+forwards() { [[ $(at b "$PY_DIR/addresses.py" tcp "$1" 8080 1) == "$OUTSIDE to $2" ]]; }
 driver_is_silent() { diff /dev/null "$BATS_TEST_TMPDIR/driver-a.log"; }
 
 @test "docker_gwbridge gets a free subnet of heddle's pools, and a container cannot leave through its spare" {

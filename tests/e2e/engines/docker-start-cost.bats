@@ -9,8 +9,8 @@
 load ../../lib/cluster
 load ../../lib/engine
 
-setup() { need_full; need_dockerd; netd_setup; host_start a b; behind_router a b; }
-teardown() { docker_teardown; netd_teardown; }
+setup() { need_full; need_dockerd; hosts_setup; host_start a b; behind_router a b; }
+teardown() { docker_teardown; hosts_teardown; }
 
 HOST=10.99.0.1
 

@@ -10,7 +10,7 @@ load ../../lib/cluster
 load ../../lib/engine
 
 setup() {
-	netd_setup
+	hosts_setup
 	host_start a
 	driver_start a
 	heddle a network create --subnet 10.5.0.0/24 web
@@ -22,7 +22,7 @@ setup() {
 teardown() {
 	on_host a touch /run/started
 	docker_teardown
-	netd_teardown
+	hosts_teardown
 }
 
 # mock_api_start: Docker's API for the container c1.  As in dockerd, `docker inspect` blocks until the container has started.

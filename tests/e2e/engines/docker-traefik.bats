@@ -21,12 +21,12 @@ setup() {
 	need_full
 	need_dockerd
 	TRAEFIK=$ENGINES_DIR/traefik/bin/traefik
-	[[ -x $COMPOSE_BIN ]] || skip "no Compose: run tests/engines/fetch podman-5"
-	[[ -x $TRAEFIK ]] || skip "no Traefik: run tests/engines/fetch traefik"
+	[[ -x $COMPOSE_BIN ]] || skip "no Compose: run tests/lib/bin/fetch podman-5"
+	[[ -x $TRAEFIK ]] || skip "no Traefik: run tests/lib/bin/fetch traefik"
 	command -v ufw >/dev/null || skip "no ufw: make test-engines installs it"
-	netd_setup
+	hosts_setup
 }
-teardown() { docker_teardown; netd_teardown; }
+teardown() { docker_teardown; hosts_teardown; }
 
 # compose STACK ARGUMENT…
 compose() {

@@ -7,8 +7,8 @@
 load ../../lib/cluster
 load ../../lib/engine
 
-setup() { netd_setup; }
-teardown() { docker_teardown; netd_teardown; }
+setup() { hosts_setup; }
+teardown() { docker_teardown; hosts_teardown; }
 
 # driver_joins HOST ENDPOINT ADDRESS [OPTIONS]: replay dockerd's calls for a container on the network n1; prints the response to
 # Join
@@ -424,7 +424,7 @@ asks() {
 	local line pid=$2
 	while read -r line; do
 		echo "$pid/ns/net $line"
-	done | on_host "$1" "$E2E_DIR/dns.py" ask /proc/
+	done | on_host "$1" "$PY_DIR/dns.py" ask /proc/
 }
 
 docker_pid() { docker "$1" inspect -f '{{.State.Pid}}' "$2"; }
@@ -565,7 +565,7 @@ has_no_elements_of_containers() { ! our_elements "$1" | grep -q 'eth0\|docker'; 
 	cluster_start a b
 	for host in a b; do
 		on_host "$host" sh -c "echo nameserver $(host_ip "$host") >/run/resolv && mount --bind /run/resolv /etc/resolv.conf"
-		background "$host" "$E2E_DIR/dns.py" serve "$BATS_TEST_TMPDIR/dns-$host" "$(host_ip "$host")=7"
+		background "$host" "$PY_DIR/dns.py" serve "$BATS_TEST_TMPDIR/dns-$host" "$(host_ip "$host")=7"
 		docker_host "$host"
 	done
 	heddle a network create --driver overlay --dns --subnet 10.20.0.0/24 web >/dev/null

@@ -9,13 +9,13 @@ load ../../lib/cluster
 load ../../lib/engine
 
 setup() {
-	netd_setup
+	hosts_setup
 	host_start a b
 	behind_router a b
 	on_host b nft 'table inet count { counter seen {}; chain in { type filter hook prerouting priority 0;
 		meta l4proto { tcp, udp } counter name seen; }; }'
 }
-teardown() { podman5_teardown; docker_teardown; netd_teardown; }
+teardown() { podman5_teardown; docker_teardown; hosts_teardown; }
 
 says() {
 	local findings

@@ -6,7 +6,7 @@
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # jq programs; bats runs each test in a subshell
 
-load ../command/lib
+load ../../lib/command
 load ../plugins/forwarding
 
 setup() {

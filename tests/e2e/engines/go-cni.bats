@@ -9,7 +9,7 @@
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 
-load ../plugins/lib
+load ../../lib/cni
 
 ID=default-$(printf '0123456789abcdef%.0s' 1 2 3 4)
 NERDCTL_ARGS="NERDCTL_CNI_DHCP_HOSTNAME=web;IgnoreUnknown=1"

@@ -10,10 +10,10 @@
 # The host is a network and a mount namespace with private /run and /var/lib, kept alive by a holder process.
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
-load ../command/lib
+load ../../lib/command
 
 # cri VERB…: call containerd as a kubelet does
-cri() { on_host "$E2E_DIR/cri.py" /run/containerd/containerd.sock "$@"; }
+cri() { on_host "$PY_DIR/cri.py" /run/containerd/containerd.sock "$@"; }
 
 on_host() { nsenter --target "$HOST" --mount --net -- "$@"; }
 
@@ -61,7 +61,7 @@ setup_file() {
 	pods_network 10-pods
 	host_start
 	containerd_start
-	"$E2E_DIR/cri.py" image "$DIR/bb.tar"
+	"$PY_DIR/cri.py" image "$DIR/bb.tar"
 	on_host ctr -n k8s.io images import "$DIR/bb.tar" >/dev/null
 	# The CRI learns of the image through an event, and until then would try to pull it.
 	wait_for 60 cri has docker.io/library/bb:latest >/dev/null 2>&1

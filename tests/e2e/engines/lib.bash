@@ -138,7 +138,7 @@ import_image() {
 	tar -C "$root" -c . | podman import --quiet --change 'CMD ["/bin/sleep", "100000"]' - bb:latest
 }
 
-# need_cni: Podman 5 and its Buildah are built without CNI; tests/engines/podman5.bats covers those
+# need_cni: Podman 5 and its Buildah are built without CNI; tests/system/debian-13/podman5.bats covers those
 need_cni() {
 	local said
 	said=$(podman info 2>&1 >/dev/null) || [[ $said != *'cni support is not enabled'* ]] || skip "this Podman has no CNI"

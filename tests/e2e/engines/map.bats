@@ -15,14 +15,14 @@ load ../../lib/engine
 
 setup() {
 	need_dockerd
-	[[ -x $COMPOSE_BIN ]] || skip "no Compose: run tests/engines/fetch podman-5"
+	[[ -x $COMPOSE_BIN ]] || skip "no Compose: run tests/lib/bin/fetch podman-5"
 	command -v chromedriver >/dev/null || skip "chromium-driver is not installed"
-	netd_setup
+	hosts_setup
 }
 teardown() {
 	[[ -z ${SESSION:-} || -n ${BATS_TEST_COMPLETED:-} ]] || js 'return document.body.innerText' >&2 || :
 	docker_teardown
-	netd_teardown
+	hosts_teardown
 }
 
 compose() {
@@ -66,7 +66,7 @@ open_map() {
 	NETD_PIDS["map"]=$!
 	# The browser exits with the driver.
 	on_host a setpriv --pdeathsig KILL unshare --pid --fork --kill-child --mount-proc chromedriver --port=9515 >/dev/null 2>&1 3>&- &
-	# shellcheck disable=SC2034 # netd_teardown ends it
+	# shellcheck disable=SC2034 # hosts_teardown ends it
 	NETD_PIDS["driver"]=$!
 	wait_for test -s "$url"
 	wait_for eval '[[ $(webdriver /status) ]]'

@@ -12,8 +12,8 @@ UPSTREAM=/usr/lib/cni
 
 setup() {
 	need_full
-	[[ -x $NOMAD ]] || skip "no Nomad: tests/engines/fetch nomad"
-	netd_setup
+	[[ -x $NOMAD ]] || skip "no Nomad: tests/lib/bin/fetch nomad"
+	hosts_setup
 	declare -gA NOMAD_PIDS=()
 	export CHECKPOINT_DISABLE=1 NOMAD_CLI_SHOW_HINTS=0
 }
@@ -29,7 +29,7 @@ teardown() {
 				kill -KILL "${pid#/proc/}" 2>/dev/null || :
 		done
 	done
-	netd_teardown
+	hosts_teardown
 }
 
 nomad() { on_host a "$NOMAD" "$@"; }
@@ -178,7 +178,7 @@ has_no_attachments() { [[ -z $(heddle "$1" ps --quiet) ]]; }
 	[[ $(heddle a ps --format '{{.Name}}' | grep . | sort -u | xargs) == 'web.local web.near web.plain' ]]
 	near=$(alloc_of near)
 	far=$(address b "$(alloc_of far)" 4)
-	on_host a "$E2E_DIR/dns.py" ask /run/netns/ <<<"$near web.far A soon: NOERROR $far"
+	on_host a "$PY_DIR/dns.py" ask /run/netns/ <<<"$near web.far A soon: NOERROR $far"
 	wait_for serves far "$far:80" in_container a "$near"
 
 	netd_stop a

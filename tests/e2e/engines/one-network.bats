@@ -9,13 +9,13 @@ load ../../lib/cluster
 load ../../lib/engine
 
 setup() {
-	netd_setup
+	hosts_setup
 	host_start a
 }
 
 teardown() {
 	docker_teardown
-	netd_teardown
+	hosts_teardown
 }
 
 # rows: name, network and first address of each container
@@ -24,7 +24,7 @@ rows_are() { [[ $(rows) == "$1" ]]; }
 finds() { docker_pings a "$1" "$2"; }
 
 # answers CONTAINER NAME TYPE ADDRESS: heddle-names returns ADDRESS
-answers() { on_host a "$E2E_DIR/dns.py" ask /run/netns/ <<<"$1 $2 $3: NOERROR $4" >/dev/null; }
+answers() { on_host a "$PY_DIR/dns.py" ask /run/netns/ <<<"$1 $2 $3: NOERROR $4" >/dev/null; }
 
 # bridge NETWORK: its name
 bridge() { on_host a jq -r '.plugins[0].bridge' "$(conflist "$1")"; }

@@ -17,7 +17,7 @@ ALL=({heddle,docker,podman}-{none,stopped,running})
 setup() {
 	need_dockerd
 	need_podman5
-	netd_setup
+	hosts_setup
 	PATH=$PODMAN5_PATH:$PATH
 	host_start a
 	podman5_host a
@@ -30,7 +30,7 @@ setup() {
 teardown() {
 	podman5_teardown
 	docker_teardown
-	netd_teardown
+	hosts_teardown
 }
 
 podman() { podman5 "$@"; }

@@ -14,20 +14,20 @@ load ../../lib/engine
 load podman-scenarios
 
 setup() {
-	netd_setup
+	hosts_setup
 }
 
 teardown() {
 	podman5_teardown
 	docker_teardown
-	netd_teardown
+	hosts_teardown
 }
 
 start_outside() {
 	local answer=$BATS_TEST_TMPDIR/answer
 	# shellcheck disable=SC2016 # for that shell
 	printf '%s\n' '#!/bin/sh' 'read -r _' 'printf "HTTP/1.0 200 OK\r\n\r\noutside %s\n" "$SOCAT_PEERADDR"' >"$answer"
-	on_host outside "$E2E_DIR/dns.py" serve "$BATS_TEST_TMPDIR/asked" "$OUTSIDE=80" 3>&- &
+	on_host outside "$PY_DIR/dns.py" serve "$BATS_TEST_TMPDIR/asked" "$OUTSIDE=80" 3>&- &
 	on_host outside socat TCP4-LISTEN:80,reuseaddr,fork "SYSTEM:sh $answer" 2>/dev/null 3>&- &
 	on_host outside socat TCP6-LISTEN:80,reuseaddr,fork,ipv6only=1 "SYSTEM:sh $answer" 2>/dev/null 3>&- &
 	wait_for grep -qs ready "$BATS_TEST_TMPDIR/asked"

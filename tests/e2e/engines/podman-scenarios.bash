@@ -262,8 +262,8 @@ scenarios_two_networks() {
 	container both front -p 8081:80 -p 8081:81/udp --sysctl net.ipv4.conf.all.rp_filter=1
 	pod network connect side both
 	same two-port-rp-filter "both $OUTSIDE" fetch outside "$HOST_IP:8081"
-	nsenter --target "${PIDS[both]}" --net -- timeout 120 "$E2E_DIR/ports.py" serve both 81 >/dev/null 2>&1 &
-	differs two-udp-port '*' "both 81 $OUTSIDE" on_host outside "$E2E_DIR/ports.py" ask briefly udp "$HOST_IP" 8081
+	nsenter --target "${PIDS[both]}" --net -- timeout 120 "$PY_DIR/ports.py" serve both 81 >/dev/null 2>&1 &
+	differs two-udp-port '*' "both 81 $OUTSIDE" on_host outside "$PY_DIR/ports.py" ask briefly udp "$HOST_IP" 8081
 	kill $!
 
 	same internal-no-default-route '' routes vault 4 default

@@ -96,26 +96,26 @@ refused() {
 # serve_ports NAME PORT...: the container answers "NAME PORT CLIENT" there, tcp and udp.
 serve_ports() {
 	local said=$BATS_TEST_TMPDIR/ports.$1
-	nsenter --target "$(container_pid "$1")" --net -- "$TOP_DIR/tests/e2e/ports.py" serve "$@" >"$said" 3>&- 4>&- &
+	nsenter --target "$(container_pid "$1")" --net -- "$TOP_DIR/tests/lib/py/ports.py" serve "$@" >"$said" 3>&- 4>&- &
 	SERVERS+=" $!"
 	wait_for grep -q listening "$said"
 }
 
 # answers WHERE "NAME PORT " PROTOCOL ADDRESS PORT: WHERE is on_host, on_outside or in_container NAME.
 answers() {
-	[[ $($1 "$TOP_DIR/tests/e2e/ports.py" ask "${@:3}") == "$2"* ]]
+	[[ $($1 "$TOP_DIR/tests/lib/py/ports.py" ask "${@:3}") == "$2"* ]]
 }
 
 # closed on_host|on_outside PROTOCOL ADDRESS PORT
 closed() {
-	run ! "$1" "$TOP_DIR/tests/e2e/ports.py" ask briefly "${@:2}"
+	run ! "$1" "$TOP_DIR/tests/lib/py/ports.py" ask briefly "${@:2}"
 }
 
 # From the host, another machine, and the container itself.
 all_reach_web() {
 	local from said
 	for from in on_host on_outside "in_container web"; do
-		said=$($from "$TOP_DIR/tests/e2e/ports.py" ask tcp "$HOST_IP" 8080 , udp "$HOST_IP" 5353 , \
+		said=$($from "$TOP_DIR/tests/lib/py/ports.py" ask tcp "$HOST_IP" 8080 , udp "$HOST_IP" 5353 , \
 			tcp "$HOST_IP" 9001 , tcp "$HOST_IP" 8082 , tcp "$HOST_IP6" 8080 , udp "$HOST_IP6" 5353)
 		[[ $(cut -d ' ' -f 1,2 <<<"$said" | xargs) == "web 80 web 53 web 91 web 82 web 80 web 53" ]]
 	done

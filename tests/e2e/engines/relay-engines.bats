@@ -10,13 +10,13 @@ load ../../lib/cluster
 load ../../lib/engine
 load ../../lib/release
 
-setup() { netd_setup; }
-teardown() { podman5_teardown; docker_teardown; netd_teardown; }
+setup() { hosts_setup; }
+teardown() { podman5_teardown; docker_teardown; hosts_teardown; }
 
 HOST=10.99.0.1 HOST6=fd00:99::1 OUTSIDE=10.99.0.2 OUTSIDE6=fd00:99::2
 
-is_relayed() { [[ $(at b "$E2E_DIR/addresses.py" "${2:-tcp}" $HOST6 "$1" 2) == 192.0.0.8* ]]; }
-is_closed() { [[ $(at b "$E2E_DIR/addresses.py" "${2:-tcp}" $HOST6 "$1" 2) == nothing ]]; }
+is_relayed() { [[ $(at b "$PY_DIR/addresses.py" "${2:-tcp}" $HOST6 "$1" 2) == 192.0.0.8* ]]; }
+is_closed() { [[ $(at b "$PY_DIR/addresses.py" "${2:-tcp}" $HOST6 "$1" 2) == nothing ]]; }
 # is_refused PLACE ADDRESS PORT: connect() itself fails, so that a client tries its next address
 is_refused() { [[ $(at "$1" timeout 20 bash -c ": </dev/tcp/$2/$3" 2>&1) == *'Connection refused'* ]]; }
 is_filtered() { [[ $(on_host a nft list set inet heddle filtered) == *elements* ]]; }

@@ -9,14 +9,14 @@ load ../../lib/engine
 
 setup() {
 	need_full
-	netd_setup
+	hosts_setup
 }
 
 teardown() {
 	touch "$BATS_TEST_TMPDIR/stop"
 	podman5_teardown
 	docker_teardown
-	netd_teardown
+	hosts_teardown
 }
 
 # engine HOST ARGUMENT…, and service HOST ARGUMENT…: $ENGINE, and heddle service with it on the PATH

@@ -7,14 +7,14 @@
 #	a: public, user's namespace	b: at home, Docker	c: at another home, Podman
 
 load ../../lib/cluster
-load ../netd/home
+load ../../lib/nat
 load ../../lib/engine
 
-setup() { netd_setup; }
+setup() { hosts_setup; }
 teardown() {
 	[[ -z ${USER_PID:-} ]] || kill -KILL "$USER_PID" 2>/dev/null || :
 	docker_teardown
-	netd_teardown
+	hosts_teardown
 }
 
 # user_start HOST: start heddle-users; the user nobody may attach one interface to the network web

@@ -24,7 +24,7 @@ host_up() {
 		mount --make-rshared /")
 	[[ $(readlink "/proc/$ENGINE_HOST/ns/net") != "$(readlink /proc/self/ns/net)" ]]
 	mkdir -p "$DIR/etc/containers/containers.conf.d"
-	cp "$BATS_TEST_DIRNAME/containers.conf" "$DIR/etc/containers/containers.conf.d/60-machine.conf"
+	cp "$BATS_TEST_DIRNAME/../../lib/containers.conf" "$DIR/etc/containers/containers.conf.d/60-machine.conf"
 }
 
 # Sets ENGINE_HOST and DIR, with the programs that its users run.
@@ -38,7 +38,7 @@ users_up() {
 	rm -rf "$DIR"/etc/{heddle,cni,containers/containers.conf.d}
 	cp -r "$PLUGINS" "$DIR/cni"
 	cp -r "$PLUGINS/../netavark" "$DIR/"
-	cp "${HEDDLE:-$PLUGINS/../heddle}" "$E2E_DIR/users.py" "$DIR/bin/"
+	cp "${HEDDLE:-$PLUGINS/../heddle}" "$PY_DIR/users.py" "$DIR/bin/"
 	host_up
 	for user in alice bob carl dave erin; do
 		on_host useradd --create-home --home-dir "/run/home/$user" --uid $((2001 + n++)) "$user"

@@ -12,10 +12,10 @@ load why-bed
 setup() {
 	need_dockerd
 	need_podman5
-	[[ -x $COMPOSE_BIN ]] || skip "no Compose: run tests/engines/fetch podman-5"
-	netd_setup
+	[[ -x $COMPOSE_BIN ]] || skip "no Compose: run tests/lib/bin/fetch podman-5"
+	hosts_setup
 }
-teardown() { podman5_teardown; docker_teardown; netd_teardown; }
+teardown() { podman5_teardown; docker_teardown; hosts_teardown; }
 
 # ---- names -----------------------------------------------------------------------------
 

@@ -14,13 +14,13 @@ setup() {
 	need_full
 	need_dockerd
 	need_podman5
-	[[ -x $COMPOSE_BIN ]] || skip "no Compose: run tests/engines/fetch podman-5"
-	netd_setup
+	[[ -x $COMPOSE_BIN ]] || skip "no Compose: run tests/lib/bin/fetch podman-5"
+	hosts_setup
 	host_start a b
 	bed_up
 	stack_up
 }
-teardown() { podman5_teardown; docker_teardown; netd_teardown; }
+teardown() { podman5_teardown; docker_teardown; hosts_teardown; }
 
 # fails FROM HOST:PORT [PATH]: a real request gets no complete answer.  FROM is as for `works`.
 fails() {

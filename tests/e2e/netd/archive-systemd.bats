@@ -5,12 +5,12 @@
 
 # shellcheck disable=SC2016,SC2154 # for inner shells; lib.bash sets what it says
 load ../../lib/cluster
-load systemd
+load ../../lib/systemd
 
 setup() {
 	local archives=("$PLUGINS"/../static/heddle-*-linux-*.tar.gz) disk=$BATS_TEST_TMPDIR/a
 	machine_needs
-	netd_setup
+	hosts_setup
 	mkdir -p "$disk/image/opt/release" "$disk/image/usr/lib/firewalld"
 	tar -xf "${archives[-1]}" -C "$disk/image/opt/release" --strip-components 1
 	host_start a
@@ -18,7 +18,7 @@ setup() {
 }
 
 teardown() {
-	netd_teardown
+	hosts_teardown
 	machine_leave
 }
 

@@ -7,8 +7,8 @@
 
 load ../../lib/cluster
 
-setup() { netd_setup; }
-teardown() { netd_teardown; }
+setup() { hosts_setup; }
+teardown() { hosts_teardown; }
 
 # serve HOST CONTAINER: an echo server on port 80, in both families
 serve() {

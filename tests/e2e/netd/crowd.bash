@@ -3,8 +3,8 @@
 #
 # crowd - helpers for a cluster's services, tasks and clients; load it with lib.bash
 #
-#	setup()    { netd_setup; crowd_start; }
-#	teardown() { crowd_stop; netd_teardown; }
+#	setup()    { hosts_setup; crowd_start; }
+#	teardown() { crowd_stop; hosts_teardown; }
 #
 #	@test "a task answers" {
 #		services_start a b		# with the network web
@@ -20,7 +20,7 @@
 
 crowd_start() {
 	CROWD=$BATS_TEST_TMPDIR/crowd
-	setpriv --pdeathsig KILL "$E2E_DIR/crowd.py" "$CROWD" >"$CROWD.log" 2>&1 3>&- &
+	setpriv --pdeathsig KILL "$PY_DIR/crowd.py" "$CROWD" >"$CROWD.log" 2>&1 3>&- &
 	CROWD_PID=$!
 	wait_for test -S "$CROWD"
 }
@@ -155,4 +155,4 @@ cut() {
 joined() { on_underlay nft delete table bridge cut; }
 
 # names HOST <<<"CONTAINER NAME TYPE [OPTION…]: ANSWER": see dns.py
-names() { on_host "$1" "$E2E_DIR/dns.py" ask /run/netns/; }
+names() { on_host "$1" "$PY_DIR/dns.py" ask /run/netns/; }

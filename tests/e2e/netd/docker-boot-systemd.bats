@@ -5,13 +5,13 @@
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # for inner shells and lib.bash; bats runs each test in a subshell
 load ../../lib/cluster
-load systemd
+load ../../lib/systemd
 
 setup() {
 	! ldd "$NETD" | grep -q libasan || skip "netd is built with sanitizers, which do not run in its sandbox"
-	[[ -e $DOCKER_DIR/complete ]] || skip "no dockerd: run tests/engines/fetch docker-28"
+	[[ -e $DOCKER_DIR/complete ]] || skip "no dockerd: run tests/lib/bin/fetch docker-28"
 	machine_needs
-	netd_setup
+	hosts_setup
 	DISK=$BATS_TEST_TMPDIR/a
 	mkdir -p "$DISK"/kept/{layers,var/lib,etc/cni,etc/systemd/system}
 	install_into "$DISK/image" >/dev/null
@@ -19,7 +19,7 @@ setup() {
 }
 
 teardown() {
-	netd_teardown
+	hosts_teardown
 	machine_leave
 }
 

@@ -12,15 +12,15 @@
 load ../../lib/cluster
 load ../../lib/release
 
-ECHO=$E2E_DIR/echo.py
+ECHO=$PY_DIR/echo.py
 
 setup() {
-	netd_setup
+	hosts_setup
 	[[ -x $PLUGINS/heddle-fastpath ]] || skip "built without clang or libbpf"
 	[[ -e /sys/kernel/btf/vmlinux ]] || skip "this kernel has no BTF"
 	[[ $(printf '6.1\n%s\n' "$(uname -r)" | sort -V | head -1) == 6.1 ]] || skip "this kernel is older than 6.1"
 }
-teardown() { netd_teardown; }
+teardown() { hosts_teardown; }
 
 # spawn HOST CONTAINER COMMAND…: run it until the test ends
 spawn() {
@@ -164,10 +164,10 @@ watcher_start() {
 # resets_after MIB ADDRESS: c1 sends that much to the server and aborts; the server must learn of it
 resets_after() {
 	local pid
-	spawn "${SERVER[@]}" python3 -S "$E2E_DIR/abort.py" receive "$1"
+	spawn "${SERVER[@]}" python3 -S "$PY_DIR/abort.py" receive "$1"
 	pid=$!
 	wait_for_server tcp 9 in_container "${SERVER[@]}"
-	in_container a c1 python3 -S "$E2E_DIR/abort.py" send "$1" "$2"
+	in_container a c1 python3 -S "$PY_DIR/abort.py" send "$1" "$2"
 	wait_for is_dead "$pid"
 	wait "$pid"
 }
@@ -721,7 +721,7 @@ stalls() { { in_container a "$1" ss -Hti "dst $2"; in_container "$3" "$4" ss -Ht
 
 @test "virtio NICs: non-linear packets and software checksums" {
 	local host n=0 gro cards
-	grep -q GUEST= /proc/cmdline || skip "only in tests/kernel/boot"
+	grep -q GUEST= /proc/cmdline || skip "only in tests/lib/bin/boot"
 	modprobe virtio_net
 	cards=(eth0 eth1)
 	for host in a b; do

@@ -14,11 +14,11 @@
 load ../../lib/cluster
 load ../../lib/engine
 
-setup() { netd_setup; }
+setup() { hosts_setup; }
 teardown() {
 	podman5_teardown
 	docker_teardown
-	netd_teardown
+	hosts_teardown
 }
 
 SETTLE_SECONDS=15 # longer than an idle helper stays
@@ -47,14 +47,14 @@ hardened_host() {
 	*) on_host "$1" mount -t sysfs sysfs /sys ;;
 	esac
 	[[ $DRIVER != overlay ]] || netd_configure "$1"
-	on_host "$1" "$E2E_DIR/footprint.py" >"$BATS_TEST_TMPDIR/$1.sysctls"
+	on_host "$1" "$PY_DIR/footprint.py" >"$BATS_TEST_TMPDIR/$1.sysctls"
 	snapshot "$1"
 	cp "$BATS_TEST_TMPDIR/$1".{now,first}
 	cp "$BATS_TEST_TMPDIR/$1".{now,last}
 }
 
 snapshot() {
-	on_host "$1" "$E2E_DIR/footprint.py" "$BATS_TEST_TMPDIR/$1.sysctls" |
+	on_host "$1" "$PY_DIR/footprint.py" "$BATS_TEST_TMPDIR/$1.sysctls" |
 		sed -E 's/10\.99\.0\.[0-9]+/HOST/g' >"$BATS_TEST_TMPDIR/$1.now"
 	((PIPESTATUS[0] == 0))
 }
@@ -162,7 +162,7 @@ do_removal() {
 # footprint DRIVER VARIANT…
 footprint() {
 	local i booted=()
-	DRIVER=$1 VARIANTS=("${@:2}") VARIANT_HOSTS=() GOLDEN_FILE=$E2E_DIR/golden/footprint-$1.txt
+	DRIVER=$1 VARIANTS=("${@:2}") VARIANT_HOSTS=() GOLDEN_FILE=$GOLDEN/footprint-$1.txt
 	for i in "${!VARIANTS[@]}"; do
 		hardened_host "a$i"
 		VARIANT_HOSTS+=("a$i")

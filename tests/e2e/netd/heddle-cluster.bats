@@ -6,9 +6,9 @@
 # shellcheck disable=SC2016,SC2030,SC2031 # jq programs; bats runs each test in a subshell
 
 load ../../lib/cluster
-load home
-setup() { netd_setup; }
-teardown() { netd_teardown; }
+load ../../lib/nat
+setup() { hosts_setup; }
+teardown() { hosts_teardown; }
 
 # at_terminal HOST ARGUMENT…: run heddle with a terminal
 at_terminal() {

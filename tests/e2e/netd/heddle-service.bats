@@ -6,8 +6,8 @@
 # shellcheck disable=SC2030,SC2031,SC2154 # bats runs each test in a subshell; lib.bash sets what it says
 load ../../lib/cluster
 
-setup() { netd_setup; }
-teardown() { netd_teardown; }
+setup() { hosts_setup; }
+teardown() { hosts_teardown; }
 
 # says TEXT COMMAND…: COMMAND fails, and its output contains TEXT
 says() {
@@ -30,7 +30,7 @@ task() {
 	heddle "$1" attach --network web --alias hello "$2"
 	nsenter --target "${HOST_PIDS[$1]}" --mount --net -- ip netns exec "$2" \
 		socat TCP-LISTEN:80,fork,reuseaddr "SYSTEM:echo $2" >/dev/null 2>&1 3>&- &
-	# shellcheck disable=SC2034 # netd_teardown ends it
+	# shellcheck disable=SC2034 # hosts_teardown ends it
 	NETD_PIDS["task $2"]=$!
 	wait_for_server tcp 80 in_container "$1" "$2"
 }
@@ -159,7 +159,7 @@ attach_at() {
 page() {
 	nsenter --target "${HOST_PIDS[$1]}" --mount --net -- ip netns exec "$2" \
 		socat TCP-LISTEN:80,fork,reuseaddr "SYSTEM:cat $BATS_TEST_TMPDIR/$2.page" >/dev/null 2>&1 3>&- &
-	# shellcheck disable=SC2034 # netd_teardown ends it
+	# shellcheck disable=SC2034 # hosts_teardown ends it
 	NETD_PIDS["task $2"]=$!
 	wait_for_server tcp 80 in_container "$1" "$2"
 }
@@ -280,7 +280,7 @@ has_line() {
 	wait_for test -s "$url"
 	# The browser ends with the driver.
 	on_host b setpriv --pdeathsig KILL unshare --pid --fork --kill-child --mount-proc chromedriver --port=9515 >/dev/null 2>&1 3>&- &
-	# shellcheck disable=SC2034 # netd_teardown ends it
+	# shellcheck disable=SC2034 # hosts_teardown ends it
 	NETD_PIDS["driver"]=$!
 	wait_for browser /status
 	session=/session/$(browser /session -d '{"capabilities": {"alwaysMatch": {"goog:chromeOptions": {"args": ["--headless", "--no-sandbox",

@@ -22,9 +22,9 @@ api_node() {
 setup() {
 	declare -gA AGENT_PIDS=()
 	KIND=overlay
-	netd_setup
+	hosts_setup
 	host_start a b c
-	nsenter --target "${HOST_PIDS[a]}" --net -- setpriv --pdeathsig KILL python3 "$E2E_DIR/kube_api.py" 10.99.0.1 6443 >/dev/null 2>&1 3>&- &
+	nsenter --target "${HOST_PIDS[a]}" --net -- setpriv --pdeathsig KILL python3 "$PY_DIR/kube_api.py" 10.99.0.1 6443 >/dev/null 2>&1 3>&- &
 	API_PID=$!
 	wait_for api_answers
 	api POST namespaces/kube-system/configmaps '{"metadata":{"name":"kubeadm-config"},
@@ -32,7 +32,7 @@ setup() {
 }
 
 teardown() {
-	netd_teardown
+	hosts_teardown
 	kill -KILL "$API_PID" "${AGENT_PIDS[@]}" 2>/dev/null || :
 }
 
@@ -341,7 +341,7 @@ boots() { systemd-tmpfiles --root="$root" --remove "$@" heddle-kubernetes.conf; 
 	for ((seed = 1; seed <= ${SEEDS:-$((${#HEDDLE_FULL} > 0 ? 10 : 1))}; seed++)); do
 		pod=pod-$seed
 		agents_ready a
-		on_host a "$E2E_DIR/odd_pods.py" "$seed" shop a "$API" >/dev/null
+		on_host a "$PY_DIR/odd_pods.py" "$seed" shop a "$API" >/dev/null
 		on_host a curl -sSf -m 60 -X POST "$policies" -d '{"metadata": {"name": "nothing", "namespace": "shop"}, "spec": {"podSelector": {}}}' >/dev/null
 		api POST namespaces/shop/pods "{\"metadata\": {\"name\": \"$pod\", \"namespace\": \"shop\"}, \"spec\": {\"nodeName\": \"a\"}}" >/dev/null
 		container_new a "$pod"
@@ -556,7 +556,7 @@ readyz_says() { on_host a curl -s -m 60 http://127.0.0.1:4795/readyz | grep -qF 
 
 @test "the manifest's capabilities suffice for CNI directories owned by another user" {
 	local root=$BATS_TEST_TMPDIR/root lines
-	mapfile -t lines < <(sed -n 's/^ *capabilities: //p' "$E2E_DIR/../../kubernetes/heddle.yaml")
+	mapfile -t lines < <(sed -n 's/^ *capabilities: //p' "$TOP_DIR/kubernetes/heddle.yaml")
 	# bounding_set LINE: of the manifest, as setpriv takes it
 	bounding_set() { sed -E 's/.*add: \[(.*)\].*/\1/; s/ //g; s/[A-Z_]+/+\L&/g; s/^/-all,/' <<<"$1"; }
 	mkdir -p "$root/run"

@@ -7,7 +7,7 @@
 bats_require_minimum_version 1.5.0
 
 load ../../lib/cluster
-load systemd
+load ../../lib/systemd
 
 setup_file() {
 	export IMAGE=$BATS_FILE_TMPDIR/image
@@ -16,7 +16,7 @@ setup_file() {
 
 setup() {
 	machine_needs
-	netd_setup
+	hosts_setup
 	host_start a
 	mkdir "$BATS_TEST_TMPDIR/a"
 	cp -a "$IMAGE" "$BATS_TEST_TMPDIR/a/image"
@@ -24,7 +24,7 @@ setup() {
 }
 
 teardown() {
-	netd_teardown
+	hosts_teardown
 	machine_leave
 }
 
@@ -34,7 +34,7 @@ is_gone() { [[ $(property ActiveState) == inactive ]]; }
 
 # asks COUNT: a container resolves the other one COUNT times without a lost query
 asks() {
-	on_machine a nsenter --net=/run/netns/web -- "$TOP_DIR/tests/e2e/resolve.py" "$1" /run/resolv.test \
+	on_machine a nsenter --net=/run/netns/web -- "$TOP_DIR/tests/lib/py/resolve.py" "$1" /run/resolv.test \
 		db=10.81.0.3 web=10.81.0.2
 }
 
@@ -82,13 +82,13 @@ asks() {
 }
 
 # resolves NAME ANSWER [OPTION]: waits for that answer in the namespace web
-resolves() { on_machine a "$TOP_DIR/tests/e2e/dns.py" ask /run/netns/ <<<"web $1 A soon ${3:-}: $2"; }
+resolves() { on_machine a "$TOP_DIR/tests/lib/py/dns.py" ask /run/netns/ <<<"web $1 A soon ${3:-}: $2"; }
 is_allowed() { on_machine a nft list sets inet | grep -qw "$1"; }
 has_one_writer() { [[ $(on_machine a pgrep -xc names-sets) == 1 ]]; }
 
 @test "the service gets a set writer when a list first has a name, and keeps one across restarts" {
 	on_machine a sh -c 'rm -f /etc/resolv.conf; echo nameserver 127.0.0.1 >/etc/resolv.conf'
-	on_machine a systemd-run --quiet "$TOP_DIR/tests/e2e/dns.py" serve /run/asked 127.0.0.1=1
+	on_machine a systemd-run --quiet "$TOP_DIR/tests/lib/py/dns.py" serve /run/asked 127.0.0.1=1
 	on_machine a ip netns add web
 	on_machine a heddle network create --subnet 10.81.0.0/24 back
 	on_machine a heddle attach --network back web

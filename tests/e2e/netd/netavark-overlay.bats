@@ -6,8 +6,8 @@
 
 load ../../lib/cluster
 
-setup() { netd_setup; }
-teardown() { netd_teardown; }
+setup() { hosts_setup; }
+teardown() { hosts_teardown; }
 
 driver() { on_host "$1" env CNI_PATH="$PLUGINS" "${PLUGINS%/*}/netavark/heddle" "${@:2}"; }
 

@@ -7,8 +7,8 @@
 bats_require_minimum_version 1.5.0
 load ../../lib/cluster
 
-setup() { netd_setup; }
-teardown() { netd_teardown; }
+setup() { hosts_setup; }
+teardown() { hosts_teardown; }
 
 generation() { netd_ask "$1" node.list | jq ".nodes[] | select(.name == \"$2\").generation"; }
 # started_after GENERATION HOST NODE: as HOST sees it

@@ -8,8 +8,8 @@ load iptables-lock
 
 MARK=0x2000000/0x2000000
 
-setup() { netd_setup; }
-teardown() { netd_teardown; }
+setup() { hosts_setup; }
+teardown() { hosts_teardown; }
 
 # filters HOST: pass bridged traffic through iptables; the sysctls are per namespace
 filters() {

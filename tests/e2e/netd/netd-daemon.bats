@@ -6,8 +6,8 @@
 # shellcheck disable=SC2016 # jq programs
 load ../../lib/cluster
 
-setup() { netd_setup; }
-teardown() { netd_teardown; }
+setup() { hosts_setup; }
+teardown() { hosts_teardown; }
 
 why() { netd_ask "$1" status | jq -r '.why // "ready"'; }
 is_ready() { [[ $(why "$1") == ready ]]; }

@@ -8,11 +8,11 @@ load ../../lib/cluster
 load ../../lib/engine
 
 setup() {
-	netd_setup
+	hosts_setup
 	cluster_start a b
 	driver_start a
 }
-teardown() { docker_teardown; netd_teardown; }
+teardown() { docker_teardown; hosts_teardown; }
 
 # refused METHOD PARAMETERS TEXT
 refused() {

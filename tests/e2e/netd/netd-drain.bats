@@ -6,8 +6,8 @@
 # shellcheck disable=SC2030,SC2031,SC2154 # bats runs each test in a subshell; lib.bash sets what it says
 load ../../lib/cluster
 
-setup() { netd_setup; }
-teardown() { netd_teardown; }
+setup() { hosts_setup; }
+teardown() { hosts_teardown; }
 
 is_added() { cni ADD a n c3; [[ $status -eq 0 ]]; }
 
@@ -36,7 +36,7 @@ task() {
 	container_attach "$1" "$2" --network n --alias "$3"
 	nsenter --target "${HOST_PIDS[$1]}" --mount --net -- ip netns exec "$2" \
 		socat TCP-LISTEN:80,fork,reuseaddr "SYSTEM:echo $2; cat" >/dev/null 2>&1 3>&- &
-	# shellcheck disable=SC2034 # netd_teardown ends it
+	# shellcheck disable=SC2034 # hosts_teardown ends it
 	NETD_PIDS["task $2"]=$!
 	wait_for_server tcp 80 in_container "$1" "$2"
 }

@@ -6,13 +6,13 @@
 
 load ../../lib/cluster
 
-setup() { netd_setup; }
+setup() { hosts_setup; }
 teardown() {
 	local pid
 	for pid in ${CAPTURE:-} ${PING:-}; do
 		kill "$pid" 2>/dev/null || :
 	done
-	netd_teardown
+	hosts_teardown
 }
 
 MARK=6d61726b6564 # "marked", as ping repeats it
@@ -68,7 +68,7 @@ fence_dropped() { on_host "$1" nft list chain inet heddle_overlay "encrypted_$2"
 forge_vxlan() {
 	local mac
 	mac=$(on_host b ip -j link show eth0 | jq -r '.[0].address')
-	"$E2E_DIR/vxlan.py" "/proc/$UNDERLAY_PID/ns/net" u0 "$mac" 10.99.0.1 10.99.0.2 65536 \
+	"$PY_DIR/vxlan.py" "/proc/$UNDERLAY_PID/ns/net" u0 "$mac" 10.99.0.1 10.99.0.2 65536 \
 		"$mac" 10.64.0.9 10.64.0.8 forged
 }
 

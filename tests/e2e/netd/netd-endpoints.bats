@@ -6,8 +6,8 @@
 # shellcheck disable=SC2154 # bats sets output
 load ../../lib/cluster
 
-setup() { netd_setup; }
-teardown() { netd_teardown; }
+setup() { hosts_setup; }
+teardown() { hosts_teardown; }
 
 @test "endpoint.name names a container only in a network with DNS" {
 	local dns

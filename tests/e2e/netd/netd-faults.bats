@@ -6,8 +6,8 @@
 
 load ../../lib/cluster
 
-setup() { netd_setup; }
-teardown() { netd_teardown; }
+setup() { hosts_setup; }
+teardown() { hosts_teardown; }
 
 # ---- uninterrupted traffic -----------------------------------------------------------
 

@@ -7,8 +7,8 @@
 
 bats_require_minimum_version 1.5.0
 load ../../lib/cluster
-setup() { netd_setup; }
-teardown() { netd_teardown; }
+setup() { hosts_setup; }
+teardown() { hosts_teardown; }
 
 # is_forgotten HOST NODE, is_readmitted HOST NODE: as HOST sees it
 is_forgotten() { netd_ask "$1" node.inspect "{\"node\": \"$2\"}" | jq_true '.forgotten' >/dev/null; }

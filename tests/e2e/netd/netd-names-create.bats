@@ -8,12 +8,12 @@
 load ../../lib/cluster
 
 setup() {
-	netd_setup
+	hosts_setup
 	cluster_start a
 	# No DNS query may leave the test.
 	on_host a sh -c ': >/run/none && mount --bind /run/none /etc/resolv.conf'
 }
-teardown() { netd_teardown; }
+teardown() { hosts_teardown; }
 
 # made NETWORK [OPTION…]: with the containers NETWORK-1 and NETWORK-2
 made() {
@@ -25,7 +25,7 @@ made() {
 	done
 }
 
-answers() { on_host a "$E2E_DIR/dns.py" ask /run/netns/; }
+answers() { on_host a "$PY_DIR/dns.py" ask /run/netns/; }
 
 @test "containers resolve each other on a new cluster network, also an internal or IPv6-only one" {
 	made warp

@@ -7,8 +7,8 @@
 
 load ../../lib/cluster
 
-setup() { netd_setup; }
-teardown() { netd_teardown; }
+setup() { hosts_setup; }
+teardown() { hosts_teardown; }
 
 # names_start HOST…: a cluster with the network warp, with DNS.  The hosts' resolv.conf lists no server, so that no query leaves
 # the test.
@@ -37,7 +37,7 @@ join() {
 }
 
 # answers HOST <<<"CONTAINER NAME TYPE [OPTION…]: ANSWER": see dns.py
-answers() { on_host "$1" "$E2E_DIR/dns.py" ask /run/netns/; }
+answers() { on_host "$1" "$PY_DIR/dns.py" ask /run/netns/; }
 
 # in_turn ADDRESS ADDRESS: dns.py's output for a name that two containers share
 in_turn() { printf 'NOERROR %s %s\n' "$1" "$2" "$2" "$1" | LC_ALL=C sort | paste -sd / | sed 's,/, / ,'; }
@@ -237,7 +237,7 @@ podman_asks() {
 	pid=$(podman "$1" inspect --format '{{.State.Pid}}' "$2")
 	while read -r line; do
 		echo "$pid/ns/net $line"
-	done | on_host "$1" "$E2E_DIR/dns.py" ask /proc/
+	done | on_host "$1" "$PY_DIR/dns.py" ask /proc/
 }
 
 @test "Podman containers on two hosts resolve each other by name, alias and short ID" {
@@ -303,7 +303,7 @@ page_names() { page_lines Start | sed '1,/heddle network create/d; /heddle key s
 	join a client
 	container_new b derived
 	on_host b env CNI_PATH="$PLUGINS" CNI_ARGS='IgnoreUnknown=1;NERDCTL_CNI_DHCP_HOSTNAME=web' \
-		"$E2E_DIR/run_conflist.py" ADD "$(conflist warp)" /var/lib/cni "default-$id" /run/netns/derived
+		"$PY_DIR/run_conflist.py" ADD "$(conflist warp)" /var/lib/cni "default-$id" /run/netns/derived
 	answers a <<-END
 		client web A soon: NOERROR $(address b derived 4)
 		client ${id:0:12} A: NOERROR $(address b derived 4)
@@ -343,7 +343,7 @@ page_names() { page_lines Start | sed '1,/heddle network create/d; /heddle key s
 @test "an overlay's DNS servers apply on another host, and running containers follow a change" {
 	need_full
 	names_start a b
-	on_host b "$E2E_DIR/dns.py" serve "$BATS_TEST_TMPDIR/asked" 127.0.0.1=1 127.0.0.2=2 >/dev/null 2>&1 3>&- 4>&- &
+	on_host b "$PY_DIR/dns.py" serve "$BATS_TEST_TMPDIR/asked" 127.0.0.1=1 127.0.0.2=2 >/dev/null 2>&1 3>&- 4>&- &
 	disown
 	wait_for grep -qs ready "$BATS_TEST_TMPDIR/asked"
 	heddle a network update --dns-servers 127.0.0.2 warp

@@ -7,8 +7,8 @@
 load ../../lib/cluster
 load crowd
 
-setup() { netd_setup; crowd_start; }
-teardown() { crowd_stop; netd_teardown; }
+setup() { hosts_setup; crowd_start; }
+teardown() { crowd_stop; hosts_teardown; }
 
 host_public() { host_ip "$1" | sed 's/.*[.]/198.51.100./'; }
 

@@ -7,8 +7,8 @@
 bats_require_minimum_version 1.5.0
 load ../../lib/cluster
 
-setup() { netd_setup; }
-teardown() { netd_teardown; }
+setup() { hosts_setup; }
+teardown() { hosts_teardown; }
 
 # says TEXT COMMAND…: COMMAND fails, and its output contains TEXT
 says() {

@@ -5,8 +5,8 @@
 
 load ../../lib/cluster
 
-setup() { netd_setup; }
-teardown() { netd_teardown; }
+setup() { hosts_setup; }
+teardown() { hosts_teardown; }
 
 @test "containers on three hosts reach each other, and hosts reach containers" {
 	cluster_start a b c

@@ -5,10 +5,10 @@
 # Tunnel peers without a direct path: heddle doctor and heddle why explain why, and their suggested fix opens one.
 
 load ../../lib/cluster
-load home
+load ../../lib/nat
 
-setup() { netd_setup; }
-teardown() { netd_teardown; }
+setup() { hosts_setup; }
+teardown() { hosts_teardown; }
 
 # is_direct HOST OTHER; is_by HOST OTHER RELAY
 is_direct() { netd_ask "$1" path.list | jq_true --arg n "$2" '.nodes[] | select(.name == $n).path == "direct"' >/dev/null; }

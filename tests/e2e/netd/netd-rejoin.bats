@@ -5,8 +5,8 @@
 
 load ../../lib/cluster
 
-setup() { netd_setup; }
-teardown() { netd_teardown; }
+setup() { hosts_setup; }
+teardown() { hosts_teardown; }
 
 NAME_REFUSALS='heddle_netd_handshakes_total{outcome="name"}'
 

@@ -5,8 +5,8 @@
 
 load ../../lib/cluster
 
-setup() { netd_setup; }
-teardown() { netd_teardown; }
+setup() { hosts_setup; }
+teardown() { hosts_teardown; }
 
 join_fails() {
 	run netd_run "$1" join "$2" "${3:-$(host_ip a)}"
@@ -24,7 +24,7 @@ handshakes() { netd_metric "$1" "heddle_netd_handshakes_total{outcome=\"$2\"}"; 
 # key_seals HOST: the ID of the active encryption key, as it appears in frames
 key_seals() { netd_ask "$1" status | jq -r '.cluster.keys.keys[] | select(.seals).hash[:8]'; }
 
-send() { on_host "$1" python3 "$E2E_DIR/netd.py" send "$(host_ip a)" "$NETD_PORT" "${@:2}"; }
+send() { on_host "$1" python3 "$PY_DIR/netd.py" send "$(host_ip a)" "$NETD_PORT" "${@:2}"; }
 
 @test "only a token that holds lets a node in" {
 	local token damaged past expires
@@ -170,14 +170,14 @@ refused() {
 	cluster_start a b
 	host_start c
 	caught=$BATS_TEST_TMPDIR/caught
-	on_host a python3 "$E2E_DIR/netd.py" catch 600 eth0 "$NETD_PORT" >"$caught" 3>&- &
+	on_host a python3 "$PY_DIR/netd.py" catch 600 eth0 "$NETD_PORT" >"$caught" 3>&- &
 	catches() { (($(wc -l <"$caught") > 5)); }
 	wait_for catches
 	# A message of kind 1 from b to a.
 	frame=$(grep -m1 '^0101' "$caught")
 
 	# In a cloned VM b picks a new boot ID, so that no nonce is reused.
-	on_host b python3 "$E2E_DIR/netd.py" copied
+	on_host b python3 "$PY_DIR/netd.py" copied
 	is_renewed() { grep '^0101' "$caught" | grep -qv "^.\{16\}${frame:16:32}"; }
 	wait_for is_renewed
 	kill $!
@@ -201,7 +201,7 @@ connections() { netd_metric "$1" "heddle_netd_connections_dropped_total{reason=\
 closed() {
 	local before
 	before=$("$1" a "$2")
-	on_host c timeout 60 python3 "$E2E_DIR/netd.py" connect "$(host_ip a)" \
+	on_host c timeout 60 python3 "$PY_DIR/netd.py" connect "$(host_ip a)" \
 		"$NETD_PORT" "$3"
 	wait_for counted_more "$before" "$1" a "$2"
 }
@@ -213,7 +213,7 @@ closed() {
 	closed connections broken long-frame
 	closed handshakes version bad-handshake
 	closed handshakes unfinished long-handshake
-	on_host c timeout 60 python3 "$E2E_DIR/netd.py" connect "$(host_ip a)" \
+	on_host c timeout 60 python3 "$PY_DIR/netd.py" connect "$(host_ip a)" \
 		"$NETD_PORT" no-kind
 	[[ -z ${HEDDLE_FULL:-} ]] || closed connections no-sense silent
 	netd_answers a
@@ -227,7 +227,7 @@ closed() {
 	netd_start c e
 	on_host d ip route add local "$strangers" dev lo
 	on_host a ip route add "$strangers" via "$(host_ip d)"
-	nsenter --target "${HOST_PIDS[d]}" --net -- python3 "$E2E_DIR/netd.py" flood "$(readlink /proc/self/ns/net)" \
+	nsenter --target "${HOST_PIDS[d]}" --net -- python3 "$PY_DIR/netd.py" flood "$(readlink /proc/self/ns/net)" \
 		"$(host_ip a)" "$NETD_PORT" "$rate" "$strangers" >"$BATS_TEST_TMPDIR/flood" 3>&- &
 	flood=$!
 	is_crowded() { (($(connections a no-place) > 300)); }

@@ -7,11 +7,11 @@
 load ../../lib/cluster
 load crowd
 
-setup() { REPAIR_PIDS=(); netd_setup; crowd_start; }
+setup() { REPAIR_PIDS=(); hosts_setup; crowd_start; }
 teardown() {
 	((${#REPAIR_PIDS[@]} == 0)) || kill "${REPAIR_PIDS[@]}" 2>/dev/null || :
 	crowd_stop
-	netd_teardown
+	hosts_teardown
 }
 
 @test "containers, hosts and tasks on every node reach a service's tasks through its VIP" {
@@ -389,7 +389,7 @@ typed() { on_host "$1" env PATH="/run/bin:$PATH" sh -c "$2"; }
 		engine_prepare "$host"
 		podman_has_cni || start_podman_registration "$host"
 	done
-	TYPIST_PATH=/run/bin:$PATH run /usr/bin/python3 "$TOP_DIR/tests/docs/typist.py" \
+	TYPIST_PATH=/run/bin:$PATH run /usr/bin/python3 "$TOP_DIR/tests/system/docs/typist.py" \
 		"$TOP_DIR/docs/services.md" "a=${HOST_PIDS[a]}" "b=${HOST_PIDS[b]}"
 	echo "$output"
 	[[ $status -eq 0 ]]

@@ -7,12 +7,12 @@
 load ../../lib/cluster
 load ../../lib/engine
 
-setup() { netd_setup; CONTAINERD_PIDS=(); }
+setup() { hosts_setup; CONTAINERD_PIDS=(); }
 teardown() {
 	local process
 	docker_teardown
 	for process in "${CONTAINERD_PIDS[@]}"; do kill "$process" 2>/dev/null || :; done
-	netd_teardown
+	hosts_teardown
 }
 
 # drain_setting ENGINE FILTER: the lines that `heddle install --drain` writes for it
@@ -88,7 +88,7 @@ client_ends() {
 	# shellcheck disable=SC2016 # the shell in there is meant
 	on_host a bash -c 'exec 3<>"/dev/tcp/$0/80"; echo; exec sleep 1800' \
 		"$(podman a inspect -f '{{.NetworkSettings.Networks.web.IPAddress}}' hello-a)" >"$BATS_TEST_TMPDIR/open" 2>&1 3>&- &
-	# shellcheck disable=SC2034 # netd_teardown ends it
+	# shellcheck disable=SC2034 # hosts_teardown ends it
 	NETD_PIDS["open connection"]=$!
 	wait_for test -s "$BATS_TEST_TMPDIR/open"
 	netd_kill a
@@ -124,11 +124,11 @@ containerd_up() {
 		>"$dir/log" 2>&1 3>&- 4>&- </dev/null &
 	CONTAINERD_PIDS+=($!)
 	wait_for cri "$1" status >/dev/null 2>&1
-	"$TOP_DIR/tests/e2e/cri.py" image "$dir/bb.tar"
+	"$TOP_DIR/tests/lib/py/cri.py" image "$dir/bb.tar"
 	on_host "$1" ctr --address /run/containerd.sock -n k8s.io images import "$dir/bb.tar" >/dev/null
 	wait_for cri "$1" has docker.io/library/bb:latest >/dev/null 2>&1
 }
-cri() { on_host "$1" "$TOP_DIR/tests/e2e/cri.py" /run/containerd.sock "${@:2}"; }
+cri() { on_host "$1" "$TOP_DIR/tests/lib/py/cri.py" /run/containerd.sock "${@:2}"; }
 
 @test "stopping and restarting a pod's container loses no request under continuous load" {
 	need_full

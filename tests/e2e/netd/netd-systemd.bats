@@ -5,7 +5,7 @@
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # awk; bats runs each test in a subshell; lib.bash sets what it says
 load ../../lib/cluster
-load systemd
+load ../../lib/systemd
 
 # LeakSanitizer uses ptrace on its own process, which the sandbox forbids.
 is_sanitized() { ldd "$NETD" | grep -q libasan; }
@@ -18,7 +18,7 @@ setup_file() {
 setup() {
 	! is_sanitized || skip "netd is built with sanitizers, which do not run in its sandbox"
 	machine_needs
-	netd_setup
+	hosts_setup
 	host_start a
 	mkdir "$BATS_TEST_TMPDIR/a"
 	cp -a "$IMAGE" "$BATS_TEST_TMPDIR/a/image"
@@ -26,7 +26,7 @@ setup() {
 }
 
 teardown() {
-	netd_teardown
+	hosts_teardown
 	machine_leave
 }
 
@@ -445,7 +445,7 @@ serve() { on_machine a ip netns exec "$1" timeout 1800 socat TCP-LISTEN:80,fork,
 	on_machine a heddle attach --network web app
 	container_new b db
 	on_host b "${NETD%/*}/heddle" --cni-plugin-path "$PLUGINS" attach --network web db
-	on_machine a "$E2E_DIR/dns.py" ask /run/netns/ <<<"app db A soon: NOERROR $(address b db 4)"
+	on_machine a "$PY_DIR/dns.py" ask /run/netns/ <<<"app db A soon: NOERROR $(address b db 4)"
 	journal | grep -i 'names' && return 1
 	return 0
 }

@@ -6,10 +6,10 @@
 
 load ../../lib/cluster
 load crowd
-load home
+load ../../lib/nat
 
-setup() { netd_setup; }
-teardown() { crowd_stop; netd_teardown; }
+setup() { hosts_setup; }
+teardown() { crowd_stop; hosts_teardown; }
 
 # inside HOST: its address in the tunnel
 inside() { on_host "$1" ip -j -6 address show dev heddle-wg-all scope global | jq -r '.[0].addr_info[0].local'; }

@@ -8,7 +8,7 @@
 load ../../lib/cluster
 
 setup() {
-	netd_setup
+	hosts_setup
 	host_start a b
 	if [[ $BATS_TEST_DESCRIPTION == *vxlan-port* ]]; then
 		netd_configure a 'vxlan-port = 8472'
@@ -27,7 +27,7 @@ setup() {
 }
 teardown() {
 	kill %% 2>/dev/null || :
-	netd_teardown
+	hosts_teardown
 }
 
 join() {

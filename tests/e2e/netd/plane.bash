@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # shellcheck shell=bash
 #
-# plane - hosts that run only netd's data plane, driven by commands (tests/plane)
+# plane - hosts that run only netd's data plane, driven by commands (tests/lib/c/plane)
 #
 #	container c1    container c2
 #	      │               │
@@ -16,8 +16,8 @@
 #
 # Addresses derive from numbers: host 1 is a, container c7 has .107, and so on.
 
-# shellcheck source=tests/e2e/plugins/lib.bash
-. "${BASH_SOURCE[0]%/*}/../plugins/lib.bash"
+# shellcheck source=tests/lib/cni.bash
+. "${BASH_SOURCE[0]%/*}/../../lib/cni.bash"
 PLANE=${PLUGINS%/*}/plane
 WORK_SECONDS=30
 GATEWAY_MAC=02:00:00:00:00:01

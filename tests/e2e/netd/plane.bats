@@ -287,7 +287,7 @@ heard() { grep -q "$1" "$BATS_TEST_TMPDIR/heard"; }
 
 # inject NAMESPACE IFNAME NEXT-MAC FROM TO VNI TEXT: to c1
 inject() {
-	"$E2E_DIR/vxlan.py" "$(netns_path "$1")" "$2" "$3" "$4" "$5" "$6" "$(mac_of c1)" 10.1.0.77 "$(ip4_of c1)" "$7"
+	"$PY_DIR/vxlan.py" "$(netns_path "$1")" "$2" "$3" "$4" "$5" "$6" "$(mac_of c1)" 10.1.0.77 "$(ip4_of c1)" "$7"
 }
 dropped() { in_ns "$1" nft list chain inet heddle_overlay "$2" | grep -oP 'packets \K[1-9]\d*'; }
 
@@ -335,7 +335,7 @@ dropped_is() { [[ $(dropped "$1" "$2") == "$3" ]]; }
 	network_up
 	container_add a c1
 	container_add a c2
-	"$E2E_DIR/forge.py" "$(netns_path c1)" eth0 "$(ip4_of c1)" "$(ip6_of c1)" \
+	"$PY_DIR/forge.py" "$(netns_path c1)" eth0 "$(ip4_of c1)" "$(ip6_of c1)" \
 		"$(netns_path c2)" eth0 "$(ip4_of c2)" "$(ip6_of c2)" >"$BATS_TEST_TMPDIR/frames"
 	no grep '^own-.* dropped' "$BATS_TEST_TMPDIR/frames"
 	no grep '^forged-.* arrived' "$BATS_TEST_TMPDIR/frames"

@@ -6,8 +6,8 @@
 # shellcheck disable=SC2154 # lib.bash sets what it says
 load ../../lib/cluster
 
-setup() { netd_setup; }
-teardown() { netd_teardown; }
+setup() { hosts_setup; }
+teardown() { hosts_teardown; }
 
 # The script starts its own pods and agents.
 @test "every packet between pods on two nodes is allowed or dropped according to their policies" {
@@ -23,6 +23,6 @@ teardown() { netd_teardown; }
 			places+=("/proc/${HOST_PIDS[$host]}/root/run/netns/$pod")
 		done
 	done
-	SEEDS=${SEEDS:-$((${#HEDDLE_FULL} > 0 ? 50 : 1))} "$E2E_DIR/policy_chance.py" "${PLUGINS%/*}/policy" "$PLUGINS/overlay" /run/heddle/policy.sock \
+	SEEDS=${SEEDS:-$((${#HEDDLE_FULL} > 0 ? 50 : 1))} "$PY_DIR/policy_chance.py" "${PLUGINS%/*}/policy" "$PLUGINS/overlay" /run/heddle/policy.sock \
 		"$(plugin_conf a pods overlay '.policy = {socket: "/run/heddle/policy.sock"}')" "${places[@]}"
 }

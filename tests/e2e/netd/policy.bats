@@ -5,11 +5,11 @@
 #
 #	db  client  other
 #	 |    |       |
-#	 bridge pods0        host: the agent, whose objects come from the test (tests/policy)
+#	 bridge pods0        host: the agent, whose objects come from the test (tests/lib/c/policy.c)
 
 # shellcheck disable=SC2016,SC2034,SC2154 # jq programs; variables of lib.bash
 
-load ../command/lib
+load ../../lib/command
 
 AGENT=${PLUGINS%/*}/policy
 declare -gA ips
@@ -416,7 +416,7 @@ ll() { in_ns "$1" ip -6 -o address show dev eth0 scope link | awk '{sub("/.*", "
 		netns_add "$pod"
 		places+=("$(netns_path "$pod")")
 	done
-	SEEDS=${SEEDS:-$((${#HEDDLE_FULL} > 0 ? 100 : 3))} "$E2E_DIR/policy_chance.py" "$AGENT" "$PLUGINS/bridge" "$SOCKET" \
+	SEEDS=${SEEDS:-$((${#HEDDLE_FULL} > 0 ? 100 : 3))} "$PY_DIR/policy_chance.py" "$AGENT" "$PLUGINS/bridge" "$SOCKET" \
 		"$(conf bridge-dual-stack '.firewall = {spoofchk: true} | .policy = {socket: $socket}' --arg socket "$SOCKET")" \
 		"$(netns_path host)" "${places[@]}"
 }
@@ -434,5 +434,5 @@ ll() { in_ns "$1" ip -6 -o address show dev eth0 scope link | awk '{sub("/.*", "
 				'.[$pod] = {$netns, $ip}' <<<"$pods")
 		done
 	done
-	"$E2E_DIR/policy_cases.py" "$TOP_DIR/tests/kubernetes/policies.json" "$BATS_TEST_TMPDIR/in" "$pods"
+	"$PY_DIR/policy_cases.py" "$TOP_DIR/tests/system/kubernetes/policies.json" "$BATS_TEST_TMPDIR/in" "$pods"
 }

@@ -9,7 +9,7 @@
 load ../../lib/cluster
 
 setup() {
-	netd_setup
+	hosts_setup
 	# The `ip netns` names and their files in /etc are private to this host.
 	HOST_PIDS[host]=$(hold_namespace '
 		mount -t tmpfs tmpfs /run
@@ -23,11 +23,11 @@ setup() {
 	printf '#!/bin/sh\nexec %s --cni-plugin-path %s "$@"\n' "${NETD%/*}/heddle" "$PLUGINS" >"$BATS_TEST_TMPDIR/bin/heddle"
 	chmod +x "$BATS_TEST_TMPDIR/bin/heddle"
 }
-teardown() { netd_teardown; }
+teardown() { hosts_teardown; }
 
 # typed PAGE [OPTION…]: run the page's commands, and check that no namespace or interface is left
 typed() {
-	TYPIST_PATH=$BATS_TEST_TMPDIR/bin:$PATH /usr/bin/python3 "$TOP_DIR/tests/docs/typist.py" "${@:2}" \
+	TYPIST_PATH=$BATS_TEST_TMPDIR/bin:$PATH /usr/bin/python3 "$TOP_DIR/tests/system/docs/typist.py" "${@:2}" \
 		"$TOP_DIR/$1" "host=${HOST_PIDS[host]}"
 	[[ -z $(on_host host ip netns list) && $(on_host host ip -brief link show) == 'lo '* ]]
 	[[ $(on_host host ip -brief link show | wc -l) -eq 1 ]]

@@ -5,18 +5,18 @@
 
 # shellcheck disable=SC2016,SC2154 # for the inner shell; lib.bash sets what it says
 load ../../lib/cluster
-load systemd
+load ../../lib/systemd
 
 setup() {
 	machine_needs
-	netd_setup
+	hosts_setup
 	host_start a b
 	install_into "$BATS_TEST_TMPDIR/a/image"
 	machine_boot a "$BATS_TEST_TMPDIR/a"
 }
 
 teardown() {
-	netd_teardown
+	hosts_teardown
 	machine_leave
 }
 
@@ -24,11 +24,11 @@ property() { on_machine a systemctl show -P "$1" heddle-ports; }
 is_gone() { [[ $(property ActiveState) == inactive ]]; }
 worker() { on_machine a pgrep -x heddle-ports; }
 has_new_worker() { [[ $(worker) =~ ^[0-9]+$ && $(worker) != "$1" ]]; }
-is_relayed() { [[ $(on_host b "$E2E_DIR/addresses.py" tcp fd00:99::1 8080 2) == '192.0.0.8 to 10.81.0.2' ]]; }
+is_relayed() { [[ $(on_host b "$PY_DIR/addresses.py" tcp fd00:99::1 8080 2) == '192.0.0.8 to 10.81.0.2' ]]; }
 
 # serve UNIT PORT [COMMAND…]: COMMAND enters a namespace
 serve() {
-	on_machine a systemd-run --quiet --unit="$1" "${@:3}" "$E2E_DIR/addresses.py" serve "$2"
+	on_machine a systemd-run --quiet --unit="$1" "${@:3}" "$PY_DIR/addresses.py" serve "$2"
 	wait_for_server udp "$2" on_machine a "${@:3}"
 }
 

@@ -140,7 +140,7 @@ mesh_is_up() {
 	lab_of_ports
 	unset "TASKS[c2]"
 	service tcp/8080:80
-	in_ns wire "$E2E_DIR/tell.py" twins 5000 10.99.0.2 10.99.0.3 8080 >"$BATS_TEST_TMPDIR/twins"
+	in_ns wire "$PY_DIR/tell.py" twins 5000 10.99.0.2 10.99.0.3 8080 >"$BATS_TEST_TMPDIR/twins"
 	[[ $(<"$BATS_TEST_TMPDIR/twins") == "2 answers" ]]
 }
 
@@ -148,12 +148,12 @@ mesh_is_up() {
 	local ip size
 	lab_of_ports
 	for ip in 10.99.0.3 fd99::3; do
-		[[ $(in_ns wire "$E2E_DIR/tell.py" echo 1000000 "$ip" 8080) == "1000000 bytes" ]]
+		[[ $(in_ns wire "$PY_DIR/tell.py" echo 1000000 "$ip" 8080) == "1000000 bytes" ]]
 		# A packet that fits only the client's own MTU, and fragments.
 		for size in 1450 20000; do
 			in_ns wire ip route flush cache
 			in_ns wire ip -6 route flush cache
-			[[ $(in_ns wire "$E2E_DIR/tell.py" datagram "$size" "$ip" 8080) == [12]" sent" ]]
+			[[ $(in_ns wire "$PY_DIR/tell.py" datagram "$size" "$ip" 8080) == [12]" sent" ]]
 		done
 	done
 }
@@ -245,7 +245,7 @@ guest_add() {
 				[[ $(asked guest "$at" 25 $proto 8080) == "c1 c2" ]] || fail "br_netfilter $on, $at, $proto"
 			done
 		done
-		[[ $(in_ns guest "$E2E_DIR/tell.py" echo 1000000 10.99.0.3 8080) == "1000000 bytes" ]]
+		[[ $(in_ns guest "$PY_DIR/tell.py" echo 1000000 10.99.0.3 8080) == "1000000 bytes" ]]
 	done
 }
 
@@ -451,7 +451,7 @@ service_refused() {
 	lab_of_ports
 	local a_mac
 	a_mac=$(link_json a eth0 .address)
-	"$E2E_DIR/vxlan.py" "$(netns_path wire)" w0 "$a_mac" 10.99.0.254 10.99.0.1 16777104 \
+	"$PY_DIR/vxlan.py" "$(netns_path wire)" w0 "$a_mac" 10.99.0.254 10.99.0.1 16777104 \
 		"$(link_json a "$MESH" .address)" 10.1.0.77 "$(ip4_of c1)" stranger
 	wait_for 30 dropped_some a
 }

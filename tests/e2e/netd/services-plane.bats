@@ -98,7 +98,7 @@ refused() { [[ $(said "$1" "$2") == ConnectionRefusedError ]] || fail "$1 is not
 @test "services: without a task connections are refused at once, whatever listens on the host" {
 	local on from
 	lab_of_service
-	background a "$E2E_DIR/tell.py" serve a
+	background a "$PY_DIR/tell.py" serve a
 	wait_for 30 listens_at a
 	TASKS=()
 	service

@@ -4,7 +4,7 @@
 # services - a service on the hosts of plane.bash, with its tasks and clients
 #
 #	task a c1				# a container of host a that says its name
-#	service [WORDS…]			# all hosts are told of the tasks (tests/plane/services.c)
+#	service [WORDS…]			# all hosts are told of the tasks (tests/lib/c/plane/services.c)
 #	asked c3 "$VIP4" 20			# the names that 20 connections got, each once
 
 VIP4=10.1.0.50
@@ -19,7 +19,7 @@ task() {
 	# Configure the port as the overlay plugin does.
 	in_ns "$1" ip link set dev "$(port_of "$1" "$2")" type bridge_slave hairpin on
 	TASKS[$2]=$1
-	background "$2" "$E2E_DIR/tell.py" serve "$2"
+	background "$2" "$PY_DIR/tell.py" serve "$2"
 	wait_for 300 listens_at "$2"
 }
 listens_at() { (($(in_ns "$1" ss -Hlntu '( sport = 80 or sport = 81 )' | wc -l) == 4)); }
@@ -39,7 +39,7 @@ task_args_of() {
 		echo "$(ip4_of "$c"),$(ip6_of "$c")@$where${STATE[$c]:+/${STATE[$c]}}"
 	done
 }
-declare -gA STATE # as tests/plane/services.c has them
+declare -gA STATE # as tests/lib/c/plane/services.c has them
 
 service() {
 	local h
@@ -53,7 +53,7 @@ service_on() {
 }
 
 # said FROM ADDRESS [N [PROTOCOL [PORT]]]: the answers to N connections, or "ConnectionRefusedError"
-said() { in_ns "$1" "$E2E_DIR/tell.py" ask "${3:-1}" "${4:-tcp}" "$2" "${5:-80}"; }
+said() { in_ns "$1" "$PY_DIR/tell.py" ask "${3:-1}" "${4:-tcp}" "$2" "${5:-80}"; }
 
 # asked FROM ADDRESS N [PROTOCOL [PORT]]: the tasks that responded.  Balancing is random: 25 connections reach both of two tasks,
 # 45 all of three.

@@ -6,12 +6,12 @@
 
 # shellcheck disable=SC2016,SC2154 # text for other shells; lib.bash sets what it says
 load ../../lib/cluster
-load systemd
+load ../../lib/systemd
 
 setup() {
 	! ldd "$PLUGINS/heddle-users" | grep -q libasan || skip "sanitizers do not run in its sandbox"
 	machine_needs
-	netd_setup
+	hosts_setup
 	host_start a
 	mkdir "$BATS_TEST_TMPDIR/a"
 	install_into "$BATS_TEST_TMPDIR/a/image"
@@ -19,7 +19,7 @@ setup() {
 }
 
 teardown() {
-	netd_teardown
+	hosts_teardown
 	machine_leave
 }
 

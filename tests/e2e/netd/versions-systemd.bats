@@ -5,10 +5,10 @@
 
 # shellcheck disable=SC2016,SC2154 # for the inner shell; cluster.bash sets what it says
 load ../../lib/cluster
-load systemd
+load ../../lib/systemd
 
-setup() { netd_setup; host_start a; }
-teardown() { netd_teardown; machine_leave; }
+setup() { hosts_setup; host_start a; }
+teardown() { hosts_teardown; machine_leave; }
 
 # make_older PROGRAM COPY: the same code with the version 1.0.0
 make_older() { LC_ALL=C sed "s/$(sed 's/\./\\./g' "$TOP_DIR/VERSION")\([+\x00]\)/1.0.0\1/g" "$1" | install -D /dev/stdin "$2"; }

@@ -7,8 +7,8 @@
 load ../../lib/cluster
 load ../../lib/engine
 
-setup() { netd_setup; }
-teardown() { docker_teardown; netd_teardown; }
+setup() { hosts_setup; }
+teardown() { docker_teardown; hosts_teardown; }
 
 has_tasks() { [[ $(netd_ask "$1" service.inspect '{"name": "hello"}' | jq '.tasks | length') == "$2" ]]; }
 
@@ -28,7 +28,7 @@ verdicts_name() {
 task() {
 	container_attach "$1" "$2" --network web --alias hello
 	nsenter --target "${HOST_PIDS[$1]}" --mount --net -- ip netns exec "$2" setpriv --pdeathsig KILL \
-		"$E2E_DIR/tell.py" serve "$2" >/dev/null 2>&1 3>&- &
+		"$PY_DIR/tell.py" serve "$2" >/dev/null 2>&1 3>&- &
 	disown
 	wait_for_server tcp 80 in_container "$1" "$2"
 	wait_for_server udp 80 in_container "$1" "$2"

@@ -6,7 +6,7 @@
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 
-load lib
+load ../../lib/cni
 load ../../lib/release
 
 setup() {

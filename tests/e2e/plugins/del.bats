@@ -6,7 +6,7 @@
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 
-load lib
+load ../../lib/cni
 
 setup() {
 	lab_setup
@@ -239,7 +239,7 @@ on_host() {
 
 @test "DEL closes its pipes although the child that waits for the kernel is still running" {
 	add c1
-	capture feed "$config" on_host "$E2E_DIR/pipes.py" "$PLUGINS/bridge"
+	capture feed "$config" on_host "$PY_DIR/pipes.py" "$PLUGINS/bridge"
 	assert_ok
 	[[ $out == free ]] || fail "no child outlived the pipes"
 	assert_nothing_left

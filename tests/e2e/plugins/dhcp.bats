@@ -6,7 +6,7 @@
 #
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell; set by capture
 
-load ../command/lib
+load ../../lib/command
 
 setup() {
 	lab_setup
@@ -281,7 +281,7 @@ given_by_router() {
 	assert_ok
 	kill_and_wait "$(cat "$BATS_TEST_TMPDIR/udhcpd.pid")" "$(cat "$BATS_TEST_TMPDIR/dhcp.pid")"
 	rm "$BATS_TEST_TMPDIR/dhcp.sock"
-	background host "$E2E_DIR/dhcp_nak.py" lows0 >"$said"
+	background host "$PY_DIR/dhcp_nak.py" lows0 >"$said"
 	wait_for 30 grep -q ready "$said"
 	TIMEOUT=2s start_daemon
 	wait_for 30 grep -q DISCOVER "$said"
@@ -295,7 +295,7 @@ given_by_router() {
 # start_mock_server: replace udhcpd with dhcp_bad_headers.py
 start_mock_server() {
 	kill_and_wait "$(cat "$BATS_TEST_TMPDIR/udhcpd.pid")"
-	background host "$E2E_DIR/dhcp_bad_headers.py" lows0 >"$BATS_TEST_TMPDIR/said"
+	background host "$PY_DIR/dhcp_bad_headers.py" lows0 >"$BATS_TEST_TMPDIR/said"
 	wait_for 30 grep -q ready "$BATS_TEST_TMPDIR/said"
 }
 

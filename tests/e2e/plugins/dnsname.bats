@@ -7,11 +7,11 @@
 #	   |            |               |
 #	hv…---named0---hv…    host    hv…---other0
 #
-# LOOKUPS=100000 tests/apart bats --filter 'no query' dnsname.bats: that many, while 50 containers a second come and go
+# LOOKUPS=100000 tests/lib/bin/apart bats --filter 'no query' dnsname.bats: that many, while 50 containers a second come and go
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 
-load lib
+load ../../lib/cni
 load names
 
 setup() {
@@ -143,7 +143,7 @@ ask_during() {
 	printf '%s\n' 'nameserver 169.254.53.53' 'search named.internal' 'options timeout:30 attempts:1' \
 		>"$BATS_TEST_TMPDIR/resolv.$1"
 	UNTIL=$BATS_TEST_TMPDIR/enough nsenter --net="$(netns_path "$1")" -- \
-		setpriv --pdeathsig KILL "$E2E_DIR/resolve.py" "$2" \
+		setpriv --pdeathsig KILL "$PY_DIR/resolve.py" "$2" \
 		"$BATS_TEST_TMPDIR/resolv.$1" "web=$IP_web" "the-db.named.internal=$IP_db" \
 		out.example.com=192.0.2.11 >"$BATS_TEST_TMPDIR/lost.$1" 2>&1 3>&- &
 	askers+=($!)
@@ -202,7 +202,7 @@ disturb() {
 guests_come_and_go() {
 	netns_add guest
 	nsenter --mount="/proc/$NAMES_HOST/ns/mnt" --net="$(netns_path host)" -- setpriv --pdeathsig KILL \
-		"$E2E_DIR/churn.py" "$PLUGINS/bridge" "$(conf dnsname '.names = "named.internal"')" "$(netns_path guest)" 50 \
+		"$PY_DIR/churn.py" "$PLUGINS/bridge" "$(conf dnsname '.names = "named.internal"')" "$(netns_path guest)" 50 \
 		"$BATS_TEST_TMPDIR/asked-all" >"$BATS_TEST_TMPDIR/guests" 2>&1 3>&- &
 	GUESTS=$!
 	lab_kill_later "$GUESTS"

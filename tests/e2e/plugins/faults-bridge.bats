@@ -3,7 +3,7 @@
 #
 # faults-bridge - fail and kill the bridge plugin, without built-in plugins, at every system call; see faults.py.
 
-load lib
+load ../../lib/cni
 load faults
 
 setup() { need_full; }

@@ -3,7 +3,7 @@
 #
 # faults-chained - fail and kill the chained plugins, built in and alone, at every system call; see faults.py.
 
-load lib
+load ../../lib/cni
 load faults
 
 setup() { need_full; }

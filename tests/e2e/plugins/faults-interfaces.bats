@@ -3,7 +3,7 @@
 #
 # faults-interfaces - fail and kill ptp, macvlan and host-device at every system call of ADD, DEL and GC; see faults.py.
 
-load lib
+load ../../lib/cni
 load faults
 
 setup() { need_full; }

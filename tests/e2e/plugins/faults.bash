@@ -12,6 +12,6 @@ faults() {
 	[[ -z ${HEDDLE_FULL:-} ]] || sample=(--every-error)
 	! ldd "$PLUGINS/bridge" 2>/dev/null | grep -q libasan || sample+=(--each 5)
 	for scenario; do
-		"$E2E_DIR/faults.py" "${sample[@]}" "$scenario"
+		"$PY_DIR/faults.py" "${sample[@]}" "$scenario"
 	done
 }

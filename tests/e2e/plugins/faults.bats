@@ -4,7 +4,7 @@
 # faults - fail and kill ADD, DEL and GC at every system call of a recorded run; see faults.py.  HEDDLE_FULL=1 adds
 # errors, and the scenarios of faults-*.bats.
 
-load lib
+load ../../lib/cni
 load faults
 
 @test "faults in ADD beside another container, with all built-in plugins" { faults parts-add; }
@@ -16,12 +16,12 @@ load faults
 @test "faults in portmap, at every fifth call" {
 	local scenario
 	for scenario in add del gc; do
-		"$E2E_DIR/faults.py" --each 5 "portmap-$scenario"
+		"$PY_DIR/faults.py" --each 5 "portmap-$scenario"
 	done
 }
 
 @test "a system call that the kernel restarts is one place for a fault" {
-	cd "$E2E_DIR"
+	cd "$PY_DIR"
 	python3 -BSc 'import faults; print(*faults.pairs("/dev/stdin"))' >"$BATS_TEST_TMPDIR/pairs" <<-'END'
 		7 pwrite64(6, "1", 1, 0) = ? ERESTARTNOINTR (To be restarted)
 		7 pwrite64(6, "1", 1, 0 <unfinished ...>

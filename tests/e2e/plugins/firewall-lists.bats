@@ -5,7 +5,7 @@
 
 # shellcheck disable=SC2016,SC2034,SC2154 # jq programs; variables of the files that are loaded
 
-load lib
+load ../../lib/cni
 load forwarding
 
 # serve CONTAINER PORT…: accept connections there, of both families

@@ -5,11 +5,11 @@
 
 # shellcheck disable=SC2016,SC2034,SC2153,SC2154 # jq programs; variables of the files that are loaded
 
-load lib
+load ../../lib/cni
 load forwarding
 
 forge() {
-	"$E2E_DIR/forge.py" "$(netns_path c1)" eth0 "$(ip4 c1)" "$(ip6 c1)" \
+	"$PY_DIR/forge.py" "$(netns_path c1)" eth0 "$(ip4 c1)" "$(ip6 c1)" \
 		"$(netns_path c2)" eth0 "$(ip4 c2)" "$(ip6 c2)" vlan
 }
 
@@ -127,10 +127,10 @@ assert_forged_are() {
 	local hear in config plugins=$PLUGINS
 	join c2 a
 	config=$(bridge_conf a | jq -c '.firewall = {spoofchk: true}')
-	coproc HEAR { in_ns c2 "$E2E_DIR/hasty.py" hear eth0; }
+	coproc HEAR { in_ns c2 "$PY_DIR/hasty.py" hear eth0; }
 	read -r -u "${HEAR[0]}" hear
 	[[ $hear == ready ]]
-	background c1 "$E2E_DIR/hasty.py" send eth0 >"$BATS_TEST_TMPDIR/sender"
+	background c1 "$PY_DIR/hasty.py" send eth0 >"$BATS_TEST_TMPDIR/sender"
 	wait_for grep -q ready "$BATS_TEST_TMPDIR/sender"
 	# Slow ADD down, so that the container can send between any two steps.
 	mkdir "$BATS_TEST_TMPDIR/slow"
@@ -157,7 +157,7 @@ assert_forged_are() {
 	in_ns host ip link add span0 up type bridge
 	config=$(jq -nc --arg socket "$socket" '{cniVersion: "1.0.0", name: "span", type: "overlay", socket: $socket, firewall: {spoofchk: true}}')
 	mkfifo "$answers"
-	background host python3 "$E2E_DIR/netd.py" answer "$socket" "$answers"
+	background host python3 "$PY_DIR/netd.py" answer "$socket" "$answers"
 	wait_for test -S "$socket"
 	cni ADD overlay "$config" c1 c1 eth0 3>&- &
 	add=$!

@@ -5,7 +5,7 @@
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # that shell's variable; bats runs each test in a subshell; variables of lib.bash
 
-load lib
+load ../../lib/cni
 load ports
 
 pid() { in_ns host ss -Hltnp src 169.254.53.54 | sed 's/.*pid=//; s/,.*//'; }

@@ -7,7 +7,7 @@
 
 # shellcheck disable=SC2016,SC2154 # for other shells; set by capture
 
-load lib
+load ../../lib/cni
 load names
 load ../../lib/release
 

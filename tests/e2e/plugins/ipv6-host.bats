@@ -5,7 +5,7 @@
 
 # shellcheck disable=SC2016,SC2154 # jq programs; variables of lib.bash
 
-load lib
+load ../../lib/cni
 
 setup() {
 	lab_setup

@@ -11,7 +11,7 @@
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 
-load lib
+load ../../lib/cni
 
 HOST4=203.0.113.1
 HOST6="[2001:0db8:0000:0000:0000:0000:0000:0001]"	# as socat writes it
@@ -120,7 +120,7 @@ static() {
 
 # multicast GROUP: the source address of c1's datagram outside
 multicast() {
-	"$E2E_DIR/multicast.py" "$(netns_path c1)" eth0 "$(netns_path host)" dual0 wan0 \
+	"$PY_DIR/multicast.py" "$(netns_path c1)" eth0 "$(netns_path host)" dual0 wan0 \
 		"$(netns_path outside)" eth0 "$1"
 }
 

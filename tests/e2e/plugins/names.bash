@@ -45,7 +45,7 @@ set_servers() {
 
 # name_servers ADDRESS=NUMBER[:CODE]…: see dns.py
 name_servers() {
-	background host "$E2E_DIR/dns.py" serve "$BATS_TEST_TMPDIR/asked" "$@"
+	background host "$PY_DIR/dns.py" serve "$BATS_TEST_TMPDIR/asked" "$@"
 	wait_for 30 grep -qs ready "$BATS_TEST_TMPDIR/asked"
 }
 
@@ -55,7 +55,7 @@ asked() { sed '/^ready/d; s/ [0-9]* [0-9a-f]*$//' "$BATS_TEST_TMPDIR/asked"; }
 # answers <<<"CONTAINER NAME TYPE [OPTION…]: ANSWER": see dns.py
 answers() {
 	local wrong
-	wrong=$("$E2E_DIR/dns.py" ask "/run/netns/$(netns_name '')") || fail "$wrong"
+	wrong=$("$PY_DIR/dns.py" ask "/run/netns/$(netns_name '')") || fail "$wrong"
 }
 
 # names_pids [PROGRAM]: the PIDs of this host's server, or of its supervisor

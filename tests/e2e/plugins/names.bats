@@ -11,7 +11,7 @@
 
 # shellcheck disable=SC2030,SC2031,SC2154 # bats runs each test in a subshell; lib.bash sets out
 
-load lib
+load ../../lib/cni
 load names
 
 setup() {

@@ -4,11 +4,11 @@
 # netavark.bats - Podman 5's driver, called as netavark calls it
 #
 # The host is a network and a mount namespace with its own networks, leases and /run.  podman_create and podman_run
-# handle the driver's responses as Podman does; tests/engines/podman5.bats uses the real Podman.
+# handle the driver's responses as Podman does; tests/system/debian-13/podman5.bats uses the real Podman.
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell; lib.bash sets out
 
 bats_require_minimum_version 1.5.0
-load lib
+load ../../lib/cni
 
 NETWORKS=/etc/containers/networks
 
@@ -363,7 +363,7 @@ results_read() {
 		local to protocol
 		for to in 203.0.113.1 2001:db8::1; do
 			for protocol in tcp udp; do
-				[[ $(in_ns outside python3 "$E2E_DIR/ports.py" ask $protocol $to 8080) == 'app 80 '* ]] ||
+				[[ $(in_ns outside python3 "$PY_DIR/ports.py" ask $protocol $to 8080) == 'app 80 '* ]] ||
 					fail "no reply by $protocol at $to"
 			done
 		done
@@ -373,7 +373,7 @@ results_read() {
 	}
 	join front eth0
 	in_container app sysctl -qw net.ipv4.conf.{all,default,eth0}.rp_filter=1
-	nsenter --target "$HOST" --mount -- nsenter --net=/run/netns/app python3 "$E2E_DIR/ports.py" serve app 80 3>&- &
+	nsenter --target "$HOST" --mount -- nsenter --net=/run/netns/app python3 "$PY_DIR/ports.py" serve app 80 3>&- &
 	lab_kill_later $!
 	wait_for_server udp 80 in_container app
 	# Among equal metrics the newest route is preferred.
@@ -421,14 +421,14 @@ NAMED='.dns_enabled = true'
 upstream() {
 	on_host sh -ec 'echo nameserver 127.0.0.1 >/run/resolv.conf; umount /etc/resolv.conf 2>/dev/null || :
 		rm -f /etc/resolv.conf; cp /run/resolv.conf /etc/resolv.conf'
-	background host "$E2E_DIR/dns.py" serve "$BATS_TEST_TMPDIR/asked" 127.0.0.1=11
+	background host "$PY_DIR/dns.py" serve "$BATS_TEST_TMPDIR/asked" 127.0.0.1=11
 	wait_for 30 grep -qs ready "$BATS_TEST_TMPDIR/asked"
 }
 
 # answers <<<"CONTAINER NAME TYPE [OPTION…]: ANSWER": see dns.py
 answers() {
 	local wrong
-	wrong=$(on_host "$E2E_DIR/dns.py" ask /run/netns/) || fail "$wrong"
+	wrong=$(on_host "$PY_DIR/dns.py" ask /run/netns/) || fail "$wrong"
 }
 
 own_server() { jq -r '.dns_server_ips[1]' <<<"$out"; }
@@ -608,7 +608,7 @@ podman_names() {
 		on_host install -m 0 /dev/stdin $dir/old
 	answers <<<'app db.dns.podman A: NXDOMAIN'
 	on_host chmod 0644 $dir/old
-	has_db() { on_host "$E2E_DIR/dns.py" ask /run/netns/ <<<'app db.dns.podman A: NOERROR 10.89.0.3'; }
+	has_db() { on_host "$PY_DIR/dns.py" ask /run/netns/ <<<'app db.dns.podman A: NOERROR 10.89.0.3'; }
 	wait_for has_db
 }
 

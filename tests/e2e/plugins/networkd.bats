@@ -5,7 +5,7 @@
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # for an inner shell; bats runs each test in a subshell
 
-load ../command/lib
+load ../../lib/command
 
 NETWORKD=/lib/systemd/systemd-networkd
 

@@ -6,12 +6,12 @@
 
 # shellcheck disable=SC2016,SC2034,SC2154 # jq programs; variables of the files that are loaded
 
-load lib
+load ../../lib/cni
 load forwarding
 
 reply='' # as plane() sets it
 NFT=(nft)
-[[ -z ${SUITE:-} ]] || NFT=(chroot "$("$TOP_DIR/tests/engines/suite" "$SUITE")" /usr/sbin/nft)
+[[ -z ${SUITE:-} ]] || NFT=(chroot "$("$TOP_DIR/tests/lib/bin/debian-root" "$SUITE")" /usr/sbin/nft)
 
 # publish CONTAINER NETWORK FILTER [INTERFACE]: its port 80 at 7777 of both families, and at 7778 of one address each
 publish() {

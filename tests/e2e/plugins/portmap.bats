@@ -5,7 +5,7 @@
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2153,SC2154 # jq programs; bats runs each test in a subshell; variables of ports.bash
 
-load lib
+load ../../lib/cni
 load ports
 
 # ---- who reaches it -----------------------------------------------------------

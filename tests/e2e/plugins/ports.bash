@@ -17,7 +17,7 @@ OUTSIDE6=2001:db8::2
 # One Python process serves all tests of this file, see ports.py.
 setup_file() {
 	mkfifo "$BATS_FILE_TMPDIR/do" "$BATS_FILE_TMPDIR/said"
-	timeout 1800 "$E2E_DIR/ports.py" lab "$BATS_FILE_TMPDIR" 3>&- 4>&- &
+	timeout 1800 "$PY_DIR/ports.py" lab "$BATS_FILE_TMPDIR" 3>&- 4>&- &
 	echo $! >"$BATS_FILE_TMPDIR/pid"
 }
 teardown_file() { kill "$(<"$BATS_FILE_TMPDIR/pid")"; }

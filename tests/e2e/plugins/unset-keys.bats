@@ -5,7 +5,7 @@
 
 # shellcheck disable=SC2154 # set by lib.bash and ports.bash
 
-load lib
+load ../../lib/cni
 load ports
 
 @test "an empty resolvConf or mac means that the key is not set" {

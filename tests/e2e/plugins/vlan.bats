@@ -9,7 +9,7 @@
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 
-load ../command/lib
+load ../../lib/command
 
 setup() {
 	lab_setup

@@ -1,0 +1,204 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# The command line: help, usage errors and shell completion.
+
+# shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
+load ../../lib/command
+
+setup() {
+	lab_setup
+	heddle_setup
+}
+teardown() { lab_teardown; }
+
+# completes WORD…: set $offered to bash's completions for the last word
+completes() {
+	local line
+	printf -v line '%q ' "$@"
+	offered=$(PATH=$BATS_TEST_TMPDIR/bin:$PATH in_ns host bash -c "
+		source '$TOP_DIR/completions/heddle.bash'
+		COMP_WORDS=(heddle $line) COMP_CWORD=$#
+		_heddle
+		printf '%s\n' \"\${COMPREPLY[@]}\"")
+}
+
+# offers WORD…: each WORD is in $offered
+offers() {
+	local word
+	for word; do
+		grep -qxF -e "$word" <<<"$offered" || fail "should be offered: $word; there are: $offered"
+	done
+}
+
+# zsh_completes WORD…: the same for zsh, with a _describe that prints its arguments
+zsh_completes() {
+	offered=$(PATH=$BATS_TEST_TMPDIR/bin:$PATH in_ns host zsh -f -c '
+		_describe() { print -l -- ${(P)4} }
+		compadd() { print -l -- $@ }
+		file=$1; shift
+		words=(heddle "$@"); CURRENT=$#words; PREFIX=$words[-1]
+		source $file' zsh "$TOP_DIR/completions/_heddle" "$@")
+}
+
+@test "bash completes commands, options, networks and attachments" {
+	heddle_ok network create lows-network
+	netns_add c1
+	heddle_ok attach --name web --network lows-network "$(netns_path c1)"
+
+	completes ''
+	offers network attach detach gc doctor
+	completes network ''
+	offers create ls rm inspect connect
+	completes node ''
+	offers ls inspect drain forget
+	completes key rotate ''
+	offers add use remove
+	completes node forget --
+	offers --dry-run --wait
+	completes gc --
+	offers --dry-run --json --help
+	completes network rm l
+	offers lows-network
+	completes network update l
+	offers lows-network
+	completes --json network inspect l
+	offers lows-network
+	completes detach ''
+	offers web
+	completes why ''
+	offers web host outside
+	completes attach --network l
+	offers lows-network
+	completes network create --driver ''
+	offers bridge macvlan
+	completes install --engine ''
+	offers podman containerd docker crio lxc incus lxd
+	completes network create -
+	offers --subnet --ip-range
+	completes attach heddle-e2e-$$
+	offers "$(netns_name c1)"
+}
+
+@test "a name is completed as one word, without running commands embedded in it" {
+	local name='my $(touch ran)`touch ran`'
+	name+=-$$
+	ip netns add "$name"
+	(cd "$BATS_TEST_TMPDIR" && completes attach 'my' && offers "$(printf %q "$name")" && completes attach 'my\ ' &&
+		offers "$(printf %q "$name")") || { ip netns delete "$name"; false; }
+	ip netns delete "$name"
+	[[ ! -e $BATS_TEST_TMPDIR/ran ]] || fail "the command in the name was run"
+}
+
+@test "bash completion uses the directories given on the command line" {
+	HEDDLE_CMD=("$HEDDLE")
+	heddle_ok --cni-conf-dir "$BATS_TEST_TMPDIR/other" --cache-dir "$CACHE_DIR" \
+		--state-dir "$BATS_TEST_TMPDIR/state" network create there
+	completes --cni-conf-dir "$BATS_TEST_TMPDIR/other" network rm t
+	offers there
+}
+
+@test "zsh offers the same completions" {
+	heddle_ok network create lows-network
+	zsh -n "$TOP_DIR/completions/_heddle"
+	zsh_completes ''
+	offers 'gc:Remove the stale state of deleted containers'
+	zsh_completes network ''
+	offers 'create:Create a network'
+	zsh_completes node ''
+	offers 'ls:List the nodes of the cluster'
+	zsh_completes gc --
+	grep -q '^--dry-run:' <<<"$offered"
+	zsh_completes network rm ''
+	offers lows-network
+	zsh_completes network create --driver ''
+	offers macvlan
+}
+
+@test "help texts and usage errors match the golden file" {
+	capture in_ns host "${HEDDLE_IN[@]}" env -i PATH="$PATH" LC_ALL=C.UTF-8 "$PY_DIR/lines.py" "$HEDDLE"
+	assert_golden lines.txt
+}
+
+@test "an unknown command gets a suggestion" {
+	heddle netwrok
+	[[ $status -eq 125 && -z $out ]]
+	[[ $errout == "heddle: heddle has no command 'netwrok': did you mean 'network'?" ]]
+	heddle network craete
+	[[ $status -eq 125 && $errout == *"did you mean 'create'?" ]]
+	heddle volumes
+	[[ $status -eq 125 && $errout == *"see 'heddle --help'" ]]
+}
+
+@test "an unknown option or unexpected argument exits with 125" {
+	heddle --frob
+	[[ $status -eq 125 && $errout == *"'--frob'"* ]]
+	heddle gc --frob
+	[[ $status -eq 125 && $errout == *"heddle gc: unrecognized option '--frob'"* ]]
+	heddle gc now
+	[[ $status -eq 125 ]]
+	heddle doctor now
+	[[ $status -eq 125 ]]
+}
+
+@test "help is on stdout, for each command" {
+	local word long
+	for word in '' network gc doctor 'network create' 'network ls' attach; do
+		# shellcheck disable=SC2086 # words
+		heddle $word --help
+		assert_ok
+		[[ $out == *Usage:\ heddle* && -z $errout ]] || fail "help of heddle $word"
+		long=$out
+		# shellcheck disable=SC2086 # words
+		heddle $word -h
+		assert_ok
+		[[ $out == "$long" ]] || fail "-h of heddle $word is other than --help"
+	done
+	heddle --version
+	assert_ok
+	[[ $out == "heddle "[0-9]* ]]
+}
+
+@test "help and version also work as subcommands, as in Docker" {
+	local word long
+	for word in '' network gc 'network create' version; do
+		# shellcheck disable=SC2086 # words
+		long=$("${HEDDLE_CMD[@]}" $word --help)
+		# shellcheck disable=SC2086 # words
+		heddle help $word
+		assert_ok
+		[[ $out == "$long" && $out == *Usage:\ heddle* && -z $errout ]] || fail "heddle help $word"
+	done
+	for word in help --help; do
+		heddle help "$word"
+		assert_ok
+		[[ $out == *'Usage: heddle [OPTIONS] COMMAND'* ]]
+	done
+	heddle help netwrok
+	[[ $status -eq 125 && $errout == *"did you mean 'network'?" ]]
+	heddle version
+	assert_ok
+	[[ $out == "$("${HEDDLE_CMD[@]}" --version)" ]]
+	heddle version now
+	[[ $status -eq 125 && $errout == *"takes no arguments"* ]]
+}
+
+@test "command aliases match Docker's" {
+	heddle_ok network create n
+	heddle network list --quiet
+	assert_ok
+	heddle network remove n
+	assert_ok
+}
+
+@test "directories come from the environment that engines read" {
+	capture in_ns host env NETCONFPATH="$BATS_TEST_TMPDIR/net" CNI_PATH="$PLUGINS" \
+		"$HEDDLE" --cache-dir "$CACHE_DIR" network create n
+	assert_ok
+	[[ -e $BATS_TEST_TMPDIR/net/zz-heddle-n.conflist ]]
+}
+
+@test "a write error on stdout is a failure" {
+	capture bash -c '"$@" >/dev/full' bash "${HEDDLE_CMD[@]}" --help
+	[[ $status -eq 1 && $errout == *'No space left'* ]]
+}

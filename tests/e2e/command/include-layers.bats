@@ -1,0 +1,41 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# include-layers - make lint rejects an include from a higher layer
+
+# shellcheck disable=SC2154 # lib.bash sets what it captures
+load ../../lib/cni
+
+setup() {
+	tree=$BATS_TEST_TMPDIR/tree
+	mkdir -p "$tree"/{tests/checks,plugins,libexec,overlay,host,cli} "$tree"/{lib/base,ipam,netd/plane,netd/cluster}
+	cp "$TOP_DIR/tests/checks/arrows.txt" "$tree/tests/checks"
+	echo '#include "lib/base/err.h"' >"$tree/ipam/lease.c"
+	echo '#include "lib/base/err.h"' >"$tree/netd/plane/plane.c"
+}
+
+@test "the sources follow the layering table" {
+	capture "$TOP_DIR/tests/checks/arrows"
+	assert_silent
+}
+
+@test "an include from a higher layer is reported with file, line and rule" {
+	local climbing=(lib/base/err.c:ipam/lease.h netd/plane/plane.c:netd/cluster/cluster.h) pair
+	capture "$TOP_DIR/tests/checks/arrows" "$tree"
+	assert_silent
+	for pair in "${climbing[@]}"; do
+		printf '\n#include "%s"\n' "${pair#*:}" >"$tree/${pair%:*}"
+		capture "$TOP_DIR/tests/checks/arrows" "$tree"
+		((status == 1)) || fail "${pair%:*} may not include ${pair#*:}"
+		[[ $out == "${pair%:*}:2: "*" may not include ${pair#*:}: "* ]] || fail "the text should name both"
+		echo >"$tree/${pair%:*}"
+	done
+}
+
+@test "a directory missing from the table is reported" {
+	mkdir "$tree/lib/new"
+	echo '#include "lib/base/err.h"' >"$tree/lib/new/thing.c"
+	capture "$TOP_DIR/tests/checks/arrows" "$tree"
+	((status == 1)) || fail "lib/new has no row"
+	[[ $out == *"no row for the folder lib/new" ]] || fail "the text should name the folder"
+}

@@ -1,0 +1,144 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+# shellcheck disable=SC2016,SC2154 # scripts for the host's shell; bats sets some variables
+#
+# allow-lists-engines - the table of command/allow-lists.bats with containers of Docker and Podman, and across a reboot
+
+bats_require_minimum_version 1.5.0
+load ../../lib/cluster
+load ../../lib/engine
+load ../../lib/allow
+
+setup() { need_full; hosts_setup; }
+teardown() { podman5_teardown; docker_teardown; hosts_teardown; }
+
+PORTS=(-p 8080:443 -p 8080:443/udp -p 8081:80 --ip 10.60.0.2 --ip6 fd60::2)
+LIST=internet:443,host:9090-9091
+
+# compare_with_model PID: the network has $LIST from the engine's own option
+compare_with_model() {
+	local netns=/proc/$1/ns/net
+	allow_table egress --container "$netns" --unchanged -- "$LIST"
+	allow_table egress --container "$netns" -- none lan,host internet,except=203.0.113.2 dev=vpn0 all "$LIST"
+	allow_table ingress --container "$netns" --address 10.60.0.2 --address fd60::2 -- none 192.0.2.0/24,2001:db8::/64 any:8081 all
+	pin_gateway nsenter --target "$1" --net
+	on_host a nft flush ruleset
+	allow_table egress --container "$netns" --unchanged --closed -- "$LIST"
+	heddle a repair
+	allow_table egress --container "$netns" --unchanged -- "$LIST"
+}
+
+@test "Docker: the driver option gives the same table, also after a flush; docker_gwbridge is no way out" {
+	need_dockerd
+	host_start a
+	allow_outside
+	docker_host a
+	network_new a web "${WEB_SUBNETS[@]}" -o "allow-egress=$LIST"
+	allow_neighbours
+	run_on a app web "${PORTS[@]}" --cap-add NET_ADMIN
+	pid=$(docker a inspect -f '{{.State.Pid}}' app)
+	compare_with_model "$pid"
+
+	[[ $(docker a port app 80/tcp) == *:8081* ]]
+	docker a stats --no-stream app
+	docker_refused a "publish them on 127.0.0.1" run --rm --network web -p '[::1]:8090:80' bb true
+	gateway=$(on_host a ip -4 -j address show docker_gwbridge | jq -r '.[0].addr_info[0].local')
+	docker a exec app sh -ec "ip link set eth1 up; ip route add 203.0.113.1 via $gateway dev eth1"
+	run ! docker a exec app ping -c 1 -W 2 203.0.113.1
+	on_host a ip -j link show master docker_gwbridge | jq_true 'length == 1 and all(.flags | index("UP") | not)'
+}
+
+@test "Docker: a list is refused while a container uses docker_gwbridge" {
+	need_dockerd
+	host_start a
+	docker_host a
+	network_new a web
+	run_on a app web -p '[::1]:8090:80'
+	for flag in --allow-egress --allow-ingress; do
+		run heddle a network update $flag none web
+		[[ $status -ne 0 && $output == *docker_gwbridge* ]]
+	done
+
+	# dockerd would publish all ports of this container there, for any client.
+	network_new a closed -o allow-ingress=none
+	docker_refused a "publish them on 127.0.0.1" run --rm --network closed -p '[::1]:8091:80' -p 8092:80 bb true
+}
+
+@test "Docker: a node has not applied a list while one of its containers uses docker_gwbridge" {
+	need_dockerd
+	cluster_start a b
+	docker_host b
+	repair_watch b
+	heddle a network create --scope swarm web
+	wait_for docker_has b web
+	run_on b app web -p '[::1]:8090:80'
+	run_on b plain web -p 8091:80
+	run heddle a network update --allow-egress none web
+	[[ $status -eq 0 && $output == *"node b has not applied"* ]] || fail "$output"
+	run heddle b repair
+	[[ $status -ne 0 && $output == *app*docker_gwbridge* && $output != *"cannot repair"*plain* ]] || fail "$output"
+	[[ $(heddle a cluster status) == *"node b has not applied"* ]]
+	docker b rm --force app
+	heddle b repair
+	has_applied() { [[ $(heddle a doctor) != *"has not applied"* ]]; }
+	wait_for has_applied
+}
+
+@test "Podman: the driver option gives the same table, also after a flush" {
+	need_podman5
+	host_start a
+	allow_outside
+	podman5_host a
+	podman5 a network create --driver heddle "${WEB_SUBNETS[@]}" -o "allow-egress=$LIST" web
+	podman5 a run --detach --name app --network web "${PORTS[@]}" bb
+	allow_neighbours
+	compare_with_model "$(podman5 a inspect -f '{{.State.Pid}}' app)"
+}
+
+@test "at boot, a container that Docker restarts sends nothing past the list" {
+	need_dockerd
+	host_start a
+	allow_outside
+	docker_host a
+	network_new a web "${WEB_SUBNETS[@]}" -o allow-egress=203.0.113.2
+	in_container a far nft 'table inet count { counter listed {}; counter other {}; chain c { type filter hook input priority 0
+		icmp type echo-request ip daddr 203.0.113.2 counter name listed accept; icmp type echo-request counter name other; }; }'
+	counted() { in_container a far nft -j list counter inet count "$1" | jq '.nftables[1].counter.packets'; }
+	has_passed() { (($(counted listed) > $1)); }
+	docker a run --detach --restart always --name app --network web -p 8080:80 bb \
+		sh -c 'while :; do ping -c 1 -W 1 203.0.113.1 & ping -c 1 -W 1 203.0.113.2; sleep 0.05; done'
+	wait_for has_passed 0
+
+	# What a reboot takes away: processes, interfaces, rules and /run.
+	docker_power_cut a
+	on_host a sh -ec "ip link delete $WEB_BRIDGE; nft flush ruleset; rm -rf /run/heddle /run/cni /run/docker/plugins/heddle.sock"
+	before=$(counted listed)
+	driver_start a
+	dockerd_start a
+	wait_for 60 has_passed $((before + 2))
+	[[ $(counted other) == 0 ]]
+	has_filter
+}
+
+@test "Docker and Podman have the same tables on an overlay" {
+	need_dockerd
+	need_podman5
+	host_start a
+	allow_outside
+	cluster_found a
+	docker_host a
+	podman5_host a
+	heddle a network create -d overlay "${WEB_SUBNETS[@]}" --allow-egress "$LIST" web
+	podman5 a network create --driver heddle -o network=web joined
+	allow_neighbours
+	wait_for docker_has a web
+	run_on a app web -p 8080:443 -p 8080:443/udp -p 8081:80 --ip 10.60.0.20 --ip6 fd60::20
+	podman5 a run --detach --name app --network joined -p 8180:443 -p 8180:443/udp -p 8181:80 --ip 10.60.0.30 --ip6 fd60::30 bb
+	of_docker=(--container "/proc/$(docker a inspect -f '{{.State.Pid}}' app)/ns/net")
+	of_podman=(--container "/proc/$(podman5 a inspect -f '{{.State.Pid}}' app)/ns/net")
+	allow_table egress "${of_docker[@]}" "${of_podman[@]}" --unchanged -- "$LIST"
+	allow_table egress "${of_docker[@]}" "${of_podman[@]}" -- none lan,host dev=vpn0 all
+	allow_table ingress "${of_docker[@]}" --address 10.60.0.20 --address fd60::20 -- none 192.0.2.0/24,2001:db8::/64 any:8081
+	allow_table ingress "${of_podman[@]}" --address 10.60.0.30 --address fd60::30 --published 8180 -- none any:8181 all
+	has_no_trace_of_lists
+}

@@ -1,0 +1,49 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# heddle repair --watch alongside an active dockerd.
+
+# shellcheck disable=SC2154 # set by lib/cluster.bash
+
+load ../../lib/cluster
+load ../../lib/engine
+
+setup() {
+	hosts_setup
+	host_start a
+}
+
+teardown() {
+	docker_teardown
+	hosts_teardown
+}
+
+@test "dockerd: the watcher of a healthy host reports no failure and no missing bridge" {
+	need_dockerd
+	local log=$BATS_TEST_TMPDIR/repair-a bridge
+	heddle a network create front
+	heddle a network create back
+	bridge=$(on_host a jq -r '.plugins[0].bridge' "$(conflist back)")
+	container_new a plain
+	heddle a attach --network front plain
+	# As after a boot.
+	on_host a ip link delete "$bridge"
+	repair_watch a
+	wait_for on_host a ip link show "$bridge"
+
+	# dockerd rewrites FORWARD when it starts, for its own networks and for docker_gwbridge.
+	docker_host a
+	wait_for docker_has a back
+	docker a network create own
+	run_on a web front -p 8080:80
+	docker a network connect back web
+	docker a network disconnect back web
+	docker a restart -t 0 web
+
+	# Real drift: once it is repaired, the watcher has seen all of the above.
+	in_container a plain ip route delete default
+	on_host a nft flush set inet heddle masq4
+	wait_for grep -q 'repaired plain .*\(masq4\|no route\)' "$log"
+	run grep 'cannot repair\|it was not there' "$log"
+	[[ -z $output ]]
+}

@@ -1,0 +1,115 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# A host whose netd was Docker's driver is upgraded, restarted, rebooted and downgraded.
+
+# shellcheck disable=SC2154 # lib/cluster.bash sets what it says
+
+load ../../lib/cluster
+load ../../lib/engine
+
+setup() {
+	need_full
+	need_dockerd
+	need_release 2.0.0-3 netd heddle
+	hosts_setup
+}
+teardown() { docker_teardown; hosts_teardown; }
+
+all_run() { [[ $(docker a ps -q | wc -l) == "$1" ]]; }
+
+# Each container serves its name.
+serve() {
+	local c
+	for c in "$@"; do
+		docker a exec -d "$c" sh -c "mkdir -p /www && echo $c >/www/index.html && httpd -p 80 -h /www"
+	done
+}
+port_forwards_to() { [[ $(on_host a curl -s -m 5 "http://$(host_ip a):$1/") == "$2" ]]; }
+
+# all_reach: pairs on a network reach each other by name, and published ports reach their containers
+all_reach() {
+	local n
+	wait_for 60 all_run 8
+	for n in plain ipam maps web; do
+		wait_for docker_pings a "$n-1" "$n-2"
+		wait_for docker_pings a "$n-2" "$(docker_ip a "$n-1" "$n")"
+	done
+	serve plain-1 maps-1 web-1
+	wait_for port_forwards_to 8081 plain-1
+	wait_for port_forwards_to 8082 maps-1
+	wait_for port_forwards_to 8083 web-1
+}
+
+@test "eight containers on four network types survive an upgrade, a restart, a reboot and a downgrade" {
+	local new=$NETD i ids port=8080
+	NETD=$OLD_BUILD/netd
+	# shellcheck disable=SC2317 # docker_host calls it
+	driver_start() { :; } # netd has the driver's socket
+	cluster_start a b
+	key_share b a
+	docker_host a
+	on_host a "$OLD_BUILD/heddle" network create --scope swarm --subnet 10.20.0.0/24 web >/dev/null
+	on_host a env DOCKER_HOST=unix:///run/docker.sock PATH="/usr/bin:$PATH" "$OLD_BUILD/heddle" docker-join --run web >/dev/null
+	docker a network create -d heddle plain >/dev/null
+	network_new a ipam --subnet 192.168.7.0/24
+	network_new a maps -o ports=heddle
+	for i in plain maps web; do
+		run_on a "$i-1" "$i" --restart always -p "$((++port)):80"
+	done
+	run_on a ipam-1 ipam --restart always
+	for i in plain ipam maps web; do
+		run_on a "$i-2" "$i" --restart always
+	done
+	ids=$(docker a network ls -q --no-trunc --filter driver=heddle | sort)
+	all_reach
+
+	# In the packages' order: netd stops, heddle-docker takes over its socket, netd starts.
+	netd_stop a
+	NETD=$new
+	unset -f driver_start
+	load ../../lib/engine
+	driver_start a
+	netd_start a
+	has_all() { heddle a network inspect plain ipam maps >/dev/null 2>&1; }
+	wait_for has_all
+	all_reach
+	# Containers from before the upgrade are listed, and their addresses do not count as free.
+	on_host a find /var/lib/cni/networks -type f -exec touch --date '2 minutes ago' {} +
+	on_host a mkdir -p /var/lib/cni/results
+	heddle a gc
+	[[ $(heddle a ps --format '{{.Name}} {{.Network}} {{.Status}}' | sort | paste -sd ,) == \
+		'ipam-1 ipam alive,ipam-2 ipam alive,maps-1 maps alive,maps-2 maps alive,plain-1 plain alive,plain-2 plain alive,web-1 web alive,web-2 web alive' ]]
+	[[ $(docker a network ls -q --no-trunc --filter driver=heddle | sort) == "$ids" ]]
+	# New containers join old networks, and old ones are started again.
+	run_on a new ipam
+	docker_pings a new "$(docker_ip a ipam-1 ipam)"
+	docker a rm -f new
+	docker a restart -t 0 plain-1 ipam-1 maps-1 web-1
+	all_reach
+
+	[[ $(heddle a ps | grep -c alive) == 8 ]]
+
+	dockerd_stop a
+	dockerd_start a
+	all_reach
+	[[ $(heddle a ps | grep -c alive) == 8 ]]
+
+	docker_power_cut a
+	host_off a
+	host_on a
+	machine_up a
+	dockerd_start a
+	all_reach
+	heddle a doctor
+
+	# Downgrade while Docker is stopped.
+	dockerd_stop a
+	driver_end a
+	netd_stop a
+	NETD=$OLD_BUILD/netd
+	netd_start a
+	dockerd_start a
+	all_reach
+	[[ $(docker a network ls -q --no-trunc --filter driver=heddle | sort) == "$ids" ]]
+}

@@ -1,0 +1,219 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# `heddle network update` on cluster networks: gossip, merges, and nodes of other releases
+
+# shellcheck disable=SC2154 # bats sets output
+
+load ../../lib/cluster
+
+setup() { hosts_setup; }
+teardown() { hosts_teardown; }
+
+settings() { heddle "$1" network inspect "$2" | jq -c '.[0] | .Labels + .Options | to_entries | sort_by(.key) | from_entries'; }
+settings_are() { [[ $(settings "$1" "$2") == "$3" ]]; }
+# devices_have_mtu HOST MTU: its bridge, VXLAN device and veths
+devices_have_mtu() { [[ $(on_host "$1" ip -j link show | jq -c '[.[] | select(.ifname | test("^h[bv]")) | .mtu] | unique') == "[$2]" ]]; }
+mtu_is() { [[ $(in_container "$1" "$2" ip -j link show eth0 | jq '.[0].mtu') == "$3" ]]; }
+doctor_says() { [[ $(heddle "$1" doctor) == *"$2"* ]]; }
+unplug() { on_underlay ip link set "$1-eth0" nomaster; }
+plug() { on_underlay ip link set "$1-eth0" master u0; }
+
+# pending_is HOST NETWORK "NODE REASON,…"
+pending_is() {
+	[[ $(netd_ask "$1" network.list | jq -r --arg name "$2" \
+		'[.networks[] | select(.name == $name).pending[] | "\(.node) \(.reason)"] | sort | join(",")') == "$3" ]]
+}
+
+# update_refused HOST TEXT ARGUMENT…
+update_refused() {
+	run heddle "$1" network update "${@:3}"
+	[[ $status -ne 0 && $output == *"$2"* ]] || fail "$output"
+}
+
+@test "an update is validated, reaches every node, and survives a restart" {
+	cluster_start a b
+	heddle a network create --scope swarm --label old=1 web
+	heddle a network create --scope global --subnet 10.71.0.0/24 each
+	network_everywhere web a b
+	network_everywhere each a b
+
+	heddle b network update --dry-run --label new=1 web
+	settings_are b web '{"old":"1"}'
+	run heddle b network update --label new=1 --label-rm old -o mtu=1300 web
+	[[ $status -eq 0 && $output == *'changed option mtu: unset -> 1300 (live)'* && $output != *'node a'* ]] || fail "$output"
+	# The command has waited for a.
+	settings_are a web '{"mtu":"1300","new":"1"}'
+	container_attach a c1 --network web
+	mtu_is a c1 1300
+	[[ $(netd_log a) != *'is written again'* ]]
+
+	update_refused b 'the MTU 1500 does not fit network web' -o mtu=1500 web
+	update_refused b 'the option encrypted' -o encrypted=true web
+	update_refused b 'the nodes have divided them' --aux-address nas="$(address a c1 4)" web
+	update_refused b 'the cluster allocates them' --ipv6 each
+	update_refused b 'has room for 8192' --label big="$(printf '%9000s' x)" web
+
+	heddle b network update --ip-range 10.71.0.128/25 each
+	container_attach a c2 --network each
+	[[ $(address a c2 4) == 10.71.0.128 ]]
+
+	netd_kill a
+	on_host a rm "$(conflist web)"
+	netd_start a
+	network_everywhere web a
+	settings_are a web '{"mtu":"1300","new":"1"}'
+
+	# A host that joins later gets the network and its change.
+	host_start c
+	cluster_join c a
+	wait_for settings_are c web '{"mtu":"1300","new":"1"}'
+	wait_for pending_is b web ''
+
+	heddle a detach c1
+	heddle b network rm web
+	wait_for has_no_conflist a web
+	heddle a network create --scope swarm web
+	settings_are a web '{}'
+}
+
+@test "running containers follow, and a node counts as updated only when they have" {
+	cluster_start a b
+	gateway_answers a b
+	heddle a network create --scope swarm web
+	network_everywhere web a b
+	container_attach a c1 --network web
+	container_attach b c2 --network web
+	will_reach b c2 10.99.0.254
+
+	# Without the watcher
+	netd_ask a network.update '{"name": "web", "before": {}, "after": {"options": {"mtu": "1400"}}}'
+	wait_for pending_is a web 'a unrepaired,b unrepaired'
+	[[ $(finding a 'node b has not applied them to its running containers') == 'On b: heddle repair' ]]
+	heddle b repair
+	mtu_is b c2 1400
+	wait_for pending_is a web 'a unrepaired'
+
+	repair_watch b
+	run heddle a network update --json --internal -o mtu=1300 -o egress_rate=10mbit web
+	[[ $status -eq 0 ]] || fail "$output"
+	wait_for pending_is a web ''
+	mtu_is a c1 1300
+	mtu_is b c2 1300
+	wait_for devices_have_mtu a 1300
+	wait_for devices_have_mtu b 1300
+	on_host b tc qdisc show | grep -q 'tbf .* rate 10Mbit'
+	misses b c2 10.99.0.254
+	reaches b c2 "$(address a c1 4)"
+
+	heddle a network update --internal=false --opt-rm mtu --opt-rm egress_rate -o fastpath=true web
+	wait_for pending_is a web ''
+	mtu_is b c2 1450
+	wait_for devices_have_mtu b 1450
+	reaches b c2 10.99.0.254
+	[[ $(on_host b tc qdisc show) != *tbf* ]]
+	[[ $(on_host b jq .plugins[0].firewall.fastpath "$(conflist web)") == true ]]
+	update_refused a "force is a setting of each node's netd.conf" -o fastpath=force web
+}
+
+@test "updates on both sides of a partition merge across a restart, and a failed merge is reported" {
+	need_full
+	local host big
+	cluster_start a b
+	heddle a network create --scope swarm --label old=1 web
+	heddle a network create --scope swarm full
+	network_everywhere web a b
+	network_everywhere full a b
+	big=$(printf '%5000s' x)
+
+	unplug b
+	run heddle a network update --label a=1 -o mtu=1300 web
+	[[ $status -eq 0 && $output == *'not in force everywhere: node b '* ]] || fail "$output"
+	wait_for sees a b dead
+	wait_for sees b a dead
+	doctor_says a 'settings of network web are not in force everywhere: node b is unreachable'
+	[[ $(heddle a cluster status) == *'node b is unreachable'* ]]
+	heddle b network update --label-rm old -o relay=off web
+	for host in a b; do
+		heddle "$host" network update --label "$host=$big" full
+		netd_kill "$host"
+		netd_start "$host"
+	done
+	plug b
+
+	for host in a b; do
+		wait_for settings_are "$host" web '{"a":"1","mtu":"1300","relay":"off"}'
+		wait_for doctor_says "$host" 'could not merge its update of network full'
+	done
+	wait_for pending_is a web ''
+	heddle a network update --label-rm a --label-rm b full
+	[[ $(heddle a doctor) != *'could not merge'* ]]
+}
+
+# Prints the path of a netd that does not know the option egress_rate.
+netd_without_option() {
+	sed 's/\x00egress_rate\x00/\x00egress_ratx\x00/' "$NETD" >"$BATS_TEST_TMPDIR/netd"
+	chmod +x "$BATS_TEST_TMPDIR/netd"
+	echo "$BATS_TEST_TMPDIR/netd"
+}
+
+@test "a node keeps the subnet and VNI of a network whose options it does not know, and serves no new containers" {
+	cluster_start a b
+	netd_stop b
+	NETD=$(netd_without_option) netd_start b
+	heddle a network create --scope swarm --subnet 10.70.0.0/24 -o vni=777 -o egress_rate=1mbit later
+	heddle a network create --scope swarm web
+	wait_for pending_is a later 'b unsupported'
+	has_no_conflist b later
+	doctor_says a 'node b runs a release of heddle that does not support them'
+	doctor_says b 'network later has settings of a newer release'
+	refused b network.create '{"name": "x", "driver": "overlay", "subnets": [{"subnet": "10.70.0.0/25"}]}' 'Pool overlaps'
+	refused b network.create '{"name": "x", "driver": "overlay", "options": {"vni": "777"}}' 'is used by network later'
+
+	# It keeps the last settings that it understood, also after a restart.
+	heddle a network update -o mtu=1300 web
+	wait_for pending_is a web ''
+	heddle a network update -o mtu=1400 -o egress_rate=1mbit web
+	wait_for pending_is a web 'b unsupported'
+	netd_kill b
+	NETD=$BATS_TEST_TMPDIR/netd netd_start b
+	settings_are b web '{"mtu":"1300"}'
+	container_new b c1
+	run heddle b attach --network web c1
+	[[ $status -ne 0 && $output == *'upgrade heddle here'* ]] || fail "$output"
+
+	heddle a network update --opt-rm egress_rate later
+	wait_for has_conflist b later
+	heddle b attach --network later c1
+}
+
+@test "beside a node of the last release, updates and new options are refused by its name" {
+	local BEFORE
+	build_before ''
+	cluster_start a
+	heddle a network create --scope swarm -o egress_rate=1mbit limited
+	host_start b
+	NETD=$BEFORE cluster_join b a
+	heddle a network create --scope swarm web
+	network_everywhere web a b
+	doctor_says a 'settings of network limited are not in force everywhere: node b runs a release'
+
+	update_refused a 'needs a newer release of heddle on node b' -o mtu=1300 web
+	run heddle a network create --scope swarm -o fastpath=true fast
+	[[ $status -ne 0 && $output == *'the option fastpath needs a newer release of heddle on node b'* ]] || fail "$output"
+	run heddle a network update --force --label new=1 web
+	[[ $status -eq 0 && $output == *'node b runs a release of heddle that does not support them'* ]] || fail "$output"
+	settle a b
+	settings_are b web '{}'
+	container_attach a c1 --network web
+	container_attach b c2 --network web
+	will_reach b c2 "$(address a c1 4)"
+
+	netd_stop b
+	netd_start b
+	wait_for settings_are b web '{"new":"1"}'
+	network_everywhere limited b
+	heddle b repair
+	wait_for pending_is a web ''
+	[[ $(heddle a doctor) != *'not in force everywhere'* ]]
+}

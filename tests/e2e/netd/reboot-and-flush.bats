@@ -1,0 +1,17 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# The short form of `make test-days`: a reboot, a flushed firewall and a clean-up.
+
+# shellcheck disable=SC2154 # lib.bash sets what it says
+load ../../lib/cluster
+load ../../lib/systemd
+
+@test "containers of all engines have connectivity after a reboot, a firewall flush and a cleanup" {
+	! ldd "$NETD" | grep -q libasan || skip "netd is built with sanitizers, which do not run in its sandbox"
+	command -v dockerd >/dev/null || skip "dockerd is not installed: package docker.io"
+	# Its hosts reboot in `make test-engines`: cluster.bats.
+	[[ $(command podman --version) == *' 4.'* ]] || skip "this Podman has no CNI: $(command podman --version)"
+	machine_needs
+	RECOVERY=60 "$TOP_DIR/tests/soak/days/run" reboot flush gc >&2 3>&-
+}

@@ -1,0 +1,33 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# Soak targets: long searches with new seeds, and unusual platforms.  They run on demand, and block no release.  What they
+# find becomes a test of CI.
+
+SOAKS := $(addprefix soak-,sim days fuzz faults sanitizers engines kubernetes docs platforms lint)
+.PHONY: $(SOAKS)
+$(SOAKS): export HEDDLE_SOAK := 1
+$(SOAKS): export RECHECK := 0
+SUBMAKE = $(MAKE) --no-print-directory
+
+soak-sim:
+	HEDDLE_SEED=$(or $(SEED),$(shell date +%s)) $(SUBMAKE) test TESTS=build/sim
+	$(SUBMAKE) explore
+soak-days: test-days
+soak-fuzz: fuzz
+soak-faults: test-full
+soak-sanitizers:
+	$(SUBMAKE) test ALL=1 SAN=1
+soak-engines:
+	$(SUBMAKE) test-engines
+	$(SUBMAKE) test-engines SUITE=forky
+	tests/system/compose/run 20 26
+soak-kubernetes: test-kubernetes
+soak-docs: test-docs
+soak-platforms:
+	tests/system/portability/toolchains forky
+	$(SUBMAKE) test ALL=1 SUITE=trixie
+	$(SUBMAKE) test-arm
+	tests/system/upgrade/run 2.0.0-4
+	tests/system/upgrade/run 2.0.0-3
+	FROM=2.0.0-4 tests/system/compose/run 28
+soak-lint: lint

@@ -1,0 +1,102 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# pages.bats - every command of the pages, typed in order on fresh hosts, prints what its page says
+#
+#	make test-docs			on Debian 12 and 13
+#	make test-docs SUITE=trixie	on Debian 13
+#
+# typist.py tells how a page marks the result of a block, and a block that cannot be typed.
+
+# shellcheck disable=SC2030,SC2031,SC2034 # bats runs each test in a subshell; hosts.bash reads HOSTS
+bats_require_minimum_version 1.5.0
+load ../../lib/cluster
+load ../../lib/systemd
+load ../../lib/nat
+load hosts
+
+setup_file() { hosts_root; }
+setup() {
+	machine_needs
+	hosts_setup
+	HOSTS=()
+}
+teardown() { hosts_down; }
+
+@test "nftables.md" {
+	hosts_up a
+	hosts_type docs/nftables.md
+}
+
+@test "questions.md" {
+	hosts_up a
+	hosts_cluster
+	! on_machine a sh -c 'ip link add probe0 link eth0 type macvlan && ip link delete probe0' || TYPIST_HAS=macvlan
+	TYPIST_HAS="$TYPIST_HAS installed cluster" hosts_type docs/questions.md
+}
+
+@test "kernel.md" {
+	hosts_up a
+	hosts_cluster
+	hosts_type docs/kernel.md
+}
+
+@test "reference.md" {
+	hosts_up a
+	hosts_type docs/reference.md
+}
+
+@test "allow-lists.md" {
+	hosts_up a
+	hosts_type docs/allow-lists.md
+}
+
+@test "update.md" {
+	hosts_up a
+	hosts_type docs/update.md
+}
+
+@test "names.md" {
+	hosts_up a
+	hosts_podman
+	hosts_type docs/names.md
+}
+
+@test "podman.md" {
+	hosts_up a
+	hosts_cluster
+	hosts_images podman
+	hosts_type docs/podman.md
+}
+
+@test "users.md" {
+	hosts_up a
+	hosts_type docs/users.md
+}
+
+@test "docker.md" {
+	hosts_up a
+	hosts_cluster
+	hosts_docker
+	[[ $SUITE == bookworm ]] || hosts_images podman # podman-compose
+	hosts_type docs/docker.md
+}
+
+@test "operations.md" {
+	hosts_up first other
+	hosts_type docs/operations.md
+}
+
+@test "services.md" {
+	hosts_up a b
+	hosts_cluster
+	hosts_podman
+	hosts_type docs/services.md
+}
+
+@test "home.md" {
+	WITH_PROGRAM=$(command -v wireguard-go)
+	hosts_homes first home office
+	hosts_podman
+	hosts_type docs/home.md
+}

@@ -1,0 +1,73 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# The ARM archives of `make release` in qemu, and the arm64 image.
+
+load ../../lib/base
+
+setup() {
+	JOB=$BATS_TEST_TMPDIR/job
+	mkdir "$JOB"
+	(cd "$TOP_DIR/tests" && cp --parents demos/local lib/bin/{apart,confined} "$JOB")
+	cp "$BATS_TEST_DIRNAME"/arm-{host,cluster} "$JOB"
+}
+
+# unpack ARCH
+unpack() {
+	mkdir "$JOB/$1"
+	tar -xf "$TOP_DIR/build/dist/heddle-$VERSION-linux-$1.tar.gz" -C "$JOB/$1" --strip-components 1
+}
+
+# boot SCRIPT [ARGUMENT…]
+boot() {
+	run "$BATS_TEST_DIRNAME/boot-arm" "$JOB" "$@"
+	echo "$output"
+	((status == 0))
+}
+
+@test "arm64: the demo, and 50 containers with different names" {
+	unpack arm64
+	[[ $(readelf -h "$JOB/arm64/bin/heddle") == *ELF64*AArch64* ]]
+	boot arm-host arm64
+	[[ $output == *'That is the main job'*$'\n50 different addresses'* ]]
+}
+
+@test "armhf: the demo, and 50 containers with different names" {
+	unpack armhf
+	[[ $(readelf -h "$JOB/armhf/bin/heddle") == *ELF32*'hard-float ABI'* ]]
+	boot arm-host armhf
+	[[ $output == *'That is the main job'*$'\n50 different addresses'* ]]
+}
+
+@test "arm64 and armhf: the confined processes work, and none of their system calls is refused" {
+	unpack arm64
+	unpack armhf
+	install -m 0755 /dev/stdin "$JOB/start" <<-'END'
+		#!/bin/bash -e
+		for arch in arm64 armhf; do PLUGINS=/job/$arch/lib/heddle/plugins lib/bin/apart lib/bin/confined; done
+	END
+	boot start
+}
+
+@test "an arm64 and an armhf node form a cluster, and their containers reach each other by name" {
+	unpack arm64
+	unpack armhf
+	boot arm-cluster
+}
+
+@test "the arm64 image says so, and its programs start with the libraries in it" {
+	local oci=$BATS_TEST_TMPDIR/oci manifest
+	mkdir -p "$JOB/root" "$oci"
+	tar -xf "$TOP_DIR/build/dist/heddle-image-$VERSION-arm64.tar" -C "$oci"
+	blob() { echo "$oci/blobs/sha256/$(jq -r "$1.digest[7:]" "$2")"; }
+	manifest=$(blob '.manifests[0]' "$oci/index.json")
+	[[ $(jq -r .architecture "$(blob .config "$manifest")") == arm64 ]]
+	tar -xf "$(blob '.layers[0]' "$manifest")" -C "$JOB/root"
+	install -m 0755 /dev/stdin "$JOB/start" <<-'END'
+		#!/bin/bash -e
+		for program in heddle netd heddle-kubernetes; do chroot root /usr/bin/$program --version; done
+		chroot root /plugins/bridge
+	END
+	boot start
+	[[ $output == *"heddle-kubernetes"*"$VERSION"*'CNI bridge plugin'* ]]
+}

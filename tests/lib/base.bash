@@ -131,3 +131,10 @@ kill_and_wait() {
 	for pid; do wait_for is_dead "$pid"; done
 }
 is_dead() { ! grep -qs '^State:.[^ZX]' "/proc/$1/status"; }
+
+# A misspelt or missing helper ends the test, also after `!` or `run`, where its failure would count as the expected one.
+command_not_found_handle() {
+	echo "$1: command not found" | tee -a "${BATS_OUT:-/dev/null}" >&2
+	[[ -z ${BATS_TEST_NAME:-} ]] || kill -TERM $$
+	return 127
+}

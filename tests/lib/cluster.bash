@@ -235,9 +235,9 @@ network_create() {
 		'{name: $name, driver: "overlay", scope: "swarm", ipv4: true} + $more')"
 }
 
-conflist() { echo "/etc/cni/net.d/zz-heddle-$1.conflist"; }
+conflist_path() { echo "/etc/cni/net.d/zz-heddle-$1.conflist"; }
 
-has_conflist() { on_host "$1" test -e "$(conflist "$2")"; }
+has_conflist() { on_host "$1" test -e "$(conflist_path "$2")"; }
 has_no_conflist() { ! has_conflist "$@"; }
 
 # network_everywhere NAME HOST…: waits until it has its conflist on all of them
@@ -252,7 +252,7 @@ network_everywhere() {
 # plugin_conf HOST NETWORK TYPE [FILTER]
 plugin_conf() {
 	on_host "$1" jq -c --arg type "$3" '{cniVersion: "1.1.0", name} + (.plugins[] | select(.type == $type))
-		| '"${4:-.}" "$(conflist "$2")"
+		| '"${4:-.}" "$(conflist_path "$2")"
 }
 
 container_new() { on_host "$1" sh -c "ip netns add $2 && ip -n $2 link set lo up" && reset_sysctls in_container "$1" "$2"; }
@@ -270,18 +270,18 @@ cni_run() {
 		HEDDLE_STRICT_CHECK="${HEDDLE_STRICT_CHECK-1}" "$PLUGINS/overlay" < <(plugin_conf "$host" "$network" overlay "${5:-.}")
 }
 
-# cni …: like cni_run, but sets $status and $output
-cni() { run cni_run "$@"; }
+# run_overlay …: like cni_run, but sets $status and $output
+run_overlay() { run cni_run "$@"; }
 
-# attach HOST NETWORK CONTAINER [FILTER]: a new container in a network; its result is in $output
-attach() {
+# overlay_attach HOST NETWORK CONTAINER [FILTER]: a new container in a network; its result is in $output
+overlay_attach() {
 	container_new "$1" "$3"
-	cni ADD "$@"
+	run_overlay ADD "$@"
 	[[ $status -eq 0 ]] || { echo "ADD on $1: $output" >&2; netd_log "$1" >&2; return 1; }
 }
 
-detach() {
-	cni DEL "$@"
+overlay_detach() {
+	run_overlay DEL "$@"
 	[[ $status -eq 0 && -z $output ]] || { echo "DEL on $1: $output" >&2; return 1; }
 }
 
@@ -302,24 +302,24 @@ repair_watch() {
 }
 
 status_is_good() {
-	cni STATUS "$@"
+	run_overlay STATUS "$@"
 	[[ $status -eq 0 && -z $output ]] || { echo "STATUS on $1: $output" >&2; return 1; }
 }
 
-# address HOST CONTAINER FAMILY [IFNAME]: the address of eth0 or IFNAME, without prefix length
-address() {
+# container_address HOST CONTAINER FAMILY [IFNAME]: the address of eth0 or IFNAME, without prefix length
+container_address() {
 	in_container "$1" "$2" ip -j "-$3" address show dev "${4:-eth0}" scope global | jq -r '.[0].addr_info[0].local'
 }
 
-# The opposite of reaches HOST CONTAINER ADDRESS.  A drop is immediate.
-misses() { unanswered in_container "$1" "$2" ping -q -c 1 -W 2 "$3"; }
-reaches() { in_container "$1" "$2" ping -q -c 1 -W 10 "$3" >/dev/null; }
+# The opposite of container_reaches HOST CONTAINER ADDRESS.  A drop is immediate.
+container_misses() { unanswered in_container "$1" "$2" ping -q -c 1 -W 2 "$3"; }
+container_reaches() { in_container "$1" "$2" ping -q -c 1 -W 10 "$3" >/dev/null; }
 host_reaches() { on_host "$1" ping -q -c 1 -W 10 "$2" >/dev/null; }
 # will_reach HOST CONTAINER ADDRESS, will_host_reach HOST ADDRESS: retry until it succeeds
 will_reach() { wait_for in_container "$1" "$2" "${PING_ONCE[@]}" "$3" >/dev/null; }
 will_host_reach() { wait_for on_host "$1" "${PING_ONCE[@]}" "$2" >/dev/null; }
 
-# error_is CODE TEXT…: check the error of the plugin that `cni` ran
+# error_is CODE TEXT…: check the error of the plugin that run_overlay ran
 error_is() {
 	local code=$1 text
 	shift
@@ -330,18 +330,18 @@ error_is() {
 	done
 }
 
-inspect() { netd_ask "$1" network.inspect "$(jq -nc --arg n "$2" '{name: $n}')"; }
+network_inspect() { netd_ask "$1" network.inspect "$(jq -nc --arg n "$2" '{name: $n}')"; }
 
 # endpoints HOST NETWORK: print the endpoints that this node knows, one "container node" per line
-endpoints() { inspect "$1" "$2" | jq -r '.endpoints[] | "\(.container) \(.node)"' | sort; }
+endpoints() { network_inspect "$1" "$2" | jq -r '.endpoints[] | "\(.container) \(.node)"' | sort; }
 endpoints_are() {
 	local host=$1 network=$2
 	shift 2
 	[[ $(endpoints "$host" "$network") == "$(printf '%s\n' "$@" | sort)" ]]
 }
 
-# refused HOST METHOD PARAMS TEXT: the control request fails with TEXT
-refused() {
+# netd_refused HOST METHOD PARAMS TEXT: the control request fails with TEXT
+netd_refused() {
 	run netd_ask "$1" "$2" "$3"
 	[[ $status -ne 0 && $output == *"$4"* ]] || { echo "$2: $output" >&2; return 1; }
 }

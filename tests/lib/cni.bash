@@ -169,8 +169,8 @@ cni() {
 	run_plugin "$plugin" "$config" "${variables[@]}"
 }
 
-# gc CONF [ID/IFNAME…]: GC of the config's plugin, with these attachments valid
-gc() {
+# cni_gc CONF [ID/IFNAME…]: GC of the config's plugin, with these attachments valid
+cni_gc() {
 	local config=$1
 	shift
 	config=$(jq -c '.["cni.dev/valid-attachments"] =
@@ -290,8 +290,8 @@ reaches() { in_ns "$1" ping -n -c1 -W10 "$2" >/dev/null; }
 # cannot_reach NAMESPACE ADDRESS: an echo request is not answered; the timeout is short, since these links lose nothing
 cannot_reach() { unanswered in_ns "$1" ping -n -c1 -W0.3 "$2"; }
 
-# knows NAMESPACE ADDRESS MAC: its neighbour table has this entry
-knows() { [[ $(in_ns "$1" ip neigh show "$2") == *"lladdr $3"* ]]; }
+# has_neighbour NAMESPACE ADDRESS MAC: its neighbour table has this entry
+has_neighbour() { [[ $(in_ns "$1" ip neigh show "$2") == *"lladdr $3"* ]]; }
 
 # frame_arrives FROM IFNAME TO IFNAME SOURCE-MAC DESTINATION-MAC
 frame_arrives() {
@@ -470,8 +470,8 @@ chain_conf() {
 		--arg leases "$LEASES"
 }
 
-# reference PLUGIN: skip unless the distribution's upstream plugin is installed
-reference() { [[ -x /usr/lib/cni/$1 ]] || skip "no /usr/lib/cni/$1"; }
+# need_upstream PLUGIN: skip unless the distribution's upstream plugin is installed
+need_upstream() { [[ -x /usr/lib/cni/$1 ]] || skip "no /usr/lib/cni/$1"; }
 
 # cni_reference VERB PLUGIN CONF ID NETNS IFNAME: like cni, with the upstream plugin
 cni_reference() { PLUGINS=/usr/lib/cni cni "$@"; }

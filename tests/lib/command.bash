@@ -6,12 +6,12 @@
 # shellcheck source=tests/lib/cni.bash
 . "${BASH_SOURCE[0]%/*}/cni.bash"
 
-# heddle ARGUMENT…: run it on the host; sets $status, $out and $errout.  HEDDLE_IN is a wrapper command that isolates
+# run_heddle ARGUMENT…: run it on the host; sets $status, $out and $errout.  HEDDLE_IN is a wrapper command that isolates
 # it, or it would mistake the tap of another test's container for its own host's.
-heddle() { capture in_ns host "${HEDDLE_IN[@]}" "${HEDDLE_CMD[@]}" "$@"; }
+run_heddle() { capture in_ns host "${HEDDLE_IN[@]}" "${HEDDLE_CMD[@]}" "$@"; }
 
 heddle_ok() {
-	heddle "$@"
+	run_heddle "$@"
 	assert_ok
 }
 

@@ -213,16 +213,16 @@ nothing_is_left() {
 
 # ---- the driver without a dockerd --------------------------------------------------
 
-# plugin HOST METHOD [BODY]: call the driver as dockerd does, and print the response
-plugin() {
+# driver_call HOST METHOD [BODY]: call the driver as dockerd does, and print the response
+driver_call() {
 	on_host "$1" curl -sS --max-time 60 --unix-socket /run/docker/plugins/heddle.sock \
 		-H 'Content-Type: application/json' -X POST --data-binary "${3-}" "http://plugin/$2"
 }
 
-# plugin_refused HOST METHOD BODY TEXT: the call fails with TEXT, in the error fields of both driver types
-plugin_refused() {
+# driver_refused HOST METHOD BODY TEXT: the call fails with TEXT, in the error fields of both driver types
+driver_refused() {
 	local answer
-	answer=$(plugin "$1" "$2" "$3")
+	answer=$(driver_call "$1" "$2" "$3")
 	[[ $(jq -r .Err <<<"$answer") == *"$4"* && $(jq -r .Error <<<"$answer") == *"$4"* ]] ||
 		{ echo "$2: $answer" >&2; return 1; }
 }

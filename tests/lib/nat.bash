@@ -77,7 +77,7 @@ homes_start() {
 send_file() {
 	nsenter --target "${HOST_PIDS[$2]}" --mount --net -- setpriv --pdeathsig KILL ip netns exec "c$2" \
 		socat -u TCP-LISTEN:9000,reuseaddr "CREATE:$BATS_TEST_TMPDIR/$1$2" 3>&- &
-	in_container "$1" "c$1" socat -u "OPEN:$BATS_TEST_TMPDIR/much" "TCP:$(address "$2" "c$2" 4):9000,retry=100,interval=0.1"
+	in_container "$1" "c$1" socat -u "OPEN:$BATS_TEST_TMPDIR/much" "TCP:$(container_address "$2" "c$2" 4):9000,retry=100,interval=0.1"
 	wait $!
 	cmp "$BATS_TEST_TMPDIR/much" "$BATS_TEST_TMPDIR/$1$2"
 }
@@ -86,7 +86,7 @@ send_file() {
 # with full-size packets.  Until one does, heddle doctor on its host must report a finding.
 assert_connected() {
 	local from to
-	inspect "$1" web >/dev/null 2>&1 || network_create "$1" web
+	network_inspect "$1" web >/dev/null 2>&1 || network_create "$1" web
 	network_everywhere web "$@"
 	for from; do on_host "$from" test -e "/run/netns/c$from" || container_attach "$from" "c$from" --network web; done
 	for from; do
@@ -104,7 +104,7 @@ fits() { wait_for fits_now "$@"; }
 fits_now() {
 	local mtu
 	mtu=$({ in_container "$1" "c$1" cat /sys/class/net/eth0/mtu; in_container "$2" "c$2" cat /sys/class/net/eth0/mtu; } | sort -n | head -n 1)
-	in_container "$1" "c$1" "${PING_ONCE[@]}" -M want -s $((mtu - 28)) "$(address "$2" "c$2" 4)" >/dev/null
+	in_container "$1" "c$1" "${PING_ONCE[@]}" -M want -s $((mtu - 28)) "$(container_address "$2" "c$2" 4)" >/dev/null
 }
 
 # needs_mixed_endpoints: skip the test if WireGuard cannot have IPv4 and IPv6 endpoints at once.  A relayed path has an IPv6 endpoint.

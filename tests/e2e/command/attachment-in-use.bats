@@ -13,12 +13,12 @@ setup() {
 }
 teardown() { lab_teardown; }
 
-attach() { heddle attach --name c1 "$@" "$(netns_path c1)"; assert_ok; }
+attach() { run_heddle attach --name c1 "$@" "$(netns_path c1)"; assert_ok; }
 
 macvlan_create() {
 	in_ns host ip link add wire0 type veth peer name wire1
 	in_ns host ip link set wire0 up
-	heddle network create -d macvlan -o parent=wire0 --subnet 10.62.0.0/24 m
+	run_heddle network create -d macvlan -o parent=wire0 --subnet 10.62.0.0/24 m
 	assert_ok
 }
 
@@ -32,19 +32,19 @@ attach_directly() {
 # in_use NETWORK CONTAINER ADDRESS: every command treats it as in use, and none removes any part of it
 in_use() {
 	local network=$1 container=$2 address=$3
-	heddle ps --format '{{.Name}} {{.Addresses}} {{.Status}}' --network "$network"
+	run_heddle ps --format '{{.Name}} {{.Addresses}} {{.Status}}' --network "$network"
 	[[ $out == "$container $address alive" ]] || fail "ps"
-	heddle network inspect "$network"
+	run_heddle network inspect "$network"
 	assert_json '.[0].Containers[$c].IPv4Address == $a' --arg c "$container" --arg a "$address"
-	heddle network ls -q --filter dangling=true --filter name="^$network\$"
+	run_heddle network ls -q --filter dangling=true --filter name="^$network\$"
 	[[ -z $out ]] || fail "ls says that it is not in use"
-	heddle graph
+	run_heddle graph
 	[[ $out == *"<b>$container</b></font>"* ]] || fail "graph"
-	heddle gc
+	run_heddle gc
 	assert_silent
-	heddle network rm "$network"
+	run_heddle network rm "$network"
 	[[ $status -eq 1 && $errout == *"network $network has active endpoints (name:\"$container\""* ]] || fail "rm"
-	heddle network prune -f
+	run_heddle network prune -f
 	assert_silent
 	[[ -e $CNI_CONF_DIR/zz-heddle-$network.conflist ]] || fail "the network is gone"
 	link_exists c1 eth0 || fail "the interface is gone"
@@ -52,7 +52,7 @@ in_use() {
 
 # own_ps FORMAT [OPTION…]: ps, without containers of tests that run at the same time
 own_ps() {
-	heddle ps --format "$@"
+	run_heddle ps --format "$@"
 	assert_ok
 	out=$(grep -F "$(netns_path c1)" <<<"$out") || :
 }
@@ -83,33 +83,33 @@ own_ps() {
 }
 
 @test "an attachment whose result was deleted is listed and can be detached" {
-	heddle network create --subnet 10.61.0.0/24 n
+	run_heddle network create --subnet 10.61.0.0/24 n
 	attach --network n -p 8080:80
 	rm -r "$CACHE_DIR/results"
 	in_use n c1 10.61.0.2/24
-	heddle detach c1
+	run_heddle detach c1
 	assert_ok
 	assert_nothing_left
 	! link_exists c1 eth0 || fail "the interface is left"
-	heddle detach c1
+	run_heddle detach c1
 	[[ $status -eq 1 && $errout == *"No such container: c1"* ]]
 }
 
 @test "a rebuilt result has the container's DNS names, also without a lease and with a truncated owner tag" {
 	local network=a-network-whose-name-leaves-no-room-for-the-container-in-the-owner-tag names
-	heddle network create --subnet 10.61.0.0/24 "$network"
+	run_heddle network create --subnet 10.61.0.0/24 "$network"
 	attach --network "name=$network,alias=shop"
-	heddle names "$network"
+	run_heddle names "$network"
 	names=$out
 	[[ $names == *shop* ]] || fail "names"
 	rm -r "$CACHE_DIR/results" "$CACHE_DIR/networks/$network"
 	touch -d '11 seconds ago' /run/cni/heddle.attached/"$(stat -Lc %i "$(netns_path host)")"-*
-	heddle repair
+	run_heddle repair
 	[[ $out == "repaired c1 eth0 of $network: its cached result was deleted"* ]] || fail "repair"
 	in_ns host nft delete table inet heddle
-	heddle repair
+	run_heddle repair
 	assert_ok
-	heddle names "$network"
+	run_heddle names "$network"
 	[[ $out == "$names" ]] || fail "the names were: $names"
 }
 
@@ -217,34 +217,34 @@ userns_add() {
 }
 
 @test "results that were deleted: the ports are listed, and repair writes them again" {
-	heddle network create --subnet 10.61.0.0/24 n
+	run_heddle network create --subnet 10.61.0.0/24 n
 	attach --network n -p 8080:80 -p 127.0.0.1:53:5353/udp
 	age_leases '11 seconds'
 	rm -r "$CACHE_DIR/results"
-	heddle ps --format '{{.Ports}}'
+	run_heddle ps --format '{{.Ports}}'
 	[[ $out == '8080->80/tcp, 127.0.0.1:53->5353/udp' ]] || fail "ps"
-	heddle doctor --json
+	run_heddle doctor --json
 	assert_json '[.[] | [.check, .mend]] == [["leases", "heddle repair"]]'
-	heddle repair --dry-run
+	run_heddle repair --dry-run
 	[[ ! -e $CACHE_DIR/results/n-c1-eth0 ]]
-	heddle repair
+	run_heddle repair
 	[[ $out == 'repaired c1 eth0 of n: its cached result was deleted' ]] || fail "repair"
-	heddle doctor
+	run_heddle doctor
 	assert_ok
 
 	# From now on it is repaired like any other.
 	in_ns host nft flush ruleset
-	heddle repair c1
+	run_heddle repair c1
 	assert_ok
-	heddle check c1
+	run_heddle check c1
 	assert_ok
 	[[ $(nft_elements) == *8080* && $(nft_elements) == *5353* ]] || fail "a port is closed"
-	heddle detach c1
+	run_heddle detach c1
 	assert_nothing_left
 }
 
 @test "a result whose PID now belongs to a host process, as after a reboot, counts as dead" {
-	heddle network create --subnet 10.61.0.0/24 n
+	run_heddle network create --subnet 10.61.0.0/24 n
 	attach --network n
 	kill_container c1
 	background host sleep 1800
@@ -252,16 +252,16 @@ userns_add() {
 	jq -c --arg path "/proc/$!/ns/net" 'del(.heddle) | .netns = $path | (.result.interfaces[].sandbox | values) = $path' \
 		"$CACHE_DIR/results/n-c1-eth0" >"$BATS_TEST_TMPDIR/result"
 	cp "$BATS_TEST_TMPDIR/result" "$CACHE_DIR/results/n-c1-eth0"
-	heddle network inspect n
+	run_heddle network inspect n
 	assert_json '.[0].Containers == {}'
-	heddle gc
+	run_heddle gc
 	[[ $out == *"removed result n-c1-eth0"*"now refers to the host's namespace"* ]] || fail "gc"
 	own_ps '{{.ID}} {{.NetNS}}'
 	assert_silent
 }
 
 @test "a container lost in a power failure blocks nothing, and gc removes its records" {
-	heddle network create --subnet 10.61.0.0/24 n
+	run_heddle network create --subnet 10.61.0.0/24 n
 	attach --network n
 	kill_container c1
 	netns_add c1
@@ -278,41 +278,41 @@ userns_add() {
 		machine = os.getxattr(lease, "user.heddle.boot").split()[0]
 		os.setxattr(lease, "user.heddle.boot", machine + b" 00000000-0000-4000-8000-000000000000")
 	END
-	heddle attach --name again --network n "$(netns_path c1)"
+	run_heddle attach --name again --network n "$(netns_path c1)"
 	assert_ok
-	heddle ps --network n --format '{{.ID}} {{.Status}}'
+	run_heddle ps --network n --format '{{.ID}} {{.Status}}'
 	[[ $out == 'again alive' ]] || fail "ps"
-	heddle doctor
+	run_heddle doctor
 	assert_ok
-	heddle gc
+	run_heddle gc
 	[[ $out == *"removed result n-c1-eth0"* ]] || fail "gc"
 }
 
 @test "a container of an earlier boot is not listed, even without its lease and with the clock set back" {
-	heddle network create --subnet 10.61.0.0/24 n
+	run_heddle network create --subnet 10.61.0.0/24 n
 	attach --network n
 	kill_container c1
 	rm "$CACHE_DIR/networks/n/10.61.0.2"
-	heddle ps --network n --format '{{.ID}} {{.Status}}'
+	run_heddle ps --network n --format '{{.ID}} {{.Status}}'
 	[[ $out == 'c1 gone' ]] || fail "of this boot"
 	jq '.heddle.boot = "00000000-0000-4000-8000-000000000000"' "$CACHE_DIR/results/n-c1-eth0" >"$BATS_TEST_TMPDIR/entry"
 	cp "$BATS_TEST_TMPDIR/entry" "$CACHE_DIR/results/n-c1-eth0"
-	heddle ps --network n --quiet
+	run_heddle ps --network n --quiet
 	assert_silent
 }
 
 @test "without results and leases, addresses are read from the container" {
-	heddle network create --subnet 10.61.0.0/24 n
-	heddle network create --subnet 10.63.0.0/24 o
+	run_heddle network create --subnet 10.61.0.0/24 n
+	run_heddle network create --subnet 10.63.0.0/24 o
 	attach --network n --network o
 	rm -r "$CACHE_DIR"
 	own_ps '{{.ID}} {{.Network}} {{.Interface}} {{.Addresses}} {{.Status}} {{.NetNS}}'
 	[[ $out == "c1 n eth0 10.61.0.2/24 alive $(netns_path c1)
 c1 o eth1 10.63.0.2/24 alive $(netns_path c1)" ]] || fail "ps"
-	heddle network disconnect o c1
+	run_heddle network disconnect o c1
 	assert_ok
 	! link_exists c1 eth1 || fail "the interface is left"
-	heddle detach "$(netns_path c1)"
+	run_heddle detach "$(netns_path c1)"
 	assert_ok
 	assert_nothing_left
 }
@@ -320,13 +320,13 @@ c1 o eth1 10.63.0.2/24 alive $(netns_path c1)" ]] || fail "ps"
 @test "the interface name is recovered when a long container ID fills the owner tag" {
 	local id
 	id=$(printf 'c1' | sha256sum | cut -c1-64)
-	heddle network create --subnet 10.61.0.0/24 podman1
-	heddle attach --name "$id" --network podman1 "$(netns_path c1)"
+	run_heddle network create --subnet 10.61.0.0/24 podman1
+	run_heddle attach --name "$id" --network podman1 "$(netns_path c1)"
 	assert_ok
 	rm -r "$CACHE_DIR"
 	own_ps '{{.ID}} {{.Interface}} {{.NetNS}}' --no-trunc
 	[[ $out == "$id eth0 $(netns_path c1)" ]] || fail "ps"
-	heddle detach "${id:0:12}"
+	run_heddle detach "${id:0:12}"
 	assert_ok
 	assert_nothing_left
 }
@@ -334,42 +334,42 @@ c1 o eth1 10.63.0.2/24 alive $(netns_path c1)" ]] || fail "ps"
 @test "an ID truncated in the owner tag is completed from the command line" {
 	local id network=a-network-with-a-long-name
 	id=$(printf 'c1' | sha256sum | cut -c1-64)
-	heddle network create --subnet 10.61.0.0/24 "$network"
-	heddle attach --name "$id" --network "$network" "$(netns_path c1)"
+	run_heddle network create --subnet 10.61.0.0/24 "$network"
+	run_heddle attach --name "$id" --network "$network" "$(netns_path c1)"
 	assert_ok
 	rm -r "$CACHE_DIR"
 	# Earlier releases wrote no record of the ADD.
 	rm /run/cni/heddle.attached/"$(stat -Lc %i "$(netns_path host)")"-*
-	heddle detach "${id:0:12}"
+	run_heddle detach "${id:0:12}"
 	[[ $status -eq 1 ]]
-	heddle detach "$id"
+	run_heddle detach "$id"
 	assert_ok
 	assert_nothing_left
 }
 
 @test "after leases are deleted, new containers get other addresses and the old leases are restored" {
-	heddle network create --subnet 10.61.0.0/24 n
+	run_heddle network create --subnet 10.61.0.0/24 n
 	netns_add c2 c3
 	attach --network n
-	heddle attach --name "$(printf 'c%.0s' {1..64})" --network n "$(netns_path c2)"
+	run_heddle attach --name "$(printf 'c%.0s' {1..64})" --network n "$(netns_path c2)"
 	assert_ok
 	rm -r "$CACHE_DIR/networks"
-	heddle attach --name c3 --network n "$(netns_path c3)"
+	run_heddle attach --name c3 --network n "$(netns_path c3)"
 	assert_ok
 	[[ $out == *10.61.0.4/24* ]] || fail "c3 should have the next address"
-	heddle doctor
+	run_heddle doctor
 	assert_ok
 	held() { LEASES=$CACHE_DIR/networks leases; }
 	[[ $(held) == $'10.61.0.2\n10.61.0.3\n10.61.0.4' ]] || fail "$(held)"
-	heddle detach c1
-	heddle detach "$(printf 'c%.0s' {1..64})"
+	run_heddle detach c1
+	run_heddle detach "$(printf 'c%.0s' {1..64})"
 	[[ $(held) == 10.61.0.4 ]] || fail "$(held)"
 }
 
 @test "a query about one network reads no other network's records" {
 	local command
-	heddle network create --subnet 10.63.0.0/24 mine && assert_ok
-	heddle network create --subnet 10.64.0.0/24 other && assert_ok
+	run_heddle network create --subnet 10.63.0.0/24 mine && assert_ok
+	run_heddle network create --subnet 10.64.0.0/24 other && assert_ok
 	attach --network mine --network other
 	for command in 'ps --network mine' 'network inspect mine'; do
 		# shellcheck disable=SC2086 # words
@@ -382,15 +382,15 @@ c1 o eth1 10.63.0.2/24 alive $(netns_path c1)" ]] || fail "ps"
 }
 
 @test "detach by the path of a namespace reads no record of another container" {
-	heddle network create --subnet 10.63.0.0/24 mine && assert_ok
+	run_heddle network create --subnet 10.63.0.0/24 mine && assert_ok
 	netns_add c2
 	attach --network mine --name web
-	heddle attach --network mine --name other "$(netns_path c2)" && assert_ok
+	run_heddle attach --network mine --name other "$(netns_path c2)" && assert_ok
 	capture in_ns host "${HEDDLE_IN[@]}" env ASAN_OPTIONS=detect_leaks=0 strace -f -qq -e trace=openat -o "$BATS_TEST_TMPDIR/opens" "${HEDDLE_CMD[@]}" \
 		detach "$(netns_path c1)"
 	assert_silent
 	grep -q '"mine-web-eth0"' "$BATS_TEST_TMPDIR/opens" || fail "it read nothing"
 	! grep '"mine-other-eth0"' "$BATS_TEST_TMPDIR/opens" || fail "it read the record of another container"
-	heddle ps --format '{{.ID}}' --network mine
+	run_heddle ps --format '{{.ID}}' --network mine
 	[[ $out == other ]] || fail "ps"
 }

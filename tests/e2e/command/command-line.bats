@@ -121,23 +121,23 @@ zsh_completes() {
 }
 
 @test "an unknown command gets a suggestion" {
-	heddle netwrok
+	run_heddle netwrok
 	[[ $status -eq 125 && -z $out ]]
 	[[ $errout == "heddle: heddle has no command 'netwrok': did you mean 'network'?" ]]
-	heddle network craete
+	run_heddle network craete
 	[[ $status -eq 125 && $errout == *"did you mean 'create'?" ]]
-	heddle volumes
+	run_heddle volumes
 	[[ $status -eq 125 && $errout == *"see 'heddle --help'" ]]
 }
 
 @test "an unknown option or unexpected argument exits with 125" {
-	heddle --frob
+	run_heddle --frob
 	[[ $status -eq 125 && $errout == *"'--frob'"* ]]
-	heddle gc --frob
+	run_heddle gc --frob
 	[[ $status -eq 125 && $errout == *"heddle gc: unrecognized option '--frob'"* ]]
-	heddle gc now
+	run_heddle gc now
 	[[ $status -eq 125 ]]
-	heddle doctor now
+	run_heddle doctor now
 	[[ $status -eq 125 ]]
 }
 
@@ -145,16 +145,16 @@ zsh_completes() {
 	local word long
 	for word in '' network gc doctor 'network create' 'network ls' attach; do
 		# shellcheck disable=SC2086 # words
-		heddle $word --help
+		run_heddle $word --help
 		assert_ok
 		[[ $out == *Usage:\ heddle* && -z $errout ]] || fail "help of heddle $word"
 		long=$out
 		# shellcheck disable=SC2086 # words
-		heddle $word -h
+		run_heddle $word -h
 		assert_ok
 		[[ $out == "$long" ]] || fail "-h of heddle $word is other than --help"
 	done
-	heddle --version
+	run_heddle --version
 	assert_ok
 	[[ $out == "heddle "[0-9]* ]]
 }
@@ -165,29 +165,29 @@ zsh_completes() {
 		# shellcheck disable=SC2086 # words
 		long=$("${HEDDLE_CMD[@]}" $word --help)
 		# shellcheck disable=SC2086 # words
-		heddle help $word
+		run_heddle help $word
 		assert_ok
 		[[ $out == "$long" && $out == *Usage:\ heddle* && -z $errout ]] || fail "heddle help $word"
 	done
 	for word in help --help; do
-		heddle help "$word"
+		run_heddle help "$word"
 		assert_ok
 		[[ $out == *'Usage: heddle [OPTIONS] COMMAND'* ]]
 	done
-	heddle help netwrok
+	run_heddle help netwrok
 	[[ $status -eq 125 && $errout == *"did you mean 'network'?" ]]
-	heddle version
+	run_heddle version
 	assert_ok
 	[[ $out == "$("${HEDDLE_CMD[@]}" --version)" ]]
-	heddle version now
+	run_heddle version now
 	[[ $status -eq 125 && $errout == *"takes no arguments"* ]]
 }
 
 @test "command aliases match Docker's" {
 	heddle_ok network create n
-	heddle network list --quiet
+	run_heddle network list --quiet
 	assert_ok
-	heddle network remove n
+	run_heddle network remove n
 	assert_ok
 }
 

@@ -139,7 +139,7 @@ run_fix() { PATH=$BATS_TEST_TMPDIR/bin:$PATH in_ns host sh -ec "$1" >/dev/null; 
 	heddle_ok attach --network lan --name web "$(netns_path web)"
 	in_ns web ip link delete side0
 	in_ns host ip link delete "$(port_of web)"
-	heddle repair --automatic
+	run_heddle repair --automatic
 	((status == 1)) && link_exists web eth0 || fail "tuning should fail after the interface was recreated"
 	in_ns web ip link add side0 type bridge
 	heddle_ok repair --automatic
@@ -156,7 +156,7 @@ run_fix() { PATH=$BATS_TEST_TMPDIR/bin:$PATH in_ns host sh -ec "$1" >/dev/null; 
 	add_tunnel vpn
 	in_ns web ip route del default
 	in_ns vpn sh -ec 'sysctl -qw net.ipv6.conf.all.disable_ipv6=1; ip -4 address flush dev eth0'
-	heddle doctor --json
+	run_heddle doctor --json
 	assert_json '.[0] | .severity == "error" and (.mend == "heddle repair web" or .mend == "heddle repair vpn")
 		and (.finding | contains("the repair would reopen its route to the outside"))'
 	heddle_ok repair
@@ -166,7 +166,7 @@ run_fix() { PATH=$BATS_TEST_TMPDIR/bin:$PATH in_ns host sh -ec "$1" >/dev/null; 
 	heddle_ok repair --json
 	assert_json '.repaired == [] and (.left | map(.container)) == ["vpn"]'
 
-	heddle why vpn 203.0.113.2:80
+	run_heddle why vpn 203.0.113.2:80
 	[[ $out == *'vpn has no default route; the repair would reopen its route to the outside (it has the tunnel tun0) and IPv6'* ]]
 	[[ $out == *$'\n  heddle repair vpn' ]] || fail "why should name the container"
 	run_fix "${out##*$'\n'}"
@@ -174,7 +174,7 @@ run_fix() { PATH=$BATS_TEST_TMPDIR/bin:$PATH in_ns host sh -ec "$1" >/dev/null; 
 	heddle_ok check vpn
 
 	in_ns web ip link set eth0 address 02:00:00:00:00:55
-	heddle doctor --json
+	run_heddle doctor --json
 	assert_json 'length == 1 and .[0].mend == "heddle repair web" and (.[0].finding | contains("reopen") | not)'
 	run_fix "$(jq -r '.[0].mend' <<<"$out")"
 	heddle_ok check web

@@ -25,7 +25,7 @@ teardown() {
 
 # refused WORD ARGUMENT…: the command fails, and the error contains WORD
 refused() {
-	heddle "${@:2}"
+	run_heddle "${@:2}"
 	((status != 0)) || fail "it should be refused"
 	[[ $errout == *"$1"* ]] || fail "stderr should have: $1"
 }
@@ -55,7 +55,7 @@ refused() {
 	heddle_ok network update --dns-servers 127.0.0.9 office
 	answers <<<'web unreachable.example.com A: SERVFAIL'
 	[[ $(asked | grep '^1 ') == '1 udp www.example.com' ]] || fail "only the other network may use the host's server"
-	heddle why web www.example.com:80
+	run_heddle why web www.example.com:80
 	[[ $out == *'the network office has its own name servers'*127.0.0.9* ]] || fail "why should name the network's server"
 
 	heddle_ok network update --internal office

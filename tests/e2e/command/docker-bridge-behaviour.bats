@@ -67,7 +67,7 @@ upstream() {
 	attached rootless --network web --name c1.alice.users
 	container_new a pod
 	on_host a sh -c 'jq ".plugins[0] + {name, cniVersion}" "$1" | CNI_COMMAND=ADD CNI_CONTAINERID=pod CNI_IFNAME=eth0 CNI_PATH=$0 \
-		CNI_NETNS=/run/netns/pod CNI_ARGS="IgnoreUnknown=1;K8S_POD_NAMESPACE=default;K8S_POD_NAME=pod" "$0/bridge"' "$PLUGINS" "$(conflist web)"
+		CNI_NETNS=/run/netns/pod CNI_ARGS="IgnoreUnknown=1;K8S_POD_NAMESPACE=default;K8S_POD_NAME=pod" "$0/bridge"' "$PLUGINS" "$(conflist_path web)"
 	resolves <<-END
 		app host.docker.internal A: NOERROR 10.1.0.1
 		app host.containers.internal A tcp: NOERROR 10.1.0.1
@@ -94,7 +94,7 @@ upstream() {
 	node=$(on_host a ip -j route get "$(in_container a app ip -j -4 address show eth0 | jq -r '.[0].addr_info[0].local')" | jq -r '.[0].prefsrc')
 	[[ $node == 10.20.0.* && $node != 10.20.0.1 ]]
 	resolves <<<"app host.docker.internal A: NOERROR $node"
-	reaches a app "$node"
+	container_reaches a app "$node"
 }
 
 @test "the LAN reaches a published port of a container that is on a macvlan too" {
@@ -153,7 +153,7 @@ upstream() {
 add_address() { in_container a "$1" ip address add "$2" dev eth0 nodad 2>/dev/null; }
 
 # edit_plugin NETWORK FILTER: change its plugin's config with jq
-edit_plugin() { on_host a sh -c 'jq ".plugins[0] |= ($1)" "$0" >/run/edited && cat /run/edited >"$0"' "$(conflist "$1")" "$2"; }
+edit_plugin() { on_host a sh -c 'jq ".plugins[0] |= ($1)" "$0" >/run/edited && cat /run/edited >"$0"' "$(conflist_path "$1")" "$2"; }
 
 @test "an address of the subnet that a container adds itself is masqueraded, and no other" {
 	host_start a b
@@ -189,7 +189,7 @@ edit_plugin() { on_host a sh -c 'jq ".plugins[0] |= ($1)" "$0" >/run/edited && c
 
 	# So does a machine that is plugged into the bridge.
 	container_new a machine
-	on_host a ip link add plug master "$(on_host a jq -r '.plugins[0].bridge' "$(conflist web)")" up type veth peer name eth0 netns machine
+	on_host a ip link add plug master "$(on_host a jq -r '.plugins[0].bridge' "$(conflist_path web)")" up type veth peer name eth0 netns machine
 	in_container a machine sh -c 'ip link set eth0 up && ip address add 10.1.0.99/24 dev eth0 && ip route add default via 10.1.0.1'
 	wait_for seen_as 10.1.0.99 a machine 10.99.0.2 80
 

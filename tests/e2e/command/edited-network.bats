@@ -237,14 +237,14 @@ assert_held_until() {
 	in_set internal "$BRIDGE"
 	cannot_reach a $B
 	has_mtus 1500
-	heddle doctor
+	run_heddle doctor
 	[[ $out == *"network web"*"before the upgrade"*"heddle repair"* ]] || fail "$out"
 	"$@"
 	not_in_set internal "$BRIDGE"
 	has_mtus 1400
 	in_ns a ip neigh flush dev eth0
 	reaches a $B
-	heddle doctor
+	run_heddle doctor
 	[[ $out != *"before the upgrade"* ]] || fail "$out"
 }
 

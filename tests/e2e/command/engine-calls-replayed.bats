@@ -64,7 +64,7 @@ os.execvp("sleep", ["sleep", "infinity"])' "$2"
 	[[ $out == "db.store, f6208a20-bd4"$'\n'"cache, ${HEX1:0:12}"$'\n'"${HEX2:0:12}" ]] || fail "heddle names"
 	heddle_ok check db.store
 	heddle_ok check "${HEX2:0:12}"
-	heddle why cache:80
+	run_heddle why cache:80
 	[[ $out == *10.81.0.3* ]] || fail "why should find the container"
 
 	add zz-heddle-shop other d "$NOMAD_ARGS;K8S_POD_NAME=cache"
@@ -95,7 +95,7 @@ os.execvp("sleep", ["sleep", "infinity"])' "$2"
 	wait_for_server tcp 80 in_ns a
 	heddle_ok doctor --json
 	assert_json 'length == 0'
-	heddle why web '[2001:db8::2]:80'
+	run_heddle why web '[2001:db8::2]:80'
 	[[ $out == *'the config of its network six has none'* && $out != *'heddle repair'* ]] || fail "why should name the config"
 
 	reserve_port "$HEX2" 8081
@@ -115,7 +115,7 @@ os.execvp("sleep", ["sleep", "infinity"])' "$2"
 	rm "$CNI_CONF_DIR/1-k8s.conflist"
 
 	mv "$file" "$file.mk_disabled"
-	heddle doctor --json
+	run_heddle doctor --json
 	assert_json '.[0].check == "config-dir" and (.[0].finding | contains($file + ".mk_disabled"))' --arg file "$file"
 	sh -ec "$(jq -r '.[0].mend' <<<"$out")"
 	heddle_ok doctor --json

@@ -20,7 +20,7 @@ setup() {
 	WEB=$(netns_name web)
 	DB=$(netns_name db)
 	netns_add web db
-	heddle network create --driver bridge --attachable --scope local --subnet 192.168.1.0/24 \
+	run_heddle network create --driver bridge --attachable --scope local --subnet 192.168.1.0/24 \
 		--ip-range 192.168.1.128/25 lows-network
 	assert_ok
 }
@@ -31,12 +31,12 @@ teardown() { lab_teardown; }
 # heddle ARGUMENT…: run it on the host and capture the output
 
 back_end() {
-	heddle network create --subnet 10.55.0.0/24 back-end
+	run_heddle network create --subnet 10.55.0.0/24 back-end
 	assert_ok
 }
 
 attach() {
-	heddle attach --network lows-network --json "$@"
+	run_heddle attach --network lows-network --json "$@"
 	assert_ok
 }
 
@@ -48,7 +48,7 @@ refused() {
 		shift
 	done
 	shift
-	heddle "$@"
+	run_heddle "$@"
 	((status != 0)) || fail "it should have been refused"
 	for word in "${words[@]}"; do
 		[[ $errout == *"$word"* ]] || fail "stderr should have: $word"
@@ -86,12 +86,12 @@ in_upper_half() { [[ $1 =~ ^192\.168\.1\.([0-9]+)/24$ ]] && ((BASH_REMATCH[1] >=
 	[[ $(address_of web) != "$(address_of db)" ]]
 	reaches web "$(address_of db | cut -d/ -f1)"
 	reaches web 127.0.0.1
-	heddle network inspect lows-network --format '{{range .Containers}}{{.Name}} {{end}}'
+	run_heddle network inspect lows-network --format '{{range .Containers}}{{.Name}} {{end}}'
 	[[ $out == *"$WEB"* && $out == *"$DB"* ]] || fail "inspect should have both"
 
-	heddle detach "$WEB"
+	run_heddle detach "$WEB"
 	assert_silent
-	heddle detach "$DB"
+	run_heddle detach "$DB"
 	assert_silent
 	assert_detached
 }
@@ -110,8 +110,8 @@ told() { in_ns web nft -j list counter arp heard told | jq '.nftables[] | .count
 	ip netns exec "$(netns_name host)" "${HEDDLE_CMD[@]}" attach --network lows-network "$DB"
 	ip=$(address_of db)
 	[[ $(told) == 0 ]]
-	heddle detach "$DB"
-	heddle attach --network "lows-network:ip=${ip%/*}" "$DB"
+	run_heddle detach "$DB"
+	run_heddle attach --network "lows-network:ip=${ip%/*}" "$DB"
 	assert_ok
 	[[ $(told) == 1 ]]
 }
@@ -128,7 +128,7 @@ told() { in_ns web nft -j list counter arp heard told | jq '.nftables[] | .count
 }
 
 @test "attach prints a human-readable table" {
-	heddle attach --network lows-network:ip=192.168.1.9,mac=02:00:00:00:00:09 -p 127.0.0.1:8080:80 "$WEB"
+	run_heddle attach --network lows-network:ip=192.168.1.9,mac=02:00:00:00:00:09 -p 127.0.0.1:8080:80 "$WEB"
 	assert_ok
 	diff -u - <(printf '%s\n' "$out" | sed 's/ *$//') <<-END
 		NETWORK        INTERFACE   IP ADDRESS       MAC ADDRESS         PORTS
@@ -142,13 +142,13 @@ told() { in_ns web nft -j list counter arp heard told | jq '.nftables[] | .count
 	lab_kill_later "$holder"
 	attach "$holder"	# known by its name in ip netns
 	assert_json '.[0].Container == $n' --arg n "$WEB"
-	heddle detach "/proc/$holder/ns/net"
+	run_heddle detach "/proc/$holder/ns/net"
 	assert_silent
 
 	netns_hold holder
 	refused "--name" -- attach "$holder"
 	attach --name box "$holder"
-	heddle check box
+	run_heddle check box
 	assert_ok
 	refused "nothing to attach" -- attach --name own "$(netns_path host)"
 	refused "no process" -- attach 4194304
@@ -157,26 +157,26 @@ told() { in_ns web nft -j list counter arp heard told | jq '.nftables[] | .count
 	# A process that reuses the PID is not the container.
 	kill -KILL "$holder"
 	wait_for 30 eval "[[ ! -e /proc/$holder ]]"
-	heddle detach box
+	run_heddle detach box
 	assert_silent
 	assert_detached
 }
 
 @test "several networks at once, in the order given" {
 	back_end
-	heddle attach --network back-end --network lows-network:ifname=low0 --network bridge --json "$WEB"
+	run_heddle attach --network back-end --network lows-network:ifname=low0 --network bridge --json "$WEB"
 	assert_ok
 	assert_json '[.[] | "\(.Network) \(.Interface)"] ==
 		["back-end eth0", "lows-network low0", "bridge eth1"]'
 	[[ $(links_of web) == "lo eth0 low0 eth1" ]]
-	heddle detach --network back-end "$WEB"
+	run_heddle detach --network back-end "$WEB"
 	assert_silent
 	[[ $(links_of web) == "lo low0 eth1" ]]
 	attach "$DB"
 	reaches db "$(address_of web low0 | cut -d/ -f1)"
-	heddle detach "$WEB"
+	run_heddle detach "$WEB"
 	assert_silent
-	heddle detach "$DB"
+	run_heddle detach "$DB"
 	assert_detached
 }
 
@@ -191,9 +191,9 @@ told() { in_ns web nft -j list counter arp heard told | jq '.nftables[] | .count
 }
 
 @test "address, MAC address and interface are honoured" {
-	heddle network create --ipv6 --subnet fd00:55::/64 --subnet 10.56.0.0/24 dual
+	run_heddle network create --ipv6 --subnet fd00:55::/64 --subnet 10.56.0.0/24 dual
 	assert_ok
-	heddle attach --network dual --ip 10.56.0.9 --ip6 fd00:55::9 --mac 02:00:00:00:00:09 --ifname net0 "$WEB"
+	run_heddle attach --network dual --ip 10.56.0.9 --ip6 fd00:55::9 --mac 02:00:00:00:00:09 --ifname net0 "$WEB"
 	assert_ok
 	[[ $(address_of web net0 | sort | xargs) == "10.56.0.9/24 fd00:55::9/64" ]]
 	[[ $(link_json web net0 .address) == 02:00:00:00:00:09 ]]
@@ -201,13 +201,13 @@ told() { in_ns web nft -j list counter arp heard told | jq '.nftables[] | .count
 
 @test "a network can set its containers' interface names" {
 	back_end
-	heddle network create --subnet 10.56.0.0/24 -o com.docker.network.container_iface_prefix=lan named
+	run_heddle network create --subnet 10.56.0.0/24 -o com.docker.network.container_iface_prefix=lan named
 	assert_ok
-	heddle attach --network named --network back-end "$WEB"
+	run_heddle attach --network named --network back-end "$WEB"
 	assert_ok
-	heddle network connect named "$DB"
+	run_heddle network connect named "$DB"
 	assert_ok
-	heddle attach --network named:ifname=lan1 --network named:ifname=own "$DB"
+	run_heddle attach --network named:ifname=lan1 --network named:ifname=own "$DB"
 	[[ $(links_of web) == "lo lan0 eth0" ]]
 	[[ $(links_of db) == "lo lan0 lan1 own" ]]
 }
@@ -217,11 +217,11 @@ told() { in_ns web nft -j list counter arp heard told | jq '.nftables[] | .count
 	jq --arg leases "$LEASES" '.name = "pods" | .plugins |= map(select(.type | . == "bridge" or . == "portmap"))
 		| .plugins[0].bridge = "pods0" | .plugins[0].ipam.dataDir = $leases' \
 		"$BATS_TEST_TMPDIR/podman.json" >"$CNI_CONF_DIR/pods.conflist"
-	heddle attach --network pods:ip=192.168.1.140,mac=02:00:00:00:00:09 "$WEB"
+	run_heddle attach --network pods:ip=192.168.1.140,mac=02:00:00:00:00:09 "$WEB"
 	assert_ok
 	[[ $(address_of web) == 192.168.1.140/24 ]]
 	[[ $(link_json web eth0 .address) == 02:00:00:00:00:09 ]]
-	heddle detach "$WEB"
+	run_heddle detach "$WEB"
 	assert_silent
 	assert_detached
 }
@@ -234,7 +234,7 @@ told() { in_ns web nft -j list counter arp heard told | jq '.nftables[] | .count
 		{type: "tuning", capabilities: {mac: true}}]' "$TOP_DIR"/conf-examples/podman/*.conflist |
 		jq --arg leases "$LEASES" '.plugins[0].ipam.dataDir = $leases' >"$CNI_CONF_DIR/told.conflist"
 	HEDDLE_CMD+=(--cni-plugin-path "$BATS_TEST_TMPDIR/plugins:$PLUGINS")
-	heddle attach --network told --mac 02:00:00:00:00:09 --name box "$WEB"
+	run_heddle attach --network told --mac 02:00:00:00:00:09 --name box "$WEB"
 	assert_ok
 	[[ $(<"$BATS_TEST_TMPDIR/args") == 'IgnoreUnknown=1;K8S_POD_NAME=box;MAC=02:00:00:00:00:09' ]] ||
 		fail "CNI_ARGS: $(<"$BATS_TEST_TMPDIR/args")"
@@ -243,24 +243,24 @@ told() { in_ns web nft -j list counter arp heard told | jq '.nftables[] | .count
 @test "the predefined networks" {
 	refused "cannot connect container to host network" -- attach --network host "$WEB"
 	refused "private (none) mode" -- attach --network none --network lows-network "$WEB"
-	heddle attach --network none "$WEB"
+	run_heddle attach --network none "$WEB"
 	assert_ok
 	[[ $(links_of web) == lo ]]
 	reaches web 127.0.0.1
 	refused "private (none) mode" -- attach --network lows-network "$WEB"
 	refused "user-defined networks only" -- attach --ip 10.87.0.9 "$DB"
-	heddle attach "$DB"
+	run_heddle attach "$DB"
 	assert_ok
 	[[ $(address_of db) == 10.87.* ]]
-	heddle detach "$WEB"
-	heddle detach "$DB"
+	run_heddle detach "$WEB"
+	run_heddle detach "$DB"
 	assert_detached
 }
 
 @test "an invalid request is rejected before anything is created" {
-	heddle network create --internal --subnet 10.57.0.0/24 inner
-	heddle network create --config-only --subnet 10.58.0.0/24 template
-	heddle network create --disable-dns --subnet 10.59.0.0/24 mute
+	run_heddle network create --internal --subnet 10.57.0.0/24 inner
+	run_heddle network create --config-only --subnet 10.58.0.0/24 template
+	run_heddle network create --disable-dns --subnet 10.59.0.0/24 mute
 	refused "network none-such not found" -- attach --network none-such "$WEB"
 	refused "network local not found" "filter scope=local" -- attach --network local "$WEB"
 	refused "config-only" -- attach --network template "$WEB"
@@ -275,7 +275,7 @@ told() { in_ns web nft -j list counter arp heard told | jq '.nftables[] | .count
 	refused "attached to network lows-network already" -- attach --network lows-network "$WEB"
 	refused "with interface eth0 already" -- attach --network lows-network:ifname=eth0 "$WEB"
 	attach "$WEB" --ifname net7
-	heddle detach "$WEB"
+	run_heddle detach "$WEB"
 	assert_detached
 }
 
@@ -304,7 +304,7 @@ serve() {
 	serve
 	answers 8080
 	answers "$(jq -r '.[0].Ports | capture(", (?<p>[0-9]+)->80/tcp").p' <<<"$out")"
-	heddle detach "$WEB"
+	run_heddle detach "$WEB"
 	assert_silent
 	cannot_answer 8080
 	in_ns host ip link del wan0
@@ -322,10 +322,10 @@ serve() {
 	HEDDLE_IN+=(env ASAN_OPTIONS=detect_leaks=0 unshare --pid --fork)
 	refused 'socat (process ' 'listens on tcp port 22' -- attach -p 22:80 "$WEB"
 	[[ $(read_from outside TCP:203.0.113.1:22) == login && $(links_of web) == lo ]]
-	heddle attach -p 5353:80 -p 53/udp "$WEB"
+	run_heddle attach -p 5353:80 -p 53/udp "$WEB"
 	assert_ok
-	heddle detach "$WEB"
-	heddle attach --force -p 22:80 "$WEB"
+	run_heddle detach "$WEB"
+	run_heddle attach --force -p 22:80 "$WEB"
 	assert_ok
 	serve
 	answers 22
@@ -334,8 +334,8 @@ serve() {
 @test "ports without a host address bind to the network's default address" {
 	outside_add
 	in_ns host ip addr add 203.0.113.9/24 dev wan0
-	heddle network create --subnet 10.58.0.0/24 -o com.docker.network.bridge.host_binding_ipv4=203.0.113.9 bound
-	heddle attach --network bound -p 8080:80 -p 203.0.113.1:8081:80 --json "$WEB"
+	run_heddle network create --subnet 10.58.0.0/24 -o com.docker.network.bridge.host_binding_ipv4=203.0.113.9 bound
+	run_heddle attach --network bound -p 8080:80 -p 203.0.113.1:8081:80 --json "$WEB"
 	assert_ok
 	assert_json '.[0].Ports == "203.0.113.9:8080->80/tcp, 203.0.113.1:8081->80/tcp"'
 	serve
@@ -348,8 +348,8 @@ serve() {
 @test "with several networks, ports are published on the one with the default route" {
 	outside_add
 	back_end
-	heddle network create --internal --subnet 10.57.0.0/24 inner
-	heddle attach --network back-end --network lows-network --network inner -p 8080:80 --json "$WEB"
+	run_heddle network create --internal --subnet 10.57.0.0/24 inner
+	run_heddle attach --network back-end --network lows-network --network inner -p 8080:80 --json "$WEB"
 	assert_ok
 	assert_json '[.[].Ports] == ["", "8080->80/tcp", ""]'
 	# With equal metrics the kernel would choose by the gateways' state.
@@ -361,9 +361,9 @@ serve() {
 @test "a container on two networks replies through the one the request arrived on" {
 	local ip address
 	outside_add
-	heddle network create --ipv6 --subnet 10.56.0.0/24 --subnet fd56::/64 -o gateway_mode=nat-unprotected -o ip-masq=false front
-	heddle network create --ipv6 --subnet 10.57.0.0/24 --subnet fd57::/64 last
-	heddle attach --network front --network last "$WEB"
+	run_heddle network create --ipv6 --subnet 10.56.0.0/24 --subnet fd56::/64 -o gateway_mode=nat-unprotected -o ip-masq=false front
+	run_heddle network create --ipv6 --subnet 10.57.0.0/24 --subnet fd57::/64 last
+	run_heddle attach --network front --network last "$WEB"
 	assert_ok
 	in_ns outside ip route add 10.56.0.0/24 via 203.0.113.1
 	in_ns outside ip route add fd56::/64 via 2001:db8::1
@@ -390,8 +390,8 @@ serve() {
 	[[ $(in_ns web ip -j route get 10.57.0.1 from "$(in_ns web ip -j -4 addr show eth0 | jq -r '.[0].addr_info[0].local')" | jq -r '.[0].dev') == eth1 ]]
 	# Connecting and disconnecting networks leaks no rules.
 	for ip in last front last front; do
-		heddle network disconnect "$ip" "$WEB"
-		heddle network connect "$ip" "$WEB"
+		run_heddle network disconnect "$ip" "$WEB"
+		run_heddle network connect "$ip" "$WEB"
 		assert_silent
 	done
 	(($(in_ns web ip rule | grep -c 'from 10.5[67]') <= 4))
@@ -447,7 +447,7 @@ ask() { in_ns "$1" python3 "$PY_DIR/ports.py" ask "${@:2}"; }
 	background web python3 "$PY_DIR/ports.py" serve web 80 5432
 	wait_for_server udp 5432 in_ns web
 	[[ $(ask outside tcp fd58::2 5432) == "web 5432 2001:db8::2" ]]
-	heddle doctor --json
+	run_heddle doctor --json
 	assert_json 'length == 1 and .[0].check == "ports"'
 	PATH=$BATS_TEST_TMPDIR/bin:$PATH in_ns host sh -ec "$(jq -r '.[0].mend' <<<"$out")"
 	heddle_ok doctor
@@ -465,9 +465,9 @@ ask() { in_ns "$1" python3 "$PY_DIR/ports.py" ask "${@:2}"; }
 	in_ns host ip link add probe0 link wan0 type macvlan 2>/dev/null || skip "kernel: no macvlan"
 	in_ns host ip link del probe0
 	back_end
-	heddle network create -d macvlan -o parent=wan0 --subnet 203.0.113.0/24 --gateway 203.0.113.2 --ip-range 203.0.113.128/26 lan
+	run_heddle network create -d macvlan -o parent=wan0 --subnet 203.0.113.0/24 --gateway 203.0.113.2 --ip-range 203.0.113.128/26 lan
 	refused "lan is a macvlan" "leave out -p" -- attach --network lan -p 8080:80 "$WEB"
-	heddle attach --network back-end --network lan -p 8080:80 --json "$WEB"
+	run_heddle attach --network back-end --network lan -p 8080:80 --json "$WEB"
 	assert_ok
 	assert_json '[.[] | [.Network, .Interface, .Ports]] == [["lan", "eth1", ""], ["back-end", "eth0", "8080->80/tcp"]]'
 	# A client behind the router, which host and container reach only by their default routes.
@@ -480,18 +480,18 @@ ask() { in_ns "$1" python3 "$PY_DIR/ports.py" ask "${@:2}"; }
 @test "a port that two networks publish stays open when the container leaves one" {
 	back_end
 	attach "$WEB" -p 8080:80
-	heddle attach --network back-end -p 8080:80 "$WEB"
+	run_heddle attach --network back-end -p 8080:80 "$WEB"
 	assert_ok
 	background web socat TCP-LISTEN:80,reuseaddr,fork "SYSTEM:echo hello"
 	wait_for 30 says_hello
-	heddle network disconnect lows-network "$WEB"
+	run_heddle network disconnect lows-network "$WEB"
 	assert_silent
 	wait_for 30 says_hello
 	attach "$WEB" -p 8080:80
-	heddle detach --network back-end "$WEB"
+	run_heddle detach --network back-end "$WEB"
 	assert_silent
 	wait_for 30 says_hello
-	heddle detach "$WEB"
+	run_heddle detach "$WEB"
 	assert_detached
 }
 says_hello() { [[ $(in_ns host socat -T 5 - TCP:127.0.0.1:8080,connect-timeout=2 </dev/null 2>/dev/null) == hello ]]; }
@@ -512,10 +512,10 @@ says_hello() { [[ $(in_ns host socat -T 5 - TCP:127.0.0.1:8080,connect-timeout=2
 @test "connect and disconnect behave like Docker's" {
 	back_end
 	attach "$WEB"
-	heddle network connect --ip 10.55.0.9 --driver-opt com.docker.network.endpoint.ifname=back0 back-end "$WEB"
+	run_heddle network connect --ip 10.55.0.9 --driver-opt com.docker.network.endpoint.ifname=back0 back-end "$WEB"
 	assert_silent
 	[[ $(address_of web back0) == 10.55.0.9/24 ]]
-	heddle network connect back-end "$DB"	# known only to ip netns
+	run_heddle network connect back-end "$DB"	# known only to ip netns
 	assert_silent
 	reaches db 10.55.0.9
 
@@ -524,18 +524,18 @@ says_hello() { [[ $(in_ns host socat -T 5 - TCP:127.0.0.1:8080,connect-timeout=2
 	refused "network none-such not found" -- network connect none-such "$WEB"
 	refused "container must be created in host network mode" -- network connect host "$WEB"
 	refused "missing argument CONTAINER" -- network connect back-end
-	heddle network create --disable-dns --subnet 10.59.0.0/24 mute
+	run_heddle network create --disable-dns --subnet 10.59.0.0/24 mute
 	refused "name resolution" -- network connect --alias a mute "$DB"
 
-	heddle network disconnect back-end "${WEB:0:${#WEB}-1}"	# a prefix of its ID
+	run_heddle network disconnect back-end "${WEB:0:${#WEB}-1}"	# a prefix of its ID
 	assert_silent
 	[[ $(links_of web) == "lo eth0" ]]
 	refused "container $WEB is not connected to network back-end" -- network disconnect back-end "$WEB"
 	refused "No such container: none-such" -- network disconnect back-end none-such
 	refused "cannot disconnect container from host network" -- network disconnect host "$WEB"
 	refused "network none-such not found" -- network disconnect none-such "$WEB"
-	heddle network disconnect lows-network "$WEB"
-	heddle network disconnect back-end "$DB"
+	run_heddle network disconnect lows-network "$WEB"
+	run_heddle network disconnect back-end "$DB"
 	assert_silent
 	assert_detached
 }
@@ -558,21 +558,21 @@ docker_runs() {
 	netns_hold first
 	netns_hold second
 	docker_runs "$first"
-	heddle network connect lows-network till
+	run_heddle network connect lows-network till
 	assert_silent
-	heddle ps --format '{{.ID}} {{.Name}} {{.Network}}'
+	run_heddle ps --format '{{.ID}} {{.Name}} {{.Network}}'
 	grep -qx '409318275640 till lows-network' <<<"$out" || fail "it should be listed by its name"
 	# Docker has started it again.
 	kill -KILL "$first"
 	wait_for 30 eval "[[ ! -e /proc/$first ]]"
 	docker_runs "$second"
-	heddle network connect lows-network till
+	run_heddle network connect lows-network till
 	assert_silent
-	heddle network disconnect lows-network till
+	run_heddle network disconnect lows-network till
 	assert_silent
-	heddle attach --network lows-network 409318275640
+	run_heddle attach --network lows-network 409318275640
 	assert_ok
-	heddle detach till
+	run_heddle detach till
 	assert_silent
 	docker_runs 0
 	refused "the container till does not run: docker start till" -- network connect lows-network till
@@ -615,7 +615,7 @@ restore_portmap() { rm "$BATS_TEST_TMPDIR/broken/portmap"; }
 	break_portmap
 	refused "out of order" -- network disconnect lows-network "$WEB"
 	[[ $(cached) == "lows-network-$WEB-eth0" ]]
-	heddle network disconnect -f lows-network "$WEB"
+	run_heddle network disconnect -f lows-network "$WEB"
 	assert_silent
 	[[ $errout == *"warning"*"out of order"* ]]
 	assert_detached
@@ -626,14 +626,14 @@ restore_portmap() { rm "$BATS_TEST_TMPDIR/broken/portmap"; }
 @test "detach works after the namespace or the network is gone" {
 	attach "$WEB" -p 8080:80
 	netns_del web
-	heddle detach "$WEB"
+	run_heddle detach "$WEB"
 	assert_silent
 	netns_add web
 	assert_detached
 
 	attach "$WEB"
 	rm "$CNI_CONF_DIR"/zz-heddle-lows-network.conflist
-	heddle detach "/run/netns/$WEB"
+	run_heddle detach "/run/netns/$WEB"
 	assert_silent
 	assert_detached
 	refused "$WEB is on no network" -- detach "$WEB"
@@ -645,12 +645,12 @@ restore_portmap() { rm "$BATS_TEST_TMPDIR/broken/portmap"; }
 	jq 'del(.heddle)' "$file" >"$BATS_TEST_TMPDIR/engine" # as engines write it
 	cp "$BATS_TEST_TMPDIR/engine" "$file"
 	heddle_ok attach --network lows-network:ifname=eth1 -p 8080:80 "$WEB"
-	heddle detach "$WEB"
+	run_heddle detach "$WEB"
 	assert_silent
 	[[ $(links_of web) == "lo eth0" ]] || fail "the engine's network was taken, too"
 	refused "its engine" "--all" -- detach "$WEB"
 	netns_del web
-	heddle detach "$WEB"
+	run_heddle detach "$WEB"
 	assert_silent
 	netns_add web
 	assert_detached
@@ -666,7 +666,7 @@ restore_portmap() { rm "$BATS_TEST_TMPDIR/broken/portmap"; }
 
 @test "a network of the loopback plugin shows lo" {
 	cp "$TOP_DIR/conf-examples/loopback.conflist" "$CNI_CONF_DIR"
-	heddle attach --network loopback "$DB"
+	run_heddle attach --network loopback "$DB"
 	assert_ok
 	[[ $out == *"loopback   lo "* ]] || fail "eth0 does not exist there"
 }
@@ -685,10 +685,10 @@ restore_portmap() { rm "$BATS_TEST_TMPDIR/broken/portmap"; }
 	restore_portmap
 	attach "$DB"
 	[[ $(address_of db) != "$ip" ]] || fail "a port of another leads to db"
-	heddle gc
+	run_heddle gc
 	assert_ok
 	[[ $(cached) == "lows-network-$DB-eth0" && ! -e $LEASES/lows-network/${ip%/*} ]] || fail "gc should finish it"
-	heddle detach "$DB"
+	run_heddle detach "$DB"
 	netns_add web
 	assert_detached
 }
@@ -700,16 +700,16 @@ restore_portmap() { rm "$BATS_TEST_TMPDIR/broken/portmap"; }
 	attach "$WEB" -p 8080:80
 	[[ $(cached) == "lows-network-$WEB-eth0" && $(leases | wc -l) == 1 ]]
 	reaches web 192.168.1.128
-	heddle detach "$WEB"
+	run_heddle detach "$WEB"
 	assert_detached
 }
 
 @test "check reports each difference from the ADD result" {
 	attach "$WEB"
-	heddle check "$WEB"
+	run_heddle check "$WEB"
 	assert_ok
 	in_ns web ip addr flush dev eth0
-	heddle check --json "$WEB"
+	run_heddle check --json "$WEB"
 	((status == 1)) || fail "the status should say it"
 	assert_json '.[0] | .State == "differs" and (.Why | test("192.168.1"))'
 }
@@ -727,9 +727,9 @@ restore_portmap() { rm "$BATS_TEST_TMPDIR/broken/portmap"; }
 	done
 	((failed == 3)) || fail "$failed of 4 failed"
 	reaches web 192.168.1.128
-	heddle check "$WEB"
+	run_heddle check "$WEB"
 	assert_ok
-	heddle detach "$WEB"
+	run_heddle detach "$WEB"
 	assert_detached
 }
 
@@ -767,7 +767,7 @@ restore_portmap() { rm "$BATS_TEST_TMPDIR/broken/portmap"; }
 
 @test "manual edits to a network's file apply to plugins and commands" {
 	edit_network lows-network '.plugins[0].ipam.ranges[0][0] = {subnet: "10.8.0.0/24"} | .plugins[0].mtu = 1300'
-	heddle network inspect -f '{{range .IPAM.Config}}{{.Subnet}}{{end}}' lows-network
+	run_heddle network inspect -f '{{range .IPAM.Config}}{{.Subnet}}{{end}}' lows-network
 	[[ $out == 10.8.0.0/24 ]]
 	refused "10.8.0.0/24" -- network create --subnet 10.8.0.0/24 other
 	attach "$WEB"
@@ -777,18 +777,18 @@ restore_portmap() { rm "$BATS_TEST_TMPDIR/broken/portmap"; }
 @test "user-written conflists: a network named bridge, one that starts with loopback, and one without addresses" {
 	jq -n '{cniVersion: "0.3.1", name: "bridge", type: "bridge", bridge: "cnio0", isGateway: true,
 		ipam: {type: "host-local", subnet: "10.200.0.0/24"}}' >"$CNI_CONF_DIR/10-bridge.conf"
-	heddle attach --network bridge --json "$WEB"
+	run_heddle attach --network bridge --json "$WEB"
 	[[ $(address_of web) == 10.200.0.*/24 ]]
 	jq -n '{cniVersion: "0.4.0", name: "nomad", plugins: [{type: "loopback"}, {type: "bridge", bridge: "nomad0",
 		ipam: {type: "host-local", ranges: [[{subnet: "172.26.64.0/20"}]]}}]}' >"$CNI_CONF_DIR/nomad.conflist"
-	heddle network ls --filter name=nomad --format '{{.Driver}}'
+	run_heddle network ls --filter name=nomad --format '{{.Driver}}'
 	[[ $out == bridge ]]
 	refused "network nomad has 172.26.64.0/20" -- network create --subnet 172.26.64.0/24 part
 	# Engines pass the ports to each network of a container.
 	jq -n '{cniVersion: "0.4.0", name: "wire", plugins: [{type: "bridge", bridge: "wire0", ipam: {}},
 		{type: "portmap", capabilities: {portMappings: true}}]}' >"$CNI_CONF_DIR/wire.conflist"
 	refused "gives no addresses" -- attach --network wire -p 8080:80 "$DB"
-	heddle attach --network lows-network --network wire -p 8080:80 --json "$DB"
+	run_heddle attach --network lows-network --network wire -p 8080:80 --json "$DB"
 	assert_json '.[0].Ports == "8080->80/tcp"'
 }
 

@@ -18,7 +18,7 @@ teardown() { lab_teardown; }
 
 # heddle ARGUMENT…: run it on the test's host and capture the output
 
-create() { heddle network create "$@"; }
+create() { run_heddle network create "$@"; }
 
 # refused TEXT ARGUMENT…: create prints exactly TEXT, exits with 1 and creates nothing
 refused() {
@@ -37,7 +37,7 @@ refused() {
 bad_usage() {
 	local want=$1
 	shift
-	heddle network "$@"
+	run_heddle network "$@"
 	((status == 125)) || fail "the exit code should be 125: $*"
 	[[ $errout == *"$want"* ]] || fail "stderr should have: $want"
 }
@@ -119,7 +119,7 @@ subnets() { field "$1" '[.heddle.subnets[].subnet] | join(" ")'; }
 	create --subnet 172.16.0.0/16 b && assert_ok
 	create c && assert_ok
 	[[ $(subnets c) == 10.16.0.0/24 ]]
-	heddle network rm c
+	run_heddle network rm c
 	create --force --subnet 10.16.0.0/12 d && assert_ok
 	refused 'all predefined address pools have been fully subnetted' c
 }
@@ -282,7 +282,7 @@ subnets() { field "$1" '[.heddle.subnets[].subnet] | join(" ")'; }
 # on NETWORK NAME: attach a new namespace NAME; sets $ip to its address
 on() {
 	netns_add "$2"
-	heddle attach --json --network "$1" "$(netns_name "$2")"
+	run_heddle attach --json --network "$1" "$(netns_name "$2")"
 	assert_ok
 	ip=$(in_ns "$2" ip -j -4 address show dev eth0 | jq -r '.[0].addr_info[0].local')
 }
@@ -391,11 +391,11 @@ on() {
 	out=$(conflist u)
 	assert_json '.heddle.configFrom == "t" and .heddle.internal and .plugins[0].mtu == 1400
 		and .args.podman_labels.a == "b" and .plugins[0].ipam.ranges[0][0].ipRange == "10.7.0.128/25"'
-	heddle network rm t
+	run_heddle network rm t
 	((status == 1)) && [[ $errout == 'heddle: configuration network "t" is in use'* ]] || fail "t is in use"
-	heddle network rm u t
+	run_heddle network rm u t
 	((status == 1)) || fail "t was in use when rm looked"
-	heddle network rm t
+	run_heddle network rm t
 	assert_ok
 }
 
@@ -426,18 +426,18 @@ on() {
 	in_ns host ip addr add 10.5.0.7/24 dev br7
 	refused 'bridge br7 already has 10.5.0.7, and would get the gateway' -o com.docker.network.bridge.name=br7 --subnet 10.5.0.0/24 n
 	create -o com.docker.network.bridge.name=br7 --subnet 10.5.0.0/24 --gateway 10.5.0.7 n && assert_ok
-	heddle network rm n
+	run_heddle network rm n
 	create -o com.docker.network.bridge.name=br7 -o com.docker.network.bridge.inhibit_ipv4=true --subnet 10.5.0.0/24 n && assert_ok
 }
 
 @test "the default network bridge moves to another subnet if its own is a LAN, and stays there" {
 	in_ns host ip link add up0 type veth peer name up1
 	in_ns host ip addr add 10.87.3.1/24 dev up0
-	[[ $(heddle network inspect --format '{{(index .IPAM.Config 0).Subnet}}' bridge && echo "$out") == 10.86.0.0/16 ]]
+	[[ $(run_heddle network inspect --format '{{(index .IPAM.Config 0).Subnet}}' bridge && echo "$out") == 10.86.0.0/16 ]]
 	in_ns host ip link add hb-bridge type bridge
 	in_ns host ip addr add 10.86.0.1/16 dev hb-bridge
 	in_ns host ip link del up0
-	[[ $(heddle network inspect --format '{{(index .IPAM.Config 0).Subnet}}' bridge && echo "$out") == 10.86.0.0/16 ]]
+	[[ $(run_heddle network inspect --format '{{(index .IPAM.Config 0).Subnet}}' bridge && echo "$out") == 10.86.0.0/16 ]]
 }
 
 @test "truncated and third-party files give a warning and are left unchanged" {
@@ -446,7 +446,7 @@ on() {
 	printf '{"name": "torn", "plug' >"$CNI_CONF_DIR/zz-heddle-n.conflist"
 	refused 'warning: '"$CNI_CONF_DIR"'/10-torn.conflist: not used: not valid JSON' n
 	[[ $errout == *'zz-heddle-n.conflist already exists but is not a valid network: remove it'* ]]
-	heddle network inspect torn
+	run_heddle network inspect torn
 	[[ $status == 1 && $errout == *10-torn.conflist*"network torn not found" ]] || fail "inspect: $errout"
 	create m && assert_ok
 	[[ $(<"$CNI_CONF_DIR/10-torn.conflist") == '{"name": "torn", "plug' &&
@@ -471,7 +471,7 @@ beside_docker() {
 	beside_docker true "${HEDDLE_CMD[@]}" network create one
 	assert_ok
 	[[ -z $errout ]] || fail "$errout"
-	heddle network rm one
+	run_heddle network rm one
 	beside_docker 'mkdir -p /run/containerd/io.containerd.runtime.v2.task/k8s.io' \
 		"${HEDDLE_CMD[@]}" network create two
 	assert_ok
@@ -493,7 +493,7 @@ beside_docker() {
 @test "--json and --help" {
 	create --json n && assert_ok
 	assert_json '. == {Id: "1b16b1df538ba12dc3f97edbb85caa7050d46c148134290feba80f8236c83db9"}'
-	heddle --json network rm n && assert_ok
+	run_heddle --json network rm n && assert_ok
 	assert_json '. == ["n"]'
 	create --help && assert_ok
 	for flag in driver subnet ip-range gateway aux-address ipv4 ipv6 internal attachable scope opt label \
@@ -509,21 +509,21 @@ beside_docker() {
 	create --subnet 10.61.0.0/24 one && assert_ok
 	create two && assert_ok
 	netns_add c1
-	heddle attach --network one "$(netns_name c1)" && assert_ok
-	heddle network rm one nope two bridge
+	run_heddle attach --network one "$(netns_name c1)" && assert_ok
+	run_heddle network rm one nope two bridge
 	((status == 1)) || fail "rm should fail"
 	[[ $out == two ]] || fail "only two should be removed"
 	[[ $errout == "heddle: network one has active endpoints (name:\"$(netns_name c1)\" id:\""* &&
 		$errout == *'heddle: network nope not found'* &&
 		$errout == *'heddle: bridge is a pre-defined network and cannot be removed'* ]] || fail "texts"
 	link_exists host "$(bridge_of one)"
-	heddle network rm -f nope
+	run_heddle network rm -f nope
 	assert_silent
 
 	# A container that exited without DEL does not block removal.
 	netns_del c1
 	wait_for 30 no_host_links
-	heddle network rm 7692c3ad3540
+	run_heddle network rm 7692c3ad3540
 	assert_ok
 	[[ $out == 7692c3ad3540 ]]
 	assert_nothing_left
@@ -539,7 +539,7 @@ beside_docker() {
 	create -o com.docker.network.bridge.name=two0 two && assert_ok
 	in_ns host ip link add up0 type veth peer name up1
 	in_ns host ip link set up0 master two0
-	heddle network rm one two
+	run_heddle network rm one two
 	assert_ok
 	[[ $errout == *"the bridge two0 is kept: it still has 1 port"* ]]
 	link_exists host mine0 && link_exists host two0
@@ -590,7 +590,7 @@ beside_docker() {
 	heddle_ok detach "$(netns_name c1)"
 
 	in_ns host ip link del "$bridge"
-	heddle repair --dry-run
+	run_heddle repair --dry-run
 	[[ $out == *"would repair bridge $bridge of one: it was not there"* ]]
 	! link_exists host "$bridge" || fail "a dry run has made it"
 	heddle_ok repair
@@ -639,7 +639,7 @@ beside_docker() {
 	printf '{"name":"cali","type":"calico","bridge":"cali0"}' >"$CNI_CONF_DIR/10-cali.conf"
 	in_ns host ip link add cni-podman1 type bridge
 	in_ns host ip link add cali0 type bridge
-	heddle network rm pod cali
+	run_heddle network rm pod cali
 	assert_ok
 	[[ $out == $'pod\ncali' && $(ls "$CNI_CONF_DIR") == '' ]]
 	! link_exists host cni-podman1 || fail "podman network rm deletes the bridge"

@@ -24,7 +24,7 @@ teardown() {
 # is_found CONTAINER TEXT COMMAND…: after COMMAND, doctor reports TEXT for the container.  Then repair it.
 is_found() {
 	"${@:3}"
-	heddle doctor
+	run_heddle doctor
 	[[ $out == *"of $1 is incomplete: "*"$2"* ]] || fail "doctor should find in $1: $2"
 	heddle_ok repair "$1"
 }
@@ -41,7 +41,7 @@ lose_link_local() {
 	for name in c{10..26}; do
 		heddle_ok attach --network many --name "$name" "$(netns_path "$name")"
 	done
-	heddle doctor
+	run_heddle doctor
 	[[ $out != *'is incomplete'* ]] || fail "nothing should be missing"
 	# The last one in doctor's list is never the first of its group.
 	heddle_ok ps --format '{{.Name}}'

@@ -65,7 +65,7 @@ containers_reach_all() { reaches c1 203.0.113.2 && reaches c1 10.8.0.2; }
 	containers_reach_all
 	reaches vm1 10.8.0.3
 	cannot_reach vm1 203.0.113.2 && cannot_reach outside 10.8.0.2
-	heddle doctor --json
+	run_heddle doctor --json
 	assert_json 'length == 1 and .[0].check == "forwarding" and (.[0].finding | test("rule of table ip heddle_transit"))'
 	in_ns host sh -ec "$(jq -r '.[0].mend' <<<"$out")" >/dev/null
 	wait_for is_open
@@ -177,11 +177,11 @@ has_bridge() { in_ns host ip link show "$(bridge_of "$1")" >/dev/null 2>&1; }
 
 # finds_router WORDS: doctor's only finding of the transit check contains WORDS
 finds_router() {
-	heddle doctor --json
+	run_heddle doctor --json
 	assert_json 'map(select(.check == "transit")) | length == 1 and (.[0].finding | test("routes between") and contains($w))' --arg w "$1"
 }
 finds_no_router() {
-	heddle doctor --json
+	run_heddle doctor --json
 	assert_json 'all(.check != "transit")'
 }
 

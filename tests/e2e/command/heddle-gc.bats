@@ -136,8 +136,8 @@ has_all_of() {
 	attach c2 --network n --network old
 	attach c3 --network old
 	in_ns host iptables-save >"$saved"
-	heddle detach c1
-	heddle detach c3
+	run_heddle detach c1
+	run_heddle detach c3
 	in_ns host iptables-restore "$saved"
 	gc --dry-run
 	assert_json '[.removed[] | .kind + " " + .network + " " + .container] | sort

@@ -56,7 +56,7 @@ assert_said() {
 
 # attach NAME NETWORK: a namespace of the test gets an interface
 attach() {
-	heddle attach --name "$1" --network "$2" "$(netns_path "$1")"
+	run_heddle attach --name "$1" --network "$2" "$(netns_path "$1")"
 	assert_ok
 }
 
@@ -64,24 +64,24 @@ attach() {
 
 @test "ls: networks of every engine, in natural order" {
 	golden_setup
-	heddle network ls
+	run_heddle network ls
 	assert_golden ls.txt
-	heddle network list --no-trunc
+	run_heddle network list --no-trunc
 	assert_golden ls-no-trunc.txt
 	[[ -z $errout ]] || fail "stderr should be empty"
 }
 
 @test "ls: machine-readable output" {
 	golden_setup
-	heddle network ls --format json
+	run_heddle network ls --format json
 	assert_golden ls-json.txt
-	heddle network ls --json
+	run_heddle network ls --json
 	assert_golden ls.json
-	heddle --json network ls
+	run_heddle --json network ls
 	assert_golden ls.json
-	heddle network ls --format 'table {{.Name}}\t{{.Origin}}\t{{.IPv6}}\t{{.Label "tier"}}\t{{.CreatedAt}}'
+	run_heddle network ls --format 'table {{.Name}}\t{{.Origin}}\t{{.IPv6}}\t{{.Label "tier"}}\t{{.CreatedAt}}'
 	assert_golden ls-table.txt
-	heddle network ls -q --filter name=net
+	run_heddle network ls -q --filter name=net
 	assert_ok
 	[[ $out == $'6033271e116b\n2daa9a9645f3\n774883e771f7' ]] || fail "three IDs"
 }
@@ -90,20 +90,20 @@ attach() {
 names() {
 	local args=() filter
 	for filter; do args+=(--filter "$filter"); done
-	heddle network ls --format '{{.Name}}' "${args[@]}"
+	run_heddle network ls --format '{{.Name}}' "${args[@]}"
 	assert_ok
 	printf '%s' "${out//$'\n'/ }"
 }
 
 @test "ls: non-ASCII letters, a tab in a label, and control characters in names" {
-	heddle network create --subnet 10.9.0.0/24 --label owner=Müller --label $'note=a\tb' lan
+	run_heddle network create --subnet 10.9.0.0/24 --label owner=Müller --label $'note=a\tb' lan
 	assert_ok
-	heddle network ls --filter name=lan --format 'table {{.Name}}\t{{.Labels}}\t{{.Label "note"}}\t{{.Driver}}'
+	run_heddle network ls --filter name=lan --format 'table {{.Name}}\t{{.Labels}}\t{{.Label "note"}}\t{{.Driver}}'
 	[[ $out == *"note=a b,owner=Müller   a b "*bridge ]] || fail "not as it was written"
-	heddle network inspect $'lan\r'
+	run_heddle network inspect $'lan\r'
 	[[ $errout == *'lan\r'* && $errout != *$'\r'* ]] || fail "the terminal gets a carriage return"
 	printf '{"cniVersion":"1.0.0","name":"\\u001b[31mr\\ned","plugins":[{"type":"bridge"}]}' >"$CNI_CONF_DIR/x.conflist"
-	heddle network ls
+	run_heddle network ls
 	[[ $errout == *'\e[31mr\ned'* && $errout != *$'\e'* ]] || fail "the terminal gets an escape code"
 }
 
@@ -124,16 +124,16 @@ names() {
 }
 
 @test "ls: an invalid command line is refused with the reason" {
-	heddle network ls --filter driver
+	run_heddle network ls --filter driver
 	assert_said 125 'invalid argument "driver"' 'bad format of filter (expected name=value)'
-	heddle network ls --filter colour=red
+	run_heddle network ls --filter colour=red
 	assert_said 1 "invalid filter 'colour'"
-	heddle network ls --filter type=x
+	run_heddle network ls --filter type=x
 	assert_said 1 "invalid filter: 'type'='x'"
-	heddle network ls --format '{{.Nmae}}'
+	run_heddle network ls --format '{{.Nmae}}'
 	assert_said 1 "line 1, column 3: no field 'Nmae'; there are: ID, Name"
 	[[ -z $out ]] || fail "stdout should be empty"
-	heddle network ls extra
+	run_heddle network ls extra
 	assert_said 125 extra
 }
 
@@ -154,49 +154,49 @@ names() {
 @test "inspect: Docker's JSON, with the containers and the number of free addresses" {
 	golden_setup
 	golden_run
-	heddle network inspect lows-network backup net10 net2 template
+	run_heddle network inspect lows-network backup net10 net2 template
 	assert_golden inspect.json
-	heddle network inspect bridge host none
+	run_heddle network inspect bridge host none
 	assert_golden inspect-builtin.json
-	heddle network inspect --format json 6033271e116b
+	run_heddle network inspect --format json 6033271e116b
 	assert_json '.[0].Name == "lows-network"'
 }
 
 @test "inspect: formats with a template" {
 	golden_setup
 	golden_run
-	heddle network inspect -f '{{range .IPAM.Config}}{{.Subnet}} {{.IPRange}} {{.Gateway}};{{end}}' lows-network net10
+	run_heddle network inspect -f '{{range .IPAM.Config}}{{.Subnet}} {{.IPRange}} {{.Gateway}};{{end}}' lows-network net10
 	assert_ok
 	[[ $out == $'192.168.1.0/24 192.168.1.128/25 192.168.1.1;fd00:1::/64  fd00:1::1;\n10.4.10.0/24  10.4.10.1;' ]] || fail "the template"
-	heddle network inspect -f '{{.Origin}} {{.Interface}} {{.Label "tier"}}{{range .Containers}} {{.Name}}{{end}}' lows-network backup net10 net2
+	run_heddle network inspect -f '{{.Origin}} {{.Interface}} {{.Label "tier"}}{{range .Containers}} {{.Name}}{{end}}' lows-network backup net10 net2
 	assert_ok
 	[[ $out == 'heddle hb-6033271e116b front static web
 podman cni-podman1 back job <1> & "co" web web
 nerdctl br-774883e771f7 
 other eth0 ' ]] || fail "the template"
-	heddle network inspect -v -f '{{.Heddle.File}}' backup
+	run_heddle network inspect -v -f '{{.Heddle.File}}' backup
 	[[ $out == "$CNI_CONF_DIR/backup.conflist" ]] || fail "the file"
 }
 
 @test "inspect: prints the networks that exist, and names the others" {
 	golden_setup
-	heddle network inspect local
+	run_heddle network inspect local
 	assert_said 1 'network local not found' 'heddle network ls --filter scope=local'
 	[[ $out == '[]' ]] || fail "an empty list"
-	heddle network inspect nothing net2
+	run_heddle network inspect nothing net2
 	assert_said 1 'network nothing not found'
 	assert_json 'map(.Name) == ["net2"]'
-	heddle network inspect
+	run_heddle network inspect
 	assert_said 125 'missing argument NETWORK'
-	heddle network inspect -f '{{.Nmae}}' net2
+	run_heddle network inspect -f '{{.Nmae}}' net2
 	assert_said 1 "no field 'Nmae'"
 }
 
 @test "inspect: lists the currently attached containers" {
 	netns_add c1
-	heddle network create --subnet 10.61.0.0/24 --ip-range 10.61.0.128/25 n
+	run_heddle network create --subnet 10.61.0.0/24 --ip-range 10.61.0.128/25 n
 	attach c1 n
-	heddle network inspect n
+	run_heddle network inspect n
 	assert_json '.[0].Containers.c1 | .Name == "c1" and .IPv4Address == "10.61.0.129/24" and .IPv6Address == ""'
 	[[ $(jq -r '.[0].Containers.c1.MacAddress' <<<"$out") == "$(link_json c1 eth0 .address)" ]] || fail "the MAC address"
 	assert_json '.[0].Status.IPAM.Subnets["10.61.0.0/24"] | .IPsInUse == 4'
@@ -206,7 +206,7 @@ other eth0 ' ]] || fail "the template"
 
 # no_containers NETWORK: inspect shows none
 no_containers() {
-	heddle network inspect "$1"
+	run_heddle network inspect "$1"
 	jq_true '.[0].Containers == {}' <<<"$out" >/dev/null
 }
 
@@ -220,16 +220,16 @@ exists() { [[ -e $CNI_CONF_DIR/zz-heddle-$1.conflist ]]; }
 @test "prune: removes only heddle's own unused networks" {
 	golden_setup
 	netns_add c1
-	heddle network create --subnet 10.61.0.0/24 used
-	heddle network create --subnet 10.62.0.0/24 unused
-	heddle network create --subnet 10.63.0.0/24 kept --label keep
+	run_heddle network create --subnet 10.61.0.0/24 used
+	run_heddle network create --subnet 10.62.0.0/24 unused
+	run_heddle network create --subnet 10.63.0.0/24 kept --label keep
 	attach c1 used
 
 	answer n
 	assert_ok
 	[[ $out == *'Are you sure you want to continue? [y/N] ' ]] || fail "the question"
 	exists unused
-	heddle network prune --force --filter 'label!=keep'
+	run_heddle network prune --force --filter 'label!=keep'
 	assert_ok
 	[[ $out == $'Deleted Networks:\nunused' ]] || fail "what was deleted"
 	exists used
@@ -241,22 +241,22 @@ exists() { [[ -e $CNI_CONF_DIR/zz-heddle-$1.conflist ]]; }
 
 	answer $'y\n'
 	[[ $out == *$'Deleted Networks:\nkept' ]] || fail "what was deleted"
-	heddle network prune -f
+	run_heddle network prune -f
 	assert_ok
 	[[ -z $out ]] || fail "nothing was to be deleted"
 }
 
 @test "prune: filters by age, and rejects invalid filters" {
 	golden_setup
-	heddle network create --subnet 10.62.0.0/24 young
-	heddle network prune -f --filter until=1h
+	run_heddle network create --subnet 10.62.0.0/24 young
+	run_heddle network prune -f --filter until=1h
 	assert_ok
 	exists young || fail "it is no hour old"
-	heddle network prune -f --filter until=-1h --json
+	run_heddle network prune -f --filter until=-1h --json
 	assert_json '.NetworksDeleted == ["young"]'
-	heddle network prune -f --filter until=soon
+	run_heddle network prune -f --filter until=soon
 	assert_said 1 "invalid filter 'until=soon'"
-	heddle network prune -f --filter name=young
+	run_heddle network prune -f --filter name=young
 	assert_said 1 "invalid filter 'name'"
 }
 
@@ -264,7 +264,7 @@ exists() { [[ -e $CNI_CONF_DIR/zz-heddle-$1.conflist ]]; }
 
 # listed OPTION…: the output of heddle ps, with today's attach times replaced by a fixed one
 listed() {
-	heddle ps "$@"
+	run_heddle ps "$@"
 	out=$(sed -E 's/[0-9]{4}(-[0-9]{2}){2} [0-9:]{8}/2026-11-22 10:00:00/g' <<<"$out")
 }
 
@@ -277,9 +277,9 @@ listed() {
 	assert_golden ps-wide.txt
 	listed --format json --network backup
 	assert_golden ps-json.txt
-	heddle ps -q --network lows-network
+	run_heddle ps -q --network lows-network
 	[[ $out == $'static\nweb' ]] || fail "two containers"
-	heddle ps --network nothing
+	run_heddle ps --network nothing
 	assert_said 1 'network nothing not found'
 }
 
@@ -305,17 +305,17 @@ on_terminal() {
 }
 
 # attached_at: set $out to the container's attach time
-attached_at() { heddle ps --format '{{.AttachedAt}}'; }
+attached_at() { run_heddle ps --format '{{.AttachedAt}}'; }
 
 @test "ps: shows the attach time, which rewriting the result does not change" {
 	local file before after
 	netns_add c1
-	heddle network create --subnet 10.61.0.0/24 n
+	run_heddle network create --subnet 10.61.0.0/24 n
 	# time() may be a tick behind the clock of date.
 	before=$(($(date +%s) - 1))
 	attach c1 n
 	after=$(date +%s)
-	heddle ps --format '{{.HostInterface}}'
+	run_heddle ps --format '{{.HostInterface}}'
 	[[ $(link_json host "$out" .ifindex) == "$(link_json c1 eth0 .link_index)" ]] || fail "it should be the other end"
 	attached_at
 	((before <= $(date -d "${out/ +0000/}" +%s) && $(date -d "${out/ +0000/}" +%s) <= after)) || fail "another time: $out"
@@ -328,7 +328,7 @@ attached_at() { heddle ps --format '{{.AttachedAt}}'; }
 	rm "$file"
 	attached_at
 	[[ -z $out ]]
-	heddle repair
+	run_heddle repair
 	assert_ok
 	attached_at
 	[[ -e $file && -z $out ]]
@@ -336,13 +336,13 @@ attached_at() { heddle ps --format '{{.AttachedAt}}'; }
 
 # ps_says LINES: ps lists exactly these containers, addresses and states
 ps_says() {
-	heddle ps --format '{{.Name}} {{.Addresses}} {{.Status}}'
+	run_heddle ps --format '{{.Name}} {{.Addresses}} {{.Status}}'
 	[[ $out == "$1" ]]
 }
 
 @test "ps: shows whether a container is alive" {
 	netns_add c1 c2
-	heddle network create --subnet 10.61.0.0/24 n
+	run_heddle network create --subnet 10.61.0.0/24 n
 	attach c1 n
 	attach c2 n
 	netns_del c2
@@ -356,26 +356,26 @@ ps_says() {
 @test "graph: the output is deterministic" {
 	local svg=$BATS_TEST_TMPDIR/picture
 	golden_setup
-	heddle graph
+	run_heddle graph
 	assert_golden graph.dot
 	dot -Tsvg -o /dev/null <<<"$out"
-	heddle graph --svg "$svg"
+	run_heddle graph --svg "$svg"
 	assert_ok
 	grep -q '<svg' "$svg"
 	grep -q 'job &lt;1&gt; &amp; &quot;co&quot;' "$svg"
-	heddle graph -o "$svg.dot"
+	run_heddle graph -o "$svg.dot"
 	diff "$GOLDEN/graph.dot" "$svg.dot"
 	golden_run
-	heddle graph --json
+	run_heddle graph --json
 	assert_json 'map(select(.Name == "lows-network"))[0].Containers.web.Name == "web"'
 }
 
 @test "graph: an interface's name may have characters that XML forbids" {
 	netns_add c1
-	heddle network create --subnet 10.61.0.0/24 n
-	heddle attach --network n --name c1 --ifname $'e\001"<' "$(netns_path c1)"
+	run_heddle network create --subnet 10.61.0.0/24 n
+	run_heddle attach --network n --name c1 --ifname $'e\001"<' "$(netns_path c1)"
 	assert_ok
-	heddle graph --svg "$BATS_TEST_TMPDIR/picture.svg"
+	run_heddle graph --svg "$BATS_TEST_TMPDIR/picture.svg"
 	assert_ok
 	python3 -c 'import sys, xml.etree.ElementTree as xml; print(*xml.parse(sys.argv[1]).getroot().itertext())' \
 		"$BATS_TEST_TMPDIR/picture.svg" | grep -qF 'e␁"<'
@@ -393,15 +393,15 @@ ps_says() {
 @test "graph: without graphviz the error names it" {
 	capture in_ns host env PATH=/nonexistent "${HEDDLE_CMD[@]}" graph --svg "$BATS_TEST_TMPDIR/picture"
 	assert_said 1 'dot is not installed' 'install graphviz'
-	heddle graph -o picture.jpeg
+	run_heddle graph -o picture.jpeg
 	assert_said 125 'picture.jpeg' '.svg, .png, .pdf, .dot or .gv'
-	heddle graph -o /nonexistent/picture.dot
+	run_heddle graph -o /nonexistent/picture.dot
 	assert_said 1 'write /nonexistent/picture.dot'
 }
 
 @test "with 100 networks, prune syncs once and doctor runs the plugins of only one" {
 	local i file=$CNI_CONF_DIR/zz-heddle-n0.conflist log=$BATS_TEST_TMPDIR/strace config
-	heddle network create --subnet 10.61.0.0/24 n0
+	run_heddle network create --subnet 10.61.0.0/24 n0
 	config=$(<"$file")
 	for i in {1..99}; do
 		# With its quotes: the random name of the test's directory is in there, too.
@@ -409,7 +409,7 @@ ps_says() {
 		config=${config//10.61.$((i - 1))./10.61.$i.}
 		printf '%s' "${config//$(bridge_of n0)/hb-$i}" >"$CNI_CONF_DIR/zz-heddle-n$i.conflist"
 	done
-	heddle graph
+	run_heddle graph
 	[[ $out == *'packmode=array'* ]] || fail "one column is too long for dot"
 
 	capture in_ns host "${HEDDLE_IN[@]}" env ASAN_OPTIONS=detect_leaks=0 strace -f -o "$log" -e trace=execve "${HEDDLE_CMD[@]}" doctor --json

@@ -24,7 +24,7 @@ teardown() {
 
 # refused WORD ARGUMENT…: the command fails, and the error contains WORD
 refused() {
-	heddle "${@:2}"
+	run_heddle "${@:2}"
 	((status != 0)) || fail "it should be refused"
 	[[ $errout == *"$1"* ]] || fail "stderr should have: $1"
 }
@@ -103,7 +103,7 @@ back db db, www 10.81.0.3' ]] || fail "names should be listed"
 	END
 	heddle_ok network create --subnet 10.81.0.0/24 back
 	heddle_ok attach --network back --name web "$(netns_path web)"
-	heddle doctor --json
+	run_heddle doctor --json
 	assert_json 'length == 1 and (.[0].finding | contains("drops the packet: table inet filter, chain input"))'
 	on_host sh -ec "$(jq -r '.[].mend' <<<"$out")"
 	answers <<<'web web A: NOERROR 10.81.0.2'
@@ -127,7 +127,7 @@ back db db, www 10.81.0.3' ]] || fail "names should be listed"
 	on_host iptables -F INPUT
 	on_host iptables -P INPUT ACCEPT
 	on_host iptables -A INPUT -j REJECT
-	heddle doctor --json
+	run_heddle doctor --json
 	assert_json 'all(.[]; .mend == "heddle repair") and any(.[]; .finding | contains("chain INPUT of nftables table ip filter does not accept"))'
 	heddle_ok repair
 	answers <<<'web web A: NOERROR 10.81.0.2'
@@ -146,7 +146,7 @@ back db db, www 10.81.0.3' ]] || fail "names should be listed"
 	# The administrator has to change their own ruleset, following doctor's advice.
 	on_host iptables -F INPUT
 	on_host nft 'add table inet mine; add chain inet mine in { type filter hook input priority 0; policy drop; }'
-	heddle doctor --json
+	run_heddle doctor --json
 	assert_json 'length > 0 and all(.[]; .finding | contains("drops the packet: table inet mine, chain in"))'
 	on_host sh -ec "$(jq -r '.[0].mend' <<<"$out")"
 	answers <<<'web web A: NOERROR 10.81.0.2'
@@ -250,10 +250,10 @@ traced() {
 	heddle_ok network create --dns --ipv4=false --ipv6 --subnet fd00:84::/64 six
 	heddle_ok attach --network six --name web "$(netns_path web)"
 	answers <<<'web web AAAA: NOERROR fd00:84::2'
-	heddle doctor --json
+	run_heddle doctor --json
 	[[ $(jq '[.[] | select(.check == "names")] | length' <<<"$out") == 0 ]] || fail "names should work"
 	in_ns host nft add table inet strict '{ chain input { type filter hook input priority 0; udp dport 53 drop; }; }'
-	heddle doctor --json
+	run_heddle doctor --json
 	[[ $out == *'table inet strict, chain input'* ]] || fail "a firewall should be named"
 	in_ns host sh -ec "$(jq -r '.[] | select(.check == "names") | .mend' <<<"$out")"
 	heddle_ok doctor

@@ -29,7 +29,7 @@ attach() {
 refused() {
 	local before
 	before=$(<"$FILE")
-	heddle network update "${@:2}" web
+	run_heddle network update "${@:2}" web
 	[[ $status != 0 && $errout == *"$1"* ]] || fail "should be refused with '$1': ${*:2}"
 	[[ $(<"$FILE") == "$before" ]] || fail "the file has changed: ${*:2}"
 }
@@ -92,7 +92,7 @@ refused() {
 	refused 'IPv6 needs at least 1280' -o mtu=1279
 	refused 'the address families' --ipv6=false
 
-	heddle network update -o mtu=1400 bridge
+	run_heddle network update -o mtu=1400 bridge
 	[[ $status == 1 && $errout == *'it is predefined'* ]]
 	edit_network web 'del(.heddle)'
 	refused 'heddle did not create it' -o mtu=1400
@@ -102,7 +102,7 @@ refused() {
 	heddle_ok network create web
 	HEDDLE_CMD=(setpriv --bounding-set=-dac_override --inh-caps=-dac_override "${HEDDLE_CMD[@]}")
 	chown -R nobody "$CNI_CONF_DIR"
-	heddle network create another
+	run_heddle network create another
 	[[ $status == 1 && $errout == *'Permission denied'* ]]
 	refused "${errout#heddle: }" --label a=1
 }

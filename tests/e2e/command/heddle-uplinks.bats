@@ -76,7 +76,7 @@ all_answer() {
 	attach
 	rules_add
 	! answers 198.51.1.10 203.0.113.7 1 || fail "the first provider takes everything"
-	heddle check "$(netns_path web)"
+	run_heddle check "$(netns_path web)"
 	((status == 1))
 	heddle_ok repair
 	all_answer
@@ -87,7 +87,7 @@ all_answer() {
 	rules_add
 	attach
 	in_ns host nft flush table inet heddle_answers
-	heddle check "$(netns_path web)"
+	run_heddle check "$(netns_path web)"
 	((status == 1))
 	heddle_ok repair
 	all_answer
@@ -100,7 +100,7 @@ all_answer() {
 	heddle_ok doctor
 	in_ns host sysctl -qw net.ipv4.conf.up0.rp_filter=1 net.ipv4.conf.up1.rp_filter=1
 	! answers 198.51.1.10 203.0.113.7 1 || fail "the filter takes everything"
-	heddle doctor --json
+	run_heddle doctor --json
 	assert_json 'length == 1 and .[0].check == "reverse-path" and (.[0].finding | test("on up1: .* 198.51.1.10 "))'
 	in_ns host sh -ec "$(jq -r '.[].mend' <<<"$out")"
 	heddle_ok doctor

@@ -21,9 +21,9 @@ setup() {
 	in_ns outside ip link set up0 up
 	wait_for 30 is_up host up0
 	wait_for 30 is_up outside up0
-	heddle network create --subnet 10.1.0.0/24 --ipv6 --subnet fd00:1::/64 web
+	run_heddle network create --subnet 10.1.0.0/24 --ipv6 --subnet fd00:1::/64 web
 	assert_ok
-	heddle network create --subnet 10.2.0.0/24 shop
+	run_heddle network create --subnet 10.2.0.0/24 shop
 	join a web
 	join b web --publish 8080:80 --publish 8080:80/udp
 	join c shop
@@ -35,7 +35,7 @@ teardown() { lab_teardown; }
 
 join() {
 	netns_add "$1"
-	heddle attach --network "$2" "${@:3}" "$(netns_name "$1")"
+	run_heddle attach --network "$2" "${@:3}" "$(netns_name "$1")"
 	assert_ok
 }
 
@@ -56,7 +56,7 @@ why() {
 	local from=$1 target=$2
 	[[ $from == host || $from == outside || $from == *.* ]] || from=$(netns_name "$from")
 	[[ $target != b:* ]] || target=$(netns_name b):${target#*:}
-	heddle why "$from" "$target"
+	run_heddle why "$from" "$target"
 	fix=$(sed -n '2s/^ *//p' <<<"$out")
 	out=${out//$(netns_name '')/}
 }
@@ -99,7 +99,7 @@ tables() { in_ns host nft list tables; }
 	connects host 10.1.0.3:80
 	connects host 127.0.0.1:8080
 	connects outside 192.0.2.10:8080
-	heddle why :8080
+	run_heddle why :8080
 	[[ $status == 0 && $out == "It connects: a machine outside "*"(192.0.2.10)"* ]] || fail "a port alone is this host's"
 	connects outside 192.0.2.10:8080/udp
 	connects outside "[2001:db8:2::10]:8080"
@@ -401,7 +401,7 @@ is_full() { in_ns b ss -Hltn 'sport = 90' | awk '$2 > $3 { full = 1 } END { exit
 # asked WORDS TEXT: with WORDS as a user would type them
 asked() {
 	# shellcheck disable=SC2086
-	heddle why $1
+	run_heddle why $1
 	[[ $out == *"$2"* ]] || fail "heddle why $1 should say: $2"
 }
 
@@ -486,8 +486,8 @@ has_two_connections() { [[ $(in_ns a ss -Htn dport = 80 | wc -l) == 2 ]]; }
 }
 
 @test "networks that keep containers from each other, or from this host" {
-	heddle network create --subnet 10.3.0.0/24 --opt com.docker.network.bridge.enable_icc=false apart
-	heddle network create --driver macvlan --opt parent=up0 --subnet 192.0.2.0/24 --gateway 192.0.2.1 lan
+	run_heddle network create --subnet 10.3.0.0/24 --opt com.docker.network.bridge.enable_icc=false apart
+	run_heddle network create --driver macvlan --opt parent=up0 --subnet 192.0.2.0/24 --gateway 192.0.2.1 lan
 	join d apart
 	join e apart
 	join m lan --ip 192.0.2.50
@@ -697,15 +697,15 @@ for i in range(1000):
 	netns_add lonely
 	fails lonely 10.1.0.3:80 "lonely is on no network"
 	fails a 10.1.0.77:80 "no container has 10.1.0.77"
-	heddle why nobody 10.1.0.3:80
+	run_heddle why nobody 10.1.0.3:80
 	refused "No such container: nobody (there are also \"host\" and \"outside\")"
 	fails a 192.0.2.1 "192.0.2.1 needs a port"
 	connects a 10.1.0.3 # that of its program
-	heddle why "$(netns_name a)" 10.1.0.3:door
+	run_heddle why "$(netns_name a)" 10.1.0.3:door
 	refused "10.1.0.3:door: a target is NAME:PORT or ADDRESS:PORT, as db:5432"
-	heddle why "$(netns_name a)" 10.1.0.3:80/icmp
+	run_heddle why "$(netns_name a)" 10.1.0.3:80/icmp
 	refused "10.1.0.3:80/icmp: the port can only be followed by /tcp or /udp"
-	heddle why "$(netns_name a)"
+	run_heddle why "$(netns_name a)"
 	((status == 125)) || fail "a missing target is a wrong command line"
 }
 
@@ -713,9 +713,9 @@ for i in range(1000):
 	serve b TCP-LISTEN:84,fork
 	local before
 	before=$(pgrep -c -P "$SERVER" || :)
-	heddle why --json "$(netns_name a)" 10.1.0.3:84
+	run_heddle why --json "$(netns_name a)" 10.1.0.3:84
 	assert_ok
 	[[ $(jq -r .result <<<"$out") == connects && $(pgrep -c -P "$SERVER" || :) == "$before" ]]
-	heddle why --json "$(netns_name a)" 10.1.0.3:85
+	run_heddle why --json "$(netns_name a)" 10.1.0.3:85
 	[[ $status == 1 && $(jq -r '.result, .cure' <<<"$out") == $'fault\nUse 10.1.0.3:'*', or start the program on port 85.' ]]
 }

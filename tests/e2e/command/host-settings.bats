@@ -56,7 +56,7 @@ route_loopback() {
 	cannot_reach c2 127.0.0.1
 
 	in_ns host nft 'delete chain inet heddle guard; delete chain inet heddle loopback'
-	heddle doctor --json
+	run_heddle doctor --json
 	assert_json 'length == 1 and .[0].check == "localnet" and .[0].severity == "error"'
 	PATH=$BATS_TEST_TMPDIR/bin:$PATH in_ns host sh -ec "$(jq -r '.[0].mend' <<<"$out")"
 	cannot_reach c2 127.0.0.1
@@ -143,7 +143,7 @@ remove_package() {
 	heddle_ok network create --ipv6 -o com.docker.network.bridge.name=web0 web
 	heddle_ok attach --network web -p 8080:80 "$(netns_name c1)"
 	in_ns host iptables -S FORWARD | grep -q 0x2000000
-	heddle restore-host
+	run_heddle restore-host
 	[[ $status == 1 && $errout == *'is still attached'* && $(values net.ipv4.ip_forward) == 2 ]]
 	heddle_ok detach "$(netns_name c1)"
 	heddle_ok attach --network none "$(netns_name c1)"
@@ -234,7 +234,7 @@ purge_packages() {
 @test "the network none refuses a namespace with an interface, lists its containers, and leaves lo up" {
 	lo_is_up() { [[ $(link_json "$1" lo '.flags | index("UP") != null') == true ]]; }
 	in_ns c1 ip link add eth0 type bridge
-	heddle attach --network none "$(netns_name c1)"
+	run_heddle attach --network none "$(netns_name c1)"
 	[[ $status == 1 && $errout == *'allows no interface but lo, and the namespace has eth0'* ]]
 	heddle_ok repair
 	in_ns c1 ip link delete eth0

@@ -49,7 +49,7 @@ holder_of() { tr -d '\r' <"$CACHE_DIR/networks/$1" | xargs; }
 	[[ $(holder_of "$network/10.55.0.2") == "$id eth0" ]]
 	heddle_ok repair
 	age_leases
-	heddle gc
+	run_heddle gc
 	assert_silent
 }
 
@@ -69,11 +69,11 @@ holder_of() { tr -d '\r' <"$CACHE_DIR/networks/$1" | xargs; }
 	engine_add lan web a
 	forget_adds
 	rm "$CACHE_DIR"/networks/lan/*
-	heddle doctor --json
+	run_heddle doctor --json
 	assert_json 'any(.[]; .mend == "heddle repair" and (.finding | contains($ip + " is not leased")))' --arg ip "$IP"
 	heddle_ok repair
 	[[ $(holder_of "lan/$IP") == 'web eth0' ]]
-	heddle doctor --json
+	run_heddle doctor --json
 	assert_json 'all(.[]; .check != "leases")'
 }
 

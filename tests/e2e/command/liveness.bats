@@ -75,7 +75,7 @@ is_left_alone() {
 	forget_adds
 	in_ns a ip link del eth0
 	is_left_alone a
-	heddle repair web
+	run_heddle repair web
 	[[ $status == 1 && $errout == *"may now refer to a different namespace; restart it"* ]] || fail "repair should say why"
 	heddle_ok gc
 	[[ $out == "kept result"* && $out != *removed* ]] || fail "gc"
@@ -103,7 +103,7 @@ is_left_alone() {
 	in_ns a ip link del eth0
 	in_ns a ip link add eth0 type veth peer name other0
 	on_host nft flush ruleset
-	heddle repair web
+	run_heddle repair web
 	[[ $status == 1 && $errout == *"is not the interface of this attachment: remove or rename it"* ]] || fail "repair"
 	[[ -z $(addresses_of a) ]] || fail "the interface has got an address"
 	! is_published || fail "the port is open"
@@ -117,7 +117,7 @@ is_left_alone() {
 	engine_add lan web a
 	in_ns a ip link del eth0
 	printf 'other\r\neth0' >"$CACHE_DIR/networks/lan/$IP"
-	heddle repair web
+	run_heddle repair web
 	[[ $status == 1 && $errout == *"but to other (eth0)"* ]] || fail "repair"
 	! link_exists a eth0 || fail "the address is in use twice"
 }
@@ -285,7 +285,7 @@ add_beside_gc() {
 	mv "$BATS_TEST_TMPDIR/entry" "$entry"
 	rm "$CNI_CONF_DIR"/*pods.conflist
 	on_host nft 'add table inet heddle_policy; add chain inet heddle_policy forward { type filter hook forward priority 0; }'
-	heddle gc
+	run_heddle gc
 	assert_silent
 	kill_container a
 	heddle_ok gc --dry-run

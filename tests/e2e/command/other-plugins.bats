@@ -30,7 +30,7 @@ setup() {
 }
 teardown() { lab_teardown; }
 
-need_upstream() { [[ -x $UPSTREAM/portmap ]] || skip "no upstream plugins in $UPSTREAM: install containernetworking-plugins"; }
+need_upstream_plugins() { [[ -x $UPSTREAM/portmap ]] || skip "no upstream plugins in $UPSTREAM: install containernetworking-plugins"; }
 
 # engine CNI_PATH ADD|DEL NAME [HOST_PORT]
 engine() {
@@ -58,7 +58,7 @@ has_no_elements_of() { [[ -z $(tagged_elements "$1") ]]; }
 
 # origins ID=ORIGIN…: what ps lists
 origins() {
-	heddle ps --format '{{.ID}}={{.Origin}}'
+	run_heddle ps --format '{{.ID}}={{.Origin}}'
 	[[ ${out//$'\n'/ } == "$*" ]] || fail "expected $*"
 }
 
@@ -79,7 +79,7 @@ repair_as_before() {
 
 @test "upstream's containers are listed, but neither repaired, checked nor touched by the package's scripts" {
 	local before
-	need_upstream
+	need_upstream_plugins
 	engine "$UPSTREAM" ADD a 8080
 	engine "$UPSTREAM" ADD b 8081
 	kill_container b
@@ -88,11 +88,11 @@ repair_as_before() {
 
 	heddle_ok repair
 	[[ $out == 'nothing to repair: 0 attachments'* ]] || fail "repair"
-	heddle repair a
+	run_heddle repair a
 	[[ $status == 1 && $errout == *"heddle's plugins did not attach it"* ]] || fail "repair a"
 	heddle_ok check --json a
 	assert_json '.[0] | .State == "unchecked" and (.Why | contains("did not attach it"))'
-	heddle doctor --json
+	run_heddle doctor --json
 	assert_json 'all(.[]; .mend | contains("heddle repair") | not)'
 	prerm tell_before
 	[[ -z $errout ]] || fail "prerm has named them"
@@ -106,12 +106,12 @@ repair_as_before() {
 	origins a=other
 
 	in_ns a ip route delete default
-	heddle why a 198.51.100.1:80
+	run_heddle why a 198.51.100.1:80
 	[[ $status == 1 && $out == *'no default route'*'Restart a with its engine'* ]] || fail "why"
 }
 
 @test "after a flush the watcher restores heddle's container, and not upstream's on the same network" {
-	need_upstream
+	need_upstream_plugins
 	engine "$UPSTREAM" ADD a 8080
 	engine "$PLUGINS" ADD b 8081
 	# As under a release that recorded no ADD.
@@ -126,7 +126,7 @@ repair_as_before() {
 }
 
 @test "the record of heddle's ADD does not count for upstream's later ADD of the same container" {
-	need_upstream
+	need_upstream_plugins
 	without_masquerading
 	engine "$PLUGINS" ADD a
 	engine "$UPSTREAM" DEL a
@@ -149,7 +149,7 @@ repair_as_before() {
 }
 
 @test "heddle's portmap is repaired behind another project's interface" {
-	need_upstream
+	need_upstream_plugins
 	without_masquerading
 	mixed_plugins bridge
 	engine "$MIXED" ADD a 8080
@@ -166,7 +166,7 @@ repair_as_before() {
 }
 
 @test "behind another project's interface, repair runs only those of heddle's plugins that the ADD ran" {
-	need_upstream
+	need_upstream_plugins
 	without_masquerading
 	mixed_plugins bridge
 	ln -s "$UPSTREAM/portmap" "${MIXED%%:*}"
@@ -181,7 +181,7 @@ repair_as_before() {
 }
 
 @test "repair removes the elements that it once added for upstream's container, and keeps those of an ADD" {
-	need_upstream
+	need_upstream_plugins
 	engine "$UPSTREAM" ADD a 8080
 	repair_as_before a 8080
 	mixed_plugins bridge
@@ -199,14 +199,14 @@ repair_as_before() {
 }
 
 @test "after a flush, misplaced elements are told from an ADD's by the interface plugin" {
-	need_upstream
+	need_upstream_plugins
 	engine "$UPSTREAM" ADD a 8080
 	mixed_plugins their-bridge
 	engine "$MIXED" ADD b 8081
 	on_host sh -ec 'iptables -t nat -F; iptables -F'
 	repair_as_before a 8080
 	forget_adds
-	heddle repair
+	run_heddle repair
 	has_no_elements_of a
 	is_published 8081
 	origins a=other b=chained
@@ -215,7 +215,7 @@ repair_as_before() {
 @test "the upgrade removes what the last release's repair added for upstream's containers, and nothing else" {
 	local before own
 	need_full
-	need_upstream
+	need_upstream_plugins
 	has_release 2.0.0-5 || skip "the history lacks the release"
 	old_release 2.0.0-5
 	netns_add c

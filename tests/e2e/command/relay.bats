@@ -108,7 +108,7 @@ load relay
 		nft 'add chain inet own pass { policy drop; }' | nft 'add chain inet own pass { policy accept; }'
 	END
 	assert_relayed
-	heddle doctor --json
+	run_heddle doctor --json
 	assert_json '[.[] | select(.check == "relay").finding] | length == 1 and (.[0] | startswith("port 8081 of c2"))'
 
 	heddle_ok why :8080
@@ -118,7 +118,7 @@ load relay
 	heddle_ok why "$OUTSIDE6" :8080
 	[[ $out == *"($WAN6)"* ]] || fail "why should follow the client's family"
 	in_ns host iptables -I FORWARD -p tcp --dport 80 -j DROP
-	heddle why :8080
+	run_heddle why :8080
 	[[ $status == 1 && $out == *"IPv6 clients do connect, to $WAN6"* ]] || fail "why should report both families"
 	in_ns host sh -c "$(tail -n 1 <<<"$out")"
 	in_ns host sh -ec 'ip6tables -A INPUT -p tcp --dport 8080 -j DROP'
@@ -348,9 +348,9 @@ load relay
 	web
 	assert_answer "c1 80 $OUTSIDE4" outside tcp "$WAN4" 8080
 	assert_not_relayed
-	heddle doctor --json
+	run_heddle doctor --json
 	assert_json 'any(.finding | test("heddle-ports does not run"))'
-	heddle repair
+	run_heddle repair
 	[[ $status == 1 && $errout == *'port 14'* ]]
 	kill_and_wait "$(in_ns host ss -Hltnp sport 14 | sed 's/.*pid=//; s/,.*//')"
 	heddle_ok repair
@@ -472,15 +472,15 @@ load relay
 	heddle_ok doctor --json
 	assert_json 'length == 0'
 	kill_and_wait "$(ps -o ppid= "$(worker)" | tr -d ' ')"
-	heddle why outside "[$WAN6]:8080"
+	run_heddle why outside "[$WAN6]:8080"
 	[[ $status == 1 && $out == *'does not run'*'heddle repair'* ]] || fail "why should miss the relay"
 	heddle_ok repair
 	assert_relayed
 
 	in_ns host ip6tables -I FORWARD -s 2001:db8:bad::/48 -j DROP
-	heddle why outside "[$WAN6]:8080"
+	run_heddle why outside "[$WAN6]:8080"
 	[[ $status == 1 && $out == *'chain FORWARD of table ip6 filter'*'-o relay=force'* ]] || fail "why should name the chain"
-	heddle doctor --json
+	run_heddle doctor --json
 	assert_json 'length == 1 and .[0].check == "relay" and (.[0].finding | test("chain FORWARD of table ip6 filter"))'
 	assert_not_relayed
 
@@ -503,9 +503,9 @@ load relay
 	assert_not_relayed
 	assert_closed host tcp ::1 8080
 	assert_answer "c1 80 $OUTSIDE4" outside tcp "$WAN4" 8080
-	heddle why outside "[$WAN6]:8080"
+	run_heddle why outside "[$WAN6]:8080"
 	[[ $status == 1 && $out == *'has no IPv6 address'* ]] || fail "why should say that it is not relayed"
-	heddle network create -o relay=on other
+	run_heddle network create -o relay=on other
 	[[ $status != 0 && $errout == *'off, auto or force'* ]]
 }
 

@@ -21,7 +21,7 @@ outer() { in_ns host "$@"; }
 inside() { in_ns web "$@"; }
 
 assert_repaired() {
-	heddle repair
+	run_heddle repair
 	[[ $status == 0 && $out == "repaired "* ]] || fail "CHECK should see and REPAIR fix: $1"
 	[[ $1 != *route_localnet* ]] || wait_for 30 has_no_detour
 }

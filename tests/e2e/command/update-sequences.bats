@@ -92,7 +92,7 @@ update_randomly() {
 		fi
 	done
 	((${#flags[@]} > 0)) || return 0
-	heddle network update --json "${flags[@]}" web
+	run_heddle network update --json "${flags[@]}" web
 	echo "update ${flags[*]}: $status $errout"
 	assert_ok
 	for key in "${!wanted[@]}"; do value[$key]=${wanted[$key]}; done

@@ -20,8 +20,8 @@ teardown() {
 }
 
 # request POOL: prints the address, or the error
-request() { plugin a IpamDriver.RequestAddress "{\"PoolID\": \"$1\"}" | jq -r '.Address // .Err'; }
-release() { plugin a IpamDriver.ReleaseAddress "{\"PoolID\": \"$1\", \"Address\": \"$2\"}" >/dev/null; }
+request() { driver_call a IpamDriver.RequestAddress "{\"PoolID\": \"$1\"}" | jq -r '.Address // .Err'; }
+release() { driver_call a IpamDriver.ReleaseAddress "{\"PoolID\": \"$1\", \"Address\": \"$2\"}" >/dev/null; }
 
 # attached CONTAINER NETWORK: attaches a new container, and prints its global addresses
 attached() {
@@ -65,15 +65,15 @@ attached() {
 }
 
 @test "the --ip-range of each family is enforced without a response from dockerd" {
-	plugin a IpamDriver.RequestPool '{"AddressSpace": "heddle", "Pool": "10.1.0.0/24", "SubPool": "10.1.0.128/25"}'
-	plugin a IpamDriver.RequestPool '{"AddressSpace": "heddle", "Pool": "fd00:1::/64", "SubPool": "fd00:1::100/120", "V6": true}'
-	plugin a NetworkDriver.CreateNetwork '{"NetworkID": "n1",
+	driver_call a IpamDriver.RequestPool '{"AddressSpace": "heddle", "Pool": "10.1.0.0/24", "SubPool": "10.1.0.128/25"}'
+	driver_call a IpamDriver.RequestPool '{"AddressSpace": "heddle", "Pool": "fd00:1::/64", "SubPool": "fd00:1::100/120", "V6": true}'
+	driver_call a NetworkDriver.CreateNetwork '{"NetworkID": "n1",
 		"IPv4Data": [{"AddressSpace": "heddle", "Pool": "10.1.0.0/24", "Gateway": "10.1.0.1/24"}],
 		"IPv6Data": [{"AddressSpace": "heddle", "Pool": "fd00:1::/64", "Gateway": "fd00:1::1/64"}]}'
 	[[ $(request 10.1.0.0/24) == 10.1.0.128/24 ]]
 	[[ $(request fd00:1::/64) == fd00:1::100/64 ]]
-	plugin_refused a IpamDriver.RequestPool '{"AddressSpace": "heddle", "Pool": "10.2.0.0/24", "SubPool": "x"}' 'invalid ip-range x'
-	plugin a IpamDriver.RequestPool '{"AddressSpace": "heddle", "Pool": "0.0.0.0/26"}' | jq_true '.Pool == "10.48.0.0/26"'
+	driver_refused a IpamDriver.RequestPool '{"AddressSpace": "heddle", "Pool": "10.2.0.0/24", "SubPool": "x"}' 'invalid ip-range x'
+	driver_call a IpamDriver.RequestPool '{"AddressSpace": "heddle", "Pool": "0.0.0.0/26"}' | jq_true '.Pool == "10.48.0.0/26"'
 }
 
 @test "a reused address has no conntrack, neighbour or name entries of its previous container" {
@@ -81,9 +81,9 @@ attached() {
 	flows() { on_host a conntrack -L 2>/dev/null | grep -cF "src=$1 " || :; }
 	mac_is() { [[ $(in_container a stays ip neighbour show 10.48.0.2) == *"$1"* ]]; }
 	heddle a network create --subnet $pool web
-	bridge=$(on_host a jq -r '.plugins[0].bridge' "$(conflist web)")
+	bridge=$(on_host a jq -r '.plugins[0].bridge' "$(conflist_path web)")
 	[[ $(attached old web) == 10.48.0.2 && $(attached stays web) == 10.48.0.3 ]]
-	reaches a stays 10.48.0.2
+	container_reaches a stays 10.48.0.2
 	in_container a old bash -c 'echo >/dev/udp/10.48.0.1/9'
 	in_container a stays bash -c 'echo >/dev/udp/10.48.0.1/9'
 	host_reaches a 10.48.0.2
@@ -91,9 +91,9 @@ attached() {
 	(($(flows 10.48.0.2) > 0))
 	[[ -n $(on_host a ip neighbour show 10.48.0.2 dev "$bridge") ]]
 
-	plugin a NetworkDriver.CreateNetwork '{"NetworkID": "n1", "Options": {"com.docker.network.generic": {"network": "web"}}}'
+	driver_call a NetworkDriver.CreateNetwork '{"NetworkID": "n1", "Options": {"com.docker.network.generic": {"network": "web"}}}'
 	[[ $(request $pool) == 10.48.0.2/24 ]]
-	mac=$(plugin a NetworkDriver.CreateEndpoint '{"NetworkID": "n1", "EndpointID": "e1", "Interface": {"Address": "10.48.0.2/24"}}' |
+	mac=$(driver_call a NetworkDriver.CreateEndpoint '{"NetworkID": "n1", "EndpointID": "e1", "Interface": {"Address": "10.48.0.2/24"}}' |
 		jq -er .Interface.MacAddress)
 	(($(flows 10.48.0.2) == 0 && $(flows 10.48.0.3) > 0))
 	[[ -z $(on_host a ip neighbour show 10.48.0.2 dev "$bridge") ]]
@@ -118,7 +118,7 @@ attached() {
 	wait_for has_conflist a own
 	[[ $(attached other own) == '10.6.0.127 fd00:6::1ff' ]]
 	run_on a dock own
-	reaches a other "$(docker_ip a dock own)"
+	container_reaches a other "$(docker_ip a dock own)"
 
 	# Two macvlan networks on one LAN.
 	heddle a network create "${lan[@]}" --ip-range 10.9.0.104/30 first
@@ -140,6 +140,6 @@ attached() {
 	[[ $status -eq 1 && $output == *'Pool overlaps'* ]]
 	heddle a network create "${lan[@]}" --ip-range 10.9.0.120/30 second
 	[[ $(attached one first) == 10.9.0.104 && $(attached two second) == 10.9.0.120 ]]
-	reaches a one 10.9.0.120
+	container_reaches a one 10.9.0.120
 	[[ $(heddle a doctor --json) != *'of second overlap'* ]]
 }

@@ -22,14 +22,14 @@ has_forgotten_subnet() { ! knows_subnet "$@"; }
 	home=$(first_subnet b home)
 	# In netd's pool, and without a bridge, as after a reboot.
 	heddle b network create --subnet 10.64.0.0/23 idle
-	on_host b ip link del "$(on_host b jq -r '.plugins[0].bridge' "$(conflist idle)")"
+	on_host b ip link del "$(on_host b jq -r '.plugins[0].bridge' "$(conflist_path idle)")"
 	wait_for knows_subnet a "$home"
 	wait_for knows_subnet a 10.64.0.0/23
 
 	heddle a network create --scope swarm shop
 	[[ $(first_subnet a shop) == 10.64.2.0/24 ]]
 	driver_start a
-	pool=$(plugin a IpamDriver.RequestPool '{"AddressSpace": "heddle"}' | jq -r .Pool)
+	pool=$(driver_call a IpamDriver.RequestPool '{"AddressSpace": "heddle"}' | jq -r .Pool)
 	[[ $home == 10.48.0.0/20 && $pool == 10.48.16.0/20 ]]
 
 	# It contains neither the gateway nor a container.
@@ -43,7 +43,7 @@ has_forgotten_subnet() { ! knows_subnet "$@"; }
 	heddle b network rm idle
 	wait_for has_forgotten_subnet a 10.64.0.0/23
 	heddle b attach --network clash c2
-	reaches b c2 "$(address a c1 4)"
+	container_reaches b c2 "$(container_address a c1 4)"
 }
 
 compose() {

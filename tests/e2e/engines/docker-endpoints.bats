@@ -13,11 +13,11 @@ teardown() { docker_teardown; hosts_teardown; }
 
 # link_network NETWORK: create Docker's entry n1 for it
 link_network() {
-	plugin a NetworkDriver.CreateNetwork "{\"NetworkID\": \"n1\", \"Options\": {\"com.docker.network.generic\": {\"network\": \"$1\"}}}"
+	driver_call a NetworkDriver.CreateNetwork "{\"NetworkID\": \"n1\", \"Options\": {\"com.docker.network.generic\": {\"network\": \"$1\"}}}"
 }
 # endpoint METHOD ID [JSON]: call a method of an endpoint on n1, with the further keys of JSON
 endpoint() {
-	plugin a "NetworkDriver.$1" "$(jq -c --arg id "$2" '. + {NetworkID: "n1", EndpointID: $id}' <<<"${3:-{\}}")"
+	driver_call a "NetworkDriver.$1" "$(jq -c --arg id "$2" '. + {NetworkID: "n1", EndpointID: $id}' <<<"${3:-{\}}")"
 }
 is_healthy() { heddle a check "$1" >/dev/null; }
 mac_of() { docker_ip a "$1" "$2" MacAddress; }
@@ -49,10 +49,10 @@ mac_of() { docker_ip a "$1" "$2" MacAddress; }
 	heddle a network create --subnet 10.6.0.0/24 --ipv6 --subnet fd00:6::/64 dual
 	link_network dual
 
-	plugin a IpamDriver.RequestAddress "$address"
+	driver_call a IpamDriver.RequestAddress "$address"
 	start off 10.6.0.2 fd00:6::2 net.ipv4.conf.IFNAME.log_martians=1,net.ipv6.conf.IFNAME.disable_ipv6=1 |
 		jq_true '.Gateway == "10.6.0.1" and .GatewayIPv6 == null'
-	plugin a IpamDriver.ReleaseAddress "$address"
+	driver_call a IpamDriver.ReleaseAddress "$address"
 	on_host a test ! -e $leases/fd00:6::2
 	[[ $(heddle a names dual) == *10.6.0.2* && $(heddle a names dual) != *fd00:6::2* ]]
 

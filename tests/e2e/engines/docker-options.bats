@@ -17,9 +17,9 @@ BRIDGE=com.docker.network.bridge
 
 # link_request OPTIONS [FILTER]: dockerd's CreateNetwork for an entry with these driver options, changed by jq's FILTER
 link_request() { jq -nc "{NetworkID: \"n1\", Options: {\"com.docker.network.generic\": $1}} | ${2:-.}"; }
-links() { [[ $(plugin a NetworkDriver.CreateNetwork "$(link_request "$@")") == '{}' ]]; }
+links() { [[ $(driver_call a NetworkDriver.CreateNetwork "$(link_request "$@")") == '{}' ]]; }
 # link_refused TEXT OPTIONS [FILTER]
-link_refused() { plugin_refused a NetworkDriver.CreateNetwork "$(link_request "${@:2}")" "$1"; }
+link_refused() { driver_refused a NetworkDriver.CreateNetwork "$(link_request "${@:2}")" "$1"; }
 
 options_of() { heddle a network inspect "$1" | jq_sorted -c '.[0].Options'; }
 # note TEXT: doctor has such a note, and nothing worse
@@ -64,9 +64,9 @@ place_in_namespace() {
 	link_refused 'network base has ports=heddle' '{network: "base", ports: "docker"}'
 	link_refused 'does not have the subnet 172.18.0.0/16' '{network: "base"}' '.IPv4Data = [{Pool: "172.18.0.0/16"}]'
 	link_refused 'use --gateway 10.82.0.254' '{network: "base"}' '.IPv4Data = [{Pool: "10.82.0.0/24", Gateway: "10.82.0.1/24"}]'
-	plugin_refused a IpamDriver.RequestPool \
+	driver_refused a IpamDriver.RequestPool \
 		'{"AddressSpace": "heddle", "Pool": "10.82.0.0/24", "SubPool": "10.82.0.0/25", "Options": {"network": "base"}}' 'leave out --ip-range'
-	plugin_refused a IpamDriver.RequestPool '{"AddressSpace": "heddle", "Options": {"foo": "bar"}}' 'unknown IPAM option foo'
+	driver_refused a IpamDriver.RequestPool '{"AddressSpace": "heddle", "Options": {"foo": "bar"}}' 'unknown IPAM option foo'
 
 	# Another tool's conflist does not have heddle's defaults.
 	on_host a tee /etc/cni/net.d/10-theirs.conflist <<<'{"cniVersion": "1.0.0", "name": "theirs", "plugins": [{"type": "bridge", "mtu": 1400,
@@ -116,7 +116,7 @@ place_in_namespace() {
 	[[ $(on_host a nft list ruleset | grep -A 4 -E 'set (isolated_hairpin|hairpin_ports)') != *elements* ]]
 
 	# The policy "isolated" alone, as in a hand-written conflist and in one of an earlier release, keeps these ports closed.
-	file=$(conflist apart)
+	file=$(conflist_path apart)
 	on_host a sh -c "jq 'del(.plugins[0].firewall.hairpin)' $file >/run/new && cat /run/new >$file"
 	heddle a attach --network apart -p 8080:80 web
 	heddle a attach --network apart app
@@ -222,7 +222,7 @@ watcher_end() {
 	[[ $fix == 'Name another server in dns of the service wiki in compose.yaml. Then run `docker compose up -d`.' ]] || fail "$fix"
 	docker a rm --force wiki
 
-	id=$(conflist "docker-${id:0:12}")
+	id=$(conflist_path "docker-${id:0:12}")
 	on_host a sh -c "jq '.plugins[0].firewall.routedSources = false' $id >/run/new && cat /run/new >$id"
 	run_on a wiki shop --stop-signal KILL -p 8080:80
 	[[ $(routers) == 0 ]]
@@ -307,7 +307,7 @@ routers() { on_host a nft -j list set inet heddle routers | jq '.nftables[1].set
 	run_on a inner closed --stop-signal KILL
 	for key in 'spoofchk = true' 'egress = []' 'ingress = []'; do
 		[[ $key == spoofchk* || -e /proc/sys/net/bridge ]] || continue
-		on_host a sh -c "jq '.plugins[0].firewall |= (del(.spoofchk, .egress) | .$key)' $(conflist other) >/run/new && cat /run/new >$(conflist other)"
+		on_host a sh -c "jq '.plugins[0].firewall |= (del(.spoofchk, .egress) | .$key)' $(conflist_path other) >/run/new && cat /run/new >$(conflist_path other)"
 		run_on a limited other --stop-signal KILL
 		[[ $(routers) == 2 ]]
 		docker a rm --force limited

@@ -23,7 +23,7 @@ teardown() {
 	local log=$BATS_TEST_TMPDIR/repair-a bridge
 	heddle a network create front
 	heddle a network create back
-	bridge=$(on_host a jq -r '.plugins[0].bridge' "$(conflist back)")
+	bridge=$(on_host a jq -r '.plugins[0].bridge' "$(conflist_path back)")
 	container_new a plain
 	heddle a attach --network front plain
 	# As after a boot.

@@ -79,7 +79,7 @@ driver_is_silent() { diff /dev/null "$BATS_TEST_TMPDIR/driver-a.log"; }
 	local sandbox endpoint
 	leave() {
 		read -r sandbox endpoint < <(docker a inspect -f '{{with .NetworkSettings}}{{.SandboxKey}} {{.Networks.web.EndpointID}}{{end}}' "$1")
-		[[ -n $sandbox && $(plugin a NetworkDriver.Leave "{\"EndpointID\": \"$endpoint\"}") == '{}' ]]
+		[[ -n $sandbox && $(driver_call a NetworkDriver.Leave "{\"EndpointID\": \"$endpoint\"}") == '{}' ]]
 	}
 	need_full
 	docker_host a

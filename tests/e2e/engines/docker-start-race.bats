@@ -14,7 +14,7 @@ setup() {
 	host_start a
 	driver_start a
 	heddle a network create --subnet 10.5.0.0/24 web
-	[[ $(plugin a NetworkDriver.CreateNetwork '{"NetworkID": "n1", "Options": {"com.docker.network.generic": {"network": "web"}}}') == '{}' ]]
+	[[ $(driver_call a NetworkDriver.CreateNetwork '{"NetworkID": "n1", "Options": {"com.docker.network.generic": {"network": "web"}}}') == '{}' ]]
 	container_new a dock
 	mock_api_start
 }
@@ -51,8 +51,8 @@ mock_api_start() {
 
 # join_endpoint SANDBOX
 join_endpoint() {
-	plugin a NetworkDriver.CreateEndpoint '{"NetworkID": "n1", "EndpointID": "e1", "Interface": {"Address": "10.5.0.9/24"}}' >/dev/null
-	plugin a NetworkDriver.Join "{\"NetworkID\": \"n1\", \"EndpointID\": \"e1\", \"SandboxKey\": \"$1\"}" |
+	driver_call a NetworkDriver.CreateEndpoint '{"NetworkID": "n1", "EndpointID": "e1", "Interface": {"Address": "10.5.0.9/24"}}' >/dev/null
+	driver_call a NetworkDriver.Join "{\"NetworkID\": \"n1\", \"EndpointID\": \"e1\", \"SandboxKey\": \"$1\"}" |
 		jq_true '.InterfaceName.SrcName == "hde1" and
 			.StaticRoutes == [{"Destination": "169.254.53.53/32", "RouteType": 0, "NextHop": "10.5.0.1"}]'
 }

@@ -13,16 +13,16 @@ teardown() { docker_teardown; hosts_teardown; }
 # driver_joins HOST ENDPOINT ADDRESS [OPTIONS]: replay dockerd's calls for a container on the network n1; prints the response to
 # Join
 driver_joins() {
-	plugin "$1" NetworkDriver.CreateEndpoint "{\"NetworkID\": \"n1\", \"EndpointID\": \"$2\", \"Interface\": {\"Address\": \"$3\"}}" >/dev/null
-	plugin "$1" NetworkDriver.Join "{\"NetworkID\": \"n1\", \"EndpointID\": \"$2\", \"SandboxKey\": \"/run/netns/${5:-$2}\", \"Options\": ${4:-{\}}}"
+	driver_call "$1" NetworkDriver.CreateEndpoint "{\"NetworkID\": \"n1\", \"EndpointID\": \"$2\", \"Interface\": {\"Address\": \"$3\"}}" >/dev/null
+	driver_call "$1" NetworkDriver.Join "{\"NetworkID\": \"n1\", \"EndpointID\": \"$2\", \"SandboxKey\": \"/run/netns/${5:-$2}\", \"Options\": ${4:-{\}}}"
 }
 driver_leaves() {
-	[[ $(plugin "$1" NetworkDriver.Leave "{\"NetworkID\": \"n1\", \"EndpointID\": \"$2\"}") == '{}' ]]
-	[[ $(plugin "$1" NetworkDriver.DeleteEndpoint "{\"NetworkID\": \"n1\", \"EndpointID\": \"$2\"}") == '{}' ]]
+	[[ $(driver_call "$1" NetworkDriver.Leave "{\"NetworkID\": \"n1\", \"EndpointID\": \"$2\"}") == '{}' ]]
+	[[ $(driver_call "$1" NetworkDriver.DeleteEndpoint "{\"NetworkID\": \"n1\", \"EndpointID\": \"$2\"}") == '{}' ]]
 }
 # driver_network HOST NETWORK: create Docker's entry n1 for NETWORK
 driver_network() {
-	[[ $(plugin "$1" NetworkDriver.CreateNetwork "{\"NetworkID\": \"n1\", \"Options\": {\"com.docker.network.generic\": {\"network\": \"$2\"${3:+, $3}}}}") == '{}' ]]
+	[[ $(driver_call "$1" NetworkDriver.CreateNetwork "{\"NetworkID\": \"n1\", \"Options\": {\"com.docker.network.generic\": {\"network\": \"$2\"${3:+, $3}}}}") == '{}' ]]
 }
 
 @test "the driver: port ranges, outbound connectivity, and routes to the DNS server" {
@@ -64,10 +64,10 @@ driver_network() {
 	driver_network a web
 	# n1 was being removed, and n2 had no name yet.
 	on_host a sh -c "cd $ids && : >n1.keep && ln -s '?' n2 && touch -h -d '1 hour ago' n2"
-	[[ $(plugin a NetworkDriver.CreateEndpoint '{"NetworkID": "n2", "EndpointID": "e1", "Interface": {"Address": "10.6.0.2/24"}}' |
+	[[ $(driver_call a NetworkDriver.CreateEndpoint '{"NetworkID": "n2", "EndpointID": "e1", "Interface": {"Address": "10.6.0.2/24"}}' |
 		jq -r .Err) == *'network n2: remove it with docker network rm'* ]]
-	[[ $(plugin a NetworkDriver.DeleteNetwork '{"NetworkID": "n2"}') == '{}' ]]
-	[[ $(plugin a NetworkDriver.DeleteNetwork '{"NetworkID": "n1"}') == '{}' ]]
+	[[ $(driver_call a NetworkDriver.DeleteNetwork '{"NetworkID": "n2"}') == '{}' ]]
+	[[ $(driver_call a NetworkDriver.DeleteNetwork '{"NetworkID": "n1"}') == '{}' ]]
 	[[ -z $(on_host a ls "$ids") ]]
 	heddle a network rm web
 	nothing_is_left a
@@ -102,7 +102,7 @@ socketserver.UnixStreamServer("/run/docker.sock", Handler).serve_forever()' >"$B
 	heddle a network create --subnet 10.5.0.0/24 web
 	heddle a network create --subnet 10.6.0.0/24 lost
 	for name in web:n1 lost:n2; do
-		on_host a sed -i "s/\"creator\": \"heddle\"/\"creator\": \"docker\", \"creatorID\": \"${name#*:}\"/" "$(conflist "${name%:*}")"
+		on_host a sed -i "s/\"creator\": \"heddle\"/\"creator\": \"docker\", \"creatorID\": \"${name#*:}\"/" "$(conflist_path "${name%:*}")"
 	done
 	on_host a sh -ec 'mkdir -p /run/docker/plugins; touch /run/docker.pid /run/docker/plugins/heddle.sock'
 	late_dockerd a
@@ -138,12 +138,12 @@ swarm_answers() { swarm NetworkDriver.GetCapabilities '{}' >/dev/null 2>&1; }
 	cluster_start a
 	driver_start a
 	heddle a network create --driver overlay --scope swarm --subnet "$pool" web
-	[[ $(plugin a IpamDriver.RequestPool '{"AddressSpace": "heddle", "Options": {"network": "web"}}' | jq -r .PoolID) == "$pool" ]]
+	[[ $(driver_call a IpamDriver.RequestPool '{"AddressSpace": "heddle", "Options": {"network": "web"}}' | jq -r .PoolID) == "$pool" ]]
 	driver_network a web
-	release() { plugin a IpamDriver.ReleaseAddress "{\"PoolID\": \"$pool\", \"Address\": \"10.20.0.9\"}"; }
+	release() { driver_call a IpamDriver.ReleaseAddress "{\"PoolID\": \"$pool\", \"Address\": \"10.20.0.9\"}"; }
 	container_new a one
 	container_new a two
-	[[ $(plugin a IpamDriver.RequestAddress "{\"PoolID\": \"$pool\", \"Address\": \"10.20.0.9\"}" | jq -r .Address) == 10.20.0.9/24 ]]
+	[[ $(driver_call a IpamDriver.RequestAddress "{\"PoolID\": \"$pool\", \"Address\": \"10.20.0.9\"}" | jq -r .Address) == 10.20.0.9/24 ]]
 	refused_to() {
 		run heddle a attach --network web --ip 10.20.0.9 "$1"
 		[[ $status -ne 0 && $output == *10.20.0.9* ]]
@@ -155,16 +155,16 @@ swarm_answers() { swarm NetworkDriver.GetCapabilities '{}' >/dev/null 2>&1; }
 	refused_to one
 	driver_joins a e1 10.20.0.9/24 | jq_true .InterfaceName.SrcName
 	[[ $(heddle a ps --format '{{.Network}} {{.Addresses}}') == 'web 10.20.0.9/24' ]]
-	plugin a NetworkDriver.Leave '{"NetworkID": "n1", "EndpointID": "e1"}'
+	driver_call a NetworkDriver.Leave '{"NetworkID": "n1", "EndpointID": "e1"}'
 	refused_to one
-	[[ $(plugin a NetworkDriver.DeleteEndpoint '{"NetworkID": "n1", "EndpointID": "e1"}') == '{}' && $(release) == '{}' ]]
+	[[ $(driver_call a NetworkDriver.DeleteEndpoint '{"NetworkID": "n1", "EndpointID": "e1"}') == '{}' && $(release) == '{}' ]]
 	heddle a attach --network web --ip 10.20.0.9 one
 	# dockerd retries a call whose response was lost.
 	[[ $(release) == '{}' ]]
 	refused_to two
 	heddle a detach one
 	# Only Docker's entry is removed, since other hosts have the network, too.
-	[[ $(plugin a NetworkDriver.DeleteNetwork '{"NetworkID": "n1"}') == '{}' ]]
+	[[ $(driver_call a NetworkDriver.DeleteNetwork '{"NetworkID": "n1"}') == '{}' ]]
 	heddle a network inspect web
 
 	nsenter --target "${HOST_PIDS[a]}" --mount --net -- setpriv --pdeathsig KILL \
@@ -172,7 +172,7 @@ swarm_answers() { swarm NetworkDriver.GetCapabilities '{}' >/dev/null 2>&1; }
 	disown
 	wait_for swarm_answers
 	[[ $(swarm NetworkDriver.GetCapabilities '{}' | jq -r .ConnectivityScope) == global ]]
-	[[ $(plugin a NetworkDriver.GetCapabilities '{}' | jq -r .ConnectivityScope) == local ]]
+	[[ $(driver_call a NetworkDriver.GetCapabilities '{}' | jq -r .ConnectivityScope) == local ]]
 	[[ $(swarm NetworkDriver.CreateNetwork '{"NetworkID": "s0"}' | jq -r .Err) == *"needs --config-from heddle-NAME"* ]]
 	[[ $(swarm NetworkDriver.CreateNetwork '{"NetworkID": "s1", "Options": {"com.docker.network.generic": {"network": "web"}}}') == '{}' ]]
 }
@@ -582,7 +582,7 @@ has_no_elements_of_containers() { ! our_elements "$1" | grep -q 'eth0\|docker'; 
 		db A soon: NOERROR $ip
 		store A: NOERROR $ip
 		$(docker b inspect -f '{{.Id}}' db | head -c 12) A: NOERROR $ip
-		plain A soon: NOERROR $(address b plain 4)
+		plain A soon: NOERROR $(container_address b plain 4)
 	END
 	docker_pings_name a app db
 	docker_pings_name a app plain

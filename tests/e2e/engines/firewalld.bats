@@ -97,7 +97,7 @@ sources() { firewall-cmd --zone="${1:-trusted}" --list-sources | tr ' ' '\n' | g
 	attach c1 a
 	attach c2 a
 	[[ $(sources work | wc -l) == 4 && -z $(sources) ]] || fail "sources: $(sources work)"
-	gc "$(firewall_conf a)" c2/eth0
+	cni_gc "$(firewall_conf a)" c2/eth0
 	assert_silent
 	[[ $(sources work) == "$(ip4 c2)/32"$'\n'"$(ip6 c2)/128" ]] || fail "sources: $(sources work)"
 	join c3 b
@@ -105,7 +105,7 @@ sources() { firewall-cmd --zone="${1:-trusted}" --list-sources | tr ' ' '\n' | g
 	assert_error 5 INVALID_ZONE nowhere
 	# The config names another zone by now.
 	keys[a]='.backend = "firewalld" | .firewalldZone = "home"'
-	gc "$(firewall_conf a)"
+	cni_gc "$(firewall_conf a)"
 	assert_silent
 	[[ -z $(sources work) ]] || fail "sources: $(sources work)"
 	assert_none_left

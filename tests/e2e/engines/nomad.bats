@@ -177,7 +177,7 @@ has_no_attachments() { [[ -z $(heddle "$1" ps --quiet) ]]; }
 	serves local 127.0.0.1:80 in_container a "$(alloc_of local)"
 	[[ $(heddle a ps --format '{{.Name}}' | grep . | sort -u | xargs) == 'web.local web.near web.plain' ]]
 	near=$(alloc_of near)
-	far=$(address b "$(alloc_of far)" 4)
+	far=$(container_address b "$(alloc_of far)" 4)
 	on_host a "$PY_DIR/dns.py" ask /run/netns/ <<<"$near web.far A soon: NOERROR $far"
 	wait_for serves far "$far:80" in_container a "$near"
 
@@ -222,7 +222,7 @@ has_no_attachments() { [[ -z $(heddle "$1" ps --quiet) ]]; }
 	wait_for serves new "$(host_ip a):8081" on_host b
 	serves old "$(host_ip a):8080" on_host b
 	serves old 127.0.0.1:80 in_container a "$alloc"
-	[[ $(address a "$alloc" 4) != "$(address a "$(alloc_of new)" 4)" ]]
+	[[ $(container_address a "$alloc" 4) != "$(container_address a "$(alloc_of new)" 4)" ]]
 
 	nomad job stop -detach old >/dev/null
 	nomad job stop -detach new >/dev/null

@@ -27,25 +27,25 @@ finds() { docker_pings a "$1" "$2"; }
 answers() { on_host a "$PY_DIR/dns.py" ask /run/netns/ <<<"$1 $2 $3: NOERROR $4" >/dev/null; }
 
 # bridge NETWORK: its name
-bridge() { on_host a jq -r '.plugins[0].bridge' "$(conflist "$1")"; }
+bridge() { on_host a jq -r '.plugins[0].bridge' "$(conflist_path "$1")"; }
 
 @test "the driver: a Docker endpoint is an attachment of heddle's network" {
 	local address joined link
 	driver_start a
 	heddle a network create --subnet 10.48.0.0/24 web
-	plugin_refused a NetworkDriver.CreateNetwork '' 'NetworkID is missing'
-	plugin_refused a NetworkDriver.CreateNetwork '{"NetworkID": "n9", "Options": {"com.docker.network.generic": {"network": "warp"}}}' warp
-	plugin_refused a NetworkDriver.Join '[]' 'EndpointID is missing'
-	plugin_refused a NetworkDriver.Join '{"EndpointID": "e9"}' 'endpoint e9 is unknown'
-	plugin_refused a NetworkDriver.Nothing '{}' 'no such method'
+	driver_refused a NetworkDriver.CreateNetwork '' 'NetworkID is missing'
+	driver_refused a NetworkDriver.CreateNetwork '{"NetworkID": "n9", "Options": {"com.docker.network.generic": {"network": "warp"}}}' warp
+	driver_refused a NetworkDriver.Join '[]' 'EndpointID is missing'
+	driver_refused a NetworkDriver.Join '{"EndpointID": "e9"}' 'endpoint e9 is unknown'
+	driver_refused a NetworkDriver.Nothing '{}' 'no such method'
 
 	# Replay dockerd's calls for a network that joins heddle's.
-	[[ $(plugin a IpamDriver.RequestPool '{"AddressSpace": "heddle", "Pool": "10.48.0.0/24", "Options": {"network": "web"}}' | jq -r .PoolID) == 10.48.0.0/24 ]]
-	[[ $(plugin a NetworkDriver.CreateNetwork '{"NetworkID": "n1", "Options": {"com.docker.network.generic": {"network": "web"}}}') == '{}' ]]
-	address=$(plugin a IpamDriver.RequestAddress '{"PoolID": "10.48.0.0/24"}' | jq -r .Address)
-	plugin a NetworkDriver.CreateEndpoint "{\"NetworkID\": \"n1\", \"EndpointID\": \"e1\", \"Interface\": {\"Address\": \"$address\"}}" | jq_true .Interface.MacAddress
+	[[ $(driver_call a IpamDriver.RequestPool '{"AddressSpace": "heddle", "Pool": "10.48.0.0/24", "Options": {"network": "web"}}' | jq -r .PoolID) == 10.48.0.0/24 ]]
+	[[ $(driver_call a NetworkDriver.CreateNetwork '{"NetworkID": "n1", "Options": {"com.docker.network.generic": {"network": "web"}}}') == '{}' ]]
+	address=$(driver_call a IpamDriver.RequestAddress '{"PoolID": "10.48.0.0/24"}' | jq -r .Address)
+	driver_call a NetworkDriver.CreateEndpoint "{\"NetworkID\": \"n1\", \"EndpointID\": \"e1\", \"Interface\": {\"Address\": \"$address\"}}" | jq_true .Interface.MacAddress
 	container_new a dock
-	joined=$(plugin a NetworkDriver.Join '{"NetworkID": "n1", "EndpointID": "e1", "SandboxKey": "/run/netns/dock"}')
+	joined=$(driver_call a NetworkDriver.Join '{"NetworkID": "n1", "EndpointID": "e1", "SandboxKey": "/run/netns/dock"}')
 	link=$(jq -r .InterfaceName.SrcName <<<"$joined")
 	[[ $(jq -r .Gateway <<<"$joined") == 10.48.0.1 ]]
 	on_host a ip link set "$link" netns dock name eth0
@@ -55,34 +55,34 @@ bridge() { on_host a jq -r '.plugins[0].bridge' "$(conflist "$1")"; }
 	container_new a plain
 	heddle a attach --network web plain
 	[[ $(heddle a ps -q | wc -l) == 2 ]]
-	reaches a plain "${address%/*}"
-	[[ $(plugin a NetworkDriver.Leave '{"NetworkID": "n1", "EndpointID": "e1"}') == '{}' ]]
+	container_reaches a plain "${address%/*}"
+	[[ $(driver_call a NetworkDriver.Leave '{"NetworkID": "n1", "EndpointID": "e1"}') == '{}' ]]
 	# dockerd publishes ports on docker_gwbridge, whose IPv6 addresses are usable immediately.
 	on_host a ip link add docker_gwbridge type bridge
-	plugin a NetworkDriver.Join '{"NetworkID": "n1", "EndpointID": "e1", "SandboxKey": "/run/netns/dock",
+	driver_call a NetworkDriver.Join '{"NetworkID": "n1", "EndpointID": "e1", "SandboxKey": "/run/netns/dock",
 		"Options": {"com.docker.network.portmap": [{"Proto": 6, "Port": 80, "HostPort": 8080}]}}' | jq_true '.Gateway == null'
 	[[ $(on_host a sysctl -n net.ipv6.conf.docker_gwbridge.accept_dad) == 0 ]]
 	on_host a ip link delete docker_gwbridge
-	plugin a NetworkDriver.Leave '{"NetworkID": "n1", "EndpointID": "e1"}'
-	[[ $(plugin a NetworkDriver.DeleteEndpoint '{"NetworkID": "n1", "EndpointID": "e1"}') == '{}' ]]
+	driver_call a NetworkDriver.Leave '{"NetworkID": "n1", "EndpointID": "e1"}'
+	[[ $(driver_call a NetworkDriver.DeleteEndpoint '{"NetworkID": "n1", "EndpointID": "e1"}') == '{}' ]]
 	[[ $(heddle a ps -q | wc -l) == 1 ]]
 	heddle a detach plain
 	heddle a network rm web
 	nothing_is_left a
 
 	# Two networks created concurrently get different subnets.
-	pool() { plugin a IpamDriver.RequestPool '{"AddressSpace": "heddle"}' | jq -r .PoolID; }
+	pool() { driver_call a IpamDriver.RequestPool '{"AddressSpace": "heddle"}' | jq -r .PoolID; }
 	[[ $(pool) != "$(pool)" ]]
 }
 
 @test "the driver: a container that starts right after docker network create gets an address of its own" {
-	address() { plugin a IpamDriver.RequestAddress '{"PoolID": "10.48.0.0/24"}' | jq -r .Address; }
+	container_address() { driver_call a IpamDriver.RequestAddress '{"PoolID": "10.48.0.0/24"}' | jq -r .Address; }
 	driver_start a
-	plugin_refused a IpamDriver.RequestAddress '{"PoolID": "10.48.0.0/24"}' 'no heddle network has the subnet 10.48.0.0/24'
+	driver_refused a IpamDriver.RequestAddress '{"PoolID": "10.48.0.0/24"}' 'no heddle network has the subnet 10.48.0.0/24'
 	# No dockerd reports its name, so it is created after two seconds.
-	plugin a NetworkDriver.CreateNetwork '{"NetworkID": "n1",
+	driver_call a NetworkDriver.CreateNetwork '{"NetworkID": "n1",
 		"IPv4Data": [{"AddressSpace": "heddle", "Pool": "10.48.0.0/24", "Gateway": "10.48.0.1/24"}]}'
-	[[ $(address) == 10.48.0.2/24 && $(address) == 10.48.0.3/24 ]]
+	[[ $(container_address) == 10.48.0.2/24 && $(container_address) == 10.48.0.3/24 ]]
 }
 
 @test "dockerd: heddle network create is enough, and all containers resolve each other" {

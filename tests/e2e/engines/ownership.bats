@@ -215,7 +215,7 @@ docker_id() { docker a network inspect --format '{{.Id}}' "$1"; }
 
 	# An entry that has become wrong stays while a container refers to it.
 	docker a create --name idle --network six bb >/dev/null
-	on_host a sed -i 's/"internal": true/"internal": false/' "$(conflist six)"
+	on_host a sed -i 's/"internal": true/"internal": false/' "$(conflist_path six)"
 	[[ $(on_host a "$PLUGINS/heddle-docker" --sync 2>&1) == *'container idle of Docker refers to it'* ]]
 	[[ $(docker_id six) == "$six" ]]
 	docker a rm idle >/dev/null
@@ -255,7 +255,7 @@ docker_id() { docker a network inspect --format '{{.Id}}' "$1"; }
 	start_docker
 	network_new a old --subnet 10.76.0.0/24 --aux-address printer=10.76.0.9
 	wait_for heddle a network inspect old
-	file=$(conflist old)
+	file=$(conflist_path old)
 	before=$(on_host a jq 'del(.heddle.creator, .heddle.creatorID, .plugins[0].ipMasqSubnet) | .plugins[0].ipam.routes += [{dst: "10.9.0.0/16"}] |
 		.plugins += [{type: "tuning", txQLen: 500}]' "$file")
 	# A drop-in plugin must not be copied into the file.
@@ -293,12 +293,12 @@ docker_id() { docker a network inspect --format '{{.Id}}' "$1"; }
 	wait_for heddle a network inspect shop
 	id=$(docker_id shop)
 	fallback=docker-${id:0:12}
-	file=$(conflist shop)
+	file=$(conflist_path shop)
 	heddle a lxc-config --name till shop
 	driver_end a
 	# shellcheck disable=SC2016 # jq's
 	before=$(on_host a jq --arg name "$fallback" '.name = $name | .heddle.alias = "shop" | .plugins += [{type: "tuning", txQLen: 500}]' "$file")
-	on_host a sh -ec "cat >$(conflist "$fallback"); rm $file; ln -sfn $fallback /var/lib/heddle/docker/$id
+	on_host a sh -ec "cat >$(conflist_path "$fallback"); rm $file; ln -sfn $fallback /var/lib/heddle/docker/$id
 		mv /var/lib/cni/networks/shop /var/lib/cni/networks/$fallback" <<<"$before"
 	driver_start a
 	on_host a "$PLUGINS/heddle-docker" --sync
@@ -306,7 +306,7 @@ docker_id() { docker a network inspect --format '{{.Id}}' "$1"; }
 
 	heddle a lxc-config --release --name till shop
 	on_host a "$PLUGINS/heddle-docker" --sync
-	wait_for on_host a test ! -e "$(conflist "$fallback")"
+	wait_for on_host a test ! -e "$(conflist_path "$fallback")"
 	# shellcheck disable=SC2016 # jq's
 	on_host a jq -e --argjson before "$before" '.name == "shop" and . == ($before | .heddle.alias = .name | .name = "shop")' "$file"
 	docker a run --rm --network shop bb ping -c 1 -W 10 10.74.0.1
@@ -392,11 +392,11 @@ lacks_finding() { [[ $(heddle a doctor --json) != *"$1"* ]]; }
 	network_new a lost
 	network_new a dangling
 	wait_for heddle a network inspect lost dangling
-	on_host a rm "$(conflist dangling)"
+	on_host a rm "$(conflist_path dangling)"
 	apply_fix 'dangling refers to a heddle network that does not exist'
 
 	driver_end a
-	on_host a sed -i 's/"creatorID": "/&0/' "$(conflist lost)"
+	on_host a sed -i 's/"creatorID": "/&0/' "$(conflist_path lost)"
 	[[ $(heddle a doctor) == *'the driver does not run'* ]]
 	heddle a doctor --json | jq_true 'any(.finding | contains("lost, but no longer lists it"))'
 	apply_fix 'the driver does not run'

@@ -117,7 +117,7 @@ list_is() { [[ $(heddle "$1" network inspect web | jq -r '.[0].Options["allow-eg
 	for host in a b; do
 		container_attach "$host" c --network web --alias "$host"
 		will_reach "$host" c "$(host_ip x)"
-		misses "$host" c "$(host_ip z)"
+		container_misses "$host" c "$(host_ip z)"
 	done
 
 	on_underlay ip link set b-eth0 nomaster
@@ -127,11 +127,11 @@ list_is() { [[ $(heddle "$1" network inspect web | jq -r '.[0].Options["allow-eg
 	for host in a b; do wait_for list_is "$host" "$(host_ip y),$(host_ip z)"; done
 	wait_for is_applied
 	for host in a b; do
-		misses "$host" c "$(host_ip x)"
-		reaches "$host" c "$(host_ip y)"
-		reaches "$host" c "$(host_ip z)"
+		container_misses "$host" c "$(host_ip x)"
+		container_reaches "$host" c "$(host_ip y)"
+		container_reaches "$host" c "$(host_ip z)"
 	done
-	will_reach a c "$(address b c 4)"
+	will_reach a c "$(container_address b c 4)"
 }
 
 has_filter() { [[ $(on_host "$1" tc filter show dev "$(heddle "$1" network inspect -f '{{.Interface}}' web)" ingress) == *"pref 104"* ]]; }
@@ -151,8 +151,8 @@ has_filter() { [[ $(on_host "$1" tc filter show dev "$(heddle "$1" network inspe
 	serve b c2
 	serve b t1
 	heddle a service create --network back -p 8080:80 echo
-	for at in "$(address b c2 4)" "[$(address b c2 6)]"; do wait_for echoes "$at:80" in_container a c1; done
-	wait_for echoes "$(address b c2 4):80" on_host a
+	for at in "$(container_address b c2 4)" "[$(container_address b c2 6)]"; do wait_for echoes "$at:80" in_container a c1; done
+	wait_for echoes "$(container_address b c2 4):80" on_host a
 
 	for at in "$(host_ip a)" "[$(host_ip6 a)]"; do
 		wait_for echoes "$at:8080" on_host a

@@ -50,16 +50,16 @@ update_refused() {
 
 	update_refused b 'the MTU 1500 does not fit network web' -o mtu=1500 web
 	update_refused b 'the option encrypted' -o encrypted=true web
-	update_refused b 'the nodes have divided them' --aux-address nas="$(address a c1 4)" web
+	update_refused b 'the nodes have divided them' --aux-address nas="$(container_address a c1 4)" web
 	update_refused b 'the cluster allocates them' --ipv6 each
 	update_refused b 'has room for 8192' --label big="$(printf '%9000s' x)" web
 
 	heddle b network update --ip-range 10.71.0.128/25 each
 	container_attach a c2 --network each
-	[[ $(address a c2 4) == 10.71.0.128 ]]
+	[[ $(container_address a c2 4) == 10.71.0.128 ]]
 
 	netd_kill a
-	on_host a rm "$(conflist web)"
+	on_host a rm "$(conflist_path web)"
 	netd_start a
 	network_everywhere web a
 	settings_are a web '{"mtu":"1300","new":"1"}'
@@ -103,16 +103,16 @@ update_refused() {
 	wait_for devices_have_mtu a 1300
 	wait_for devices_have_mtu b 1300
 	on_host b tc qdisc show | grep -q 'tbf .* rate 10Mbit'
-	misses b c2 10.99.0.254
-	reaches b c2 "$(address a c1 4)"
+	container_misses b c2 10.99.0.254
+	container_reaches b c2 "$(container_address a c1 4)"
 
 	heddle a network update --internal=false --opt-rm mtu --opt-rm egress_rate -o fastpath=true web
 	wait_for pending_is a web ''
 	mtu_is b c2 1450
 	wait_for devices_have_mtu b 1450
-	reaches b c2 10.99.0.254
+	container_reaches b c2 10.99.0.254
 	[[ $(on_host b tc qdisc show) != *tbf* ]]
-	[[ $(on_host b jq .plugins[0].firewall.fastpath "$(conflist web)") == true ]]
+	[[ $(on_host b jq .plugins[0].firewall.fastpath "$(conflist_path web)") == true ]]
 	update_refused a "force is a setting of each node's netd.conf" -o fastpath=force web
 }
 
@@ -167,8 +167,8 @@ netd_without_option() {
 	has_no_conflist b later
 	doctor_says a 'node b runs a release of heddle that does not support them'
 	doctor_says b 'network later has settings of a newer release'
-	refused b network.create '{"name": "x", "driver": "overlay", "subnets": [{"subnet": "10.70.0.0/25"}]}' 'Pool overlaps'
-	refused b network.create '{"name": "x", "driver": "overlay", "options": {"vni": "777"}}' 'is used by network later'
+	netd_refused b network.create '{"name": "x", "driver": "overlay", "subnets": [{"subnet": "10.70.0.0/25"}]}' 'Pool overlaps'
+	netd_refused b network.create '{"name": "x", "driver": "overlay", "options": {"vni": "777"}}' 'is used by network later'
 
 	# It keeps the last settings that it understood, also after a restart.
 	heddle a network update -o mtu=1300 web
@@ -207,7 +207,7 @@ netd_without_option() {
 	settings_are b web '{}'
 	container_attach a c1 --network web
 	container_attach b c2 --network web
-	will_reach b c2 "$(address a c1 4)"
+	will_reach b c2 "$(container_address a c1 4)"
 
 	netd_stop b
 	netd_start b

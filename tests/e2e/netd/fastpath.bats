@@ -64,7 +64,7 @@ bridge_start() {
 	container_attach a c1 --network web
 	container_attach a c2 --network web -p 8007:7
 	serve a c2
-	IP4=$(address a c2 4) IP6=$(address a c2 6) SERVER=(a c2)
+	IP4=$(container_address a c2 4) IP6=$(container_address a c2 6) SERVER=(a c2)
 }
 
 # overlay_start VALUE [OPTION…]: c1 on a, and the server c3 on b; on hosts that exist, or else on new ones
@@ -78,10 +78,10 @@ overlay_start() {
 	cluster_join b a
 	heddle a network create -d overlay --ipv6 --subnet 10.20.0.0/24 --subnet fd00:20::/64 "${@:2}" web >/dev/null
 	network_everywhere web a b
-	attach a web c1
-	attach b web c3
+	overlay_attach a web c1
+	overlay_attach b web c3
 	serve b c3
-	IP4=$(address b c3 4) IP6=$(address b c3 6) SERVER=(b c3)
+	IP4=$(container_address b c3 4) IP6=$(container_address b c3 6) SERVER=(b c3)
 	will_reach a c1 "$IP4"
 	will_reach a c1 "$IP6"
 }
@@ -555,7 +555,7 @@ stalls() { { in_container a "$1" ss -Hti "dst $2"; in_container "$3" "$4" ss -Ht
 	NETWORK=third configure '.firewall += {fastpath: true, unpublished: "open"}'
 	container_attach a o1 --network other
 	container_attach a t1 --network third
-	other=$(address a o1 4)
+	other=$(container_address a o1 4)
 	stream across o1 "$IP4"
 	stream out c1 "$LAN"
 	stream third t1 "$LAN"
@@ -617,8 +617,8 @@ stalls() { { in_container a "$1" ss -Hti "dst $2"; in_container "$3" "$4" ss -Ht
 	netd_start b
 	wait_for has_no_filters b
 	goes_on
-	detach a web c1
-	detach b web c3
+	overlay_detach a web c1
+	overlay_detach b web c3
 	heddle a network rm web
 	wait_for has_no_filters a
 }
@@ -628,8 +628,8 @@ stalls() { { in_container a "$1" ss -Hti "dst $2"; in_container "$3" "$4" ss -Ht
 	capture_start sealed
 	heddle a network create -d overlay --subnet 10.21.0.0/24 plain
 	network_everywhere plain a b
-	attach a plain p1
-	attach b plain p2
+	overlay_attach a plain p1
+	overlay_attach b plain p2
 	[[ $(on_host a tc filter show dev eth0 egress) == *heddle-fastpath* ]]
 	is_slow b "$(port b c3)" "$IP4"
 	is_slow b "$(port b c3)" "$IP6"
@@ -638,8 +638,8 @@ stalls() { { in_container a "$1" ss -Hti "dst $2"; in_container "$3" "$4" ss -Ht
 	((status == 1))
 	# Control: the capture does detect cleartext.
 	serve b p2
-	will_reach a p1 "$(address b p2 4)"
-	in_container a p1 "$ECHO" "$(address b p2 4)" 10 100
+	will_reach a p1 "$(container_address b p2 4)"
+	in_container a p1 "$ECHO" "$(container_address b p2 4)" 10 100
 	wait_for has_cleartext sealed
 }
 
@@ -714,7 +714,7 @@ stalls() { { in_container a "$1" ss -Hti "dst $2"; in_container "$3" "$4" ss -Ht
 	netd_start a
 	on_host a nft 'add table inet zones; add chain inet zones in { type filter hook prerouting priority raw; }
 		add rule inet zones in meta nfproto ipv4 tcp dport 7 ct zone set 5; add rule inet zones in meta nfproto ipv4 tcp sport 7 ct zone set 5'
-	attach a web c2
+	overlay_attach a web c2
 	is_fast a "$(vxlan a)" "$IP6"
 	is_slow a "$(vxlan a)" "$IP4"
 }

@@ -61,7 +61,7 @@ at_terminal() {
 	apply_fix b 'container one is cut off from network web'
 	[[ $(heddle b ps --format '{{.Status}}') == alive ]]
 	container_attach a two --network web
-	will_reach b one "$(address a two 4)"
+	will_reach b one "$(container_address a two 4)"
 	[[ $(heddle b cluster status) != *"cut off"* ]]
 }
 

@@ -119,8 +119,8 @@ pod() {
 	# Hosts without pods reach pods on other hosts.
 	container_new a one
 	pod ADD a one >/dev/null
-	wait_for host_reaches b "$(address a one 4)"
-	wait_for host_reaches c "$(address a one 6)"
+	wait_for host_reaches b "$(container_address a one 4)"
+	wait_for host_reaches c "$(container_address a one 6)"
 
 	# If the API server knows a pod and its policies, they are enforced when ADD returns.
 	on_host a curl -sSf -m 60 -X POST "$API/apis/networking.k8s.io/v1/networkpolicies" \
@@ -128,7 +128,7 @@ pod() {
 	api POST pods '{"metadata": {"name": "three", "namespace": "shop"}, "spec": {"nodeName": "b"}}' >/dev/null
 	container_new b three
 	pod ADD b three . >/dev/null
-	on_host b nft get element inet heddle_policy ingress4 "{ $(address b three 4) }" >/dev/null
+	on_host b nft get element inet heddle_policy ingress4 "{ $(container_address b three 4) }" >/dev/null
 
 	# A pod that starts while heddle's pod is being replaced waits for it.  No error mentions a systemd unit, since such nodes
 	# have none.
@@ -140,7 +140,7 @@ pod() {
 	[[ $output == *"does not answer at /run/heddle/netd.sock: "*"; heddle's pod has to run on this node"* ]] || { echo "$output"; return 1; }
 	netd_start c
 	wait "$adding"
-	wait_for host_reaches c "$(address a one 4)"
+	wait_for host_reaches c "$(container_address a one 4)"
 }
 
 # traced CONTAINER OPTION…: ADD a pod on a, with its policies; strace records the requests to netd and the agent
@@ -190,7 +190,7 @@ traced() {
 	pod ADD b one >/dev/null
 	pod DEL b one
 	sleep 70 # netd leaves other networks after a minute
-	wait_for host_reaches b "$(address a one 4)"
+	wait_for host_reaches b "$(container_address a one 4)"
 }
 
 @test "a reinstalled node reclaims its name, and a node is forgotten when its Node is deleted" {
@@ -311,12 +311,12 @@ boots() { systemd-tmpfiles --root="$root" --remove "$@" heddle-kubernetes.conf; 
 	says 2 "no NetworkPolicy refuses it: shop/client → shop/db (10.244.9.2)" shop/client shop/db:5432
 	says 2 "no NetworkPolicy refuses it: shop/client → shop/db (fd00:9::2)" shop/client "[fd00:9::2]:5432"
 	put apis/networking.k8s.io/v1/networkpolicies '{"metadata": {"name": "nothing", "namespace": "shop"}, "spec": {"podSelector": {"matchLabels": {"app": "db"}}}}'
-	refused() { says 1 "the NetworkPolicy nothing of the namespace shop refuses it: no ingress rule lets shop/client reach port 5432/tcp of shop/db" "$@"; }
-	wait_for refused shop/client shop/db:5432
-	refused shop/client db:5432/tcp
-	refused shop/client 10.244.9.2:5432
+	netd_refused() { says 1 "the NetworkPolicy nothing of the namespace shop refuses it: no ingress rule lets shop/client reach port 5432/tcp of shop/db" "$@"; }
+	wait_for netd_refused shop/client shop/db:5432
+	netd_refused shop/client db:5432/tcp
+	netd_refused shop/client 10.244.9.2:5432
 	for service in shop/store store.shop.svc.cluster.local:80 10.96.0.7:80 "[fd00:96::7]:80"; do
-		refused shop/client "$service"
+		netd_refused shop/client "$service"
 		[[ $output == *"one of 2 pods of the Service shop/store; 1 refuse it."* ]]
 	done
 	says 1 "the Service shop/store has no port 82/tcp; its ports are: 80/TCP, 81/TCP" shop/client store:82
@@ -334,7 +334,7 @@ boots() { systemd-tmpfiles --root="$root" --remove "$@" heddle-kubernetes.conf; 
 
 @test "pods with unusual strings in any field do not affect other pods" {
 	local seed pod policies=$API/apis/networking.k8s.io/v1/namespaces/shop/networkpolicies
-	guarded() { on_host a nft get element inet heddle_policy ingress4 "{ $(address a "$1" 4) }" >/dev/null 2>&1; }
+	guarded() { on_host a nft get element inet heddle_policy ingress4 "{ $(container_address a "$1" 4) }" >/dev/null 2>&1; }
 	open() { ! guarded "$1"; }
 	api_node a
 	agent_start a
@@ -376,19 +376,19 @@ boots() { systemd-tmpfiles --root="$root" --remove "$@" heddle-kubernetes.conf; 
 		container_new "$host" pod
 		pod ADD "$host" >/dev/null
 	done
-	[[ $(address a pod 4) == 10.244.1.* && $(address b pod 4) == 10.244.2.* ]]
-	wait_for reaches a pod "$(address b pod 4)"
-	wait_for host_reaches c "$(address b pod 4)"
+	[[ $(container_address a pod 4) == 10.244.1.* && $(container_address b pod 4) == 10.244.2.* ]]
+	wait_for container_reaches a pod "$(container_address b pod 4)"
+	wait_for host_reaches c "$(container_address b pod 4)"
 	# Pod traffic to other networks is masqueraded; traffic between pods is not.
 	on_host c ip address add 192.0.2.1/32 dev lo
 	on_host a ip route add 192.0.2.1 via "$(host_ip c)"
-	wait_for reaches a pod 192.0.2.1
+	wait_for container_reaches a pod 192.0.2.1
 
 	# Externally deleted state is restored, and a Node's route is removed with the Node.
 	on_host a nft delete table inet heddle_routes
 	on_host a ip route del 10.244.2.0/24
-	wait_for reaches a pod 192.0.2.1
-	wait_for reaches a pod "$(address b pod 4)"
+	wait_for container_reaches a pod 192.0.2.1
+	wait_for container_reaches a pod "$(container_address b pod 4)"
 	api DELETE nodes/b >/dev/null
 	gone() { ! on_host a ip route show proto 105 | grep -q 10.244.2.0/24; }
 	wait_for gone
@@ -445,7 +445,7 @@ isolate() {
 		\"spec\": {\"podSelector\": {\"matchLabels\": {\"app\": \"$1\"}}}}" >/dev/null
 }
 unisolate() { on_host a curl -sSf -m 60 -X DELETE "$POLICIES/$1" >/dev/null; }
-is_isolated() { on_host a nft get element inet heddle_policy ingress4 "{ $(address a "$1" 4) }" >/dev/null 2>&1; }
+is_isolated() { on_host a nft get element inet heddle_policy ingress4 "{ $(container_address a "$1" 4) }" >/dev/null 2>&1; }
 is_open() { ! is_isolated "$1"; }
 readyz_says() { on_host a curl -s -m 60 http://127.0.0.1:4795/readyz | grep -qF -- "$1"; }
 
@@ -532,14 +532,14 @@ readyz_says() { on_host a curl -s -m 60 http://127.0.0.1:4795/readyz | grep -qF 
 	wait_for on_host a grep -q 10.244.5.0 /etc/cni/10-heddle.conflist
 	[[ $(on_host a ip route show 10.244.1.0/24 | cut -d' ' -f2,3) == "via $(host_ip b)" ]]
 	routed_pod ADD new >/dev/null
-	[[ $(address a new 4) == 10.244.5.* ]]
+	[[ $(container_address a new 4) == 10.244.5.* ]]
 
 	# The gateway of the current range stays.
 	routed_node c 10.244.3.0/24 "InternalIP=$(host_ip c)"
 	has_route() { on_host a ip route show proto 105 | grep -q 10.244.3.0/24; }
 	wait_for has_route
 	agents_ready a
-	reaches a new 10.244.5.1
+	container_reaches a new 10.244.5.1
 }
 
 @test "a rejected PATCH of NetworkUnavailable is retried, and /readyz reports it meanwhile" {

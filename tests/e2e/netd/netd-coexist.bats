@@ -40,8 +40,8 @@ passes() {
 see_each_other() {
 	local family
 	for family in 4 6; do
-		will_reach a c1 "$(address b c1 $family)" || return 1
-		will_reach b c1 "$(address a c1 $family)" || return 1
+		will_reach a c1 "$(container_address b c1 $family)" || return 1
+		will_reach b c1 "$(container_address a c1 $family)" || return 1
 	done
 }
 
@@ -60,8 +60,8 @@ two_hosts() {
 	two_hosts
 	drops a
 	drops b
-	attach a warp c1
-	attach b warp c1
+	overlay_attach a warp c1
+	overlay_attach b warp c1
 	see_each_other
 	passes a
 	passes b
@@ -73,8 +73,8 @@ two_hosts() {
 
 @test "traffic passes when FORWARD changes to DROP later, as when Docker starts after netd" {
 	two_hosts
-	attach a warp c1
-	attach b warp c1
+	overlay_attach a warp c1
+	overlay_attach b warp c1
 	see_each_other
 	drops a
 	drops b
@@ -91,8 +91,8 @@ two_hosts() {
 
 @test "traffic passes when FORWARD changed to DROP while netd was down" {
 	two_hosts
-	attach a warp c1
-	attach b warp c1
+	overlay_attach a warp c1
+	overlay_attach b warp c1
 	netd_stop a
 	drops a
 	netd_start a
@@ -114,14 +114,14 @@ isolates() {
 	locks_iptables b
 	drops b
 	container_new b c1
-	cni ADD b warp c1
+	run_overlay ADD b warp c1
 	error_is 11 'waiting for iptables'
 	netd_answers b
 	kill "$LOCKER"
 	wait_for passes b
-	cni ADD b warp c1
+	run_overlay ADD b warp c1
 	[[ $status -eq 0 ]]
-	attach a warp c1
+	overlay_attach a warp c1
 	see_each_other
 }
 
@@ -129,15 +129,15 @@ isolates() {
 	two_hosts
 	drops a
 	drops b
-	attach b warp c1
-	attach a warp c1
+	overlay_attach b warp c1
+	overlay_attach a warp c1
 	local bridge result=$output
 	bridge=$(on_host a ip -j link show type bridge | jq -r '.[].ifname | select(startswith("hb-"))')
 	see_each_other
 	# The bridge's containers are isolated from each other.
 	isolates a ADD
 	on_host a nft get element inet heddle isolated "{ \"$bridge\" . \"$bridge\" }" >/dev/null
-	cannot b c1 "$(address a c1 4)"
+	cannot b c1 "$(container_address a c1 4)"
 	isolates a DEL
 	see_each_other
 }

@@ -103,9 +103,9 @@ refused() {
 	wait_for is_ready a
 	network_create a blau '{"subnets": [{"subnet": "10.77.0.0/24"}]}'
 	network_everywhere blau a
-	attach a blau c1
+	overlay_attach a blau c1
 	in_container a c1 ping -c1 -W5 10.77.0.1
-	[[ $(on_host a stat -c %U "$(conflist blau)") == nobody ]]
+	[[ $(on_host a stat -c %U "$(conflist_path blau)") == nobody ]]
 }
 
 @test "files that root writes before startup belong to the owner of the data directory" {
@@ -184,14 +184,14 @@ refused() {
 	wait_for is_ready a
 	network_create a blau '{"subnets": [{"subnet": "10.77.0.0/24"}]}'
 	network_everywhere blau a
-	attach a blau c1
-	attach a blau c2
+	overlay_attach a blau c1
+	overlay_attach a blau c2
 
 	on_host a sh -c 'dd if=/dev/zero of=/var/lib/filler bs=4k 2>/dev/null || :'
 	local n
 	for n in $(seq 3 200); do
 		container_new a "c$n"
-		cni ADD a blau "c$n"
+		run_overlay ADD a blau "c$n"
 		((status == 0)) || break
 	done
 	[[ $status -ne 0 ]]
@@ -202,7 +202,7 @@ refused() {
 	[[ $status -ne 0 && $output == *"is not writable"* ]]
 
 	# Removals are still persisted, and netd can start.
-	detach a blau c2
+	overlay_detach a blau c2
 	netd_kill a
 	netd_start a
 	[[ $(netd_metric a heddle_netd_store_failures_total) == 0 ]]
@@ -210,7 +210,7 @@ refused() {
 
 	on_host a rm /var/lib/filler
 	wait_for is_ready a
-	cni ADD a blau "c$n"
+	run_overlay ADD a blau "c$n"
 	[[ $status -eq 0 ]]
 }
 

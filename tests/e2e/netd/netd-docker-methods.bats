@@ -25,25 +25,25 @@ counter() { on_host a curl -s --unix-socket /run/heddle/metrics.sock http://netd
 @test "docker.list, docker.joined and docker.name follow a container on a network of the cluster" {
 	local address waiter
 	heddle a network create --scope swarm --subnet 10.20.0.0/24 web
-	plugin a IpamDriver.RequestPool '{"AddressSpace": "heddle", "Pool": "10.20.0.0/24", "Options": {"network": "web"}}'
-	plugin a NetworkDriver.CreateNetwork '{"NetworkID": "n1", "Options": {"com.docker.network.generic": {"network": "web"}}}'
-	plugin_refused a NetworkDriver.Nothing '{}' 'no such method'
+	driver_call a IpamDriver.RequestPool '{"AddressSpace": "heddle", "Pool": "10.20.0.0/24", "Options": {"network": "web"}}'
+	driver_call a NetworkDriver.CreateNetwork '{"NetworkID": "n1", "Options": {"com.docker.network.generic": {"network": "web"}}}'
+	driver_refused a NetworkDriver.Nothing '{}' 'no such method'
 	[[ "$(counter calls) $(counter refused) $(counter pool_requests) $(counter late)" == '3 1 1 0' ]]
 
-	address=$(plugin a IpamDriver.RequestAddress '{"PoolID": "10.20.0.0/24"}' | jq -r .Address)
-	plugin a NetworkDriver.CreateEndpoint "{\"NetworkID\": \"n1\", \"EndpointID\": \"e1\", \"Interface\": {\"Address\": \"$address\"}}"
+	address=$(driver_call a IpamDriver.RequestAddress '{"PoolID": "10.20.0.0/24"}' | jq -r .Address)
+	driver_call a NetworkDriver.CreateEndpoint "{\"NetworkID\": \"n1\", \"EndpointID\": \"e1\", \"Interface\": {\"Address\": \"$address\"}}"
 	netd_ask a docker.list | jq_true '.networks | length == 1 and (.[0] | .id == "n1" and .network == "web" and
 		.subnets == ["10.20.0.0/24"] and (.bridge | startswith("hb-")) and .endpoints == 1 and .containers == 0)'
 	netd_ask a docker.joined >"$BATS_TEST_TMPDIR/joined" 3>&- &
 	waiter=$!
 	wait_for grep -qs "^inotify .* ino:$(printf %x "$(on_host a stat -c %i /run/heddle/docker)") " "/proc/${NETD_PIDS[a]}/fdinfo" -r
-	plugin a NetworkDriver.Join '{"NetworkID": "n1", "EndpointID": "e1", "SandboxKey": "/run/netns/dock"}' | jq_true .InterfaceName
+	driver_call a NetworkDriver.Join '{"NetworkID": "n1", "EndpointID": "e1", "SandboxKey": "/run/netns/dock"}' | jq_true .InterfaceName
 	netd_ask a docker.list | jq_true '.networks[0] | .containers == 1 and .gwbridge == 0'
 	wait "$waiter"
 	jq_true '.sandboxes == ["/run/netns/dock"]' <"$BATS_TEST_TMPDIR/joined"
 
 	netd_ask a docker.name '{"network": "n1", "endpoint": "e1", "container": "c1", "name": "shop", "names": ["www"]}' | jq_true .named
-	wait_for on_host b test -e "$(conflist web)"
+	wait_for on_host b test -e "$(conflist_path web)"
 	container_new b far
 	heddle b attach --network web far
 	on_host a ip link set hde1 up
@@ -62,14 +62,14 @@ counter() { on_host a curl -s --unix-socket /run/heddle/metrics.sock http://netd
 	netd_ask a docker.name '{"network": "n1", "endpoint": "e9", "container": "c1", "name": "x", "names": []}' | jq_true '.named == false'
 
 	refused docker.remove '{"id": "n1"}' 'running containers (1): stop them first'
-	plugin a NetworkDriver.DeleteEndpoint '{"NetworkID": "n1", "EndpointID": "e1"}'
+	driver_call a NetworkDriver.DeleteEndpoint '{"NetworkID": "n1", "EndpointID": "e1"}'
 	netd_ask a docker.remove '{"id": "n1"}'
 	netd_ask a docker.list | jq_true '.networks == []'
 	heddle a network inspect web >/dev/null
 }
 
 @test "docker.remove frees the subnet and the bridge of a network that Docker has lost" {
-	plugin a NetworkDriver.CreateNetwork '{"NetworkID": "n2", "IPv4Data": [{"AddressSpace": "heddle", "Pool": "10.71.0.0/24"}]}'
+	driver_call a NetworkDriver.CreateNetwork '{"NetworkID": "n2", "IPv4Data": [{"AddressSpace": "heddle", "Pool": "10.71.0.0/24"}]}'
 	is_listed() { netd_ask a docker.list | jq_true '.networks[0] | .id == "n2" and .network == ""'; }
 	wait_for is_listed
 	refused docker.remove '{"id": "n9"}' 'no network n9'
@@ -80,7 +80,7 @@ counter() { on_host a curl -s --unix-socket /run/heddle/metrics.sock http://netd
 }
 
 @test "docker.remove frees the subnet but keeps a bridge with a stacked interface" {
-	plugin a NetworkDriver.CreateNetwork '{"NetworkID": "n2", "IPv4Data": [{"AddressSpace": "heddle", "Pool": "10.71.0.0/24"}]}'
+	driver_call a NetworkDriver.CreateNetwork '{"NetworkID": "n2", "IPv4Data": [{"AddressSpace": "heddle", "Pool": "10.71.0.0/24"}]}'
 	has_network() { netd_ask a docker.list | jq_true '.networks[0].id == "n2"'; }
 	wait_for has_network
 	on_host a ip link add mine0 link "$(netd_ask a docker.list | jq -r '.networks[0].bridge')" type macvlan
@@ -95,7 +95,7 @@ counter() { on_host a curl -s --unix-socket /run/heddle/metrics.sock http://netd
 	local vlan
 	on_host a ip link add probe0 type bridge vlan_filtering 1 2>/dev/null || skip "kernel: no bridges with VLANs"
 	for vlan in 5 6; do
-		plugin a NetworkDriver.CreateNetwork "$(jq -nc --arg v $vlan '{NetworkID: "n\($v)",
+		driver_call a NetworkDriver.CreateNetwork "$(jq -nc --arg v $vlan '{NetworkID: "n\($v)",
 			IPv4Data: [{AddressSpace: "heddle", Pool: "10.7\($v).0.0/24"}],
 			Options: {"com.docker.network.generic": {"com.docker.network.bridge.name": "two0", vlan: $v}}}')"
 	done

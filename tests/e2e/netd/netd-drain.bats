@@ -9,23 +9,23 @@ load ../../lib/cluster
 setup() { hosts_setup; }
 teardown() { hosts_teardown; }
 
-is_added() { cni ADD a n c3; [[ $status -eq 0 ]]; }
+is_added() { run_overlay ADD a n c3; [[ $status -eq 0 ]]; }
 
 @test "a drained node rejects new containers and keeps existing ones" {
 	cluster_start a b
 	network_create a n
 	network_everywhere n a b
-	attach a n c1
-	attach b n c2
+	overlay_attach a n c1
+	overlay_attach b n c2
 	netd_ask a node.drain >/dev/null
 	container_new a c3
-	cni ADD a n c3
+	run_overlay ADD a n c3
 	[[ $status -ne 0 && $(jq .code <<<"$output") == 11 && $output == *"is being drained"* ]]
 	[[ $(netd_ask a status | jq -r .why) == *drained* ]]
-	will_reach b c2 "$(address a c1 4)"
+	will_reach b c2 "$(container_address a c1 4)"
 	netd_stop a
 	netd_start a
-	cni ADD a n c3
+	run_overlay ADD a n c3
 	[[ $status -ne 0 ]]
 	netd_ask a node.drain '{"on": false}' >/dev/null
 	wait_for is_added
@@ -63,7 +63,7 @@ replicas_are() { [[ $(heddle "$1" service ls -f "name=$2" --format '{{.Replicas}
 	heddle b detach stopped
 	wait_for answers_are a 8080 'on-a on-b'
 
-	nsenter --target "${HOST_PIDS[b]}" --mount --net -- socat -u "TCP:$(address b on-b 4):80" /dev/null 3>&- &
+	nsenter --target "${HOST_PIDS[b]}" --mount --net -- socat -u "TCP:$(container_address b on-b 4):80" /dev/null 3>&- &
 	local client=$!
 	wait_for has_connection b on-b
 	run heddle b node drain -t 1

@@ -34,8 +34,8 @@ says() { in_container "$1" "$2" ping -q -p "$MARK" -s 200 -c 1 -W 10 "$3" >/dev/
 all_say() {
 	local family
 	for family in 4 6; do
-		says a c1 "$(address b c2 $family)" || return
-		says b c2 "$(address a c1 $family)" || return
+		says a c1 "$(container_address b c2 $family)" || return
+		says b c2 "$(container_address a c1 $family)" || return
 	done
 }
 
@@ -78,14 +78,14 @@ forge_vxlan() {
 	capture_start
 	network_create a secret '{"ipv6": true, "options": {"encrypted": ""}}'
 	network_everywhere secret a b
-	attach a secret c1
-	attach b secret c2
+	overlay_attach a secret c1
+	overlay_attach b secret c2
 	wait_for all_say
 	netd_ask a tunnel.list | jq_true '.tunnels[0].session and .encryption.interface == "heddle-wg0"'
 	on_host a "${PLUGINS%/*}/heddle" node ls --format '{{.Name}} {{.Handshake}}' | grep -qE '^b [0-9]+$'
 
 	# Key rotation on both hosts loses no packet.
-	ping_start a c1 "$(address b c2 4)"
+	ping_start a c1 "$(container_address b c2 4)"
 	netd_ask a key.rotate '{"step": "add"}'
 	netd_ask a key.rotate '{"step": "use"}'
 	wait_for tunnels_are a 'heddle-wg0 heddle-wg1'
@@ -98,28 +98,28 @@ forge_vxlan() {
 	netd_kill a
 	all_say
 	on_host a ip link delete heddle-wg1
-	misses a c1 "$(address b c2 4)"
+	container_misses a c1 "$(container_address b c2 4)"
 	# ... nor where another route leads to the underlay.
 	on_host a ip -6 route add fd53:6865:6464:7767::/64 via "$(host_ip6 b)"
-	misses a c1 "$(address b c2 4)"
+	container_misses a c1 "$(container_address b c2 4)"
 	fence_dropped a output
 	on_host a ip -6 route delete fd53:6865:6464:7767::/64 via "$(host_ip6 b)"
 	forge_vxlan
 	wait_for fence_dropped b received
 
 	netd_start a
-	wait_for says a c1 "$(address b c2 4)"
+	wait_for says a c1 "$(container_address b c2 4)"
 	on_host b ip link delete heddle-wg1
-	wait_for says b c2 "$(address a c1 6)"
+	wait_for says b c2 "$(container_address a c1 6)"
 
 	# Control: the capture does detect the marker.
 	run captured marked
 	[[ $status -eq 1 ]]
 	network_create a plain
 	network_everywhere plain a b
-	attach a plain c3
-	attach b plain c4
-	wait_for says a c3 "$(address b c4 4)"
+	overlay_attach a plain c3
+	overlay_attach b plain c4
+	wait_for says a c3 "$(container_address b c4 4)"
 	wait_for captured marked
 }
 
@@ -128,13 +128,13 @@ secret_everywhere() {
 	local host
 	network_create "$1" secret '{"ipv6": true, "options": {"encrypted": ""}}'
 	network_everywhere secret "$@"
-	for host; do attach "$host" secret c1; done
+	for host; do overlay_attach "$host" secret c1; done
 }
 
 # pair_says HOST OTHER: their containers c1 reach each other
 pair_says() {
-	wait_for says "$1" c1 "$(address "$2" c1 4)"
-	wait_for says "$2" c1 "$(address "$1" c1 6)"
+	wait_for says "$1" c1 "$(container_address "$2" c1 4)"
+	wait_for says "$2" c1 "$(container_address "$1" c1 6)"
 }
 
 # peers HOST: how many its WireGuard interface has
@@ -218,7 +218,7 @@ new_mtu_is_repaired() { on_host a ip -j link show heddle-wg1 | jq_true '.[0].mtu
 	secret_everywhere a b
 	pair_says a b
 	sessions_block
-	ping_start a c1 "$(address b c1 4)"
+	ping_start a c1 "$(container_address b c1 4)"
 	key_is_old a heddle-wg0 1
 	wait_for session_is new_old answered
 	key_is_old b heddle-wg0 1
@@ -271,7 +271,7 @@ has_moved_or_finished() { has_moved "$1" || tunnels_are "$1" heddle-wg1; }
 	pair_says a b
 	netd_signal a CONT
 	netd_signal b CONT
-	ping_start a c1 "$(address b c1 4)"
+	ping_start a c1 "$(container_address b c1 4)"
 	wait_for 60 replies_exceed 700
 
 	session_allow new_new
@@ -360,30 +360,30 @@ tunnel_key() { on_host "$1" ip -j link show heddle-wg0 | jq -r '.[0].ifalias'; }
 tunnel_mtu() { on_host "$1" ip -j link show heddle-wg0 | jq '.[0].mtu'; }
 tunnel_mtu_is() { [[ $(tunnel_mtu "$1") == "${2:?}" ]]; }
 
-mtu_is() { [[ $(inspect "$1" secret | jq .mtu) == "$2" ]]; }
+mtu_is() { [[ $(network_inspect "$1" secret | jq .mtu) == "$2" ]]; }
 
 # needs_smaller HOST OTHER MTU: its container learns this path MTU when it sends larger packets
 needs_smaller() {
-	in_container "$1" c1 ping -c 3 -i 0.2 -W 2 -M 'do' -s 1342 "$(address "$2" c1 4)" 2>&1 | grep -E "mtu ?= ?$3"
+	in_container "$1" c1 ping -c 3 -i 0.2 -W 2 -M 'do' -s 1342 "$(container_address "$2" c1 4)" 2>&1 | grep -E "mtu ?= ?$3"
 }
 
 @test "the MTU allows for tunnel overhead, and running containers learn a smaller path MTU" {
 	cluster_start a b
 	secret_everywhere a b
 	[[ $(in_container a c1 cat /sys/class/net/eth0/mtu) == 1370 ]]
-	wait_for says a c1 "$(address b c1 4)"
-	in_container a c1 ping -q -c 1 -W 10 -M 'do' -s 1342 "$(address b c1 4)"
+	wait_for says a c1 "$(container_address b c1 4)"
+	in_container a c1 ping -q -c 1 -W 10 -M 'do' -s 1342 "$(container_address b c1 4)"
 	on_host a ip link set eth0 mtu 1400
 	wait_for mtu_is b 1270
 	wait_for needs_smaller a b 1270
-	in_container a c1 ping -q -c 1 -W 10 -M 'do' -s 1242 "$(address b c1 4)"
+	in_container a c1 ping -q -c 1 -W 10 -M 'do' -s 1242 "$(container_address b c1 4)"
 }
 
 @test "containers stay reachable after their host's address changes" {
 	cluster_start a b
 	secret_everywhere a b
 	local at_b
-	at_b=$(address b c1 4)
+	at_b=$(container_address b c1 4)
 	will_reach a c1 "$at_b"
 	on_host b ip address delete "$(host_ip b)/24" dev eth0
 	on_host b ip address add 10.99.0.77/24 dev eth0
@@ -424,7 +424,7 @@ needs_smaller() {
 	capture_start
 	secret_everywhere a b
 	disk_save b "$BATS_TEST_TMPDIR/backup"
-	attach b secret c2
+	overlay_attach b secret c2
 	pair_says a b
 
 	on_host a nft flush ruleset
@@ -436,13 +436,13 @@ needs_smaller() {
 	netd_start b
 	settle a b
 	pair_says a b
-	wait_for says a c1 "$(address b c2 4)"
+	wait_for says a c1 "$(container_address b c2 4)"
 
 	host_reboot b
 	settle a b
 	wait_for has_conflist b secret
-	attach b secret c2
-	wait_for says b c2 "$(address a c1 4)"
+	overlay_attach b secret c2
+	wait_for says b c2 "$(container_address a c1 4)"
 	run captured marked
 	[[ $status -eq 1 ]]
 }
@@ -465,21 +465,21 @@ needs_smaller() {
 	netd_stop b
 	netd_start b
 	network_everywhere secret b
-	attach b secret c1
+	overlay_attach b secret c1
 	pair_says a b
 	netd_stop b
 	NETD=$BEFORE netd_start b
 	settle a b c
-	misses b c1 "$(address a c1 4)"
+	container_misses b c1 "$(container_address a c1 4)"
 	pair_says a c
 	run captured marked
 	[[ $status -eq 1 ]]
 
 	network_create a plain
 	network_everywhere plain a b
-	attach a plain c2
-	attach b plain c2
-	will_reach b c2 "$(address a c2 4)"
+	overlay_attach a plain c2
+	overlay_attach b plain c2
+	will_reach b c2 "$(container_address a c2 4)"
 }
 
 has_read_again() { netd_log "$1" | grep -q 'configuration was reloaded'; }
@@ -492,12 +492,12 @@ has_read_again() { netd_log "$1" | grep -q 'configuration was reloaded'; }
 	netd_configure a 'encrypt = all'
 	netd_signal a HUP
 	wait_for has_read_again a
-	refused a network.create '{"name": "open", "driver": "overlay", "scope": "swarm", "ipv4": true, "options": {"encrypted": "false"}}' \
+	netd_refused a network.create '{"name": "open", "driver": "overlay", "scope": "swarm", "ipv4": true, "options": {"encrypted": "false"}}' \
 		'encrypt = all in netd.conf'
 	network_create a secret
-	[[ $(inspect a secret | jq -r .options.encrypted) == true ]]
+	[[ $(network_inspect a secret | jq -r .options.encrypted) == true ]]
 	container_new a c1
-	cni ADD a plain c1
+	run_overlay ADD a plain c1
 	error_is 7 'network plain is not encrypted' 'encrypt = all'
 }
 
@@ -507,7 +507,7 @@ has_read_again() { netd_log "$1" | grep -q 'configuration was reloaded'; }
 	NETD=$(netd_without_wireguard) cluster_found a
 	network_create a secret '{"options": {"encrypted": ""}}'
 	container_new a c1
-	cni ADD a secret c1
+	run_overlay ADD a secret c1
 	error_is 7 'network secret' 'its kernel has no WireGuard' 'apt-get install wireguard-go'
 }
 
@@ -518,7 +518,7 @@ has_read_again() { netd_log "$1" | grep -q 'configuration was reloaded'; }
 	cluster_found a
 	network_create a secret '{"options": {"encrypted": ""}}'
 	container_new a c1
-	cni ADD a secret c1
+	run_overlay ADD a secret c1
 	error_is 999 'network secret' 'wireguard-go'
 	[[ $(jq -r .details <<<"$output") == *'/dev/net/tun does not exist' ]]
 }

@@ -15,7 +15,7 @@ teardown() { hosts_teardown; }
 	for dns in true false; do
 		network_create a "dns-$dns" "{\"dns\": $dns}"
 		network_everywhere "dns-$dns" a
-		attach a "dns-$dns" "c-$dns"
+		overlay_attach a "dns-$dns" "c-$dns"
 		run netd_ask a endpoint.name "{\"owner\": \"dns-$dns\", \"container\": \"c-$dns-a\", \"ifname\": \"eth0\", \"engineID\": \"abc\", \"name\": \"web\"}"
 		[[ $(jq .named <<<"$output") == "$dns" ]] || { echo "dns $dns: $output"; return 1; }
 	done
@@ -44,9 +44,9 @@ watches_suspect() {
 	cluster_start a b
 	network_create a web '{"subnets": [{"subnet": "10.77.0.0/24"}]}'
 	network_everywhere web a b
-	attach a web c1 '. + {runtimeConfig: {ips: ["10.77.0.5"]}}'
+	overlay_attach a web c1 '. + {runtimeConfig: {ips: ["10.77.0.5"]}}'
 	container_new b c2
-	cni ADD b web c2 '. + {runtimeConfig: {ips: ["10.77.0.5"]}}'
+	run_overlay ADD b web c2 '. + {runtimeConfig: {ips: ["10.77.0.5"]}}'
 	error_is 7 'Address already in use: 10.77.0.5' c1-a 'node a'
 }
 
@@ -61,7 +61,7 @@ drop_input() { on_host "$1" nft 'add table inet deaf; add chain inet deaf in { t
 	drop_input b
 	cni_run ADD a web c1 '. + {runtimeConfig: {ips: ["10.77.0.5"]}}'
 	on_host b nft delete table inet deaf
-	refused b endpoint.reserve "$ask" "10.77.0.5 in network web is used by container c1-a (eth0) on node a"
+	netd_refused b endpoint.reserve "$ask" "10.77.0.5 in network web is used by container c1-a (eth0) on node a"
 }
 
 @test "status tells whether the nodes have converged: on a definition, and on the rows of a network" {
@@ -69,8 +69,8 @@ drop_input() { on_host "$1" nft 'add table inet deaf; add chain inet deaf in { t
 	cluster_start a b
 	network_create a web
 	settle a b
-	attach a web c1
-	attach b web c2
+	overlay_attach a web c1
+	overlay_attach b web c2
 	settle a b
 	for change in 'attach a web c3' 'network_create a db'; do
 		drop_input b
@@ -81,7 +81,7 @@ drop_input() { on_host "$1" nft 'add table inet deaf; add chain inet deaf in { t
 	done
 	endpoints_are b web 'c1-a a' 'c2-b b' 'c3-a a'
 	[[ $(on_host b bridge fdb show) == *"$(in_container a c3 cat /sys/class/net/eth0/address)"* ]]
-	inspect b db
+	network_inspect b db
 }
 
 @test "the name of a user's container stays reserved after it ran, but not after an ADD that was abandoned" {
@@ -91,11 +91,11 @@ drop_input() { on_host "$1" nft 'add table inet deaf; add chain inet deaf in { t
 	cluster_start a b
 	network_create a web '{"dns": true}'
 	network_everywhere web a b
-	attach b web stays
+	overlay_attach b web stays
 	reserve a never
 	wait_for netd_counted a heddle_netd_endpoints_abandoned_total 1
-	attach a web c1 '. + {runtimeConfig: {aliases: {web: ["ran.alice.users"]}}}'
-	detach a web c1
+	overlay_attach a web c1 '. + {runtimeConfig: {aliases: {web: ["ran.alice.users"]}}}'
+	overlay_detach a web c1
 	wait_for endpoints_are b web "stays-b b"
 	wait_for is_reserved ran
 	reserve b never
@@ -105,10 +105,10 @@ drop_input() { on_host "$1" nft 'add table inet deaf; add chain inet deaf in { t
 	cluster_start a
 	network_create a warp
 	network_everywhere warp a
-	attach a warp detached
-	attach a warp portless
+	overlay_attach a warp detached
+	overlay_attach a warp portless
 	netd_stop a
-	cni DEL a warp detached
+	run_overlay DEL a warp detached
 	[[ $status -eq 0 ]]
 	on_host a ip -n portless link del eth0
 	# Later DELs overwrite the markers of earlier ones.

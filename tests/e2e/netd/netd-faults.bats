@@ -38,9 +38,9 @@ flood_lost_nothing() {
 	cluster_start a b c
 	network_create a warp
 	network_everywhere warp a b c
-	attach a warp c1
-	attach b warp c1
-	flood_start a c1 "$(address b c1 4)"
+	overlay_attach a warp c1
+	overlay_attach b warp c1
+	flood_start a c1 "$(container_address b c1 4)"
 
 	netd_stop a
 	netd_start a
@@ -61,9 +61,9 @@ flood_lost_nothing() {
 	cluster_start a b c
 	network_create a warp
 	network_everywhere warp a b c
-	attach a warp c1
-	attach b warp c1
-	flood_start a c1 "$(address b c1 4)"
+	overlay_attach a warp c1
+	overlay_attach b warp c1
+	flood_start a c1 "$(container_address b c1 4)"
 
 	netd_kill b
 	wait_for sees a b dead
@@ -90,8 +90,8 @@ breaks() {
 	before=$(repaired "$host" "$what")
 	on_host "$host" "$@"
 	wait_for repaired_more "$host" "$what" "$before"
-	will_reach a c1 "$(address b c1 4)"
-	will_reach b c1 "$(address a c1 4)"
+	will_reach a c1 "$(container_address b c1 4)"
+	will_reach b c1 "$(container_address a c1 4)"
 }
 
 device() { on_host "$1" ip -j link show type "$2" | jq -r '.[0].ifname'; }
@@ -100,12 +100,12 @@ device() { on_host "$1" ip -j link show type "$2" | jq -r '.[0].ifname'; }
 	cluster_start a b
 	network_create a warp
 	network_everywhere warp a b
-	attach a warp c1
-	attach b warp c1
+	overlay_attach a warp c1
+	overlay_attach b warp c1
 	local bridge tunnel mac
 	bridge=$(device a bridge) tunnel=$(device a vxlan)
 	mac=$(in_container b c1 cat /sys/class/net/eth0/address)
-	will_reach a c1 "$(address b c1 4)"
+	will_reach a c1 "$(container_address b c1 4)"
 
 	breaks a filter nft flush ruleset
 	breaks a fdb bridge fdb del "$mac" dev "$tunnel" self
@@ -171,7 +171,7 @@ all_is_well() {
 	none_twice "$@"
 	for from; do
 		for to; do
-			will_reach "$from" c1 "$(address "$to" c1 4)"
+			will_reach "$from" c1 "$(container_address "$to" c1 4)"
 		done
 	done
 }
@@ -179,7 +179,7 @@ all_is_well() {
 # try_attach HOST NETWORK CONTAINER: attach, or get a try-again error
 try_attach() {
 	container_new "$1" "$3"
-	cni ADD "$@"
+	run_overlay ADD "$@"
 	[[ $status -eq 0 || $(jq .code <<<"$output") == 11 ]] || { echo "$output" >&2; return 1; }
 }
 
@@ -190,7 +190,7 @@ warp_with_one_each() {
 	network_create "$1" warp '{"subnets": [{"subnet": "10.77.0.0/24"}]}'
 	network_everywhere warp "$@"
 	for host; do
-		attach "$host" warp c1
+		overlay_attach "$host" warp c1
 	done
 	wait_for all_listed warp "$@"
 }
@@ -215,7 +215,7 @@ try_on_all() {
 	for host; do
 		try_attach "$host" warp "$name-1"
 		try_attach "$host" warp "$name-2"
-		detach "$host" warp "$name-1"
+		overlay_detach "$host" warp "$name-1"
 	done
 }
 
@@ -325,16 +325,16 @@ netd_start_clocked() {
 	# Free pages in the file may be enough for a hundred of them.
 	disk_refuses() {
 		container_new b "late-$((++LATE))"
-		cni ADD b warp "late-$LATE"
+		run_overlay ADD b warp "late-$LATE"
 		[[ $status -ne 0 ]]
 	}
 	LATE=0
 	until disk_refuses; do ((LATE < 500)); done
 	echo "$output"
 	[[ $output == *"No space left"* ]]
-	will_reach a c1 "$(address b c1 4)"
-	attach a warp c2
-	will_reach b c1 "$(address a c2 4)"
+	will_reach a c1 "$(container_address b c1 4)"
+	overlay_attach a warp c2
+	will_reach b c1 "$(container_address a c2 4)"
 
 	on_host b rm /var/lib/full
 	wait_for cni_adds b warp late
@@ -344,7 +344,7 @@ netd_start_clocked() {
 }
 
 cni_adds() {
-	cni ADD "$@"
+	run_overlay ADD "$@"
 	[[ $status -eq 0 ]]
 }
 
@@ -370,8 +370,8 @@ is_traced_or_gone() {
 }
 
 # add_or_not, del_or_not HOST CONTAINER: ignore the result
-add_or_not() { cni ADD "$1" warp "$2"; }
-del_or_not() { cni DEL "$1" warp "$2"; }
+add_or_not() { run_overlay ADD "$1" warp "$2"; }
+del_or_not() { run_overlay DEL "$1" warp "$2"; }
 
 # kill_points COUNT: ADD and DEL on b, killing netd in each of COUNT writes
 kill_points() {
@@ -384,7 +384,7 @@ kill_points() {
 			none_twice a b
 			killed_at b "$call" "$n" del_or_not b "$name"
 			# Retry until it succeeds, as an engine does.
-			cni DEL b warp "$name"
+			run_overlay DEL b warp "$name"
 			[[ $status -eq 0 ]]
 		done
 	done
@@ -402,8 +402,8 @@ kill_points() {
 	kill_points 12
 	all_is_well warp a b
 	for n in 1 2 3 4; do
-		attach a warp "after-$n"
-		attach b warp "after-$n"
+		overlay_attach a warp "after-$n"
+		overlay_attach b warp "after-$n"
 	done
 	all_is_well warp a b
 }
@@ -424,7 +424,7 @@ service_or_not() { netd_ask "$1" service.create "{\"name\": \"$2\", \"network\":
 	done
 	[[ -n $address ]]
 	container_new a c1
-	CNI_ARGS="IgnoreUnknown=1;IP=$address" cni ADD a warp c1
+	CNI_ARGS="IgnoreUnknown=1;IP=$address" run_overlay ADD a warp c1
 	echo "$output"
 	[[ $status -eq 0 && $output == *"$address/"* ]]
 }
@@ -460,11 +460,11 @@ has_unmet() { [[ $(netd_ask "$1" status | jq .cluster.unmet) -gt 0 ]]; }
 	has_unmet b
 	# With its current disk it needs no peer.
 	host_reboot b
-	attach b warp c1
-	attach b warp c2
+	overlay_attach b warp c1
+	overlay_attach b warp c2
 	netd_start c
 	settle a b c
-	attach c warp c2
+	overlay_attach c warp c2
 	all_is_well warp a b c
 }
 
@@ -490,7 +490,7 @@ has_unmet() { [[ $(netd_ask "$1" status | jq .cluster.unmet) -gt 0 ]]; }
 		container_new "$host" c1
 		wait_for cni_adds "$host" warp c1
 	done
-	will_reach a c1 "$(address b c1 4)"
+	will_reach a c1 "$(container_address b c1 4)"
 }
 
 @test "the cluster recovers when all hosts reboot at once" {
@@ -512,8 +512,8 @@ has_unmet() { [[ $(netd_ask "$1" status | jq .cluster.unmet) -gt 0 ]]; }
 	warp_with_one_each a b
 	network_create a tiny '{"subnets": [{"subnet": "10.79.0.0/28"}]}'
 	network_everywhere tiny a b
-	attach a tiny t1
-	attach b tiny t1
+	overlay_attach a tiny t1
+	overlay_attach b tiny t1
 	host_off a
 	host_reboot b
 	gateway_answers b
@@ -522,13 +522,13 @@ has_unmet() { [[ $(netd_ask "$1" status | jq .cluster.unmet) -gt 0 ]]; }
 	# a owns half of a network of 14 addresses.
 	for n in {1..14}; do
 		container_new b "t$n"
-		cni ADD b tiny "t$n"
+		run_overlay ADD b tiny "t$n"
 		((status == 0)) || break
 	done
 	error_is 50 'heddle node forget a'
 	for ((; n > 0; n--)); do on_host b ip netns delete "t$n"; done
 	host_on a
-	attach a warp c1
+	overlay_attach a warp c1
 	all_is_well warp a b
 }
 
@@ -541,27 +541,27 @@ own_address() { on_host "$1" ip -j -4 address | jq -r '.[] | select(.ifname | st
 	network_create a weft '{"subnets": [{"subnet": "10.78.0.0/24"}]}'
 	network_create a warp '{"subnets": [{"subnet": "10.77.0.0/28"}]}'
 	network_everywhere warp a b c
-	for host in a b c; do attach "$host" warp c1; done
+	for host in a b c; do overlay_attach "$host" warp c1; done
 	own=$(own_address c)
 	host_off c
 	wait_for sees a c dead
 	netd_ask a network.remove '{"name": "weft"}'
 	network_create a weft '{"subnets": [{"subnet": "10.78.0.0/24"}]}'
-	attach a weft w1
+	overlay_attach a weft w1
 	netd_ask a node.forget '{"node": "c", "force": true}'
 	# Inherited addresses come last, the lowest first.
 	for n in {2..12}; do
-		attach a warp "c$n"
-		[[ $(address a "c$n" 4) != "$own" ]] || break
+		overlay_attach a warp "c$n"
+		[[ $(container_address a "c$n" 4) != "$own" ]] || break
 	done
-	[[ $(address a "c$n" 4) == "$own" ]]
+	[[ $(container_address a "c$n" 4) == "$own" ]]
 
 	host_on c
-	attach c weft w1
-	will_reach c w1 "$(address a w1 4)"
-	detach a weft w1
-	detach c weft w1
-	attach c warp c1
+	overlay_attach c weft w1
+	will_reach c w1 "$(container_address a w1 4)"
+	overlay_detach a weft w1
+	overlay_detach c weft w1
+	overlay_attach c warp c1
 	[[ -n $(own_address c) && $(addresses a b c) != *"$(own_address c)"* ]]
 	will_reach b c1 "$own"
 	all_is_well warp a b c
@@ -575,18 +575,18 @@ own_address() { on_host "$1" ip -j -4 address | jq -r '.[] | select(.ifname | st
 @test "if a network is recreated while netd is stopped for minutes, the first container joins the new one" {
 	need_full
 	warp_with_one_each a b
-	detach a warp c1
-	detach b warp c1
+	overlay_detach a warp c1
+	overlay_detach b warp c1
 	netd_stop b
 	on_host b touch -d '-3 minutes' /run/heddle/netd-ready
 	wait_for sees a b dead
 	netd_ask a network.remove '{"name": "warp", "force": true}'
 	network_create a warp '{"subnets": [{"subnet": "10.77.0.0/24"}]}'
-	cni ADD a warp c1
+	run_overlay ADD a warp c1
 	netd_start b
 	container_new b c2
 	wait_for cni_adds b warp c2
-	will_reach b c2 "$(address a c1 4)"
+	will_reach b c2 "$(container_address a c1 4)"
 }
 
 # with_heddle HOST COMMAND…: run COMMAND with this build's heddle and plugins
@@ -615,9 +615,9 @@ with_heddle() { on_host "$1" env CNI_PATH="$PLUGINS" PATH="${PLUGINS%/*}:$PATH" 
 		[[ -n $fix ]]
 	}
 	wait_for is_found
-	misses b c1 "$(address a c1 4)"
+	container_misses b c1 "$(container_address a c1 4)"
 	with_heddle b sh -c "$fix"
-	will_reach b c1 "$(address a c1 4)"
+	will_reach b c1 "$(container_address a c1 4)"
 }
 
 @test "a forgotten host boots behind a switch port that is blocked for a minute" {
@@ -626,20 +626,20 @@ with_heddle() { on_host "$1" env CNI_PATH="$PLUGINS" PATH="${PLUGINS%/*}:$PATH" 
 	cluster_start a b c
 	network_create a warp '{"subnets": [{"subnet": "10.77.0.0/27"}]}'
 	network_everywhere warp a b c
-	for n in a b c; do attach "$n" warp c1; done
-	old=$(address c c1 4)
+	for n in a b c; do overlay_attach "$n" warp c1; done
+	old=$(container_address c c1 4)
 	host_off c
 	wait_for sees a c dead
 	netd_ask a node.forget '{"node": "c", "force": true}'
 	for n in {2..25}; do
-		attach a warp "c$n"
-		[[ $(address a "c$n" 4) != "$old" ]] || break
+		overlay_attach a warp "c$n"
+		[[ $(container_address a "c$n" 4) != "$old" ]] || break
 	done
 	wire_bad 'iifname "c-eth0" drop; oifname "c-eth0" drop'
 	host_on c
 	container_new c c1
 	opens=$((SECONDS + 60))
-	cni ADD c warp c1
+	run_overlay ADD c warp c1
 	error_is 11 'no machine on its link answers'
 	sleep $((opens - SECONDS))
 	wire_good
@@ -665,12 +665,12 @@ with_heddle() { on_host "$1" env CNI_PATH="$PLUGINS" PATH="${PLUGINS%/*}:$PATH" 
 	wait_for cni_adds a warp c1
 	sleep 30
 	host_on b
-	attach b warp c1
+	overlay_attach b warp c1
 	wait_for sees a b alive
 	sleep 120
 	for host in c d; do
 		host_on "$host"
-		attach "$host" warp c1
+		overlay_attach "$host" warp c1
 	done
 	all_is_well warp a b c d
 }
@@ -685,16 +685,16 @@ unknown_are() { [[ $(netd_metric "$1" heddle_netd_endpoints_unknown) == "$2" ]];
 	disk_save b "$BATS_TEST_TMPDIR/backup"
 	netd_start b
 	settle a b
-	attach b warp c2
-	attach b warp c3
+	overlay_attach b warp c2
+	overlay_attach b warp c3
 	# A network that b had not joined.
-	attach b weft w1
-	attach a weft w1
+	overlay_attach b weft w1
+	overlay_attach a weft w1
 	# A network that the copy does not know.
 	network_create a felt
 	network_everywhere felt a b
-	attach b felt f1
-	attach a felt f1
+	overlay_attach b felt f1
+	overlay_attach a felt f1
 	wait_for endpoints_are a felt "f1-a a" "f1-b b"
 	wait_for endpoints_are a warp "c1-a a" "c1-b b" "c2-b b" "c3-b b"
 	wait_for endpoints_are a weft "w1-a a" "w1-b b"
@@ -702,9 +702,9 @@ unknown_are() { [[ $(netd_metric "$1" heddle_netd_endpoints_unknown) == "$2" ]];
 	# Changes that a misses: a new container, and another that reuses a name that a knows.
 	netd_stop a
 	wait_for sees b a dead
-	attach b warp c4
-	detach b warp c3
-	cni ADD b warp c3
+	overlay_attach b warp c4
+	overlay_detach b warp c3
+	run_overlay ADD b warp c3
 	[[ $status -eq 0 ]]
 	netd_kill b
 	disk_restore b "$BATS_TEST_TMPDIR/backup"
@@ -725,10 +725,10 @@ unknown_are() { [[ $(netd_metric "$1" heddle_netd_endpoints_unknown) == "$2" ]];
 		wait_for endpoints_are "$host" weft "w1-a a" "w1-b b"
 		wait_for endpoints_are "$host" felt "f1-a a" "f1-b b"
 	done
-	will_reach a f1 "$(address b f1 4)"
-	will_reach a c1 "$(address b c2 4)"
-	will_reach a w1 "$(address b w1 4)"
-	will_reach b c2 "$(address a c1 4)"
+	will_reach a f1 "$(container_address b f1 4)"
+	will_reach a c1 "$(container_address b c2 4)"
+	will_reach a w1 "$(container_address b w1 4)"
+	will_reach b c2 "$(container_address a c1 4)"
 	wait_for unknown_are b 2
 	for name in c3 c4; do
 		[[ $(netd_log b) == *"no node has a record of the container on interface"*"(warp $name-b eth0), so it cannot reach other nodes"* ]]
@@ -738,16 +738,16 @@ unknown_are() { [[ $(netd_metric "$1" heddle_netd_endpoints_unknown) == "$2" ]];
 	netd_kill b
 	netd_start b
 	wait_for endpoints_are a warp "c1-a a" "c1-b b" "c2-b b"
-	detach b warp c2
+	overlay_detach b warp c2
 	wait_for endpoints_are a warp "c1-a a" "c1-b b"
 	# Containers that no node knows are restarted.
 	wait_for unknown_are b 2
 	for name in c3 c4; do
-		detach b warp "$name"
+		overlay_detach b warp "$name"
 		wait_for cni_adds b warp "$name"
 	done
 	wait_for unknown_are b 0
-	will_reach a c1 "$(address b c4 4)"
+	will_reach a c1 "$(container_address b c4 4)"
 	none_twice a b
 }
 
@@ -759,7 +759,7 @@ unknown_are() { [[ $(netd_metric "$1" heddle_netd_endpoints_unknown) == "$2" ]];
 	netd_start b
 	settle a b c
 	for n in 2 3 4 5 6 7 8 9; do
-		attach b warp "c$n"
+		overlay_attach b warp "c$n"
 	done
 	network_create b weft
 	network_everywhere weft a b c
@@ -774,12 +774,12 @@ unknown_are() { [[ $(netd_metric "$1" heddle_netd_endpoints_unknown) == "$2" ]];
 	for n in 1 2 3 4; do
 		container_new b "late-$n"
 		wait_for 60 cni_adds b warp "late-$n"
-		attach a warp "late-$n"
+		overlay_attach a warp "late-$n"
 	done
 	none_twice a b c
 	wait_for all_listed warp a b c
 	for n in 1 5 9; do
-		will_reach a c1 "$(address b "c$n" 4)"
+		will_reach a c1 "$(container_address b "c$n" 4)"
 	done
 
 	# And after a reboot.
@@ -801,13 +801,13 @@ unknown_are() { [[ $(netd_metric "$1" heddle_netd_endpoints_unknown) == "$2" ]];
 	build_before ''
 	NETD=$BEFORE
 	warp_with_one_each a b c
-	flood_start a c1 "$(address b c1 4)"
+	flood_start a c1 "$(container_address b c1 4)"
 	NETD=$now
 	for host in a b c; do
 		netd_stop "$host"
 		netd_start "$host"
 		settle a b c
-		attach "$host" warp new
+		overlay_attach "$host" warp new
 	done
 	# Downgrade one host.
 	NETD=$BEFORE
@@ -825,29 +825,29 @@ unknown_are() { [[ $(netd_metric "$1" heddle_netd_endpoints_unknown) == "$2" ]];
 	warp_with_one_each a b c
 	network_create a secret '{"options": {"encrypted": ""}}'
 	network_everywhere secret a b c
-	for host in a b c; do attach "$host" secret s1; done
-	will_reach a s1 "$(address b s1 4)"
-	flood_start a c1 "$(address b c1 4)"
+	for host in a b c; do overlay_attach "$host" secret s1; done
+	will_reach a s1 "$(container_address b s1 4)"
+	flood_start a c1 "$(container_address b c1 4)"
 	plain=$FLOOD plain_pid=$FLOOD_PID
-	flood_start a s1 "$(address b s1 4)"
+	flood_start a s1 "$(container_address b s1 4)"
 	NETD=$now PLUGINS=$plugins
 	for host in a b c; do
 		netd_stop "$host"
 		netd_start "$host"
 		settle a b c
-		attach "$host" warp new
-		attach "$host" secret new-s
+		overlay_attach "$host" warp new
+		overlay_attach "$host" secret new-s
 		for other in a b c; do
-			will_reach "$host" new "$(address "$other" c1 4)"
-			will_reach "$host" new-s "$(address "$other" s1 4)"
+			will_reach "$host" new "$(container_address "$other" c1 4)"
+			will_reach "$host" new-s "$(container_address "$other" s1 4)"
 		done
 	done
 	flood_lost_nothing
 	FLOOD=$plain FLOOD_PID=$plain_pid flood_lost_nothing
 	# Containers attached by the earlier plugins.
 	for host in a b c; do
-		detach "$host" secret s1
-		detach "$host" warp c1
+		overlay_detach "$host" secret s1
+		overlay_detach "$host" warp c1
 	done
 	wait_for endpoints_are a secret "new-s-a a" "new-s-b b" "new-s-c c"
 	wait_for endpoints_are c warp "new-a a" "new-b b" "new-c c"
@@ -861,7 +861,7 @@ unknown_are() { [[ $(netd_metric "$1" heddle_netd_endpoints_unknown) == "$2" ]];
 	warp_with_one_each a b c d
 	host_off d
 	NETD=$now host_reboot a
-	attach a warp c1
+	overlay_attach a warp c1
 	host_reboot b
 	container_new b c1
 	wait_for cni_adds b warp c1
@@ -874,6 +874,6 @@ unknown_are() { [[ $(netd_metric "$1" heddle_netd_endpoints_unknown) == "$2" ]];
 		wait_for cni_adds "$host" warp c1
 	done
 	NETD=$now host_on d
-	attach d warp c1
+	overlay_attach d warp c1
 	all_is_well warp a b c d
 }

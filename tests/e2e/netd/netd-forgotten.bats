@@ -79,7 +79,7 @@ forget_while_off() {
 	host_on b
 	settle a b
 	container_attach b two --network web
-	will_reach b two "$(address a one 4)"
+	will_reach b two "$(container_address a one 4)"
 	rotate a
 	wait_for log_has b 'a key rotation has locked it out'
 	netd_kill b
@@ -91,18 +91,18 @@ forget_while_off() {
 	run heddle b doctor
 	[[ $output == *"a key rotation has locked it out"* && $output != *"firewall closes"* ]]
 	wait_for sees a b dead
-	wait_for misses b two "$(address a one 4)"
+	wait_for container_misses b two "$(container_address a one 4)"
 	netd_kill a
 	netd_start a
 	wait_for sees a b dead
-	wait_for misses b two "$(address a one 4)"
+	wait_for container_misses b two "$(container_address a one 4)"
 	run heddle a doctor
 	[[ $output == *"no longer answers: a key rotation has locked it out"* && $output != *firewall*close* ]]
 	apply_fix a 'node b was forgotten, returned, and no longer answers'
 	wait_for has_keys_of b a
 	settle a b
 	heddle b attach --network web three
-	will_reach b two "$(address a one 4)"
+	will_reach b two "$(container_address a one 4)"
 
 	# The readmission does not cover a later forget.  This time the host is off during the rotation.
 	forget_while_off a b
@@ -116,7 +116,7 @@ forget_while_off() {
 	settle a b
 	is_readmitted a b
 	container_attach b four --network web
-	will_reach b four "$(address a one 4)"
+	will_reach b four "$(container_address a one 4)"
 }
 
 @test "a rotation locks a host out although its removal waits for a node that is off" {

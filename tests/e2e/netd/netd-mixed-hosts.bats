@@ -40,25 +40,25 @@ doctor_is_silent_of() { ! doctor_says "$@"; }
 	network_everywhere secret a b
 
 	for host in a b; do
-		attach "$host" both c1
-		attach "$host" secret c2
-		[[ $(address "$host" c1 6) == null ]]
+		overlay_attach "$host" both c1
+		overlay_attach "$host" secret c2
+		[[ $(container_address "$host" c1 6) == null ]]
 	done
-	full_packets_pass a c1 "$(address b c1 4)"
-	will_reach a c2 "$(address b c2 4)"
-	full_packets_pass b c2 "$(address a c2 4)"
+	full_packets_pass a c1 "$(container_address b c1 4)"
+	will_reach a c2 "$(container_address b c2 4)"
+	full_packets_pass b c2 "$(container_address a c2 4)"
 
 	container_new b c3
-	cni ADD b six c3
+	run_overlay ADD b six c3
 	error_is 7 'network six: IPv6 needs an MTU of 1280'
 	doctor_says b 'network both: IPv6 needs an MTU of 1280.*raise the interface.s MTU to 1330 on all hosts'
 
 	for host in a b; do on_host "$host" ip link set eth0 mtu 1330; done
 	wait_for doctor_is_silent_of a 'network both: IPv6'
 	wait_for doctor_is_silent_of b 'network both: IPv6'
-	attach a six c4
-	cni ADD b six c3
-	will_reach a c4 "$(address b c3 6)"
+	overlay_attach a six c4
+	run_overlay ADD b six c3
+	will_reach a c4 "$(container_address b c3 6)"
 }
 
 has_mtu() { [[ $(mtu_of "$1" "$2") == "$3" ]]; }
@@ -81,7 +81,7 @@ packets_are_up_to() { in_container "$1" "$2" ip route get "$3" | grep -q "mtu $4
 	container_attach b c1 --network web --network both
 	has_mtu b c1 1450
 	wait_for has_mtu a c1 1450
-	packets_pass a c1 "$(address b c1 4)" 1450
+	packets_pass a c1 "$(container_address b c1 4)" 1450
 
 	# The first container on its host.
 	on_host c ip link set eth0 mtu 1280
@@ -89,11 +89,11 @@ packets_are_up_to() { in_container "$1" "$2" ip route get "$3" | grep -q "mtu $4
 	container_attach c c1 --network web --network both
 	has_mtu c c1 1230
 	wait_for has_mtu a c1 1230
-	packets_pass a c1 "$(address c c1 4)" 1230
+	packets_pass a c1 "$(container_address c c1 4)" 1230
 	# IPv6 stays enabled where the MTU allows, alongside an IPv4-only host.
-	wait_for packets_are_up_to a c1 "$(address c c1 4 eth1)" 1230
-	packets_pass a c1 "$(address c c1 4 eth1)" 1230
-	will_reach a c1 "$(address b c1 6 eth1)"
+	wait_for packets_are_up_to a c1 "$(container_address c c1 4 eth1)" 1230
+	packets_pass a c1 "$(container_address c c1 4 eth1)" 1230
+	will_reach a c1 "$(container_address b c1 6 eth1)"
 	heddle a check c1
 
 	netd_ask c leave '{"force": true}'
@@ -135,12 +135,12 @@ route_of_b_is() { on_host b ip route get "$1" | grep -q "dev $2"; }
 	on_host b ip route add 10.0.0.0/8 via 10.64.0.9
 	network_everywhere part a b
 
-	attach a taken c1
+	overlay_attach a taken c1
 	container_new b c1
-	cni ADD b taken c1
+	run_overlay ADD b taken c1
 	error_is 7 'network taken: its subnet 10.64.0.0/24 overlaps 10.64.0.0/16, which this host reaches by eth1'
-	attach b free c2
-	attach b part c3
+	overlay_attach b free c2
+	overlay_attach b part c3
 	lan_answers 10.64.0.9
 	doctor_says b 'network taken: .* which this host reaches by eth1'
 	doctor_says a 'network taken: .* a LAN of node b'
@@ -149,15 +149,15 @@ route_of_b_is() { on_host b ip route get "$1" | grep -q "dev $2"; }
 	# The LAN goes, and comes back while no container is in the network.
 	on_host b ip address delete 10.64.0.7/16 dev eth1
 	wait_for doctor_is_silent_of a 'network taken'
-	cni ADD b taken c1
+	run_overlay ADD b taken c1
 	[[ $status -eq 0 ]]
 	route_of_b_is 10.64.0.9 hb-
-	detach b taken c1
+	overlay_detach b taken c1
 	on_host b ip address add 10.64.0.7/16 dev eth1
 	wait_for route_of_b_is 10.64.0.9 eth1
 	lan_answers 10.64.0.9
 
-	detach a taken c1
+	overlay_detach a taken c1
 	wait_for doctor_says a 'network taken'
 	apply_fix a 'network taken'
 	wait_for doctor_is_silent_of b 'network taken'
@@ -187,16 +187,16 @@ stop_by_fix() {
 	together a b
 	network_create a web
 	network_everywhere web a b
-	attach a web c1
+	overlay_attach a web c1
 	container_new b c1
-	cni ADD b web c1
+	run_overlay ADD b web c1
 	[[ $status -ne 0 && $output == *'another program of this host has UDP port 4789, which VXLAN needs'* ]]
 	doctor_says b "socat (process $PROGRAM) has UDP port 4789 of this host"
 	doctor_is_silent_of a 'has UDP port 4789'
 	stop_by_fix b
 	doctor_is_silent_of b 'has UDP port 4789'
-	cni ADD b web c1
-	will_reach b c1 "$(address a c1 4)"
+	run_overlay ADD b web c1
+	will_reach b c1 "$(container_address a c1 4)"
 }
 
 @test "doctor on both hosts reports a process that bound the VXLAN port before netd, until it exits" {
@@ -204,9 +204,9 @@ stop_by_fix() {
 	cluster_start a b
 	network_create a web
 	network_everywhere web a b
-	attach a web c1
-	attach b web c1
-	will_reach b c1 "$(address a c1 4)"
+	overlay_attach a web c1
+	overlay_attach b web c1
+	will_reach b c1 "$(container_address a c1 4)"
 	netd_signal b STOP
 	on_host b ip link set "$(vxlan_of b)" down
 	take_port b
@@ -214,7 +214,7 @@ stop_by_fix() {
 	wait_for doctor_says a 'no packet from containers.*at node b.*if another program uses that port, heddle doctor on that host names the program'
 	doctor_says b "socat (process $PROGRAM) has UDP port 4789 of this host"
 	stop_by_fix b
-	will_reach b c1 "$(address a c1 4)"
+	will_reach b c1 "$(container_address a c1 4)"
 	wait_for doctor_is_silent_of a 'port of VXLAN'
 }
 

@@ -32,9 +32,9 @@ answers() { on_host a "$PY_DIR/dns.py" ask /run/netns/; }
 	made inner --internal
 	made six --ipv4=false --ipv6
 	answers <<-END
-		warp-1 warp-2 A: NOERROR $(address a warp-2 4)
-		inner-1 inner-2 A: NOERROR $(address a inner-2 4)
-		six-1 six-2 AAAA: NOERROR $(address a six-2 6)
+		warp-1 warp-2 A: NOERROR $(container_address a warp-2 4)
+		inner-1 inner-2 A: NOERROR $(container_address a inner-2 4)
+		six-1 six-2 AAAA: NOERROR $(container_address a six-2 6)
 		warp-1 six-2 AAAA: NXDOMAIN
 	END
 }
@@ -53,8 +53,8 @@ answers() { on_host a "$PY_DIR/dns.py" ask /run/netns/; }
 	[[ -z $(on_host a sh -c 'ls /run/heddle/names/* 2>/dev/null') ]]
 	# The file is unchanged.
 	netd_kill a
-	on_host a rm "$(conflist old)"
+	on_host a rm "$(conflist_path old)"
 	netd_start a
 	network_everywhere old a
-	[[ $(on_host a jq -c '[.heddle.dns, .plugins[0].dnsname]' "$(conflist old)") == '[null,null]' ]]
+	[[ $(on_host a jq -c '[.heddle.dns, .plugins[0].dnsname]' "$(conflist_path old)") == '[null,null]' ]]
 }

@@ -32,8 +32,8 @@ names_start() {
 join() {
 	container_new "$1" "$2"
 	heddle "$1" attach --network warp "${@:3}" "$2"
-	printf -v "IP4_$2" %s "$(address "$1" "$2" 4)"
-	printf -v "IP6_$2" %s "$(address "$1" "$2" 6)"
+	printf -v "IP4_$2" %s "$(container_address "$1" "$2" 4)"
+	printf -v "IP6_$2" %s "$(container_address "$1" "$2" 6)"
 }
 
 # answers HOST <<<"CONTAINER NAME TYPE [OPTION…]: ANSWER": see dns.py
@@ -102,19 +102,19 @@ pings() {
 	names_start a b
 	join a db --name db.alice.users
 	container_new b other
-	refused() {
+	netd_refused() {
 		run heddle b attach --network warp "$@" other
 		echo "$output"
 		[[ $status -ne 0 && $output == *"a container of host a is called "[dD][bB]".alice.users, or was"* ]]
 	}
-	knows_db() { inspect b warp | jq_true 'any(.endpoints[].names[]; . == "db.alice.users")'; }
+	knows_db() { network_inspect b warp | jq_true 'any(.endpoints[].names[]; . == "db.alice.users")'; }
 	wait_for knows_db
-	refused --name DB.alice.users
+	netd_refused --name DB.alice.users
 	heddle a detach db
 	# The container's removal and that of its name may arrive separately.
 	keeps_name() { ! knows_db && ! reserved b '{name: "db.alice.users"}'; }
 	wait_for keeps_name
-	refused --name x.alice.users --alias db.alice.users
+	netd_refused --name x.alice.users --alias db.alice.users
 	heddle b attach --network warp --name db.carl.users other
 	heddle a attach --network warp --name db.alice.users db
 }
@@ -257,7 +257,7 @@ podman_asks() {
 		${id:0:12} A: NOERROR $at_b
 		both A times=2: $(in_turn "$at_a" "$at_b")
 	END
-	[[ $(inspect a warp | jq -c '[.endpoints[].names] | sort') == '[["pa","both"],["pb","both"]]' ]]
+	[[ $(network_inspect a warp | jq -c '[.endpoints[].names] | sort') == '[["pa","both"],["pb","both"]]' ]]
 	podman b rm -f -t 0 pb >/dev/null
 	podman_asks a pa <<<"pb A soon: NXDOMAIN"
 	podman a rm -f -t 0 pa >/dev/null
@@ -303,10 +303,10 @@ page_names() { page_lines Start | sed '1,/heddle network create/d; /heddle key s
 	join a client
 	container_new b derived
 	on_host b env CNI_PATH="$PLUGINS" CNI_ARGS='IgnoreUnknown=1;NERDCTL_CNI_DHCP_HOSTNAME=web' \
-		"$PY_DIR/run_conflist.py" ADD "$(conflist warp)" /var/lib/cni "default-$id" /run/netns/derived
+		"$PY_DIR/run_conflist.py" ADD "$(conflist_path warp)" /var/lib/cni "default-$id" /run/netns/derived
 	answers a <<-END
-		client web A soon: NOERROR $(address b derived 4)
-		client ${id:0:12} A: NOERROR $(address b derived 4)
+		client web A soon: NOERROR $(container_address b derived 4)
+		client ${id:0:12} A: NOERROR $(container_address b derived 4)
 		client tasks.web.heddle.internal A: NXDOMAIN
 	END
 	[[ $(heddle a network inspect warp) == *'"web"'* ]]

@@ -41,9 +41,9 @@ has_address() { netd_ask "$1" node.list | jq_true --arg n "$2" --arg a "$3:$NETD
 	has_address b a "$(host_ip a)"
 	network_create a warp
 	network_everywhere warp a b
-	attach a warp c1
-	attach b warp c2
-	will_reach b c2 "$(address a c1 4)"
+	overlay_attach a warp c1
+	overlay_attach b warp c2
+	will_reach b c2 "$(container_address a c1 4)"
 	netd_stop a
 	netd_start a
 	has_address a a "$(host_ip a)"
@@ -54,8 +54,8 @@ has_address() { netd_ask "$1" node.list | jq_true --arg n "$2" --arg a "$3:$NETD
 	wait_for has_address a c "$(host_ip c)"
 	wait_for has_address b c "$(host_ip c)"
 	network_everywhere warp c
-	attach c warp c3
-	will_reach c c3 "$(address b c2 4)"
+	overlay_attach c warp c3
+	will_reach c c3 "$(container_address b c2 4)"
 }
 
 # uplinks_add HOST…: a router behind both NICs, and a source route through eth1 for replies from its address

@@ -34,7 +34,7 @@ is_alone() { [[ $(netd_ask "$1" status | jq .cluster.alive) == 1 ]]; }
 		local host
 		for host in a b; do
 			[[ $(heddle b network inspect -f '{{json .Containers}}' blau |
-				jq -r --arg ip "$(address "$host" c1 4)/24" '.[] | select(.IPv4Address == $ip) | .Node') == "$host" ]] ||
+				jq -r --arg ip "$(container_address "$host" c1 4)/24" '.[] | select(.IPv4Address == $ip) | .Node') == "$host" ]] ||
 				return 1
 		done
 	}
@@ -45,19 +45,19 @@ is_alone() { [[ $(netd_ask "$1" status | jq .cluster.alive) == 1 ]]; }
 	cluster_start a b
 	heddle a network create --scope swarm --subnet 10.77.0.0/24 blau
 	network_everywhere blau a b
-	attach a blau c1
-	attach b blau c2
-	attach b blau c3
+	overlay_attach a blau c1
+	overlay_attach b blau c2
+	overlay_attach b blau c3
 	says "containers on cluster networks (2): c3-b on blau, c2-b on blau. Stop them first, or leave with --force" heddle b netd leave
-	will_reach b c2 "$(address a c1 4)"
+	will_reach b c2 "$(container_address a c1 4)"
 
 	# A container that was killed without a DEL does not block it.
-	detach b blau c3
+	overlay_detach b blau c3
 	on_host b ip netns delete c2
 	leaves() { heddle b netd leave; }
 	wait_for leaves
-	attach a blau c4
-	reaches a c4 "$(address a c1 4)"
+	overlay_attach a blau c4
+	container_reaches a c4 "$(container_address a c1 4)"
 
 	# --force disconnects them.
 	says "leave with --force" heddle a netd leave
@@ -70,12 +70,12 @@ is_alone() { [[ $(netd_ask "$1" status | jq .cluster.alive) == 1 ]]; }
 	for _ in 1 2 3; do
 		heddle a network create --scope swarm --subnet 10.77.0.0/24 blau
 		network_everywhere blau a b
-		attach a blau c1
-		attach b blau c1
-		detach a blau c1
+		overlay_attach a blau c1
+		overlay_attach b blau c1
+		overlay_detach a blau c1
 		wait_for endpoints_are a blau "c1-b b"
 		says 'has active endpoints (name:"c1-b"' heddle a network rm blau
-		detach b blau c1
+		overlay_detach b blau c1
 		heddle a network rm blau
 		wait_for has_no_conflist b blau
 		on_host a ip netns delete c1
@@ -87,13 +87,13 @@ is_alone() { [[ $(netd_ask "$1" status | jq .cluster.alive) == 1 ]]; }
 	cluster_start a b c
 	heddle a network create --scope swarm --subnet 10.77.0.0/24 blau
 	network_everywhere blau a b c
-	attach b blau c1
-	attach b blau c2
+	overlay_attach b blau c1
+	overlay_attach b blau c2
 	# c never joined it, and asks immediately.
 	says 'has active endpoints (name:"c' heddle c network rm blau
 	[[ $output == *'1 more on node "b"'* ]]
-	detach b blau c1
-	detach b blau c2
+	overlay_detach b blau c1
+	overlay_detach b blau c2
 	netd_signal b STOP
 	says "blau may have containers on nodes that do not answer: b. Start netd there" heddle c network rm blau
 	netd_signal b CONT
@@ -102,7 +102,7 @@ is_alone() { [[ $(netd_ask "$1" status | jq .cluster.alive) == 1 ]]; }
 
 	heddle a network create --scope swarm --subnet 10.77.0.0/24 weiss
 	network_everywhere weiss a b c
-	attach b weiss c3
+	overlay_attach b weiss c3
 	netd_signal b STOP
 	heddle c network rm -f weiss
 	netd_signal b CONT
@@ -115,11 +115,11 @@ is_alone() { [[ $(netd_ask "$1" status | jq .cluster.alive) == 1 ]]; }
 	cluster_start a b c
 	heddle a network create --scope swarm --subnet 10.77.0.0/24 blau
 	network_everywhere blau a b c
-	attach a blau c1
+	overlay_attach a blau c1
 	for host in b c; do wait_for endpoints_are "$host" blau "c1-a a"; done
 	for host in a b c; do netd_stop "$host"; done
 	netd_start a b c
-	detach a blau c1
+	overlay_detach a blau c1
 	settle a b c
 	wait_for 10 heddle a network rm blau
 }
@@ -259,8 +259,8 @@ is_cut_off() {
 	[[ $owner == b ]] && loser=c || loser=b
 	netd_log a | grep "two nodes claim the same addresses.* heddle node settle is run on node $owner"
 	# The container that has lost its address gets another one.
-	will_reach a c1 "$(address "$owner" c1 4)"
-	misses "$loser" c1 "$(address a c1 4)"
+	will_reach a c1 "$(container_address "$owner" c1 4)"
+	container_misses "$loser" c1 "$(container_address a c1 4)"
 	# netd leaves it cut off when it starts again.
 	is_cut_off "$loser"
 	netd_stop "$loser"
@@ -268,8 +268,8 @@ is_cut_off() {
 	settle a b c
 	is_cut_off "$loser"
 	apply_fix "$loser" "address of container c1"
-	will_reach "$loser" c1 "$(address a c1 4)"
-	will_reach "$loser" c1 "$(address "$owner" c1 4)"
+	will_reach "$loser" c1 "$(container_address a c1 4)"
+	will_reach "$loser" c1 "$(container_address "$owner" c1 4)"
 
 	free=10.77.0.200
 	cni_ip() { heddle "$1" attach --network "blau:ip=$free" c2; }
@@ -312,7 +312,7 @@ at_terminal() {
 	cluster_start a b c d
 	heddle b network create --scope swarm --subnet 10.77.0.0/24 blau
 	network_everywhere blau b c d
-	for host in b c d; do attach "$host" blau c1; done
+	for host in b c d; do overlay_attach "$host" blau c1; done
 	# Those that would tell it are gone in a moment.
 	for host in b c; do wait_for endpoints_are "$host" blau "c1-b b" "c1-c c" "c1-d d"; done
 	knows_range_of_d() { [[ $(netd_ask c node.inspect '{"node": "d"}' | jq 'any(.owns[]; .network == "blau")') == true ]]; }
@@ -325,8 +325,8 @@ at_terminal() {
 	says "systemctl start heddle-netd" heddle c node forget b
 	[[ $output == *"netd on node b does not answer, but its "* ]]
 	# A user who states that the host was reinstalled is warned only about containers.
-	refused c node.forget '{"node": "b", "lost": true}' "its container c1-b at $(address b c1 4)"
-	will_reach b c1 "$(address c c1 4)"
+	netd_refused c node.forget '{"node": "b", "lost": true}' "its container c1-b at $(container_address b c1 4)"
+	will_reach b c1 "$(container_address c c1 4)"
 	says "use --force if that host is off" heddle c node forget d
 
 	says "only node a holds the cluster's key" heddle c node forget a
@@ -353,7 +353,7 @@ vanished_are() { netd_counted "$1" heddle_netd_endpoints_vanished_total "$2"; }
 	on_host a mkdir -p /run/netns
 	attach_by_name a blau lives
 	attach_by_name a blau portless
-	kept=$(address a portless 4)
+	kept=$(container_address a portless 4)
 	# The container is alive but its port is gone: heddle repair restores the port, even after a netd restart.
 	port=$(on_host a ip -j link show type veth | jq -r '.[] | select(.ifalias // "" | contains("portless")).ifname')
 	on_host a ip link delete "$port"
@@ -364,14 +364,14 @@ vanished_are() { netd_counted "$1" heddle_netd_endpoints_vanished_total "$2"; }
 		container_new a "v$n"
 		adds() { heddle a attach --network blau "v$n"; }
 		wait_for adds
-		taken+=("$(address a "v$n" 4)")
+		taken+=("$(container_address a "v$n" 4)")
 		vanish a "v$n"
 	done
 	vanished_are a 6
 	[[ " ${taken[*]} " != *" $kept "* ]]
 	heddle a repair
-	[[ $(address a portless 4) == "$kept" ]]
-	will_reach a portless "$(address a lives 4)"
+	[[ $(container_address a portless 4) == "$kept" ]]
+	will_reach a portless "$(container_address a lives 4)"
 }
 
 @test "a live container that is detached while netd is down, or just before a kill, holds no address" {
@@ -391,12 +391,12 @@ vanished_are() { netd_counted "$1" heddle_netd_endpoints_vanished_total "$2"; }
 	cluster_start a b
 	heddle a network create --scope swarm --subnet 10.77.0.0/24 blau
 	network_everywhere blau a b
-	attach a blau c1
-	attach a blau c2
+	overlay_attach a blau c1
+	overlay_attach a blau c2
 	vanish a c1
 	wait_for 90 vanished_are a 1
 	netd_log a | grep "container c1-a ended without being detached"
-	reaches a c2 "$(address a c2 4)"
+	container_reaches a c2 "$(container_address a c2 4)"
 	[[ $(netd_metric a heddle_netd_endpoints) == 1 ]]
 }
 
@@ -439,7 +439,7 @@ forget_both() {
 	for host in a b c d; do
 		wait_for finds "$host" "the cluster has a split brain"
 	done
-	misses a c1 "$(address c c1 4)"
+	container_misses a c1 "$(container_address c c1 4)"
 
 	# The one without the cluster's key yields.
 	[[ $(finding a "This half stays") == "heddle token create" ]]
@@ -451,8 +451,8 @@ forget_both() {
 		attach_by_name "$host" blau c1
 	done
 	settle a b c d
-	will_reach a c1 "$(address c c1 4)"
-	will_reach b c1 "$(address d c1 4)"
+	will_reach a c1 "$(container_address c c1 4)"
+	will_reach b c1 "$(container_address d c1 4)"
 	for host in a b c d; do
 		wait_for finds_no "$host" "split brain"
 	done

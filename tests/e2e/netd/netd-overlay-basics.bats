@@ -15,18 +15,18 @@ teardown() { hosts_teardown; }
 
 	# The example matches what netd writes, except for the bridge name.
 	diff <(jq_sorted .plugins "$TOP_DIR/conf-examples/overlay.conflist") \
-		<(on_host b cat "$(conflist warp)" | jq_sorted '.plugins | del(.[0].bridge)')
+		<(on_host b cat "$(conflist_path warp)" | jq_sorted '.plugins | del(.[0].bridge)')
 
 	for host in a b c; do
-		attach "$host" warp c1
+		overlay_attach "$host" warp c1
 		[[ $(jq '.ips | length' <<<"$output") == 2 ]]
 		[[ $(jq -r '.interfaces[2].name' <<<"$output") == eth0 ]]
 	done
 	for from in a b c; do
 		for to in a b c; do
 			for family in 4 6; do
-				will_reach "$from" c1 "$(address "$to" c1 $family)"
-				wait_for host_reaches "$from" "$(address "$to" c1 $family)"
+				will_reach "$from" c1 "$(container_address "$to" c1 $family)"
+				wait_for host_reaches "$from" "$(container_address "$to" c1 $family)"
 			done
 		done
 	done
@@ -39,41 +39,41 @@ teardown() { hosts_teardown; }
 	cluster_start a b
 	network_create a warp
 	network_everywhere warp a b
-	attach a warp c1
+	overlay_attach a warp c1
 	local result=$output
-	attach b warp c1
+	overlay_attach b warp c1
 	local at_b
-	at_b=$(address b c1 4)
+	at_b=$(container_address b c1 4)
 
-	cni CHECK a warp c1 ". + {prevResult: $result}"
+	run_overlay CHECK a warp c1 ". + {prevResult: $result}"
 	[[ $status -eq 0 && -z $output ]]
-	cni CHECK a warp c1 ". + {prevResult: ($result | .ips = [])}"
-	error_is 100 "netd has $(address a c1 4) for this attachment, but prevResult does not"
+	run_overlay CHECK a warp c1 ". + {prevResult: ($result | .ips = [])}"
+	error_is 100 "netd has $(container_address a c1 4) for this attachment, but prevResult does not"
 
 	# Without netd the container works, so an engine's CHECK passes.  STATUS does too, after an ADD.
 	netd_stop a
-	cni CHECK a warp c1 ". + {prevResult: $result}"
+	run_overlay CHECK a warp c1 ". + {prevResult: $result}"
 	error_is 11 'netd does not answer'
-	HEDDLE_STRICT_CHECK='' cni CHECK a warp c1 ". + {prevResult: $result}"
+	HEDDLE_STRICT_CHECK='' run_overlay CHECK a warp c1 ". + {prevResult: $result}"
 	[[ $status -eq 0 && -z $output ]]
 	status_is_good a warp c1
 	on_host a ip link set "$(jq -r '.interfaces[1].name' <<<"$result")" down
-	HEDDLE_STRICT_CHECK='' cni CHECK a warp c1 ". + {prevResult: $result}"
+	HEDDLE_STRICT_CHECK='' run_overlay CHECK a warp c1 ". + {prevResult: $result}"
 	error_is 100 'is down'
 	on_host a ip link set "$(jq -r '.interfaces[1].name' <<<"$result")" up
 	netd_start a
 	wait_for cni_run CHECK a warp c1 ". + {prevResult: $result}"
 
 	in_container a c1 ip address flush dev eth0 scope global
-	cni CHECK a warp c1 ". + {prevResult: $result}"
+	run_overlay CHECK a warp c1 ". + {prevResult: $result}"
 	error_is 100 'eth0'
 
-	detach a warp c1
+	overlay_detach a warp c1
 	wait_for endpoints_are b warp "c1-b b"
 	[[ -z $(on_host a ip -o link show type veth | grep -o 'hv[a-z2-7]\{13\}' || :) ]]
-	detach a warp c1
+	overlay_detach a warp c1
 	# The address is quarantined, so the next container gets a different one.
-	attach a warp c2
-	[[ $(address a c2 4) != "$(jq -r '.ips[0].address | sub("/.*"; "")' <<<"$result")" ]]
+	overlay_attach a warp c2
+	[[ $(container_address a c2 4) != "$(jq -r '.ips[0].address | sub("/.*"; "")' <<<"$result")" ]]
 	will_reach a c2 "$at_b"
 }

@@ -72,7 +72,7 @@ containers() {
 	heddle c attach --network web cc
 	nsenter --target "${HOST_PIDS[c]}" --mount --net -- setpriv --pdeathsig KILL ip netns exec cc \
 		socat TCP-LISTEN:80,fork,reuseaddr EXEC:cat 3>&- &
-	SERVER=$(address c cc 4)
+	SERVER=$(container_address c cc 4)
 	wait_for in_container b cb socat -u /dev/null "TCP:$SERVER:80,connect-timeout=1"
 }
 

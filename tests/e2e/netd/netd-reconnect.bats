@@ -24,7 +24,7 @@ sees_only_itself() { [[ $(nodes "$1" | grep alive) == "$1 alive" ]]; }
 	on_underlay ip link set u0 up
 	settle a b c
 
-	refused b node.forget '{"node": "a", "force": true, "without_key": true}' "so it would stay a member"
+	netd_refused b node.forget '{"node": "a", "force": true, "without_key": true}' "so it would stay a member"
 	all_see_all a b c
 	netd_signal a STOP
 	wait_for sees b a dead

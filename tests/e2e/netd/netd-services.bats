@@ -31,7 +31,7 @@ teardown() {
 				$host - $at 80
 				$host - $at 80 udp
 			END
-			reaches "$host" c1 "$at"
+			container_reaches "$host" c1 "$at"
 			host_reaches "$host" "$at"
 		done
 		# A task may be its own client; every port of the VIP maps to the same port of a task.
@@ -85,14 +85,14 @@ in_turn() { printf 'NOERROR %s %s\n' "$1" "$2" "$2" "$1" | LC_ALL=C sort | paste
 	container b r2 --alias turn
 	container b c1
 	at=$(vip a hello) at6=$(vip a hello 6)
-	one=$(address a t1 4) two=$(address b t2 4)
+	one=$(container_address a t1 4) two=$(container_address b t2 4)
 	[[ -z $(vip a turn) ]]
 	names b <<-END
 		c1 hello A soon: NOERROR $at
 		c1 hello AAAA: NOERROR $at6
 		c1 tasks.hello A soon times=2: $(in_turn "$one" "$two")
-		c1 turn A soon times=2: $(in_turn "$(address a r1 4)" "$(address b r2 4)")
-		c1 tasks.turn A soon times=2: $(in_turn "$(address a r1 4)" "$(address b r2 4)")
+		c1 turn A soon times=2: $(in_turn "$(container_address a r1 4)" "$(container_address b r2 4)")
+		c1 tasks.turn A soon times=2: $(in_turn "$(container_address a r1 4)" "$(container_address b r2 4)")
 	END
 	heddle b service drain t2
 	names b <<-END

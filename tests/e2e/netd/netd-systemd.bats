@@ -136,8 +136,8 @@ two_hosts() {
 	network_create b warp "${1:-}"
 	network_everywhere warp a b
 	on_machine a sh -c 'mkdir -p /run/netns && ip netns add c1 && heddle attach --network warp c1'
-	attach b warp c1
-	will_reach b c1 "$(address a c1 4)"
+	overlay_attach b warp c1
+	will_reach b c1 "$(container_address a c1 4)"
 }
 
 bridge_index() { on_host a ip -j link show type bridge | jq '.[].ifindex'; }
@@ -147,20 +147,20 @@ restarted() { [[ $(property NRestarts) == "$1" && $(property ActiveState) == act
 @test "a stop keeps the data plane, a start adopts it, and a crash triggers a restart" {
 	two_hosts
 	local web bridge
-	web=$(address a c1 4)
+	web=$(container_address a c1 4)
 	bridge=$(bridge_index)
 	unit stop
 	[[ $(property Result) == success ]]
-	reaches b c1 "$web"
+	container_reaches b c1 "$web"
 	unit start
-	reaches b c1 "$web"
+	container_reaches b c1 "$web"
 
 	on_machine a kill -KILL "$(property MainPID)"
 	wait_for restarted 1
-	reaches b c1 "$web"
+	container_reaches b c1 "$web"
 	unit restart
 	wait_for is_up
-	reaches b c1 "$web"
+	container_reaches b c1 "$web"
 	[[ $(bridge_index) == "$bridge" ]]
 	on_host a curl -sS --unix-socket /run/heddle/metrics.sock http://netd/metrics |
 		awk '/^heddle_netd_plane_(repaired_total|failures_total)/ && $2 != 0 { print; bad = 1 } END { exit bad }'
@@ -173,16 +173,16 @@ wireguard_pid() { on_machine a pgrep -x wireguard-go; }
 	! on_host a ip link add type wireguard 2>/dev/null || skip "this kernel has WireGuard"
 	two_hosts '{"options": {"encrypted": ""}}'
 	local web pid
-	web=$(address a c1 4)
+	web=$(container_address a c1 4)
 	pid=$(wireguard_pid)
 	unit stop
-	reaches b c1 "$web"
+	container_reaches b c1 "$web"
 	unit start
 	on_machine a kill -KILL "$(property MainPID)"
 	wait_for restarted 1
 	unit restart
 	wait_for is_up
-	reaches b c1 "$web"
+	container_reaches b c1 "$web"
 	[[ $(wireguard_pid) == "$pid" ]]
 	on_machine a heddle detach c1
 }
@@ -339,13 +339,13 @@ has_no_fix() { ! fix_of "$@" >/dev/null; }
 	host_start c
 	netd_start c
 	netd_run c join "$(on_machine a heddle token create)" 10.99.0.1
-	ip=$(address a c1 4)
+	ip=$(container_address a c1 4)
 	unit stop
 	fix=$(fix_of "^$start" on_machine a heddle)
-	reaches b c1 "$ip"
+	container_reaches b c1 "$ip"
 	on_machine a sh -ec "$fix"
 	wait_for has_no_fix "$start" on_machine a heddle
-	reaches b c1 "$ip"
+	container_reaches b c1 "$ip"
 
 	unit stop
 	wait_for fix_of "^ssh 10.99.0.1 $start" heddle b
@@ -353,7 +353,7 @@ has_no_fix() { ! fix_of "$@" >/dev/null; }
 	ssh() { [[ $1 == 10.99.0.1 ]] && on_machine a "${@:2}"; }
 	eval "$fix"
 	wait_for has_no_fix "$start" heddle b
-	reaches b c1 "$ip"
+	container_reaches b c1 "$ip"
 }
 
 has_caller() { [[ $(netd_metric a heddle_netd_control_clients) -ge 1 ]]; }
@@ -445,7 +445,7 @@ serve() { on_machine a ip netns exec "$1" timeout 1800 socat TCP-LISTEN:80,fork,
 	on_machine a heddle attach --network web app
 	container_new b db
 	on_host b "${NETD%/*}/heddle" --cni-plugin-path "$PLUGINS" attach --network web db
-	on_machine a "$PY_DIR/dns.py" ask /run/netns/ <<<"app db A soon: NOERROR $(address b db 4)"
+	on_machine a "$PY_DIR/dns.py" ask /run/netns/ <<<"app db A soon: NOERROR $(container_address b db 4)"
 	journal | grep -i 'names' && return 1
 	return 0
 }

@@ -25,8 +25,8 @@ shut() {
 	cluster_start a b
 	network_create a warp
 	network_everywhere warp a b
-	attach a warp c1
-	attach b warp c1
+	overlay_attach a warp c1
+	overlay_attach b warp c1
 	wait_for tunnel_is a b ok ok
 	wait_for tunnel_is b a ok ok
 	[[ $(heddle a node ls --format '{{.Name}}: {{.Tunnel}}' | sort | xargs) == "a: - b: ok" ]]
@@ -53,8 +53,8 @@ shut() {
 	shut b 'udp length > 1000'
 	network_create a warp
 	network_everywhere warp a b
-	attach a warp c1
-	attach b warp c1
+	overlay_attach a warp c1
+	overlay_attach b warp c1
 	wait_for 60 tunnel_is a b small ok
 	wait_for 60 tunnel_is b a ok small
 	run heddle a doctor

@@ -35,7 +35,7 @@ path_is() { netd_ask "$1" path.list | jq_true --arg n "$2" --arg p "$3" '.nodes[
 	settle a b c d
 	network_create a web
 	network_everywhere web a b c d
-	for host in a b c d; do attach "$host" web "c$host"; done
+	for host in a b c d; do overlay_attach "$host" web "c$host"; done
 	wait_for path_is b a direct
 	wait_for path_is b d direct
 	wait_for path_is b c relayed
@@ -73,7 +73,7 @@ secret() {
 	local from to
 	for from; do
 		for to; do
-			[[ $from == "$to" ]] || will_reach "$from" "s$from" "$(address "$to" "s$to" 4)"
+			[[ $from == "$to" ]] || will_reach "$from" "s$from" "$(container_address "$to" "s$to" 4)"
 		done
 	done
 }
@@ -88,11 +88,11 @@ served_by_c() {
 	wait_for path_is b c relayed
 	secret b c "$1"
 	names b <<-END
-		cb cc A soon: NOERROR $(address c cc 4)
+		cb cc A soon: NOERROR $(container_address c cc 4)
 		cb hello A soon: NOERROR $(vip b hello)
 	END
 	names c <<-END
-		cc cb A soon: NOERROR $(address b cb 4)
+		cc cb A soon: NOERROR $(container_address b cb 4)
 	END
 	asks_all c/t1 <<-END
 		b cb $(vip b hello) 80
@@ -120,7 +120,7 @@ served_by_c() {
 	network_everywhere secret a b c d
 	for host in a b c d; do
 		container "$host" "c$host"
-		attach "$host" secret "s$host"
+		overlay_attach "$host" secret "s$host"
 	done
 	heddle a service create --network web -p 8080:80 hello
 	task c t1 hello

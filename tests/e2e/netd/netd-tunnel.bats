@@ -19,9 +19,9 @@ inside() { on_host "$1" ip -j -6 address show dev heddle-wg-all scope global | j
 	homes_start
 	network_create a web
 	network_everywhere web b c
-	attach b web cb
-	attach c web cc
-	will_reach b cb "$(address c cc 4)"
+	overlay_attach b web cb
+	overlay_attach c web cc
+	will_reach b cb "$(container_address c cc 4)"
 	wait_for is_direct b c
 }
 
@@ -48,8 +48,8 @@ is_by() { netd_ask "$1" node.list | jq_true --arg n "$2" --arg r "$3" '.nodes[] 
 	wait_for is_by b c a
 	wait_for is_by c b a
 	names b <<-END
-		cb ca A soon: NOERROR $(address a ca 4)
-		cb cc A soon: NOERROR $(address c cc 4)
+		cb ca A soon: NOERROR $(container_address a ca 4)
+		cb cc A soon: NOERROR $(container_address c cc 4)
 	END
 
 	# A service on a host behind NAT is reachable at every host, and sees the client's address.
@@ -85,7 +85,7 @@ all_ping() {
 	local from to
 	for from in a b c; do
 		for to in a b c; do
-			[[ $from == "$to" ]] || will_reach "$from" "c$from" "$(address "$to" "c$to" 4)"
+			[[ $from == "$to" ]] || will_reach "$from" "c$from" "$(container_address "$to" "c$to" 4)"
 		done
 	done
 }
@@ -99,7 +99,7 @@ all_ping() {
 	settle a b c d
 	network_create a web
 	network_everywhere web a b c
-	for host in a b c; do attach "$host" web "c$host"; done
+	for host in a b c; do overlay_attach "$host" web "c$host"; done
 	all_ping
 
 	# The paths survive without netd.
@@ -147,7 +147,7 @@ all_ping() {
 	wait_for is_direct b a
 	wait_for is_direct c b
 	settle a b c
-	for host in a b c; do attach "$host" web "c$host"; done
+	for host in a b c; do overlay_attach "$host" web "c$host"; done
 	all_ping
 }
 
@@ -183,20 +183,20 @@ has_come() { on_host "$1" nft list chain ip6 t in | grep -q 'packets [1-9]'; }
 	settle a b c d
 	network_create a web
 	network_everywhere web b c
-	attach b web cb
-	attach c web cc
-	will_reach b cb "$(address c cc 4)"
+	overlay_attach b web cb
+	overlay_attach c web cc
+	will_reach b cb "$(container_address c cc 4)"
 
 	# The current relay.
 	host=$(netd_ask b node.list | jq -r '.nodes[] | select(.name == "c").by')
 	host_stop "$host"
-	will_reach b cb "$(address c cc 4)"
-	will_reach c cc "$(address b cb 4)"
+	will_reach b cb "$(container_address c cc 4)"
+	will_reach c cc "$(container_address b cb 4)"
 
 	on_host r2 nft 'flush chain ip router leave; add rule ip router leave oifname eth0 masquerade'
 	on_host r2 conntrack -F
 	wait_for is_direct b c
-	will_reach b cb "$(address c cc 4)"
+	will_reach b cb "$(container_address c cc 4)"
 }
 
 # is_over_tcp HOST OTHER
@@ -224,7 +224,7 @@ ls_says() { heddle "$1" node ls | grep -q " $2 .* $3"; }
 	wait_for is_by b c a
 	network_create a web
 	network_everywhere web a b c
-	for host in a b c; do attach "$host" web "c$host"; done
+	for host in a b c; do overlay_attach "$host" web "c$host"; done
 	all_ping
 	fits c a
 	wait_for ls_says c a "ok over TCP"
@@ -232,7 +232,7 @@ ls_says() { heddle "$1" node ls | grep -q " $2 .* $3"; }
 	# The other end is away for a while.
 	netd_kill a
 	netd_start a
-	will_reach c cc "$(address a ca 4)"
+	will_reach c cc "$(container_address a ca 4)"
 	wait_for is_over_tcp a c
 
 	udp_open r2
@@ -272,9 +272,9 @@ paths_are() {
 	wait_for is_direct b e
 	network_create a web
 	network_everywhere web b c
-	attach b web cb
-	attach c web cc
-	will_reach b cb "$(address c cc 4)"
+	overlay_attach b web cb
+	overlay_attach c web cc
+	will_reach b cb "$(container_address c cc 4)"
 	[[ $(relays_of e) -eq 1 && $(relays_of c) -eq 1 ]]
 
 	wait_for netd_counted d heddle_netd_relayed_bytes_total 1000

@@ -104,7 +104,7 @@ assert_fixed() {
 	on_host b iptables -A INPUT -p udp --dport 4789 -j DROP
 	why 1 'the other host, b,'
 	wait_for nothing_is_left a b
-	refused a packet.watch '{"host": "10.99.0.77", "number": 1, "fromPort": 1, "toPort": 1}' 'host 10.99.0.77: no live node has this address'
+	netd_refused a packet.watch '{"host": "10.99.0.77", "number": 1, "fromPort": 1, "toPort": 1}' 'host 10.99.0.77: no live node has this address'
 	wait_for has_seen_nothing
 	netd_kill b
 	wait_for nothing_is_left b

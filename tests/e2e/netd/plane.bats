@@ -175,8 +175,8 @@ guards() { has_elements "$1" heddle spanning; }
 	plane c attach "$ID" blue c3 "$(mac_of c3)" "$(ip4_of c3)" "$(ip6_of c3)" "$(ip4_of c2)" "$(ip6_of c2)"
 	for ip in "$(ip4_of c2)" "$(ip6_of c2)"; do plane a endpoint "$ID" "$ip" "$(mac_of c3)" "$(vtep_of c)"; done
 	plane a flush
-	wait_for 5 knows c1 "$(ip4_of c2)" "$(mac_of c3)"
-	wait_for 5 knows c1 "$(ip6_of c2)" "$(mac_of c3)"
+	wait_for 5 has_neighbour c1 "$(ip4_of c2)" "$(mac_of c3)"
+	wait_for 5 has_neighbour c1 "$(ip6_of c2)" "$(mac_of c3)"
 	reaches c1 "$(ip4_of c2)"
 	reaches c1 "$(ip6_of c2)"
 }

@@ -16,7 +16,7 @@ teardown() { hosts_teardown; }
 	network_create a pods '{"ipv6": true, "subnets": [{"subnet": "10.66.0.0/16"}]}'
 	network_everywhere pods a b
 	for host in a b; do
-		attach "$host" pods hold # a node without containers leaves the network
+		overlay_attach "$host" pods hold # a node without containers leaves the network
 		places+=(${places:+--} "/proc/${HOST_PIDS[$host]}/ns/net")
 		for pod in p1 p2 p3; do
 			container_new "$host" "$pod"

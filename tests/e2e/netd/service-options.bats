@@ -133,7 +133,7 @@ health_is() { [[ $(heddle a service ps --format '{{.Health}}' shop) == "$1" ]]; 
 	plugin_conf a web overlay '.runtimeConfig.aliases.web = ["shop"]' | on_host a env CNI_COMMAND=ADD CNI_CONTAINERID="$id" \
 		CNI_IFNAME=eth0 CNI_NETNS=/run/netns/one CNI_PATH="$PLUGINS" "$PLUGINS/overlay"
 	health_is starting
-	refused a endpoint.health "{\"engine\": \"podman\", \"results\": {\"$id\": \"fine\"}}" 'must be starting'
+	netd_refused a endpoint.health "{\"engine\": \"podman\", \"results\": {\"$id\": \"fine\"}}" 'must be starting'
 	netd_ask a endpoint.health "{\"engine\": \"podman\", \"results\": {\"$id\": \"unhealthy\"}}"
 	netd_stop a
 	netd_start a

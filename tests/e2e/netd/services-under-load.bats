@@ -80,7 +80,7 @@ left_out() {
 	all_share a/t1 a/t3 b/t1 c/t1 c/t2
 	none_failed "$begin"
 
-	dead=("$(address c t1 4)" "$(address c t2 4)")
+	dead=("$(container_address c t1 4)" "$(container_address c t2 4)")
 	host_kill c
 	wait_for left_out a "${dead[@]}"
 	wait_for left_out b "${dead[@]}"

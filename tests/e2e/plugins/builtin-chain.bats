@@ -67,7 +67,7 @@ nothing_left() {
 	nothing_left
 	cni ADD bridge "$config" c1 c1 eth0
 	assert_ok
-	gc "$config"
+	cni_gc "$config"
 	assert_silent
 	nothing_left
 	cni STATUS bridge "$config"

@@ -181,7 +181,7 @@ replace_namespace() {
 }
 
 @test "after a switch from upstream, an engine's CHECK passes, and the running container keeps its address" {
-	reference bridge
+	need_upstream bridge
 	nomad_chain ADD upstream
 	assert_ok
 	HEDDLE_STRICT_CHECK='' nomad_chain CHECK
@@ -204,7 +204,7 @@ replace_namespace() {
 
 @test "an engine's CHECK accepts upstream's ptp and macvlan" {
 	local plugin
-	reference ptp
+	need_upstream ptp
 	in_ns host ip link add up0 up type veth peer name up1
 	in_ns host ip link set up1 up
 	for plugin in ptp macvlan; do
@@ -221,7 +221,7 @@ replace_namespace() {
 
 @test "an engine's CHECK accepts the routes that upstream's sbr has moved" {
 	local sbr='{"cniVersion": "1.0.0", "name": "sbr", "type": "sbr"}'
-	reference sbr
+	need_upstream sbr
 	config=$(conf bridge '.cniVersion = "1.0.0" | .isDefaultGateway = true | del(.ipam.routes)')
 	upstream ADD bridge "$config" "$ID" c1 eth0
 	assert_ok

@@ -408,11 +408,11 @@ keeps_nothing() { [[ -z $(ls "$BATS_TEST_TMPDIR/dhcp.sock.leases") ]]; }
 	cni ADD bridge "$(dhcp_conf)" c1 c1 eth0
 	assert_ok
 	config=$(with_prev "$(dhcp_conf)")
-	gc "$(dhcp_conf '.cniVersion = "1.1.0"')" c1/eth0
+	cni_gc "$(dhcp_conf '.cniVersion = "1.1.0"')" c1/eth0
 	assert_silent
 	cni CHECK bridge "$config" c1 c1 eth0
 	assert_silent
-	gc "$(dhcp_conf '.cniVersion = "1.1.0"')"
+	cni_gc "$(dhcp_conf '.cniVersion = "1.1.0"')"
 	assert_silent
 	wait_for 30 keeps_nothing
 }

@@ -215,15 +215,15 @@ packets_are() { [[ $(packets_outside) == "$1" ]]; }
 	assert_ok
 	check c1 a
 	assert_silent
-	gc "$(firewall_conf a)" c2/eth0
+	cni_gc "$(firewall_conf a)" c2/eth0
 	assert_silent
 	[[ $(lists | wc -l) == 2 ]] || fail "lists: $(lists)"
-	gc "$(firewall_conf a)"
+	cni_gc "$(firewall_conf a)"
 	assert_silent
 	[[ $(lists | wc -l) == 1 ]] || fail "lists: $(lists)"
 	check c3 b
 	assert_silent
-	gc "$(firewall_conf b)"
+	cni_gc "$(firewall_conf b)"
 	assert_none_left
 }
 

@@ -99,7 +99,7 @@ assert_forged_are() {
 	keys[a]='.spoofchk = true'
 	attach c1 a
 	attach c2 a
-	gc "$(firewall_conf a)" c2/eth0
+	cni_gc "$(firewall_conf a)" c2/eth0
 	assert_silent
 	[[ $(left | grep -c '^pinned') == 11 ]] || fail "left: $(left)"
 	in_ns host nft flush set bridge heddle pinned6

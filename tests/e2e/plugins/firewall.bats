@@ -158,7 +158,7 @@ goes_on() { wait_for 30 said_more "$(($(said) + 3))"; }
 by_flowtable() { in_ns host conntrack -L 2>/dev/null | grep -q 'dport=7 .*OFFLOAD'; }
 by_rules() { ! by_flowtable; }
 fastpath_gc() {
-	gc "$(firewall_conf a)" c1/eth0
+	cni_gc "$(firewall_conf a)" c1/eth0
 	assert_silent
 }
 
@@ -757,10 +757,10 @@ docker_forward_20() {
 	attach c1 a
 	attach c2 a
 	attach c3 b
-	gc "$(firewall_conf a)" c2/eth0
+	cni_gc "$(firewall_conf a)" c2/eth0
 	assert_silent
 	[[ $(elements admitted4 | wc -l) == 2 && $(elements shut | sort | paste -sd ' ') == "a0 b0" ]]
-	gc "$(firewall_conf a)"
+	cni_gc "$(firewall_conf a)"
 	assert_silent
 	[[ $(elements admitted4) == "$(ip4 c3) b0" && $(elements shut) == b0 ]]
 }
@@ -814,7 +814,7 @@ attach_iptables() {
 
 @test "backend iptables: the rules match the upstream plugin's" {
 	local container
-	reference firewall
+	need_upstream firewall
 	policies[a]=same-bridge
 	netns_add reference
 	attach_iptables c1 a
@@ -864,7 +864,7 @@ attach_iptables() {
 	cni DEL firewall "$(iptables_conf a)" c1 "" eth0
 	assert_silent
 	[[ $(container_rules) == 8 ]] || fail "$(filter_rules host)"
-	gc "$(iptables_conf a)"
+	cni_gc "$(iptables_conf a)"
 	assert_silent
 	[[ $(container_rules) == 4 ]] || fail "$(filter_rules host)"
 	cni DEL firewall "$(iptables_conf b c3)" c3 c3 eth0
@@ -889,7 +889,7 @@ attach_iptables() {
 	attach_iptables c1 a
 	cni ADD firewall "$(iptables_conf a c1)" new c1 eth0
 	assert_ok
-	gc "$(iptables_conf a)" new/eth0
+	cni_gc "$(iptables_conf a)" new/eth0
 	assert_silent
 	[[ $(container_rules) == 4 ]] || fail "$(filter_rules host)"
 }

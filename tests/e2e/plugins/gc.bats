@@ -36,7 +36,7 @@ assert_untouched() {
 	one=$(count_elements)
 	add c1
 	add c3
-	gc "$config" c2/eth0
+	cni_gc "$config" c2/eth0
 	assert_silent
 	[[ $(host_links | wc -l) == 1 ]] || fail "links: $(host_links)"
 	[[ $(leases) == "$ip2" ]] || fail "leases: $(leases)"
@@ -47,7 +47,7 @@ assert_untouched() {
 @test "GC with an empty list removes all" {
 	add c1
 	add c2
-	gc "$config"
+	cni_gc "$config"
 	assert_silent
 	assert_nothing_left
 }
@@ -79,7 +79,7 @@ assert_untouched() {
 	add c1
 	cni ADD bridge "$(jq -c '.ipam.routes = []' <<<"$config")" c1 c1 eth1
 	assert_ok
-	gc "$config" c1/eth1 c2/eth0
+	cni_gc "$config" c1/eth1 c2/eth0
 	assert_silent
 	link_exists c1 eth1
 	! link_exists c1 eth0 || fail "eth0 of c1 should be collected"
@@ -92,12 +92,12 @@ assert_untouched() {
 		| del(.ipam.ranges[0][0].ipRange, .ipam.ranges[0][0].gateway)' <<<"$config")
 	add c1
 	add c2 "$other"
-	gc "$config"
+	cni_gc "$config"
 	assert_silent
 	! link_exists c1 eth0 || fail "c1 should be collected"
 	reaches c2 192.168.2.1
 	[[ $(leases | wc -l) == 1 ]]
-	gc "$other"
+	cni_gc "$other"
 	assert_silent
 	assert_nothing_left
 }
@@ -111,7 +111,7 @@ assert_untouched() {
 			set addresses { type ipv4_addr; elements = { 192.168.1.130 comment "mine" } }
 		}
 	END
-	gc "$config"
+	cni_gc "$config"
 	assert_silent
 	link_exists host foreign0
 	in_ns host nft list set inet foreign addresses | grep -q 192.168.1.130
@@ -123,7 +123,7 @@ assert_untouched() {
 	netns_del c1
 	wait_for 30 no_host_links
 	[[ -n $(leases) && -n $(nft_elements) ]] || fail "the kernel should have removed the link alone"
-	gc "$config"
+	cni_gc "$config"
 	assert_silent
 	assert_nothing_left
 }
@@ -145,7 +145,7 @@ assert_untouched() {
 	[[ $out == *"$stuck"* ]] || fail "the lease should be named"
 	[[ $(leases) == "$stuck" ]] || fail "the other lease should be gone: $(leases)"
 	[[ -z $(host_links) && -z $(nft_elements) ]] || fail "links and elements should be gone"
-	gc "$config"
+	cni_gc "$config"
 	assert_silent
 	assert_nothing_left
 }

@@ -308,7 +308,7 @@ nat_rules() { in_ns "$1" iptables -t nat -S && in_ns "$1" ip6tables -t nat -S; }
 	local config
 	config=$(conf bridge-dual-stack '.ipMasqBackend = "iptables"')
 	add_pair "$config"
-	gc "$(conf bridge-dual-stack)" c2/eth0
+	cni_gc "$(conf bridge-dual-stack)" c2/eth0
 	assert_silent
 	[[ $(nat_rules host | grep -c -- '-j CNI-') == 2 ]]
 	assert_source c2 outside 203.0.113.2 "$HOST4"

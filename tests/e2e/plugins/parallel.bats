@@ -199,7 +199,7 @@ published() { in_ns host nft -j list map inet heddle port4 | jq '.nftables[].map
 	[[ $(leases | wc -l) == $((n / 2)) ]]
 
 	for type in tuning firewall portmap bridge; do
-		gc "$(jq -c '.cniVersion = "1.1.0"' <<<"${chain[$type]}")"
+		cni_gc "$(jq -c '.cniVersion = "1.1.0"' <<<"${chain[$type]}")"
 		assert_silent
 	done
 	assert_nothing_left

@@ -392,11 +392,11 @@ ONLY_OUTSIDE='.conditionsV4 = ["ip saddr '$OUTSIDE4'"] | .conditionsV6 = ["ip6 s
 	done
 	add c1 "$(mapping 8080 80)" "$ONLY_OUTSIDE"
 	prev=
-	gc "$(chained portmap portmap)" c1/eth0
+	cni_gc "$(chained portmap portmap)" c1/eth0
 	[[ $(condition_chains | wc -l) == 2 ]]
-	gc "$(chained portmap portmap '.name = "other"')"
+	cni_gc "$(chained portmap portmap '.name = "other"')"
 	[[ $(condition_chains | wc -l) == 2 ]]
-	gc "$(chained portmap portmap)"
+	cni_gc "$(chained portmap portmap)"
 	assert_silent
 	assert_unpublished
 }
@@ -694,14 +694,14 @@ assert_open_to_outside() {
 	publish c2 "$(mapping 8081 80)"
 	serve c2 80
 	prev=
-	gc "$(chained portmap portmap)" c2/eth0
+	cni_gc "$(chained portmap portmap)" c2/eth0
 	assert_silent
 	[[ $(published | grep -c "published c1") == 0 ]]
 	assert_answer "c2 80 $OUTSIDE4" outside tcp "$WAN4" 8081
-	gc "$(chained portmap portmap '.name = "other"')"
+	cni_gc "$(chained portmap portmap '.name = "other"')"
 	assert_silent
 	assert_answer "c2 80 $OUTSIDE4" outside tcp "$WAN4" 8081
-	gc "$(chained portmap portmap)"
+	cni_gc "$(chained portmap portmap)"
 	assert_silent
 	assert_unpublished
 }
@@ -850,7 +850,7 @@ assert_no_rules() {
 
 @test "backend iptables: the rules match the upstream plugin's" {
 	local ports config
-	reference portmap
+	need_upstream portmap
 	netns_add host-reference
 	in_ns host-reference ip link set lo up
 	in_ns host-reference ip link add pub0 up type bridge
@@ -950,7 +950,7 @@ assert_no_rules() {
 
 @test "DEL closes ports that the upstream plugin published" {
 	local config
-	reference portmap
+	need_upstream portmap
 	plug c1
 	config=$(publishing "$(mapping 8080 80)" '.cniVersion = "1.0.0" | .prevResult.cniVersion = "1.0.0"')
 	cni_reference ADD portmap "$config" c1 c1 eth0
@@ -975,9 +975,9 @@ assert_no_rules() {
 	assert_answer "c1 80 *" host tcp "$WAN4" 8080
 	assert_closed host tcp "$WAN4" 8081
 	prev=
-	gc "$(chained portmap portmap "$IPTABLES")" c1/eth0
+	cni_gc "$(chained portmap portmap "$IPTABLES")" c1/eth0
 	assert_answer "c1 80 *" host tcp "$WAN4" 8080
-	gc "$(chained portmap portmap "$IPTABLES")"
+	cni_gc "$(chained portmap portmap "$IPTABLES")"
 	assert_silent
 	assert_no_rules
 }

@@ -163,12 +163,12 @@ dual_stack_add() {
 	for plugin in host none loopback; do
 		cni STATUS "$plugin" "$(conf "$plugin")"
 		assert_silent
-		gc "$(conf "$plugin")"
+		cni_gc "$(conf "$plugin")"
 		assert_silent
 	done
 	cni STATUS bridge "$(conf bridge)"
 	assert_silent
-	gc "$(conf bridge)"
+	cni_gc "$(conf bridge)"
 	assert_silent
 }
 

@@ -21,19 +21,19 @@ setup() {
 teardown() { lab_teardown; }
 
 create() {
-	heddle network create "$@"
+	run_heddle network create "$@"
 	assert_ok
 }
 
 # attach CONTAINER NETWORK [OPTION…]: sets ip_CONTAINER
 attach() {
-	heddle attach --name "$1" --network "$2" "${@:3}" "$(netns_path "$1")"
+	run_heddle attach --name "$1" --network "$2" "${@:3}" "$(netns_path "$1")"
 	assert_ok
 	printf -v "ip_$1" %s "$(in_ns "$1" ip -j -4 addr show dev eth0 | jq -r '.[0].addr_info[0].local')"
 }
 
 detach() {
-	heddle detach --network "$2" "$1"
+	run_heddle detach --network "$2" "$1"
 	assert_ok
 }
 
@@ -62,7 +62,7 @@ differs() {
 	assert_error 100 "${@:2}"
 }
 
-doctor() { heddle doctor --json; }
+doctor() { run_heddle doctor --json; }
 
 # ---- networks ---------------------------------------------------------------------------
 
@@ -90,7 +90,7 @@ doctor() { heddle doctor --json; }
 
 @test "two networks share a bridge, each in its VLAN" {
 	create -o vlan=100 -o com.docker.network.bridge.name=br0 a
-	heddle network create -o vlan=100 -o com.docker.network.bridge.name=br0 again
+	run_heddle network create -o vlan=100 -o com.docker.network.bridge.name=br0 again
 	[[ $status -eq 1 && $errout == *"same bridge name"* ]] || fail "the VLAN has a network"
 	create -o vlan=200 -o com.docker.network.bridge.name=br0 b
 	attach c1 a
@@ -102,7 +102,7 @@ doctor() { heddle doctor --json; }
 	assert_json 'length == 0'
 
 	detach c1 a
-	heddle network rm a
+	run_heddle network rm a
 	assert_ok
 	link_exists host br0 || fail "the bridge went with one of its networks"
 	! link_exists host br0.100 || fail "the gateway is left"
@@ -143,7 +143,7 @@ doctor() { heddle doctor --json; }
 	in_ns host ip link del br0
 	attach c2 a
 	reaches c2 203.0.113.2
-	heddle repair
+	run_heddle repair
 	assert_ok
 	[[ $out$errout != *'Invalid argument'* ]]
 	reaches c1 203.0.113.2
@@ -164,7 +164,7 @@ doctor() { heddle doctor --json; }
 	in_ns host bridge vlan del dev br0 vid 100 self
 	doctor
 	assert_json 'length == 1 and (.[0].finding | contains("is incomplete"))'
-	heddle repair
+	run_heddle repair
 	assert_ok
 	reaches c1 203.0.113.2
 	in_ns host ip link set br0 type bridge vlan_filtering 0
@@ -182,7 +182,7 @@ doctor() { heddle doctor --json; }
 	attach c1 a
 	in_ns host ip link add up0 master br0 type veth peer name up1
 	in_ns host ip link set br0 type bridge vlan_filtering 0
-	heddle repair
+	run_heddle repair
 	[[ $status == 1 && $out$errout == *"ip link set br0 type bridge vlan_filtering 1"* ]] || fail "repair should say what to do"
 	[[ $(link_json host br0 .linkinfo.info_data.vlan_filtering) == 0 ]] || fail "the bridge was changed"
 	in_ns host ip link set br0 type bridge vlan_filtering 1

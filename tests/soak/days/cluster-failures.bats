@@ -152,7 +152,7 @@ all_reach_all() {
 		wait_for all_are_together
 		for host in "${HOSTS[@]}"; do
 			has_container "$host" || container_start "$host" c1
-			addresses[$host]=$(address "$host" c1 4)
+			addresses[$host]=$(container_address "$host" c1 4)
 		done
 		wait_for all_reach_all
 		host=${HOSTS[RANDOM % 6]}

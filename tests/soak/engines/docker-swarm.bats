@@ -168,7 +168,7 @@ back() {
 	heddle a attach --network web plain >/dev/null
 	container_new b other
 	heddle b attach --network web other >/dev/null
-	ip=$(address b other 4)
+	ip=$(container_address b other 4)
 	# shellcheck disable=SC2016 # for jq
 	find_fix() { heddle b doctor --json | jq_true -r --arg like "$1" '[.[].mend | select(test($like))] | first // empty'; }
 

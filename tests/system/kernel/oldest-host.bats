@@ -19,11 +19,11 @@ setup() {
 teardown() { lab_teardown; }
 
 @test "doctor names the missing feature, blames no container, and still finds a real fault" {
-	heddle doctor --json
+	run_heddle doctor --json
 	assert_json 'map([.check, .severity]) == [["kernel", "warning"]]'
 	assert_json '.[0].finding | contains("tables with an owner (Linux 5.13)")'
 	in_ns host sysctl -qw net.ipv4.ip_forward=0
-	heddle doctor --json
+	run_heddle doctor --json
 	assert_json 'map(.check) == ["kernel", "forwarding"]'
 }
 
@@ -32,7 +32,7 @@ teardown() { lab_teardown; }
 	before=$(in_ns host nft list tables)
 	background c2 socat TCP-LISTEN:80,fork /dev/null
 	wait_for_server tcp 80 in_ns c2
-	heddle why c1 "$(in_ns c2 ip -j -4 address show eth0 | jq -r '.[0].addr_info[0].local'):80"
+	run_heddle why c1 "$(in_ns c2 ip -j -4 address show eth0 | jq -r '.[0].addr_info[0].local'):80"
 	[[ $out$errout == *"tables with an owner (Linux 5.13)"* ]] || fail "why said: $out$errout"
 	[[ $(in_ns host nft list tables) == "$before" ]]
 }

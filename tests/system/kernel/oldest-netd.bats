@@ -13,7 +13,7 @@ teardown() { hosts_teardown; }
 	cluster_start a
 	network_create a warp
 	network_everywhere warp a
-	attach a warp c1
+	overlay_attach a warp c1
 	findings=$(heddle a doctor --json) || :
 	jq -e 'all(.severity == "warning") and
 		(map(select(.check == "kernel").finding | capture("Linux (?<v>[0-9.]+)").v) == ["5.13", "5.16", "5.18"])' \

@@ -87,9 +87,9 @@ check: built
 .PHONY: test-slow
 test-slow: deps-test
 	@tests/lib/bin/fetch nomad traefik cni-plugins docker-20 docker-26
-	+@HEDDLE_SLOW=only $(MAKE) --no-print-directory test TESTS="$$(tests/lib/bin/slow --files $(E2E) | xargs)"
-	@for version in 20 26; do HEDDLE_DOCKER=$$version HEDDLE_SLOW=1 \
-		tests/lib/bin/apart bats -f 'docker stats|earlier release' tests/e2e/engines/docker-start-cost.bats || exit 1; done
+	+@HEDDLE_SLOW=only $(MAKE) --no-print-directory test TESTS="$$(grep -lE '^# bats (file|test)_tags=(.*,)?slow' $(E2E) | xargs)"
+	@for version in 20 26; do HEDDLE_DOCKER=$$version \
+		tests/run -f 'docker stats|earlier release' tests/e2e/engines/docker-start-cost.bats || exit 1; done
 
 test-full: deps-test
 	@tests/lib/bin/fetch nomad traefik cni-plugins
@@ -129,9 +129,9 @@ check-engines: export PLUGINS := $(CURDIR)/$(BUILD)/plugins
 check-engines: all
 	@tests/lib/bin/apart tests/soak/engines/run $(if $(WRITE),-w)
 	@tests/lib/bin/apart --online bats tests/soak/engines/*.bats
-	@HEDDLE_PLUGINS=$(PLUGINS) tests/lib/bin/apart bats --filter 'heddle why' tests/e2e/engines/firewalld.bats
-	@HEDDLE_FULL=1 HEDDLE_PLUGINS=$(PLUGINS) tests/lib/bin/apart bats --filter ufw tests/e2e/engines/why-faults.bats
-	@HEDDLE_FULL=1 HEDDLE_PLUGINS=$(PLUGINS) tests/lib/bin/apart bats tests/e2e/engines/docker-traefik.bats
+	@tests/run -f 'heddle why' tests/e2e/engines/firewalld.bats
+	@tests/run -f ufw tests/e2e/engines/why-faults.bats
+	@HEDDLE_SLOW=1 tests/run tests/e2e/engines/docker-traefik.bats
 	@tests/lib/bin/apart tests/soak/engines/crowd $(if $(WRITE),-w)
 	@tests/lib/bin/apart tests/soak/engines/answers $(if $(WRITE),-w)
 

@@ -59,9 +59,6 @@ find_inherited_sysctls
 # shellcheck disable=SC2086 # a list
 reset_sysctls() { [[ -z $INHERITED_SYSCTLS ]] || "$@" sysctl -qw $INHERITED_SYSCTLS; }
 
-# For a test that takes more than 30 s.  HEDDLE_SLOW=1 runs it; HEDDLE_FULL=1 also makes tests try more seeds and faults.
-need_full() { [[ -n ${HEDDLE_SLOW:-}${HEDDLE_FULL:-} ]] || skip "only in make test-slow"; }
-
 # fail TEXT…: fail the test with TEXT and the output of the last captured command
 fail() {
 	printf '%s\n' "$*"

@@ -27,9 +27,8 @@ old_release() {
 	) 9>"$OLD_TREE.lock" 3>&-
 }
 
-# need_release [NAME [TARGET…]]: old_release for a bats test, which becomes a slow one
+# need_release [NAME [TARGET…]]: old_release for a bats test, which must have the tag `slow`
 need_release() {
-	need_full
 	has_release "${1:-}" || skip "the history lacks the release $(release_commit "${1:-}")"
 	old_release "$@"
 }

@@ -10,8 +10,8 @@ load ../../lib/allow
 setup() { hosts_setup; }
 teardown() { hosts_teardown; }
 
+# bats test_tags=slow
 @test "a flooding container gets at most the one packet out that is in transit during a flush" {
-	need_full
 	allow_world --allow-egress internet:443
 	container_attach a c1 --network web
 	pin_gateway in_container a c1

@@ -3,13 +3,15 @@
 # shellcheck disable=SC2016,SC2154 # jq programs and scripts for the host's shell; bats sets some variables
 #
 # allow-lists-host - allow-lists while their host changes: its rules, its routes, and the release of heddle
+#
+# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/cluster
 load ../../lib/allow
 load ../../lib/release
 
-setup() { need_full; hosts_setup; }
+setup() { hosts_setup; }
 teardown() { hosts_teardown; }
 
 WEB_FILE=/etc/cni/net.d/zz-heddle-web.conflist

@@ -102,8 +102,8 @@ has_counted() { (($(counted "$1") > 0)); }
 	[[ $(on_host a sysctl -n "net.ipv4.conf.$port.rp_filter") == 1 ]]
 }
 
+# bats test_tags=slow
 @test "it fails closed after a flush; doctor and why name the filter; the command for a downgrade removes it" {
-	need_full
 	allow_world --allow-egress internet:443
 	attach_c1
 	pin_gateway in_container a c1
@@ -126,8 +126,8 @@ has_counted() { (($(counted "$1") > 0)); }
 	allow_table egress --container c1 --unchanged --skip-published -- all
 }
 
+# bats test_tags=slow
 @test "removing the package removes the filter, and leaves the list to running containers" {
-	need_full
 	allow_world --allow-egress internet:443
 	attach_c1
 	has_filter
@@ -136,8 +136,8 @@ has_counted() { (($(counted "$1") > 0)); }
 	allow_table egress --container c1 --unchanged -- internet:443
 }
 
+# bats test_tags=slow
 @test "an overlay has the same table, also after a flush, and its lists go with it" {
-	need_full
 	host_start a
 	allow_outside
 	cluster_found a
@@ -203,8 +203,8 @@ for _ in range(500000):
 	wait_for has_counted far
 }
 
+# bats test_tags=slow
 @test "a bridge that is shared, or not heddle's, gets no bridge-wide rule; the options refuse it" {
-	need_full
 	allow_world
 	edit_web '.plugins[0].firewall.egress = []'
 	attach_c1

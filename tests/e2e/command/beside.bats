@@ -3,7 +3,7 @@
 
 load ../../lib/base
 
+# bats test_tags=slow
 @test "a container keeps its connectivity alongside VPNs, kill switches and hardening" {
-	need_full
 	"${BATS_TEST_DIRNAME}/../../soak/beside"
 }

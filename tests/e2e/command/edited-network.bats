@@ -263,6 +263,7 @@ edit_again() {
 	assert_held_until edit_again
 }
 
+# bats test_tags=slow
 @test "the upgrade from the last release loosens nothing, until a person runs heddle repair" {
 	local new=("${HEDDLE_CMD[@]}")
 	need_release ''

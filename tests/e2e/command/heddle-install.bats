@@ -604,8 +604,8 @@ assert_dhcpcd_is_fixed() {
 	! dhcpcd_finding || fail "the next start should leave them alone"
 }
 
+# bats test_tags=slow
 @test "the real dhcpcd ignores container interfaces after doctor's fix" {
-	need_full
 	command -v dhcpcd || skip "no dhcpcd"
 	dhcpcd_host dhcpcd_runs
 	assert_dhcpcd_is_fixed

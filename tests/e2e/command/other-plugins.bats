@@ -212,9 +212,9 @@ repair_as_before() {
 	origins a=other b=chained
 }
 
+# bats test_tags=slow
 @test "the upgrade removes what the last release's repair added for upstream's containers, and nothing else" {
 	local before own
-	need_full
 	need_upstream_plugins
 	has_release 2.0.0-5 || skip "the history lacks the release"
 	old_release 2.0.0-5

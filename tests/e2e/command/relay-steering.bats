@@ -73,8 +73,8 @@ both_ways() {
 	assert_answer "host 8080 ::1" host tcp ::1 8080
 }
 
+# bats test_tags=slow
 @test "an address that the host has lost with an interface is an outside client's" {
-	need_full
 	need_sk_lookup
 	in_ns host sh -ec 'sysctl -qw net.ipv6.route.skip_notify_on_dev_down=1
 		ip link add d0 type veth peer name d1; ip link set d0 addrgenmode none up; ip address add 2001:db8::77/128 dev d0 nodad'

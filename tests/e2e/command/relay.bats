@@ -512,7 +512,6 @@ load relay
 # need_old_release: a build of b131ae54 in HEDDLE_OLD_RELAY, unless the caller has put one there
 need_old_release() {
 	if [[ -z ${HEDDLE_OLD_RELAY:-} ]]; then
-		need_full
 		git -C "$TOP_DIR" rev-parse -q --verify 'b131ae54^{commit}' >/dev/null || skip "there is no commit b131ae54"
 		mkdir -p "$BATS_FILE_TMPDIR/old"
 		git -C "$TOP_DIR" archive b131ae54 | tar -C "$BATS_FILE_TMPDIR/old" -x
@@ -521,6 +520,7 @@ need_old_release() {
 	fi
 }
 
+# bats test_tags=slow
 @test "repair replaces the relay of release b131ae54, which has a client and holds port 53" {
 	local new=("${HEDDLE_CMD[@]}")
 	need_old_release
@@ -542,6 +542,7 @@ need_old_release() {
 	assert_json 'length == 0'
 }
 
+# bats test_tags=slow
 @test "an idle relay of release b131ae54 execs the new binary, and repair takes its user away" {
 	local new=("${HEDDLE_CMD[@]}") wrapper=("${HEDDLE_IN[@]}") plugins=$BATS_TEST_TMPDIR/plugins
 	need_old_release

@@ -185,8 +185,8 @@ run_sequence() {
 	for seed in ${SEEDS:-1 2}; do run_sequence "$seed"; done
 }
 
+# bats test_tags=slow
 @test "the same for forty more sequences" {
 	local seed
-	need_full
 	for seed in {3..42}; do run_sequence "$seed"; done
 }

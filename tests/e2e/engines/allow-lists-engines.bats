@@ -3,13 +3,15 @@
 # shellcheck disable=SC2016,SC2154 # scripts for the host's shell; bats sets some variables
 #
 # allow-lists-engines - the table of command/allow-lists.bats with containers of Docker and Podman, and across a reboot
+#
+# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/cluster
 load ../../lib/engine
 load ../../lib/allow
 
-setup() { need_full; hosts_setup; }
+setup() { hosts_setup; }
 teardown() { podman5_teardown; docker_teardown; hosts_teardown; }
 
 PORTS=(-p 8080:443 -p 8080:443/udp -p 8081:80 --ip 10.60.0.2 --ip6 fd60::2)

@@ -99,8 +99,8 @@ CLOSED='NXDOMAIN, NXDOMAIN, silence, silence'
 	heddle a check first
 }
 
+# bats test_tags=slow
 @test "Docker: a list stops forwarding on an internal network, and without DNS --internal needs a restart" {
-	need_full
 	dns_host
 	network sealed --subnet 10.7.1.0/24 --internal --allow-egress good.example.com
 	start app sealed
@@ -123,8 +123,8 @@ CLOSED='NXDOMAIN, NXDOMAIN, silence, silence'
 	run ! has_left 'secret\|good'
 }
 
+# bats test_tags=slow
 @test "Docker: the names and servers of an overlay apply, also after netd has restarted" {
-	need_full
 	need_dockerd
 	cluster_start a
 	stub_resolver a
@@ -147,6 +147,7 @@ CLOSED='NXDOMAIN, NXDOMAIN, silence, silence'
 	run ! has_left 'secret\|^7 .*example'
 }
 
+# bats test_tags=slow
 @test "Docker: after an upgrade, a list and servers apply to a container that the last release started" {
 	need_dockerd
 	need_release
@@ -167,8 +168,8 @@ CLOSED='NXDOMAIN, NXDOMAIN, silence, silence'
 	run ! has_left 'secret\|^7 .*b.example'
 }
 
+# bats test_tags=slow
 @test "Docker: only the names of an egress list leave, from the first query and without heddle's resolver" {
-	need_full
 	dns_host
 	network agents --subnet 10.7.1.0/24 --allow-egress good.example.com:443
 	if (($(docker_major a) >= 28)); then
@@ -205,8 +206,8 @@ CLOSED='NXDOMAIN, NXDOMAIN, silence, silence'
 	driver_start a
 }
 
+# bats test_tags=slow
 @test "Podman: the servers of network create --dns and of network update --dns-add, which heddle keeps" {
-	need_full
 	need_podman5
 	host_start a
 	podman5_host a

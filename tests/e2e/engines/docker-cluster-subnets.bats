@@ -59,8 +59,8 @@ write_stack() {
 	END
 }
 
+# bats test_tags=slow
 @test "Compose is refused a second creation of its cluster network, and the advice works" {
-	need_full
 	need_dockerd
 	[[ -x $COMPOSE_BIN ]] || skip "no Compose: run tests/lib/bin/fetch podman-5"
 	local host ipam creates='driver: heddle, driver_opts: {scope: swarm, network: back}'

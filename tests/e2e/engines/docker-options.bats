@@ -195,9 +195,9 @@ watcher_end() {
 	done
 }
 
+# bats test_tags=slow
 @test "dockerd: a subnet, relay and routedSources are not overridden, and doctor advises in Compose's terms" {
 	need_dockerd
-	need_full
 	local id fix
 	host_start a b
 	behind_router a b
@@ -250,10 +250,9 @@ behind() {
 }
 routers() { on_host a nft -j list set inet heddle routers | jq '.nftables[1].set.elem | length'; }
 
-# bats test_tags=br_netfilter
+# bats test_tags=br_netfilter,slow
 @test "dockerd: a subnet behind a container gets out, and nothing gets in" {
 	need_dockerd
-	need_full
 	local state key refusal
 	host_start a b
 	behind_router a b
@@ -326,9 +325,9 @@ routers() { on_host a nft -j list set inet heddle routers | jq '.nftables[1].set
 	[[ $(routers) == 0 ]]
 }
 
+# bats test_tags=slow
 @test "dockerd: networks of the last release keep working, and doctor notes what they ignore" {
 	need_dockerd
-	need_full
 	old_release
 	host_start a b
 	PLUGINS=$OLD_BUILD/plugins docker_host a

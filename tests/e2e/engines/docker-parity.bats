@@ -337,8 +337,8 @@ expected_differences() {
 	[[ ! -s driver-a.log ]]
 }
 
+# bats test_tags=slow
 @test "Traefik's containers, host addresses and twelve networks behave as on Docker's own bridge" {
-	need_full
 	host_start a b
 	behind_router a b
 	docker_host a

@@ -75,13 +75,13 @@ driver_is_silent() { diff /dev/null "$BATS_TEST_TMPDIR/driver-a.log"; }
 	driver_is_silent
 }
 
+# bats test_tags=slow
 @test "the last Leave deletes the spare, unless another interface is up" {
 	local sandbox endpoint
 	leave() {
 		read -r sandbox endpoint < <(docker a inspect -f '{{with .NetworkSettings}}{{.SandboxKey}} {{.Networks.web.EndpointID}}{{end}}' "$1")
 		[[ -n $sandbox && $(driver_call a NetworkDriver.Leave "{\"EndpointID\": \"$endpoint\"}") == '{}' ]]
 	}
-	need_full
 	docker_host a
 	network_new a web --subnet 10.7.1.0/24
 	start alone web -p 8080:80
@@ -97,8 +97,8 @@ driver_is_silent() { diff /dev/null "$BATS_TEST_TMPDIR/driver-a.log"; }
 	[[ $(at alone ip -o link | wc -l) == 1 ]]
 }
 
+# bats test_tags=slow
 @test "a container that is left on an overlay of Docker's gets docker_gwbridge back" {
-	need_full
 	docker_host a
 	docker a swarm init --advertise-addr $HOST --listen-addr $HOST
 	docker a network create --driver overlay --attachable over
@@ -149,9 +149,9 @@ driver_is_silent() { diff /dev/null "$BATS_TEST_TMPDIR/driver-a.log"; }
 	driver_is_silent
 }
 
+# bats test_tags=slow
 @test "exposed ports: Docker's own names and data root, a restart of dockerd, and Docker's own networks" {
 	local id
-	need_full
 	docker_host a --data-root /var/lib/elsewhere
 	docker a network create -d heddle --subnet 10.7.1.0/24 'my net'
 	id=$(docker a network create -d heddle --subnet 10.7.2.0/24 by-id)
@@ -181,9 +181,9 @@ driver_is_silent() { diff /dev/null "$BATS_TEST_TMPDIR/driver-a.log"; }
 	driver_is_silent
 }
 
+# bats test_tags=slow
 @test "an existing docker_gwbridge stays as it is, and one with another device name gets no exposed ports" {
 	local before
-	need_full
 	docker_host a
 	docker a network create --subnet 10.7.0.0/24 -o com.docker.network.bridge.name=gw0 docker_gwbridge
 	before=$(docker a network inspect docker_gwbridge)
@@ -206,9 +206,9 @@ driver_is_silent() { diff /dev/null "$BATS_TEST_TMPDIR/driver-a.log"; }
 	driver_is_silent
 }
 
+# bats test_tags=slow
 @test "a network's host address reserves a port at that address only" {
 	local n
-	need_full
 	docker_host a
 	for n in 11 12; do
 		on_host a ip address add "10.99.0.$n/24" dev eth0

@@ -3,13 +3,15 @@
 #
 # What the driver does for one start and stop of a container does not depend on the other containers, and its shortcuts
 # survive `docker stats` and live restore.  HEDDLE_OTHERS is the number of other containers, by default 30.
+#
+# bats file_tags=slow
 
 # shellcheck disable=SC2154,SC2016 # lib/cluster.bash sets what it says; awk programs
 
 load ../../lib/cluster
 load ../../lib/engine
 
-setup() { need_full; need_dockerd; hosts_setup; host_start a b; behind_router a b; }
+setup() { need_dockerd; hosts_setup; host_start a b; behind_router a b; }
 teardown() { docker_teardown; hosts_teardown; }
 
 HOST=10.99.0.1

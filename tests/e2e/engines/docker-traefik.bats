@@ -8,6 +8,8 @@
 #	                       --blog_default--- app, db
 #	                       --wiki_default--- app, db
 #	                       --proxy---------- blog's app, wiki's app and db
+#
+# bats file_tags=slow
 
 # shellcheck disable=SC2154,SC2016 # lib/cluster.bash sets what it says; programs for other shells
 
@@ -18,7 +20,6 @@ HOST=10.99.0.1 HOST6=fd00:99::1
 STACKS=(blog wiki site{1..10})
 
 setup() {
-	need_full
 	need_dockerd
 	TRAEFIK=$ENGINES_DIR/traefik/bin/traefik
 	[[ -x $COMPOSE_BIN ]] || skip "no Compose: run tests/lib/bin/fetch podman-5"

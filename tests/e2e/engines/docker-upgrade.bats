@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # A host whose netd was Docker's driver is upgraded, restarted, rebooted and downgraded.
+#
+# bats file_tags=slow
 
 # shellcheck disable=SC2154 # lib/cluster.bash sets what it says
 
@@ -9,7 +11,6 @@ load ../../lib/cluster
 load ../../lib/engine
 
 setup() {
-	need_full
 	need_dockerd
 	need_release 2.0.0-3 netd heddle
 	hosts_setup

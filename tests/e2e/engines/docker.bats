@@ -231,8 +231,8 @@ swarm_answers() { swarm NetworkDriver.GetCapabilities '{}' >/dev/null 2>&1; }
 	docker a network rm lows >/dev/null
 }
 
+# bats test_tags=slow
 @test "dockerd: ports are published through heddle's own maps" {
-	need_full
 	need_dockerd
 	local port
 	host_start a
@@ -296,8 +296,8 @@ swarm_answers() { swarm NetworkDriver.GetCapabilities '{}' >/dev/null 2>&1; }
 	docker a rm --force c1 c2 >/dev/null
 }
 
+# bats test_tags=slow
 @test "dockerd restarts with and without live-restore" {
-	need_full
 	need_dockerd
 	host_start a
 	docker_host a --live-restore
@@ -323,8 +323,8 @@ swarm_answers() { swarm NetworkDriver.GetCapabilities '{}' >/dev/null 2>&1; }
 
 both_run() { [[ $(docker "$1" ps --format '{{.Names}}' | sort | xargs) == "c1 c2" ]]; }
 
+# bats test_tags=slow
 @test "dockerd: containers with restart=always return after a reboot" {
-	need_full
 	need_dockerd
 	cluster_start a b
 	docker_host a
@@ -352,8 +352,8 @@ both_run() { [[ $(docker "$1" ps --format '{{.Names}}' | sort | xargs) == "c1 c2
 	docker a network rm lows web >/dev/null
 }
 
+# bats test_tags=slow
 @test "dockerd: after a total power failure, containers start once the other hosts are back" {
-	need_full
 	need_dockerd
 	cluster_start a b
 	docker_host a
@@ -382,8 +382,8 @@ both_run() { [[ $(docker "$1" ps --format '{{.Names}}' | sort | xargs) == "c1 c2
 with_docker() { on_host "$1" env DOCKER_HOST=unix:///run/docker.sock PATH="/usr/bin:$PATH" "$HEDDLE" "${@:2}"; }
 
 
+# bats test_tags=slow
 @test "five running containers survive a netd kill" {
-	need_full
 	need_dockerd
 	local i pids=() ip begin
 	host_start a
@@ -461,8 +461,8 @@ podman_host() {
 on_its_own() { on_host "$1" "$HEDDLE" network inspect web --format '{{len .Containers}}'; }
 has_containers() { [[ $(on_its_own "$1") == "$2" ]]; }
 
+# bats test_tags=slow
 @test "two dockerds and a Podman share a network, and reach each other" {
-	need_full
 	need_dockerd
 	command -v podman >/dev/null || skip "podman is not installed"
 	local to host
@@ -511,8 +511,8 @@ has_containers() { [[ $(on_its_own "$1") == "$2" ]]; }
 
 has_no_elements_of_containers() { ! our_elements "$1" | grep -q 'eth0\|docker'; }
 
+# bats test_tags=slow
 @test "Docker can create a cluster network" {
-	need_full
 	need_dockerd
 	local name subnet ip host
 	cluster_start a b
@@ -558,8 +558,8 @@ has_no_elements_of_containers() { ! our_elements "$1" | grep -q 'eth0\|docker'; 
 	done
 }
 
+# bats test_tags=slow
 @test "Docker containers on two hosts resolve each other and heddle attach containers" {
-	need_full
 	need_dockerd
 	local host ip
 	cluster_start a b

@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # heddle network update under containers of Docker and Podman.  Host b is a machine outside.
+#
+# bats file_tags=slow
 
 # shellcheck disable=SC2016,SC2154 # jq programs; variables of lib/cluster.bash
 
@@ -11,7 +13,6 @@ load ../../lib/engine
 HOST=10.99.0.1 OUTSIDE=10.99.0.2
 
 setup() {
-	need_full
 	need_dockerd
 	need_podman5
 	hosts_setup

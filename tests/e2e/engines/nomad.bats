@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # nomad - real Nomad agents on heddle's plugins.  Host a is server and client; the tasks run with the driver raw_exec.
+#
+# bats file_tags=slow
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 
@@ -11,7 +13,6 @@ NOMAD=$ENGINES_DIR/nomad/bin/nomad
 UPSTREAM=/usr/lib/cni
 
 setup() {
-	need_full
 	[[ -x $NOMAD ]] || skip "no Nomad: tests/lib/bin/fetch nomad"
 	hosts_setup
 	declare -gA NOMAD_PIDS=()

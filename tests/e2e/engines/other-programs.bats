@@ -6,6 +6,8 @@
 # The hosts a and control run containers of the upstream plugins, of Docker's bridge and of netavark, and go through the same
 # steps.  Only a gets heddle, with one container of its own.  After each step the host c must reach the same ports on both, and
 # rules, routes and links must be the same.
+#
+# bats file_tags=slow
 
 # shellcheck disable=SC2016,SC2154 # for inner shells; lib/cluster.bash sets what it says
 
@@ -18,7 +20,6 @@ UPSTREAM=/usr/lib/cni
 OWN_PORT=9000
 
 setup() {
-	need_full
 	need_dockerd
 	need_podman5
 	[[ -x $UPSTREAM/portmap ]] || skip "no upstream plugins in $UPSTREAM: install containernetworking-plugins"

@@ -180,8 +180,9 @@ write_compose_file() {
 	[[ $status -eq 1 ]]
 }
 
+# Slow because dockerd waits 15 s for each call to a driver that is missing.
+# bats test_tags=slow
 @test "compose up works after a compose down without the driver, and the late deletion removes nothing in use" {
-	need_full # dockerd waits 15 s for each call to a driver that is missing
 	start_docker
 	write_compose_file
 	compose up --detach

@@ -102,6 +102,7 @@ check_modes() {
 	wait_for has_no_elements a
 }
 
+# bats test_tags=slow
 @test "an upgrade opens no port of a running Docker container, and ends the hanging of its clients" {
 	local new=$PLUGINS program
 	need_dockerd

@@ -2,13 +2,14 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # Services whose tasks Docker or Podman run: the engines' health checks, rolling updates, and the maintenance of a host.
+#
+# bats file_tags=slow
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # scripts of other shells; bats runs each test in a subshell
 load ../../lib/cluster
 load ../../lib/engine
 
 setup() {
-	need_full
 	hosts_setup
 }
 

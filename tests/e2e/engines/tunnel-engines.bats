@@ -38,10 +38,10 @@ user_start() {
 
 user_runs() { nsenter --target "${HOST_PIDS[$1]}" --mount --net --wd=/ -- setpriv --reuid nobody --regid nogroup --clear-groups "${@:2}" 3>&- 4>&-; }
 
+# bats test_tags=slow
 @test "Docker, Podman and rootless containers reach each other over the tunnel" {
 	local from to
 	declare -A ip net
-	need_full
 	need_dockerd
 	homes_start fully-random
 	heddle a network create --scope swarm --subnet 10.20.0.0/24 web >/dev/null

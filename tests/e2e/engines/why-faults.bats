@@ -473,16 +473,16 @@ one_host_up() {
 		lan_with_same_subnet unknown flushed_rules
 }
 
+# bats test_tags=slow
 @test "further faults on one host" {
-	need_full
 	one_host_up
 	try_faults podman_stopped crashed service_on_engine_network default_bridge podman_default_network network_modes no_network \
 		container_settings namesakes two_networks docker_to_podman_internal no_name_server dns_option published_on_internal port_of_other_container \
 		accepts_and_closes macvlan_from_bridge engine_networks_apart docker_policy_for_podman podman_flushed_rules
 }
 
+# bats test_tags=slow
 @test "heddle why diagnoses faults with ufw" {
-	need_full
 	command -v ufw >/dev/null || skip "no ufw: make test-engines installs it"
 	cluster_start a b
 	bed_up
@@ -491,8 +491,8 @@ one_host_up() {
 	try_faults ufw_before_host_program ufw_before_netd
 }
 
+# bats test_tags=slow
 @test "faults between two hosts" {
-	need_full
 	cluster_up
 	try_faults remote_on_other_network unused_overlay_address wireguard_port wireguard_port_there
 	netd_stop a

@@ -3,6 +3,8 @@
 #
 # heddle why, for faults from public questions about Compose and Podman.  A real request confirms each fault before heddle
 # diagnoses it.  See why-bed.bash for the topology and for how to add a fault.
+#
+# bats file_tags=slow
 
 # shellcheck disable=SC2154,SC2016 # the libraries set what they say; programs for other shells
 
@@ -11,7 +13,6 @@ load ../../lib/engine
 load why-bed
 
 setup() {
-	need_full
 	need_dockerd
 	need_podman5
 	[[ -x $COMPOSE_BIN ]] || skip "no Compose: run tests/lib/bin/fetch podman-5"

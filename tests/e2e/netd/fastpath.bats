@@ -387,8 +387,8 @@ has_cleartext() { grep -aq marked "$BATS_TEST_TMPDIR/$1"; }
 	[[ $(ignores_rst) == 0 ]]
 }
 
+# bats test_tags=slow
 @test "a connection can be reset after 2.5 GiB over IPv6, with force beside an ACL and a rule that drops invalid packets" {
-	need_full
 	need_br_netfilter
 	bridge_start true
 	resets_after 2560 "$IP6"
@@ -418,6 +418,7 @@ has_cleartext() { grep -aq marked "$BATS_TEST_TMPDIR/$1"; }
 	wait_for is_bypassed
 }
 
+# bats test_tags=slow
 @test "repair replaces the programs of the last release" {
 	local real=$PLUGINS old
 	need_release
@@ -703,8 +704,8 @@ stalls() { { in_container a "$1" ss -Hti "dst $2"; in_container "$3" "$4" ss -Ht
 	is_fast a "$(vxlan a)" "$IP4"
 }
 
+# bats test_tags=slow
 @test "an overlay connection can be reset after 2.5 GiB, and takes the normal path in a conntrack zone" {
-	need_full
 	need_br_netfilter
 	overlay_start true
 	is_fast a "$(vxlan a)" "$IP4"

@@ -133,8 +133,8 @@ knows() { [[ $(NETD_CONTROL=${3:-/run/heddle/netd.sock} netd_ask "$1" status | j
 
 # ---- tests that wait for protocol timeouts --------------------------------------------
 
+# bats test_tags=slow
 @test "an unreachable node is declared dead, and returns with its identity" {
-	need_full
 	local was
 	cluster_start a b c
 	was=$(generation c b)
@@ -148,8 +148,8 @@ knows() { [[ $(NETD_CONTROL=${3:-/run/heddle/netd.sock} netd_ask "$1" status | j
 	wait_for started_after "$was" c b
 }
 
+# bats test_tags=slow
 @test "a forgotten node is removed permanently" {
-	need_full
 	cluster_start a b c
 	run netd_ask a node.forget '{"node": "b"}'
 	[[ $status -ne 0 && $output == *"is alive"* ]]
@@ -172,8 +172,8 @@ knows() { [[ $(NETD_CONTROL=${3:-/run/heddle/netd.sock} netd_ask "$1" status | j
 	wait_for all_see_all a b c
 }
 
+# bats test_tags=slow
 @test "a node that is forgotten while suspended must join again" {
-	need_full
 	cluster_start a b c
 	local id
 	id=$(node_id b)
@@ -188,8 +188,8 @@ knows() { [[ $(NETD_CONTROL=${3:-/run/heddle/netd.sock} netd_ask "$1" status | j
 	[[ $(node_id b) != "$id" ]]
 }
 
+# bats test_tags=slow
 @test "a suspended netd is alive again after it resumes" {
-	need_full
 	local was
 	cluster_start a b
 	was=$(generation a b)
@@ -200,8 +200,8 @@ knows() { [[ $(NETD_CONTROL=${3:-/run/heddle/netd.sock} netd_ask "$1" status | j
 	[[ $(generation a b) -eq $was ]]
 }
 
+# bats test_tags=slow
 @test "members follow a node's address change" {
-	need_full
 	cluster_start a b c
 	on_host b ip address delete "$(host_ip b)/24" dev eth0
 	on_host b ip address add 10.99.0.77/24 dev eth0
@@ -214,8 +214,8 @@ knows() { [[ $(NETD_CONTROL=${3:-/run/heddle/netd.sock} netd_ask "$1" status | j
 	wait_for 30 at_new_address c
 }
 
+# bats test_tags=slow
 @test "with two underlays, replies come from the address that the request was sent to" {
-	need_full
 	host_start a b
 	host_plug a eth1
 	on_host a ip address add 10.98.0.1/24 dev eth1
@@ -231,8 +231,8 @@ knows() { [[ $(NETD_CONTROL=${3:-/run/heddle/netd.sock} netd_ask "$1" status | j
 	[[ $(netd_log b) != *"sends from"* ]]
 }
 
+# bats test_tags=slow
 @test "NAT between nodes is detected and reported" {
-	need_full
 	host_start a b
 	cluster_found a
 	netd_start b
@@ -251,8 +251,8 @@ knows() { [[ $(NETD_CONTROL=${3:-/run/heddle/netd.sock} netd_ask "$1" status | j
 	phase_is b none
 }
 
+# bats test_tags=slow
 @test "a node restored from a backup keeps its identity, and its generation keeps increasing" {
-	need_full
 	local was
 	cluster_start a b
 	netd_stop b
@@ -305,8 +305,8 @@ doctor_names_both() { doctor "$1" | grep -E 'copy of (its|the) disk' | grep -F 1
 	done
 }
 
+# bats test_tags=slow
 @test "a disk clone that starts while the original is suspended yields when the original resumes" {
-	need_full
 	local was host
 	cluster_start a b
 	host_start c
@@ -328,8 +328,8 @@ doctor_names_both() { doctor "$1" | grep -E 'copy of (its|the) disk' | grep -F 1
 	wait_for all_see_all a b
 }
 
+# bats test_tags=slow
 @test "a host rejoins after its address has changed across a reboot" {
-	need_full
 	cluster_start a b
 	netd_stop b
 	on_host b rm /run/heddle/netd-ready

@@ -447,8 +447,8 @@ needs_smaller() {
 	[[ $status -eq 1 ]]
 }
 
+# bats test_tags=slow
 @test "a node of a release without encryption stays in the cluster, but is excluded from encrypted networks" {
-	need_full
 	local BEFORE
 	build_before 95f9fd0
 	host_start a b c

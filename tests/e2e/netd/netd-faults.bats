@@ -56,8 +56,8 @@ flood_lost_nothing() {
 	flood_lost_nothing
 }
 
+# bats test_tags=slow
 @test "a flood ping loses nothing while both ends consider each other dead" {
-	need_full
 	cluster_start a b c
 	network_create a warp
 	network_everywhere warp a b c
@@ -219,8 +219,8 @@ try_on_all() {
 	done
 }
 
+# bats test_tags=slow
 @test "both sides of a partition keep working, and no address is assigned twice" {
-	need_full
 	warp_with_one_each a b c
 	# From here on, c owns VNIs.
 	network_create c wool
@@ -239,8 +239,8 @@ try_on_all() {
 	all_is_well warp a b c
 }
 
+# bats test_tags=slow
 @test "the cluster recovers from a one-way partition" {
-	need_full
 	warp_with_one_each a b c
 	wire_bad 'iifname "c-eth0" drop'
 	wait_for sees a c dead
@@ -257,8 +257,8 @@ try_on_all() {
 	all_is_well warp a b c
 }
 
+# bats test_tags=slow
 @test "the cluster works while every third packet is lost" {
-	need_full
 	warp_with_one_each a b c
 	wire_bad 'numgen random mod 100 < 30 drop'
 	try_on_all lossy a b c
@@ -268,8 +268,8 @@ try_on_all() {
 	all_is_well warp a b c
 }
 
+# bats test_tags=slow
 @test "a host's address changes while its containers are running" {
-	need_full
 	warp_with_one_each a b c
 	on_host b ip address delete "$(host_ip b)/24" dev eth0
 	on_host b ip address add 10.99.0.77/24 dev eth0
@@ -294,8 +294,8 @@ netd_start_clocked() {
 	netd_start "$@"
 }
 
+# bats test_tags=slow
 @test "the cluster tolerates clock jumps of years in both directions" {
-	need_full
 	ls /usr/lib/*/faketime/libfaketime.so.1 || skip "no libfaketime"
 	warp_with_one_each a b c
 	for host in b c; do
@@ -396,8 +396,8 @@ kill_points() {
 	all_is_well warp a b
 }
 
+# bats test_tags=slow
 @test "netd recovers from a kill in every write of ADD and DEL" {
-	need_full
 	warp_with_one_each a b
 	kill_points 12
 	all_is_well warp a b
@@ -493,8 +493,8 @@ has_unmet() { [[ $(netd_ask "$1" status | jq .cluster.unmet) -gt 0 ]]; }
 	will_reach a c1 "$(container_address b c1 4)"
 }
 
+# bats test_tags=slow
 @test "the cluster recovers when all hosts reboot at once" {
-	need_full
 	warp_with_one_each a b c
 	for host in a b c; do netd_kill "$host"; done
 	for host in a b c; do host_reboot "$host"; done
@@ -572,8 +572,8 @@ own_address() { on_host "$1" ip -j -4 address | jq -r '.[] | select(.ifname | st
 	[[ $(addresses a b c) != *"$(own_address c)"* ]]
 }
 
+# bats test_tags=slow
 @test "if a network is recreated while netd is stopped for minutes, the first container joins the new one" {
-	need_full
 	warp_with_one_each a b
 	overlay_detach a warp c1
 	overlay_detach b warp c1
@@ -592,8 +592,8 @@ own_address() { on_host "$1" ip -j -4 address | jq -r '.[] | select(.ifname | st
 # with_heddle HOST COMMAND…: run COMMAND with this build's heddle and plugins
 with_heddle() { on_host "$1" env CNI_PATH="$PLUGINS" PATH="${PLUGINS%/*}:$PATH" "${@:2}"; }
 
+# bats test_tags=slow
 @test "doctor's fix moves a partitioned host's container into a network that was recreated meanwhile" {
-	need_full
 	local host fix
 	cluster_start a b
 	network_create a warp '{"subnets": [{"subnet": "10.77.0.0/24"}]}'
@@ -620,8 +620,8 @@ with_heddle() { on_host "$1" env CNI_PATH="$PLUGINS" PATH="${PLUGINS%/*}:$PATH" 
 	will_reach b c1 "$(container_address a c1 4)"
 }
 
+# bats test_tags=slow
 @test "a forgotten host boots behind a switch port that is blocked for a minute" {
-	need_full
 	local n old opens
 	cluster_start a b c
 	network_create a warp '{"subnets": [{"subnet": "10.77.0.0/27"}]}'
@@ -647,8 +647,8 @@ with_heddle() { on_host "$1" env CNI_PATH="$PLUGINS" PATH="${PLUGINS%/*}:$PATH" 
 	all_is_well warp a b c
 }
 
+# bats test_tags=slow
 @test "the cluster recovers from total power failures, with one host lost and with staggered returns" {
-	need_full
 	local host
 	warp_with_one_each a b c d
 	for host in a b c d; do host_off "$host"; done
@@ -751,8 +751,8 @@ unknown_are() { [[ $(netd_metric "$1" heddle_netd_endpoints_unknown) == "$2" ]];
 	none_twice a b
 }
 
+# bats test_tags=slow
 @test "a host starts from a disk copy that predates its latest address assignments" {
-	need_full
 	warp_with_one_each a b c
 	netd_stop b
 	disk_save b "$BATS_TEST_TMPDIR/backup"
@@ -795,8 +795,8 @@ unknown_are() { [[ $(netd_metric "$1" heddle_netd_endpoints_unknown) == "$2" ]];
 
 # ---- upgrade -------------------------------------------------------------------------------------
 
+# bats test_tags=slow
 @test "a rolling upgrade from the previous release works under a flood ping" {
-	need_full
 	local BEFORE now=$NETD
 	build_before ''
 	NETD=$BEFORE
@@ -817,8 +817,8 @@ unknown_are() { [[ $(netd_metric "$1" heddle_netd_endpoints_unknown) == "$2" ]];
 	flood_lost_nothing
 }
 
+# bats test_tags=slow
 @test "netd and the plugins of an earlier release are replaced host by host, under flood pings, also of an encrypted network" {
-	need_full
 	local BEFORE now=$NETD plugins=$PLUGINS host other plain plain_pid
 	build_before 2.0.0-2 plugins
 	NETD=$BEFORE PLUGINS=${BEFORE%/*}/plugins
@@ -853,8 +853,8 @@ unknown_are() { [[ $(netd_metric "$1" heddle_netd_endpoints_unknown) == "$2" ]];
 	wait_for endpoints_are c warp "new-a a" "new-b b" "new-c c"
 }
 
+# bats test_tags=slow
 @test "hosts of an earlier release and of this one reboot, one by one and all at once, while one is off" {
-	need_full
 	local BEFORE now=$NETD host
 	build_before 2.0.0-2
 	NETD=$BEFORE

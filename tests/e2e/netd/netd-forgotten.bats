@@ -68,8 +68,8 @@ forget_while_off() {
 	has_keys_of c a
 }
 
+# bats test_tags=slow
 @test "a host that is locked out says so and assigns no addresses, until it is readmitted or joins again" {
-	need_full
 	cluster_start a b
 	gateway_answers a b
 	heddle a network create --scope swarm web
@@ -119,8 +119,8 @@ forget_while_off() {
 	will_reach b four "$(container_address a one 4)"
 }
 
+# bats test_tags=slow
 @test "a rotation locks a host out although its removal waits for a node that is off" {
-	need_full
 	cluster_start a b c
 	host_off b
 	host_off c
@@ -142,9 +142,9 @@ forget_while_off() {
 	settle a b c
 }
 
+# bats test_tags=slow
 @test "advice and readmit name the forgotten node, not its replacement of the same name" {
 	local id
-	need_full
 	cluster_start a b
 	id=$(node_id b)
 	forget_while_off a b

@@ -199,8 +199,8 @@ stop_by_fix() {
 	will_reach b c1 "$(container_address a c1 4)"
 }
 
+# bats test_tags=slow
 @test "doctor on both hosts reports a process that bound the VXLAN port before netd, until it exits" {
-	need_full
 	cluster_start a b
 	network_create a web
 	network_everywhere web a b

@@ -386,8 +386,8 @@ vanished_are() { netd_counted "$1" heddle_netd_endpoints_vanished_total "$2"; }
 	wait_for heddle a network rm blau
 }
 
+# bats test_tags=slow
 @test "the addresses of a vanished container are free after a minute" {
-	need_full
 	cluster_start a b
 	heddle a network create --scope swarm --subnet 10.77.0.0/24 blau
 	network_everywhere blau a b
@@ -420,8 +420,8 @@ forget_both() {
 	wait $!
 }
 
+# bats test_tags=slow
 @test "two halves that forgot each other are named on both sides, and the commands join them" {
-	need_full
 	local host
 	cluster_start a b c d
 	heddle a network create --scope swarm --subnet 10.77.0.0/24 blau

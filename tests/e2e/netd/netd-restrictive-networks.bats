@@ -152,8 +152,8 @@ doctor_says() { heddle "$1" doctor | grep -q "$2"; }
 # boots N: the captured hellos have N boot IDs; the first 8 bytes of each mimic WireGuard
 boots() { (($(sed -n 's/^0[124]00000068656568\(.\{32\}\).*/\1/p' "$BATS_TEST_TMPDIR/caught" | sort -u | wc -l) == $1)); }
 
+# bats test_tags=slow
 @test "an IPv6-only home host is not public, and hosts without a common address family get an error" {
-	need_full
 	host_start a r1
 	on_host r1 sh -ec '
 		echo 1 >/proc/sys/net/ipv6/conf/all/forwarding
@@ -181,8 +181,8 @@ boots() { (($(sed -n 's/^0[124]00000068656568\(.\{32\}\).*/\1/p' "$BATS_TEST_TMP
 	assert_connected a b c
 }
 
+# bats test_tags=slow
 @test "a DNS name among the seeds finds the only public host after its address changes" {
-	need_full
 	host_start a
 	router_start r1 192.168.1
 	home_start b r1 192.168.1.10
@@ -309,8 +309,8 @@ leaves_to() { netd_ask "$1" path.list | jq_true --arg n "$2" --arg at "$3:51840"
 has_mtu() { [[ $(in_container "$1" "$2" cat /sys/class/net/eth0/mtu) == "$3" ]]; }
 is_cut() { on_host "$1" ip -6 route | grep -q 'heddle-wg-all .* mtu 1280'; }
 
+# bats test_tags=slow
 @test "a reduced path MTU behind a relay is detected" {
-	need_full
 	needs_mixed_endpoints
 	homes_start fully-random
 	wait_for path_is b c relayed
@@ -335,8 +335,8 @@ is_cut() { on_host "$1" ip -6 route | grep -q 'heddle-wg-all .* mtu 1280'; }
 	assert_connected a b c
 }
 
+# bats test_tags=slow
 @test "an admitted node joins when its port is opened minutes later" {
-	need_full
 	host_start a b c
 	netd_run a init --tunnel
 	netd_start a
@@ -368,11 +368,11 @@ paths_are() {
 	done
 }
 
+# bats test_tags=slow
 @test "ten router types: each pair gets the path that docs/home.md lists" {
 	# a: reachable by all; b: only by peers that it has sent to; c: likewise, with a different port per peer; d: no UDP
 	declare -A kinds=([none]=a [translated]=a [forwarded]=a [kept]=b [changed]=b [short]=b [carried]=b [random]=c [carrier]=c [mute]=d)
 	local host n=1
-	need_full
 	host_start none
 	for host in translated forwarded kept changed short mute; do
 		router_start "r$n" "192.168.$n"
@@ -416,8 +416,8 @@ two_uplinks_start() {
 	wait_for path_is b a direct
 }
 
+# bats test_tags=slow
 @test "traffic fails over to a second uplink when the first dies behind its router, and fails back" {
-	need_full
 	host_start a
 	two_uplinks_start
 	assert_connected a b
@@ -429,8 +429,8 @@ two_uplinks_start() {
 	assert_connected a b
 }
 
+# bats test_tags=slow
 @test "failing back removes the uplink route to each of a peer's addresses" {
-	need_full
 	host_start a
 	on_host a ip address add 10.99.0.200/32 dev eth0
 	two_uplinks_start
@@ -443,9 +443,9 @@ two_uplinks_start() {
 uplink_routes_are() { [[ $(on_host "$1" ip -4 route show proto 104 | grep -c 'metric 1025') -eq $2 ]]; }
 leaves_by() { on_host "$1" ip route get "$3" | grep -q " dev $2 "; }
 
+# bats test_tags=slow
 @test "nodes that support only plain hellos interoperate with newer nodes and relay for them" {
 	local BEFORE host
-	need_full
 	build_before 2.0.0-3
 	host_start a
 	router_start r1 192.168.1

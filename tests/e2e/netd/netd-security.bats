@@ -308,8 +308,8 @@ rotate() {
 	done
 }
 
+# bats test_tags=slow
 @test "a key is rotated in steps, and the old key is no longer accepted" {
-	need_full
 	local key
 	cluster_start a b
 	host_start c
@@ -328,8 +328,8 @@ rotate() {
 	wait_for all_see_all a b
 }
 
+# bats test_tags=slow
 @test "a node that missed a rotation gets the keys by its identity" {
-	need_full
 	cluster_start a b c
 	netd_stop c
 	wait_for sees a c dead

@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # A real engine stops a container under client load: the task is drained before it gets the signal.
+#
+# bats file_tags=slow
 
 # shellcheck disable=SC2154 # lib.bash sets what it says
 load ../../lib/cluster
@@ -58,7 +60,6 @@ client_ends() {
 }
 
 @test "podman stop loses no request under continuous load" {
-	need_full
 	command -v podman >/dev/null || skip "podman is not installed"
 	service_up
 	local host
@@ -131,7 +132,6 @@ containerd_up() {
 cri() { on_host "$1" "$TOP_DIR/tests/lib/py/cri.py" /run/containerd.sock "${@:2}"; }
 
 @test "stopping and restarting a pod's container loses no request under continuous load" {
-	need_full
 	command -v containerd >/dev/null || skip "containerd is not installed"
 	service_up
 	local host command='cd / && busybox mkdir www && echo hello >www/index.html && '$SERVER
@@ -160,7 +160,6 @@ cri() { on_host "$1" "$TOP_DIR/tests/lib/py/cri.py" /run/containerd.sock "${@:2}
 }
 
 @test "docker stop loses no request under continuous load" {
-	need_full
 	need_dockerd
 	service_up
 	local host

@@ -63,8 +63,8 @@ shut() {
 	[[ $output == *'packets of 1450 bytes'*'node a'*'do not arrive here'* ]]
 }
 
+# bats test_tags=slow
 @test "a restart of netd raises no alarm about the tunnel on the other node" {
-	need_full
 	cluster_start a b
 	heddle a network create --scope swarm web
 	network_everywhere web b

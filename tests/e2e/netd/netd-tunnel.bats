@@ -90,9 +90,9 @@ all_ping() {
 	done
 }
 
+# bats test_tags=slow
 @test "hosts reconnect after their addresses change" {
 	local host
-	need_full
 	homes_start
 	host_start d
 	cluster_join d a
@@ -126,9 +126,9 @@ all_ping() {
 	all_ping
 }
 
+# bats test_tags=slow
 @test "after a total power failure, one unchanged address is enough to reconnect" {
 	local host
-	need_full
 	homes_start
 	network_create a web
 	network_everywhere web a b c
@@ -159,8 +159,8 @@ passes() { head -c "$2" /dev/zero | on_host "$1" socat -u - "UDP6-SENDTO:[$3]:51
 
 has_come() { on_host "$1" nft list chain ip6 t in | grep -q 'packets [1-9]'; }
 
+# bats test_tags=slow
 @test "a relay forwards only WireGuard packets, and none that is encrypted twice" {
-	need_full
 	homes_start fully-random
 	wait_for is_by b c a
 	on_host c nft 'add table ip6 t; add chain ip6 t in { type filter hook input priority -400; }
@@ -173,9 +173,9 @@ has_come() { on_host "$1" nft list chain ip6 t in | grep -q 'packets [1-9]'; }
 	[[ $status -ne 0 ]]
 }
 
+# bats test_tags=slow
 @test "another relay takes over when one dies, and none is used once a direct path opens" {
 	local host
-	need_full
 	needs_mixed_endpoints
 	homes_start fully-random
 	host_start d
@@ -204,9 +204,9 @@ is_over_tcp() { netd_ask "$1" node.list | jq_true --arg n "$2" '.nodes[] | selec
 
 ls_says() { heddle "$1" node ls | grep -q " $2 .* $3"; }
 
+# bats test_tags=slow
 @test "the tunnel falls back to TCP while UDP is blocked" {
 	local host
-	need_full
 	host_start a
 	router_start r1 192.168.1
 	router_start r2 192.168.2
@@ -251,8 +251,8 @@ paths_are() {
 		$(netd_metric "$1" 'heddle_netd_paths{kind="relay"}') -eq $3 ]]
 }
 
+# bats test_tags=slow
 @test "a member with relay = false does not relay, and a host behind NAT does not relay for its neighbours" {
-	need_full
 	host_start a d
 	router_start r1 192.168.1
 	router_start r2 192.168.2 fully-random
@@ -310,9 +310,9 @@ tunnel_forwarding_is() {
 
 knows_other_half() { netd_ask "$1" status | jq_true --arg n "$2" '.cluster.other_half[] | select(.name == $n)' >/dev/null; }
 
+# bats test_tags=slow
 @test "two partitions that forgot each other are reported on both sides, and one can join the other" {
 	local host
-	need_full
 	homes_start
 	wait_for is_direct b c
 	wait_for is_direct c b

@@ -122,8 +122,8 @@ nothing_is_left() {
 	for host; do [[ $(on_host "$host" nft list tables) != *heddle_why* ]] || return 1; done
 }
 
+# bats test_tags=slow
 @test "why diagnoses a host that is off, before and after it is declared dead" {
-	need_full
 	why 1 'no container of the network wide has 10.30.0.99' 10.30.0.99:80
 	host_stop b
 	why 1 'the host of 10.30.0.102, b (10.99.0.2), does not answer: it is down or disconnected'

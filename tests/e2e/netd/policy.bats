@@ -422,9 +422,9 @@ ll() { in_ns "$1" ip -6 -o address show dev eth0 scope link | awk '{sub("/.*", "
 }
 
 # Nine pods with the names of the cases, on a bridge of their own.
+# bats test_tags=slow
 @test "reachability matches the Kubernetes NetworkPolicy test cases" {
 	local space name pods='{}'
-	need_full
 	for space in x y z; do
 		for name in a b c; do
 			netns_add "$space$name"

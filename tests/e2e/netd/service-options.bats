@@ -78,8 +78,8 @@ ports_are() { [[ $(heddle "$1" service ls --format '{{.Ports}}') == "$2" ]]; }
 # echoes HOST PROTOCOL ADDRESS:PORT
 echoes() { [[ $(echo hi | on_host "$1" socat -t 1 - "$2:$3" 2>/dev/null) == hi ]]; }
 
+# bats test_tags=slow
 @test "a network's ingress list holds for restricted ports, over TCP and UDP in both families, and why names it" {
-	need_full
 	local protocol at
 	cluster_start a b
 	host_start friend stranger
@@ -121,8 +121,8 @@ reporters_are() { [[ $(pgrep -c -x -P "${NETD_PIDS[repair a]}" heddle-health) ==
 
 health_is() { [[ $(heddle a service ps --format '{{.Health}}' shop) == "$1" ]]; }
 
+# bats test_tags=slow
 @test "a new container waits for the report of Podman's watcher, and a result that is not repeated expires" {
-	need_full
 	local id
 	id=$(printf 'a%.0s' {1..64})
 	cluster_start a
@@ -145,6 +145,7 @@ health_is() { [[ $(heddle a service ps --format '{{.Health}}' shop) == "$1" ]]; 
 old() { NETD=$OLD_BUILD/netd HEDDLE=$OLD_BUILD/heddle PLUGINS=$OLD_BUILD/plugins "$@"; }
 counts_engine_checks() { [[ $(netd_ask "$1" service.inspect '{"name": "shop"}' | jq .engineHealth) == "$2" ]]; }
 
+# bats test_tags=slow
 @test "with a node of release 2.0.0, services work, new options are refused with its name, and old state keeps its meaning" {
 	need_release 1b3e46a3 netd heddle plugins
 	cluster_start a b
@@ -187,6 +188,7 @@ counts_engine_checks() { [[ $(netd_ask "$1" service.inspect '{"name": "shop"}' |
 	wait_for answers_are c 127.0.0.1:9090 on-b
 }
 
+# bats test_tags=slow
 @test "a node of release 2.0.0 that joins later never serves a restricted port, and its changes keep the restriction" {
 	need_release 1b3e46a3 netd heddle plugins
 	cluster_start a

@@ -115,8 +115,8 @@ create_two() {
 	wait_for says_so
 }
 
+# bats test_tags=slow
 @test "concurrent updates of one service also survive with a host of an earlier release" {
-	need_full
 	local BEFORE
 	build_before 2.0.0-2
 	host_start a b
@@ -136,8 +136,8 @@ create_two() {
 }
 is_listed_nowhere() { [[ -z $(heddle a service ls -q)$(heddle b service ls -q) ]]; }
 
+# bats test_tags=slow
 @test "a service removed while a host is displaced by its clone is removed on that host, too" {
-	need_full
 	services_start a b d e
 	heddle a service create --network web -p 8080:80 hello
 	task b t1 hello
@@ -182,8 +182,8 @@ is_listed_nowhere() { [[ -z $(heddle a service ls -q)$(heddle b service ls -q) ]
 	done
 }
 
+# bats test_tags=slow
 @test "a rolling upgrade of netd from the previous release loses no request" {
-	need_full
 	local BEFORE after=$NETD from at host
 	build_before ''
 	NETD=$BEFORE

@@ -92,8 +92,8 @@ left_out() {
 	none_failed "$begin" "$KILLED"
 }
 
+# bats test_tags=slow
 @test "five hosts, ten tasks, 200 clients: scaling to 2 and back, a host kill, a netd kill and a healed partition" {
-	need_full
 	local begin cut tasks=({a,b,c,d,e}/t{1,2})
 	services_start a b c d e
 	heddle a service create --network web -p 8080:80 hello

@@ -72,8 +72,8 @@ start_service() {
 	wait_for blames_mute
 }
 
+# bats test_tags=slow
 @test "why finds no fault in a healthy service on a Docker host" {
-	need_full
 	need_dockerd
 	start_service
 	docker_host a

@@ -171,8 +171,8 @@ replace_namespace() {
 	assert_error 100 CNI-FORWARD
 }
 
+# bats test_tags=slow
 @test "an engine's CHECK accepts a container of the last release before any repair" {
-	need_full
 	has_release || skip "the history lacks the last release"
 	old_release
 	PLUGINS=$OLD_BUILD/plugins attach

@@ -437,8 +437,9 @@ keeps_nothing() { [[ -z $(ls "$BATS_TEST_TMPDIR/dhcp.sock.leases") ]]; }
 	[[ $(result_ip) == 192.168.1.130 ]]
 }
 
+# Slow because it waits for the daemon's retries.
+# bats test_tags=slow
 @test "without a server, ADD returns the daemon's error and leaves nothing" {
-	need_full # it waits for the daemon's retries
 	cni ADD bridge "$(dhcp_conf '.bridge = "lonely0"')" c1 c1 eth0
 	((status != 0)) || fail "there is no server on lonely0"
 	assert_nothing_left
@@ -482,8 +483,8 @@ add_in_background() {
 	assert_fails "no DHCP server answered on eth0 within 900 ms"
 }
 
+# bats test_tags=slow
 @test "heddle attach outlasts the daemon's default wait, and prints its error" {
-	need_full
 	stop_server
 	FLAGS='' daemon_again
 	heddle_setup

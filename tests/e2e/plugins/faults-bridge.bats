@@ -2,11 +2,11 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # faults-bridge - fail and kill the bridge plugin, without built-in plugins, at every system call; see faults.py.
+#
+# bats file_tags=slow
 
 load ../../lib/cni
 load faults
-
-setup() { need_full; }
 
 @test "faults in ADD and DEL" { faults add del; }
 

@@ -2,11 +2,11 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # faults-chained - fail and kill the chained plugins, built in and alone, at every system call; see faults.py.
+#
+# bats file_tags=slow
 
 load ../../lib/cni
 load faults
-
-setup() { need_full; }
 
 @test "faults in DEL without port mappings in the request" { faults parts-del-bare portmap-del-bare; }
 

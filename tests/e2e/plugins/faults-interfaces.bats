@@ -2,11 +2,11 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # faults-interfaces - fail and kill ptp, macvlan and host-device at every system call of ADD, DEL and GC; see faults.py.
+#
+# bats file_tags=slow
 
 load ../../lib/cni
 load faults
-
-setup() { need_full; }
 
 @test "faults in ptp" { faults ptp-add ptp-del ptp-gc ptp-add-gc; }
 

@@ -74,9 +74,9 @@ host_runs_only() { [[ $(ip netns pids "$(netns_name host)") == "$1" ]]; }
 	wait_for 30 driver_responds /run/heddle/docker.sock
 }
 
+# bats test_tags=slow
 @test "the plugins of the last release start this release's DNS server and relay" {
 	local bin=$BATS_TEST_TMPDIR/plugins
-	need_full
 	mkdir "$bin"
 	old_release
 	cp "$OLD_BUILD"/plugins/{bridge,host-local} "$PLUGINS"/heddle-{names,ports} "$bin"

@@ -90,7 +90,7 @@ process_of() {
 process_kill() {
 	local each process
 	for each; do
-		process_of "${each% *}" && [[ $process == "$each" ]] && kill -KILL "${each% *}" 2>/dev/null
+		! process_of "${each% *}" || [[ $process != "$each" ]] || kill -KILL "${each% *}" 2>/dev/null || :
 	done
 	return 0
 }
@@ -128,6 +128,16 @@ kill_and_wait() {
 	for pid; do wait_for is_dead "$pid"; done
 }
 is_dead() { ! grep -qs '^State:.[^ZX]' "/proc/$1/status"; }
+
+# busybox_root DIRECTORY: the root file system of the tests' containers, so that no registry is contacted
+busybox_root() {
+	local applet
+	mkdir -p "$1"/{bin,etc,proc,sys,dev,tmp}
+	cp /bin/busybox "$1/bin/"
+	for applet in cat echo false httpd ip ls nc nslookup ping sh sleep true wget; do
+		ln -sf busybox "$1/bin/$applet"
+	done
+}
 
 # A misspelt or missing helper ends the test, also after `!` or `run`, where its failure would count as the expected one.
 command_not_found_handle() {

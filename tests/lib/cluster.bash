@@ -60,8 +60,7 @@ netd_start() {
 	local name
 	for name; do
 		on_host "$name" test -e /run/netd.conf || netd_configure "$name"
-		nsenter --target "${HOST_PIDS[$name]}" --mount --net -- setpriv --pdeathsig KILL \
-			"$NETD" --config /run/netd.conf >>"$BATS_TEST_TMPDIR/$name.log" 2>&1 3>&- &
+		host_background "$name" "$NETD" --config /run/netd.conf >>"$BATS_TEST_TMPDIR/$name.log" 2>&1
 		NETD_PIDS[$name]=$!
 	done
 	for name; do
@@ -295,8 +294,7 @@ container_attach() {
 repair_watch() {
 	local host
 	for host; do
-		nsenter --target "${HOST_PIDS[$host]}" --mount --net -- setpriv --pdeathsig KILL \
-			"$HEDDLE" --cni-plugin-path "$PLUGINS" repair --watch >>"$BATS_TEST_TMPDIR/repair-$host" 2>&1 3>&- &
+		host_background "$host" "$HEDDLE" --cni-plugin-path "$PLUGINS" repair --watch >>"$BATS_TEST_TMPDIR/repair-$host" 2>&1
 		NETD_PIDS["repair $host"]=$!
 	done
 }

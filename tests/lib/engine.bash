@@ -35,8 +35,7 @@ socket_listens() { [[ -n $(on_host "$1" ss -Hx state listening src "$2") ]]; }
 driver_start() {
 	local word
 	for word in '' --watch; do
-		nsenter --target "${HOST_PIDS[$1]}" --mount --net -- env CNI_PATH="$PLUGINS" setpriv --pdeathsig KILL \
-			"$PLUGINS/heddle-docker" $word >>"$BATS_TEST_TMPDIR/driver-$1.log" 2>&1 3>&- 4>&- &
+		host_background "$1" env CNI_PATH="$PLUGINS" "$PLUGINS/heddle-docker" $word >>"$BATS_TEST_TMPDIR/driver-$1.log" 2>&1
 		disown
 	done
 	wait_for socket_listens "$1" /run/docker/plugins/heddle.sock
@@ -51,16 +50,10 @@ driver_end() {
 	on_host "$1" rm -f /run/docker/plugins/heddle.sock
 }
 
-# machine_up HOST: mount /sys for its network namespace, with the machine's cgroups
-machine_up() {
+# docker_prepare HOST: the driver and the mounts that dockerd needs
+docker_prepare() {
 	driver_has_socket "$1" || driver_start "$1"
-	on_host "$1" sh -ec '
-		mkdir -p /run/docker /run/lock /run/netns
-		[ ! -d /run/cgroup ] || exit 0
-		mkdir /run/cgroup
-		mount --rbind /sys/fs/cgroup /run/cgroup
-		mount -t sysfs sysfs /sys
-		mount --rbind /run/cgroup /sys/fs/cgroup'
+	host_mount_sys "$1"
 }
 
 docker() { on_host "$1" "$DOCKER_BIN" -H unix:///run/docker.sock "${@:2}"; }
@@ -101,16 +94,6 @@ dockerd_kill() {
 	on_host "$1" sh -c 'rm -f /run/docker.pid /run/docker/exec/containerd/containerd*'
 }
 
-# processes_of HOST: all processes in its network namespace
-processes_of() {
-	local net
-	net=$(readlink "/proc/${HOST_PIDS[$1]}/ns/net") || return 0
-	[[ $net != "$(readlink /proc/self/ns/net)" ]] || return 0
-	# Use a single scan, because a busy machine has thousands.  The name is net:[NUMBER], and find treats a bracket as a
-	# pattern.
-	find /proc/[0-9]*/ns/net -maxdepth 0 -lname "${net/\[/\\[}" 2>/dev/null | cut -d/ -f3
-}
-
 # resolvers_of HOST: heddle's resolvers, which are in the host's mount namespace and in a container's network
 resolvers_of() {
 	local pid
@@ -135,19 +118,11 @@ docker_power_cut() {
 	done
 }
 
-make_rootfs() {
-	local root=$BATS_TEST_TMPDIR/rootfs applet
-	[[ ! -e $root ]] || return 0
-	mkdir -p "$root"/{bin,etc,proc,sys,dev,tmp}
-	cp /bin/busybox "$root/bin/"
-	for applet in sh ip ping httpd cat sleep true; do
-		ln -s busybox "$root/bin/$applet"
-	done
-}
+make_rootfs() { [[ -e $BATS_TEST_TMPDIR/rootfs ]] || busybox_root "$BATS_TEST_TMPDIR/rootfs"; }
 
 # docker_host HOST [ARGUMENT…]: a host that has a dockerd with the image
 docker_host() {
-	machine_up "$1"
+	docker_prepare "$1"
 	dockerd_start "$@"
 	make_rootfs
 	tar -C "$BATS_TEST_TMPDIR/rootfs" -c . |
@@ -267,8 +242,7 @@ resolves() { [[ $(lookup "$1" "$2") == "NOERROR $3" ]]; }
 
 # name_server HOST ADDRESS NUMBER: answers 192.0.2.NUMBER to all names
 name_server() {
-	nsenter --target "${HOST_PIDS[$1]}" --mount --net -- setpriv --pdeathsig KILL \
-		"$PY_DIR/dns.py" serve "$BATS_TEST_TMPDIR/dns-$1" "$2=$3" >/dev/null 2>&1 3>&- 4>&- &
+	host_background "$1" "$PY_DIR/dns.py" serve "$BATS_TEST_TMPDIR/dns-$1" "$2=$3" >/dev/null 2>&1
 	disown
 	wait_for has_name_server "$1" "$2"
 }
@@ -308,26 +282,17 @@ podman5() { on_host "$1" "$PODMAN5_PATH/podman" "${@:2}" 3>&- 4>&-; }
 
 # podman5_mount HOST: a private /etc and /dev/shm, and /sys of its own network with the machine's cgroups
 podman5_mount() {
-	# shellcheck disable=SC2016 # for that shell
+	host_mount_etc "$1"
+	host_mount_sys "$1"
 	on_host "$1" sh -ec '
-		mkdir -p /run/podman5/bin /run/podman5/upper /run/podman5/work /run/podman5/etc /run/lock /run/netns
-		mount -t overlay etc -o lowerdir=/etc,upperdir=/run/podman5/upper,workdir=/run/podman5/work /run/podman5/etc
-		for path in cni netns resolv.conf hosts; do
-			! mountpoint -q /etc/$path || [ -L /etc/$path ] || mount --bind /etc/$path /run/podman5/etc/$path
-		done
-		mount --rbind /run/podman5/etc /etc
+		mkdir -p /run/podman5/bin
 		mkdir -p /etc/containers
 		mount -t tmpfs tmpfs /etc/containers
 		mkdir /etc/containers/networks
 		echo "nameserver 127.0.0.1" >/run/podman5/resolv.conf
 		[ ! -L /etc/resolv.conf ] || { rm /etc/resolv.conf; touch /etc/resolv.conf; }
 		mount --bind /run/podman5/resolv.conf /etc/resolv.conf
-		mount -t tmpfs tmpfs /dev/shm
-		[ ! -d /run/cgroup ] || exit 0
-		mkdir /run/cgroup
-		mount --rbind /sys/fs/cgroup /run/cgroup
-		mount -t sysfs sysfs /sys
-		mount --rbind /run/cgroup /sys/fs/cgroup'
+		mount -t tmpfs tmpfs /dev/shm'
 }
 
 podman5_configure() {
@@ -361,15 +326,11 @@ podman5_configure() {
 
 # podman5_host HOST: with the image bb, a static busybox that sleeps.  The host's resolv.conf names 127.0.0.1.
 podman5_host() {
-	local root=$BATS_TEST_TMPDIR/podman5-rootfs applet
+	local root=$BATS_TEST_TMPDIR/podman5-rootfs
 	podman5_mount "$1"
 	podman5_configure "$1"
 	PODMAN5_HOSTS+=("$1")
-	mkdir -p "$root"/{bin,etc,proc,sys,dev,tmp}
-	cp /bin/busybox "$root/bin/"
-	for applet in sh ip ping httpd nc nslookup wget cat sleep true; do
-		ln -sf busybox "$root/bin/$applet"
-	done
+	busybox_root "$root"
 	tar -C "$root" -c . | podman5 "$1" import --quiet --change 'CMD ["/bin/sleep", "100000"]' - bb:latest >/dev/null
 }
 

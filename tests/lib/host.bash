@@ -8,12 +8,17 @@
 #	     └──────────┴──────────┘ bridge u0, in a namespace of its own
 #
 # A host is a network and a mount namespace with private /run, /var/lib, /etc/cni and /etc/netns.  A holder process keeps it
-# alive, and exits on its own if a test is killed.  Tests load cluster.bash, which includes this file.
+# alive, and exits on its own if a test is killed.  cluster.bash includes this file.
 
 # shellcheck source=tests/lib/base.bash
 . "${BASH_SOURCE[0]%/*}/base.bash"
 HEDDLE=${HEDDLE:-${PLUGINS%/*}/heddle}
-NETD_HOLD_SECONDS=1800
+HOLD_SECONDS=1800
+
+# By host: its holder, its netd, and nsenter's arguments between --mount --net and the command if they are more than `--`.
+# DAEMON_PIDS is by HOST/NAME.
+declare -gA HOST_PIDS NETD_PIDS HOST_ENTER DAEMON_PIDS
+eval "${SHARED_HOSTS:-}"
 
 # hold_namespace SCRIPT: create network and mount namespaces and run SCRIPT in them; prints the holder's PID
 hold_namespace() {
@@ -22,15 +27,21 @@ hold_namespace() {
 		ip link set lo up
 		$1
 		echo \$\$
-		exec sleep $NETD_HOLD_SECONDS >/dev/null 2>&1" 3>&- 4>&-)
+		exec sleep $HOLD_SECONDS >/dev/null 2>&1" 3>&- 4>&-)
 	[[ -n $pid ]] && reset_sysctls nsenter --target "$pid" --net && echo "$pid"
 }
 
 hosts_setup() {
 	trace_test_body_only
-	declare -gA HOST_PIDS=() NETD_PIDS=()
+	HOST_PIDS=() NETD_PIDS=() HOST_ENTER=() DAEMON_PIDS=()
 	HOSTS_MADE=0
 	UNDERLAY_PID=$(hold_namespace "ip link add u0 type bridge; ip link set u0 up")
+}
+
+# hosts_share: at the end of setup_file, or before a script runs another, which then has the same hosts
+hosts_share() {
+	SHARED_HOSTS=$(declare -p HOST_PIDS NETD_PIDS HOST_ENTER DAEMON_PIDS HOSTS_MADE UNDERLAY_PID | sed 's/^declare/& -g/')
+	export SHARED_HOSTS
 }
 
 # networks_of PID…: their network namespaces
@@ -70,7 +81,7 @@ hosts_teardown() {
 	running=$(jobs -rp)
 	disown -a
 	mapfile -t networks < <(networks_of "${HOST_PIDS[@]}")
-	for pid in $(printf '%s\n' "${NETD_PIDS[@]}" | grep -xF "$running"); do
+	for pid in $(printf '%s\n' "${NETD_PIDS[@]}" "${DAEMON_PIDS[@]}" | grep -xF "$running"); do
 		kill -KILL "$pid" 2>/dev/null || :
 	done
 	# The kernel reuses the ID of an empty network namespace, possibly for another test's host.
@@ -81,10 +92,55 @@ hosts_teardown() {
 	done
 }
 
+# enter_host HOST: set the array ENTER to the words that run a command there
+enter_host() {
+	# shellcheck disable=SC2206 # words
+	ENTER=(nsenter --target "${HOST_PIDS[$1]}" --mount --net ${HOST_ENTER[$1]:---})
+}
+
+# on_host HOST COMMAND…
 on_host() {
-	local pid=${HOST_PIDS[$1]}
-	shift
-	nsenter --target "$pid" --mount --net -- "$@"
+	local ENTER
+	enter_host "$1"
+	"${ENTER[@]}" "${@:2}"
+}
+
+# host_background HOST COMMAND…: until the test's process ends.  $! is the command; with `on_host … &` it would be a subshell.
+host_background() {
+	local ENTER
+	enter_host "$1"
+	"${ENTER[@]}" setpriv --pdeathsig KILL "${@:2}" 3>&- 4>&- &
+}
+
+# daemon_start HOST NAME COMMAND…: until daemon_stop or hosts_teardown.  Its output goes to $BATS_TEST_TMPDIR/NAME-HOST.log.
+daemon_start() {
+	local ENTER
+	enter_host "$1"
+	"${ENTER[@]}" "${@:3}" >>"${BATS_TEST_TMPDIR:-$BATS_FILE_TMPDIR}/$2-$1.log" 2>&1 3>&- 4>&- </dev/null &
+	DAEMON_PIDS[$1/$2]=$!
+}
+
+# daemon_stop HOST NAME…: those that run
+daemon_stop() {
+	local name pid
+	for name in "${@:2}"; do
+		pid=${DAEMON_PIDS[$1/$name]:-}
+		[[ -n $pid ]] || continue
+		kill "$pid" 2>/dev/null || :
+		wait_for 60 is_dead "$pid"
+		wait "$pid" 2>/dev/null || :
+		unset "DAEMON_PIDS[$1/$name]"
+	done
+}
+
+# processes_of HOST: all processes in its network namespace
+processes_of() {
+	local net
+	net=$(readlink "/proc/${HOST_PIDS[$1]}/ns/net") || return 0
+	[[ $net != "$(readlink /proc/self/ns/net)" ]] || return 0
+	# Use a single scan, because a busy machine has thousands.  The name is net:[NUMBER], and find treats a bracket as a
+	# pattern.
+	find /proc/[0-9]*/ns/net -maxdepth 0 -lname "${net/\[/\\[}" 2>/dev/null | cut -d/ -f3
 }
 
 on_underlay() { nsenter --target "$UNDERLAY_PID" --mount --net -- "$@"; }
@@ -112,13 +168,45 @@ host_plug() {
 	on_underlay ip link set "$port" master u0 up
 }
 
-# host_make NAME ADDRESS [ADDRESS6]: create a host with private files, not yet connected
+# host_link HOST DEVICE HOST DEVICE: a cable between two hosts; waits for the carrier, without which packets are dropped
+host_link() {
+	on_host "$1" ip link add "$2" up type veth peer name "$4" netns "${HOST_PIDS[$3]}"
+	on_host "$3" ip link set "$4" up
+	wait_for has_carrier "$1" "$2"
+	wait_for has_carrier "$3" "$4"
+}
+has_carrier() { [[ $(on_host "$1" ip link show dev "$2") == *' state UP '* ]]; }
+
+# host_mount_sys HOST: /sys of its own network namespace with the machine's cgroups, as engines need it
+host_mount_sys() {
+	on_host "$1" sh -ec '
+		mkdir -p /run/lock /run/netns
+		[ ! -d /run/cgroup ] || exit 0
+		mkdir /run/cgroup
+		mount --rbind /sys/fs/cgroup /run/cgroup
+		mount -t sysfs sysfs /sys
+		mount --rbind /run/cgroup /sys/fs/cgroup'
+}
+
+# host_mount_etc HOST: its own /etc, which begins as the machine's
+host_mount_etc() {
+	on_host "$1" sh -ec '
+		[ ! -d /run/etc ] || exit 0
+		mkdir -p /run/etc/upper /run/etc/work /run/etc/merged
+		mount -t overlay etc -o lowerdir=/etc,upperdir=/run/etc/upper,workdir=/run/etc/work /run/etc/merged
+		for path in cni netns resolv.conf hosts; do
+			! mountpoint -q /etc/$path || [ -L /etc/$path ] || mount --bind /etc/$path /run/etc/merged/$path
+		done
+		mount --rbind /run/etc/merged /etc'
+}
+
+# host_make NAME [ADDRESS [ADDRESS6]]: create a host with private files, not yet connected
 host_make() {
 	HOST_PIDS[$1]=$(hold_namespace "
 		mount -t tmpfs tmpfs /run
 		mount -t tmpfs tmpfs /var/lib
 		for dir in /etc/cni /etc/netns; do mkdir -p \$dir && mount -t tmpfs tmpfs \$dir; done
-		echo $2 >/run/ip
+		echo ${2:-} >/run/ip
 		echo ${3:-} >/run/ip6")
 }
 

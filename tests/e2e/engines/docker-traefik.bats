@@ -138,7 +138,7 @@ run_stacks() {
 start_host() {
 	host_start a b
 	on_host a sh -ec 'cp -a /etc/ufw /etc/default /run; mount --bind /run/ufw /etc/ufw; mount --bind /run/default /etc/default'
-	machine_up a
+	docker_prepare a
 	on_host a ufw --force enable >/dev/null
 	on_host a ufw allow 80/tcp >/dev/null
 	docker_host a

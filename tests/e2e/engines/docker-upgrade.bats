@@ -99,7 +99,7 @@ all_reach() {
 	docker_power_cut a
 	host_off a
 	host_on a
-	machine_up a
+	docker_prepare a
 	dockerd_start a
 	all_reach
 	heddle a doctor

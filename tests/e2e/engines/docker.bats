@@ -337,7 +337,7 @@ both_run() { [[ $(docker "$1" ps --format '{{.Names}}' | sort | xargs) == "c1 c2
 	docker_power_cut a
 	host_off a
 	host_on a
-	machine_up a
+	docker_prepare a
 	dockerd_start a
 	wait_for both_run a
 	docker a start c3 >/dev/null
@@ -365,7 +365,7 @@ both_run() { [[ $(docker "$1" ps --format '{{.Names}}' | sort | xargs) == "c1 c2
 	host_off a
 	host_off b
 	host_on a
-	machine_up a
+	docker_prepare a
 	# dockerd serves requests only after it has tried to start the containers.
 	dockerd_run a
 	asks_for_addresses() { (($(netd_log a | grep -c 'an address waits for other members') > 0)); }
@@ -452,7 +452,7 @@ podman_host() {
 		cgroup_manager = "cgroupfs"
 		events_logger = "file"
 	EOF
-	machine_up "$1"
+	docker_prepare "$1"
 	make_rootfs
 	tar -C "$BATS_TEST_TMPDIR/rootfs" -c . |
 		podman "$1" import --quiet --change 'CMD ["/bin/sleep", "100000"]' - bb:latest >/dev/null

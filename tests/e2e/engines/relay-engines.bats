@@ -159,7 +159,7 @@ check_modes() {
 		heddle b network create --driver overlay --attachable --subnet "10.7.$n.0/24" ${mode:+-o "relay=$mode"} "net$n"
 		network_everywhere "net$n" a
 		container_attach a "web$n" --network "net$n" -p "808$n:80" -p "808$n:80/udp"
-		on_host a ip netns exec "web$n" sleep "$NETD_HOLD_SECONDS" >/dev/null 2>&1 3>&- 4>&- &
+		on_host a ip netns exec "web$n" sleep "$HOLD_SECONDS" >/dev/null 2>&1 3>&- 4>&- &
 		wait_for eval "[[ -n \$(on_host a ip netns pids web$n) ]]"
 		PLACE_PIDS[web$n]=$(on_host a ip netns pids "web$n")
 		echo "${PLACE_PIDS[web$n]}" >>"$BATS_TEST_TMPDIR/listeners"

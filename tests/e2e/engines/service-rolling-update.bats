@@ -95,7 +95,7 @@ engine_reboot() {
 		dockerd_stop "$1"
 		driver_end "$1"
 		host_reboot "$1"
-		machine_up "$1"
+		docker_prepare "$1"
 		dockerd_start "$1"
 		return
 	fi

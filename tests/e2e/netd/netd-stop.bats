@@ -102,7 +102,7 @@ client_ends() {
 # containerd_up HOST: its CRI has the network web, and the runtime of heddle install
 containerd_up() {
 	local dir=$BATS_TEST_TMPDIR/containerd-$1
-	machine_up "$1"
+	docker_prepare "$1"
 	mkdir "$dir"
 	cat >"$dir/config.toml" <<-END
 		version = 2

@@ -152,7 +152,7 @@ has_managers() { [[ $(docker "$1" info --format '{{.Swarm.Managers}}') == "$2" ]
 # back HOST: power it on again
 back() {
 	host_on "$1"
-	machine_up "$1"
+	docker_prepare "$1"
 	dockerd_start "$1"
 }
 

@@ -84,7 +84,7 @@ print_rootfs() { tar -c -C "$BATS_FILE_TMPDIR/image" .; }
 
 # start_docker HOST: with the images nginx and redis
 start_docker() {
-	machine_up "$1"
+	docker_prepare "$1"
 	dockerd_start "$1"
 	print_rootfs | docker "$1" import -c 'CMD ["/usr/sbin/nginx"]' - nginx >/dev/null
 	print_rootfs | docker "$1" import -c 'CMD ["/usr/bin/redis-server", "--protected-mode", "no", "--save", ""]' - redis >/dev/null

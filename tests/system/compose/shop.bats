@@ -84,7 +84,7 @@ reboot_host() {
 	on_host world ip neighbour flush all # the simulated host has a new MAC address
 	boot_host a
 	on_host a tar -C /etc/containers/networks -xf "$BATS_TEST_TMPDIR/podman-networks"
-	machine_up a
+	docker_prepare a
 	dockerd_start a
 	heddle a gc
 	podman5 a start mon >/dev/null

@@ -7,7 +7,7 @@
 
 Podman asks netavark to set a container's network up and to tear it down.  netavark does it itself for a
 network of the driver bridge, and calls our driver for one of the driver heddle.  This script calls netavark
-as Podman does, for both in turn, on a host that tests/lib/suite.bash has made; its process is the
+as Podman does, for both in turn, on a host that tests/lib/debian.bash has made; its process is the
 argument.  Both networks are as `podman network create` makes them, with names, and each container has a
 published port.  Then it runs containers.
 

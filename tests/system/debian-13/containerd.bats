@@ -7,16 +7,18 @@
 #	make test-engines SUITE=forky		containerd 2.1
 
 bats_require_minimum_version 1.5.0
-load ../../lib/suite
+load ../../lib/debian
+load containers
+load versions
 
 setup_file() {
-	suite_begin
-	suite_engine "containerd CRI" "$(on_host containerd --version | cut -d' ' -f 3)"
+	debian_setup a
+	engine_under_test "containerd CRI" "$(on_host a containerd --version | cut -d' ' -f 3)"
 	# The host's root is an overlayfs, which cannot hold another one.
-	on_host sh -c 'mkdir -p /var/lib/containerd && mount -t tmpfs tmpfs /var/lib/containerd'
+	on_host a sh -c 'mkdir -p /var/lib/containerd && mount -t tmpfs tmpfs /var/lib/containerd'
 	# Each pod has CPU shares, for which this kernel may lack a cgroup controller.  Without any cgroup, containerd considers a
 	# pod dead after a restart.
-	on_host sh -ec 'cat >/usr/local/bin/crun && chmod +x /usr/local/bin/crun' <<-'END'
+	on_host a sh -ec 'cat >/usr/local/bin/crun && chmod +x /usr/local/bin/crun' <<-'END'
 		#!/bin/sh
 		for word; do
 			if [ "$before" = --bundle ]; then
@@ -27,7 +29,7 @@ setup_file() {
 		done
 		exec /usr/bin/crun --cgroup-manager=cgroupfs "$@"
 	END
-	on_host sh -c 'cat >/etc/containerd/config.toml' <<-'END'
+	on_host a sh -c 'cat >/etc/containerd/config.toml' <<-'END'
 		version = 2
 		[plugins."io.containerd.grpc.v1.cri"]
 		  sandbox_image = "docker.io/library/bb:latest"
@@ -41,93 +43,93 @@ setup_file() {
 		[plugins."io.containerd.grpc.v1.cri".containerd.runtimes.runc.options]
 		  BinaryName = "/usr/local/bin/crun"
 	END
-	on_host rm -f /etc/cni/net.d/87-podman-bridge.conflist # pods would be on the first network that there is
-	on_host heddle install --engine containerd --write
-	on_host heddle network create --ipv6 --subnet 10.70.0.0/24 --subnet fd00:70::/64 pods
-	daemon containerd
-	wait_until has_network pods
-	"$SUITE_TOP/tests/lib/py/cri.py" image "$STATE/bb.tar"
-	on_host ctr -n k8s.io images import - <"$STATE/bb.tar"
+	on_host a rm -f /etc/cni/net.d/87-podman-bridge.conflist # pods would be on the first network that there is
+	on_host a heddle install --engine containerd --write
+	on_host a heddle network create --ipv6 --subnet 10.70.0.0/24 --subnet fd00:70::/64 pods
+	daemon_start a containerd containerd
+	wait_for has_network pods
+	"$PY_DIR/cri.py" image "$BATS_FILE_TMPDIR/bb.tar"
+	on_host a ctr -n k8s.io images import - <"$BATS_FILE_TMPDIR/bb.tar"
 }
-teardown_file() { suite_end; }
+teardown_file() { debian_teardown; }
 teardown() {
 	local pod
 	for pod in $(cri list); do cri remove "$pod"; done
 }
 
 # What a kubelet asks.
-cri() { "$SUITE_TOP/tests/lib/py/cri.py" "/proc/$SUITE_HOST/root/run/containerd/containerd.sock" "$@"; }
+cri() { "$PY_DIR/cri.py" "/proc/${HOST_PIDS[a]}/root/run/containerd/containerd.sock" "$@"; }
 # "input" fails if containerd does not respond; jq 1.6 treats an empty stdin as true.
 has_network() { cri status 2>/dev/null | jq -en --arg name "$1" 'input | any(.networks[]; . == $name)' >/dev/null; }
-containerd_pid() { on_host pgrep --exact containerd; }
+containerd_pid() { on_host a pgrep --exact containerd; }
 containerd_is_gone() { ! containerd_pid; }
-pod_pid() { on_host ctr -n k8s.io task ls | awk -v id="$1" '$1 == id { print $2 }'; }
-from_pod() { on_host nsenter --target "$(pod_pid "$1")" --net -- "${@:2}"; }
+pod_pid() { on_host a ctr -n k8s.io task ls | awk -v id="$1" '$1 == id { print $2 }'; }
+from_pod() { on_host a nsenter --target "$(pod_pid "$1")" --net -- "${@:2}"; }
 
 @test "pods on two networks, one internal, survive a containerd restart and kill" {
 	local one two how
 	shows networks restart kill
-	on_host heddle network create --internal --subnet 10.71.0.0/24 shut
-	wait_until has_network shut
+	on_host a heddle network create --internal --subnet 10.71.0.0/24 shut
+	wait_for has_network shut
 	one=$(cri run one 8080:80)
 	two=$(cri run two)
 	serve "$(pod_pid "$one")" 80 one
 	for how in TERM KILL; do
-		on_host kill "-$how" "$(containerd_pid)"
-		wait_until containerd_is_gone
+		on_host a kill "-$how" "$(containerd_pid)"
+		wait_for containerd_is_gone
 		[[ $(ask outside 203.0.113.1 8080) == one ]]
-		daemon containerd
-		wait_until has_network shut
+		daemon_start a containerd containerd
+		wait_for has_network shut
 		[[ $(from_pod "$two" socat -u -T30 TCP4:10.71.0.2:80 STDOUT) == one ]]
 	done
-	on_host heddle gc
+	on_host a heddle gc
 	[[ $(ask outside 203.0.113.1 8080) == one ]]
 	cri remove "$one"
 	cri remove "$two"
-	[[ -z $(on_host heddle ps --quiet) ]]
-	on_host heddle network rm shut
+	[[ -z $(on_host a heddle ps --quiet) ]]
+	on_host a heddle network rm shut
 }
 
 # A kubelet makes a node NotReady after one answer of "not ready", and five minutes later its pods are evicted.
 @test "the node is ready while its range is full and while netd restarts ten times, and keeps its pods" {
 	local pods=() pod i
-	on_host netd init
-	daemon netd
-	wait_until on_host heddle network create --driver overlay --scope swarm --subnet 10.72.0.0/29 few
-	wait_until has_network few
+	on_host a netd init
+	daemon_start a netd netd
+	wait_for on_host a heddle network create --driver overlay --scope swarm --subnet 10.72.0.0/29 few
+	wait_for has_network few
 	for i in {1..8}; do
-		pod=$(cri run "pod$i" 2>"$STATE/refused") || break
+		pod=$(cri run "pod$i" 2>"$BATS_FILE_TMPDIR/refused") || break
 		pods+=("$pod")
 	done
-	cat "$STATE/refused"
-	((${#pods[@]} >= 2 && ${#pods[@]} < 8)) && grep -F 'few' "$STATE/refused"
+	cat "$BATS_FILE_TMPDIR/refused"
+	((${#pods[@]} >= 2 && ${#pods[@]} < 8)) && grep -F 'few' "$BATS_FILE_TMPDIR/refused"
 	note_callers
 	ready
 	for i in {1..10}; do
-		on_host pkill --exact netd
+		on_host a pkill --exact netd
 		ready
-		daemon netd
+		daemon_start a netd netd
 		ready
 	done
-	[[ $(on_host containerd --version) == *' 1.'* || $(on_host grep -c '^STATUS containerd$' /run/callers) -ge 21 ]]
-	wait_until on_host heddle network inspect few
+	[[ $(on_host a containerd --version) == *' 1.'* || $(on_host a grep -c '^STATUS containerd$' /run/callers) -ge 21 ]]
+	wait_for on_host a heddle network inspect few
 	[[ $(cri list | sort) == $(printf '%s\n' "${pods[@]}" | sort) ]]
 	from_pod "${pods[0]}" ping -n -c 1 -w 30 "$(cri ip "${pods[1]}")"
 	for pod in "${pods[@]}"; do cri remove "$pod"; done
-	on_host heddle network rm few
-	on_host pkill --exact netd
+	on_host a heddle network rm few
+	on_host a pkill --exact netd
 }
 # containerd from 2.0.1 calls STATUS each time that a kubelet asks.  Earlier ones do not, so it is called here, too.
 ready() {
 	# shellcheck disable=SC2016 # for that shell
 	cri status | jq -en input.ready &&
-		on_host sh -ec 'cd /usr/lib/heddle/cni 2>/dev/null || cd /usr/lib/cni
+		on_host a sh -ec 'cd /usr/lib/heddle/cni 2>/dev/null || cd /usr/lib/cni
 			jq "{name, cniVersion: \"1.1.0\"} + .plugins[0]" /etc/cni/net.d/*few.conflist |
 			CNI_COMMAND=STATUS CNI_PATH=$PWD ./overlay'
 }
 # note_callers: from now on, record the callers of the overlay plugin
 note_callers() {
-	on_host sh -ec 'cd /usr/lib/heddle/cni 2>/dev/null || cd /usr/lib/cni
+	on_host a sh -ec 'cd /usr/lib/heddle/cni 2>/dev/null || cd /usr/lib/cni
 		mv overlay overlay-itself
 		cat >overlay
 		chmod +x overlay' <<-'END'
@@ -149,10 +151,10 @@ note_callers() {
 	[[ $(from_pod "$two" socat -u -T30 "TCP4:$(cri ip "$one"):80" STDOUT) == one ]]
 	[[ $(ask outside 203.0.113.1 8080) == one && $(ask outside 2001:db8::1 8080) == one ]]
 	[[ $(from_pod "$two" busybox nslookup one 169.254.53.53) == *"$(cri ip "$one")"* ]]
-	[[ $(on_host heddle ps --network pods --format '{{.Name}}') == one$'\n'two ]]
-	on_host heddle check one
+	[[ $(on_host a heddle ps --network pods --format '{{.Name}}') == one$'\n'two ]]
+	on_host a heddle check one
 	cri remove "$one"
 	cri remove "$two"
-	on_host heddle network rm pods
-	suite_is_clean
+	on_host a heddle network rm pods
+	host_is_clean
 }

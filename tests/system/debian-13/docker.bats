@@ -10,54 +10,54 @@
 # tests/e2e/engines/docker.bats tests the driver in more depth, with this Debian's Docker.
 
 bats_require_minimum_version 1.5.0
-load ../../lib/base
-load ../../lib/suite
+load ../../lib/debian
+load ../../lib/engine
+load containers
+load versions
 export ENGINE=docker
+# shellcheck disable=SC2034 # for engine.bash: the host's own
+DOCKER_BIN=/usr/bin/docker
 
 setup_file() {
-	suite_begin
-	on_host mkdir -p /run/docker/plugins
-	on_host netd init
-	daemon netd
+	debian_setup a
+	on_host a mkdir -p /run/docker/plugins
+	on_host a netd init
+	daemon_start a netd netd
 	driver_up
 	# Up to version 26, Docker masquerades IPv6 only with these options.
-	on_host sh -c 'mkdir -p /etc/docker && echo "{\"experimental\": true, \"ip6tables\": true}" >/etc/docker/daemon.json'
+	on_host a sh -c 'mkdir -p /etc/docker && echo "{\"experimental\": true, \"ip6tables\": true}" >/etc/docker/daemon.json'
 	docker_up
-	suite_engine Docker "$(docker version --format '{{.Server.Version}}')"
-	import_image "$STATE/image" | docker import --change 'CMD ["/bin/sleep", "100000"]' - bb:latest
+	engine_under_test Docker "$(docker a version --format '{{.Server.Version}}')"
+	debian_import docker a
 }
-teardown_file() { suite_end; }
+teardown_file() { debian_teardown; }
 # After each test no heddle bridge, nftables element or lease may remain.
 teardown() {
-	[[ -n ${BATS_TEST_COMPLETED:-} ]] || tail -n 40 "$STATE"/*.log
-	on_host sh -c 'docker ps --all --quiet | xargs --no-run-if-empty docker rm --force'
-	docker network prune --force
-	suite_is_clean
+	[[ -n ${BATS_TEST_COMPLETED:-} ]] || tail -n 40 "$BATS_FILE_TMPDIR"/*.log
+	on_host a sh -c 'docker ps --all --quiet | xargs --no-run-if-empty docker rm --force'
+	docker a network prune --force
+	host_is_clean
 }
 
-driver_answers() { on_host curl -s --unix-socket /run/docker/plugins/heddle.sock -X POST http://plugin/Plugin.Activate; }
+# The daemons outlive a test, and so do their logs.
 driver_up() {
-	daemon env CNI_PATH=/usr/lib/cni /usr/lib/cni/heddle-docker
-	daemon env CNI_PATH=/usr/lib/cni /usr/lib/cni/heddle-docker --watch
-	wait_until driver_answers
+	PLUGINS=/usr/lib/cni BATS_TEST_TMPDIR=$BATS_FILE_TMPDIR driver_start a
+	wait_for driver_call a Plugin.Activate
 }
 
-# Containers keep running while dockerd is down.
-docker_up() {
-	daemon dockerd --storage-driver vfs --live-restore
-	wait_until docker info >/dev/null 2>&1
-}
-docker_pid() { on_host cat /run/docker.pid; }
-docker_is_gone() { on_host sh -c "! kill -0 $1" 2>/dev/null; }
+# Containers keep running while dockerd is down.  Its directories are the default ones.
+docker_up() { BATS_TEST_TMPDIR=$BATS_FILE_TMPDIR dockerd_start a --exec-root /var/run/docker --live-restore; }
+docker_pid() { on_host a cat /run/docker.pid; }
+docker_is_gone() { on_host a sh -c "! kill -0 $1" 2>/dev/null; }
 docker_again() {
 	local old
 	old=$(docker_pid)
-	on_host kill "$old"
-	wait_until docker_is_gone "$old"
+	on_host a kill "$old"
+	wait_for docker_is_gone "$old"
 	docker_up
 }
-create() { docker network create --driver heddle --ipam-driver heddle "$@"; }
-start() { docker run --detach --name "$1" --network "${@:2}" bb; }
+create() { docker a network create --driver heddle --ipam-driver heddle "$@"; }
+start() { docker a run --detach --name "$1" --network "${@:2}" bb; }
 
 @test "containers reach each other by address and by name, and outside reaches their ports" {
 	shows reach names publish static clean-up
@@ -69,8 +69,8 @@ start() { docker run --detach --name "$1" --network "${@:2}" bb; }
 	[[ $(ask two "$(get one IPAddress lows-network)" 80) == one ]]
 	[[ $(ask two one 80) == one ]]
 	[[ $(ask outside 203.0.113.1 8080) == one ]]
-	run ! docker run --network lows-network --ip 192.168.1.7 bb true
-	on_host heddle doctor
+	run ! docker a run --network lows-network --ip 192.168.1.7 bb true
+	on_host a heddle doctor
 }
 
 @test "connect and disconnect, and a restart of dockerd under running containers" {
@@ -80,7 +80,7 @@ start() { docker run --detach --name "$1" --network "${@:2}" bb; }
 	create --internal --subnet 10.32.0.0/24 back
 	start one front -p 8080:80
 	start two back
-	docker network connect back one
+	docker a network connect back one
 	serve "$(pid_of one)" 80 one
 	[[ $(ask two one 80) == one ]]
 	docker_again
@@ -88,17 +88,17 @@ start() { docker run --detach --name "$1" --network "${@:2}" bb; }
 	[[ $(ask outside 203.0.113.1 8080) == one ]]
 	ip=$(get one IPAddress back)
 	[[ $(ask two "$ip" 80) == one ]]
-	docker network disconnect back one
-	run ! docker exec two nc -w 1 "$ip" 80 </dev/null
-	docker restart --time 0 one
+	docker a network disconnect back one
+	run ! docker a exec two nc -w 1 "$ip" 80 </dev/null
+	docker a restart --time 0 one
 	serve "$(pid_of one)" 80 again
 	[[ $(ask outside 203.0.113.1 8080) == again ]]
 }
 
 @test "Compose has two networks, one of them internal, and heddle-docker is killed under its containers" {
-	local compose=(docker compose) old web db
-	on_host docker compose version || compose=(on_host docker-compose)
-	on_host sh -c 'mkdir -p /srv/shop && cat >/srv/shop/compose.yaml' <<-'END'
+	local compose=(docker a compose) old web db
+	on_host a docker compose version || compose=(on_host a docker-compose)
+	on_host a sh -c 'mkdir -p /srv/shop && cat >/srv/shop/compose.yaml' <<-'END'
 		version: "3"
 		services:
 		  web: {image: "bb:latest", container_name: web, networks: [front, back], ports: ["8080:80"]}
@@ -112,49 +112,49 @@ start() { docker run --detach --name "$1" --network "${@:2}" bb; }
 	serve "$web" 80 web
 	serve "$db" 5432 db
 	[[ $(ask outside 203.0.113.1 8080) == web && $(ask web db 5432) == db ]]
-	run ! docker exec db nc -w 1 203.0.113.2 80 </dev/null
-	[[ -z $(on_host nsenter --target "$db" --net ip route show default) ]]
+	run ! docker a exec db nc -w 1 203.0.113.2 80 </dev/null
+	[[ -z $(on_host a nsenter --target "$db" --net ip route show default) ]]
 
-	old=$(on_host pgrep -f '^/usr/lib/cni/heddle-docker')
+	old=$(on_host a pgrep -f '^/usr/lib/cni/heddle-docker')
 	# shellcheck disable=SC2086 # a list
-	on_host kill -KILL $old || : # those of its connections end with it
+	on_host a kill -KILL $old || : # those of its connections end with it
 	[[ $(ask outside 203.0.113.1 8080) == web && $(ask web db 5432) == db ]]
 	driver_up
-	docker restart --time 0 db
+	docker a restart --time 0 db
 	serve "$(pid_of db)" 5432 again
 	[[ $(ask web db 5432) == again ]]
 	# Networks with containers are not stale.
-	docker network prune --force
-	[[ $(docker network ls --quiet --filter driver=heddle | wc -l) == 2 ]]
-	on_host heddle doctor
+	docker a network prune --force
+	[[ $(docker a network ls --quiet --filter driver=heddle | wc -l) == 2 ]]
+	on_host a heddle doctor
 	"${compose[@]}" -f /srv/shop/compose.yaml down --timeout 0
-	[[ -z $(docker network ls --quiet --filter driver=heddle) ]]
-	run ! grep 'cannot register network' "$STATE/env.log"
+	[[ -z $(docker a network ls --quiet --filter driver=heddle) ]]
+	run ! grep 'cannot register network' "$BATS_FILE_TMPDIR/driver-a.log"
 }
 
 @test "100 containers are started at once, and heddle network prune removes their network after them" {
 	local i pids=() pid
-	on_host heddle network create --subnet 10.35.0.0/24 crowd
+	on_host a heddle network create --subnet 10.35.0.0/24 crowd
 	for ((i = 1; i <= 100; i++)); do
 		start "c$i" crowd >/dev/null &
 		pids+=($!)
 	done
 	for pid in "${pids[@]}"; do wait "$pid"; done
-	all_are_named() { [[ $(on_host heddle ps --format '{{.Name}}' | grep -c '^c[0-9]*$') == 100 ]]; }
-	wait_until all_are_named
-	[[ $(on_host heddle ps --format '{{.Addresses}}' | sort -u | wc -l) == 100 ]]
+	all_are_named() { [[ $(on_host a heddle ps --format '{{.Name}}' | grep -c '^c[0-9]*$') == 100 ]]; }
+	wait_for all_are_named
+	[[ $(on_host a heddle ps --format '{{.Addresses}}' | sort -u | wc -l) == 100 ]]
 	serve "$(pid_of c100)" 80 last
 	[[ $(ask c1 c100 80) == last ]]
-	on_host sh -c 'docker ps --all --quiet | xargs docker rm --force' >/dev/null
+	on_host a sh -c 'docker ps --all --quiet | xargs docker rm --force' >/dev/null
 	# Docker may have lost count of them: docs/docker.md, "Limits".
 	docker_again
 	# Docker did not create it.
-	docker network prune --force
-	on_host heddle network inspect crowd
-	wait_until docker network inspect crowd
-	on_host heddle network prune --force
-	run ! on_host heddle network inspect crowd
-	run ! docker network inspect crowd
+	docker a network prune --force
+	on_host a heddle network inspect crowd
+	wait_for docker a network inspect crowd
+	on_host a heddle network prune --force
+	run ! on_host a heddle network inspect crowd
+	run ! docker a network inspect crowd
 }
 
 @test "running containers' ports work over IPv4 and IPv6 after dockerd and its containerd are killed" {
@@ -166,66 +166,66 @@ start() { docker run --detach --name "$1" --network "${@:2}" bb; }
 	serve "$(pid_of one)" 80 one
 	old=$(docker_pid)
 	# shellcheck disable=SC2016 # for that shell
-	on_host sh -c 'kill -KILL "$1" $(cat /run/docker/containerd/containerd.pid)' sh "$old"
-	wait_until docker_is_gone "$old"
+	on_host a sh -c 'kill -KILL "$1" $(cat /run/docker/containerd/containerd.pid)' sh "$old"
+	wait_for docker_is_gone "$old"
 	[[ $(ask outside 203.0.113.1 8080) == one && $(ask outside 2001:db8::1 8080) == one ]]
 	docker_up
 	[[ $(ask two one 80) == one && $(ask two "$(get one GlobalIPv6Address six)" 80) == one ]]
-	on_host heddle gc
+	on_host a heddle gc
 	[[ $(ask outside 2001:db8::1 8080) == one ]]
-	docker restart --time 0 one
+	docker a restart --time 0 one
 	serve "$(pid_of one)" 80 again
 	[[ $(ask outside 2001:db8::1 8080) == again ]]
 }
 
 @test "the way out by IPv6 goes with docker network prune, and doctor's command brings it back" {
 	local fix
-	on_host ip route replace default via 2001:db8::2
-	on_host heddle install --engine docker --ipv6 --write
-	docker network prune --force
+	on_host a ip route replace default via 2001:db8::2
+	on_host a heddle install --engine docker --ipv6 --write
+	docker a network prune --force
 	create --ipv6 --subnet 10.33.0.0/24 --subnet fd00:33::/64 six
 	start one six -p 8080:80 -p '[::1]:8081:80' # a port at ::1 keeps it on docker_gwbridge
-	unanswered on_host nsenter --target "$(pid_of one)" --net ping -q -c 1 -W 1 2001:db8::2
-	fix=$(on_host heddle doctor --json | jq_true -r '.[] | select(.check == "docker-ipv6") | .mend')
-	docker stop --time 0 one
-	on_host sh -c "$fix"
-	docker start one
-	docker exec one busybox ping -q -c 1 -W 30 2001:db8::2
+	unanswered on_host a nsenter --target "$(pid_of one)" --net ping -q -c 1 -W 1 2001:db8::2
+	fix=$(on_host a heddle doctor --json | jq_true -r '.[] | select(.check == "docker-ipv6") | .mend')
+	docker a stop --time 0 one
+	on_host a sh -c "$fix"
+	docker a start one
+	docker a exec one busybox ping -q -c 1 -W 30 2001:db8::2
 	serve "$(pid_of one)" 80 one
 	[[ $(ask outside 203.0.113.1 8080) == one ]]
-	on_host heddle doctor
-	docker rm --force one
-	on_host heddle install --engine docker --ipv6 --undo
+	on_host a heddle doctor
+	docker a rm --force one
+	on_host a heddle install --engine docker --ipv6 --undo
 }
 
 @test "Docker, Podman and heddle attach share one cluster network" {
 	local pods=web
-	on_host sh -c 'echo nameserver 203.0.113.2 >/etc/resolv.conf'
-	on_host heddle network create --driver overlay --scope swarm --dns --subnet 10.20.0.0/16 web
-	wait_until docker network inspect web
-	if [[ $(podman --version) == *' 4.'* ]]; then
-		on_host heddle install --engine podman --write
+	on_host a sh -c 'echo nameserver 203.0.113.2 >/etc/resolv.conf'
+	on_host a heddle network create --driver overlay --scope swarm --dns --subnet 10.20.0.0/16 web
+	wait_for docker a network inspect web
+	if [[ $(debian_podman a --version) == *' 4.'* ]]; then
+		on_host a heddle install --engine podman --write
 	else
 		pods=pweb
-		podman network create --driver heddle -o network=web "$pods"
+		debian_podman a network create --driver heddle -o network=web "$pods"
 	fi
-	docker save bb | podman load --quiet
+	docker a save bb | debian_podman a load --quiet
 	start one web
-	podman run --detach --name two --network "$pods" bb
-	on_host ip netns add three
-	wait_until on_host heddle attach --network web three # on a busy machine netd may answer late
+	debian_podman a run --detach --name two --network "$pods" bb
+	on_host a ip netns add three
+	wait_for on_host a heddle attach --network web three # on a busy machine netd may answer late
 	serve "$(pid_of one)" 80 one
-	serve "$(ENGINE=podman pid_of two)" 80 two
-	[[ $(ask one "$(ENGINE=podman get two IPAddress "$pods")" 80) == two ]]
-	[[ $(ENGINE=podman ask two "$(get one IPAddress web)" 80) == one ]]
+	serve "$(ENGINE=debian_podman pid_of two)" 80 two
+	[[ $(ask one "$(ENGINE=debian_podman get two IPAddress "$pods")" 80) == two ]]
+	[[ $(ENGINE=debian_podman ask two "$(get one IPAddress web)" 80) == one ]]
 	# Docker's resolver forwards names that it does not know.
 	[[ $(ask one two 80) == two ]]
-	[[ $(ENGINE=podman ask two one 80) == one ]]
-	[[ $(on_host ip netns exec three socat -u -T30 "TCP4:$(get one IPAddress web):80" STDOUT) == one ]]
-	[[ $(on_host heddle ps --format '{{.Network}}' | sort -u) == web && $(on_host heddle ps -q | wc -l) == 3 ]]
-	podman rm --force --time 0 two
-	[[ $pods == web ]] || podman network rm "$pods"
-	on_host heddle detach three
-	docker rm --force one
-	on_host heddle network rm web
+	[[ $(ENGINE=debian_podman ask two one 80) == one ]]
+	[[ $(on_host a ip netns exec three socat -u -T30 "TCP4:$(get one IPAddress web):80" STDOUT) == one ]]
+	[[ $(on_host a heddle ps --format '{{.Network}}' | sort -u) == web && $(on_host a heddle ps -q | wc -l) == 3 ]]
+	debian_podman a rm --force --time 0 two
+	[[ $pods == web ]] || debian_podman a network rm "$pods"
+	on_host a heddle detach three
+	docker a rm --force one
+	on_host a heddle network rm web
 }

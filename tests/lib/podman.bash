@@ -1,0 +1,83 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+# shellcheck shell=bash disable=SC2153,SC2154 # host.bash and bats set them
+#
+# podman - a real Podman on the hosts of host.bash
+#
+# engine.bash includes this file.
+
+# ---- Podman 5, with netavark, aardvark-dns and heddle's driver -----------------------
+#
+# Podman is the one that tests/lib/bin/fetch has unpacked.  Its state is in the host's own /run and /var/lib, and its
+# networks are in the host's own /etc/containers/networks.  The host gets a private /etc, so a test may write resolv.conf.
+# `podman` in $PODMAN5_PATH is the same Podman, for programs that run it, such as heddle and Compose.
+
+PODMAN5_PATH=/run/podman5/bin
+PODMAN5_HOSTS=()
+
+need_podman5() {
+	[[ -e $PODMAN5_DIR/complete ]] || skip "no Podman 5: run tests/lib/bin/fetch podman-5"
+	[[ -n $(ls /sys/fs/cgroup) ]] || skip "machine: no cgroups in /sys/fs/cgroup"
+}
+
+# podman5 HOST ARGUMENT…
+podman5() { on_host "$1" "$PODMAN5_PATH/podman" "${@:2}" 3>&- 4>&-; }
+
+# podman5_mount HOST: a private /etc and /dev/shm, and /sys of its own network with the machine's cgroups
+podman5_mount() {
+	host_mount_etc "$1"
+	host_mount_sys "$1"
+	on_host "$1" sh -ec '
+		mkdir -p /run/podman5/bin
+		mkdir -p /etc/containers
+		mount -t tmpfs tmpfs /etc/containers
+		mkdir /etc/containers/networks
+		echo "nameserver 127.0.0.1" >/run/podman5/resolv.conf
+		[ ! -L /etc/resolv.conf ] || { rm /etc/resolv.conf; touch /etc/resolv.conf; }
+		mount --bind /run/podman5/resolv.conf /etc/resolv.conf
+		mount -t tmpfs tmpfs /dev/shm'
+}
+
+podman5_configure() {
+	on_host "$1" tee /etc/containers/policy.json >/dev/null <<<'{"default": [{"type": "insecureAcceptAnything"}]}'
+	on_host "$1" tee /etc/containers/containers.conf >/dev/null <<-END
+		[containers]
+		default_ulimits = ["nofile=1024:1024", "nproc=1024:1024"]
+		# Another Debian's root has no pids controller if the machine uses cgroups v1.
+		pids_limit = 0
+		[network]
+		network_backend = "netavark"
+		network_config_dir = "/etc/containers/networks"
+		netavark_plugin_dirs = ["${PLUGINS%/*}/netavark"]
+		[engine]
+		runtime = "runc"
+		cgroup_manager = "cgroupfs"
+		events_logger = "file"
+		lock_type = "file"
+		helper_binaries_dir = ["$PODMAN5_DIR/bin", "$PODMAN5_DIR/lib/podman", "$PODMAN5_DIR/debian/usr/lib/podman"]
+		conmon_path = ["$PODMAN5_DIR/bin/conmon"]
+		[engine.runtimes]
+		runc = ["$PODMAN5_DIR/bin/runc"]
+	END
+	on_host "$1" tee "$PODMAN5_PATH/podman" >/dev/null <<-END
+		#!/bin/sh
+		export CONTAINERS_CONF=/etc/containers/containers.conf PODMAN_IGNORE_CGROUPSV1_WARNING=1 CNI_PATH='$PLUGINS'
+		exec '$PODMAN5_DIR/bin/podman' --root /var/lib/containers/storage --runroot /run/containers/storage --storage-driver vfs "\$@"
+	END
+	on_host "$1" chmod +x "$PODMAN5_PATH/podman"
+}
+
+# podman5_host HOST: with the image bb, a static busybox that sleeps.  The host's resolv.conf names 127.0.0.1.
+podman5_host() {
+	podman5_mount "$1"
+	podman5_configure "$1"
+	PODMAN5_HOSTS+=("$1")
+	busybox_import podman5 "$1" import --quiet
+}
+
+# podman5_teardown: call it before docker_teardown, which kills aardvark-dns and other processes left on a host
+podman5_teardown() {
+	local host
+	for host in "${PODMAN5_HOSTS[@]}"; do
+		podman5 "$host" rm --all --force --time 0 >/dev/null 2>&1 || :
+	done
+}

@@ -21,6 +21,7 @@
 #include "lib/cni/owner-tag.h"
 #include "lib/docker/driver-call-counters.h"
 #include "lib/docker/dockerd-client.h"
+#include "lib/docker/endpoint-record.h"
 #include "lib/kernel/bridge.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"
@@ -271,8 +272,7 @@ static void handle_docker_endpoint_rename(void *ctx, struct control_call *call,
 	const struct docker_methods *m = ctx;
 	const char *network = json_text(params->json, "network");
 	const char *endpoint = json_text(params->json, "endpoint");
-	AUTO_JSON json_t *endpoints = docker_state_read_endpoints();
-	const json_t *record = json_object_get(endpoints, endpoint);
+	AUTO(docker_endpoint_freep) struct docker_endpoint *record = docker_endpoint_load(endpoint);
 	struct owner marks;
 
 	if (!*network || !*endpoint || !*json_text(params->json, "container")) {
@@ -281,9 +281,8 @@ static void handle_docker_endpoint_rename(void *ctx, struct control_call *call,
 			"the parameters network, endpoint and container are required");
 		return;
 	}
-	if (*json_text(record, "ifname") && strcmp(json_text(record, "NetworkID"), network) == 0)
-		owner_init_attachment_tags(&marks, json_text(record, "network"), endpoint,
-					   json_text(record, "ifname"));
+	if (record && *record->ifname && strcmp(record->network_id, network) == 0)
+		owner_init_attachment_tags(&marks, record->network, endpoint, record->ifname);
 	else /* the owner tag that earlier releases of netd used */
 		owner_init_attachment_tags(&marks, network, endpoint, "docker");
 	networks_handle_endpoint_rename(m->nets, call, params, &marks, "container");
@@ -294,19 +293,20 @@ static void handle_docker_endpoint_rename(void *ctx, struct control_call *call,
 /* Return: the sandboxes of DNS-enabled endpoints that have joined since the previous call. */
 static json_t *collect_new_docker_sandboxes(struct docker_methods *m)
 {
-	AUTO_JSON json_t *endpoints = docker_state_read_endpoints(), *before = m->reported;
-	json_t *sandboxes = json_array(), *record;
-	const char *id;
+	AUTO(docker_endpoint_list_clear) struct docker_endpoint_list all = { 0 };
+	AUTO_JSON json_t *before = m->reported;
+	json_t *sandboxes = json_array();
 
+	docker_endpoint_list_load(&all);
 	m->reported = json_object();
-	json_object_foreach(endpoints, id, record) {
-		json_t *sandbox = json_object_get(record, "sandbox");
+	for (size_t i = 0; i < all.n; i++) {
+		const struct docker_endpoint *record = all.v[i];
 
-		if (!sandbox || !json_is_true(json_object_get(record, "names")))
+		if (!*record->sandbox || !record->has_dns)
 			continue;
-		json_object_set(m->reported, id, sandbox);
-		if (!json_equal(sandbox, json_object_get(before, id)))
-			json_array_append(sandboxes, sandbox);
+		json_object_set_new(m->reported, record->id, json_string(record->sandbox));
+		if (strcmp(record->sandbox, json_text(before, record->id)) != 0)
+			json_array_append_new(sandboxes, json_string(record->sandbox));
 	}
 
 	return sandboxes;
@@ -354,7 +354,7 @@ static void watch_docker_endpoint_dir(struct ev_loop *loop, ev_timer *timer, int
 	if (m->changes.fd < 0)
 		ev_io_set(&m->changes, inotify_init1(IN_NONBLOCK | IN_CLOEXEC), EV_READ);
 	if (m->changes.fd >= 0 &&
-	    inotify_add_watch(m->changes.fd, PLUGIN_ENDPOINTS, IN_MOVED_TO | IN_DELETE) >= 0) {
+	    inotify_add_watch(m->changes.fd, DOCKER_ENDPOINT_DIR, IN_MOVED_TO | IN_DELETE) >= 0) {
 		ev_timer_stop(loop, timer);
 		ev_io_start(loop, &m->changes);
 	}

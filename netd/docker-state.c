@@ -5,7 +5,6 @@
 #include <dirent.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <stdint.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -13,43 +12,25 @@
 #include "lib/base/file.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
-#include "lib/docker/dockerd-client.h"
+#include "lib/docker/endpoint-record.h"
 
 #define LINKS_DIR  "/var/lib/heddle/docker" /* host/networks/docker-id-map.h */
 #define PODMAN_DIR "/etc/containers/networks"
 
-json_t *docker_state_read_endpoints(void)
-{
-	AUTO_DIR DIR *dir = opendir(PLUGIN_ENDPOINTS);
-	json_t *all = json_object();
-
-	for (const struct dirent *file; dir && (file = readdir(dir));) {
-		AUTO_FREE char *path = xasprintf(PLUGIN_ENDPOINTS "/%s", file->d_name);
-
-		if (!strchr(file->d_name, '.'))
-			json_object_set_new(all, file->d_name, json_load_file(path, 0, NULL));
-	}
-
-	return all;
-}
-
-static void count_docker_endpoints(json_t *row, const json_t *endpoints, bool is_internal)
+static void count_docker_endpoints(json_t *row, const struct docker_endpoint_list *endpoints,
+				   bool is_internal)
 {
 	json_int_t all = 0, running = 0, by_gwbridge = 0;
-	const json_t *record;
-	const char *id;
 
-	json_object_foreach((json_t *)(uintptr_t)endpoints, id, record) {
-		const bool has_joined = *json_text(record, "sandbox") ||
-					json_is_true(json_object_get(record, "old"));
+	for (size_t i = 0; i < endpoints->n; i++) {
+		const struct docker_endpoint *record = endpoints->v[i];
+		const bool has_joined = *record->sandbox || record->is_adopted;
 
-		if (strcmp(json_text(record, "NetworkID"), json_text(row, "id")) != 0)
+		if (strcmp(record->network_id, json_text(row, "id")) != 0)
 			continue;
 		all++;
 		running += has_joined;
-		by_gwbridge += has_joined && !is_internal &&
-			       json_is_false(json_object_get(record, "gateway")) &&
-			       !json_object_get(record, "routes");
+		by_gwbridge += has_joined && !is_internal && docker_endpoint_uses_gwbridge(record);
 	}
 	json_object_set_new(row, "endpoints", json_integer(all));
 	json_object_set_new(row, "containers", json_integer(running));
@@ -58,7 +39,7 @@ static void count_docker_endpoints(json_t *row, const json_t *endpoints, bool is
 
 /* Return: the "docker.list" row, or NULL if @name is a pool or a removed network. */
 static json_t *describe_docker_network(const char *conf_dir, const char *id, const char *name,
-				       const json_t *endpoints)
+				       const struct docker_endpoint_list *endpoints)
 {
 	AUTO_FREE char *file = xasprintf("%s/zz-heddle-%s.conflist", conf_dir, name);
 	AUTO_FREE char *podman_file = xasprintf(PODMAN_DIR "/%s.json", name);
@@ -92,10 +73,11 @@ static json_t *describe_docker_network(const char *conf_dir, const char *id, con
 
 json_t *docker_state_read_networks(const char *conf_dir)
 {
-	AUTO_JSON json_t *endpoints = docker_state_read_endpoints();
+	AUTO(docker_endpoint_list_clear) struct docker_endpoint_list endpoints = { 0 };
 	AUTO_DIR DIR *dir = opendir(LINKS_DIR);
 	json_t *all = json_object();
 
+	docker_endpoint_list_load(&endpoints);
 	for (const struct dirent *file; dir && (file = readdir(dir));) {
 		char name[NAME_MAX + 1] = "";
 
@@ -105,7 +87,7 @@ json_t *docker_state_read_networks(const char *conf_dir)
 		name[strcspn(name, "/")] = '\0';
 		json_object_set_new(all, file->d_name,
 				    describe_docker_network(conf_dir, file->d_name, name,
-							    endpoints));
+							    &endpoints));
 	}
 
 	return all;

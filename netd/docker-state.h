@@ -5,9 +5,6 @@
 
 #include <jansson.h>
 
-/* Return: {endpoint ID: the driver's record}, owned by the caller. */
-json_t *docker_state_read_endpoints(void);
-
 /**
  * docker_state_read_networks() - Docker's networks that map to a network of this host
  * @conf_dir:	the CNI config directory

@@ -5,7 +5,6 @@
  */
 #include <net/if.h>
 #include <netinet/in.h>
-#include <dirent.h>
 #include <errno.h>
 #include <linux/netfilter.h>
 #include <linux/rtnetlink.h>
@@ -17,13 +16,13 @@
 #include "host/gc/stale-host-state.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
-#include "lib/base/file.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/subprocess.h"
 #include "lib/cni/netd-client.h"
 #include "lib/cni/owner-tag.h"
 #include "lib/cni/pod-registry.h"
+#include "lib/docker/endpoint-record.h"
 #include "lib/firewall/port-conflict.h"
 #include "lib/firewall/nft.h"
 #include "lib/firewall/dnat.h"
@@ -104,21 +103,15 @@ int doctor_check_docker_rules(struct doctor *d, struct err *e)
  */
 static bool network_routes_via_gwbridge(const char *network)
 {
-	AUTO_DIR DIR *dir = opendir("/run/heddle/docker");
-	const struct dirent *entry;
-	bool found = false;
+	AUTO(docker_endpoint_list_clear) struct docker_endpoint_list all = { 0 };
 
-	while (dir && !found && (entry = readdir(dir))) {
-		AUTO_FREE char *path = xasprintf("/run/heddle/docker/%s", entry->d_name);
-		AUTO_JSON json_t *doc = *entry->d_name == '.' ? NULL
-							      : json_load_file(path, 0, NULL);
+	docker_endpoint_list_load(&all);
+	for (size_t i = 0; i < all.n; i++)
+		if (docker_endpoint_uses_gwbridge(all.v[i]) &&
+		    strcmp(all.v[i]->network, network) == 0)
+			return true;
 
-		found = json_is_false(json_object_get(doc, "gateway")) &&
-			!json_object_get(doc, "routes") &&
-			strcmp(json_text(doc, "network"), network) == 0;
-	}
-
-	return found;
+	return false;
 }
 
 /*

@@ -28,7 +28,7 @@
 #include "lib/base/memory.h"
 #include "lib/cni/attach-record.h"
 #include "lib/cni/result.h"
-#include "lib/docker/dockerd-client.h"
+#include "lib/docker/endpoint-record.h"
 #include "lib/firewall/dnat.h"
 #include "lib/firewall/ruleset.h"
 #include "lib/firewall/rootless-rules.h"
@@ -225,7 +225,7 @@ void inventory_clear_attachments(struct attachment_inventory *u)
 	}
 	free(u->v);
 	cache_clear(&u->cache);
-	json_decref(u->held);
+	docker_endpoint_list_clear(&u->docker_endpoints);
 	*u = (struct attachment_inventory){ 0 };
 }
 
@@ -428,46 +428,35 @@ static int load_all_leases(const struct host_paths *env, const struct store *s,
  * Adds a Docker container that an earlier release's netd attached, without a cached result.
  * heddle-docker keeps a record of it, and holds its addresses, until it stops.
  */
-static void add_legacy_docker_endpoint(struct attachment_inventory *u, json_t *doc)
+static void add_legacy_docker_endpoint(struct attachment_inventory *u,
+				       const struct docker_endpoint *record)
 {
-	static const char *const families[] = { "ipv4", "ipv6" };
-	const char *network = json_string_value(json_object_get(doc, "network"));
-	const char *name = json_string_value(json_object_get(doc, "name"));
+	const struct ip_net *const ips[] = { &record->ipv4, &record->ipv6 };
 	char id[PREALLOC_ID_LEN];
-	struct ip_net ip;
 
-	if (!json_is_true(json_object_get(doc, "old")) || !network ||
-	    (u->only && strcmp(network, u->only) != 0))
+	if (!record->is_adopted || !*record->network ||
+	    (u->only && strcmp(record->network, u->only) != 0))
 		return;
-	for (size_t i = 0; i < ARRAY_SIZE(families); i++) {
-		const char *text = json_string_value(json_object_get(doc, families[i]));
+	for (size_t i = 0; i < ARRAY_SIZE(ips); i++) {
 		struct inventory_endpoint *ep;
 
-		if (!text || ip_net_parse(text, &ip) < 0)
+		if (!ip_is_set(&ips[i]->addr))
 			continue;
-		ep = find_or_create_endpoint(u, network, prealloc_owner_id(&ip.addr, id),
-					     PREALLOC_IFNAME);
-		endpoint_add_ip(ep, &ip);
+		ep = find_or_create_endpoint(u, record->network,
+					     prealloc_owner_id(&ips[i]->addr, id), PREALLOC_IFNAME);
+		endpoint_add_ip(ep, ips[i]);
 		ep->old = true;
-		ep->engine_id = json_string_value(json_object_get(doc, "container"));
-		if (name)
-			replace_string(&ep->name, name);
+		ep->engine_id = *record->adopted.container_id ? record->adopted.container_id : NULL;
+		if (*record->adopted.name)
+			replace_string(&ep->name, record->adopted.name);
 	}
 }
 
 static void load_docker_endpoint_records(struct attachment_inventory *u)
 {
-	AUTO_DIR DIR *dir = opendir(PLUGIN_ENDPOINTS);
-	const struct dirent *d;
-
-	u->held = json_array();
-	while (dir && (d = readdir(dir))) {
-		AUTO_FREE char *path = xasprintf(PLUGIN_ENDPOINTS "/%s", d->d_name);
-		json_t *doc = *d->d_name == '.' ? NULL : json_load_file(path, 0, NULL);
-
-		if (doc && json_array_append_new(u->held, doc) == 0)
-			add_legacy_docker_endpoint(u, doc);
-	}
+	docker_endpoint_list_load(&u->docker_endpoints);
+	for (size_t i = 0; i < u->docker_endpoints.n; i++)
+		add_legacy_docker_endpoint(u, u->docker_endpoints.v[i]);
 }
 
 /* ---- records: owner tags in the kernel (owner-tag.h) ----------------------- */
@@ -747,14 +736,13 @@ enum netns_evidence { EVIDENCE_NONE, EVIDENCE_THIS_NETNS, EVIDENCE_OTHER_NETNS }
 
 static enum netns_evidence check_docker_sandbox(const struct inventory_endpoint *ep, int netns)
 {
-	AUTO_FREE char *path = xasprintf(PLUGIN_ENDPOINTS "/%s", ep->container_id);
-	AUTO_JSON json_t *record = strchr(ep->container_id, '/') ? NULL
-								 : json_load_file(path, 0, NULL);
+	AUTO(docker_endpoint_freep)
+	struct docker_endpoint *record = docker_endpoint_load(ep->container_id);
 	AUTO_FD int sandbox = -1;
 
-	if (strcmp(json_text(record, "network"), ep->network) != 0 ||
-	    strcmp(json_text(record, "ifname"), ep->ifname) != 0 ||
-	    (sandbox = netns_open(json_text(record, "sandbox"), NULL)) < 0)
+	if (!record || strcmp(record->network, ep->network) != 0 ||
+	    strcmp(record->ifname, ep->ifname) != 0 ||
+	    (sandbox = netns_open(record->sandbox, NULL)) < 0)
 		return EVIDENCE_NONE;
 
 	return netns_same(sandbox, netns) ? EVIDENCE_THIS_NETNS : EVIDENCE_OTHER_NETNS;

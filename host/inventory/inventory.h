@@ -36,6 +36,7 @@
 #include "host/attachments/result-cache.h"
 #include "lib/base/ip.h"
 #include "lib/cni/owner-tag.h"
+#include "lib/docker/endpoint-record.h"
 #include "lib/firewall/owned-nft-elements.h"
 #include "lib/kernel/link.h"
 
@@ -103,7 +104,7 @@ static inline const char *inventory_get_ifname(const struct inventory_endpoint *
 
 struct attachment_inventory {
 	struct cache cache;
-	json_t *held;		       /* records of heddle-docker */
+	struct docker_endpoint_list docker_endpoints;
 	struct inventory_endpoint **v; /* sorted by network, container name and interface */
 	size_t n, room;
 	void *by_key;	    /* of tsearch() */

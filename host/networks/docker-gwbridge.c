@@ -15,6 +15,7 @@
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/docker/dockerd-client.h"
+#include "lib/docker/endpoint-record.h"
 
 /* Together they stay below the 30 s for which dockerd waits for a driver. */
 #define PROBE_MS  3000
@@ -83,13 +84,13 @@ static bool is_gwbridge_reported_missing(void)
 /* dockerd accepts two networks of one name if they are created at the same time. */
 static int create_gwbridge_once(const struct host_paths *env, struct err *e)
 {
-	AUTO_FD int lock = open(PLUGIN_ENDPOINTS, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	AUTO_FD int lock = open(DOCKER_ENDPOINT_DIR, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	AUTO_JSON json_t *request = NULL;
 	AUTO_FREE char *why = NULL;
 	int r = lock < 0 ? -errno : file_lock(lock, CREATE_MS);
 
 	if (r < 0)
-		return err_sys(e, -r, "lock " PLUGIN_ENDPOINTS);
+		return err_sys(e, -r, "lock " DOCKER_ENDPOINT_DIR);
 	if (has_gwbridge_device() || (r = docker_gwbridge_make_request(env, &request, e)) < 0)
 		return r;
 	dockerd_set_timeout(CREATE_MS);

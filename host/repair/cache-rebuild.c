@@ -15,10 +15,9 @@
 #include "host/inventory/inventory.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
-#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/cni/result.h"
-#include "lib/docker/dockerd-client.h"
+#include "lib/docker/endpoint-record.h"
 #include "lib/kernel/addr.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"
@@ -50,18 +49,18 @@ bool cache_rebuild_is_needed(const struct inventory_endpoint *ep)
 
 /* The records of one attachment that are kept in /run.  All members are borrowed. */
 struct surviving_records {
-	const json_t *docker;		/* heddle-docker's; NULL: it is not Docker's endpoint */
-	const struct zone_entry *names; /* NULL: it has no DNS names */
-	const char *netns;		/* the path of its namespace */
+	const struct docker_endpoint *docker; /* NULL: it is not Docker's endpoint */
+	const struct zone_entry *names;	      /* NULL: it has no DNS names */
+	const char *netns;		      /* the path of its namespace */
 };
 
 /* Return: owned by the caller; NULL if @ep is not an endpoint of a Docker container. */
-static json_t *load_docker_record(const struct inventory_endpoint *ep)
+static struct docker_endpoint *load_docker_record(const struct inventory_endpoint *ep)
 {
-	AUTO_FREE char *path = xasprintf(PLUGIN_ENDPOINTS "/%s", ep->container_id);
-	AUTO_JSON json_t *record = json_load_file(path, 0, NULL);
+	AUTO(docker_endpoint_freep)
+	struct docker_endpoint *record = docker_endpoint_load(ep->container_id);
 
-	return *json_text(record, "sandbox") && strcmp(json_text(record, "ifname"), ep->ifname) == 0
+	return record && *record->sandbox && strcmp(record->ifname, ep->ifname) == 0
 		       ? MOVE_PTR(record)
 		       : NULL;
 }
@@ -232,7 +231,7 @@ static void add_docker_metadata(json_t *heddle, const struct inventory_endpoint 
 	json_object_set_new(heddle, "container", json_string(names ? names->container : ""));
 	if (names)
 		json_object_set_new(heddle, "name", json_string(names->names[0]));
-	if (ep->ports && strcmp(json_text(records->docker, "publish"), "docker") == 0)
+	if (ep->ports && records->docker->port_allocator == DOCKER_PORTS_BY_DOCKERD)
 		json_object_set_new(heddle, "reserved", json_true());
 }
 
@@ -244,11 +243,11 @@ static int rebuild_cache_entry(const struct host_paths *env, const struct invent
 			       const struct network *net, struct dns_zone *zone, bool dry_run,
 			       struct cache_entry *ret, struct err *e)
 {
-	AUTO_JSON json_t *docker = load_docker_record(ep);
+	AUTO(docker_endpoint_freep) struct docker_endpoint *docker = load_docker_record(ep);
 	const struct surviving_records records = {
 		.docker = docker,
 		.names = find_dns_names(ep, zone),
-		.netns = docker ? json_text(docker, "sandbox") : ep->netns,
+		.netns = docker ? docker->sandbox : ep->netns,
 	};
 	AUTO(cni_result_clear) struct cni_result res = { 0 };
 	AUTO(cache_entry_clear) struct cache_entry there = { 0 };
@@ -282,7 +281,7 @@ static int rebuild_cache_entry(const struct host_paths *env, const struct invent
 	entry.conf = json_incref(net->conf);
 	entry.capability_args =
 		make_capability_args(ep, records.names,
-				     strcmp(json_text(records.docker, "publish"), "docker") == 0);
+				     docker && docker->port_allocator == DOCKER_PORTS_BY_DOCKERD);
 	r = dry_run ? 0 : cache_write_attachment(env, &entry, e);
 	if (r < 0)
 		return r;

@@ -17,9 +17,6 @@
 /* The socket on which dockerd calls the driver "heddle". */
 #define PLUGIN_SOCKET "/run/docker/plugins/heddle.sock"
 
-/* The directory with heddle-docker's record of each endpoint. */
-#define PLUGIN_ENDPOINTS "/run/heddle/docker"
-
 /* The bridge on which dockerd allocates the ports of containers whose networks give no gateway. */
 #define DOCKER_GWBRIDGE "docker_gwbridge"
 /* The alias of a container's interface on that bridge, after heddle-docker has set it down. */

@@ -7,9 +7,9 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/file.h"
-#include "lib/docker/dockerd-client.h"
+#include "lib/docker/endpoint-record.h"
 
-#define COUNTERS_FILE PLUGIN_ENDPOINTS "/.counters"
+#define COUNTERS_FILE DOCKER_ENDPOINT_DIR "/.counters"
 #define LOCK_MS	      100
 
 static struct docker_counters read_docker_counters_file(int fd)

@@ -19,15 +19,14 @@
 #include "host/attachments/plugin-chain.h"
 #include "host/attachments/reconcile.h"
 #include "host/base/paths.h"
-#include "ipam/address-reservation.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
-#include "lib/base/file.h"
 #include "lib/base/ip-json.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/cni/owner-tag.h"
 #include "lib/docker/dockerd-client.h"
+#include "lib/docker/endpoint-record.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
@@ -35,8 +34,6 @@
 #include "libexec/docker-driver/driver.h"
 
 #define OWNER_IFNAME "docker"
-
-static const char *const families[] = { "ipv4", "ipv6" };
 
 static struct host_paths get_adopted_cache_paths(const struct driver *d)
 {
@@ -66,20 +63,20 @@ static int match_link_by_mac(const struct link *link, void *data)
 }
 
 /* Return: [{"address", "gateway"}], the format of both a CNI result and the static IPAM plugin. */
-static json_t *format_cni_ips(const struct network *net, const json_t *old, json_t *interface)
+static json_t *format_cni_ips(const struct network *net, const struct docker_endpoint *record,
+			      json_t *interface)
 {
+	const struct ip_net *const addresses[] = { &record->ipv4, &record->ipv6 };
 	json_t *ips = json_array();
 
-	for (size_t i = 0; i < ARRAY_SIZE(families); i++) {
+	for (size_t i = 0; i < ARRAY_SIZE(addresses); i++) {
+		const struct ip_net *ip = addresses[i];
 		const struct network_subnet *subnet;
-		struct ip_net ip;
 		json_t *item;
 
-		if (ip_net_parse(json_text(old, families[i]), &ip) < 0 ||
-		    !(subnet = network_find_subnet(net, &ip.addr)))
+		if (!ip_is_set(&ip->addr) || !(subnet = network_find_subnet(net, &ip->addr)))
 			continue;
-		item = json_pack("{s:o, s:O*}", "address", ip_net_json(&ip), "interface",
-				 interface);
+		item = json_pack("{s:o, s:O*}", "address", ip_net_json(ip), "interface", interface);
 		ip_json_set(item, "gateway", &subnet->gateway);
 		json_array_append_new(ips, item);
 	}
@@ -88,7 +85,8 @@ static json_t *format_cni_ips(const struct network *net, const json_t *old, json
 }
 
 /* The network's conflist without what netd did not set up: leases, DNS names and routes. */
-static json_t *format_adopted_conflist(const struct network *net, const json_t *old)
+static json_t *format_adopted_conflist(const struct network *net,
+				       const struct docker_endpoint *record)
 {
 	json_t *plugin = json_deep_copy(json_array_get(json_object_get(net->conf, "plugins"), 0));
 
@@ -98,33 +96,33 @@ static json_t *format_adopted_conflist(const struct network *net, const json_t *
 	if (json_object_get(plugin, "ipam"))
 		json_object_set_new(plugin, "ipam",
 				    json_pack("{s:s, s:o}", "type", "static", "addresses",
-					      format_cni_ips(net, old, NULL)));
+					      format_cni_ips(net, record, NULL)));
 
-	return json_pack("{s:s, s:s, s:[o]}", "cniVersion", "1.0.0", "name",
-			 json_text(old, "network"), "plugins", plugin);
+	return json_pack("{s:s, s:s, s:[o]}", "cniVersion", "1.0.0", "name", record->network_id,
+			 "plugins", plugin);
 }
 
-static json_t *format_adopted_cni_result(const struct network *net, const json_t *old,
-					 const struct owner *owner, const char *sandbox,
-					 const char *inside)
+static json_t *format_adopted_cni_result(const struct network *net,
+					 const struct docker_endpoint *record,
+					 const struct owner *owner, const char *inside)
 {
 	AUTO_JSON json_t *index = json_integer(2);
 
 	return json_pack("{s:s, s:[{s:s}, {s:s}, {s:s, s:s, s:s}], s:o}", "cniVersion", "1.0.0",
 			 "interfaces", "name", net->link, "name", owner->host_ifname, "name",
-			 inside, "mac", json_text(old, "mac"), "sandbox", sandbox, "ips",
-			 format_cni_ips(net, old, index));
+			 inside, "mac", record->mac, "sandbox", record->adopted.netns, "ips",
+			 format_cni_ips(net, record, index));
 }
 
 /* @ports: netd's record of the ports that it published, or NULL */
 static int cache_adopted_cni_result(const struct driver *d, const struct network *net,
-				    const json_t *record, const json_t *old, const json_t *ports,
+				    const struct docker_endpoint *record, const json_t *ports,
 				    const struct owner *owner, struct err *e)
 {
 	const struct host_paths env = get_adopted_cache_paths(d);
-	const char *id = json_text(record, "id"), *name = json_text(record, "name");
-	const char *sandbox = json_text(record, "netns");
-	struct mac_search inside = { .mac = json_text(old, "mac") };
+	const char *id = record->id, *name = record->adopted.name;
+	const char *sandbox = record->adopted.netns;
+	struct mac_search inside = { .mac = record->mac };
 	AUTO(cache_entry_clear) struct cache_entry entry = { 0 };
 	AUTO_FD int netns = netns_open(sandbox, e);
 	AUTO(nl_closep) struct nl *nl = NULL;
@@ -138,14 +136,14 @@ static int cache_adopted_cni_result(const struct driver *d, const struct network
 		return err_msg(e, ENODEV, "its container has no interface with the MAC address %s",
 			       inside.mac);
 	entry = (struct cache_entry){
-		.network = xstrdup(json_text(old, "network")),
+		.network = xstrdup(record->network_id),
 		.container_id = xstrdup(id),
 		.ifname = xstrdup(OWNER_IFNAME),
 		.netns = xstrdup(sandbox),
-		.conf = format_adopted_conflist(net, old),
+		.conf = format_adopted_conflist(net, record),
 		.capability_args =
 			json_pack("{s:O*}", "portMappings", json_object_get(ports, "ports")),
-		.result = format_adopted_cni_result(net, old, owner, sandbox, inside.ifname),
+		.result = format_adopted_cni_result(net, record, owner, inside.ifname),
 		.heddle = cache_make_metadata(*name ? name : id, netns, e),
 	};
 	if (!entry.heddle)
@@ -165,94 +163,77 @@ static int cache_adopted_cni_result(const struct driver *d, const struct network
 
 /* ---- the driver's record -------------------------------------------------------- */
 
-/* `heddle ps` takes the container's ID and name from here. */
-static json_t *format_endpoint_record(const struct network *net, const char *id, const json_t *old,
-				      bool has_gateway, const json_t *entry)
+/*
+ * @records, @entry: as for adopt_endpoint(); the record borrows from them.  `heddle ps` takes the
+ * container's ID and name from it.
+ */
+static struct docker_endpoint *convert_netd_record(const struct network *net, const char *id,
+						   const json_t *records, const json_t *entry)
 {
-	const json_t *container;
+	const json_t *old = json_object_get(json_object_get(records, "endpoints"), id), *container;
+	const json_t *network =
+		json_object_get(json_object_get(records, "networks"), json_text(old, "network"));
+	const bool has_gateway = json_is_true(json_object_get(old, "portless")) ||
+				 json_is_true(json_object_get(network, "ports"));
+	struct docker_endpoint *record = docker_endpoint_new();
 	const char *key;
-	json_t *record = json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:b, s:b}", "id", id,
-				   "NetworkID", json_text(old, "network"), "network", net->name,
-				   "mac", json_text(old, "mac"), "ipv4", json_text(old, "ipv4"),
-				   "ipv6", json_text(old, "ipv6"), "old", true, "shared",
-				   net->scope == NETWORK_SWARM);
 
-	/* Without a gateway, the container's default route is on docker_gwbridge. */
-	json_object_set_new(record, "gateway", json_boolean(has_gateway));
+	record->id = id;
+	record->network_id = json_text(old, "network");
+	record->network = net->name;
+	record->mac = json_text(old, "mac");
+	(void)ip_net_parse(json_text(old, "ipv4"), &record->ipv4);
+	(void)ip_net_parse(json_text(old, "ipv6"), &record->ipv6);
+	record->gateway = has_gateway ? DOCKER_GATEWAY_RETURNED : DOCKER_GATEWAY_WITHHELD;
+	record->in_cluster = net->scope == NETWORK_SWARM;
+	record->is_adopted = true;
 	json_object_foreach(json_object_get(entry, "Containers"), key, container)
 		if (strcmp(json_text(container, "EndpointID"), id) == 0) {
-			json_object_set_new(record, "container", json_string(key));
-			json_object_set(record, "name", json_object_get(container, "Name"));
-			json_object_set(record, "netns", json_object_get(container, "SandboxKey"));
+			record->adopted.container_id = key;
+			record->adopted.name = json_text(container, "Name");
+			record->adopted.netns = json_text(container, "SandboxKey");
 		}
 
 	return record;
 }
 
-static int save_endpoint_record(const char *path, const json_t *record, struct err *e)
-{
-	AUTO_FREE char *next = xasprintf("%s.next", path);
-
-	if (file_make_dirs(PLUGIN_ENDPOINTS, 0700) < 0 || json_dump_file(record, next, 0) < 0 ||
-	    rename(next, path) < 0)
-		return err_sys(e, errno, "write %s", path);
-
-	return 0;
-}
-
-/* Addresses on a cluster network are still allocated in netd, and need no reservation. */
-static int reserve_endpoint_addresses(const struct network *net, const json_t *old, struct err *e)
-{
-	struct ip_net ip;
-	int r = 0;
-
-	for (size_t i = 0; r == 0 && net->scope != NETWORK_SWARM && i < ARRAY_SIZE(families); i++)
-		if (ip_net_parse(json_text(old, families[i]), &ip) == 0)
-			r = prealloc_reserve_address(net, &ip.addr, e);
-
-	return r;
-}
-
-static bool is_endpoint_adopted(const struct driver *d, const char *path, const char *network,
-				const char *id)
+static bool is_endpoint_adopted(const struct driver *d, const struct docker_endpoint *record)
 {
 	const struct host_paths env = get_adopted_cache_paths(d);
-	AUTO_JSON json_t *record = json_load_file(path, 0, NULL);
+	AUTO(docker_endpoint_freep)
+	struct docker_endpoint *saved = docker_endpoint_load(record->id);
 	AUTO(cache_entry_clear) struct cache_entry entry = { 0 };
 
-	return *json_text(record, "name") &&
-	       cache_load_attachment(&env, network, id, OWNER_IFNAME, &entry, NULL) > 0;
+	return saved && *saved->adopted.name &&
+	       cache_load_attachment(&env, record->network_id, record->id, OWNER_IFNAME, &entry,
+				     NULL) > 0;
 }
 
 int adopt_endpoint(const struct driver *d, const struct network *net, const char *id,
 		   const json_t *records, const json_t *entry, struct err *e)
 {
-	const json_t *old = json_object_get(json_object_get(records, "endpoints"), id);
 	const json_t *ports = json_object_get(records, "ports");
-	AUTO_FREE char *path = xasprintf(PLUGIN_ENDPOINTS "/%s", strchr(id, '/') ? "" : id);
-	const json_t *network =
-		json_object_get(json_object_get(records, "networks"), json_text(old, "network"));
-	const bool has_gateway = json_is_true(json_object_get(old, "portless")) ||
-				 json_is_true(json_object_get(network, "ports"));
-	AUTO_JSON json_t *record = format_endpoint_record(net, id, old, has_gateway, entry);
+	AUTO(docker_endpoint_freep)
+	struct docker_endpoint *record = convert_netd_record(net, id, records, entry);
 	AUTO_FD int lock = cache_lock_container(d->env, id, e); /* excludes its Leave */
 	struct err why = { 0 };
 	struct owner owner;
 	int r = lock;
 
-	owner_init_attachment_tags(&owner, json_text(old, "network"), id, OWNER_IFNAME);
-	if (r < 0 || if_nametoindex(owner.host_ifname) == 0 ||
-	    is_endpoint_adopted(d, path, json_text(old, "network"), id))
+	owner_init_attachment_tags(&owner, record->network_id, id, OWNER_IFNAME);
+	if (r < 0 || if_nametoindex(owner.host_ifname) == 0 || is_endpoint_adopted(d, record))
 		return r < 0 ? r : 0;
-	r = save_endpoint_record(path, record, e);
-	r = err_keep_first(r, e, reserve_endpoint_addresses(net, old, &why), &why);
+	r = docker_endpoint_save(record, e);
+	/* Addresses on a cluster network are still allocated in netd, and need no reservation. */
+	if (!record->in_cluster)
+		r = err_keep_first(r, e, driver_reserve_addresses(net, record, &why), &why);
 	/*
 	 * A netd that has not been restarted yet reports no ports.  A later pass completes the
 	 * endpoint.
 	 */
-	if (ports && *json_text(record, "netns"))
+	if (ports && *record->adopted.netns)
 		r = err_keep_first(r, e,
-				   cache_adopted_cni_result(d, net, record, old,
+				   cache_adopted_cni_result(d, net, record,
 							    json_object_get(ports, id), &owner,
 							    &why),
 				   &why);
@@ -260,20 +241,20 @@ int adopt_endpoint(const struct driver *d, const struct network *net, const char
 	return r;
 }
 
-int adopt_detach_endpoint(const struct driver *d, const json_t *record, struct err *e)
+int adopt_detach_endpoint(const struct driver *d, const struct docker_endpoint *record,
+			  struct err *e)
 {
 	const struct host_paths env = get_adopted_cache_paths(d);
-	const bool shared = json_is_true(json_object_get(record, "shared"));
-	const char *id = json_text(record, "NetworkID");
+	const char *id = record->network_id;
 	/* For an endpoint without a cached result. */
 	AUTO_JSON json_t *conf = json_pack("{s:s, s:s, s:[{s:s, s:{}, s:{}}]}", "cniVersion",
 					   "1.0.0", "name", id, "plugins", "type",
-					   shared ? "overlay" : "bridge", "portmap", "firewall");
+					   record->in_cluster ? "overlay" : "bridge", "portmap",
+					   "firewall");
 	const struct network old = { .name = (char *)(uintptr_t)id, .conf = conf };
-	const struct chain_attachment a = { .network = id,
-					    .container_id = json_text(record, "id"),
-					    .ifname = OWNER_IFNAME,
-					    .force = true };
+	const struct chain_attachment a = {
+		.network = id, .container_id = record->id, .ifname = OWNER_IFNAME, .force = true
+	};
 	AUTO_FD int lock = cache_lock_container(&env, a.container_id, e); /* excludes a repair */
 
 	return lock < 0 ? lock : plugin_chain_run_del(&env, &old, &a, e);

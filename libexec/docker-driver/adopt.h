@@ -17,6 +17,7 @@
 #include <jansson.h>
 #include <stdbool.h>
 
+struct docker_endpoint;
 struct driver;
 struct err;
 struct network;
@@ -56,10 +57,8 @@ void adopt_finish_network_renames(const struct driver *d);
 int adopt_endpoint(const struct driver *d, const struct network *net, const char *id,
 		   const json_t *records, const json_t *entry, struct err *e);
 
-/*
- * Remove an adopted endpoint by the owner tags that netd gave it.  @record: the driver's record of
- * it
- */
-int adopt_detach_endpoint(const struct driver *d, const json_t *record, struct err *e);
+/* Remove an adopted endpoint by the owner tags that netd gave it. */
+int adopt_detach_endpoint(const struct driver *d, const struct docker_endpoint *record,
+			  struct err *e);
 
 #endif

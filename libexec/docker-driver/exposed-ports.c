@@ -14,6 +14,7 @@
 #include "lib/base/memory.h"
 #include "lib/base/text.h"
 #include "lib/docker/dockerd-client.h"
+#include "lib/docker/endpoint-record.h"
 #include "lib/network/driver-options.h"
 #include "lib/network/network.h"
 #include "libexec/docker-driver/dockerd-store.h"
@@ -21,7 +22,7 @@
 #define TRAEFIK "traefik."
 
 /* The IDs of containers that need no listed ports.  Labels never change, so each is read only once. */
-#define PLAIN_FILE PLUGIN_ENDPOINTS "/.plain-containers"
+#define PLAIN_FILE DOCKER_ENDPOINT_DIR "/.plain-containers"
 
 /* Traefik ignores the case of a label, except in its prefix. */
 static bool is_port_label(const char *key)

@@ -12,27 +12,27 @@
 
 #include <stdbool.h>
 
+struct docker_endpoint;
 struct err;
 struct network;
 
 /**
  * address_reuse_flush_and_announce() - delete conntrack and neighbour entries, and announce the new MAC
- * @ipv4, @ipv6:	"ADDRESS/LENGTH", held for the new container; "": none
- * @mac:		of the new container
+ * @endpoint:	of the new container, for which its addresses are held
  *
  * Does nothing on a macvlan, whose packets bypass the host, and on a network of the cluster, which
  * delays reuse.
  *
  * Return: 0, or a negative errno if conntrack entries may be left.
  */
-int address_reuse_flush_and_announce(const struct network *net, const char *ipv4, const char *ipv6,
-				     const char *mac, struct err *e);
+int address_reuse_flush_and_announce(const struct network *net,
+				     const struct docker_endpoint *endpoint, struct err *e);
 
 /* Whether neighbours miss that announcement, as on a macvlan or in a VLAN. */
 bool address_reuse_needs_container_announcement(const struct network *net);
 
-/* Announce the addresses, given as above, from the interface @ifname in the container's @netns. */
-void address_reuse_announce_from_container(int netns, const char *ifname, const char *ipv4,
-					   const char *ipv6, const char *mac);
+/* Announce the endpoint's addresses from the interface @ifname in the container's @netns. */
+void address_reuse_announce_from_container(int netns, const char *ifname,
+					   const struct docker_endpoint *endpoint);
 
 #endif

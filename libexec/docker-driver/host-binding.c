@@ -80,19 +80,22 @@ static const struct port_spec *find_unbound_port(const json_t *mapping,
 	return NULL;
 }
 
-void host_binding_rebind_mappings(json_t *mappings, const char *from, const struct network *net,
-				  const struct port_spec *ports, size_t n)
+void host_binding_rebind_mappings(json_t *mappings, const struct ip_addr *from,
+				  const struct network *net, const struct port_spec *ports,
+				  size_t n)
 {
 	const struct ip_addr to = host_binding_get_address(net);
-	char text[IP_STRLEN];
+	char from_text[IP_STRLEN] = "", text[IP_STRLEN];
 	json_t *mapping;
 	size_t i;
 
+	if (ip_is_set(from))
+		(void)ip_str(from, from_text);
 	json_array_foreach(mappings, i, mapping) {
 		const struct port_spec *p = find_unbound_port(mapping, ports, n);
 		const json_int_t port = json_integer_value(json_object_get(mapping, "hostPort"));
 
-		if (!p || strcmp(json_text(mapping, "hostIP"), from) != 0 ||
+		if (!p || strcmp(json_text(mapping, "hostIP"), from_text) != 0 ||
 		    has_socket_at(to, p->proto, (uint16_t)port))
 			continue;
 		if (ip_is_set(&to))

@@ -32,10 +32,11 @@ bool host_binding_needs_direct_ports(const struct network *net, const struct por
 /**
  * host_binding_rebind_mappings() - give mappings the default address of another network
  * @mappings:	changed in place; one keeps its address if a socket has the port at the new one
- * @from:	the default address that they have now, "" for all addresses
+ * @from:	the default address that they have now; unset for all addresses
  * @ports:	the @n ports that the container has asked for
  */
-void host_binding_rebind_mappings(json_t *mappings, const char *from, const struct network *net,
-				  const struct port_spec *ports, size_t n);
+void host_binding_rebind_mappings(json_t *mappings, const struct ip_addr *from,
+				  const struct network *net, const struct port_spec *ports,
+				  size_t n);
 
 #endif

@@ -16,18 +16,19 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
-#include <unistd.h>
 
 #include "host/attachments/result-cache.h"
 #include "host/attachments/attach-detach.h"
 #include "host/health/engine-health.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/ip-json.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/cni/netd-client.h"
 #include "lib/cni/owner-tag.h"
 #include "lib/docker/dockerd-client.h"
+#include "lib/docker/endpoint-record.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
@@ -41,6 +42,13 @@
 #define NETD_TIMEOUT_MS 10000
 #define SETTLE_MS	5000   /* limit for polling a namespace that exists */
 #define START_MS	300000 /* from Join to a namespace with routes, if a hundred start at once */
+
+/* What dockerd has told about an endpoint's container.  All members are borrowed. */
+struct container_info {
+	const char *id;
+	const json_t *names;   /* the container's own name is first */
+	const json_t *inspect; /* the response to `docker inspect`; NULL while it starts */
+};
 
 struct link_search {
 	const char *mac;
@@ -59,26 +67,25 @@ static int match_link_by_mac(const struct link *link, void *data)
 }
 
 /* Docker renames an interface before it sets it up.  Until then @ret has the name "". */
-static void find_container_link(const json_t *record, int netns, struct link_search *ret)
+static void find_container_link(const struct docker_endpoint *record, int netns,
+				struct link_search *ret)
 {
 	AUTO(nl_closep) struct nl *nl = NULL;
 
-	*ret = (struct link_search){ .mac = json_text(record, "mac") };
+	*ret = (struct link_search){ .mac = record->mac };
 	if (netns_nl_open(netns, NETLINK_ROUTE, &nl, NULL) == 0)
 		(void)link_each(nl, match_link_by_mac, ret, NULL);
 }
 
 /* Whether the namespace lacks the route to heddle-names that Join has asked dockerd to add. */
-static bool lacks_dns_route(const json_t *record, int netns)
+static bool lacks_dns_route(const struct docker_endpoint *record, int netns)
 {
 	AUTO(route_list_clear) struct route_list routes = { 0 };
 	AUTO(nl_closep) struct nl *nl = NULL;
-	char text[IP_NET_STRLEN];
-	struct ip_addr next_hop;
-	struct ip_net to;
+	const struct ip_addr next_hop = driver_get_dns_next_hop(record);
+	const struct ip_net to = driver_get_dns_route(record);
 
-	if (ip_parse(driver_get_dns_next_hop(record) ?: "", &next_hop) < 0 ||
-	    ip_net_parse(driver_get_dns_route(record, text), &to) < 0)
+	if (!ip_is_set(&next_hop))
 		return false;
 	if (netns_nl_open(netns, NETLINK_ROUTE, &nl, NULL) == 0)
 		(void)route_list_all(nl, to.addr.family, &routes, NULL);
@@ -91,13 +98,13 @@ static bool lacks_dns_route(const json_t *record, int netns)
 }
 
 /* `docker inspect` blocks during a start or connect, so the endpoints that it lists are complete. */
-static bool is_endpoint_listed(const json_t *inspect, const json_t *record)
+static bool is_endpoint_listed(const json_t *inspect, const struct docker_endpoint *record)
 {
 	const json_t *settings = json_object_get(inspect, "NetworkSettings"), *network;
 	const char *key;
 
 	json_object_foreach(json_object_get(settings, "Networks"), key, network)
-		if (strcmp(json_text(network, "EndpointID"), json_text(record, "id")) == 0)
+		if (strcmp(json_text(network, "EndpointID"), record->id) == 0)
 			return true;
 
 	return false;
@@ -137,18 +144,16 @@ static json_t *filter_valid_dns_names(const json_t *names)
 }
 
 /* In a CNI result, the unspecified gateway marks a connected route. */
-static json_t *make_subnet_route(const json_t *record)
+static json_t *make_subnet_route(const struct docker_endpoint *record)
 {
-	const bool ipv4 = *json_text(record, "ipv4");
-	char text[IP_NET_STRLEN];
-	struct ip_net subnet;
+	struct ip_net subnet = *docker_endpoint_get_address(record);
 
-	if (ip_net_parse(json_text(record, ipv4 ? "ipv4" : "ipv6"), &subnet) < 0)
+	if (!ip_is_set(&subnet.addr))
 		return NULL;
 	subnet.addr = ip_net_first(&subnet);
 
-	return json_pack("{s:s, s:s}", "dst", ip_net_str(&subnet, text), "gw",
-			 ipv4 ? "0.0.0.0" : "::");
+	return json_pack("{s:o, s:s}", "dst", ip_net_json(&subnet), "gw",
+			 subnet.addr.family == AF_INET ? "0.0.0.0" : "::");
 }
 
 /*
@@ -156,11 +161,11 @@ static json_t *make_subnet_route(const json_t *record)
  * not expect them.  The route to heddle-names stays, as an empty route list marks an internal
  * network.  An endpoint without that route gets the route to its subnet instead.
  */
-static void replace_cni_result_routes(const json_t *record, json_t *result)
+static void replace_cni_result_routes(const struct docker_endpoint *record, json_t *result)
 {
-	const char separator = *json_text(record, "ipv4") ? '.' : ':';
+	const char separator = ip_is_set(&record->ipv4.addr) ? '.' : ':';
 	const json_t *ip, *gateway = NULL;
-	char to[IP_NET_STRLEN];
+	const struct ip_net to = driver_get_dns_route(record);
 	json_t *routes;
 	size_t i;
 
@@ -171,15 +176,14 @@ static void replace_cni_result_routes(const json_t *record, json_t *result)
 			gateway = json_object_get(ip, "gateway");
 	routes = json_array();
 	if (gateway && driver_has_dns_route(record))
-		json_array_append_new(routes,
-				      json_pack("{s:s, s:O}", "dst",
-						driver_get_dns_route(record, to), "gw", gateway));
-	else if (gateway && json_is_true(json_object_get(record, "names")))
+		json_array_append_new(routes, json_pack("{s:o, s:O}", "dst", ip_net_json(&to), "gw",
+							gateway));
+	else if (gateway && record->has_dns)
 		json_array_append_new(routes, make_subnet_route(record));
 	json_object_set_new(result, "routes", routes);
 }
 
-int driver_record_sandbox(const json_t *record, int netns, const json_t *inspect,
+int driver_record_sandbox(const struct docker_endpoint *record, int netns, const json_t *inspect,
 			  struct cache_entry *entry, struct err *e)
 {
 	const bool was_recorded = json_object_get(entry->heddle, "inside");
@@ -202,37 +206,36 @@ int driver_record_sandbox(const json_t *record, int netns, const json_t *inspect
 		json_object_set_new(heddle, "container", json_string(""));
 	json_decref(entry->heddle);
 	entry->heddle = heddle;
-	set_cni_result_sandbox(entry, json_text(record, "sandbox"), link.name);
+	set_cni_result_sandbox(entry, record->sandbox, link.name);
 	replace_cni_result_routes(record, entry->result);
 
 	return 1;
 }
 
 /*
- * Update the cached result.  @inspect, @container, @names: NULL if not known yet; the container's own
- * name is first.  Return: 1; 0 if dockerd has not configured the interface yet; -ENOENT if the
- * endpoint has left.
+ * Update the cached result.  @container: NULL if not known yet.  Return: 1; 0 if dockerd has not
+ * configured the interface yet; -ENOENT if the endpoint has left.
  */
-static int update_cached_result(const struct driver *d, const json_t *record, int netns,
-				const json_t *inspect, const char *container, const json_t *names,
-				struct err *e)
+static int update_cached_result(const struct driver *d, const struct docker_endpoint *record,
+				int netns, const struct container_info *container, struct err *e)
 {
-	const char *id = json_text(record, "id"), *network = json_text(record, "network");
+	const char *id = record->id, *network = record->network;
 	AUTO(cache_entry_clear) struct cache_entry entry = { 0 };
 	AUTO_FD int lock = cache_lock_container(d->env, id, e);
 	int r = lock;
 
-	if (r < 0 || (r = cache_load_attachment(d->env, network, id, json_text(record, "ifname"),
-						&entry, e)) <= 0)
+	if (r < 0 ||
+	    (r = cache_load_attachment(d->env, network, id, record->ifname, &entry, e)) <= 0)
 		return r < 0 ? r : -ENOENT;
-	r = driver_record_sandbox(record, netns, inspect, &entry, e);
+	r = driver_record_sandbox(record, netns, container ? container->inspect : NULL, &entry, e);
 	if (r <= 0)
 		return r;
 	if (container) {
-		json_object_set_new(entry.heddle, "container", json_string(container));
-		json_object_set(entry.heddle, "name", json_array_get(names, 0));
+		json_object_set_new(entry.heddle, "container", json_string(container->id));
+		json_object_set(entry.heddle, "name", json_array_get(container->names, 0));
 		json_object_set_new(entry.capability_args, "aliases",
-				    json_pack("{s:o}", network, filter_valid_dns_names(names)));
+				    json_pack("{s:o}", network,
+					      filter_valid_dns_names(container->names)));
 	}
 	r = cache_write_attachment(d->env, &entry, e);
 
@@ -240,12 +243,12 @@ static int update_cached_result(const struct driver *d, const json_t *record, in
 }
 
 /* Replace the attachment's DNS names, so far only its endpoint ID, with the container's. */
-static int write_dns_names(const json_t *record, const char *container, const json_t *all,
-			   struct err *e)
+static int write_dns_names(const struct docker_endpoint *record,
+			   const struct container_info *container, struct err *e)
 {
-	AUTO_JSON json_t *names = filter_valid_dns_names(all);
+	AUTO_JSON json_t *names = filter_valid_dns_names(container->names);
 	AUTO_FREE const char **list = xcalloc(json_array_size(names) + 1, sizeof(*list));
-	const char *network = json_text(record, "network");
+	const char *network = record->network;
 	AUTO(zone_clear) struct dns_zone net = { 0 };
 	struct zone_entry entry;
 	struct owner owner;
@@ -257,31 +260,30 @@ static int write_dns_names(const json_t *record, const char *container, const js
 		return r == -ENOENT ? 0 : r;
 	json_array_foreach(names, i, name)
 		list[n++] = json_string_value(name);
-	owner_init_attachment_tags(&owner, network, json_text(record, "id"),
-				   json_text(record, "ifname"));
+	owner_init_attachment_tags(&owner, network, record->id, record->ifname);
 	for (i = 0; i < net.n; i++) {
 		if (!net.entries[i].key ||
 		    strncmp(net.entries[i].key, owner.tag, OWNER_KEY_LEN) != 0)
 			continue;
 		entry = net.entries[i];
 		entry.names = list;
-		entry.container = container; /* identical on all of its networks */
+		entry.container = container->id; /* identical on all of its networks */
 		return zone_put_entry(zone_dir(), network, net.domain, &entry, e);
 	}
 
 	return 0;
 }
 
-bool driver_find_container(const struct driver *d, const json_t *record, char **container,
-			   json_t *names)
+bool driver_find_container(const struct driver *d, const struct docker_endpoint *record,
+			   char **container, json_t *names)
 {
-	AUTO_FREE char *what = xasprintf("/networks/%s", json_text(record, "NetworkID"));
+	AUTO_FREE char *what = xasprintf("/networks/%s", record->network_id);
 	AUTO_JSON json_t *net = dockerd_get_json(d->dockerd, what);
 	const char *key;
 	const json_t *c;
 
 	json_object_foreach(json_object_get(net, "Containers"), key, c)
-		if (strcmp(json_text(c, "EndpointID"), json_text(record, "id")) == 0 &&
+		if (strcmp(json_text(c, "EndpointID"), record->id) == 0 &&
 		    strncmp(key, "ep-", 3) != 0) {
 			*container = xstrdup(key);
 			json_array_append(names, json_object_get(c, "Name"));
@@ -293,29 +295,28 @@ bool driver_find_container(const struct driver *d, const json_t *record, char **
 
 /*
  * On a cluster network, netd gossips the names to the other hosts.  A name can make the container a
- * task, so its health goes along; until @inspect is known, it counts as starting.
+ * task, so its health goes along; until it has been inspected, it counts as starting.
  */
-static int send_dns_names_to_netd(const json_t *record, const json_t *inspect,
-				  const char *container, const json_t *names, struct err *e)
+static int send_dns_names_to_netd(const struct docker_endpoint *record,
+				  const struct container_info *container, struct err *e)
 {
 	AUTO_JSON json_t *history = json_object();
-	const char *health = inspect ? engine_health_get_status(inspect, history, true, 0)
-				     : "starting";
-	AUTO_JSON json_t *aliases = filter_valid_dns_names(names);
-	AUTO_JSON json_t *params = json_pack("{s:O, s:O, s:O, s:s, s:O, s:O, s:s}", "owner",
-					     json_object_get(record, "network"), "container",
-					     json_object_get(record, "id"), "ifname",
-					     json_object_get(record, "ifname"), "engineID",
-					     container, "name", json_array_get(names, 0), "names",
-					     aliases, "health", health);
+	const char *health =
+		container->inspect ? engine_health_get_status(container->inspect, history, true, 0)
+				   : "starting";
+	json_t *name = json_array_get(container->names, 0);
+	AUTO_JSON json_t *aliases = filter_valid_dns_names(container->names);
+	AUTO_JSON json_t *params = json_pack("{s:s, s:s, s:s, s:s, s:O, s:O, s:s}", "owner",
+					     record->network, "container", record->id, "ifname",
+					     record->ifname, "engineID", container->id, "name",
+					     name, "names", aliases, "health", health);
 
-	if (json_equal(json_array_get(aliases, 0), json_array_get(names, 0)))
+	if (json_equal(json_array_get(aliases, 0), name))
 		json_array_remove(aliases, 0);
 
-	return json_is_true(json_object_get(record, "shared"))
-		       ? netd_call_idempotent(NULL, "endpoint.name", params, NETD_TIMEOUT_MS, NULL,
-					      e)
-		       : 0;
+	return record->in_cluster ? netd_call_idempotent(NULL, "endpoint.name", params,
+							 NETD_TIMEOUT_MS, NULL, e)
+				  : 0;
 }
 
 /*
@@ -336,18 +337,17 @@ static void add_swarm_service_names(const json_t *container, json_t *names)
 }
 
 /* Return: 0, even if the endpoint has left meanwhile; a negative errno. */
-static int publish_dns_names(const struct driver *d, const json_t *record, int netns,
-			     const json_t *inspect, const char *container, const json_t *names,
-			     struct err *e)
+static int publish_dns_names(const struct driver *d, const struct docker_endpoint *record,
+			     int netns, const struct container_info *container, struct err *e)
 {
-	int r = update_cached_result(d, record, netns, inspect, container, names, e);
+	int r = update_cached_result(d, record, netns, container, e);
 
 	if (r == -ENOENT)
 		return 0;
 	if (r >= 0)
-		r = write_dns_names(record, container, names, e);
+		r = write_dns_names(record, container, e);
 
-	return r < 0 ? r : send_dns_names_to_netd(record, inspect, container, names, e);
+	return r < 0 ? r : send_dns_names_to_netd(record, container, e);
 }
 
 /*
@@ -370,19 +370,18 @@ static json_t *list_dns_names(const json_t *container, const json_t *network)
 static void refresh_endpoint_dns_names(const struct driver *d, const json_t *container,
 				       const json_t *network)
 {
-	const char *id = json_text(network, "EndpointID");
-	AUTO_FREE char *path = xasprintf(PLUGIN_ENDPOINTS "/%s", id);
-	AUTO_JSON json_t *record = *id ? json_load_file(path, 0, NULL) : NULL;
+	AUTO(docker_endpoint_freep)
+	struct docker_endpoint *record = docker_endpoint_load(json_text(network, "EndpointID"));
 	AUTO_JSON json_t *names = list_dns_names(container, network);
-	AUTO_FD int netns = netns_open(json_text(record, "sandbox"), NULL);
+	const struct container_info info = { .id = json_text(container, "Id"),
+					     .names = names,
+					     .inspect = container };
+	AUTO_FD int netns = record ? netns_open(record->sandbox, NULL) : -1;
 	struct err e = { 0 };
 
-	if (netns >= 0 && !json_is_true(json_object_get(record, "old")) &&
-	    publish_dns_names(d, record, netns, container, json_text(container, "Id"), names, &e) <
-		    0)
+	if (netns >= 0 && !record->is_adopted && publish_dns_names(d, record, netns, &info, &e) < 0)
 		fprintf(stderr, "container %s: cannot publish its names on %s: %s\n",
-			json_string_value(json_array_get(names, 0)), json_text(record, "network"),
-			e.msg);
+			json_string_value(json_array_get(names, 0)), record->network, e.msg);
 }
 
 /* A container that exits at once makes its last updates fail, which is not worth a message. */
@@ -422,13 +421,6 @@ void driver_refresh_container(const struct driver *d, const char *container,
 				     what == REFRESH_ALL ? SANDBOX_RESTORED : SANDBOX_READY);
 }
 
-static bool is_endpoint_deleted(const json_t *record)
-{
-	AUTO_FREE char *path = xasprintf(PLUGIN_ENDPOINTS "/%s", json_text(record, "id"));
-
-	return access(path, F_OK) < 0;
-}
-
 /*
  * Wait until dockerd has configured the endpoint's interface.  Up to Docker 27 the namespace is
  * created after Join, and no call follows, so this process races the container's first instruction.
@@ -436,13 +428,13 @@ static bool is_endpoint_deleted(const json_t *record)
  *
  * Return: the namespace, or a negative errno.
  */
-static int wait_for_sandbox(const struct driver *d, const json_t *record)
+static int wait_for_sandbox(const struct driver *d, const struct docker_endpoint *record)
 {
-	const char *path = json_text(record, "sandbox");
+	const char *path = record->sandbox;
 	AUTO_FD int netns = netns_open(path, NULL);
 	bool is_settled = netns >= 0, has_resolver = false;
 
-	for (int ms = 0, step; ms < START_MS && !is_endpoint_deleted(record); ms += step) {
+	for (int ms = 0, step; ms < START_MS && docker_endpoint_exists(record->id); ms += step) {
 		const struct timespec t = { .tv_nsec = 1000000L * (step = ms < 2000 ? 2 : 20) };
 		struct link_search link = { 0 };
 		bool is_configured;
@@ -460,12 +452,9 @@ static int wait_for_sandbox(const struct driver *d, const json_t *record)
 			is_settled = sandbox_reconcile(d, path, SANDBOX_STARTING, NULL, NULL) != 0;
 		/* `docker inspect` waits for the rest of a slow start. */
 		if ((is_configured && is_settled) || (netns >= 0 && ms >= SETTLE_MS)) {
-			(void)update_cached_result(d, record, netns, NULL, NULL, NULL, NULL);
-			if (json_object_get(record, "announce"))
-				address_reuse_announce_from_container(netns, link.name,
-								      json_text(record, "ipv4"),
-								      json_text(record, "ipv6"),
-								      json_text(record, "mac"));
+			(void)update_cached_result(d, record, netns, NULL, NULL);
+			if (record->needs_announcement)
+				address_reuse_announce_from_container(netns, link.name, record);
 			return MOVE_FD(netns);
 		}
 		nanosleep(&t, NULL);
@@ -479,7 +468,7 @@ static int wait_for_sandbox(const struct driver *d, const json_t *record)
  * at once, and `docker inspect` has the aliases once the container runs.  After a reboot dockerd
  * responds only when it has started all containers.
  */
-void driver_finish_endpoint_join(const struct driver *d, const json_t *record)
+void driver_finish_endpoint_join(const struct driver *d, const struct docker_endpoint *record)
 {
 	const struct timespec t = { .tv_nsec = 20000000 };
 	AUTO_FD int netns = wait_for_sandbox(d, record);
@@ -488,18 +477,19 @@ void driver_finish_endpoint_join(const struct driver *d, const json_t *record)
 
 	if (netns < 0)
 		return;
-	for (int i = 0; i < 100 && !is_endpoint_deleted(record) &&
+	for (int i = 0; i < 100 && docker_endpoint_exists(record->id) &&
 			!driver_find_container(d, record, &container, names);
 	     i++)
 		nanosleep(&t, NULL);
 	if (!container) {
-		if (!is_endpoint_deleted(record))
+		if (docker_endpoint_exists(record->id))
 			fprintf(stderr,
 				"endpoint %.12s: cannot publish its DNS names: dockerd lists no "
 				"container for it\n",
-				json_text(record, "id"));
+				record->id);
 		return;
 	}
-	(void)publish_dns_names(d, record, netns, NULL, container, names, NULL);
-	refresh_container_networking(d, container, json_text(record, "id"), SANDBOX_READY);
+	(void)publish_dns_names(d, record, netns,
+				&(struct container_info){ .id = container, .names = names }, NULL);
+	refresh_container_networking(d, container, record->id, SANDBOX_READY);
 }

@@ -19,6 +19,7 @@
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/docker/dockerd-client.h"
+#include "lib/docker/endpoint-record.h"
 #include "libexec/docker-driver/driver.h"
 #include "libexec/docker-driver/sandbox.h"
 
@@ -131,11 +132,10 @@ static struct ranked_network rank_network(const json_t *container, const char *n
 					  const json_t *endpoint, const json_t *all)
 {
 	const char *id = json_text(endpoint, "NetworkID");
-	AUTO_FREE char *path = xasprintf(PLUGIN_ENDPOINTS "/%s", json_text(endpoint, "EndpointID"));
-	AUTO_JSON json_t *record = json_load_file(path, 0, NULL);
+	AUTO(docker_endpoint_freep)
+	struct docker_endpoint *record = docker_endpoint_load(json_text(endpoint, "EndpointID"));
 	const json_t *network = find_listed_network(all, id);
-	const json_t *gateways = json_object_get(record, "gateways");
-	const bool has_zone = json_is_true(json_object_get(record, "names"));
+	const bool has_zone = record && record->has_dns;
 	/* An endpoint of heddle's that is leaving has no record either. */
 	const bool is_external = !record && !strstr(json_text(network, "Driver"), "heddle") &&
 				 !json_is_true(json_object_get(network, "Internal"));
@@ -149,11 +149,12 @@ static struct ranked_network rank_network(const json_t *container, const char *n
 		.is_internal = json_is_true(json_object_get(network, "Internal")),
 		.priority = json_integer_value(json_object_get(endpoint, "GwPriority")),
 		/* dockerd does not know the gateways of an endpoint with a spare (sandbox.h). */
-		.n_gateways = gateways ? json_array_size(gateways)
-				       : (size_t) !!*json_text(endpoint, "Gateway") +
-						 !!*json_text(endpoint, "IPv6Gateway"),
+		.n_gateways = record && record->has_gateway_list
+				      ? record->n_gateways
+				      : (size_t) !!*json_text(endpoint, "Gateway") +
+						!!*json_text(endpoint, "IPv6Gateway"),
 		.saved = json_pack("{s:s, s:s*, s:o*, s:o, s:o, s:o}", "id", id, "zone",
-				   has_zone ? json_text(record, "network") : NULL, "external",
+				   has_zone ? record->network : NULL, "external",
 				   is_external ? json_true() : NULL, "addresses",
 				   list_endpoint_addresses(endpoint), "names", names, "links",
 				   map_link_aliases(endpoint)),

@@ -18,6 +18,7 @@
 #include "host/base/paths.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/ip-json.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/cni/owner-tag.h"
@@ -88,7 +89,7 @@ static size_t read_proxied_ports(const struct sandbox *s, enum sandbox_stage sta
 	const json_t *addresses = json_object_get(json_object_get(s->state, "spare"), "addresses");
 	const json_t *settings = json_object_get(s->container, "NetworkSettings");
 	const bool has_other_networks = json_object_size(json_object_get(settings, "Networks")) >
-					json_array_size(s->endpoints);
+					s->endpoints.n;
 	const int after = stage == SANDBOX_RESTORED
 				  ? 0
 				  : (int)json_integer_value(json_object_get(s->state, "pid"));
@@ -130,20 +131,19 @@ static const json_t *find_reserved_ports(struct sandbox *s, enum sandbox_stage s
 	return json_object_get(spare, "ports");
 }
 
-static bool json_array_has_integer(const json_t *list, const json_t *wanted)
+static bool gets_default_host_ip(const struct docker_endpoint *endpoint, const json_t *mapping)
 {
-	const json_t *item;
-	size_t i;
+	const json_int_t port = json_integer_value(json_object_get(mapping, "containerPort"));
 
-	json_array_foreach(list, i, item)
-		if (json_equal(item, wanted))
+	for (size_t i = 0; i < endpoint->n_default_ip_ports; i++)
+		if (endpoint->default_ip_ports[i] == port)
 			return true;
 
 	return false;
 }
 
 /* Apply the network's host_binding_ipv4, which dockerd does not know.  Return: a new array. */
-static json_t *apply_bind_address(const json_t *mappings, const json_t *endpoint)
+static json_t *apply_bind_address(const json_t *mappings, const struct docker_endpoint *endpoint)
 {
 	json_t *list = json_array();
 	const json_t *mapping;
@@ -151,16 +151,14 @@ static json_t *apply_bind_address(const json_t *mappings, const json_t *endpoint
 
 	json_array_foreach(mappings, i, mapping) {
 		const char *ip = json_text(mapping, "hostIP");
-		const bool binds =
-			json_array_has_integer(json_object_get(endpoint, "unbound"),
-					       json_object_get(mapping, "containerPort"));
+		const bool binds = gets_default_host_ip(endpoint, mapping);
 		json_t *copy;
 
 		if (binds && strcmp(ip, "::") == 0)
 			continue;
 		copy = json_deep_copy(mapping);
 		if (binds && (!*ip || strcmp(ip, "0.0.0.0") == 0)) {
-			json_object_set(copy, "hostIP", json_object_get(endpoint, "bind"));
+			ip_json_set(copy, "hostIP", &endpoint->default_host_ip);
 			/* docker-proxy still listens on the other addresses. */
 			json_object_set_new(copy, "reservedAllIPv4", json_true());
 			if (!*ip)
@@ -231,12 +229,12 @@ static int unpublish_ports(const struct cache_entry *entry, struct err *e)
 }
 
 /* Tell portmap which ports have a docker-proxy.  Return: a new array; NULL if @ports is. */
-static json_t *mark_reserved_ports(const json_t *ports, const json_t *endpoint)
+static json_t *mark_reserved_ports(const json_t *ports, const struct docker_endpoint *endpoint)
 {
 	json_t *mappings = json_deep_copy(ports), *mapping;
 	size_t i;
 
-	if (sandbox_ports_published_by(endpoint, "docker"))
+	if (endpoint->port_allocator == DOCKER_PORTS_BY_DOCKERD)
 		json_array_foreach(mappings, i, mapping)
 			json_object_set_new(mapping, "reserved", json_true());
 
@@ -259,19 +257,19 @@ static bool lacks_only_marks(const json_t *had, const json_t *ports)
 }
 
 /* @ports: NULL for none */
-static int set_port_mappings(const struct sandbox *s, const json_t *endpoint, const json_t *ports,
-			     struct err *e)
+static int set_port_mappings(const struct sandbox *s, const struct docker_endpoint *endpoint,
+			     const json_t *ports, struct err *e)
 {
 	const struct driver *d = s->driver;
-	const char *id = json_text(endpoint, "id");
+	const char *id = endpoint->id;
 	AUTO(cache_entry_clear) struct cache_entry entry = { 0 };
 	AUTO_JSON json_t *mappings = mark_reserved_ports(ports, endpoint);
 	AUTO_FD int lock = cache_lock_container(d->env, id, e);
 	const json_t *had;
 	int r = lock;
 
-	if (r < 0 || (r = cache_load_attachment(d->env, json_text(endpoint, "network"), id,
-						json_text(endpoint, "ifname"), &entry, e)) <= 0)
+	if (r < 0 || (r = cache_load_attachment(d->env, endpoint->network, id, endpoint->ifname,
+						&entry, e)) <= 0)
 		return r;
 	had = json_object_get(entry.capability_args, "portMappings");
 	if (mappings ? json_equal(had, mappings) : !had)
@@ -286,7 +284,7 @@ static int set_port_mappings(const struct sandbox *s, const json_t *endpoint, co
 		json_object_set(entry.capability_args, "portMappings", mappings);
 	else
 		json_object_del(entry.capability_args, "portMappings");
-	if (sandbox_ports_published_by(endpoint, "docker"))
+	if (endpoint->port_allocator == DOCKER_PORTS_BY_DOCKERD)
 		json_object_set_new(entry.heddle, "reserved", json_true());
 	/* Written first: check and doctor then report a port that could not be published. */
 	if ((r = cache_write_attachment(d->env, &entry, e)) < 0 || !mappings)
@@ -300,19 +298,23 @@ static int set_port_mappings(const struct sandbox *s, const json_t *endpoint, co
 
 int reconcile_published_ports(struct sandbox *s, enum sandbox_stage stage, struct err *e)
 {
-	const json_t *holder = gateway_choose_port_endpoint(s, s->spare ? "docker" : "heddle");
-	AUTO_JSON json_t *mappings = apply_bind_address(s->spare ? find_reserved_ports(s, stage)
-								 : json_object_get(holder, "ports"),
-							holder);
-	const json_t *endpoint;
-	size_t i;
+	const struct docker_endpoint *holder =
+		gateway_choose_port_endpoint(s, s->spare ? DOCKER_PORTS_BY_DOCKERD
+							 : DOCKER_PORTS_BY_HEDDLE);
+	const json_t *reserved = s->spare ? find_reserved_ports(s, stage) : NULL;
+	AUTO_JSON json_t *mappings = NULL;
 	int r;
 
-	json_array_foreach(s->endpoints, i, endpoint)
-		if (endpoint != holder && json_object_get(endpoint, "publish") &&
+	for (size_t i = 0; i < s->endpoints.n; i++) {
+		const struct docker_endpoint *endpoint = s->endpoints.v[i];
+
+		if (endpoint != holder && endpoint->port_allocator != DOCKER_PORTS_NONE &&
 		    (r = set_port_mappings(s, endpoint, NULL, e)) < 0)
 			return r;
+	}
+	if (!holder)
+		return 0;
+	mappings = apply_bind_address(s->spare ? reserved : holder->port_mappings, holder);
 
-	return holder && json_array_size(mappings) > 0 ? set_port_mappings(s, holder, mappings, e)
-						       : 0;
+	return json_array_size(mappings) > 0 ? set_port_mappings(s, holder, mappings, e) : 0;
 }

@@ -2,7 +2,6 @@
 /* stale-endpoints - see stale-endpoints.h */
 #include "libexec/docker-driver/stale-endpoints.h"
 
-#include <dirent.h>
 #include <net/if.h>
 #include <stdio.h>
 #include <string.h>
@@ -10,27 +9,26 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
-#include "lib/base/file.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/docker/dockerd-client.h"
+#include "lib/docker/endpoint-record.h"
 #include "libexec/docker-driver/driver.h"
 
 /*
  * The endpoint has joined, so dockerd has stored it, but its interface is no longer in a container.
  */
-static bool endpoint_has_lost_container(const json_t *record)
+static bool endpoint_has_lost_container(const struct docker_endpoint *record)
 {
-	const char *sandbox = json_text(record, *json_text(record, "netns") ? "netns" : "sandbox");
+	const char *sandbox = *record->adopted.netns ? record->adopted.netns : record->sandbox;
 
-	return *sandbox &&
-	       (access(sandbox, F_OK) < 0 || if_nametoindex(json_text(record, "ifname")) > 0);
+	return *sandbox && (access(sandbox, F_OK) < 0 || if_nametoindex(record->ifname) > 0);
 }
 
-static bool is_endpoint_unknown_to_dockerd(const struct driver *d, const json_t *record)
+static bool is_endpoint_unknown_to_dockerd(const struct driver *d,
+					   const struct docker_endpoint *record)
 {
-	AUTO_FREE char *what = xasprintf("/networks/%s", json_text(record, "NetworkID")),
-		       *why = NULL;
+	AUTO_FREE char *what = xasprintf("/networks/%s", record->network_id), *why = NULL;
 	AUTO_JSON json_t *network = dockerd_get_json(d->dockerd, what);
 	const json_t *container;
 	const char *key;
@@ -38,7 +36,7 @@ static bool is_endpoint_unknown_to_dockerd(const struct driver *d, const json_t 
 	if (!network)
 		return dockerd_call(d->dockerd, "GET", what, NULL, &why) == 404;
 	json_object_foreach(json_object_get(network, "Containers"), key, container)
-		if (strcmp(json_text(container, "EndpointID"), json_text(record, "id")) == 0)
+		if (strcmp(json_text(container, "EndpointID"), record->id) == 0)
 			return false;
 
 	return true;
@@ -59,15 +57,11 @@ static void delete_stale_endpoint(const struct driver *d, const char *id)
 
 void stale_endpoints_remove(const struct driver *d)
 {
-	AUTO_DIR DIR *dir = opendir(PLUGIN_ENDPOINTS);
+	AUTO(docker_endpoint_list_clear) struct docker_endpoint_list all = { 0 };
 
-	for (const struct dirent *file; dir && (file = readdir(dir));) {
-		AUTO_FREE char *path = xasprintf(PLUGIN_ENDPOINTS "/%s", file->d_name);
-		AUTO_JSON json_t *record =
-			strchr(file->d_name, '.') ? NULL : json_load_file(path, 0, NULL);
-
-		if (endpoint_has_lost_container(record) &&
-		    is_endpoint_unknown_to_dockerd(d, record))
-			delete_stale_endpoint(d, file->d_name);
-	}
+	docker_endpoint_list_load(&all);
+	for (size_t i = 0; i < all.n; i++)
+		if (endpoint_has_lost_container(all.v[i]) &&
+		    is_endpoint_unknown_to_dockerd(d, all.v[i]))
+			delete_stale_endpoint(d, all.v[i]->id);
 }

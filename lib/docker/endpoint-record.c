@@ -1,0 +1,310 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* endpoint-record - see endpoint-record.h */
+#include "lib/docker/endpoint-record.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/file.h"
+#include "lib/base/ip-json.h"
+#include "lib/base/json.h"
+#include "lib/base/memory.h"
+
+static const char *const allocator_names[] = {
+	[DOCKER_PORTS_NONE] = "",
+	[DOCKER_PORTS_BY_DOCKERD] = "docker",
+	[DOCKER_PORTS_BY_HEDDLE] = "heddle",
+};
+
+/* ---- the reader ----------------------------------------------------------- */
+
+static bool get_flag(const json_t *doc, const char *key)
+{
+	return json_is_true(json_object_get(doc, key));
+}
+
+static enum docker_gateway parse_gateway(const json_t *value)
+{
+	if (!json_is_boolean(value))
+		return DOCKER_GATEWAY_UNKNOWN;
+
+	return json_is_true(value) ? DOCKER_GATEWAY_RETURNED : DOCKER_GATEWAY_WITHHELD;
+}
+
+static enum docker_port_allocator parse_port_allocator(const char *name)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(allocator_names); i++)
+		if (strcmp(name, allocator_names[i]) == 0)
+			return (enum docker_port_allocator)i;
+
+	return DOCKER_PORTS_UNKNOWN;
+}
+
+static void parse_gateway_list(const json_t *list, struct docker_endpoint *ep)
+{
+	const json_t *item;
+	size_t i;
+
+	ep->has_gateway_list = list;
+	ep->gateways = xcalloc(json_array_size(list) + 1, sizeof(*ep->gateways));
+	json_array_foreach(list, i, item)
+		if (ip_parse(json_string_value(item) ?: "", &ep->gateways[ep->n_gateways]) == 0)
+			ep->n_gateways++;
+}
+
+static void parse_default_ip_ports(const json_t *list, struct docker_endpoint *ep)
+{
+	const json_t *item;
+	size_t i;
+
+	ep->default_ip_ports = xcalloc(json_array_size(list) + 1, sizeof(*ep->default_ip_ports));
+	json_array_foreach(list, i, item)
+		if (json_is_integer(item))
+			ep->default_ip_ports[ep->n_default_ip_ports++] =
+				(uint16_t)json_integer_value(item);
+}
+
+struct docker_endpoint *docker_endpoint_from_json(const json_t *doc)
+{
+	struct docker_endpoint *ep;
+
+	if (!json_is_object(doc))
+		return NULL;
+	ep = xmalloc(sizeof(*ep));
+	*ep = (struct docker_endpoint){
+		.id = json_text(doc, "id"),
+		.network_id = json_text(doc, "NetworkID"),
+		.network = json_text(doc, "network"),
+		.mac = json_text(doc, "mac"),
+		.needs_announcement = get_flag(doc, "announce"),
+		.ifname = json_text(doc, "ifname"),
+		.gateway = parse_gateway(json_object_get(doc, "gateway")),
+		.has_dns = get_flag(doc, "names"),
+		.dns_route_len = (int)json_integer_value(json_object_get(doc, "way")),
+		.in_cluster = get_flag(doc, "shared"),
+		.sandbox = json_text(doc, "sandbox"),
+		.sets_default_route = get_flag(doc, "routes"),
+		.lists_exposed_ports = get_flag(doc, "lists"),
+		.port_allocator = parse_port_allocator(json_text(doc, "publish")),
+		.port_mappings = json_incref(json_object_get(doc, "ports")),
+		.is_bound = json_object_get(doc, "bound"),
+		.is_adopted = get_flag(doc, "old"),
+		.adopted = { .container_id = json_text(doc, "container"),
+			     .name = json_text(doc, "name"),
+			     .netns = json_text(doc, "netns") },
+		.source = json_incref((json_t *)(uintptr_t)doc),
+	};
+	(void)ip_net_parse(json_text(doc, "ipv4"), &ep->ipv4);
+	(void)ip_net_parse(json_text(doc, "ipv6"), &ep->ipv6);
+	(void)ip_parse(json_text(doc, "bound"), &ep->bound_ip);
+	(void)ip_parse(json_text(doc, "bind"), &ep->default_host_ip);
+	parse_gateway_list(json_object_get(doc, "gateways"), ep);
+	parse_default_ip_ports(json_object_get(doc, "unbound"), ep);
+
+	return ep;
+}
+
+/* ---- the writer ----------------------------------------------------------- */
+
+/* Set @key to @value, which is consumed, if @is_present; otherwise remove it. */
+static void put_if(json_t *doc, const char *key, bool is_present, json_t *value)
+{
+	if (is_present) {
+		json_object_set_new(doc, key, value);
+	} else {
+		json_object_del(doc, key);
+		json_decref(value);
+	}
+}
+
+static void put_text(json_t *doc, const char *key, const char *text)
+{
+	put_if(doc, key, *text, json_string(text));
+}
+
+/* Never false: earlier releases test only whether such a key is present. */
+static void put_flag(json_t *doc, const char *key, bool is_set)
+{
+	put_if(doc, key, is_set, json_true());
+}
+
+static json_t *format_address(const struct ip_net *net)
+{
+	return ip_is_set(&net->addr) ? ip_net_json(net) : json_string("");
+}
+
+static json_t *format_ip(const struct ip_addr *ip)
+{
+	return ip_is_set(ip) ? ip_json(ip) : json_string("");
+}
+
+static void put_ports(json_t *doc, const struct docker_endpoint *ep)
+{
+	const bool has_default_ip = ip_is_set(&ep->default_host_ip);
+	json_t *ports = json_array();
+
+	for (size_t i = 0; i < ep->n_default_ip_ports; i++)
+		json_array_append_new(ports, json_integer(ep->default_ip_ports[i]));
+	put_flag(doc, "lists", ep->lists_exposed_ports);
+	if (ep->port_allocator != DOCKER_PORTS_UNKNOWN)
+		put_text(doc, "publish", allocator_names[ep->port_allocator]);
+	put_if(doc, "ports", ep->port_mappings, json_incref(ep->port_mappings));
+	put_if(doc, "bound", ep->is_bound, format_ip(&ep->bound_ip));
+	put_if(doc, "bind", has_default_ip, format_ip(&ep->default_host_ip));
+	put_if(doc, "unbound", has_default_ip, ports);
+}
+
+json_t *docker_endpoint_to_json(const struct docker_endpoint *ep)
+{
+	json_t *doc = json_copy(ep->source);
+	const bool has_joined = *ep->ifname;
+	const bool has_scope = has_joined || ep->is_adopted || json_object_get(doc, "shared");
+
+	json_object_set_new(doc, "id", json_string(ep->id));
+	json_object_set_new(doc, "NetworkID", json_string(ep->network_id));
+	json_object_set_new(doc, "network", json_string(ep->network));
+	json_object_set_new(doc, "mac", json_string(ep->mac));
+	json_object_set_new(doc, "ipv4", format_address(&ep->ipv4));
+	json_object_set_new(doc, "ipv6", format_address(&ep->ipv6));
+	put_flag(doc, "announce", ep->needs_announcement);
+	put_if(doc, "gateways", ep->has_gateway_list, ip_list_json(ep->gateways, ep->n_gateways));
+	put_text(doc, "sandbox", ep->sandbox);
+	put_if(doc, "way", has_joined, json_integer(ep->dns_route_len));
+	put_text(doc, "ifname", ep->ifname);
+	put_if(doc, "gateway", ep->gateway != DOCKER_GATEWAY_UNKNOWN,
+	       json_boolean(ep->gateway == DOCKER_GATEWAY_RETURNED));
+	put_if(doc, "names", has_joined, json_boolean(ep->has_dns));
+	put_if(doc, "shared", has_scope, json_boolean(ep->in_cluster));
+	put_flag(doc, "routes", ep->sets_default_route);
+	put_ports(doc, ep);
+	put_flag(doc, "old", ep->is_adopted);
+	put_text(doc, "container", ep->adopted.container_id);
+	put_text(doc, "name", ep->adopted.name);
+	put_text(doc, "netns", ep->adopted.netns);
+
+	return doc;
+}
+
+/* ---- records in memory ---------------------------------------------------- */
+
+struct docker_endpoint *docker_endpoint_new(void)
+{
+	AUTO_JSON json_t *empty = json_object();
+
+	return docker_endpoint_from_json(empty);
+}
+
+void docker_endpoint_freep(struct docker_endpoint **ep)
+{
+	if (!*ep)
+		return;
+	free((*ep)->gateways);
+	free((*ep)->default_ip_ports);
+	json_decref((*ep)->port_mappings);
+	json_decref((*ep)->source);
+	free(MOVE_PTR(*ep));
+}
+
+void docker_endpoint_clear_join(struct docker_endpoint *ep)
+{
+	ep->sandbox = "";
+	ep->sets_default_route = ep->lists_exposed_ports = ep->is_bound = ep->is_adopted = false;
+	ep->port_allocator = DOCKER_PORTS_NONE;
+	json_decref(MOVE_PTR(ep->port_mappings));
+	ep->bound_ip = ep->default_host_ip = (struct ip_addr){ 0 };
+	ep->n_default_ip_ports = 0;
+}
+
+const struct ip_net *docker_endpoint_get_address(const struct docker_endpoint *ep)
+{
+	return ip_is_set(&ep->ipv4.addr) ? &ep->ipv4 : &ep->ipv6;
+}
+
+struct ip_addr docker_endpoint_find_gateway(const struct docker_endpoint *ep, uint8_t family)
+{
+	for (size_t i = 0; i < ep->n_gateways; i++)
+		if (ep->gateways[i].family == family)
+			return ep->gateways[i];
+
+	return (struct ip_addr){ 0 };
+}
+
+bool docker_endpoint_uses_gwbridge(const struct docker_endpoint *ep)
+{
+	return ep->gateway == DOCKER_GATEWAY_WITHHELD && !ep->sets_default_route;
+}
+
+void docker_endpoint_list_add(struct docker_endpoint_list *list, struct docker_endpoint *ep)
+{
+	list->v = array_grow(list->v, list->n, &list->room, sizeof(*list->v));
+	list->v[list->n++] = ep;
+}
+
+void docker_endpoint_list_clear(struct docker_endpoint_list *list)
+{
+	for (size_t i = 0; i < list->n; i++)
+		docker_endpoint_freep(&list->v[i]);
+	free(list->v);
+	*list = (struct docker_endpoint_list){ 0 };
+}
+
+/* ---- files ---------------------------------------------------------------- */
+
+/* An ID with a slash gets the directory's own path, which can be neither read nor replaced. */
+static char *format_record_path(const char *id)
+{
+	return xasprintf(DOCKER_ENDPOINT_DIR "/%s", strchr(id, '/') ? "" : id);
+}
+
+struct docker_endpoint *docker_endpoint_load(const char *id)
+{
+	AUTO_FREE char *path = format_record_path(id);
+	AUTO_JSON json_t *doc = *id ? json_load_file(path, 0, NULL) : NULL;
+
+	return docker_endpoint_from_json(doc);
+}
+
+int docker_endpoint_save(const struct docker_endpoint *ep, struct err *e)
+{
+	AUTO_FREE char *path = format_record_path(ep->id), *next = xasprintf("%s.next", path);
+	AUTO_JSON json_t *doc = docker_endpoint_to_json(ep);
+
+	if (file_make_dirs(DOCKER_ENDPOINT_DIR, 0700) < 0 || json_dump_file(doc, next, 0) < 0 ||
+	    rename(next, path) < 0)
+		return err_sys(e, errno, "write %s", path);
+
+	return 0;
+}
+
+bool docker_endpoint_exists(const char *id)
+{
+	AUTO_FREE char *path = format_record_path(id);
+
+	return access(path, F_OK) == 0;
+}
+
+void docker_endpoint_remove(const char *id)
+{
+	AUTO_FREE char *path = format_record_path(id);
+
+	(void)unlink(path);
+}
+
+void docker_endpoint_list_load(struct docker_endpoint_list *list)
+{
+	AUTO_DIR DIR *dir = opendir(DOCKER_ENDPOINT_DIR);
+
+	for (const struct dirent *file; dir && (file = readdir(dir));) {
+		struct docker_endpoint *ep =
+			strchr(file->d_name, '.') ? NULL : docker_endpoint_load(file->d_name);
+
+		if (ep)
+			docker_endpoint_list_add(list, ep);
+	}
+}

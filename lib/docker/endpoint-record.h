@@ -1,0 +1,134 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * endpoint-record - heddle-docker's record of each endpoint: one JSON file, named after its ID
+ *
+ * The driver writes a record at CreateEndpoint, Join and Leave, and removes it at DeleteEndpoint.
+ * `heddle` and netd only read it.  Containers run through upgrades and downgrades, so the keys in
+ * endpoint-record.c never change, and a rewrite keeps those that this release does not know.
+ * tests/stored has samples.
+ */
+#ifndef DOCKER_ENDPOINT_RECORD_H
+#define DOCKER_ENDPOINT_RECORD_H
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "lib/base/ip.h"
+
+struct err;
+
+/* Files in it whose names have a dot are not records. */
+#define DOCKER_ENDPOINT_DIR "/run/heddle/docker"
+
+/* Whether Join has told dockerd the network's gateway.  Without one, dockerd adds docker_gwbridge. */
+enum docker_gateway {
+	DOCKER_GATEWAY_UNKNOWN, /* before Join, or adopted by an earlier release */
+	DOCKER_GATEWAY_WITHHELD,
+	DOCKER_GATEWAY_RETURNED,
+};
+
+/* Who allocates the host ports that heddle publishes on an endpoint. */
+enum docker_port_allocator {
+	DOCKER_PORTS_NONE,	 /* heddle publishes none on it */
+	DOCKER_PORTS_BY_DOCKERD, /* dockerd reserves them on docker_gwbridge */
+	DOCKER_PORTS_BY_HEDDLE,	 /* as with -o ports=heddle */
+	DOCKER_PORTS_UNKNOWN,	 /* a value of a later release */
+};
+
+/*
+ * Strings are never NULL; "" means none.  Those of a loaded record last as long as it does, and one
+ * that is assigned later is borrowed.  The record owns its arrays and JSON values.
+ *
+ * libexec/docker-driver/sandbox.h explains the spare interface, and host-binding.h there a network's
+ * default host address.
+ */
+struct docker_endpoint {
+	/* ---- set by CreateEndpoint ---- */
+	const char *id;		  /* Docker's endpoint ID; the attachment's container ID */
+	const char *network_id;	  /* Docker's */
+	const char *network;	  /* heddle's name of the network */
+	const char *mac;	  /* as text */
+	struct ip_net ipv4, ipv6; /* with the subnet's prefix length; unset: none */
+	bool needs_announcement;  /* neighbours learn the MAC only from inside the container */
+
+	/* ---- set by Join, and kept by Leave ---- */
+	const char *ifname;	  /* at the ADD; dockerd renames the interface afterwards */
+	struct ip_addr *gateways; /* the network's, in the subnets of the endpoint's addresses */
+	size_t n_gateways;
+	bool has_gateway_list; /* false, unlike an empty list: an earlier release attached it */
+	enum docker_gateway gateway;
+	bool has_dns;	   /* the network has DNS names */
+	int dns_route_len; /* IPv4 prefix length of its route to heddle-names; 0: no route */
+	bool in_cluster;   /* the network spans hosts */
+
+	/* ---- set by Join, and cleared by Leave ---- */
+	const char *sandbox;	  /* Docker's SandboxKey: the path of the container's namespace */
+	bool sets_default_route;  /* heddle sets the container's default route, not dockerd */
+	bool lists_exposed_ports; /* the container has the spare only to list its exposed ports */
+	enum docker_port_allocator port_allocator;
+
+	/* With DOCKER_PORTS_BY_HEDDLE: */
+	json_t *port_mappings;	 /* the container's, as CNI's "portMappings"; NULL: none yet */
+	bool is_bound;		 /* heddle allocates them because of a default host address */
+	struct ip_addr bound_ip; /* then this network's default host address; unset: all */
+
+	/* With DOCKER_PORTS_BY_DOCKERD: */
+	struct ip_addr default_host_ip; /* the network's; unset: none */
+	uint16_t *default_ip_ports;	/* the container's ports to which it applies */
+	size_t n_default_ip_ports;
+
+	/* ---- set when the driver takes over an endpoint that netd attached, without a Join ---- */
+	bool is_adopted; /* cleared by Leave */
+	struct {
+		const char *container_id, *name, *netns; /* "" until dockerd has listed them */
+	} adopted;
+
+	json_t *source; /* private: what was parsed */
+};
+
+struct docker_endpoint_list {
+	struct docker_endpoint **v;
+	size_t n, room;
+};
+
+/* Return: a record with nothing set.  Free it, like all below, with docker_endpoint_freep(). */
+struct docker_endpoint *docker_endpoint_new(void);
+void docker_endpoint_freep(struct docker_endpoint **ep);
+
+/* Return: NULL unless @doc is an object.  A missing or malformed member counts as not set. */
+struct docker_endpoint *docker_endpoint_from_json(const json_t *doc);
+
+/* Return: owned by the caller. */
+json_t *docker_endpoint_to_json(const struct docker_endpoint *ep);
+
+/* Return: NULL if the endpoint @id has no record, or if that cannot be read. */
+struct docker_endpoint *docker_endpoint_load(const char *id);
+
+/* Replace the record atomically.  Return: 0 or a negative errno. */
+int docker_endpoint_save(const struct docker_endpoint *ep, struct err *e);
+
+bool docker_endpoint_exists(const char *id);
+void docker_endpoint_remove(const char *id);
+
+/* Append all readable records, in no particular order. */
+void docker_endpoint_list_load(struct docker_endpoint_list *list);
+
+/* Append @ep, which @list then owns. */
+void docker_endpoint_list_add(struct docker_endpoint_list *list, struct docker_endpoint *ep);
+void docker_endpoint_list_clear(struct docker_endpoint_list *list);
+
+/* Clear the members that last from Join to Leave. */
+void docker_endpoint_clear_join(struct docker_endpoint *ep);
+
+/* The endpoint's IPv4 address, or else its IPv6 address.  Return: borrowed; unset if it has neither. */
+const struct ip_net *docker_endpoint_get_address(const struct docker_endpoint *ep);
+
+/* Return: the first gateway of @family; unset if there is none. */
+struct ip_addr docker_endpoint_find_gateway(const struct docker_endpoint *ep, uint8_t family);
+
+/* Whether the container's default route is on docker_gwbridge, unless the network is internal. */
+bool docker_endpoint_uses_gwbridge(const struct docker_endpoint *ep);
+
+#endif

@@ -5,7 +5,7 @@
 KUBERNETES_SRC  := $(wildcard kubernetes/*.c kubernetes/*/*.c)
 KUBERNETESA     := $(BUILD)/libkubernetes.a
 KUBERNETES_LIBS := $(shell $(PKG_CONFIG) --libs libcurl 2>/dev/null) $(NETD_LIBS)
-KUBERNETES_UNITS := $(filter $(BUILD)/unit/kubernetes_%,$(UNITS))
+KUBERNETES_UNITS := $(filter $(BUILD)/unit/kubernetes/%,$(UNITS))
 KUBERNETES_FUZZERS := $(filter build/fuzz/kubernetes_%,$(FUZZERS))
 
 C_FILES   += $(KUBERNETES_SRC)

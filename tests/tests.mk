@@ -38,6 +38,29 @@ UNPRIVILEGED_UNITS = $(patsubst tests/%.c,$(BUILD)/%,$(shell grep -LE 'lab\.h|un
 # cmocka 2 deprecates macros such as assert_in_range(), whose replacements Debian 12's version lacks.
 $(BUILD)/obj/tests/unit/%.o: HEDDLE_CPPFLAGS += -DCMOCKA_DISABLE_DEPRECATION_WARNINGS
 
+# A unit test links the archives of its directory.  Those of lib, ipam and plugins need only the last rule.
+CLIA     := $(BUILD)/libcli.a
+LIBEXECA := $(BUILD)/liblibexec.a
+$(CLIA): $(filter-out %/main.o,$(CLI_SRC:%.c=$(BUILD)/obj/%.o))
+	$(archive)
+$(LIBEXECA): $(NAMES_SRC:%.c=$(BUILD)/obj/%.o) $(USERS_SRC:%.c=$(BUILD)/obj/%.o)
+	$(archive)
+$(filter $(BUILD)/unit/cli/% $(BUILD)/unit/host/%,$(UNITS)): $(BUILD)/unit/%: $(BUILD)/obj/tests/unit/%.o $(CLIA) $(LIBA)
+	$(call link,$(HEDDLE_LDLIBS) $(CLI_LIBS) -lcmocka)
+$(filter $(BUILD)/unit/libexec/%,$(UNITS)): $(BUILD)/unit/%: $(BUILD)/obj/tests/unit/%.o $(LIBEXECA) $(HOSTA) $(LIBA)
+	$(call link,-lev $(HEDDLE_LDLIBS) -lcmocka)
+$(filter $(BUILD)/unit/overlay/%,$(UNITS)): $(BUILD)/unit/%: $(BUILD)/obj/tests/unit/%.o $(OVERLAYA) $(LIBA)
+	$(call link,$(OVERLAY_LIBS) $(HEDDLE_LDLIBS) -lcmocka)
+$(filter $(BUILD)/unit/netd/%,$(UNITS)): $(BUILD)/unit/%: $(BUILD)/obj/tests/unit/%.o $(NETDA) $(OVERLAYA) $(LIBA)
+	$(call link,$(NETD_LIBS) -lcmocka)
+$(BUILD)/unit/%: $(BUILD)/obj/tests/unit/%.o $(LIBA)
+	$(call link,$(HEDDLE_LDLIBS) -lcmocka)
+
+# This test intercepts syncs to disk.
+$(BUILD)/unit/lib/file_test: HEDDLE_LDFLAGS += -Wl,--wrap=fsync
+# These tests fake the clock.
+$(BUILD)/unit/lib/link_test $(BUILD)/unit/netd/deferred_call_test: HEDDLE_LDFLAGS += -Wl,--wrap=clock_gettime
+
 # $(call run_tests,TESTS)
 run_tests = $(AGAIN) built CHANGED= TESTS='$(1)' && $(MAKE) --no-print-directory check CHANGED= TESTS='$(1)'
 
@@ -180,12 +203,10 @@ $(BUILD)/obj/tests/fuzz/keys_%_fuzz.o: tests/fuzz/plugin_keys.c plugins/%.c Make
 	@mkdir -p $(@D)
 	$(call say,CC)
 	$(Q)$(CC) $(HEDDLE_CPPFLAGS) $(CPPFLAGS) -DPLUGIN='"plugins/$*.c"' $(HEDDLE_CFLAGS) $(CFLAGS) -MMD -MP -c -o $@ $<
-$(BUILD)/libcli.a: $(filter-out %/main.o,$(CLI_SRC:%.c=$(BUILD)/obj/%.o)) $(BUILD)/obj/libexec/users/request.o
-	$(archive)
 $(filter $(BUILD)/replay/overlay_% $(BUILD)/replay/netd_%,$(REPLAYS)): $(BUILD)/replay/%: $(BUILD)/obj/tests/fuzz/%.o \
 		$(BUILD)/obj/tests/fuzz/replay.o $(NETDA) $(OVERLAYA) $(LIBA)
 	$(call link,$(NETD_LIBS))
-$(BUILD)/replay/%: $(BUILD)/obj/tests/fuzz/%.o $(BUILD)/obj/tests/fuzz/replay.o $(BUILD)/libcli.a $(LIBA)
+$(BUILD)/replay/%: $(BUILD)/obj/tests/fuzz/%.o $(BUILD)/obj/tests/fuzz/replay.o $(LIBEXECA) $(CLIA) $(LIBA)
 	$(call link,$(HEDDLE_LDLIBS) $(CLI_LIBS))
 
 FUZZ_SECONDS ?= 60
@@ -218,7 +239,7 @@ $(filter build/fuzz/netd_%,$(FUZZERS)): build/fuzz/%: build/fuzz/obj/tests/fuzz/
 	$(call say,LINK)
 	$(Q)clang $(FUZZ_CFLAGS) -fsanitize=fuzzer -o $@ $^ $(FUZZ_NETD_LIBS)
 
-$(filter build/fuzz/cli_%,$(FUZZERS)): build/fuzz/%: build/fuzz/obj/tests/fuzz/%.o \
+$(filter build/fuzz/cli_% build/fuzz/host_%,$(FUZZERS)): build/fuzz/%: build/fuzz/obj/tests/fuzz/%.o \
 		$(filter-out %/main.o,$(CLI_SRC:%.c=build/fuzz/obj/%.o)) $(LIB_SRC:%.c=build/fuzz/obj/%.o)
 	$(call say,LINK)
 	$(Q)clang $(FUZZ_CFLAGS) -fsanitize=fuzzer -o $@ $^ $(shell $(PKG_CONFIG) --libs $(CLI_PKGS) 2>/dev/null) $(HEDDLE_LDLIBS)
@@ -238,7 +259,7 @@ build/fuzz/%_fuzz: build/fuzz/obj/tests/fuzz/%_fuzz.o build/fuzz/libheddle.a
 	$(call say,LINK)
 	$(Q)clang $(FUZZ_CFLAGS) -fsanitize=fuzzer -o $@ $^ $(HEDDLE_LDLIBS)
 
-H_FILES  := $(wildcard lib/*/*.h libexec/*/*.h ipam/*.h plugins/*/*.h host/*/*.h cli/*.h cli/*/*.h overlay/*/*.h netd/*.h netd/*/*.h netd/*/*/*.h tests/*/*.h tests/*/*/*.h tests/lib/c/*/*.h)
+H_FILES  := $(wildcard lib/*/*.h libexec/*/*.h ipam/*.h plugins/*/*.h host/*/*.h cli/*.h cli/*/*.h overlay/*/*.h netd/*.h netd/*/*.h netd/*/*/*.h tests/*/*.h tests/unit/*/*.h tests/*/*/*.h tests/lib/c/*/*.h)
 C_FILES  := $(LIB_SRC) $(wildcard lib/static/*.c) $(PLUGIN_SRC) $(HELPER_SRC) $(NAMES_SRC) $(PORTS_SRC) $(FASTPATH_SRC) $(wildcard libexec/docker-driver/*.c libexec/docker-plugin/*.c) $(NETAVARK_SRC) $(USERS_SRC) $(CLI_SRC) $(OVERLAY_SRC) $(NETD_SRC) $(SIM_SRC) $(EXPLORE_SRC) $(PLANE_SRC) tests/lib/c/ask.c tests/fuzz/replay.c $(UNIT_SRC) $(FUZZ_SRC)
 # Every file that says in its name or its first lines that it is for a shell.
 SH_FILES  = $(sort $(shell find . \( -name .git -o -path ./build -o -name corpus \) -prune -o -type f -exec awk ' \

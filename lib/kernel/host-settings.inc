@@ -5,7 +5,7 @@
  *	SETTING(name, path below /proc/sys, when it is restored, heddle's value, reason)
  *	RULE(rule, when it is removed, reason)
  *
- * A "*" in a path stands for an interface.  See host-settings.h.  tests/unit/host_settings_test.c
+ * A "*" in a path stands for an interface.  See host-settings.h.  tests/unit/lib/host_settings_test.c
  * renders this table in heddle-restore-host(8).
  */
 SETTING(IP_FORWARD, "net/ipv4/ip_forward", WITH_FORWARDING, "2",

@@ -22,7 +22,7 @@
 #include "overlay/rows/row-replication.h"
 #include "overlay/members/broadcast-queue.h"
 #include "tests/fuzz/overlay_sent.h"
-#include "tests/unit/overlay_lax.h"
+#include "tests/unit/overlay_fake_signatures.h"
 
 #define RECORDS 512
 

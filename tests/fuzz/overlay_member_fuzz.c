@@ -16,7 +16,7 @@
 #include "tests/fuzz/overlay_sent.h"
 
 #define LAX_SIGNED 0
-#include "tests/unit/overlay_lax.h"
+#include "tests/unit/overlay_fake_signatures.h"
 
 static uint64_t dice;
 

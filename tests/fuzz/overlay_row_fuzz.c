@@ -14,7 +14,7 @@
 #include "overlay/members/private.h"
 #include "overlay/rows/private.h"
 #include "tests/fuzz/overlay_sent.h"
-#include "tests/unit/overlay_lax.h"
+#include "tests/unit/overlay_fake_signatures.h"
 
 static const struct network_id network = { "a network" };
 

@@ -3,7 +3,7 @@
 #ifndef CACHE_LAB_H
 #define CACHE_LAB_H
 
-#include "cli/print/subcommand-args.h"
+#include "host/base/paths.h"
 
 struct lab {
 	char dir[64];
@@ -15,7 +15,7 @@ static int lab_setup(void **state)
 	struct lab *lab = calloc(1, sizeof(*lab));
 
 	assert_non_null(lab);
-	snprintf(lab->dir, sizeof(lab->dir), "/tmp/cli_cache_lab.XXXXXX");
+	snprintf(lab->dir, sizeof(lab->dir), "/tmp/cache_lab.XXXXXX");
 	assert_non_null(mkdtemp(lab->dir));
 	lab->env.cache_dir = lab->dir;
 	*state = lab;

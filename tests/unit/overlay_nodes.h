@@ -16,7 +16,7 @@
 #include "overlay/members/members.h"
 #include "overlay/rows/row-replication.h"
 #include "overlay/secure/frame.h"
-#include "tests/unit/overlay_lax.h"
+#include "tests/unit/overlay_fake_signatures.h"
 
 #define NODES	 3
 #define WIRE_MAX 4096

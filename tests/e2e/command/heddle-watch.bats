@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# heddle repair --watch as a work queue: pending work, blocking and retries.  tests/unit/cli_work_queue_test.c covers
+# heddle repair --watch as a work queue: pending work, blocking and retries.  tests/unit/host/work_queue_test.c covers
 # the timing.
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # jq programs; bats runs each test in a subshell

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# confined - the processes that parse containers' packets; tests/unit/confine_test.c has what they cannot do
+# confined - the processes that parse containers' packets; tests/unit/lib/confine_test.c has what they cannot do
 
 load ../../lib/cni
 

@@ -99,7 +99,9 @@ def run_baseline(log: Path) -> None:
 
 def read_passed_tests(file: str) -> dict[int, str]:
     """The tests that passed in the first run, by number.  A unit test program counts as one test."""
-    log = Path("build/logs", Path(file).name + ".tap")
+    log = Path("build/logs", file.replace("/", "-") + ".tap")  # only if another file has the same name
+    if not log.exists():
+        log = Path("build/logs", Path(file).name + ".tap")
     if not log.exists():
         return {}
     text = log.read_text(errors="replace")

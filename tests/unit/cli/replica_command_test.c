@@ -1,0 +1,194 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * replica_command_test - engine commands for service replicas, and the file that stores a command
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#include "cli/print/subcommand-args.h"
+#include "cli/services/replica-command.h"
+#include "cli/services/replica-set.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+
+/* Split a command line into a JSON array of arguments. */
+static json_t *split_command(const char *text)
+{
+	AUTO_FREE char *copy = strdup(text);
+	json_t *ret = json_array();
+
+	for (char *at = strtok(copy, " "); at; at = strtok(NULL, " "))
+		json_array_append_new(ret, json_string(at));
+
+	return ret;
+}
+
+static void assert_command(json_t *command, const char *text)
+{
+	AUTO_JSON json_t *got = command, *want = split_command(text);
+	AUTO_FREE char *a = json_dumps(got, 0), *b = json_dumps(want, 0);
+
+	assert_string_equal(a, b);
+}
+
+static void only_run_commands_with_arguments_are_accepted(void **state)
+{
+	static const struct {
+		const char *text;
+		int want;
+	} rows[] = {
+		{ "podman run nginx", 0 },	 { "podman --root /srv run -d nginx", 0 },
+		{ "docker run", -EINVAL },	 { "podman", -EINVAL },
+		{ "podman start web", -EINVAL },
+	};
+	struct err e;
+
+	(void)state;
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		AUTO_JSON json_t *command = split_command(rows[i].text);
+
+		assert_int_equal(replica_command_check(command, &e), rows[i].want);
+	}
+}
+
+static void engine_commands_are_built_for_replicas(void **state)
+{
+	AUTO_JSON json_t *command = split_command("podman --root /srv run -e A=1 nginx --fast");
+	AUTO_JSON json_t *once = split_command("docker run --rm nginx");
+	const struct replica_service s = { "hello", "web", command }, t = { "hello", "web", once };
+
+	(void)state;
+	assert_command(
+		replica_build_run_command(&s, 3),
+		"podman --root /srv run --detach --name hello.3 --network web --network-alias "
+		"hello "
+		"--label heddle.service=hello --label heddle.command=e40e1bc3 --restart always -e "
+		"A=1 nginx --fast");
+	assert_command(replica_build_run_command(&t, 1),
+		       "docker run --detach --name hello.1 --network web --network-alias hello "
+		       "--label heddle.service=hello --label heddle.command=3e96d8dc --rm nginx");
+	assert_command(replica_build_remove_command(&s, 12),
+		       "podman --root /srv rm --force hello.12");
+}
+
+static void only_options_before_the_image_suppress_the_restart_policy(void **state)
+{
+	static const struct {
+		const char *text;
+		bool restarts;
+	} rows[] = {
+		{ "docker run image --rm", true },
+		{ "docker run image tool --restart=now", true },
+		{ "docker run -e A=1 --name=x image --rm", true },
+		{ "docker run --init image --rm", true },
+		{ "docker run -it image --rm", true },
+		{ "docker run -p80:80 image --rm", true },
+		{ "docker run -- image --rm", true },
+		{ "docker run -e A=1 --rm image", false },
+		{ "docker run -itp 80:80 --rm image", false },
+		{ "docker run --oom-score-adj -1 --restart no image", false },
+		{ "docker run --unknown-switch --rm image", false },
+		{ "docker run --unknown-option value --restart=no image", false },
+	};
+
+	(void)state;
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		AUTO_JSON json_t *command = split_command(rows[i].text);
+		const struct replica_service s = { "hello", "web", command };
+		AUTO_JSON json_t *run = replica_build_run_command(&s, 1);
+		AUTO_FREE char *text = json_dumps(run, JSON_COMPACT);
+
+		if ((strstr(text, "\"--restart\",\"always\"") != NULL) != rows[i].restarts)
+			fail_msg("%s: %s", rows[i].text, text);
+	}
+}
+
+static void resources_that_two_tasks_cannot_share_are_found(void **state)
+{
+	static const char *const rows[][2] = {
+		{ "docker run -v data:/data image", "a writable volume" },
+		{ "docker run -v ro:/data image", "a writable volume" },
+		{ "docker run -itv/srv:/srv:z image", "a writable volume" },
+		{ "docker run --volumes-from=db image", "a writable volume" },
+		{ "docker run --mount type=bind,src=/a,dst=/b,ro=false image",
+		  "a writable volume" },
+		{ "docker run -v /a:/b:z,ro --mount type=volume,dst=/c,readonly image", "" },
+		{ "docker run --mount=type=tmpfs,dst=/c -e p -P image -v /a -p 80", "" },
+		{ "docker run --init -p80:80 image", "a host port" },
+		{ "docker run --publish=80:80 image", "a host port" },
+		{ "docker run --ip 10.1.0.5 image", "a fixed address" },
+		{ "podman run --network back:ip=10.1.0.5 image", "a fixed address" },
+		{ "podman run --network back image", "" },
+	};
+
+	(void)state;
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		AUTO_JSON json_t *command = split_command(rows[i][0]);
+
+		if (strcmp(replica_find_exclusive_resource(command) ?: "", rows[i][1]) != 0)
+			fail_msg("%s", rows[i][0]);
+	}
+}
+
+static void the_replica_list_is_split_into_running_and_exited(void **state)
+{
+	const struct replica_service s = { "hello", "web", NULL };
+	AUTO_JSON json_t *running = NULL, *ended = NULL;
+	AUTO_FREE char *a = NULL, *b = NULL;
+
+	(void)state;
+	replica_parse_list(&s,
+			   "hello.10 running\nhello.2 exited\nhello.1 Up 2 seconds ago\n"
+			   "hello.x running\nhello running\nhellos.4 running\n",
+			   &running, &ended);
+	a = json_dumps(running, JSON_COMPACT);
+	b = json_dumps(ended, JSON_COMPACT);
+	assert_string_equal(a, "[1,10]");
+	assert_string_equal(b, "[2]");
+}
+
+/* A directory occupies the file's path. */
+static void a_failed_save_leaves_no_file_behind(void **state)
+{
+	AUTO_JSON json_t *command = split_command("podman run nginx");
+	char dir[] = "/tmp/heddle-replicas-XXXXXX", services[64], file[80];
+	const struct host_paths env = { .state_dir = dir };
+	AUTO(replica_set_clear) struct replica_set set = { .env = &env, .lock = -1 };
+	struct err e;
+
+	(void)state;
+	assert_non_null(mkdtemp(dir));
+	snprintf(services, sizeof(services), "%s/services", dir);
+	snprintf(file, sizeof(file), "%s/1.json", services);
+	assert_int_equal(mkdir(services, 0700), 0);
+	assert_int_equal(mkdir(file, 0700), 0);
+	assert_int_equal(replica_set_store_command(&set, "1", "hello", "web", command, &e),
+			 -EISDIR);
+	assert_int_equal(rmdir(file), 0);
+	assert_int_equal(rmdir(services), 0);
+	assert_int_equal(rmdir(dir), 0);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(only_run_commands_with_arguments_are_accepted),
+		cmocka_unit_test(engine_commands_are_built_for_replicas),
+		cmocka_unit_test(only_options_before_the_image_suppress_the_restart_policy),
+		cmocka_unit_test(resources_that_two_tasks_cannot_share_are_found),
+		cmocka_unit_test(the_replica_list_is_split_into_running_and_exited),
+		cmocka_unit_test(a_failed_save_leaves_no_file_behind),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,173 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* allow_list_test - the text and JSON forms of a network's allow-lists */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "lib/base/allow-list.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/json-reader.h"
+#include "lib/base/memory.h"
+
+static void lists_have_one_canonical_text_that_survives_json(void **)
+{
+	static const struct {
+		const char *text, *canonical;
+		enum allow_direction direction;
+	} cases[] = {
+		{ "none", "none" },
+		{ " all\n", "all" },
+		{ "internet, lan host:22/tcp,dns,internet", "internet,lan,host:22,dns" },
+		{ "10.0.0.1/32:53-53/UDP,10.0.0.1:53/udp", "10.0.0.1:53/udp" },
+		{ "10.0.0.0/8/tcp,internet/icmp", "10.0.0.0/8/tcp,internet/icmp" },
+		{ "2001:DB8::1,2001:db8::1/128:443", "2001:db8::1,[2001:db8::1]:443" },
+		{ "[2001:db8::/32]:1-65535/sctp", "2001:db8::/32:1-65535/sctp" },
+		{ "except=[fd00::1]:25,except=10.1.0.0/16",
+		  "except=[fd00::1]:25,except=10.1.0.0/16" },
+		{ "dev=wg0:443,dev=eth0.10", "dev=wg0:443,dev=eth0.10" },
+		{ "PyPI.Example.:443,*.example.com", "pypi.example:443,*.example.com" },
+		{ "any:443,192.0.2.0/24,except=192.0.2.7", "any:443,192.0.2.0/24,except=192.0.2.7",
+		  ALLOW_INGRESS },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		AUTO(allow_list_clear) struct allow_list list = { 0 }, again = { 0 };
+		AUTO_FREE char *text = NULL, *text_again = NULL;
+		AUTO_JSON json_t *rules = NULL;
+
+		assert_int_equal(allow_list_parse(cases[i].text, cases[i].direction, &list, NULL),
+				 0);
+		text = allow_list_format(&list);
+		assert_string_equal(text, cases[i].canonical);
+		rules = allow_list_to_json(&list, cases[i].direction);
+		assert_int_equal(allow_json_has_keywords(rules), list.is_set);
+		assert_int_equal(allow_list_from_json(rules, cases[i].direction, &again, NULL), 0);
+		text_again = allow_list_format(&again);
+		assert_string_equal(text_again, text);
+	}
+}
+
+static void invalid_lists_are_refused_with_the_reason(void **)
+{
+	static const struct {
+		const char *text, *reason;
+		enum allow_direction direction;
+	} cases[] = {
+		{ " , ", "write none" },
+		{ "none,lan", "none cannot be combined" },
+		{ "lan,all", "all cannot be combined" },
+		{ "interent", "use a CIDR, internet" },
+		{ "network", "use a CIDR, internet" },
+		{ "10.0.0.1/8", "host bits" },
+		{ "10.0.0.256", "not an IP address" },
+		{ "10.0.0.0/33", "not an IP address" },
+		{ "[::1", "not an IP address" },
+		{ "lan:0", "1 to 65535" },
+		{ "lan:", "1 to 65535" },
+		{ "lan:65536", "1 to 65535" },
+		{ "lan:90-80", "1 to 65535" },
+		{ "lan:80/icmp", "a port needs" },
+		{ "lan/gre", "tcp, udp, sctp or icmp" },
+		{ "dns:53", "takes no port" },
+		{ "dev=wg*", "interface name" },
+		{ "dev=sixteen-letters-", "interface name" },
+		{ "except=lan", "not an IP address" },
+		{ "a.*.example.com", "such as" },
+		{ "a..example.com", "such as" },
+		{ "any", "stands for clients" },
+		{ "internet", "a client is", ALLOW_INGRESS },
+		{ "example.com", "a client is", ALLOW_INGRESS },
+		{ "everyone", "a client is", ALLOW_INGRESS },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		struct allow_list list = { 0 };
+		struct err e = { 0 };
+
+		if (allow_list_parse(cases[i].text, cases[i].direction, &list, &e) != -EINVAL ||
+		    !strstr(e.msg, cases[i].reason))
+			fail_msg("%s: %s", cases[i].text, e.msg);
+	}
+}
+
+static void json_rules_that_could_open_too_much_are_refused(void **)
+{
+	static const char *const cases[] = {
+		"[{\"to\":\"lan\",\"prot\":\"tcp\"}]",
+		"[{\"to\":\"lan\",\"port\":80}]",
+		"[{\"to\":\"lan\",\"cidr\":\"10.0.0.0/8\"}]",
+		"[{\"to\":null}]",
+		"[{\"from\":\"any\"}]",
+		"[{\"to\":\"network\",\"protocol\":\"tcp\"}]",
+		"[{\"to\":\"lan\",\"protocol\":\"tcp\",\"port\":-1}]",
+		"[\"lan\"]",
+		"{}",
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		AUTO_JSON json_t *rules = json_loads(cases[i], 0, NULL);
+		struct allow_list list = { 0 };
+
+		assert_non_null(rules);
+		assert_int_equal(allow_list_from_json(rules, ALLOW_EGRESS, &list, NULL), -EINVAL);
+	}
+}
+
+/* Parse @n entries such as "PREFIX1", and then an invalid one if @ends_badly. */
+static int parse_numbered(const char *prefix, size_t n, bool ends_badly, struct err *e)
+{
+	AUTO(allow_list_clear) struct allow_list list = { 0 };
+	AUTO_FREE char *text = xcalloc(n + 1, 32);
+	char *end = text;
+
+	for (size_t i = 1; i <= n; i++)
+		end += sprintf(end, "%s%zu,", prefix, i);
+	*end = ends_badly ? '?' : '\0';
+
+	return allow_list_parse(text, ALLOW_EGRESS, &list, e);
+}
+
+static void parsing_stops_at_the_limits(void **)
+{
+	struct err e = { 0 };
+
+	assert_int_equal(parse_numbered("lan:", ALLOW_MAX_ENTRIES, false, &e), 0);
+	assert_int_equal(parse_numbered("lan:", ALLOW_MAX_ENTRIES, true, &e), -EINVAL);
+	assert_non_null(strstr(e.msg, "more than 256 entries"));
+	assert_int_equal(parse_numbered("example.com:", ALLOW_MAX_NAMES, false, &e), 0);
+	assert_int_equal(parse_numbered("example.com:", ALLOW_MAX_NAMES + 1, true, &e), -EINVAL);
+	assert_non_null(strstr(e.msg, "more than 128 names"));
+}
+
+static void a_wildcard_covers_only_the_names_below_it(void **)
+{
+	struct allow_entry wildcard, exact;
+
+	assert_int_equal(allow_entry_parse("*.example.com", ALLOW_EGRESS, &wildcard, NULL), 0);
+	assert_int_equal(allow_entry_parse("example.com", ALLOW_EGRESS, &exact, NULL), 0);
+	assert_true(allow_entry_matches_name(&wildcard, "a.B.Example.com"));
+	assert_false(allow_entry_matches_name(&wildcard, "example.com"));
+	assert_false(allow_entry_matches_name(&wildcard, "badexample.com"));
+	assert_true(allow_entry_matches_name(&exact, "EXAMPLE.com"));
+	assert_false(allow_entry_matches_name(&exact, "a.example.com"));
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(lists_have_one_canonical_text_that_survives_json),
+		cmocka_unit_test(invalid_lists_are_refused_with_the_reason),
+		cmocka_unit_test(json_rules_that_could_open_too_much_are_refused),
+		cmocka_unit_test(parsing_stops_at_the_limits),
+		cmocka_unit_test(a_wildcard_covers_only_the_names_below_it),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

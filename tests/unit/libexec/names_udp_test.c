@@ -1,0 +1,256 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * names_udp_test - UDP queries to the DNS server, in a private network namespace
+ *
+ * 127.0.0.1 acts as a container named web.  The host's name server never responds.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+#include <poll.h>
+
+#include "libexec/names/udp.c" /* NOLINT(bugprone-suspicious-include) */
+#include "tests/unit/lab.h"
+
+#define PATIENCE_MS 10000
+
+static const char names[] = "heddle-names 1 heddle.internal\n"
+			    "- lo lo idweb 127.0.0.1 web\n";
+
+struct server {
+	struct dns_zones zones;
+	struct forwarder forwarder;
+	struct udp udp;
+	struct sockets sockets;
+	struct sockaddr_in at;
+	int silent;
+};
+
+static int server_bind(const char *address, uint16_t port, struct sockaddr_in *ret)
+{
+	int fd = socket(AF_INET, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0), on = 1;
+	socklen_t len = sizeof(*ret);
+
+	*ret = (struct sockaddr_in){ .sin_family = AF_INET, .sin_port = htons(port) };
+	assert_int_equal(inet_pton(AF_INET, address, &ret->sin_addr), 1);
+	assert_int_equal(setsockopt(fd, IPPROTO_IP, IP_PKTINFO, &on, sizeof(on)), 0);
+	assert_int_equal(bind(fd, (const void *)ret, sizeof(*ret)), 0);
+	assert_int_equal(getsockname(fd, (void *)ret, &len), 0);
+
+	return fd;
+}
+
+/* Packet delivery may take a moment. */
+static void await_packet(int fd)
+{
+	struct pollfd in = { .fd = fd, .events = POLLIN };
+
+	assert_int_equal(poll(&in, 1, PATIENCE_MS), 1);
+}
+
+static void write_file(const char *dir, const char *name, const char *text)
+{
+	char path[256];
+	FILE *f;
+
+	snprintf(path, sizeof(path), "%s/%s", dir, name);
+	f = fopen(path, "we");
+	assert_non_null(f);
+	fputs(text, f);
+	fclose(f);
+}
+
+static int open_server(void **state)
+{
+	static char dir[] = "/tmp/server-udp-XXXXXX", resolv[sizeof(dir) + 16];
+	static struct server s;
+	struct sockaddr_in silent;
+
+	if (lab_setup_route(state) < 0)
+		return -1;
+	if (!*state)
+		return 0;
+	nl_close(*state);
+	free(lab_run("ip link set lo up"));
+	assert_non_null(mkdtemp(dir));
+	write_file(dir, "blue", names);
+	write_file(dir, ".resolv.conf", "nameserver 127.0.0.9\n");
+	snprintf(resolv, sizeof(resolv), "%s/.resolv.conf", dir);
+	for (int i = 0; i < SOCKETS_KINDS; i++)
+		s.sockets.fd[i] = -1;
+	s.sockets.fd[SOCKETS_UDP4] = server_bind("127.0.0.1", 0, &s.at);
+	s.sockets.fd[SOCKETS_BATCH] = memfd_create("batch", MFD_CLOEXEC);
+	s.silent = server_bind("127.0.0.9", 53, &silent);
+	s.zones.dir = dir;
+	s.forwarder = (struct forwarder){ ev_default_loop(EVFLAG_AUTO), resolv, .set_writer = -1 };
+	s.udp = (struct udp){ s.forwarder.loop, &s.zones, &s.forwarder };
+	assert_done(zones_load_and_watch(&s.zones, s.udp.loop, &lab_err));
+	assert_done(dns_udp_server_start(&s.udp, &s.sockets, &lab_err));
+	*state = &s;
+
+	return 0;
+}
+
+/* The event loop stays: its timers own the queries that the tests leave pending. */
+static int close_server(void **state)
+{
+	struct server *s = *state;
+	char line[256];
+
+	if (!s)
+		return 0;
+	snprintf(line, sizeof(line), "rm -r '%s'", s->zones.dir);
+	free(lab_run(line));
+
+	return 0;
+}
+
+static struct server *server_of(void **state)
+{
+	if (!*state)
+		skip();
+
+	return *state;
+}
+
+/* Build an address query with the ID @id. */
+static size_t build_query(uint8_t *ret, uint16_t id, const char *name)
+{
+	uint8_t *at = ret + DNS_HEADER;
+
+	memset(ret, 0, DNS_HEADER);
+	dns_put16(ret, id);
+	ret[2] = ret[5] = 1;
+	for (size_t len; *name; name += len + (name[len] == '.')) {
+		len = strcspn(name, ".");
+		*at++ = (uint8_t)len;
+		memcpy(at, name, len);
+		at += len;
+	}
+	*at++ = 0;
+	dns_put16(at, DNS_A);
+	dns_put16(at + 2, DNS_IN);
+
+	return (size_t)(at + 4 - ret);
+}
+
+/* ---- empty datagrams -------------------------------------------------------- */
+
+static void answers_queries_queued_behind_an_empty_datagram(void **state)
+{
+	struct server *s = server_of(state);
+	struct sockaddr_in own;
+	int fd = server_bind("127.0.0.1", 0, &own);
+	uint8_t packet[DNS_UDP_SIZE];
+
+	assert_int_equal(connect(fd, (const void *)&s->at, sizeof(s->at)), 0);
+	for (uint16_t id = 0; id < 6; id++) {
+		size_t len = id % 3 == 0 ? 0 : build_query(packet, id, "web");
+
+		assert_int_equal(send(fd, packet, len, 0), len);
+	}
+	/* Usually all of them are queued by the time the server reads its socket. */
+	await_packet(s->sockets.fd[SOCKETS_UDP4]);
+	for (uint16_t id = 0; id < 6; id++) {
+		if (id % 3 == 0)
+			continue;
+		for (int ms = 0; ms < PATIENCE_MS && recv(fd, packet, 1, MSG_PEEK) < 0; ms++) {
+			ev_run(s->udp.loop, EVRUN_NOWAIT);
+			usleep(1000);
+		}
+		assert_true(recv(fd, packet, sizeof(packet), 0) > DNS_HEADER);
+		assert_int_equal(dns_get16(packet), id);
+	}
+	assert_int_equal(recv(fd, packet, sizeof(packet), 0), -1);
+	close(fd);
+}
+
+/* ---- takeover from a killed server ----------------------------------------- */
+
+/* Count the queries that reached the host's name server for a one-letter name in "example". */
+static size_t count_upstream_queries(const struct server *s, uint8_t letter)
+{
+	uint8_t packet[DNS_UDP_SIZE];
+	size_t n = 0;
+
+	do {
+		await_packet(s->silent);
+		while (recv(s->silent, packet, sizeof(packet), 0) > 0)
+			n += packet[DNS_HEADER + 1] == letter;
+	} while (n == 0);
+
+	return n;
+}
+
+/*
+ * Simulate a previous server that had @n pending queries for a.example and had read one for
+ * b.example.  Return: the socket that sent the latter.
+ */
+static int leave_pending_queries(struct server *s, size_t n)
+{
+	struct udp_memory *m = s->udp.memory;
+	uint8_t packet[DNS_UDP_SIZE];
+	struct sockaddr_in own;
+	int fd = server_bind("127.0.0.1", 0, &own);
+	size_t len = build_query(packet, 7, "b.example");
+
+	for (size_t i = 0; i < MAX_FORWARDED; i++) {
+		struct udp_saved *saved = &m->saved[i];
+
+		saved->client.ip4 = own;
+		/* No more than the per-container limit. */
+		saved->client.ip4.sin_addr.s_addr =
+			htonl(INADDR_LOOPBACK + 1 + (uint32_t)(i / MAX_FORWARDED_PER_CLIENT));
+		saved->len = i < n ? (uint16_t)build_query(saved->packet, (uint16_t)i, "a.example")
+				   : 0;
+	}
+	assert_int_equal(sendto(fd, packet, len, 0, (const void *)&s->at, sizeof(s->at)), len);
+	await_packet(s->sockets.fd[SOCKETS_UDP4]);
+	assert_int_equal(recvmmsg(s->sockets.fd[SOCKETS_UDP4], m->batch.packets, BATCH_SIZE,
+				  MSG_DONTWAIT, NULL),
+			 1);
+
+	return fd;
+}
+
+static void takes_over_each_pending_query_once(void **state)
+{
+	struct server *s = server_of(state);
+	static struct udp next; /* its queries stay pending */
+	int fd = leave_pending_queries(s, 100);
+
+	next = s->udp;
+	assert_done(dns_udp_server_start(&next, &s->sockets, &lab_err));
+	assert_int_equal(count_upstream_queries(s, 'b'), 1);
+	close(fd);
+}
+
+static void refuses_a_query_when_the_table_is_full(void **state)
+{
+	struct server *s = server_of(state);
+	static struct udp next;
+	int fd = leave_pending_queries(s, MAX_FORWARDED);
+	uint8_t packet[DNS_UDP_SIZE];
+
+	next = s->udp;
+	assert_done(dns_udp_server_start(&next, &s->sockets, &lab_err));
+	await_packet(fd);
+	assert_true(recv(fd, packet, sizeof(packet), 0) > DNS_HEADER);
+	assert_int_equal(dns_get16(packet), 7);
+	assert_int_equal(dns_rcode(packet), DNS_SERVFAIL);
+	close(fd);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(answers_queries_queued_behind_an_empty_datagram),
+		cmocka_unit_test(takes_over_each_pending_query_once),
+		cmocka_unit_test(refuses_a_query_when_the_table_is_full),
+	};
+
+	return cmocka_run_group_tests(tests, open_server, close_server);
+}

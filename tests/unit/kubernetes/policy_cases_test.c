@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * policy_cases_test - the NetworkPolicy cases of tests/kubernetes/policies.json, which also run on
- * a real cluster
+ * policy_cases_test - the NetworkPolicy cases of tests/system/kubernetes/policies.json, which
+ * also run on a real cluster
  */
 #include "tests/unit/json_text.h"
 
@@ -11,7 +11,7 @@
 #include "lib/base/err.h"
 #include "tests/unit/policy_packets.h"
 
-#define FILE_NAME "tests/kubernetes/policies.json"
+#define FILE_NAME "tests/system/kubernetes/policies.json"
 
 static const char *const spaces[] = { "x", "y", "z" }, *const names[] = { "a", "b", "c" };
 static const char *const nodes[] = { "n1", "n2" };

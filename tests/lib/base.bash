@@ -66,6 +66,15 @@ fail() {
 	return 1
 }
 
+# not COMMAND…: unlike `! COMMAND`, this fails a test, and can be an argument of wait_for
+not() { ! "$@"; }
+
+# fails_with TEXT COMMAND…: sets $status and $output
+fails_with() {
+	run "${@:2}"
+	[[ $status -ne 0 && $output == *"$1"* ]] || { echo "status $status: $output" >&2; return 1; }
+}
+
 # jq_true ARGUMENT…: like jq -e, but false on empty input, such as after a failed command.  jq 1.6 treats that as true.
 jq_true() {
 	local said

@@ -47,6 +47,9 @@ netd_ask() { on_host "$1" "$NETD_ASK" "${@:2}"; }
 
 netd_answers() { netd_ask "$1" status >/dev/null 2>&1; }
 
+# netd_is_up HOST: it is a member of its cluster
+netd_is_up() { [[ $(netd_ask "$1" status | jq -r .cluster.phase) == up ]]; }
+
 netd_is_running() { kill -0 "${NETD_PIDS[$1]}" 2>/dev/null; }
 
 netd_has_started() {
@@ -288,6 +291,12 @@ overlay_detach() {
 container_attach() {
 	container_new "$1" "$2"
 	heddle "$1" attach "${@:3}" "$2" >/dev/null
+}
+
+# container_serve HOST NAME SOCAT-ADDRESS [6]: a server on TCP port 80 until the test ends, such as "SYSTEM:echo hello" or PIPE
+container_serve() {
+	daemon_start "$1" "server-$2" ip netns exec "$2" socat "TCP${4:-}-LISTEN:80,fork,reuseaddr" "$3"
+	wait_for_server tcp 80 in_container "$1" "$2"
 }
 
 # repair_watch HOST…: run what the heddle-repair unit runs

@@ -148,6 +148,9 @@ on_underlay() { nsenter --target "$UNDERLAY_PID" --mount --net -- "$@"; }
 # heddle HOST ARGUMENT…
 heddle() { on_host "$1" "$HEDDLE" --cni-plugin-path "$PLUGINS" "${@:2}"; }
 
+# doctor_matches HOST REGEX: a line of doctor's output does
+doctor_matches() { heddle "$1" doctor | grep -q -e "$2"; }
+
 # finding HOST TEXT: print the fix that doctor suggests for a finding that contains TEXT
 finding() { heddle "$1" doctor --json | jq_true -r --arg text "$2" '[.[] | select(.finding | contains($text))][0].mend'; }
 # apply_fix HOST TEXT: run that fix

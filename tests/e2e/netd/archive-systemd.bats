@@ -3,7 +3,7 @@
 #
 # The static archive's install script on a host with a real systemd.
 
-# shellcheck disable=SC2016,SC2154 # for inner shells; lib.bash sets what it says
+# shellcheck disable=SC2016,SC2154 # for inner shells; tests/lib sets variables
 load ../../lib/cluster
 load ../../lib/systemd
 

@@ -12,10 +12,7 @@ teardown() { hosts_teardown; }
 
 # serve HOST CONTAINER: an echo server on port 80, in both families
 serve() {
-	nsenter --target "${HOST_PIDS[$1]}" --mount --net -- ip netns exec "$2" \
-		socat TCP6-LISTEN:80,fork,reuseaddr PIPE >/dev/null 2>&1 3>&- &
-	NETD_PIDS["server $2"]=$!
-	wait_for_server tcp 80 in_container "$1" "$2"
+	container_serve "$1" "$2" PIPE 6
 }
 
 # echoes ADDRESS:PORT COMMAND…, is_refused ADDRESS:PORT COMMAND…: COMMAND enters the client's namespace
@@ -134,7 +131,7 @@ list_is() { [[ $(heddle "$1" network inspect web | jq -r '.[0].Options["allow-eg
 	will_reach a c "$(container_address b c 4)"
 }
 
-has_filter() { [[ $(on_host "$1" tc filter show dev "$(heddle "$1" network inspect -f '{{.Interface}}' web)" ingress) == *"pref 104"* ]]; }
+bridge_has_filter() { [[ $(on_host "$1" tc filter show dev "$(heddle "$1" network inspect -f '{{.Interface}}' web)" ingress) == *"pref 104"* ]]; }
 
 # bats test_tags=slow
 @test "a service's port counts as host, the lists spare the network and the nodes, and they leave a node without containers" {
@@ -163,7 +160,7 @@ has_filter() { [[ $(on_host "$1" tc filter show dev "$(heddle "$1" network inspe
 	done
 
 	heddle b detach c2
-	has_filter b
+	bridge_has_filter b
 	update --allow-egress all --allow-ingress all
-	if has_filter b || on_host b nft list ruleset | grep -q allow_; then fail "node b still has the lists"; fi
+	if bridge_has_filter b || on_host b nft list ruleset | grep -q allow_; then fail "node b still has the lists"; fi
 }

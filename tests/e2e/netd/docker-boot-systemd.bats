@@ -3,7 +3,7 @@
 #
 # A host with systemd, heddle's units and a real dockerd reboots: Docker still sets the policy of FORWARD to DROP.
 
-# shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # for inner shells and lib.bash; bats runs each test in a subshell
+# shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # for inner shells and tests/lib; bats runs each test in a subshell
 load ../../lib/cluster
 load ../../lib/systemd
 
@@ -53,7 +53,6 @@ policy() { on_machine a iptables -S FORWARD | head -n1; }
 has_link() { on_machine a ip link show "$1" >/dev/null 2>&1; }
 forwarding_is() { [[ $(on_machine a sysctl -n net.ipv4.ip_forward) == "$1" ]]; }
 filters_transit() { on_machine a nft list table ip heddle_transit >/dev/null 2>&1; }
-is_up() { [[ $(netd_ask a status | jq -r .cluster.phase) == up ]]; }
 
 @test "the FORWARD policy is DROP after a boot, even if netd enabled forwarding before dockerd started" {
 	boot
@@ -64,7 +63,7 @@ is_up() { [[ $(netd_ask a status | jq -r .cluster.phase) == up ]]; }
 	on_machine a systemctl enable --quiet --now heddle-repair.service heddle-netd.service heddle-docker.socket heddle-docker-sync.service
 	on_machine a heddle network create -o com.docker.network.bridge.name=web0 web
 	on_machine a netd init
-	wait_for is_up
+	wait_for netd_is_up a
 	on_machine a heddle network create --driver overlay blue
 	on_machine a heddle service create --network blue --publish 8080:80 hello
 	[[ $(on_machine a cat /var/lib/heddle/forwarding) == all ]]
@@ -107,7 +106,7 @@ is_up() { [[ $(netd_ask a status | jq -r .cluster.phase) == up ]]; }
 	boot
 	on_machine a systemctl start heddle-netd.service
 	on_machine a netd init
-	wait_for is_up
+	wait_for netd_is_up a
 	on_machine a heddle network create --driver overlay blue
 	forwarding_is 0
 	on_machine a heddle service create --network blue --publish 8080:80 hello

@@ -49,8 +49,8 @@ relax_conntrack() {
 }
 need_br_netfilter() { [[ -d /proc/sys/net/bridge ]] || skip "kernel: no br_netfilter"; }
 
-# configure FILTER: changes the plugin of the bridge network web, or of $NETWORK
-configure() {
+# fastpath_configure FILTER: changes the plugin of the bridge network web, or of $NETWORK
+fastpath_configure() {
 	on_host a sh -ec 'f=$(echo /etc/cni/net.d/*-$2.conflist); jq "$1" "$f" >/run/new; cat /run/new >"$f"' sh ".plugins[0] |= ($1)" "${NETWORK:-web}"
 }
 
@@ -60,7 +60,7 @@ bridge_start() {
 	filter_bridges 1
 	relax_conntrack
 	heddle a network create --ipv6 --subnet 10.20.0.0/24 --subnet fd00:20::/64 "${@:2}" web >/dev/null
-	configure ".firewall.fastpath = $1"
+	fastpath_configure ".firewall.fastpath = $1"
 	container_attach a c1 --network web
 	container_attach a c2 --network web -p 8007:7
 	serve a c2
@@ -157,7 +157,7 @@ lacks_programs() { ! has_programs "$@"; }
 program_ids() { filters "$1" | sed -n 's/.* id \([0-9]*\) .*/\1/p' | sort -nu | xargs; }
 
 watcher_start() {
-	nsenter --target "${HOST_PIDS[$1]}" --mount --net -- setpriv --pdeathsig KILL "$HEDDLE" --cni-plugin-path "$PLUGINS" repair --watch >/dev/null 3>&- &
+	host_background "$1" "$HEDDLE" --cni-plugin-path "$PLUGINS" repair --watch >/dev/null
 	NETD_PIDS["watcher $1"]=$!
 }
 
@@ -249,7 +249,7 @@ has_cleartext() { grep -aq marked "$BATS_TEST_TMPDIR/$1"; }
 	[[ $(filters a) == *heddle-fastpath* ]]
 	run in_container a c1 socat -u /dev/null "TCP:$IP4:7,connect-timeout=1"
 	[[ $output == *'timed out'* ]]
-	configure '.firewall += {ingressPolicy: "open", ingress: [{cidr: "10.20.0.2/32", protocol: "tcp", port: 7}]}'
+	fastpath_configure '.firewall += {ingressPolicy: "open", ingress: [{cidr: "10.20.0.2/32", protocol: "tcp", port: 7}]}'
 	heddle a detach c1
 	heddle a detach c2
 	heddle a attach --network web --ip 10.20.0.2 c1
@@ -273,7 +273,7 @@ has_cleartext() { grep -aq marked "$BATS_TEST_TMPDIR/$1"; }
 	kill -KILL $!
 	on_host a tc qdisc del dev "$(port a c2)" root
 	heddle a detach c1
-	configure '.bandwidth = {egressRate: 1000000000, egressBurst: 10000000, ingressRate: 1000000000, ingressBurst: 10000000}'
+	fastpath_configure '.bandwidth = {egressRate: 1000000000, egressBurst: 10000000, ingressRate: 1000000000, ingressBurst: 10000000}'
 	heddle a attach --network web c1
 	ifb=$(on_host a ip -j link show type ifb | jq -r '[.[] | select(.flags | index("UP"))][0].ifname')
 	is_slow a "$ifb" "$IP4"
@@ -305,16 +305,16 @@ has_cleartext() { grep -aq marked "$BATS_TEST_TMPDIR/$1"; }
 	has_no_filters a
 	is_not_bypassed
 	doctor_says 'fastpath is off for network web: ip filter FORWARD'
-	configure '.firewall.fastpath = "force"'
+	fastpath_configure '.firewall.fastpath = "force"'
 	container_attach a c4 --network web
 	wait_for is_bypassed
 	goes_on 150
 	[[ $(on_host a iptables -vnxL FORWARD | awk '/INVALID/ { print $1 }') == 0 ]]
-	configure '.firewall.fastpath = false'
+	fastpath_configure '.firewall.fastpath = false'
 	container_attach a c5 --network web
 	has_no_filters a
 	goes_on
-	configure '.firewall.fastpath = "always"'
+	fastpath_configure '.firewall.fastpath = "always"'
 	run container_attach a c6 --network web
 	[[ $output == *'must be true, false or "force"'* ]]
 }
@@ -331,7 +331,7 @@ has_cleartext() { grep -aq marked "$BATS_TEST_TMPDIR/$1"; }
 	filter_bridges 1
 	is_slow a "$(port a c2)" "$IP4"
 	[[ $(liberal) == 0 && $(ignores_rst) == 0 ]]
-	configure '.firewall.fastpath = "force"'
+	fastpath_configure '.firewall.fastpath = "force"'
 	container_attach a c4 --network web
 	is_fast a "$(port a c2)" "$IP4"
 	for c in c1 c2 c3 c4; do heddle a detach "$c"; done
@@ -393,7 +393,7 @@ has_cleartext() { grep -aq marked "$BATS_TEST_TMPDIR/$1"; }
 	bridge_start true
 	resets_after 2560 "$IP6"
 	on_host a iptables -A FORWARD -m conntrack --ctstate INVALID -j DROP
-	configure '.firewall += {fastpath: "force", egress: [{protocol: "tcp", port: 7}, {protocol: "tcp", port: 9}]}'
+	fastpath_configure '.firewall += {fastpath: "force", egress: [{protocol: "tcp", port: 7}, {protocol: "tcp", port: 9}]}'
 	container_attach a c3 --network web
 	is_fast a "$(port a c2)" "$IP4"
 	resets_after 2560 "$IP4"
@@ -431,7 +431,7 @@ has_cleartext() { grep -aq marked "$BATS_TEST_TMPDIR/$1"; }
 	heddle a repair
 	[[ $(xargs -n 1 <<<"$old $(program_ids a)" | sort -u | wc -l) == 8 ]]
 	wait_for is_bypassed
-	configure 'del(.firewall.fastpath)'
+	fastpath_configure 'del(.firewall.fastpath)'
 	heddle a repair
 	has_no_filters a
 }
@@ -439,21 +439,21 @@ has_cleartext() { grep -aq marked "$BATS_TEST_TMPDIR/$1"; }
 @test "deleting the key turns it off, also after a ruleset flush, and network rm leaves no table" {
 	has_no_table() { [[ $(on_host a nft list tables) != *heddle_fastpath* ]]; }
 	bridge_start true
-	configure 'del(.firewall.fastpath)'
+	fastpath_configure 'del(.firewall.fastpath)'
 	container_attach a c3 --network web
 	has_no_filters a
 	has_no_table
-	configure '.firewall.fastpath = true'
+	fastpath_configure '.firewall.fastpath = true'
 	heddle a repair
 	is_fast a "$(port a c2)" "$IP4"
 	on_host a tc qdisc del dev "$(port a c2)" clsact
 	heddle a repair c2
 	has_programs a "$(port a c2)"
 	on_host a nft flush ruleset
-	configure 'del(.firewall.fastpath)'
+	fastpath_configure 'del(.firewall.fastpath)'
 	heddle a repair
 	has_no_filters a
-	configure '.firewall.fastpath = true'
+	fastpath_configure '.firewall.fastpath = true'
 	heddle a repair
 	for c in c1 c2 c3; do heddle a detach "$c"; done
 	heddle a network rm web
@@ -525,7 +525,7 @@ stalls() { { in_container a "$1" ss -Hti "dst $2"; in_container "$3" "$4" ss -Ht
 	is_not_offloaded -d "$LAN"
 	[[ $(ignores_rst) == 0 ]]
 	doctor_says 'the flowtable is on for UDP only'
-	configure '.firewall.fastpath = "force"'
+	fastpath_configure '.firewall.fastpath = "force"'
 	heddle a repair
 	wait_for is_offloaded -d "$LAN"
 	[[ $(ignores_rst) == 1 ]]
@@ -553,7 +553,7 @@ stalls() { { in_container a "$1" ss -Hti "dst $2"; in_container "$3" "$4" ss -Ht
 	on_host a sysctl -qw net.netfilter.nf_conntrack_tcp_ignore_invalid_rst=1
 	heddle a network create --subnet 10.21.0.0/24 other
 	heddle a network create --subnet 10.22.0.0/24 third
-	NETWORK=third configure '.firewall += {fastpath: true, unpublished: "open"}'
+	NETWORK=third fastpath_configure '.firewall += {fastpath: true, unpublished: "open"}'
 	container_attach a o1 --network other
 	container_attach a t1 --network third
 	other=$(container_address a o1 4)
@@ -562,13 +562,13 @@ stalls() { { in_container a "$1" ss -Hti "dst $2"; in_container "$3" "$4" ss -Ht
 	stream third t1 "$LAN"
 	wait_for is_offloaded -s "$other"
 
-	configure '.firewall.ingressPolicy = "same-bridge"'
+	fastpath_configure '.firewall.ingressPolicy = "same-bridge"'
 	container_attach a c3 --network web
 	wait_for stalls o1 "$IP4" a c2 "$other"
 	flows out
 	wait_for is_offloaded -s 10.20.0.2
 
-	configure 'del(.firewall.fastpath)'
+	fastpath_configure 'del(.firewall.fastpath)'
 	heddle a repair
 	wait_for is_not_offloaded -s 10.20.0.2
 	flows out
@@ -588,7 +588,7 @@ stalls() { { in_container a "$1" ss -Hti "dst $2"; in_container "$3" "$4" ss -Ht
 	: >"$BATS_TEST_TMPDIR/in"
 	spawn b lan "$ECHO" 10.22.0.2 "$BATS_TEST_TMPDIR/in" 100
 	wait_for is_offloaded -s "$LAN"
-	NETWORK=third configure '.firewall.unpublished = "closed"'
+	NETWORK=third fastpath_configure '.firewall.unpublished = "closed"'
 	wait_for eval '[[ -z $(on_host a conntrack -L -p tcp -s "$LAN" 2>/dev/null) ]]'
 	flows third
 	wait_for is_offloaded -s 10.22.0.2

@@ -3,19 +3,11 @@
 #
 # heddle service: a name and a VIP, with tasks on several hosts.
 
-# shellcheck disable=SC2030,SC2031,SC2154 # bats runs each test in a subshell; lib.bash sets what it says
+# shellcheck disable=SC2030,SC2031,SC2154 # bats runs each test in a subshell; tests/lib sets variables
 load ../../lib/cluster
 
 setup() { hosts_setup; }
 teardown() { hosts_teardown; }
-
-# says TEXT COMMAND…: COMMAND fails, and its output contains TEXT
-says() {
-	local text=$1
-	shift
-	run "$@"
-	[[ $status -ne 0 && $output == *"$text"* ]] || { echo "status $status: $output" >&2; return 1; }
-}
 
 # service_start HOST…: a cluster of them, with the network web
 service_start() {
@@ -28,11 +20,7 @@ service_start() {
 task() {
 	container_new "$1" "$2"
 	heddle "$1" attach --network web --alias hello "$2"
-	nsenter --target "${HOST_PIDS[$1]}" --mount --net -- ip netns exec "$2" \
-		socat TCP-LISTEN:80,fork,reuseaddr "SYSTEM:echo $2" >/dev/null 2>&1 3>&- &
-	# shellcheck disable=SC2034 # hosts_teardown ends it
-	NETD_PIDS["task $2"]=$!
-	wait_for_server tcp 80 in_container "$1" "$2"
+	container_serve "$1" "$2" "SYSTEM:echo $2"
 }
 
 # asks HOST CONTAINER ADDRESS: the name of the task that answers
@@ -57,16 +45,16 @@ known() { (($(netd_metric "$1" heddle_netd_services) == $2)); }
 	[[ $(heddle b service ls --format '{{.Name}} {{.Mode}} {{.Network}} {{.Ports}}') == "hello replicated web *:8080->80/tcp" ]]
 	[[ -z $(heddle b service ls -q -f label=tier=back) ]]
 
-	says "name conflicts with an existing object" heddle b service create --network web hello
-	says "port '8080' is already in use by service 'hello'" heddle b service create --network web -p 8080:81 other
-	says "network web is in use by service hello" heddle b network rm web
-	says "service other not found" heddle b service rm other
+	fails_with "name conflicts with an existing object" heddle b service create --network web hello
+	fails_with "port '8080' is already in use by service 'hello'" heddle b service create --network web -p 8080:81 other
+	fails_with "network web is in use by service hello" heddle b network rm web
+	fails_with "service other not found" heddle b service rm other
 
 	[[ $(heddle b service update --publish-rm 8080 hello 2>&1) == *"--publish-rm 8080: the service publishes no port with this target port"* ]]
 	# Docker's syntax.
-	says "NAME -- podman run IMAGE" heddle b service create --name other --network web --replicas 3 nginx
-	says "-- podman run --env" heddle b service create --network web --env=A=B other
-	says "heddle service scale" heddle b service update --replicas 3 hello
+	fails_with "NAME -- podman run IMAGE" heddle b service create --name other --network web --replicas 3 nginx
+	fails_with "-- podman run --env" heddle b service create --network web --env=A=B other
+	fails_with "heddle service scale" heddle b service update --replicas 3 hello
 	heddle b service update --publish-rm 80 --publish-add published=9090,target=80 --label-add tier=back hello
 	changed() { [[ $(heddle a service inspect -f '{{.Spec.Labels}} {{range .Endpoint.Ports}}{{.PublishedPort}}{{end}}' hello) == "map[tier:back] 9090" ]]; }
 	wait_for changed
@@ -91,12 +79,12 @@ attach_at() {
 	netd_stop b
 	netd_start b
 	settle a b c
-	says "is the virtual address of service hello" attach_at b one "$address"
+	fails_with "is the virtual address of service hello" attach_at b one "$address"
 
 	host_stop a
 	wait_for sees b a dead
 	heddle b node forget --force --without-key a
-	says "is the virtual address of service hello" attach_at b two "$address"
+	fails_with "is the virtual address of service hello" attach_at b two "$address"
 
 	# Until the service is gone.
 	heddle b service rm hello
@@ -157,11 +145,7 @@ attach_at() {
 
 # page HOST CONTAINER: serve on port 80 what `says_page` has written
 page() {
-	nsenter --target "${HOST_PIDS[$1]}" --mount --net -- ip netns exec "$2" \
-		socat TCP-LISTEN:80,fork,reuseaddr "SYSTEM:cat $BATS_TEST_TMPDIR/$2.page" >/dev/null 2>&1 3>&- &
-	# shellcheck disable=SC2034 # hosts_teardown ends it
-	NETD_PIDS["task $2"]=$!
-	wait_for_server tcp 80 in_container "$1" "$2"
+	container_serve "$1" "$2" "SYSTEM:cat $BATS_TEST_TMPDIR/$2.page"
 }
 # says_page CONTAINER STATUS
 says_page() { printf 'HTTP/1.0 %s\r\n\r\n%s\n' "$2" "$1" >"$BATS_TEST_TMPDIR/$1.page"; }
@@ -223,7 +207,7 @@ unsaid() { [[ $(on_host "$1" sh -c 'cat /run/heddle/names/*/web' | grep -c ' hel
 	says_page one "200 OK"
 	wait_for pages_are b client "$address" one
 
-	says "has no health check" heddle a service create --network web --health-interval 1s other
+	fails_with "has no health check" heddle a service create --network web --health-interval 1s other
 	heddle a service update --no-healthcheck hello
 	wait_for states b "one Running,two Running"
 	wait_for pages_are b client "$address" "one two"

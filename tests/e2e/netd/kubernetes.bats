@@ -4,7 +4,7 @@
 # heddle-kubernetes: nodes discover each other only through the API server.  kube_api.py mocks it; `make test-kubernetes` uses a
 # real one.
 
-# shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell; lib.bash sets what it says
+# shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell; tests/lib sets variables
 load ../../lib/cluster
 
 API=http://10.99.0.1:6443
@@ -222,8 +222,8 @@ traced() {
 	key=$(api GET "$secret" | jq -r .data.key)
 	id=$(netd_ask b status | jq -r .cluster.id)
 	agent_stop b
-	is_dead() { [[ $(netd_ask a node.list | jq -r '.nodes[] | select(.name == "b").state') == dead ]]; }
-	wait_for is_dead
+	b_is_dead() { [[ $(netd_ask a node.list | jq -r '.nodes[] | select(.name == "b").state') == dead ]]; }
+	wait_for b_is_dead
 	restored() { [[ $(api GET "$secret" 2>/dev/null | jq -r .data.key) == "$key" ]]; }
 	api DELETE "$secret" >/dev/null
 	wait_for restored
@@ -311,12 +311,12 @@ boots() { systemd-tmpfiles --root="$root" --remove "$@" heddle-kubernetes.conf; 
 	says 2 "no NetworkPolicy refuses it: shop/client → shop/db (10.244.9.2)" shop/client shop/db:5432
 	says 2 "no NetworkPolicy refuses it: shop/client → shop/db (fd00:9::2)" shop/client "[fd00:9::2]:5432"
 	put apis/networking.k8s.io/v1/networkpolicies '{"metadata": {"name": "nothing", "namespace": "shop"}, "spec": {"podSelector": {"matchLabels": {"app": "db"}}}}'
-	netd_refused() { says 1 "the NetworkPolicy nothing of the namespace shop refuses it: no ingress rule lets shop/client reach port 5432/tcp of shop/db" "$@"; }
-	wait_for netd_refused shop/client shop/db:5432
-	netd_refused shop/client db:5432/tcp
-	netd_refused shop/client 10.244.9.2:5432
+	policy_refuses() { says 1 "the NetworkPolicy nothing of the namespace shop refuses it: no ingress rule lets shop/client reach port 5432/tcp of shop/db" "$@"; }
+	wait_for policy_refuses shop/client shop/db:5432
+	policy_refuses shop/client db:5432/tcp
+	policy_refuses shop/client 10.244.9.2:5432
 	for service in shop/store store.shop.svc.cluster.local:80 10.96.0.7:80 "[fd00:96::7]:80"; do
-		netd_refused shop/client "$service"
+		policy_refuses shop/client "$service"
 		[[ $output == *"one of 2 pods of the Service shop/store; 1 refuse it."* ]]
 	done
 	says 1 "the Service shop/store has no port 82/tcp; its ports are: 80/TCP, 81/TCP" shop/client store:82

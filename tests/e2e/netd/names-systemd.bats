@@ -3,7 +3,7 @@
 #
 # heddle-names under a real systemd: it runs as its own service, whoever starts it
 
-# shellcheck disable=SC2016,SC2154 # for the inner shell; lib.bash sets what it says
+# shellcheck disable=SC2016,SC2154 # for the inner shell; tests/lib sets variables
 bats_require_minimum_version 1.5.0
 
 load ../../lib/cluster
@@ -34,7 +34,7 @@ is_gone() { [[ $(property ActiveState) == inactive ]]; }
 
 # asks COUNT: a container resolves the other one COUNT times without a lost query
 asks() {
-	on_machine a nsenter --net=/run/netns/web -- "$TOP_DIR/tests/lib/py/resolve.py" "$1" /run/resolv.test \
+	on_machine a nsenter --net=/run/netns/web -- "$PY_DIR/resolve.py" "$1" /run/resolv.test \
 		db=10.81.0.3 web=10.81.0.2
 }
 
@@ -81,34 +81,34 @@ asks() {
 	wait_for is_gone
 }
 
-# resolves NAME ANSWER [OPTION]: waits for that answer in the namespace web
-resolves() { on_machine a "$TOP_DIR/tests/lib/py/dns.py" ask /run/netns/ <<<"web $1 A soon ${3:-}: $2"; }
+# web_resolves NAME ANSWER [OPTION]: waits for that answer in the namespace web
+web_resolves() { on_machine a "$PY_DIR/dns.py" ask /run/netns/ <<<"web $1 A soon ${3:-}: $2"; }
 is_allowed() { on_machine a nft list sets inet | grep -qw "$1"; }
 has_one_writer() { [[ $(on_machine a pgrep -xc names-sets) == 1 ]]; }
 
 @test "the service gets a set writer when a list first has a name, and keeps one across restarts" {
 	on_machine a sh -c 'rm -f /etc/resolv.conf; echo nameserver 127.0.0.1 >/etc/resolv.conf'
-	on_machine a systemd-run --quiet "$TOP_DIR/tests/lib/py/dns.py" serve /run/asked 127.0.0.1=1
+	on_machine a systemd-run --quiet "$PY_DIR/dns.py" serve /run/asked 127.0.0.1=1
 	on_machine a ip netns add web
 	on_machine a heddle network create --subnet 10.81.0.0/24 back
 	on_machine a heddle attach --network back web
-	resolves www.example.com 'NOERROR 192.0.2.1'
+	web_resolves www.example.com 'NOERROR 192.0.2.1'
 
 	on_machine a heddle network update --allow-egress '*.b.example' back
-	resolves ip-203-0-113-1.b.example 'NOERROR 203.0.113.1'
+	web_resolves ip-203-0-113-1.b.example 'NOERROR 203.0.113.1'
 	is_allowed 203.0.113.1
-	resolves secret.example.com NXDOMAIN
+	web_resolves secret.example.com NXDOMAIN
 	[[ $(on_machine a heddle network inspect back) == *secret.example.com* ]]
 
 	on_machine a systemctl restart heddle-names
-	resolves ip-203-0-113-2.b.example 'NOERROR 203.0.113.2' tcp
+	web_resolves ip-203-0-113-2.b.example 'NOERROR 203.0.113.2' tcp
 	is_allowed 203.0.113.2
 	on_machine a kill -KILL "$(property MainPID)"
-	resolves ip-203-0-113-3.b.example 'NOERROR 203.0.113.3'
+	web_resolves ip-203-0-113-3.b.example 'NOERROR 203.0.113.3'
 	is_allowed 203.0.113.3
 	wait_for has_one_writer
 	on_machine a kill -KILL "$(on_machine a pgrep -x names-sets)"
-	resolves ip-203-0-113-4.b.example 'NOERROR 203.0.113.4'
+	web_resolves ip-203-0-113-4.b.example 'NOERROR 203.0.113.4'
 	is_allowed 203.0.113.4
 	run ! on_machine a grep secret /run/asked
 }

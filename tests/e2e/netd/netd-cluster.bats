@@ -72,7 +72,7 @@ crowd_start() {
 				data-dir=/var/lib/n\$i run-dir=/run/n\$i cni-conf-dir=/run/n\$i/cni >/run/n\$i.conf
 			setpriv --pdeathsig KILL $NETD --config /run/n\$i.conf &
 		done; wait" >>"$BATS_TEST_TMPDIR/crowd.log" 2>&1 3>&- &
-	# shellcheck disable=SC2034,SC2154 # lib.bash ends it; a key, no variable
+	# shellcheck disable=SC2034,SC2154 # tests/lib ends it; a key, no variable
 	NETD_PIDS[crowd]=$!
 }
 crowd_answers() { [[ $(on_host "$1" ss -Hxl | grep -c '/netd[.]sock ') -eq $2 ]]; }

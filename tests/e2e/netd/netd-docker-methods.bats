@@ -3,7 +3,7 @@
 #
 # netd's docker.* methods and metrics describe what heddle-docker serves.  The tests call the driver as dockerd does.
 
-# shellcheck disable=SC2154 # lib.bash sets what it says
+# shellcheck disable=SC2154 # tests/lib sets variables
 load ../../lib/cluster
 load ../../lib/engine
 

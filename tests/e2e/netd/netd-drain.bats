@@ -3,7 +3,7 @@
 #
 # Draining: `heddle node drain`, used before long maintenance of a host.
 
-# shellcheck disable=SC2030,SC2031,SC2154 # bats runs each test in a subshell; lib.bash sets what it says
+# shellcheck disable=SC2030,SC2031,SC2154 # bats runs each test in a subshell; tests/lib sets variables
 load ../../lib/cluster
 
 setup() { hosts_setup; }
@@ -34,11 +34,7 @@ is_added() { run_overlay ADD a n c3; [[ $status -eq 0 ]]; }
 # task HOST CONTAINER SERVICE: it answers with its name on port 80, and then echoes
 task() {
 	container_attach "$1" "$2" --network n --alias "$3"
-	nsenter --target "${HOST_PIDS[$1]}" --mount --net -- ip netns exec "$2" \
-		socat TCP-LISTEN:80,fork,reuseaddr "SYSTEM:echo $2; cat" >/dev/null 2>&1 3>&- &
-	# shellcheck disable=SC2034 # hosts_teardown ends it
-	NETD_PIDS["task $2"]=$!
-	wait_for_server tcp 80 in_container "$1" "$2"
+	container_serve "$1" "$2" "SYSTEM:echo $2; cat"
 }
 
 # answers_are HOST PORT TASKS: the tasks that 30 connections reach
@@ -83,8 +79,8 @@ replicas_are() { [[ $(heddle "$1" service ls -f "name=$2" --format '{{.Replicas}
 	heddle b service drain --off only
 
 	heddle b node drain -t 0
-	kill_and_wait "${NETD_PIDS[task on-b]}"
-	kill_and_wait "${NETD_PIDS[task only]}"
+	kill_and_wait "${DAEMON_PIDS["b/server-on-b"]}"
+	kill_and_wait "${DAEMON_PIDS["b/server-only"]}"
 	host_reboot b
 	task b on-b shop
 	container_attach b stopped --network n

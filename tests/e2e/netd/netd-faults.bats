@@ -14,8 +14,8 @@ teardown() { hosts_teardown; }
 # flood_start HOST CONTAINER ADDRESS: until flood_lost_nothing
 flood_start() {
 	FLOOD=$BATS_TEST_TMPDIR/flood-$1-$2
-	nsenter --target "${HOST_PIDS[$1]}" --mount --net -- setpriv --pdeathsig KILL \
-		nsenter --net="/run/netns/$2" ping -n -i 0.005 "$3" >"$FLOOD" 2>&1 3>&- &
+	host_background "$1" \
+		nsenter --net="/run/netns/$2" ping -n -i 0.005 "$3" >"$FLOOD" 2>&1
 	FLOOD_PID=$!
 	wait_for flood_reached 20
 }
@@ -589,8 +589,8 @@ own_address() { on_host "$1" ip -j -4 address | jq -r '.[] | select(.ifname | st
 	will_reach b c2 "$(container_address a c1 4)"
 }
 
-# with_heddle HOST COMMAND…: run COMMAND with this build's heddle and plugins
-with_heddle() { on_host "$1" env CNI_PATH="$PLUGINS" PATH="${PLUGINS%/*}:$PATH" "${@:2}"; }
+# with_heddle_on_path HOST COMMAND…: run COMMAND with this build's heddle and plugins
+with_heddle_on_path() { on_host "$1" env CNI_PATH="$PLUGINS" PATH="${PLUGINS%/*}:$PATH" "${@:2}"; }
 
 # bats test_tags=slow
 @test "doctor's fix moves a partitioned host's container into a network that was recreated meanwhile" {
@@ -600,23 +600,23 @@ with_heddle() { on_host "$1" env CNI_PATH="$PLUGINS" PATH="${PLUGINS%/*}:$PATH" 
 	network_everywhere warp a b
 	for host in a b; do
 		container_new "$host" c1
-		with_heddle "$host" heddle attach --network warp c1
+		with_heddle_on_path "$host" heddle attach --network warp c1
 	done
 	wire_bad 'iifname "b-eth0" drop; oifname "b-eth0" drop'
 	wait_for sees a b dead
-	with_heddle a heddle detach c1
+	with_heddle_on_path a heddle detach c1
 	netd_ask a network.remove '{"name": "warp", "force": true}'
 	network_create a warp '{"subnets": [{"subnet": "10.77.0.0/24"}]}'
-	with_heddle a heddle attach --network warp c1
+	with_heddle_on_path a heddle attach --network warp c1
 	wire_good
 	settle a b
 	is_found() {
-		fix=$(with_heddle b heddle doctor --json | jq -r '.[] | select(.finding | contains("removed and recreated")).mend')
+		fix=$(with_heddle_on_path b heddle doctor --json | jq -r '.[] | select(.finding | contains("removed and recreated")).mend')
 		[[ -n $fix ]]
 	}
 	wait_for is_found
 	container_misses b c1 "$(container_address a c1 4)"
-	with_heddle b sh -c "$fix"
+	with_heddle_on_path b sh -c "$fix"
 	will_reach b c1 "$(container_address a c1 4)"
 }
 

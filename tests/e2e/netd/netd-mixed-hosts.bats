@@ -24,9 +24,8 @@ mtu_of() { in_container "$1" "$2" cat /sys/class/net/eth0/mtu; }
 packets_pass() { wait_for in_container "$1" "$2" "${PING_ONCE[@]}" -M 'do' -s $(($4 - 28)) "$3"; }
 full_packets_pass() { packets_pass "$@" "$(mtu_of "$1" "$2")"; }
 
-# doctor_says HOST TEXT, doctor_is_silent_of HOST TEXT
-doctor_says() { heddle "$1" doctor | grep -q -e "$2"; }
-doctor_is_silent_of() { ! doctor_says "$@"; }
+# doctor_is_silent_of HOST TEXT
+doctor_is_silent_of() { ! doctor_matches "$@"; }
 
 @test "an MTU of 1280 is reported as too small for IPv6, and IPv4 works, also encrypted" {
 	local host
@@ -51,7 +50,7 @@ doctor_is_silent_of() { ! doctor_says "$@"; }
 	container_new b c3
 	run_overlay ADD b six c3
 	error_is 7 'network six: IPv6 needs an MTU of 1280'
-	doctor_says b 'network both: IPv6 needs an MTU of 1280.*raise the interface.s MTU to 1330 on all hosts'
+	doctor_matches b 'network both: IPv6 needs an MTU of 1280.*raise the interface.s MTU to 1330 on all hosts'
 
 	for host in a b; do on_host "$host" ip link set eth0 mtu 1330; done
 	wait_for doctor_is_silent_of a 'network both: IPv6'
@@ -85,7 +84,7 @@ packets_are_up_to() { in_container "$1" "$2" ip route get "$3" | grep -q "mtu $4
 
 	# The first container on its host.
 	on_host c ip link set eth0 mtu 1280
-	wait_for doctor_says c 'network both: IPv6'
+	wait_for doctor_matches c 'network both: IPv6'
 	container_attach c c1 --network web --network both
 	has_mtu c c1 1230
 	wait_for has_mtu a c1 1230
@@ -102,8 +101,8 @@ packets_are_up_to() { in_container "$1" "$2" ip route get "$3" | grep -q "mtu $4
 	wait_for has_mtu a c1 8950
 }
 
-# subnet_of HOST NETWORK
-subnet_of() { heddle "$1" network inspect "$2" | jq -r '.[0].IPAM.Config[0].Subnet'; }
+# first_subnet HOST NETWORK
+first_subnet() { heddle "$1" network inspect "$2" | jq -r '.[0].IPAM.Config[0].Subnet'; }
 
 # knows_lan HOST NETWORK: HOST knows that the network's subnet overlaps a LAN
 knows_lan() { netd_ask "$1" network.list | jq_true --arg name "$2" 'any(.networks[]; .name == $name and .lans != [])' >/dev/null; }
@@ -126,7 +125,7 @@ route_of_b_is() { on_host b ip route get "$1" | grep -q "dev $2"; }
 	wait_for knows_lan a early
 	heddle a network rm early
 	heddle a network create --scope swarm free
-	[[ $(subnet_of a free) != 10.64.* ]]
+	[[ $(first_subnet a free) != 10.64.* ]]
 	run heddle a network create --scope swarm --subnet 10.64.0.0/24 taken
 	[[ $status -eq 0 && $output == *'10.64.0.0/24 overlaps 10.64.0.0/16, a LAN of node b, which takes no containers'* ]]
 	run heddle a network create --scope swarm --subnet 10.64.8.0/24 part
@@ -142,8 +141,8 @@ route_of_b_is() { on_host b ip route get "$1" | grep -q "dev $2"; }
 	overlay_attach b free c2
 	overlay_attach b part c3
 	lan_answers 10.64.0.9
-	doctor_says b 'network taken: .* which this host reaches by eth1'
-	doctor_says a 'network taken: .* a LAN of node b'
+	doctor_matches b 'network taken: .* which this host reaches by eth1'
+	doctor_matches a 'network taken: .* a LAN of node b'
 	heddle a node ls | grep -q 'b .*no containers of taken: it would hide the LAN 10.64.0.0/16'
 
 	# The LAN goes, and comes back while no container is in the network.
@@ -158,7 +157,7 @@ route_of_b_is() { on_host b ip route get "$1" | grep -q "dev $2"; }
 	lan_answers 10.64.0.9
 
 	overlay_detach a taken c1
-	wait_for doctor_says a 'network taken'
+	wait_for doctor_matches a 'network taken'
 	apply_fix a 'network taken'
 	wait_for doctor_is_silent_of b 'network taken'
 }
@@ -191,7 +190,7 @@ stop_by_fix() {
 	container_new b c1
 	run_overlay ADD b web c1
 	[[ $status -ne 0 && $output == *'another program of this host has UDP port 4789, which VXLAN needs'* ]]
-	doctor_says b "socat (process $PROGRAM) has UDP port 4789 of this host"
+	doctor_matches b "socat (process $PROGRAM) has UDP port 4789 of this host"
 	doctor_is_silent_of a 'has UDP port 4789'
 	stop_by_fix b
 	doctor_is_silent_of b 'has UDP port 4789'
@@ -211,8 +210,8 @@ stop_by_fix() {
 	on_host b ip link set "$(vxlan_of b)" down
 	take_port b
 	netd_signal b CONT
-	wait_for doctor_says a 'no packet from containers.*at node b.*if another program uses that port, heddle doctor on that host names the program'
-	doctor_says b "socat (process $PROGRAM) has UDP port 4789 of this host"
+	wait_for doctor_matches a 'no packet from containers.*at node b.*if another program uses that port, heddle doctor on that host names the program'
+	doctor_matches b "socat (process $PROGRAM) has UDP port 4789 of this host"
 	stop_by_fix b
 	will_reach b c1 "$(container_address a c1 4)"
 	wait_for doctor_is_silent_of a 'port of VXLAN'

@@ -102,19 +102,19 @@ pings() {
 	names_start a b
 	join a db --name db.alice.users
 	container_new b other
-	netd_refused() {
+	name_is_refused() {
 		run heddle b attach --network warp "$@" other
 		echo "$output"
 		[[ $status -ne 0 && $output == *"a container of host a is called "[dD][bB]".alice.users, or was"* ]]
 	}
 	knows_db() { network_inspect b warp | jq_true 'any(.endpoints[].names[]; . == "db.alice.users")'; }
 	wait_for knows_db
-	netd_refused --name DB.alice.users
+	name_is_refused --name DB.alice.users
 	heddle a detach db
 	# The container's removal and that of its name may arrive separately.
 	keeps_name() { ! knows_db && ! reserved b '{name: "db.alice.users"}'; }
 	wait_for keeps_name
-	netd_refused --name x.alice.users --alias db.alice.users
+	name_is_refused --name x.alice.users --alias db.alice.users
 	heddle b attach --network warp --name db.carl.users other
 	heddle a attach --network warp --name db.alice.users db
 }

@@ -5,7 +5,7 @@
 # Hosts with two NICs: eth0 is private to the hosts, eth1 has a public address.
 
 load ../../lib/cluster
-load crowd
+load service-clients
 
 setup() { hosts_setup; crowd_start; }
 teardown() { crowd_stop; hosts_teardown; }

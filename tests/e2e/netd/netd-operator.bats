@@ -3,20 +3,12 @@
 #
 # Operator commands, valid and invalid, and their output.
 
-# shellcheck disable=SC2030,SC2031,SC2154 # bats runs each test in a subshell; lib.bash sets what it says
+# shellcheck disable=SC2030,SC2031,SC2154 # bats runs each test in a subshell; tests/lib sets variables
 bats_require_minimum_version 1.5.0
 load ../../lib/cluster
 
 setup() { hosts_setup; }
 teardown() { hosts_teardown; }
-
-# says TEXT COMMAND…: COMMAND fails, and its output contains TEXT
-says() {
-	local text=$1
-	shift
-	run "$@"
-	[[ $status -ne 0 && $output == *"$text"* ]] || { echo "status $status: $output" >&2; return 1; }
-}
 
 is_alone() { [[ $(netd_ask "$1" status | jq .cluster.alive) == 1 ]]; }
 
@@ -48,7 +40,7 @@ is_alone() { [[ $(netd_ask "$1" status | jq .cluster.alive) == 1 ]]; }
 	overlay_attach a blau c1
 	overlay_attach b blau c2
 	overlay_attach b blau c3
-	says "containers on cluster networks (2): c3-b on blau, c2-b on blau. Stop them first, or leave with --force" heddle b netd leave
+	fails_with "containers on cluster networks (2): c3-b on blau, c2-b on blau. Stop them first, or leave with --force" heddle b netd leave
 	will_reach b c2 "$(container_address a c1 4)"
 
 	# A container that was killed without a DEL does not block it.
@@ -60,7 +52,7 @@ is_alone() { [[ $(netd_ask "$1" status | jq .cluster.alive) == 1 ]]; }
 	container_reaches a c4 "$(container_address a c1 4)"
 
 	# --force disconnects them.
-	says "leave with --force" heddle a netd leave
+	fails_with "leave with --force" heddle a netd leave
 	heddle a netd leave --force
 	[[ $(netd_ask a status | jq -r .cluster.phase) == none ]]
 }
@@ -74,7 +66,7 @@ is_alone() { [[ $(netd_ask "$1" status | jq .cluster.alive) == 1 ]]; }
 		overlay_attach b blau c1
 		overlay_detach a blau c1
 		wait_for endpoints_are a blau "c1-b b"
-		says 'has active endpoints (name:"c1-b"' heddle a network rm blau
+		fails_with 'has active endpoints (name:"c1-b"' heddle a network rm blau
 		overlay_detach b blau c1
 		heddle a network rm blau
 		wait_for has_no_conflist b blau
@@ -90,12 +82,12 @@ is_alone() { [[ $(netd_ask "$1" status | jq .cluster.alive) == 1 ]]; }
 	overlay_attach b blau c1
 	overlay_attach b blau c2
 	# c never joined it, and asks immediately.
-	says 'has active endpoints (name:"c' heddle c network rm blau
+	fails_with 'has active endpoints (name:"c' heddle c network rm blau
 	[[ $output == *'1 more on node "b"'* ]]
 	overlay_detach b blau c1
 	overlay_detach b blau c2
 	netd_signal b STOP
-	says "blau may have containers on nodes that do not answer: b. Start netd there" heddle c network rm blau
+	fails_with "blau may have containers on nodes that do not answer: b. Start netd there" heddle c network rm blau
 	netd_signal b CONT
 	wait_for heddle c network rm blau
 	wait_for has_no_conflist a blau
@@ -129,13 +121,13 @@ is_alone() { [[ $(netd_ask "$1" status | jq .cluster.alive) == 1 ]]; }
 	netd_configure a "default-pools = 10.99.0.0/23 size 24"
 	cluster_found a
 	wait_for phase_is_up a
-	says "subnet 10.96.0.0/13: the nodes reach each other in it (node a is at 10.99.0.1): choose another subnet" \
+	fails_with "subnet 10.96.0.0/13: the nodes reach each other in it (node a is at 10.99.0.1): choose another subnet" \
 		heddle a network create --scope swarm --subnet 10.96.0.0/13 blau
-	says "into /24 subnets, and /20 is larger: specify a subnet" \
+	fails_with "into /24 subnets, and /20 is larger: specify a subnet" \
 		heddle a network create --scope swarm --subnet 0.0.0.0/20 blau
 	heddle a network create --scope swarm weiss
 	netd_ask a network.list | jq_true '.networks[0].subnets[0].subnet == "10.99.1.0/24"'
-	says "all subnets of the cluster's pools are in use" heddle a network create --scope swarm rot
+	fails_with "all subnets of the cluster's pools are in use" heddle a network create --scope swarm rot
 }
 
 @test "a failed create returns its subnet to the pool" {
@@ -144,7 +136,7 @@ is_alone() { [[ $(netd_ask "$1" status | jq .cluster.alive) == 1 ]]; }
 	cluster_found a
 	wait_for phase_is_up a
 	# The IPv4 subnet is allocated before the IPv6 one is refused.
-	says "/40 is larger: specify a subnet" heddle a network create --scope swarm --ipv6 --subnet 0.0.0.0/24 --subnet ::/40 first
+	fails_with "/40 is larger: specify a subnet" heddle a network create --scope swarm --ipv6 --subnet 0.0.0.0/24 --subnet ::/40 first
 	# A released subnet is quarantined for a minute.
 	wait_for 90 heddle a network create --scope swarm second 2>/dev/null
 	netd_ask a network.list | jq_true '.networks[0].subnets[0].subnet == "10.88.0.0/24"'
@@ -155,7 +147,7 @@ phase_is_up() { [[ $(netd_ask "$1" status | jq -r .cluster.phase) == up ]]; }
 @test "a node that is cut off before it owns VNIs names the nodes that it waits for" {
 	cluster_start a b
 	on_host b ip link set eth0 down
-	says "other nodes assign the VNIs, and none has answered yet" \
+	fails_with "other nodes assign the VNIs, and none has answered yet" \
 		heddle b network create --scope swarm --subnet 10.77.0.0/24 blau
 	wait_for is_alone b
 	on_host b ip link set eth0 up
@@ -199,7 +191,7 @@ nodes_are() { [[ $(nodes "$1" | xargs) == "$2" ]]; }
 	netd_kill b
 	netd_kill c
 	wait_for nodes_are a "a alive b dead b left c dead"
-	says "these do not answer: c" heddle a node forget --wait 1 b
+	fails_with "these do not answer: c" heddle a node forget --wait 1 b
 	netd_start c
 	wait_for nodes_are a "a alive b left c alive"
 }
@@ -274,8 +266,8 @@ is_cut_off() {
 	free=10.77.0.200
 	cni_ip() { heddle "$1" attach --network "blau:ip=$free" c2; }
 	container_new "$owner" c2
-	says "heddle node settle is run on node $owner" cni_ip "$owner"
-	says "run heddle node settle on node $owner" heddle a node settle
+	fails_with "heddle node settle is run on node $owner" cni_ip "$owner"
+	fails_with "run heddle node settle on node $owner" heddle a node settle
 	run ! finding "$loser" "another node also claims"
 	apply_fix "$owner" "another node also claims this node's addresses in network blau"
 	for host in a b c; do wait_for has_none_frozen "$host"; done
@@ -317,21 +309,21 @@ at_terminal() {
 	for host in b c; do wait_for endpoints_are "$host" blau "c1-b b" "c1-c c" "c1-d d"; done
 	knows_range_of_d() { [[ $(netd_ask c node.inspect '{"node": "d"}' | jq 'any(.owns[]; .network == "blau")') == true ]]; }
 	wait_for knows_range_of_d
-	says "only node a holds the cluster's key" heddle c node forget --force a
+	fails_with "only node a holds the cluster's key" heddle c node forget --force a
 	netd_stop a
 	netd_kill b
 	host_stop d
 	wait_for nodes_are c "a dead b dead c alive d dead"
-	says "systemctl start heddle-netd" heddle c node forget b
+	fails_with "systemctl start heddle-netd" heddle c node forget b
 	[[ $output == *"netd on node b does not answer, but its "* ]]
 	# A user who states that the host was reinstalled is warned only about containers.
 	netd_refused c node.forget '{"node": "b", "lost": true}' "its container c1-b at $(container_address b c1 4)"
 	will_reach b c1 "$(container_address c c1 4)"
-	says "use --force if that host is off" heddle c node forget d
+	fails_with "use --force if that host is off" heddle c node forget d
 
-	says "only node a holds the cluster's key" heddle c node forget a
+	fails_with "only node a holds the cluster's key" heddle c node forget a
 	forget=(nsenter --target "${HOST_PIDS[c]}" --mount --net -- "${PLUGINS%/*}/heddle" node forget a)
-	says "node a is not forgotten" at_terminal n "${forget[@]}"
+	fails_with "node a is not forgotten" at_terminal n "${forget[@]}"
 	netd_start b
 	wait_for nodes_are c "a dead b alive c alive d dead"
 	heddle c node forget --force d &
@@ -460,14 +452,14 @@ forget_both() {
 
 @test "invalid and missing arguments are rejected" {
 	host_start a
-	says "netd does not answer at /run/heddle/netd.sock: No such file or directory; start it: systemctl start heddle-netd" \
+	fails_with "netd does not answer at /run/heddle/netd.sock: No such file or directory; start it: systemctl start heddle-netd" \
 		heddle a node ls
-	says 'unknown command "ini": use init, join or check, or give no command to run the daemon' netd_run a ini
-	says 'join token: it has to begin with "heddle-join-1-": copy it again from where it was issued' \
+	fails_with 'unknown command "ini": use init, join or check, or give no command to run the daemon' netd_run a ini
+	fails_with 'join token: it has to begin with "heddle-join-1-": copy it again from where it was issued' \
 		netd_run a join some-token 10.99.0.2
 	[[ $output == *issued ]]
 	cluster_found a
 	wait_for phase_is_up a
-	says "missing argument add|use|remove" heddle a key rotate
-	says 'node "b": no such node: heddle node ls lists them' heddle a node inspect b
+	fails_with "missing argument add|use|remove" heddle a key rotate
+	fails_with 'node "b": no such node: heddle node ls lists them' heddle a node inspect b
 }

@@ -70,8 +70,8 @@ containers() {
 	container_new c cc
 	heddle b attach --network web cb
 	heddle c attach --network web cc
-	nsenter --target "${HOST_PIDS[c]}" --mount --net -- setpriv --pdeathsig KILL ip netns exec cc \
-		socat TCP-LISTEN:80,fork,reuseaddr EXEC:cat 3>&- &
+	host_background c ip netns exec cc \
+		socat TCP-LISTEN:80,fork,reuseaddr EXEC:cat
 	SERVER=$(container_address c cc 4)
 	wait_for in_container b cb socat -u /dev/null "TCP:$SERVER:80,connect-timeout=1"
 }

@@ -36,16 +36,10 @@ sees_only_itself() { [[ $(nodes "$1" | grep alive) == "$1 alive" ]]; }
 	token_create a | grep -x 'heddle-join-1-.*'
 }
 
-# says TEXT COMMAND…: COMMAND fails with TEXT
-says() {
-	run "${@:2}"
-	[[ $status -ne 0 && $output == *"$1"* ]] || { echo "status $status: $output" >&2; return 1; }
-}
-
 # begins HOST NODE: HOST begins to forget that node, and waits for d, which is off
 begins() {
 	wait_for sees "$1" d dead
-	says "these do not answer" heddle "$1" node forget --force --wait 1 "$2"
+	fails_with "these do not answer" heddle "$1" node forget --force --wait 1 "$2"
 }
 
 # bats test_tags=slow
@@ -58,7 +52,7 @@ begins() {
 	wait_for sees c b dead
 	wait_for sees a b dead
 	begins c b
-	says "node c is already forgetting that node" heddle a node forget --force b
+	fails_with "node c is already forgetting that node" heddle a node forget --force b
 	netd_kill c
 	netd_start b
 	wait_for sees b a alive

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
-# shellcheck disable=SC2016,SC2154 # jq programs; bats and lib.bash set what they say
+# shellcheck disable=SC2016,SC2154 # jq programs; bats and tests/lib set variables
 #
 # ISPs, NATs and firewalls that pass only some traffic.  Hosts advertise only verified reachability, so containers connect
 # whenever a path exists.
@@ -130,7 +130,6 @@ point_name_at() {
 		mountpoint -q /etc/hosts || mount --bind /run/hosts /etc/hosts"
 }
 
-doctor_says() { heddle "$1" doctor | grep -q "$2"; }
 
 @test "an admitted node that reaches no peer has not joined yet, and is told which port to open" {
 	local joining
@@ -142,7 +141,7 @@ doctor_says() { heddle "$1" doctor | grep -q "$2"; }
 	point_name_at b "$(host_ip a)"
 	netd_run b join "$(token_create a)" kiln.example.org &
 	joining=$!
-	wait_for doctor_says b 'open UDP and TCP port 4794 on the interface heddle-wg-all on the machine'
+	wait_for doctor_matches b 'open UDP and TCP port 4794 on the interface heddle-wg-all on the machine'
 	kill -0 "$joining"
 	on_host a nft delete table inet own
 	wait "$joining"
@@ -177,7 +176,7 @@ boots() { (($(sed -n 's/^0[124]00000068656568\(.\{32\}\).*/\1/p' "$BATS_TEST_TMP
 	wait_for is_public a
 	run is_public b
 	[[ $status -ne 0 ]]
-	wait_for doctor_says c 'this host has no IPv6 address, and b no IPv4 address'
+	wait_for doctor_matches c 'this host has no IPv6 address, and b no IPv4 address'
 	assert_connected a b c
 }
 
@@ -203,7 +202,7 @@ boots() { (($(sed -n 's/^0[124]00000068656568\(.\{32\}\).*/\1/p' "$BATS_TEST_TMP
 
 # router_forwards ROUTER ADDRESS [old]: the router maps ports on request
 router_forwards() {
-	on_host "$1" setpriv --pdeathsig KILL "$TOP_DIR/tests/lib/py/pcp.py" "${@:2}" 3>&- &
+	on_host "$1" setpriv --pdeathsig KILL "$PY_DIR/pcp.py" "${@:2}" 3>&- &
 	ROUTERS+=("$!")
 	# netd retries for a few seconds, then pauses for ten minutes.
 	wait_for_server udp 5351 on_host "$1"

@@ -5,7 +5,7 @@
 # Services: one VIP for the tasks of all hosts, and a published port on every node.
 
 load ../../lib/cluster
-load crowd
+load service-clients
 
 setup() { REPAIR_PIDS=(); hosts_setup; crowd_start; }
 teardown() {
@@ -121,8 +121,8 @@ stays() { [[ $(asked "$1" c1 "$2" 80 tcp 20) == a/t? ]]; }
 	wait_for all_four
 }
 
-# outside_add: add an external host that is in no cluster
-outside_add() {
+# client_add: add an external host that is in no cluster
+client_add() {
 	host_start outside
 	OUTSIDE=$(host_ip outside) OUTSIDE6=$(host_ip6 outside)
 }
@@ -132,7 +132,7 @@ sees_client() { [[ $(asks outside - "$1" "$2" "$3" | awk '{ print $2 }') == "$4"
 
 @test "a published port is open on every node, and tasks see the client's address" {
 	services_start a b c
-	outside_add
+	client_add
 	heddle a service create --network web -p 8080:80 -p 5353:80/udp hello
 	local host
 	task a t1 hello
@@ -215,7 +215,7 @@ answers_went_back() { in_container b "$1" nft -j list chain inet ways answer | j
 
 @test "a container keeps a port that a service also publishes, and inspect names its node" {
 	services_start a b
-	outside_add
+	client_add
 	container b own -p 8080:80
 	crowd serve b/own "$(place b own)" 80
 	heddle a service create --network web -p 8080:80 hello
@@ -232,7 +232,7 @@ answers_went_back() { in_container b "$1" nft -j list chain inet ways answer | j
 
 @test "where the path to other hosts cannot be made, VIPs are served, and doctor has the fix" {
 	services_start a b
-	outside_add
+	client_add
 	on_host a ip link add name hb-6d6573680000 type bridge
 	heddle a service create --network web -p 8080:80 hello
 	local at fix
@@ -303,7 +303,7 @@ answers_went_back() { in_container b "$1" nft -j list chain inet ways answer | j
 
 @test "a service keeps working through a netd stop, kill and restart, and a ruleset flush" {
 	services_start a b
-	outside_add
+	client_add
 	heddle a service create --network web -p 8080:80 hello
 	local at host from
 	at=$(vip a hello)

@@ -5,7 +5,7 @@
 #
 # bats file_tags=slow
 
-# shellcheck disable=SC2154 # lib.bash sets what it says
+# shellcheck disable=SC2154 # tests/lib sets variables
 load ../../lib/cluster
 load ../../lib/engine
 
@@ -125,11 +125,11 @@ containerd_up() {
 		>"$dir/log" 2>&1 3>&- 4>&- </dev/null &
 	CONTAINERD_PIDS+=($!)
 	wait_for cri "$1" status >/dev/null 2>&1
-	"$TOP_DIR/tests/lib/py/cri.py" image "$dir/bb.tar"
+	"$PY_DIR/cri.py" image "$dir/bb.tar"
 	on_host "$1" ctr --address /run/containerd.sock -n k8s.io images import "$dir/bb.tar" >/dev/null
 	wait_for cri "$1" has docker.io/library/bb:latest >/dev/null 2>&1
 }
-cri() { on_host "$1" "$TOP_DIR/tests/lib/py/cri.py" /run/containerd.sock "${@:2}"; }
+cri() { on_host "$1" "$PY_DIR/cri.py" /run/containerd.sock "${@:2}"; }
 
 @test "stopping and restarting a pod's container loses no request under continuous load" {
 	command -v containerd >/dev/null || skip "containerd is not installed"

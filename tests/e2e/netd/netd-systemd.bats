@@ -3,7 +3,7 @@
 #
 # The unit from `make install` under a real systemd: readiness, user, sandbox, and the effects of a stop, a restart and a crash.
 
-# shellcheck disable=SC2016,SC2030,SC2031,SC2154 # awk; bats runs each test in a subshell; lib.bash sets what it says
+# shellcheck disable=SC2016,SC2030,SC2031,SC2154 # awk; bats runs each test in a subshell; tests/lib sets variables
 load ../../lib/cluster
 load ../../lib/systemd
 
@@ -34,7 +34,6 @@ unit() { on_machine a systemctl --no-pager "$1" heddle-netd; }
 property() { on_machine a systemctl show -P "$1" heddle-netd; }
 journal() { on_machine a journalctl --no-pager --quiet --output cat --unit heddle-netd; }
 journal_has() { journal | grep -qF -- "$1"; }
-is_up() { [[ $(netd_ask a status | jq -r .cluster.phase) == up ]]; }
 
 # driver_answers SOCKET: send dockerd's first request
 driver_answers() {
@@ -75,7 +74,7 @@ of_process() {
 	[[ $status -ne 0 && $output == *"heddle cluster init"* ]]
 
 	on_machine a netd init
-	wait_for is_up
+	wait_for netd_is_up a
 	on_machine a heddle network create --scope swarm web
 }
 
@@ -129,7 +128,7 @@ of_process() {
 two_hosts() {
 	on_machine a netd init
 	unit start
-	wait_for is_up
+	wait_for netd_is_up a
 	host_start b
 	netd_start b
 	netd_run b join "$(on_machine a heddle token create)" 10.99.0.1
@@ -159,7 +158,7 @@ restarted() { [[ $(property NRestarts) == "$1" && $(property ActiveState) == act
 	wait_for restarted 1
 	container_reaches b c1 "$web"
 	unit restart
-	wait_for is_up
+	wait_for netd_is_up a
 	container_reaches b c1 "$web"
 	[[ $(bridge_index) == "$bridge" ]]
 	on_host a curl -sS --unix-socket /run/heddle/metrics.sock http://netd/metrics |
@@ -181,7 +180,7 @@ wireguard_pid() { on_machine a pgrep -x wireguard-go; }
 	on_machine a kill -KILL "$(property MainPID)"
 	wait_for restarted 1
 	unit restart
-	wait_for is_up
+	wait_for netd_is_up a
 	container_reaches b c1 "$web"
 	[[ $(wireguard_pid) == "$pid" ]]
 	on_machine a heddle detach c1
@@ -394,7 +393,7 @@ serve() { on_machine a ip netns exec "$1" timeout 1800 socat TCP-LISTEN:80,fork,
 	host_start b
 	unit start
 	on_machine a netd init
-	wait_for is_up
+	wait_for netd_is_up a
 	on_machine a heddle network create --scope swarm --driver overlay web
 	on_machine a heddle network create lan
 	for name in web lan; do
@@ -417,7 +416,7 @@ serve() { on_machine a ip netns exec "$1" timeout 1800 socat TCP-LISTEN:80,fork,
 @test "sandboxed netd detects a DEL that it missed" {
 	unit start
 	on_machine a netd init
-	wait_for is_up
+	wait_for netd_is_up a
 	on_machine a heddle network create --scope swarm web
 	on_machine a ip netns add one
 	on_machine a heddle attach --network web one
@@ -434,7 +433,7 @@ serve() { on_machine a ip netns exec "$1" timeout 1800 socat TCP-LISTEN:80,fork,
 	on_machine a heddle attach --network lan local
 	unit start
 	on_machine a netd init
-	wait_for is_up
+	wait_for netd_is_up a
 	on_machine a heddle network create --dns --driver overlay web
 	host_start b
 	on_host b sh -c ': >/run/none && mount --bind /run/none /etc/resolv.conf'

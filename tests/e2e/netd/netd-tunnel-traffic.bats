@@ -6,7 +6,7 @@
 # behind NAT.  Engines are in engines/tunnel-engines.bats.
 
 load ../../lib/cluster
-load crowd
+load service-clients
 load ../../lib/nat
 
 setup() { hosts_setup; crowd_start; }

@@ -5,7 +5,7 @@
 # A cluster with a tunnel: hosts behind NAT and one with a public address.  Uses kernel WireGuard, or wireguard-go as a fallback.
 
 load ../../lib/cluster
-load crowd
+load service-clients
 load ../../lib/nat
 
 setup() { hosts_setup; }

@@ -103,11 +103,11 @@ assert_fixed() {
 @test "a remote trace involves only the two netds, leaves nothing behind, and tolerates an older node" {
 	on_host b iptables -A INPUT -p udp --dport 4789 -j DROP
 	why 1 'the other host, b,'
-	wait_for nothing_is_left a b
+	wait_for no_probe_is_left a b
 	netd_refused a packet.watch '{"host": "10.99.0.77", "number": 1, "fromPort": 1, "toPort": 1}' 'host 10.99.0.77: no live node has this address'
 	wait_for has_seen_nothing
 	netd_kill b
-	wait_for nothing_is_left b
+	wait_for no_probe_is_left b
 	netd_start b
 	settle a b
 	netd_stop b
@@ -117,7 +117,7 @@ assert_fixed() {
 has_seen_nothing() {
 	[[ $(netd_ask a packet.watch '{"host": "10.99.0.2", "number": 1, "fromPort": 1, "toPort": 1}') == *nowhere* ]]
 }
-nothing_is_left() {
+no_probe_is_left() {
 	local host
 	for host; do [[ $(on_host "$host" nft list tables) != *heddle_why* ]] || return 1; done
 }

@@ -3,16 +3,15 @@
 #
 # plane - netd's data plane in isolation: the kernel state that it creates and reconciles
 
-load plane
+load ../../lib/plane
 
 reply='' # as plane() sets it
 
 setup() { lab_setup; }
 teardown() { lab_teardown; }
 
-# no COMMAND…: fail the test if COMMAND succeeds, which a bare "!" would not do
-no() { ! "$@"; }
-has_elements() { in_ns "$1" nft list set inet "$2" "$3" | grep -q elements; }
+# not COMMAND…: fail the test if COMMAND succeeds, which a bare "!" would not do
+set_has_elements() { in_ns "$1" nft list set inet "$2" "$3" | grep -q elements; }
 floods() { in_ns "$1" bridge fdb show dev "$VXLAN" | grep -q 00:00:00:00:00:00; }
 
 # ---- forwarding -------------------------------------------------------------------
@@ -96,7 +95,7 @@ host_is_known_by_its_own() {
 	lab_of_two internal,pin
 	reach_each_other c1 c2
 	cannot_reach c1 10.99.0.254
-	serve a masq,pin
+	plane_serve a masq,pin
 	reaches c1 10.99.0.254
 }
 
@@ -128,14 +127,14 @@ host_is_known_by_its_own() {
 	plane a flush
 	wait_for "$WORK_SECONDS" guards a
 	for ip in "$(ip4_of c2)" "$(ip6_of c2)"; do cannot_reach wire "$ip"; done
-	serve a masq,pin
+	plane_serve a masq,pin
 	for ip in "$(ip4_of c2)" "$(ip6_of c2)"; do reaches wire "$ip"; done
 }
-guards() { has_elements "$1" heddle spanning; }
+guards() { set_has_elements "$1" heddle spanning; }
 
 @test "plane: a deleted guard element is restored without waiting for the periodic check" {
-	hosts_add a
-	network_up
+	plane_hosts_add a
+	plane_network_up
 	plane a flush
 	guards a
 	in_ns a nft delete element inet heddle spanning "{ $BRIDGE . $BRIDGE }"
@@ -144,61 +143,61 @@ guards() { has_elements "$1" heddle spanning; }
 }
 
 @test "plane: nothing is flooded, unless the network has multicast" {
-	hosts_add a b
-	network_up masq
-	container_add a c1
-	container_add b c2
-	no floods a
-	! FRAME_WAIT_S=2 frame_arrives c1 eth0 c2 eth0 "$(mac_of c1)" ff:ff:ff:ff:ff:ff || fail "a broadcast left the host"
+	plane_hosts_add a b
+	plane_network_up masq
+	plane_container_add a c1
+	plane_container_add b c2
+	not floods a
+	! FRAME_WAIT_S=2 frame_arrives c1 eth0 c2 eth0 "$(plane_mac_of c1)" ff:ff:ff:ff:ff:ff || fail "a broadcast left the host"
 	for h in a b; do
-		serve "$h" masq,multicast
+		plane_serve "$h" masq,multicast
 		plane "$h" flush
 	done
 	floods a
-	frame_arrives c1 eth0 c2 eth0 "$(mac_of c1)" ff:ff:ff:ff:ff:ff
+	frame_arrives c1 eth0 c2 eth0 "$(plane_mac_of c1)" ff:ff:ff:ff:ff:ff
 	reach_each_other c1 c2
 	reaches c1 10.1.0.1
 }
 
 @test "plane: a container with a warm neighbour cache reaches an address that has moved" {
-	hosts_add a b c
-	network_up
-	container_add a c1
-	container_add b c2
-	container_add c c3
+	plane_hosts_add a b c
+	plane_network_up
+	plane_container_add a c1
+	plane_container_add b c2
+	plane_container_add c c3
 	reach_each_other c1 c2
 	# c3 takes over the address of c2: another MAC, on another host.
 	in_ns c2 ip addr flush dev eth0
 	in_ns c3 ip addr add "$(ip4_of c2)/24" dev eth0
 	in_ns c3 ip addr add "$(ip6_of c2)/64" dev eth0 nodad
 	wait_for 30 is_local c3 "$(ip6_of c2)"
-	plane c attach "$ID" blue c3 "$(mac_of c3)" "$(ip4_of c3)" "$(ip6_of c3)" "$(ip4_of c2)" "$(ip6_of c2)"
-	for ip in "$(ip4_of c2)" "$(ip6_of c2)"; do plane a endpoint "$ID" "$ip" "$(mac_of c3)" "$(vtep_of c)"; done
+	plane c attach "$ID" blue c3 "$(plane_mac_of c3)" "$(ip4_of c3)" "$(ip6_of c3)" "$(ip4_of c2)" "$(ip6_of c2)"
+	for ip in "$(ip4_of c2)" "$(ip6_of c2)"; do plane a endpoint "$ID" "$ip" "$(plane_mac_of c3)" "$(vtep_of c)"; done
 	plane a flush
-	wait_for 5 has_neighbour c1 "$(ip4_of c2)" "$(mac_of c3)"
-	wait_for 5 has_neighbour c1 "$(ip6_of c2)" "$(mac_of c3)"
+	wait_for 5 has_neighbour c1 "$(ip4_of c2)" "$(plane_mac_of c3)"
+	wait_for 5 has_neighbour c1 "$(ip6_of c2)" "$(plane_mac_of c3)"
 	reaches c1 "$(ip4_of c2)"
 	reaches c1 "$(ip6_of c2)"
 }
 
 @test "plane: a container that moves with its MAC is reachable on its new host" {
-	hosts_add a b c
-	network_up
-	container_add a c1
-	container_add b c2
+	plane_hosts_add a b c
+	plane_network_up
+	plane_container_add a c1
+	plane_container_add b c2
 	reach_each_other c1 c2
 	# Move from b to a: it is local again, and the remote entries conflict.
-	in_ns b ip link del dev "$(port_of b c2)"
+	in_ns b ip link del dev "$(plane_port_of b c2)"
 	plane b detach "$ID" blue c2
 	netns_del c2
-	container_add a c2
+	plane_container_add a c2
 	reach_each_other c1 c2
 	# The rows follow: the remote entries are no longer desired.
-	plane a noendpoint "$ID" "$(ip4_of c2)" "$(mac_of c2)" "$(vtep_of b)"
-	plane a noendpoint "$ID" "$(ip6_of c2)" "$(mac_of c2)" "$(vtep_of b)"
+	plane a noendpoint "$ID" "$(ip4_of c2)" "$(plane_mac_of c2)" "$(vtep_of b)"
+	plane a noendpoint "$ID" "$(ip6_of c2)" "$(plane_mac_of c2)" "$(vtep_of b)"
 	plane a flush
 	reach_each_other c1 c2
-	[[ $(in_ns a bridge fdb get "$(mac_of c2)" br "$BRIDGE") == *"dev $(port_of a c2) "* ]]
+	[[ $(in_ns a bridge fdb get "$(plane_mac_of c2)" br "$BRIDGE") == *"dev $(plane_port_of a c2) "* ]]
 }
 
 # hasten_checks CONTAINER: probe neighbours several times a second instead of every 30 s
@@ -229,7 +228,7 @@ looked_after() { (($(grep -c "^$1 .*REACHABLE" "$BATS_TEST_TMPDIR/neighbours") >
 		background b ping -q -n -i 0.02 "$(ip6_of c1)" >/dev/null
 		for ip in 10.1.0.3 fd01::3; do
 			wait_for 30 looked_after $ip 5
-			no grep "^$ip .*$GATEWAY_MAC" "$BATS_TEST_TMPDIR/neighbours"
+			not grep "^$ip .*$GATEWAY_MAC" "$BATS_TEST_TMPDIR/neighbours"
 		done
 		kill "$monitor"
 	done
@@ -278,8 +277,8 @@ none_fresh() { ! in_ns "$1" ip neigh show dev eth0 | grep -qE 'REACHABLE|DELAY|P
 
 # ---- ingress filtering ---------------------------------------------------------------
 
-# listen NAMESPACE: record what arrives on UDP port 9 in $BATS_TEST_TMPDIR/heard
-listen() {
+# listen_on_wire NAMESPACE: record what arrives on UDP port 9 in $BATS_TEST_TMPDIR/heard
+listen_on_wire() {
 	background "$1" socat -u UDP4-RECV:9 "OPEN:$BATS_TEST_TMPDIR/heard,creat,append"
 	wait_for_server udp 9 in_ns "$1"
 }
@@ -287,16 +286,16 @@ heard() { grep -q "$1" "$BATS_TEST_TMPDIR/heard"; }
 
 # inject NAMESPACE IFNAME NEXT-MAC FROM TO VNI TEXT: to c1
 inject() {
-	"$PY_DIR/vxlan.py" "$(netns_path "$1")" "$2" "$3" "$4" "$5" "$6" "$(mac_of c1)" 10.1.0.77 "$(ip4_of c1)" "$7"
+	"$PY_DIR/vxlan.py" "$(netns_path "$1")" "$2" "$3" "$4" "$5" "$6" "$(plane_mac_of c1)" 10.1.0.77 "$(ip4_of c1)" "$7"
 }
 dropped() { in_ns "$1" nft list chain inet heddle_overlay "$2" | grep -oP 'packets \K[1-9]\d*'; }
 
 @test "plane: VXLAN from a non-member, or from a container that spoofs a member, is dropped" {
-	hosts_add a b
-	network_up masq
-	container_add a c1
-	container_add a c3
-	listen c1
+	plane_hosts_add a b
+	plane_network_up masq
+	plane_container_add a c1
+	plane_container_add a c3
+	listen_on_wire c1
 	local a_mac
 	a_mac=$(link_json a eth0 .address)
 	# From the wire: not a member's address.
@@ -321,32 +320,32 @@ dropped() { in_ns "$1" nft list chain inet heddle_overlay "$2" | grep -oP 'packe
 dropped_is() { [[ $(dropped "$1" "$2") == "$3" ]]; }
 
 @test "plane: a container does not send VXLAN to a member behind its host's address" {
-	hosts_add a b
-	network_up masq
-	container_add a c1
-	container_add b c2
+	plane_hosts_add a b
+	plane_network_up masq
+	plane_container_add a c1
+	plane_container_add b c2
 	in_ns a ping -c1 -W10 10.99.0.2 >/dev/null
 	inject c1 eth0 "$GATEWAY_MAC" "$(ip4_of c1)" 10.99.0.2 4096 masqueraded
 	wait_for 30 dropped_is a forwarded 1
 }
 
 @test "plane: a container speaks as itself only" {
-	hosts_add a
-	network_up
-	container_add a c1
-	container_add a c2
+	plane_hosts_add a
+	plane_network_up
+	plane_container_add a c1
+	plane_container_add a c2
 	"$PY_DIR/forge.py" "$(netns_path c1)" eth0 "$(ip4_of c1)" "$(ip6_of c1)" \
 		"$(netns_path c2)" eth0 "$(ip4_of c2)" "$(ip6_of c2)" >"$BATS_TEST_TMPDIR/frames"
-	no grep '^own-.* dropped' "$BATS_TEST_TMPDIR/frames"
-	no grep '^forged-.* arrived' "$BATS_TEST_TMPDIR/frames"
+	not grep '^own-.* dropped' "$BATS_TEST_TMPDIR/frames"
+	not grep '^forged-.* arrived' "$BATS_TEST_TMPDIR/frames"
 	grep -q '^own-.* arrived' "$BATS_TEST_TMPDIR/frames"
 	grep -q '^forged-.* dropped' "$BATS_TEST_TMPDIR/frames"
 }
 
 @test "plane: even without anti-spoofing a container cannot take over another's MAC" {
 	lab_of_two masq
-	! frame_arrives c1 eth0 a "$BRIDGE" "$(mac_of c2)" "$GATEWAY_MAC" || fail "the forged frame got through"
-	frame_arrives c1 eth0 a "$BRIDGE" "$(mac_of c1)" "$GATEWAY_MAC"
+	! frame_arrives c1 eth0 a "$BRIDGE" "$(plane_mac_of c2)" "$GATEWAY_MAC" || fail "the forged frame got through"
+	frame_arrives c1 eth0 a "$BRIDGE" "$(plane_mac_of c1)" "$GATEWAY_MAC"
 	reach_each_other c1 c2
 }
 
@@ -355,12 +354,12 @@ dropped_is() { [[ $(dropped "$1" "$2") == "$3" ]]; }
 @test "plane: deleted entries are restored and counted" {
 	lab_of_two
 	reach_each_other c1 c2
-	[[ $(counter a fdb) == 0 && $(counter a links) == 0 && $(counter a addrs) == 0 ]]
+	[[ $(plane_counter a fdb) == 0 && $(plane_counter a links) == 0 && $(plane_counter a addrs) == 0 ]]
 
-	in_ns a bridge fdb del "$(mac_of c2)" dev "$VXLAN" self
+	in_ns a bridge fdb del "$(plane_mac_of c2)" dev "$VXLAN" self
 	wait_for 30 counter_is_above a fdb 0
 	will_reach_each_other c1 c2
-	in_ns a bridge fdb del "$(mac_of c2)" dev "$VXLAN" master
+	in_ns a bridge fdb del "$(plane_mac_of c2)" dev "$VXLAN" master
 	wait_for 30 counter_is_above a fdb 1
 	will_reach_each_other c1 c2
 	in_ns a ip neigh flush dev "$BRIDGE" nud permanent
@@ -368,16 +367,16 @@ dropped_is() { [[ $(dropped "$1" "$2") == "$3" ]]; }
 	will_reach_each_other c1 c2
 	in_ns a ip addr del 10.1.0.2/32 dev "$BRIDGE"
 	wait_for 30 counter_is_above a addrs 0
-	will_reach a "$(ip4_of c2)"
-	in_ns a bridge fdb del "$(mac_of c1)" dev "$(port_of a c1)" master
+	plane_will_reach a "$(ip4_of c2)"
+	in_ns a bridge fdb del "$(plane_mac_of c1)" dev "$(plane_port_of a c1)" master
 	wait_for 30 counter_is_above a ports 0
 	will_reach_each_other c1 c2
-	[[ $(counter a failures) == 0 ]]
+	[[ $(plane_counter a failures) == 0 ]]
 }
 
 @test "plane: changed entries are corrected" {
 	lab_of_two
-	in_ns a bridge fdb replace "$(mac_of c2)" dev "$VXLAN" dst 10.99.0.77 self
+	in_ns a bridge fdb replace "$(plane_mac_of c2)" dev "$VXLAN" dst 10.99.0.77 self
 	wait_for 30 counter_is_above a fdb 0
 	in_ns a ip neigh replace "$(ip4_of c2)" lladdr 02:00:00:00:00:77 dev "$BRIDGE" nud permanent
 	wait_for 30 counter_is_above a neighbours 0
@@ -396,7 +395,7 @@ suppresses() { [[ $(in_ns "$1" bridge -d link show dev "$VXLAN") == *"learning o
 	in_ns a ip link del dev "$BRIDGE"
 	wait_for 30 link_exists a "$BRIDGE"
 	will_reach_each_other c1 c2
-	[[ $(in_ns a bridge -d link show dev "$(port_of a c1)") == *"learning off"*"locked on"* ]]
+	[[ $(in_ns a bridge -d link show dev "$(plane_port_of a c1)") == *"learning off"*"locked on"* ]]
 }
 
 @test "plane: a bridge that is set down is brought up again, with its neighbours and addresses" {
@@ -404,7 +403,7 @@ suppresses() { [[ $(in_ns "$1" bridge -d link show dev "$VXLAN") == *"learning o
 	in_ns a ip link set dev "$BRIDGE" down
 	wait_for 30 is_up a "$BRIDGE"
 	will_reach_each_other c1 c2
-	will_reach a "$(ip6_of c2)"
+	plane_will_reach a "$(ip6_of c2)"
 	in_ns a ip link set dev "$VXLAN" down
 	will_reach_each_other c1 c2
 }
@@ -414,12 +413,12 @@ suppresses() { [[ $(in_ns "$1" bridge -d link show dev "$VXLAN") == *"learning o
 	in_ns a nft flush ruleset
 	wait_for 30 counter_is_above a filter 0
 	wait_for 30 counter_is_above a claims 0
-	will_reach c1 10.99.0.254
+	plane_will_reach c1 10.99.0.254
 	will_reach_each_other c1 c2
 	in_ns a nft list chain inet heddle_overlay received | grep -q drop
 	in_ns a nft list set inet heddle_overlay members4 | grep -q 10.99.0.2
 	in_ns a nft list set inet heddle_overlay networks | grep -q 4789
-	in_ns a nft list set bridge heddle pinned | grep -q "$(port_of a c1)"
+	in_ns a nft list set bridge heddle pinned | grep -q "$(plane_port_of a c1)"
 	# A single element, too.
 	in_ns a nft delete element inet heddle_overlay members4 '{ 10.99.0.2 . 0x1000 }'
 	wait_for 30 counter_is_above a filter 1
@@ -431,7 +430,7 @@ suppresses() { [[ $(in_ns "$1" bridge -d link show dev "$VXLAN") == *"learning o
 	local fdb
 	fdb=$(fdb_entries a)
 	kill -STOP "${PLANE_PID[a]}"
-	in_ns a bridge fdb del "$(mac_of c2)" dev "$VXLAN" self
+	in_ns a bridge fdb del "$(plane_mac_of c2)" dev "$VXLAN" self
 	in_ns a ip neigh del "$(ip4_of c2)" dev "$BRIDGE"
 	in_ns a ip link add name busy type bridge
 	for ((i = 0; i < 10000; i++)); do
@@ -442,20 +441,20 @@ suppresses() { [[ $(in_ns "$1" bridge -d link show dev "$VXLAN") == *"learning o
 	wait_for 30 counter_is_above a fdb 0
 	wait_for 30 counter_is_above a neighbours 0
 	will_reach_each_other c1 c2
-	[[ $(fdb_entries a) == "$fdb" && $(counter a failures) == 0 ]]
+	[[ $(fdb_entries a) == "$fdb" && $(plane_counter a failures) == 0 ]]
 }
 
 @test "plane: anti-spoofing elements held by another program do not block other entries" {
 	local port
 	lab_of_two
-	port=$(port_of a c1)
+	port=$(plane_port_of a c1)
 	in_ns a nft "delete element bridge heddle pinned { \"$port\" };
 		add element bridge heddle pinned { \"$port\" comment \"another program\" }"
 	wait_for 30 counter_is_above a failures 0
 	announce_endpoint a c3 b
 	wait_for 30 forwards a c3
 }
-forwards() { in_ns "$1" bridge fdb show dev "$VXLAN" | grep -q "$(mac_of "$2")"; }
+forwards() { in_ns "$1" bridge fdb show dev "$VXLAN" | grep -q "$(plane_mac_of "$2")"; }
 
 @test "plane: networks keep IPv6 and forwarding when these are disabled on the host or the bridge" {
 	lab_of_two
@@ -463,10 +462,10 @@ forwards() { in_ns "$1" bridge fdb show dev "$VXLAN" | grep -q "$(mac_of "$2")";
 	wait_for 30 has_address6 a
 	wait_for 30 forwards_from_bridge a
 	will_reach_each_other c1 c2
-	will_reach c1 fd01::1
+	plane_will_reach c1 fd01::1
 	# One that comes later.
 	plane a unserve "$ID"
-	serve a
+	plane_serve a
 	has_address6 a
 }
 forwards_from_bridge() { [[ $(in_ns "$1" sysctl -n "net.ipv4.conf.$BRIDGE.forwarding") == 1 ]]; }
@@ -477,13 +476,13 @@ has_address6() { [[ -n $(in_ns "$1" ip addr show dev "$BRIDGE" to fd01::2) ]]; }
 	printf '#!/bin/sh\nexec unshare --mount sh -c '"'mount --bind /proc/sys /proc/sys; mount -o remount,bind,ro /proc/sys; exec %s'\n" \
 		"$PLANE" >"$BATS_TEST_TMPDIR/plane"
 	chmod +x "$BATS_TEST_TMPDIR/plane"
-	PLANE=$BATS_TEST_TMPDIR/plane hosts_add a
-	hosts_add b
+	PLANE=$BATS_TEST_TMPDIR/plane plane_hosts_add a
+	plane_hosts_add b
 	in_ns a sysctl -qw net.ipv6.conf.all.disable_ipv6=1 net.ipv4.ip_forward=1
-	network_up
-	container_add a c1
-	container_add b c2
-	will_reach c1 "$(ip4_of c2)"
+	plane_network_up
+	plane_container_add a c1
+	plane_container_add b c2
+	plane_will_reach c1 "$(ip4_of c2)"
 	in_ns a sysctl -qw net.ipv4.ip_forward=0
 	in_ns a ip addr del 10.1.0.2/32 dev "$BRIDGE"
 	wait_for 30 counter_is_above a failures 0
@@ -498,13 +497,13 @@ traced() {
 	local log=$BATS_TEST_TMPDIR/calls tracer
 	strace -qq -p "${PLANE_PID[$1]}" -e trace=sendto,recvmsg,epoll_wait,write -o "$log" >/dev/null 3>&- &
 	tracer=$!
-	wait_for 30 is_traced "$1"
+	wait_for 30 plane_is_traced "$1"
 	"${@:2}"
 	kill "$tracer"
 	wait "$tracer" || :
 	cat "$log"
 }
-is_traced() { ! grep -q '^TracerPid:[[:space:]]0$' "/proc/${PLANE_PID[$1]}/status"; }
+plane_is_traced() { ! grep -q '^TracerPid:[[:space:]]0$' "/proc/${PLANE_PID[$1]}/status"; }
 
 # netlink_work: count netlink requests and bytes in both directions in a trace, up to the first response, excluding notifications
 netlink_work() {
@@ -517,14 +516,14 @@ least_work() {
 	for _ in {1..6}; do
 		plane a detach "$ID" blue c1
 		plane a flush
-		traced a attach a c1 | netlink_work
+		traced a plane_attach a c1 | netlink_work
 	done | sort -n | head -n 1
 }
 
 @test "plane: attaching a container costs the same with 3,000 remote containers" {
-	hosts_add a
-	network_up
-	container_add a c1
+	plane_hosts_add a
+	plane_network_up
+	plane_container_add a c1
 	local alone
 	alone=$(least_work)
 	echo "# requests and bytes: $alone" >&3
@@ -556,13 +555,13 @@ has_member() { in_ns "$1" nft list set inet heddle_overlay members4 2>/dev/null 
 
 @test "plane: requests do not wait for the reconciliation of 50 containers" {
 	local i all most
-	hosts_add a
-	network_up
+	plane_hosts_add a
+	plane_network_up
 	for ((i = 1; i <= 50; i++)); do
-		echo "link add name $(port_of a "c$i") master $BRIDGE type veth peer name go$i"
+		echo "link add name $(plane_port_of a "c$i") master $BRIDGE type veth peer name go$i"
 	done >"$BATS_TEST_TMPDIR/ports"
 	in_ns a ip -batch "$BATS_TEST_TMPDIR/ports"
-	for ((i = 1; i <= 50; i++)); do attach a "c$i"; done
+	for ((i = 1; i <= 50; i++)); do plane_attach a "c$i"; done
 	read -r all most < <(traced a claims_come_back a | most_in_a_turn)
 	echo "# requests: $all, $most of them in one turn" >&3
 	((all > 500 && most < all / 4))
@@ -578,9 +577,9 @@ has_pins() { (($(in_ns "$1" nft -j list set bridge heddle pinned | grep -o '"com
 # told_again HOST CONTAINER…: announce the containers one by one, as its engine would after a restart
 told_again() {
 	local h=$1 c o
-	serve "$h"
+	plane_serve "$h"
 	for o in $(other_hosts "$h"); do announce_host "$h" "$o"; done
-	adopt "$h" "$2"
+	plane_adopt "$h" "$2"
 	for c in "${@:3}"; do announce_endpoint "$h" "$c" b; done
 }
 
@@ -603,14 +602,14 @@ told_again() {
 	plane a complete "$ID"
 	plane a sweep
 	plane a flush
-	[[ $(counter a announced) == 0 ]]
+	[[ $(plane_counter a announced) == 0 ]]
 	wait $ping
 	grep -q ' 0% packet loss' "$BATS_TEST_TMPDIR/ping"
 }
 
 @test "plane: unknown entries stay after a restart until all members have answered" {
 	lab_of_two
-	container_add b c3
+	plane_container_add b c3
 	local fdb neighbours
 	fdb=$(fdb_entries a) neighbours=$(neighbour_entries a)
 	plane_stop a
@@ -639,12 +638,12 @@ told_again() {
 	in_ns a ip link add name hv-other type vxlan id 77 dstport 4789 dev eth0
 	in_ns a nft add table inet mine
 	plane a unserve "$ID"
-	no link_exists a "$BRIDGE"
-	no link_exists a "$VXLAN"
-	no has_elements a heddle_overlay members4
-	no has_elements a heddle_overlay networks
-	no has_elements a heddle masq4
-	[[ $(counter a networks) == 0 ]]
+	not link_exists a "$BRIDGE"
+	not link_exists a "$VXLAN"
+	not set_has_elements a heddle_overlay members4
+	not set_has_elements a heddle_overlay networks
+	not set_has_elements a heddle masq4
+	[[ $(plane_counter a networks) == 0 ]]
 	# A network of the previous process stays while it has containers.
 	plane_stop b
 	plane_start b
@@ -655,8 +654,8 @@ told_again() {
 	link_exists b "$VXLAN"
 	plane b sweep
 	plane b flush
-	no link_exists b "$BRIDGE"
-	no has_elements b heddle_overlay members4
+	not link_exists b "$BRIDGE"
+	not set_has_elements b heddle_overlay members4
 	link_exists a hb-other
 	link_exists a hv-other
 	in_ns a nft list table inet mine
@@ -667,7 +666,7 @@ fails_in_kernel() {
 	local tracer
 	strace -qq -p "${PLANE_PID[$1]}" -o /dev/null -e trace=sendto -e inject=sendto:error=ENOMEM 3>&- &
 	tracer=$!
-	wait_for 30 is_traced "$1"
+	wait_for 30 plane_is_traced "$1"
 	plane_asked "$@"
 	kill "$tracer"
 	wait "$tracer" || :
@@ -676,23 +675,23 @@ fails_in_kernel() {
 
 @test "plane: a failed removal of a container or a network is retried" {
 	lab_of_two
-	in_ns a ip link del "$(port_of a c1)"
-	has_elements a heddle masq4
+	in_ns a ip link del "$(plane_port_of a c1)"
+	set_has_elements a heddle masq4
 	fails_in_kernel a detach "$ID" blue c1
-	wait_for 30 no has_elements a heddle masq4
+	wait_for 30 not set_has_elements a heddle masq4
 	fails_in_kernel b unserve "$ID"
-	wait_for 30 no link_exists b "$BRIDGE"
-	no link_exists b "$VXLAN"
-	wait_for 30 no has_elements b heddle_overlay networks
+	wait_for 30 not link_exists b "$BRIDGE"
+	not link_exists b "$VXLAN"
+	wait_for 30 not set_has_elements b heddle_overlay networks
 }
 
 @test "plane: a VNI or device name that another tool holds is not taken over" {
-	hosts_add a
+	plane_hosts_add a
 	in_ns a ip link add name flannel.1 type vxlan id 4096 dstport 4789 dev eth0
 	plane_asked a serve "$ID" blue 4096 4789 0 "$GATEWAY_MAC" 02:00:00:00:01:01 pin 10.1.0.0/24,10.1.0.1,10.1.0.2
 	[[ $reply == "error 17 "*VNI*4096* ]]
-	no link_exists a "$BRIDGE"
-	no has_elements a heddle_overlay networks
+	not link_exists a "$BRIDGE"
+	not set_has_elements a heddle_overlay networks
 	plane a serve "$ID" blue 4097 4789 0 "$GATEWAY_MAC" 02:00:00:00:01:01 pin 10.1.0.0/24,10.1.0.1,10.1.0.2
 	plane a unserve "$ID"
 	in_ns a ip link add name "$BRIDGE" type bridge
@@ -718,11 +717,11 @@ fails_in_kernel() {
 	wait_for 30 underlay_is a 10.99.0.11
 	plane a vtep 10.99.0.11
 	plane b peer "$ID" 10.99.0.11
-	plane b endpoint "$ID" "$(ip4_of c1)" "$(mac_of c1)" 10.99.0.11
-	plane b endpoint "$ID" "$(ip6_of c1)" "$(mac_of c1)" 10.99.0.11
+	plane b endpoint "$ID" "$(ip4_of c1)" "$(plane_mac_of c1)" 10.99.0.11
+	plane b endpoint "$ID" "$(ip6_of c1)" "$(plane_mac_of c1)" 10.99.0.11
 	plane b flush
 	will_reach_each_other c1 c2
-	[[ $(counter a links) == 0 ]]
+	[[ $(plane_counter a links) == 0 ]]
 }
 mtu_is() {
 	plane "$1" mtu "$ID"
@@ -735,9 +734,9 @@ routes_have_mtu() {
 
 @test "plane: containers whose MTU now exceeds the network's lose no packets" {
 	lab_of_two
-	container_add a c3
+	plane_container_add a c3
 	local on ip
-	for h in a b; do serve $h masq,pin 1350; done
+	for h in a b; do plane_serve $h masq,pin 1350; done
 	# A port of the new MTU does not make the bridge smaller.
 	in_ns a ip link add name small mtu 1350 type veth peer name small1
 	in_ns a ip link set dev small master "$BRIDGE"
@@ -750,10 +749,10 @@ routes_have_mtu() {
 		done
 		# Packets that the host sends or forwards do not exceed the network's MTU.
 		in_ns a ping -n -c 1 -W 10 -M 'do' -s 1322 "$(ip4_of c2)" >/dev/null
-		no in_ns a ping -n -c 1 -W 10 -M 'do' -s 1323 "$(ip4_of c2)"
+		not in_ns a ping -n -c 1 -W 10 -M 'do' -s 1323 "$(ip4_of c2)"
 	done
 	[[ $(link_json a "$BRIDGE" .mtu) == 1450 ]]
-	[[ $(counter a links) == 0 ]]
+	[[ $(plane_counter a links) == 0 ]]
 }
 underlay_is() {
 	plane_asked "$1" underlay
@@ -775,8 +774,8 @@ ports_come_and_go() {
 heap_of() { awk '/^Private_Dirty/ { print $2 }' "/proc/${PLANE_PID[$1]}/smaps_rollup"; }
 
 @test "plane: memory does not grow as ports are added and removed" {
-	hosts_add a
-	network_up
+	plane_hosts_add a
+	plane_network_up
 	ports_come_and_go 300
 	plane a flush
 	local before
@@ -788,7 +787,7 @@ heap_of() { awk '/^Private_Dirty/ { print $2 }' "/proc/${PLANE_PID[$1]}/smaps_ro
 }
 
 @test "plane: 10,000 remote endpoints" {
-	hosts_add a
+	plane_hosts_add a
 	plane a serve "$ID" blue 4096 4789 0 "$GATEWAY_MAC" 02:00:00:00:01:01 pin 10.64.0.0/16,10.64.0.1,10.64.0.2
 	plane a fill "$ID" 10000 10.64.1.0 10.99.0.2
 	local begin=${EPOCHREALTIME/./}

@@ -3,7 +3,7 @@
 #
 # NetworkPolicies between pods on two nodes of an overlay.  policy.bats covers one node.
 
-# shellcheck disable=SC2154 # lib.bash sets what it says
+# shellcheck disable=SC2154 # tests/lib sets variables
 load ../../lib/cluster
 
 setup() { hosts_setup; }

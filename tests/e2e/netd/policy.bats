@@ -7,7 +7,7 @@
 #	 |    |       |
 #	 bridge pods0        host: the agent, whose objects come from the test (tests/lib/c/policy.c)
 
-# shellcheck disable=SC2016,SC2034,SC2154 # jq programs; variables of lib.bash
+# shellcheck disable=SC2016,SC2034,SC2154 # jq programs; variables of tests/lib
 
 load ../../lib/command
 

@@ -5,7 +5,7 @@
 #
 # `make test-docs` runs all pages on a Debian with systemd and engines.
 
-# shellcheck disable=SC2154 # lib.bash sets what it says
+# shellcheck disable=SC2154 # tests/lib sets variables
 load ../../lib/cluster
 
 setup() {

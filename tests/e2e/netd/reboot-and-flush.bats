@@ -3,7 +3,7 @@
 #
 # The short form of `make test-days`: a reboot, a flushed firewall and a clean-up.
 
-# shellcheck disable=SC2154 # lib.bash sets what it says
+# shellcheck disable=SC2154 # tests/lib sets variables
 load ../../lib/cluster
 load ../../lib/systemd
 

@@ -3,7 +3,7 @@
 #
 # heddle-ports under a real systemd.  Host a is the machine; host b is an IPv6 client outside.
 
-# shellcheck disable=SC2016,SC2154 # for the inner shell; lib.bash sets what it says
+# shellcheck disable=SC2016,SC2154 # for the inner shell; tests/lib sets variables
 load ../../lib/cluster
 load ../../lib/systemd
 

@@ -3,17 +3,11 @@
 #
 # A service's port at one address or CIDR, --prefer-local and --ip; and services in a cluster with a node of the last release.
 
-# shellcheck disable=SC2030,SC2031,SC2154 # bats runs each test in a subshell; lib.bash sets what it says
+# shellcheck disable=SC2030,SC2031,SC2154 # bats runs each test in a subshell; tests/lib sets variables
 load ../../lib/cluster
 
 setup() { hosts_setup; }
 teardown() { hosts_teardown; }
-
-# says TEXT COMMAND…: COMMAND fails, and its output contains TEXT
-says() {
-	run "${@:2}"
-	[[ $status -ne 0 && $output == *"$1"* ]] || { echo "status $status: $output" >&2; return 1; }
-}
 
 web_create() {
 	heddle a network create --driver overlay --subnet 10.77.0.0/24 web
@@ -23,11 +17,7 @@ web_create() {
 # task HOST: the container on-HOST, with the alias shop, which returns its name on port 80
 task() {
 	container_attach "$1" "on-$1" --network web --alias shop
-	nsenter --target "${HOST_PIDS[$1]}" --mount --net -- ip netns exec "on-$1" \
-		socat TCP-LISTEN:80,fork,reuseaddr "SYSTEM:echo on-$1" >/dev/null 2>&1 3>&- &
-	# shellcheck disable=SC2034 # hosts_teardown ends it
-	NETD_PIDS["task $1"]=$!
-	wait_for_server tcp 80 in_container "$1" "on-$1"
+	container_serve "$1" "on-$1" "SYSTEM:echo on-$1"
 }
 
 # answers_are HOST ADDRESS:PORT TASKS: the tasks that 25 connections reach
@@ -35,7 +25,7 @@ answers_are() {
 	[[ $(on_host "$1" sh -c "for i in \$(seq 25); do socat -T 30 - TCP:$2,connect-timeout=3 </dev/null || echo failed; done" |
 		sort -u | paste -sd ' ') == "$3" ]]
 }
-is_closed() { says 'Connection refused' on_host "$1" socat /dev/null "TCP:$2"; }
+is_closed() { fails_with 'Connection refused' on_host "$1" socat /dev/null "TCP:$2"; }
 ports_are() { [[ $(heddle "$1" service ls --format '{{.Ports}}') == "$2" ]]; }
 
 @test "a port is published at one address or CIDR, local tasks are preferred, and the VIP can be chosen" {
@@ -51,17 +41,17 @@ ports_are() { [[ $(heddle "$1" service ls --format '{{.Ports}}') == "$2" ]]; }
 	is_closed a "$(host_ip b):8080"
 	is_closed b "$(host_ip b):8080"
 	is_closed b 127.0.0.1:8081
-	says 'port 8080 is published on 127.0.0.1 only, for the service shop' heddle b why :8080
+	fails_with 'port 8080 is published on 127.0.0.1 only, for the service shop' heddle b why :8080
 	on_host b ip address add 10.99.7.7/32 dev lo
 	on_host b ip address add 10.98.7.7/32 dev lo
 	wait_for answers_are b 10.99.7.7:8081 'on-a on-b'
 	is_closed b 10.98.7.7:8081
 
-	says 10.77.0.200 heddle b service create --network web --ip 10.77.0.200 other
-	says 'no configured subnet' heddle b service create --network web --ip 10.78.0.1 other
-	says 'has no VIP' heddle b service create --network web --ip 10.77.0.201 --endpoint-mode dnsrr other
-	says 'neither an address nor a CIDR' heddle b service create --network web -p localhost:9090:80 other
-	says 'use 127.0.0.1' heddle b service create --network web -p '[::1]:9090:80' other
+	fails_with 10.77.0.200 heddle b service create --network web --ip 10.77.0.200 other
+	fails_with 'no configured subnet' heddle b service create --network web --ip 10.78.0.1 other
+	fails_with 'has no VIP' heddle b service create --network web --ip 10.77.0.201 --endpoint-mode dnsrr other
+	fails_with 'neither an address nor a CIDR' heddle b service create --network web -p localhost:9090:80 other
+	fails_with 'use 127.0.0.1' heddle b service create --network web -p '[::1]:9090:80' other
 
 	heddle b service update --prefer-local shop
 	wait_for answers_are b 10.77.0.200:80 on-b
@@ -95,13 +85,13 @@ echoes() { [[ $(echo hi | on_host "$1" socat -t 1 - "$2:$3" 2>/dev/null) == hi ]
 	for protocol in TCP UDP; do
 		for at in "$(host_ip a):8080" "$(host_ip b):8080" "[$(host_ip6 b)]:8081"; do
 			wait_for echoes friend "$protocol" "$at"
-			says 'Connection refused' on_host stranger sh -c "echo hi | socat -t 10 - '$protocol:$at'"
+			fails_with 'Connection refused' on_host stranger sh -c "echo hi | socat -t 10 - '$protocol:$at'"
 		done
 	done
 	is_closed friend "[$(host_ip6 a)]:8081"
 	is_closed friend "[$(host_ip6 b)]:8080"
 	for at in a b; do
-		says 'the list allow-ingress of network web has no entry' heddle "$at" why :8080
+		fails_with 'the list allow-ingress of network web has no entry' heddle "$at" why :8080
 	done
 }
 
@@ -159,10 +149,10 @@ counts_engine_checks() { [[ $(netd_ask "$1" service.inspect '{"name": "shop"}' |
 	wait_for answers_are c 127.0.0.1:8080 'on-b on-c'
 	wait_for answers_are a 127.0.0.1:8080 'on-b on-c'
 
-	says 'on node c' heddle a service create --network web -p 127.0.0.1:9090:80 other
-	says 'on node c' heddle a service update --publish-add 10.99.0.0/16:9090:80 shop
-	says 'on node c' heddle a service update --prefer-local shop
-	says 'restart heddle-netd' heddle c service update --publish-add 127.0.0.1:9090:80 shop
+	fails_with 'on node c' heddle a service create --network web -p 127.0.0.1:9090:80 other
+	fails_with 'on node c' heddle a service update --publish-add 10.99.0.0/16:9090:80 shop
+	fails_with 'on node c' heddle a service update --prefer-local shop
+	fails_with 'restart heddle-netd' heddle c service update --publish-add 127.0.0.1:9090:80 shop
 	heddle a service create --network web --ip 10.77.0.200 on-b
 	wait_for answers_are c 10.77.0.200:80 on-b
 
@@ -179,7 +169,7 @@ counts_engine_checks() { [[ $(netd_ask "$1" service.inspect '{"name": "shop"}' |
 	netd_start c
 	wait_for answers_are a 127.0.0.1:8080 'on-b on-c'
 	heddle c detach on-c
-	says 'is being drained' heddle c attach --network web --alias shop on-c
+	fails_with 'is being drained' heddle c attach --network web --alias shop on-c
 	heddle c node drain
 	heddle c attach --network web --alias shop on-c
 	answers_are a 127.0.0.1:8080 on-b

@@ -4,24 +4,23 @@
 #
 # services-mesh - the routing mesh (services' published ports on every host), with only netd's data plane
 
-load plane
-load services
+load ../../lib/plane
+load ../../lib/plane-services
 
 reply='' # as plane() sets it
 
 setup() { lab_setup; }
 teardown() { lab_teardown; }
 
-no() { ! "$@"; }
 
 # Three hosts, the last without a task; the clients are external, in `wire`.
 lab_of_ports() {
-	hosts_add a b c
-	network_up
+	plane_hosts_add a b c
+	plane_network_up
 	nodes_up
-	task a c1
-	task b c2
-	service tcp/8080:80 udp/8080:80
+	plane_task a c1
+	plane_task b c2
+	plane_service tcp/8080:80 udp/8080:80
 	wait_for 30 mesh_is_up
 }
 mesh_is_up() {
@@ -37,10 +36,10 @@ mesh_is_up() {
 		bridge_filter "$on"
 		for h in a b c; do
 			n=$(host_index $h)
-			[[ $(said wire "10.99.0.$n" 25 tcp 8080 | sort -u | xargs) == "c1 10.99.0.254 c2 10.99.0.254" ]]
-			[[ $(said wire "fd99::$n" 25 tcp 8080 | sort -u | xargs) == "c1 fd99::254 c2 fd99::254" ]]
-			[[ $(asked wire "10.99.0.$n" 25 udp 8080) == "c1 c2" ]]
-			[[ $(asked wire "fd99::$n" 25 udp 8080) == "c1 c2" ]]
+			[[ $(task_replies wire "10.99.0.$n" 25 tcp 8080 | sort -u | xargs) == "c1 10.99.0.254 c2 10.99.0.254" ]]
+			[[ $(task_replies wire "fd99::$n" 25 tcp 8080 | sort -u | xargs) == "c1 fd99::254 c2 fd99::254" ]]
+			[[ $(tasks_reached wire "10.99.0.$n" 25 udp 8080) == "c1 c2" ]]
+			[[ $(tasks_reached wire "fd99::$n" 25 udp 8080) == "c1 c2" ]]
 		done
 	done
 }
@@ -48,24 +47,24 @@ mesh_is_up() {
 @test "mesh: hosts and containers reach published ports, too" {
 	local on from
 	lab_of_ports
-	container_add a c3
+	plane_container_add a c3
 	for on in $(br_netfilter_values); do
 		bridge_filter "$on"
 		for from in a b c c1 c3; do
-			[[ $(asked $from 10.99.0.1 25 tcp 8080) == "c1 c2" ]] || fail "br_netfilter $on, from $from"
+			[[ $(tasks_reached $from 10.99.0.1 25 tcp 8080) == "c1 c2" ]] || fail "br_netfilter $on, from $from"
 			# Its IPv6 address is not known to be a node's, and b has a task itself.
-			[[ $(asked $from fd99::1 25 tcp 8080) == "c1 c2" ]] || fail "br_netfilter $on, from $from, IPv6"
+			[[ $(tasks_reached $from fd99::1 25 tcp 8080) == "c1 c2" ]] || fail "br_netfilter $on, from $from, IPv6"
 		done
-		for from in a c; do [[ $(asked $from 127.0.0.1 25 tcp 8080) == "c1 c2" ]] || fail "br_netfilter $on, 127.0.0.1 of $from"; done
+		for from in a c; do [[ $(tasks_reached $from 127.0.0.1 25 tcp 8080) == "c1 c2" ]] || fail "br_netfilter $on, 127.0.0.1 of $from"; done
 	done
 }
 
 @test "mesh: a host process keeps a port that it has bound, and is reported as its holder" {
 	lab_of_ports
 	background a socat TCP6-LISTEN:8080,fork,reuseaddr,ipv6only=0 'SYSTEM:echo host'
-	answers_itself() { [[ $(asked wire 10.99.0.1 4 tcp 8080) == host ]]; }
+	answers_itself() { [[ $(tasks_reached wire 10.99.0.1 4 tcp 8080) == host ]]; }
 	wait_for 30 answers_itself
-	[[ $(asked wire 10.99.0.2 25 tcp 8080) == "c1 c2" ]]
+	[[ $(tasks_reached wire 10.99.0.2 25 tcp 8080) == "c1 c2" ]]
 	plane a holder 8080
 	[[ $reply == "ok a program of this host" ]]
 	plane b holder 8080
@@ -77,8 +76,8 @@ mesh_is_up() {
 	background a setpriv --reuid 2001 --regid 2001 --clear-groups socat TCP6-LISTEN:8080,fork,reuseaddr,ipv6only=0 'SYSTEM:echo user'
 	wait_for_server tcp 8080 in_ns a
 	plane a flush
-	[[ $(asked wire 10.99.0.1 25 tcp 8080) == "c1 c2" ]]
-	[[ $(asked a 10.99.0.1 25 tcp 8080) == "c1 c2" ]]
+	[[ $(tasks_reached wire 10.99.0.1 25 tcp 8080) == "c1 c2" ]]
+	[[ $(tasks_reached a 10.99.0.1 25 tcp 8080) == "c1 c2" ]]
 	plane a holder 8080
 	[[ $reply == "ok the service" ]]
 }
@@ -88,58 +87,58 @@ mesh_is_up() {
 	background a socat TCP4-LISTEN:8080,bind=127.0.0.1,fork,reuseaddr 'SYSTEM:echo host'
 	wait_for_server tcp 8080 in_ns a
 	plane a flush
-	leaves_loopback() { [[ $(asked a 127.0.0.1 4 tcp 8080) == host ]]; }
+	leaves_loopback() { [[ $(tasks_reached a 127.0.0.1 4 tcp 8080) == host ]]; }
 	wait_for 30 leaves_loopback
-	[[ $(asked a 10.99.0.1 25 tcp 8080) == "c1 c2" ]]
-	[[ $(asked wire 10.99.0.1 25 tcp 8080) == "c1 c2" ]]
+	[[ $(tasks_reached a 10.99.0.1 25 tcp 8080) == "c1 c2" ]]
+	[[ $(tasks_reached wire 10.99.0.1 25 tcp 8080) == "c1 c2" ]]
 	plane a holder 8080
 	[[ $reply == "ok the service" ]]
 }
 
 @test "mesh: published ports reach an internal network, which only replies can leave" {
 	local on h c
-	hosts_add a b c
-	network_up internal,pin
+	plane_hosts_add a b c
+	plane_network_up internal,pin
 	nodes_up
-	task a c1
-	task b c2
-	service internal tcp/8080:80 udp/8080:80
+	plane_task a c1
+	plane_task b c2
+	plane_service internal tcp/8080:80 udp/8080:80
 	wait_for 30 mesh_is_up
 	in_ns wire ip route add 10.1.0.0/24 via 10.99.0.1
 	for on in $(br_netfilter_values); do
 		bridge_filter "$on"
 		# As a curious container does.
 		for c in c1 c2; do in_ns $c ip route replace default via 10.1.0.1; done
-		no in_ns c1 ping -q -n -c 1 -W 1 10.99.0.254
-		no in_ns wire ping -q -n -c 1 -W 1 "$(ip4_of c1)"
+		not in_ns c1 ping -q -n -c 1 -W 1 10.99.0.254
+		not in_ns wire ping -q -n -c 1 -W 1 "$(ip4_of c1)"
 		for c in c1 c2; do
 			in_ns $c ip route del default
 			in_ns $c ip -6 route flush default
 		done
 		for h in 1 3; do
-			[[ $(asked wire "10.99.0.$h" 25 tcp 8080) == "c1 c2" ]]
-			[[ $(asked wire "fd99::$h" 25 udp 8080) == "c1 c2" ]]
+			[[ $(tasks_reached wire "10.99.0.$h" 25 tcp 8080) == "c1 c2" ]]
+			[[ $(tasks_reached wire "fd99::$h" 25 udp 8080) == "c1 c2" ]]
 		done
-		for h in a c; do [[ $(asked $h 127.0.0.1 25 tcp 8080) == "c1 c2" ]]; done
+		for h in a c; do [[ $(tasks_reached $h 127.0.0.1 25 tcp 8080) == "c1 c2" ]]; done
 	done
 }
 
 @test "mesh: host mode opens a port only on hosts with tasks, for their local tasks" {
-	hosts_add a b c
-	network_up
+	plane_hosts_add a b c
+	plane_network_up
 	nodes_up
-	task a c1
-	task b c2
-	service tcp/8080:80/host
-	[[ $(asked wire 10.99.0.1 10 tcp 8080) == c1 ]]
-	[[ $(asked wire 10.99.0.2 10 tcp 8080) == c2 ]]
-	[[ $(asked wire 10.99.0.3 1 tcp 8080) == ConnectionRefusedError ]]
+	plane_task a c1
+	plane_task b c2
+	plane_service tcp/8080:80/host
+	[[ $(tasks_reached wire 10.99.0.1 10 tcp 8080) == c1 ]]
+	[[ $(tasks_reached wire 10.99.0.2 10 tcp 8080) == c2 ]]
+	[[ $(tasks_reached wire 10.99.0.3 1 tcp 8080) == ConnectionRefusedError ]]
 }
 
 @test "mesh: one client port can connect to the same task through two hosts" {
 	lab_of_ports
 	unset "TASKS[c2]"
-	service tcp/8080:80
+	plane_service tcp/8080:80
 	in_ns wire "$PY_DIR/tell.py" twins 5000 10.99.0.2 10.99.0.3 8080 >"$BATS_TEST_TMPDIR/twins"
 	[[ $(<"$BATS_TEST_TMPDIR/twins") == "2 answers" ]]
 }
@@ -160,7 +159,7 @@ mesh_is_up() {
 
 @test "mesh: connections survive a flush, a kill and a restart, and a removed port is closed" {
 	lab_of_ports
-	hold wire 10.99.0.3 8080
+	plane_hold wire 10.99.0.3 8080
 	# A packet that comes between the flush and the repair ends a connection: an acknowledgement may still be due.
 	wait_for 30 is_quiet wire 8080
 	in_ns c nft flush ruleset
@@ -170,42 +169,42 @@ mesh_is_up() {
 	still_echoes flushed
 	plane_kill c
 	still_echoes killed
-	[[ $(asked wire 10.99.0.3 25 tcp 8080) == "c1 c2" ]]
+	[[ $(tasks_reached wire 10.99.0.3 25 tcp 8080) == "c1 c2" ]]
 	plane_start c
 	announce_nodes c
-	serve c
-	service_on c tcp/8080:80 udp/8080:80
+	plane_serve c
+	plane_service_on c tcp/8080:80 udp/8080:80
 	plane c sweep
 	plane c settle
 	plane c flush
 	still_echoes restarted
-	[[ $(asked wire 10.99.0.3 25 tcp 8080) == "c1 c2" ]]
-	service_on c
-	[[ $(asked wire 10.99.0.3 1 tcp 8080) == ConnectionRefusedError ]]
-	wait_for 30 no link_exists c "$MESH"
-	no in_ns c nft list chain inet heddle_services mesh-way
+	[[ $(tasks_reached wire 10.99.0.3 25 tcp 8080) == "c1 c2" ]]
+	plane_service_on c
+	[[ $(tasks_reached wire 10.99.0.3 1 tcp 8080) == ConnectionRefusedError ]]
+	wait_for 30 not link_exists c "$MESH"
+	not in_ns c nft list chain inet heddle_services mesh-way
 }
 
 @test "mesh: an existing connection survives when its task stops getting new ones, for any reason" {
 	local only other why
 	lab_of_ports
-	hold wire 10.99.0.3 8080
+	plane_hold wire 10.99.0.3 8080
 	for why in draining doubted failing dead; do
 		for only in c1 c2; do
 			other=c$((3 - ${only#c}))
 			STATE=(["$other"]=$why)
-			service tcp/8080:80
-			[[ $(asked wire 10.99.0.3 10 tcp 8080) == "$only" ]] || fail "$other is $why, and gets connections"
+			plane_service tcp/8080:80
+			[[ $(tasks_reached wire 10.99.0.3 10 tcp 8080) == "$only" ]] || fail "$other is $why, and gets connections"
 			still_echoes "$other-$why"
 		done
 	done
 	# If all tasks are on suspect nodes they are still tried; if all nodes are dead they are not.
 	STATE=([c1]=doubted [c2]=doubted)
-	service tcp/8080:80
-	[[ $(asked wire 10.99.0.3 25 tcp 8080) == "c1 c2" ]]
+	plane_service tcp/8080:80
+	[[ $(tasks_reached wire 10.99.0.3 25 tcp 8080) == "c1 c2" ]]
 	STATE=([c1]=dead [c2]=dead)
-	service tcp/8080:80
-	[[ $(asked wire 10.99.0.3 1 tcp 8080) == ConnectionRefusedError ]]
+	plane_service tcp/8080:80
+	[[ $(tasks_reached wire 10.99.0.3 1 tcp 8080) == ConnectionRefusedError ]]
 	still_echoes to-the-end
 }
 
@@ -242,7 +241,7 @@ guest_add() {
 		bridge_filter "$on"
 		for at in 10.99.0.3 fd99::3 172.30.0.1; do
 			for proto in tcp udp; do
-				[[ $(asked guest "$at" 25 $proto 8080) == "c1 c2" ]] || fail "br_netfilter $on, $at, $proto"
+				[[ $(tasks_reached guest "$at" 25 $proto 8080) == "c1 c2" ]] || fail "br_netfilter $on, $at, $proto"
 			done
 		done
 		[[ $(in_ns guest "$PY_DIR/tell.py" echo 1000000 10.99.0.3 8080) == "1000000 bytes" ]]
@@ -252,7 +251,7 @@ guest_add() {
 @test "mesh: third-party policy rules and rp_filter do not divert its packets, and its deleted rule is restored" {
 	local h
 	lab_of_ports
-	all_answer() { [[ $(asked wire 10.99.0.3 25 tcp 8080) == "c1 c2" && $(asked wire fd99::3 25 tcp 8080) == "c1 c2" ]]; }
+	all_answer() { [[ $(tasks_reached wire 10.99.0.3 25 tcp 8080) == "c1 c2" && $(tasks_reached wire fd99::3 25 tcp 8080) == "c1 c2" ]]; }
 	# Like a full-tunnel VPN: rules without a priority come first.
 	in_ns c ip link add name tun9 type bridge
 	in_ns c ip link set dev tun9 up
@@ -268,9 +267,9 @@ guest_add() {
 	for h in a b c; do before_reconciliation "$h" filter_is_strict "$h"; done
 	all_answer
 	plane c settle
-	service
-	wait_for 30 no has_rule c -4
-	no has_rule c -6
+	plane_service
+	wait_for 30 not has_rule c -4
+	not has_rule c -6
 }
 rule_is_removed() {
 	local family
@@ -288,12 +287,12 @@ is_loose() { [[ $(in_ns "$1" sysctl -n "net.ipv4.conf.$MESH.rp_filter") == 2 ]];
 has_rule() { [[ -n $(in_ns "$1" ip "$2" rule show table 1045104) ]]; }
 
 @test "mesh: a VPN fwmark that includes the mesh's bit is not routed into the mesh, also after an earlier release's rule" {
-	hosts_add a b
+	plane_hosts_add a b
 	in_ns a ip rule add priority 104 fwmark 0x4000000/0x4000000 table 1045104 protocol 105
-	network_up
+	plane_network_up
 	nodes_up
-	task b c2
-	service tcp/8080:80
+	plane_task b c2
+	plane_service tcp/8080:80
 	takes_exact_marks() { [[ $(in_ns a ip rule show table 1045104 | grep -o 'fwmark [^ ]*') == 'fwmark 0x4000000/0xfffff000' ]]; }
 	wait_for 30 takes_exact_marks
 	wait_for 30 mesh_is_up
@@ -303,49 +302,49 @@ has_rule() { [[ -n $(in_ns "$1" ip "$2" rule show table 1045104) ]]; }
 	in_ns a nft 'add table inet vpn; add chain inet vpn out { type filter hook output priority -160; }
 		add rule inet vpn out meta mark 0x6d6f6c65 ct mark set meta mark'
 	in_ns a "${PING_ONCE[@]}" -m $((0x6d6f6c65)) 10.99.0.254
-	answers() { [[ $(asked wire 10.99.0.1 1 tcp 8080) == c2 ]]; }
+	answers() { [[ $(tasks_reached wire 10.99.0.1 1 tcp 8080) == c2 ]]; }
 	wait_for 30 answers
 }
 
 @test "mesh: forwarding is enabled only with the first container or published port, and only for their families" {
-	hosts_add a b
+	plane_hosts_add a b
 	forwarding() { in_ns "$1" sysctl -n net.ipv4.ip_forward net.ipv6.conf.all.forwarding | xargs; }
 	forwards() { [[ $(forwarding "$1") == "$2" ]]; }
 	in_ns a sysctl -qw net.ipv4.ip_forward=0 net.ipv6.conf.all.forwarding=0
-	network_up
+	plane_network_up
 	nodes_up
 	forwards a '0 0'
 	plane a service "$SERVICE" "$ID" "$VIP4" 10.1.0.2 tcp/8080:80
 	plane a flush
 	wait_for 30 is_up a "$MESH"
 	forwards a '2 0'
-	service_on a tcp/8080:80
+	plane_service_on a tcp/8080:80
 	wait_for 30 forwards a '2 2'
 	forwards b '0 0'
-	container_add b c1
+	plane_container_add b c1
 	forwards b '2 2'
 }
 
 @test "mesh: a UDP flow that started before its port had a backend is served as soon as there is one" {
-	hosts_add a b
-	network_up
+	plane_hosts_add a b
+	plane_network_up
 	nodes_up
-	task a c1
+	plane_task a c1
 	chat wire 10.99.0.1 8080
 	wait_for 30 chat_goes_to a 10.99.0.1
-	service udp/8080:80
+	plane_service udp/8080:80
 	wait_for 30 chat_goes_to a "$(ip4_of c1)"
-	service
+	plane_service
 	wait_for 30 chat_goes_to a 10.99.0.1
 	before_reconciliation a program_ends
 	# A host-mode port whose task is replaced.
-	service udp/8080:80/host
+	plane_service udp/8080:80/host
 	wait_for 30 chat_goes_to a "$(ip4_of c1)"
 	unset "TASKS[c1]"
-	service udp/8080:80/host
+	plane_service udp/8080:80/host
 	wait_for 30 chat_goes_to a 10.99.0.1
-	task a c3
-	service udp/8080:80/host
+	plane_task a c3
+	plane_service udp/8080:80/host
 	wait_for 30 chat_goes_to a "$(ip4_of c3)"
 	# The datagram comes before the rules are back.
 	plane_kill a
@@ -355,8 +354,8 @@ has_rule() { [[ -n $(in_ns "$1" ip "$2" rule show table 1045104) ]]; }
 	wait_for 30 chat_goes_to a 10.99.0.1
 	plane_start a
 	announce_nodes a
-	serve a
-	service_on a udp/8080:80/host
+	plane_serve a
+	plane_service_on a udp/8080:80/host
 	plane a settle
 	wait_for 30 chat_goes_to a "$(ip4_of c3)"
 }
@@ -366,11 +365,11 @@ program_ends() {
 	background a socat -u UDP4-RECV:8080 /dev/null
 	local program=$!
 	wait_for_server udp 8080 in_ns a
-	service udp/8080:80
+	plane_service udp/8080:80
 	wait_for 30 chat_goes_to a 10.99.0.1
 	kill "$program"
 	wait_for 30 chat_goes_to a "$(ip4_of c1)"
-	service
+	plane_service
 	wait_for 30 chat_goes_to a 10.99.0.1
 }
 
@@ -381,23 +380,23 @@ program_ends() {
 	printf '#!/bin/sh\nexec unshare --mount sh -c '"'mount --bind /proc/sys/net/ipv6 /proc/sys/net/ipv6
 		mount -o remount,bind,ro /proc/sys/net/ipv6; exec %s'\n" "$PLANE" >"$BATS_TEST_TMPDIR/plane"
 	chmod +x "$BATS_TEST_TMPDIR/plane"
-	PLANE=$BATS_TEST_TMPDIR/plane hosts_add a
-	hosts_add b
+	PLANE=$BATS_TEST_TMPDIR/plane plane_hosts_add a
+	plane_hosts_add b
 	in_ns a sysctl -qw net.ipv6.conf.all.disable_ipv6=1
-	network_up
+	plane_network_up
 	nodes_up
-	task a c1
-	task b c2
-	service tcp/8080:80 udp/8080:80
+	plane_task a c1
+	plane_task b c2
+	plane_service tcp/8080:80 udp/8080:80
 	wait_for 30 is_up a "$MESH"
 	for host in 1 2; do
-		[[ $(asked wire "10.99.0.$host" 25 tcp 8080) == "c1 c2" ]]
-		[[ $(asked wire "10.99.0.$host" 25 udp 8080) == "c1 c2" ]]
+		[[ $(tasks_reached wire "10.99.0.$host" 25 tcp 8080) == "c1 c2" ]]
+		[[ $(tasks_reached wire "10.99.0.$host" 25 udp 8080) == "c1 c2" ]]
 	done
-	[[ $(asked c1 "$VIP4" 25) == "c1 c2" ]]
+	[[ $(tasks_reached c1 "$VIP4" 25) == "c1 c2" ]]
 	unset "TASKS[c1]"
-	service tcp/8080:80 udp/8080:80
-	[[ $(asked c1 "$VIP4" 10) == c2 && $(asked wire 10.99.0.1 10 tcp 8080) == c2 ]]
+	plane_service tcp/8080:80 udp/8080:80
+	[[ $(tasks_reached c1 "$VIP4" 10) == c2 && $(tasks_reached wire 10.99.0.1 10 tcp 8080) == c2 ]]
 	[[ $(balances a failures) == 0 ]]
 }
 
@@ -411,40 +410,40 @@ service_refused() {
 }
 
 @test "mesh: if the mesh cannot be created, VIPs reach all tasks and ports reach local ones" {
-	hosts_add a b
+	plane_hosts_add a b
 	in_ns a ip link add name "$MESH" type bridge
-	network_up
+	plane_network_up
 	nodes_up
-	task a c1
-	task b c2
+	plane_task a c1
+	plane_task b c2
 	unset "TASKS[c2]"
 	service_refused a 17 tcp/8080:80
-	[[ $(asked wire 10.99.0.1 4 tcp 8080) == c1 ]]
+	[[ $(tasks_reached wire 10.99.0.1 4 tcp 8080) == c1 ]]
 	TASKS[c2]=b
 	service_refused a 17 tcp/8080:80
-	service_on b tcp/8080:80
-	[[ $(asked c1 "$VIP4" 25) == "c1 c2" ]]
-	[[ $(asked c1 "$VIP6" 25) == "c1 c2" ]]
+	plane_service_on b tcp/8080:80
+	[[ $(tasks_reached c1 "$VIP4" 25) == "c1 c2" ]]
+	[[ $(tasks_reached c1 "$VIP6" 25) == "c1 c2" ]]
 	in_ns a ip link del dev "$MESH"
 	wait_for 30 is_up a "$MESH"
 	plane a flush
-	[[ $(asked wire 10.99.0.1 25 tcp 8080) == "c1 c2" ]]
+	[[ $(tasks_reached wire 10.99.0.1 25 tcp 8080) == "c1 c2" ]]
 }
 
 @test "mesh: with read-only sysctls, VIPs reach all tasks" {
 	printf '#!/bin/sh\nexec unshare --mount sh -c '"'mount --bind /proc/sys /proc/sys; mount -o remount,bind,ro /proc/sys; exec %s'\n" \
 		"$PLANE" >"$BATS_TEST_TMPDIR/plane"
 	chmod +x "$BATS_TEST_TMPDIR/plane"
-	PLANE=$BATS_TEST_TMPDIR/plane hosts_add a
-	hosts_add b
+	PLANE=$BATS_TEST_TMPDIR/plane plane_hosts_add a
+	plane_hosts_add b
 	in_ns a sysctl -qw net.ipv4.ip_forward=1 net.ipv6.conf.all.forwarding=1
-	network_up
+	plane_network_up
 	nodes_up
-	task a c1
-	task b c2
+	plane_task a c1
+	plane_task b c2
 	service_refused a 30 tcp/8080:80
-	service_on b tcp/8080:80
-	[[ $(asked c1 "$VIP4" 25) == "c1 c2" ]]
+	plane_service_on b tcp/8080:80
+	[[ $(tasks_reached c1 "$VIP4" 25) == "c1 c2" ]]
 }
 
 @test "mesh: traffic from non-members is dropped" {

@@ -5,7 +5,7 @@
 # Day-two operation of services: healed partitions, a reboot, an upgrade.
 
 load ../../lib/cluster
-load crowd
+load service-clients
 
 setup() { hosts_setup; crowd_start; }
 teardown() { crowd_stop; hosts_teardown; }

@@ -4,24 +4,23 @@
 #
 # services-plane - netd's load balancing in isolation: VIPs, and the kernel state that it creates and reconciles
 
-load plane
-load services
+load ../../lib/plane
+load ../../lib/plane-services
 
 reply='' # as plane() sets it
 
 setup() { lab_setup; }
 teardown() { lab_teardown; }
 
-no() { ! "$@"; }
 
 # Two hosts with a task each, and a client on the first.
 lab_of_service() {
-	hosts_add a b
-	network_up
-	task a c1
-	task b c2
-	container_add a c3
-	service
+	plane_hosts_add a b
+	plane_network_up
+	plane_task a c1
+	plane_task b c2
+	plane_container_add a c3
+	plane_service
 }
 
 # ---- reaching a task -------------------------------------------------------------------
@@ -34,20 +33,20 @@ lab_of_service() {
 		bridge_filter "$on"
 		for from in c3 a b c1; do
 			for vip in "$VIP4" "$VIP6"; do
-				[[ $(asked $from "$vip" 25) == "c1 c2" ]] || fail "br_netfilter $on, from $from to $vip"
+				[[ $(tasks_reached $from "$vip" 25) == "c1 c2" ]] || fail "br_netfilter $on, from $from to $vip"
 			done
 		done
 	done
 }
 
 @test "services: initial setup is not counted as a repair, also with published ports" {
-	hosts_add a b
-	network_up
+	plane_hosts_add a b
+	plane_network_up
 	nodes_up
 	plane a flush
-	task a c1
-	service
-	service tcp/8080:80
+	plane_task a c1
+	plane_service
+	plane_service tcp/8080:80
 	wait_for 30 is_up a "$MESH"
 	in_ns a nft add table inet other
 	in_ns a nft delete table inet other
@@ -62,8 +61,8 @@ lab_of_service() {
 	for on in $(br_netfilter_values); do
 		bridge_filter "$on"
 		for vip in "$VIP4" "$VIP6"; do
-			[[ $(asked c3 "$vip" 25 tcp 81) == "c1 c2" ]]
-			[[ $(asked c3 "$vip" 25 udp) == "c1 c2" ]]
+			[[ $(tasks_reached c3 "$vip" 25 tcp 81) == "c1 c2" ]]
+			[[ $(tasks_reached c3 "$vip" 25 udp) == "c1 c2" ]]
 			reaches c3 "$vip"
 			reaches a "$vip"
 		done
@@ -72,28 +71,28 @@ lab_of_service() {
 
 @test "services: a container reaches itself through its own service" {
 	local on
-	hosts_add a
-	network_up
-	task a c1
-	service
+	plane_hosts_add a
+	plane_network_up
+	plane_task a c1
+	plane_service
 	for on in $(br_netfilter_values); do
 		bridge_filter "$on"
-		[[ $(said c1 "$VIP4") == "c1 "* ]]
-		[[ $(said c1 "$VIP6") == "c1 "* ]]
+		[[ $(task_replies c1 "$VIP4") == "c1 "* ]]
+		[[ $(task_replies c1 "$VIP6") == "c1 "* ]]
 	done
 }
 
 @test "services: with br_netfilter a task sees the client's address; with affinity a client stays on one task" {
 	lab_of_service
 	bridge_filter 1
-	[[ $(said c3 "$VIP4") == *" $(ip4_of c3)" ]]
-	service affinity
-	[[ $(asked c3 "$VIP4" 10 | wc -w) == 1 ]]
-	[[ $(asked c3 "$VIP6" 10 | wc -w) == 1 ]]
+	[[ $(task_replies c3 "$VIP4") == *" $(ip4_of c3)" ]]
+	plane_service affinity
+	[[ $(tasks_reached c3 "$VIP4" 10 | wc -w) == 1 ]]
+	[[ $(tasks_reached c3 "$VIP6" 10 | wc -w) == 1 ]]
 }
 
 # refused FROM ADDRESS: the connection is refused immediately
-refused() { [[ $(said "$1" "$2") == ConnectionRefusedError ]] || fail "$1 is not refused at $2"; }
+refused() { [[ $(task_replies "$1" "$2") == ConnectionRefusedError ]] || fail "$1 is not refused at $2"; }
 
 @test "services: without a task connections are refused at once, whatever listens on the host" {
 	local on from
@@ -101,7 +100,7 @@ refused() { [[ $(said "$1" "$2") == ConnectionRefusedError ]] || fail "$1 is not
 	background a "$PY_DIR/tell.py" serve a
 	wait_for 30 listens_at a
 	TASKS=()
-	service
+	plane_service
 	for on in $(br_netfilter_values); do
 		bridge_filter "$on"
 		for from in c3 a; do
@@ -114,36 +113,36 @@ refused() { [[ $(said "$1" "$2") == ConnectionRefusedError ]] || fail "$1 is not
 @test "services: a draining task gets no connections, unless there is no other" {
 	lab_of_service
 	STATE[c1]=draining
-	service
-	[[ $(asked c3 "$VIP4" 10) == c2 ]]
+	plane_service
+	[[ $(tasks_reached c3 "$VIP4" 10) == c2 ]]
 	STATE[c2]=draining
-	service
-	[[ $(asked c3 "$VIP4" 25) == "c1 c2" ]]
+	plane_service
+	[[ $(tasks_reached c3 "$VIP4" 25) == "c1 c2" ]]
 }
 
 @test "services: each element changes once when a node becomes suspect, and none when it is declared dead" {
 	lab_of_service
-	task b c4
-	service
+	plane_task b c4
+	plane_service
 	# shellcheck disable=SC2016 # the shell in there is meant
 	background a sh -c 'exec nft monitor elements >"$0"' "$BATS_TEST_TMPDIR/changes"
 	wait_for 30 changes_until started
 	STATE=([c2]=doubted [c4]=doubted)
-	service
-	[[ $(asked c3 "$VIP4" 10) == c1 ]]
+	plane_service
+	[[ $(tasks_reached c3 "$VIP4" 10) == c1 ]]
 	wait_for 30 changes_until doubted
 	grep -q 'create element inet heddle_services vip4' "$BATS_TEST_TMPDIR/changes"
 	[[ -z $(grep -o 'create element inet heddle_services.* : ' "$BATS_TEST_TMPDIR/changes" | sort | uniq -d) ]]
 	: >"$BATS_TEST_TMPDIR/changes"
 	STATE=([c2]=dead [c4]=dead)
-	service
+	plane_service
 	wait_for 30 changes_until dead
-	no grep heddle_services "$BATS_TEST_TMPDIR/changes"
+	not grep heddle_services "$BATS_TEST_TMPDIR/changes"
 	# Without another task, those on suspect nodes are tried.
 	unset "TASKS[c1]"
 	STATE=([c2]=doubted [c4]=doubted)
-	service
-	[[ $(asked c3 "$VIP4" 25) == "c2 c4" ]]
+	plane_service
+	[[ $(tasks_reached c3 "$VIP4" 25) == "c2 c4" ]]
 }
 # changes_until WORD: whether the log has all changes up to now
 changes_until() {
@@ -164,7 +163,7 @@ changes_until() {
 	refused guest "$VIP4"
 	# As Docker publishes a port: on each address of the host.
 	in_ns a iptables -t nat -A PREROUTING -p tcp --dport 80 -m addrtype --dst-type LOCAL -j DNAT --to 172.30.0.2:9
-	[[ $(asked c3 "$VIP4" 25) == "c1 c2" ]]
+	[[ $(tasks_reached c3 "$VIP4" 25) == "c1 c2" ]]
 }
 
 # ---- task removal -------------------------------------------------------------------------
@@ -174,38 +173,38 @@ changes_until() {
 	lab_of_service
 	chat c3 "$VIP4"
 	echo >&"$chat"
-	wait_for 30 tracked a 'sport=5555'
+	wait_for 30 plane_tracked a 'sport=5555'
 	to=$(in_ns a conntrack -L -p udp 2>/dev/null | grep -oP "sport=5555 .*src=\K10\.1\.0\.\d+")
 	for other in c1 c2; do [[ $(ip4_of "$other") == "$to" ]] || break; done
 	for to in c1 c2; do [[ $to == "$other" ]] || unset "TASKS[$to]"; done
-	service
+	plane_service
 	wait_for 30 balances_above a forgotten 0
 	echo >&"$chat"
-	wait_for 30 tracked a "sport=5555 .*src=$(ip4_of "$other")"
+	wait_for 30 plane_tracked a "sport=5555 .*src=$(ip4_of "$other")"
 }
 
 @test "services: a connection survives an update, a flush, a restart and a kill, and new ones work" {
 	lab_of_service
-	hold c3 "$VIP4"
-	task b c4
-	service
+	plane_hold c3 "$VIP4"
+	plane_task b c4
+	plane_service
 	still_echoes changed
 	in_ns a nft flush ruleset
 	wait_for 30 has_elements a task4 3
 	still_echoes flushed
-	[[ $(asked c3 "$VIP4" 45) == "c1 c2 c4" ]]
+	[[ $(tasks_reached c3 "$VIP4" 45) == "c1 c2 c4" ]]
 	plane_kill a
 	still_echoes killed
-	[[ $(asked c3 "$VIP4" 45) == "c1 c2 c4" ]]
+	[[ $(tasks_reached c3 "$VIP4" 45) == "c1 c2 c4" ]]
 	plane_start a
-	[[ $(asked c3 "$VIP4" 45) == "c1 c2 c4" ]]
-	serve a
+	[[ $(tasks_reached c3 "$VIP4" 45) == "c1 c2 c4" ]]
+	plane_serve a
 	announce_host a b
-	service_on a
+	plane_service_on a
 	plane a settle
 	plane a flush
 	still_echoes restarted
-	[[ $(asked c3 "$VIP4" 45) == "c1 c2 c4" && $(balances a elements) == 0 ]]
+	[[ $(tasks_reached c3 "$VIP4" 45) == "c1 c2 c4" && $(balances a elements) == 0 ]]
 }
 
 # ---- reconciliation ------------------------------------------------------------------------
@@ -216,7 +215,7 @@ changes_until() {
 	compare a
 	wait_for 30 has_address a "$VIP4"
 	in_ns c3 ip neigh flush dev eth0
-	[[ $(asked c3 "$VIP4" 25) == "c1 c2" ]]
+	[[ $(tasks_reached c3 "$VIP4" 25) == "c1 c2" ]]
 	in_ns a sysctl -qw net.ipv4.conf.all.arp_ignore=0
 	compare a
 	wait_for 30 has_vip a
@@ -237,7 +236,7 @@ compare() {
 	wait_for 30 balances_above a elements 2
 	in_ns a ip route del table local "$VIP4"
 	wait_for 30 balances_above a addresses 0
-	[[ $(asked c3 "$VIP4" 25) == "c1 c2" && $(balances a failures) == 0 ]]
+	[[ $(tasks_reached c3 "$VIP4" 25) == "c1 c2" && $(balances a failures) == 0 ]]
 	in_ns a ip link set dev "$BRIDGE" down
 	wait_for 30 has_address a "$VIP6"
 	in_ns a ip link del dev "$BRIDGE"
@@ -251,13 +250,13 @@ has_address() { [[ -n $(in_ns "$1" ip addr show dev "$BRIDGE" to "$2") ]]; }
 	lab_of_service
 	plane_stop a
 	plane_start a
-	serve a
+	plane_serve a
 	plane a flush
-	[[ $(elements a task4) == 2 ]]
+	[[ $(plane_elements a task4) == 2 ]]
 	has_vip a
 	plane a settle
 	plane a flush
-	[[ $(elements a vip4) == 0 && $(elements a task4) == 0 && $(elements a own6) == 0 ]]
-	no has_vip a
-	no has_address a "$VIP6"
+	[[ $(plane_elements a vip4) == 0 && $(plane_elements a task4) == 0 && $(plane_elements a own6) == 0 ]]
+	not has_vip a
+	not has_address a "$VIP6"
 }

@@ -10,7 +10,7 @@
 #	SEED=7 EVENTS=40 bats tests/e2e/netd/services-random.bats
 
 load ../../lib/cluster
-load crowd
+load service-clients
 
 setup() { hosts_setup; crowd_start; }
 teardown() { crowd_stop; hosts_teardown; }

@@ -8,7 +8,7 @@
 # client's kernel and then reaches another task.
 
 load ../../lib/cluster
-load crowd
+load service-clients
 
 setup() { hosts_setup; crowd_start; }
 teardown() { crowd_stop; hosts_teardown; }

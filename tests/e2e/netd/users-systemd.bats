@@ -4,7 +4,7 @@
 # heddle-users with the units from `make install`, under a real systemd.  Rejected requests are tested in
 # engines/heddle-users.bats.
 
-# shellcheck disable=SC2016,SC2154 # text for other shells; lib.bash sets what it says
+# shellcheck disable=SC2016,SC2154 # text for other shells; tests/lib sets variables
 load ../../lib/cluster
 load ../../lib/systemd
 
@@ -25,7 +25,7 @@ teardown() {
 
 as_weaver() { on_machine a setpriv --reuid weaver --regid weaver --init-groups env HOME=/ "$@"; }
 left() { on_machine a heddle ps --quiet; }
-nothing_is_left() { [[ -z $(left) ]]; }
+no_attachment_is_left() { [[ -z $(left) ]]; }
 
 # namespace VARIABLE: start a process in a namespace owned by the user weaver
 namespace() {
@@ -72,5 +72,5 @@ namespace() {
 	on_machine a systemctl stop heddle-users.socket heddle-users
 	on_machine a kill -KILL "$two"
 	on_machine a systemctl start multi-user.target # as at boot
-	wait_for nothing_is_left
+	wait_for no_attachment_is_left
 }

@@ -112,21 +112,21 @@ unused() {
 }
 
 @test "netd's rules are unchanged by an nft save and load" {
-	load ../netd/plane
-	load ../netd/services
+	load ../../lib/plane
+	load ../../lib/plane-services
 	netns_del c1 c2
 	lab_of_two
 	# shellcheck disable=SC2034 # task_args_of() reads it
 	TASKS=([c1]=a [c2]=b)
 	nodes_up
-	service affinity tcp/8080:80 udp/53:5353
+	plane_service affinity tcp/8080:80 udp/53:5353
 	# It would restore what is flushed.
 	plane_stop a
 	load_back a
 	reach_each_other c1 c2
 	plane_start a
 	announce_nodes a
-	service_on a affinity tcp/8080:80 udp/53:5353
+	plane_service_on a affinity tcp/8080:80 udp/53:5353
 	wait_for knows_return_path
 }
 knows_return_path() { in_ns a nft list map inet heddle_services back | grep -E '[{,] 1 : 0x04000001'; }

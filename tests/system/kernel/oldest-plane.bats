@@ -4,8 +4,8 @@
 # netd's data plane on Linux 5.10: the VXLAN filter for kernels before 5.19, and what it reports as missing.
 # tests/system/kernel/oldest runs this.
 
-load ../../e2e/netd/plane
-load ../../e2e/netd/services
+load ../../lib/plane
+load ../../lib/plane-services
 
 setup() { lab_setup; }
 teardown() { lab_teardown; }
@@ -16,14 +16,14 @@ logged() { grep -qF "$2" "$BATS_TEST_TMPDIR/plane-$1/log"; }
 
 # inject NAMESPACE IFNAME NEXT-MAC FROM TEXT [fragments]: a VXLAN packet to host a, with a datagram for c1
 inject() {
-	"$PY_DIR/vxlan.py" "$(netns_path "$1")" "$2" "$3" "$4" 10.99.0.1 4096 "$(mac_of c1)" 10.1.0.77 "$(ip4_of c1)" "${@:5}"
+	"$PY_DIR/vxlan.py" "$(netns_path "$1")" "$2" "$3" "$4" 10.99.0.1 4096 "$(plane_mac_of c1)" 10.1.0.77 "$(ip4_of c1)" "${@:5}"
 }
 
 @test "VXLAN from a non-member, or with a member's address from a container, is dropped, also in fragments" {
 	local a_mac
-	hosts_add a b
-	network_up pin
-	container_add a c1
+	plane_hosts_add a b
+	plane_network_up pin
+	plane_container_add a c1
 	netns_add guest
 	in_ns a ip link add name guest0 type veth peer name eth0 netns "$(netns_name guest)"
 	in_ns a ip address add 172.30.0.1/24 dev guest0
@@ -45,31 +45,31 @@ inject() {
 }
 
 @test "ports that cannot be locked and VIPs without a protocol do not count as changed" {
-	hosts_add a
-	network_up
-	task a c1
-	service
+	plane_hosts_add a
+	plane_network_up
+	plane_task a c1
+	plane_service
 	logged a "lacks locked bridge ports (Linux 5.18)"
 	# Each of these starts a comparison of all ports, or of all VIPs.
-	in_ns a ip link set dev "$(port_of a c1)" type bridge_slave learning on
+	in_ns a ip link set dev "$(plane_port_of a c1)" type bridge_slave learning on
 	wait_for 30 counter_is_above a ports 0
 	in_ns a ip route del table local "$VIP4"
 	wait_for 30 balances_above a addresses 0
 	in_ns a ip link del dev "$VXLAN"
 	wait_for 30 counter_is_above a links 0
 	plane a flush
-	[[ $(counter a ports) == 1 && $(balances a addresses) == 1 ]]
+	[[ $(plane_counter a ports) == 1 && $(balances a addresses) == 1 ]]
 }
 
 @test "a published port of a service names the missing egress hook, and the VIP works" {
-	hosts_add a b
-	network_up
+	plane_hosts_add a b
+	plane_network_up
 	nodes_up
-	task a c1
-	task b c2
-	service
+	plane_task a c1
+	plane_task b c2
+	plane_service
 	# shellcheck disable=SC2046 # a word for each task
 	plane a service "$SERVICE" "$ID" "$VIP4,$VIP6" "$(host_addresses_of a)" tcp/8080:80 $(task_args_of a)
 	wait_for 30 logged a "lacks the netdev egress hook of nftables (Linux 5.16)"
-	[[ $(asked a "$VIP4" 25) == "c1 c2" ]]
+	[[ $(tasks_reached a "$VIP4" 25) == "c1 c2" ]]
 }

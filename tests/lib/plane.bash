@@ -17,7 +17,7 @@
 # Addresses derive from numbers: host 1 is a, container c7 has .107, and so on.
 
 # shellcheck source=tests/lib/cni.bash
-. "${BASH_SOURCE[0]%/*}/../../lib/cni.bash"
+. "${BASH_SOURCE[0]%/*}/cni.bash"
 PLANE=${PLUGINS%/*}/plane
 WORK_SECONDS=30
 GATEWAY_MAC=02:00:00:00:00:01
@@ -44,7 +44,7 @@ wire_add() {
 	in_ns wire ip addr add fd99::254/64 dev w0 nodad
 }
 
-hosts_add() {
+plane_hosts_add() {
 	local h n
 	[[ -e $(netns_path wire) ]] || wire_add
 	for h; do
@@ -104,17 +104,17 @@ plane_gone() {
 	wait "${PLANE_PID[$1]}"
 }
 
-# counter HOST NAME
-counter() {
+# plane_counter HOST NAME
+plane_counter() {
 	plane "$1" counters
 	[[ $reply =~ $2=([0-9]+) ]] && echo "${BASH_REMATCH[1]}"
 }
-counter_is_above() { (($(counter "$1" "$2") > $3)); }
+counter_is_above() { (($(plane_counter "$1" "$2") > $3)); }
 
 # ---- the network ----------------------------------------------------------------
 
-# serve HOST [FLAGS [MTU]]: serve 10.1.0.0/24 and fd01::/64; host a has .2, and so on
-serve() {
+# plane_serve HOST [FLAGS [MTU]]: serve 10.1.0.0/24 and fd01::/64; host a has .2, and so on
+plane_serve() {
 	local n
 	n=$(host_index "$1")
 	plane "$1" serve "$ID" blue 4096 4789 "${3:-0}" "$GATEWAY_MAC" "02:00:00:00:01:0$n" "${2:-masq,pin,guard}" \
@@ -130,10 +130,10 @@ announce_host() {
 	plane "$1" endpoint "$ID" "fd01::$((n + 1))" "02:00:00:00:01:0$n" "$(vtep_of "$2")"
 }
 
-network_up() {
+plane_network_up() {
 	local h o
 	for h in "${HOSTS[@]}"; do
-		serve "$h" "$@"
+		plane_serve "$h" "$@"
 		for o in $(other_hosts "$h"); do announce_host "$h" "$o"; done
 		plane "$h" complete "$ID"
 		plane "$h" sweep
@@ -143,7 +143,7 @@ network_up() {
 
 # ---- containers -------------------------------------------------------------------
 
-mac_of() { printf '02:00:00:00:02:%02x' "${1#c}"; }
+plane_mac_of() { printf '02:00:00:00:02:%02x' "${1#c}"; }
 ip4_of() { echo "10.1.0.$((100 + ${1#c}))"; }
 ip6_of() { echo "fd01::$((100 + ${1#c}))"; }
 
@@ -151,20 +151,20 @@ ip6_of() { echo "fd01::$((100 + ${1#c}))"; }
 # later, from a work queue.  Senders do not wait for that, since their own host answers the neighbour solicitation.
 is_local() { [[ -n $(in_ns "$1" ip -6 route show table local type local "$2") ]]; }
 
-# port_of HOST CONTAINER
-port_of() {
+# plane_port_of HOST CONTAINER
+plane_port_of() {
 	plane "$1" port blue "$2"
 	echo "${reply#ok }"
 }
 
-# container_add HOST NAME: attach it on HOST, and announce it to the other hosts
-container_add() {
+# plane_container_add HOST NAME: attach it on HOST, and announce it to the other hosts
+plane_container_add() {
 	local port o
-	port=$(port_of "$1" "$2")
+	port=$(plane_port_of "$1" "$2")
 	netns_add "$2"
 	in_ns "$2" ip link set dev lo up
 	in_ns "$1" ip link add name "$port" mtu 1450 type veth peer name eth0 mtu 1450 \
-		address "$(mac_of "$2")" netns "$(netns_name "$2")"
+		address "$(plane_mac_of "$2")" netns "$(netns_name "$2")"
 	in_ns "$1" ip link set dev "$port" master "$BRIDGE" up
 	in_ns "$2" ip link set dev eth0 up
 	in_ns "$2" ip addr add "$(ip4_of "$2")/24" dev eth0
@@ -173,20 +173,20 @@ container_add() {
 	in_ns "$2" ip route add default via fd01::1
 	wait_for "$WORK_SECONDS" is_up "$2" eth0
 	wait_for "$WORK_SECONDS" is_local "$2" "$(ip6_of "$2")"
-	attach "$1" "$2"
+	plane_attach "$1" "$2"
 	for o in $(other_hosts "$1"); do
 		announce_endpoint "$o" "$2" "$1"
 		plane "$o" flush
 	done
 }
 
-attach() { plane "$1" "${3:-attach}" "$ID" blue "$2" "$(mac_of "$2")" "$(ip4_of "$2")" "$(ip6_of "$2")"; }
-adopt() { attach "$1" "$2" adopt; }
+plane_attach() { plane "$1" "${3:-attach}" "$ID" blue "$2" "$(plane_mac_of "$2")" "$(ip4_of "$2")" "$(ip6_of "$2")"; }
+plane_adopt() { plane_attach "$1" "$2" adopt; }
 
 # announce_endpoint HOST CONTAINER WHERE
 announce_endpoint() {
-	plane "$1" endpoint "$ID" "$(ip4_of "$2")" "$(mac_of "$2")" "$(vtep_of "$3")"
-	plane "$1" endpoint "$ID" "$(ip6_of "$2")" "$(mac_of "$2")" "$(vtep_of "$3")"
+	plane "$1" endpoint "$ID" "$(ip4_of "$2")" "$(plane_mac_of "$2")" "$(vtep_of "$3")"
+	plane "$1" endpoint "$ID" "$(ip6_of "$2")" "$(plane_mac_of "$2")" "$(vtep_of "$3")"
 }
 
 # reach_each_other A B: the containers reach each other in both directions and families
@@ -195,19 +195,19 @@ reach_each_other() {
 		reaches "$2" "$(ip4_of "$1")" && reaches "$2" "$(ip6_of "$1")"
 }
 
-# will_reach_each_other A B, will_reach FROM ADDRESS: retry until it succeeds
-will_reach() { wait_for in_ns "$1" "${PING_ONCE[@]}" "$2" >/dev/null; }
+# will_reach_each_other A B, plane_will_reach FROM ADDRESS: retry until it succeeds
+plane_will_reach() { wait_for in_ns "$1" "${PING_ONCE[@]}" "$2" >/dev/null; }
 will_reach_each_other() {
-	will_reach "$1" "$(ip4_of "$2")" && will_reach "$1" "$(ip6_of "$2")" &&
-		will_reach "$2" "$(ip4_of "$1")" && will_reach "$2" "$(ip6_of "$1")"
+	plane_will_reach "$1" "$(ip4_of "$2")" && plane_will_reach "$1" "$(ip6_of "$2")" &&
+		plane_will_reach "$2" "$(ip4_of "$1")" && plane_will_reach "$2" "$(ip6_of "$1")"
 }
 
 # Two hosts with a container each.
 lab_of_two() {
-	hosts_add a b
-	network_up "$@"
-	container_add a c1
-	container_add b c2
+	plane_hosts_add a b
+	plane_network_up "$@"
+	plane_container_add a c1
+	plane_container_add b c2
 }
 
 # fdb_entries HOST: print heddle's FDB entries in the kernel

@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # shellcheck shell=bash disable=SC2034,SC2154 # tests read the variables; plane.bash sets reply
 #
-# services - a service on the hosts of plane.bash, with its tasks and clients
+# plane-services - a service on the hosts of plane.bash, with its tasks and clients
 #
-#	task a c1				# a container of host a that says its name
-#	service [WORDS…]			# all hosts are told of the tasks (tests/lib/c/plane/services.c)
-#	asked c3 "$VIP4" 20			# the names that 20 connections got, each once
+#	plane_task a c1				# a container of host a that says its name
+#	plane_service [WORDS…]			# all hosts are told of the tasks (tests/lib/c/plane/services.c)
+#	tasks_reached c3 "$VIP4" 20		# the names that 20 connections got, each once
 
 VIP4=10.1.0.50
 VIP6=fd01::50
@@ -13,11 +13,11 @@ SERVICE=0a
 MESH=hb-6d6573680000
 declare -gA TASKS
 
-# task HOST CONTAINER: ports 80 and 81 return "CONTAINER CLIENT", over TCP and UDP
-task() {
-	container_add "$1" "$2"
+# plane_task HOST CONTAINER: ports 80 and 81 return "CONTAINER CLIENT", over TCP and UDP
+plane_task() {
+	plane_container_add "$1" "$2"
 	# Configure the port as the overlay plugin does.
-	in_ns "$1" ip link set dev "$(port_of "$1" "$2")" type bridge_slave hairpin on
+	in_ns "$1" ip link set dev "$(plane_port_of "$1" "$2")" type bridge_slave hairpin on
 	TASKS[$2]=$1
 	background "$2" "$PY_DIR/tell.py" serve "$2"
 	wait_for 300 listens_at "$2"
@@ -41,23 +41,23 @@ task_args_of() {
 }
 declare -gA STATE # as tests/lib/c/plane/services.c has them
 
-service() {
+plane_service() {
 	local h
-	for h in "${HOSTS[@]}"; do service_on "$h" "$@"; done
+	for h in "${HOSTS[@]}"; do plane_service_on "$h" "$@"; done
 }
-service_on() {
+plane_service_on() {
 	local words
 	mapfile -t words < <(task_args_of "$1")
 	plane "$1" service "$SERVICE" "$ID" "$VIP4,$VIP6" "$(host_addresses_of "$1")" "${@:2}" "${words[@]}"
 	plane "$1" flush
 }
 
-# said FROM ADDRESS [N [PROTOCOL [PORT]]]: the answers to N connections, or "ConnectionRefusedError"
-said() { in_ns "$1" "$PY_DIR/tell.py" ask "${3:-1}" "${4:-tcp}" "$2" "${5:-80}"; }
+# task_replies FROM ADDRESS [N [PROTOCOL [PORT]]]: the answers to N connections, or "ConnectionRefusedError"
+task_replies() { in_ns "$1" "$PY_DIR/tell.py" ask "${3:-1}" "${4:-tcp}" "$2" "${5:-80}"; }
 
-# asked FROM ADDRESS N [PROTOCOL [PORT]]: the tasks that responded.  Balancing is random: 25 connections reach both of two tasks,
+# tasks_reached FROM ADDRESS N [PROTOCOL [PORT]]: the tasks that responded.  Balancing is random: 25 connections reach both of two tasks,
 # 45 all of three.
-asked() { said "$@" | cut -d' ' -f1 | sort -u | xargs; }
+tasks_reached() { task_replies "$@" | cut -d' ' -f1 | sort -u | xargs; }
 
 # balances HOST NAME: a counter
 balances() {
@@ -79,8 +79,8 @@ before_reconciliation() {
 }
 
 # has_elements HOST MAP N; chain_has_dnat HOST CHAIN: check that host's kernel state
-has_elements() { (($(elements "$1" "$2" 2>/dev/null) == $3)); }
-elements() { in_ns "$1" nft -j list map inet heddle_services "$2" | jq '[.nftables[].map.elem // [] | .[]] | length'; }
+has_elements() { (($(plane_elements "$1" "$2" 2>/dev/null) == $3)); }
+plane_elements() { in_ns "$1" nft -j list map inet heddle_services "$2" | jq '[.nftables[].map.elem // [] | .[]] | length'; }
 chain_has_dnat() { in_ns "$1" nft list chain inet heddle_services "$2" | grep -q 'dnat'; }
 
 # nodes_up: announce each host to the others, for published ports
@@ -93,8 +93,8 @@ announce_nodes() {
 	for o in $(other_hosts "$1"); do plane "$1" node "$(vtep_of "$o")"; done
 }
 
-# hold FROM ADDRESS [PORT]: open a long-lived connection to an echo server
-hold() {
+# plane_hold FROM ADDRESS [PORT]: open a long-lived connection to an echo server
+plane_hold() {
 	mkfifo "$BATS_TEST_TMPDIR/held-in"
 	exec {held}<>"$BATS_TEST_TMPDIR/held-in"
 	# shellcheck disable=SC2016 # the shell in there is meant
@@ -118,7 +118,7 @@ chat_goes_to() {
 	echo >&"$chat"
 	in_ns "$1" conntrack -L 2>/dev/null | grep -q "sport=5555 .*src=$2 .*dport=5555"
 }
-tracked() { in_ns "$1" conntrack -L 2>/dev/null | grep -q "$2"; }
+plane_tracked() { in_ns "$1" conntrack -L 2>/dev/null | grep -q "$2"; }
 
 # bridge_filter 0|1: set whether bridged packets pass the IP hooks, on all hosts (br_netfilter_values).  Replies for an earlier
 # flow then take an asymmetric path, so a UDP client that reuses an earlier port would get no reply.

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# shellcheck shell=bash disable=SC2016,SC2154,SC2317 # jq programs; lib.bash sets what it says, and calls by name
+# shellcheck shell=bash disable=SC2016,SC2154,SC2317 # jq programs; tests/lib sets variables, and calls by name
 #
-# crowd - helpers for a cluster's services, tasks and clients; load it with lib.bash
+# service-clients - a cluster's services, and their tasks and clients in one process, crowd.py; load it after cluster.bash
 #
 #	setup()    { hosts_setup; crowd_start; }
 #	teardown() { crowd_stop; hosts_teardown; }

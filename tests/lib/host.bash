@@ -145,8 +145,20 @@ processes_of() {
 
 on_underlay() { nsenter --target "$UNDERLAY_PID" --mount --net -- "$@"; }
 
-# heddle HOST ARGUMENT…
-heddle() { on_host "$1" "$HEDDLE" --cni-plugin-path "$PLUGINS" "${@:2}"; }
+# heddle HOST ARGUMENT…: if PLUGINS is empty, it searches its default directories
+heddle() { on_host "$1" "$HEDDLE" ${PLUGINS:+--cni-plugin-path "$PLUGINS"} "${@:2}"; }
+
+# attachment_state HOST: everything that an attachment may own there: links, addresses, heddle's nftables tables, leases, cached
+# results and namespaces.  The chains of Debian's portmap and firewall are excluded.  The chains "guard" and "loopback" stay from
+# the first published port to the next flush, and rules fill the set "ways_by_index".  The chains "relay…" come and go with
+# heddle-ports.
+attachment_state() {
+	on_host "$1" sh -c '
+		ip -brief address | sed "s/@[^ ]*//"
+		for family in inet bridge; do nft --stateless list ruleset $family; done |
+			sed -E "/chain (guard|loopback|relay(ed)?(_[a-z]+)?) \{|set ways_by_index \{/,/^\t\}/d; /^$/d"
+		find /var/lib/cni /run/netns ! -type d ! -name ".*" ! -name lock ! -name "last_reserved_ip.*"'
+}
 
 # doctor_matches HOST REGEX: a line of doctor's output does
 doctor_matches() { heddle "$1" doctor | grep -q -e "$2"; }

@@ -137,6 +137,7 @@ kill_and_wait() {
 	for pid; do wait_for is_dead "$pid"; done
 }
 is_dead() { ! grep -qs '^State:.[^ZX]' "/proc/$1/status"; }
+is_traced() { ! grep -qs '^TracerPid:.0$' "/proc/$1/status"; }
 
 # busybox_root DIRECTORY: the root file system of the tests' containers, so that no registry is contacted
 busybox_root() {

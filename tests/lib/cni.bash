@@ -356,7 +356,6 @@ served_late() {
 	kill "$tracer"
 	wait "$client"
 }
-is_traced() { ! grep -q 'TracerPid:.0$' "/proc/$1/status"; }
 has_tried_again() { (($(grep -c ENFILE "$1") > 1)); }
 
 # need_link_type KIND [IP-LINK-ARGUMENT…]: skip if the kernel cannot create such a link

@@ -73,6 +73,16 @@ dockerd_start() {
 
 dockerd_stop() { daemon_stop "$1" dockerd; }
 
+# dockerd_run_rootless HOST DIRECTORY COMMAND…: the daemon `dockerd-rootless`, of the user that COMMAND becomes.  Its files and its
+# `socket` are in DIRECTORY.  Does not wait for it.
+dockerd_run_rootless() {
+	daemon_start "$1" dockerd-rootless "${@:3}" \
+		rootlesskit --net=slirp4netns --disable-host-loopback --copy-up=/etc --copy-up=/run --state-dir="$2/kit" \
+		sh -c 'rm -rf /run/docker /run/containerd; exec "$@"' sh \
+		dockerd --bridge=none --iptables=false --ip6tables=false --storage-driver=vfs \
+		--data-root="$2/data" --exec-root="$2/exec" --pidfile="$2/pid" --host="unix://$2/socket"
+}
+
 # dockerd_kill HOST: kill it and its containerd, as a service manager does after a stop timeout
 dockerd_kill() {
 	kill -KILL "${DAEMON_PIDS[$1/dockerd]}" "$(on_host "$1" cat /run/docker/exec/containerd/containerd.pid)"
@@ -105,11 +115,17 @@ docker_power_cut() {
 	done
 }
 
-# docker_host HOST [ARGUMENT…]: a host that has a dockerd with heddle's driver and the image
-docker_host() {
-	docker_prepare "$1"
+# dockerd_host HOST [ARGUMENT…]: a host that has a dockerd with the image, without heddle's driver
+dockerd_host() {
+	host_mount_sys "$1"
 	dockerd_start "$@"
 	busybox_import docker "$1" import
+}
+
+# docker_host HOST [ARGUMENT…]: the same with the driver
+docker_host() {
+	driver_has_socket "$1" || driver_start "$1"
+	dockerd_host "$@"
 }
 
 # Clean up after a failed test; containers survive their dockerd.

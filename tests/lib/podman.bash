@@ -5,6 +5,67 @@
 #
 # engine.bash includes this file.
 
+# ---- the machine's Podman: version 4 with CNI, or version 5 with heddle's driver ------
+
+PODMAN_STORAGE=(--root /var/lib/podman --runroot /run/runroot)
+
+need_podman() { type -P podman >/dev/null || skip "podman is not installed"; }
+
+# podman_prepare HOST: give the host a private Podman configuration and state
+podman_prepare() {
+	on_host "$1" mount -t tmpfs tmpfs /dev/shm
+	on_host "$1" mkdir -p /run/lock /run/rootfs/bin
+	on_host "$1" cp /bin/busybox /run/rootfs/bin/
+	on_host "$1" ln -s busybox /run/rootfs/bin/sh
+	podman_has_cni || podman_driver "$1"
+	podman_settings | on_host "$1" tee /run/containers.conf >/dev/null
+}
+
+podman_has_cni() { [[ $(command podman --version) == *' 4.'* ]]; }
+
+# Podman 5 runs where cgroups have no controllers, such as another Debian's root file system; crun works without them.
+podman_settings() {
+	local network containers='' runtime=runc
+	network="network_backend = \"cni\"
+		cni_plugin_dirs = [\"$PLUGINS\"]
+		network_config_dir = \"/etc/cni/net.d\""
+	podman_has_cni || network='netavark_plugin_dirs = ["/run/lib/netavark"]' containers='cgroups = "disabled"' runtime=crun
+	cat <<-END
+		[network]
+		$network
+		[containers]
+		$containers
+		default_ulimits = ["nofile=1024:1024", "nproc=1024:1024"]
+		[engine]
+		runtime = "$runtime"
+		cgroup_manager = "cgroupfs"
+		events_logger = "file"
+	END
+}
+
+# podman_driver HOST: set up the Podman 5 driver, which finds the plugins by its own path; networks are private to the host
+podman_driver() {
+	on_host "$1" mkdir -p /run/lib/netavark /run/lib/heddle /etc/containers/networks
+	on_host "$1" cp "${PLUGINS%/*}/netavark/heddle" /run/lib/netavark/
+	on_host "$1" ln -s "$PLUGINS" /run/lib/heddle/plugins
+	on_host "$1" mount -t tmpfs tmpfs /etc/containers/networks
+}
+
+# podman_joins HOST NETWORK: Podman 5 needs its own name for the network
+podman_joins() { podman_has_cni || podman "$1" network create --driver heddle -o "network=$2" "$2" >/dev/null; }
+
+# podman HOST ARGUMENT…
+podman() { on_host "$1" env CONTAINERS_CONF=/run/containers.conf podman "${PODMAN_STORAGE[@]}" --tmpdir /run/libpod "${@:2}"; }
+
+# podman_run HOST NETWORK NAME [OPTION…]: a container that sleeps, without an image
+podman_run() {
+	podman "$1" run -d --cap-add NET_RAW --name "$3" --hostname "$3" --network "$2" "${@:4}" \
+		--rootfs /run/rootfs /bin/sh -c 'busybox sleep 1800'
+}
+
+# in_podman HOST NAME COMMAND…: this machine's command in the container's network
+in_podman() { nsenter --target "$(podman "$1" inspect -f '{{.State.Pid}}' "$2")" --net -- "${@:3}"; }
+
 # ---- Podman 5, with netavark, aardvark-dns and heddle's driver -----------------------
 #
 # Podman is the one that tests/lib/bin/fetch has unpacked.  Its state is in the host's own /run and /var/lib, and its
@@ -72,6 +133,11 @@ podman5_host() {
 	podman5_configure "$1"
 	PODMAN5_HOSTS+=("$1")
 	busybox_import podman5 "$1" import --quiet
+}
+
+# podman5_install_driver HOST: heddle gives Podman its networks only if the driver is in one of its usual places
+podman5_install_driver() {
+	on_host "$1" sh -ec "mount -t tmpfs tmpfs /usr/local/lib; ln -s '${PLUGINS%/*}/netavark' /usr/local/lib/netavark"
 }
 
 # podman5_teardown: call it before docker_teardown, which kills aardvark-dns and other processes left on a host

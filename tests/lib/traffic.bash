@@ -14,6 +14,18 @@ track() {
 	while read -r name pid; do PLACE_PIDS[${name#/}]=$pid; done < <(docker a inspect -f '{{.Name}} {{.State.Pid}}' "$@")
 }
 
+# run_tracked NAME NETWORK [OPTION…]: a container of host a's Docker
+run_tracked() { run_on a "$@" && track "$1"; }
+
+# track_namespace PLACE HOST NAME: a named network namespace of the host, until the test ends
+track_namespace() {
+	local ENTER
+	enter_host "$2"
+	read -r "PLACE_PIDS[$1]" < <(exec "${ENTER[@]}" nsenter --net="/run/netns/$3" \
+		sh -c "echo \$\$; exec sleep $HOLD_SECONDS >/dev/null 2>&1" 3>&- 4>&-)
+	echo "${PLACE_PIDS[$1]}" >>"${BATS_TEST_TMPDIR:-$BATS_FILE_TMPDIR}/listeners"
+}
+
 # at PLACE COMMAND…: this machine's command in that network namespace
 at() { nsenter --target "${PLACE_PIDS[$1]:-${HOST_PIDS[$1]}}" --net -- "${@:2}"; }
 
@@ -62,3 +74,4 @@ behind_router() {
 }
 
 default_route() { at "$1" ip -j route get 203.0.113.1 | jq -r '.[] | "via \(.gateway) dev \(.dev)"'; }
+routes_via() { [[ $(default_route "$1") == "via $2 "* ]]; }

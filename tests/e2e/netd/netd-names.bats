@@ -6,6 +6,7 @@
 # shellcheck disable=SC2154 # bats sets output
 
 load ../../lib/cluster
+load ../../lib/engine
 
 setup() { hosts_setup; }
 teardown() { hosts_teardown; }

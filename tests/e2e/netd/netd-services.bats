@@ -5,6 +5,7 @@
 # Services: one VIP for the tasks of all hosts, and a published port on every node.
 
 load ../../lib/cluster
+load ../../lib/engine
 load service-clients
 
 setup() { REPAIR_PIDS=(); hosts_setup; crowd_start; }
@@ -360,7 +361,7 @@ engine_prepare() {
 	podman_prepare "$1"
 	on_host "$1" mkdir -p $dir
 	printf '#!/bin/sh\nexec env CONTAINERS_CONF=/run/containers.conf %s "$@"\n' \
-		"$(type -P podman) --root /run/storage --runroot /run/runroot --tmpdir /run/libpod" |
+		"$(type -P podman) ${PODMAN_STORAGE[*]} --tmpdir /run/libpod" |
 		on_host "$1" tee $dir/podman >/dev/null
 	printf '#!/bin/sh\nexec %s --cni-plugin-path %s "$@"\n' "${PLUGINS%/*}/heddle" "$PLUGINS" |
 		on_host "$1" tee $dir/heddle >/dev/null

@@ -60,7 +60,7 @@ client_ends() {
 }
 
 @test "podman stop loses no request under continuous load" {
-	command -v podman >/dev/null || skip "podman is not installed"
+	need_podman
 	service_up
 	local host
 	for host in a b; do

@@ -149,6 +149,18 @@ busybox_root() {
 	done
 }
 
+# make_rootfs: the image's files, to which a test may add before it starts an engine
+make_rootfs() {
+	ROOTFS=${BATS_TEST_TMPDIR:-$BATS_FILE_TMPDIR}/rootfs
+	[[ -e $ROOTFS ]] || busybox_root "$ROOTFS"
+}
+
+# busybox_import COMMAND…: the image bb, a static busybox that sleeps, as in: busybox_import docker a import
+busybox_import() {
+	make_rootfs
+	tar -C "$ROOTFS" -c . | "$@" --change 'CMD ["/bin/sleep", "100000"]' - bb:latest >/dev/null
+}
+
 # A misspelt or missing helper ends the test, also after `!` or `run`, where its failure would count as the expected one.
 command_not_found_handle() {
 	echo "$1: command not found" | tee -a "${BATS_OUT:-/dev/null}" >&2

@@ -6,7 +6,7 @@
 # shellcheck disable=SC2154 # bats sets output
 
 load ../../lib/cluster
-load ../../lib/engine
+load ../../lib/podman
 
 setup() { hosts_setup; }
 teardown() { hosts_teardown; }

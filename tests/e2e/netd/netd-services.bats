@@ -5,7 +5,7 @@
 # Services: one VIP for the tasks of all hosts, and a published port on every node.
 
 load ../../lib/cluster
-load ../../lib/engine
+load ../../lib/podman
 load service-clients
 
 setup() { REPAIR_PIDS=(); hosts_setup; crowd_start; }

@@ -172,17 +172,6 @@ apply_fix() {
 	on_host "$1" env PATH="${PLUGINS%/*}:$PATH" CNI_PATH="$PLUGINS" sh -c "$command"
 }
 
-# engine_state HOST: everything that an attachment may own there: links, addresses, heddle's nftables tables, leases, cached results
-# and namespaces.  The chains of Debian's portmap and firewall are excluded.  The chains "guard" and "loopback" stay from the first
-# published port to the next flush, and rules fill the set "ways_by_index".  The chains "relay…" come and go with heddle-ports.
-engine_state() {
-	# shellcheck disable=SC2016 # for that shell
-	on_host "$1" sh -c '
-		ip -brief address | sed "s/@[^ ]*//"
-		for family in inet bridge; do nft --stateless list ruleset $family; done | sed -E "/chain (guard|loopback|relay(ed)?(_[a-z]+)?) \{|set ways_by_index \{/,/^\t\}/d; /^$/d"
-		find /var/lib/cni /run/netns ! -type d ! -name ".*" ! -name lock ! -name "last_reserved_ip.*"'
-}
-
 host_ip() { on_host "$1" cat /run/ip; }
 host_ip6() { on_host "$1" cat /run/ip6; }
 

@@ -3,7 +3,7 @@
 #
 # podman - a real Podman on the hosts of host.bash
 #
-# engine.bash includes this file.  A test without Docker loads it alone, and so keeps Docker's runc and containerd off its PATH.
+# engine.bash includes this file.  A test without Docker loads it alone, and so keeps Docker's programs off its PATH.
 
 # ---- the machine's Podman: version 4 with CNI, or version 5 with heddle's driver ------
 

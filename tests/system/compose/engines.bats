@@ -5,7 +5,7 @@
 
 # shellcheck disable=SC2154 # lib/cluster.bash sets what it says
 
-load lib
+load servers
 
 three_fetches() { [[ $(in_container "$1" three curl -s -m 20 "http://$2/hostname") == "$3" ]]; }
 

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # shellcheck shell=bash disable=SC2154,SC2016 # lib/cluster.bash sets what it says; programs for other shells
 #
-# lib - hosts with Podman and systemd-resolved, and images of Debian's nginx and Redis
+# servers - hosts with Podman and systemd-resolved, and images of Debian's nginx and Redis
 #
 # The host "world" is everything outside: the router, the upstream name server, and a web server at WORLD_WEB, to which
 # all names resolve.
@@ -25,8 +25,7 @@ teardown() { podman5_teardown; docker_teardown; hosts_teardown; }
 serve_name() {
 	mkdir -p "$BATS_TEST_TMPDIR/www-$2"
 	echo "$2" >"$BATS_TEST_TMPDIR/www-$2/hostname"
-	nsenter --target "${HOST_PIDS[$1]}" --mount --net -- "${@:3}" setpriv --pdeathsig KILL \
-		busybox httpd -f -p 80 -h "$BATS_TEST_TMPDIR/www-$2" >/dev/null 2>&1 3>&- 4>&- &
+	host_background "$1" "${@:3}" busybox httpd -f -p 80 -h "$BATS_TEST_TMPDIR/www-$2" >/dev/null 2>&1
 	disown
 }
 
@@ -49,9 +48,7 @@ start_resolved() {
 		printf "[Resolve]\nDNS=%s\nFallbackDNS=\n" "$1" >/etc/systemd/resolved.conf
 		for _ in 1 2 3; do ! mountpoint -q /etc/resolv.conf || umount /etc/resolv.conf; done
 		ln -sf ../run/systemd/resolve/stub-resolv.conf /etc/resolv.conf' sh "$(host_ip world)"
-	nsenter --target "${HOST_PIDS[$1]}" --mount --net -- env LD_LIBRARY_PATH="$libraries" \
-		"$root/lib/systemd/systemd-resolved" >>"$BATS_TEST_TMPDIR/resolved-$1.log" 2>&1 3>&- 4>&- </dev/null &
-	disown
+	daemon_start "$1" resolved env LD_LIBRARY_PATH="$libraries" "$root/lib/systemd/systemd-resolved"
 	wait_for resolved_listens "$1" || fail "$(<"$BATS_TEST_TMPDIR/resolved-$1.log")"
 	wait_for on_host "$1" grep -qsx 'nameserver 127.0.0.53' /etc/resolv.conf
 }

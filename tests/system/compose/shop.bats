@@ -9,7 +9,7 @@
 # shellcheck disable=SC2154 # lib/cluster.bash sets what it says
 
 bats_require_minimum_version 1.5.0
-load lib
+load servers
 
 HOST=10.99.0.1 WORLD=10.99.0.2
 
@@ -35,7 +35,7 @@ start_stack() {
 	compose up --detach
 }
 
-is_up() { [[ $(docker a ps --format '{{.Status}}' | awk '/^Up/ { up++ } /\(healthy\)/ { ok++ } END { print up, ok }') == '3 2' ]]; }
+stack_is_up() { [[ $(docker a ps --format '{{.Status}}' | awk '/^Up/ { up++ } /\(healthy\)/ { ok++ } END { print up, ok }') == '3 2' ]]; }
 redis_answers() { [[ $(inside "$1" /usr/bin/redis-cli -h sql ping) == PONG ]]; }
 # opens_redis CONTAINER SECONDS: by its address
 opens_redis() { at "$1" timeout "$2" bash -c ': </dev/tcp/192.168.77.10/6379'; }
@@ -46,7 +46,7 @@ gets() { [[ $(on_host "$1" curl -s -m 20 "$2") == "$3" ]]; }
 check_stack() {
 	local mon pid
 	echo "checking after $1"
-	wait_for is_up
+	wait_for stack_is_up
 	track shop-proxy-1 shop-app-1 shop-db-1
 	PROXY=${PLACE_PIDS[shop-proxy-1]} APP=${PLACE_PIDS[shop-app-1]} DB=${PLACE_PIDS[shop-db-1]}
 	APP_NAME=$(<"/proc/$APP/root/etc/hostname")

@@ -3,6 +3,11 @@
 #
 # alice - an unprivileged Podman user on a host of debian.bash, who may use the network web
 
+# shellcheck source=tests/lib/debian.bash
+. "${BASH_SOURCE[0]%/*}/debian.bash"
+# shellcheck source=tests/lib/engine.bash
+. "${BASH_SOURCE[0]%/*}/engine.bash"
+
 # alice_up HOST: with the image bb and the network web
 alice_up() {
 	on_host "$1" sh -ec 'ip route add default via 203.0.113.2 # pasta looks for it
@@ -18,7 +23,7 @@ alice_up() {
 	daemon_start "$1" users systemd-socket-activate --seqpacket --listen=/var/lib/heddle/users.sock \
 		--setenv=CNI_PATH=/usr/lib/cni /usr/lib/cni/heddle-users
 	wait_for on_host "$1" chmod 666 /var/lib/heddle/users.sock
-	debian_import alice_podman "$1"
+	busybox_import alice_podman "$1" import --quiet
 	alice_podman "$1" network create --driver heddle -o network=web web
 }
 

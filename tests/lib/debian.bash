@@ -123,9 +123,3 @@ debian_configure_podman() {
 	on_host "$1" ln -s /etc/containers/containers.conf.d /root/.config/containers/
 	on_host "$1" ln -s /etc/containers/containers.conf.d /etc/skel/.config/containers/
 }
-
-# debian_import ENGINE HOST: give it the image bb, a static busybox that sleeps.  ENGINE is a function such as debian_podman.
-debian_import() {
-	busybox_root "$DEBIAN_DIR/image"
-	tar -C "$DEBIAN_DIR/image" -c . | "$@" import --change 'CMD ["/bin/sleep", "100000"]' - bb:latest
-}

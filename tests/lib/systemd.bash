@@ -1,22 +1,50 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# shellcheck shell=bash disable=SC2154 # lib.bash sets what it says
+# shellcheck shell=bash disable=SC2154 # cluster.bash sets what it says
 #
-# systemd - a lib.bash host with a real systemd as PID 1
+# systemd - a host of host.bash with a real systemd as PID 1
 #
 # Its root is an in-memory overlay of this machine's disk, or MACHINE_ROOT, with `make install` on top.  /run, /tmp, /var/lib,
-# /var/log, /etc/cni and the enabled units are private, as are processes, mounts, cgroups and (through lib.bash) the network.
+# /var/log, /etc/cni and the enabled units are private, as are processes, mounts, cgroups and (through host.bash) the network.
 #
 # If DIRECTORY/kept exists, it stores the machine ID, /var/lib, /etc/cni and the enabled units, so that the next machine_boot with
 # the same DIRECTORY is a reboot.  If DIRECTORY/kept/layers exists too, all other files persist as well.  Each boot has its own
 # boot ID and boot time.
+#
+#	load ../../lib/cluster
+#	load ../../lib/systemd
+#
+#	setup()    { machine_needs; hosts_setup; host_start a; install_into "$DISK/image"; machine_boot a "$DISK"; }
+#	teardown() { hosts_teardown; machine_leave; }
 
 SYSTEMD=/lib/systemd/systemd
+# A machine's cgroup is this, with the host's name appended.
 CGROUP=heddle-systemd-${TEST_ID:-$$}
+# By host: the parent of its systemd.
+declare -gA MACHINES
 
 # install_into DIRECTORY: run `make install` for the build under test
 install_into() {
 	local build=${NETD%/*}
 	make --no-print-directory -C "$TOP_DIR" BUILD="${build#"$TOP_DIR/"}" DESTDIR="$1" install
+}
+
+# machine_mask_units DIRECTORY: those that a machine in a namespace cannot have
+machine_mask_units() {
+	local unit
+	for unit in systemd-{udevd,udev-trigger,sysctl,modules-load,binfmt,random-seed,remount-fs,resolved,pstore,timesyncd}.service \
+		systemd-udevd-{kernel,control}.socket kmod-static-nodes.service timers.target proc-sys-fs-binfmt_misc.automount \
+		sys-kernel-{debug,tracing,config}.mount dev-hugepages.mount dev-mqueue.mount; do
+		ln -sf /dev/null "$1/kept/etc/systemd/system/$unit"
+	done
+}
+
+# machine_configure_podman DIRECTORY, machine_configure_docker DIRECTORY: do without what a machine in a namespace lacks
+machine_configure_podman() {
+	install -D -m 0644 "$TOP_DIR/tests/lib/containers.conf" "$1/image/etc/containers/containers.conf.d/60-machine.conf"
+}
+machine_configure_docker() {
+	mkdir -p "$1/image/etc/docker"
+	echo '{ "storage-driver": "vfs" }' >"$1/image/etc/docker/daemon.json"
 }
 
 # machine_disk DIRECTORY: makes DIRECTORY/root out of this machine's disk and DIRECTORY/image
@@ -71,11 +99,11 @@ machine_ids() {
 	cat /proc/sys/kernel/random/uuid >run/boot_id
 }
 
-# machine_cgroup: a private cgroup, which is the only one that the machine sees
+# machine_cgroup NAME: a private cgroup, which is the only one that the machine sees
 machine_cgroup() {
 	mount -t cgroup2 cgroup2 sys/fs/cgroup
-	mkdir -p "sys/fs/cgroup/$CGROUP"
-	echo 0 >"sys/fs/cgroup/$CGROUP/cgroup.procs"
+	mkdir -p "sys/fs/cgroup/$1"
+	echo 0 >"sys/fs/cgroup/$1/cgroup.procs"
 	umount sys/fs/cgroup
 }
 
@@ -88,19 +116,18 @@ machine_begin() {
 		--unit=basic.target --log-target=journal --show-status=no
 }
 
-# machine_boot HOST DIRECTORY: boot with DIRECTORY/image installed; on_host and the rest of lib.bash then refer to this machine
+# machine_boot HOST DIRECTORY: boot with DIRECTORY/image installed; on_host and the rest of host.bash then refer to this machine
 machine_boot() {
 	local console=$2/console up
-	declare -gA MACHINES
 	mkdir -p "$2/layers"
 	read -r up _ </proc/uptime
 	up=${up%.*}
 	export -f machine_disk machine_ids machine_cgroup machine_begin
-	export TOP_DIR ENGINES_DIR CGROUP SYSTEMD
+	export TOP_DIR ENGINES_DIR SYSTEMD
 	# shellcheck disable=SC2016 # for the inner shells
 	nsenter --target "${HOST_PIDS[$1]}" --net -- setpriv --pdeathsig KILL \
 		unshare --mount --propagation private --pid --ipc --uts --time --boottime="-$up" --monotonic="-$up" --fork --kill-child -- \
-		bash -ec 'machine_disk "$0"; machine_cgroup; exec unshare --cgroup -- bash -ec machine_begin' "$2" \
+		bash -ec 'machine_disk "$0"; machine_cgroup "$1"; exec unshare --cgroup -- bash -ec machine_begin' "$2" "$CGROUP-$1" \
 		>"$console" 2>&1 </dev/null 3>&- &
 	MACHINES[$1]=$!
 	wait_for pgrep -P "${MACHINES[$1]}" >/dev/null || skip "systemd does not start here: $(tail -1 "$console")"
@@ -116,20 +143,27 @@ on_machine() {
 	nsenter --target "$pid" --mount --net --pid --ipc --uts --time --cgroup -- "$@"
 }
 
+# machine_docker HOST ARGUMENT…: the machine's own client, whatever PATH and DOCKER_HOST are
+machine_docker() { on_machine "$1" /usr/bin/docker --host unix:///run/docker.sock "${@:2}"; }
+
 # Unrelated units installed on this machine may have failed.
 machine_is_up() {
 	kill -0 "${MACHINES[$1]}" 2>/dev/null || return 1
 	[[ $(on_machine "$1" systemctl is-system-running 2>/dev/null) =~ ^(running|degraded)$ ]]
 }
 
-# machine_leave: remove its cgroups and what still runs in them, such as containers
+# machine_leave [HOST]: remove the cgroups of all machines, or of that one, and what still runs in them, such as containers
 machine_leave() {
-	# shellcheck disable=SC2016 # for the inner shell
-	wait_for 10 unshare --mount --propagation private sh -ec '
-		mount -t cgroup2 cgroup2 /sys/fs/cgroup
-		[ ! -e "/sys/fs/cgroup/$0/cgroup.kill" ] || echo 1 >"/sys/fs/cgroup/$0/cgroup.kill"
-		[ ! -d "/sys/fs/cgroup/$0" ] || find "/sys/fs/cgroup/$0" -depth -type d -exec rmdir {} +' \
-		"$CGROUP" 2>/dev/null || :
+	local host
+	for host in "${!MACHINES[@]}"; do
+		[[ $host == "${1:-$host}" ]] || continue
+		# shellcheck disable=SC2016 # for the inner shell
+		wait_for 10 unshare --mount --propagation private sh -ec '
+			mount -t cgroup2 cgroup2 /sys/fs/cgroup
+			[ ! -e "/sys/fs/cgroup/$0/cgroup.kill" ] || echo 1 >"/sys/fs/cgroup/$0/cgroup.kill"
+			[ ! -d "/sys/fs/cgroup/$0" ] || find "/sys/fs/cgroup/$0" -depth -type d -exec rmdir {} +' \
+			"$CGROUP-$host" 2>/dev/null || :
+	done
 }
 
 # machine_off HOST: cut the power
@@ -137,7 +171,7 @@ machine_off() {
 	kill -KILL "${HOST_PIDS[$1]}"
 	wait "${MACHINES[$1]}" 2>/dev/null || :
 	# systemd does not start in cgroups that another instance has set up.
-	machine_leave
+	machine_leave "$1"
 	on_underlay ip link delete "$1-eth0" 2>/dev/null || :
 	wait_for 10 no_port "$1"
 }

@@ -18,42 +18,14 @@ OUTSIDE6=fd00:99::fe
 WORLD6=2001:db8::1 # behind it
 PORTS=(8100 8101 8200 8201 8300 8301)
 HERE=(lows-{1,2,3,4} dock-{1,2} web-{1,2,3,4}) # the containers of host a
-# The command in each container.  It ends with the container's name, by which the prober finds it.
-SERVER=(/bin/busybox httpd -f -p 80 -r)
 
 on() { on_machine a "$@"; }
-docker() { on /usr/bin/docker --host unix:///run/docker.sock "$@"; }
 
 # ---- its disk --------------------------------------------------------------------
 
-# Units that a machine in a namespace cannot have.
-days_mask() {
-	local unit
-	for unit in systemd-{udevd,udev-trigger,sysctl,modules-load,binfmt,random-seed,remount-fs,resolved,pstore,timesyncd}.service \
-		systemd-udevd-{kernel,control}.socket kmod-static-nodes.service timers.target proc-sys-fs-binfmt_misc.automount \
-		sys-kernel-{debug,tracing,config}.mount dev-hugepages.mount dev-mqueue.mount; do
-		ln -sf /dev/null "$DISK/kept/etc/systemd/system/$unit"
-	done
-}
-
-# days_plain_unit DIRECTORY ARGUMENT…: of the script plain
-days_plain_unit() {
-	cat >"$1/days-plain.service" <<-END
-		[Unit]
-		Description=plain namespaces with a network
-		Wants=heddle-netd.service
-		After=heddle-netd.service
-		[Service]
-		Type=oneshot
-		RemainAfterExit=yes
-		KillMode=none
-		ExecStart=days-plain ${*:2}
-	END
-}
-
 days_units() {
 	local dir=$DISK/kept/etc/systemd/system
-	days_plain_unit "$dir" 8100 lows web
+	reach_install_namespaces "$DISK" 8100 lows web
 	# containerd remembers a container over a boot, but starts none.  ctr takes the first network,
 	# and would set a limit of cgroups that not every kernel has.
 	cat >"$dir/days-containerd.service" <<-END
@@ -66,12 +38,12 @@ days_units() {
 		RemainAfterExit=yes
 		ExecStartPre=-ctr task rm --force lows-4
 		ExecStartPre=-ctr container rm lows-4
-		ExecStart=ctr run --detach --cni --snapshotter native --cpu-shares 0 localhost/bb:latest lows-4 ${SERVER[*]} lows-4
+		ExecStart=ctr run --detach --cni --snapshotter native --cpu-shares 0 localhost/bb:latest lows-4 ${REACH_SERVER[*]} lows-4
 	END
 	cat >"$dir/days.target" <<-'END'
 		[Unit]
 		Description=all containers of this host
-		Wants=heddle-netd.service docker.service podman-restart.service days-containerd.service days-plain.service
+		Wants=heddle-netd.service docker.service podman-restart.service days-containerd.service attach-namespaces.service
 	END
 }
 
@@ -96,9 +68,8 @@ days_image() {
 	local etc=$DISK/image/etc
 	mkdir -p "$DISK"/kept/{var/{lib,log},etc/cni,etc/systemd/system}
 	install_into "$DISK/image" || return
-	install -D "$DAYS_DIR/plain" "$DISK/image/usr/bin/days-plain"
-	mkdir -p "$etc/docker" "$etc/containers/containers.conf.d"
-	echo '{ "storage-driver": "vfs" }' >"$etc/docker/daemon.json"
+	mkdir -p "$etc/containers/containers.conf.d"
+	machine_configure_docker "$DISK"
 	cat >"$etc/containers/containers.conf.d/60-days.conf" <<-'END'
 		[containers]
 		default_ulimits = ["nofile=1024:1024", "nproc=1024:1024"]
@@ -118,7 +89,7 @@ days_image() {
 	sed 's|</zone>|<service name="heddle"/></zone>|' /usr/lib/firewalld/zones/public.xml >"$etc/firewalld/zones/public.xml"
 	days_managers
 	tar --create --file "$DISK/image/bb.tar" --directory / --dereference bin/busybox
-	days_mask
+	machine_mask_units "$DISK"
 	days_units
 }
 
@@ -133,21 +104,6 @@ days_power_on() {
 }
 
 # ---- its containers ----------------------------------------------------------------
-
-# busybox ignores SIGTERM as PID 1, and engines wait 10 s for it to exit.
-RUN=(run --detach --restart always --stop-signal KILL)
-
-# days_docker NAME NETWORK [PORT]
-days_docker() {
-	docker "${RUN[@]}" --name "$1" --network "$2" ${3:+--publish "$3:80"} \
-		bb:latest "${SERVER[@]}" "$1" >/dev/null
-}
-
-# days_podman NAME NETWORK [PORT]
-days_podman() {
-	on podman "${RUN[@]}" --name "$1" --network "$2" ${3:+--publish "$3:80"} \
-		bb:latest "${SERVER[@]}" "$1" >/dev/null
-}
 
 # days_containerd_image: containerd's own, out of Podman's
 days_containerd_image() {
@@ -188,18 +144,18 @@ days_set_up() {
 	on heddle network create -o relay=force --subnet 10.70.0.0/24 lows >/dev/null
 	wait_for days_cluster_is_up
 	on heddle network create --scope swarm -o relay=force --subnet 10.80.0.0/24 web >/dev/null
-	docker import /bb.tar bb:latest >/dev/null
+	machine_docker a import /bb.tar bb:latest >/dev/null
 	on podman import --quiet /bb.tar bb:latest >/dev/null
 	days_containerd_image
-	docker network create -d heddle --ipam-driver heddle -o ports=heddle -o relay=force --subnet 10.90.0.0/24 own >/dev/null
+	machine_docker a network create -d heddle --ipam-driver heddle -o ports=heddle -o relay=force --subnet 10.90.0.0/24 own >/dev/null
 	# Only heddle's inbound and outbound paths: a flush breaks Docker's own until it restarts.
-	docker network create -d heddle -o network=web -o ports=heddle --ipam-driver heddle --ipam-opt network=web \
+	machine_docker a network create -d heddle -o network=web -o ports=heddle --ipam-driver heddle --ipam-opt network=web \
 		--subnet 10.80.0.0/24 outside >/dev/null
-	days_docker dock-1 own 8200
-	days_docker dock-2 own
-	days_docker web-3 outside 8201
-	days_podman lows-3 lows 8300
-	days_podman web-4 web 8301
+	reach_run a docker dock-1 own 8200
+	reach_run a docker dock-2 own
+	reach_run a docker web-3 outside 8201
+	reach_run a podman lows-3 lows 8300
+	reach_run a podman web-4 web 8301
 	on systemctl start days.target
 	host_start b c
 	days_neighbour b web-5
@@ -207,25 +163,14 @@ days_set_up() {
 	key_share b a
 }
 
-# days_reach SUBNET NAME...: the lines of reach.py for containers that reach one another
-days_reach() {
-	local subnet=$1 from to
-	shift
-	for from; do
-		for to; do
-			[[ $from == "$to" ]] || echo "$from $to $subnet"
-		done
-	done
-}
-
 # days_expected: the expected output of reach.py: networks are isolated from each other, and published ports are open
 days_expected() {
 	local from port
 	{
 		printf '%s port 80\n' "${HERE[@]}"
-		days_reach 10.70.0.0/24 lows-{1,2,3,4}
-		days_reach 10.80.0.0/24 web-{1,2,3,4,5,6}
-		days_reach 10.90.0.0/24 dock-{1,2}
+		reach_pairs 10.70.0.0/24 lows-{1,2,3,4}
+		reach_pairs 10.80.0.0/24 web-{1,2,3,4,5,6}
+		reach_pairs 10.90.0.0/24 dock-{1,2}
 		for from in outside host; do
 			for port in "${PORTS[@]}"; do echo "$from port $port"; done
 		done
@@ -237,10 +182,8 @@ days_place() { printf '%s\n' "$1 $2" "$1 $2 $OUTSIDE 80"; }
 
 # days_places: for reach.py
 days_places() {
-	local root=/proc/${HOST_PIDS[a]}/root name pid port
-	while read -r pid name; do
-		days_place "$name" "$root/proc/$pid/ns/net"
-	done < <(on pgrep --list-full --full "^${SERVER[*]} " | sed 's/ .* / /')
+	local name netns port
+	while read -r name netns; do days_place "$name" "$netns"; done < <(reach_places a)
 	echo "web-5 /proc/${HOST_PIDS[b]}/root/run/netns/web-5"
 	echo "web-6 /proc/${HOST_PIDS[c]}/root/run/netns/web-6"
 	for port in "${PORTS[@]}"; do

@@ -11,32 +11,28 @@
 #
 # All four are on one network of the cluster.  Each host has a real systemd, which starts its containers.
 
-# shellcheck disable=SC2030,SC2031,SC2034,SC2154 # bats runs each test in a subshell; lib/cluster.bash and host.bash set what they say
+# shellcheck disable=SC2030,SC2031,SC2034,SC2154 # bats runs each test in a subshell; the libraries set what they say
 bats_require_minimum_version 1.5.0
 load ../../lib/cluster
 load ../../lib/systemd
-load ../../soak/days/host
-DAYS_DIR=$BATS_TEST_DIRNAME/../../soak/days
+load ../../lib/debian
+load ../../lib/reach
+load disk
 
-setup_file() {
-	[[ -n ${SUITE:-} ]] || { echo "it needs another Debian: make test-engines SUITE=trixie" >&2; return 1; }
-	export MACHINE_ROOT
-	MACHINE_ROOT=$("$BIN_DIR/debian-root" "$SUITE")
-}
+setup_file() { debian_select; }
 
 setup() {
 	machine_needs
 	hosts_setup
 	disk a docker.service podman-restart.service
-	disk b days-plain.service
-	days_plain_unit "$BATS_TEST_TMPDIR/b/kept/etc/systemd/system" 8083 web
+	disk b attach-namespaces.service
+	reach_install_namespaces "$BATS_TEST_TMPDIR/b" 8083 web
 	on_underlay ip address add "$OUTSIDE/24" dev u0
 }
 
 teardown() {
-	local host
 	hosts_teardown
-	for host in a b; do CGROUP=$(group "$host") machine_leave; done
+	machine_leave
 }
 
 # ---- the hosts ---------------------------------------------------------------------
@@ -44,46 +40,32 @@ teardown() {
 # disk HOST UNIT…: with what is installed; cluster.target starts these units and netd
 disk() {
 	local here=$BATS_TEST_TMPDIR/$1 etc=$BATS_TEST_TMPDIR/$1/image/etc
-	mkdir -p "$here"/kept/{var/{lib/networks,log},etc/cni,etc/systemd/system}
-	install_into "$here/image"
-	"$BIN_DIR/copy-libraries" "$NETD" "$MACHINE_ROOT" "$here/image"
-	install -D -t "$here/image/usr/bin" /bin/busybox
-	install -D "$BATS_TEST_DIRNAME/../../soak/days/plain" "$here/image/usr/bin/days-plain"
-	tar --create --file "$here/image/bb.tar" --directory / --dereference bin/busybox
-	mkdir -p "$etc"/{docker,heddle,containers/containers.conf.d}
+	disk_create "$here"
+	machine_configure_docker "$here"
+	mkdir "$here/kept/var/lib/networks"
 	ln -s /var/lib/networks "$etc/containers/networks" # /etc does not outlive a boot
 	echo "name = $1" >"$etc/heddle/netd.conf"
-	echo '{ "storage-driver": "vfs" }' >"$etc/docker/daemon.json"
-	cp "$BATS_TEST_DIRNAME/../../lib/containers.conf" "$etc/containers/containers.conf.d/60-machine.conf"
-	DISK=$here days_mask
 	printf '[Unit]\nWants=heddle-netd.service %s\n' "${*:2}" >"$here/kept/etc/systemd/system/cluster.target"
 }
-
-group() { echo "heddle-systemd-$TEST_ID-$1"; }
 
 # power_on HOST NUMBER: with the same address at each boot
 power_on() {
 	HOSTS_MADE=$(($2 - 1))
 	host_start "$1"
-	CGROUP=$(group "$1") machine_boot "$1" "$BATS_TEST_TMPDIR/$1"
+	machine_boot "$1" "$BATS_TEST_TMPDIR/$1"
 }
-
-power_off() { CGROUP=$(group "$1") machine_off "$1"; }
 
 # ---- what reaches what --------------------------------------------------------------
 
 places() {
-	local host pid name port
-	for host in a b; do
-		while read -r pid name; do
-			echo "$name /proc/${HOST_PIDS[$host]}/root/proc/$pid/ns/net"
-		done < <(on_machine "$host" pgrep --list-full --full "^${SERVER[*]} " | sed 's/ .* / /')
-	done
+	local port
+	reach_places a
+	reach_places b
 	for port in '1 8081' '1 8082' '2 8083'; do echo "outside /proc/$UNDERLAY_PID/ns/net 10.99.0.$port"; done
 }
 
 all_reach_all() {
-	places | /usr/bin/python3 "$DAYS_DIR/reach.py" 10.80.0.0/24 >"$BATS_TEST_TMPDIR/now"
+	places | reach_probe 10.80.0.0/24 >"$BATS_TEST_TMPDIR/now"
 	diff "$BATS_TEST_TMPDIR/expected" "$BATS_TEST_TMPDIR/now" >"$BATS_TEST_TMPDIR/differs"
 }
 
@@ -99,7 +81,7 @@ knows_web() { on_machine "$1" heddle network inspect web >/dev/null 2>&1; }
 @test "Docker, Podman and heddle attach containers share one network, also after both hosts reboot" {
 	local host
 	{
-		days_reach 10.80.0.0/24 docker podman web-{1,2}
+		reach_pairs 10.80.0.0/24 docker podman web-{1,2}
 		printf 'outside port %s\n' 8081 8082 8083
 	} | LC_ALL=C sort >"$BATS_TEST_TMPDIR/expected"
 	power_on a 1
@@ -111,19 +93,19 @@ knows_web() { on_machine "$1" heddle network inspect web >/dev/null 2>&1; }
 	wait_for sees_both a
 	on_machine b heddle key open "$(on_machine a heddle key seal b)"
 	on_machine a heddle network create --scope swarm --subnet 10.80.0.0/24 web
-	wait_for docker network inspect web
+	wait_for machine_docker a network inspect web
 	wait_for on_machine a podman network exists web
-	docker import /bb.tar bb:latest
+	machine_docker a import /bb.tar bb:latest
 	on_machine a podman import --quiet /bb.tar bb:latest
-	days_docker docker web 8081
-	days_podman podman web 8082
+	reach_run a docker docker web 8081
+	reach_run a podman podman web 8082
 	wait_for knows_web b
 	on_machine b systemctl start cluster.target
 	all_is_well
 
 	for host in a b; do on_machine "$host" systemctl stop cluster.target docker podman-restart heddle-netd; done
-	power_off a
-	power_off b
+	machine_off a
+	machine_off b
 	power_on a 1
 	power_on b 2
 	for host in a b; do on_machine "$host" systemctl start --no-block cluster.target; done

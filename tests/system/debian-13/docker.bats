@@ -28,7 +28,7 @@ setup_file() {
 	on_host a sh -c 'mkdir -p /etc/docker && echo "{\"experimental\": true, \"ip6tables\": true}" >/etc/docker/daemon.json'
 	docker_up
 	engine_under_test Docker "$(docker a version --format '{{.Server.Version}}')"
-	debian_import docker a
+	busybox_import docker a import
 }
 teardown_file() { debian_teardown; }
 # After each test no heddle bridge, nftables element or lease may remain.

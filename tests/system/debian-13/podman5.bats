@@ -11,6 +11,7 @@
 
 bats_require_minimum_version 1.5.0
 load ../../lib/debian
+load ../../lib/engine
 load containers
 load versions
 
@@ -20,7 +21,7 @@ setup_file() {
 	debian_setup a
 	engine_under_test Podman "$(debian_podman a --version)"
 	on_host a heddle install --engine podman --write
-	debian_import debian_podman a
+	busybox_import debian_podman a import --quiet
 }
 teardown_file() { debian_teardown; }
 setup() { debian_podman a network create --driver heddle --subnet 192.168.1.0/24 --ip-range 192.168.1.128/25 lows-network; }

@@ -7,17 +7,14 @@
 #
 # The host has a real systemd, which starts the container from a lingering user's Quadlet unit.
 
-# shellcheck disable=SC2030,SC2031,SC2034,SC2154 # bats runs each test in a subshell; lib/cluster.bash and host.bash set what they say
+# shellcheck disable=SC2030,SC2031,SC2034,SC2154 # bats runs each test in a subshell; the libraries set what they say
 bats_require_minimum_version 1.5.0
 load ../../lib/cluster
 load ../../lib/systemd
-load ../../soak/days/host
+load ../../lib/debian
+load disk
 
-setup_file() {
-	[[ -n ${SUITE:-} ]] || { echo "it needs another Debian: make test-engines SUITE=trixie" >&2; return 1; }
-	export MACHINE_ROOT
-	MACHINE_ROOT=$("$BIN_DIR/debian-root" "$SUITE")
-}
+setup_file() { debian_select; }
 
 setup() {
 	[[ -e $MACHINE_ROOT/usr/bin/dbus-daemon ]] || skip "this $SUITE has no D-Bus, without which no user lingers"
@@ -39,17 +36,13 @@ teardown() {
 # disk: with alice, whose home outlives a boot
 disk() {
 	local etc=$DISK/image/etc home=$DISK/kept/var/lib/alice
-	mkdir -p "$DISK"/kept/{var/{lib,log},etc/cni,etc/systemd/system} "$home"/.config/containers/systemd "$etc"/{heddle,containers/containers.conf.d}
-	install_into "$DISK/image"
-	"$BIN_DIR/copy-libraries" "$NETD" "$MACHINE_ROOT" "$DISK/image"
-	install -D -t "$DISK/image/usr/bin" /bin/busybox
-	tar --create --file "$DISK/image/bb.tar" --directory / --dereference bin/busybox
+	disk_create "$DISK"
+	mkdir -p "$home/.config/containers/systemd"
 	cp "$MACHINE_ROOT"/etc/{passwd,group} "$etc/"
 	echo 'alice:x:2001:2001::/var/lib/alice:/bin/sh' >>"$etc/passwd"
 	echo 'alice:x:2001:' >>"$etc/group"
 	echo 'alice:100000:65536' | tee "$etc/subuid" >"$etc/subgid"
 	echo 'alice web' >"$etc/heddle/users"
-	cp "$BATS_TEST_DIRNAME/../../lib/containers.conf" "$etc/containers/containers.conf.d/60-machine.conf"
 	printf '[storage]\ndriver = "vfs"\n' >"$etc/containers/storage.conf"
 	cat >"$home/.config/containers/systemd/db.container" <<-'END'
 		[Container]
@@ -64,7 +57,6 @@ disk() {
 		WantedBy=default.target
 	END
 	chown -R 2001:2001 "$home"
-	days_mask
 	user_session
 	printf '[Unit]\nWants=systemd-logind.service heddle-users.service network-online.target\n' >"$DISK/kept/etc/systemd/system/boot.target"
 }

@@ -9,7 +9,6 @@
 # tests/e2e/engines/heddle-users.bats tests what users may not do.
 
 bats_require_minimum_version 1.5.0
-load ../../lib/debian
 load ../../lib/alice
 load containers
 load versions

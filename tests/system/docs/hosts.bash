@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# shellcheck shell=bash disable=SC2034,SC2154 # lib.bash and systemd.bash set and read what is not here
+# shellcheck shell=bash disable=SC2034,SC2154 # the libraries set and read what is not here
 #
 # hosts - Debian hosts with a systemd, heddle and engines, for the pages' commands
 #
@@ -9,42 +9,35 @@
 #
 # Each host is a fresh system of SUITE, at 10.0.0.1, 10.0.0.2 … in the order of their names; 10.0.0.254 is outside.
 
-HOSTS_DIR=$(cd "${BASH_SOURCE[0]%/*}" && pwd)
+# shellcheck source=tests/lib/debian.bash
+. "${BASH_SOURCE[0]%/*}/../../lib/debian.bash"
 
 # hosts_root: the disk that all hosts begin with
 hosts_root() {
-	export SUITE=${SUITE:-bookworm} MACHINE_ROOT
-	MACHINE_ROOT=$("$HOSTS_DIR/../../lib/bin/debian-root" "$SUITE")
-}
-
-# hosts_configure DIRECTORY: the engines of a system, for this machine
-hosts_configure() {
-	echo '{ "storage-driver": "vfs" }' >"$1/etc/docker/daemon.json"
-	cp "$HOSTS_DIR/../../lib/containers.conf" "$1/etc/containers/containers.conf.d/60-machine.conf"
+	export SUITE=${SUITE:-bookworm}
+	debian_select
 }
 
 # hosts_disk HOST: /var is that of the clean Debian, without lists of packages
 hosts_disk() {
-	local here=$BATS_TEST_TMPDIR/$1 unit
-	mkdir -p "$here"/image/etc/{docker,containers/containers.conf.d,heddle} "$here"/kept/{var/lib,var/log,etc/cni,run,tmp,dev}
+	local here=$BATS_TEST_TMPDIR/$1
+	mkdir -p "$here/image/etc/heddle" "$here"/kept/{var/lib,var/log,etc/cni}
 	cp -a "$MACHINE_ROOT/etc/systemd" "$here/kept/etc/"
 	cp -a "$MACHINE_ROOT"/var/lib/{dpkg,systemd} "$here/kept/var/lib/"
-	for unit in run tmp dev; do rmdir "$here/kept/$unit"; done
-	hosts_configure "$here/image"
-	"$HOSTS_DIR/../../lib/bin/copy-libraries" "$NETD" "$MACHINE_ROOT" "$here/image"
+	machine_configure_docker "$here"
+	machine_configure_podman "$here"
+	"$BIN_DIR/copy-libraries" "$NETD" "$MACHINE_ROOT" "$here/image"
 	echo "name = $1" >"$here/image/etc/heddle/netd.conf"
 	# Quadlet asks for control groups, whose controllers this machine's kernel may lack.
 	mkdir -p "$here/image/etc/containers/systemd/container.d"
 	printf '[Container]\nPodmanArgs=--cgroups=disabled\n' >"$here/image/etc/containers/systemd/container.d/60-machine.conf"
 }
 
-hosts_group() { echo "heddle-docs-$TEST_ID-$1"; }
-
 # hosts_system HOST: what has the network of a host starts Debian, with the program WITH_PROGRAM of this machine, too
 hosts_system() {
 	hosts_disk "$1"
 	[[ -z ${WITH_PROGRAM:-} ]] || install -D -t "$BATS_TEST_TMPDIR/$1/image/usr/bin" "$WITH_PROGRAM"
-	CGROUP=$(hosts_group "$1") machine_boot "$1" "$BATS_TEST_TMPDIR/$1"
+	machine_boot "$1" "$BATS_TEST_TMPDIR/$1"
 	on_machine "$1" mkdir -p /run/netns
 }
 
@@ -62,7 +55,7 @@ hosts_boot() {
 	done
 }
 
-# hosts_homes FIRST HOST…: with heddle; the first at 203.0.113.11, each other one behind a router of its own (home.bash)
+# hosts_homes FIRST HOST…: with heddle; the first at 203.0.113.11, each other one behind a router of its own (lib/nat.bash)
 hosts_homes() {
 	local host n=0
 	HOSTS=("$@")
@@ -96,9 +89,8 @@ hosts_install() {
 }
 
 hosts_down() {
-	local host
 	hosts_teardown
-	for host in "${HOSTS[@]}"; do CGROUP=$(hosts_group "$host") machine_leave; done
+	machine_leave
 }
 
 hosts_see_all() { [[ $(on_machine "$1" heddle node ls --format '{{.State}}' | grep -c alive) -eq ${#HOSTS[@]} ]]; }
@@ -116,10 +108,10 @@ hosts_cluster() {
 
 # hosts_images ENGINE: what a registry would give, made of busybox: the image nginx says hello at port 80
 hosts_images() {
-	local engine=$1 dir=$BATS_TEST_TMPDIR/files applet host name
-	mkdir -p "$dir"/{bin,etc,proc,sys,dev,tmp,www}
-	cp /bin/busybox "$dir/bin/"
-	for applet in sh ip ping nc ls cat sleep true wget httpd nslookup hostname; do ln -sf busybox "$dir/bin/$applet"; done
+	local engine=$1 dir=$BATS_TEST_TMPDIR/files host name
+	busybox_root "$dir"
+	ln -sf busybox "$dir/bin/hostname"
+	mkdir -p "$dir/www"
 	echo 'hello from a container' >"$dir/www/index.html"
 	tar --create --file "$BATS_TEST_TMPDIR/image.tar" --directory "$dir" .
 	for host in "${HOSTS[@]}"; do
@@ -153,5 +145,5 @@ hosts_type() {
 	local hosts=() host
 	for host in "${HOSTS[@]}"; do hosts+=("$host=${HOST_PIDS[$host]}"); done
 	TYPIST_DIR=${TYPIST_DIR:-$TOP_DIR} TYPIST_HAS="$SUITE ${TYPIST_HAS:-}" \
-		/usr/bin/python3 "$HOSTS_DIR/typist.py" "${@:2}" "$TOP_DIR/$1" "${hosts[@]}"
+		/usr/bin/python3 "$BATS_TEST_DIRNAME/typist.py" "${@:2}" "$TOP_DIR/$1" "${hosts[@]}"
 }

@@ -5,7 +5,7 @@
 # each engine, where heddle comes before the engines, and after them
 #
 #	make test-docs SUITE=trixie
-#	DEBS=$PWD/build/dist SUITE=trixie bats -f engines tests/system/docs/readme.bats		with packages that are there
+#	DEBS=$PWD/build/dist SUITE=trixie tests/run -o -f engines tests/system/docs/readme.bats	with packages that are there
 
 # shellcheck disable=SC2034,SC2154 # hosts.bash reads and sets what is not here
 bats_require_minimum_version 1.5.0
@@ -33,20 +33,19 @@ has_internet() {
 # plain_host: a, with the internet, and the directory /srv/heddle
 plain_host() {
 	local here=$BATS_TEST_TMPDIR/a
-	export MACHINE_ROOT
-	MACHINE_ROOT=$("$HOSTS_DIR/../../lib/bin/debian-root" "${SUITE:-trixie}-plain")
-	mkdir -p "$here"/{image/{srv/heddle,etc/{apt/apt.conf.d,docker,containers/containers.conf.d}},kept/var,kept/etc/systemd,kept/{run,tmp,dev}}
+	SUITE=${SUITE:-trixie}-plain debian_select
+	mkdir -p "$here"/{image/{srv/heddle,etc/apt/apt.conf.d},kept/{var,etc/systemd}}
 	# A mirror may be as old here as this machine's owner says; and the reader types "y".
 	{ apt-config dump | grep ^Acquire::Check || :; echo 'APT::Get::Assume-Yes "true";'; } >"$here/image/etc/apt/apt.conf.d/mirror"
 	echo 'nameserver 10.0.2.3' >"$here/image/etc/resolv.conf"
-	hosts_configure "$here/image"
+	machine_configure_docker "$here"
+	machine_configure_podman "$here"
 	cp -a "$MACHINE_ROOT/etc/systemd/system" "$here/kept/etc/systemd/"
 	cp -a "$MACHINE_ROOT/var/lib" "$here/kept/var/"
-	rmdir "$here"/kept/{run,tmp,dev}
 
 	host_start a
 	HOSTS=(a)
-	CGROUP=$(hosts_group a) machine_boot a "$here"
+	machine_boot a "$here"
 	on_machine a mkdir -p /run/netns /var/lib/apt/lists/partial
 	has_internet a
 }
@@ -62,18 +61,20 @@ plain_host() {
 	on_machine a sh -c 'cd /srv/heddle/build/dist && tar --create heddle*.deb' | tar --extract --directory "$BATS_FILE_TMPDIR"
 }
 
-install() { on_machine a sh -c "apt-get -qq install $*" >"$BATS_TEST_TMPDIR/install" 2>&1 || { tail -n 50 "$BATS_TEST_TMPDIR/install"; return 1; }; }
+apt_install() {
+	on_machine a sh -c "apt-get -qq install $*" >"$BATS_TEST_TMPDIR/install" 2>&1 || { tail -n 50 "$BATS_TEST_TMPDIR/install"; return 1; }
+}
 
 @test "README.md, with engines that come after heddle, and before it" {
 	plain_host
 	(cd "${DEBS:-$BATS_FILE_TMPDIR}" && tar --create heddle*.deb) | on_machine a tar --extract --directory /srv/heddle
 	on_machine a apt-get -qq update
-	install '/srv/heddle/heddle*.deb' curl
-	install crun docker.io podman
+	apt_install '/srv/heddle/heddle*.deb' curl
+	apt_install crun docker.io podman
 	hosts_docker
 	hosts_images podman
 	hosts_type_readme
 	on_machine a apt-get -qq purge heddle heddle-netd heddle-podman
-	install '/srv/heddle/heddle*.deb'
+	apt_install '/srv/heddle/heddle*.deb'
 	hosts_type_readme
 }

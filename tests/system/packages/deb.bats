@@ -13,13 +13,14 @@
 bats_require_minimum_version 1.5.0
 load ../../lib/cluster
 load ../../lib/systemd
+load ../../lib/debian
 
 PACKAGES=(heddle heddle-netd heddle-podman)
 
 setup_file() {
 	[[ -n ${DEBS:-} ]] || { echo "it needs packages: make test-deb" >&2; return 1; }
-	export MACHINE_ROOT BEFORE
-	MACHINE_ROOT=$("$BIN_DIR/debian-root" "${SUITE:-trixie}")
+	export BEFORE
+	SUITE=${SUITE:-trixie} debian_select
 	[[ -n ${BEFORE:-} ]] || older_packages "$BATS_FILE_TMPDIR/before"
 }
 
@@ -44,7 +45,7 @@ setup() {
 	cp "$DEBS"/*.deb "$here/image/debs/new"
 	cp "$BEFORE"/*.deb "$here/image/debs/old"
 	install -D -t "$here/image/usr/bin" /bin/busybox
-	install -D "$BATS_TEST_DIRNAME/../../lib/containers.conf" "$here/image/etc/containers/containers.conf.d/60-machine.conf"
+	machine_configure_podman "$here"
 	cp -a "$MACHINE_ROOT/etc/systemd" "$here/kept/etc/"
 	cp -a "$MACHINE_ROOT"/var/lib/{dpkg,systemd} "$here/kept/var/lib/"
 	mkdir -p "$here/kept/var/lib/apt/lists/partial"
@@ -171,18 +172,17 @@ in_cluster() {
 
 # ---- Docker -----------------------------------------------------------------------
 
-docker() { on_machine a docker "$@" 3>&-; }
-run_docker() { docker run --detach --network web --name "$@" >/dev/null; }
+run_docker() { machine_docker a run --detach --network web --name "$@" >/dev/null; }
 
 @test "Docker containers survive an upgrade and a removal, and reconnect after a downgrade" {
 	on_machine a sh -c 'mkdir -p /etc/docker && echo "{ \"storage-driver\": \"vfs\" }" >/etc/docker/daemon.json && systemctl start docker'
 	on_machine a sh -c 'tar c -C / usr/bin/busybox | docker import - bb:latest' 3>&-
 	install_all old
 	# As releases had to before Docker got the networks of `heddle network create`.
-	docker network create --driver heddle --ipam-driver heddle web
+	machine_docker a network create --driver heddle --ipam-driver heddle web
 	run_docker one --publish 8080:80 bb /usr/bin/busybox httpd -f -p 80 -h /
 	run_docker two bb /usr/bin/busybox sleep 100000
-	is_found() { docker exec two /usr/bin/busybox wget -q -O /dev/null http://one/usr/bin/busybox; }
+	is_found() { machine_docker a exec two /usr/bin/busybox wget -q -O /dev/null http://one/usr/bin/busybox; }
 	wait_for is_found
 	install_all new
 	serves 127.0.0.1:8080
@@ -197,28 +197,29 @@ run_docker() { docker run --detach --network web --name "$@" >/dev/null; }
 	run ! on_machine a test -e /run/docker/plugins/heddle.sock
 	serves 127.0.0.1:8080
 	install_all new
-	docker restart --time 0 one two
+	machine_docker a restart --time 0 one two
 	serves 127.0.0.1:8080
 	wait_for is_found
 }
 
 # ---- random failures -------------------------------------------------------------
 
-podman() { on_machine a podman --storage-driver vfs "$@" 3>&-; }
+vfs_podman() { on_machine a podman --storage-driver vfs "$@" 3>&-; }
 podman_use_plugins() { ! has_podman4 || on_machine a heddle install --engine podman --write; }
 # The same command each time, as a user would rerun it.
 start() {
-	podman run --replace --stop-signal KILL --detach --name db --network web --publish 8080:80 bb:latest /usr/bin/busybox httpd -f -p 80 -h / >/dev/null
+	vfs_podman run --replace --stop-signal KILL --detach --name db --network web --publish 8080:80 \
+		bb:latest /usr/bin/busybox httpd -f -p 80 -h / >/dev/null
 }
 answers() { nsenter --target "${HOST_PIDS[a]}" --net curl -sf -m 2 -o /dev/null http://10.99.0.1:8080/usr/bin/busybox; }
 
-container_is_killed() { on_machine a kill -KILL "$(podman inspect --format '{{.State.Pid}}' db)"; }
+container_is_killed() { on_machine a kill -KILL "$(vfs_podman inspect --format '{{.State.Pid}}' db)"; }
 # No process is left to clean up after the container.
 engine_is_killed() {
 	local pids
-	read -ra pids < <(podman inspect --format '{{.State.ConmonPid}} {{.State.Pid}}' db)
+	read -ra pids < <(vfs_podman inspect --format '{{.State.ConmonPid}} {{.State.Pid}}' db)
 	on_machine a kill -KILL "${pids[@]}"
-	podman rm --force --time 0 db || : # Podman itself refuses the first command after that
+	vfs_podman rm --force --time 0 db || : # Podman itself refuses the first command after that
 }
 
 # none_runs_for ID: kill that container's conmon and runtime; true once there is none
@@ -235,7 +236,7 @@ none_runs_for() {
 # no cleanup, so the container's attachment is left for heddle to deal with.
 end_unrecorded_conmon() {
 	local state
-	state=$(podman container inspect --format '{{.State.Status}} {{.State.ConmonPid}} {{.Id}}' db 2>/dev/null) || return 0
+	state=$(vfs_podman container inspect --format '{{.State.Status}} {{.State.ConmonPid}} {{.Id}}' db 2>/dev/null) || return 0
 	[[ $state != 'created 0 '* ]] || wait_for none_runs_for "${state##* }"
 }
 
@@ -252,17 +253,17 @@ start_is_killed_before_conmon_is_recorded() {
 		exec /usr/bin/crun "$@"
 	END
 	on_machine a sh -c 'echo $$ >/run/podman.pid; exec podman --runtime /opt/crun "$@"' sh "${KILLED_RUN[@]}" 3>&- || :
-	[[ $(podman container inspect --format '{{.State.Status}} {{.State.ConmonPid}}' db) == 'created 0' ]]
+	[[ $(vfs_podman container inspect --format '{{.State.Status}} {{.State.ConmonPid}}' db) == 'created 0' ]]
 	end_unrecorded_conmon
 }
 # After the commands that the removal prints, the container keeps running without heddle.
 packages_go_and_come() {
 	apt_get remove "${PACKAGES[@]}"
 	no_process
-	podman stop db || : # it stops, and nobody takes it off the network
-	podman network disconnect -f web db
-	podman network connect podman db
-	podman start db
+	vfs_podman stop db || : # it stops, and nobody takes it off the network
+	vfs_podman network disconnect -f web db
+	vfs_podman network connect podman db
+	vfs_podman start db
 	install_all new
 	podman_use_plugins
 }
@@ -297,7 +298,7 @@ recovers_from() {
 	if has_podman4; then
 		on_machine a heddle network create --subnet 192.168.1.0/24 web
 	else
-		podman network create --driver heddle --subnet 192.168.1.0/24 web
+		vfs_podman network create --driver heddle --subnet 192.168.1.0/24 web
 	fi
 	start
 	for ((i = 0; i < ${EVENTS:-8}; i++)); do

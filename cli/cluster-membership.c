@@ -48,7 +48,7 @@ static int start_netd_if_stopped(const struct host_paths *env, const struct comm
 			       "cannot start netd: systemctl enable --now " NETD_UNIT
 			       ": %.*s Check that the package " NETD_UNIT
 			       " is installed, and see journalctl -u " NETD_UNIT,
-			       (int)strcspn(end.said, "\n"), end.said);
+			       (int)strcspn(end.errors, "\n"), end.errors);
 	if (!line->json)
 		puts("Enabled and started " NETD_UNIT ".service.");
 

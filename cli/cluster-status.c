@@ -59,10 +59,10 @@ static int print_nodes(const struct host_paths *env, const json_t *nodes, struct
 {
 	static const struct table_column columns[] = {
 		{ .heading = "NAME", .field = "Name" },
-		{ .heading = "STATE", .field = "State", .alarm = "dead" },
+		{ .heading = "STATE", .field = "State", .red_value = "dead" },
 		{ .heading = "ADDRESS", .field = "Address" },
 		{ .heading = "VERSION", .field = "Version" },
-		{ .heading = "PATH", .field = "Path", .alarm = "none" },
+		{ .heading = "PATH", .field = "Path", .red_value = "none" },
 		{ .heading = "TRAFFIC", .field = "Traffic" },
 		{ .heading = "NOTES", .field = "Notes" },
 	};

@@ -247,9 +247,9 @@ json_t *cluster_format_node_rows(const struct host_paths *env, const json_t *nod
 static int cmd_node_ls(const struct host_paths *env, struct command_line *line, struct err *e)
 {
 	static const struct table_column columns[] = {
-		{ .heading = "ID", .field = "ID", .cut = TABLE_ID_LEN },
+		{ .heading = "ID", .field = "ID", .max_width = TABLE_ID_LEN },
 		{ .heading = "NAME", .field = "Name" },
-		{ .heading = "STATE", .field = "State", .alarm = "dead" },
+		{ .heading = "STATE", .field = "State", .red_value = "dead" },
 		{ .heading = "ADDRESS", .field = "Address" },
 		{ .heading = "TUNNEL", .field = "Tunnel" },
 		{ .heading = "SELF", .field = "Self" },
@@ -566,7 +566,7 @@ static int cmd_token_ls(const struct host_paths *env, struct command_line *line,
 {
 	static const struct table_column columns[] = {
 		{ .heading = "ID", .field = "ID" },
-		{ .heading = "STATE", .field = "State", .alarm = "revoked" },
+		{ .heading = "STATE", .field = "State", .red_value = "revoked" },
 		{ .heading = "MADE", .field = "CreatedAt" },
 		{ .heading = "EXPIRES", .field = "ExpiresAt" },
 		{ .heading = "BY", .field = "CreatedBy" },

@@ -141,7 +141,8 @@ int command_detach(const struct host_paths *env, struct command_line *line, stru
 		{ "drain", 0, "SECONDS",
 		  "First stop sending new service connections to the container, and wait for "
 		  "existing ones to close (60)",
-		  .number = &rq.drain_s, .min = 1, .max = DRAIN_WAIT_MAX_S, .bare = DRAIN_WAIT_S },
+		  .number = &rq.drain_s, .min = 1, .max = DRAIN_WAIT_MAX_S,
+		  .implicit_value = DRAIN_WAIT_S },
 		{ 0 },
 	};
 	int r = 0;

@@ -61,10 +61,10 @@ static void print_gc_report(const char *verb, const json_t *list)
 }
 
 /* For --own: gc keeps what is unknown, and reports the reason. */
-static void keep_other_attachments(struct attachment_inventory *u)
+static void keep_other_attachments(struct attachment_inventory *inv)
 {
-	for (size_t i = 0; i < u->n; i++) {
-		struct inventory_endpoint *ep = u->v[i];
+	for (size_t i = 0; i < inv->n; i++) {
+		struct inventory_endpoint *ep = inv->v[i];
 
 		if (ep->state != INVENTORY_GONE || ep->origin != ORIGIN_OTHER)
 			continue;
@@ -115,12 +115,12 @@ static int remove_stale_resources(const struct host_paths *env, bool only_own, j
 int command_gc(const struct host_paths *env, struct command_line *line, struct err *e)
 {
 	AUTO(store_clear) struct store store = { 0 };
-	AUTO(inventory_clear_attachments) struct attachment_inventory usage = { 0 };
+	AUTO(inventory_clear_attachments) struct attachment_inventory inventory = { 0 };
 	AUTO_JSON json_t *leftovers = json_array(), *removed = json_array(), *kept = json_array();
 	AUTO_JSON json_t *all = NULL;
 	AUTO(progress_bar_end) struct progress progress = { 0 };
 	struct gc_context c = {
-		.env = env, .store = &store, .usage = &usage, .progress = &progress
+		.env = env, .store = &store, .inventory = &inventory, .progress = &progress
 	};
 	AUTO_FD int lock = -1;
 	bool dry_run = false;
@@ -140,11 +140,11 @@ int command_gc(const struct host_paths *env, struct command_line *line, struct e
 	if (!dry_run && (lock = store_lock(env, e)) < 0)
 		return lock;
 	if ((r = store_load(env, NULL, &store, e)) < 0 ||
-	    (r = inventory_load_attachments(env, &store, &usage, e)) < 0 ||
+	    (r = inventory_load_attachments(env, &store, &inventory, e)) < 0 ||
 	    (r = find_stale_resources(env, &store, c.only_own, leftovers, kept, e)) < 0)
 		return r;
 	if (c.only_own)
-		keep_other_attachments(&usage);
+		keep_other_attachments(&inventory);
 	if (!dry_run) {
 		progress_bar_begin(&progress, "Collecting garbage", gc_count_dead_attachments(&c));
 		r = gc_all_networks(&c, e);
@@ -156,8 +156,8 @@ int command_gc(const struct host_paths *env, struct command_line *line, struct e
 			status = command_error(e);
 	}
 
-	for (size_t i = 0; i < usage.n; i++) {
-		const struct inventory_endpoint *ep = usage.v[i];
+	for (size_t i = 0; i < inventory.n; i++) {
+		const struct inventory_endpoint *ep = inventory.v[i];
 
 		if ((ep->ended || (dry_run && ep->state == INVENTORY_GONE)) &&
 		    (r = add_gc_report_rows(removed, ep, e)) < 0)

@@ -40,7 +40,7 @@
 
 /* Colours of a frame's background and lines. */
 struct colours {
-	const char *ground, *line;
+	const char *background, *line;
 };
 
 static const struct colours palette[] = {
@@ -50,7 +50,7 @@ static const struct colours palette[] = {
 
 struct picture {
 	const struct store *s;
-	const struct attachment_inventory *usage;
+	const struct attachment_inventory *inventory;
 	size_t *first;	 /* per endpoint: its container's first endpoint, which names the node */
 	size_t *next;	 /* per endpoint: its container's next endpoint; n at the end */
 	size_t *network; /* per endpoint: the network's index in the store; n if it is gone */
@@ -94,8 +94,9 @@ static const struct colours *get_network_colours(size_t network)
 static int compare_by_container(const void *a, const void *b, void *data)
 {
 	const size_t x = *(const size_t *)a, y = *(const size_t *)b;
-	const struct attachment_inventory *usage = data;
-	int r = strcmp(inventory_get_engine_id(usage->v[x]), inventory_get_engine_id(usage->v[y]));
+	const struct attachment_inventory *inventory = data;
+	int r = strcmp(inventory_get_engine_id(inventory->v[x]),
+		       inventory_get_engine_id(inventory->v[y]));
 
 	return r != 0 ? r : (x > y) - (x < y);
 }
@@ -103,39 +104,40 @@ static int compare_by_container(const void *a, const void *b, void *data)
 /* Fills in first, next, network and shared. */
 static void group_endpoints_by_container(struct picture *p)
 {
-	const struct attachment_inventory *usage = p->usage;
-	AUTO_FREE size_t *order = xcalloc(usage->n + 1, sizeof(*order));
+	const struct attachment_inventory *inventory = p->inventory;
+	AUTO_FREE size_t *order = xcalloc(inventory->n + 1, sizeof(*order));
 
-	p->first = xcalloc(usage->n + 1, sizeof(*p->first));
-	p->next = xcalloc(usage->n + 1, sizeof(*p->next));
-	p->network = xcalloc(usage->n + 1, sizeof(*p->network));
-	p->shared = xcalloc(usage->n + 1, sizeof(*p->shared));
-	for (size_t i = 0; i < p->usage->n; i++)
+	p->first = xcalloc(inventory->n + 1, sizeof(*p->first));
+	p->next = xcalloc(inventory->n + 1, sizeof(*p->next));
+	p->network = xcalloc(inventory->n + 1, sizeof(*p->network));
+	p->shared = xcalloc(inventory->n + 1, sizeof(*p->shared));
+	for (size_t i = 0; i < p->inventory->n; i++)
 		p->network[i] = p->s->n;
 	for (size_t i = 0; i < p->s->n; i++) {
 		size_t n;
 		struct inventory_endpoint *const *v =
-			inventory_network_endpoints(p->usage, p->s->networks[i].name, &n);
+			inventory_network_endpoints(p->inventory, p->s->networks[i].name, &n);
 
 		for (size_t k = 0; k < n; k++)
-			p->network[(size_t)(v - p->usage->v) + k] = i;
+			p->network[(size_t)(v - p->inventory->v) + k] = i;
 	}
-	for (size_t i = 0; i < usage->n; i++)
+	for (size_t i = 0; i < inventory->n; i++)
 		order[i] = i;
-	qsort_r(order, usage->n, sizeof(*order), compare_by_container, (void *)(uintptr_t)usage);
-	for (size_t i = 0; i < usage->n; i++) {
+	qsort_r(order, inventory->n, sizeof(*order), compare_by_container,
+		(void *)(uintptr_t)inventory);
+	for (size_t i = 0; i < inventory->n; i++) {
 		const size_t at = order[i];
-		const struct inventory_endpoint *ep = usage->v[at];
+		const struct inventory_endpoint *ep = inventory->v[at];
 		size_t first = at;
 
-		p->next[at] = usage->n;
+		p->next[at] = inventory->n;
 		if (i > 0 && strcmp(inventory_get_engine_id(ep),
-				    inventory_get_engine_id(usage->v[order[i - 1]])) == 0) {
+				    inventory_get_engine_id(inventory->v[order[i - 1]])) == 0) {
 			first = p->first[order[i - 1]];
 			p->next[order[i - 1]] = at;
 		}
 		p->first[at] = first;
-		if (strcmp(ep->network, usage->v[first]->network) != 0)
+		if (strcmp(ep->network, inventory->v[first]->network) != 0)
 			p->shared[first] = true;
 	}
 }
@@ -143,7 +145,7 @@ static void group_endpoints_by_container(struct picture *p)
 /* A box with the name, and a line for each interface. */
 static void write_dot_container_node(const struct picture *p, size_t first, const char *indent)
 {
-	const struct inventory_endpoint *ep = p->usage->v[first];
+	const struct inventory_endpoint *ep = p->inventory->v[first];
 	bool gone = ep->state == INVENTORY_GONE;
 	char text[IP_NET_STRLEN];
 
@@ -156,8 +158,8 @@ static void write_dot_container_node(const struct picture *p, size_t first, cons
 	write_dot_escaped(p, ep->name);
 	fprintf(p->out, "</b>%s</font></td></tr>", gone ? " (gone)" : "");
 
-	for (size_t i = first; i < p->usage->n; i = p->next[i]) {
-		ep = p->usage->v[i];
+	for (size_t i = first; i < p->inventory->n; i = p->next[i]) {
+		ep = p->inventory->v[i];
 		fprintf(p->out,
 			"<tr><td align=\"left\" valign=\"top\" port=\"i%zu\">"
 			"<font point-size=\"10\" color=\"%s\">",
@@ -181,14 +183,15 @@ static void write_dot_network_subgraph(const struct picture *p, size_t network)
 	const struct network *net = &p->s->networks[network];
 	const struct colours *colours = get_network_colours(network);
 	size_t n, from;
-	struct inventory_endpoint *const *v = inventory_network_endpoints(p->usage, net->name, &n);
+	struct inventory_endpoint *const *v =
+		inventory_network_endpoints(p->inventory, net->name, &n);
 	char text[IP_NET_STRLEN];
 
 	fprintf(p->out,
 		"\tsubgraph cluster_%zu {\n"
 		"\t\tstyle=\"rounded,filled\"; color=\"%s\"; fillcolor=\"%s\"; penwidth=1; "
 		"margin=14; labeljust=l;\n",
-		network, colours->line, colours->ground);
+		network, colours->line, colours->background);
 	fputs("\t\tlabel=<", p->out);
 	write_dot_font(p, "point-size=\"14\" color=\"" INK "\"", net->name);
 	fputs("<br align=\"left\"/><font point-size=\"10\" color=\"" FAINT "\">", p->out);
@@ -219,7 +222,7 @@ static void write_dot_network_subgraph(const struct picture *p, size_t network)
 	}
 	fputs(">];\n", p->out);
 
-	from = v ? (size_t)(v - p->usage->v) : 0;
+	from = v ? (size_t)(v - p->inventory->v) : 0;
 	for (size_t i = from; i < from + n; i++)
 		if (p->first[i] == i && !p->shared[i])
 			write_dot_container_node(p, i, "\t\t");
@@ -251,8 +254,8 @@ static void for_each_published_port(const struct picture *p,
 				    void (*fn)(const struct picture *p, size_t endpoint,
 					       size_t port, const char *text))
 {
-	for (size_t i = 0; i < p->usage->n; i++) {
-		AUTO_JSON json_t *ports = port_mappings_format(p->usage->v[i]->ports);
+	for (size_t i = 0; i < p->inventory->n; i++) {
+		AUTO_JSON json_t *ports = port_mappings_format(p->inventory->v[i]->ports);
 		const json_t *port;
 		size_t k;
 
@@ -265,8 +268,8 @@ static void write_dot_host_subgraph(const struct picture *p)
 {
 	bool has_ports = false;
 
-	for (size_t i = 0; i < p->usage->n; i++)
-		has_ports |= json_array_size(p->usage->v[i]->ports) > 0;
+	for (size_t i = 0; i < p->inventory->n; i++)
+		has_ports |= json_array_size(p->inventory->v[i]->ports) > 0;
 	if (!has_ports)
 		return;
 	fputs("\tsubgraph cluster_host {\n"
@@ -280,10 +283,10 @@ static void write_dot_host_subgraph(const struct picture *p)
 	fputs("\t}\n", p->out);
 }
 
-static void write_dot_graph(const struct store *s, const struct attachment_inventory *usage,
+static void write_dot_graph(const struct store *s, const struct attachment_inventory *inventory,
 			    FILE *out)
 {
-	struct picture p = { .s = s, .usage = usage, .out = out };
+	struct picture p = { .s = s, .inventory = inventory, .out = out };
 
 	group_endpoints_by_container(&p);
 	fputs("digraph heddle {\n"
@@ -297,14 +300,14 @@ static void write_dot_graph(const struct store *s, const struct attachment_inven
 		fputs("\tpack=20; packmode=array;\n", out);
 	write_dot_host_subgraph(&p);
 	for (size_t i = 0; i < s->n; i++)
-		if (inventory_count_endpoints(usage, s->networks[i].name) > 0 ||
+		if (inventory_count_endpoints(inventory, s->networks[i].name) > 0 ||
 		    (!s->networks[i].config_only && s->networks[i].origin != NETWORK_BUILTIN))
 			write_dot_network_subgraph(&p, i);
 	/* Containers outside the frames: on several networks, or on a removed one. */
-	for (size_t i = 0; i < usage->n; i++)
+	for (size_t i = 0; i < inventory->n; i++)
 		if (p.first[i] == i && (p.shared[i] || p.network[i] == s->n))
 			write_dot_container_node(&p, i, "\t");
-	for (size_t i = 0; i < usage->n; i++)
+	for (size_t i = 0; i < inventory->n; i++)
 		if (p.network[i] < s->n)
 			fprintf(out, "\tn%zu -> e%zu:i%zu:w [color=\"%s\", dir=none];\n",
 				p.network[i], p.first[i], i,
@@ -359,14 +362,14 @@ static int run_graphviz(const char *text, const struct graph_request *rq, struct
 			       rq->file);
 	if (r < 0)
 		return r;
-	fputs(end.said, stderr);
+	fputs(end.errors, stderr);
 
 	return end.status == 0 ? 0 : err_msg(e, EIO, "dot could not draw %s", rq->file);
 }
 
 /* ---- output -------------------------------------------------------------- */
 
-static int output_network_graph(const struct store *s, const struct attachment_inventory *usage,
+static int output_network_graph(const struct store *s, const struct attachment_inventory *inventory,
 				const struct graph_request *rq, struct err *e)
 {
 	AUTO_FREE char *text = NULL;
@@ -374,7 +377,7 @@ static int output_network_graph(const struct store *s, const struct attachment_i
 	FILE *out = xcheck_alloc(open_memstream(&text, &len));
 	int fd, r;
 
-	write_dot_graph(s, usage, out);
+	write_dot_graph(s, inventory, out);
 	(void)xcheck_alloc(fclose(out) == 0 ? text : NULL);
 	if (rq->type)
 		return run_graphviz(text, rq, e);
@@ -392,14 +395,14 @@ static int output_network_graph(const struct store *s, const struct attachment_i
 }
 
 /* Prints the graph's data in the format of `network inspect`. */
-static int print_graph_json(const struct store *s, const struct attachment_inventory *usage,
+static int print_graph_json(const struct store *s, const struct attachment_inventory *inventory,
 			    struct err *e)
 {
 	AUTO_JSON json_t *docs = json_array();
 
 	for (size_t i = 0; i < s->n; i++)
-		if (json_array_append_new(docs, network_json_inspect(&s->networks[i], usage, NULL,
-								     0, true)) < 0)
+		if (json_array_append_new(docs, network_json_inspect(&s->networks[i], inventory,
+								     NULL, 0, true)) < 0)
 			return err_msg(e, EINVAL, "the path %s is not UTF-8", s->networks[i].file);
 
 	return template_print_documents(NULL, docs, e);
@@ -418,7 +421,7 @@ int command_graph(const struct host_paths *env, struct command_line *line, struc
 		{ 0 },
 	};
 	AUTO(store_clear) struct store s = { 0 };
-	AUTO(inventory_clear_attachments) struct attachment_inventory usage = { 0 };
+	AUTO(inventory_clear_attachments) struct attachment_inventory inventory = { 0 };
 	int r;
 
 	command_parse_args(
@@ -432,9 +435,9 @@ int command_graph(const struct host_paths *env, struct command_line *line, struc
 			       "and heddle ps lists the containers");
 	heap_use_huge_pages();
 	if ((r = store_load(env, NULL, &s, e)) < 0 ||
-	    (r = inventory_load_attachments(env, &s, &usage, e)) < 0)
+	    (r = inventory_load_attachments(env, &s, &inventory, e)) < 0)
 		return r;
 
-	return line->json ? print_graph_json(&s, &usage, e)
-			  : output_network_graph(&s, &usage, &rq, e);
+	return line->json ? print_graph_json(&s, &inventory, e)
+			  : output_network_graph(&s, &inventory, &rq, e);
 }

@@ -98,7 +98,7 @@ int command_list_connections(const struct host_paths *env, struct command_line *
 		{ .heading = "PORT", .field = "Port" },
 		{ .heading = "CONNECTIONS", .field = "Connections", .drops = 2 },
 		{ .heading = "BYTES", .field = "Bytes", .drops = 1 },
-		{ .heading = "STATUS", .field = "Status", .alarm = "no answer" },
+		{ .heading = "STATUS", .field = "Status", .red_value = "no answer" },
 		{ .heading = "CLIENT ADDRESS", .field = "ClientAddress", .extra = true },
 		{ .heading = "SERVER ADDRESS", .field = "ServerAddress", .extra = true },
 		{ .heading = "ENDED", .field = "Ended", .extra = true },

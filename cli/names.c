@@ -87,7 +87,7 @@ int command_list_dns_names(const struct host_paths *env, struct command_line *li
 {
 	struct table_column columns[] = {
 		{ .heading = "NETWORK", .field = "Network" },
-		{ .heading = "CONTAINER", .field = "Container", .cut = TABLE_ID_LEN },
+		{ .heading = "CONTAINER", .field = "Container", .max_width = TABLE_ID_LEN },
 		{ .heading = "NAMES", .field = "Names" },
 		{ .heading = "ADDRESSES", .field = "Addresses" },
 		{ .heading = "NODE", .field = "Node", .extra = true },

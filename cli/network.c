@@ -210,7 +210,7 @@ static bool complete_encrypted_column(const struct host_paths *env, json_t *rows
 static int cmd_network_ls(const struct host_paths *env, struct command_line *line, struct err *e)
 {
 	struct table_column columns[] = {
-		{ .heading = "NETWORK ID", .field = "ID", .cut = TABLE_ID_LEN },
+		{ .heading = "NETWORK ID", .field = "ID", .max_width = TABLE_ID_LEN },
 		{ .heading = "NAME", .field = "Name" },
 		{ .heading = "DRIVER", .field = "Driver" },
 		{ .heading = "SCOPE", .field = "Scope", .drops = 1 },
@@ -240,7 +240,7 @@ static int cmd_network_ls(const struct host_paths *env, struct command_line *lin
 		{ 0 },
 	};
 	AUTO(store_clear) struct store s = { 0 };
-	AUTO(inventory_clear_attachments) struct attachment_inventory usage = { 0 };
+	AUTO(inventory_clear_attachments) struct attachment_inventory inventory = { 0 };
 	AUTO_JSON json_t *rows = json_array();
 	bool is_shared = false;
 	int r;
@@ -252,7 +252,7 @@ static int cmd_network_ls(const struct host_paths *env, struct command_line *lin
 		return r;
 	if (filters_need_attachments(&filters)) {
 		heap_use_huge_pages();
-		if ((r = inventory_load_attachments(env, &s, &usage, e)) < 0)
+		if ((r = inventory_load_attachments(env, &s, &inventory, e)) < 0)
 			return r;
 	}
 	for (size_t i = 0; i < s.n; i++)
@@ -264,7 +264,7 @@ static int cmd_network_ls(const struct host_paths *env, struct command_line *lin
 		const struct network *net = &s.networks[i];
 
 		if (filters_match_network(&filters, net,
-					  inventory_find_endpoint_in_use(&usage, net->name)))
+					  inventory_find_endpoint_in_use(&inventory, net->name)))
 			(void)json_array_append_new(rows, network_json_ls_row(net));
 	}
 	style.json = line->json;
@@ -294,7 +294,7 @@ static int cmd_network_inspect(const struct host_paths *env, struct command_line
 		{ 0 },
 	};
 	AUTO(store_clear) struct store s = { 0 };
-	AUTO(inventory_clear_attachments) struct attachment_inventory usage = { 0 };
+	AUTO(inventory_clear_attachments) struct attachment_inventory inventory = { 0 };
 	AUTO_JSON json_t *docs = json_array();
 	const struct network *net = NULL;
 	int r, status = COMMAND_OK;
@@ -307,7 +307,7 @@ static int cmd_network_inspect(const struct host_paths *env, struct command_line
 	/* For several networks, load all attachments once. */
 	if (line->n == 1)
 		(void)store_find_network(&s, line->argv[0], &net, NULL);
-	if ((r = inventory_load_network(env, &s, net ? net->name : NULL, &usage, e)) < 0)
+	if ((r = inventory_load_network(env, &s, net ? net->name : NULL, &inventory, e)) < 0)
 		return r;
 
 	for (int i = 0; i < line->n; i++) {
@@ -321,7 +321,7 @@ static int cmd_network_inspect(const struct host_paths *env, struct command_line
 			status = command_error(e);
 			continue;
 		}
-		doc = network_json_inspect(net, &usage, counts, n, verbose);
+		doc = network_json_inspect(net, &inventory, counts, n, verbose);
 		if (!doc) {
 			(void)err_msg(e, EINVAL, "network %s: the path %s is not UTF-8",
 				      line->argv[i], net->file);
@@ -332,7 +332,7 @@ static int cmd_network_inspect(const struct host_paths *env, struct command_line
 		    net->scope == NETWORK_SWARM && cluster_network_inspect(env, net, doc, &why) < 0)
 			notice_warn("containers of other nodes on network %s are not shown: %s",
 				    net->name, why.msg);
-		if (allow_refusals_add_to_inspect(net, &usage, doc, &why) < 0)
+		if (allow_refusals_add_to_inspect(net, &inventory, doc, &why) < 0)
 			notice_warn(
 				"what the allow-lists of network %s have refused is not shown: %s",
 				net->name, why.msg);
@@ -351,7 +351,7 @@ static int cmd_network_inspect(const struct host_paths *env, struct command_line
  * @names: receives the network's name, as @name may be an ID.
  * Return: 1 if it was removed, 0 if it did not exist, or a negative errno.
  */
-static int remove_named_network(const struct network_remover *m, const struct err *denied,
+static int remove_named_network(const struct network_remover *remover, const struct err *denied,
 				const char *name, json_t *names, struct err *e)
 {
 	const struct network *net = NULL;
@@ -359,19 +359,19 @@ static int remove_named_network(const struct network_remover *m, const struct er
 
 	/* Members of netd's control group may remove cluster networks without file access. */
 	if (*denied->msg) {
-		r = cluster_network_remove_by_id(m->env, name, m->force, e);
+		r = cluster_network_remove_by_id(remover->env, name, remover->force, e);
 		if (r < 0 && (e->cni == CNI_E_UNKNOWN || e->sys == EACCES))
 			*e = *denied;
 		return r < 0 ? r : 1;
 	}
 
-	r = store_find_network(&m->store, name, &net, e);
+	r = store_find_network(&remover->store, name, &net, e);
 	if (r == 0)
-		r = network_remover_remove(m, net, e);
+		r = network_remover_remove(remover, net, e);
 	else if (r == -ENOENT && is_cluster_network_id(name))
 		/* A cluster network that lost a name conflict has no file on this host. */
-		r = cluster_network_remove_by_id(m->env, name, m->force, e);
-	else if (r == -ENOENT && m->force)
+		r = cluster_network_remove_by_id(remover->env, name, remover->force, e);
+	else if (r == -ENOENT && remover->force)
 		return 0;
 	if (r >= 0 && net)
 		json_array_append_new(names, json_string(net->name));
@@ -381,7 +381,7 @@ static int remove_named_network(const struct network_remover *m, const struct er
 
 static int cmd_network_rm(const struct host_paths *env, struct command_line *line, struct err *e)
 {
-	AUTO(network_remover_close) struct network_remover m = NETWORK_REMOVER_CLOSED;
+	AUTO(network_remover_close) struct network_remover remover = NETWORK_REMOVER_CLOSED;
 	AUTO_JSON json_t *removed = json_array(), *names = json_array();
 	struct err denied = { 0 };
 	bool force = false;
@@ -396,16 +396,16 @@ static int cmd_network_rm(const struct host_paths *env, struct command_line *lin
 	command_parse_args(line, options, "NETWORK...",
 			   "Remove networks, and print their names.  Networks of other engines are "
 			   "removed too.");
-	r = network_remover_open(&m, env, e);
+	r = network_remover_open(&remover, env, e);
 	if (r == -EACCES)
 		denied = *e;
 	else if (r < 0)
 		return r;
-	m.force = force;
+	remover.force = force;
 
 	/* Continue after failures, as Docker does. */
 	for (int i = 0; i < line->n; i++) {
-		r = remove_named_network(&m, &denied, line->argv[i], names, e);
+		r = remove_named_network(&remover, &denied, line->argv[i], names, e);
 		if (r < 0)
 			status = command_error(e);
 		else if (r > 0)
@@ -413,8 +413,8 @@ static int cmd_network_rm(const struct host_paths *env, struct command_line *lin
 		if (r > 0 && !line->json)
 			puts(line->argv[i]);
 	}
-	network_remover_close(&m);
-	m = NETWORK_REMOVER_CLOSED;
+	network_remover_close(&remover);
+	remover = NETWORK_REMOVER_CLOSED;
 	if (!is_draft_conf_dir(env))
 		engines_unregister_networks(env, names);
 	if (line->json)
@@ -429,7 +429,7 @@ static int cmd_network_rm(const struct host_paths *env, struct command_line *lin
  * Only networks from `heddle network create` that no container needs can be pruned. Stale
  * attachments don't count: they are removed with the network. Warns if its use is unknown.
  */
-static bool can_prune_network(const struct network_remover *m, struct references *refs,
+static bool can_prune_network(const struct network_remover *remover, struct references *refs,
 			      const struct network *net)
 {
 	const enum creator creator = ownership_get_network_creator(net);
@@ -437,7 +437,7 @@ static bool can_prune_network(const struct network_remover *m, struct references
 	int r;
 
 	if (net->origin != NETWORK_OURS || net->config_only || creator == CREATOR_DOCKER ||
-	    inventory_find_endpoint_in_use(&m->usage, net->name))
+	    inventory_find_endpoint_in_use(&remover->inventory, net->name))
 		return false;
 	if (creator == CREATOR_COMMAND)
 		r = references_check_network_unused(refs, net, CREATOR_COMMAND, &why);
@@ -455,8 +455,8 @@ static bool can_prune_network(const struct network_remover *m, struct references
 
 static int cmd_network_prune(const struct host_paths *env, struct command_line *line, struct err *e)
 {
-	AUTO(network_remover_close) struct network_remover m = NETWORK_REMOVER_CLOSED;
-	AUTO(references_clear) struct references refs = { .env = env, .store = &m.store };
+	AUTO(network_remover_close) struct network_remover remover = NETWORK_REMOVER_CLOSED;
+	AUTO(references_clear) struct references refs = { .env = env, .store = &remover.store };
 	AUTO(filters_clear) struct filters filters = { 0 };
 	bool force = false;
 	const struct command_option options[] = {
@@ -481,17 +481,17 @@ static int cmd_network_prune(const struct host_paths *env, struct command_line *
 	    !command_confirm("WARNING! This will remove all custom networks not used by at least "
 			     "one container.\nAre you sure you want to continue? [y/N] "))
 		return COMMAND_OK;
-	if ((r = network_remover_open(&m, env, e)) < 0)
+	if ((r = network_remover_open(&remover, env, e)) < 0)
 		return r;
 
-	progress_bar_begin(&progress, "Removing networks", m.store.n);
-	for (size_t i = 0; i < m.store.n; i++, progress_bar_step(&progress)) {
-		const struct network *net = &m.store.networks[i];
+	progress_bar_begin(&progress, "Removing networks", remover.store.n);
+	for (size_t i = 0; i < remover.store.n; i++, progress_bar_step(&progress)) {
+		const struct network *net = &remover.store.networks[i];
 
 		if (!filters_match_network(&filters, net, false) ||
-		    !can_prune_network(&m, &refs, net))
+		    !can_prune_network(&remover, &refs, net))
 			continue;
-		if (network_remover_remove(&m, net, e) == 0) {
+		if (network_remover_remove(&remover, net, e) == 0) {
 			json_array_append_new(removed, json_string(net->name));
 			continue;
 		}
@@ -499,8 +499,8 @@ static int cmd_network_prune(const struct host_paths *env, struct command_line *
 		status = command_error(e);
 	}
 	progress_bar_end(&progress);
-	network_remover_close(&m);
-	m = NETWORK_REMOVER_CLOSED;
+	network_remover_close(&remover);
+	remover = NETWORK_REMOVER_CLOSED;
 	if (!is_draft_conf_dir(env))
 		engines_unregister_networks(env, removed);
 
@@ -599,7 +599,7 @@ static int connect_cached_container(const struct host_paths *env, const struct s
 		.name = container_name(first),
 		.netns = cache_entry_netns(first),
 		.user = cache_entry_owner_uid(first),
-		.number = cache_entry_nsid(first),
+		.nsid = cache_entry_nsid(first),
 	};
 
 	if (netns < 0 && netns_target_open_container(ref, &t, NULL) == 0 && t.id &&

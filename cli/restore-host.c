@@ -53,9 +53,10 @@ static bool depends_on_heddle(const struct store *s, const struct inventory_endp
 	return false;
 }
 
-/* Also checks the kernel: @usage lacks attachments made with another cache directory. */
+/* Also checks the kernel: @inventory lacks attachments made with another cache directory. */
 static int refuse_if_containers_attached(const struct store *s,
-					 const struct attachment_inventory *usage, struct err *e)
+					 const struct attachment_inventory *inventory,
+					 struct err *e)
 {
 	AUTO(link_list_clear) struct link_list all = { 0 };
 	AUTO(nl_closep) struct nl *route = NULL;
@@ -67,10 +68,11 @@ static int refuse_if_containers_attached(const struct store *s,
 	for (size_t i = 0; i < all.n; i++)
 		if (is_attachment_veth(&all.list[i]))
 			user = all.list[i].name;
-	for (size_t i = 0; i < usage->n; i++)
-		if (usage->v[i]->state == INVENTORY_ALIVE &&
-		    strcmp(usage->v[i]->ifname, "lo") != 0 && depends_on_heddle(s, usage->v[i]))
-			user = usage->v[i]->name;
+	for (size_t i = 0; i < inventory->n; i++)
+		if (inventory->v[i]->state == INVENTORY_ALIVE &&
+		    strcmp(inventory->v[i]->ifname, "lo") != 0 &&
+		    depends_on_heddle(s, inventory->v[i]))
+			user = inventory->v[i]->name;
 
 	return user ? err_msg(e, EBUSY,
 			      "cannot restore the host's settings: %s is still attached to a "
@@ -168,7 +170,7 @@ static int restore_host_settings(const struct store *s, struct err *e)
 int command_restore_host(const struct host_paths *env, struct command_line *line, struct err *e)
 {
 	AUTO(store_clear) struct store store = { 0 };
-	AUTO(inventory_clear_attachments) struct attachment_inventory usage = { 0 };
+	AUTO(inventory_clear_attachments) struct attachment_inventory inventory = { 0 };
 	int r;
 
 	command_parse_args(
@@ -177,8 +179,8 @@ int command_restore_host(const struct host_paths *env, struct command_line *line
 		"bridges and its rules in iptables, restore sysctls, and turn forwarding off "
 		"unless another program has asked for it. The networks' files stay.");
 	if ((r = store_load(env, NULL, &store, e)) < 0 ||
-	    (r = inventory_load_attachments(env, &store, &usage, e)) < 0 ||
-	    (r = refuse_if_containers_attached(&store, &usage, e)) < 0 ||
+	    (r = inventory_load_attachments(env, &store, &inventory, e)) < 0 ||
+	    (r = refuse_if_containers_attached(&store, &inventory, e)) < 0 ||
 	    (r = restore_host_settings(&store, e)) < 0)
 		return r;
 	if (line->json)

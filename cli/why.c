@@ -39,7 +39,7 @@ static void diagnose_alternate_address(const struct why *w, const struct ip_addr
 {
 	*ret = (struct why){ .env = w->env,
 			     .store = w->store,
-			     .usage = w->usage,
+			     .inventory = w->inventory,
 			     .from = w->from,
 			     .target = w->target,
 			     .self = w->self,
@@ -110,7 +110,7 @@ static void diagnose_host_port_over_ipv6(struct why *w)
 	const struct why four = *w;
 	struct why six = { .env = w->env,
 			   .store = w->store,
-			   .usage = w->usage,
+			   .inventory = w->inventory,
 			   .from = w->from,
 			   .target = w->target,
 			   .client.netns = -1,
@@ -213,7 +213,7 @@ static void reexec_in_rootless_podman(void)
 static void why_free_query(struct why *w)
 {
 	why_release_namespaces(w);
-	inventory_clear_attachments(&w->usage);
+	inventory_clear_attachments(&w->inventory);
 	store_clear(&w->store);
 }
 

@@ -113,7 +113,7 @@ static void free_lease_index_records(struct lease_index *x)
 		free(x->records);
 	x->map = NULL;
 	x->records = NULL;
-	x->n = x->room = 0;
+	x->n = x->capacity = 0;
 }
 
 /* Mapping a large index costs a few page faults; reading it would cost one per page. */
@@ -124,8 +124,8 @@ static void mmap_lease_index_records(struct lease_index *x, const struct header 
 
 	if (fstat(x->fd, &st) < 0 || st.st_size < (off_t)sizeof(*h))
 		return;
-	x->room = ((size_t)st.st_size - sizeof(*h)) / sizeof(*x->records);
-	if ((uint32_t)h->n > x->room)
+	x->capacity = ((size_t)st.st_size - sizeof(*h)) / sizeof(*x->records);
+	if ((uint32_t)h->n > x->capacity)
 		return;
 	map = mmap(NULL, (size_t)st.st_size, PROT_READ | PROT_WRITE, MAP_PRIVATE, x->fd, 0);
 	if (map == MAP_FAILED)
@@ -167,7 +167,7 @@ void lease_index_open(struct lease_index *x, int dir, const char *boot)
 	if (memcmp(&h, &want, sizeof(want)) != 0)
 		return;
 	x->proven = true;
-	x->past = h.mtime;
+	x->sealed_mtime = h.mtime;
 	x->highest[0] = be32toh(h.highest4);
 	x->highest[1] = (uint32_t)(h.n >> 32);
 	if (n >= FIRST_READ_RECORDS || (uint32_t)h.n > (size_t)n) {
@@ -176,13 +176,13 @@ void lease_index_open(struct lease_index *x, int dir, const char *boot)
 	}
 	x->records = MOVE_PTR(front);
 	x->n = (uint32_t)h.n;
-	x->room = (size_t)n;
+	x->capacity = (size_t)n;
 	x->complete = true;
 }
 
 void lease_index_close(struct lease_index *x)
 {
-	struct timespec times[2] = { { .tv_nsec = UTIME_OMIT }, x->past };
+	struct timespec times[2] = { { .tv_nsec = UTIME_OMIT }, x->sealed_mtime };
 	struct header h;
 
 	if (x->changed && x->complete && x->fd >= 0) {
@@ -222,8 +222,8 @@ static void write_lease_index_records(struct lease_index *x, size_t from, size_t
 /* Grow the file to the in-memory capacity, so that the next process can map as much. */
 static void grow_lease_index_file(struct lease_index *x)
 {
-	if (x->fd >= 0 &&
-	    ftruncate(x->fd, (off_t)(sizeof(struct header) + x->room * sizeof(*x->records))) < 0)
+	if (x->fd >= 0 && ftruncate(x->fd, (off_t)(sizeof(struct header) +
+						   x->capacity * sizeof(*x->records))) < 0)
 		abandon_lease_index_file(x);
 }
 
@@ -258,18 +258,18 @@ bool lease_index_is_never_leased(const struct lease_index *x, const struct ip_ad
 
 void lease_index_add(struct lease_index *x, uint64_t key, const struct ip_addr *ip)
 {
-	const size_t n = x->n, room = n + 1 + (n + 1) / 8 + SPARE_RECORDS;
+	const size_t n = x->n, capacity = n + 1 + (n + 1) / 8 + SPARE_RECORDS;
 	struct lease_record *bigger;
 
 	/* Copy instead of realloc(): the records may be a mapping of the file. */
-	if (n == x->room) {
-		bigger = xcalloc(room, sizeof(*bigger));
+	if (n == x->capacity) {
+		bigger = xcalloc(capacity, sizeof(*bigger));
 		if (n > 0)
 			memcpy(bigger, x->records, n * sizeof(*bigger));
 		free_lease_index_records(x);
 		x->records = bigger;
 		x->n = n;
-		x->room = room;
+		x->capacity = capacity;
 		if (x->complete)
 			grow_lease_index_file(x);
 	}

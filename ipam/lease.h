@@ -114,15 +114,15 @@ struct lease_index {
 	/* Per family, the low 32 bits of the highest address leased on this bridge; 0: unknown. */
 	uint32_t highest[2];
 	struct lease_record *records;
-	size_t n, room;
+	size_t n, capacity;
 	void *map; /* private file mapping that holds @records; NULL: malloc() */
 	size_t map_len;
-	bool local;	      /* on a local file system, with reliable timestamps */
-	bool complete;	      /* @records lists every lease */
-	bool proven;	      /* the index was complete when it was opened */
-	bool same_boot;	      /* all leases have been read since this boot */
-	bool changed;	      /* the file must be sealed again */
-	struct timespec past; /* directory mtime that seals the index; 0: none */
+	bool local;		      /* on a local file system, with reliable timestamps */
+	bool complete;		      /* @records lists every lease */
+	bool proven;		      /* the index was complete when it was opened */
+	bool same_boot;		      /* all leases have been read since this boot */
+	bool changed;		      /* the file must be sealed again */
+	struct timespec sealed_mtime; /* directory mtime that seals the index; 0: none */
 };
 
 #define LEASE_INDEX_NAME ".heddle-index"

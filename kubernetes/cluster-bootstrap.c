@@ -57,7 +57,8 @@ static const char *find_other_node_in_secret(const struct bootstrap_view *v, con
 	json_t *value;
 
 	json_object_foreach((json_t *)secret, key, value)
-		if (strncmp(key, ENTRY, ENTRY_LEN) == 0 && strcmp(key + ENTRY_LEN, v->me) != 0 &&
+		if (strncmp(key, ENTRY, ENTRY_LEN) == 0 &&
+		    strcmp(key + ENTRY_LEN, v->own_name) != 0 &&
 		    kube_node_exists(v, key + ENTRY_LEN) == exists &&
 		    (!exists || json_string_length(value) > 0))
 			return key + ENTRY_LEN;
@@ -74,7 +75,7 @@ static bool is_cluster_leader(const struct bootstrap_view *v)
 	json_array_foreach(v->members, i, m)
 		if (strcmp(json_text(m, "state"), "alive") == 0 &&
 		    kube_node_exists(v, json_text(m, "name")) &&
-		    strcmp(json_text(m, "name"), v->me) < 0)
+		    strcmp(json_text(m, "name"), v->own_name) < 0)
 			return false;
 
 	return true;
@@ -115,12 +116,13 @@ static struct plan plan_bootstrap_as_nonmember(const struct bootstrap_view *v)
 		return make_wait_plan(bad_key_message);
 	if (v->former && *get_member_id_from_secret(v, v->former))
 		return make_secret_update_plan(PLAN_ANNOUNCE, v->former);
-	if (*get_member_id_from_secret(v, v->me) ||
-	    (find_other_node_in_secret(v, v->secret, true) && !get_secret_member_entry(v, v->me)))
-		return make_secret_update_plan(PLAN_ANNOUNCE, v->me);
+	if (*get_member_id_from_secret(v, v->own_name) ||
+	    (find_other_node_in_secret(v, v->secret, true) &&
+	     !get_secret_member_entry(v, v->own_name)))
+		return make_secret_update_plan(PLAN_ANNOUNCE, v->own_name);
 	if (find_other_node_in_secret(v, v->secret, true))
 		return (struct plan){ .step = PLAN_JOIN };
-	if (strcmp(founder, v->me) == 0)
+	if (strcmp(founder, v->own_name) == 0)
 		return (struct plan){ .step = PLAN_FOUND };
 	if (v->stalled || !kube_node_exists(v, founder))
 		return (struct plan){ .step = PLAN_TAKE_OVER };
@@ -140,8 +142,8 @@ static bool is_in_split_cluster(const struct bootstrap_view *v)
 	bool others = false;
 
 	json_object_foreach((json_t *)v->secret, key, value) {
-		if (strncmp(key, ENTRY, ENTRY_LEN) != 0 || strcmp(key + ENTRY_LEN, v->me) == 0 ||
-		    json_string_length(value) == 0)
+		if (strncmp(key, ENTRY, ENTRY_LEN) != 0 ||
+		    strcmp(key + ENTRY_LEN, v->own_name) == 0 || json_string_length(value) == 0)
 			continue;
 		if (find_netd_member(v, "id", json_string_value(value)))
 			return false;
@@ -169,14 +171,14 @@ static struct plan plan_bootstrap_as_member(const struct bootstrap_view *v)
 	if (!v->secret)
 		return (struct plan){ .step = PLAN_RESTORE };
 	/* A node may bring a disk from another cluster, whose key must not get into the Secret. */
-	if (!*v->key && strcmp(get_member_id_from_secret(v, v->me), id) != 0)
+	if (!*v->key && strcmp(get_member_id_from_secret(v, v->own_name), id) != 0)
 		return make_wait_plan(bad_key_message);
 	if (!*v->key)
 		return (struct plan){ .step = PLAN_RESTORE };
 	if (strcmp(json_text(v->cluster, "cluster"), v->key) != 0)
 		return (struct plan){ .step = PLAN_LEAVE };
 	/* This node is a member, but the Secret does not say so. */
-	if (strcmp(get_member_id_from_secret(v, v->me), id) != 0) {
+	if (strcmp(get_member_id_from_secret(v, v->own_name), id) != 0) {
 		if (!is_in_split_cluster(v))
 			return (struct plan){ .step = PLAN_WRITE_ENTRY };
 		if (has_just_joined_cluster(v))
@@ -202,7 +204,7 @@ struct plan bootstrap_plan_next_step(const struct bootstrap_view *v)
 {
 	const char *phase = json_text(v->cluster, "phase");
 
-	if (!kube_node_exists(v, v->me))
+	if (!kube_node_exists(v, v->own_name))
 		return make_wait_plan("the API server has no Node named as in --node that has an "
 				      "InternalIP or ExternalIP");
 	if (strcmp(phase, "up") == 0)
@@ -254,7 +256,7 @@ json_t *bootstrap_list_seeds(const struct bootstrap_view *v)
 	const char *name;
 
 	json_object_foreach((json_t *)v->nodes, name, address)
-		if (strcmp(name, v->me) != 0 && *get_member_id_from_secret(v, name))
+		if (strcmp(name, v->own_name) != 0 && *get_member_id_from_secret(v, name))
 			json_array_append(seeds, address);
 
 	return seeds;

@@ -50,7 +50,7 @@ enum plan_step {
 };
 
 struct bootstrap_view {
-	const char *me;	       /* this node's name in netd's cluster */
+	const char *own_name;  /* this node's name in netd's cluster */
 	const char *former;    /* its legacy member name (node-cache.h), or NULL */
 	const json_t *cluster; /* netd's status, "cluster" */
 	const json_t *members; /* netd's node.list */

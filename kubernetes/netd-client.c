@@ -29,77 +29,77 @@ struct netd_request {
 	char *text; /* the response so far */
 };
 
-static void complete_netd_request(struct netd_request *a, int r, json_t *result,
+static void complete_netd_request(struct netd_request *req, int r, json_t *result,
 				  const struct err *e)
 {
-	netd_response_fn fn = a->fn;
-	void *ctx = a->ctx;
+	netd_response_fn fn = req->fn;
+	void *ctx = req->ctx;
 
-	ev_io_stop(a->loop, &a->io);
-	ev_timer_stop(a->loop, &a->timer);
-	if (a->io.fd >= 0)
-		close(a->io.fd);
-	free(a->text);
-	free(a);
+	ev_io_stop(req->loop, &req->io);
+	ev_timer_stop(req->loop, &req->timer);
+	if (req->io.fd >= 0)
+		close(req->io.fd);
+	free(req->text);
+	free(req);
 	fn(ctx, r, result, e);
 }
 
-static void fail_netd_request(struct netd_request *a, int sys)
+static void fail_netd_request(struct netd_request *req, int sys)
 {
 	struct err e = { 0 };
 
-	err_sys(&e, sys, "netd does not answer %s", a->method);
-	complete_netd_request(a, -EAGAIN, NULL, &e);
+	err_sys(&e, sys, "netd does not answer %s", req->method);
+	complete_netd_request(req, -EAGAIN, NULL, &e);
 }
 
-static void parse_netd_response(struct netd_request *a)
+static void parse_netd_response(struct netd_request *req)
 {
-	AUTO_JSON json_t *doc = json_loadb(a->text, a->len, 0, NULL);
+	AUTO_JSON json_t *doc = json_loadb(req->text, req->len, 0, NULL);
 	json_t *error = json_object_get(doc, "error");
 	const char *msg = json_string_value(json_object_get(error, "msg"));
 	struct err e = { 0 };
 
 	if (!doc) {
-		fail_netd_request(a, EPROTO);
+		fail_netd_request(req, EPROTO);
 	} else if (error) {
-		err_msg(&e, EIO, "%s: %s", a->method, msg ? msg : "unspecified error");
+		err_msg(&e, EIO, "%s: %s", req->method, msg ? msg : "unspecified error");
 		e.cni = (int)json_integer_value(json_object_get(error, "code"));
-		complete_netd_request(a, -EIO, NULL, &e);
+		complete_netd_request(req, -EIO, NULL, &e);
 	} else {
-		complete_netd_request(a, 0, json_object_get(doc, "result"), &e);
+		complete_netd_request(req, 0, json_object_get(doc, "result"), &e);
 	}
 }
 
 static void on_netd_readable(struct ev_loop *, ev_io *w, int)
 {
-	struct netd_request *a = w->data;
+	struct netd_request *req = w->data;
 	ssize_t n;
 
-	if (a->size - a->len < 4096) {
-		if (a->size >= RESPONSE_MAX) {
-			fail_netd_request(a, EFBIG);
+	if (req->size - req->len < 4096) {
+		if (req->size >= RESPONSE_MAX) {
+			fail_netd_request(req, EFBIG);
 			return;
 		}
-		a->size += 65536;
-		a->text = xreallocarray(a->text, a->size, 1);
+		req->size += 65536;
+		req->text = xreallocarray(req->text, req->size, 1);
 	}
-	n = read(w->fd, a->text + a->len, a->size - a->len);
+	n = read(w->fd, req->text + req->len, req->size - req->len);
 	if (n < 0 && (errno == EAGAIN || errno == EINTR))
 		return;
 	if (n <= 0) {
-		fail_netd_request(a, n < 0 ? errno : ECONNRESET);
+		fail_netd_request(req, n < 0 ? errno : ECONNRESET);
 		return;
 	}
-	a->len += (size_t)n;
-	if (a->text[a->len - 1] == '\n')
-		parse_netd_response(a);
+	req->len += (size_t)n;
+	if (req->text[req->len - 1] == '\n')
+		parse_netd_response(req);
 }
 
 static void on_netd_timeout(struct ev_loop *, ev_timer *t, int)
 {
-	struct netd_request *a = t->data;
+	struct netd_request *req = t->data;
 
-	fail_netd_request(a, a->sys ? a->sys : ETIMEDOUT);
+	fail_netd_request(req, req->sys ? req->sys : ETIMEDOUT);
 }
 
 /* A UNIX socket connects immediately or fails, and accepts a request of this size in one send(). */
@@ -131,19 +131,19 @@ void netd_call_async(const struct node *node, const char *method, json_t *params
 		     netd_response_fn fn, void *ctx)
 {
 	AUTO_JSON json_t *owned = params;
-	struct netd_request *a = xcalloc(1, sizeof(*a));
+	struct netd_request *req = xcalloc(1, sizeof(*req));
 	int fd = -1;
 
-	*a = (struct netd_request){ .loop = node->loop, .method = method, .fn = fn, .ctx = ctx };
-	a->sys = -connect_and_send_request(node->settings->run_dir, method, owned, &fd);
-	ev_io_init(&a->io, on_netd_readable, fd, EV_READ);
+	*req = (struct netd_request){ .loop = node->loop, .method = method, .fn = fn, .ctx = ctx };
+	req->sys = -connect_and_send_request(node->settings->run_dir, method, owned, &fd);
+	ev_io_init(&req->io, on_netd_readable, fd, EV_READ);
 	/*
 	 * A connection error is delivered through the timer, so that the callback is never
 	 * synchronous.
 	 */
-	ev_timer_init(&a->timer, on_netd_timeout, a->sys ? 0. : timeout_s, 0.);
-	a->io.data = a->timer.data = a;
-	if (a->sys == 0)
-		ev_io_start(node->loop, &a->io);
-	ev_timer_start(node->loop, &a->timer);
+	ev_timer_init(&req->timer, on_netd_timeout, req->sys ? 0. : timeout_s, 0.);
+	req->io.data = req->timer.data = req;
+	if (req->sys == 0)
+		ev_io_start(node->loop, &req->io);
+	ev_timer_start(node->loop, &req->timer);
 }

@@ -47,7 +47,7 @@ struct agent_secret {
 	json_t *values;	 /* its decoded data; NULL: it does not exist */
 	json_t *deleted; /* data of the deleted Secret, without the key; or NULL */
 	char *version;
-	bool whole;			 /* its watch has synced */
+	bool synced;			 /* its watch has synced */
 	uint8_t seed[IDENTITY_SEED_LEN]; /* of the cluster's key */
 	char key[2 * NODE_KEY_LEN + 1];	 /* the public one; "": the Secret has no usable key */
 	double since; /* when the founder last changed, or the Secret was deleted */
@@ -55,7 +55,7 @@ struct agent_secret {
 
 struct agent {
 	struct node *node;
-	char me[NODES_NAME_LEN];
+	char own_name[NODES_NAME_LEN];
 	char former[NODES_NAME_LEN]; /* see node_to_legacy_member_name() */
 	struct agent_secret secret;
 	struct nodes nodes;
@@ -191,7 +191,7 @@ static void on_secret_updated(void *ctx, json_t *object)
 	if (strcmp(founder, json_text(s->values, "founder")) != 0)
 		s->since = ev_time();
 	parse_cluster_key(a);
-	if (s->whole)
+	if (s->synced)
 		schedule_overlay_reconcile(a);
 }
 
@@ -212,9 +212,9 @@ static void on_secret_watch_synced(void *ctx)
 {
 	struct agent *a = ctx;
 
-	if (!a->secret.whole && !a->secret.values)
+	if (!a->secret.synced && !a->secret.values)
 		a->secret.since = ev_time();
-	a->secret.whole = true;
+	a->secret.synced = true;
 	schedule_overlay_reconcile(a);
 }
 
@@ -267,7 +267,7 @@ static void reset_secret_as_founder(struct agent *a, const uint8_t seed[IDENTITY
 				       "v1", "kind", "Secret", "metadata", "name", SECRET,
 				       "resourceVersion", version, "data", "key",
 				       encode_base64_value(text), "founder",
-				       encode_base64_value(a->me)));
+				       encode_base64_value(a->own_name)));
 	sodium_memzero(text, sizeof(text));
 }
 
@@ -491,7 +491,7 @@ static void execute_bootstrap_step(struct agent *a, const struct plan *p,
 		set_secret_member_entry(a, p->name, "");
 		break;
 	case PLAN_WRITE_ENTRY:
-		set_secret_member_entry(a, a->me, id);
+		set_secret_member_entry(a, a->own_name, id);
 		break;
 	case PLAN_FOUND:
 		call_netd(a, "cluster.init", build_cluster_key_params(a), REQUEST_S,
@@ -529,8 +529,8 @@ static void execute_bootstrap_step(struct agent *a, const struct plan *p,
 static void run_next_bootstrap_step(struct agent *a)
 {
 	const struct bootstrap_view v = {
-		.me = a->me,
-		.former = strcmp(a->me, a->former) != 0 &&
+		.own_name = a->own_name,
+		.former = strcmp(a->own_name, a->former) != 0 &&
 					  nodes_member_name_belongs_to(&a->nodes, a->former,
 								       a->node->settings->node)
 				  ? a->former
@@ -613,9 +613,9 @@ static void on_netd_status(void *ctx, int r, json_t *answer, const struct err *e
 	a->status = json_incref(answer);
 	/* A member keeps the name that it joined with. */
 	if (strcmp(json_text(cluster, "name"), a->former) == 0)
-		strcpy(a->me, a->former);
+		strcpy(a->own_name, a->former);
 	else
-		node_to_member_name(a->node->settings->node, a->me);
+		node_to_member_name(a->node->settings->node, a->own_name);
 	if (strcmp(json_text(cluster, "phase"), "up") == 0) {
 		call_netd(a, "node.list", NULL, REQUEST_S, on_netd_member_list);
 		return;
@@ -631,7 +631,7 @@ static void start_overlay_reconcile(struct agent *a)
 {
 	if (a->busy)
 		return;
-	if (!a->nodes_synced || !a->secret.whole) {
+	if (!a->nodes_synced || !a->secret.synced) {
 		const char *watch_error = api_watch_last_error(a->node->api);
 
 		/*
@@ -665,11 +665,11 @@ int agent_start_overlay_mode(struct node *node, struct metrics *m, struct agent 
 			     struct err *e)
 {
 	static const struct api_watch_handlers nodes = { .put = on_kube_node_updated,
-							 .gone = on_kube_node_deleted,
-							 .whole = on_kube_node_list_synced };
+							 .deleted = on_kube_node_deleted,
+							 .synced = on_kube_node_list_synced };
 	static const struct api_watch_handlers secrets = { .put = on_secret_updated,
-							   .gone = on_secret_deleted,
-							   .whole = on_secret_watch_synced };
+							   .deleted = on_secret_deleted,
+							   .synced = on_secret_watch_synced };
 	/* With this field selector, RBAC access to the one Secret is enough. */
 	AUTO_FREE char *path =
 		xasprintf("/api/v1/namespaces/%s/secrets?fieldSelector=metadata.name%%3D" SECRET,
@@ -683,7 +683,7 @@ int agent_start_overlay_mode(struct node *node, struct metrics *m, struct agent 
 	a = xcalloc(1, sizeof(*a));
 	a->node = node;
 	node->seen = ev_now(node->loop);
-	node_to_member_name(node->settings->node, a->me);
+	node_to_member_name(node->settings->node, a->own_name);
 	node_to_legacy_member_name(node->settings->node, a->former);
 	ev_timer_init(&a->timer, on_overlay_reconcile_timer, 0., 0.);
 	a->timer.data = a;

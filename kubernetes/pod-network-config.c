@@ -138,7 +138,7 @@ int replace_host_file(const char *dir, const char *name, const void *bytes, size
 						 .bytes = bytes,
 						 .len = len,
 						 .mode = mode,
-						 .survives = true });
+						 .durable = true });
 
 	return r < 0 ? err_sys(e, -r, "write %s/%s", dir, name) : 0;
 }

@@ -51,7 +51,7 @@ struct routes {
 	struct ip_addr address;
 	struct nl *route, *nft;
 	json_t *nodes; /* name -> {ranges: [...], addresses: [...]} */
-	bool whole, changed;
+	bool synced, changed;
 	ev_timer timer;
 	bool left;		/* netd is in no cluster */
 	bool busy;		/* a request to netd is in flight */
@@ -105,7 +105,7 @@ static void on_kube_node_list_synced(void *ctx)
 {
 	struct routes *s = ctx;
 
-	s->whole = true;
+	s->synced = true;
 	schedule_route_sync(s);
 }
 
@@ -481,7 +481,7 @@ static void on_routes_reconcile_timer(struct ev_loop *, ev_timer *t, int)
 		s->busy = true;
 		netd_call_async(s->node, "status", NULL, REQUEST_S, leave_overlay_if_idle, s);
 	}
-	if (!s->whole)
+	if (!s->synced)
 		err_msg(&e, EAGAIN, "the API server has not answered yet%s%s",
 			watch_error ? ": " : "", watch_error ? watch_error : "");
 	else if (json_array_size(ranges) == 0)
@@ -506,8 +506,8 @@ static void on_routes_reconcile_timer(struct ev_loop *, ev_timer *t, int)
 int routes_mode_start(struct node *node, struct routes **ret, struct err *e)
 {
 	static const struct api_watch_handlers nodes = { .put = on_kube_node_updated,
-							 .gone = on_kube_node_deleted,
-							 .whole = on_kube_node_list_synced };
+							 .deleted = on_kube_node_deleted,
+							 .synced = on_kube_node_list_synced };
 	struct routes *s = xcalloc(1, sizeof(*s));
 	int r = 0;
 

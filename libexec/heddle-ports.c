@@ -65,7 +65,7 @@ static void raise_open_file_limit(void)
 }
 
 /* Without the program, tproxy delivers all clients. */
-static void load_steering(struct keeper *k, const struct sockets *s)
+static void load_steering(struct ports_keeper *k, const struct sockets *s)
 {
 	int r = k->sync = relay_sync_listen();
 
@@ -85,7 +85,7 @@ static void load_steering(struct keeper *k, const struct sockets *s)
  *
  * Return: 1; 0 if another relay is running; or a negative errno.
  */
-static int open_port_relay(struct keeper *k, struct sockets *s, bool replaces, struct err *e)
+static int open_port_relay(struct ports_keeper *k, struct sockets *s, bool replaces, struct err *e)
 {
 	const int wait_ms = getenv("NOTIFY_SOCKET") ? 3 * EXIT_WAIT_MS : EXIT_WAIT_MS;
 	int r = keeper_acquire_locks(k, replaces ? 2 * EXIT_WAIT_MS : 0);
@@ -118,7 +118,7 @@ static int open_port_relay(struct keeper *k, struct sockets *s, bool replaces, s
 /*
  * Daemonize.  Returns only in the parent, once the worker is ready.  Return: 0 or a negative errno.
  */
-static int daemonize_port_relay(struct keeper *k, struct sockets *s, struct err *e)
+static int daemonize_port_relay(struct ports_keeper *k, struct sockets *s, struct err *e)
 {
 	int ready[2];
 	pid_t child;
@@ -149,7 +149,7 @@ int main(int argc, char **argv)
 	const bool background = argc == 2 && strcmp(argv[1], HELPER_DAEMON_OPTION) == 0;
 	const bool foreground = argc == 2 && strcmp(argv[1], "--foreground") == 0;
 	const char *handover = getenv(HANDOVER_VARIABLE);
-	static struct keeper k;
+	static struct ports_keeper k;
 	static struct sockets s;
 	struct err e = { 0 };
 	int r;

@@ -62,15 +62,15 @@
 static int receive_passed_fd(int fd, int *ret, struct err *e)
 {
 	union {
-		char room[CMSG_SPACE(sizeof(int))];
+		char buf[CMSG_SPACE(sizeof(int))];
 		struct cmsghdr align;
 	} control;
 	char byte;
 	struct iovec iov = { .iov_base = &byte, .iov_len = 1 };
 	struct msghdr m = { .msg_iov = &iov,
 			    .msg_iovlen = 1,
-			    .msg_control = control.room,
-			    .msg_controllen = sizeof(control.room) };
+			    .msg_control = control.buf,
+			    .msg_controllen = sizeof(control.buf) };
 	const struct cmsghdr *c;
 
 	if (recvmsg(fd, &m, MSG_CMSG_CLOEXEC) <= 0)

@@ -195,15 +195,15 @@ static int find_pci_or_auxiliary_device(const char *id, struct sysfs_location *s
 }
 
 /* A device with a userspace driver (DPDK) is not moved. */
-static int host_device_read_conf(struct plugin_call *m, struct err *e)
+static int host_device_read_conf(struct plugin_call *call, struct err *e)
 {
-	struct host_device *d = m->own;
+	struct host_device *d = call->own;
 	struct jnode parent, value;
 	int r = 0;
 
-	if (cni_get_runtime_config(m->rq, "deviceID", &parent, &value))
+	if (cni_get_runtime_config(call->rq, "deviceID", &parent, &value))
 		r = jn_str(&value, &d->device_id, e);
-	if (r < 0 || m->rq->command == CNI_STATUS)
+	if (r < 0 || call->rq->command == CNI_STATUS)
 		return r;
 	if (is_nonempty(d->device_id))
 		r = find_pci_or_auxiliary_device(d->device_id, &d->sysfs, e);
@@ -211,7 +211,7 @@ static int host_device_read_conf(struct plugin_call *m, struct err *e)
 		r = find_device_by_pci_address(d->pci_id, &d->sysfs, e);
 	if (r < 0)
 		return r;
-	m->userspace_driver = *d->sysfs.dir && has_userspace_driver(d->sysfs.dir);
+	call->userspace_driver = *d->sysfs.dir && has_userspace_driver(d->sysfs.dir);
 	if (is_nonempty(d->kernelpath)) {
 		snprintf(d->sysfs.dir, sizeof(d->sysfs.dir), "%s", d->kernelpath);
 		d->sysfs.pci_id = NULL;
@@ -253,87 +253,92 @@ static int device_find_by_name(struct nl *host, const char *name, struct link *r
 		       name);
 }
 
-static int host_device_find(struct plugin_call *m, struct err *e)
+static int host_device_find(struct plugin_call *call, struct err *e)
 {
-	struct host_device *d = m->own;
+	struct host_device *d = call->own;
 	char name[IFNAMSIZ];
 	int r;
 
-	if (m->userspace_driver)
+	if (call->userspace_driver)
 		return 0;
 	if (is_nonempty(d->device))
-		return device_find_by_name(m->host, d->device, &d->in.master, e);
+		return device_find_by_name(call->host, d->device, &d->in.master, e);
 	if (is_nonempty(d->hwaddr))
-		return device_find_by_mac(m->host, d, &d->in.master, e);
+		return device_find_by_mac(call->host, d, &d->in.master, e);
 	if (!*d->sysfs.dir)
 		return err_cni(e, CNI_E_CONFIG,
 			       "the device is missing: set device, hwaddr, kernelpath, pciBusID or "
 			       "runtimeConfig.deviceID");
 	r = find_device_ifname(d->sysfs.dir, name, e);
 
-	return r < 0 ? r : device_find_by_name(m->host, name, &d->in.master, e);
+	return r < 0 ? r : device_find_by_name(call->host, name, &d->in.master, e);
 }
 
 /* ---- step: the device is in the container ------------------------------------- */
 
-static int host_device_move_in(struct plugin_call *m, struct err *e)
+static int host_device_move_in(struct plugin_call *call, struct err *e)
 {
-	struct container_link *a = m->own;
+	struct container_link *a = call->own;
 	int r;
 
-	if (m->userspace_driver)
+	if (call->userspace_driver)
 		return 0;
-	r = hostdev_move_into_container(m->host, &a->master, m->rq, e);
+	r = hostdev_move_into_container(call->host, &a->master, call->rq, e);
 	if (r < 0)
 		return err_wrap(e, r, "move %s into the container", a->master.name);
 
-	return link_get(m->inside, m->rq->ifname, &a->link, e);
+	return link_get(call->inside, call->rq->ifname, &a->link, e);
 }
 
-static int host_device_check_alias(struct plugin_call *m, struct err *e)
+static int host_device_check_alias(struct plugin_call *call, struct err *e)
 {
 	struct link link;
 
 	/* iface_plugin_check_link() reports a missing interface. */
-	if (m->userspace_driver || !cni_check_is_strict(m->rq) || plugin_env_get().keep_inside ||
-	    link_get(m->inside, m->rq->ifname, &link, NULL) < 0 || hostdev_is_moved(m->rq, &link))
+	if (call->userspace_driver || !cni_check_is_strict(call->rq) ||
+	    plugin_env_get().keep_inside ||
+	    link_get(call->inside, call->rq->ifname, &link, NULL) < 0 ||
+	    hostdev_is_moved(call->rq, &link))
 		return 0;
 
 	return cni_check_report_mismatch(
 		e,
 		"%s in the container has lost its alias, and DEL needs it to return the "
 		"device to the host",
-		m->rq->ifname);
+		call->rq->ifname);
 }
 
 /* Move the device in again if it has returned to the host. */
-static int host_device_repair(struct plugin_call *m, struct err *e)
+static int host_device_repair(struct plugin_call *call, struct err *e)
 {
 	struct link link;
 	int r;
 
-	if (m->userspace_driver || plugin_env_get().keep_inside)
+	if (call->userspace_driver || plugin_env_get().keep_inside)
 		return 0;
-	r = link_find(m->inside, m->rq->ifname, &link, e);
-	if (r == 0 && (r = host_device_find(m, e)) == 0)
-		r = host_device_move_in(m, e);
+	r = link_find(call->inside, call->rq->ifname, &link, e);
+	if (r == 0 && (r = host_device_find(call, e)) == 0)
+		r = host_device_move_in(call, e);
 
-	return r < 0 || m->userspace_driver ? r : lan_disable_ra_if_ipv4_only(m->rq, m->made, e);
+	return r < 0 || call->userspace_driver
+		       ? r
+		       : lan_disable_ra_if_ipv4_only(call->rq, call->made, e);
 }
 
 /*
  * Return the device to the host.  After a failed ADD, also restore its alias and up state; its
  * addresses are lost, because the kernel flushes them on a namespace change.
  */
-static int host_device_move_out(struct plugin_call *m, struct err *e)
+static int host_device_move_out(struct plugin_call *call, struct err *e)
 {
-	const struct link *was = &((struct host_device *)m->own)->in.master;
+	const struct link *was = &((struct host_device *)call->own)->in.master;
 	AUTO(nl_closep) struct nl *host = NULL;
 	struct link link;
-	int r = m->userspace_driver ? 0 : nl_open(NETLINK_ROUTE, &host, e);
+	int r = call->userspace_driver ? 0 : nl_open(NETLINK_ROUTE, &host, e);
 
-	if (r < 0 || m->userspace_driver || (r = hostdev_move_back_to_host(host, m->rq, e)) < 0 ||
-	    !m->res || link_get(host, was->name, &link, NULL) < 0)
+	if (r < 0 || call->userspace_driver ||
+	    (r = hostdev_move_back_to_host(host, call->rq, e)) < 0 || !call->res ||
+	    link_get(host, was->name, &link, NULL) < 0)
 		return r;
 	link_put_alias(host, link.index, was->alias);
 	link_put_flags(host, link.index, was->flags, IFF_UP);
@@ -341,12 +346,12 @@ static int host_device_move_out(struct plugin_call *m, struct err *e)
 	return nl_commit(host, e);
 }
 
-static int host_device_gc(struct plugin_call *m, struct err *e)
+static int host_device_gc(struct plugin_call *call, struct err *e)
 {
 	AUTO(nl_closep) struct nl *host = NULL;
 	int r = nl_open(NETLINK_ROUTE, &host, e);
 
-	return r < 0 ? r : hostdev_gc(host, m->rq, e);
+	return r < 0 ? r : hostdev_gc(host, call->rq, e);
 }
 
 /* ---- step: the addresses -------------------------------------------------------- */
@@ -355,22 +360,22 @@ static int host_device_gc(struct plugin_call *m, struct err *e)
  * An IPAM that does not need the interface has already run, so that an exhausted pool does not take
  * the device down.  Other hosts share the device's LAN, so probe for address conflicts.
  */
-static int host_device_get_addresses(struct plugin_call *m, struct err *e)
+static int host_device_get_addresses(struct plugin_call *call, struct err *e)
 {
-	const struct host_device *d = m->own;
+	const struct host_device *d = call->own;
 	const struct link *link = &d->in.link;
 	int r = 0;
 
-	if (m->ipam_needs_link)
-		r = iface_plugin_run_ipam(m, e);
-	else if (!m->userspace_driver && m->res->n_ips > 0 &&
-		 (r = lan_replace_conflicting_addresses(m, e)) == 0)
-		r = attachment_set_dns(m->rq, m->res, e);
+	if (call->ipam_needs_link)
+		r = iface_plugin_run_ipam(call, e);
+	else if (!call->userspace_driver && call->res->n_ips > 0 &&
+		 (r = lan_replace_conflicting_addresses(call, e)) == 0)
+		r = attachment_set_dns(call->rq, call->res, e);
 	if (r < 0)
 		return r;
 	/* A device with a userspace driver is reported without a MAC address. */
-	attachment_add_to_result(m->res, m->rq->ifname, link->has_mac ? link->mac : NULL,
-				 m->rq->netns)
+	attachment_add_to_result(call->res, call->rq->ifname, link->has_mac ? link->mac : NULL,
+				 call->rq->netns)
 		->pci_id = d->sysfs.pci_id ? xstrdup(d->sysfs.pci_id) : NULL;
 
 	return 0;

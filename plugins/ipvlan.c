@@ -28,10 +28,10 @@ static const struct jn_key conf_keys[] = {
 	{ 0 },
 };
 
-static int ipvlan_read_conf(struct plugin_call *m, struct err *e)
+static int ipvlan_read_conf(struct plugin_call *call, struct err *e)
 {
-	const struct cni_result *prev = m->rq->command == CNI_ADD ? m->rq->prev : NULL;
-	struct container_link *a = m->own;
+	const struct cni_result *prev = call->rq->command == CNI_ADD ? call->rq->prev : NULL;
+	struct container_link *a = call->own;
 
 	/* In modes l3 and l3s the kernel routes, without ARP. */
 	a->on_lan = a->probe_via_master = a->value == IPVLAN_MODE_L2;
@@ -47,17 +47,17 @@ static int ipvlan_read_conf(struct plugin_call *m, struct err *e)
 	return 0;
 }
 
-static int ipvlan_create(struct plugin_call *m, struct err *e)
+static int ipvlan_create(struct plugin_call *call, struct err *e)
 {
-	int r = container_link_create_by_netlink(m, e);
+	int r = container_link_create_by_netlink(call, e);
 
 	if (r == -EBUSY)
 		return err_wrap(e, r,
 				"master: %s is a port of a bridge, or has macvlans, and so cannot "
 				"also have ipvlans",
-				((struct container_link *)m->own)->master.name);
-	if (r == 0 && m->res && m->rq->prev && !ipam_configured(m->rq))
-		cni_result_copy(m->rq->prev, m->res);
+				((struct container_link *)call->own)->master.name);
+	if (r == 0 && call->res && call->rq->prev && !ipam_configured(call->rq))
+		cni_result_copy(call->rq->prev, call->res);
 
 	return r;
 }

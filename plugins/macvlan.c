@@ -79,19 +79,19 @@ static const struct jn_key conf_keys[] = {
 	{ 0 },
 };
 
-static int enable_pinned_forwarding(struct plugin_call *m, struct err *e)
+static int enable_pinned_forwarding(struct plugin_call *call, struct err *e)
 {
-	return macvlan_relay_enable_forwarding(m->rq, m->mac, m->made, e);
+	return macvlan_relay_enable_forwarding(call->rq, call->mac, call->made, e);
 }
 
-static int macvlan_read_conf(struct plugin_call *m, struct err *e)
+static int macvlan_read_conf(struct plugin_call *call, struct err *e)
 {
-	struct macvlan *v = m->own;
-	int r = iface_plugin_read_runtime_mac(m, e);
+	struct macvlan *v = call->own;
+	int r = iface_plugin_read_runtime_mac(call, e);
 
 	if (r < 0)
 		return r;
-	if (m->conf->has_mac && v->mode == MACVLAN_MODE_PASSTHRU)
+	if (call->conf->has_mac && v->mode == MACVLAN_MODE_PASSTHRU)
 		return err_cni(e, CNI_E_CONFIG,
 			       "mac: with mode passthru the interface has the MAC address of its "
 			       "master; ask for none, or choose another mode");
@@ -99,13 +99,13 @@ static int macvlan_read_conf(struct plugin_call *m, struct err *e)
 		return err_cni(e, CNI_E_CONFIG,
 			       "pinned: the macvlan stays on the host, so the mode cannot be "
 			       "passthru, and linkInContainer has to be false");
-	if (v->pinned && (!ipam_configured(m->rq) || ipam_needs_interface(m->rq)))
+	if (v->pinned && (!ipam_configured(call->rq) || ipam_needs_interface(call->rq)))
 		return err_cni(e, CNI_E_CONFIG,
 			       "pinned: the container is restricted to its assigned addresses, so "
 			       "it needs an ipam type other than dhcp");
 	if (v->pinned) {
 		v->in.kind = "veth";
-		v->in.addressed = enable_pinned_forwarding;
+		v->in.after_ipam = enable_pinned_forwarding;
 	}
 
 	return 0;
@@ -114,10 +114,10 @@ static int macvlan_read_conf(struct plugin_call *m, struct err *e)
 /* ---- the interface --------------------------------------------------------- */
 
 /* Older kernels ignore attributes that they do not support. */
-static int check_bcqueuelen_supported(struct plugin_call *m, uint32_t wanted, struct err *e)
+static int check_bcqueuelen_supported(struct plugin_call *call, uint32_t wanted, struct err *e)
 {
 	struct link link;
-	int r = link_get(m->inside, m->rq->owner.host_ifname, &link, e);
+	int r = link_get(call->inside, call->rq->owner.host_ifname, &link, e);
 
 	if (r < 0 || link.bc_queue_len)
 		return r;
@@ -128,48 +128,48 @@ static int check_bcqueuelen_supported(struct plugin_call *m, uint32_t wanted, st
 }
 
 /* A deleted interface comes back with its MAC address. */
-static int macvlan_create(struct plugin_call *m, struct err *e)
+static int macvlan_create(struct plugin_call *call, struct err *e)
 {
-	const struct macvlan *v = m->own;
+	const struct macvlan *v = call->own;
 	const struct link_macvlan wanted = {
-		.name = m->rq->owner.host_ifname,
+		.name = call->rq->owner.host_ifname,
 		.master = v->in.master.index,
-		.netns = v->in.master_in_container ? -1 : m->rq->netns_fd,
+		.netns = v->in.master_in_container ? -1 : call->rq->netns_fd,
 		.mode = v->mode,
-		.mac = v->mode == MACVLAN_MODE_PASSTHRU ? NULL : m->mac,
-		.mtu = m->conf->mtu,
-		.group = m->rq->owner.group,
+		.mac = v->mode == MACVLAN_MODE_PASSTHRU ? NULL : call->mac,
+		.mtu = call->conf->mtu,
+		.group = call->rq->owner.group,
 		.bc_queue_len = v->bc_queue_len,
 	};
-	struct nl *nl = v->in.master_in_container ? m->inside : m->host;
+	struct nl *nl = v->in.master_in_container ? call->inside : call->host;
 	int r;
 
-	if (v->pinned && !m->mac)
+	if (v->pinned && !call->mac)
 		return err_cni(e, CNI_E_CONFIG, "prevResult: it has no MAC address for %s",
-			       m->rq->ifname);
+			       call->rq->ifname);
 	if (v->pinned)
-		return macvlan_relay_create(m, &wanted, e);
+		return macvlan_relay_create(call, &wanted, e);
 	link_put_macvlan(nl, &wanted);
 	r = nl_commit(nl, e);
 	if (r < 0)
 		return err_wrap(e, r, "attach to the master %s", v->in.master.name);
 
-	return v->bc_queue_len ? check_bcqueuelen_supported(m, v->bc_queue_len, e) : 0;
+	return v->bc_queue_len ? check_bcqueuelen_supported(call, v->bc_queue_len, e) : 0;
 }
 
-static int macvlan_check_mode(struct plugin_call *m, struct err *e)
+static int macvlan_check_mode(struct plugin_call *call, struct err *e)
 {
-	const struct macvlan *v = m->own;
+	const struct macvlan *v = call->own;
 	struct link link;
 
 	/* An earlier step has reported a missing interface. */
-	if (link_get(m->inside, m->rq->ifname, &link, NULL) < 0)
+	if (link_get(call->inside, call->rq->ifname, &link, NULL) < 0)
 		return 0;
 	if (v->pinned)
-		return macvlan_relay_check(m->rq, link.mac, v->mode, e);
+		return macvlan_relay_check(call->rq, link.mac, v->mode, e);
 
 	return link.macvlan_mode == v->mode || plugin_env_get().keep_inside ||
-			       !cni_check_is_strict(m->rq)
+			       !cni_check_is_strict(call->rq)
 		       ? 0
 		       : cni_check_report_mismatch(e, "%s in the container has the mode %s, not %s",
 						   link.name, macvlan_mode_name(link.macvlan_mode),
@@ -177,48 +177,52 @@ static int macvlan_check_mode(struct plugin_call *m, struct err *e)
 }
 
 /* Delete an incomplete relay, or a macvlan with the wrong mode; the next step recreates it. */
-static int delete_mismatched_macvlan(struct plugin_call *m, struct err *e)
+static int delete_mismatched_macvlan(struct plugin_call *call, struct err *e)
 {
-	const struct macvlan *v = m->own;
+	const struct macvlan *v = call->own;
 
 	if (!v->pinned)
-		return macvlan_check_mode(m, NULL) == -ESTALE
-			       ? container_link_delete(m, "macvlan", e)
+		return macvlan_check_mode(call, NULL) == -ESTALE
+			       ? container_link_delete(call, "macvlan", e)
 			       : 0;
 
-	return m->mac && macvlan_relay_check(m->rq, m->mac, v->mode, NULL) == -ESTALE &&
-			       enable_pinned_forwarding(m, NULL) < 0
-		       ? macvlan_relay_delete(m->rq, e)
+	return call->mac && macvlan_relay_check(call->rq, call->mac, v->mode, NULL) == -ESTALE &&
+			       enable_pinned_forwarding(call, NULL) < 0
+		       ? macvlan_relay_delete(call->rq, e)
 		       : 0;
 }
 
-static int repair_pinned_forwarding(struct plugin_call *m, struct err *e)
+static int repair_pinned_forwarding(struct plugin_call *call, struct err *e)
 {
-	return ((struct macvlan *)m->own)->pinned && m->mac ? enable_pinned_forwarding(m, e) : 0;
+	return ((struct macvlan *)call->own)->pinned && call->mac
+		       ? enable_pinned_forwarding(call, e)
+		       : 0;
 }
 
-static int roll_back_pinned_macvlan(struct plugin_call *m, struct err *e)
+static int roll_back_pinned_macvlan(struct plugin_call *call, struct err *e)
 {
-	return m->res && ((struct macvlan *)m->own)->pinned ? macvlan_relay_delete(m->rq, e) : 0;
+	return call->res && ((struct macvlan *)call->own)->pinned
+		       ? macvlan_relay_delete(call->rq, e)
+		       : 0;
 }
 
-static int macvlan_gc(struct plugin_call *m, struct err *e)
+static int macvlan_gc(struct plugin_call *call, struct err *e)
 {
 	struct err next = { 0 };
-	int r = container_link_gc(m, e);
+	int r = container_link_gc(call, e);
 
-	return err_keep_first(r, e, macvlan_relay_gc(m->rq, &next), &next);
+	return err_keep_first(r, e, macvlan_relay_gc(call->rq, &next), &next);
 }
 
 /* STATUS.  With linkInContainer each container has its own master, so there is nothing to check. */
-static int macvlan_status(struct plugin_call *m, struct err *e)
+static int macvlan_status(struct plugin_call *call, struct err *e)
 {
-	const struct container_link *a = m->own;
-	int r = a->master_in_container ? 0 : nl_open(NETLINK_ROUTE, &m->host, e);
+	const struct container_link *a = call->own;
+	int r = a->master_in_container ? 0 : nl_open(NETLINK_ROUTE, &call->host, e);
 
 	if (r < 0 || a->master_in_container)
 		return r;
-	r = container_link_find_master(m, e);
+	r = container_link_find_master(call, e);
 	if (r == 0 && !(a->master.flags & IFF_UP))
 		r = err_cni(e, CNI_E_UNAVAILABLE, "master: %s is down: bring it up",
 			    a->master.name);

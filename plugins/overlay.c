@@ -94,12 +94,12 @@ static const struct jn_key conf_keys[] = {
 	{ 0 },
 };
 
-static int overlay_read_conf(struct plugin_call *m, struct err *e)
+static int overlay_read_conf(struct plugin_call *call, struct err *e)
 {
-	struct overlay *o = m->own;
+	struct overlay *o = call->own;
 
-	o->network = o->network ?: m->rq->network;
-	m->iface.no_link_local = !o->link_local;
+	o->network = o->network ?: call->rq->network;
+	call->iface.no_link_local = !o->link_local;
 
 	return o->has_ipam ? err_cni(e, CNI_E_FIELD,
 				     "ipam: addresses of an overlay network come from netd; remove "
@@ -107,9 +107,9 @@ static int overlay_read_conf(struct plugin_call *m, struct err *e)
 			   : 0;
 }
 
-static void overlay_free_state(struct plugin_call *m)
+static void overlay_free_state(struct plugin_call *call)
 {
-	struct overlay *o = m->own;
+	struct overlay *o = call->own;
 
 	netd_close(o->netd);
 	json_decref(o->lease);
@@ -341,10 +341,10 @@ static int overlay_read_lease(struct overlay *o, struct cni_result *res, struct 
 	return r < 0 ? err_wrap(e, r, "netd's answer") : 0;
 }
 
-static int overlay_find_bridge(struct plugin_call *m, struct err *e)
+static int overlay_find_bridge(struct plugin_call *call, struct err *e)
 {
-	const char *name = ((struct overlay *)m->own)->bridge_name;
-	int r = bridge_find(m->host, name, &m->bridge, e);
+	const char *name = ((struct overlay *)call->own)->bridge_name;
+	int r = bridge_find(call->host, name, &call->bridge, e);
 
 	if (r == 0)
 		return err_cni(e, CNI_E_AGAIN, "netd's bridge %s does not exist", name);
@@ -352,51 +352,51 @@ static int overlay_find_bridge(struct plugin_call *m, struct err *e)
 	return r < 0 ? r : 0;
 }
 
-static int reserve_endpoint_in_netd(struct plugin_call *m, struct err *e)
+static int reserve_endpoint_in_netd(struct plugin_call *call, struct err *e)
 {
 	AUTO_JSON json_t *params = NULL;
-	struct overlay *o = m->own;
+	struct overlay *o = call->own;
 	size_t n4 = 0;
 	int r;
 
-	if ((r = build_endpoint_reserve_request(m->rq, o, &params, e)) < 0 ||
+	if ((r = build_endpoint_reserve_request(call->rq, o, &params, e)) < 0 ||
 	    (r = connect_to_netd(o, POD_START_MS, &o->netd, e)) < 0 ||
 	    (r = netd_call(o->netd, "endpoint.reserve", params, ADD_MS, &o->lease, e)) < 0 ||
-	    (r = overlay_read_lease(o, m->res, e)) < 0 || (r = overlay_find_bridge(m, e)) < 0)
+	    (r = overlay_read_lease(o, call->res, e)) < 0 || (r = overlay_find_bridge(call, e)) < 0)
 		return r;
-	for (size_t i = 0; i < m->res->n_ips; i++)
-		n4 += m->res->ips[i].address.addr.family == AF_INET;
+	for (size_t i = 0; i < call->res->n_ips; i++)
+		n4 += call->res->ips[i].address.addr.family == AF_INET;
 
-	return requested_ips_check_cni_version(m->rq, n4, m->res->n_ips - n4, e);
+	return requested_ips_check_cni_version(call->rq, n4, call->res->n_ips - n4, e);
 }
 
 /*
  * Runs after the interface is deleted.  An ADD that fails before its commit sends nothing: netd
  * releases the reservation when the connection closes.
  */
-static int release_endpoint_in_netd(struct plugin_call *m, struct err *e)
+static int release_endpoint_in_netd(struct plugin_call *call, struct err *e)
 {
-	AUTO_JSON json_t *params = overlay_attachment_json(m->rq);
-	struct overlay *o = m->own;
+	AUTO_JSON json_t *params = overlay_attachment_json(call->rq);
+	struct overlay *o = call->own;
 	int r;
 
 	if (!params)
 		return report_non_utf8_ifname(e);
-	if (m->res)
+	if (call->res)
 		return o->committed
 			       ? netd_call(o->netd, "endpoint.release", params, REQUEST_MS, NULL, e)
 			       : 0;
-	r = netd_call_idempotent(configured_netd_socket(m->rq), "endpoint.release", params,
+	r = netd_call_idempotent(configured_netd_socket(call->rq), "endpoint.release", params,
 				 REQUEST_MS, NULL, e);
 
 	return is_netd_down(r) ? 0 : r;
 }
 
 /* Fetch netd's record of the attachment into @o->lease and @o->bridge_name. */
-static int fetch_endpoint_from_netd(struct plugin_call *m, struct err *e)
+static int fetch_endpoint_from_netd(struct plugin_call *call, struct err *e)
 {
-	AUTO_JSON json_t *params = overlay_attachment_json(m->rq);
-	struct overlay *o = m->own;
+	AUTO_JSON json_t *params = overlay_attachment_json(call->rq);
+	struct overlay *o = call->own;
 	struct jnode root, bridge;
 	int r = params ? call_netd(o, "endpoint.check", params, REQUEST_MS, &o->lease, e)
 		       : report_non_utf8_ifname(e);
@@ -445,15 +445,15 @@ static uint32_t overlay_read_mtu(const json_t *answer)
 }
 
 /* Find the MTU-limiting route to add (@want) and to delete (@old); index 0: none. */
-static int diff_mtu_route(const struct plugin_call *m, uint32_t mtu, int index, struct route *want,
-			  struct route *old, struct err *e)
+static int diff_mtu_route(const struct plugin_call *call, uint32_t mtu, int index,
+			  struct route *want, struct route *old, struct err *e)
 {
-	const struct cni_ip *ip = overlay_find_address(m->made, AF_INET);
+	const struct cni_ip *ip = overlay_find_address(call->made, AF_INET);
 	AUTO(route_list_clear) struct route_list all = { 0 };
-	int r = route_list_all(m->inside, AF_INET, &all, e);
+	int r = route_list_all(call->inside, AF_INET, &all, e);
 
 	*want = *old = (struct route){ 0 };
-	if (ip && effective_mtu(m->made, mtu) > mtu)
+	if (ip && effective_mtu(call->made, mtu) > mtu)
 		*want = (struct route){ .dst = { ip_net_first(&ip->address), ip->address.len },
 					.src = ip->address.addr,
 					.index = index,
@@ -473,20 +473,20 @@ static int diff_mtu_route(const struct plugin_call *m, uint32_t mtu, int index, 
 }
 
 /* An MTU that differs from the host-side veth's was set by the user, and is left alone. */
-static int overlay_compare_mtu(const struct plugin_call *m, uint32_t mtu, struct err *e)
+static int overlay_compare_mtu(const struct plugin_call *call, uint32_t mtu, struct err *e)
 {
-	const char *name = m->rq->ifname;
+	const char *name = call->rq->ifname;
 	struct route want, old;
 	struct link link;
 	int r;
 
 	if (mtu == 0)
 		return 0;
-	if ((r = link_get(m->inside, name, &link, e)) < 0 ||
-	    (r = diff_mtu_route(m, mtu, link.index, &want, &old, e)) < 0)
+	if ((r = link_get(call->inside, name, &link, e)) < 0 ||
+	    (r = diff_mtu_route(call, mtu, link.index, &want, &old, e)) < 0)
 		return r;
-	if (link.mtu != m->port.mtu ||
-	    (link.mtu == effective_mtu(m->made, mtu) && !want.index && !old.index))
+	if (link.mtu != call->port.mtu ||
+	    (link.mtu == effective_mtu(call->made, mtu) && !want.index && !old.index))
 		return 0;
 
 	return cni_check_report_mismatch(
@@ -494,89 +494,89 @@ static int overlay_compare_mtu(const struct plugin_call *m, uint32_t mtu, struct
 		link.mtu, mtu);
 }
 
-static int overlay_set_mtu(const struct plugin_call *m, uint32_t mtu, struct err *e)
+static int overlay_set_mtu(const struct plugin_call *call, uint32_t mtu, struct err *e)
 {
-	const uint32_t fit = effective_mtu(m->made, mtu);
+	const uint32_t fit = effective_mtu(call->made, mtu);
 	struct route want, old;
 	struct link link;
 	int r;
 
-	if (overlay_compare_mtu(m, mtu, NULL) == 0)
+	if (overlay_compare_mtu(call, mtu, NULL) == 0)
 		return 0;
-	if ((r = link_get(m->inside, m->rq->ifname, &link, e)) < 0 ||
-	    (r = diff_mtu_route(m, mtu, link.index, &want, &old, e)) < 0)
+	if ((r = link_get(call->inside, call->rq->ifname, &link, e)) < 0 ||
+	    (r = diff_mtu_route(call, mtu, link.index, &want, &old, e)) < 0)
 		return r;
 	/* Each end drops packets above its own MTU, so the container's must never be the larger. */
 	if (fit > link.mtu)
-		link_put_mtu(m->host, m->port.index, fit);
-	if ((r = nl_commit(m->host, e)) < 0)
+		link_put_mtu(call->host, call->port.index, fit);
+	if ((r = nl_commit(call->host, e)) < 0)
 		return r;
-	link_put_mtu(m->inside, link.index, fit);
+	link_put_mtu(call->inside, link.index, fit);
 	if (old.index)
-		route_put_del(m->inside, &old);
+		route_put_del(call->inside, &old);
 	if (want.index)
-		route_put_add(m->inside, &want);
-	if ((r = nl_commit(m->inside, e)) < 0)
+		route_put_add(call->inside, &want);
+	if ((r = nl_commit(call->inside, e)) < 0)
 		return r;
-	link_put_mtu(m->host, m->port.index, fit);
+	link_put_mtu(call->host, call->port.index, fit);
 
-	return nl_commit(m->host, e);
+	return nl_commit(call->host, e);
 }
 
 /* ---- step: the veth pair --------------------------------------------------- */
 
 /* netd installs anti-spoofing at the commit; firewall.spoofchk needs it before the first frame. */
-static int install_antispoof_rules(struct plugin_call *m, struct err *e)
+static int install_antispoof_rules(struct plugin_call *call, struct err *e)
 {
-	int r = antispoof_is_configured(m->rq, e);
+	int r = antispoof_is_configured(call->rq, e);
 
-	if (r <= 0 || (r = iface_plugin_open_nft(m, e)) < 0)
+	if (r <= 0 || (r = iface_plugin_open_nft(call, e)) < 0)
 		return r;
 
-	return antispoof_install(m->nft, m->rq, m->res, m->mac, e);
+	return antispoof_install(call->nft, call->rq, call->res, call->mac, e);
 }
 
-static int check_lists(struct plugin_call *m, struct err *e)
+static int check_lists(struct plugin_call *call, struct err *e)
 {
-	return bridge_lists_check(m, true, e);
+	return bridge_lists_check(call, true, e);
 }
 
 /* Runs before the port joins the bridge. */
-static int apply_lists_and_seal_port(struct plugin_call *m, struct err *e)
+static int apply_lists_and_seal_port(struct plugin_call *call, struct err *e)
 {
-	const int r = bridge_lists_apply(m, true, e);
+	const int r = bridge_lists_apply(call, true, e);
 
-	return r < 0 ? r : bridge_lists_seal_port(m, e);
+	return r < 0 ? r : bridge_lists_seal_port(call, e);
 }
 
 /* One netlink batch creates the veth pair and sets the alias. */
-static int create_veth_pair(struct plugin_call *m, struct err *e)
+static int create_veth_pair(struct plugin_call *call, struct err *e)
 {
-	const struct owner *owner = &m->rq->owner;
+	const struct owner *owner = &call->rq->owner;
 	int r;
 
-	veth_put_create_pair(m->host, m->rq, m->host_mac, m->mac,
-			     effective_mtu(m->res, m->conf->mtu), 0);
-	link_put_bridge_port_flags(m->host, owner->host_ifname, owner->alias, 0, 0);
-	if ((r = nl_commit(m->host, e)) < 0 ||
-	    (r = link_get(m->host, owner->host_ifname, &m->port, e)) < 0)
+	veth_put_create_pair(call->host, call->rq, call->host_mac, call->mac,
+			     effective_mtu(call->res, call->conf->mtu), 0);
+	link_put_bridge_port_flags(call->host, owner->host_ifname, owner->alias, 0, 0);
+	if ((r = nl_commit(call->host, e)) < 0 ||
+	    (r = link_get(call->host, owner->host_ifname, &call->port, e)) < 0)
 		return r;
 	/*
 	 * A bridge port needs no IPv6 of its own.  With it the kernel searches the routes of all
 	 * ports whenever one is added or deleted.
 	 */
-	(void)sysctl_set("1", NULL, "net/ipv6/conf/%s/disable_ipv6", m->port.name);
+	(void)sysctl_set("1", NULL, "net/ipv6/conf/%s/disable_ipv6", call->port.name);
 
 	return 0;
 }
 
 /* The same settings as netd's, which saves netd a change. */
-static void queue_bridge_port_flags(struct plugin_call *m, const char *name, const char *alias)
+static void queue_bridge_port_flags(struct plugin_call *call, const char *name, const char *alias)
 {
-	link_put_bridge_port_flags(m->host, name, alias,
-				   LINK_PORT_MANAGED |
-					   (((struct overlay *)m->own)->hairpin ? LINK_PORT_HAIRPIN
-										: 0),
+	link_put_bridge_port_flags(call->host, name, alias,
+				   LINK_PORT_MANAGED | (((struct overlay *)call->own)->hairpin
+								? LINK_PORT_HAIRPIN
+								: 0),
 				   LINK_PORT_FORWARDING | LINK_PORT_HAIRPIN);
 }
 
@@ -584,15 +584,15 @@ static void queue_bridge_port_flags(struct plugin_call *m, const char *name, con
  * Attach the port only when both ends are up: whenever a port loses carrier, the bridge scans its
  * whole FDB.
  */
-static int overlay_join_bridge(struct plugin_call *m, struct err *e)
+static int overlay_join_bridge(struct plugin_call *call, struct err *e)
 {
 	int r;
 
-	link_put_master(m->host, m->port.index, m->bridge.index);
-	queue_bridge_port_flags(m, m->port.name, NULL);
-	r = nl_commit(m->host, e);
+	link_put_master(call->host, call->port.index, call->bridge.index);
+	queue_bridge_port_flags(call, call->port.name, NULL);
+	r = nl_commit(call->host, e);
 
-	return r < 0 ? bridge_enslave_error(m->host, &m->bridge, r, e) : 0;
+	return r < 0 ? bridge_enslave_error(call->host, &call->bridge, r, e) : 0;
 }
 
 static bool result_has_address(const struct cni_result *prev, const struct ip_addr *ip)
@@ -605,9 +605,9 @@ static bool result_has_address(const struct cni_result *prev, const struct ip_ad
 }
 
 /* Compares the addresses that netd announces with those in prevResult. */
-static int overlay_check_addresses(struct plugin_call *m, struct err *e)
+static int overlay_check_addresses(struct plugin_call *call, struct err *e)
 {
-	const struct jnode root = jn_root(((struct overlay *)m->own)->lease);
+	const struct jnode root = jn_root(((struct overlay *)call->own)->lease);
 	struct jnode ips;
 	int r = 0;
 
@@ -618,7 +618,7 @@ static int overlay_check_addresses(struct plugin_call *m, struct err *e)
 		struct ip_addr ip;
 		char text[IP_STRLEN];
 
-		if (jn_ip(&item, &ip, NULL) == 0 && !result_has_address(m->made, &ip))
+		if (jn_ip(&item, &ip, NULL) == 0 && !result_has_address(call->made, &ip))
 			r = cni_check_report_mismatch(
 				e, "netd has %s for this attachment, but prevResult does not",
 				ip_str(&ip, text));
@@ -627,35 +627,35 @@ static int overlay_check_addresses(struct plugin_call *m, struct err *e)
 	return r;
 }
 
-static int overlay_check_port(struct plugin_call *m, struct err *e)
+static int overlay_check_port(struct plugin_call *call, struct err *e)
 {
-	const char *name = m->rq->owner.host_ifname,
-		   *bridge = ((struct overlay *)m->own)->bridge_name;
+	const char *name = call->rq->owner.host_ifname,
+		   *bridge = ((struct overlay *)call->own)->bridge_name;
 	int r;
 
-	if ((r = attachment_check_link(m->host, bridge, "on the host", &m->bridge, e)) < 0 ||
-	    (r = attachment_check_link(m->host, name, "on the host", &m->port, e)) < 0)
+	if ((r = attachment_check_link(call->host, bridge, "on the host", &call->bridge, e)) < 0 ||
+	    (r = attachment_check_link(call->host, name, "on the host", &call->port, e)) < 0)
 		return r;
-	if (m->port.master != m->bridge.index)
+	if (call->port.master != call->bridge.index)
 		r = cni_check_report_mismatch(e, "%s is not a port of the bridge %s", name, bridge);
-	if (!(m->port.flags & IFF_UP))
+	if (!(call->port.flags & IFF_UP))
 		r = cni_check_report_mismatch(e, "%s is down", name);
 	/* A port that netd has reattached has lost hairpin mode. */
-	if (!(m->port.port & LINK_PORT_HAIRPIN) == ((struct overlay *)m->own)->hairpin &&
-	    cni_check_is_strict(m->rq))
+	if (!(call->port.port & LINK_PORT_HAIRPIN) == ((struct overlay *)call->own)->hairpin &&
+	    cni_check_is_strict(call->rq))
 		r = cni_check_report_mismatch(e, "%s has hairpin mode %s", name,
-					      m->port.port & LINK_PORT_HAIRPIN ? "on" : "off");
+					      call->port.port & LINK_PORT_HAIRPIN ? "on" : "off");
 
 	return r;
 }
 
-static int check_netd_last_error(struct plugin_call *m, struct err *e)
+static int check_netd_last_error(struct plugin_call *call, struct err *e)
 {
-	const json_t *trouble = json_object_get(((struct overlay *)m->own)->lease, "trouble");
+	const json_t *last_error = json_object_get(((struct overlay *)call->own)->lease, "trouble");
 
-	return json_is_string(trouble) ? cni_check_report_mismatch(e, "netd keeps retrying: %s",
-								   json_string_value(trouble))
-				       : 0;
+	return json_is_string(last_error) ? cni_check_report_mismatch(e, "netd keeps retrying: %s",
+								      json_string_value(last_error))
+					  : 0;
 }
 
 /* Whether netd's error says that the endpoint is gone, rather than that netd cannot answer. */
@@ -664,16 +664,16 @@ static bool is_endpoint_lost(const struct err *why)
 	return why->cni == CNI_E_CHECK || why->cni == CNI_E_UNKNOWN;
 }
 
-static int check_endpoint_and_port(struct plugin_call *m, struct err *e)
+static int check_endpoint_and_port(struct plugin_call *call, struct err *e)
 {
-	const bool is_strict = cni_check_is_strict(m->rq);
+	const bool is_strict = cni_check_is_strict(call->rq);
 	struct err why = { 0 };
-	int r = fetch_endpoint_from_netd(m, &why);
+	int r = fetch_endpoint_from_netd(call, &why);
 
 	/* The kernel forwards without netd. */
 	if (r < 0 && !is_strict && !is_endpoint_lost(&why)) {
-		((struct overlay *)m->own)->bridge_name = attachment_host_ifname(m->made);
-		return overlay_check_port(m, e);
+		((struct overlay *)call->own)->bridge_name = attachment_host_ifname(call->made);
+		return overlay_check_port(call, e);
 	}
 	if (r < 0) {
 		if (e)
@@ -681,28 +681,28 @@ static int check_endpoint_and_port(struct plugin_call *m, struct err *e)
 		return r;
 	}
 	if (is_strict)
-		CNI_CHECK_STEP(r, check_netd_last_error(m, e));
-	CNI_CHECK_STEP(r, overlay_check_port(m, e));
-	CNI_CHECK_STEP(r, overlay_check_addresses(m, e));
+		CNI_CHECK_STEP(r, check_netd_last_error(call, e));
+	CNI_CHECK_STEP(r, overlay_check_port(call, e));
+	CNI_CHECK_STEP(r, overlay_check_addresses(call, e));
 
 	return r;
 }
 
 /* netd itself repairs the bridge and the anti-spoofing rules of the port. */
-static int repair_veth_pair(struct plugin_call *m, struct err *e)
+static int repair_veth_pair(struct plugin_call *call, struct err *e)
 {
-	const struct owner *owner = &m->rq->owner;
-	const struct cni_iface *iface = attachment_find_in_prev_result(m->rq);
-	int r = fetch_endpoint_from_netd(m, e);
+	const struct owner *owner = &call->rq->owner;
+	const struct cni_iface *iface = attachment_find_in_prev_result(call->rq);
+	int r = fetch_endpoint_from_netd(call, e);
 
-	if (r < 0 || (r = overlay_find_bridge(m, e)) < 0 ||
-	    (r = veth_repair(m->host, m->inside, m->rq, iface ? iface->mtu : 0, m->bridge.index,
-			     &m->port, e)) < 0)
+	if (r < 0 || (r = overlay_find_bridge(call, e)) < 0 ||
+	    (r = veth_repair(call->host, call->inside, call->rq, iface ? iface->mtu : 0,
+			     call->bridge.index, &call->port, e)) < 0)
 		return r;
-	(void)sysctl_set("1", NULL, "net/ipv6/conf/%s/disable_ipv6", m->port.name);
-	queue_bridge_port_flags(m, owner->host_ifname, owner->alias);
+	(void)sysctl_set("1", NULL, "net/ipv6/conf/%s/disable_ipv6", call->port.name);
+	queue_bridge_port_flags(call, owner->host_ifname, owner->alias);
 
-	return nl_commit(m->host, e);
+	return nl_commit(call->host, e);
 }
 
 /* ---- step: the commit, and the MTU ----------------------------------------------- */
@@ -711,56 +711,56 @@ static int repair_veth_pair(struct plugin_call *m, struct err *e)
  * After the commit, other hosts send to the endpoint.  The network's MTU is known once the other
  * nodes have responded.  The request to the policy agent runs in parallel.
  */
-static int commit_endpoint_to_netd(struct plugin_call *m, struct err *e)
+static int commit_endpoint_to_netd(struct plugin_call *call, struct err *e)
 {
-	AUTO_JSON json_t *params = overlay_attachment_json(m->rq);
+	AUTO_JSON json_t *params = overlay_attachment_json(call->rq);
 	AUTO_JSON json_t *answer = NULL;
-	struct overlay *o = m->own;
-	struct cni_result *res = m->res;
+	struct overlay *o = call->own;
+	struct cni_result *res = call->res;
 	uint32_t mtu;
 	int r;
 
 	/* The same order as the bridge plugin's; chained plugins rely on it. */
-	(void)attachment_add_to_result(res, m->bridge.name, m->bridge.mac, NULL);
-	(void)attachment_add_to_result(res, m->port.name, m->host_mac, NULL);
-	(void)attachment_add_to_result(res, m->rq->ifname, m->mac, m->rq->netns);
+	(void)attachment_add_to_result(res, call->bridge.name, call->bridge.mac, NULL);
+	(void)attachment_add_to_result(res, call->port.name, call->host_mac, NULL);
+	(void)attachment_add_to_result(res, call->rq->ifname, call->mac, call->rq->netns);
 	o->committed = true;
 	r = netd_send_request(o->netd, "endpoint.commit", params, ADD_MS, e);
 	if (r < 0)
 		return r;
-	builtin_chain_send_early_requests(m->rq, res);
+	builtin_chain_send_early_requests(call->rq, res);
 	r = netd_receive_response(o->netd, ADD_MS, &answer, e);
 	if (r < 0)
 		return r;
 	daemon_status_mark_answered(netd_socket(o->socket));
 	mtu = overlay_read_mtu(answer);
 	/* Nothing to do if the veth pair already has this MTU and it suits both families. */
-	if (mtu != m->conf->mtu || effective_mtu(res, mtu) != mtu)
-		r = overlay_set_mtu(m, mtu, e);
-	res->ifaces[CONTAINER_IFACE].mtu = effective_mtu(res, mtu ?: m->conf->mtu);
+	if (mtu != call->conf->mtu || effective_mtu(res, mtu) != mtu)
+		r = overlay_set_mtu(call, mtu, e);
+	res->ifaces[CONTAINER_IFACE].mtu = effective_mtu(res, mtu ?: call->conf->mtu);
 
 	return r;
 }
 
-static int overlay_check_mtu(struct plugin_call *m, struct err *e)
+static int overlay_check_mtu(struct plugin_call *call, struct err *e)
 {
-	const uint32_t mtu = overlay_read_mtu(((struct overlay *)m->own)->lease);
+	const uint32_t mtu = overlay_read_mtu(((struct overlay *)call->own)->lease);
 	struct link link;
 
-	if (!cni_check_is_strict(m->rq))
+	if (!cni_check_is_strict(call->rq))
 		return 0;
 
 	/* An earlier step has reported a missing interface. */
-	return m->port.index && link_get(m->inside, m->rq->ifname, &link, NULL) == 0
-		       ? overlay_compare_mtu(m, mtu, e)
+	return call->port.index && link_get(call->inside, call->rq->ifname, &link, NULL) == 0
+		       ? overlay_compare_mtu(call, mtu, e)
 		       : 0;
 }
 
-static int overlay_repair_mtu(struct plugin_call *m, struct err *e)
+static int overlay_repair_mtu(struct plugin_call *call, struct err *e)
 {
-	const uint32_t mtu = overlay_read_mtu(((struct overlay *)m->own)->lease);
+	const uint32_t mtu = overlay_read_mtu(((struct overlay *)call->own)->lease);
 
-	return m->port.index ? overlay_set_mtu(m, mtu, e) : 0;
+	return call->port.index ? overlay_set_mtu(call, mtu, e) : 0;
 }
 
 /* ---- GC and STATUS ------------------------------------------------------- */
@@ -781,9 +781,9 @@ static json_t *valid_attachments_to_json(const struct cni_request *rq)
 	return MOVE_PTR(list);
 }
 
-static int overlay_gc(struct plugin_call *m, struct err *e)
+static int overlay_gc(struct plugin_call *call, struct err *e)
 {
-	const struct cni_request *rq = m->rq;
+	const struct cni_request *rq = call->rq;
 	AUTO_JSON json_t *params = json_pack("{s:s, s:o}", "owner", rq->network, "valid",
 					     valid_attachments_to_json(rq));
 	int r;
@@ -801,9 +801,9 @@ static int overlay_gc(struct plugin_call *m, struct err *e)
  * here: lib/cni/netd-client.h has the reason.  The error code is 50, not 51, because running containers
  * stay connected.
  */
-static int overlay_status(struct plugin_call *m, struct err *e)
+static int overlay_status(struct plugin_call *call, struct err *e)
 {
-	const struct overlay *o = m->own;
+	const struct overlay *o = call->own;
 	AUTO_JSON json_t *params = json_pack("{s:s}", "network", o->network);
 	struct err why = { 0 };
 	int r = call_netd(o, "endpoint.status", params, STATUS_MS, NULL, &why);

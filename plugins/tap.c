@@ -111,44 +111,44 @@ static int create_tap_with_selinux_label(void *data, struct err *e)
 	}
 	r = subprocess_run(argv, "", &end, e);
 	if (r == 0 && end.status != 0)
-		r = err_msg(e, EIO, "ip tuntap add: %s", end.said);
+		r = err_msg(e, EIO, "ip tuntap add: %s", end.errors);
 
 	/* Reset the label: with it, an IPAM plugin executed next could not write its leases. */
 	return r < 0 ? r : set_selinux_exec_label("\n", e);
 }
 
-static int tap_create(struct plugin_call *m, struct err *e)
+static int tap_create(struct plugin_call *call, struct err *e)
 {
-	const struct tap *t = m->own;
-	struct tap_job job = { .conf = t, .name = m->rq->owner.host_ifname };
+	const struct tap *t = call->own;
+	struct tap_job job = { .conf = t, .name = call->rq->owner.host_ifname };
 	struct link tap = { 0 }, bridge = { 0 };
 	int r;
 
 	if (*t->bridge) {
-		r = link_get(m->inside, t->bridge, &bridge, e);
+		r = link_get(call->inside, t->bridge, &bridge, e);
 		if (r == -ENODEV)
 			return err_cni(e, CNI_E_CONFIG, "bridge: there is no %s in the container",
 				       t->bridge);
 		if (r < 0)
 			return r;
 	}
-	r = netns_run_inside(m->rq->netns_fd,
+	r = netns_run_inside(call->rq->netns_fd,
 			     *t->selinux_context ? create_tap_with_selinux_label
 						 : create_tap_by_ioctl,
 			     &job, e);
 	if (r == 0)
-		r = link_get(m->inside, job.name, &tap, e);
+		r = link_get(call->inside, job.name, &tap, e);
 	if (r < 0)
 		return r;
-	link_put_group(m->inside, tap.index, m->rq->owner.group);
-	if (m->conf->mtu)
-		link_put_mtu(m->inside, tap.index, m->conf->mtu);
-	if (m->conf->has_mac)
-		link_put_mac(m->inside, tap.index, m->conf->mac);
+	link_put_group(call->inside, tap.index, call->rq->owner.group);
+	if (call->conf->mtu)
+		link_put_mtu(call->inside, tap.index, call->conf->mtu);
+	if (call->conf->has_mac)
+		link_put_mac(call->inside, tap.index, call->conf->mac);
 	if (bridge.index)
-		link_put_master(m->inside, tap.index, bridge.index);
+		link_put_master(call->inside, tap.index, bridge.index);
 
-	return nl_commit(m->inside, e);
+	return nl_commit(call->inside, e);
 }
 
 int main(void)

@@ -22,17 +22,17 @@ static const struct jn_key conf_keys[] = {
 	{ 0 },
 };
 
-static int vlan_read_conf(struct plugin_call *m, struct err *e)
+static int vlan_read_conf(struct plugin_call *call, struct err *e)
 {
-	return ((struct container_link *)m->own)->master_name
+	return ((struct container_link *)call->own)->master_name
 		       ? 0
 		       : err_cni(e, CNI_E_CONFIG, "master: a vlan needs a parent interface");
 }
 
-static int vlan_create(struct plugin_call *m, struct err *e)
+static int vlan_create(struct plugin_call *call, struct err *e)
 {
-	const struct container_link *a = m->own;
-	int r = container_link_create_by_netlink(m, e);
+	const struct container_link *a = call->own;
+	int r = container_link_create_by_netlink(call, e);
 
 	if (r == -EEXIST)
 		return err_msg(e, EEXIST,

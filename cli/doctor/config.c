@@ -121,7 +121,7 @@ int doctor_check_crio_gc(struct doctor *d, struct err *)
 		const char *end = net->file ? strrchr(net->file, '.') : NULL;
 		size_t n, k = 0;
 		struct inventory_endpoint *const *v =
-			inventory_network_endpoints(&d->usage, net->name, &n);
+			inventory_network_endpoints(&d->inventory, net->name, &n);
 
 		while (k < n &&
 		       (v[k]->state != INVENTORY_ALIVE || !v[k]->entry || !v[k]->entry->heddle))
@@ -203,7 +203,7 @@ int doctor_check_plugins(struct doctor *d, struct err *)
 		const json_t *plugin;
 		size_t j;
 
-		if (!net->file && !inventory_find_live_endpoint(&d->usage, net->name))
+		if (!net->file && !inventory_find_live_endpoint(&d->inventory, net->name))
 			continue;
 		json_array_foreach(json_object_get(net->conf, "plugins"), j, plugin) {
 			const json_t *ipam = json_object_get(plugin, "ipam");
@@ -273,7 +273,8 @@ static bool is_equivalent_config_checked(const struct network *net, const json_t
 static bool network_lacks_leases(const struct doctor *d, const struct network *net)
 {
 	size_t n, k;
-	struct inventory_endpoint *const *v = inventory_network_endpoints(&d->usage, net->name, &n);
+	struct inventory_endpoint *const *v =
+		inventory_network_endpoints(&d->inventory, net->name, &n);
 	const json_t *trace;
 
 	for (size_t i = 0; i < n; i++) {
@@ -323,8 +324,8 @@ int doctor_check_stale_resources(struct doctor *d, struct err *e)
 	size_t i;
 	int r;
 
-	for (i = 0; i < d->usage.n; i++) {
-		const struct inventory_endpoint *ep = d->usage.v[i];
+	for (i = 0; i < d->inventory.n; i++) {
+		const struct inventory_endpoint *ep = d->inventory.v[i];
 
 		if (ep->state == INVENTORY_GONE && inventory_is_endpoint_listed(ep))
 			doctor_report(d, CAUSE_REMAINS,
@@ -346,8 +347,8 @@ int doctor_check_stale_resources(struct doctor *d, struct err *e)
 
 int doctor_check_leases(struct doctor *d, struct err *)
 {
-	for (size_t i = 0; i < d->usage.n; i++) {
-		const struct inventory_endpoint *ep = d->usage.v[i];
+	for (size_t i = 0; i < d->inventory.n; i++) {
+		const struct inventory_endpoint *ep = d->inventory.v[i];
 		const struct network *net = store_network_by_name(&d->store, ep->network);
 		const json_t *trace;
 		struct ip_addr ip;

@@ -51,17 +51,17 @@ static int compare_sample_candidates(const void *a, const void *b)
 				  : strcmp(x->ep->key, y->ep->key);
 }
 
-/* One for each namespace, best first.  @ret: room for u->n.  Return: how many. */
-static size_t list_sample_candidates(const struct attachment_inventory *u, struct candidate *ret)
+/* One for each namespace, best first.  @ret: room for inv->n.  Return: how many. */
+static size_t list_sample_candidates(const struct attachment_inventory *inv, struct candidate *ret)
 {
 	AUTO_JSON json_t *seen = json_object(); /* index in @ret, by namespace */
 	size_t n = 0, ranks[SAMPLE_ENGINES] = { 0 };
 
-	for (size_t i = 0; i < u->n; i++) {
-		const struct inventory_endpoint *ep = u->v[i];
+	for (size_t i = 0; i < inv->n; i++) {
+		const struct inventory_endpoint *ep = inv->v[i];
 		const json_t *first = json_object_get(seen, ep->netns);
 
-		if (i > 0 && strcmp(ep->network, u->v[i - 1]->network) != 0)
+		if (i > 0 && strcmp(ep->network, inv->v[i - 1]->network) != 0)
 			memset(ranks, 0, sizeof(ranks));
 		if (!is_endpoint_running(ep))
 			continue;
@@ -77,10 +77,10 @@ static size_t list_sample_candidates(const struct attachment_inventory *u, struc
 	return n;
 }
 
-static void sample_running_containers(const struct attachment_inventory *u, struct sample *ret)
+static void sample_running_containers(const struct attachment_inventory *inv, struct sample *ret)
 {
-	AUTO_FREE struct candidate *candidates = xcalloc(u->n + 1, sizeof(*candidates));
-	const size_t n = list_sample_candidates(u, candidates);
+	AUTO_FREE struct candidate *candidates = xcalloc(inv->n + 1, sizeof(*candidates));
+	const size_t n = list_sample_candidates(inv, candidates);
 	size_t taken[SAMPLE_ENGINES] = { 0 };
 
 	for (size_t i = 0; i < n; i++) {
@@ -91,12 +91,13 @@ static void sample_running_containers(const struct attachment_inventory *u, stru
 		    attachment_is_closed(ep->entry, ep->ips[0].addr.family) ||
 		    (c.netns = netns_open(ep->netns, NULL)) < 0)
 			continue;
-		for (size_t k = 0; k < u->n; k++) {
-			if (strcmp(u->v[k]->netns, ep->netns) != 0 || !is_endpoint_running(u->v[k]))
+		for (size_t k = 0; k < inv->n; k++) {
+			if (strcmp(inv->v[k]->netns, ep->netns) != 0 ||
+			    !is_endpoint_running(inv->v[k]))
 				continue;
 			c.endpoints = xreallocarray(c.endpoints, c.n_endpoints + 1,
 						    sizeof(struct inventory_endpoint *));
-			c.endpoints[c.n_endpoints++] = u->v[k];
+			c.endpoints[c.n_endpoints++] = inv->v[k];
 		}
 		taken[c.engine]++;
 		ret->v[ret->n++] = c;
@@ -165,7 +166,7 @@ int doctor_check_containers(struct doctor *d, struct err *e)
 	/* An error of another check is the cause of what would be found here. */
 	if (doctor_has_error(d, NULL))
 		return 0;
-	sample_running_containers(&d->usage, &s);
+	sample_running_containers(&d->inventory, &s);
 	for (size_t i = 0; i < s.n; i++)
 		check_default_route(d, &s.v[i]);
 	r = resolv_conf_check(d, &s, e);

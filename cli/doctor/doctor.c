@@ -84,7 +84,7 @@ void doctor_report_cause(struct doctor *d, const char *check, enum cause cause,
 			 const char *const args[])
 {
 	AUTO_FREE char *text = cause_format_message(cause, false, NULL, args);
-	const struct why host = { .env = d->env, .store = d->store, .usage = d->usage };
+	const struct why host = { .env = d->env, .store = d->store, .inventory = d->inventory };
 	AUTO_FREE char *fix = compose_format_fix(cause, &host, args)
 				      ?: cause_format_message(cause, true, NULL, args);
 
@@ -107,7 +107,7 @@ static void doctor_clear(struct doctor *d)
 {
 	nl_close(d->route);
 	nl_close(d->nft);
-	inventory_clear_attachments(&d->usage);
+	inventory_clear_attachments(&d->inventory);
 	store_clear(&d->store);
 	json_decref(d->findings);
 }
@@ -146,7 +146,7 @@ int doctor_run_cluster_checks(const struct host_paths *env, json_t **ret, struct
 	if (r < 0 || (r = nl_open(NETLINK_NETFILTER, &d.nft, e)) < 0)
 		return r;
 	if ((r = store_load(env, NULL, &d.store, e)) >= 0)
-		r = inventory_load_attachments(env, &d.store, &d.usage, e);
+		r = inventory_load_attachments(env, &d.store, &d.inventory, e);
 	/* Only root can read the records of containers. */
 	if (r < 0 && r != -EACCES && r != -EPERM)
 		return r;
@@ -173,7 +173,7 @@ int command_doctor(const struct host_paths *env, struct command_line *line, stru
 	if ((r = nl_open(NETLINK_ROUTE, &d.route, e)) < 0 ||
 	    (r = nl_open(NETLINK_NETFILTER, &d.nft, e)) < 0 ||
 	    (r = store_load(env, NULL, &d.store, e)) < 0 ||
-	    (r = inventory_load_attachments(env, &d.store, &d.usage, e)) < 0)
+	    (r = inventory_load_attachments(env, &d.store, &d.inventory, e)) < 0)
 		return r;
 
 	for (size_t i = 0; i < ARRAY_SIZE(checks); i++)

@@ -24,7 +24,7 @@ struct nl;
 struct doctor {
 	const struct host_paths *env;
 	struct store store;
-	struct attachment_inventory usage;
+	struct attachment_inventory inventory;
 	struct nl *route, *nft; /* of the host's namespace */
 	const char *check;	/* name of the running check */
 	bool is_full; /* doctor_check_state_dirs_writable() has found that nothing can be written */

@@ -117,7 +117,7 @@ int doctor_check_fastpath(struct doctor *d, struct err *e)
 {
 	AUTO_FD int fd = open(FASTPATH_ERROR_FILE, O_RDONLY | O_CLOEXEC);
 	AUTO(host_state_clear) struct host_state s = { 0 };
-	struct fastpath_request w = { .dry_run = true };
+	struct fastpath_request req = { .dry_run = true };
 	int r;
 
 	if (!d->nft || fastpath_table_read(d->nft, &s.table, NULL) < 0)
@@ -127,9 +127,9 @@ int doctor_check_fastpath(struct doctor *d, struct err *e)
 	(void)fastpath_find_packet_filters(d->nft, &s.filters, NULL);
 	for (const struct network *n = d->store.networks; n < d->store.networks + d->store.n; n++)
 		report_network(d, &s, n);
-	r = fastpath_repair_host(d->env, &w, e);
-	if (r == 0 && *w.change)
-		doctor_report(d, CAUSE_FASTPATH_STALE, w.change);
+	r = fastpath_repair_host(d->env, &req, e);
+	if (r == 0 && *req.change)
+		doctor_report(d, CAUSE_FASTPATH_STALE, req.change);
 
 	return r;
 }

@@ -119,10 +119,10 @@ int doctor_check_docker_gwbridge(struct doctor *d, struct err *e)
 	struct link bridge;
 	int r;
 
-	for (size_t i = 0; i < d->usage.n && !s.example; i++)
-		if (d->usage.v[i]->entry &&
-		    json_is_true(json_object_get(d->usage.v[i]->entry->heddle, "reserved")))
-			s.example = d->usage.v[i];
+	for (size_t i = 0; i < d->inventory.n && !s.example; i++)
+		if (d->inventory.v[i]->entry &&
+		    json_is_true(json_object_get(d->inventory.v[i]->entry->heddle, "reserved")))
+			s.example = d->inventory.v[i];
 	r = s.example ? link_find(d->route, DOCKER_GWBRIDGE, &bridge, e) : 0;
 	if (r <= 0 || (r = addr_list_all(d->route, bridge.index, &s.subnets, e)) < 0)
 		return r;

@@ -104,7 +104,7 @@ int doctor_check_forwarding(struct doctor *d, struct err *e)
 				      v6 ? "net.ipv6.conf.all.forwarding" : "net.ipv4.ip_forward");
 	}
 	for (const int *at = uplinks; *at; at++)
-		if (inventory_find_live_endpoint(&d->usage, NULL) &&
+		if (inventory_find_live_endpoint(&d->inventory, NULL) &&
 		    !sysctl_equals("0", "net/ipv4/ip_forward") &&
 		    if_indextoname((unsigned int)*at, name) &&
 		    sysctl_equals("0", "net/ipv4/conf/%s/forwarding", name))
@@ -179,8 +179,8 @@ int doctor_check_rp_filter(struct doctor *d, struct err *e)
 	int uplinks[HOST_UPLINKS + 1] = { 0 };
 	int r;
 
-	for (size_t i = 0; i < d->usage.n; i++) {
-		const struct inventory_endpoint *ep = d->usage.v[i], *other;
+	for (size_t i = 0; i < d->inventory.n; i++) {
+		const struct inventory_endpoint *ep = d->inventory.v[i], *other;
 		const json_t *at = json_object_get(first, inventory_get_engine_id(ep));
 
 		if (ep->state != INVENTORY_ALIVE)
@@ -193,7 +193,7 @@ int doctor_check_rp_filter(struct doctor *d, struct err *e)
 					    json_integer((json_int_t)i));
 			continue;
 		}
-		other = d->usage.v[json_integer_value(at)];
+		other = d->inventory.v[json_integer_value(at)];
 		check_multihomed_rp_filter(d, ep, other);
 		check_multihomed_rp_filter(d, other, ep);
 	}
@@ -339,7 +339,7 @@ int doctor_check_route_conflicts(struct doctor *d, struct err *e)
 		 */
 		if (!is_bridge_network(net) ||
 		    (net->origin != NETWORK_OURS &&
-		     !inventory_find_live_endpoint(&d->usage, net->name) &&
+		     !inventory_find_live_endpoint(&d->inventory, net->name) &&
 		     if_nametoindex(net->link) == 0))
 			continue;
 		for (size_t j = 0; j < net->n_subnets; j++)
@@ -438,7 +438,8 @@ static bool check_attachments_complete(struct doctor *d, const struct network *n
 	AUTO(zone_clear) struct dns_zone names = { 0 };
 	AUTO_JSON json_t *sound = json_object(); /* signatures that have passed CHECK */
 	size_t n;
-	struct inventory_endpoint *const *v = inventory_network_endpoints(&d->usage, net->name, &n);
+	struct inventory_endpoint *const *v =
+		inventory_network_endpoints(&d->inventory, net->name, &n);
 
 	if (n > ALWAYS_CHECKED)
 		(void)zone_read(zone_dir(), net->name, &names, NULL);
@@ -507,7 +508,8 @@ next_running_attachment(const struct doctor *d, const struct network *net,
 			const struct inventory_endpoint *after)
 {
 	size_t n;
-	struct inventory_endpoint *const *v = inventory_network_endpoints(&d->usage, net->name, &n);
+	struct inventory_endpoint *const *v =
+		inventory_network_endpoints(&d->inventory, net->name, &n);
 	bool found = !after;
 
 	for (size_t i = 0; i < n; i++) {
@@ -541,7 +543,7 @@ static int report_egress_failure(struct doctor *d, const struct network *net,
 {
 	const struct trace_drop *drop = &w->packet.drop;
 	const bool legacy = w->area && strcmp(w->area, "legacy-iptables") == 0;
-	const bool chain = drop->found && drop->place == 1 && w->area &&
+	const bool chain = drop->found && drop->netns_index == 1 && w->area &&
 			   strcmp(w->area, "forward-chains") == 0;
 	AUTO_FREE char *text = NULL, *accept = NULL;
 	char buf[IFNAMSIZ];
@@ -591,7 +593,7 @@ static int check_network_egress(struct doctor *d, const struct network *net, uin
 
 	while ((ep = next_attachment_with_default_route(d, net, ep, family))) {
 		AUTO(why_release_namespaces) struct why w;
-		int r = why_probe_egress(d->env, &d->store, &d->usage, ep, family, &w, e);
+		int r = why_probe_egress(d->env, &d->store, &d->inventory, ep, family, &w, e);
 
 		if (r < 0)
 			return r == -EAFNOSUPPORT ? 0 : r;
@@ -604,7 +606,7 @@ static int check_network_egress(struct doctor *d, const struct network *net, uin
 		/*
 		 * A container with its own route, such as a VPN's, says nothing about the others.
 		 */
-		if (!w.area || strcmp(w.area, WHY_OWN_WAY) != 0)
+		if (!w.area || strcmp(w.area, WHY_OWN_ROUTE) != 0)
 			return report_egress_failure(d, net, ep, &w, e);
 	}
 
@@ -664,11 +666,11 @@ int doctor_check_bridge_netfilter(struct doctor *d, struct err *e)
 
 		if (!is_bridge_network(net) || !to)
 			continue;
-		r = why_probe_udp(d->env, &d->store, &d->usage, from, &to->ips[0].addr, HOST_PORT,
-				  to->netns, &w, e);
+		r = why_probe_udp(d->env, &d->store, &d->inventory, from, &to->ips[0].addr,
+				  HOST_PORT, to->netns, &w, e);
 		if (r < 0)
 			return r;
-		if (w.packet.drop.found && w.packet.drop.place == 1 &&
+		if (w.packet.drop.found && w.packet.drop.netns_index == 1 &&
 		    !is_allow_list_rule(&w.packet.drop))
 			doctor_report(d, CAUSE_BRIDGE_NETFILTER, net->link, from->name, to->name,
 				      net->name, w.cause);
@@ -695,7 +697,7 @@ static void check_own_name_resolves(struct doctor *d, const struct inventory_end
 	if (r == DNS_OK)
 		return;
 	if (r < 0 && dns_server_check(family, NULL) >= 0 &&
-	    why_probe_udp(d->env, &d->store, &d->usage, ep, &server, 53, NULL, &w, NULL) == 0 &&
+	    why_probe_udp(d->env, &d->store, &d->inventory, ep, &server, 53, NULL, &w, NULL) == 0 &&
 	    w.packet.drop.found)
 		doctor_report(d, CAUSE_NAMES_DROPPED, w.fix, ep->name, ep->network,
 			      cause_arg_ip(&server), w.cause);

@@ -41,7 +41,7 @@ static uint16_t find_ipv6_filtered_port(struct doctor *d, const struct inventory
 
 	for (size_t i = 0; i < n; i++) {
 		const struct relay_client client = { .proto = ports[i].proto,
-						     .asked = *host,
+						     .target = *host,
 						     .port = ports[i].host_port,
 						     .outside = true };
 		struct relay_target target;
@@ -67,8 +67,8 @@ int doctor_check_ipv6_port_relay(struct doctor *d, struct err *e)
 
 	if (r < 0 || !ip_is_set(&host) || !d->nft)
 		return r;
-	for (size_t i = 0; i < d->usage.n; i++) {
-		const struct inventory_endpoint *ep = d->usage.v[i];
+	for (size_t i = 0; i < d->inventory.n; i++) {
+		const struct inventory_endpoint *ep = d->inventory.v[i];
 		uint16_t port;
 
 		/* The rules are searched only if some rule could close a port. */

@@ -55,17 +55,17 @@ static bool has_kernel_table_overflowed(const char *stat_file, long long limit)
 	return refusals > 0 && is_nearly_full(entries, limit);
 }
 
-static long long count_attachments_by_family(const struct attachment_inventory *u, uint8_t family)
+static long long count_attachments_by_family(const struct attachment_inventory *inv, uint8_t family)
 {
 	long long n = 0;
 
-	for (size_t i = 0; i < u->n; i++) {
+	for (size_t i = 0; i < inv->n; i++) {
 		bool has_family = false;
 
-		for (size_t k = 0; k < u->v[i]->n_ips; k++)
-			has_family |= u->v[i]->ips[k].addr.family == family;
-		n += has_family && u->v[i]->state == INVENTORY_ALIVE &&
-		     inventory_is_endpoint_listed(u->v[i]);
+		for (size_t k = 0; k < inv->v[i]->n_ips; k++)
+			has_family |= inv->v[i]->ips[k].addr.family == family;
+		n += has_family && inv->v[i]->state == INVENTORY_ALIVE &&
+		     inventory_is_endpoint_listed(inv->v[i]);
 	}
 
 	return n;
@@ -78,7 +78,7 @@ static void check_neighbour_table_limit(struct doctor *d, uint8_t family)
 	const char *const name = v4 ? "ipv4" : "ipv6";
 	const long long limit = read_sysctl_number(v4 ? "net/ipv4/neigh/default/gc_thresh3"
 						      : "net/ipv6/neigh/default/gc_thresh3");
-	const long long attachments = count_attachments_by_family(&d->usage, family);
+	const long long attachments = count_attachments_by_family(&d->inventory, family);
 	const long long needed = attachments * NEIGHBOURS_PER_ATTACHMENT;
 	const long long advised = 4 * (needed > limit ? needed : limit);
 

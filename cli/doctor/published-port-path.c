@@ -103,10 +103,10 @@ static bool is_expected_dnat_target(const struct doctor *d, const struct sample_
 {
 	AUTO(nl_closep) struct nl *nl = NULL;
 
-	for (size_t i = 0; i < d->usage.n; i++) {
-		const struct ip_addr *own = find_endpoint_ipv4(d->usage.v[i]);
+	for (size_t i = 0; i < d->inventory.n; i++) {
+		const struct ip_addr *own = find_endpoint_ipv4(d->inventory.v[i]);
 
-		if (own && ip_equal(own, ip) && json_array_size(d->usage.v[i]->ports) > 0)
+		if (own && ip_equal(own, ip) && json_array_size(d->inventory.v[i]->ports) > 0)
 			return true;
 	}
 
@@ -193,12 +193,12 @@ int check_published_port_paths(struct doctor *d, const struct sample *s, struct 
 	struct prober p = { .d = d,
 			    .w = { .env = d->env,
 				   .store = d->store,
-				   .usage = d->usage,
+				   .inventory = d->inventory,
 				   .self = -1,
 				   .server.netns = -1,
 				   .from_outside = true,
 				   .published = true,
-				   .stays = true } };
+				   .keep_on_host = true } };
 	int r = 0;
 
 	for (size_t i = 0; r == 0 && i < s->n; i++)

@@ -216,13 +216,13 @@ static void clear_published_ports(struct published_port_list *p)
 }
 
 /* A command that stops the port's other user, which gets no connections, or shows that process. */
-static char *suggest_stopping_listener(const struct publish_port *port, const char *keeper)
+static char *suggest_stopping_listener(const struct publish_port *port, const char *proxy)
 {
 	char name[65];
 
-	if (sscanf(keeper, "container %64s", name) == 1 && strstr(keeper, " of Podman"))
+	if (sscanf(proxy, "container %64s", name) == 1 && strstr(proxy, " of Podman"))
 		return xasprintf("podman stop %s", name);
-	if (strstr(keeper, " of Docker"))
+	if (strstr(proxy, " of Docker"))
 		/* docker ps --filter publish matches container ports, not host ports. */
 		return xasprintf("docker stop $(docker ps --format '{{.ID}} {{.Ports}}' | "
 				 "sed -n 's|^\\([^ ]*\\) .*:%u->[0-9]*/%s.*|\\1|p')",
@@ -242,12 +242,12 @@ static bool report_port_conflict(const struct publish_port *port, const struct l
 	/* dockerd has bound the port for this container, so the listener is its own. */
 	if (ep->entry && json_is_true(json_object_get(ep->entry->heddle, "reserved")))
 		return true;
-	if (!l->keeper)
+	if (!l->proxy_pid)
 		socket_owner_describe(l->inode, who);
-	else if (port_proxy_describe_container(l->keeper, ep->container_id, who))
+	else if (port_proxy_describe_container(l->proxy_pid, ep->container_id, who))
 		return true;
 	fix = suggest_stopping_listener(port, who);
-	doctor_report(p->d, l->keeper ? CAUSE_PORT_OF_ENGINE : CAUSE_PORT_OF_PROGRAM, fix,
+	doctor_report(p->d, l->proxy_pid ? CAUSE_PORT_OF_ENGINE : CAUSE_PORT_OF_PROGRAM, fix,
 		      portmappings_proto_name(port->proto), cause_arg_int(port->host_port),
 		      ep->name, ep->network, who);
 
@@ -273,16 +273,17 @@ int doctor_check_published_ports(struct doctor *d, struct err *e)
 						      : CAUSE_PORTS_OPEN,
 					      net->name, net->file);
 	}
-	for (size_t i = 0; i < d->usage.n; i++) {
+	for (size_t i = 0; i < d->inventory.n; i++) {
 		size_t n;
-		AUTO_FREE struct publish_port *ports = inventory_published_ports(d->usage.v[i], &n);
+		AUTO_FREE struct publish_port *ports =
+			inventory_published_ports(d->inventory.v[i], &n);
 
 		p.list = xreallocarray(p.list, p.n + n + 1, sizeof(*p.list));
 		p.owners =
 			xreallocarray(p.owners, p.n + n + 1, sizeof(struct inventory_endpoint *));
 		for (size_t k = 0; k < n; k++, p.n++) {
 			p.list[p.n] = ports[k];
-			p.owners[p.n] = d->usage.v[i];
+			p.owners[p.n] = d->inventory.v[i];
 		}
 	}
 	all.ports = p.list;
@@ -298,8 +299,8 @@ static bool report_vxlan_port_conflict(const struct publish_port *port, const st
 	AUTO_FREE char *fix = NULL;
 
 	/* The kernel's own socket has no process, and all VXLAN devices share it. */
-	if (l->keeper)
-		(void)port_proxy_describe_container(l->keeper, "", who);
+	if (l->proxy_pid)
+		(void)port_proxy_describe_container(l->proxy_pid, "", who);
 	else if (!socket_owner_describe(l->inode, who))
 		return false;
 	fix = suggest_stopping_listener(port, who);

@@ -55,7 +55,7 @@ static int incus_api_request(const char *client, const char *method, const char 
 		return r;
 	if (end.status != 0)
 		return err_msg(e, EIO, "%s query %s: %.*s", client, path,
-			       (int)strcspn(end.said, "\n"), end.said);
+			       (int)strcspn(end.errors, "\n"), end.errors);
 
 	return ret ? jn_parse(end.output, strlen(end.output), ret, e) : 0;
 }
@@ -354,7 +354,7 @@ int install_plan_apply_file(const struct install_file *f, bool undo, bool *chang
 						  .len = strlen(to),
 						  .mode = 0644,
 						  .like = stat(real, &like) == 0 ? &like : NULL,
-						  .survives = true });
+						  .durable = true });
 
 	return r < 0 ? err_sys(e, -r, "write %s", real) : 0;
 }

@@ -38,7 +38,7 @@ static int run_docker(const char *const argv[], char **ret, struct err *e)
 		return r;
 	if (end.status != 0)
 		return err_msg(e, EIO, "docker %s %s: %.*s", argv[1], argv[2],
-			       (int)strcspn(end.said, "\n"), end.said);
+			       (int)strcspn(end.errors, "\n"), end.errors);
 	if (ret)
 		*ret = MOVE_PTR(end.output);
 
@@ -246,7 +246,7 @@ int install_gwbridge(const struct install_options *o, bool write, bool json, str
 #define DRIVER_SOCKET "/run/heddle/docker.sock"
 
 struct install_swarm {
-	char folder[PATH_MAX];
+	char dir[PATH_MAX];
 	enum install_state state;
 	bool enabled;
 };
@@ -284,11 +284,11 @@ static int swarm_plugin_get_state(const char *program, struct install_swarm *s, 
 	AUTO_JSON json_t *config = NULL;
 	AUTO_FREE char *text = NULL;
 	const char *description;
-	int r = swarm_plugin_find_dir(program, s->folder, e);
+	int r = swarm_plugin_find_dir(program, s->dir, e);
 
 	if (r < 0)
 		return r;
-	snprintf(path, sizeof(path), "%s/config.json", s->folder);
+	snprintf(path, sizeof(path), "%s/config.json", s->dir);
 	config = json_load_file(path, 0, NULL);
 	description = json_string_value(json_object_get(config, "description"));
 	if (!description)
@@ -333,7 +333,7 @@ static int swarm_plugin_remove(bool enabled, struct err *e)
 
 static int swarm_plugin_create(struct install_swarm *s, struct err *e)
 {
-	const char *const create[] = { "docker", "plugin", "create", PLUGIN, s->folder, NULL };
+	const char *const create[] = { "docker", "plugin", "create", PLUGIN, s->dir, NULL };
 	static const char *const enable[] = { "docker", "plugin", "enable", PLUGIN, NULL };
 	int r = 0;
 
@@ -416,9 +416,9 @@ int install_swarm(const struct install_options *o, bool write, bool json, struct
 	if (json) {
 		doc = json_pack("{s:[], s:[], s:[{s:s, s:s, s:s}]}", "files", "notes", "plugins",
 				"name", PLUGIN, "state", install_state_str(s.state), "folder",
-				s.folder);
+				s.dir);
 		if (!doc)
-			return err_msg(e, EINVAL, "%s: the path is not UTF-8", s.folder);
+			return err_msg(e, EINVAL, "%s: the path is not UTF-8", s.dir);
 		json_dumpf(doc, stdout, JSON_INDENT(2));
 		putchar('\n');
 		return 0;
@@ -434,7 +434,7 @@ int install_swarm(const struct install_options *o, bool write, bool json, struct
 		       s.state == INSTALL_MISSING    ? "is missing"
 		       : s.state == INSTALL_OUTDATED ? "is from another build"
 						     : "is disabled",
-		       s.folder);
+		       s.dir);
 	if (write)
 		printf("To use a heddle network for services, run once on a manager: "
 		       "heddle docker-join --swarm --run NETWORK\n");

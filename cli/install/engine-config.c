@@ -513,7 +513,7 @@ static int plan_dhcpcd_config(const struct host_paths *, const struct install_op
 static char *format_lxc_hook_command(const struct host_paths *env, const struct install_options *o)
 {
 	const struct {
-		const char *option, *value, *usual;
+		const char *option, *value, *default_value;
 	} dirs[] = {
 		{ "--cni-conf-dir", env->conf_dir, DEFAULT_CNI_CONF_DIR },
 		{ "--cni-plugin-path", env->plugin_path,
@@ -524,7 +524,7 @@ static char *format_lxc_hook_command(const struct host_paths *env, const struct 
 	char *ret = xstrdup(o->program);
 
 	for (size_t i = 0; i < ARRAY_SIZE(dirs); i++)
-		if (strcmp(dirs[i].value, dirs[i].usual) != 0)
+		if (strcmp(dirs[i].value, dirs[i].default_value) != 0)
 			append_format(&ret, " %s %s", dirs[i].option, dirs[i].value);
 
 	return ret;

@@ -171,8 +171,8 @@ static bool new_backend_has_network(const struct migration *b, const char *name)
 	for (size_t i = 0; i < b->p->n && !b->o->undo; i++)
 		if (strcmp(b->p->files[i].path, path) == 0)
 			return true;
-	for (size_t i = 0; i < b->store.n_apart && b->o->undo; i++)
-		if (strcmp(b->store.apart[i].name, name) == 0)
+	for (size_t i = 0; i < b->store.n_podman_native && b->o->undo; i++)
+		if (strcmp(b->store.podman_native[i].name, name) == 0)
 			return true;
 
 	return false;

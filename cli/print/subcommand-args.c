@@ -58,7 +58,7 @@ static int store_option_value(const struct command_option *o, const char *text, 
 	if (o->number && text)
 		return parse_integer_option(o, text, e);
 	if (o->number)
-		*o->number = (unsigned int)o->bare;
+		*o->number = (unsigned int)o->implicit_value;
 	if (o->flag)
 		*o->flag = value;
 	if (o->text)
@@ -195,7 +195,7 @@ void command_parse_args(struct command_line *line, const struct command_option *
 		};
 		if (hidden)
 			all[i].flags |= OPTION_HIDDEN;
-		if (hidden || (o->value && (o->flag || o->bare)))
+		if (hidden || (o->value && (o->flag || o->implicit_value)))
 			all[i].flags |= OPTION_ARG_OPTIONAL;
 	}
 	line->n = 0;

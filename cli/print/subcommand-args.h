@@ -74,7 +74,7 @@ struct command_option {
 	struct strlist *words; /* for a repeatable option */
 	unsigned int *number;
 	int min, max;
-	unsigned long bare; /* @number if the value is omitted; 0: it is required */
+	unsigned long implicit_value; /* @number if the value is omitted; 0: it is required */
 	/* Parses @text into @to. Return: 0, or a negative errno with a message for the user. */
 	int (*read)(const struct command_option *o, const char *text, struct err *e);
 	void *to;

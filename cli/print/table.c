@@ -83,7 +83,9 @@ static char *format_table_cell(const struct listing *l, const struct table_colum
 	char *text = table_value_to_string(json_object_get(row, c->field));
 	/* The "uUID_" prefix of a rootless container's ID doesn't count towards the limit. */
 	const size_t digits = *text == 'u' ? strspn(text + 1, "0123456789") : 0;
-	size_t cut = c->cut ? c->cut + (digits && text[digits + 1] == '_' ? digits + 2 : 0) : 0;
+	size_t cut = c->max_width
+			     ? c->max_width + (digits && text[digits + 1] == '_' ? digits + 2 : 0)
+			     : 0;
 
 	if (cut > 0 && !l->style->no_trunc && strlen(text) > cut) {
 		const char *id = container_id_strip_namespace(text);
@@ -314,7 +316,7 @@ static void table_add_line(struct libscols_table *t, const struct listing *l, co
 		       : n == 0 ? format_table_cell(l, c, row)
 				: xstrdup("");
 		table_set_cell(line, at, text);
-		if (c->alarm && strcmp(text, c->alarm) == 0)
+		if (c->red_value && strcmp(text, c->red_value) == 0)
 			(void)scols_cell_set_color(scols_line_get_cell(line, at), "red");
 		at++;
 	}

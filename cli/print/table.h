@@ -22,12 +22,12 @@ struct err;
 #define TABLE_DROPS  3	/* highest value of a column's @drops */
 
 struct table_column {
-	const char *heading; /* "NETWORK ID" */
-	const char *field;   /* "ID" */
-	size_t cut;	     /* characters shown, 0: all */
-	const char *alarm;   /* a value that is red on a terminal, NULL: none */
-	unsigned int drops;  /* order in which a narrow terminal hides columns; 0: never */
-	bool extra;	     /* in JSON, templates and --wide only */
+	const char *heading;   /* "NETWORK ID" */
+	const char *field;     /* "ID" */
+	size_t max_width;      /* characters shown, 0: all */
+	const char *red_value; /* a value that is red on a terminal, NULL: none */
+	unsigned int drops;    /* order in which a narrow terminal hides columns; 0: never */
+	bool extra;	       /* in JSON, templates and --wide only */
 };
 
 struct table_style {

@@ -113,7 +113,7 @@ static int write_file(const struct replica_set *set, struct err *e)
 						 .bytes = text,
 						 .len = strlen(text),
 						 .mode = 0600,
-						 .survives = true });
+						 .durable = true });
 
 	return r < 0 ? err_sys(e, -r, "write %s", set->path) : 0;
 }
@@ -184,8 +184,8 @@ int replica_run_engine(json_t *command, char **ret, struct err *e)
 	if (r < 0)
 		return r;
 	if (end.status != 0)
-		return err_msg(e, EIO, "%s failed: %.*s", argv[0], (int)strcspn(end.said, "\n"),
-			       end.said);
+		return err_msg(e, EIO, "%s failed: %.*s", argv[0], (int)strcspn(end.errors, "\n"),
+			       end.errors);
 	if (ret)
 		*ret = MOVE_PTR(end.output);
 

@@ -41,7 +41,7 @@ static bool matches_label(const json_t *labels, const char *text)
 static const struct select_rule {
 	const char *key, *field;
 	bool (*matches)(const json_t *value, const char *text);
-	enum service_filter_kind of;
+	enum service_filter_kind kind;
 	bool all; /* all values of the key must match, not just one */
 } rules[] = {
 	{ "id", "ID", matches_prefix, SELECT_LS, false },
@@ -57,7 +57,7 @@ static const struct select_rule {
 static bool is_known_filter(enum service_filter_kind of, const char *key)
 {
 	for (size_t i = 0; i < ARRAY_SIZE(rules); i++)
-		if (rules[i].of == of && strcmp(rules[i].key, key) == 0)
+		if (rules[i].kind == of && strcmp(rules[i].key, key) == 0)
 			return true;
 
 	return false;
@@ -81,7 +81,7 @@ bool service_filter_matches(const struct filters *f, enum service_filter_kind of
 		const struct select_rule *rule = &rules[i];
 		size_t given = 0, matched = 0;
 
-		for (size_t k = 0; rule->of == of && k < f->n; k++) {
+		for (size_t k = 0; rule->kind == of && k < f->n; k++) {
 			if (strcmp(f->v[k].key, rule->key) != 0)
 				continue;
 			given++;

@@ -536,7 +536,7 @@ static int attach_plan_build(struct attach_plan *p, const struct host_paths *env
 		json_object_set_new(p->heddle, "engine", json_true());
 	if (p->c->user) {
 		json_object_set_new(p->heddle, "user", json_integer(p->c->user));
-		json_object_set_new(p->heddle, "number", json_integer(p->c->number));
+		json_object_set_new(p->heddle, "number", json_integer(p->c->nsid));
 		if (p->c->ports)
 			json_object_set(p->heddle, "ports", p->c->ports);
 	}

@@ -26,7 +26,7 @@ struct container {
 	const char *name;  /* for display */
 	const char *netns; /* path */
 	uid_t user;	   /* the rootless user (heddle-users), 0: none */
-	int number;	   /* with @user: the namespace's nsid, netns_assign_nsid() */
+	int nsid;	   /* with @user: the namespace's nsid, netns_assign_nsid() */
 	json_t *ports;	   /* with @user: ports for heddle-users to publish, or NULL; borrowed */
 };
 

@@ -17,7 +17,7 @@ const char *fastpath_find_loader(const struct host_paths *env, char buf[PATH_MAX
 	return exec_find_plugin(env->plugin_path, FASTPATH_LOADER, buf) == 0 ? buf : NULL;
 }
 
-int fastpath_repair_host(const struct host_paths *env, struct fastpath_request *w, struct err *e)
+int fastpath_repair_host(const struct host_paths *env, struct fastpath_request *req, struct err *e)
 {
 	AUTO(nl_closep) struct nl *nft = NULL;
 	char loader[PATH_MAX];
@@ -25,10 +25,10 @@ int fastpath_repair_host(const struct host_paths *env, struct fastpath_request *
 
 	if (nl_open(NETLINK_NETFILTER, &nft, NULL) < 0)
 		return 0;
-	w->loader = fastpath_find_loader(env, loader);
-	w->cni_path = env->plugin_path;
-	r = fastpath_reconcile(nft, w, e);
-	w->loader = NULL;
+	req->loader = fastpath_find_loader(env, loader);
+	req->cni_path = env->plugin_path;
+	r = fastpath_reconcile(nft, req, e);
+	req->loader = NULL;
 
 	return r < 0 && r != -EOPNOTSUPP ? r : 0;
 }

@@ -14,9 +14,9 @@ struct host_paths;
 const char *fastpath_find_loader(const struct host_paths *env, char buf[PATH_MAX]);
 
 /*
- * Run fastpath_reconcile() for all networks and ports.  @w: zeroed, apart from dry_run; it gets the
+ * Run fastpath_reconcile() for all networks and ports.  @req: zeroed, apart from dry_run; it gets the
  * outputs.  Return: 0, also on a kernel without nftables; or a negative errno.
  */
-int fastpath_repair_host(const struct host_paths *env, struct fastpath_request *w, struct err *e);
+int fastpath_repair_host(const struct host_paths *env, struct fastpath_request *req, struct err *e);
 
 #endif

@@ -132,58 +132,59 @@ struct chain_call {
 /* ---- plugins ------------------------------------------------------------- */
 
 /* Runs plugin number @i.  @ret: its output, NULL if the verb has no result. */
-static int chain_run_plugin(const struct chain_call *v, size_t i, char **ret, size_t *ret_len,
+static int chain_run_plugin(const struct chain_call *call, size_t i, char **ret, size_t *ret_len,
 			    struct err *e)
 {
-	AUTO_JSON json_t *conf = conflist_build_plugin_config(v->conf, i, v->version, &v->input);
+	AUTO_JSON json_t *conf =
+		conflist_build_plugin_config(call->conf, i, call->version, &call->input);
 	AUTO_FREE char *text = json_dumps(conf, JSON_COMPACT);
 	char path[PATH_MAX];
 	struct exec x = {
 		.path = path,
-		.name = v->conf->plugins[i].type,
-		.command = v->command,
-		.args = v->args,
-		.cni_path = v->env->plugin_path,
-		.env = v->env->plugin_env,
+		.name = call->conf->plugins[i].type,
+		.command = call->command,
+		.args = call->args,
+		.cni_path = call->env->plugin_path,
+		.env = call->env->plugin_env,
 		.config = text,
 		.config_len = strlen(text),
-		.timeout_ms = v->command == CNI_ADD ? PLUGIN_ADD_TIMEOUT_MS : PLUGIN_TIMEOUT_MS,
+		.timeout_ms = call->command == CNI_ADD ? PLUGIN_ADD_TIMEOUT_MS : PLUGIN_TIMEOUT_MS,
 	};
 	int r;
 
 	x.env.strict_check = true;
-	if (v->a) {
-		x.container_id = v->a->container_id;
-		x.ifname = v->a->ifname;
-		x.netns = v->a->netns;
+	if (call->a) {
+		x.container_id = call->a->container_id;
+		x.ifname = call->a->ifname;
+		x.netns = call->a->netns;
 	}
-	r = plugin_find(v->env, x.name, path, e);
+	r = plugin_find(call->env, x.name, path, e);
 
 	return r < 0 ? r : exec_plugin(&x, ret, ret_len, e);
 }
 
 /* ---- results ------------------------------------------------------------- */
 
-/* Runs ADD of each with the previous result; @v->input.prev is owned, and becomes the last. */
-static int chain_run_cni_add(struct chain_call *v, struct err *e)
+/* Runs ADD of each with the previous result; @call->input.prev is owned, and becomes the last. */
+static int chain_run_cni_add(struct chain_call *call, struct err *e)
 {
-	for (size_t i = 0; i < v->conf->n; i++) {
+	for (size_t i = 0; i < call->conf->n; i++) {
 		AUTO_FREE char *text = NULL;
 		AUTO_JSON json_t *doc = NULL;
 		json_t *result = NULL;
 		size_t len;
-		int r = chain_run_plugin(v, i, &text, &len, e);
+		int r = chain_run_plugin(call, i, &text, &len, e);
 
 		if (r < 0)
 			return r;
 		r = jn_parse(text, len, &doc, e);
 		if (r == 0)
-			r = convert_result_version(doc, v->version, &result, e);
+			r = convert_result_version(doc, call->version, &result, e);
 		if (r < 0)
-			return err_wrap(e, r, "output of %s", v->conf->plugins[i].type);
-		json_decref(v->input.prev);
-		v->input.prev = result;
-		v->n_added = i + 1;
+			return err_wrap(e, r, "output of %s", call->conf->plugins[i].type);
+		json_decref(call->input.prev);
+		call->input.prev = result;
+		call->n_added = i + 1;
 	}
 
 	return 0;
@@ -194,14 +195,14 @@ static int chain_run_cni_add(struct chain_call *v, struct err *e)
  * be reused yet, such as the address behind a published port.  Errors of plugins whose ADD has not
  * succeeded are ignored, unless they were killed or timed out.
  */
-static int chain_run_cni_del(const struct chain_call *v, struct err *e)
+static int chain_run_cni_del(const struct chain_call *call, struct err *e)
 {
 	int first = 0;
 
-	for (size_t i = v->conf->n; i-- > 0 && (first == 0 || v->a->force);) {
+	for (size_t i = call->conf->n; i-- > 0 && (first == 0 || call->a->force);) {
 		struct err step = { 0 };
-		int r = chain_run_plugin(v, i, NULL, NULL, &step);
-		bool refused = i >= v->n_added && r != -EINTR && r != -ETIMEDOUT;
+		int r = chain_run_plugin(call, i, NULL, NULL, &step);
+		bool refused = i >= call->n_added && r != -EINTR && r != -ETIMEDOUT;
 
 		first = err_keep_first(first, e, refused ? 0 : r, &step);
 	}
@@ -210,12 +211,12 @@ static int chain_run_cni_del(const struct chain_call *v, struct err *e)
 }
 
 /* CHECK and STATUS stop at the first failure. */
-static int run_plugins_in_order(const struct chain_call *v, struct err *e)
+static int run_plugins_in_order(const struct chain_call *call, struct err *e)
 {
 	int r = 0;
 
-	for (size_t i = 0; r == 0 && i < v->conf->n; i++)
-		r = chain_run_plugin(v, i, NULL, NULL, e);
+	for (size_t i = 0; r == 0 && i < call->conf->n; i++)
+		r = chain_run_plugin(call, i, NULL, NULL, e);
 
 	return r;
 }
@@ -243,18 +244,18 @@ static struct cache_entry make_cache_entry(const char *network, const struct cha
 	};
 }
 
-static int write_cache_entry(const struct chain_call *v, json_t *conf, struct err *e)
+static int write_cache_entry(const struct chain_call *call, json_t *conf, struct err *e)
 {
-	struct cache_entry entry = make_cache_entry(v->conf->name, v->a);
-	AUTO_JSON json_t *args = cni_args_to_json(v->args ? v->args : "");
+	struct cache_entry entry = make_cache_entry(call->conf->name, call->a);
+	AUTO_JSON json_t *args = cni_args_to_json(call->args ? call->args : "");
 
 	if (!args)
-		return err_msg(e, EINVAL, "CNI_ARGS %s: not UTF-8", v->args);
+		return err_msg(e, EINVAL, "CNI_ARGS %s: not UTF-8", call->args);
 	entry.conf = conf;
 	entry.args = json_array_size(args) > 0 ? args : NULL;
-	entry.result = v->input.prev;
+	entry.result = call->input.prev;
 
-	return cache_write_attachment(v->env, &entry, e);
+	return cache_write_attachment(call->env, &entry, e);
 }
 
 /* ---- ADD ----------------------------------------------------------------- */
@@ -293,7 +294,7 @@ int plugin_chain_run_add(const struct host_paths *env, const struct network *net
 			 const struct chain_attachment *a, json_t **ret, struct err *e)
 {
 	AUTO(conflist_clear) struct conflist conf = { 0 };
-	struct chain_call v = {
+	struct chain_call call = {
 		.env = env,
 		.conf = &conf,
 		.command = CNI_ADD,
@@ -305,27 +306,27 @@ int plugin_chain_run_add(const struct host_paths *env, const struct network *net
 	struct cache_entry entry;
 
 	if (r == 0)
-		r = chain_prepare_cni_add(env, &conf, a, &v.version, e);
+		r = chain_prepare_cni_add(env, &conf, a, &call.version, e);
 	/* Cache the entry before ADD too: an entry without a result then reveals a killed ADD. */
 	if (r == 0)
-		r = write_cache_entry(&v, net->conf, e);
+		r = write_cache_entry(&call, net->conf, e);
 	if (r < 0)
 		return err_wrap(e, r, "network %s", net->name);
-	r = chain_run_cni_add(&v, e);
+	r = chain_run_cni_add(&call, e);
 	if (r == 0)
-		r = write_cache_entry(&v, net->conf, e);
+		r = write_cache_entry(&call, net->conf, e);
 	if (r < 0) {
 		/* If DEL fails, the cached result stays. */
-		entry = make_cache_entry(v.conf->name, v.a);
-		v.command = CNI_DEL;
-		if (chain_run_cni_del(&v, NULL) == 0)
-			(void)cache_remove_attachment(v.env, &entry, NULL);
-		json_decref(v.input.prev);
+		entry = make_cache_entry(call.conf->name, call.a);
+		call.command = CNI_DEL;
+		if (chain_run_cni_del(&call, NULL) == 0)
+			(void)cache_remove_attachment(call.env, &entry, NULL);
+		json_decref(call.input.prev);
 		return err_wrap(e, r, "network %s", net->name);
 	}
 	if (ret)
-		*ret = json_incref(v.input.prev);
-	json_decref(v.input.prev);
+		*ret = json_incref(call.input.prev);
+	json_decref(call.input.prev);
 
 	return 0;
 }
@@ -384,14 +385,14 @@ static void init_chain_call_from_cache(const struct host_paths *env,
 }
 
 /* Sets prevResult, which DEL and CHECK get since CNI 0.4.0. */
-static int set_prev_result(struct chain_call *v, struct attachment_state *k, struct err *e)
+static int set_prev_result(struct chain_call *call, struct attachment_state *k, struct err *e)
 {
 	int r;
 
-	if (!k->entry.result || v->version < CNI_0_4_0)
+	if (!k->entry.result || call->version < CNI_0_4_0)
 		return 0;
-	r = convert_result_version(k->entry.result, v->version, &k->prev, e);
-	v->input.prev = k->prev;
+	r = convert_result_version(k->entry.result, call->version, &k->prev, e);
+	call->input.prev = k->prev;
 
 	return r;
 }
@@ -402,18 +403,18 @@ int plugin_chain_run_del(const struct host_paths *env, const struct network *net
 	const char *network = net ? net->name : a->network;
 	const struct cache_entry entry = make_cache_entry(network, a);
 	AUTO(cached_attachment_clear) struct attachment_state k = { 0 };
-	struct chain_call v;
+	struct chain_call call;
 	int r = load_cached_attachment(env, net, network, a, &k, e);
 
 	if (r == 0) {
-		init_chain_call_from_cache(env, &k, a, &v);
-		v.command = CNI_DEL;
-		r = cni_version_for_result(env, &k.conf, k.entry.result, &v.version, e);
+		init_chain_call_from_cache(env, &k, a, &call);
+		call.command = CNI_DEL;
+		r = cni_version_for_result(env, &k.conf, k.entry.result, &call.version, e);
 	}
 	if (r == 0) {
 		/* Run DEL without prevResult if the cached result is unreadable. */
-		(void)set_prev_result(&v, &k, NULL);
-		r = chain_run_cni_del(&v, e);
+		(void)set_prev_result(&call, &k, NULL);
+		r = chain_run_cni_del(&call, e);
 	}
 	if (r == 0)
 		r = cache_remove_attachment(env, &entry, e);
@@ -426,7 +427,7 @@ int plugin_chain_run_check(const struct host_paths *env, const struct network *n
 {
 	const char *network = net ? net->name : a->network;
 	AUTO(cached_attachment_clear) struct attachment_state k = { 0 };
-	struct chain_call v;
+	struct chain_call call;
 	int r = load_cached_attachment(env, net, network, a, &k, e);
 
 	if (r == 0 && k.conf.disable_check)
@@ -435,17 +436,17 @@ int plugin_chain_run_check(const struct host_paths *env, const struct network *n
 		r = err_msg(e, ENOENT, "%s is not attached with interface %s: no result is cached",
 			    a->container_id, a->ifname);
 	if (r == 0) {
-		init_chain_call_from_cache(env, &k, a, &v);
-		v.command = CNI_CHECK;
-		r = cni_version_for_result(env, &k.conf, k.entry.result, &v.version, e);
+		init_chain_call_from_cache(env, &k, a, &call);
+		call.command = CNI_CHECK;
+		r = cni_version_for_result(env, &k.conf, k.entry.result, &call.version, e);
 	}
-	if (r == 0 && v.version < CNI_0_4_0)
+	if (r == 0 && call.version < CNI_0_4_0)
 		r = err_msg(e, ENOTSUP, "its cniVersion is %s, but CHECK needs 0.4.0 or later",
-			    cni_version_str(v.version));
+			    cni_version_str(call.version));
 	if (r == 0)
-		r = set_prev_result(&v, &k, e);
+		r = set_prev_result(&call, &k, e);
 	if (r == 0)
-		r = run_plugins_in_order(&v, e);
+		r = run_plugins_in_order(&call, e);
 
 	return r < 0 ? err_wrap(e, r, "network %s", network) : 0;
 }
@@ -457,7 +458,7 @@ int plugin_chain_run_gc(const struct host_paths *env, const struct network *net,
 {
 	const bool is_ours = net->origin == NETWORK_OURS || net->origin == NETWORK_BUILTIN;
 	AUTO(conflist_clear) struct conflist conf = { 0 };
-	struct chain_call v = {
+	struct chain_call call = {
 		.env = env, .conf = &conf, .command = CNI_GC, .input.valid = valid
 	};
 	int r = conflist_parse(net->conf, &conf, e);
@@ -467,14 +468,14 @@ int plugin_chain_run_gc(const struct host_paths *env, const struct network *net,
 		return 0;
 	conf.versions[CNI_1_1_0] = true;
 	if (r == 0)
-		r = negotiate_cni_version(env, &conf, &v.version, e);
+		r = negotiate_cni_version(env, &conf, &call.version, e);
 	if (r < 0)
 		return err_wrap(e, r, "network %s", net->name);
 
 	/* Run GC of every plugin, even if one fails. */
-	for (size_t i = 0; v.version >= CNI_1_1_0 && i < conf.n; i++) {
+	for (size_t i = 0; call.version >= CNI_1_1_0 && i < conf.n; i++) {
 		struct err step = { 0 };
-		int next = chain_run_plugin(&v, i, NULL, NULL, &step);
+		int next = chain_run_plugin(&call, i, NULL, NULL, &step);
 
 		r = err_keep_first(r, e, next, &step);
 	}
@@ -485,13 +486,13 @@ int plugin_chain_run_gc(const struct host_paths *env, const struct network *net,
 int plugin_chain_run_status(const struct host_paths *env, const struct network *net, struct err *e)
 {
 	AUTO(conflist_clear) struct conflist conf = { 0 };
-	struct chain_call v = { .env = env, .conf = &conf, .command = CNI_STATUS };
+	struct chain_call call = { .env = env, .conf = &conf, .command = CNI_STATUS };
 	int r = conflist_parse(net->conf, &conf, e);
 
 	if (r == 0 && conf.versions[CNI_1_1_0])
-		r = negotiate_cni_version(env, &conf, &v.version, e);
-	if (r == 0 && v.version >= CNI_1_1_0)
-		r = run_plugins_in_order(&v, e);
+		r = negotiate_cni_version(env, &conf, &call.version, e);
+	if (r == 0 && call.version >= CNI_1_1_0)
+		r = run_plugins_in_order(&call, e);
 
 	return r < 0 ? err_wrap(e, r, "network %s", net->name) : 0;
 }
@@ -499,32 +500,32 @@ int plugin_chain_run_status(const struct host_paths *env, const struct network *
 /* ---- chain-repair ------------------------------------------------------------------- */
 
 /* Runs REPAIR or CHECK of plugin @i.  @found: gets the difference that it reports */
-static int chain_repair_plugin(struct chain_call *v, const struct cache_entry *entry, size_t i,
+static int chain_repair_plugin(struct chain_call *call, const struct cache_entry *entry, size_t i,
 			       enum repair_mode how, json_t *found, struct err *e)
 {
-	const char *type = v->conf->plugins[i].type, *difference;
+	const char *type = call->conf->plugins[i].type, *difference;
 	AUTO_JSON json_t *prev = NULL, *doc = NULL;
 	AUTO_FREE char *text = NULL;
 	struct err why = { 0 };
 	char path[PATH_MAX];
 	size_t len = 0;
-	int r = plugin_find(v->env, type, path, e);
+	int r = plugin_find(call->env, type, path, e);
 	const bool is_ours = r == 0 && plugin_is_heddle(path);
 
 	if (r < 0 || (!is_ours && how == REPAIR_OURS))
 		return r;
 	/* Results of the newest version have all data of the older ones. */
-	v->version = CNI_1_1_0;
-	if (!is_ours &&
-	    ((r = cni_version_for_result(v->env, v->conf, entry->result, &v->version, e)) < 0 ||
-	     v->version < CNI_0_4_0 || v->conf->disable_check))
+	call->version = CNI_1_1_0;
+	if (!is_ours && ((r = cni_version_for_result(call->env, call->conf, entry->result,
+						     &call->version, e)) < 0 ||
+			 call->version < CNI_0_4_0 || call->conf->disable_check))
 		return r;
-	v->command = is_ours && how != REPAIR_DRY_RUN ? CNI_REPAIR : CNI_CHECK;
-	r = convert_result_version(entry->result, v->version, &prev, &why);
-	v->input.prev = prev;
-	if (r == 0 && v->command == CNI_CHECK)
-		r = chain_run_plugin(v, i, NULL, NULL, &why);
-	else if (r == 0 && (r = chain_run_plugin(v, i, &text, &len, &why)) == 0 && len > 0)
+	call->command = is_ours && how != REPAIR_DRY_RUN ? CNI_REPAIR : CNI_CHECK;
+	r = convert_result_version(entry->result, call->version, &prev, &why);
+	call->input.prev = prev;
+	if (r == 0 && call->command == CNI_CHECK)
+		r = chain_run_plugin(call, i, NULL, NULL, &why);
+	else if (r == 0 && (r = chain_run_plugin(call, i, &text, &len, &why)) == 0 && len > 0)
 		r = jn_parse(text, len, &doc, &why);
 	difference = r < 0 && how == REPAIR_DRY_RUN && why.cni == CNI_E_CHECK
 			     ? (*why.details ? why.details : why.msg)
@@ -553,11 +554,11 @@ int plugin_chain_run_repair(const struct host_paths *env, const struct cache_ent
 					    .ifname = entry->ifname,
 					    .netns = cache_entry_netns(entry) };
 	const struct host_paths call_env = cache_entry_with_docker_env(env, entry);
-	struct chain_call v = { .env = &call_env,
-				.conf = &conf,
-				.a = &a,
-				.args = args,
-				.input.capability_args = entry->capability_args };
+	struct chain_call call = { .env = &call_env,
+				   .conf = &conf,
+				   .a = &a,
+				   .args = args,
+				   .input.capability_args = entry->capability_args };
 	int r;
 
 	if (!entry->conf || !entry->result)
@@ -568,7 +569,8 @@ int plugin_chain_run_repair(const struct host_paths *env, const struct cache_ent
 	for (size_t i = 0; i < conf.n; i++) {
 		struct err next = { 0 };
 
-		r = err_keep_first(r, e, chain_repair_plugin(&v, entry, i, how, ret, &next), &next);
+		r = err_keep_first(r, e, chain_repair_plugin(&call, entry, i, how, ret, &next),
+				   &next);
 	}
 
 	return r < 0 ? err_wrap(e, r, "network %s", entry->network) : 0;

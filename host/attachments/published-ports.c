@@ -216,7 +216,8 @@ static bool note_conflicting_listener(const struct publish_port *port, const str
 	struct port_search *s = data;
 	char who[SOCKET_OWNER_STRLEN];
 
-	if (l->keeper || l->is_local || *s->found.msg || is_port_reservation_socket(s->p, l->inode))
+	if (l->proxy_pid || l->is_local || *s->found.msg ||
+	    is_port_reservation_socket(s->p, l->inode))
 		return false;
 	socket_owner_describe(l->inode, who);
 	/* The DNS server for containers listens on an address of its own, which is not affected. */

@@ -299,15 +299,15 @@ static void reconcile_localnet_guard(struct reconcile_report *report)
 /* For the watcher it is no repair that the fast path follows other tools' rules. */
 static void reconcile_fastpath(const struct host_paths *env, struct reconcile_report *report)
 {
-	struct fastpath_request w = { .dry_run = report->how == REPAIR_DRY_RUN };
+	struct fastpath_request req = { .dry_run = report->how == REPAIR_DRY_RUN };
 	struct err why = { 0 };
-	const int r = fastpath_repair_host(env, &w, &why);
+	const int r = fastpath_repair_host(env, &req, &why);
 
-	if (r < 0 || (*w.change && report->how != REPAIR_OURS))
+	if (r < 0 || (*req.change && report->how != REPAIR_OURS))
 		(void)json_array_append_new(r < 0 ? report->failed : report->repaired,
 					    make_repair_report_row("this host", "fastpath", "",
 								   "state",
-								   r < 0 ? why.msg : w.change));
+								   r < 0 ? why.msg : req.change));
 }
 
 /* Docker containers that an earlier release's netd attached are in a separate cache. */

@@ -270,9 +270,10 @@ enum liveness_state cache_entry_check_liveness(const struct cache_entry *entry,
 	q.may_be_host = may_use_host_netns(entry);
 	q.earlier_boot |= has_earlier_boot_id(entry);
 	q.predates_boot = predates_boot(entry);
-	q.doubt = !*path			      ? "its cached result has no namespace"
-		  : netns_awaits_first_process(entry) ? "no process is in its namespace now"
-						      : NULL;
+	q.inconclusive_reason = !*path ? "its cached result has no namespace"
+				: netns_awaits_first_process(entry)
+					? "no process is in its namespace now"
+					: NULL;
 
 	return liveness_check(&q, ret);
 }
@@ -485,7 +486,7 @@ static int read_matching_cache_entries(DIR *dir, const char *network, const char
 {
 	AUTO_JSON json_t *known = json_object();
 	const struct dirent *file;
-	size_t room = 0;
+	size_t capacity = 0;
 	int r = 0;
 
 	while (r >= 0 && c->n < max && (errno = 0, file = readdir(dir))) {
@@ -496,7 +497,7 @@ static int read_matching_cache_entries(DIR *dir, const char *network, const char
 		r = cache_read_entry(dirfd(dir), file->d_name, known, &entry);
 		if (r <= 0 || !cache_entry_matches_filter(&entry, network, container))
 			continue;
-		c->entries = array_grow(c->entries, c->n, &room, sizeof(*c->entries));
+		c->entries = array_grow(c->entries, c->n, &capacity, sizeof(*c->entries));
 		c->entries[c->n++] = entry;
 		entry = (struct cache_entry){ 0 };
 	}

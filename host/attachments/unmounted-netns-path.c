@@ -29,7 +29,7 @@ struct netns_path {
 /* Allocated individually, because callers keep pointers to the paths. */
 static struct {
 	struct netns_path **v;
-	size_t n, room;
+	size_t n, capacity;
 	bool has_scanned; /* all namespaces have been opened */
 } netns_paths;
 
@@ -45,7 +45,7 @@ bool netns_path_add(int fd)
 	p->inode = st.st_ino;
 	p->fd = fd;
 	snprintf(p->path, sizeof(p->path), "/proc/%d/fd/%d", getpid(), fd);
-	netns_paths.v = array_grow(netns_paths.v, netns_paths.n, &netns_paths.room,
+	netns_paths.v = array_grow(netns_paths.v, netns_paths.n, &netns_paths.capacity,
 				   sizeof(struct netns_path *));
 	netns_paths.v[netns_paths.n++] = p;
 

@@ -37,7 +37,7 @@ void progress_bar_begin(struct progress *p, const char *what, size_t total)
 const char *progress_format_bar(const struct progress *p, size_t width, char *buf, size_t len)
 {
 	char count[48], bar[BAR_MAX + 1];
-	size_t used, room, full;
+	size_t used, bar_width, full;
 
 	snprintf(count, sizeof(count), "%zu/%zu", p->done, p->total);
 	used = strlen(p->what) + strlen("  []  ") + strlen(count);
@@ -45,15 +45,15 @@ const char *progress_format_bar(const struct progress *p, size_t width, char *bu
 		snprintf(buf, len, "%s  %s", p->what, count);
 		return buf;
 	}
-	room = width - used;
-	if (room > BAR_MAX)
-		room = BAR_MAX;
-	full = p->total > 0 ? room * p->done / p->total : room;
-	memset(bar, ' ', room);
+	bar_width = width - used;
+	if (bar_width > BAR_MAX)
+		bar_width = BAR_MAX;
+	full = p->total > 0 ? bar_width * p->done / p->total : bar_width;
+	memset(bar, ' ', bar_width);
 	memset(bar, '=', full);
-	if (full < room)
+	if (full < bar_width)
 		bar[full] = '>';
-	bar[room] = '\0';
+	bar[bar_width] = '\0';
 	snprintf(buf, len, "%s  [%s]  %s", p->what, bar, count);
 
 	return buf;

@@ -139,13 +139,13 @@ static int remove_dead_attachment(struct gc_context *c, struct inventory_endpoin
 		.netns = "",
 	};
 	struct host_paths call_env = *c->env;
-	AUTO_FD int lock = -1, turn = -1;
+	AUTO_FD int lock = -1, lock_fd = -1;
 	int r = 1;
 
 	if (*ep->container_id)
 		r = cache_try_lock_container(c->env, &lock, ep->container_id, e);
-	if (r <= 0 || !lock_attachment(ep->key, &turn) ||
-	    !inventory_confirm_endpoint_gone(c->env, c->usage, ep))
+	if (r <= 0 || !lock_attachment(ep->key, &lock_fd) ||
+	    !inventory_confirm_endpoint_gone(c->env, c->inventory, ep))
 		return r < 0 ? r : 0;
 	call_env.plugin_env.has_lock = true;
 	if (*ep->container_id && *ep->ifname &&
@@ -178,16 +178,17 @@ static int remove_dead_attachments(struct gc_context *c, struct inventory_endpoi
 }
 
 /* Removes the ADD records of containers that exited without a DEL and left nothing else behind. */
-static void remove_dead_attach_records(const struct attachment_inventory *u)
+static void remove_dead_attach_records(const struct attachment_inventory *inv)
 {
 	AUTO(attach_record_keys_clear) struct attach_record_keys keys = { 0 };
 
 	attach_record_list(NULL, &keys);
 	for (size_t i = 0; i < keys.n; i++) {
-		AUTO_FD int turn = -1;
+		AUTO_FD int lock_fd = -1;
 
-		if (!inventory_has_owner_key(u, keys.v[i]) && lock_attachment(keys.v[i], &turn) &&
-		    !inventory_has_newer_cni_add(u, keys.v[i]))
+		if (!inventory_has_owner_key(inv, keys.v[i]) &&
+		    lock_attachment(keys.v[i], &lock_fd) &&
+		    !inventory_has_newer_cni_add(inv, keys.v[i]))
 			liveness_remove_dead_record(keys.v[i], LIVENESS_ONE_NETNS);
 	}
 }
@@ -246,14 +247,14 @@ static bool needs_plugin_gc(const struct host_paths *env, const struct network *
 	return net->conf && net->origin != NETWORK_FOREIGN && !(*is_heddle && is_marked);
 }
 
-/* Runs CNI GC for @net; the valid attachments are those in @u that are not gone. */
+/* Runs CNI GC for @net; the valid attachments are those in @inv that are not gone. */
 static int run_plugin_gc(const struct host_paths *env, const struct network *net, bool is_heddle,
-			 const struct attachment_inventory *u, struct err *e)
+			 const struct attachment_inventory *inv, struct err *e)
 {
 	AUTO_JSON json_t *valid = json_array();
 	size_t n, i;
-	struct inventory_endpoint *const *v = inventory_network_endpoints(u, net->name, &n);
-	int r = inventory_check_ids_known(u, net->name, e);
+	struct inventory_endpoint *const *v = inventory_network_endpoints(inv, net->name, &n);
+	int r = inventory_check_ids_known(inv, net->name, e);
 
 	if (r < 0)
 		return r;
@@ -309,22 +310,22 @@ size_t gc_count_dead_attachments(const struct gc_context *c)
 {
 	size_t n = 0;
 
-	for (size_t i = 0; i < c->usage->n; i++)
-		n += c->usage->v[i]->state == INVENTORY_GONE;
+	for (size_t i = 0; i < c->inventory->n; i++)
+		n += c->inventory->v[i]->state == INVENTORY_GONE;
 
 	return n;
 }
 
 int gc_all_networks(struct gc_context *c, struct err *e)
 {
-	AUTO(inventory_clear_attachments) struct attachment_inventory u = { 0 };
+	AUTO(inventory_clear_attachments) struct attachment_inventory inv = { 0 };
 	AUTO(gc_resume_cni_adds) struct add_pause pause = ADD_PAUSE_NONE;
 	int64_t begin, until = 0; /* ms */
 	bool is_heddle;
 	struct err next;
-	int r = remove_dead_attachments(c, c->usage->v, c->usage->n, e);
+	int r = remove_dead_attachments(c, c->inventory->v, c->inventory->n, e);
 
-	remove_dead_attach_records(c->usage);
+	remove_dead_attach_records(c->inventory);
 	r = err_keep_first(r, e, prune_shared_nft_state(&next), &next);
 	for (size_t i = 0; i < c->store->n; i++) {
 		const struct network *net = &c->store->networks[i];
@@ -335,18 +336,18 @@ int gc_all_networks(struct gc_context *c, struct err *e)
 			continue;
 		if (pause.containers >= 0 && clock_ms() > until) {
 			gc_resume_cni_adds(&pause);
-			inventory_clear_attachments(&u);
+			inventory_clear_attachments(&inv);
 		}
 		if (pause.containers < 0) {
 			listed = gc_pause_cni_adds(c->env, &pause, &next);
 			begin = clock_ms();
 			if (listed == 0)
-				listed = inventory_load_attachments(c->env, c->store, &u, &next);
+				listed = inventory_load_attachments(c->env, c->store, &inv, &next);
 			until = clock_ms() + 2 * (clock_ms() - begin);
 		}
 		if (listed < 0)
 			return err_keep_first(r, e, listed, &next);
-		r = err_keep_first(r, e, run_plugin_gc(c->env, net, is_heddle, &u, &next), &next);
+		r = err_keep_first(r, e, run_plugin_gc(c->env, net, is_heddle, &inv, &next), &next);
 	}
 
 	return r;
@@ -359,7 +360,8 @@ int gc_one_network(struct gc_context *c, const struct network *net, struct add_p
 	bool is_heddle;
 	struct err next;
 	size_t n;
-	struct inventory_endpoint *const *v = inventory_network_endpoints(c->usage, net->name, &n);
+	struct inventory_endpoint *const *v =
+		inventory_network_endpoints(c->inventory, net->name, &n);
 	int r = remove_dead_attachments(c, v, n, e), done;
 
 	if (n > 0)

@@ -28,7 +28,7 @@ struct attachment_inventory;
 struct gc_context {
 	const struct host_paths *env; /* all borrowed */
 	const struct store *store;
-	const struct attachment_inventory *usage;
+	const struct attachment_inventory *inventory;
 	struct progress *progress; /* of gc_count_dead_attachments(), NULL: not shown */
 	bool only_own;		   /* run CNI GC only for heddle's networks */
 };

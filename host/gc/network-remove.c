@@ -28,37 +28,39 @@
 #include "lib/kernel/nl.h"
 #include "lib/network/conflist.h"
 
-int network_remover_open(struct network_remover *m, const struct host_paths *env, struct err *e)
+int network_remover_open(struct network_remover *remover, const struct host_paths *env,
+			 struct err *e)
 {
 	int r;
 
-	m->env = env;
-	m->lock = store_lock(env, e);
-	if (m->lock < 0)
-		return m->lock;
-	r = store_load(env, notice_warn_text, &m->store, e);
+	remover->env = env;
+	remover->lock = store_lock(env, e);
+	if (remover->lock < 0)
+		return remover->lock;
+	r = store_load(env, notice_warn_text, &remover->store, e);
 
-	return r < 0 ? r : inventory_load_attachments(env, &m->store, &m->usage, e);
+	return r < 0 ? r : inventory_load_attachments(env, &remover->store, &remover->inventory, e);
 }
 
-void network_remover_close(struct network_remover *m)
+void network_remover_close(struct network_remover *remover)
 {
-	if (m->store.n > 0)
-		store_fsync_conf_dir(m->env);
-	inventory_clear_attachments(&m->usage);
-	store_clear(&m->store);
-	if (m->lock >= 0)
-		close(m->lock);
-	*m = NETWORK_REMOVER_CLOSED;
+	if (remover->store.n > 0)
+		store_fsync_conf_dir(remover->env);
+	inventory_clear_attachments(&remover->inventory);
+	store_clear(&remover->store);
+	if (remover->lock >= 0)
+		close(remover->lock);
+	*remover = NETWORK_REMOVER_CLOSED;
 }
 
 /* ---- preconditions --------------------------------------------------------- */
 
-static int refuse_if_active_endpoints(const struct network_remover *m, const struct network *net,
-				      struct err *e)
+static int refuse_if_active_endpoints(const struct network_remover *remover,
+				      const struct network *net, struct err *e)
 {
 	size_t n;
-	struct inventory_endpoint *const *v = inventory_network_endpoints(&m->usage, net->name, &n);
+	struct inventory_endpoint *const *v =
+		inventory_network_endpoints(&remover->inventory, net->name, &n);
 	char alive[sizeof(e->msg)] = "";
 
 	for (size_t i = 0; i < n; i++)
@@ -71,24 +73,25 @@ static int refuse_if_active_endpoints(const struct network_remover *m, const str
 	return 0;
 }
 
-int network_remover_check(const struct network_remover *m, const struct network *net, struct err *e)
+int network_remover_check(const struct network_remover *remover, const struct network *net,
+			  struct err *e)
 {
 	if (network_is_predefined(net->name))
 		return err_msg(e, EPERM, "%s is a pre-defined network and cannot be removed",
 			       net->name);
 	if (net->file && access(net->file, F_OK) < 0 && errno == ENOENT)
 		return err_msg(e, ENOENT, "network %s not found", net->name);
-	for (size_t i = 0; net->config_only && i < m->store.n; i++) {
-		const char *from = m->store.networks[i].config_from;
+	for (size_t i = 0; net->config_only && i < remover->store.n; i++) {
+		const char *from = remover->store.networks[i].config_from;
 
 		if (!from || strcmp(from, net->name) != 0)
 			continue;
 		(void)err_msg(e, EBUSY, "configuration network \"%s\" is in use", net->name);
-		err_detail(e, "the network %s was made from it", m->store.networks[i].name);
+		err_detail(e, "the network %s was made from it", remover->store.networks[i].name);
 		return -EBUSY;
 	}
 
-	return refuse_if_active_endpoints(m, net, e);
+	return refuse_if_active_endpoints(remover, net, e);
 }
 
 /* ---- leases -------------------------------------------------------------- */
@@ -157,20 +160,23 @@ static int remove_vlan_parent(const struct store *s, const struct network *net, 
 	return strcmp(link.alias, VLAN_CREATED_ALIAS) == 0 ? link_del_async(nl, link.index, e) : 0;
 }
 
-int network_remover_remove(const struct network_remover *m, const struct network *net,
+int network_remover_remove(const struct network_remover *remover, const struct network *net,
 			   struct err *e)
 {
 	AUTO(gc_resume_cni_adds) struct add_pause pause = ADD_PAUSE_NONE;
-	struct gc_context c = { .env = m->env, .store = &m->store, .usage = &m->usage };
+	struct gc_context c = { .env = remover->env,
+				.store = &remover->store,
+				.inventory = &remover->inventory };
 	struct err why;
 	struct bridge_users users;
-	int r = network_remover_check(m, net, e);
+	int r = network_remover_check(remover, net, e);
 
 	if (r < 0)
 		return r;
 	lookup_log_remove(net->name);
-	if (net->origin == NETWORK_OURS && !net->config_only && is_cluster_network(m->env, net)) {
-		r = cluster_network_remove(m->env, net, m->force, e);
+	if (net->origin == NETWORK_OURS && !net->config_only &&
+	    is_cluster_network(remover->env, net)) {
+		r = cluster_network_remove(remover->env, net, remover->force, e);
 		/*
 		 * A global network may exist only on this host, if it was created while netd was
 		 * not running.
@@ -179,7 +185,7 @@ int network_remover_remove(const struct network_remover *m, const struct network
 			return r;
 	}
 	if (net->config_only || net->origin == NETWORK_FOREIGN ||
-	    draft_network_is_shadowed(m->env, net))
+	    draft_network_is_shadowed(remover->env, net))
 		return store_remove_network(net, e);
 
 	/*
@@ -197,12 +203,12 @@ int network_remover_remove(const struct network_remover *m, const struct network
 	else if (*users.stacked)
 		notice_warn("the bridge %s is kept: the interface %s is stacked on it", net->link,
 			    users.stacked);
-	if ((r = remove_vlan_parent(&m->store, net, e)) < 0 ||
+	if ((r = remove_vlan_parent(&remover->store, net, e)) < 0 ||
 	    (r = remove_empty_lease_dir(net, e)) < 0)
 		return r;
 	gc_resume_cni_adds(&pause);
-	podman_mirror_delete_backup(m->env, net->name);
-	hook_users_remove_network(m->env, net->name);
+	podman_mirror_delete_backup(remover->env, net->name);
+	hook_users_remove_network(remover->env, net->name);
 
 	return store_remove_network(net, e);
 }

@@ -23,7 +23,7 @@ struct err;
 struct network_remover {
 	const struct host_paths *env;
 	struct store store;
-	struct attachment_inventory usage;
+	struct attachment_inventory inventory;
 	int lock;
 	bool force; /* passed to cluster_network_remove() */
 };
@@ -31,8 +31,9 @@ struct network_remover {
 #define NETWORK_REMOVER_CLOSED ((struct network_remover){ .lock = -1 })
 
 /* Return: 0 or a negative errno; close it in any case. */
-int network_remover_open(struct network_remover *m, const struct host_paths *env, struct err *e);
-void network_remover_close(struct network_remover *m);
+int network_remover_open(struct network_remover *remover, const struct host_paths *env,
+			 struct err *e);
+void network_remover_close(struct network_remover *remover);
 
 /**
  * network_remover_check() - check that a network can be removed
@@ -40,12 +41,12 @@ void network_remover_close(struct network_remover *m);
  * Return: 0; -EPERM if it is predefined; -ENOENT if it is gone by now; -EBUSY if something is
  * attached to it, or a network was created from it.
  */
-int network_remover_check(const struct network_remover *m, const struct network *net,
+int network_remover_check(const struct network_remover *remover, const struct network *net,
 			  struct err *e);
 
 /**
  * network_remover_remove() - check and remove a network
- * @net:	of @m->store
+ * @net:	of @remover->store
  *
  * Removes the left-overs of dead attachments, then the bridge, unless it is
  * older than the network or has foreign ports, and last the file, so that a
@@ -54,7 +55,7 @@ int network_remover_check(const struct network_remover *m, const struct network 
  *
  * Return: 0; the error of network_remover_check(); the errno of removing.
  */
-int network_remover_remove(const struct network_remover *m, const struct network *net,
+int network_remover_remove(const struct network_remover *remover, const struct network *net,
 			   struct err *e);
 
 #endif

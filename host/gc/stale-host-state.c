@@ -200,15 +200,15 @@ static int scan_firewalld_zones(const struct firewall_scan *s, struct err *e)
 /* ---- both -------------------------------------------------------------------------- */
 
 /* Whether the candidate @item may belong to an attachment that is not gone. */
-static bool is_gc_candidate_in_use(const struct attachment_inventory *u, const json_t *item)
+static bool is_gc_candidate_in_use(const struct attachment_inventory *inv, const json_t *item)
 {
 	const char *container = json_text(item, "container");
 	struct ip_net source = { 0 };
 
 	if (!*container && ip_net_parse(json_text(item, "name"), &source) < 0)
 		return true;
-	for (size_t i = 0; i < u->n; i++) {
-		const struct inventory_endpoint *ep = u->v[i];
+	for (size_t i = 0; i < inv->n; i++) {
+		const struct inventory_endpoint *ep = inv->v[i];
 
 		if (ep->state == INVENTORY_GONE)
 			continue;
@@ -226,7 +226,7 @@ static bool is_gc_candidate_in_use(const struct attachment_inventory *u, const j
 static int find_stale_firewall_rules(const struct host_paths *env, const struct store *store,
 				     json_t *gone, struct err *e)
 {
-	AUTO(inventory_clear_attachments) struct attachment_inventory usage = { 0 };
+	AUTO(inventory_clear_attachments) struct attachment_inventory inventory = { 0 };
 	AUTO_JSON json_t *found = json_array();
 	const struct firewall_scan s = { .env = env, .store = store, .found = found };
 	json_t *item;
@@ -250,9 +250,9 @@ static int find_stale_firewall_rules(const struct host_paths *env, const struct 
 	 * List attachments after rules: an ADD creates the interface first, so a new rule has an
 	 * owner.
 	 */
-	r = inventory_load_attachments(env, store, &usage, e);
+	r = inventory_load_attachments(env, store, &inventory, e);
 	json_array_foreach(found, i, item)
-		if (r == 0 && !is_gc_candidate_in_use(&usage, item))
+		if (r == 0 && !is_gc_candidate_in_use(&inventory, item))
 			(void)json_array_append(gone, item);
 
 	return r;
@@ -290,7 +290,7 @@ static int remove_stale_firewall_rule(const struct host_paths *env, const json_t
 							  json_text(item, "name"), NULL },
 				   "", &end, e);
 	if (r == 0 && end.status != 0)
-		r = err_msg(e, EIO, "firewalld: %.400s", end.said);
+		r = err_msg(e, EIO, "firewalld: %.400s", end.errors);
 
 	return r < 0 ? r : 1;
 }

@@ -29,14 +29,14 @@ struct refusal {
 /* The report about one direction. */
 struct report {
 	const struct network *net;
-	const struct attachment_inventory *usage;
+	const struct attachment_inventory *inventory;
 	enum allow_direction direction;
 	struct nl *route, *nft;
 	struct allow_list list, suggested;
 	struct lookup_record *lookups;
 	size_t n_lookups;
 	struct refusal *refusals;
-	size_t n, room;
+	size_t n, capacity;
 	uint8_t family; /* of the set that is being read */
 	bool has_port;
 	json_t *rows; /* borrowed */
@@ -68,7 +68,7 @@ static int collect_refusal(const struct nft_elem *elem, void *data)
 	memcpy(is_egress ? x.peer.b : x.container.b, elem->key.b + size, size);
 	if (p->has_port)
 		x.port = (uint16_t)(rest[4] << 8 | rest[5]);
-	p->refusals = array_grow(p->refusals, p->n, &p->room, sizeof(x));
+	p->refusals = array_grow(p->refusals, p->n, &p->capacity, sizeof(x));
 	p->refusals[p->n++] = x;
 
 	return 0;
@@ -108,7 +108,7 @@ static const char *find_container_name(const struct report *p, const struct ip_a
 {
 	size_t n;
 	struct inventory_endpoint *const *v =
-		inventory_network_endpoints(p->usage, p->net->name, &n);
+		inventory_network_endpoints(p->inventory, p->net->name, &n);
 
 	for (size_t i = 0; i < n; i++)
 		for (size_t k = 0; k < v[i]->n_ips; k++)
@@ -228,7 +228,7 @@ static int add_direction(struct report *p, json_t *lists, struct err *e)
 }
 
 int allow_refusals_add_to_inspect(const struct network *net,
-				  const struct attachment_inventory *usage, json_t *doc,
+				  const struct attachment_inventory *inventory, json_t *doc,
 				  struct err *e)
 {
 	AUTO_JSON json_t *lists =
@@ -238,7 +238,9 @@ int allow_refusals_add_to_inspect(const struct network *net,
 
 	for (enum allow_direction d = ALLOW_EGRESS; d <= ALLOW_INGRESS; d++) {
 		AUTO(report_clear)
-		struct report p = { .net = net, .usage = usage, .direction = d, .rows = rows };
+		struct report p = {
+			.net = net, .inventory = inventory, .direction = d, .rows = rows
+		};
 		const int r = add_direction(&p, lists, e);
 
 		if (r < 0)

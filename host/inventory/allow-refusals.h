@@ -17,7 +17,7 @@ struct network;
  * Return: 0; or a negative errno, such as -EPERM for a user other than root.
  */
 int allow_refusals_add_to_inspect(const struct network *net,
-				  const struct attachment_inventory *usage, json_t *doc,
+				  const struct attachment_inventory *inventory, json_t *doc,
 				  struct err *e);
 
 #endif

@@ -10,48 +10,47 @@
 #include "lib/base/json-reader.h"
 #include "lib/firewall/dnat.h"
 
-struct inventory_endpoint *const *inventory_network_endpoints(const struct attachment_inventory *u,
-							      const char *network, size_t *n)
+struct inventory_endpoint *const *
+inventory_network_endpoints(const struct attachment_inventory *inv, const char *network, size_t *n)
 {
-	size_t from = 0, to = u->n;
+	size_t from = 0, to = inv->n;
 
 	/* Binary search for the network's first endpoint; see compare_endpoint_names(). */
 	while (from < to) {
 		const size_t middle = from + (to - from) / 2;
-		int r = natural_cmp(u->v[middle]->network, network);
+		int r = natural_cmp(inv->v[middle]->network, network);
 
 		if (r == 0)
-			r = strcmp(u->v[middle]->network, network);
+			r = strcmp(inv->v[middle]->network, network);
 		if (r < 0)
 			from = middle + 1;
 		else
 			to = middle;
 	}
-	while (to < u->n && strcmp(u->v[to]->network, network) == 0)
+	while (to < inv->n && strcmp(inv->v[to]->network, network) == 0)
 		to++;
 	*n = to - from;
 
-	return *n > 0 ? &u->v[from] : NULL;
+	return *n > 0 ? &inv->v[from] : NULL;
 }
 
-size_t inventory_count_endpoints(const struct attachment_inventory *u, const char *network)
+size_t inventory_count_endpoints(const struct attachment_inventory *inv, const char *network)
 {
 	size_t n;
 
-	(void)inventory_network_endpoints(u, network, &n);
+	(void)inventory_network_endpoints(inv, network, &n);
 
 	return n;
 }
 
 /* Returns the first endpoint in state @wanted or, with @other, the first in any other state. */
-static const struct inventory_endpoint *find_endpoint_by_state(const struct attachment_inventory *u,
-							       const char *network,
-							       enum inventory_state wanted,
-							       bool other)
+static const struct inventory_endpoint *
+find_endpoint_by_state(const struct attachment_inventory *inv, const char *network,
+		       enum inventory_state wanted, bool other)
 {
-	size_t n = u->n;
-	struct inventory_endpoint *const *v = network ? inventory_network_endpoints(u, network, &n)
-						      : u->v;
+	size_t n = inv->n;
+	struct inventory_endpoint *const *v =
+		network ? inventory_network_endpoints(inv, network, &n) : inv->v;
 
 	for (size_t i = 0; i < n; i++)
 		if ((v[i]->state == wanted) != other)
@@ -61,22 +60,22 @@ static const struct inventory_endpoint *find_endpoint_by_state(const struct atta
 }
 
 const struct inventory_endpoint *
-inventory_find_endpoint_in_use(const struct attachment_inventory *u, const char *network)
+inventory_find_endpoint_in_use(const struct attachment_inventory *inv, const char *network)
 {
-	return find_endpoint_by_state(u, network, INVENTORY_GONE, true);
+	return find_endpoint_by_state(inv, network, INVENTORY_GONE, true);
 }
 
-const struct inventory_endpoint *inventory_find_live_endpoint(const struct attachment_inventory *u,
-							      const char *network)
+const struct inventory_endpoint *
+inventory_find_live_endpoint(const struct attachment_inventory *inv, const char *network)
 {
-	return find_endpoint_by_state(u, network, INVENTORY_ALIVE, false);
+	return find_endpoint_by_state(inv, network, INVENTORY_ALIVE, false);
 }
 
-int inventory_check_ids_known(const struct attachment_inventory *u, const char *network,
+int inventory_check_ids_known(const struct attachment_inventory *inv, const char *network,
 			      struct err *e)
 {
 	size_t n;
-	struct inventory_endpoint *const *v = inventory_network_endpoints(u, network, &n);
+	struct inventory_endpoint *const *v = inventory_network_endpoints(inv, network, &n);
 
 	for (size_t i = 0; i < n; i++)
 		if (v[i]->state != INVENTORY_GONE && *v[i]->container_id == '\0')
@@ -91,7 +90,8 @@ int inventory_check_ids_known(const struct attachment_inventory *u, const char *
 
 bool inventory_is_endpoint_listed(const struct inventory_endpoint *ep)
 {
-	return !ep->past && (strcmp(ep->ifname, "lo") != 0 || strcmp(ep->network, "none") == 0);
+	return !ep->from_earlier_boot &&
+	       (strcmp(ep->ifname, "lo") != 0 || strcmp(ep->network, "none") == 0);
 }
 
 struct publish_port *inventory_published_ports(const struct inventory_endpoint *ep, size_t *n)

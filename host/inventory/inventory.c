@@ -105,15 +105,15 @@ static int compare_endpoint_keys(const void *a, const void *b)
 	return memcmp(a, b, OWNER_KEY_LEN);
 }
 
-bool inventory_has_owner_key(const struct attachment_inventory *u, const char *key)
+bool inventory_has_owner_key(const struct attachment_inventory *inv, const char *key)
 {
-	return tfind(key, &u->by_key, compare_endpoint_keys) != NULL;
+	return tfind(key, &inv->by_key, compare_endpoint_keys) != NULL;
 }
 
-static struct inventory_endpoint *get_endpoint_by_key(struct attachment_inventory *u,
+static struct inventory_endpoint *get_endpoint_by_key(struct attachment_inventory *inv,
 						      const char *key)
 {
-	struct inventory_endpoint **found = tfind(key, &u->by_key, compare_endpoint_keys), *ep;
+	struct inventory_endpoint **found = tfind(key, &inv->by_key, compare_endpoint_keys), *ep;
 
 	if (found)
 		return *found;
@@ -127,15 +127,15 @@ static struct inventory_endpoint *get_endpoint_by_key(struct attachment_inventor
 	ep->name = xstrdup("");
 	ep->netns = xstrdup("");
 	ep->traces = json_array();
-	(void)xcheck_alloc(tsearch(ep, &u->by_key, compare_endpoint_keys));
-	u->v = array_grow(u->v, u->n, &u->room, sizeof(struct inventory_endpoint *));
-	u->v[u->n++] = ep;
+	(void)xcheck_alloc(tsearch(ep, &inv->by_key, compare_endpoint_keys));
+	inv->v = array_grow(inv->v, inv->n, &inv->capacity, sizeof(struct inventory_endpoint *));
+	inv->v[inv->n++] = ep;
 
 	return ep;
 }
 
 /* Finds or creates the endpoint of an attachment. */
-static struct inventory_endpoint *find_or_create_endpoint(struct attachment_inventory *u,
+static struct inventory_endpoint *find_or_create_endpoint(struct attachment_inventory *inv,
 							  const char *network,
 							  const char *container_id,
 							  const char *ifname)
@@ -144,16 +144,16 @@ static struct inventory_endpoint *find_or_create_endpoint(struct attachment_inve
 	struct owner owner;
 
 	owner_init_attachment_tags(&owner, network, container_id, ifname);
-	ep = get_endpoint_by_key(u, owner.tag);
+	ep = get_endpoint_by_key(inv, owner.tag);
 	set_endpoint_names(ep, &owner, network, container_id, ifname);
 
 	return ep;
 }
 
 /* Whether the owner tag @tag belongs to a network that is being listed. */
-static bool is_tag_of_listed_network(const struct attachment_inventory *u, const char *tag)
+static bool is_tag_of_listed_network(const struct attachment_inventory *inv, const char *tag)
 {
-	return !u->only || owner_tag_matches_network(&u->owner, tag, strlen(tag));
+	return !inv->only || owner_tag_matches_network(&inv->owner, tag, strlen(tag));
 }
 
 /* Returns the names in an owner tag.  A moved host device has "was NAME for " before them. */
@@ -165,11 +165,11 @@ static const char *names_in_owner_tag(const char *tag)
 }
 
 /* Finds or creates the endpoint of an owner tag, from an nftables comment or an interface alias. */
-static struct inventory_endpoint *get_endpoint_by_owner_tag(struct attachment_inventory *u,
+static struct inventory_endpoint *get_endpoint_by_owner_tag(struct attachment_inventory *inv,
 							    const char *tag)
 {
 	char words[OWNER_TAG_SIZE], guess[IFNAMSIZ], *rest = words;
-	struct inventory_endpoint *ep = get_endpoint_by_key(u, tag);
+	struct inventory_endpoint *ep = get_endpoint_by_key(inv, tag);
 	const char *network, *container_id, *ifname;
 	struct owner owner;
 
@@ -206,12 +206,12 @@ static struct inventory_endpoint *get_endpoint_by_owner_tag(struct attachment_in
 	return ep;
 }
 
-void inventory_clear_attachments(struct attachment_inventory *u)
+void inventory_clear_attachments(struct attachment_inventory *inv)
 {
-	for (size_t i = 0; i < u->n; i++) {
-		struct inventory_endpoint *ep = u->v[i];
+	for (size_t i = 0; i < inv->n; i++) {
+		struct inventory_endpoint *ep = inv->v[i];
 
-		tdelete(ep, &u->by_key, compare_endpoint_keys);
+		tdelete(ep, &inv->by_key, compare_endpoint_keys);
 		free(ep->network);
 		free(ep->container_id);
 		free(ep->ifname);
@@ -223,10 +223,10 @@ void inventory_clear_attachments(struct attachment_inventory *u)
 		json_decref(ep->traces);
 		free(ep);
 	}
-	free(u->v);
-	cache_clear(&u->cache);
-	docker_endpoint_list_clear(&u->docker_endpoints);
-	*u = (struct attachment_inventory){ 0 };
+	free(inv->v);
+	cache_clear(&inv->cache);
+	docker_endpoint_list_clear(&inv->docker_endpoints);
+	*inv = (struct attachment_inventory){ 0 };
 }
 
 /* ---- records: the cached results of libcni ------------------------------------------------------ */
@@ -241,15 +241,15 @@ static bool is_endpoint_interface(const struct cni_result *res, int i,
 			 strcmp(res->ifaces[i].name, ep->inside ? ep->inside : ep->ifname) == 0);
 }
 
-static int load_cached_results(const struct host_paths *env, struct attachment_inventory *u,
+static int load_cached_results(const struct host_paths *env, struct attachment_inventory *inv,
 			       struct err *e)
 {
-	int r = cache_load_attachments(env, u->only, NULL, &u->cache, e);
+	int r = cache_load_attachments(env, inv->only, NULL, &inv->cache, e);
 
-	for (size_t k = 0; k < u->cache.n && r == 0; k++) {
-		const struct cache_entry *entry = &u->cache.entries[k];
+	for (size_t k = 0; k < inv->cache.n && r == 0; k++) {
+		const struct cache_entry *entry = &inv->cache.entries[k];
 		AUTO(cni_result_clear) struct cni_result res = { 0 };
-		struct inventory_endpoint *ep = find_or_create_endpoint(u, entry->network,
+		struct inventory_endpoint *ep = find_or_create_endpoint(inv, entry->network,
 									entry->container_id,
 									entry->ifname);
 		const char *name = cache_entry_container_name(entry);
@@ -385,9 +385,9 @@ static void add_ipam_data_dirs(json_t *dirs, const json_t *conf)
 }
 
 static int load_all_leases(const struct host_paths *env, const struct store *s,
-			   struct attachment_inventory *u, struct err *e)
+			   struct attachment_inventory *inv, struct err *e)
 {
-	struct lease_scan w = { .u = u, .s = s };
+	struct lease_scan w = { .u = inv, .s = s };
 	AUTO_JSON json_t *dirs = json_object();
 	AUTO_FREE char *usual = xasprintf("%s/networks", env->cache_dir);
 	const struct dirent *d;
@@ -399,8 +399,8 @@ static int load_all_leases(const struct host_paths *env, const struct store *s,
 		return err_msg(e, EINVAL, "the path %s is not UTF-8", usual);
 	for (size_t i = 0; i < s->n; i++)
 		add_ipam_data_dirs(dirs, s->networks[i].conf);
-	for (size_t i = 0; i < u->cache.n; i++)
-		add_ipam_data_dirs(dirs, u->cache.entries[i].conf);
+	for (size_t i = 0; i < inv->cache.n; i++)
+		add_ipam_data_dirs(dirs, inv->cache.entries[i].conf);
 	lease_read_host_ids(&w.host);
 	json_object_foreach(dirs, path, value) {
 		AUTO_DIR DIR *dir = NULL;
@@ -408,8 +408,8 @@ static int load_all_leases(const struct host_paths *env, const struct store *s,
 		if (r < 0 || (r = open_dir_if_exists(AT_FDCWD, path, &dir, e)) < 0 || !dir)
 			continue;
 		w.data_dir = path;
-		if (u->only) {
-			r = load_network_leases(&w, dirfd(dir), u->only, e);
+		if (inv->only) {
+			r = load_network_leases(&w, dirfd(dir), inv->only, e);
 			continue;
 		}
 		while (r == 0 && (errno = 0, d = readdir(dir)))
@@ -428,21 +428,21 @@ static int load_all_leases(const struct host_paths *env, const struct store *s,
  * Adds a Docker container that an earlier release's netd attached, without a cached result.
  * heddle-docker keeps a record of it, and holds its addresses, until it stops.
  */
-static void add_legacy_docker_endpoint(struct attachment_inventory *u,
+static void add_legacy_docker_endpoint(struct attachment_inventory *inv,
 				       const struct docker_endpoint *record)
 {
 	const struct ip_net *const ips[] = { &record->ipv4, &record->ipv6 };
 	char id[PREALLOC_ID_LEN];
 
 	if (!record->is_adopted || !*record->network ||
-	    (u->only && strcmp(record->network, u->only) != 0))
+	    (inv->only && strcmp(record->network, inv->only) != 0))
 		return;
 	for (size_t i = 0; i < ARRAY_SIZE(ips); i++) {
 		struct inventory_endpoint *ep;
 
 		if (!ip_is_set(&ips[i]->addr))
 			continue;
-		ep = find_or_create_endpoint(u, record->network,
+		ep = find_or_create_endpoint(inv, record->network,
 					     prealloc_owner_id(&ips[i]->addr, id), PREALLOC_IFNAME);
 		endpoint_add_ip(ep, ips[i]);
 		ep->old = true;
@@ -452,11 +452,11 @@ static void add_legacy_docker_endpoint(struct attachment_inventory *u,
 	}
 }
 
-static void load_docker_endpoint_records(struct attachment_inventory *u)
+static void load_docker_endpoint_records(struct attachment_inventory *inv)
 {
-	docker_endpoint_list_load(&u->docker_endpoints);
-	for (size_t i = 0; i < u->docker_endpoints.n; i++)
-		add_legacy_docker_endpoint(u, u->docker_endpoints.v[i]);
+	docker_endpoint_list_load(&inv->docker_endpoints);
+	for (size_t i = 0; i < inv->docker_endpoints.n; i++)
+		add_legacy_docker_endpoint(inv, inv->docker_endpoints.v[i]);
 }
 
 /* ---- records: owner tags in the kernel (owner-tag.h) ----------------------- */
@@ -537,22 +537,22 @@ static bool match_attachment_tag(const char *tag, size_t len, const void *data)
 	       !is_network_wide_tag(tag) && !is_legacy_docker_tag(tag);
 }
 
-static int load_nft_elements(struct attachment_inventory *u, struct nl *nl,
+static int load_nft_elements(struct attachment_inventory *inv, struct nl *nl,
 			     const struct ruleset *rs, struct err *e)
 {
-	const struct element_filter wanted = { .match = match_attachment_tag, .data = u };
+	const struct element_filter wanted = { .match = match_attachment_tag, .data = inv };
 	AUTO(owned_elements_clear) struct owned_elements found = { 0 };
 	int r = owned_elements_find(nl, rs->sets, wanted, &found, e);
 
 	for (size_t i = 0; r == 0 && i < found.n; i++) {
-		const struct owned_element *c = &found.list[i];
-		struct inventory_endpoint *ep = get_endpoint_by_owner_tag(u, c->tag);
+		const struct owned_element *el = &found.list[i];
+		struct inventory_endpoint *ep = get_endpoint_by_owner_tag(inv, el->tag);
 		char key[NFT_KEY_STRLEN];
 
-		owned_elements_append_value(&ep->elements, c->set, &c->key, NULL);
-		add_port_from_dnat_element(ep, c);
-		r = endpoint_add_resource(ep, "element", nft_key_str(c->set, &c->key, key),
-					  c->set->name, e);
+		owned_elements_append_value(&ep->elements, el->set, &el->key, NULL);
+		add_port_from_dnat_element(ep, el);
+		r = endpoint_add_resource(ep, "element", nft_key_str(el->set, &el->key, key),
+					  el->set->name, e);
 	}
 
 	return r;
@@ -562,15 +562,15 @@ static int load_nft_elements(struct attachment_inventory *u, struct nl *nl,
  * Adds the ports of rootless containers, which are forwarded only while the user's process holds
  * them (libexec/users/port-forward.h).
  */
-static int load_rootless_ports(struct attachment_inventory *u, struct nl *nl, struct err *e)
+static int load_rootless_ports(struct attachment_inventory *inv, struct nl *nl, struct err *e)
 {
-	const struct element_filter wanted = { .match = match_attachment_tag, .data = u };
+	const struct element_filter wanted = { .match = match_attachment_tag, .data = inv };
 	AUTO(owned_elements_clear) struct owned_elements found = { 0 };
 	int r = owned_elements_find(nl, rootless_container_sets, wanted, &found, e);
 
 	for (size_t i = 0; i < found.n; i++)
-		for (size_t k = 0; k < u->n; k++) {
-			struct inventory_endpoint *ep = u->v[k];
+		for (size_t k = 0; k < inv->n; k++) {
+			struct inventory_endpoint *ep = inv->v[k];
 
 			if (ep->entry && !ep->ports &&
 			    strncmp(found.list[i].tag, ep->key, OWNER_KEY_LEN) == 0)
@@ -582,7 +582,7 @@ static int load_rootless_ports(struct attachment_inventory *u, struct nl *nl, st
 }
 
 /* Adds the endpoints that own ifb devices or nftables elements. */
-static int load_ifbs_and_nft_elements(struct attachment_inventory *u, struct err *e)
+static int load_ifbs_and_nft_elements(struct attachment_inventory *inv, struct err *e)
 {
 	AUTO(nl_closep) struct nl *route = NULL, *nft = NULL;
 	AUTO(link_list_clear) struct link_list links = { 0 };
@@ -597,8 +597,9 @@ static int load_ifbs_and_nft_elements(struct attachment_inventory *u, struct err
 		if (strncmp(links.list[i].name, IFB_PREFIX, strlen(IFB_PREFIX)) == 0 &&
 		    strcmp(links.list[i].kind, "ifb") == 0 &&
 		    owner_tag_to_ifname(links.list[i].alias, strlen(links.list[i].alias), name) &&
-		    is_tag_of_listed_network(u, links.list[i].alias))
-			r = endpoint_add_resource(get_endpoint_by_owner_tag(u, links.list[i].alias),
+		    is_tag_of_listed_network(inv, links.list[i].alias))
+			r = endpoint_add_resource(get_endpoint_by_owner_tag(inv,
+									    links.list[i].alias),
 						  "interface", links.list[i].name, NULL, e);
 	if (r < 0)
 		return r;
@@ -608,11 +609,11 @@ static int load_ifbs_and_nft_elements(struct attachment_inventory *u, struct err
 	if (r == -EOPNOTSUPP) /* a kernel without nf_tables has no elements */
 		return 0;
 	if (r >= 0)
-		r = load_nft_elements(u, nft, &ruleset_inet, e);
+		r = load_nft_elements(inv, nft, &ruleset_inet, e);
 	if (r >= 0)
-		r = load_nft_elements(u, nft, &ruleset_bridge, e);
+		r = load_nft_elements(inv, nft, &ruleset_bridge, e);
 	if (r >= 0)
-		r = load_rootless_ports(u, nft, e);
+		r = load_rootless_ports(inv, nft, e);
 
 	return ignore_eperm_if_rootless(r);
 }
@@ -629,7 +630,7 @@ struct veth_ends {
 		struct inventory_endpoint *ep;
 		bool is_peer; /* found as the peer of the host's end, not by a tag of its own */
 	} * v;
-	size_t n, room;
+	size_t n, capacity;
 };
 
 struct netns_scan {
@@ -645,7 +646,7 @@ struct netns_scan {
 
 static void veth_ends_append(struct veth_ends *ends, struct veth_end end)
 {
-	ends->v = array_grow(ends->v, ends->n, &ends->room, sizeof(*ends->v));
+	ends->v = array_grow(ends->v, ends->n, &ends->capacity, sizeof(*ends->v));
 	ends->v[ends->n++] = end;
 }
 
@@ -834,10 +835,10 @@ static int scan_netns_links(int fd, const char *path, void *data, struct err *e)
 }
 
 /* Scans the host's namespace first, as its veth ends identify those in the other namespaces. */
-static int scan_all_namespaces(struct attachment_inventory *u, struct err *e)
+static int scan_all_namespaces(struct attachment_inventory *inv, struct err *e)
 {
 	AUTO_FD int host = netns_open_self(e);
-	struct netns_scan s = { .u = u, .host = host };
+	struct netns_scan s = { .u = inv, .host = host };
 	int r = host < 0 ? host : scan_netns_links(host, "/proc/self/ns/net", &s, e);
 
 	if (s.pairs.n > 0)
@@ -886,8 +887,9 @@ static void check_endpoint_liveness(struct inventory_endpoint *ep, struct livene
 			q.ip = &ep->ips[0].addr;
 		(void)cache_entry_check_liveness(ep->entry, &q, &l);
 	} else {
-		q.doubt = reason_maybe_in_use(ep, has_results);
-		q.ip = ep->n_ips > 0 && !q.doubt && !ep->stale ? &ep->ips[0].addr : NULL;
+		q.inconclusive_reason = reason_maybe_in_use(ep, has_results);
+		q.ip = ep->n_ips > 0 && !q.inconclusive_reason && !ep->stale ? &ep->ips[0].addr
+									     : NULL;
 		(void)liveness_check(&q, &l);
 	}
 	set_endpoint_state(ep, states[l.state], l.why);
@@ -905,14 +907,14 @@ static enum attachment_origin find_endpoint_origin(const struct inventory_endpoi
 										    : ORIGIN_HEDDLE;
 }
 
-static void set_endpoint_states(struct attachment_inventory *u, const struct host_paths *env)
+static void set_endpoint_states(struct attachment_inventory *inv, const struct host_paths *env)
 {
 	AUTO_FREE char *path = xasprintf("%s/results", env->cache_dir);
 	AUTO(liveness_scan_clear) struct liveness_scan scan = { 0 };
 	const bool has_results = access(path, X_OK) == 0;
 
-	for (size_t i = 0; i < u->n; i++) {
-		struct inventory_endpoint *ep = u->v[i];
+	for (size_t i = 0; i < inv->n; i++) {
+		struct inventory_endpoint *ep = inv->v[i];
 
 		if (ep->old && !ep->linked)
 			set_endpoint_state(ep, INVENTORY_ALIVE, "Docker has not stopped it");
@@ -921,8 +923,9 @@ static void set_endpoint_states(struct attachment_inventory *u, const struct hos
 		else
 			check_endpoint_liveness(ep, &scan, has_results);
 		ep->origin = find_endpoint_origin(ep);
-		ep->past = ep->state == INVENTORY_GONE &&
-			   (ep->stale || (ep->entry && cache_entry_is_before_boot(ep->entry)));
+		ep->from_earlier_boot =
+			ep->state == INVENTORY_GONE &&
+			(ep->stale || (ep->entry && cache_entry_is_before_boot(ep->entry)));
 	}
 }
 
@@ -954,23 +957,24 @@ int inventory_load_attachments(const struct host_paths *env, const struct store 
 int inventory_load_network(const struct host_paths *env, const struct store *s, const char *network,
 			   struct attachment_inventory *ret, struct err *e)
 {
-	AUTO(inventory_clear_attachments) struct attachment_inventory u = { .only = network };
+	AUTO(inventory_clear_attachments) struct attachment_inventory inv = { .only = network };
 	struct timespec now = { 0 };
 	int r;
 
 	(void)clock_gettime(CLOCK_REALTIME_COARSE, &now);
-	u.taken = (int64_t)now.tv_sec * 1000000000 + now.tv_nsec;
+	inv.taken = (int64_t)now.tv_sec * 1000000000 + now.tv_nsec;
 	if (network)
-		owner_init_network(&u.owner, network);
-	if ((r = load_cached_results(env, &u, e)) < 0 || (r = load_all_leases(env, s, &u, e)) < 0 ||
-	    (r = load_ifbs_and_nft_elements(&u, e)) < 0 || (r = scan_all_namespaces(&u, e)) < 0)
+		owner_init_network(&inv.owner, network);
+	if ((r = load_cached_results(env, &inv, e)) < 0 ||
+	    (r = load_all_leases(env, s, &inv, e)) < 0 ||
+	    (r = load_ifbs_and_nft_elements(&inv, e)) < 0 || (r = scan_all_namespaces(&inv, e)) < 0)
 		return r;
-	load_docker_endpoint_records(&u);
-	set_endpoint_states(&u, env);
-	if (u.n > 0)
-		qsort(u.v, u.n, sizeof(struct inventory_endpoint *), compare_endpoint_names);
-	*ret = u;
-	u = (struct attachment_inventory){ 0 };
+	load_docker_endpoint_records(&inv);
+	set_endpoint_states(&inv, env);
+	if (inv.n > 0)
+		qsort(inv.v, inv.n, sizeof(struct inventory_endpoint *), compare_endpoint_names);
+	*ret = inv;
+	inv = (struct attachment_inventory){ 0 };
 
 	return 0;
 }

@@ -76,9 +76,9 @@ struct inventory_endpoint {
 	bool stale;			/* it has a lease from an earlier boot */
 	bool reserved;			/* it has a lease that is a reservation */
 	bool linked;			/* an interface has its owner tag */
-	bool old;   /* a Docker endpoint that an earlier release's netd created */
-	bool past;  /* it is gone, and was made before this boot */
-	bool ended; /* garbage collection has removed it */
+	bool old;		/* a Docker endpoint that an earlier release's netd created */
+	bool from_earlier_boot; /* it is gone, and was made before this boot */
+	bool ended;		/* garbage collection has removed it */
 	enum attachment_origin origin;
 	enum inventory_state state;
 	char why[256]; /* for display: the reason for the state */
@@ -106,7 +106,7 @@ struct attachment_inventory {
 	struct cache cache;
 	struct docker_endpoint_list docker_endpoints;
 	struct inventory_endpoint **v; /* sorted by network, container name and interface */
-	size_t n, room;
+	size_t n, capacity;
 	void *by_key;	    /* of tsearch() */
 	int64_t taken;	    /* when the listing began: ns of CLOCK_REALTIME_COARSE, as file times */
 	const char *only;   /* the network whose records are read, NULL: all */
@@ -124,7 +124,7 @@ struct attachment_inventory {
  */
 int inventory_load_attachments(const struct host_paths *env, const struct store *s,
 			       struct attachment_inventory *ret, struct err *e);
-void inventory_clear_attachments(struct attachment_inventory *u);
+void inventory_clear_attachments(struct attachment_inventory *inv);
 
 /* As inventory_load_attachments(), but reads only the records of @network, which is borrowed. */
 int inventory_load_network(const struct host_paths *env, const struct store *s, const char *network,
@@ -133,41 +133,41 @@ int inventory_load_network(const struct host_paths *env, const struct store *s, 
 /*
  * The endpoints of a network, which are adjacent.  Return: the first of @n; NULL if there are none.
  */
-struct inventory_endpoint *const *inventory_network_endpoints(const struct attachment_inventory *u,
-							      const char *network, size_t *n);
+struct inventory_endpoint *const *
+inventory_network_endpoints(const struct attachment_inventory *inv, const char *network, size_t *n);
 
 /**
  * inventory_confirm_endpoint_gone() - check again that an endpoint is gone
  *
  * Call it under the container's and the attachment's locks before removing stale state: an engine
- * may have restarted the container since @u was loaded.
+ * may have restarted the container since @inv was loaded.
  */
 bool inventory_confirm_endpoint_gone(const struct host_paths *env,
-				     const struct attachment_inventory *u,
+				     const struct attachment_inventory *inv,
 				     const struct inventory_endpoint *ep);
 
-/* Whether @u has an endpoint with that key. */
-bool inventory_has_owner_key(const struct attachment_inventory *u, const char *key);
+/* Whether @inv has an endpoint with that key. */
+bool inventory_has_owner_key(const struct attachment_inventory *inv, const char *key);
 
-/* Whether an ADD of the attachment @key has finished since the listing of @u began. */
-bool inventory_has_newer_cni_add(const struct attachment_inventory *u, const char *key);
+/* Whether an ADD of the attachment @key has finished since the listing of @inv began. */
+bool inventory_has_newer_cni_add(const struct attachment_inventory *inv, const char *key);
 
 /* The number of endpoints of a network, including those that are gone. */
-size_t inventory_count_endpoints(const struct attachment_inventory *u, const char *network);
+size_t inventory_count_endpoints(const struct attachment_inventory *inv, const char *network);
 
 /* An endpoint of @network that is not gone; @network may be NULL for any.  NULL: there is none. */
 const struct inventory_endpoint *
-inventory_find_endpoint_in_use(const struct attachment_inventory *u, const char *network);
+inventory_find_endpoint_in_use(const struct attachment_inventory *inv, const char *network);
 
 /* As inventory_find_endpoint_in_use(), but the endpoint is alive. */
-const struct inventory_endpoint *inventory_find_live_endpoint(const struct attachment_inventory *u,
-							      const char *network);
+const struct inventory_endpoint *
+inventory_find_live_endpoint(const struct attachment_inventory *inv, const char *network);
 
 /*
  * Checks that each endpoint of @network that is not gone has a known container ID, as CNI GC needs
  * for its list of valid attachments.  Return: 0 or -EBUSY.
  */
-int inventory_check_ids_known(const struct attachment_inventory *u, const char *network,
+int inventory_check_ids_known(const struct attachment_inventory *inv, const char *network,
 			      struct err *e);
 
 /*

@@ -145,7 +145,7 @@ int leases_count(const struct network *net, struct leases_count **ret, size_t *r
 	json_t *plugin = find_host_local_plugin(net);
 	const struct cni_request rq = make_cni_status_request(net, plugin);
 	const struct dirent *d;
-	size_t room = 1, n;
+	size_t capacity = 1, n;
 	struct ip_addr ip;
 
 	/* A config that host-local would refuse has no addresses to give. */
@@ -155,8 +155,8 @@ int leases_count(const struct network *net, struct leases_count **ret, size_t *r
 		return 0;
 	}
 	for (size_t i = 0; i < conf.n; i++)
-		room += conf.sets[i].n;
-	counts = xcalloc(room, sizeof(*counts));
+		capacity += conf.sets[i].n;
+	counts = xcalloc(capacity, sizeof(*counts));
 	n = list_distinct_subnets(&conf, counts);
 	for (size_t i = 0; i < n; i++)
 		for (size_t k = 0; k < conf.n; k++)

@@ -161,12 +161,12 @@ static json_t *dns_names_json(const struct inventory_endpoint *ep, const struct 
 
 /* Keyed by container ID.  A container's second interface is keyed by endpoint ID, as in Docker. */
 static json_t *network_containers_json(const struct network *net,
-				       const struct attachment_inventory *usage)
+				       const struct attachment_inventory *inventory)
 {
 	AUTO(zone_clear) struct dns_zone names = { 0 };
 	AUTO_JSON json_t *containers = json_object();
 	size_t n;
-	struct inventory_endpoint *const *v = inventory_network_endpoints(usage, net->name, &n);
+	struct inventory_endpoint *const *v = inventory_network_endpoints(inventory, net->name, &n);
 
 	(void)zone_read(zone_dir(), net->name, &names, NULL);
 
@@ -195,7 +195,8 @@ static json_t *network_containers_json(const struct network *net,
 
 /* ---- inspect ------------------------------------------------------------- */
 
-json_t *network_json_inspect(const struct network *net, const struct attachment_inventory *usage,
+json_t *network_json_inspect(const struct network *net,
+			     const struct attachment_inventory *inventory,
 			     const struct leases_count *counts, size_t n_counts, bool verbose)
 {
 	AUTO_JSON json_t *doc = json_pack(
@@ -207,7 +208,7 @@ json_t *network_json_inspect(const struct network *net, const struct attachment_
 		"Attachable", net->attachable, "Ingress", false, "ConfigFrom", "Network",
 		string_or_empty(net->config_from), "ConfigOnly", net->config_only, "Options",
 		network_pairs_to_json(&net->options), "Labels", network_pairs_to_json(&net->labels),
-		"Containers", network_containers_json(net, usage));
+		"Containers", network_containers_json(net, inventory));
 	AUTO_JSON json_t *own = json_pack("{s:s, s:s, s:s}", "Origin",
 					  network_origin_name(net->origin), "Interface",
 					  string_or_empty(net->link), "File",
@@ -285,7 +286,7 @@ int ps_list_attachment_rows(const struct host_paths *env, const char *network, j
 			    struct err *e)
 {
 	AUTO(store_clear) struct store s = { 0 };
-	AUTO(inventory_clear_attachments) struct attachment_inventory usage = { 0 };
+	AUTO(inventory_clear_attachments) struct attachment_inventory inventory = { 0 };
 	AUTO_JSON json_t *rows = json_array();
 	AUTO(nl_closep) struct nl *route = NULL;
 	const struct network *net = NULL;
@@ -296,19 +297,20 @@ int ps_list_attachment_rows(const struct host_paths *env, const char *network, j
 	if ((r = store_load(env, NULL, &s, e)) < 0 ||
 	    (network && (r = store_find_network(&s, network, &net, e)) < 0))
 		return r;
-	r = inventory_load_network(env, &s, net ? net->name : NULL, &usage, e);
+	r = inventory_load_network(env, &s, net ? net->name : NULL, &inventory, e);
 	if (r == -EACCES && users_daemon_is_needed(env)) /* Without root: the user's own. */
 		return users_daemon_call("containers",
 					 json_pack("{s:s}", "network", net ? net->name : ""), -1,
 					 ret, e);
 	if (r < 0 || (r = nl_open(NETLINK_ROUTE, &route, e)) < 0)
 		return r;
-	for (size_t i = 0; i < usage.n; i++)
-		if (inventory_is_endpoint_listed(usage.v[i]) &&
-		    json_array_append_new(rows, ps_format_attachment_row(route, usage.v[i])) < 0)
+	for (size_t i = 0; i < inventory.n; i++)
+		if (inventory_is_endpoint_listed(inventory.v[i]) &&
+		    json_array_append_new(rows, ps_format_attachment_row(route, inventory.v[i])) <
+			    0)
 			return err_msg(e, EINVAL,
 				       "cannot list the attachments of %s: a name is not UTF-8",
-				       usage.v[i]->network);
+				       inventory.v[i]->network);
 	*ret = MOVE_PTR(rows);
 
 	return 0;

@@ -35,13 +35,14 @@ json_t *network_json_ls_row(const struct network *net);
 
 /**
  * network_json_inspect() - everything of a network
- * @usage:	endpoints, those of other networks too; one that is gone is not shown
+ * @inventory:	endpoints, those of other networks too; one that is gone is not shown
  * @counts:	addresses in use of its @n_counts subnets; 0: unknown
  * @verbose:	also Services (always empty) and Heddle, otherwise only for templates
  *
  * Return: owned by the caller; NULL: the path of its config is not UTF-8.
  */
-json_t *network_json_inspect(const struct network *net, const struct attachment_inventory *usage,
+json_t *network_json_inspect(const struct network *net,
+			     const struct attachment_inventory *inventory,
 			     const struct leases_count *counts, size_t n_counts, bool verbose);
 
 /*

@@ -21,11 +21,11 @@ static bool json_equal_or_both_null(const json_t *a, const json_t *b)
 }
 
 /* A record from the future means that the clock was set back, not that an ADD has run. */
-bool inventory_has_newer_cni_add(const struct attachment_inventory *u, const char *key)
+bool inventory_has_newer_cni_add(const struct attachment_inventory *inv, const char *key)
 {
 	const int64_t written = attach_record_mtime(key);
 
-	return written >= u->taken && written / 1000000000 <= time(NULL) + 1;
+	return written >= inv->taken && written / 1000000000 <= time(NULL) + 1;
 }
 
 /* Whether a lease was rewritten since the listing, as by the ADD of a third-party plugin. */
@@ -58,7 +58,7 @@ static bool has_new_lease(const struct inventory_endpoint *ep)
 }
 
 bool inventory_confirm_endpoint_gone(const struct host_paths *env,
-				     const struct attachment_inventory *u,
+				     const struct attachment_inventory *inv,
 				     const struct inventory_endpoint *ep)
 {
 	const struct liveness_query q = { .scope = LIVENESS_ONE_NETNS,
@@ -67,7 +67,7 @@ bool inventory_confirm_endpoint_gone(const struct host_paths *env,
 	AUTO(cache_entry_clear) struct cache_entry now = { 0 };
 	int r = 0;
 
-	if (inventory_has_newer_cni_add(u, ep->key) || has_new_lease(ep))
+	if (inventory_has_newer_cni_add(inv, ep->key) || has_new_lease(ep))
 		return false;
 	if (*ep->container_id != '\0' && *ep->ifname != '\0')
 		r = cache_load_attachment(env, ep->network, ep->container_id, ep->ifname, &now,

@@ -18,7 +18,7 @@
 /* The directories that engines of this host read; NULL: not set. */
 struct host_dirs {
 	const char *list[4];
-	char of_netd[PATH_MAX];
+	char netd_dir[PATH_MAX];
 };
 
 static const char *read_netd_cni_conf_dir(char ret[PATH_MAX])
@@ -45,7 +45,7 @@ static void list_host_cni_conf_dirs(struct host_dirs *dirs)
 	dirs->list[0] = DEFAULT_CNI_CONF_DIR;
 	dirs->list[1] = variable && *variable ? variable : NULL;
 	dirs->list[2] = host_is_rootless() ? host_user_conf_dir() : NULL;
-	dirs->list[3] = read_netd_cni_conf_dir(dirs->of_netd);
+	dirs->list[3] = read_netd_cni_conf_dir(dirs->netd_dir);
 }
 
 static bool is_same_dir(const char *a, const char *b)

@@ -546,7 +546,7 @@ static int complete_subnets(const struct host_paths *env, struct network_request
 		return r;
 	/* Subnets of all networks count as used, including those of other tools. */
 	mark_subnets_used(&pools, s->networks, s->n);
-	mark_subnets_used(&pools, s->apart, s->n_apart);
+	mark_subnets_used(&pools, s->podman_native, s->n_podman_native);
 	load_subnet_reservations(env, &pools);
 	if (n->may_span)
 		cluster_mark_subnets_in_use(env, &pools);

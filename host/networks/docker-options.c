@@ -31,11 +31,11 @@ static int check_entry_option(const struct network *net, const char *key, const 
 	if ((r = driver_options_parse(&entry, &wanted, e)) < 0 ||
 	    (r = driver_options_parse(net, &has, e)) < 0)
 		return r;
-	if (strcmp(key, "scope") == 0 && wanted.spans != (net->scope == NETWORK_SWARM))
-		state = wanted.spans ? "does not span hosts" : "spans hosts";
+	if (strcmp(key, "scope") == 0 && wanted.is_swarm_scope != (net->scope == NETWORK_SWARM))
+		state = wanted.is_swarm_scope ? "does not span hosts" : "spans hosts";
 	else if (strcmp(key, DOCKER_OPTION_INTERNAL) == 0 && wanted.internal != net->internal)
 		state = net->internal ? "is internal" : "is not internal";
-	else if (strcmp(key, "ports") == 0 && !wanted.maps && has.maps)
+	else if (strcmp(key, "ports") == 0 && !wanted.maps_ports && has.maps_ports)
 		state = "has ports=heddle";
 	else if (wanted.encrypted && !has.encrypted)
 		state = "is not encrypted";

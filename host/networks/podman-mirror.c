@@ -89,7 +89,7 @@ static void save_podman_network(const char *dir_path, const char *name, const js
 							  .bytes = text,
 							  .len = strlen(text),
 							  .mode = 0644,
-							  .survives = true,
+							  .durable = true,
 							  .is_first = !replaces });
 	if (r < 0 && r != -EEXIST)
 		notice_warn("cannot write Podman's network %s to %s/%s: %s", name, dir_path, file,

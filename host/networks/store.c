@@ -117,7 +117,7 @@ static int write_conflist_file(const struct network *net, const char *path, bool
 						  .bytes = text,
 						  .len = len + 1,
 						  .mode = 0644, /* readable by all engines */
-						  .survives = true,
+						  .durable = true,
 						  .is_first = is_new });
 	if (r == -EEXIST)
 		return err_msg(e, EEXIST, "%s already exists but is not a valid network: remove it",
@@ -201,9 +201,9 @@ void store_clear(struct store *s)
 	for (size_t i = 0; i < s->n; i++)
 		network_clear(&s->networks[i]);
 	free(s->networks);
-	for (size_t i = 0; i < s->n_apart; i++)
-		network_clear(&s->apart[i]);
-	free(s->apart);
+	for (size_t i = 0; i < s->n_podman_native; i++)
+		network_clear(&s->podman_native[i]);
+	free(s->podman_native);
 	for (size_t i = 0; i < s->n_unused; i++) {
 		free(s->unused[i].name);
 		free(s->unused[i].why);
@@ -375,7 +375,8 @@ static int read_podman_network(struct store_load *load, const char *path, struct
 	if (!netavark_uses_heddle_driver(doc)) {
 		r = netavark_parse_settings(doc, &net, e);
 		if (r == 0)
-			append_network(&load->store.apart, &load->store.n_apart, &net);
+			append_network(&load->store.podman_native, &load->store.n_podman_native,
+				       &net);
 		return r;
 	}
 	joins = netavark_get_joined_network(doc);

@@ -69,8 +69,9 @@ struct store_unused {
 struct store {
 	struct network *networks; /* in natural name order, including the predefined ones */
 	size_t n;
-	struct network *apart; /* of Podman's own drivers: unusable, but their subnets are taken */
-	size_t n_apart;
+	/* Of Podman's own drivers: unusable, but their subnets are taken. */
+	struct network *podman_native;
+	size_t n_podman_native;
 	struct store_unused *unused; /* collected only if there is no warn() callback */
 	size_t n_unused;
 	struct network_pairs joined; /* Podman network name -> the heddle network that it joins */

@@ -126,8 +126,8 @@ int network_check_overlap(const struct network *net, const struct store *s, stru
 	for (size_t i = 0; r == 0 && i < s->n; i++)
 		if (!s->networks[i].config_only)
 			r = check_network_conflict(net, &s->networks[i], e);
-	for (size_t i = 0; r == 0 && i < s->n_apart; i++)
-		r = check_network_conflict(net, &s->apart[i], e);
+	for (size_t i = 0; r == 0 && i < s->n_podman_native; i++)
+		r = check_network_conflict(net, &s->podman_native[i], e);
 
 	return r;
 }

@@ -328,22 +328,23 @@ int cache_rebuild_results(const struct host_paths *env, bool dry_run, struct cac
 			  struct err *e)
 {
 	AUTO(store_clear) struct store s = { 0 };
-	AUTO(inventory_clear_attachments) struct attachment_inventory u = { 0 };
+	AUTO(inventory_clear_attachments) struct attachment_inventory inv = { 0 };
 	AUTO(cache_clear) struct cache done = { 0 };
 	AUTO(zone_clear) struct dns_zone zone = { 0 };
 	int r = dry_run ? 0 : remove_obsolete_rebuilt_results(env, e);
 
 	if (r < 0 || (r = store_load(env, NULL, &s, e)) < 0 ||
-	    (r = inventory_load_attachments(env, &s, &u, e)) < 0)
+	    (r = inventory_load_attachments(env, &s, &inv, e)) < 0)
 		return r;
-	done.entries = xcalloc(u.n + 1, sizeof(*done.entries));
-	for (size_t i = 0; i < u.n && r >= 0; i++) {
+	done.entries = xcalloc(inv.n + 1, sizeof(*done.entries));
+	for (size_t i = 0; i < inv.n && r >= 0; i++) {
 		const struct network *net = NULL;
 
-		if (!cache_rebuild_is_needed(u.v[i]) ||
-		    store_find_network(&s, u.v[i]->network, &net, NULL) < 0 || !net->conf)
+		if (!cache_rebuild_is_needed(inv.v[i]) ||
+		    store_find_network(&s, inv.v[i]->network, &net, NULL) < 0 || !net->conf)
 			continue;
-		r = rebuild_cache_entry(env, u.v[i], net, &zone, dry_run, &done.entries[done.n], e);
+		r = rebuild_cache_entry(env, inv.v[i], net, &zone, dry_run, &done.entries[done.n],
+					e);
 		done.n += r > 0;
 	}
 	if (r < 0)
@@ -357,12 +358,12 @@ int cache_rebuild_results(const struct host_paths *env, bool dry_run, struct cac
 /* ---- containers that the cache does not have ------------------------------------------------ */
 
 /* Returns cache entries for the attachments without a cached result; owned by the caller. */
-static struct cache list_uncached_attachments(struct attachment_inventory *u, const char *ref)
+static struct cache list_uncached_attachments(struct attachment_inventory *inv, const char *ref)
 {
-	struct cache lost = { .entries = xcalloc(u->n + 1, sizeof(*lost.entries)) };
+	struct cache lost = { .entries = xcalloc(inv->n + 1, sizeof(*lost.entries)) };
 
-	for (size_t i = 0; i < u->n; i++) {
-		struct inventory_endpoint *ep = u->v[i];
+	for (size_t i = 0; i < inv->n; i++) {
+		struct inventory_endpoint *ep = inv->v[i];
 
 		/* A full ID on the command line can complete a truncated owner tag. */
 		if (*ep->container_id == '\0' && strncmp(ref, ep->name, strlen(ep->name)) == 0)
@@ -386,7 +387,7 @@ int container_find_uncached_locked(const struct host_paths *env, const struct st
 				   const char *ref, const char *network, struct cache *ret,
 				   struct err *e)
 {
-	AUTO(inventory_clear_attachments) struct attachment_inventory u = { 0 };
+	AUTO(inventory_clear_attachments) struct attachment_inventory inv = { 0 };
 	AUTO(cache_clear) struct cache c = { 0 }, lost = { 0 };
 	AUTO_FD int lock = container_find_locked(env, ref, &c, e);
 	AUTO_FREE char *id = NULL;
@@ -399,9 +400,9 @@ int container_find_uncached_locked(const struct host_paths *env, const struct st
 	for (size_t i = 0; i < c.n; i++)
 		has |= network && strcmp(c.entries[i].network, network) == 0;
 	if (lock < 0 || !has) {
-		if ((r = inventory_load_attachments(env, store, &u, e)) < 0)
+		if ((r = inventory_load_attachments(env, store, &inv, e)) < 0)
 			return r;
-		lost = list_uncached_attachments(&u, ref);
+		lost = list_uncached_attachments(&inv, ref);
 		if (lock >= 0)
 			found = c.entries[0].container_id;
 		else if ((r = container_resolve_ref(&lost, ref, &found, e)) < 0)

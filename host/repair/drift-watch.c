@@ -54,35 +54,35 @@ struct drift_watch {
 
 /* ---- affected interfaces --------------------------------------------------- */
 
-static bool is_link_affected_by_drift(const struct drift_watch *l, const char *name)
+static bool is_link_affected_by_drift(const struct drift_watch *watch, const char *name)
 {
-	for (size_t i = 0; i < l->n_names; i++)
-		if (strcmp(l->names[i], name) == 0)
+	for (size_t i = 0; i < watch->n_names; i++)
+		if (strcmp(watch->names[i], name) == 0)
 			return true;
 
 	return false;
 }
 
-static void record_drifted_link(struct drift_watch *l, const char *name)
+static void record_drifted_link(struct drift_watch *watch, const char *name)
 {
-	if (l->all || is_link_affected_by_drift(l, name) || del_marker_exists(name))
+	if (watch->all || is_link_affected_by_drift(watch, name) || del_marker_exists(name))
 		return;
-	if (l->n_names == NAMES_MAX)
-		l->all = true;
+	if (watch->n_names == NAMES_MAX)
+		watch->all = true;
 	else
-		strncpy(l->names[l->n_names++], name, IFNAMSIZ - 1);
+		strncpy(watch->names[watch->n_names++], name, IFNAMSIZ - 1);
 }
 
-bool drift_affects_all_attachments(const struct drift_watch *l)
+bool drift_affects_all_attachments(const struct drift_watch *watch)
 {
-	return l->all;
+	return watch->all;
 }
 
-void drift_watch_reset(struct drift_watch *l)
+void drift_watch_reset(struct drift_watch *watch)
 {
-	l->all = l->filters = false;
-	l->n_names = l->n_closed = 0;
-	memset(l->names, 0, sizeof(l->names));
+	watch->all = watch->filters = false;
+	watch->n_names = watch->n_closed = 0;
+	memset(watch->names, 0, sizeof(watch->names));
 }
 
 /* ---- rtnetlink ------------------------------------------------------------------------ */
@@ -103,7 +103,7 @@ static const char *get_string_attr(const struct nlmsghdr *nlh, size_t header, ui
  * Records a link that was deleted, removed from its bridge (an AF_BRIDGE message), or set down or
  * up.
  */
-static void handle_link_event(struct drift_watch *l, const struct nlmsghdr *nlh)
+static void handle_link_event(struct drift_watch *watch, const struct nlmsghdr *nlh)
 {
 	const struct ifinfomsg *ifi = mnl_nlmsg_get_payload(nlh);
 	const char *name;
@@ -115,25 +115,25 @@ static void handle_link_event(struct drift_watch *l, const struct nlmsghdr *nlh)
 	/* An ADD brings its own interface up. */
 	if (*name && (nlh->nlmsg_type == RTM_DELLINK || !(ifi->ifi_flags & IFF_UP) ||
 		      strncmp(name, OWNER_LINK_PREFIX, strlen(OWNER_LINK_PREFIX)) != 0))
-		record_drifted_link(l, name);
+		record_drifted_link(watch, name);
 }
 
 /*
  * Records the link @index.  For routes, only bridges and our own links count: on a router, other
  * routes change all the time.
  */
-static void record_drifted_ifindex(struct drift_watch *l, int index, bool is_route)
+static void record_drifted_ifindex(struct drift_watch *watch, int index, bool is_route)
 {
 	struct link link;
 
-	if (index <= 0 || link_get_by_index(l->links, index, &link, NULL) < 0)
+	if (index <= 0 || link_get_by_index(watch->links, index, &link, NULL) < 0)
 		return;
 	if (!is_route || strcmp(link.kind, "bridge") == 0 ||
 	    strncmp(link.name, OWNER_LINK_PREFIX, strlen(OWNER_LINK_PREFIX)) == 0)
-		record_drifted_link(l, link.name);
+		record_drifted_link(watch, link.name);
 }
 
-static void handle_route_deletion(struct drift_watch *l, const struct nlmsghdr *nlh)
+static void handle_route_deletion(struct drift_watch *watch, const struct nlmsghdr *nlh)
 {
 	const struct nlattr *attr;
 
@@ -142,7 +142,7 @@ static void handle_route_deletion(struct drift_watch *l, const struct nlmsghdr *
 	mnl_attr_for_each(attr, nlh, sizeof(struct rtmsg))
 		if (mnl_attr_get_type(attr) == RTA_OIF &&
 		    mnl_attr_get_payload_len(attr) >= sizeof(uint32_t))
-			record_drifted_ifindex(l, (int)mnl_attr_get_u32(attr), true);
+			record_drifted_ifindex(watch, (int)mnl_attr_get_u32(attr), true);
 }
 
 /*
@@ -150,7 +150,7 @@ static void handle_route_deletion(struct drift_watch *l, const struct nlmsghdr *
  * rp_filter indicates `sysctl --system`, which may also have changed settings that the kernel does
  * not announce.
  */
-static void handle_netconf_event(struct drift_watch *l, const struct nlmsghdr *nlh)
+static void handle_netconf_event(struct drift_watch *watch, const struct nlmsghdr *nlh)
 {
 	const struct nlattr *attr;
 	int index = 0, forwards = 1;
@@ -168,15 +168,15 @@ static void handle_netconf_event(struct drift_watch *l, const struct nlmsghdr *n
 	}
 	if (forwards && (!filters || others))
 		return;
-	l->all |= index == NETCONFA_IFINDEX_ALL;
-	record_drifted_ifindex(l, index, true);
+	watch->all |= index == NETCONFA_IFINDEX_ALL;
+	record_drifted_ifindex(watch, index, true);
 }
 
 /*
  * Our routing rule was deleted, or a new foreign one may divert containers' traffic
  * (lib/kernel/route.h).
  */
-static void handle_fib_rule_event(struct drift_watch *l, const struct nlmsghdr *nlh)
+static void handle_fib_rule_event(struct drift_watch *watch, const struct nlmsghdr *nlh)
 {
 	const struct nlattr *attr;
 	bool is_ours = false;
@@ -186,33 +186,33 @@ static void handle_fib_rule_event(struct drift_watch *l, const struct nlmsghdr *
 	mnl_attr_for_each(attr, nlh, sizeof(struct fib_rule_hdr))
 		is_ours |= mnl_attr_get_type(attr) == FRA_PROTOCOL &&
 			   mnl_attr_get_u8(attr) == RULE_PROTOCOL;
-	l->all |= is_ours == (nlh->nlmsg_type == RTM_DELRULE);
+	watch->all |= is_ours == (nlh->nlmsg_type == RTM_DELRULE);
 }
 
 static void handle_rtnetlink_event(const struct nlmsghdr *nlh, void *data)
 {
-	struct drift_watch *l = data;
+	struct drift_watch *watch = data;
 	const struct ifaddrmsg *ifa = mnl_nlmsg_get_payload(nlh);
 
-	l->filters |= fastpath_is_filter_event(nlh);
+	watch->filters |= fastpath_is_filter_event(nlh);
 	switch (nlh->nlmsg_type) {
 	case RTM_NEWLINK:
 	case RTM_DELLINK:
-		handle_link_event(l, nlh);
+		handle_link_event(watch, nlh);
 		break;
 	case RTM_DELADDR:
 		if (mnl_nlmsg_get_payload_len(nlh) >= sizeof(*ifa))
-			record_drifted_ifindex(l, (int)ifa->ifa_index, false);
+			record_drifted_ifindex(watch, (int)ifa->ifa_index, false);
 		break;
 	case RTM_DELROUTE:
-		handle_route_deletion(l, nlh);
+		handle_route_deletion(watch, nlh);
 		break;
 	case RTM_NEWRULE:
 	case RTM_DELRULE:
-		handle_fib_rule_event(l, nlh);
+		handle_fib_rule_event(watch, nlh);
 		break;
 	case RTM_NEWNETCONF:
-		handle_netconf_event(l, nlh);
+		handle_netconf_event(watch, nlh);
 		break;
 	default:
 		break;
@@ -230,23 +230,23 @@ struct deleted_elements {
 static int handle_deleted_set_element(const struct nft_elem *elem, void *data)
 {
 	const struct deleted_elements *all = data;
-	struct drift_watch *l = all->l;
+	struct drift_watch *watch = all->l;
 	const char *id = strchr(owner_tag_description(elem->comment), ' ');
 	char name[IFNAMSIZ];
 
 	if (!*elem->comment)
-		l->all |= !del_ran_recently();
+		watch->all |= !del_ran_recently();
 	else if (owner_tag_to_ifname(elem->comment, strlen(elem->comment), name))
-		record_drifted_link(l, name);
+		record_drifted_link(watch, name);
 	if (!all->published || !id)
 		return 0;
 
 	/* The names in the owner tag are "network id ifname". */
-	if (l->n_closed == NAMES_MAX)
-		l->all = true;
+	if (watch->n_closed == NAMES_MAX)
+		watch->all = true;
 	else
-		snprintf(l->closed[l->n_closed++], ID_SIZE, "%.*s", (int)strcspn(id + 1, " "),
-			 id + 1);
+		snprintf(watch->closed[watch->n_closed++], ID_SIZE, "%.*s",
+			 (int)strcspn(id + 1, " "), id + 1);
 
 	return 0;
 }
@@ -258,9 +258,9 @@ static int handle_deleted_set_element(const struct nft_elem *elem, void *data)
  */
 static void handle_nftables_event(const struct nlmsghdr *nlh, void *data)
 {
-	struct drift_watch *l = data;
+	struct drift_watch *watch = data;
 	const size_t header = sizeof(struct nfgenmsg);
-	struct deleted_elements elems = { .l = l };
+	struct deleted_elements elems = { .l = watch };
 	uint16_t type = NFNL_MSG_TYPE(nlh->nlmsg_type);
 	const char *table, *set, *chain;
 	bool is_filter, is_shared;
@@ -268,7 +268,7 @@ static void handle_nftables_event(const struct nlmsghdr *nlh, void *data)
 	if (NFNL_SUBSYS_ID(nlh->nlmsg_type) != NFNL_SUBSYS_NFTABLES ||
 	    mnl_nlmsg_get_payload_len(nlh) < header)
 		return;
-	l->filters |= fastpath_is_filter_event(nlh);
+	watch->filters |= fastpath_is_filter_event(nlh);
 	/* The first attribute of all of these is the table's name. */
 	table = get_string_attr(nlh, header, NFTA_TABLE_NAME);
 	chain = get_string_attr(nlh, header,
@@ -288,22 +288,22 @@ static void handle_nftables_event(const struct nlmsghdr *nlh, void *data)
 		break;
 	case NFT_MSG_NEWCHAIN:
 		/* firewalld has started or reloaded, and forgotten the sources of its zones. */
-		l->all |= (strcmp(table, firewalld_forward_chain.table->name) == 0 &&
-			   strcmp(chain, firewalld_forward_chain.name) == 0) ||
-			  (is_filter && is_shared);
+		watch->all |= (strcmp(table, firewalld_forward_chain.table->name) == 0 &&
+			       strcmp(chain, firewalld_forward_chain.name) == 0) ||
+			      (is_filter && is_shared);
 		break;
 	case NFT_MSG_NEWRULE:
 		/* Our rule may have to move behind the new one (lib/firewall/firewall-coexist.h). */
-		l->all |= is_filter && is_shared;
+		watch->all |= is_filter && is_shared;
 		break;
 	case NFT_MSG_DELTABLE:
 	case NFT_MSG_DELSET:
 	case NFT_MSG_DELCHAIN:
 	case NFT_MSG_DELRULE:
 		/* Other CNI plugins create their CNI-* chains with iptables. */
-		l->all |= strcmp(table, ruleset_inet.table->name) == 0 ||
-			  ((is_filter || strcmp(table, "nat") == 0) &&
-			   (is_shared || strncmp(chain, "CNI-", 4) == 0));
+		watch->all |= strcmp(table, ruleset_inet.table->name) == 0 ||
+			      ((is_filter || strcmp(table, "nat") == 0) &&
+			       (is_shared || strncmp(chain, "CNI-", 4) == 0));
 		break;
 	default:
 		break;
@@ -312,55 +312,55 @@ static void handle_nftables_event(const struct nlmsghdr *nlh, void *data)
 
 /* ---- sockets ------------------------------------------------------------------------------ */
 
-void drift_watch_get_fds(const struct drift_watch *l, struct pollfd ret[DRIFT_WATCH_N_FDS])
+void drift_watch_get_fds(const struct drift_watch *watch, struct pollfd ret[DRIFT_WATCH_N_FDS])
 {
-	ret[0] = (struct pollfd){ .fd = l->rtnl, .events = POLLIN };
-	ret[1] = (struct pollfd){ .fd = l->nft, .events = POLLIN };
+	ret[0] = (struct pollfd){ .fd = watch->rtnl, .events = POLLIN };
+	ret[1] = (struct pollfd){ .fd = watch->nft, .events = POLLIN };
 }
 
-bool drift_watch_read_events(struct drift_watch *l)
+bool drift_watch_read_events(struct drift_watch *watch)
 {
-	const int changes = nl_drain_events(l->rtnl, handle_rtnetlink_event, l);
+	const int changes = nl_drain_events(watch->rtnl, handle_rtnetlink_event, watch);
 
-	if (nl_drain_events(l->nft, handle_nftables_event, l) < 0 || changes < 0)
-		l->all = true;
-	l->filters = l->filters && fastpath_is_in_use();
+	if (nl_drain_events(watch->nft, handle_nftables_event, watch) < 0 || changes < 0)
+		watch->all = true;
+	watch->filters = watch->filters && fastpath_is_in_use();
 
-	return l->all || l->filters || l->n_names > 0 || l->n_closed > 0;
+	return watch->all || watch->filters || watch->n_names > 0 || watch->n_closed > 0;
 }
 
-void drift_watch_closep(struct drift_watch **l)
+void drift_watch_closep(struct drift_watch **watch)
 {
-	if (!*l)
+	if (!*watch)
 		return;
-	cleanup_fd(&(*l)->rtnl);
-	cleanup_fd(&(*l)->nft);
-	nl_close((*l)->links);
-	free(*l);
+	cleanup_fd(&(*watch)->rtnl);
+	cleanup_fd(&(*watch)->nft);
+	nl_close((*watch)->links);
+	free(*watch);
 }
 
 int drift_watch_open(struct drift_watch **ret, struct err *e)
 {
-	AUTO(drift_watch_closep) struct drift_watch *l = xcalloc(1, sizeof(*l));
+	AUTO(drift_watch_closep) struct drift_watch *watch = xcalloc(1, sizeof(*watch));
 	int r;
 
-	l->all = true;
-	l->rtnl = nl_subscribe(NETLINK_ROUTE, RTNL_GROUPS);
-	l->nft = nl_subscribe(NETLINK_NETFILTER, NFT_GROUPS);
-	if (l->rtnl < 0 || l->nft < 0)
-		return err_sys(e, l->rtnl < 0 ? -l->rtnl : -l->nft,
+	watch->all = true;
+	watch->rtnl = nl_subscribe(NETLINK_ROUTE, RTNL_GROUPS);
+	watch->nft = nl_subscribe(NETLINK_NETFILTER, NFT_GROUPS);
+	if (watch->rtnl < 0 || watch->nft < 0)
+		return err_sys(e, watch->rtnl < 0 ? -watch->rtnl : -watch->nft,
 			       "listen to the kernel's notifications");
-	r = nl_open(NETLINK_ROUTE, &l->links, e);
+	r = nl_open(NETLINK_ROUTE, &watch->links, e);
 	if (r < 0)
 		return r;
-	*ret = MOVE_PTR(l);
+	*ret = MOVE_PTR(watch);
 
 	return 0;
 }
 
 /* ---- matching drift to attachments ----------------------------------------- */
 
-bool drift_affects_attachment(const struct drift_watch *l, const struct cache_entry *entry)
+bool drift_affects_attachment(const struct drift_watch *watch, const struct cache_entry *entry)
 {
 	const bool publishes = json_array_size(cache_entry_port_mappings(entry)) > 0;
 	const json_t *plugin, *iface;
@@ -370,22 +370,22 @@ bool drift_affects_attachment(const struct drift_watch *l, const struct cache_en
 	owner_init_attachment_tags(&owner, entry->network, entry->container_id, entry->ifname);
 	if (del_marker_exists(owner.host_ifname))
 		return false;
-	if (l->all || is_link_affected_by_drift(l, owner.host_ifname))
+	if (watch->all || is_link_affected_by_drift(watch, owner.host_ifname))
 		return true;
-	for (i = 0; publishes && i < l->n_closed; i++)
-		if (strncmp(l->closed[i], entry->container_id, strlen(l->closed[i])) == 0)
+	for (i = 0; publishes && i < watch->n_closed; i++)
+		if (strncmp(watch->closed[i], entry->container_id, strlen(watch->closed[i])) == 0)
 			return true;
 	json_array_foreach(json_object_get(entry->conf, "plugins"), i, plugin) {
 		const char *master = json_string_value(json_object_get(plugin, "master"));
 
-		if (master && is_link_affected_by_drift(l, master))
+		if (master && is_link_affected_by_drift(watch, master))
 			return true;
 	}
 	json_array_foreach(json_object_get(entry->result, "interfaces"), i, iface) {
 		const char *name = json_string_value(json_object_get(iface, "name"));
 		const char *sandbox = json_string_value(json_object_get(iface, "sandbox"));
 
-		if (name && (!sandbox || !*sandbox) && is_link_affected_by_drift(l, name))
+		if (name && (!sandbox || !*sandbox) && is_link_affected_by_drift(watch, name))
 			return true;
 	}
 

@@ -18,23 +18,23 @@ struct drift_watch;
 
 /* Starts watching.  Initially all attachments count as affected.  Return: 0 or a negative errno. */
 int drift_watch_open(struct drift_watch **ret, struct err *e);
-void drift_watch_closep(struct drift_watch **l);
+void drift_watch_closep(struct drift_watch **watch);
 
 #define DRIFT_WATCH_N_FDS 2
 
 /* The sockets to poll() before drift_watch_read_events(). */
-void drift_watch_get_fds(const struct drift_watch *l, struct pollfd ret[DRIFT_WATCH_N_FDS]);
+void drift_watch_get_fds(const struct drift_watch *watch, struct pollfd ret[DRIFT_WATCH_N_FDS]);
 
 /* Reads pending notifications without blocking.  Return: whether any drift is recorded. */
-bool drift_watch_read_events(struct drift_watch *l);
+bool drift_watch_read_events(struct drift_watch *watch);
 
 /* Whether the recorded drift may affect the attachment @entry. */
-bool drift_affects_attachment(const struct drift_watch *l, const struct cache_entry *entry);
+bool drift_affects_attachment(const struct drift_watch *watch, const struct cache_entry *entry);
 
 /* Whether the recorded drift may affect every attachment. */
-bool drift_affects_all_attachments(const struct drift_watch *l);
+bool drift_affects_all_attachments(const struct drift_watch *watch);
 
 /* Forgets the recorded drift, once the caller has queued the repairs. */
-void drift_watch_reset(struct drift_watch *l);
+void drift_watch_reset(struct drift_watch *watch);
 
 #endif

@@ -88,17 +88,17 @@ bool forward_guard_is_wanted(const struct host_paths *env)
 
 static void run_forward_guard(pid_t parent)
 {
-	AUTO(forward_guard_closep) struct forward_guard *t = NULL;
+	AUTO(forward_guard_closep) struct forward_guard *guard = NULL;
 	struct err e = { 0 };
 	char last_warning[sizeof(e.msg)] = "";
 	int r = prctl(PR_SET_PDEATHSIG, SIGKILL) < 0
 			? err_sys(&e, errno, "set the parent-death signal")
-			: forward_guard_open(&t, &e);
+			: forward_guard_open(&guard, &e);
 
 	if (r < 0)
 		notice_warn("%s", e.msg);
 	while (r == 0 && getppid() == parent) {
-		if (forward_guard_sync(t, &e) < 0 && strcmp(last_warning, e.msg) != 0) {
+		if (forward_guard_sync(guard, &e) < 0 && strcmp(last_warning, e.msg) != 0) {
 			notice_warn("%s", e.msg);
 			memcpy(last_warning, e.msg, sizeof(last_warning));
 		}

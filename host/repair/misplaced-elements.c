@@ -195,17 +195,17 @@ int misplaced_elements_remove(const struct host_paths *env, struct reconcile_rep
 {
 	const bool dry_run = report->how == REPAIR_DRY_RUN;
 	AUTO(store_clear) struct store s = { 0 };
-	AUTO(inventory_clear_attachments) struct attachment_inventory u = { 0 };
+	AUTO(inventory_clear_attachments) struct attachment_inventory inv = { 0 };
 	AUTO(upstream_rules_clear) struct upstream_rules rules = { 0 };
 	AUTO(nl_closep) struct nl *nft = NULL;
 	bool has_found = false;
 	int r = may_have_other_attachments(env, e);
 
 	if (r <= 0 || (r = store_load(env, NULL, &s, e)) < 0 ||
-	    (r = inventory_load_attachments(env, &s, &u, e)) < 0)
+	    (r = inventory_load_attachments(env, &s, &inv, e)) < 0)
 		return r;
-	for (size_t i = 0; i < u.n && r >= 0; i++) {
-		struct inventory_endpoint *ep = u.v[i];
+	for (size_t i = 0; i < inv.n && r >= 0; i++) {
+		struct inventory_endpoint *ep = inv.v[i];
 
 		if (ep->origin != ORIGIN_OTHER || !ep->entry || ep->elements.n == 0)
 			continue;

@@ -65,7 +65,7 @@ struct worker {
 
 struct watcher {
 	const struct host_paths *env;
-	struct drift_watch *losses;
+	struct drift_watch *drift;
 	int64_t enqueue_at; /* when to queue the recorded drift; WORK_NEVER: there is none */
 	bool cache_failed;  /* the cache could not be read, which has been reported */
 	bool wants_host;    /* queue KEY_HOST after the containers that are due */
@@ -359,19 +359,19 @@ static void enqueue_drifted_containers(struct watcher *w)
 		netns_path_close_all();
 		return;
 	}
-	if (drift_affects_all_attachments(w->losses)) {
+	if (drift_affects_all_attachments(w->drift)) {
 		work_queue_add(&w->queue, KEY_RESULTS, now);
 		attach_record_keys_clear(&w->uncached);
 		attach_record_list(NULL, &w->uncached);
 		enqueue_newly_cached_containers(w, &all, now);
 	}
 	for (size_t i = 0; i < all.n; i++)
-		if (drift_affects_attachment(w->losses, &all.entries[i]))
+		if (drift_affects_attachment(w->drift, &all.entries[i]))
 			work_queue_add(&w->queue, all.entries[i].container_id, now);
 	w->wants_host = true;
 	w->cache_failed = false;
 	w->enqueue_at = WORK_NEVER;
-	drift_watch_reset(w->losses);
+	drift_watch_reset(w->drift);
 	netns_path_close_all();
 }
 
@@ -398,7 +398,7 @@ static int poll_drift_and_workers(struct watcher *w, struct err *e)
 	struct pollfd fds[DRIFT_WATCH_N_FDS + N_WORKERS + 1];
 	struct pollfd *files = &fds[DRIFT_WATCH_N_FDS + w->n_workers];
 
-	drift_watch_get_fds(w->losses, fds);
+	drift_watch_get_fds(w->drift, fds);
 	for (size_t i = 0; i < w->n_workers; i++)
 		fds[DRIFT_WATCH_N_FDS + i] =
 			(struct pollfd){ .fd = w->workers[i].exited, .events = POLLIN };
@@ -410,7 +410,7 @@ static int poll_drift_and_workers(struct watcher *w, struct err *e)
 	for (size_t i = w->n_workers; i-- > 0;)
 		if (fds[DRIFT_WATCH_N_FDS + i].revents)
 			reap_repair_worker(w, i);
-	if (drift_watch_read_events(w->losses) && w->enqueue_at == WORK_NEVER)
+	if (drift_watch_read_events(w->drift) && w->enqueue_at == WORK_NEVER)
 		w->enqueue_at = clock_ms() + DEBOUNCE_MS;
 	if (files->revents && store_has_changed(w->files) && !w->files_changed) {
 		w->files_changed = true;
@@ -429,7 +429,7 @@ static int poll_drift_and_workers(struct watcher *w, struct err *e)
 
 static void repair_watcher_clear(struct watcher *w)
 {
-	drift_watch_closep(&w->losses);
+	drift_watch_closep(&w->drift);
 	cleanup_fd(&w->files);
 	attach_record_keys_clear(&w->uncached);
 	work_queue_clear(&w->queue);
@@ -448,7 +448,7 @@ int repair_watcher_run(const struct host_paths *env, struct err *e)
 	forward_guard_start_process(env);
 	podman_mirror_start_watch(env);
 	w.files = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
-	r = drift_watch_open(&w.losses, e);
+	r = drift_watch_open(&w.drift, e);
 	setvbuf(stdout, NULL, _IOLBF, 0);
 	while (r == 0)
 		r = poll_drift_and_workers(&w, e);

@@ -46,7 +46,7 @@ void work_queue_add(struct work_queue *q, const char *key, int64_t now)
 		item->key = xstrdup(key);
 		item->due = WORK_NEVER;
 		(void)xcheck_alloc(tsearch(item, &q->by_key, compare_work_item_keys));
-		q->v = array_grow(q->v, q->n, &q->room, sizeof(struct work_item *));
+		q->v = array_grow(q->v, q->n, &q->capacity, sizeof(struct work_item *));
 		q->v[q->n++] = item;
 	}
 	item->was_added = true;
@@ -68,7 +68,8 @@ int64_t work_queue_next_due(struct work_queue *q, int64_t now)
 	for (size_t i = 0; i < q->n; i++) {
 		struct work_item *item = q->v[i];
 
-		if (!item->is_running && item->due == WORK_NEVER && item->calm_at <= now) {
+		if (!item->is_running && item->due == WORK_NEVER &&
+		    item->history_expires_at <= now) {
 			free_work_item(q, item);
 			continue;
 		}
@@ -105,7 +106,7 @@ static bool count_repair_for_rate_limit(struct work_item *item, uint64_t repair,
 	bool is_repeated = false;
 	int64_t hold_ms = 0;
 
-	if (now >= item->calm_at) {
+	if (now >= item->history_expires_at) {
 		memset(item->recent, 0, sizeof(item->recent));
 		item->repeats = 0;
 	}
@@ -121,7 +122,7 @@ static bool count_repair_for_rate_limit(struct work_item *item, uint64_t repair,
 		item->recent[0] = repair;
 	}
 	item->hold_until = now + (hold_ms < WORK_HOLD_LAST_MS ? hold_ms : WORK_HOLD_LAST_MS);
-	item->calm_at = item->hold_until + WORK_CALM_MS;
+	item->history_expires_at = item->hold_until + WORK_CALM_MS;
 
 	return is_repeated && item->repeats == WORK_REPEATS_FREE + 1;
 }

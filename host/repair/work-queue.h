@@ -37,12 +37,12 @@ struct work_item {
 	uint64_t failure;	      /* hash of the last reported failure, 0: none */
 	uint64_t recent[WORK_RECENT]; /* hashes of the last repairs */
 	unsigned int repeats;
-	int64_t calm_at; /* when @recent and @repeats expire */
+	int64_t history_expires_at; /* when @recent and @repeats expire */
 };
 
 struct work_queue {
 	struct work_item **v;
-	size_t n, room;
+	size_t n, capacity;
 	void *by_key; /* of tsearch() */
 };
 

@@ -135,9 +135,9 @@ static bool is_container_attached(const struct port_proxy_target *to)
 	const size_t len = strlen(to->ifname);
 	FILE *f = fopen(path, "re");
 	bool found = false;
-	size_t room = 0;
+	size_t capacity = 0;
 
-	while (f && !found && getline(&line, &room, f) > 0) {
+	while (f && !found && getline(&line, &capacity, f) > 0) {
 		const char *name = line + strspn(line, " ");
 
 		found = strncmp(name, to->ifname, len) == 0 && name[len] == ':';

@@ -44,7 +44,7 @@ const char *recent_addresses_parse_line(const char *line)
 size_t recent_addresses_list(const char *network, struct ip_addr **ret)
 {
 	const size_t len = strlen(network);
-	size_t n = 0, room = 0;
+	size_t n = 0, capacity = 0;
 	glob_t files;
 
 	*ret = NULL;
@@ -61,7 +61,7 @@ size_t recent_addresses_list(const char *network, struct ip_addr **ret)
 			if (!what || strncmp(what, network, len) != 0 || what[len] != ' ' ||
 			    ip_parse(strrchr(what, ' ') + 1, &ip) < 0)
 				continue;
-			*ret = array_grow(*ret, n, &room, sizeof(ip));
+			*ret = array_grow(*ret, n, &capacity, sizeof(ip));
 			(*ret)[n++] = ip;
 		}
 	}

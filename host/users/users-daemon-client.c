@@ -36,7 +36,7 @@ static int send_users_daemon_request(const char *text, int netns, json_t **ret, 
 {
 	const struct sockaddr_un to = { .sun_family = AF_UNIX, .sun_path = USERS_SOCKET };
 	union {
-		char room[CMSG_SPACE(sizeof(int))];
+		char buf[CMSG_SPACE(sizeof(int))];
 		struct cmsghdr align;
 	} control = { 0 };
 	struct iovec iov = { .iov_base = (char *)(uintptr_t)text, .iov_len = strlen(text) };
@@ -56,8 +56,8 @@ static int send_users_daemon_request(const char *text, int netns, json_t **ret, 
 					 "--now heddle-users.socket")
 			       : err_sys(e, errno, "connect to heddle-users at " USERS_SOCKET);
 	if (netns >= 0) {
-		m.msg_control = control.room;
-		m.msg_controllen = sizeof(control.room);
+		m.msg_control = control.buf;
+		m.msg_controllen = sizeof(control.buf);
 		*CMSG_FIRSTHDR(&m) = (struct cmsghdr){ .cmsg_level = SOL_SOCKET,
 						       .cmsg_type = SCM_RIGHTS,
 						       .cmsg_len = CMSG_LEN(sizeof(int)) };

@@ -18,8 +18,8 @@
 const struct inventory_endpoint *find_attachment_by_ip(const struct why *w,
 						       const struct ip_addr *ip)
 {
-	for (size_t i = 0; i < w->usage.n; i++) {
-		const struct inventory_endpoint *ep = w->usage.v[i];
+	for (size_t i = 0; i < w->inventory.n; i++) {
+		const struct inventory_endpoint *ep = w->inventory.v[i];
 
 		for (size_t k = 0; k < ep->n_ips && ep->state == INVENTORY_ALIVE; k++)
 			if (ip_equal(&ep->ips[k].addr, ip))
@@ -32,8 +32,8 @@ const struct inventory_endpoint *find_attachment_by_ip(const struct why *w,
 const struct inventory_endpoint *next_container_attachment(const struct why *w, const char *name,
 							   size_t *at)
 {
-	while (*at < w->usage.n) {
-		const struct inventory_endpoint *ep = w->usage.v[(*at)++];
+	while (*at < w->inventory.n) {
+		const struct inventory_endpoint *ep = w->inventory.v[(*at)++];
 
 		if (ep->state == INVENTORY_ALIVE &&
 		    (strcmp(ep->name, name) == 0 || strcmp(inventory_get_engine_id(ep), name) == 0))
@@ -107,10 +107,10 @@ bool find_container_by_ip(const struct why *w, const struct ip_addr *ip, struct 
 		(void)why_open_netns(ret, ep->netns);
 	else if (net)
 		/* The address may have been added by hand. */
-		for (size_t i = 0; i < w->usage.n && ret->netns < 0; i++) {
+		for (size_t i = 0; i < w->inventory.n && ret->netns < 0; i++) {
 			AUTO_FD int fd = -1;
 
-			ep = w->usage.v[i];
+			ep = w->inventory.v[i];
 			if (ep->state == INVENTORY_ALIVE && strcmp(ep->network, net->name) == 0 &&
 			    (fd = netns_open(ep->netns, NULL)) >= 0)
 				(void)match_netns_address(fd, ep->netns, &s, NULL);

@@ -47,11 +47,11 @@ static char *next_cause_arg_buffer(void)
 
 const char *cause_arg_int(long long number)
 {
-	char *room = next_cause_arg_buffer();
+	char *buf = next_cause_arg_buffer();
 
-	snprintf(room, IP_STRLEN, "%lld", number);
+	snprintf(buf, IP_STRLEN, "%lld", number);
 
-	return room;
+	return buf;
 }
 
 const char *cause_arg_ip(const struct ip_addr *ip)
@@ -66,12 +66,12 @@ const char *netns_exec_prefix(const struct why *w, const struct why_end_point *a
 
 	if (!at->is_container)
 		return "";
-	if (!w->discreet && *at->named)
-		snprintf(text, sizeof(text), "ip netns exec %s ", at->named);
+	if (!w->hide_rules && *at->netns_name)
+		snprintf(text, sizeof(text), "ip netns exec %s ", at->netns_name);
 	else /* The owner of a rootless container has all capabilities in its user namespace. */
 		snprintf(text, sizeof(text), "nsenter --target %d --net %s",
 			 why_list_netns_pids(at->netns, &pids) > 0 ? pids[0] : 0,
-			 w->discreet ? "--user --preserve-credentials " : "");
+			 w->hide_rules ? "--user --preserve-credentials " : "");
 
 	return text;
 }
@@ -174,7 +174,7 @@ static const char *find_unrepairable_container(const struct why *w)
 char *cause_format_message(enum cause cause, bool fix, const struct why *w,
 			   const char *const args[])
 {
-	const char *text = fix ? causes[cause].fix : causes[cause].sentence;
+	const char *text = fix ? causes[cause].fix : causes[cause].message;
 	const bool quoted = fix && strcmp(text, "{1}") != 0 && !isupper((unsigned char)*text);
 	char *for_compose = fix && w ? compose_format_fix(cause, w, args) : NULL;
 
@@ -289,7 +289,8 @@ bool why_open_netns(struct why_end_point *point, const char *netns)
 	const char *name = netns ? strstr(netns, "/run/netns/") : NULL;
 
 	if (name && (name == netns || strncmp(netns, "/var", (size_t)(name - netns)) == 0))
-		snprintf(point->named, sizeof(point->named), "%s", name + strlen("/run/netns/"));
+		snprintf(point->netns_name, sizeof(point->netns_name), "%s",
+			 name + strlen("/run/netns/"));
 	point->netns = netns && *netns ? netns_open(netns, NULL) : -1;
 
 	return point->netns >= 0;
@@ -395,7 +396,7 @@ int why_parse_query(struct why *w, struct err *e)
 	if (w->self < 0)
 		return w->self;
 	if ((r = why_parse_target(w, e)) < 0 || (r = store_load(w->env, NULL, &w->store, e)) < 0 ||
-	    (r = inventory_load_attachments(w->env, &w->store, &w->usage, e)) < 0)
+	    (r = inventory_load_attachments(w->env, &w->store, &w->inventory, e)) < 0)
 		return r;
 	if (!w->from)
 		w->from = choose_default_client(w);
@@ -426,8 +427,8 @@ json_t *verdict_to_json(const struct why *w)
 	AUTO_FREE char *sentence = NULL, *how = NULL;
 	json_t *answer = json_object();
 
-	how = w->packet.answer == PACKET_DELIVERED ? xstrdup("up to the program")
-						   : xasprintf("in %.1f ms", w->packet.answer_ms);
+	how = w->packet.reply == PACKET_DELIVERED ? xstrdup("up to the program")
+						  : xasprintf("in %.1f ms", w->packet.reply_ms);
 	sentence = w->end != WHY_CONNECTS
 			   ? xasprintf("%s.", w->cause)
 			   : xasprintf("It connects: %s → %s (%s), %s.", w->client.name,

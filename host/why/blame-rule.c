@@ -111,7 +111,7 @@ char *suggest_accept_rule(const struct why *w, const struct trace_drop *d, const
 						    ? "-m conntrack --ctstate ESTABLISHED -j ACCEPT"
 						    : "ct state established accept");
 
-	if (d->answer)
+	if (d->is_reply)
 		return MOVE_PTR(answers);
 	if (iptables)
 		match = xasprintf("%s%s -d %s -p %s --dport %u -j ACCEPT", any_source ? "" : "-s ",
@@ -171,7 +171,7 @@ static bool is_service_without_endpoints(struct why *w)
 	AUTO_FREE char *to = xasprintf(" -d %s/", cause_arg_ip(&w->ip));
 	AUTO_FREE char *port = xasprintf(" --dport %u ", w->port);
 	AUTO_FREE char *rules =
-		!w->discreet && strncmp(d->chain, "KUBE-", 5) == 0 ? why_run_command(argv) : NULL;
+		!w->hide_rules && strncmp(d->chain, "KUBE-", 5) == 0 ? why_run_command(argv) : NULL;
 	char *rest = rules, namespace[64], name[64];
 
 	for (const char *line; (line = strsep(&rest, "\n"));) {
@@ -219,7 +219,7 @@ static bool blame_network_policy(struct why *w, const char *verb, const char *it
 	char text[300] = "";
 	const char *at;
 
-	if (!w->discreet && subprocess_run(argv, "", &end, NULL) == 0 && end.output &&
+	if (!w->hide_rules && subprocess_run(argv, "", &end, NULL) == 0 && end.output &&
 	    (at = strstr(end.output, "comment \"")))
 		(void)sscanf(at, "comment \"%299[^\"\n]", text);
 
@@ -235,7 +235,7 @@ static bool blame_program_owning_rule(struct why *w, const char *verb, const cha
 {
 	/* By prefix of chain or table. Those with a fix would overwrite an inserted rule. */
 	static const struct {
-		const char *begins, *name, *fix;
+		const char *prefix, *name, *fix;
 	} owners[] = {
 		{ "KUBE-NWPLCY", "a NetworkPolicy", "Allow the connection in a NetworkPolicy." },
 		{ "KUBE-", "Kubernetes",
@@ -276,8 +276,8 @@ static bool blame_program_owning_rule(struct why *w, const char *verb, const cha
 	if (engine)
 		return why_blame(w, CAUSE_RULE_OF_PROGRAM, fix, engine, verb, it, d->chain);
 	for (size_t i = 0; i < ARRAY_SIZE(owners); i++)
-		if (strncmp(d->chain, owners[i].begins, strlen(owners[i].begins)) == 0 ||
-		    strncmp(d->table, owners[i].begins, strlen(owners[i].begins)) == 0)
+		if (strncmp(d->chain, owners[i].prefix, strlen(owners[i].prefix)) == 0 ||
+		    strncmp(d->table, owners[i].prefix, strlen(owners[i].prefix)) == 0)
 			return why_blame(w, CAUSE_RULE_OF_PROGRAM,
 					 owners[i].fix ? owners[i].fix : fix, owners[i].name, verb,
 					 it, d->chain);
@@ -289,11 +289,11 @@ bool diagnose_dropping_rule(struct why *w)
 {
 	const struct packet *p = &w->packet;
 	const struct trace_drop *d = &p->drop;
-	const char *it = w->lost ? w->lost : d->answer ? "the reply" : "the packet", *verb;
+	const char *it = w->lost ? w->lost : d->is_reply ? "the reply" : "the packet", *verb;
 	const struct why_end_point *at =
-		w->client.is_container && d->place == 0 ? &w->client
-		: w->server.is_container && d->place > 0 &&
-				netns_same(p->places[d->place], w->server.netns)
+		w->client.is_container && d->netns_index == 0 ? &w->client
+		: w->server.is_container && d->netns_index > 0 &&
+				netns_same(p->namespaces[d->netns_index], w->server.netns)
 			? &w->server
 			: NULL;
 	AUTO_FREE char *text = NULL, *fix = NULL;
@@ -303,11 +303,11 @@ bool diagnose_dropping_rule(struct why *w)
 	fix = suggest_accept_rule(w, d, at ? netns_exec_prefix(w, at) : "");
 	if (at)
 		return why_blame(w, CAUSE_RULE_INSIDE, fix, at->name,
-				 d->answer ? "the reply" : "the packet", d->chain, d->table,
+				 d->is_reply ? "the reply" : "the packet", d->chain, d->table,
 				 d->policy ? " (default policy)" : "");
-	text = w->discreet ? NULL : fetch_rule_text(d);
+	text = w->hide_rules ? NULL : fetch_rule_text(d);
 	/* ICMP errors are rate-limited, so the rule's text counts too. */
-	verb = p->answer == PACKET_REPORTED || p->answer == PACKET_REFUSED ||
+	verb = p->reply == PACKET_REPORTED || p->reply == PACKET_REFUSED ||
 			       (text && strcasestr(text, "reject"))
 		       ? "rejects"
 		       : "drops";

@@ -232,7 +232,7 @@ NOTE(CONTAINER_CLOSED, "attachments", "{1} may be closed on purpose on network {
 NOTE(NETWORK_HELD, "held-networks", "the containers of network {1} keep the settings that they had before the upgrade, "
      "which differ from {2}: {3}: {4}",
      "heddle repair")
-CAUSE(OWN_WAY, WHY_OWN_WAY, "{client} routes the packet via {1}, an interface that it created itself, such as a VPN's",
+CAUSE(OWN_WAY, WHY_OWN_ROUTE, "{client} routes the packet via {1}, an interface that it created itself, such as a VPN's",
       "Exclude the target from the VPN: {in-client} ip route get {ip}")
 CAUSE(FORWARDS_NOTHING, "forwarding", "IP forwarding is disabled on this host: {1} is 0", "sysctl -w {1}=1")
 CAUSE(NO_MACHINE, NULL, "no machine on the LAN has {ip}", "Check that the machine is running.")

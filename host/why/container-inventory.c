@@ -30,7 +30,7 @@
 
 static struct {
 	struct inventory_item **items;
-	size_t n, room;
+	size_t n, capacity;
 	json_t *documents; /* own the texts of the items */
 	int64_t taken;	   /* of the struct attachment_inventory that it was loaded with */
 	bool has_cluster;
@@ -72,7 +72,8 @@ static struct inventory_item *add_container(const char *name, const char *id, co
 	c->networks = retain_json(json_object());
 	c->addresses = retain_json(json_array());
 	c->fixed = retain_json(json_array());
-	inventory.items = array_grow(inventory.items, inventory.n, &inventory.room, sizeof(void *));
+	inventory.items =
+		array_grow(inventory.items, inventory.n, &inventory.capacity, sizeof(void *));
 	inventory.items[inventory.n++] = c;
 
 	return c;
@@ -307,19 +308,19 @@ static void add_container_from_endpoint(const struct inventory_endpoint *ep)
 
 static void load_container_inventory(const struct why *w)
 {
-	if (inventory.documents && inventory.taken == w->usage.taken)
+	if (inventory.documents && inventory.taken == w->inventory.taken)
 		return;
 	inventory_clear_containers();
 	inventory.documents = json_array();
-	inventory.taken = w->usage.taken;
-	if (!w->discreet) {
+	inventory.taken = w->inventory.taken;
+	if (!w->hide_rules) {
 		load_docker_containers();
 		load_podman_containers();
 	}
-	for (size_t i = 0; i < w->usage.n; i++)
-		if (w->usage.v[i]->state == INVENTORY_ALIVE &&
-		    inventory_is_endpoint_listed(w->usage.v[i]))
-			add_container_from_endpoint(w->usage.v[i]);
+	for (size_t i = 0; i < w->inventory.n; i++)
+		if (w->inventory.v[i]->state == INVENTORY_ALIVE &&
+		    inventory_is_endpoint_listed(w->inventory.v[i]))
+			add_container_from_endpoint(w->inventory.v[i]);
 }
 
 static void add_remote_container(const struct why *w, const char *network, const json_t *endpoints,
@@ -349,7 +350,7 @@ static void add_remote_container(const struct why *w, const char *network, const
 void inventory_add_remote_containers(const struct why *w)
 {
 	load_container_inventory(w);
-	for (size_t i = 0; i < w->store.n && !inventory.has_cluster && !w->discreet; i++) {
+	for (size_t i = 0; i < w->store.n && !inventory.has_cluster && !w->hide_rules; i++) {
 		const struct network *net = &w->store.networks[i];
 		json_t *answer = NULL;
 
@@ -534,7 +535,7 @@ struct inventory_network inventory_get_network(const struct why *w, const struct
 
 	if (is_docker && strcmp(name, "bridge") == 0)
 		return (struct inventory_network){ .has_names = false };
-	inspected = is_docker && !w->discreet ? query_docker_api("/networks/", name, "") : NULL;
+	inspected = is_docker && !w->hide_rules ? query_docker_api("/networks/", name, "") : NULL;
 	if (inspected && strncmp(json_text(inspected, "Driver"), "heddle", strlen("heddle")) != 0)
 		return (struct inventory_network){
 			.internal = json_is_true(json_object_get(inspected, "Internal")),

@@ -141,7 +141,7 @@ static int resolve_name_in_container(const struct why_end_point *client, const c
 				     struct resolver_result *ret)
 {
 	const int netns = client ? client->netns : -1;
-	const char *named = client ? client->named : "";
+	const char *named = client ? client->netns_name : "";
 	static const char *const names[] = { "resolv.conf", "hosts", "nsswitch.conf", "host.conf",
 					     "gai.conf" };
 	const struct addrinfo hints = { .ai_socktype = SOCK_STREAM, .ai_flags = AI_ADDRCONFIG };
@@ -204,14 +204,14 @@ static int resolve_name(const struct why_end_point *client, const char *name,
 			struct resolver_result *ret, struct err *e)
 {
 	const struct lookup lookup = { client, name };
-	struct lookup_result said = { 0 };
-	const int r = confined_run_in_child(run_name_lookup, &lookup, &said, sizeof(said),
+	struct lookup_result result = { 0 };
+	const int r = confined_run_in_child(run_name_lookup, &lookup, &result, sizeof(result),
 					    LOOKUP_TIMEOUT_MS)
-			      ?: said.r;
+			      ?: result.r;
 
 	if (r < 0)
 		return err_sys(e, -r, "look up %s", name);
-	*ret = said.answer;
+	*ret = result.answer;
 
 	return 0;
 }
@@ -285,8 +285,8 @@ static bool diagnose_blocked_dns(struct why *w, const struct ip_addr *server, bo
 				     .port = 53,
 				     .proto = IPPROTO_UDP,
 				     .ms = 300,
-				     .places = { w->client.netns, w->self },
-				     .n_places = netns_same(w->client.netns, w->self) ? 1 : 2,
+				     .namespaces = { w->client.netns, w->self },
+				     .n_namespaces = netns_same(w->client.netns, w->self) ? 1 : 2,
 				     .ends_here = true };
 	w->lost = "DNS queries";
 
@@ -304,7 +304,7 @@ static const char *describe_dns_failure(int code)
 }
 
 /* The server that the engine forwards the container's queries to, by --dns. */
-static bool blame_upstream_dns_server(struct why *w, const struct resolver_result *a)
+static bool blame_upstream_dns_server(struct why *w, const struct resolver_result *result)
 {
 	const struct inventory_item *c = why_get_client_container(w);
 	const char *first = c ? json_string_value(json_array_get(c->dns, 0)) : NULL;
@@ -316,7 +316,7 @@ static bool blame_upstream_dns_server(struct why *w, const struct resolver_resul
 	code = why_query_dns_server(w->client.netns, &server, w->host, AF_INET);
 	if (strcmp(c->engine, "podman") == 0 &&
 	    next_container_attachment(w, c->name, &(size_t){ 0 }) &&
-	    dns_is_server_address(&a->servers[0]))
+	    dns_is_server_address(&result->servers[0]))
 		return code == DNS_OK && why_blame(w, CAUSE_NAME_UPSTREAM_IGNORED, first);
 	if (code == -ETIMEDOUT && diagnose_blocked_dns(w, &server, false))
 		return true;
@@ -383,16 +383,17 @@ static bool blame_foreign_dns_server(struct why *w, const struct ip_addr *server
 }
 
 /* The server in the client's resolv.conf.  @is_known: the name is a neighbour's or a service's */
-static bool blame_client_dns_server(struct why *w, const struct resolver_result *a, bool is_known)
+static bool blame_client_dns_server(struct why *w, const struct resolver_result *result,
+				    bool is_known)
 {
-	const struct ip_addr *server = &a->servers[0];
+	const struct ip_addr *server = &result->servers[0];
 	struct port_listeners ports;
 	struct ip_addr dockers;
 	AUTO(nl_closep) struct nl *nl = NULL;
 	bool silent, engines;
 
 	(void)ip_parse("127.0.0.11", &dockers);
-	if (a->n_servers == 0)
+	if (result->n_servers == 0)
 		return why_blame(w, CAUSE_NAME_NO_SERVER, NAMES_ADDRESS);
 	/* An engine's server runs on this host, and forwards to the host's servers. */
 	engines = dns_is_server_address(server) ||
@@ -420,11 +421,12 @@ static bool blame_client_dns_server(struct why *w, const struct resolver_result 
 }
 
 /* The name should resolve, and no probe shows why it does not.  @fact: why it should */
-static bool report_unresolved_name(struct why *w, const struct resolver_result *a, const char *fact)
+static bool report_unresolved_name(struct why *w, const struct resolver_result *result,
+				   const char *fact)
 {
 	AUTO_FREE char *text = xasprintf(
 		"cannot tell why: %s, but %s gets no address for it from its name server %s", fact,
-		w->client.name, cause_arg_ip(&a->servers[0]));
+		w->client.name, cause_arg_ip(&result->servers[0]));
 
 	return diagnose_incomplete_attachment(w, w->client.name) || why_set_cause_unknown(w, text);
 }
@@ -441,7 +443,7 @@ static const struct inventory_item *find_target_container(const struct why *w)
 }
 
 /* No container has that name. */
-static bool explain_external_dns_name(struct why *w, const struct resolver_result *a)
+static bool explain_external_dns_name(struct why *w, const struct resolver_result *result)
 {
 	struct resolver_result own = { 0 };
 	AUTO_FREE char *fact = NULL;
@@ -459,17 +461,17 @@ static bool explain_external_dns_name(struct why *w, const struct resolver_resul
 		return why_blame(w, CAUSE_NAME_SLIP, similar);
 	if (((own.n > 0 || strchr(w->host, '.')) && diagnose_internal_network(w)) ||
 	    ((own.n > 0 || strchr(w->host, '.')) &&
-	     (blame_network_dns_server(w) || blame_upstream_dns_server(w, a))) ||
-	    blame_client_dns_server(w, a, false) || blame_host_dns_server(w, &own))
+	     (blame_network_dns_server(w) || blame_upstream_dns_server(w, result))) ||
+	    blame_client_dns_server(w, result, false) || blame_host_dns_server(w, &own))
 		return true;
 	if (own.n == 0)
 		return why_blame(w, CAUSE_NAME_UNKNOWN);
 	fact = xasprintf("this host resolves %s to %s", w->host, cause_arg_ip(&own.ips[0]));
 
-	return report_unresolved_name(w, a, fact);
+	return report_unresolved_name(w, result, fact);
 }
 
-static bool diagnose_unresolved_name(struct why *w, const struct resolver_result *a)
+static bool diagnose_unresolved_name(struct why *w, const struct resolver_result *result)
 {
 	const struct inventory_item *c = find_target_container(w);
 	AUTO_FREE char *fact = NULL;
@@ -479,15 +481,16 @@ static bool diagnose_unresolved_name(struct why *w, const struct resolver_result
 	if (c && (diagnose_container_name_lookup(w, c) || diagnose_container_restart_loop(w, c)))
 		return true;
 	if (!c && !why_service_exists(w, w->host)) {
-		for (size_t i = 0; i < w->usage.n; i++)
-			if (strcmp(w->usage.v[i]->name, w->host) == 0 && w->usage.v[i]->n_ips > 0)
+		for (size_t i = 0; i < w->inventory.n; i++)
+			if (strcmp(w->inventory.v[i]->name, w->host) == 0 &&
+			    w->inventory.v[i]->n_ips > 0)
 				return why_blame(w, CAUSE_NAME_OF_OWN_LINK,
-						 cause_arg_ip(&w->usage.v[i]->ips[0].addr));
-		return explain_external_dns_name(w, a);
+						 cause_arg_ip(&w->inventory.v[i]->ips[0].addr));
+		return explain_external_dns_name(w, result);
 	}
 	fact = xasprintf("%s is a %s", w->host, c ? "container on a shared network" : "service");
 
-	return blame_client_dns_server(w, a, true) || report_unresolved_name(w, a, fact);
+	return blame_client_dns_server(w, result, true) || report_unresolved_name(w, result, fact);
 }
 
 /* An address of @c, if possible on a network of the client. */
@@ -623,7 +626,7 @@ static bool choose_host_address(struct why *w)
 
 bool diagnose_name_resolution(struct why *w)
 {
-	struct resolver_result a = { 0 };
+	struct resolver_result result = { 0 };
 	struct err e = { 0 };
 
 	if (ip_parse(w->host, &w->ip) == 0)
@@ -632,17 +635,17 @@ bool diagnose_name_resolution(struct why *w)
 		return !choose_host_address(w) && why_blame(w, CAUSE_NO_ADDRESS);
 	if (w->from_outside)
 		return why_blame(w, CAUSE_NAME_OUTSIDE);
-	if (resolve_name(w->client.is_container || w->client.pid ? &w->client : NULL, w->host, &a,
-			 &e) < 0)
+	if (resolve_name(w->client.is_container || w->client.pid ? &w->client : NULL, w->host,
+			 &result, &e) < 0)
 		return why_blame(w, CAUSE_NAME_FILES, e.msg);
-	if (a.n == 0)
-		return diagnose_unresolved_name(w, &a);
-	w->ip = a.ips[0];
-	w->n_others = a.n - 1;
-	memcpy(w->others, a.ips + 1, sizeof(*a.ips) * w->n_others);
+	if (result.n == 0)
+		return diagnose_unresolved_name(w, &result);
+	w->ip = result.ips[0];
+	w->n_others = result.n - 1;
+	memcpy(w->others, result.ips + 1, sizeof(*result.ips) * w->n_others);
 	why_print_verbose(w, "%s is %s", w->host, cause_arg_ip(&w->ip));
-	w->from_hosts = ip_is_set(&a.listed);
+	w->from_hosts = ip_is_set(&result.listed);
 	w->from_dns = !w->from_hosts;
 
-	return w->from_hosts && is_hosts_entry_stale(w, &a.listed);
+	return w->from_hosts && is_hosts_entry_stale(w, &result.listed);
 }

@@ -63,8 +63,8 @@ static bool diagnose_legacy_iptables(struct why *w, const struct drop_counters *
 		return why_blame(w, policy ? CAUSE_LEGACY_POLICY : CAUSE_LEGACY_RULE, chain,
 				 cause_arg_ip(&w->packet.from), cause_arg_ip(&w->dnat_ip),
 				 cause_arg_int(w->dnat_port),
-				 policy || w->discreet ? ""
-						       : strstr(line, "-A ") + 3 + strlen(chain));
+				 policy || w->hide_rules ? ""
+							 : strstr(line, "-A ") + 3 + strlen(chain));
 	}
 
 	return false;
@@ -121,7 +121,7 @@ bool reprobe_with_drop_counters(struct why *w)
 /* Reverse path filtering drops packets whose return route uses another interface. */
 bool diagnose_rp_filter(struct why *w)
 {
-	const char *device = *w->packet.back ? w->packet.back : w->packet.out;
+	const char *device = *w->packet.reply_in ? w->packet.reply_in : w->packet.out;
 	const struct inventory_endpoint *ep;
 	const struct network *net;
 	size_t at = 0;

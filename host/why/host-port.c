@@ -27,9 +27,10 @@ static bool find_published_port_mapping(const struct why *w, struct publish_port
 	bool found = false;
 
 	*ret_ep = NULL;
-	for (size_t i = 0; i < w->usage.n; i++) {
+	for (size_t i = 0; i < w->inventory.n; i++) {
 		size_t n = 0;
-		AUTO_FREE struct publish_port *ports = inventory_published_ports(w->usage.v[i], &n);
+		AUTO_FREE struct publish_port *ports =
+			inventory_published_ports(w->inventory.v[i], &n);
 
 		for (size_t k = 0; k < n; k++) {
 			const struct publish_port *port = &ports[k];
@@ -42,7 +43,7 @@ static bool find_published_port_mapping(const struct why *w, struct publish_port
 			if (port->proto != w->proto || (!ip_is_unspecified(&port->host_ip) &&
 							!ip_equal(&port->host_ip, &w->ip)))
 				continue;
-			*ret_ep = w->usage.v[i];
+			*ret_ep = w->inventory.v[i];
 			return true;
 		}
 	}
@@ -210,7 +211,7 @@ static bool explain_port_without_dnat(struct why *w, const struct inventory_item
 		return false;
 	/* Podman only reserves the port by its socket, whereas docker-proxy relays. */
 	if (strcmp(c->engine, "podman") == 0 && w->ip.family == AF_INET)
-		return !w->packet.drop.found && w->packet.answer != PACKET_UNSENT &&
+		return !w->packet.drop.found && w->packet.reply != PACKET_UNSENT &&
 		       why_blame(w, CAUSE_PODMAN_PORT_LOST, c->name);
 	if (is_held && w->proto == IPPROTO_TCP && strcmp(c->engine, "docker") == 0)
 		set_dnat_target(w, ip, port->port);
@@ -320,7 +321,7 @@ static bool is_diverted_by_foreign_dnat(struct why *w, const struct inventory_en
 static bool is_host_port_dnatted(struct why *w)
 {
 	why_prepare_probe(w);
-	w->packet.stays = true;
+	w->packet.keep_on_host = true;
 
 	return why_send_probe(&w->packet, NULL) == 0 && ip_is_set(&w->packet.last_to) &&
 	       (!ip_equal(&w->packet.last_to, &w->ip) || w->packet.last_port != w->port);

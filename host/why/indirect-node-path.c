@@ -45,13 +45,13 @@ static bool is_wireguard_port_blocked(uint8_t family, uint16_t port, bool asked,
 			      .own_port = port,
 			      .proto = IPPROTO_UDP,
 			      .ms = TRACE_WAIT_MS,
-			      .places = { w.self },
-			      .n_places = 1 };
+			      .namespaces = { w.self },
+			      .n_namespaces = 1 };
 	struct packet in = { .port = port,
 			     .own_port = DISCARD_PORT,
 			     .proto = IPPROTO_UDP,
 			     .ms = TRACE_WAIT_MS,
-			     .n_places = 2,
+			     .n_namespaces = 2,
 			     .ends_here = true };
 
 	if (w.self < 0 || simulated_host_create(&w, &out.to, NULL) < 0 ||
@@ -60,8 +60,8 @@ static bool is_wireguard_port_blocked(uint8_t family, uint16_t port, bool asked,
 		return false;
 	if (is_dropped_by_foreign_rule(&out, ret))
 		return true;
-	in.places[0] = w.outside.netns;
-	in.places[1] = w.self;
+	in.namespaces[0] = w.outside.netns;
+	in.namespaces[1] = w.self;
 	in.to = out.from;
 
 	return why_send_probe(&in, NULL) == 0 && is_dropped_by_foreign_rule(&in, ret);
@@ -190,10 +190,10 @@ static bool diagnose_blocked_wireguard(struct path_view *v, bool asked, const ch
 	insert = format_insert_rule_command(d);
 	fix = xasprintf(is_iptables_chain(d) ? "%s -p udp --%cport %s -j ACCEPT"
 					     : "%s udp %cport %s accept",
-			insert, d->made_here ? 's' : 'd', port);
+			insert, d->local_origin ? 's' : 'd', port);
 
 	return why_blame(ret, CAUSE_PATH_RULE, fix, d->chain, nft_family_name(d->family), d->table,
-			 d->policy ? ", by its policy," : "", d->made_here ? "from" : "to", port,
+			 d->policy ? ", by its policy," : "", d->local_origin ? "from" : "to", port,
 			 whom);
 }
 

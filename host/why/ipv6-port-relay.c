@@ -16,7 +16,7 @@ bool diagnose_ipv6_relay(struct why *w, struct ip_addr *ret_ip, uint16_t *ret_po
 {
 	const struct relay_client client = { .proto = w->proto,
 					     .from = w->packet.from,
-					     .asked = w->ip,
+					     .target = w->ip,
 					     .port = w->port,
 					     .outside = !netns_same(w->client.netns, w->self) };
 	AUTO(nl_closep) struct nl *nft = NULL, *route = NULL;
@@ -34,7 +34,7 @@ bool diagnose_ipv6_relay(struct why *w, struct ip_addr *ret_ip, uint16_t *ret_po
 					&target);
 	if (r == -EPERM)
 		return why_blame(w, CAUSE_RELAY_FILTERED,
-				 w->discreet ? "the host's firewall" : chain);
+				 w->hide_rules ? "the host's firewall" : chain);
 	if (r < 0 || target.ip.family != AF_INET)
 		return false;
 	if (!helper_is_running(PUBLISH_RELAYS))

@@ -16,7 +16,7 @@
 /* One entry of a namespace's neighbour table. */
 struct neighbour_lookup {
 	const char *ip;
-	bool asked; /* resolution was tried; @mac is "" if it failed */
+	bool attempted; /* resolution was tried; @mac is "" if it failed */
 	char mac[20], device[IFNAMSIZ];
 };
 
@@ -33,7 +33,7 @@ static int read_neighbour_entry(void *data, struct err *e)
 	mac = strstr(end.output, " lladdr ");
 	if (mac)
 		(void)sscanf(mac, " lladdr %19s", n->mac);
-	n->asked = mac || strstr(end.output, "FAILED") || strstr(end.output, "INCOMPLETE");
+	n->attempted = mac || strstr(end.output, "FAILED") || strstr(end.output, "INCOMPLETE");
 
 	return 0;
 }
@@ -56,12 +56,12 @@ bool diagnose_wrong_neighbour_mac(struct why *w)
 	    netns_run_inside(w->client.netns, read_neighbour_entry, &n, NULL) < 0 || !*n.mac ||
 	    strcasecmp(n.mac, ep->mac) == 0)
 		return false;
-	for (size_t i = 0; i < w->usage.n; i++)
-		if (strcasecmp(w->usage.v[i]->mac, n.mac) == 0)
-			return why_blame(w, CAUSE_ADDRESS_TWICE, w->usage.v[i]->name);
+	for (size_t i = 0; i < w->inventory.n; i++)
+		if (strcasecmp(w->inventory.v[i]->mac, n.mac) == 0)
+			return why_blame(w, CAUSE_ADDRESS_TWICE, w->inventory.v[i]->name);
 
 	/* A wrong MAC address can still work, if the bridge floods the frame. */
-	return w->packet.answer != PACKET_ACCEPTED && w->packet.answer != PACKET_DELIVERED &&
+	return w->packet.reply != PACKET_ACCEPTED && w->packet.reply != PACKET_DELIVERED &&
 	       why_blame(w, CAUSE_WRONG_MAC, n.mac, n.device);
 }
 
@@ -86,10 +86,10 @@ static bool is_target_unresolved(const struct why *w)
 
 	again.ms = TRACE_WAIT_MS;
 	(void)netns_run_inside(w->client.netns, read_neighbour_entry, &n, NULL);
-	if (!n.asked && why_send_probe(&again, NULL) == 0)
+	if (!n.attempted && why_send_probe(&again, NULL) == 0)
 		(void)netns_run_inside(w->client.netns, read_neighbour_entry, &n, NULL);
 
-	return n.asked && !*n.mac;
+	return n.attempted && !*n.mac;
 }
 
 bool diagnose_neighbour_failure(struct why *w)

@@ -12,27 +12,28 @@ static void describe_probe_progress(const struct why *w, char *text, size_t size
 	const struct packet *p = &w->packet;
 	size_t last = 0;
 
-	for (size_t i = 0; i < p->n_places; i++)
+	for (size_t i = 0; i < p->n_namespaces; i++)
 		if (p->seen[i])
 			last = i;
 	if (!p->seen[last])
 		text_append(text, size, "", "the packet was not seen leaving %s", w->client.name);
-	else if (w->server.netns >= 0 && netns_same(p->places[last], w->server.netns))
+	else if (w->server.netns >= 0 && netns_same(p->namespaces[last], w->server.netns))
 		text_append(text, size, "", "the packet reaches %s", w->server.name);
 	else if (*p->out)
 		text_append(text, size, "", "the packet was last seen leaving this host via %s",
 			    p->out);
 	else
 		text_append(text, size, "", "the packet was last seen in %s",
-			    netns_same(p->places[last], w->self) ? "this host" : w->client.name);
-	if (p->answer == PACKET_REFUSED)
+			    netns_same(p->namespaces[last], w->self) ? "this host"
+								     : w->client.name);
+	if (p->reply == PACKET_REFUSED)
 		text_append(text, size, "", ", and a TCP reset comes back");
-	else if (p->answer == PACKET_REPORTED)
+	else if (p->reply == PACKET_REPORTED)
 		text_append(text, size, "", ", and %s returns ICMP type %u, code %u",
 			    cause_arg_ip(&p->icmp.by), p->icmp.type, p->icmp.code);
-	else if (*p->back)
+	else if (*p->reply_in)
 		text_append(text, size, "", ", and the reply is lost after it arrives on %s",
-			    p->back);
+			    p->reply_in);
 	else
 		text_append(text, size, "", ", and no reply was seen");
 }

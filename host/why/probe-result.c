@@ -171,7 +171,7 @@ static bool diagnose_incomplete_endpoints(struct why *w)
 	const struct packet *p = &w->packet;
 
 	/* It was forwarded and masqueraded, and no reply has come in: whatever is missing did not stop it. */
-	if (w->server.netns < 0 && !w->is_service && !p->tunneled && *p->out && !*p->back &&
+	if (w->server.netns < 0 && !w->is_service && !p->tunneled && *p->out && !*p->reply_in &&
 	    !ip_equal(&p->last_from, &p->from))
 		return false;
 
@@ -248,10 +248,10 @@ static bool diagnose_misrouted_reply(struct why *w)
 	AUTO(nl_closep) struct nl *nl = NULL;
 	int index;
 
-	return w->client.is_container && *p->back_out && nl_open(NETLINK_ROUTE, &nl, NULL) == 0 &&
+	return w->client.is_container && *p->reply_out && nl_open(NETLINK_ROUTE, &nl, NULL) == 0 &&
 	       (index = route_find_connected_link(nl, &p->from, NULL)) > 0 &&
-	       index != (int)if_nametoindex(p->back_out) &&
-	       why_blame(w, CAUSE_ANSWER_ASTRAY, p->back_out, cause_arg_ip(&p->from),
+	       index != (int)if_nametoindex(p->reply_out) &&
+	       why_blame(w, CAUSE_ANSWER_ASTRAY, p->reply_out, cause_arg_ip(&p->from),
 			 p->from.family == AF_INET6 ? "-6" : "-4");
 }
 
@@ -264,15 +264,15 @@ static enum host_trial send_probe_from_host(const struct why *w, struct packet *
 				.port = w->port,
 				.proto = w->proto,
 				.ms = ANSWER_MS,
-				.places = { w->self },
-				.n_places = 1 };
+				.namespaces = { w->self },
+				.n_namespaces = 1 };
 	/* No reply proves nothing for UDP, and an ordinary user may not send as root. */
-	if (!w->client.is_container || w->proto != IPPROTO_TCP || w->stays || w->discreet ||
-	    why_send_probe(ret, NULL) < 0 || !*ret->out || ret->drop.found)
+	if (!w->client.is_container || w->proto != IPPROTO_TCP || w->keep_on_host ||
+	    w->hide_rules || why_send_probe(ret, NULL) < 0 || !*ret->out || ret->drop.found)
 		return HOST_NOT_TRIED;
 
-	return ret->answer == PACKET_ACCEPTED || ret->answer == PACKET_REFUSED ? HOST_GETS_REPLY
-									       : HOST_NO_REPLY;
+	return ret->reply == PACKET_ACCEPTED || ret->reply == PACKET_REFUSED ? HOST_GETS_REPLY
+									     : HOST_NO_REPLY;
 }
 
 /* Diagnoses a probe that left this host and got no reply. */
@@ -395,13 +395,13 @@ void why_prepare_probe(struct why *w)
 			      .simulated_sender = w->from_outside &&
 						  !ip_equal(&w->outside.ip, &simulated_sender),
 			      .ends_here = w->server.netns >= 0,
-			      .stays = w->stays };
-	p->places[p->n_places++] = w->client.netns;
+			      .keep_on_host = w->keep_on_host };
+	p->namespaces[p->n_namespaces++] = w->client.netns;
 	if (!netns_same(w->client.netns, w->self))
-		p->places[p->n_places++] = w->self;
+		p->namespaces[p->n_namespaces++] = w->self;
 	if (w->server.netns >= 0 && !netns_same(w->server.netns, w->self) &&
 	    !netns_same(w->server.netns, w->client.netns))
-		p->places[p->n_places++] = w->server.netns;
+		p->namespaces[p->n_namespaces++] = w->server.netns;
 }
 
 /* A UDP probe never reaches the server, so the return path is tested with a forged reply. */
@@ -411,7 +411,7 @@ static bool check_udp_return_path(struct why *w)
 	struct packet *p = &w->packet;
 
 	if (w->proto != IPPROTO_UDP || !w->server.is_container || w->from_outside ||
-	    sent.n_places < 3)
+	    sent.n_namespaces < 3)
 		return true;
 	*p = (struct packet){ .to = ip_is_set(&sent.last_from) ? sent.last_from : sent.from,
 			      .port = sent.from_port,
@@ -419,16 +419,16 @@ static bool check_udp_return_path(struct why *w)
 			      .own_ip = w->dnat_ip,
 			      .proto = w->proto,
 			      .ms = sent.ms,
-			      .places = { w->server.netns, w->self, w->client.netns },
-			      .n_places = 3,
+			      .namespaces = { w->server.netns, w->self, w->client.netns },
+			      .n_namespaces = 3,
 			      .ends_here = true };
 	if (why_send_probe(p, NULL) < 0 || !p->drop.found) {
 		*p = sent;
 		return true;
 	}
-	p->drop.answer = true;
-	p->drop.place = 2 - p->drop.place;
-	memcpy(p->places, sent.places, sizeof(p->places));
+	p->drop.is_reply = true;
+	p->drop.netns_index = 2 - p->drop.netns_index;
+	memcpy(p->namespaces, sent.namespaces, sizeof(p->namespaces));
 
 	return !diagnose_dropping_rule(w);
 }
@@ -442,11 +442,11 @@ bool diagnose_with_probe(struct why *w)
 	p->failure = why_send_probe(p, &e);
 	if (p->failure < 0)
 		return why_set_cause_unknown(w, e.msg);
-	if (p->answer == PACKET_UNSENT && p->error != EPERM)
+	if (p->reply == PACKET_UNSENT && p->error != EPERM)
 		return diagnose_probe_send_error(w);
-	if (p->answer == PACKET_ACCEPTED || p->answer == PACKET_DELIVERED) {
+	if (p->reply == PACKET_ACCEPTED || p->reply == PACKET_DELIVERED) {
 		if (diagnose_wrong_neighbour_mac(w) || !check_udp_return_path(w) ||
-		    (!w->stays && diagnose_mtu_black_hole(w)))
+		    (!w->keep_on_host && diagnose_mtu_black_hole(w)))
 			return true;
 		(void)diagnose_udp_reply_source(
 			w); /* only a note: the server may choose its source */
@@ -459,8 +459,8 @@ bool diagnose_with_probe(struct why *w)
 		return diagnose_dropping_rule(w);
 	if (diagnose_allow_list_filter(w))
 		return true;
-	if (p->answer == PACKET_REPORTED)
+	if (p->reply == PACKET_REPORTED)
 		return diagnose_icmp_error(w);
 
-	return p->answer == PACKET_REFUSED ? diagnose_tcp_reset(w) : diagnose_probe_timeout(w);
+	return p->reply == PACKET_REFUSED ? diagnose_tcp_reset(w) : diagnose_probe_timeout(w);
 }

@@ -62,17 +62,17 @@
 
 struct probe_session {
 	struct packet *p;
-	struct trace_packet what;
+	struct trace_packet traced;
 	int holder, raw, icmp;
 	struct {
 		struct nl *nl;		   /* owns the table */
 		struct mnl_socket *events; /* of the traced packet */
 		struct trace_view view;
-	} watches[PACKET_PLACES];
+	} watches[PACKET_NAMESPACES];
 	unsigned int host, at; /* namespace indexes: the host, and the one being read */
 	char table[TRACE_TABLE];
-	enum packet_answer said; /* the reply to a simulated sender, as traced */
-	enum packet_answer end;	 /* the result when our final rules dropped the probe */
+	enum packet_reply traced_reply; /* the reply to a simulated sender, as traced */
+	enum packet_reply end;		/* the result when our final rules dropped the probe */
 	double sent;
 };
 
@@ -132,7 +132,7 @@ static void add_trace_chain(struct nft_batch *b, const struct probe_session *run
 			    const struct nft_chain *chain)
 {
 	nft_add_chain(b, chain, NULL);
-	trace_add_nftrace_rules(b, chain, &run->what);
+	trace_add_nftrace_rules(b, chain, &run->traced);
 }
 
 /* Traces the probe in the netdev and bridge families, which the inet hooks do not cover. */
@@ -160,10 +160,10 @@ static void add_probe_containment_rules(struct nft_batch *b, const struct nft_ch
 					const struct probe_session *run)
 {
 	const bool v4 = run->p->to.family == AF_INET, tcp = run->p->proto == IPPROTO_TCP;
-	const uint32_t seq = ntohl(run->what.seq), port = ntohs(run->what.sport);
+	const uint32_t seq = ntohl(run->traced.seq), port = ntohs(run->traced.sport);
 	const int proto = run->p->proto;
 
-	if (run->p->stays)
+	if (run->p->keep_on_host)
 		nft_add_rule(b, chain, NULL,
 			     tcp ? "meta l4proto %d @th,32,32 %u drop"
 				 : "meta l4proto %d th sport %u drop",
@@ -180,7 +180,7 @@ static int start_trace_in_netns(struct probe_session *run, size_t i, struct err 
 {
 	const struct nft_table table = { NFPROTO_INET, run->table };
 	/* A datagram that must not leave is known by its source port, which SNAT may change. */
-	const bool ends_before_snat = run->p->stays && run->p->proto == IPPROTO_UDP;
+	const bool ends_before_snat = run->p->keep_on_host && run->p->proto == IPPROTO_UDP;
 	const struct nft_chain chains[] = {
 		{ &table, "in", "filter", NF_INET_PRE_ROUTING, -500 },
 		{ &table, "out", "filter", NF_INET_LOCAL_OUT, -500 },
@@ -191,11 +191,11 @@ static int start_trace_in_netns(struct probe_session *run, size_t i, struct err 
 	};
 	struct packet *p = run->p;
 	struct nft_batch b;
-	int r = netns_nl_open(p->places[i], NETLINK_NETFILTER, &run->watches[i].nl, e);
+	int r = netns_nl_open(p->namespaces[i], NETLINK_NETFILTER, &run->watches[i].nl, e);
 
 	if (r == 0)
-		r = netns_run_inside(p->places[i], subscribe_trace_events, &run->watches[i].events,
-				     e);
+		r = netns_run_inside(p->namespaces[i], subscribe_trace_events,
+				     &run->watches[i].events, e);
 	if (r < 0)
 		return r;
 	nft_begin_batch(&b, run->watches[i].nl, 0);
@@ -203,17 +203,17 @@ static int start_trace_in_netns(struct probe_session *run, size_t i, struct err 
 	for (size_t c = 0; c < 2; c++) {
 		add_trace_chain(&b, run, &chains[c]);
 		if (i == run->host)
-			trace_add_tunnel_rules(&b, &chains[c], &run->what);
+			trace_add_tunnel_rules(&b, &chains[c], &run->traced);
 	}
 	if (*p->devices[0] && i == run->host)
 		add_l2_trace_chains(&b, run);
 	nft_add_chain(&b, &chains[2], NULL);
 	if (i == run->host)
 		add_probe_containment_rules(&b, &chains[2], run);
-	if (p->proto == IPPROTO_UDP && p->ends_here && i + 1 == p->n_places) {
+	if (p->proto == IPPROTO_UDP && p->ends_here && i + 1 == p->n_namespaces) {
 		nft_add_chain(&b, &chains[3], NULL);
 		nft_add_rule(&b, &chains[3], NULL, "meta l4proto %d th sport %d drop", p->proto,
-			     ntohs(run->what.sport));
+			     ntohs(run->traced.sport));
 	}
 
 	return nft_explain_missing_feature(run->watches[i].nl, FEATURE_TABLE_OWNER,
@@ -237,25 +237,25 @@ static void record_traced_headers(struct probe_session *run, const struct nftnl_
 	memcpy(from.b, ip + at, size);
 	memcpy(to.b, ip + at + size, size);
 	if ((size == 4 ? ip[9] : ip[6]) != p->proto) {
-		run->said = PACKET_REPORTED;
+		run->traced_reply = PACKET_REPORTED;
 		p->icmp.type = th[0];
 		p->icmp.code = th[1];
 		p->icmp.by = from;
 		return;
 	}
-	if (view->answer) {
+	if (view->is_reply) {
 		if (th_len >= 14)
-			run->said = th[13] & 4 ? PACKET_REFUSED : PACKET_ACCEPTED;
+			run->traced_reply = th[13] & 4 ? PACKET_REFUSED : PACKET_ACCEPTED;
 		if (nftnl_trace_is_set(t, NFTNL_TRACE_IIF))
-			(void)if_indextoname(nftnl_trace_get_u32(t, NFTNL_TRACE_IIF), p->back);
+			(void)if_indextoname(nftnl_trace_get_u32(t, NFTNL_TRACE_IIF), p->reply_in);
 		if (nftnl_trace_get_u32(t, NFTNL_TRACE_FAMILY) != NFPROTO_BRIDGE &&
 		    nftnl_trace_is_set(t, NFTNL_TRACE_OIF))
-			(void)if_indextoname(nftnl_trace_get_u32(t, NFTNL_TRACE_OIF), p->back_out);
+			(void)if_indextoname(nftnl_trace_get_u32(t, NFTNL_TRACE_OIF), p->reply_out);
 	}
 	/* The rest applies only to the probe. A UDP reply is recognized by its swapped ports. */
 	if (p->proto == IPPROTO_TCP
-		    ? memcmp(th + 4, &run->what.seq, 4) != 0
-		    : memcmp(th + 2, &run->what.sport, 2) == 0 && memcmp(th, th + 2, 2) != 0)
+		    ? memcmp(th + 4, &run->traced.seq, 4) != 0
+		    : memcmp(th + 2, &run->traced.sport, 2) == 0 && memcmp(th, th + 2, 2) != 0)
 		return;
 	p->last_from = from;
 	p->last_to = to;
@@ -284,22 +284,23 @@ static int handle_trace_event(const struct nlmsghdr *nlh, void *data)
 	struct nftnl_trace *t = nftnl_trace_alloc();
 	struct trace_drop drop;
 
-	if (t && nftnl_trace_nlmsg_parse(nlh, t) == 0 && trace_matches_probe(t, &run->what, view)) {
-		const bool dropped = trace_parse_drop_event(t, &run->what, view, &drop);
+	if (t && nftnl_trace_nlmsg_parse(nlh, t) == 0 &&
+	    trace_matches_probe(t, &run->traced, view)) {
+		const bool dropped = trace_parse_drop_event(t, &run->traced, view, &drop);
 		/* An earlier probe's table is deleted with a delay, and may match this port. */
 		const bool by_us = strncmp(drop.table, "heddle_why_", 11) == 0;
 
-		p->tunneled |= drop.tunnel && drop.made_here;
-		p->seen[run->at] |= !drop.answer;
+		p->tunneled |= drop.tunnel && drop.local_origin;
+		p->seen[run->at] |= !drop.is_reply;
 		if (run->at == run->host) {
 			record_traversed_chain(p, &drop);
 			record_traced_headers(run, t);
 			if (!dropped && drop.handle && !by_us && p->n_passed < PACKET_PASSED)
 				p->passed[p->n_passed++] = drop;
 		}
-		drop.place = run->at;
+		drop.netns_index = run->at;
 		if (dropped && by_us)
-			run->end = run->said ? run->said : PACKET_DELIVERED;
+			run->end = run->traced_reply ? run->traced_reply : PACKET_DELIVERED;
 		else if (dropped && !p->drop.found)
 			p->drop = drop;
 	}
@@ -324,7 +325,7 @@ static int open_probe_sockets(void *data, struct err *e)
 	int r = why_find_source_address(&p->to, p->port, &p->from, &p->mtu);
 
 	if (r < 0) {
-		p->answer = PACKET_UNSENT;
+		p->reply = PACKET_UNSENT;
 		p->error = -r;
 		return 1;
 	}
@@ -335,13 +336,13 @@ static int open_probe_sockets(void *data, struct err *e)
 	if (run->holder < 0 ||
 	    (!p->own_port && (bind(run->holder, (struct sockaddr *)&addr, len) < 0 ||
 			      getsockname(run->holder, (struct sockaddr *)&addr, &len) < 0))) {
-		p->answer = PACKET_UNSENT;
+		p->reply = PACKET_UNSENT;
 		p->error = errno;
 		return errno == EADDRINUSE ? 1 : err_sys(e, errno, "hold a port");
 	}
-	run->what.sport = p->own_port ? htons(p->own_port)
-				      : ((struct sockaddr_in *)&addr)->sin_port;
-	p->from_port = ntohs(run->what.sport);
+	run->traced.sport = p->own_port ? htons(p->own_port)
+					: ((struct sockaddr_in *)&addr)->sin_port;
+	p->from_port = ntohs(run->traced.sport);
 	run->raw = socket(p->to.family, SOCK_RAW | SOCK_CLOEXEC, p->proto);
 	run->icmp =
 		socket(p->to.family, SOCK_RAW | SOCK_CLOEXEC, v4 ? IPPROTO_ICMP : IPPROTO_ICMPV6);
@@ -366,14 +367,14 @@ static void send_raw_probe_packet(struct probe_session *run, bool reset)
 	/* The first 12 bytes are IPv4's pseudo-header, for the checksum. */
 	uint8_t whole[12 + HEADER + MSS + 100] = { [9] = p->proto }, *b = whole + 12;
 	const size_t len = (tcp ? HEADER : sizeof(struct udphdr)) + (reset ? 0 : p->data);
-	const struct tcphdr syn = { .source = run->what.sport,
+	const struct tcphdr syn = { .source = run->traced.sport,
 				    .dest = htons(p->port),
-				    .seq = htonl(ntohl(run->what.seq) + reset),
+				    .seq = htonl(ntohl(run->traced.seq) + reset),
 				    .doff = HEADER / 4,
 				    .syn = !reset,
 				    .rst = reset,
 				    .window = htons(64240) };
-	const struct udphdr datagram = { .source = run->what.sport,
+	const struct udphdr datagram = { .source = run->traced.sport,
 					 .dest = htons(p->port),
 					 .len = htons((uint16_t)len) };
 	struct sockaddr_storage to;
@@ -395,7 +396,7 @@ static void send_raw_probe_packet(struct probe_session *run, bool reset)
 	if (!reset)
 		run->sent = monotonic_ms();
 	if (sendto(run->raw, b, len, 0, (struct sockaddr *)&to, to_len) < 0 && !reset) {
-		p->answer = PACKET_UNSENT;
+		p->reply = PACKET_UNSENT;
 		p->error = errno;
 	}
 }
@@ -410,12 +411,12 @@ static void receive_probe_reply(struct probe_session *run)
 	const uint16_t there = htons(run->p->port);
 
 	if (n < (ssize_t)(at + sizeof(struct udphdr)) || memcmp(b + at, &there, 2) != 0 ||
-	    memcmp(b + at + 2, &run->what.sport, 2) != 0)
+	    memcmp(b + at + 2, &run->traced.sport, 2) != 0)
 		return;
 	if (run->p->proto == IPPROTO_UDP)
-		run->p->answer = PACKET_ACCEPTED;
+		run->p->reply = PACKET_ACCEPTED;
 	else if (n >= (ssize_t)(at + sizeof(struct tcphdr)))
-		run->p->answer = b[at + 13] & 4 ? PACKET_REFUSED : PACKET_ACCEPTED;
+		run->p->reply = b[at + 13] & 4 ? PACKET_REFUSED : PACKET_ACCEPTED;
 }
 
 /* An ICMP error quotes the start of the probe. */
@@ -430,10 +431,10 @@ static void receive_icmp_error(struct probe_session *run)
 	const size_t at = v4 && n > 0 ? (size_t)(b[0] & 15) * 4 : 0;
 	const size_t th = at + 8 + (v4 ? 20 : 40);
 
-	if (n < (ssize_t)(th + 4) || memcmp(b + th, &run->what.sport, 2) != 0 ||
+	if (n < (ssize_t)(th + 4) || memcmp(b + th, &run->traced.sport, 2) != 0 ||
 	    (v4 ? b[at] != ICMP_DEST_UNREACH && b[at] != ICMP_TIME_EXCEEDED : b[at] >= 128))
 		return;
-	run->p->answer = PACKET_REPORTED;
+	run->p->reply = PACKET_REPORTED;
 	run->p->icmp.type = b[at];
 	run->p->icmp.code = b[at + 1];
 	run->p->icmp.by = ip_from_sockaddr(&from, NULL);
@@ -445,26 +446,26 @@ static void read_probe_sockets(struct probe_session *run, const struct pollfd *f
 	uint8_t b[16384];
 	ssize_t n;
 
-	for (run->at = 0; run->at < p->n_places; run->at++)
+	for (run->at = 0; run->at < p->n_namespaces; run->at++)
 		if (fds[run->at].revents & POLLIN &&
 		    (n = mnl_socket_recvfrom(run->watches[run->at].events, b, sizeof(b))) > 0)
 			(void)mnl_cb_run(b, (size_t)n, 0, 0, handle_trace_event, run);
-	if (p->answer == PACKET_SILENT && fds[p->n_places].revents & POLLIN)
+	if (p->reply == PACKET_SILENT && fds[p->n_namespaces].revents & POLLIN)
 		receive_probe_reply(run);
-	if (p->answer == PACKET_SILENT && fds[p->n_places + 1].revents & POLLIN)
+	if (p->reply == PACKET_SILENT && fds[p->n_namespaces + 1].revents & POLLIN)
 		receive_icmp_error(run);
-	if (p->answer == PACKET_SILENT)
-		p->answer = run->end;
-	if (p->answer != PACKET_SILENT && p->answer_ms == 0)
-		p->answer_ms = monotonic_ms() - run->sent;
+	if (p->reply == PACKET_SILENT)
+		p->reply = run->end;
+	if (p->reply != PACKET_SILENT && p->reply_ms == 0)
+		p->reply_ms = monotonic_ms() - run->sent;
 }
 
 /* Milliseconds still to wait: the trace event of a reject rule arrives after its reply. */
 static double remaining_wait_ms(const struct packet *p)
 {
-	const bool refused = p->answer == PACKET_REFUSED || p->answer == PACKET_REPORTED;
+	const bool refused = p->reply == PACKET_REFUSED || p->reply == PACKET_REPORTED;
 
-	if (p->answer == PACKET_SILENT)
+	if (p->reply == PACKET_SILENT)
 		return p->drop.found ? REJECT_MS : p->ms;
 
 	return refused && !p->drop.found ? REJECT_MS : 1;
@@ -474,19 +475,19 @@ static double remaining_wait_ms(const struct packet *p)
 static void wait_for_probe_result(struct probe_session *run)
 {
 	struct packet *p = run->p;
-	struct pollfd fds[PACKET_PLACES + 2];
+	struct pollfd fds[PACKET_NAMESPACES + 2];
 	double until = run->sent + p->ms, left, end;
 
-	for (size_t i = 0; i < p->n_places; i++)
+	for (size_t i = 0; i < p->n_namespaces; i++)
 		fds[i] = (struct pollfd){ mnl_socket_get_fd(run->watches[i].events), POLLIN, 0 };
-	fds[p->n_places] = (struct pollfd){ run->raw, POLLIN, 0 };
-	fds[p->n_places + 1] = (struct pollfd){ run->icmp, POLLIN, 0 };
+	fds[p->n_namespaces] = (struct pollfd){ run->raw, POLLIN, 0 };
+	fds[p->n_namespaces + 1] = (struct pollfd){ run->icmp, POLLIN, 0 };
 	for (int late = 0; late < LATE_READS; late += left <= 0) {
 		/* The raw sockets also receive other programs' packets. */
-		if (p->answer != PACKET_SILENT || late > 0)
-			fds[p->n_places].fd = fds[p->n_places + 1].fd = -1;
+		if (p->reply != PACKET_SILENT || late > 0)
+			fds[p->n_namespaces].fd = fds[p->n_namespaces + 1].fd = -1;
 		left = until - monotonic_ms();
-		if (poll(fds, p->n_places + 2, left > 0 ? (int)left + 1 : 0) <= 0)
+		if (poll(fds, p->n_namespaces + 2, left > 0 ? (int)left + 1 : 0) <= 0)
 			return;
 		read_probe_sockets(run, fds);
 		end = monotonic_ms() + remaining_wait_ms(p);
@@ -498,40 +499,40 @@ int why_send_probe(struct packet *p, struct err *e)
 {
 	struct probe_session run = {
 		.p = p,
-		.what = { .family = p->to.family, .proto = p->proto, .dport = htons(p->port) },
+		.traced = { .family = p->to.family, .proto = p->proto, .dport = htons(p->port) },
 		.holder = -1,
 		.raw = -1,
 		.icmp = -1,
-		.host = p->n_places > 1,
+		.host = p->n_namespaces > 1,
 	};
 	const int *const fds[] = { &run.holder, &run.raw, &run.icmp };
 	int r;
 
-	p->tunnel_port = run.what.tunnel_port = find_vxlan_port(p->places[run.host]);
-	p->answer = PACKET_SILENT;
+	p->tunnel_port = run.traced.tunnel_port = find_vxlan_port(p->namespaces[run.host]);
+	p->reply = PACKET_SILENT;
 	p->drop.found = p->tunneled = false;
 	p->n_passed = p->n_chains = 0;
 	memset(p->seen, 0, sizeof(p->seen));
-	p->out[0] = p->back[0] = p->back_out[0] = '\0';
-	p->answer_ms = 0;
+	p->out[0] = p->reply_in[0] = p->reply_out[0] = '\0';
+	p->reply_ms = 0;
 	p->last_from = p->last_to = (struct ip_addr){ 0 };
-	if (getrandom(&run.what.seq, sizeof(run.what.seq), 0) < 0)
+	if (getrandom(&run.traced.seq, sizeof(run.traced.seq), 0) < 0)
 		return err_sys(e, errno, "generate the probe's sequence number");
 	r = trace_generate_table_name(run.table, e);
 	if (r == 0)
-		r = netns_run_inside(p->places[0], open_probe_sockets, &run, e);
-	for (size_t i = 0; r == 0 && i < p->n_places; i++)
+		r = netns_run_inside(p->namespaces[0], open_probe_sockets, &run, e);
+	for (size_t i = 0; r == 0 && i < p->n_namespaces; i++)
 		r = start_trace_in_netns(&run, i, e);
 	if (r == 0 && p->ready)
-		p->ready(p->ctx, &run.what);
+		p->ready(p->ctx, &run.traced);
 	if (r == 0) {
 		send_raw_probe_packet(&run, false);
-		if (p->answer != PACKET_UNSENT || p->error == EPERM)
+		if (p->reply != PACKET_UNSENT || p->error == EPERM)
 			wait_for_probe_result(&run);
-		if (p->simulated_sender && p->answer == PACKET_ACCEPTED)
+		if (p->simulated_sender && p->reply == PACKET_ACCEPTED)
 			send_raw_probe_packet(&run, true);
 	}
-	for (size_t i = 0; i < p->n_places; i++) {
+	for (size_t i = 0; i < p->n_namespaces; i++) {
 		if (run.watches[i].events)
 			mnl_socket_close(run.watches[i].events);
 		async_close_netlink(run.watches[i].nl);
@@ -639,7 +640,7 @@ static int configure_simulated_host(struct nl *there, const struct ip_addr *ip,
  * Routes simulated_host_ip() to the veth; for other addresses, redirects its packets to the real uplink.
  */
 static int route_to_simulated_host(struct nl *here, const struct ip_addr *ip,
-				   const struct link *link, const struct link *peer, int way,
+				   const struct link *link, const struct link *peer, int in_ifindex,
 				   struct err *e)
 {
 	const struct ip_addr simulated_sender = simulated_host_ip(ip->family);
@@ -652,12 +653,12 @@ static int route_to_simulated_host(struct nl *here, const struct ip_addr *ip,
 						     .scope = -1 });
 		return nl_commit(here, e);
 	}
-	if (!way && (why_find_source_address(ip, 9, &own, NULL) < 0 ||
-		     (way = route_lookup_oif(here, &own, ip, NULL)) <= 0))
+	if (!in_ifindex && (why_find_source_address(ip, 9, &own, NULL) < 0 ||
+			    (in_ifindex = route_lookup_oif(here, &own, ip, NULL)) <= 0))
 		return err_msg(e, ENETUNREACH, "this host has no route to %s", cause_arg_ip(ip));
 	/* Without the tc modules, the packets appear to arrive on the veth instead. */
 	tc_put_ingress(here, link->index);
-	tc_put_ingress_redirect(here, link->index, way);
+	tc_put_ingress_redirect(here, link->index, in_ifindex);
 	(void)nl_commit(here, NULL);
 
 	return 0;
@@ -690,7 +691,7 @@ int simulated_host_create(struct why *w, const struct ip_addr *ip, struct err *e
 	w->outside.netns = MOVE_FD(netns);
 	/* A veth drops packets until both ends are up. */
 	if ((r = configure_simulated_host(there, ip, &link, &peer, e)) < 0 ||
-	    (r = route_to_simulated_host(here, ip, &link, &peer, w->outside.way, e)) < 0 ||
+	    (r = route_to_simulated_host(here, ip, &link, &peer, w->outside.in_ifindex, e)) < 0 ||
 	    (r = link_wait_up(here, link.index, e)) < 0)
 		return r;
 

@@ -16,13 +16,13 @@
 #define TRIAL_PORT 443 /* the port that a firewall most likely allows */
 
 static int init_container_probe(const struct host_paths *env, const struct store *store,
-				const struct attachment_inventory *usage,
+				const struct attachment_inventory *inventory,
 				const struct inventory_endpoint *from, struct why *ret,
 				struct err *e)
 {
 	*ret = (struct why){ .env = env,
 			     .store = *store,
-			     .usage = *usage,
+			     .inventory = *inventory,
 			     .from = from->name,
 			     .port = TRIAL_PORT,
 			     .dnat_port = TRIAL_PORT,
@@ -38,13 +38,13 @@ static int init_container_probe(const struct host_paths *env, const struct store
 }
 
 int why_probe_egress(const struct host_paths *env, const struct store *store,
-		     const struct attachment_inventory *usage,
+		     const struct attachment_inventory *inventory,
 		     const struct inventory_endpoint *from, uint8_t family, struct why *ret,
 		     struct err *e)
 {
 	struct ip_addr own;
 	size_t i = 0;
-	int r = init_container_probe(env, store, usage, from, ret, e);
+	int r = init_container_probe(env, store, inventory, from, ret, e);
 
 	if (r < 0)
 		return r;
@@ -53,7 +53,7 @@ int why_probe_egress(const struct host_paths *env, const struct store *store,
 	if (i == from->n_ips)
 		return err_msg(e, EAFNOSUPPORT, "%s has no address of that IP family", from->name);
 	ret->ip = ret->dnat_ip = simulated_host_ip(family);
-	ret->stays = true;
+	ret->keep_on_host = true;
 	/* Without a default route, a simulated external host provides one. */
 	if (why_find_source_address(&ret->ip, TRIAL_PORT, &own, NULL) < 0 &&
 	    (r = simulated_host_create(ret, &ret->ip, e)) < 0)
@@ -64,11 +64,11 @@ int why_probe_egress(const struct host_paths *env, const struct store *store,
 }
 
 int why_probe_udp(const struct host_paths *env, const struct store *store,
-		  const struct attachment_inventory *usage, const struct inventory_endpoint *from,
-		  const struct ip_addr *to, uint16_t port, const char *netns, struct why *ret,
-		  struct err *e)
+		  const struct attachment_inventory *inventory,
+		  const struct inventory_endpoint *from, const struct ip_addr *to, uint16_t port,
+		  const char *netns, struct why *ret, struct err *e)
 {
-	int r = init_container_probe(env, store, usage, from, ret, e);
+	int r = init_container_probe(env, store, inventory, from, ret, e);
 
 	if (r < 0)
 		return r;
@@ -85,18 +85,18 @@ int why_probe_udp(const struct host_paths *env, const struct store *store,
 }
 
 int why_probe_user_connection(const struct host_paths *env, const struct store *store,
-			      const struct attachment_inventory *usage,
+			      const struct attachment_inventory *inventory,
 			      const struct inventory_endpoint *from,
-			      const struct inventory_endpoint *to, const struct why *question,
+			      const struct inventory_endpoint *to, const struct why *query,
 			      struct why *ret, struct err *e)
 {
-	const struct why asked = *question;
-	int r = init_container_probe(env, store, usage, from, ret, e);
+	const struct why asked = *query;
+	int r = init_container_probe(env, store, inventory, from, ret, e);
 
 	if (r < 0)
 		return r;
 	inventory_clear_containers(); /* it may have another user's containers */
-	ret->discreet = true;
+	ret->hide_rules = true;
 	ret->target = asked.target;
 	ret->ip = ret->dnat_ip = asked.ip;
 	ret->port = ret->dnat_port = asked.port;

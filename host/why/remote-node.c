@@ -61,7 +61,7 @@ static const json_t *find_json_object_by_member(const json_t *list, const char *
 
 static bool find_target_node(const struct why *w, struct tunnel_host *ret)
 {
-	AUTO_JSON json_t *answer = NULL;
+	AUTO_JSON json_t *response = NULL;
 	const struct inventory_endpoint *ep;
 	const struct network *net = NULL;
 	struct driver_options options;
@@ -81,17 +81,17 @@ static bool find_target_node(const struct why *w, struct tunnel_host *ret)
 	ret->encrypted = driver_options_parse(net, &options, NULL) == 0 && options.encrypted;
 	ret->no_netd = netd_request_send(w->env, "network.inspect",
 					 json_pack("{s:s}", "name", ret->network), NETD_REQUEST_MS,
-					 &answer, NULL) < 0;
+					 &response, NULL) < 0;
 	if (ret->no_netd)
 		return false;
-	endpoint = find_json_object_by_member(json_object_get(answer, "endpoints"), "ips",
+	endpoint = find_json_object_by_member(json_object_get(response, "endpoints"), "ips",
 					      cause_arg_ip(&w->dnat_ip));
 	node = json_text(endpoint, "node");
 	snprintf(ret->mac, sizeof(ret->mac), "%s", json_text(endpoint, "mac"));
 	ret->is_free = !*node;
 	if (!*node ||
-	    ip_parse(json_text(find_json_object_by_member(json_object_get(answer, "peers"), "name",
-							  node),
+	    ip_parse(json_text(find_json_object_by_member(json_object_get(response, "peers"),
+							  "name", node),
 			       "ip"),
 		     &ret->ip) < 0)
 		return false;
@@ -141,12 +141,13 @@ static char *suggest_vxlan_rule(const struct why *w, const struct trace_drop *d,
 
 	if (is_iptables_chain(d))
 		return xasprintf("%s -%c %s -p udp --dport %d -j ACCEPT", insert,
-				 d->made_here ? 'd' : 's', cause_arg_ip(peer),
+				 d->local_origin ? 'd' : 's', cause_arg_ip(peer),
 				 w->packet.tunnel_port);
 
 	return xasprintf("%s %s %s %s udp dport %d accept", insert,
-			 peer->family == AF_INET ? "ip" : "ip6", d->made_here ? "daddr" : "saddr",
-			 cause_arg_ip(peer), w->packet.tunnel_port);
+			 peer->family == AF_INET ? "ip" : "ip6",
+			 d->local_origin ? "daddr" : "saddr", cause_arg_ip(peer),
+			 w->packet.tunnel_port);
 }
 
 bool diagnose_dropped_vxlan(struct why *w)
@@ -160,8 +161,8 @@ bool diagnose_dropped_vxlan(struct why *w)
 				 d->table);
 	fix = suggest_vxlan_rule(w, d, &host.ip);
 
-	return why_blame(w, CAUSE_TUNNEL_DROPPED, fix, d->made_here ? " to " : " from ", host.node,
-			 d->policy ? " (default policy)" : "", d->chain, d->table);
+	return why_blame(w, CAUSE_TUNNEL_DROPPED, fix, d->local_origin ? " to " : " from ",
+			 host.node, d->policy ? " (default policy)" : "", d->chain, d->table);
 }
 
 static bool parse_remote_drop_report(const json_t *seen, struct trace_drop *ret)
@@ -175,9 +176,9 @@ static bool parse_remote_drop_report(const json_t *seen, struct trace_drop *ret)
 		return false;
 	*ret = (struct trace_drop){ .found = true,
 				    .policy = policy,
-				    .answer = answer,
+				    .is_reply = answer,
 				    .tunnel = tunnel,
-				    .made_here = made_here };
+				    .local_origin = made_here };
 	snprintf(ret->table, sizeof(ret->table), "%s", table);
 	snprintf(ret->chain, sizeof(ret->chain), "%s", chain);
 	while (ret->family < NFPROTO_NUMPROTO && strcmp(nft_family_name(ret->family), family) != 0)
@@ -209,9 +210,9 @@ static bool is_port_dropped_by_rule(const struct why *w, const struct tunnel_hos
 			    .port = port,
 			    .proto = IPPROTO_UDP,
 			    .ms = TRACE_WAIT_MS,
-			    .places = { w->self },
-			    .n_places = 1,
-			    .stays = true };
+			    .namespaces = { w->self },
+			    .n_namespaces = 1,
+			    .keep_on_host = true };
 	bool dropped = why_send_probe(&p, NULL) == 0 && is_dropped_by_foreign_rule(&p, ret);
 
 	if (!dropped && simulated_host_create(&peer, &host->ip, NULL) == 0) {
@@ -219,8 +220,8 @@ static bool is_port_dropped_by_rule(const struct why *w, const struct tunnel_hos
 				     .port = port,
 				     .proto = IPPROTO_UDP,
 				     .ms = TRACE_WAIT_MS,
-				     .places = { peer.outside.netns, w->self },
-				     .n_places = 2,
+				     .namespaces = { peer.outside.netns, w->self },
+				     .n_namespaces = 2,
 				     .ends_here = true,
 				     .simulated_sender = true };
 		dropped = why_send_probe(&p, NULL) == 0 && is_dropped_by_foreign_rule(&p, ret);
@@ -249,15 +250,15 @@ static bool explain_local_wireguard_loss(struct why *w, const struct tunnel_host
 	insert = format_insert_rule_command(&d);
 	if (is_iptables_chain(&d))
 		fix = xasprintf("%s -%c %s -p udp --dport %d:%d -j ACCEPT", insert,
-				d.made_here ? 'd' : 's', cause_arg_ip(peer), first, first + 1);
+				d.local_origin ? 'd' : 's', cause_arg_ip(peer), first, first + 1);
 	else
 		fix = xasprintf("%s %s %s %s udp dport %d-%d accept", insert,
 				peer->family == AF_INET ? "ip" : "ip6",
-				d.made_here ? "daddr" : "saddr", cause_arg_ip(peer), first,
+				d.local_origin ? "daddr" : "saddr", cause_arg_ip(peer), first,
 				first + 1);
 
 	return why_blame(w, CAUSE_WIREGUARD_DROPPED, fix, host->network,
-			 d.made_here ? "to" : "from", host->node, cause_arg_int(first), d.chain,
+			 d.local_origin ? "to" : "from", host->node, cause_arg_int(first), d.chain,
 			 d.table, d.policy ? " (default policy)" : "");
 }
 
@@ -295,14 +296,15 @@ static bool is_only_netd_silent(struct why *w, const json_t *node)
 
 bool diagnose_dead_node(struct why *w, const char *name)
 {
-	AUTO_JSON json_t *answer = NULL;
+	AUTO_JSON json_t *response = NULL;
 	const json_t *node;
 	struct why path;
 
 	if (diagnose_path_to_node(w, name, true, &path))
 		return why_blame(w, CAUSE_NO_PATH, path.fix, name, path.cause);
-	(void)netd_request_send(w->env, "node.list", json_object(), NETD_REQUEST_MS, &answer, NULL);
-	node = find_json_object_by_member(json_object_get(answer, "nodes"), "name", name);
+	(void)netd_request_send(w->env, "node.list", json_object(), NETD_REQUEST_MS, &response,
+				NULL);
+	node = find_json_object_by_member(json_object_get(response, "nodes"), "name", name);
 
 	return is_only_netd_silent(w, node) ||
 	       why_blame(w, CAUSE_HOST_SILENT, name, json_text(node, "ip"));
@@ -342,7 +344,7 @@ static bool explain_loss_without_netd(struct why *w, const struct tunnel_host *h
 struct remote_trace_call {
 	const struct why *w;
 	const struct tunnel_host *host;
-	json_t *question, *answer;
+	json_t *request, *response;
 };
 
 /* Has the remote netd start its trace before the probe is sent. */
@@ -353,33 +355,33 @@ static void start_remote_trace(void *ctx, const struct trace_packet *p)
 
 	if (getrandom(&number, sizeof(number), 0) < 0)
 		return;
-	watch->question = json_pack("{s:s, s:I, s:b, s:b, s:I, s:i, s:i}", "host",
-				    cause_arg_ip(&watch->host->ip), "number",
-				    (json_int_t)number | 1, "ipv6", p->family == AF_INET6, "udp",
-				    p->proto == IPPROTO_UDP, "sequence", (json_int_t)ntohl(p->seq),
-				    "fromPort", ntohs(p->sport), "toPort", ntohs(p->dport));
-	(void)netd_request_send(watch->w->env, "packet.watch", json_incref(watch->question),
-				NETD_REQUEST_MS, &watch->answer, NULL);
+	watch->request = json_pack("{s:s, s:I, s:b, s:b, s:I, s:i, s:i}", "host",
+				   cause_arg_ip(&watch->host->ip), "number", (json_int_t)number | 1,
+				   "ipv6", p->family == AF_INET6, "udp", p->proto == IPPROTO_UDP,
+				   "sequence", (json_int_t)ntohl(p->seq), "fromPort",
+				   ntohs(p->sport), "toPort", ntohs(p->dport));
+	(void)netd_request_send(watch->w->env, "packet.watch", json_incref(watch->request),
+				NETD_REQUEST_MS, &watch->response, NULL);
 }
 
-/* @answer: the remote netd's trace report */
+/* @response: the remote netd's trace report */
 static bool diagnose_remote_trace(struct why *w, const struct tunnel_host *host,
-				  const json_t *answer)
+				  const json_t *response)
 {
-	const char *seen = json_text(answer, "seen"), *const ip = cause_arg_ip(&host->ip);
+	const char *seen = json_text(response, "seen"), *const ip = cause_arg_ip(&host->ip);
 	AUTO_FREE char *fix = NULL;
 	struct trace_drop d;
 
-	if (parse_remote_drop_report(answer, &d)) {
+	if (parse_remote_drop_report(response, &d)) {
 		AUTO_FREE char *packets =
 			xasprintf("the tunnel's packets, udp port %u", w->packet.tunnel_port);
 
 		fix = d.tunnel ? suggest_vxlan_rule(w, &d, &host->own)
 			       : suggest_accept_rule(w, &d, "");
 		return why_blame(w, CAUSE_DROPPED_THERE, fix, host->node,
-				 d.tunnel   ? packets
-				 : d.answer ? "the reply"
-					    : "the packet",
+				 d.tunnel     ? packets
+				 : d.is_reply ? "the reply"
+					      : "the packet",
 				 d.chain, d.table, d.policy ? " (default policy)" : "");
 	}
 	if (explain_local_wireguard_loss(w, host))
@@ -398,7 +400,7 @@ static bool diagnose_remote_trace(struct why *w, const struct tunnel_host *host,
 	if (strcmp(seen, "tunnel") == 0)
 		return why_blame(w, CAUSE_TUNNEL_LOST_THERE, host->node, ip);
 	if (strcmp(seen, "delivered") == 0 && w->proto == IPPROTO_UDP) {
-		w->packet.answer = PACKET_DELIVERED;
+		w->packet.reply = PACKET_DELIVERED;
 		w->end = WHY_CONNECTS;
 		return true;
 	}
@@ -414,14 +416,14 @@ static bool diagnose_unresponsive_node(struct why *w, const struct tunnel_host *
 			    .port = w->packet.tunnel_port,
 			    .proto = IPPROTO_TCP,
 			    .ms = NODE_TIMEOUT_MS,
-			    .places = { w->self },
-			    .n_places = 1 };
+			    .namespaces = { w->self },
+			    .n_namespaces = 1 };
 	const char *const ip = cause_arg_ip(&host->ip);
 
 	if (explain_local_wireguard_loss(w, host))
 		return true;
 	if (!host->encrypted && why_send_probe(&p, NULL) == 0 &&
-	    (p.answer == PACKET_ACCEPTED || p.answer == PACKET_REFUSED))
+	    (p.reply == PACKET_ACCEPTED || p.reply == PACKET_REFUSED))
 		return why_blame(w, CAUSE_TUNNEL_CLOSED, host->node, ip,
 				 host->ip.family == AF_INET ? "iptables" : "ip6tables",
 				 cause_arg_ip(&host->own));
@@ -434,17 +436,18 @@ static bool diagnose_unresponsive_node(struct why *w, const struct tunnel_host *
 /* No container of a live host has the address. */
 static bool diagnose_unassigned_address(struct why *w, const struct tunnel_host *host)
 {
-	AUTO_JSON json_t *answer = NULL;
+	AUTO_JSON json_t *response = NULL;
 	const struct inventory_item *c;
 	const char *dead, *ip;
 	struct why path;
 
 	inventory_add_remote_containers(w);
 	c = inventory_get_container_by_ip(w, &w->dnat_ip);
-	(void)netd_request_send(w->env, "node.list", json_object(), NETD_REQUEST_MS, &answer, NULL);
+	(void)netd_request_send(w->env, "node.list", json_object(), NETD_REQUEST_MS, &response,
+				NULL);
 	dead = c && c->node_is_dead
 		       ? c->node
-		       : json_text(find_json_object_by_member(json_object_get(answer, "nodes"),
+		       : json_text(find_json_object_by_member(json_object_get(response, "nodes"),
 							      "state", "dead"),
 				   "name");
 	if (*dead && diagnose_path_to_node(w, dead, true, &path))
@@ -466,7 +469,7 @@ bool diagnose_remote_target(struct why *w, unsigned int bytes)
 	struct why path;
 
 	if (!find_target_node(w, &host))
-		return host.no_netd ? !w->discreet && explain_loss_without_netd(w, &host)
+		return host.no_netd ? !w->hide_rules && explain_loss_without_netd(w, &host)
 				    : host.is_free && diagnose_unassigned_address(w, &host);
 	if (bytes == 0 && !w->packet.tunneled && is_fdb_entry_missing(w, &host))
 		return why_blame(w, CAUSE_TUNNEL_ENTRY, host.node, cause_arg_ip(&host.ip));
@@ -480,12 +483,12 @@ bool diagnose_remote_target(struct why *w, unsigned int bytes)
 	w->packet.ms = TRACE_WAIT_MS;
 	w->packet.ready = start_remote_trace;
 	w->packet.ctx = &watch;
-	if (why_send_probe(&w->packet, NULL) == 0 && watch.answer)
-		(void)netd_request_send(w->env, "packet.watch", json_incref(watch.question),
+	if (why_send_probe(&w->packet, NULL) == 0 && watch.response)
+		(void)netd_request_send(w->env, "packet.watch", json_incref(watch.request),
 					NETD_REQUEST_MS, &seen, NULL);
 	w->packet.ready = NULL;
-	json_decref(watch.question);
-	json_decref(watch.answer);
+	json_decref(watch.request);
+	json_decref(watch.response);
 
 	return seen ? diagnose_remote_trace(w, &host, seen) : diagnose_unresponsive_node(w, &host);
 }

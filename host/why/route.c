@@ -261,16 +261,16 @@ void note_asymmetric_routing(struct why *w)
 	    !find_link_on_target_subnet(w, false, &link) || nl_open(NETLINK_ROUTE, &nl, NULL) < 0 ||
 	    route_each_on_link(nl, link.index, match_default_route, &w->ip.family, NULL) != -EEXIST)
 		return;
-	far.outside =
-		(typeof(far.outside)){ .ip = simulated_host_ip(w->ip.family), .way = link.index };
+	far.outside = (typeof(far.outside)){ .ip = simulated_host_ip(w->ip.family),
+					     .in_ifindex = link.index };
 	(void)ip_next(&far.outside.ip); /* simulated_host_ip() itself gets a route of its own */
 	if (simulated_host_create(&far, &far.outside.ip, NULL) == 0) {
 		far.client.netns = far.outside.netns;
 		why_prepare_probe(&far);
 		(void)why_send_probe(&far.packet, NULL);
-		if (*far.packet.back_out && strcmp(far.packet.back_out, link.name) != 0)
-			(void)why_blame(w, CAUSE_FAR_ASTRAY, link.name, far.packet.back_out);
-		else if (far.packet.answer == PACKET_SILENT && !far.packet.drop.found &&
+		if (*far.packet.reply_out && strcmp(far.packet.reply_out, link.name) != 0)
+			(void)why_blame(w, CAUSE_FAR_ASTRAY, link.name, far.packet.reply_out);
+		else if (far.packet.reply == PACKET_SILENT && !far.packet.drop.found &&
 			 route_lookup_input(nl, link.index, &far.outside.ip, &w->dnat_ip, NULL) ==
 				 -EXDEV)
 			(void)why_blame(w, CAUSE_FAR_FILTERED, link.name);
@@ -401,7 +401,7 @@ bool diagnose_target_address(struct why *w)
 	/* An address of one of our subnets that no container has. */
 	net = find_network_by_ip(w, &w->ip);
 	if (!net || net->scope != NETWORK_LOCAL || strcmp(net->driver, "bridge") != 0 ||
-	    !inventory_find_live_endpoint(&w->usage, net->name) ||
+	    !inventory_find_live_endpoint(&w->inventory, net->name) ||
 	    route_find_connected_link(nl, &w->ip, NULL) <= 0)
 		return false;
 	subnet = ip_net_str(&network_find_subnet(net, &w->ip)->subnet, text);

@@ -165,7 +165,7 @@ void why_select_service_task(struct why *w)
 	const struct inventory_endpoint *ep;
 
 	why_prepare_probe(w);
-	w->packet.stays = true;
+	w->packet.keep_on_host = true;
 	if (w->port && why_send_probe(&w->packet, NULL) == 0 && ip_is_set(&w->packet.last_to) &&
 	    !ip_equal(&w->packet.last_to, &w->ip))
 		w->dnat_ip = w->packet.last_to;

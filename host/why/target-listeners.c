@@ -85,7 +85,7 @@ size_t why_list_netns_pids(int netns, pid_t **ret)
 {
 	const struct dirent *process;
 	struct stat own, st;
-	size_t n = 0, room = 0;
+	size_t n = 0, capacity = 0;
 	char path[64];
 	DIR *d = fstat(netns, &own) == 0 ? opendir("/proc") : NULL;
 
@@ -95,7 +95,7 @@ size_t why_list_netns_pids(int netns, pid_t **ret)
 		if (process->d_name[0] < '1' || process->d_name[0] > '9' || stat(path, &st) < 0 ||
 		    st.st_ino != own.st_ino || is_heddle_resolver_process(process->d_name))
 			continue;
-		*ret = array_grow(*ret, n, &room, sizeof(**ret));
+		*ret = array_grow(*ret, n, &capacity, sizeof(**ret));
 		(*ret)[n++] = atoi(process->d_name);
 	}
 	if (d)
@@ -175,8 +175,8 @@ static bool diagnose_stale_address(struct why *w)
 
 	if (!own || w->published || w->is_service || ip_parse(w->host, &typed) < 0)
 		return false;
-	for (size_t i = 0; i < w->usage.n; i++) {
-		const struct inventory_endpoint *ep = w->usage.v[i];
+	for (size_t i = 0; i < w->inventory.n; i++) {
+		const struct inventory_endpoint *ep = w->inventory.v[i];
 		AUTO_FD int fd = -1;
 
 		if (ep->state == INVENTORY_ALIVE && ep->netns &&
@@ -208,7 +208,7 @@ static bool explain_localhost_target(struct why *w)
 
 	if (c)
 		return why_blame(w, CAUSE_LOCALHOST_MEANS, port, c->name, c->name);
-	if (w->client.is_container && !w->discreet &&
+	if (w->client.is_container && !w->hide_rules &&
 	    why_find_listeners(w->self, w->proto, w->port, &w->ip, &p, NULL) == 0 && p.any &&
 	    !p.exact)
 		return why_blame(w, CAUSE_LOCALHOST_MEANS, port, "this host",

@@ -83,7 +83,7 @@ enum cause {
 
 extern const struct cause_row {
 	const char *check; /* name of doctor's check; NULL: the running one */
-	const char *sentence, *fix;
+	const char *message, *fix;
 	const char *severity; /* "error"; "warning": nothing is broken yet; "note": advice */
 } causes[];
 
@@ -112,14 +112,14 @@ const char *cause_arg_ip(const struct ip_addr *ip);
 
 /* ---- probe packets --------------------------------------------------------- */
 
-#define PACKET_PLACES  3
-#define PACKET_DEVICES 2
-#define PACKET_PASSED  16 /* the first ones are kept */
-#define PACKET_CHAINS  32 /* likewise */
+#define PACKET_NAMESPACES 3
+#define PACKET_DEVICES	  2
+#define PACKET_PASSED	  16 /* the first ones are kept */
+#define PACKET_CHAINS	  32 /* likewise */
 
 #define TRACE_WAIT_MS 300 /* time to trace a probe that expects no reply */
 
-enum packet_answer {
+enum packet_reply {
 	PACKET_SILENT,
 	PACKET_ACCEPTED,  /* SYN-ACK */
 	PACKET_REFUSED,	  /* RST */
@@ -138,10 +138,10 @@ struct packet {
 	size_t data;	       /* payload bytes */
 	unsigned int ms;       /* timeout for the reply */
 	/* The network namespaces to trace it in: the sender's, this host's, the target's. */
-	int places[PACKET_PLACES];
-	size_t n_places;
+	int namespaces[PACKET_NAMESPACES];
+	size_t n_namespaces;
 	bool ends_here;	       /* the target is in the last namespace */
-	bool stays;	       /* drop the probe before it leaves this host */
+	bool keep_on_host;     /* drop the probe before it leaves this host */
 	bool simulated_sender; /* simulated sender: drop the reply before it leaves this host */
 	/* Host interfaces whose netdev and bridge rules are traced too; "": none. */
 	char devices[PACKET_DEVICES][IFNAMSIZ];
@@ -151,7 +151,7 @@ struct packet {
 
 	int failure; /* set by diagnose_with_probe(): negative errno of why_send_probe() */
 	/* Output of why_send_probe(). */
-	enum packet_answer answer;
+	enum packet_reply reply;
 	int error;
 	struct ip_addr from;
 	uint16_t from_port;
@@ -165,16 +165,16 @@ struct packet {
 	size_t n_passed;
 	struct trace_drop chains[PACKET_CHAINS]; /* other programs' chains that it traversed */
 	size_t n_chains;
-	bool seen[PACKET_PLACES];
+	bool seen[PACKET_NAMESPACES];
 	/* Addresses after NAT, as last traced in the host's namespace. */
 	struct ip_addr last_from, last_to;
-	uint16_t last_port;	 /* destination port */
-	uint16_t tunnel_port;	 /* this host's VXLAN port */
-	bool tunneled;		 /* this host encapsulated it in VXLAN */
-	char out[IFNAMSIZ];	 /* egress interface; "": it did not leave */
-	char back[IFNAMSIZ];	 /* ingress interface of the reply; "": no reply */
-	char back_out[IFNAMSIZ]; /* egress interface of the reply; "": none */
-	double answer_ms;
+	uint16_t last_port;	  /* destination port */
+	uint16_t tunnel_port;	  /* this host's VXLAN port */
+	bool tunneled;		  /* this host encapsulated it in VXLAN */
+	char out[IFNAMSIZ];	  /* egress interface; "": it did not leave */
+	char reply_in[IFNAMSIZ];  /* ingress interface of the reply; "": no reply */
+	char reply_out[IFNAMSIZ]; /* egress interface of the reply; "": none */
+	double reply_ms;
 };
 
 /*
@@ -198,22 +198,22 @@ enum why_end { WHY_OPEN, WHY_CONNECTS, WHY_FAULT, WHY_UNKNOWN };
 
 /* The client or the server of a connection. */
 struct why_end_point {
-	char name[128];	   /* for messages: "web", "this host", "192.0.2.1" */
-	char named[64];	   /* its name in `ip netns`; "": none */
-	int netns;	   /* open descriptor; -1: not on this host */
-	pid_t pid;	   /* a process with the container's files; 0: not known */
-	bool is_container; /* with a network namespace of its own */
+	char name[128];	     /* for messages: "web", "this host", "192.0.2.1" */
+	char netns_name[64]; /* its name in `ip netns`; "": none */
+	int netns;	     /* open descriptor; -1: not on this host */
+	pid_t pid;	     /* a process with the container's files; 0: not known */
+	bool is_container;   /* with a network namespace of its own */
 };
 
 /* The client routes the probe via an interface of its own, such as a VPN's. */
-#define WHY_OWN_WAY "own-way"
+#define WHY_OWN_ROUTE "own-way"
 
 #define WHY_MAX_ADDRESSES 8 /* addresses kept for one name */
 
 struct why {
 	const struct host_paths *env;
 	struct store store;
-	struct attachment_inventory usage;
+	struct attachment_inventory inventory;
 	const char *from, *target; /* as given on the command line */
 	char host[256];		   /* of the target: a name or an address */
 	int self;		   /* this host's namespace */
@@ -223,7 +223,7 @@ struct why {
 		struct ip_addr ip; /* its address; unset: choose one */
 		bool is_guessed;   /* no address was given */
 		int netns, index;  /* its namespace and host-side veth; 0: none */
-		int way;	   /* ingress ifindex; 0: that of the route to it */
+		int in_ifindex;	   /* ingress ifindex; 0: that of the route to it */
 	} outside;
 	struct ip_addr others[WHY_MAX_ADDRESSES]; /* the name's further addresses, in order */
 	size_t n_others;
@@ -244,14 +244,14 @@ struct why {
 	const char *lost; /* what messages call the probe; NULL: "the packet" */
 	enum why_end end;
 	/*
-	 * The doctor check that the cause belongs to; NULL: none; WHY_OWN_WAY: the client's own
+	 * The doctor check that the cause belongs to; NULL: none; WHY_OWN_ROUTE: the client's own
 	 * route.
 	 */
 	const char *area;
 	char cause[1024], fix[512];
 	bool verbose;
-	bool stays;    /* drop probes before they leave this host */
-	bool discreet; /* hide this host's rules from the user */
+	bool keep_on_host; /* drop probes before they leave this host */
+	bool hide_rules;   /* hide this host's rules from the user */
 };
 
 /* Ends the diagnosis with a cause: why_blame(w, CAUSE_…, arguments …). Return: true. */
@@ -514,7 +514,7 @@ struct ip_addr pick_lan_neighbour_ip(const struct ip_addr *own);
 
 /*
  * why_probe_egress() - whether a container reaches what is outside of this host
- * @usage, @store:	borrowed
+ * @inventory, @store:	borrowed
  * @ret:		the result; release it with why_release_namespaces()
  *
  * The packet is dropped after this host's last rule, so it does not leave.
@@ -522,25 +522,25 @@ struct ip_addr pick_lan_neighbour_ip(const struct ip_addr *own);
  * Return: 0 or a negative errno; -EAFNOSUPPORT if the container has no address of that family.
  */
 int why_probe_egress(const struct host_paths *env, const struct store *store,
-		     const struct attachment_inventory *usage,
+		     const struct attachment_inventory *inventory,
 		     const struct inventory_endpoint *from, uint8_t family, struct why *ret,
 		     struct err *e);
 /* Whether a UDP datagram reaches a local socket. @netns: the target's path; NULL: this host. */
 int why_probe_udp(const struct host_paths *env, const struct store *store,
-		  const struct attachment_inventory *usage, const struct inventory_endpoint *from,
-		  const struct ip_addr *to, uint16_t port, const char *netns, struct why *ret,
-		  struct err *e);
+		  const struct attachment_inventory *inventory,
+		  const struct inventory_endpoint *from, const struct ip_addr *to, uint16_t port,
+		  const char *netns, struct why *ret, struct err *e);
 /**
  * why_probe_user_connection() - whether a container of an ordinary user reaches a target
- * @usage:	the user's containers alone: all others are machines like any other
- * @to:		of @usage; NULL: the target is none of them
- * @question:	with ip, port, proto, host and target
- * @ret:	as why_probe_egress(); it may be @question
+ * @inventory:	the user's containers alone: all others are machines like any other
+ * @to:		of @inventory; NULL: the target is none of them
+ * @query:	with ip, port, proto, host and target
+ * @ret:	as why_probe_egress(); it may be @query
  */
 int why_probe_user_connection(const struct host_paths *env, const struct store *store,
-			      const struct attachment_inventory *usage,
+			      const struct attachment_inventory *inventory,
 			      const struct inventory_endpoint *from,
-			      const struct inventory_endpoint *to, const struct why *question,
+			      const struct inventory_endpoint *to, const struct why *query,
 			      struct why *ret, struct err *e);
 void why_release_namespaces(struct why *w);
 

@@ -25,7 +25,7 @@ struct api_transfer {
 	struct api *api;
 	struct api_transfer *next, **at;
 	struct api_request request; /* its strings are no longer valid */
-	char *title;		    /* "METHOD PATH", for errors */
+	char *label;		    /* "METHOD PATH", for errors */
 	CURL *easy;
 	struct curl_slist *headers;
 	char *text; /* @len bytes and a NUL; capacity @size */
@@ -180,7 +180,7 @@ static void deliver_http_body_chunk(struct api_transfer *t)
 static void complete_http_transfer(struct api_transfer *t)
 {
 	const struct api_request request = t->request;
-	AUTO_FREE char *text = MOVE_PTR(t->text), *title = MOVE_PTR(t->title);
+	AUTO_FREE char *text = MOVE_PTR(t->text), *label = MOVE_PTR(t->label);
 	struct api_response end = { .status = t->result == CURLE_OK ? get_http_status(t) : 0,
 				    .len = text ? t->len : 0 };
 	AUTO_JSON json_t *answer = NULL;
@@ -203,8 +203,8 @@ static void complete_http_transfer(struct api_transfer *t)
 	}
 	r = api_parse_response(a, &end, &answer, &e);
 	if (r < 0)
-		err_wrap(&e, r, "%s", title);
-	request.answered(request.ctx, r, answer, &e);
+		err_wrap(&e, r, "%s", label);
+	request.on_response(request.ctx, r, answer, &e);
 }
 
 /* Runs outside libcurl, which must not be reentered from its own callbacks. */
@@ -371,7 +371,7 @@ struct api_transfer *api_start_request(struct api *a, const struct api_request *
 	a->counters.requests++;
 	t->api = a;
 	t->request = *request;
-	t->title = xasprintf("%s %s", request->method, request->path);
+	t->label = xasprintf("%s %s", request->method, request->path);
 	t->next = a->transfers;
 	t->at = &a->transfers;
 	if (t->next)
@@ -397,7 +397,7 @@ void api_cancel_request(struct api_transfer *t)
 	curl_multi_remove_handle(t->api->multi, t->easy);
 	curl_easy_cleanup(t->easy);
 	curl_slist_free_all(t->headers);
-	free(t->title);
+	free(t->label);
 	free(t->text);
 	free(t);
 }
@@ -411,7 +411,7 @@ struct api_transfer *api_send_json_request(struct api *a, const char *method, co
 							   .path = path,
 							   .body = text,
 							   .timeout_s = REQUEST_TIMEOUT_S,
-							   .answered = fn,
+							   .on_response = fn,
 							   .ctx = ctx });
 }
 

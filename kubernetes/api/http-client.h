@@ -93,9 +93,9 @@ struct api_watch_handlers {
 	/* @object: borrowed and read-only; keep it with json_incref(). */
 	void (*put)(void *ctx, json_t *object);
 	/* @space: the namespace; "" for cluster-scoped kinds. */
-	void (*gone)(void *ctx, const char *space, const char *name);
+	void (*deleted)(void *ctx, const char *space, const char *name);
 	/* A list is complete: the initial one, or a relist after an outage. May be NULL. */
-	void (*whole)(void *ctx);
+	void (*synced)(void *ctx);
 };
 
 /**

@@ -29,7 +29,7 @@ struct json_stream {
 	void *ctx;
 	const char *list; /* key of an array to report item by item; NULL: none */
 
-	enum json_stream_state place; /* JSON_STREAM_END: the object is complete */
+	enum json_stream_state state; /* JSON_STREAM_END: the object is complete */
 	char key[32];		      /* truncated if longer */
 	size_t seen;		      /* bytes scanned of the incomplete value */
 	unsigned int depth;	      /* nesting depth at that point */
@@ -42,6 +42,6 @@ struct json_stream {
  *
  * Return: the number of bytes consumed.
  */
-size_t json_stream_feed(struct json_stream *p, char *text, size_t len);
+size_t json_stream_feed(struct json_stream *stream, char *text, size_t len);
 
 #endif

@@ -52,7 +52,7 @@ struct api_request {
 	size_t (*more)(void *ctx, char *text, size_t len);
 	/* The request has finished and has been freed. */
 	void (*done)(void *ctx, const struct api_response *end);
-	api_response_fn answered; /* alternative to done() */
+	api_response_fn on_response; /* alternative to done() */
 	void *ctx;
 };
 

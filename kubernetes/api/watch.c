@@ -45,7 +45,7 @@ struct reflector {
 	char *more;		   /* continue token of the next chunk */
 	char *version;		   /* resourceVersion to watch from; NULL: a list is needed */
 	uint64_t applied;	   /* all changes up to this version have been reported */
-	struct json_stream pieces; /* parser of the current chunk */
+	struct json_stream parser; /* parser of the current chunk */
 	json_t *metadata;	   /* of the current chunk */
 	struct api_transfer *watch;
 	double since;	/* when the watch started */
@@ -53,7 +53,7 @@ struct reflector {
 	bool failing;	/* the last request failed */
 	struct log_ratelimit log, parse_log;
 	struct err why; /* error of the last list; empty: none */
-	ev_timer backoff, silence;
+	ev_timer backoff, idle_timer;
 	double backoff_s;
 };
 
@@ -136,7 +136,7 @@ static void notify_watched_object_deleted(struct reflector *w, const char *key)
 		return;
 	*name++ = '\0';
 	w->api->counters.events++;
-	w->f->gone(w->ctx, space, name);
+	w->f->deleted(w->ctx, space, name);
 }
 
 /* The resourceVersions of one kind of object are increasing decimal numbers. */
@@ -227,7 +227,7 @@ static void on_api_list_json_field(void *ctx, const char *key, char *text, size_
 		json_decref(w->metadata);
 		w->metadata = MOVE_PTR(piece);
 	}
-	if (strcmp(key, w->pieces.list) != 0)
+	if (strcmp(key, w->parser.list) != 0)
 		return;
 	if (piece) {
 		notify_watched_object_updated(w, piece);
@@ -245,7 +245,7 @@ static size_t on_api_list_body_chunk(void *ctx, char *text, size_t len)
 {
 	struct reflector *w = ctx;
 
-	return json_stream_feed(&w->pieces, text, len);
+	return json_stream_feed(&w->parser, text, len);
 }
 
 /* Store the continue token or, after the last chunk, the list's resourceVersion. */
@@ -254,7 +254,7 @@ static int finish_api_list_page(struct reflector *w, struct err *e)
 	const char *more = json_text(w->metadata, "continue");
 	const char *version = json_text(w->metadata, "resourceVersion");
 
-	if (w->pieces.place != JSON_STREAM_END || (!*more && !*version))
+	if (w->parser.state != JSON_STREAM_END || (!*more && !*version))
 		return err_msg(e, EAGAIN, "the response is not a list");
 	replace_string(&w->more, more);
 	if (!w->more)
@@ -294,8 +294,8 @@ static void on_api_list_response(void *ctx, const struct api_response *end)
 				notify_watched_object_deleted(w, key);
 		json_decref(w->listed);
 		w->listed = NULL;
-		if (w->f->whole)
-			w->f->whole(w->ctx);
+		if (w->f->synced)
+			w->f->synced(w->ctx);
 	}
 	start_list_or_watch(w);
 }
@@ -356,7 +356,7 @@ static size_t on_watch_stream_data(void *ctx, char *text, size_t len)
 		at = (size_t)(end - text) + 1;
 		if (apply_watch_event(w, event)) {
 			w->got_event = true;
-			ev_timer_stop(w->api->loop, &w->silence);
+			ev_timer_stop(w->api->loop, &w->idle_timer);
 			continue;
 		}
 		/* Relist. */
@@ -407,7 +407,7 @@ static void request_api_list_page(struct reflector *w)
 		w->listed = json_object();
 	json_decref(w->metadata);
 	w->metadata = NULL;
-	w->pieces =
+	w->parser =
 		(struct json_stream){ .found = on_api_list_json_field, .ctx = w, .list = "items" };
 	api_start_request(w->api, &(struct api_request){ .method = "GET",
 							 .path = path,
@@ -463,8 +463,8 @@ void api_watch_expedite_retry(struct api *a, const char *path)
 
 	if (!w)
 		return;
-	if (w->watch && !ev_is_active(&w->silence))
-		timer_restart(a->loop, &w->silence, SILENCE_S);
+	if (w->watch && !ev_is_active(&w->idle_timer))
+		timer_restart(a->loop, &w->idle_timer, SILENCE_S);
 	if (ev_is_active(&w->backoff) && api_retry_after_s(a) == 0 &&
 	    ev_timer_remaining(a->loop, &w->backoff) > BACKOFF_MIN_S)
 		timer_restart(a->loop, &w->backoff, BACKOFF_MIN_S);
@@ -481,8 +481,8 @@ void api_list_and_watch(struct api *a, const char *path, const struct api_watch_
 	w->f = f;
 	w->ctx = ctx;
 	ev_timer_init(&w->backoff, on_watch_backoff_timer, 0., 0.);
-	ev_timer_init(&w->silence, reopen_silent_watch, 0., 0.);
-	w->backoff.data = w->silence.data = w;
+	ev_timer_init(&w->idle_timer, reopen_silent_watch, 0., 0.);
+	w->backoff.data = w->idle_timer.data = w;
 	w->next = a->watches;
 	a->watches = w;
 	start_list_or_watch(w);
@@ -504,7 +504,7 @@ void api_free_watches(struct api *a)
 
 		a->watches = w->next;
 		ev_timer_stop(a->loop, &w->backoff);
-		ev_timer_stop(a->loop, &w->silence);
+		ev_timer_stop(a->loop, &w->idle_timer);
 		force_watch_relist(w);
 		json_decref(w->known);
 		json_decref(w->metadata);

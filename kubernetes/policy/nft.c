@@ -284,7 +284,7 @@ int policy_nft_diff_with_kernel(struct policy *p, struct nl *nl, struct err *e)
 		differences += !c->installed && c->sent;
 	}
 	differences += (int)elements_end_nft_reconcile(&p->elements);
-	p->stands = true;
+	p->in_sync = true;
 
 	return differences;
 }
@@ -379,13 +379,13 @@ static int commit_policy_changes(struct policy *p, struct element **list, size_t
 int policy_nft_commit(struct policy *p, struct nl *nl, struct err *e)
 {
 	AUTO_FREE struct element **list = NULL;
-	size_t n = 0, room = 0;
+	size_t n = 0, capacity = 0;
 	struct policy_set *s;
 	struct element *el;
 	int r;
 
 	while ((el = elements_dequeue_for_nft_sync(&p->elements))) {
-		list = array_grow(list, n, &room, sizeof(struct element *));
+		list = array_grow(list, n, &capacity, sizeof(struct element *));
 		list[n++] = el;
 	}
 	r = commit_policy_changes(p, list, n, nl, e);
@@ -393,7 +393,7 @@ int policy_nft_commit(struct policy *p, struct nl *nl, struct err *e)
 		(r < 0 ? elements_requeue_for_nft_sync : elements_mark_committed)(&p->elements,
 										  list[i]);
 	if (r < 0) {
-		p->stands = false;
+		p->in_sync = false;
 		return r;
 	}
 	for (struct policy_chain *c = p->chain_list; c; c = c->next)

@@ -14,7 +14,7 @@
 
 void policy_rules_append(struct policy_rules *to, const struct policy_rule *line)
 {
-	to->list = array_grow(to->list, to->n, &to->room, sizeof(*to->list));
+	to->list = array_grow(to->list, to->n, &to->capacity, sizeof(*to->list));
 	to->list[to->n++] = *line;
 }
 

@@ -34,7 +34,7 @@ struct policy_rule {
 
 struct policy_rules {
 	struct policy_rule *list;
-	size_t n, room;
+	size_t n, capacity;
 };
 
 struct network_policy {

@@ -92,8 +92,8 @@ struct policy {
 	struct hash_table pods_by_name;
 	struct policy_sets sets;
 	struct policy_chain *chain_list;
-	struct elements elements;
-	bool stands;	   /* the kernel's tables are believed to be in sync */
+	struct nft_element_table elements;
+	bool in_sync;	   /* the kernel's tables are believed to be in sync */
 	bool sent;	   /* elements have been written to the kernel */
 	uint64_t selected; /* number of selector evaluations, for tests */
 };

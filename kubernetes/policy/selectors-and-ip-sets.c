@@ -230,7 +230,7 @@ int label_selector_parse(const struct jnode *n, struct selector *ret, struct err
 static void append_ip_range(struct ip_ranges *r, const struct ip_addr *from,
 			    const struct ip_addr *to)
 {
-	r->list = array_grow(r->list, r->n, &r->room, sizeof(*r->list));
+	r->list = array_grow(r->list, r->n, &r->capacity, sizeof(*r->list));
 	r->list[r->n++] = (struct ip_range){ .from = *from, .to = *to };
 }
 
@@ -541,7 +541,7 @@ static void append_nft_interval_bound(struct nft_value *key, const struct ip_add
 	nft_value_append_port(key, upper ? ports->to : ports->from);
 }
 
-void policy_set_sync_static_elements(struct policy_set *s, struct elements *t)
+void policy_set_sync_static_elements(struct policy_set *s, struct nft_element_table *t)
 {
 	static const struct port_range any = { .proto = 0, .from = 0, .to = UINT16_MAX };
 	const struct port_range *ports = s->n_ports > 0 ? s->ports : &any;

@@ -72,7 +72,7 @@ struct ip_range {
 /* All zeros: empty. */
 struct ip_ranges {
 	struct ip_range *list;
-	size_t n, room;
+	size_t n, capacity;
 };
 
 /* Add the addresses of @net, minus those of the prefixes in @except. */
@@ -143,7 +143,7 @@ void policy_sets_mark_installed(struct policy_sets *all, const char *name);
 const struct nft_set *policy_sets_get_nft_set(const struct policy_sets *all, uint32_t map);
 
 /* Add the set's static elements (ipBlocks, ports) if it is used; otherwise remove them. */
-void policy_set_sync_static_elements(struct policy_set *s, struct elements *t);
+void policy_set_sync_static_elements(struct policy_set *s, struct nft_element_table *t);
 
 void policy_sets_free_one(struct policy_sets *all, struct policy_set *s);
 

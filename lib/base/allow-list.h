@@ -61,7 +61,7 @@ struct allow_entry {
 struct allow_list {
 	bool is_set; /* false: "all" */
 	struct allow_entry *entries;
-	size_t n, room;
+	size_t n, capacity;
 };
 
 void allow_list_clear(struct allow_list *list);

@@ -88,7 +88,7 @@ static int write_contents_and_mode(int fd, const struct file_new *f)
 	if (fchmod(fd, f->like ? f->like->st_mode & 07777 : f->mode) < 0)
 		return -errno;
 
-	return f->survives && fsync(fd) < 0 ? -errno : 0;
+	return f->durable && fsync(fd) < 0 ? -errno : 0;
 }
 
 /*
@@ -118,7 +118,7 @@ int file_replace(int dir, const struct file_new *f)
 	if (r < 0 || f->is_first)
 		(void)unlinkat(dir, f->temp, 0);
 
-	return r == 0 && f->survives && fsync(dir) < 0 ? -errno : r;
+	return r == 0 && f->durable && fsync(dir) < 0 ? -errno : r;
 }
 
 int file_make_dirs(const char *path, mode_t mode)

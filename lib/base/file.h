@@ -43,13 +43,13 @@ struct file_new {
 	size_t len;
 	mode_t mode;		 /* regardless of the umask */
 	const struct stat *like; /* copy owner and mode from this file; or NULL */
-	bool survives;		 /* fsync, so that the file survives a power failure */
+	bool durable;		 /* fsync, so that the file survives a power failure */
 	bool is_first;		 /* fail with -EEXIST instead of replacing a file */
 };
 
 /**
  * file_replace() - write a file atomically: readers see either the old or the new contents
- * @dir: open directory; or AT_FDCWD with two full paths, unless @f->survives is set
+ * @dir: open directory; or AT_FDCWD with two full paths, unless @f->durable is set
  *
  * Return: 0 or a negative errno.  After a failure the temporary file is gone and @f->name is
  * unchanged, unless it was the directory's fsync() that failed.

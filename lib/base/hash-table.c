@@ -19,55 +19,55 @@ uint32_t hash_table_fnv1a(const void *key, size_t len)
 	return h ^ h >> 15;
 }
 
-static struct hash_node **bucket_for_hash(struct hash_table *f, uint32_t hash)
+static struct hash_node **bucket_for_hash(struct hash_table *table, uint32_t hash)
 {
-	return f->buckets ? &f->buckets[hash & (f->n_buckets - 1)] : &f->only;
+	return table->buckets ? &table->buckets[hash & (table->n_buckets - 1)] : &table->only;
 }
 
-static void insert_into_bucket(struct hash_table *f, struct hash_node *node)
+static void insert_into_bucket(struct hash_table *table, struct hash_node *node)
 {
-	struct hash_node **at = bucket_for_hash(f, node->hash);
+	struct hash_node **at = bucket_for_hash(table, node->hash);
 
 	node->next = *at;
 	*at = node;
 }
 
-static void rehash_bucket_chain(struct hash_table *f, struct hash_node *list)
+static void rehash_bucket_chain(struct hash_table *table, struct hash_node *list)
 {
 	while (list) {
 		struct hash_node *node = list;
 
 		list = node->next;
-		insert_into_bucket(f, node);
+		insert_into_bucket(table, node);
 	}
 }
 
-void hash_table_add(struct hash_table *f, struct hash_node *node, uint32_t hash)
+void hash_table_add(struct hash_table *table, struct hash_node *node, uint32_t hash)
 {
-	struct hash_table old = *f;
+	struct hash_table old = *table;
 
 	if (old.n >= old.n_buckets) {
-		f->n_buckets = old.n_buckets ? 2 * old.n_buckets : MIN_BUCKETS;
-		f->buckets = xcalloc(f->n_buckets, sizeof(struct hash_node *));
-		f->only = NULL;
-		rehash_bucket_chain(f, old.only);
+		table->n_buckets = old.n_buckets ? 2 * old.n_buckets : MIN_BUCKETS;
+		table->buckets = xcalloc(table->n_buckets, sizeof(struct hash_node *));
+		table->only = NULL;
+		rehash_bucket_chain(table, old.only);
 		for (uint32_t i = 0; i < old.n_buckets; i++)
-			rehash_bucket_chain(f, old.buckets[i]);
+			rehash_bucket_chain(table, old.buckets[i]);
 		free(old.buckets);
 	}
 	node->hash = hash;
-	insert_into_bucket(f, node);
-	f->n++;
+	insert_into_bucket(table, node);
+	table->n++;
 }
 
-void hash_table_remove(struct hash_table *f, struct hash_node *node)
+void hash_table_remove(struct hash_table *table, struct hash_node *node)
 {
-	struct hash_node **at = bucket_for_hash(f, node->hash);
+	struct hash_node **at = bucket_for_hash(table, node->hash);
 
 	while (*at != node)
 		at = &(*at)->next;
 	*at = node->next;
-	f->n--;
+	table->n--;
 }
 
 static struct hash_node *find_hash_in_chain(struct hash_node *node, uint32_t hash)
@@ -78,9 +78,10 @@ static struct hash_node *find_hash_in_chain(struct hash_node *node, uint32_t has
 	return node;
 }
 
-struct hash_node *hash_table_find(const struct hash_table *f, uint32_t hash)
+struct hash_node *hash_table_find(const struct hash_table *table, uint32_t hash)
 {
-	return find_hash_in_chain(f->buckets ? f->buckets[hash & (f->n_buckets - 1)] : f->only,
+	return find_hash_in_chain(table->buckets ? table->buckets[hash & (table->n_buckets - 1)]
+						 : table->only,
 				  hash);
 }
 
@@ -89,22 +90,22 @@ struct hash_node *hash_table_find_next(const struct hash_node *node)
 	return find_hash_in_chain(node->next, node->hash);
 }
 
-struct hash_node *hash_table_iterate(const struct hash_table *f, const struct hash_node *last)
+struct hash_node *hash_table_iterate(const struct hash_table *table, const struct hash_node *last)
 {
-	uint32_t i = last ? (last->hash & (f->n_buckets - 1)) + 1 : 0;
+	uint32_t i = last ? (last->hash & (table->n_buckets - 1)) + 1 : 0;
 
 	if (last && last->next)
 		return last->next;
-	if (!f->buckets)
-		return last ? NULL : f->only;
-	while (i < f->n_buckets && !f->buckets[i])
+	if (!table->buckets)
+		return last ? NULL : table->only;
+	while (i < table->n_buckets && !table->buckets[i])
 		i++;
 
-	return i < f->n_buckets ? f->buckets[i] : NULL;
+	return i < table->n_buckets ? table->buckets[i] : NULL;
 }
 
-void hash_table_clear(struct hash_table *f)
+void hash_table_clear(struct hash_table *table)
 {
-	free(f->buckets);
-	*f = (struct hash_table){ 0 };
+	free(table->buckets);
+	*table = (struct hash_table){ 0 };
 }

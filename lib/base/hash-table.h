@@ -31,21 +31,21 @@ struct hash_table {
 
 uint32_t hash_table_fnv1a(const void *key, size_t len);
 
-void hash_table_add(struct hash_table *f, struct hash_node *node, uint32_t hash);
+void hash_table_add(struct hash_table *table, struct hash_node *node, uint32_t hash);
 /* @node must be in the table. */
-void hash_table_remove(struct hash_table *f, struct hash_node *node);
+void hash_table_remove(struct hash_table *table, struct hash_node *node);
 
 /* Iterate over the nodes with one hash value.  Return: NULL at the end. */
-struct hash_node *hash_table_find(const struct hash_table *f, uint32_t hash);
+struct hash_node *hash_table_find(const struct hash_table *table, uint32_t hash);
 struct hash_node *hash_table_find_next(const struct hash_node *node);
 
 /*
  * Iterate over all nodes: return the one after @last, or the first if @last is NULL.  The table
  * must not change during the iteration.  Return: NULL at the end.
  */
-struct hash_node *hash_table_iterate(const struct hash_table *f, const struct hash_node *last);
+struct hash_node *hash_table_iterate(const struct hash_table *table, const struct hash_node *last);
 
 /* Empty the table.  The nodes belong to the caller and are not freed. */
-void hash_table_clear(struct hash_table *f);
+void hash_table_clear(struct hash_table *table);
 
 #endif

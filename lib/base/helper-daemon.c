@@ -124,7 +124,7 @@ int helper_start(const struct helper *h, struct err *e)
 	if (r < 0 || end.status == 0)
 		return r;
 
-	return err_cni(e, CNI_E_IO, "%.500s", end.said);
+	return err_cni(e, CNI_E_IO, "%.500s", end.errors);
 }
 
 /* ---- called by the daemon itself ------------------------------------------- */
@@ -177,12 +177,12 @@ static void detach_unused_mounts(char *const resolved[])
 	FILE *f = setmntent("/proc/self/mounts", "re");
 	AUTO_FREE char **unused = NULL;
 	const struct mntent *m;
-	size_t n = 0, room = 0;
+	size_t n = 0, capacity = 0;
 
 	while (f && (m = getmntent(f))) {
 		if (is_used_mount(m, resolved))
 			continue;
-		unused = array_grow(unused, n, &room, sizeof(*unused));
+		unused = array_grow(unused, n, &capacity, sizeof(*unused));
 		unused[n++] = xstrdup(m->mnt_dir);
 	}
 	if (f)

@@ -86,8 +86,8 @@ json_t *json_load_lenient(char *text, size_t len, json_error_t *why)
 json_t *json_load_lenient_file(FILE *f)
 {
 	AUTO_FREE char *text = NULL;
-	size_t room = 0;
-	ssize_t len = getdelim(&text, &room, '\0', f); /* to EOF: JSON contains no NUL */
+	size_t capacity = 0;
+	ssize_t len = getdelim(&text, &capacity, '\0', f); /* to EOF: JSON contains no NUL */
 
 	return len > 0 ? json_load_lenient(text, (size_t)len, NULL) : NULL;
 }

@@ -87,13 +87,13 @@ char *xasprintf(const char *fmt, ...)
 	return text;
 }
 
-void *array_grow(void *array, size_t n, size_t *room, size_t size)
+void *array_grow(void *array, size_t n, size_t *capacity, size_t size)
 {
-	if (array && n < *room)
+	if (array && n < *capacity)
 		return array;
-	*room = *room ? 2 * *room : INITIAL_CAPACITY;
+	*capacity = *capacity ? 2 * *capacity : INITIAL_CAPACITY;
 
-	return xreallocarray(array, *room, size);
+	return xreallocarray(array, *capacity, size);
 }
 
 __attribute__((constructor)) static void set_json_allocator(void)

@@ -36,12 +36,12 @@ char *xasprintf(const char *fmt, ...)
  * array_grow() - make sure that a dynamic array can take one more element
  * @array: the array, or NULL for an empty one
  * @n: number of elements in use
- * @room: capacity in elements; doubled when @n has reached it
+ * @capacity: capacity in elements; doubled when @n has reached it
  * @size: bytes per element
  *
  * Return: the array, which may have moved.
  */
-void *array_grow(void *array, size_t n, size_t *room, size_t size)
+void *array_grow(void *array, size_t n, size_t *capacity, size_t size)
 	__attribute__((returns_nonnull, warn_unused_result));
 
 /**

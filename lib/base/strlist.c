@@ -63,43 +63,43 @@ int natural_cmp(const char *a, const char *b)
 
 /* ---- string lists ---------------------------------------------------------- */
 
-static void append_string_copy(struct strlist *w, const char *text, size_t len)
+static void append_string_copy(struct strlist *list, const char *text, size_t len)
 {
-	w->v = xreallocarray(w->v, w->n + 1, sizeof(*w->v));
-	w->v[w->n++] = xstrndup(text, len);
+	list->v = xreallocarray(list->v, list->n + 1, sizeof(*list->v));
+	list->v[list->n++] = xstrndup(text, len);
 }
 
-void strlist_add_csv(struct strlist *w, const char *text)
+void strlist_add_csv(struct strlist *list, const char *text)
 {
 	const char *comma = strchr(text, ',');
 
 	for (; comma; comma = strchr(text, ',')) {
-		append_string_copy(w, text, (size_t)(comma - text));
+		append_string_copy(list, text, (size_t)(comma - text));
 		text = comma + 1;
 	}
-	append_string_copy(w, text, strlen(text));
+	append_string_copy(list, text, strlen(text));
 }
 
-void strlist_add(struct strlist *w, const char *text)
+void strlist_add(struct strlist *list, const char *text)
 {
-	append_string_copy(w, text, strlen(text));
+	append_string_copy(list, text, strlen(text));
 }
 
-bool strlist_has(const struct strlist *w, const char *text)
+bool strlist_has(const struct strlist *list, const char *text)
 {
-	for (size_t i = 0; i < w->n; i++)
-		if (strcmp(w->v[i], text) == 0)
+	for (size_t i = 0; i < list->n; i++)
+		if (strcmp(list->v[i], text) == 0)
 			return true;
 
 	return false;
 }
 
-void strlist_clear(struct strlist *w)
+void strlist_clear(struct strlist *list)
 {
-	for (size_t i = 0; i < w->n; i++)
-		free(w->v[i]);
-	free(w->v);
-	*w = (struct strlist){ 0 };
+	for (size_t i = 0; i < list->n; i++)
+		free(list->v[i]);
+	free(list->v);
+	*list = (struct strlist){ 0 };
 }
 
 bool word_in_list(const char *list, const char *word)

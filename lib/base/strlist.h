@@ -24,10 +24,10 @@ struct strlist {
  * strlist_add_csv() - split a string at commas and append copies of the items
  * @text: for example "10.1.0.0/24,fd00::/64"
  */
-void strlist_add_csv(struct strlist *w, const char *text);
-void strlist_add(struct strlist *w, const char *text); /* appends a copy */
-bool strlist_has(const struct strlist *w, const char *text);
-void strlist_clear(struct strlist *w);
+void strlist_add_csv(struct strlist *list, const char *text);
+void strlist_add(struct strlist *list, const char *text); /* appends a copy */
+bool strlist_has(const struct strlist *list, const char *text);
+void strlist_clear(struct strlist *list);
 
 /* Whether @word is in @list, which is space-separated and begins and ends with a space. */
 bool word_in_list(const char *list, const char *word);

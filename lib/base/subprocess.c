@@ -61,7 +61,7 @@ static int spawn_from_path_or_sbin(pid_t *ret, const char *const argv[],
 void subprocess_result_clear(struct subprocess_result *end)
 {
 	free(end->output);
-	free(end->said);
+	free(end->errors);
 	*end = (struct subprocess_result){ 0 };
 }
 
@@ -114,11 +114,11 @@ int subprocess_run(const char *const argv[], const char *input, struct subproces
 		if (errno != EINTR)
 			return err_sys(e, errno, "wait for %s", argv[0]);
 	if ((r = read_captured_output(fds[1], &end.output, e)) < 0 ||
-	    (r = read_captured_output(fds[2], &end.said, e)) < 0)
+	    (r = read_captured_output(fds[2], &end.errors, e)) < 0)
 		return r;
 	ret->status = WIFEXITED(status) ? WEXITSTATUS(status) : -1;
 	ret->output = MOVE_PTR(end.output);
-	ret->said = MOVE_PTR(end.said);
+	ret->errors = MOVE_PTR(end.errors);
 
 	return 0;
 }

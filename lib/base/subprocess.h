@@ -22,7 +22,7 @@ int sibling_program_path(const char *name, char ret[PATH_MAX], struct err *e);
 struct subprocess_result {
 	int status;   /* exit status, -1 if killed by a signal */
 	char *output; /* its standard output */
-	char *said;   /* its standard error */
+	char *errors; /* its standard error */
 };
 
 /**

@@ -271,7 +271,7 @@ void attach_record_list(const char *network, struct attach_record_keys *ret)
 		if (strncmp(d->d_name, host, strlen(host)) != 0 || strlen(key) != OWNER_KEY_LEN ||
 		    (network && !owner_tag_matches_network(&owner, key, OWNER_KEY_LEN)))
 			continue;
-		ret->v = array_grow(ret->v, ret->n, &ret->room, sizeof(*ret->v));
+		ret->v = array_grow(ret->v, ret->n, &ret->capacity, sizeof(*ret->v));
 		memcpy(ret->v[ret->n++], key, OWNER_KEY_LEN + 1);
 	}
 }

@@ -91,7 +91,7 @@ const char *attach_record_find_host_mac(const char *key, const struct cni_result
 
 struct attach_record_keys {
 	char (*v)[OWNER_KEY_LEN + 1];
-	size_t n, room;
+	size_t n, capacity;
 };
 
 /* Lists the records of @network, or all for NULL.  @ret: attach_record_keys_clear() frees it. */

@@ -336,7 +336,7 @@ static int find_attachment_by_address(struct probe *p, struct nl *inside)
 			p->has_address = true;
 		if (r <= 0 || !scan)
 			continue;
-		scan->addrs = array_grow(scan->addrs, scan->n_addrs, &scan->room, sizeof(*ip));
+		scan->addrs = array_grow(scan->addrs, scan->n_addrs, &scan->capacity, sizeof(*ip));
 		scan->addrs[scan->n_addrs++] = *ip;
 	}
 
@@ -465,8 +465,8 @@ static enum liveness_state decide_liveness(struct probe *p)
 	if (q->earlier_boot)
 		return q->netns ? LIVENESS_DEAD
 				: return_liveness_with_reason(p, LIVENESS_DEAD, EARLIER_BOOT);
-	if (q->doubt)
-		return return_liveness_with_reason(p, LIVENESS_UNKNOWN, q->doubt);
+	if (q->inconclusive_reason)
+		return return_liveness_with_reason(p, LIVENESS_UNKNOWN, q->inconclusive_reason);
 	if (r < 0)
 		return return_liveness_with_reason(p, LIVENESS_UNKNOWN,
 						   "not all namespaces can be searched");

@@ -10,7 +10,7 @@
  *	its path leads to the namespace that it was attached to			alive
  *	its path cannot be opened, or nothing shows which namespace that is	unknown
  *	an interface without a tag has its address				unknown
- *	a kernel query fails, or the caller sets @doubt				unknown
+ *	a kernel query fails, or the caller sets @inconclusive_reason				unknown
  *	otherwise								dead
  *
  * A path that opens proves nothing: PIDs and names of namespaces are reused.  The namespace is
@@ -41,7 +41,7 @@ struct liveness_scan {
 	bool is_marked; /* set by the caller for each query: an interface has the tag */
 	/* Addresses of interfaces without a tag, read by the first query that needs them. */
 	struct ip_addr *addrs;
-	size_t n_addrs, room;
+	size_t n_addrs, capacity;
 	bool is_read, has_failed;
 };
 
@@ -66,7 +66,7 @@ struct liveness_query {
 	bool earlier_boot; /* by a boot ID */
 	bool predates_boot; /* by the wall clock, which may have changed: weakest evidence */
 
-	const char *doubt; /* if set, why missing evidence does not prove it dead */
+	const char *inconclusive_reason; /* if set, why missing evidence does not prove it dead */
 };
 
 /* Where the path of a query leads. */

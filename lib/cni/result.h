@@ -75,8 +75,8 @@ struct cni_result {
 	struct cni_route *routes;
 	size_t n_ifaces, n_ips, n_routes;
 	struct cni_dns dns;
-	bool had_before; /* host-local: the attachment had an address in a namespace that is gone */
-	bool is_first;	 /* host-local: no neighbour on the bridge has cached the addresses */
+	bool had_stale_lease; /* host-local: the attachment had an address in a namespace that is gone */
+	bool is_first;	      /* host-local: no neighbour on the bridge has cached the addresses */
 };
 
 void cni_result_clear(struct cni_result *res); /* leaves an empty result */

@@ -90,7 +90,7 @@ struct docker_endpoint {
 
 struct docker_endpoint_list {
 	struct docker_endpoint **v;
-	size_t n, room;
+	size_t n, capacity;
 };
 
 /* Return: a record with nothing set.  Free it, like all below, with docker_endpoint_freep(). */

@@ -385,10 +385,10 @@ static int actual_read(struct nl *nft, struct actual *s, struct err *e)
 	return r < 0 ? r : owned_elements_find(nft, shared_sets, ours, &s->elements, e);
 }
 
-static bool has_element(const struct owned_elements *c, const struct owned_element *x)
+static bool has_element(const struct owned_elements *owned, const struct owned_element *x)
 {
-	for (size_t i = 0; i < c->n; i++)
-		if (c->list[i].set == x->set && nft_value_equal(&c->list[i].key, &x->key))
+	for (size_t i = 0; i < owned->n; i++)
+		if (owned->list[i].set == x->set && nft_value_equal(&owned->list[i].key, &x->key))
 			return true;
 
 	return false;
@@ -459,7 +459,7 @@ static int is_current(struct nl *nft, const struct desired *d, const struct actu
 
 	if (!d->rules.lists)
 		return s->chains.n + s->sets.n + s->elements.n == 0;
-	if (!s->shared[0].stands || !s->shared[1].stands || s->elements.n != d->elements.n)
+	if (!s->shared[0].installed || !s->shared[1].installed || s->elements.n != d->elements.n)
 		return 0;
 	for (size_t i = 0; i < d->elements.n; i++)
 		if (!has_element(&s->elements, &d->elements.list[i]))
@@ -794,12 +794,13 @@ static bool is_list_comment(const char *text, size_t, const void *)
 int acl_bridge_prune(struct nl *nft, struct err *e)
 {
 	static const struct nft_set *const sets[] = { &allow_bridges, NULL };
-	AUTO(owned_elements_clear) struct owned_elements c = { 0 };
-	int r = owned_elements_find(nft, sets, (struct element_filter){ is_list_comment }, &c, e);
+	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
+	int r = owned_elements_find(nft, sets, (struct element_filter){ is_list_comment }, &owned,
+				    e);
 
-	for (size_t i = 0; r == 0 && i < c.n; i++)
-		if (if_nametoindex((const char *)c.list[i].key.b) == 0 && errno == ENODEV)
-			r = remove_lists(NULL, nft, NULL, c.list[i].tag, e);
+	for (size_t i = 0; r == 0 && i < owned.n; i++)
+		if (if_nametoindex((const char *)owned.list[i].key.b) == 0 && errno == ENODEV)
+			r = remove_lists(NULL, nft, NULL, owned.list[i].tag, e);
 
 	return r == -EOPNOTSUPP ? 0 : r;
 }
@@ -829,5 +830,5 @@ int acl_bridge_is_cut_off(const char *network, const char *bridge)
 	    (r = nft_get_elem(nft, &allow_groups, &key, &elem, NULL)) < 0)
 		return r;
 
-	return r == 0 || !state.stands;
+	return r == 0 || !state.installed;
 }

@@ -31,7 +31,7 @@ static int acl_append_match(struct acl *a, const struct acl_box *box)
 {
 	if (a->n == ACL_MAX)
 		return -E2BIG;
-	a->list = array_grow(a->list, a->n, &a->room, sizeof(*a->list));
+	a->list = array_grow(a->list, a->n, &a->capacity, sizeof(*a->list));
 	a->list[a->n++] = *box;
 
 	return 0;
@@ -277,7 +277,7 @@ int acl_add_entry(struct acl *a, const struct allow_entry *entry)
 }
 
 /* The name has 56 bits of a hash, which is ample for two ACLs per network. */
-static void compute_acl_name(struct acl *a, enum acl_direction way, const char *network)
+static void compute_acl_name(struct acl *a, enum acl_direction direction, const char *network)
 {
 	uint8_t digest[SHA256_DIGEST_LENGTH];
 	SHA256_CTX ctx;
@@ -287,7 +287,7 @@ static void compute_acl_name(struct acl *a, enum acl_direction way, const char *
 	for (size_t i = 0; i < a->n; i++)
 		SHA256_Update(&ctx, (const uint8_t *)&a->list[i], sizeof(a->list[i]));
 	SHA256_Final(digest, &ctx);
-	snprintf(a->name, sizeof(a->name), "%c%02x%02x%02x%02x%02x%02x%02x", way, digest[0],
+	snprintf(a->name, sizeof(a->name), "%c%02x%02x%02x%02x%02x%02x%02x", direction, digest[0],
 		 digest[1], digest[2], digest[3], digest[4], digest[5], digest[6]);
 }
 
@@ -297,8 +297,8 @@ void acl_clear(struct acl *a)
 	*a = (struct acl){ 0 };
 }
 
-int acl_parse(const struct jnode *n, const char *network, enum acl_direction way, struct acl *ret,
-	      struct err *e)
+int acl_parse(const struct jnode *n, const char *network, enum acl_direction direction,
+	      struct acl *ret, struct err *e)
 {
 	static const uint8_t families[] = { AF_INET, AF_INET6 };
 	AUTO(acl_clear) struct acl a = { 0 };
@@ -326,7 +326,7 @@ int acl_parse(const struct jnode *n, const char *network, enum acl_direction way
 	}
 	if (r < 0)
 		return r;
-	compute_acl_name(&a, way, network);
+	compute_acl_name(&a, direction, network);
 	*ret = a;
 	a = (struct acl){ 0 };
 

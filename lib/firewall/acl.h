@@ -71,7 +71,7 @@ struct acl_box {
 struct acl {
 	char name[IFNAMSIZ]; /* "" if there is no ACL; an empty ACL has a name */
 	struct acl_box *list;
-	size_t n, room;
+	size_t n, capacity;
 };
 
 /**
@@ -84,8 +84,8 @@ struct acl {
  * meant to narrow the rule), a port without a protocol that has ports, or more than ACL_MAX
  * boxes.
  */
-int acl_parse(const struct jnode *n, const char *network, enum acl_direction way, struct acl *ret,
-	      struct err *e);
+int acl_parse(const struct jnode *n, const char *network, enum acl_direction direction,
+	      struct acl *ret, struct err *e);
 void acl_clear(struct acl *a); /* resets it to "no ACL" */
 
 /* Add the boxes of an allow-list's CIDR.  Return: 0, or -E2BIG for more than ACL_MAX boxes. */

@@ -17,29 +17,29 @@ const struct nft_set *const antispoof_sets[] = {
 };
 
 /* port . address, and port . MAC . address */
-static void list_allowed_source_elements(struct owned_elements *ret, const struct antispoof *p,
+static void list_allowed_source_elements(struct owned_elements *ret, const struct antispoof *spoof,
 					 const struct ip_addr *addr)
 {
 	bool ipv4 = addr->family == AF_INET;
 
-	owned_elements_append(ret, ipv4 ? &ruleset_pinned4 : &ruleset_pinned6, p->port, addr);
+	owned_elements_append(ret, ipv4 ? &ruleset_pinned4 : &ruleset_pinned6, spoof->port, addr);
 	if (!ipv4)
-		owned_elements_append(ret, &ruleset_pinned_nd, p->port, addr);
-	owned_elements_append(ret, ipv4 ? &ruleset_pinned_own4 : &ruleset_pinned_own6, p->port,
-			      p->mac, addr);
+		owned_elements_append(ret, &ruleset_pinned_nd, spoof->port, addr);
+	owned_elements_append(ret, ipv4 ? &ruleset_pinned_own4 : &ruleset_pinned_own6, spoof->port,
+			      spoof->mac, addr);
 }
 
-void antispoof_list_elements(struct owned_elements *ret, const struct antispoof *p)
+void antispoof_list_elements(struct owned_elements *ret, const struct antispoof *spoof)
 {
-	const struct ip_addr link_local = ip_link_local_from_mac(p->mac);
+	const struct ip_addr link_local = ip_link_local_from_mac(spoof->mac);
 
-	owned_elements_append(ret, &ruleset_pinned, p->port);
-	owned_elements_append(ret, &ruleset_pinned_mac, p->port, p->mac);
-	owned_elements_append(ret, &ruleset_pinned_nd_mac, p->port, p->mac);
-	list_allowed_source_elements(ret, p, &link_local);
-	for (size_t i = 0; i < p->n_addrs; i++)
-		if (!ip_equal(&p->addrs[i], &link_local))
-			list_allowed_source_elements(ret, p, &p->addrs[i]);
+	owned_elements_append(ret, &ruleset_pinned, spoof->port);
+	owned_elements_append(ret, &ruleset_pinned_mac, spoof->port, spoof->mac);
+	owned_elements_append(ret, &ruleset_pinned_nd_mac, spoof->port, spoof->mac);
+	list_allowed_source_elements(ret, spoof, &link_local);
+	for (size_t i = 0; i < spoof->n_addrs; i++)
+		if (!ip_equal(&spoof->addrs[i], &link_local))
+			list_allowed_source_elements(ret, spoof, &spoof->addrs[i]);
 }
 
 int antispoof_is_configured(const struct cni_request *rq, struct err *e)
@@ -60,15 +60,15 @@ int antispoof_install(struct nl *nft, const struct cni_request *rq, const struct
 	const struct antispoof pin = {
 		.port = rq->owner.host_ifname, .mac = mac, .addrs = addrs, .n_addrs = res->n_ips
 	};
-	AUTO(owned_elements_clear) struct owned_elements c = { 0 };
+	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
 	int r;
 
 	for (size_t i = 0; i < res->n_ips; i++)
 		addrs[i] = res->ips[i].address.addr;
-	antispoof_list_elements(&c, &pin);
-	r = owned_elements_acquire(nft, &ruleset_bridge, &c, &rq->owner, e);
+	antispoof_list_elements(&owned, &pin);
+	r = owned_elements_acquire(nft, &ruleset_bridge, &owned, &rq->owner, e);
 	if (r == 0)
-		r = owned_elements_prune(nft, &c, antispoof_sets, &rq->owner, e);
+		r = owned_elements_prune(nft, &owned, antispoof_sets, &rq->owner, e);
 
 	return r < 0 ? r : 0;
 }
@@ -76,11 +76,11 @@ int antispoof_install(struct nl *nft, const struct cni_request *rq, const struct
 int antispoof_update_mac(struct nl *nft, const struct cni_request *rq, const uint8_t *mac,
 			 struct err *e)
 {
-	AUTO(owned_elements_clear) struct owned_elements c = { 0 };
+	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
 	int r;
 
-	owned_elements_append(&c, &ruleset_pinned, rq->owner.host_ifname);
-	r = owned_elements_match(nft, &c, element_filter_by_owner(&rq->owner), e);
+	owned_elements_append(&owned, &ruleset_pinned, rq->owner.host_ifname);
+	r = owned_elements_match(nft, &owned, element_filter_by_owner(&rq->owner), e);
 
 	return r <= 0 ? r : antispoof_install(nft, rq, rq->prev, mac, e);
 }
@@ -97,13 +97,13 @@ static void list_macspoof_elements(struct owned_elements *ret, const struct macs
 
 int macspoof_add(struct nl *nl, const struct macspoof *s, struct err *e)
 {
-	AUTO(owned_elements_clear) struct owned_elements c = { 0 };
+	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
 	int r;
 
-	list_macspoof_elements(&c, s);
-	r = owned_elements_acquire(nl, &ruleset_antispoof, &c, s->owner, e);
+	list_macspoof_elements(&owned, s);
+	r = owned_elements_acquire(nl, &ruleset_antispoof, &owned, s->owner, e);
 	if (r == 0)
-		r = owned_elements_prune(nl, &c, spoof_sets, s->owner, e);
+		r = owned_elements_prune(nl, &owned, spoof_sets, s->owner, e);
 
 	return r < 0 ? err_wrap(e, r, "enable macspoofchk on port %s", s->port) : 0;
 }
@@ -111,11 +111,11 @@ int macspoof_add(struct nl *nl, const struct macspoof *s, struct err *e)
 /* One lookup saves the search for most ports, which have no MAC check. */
 static int port_has_macspoof_check(struct nl *nl, const struct macspoof *s, struct err *e)
 {
-	AUTO(owned_elements_clear) struct owned_elements c = { 0 };
+	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
 
-	owned_elements_append(&c, &ruleset_guarded, s->port);
+	owned_elements_append(&owned, &ruleset_guarded, s->port);
 
-	return owned_elements_match(nl, &c, element_filter_by_owner(s->owner), e);
+	return owned_elements_match(nl, &owned, element_filter_by_owner(s->owner), e);
 }
 
 int macspoof_update_mac(struct nl *nl, const struct macspoof *s, struct err *e)
@@ -128,14 +128,14 @@ int macspoof_update_mac(struct nl *nl, const struct macspoof *s, struct err *e)
 /* A later plugin of the chain (tuning) may have changed the MAC address in the result. */
 int macspoof_del(struct nl *nl, const struct macspoof *s, struct err *e)
 {
-	AUTO(owned_elements_clear) struct owned_elements c = { 0 };
+	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
 	int r = port_has_macspoof_check(nl, s, e);
 
 	if (r > 0 && s->mac) {
-		list_macspoof_elements(&c, s);
-		r = owned_elements_release(nl, &c, element_filter_by_owner(s->owner), e);
+		list_macspoof_elements(&owned, s);
+		r = owned_elements_release(nl, &owned, element_filter_by_owner(s->owner), e);
 		if (r >= 0)
-			r = owned_elements_prune(nl, &c, spoof_sets, s->owner, e);
+			r = owned_elements_prune(nl, &owned, spoof_sets, s->owner, e);
 	} else if (r > 0) {
 		r = owned_elements_delete_matching(nl, spoof_sets,
 						   element_filter_by_owner(s->owner), e);
@@ -146,11 +146,11 @@ int macspoof_del(struct nl *nl, const struct macspoof *s, struct err *e)
 
 int macspoof_check(struct nl *nl, const struct macspoof *s, struct err *e)
 {
-	AUTO(owned_elements_clear) struct owned_elements c = { .list = NULL };
+	AUTO(owned_elements_clear) struct owned_elements owned = { .list = NULL };
 	int r;
 
-	list_macspoof_elements(&c, s);
-	r = owned_elements_check(nl, &ruleset_antispoof, &c, s->owner, e);
+	list_macspoof_elements(&owned, s);
+	r = owned_elements_check(nl, &ruleset_antispoof, &owned, s->owner, e);
 
 	return r < 0 ? err_wrap(e, r, "macspoofchk of port %s", s->port) : 0;
 }

@@ -37,7 +37,7 @@ struct antispoof {
 extern const struct nft_set *const antispoof_sets[];
 
 /* Append a port's elements to @ret; the one that enables the check comes first. */
-void antispoof_list_elements(struct owned_elements *ret, const struct antispoof *p);
+void antispoof_list_elements(struct owned_elements *ret, const struct antispoof *spoof);
 
 /* Whether a plugin's config has firewall.spoofchk.  Return: 1, 0, or -EINVAL. */
 int antispoof_is_configured(const struct cni_request *rq, struct err *e);

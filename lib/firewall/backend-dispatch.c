@@ -15,14 +15,14 @@ int firewall_dispatch_to_backend(struct nl *nl, const struct firewall_ops *part,
 	int n = nl && (removes || !iptables) ? part->nftables[verb](nl, what, e) : 0, r = n;
 	struct err next;
 
-	if (iptables ||
-	    (removes && nl && (n == 0 || verb == FIREWALL_GC) && part->shows(nl, verb, what))) {
+	if (iptables || (removes && nl && (n == 0 || verb == FIREWALL_GC) &&
+			 part->has_chains(nl, verb, what))) {
 		r = err_keep_first(r, e, iptables_run_op(part->iptables, verb, what, &next), &next);
 		n += removes;
 	}
 	if (r < 0 && verb == FIREWALL_GC)
-		return err_wrap(e, r, "%s of network %s", part->doing[verb],
+		return err_wrap(e, r, "%s of network %s", part->error_prefix[verb],
 				((const struct gc *)what)->network);
 
-	return r < 0 ? err_wrap(e, r, "%s", part->doing[verb]) : n;
+	return r < 0 ? err_wrap(e, r, "%s", part->error_prefix[verb]) : n;
 }

@@ -126,7 +126,7 @@ void conntrack_queue_delete(struct conntrack_delete_queue *d, const struct connt
 
 	if (len > TUPLE_SIZE)
 		return;
-	d->list = array_grow(d->list, d->n, &d->room, sizeof(*d->list));
+	d->list = array_grow(d->list, d->n, &d->capacity, sizeof(*d->list));
 	d->has_offloaded |= (f->status & IPS_OFFLOAD) != 0;
 	copy = &d->list[d->n++];
 	*copy = (struct conntrack_key){ .len = (uint16_t)len,

@@ -69,7 +69,7 @@ struct conntrack_entry {
 /* Copies of the entries to delete; deleting during the dump would disturb it.  Zeroed: empty. */
 struct conntrack_delete_queue {
 	struct conntrack_key *list; /* owned */
-	size_t n, room;
+	size_t n, capacity;
 	bool has_offloaded; /* one was in a flowtable */
 };
 

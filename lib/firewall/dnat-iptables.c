@@ -369,7 +369,8 @@ static bool jump_should_precede_siblings(const struct dnat_family *s)
 static void write_multiport_jump(FILE *f, const struct dnat_family *s, bool first, uint8_t proto,
 				 const char *ports)
 {
-	const struct iptables_args *words = s->family == AF_INET ? &s->p->words4 : &s->p->words6;
+	const struct iptables_args *words = s->family == AF_INET ? &s->p->condition_args4
+								 : &s->p->condition_args6;
 	char comment[2 * IPTABLES_COMMENT_SIZE];
 
 	iptables_format_comment(comment, s->p->network, s->p->container_id);

@@ -24,7 +24,7 @@
 static const struct family {
 	const struct nft_set *any; /* proto . port */
 	const struct nft_set *one; /* host address . proto . port */
-	const struct nft_set *any_gate, *one_gate;
+	const struct nft_set *any_conditions, *one_conditions;
 	const struct nft_set *published; /* every container that has ports */
 	const struct nft_set *keep_source;
 	const struct nft_set *masq_all;
@@ -65,16 +65,17 @@ static const struct nft_set *const shared_relay_sets[] = { TWINS(relay), &rulese
 							   TWINS(outside), NULL };
 static const struct nft_set *const published[] = { TWINS(published), NULL };
 
-static bool is_port_conditions_element(const struct owned_element *c)
+static bool is_port_conditions_element(const struct owned_element *el)
 {
-	return c->set->data[0] == NFT_TYPE_GOTO;
+	return el->set->data[0] == NFT_TYPE_GOTO;
 }
 
 /* Each port's element, followed by that of its conditions, if any. */
 static void list_port_mapping_elements(struct owned_elements *ret, const struct family *f,
 				       const struct publish *p, const struct ip_addr *ip)
 {
-	const struct port_conditions *gate = ip->family == AF_INET ? p->gate4 : p->gate6;
+	const struct port_conditions *conditions = ip->family == AF_INET ? p->conditions4
+									 : p->conditions6;
 
 	for (size_t i = 0; i < p->n_ports; i++) {
 		const struct publish_port *port = &p->ports[i];
@@ -84,16 +85,16 @@ static void list_port_mapping_elements(struct owned_elements *ret, const struct 
 			continue;
 		if (ip_is_unspecified(&port->host_ip)) {
 			owned_elements_append(ret, f->any, port->proto, number, ip, port->port);
-			if (port_conditions_are_set(gate))
-				owned_elements_append(ret, f->any_gate, port->proto, number,
-						      gate->name);
+			if (port_conditions_are_set(conditions))
+				owned_elements_append(ret, f->any_conditions, port->proto, number,
+						      conditions->name);
 			continue;
 		}
 		owned_elements_append(ret, f->one, &port->host_ip, port->proto, number, ip,
 				      port->port);
-		if (port_conditions_are_set(gate))
-			owned_elements_append(ret, f->one_gate, &port->host_ip, port->proto, number,
-					      gate->name);
+		if (port_conditions_are_set(conditions))
+			owned_elements_append(ret, f->one_conditions, &port->host_ip, port->proto,
+					      number, conditions->name);
 	}
 }
 
@@ -236,21 +237,21 @@ static void list_desired_dnat_elements(struct owned_elements *ret, const struct 
 /* ---- other attachments of the container ------------------------------------- */
 
 /*
- * Remove the ports that a sibling holds from @c, with their conditions.  @spare: turn those without
+ * Remove the ports that a sibling holds from @owned, with their conditions.  @spare: turn those without
  * conditions into standby elements instead.  Return: the number of such ports, or an errno.
  */
-static int skip_ports_held_by_siblings(struct nl *nl, struct owned_elements *c,
+static int skip_ports_held_by_siblings(struct nl *nl, struct owned_elements *owned,
 				       const struct publish *p, bool spare, struct err *e)
 {
 	struct element_filter siblings = { .match = tag_is_sibling_attachment, .data = p };
-	size_t n = c->n, kept = 0;
+	size_t n = owned->n, kept = 0;
 	bool leave = false;
-	int left = 0, r = owned_elements_match(nl, c, siblings, e);
+	int left = 0, r = owned_elements_match(nl, owned, siblings, e);
 
 	if (r <= 0)
 		return r;
 	for (size_t i = 0; i < n; i++) {
-		struct owned_element *claim = &c->list[i];
+		struct owned_element *claim = &owned->list[i];
 
 		/* A relay element, which applies to all networks of the container. */
 		if (claim->network && claim->state == OWNERSHIP_OURS)
@@ -259,15 +260,16 @@ static int skip_ports_held_by_siblings(struct nl *nl, struct owned_elements *c,
 			leave = claim->state == OWNERSHIP_OURS && element_is_port_mapping(claim);
 		if (leave && element_is_port_mapping(claim)) {
 			left++;
-			if (!spare || (i + 1 < n && is_port_conditions_element(&c->list[i + 1])))
+			if (!spare ||
+			    (i + 1 < n && is_port_conditions_element(&owned->list[i + 1])))
 				continue;
 			port_make_standby(claim);
 		} else if (leave) {
 			continue;
 		}
-		c->list[kept++] = *claim;
+		owned->list[kept++] = *claim;
 	}
-	c->n = kept;
+	owned->n = kept;
 
 	return left;
 }
@@ -291,18 +293,18 @@ static int try_hand_over_relay_elements(struct nl *nl, const struct owned_elemen
 	int r = nft_get_genid(nl, &genid, e);
 
 	for (size_t i = 0; r >= 0 && i < released->n; i++) {
-		const struct owned_element *c = &released->list[i];
-		const bool by6 = c->set == &ruleset_near6 || c->set == &ruleset_outside6;
+		const struct owned_element *el = &released->list[i];
+		const bool by6 = el->set == &ruleset_near6 || el->set == &ruleset_outside6;
 
-		if (c->state != OWNERSHIP_OURS || !is_shared_relay_set(c->set))
+		if (el->state != OWNERSHIP_OURS || !is_shared_relay_set(el->set))
 			continue;
-		r = by6 ? nft_get_elem(nl, &ruleset_port6, &c->key, &port, e) : 0;
-		if (r == 0 && c->set != &ruleset_near6)
-			r = nft_get_elem(nl, &ruleset_port4, &c->key, &port, e);
+		r = by6 ? nft_get_elem(nl, &ruleset_port6, &el->key, &port, e) : 0;
+		if (r == 0 && el->set != &ruleset_near6)
+			r = nft_get_elem(nl, &ruleset_port4, &el->key, &port, e);
 		if (r <= 0 || !tag_is_sibling_attachment(port.comment, strlen(port.comment), p) ||
-		    (r = nft_get_elem(nl, c->set, &c->key, &mark, e)) != 0)
+		    (r = nft_get_elem(nl, el->set, &el->key, &mark, e)) != 0)
 			continue;
-		owned_elements_append_value(&passed, c->set, &c->key, NULL);
+		owned_elements_append_value(&passed, el->set, &el->key, NULL);
 		memcpy(passed.list[passed.n - 1].tag, port.comment, OWNER_TAG_SIZE);
 	}
 	if (r < 0)
@@ -382,12 +384,12 @@ static int check_wildcard_port_conflicts(struct nl *nl, const struct publish *p,
  * Store the number of port and condition elements in the `published` element that follows them. DEL
  * uses it to notice that its list is incomplete.
  */
-static void set_published_port_counts(struct owned_elements *c)
+static void set_published_port_counts(struct owned_elements *owned)
 {
 	unsigned int ports = 0;
 
-	for (size_t i = 0; i < c->n; i++) {
-		struct owned_element *claim = &c->list[i];
+	for (size_t i = 0; i < owned->n; i++) {
+		struct owned_element *claim = &owned->list[i];
 
 		ports += element_is_port_mapping(claim) || is_port_conditions_element(claim);
 		if (claim->set != &ruleset_published4 && claim->set != &ruleset_published6)
@@ -409,11 +411,11 @@ static bool were_all_ports_found(const struct owned_elements *found)
 	size_t had = 0, n = 0;
 
 	for (size_t i = 0; i < found->n; i++) {
-		const struct owned_element *c = &found->list[i];
+		const struct owned_element *el = &found->list[i];
 
-		if (c->state == OWNERSHIP_OURS) {
-			had += c->count;
-			n += c->data.len > 0;
+		if (el->state == OWNERSHIP_OURS) {
+			had += el->count;
+			n += el->data.len > 0;
 		}
 	}
 
@@ -422,52 +424,54 @@ static bool were_all_ports_found(const struct owned_elements *found)
 
 /* ---- port conditions ------------------------------------------------------- */
 
-static bool uses_conditions_chain(const struct owned_elements *c, const struct port_conditions *g)
+static bool uses_conditions_chain(const struct owned_elements *owned,
+				  const struct port_conditions *cond)
 {
-	for (size_t i = 0; i < c->n; i++)
-		if (is_port_conditions_element(&c->list[i]) &&
-		    strcmp((const char *)c->list[i].data.b, g->name) == 0)
+	for (size_t i = 0; i < owned->n; i++)
+		if (is_port_conditions_element(&owned->list[i]) &&
+		    strcmp((const char *)owned->list[i].data.b, cond->name) == 0)
 			return true;
 
 	return false;
 }
 
-/* Call @act for each conditions chain that @c refers to; a family without ports has none. */
-static int
-for_each_conditions_chain(struct nl *nl, const struct owned_elements *c, const struct publish *p,
-			  int (*act)(struct nl *nl, const struct port_conditions *g, struct err *e),
-			  struct err *e)
+/* Call @act for each conditions chain that @owned refers to; a family without ports has none. */
+static int for_each_conditions_chain(
+	struct nl *nl, const struct owned_elements *owned, const struct publish *p,
+	int (*act)(struct nl *nl, const struct port_conditions *cond, struct err *e), struct err *e)
 {
-	int r = uses_conditions_chain(c, p->gate4) ? act(nl, p->gate4, e) : 0;
+	int r = uses_conditions_chain(owned, p->conditions4) ? act(nl, p->conditions4, e) : 0;
 
-	return r == 0 && uses_conditions_chain(c, p->gate6) ? act(nl, p->gate6, e) : r;
+	return r == 0 && uses_conditions_chain(owned, p->conditions6) ? act(nl, p->conditions6, e)
+								      : r;
 }
 
 static bool has_port_conditions(const struct publish *p)
 {
-	return port_conditions_are_set(p->gate4) || port_conditions_are_set(p->gate6);
+	return port_conditions_are_set(p->conditions4) || port_conditions_are_set(p->conditions6);
 }
 
 /* ---- ADD, DEL, CHECK and GC ------------------------------------------------ */
 
 static int delete_port_mappings(struct nl *nl, const void *what, struct err *e);
 
-static int acquire_published_ports(struct nl *nl, struct owned_elements *c, const struct publish *p,
-				   struct err *e)
+static int acquire_published_ports(struct nl *nl, struct owned_elements *owned,
+				   const struct publish *p, struct err *e)
 {
 	int r, left;
 
 	do {
-		set_published_port_counts(c);
+		set_published_port_counts(owned);
 		r = -ENOENT;
 		for (int i = 0; i < SHARED_CHAIN_TRIES && r == -ENOENT; i++) {
-			r = for_each_conditions_chain(nl, c, p, port_conditions_add_chain, e);
+			r = for_each_conditions_chain(nl, owned, p, port_conditions_add_chain, e);
 			if (r == 0)
-				r = owned_elements_acquire(nl, &ruleset_publish, c, p->owner, e);
+				r = owned_elements_acquire(nl, &ruleset_publish, owned, p->owner,
+							   e);
 		}
-		left = r == -EEXIST ? port_take_over_from_siblings(nl, c, p, NULL) : 0;
+		left = r == -EEXIST ? port_take_over_from_siblings(nl, owned, p, NULL) : 0;
 		if (r == -EEXIST && left <= 0)
-			left = skip_ports_held_by_siblings(nl, c, p, true, NULL);
+			left = skip_ports_held_by_siblings(nl, owned, p, true, NULL);
 	} while (left > 0);
 	if (r == -EEXIST && has_port_conditions(p))
 		(void)port_conditions_prune_chains(nl, p->owner, NULL);
@@ -477,14 +481,14 @@ static int acquire_published_ports(struct nl *nl, struct owned_elements *c, cons
 
 static int add_port_mappings(struct nl *nl, const void *what, struct err *e)
 {
-	AUTO(owned_elements_clear) struct owned_elements c = { 0 };
+	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
 	const struct publish *p = what;
 	int r;
 
-	list_desired_dnat_elements(&c, p);
+	list_desired_dnat_elements(&owned, p);
 	r = check_wildcard_port_conflicts(nl, p, e);
-	if (r == 0 && c.n > 0)
-		r = acquire_published_ports(nl, &c, p, e);
+	if (r == 0 && owned.n > 0)
+		r = acquire_published_ports(nl, &owned, p, e);
 	/* The kernel may have committed the transaction although its reply was lost. */
 	if (r < 0 && r != -EEXIST)
 		(void)delete_port_mappings(nl, p, NULL);
@@ -516,25 +520,25 @@ static int delete_port_mappings_by_owner(struct nl *nl, const struct publish *p,
  */
 static int delete_port_mappings(struct nl *nl, const void *what, struct err *e)
 {
-	AUTO(owned_elements_clear) struct owned_elements c = { 0 };
+	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
 	const struct publish *p = what;
 	int r, more;
 
-	list_dnat_elements(&c, p, true);
-	if (c.n > 0) {
-		list_relay_elements(&c, p, PUBLISH_RELAY_FORCED);
-		list_reserved_port_elements(&c, p, true);
+	list_dnat_elements(&owned, p, true);
+	if (owned.n > 0) {
+		list_relay_elements(&owned, p, PUBLISH_RELAY_FORCED);
+		list_reserved_port_elements(&owned, p, true);
 	}
 	/* Dumping the maps is faster than looking up many ports. */
-	if (c.n == 0 || c.n > DEL_BY_KEY)
+	if (owned.n == 0 || owned.n > DEL_BY_KEY)
 		return delete_port_mappings_by_owner(nl, p, e);
-	r = owned_elements_match(nl, &c, element_filter_by_owner(p->owner), e);
-	if (r > 0 && !were_all_ports_found(&c))
+	r = owned_elements_match(nl, &owned, element_filter_by_owner(p->owner), e);
+	if (r > 0 && !were_all_ports_found(&owned))
 		return delete_port_mappings_by_owner(nl, p, e);
 	if (r > 0)
-		r = owned_elements_release(nl, &c, element_filter_by_owner(p->owner), e);
+		r = owned_elements_release(nl, &owned, element_filter_by_owner(p->owner), e);
 	if (r < 0 || (more = port_fail_over_to_siblings(nl, p, e)) < 0 ||
-	    (more > 0 && (more = hand_over_relay_elements(nl, &c, p, e)) < 0) ||
+	    (more > 0 && (more = hand_over_relay_elements(nl, &owned, p, e)) < 0) ||
 	    (has_port_conditions(p) && (more = port_conditions_prune_chains(nl, p->owner, e)) < 0))
 		return r < 0 ? r : more;
 
@@ -543,23 +547,23 @@ static int delete_port_mappings(struct nl *nl, const void *what, struct err *e)
 
 static int check_port_mappings(struct nl *nl, const void *what, struct err *e)
 {
-	AUTO(owned_elements_clear) struct owned_elements c = { 0 }, all = { 0 };
+	AUTO(owned_elements_clear) struct owned_elements owned = { 0 }, all = { 0 };
 	const struct publish *p = what;
 	struct err next;
 	int r;
 
-	list_desired_dnat_elements(&c, p);
-	r = skip_ports_held_by_siblings(nl, &c, p, false, e);
+	list_desired_dnat_elements(&owned, p);
+	r = skip_ports_held_by_siblings(nl, &owned, p, false, e);
 	/* An earlier release left each port to the first attachment. */
 	if (r > 0) {
 		list_desired_dnat_elements(&all, p);
 		r = port_check_take_over(nl, &all, p, e);
 	}
-	if (r >= 0 && c.n > 0) {
-		r = owned_elements_check(nl, &ruleset_publish, &c, p->owner, e);
+	if (r >= 0 && owned.n > 0) {
+		r = owned_elements_check(nl, &ruleset_publish, &owned, p->owner, e);
 		r = err_keep_first(r, e,
-				   for_each_conditions_chain(nl, &c, p, port_conditions_check_chain,
-							     &next),
+				   for_each_conditions_chain(nl, &owned, p,
+							     port_conditions_check_chain, &next),
 				   &next);
 	}
 
@@ -581,22 +585,22 @@ static void list_surplus_port_elements(struct owned_elements *ret, const struct 
 
 int dnat_check_surplus(struct nl *nl, const struct publish *p, struct err *e)
 {
-	AUTO(owned_elements_clear) struct owned_elements c = { 0 };
+	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
 	int r;
 
-	list_surplus_port_elements(&c, p);
-	r = surplus_elements_check(nl, &c, element_filter_by_owner(p->owner), e);
+	list_surplus_port_elements(&owned, p);
+	r = surplus_elements_check(nl, &owned, element_filter_by_owner(p->owner), e);
 
 	return r < 0 ? err_wrap(e, r, "published ports") : 0;
 }
 
 int dnat_remove_surplus(struct nl *nl, const struct publish *p, struct err *e)
 {
-	AUTO(owned_elements_clear) struct owned_elements c = { 0 };
+	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
 
-	list_surplus_port_elements(&c, p);
+	list_surplus_port_elements(&owned, p);
 
-	return surplus_elements_remove(nl, &c, element_filter_by_owner(p->owner), e);
+	return surplus_elements_remove(nl, &owned, element_filter_by_owner(p->owner), e);
 }
 
 bool dnat_has_ports_of_add(struct nl *nl, const struct publish *p)
@@ -604,15 +608,15 @@ bool dnat_has_ports_of_add(struct nl *nl, const struct publish *p)
 	static const struct nft_set *const counted[] = { TWINS(port),	   TWINS(hostport),
 							 TWINS(gate),	   TWINS(hostgate),
 							 TWINS(published), NULL };
-	AUTO(owned_elements_clear) struct owned_elements c = { 0 }, none = { 0 };
+	AUTO(owned_elements_clear) struct owned_elements owned = { 0 }, none = { 0 };
 
 	if (owned_elements_check(nl, &ruleset_publish, &none, p->owner, NULL) < 0 ||
-	    owned_elements_find(nl, counted, element_filter_by_owner(p->owner), &c, NULL) < 0)
+	    owned_elements_find(nl, counted, element_filter_by_owner(p->owner), &owned, NULL) < 0)
 		return false;
-	for (size_t i = 0; i < c.n; i++)
-		c.list[i].state = OWNERSHIP_OURS;
+	for (size_t i = 0; i < owned.n; i++)
+		owned.list[i].state = OWNERSHIP_OURS;
 
-	return were_all_ports_found(&c);
+	return were_all_ports_found(&owned);
 }
 
 static int gc_port_mappings(struct nl *nl, const void *gc, struct err *e)
@@ -629,12 +633,12 @@ static int gc_port_mappings(struct nl *nl, const void *gc, struct err *e)
 }
 
 static const struct firewall_ops part = {
-	.doing = { "publish ports", "close published ports", "published ports",
-		   "delete stale published ports" },
+	.error_prefix = { "publish ports", "close published ports", "published ports",
+			  "delete stale published ports" },
 	.nftables = { add_port_mappings, delete_port_mappings, check_port_mappings,
 		      gc_port_mappings },
 	.iptables = dnat_iptables,
-	.shows = dnat_has_iptables_chain,
+	.has_chains = dnat_has_iptables_chain,
 };
 
 int dnat_add_ports(struct nl *nl, const struct publish *p, struct err *e)

@@ -74,8 +74,8 @@ struct publish {
 	bool snat;	       /* hairpin NAT, and SNAT of clients at 127.0.0.1 */
 	bool masq_all;	       /* all clients appear with the host's address */
 	bool direct4, direct6; /* open at the container's own address, too: its network is routed */
-	const struct port_conditions *gate4,
-		*gate6; /* conditions for clients; only with nftables */
+	const struct port_conditions *conditions4,
+		*conditions6; /* conditions for clients; only with nftables */
 	enum publish_relay relay;
 	/* only with iptables */
 	const char *network;
@@ -83,7 +83,7 @@ struct publish {
 	uint8_t prefix_len4, prefix_len6; /* of the container's network */
 	uint32_t mark_bit;		  /* for packets that are to be masqueraded */
 	const char *set_mark_chain;	  /* another tool's, which masquerades; NULL: ours */
-	struct iptables_args words4, words6;
+	struct iptables_args condition_args4, condition_args6;
 };
 
 /**

@@ -80,21 +80,21 @@ static int list_docker_bridges(struct nl *nl, uint8_t family, struct docker_brid
 	const struct nft_table filter = { .family = family, .name = "filter" };
 	const struct nft_chain docker = { .table = &filter, .name = "DOCKER" };
 	const struct nft_chain forward = { .table = &filter, .name = "FORWARD" };
-	struct owned_elements *c = &b->named;
+	struct owned_elements *owned = &b->named;
 	struct nft_chain_state state;
 	int r = nft_get_chain(nl, &docker, &state, e);
 	size_t n = 0;
 
 	if (r > 0)
 		r = nft_each_rule(nl, &forward, collect_docker_bridge, b, e);
-	if (c->n > 0)
-		qsort(c->list, c->n, sizeof(*c->list), compare_bridge_names);
+	if (owned->n > 0)
+		qsort(owned->list, owned->n, sizeof(*owned->list), compare_bridge_names);
 
 	/* A rule appears twice if the dump was restarted. */
-	for (size_t i = 0; i < c->n; i++)
-		if (n == 0 || compare_bridge_names(&c->list[n - 1], &c->list[i]) != 0)
-			c->list[n++] = c->list[i];
-	c->n = n;
+	for (size_t i = 0; i < owned->n; i++)
+		if (n == 0 || compare_bridge_names(&owned->list[n - 1], &owned->list[i]) != 0)
+			owned->list[n++] = owned->list[i];
+	owned->n = n;
 
 	return r;
 }

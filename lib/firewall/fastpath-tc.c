@@ -276,7 +276,8 @@ static void run_loader(const char *loader, const char *bridge, const char *build
 	else if (r == 0 && end.status == 0)
 		(void)unlink(FASTPATH_ERROR_FILE);
 	if (fd >= 0)
-		dprintf(fd, "%s", r == 0 ? end.said : "heddle was built without clang or libbpf\n");
+		dprintf(fd, "%s",
+			r == 0 ? end.errors : "heddle was built without clang or libbpf\n");
 }
 
 bool fastpath_tc_has_conflicting_plugin(const char *cni_path, char ret[PATH_MAX])

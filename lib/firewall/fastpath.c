@@ -82,10 +82,10 @@ static void relax_conntrack(void)
 
 /* ---- desired state ------------------------------------------------------------------------- */
 
-static bool is_requested(const struct fastpath_request *w, const char *name)
+static bool is_requested(const struct fastpath_request *req, const char *name)
 {
-	for (size_t i = 0; i < w->n; i++)
-		if (strcmp(w->bridges[i], name) == 0)
+	for (size_t i = 0; i < req->n; i++)
+		if (strcmp(req->bridges[i], name) == 0)
 			return true;
 
 	return false;
@@ -98,13 +98,14 @@ static enum fastpath_mode get_mode(const struct fastpath_table *t, const char *n
 							 : FASTPATH_DISABLED;
 }
 
-static void derive_modes_and_devices(struct fastpath_state *v, const struct fastpath_request *w)
+static void derive_modes_and_devices(struct fastpath_state *v, const struct fastpath_request *req)
 {
 	for (struct link *l = v->all.list; l < v->all.list + v->all.n; l++) {
-		const bool requested = is_requested(w, l->name);
-		const enum fastpath_mode mode = requested ? w->mode : get_mode(&v->actual, l->name);
+		const bool requested = is_requested(req, l->name);
+		const enum fastpath_mode mode = requested ? req->mode
+							  : get_mode(&v->actual, l->name);
 
-		l->filters_ip |= requested && w->has_acls;
+		l->filters_ip |= requested && req->has_acls;
 		if (mode != FASTPATH_DISABLED)
 			ifname_list_add(&v->wanted.bridges, l->name);
 		if (mode == FASTPATH_FORCED)
@@ -119,20 +120,20 @@ static void derive_modes_and_devices(struct fastpath_state *v, const struct fast
  * Offloaded connections never pass a rule again, so even "force" leaves the flowtable off beside
  * NetworkPolicies and the chain admin.
  */
-static void derive_flowtable(struct fastpath_state *v, struct fastpath_request *w)
+static void derive_flowtable(struct fastpath_state *v, struct fastpath_request *req)
 {
 	struct fastpath_table *t = &v->wanted;
 	const struct ifname_list *users;
 
-	w->no_flowtables |= v->actual.no_flowtables;
-	t->no_flowtables = w->no_flowtables && t->bridges.n > 0;
+	req->no_flowtables |= v->actual.no_flowtables;
+	t->no_flowtables = req->no_flowtables && t->bridges.n > 0;
 	t->only_forced = v->filters.kinds & FILTERS_FLOWTABLE;
 	if (t->only_forced)
-		snprintf(w->why, sizeof(w->why), "%s may need to see every packet",
+		snprintf(req->why, sizeof(req->why), "%s may need to see every packet",
 			 v->filters.name);
-	else if (w->no_flowtables)
-		snprintf(w->why, sizeof(w->why), "this kernel has no flowtables");
-	if (w->no_flowtables || v->filters.kinds & FILTER_OWN)
+	else if (req->no_flowtables)
+		snprintf(req->why, sizeof(req->why), "this kernel has no flowtables");
+	if (req->no_flowtables || v->filters.kinds & FILTER_OWN)
 		return;
 	users = t->only_forced ? &t->forced : &t->bridges;
 	for (size_t i = 0; i < users->n && t->flowtable == FLOWTABLE_OFF; i++)
@@ -142,7 +143,7 @@ static void derive_flowtable(struct fastpath_state *v, struct fastpath_request *
 }
 
 /* Return: 1, 0 if there is nothing to do, or a negative errno. */
-static int read_fastpath_state(struct nl *nft, struct fastpath_request *w, enum operation op,
+static int read_fastpath_state(struct nl *nft, struct fastpath_request *req, enum operation op,
 			       struct fastpath_state *v, struct err *e)
 {
 	int r = fastpath_table_read(nft, &v->actual, e);
@@ -152,27 +153,27 @@ static int read_fastpath_state(struct nl *nft, struct fastpath_request *w, enum 
 	if ((r = nl_open(NETLINK_ROUTE, &v->route, e)) < 0)
 		return r;
 	/* After `nft flush ruleset` there are programs without a table. */
-	if (w->mode == FASTPATH_DISABLED && fastpath_table_matches(&v->actual, &v->wanted) &&
+	if (req->mode == FASTPATH_DISABLED && fastpath_table_matches(&v->actual, &v->wanted) &&
 	    !fastpath_tc_has_any_clsact(v->route))
 		return 0;
 	if ((r = fastpath_find_packet_filters(nft, &v->filters, e)) < 0 ||
 	    (r = link_list_all(v->route, &v->all, e)) < 0)
 		return r;
-	derive_modes_and_devices(v, w);
+	derive_modes_and_devices(v, req);
 	if (op != PAUSE_FLOWTABLE)
-		derive_flowtable(v, w);
+		derive_flowtable(v, req);
 
 	return 1;
 }
 
 /* ---- changes ------------------------------------------------------------------------------- */
 
-static int reconcile_programs(const struct fastpath_state *v, struct fastpath_request *w,
+static int reconcile_programs(const struct fastpath_state *v, struct fastpath_request *req,
 			      struct err *e)
 {
 	AUTO_FREE struct fastpath_tc_bridge *list = xcalloc(v->wanted.bridges.n + 1, sizeof(*list));
 	struct fastpath_tc_request rq = {
-		.bridges = list, .loader = w->loader, .port = w->port, .dry_run = w->dry_run
+		.bridges = list, .loader = req->loader, .port = req->port, .dry_run = req->dry_run
 	};
 	char plugin[PATH_MAX];
 	int r;
@@ -187,14 +188,14 @@ static int reconcile_programs(const struct fastpath_state *v, struct fastpath_re
 		else if (mode == FASTPATH_ENABLED && !(v->filters.kinds & FILTERS_NEIGHBOURS) &&
 			 fastpath_check_conntrack(l) == CONNTRACK_ALLOWS)
 			list[rq.n++] = (struct fastpath_tc_bridge){
-				l, !fastpath_tc_has_conflicting_plugin(w->cni_path, plugin),
+				l, !fastpath_tc_has_conflicting_plugin(req->cni_path, plugin),
 				!(v->filters.kinds & FILTER_LOCAL)
 			};
 	}
 	r = fastpath_tc_reconcile(v->route, &v->all, &rq, e);
-	if (!*w->change)
-		memcpy(w->change, rq.change, sizeof(w->change));
-	for (size_t i = 0; i < rq.n && !w->dry_run; i++)
+	if (!*req->change)
+		memcpy(req->change, rq.change, sizeof(req->change));
+	for (size_t i = 0; i < rq.n && !req->dry_run; i++)
 		if (list[i].is_active && is_tracked(list[i].link) &&
 		    get_mode(&v->wanted, list[i].link->name) == FASTPATH_FORCED)
 			relax_conntrack();
@@ -203,18 +204,18 @@ static int reconcile_programs(const struct fastpath_state *v, struct fastpath_re
 }
 
 static int reconcile_table(struct nl *nft, uint32_t genid, const struct fastpath_state *v,
-			   struct fastpath_request *w, enum operation op, struct err *e)
+			   struct fastpath_request *req, enum operation op, struct err *e)
 {
 	const bool differs = !fastpath_table_matches(&v->actual, &v->wanted);
 	int r = 0;
 
-	if (differs && !*w->change)
-		snprintf(w->change, sizeof(w->change), "%s",
+	if (differs && !*req->change)
+		snprintf(req->change, sizeof(req->change), "%s",
 			 v->wanted.flowtable == FLOWTABLE_OFF &&
 					 v->actual.flowtable != FLOWTABLE_OFF
 				 ? "the flowtable is on, and must be off"
 				 : "the table " FASTPATH_TABLE " is outdated");
-	if (w->dry_run)
+	if (req->dry_run)
 		return 0;
 	if (differs || op != RECONCILE_ALL)
 		r = fastpath_table_replace(nft, genid, &v->wanted, e);
@@ -228,44 +229,45 @@ static int reconcile_table(struct nl *nft, uint32_t genid, const struct fastpath
 }
 
 /* Return: the flowtable's new state; for PAUSE_FLOWTABLE, whether there was one; or an errno. */
-static int try_reconcile(struct nl *nft, struct fastpath_request *w, enum operation op,
+static int try_reconcile(struct nl *nft, struct fastpath_request *req, enum operation op,
 			 struct err *e)
 {
 	AUTO(fastpath_state_clear) struct fastpath_state v = { 0 };
 	uint32_t genid;
 	int r;
 
-	snprintf(w->why, sizeof(w->why), "no network has it");
+	snprintf(req->why, sizeof(req->why), "no network has it");
 	if ((r = nft_get_genid(nft, &genid, e)) < 0 ||
-	    (r = read_fastpath_state(nft, w, op, &v, e)) <= 0 ||
-	    (r = reconcile_table(nft, genid, &v, w, op, e)) < 0 ||
-	    (op == RECONCILE_ALL && (r = reconcile_programs(&v, w, e)) < 0))
+	    (r = read_fastpath_state(nft, req, op, &v, e)) <= 0 ||
+	    (r = reconcile_table(nft, genid, &v, req, op, e)) < 0 ||
+	    (op == RECONCILE_ALL && (r = reconcile_programs(&v, req, e)) < 0))
 		return r;
 
 	return op == PAUSE_FLOWTABLE ? 1 : (int)v.wanted.flowtable;
 }
 
-static int reconcile_with_retries(struct nl *nft, struct fastpath_request *w, enum operation op,
+static int reconcile_with_retries(struct nl *nft, struct fastpath_request *req, enum operation op,
 				  struct err *e)
 {
 	int r = -ERESTART, tries = 0, missing = 0;
 
 	while (nft_should_retry(&r, &tries, e) || missing) {
-		r = try_reconcile(nft, w, op, e);
+		r = try_reconcile(nft, req, op, e);
 		/* An interface that was deleted since it was listed gives ENOENT, too. */
-		missing = (r == -ENOENT || r == -EOPNOTSUPP) && !w->no_flowtables ? missing + 1 : 0;
-		w->no_flowtables |= missing > 2;
+		missing = (r == -ENOENT || r == -EOPNOTSUPP) && !req->no_flowtables ? missing + 1
+										    : 0;
+		req->no_flowtables |= missing > 2;
 	}
 
 	return r;
 }
 
 /* tc has no transactions, hence the lock.  Without it, the next reconciliation corrects a race. */
-int fastpath_reconcile(struct nl *nft, struct fastpath_request *w, struct err *e)
+int fastpath_reconcile(struct nl *nft, struct fastpath_request *req, struct err *e)
 {
-	const int wait_ms = w->loader ? LOAD_WAIT_MS : DETACH_WAIT_MS;
-	int lock = w->dry_run ? -1 : lock_acquire(FASTPATH_LOADER, wait_ms);
-	const int r = reconcile_with_retries(nft, w, RECONCILE_ALL, e);
+	const int wait_ms = req->loader ? LOAD_WAIT_MS : DETACH_WAIT_MS;
+	int lock = req->dry_run ? -1 : lock_acquire(FASTPATH_LOADER, wait_ms);
+	const int r = reconcile_with_retries(nft, req, RECONCILE_ALL, e);
 
 	cleanup_fd(&lock);
 
@@ -274,8 +276,8 @@ int fastpath_reconcile(struct nl *nft, struct fastpath_request *w, struct err *e
 
 int fastpath_unset_mode(struct nl *nft, const char *bridge, struct err *e)
 {
-	struct fastpath_request w = { .bridges = &bridge, .n = 1, .mode = FASTPATH_DISABLED };
-	int r = fastpath_reconcile(nft, &w, e);
+	struct fastpath_request req = { .bridges = &bridge, .n = 1, .mode = FASTPATH_DISABLED };
+	int r = fastpath_reconcile(nft, &req, e);
 
 	return r < 0 ? r : 0;
 }
@@ -305,7 +307,7 @@ bool fastpath_is_in_use(void)
 	       (fastpath_table_read(nft, &t, NULL) == -EINTR || t.bridges.n > 0);
 }
 
-static int check_programs(const struct fastpath_request *w, struct err *e)
+static int check_programs(const struct fastpath_request *req, struct err *e)
 {
 	AUTO(nl_closep) struct nl *route = NULL;
 	enum fastpath_programs programs;
@@ -314,39 +316,39 @@ static int check_programs(const struct fastpath_request *w, struct err *e)
 	int r;
 
 	if ((r = nl_open(NETLINK_ROUTE, &route, e)) < 0 ||
-	    (r = link_find(route, w->bridges[0], &link, e)) <= 0)
+	    (r = link_find(route, req->bridges[0], &link, e)) <= 0)
 		return r;
-	programs = fastpath_tc_get_programs(route, link.index, w->loader);
+	programs = fastpath_tc_get_programs(route, link.index, req->loader);
 	if (programs == PROGRAMS_NONE)
 		return 0;
-	if (w->mode == FASTPATH_DISABLED)
+	if (req->mode == FASTPATH_DISABLED)
 		return err_cni(e, CNI_E_CHECK, "%s has the BPF programs of fastpath, which is off",
 			       link.name);
 	if (programs == PROGRAMS_OUTDATED)
 		return err_cni(e, CNI_E_CHECK, "%s has the BPF programs of another build of heddle",
 			       link.name);
-	if (w->port && *w->port && link_find(route, w->port, &link, NULL) > 0 &&
+	if (req->port && *req->port && link_find(route, req->port, &link, NULL) > 0 &&
 	    fastpath_tc_port_lacks_programs(route, &link) &&
-	    (w->mode == FASTPATH_FORCED ||
-	     !fastpath_tc_has_conflicting_plugin(w->cni_path, plugin)))
+	    (req->mode == FASTPATH_FORCED ||
+	     !fastpath_tc_has_conflicting_plugin(req->cni_path, plugin)))
 		return err_cni(e, CNI_E_CHECK, "%s lacks the BPF programs of fastpath", link.name);
 
 	return 0;
 }
 
-int fastpath_check(struct nl *nft, const struct fastpath_request *w, struct err *e)
+int fastpath_check(struct nl *nft, const struct fastpath_request *req, struct err *e)
 {
 	static const char *const words[] = { [FASTPATH_DISABLED] = "false",
 					     [FASTPATH_ENABLED] = "true",
 					     [FASTPATH_FORCED] = "force" };
-	const int mode = fastpath_table_get_mode(nft, w->bridges[0], e);
+	const int mode = fastpath_table_get_mode(nft, req->bridges[0], e);
 
 	/* The iptables backend works on a kernel without nftables. */
 	if (mode < 0)
-		return w->mode == FASTPATH_DISABLED ? 0 : mode;
-	if (mode != (int)w->mode)
+		return req->mode == FASTPATH_DISABLED ? 0 : mode;
+	if (mode != (int)req->mode)
 		return err_cni(e, CNI_E_CHECK, "fastpath is %s for %s, and should be %s",
-			       words[mode], w->bridges[0], words[w->mode]);
+			       words[mode], req->bridges[0], words[req->mode]);
 
-	return check_programs(w, e);
+	return check_programs(req, e);
 }

@@ -54,7 +54,7 @@ struct fastpath_request {
  *
  * Return: enum fastpath_flowtable, or a negative errno.
  */
-int fastpath_reconcile(struct nl *nft, struct fastpath_request *w, struct err *e);
+int fastpath_reconcile(struct nl *nft, struct fastpath_request *req, struct err *e);
 
 /* Reconcile with the mode false for @bridge, without attaching programs.  Return: 0 or an errno. */
 int fastpath_unset_mode(struct nl *nft, const char *bridge, struct err *e);
@@ -76,11 +76,11 @@ int fastpath_flush_flowtable(struct nl *nft, struct err *e);
 int fastpath_pause_flowtable(struct nl *nft, struct err *e);
 
 /*
- * Compare the mode and the programs of bridges[0] and @w->port with the kernel.  Other tools' rules
+ * Compare the mode and the programs of bridges[0] and @req->port with the kernel.  Other tools' rules
  * are not an attachment's fault, and are left to fastpath_reconcile().
  * Return: 0, -ESTALE with CNI_E_CHECK, or another errno.
  */
-int fastpath_check(struct nl *nft, const struct fastpath_request *w, struct err *e);
+int fastpath_check(struct nl *nft, const struct fastpath_request *req, struct err *e);
 
 /* What keeps the mode true from using the BPF programs on a bridge, apart from rules. */
 enum fastpath_conntrack {

@@ -54,11 +54,11 @@ static int firewalld_status_to_error(const struct subprocess_result *end, struct
 		return 0;
 	case MISSING:
 		return err_cni(e, CNI_E_CHECK, "firewalld: %.400s: heddle repair restores it",
-			       end->said);
+			       end->errors);
 	case NO_REPLY:
-		return err_cni(e, CNI_E_AGAIN, "firewalld: %.400s", end->said);
+		return err_cni(e, CNI_E_AGAIN, "firewalld: %.400s", end->errors);
 	default:
-		return err_cni(e, CNI_E_IO, "firewalld: %.400s", end->said);
+		return err_cni(e, CNI_E_IO, "firewalld: %.400s", end->errors);
 	}
 }
 

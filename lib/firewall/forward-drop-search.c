@@ -81,7 +81,7 @@ struct chain {
 
 struct search {
 	struct chain *chains; /* that the forward hook reaches; grows during the search */
-	size_t n, room;
+	size_t n, capacity;
 	enum forward_filter kind;
 	uint32_t mark;
 	struct chain current;
@@ -106,7 +106,7 @@ static void queue_chain_for_drop_search(struct search *s, uint8_t family, const 
 		if (s->chains[i].family == family && strcmp(s->chains[i].table, table) == 0 &&
 		    strcmp(s->chains[i].name, name) == 0)
 			return;
-	s->chains = array_grow(s->chains, s->n, &s->room, sizeof(*s->chains));
+	s->chains = array_grow(s->chains, s->n, &s->capacity, sizeof(*s->chains));
 	s->chains[s->n++] = chain;
 }
 
@@ -344,15 +344,15 @@ static const char *find_drop_in_legacy_chain(const struct legacy_table *t, uint3
 					     uint32_t end, enum forward_filter kind)
 {
 	AUTO_FREE struct legacy_chain *all = NULL;
-	size_t n = 0, room = 0, n_reached = 1;
+	size_t n = 0, capacity = 0, n_reached = 1;
 	struct legacy_rule rule;
 
-	all = array_grow(all, n, &room, sizeof(*all));
+	all = array_grow(all, n, &capacity, sizeof(*all));
 	all[n++] = (struct legacy_chain){ start, "FORWARD" };
 	for (uint32_t at = 0; read_legacy_iptables_rule(t, at, &rule); at = rule.next) {
 		if (!legacy_iptables_chain_name(&rule))
 			continue;
-		all = array_grow(all, n, &room, sizeof(*all));
+		all = array_grow(all, n, &capacity, sizeof(*all));
 		all[n++] = (struct legacy_chain){ rule.next, legacy_iptables_chain_name(&rule) };
 	}
 	/* Chains that are reached move to the front. */

@@ -175,17 +175,17 @@ static void put_forward_guard_table(struct nft_batch *b, const struct guard_rule
 	nft_add_rules(b, &r->forward, forward_rules, mark);
 }
 
-static int refresh_forward_guard_sets(struct forward_guard *t, const struct guard_rules *r,
+static int refresh_forward_guard_sets(struct forward_guard *guard, const struct guard_rules *r,
 				      const struct guarded_links *now, bool is_installed,
 				      struct err *e)
 {
 	struct nft_batch b;
 	uint32_t mark;
-	int ret = ruleset_get_mark(t->nft, 0, &mark, e);
+	int ret = ruleset_get_mark(guard->nft, 0, &mark, e);
 
 	if (ret < 0)
 		return ret;
-	nft_begin_batch(&b, t->nft, 0);
+	nft_begin_batch(&b, guard->nft, 0);
 	if (!is_installed)
 		put_forward_guard_table(&b, r, mark);
 	nft_flush_set(&b, &r->closed);
@@ -211,11 +211,11 @@ static int refresh_forward_guard_sets(struct forward_guard *t, const struct guar
  * A host has an interface per container, so they are dumped only after a change.  The sysctls are
  * polled, since enabling IPv6 forwarding on an interface sends no notification.
  */
-static bool is_forward_guard_current(const struct forward_guard *t, size_t i)
+static bool is_forward_guard_current(const struct forward_guard *guard, size_t i)
 {
-	const struct guarded_links *closed = &t->closed[i];
+	const struct guarded_links *closed = &guard->closed[i];
 
-	if (t->changed[i] || clock_ms() - t->renewed_ms[i] >= RENEW_MS)
+	if (guard->changed[i] || clock_ms() - guard->renewed_ms[i] >= RENEW_MS)
 		return false;
 	for (size_t k = 0; k < closed->n; k++)
 		if (!closed->list[k].was_seen_before ||
@@ -228,51 +228,51 @@ static bool is_forward_guard_current(const struct forward_guard *t, size_t i)
 
 /* ---- synchronisation ------------------------------------------------------- */
 
-static int sync_forward_guard_family(struct forward_guard *t, size_t i, struct err *e)
+static int sync_forward_guard_family(struct forward_guard *guard, size_t i, struct err *e)
 {
 	struct guarded_links now = { 0 };
 	const bool wanted = forwarding_is_by_heddle(rules[i].family);
 	struct nft_chain_state state;
-	int r = nft_get_chain(t->nft, &rules[i].forward, &state, e);
+	int r = nft_get_chain(guard->nft, &rules[i].forward, &state, e);
 	const bool exists = r > 0;
 	/* Another number of rules: the chain was flushed, or is from an earlier release. */
 	const bool is_installed = exists && state.n_rules == ARRAY_SIZE(forward_rules) - 1;
 	struct nft_batch b;
 
-	if (is_installed && wanted && is_forward_guard_current(t, i))
+	if (is_installed && wanted && is_forward_guard_current(guard, i))
 		return 0;
-	t->changed[i] = false;
+	guard->changed[i] = false;
 	if (exists && !(wanted && is_installed)) {
-		nft_begin_batch(&b, t->nft, 0);
+		nft_begin_batch(&b, guard->nft, 0);
 		nft_del_table(&b, &rules[i].table);
 		r = nft_commit(&b, e);
 	}
 	if (r >= 0 && wanted)
-		r = list_links_to_guard(t->route, &rules[i], &t->closed[i], &now, e);
+		r = list_links_to_guard(guard->route, &rules[i], &guard->closed[i], &now, e);
 	if (r >= 0 && wanted &&
-	    (!is_installed || have_guarded_links_changed(&now, &t->closed[i]) ||
-	     clock_ms() - t->renewed_ms[i] >= RENEW_MS)) {
-		r = refresh_forward_guard_sets(t, &rules[i], &now, is_installed, e);
-		t->renewed_ms[i] = clock_ms();
+	    (!is_installed || have_guarded_links_changed(&now, &guard->closed[i]) ||
+	     clock_ms() - guard->renewed_ms[i] >= RENEW_MS)) {
+		r = refresh_forward_guard_sets(guard, &rules[i], &now, is_installed, e);
+		guard->renewed_ms[i] = clock_ms();
 	}
-	free(t->closed[i].list);
-	t->closed[i] = now;
-	t->changed[i] |= r < 0;
+	free(guard->closed[i].list);
+	guard->closed[i] = now;
+	guard->changed[i] |= r < 0;
 
 	return r < 0 ? r : 0;
 }
 
-int forward_guard_sync(struct forward_guard *t, struct err *e)
+int forward_guard_sync(struct forward_guard *guard, struct err *e)
 {
 	struct err next;
 	int r = 0;
 
 	/* Any notification counts as a change, also a lost one. */
-	if (nl_drain_events(t->link_events, NULL, NULL) != 0)
+	if (nl_drain_events(guard->link_events, NULL, NULL) != 0)
 		for (size_t i = 0; i < ARRAY_SIZE(rules); i++)
-			t->changed[i] = true;
+			guard->changed[i] = true;
 	for (size_t i = 0; i < ARRAY_SIZE(rules); i++)
-		r = err_keep_first(r, e, sync_forward_guard_family(t, i, &next), &next);
+		r = err_keep_first(r, e, sync_forward_guard_family(guard, i, &next), &next);
 
 	return r;
 }
@@ -290,31 +290,31 @@ int forward_guard_count_drops(struct nl *nft, uint8_t family, uint64_t *ret, str
 
 int forward_guard_open(struct forward_guard **ret, struct err *e)
 {
-	AUTO(forward_guard_closep) struct forward_guard *t = xcalloc(1, sizeof(*t));
+	AUTO(forward_guard_closep) struct forward_guard *guard = xcalloc(1, sizeof(*guard));
 	int r;
 
 	for (size_t i = 0; i < ARRAY_SIZE(rules); i++)
-		t->changed[i] = true;
-	t->link_events = nl_subscribe(NETLINK_ROUTE, RTMGRP_LINK);
-	if (t->link_events < 0)
-		return err_sys(e, -t->link_events, "watch the host's interfaces");
-	if ((r = nl_open(NETLINK_ROUTE, &t->route, e)) < 0 ||
-	    (r = nl_open(NETLINK_NETFILTER, &t->nft, e)) < 0)
+		guard->changed[i] = true;
+	guard->link_events = nl_subscribe(NETLINK_ROUTE, RTMGRP_LINK);
+	if (guard->link_events < 0)
+		return err_sys(e, -guard->link_events, "watch the host's interfaces");
+	if ((r = nl_open(NETLINK_ROUTE, &guard->route, e)) < 0 ||
+	    (r = nl_open(NETLINK_NETFILTER, &guard->nft, e)) < 0)
 		return r;
-	*ret = MOVE_PTR(t);
+	*ret = MOVE_PTR(guard);
 
 	return 0;
 }
 
-void forward_guard_closep(struct forward_guard **t)
+void forward_guard_closep(struct forward_guard **guard)
 {
-	if (!*t)
+	if (!*guard)
 		return;
-	for (size_t i = 0; i < ARRAY_SIZE((*t)->closed); i++)
-		free((*t)->closed[i].list);
-	nl_close((*t)->route);
-	nl_close((*t)->nft);
-	if ((*t)->link_events >= 0)
-		close((*t)->link_events);
-	free(*t);
+	for (size_t i = 0; i < ARRAY_SIZE((*guard)->closed); i++)
+		free((*guard)->closed[i].list);
+	nl_close((*guard)->route);
+	nl_close((*guard)->nft);
+	if ((*guard)->link_events >= 0)
+		close((*guard)->link_events);
+	free(*guard);
 }

@@ -28,7 +28,7 @@ struct forward_guard;
 
 /* For this network namespace.  Return: 0, or a negative errno. */
 int forward_guard_open(struct forward_guard **ret, struct err *e);
-void forward_guard_closep(struct forward_guard **t);
+void forward_guard_closep(struct forward_guard **guard);
 
 /**
  * forward_guard_sync() - reconcile the tables with the forwarding sysctls
@@ -38,7 +38,7 @@ void forward_guard_closep(struct forward_guard **t);
  *
  * Return: 0, or a negative errno.
  */
-int forward_guard_sync(struct forward_guard *t, struct err *e);
+int forward_guard_sync(struct forward_guard *guard, struct err *e);
 
 /**
  * forward_guard_count_drops() - packets that were dropped

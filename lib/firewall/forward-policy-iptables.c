@@ -79,7 +79,7 @@ static struct forward_rule *append_iptables_forward_rule(struct forward_rules *r
 }
 
 /* The rules of the ingress policy.  Those that match a bridge precede the two RETURN rules. */
-static void append_isolation_rules(struct forward_rules *rules, const struct forward_policy *a)
+static void append_isolation_rules(struct forward_rules *rules, const struct forward_policy *policy)
 {
 	char match[3 * IFNAMSIZ], text[3 * IFNAMSIZ + sizeof(OURS_POLICY)];
 	const struct {
@@ -91,12 +91,14 @@ static void append_isolation_rules(struct forward_rules *rules, const struct for
 		{ STAGE1, "DROP", " -i %s -o %s " }, /* isolated */
 	};
 
-	if (a->policy == INGRESS_OPEN)
+	if (policy->policy == INGRESS_OPEN)
 		return;
 	append_iptables_forward_rule(rules, STAGE1, "RETURN", false, OURS_POLICY);
 	append_iptables_forward_rule(rules, STAGE2, "RETURN", false, OURS_POLICY);
-	for (size_t i = 0; i < ARRAY_SIZE(bridge_rules) - (a->policy != INGRESS_ISOLATED); i++) {
-		snprintf(match, sizeof(match), bridge_rules[i].format, a->ifname, a->ifname);
+	for (size_t i = 0; i < ARRAY_SIZE(bridge_rules) - (policy->policy != INGRESS_ISOLATED);
+	     i++) {
+		snprintf(match, sizeof(match), bridge_rules[i].format, policy->ifname,
+			 policy->ifname);
 		snprintf(text, sizeof(text), "%s" OURS_POLICY, match + (*match == ' '));
 		strcpy(append_iptables_forward_rule(rules, bridge_rules[i].chain,
 						    bridge_rules[i].target, true, text)
@@ -106,17 +108,17 @@ static void append_isolation_rules(struct forward_rules *rules, const struct for
 }
 
 /* All rules that an attachment needs, in the order in which they are written. */
-static void list_expected_forward_rules(struct forward_rules *rules, const struct forward_policy *a,
-					uint8_t family)
+static void list_expected_forward_rules(struct forward_rules *rules,
+					const struct forward_policy *policy, uint8_t family)
 {
 	char comment[2 * IPTABLES_COMMENT_SIZE], net[IP_NET_STRLEN];
 	char text[2 * IPTABLES_COMMENT_SIZE + 192];
 
 	append_iptables_forward_rule(rules, "FORWARD", FORWARD, true, OURS);
-	append_iptables_forward_rule(rules, FORWARD, a->admin_chain, true, OURS_ADMIN);
-	iptables_format_comment(comment, a->network, a->container_id);
-	for (size_t i = 0; i < 2 * a->n_addrs; i++) {
-		const struct ip_net host = ip_host_net(&a->addrs[i / 2]);
+	append_iptables_forward_rule(rules, FORWARD, policy->admin_chain, true, OURS_ADMIN);
+	iptables_format_comment(comment, policy->network, policy->container_id);
+	for (size_t i = 0; i < 2 * policy->n_addrs; i++) {
+		const struct ip_net host = ip_host_net(&policy->addrs[i / 2]);
 		const char direction = i % 2 ? 's' : 'd';
 		struct forward_rule *rule;
 
@@ -129,19 +131,19 @@ static void list_expected_forward_rules(struct forward_rules *rules, const struc
 		rule = append_iptables_forward_rule(rules, FORWARD, "ACCEPT", false, text);
 		snprintf(rule->match, sizeof(rule->match), " -%c %s ", direction, net);
 	}
-	append_isolation_rules(rules, a);
+	append_isolation_rules(rules, policy);
 }
 
 /* ---- existing rules ---------------------------------------------------------- */
 
 /* Upstream's rules have no comment, so only the address identifies their container. */
 static bool rule_has_container_address(const struct iptables_line *line,
-				       const struct forward_policy *a)
+				       const struct forward_policy *policy)
 {
 	char net[IP_NET_STRLEN], match[IP_NET_STRLEN + 8];
 
-	for (size_t i = 0; i < 2 * a->n_addrs; i++) {
-		const struct ip_net host = ip_host_net(&a->addrs[i / 2]);
+	for (size_t i = 0; i < 2 * policy->n_addrs; i++) {
+		const struct ip_net host = ip_host_net(&policy->addrs[i / 2]);
 
 		snprintf(match, sizeof(match), " -%c %s ", i % 2 ? 's' : 'd',
 			 ip_net_str(&host, net));
@@ -153,37 +155,39 @@ static bool rule_has_container_address(const struct iptables_line *line,
 }
 
 static bool rule_belongs_to_attachment(const struct iptables_line *line,
-				       const struct forward_policy *a)
+				       const struct forward_policy *policy)
 {
 	char network[IPTABLES_COMMENT_SIZE], id[IPTABLES_COMMENT_SIZE];
 
 	if (!iptables_line_contains(line, " --comment "))
-		return rule_has_container_address(line, a);
+		return rule_has_container_address(line, policy);
 
-	return iptables_parse_comment(line, "", network, id) && strcmp(network, a->network) == 0 &&
-	       strcmp(id, a->container_id) == 0 &&
-	       (a->n_addrs == 0 || rule_has_container_address(line, a));
+	return iptables_parse_comment(line, "", network, id) &&
+	       strcmp(network, policy->network) == 0 && strcmp(id, policy->container_id) == 0 &&
+	       (policy->n_addrs == 0 || rule_has_container_address(line, policy));
 }
 
 /* A rule left by another container that had this address and exited without DEL. */
-static bool is_stale_accept_rule(const struct iptables_line *line, const struct forward_policy *a)
+static bool is_stale_accept_rule(const struct iptables_line *line,
+				 const struct forward_policy *policy)
 {
 	char network[IPTABLES_COMMENT_SIZE], id[IPTABLES_COMMENT_SIZE];
 
 	return iptables_rule_matches(line, FORWARD, "ACCEPT") &&
-	       rule_has_container_address(line, a) &&
+	       rule_has_container_address(line, policy) &&
 	       iptables_parse_comment(line, "", network, id) &&
-	       !rule_belongs_to_attachment(line, a);
+	       !rule_belongs_to_attachment(line, policy);
 }
 
-static bool listing_has_forward_rule(const char *listing, const struct forward_policy *a,
+static bool listing_has_forward_rule(const char *listing, const struct forward_policy *policy,
 				     const struct forward_rule *rule)
 {
 	struct iptables_line line;
 
 	for (const char *at = listing; iptables_next_line(&at, &line);)
 		if (iptables_rule_matches(&line, rule->chain, rule->target) &&
-		    iptables_line_contains(&line, rule->match) && !is_stale_accept_rule(&line, a))
+		    iptables_line_contains(&line, rule->match) &&
+		    !is_stale_accept_rule(&line, policy))
 			return true;
 
 	return false;
@@ -193,18 +197,18 @@ static bool listing_has_forward_rule(const char *listing, const struct forward_p
 
 /* Whether a rule isolates our bridge although the current policy does not ask for it. */
 static bool is_obsolete_isolation_rule(const struct iptables_line *line,
-				       const struct forward_policy *a)
+				       const struct forward_policy *policy)
 {
 	AUTO(forward_rules_clear) struct forward_rules expected = { 0 };
 	char in[IFNAMSIZ + 8], out[IFNAMSIZ + 8];
 
-	snprintf(in, sizeof(in), " -i %s ", a->ifname);
-	snprintf(out, sizeof(out), " -o %s ", a->ifname);
+	snprintf(in, sizeof(in), " -i %s ", policy->ifname);
+	snprintf(out, sizeof(out), " -o %s ", policy->ifname);
 	if (!line->is_rule ||
 	    (strcmp(line->chain, STAGE1) != 0 && strcmp(line->chain, STAGE2) != 0) ||
 	    (!iptables_line_contains(line, in) && !iptables_line_contains(line, out)))
 		return false;
-	append_isolation_rules(&expected, a);
+	append_isolation_rules(&expected, policy);
 	for (size_t i = 0; i < expected.n; i++)
 		if (iptables_rule_matches(line, expected.list[i].chain, expected.list[i].target) &&
 		    iptables_line_contains(line, expected.list[i].match))
@@ -214,9 +218,9 @@ static bool is_obsolete_isolation_rule(const struct iptables_line *line,
 }
 
 /* Containers of another network or program on the bridge may rely on its isolation rules. */
-static bool is_only_network_on_bridge(const struct forward_policy *a)
+static bool is_only_network_on_bridge(const struct forward_policy *policy)
 {
-	const int bridge = (int)if_nametoindex(a->ifname);
+	const int bridge = (int)if_nametoindex(policy->ifname);
 	AUTO(link_list_clear) struct link_list l = { 0 };
 	AUTO(nl_closep) struct nl *nl = NULL;
 
@@ -224,7 +228,7 @@ static bool is_only_network_on_bridge(const struct forward_policy *a)
 		return false;
 	for (const struct link *link = l.list; link < l.list + l.n; link++)
 		if (link->master == bridge && strcmp(link->kind, "veth") == 0 &&
-		    link->group != a->owner->group && strcmp(link->name, a->port) != 0)
+		    link->group != policy->owner->group && strcmp(link->name, policy->port) != 0)
 			return false;
 
 	return true;
@@ -235,24 +239,25 @@ static bool is_only_network_on_bridge(const struct forward_policy *a)
 /* Declaring an existing chain would flush it, so this needs the lock and a listing. */
 static int add_forward_rules(const struct iptables_edit *ed, struct err *e)
 {
-	const struct forward_policy *a = ed->what;
-	const char *const chains[] = { FORWARD, a->admin_chain, STAGE1, STAGE2 };
+	const struct forward_policy *policy = ed->what;
+	const char *const chains[] = { FORWARD, policy->admin_chain, STAGE1, STAGE2 };
 	AUTO(forward_rules_clear) struct forward_rules rules = { 0 };
 	struct iptables_line line;
-	int r = cni_validate_ifname(a->ifname, "prevResult.interfaces[0].name", e);
+	int r = cni_validate_ifname(policy->ifname, "prevResult.interfaces[0].name", e);
 
 	if (r < 0)
 		return r;
 	for (const char *at = ed->listing; iptables_next_line(&at, &line);)
-		if (is_stale_accept_rule(&line, a) ||
-		    (is_obsolete_isolation_rule(&line, a) && is_only_network_on_bridge(a)))
+		if (is_stale_accept_rule(&line, policy) ||
+		    (is_obsolete_isolation_rule(&line, policy) &&
+		     is_only_network_on_bridge(policy)))
 			iptables_put_delete_rule(ed->script, &line);
-	for (size_t i = 0; i < (a->policy == INGRESS_OPEN ? 2 : ARRAY_SIZE(chains)); i++)
+	for (size_t i = 0; i < (policy->policy == INGRESS_OPEN ? 2 : ARRAY_SIZE(chains)); i++)
 		if (!iptables_has_chain(ed->listing, chains[i]))
 			fprintf(ed->script, ":%s - [0:0]\n", chains[i]);
-	list_expected_forward_rules(&rules, a, ed->family);
+	list_expected_forward_rules(&rules, policy, ed->family);
 	for (const struct forward_rule *rule = rules.list; rule < rules.list + rules.n; rule++)
-		if (!listing_has_forward_rule(ed->listing, a, rule))
+		if (!listing_has_forward_rule(ed->listing, policy, rule))
 			fprintf(ed->script, "-%c %s %s -j %s\n", rule->first ? 'I' : 'A',
 				rule->chain, rule->text, rule->target);
 

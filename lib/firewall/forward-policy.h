@@ -94,16 +94,16 @@ struct forward_policy {
 
 /**
  * forward_policy_init() - complete the policy from a request's prevResult
- * @a: the caller has set the config's values; forward_policy_free_fields() frees it
+ * @policy: the caller has set the config's values; forward_policy_free_fields() frees it
  * @rq: borrowed; without prevResult there are no addresses and interfaces
  */
-void forward_policy_init(struct forward_policy *a, const struct cni_request *rq);
-void forward_policy_free_fields(struct forward_policy *a);
+void forward_policy_init(struct forward_policy *policy, const struct cni_request *rq);
+void forward_policy_free_fields(struct forward_policy *policy);
 
 /**
  * forward_policy_choose_backend() - resolve FORWARD_BACKEND_AUTO to the host's backend
  * @nl: as for forward_policy_add()
- * @a: @a->backend is not FORWARD_BACKEND_AUTO afterwards
+ * @policy: @policy->backend is not FORWARD_BACKEND_AUTO afterwards
  *
  * That is firewalld if its rules are in this namespace and we can reach it on the system bus, and
  * otherwise nftables.  iptables is used only if the config names it: engines read its chains, but
@@ -112,41 +112,41 @@ void forward_policy_free_fields(struct forward_policy *a);
  * Return: 0; -EBUSY with CNI_E_UNAVAILABLE if the config asks for firewalld and it is unavailable;
  * or another errno.
  */
-int forward_policy_choose_backend(struct nl *nl, struct forward_policy *a, struct err *e);
+int forward_policy_choose_backend(struct nl *nl, struct forward_policy *policy, struct err *e);
 
 /* Refuses keys that exclude each other.  Return: 0, or -EINVAL with CNI_E_FIELD. */
-int forward_policy_validate_config(const struct forward_policy *a, struct err *e);
+int forward_policy_validate_config(const struct forward_policy *policy, struct err *e);
 
 /* Whether it uses nftables: with the iptables backend, only for ACLs and anti-spoofing. */
-bool forward_policy_uses_nftables(const struct forward_policy *a);
+bool forward_policy_uses_nftables(const struct forward_policy *policy);
 
-bool forward_policy_has_family(const struct forward_policy *a, uint8_t family);
+bool forward_policy_has_family(const struct forward_policy *policy, uint8_t family);
 
 /**
  * forward_policy_add() - accept an attachment's traffic, and enforce its policy
  * @nl: open NETLINK_NETFILTER socket of the host's namespace
- * @a: with a backend chosen; nothing is done for an attachment without a host interface
+ * @policy: with a backend chosen; nothing is done for an attachment without a host interface
  *
  * Return: 0; -EINVAL for a policy, internal or an ACL without a host interface, for spoofchk
  * without a bridge port, and for internal with the iptables backend; -EEXIST if another attachment
  * has one of the addresses on the same interface; -EAGAIN with CNI_E_AGAIN; -ENOENT if a program is
  * missing; or another errno.  On failure its elements are removed.
  */
-int forward_policy_add(struct nl *nl, const struct forward_policy *a, struct err *e);
+int forward_policy_add(struct nl *nl, const struct forward_policy *policy, struct err *e);
 
 /**
  * forward_policy_del() - undo forward_policy_add()
- * @a: the attachment; without @a->ifname its elements are searched by owner
+ * @policy: the attachment; without @policy->ifname its elements are searched by owner
  *
  * nftables and firewalld's sources are always searched.  So is iptables if it is the backend, or if
  * nothing was found and it has our chains: the backend may have changed since ADD.
  *
  * Return: the number of elements removed, or a negative errno.
  */
-int forward_policy_del(struct nl *nl, const struct forward_policy *a, struct err *e);
+int forward_policy_del(struct nl *nl, const struct forward_policy *policy, struct err *e);
 
 /* Return: 0, or -ESTALE with CNI_E_CHECK if the state differs from what forward_policy_add() creates. */
-int forward_policy_check(struct nl *nl, const struct forward_policy *a, struct err *e);
+int forward_policy_check(struct nl *nl, const struct forward_policy *policy, struct err *e);
 
 /* Remove garbage elements of @gc's network.  Return: how many elements, or a negative errno. */
 int forward_policy_gc(struct nl *nl, enum forward_backend backend, const struct gc *gc,
@@ -169,7 +169,7 @@ int forward_policy_prune_unused(struct nl *nl, struct err *e);
 struct firewall_batch {
 	const struct masq *masq;
 	const struct publish *publish;
-	const struct forward_policy *admit; /* with a backend chosen */
+	const struct forward_policy *forward; /* with a backend chosen */
 };
 
 /**
@@ -180,6 +180,7 @@ struct firewall_batch {
  * elements of table inet heddle: call masq_add(), dnat_add_ports() and forward_policy_add(), which also explain
  * errors; or a negative errno, after which elements may be left.
  */
-int firewall_add_in_one_transaction(struct nl *nl, const struct firewall_batch *j, struct err *e);
+int firewall_add_in_one_transaction(struct nl *nl, const struct firewall_batch *batch,
+				    struct err *e);
 
 #endif

@@ -74,12 +74,12 @@ static int run_iptables(const char *const argv[], const char *input, char **ret_
 		return r;
 	if (end.status == EXIT_LOCKED)
 		return err_cni(e, CNI_E_AGAIN, "%s: the lock is held by another program: %.400s",
-			       argv[0], end.said);
+			       argv[0], end.errors);
 	if (end.status < 0)
-		return err_cni(e, CNI_E_IO, "%s: killed by a signal: %.400s", argv[0], end.said);
+		return err_cni(e, CNI_E_IO, "%s: killed by a signal: %.400s", argv[0], end.errors);
 	if (end.status != 0)
 		return err_cni(e, CNI_E_IO, "%s: exit status %d: %.400s", argv[0], end.status,
-			       end.said);
+			       end.errors);
 	if (ret_output)
 		*ret_output = MOVE_PTR(end.output);
 
@@ -258,7 +258,7 @@ void iptables_chains_add(struct iptables_chains *c, const char *name)
 {
 	if (chain_list_contains(c, name))
 		return;
-	c->names = array_grow(c->names, c->n, &c->room, sizeof(*c->names));
+	c->names = array_grow(c->names, c->n, &c->capacity, sizeof(*c->names));
 	snprintf(c->names[c->n++], IPTABLES_CHAIN_SIZE, "%s", name);
 }
 
@@ -308,7 +308,7 @@ static int run_iptables_op_for_family(const void *data, uint8_t family, struct e
 
 	if (v->has && !v->has(ed.what, family))
 		return 0;
-	if (!v->blind && (r = iptables_list_table(family, v->table, &listing, e)) < 0)
+	if (!v->skips_listing && (r = iptables_list_table(family, v->table, &listing, e)) < 0)
 		return r;
 	ed.listing = listing;
 	ed.script = xcheck_alloc(open_memstream(&script, &size));

@@ -115,7 +115,7 @@ bool iptables_has_chain(const char *listing, const char *chain);
 /* A set of chain names.  A zeroed struct is empty. */
 struct iptables_chains {
 	char (*names)[IPTABLES_CHAIN_SIZE];
-	size_t n, room;
+	size_t n, capacity;
 };
 
 void iptables_chains_add(struct iptables_chains *c, const char *name);
@@ -141,7 +141,7 @@ struct iptables_verb {
 	const char *table;
 	int (*fn)(const struct iptables_edit *ed, struct err *e);
 	bool (*has)(const void *what, uint8_t family); /* NULL: each family of the host */
-	bool blind;				       /* needs no listing */
+	bool skips_listing;			       /* needs no listing */
 	bool locked;				       /* runs under iptables_lock_acquire() */
 	int tries; /* another program may create the shared chains after our listing */
 };
@@ -176,12 +176,12 @@ int iptables_cleanup_each_family(int (*fn)(const void *what, uint8_t family, str
  * uses those of nftables, which also manage its zone's sources (firewalld.h).
  */
 struct firewall_ops {
-	const char *doing[FIREWALL_VERBS]; /* prefix of error messages */
+	const char *error_prefix[FIREWALL_VERBS]; /* prefix of error messages */
 	/* Those of DEL and GC return how many elements they removed. */
 	int (*nftables[FIREWALL_VERBS])(struct nl *nl, const void *what, struct err *e);
 	const struct iptables_verb *iptables;
 	/* DEL and GC: whether iptables-nft has chains left by an ADD with another config. */
-	bool (*shows)(struct nl *nl, enum firewall_verb verb, const void *what);
+	bool (*has_chains)(struct nl *nl, enum firewall_verb verb, const void *what);
 };
 
 /**

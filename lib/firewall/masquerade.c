@@ -152,25 +152,25 @@ int masq_drop_stale_floating(struct nl *nl, const struct masq *m,
 
 static int add_masq_elements(struct nl *nl, const void *what, struct err *e)
 {
-	AUTO(owned_elements_clear) struct owned_elements c = { 0 };
+	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
 	const struct masq *m = what;
 	int r;
 
-	masq_list_elements(&c, m);
-	r = owned_elements_acquire(nl, &ruleset_masq, &c, m->owner, e);
+	masq_list_elements(&owned, m);
+	r = owned_elements_acquire(nl, &ruleset_masq, &owned, m->owner, e);
 	/* Another container of the bridge may have the same MAC.  Its elements match both. */
 	if (r == -EEXIST && m->floating) {
-		owned_elements_clear(&c);
-		list_assigned_address_elements(&c, m, false);
-		r = owned_elements_acquire(nl, &ruleset_masq, &c, m->owner, e);
+		owned_elements_clear(&owned);
+		list_assigned_address_elements(&owned, m, false);
+		r = owned_elements_acquire(nl, &ruleset_masq, &owned, m->owner, e);
 	}
 
-	return r < 0 ? r : masq_drop_stale_floating(nl, m, &c, e);
+	return r < 0 ? r : masq_drop_stale_floating(nl, m, &owned, e);
 }
 
 static int delete_masq_elements(struct nl *nl, const void *what, struct err *e)
 {
-	AUTO(owned_elements_clear) struct owned_elements c = { 0 };
+	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
 	const struct masq *m = what;
 	bool found = false;
 	int r, more;
@@ -178,11 +178,11 @@ static int delete_masq_elements(struct nl *nl, const void *what, struct err *e)
 	if (m->n_addrs == 0 || !m->ifname)
 		return owned_elements_delete_matching(nl, sets, element_filter_by_owner(m->owner),
 						      e);
-	list_assigned_address_elements(&c, m, true);
-	list_floating_address_elements(&c, m, true);
-	r = owned_elements_release(nl, &c, element_filter_by_owner(m->owner), e);
-	for (size_t i = 0; i < c.n; i++)
-		found |= c.list[i].set->ranges && c.list[i].state == OWNERSHIP_OURS;
+	list_assigned_address_elements(&owned, m, true);
+	list_floating_address_elements(&owned, m, true);
+	r = owned_elements_release(nl, &owned, element_filter_by_owner(m->owner), e);
+	for (size_t i = 0; i < owned.n; i++)
+		found |= owned.list[i].set->ranges && owned.list[i].state == OWNERSHIP_OURS;
 	if (r <= 0 || found || !m->floating)
 		return r;
 	/* The MAC in the result has changed since ADD, for example by the tuning plugin. */
@@ -217,12 +217,12 @@ static int check_floating_masq_elements(struct nl *nl, const struct masq *m, str
 
 static int check_masq_elements(struct nl *nl, const void *what, struct err *e)
 {
-	AUTO(owned_elements_clear) struct owned_elements c = { 0 };
+	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
 	const struct masq *m = what;
 	int r;
 
-	list_assigned_address_elements(&c, m, false);
-	r = owned_elements_check(nl, &ruleset_masq, &c, m->owner, e);
+	list_assigned_address_elements(&owned, m, false);
+	r = owned_elements_check(nl, &ruleset_masq, &owned, m->owner, e);
 
 	return r < 0 ? r : check_floating_masq_elements(nl, m, e);
 }
@@ -244,11 +244,11 @@ static void list_surplus_masq_elements(struct owned_elements *ret, const struct 
 int masq_check_surplus(struct nl *nl, const struct masq *all, const struct masq *wanted,
 		       struct err *e)
 {
-	AUTO(owned_elements_clear) struct owned_elements c = { 0 };
+	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
 	int r;
 
-	list_surplus_masq_elements(&c, all, wanted);
-	r = surplus_elements_check(nl, &c, element_filter_by_owner(all->owner), e);
+	list_surplus_masq_elements(&owned, all, wanted);
+	r = surplus_elements_check(nl, &owned, element_filter_by_owner(all->owner), e);
 
 	return r < 0 ? err_wrap(e, r, "masquerade (ipMasq)") : 0;
 }
@@ -256,11 +256,11 @@ int masq_check_surplus(struct nl *nl, const struct masq *all, const struct masq 
 int masq_remove_surplus(struct nl *nl, const struct masq *all, const struct masq *wanted,
 			struct err *e)
 {
-	AUTO(owned_elements_clear) struct owned_elements c = { 0 };
+	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
 
-	list_surplus_masq_elements(&c, all, wanted);
+	list_surplus_masq_elements(&owned, all, wanted);
 
-	return surplus_elements_remove(nl, &c, element_filter_by_owner(all->owner), e);
+	return surplus_elements_remove(nl, &owned, element_filter_by_owner(all->owner), e);
 }
 
 static int gc_masq_elements(struct nl *nl, const void *gc, struct err *e)
@@ -413,7 +413,7 @@ static int gc_masq_rules(const struct iptables_edit *ed, struct err *)
 }
 
 const struct iptables_verb masq_iptables[FIREWALL_VERBS] = {
-	[FIREWALL_ADD] = { "nat", add_masq_rules, masq_has_family, .blind = true },
+	[FIREWALL_ADD] = { "nat", add_masq_rules, masq_has_family, .skips_listing = true },
 	[FIREWALL_DEL] = { "nat", delete_masq_rules, masq_may_have_family },
 	[FIREWALL_CHECK] = { "nat", check_masq_rules, masq_has_family },
 	[FIREWALL_GC] = { "nat", gc_masq_rules },
@@ -449,12 +449,12 @@ static bool has_iptables_masq_chains(struct nl *nft, enum firewall_verb verb, co
 /* ---- ADD, DEL, CHECK and GC ------------------------------------------------ */
 
 static const struct firewall_ops part = {
-	.doing = { "masquerade (ipMasq)", "delete masquerading rules (ipMasq)",
-		   "masquerade (ipMasq)", "delete stale masquerading rules" },
+	.error_prefix = { "masquerade (ipMasq)", "delete masquerading rules (ipMasq)",
+			  "masquerade (ipMasq)", "delete stale masquerading rules" },
 	.nftables = { add_masq_elements, delete_masq_elements, check_masq_elements,
 		      gc_masq_elements },
 	.iptables = masq_iptables,
-	.shows = has_iptables_masq_chains,
+	.has_chains = has_iptables_masq_chains,
 };
 
 int masq_add(struct nl *nl, const struct masq *m, struct err *e)

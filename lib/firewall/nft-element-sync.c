@@ -24,7 +24,7 @@ static uint32_t hash_nft_element_key(uint32_t map, const struct nft_value *key)
 	return hash_table_fnv1a(key->b, padded_nft_key_len(key)) + map;
 }
 
-static struct element *find_tracked_nft_element(const struct elements *t, uint32_t map,
+static struct element *find_tracked_nft_element(const struct nft_element_table *t, uint32_t map,
 						const struct nft_value *key)
 {
 	struct hash_node *n = hash_table_find(&t->all, hash_nft_element_key(map, key));
@@ -40,7 +40,7 @@ static struct element *find_tracked_nft_element(const struct elements *t, uint32
 	return NULL;
 }
 
-static struct element *create_tracked_nft_element(struct elements *t, uint32_t map,
+static struct element *create_tracked_nft_element(struct nft_element_table *t, uint32_t map,
 						  const struct nft_value *key)
 {
 	struct element *el = xcalloc(1, sizeof(*el));
@@ -64,7 +64,8 @@ static void copy_nft_element_data(struct element *el, uint8_t to[ELEMENT_DATA],
 
 static bool is_nft_element_in_sync(const struct element *el)
 {
-	return el->state & ELEMENT_IN_KERNEL && memcmp(el->data, el->there, ELEMENT_DATA) == 0;
+	return el->state & ELEMENT_IN_KERNEL &&
+	       memcmp(el->data, el->kernel_data, ELEMENT_DATA) == 0;
 }
 
 bool nft_element_needs_delete(const struct element *el)
@@ -106,7 +107,7 @@ void element_put_nft_add(struct nft_batch *b, const struct nft_set *set, const s
 
 /* ---- the work queue -------------------------------------------------------- */
 
-void elements_requeue_for_nft_sync(struct elements *t, struct element *el)
+void elements_requeue_for_nft_sync(struct nft_element_table *t, struct element *el)
 {
 	if (el->state & ELEMENT_QUEUED)
 		return;
@@ -119,7 +120,7 @@ void elements_requeue_for_nft_sync(struct elements *t, struct element *el)
 	t->work_end = &el->next_work;
 }
 
-struct element *elements_dequeue_for_nft_sync(struct elements *t)
+struct element *elements_dequeue_for_nft_sync(struct nft_element_table *t)
 {
 	struct element *el = t->work;
 
@@ -132,7 +133,7 @@ struct element *elements_dequeue_for_nft_sync(struct elements *t)
 }
 
 /* Queue an element that differs from the kernel, or free an unused one; not while it is queued. */
-static void queue_or_free_nft_element(struct elements *t, struct element *el)
+static void queue_or_free_nft_element(struct nft_element_table *t, struct element *el)
 {
 	if (el->state & ELEMENT_QUEUED || (el->state & ELEMENT_INHERITED && !t->complete))
 		return;
@@ -144,20 +145,20 @@ static void queue_or_free_nft_element(struct elements *t, struct element *el)
 	}
 }
 
-void elements_mark_committed(struct elements *t, struct element *el)
+void elements_mark_committed(struct nft_element_table *t, struct element *el)
 {
 	el->state &= (uint8_t)~ELEMENT_IN_KERNEL;
 	if (el->wanted) {
 		el->state |= ELEMENT_IN_KERNEL;
-		memcpy(el->there, el->data, ELEMENT_DATA);
+		memcpy(el->kernel_data, el->data, ELEMENT_DATA);
 	}
 	queue_or_free_nft_element(t, el);
 }
 
 /* ---- desired state --------------------------------------------------------- */
 
-struct element *elements_ref_desired(struct elements *t, uint32_t map, const struct nft_value *key,
-				     const struct nft_value *data)
+struct element *elements_ref_desired(struct nft_element_table *t, uint32_t map,
+				     const struct nft_value *key, const struct nft_value *data)
 {
 	struct element *el = find_tracked_nft_element(t, map, key);
 
@@ -171,7 +172,7 @@ struct element *elements_ref_desired(struct elements *t, uint32_t map, const str
 	return el;
 }
 
-void elements_unref_desired(struct elements *t, struct element *el)
+void elements_unref_desired(struct nft_element_table *t, struct element *el)
 {
 	if (--el->wanted > 0)
 		return;
@@ -179,8 +180,9 @@ void elements_unref_desired(struct elements *t, struct element *el)
 	queue_or_free_nft_element(t, el);
 }
 
-static void for_each_tracked_nft_element(struct elements *t,
-					 void (*fn)(struct elements *t, struct element *el))
+static void for_each_tracked_nft_element(struct nft_element_table *t,
+					 void (*fn)(struct nft_element_table *t,
+						    struct element *el))
 {
 	for (uint32_t i = 0; i < t->all.n_buckets || i == 0; i++) {
 		struct hash_node *n = t->all.buckets ? t->all.buckets[i] : t->all.only, *next;
@@ -192,19 +194,19 @@ static void for_each_tracked_nft_element(struct elements *t,
 	}
 }
 
-bool elements_get_kernel_data(const struct elements *t, uint32_t map, const struct nft_value *key,
-			      uint8_t ret[ELEMENT_DATA])
+bool elements_get_kernel_data(const struct nft_element_table *t, uint32_t map,
+			      const struct nft_value *key, uint8_t ret[ELEMENT_DATA])
 {
 	const struct element *el = find_tracked_nft_element(t, map, key);
 
 	if (!el || !(el->state & ELEMENT_IN_KERNEL))
 		return false;
-	memcpy(ret, el->there, ELEMENT_DATA);
+	memcpy(ret, el->kernel_data, ELEMENT_DATA);
 
 	return true;
 }
 
-const struct element *elements_find_desired(const struct elements *t, uint32_t map,
+const struct element *elements_find_desired(const struct nft_element_table *t, uint32_t map,
 					    const struct nft_value *key)
 {
 	const struct element *el = find_tracked_nft_element(t, map, key);
@@ -212,19 +214,20 @@ const struct element *elements_find_desired(const struct elements *t, uint32_t m
 	return el && el->wanted > 0 ? el : NULL;
 }
 
-bool elements_has_nft_key(const struct elements *t, uint32_t map, const struct nft_value *key)
+bool elements_has_nft_key(const struct nft_element_table *t, uint32_t map,
+			  const struct nft_value *key)
 {
 	return find_tracked_nft_element(t, map, key) != NULL;
 }
 
-void element_list_ref_desired(struct elements *t, struct element_list *l, uint32_t map,
+void element_list_ref_desired(struct nft_element_table *t, struct element_list *l, uint32_t map,
 			      const struct nft_value *key, const struct nft_value *data)
 {
-	l->list = array_grow(l->list, l->n, &l->room, sizeof(struct element *));
+	l->list = array_grow(l->list, l->n, &l->capacity, sizeof(struct element *));
 	l->list[l->n++] = elements_ref_desired(t, map, key, data);
 }
 
-void element_list_drop_map(struct elements *t, struct element_list *l, uint32_t map)
+void element_list_drop_map(struct nft_element_table *t, struct element_list *l, uint32_t map)
 {
 	size_t n = 0;
 
@@ -237,7 +240,7 @@ void element_list_drop_map(struct elements *t, struct element_list *l, uint32_t 
 	l->n = n;
 }
 
-void element_list_unref_all(struct elements *t, struct element_list *l)
+void element_list_unref_all(struct nft_element_table *t, struct element_list *l)
 {
 	for (size_t i = 0; i < l->n; i++)
 		elements_unref_desired(t, l->list[i]);
@@ -245,7 +248,7 @@ void element_list_unref_all(struct elements *t, struct element_list *l)
 	*l = (struct element_list){ .list = NULL };
 }
 
-void elements_mark_desired_complete(struct elements *t)
+void elements_mark_desired_complete(struct nft_element_table *t)
 {
 	t->complete = true;
 	for_each_tracked_nft_element(t, queue_or_free_nft_element);
@@ -253,24 +256,24 @@ void elements_mark_desired_complete(struct elements *t)
 
 /* ---- reconciliation with a dump -------------------------------------------- */
 
-static void clear_nft_element_seen_flag(struct elements *, struct element *el)
+static void clear_nft_element_seen_flag(struct nft_element_table *, struct element *el)
 {
 	el->state &= (uint8_t)~ELEMENT_SEEN;
 }
 
-void elements_begin_nft_reconcile(struct elements *t)
+void elements_begin_nft_reconcile(struct nft_element_table *t)
 {
 	for_each_tracked_nft_element(t, clear_nft_element_seen_flag);
 }
 
-static void queue_nft_element_if_drifted(struct elements *t, struct element *el)
+static void queue_nft_element_if_drifted(struct nft_element_table *t, struct element *el)
 {
 	if (!(el->state & ELEMENT_SEEN))
 		el->state &= (uint8_t)~ELEMENT_IN_KERNEL;
 	queue_or_free_nft_element(t, el);
 }
 
-void elements_mark_in_kernel(struct elements *t, uint32_t map, const struct nft_value *key,
+void elements_mark_in_kernel(struct nft_element_table *t, uint32_t map, const struct nft_value *key,
 			     const struct nft_value *data)
 {
 	struct element *el = find_tracked_nft_element(t, map, key);
@@ -282,12 +285,12 @@ void elements_mark_in_kernel(struct elements *t, uint32_t map, const struct nft_
 		el = create_tracked_nft_element(t, map, key);
 		el->state = ELEMENT_INHERITED;
 	}
-	copy_nft_element_data(el, el->there, data);
+	copy_nft_element_data(el, el->kernel_data, data);
 	el->state |= ELEMENT_IN_KERNEL | ELEMENT_SEEN;
 }
 
 struct set_dump {
-	struct elements *t;
+	struct nft_element_table *t;
 	uint32_t map;
 };
 
@@ -300,13 +303,13 @@ static int record_dumped_nft_element(const struct nft_elem *elem, void *data)
 	return 0;
 }
 
-int elements_read_kernel_set(struct elements *t, uint32_t map, struct nl *nl,
+int elements_read_kernel_set(struct nft_element_table *t, uint32_t map, struct nl *nl,
 			     const struct nft_set *set, struct err *e)
 {
 	return nft_dump_elems(nl, set, record_dumped_nft_element, &(struct set_dump){ t, map }, e);
 }
 
-uint32_t elements_end_nft_reconcile(struct elements *t)
+uint32_t elements_end_nft_reconcile(struct nft_element_table *t)
 {
 	const uint32_t before = t->queued;
 
@@ -315,14 +318,14 @@ uint32_t elements_end_nft_reconcile(struct elements *t)
 	return t->queued - before;
 }
 
-static void free_tracked_nft_element(struct elements *, struct element *el)
+static void free_tracked_nft_element(struct nft_element_table *, struct element *el)
 {
 	free(el);
 }
 
-void elements_free_nft_cache(struct elements *t)
+void elements_free_nft_cache(struct nft_element_table *t)
 {
 	for_each_tracked_nft_element(t, free_tracked_nft_element);
 	hash_table_clear(&t->all);
-	*t = (struct elements){ .work = NULL };
+	*t = (struct nft_element_table){ .work = NULL };
 }

@@ -39,7 +39,7 @@ struct nl;
 #define ELEMENT_DATA 20
 
 enum element_state {
-	ELEMENT_IN_KERNEL = 1, /* the kernel has it, with the data @there */
+	ELEMENT_IN_KERNEL = 1, /* the kernel has it, with the data @kernel_data */
 	ELEMENT_QUEUED = 2,    /* in the work queue */
 	ELEMENT_SEEN = 4,      /* in the current dump */
 	ELEMENT_INHERITED = 8, /* left by an earlier process, and not desired yet */
@@ -53,11 +53,11 @@ struct element {
 	uint8_t state;
 	uint8_t key_len, data_len;
 	uint8_t key[ELEMENT_KEY];
-	uint8_t data[ELEMENT_DATA], there[ELEMENT_DATA];
+	uint8_t data[ELEMENT_DATA], kernel_data[ELEMENT_DATA];
 };
 
 /* A zeroed struct is empty. */
-struct elements {
+struct nft_element_table {
 	struct hash_table all;
 	struct element *work, **work_end;
 	bool complete;
@@ -65,46 +65,47 @@ struct elements {
 	uint32_t queued; /* total number of enqueue operations */
 };
 
-void elements_free_nft_cache(struct elements *t);
+void elements_free_nft_cache(struct nft_element_table *t);
 
 /* Add a reference to a desired element, and set its data (NULL: none). */
-struct element *elements_ref_desired(struct elements *t, uint32_t map, const struct nft_value *key,
-				     const struct nft_value *data);
+struct element *elements_ref_desired(struct nft_element_table *t, uint32_t map,
+				     const struct nft_value *key, const struct nft_value *data);
 /* Drop a reference.  This may free the element. */
-void elements_unref_desired(struct elements *t, struct element *el);
+void elements_unref_desired(struct nft_element_table *t, struct element *el);
 
 /* The data that the kernel has for a key, in @ret.  Return: whether it has the key. */
-bool elements_get_kernel_data(const struct elements *t, uint32_t map, const struct nft_value *key,
-			      uint8_t ret[ELEMENT_DATA]);
+bool elements_get_kernel_data(const struct nft_element_table *t, uint32_t map,
+			      const struct nft_value *key, uint8_t ret[ELEMENT_DATA]);
 
 /* The desired element with this key, or NULL. */
-const struct element *elements_find_desired(const struct elements *t, uint32_t map,
+const struct element *elements_find_desired(const struct nft_element_table *t, uint32_t map,
 					    const struct nft_value *key);
 
 /* Whether the key is desired, or exists in the kernel. */
-bool elements_has_nft_key(const struct elements *t, uint32_t map, const struct nft_value *key);
+bool elements_has_nft_key(const struct nft_element_table *t, uint32_t map,
+			  const struct nft_value *key);
 
 /* The desired state is complete: from now on, elements of an earlier process are deleted too. */
-void elements_mark_desired_complete(struct elements *t);
+void elements_mark_desired_complete(struct nft_element_table *t);
 
 /* The references that one object holds, such as a service.  A zeroed struct is empty. */
 struct element_list {
 	struct element **list;
-	size_t n, room;
+	size_t n, capacity;
 };
 
 /* As elements_ref_desired(). */
-void element_list_ref_desired(struct elements *t, struct element_list *l, uint32_t map,
+void element_list_ref_desired(struct nft_element_table *t, struct element_list *l, uint32_t map,
 			      const struct nft_value *key, const struct nft_value *data);
 /* Drop the list's references to elements of one map. */
-void element_list_drop_map(struct elements *t, struct element_list *l, uint32_t map);
+void element_list_drop_map(struct nft_element_table *t, struct element_list *l, uint32_t map);
 /* Drop all of the list's references. */
-void element_list_unref_all(struct elements *t, struct element_list *l);
+void element_list_unref_all(struct nft_element_table *t, struct element_list *l);
 
 /* ---- sending ------------------------------------------------------------------------- */
 
 /* Dequeue the next element; NULL if the work queue is empty. */
-struct element *elements_dequeue_for_nft_sync(struct elements *t);
+struct element *elements_dequeue_for_nft_sync(struct nft_element_table *t);
 
 bool nft_element_needs_delete(const struct element *el);
 bool nft_element_needs_add(const struct element *el);
@@ -117,20 +118,20 @@ void element_put_nft_delete(struct nft_batch *b, const struct nft_set *set,
 void element_put_nft_add(struct nft_batch *b, const struct nft_set *set, const struct element *el);
 
 /* The element's change was committed.  This may free the element. */
-void elements_mark_committed(struct elements *t, struct element *el);
+void elements_mark_committed(struct nft_element_table *t, struct element *el);
 /* Queue the element again, for example after a failed commit. */
-void elements_requeue_for_nft_sync(struct elements *t, struct element *el);
+void elements_requeue_for_nft_sync(struct nft_element_table *t, struct element *el);
 
 /* ---- reconciliation: begin, report each element of a dump, end ------------- */
 
-void elements_begin_nft_reconcile(struct elements *t);
+void elements_begin_nft_reconcile(struct nft_element_table *t);
 /* Record an element that the kernel has. */
-void elements_mark_in_kernel(struct elements *t, uint32_t map, const struct nft_value *key,
+void elements_mark_in_kernel(struct nft_element_table *t, uint32_t map, const struct nft_value *key,
 			     const struct nft_value *data);
 /* elements_mark_in_kernel() for all of a set.  Return: as nft_dump_elems(). */
-int elements_read_kernel_set(struct elements *t, uint32_t map, struct nl *nl,
+int elements_read_kernel_set(struct nft_element_table *t, uint32_t map, struct nl *nl,
 			     const struct nft_set *set, struct err *e);
 /* Queue what differs from the desired state.  Return: the number of such elements. */
-uint32_t elements_end_nft_reconcile(struct elements *t);
+uint32_t elements_end_nft_reconcile(struct nft_element_table *t);
 
 #endif

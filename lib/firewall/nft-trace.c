@@ -161,18 +161,18 @@ bool trace_parse_drop_event(const struct nftnl_trace *t, const struct trace_pack
 	if (th && len >= 8) {
 		v->tunnel = p->dport != tunnel && memcmp(th + 2, &tunnel, 2) == 0;
 		/* A reply acknowledges the SYN's sequence number. */
-		v->answer = p->proto == IPPROTO_TCP && len >= 12 &&
-			    memcmp(th + TRACE_ACK, &answer, 4) == 0;
-		v->made_here = !nftnl_trace_is_set(t, NFTNL_TRACE_IIF);
+		v->is_reply = p->proto == IPPROTO_TCP && len >= 12 &&
+			      memcmp(th + TRACE_ACK, &answer, 4) == 0;
+		v->local_origin = !nftnl_trace_is_set(t, NFTNL_TRACE_IIF);
 	}
 
 	*ret = (struct trace_drop){
 		.found = nftnl_trace_get_u32(t, policy ? NFTNL_TRACE_POLICY
 						       : NFTNL_TRACE_VERDICT) == NF_DROP,
 		.policy = policy,
-		.answer = v->answer,
+		.is_reply = v->is_reply,
 		.tunnel = v->tunnel,
-		.made_here = v->made_here,
+		.local_origin = v->local_origin,
 		.family = (uint8_t)nftnl_trace_get_u32(t, NFTNL_TRACE_FAMILY),
 		.handle = nftnl_trace_is_set(t, NFTNL_TRACE_RULE_HANDLE)
 				  ? nftnl_trace_get_u64(t, NFTNL_TRACE_RULE_HANDLE)

@@ -35,11 +35,11 @@ struct trace_packet {
 
 /* The rule of a trace event, usually the one that dropped or rejected the probe. */
 struct trace_drop {
-	bool found, policy; /* policy: the chain's policy applied, not a rule */
-	bool answer;	    /* the packet was the reply */
-	bool tunnel;	    /* it was encapsulated in VXLAN */
-	bool made_here;	    /* it originated on this host */
-	unsigned int place; /* set by the caller: which namespace */
+	bool found, policy;	  /* policy: the chain's policy applied, not a rule */
+	bool is_reply;		  /* the packet was the reply */
+	bool tunnel;		  /* it was encapsulated in VXLAN */
+	bool local_origin;	  /* it originated on this host */
+	unsigned int netns_index; /* set by the caller: which namespace */
 	uint8_t family;
 	char table[64], chain[64];
 	uint64_t handle;
@@ -63,8 +63,8 @@ int trace_subscribe_nft_events(struct mnl_socket **ret, struct err *e);
  * zero.
  */
 struct trace_view {
-	bool answer, tunnel, made_here; /* as in struct trace_drop */
-	uint32_t ids[TRACE_IDS];	/* the kernel's trace IDs for the probe */
+	bool is_reply, tunnel, local_origin; /* as in struct trace_drop */
+	uint32_t ids[TRACE_IDS];	     /* the kernel's trace IDs for the probe */
 	unsigned int n;
 };
 

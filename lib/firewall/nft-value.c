@@ -22,7 +22,7 @@
 /* NET: a number in network byte order; HOST: in host order. */
 static const struct field_format {
 	enum nft_type type;
-	enum { IP, MAC, NAME, NET, HOST } of;
+	enum { IP, MAC, NAME, NET, HOST } kind;
 	uint32_t size;
 } kinds[] = {
 	{ NFT_TYPE_IPV4, IP, 4 },
@@ -138,15 +138,15 @@ struct nft_value nft_value_from_args(const enum nft_type types[NFT_FIELDS], va_l
 		const struct field_format *k = get_nft_field_format(types[i]);
 		uint32_t number;
 
-		if (k->of == IP) {
+		if (k->kind == IP) {
 			nft_value_append_ip(&v, va_arg(*args, const struct ip_addr *));
-		} else if (k->of == MAC) {
+		} else if (k->kind == MAC) {
 			nft_value_append_mac(&v, va_arg(*args, const uint8_t *));
-		} else if (k->of == NAME) {
+		} else if (k->kind == NAME) {
 			nft_value_append_ifname(&v, va_arg(*args, const char *));
 		} else {
 			number = va_arg(*args, uint32_t);
-			if (k->of == NET)
+			if (k->kind == NET)
 				number = htonl(number << 8 * (4 - k->size));
 			append_nft_value_field(&v, &number, k->size);
 		}
@@ -192,12 +192,12 @@ static void format_nft_key_field(enum nft_type type, const uint8_t *b, char *buf
 	uint32_t number = 0;
 	char text[IP_STRLEN];
 
-	if (k->of == IP) {
+	if (k->kind == IP) {
 		memcpy(ip.b, b, k->size);
 		snprintf(buf, size, "%s", ip_str(&ip, text));
-	} else if (k->of == MAC) {
+	} else if (k->kind == MAC) {
 		snprintf(buf, size, "%s", mac_str(b, text));
-	} else if (k->of == NAME) {
+	} else if (k->kind == NAME) {
 		snprintf(buf, size, "%.*s", IFNAMSIZ, (const char *)b);
 	} else if (type == NFT_TYPE_PROTO &&
 		   (*b == IPPROTO_TCP || *b == IPPROTO_UDP || *b == IPPROTO_SCTP)) {
@@ -207,7 +207,7 @@ static void format_nft_key_field(enum nft_type type, const uint8_t *b, char *buf
 					     : "sctp");
 	} else {
 		memcpy(&number, b, k->size);
-		if (k->of == NET)
+		if (k->kind == NET)
 			number = ntohl(number) >> 8 * (4 - k->size);
 		snprintf(buf, size, "%u", number);
 	}

@@ -25,17 +25,18 @@
 
 /* ---- lists ----------------------------------------------------------------- */
 
-void owned_elements_append_value(struct owned_elements *c, const struct nft_set *set,
+void owned_elements_append_value(struct owned_elements *owned, const struct nft_set *set,
 				 const struct nft_value *key, const struct nft_value *data)
 {
-	c->list = array_grow(c->list, c->n, &c->room, sizeof(*c->list));
-	c->list[c->n] = (struct owned_element){ .set = set, .network = c->network, .key = *key };
+	owned->list = array_grow(owned->list, owned->n, &owned->capacity, sizeof(*owned->list));
+	owned->list[owned->n] =
+		(struct owned_element){ .set = set, .network = owned->network, .key = *key };
 	if (data)
-		c->list[c->n].data = *data;
-	c->n++;
+		owned->list[owned->n].data = *data;
+	owned->n++;
 }
 
-void owned_elements_append(struct owned_elements *c, const struct nft_set *set, ...)
+void owned_elements_append(struct owned_elements *owned, const struct nft_set *set, ...)
 {
 	struct nft_pair p;
 	va_list args;
@@ -43,13 +44,13 @@ void owned_elements_append(struct owned_elements *c, const struct nft_set *set, 
 	va_start(args, set);
 	p = nft_pair_from_args(set, &args);
 	va_end(args);
-	owned_elements_append_value(c, set, &p.key, p.data.len ? &p.data : NULL);
+	owned_elements_append_value(owned, set, &p.key, p.data.len ? &p.data : NULL);
 }
 
-void owned_elements_clear(struct owned_elements *c)
+void owned_elements_clear(struct owned_elements *owned)
 {
-	free(c->list);
-	*c = (struct owned_elements){ .list = NULL };
+	free(owned->list);
+	*owned = (struct owned_elements){ .list = NULL };
 }
 
 /* ---- filters and errors ---------------------------------------------------- */
@@ -86,16 +87,16 @@ static const char *describe_element_owner(const struct nft_elem *elem)
 }
 
 /* Report a conflict in terms of ports and containers, not set elements.  Return: -EEXIST. */
-static int report_nft_key_conflict(const struct owned_element *c, const struct nft_elem *elem,
+static int report_nft_key_conflict(const struct owned_element *el, const struct nft_elem *elem,
 				   struct err *e)
 {
 	char key[NFT_KEY_STRLEN], network[128], id[256];
-	const char *text = nft_key_str(c->set, &c->key, key), *port = strrchr(text, ' ');
+	const char *text = nft_key_str(el->set, &el->key, key), *port = strrchr(text, ' ');
 	const char *proto = port ? port - 2 : text;
 
 	while (proto > text && proto[-1] != ' ')
 		proto--;
-	if (port && strstr(c->set->name, "port") &&
+	if (port && strstr(el->set->name, "port") &&
 	    sscanf(describe_element_owner(elem), "%127s %255s", network, id) == 2)
 		(void)err_cni(e, CNI_E_INTERNAL,
 			      "port %s/%.*s of the host is taken by container %s (network %s)",
@@ -104,8 +105,8 @@ static int report_nft_key_conflict(const struct owned_element *c, const struct n
 		(void)err_cni(e, CNI_E_INTERNAL, "%s is taken by %s", text,
 			      describe_element_owner(elem));
 	err_detail(e, "detach that container");
-	err_detail(e, "nftables set %s of table %s %s", c->set->name,
-		   nft_family_name(c->set->table->family), c->set->table->name);
+	err_detail(e, "nftables set %s of table %s %s", el->set->name,
+		   nft_family_name(el->set->table->family), el->set->table->name);
 
 	return -EEXIST;
 }
@@ -131,12 +132,12 @@ static int lookup_nft_key_batch(struct nl *nl, const struct owned_element *list,
 }
 
 /* The DNAT address of a port mapping, in @ret; NULL for other elements. */
-static const struct ip_addr *read_dnat_address(const struct owned_element *c,
+static const struct ip_addr *read_dnat_address(const struct owned_element *el,
 					       const struct nft_elem *elem, struct ip_addr *ret)
 {
-	if (c->set->data[0] != NFT_TYPE_IPV4 && c->set->data[0] != NFT_TYPE_IPV6)
+	if (el->set->data[0] != NFT_TYPE_IPV4 && el->set->data[0] != NFT_TYPE_IPV6)
 		return NULL;
-	*ret = (struct ip_addr){ .family = c->set->data[0] == NFT_TYPE_IPV4 ? AF_INET : AF_INET6 };
+	*ret = (struct ip_addr){ .family = el->set->data[0] == NFT_TYPE_IPV4 ? AF_INET : AF_INET6 };
 	memcpy(ret->b, elem->data.b, ip_size(ret->family));
 
 	return ret;
@@ -170,13 +171,14 @@ int owned_elements_delete_dead_owner(struct nl *nl, const struct nft_set *taken,
  *
  * Return: 0; -ERESTART after removing the elements of a dead owner; -EEXIST; or another errno.
  */
-static int resolve_nft_key_owner(struct nl *nl, struct owned_elements *c, struct owned_element *one,
-				 const struct nft_lookup *lookup, const struct owner *owner,
-				 struct owned_elements *old, struct err *e)
+static int resolve_nft_key_owner(struct nl *nl, struct owned_elements *owned,
+				 struct owned_element *one, const struct nft_lookup *lookup,
+				 const struct owner *owner, struct owned_elements *old,
+				 struct err *e)
 {
 	const struct nft_elem *elem = &lookup->elem;
 	const size_t len = lookup->found ? strlen(elem->comment) : 0;
-	struct liveness_query holder = { .tag = elem->comment, .new_netns = c->netns_fd };
+	struct liveness_query holder = { .tag = elem->comment, .new_netns = owned->netns_fd };
 	struct owner dead = { .group = 0 };
 	struct ip_addr ip;
 	int r;
@@ -202,19 +204,19 @@ static int resolve_nft_key_owner(struct nl *nl, struct owned_elements *c, struct
 	return r < 0 ? r : -ERESTART;
 }
 
-static int resolve_all_nft_key_owners(struct nl *nl, struct owned_elements *c,
+static int resolve_all_nft_key_owners(struct nl *nl, struct owned_elements *owned,
 				      const struct owner *owner, struct err *e)
 {
 	AUTO(owned_elements_clear) struct owned_elements old = { 0 };
 	struct nft_lookup lookup[NFT_MAX_LOOKUPS];
 	int r = 0;
 
-	for (size_t i = 0; i < c->n; i += NFT_MAX_LOOKUPS) {
-		int n = lookup_nft_key_batch(nl, c->list + i, c->n - i, lookup, NULL, e);
+	for (size_t i = 0; i < owned->n; i += NFT_MAX_LOOKUPS) {
+		int n = lookup_nft_key_batch(nl, owned->list + i, owned->n - i, lookup, NULL, e);
 
 		for (int k = 0; r == 0 && k < n; k++)
-			r = resolve_nft_key_owner(nl, c, &c->list[i + (size_t)k], &lookup[k], owner,
-						  &old, e);
+			r = resolve_nft_key_owner(nl, owned, &owned->list[i + (size_t)k],
+						  &lookup[k], owner, &old, e);
 		if (n < 0 || r < 0)
 			return n < 0 ? n : r;
 	}
@@ -229,7 +231,7 @@ static int resolve_all_nft_key_owners(struct nl *nl, struct owned_elements *c,
  * the generation.
  */
 static int try_add_owned_nft_elements(struct nl *nl, const struct ruleset *rs,
-				      struct owned_elements *c, const struct owner *owner,
+				      struct owned_elements *owned, const struct owner *owner,
 				      bool skip_lookup, struct err *e)
 {
 	struct ruleset_state view;
@@ -240,13 +242,13 @@ static int try_add_owned_nft_elements(struct nl *nl, const struct ruleset *rs,
 
 	if ((r = nft_get_genid(nl, &genid, e)) < 0 ||
 	    (r = ruleset_probe_installed(nl, rs, &view, e)) < 0 ||
-	    (!skip_lookup && (r = resolve_all_nft_key_owners(nl, c, owner, e)) < 0))
+	    (!skip_lookup && (r = resolve_all_nft_key_owners(nl, owned, owner, e)) < 0))
 		return r;
 
-	nft_begin_batch(&b, nl, view.stands ? 0 : genid);
+	nft_begin_batch(&b, nl, view.installed ? 0 : genid);
 	ruleset_build(&b, rs, &view);
-	for (size_t i = 0; i < c->n; i++) {
-		const struct owned_element *one = &c->list[i];
+	for (size_t i = 0; i < owned->n; i++) {
+		const struct owned_element *one = &owned->list[i];
 		const struct owner *by = one->network ? one->network : owner;
 		char counted[OWNER_TAG_SIZE];
 
@@ -267,21 +269,21 @@ static int try_add_owned_nft_elements(struct nl *nl, const struct ruleset *rs,
 	return r == -EEXIST ? -ERESTART : r;
 }
 
-int owned_elements_acquire(struct nl *nl, const struct ruleset *rs, struct owned_elements *c,
+int owned_elements_acquire(struct nl *nl, const struct ruleset *rs, struct owned_elements *owned,
 			   const struct owner *owner, struct err *e)
 {
 	/* Creating the table is bound to a generation, so keep it out of a long transaction. */
-	int r = c->n > MAX_KEYS_LOOKED_UP ? ruleset_ensure(nl, rs, e) : 0;
+	int r = owned->n > MAX_KEYS_LOOKED_UP ? ruleset_ensure(nl, rs, e) : 0;
 
 	if (r < 0)
 		return r;
-	for (size_t i = 0; i < c->n; i++)
-		c->list[i].state = OWNERSHIP_NONE;
+	for (size_t i = 0; i < owned->n; i++)
+		owned->list[i].state = OWNERSHIP_NONE;
 	r = -ERESTART;
 	/* -ENOENT: the table, or a chain that an element refers to, was deleted meanwhile. */
 	for (int i = 0; r == -ERESTART ? i < TAKE_TRIES : r == -ENOENT && i < 2; i++)
-		r = try_add_owned_nft_elements(nl, rs, c, owner,
-					       i == 0 && c->n > MAX_KEYS_LOOKED_UP, e);
+		r = try_add_owned_nft_elements(nl, rs, owned, owner,
+					       i == 0 && owned->n > MAX_KEYS_LOOKED_UP, e);
 
 	return r == -ERESTART ? nft_report_busy(e) : r;
 }
@@ -316,10 +318,10 @@ static int lookup_matching_nft_elements(struct nl *nl, struct owned_element *lis
 	return found;
 }
 
-int owned_elements_match(struct nl *nl, struct owned_elements *c, struct element_filter mine,
+int owned_elements_match(struct nl *nl, struct owned_elements *owned, struct element_filter mine,
 			 struct err *e)
 {
-	int r = lookup_matching_nft_elements(nl, c->list, c->n, &mine, &c->seen, e);
+	int r = lookup_matching_nft_elements(nl, owned->list, owned->n, &mine, &owned->seen, e);
 
 	/* Without nftables in the kernel there is nothing of ours. */
 	return r == -EOPNOTSUPP ? 0 : r;
@@ -357,20 +359,20 @@ static int try_release_owned_nft_elements(struct nl *nl, struct owned_element *l
 	return r <= 0 ? r : delete_matched_nft_elements(nl, list, n, genid, e);
 }
 
-int owned_elements_release(struct nl *nl, struct owned_elements *c, struct element_filter mine,
+int owned_elements_release(struct nl *nl, struct owned_elements *owned, struct element_filter mine,
 			   struct err *e)
 {
 	int released = 0;
 
-	for (size_t i = 0; i < c->n; i += RELEASE_STEP) {
-		size_t n = c->n - i < RELEASE_STEP ? c->n - i : RELEASE_STEP;
+	for (size_t i = 0; i < owned->n; i += RELEASE_STEP) {
+		size_t n = owned->n - i < RELEASE_STEP ? owned->n - i : RELEASE_STEP;
 		int r = -ERESTART, tries = 0;
 
-		if (c->seen && n == c->n)
-			r = delete_matched_nft_elements(nl, c->list, n, c->seen, e);
-		c->seen = 0;
+		if (owned->seen && n == owned->n)
+			r = delete_matched_nft_elements(nl, owned->list, n, owned->seen, e);
+		owned->seen = 0;
 		while (nft_should_retry(&r, &tries, e))
-			r = try_release_owned_nft_elements(nl, c->list + i, n, &mine, e);
+			r = try_release_owned_nft_elements(nl, owned->list + i, n, &mine, e);
 		if (r == -EOPNOTSUPP)
 			continue;
 		if (r < 0)
@@ -392,14 +394,14 @@ struct element_search {
 static int collect_matching_nft_element(const struct nft_elem *elem, void *data)
 {
 	struct element_search *s = data;
-	struct owned_element *c;
+	struct owned_element *el;
 
 	if (!nft_element_matches_filter(s->filter, elem))
 		return 0;
 	owned_elements_append_value(s->found, s->set, &elem->key, &elem->data);
-	c = &s->found->list[s->found->n - 1];
-	c->count = owner_tag_count(elem->comment);
-	memcpy(c->tag, elem->comment, sizeof(c->tag));
+	el = &s->found->list[s->found->n - 1];
+	el->count = owner_tag_count(elem->comment);
+	memcpy(el->tag, elem->comment, sizeof(el->tag));
 
 	return 0;
 }
@@ -412,16 +414,18 @@ static int compare_nft_element_keys(const void *a, const void *b)
 }
 
 /* Repeated dumps of one set return duplicates. */
-static void remove_duplicate_nft_elements(struct owned_elements *c, size_t from)
+static void remove_duplicate_nft_elements(struct owned_elements *owned, size_t from)
 {
 	size_t n = from;
 
-	if (c->n > from)
-		qsort(c->list + from, c->n - from, sizeof(*c->list), compare_nft_element_keys);
-	for (size_t i = from; i < c->n; i++)
-		if (n == from || compare_nft_element_keys(&c->list[n - 1], &c->list[i]) != 0)
-			c->list[n++] = c->list[i];
-	c->n = n;
+	if (owned->n > from)
+		qsort(owned->list + from, owned->n - from, sizeof(*owned->list),
+		      compare_nft_element_keys);
+	for (size_t i = from; i < owned->n; i++)
+		if (n == from ||
+		    compare_nft_element_keys(&owned->list[n - 1], &owned->list[i]) != 0)
+			owned->list[n++] = owned->list[i];
+	owned->n = n;
 }
 
 int owned_elements_find(struct nl *nl, const struct nft_set *const sets[],
@@ -461,7 +465,7 @@ int owned_elements_delete_matching(struct nl *nl, const struct nft_set *const se
 	return owned_elements_release(nl, &found, filter, e);
 }
 
-int owned_elements_prune(struct nl *nl, const struct owned_elements *c,
+int owned_elements_prune(struct nl *nl, const struct owned_elements *owned,
 			 const struct nft_set *const sets[], const struct owner *owner,
 			 struct err *e)
 {
@@ -470,10 +474,12 @@ int owned_elements_prune(struct nl *nl, const struct owned_elements *c,
 	size_t n = 0;
 	int r;
 
-	for (size_t i = 0; i < c->n; i++)
+	for (size_t i = 0; i < owned->n; i++)
 		for (size_t k = 0; sets[k]; k++) {
-			some |= sets[k] == c->list[i].set && c->list[i].state == OWNERSHIP_OURS;
-			all &= sets[k] != c->list[i].set || c->list[i].state == OWNERSHIP_OURS;
+			some |= sets[k] == owned->list[i].set &&
+				owned->list[i].state == OWNERSHIP_OURS;
+			all &= sets[k] != owned->list[i].set ||
+			       owned->list[i].state == OWNERSHIP_OURS;
 		}
 	if (!some || all)
 		return 0;
@@ -481,10 +487,10 @@ int owned_elements_prune(struct nl *nl, const struct owned_elements *c,
 	for (size_t i = 0; i < found.n; i++) {
 		size_t k = 0;
 
-		while (k < c->n && (c->list[k].set != found.list[i].set ||
-				    !nft_value_equal(&c->list[k].key, &found.list[i].key)))
+		while (k < owned->n && (owned->list[k].set != found.list[i].set ||
+					!nft_value_equal(&owned->list[k].key, &found.list[i].key)))
 			k++;
-		if (k == c->n)
+		if (k == owned->n)
 			found.list[n++] = found.list[i];
 	}
 	found.n = n;
@@ -500,7 +506,7 @@ static bool is_ruleset_outdated(struct nl *nl, const struct ruleset *rs)
 	struct ruleset_state view;
 	bool has_rules = false;
 
-	if (ruleset_probe_installed(nl, rs, &view, NULL) < 0 || view.stands)
+	if (ruleset_probe_installed(nl, rs, &view, NULL) < 0 || view.installed)
 		return false;
 	for (size_t i = 0; i < rs->n_chains; i++) {
 		struct nft_chain_state state;
@@ -516,7 +522,7 @@ static bool is_ruleset_outdated(struct nl *nl, const struct ruleset *rs)
 	return has_rules;
 }
 
-int owned_elements_check(struct nl *nl, const struct ruleset *rs, struct owned_elements *c,
+int owned_elements_check(struct nl *nl, const struct ruleset *rs, struct owned_elements *owned,
 			 const struct owner *owner, struct err *e)
 {
 	struct nft_lookup lookup[NFT_MAX_LOOKUPS];
@@ -528,12 +534,12 @@ int owned_elements_check(struct nl *nl, const struct ruleset *rs, struct owned_e
 	if (!cni_check_is_strict(NULL) && is_ruleset_outdated(nl, rs))
 		return 0;
 	r = ruleset_check(nl, rs, e);
-	for (size_t i = 0; i < c->n; i += NFT_MAX_LOOKUPS) {
-		n = lookup_nft_key_batch(nl, c->list + i, c->n - i, lookup, NULL, &next);
+	for (size_t i = 0; i < owned->n; i += NFT_MAX_LOOKUPS) {
+		n = lookup_nft_key_batch(nl, owned->list + i, owned->n - i, lookup, NULL, &next);
 		if (n < 0)
 			return err_keep_first(r, e, n, &next);
 		for (int k = 0; k < n; k++) {
-			const struct owned_element *one = &c->list[i + (size_t)k];
+			const struct owned_element *one = &owned->list[i + (size_t)k];
 			const struct nft_elem *elem = &lookup[k].elem;
 			int each = 0;
 

@@ -61,18 +61,18 @@ struct owned_element {
 
 struct owned_elements {
 	struct owned_element *list;
-	size_t n, room;
+	size_t n, capacity;
 	const struct owner *network; /* for the elements that are appended next */
 	uint32_t seen;		     /* generation of the last owned_elements_match(); 0: none */
 	int netns_fd;		     /* of the container that is being added; 0 or less: unknown */
 };
 
 /* @data: NULL for a set. */
-void owned_elements_append_value(struct owned_elements *c, const struct nft_set *set,
+void owned_elements_append_value(struct owned_elements *owned, const struct nft_set *set,
 				 const struct nft_value *key, const struct nft_value *data);
 /* The same, with the fields of key and data as nft_build_key() takes them. */
-void owned_elements_append(struct owned_elements *c, const struct nft_set *set, ...);
-void owned_elements_clear(struct owned_elements *c); /* leaves an empty list */
+void owned_elements_append(struct owned_elements *owned, const struct nft_set *set, ...);
+void owned_elements_clear(struct owned_elements *owned); /* leaves an empty list */
 
 /* Filters for the elements of the attachment @owner, and for those that GC removes. */
 struct element_filter element_filter_by_owner(const struct owner *owner);
@@ -82,34 +82,34 @@ struct element_filter element_filter_garbage(const struct gc *gc);
  * owned_elements_acquire() - add the elements of a list for an owner
  * @nl: open NETLINK_NETFILTER socket
  * @rs: layout of the sets' table, which is created if it is missing
- * @c: keys of that one table; those that @owner has already are kept
+ * @owned: keys of that one table; those that @owner has already are kept
  * @owner: the new owner
  *
  * Return: 0; -EEXIST if one key has another owner, and nothing was added; -EAGAIN with CNI_E_AGAIN;
  * -EOPNOTSUPP without nftables; or another errno.
  */
-int owned_elements_acquire(struct nl *nl, const struct ruleset *rs, struct owned_elements *c,
+int owned_elements_acquire(struct nl *nl, const struct ruleset *rs, struct owned_elements *owned,
 			   const struct owner *owner, struct err *e);
 
 /**
  * owned_elements_match() - look up the keys of a list, and test them against a filter
  * @nl: open NETLINK_NETFILTER socket
- * @c: each state becomes OWNERSHIP_OURS, or OWNERSHIP_NONE if the element is missing or does not match
+ * @owned: each state becomes OWNERSHIP_OURS, or OWNERSHIP_NONE if the element is missing or does not match
  *
  * Return: the number of matches, or a negative errno.
  */
-int owned_elements_match(struct nl *nl, struct owned_elements *c, struct element_filter mine,
+int owned_elements_match(struct nl *nl, struct owned_elements *owned, struct element_filter mine,
 			 struct err *e);
 
 /**
  * owned_elements_release() - delete those elements of a list that a filter matches
  * @nl:		open NETLINK_NETFILTER socket
- * @c:		keys; those that do not exist or are another's are left out
+ * @owned:		keys; those that do not exist or are another's are left out
  * @mine:	which elements may be deleted
  *
  * Return: how many were deleted, or a negative errno.
  */
-int owned_elements_release(struct nl *nl, struct owned_elements *c, struct element_filter mine,
+int owned_elements_release(struct nl *nl, struct owned_elements *owned, struct element_filter mine,
 			   struct err *e);
 
 /**
@@ -135,7 +135,7 @@ int owned_elements_delete_matching(struct nl *nl, const struct nft_set *const se
 
 /**
  * owned_elements_prune() - delete an attachment's elements that are not in a list
- * @c: after owned_elements_acquire() or owned_elements_release()
+ * @owned: after owned_elements_acquire() or owned_elements_release()
  * @sets: where to search, NULL-terminated
  *
  * This finds elements with an earlier MAC address.  It searches only if the owner had some of the
@@ -143,7 +143,7 @@ int owned_elements_delete_matching(struct nl *nl, const struct nft_set *const se
  *
  * Return: as owned_elements_release().
  */
-int owned_elements_prune(struct nl *nl, const struct owned_elements *c,
+int owned_elements_prune(struct nl *nl, const struct owned_elements *owned,
 			 const struct nft_set *const sets[], const struct owner *owner,
 			 struct err *e);
 
@@ -157,12 +157,12 @@ int owned_elements_delete_dead_owner(struct nl *nl, const struct nft_set *taken,
 
 /**
  * owned_elements_check() - compare the kernel with a list
- * @c:		keys, each of which should be @owner's
+ * @owned:		keys, each of which should be @owner's
  *
  * Return: 0; -ESTALE with CNI_E_CHECK and a line of details for each that is
  * missing or another's, or for a table that lacks rules.
  */
-int owned_elements_check(struct nl *nl, const struct ruleset *rs, struct owned_elements *c,
+int owned_elements_check(struct nl *nl, const struct ruleset *rs, struct owned_elements *owned,
 			 const struct owner *owner, struct err *e);
 
 #endif

@@ -77,13 +77,13 @@ struct port_conditions {
 int port_conditions_parse(const struct jnode *n, const char *network, uint8_t family,
 			  struct port_conditions *ret, struct err *e);
 
-static inline bool port_conditions_are_set(const struct port_conditions *g)
+static inline bool port_conditions_are_set(const struct port_conditions *cond)
 {
-	return *g->name;
+	return *cond->name;
 }
 
 /* The number of combinations of values, each of which needs its own rules; 1 without conditions. */
-size_t port_conditions_count_alternatives(const struct port_conditions *g);
+size_t port_conditions_count_alternatives(const struct port_conditions *cond);
 
 /* The rules of the chain, for tests. */
 void port_conditions_put_rules(struct nft_batch *b, const struct shared_chain *c);
@@ -92,8 +92,8 @@ void port_conditions_put_rules(struct nft_batch *b, const struct shared_chain *c
  * Create or check the chain of non-empty conditions, as shared_chain_add() and
  * shared_chain_check().
  */
-int port_conditions_add_chain(struct nl *nl, const struct port_conditions *g, struct err *e);
-int port_conditions_check_chain(struct nl *nl, const struct port_conditions *g, struct err *e);
+int port_conditions_add_chain(struct nl *nl, const struct port_conditions *cond, struct err *e);
+int port_conditions_check_chain(struct nl *nl, const struct port_conditions *cond, struct err *e);
 
 /*
  * Remove the unused conditions chains of @network (any owner in it; NULL: all networks). Return:

@@ -32,7 +32,7 @@ struct socket_owner {
 
 struct socket_owners {
 	struct socket_owner *list; /* sorted by inode */
-	size_t n, room;
+	size_t n, capacity;
 };
 
 /* Processes that hold ports for engines, and the option that identifies their container. */
@@ -80,7 +80,7 @@ static void list_process_sockets(struct socket_owners *k, pid_t pid)
 		target[n > 0 ? n : 0] = '\0';
 		if (sscanf(target, "socket:[%u]", &inode) != 1)
 			continue;
-		k->list = array_grow(k->list, k->n, &k->room, sizeof(*k->list));
+		k->list = array_grow(k->list, k->n, &k->capacity, sizeof(*k->list));
 		k->list[k->n++] = (struct socket_owner){ inode, pid };
 	}
 	if (dir)
@@ -318,8 +318,8 @@ static int report_shadowed_socket(const struct nlmsghdr *nlh, void *data)
 			list_port_proxy_sockets(s->engine, s->owners);
 		}
 		s->has_owners = true;
-		l.keeper = find_socket_owner(s->owners, msg->idiag_inode);
-		if ((!l.keeper || l.keeper != s->engine) && s->fn(port, &l, s->data))
+		l.proxy_pid = find_socket_owner(s->owners, msg->idiag_inode);
+		if ((!l.proxy_pid || l.proxy_pid != s->engine) && s->fn(port, &l, s->data))
 			*reported |= bit;
 	}
 

@@ -62,7 +62,7 @@ int address_is_more_reachable(int netns_fd, const struct ip_addr *ip, const stru
 }
 
 static const struct sibling_sets {
-	const struct nft_set *port, *gate, *spare;
+	const struct nft_set *port, *conditions, *spare;
 	uint8_t family;
 	bool any; /* the port's key has no host address */
 } maps[] = {
@@ -81,9 +81,9 @@ static const struct sibling_sets *find_sets_for_port_map(const struct nft_set *p
 	return NULL;
 }
 
-bool element_is_port_mapping(const struct owned_element *c)
+bool element_is_port_mapping(const struct owned_element *el)
 {
-	return find_sets_for_port_map(c->set) != NULL;
+	return find_sets_for_port_map(el->set) != NULL;
 }
 
 /* ---- ownership ------------------------------------------------------------- */
@@ -232,7 +232,7 @@ static int read_port_conditions_and_standby(struct nl *nl, struct sibling_port *
 					    bool is_assigned, struct err *e)
 {
 	struct nft_elem elem;
-	int has_conditions = nft_get_elem(nl, port->sets->gate, &port->key, &elem, e);
+	int has_conditions = nft_get_elem(nl, port->sets->conditions, &port->key, &elem, e);
 	int spared = nft_get_elem(nl, port->sets->spare, &port->spare_key, &elem, e);
 
 	port->has_conditions = has_conditions > 0;
@@ -241,7 +241,7 @@ static int read_port_conditions_and_standby(struct nl *nl, struct sibling_port *
 	return has_conditions < 0 ? has_conditions : spared < 0 ? spared : 0;
 }
 
-static int find_ports_to_take_over(struct nl *nl, const struct owned_elements *c,
+static int find_ports_to_take_over(struct nl *nl, const struct owned_elements *owned,
 				   const struct publish *p, struct sibling_ports *ret,
 				   struct err *e)
 {
@@ -249,12 +249,12 @@ static int find_ports_to_take_over(struct nl *nl, const struct owned_elements *c
 	struct nft_elem elem;
 	int r = 0;
 
-	for (size_t i = 0; r >= 0 && i < c->n; i++) {
-		struct sibling_port port = { .sets = find_sets_for_port_map(c->list[i].set),
-					     .key = c->list[i].key };
+	for (size_t i = 0; r >= 0 && i < owned->n; i++) {
+		struct sibling_port port = { .sets = find_sets_for_port_map(owned->list[i].set),
+					     .key = owned->list[i].key };
 
 		if (!port.sets ||
-		    (r = nft_get_elem(nl, c->list[i].set, &port.key, &elem, e)) <= 0 ||
+		    (r = nft_get_elem(nl, owned->list[i].set, &port.key, &elem, e)) <= 0 ||
 		    owner_tag_matches(p->owner, elem.comment, strlen(elem.comment)))
 			continue;
 		if (!tag_is_sibling_attachment(elem.comment, strlen(elem.comment), p)) {
@@ -274,7 +274,7 @@ static int find_ports_to_take_over(struct nl *nl, const struct owned_elements *c
 	return r < 0 ? r : 0;
 }
 
-static int try_take_over_ports(struct nl *nl, const struct owned_elements *c,
+static int try_take_over_ports(struct nl *nl, const struct owned_elements *owned,
 			       const struct publish *p, struct err *e)
 {
 	AUTO(sibling_ports_clear) struct sibling_ports worse = { 0 };
@@ -282,7 +282,7 @@ static int try_take_over_ports(struct nl *nl, const struct owned_elements *c,
 	uint32_t genid;
 	int r = nft_get_genid(nl, &genid, e);
 
-	if (r < 0 || (r = find_ports_to_take_over(nl, c, p, &worse, e)) < 0 || worse.n == 0)
+	if (r < 0 || (r = find_ports_to_take_over(nl, owned, p, &worse, e)) < 0 || worse.n == 0)
 		return r;
 	nft_begin_batch(&b, nl, genid);
 	for (size_t i = 0; i < worse.n; i++) {
@@ -290,7 +290,7 @@ static int try_take_over_ports(struct nl *nl, const struct owned_elements *c,
 
 		nft_del_elem(&b, port->sets->port, &port->key);
 		if (port->has_conditions)
-			nft_del_elem(&b, port->sets->gate, &port->key);
+			nft_del_elem(&b, port->sets->conditions, &port->key);
 		if (port->switches_role)
 			nft_add_elem(&b, port->sets->spare, &port->spare_key, &port->spare_data,
 				     port->tag);
@@ -300,7 +300,7 @@ static int try_take_over_ports(struct nl *nl, const struct owned_elements *c,
 	return r < 0 ? r : (int)worse.n;
 }
 
-int port_take_over_from_siblings(struct nl *nl, const struct owned_elements *c,
+int port_take_over_from_siblings(struct nl *nl, const struct owned_elements *owned,
 				 const struct publish *p, struct err *e)
 {
 	/* A table of an older layout has no standby maps. */
@@ -310,17 +310,17 @@ int port_take_over_from_siblings(struct nl *nl, const struct owned_elements *c,
 		return r;
 	r = -ERESTART;
 	while (nft_should_retry(&r, &tries, e))
-		r = try_take_over_ports(nl, c, p, e);
+		r = try_take_over_ports(nl, owned, p, e);
 
 	return r;
 }
 
-int port_check_take_over(struct nl *nl, const struct owned_elements *c, const struct publish *p,
+int port_check_take_over(struct nl *nl, const struct owned_elements *owned, const struct publish *p,
 			 struct err *e)
 {
 	AUTO(sibling_ports_clear) struct sibling_ports worse = { 0 };
 	char key[NFT_KEY_STRLEN];
-	int r = p->netns_fd > 0 ? find_ports_to_take_over(nl, c, p, &worse, e) : 0;
+	int r = p->netns_fd > 0 ? find_ports_to_take_over(nl, owned, p, &worse, e) : 0;
 
 	if (r < 0 || worse.n == 0 || !cni_check_is_strict(NULL))
 		return r < 0 ? r : 0;

@@ -33,25 +33,25 @@ struct publish;
 bool tag_is_sibling_attachment(const char *tag, size_t len, const void *p);
 
 /* Whether an element is an active port mapping. */
-bool element_is_port_mapping(const struct owned_element *c);
+bool element_is_port_mapping(const struct owned_element *el);
 
 /* Convert a port mapping's element into its standby element. */
 void port_make_standby(struct owned_element *port);
 
 /**
  * port_take_over_from_siblings() - free the ports whose siblings' addresses rank below ours
- * @c: the keys that @p wants
+ * @owned: the keys that @p wants
  *
  * They become standby ports of their holders.  Nothing is freed if another container has one of the
  * keys, since the ADD fails then.
  *
  * Return: the number of ports, or an errno.
  */
-int port_take_over_from_siblings(struct nl *nl, const struct owned_elements *c,
+int port_take_over_from_siblings(struct nl *nl, const struct owned_elements *owned,
 				 const struct publish *p, struct err *e);
 
 /* Return: 0; -ESTALE with CNI_E_CHECK if port_take_over_from_siblings() would free a port; or an errno. */
-int port_check_take_over(struct nl *nl, const struct owned_elements *c, const struct publish *p,
+int port_check_take_over(struct nl *nl, const struct owned_elements *owned, const struct publish *p,
 			 struct err *e);
 
 /**

@@ -68,10 +68,10 @@ static int lookup_port_in_dnat_map(struct nl *nft, const struct nft_set *ports,
 /* In the order of the chain `ports`.  Return: as lookup_port_in_dnat_map(). */
 static int find_published_port(struct nl *nft, const struct relay_client *c, struct nft_elem *ret)
 {
-	const bool v4 = c->asked.family == AF_INET;
+	const bool v4 = c->target.family == AF_INET;
 	struct nft_elem port6;
 	int r = lookup_port_in_dnat_map(nft, v4 ? &ruleset_hostport4 : &ruleset_hostport6,
-					v4 ? &ruleset_hostgate4 : &ruleset_hostgate6, &c->asked, c,
+					v4 ? &ruleset_hostgate4 : &ruleset_hostgate6, &c->target, c,
 					ret);
 
 	if (r == 0)
@@ -163,14 +163,14 @@ static int check_network_policies(struct nl *nft, struct nl *route, const struct
 		return r;
 
 	/* The bridge itself has delivered a neighbour's broadcast. */
-	return c->asked.family == AF_INET && *from && strcmp(from, to) == 0 ? -EACCES : 0;
+	return c->target.family == AF_INET && *from && strcmp(from, to) == 0 ? -EACCES : 0;
 }
 
 static int check_external_relay_client(struct nl *nft, struct nl *route,
 				       const struct relay_client *c, const struct nft_elem *port,
 				       const struct ip_addr *ip, enum forward_filter filtered)
 {
-	const bool v4 = c->asked.family == AF_INET;
+	const bool v4 = c->target.family == AF_INET;
 	const struct nft_set *relayable = ip->family == AF_INET ? &ruleset_relayable4
 								: &ruleset_relayable6;
 	int r = is_port_in_relay_set(nft, v4 ? &ruleset_outside4 : &ruleset_outside6, c, port);

@@ -22,8 +22,8 @@ struct nl;
 
 struct relay_client {
 	uint8_t proto;
-	struct ip_addr from, asked; /* its address (unset: any behind a router), and its target */
-	uint16_t port;		    /* the published one */
+	struct ip_addr from, target; /* its address (unset: any behind a router), and its target */
+	uint16_t port;		     /* the published one */
 	bool outside;
 	int index;     /* the interface that it came in by; 0: that of the route to it */
 	bool fallback; /* the container has refused it over IPv6: look for its IPv4 address */

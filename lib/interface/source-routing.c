@@ -10,7 +10,8 @@
 
 static void route_list_append(struct route_list *routes, const struct route *route)
 {
-	routes->list = array_grow(routes->list, routes->n, &routes->room, sizeof(*routes->list));
+	routes->list =
+		array_grow(routes->list, routes->n, &routes->capacity, sizeof(*routes->list));
 	routes->list[routes->n++] = *route;
 }
 

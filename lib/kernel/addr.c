@@ -165,7 +165,7 @@ static int addr_list_append(const struct addr *addr, void *data)
 {
 	struct addr_list *l = data;
 
-	l->list = array_grow(l->list, l->n, &l->room, sizeof(*l->list));
+	l->list = array_grow(l->list, l->n, &l->capacity, sizeof(*l->list));
 	l->list[l->n++] = *addr;
 
 	return 0;
@@ -205,7 +205,7 @@ int addr_ensure(struct nl *nl, int index, struct addr_wanted *wanted, size_t n, 
 	if (r < 0)
 		return r;
 	for (size_t i = 0; i < n; i++)
-		wanted[i].there = false;
+		wanted[i].present = false;
 	for (const struct addr *addr = all.list; addr < all.list + all.n; addr++) {
 		bool wrong = addr->protocol == protocol;
 
@@ -213,8 +213,8 @@ int addr_ensure(struct nl *nl, int index, struct addr_wanted *wanted, size_t n, 
 			if (addr->net.len != w->net.len || !ip_equal(&addr->net.addr, &w->net.addr))
 				continue;
 			/* The scope cannot be changed in place: delete and re-add the address. */
-			w->there = addr_is_anycast(addr) == w->no_source;
-			wrong = !w->there;
+			w->present = addr_is_anycast(addr) == w->no_source;
+			wrong = !w->present;
 		}
 		if (wrong) {
 			addr_put_del(nl, index, &addr->net);
@@ -222,7 +222,7 @@ int addr_ensure(struct nl *nl, int index, struct addr_wanted *wanted, size_t n, 
 		}
 	}
 	for (size_t i = 0; i < n; i++) {
-		if (wanted[i].there)
+		if (wanted[i].present)
 			continue;
 		if (wanted[i].no_source)
 			addr_put_add_anycast(nl, index, &wanted[i].net, flags, protocol);

@@ -58,7 +58,7 @@ void addr_put_del(struct nl *nl, int index, const struct ip_net *net);
 struct addr_wanted {
 	struct ip_net net;
 	bool no_source; /* see addr_put_add_anycast() */
-	bool there;	/* used internally by addr_ensure() */
+	bool present;	/* used internally by addr_ensure() */
 };
 
 /**
@@ -87,7 +87,7 @@ int addr_each(struct nl *nl, int index, int (*fn)(const struct addr *addr, void 
 /* As addr_each(), into a list that addr_list_clear() frees. */
 struct addr_list {
 	struct addr *list;
-	size_t n, room;
+	size_t n, capacity;
 };
 int addr_list_all(struct nl *nl, int index, struct addr_list *ret, struct err *e);
 void addr_list_clear(struct addr_list *l);

@@ -159,7 +159,7 @@ static int fib_rule_list_append(const struct rule *rule, void *data)
 {
 	struct rule_list *l = data;
 
-	l->list = array_grow(l->list, l->n, &l->room, sizeof(*l->list));
+	l->list = array_grow(l->list, l->n, &l->capacity, sizeof(*l->list));
 	l->list[l->n++] = *rule;
 
 	return 0;

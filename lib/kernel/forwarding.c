@@ -26,7 +26,7 @@ struct saved_settings {
 		char path[SYSCTL_NAME_SIZE], value[VALUE_SIZE];
 		char ifname[IFNAMSIZ]; /* empty for a global setting */
 	} * list;
-	size_t n, room;
+	size_t n, capacity;
 };
 
 static void saved_sysctls_clear(struct saved_settings *saved)
@@ -37,7 +37,7 @@ static void saved_sysctls_clear(struct saved_settings *saved)
 static void save_sysctl(struct saved_settings *saved, const char *ifname, const char *path,
 			const char *value)
 {
-	saved->list = array_grow(saved->list, saved->n, &saved->room, sizeof(*saved->list));
+	saved->list = array_grow(saved->list, saved->n, &saved->capacity, sizeof(*saved->list));
 	snprintf(saved->list[saved->n].ifname, IFNAMSIZ, "%.15s", ifname);
 	snprintf(saved->list[saved->n].path, SYSCTL_NAME_SIZE, "%s", path);
 	snprintf(saved->list[saved->n++].value, VALUE_SIZE, "%s", value);

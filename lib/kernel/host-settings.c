@@ -48,7 +48,7 @@ struct ledger {
 	char boot[BOOT_LEN + 1];
 	uint64_t netns;
 	struct record *list;
-	size_t n, room;
+	size_t n, capacity;
 };
 
 static void sysctl_ledger_close(struct ledger *l)
@@ -77,7 +77,7 @@ static bool is_integer(const char *text)
 
 static void sysctl_ledger_add(struct ledger *l, const struct record *record)
 {
-	l->list = array_grow(l->list, l->n, &l->room, sizeof(*l->list));
+	l->list = array_grow(l->list, l->n, &l->capacity, sizeof(*l->list));
 	l->list[l->n++] = *record;
 }
 

@@ -72,7 +72,7 @@ static void parse_edns_record(const uint8_t *packet, size_t len, struct dns_quer
 			q->has_edns = true;
 			q->edns_version = packet[at + 5];
 			if (dns_get16(packet + at + 2) > DNS_UDP_SIZE)
-				q->room = dns_get16(packet + at + 2);
+				q->max_response = dns_get16(packet + at + 2);
 			return;
 		}
 		at += RECORD_FIXED + dns_get16(packet + at + 8);
@@ -81,7 +81,7 @@ static void parse_edns_record(const uint8_t *packet, size_t len, struct dns_quer
 
 int dns_parse_query(const uint8_t *packet, size_t len, struct dns_query *ret)
 {
-	struct dns_query q = { .room = DNS_UDP_SIZE };
+	struct dns_query q = { .max_response = DNS_UDP_SIZE };
 	size_t at;
 
 	if (len < DNS_HEADER || packet[2] & FLAG_QR)
@@ -143,17 +143,17 @@ bool dns_parse_reverse_name(const char *name, struct ip_addr *ret)
 
 /* ---- write --------------------------------------------------------------- */
 
-void dns_response_begin(struct dns_response *a, uint8_t *packet, size_t room, const uint8_t *query,
-			const struct dns_query *q, int code)
+void dns_response_begin(struct dns_response *resp, uint8_t *packet, size_t capacity,
+			const uint8_t *query, const struct dns_query *q, int code)
 {
-	*a = (struct dns_response){
+	*resp = (struct dns_response){
 		.packet = packet,
 		.len = q ? q->end : DNS_HEADER,
 		.has_edns = q && q->has_edns,
 		.high_code = (uint8_t)(code >> 4),
 	};
-	a->room = room - (a->has_edns ? OPT_SIZE : 0);
-	memcpy(packet, query, a->len);
+	resp->capacity = capacity - (resp->has_edns ? OPT_SIZE : 0);
+	memcpy(packet, query, resp->len);
 	packet[2] = (uint8_t)(FLAG_QR | FLAG_AA | (query[2] & (OPCODE_MASK | FLAG_RD)));
 	packet[3] = (uint8_t)(FLAG_RA | (query[3] & FLAG_CD) | (code & 0x0f));
 	dns_put16(packet + 4, q ? 1 : 0);
@@ -161,12 +161,12 @@ void dns_response_begin(struct dns_response *a, uint8_t *packet, size_t room, co
 }
 
 /* Append a record for the queried name. Return: where to put its @len bytes of data, or NULL. */
-static uint8_t *append_answer_record(struct dns_response *a, uint16_t type, size_t len)
+static uint8_t *append_answer_record(struct dns_response *resp, uint16_t type, size_t len)
 {
-	uint8_t *at = a->packet + a->len;
+	uint8_t *at = resp->packet + resp->len;
 
-	if (a->len + 2 + RECORD_FIXED + len > a->room) {
-		a->is_cut = true;
+	if (resp->len + 2 + RECORD_FIXED + len > resp->capacity) {
+		resp->is_truncated = true;
 		return NULL;
 	}
 	dns_put16(at, POINTER << 8 | DNS_HEADER);
@@ -174,16 +174,16 @@ static uint8_t *append_answer_record(struct dns_response *a, uint16_t type, size
 	dns_put16(at + 4, DNS_IN);
 	memset(at + 6, 0, 4);
 	dns_put16(at + 10, len);
-	a->len += 2 + RECORD_FIXED + len;
-	a->n_records++;
+	resp->len += 2 + RECORD_FIXED + len;
+	resp->n_records++;
 
 	return at + 2 + RECORD_FIXED;
 }
 
-bool dns_response_add_ip(struct dns_response *a, const struct ip_addr *ip)
+bool dns_response_add_ip(struct dns_response *resp, const struct ip_addr *ip)
 {
 	size_t len = ip_size(ip->family);
-	uint8_t *data = append_answer_record(a, ip->family == AF_INET ? DNS_A : DNS_AAAA, len);
+	uint8_t *data = append_answer_record(resp, ip->family == AF_INET ? DNS_A : DNS_AAAA, len);
 
 	if (data)
 		memcpy(data, ip->b, len);
@@ -191,9 +191,9 @@ bool dns_response_add_ip(struct dns_response *a, const struct ip_addr *ip)
 	return data;
 }
 
-bool dns_response_add_ptr(struct dns_response *a, const char *name)
+bool dns_response_add_ptr(struct dns_response *resp, const char *name)
 {
-	uint8_t *data = append_answer_record(a, DNS_PTR, strlen(name) + 2);
+	uint8_t *data = append_answer_record(resp, DNS_PTR, strlen(name) + 2);
 
 	if (!data)
 		return false;
@@ -208,23 +208,23 @@ bool dns_response_add_ptr(struct dns_response *a, const char *name)
 	return true;
 }
 
-size_t dns_response_finish(struct dns_response *a)
+size_t dns_response_finish(struct dns_response *resp)
 {
-	dns_put16(a->packet + 6, a->n_records);
-	if (a->is_cut)
-		a->packet[2] |= FLAG_TC;
-	if (a->has_edns) {
-		uint8_t *at = a->packet + a->len;
+	dns_put16(resp->packet + 6, resp->n_records);
+	if (resp->is_truncated)
+		resp->packet[2] |= FLAG_TC;
+	if (resp->has_edns) {
+		uint8_t *at = resp->packet + resp->len;
 
 		memset(at, 0, OPT_SIZE);
 		at[2] = TYPE_OPT;
 		dns_put16(at + 3, EDNS_UDP_SIZE);
-		at[5] = a->high_code;
-		a->packet[11] = 1;
-		a->len += OPT_SIZE;
+		at[5] = resp->high_code;
+		resp->packet[11] = 1;
+		resp->len += OPT_SIZE;
 	}
 
-	return a->len;
+	return resp->len;
 }
 
 /* ---- upstream responses ---------------------------------------------------- */

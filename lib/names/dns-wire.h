@@ -41,7 +41,7 @@ struct dns_query {
 	size_t end;    /* offset of the end of the question section */
 	bool has_edns; /* the response then has an OPT record, too */
 	uint8_t edns_version;
-	size_t room; /* the client's maximum UDP response size */
+	size_t max_response; /* the client's maximum UDP response size */
 };
 
 /**
@@ -62,28 +62,28 @@ bool dns_parse_reverse_name(const char *name, struct ip_addr *ret);
 /* A response under construction. */
 struct dns_response {
 	uint8_t *packet;
-	size_t len, room;
+	size_t len, capacity;
 	uint16_t n_records;
-	bool is_cut; /* a record did not fit: set TC */
+	bool is_truncated; /* a record did not fit: set TC */
 	bool has_edns;
 	uint8_t high_code; /* upper bits of an extended RCODE */
 };
 
 /**
  * dns_response_begin() - write the header and the question section of a response
- * @a: initialized here
- * @packet: buffer of @room bytes, at least DNS_UDP_SIZE
+ * @resp: initialized here
+ * @packet: buffer of @capacity bytes, at least DNS_UDP_SIZE
  * @query: the query's packet, at least DNS_HEADER bytes
  * @q: from dns_parse_query(); NULL for a header-only response
  * @code: the RCODE, such as DNS_OK
  */
-void dns_response_begin(struct dns_response *a, uint8_t *packet, size_t room, const uint8_t *query,
-			const struct dns_query *q, int code);
+void dns_response_begin(struct dns_response *resp, uint8_t *packet, size_t capacity,
+			const uint8_t *query, const struct dns_query *q, int code);
 /* Add a record with TTL 0. Return: false if it does not fit. */
-bool dns_response_add_ip(struct dns_response *a, const struct ip_addr *ip);
-bool dns_response_add_ptr(struct dns_response *a, const char *name);
+bool dns_response_add_ip(struct dns_response *resp, const struct ip_addr *ip);
+bool dns_response_add_ptr(struct dns_response *resp, const char *name);
 /* Finish the response. Return: its length in bytes. */
-size_t dns_response_finish(struct dns_response *a);
+size_t dns_response_finish(struct dns_response *resp);
 
 static inline uint16_t dns_get16(const uint8_t *at)
 {

@@ -39,34 +39,34 @@ struct registration {
 	int family; /* of the server's address: AF_INET6 for a container without IPv4 */
 };
 
-static void dns_registration_clear(struct registration *d)
+static void dns_registration_clear(struct registration *reg)
 {
-	free(d->name);
-	free(d->links);
-	dns_policy_text_clear(&d->policy);
-	free((void *)d->entry.links);
-	free(d->entry.addrs);
-	free((void *)d->entry.names);
+	free(reg->name);
+	free(reg->links);
+	dns_policy_text_clear(&reg->policy);
+	free((void *)reg->entry.links);
+	free(reg->entry.addrs);
+	free((void *)reg->entry.names);
 }
 
 /* ---- names --------------------------------------------------------------- */
 
-static void add_unique_dns_name(struct registration *d, const char *name)
+static void add_unique_dns_name(struct registration *reg, const char *name)
 {
-	for (size_t i = 0; i < d->n_names; i++)
-		if (strcasecmp(d->entry.names[i], name) == 0)
+	for (size_t i = 0; i < reg->n_names; i++)
+		if (strcasecmp(reg->entry.names[i], name) == 0)
 			return;
-	d->entry.names[d->n_names++] = name;
+	reg->entry.names[reg->n_names++] = name;
 }
 
 /* A container whose name is invalid in DNS starts without it. */
-static void add_dns_name_if_valid(struct registration *d, const char *name)
+static void add_dns_name_if_valid(struct registration *reg, const char *name)
 {
 	if (dns_name_is_valid(name))
-		add_unique_dns_name(d, name);
+		add_unique_dns_name(reg, name);
 	else
 		fprintf(stderr, "names: \"%s\" is not a valid DNS name: not registered on %s\n",
-			container_name_strip_mark(name), d->rq->network);
+			container_name_strip_mark(name), reg->rq->network);
 }
 
 static int report_invalid_link_alias(const char *item, struct err *e)
@@ -77,16 +77,16 @@ static int report_invalid_link_alias(const char *item, struct err *e)
 }
 
 /* Parse NAME:ALIAS,NAME:ALIAS: aliases for other containers that only this one can resolve. */
-static int parse_link_aliases(struct registration *d, struct err *e)
+static int parse_link_aliases(struct registration *reg, struct err *e)
 {
 	size_t n = 0;
 	char *rest, *item;
 
-	d->links = cni_arg(d->rq->args, "HEDDLE_LINKS");
-	if (!d->links)
+	reg->links = cni_arg(reg->rq->args, "HEDDLE_LINKS");
+	if (!reg->links)
 		return 0;
-	d->entry.links = xcalloc(strlen(d->links) + 3, sizeof(*d->entry.links));
-	rest = d->links;
+	reg->entry.links = xcalloc(strlen(reg->links) + 3, sizeof(*reg->entry.links));
+	rest = reg->links;
 	while ((item = strsep(&rest, ","))) {
 		char *alias = strrchr(item, ':');
 
@@ -95,8 +95,8 @@ static int parse_link_aliases(struct registration *d, struct err *e)
 		*alias++ = '\0';
 		if (!dns_name_is_valid(item) || !dns_name_is_valid(alias))
 			return report_invalid_link_alias(item, e);
-		d->entry.links[n++] = item;
-		d->entry.links[n++] = alias;
+		reg->entry.links[n++] = item;
+		reg->entry.links[n++] = alias;
 	}
 
 	return 0;
@@ -108,9 +108,9 @@ static int parse_link_aliases(struct registration *d, struct err *e)
  * The result lists the bridge, if any, and then the host end of the veth. A host interface listed
  * after the container's is the gateway of a VLAN.
  */
-static int find_host_interfaces(struct registration *d, struct err *e)
+static int find_host_interfaces(struct registration *reg, struct err *e)
 {
-	const struct cni_result *res = d->res;
+	const struct cni_result *res = reg->res;
 	bool past_container = false;
 
 	for (size_t i = 0; i < res->n_ifaces; i++) {
@@ -120,18 +120,18 @@ static int find_host_interfaces(struct registration *d, struct err *e)
 			past_container = true;
 			continue;
 		}
-		if (!d->entry.device || past_container)
-			d->entry.device = name;
-		if (!d->entry.link || !past_container)
-			d->entry.link = name;
+		if (!reg->entry.device || past_container)
+			reg->entry.device = name;
+		if (!reg->entry.link || !past_container)
+			reg->entry.link = name;
 	}
-	if (d->entry.link)
+	if (reg->entry.link)
 		return 0;
 
 	return err_cni(e, CNI_E_CONFIG,
 		       "prevResult: no host interface connects to the container, so it cannot "
 		       "reach the host's DNS server: leave dnsname out of network %s",
-		       d->rq->network);
+		       reg->rq->network);
 }
 
 /*
@@ -146,47 +146,47 @@ static bool is_internal_network(const struct cni_request *rq, const struct cni_r
 	return json_is_boolean(setting) ? json_is_true(setting) : res->n_routes == 0;
 }
 
-/* @d: cleared by the caller, also after an error */
+/* @reg: cleared by the caller, also after an error */
 static int build_dns_registration(const struct cni_request *rq, const char *domain,
-				  const struct cni_result *res, struct registration *d,
+				  const struct cni_result *res, struct registration *reg,
 				  struct err *e)
 {
 	struct jnode parent, aliases, list = { .json = NULL };
 	int r;
 
-	*d = (struct registration){ .rq = rq, .res = res, .domain = domain };
-	r = find_host_interfaces(d, e);
+	*reg = (struct registration){ .rq = rq, .res = res, .domain = domain };
+	r = find_host_interfaces(reg, e);
 	if (r < 0)
 		return r;
-	d->entry.addrs = xcalloc(res->n_ips + 1, sizeof(*d->entry.addrs));
+	reg->entry.addrs = xcalloc(res->n_ips + 1, sizeof(*reg->entry.addrs));
 	for (size_t i = 0; i < res->n_ips; i++) {
-		d->entry.addrs[d->entry.n_addrs++] = res->ips[i].address.addr;
-		if (d->family != AF_INET)
-			d->family = res->ips[i].address.addr.family;
+		reg->entry.addrs[reg->entry.n_addrs++] = res->ips[i].address.addr;
+		if (reg->family != AF_INET)
+			reg->family = res->ips[i].address.addr.family;
 	}
-	if (!d->family)
+	if (!reg->family)
 		return err_cni(e, CNI_E_CONFIG,
 			       "prevResult: %s has no address, so it cannot send DNS queries: give "
 			       "network %s a subnet, or leave dnsname out",
 			       rq->ifname, rq->network);
-	r = parse_link_aliases(d, e);
+	r = parse_link_aliases(reg, e);
 	if (r < 0)
 		return r;
-	d->entry.key = rq->owner.tag;
-	d->entry.internal = is_internal_network(rq, res);
-	r = dns_policy_fill_zone_entry(rq, &d->entry, &d->policy, e);
+	reg->entry.key = rq->owner.tag;
+	reg->entry.internal = is_internal_network(rq, res);
+	r = dns_policy_fill_zone_entry(rq, &reg->entry, &reg->policy, e);
 	if (r < 0)
 		return r;
 	/* Docker's containers have an ID per network, and are one container by the engine's ID. */
-	d->entry.container = plugin_env_get().engine_id ?: rq->container_id;
+	reg->entry.container = plugin_env_get().engine_id ?: rq->container_id;
 
 	if (cni_get_runtime_config(rq, "aliases", &parent, &aliases) &&
 	    jn_get(&aliases, rq->network, &list) && (r = jn_array(&list, e)) < 0)
 		return r;
-	d->entry.names = xcalloc(jn_count(&list) + 3, sizeof(*d->entry.names));
-	d->name = container_name_for_dns(rq->args, rq->container_id);
-	if (d->name)
-		add_dns_name_if_valid(d, d->name);
+	reg->entry.names = xcalloc(jn_count(&list) + 3, sizeof(*reg->entry.names));
+	reg->name = container_name_for_dns(rq->args, rq->container_id);
+	if (reg->name)
+		add_dns_name_if_valid(reg, reg->name);
 	for (size_t i = 0; i < jn_count(&list); i++) {
 		const struct jnode item = jn_item(&list, i);
 		const char *text;
@@ -199,26 +199,26 @@ static int build_dns_registration(const struct cni_request *rq, const char *doma
 					"\"%s\" is not a valid DNS name: a label has up to 63 "
 					"characters, and no space or comma",
 					text);
-		add_unique_dns_name(d, text);
+		add_unique_dns_name(reg, text);
 	}
-	snprintf(d->id, sizeof(d->id), "%s", container_id_strip_namespace(rq->container_id));
-	add_dns_name_if_valid(d, d->id);
+	snprintf(reg->id, sizeof(reg->id), "%s", container_id_strip_namespace(rq->container_id));
+	add_dns_name_if_valid(reg, reg->id);
 
 	return 0;
 }
 
 /* ---- ADD ----------------------------------------------------------------- */
 
-static const char *dns_server_address(const struct registration *d)
+static const char *dns_server_address(const struct registration *reg)
 {
-	return d->family == AF_INET ? NAMES_ADDRESS : NAMES_ADDRESS6;
+	return reg->family == AF_INET ? NAMES_ADDRESS : NAMES_ADDRESS6;
 }
 
 /*
  * A VPN client, macvlan or another network may take over the default route. So each network adds a
  * host route to the server, and the others' routes remain when the container leaves one.
  */
-static int add_dns_server_route(const struct registration *d, struct nl *host, struct nl *inside,
+static int add_dns_server_route(const struct registration *reg, struct nl *host, struct nl *inside,
 				struct err *e)
 {
 	struct route add = { .scope = -1 };
@@ -230,20 +230,20 @@ static int add_dns_server_route(const struct registration *d, struct nl *host, s
 	if (plugin_env_get().bare || plugin_env_get().inside_ifname)
 		return 0;
 	/* Via the first gateway of the server's family, if that gateway is this host. */
-	while (i < d->res->n_ips && d->res->ips[i].gateway.family != d->family)
+	while (i < reg->res->n_ips && reg->res->ips[i].gateway.family != reg->family)
 		i++;
-	if (i == d->res->n_ips)
+	if (i == reg->res->n_ips)
 		return 0;
-	add.gw = d->res->ips[i].gateway;
+	add.gw = reg->res->ips[i].gateway;
 	r = route_is_local_address(host, &add.gw, e);
 	if (r <= 0)
 		return r;
-	(void)ip_parse(dns_server_address(d), &server);
+	(void)ip_parse(dns_server_address(reg), &server);
 	add.dst = ip_host_net(&server);
 	route_put_add(inside, &add);
 	r = nl_commit(inside, e);
 	/* Since the ADD, sbr may have moved this route and the gateway's out of the main table. */
-	if (d->rq->command == CNI_REPAIR && (r == -ENETUNREACH || r == -EHOSTUNREACH))
+	if (reg->rq->command == CNI_REPAIR && (r == -ENETUNREACH || r == -EHOSTUNREACH))
 		return 0;
 
 	return r == -EEXIST ? 0 : r;
@@ -282,48 +282,48 @@ int dns_unregister(const struct cni_request *rq, struct err *e)
 }
 
 /* A VPN client may have deleted the route to the server, so that no query leaks. */
-static bool is_route_left_to_owner(const struct registration *d)
+static bool is_route_left_to_owner(const struct registration *reg)
 {
-	return plugin_env_get().keep_inside || plugin_env_skips_family(d->family);
+	return plugin_env_get().keep_inside || plugin_env_skips_family(reg->family);
 }
 
-static int apply_dns_registration(const struct registration *d, const struct dns_server_host *host,
-				  struct err *e)
+static int apply_dns_registration(const struct registration *reg,
+				  const struct dns_server_host *host, struct err *e)
 {
 	AUTO(nl_closep) struct nl *outside = NULL;
 	AUTO(nl_closep) struct nl *inside = NULL;
-	struct zone_entry entry = d->entry;
+	struct zone_entry entry = reg->entry;
 	int r;
 
-	host_address_fill_zone_entry(d->rq, &entry);
-	r = zone_put_entry(zone_dir(), d->rq->network, d->domain, &entry, e);
+	host_address_fill_zone_entry(reg->rq, &entry);
+	r = zone_put_entry(zone_dir(), reg->rq->network, reg->domain, &entry, e);
 	if (r == 0 && entry.list != ZONE_LIST_NONE)
-		r = lookup_log_create(d->rq->network, e);
+		r = lookup_log_create(reg->rq->network, e);
 	/* After an ADD, the Docker driver does this. */
-	if (r == 0 && d->rq->command == CNI_REPAIR)
-		r = docker_dns_guard_sync(d->rq->netns, NULL, e);
+	if (r == 0 && reg->rq->command == CNI_REPAIR)
+		r = docker_dns_guard_sync(reg->rq->netns, NULL, e);
 	if (r < 0)
 		return r;
-	r = dns_server_ensure(d->family, host, e);
+	r = dns_server_ensure(reg->family, host, e);
 	if (r < 0)
 		return r;
-	if (is_route_left_to_owner(d))
+	if (is_route_left_to_owner(reg))
 		return 0;
 	if (host)
-		return add_dns_server_route(d, host->route, host->inside, e);
+		return add_dns_server_route(reg, host->route, host->inside, e);
 	r = nl_open(NETLINK_ROUTE, &outside, e);
 	if (r == 0)
-		r = netns_nl_open(d->rq->netns_fd, NETLINK_ROUTE, &inside, e);
+		r = netns_nl_open(reg->rq->netns_fd, NETLINK_ROUTE, &inside, e);
 
-	return r < 0 ? r : add_dns_server_route(d, outside, inside, e);
+	return r < 0 ? r : add_dns_server_route(reg, outside, inside, e);
 }
 
-static struct block_request per_network_dns_request_of(const struct registration *d)
+static struct block_request per_network_dns_request_of(const struct registration *reg)
 {
-	return (struct block_request){ .netns = d->rq->netns_fd,
-				       .network = d->rq->network,
-				       .ifname = d->rq->ifname,
-				       .family = d->family };
+	return (struct block_request){ .netns = reg->rq->netns_fd,
+				       .network = reg->rq->network,
+				       .ifname = reg->rq->ifname,
+				       .family = reg->family };
 }
 
 /*
@@ -333,15 +333,15 @@ static struct block_request per_network_dns_request_of(const struct registration
  *
  * Under Podman, known by the name of its namespace file, the network has an address of its own.
  */
-static int set_result_nameservers(const struct registration *d, char ***list, struct err *e)
+static int set_result_nameservers(const struct registration *reg, char ***list, struct err *e)
 {
-	const struct block_request rq = per_network_dns_request_of(d);
+	const struct block_request rq = per_network_dns_request_of(reg);
 	struct block_servers servers;
 	char text[IP_STRLEN];
 	int r;
 
-	if (!strstr(d->rq->netns, "/netns/netns-")) {
-		prepend_to_dns_list(list, dns_server_address(d), BLOCK_LIBC_SERVERS);
+	if (!strstr(reg->rq->netns, "/netns/netns-")) {
+		prepend_to_dns_list(list, dns_server_address(reg), BLOCK_LIBC_SERVERS);
 		return 0;
 	}
 	r = per_network_dns_assign(&rq, &servers, e);
@@ -349,7 +349,7 @@ static int set_result_nameservers(const struct registration *d, char ***list, st
 		return r;
 	prepend_to_dns_list(list, ip_str(&servers.list[servers.n - 1], text), BLOCK_LIBC_SERVERS);
 	if (servers.n > BLOCK_LIBC_SERVERS)
-		prepend_to_dns_list(list, dns_server_address(d), 1);
+		prepend_to_dns_list(list, dns_server_address(reg), 1);
 
 	return 0;
 }
@@ -357,20 +357,20 @@ static int set_result_nameservers(const struct registration *d, char ***list, st
 int dns_register(const struct cni_request *rq, const char *domain, struct cni_result *res,
 		 const struct dns_server_host *host, struct err *e)
 {
-	AUTO(dns_registration_clear) struct registration d = { 0 };
+	AUTO(dns_registration_clear) struct registration reg = { 0 };
 	int r;
 
-	if ((r = build_dns_registration(rq, domain, res, &d, e)) < 0)
+	if ((r = build_dns_registration(rq, domain, res, &reg, e)) < 0)
 		return r;
-	r = apply_dns_registration(&d, host, e);
+	r = apply_dns_registration(&reg, host, e);
 	if (r >= 0)
-		r = set_result_nameservers(&d, &res->dns.nameservers, e);
+		r = set_result_nameservers(&reg, &res->dns.nameservers, e);
 	if (r < 0) {
 		(void)dns_unregister(rq, NULL);
 		return r;
 	}
-	if (*d.domain)
-		prepend_to_dns_list(&res->dns.search, d.domain, 1);
+	if (*reg.domain)
+		prepend_to_dns_list(&res->dns.search, reg.domain, 1);
 
 	return 0;
 }
@@ -380,8 +380,8 @@ int dns_register(const struct cni_request *rq, const char *domain, struct cni_re
 int dns_registration_check(const struct cni_request *rq, const char *domain, struct err *e)
 {
 	AUTO(zone_clear) struct dns_zone net = { 0 };
-	AUTO(dns_registration_clear) struct registration d = { 0 };
-	int r = build_dns_registration(rq, domain, rq->prev, &d, e), first = 0;
+	AUTO(dns_registration_clear) struct registration reg = { 0 };
+	int r = build_dns_registration(rq, domain, rq->prev, &reg, e), first = 0;
 	size_t i = 0;
 
 	if (r < 0)
@@ -393,13 +393,14 @@ int dns_registration_check(const struct cni_request *rq, const char *domain, str
 		first = cni_check_report_mismatch(
 			e, "%s/%s has no name in %s: heddle repair restores it", rq->container_id,
 			rq->ifname, zone_dir());
-	else if (net.entries[i].internal != d.entry.internal && net.entries[i].list == d.entry.list)
+	else if (net.entries[i].internal != reg.entry.internal &&
+		 net.entries[i].list == reg.entry.list)
 		first = cni_check_report_mismatch(
 			e,
 			"%s/%s is %s an internal network, but the zone file %s/%s says otherwise",
-			rq->container_id, rq->ifname, d.entry.internal ? "on" : "not on",
+			rq->container_id, rq->ifname, reg.entry.internal ? "on" : "not on",
 			zone_dir(), rq->network);
-	else if (!dns_policy_equal(&net.entries[i], &d.entry))
+	else if (!dns_policy_equal(&net.entries[i], &reg.entry))
 		first = cni_check_report_mismatch(e,
 						  "%s/%s has other DNS servers or another egress "
 						  "list than the zone file %s/%s",
@@ -409,19 +410,19 @@ int dns_registration_check(const struct cni_request *rq, const char *domain, str
 		first = docker_dns_guard_check(rq->netns, e);
 	if (first < 0 && first != -ESTALE)
 		return first;
-	r = dns_server_check(d.family, e);
+	r = dns_server_check(reg.family, e);
 
 	return r < 0 && r != -ESTALE ? r : first < 0 ? first : r;
 }
 
 /* The cached result has the network's own server address, if it has one. */
-static int repair_per_network_dns_route(const struct registration *d, struct err *e)
+static int repair_per_network_dns_route(const struct registration *reg, struct err *e)
 {
-	const struct block_request rq = per_network_dns_request_of(d);
+	const struct block_request rq = per_network_dns_request_of(reg);
 	struct ip_addr ip;
 
-	for (char *const *at = d->res->dns.nameservers; at && *at; at++)
-		if (ip_parse(*at, &ip) == 0 && ip.family == d->family &&
+	for (char *const *at = reg->res->dns.nameservers; at && *at; at++)
+		if (ip_parse(*at, &ip) == 0 && ip.family == reg->family &&
 		    is_per_network_dns_address(&ip))
 			return per_network_dns_repair(&rq, &ip, e);
 
@@ -430,13 +431,13 @@ static int repair_per_network_dns_route(const struct registration *d, struct err
 
 int dns_registration_repair(const struct cni_request *rq, const char *domain, struct err *e)
 {
-	AUTO(dns_registration_clear) struct registration d = { 0 };
-	int r = build_dns_registration(rq, domain, rq->prev, &d, e);
+	AUTO(dns_registration_clear) struct registration reg = { 0 };
+	int r = build_dns_registration(rq, domain, rq->prev, &reg, e);
 
 	if (r >= 0)
-		r = apply_dns_registration(&d, NULL, e);
+		r = apply_dns_registration(&reg, NULL, e);
 
-	return r < 0 || is_route_left_to_owner(&d) ? r : repair_per_network_dns_route(&d, e);
+	return r < 0 || is_route_left_to_owner(&reg) ? r : repair_per_network_dns_route(&reg, e);
 }
 
 /* Return: the attachment's entry in @net, which is read here, if it is nameless and outdated. */

@@ -31,7 +31,7 @@ struct lookup {
 
 static bool is_container_alive(const struct dns_zone_view *view, const struct zone_entry *entry)
 {
-	return view->lives(entry, view->data);
+	return view->is_alive(entry, view->data);
 }
 
 /* Return: the container with the client's address on its ingress interface, or NULL. */
@@ -224,7 +224,7 @@ static const char *resolve_link_alias(struct lookup *s)
 /* ---- responses ------------------------------------------------------------- */
 
 static enum dns_action respond_to_reverse_query(const struct lookup *s, const struct ip_addr *ip,
-						struct dns_response *a)
+						struct dns_response *resp)
 {
 	const struct zone_entry *entry;
 	char name[2 * DNS_NAME_SIZE];
@@ -244,7 +244,7 @@ static enum dns_action respond_to_reverse_query(const struct lookup *s, const st
 				 *net->domain ? "." : "", net->domain);
 			if (strlen(name) < DNS_NAME_SIZE - 2 && s->q->class == DNS_IN &&
 			    (s->q->type == DNS_PTR || s->q->type == DNS_ANY))
-				(void)dns_response_add_ptr(a, name);
+				(void)dns_response_add_ptr(resp, name);
 			return DNS_RESPOND;
 		}
 	}
@@ -349,7 +349,7 @@ static const struct zone_entry *find_entry_with_host_address(const struct lookup
 }
 
 /* Handle host.docker.internal and host.containers.internal, if no container has that name. */
-static enum dns_action respond_to_host_name(const struct lookup *s, struct dns_response *a)
+static enum dns_action respond_to_host_name(const struct lookup *s, struct dns_response *resp)
 {
 	static const uint16_t types[] = { DNS_A, DNS_AAAA };
 	const struct zone_entry *entry;
@@ -360,7 +360,7 @@ static enum dns_action respond_to_host_name(const struct lookup *s, struct dns_r
 		return DNS_FORWARD;
 	for (size_t i = 0; s->q->class == DNS_IN && i < ARRAY_SIZE(types); i++)
 		if (ip_is_set(&entry->host[i]) && (s->q->type == types[i] || s->q->type == DNS_ANY))
-			(void)dns_response_add_ip(a, &entry->host[i]);
+			(void)dns_response_add_ip(resp, &entry->host[i]);
 
 	return find_route(s, NULL) ? DNS_FORWARD_WITH_FALLBACK : DNS_RESPOND;
 }
@@ -372,7 +372,7 @@ static void lookup_name_in_client_networks(struct lookup *s)
 			lookup_name_in_network(s, &s->view->nets[i]);
 }
 
-static enum dns_action respond_to_name_query(struct lookup *s, struct dns_response *a)
+static enum dns_action respond_to_name_query(struct lookup *s, struct dns_response *resp)
 {
 	const char *linked = resolve_link_alias(s);
 	size_t first;
@@ -387,14 +387,14 @@ static enum dns_action respond_to_name_query(struct lookup *s, struct dns_respon
 	if (s->is_derived)
 		lookup_name_in_client_networks(s);
 	if (!s->is_known && !s->is_inside)
-		return respond_to_host_name(s, a);
+		return respond_to_host_name(s, resp);
 	if (is_public_dns_record(s) && find_route(s, NULL))
 		return DNS_FORWARD;
 	first = next_dns_answer_rotation(s);
 	if (!s->is_known)
-		a->packet[3] |= DNS_NXDOMAIN;
+		resp->packet[3] |= DNS_NXDOMAIN;
 	for (size_t i = 0; i < s->n; i++)
-		if (!dns_response_add_ip(a, &s->addrs[(first + i) % s->n]))
+		if (!dns_response_add_ip(resp, &s->addrs[(first + i) % s->n]))
 			break;
 
 	return DNS_RESPOND;
@@ -416,7 +416,7 @@ enum dns_action dns_respond_and_route(const struct dns_zone_view *view,
 	struct ip_addr addrs[MAX_ADDRESSES]; /* too large to zero for each query */
 	struct lookup s = { .view = view, .addrs = addrs };
 	enum dns_action kind;
-	struct dns_response a;
+	struct dns_response resp;
 	struct dns_query q;
 	struct ip_addr ip;
 	int r = dns_parse_query(packet, len, &q);
@@ -428,26 +428,26 @@ enum dns_action dns_respond_and_route(const struct dns_zone_view *view,
 	if (!s.client)
 		return DNS_DROP;
 	if (r < 0) {
-		dns_response_begin(&a, ret, DNS_UDP_SIZE, packet, NULL,
+		dns_response_begin(&resp, ret, DNS_UDP_SIZE, packet, NULL,
 				   r == -EINVAL ? DNS_FORMERR : DNS_NOTIMP);
-		*ret_len = dns_response_finish(&a);
+		*ret_len = dns_response_finish(&resp);
 		return DNS_RESPOND;
 	}
 	s.q = &q;
-	dns_response_begin(&a, ret, client->by_tcp ? DNS_SIZE : q.room, packet, &q,
+	dns_response_begin(&resp, ret, client->by_tcp ? DNS_SIZE : q.max_response, packet, &q,
 			   q.edns_version > 0 ? DNS_BADVERS : DNS_OK);
 	if (q.edns_version > 0) {
-		*ret_len = dns_response_finish(&a);
+		*ret_len = dns_response_finish(&resp);
 		return DNS_RESPOND;
 	}
-	kind = dns_parse_reverse_name(q.name, &ip) ? respond_to_reverse_query(&s, &ip, &a)
-						   : respond_to_name_query(&s, &a);
+	kind = dns_parse_reverse_name(q.name, &ip) ? respond_to_reverse_query(&s, &ip, &resp)
+						   : respond_to_name_query(&s, &resp);
 	if (kind != DNS_RESPOND && !find_route(&s, route)) {
-		a.packet[3] |= DNS_NXDOMAIN;
+		resp.packet[3] |= DNS_NXDOMAIN;
 		kind = DNS_RESPOND;
 	}
 	if (kind != DNS_FORWARD)
-		*ret_len = dns_response_finish(&a);
+		*ret_len = dns_response_finish(&resp);
 
 	return kind;
 }

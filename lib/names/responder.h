@@ -36,7 +36,7 @@ struct dns_zone_view {
 	const struct dns_zone *nets;
 	size_t n;
 	/* Whether an attachment's container still exists. */
-	bool (*lives)(const struct zone_entry *entry, void *data);
+	bool (*is_alive)(const struct zone_entry *entry, void *data);
 	void *data;
 	/*
 	 * ANSWER_ROTATIONS round-robin counters, zero at first, which dns_respond() advances.

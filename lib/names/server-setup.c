@@ -88,7 +88,7 @@ static int ensure_dns_server(const struct dns_server_host *host, int family, str
 		return r;
 	rules = select_dns_ruleset(direct);
 	r = ruleset_probe_installed(host->nft, rules, &view, e);
-	return r < 0 || view.stands ? r : ruleset_ensure(host->nft, rules, e);
+	return r < 0 || view.installed ? r : ruleset_ensure(host->nft, rules, e);
 }
 
 int dns_server_ensure(int family, const struct dns_server_host *host, struct err *e)

@@ -154,7 +154,7 @@ static int zone_edit_commit(struct edit *edit, const char *path)
 struct zone_change {
 	const char *domain;		/* NULL: unchanged */
 	const struct zone_entry *entry; /* to add, or NULL */
-	bool (*goes)(const char *key, const void *data);
+	bool (*should_remove)(const char *key, const void *data);
 	const void *data;
 };
 
@@ -206,7 +206,7 @@ static int edit_zone_in_place(const char *path, char *text, const struct zone_ch
 		end = *line == '\n' ? line + strspn(line, "\n") - 1 : strchr(line, '\n');
 		*end = '\0';
 		if (*line && *line != '\n' && !is_zone_tombstone_line(line)) {
-			if (c->goes(line, c->data))
+			if (c->should_remove(line, c->data))
 				zone_edit_remove_line(&edit, line);
 			else
 				has_local |= !is_remote_container_line(line);
@@ -251,7 +251,7 @@ static int apply_zone_change_locked(const char *dir, const char *path, const str
 	else
 		fprintf(f, "%s\n", line);
 	while ((line = strsep(&rest, "\n"))) {
-		if (!*line || is_zone_tombstone_line(line) || c->goes(line, c->data))
+		if (!*line || is_zone_tombstone_line(line) || c->should_remove(line, c->data))
 			continue;
 		fprintf(f, "%s\n", line);
 		has_local |= !is_remote_container_line(line);
@@ -297,9 +297,10 @@ static bool has_attachment_key(const char *key, const void *data)
 int zone_put_entry(const char *dir, const char *network, const char *domain,
 		   const struct zone_entry *entry, struct err *e)
 {
-	const struct zone_change c = {
-		.domain = domain, .entry = entry, .goes = has_attachment_key, .data = entry->key
-	};
+	const struct zone_change c = { .domain = domain,
+				       .entry = entry,
+				       .should_remove = has_attachment_key,
+				       .data = entry->key };
 
 	return apply_zone_change(dir, network, &c, NULL, e);
 }
@@ -308,7 +309,7 @@ int zone_remove_entries(const char *dir, const char *network,
 			bool (*goes)(const char *key, const void *data), const void *data,
 			bool *ret_last, struct err *e)
 {
-	const struct zone_change c = { .goes = goes, .data = data };
+	const struct zone_change c = { .should_remove = goes, .data = data };
 
 	return apply_zone_change(dir, network, &c, ret_last, e);
 }

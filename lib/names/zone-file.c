@@ -204,9 +204,10 @@ struct list_pool {
 /* Return: @piece, which zone_clear() will free. */
 static void *track_zone_allocation(struct dns_zone *net, void *piece)
 {
-	net->pieces = xreallocarray(net->pieces, net->n_pieces + 1, sizeof(*net->pieces));
+	net->allocations =
+		xreallocarray(net->allocations, net->n_allocations + 1, sizeof(*net->allocations));
 
-	return net->pieces[net->n_pieces++] = piece;
+	return net->allocations[net->n_allocations++] = piece;
 }
 
 /* Allocated separately, because few containers have link aliases. */
@@ -493,9 +494,9 @@ int zone_read_changes(const char *dir, struct dns_zone *net)
 
 void zone_clear(struct dns_zone *net)
 {
-	for (size_t i = 0; i < net->n_pieces; i++)
-		free(net->pieces[i]);
-	free(net->pieces);
+	for (size_t i = 0; i < net->n_allocations; i++)
+		free(net->allocations[i]);
+	free(net->allocations);
 	free(net->entries);
 	free(net->heads);
 	free(net->keys);

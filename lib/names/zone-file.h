@@ -94,12 +94,12 @@ struct dns_zone {
 	size_t n_heads; /* a power of two */
 	struct names_key *keys;
 	size_t n_keys;
-	bool has_draining; /* some entry is or was draining */
-	bool has_listed;   /* some entry has or had @listed */
-	ino_t ino;	   /* of the file */
-	size_t len;	   /* bytes of the file read so far */
-	void **pieces;	   /* allocations that hold the entries' strings and lists */
-	size_t n_pieces;
+	bool has_draining;  /* some entry is or was draining */
+	bool has_listed;    /* some entry has or had @listed */
+	ino_t ino;	    /* of the file */
+	size_t len;	    /* bytes of the file read so far */
+	void **allocations; /* allocations that hold the entries' strings and lists */
+	size_t n_allocations;
 };
 
 /**

@@ -193,7 +193,7 @@ static json_t *format_bridge_plugin(const struct network *net, const struct driv
 				   "ipMasq", o->masquerade, "ipMasqBackend", "heddle",
 				   "hairpinMode", true, "capabilities", "ips", true, "mac", true,
 				   "ipam", format_ipam_config(net, leases));
-	const char *policy = "isolated", *unpublished = o->reached ? "open" : NULL;
+	const char *policy = "isolated", *unpublished = o->unpublished_reachable ? "open" : NULL;
 
 	if (!plugin)
 		return NULL;
@@ -221,7 +221,7 @@ static json_t *format_bridge_plugin(const struct network *net, const struct driv
 	if (o->icc)
 		policy = o->isolate ? "same-bridge" : "open";
 	/* The other policies already block unpublished ports. */
-	if (!o->reached && strcmp(policy, "open") == 0)
+	if (!o->unpublished_reachable && strcmp(policy, "open") == 0)
 		unpublished = "closed";
 	add_builtin_chained_plugins(plugin, o,
 				    json_pack("{s:s, s:o*, s:o*, s:o*, s:s*}", "ingressPolicy",

@@ -55,18 +55,18 @@ struct driver_options {
 	bool routed4, routed6;		    /* route this family without NAT, published ports too */
 	bool bridge_address;		    /* the bridge holds the gateway address */
 	bool link_local;		    /* keep link-local addresses even without IPv6 */
-	bool reached;			    /* unpublished ports are reachable from outside */
+	bool unpublished_reachable;	    /* unpublished ports are reachable from outside */
 	uint32_t vni;			    /* overlay VNI; 0: not given */
 	bool multicast;			    /* the overlay forwards multicast between hosts */
-	bool pin;			    /* anti-spoofing on an overlay */
+	bool antispoof;			    /* anti-spoofing on an overlay */
 	bool encrypted;			    /* encrypt overlay traffic between hosts */
 	const char *allow_egress, *allow_ingress; /* allow-options.h; NULL: no list */
 	bool allow_audit;
 	/* Options of the Docker network driver. */
 	const char *cluster_network; /* the heddle network to join; NULL: not given */
-	bool spans;		     /* scope=swarm */
+	bool is_swarm_scope;	     /* scope=swarm */
 	bool internal;		     /* com.docker.network.internal */
-	bool maps;		     /* heddle, not dockerd, publishes the ports */
+	bool maps_ports;	     /* heddle, not dockerd, publishes the ports */
 	enum list_exposed list_exposed;
 };
 

@@ -17,7 +17,8 @@ static bool supports_antispoof(const struct network *net, const char *type)
 	struct driver_options o = { 0 };
 
 	return strcmp(type, "bridge") == 0 || strcmp(type, "macvlan") == 0 ||
-	       (strcmp(type, "overlay") == 0 && driver_options_parse(net, &o, NULL) == 0 && o.pin);
+	       (strcmp(type, "overlay") == 0 && driver_options_parse(net, &o, NULL) == 0 &&
+		o.antispoof);
 }
 
 /*

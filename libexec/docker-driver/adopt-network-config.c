@@ -193,10 +193,11 @@ static bool network_awaits_rename(const struct network *net)
  * The new file is written first and the old one removed last, so an interrupted rename can be
  * repeated.
  */
-static int rename_network(const struct network_remover *m, const struct network *old, struct err *e)
+static int rename_network(const struct network_remover *remover, const struct network *old,
+			  struct err *e)
 {
 	const struct network *there =
-		store_network_by_name(&m->store, ownership_get_network_alias(old));
+		store_network_by_name(&remover->store, ownership_get_network_alias(old));
 	struct network net = *old; /* a shallow copy; the fields below are replaced */
 	int r;
 
@@ -208,13 +209,13 @@ static int rename_network(const struct network_remover *m, const struct network 
 	net.conf = json_deep_copy(old->conf);
 	json_object_set_new(net.conf, "name", json_string(net.name));
 	network_id(net.name, net.id);
-	r = hook_users_rename_network(m->env, old->name, net.name, e);
+	r = hook_users_rename_network(remover->env, old->name, net.name, e);
 	if (r == 0 && !there) {
 		ownership_set_network_alias(&net, old->name);
-		r = store_add_network(m->env, &net, e);
+		r = store_add_network(remover->env, &net, e);
 	}
-	if (r == 0 && (r = docker_ids_rename_network(m->env, old->name, net.name, e)) == 0 &&
-	    (r = network_remover_remove(m, old, e)) == 0)
+	if (r == 0 && (r = docker_ids_rename_network(remover->env, old->name, net.name, e)) == 0 &&
+	    (r = network_remover_remove(remover, old, e)) == 0)
 		r = network_ensure_bridge(&net, false, e);
 	free(net.name);
 	free(net.file);
@@ -240,17 +241,17 @@ static bool has_pending_rename(const struct driver *d)
 static int rename_unused_networks(const void *driver)
 {
 	const struct driver *d = driver;
-	AUTO(network_remover_close) struct network_remover m = NETWORK_REMOVER_CLOSED;
+	AUTO(network_remover_close) struct network_remover remover = NETWORK_REMOVER_CLOSED;
 	struct err e = { 0 };
 
-	if (network_remover_open(&m, d->env, NULL) < 0)
+	if (network_remover_open(&remover, d->env, NULL) < 0)
 		return 0;
-	for (size_t i = 0; i < m.store.n; i++) {
-		const struct network *net = &m.store.networks[i];
+	for (size_t i = 0; i < remover.store.n; i++) {
+		const struct network *net = &remover.store.networks[i];
 
 		if (network_awaits_rename(net) &&
-		    !inventory_find_endpoint_in_use(&m.usage, net->name) &&
-		    rename_network(&m, net, &e) < 0)
+		    !inventory_find_endpoint_in_use(&remover.inventory, net->name) &&
+		    rename_network(&remover, net, &e) < 0)
 			fprintf(stderr, "cannot rename network %s to %s: %s\n", net->name,
 				ownership_get_network_alias(net), e.msg);
 	}

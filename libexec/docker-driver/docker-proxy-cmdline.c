@@ -106,7 +106,7 @@ size_t docker_proxy_find_ports(const json_t *addresses, int after, struct publis
 	const bool has_wrapped = last < after;
 	AUTO_DIR DIR *dir = opendir("/proc");
 	const struct dirent *entry;
-	size_t n = 0, room = 0;
+	size_t n = 0, capacity = 0;
 	int dockerd = 0;
 	char args[1024];
 
@@ -131,7 +131,7 @@ size_t docker_proxy_find_ports(const json_t *addresses, int after, struct publis
 		if (!json_array_has_string(addresses,
 					   find_cmdline_option(args, len, "-container-ip")))
 			continue;
-		*ret = array_grow(*ret, n, &room, sizeof(**ret));
+		*ret = array_grow(*ret, n, &capacity, sizeof(**ret));
 		n += docker_proxy_parse_port(find_cmdline_option(args, len, "-proto"),
 					     find_cmdline_option(args, len, "-host-ip"),
 					     find_cmdline_option(args, len, "-host-port"),

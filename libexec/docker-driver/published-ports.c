@@ -37,14 +37,14 @@
 static size_t read_inspected_ports(const json_t *container, struct publish_port **ret)
 {
 	const json_t *settings = json_object_get(container, "NetworkSettings"), *bindings, *b;
-	size_t i, n = 0, room = 0;
+	size_t i, n = 0, capacity = 0;
 	const char *key; /* "80/tcp" */
 
 	json_object_foreach(json_object_get(settings, "Ports"), key, bindings)
 		json_array_foreach(bindings, i, b) {
 			const char *slash = strchr(key, '/');
 
-			*ret = array_grow(*ret, n, &room, sizeof(**ret));
+			*ret = array_grow(*ret, n, &capacity, sizeof(**ret));
 			n += docker_proxy_parse_port(slash ? slash + 1 : "", json_text(b, "HostIp"),
 						     json_text(b, "HostPort"), key, &(*ret)[n]);
 		}

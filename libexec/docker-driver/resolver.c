@@ -119,14 +119,14 @@ static int connect_upstream(const struct lookup_verdict *v, int type)
 /* Return: the length of the SERVFAIL response in @ret; 0 if @packet is not a query. */
 static size_t make_servfail(const uint8_t *packet, size_t len, uint8_t *ret)
 {
-	struct dns_response a;
+	struct dns_response resp;
 	struct dns_query q;
 
 	if (dns_parse_query(packet, len, &q) < 0)
 		return 0;
-	dns_response_begin(&a, ret, DNS_UDP_SIZE, packet, &q, DNS_SERVFAIL);
+	dns_response_begin(&resp, ret, DNS_UDP_SIZE, packet, &q, DNS_SERVFAIL);
 
-	return dns_response_finish(&a);
+	return dns_response_finish(&resp);
 }
 
 static int choose_forward_timeout_ms(const struct lookup_verdict *v)

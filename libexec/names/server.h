@@ -168,7 +168,7 @@ struct dns_zones {
 	struct dns_zone *nets;
 	size_t n;
 	ev_io watch;
-	ev_timer again;		       /* reloads all files */
+	ev_timer reload_timer;	       /* reloads all files */
 	bool is_incomplete;	       /* the last reload failed for some file */
 	void (*on_change)(void *data); /* called before any later query; or NULL */
 	void *data;
@@ -234,7 +234,7 @@ struct tcp {
 	struct dns_zones *zones;
 	struct forwarder *forwarder;
 	ev_io io[2];		 /* IPv4, IPv6 */
-	ev_timer rest;		 /* resumes accepting after an error */
+	ev_timer accept_retry;	 /* resumes accepting after an error */
 	struct tcp_client *open; /* list of connections */
 };
 

@@ -134,14 +134,14 @@ static void finish_upstream_query(struct upstream_query *q, uint8_t *response, s
 
 size_t upstream_write_error_response(uint8_t *ret, const uint8_t *packet, size_t len, int code)
 {
-	struct dns_response a;
+	struct dns_response resp;
 	struct dns_query q;
 
 	if (dns_parse_query(packet, len, &q) < 0)
 		return 0;
-	dns_response_begin(&a, ret, DNS_UDP_SIZE, packet, &q, code);
+	dns_response_begin(&resp, ret, DNS_UDP_SIZE, packet, &q, code);
 
-	return dns_response_finish(&a);
+	return dns_response_finish(&resp);
 }
 
 static void on_upstream_query_timeout(struct ev_loop *, ev_timer *timer, int)

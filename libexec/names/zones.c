@@ -116,10 +116,10 @@ static void schedule_zone_reload(struct dns_zones *zones, const char *why)
 	if (!zones->is_incomplete)
 		syslog(LOG_WARNING, "%s: retrying every second", why);
 	zones->is_incomplete = true;
-	if (ev_is_active(&zones->again))
+	if (ev_is_active(&zones->reload_timer))
 		return;
-	ev_timer_set(&zones->again, RETRY_S, 0.);
-	ev_timer_start(zones->loop, &zones->again);
+	ev_timer_set(&zones->reload_timer, RETRY_S, 0.);
+	ev_timer_start(zones->loop, &zones->reload_timer);
 }
 
 /* If a file cannot be read, its known names stay; if it is gone, they are removed. */
@@ -228,8 +228,8 @@ int zones_load_and_watch(struct dns_zones *zones, struct ev_loop *loop, struct e
 	    inotify_add_watch(fd, zones->dir, IN_MOVED_TO | IN_DELETE | IN_MODIFY | IN_ONLYDIR) < 0)
 		return err_sys(e, errno, "watch %s", zones->dir);
 	zones->loop = loop;
-	ev_init(&zones->again, on_zone_reload_timer);
-	zones->again.data = zones;
+	ev_init(&zones->reload_timer, on_zone_reload_timer);
+	zones->reload_timer.data = zones;
 	r = zones_reload_files(zones);
 	if (r < 0)
 		return err_sys(e, -r, "read %s", zones->dir);
@@ -321,7 +321,7 @@ enum dns_action zones_answer_dns_query(struct dns_zones *zones, const struct ip_
 	const size_t n = append_podman_networks(zones);
 	const struct dns_zone_view view = { .nets = zones->nets,
 					    .n = n,
-					    .lives = is_container_alive,
+					    .is_alive = is_container_alive,
 					    .data = zones,
 					    .rotation = zones->rotation };
 	enum dns_action action;

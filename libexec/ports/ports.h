@@ -156,7 +156,7 @@ struct generations {
 /* In the environment of a new program: the channel to the previous worker. */
 #define HANDOVER_VARIABLE "HEDDLE_PORTS_HANDOVER"
 
-struct keeper {
+struct ports_keeper {
 	struct rules rules;
 	struct nl *route;
 	int locks[2];  /* PUBLISH_RELAYS_CURRENT, PUBLISH_RELAYS; -1: not held */
@@ -178,18 +178,18 @@ struct keeper {
 };
 
 /* Return: 1; 0 if another process has the lock after @wait_ms; or a negative errno. */
-int keeper_acquire_locks(struct keeper *k, int wait_ms);
-void keeper_release_locks(struct keeper *k);
+int keeper_acquire_locks(struct ports_keeper *k, int wait_ms);
+void keeper_release_locks(struct ports_keeper *k);
 /*
  * Fork the worker, which takes over @s, and wait until it is ready.  @private_fd: closed in the
  * worker, or -1.  Return: 0 or a negative errno.
  */
-int keeper_start_worker(struct keeper *k, struct sockets *s, int private_fd, struct err *e);
+int keeper_start_worker(struct ports_keeper *k, struct sockets *s, int private_fd, struct err *e);
 /*
  * Run the event loop.  Exits with 0 when no port is published any more, and with 1 if the worker
  * dies.
  */
-_Noreturn void keeper_run_event_loop(struct keeper *k);
+_Noreturn void keeper_run_event_loop(struct ports_keeper *k);
 
 /* ---- relay-worker.c ------------------------------------------------------------------------------ */
 

@@ -34,7 +34,7 @@
 
 /* ---- locks --------------------------------------------------------------------------------- */
 
-void keeper_release_locks(struct keeper *k)
+void keeper_release_locks(struct ports_keeper *k)
 {
 	for (size_t i = ARRAY_SIZE(k->locks); i-- > 0;) {
 		if (k->locks[i] >= 0)
@@ -43,7 +43,7 @@ void keeper_release_locks(struct keeper *k)
 	}
 }
 
-int keeper_acquire_locks(struct keeper *k, int wait_ms)
+int keeper_acquire_locks(struct ports_keeper *k, int wait_ms)
 {
 	int r = 0;
 
@@ -61,14 +61,14 @@ int keeper_acquire_locks(struct keeper *k, int wait_ms)
 
 /* ---- ruleset changes ------------------------------------------------------- */
 
-static void record_forward_filter_scan(struct keeper *k, enum forward_filter was_filtered)
+static void record_forward_filter_scan(struct ports_keeper *k, enum forward_filter was_filtered)
 {
 	k->rules_changed = false;
 	k->searched = ev_now(EV_DEFAULT);
 	k->generations->ruleset += k->rules.filtered != was_filtered;
 }
 
-static void scan_forward_filter(struct keeper *k)
+static void scan_forward_filter(struct ports_keeper *k)
 {
 	const enum forward_filter was_filtered = k->rules.filtered;
 
@@ -94,7 +94,7 @@ static void note_ruleset_change(const struct nlmsghdr *nlh, void *data)
 {
 	const int type = NFNL_MSG_TYPE(nlh->nlmsg_type);
 	const bool is_element = type == NFT_MSG_NEWSETELEM || type == NFT_MSG_DELSETELEM;
-	struct keeper *k = data;
+	struct ports_keeper *k = data;
 
 	if (type == NFT_MSG_NEWGEN)
 		return;
@@ -106,7 +106,7 @@ static void note_ruleset_change(const struct nlmsghdr *nlh, void *data)
 }
 
 /* Without a relayed port nothing is restored: the administrator may have deleted the table. */
-static void follow_published_ports(struct keeper *k)
+static void follow_published_ports(struct ports_keeper *k)
 {
 	struct err e;
 
@@ -121,7 +121,7 @@ static void follow_published_ports(struct keeper *k)
 		syslog(LOG_WARNING, "%s", e.msg);
 }
 
-static void read_nftables_events(struct keeper *k)
+static void read_nftables_events(struct ports_keeper *k)
 {
 	const int r = nl_drain_events(k->monitor, note_ruleset_change, k);
 
@@ -158,7 +158,7 @@ static void on_plugin_waiting(struct ev_loop *, ev_io *io, int)
 
 static void on_filter_scan_timer(struct ev_loop *, ev_timer *timer, int)
 {
-	struct keeper *k = timer->data;
+	struct ports_keeper *k = timer->data;
 
 	if (k->rules_changed)
 		scan_forward_filter(k);
@@ -172,7 +172,7 @@ static bool is_ip_sockaddr(const union address *a)
 }
 
 /* Set @id->to; for MESSAGE_RECHECK, only test it.  Return: 0 or a negative errno. */
-static int find_flow_container_address(struct keeper *k, uint32_t kind, struct flow_id *id)
+static int find_flow_container_address(struct ports_keeper *k, uint32_t kind, struct flow_id *id)
 {
 	struct relay_client c = { .proto = id->proto,
 				  .outside = id->outside,
@@ -185,7 +185,7 @@ static int find_flow_container_address(struct keeper *k, uint32_t kind, struct f
 	    (id->proto != IPPROTO_TCP && id->proto != IPPROTO_UDP))
 		return -EINVAL;
 	c.from = ip_from_sockaddr(&id->client, NULL);
-	c.asked = ip_from_sockaddr(&id->original_dst, &c.port);
+	c.target = ip_from_sockaddr(&id->original_dst, &c.port);
 	/* A rule that was committed before this client arrived must apply to it. */
 	if (c.outside) {
 		read_nftables_events(k);
@@ -231,7 +231,7 @@ static int connect_to_container(const struct flow_id *id)
 }
 
 /* The sk_lookup program cannot tell such clients from those of a published port, but the rules can. */
-static int leave_redirected_clients_alone(struct keeper *k)
+static int leave_redirected_clients_alone(struct ports_keeper *k)
 {
 	if (!k->rules.keeps_tproxy)
 		syslog(LOG_NOTICE, "using tproxy from now on: another tool's DNAT rule leads to a "
@@ -244,7 +244,7 @@ static int leave_redirected_clients_alone(struct keeper *k)
 
 static void on_worker_request(struct ev_loop *, ev_io *io, int)
 {
-	struct keeper *k = io->data;
+	struct ports_keeper *k = io->data;
 	struct message m;
 	int r = channel_receive_message(k->channel, &m);
 
@@ -269,7 +269,7 @@ static void on_worker_request(struct ev_loop *, ev_io *io, int)
  * No race with ADD: a plugin publishes a port and then tests the lock, so either its port is seen
  * here or it starts a new relay.
  */
-static void exit_if_no_published_ports(struct keeper *k)
+static void exit_if_no_published_ports(struct ports_keeper *k)
 {
 	relay_rules_remove(&k->rules);
 	keeper_release_locks(k);
@@ -277,7 +277,7 @@ static void exit_if_no_published_ports(struct keeper *k)
 		_exit(0);
 }
 
-static void reconcile_port_relay(struct keeper *k)
+static void reconcile_port_relay(struct ports_keeper *k)
 {
 	const enum forward_filter was_filtered = k->rules.filtered;
 	struct err e;
@@ -310,7 +310,7 @@ static bool is_binary_unlinked(void)
 }
 
 /* After an upgrade has replaced the program's file, the new one takes over all connections. */
-static void reexec_if_binary_replaced(struct keeper *k)
+static void reexec_if_binary_replaced(struct ports_keeper *k)
 {
 	const char *path = k->binary_path;
 	char number[16];
@@ -348,7 +348,7 @@ static void on_route_localnet_change(struct ev_loop *, ev_io *io, int)
 
 /* ---- the process --------------------------------------------------------------------------- */
 
-int keeper_start_worker(struct keeper *k, struct sockets *s, int private_fd, struct err *e)
+int keeper_start_worker(struct ports_keeper *k, struct sockets *s, int private_fd, struct err *e)
 {
 	struct message ready;
 	int pair[2], r;
@@ -402,7 +402,7 @@ static void drop_capabilities(void)
 		syslog(LOG_WARNING, "cannot drop capabilities: %m");
 }
 
-static void start_read_watcher(struct keeper *k, ev_io *io,
+static void start_read_watcher(struct ports_keeper *k, ev_io *io,
 			       void (*cb)(struct ev_loop *, ev_io *, int), int fd)
 {
 	ev_io_init(io, cb, fd, EV_READ);
@@ -411,7 +411,7 @@ static void start_read_watcher(struct keeper *k, ev_io *io,
 		ev_io_start(EV_DEFAULT, io);
 }
 
-void keeper_run_event_loop(struct keeper *k)
+void keeper_run_event_loop(struct ports_keeper *k)
 {
 	if (!ev_default_loop(EVFLAG_AUTO))
 		_exit(1);

@@ -28,7 +28,7 @@
 
 struct listing {
 	struct published_link *links;
-	size_t n, room;
+	size_t n, capacity;
 	bool alive; /* a container has its interface on this host */
 };
 
@@ -51,7 +51,7 @@ static int record_published_port_owner(const struct nft_elem *elem, void *data)
 	l->alive = l->alive || liveness_check(&query, NULL) != LIVENESS_DEAD;
 	if (find_link_by_name(l->links, l->n, name))
 		return 0;
-	l->links = array_grow(l->links, l->n, &l->room, sizeof(*l->links));
+	l->links = array_grow(l->links, l->n, &l->capacity, sizeof(*l->links));
 	l->links[l->n] = (struct published_link){ .routed = false };
 	memcpy(l->links[l->n++].name, name, IFNAMSIZ - 1);
 

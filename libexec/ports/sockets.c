@@ -99,7 +99,7 @@ void relay_sockets_inherit(struct sockets *s, int channel)
 {
 	const struct timeval wait = { .tv_sec = HANDOVER_WAIT_S };
 	struct message m;
-	size_t room = 0;
+	size_t capacity = 0;
 
 	*s = (struct sockets){ .raw = { -1, -1 } };
 	for (int i = 0; i < N_LISTENERS; i++)
@@ -108,7 +108,7 @@ void relay_sockets_inherit(struct sockets *s, int channel)
 		return;
 	while (channel_receive_message(channel, &m) == 0) {
 		if (m.kind == MESSAGE_FLOW && m.fds[0] >= 0) {
-			s->flows = array_grow(s->flows, s->n_flows, &room, sizeof(*s->flows));
+			s->flows = array_grow(s->flows, s->n_flows, &capacity, sizeof(*s->flows));
 			s->flows[s->n_flows++] = m;
 			continue;
 		}

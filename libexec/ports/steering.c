@@ -112,7 +112,7 @@ static int compare_keys(const void *a, const void *b)
 
 static void append_key(struct map_keys *keys, const struct map_key *key)
 {
-	keys->list = array_grow(keys->list, keys->n, &keys->room, sizeof(*keys->list));
+	keys->list = array_grow(keys->list, keys->n, &keys->capacity, sizeof(*keys->list));
 	keys->list[keys->n++] = *key;
 }
 

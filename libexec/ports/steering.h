@@ -24,7 +24,7 @@ struct nlmsghdr;
 /* The keys that one of the maps has, sorted. */
 struct map_keys {
 	struct map_key *list;
-	size_t n, room;
+	size_t n, capacity;
 };
 
 struct steering {

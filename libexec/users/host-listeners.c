@@ -80,11 +80,11 @@ int mark_ports_with_listeners(struct listened_port *ports, size_t n, struct err 
 	for (size_t i = 0; i < n; i++) {
 		uint32_t *first = &s->first[ports[i].port->host_port];
 
-		ports[i].own = ports[i].other = ports[i].again = false;
+		ports[i].own = ports[i].other = ports[i].is_duplicate = false;
 		for (uint32_t k = *first; k > 0; k = ports[k - 1].next)
-			ports[i].again |= ports[k - 1].uid == ports[i].uid &&
-					  portmappings_compare_host_side(ports[k - 1].port,
-									 ports[i].port) == 0;
+			ports[i].is_duplicate |= ports[k - 1].uid == ports[i].uid &&
+						 portmappings_compare_host_side(ports[k - 1].port,
+										ports[i].port) == 0;
 		ports[i].next = *first;
 		*first = (uint32_t)i + 1;
 	}

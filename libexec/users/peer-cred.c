@@ -34,17 +34,17 @@ void caller_clear(struct caller *c)
 
 static int load_user_groups(struct caller *c, gid_t first, struct err *e)
 {
-	int room = 64, n;
+	int capacity = 64, n;
 
 	do {
-		c->groups = xreallocarray(c->groups, (size_t)room, sizeof(*c->groups));
-		n = room;
+		c->groups = xreallocarray(c->groups, (size_t)capacity, sizeof(*c->groups));
+		n = capacity;
 		if (getgrouplist(c->name, first, c->groups, &n) >= 0) {
 			c->n_groups = n;
 			return 0;
 		}
-		room *= 2;
-	} while (room <= GROUPS_LIMIT);
+		capacity *= 2;
+	} while (capacity <= GROUPS_LIMIT);
 
 	return err_msg(e, E2BIG, "%s is in more than %d groups", c->name, GROUPS_LIMIT);
 }

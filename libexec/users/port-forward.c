@@ -49,7 +49,7 @@ struct forward {
 
 struct forward_list {
 	struct forward **v;
-	size_t n, room;
+	size_t n, capacity;
 };
 
 static void port_forward_list_clear(struct forward_list *all)
@@ -71,7 +71,7 @@ static struct forward *port_forward_list_add(struct forward_list *all, const str
 	l->p.ifname = l->gateway_ifname;
 	l->p.ports = l->ports;
 	l->p.n_ports = 0;
-	all->v = array_grow(all->v, all->n, &all->room, sizeof(struct forward *));
+	all->v = array_grow(all->v, all->n, &all->capacity, sizeof(struct forward *));
 	all->v[all->n++] = l;
 
 	return l;
@@ -149,7 +149,7 @@ static int select_ports_with_listener(const struct forward_list *all, struct for
 		struct forward *l = NULL;
 
 		for (size_t k = 0; k < all->v[i]->p.n_ports; k++, n++) {
-			if (!ports[n].own || ports[n].other || ports[n].again)
+			if (!ports[n].own || ports[n].other || ports[n].is_duplicate)
 				continue;
 			if (!l)
 				l = port_forward_list_add(ret, all->v[i], all->v[i]->p.n_ports);

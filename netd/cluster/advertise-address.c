@@ -181,7 +181,7 @@ int cluster_listen_and_pick_address(struct cluster *c, struct err *e)
 	if (tunnel) {
 		at.ip = tunnel_address_of_node(&c->d->self.identity.id);
 		/* This creates the interface before it returns. */
-		r = cluster_tunnel_start(c->trunk, e);
+		r = cluster_tunnel_start(c->tunnel, e);
 		if (r == 0)
 			r = sockets_add_listener(c->port, &at, e);
 	} else {
@@ -189,7 +189,7 @@ int cluster_listen_and_pick_address(struct cluster *c, struct err *e)
 	}
 	if (r < 0)
 		return r;
-	preauth_set_tunnel_flag(c->door, tunnel);
+	preauth_set_tunnel_flag(c->preauth, tunnel);
 	c->addr = at;
 	streams_set_source_address(c->streams, &at.ip);
 
@@ -225,7 +225,7 @@ static void reselect_advertise_address(struct cluster *c)
 		return;
 	}
 	cluster_save_advertise_address(c);
-	c->look = (struct reachability_check){ .at = MS_NEVER };
+	c->reachability = (struct reachability_check){ .at = MS_NEVER };
 	cluster_arm_reachability_check(c);
 	log_info("this node's address is %s now; it was %s", format_ip_and_port(&c->addr, new),
 		 format_ip_and_port(&was, old));
@@ -253,18 +253,19 @@ void cluster_adopt_first_join_address(struct cluster *c, const struct ip_addr *h
 
 void cluster_confirm_address_reachable(struct cluster *c, const struct ip_addr *here)
 {
-	if (!c->look.reached && ip_equal(here, &c->addr.ip))
-		c->look = (struct reachability_check){ .reached = true, .at = MS_NEVER };
+	if (!c->reachability.reached && ip_equal(here, &c->addr.ip))
+		c->reachability = (struct reachability_check){ .reached = true, .at = MS_NEVER };
 }
 
 void cluster_arm_reachability_check(struct cluster *c)
 {
-	struct reachability_check *l = &c->look;
+	struct reachability_check *check = &c->reachability;
 
-	if (l->reached || l->at != MS_NEVER || members_count(engine_members(c->engine)) == 1)
+	if (check->reached || check->at != MS_NEVER ||
+	    members_count(engine_members(c->engine)) == 1)
 		return;
-	l->wait = CHECK_FIRST_MS;
-	l->at = cluster_now_ms(c) + l->wait + randombytes_uniform(CHECK_FIRST_MS);
+	check->wait = CHECK_FIRST_MS;
+	check->at = cluster_now_ms(c) + check->wait + randombytes_uniform(CHECK_FIRST_MS);
 }
 
 /* Find the source address of the routes to members.  Return: whether all differ from ours. */
@@ -293,13 +294,13 @@ static bool source_address_to_members(const struct cluster *c, struct ip_addr *r
 
 void cluster_run_reachability_check(struct cluster *c, ms_t now)
 {
-	struct reachability_check *l = &c->look;
+	struct reachability_check *check = &c->reachability;
 	struct ip_addr ip;
 
-	if (now < l->at)
+	if (now < check->at)
 		return;
-	l->wait = l->wait < CHECK_MAX_MS ? 2 * l->wait : l->wait;
-	l->at = now + l->wait + randombytes_uniform(CHECK_FIRST_MS);
+	check->wait = check->wait < CHECK_MAX_MS ? 2 * check->wait : check->wait;
+	check->at = now + check->wait + randombytes_uniform(CHECK_FIRST_MS);
 	if (source_address_to_members(c, &ip))
 		switch_advertise_address(c, &ip);
 }
@@ -310,7 +311,7 @@ static void readvertise_on_underlay_change(void *ctx)
 {
 	struct cluster *c = ctx;
 
-	tunnel_on_underlay_change(c->trunk);
+	tunnel_on_underlay_change(c->tunnel);
 	if (c->engine)
 		reselect_advertise_address(c);
 	else if (c->retry_at != MS_NEVER)

@@ -31,19 +31,19 @@
 
 void boot_ready_start_waiting(struct cluster *c)
 {
-	c->arrival = (struct boot_readiness){ .since = cluster_now_ms(c),
-					      .link_at = MS_NEVER,
-					      .met_at = MS_NEVER,
-					      .look_at = cluster_now_ms(c) };
+	c->readiness = (struct boot_readiness){ .since = cluster_now_ms(c),
+						.link_reply_at = MS_NEVER,
+						.member_reply_at = MS_NEVER,
+						.check_at = cluster_now_ms(c) };
 }
 
 static void declare_boot_ready(struct cluster *c)
 {
-	c->arrival.done = true;
-	c->arrival.look_at = MS_NEVER;
+	c->readiness.done = true;
+	c->readiness.check_at = MS_NEVER;
 	for (size_t i = 0; c->engine && i < c->n_users; i++)
-		if (c->users[i].arrived)
-			c->users[i].arrived(c->users[i].ctx);
+		if (c->users[i].boot_ready)
+			c->users[i].boot_ready(c->users[i].ctx);
 	if (c->on_arrival)
 		c->on_arrival();
 	c->on_arrival = NULL;
@@ -59,35 +59,37 @@ void boot_ready_on_gossip_start(struct cluster *c, enum blocks_start how)
 /* Whether this node has caught up with the members that it can reach. */
 static bool has_caught_up_with_members(struct cluster *c, ms_t now)
 {
-	struct boot_readiness *a = &c->arrival;
+	struct boot_readiness *readiness = &c->readiness;
 
 	if (!blocks_has_recovery_reply(c->blocks))
 		return false;
-	if (a->met_at == MS_NEVER)
-		a->met_at = now;
+	if (readiness->member_reply_at == MS_NEVER)
+		readiness->member_reply_at = now;
 
-	return now - a->met_at >= CONVERGE_WAIT_MS ||
+	return now - readiness->member_reply_at >= CONVERGE_WAIT_MS ||
 	       (definitions_are_synced(c->definitions) &&
-		(blocks_recovery_is_done(c->blocks) || now - a->met_at >= MEMBER_WAIT_MS));
+		(blocks_recovery_is_done(c->blocks) ||
+		 now - readiness->member_reply_at >= MEMBER_WAIT_MS));
 }
 
 /* If no member has responded in time, trust the disk and continue alone.  Return: whether so. */
 static bool continue_alone_after_timeout(struct cluster *c, ms_t now)
 {
 	const struct ip_addr here = cluster_underlay_address(c);
-	struct boot_readiness *a = &c->arrival;
+	struct boot_readiness *readiness = &c->readiness;
 
 	if (blocks_has_recovery_reply(c->blocks))
 		return false;
-	if (a->link_at == MS_NEVER && link_has_live_neighbour(&here))
-		a->link_at = now;
-	if (a->link_at != MS_NEVER ? now - a->link_at < MEMBER_WAIT_MS
-				   : now - a->since < LINK_WAIT_MS)
+	if (readiness->link_reply_at == MS_NEVER && link_has_live_neighbour(&here))
+		readiness->link_reply_at = now;
+	if (readiness->link_reply_at != MS_NEVER ? now - readiness->link_reply_at < MEMBER_WAIT_MS
+						 : now - readiness->since < LINK_WAIT_MS)
 		return false;
 	log_warning("no other node answers%s: this node continues alone, with the address ranges "
 		    "that it already owns",
-		    a->link_at == MS_NEVER ? ", and no machine on this host's link answers either"
-					   : "");
+		    readiness->link_reply_at == MS_NEVER
+			    ? ", and no machine on this host's link answers either"
+			    : "");
 	(void)blocks_trust_stored_ledger(c->blocks, now);
 
 	return true;
@@ -95,23 +97,23 @@ static bool continue_alone_after_timeout(struct cluster *c, ms_t now)
 
 void boot_ready_declare_if_caught_up(struct cluster *c, ms_t now)
 {
-	struct boot_readiness *a = &c->arrival;
+	struct boot_readiness *readiness = &c->readiness;
 
-	if (a->done || now < a->look_at)
+	if (readiness->done || now < readiness->check_at)
 		return;
-	a->look_at = now + POLL_MS;
+	readiness->check_at = now + POLL_MS;
 	/*
 	 * There is no engine without an address, nor on a clone.  The host's other containers must
 	 * still start.
 	 */
 	if (c->engine ? has_caught_up_with_members(c, now) || continue_alone_after_timeout(c, now)
-		      : cluster_clone_original_address(c) || now - a->since >= LINK_WAIT_MS)
+		      : cluster_clone_original_address(c) || now - readiness->since >= LINK_WAIT_MS)
 		declare_boot_ready(c);
 }
 
 void cluster_call_when_boot_ready(struct cluster *c, void (*fn)(void))
 {
-	if (c->arrival.done)
+	if (c->readiness.done)
 		fn();
 	else
 		c->on_arrival = fn;
@@ -119,7 +121,7 @@ void cluster_call_when_boot_ready(struct cluster *c, void (*fn)(void))
 
 bool cluster_is_boot_ready(const struct cluster *c)
 {
-	return c->arrival.done;
+	return c->readiness.done;
 }
 
 /* ---- why this node cannot allocate addresses ------------------------------- */
@@ -143,16 +145,16 @@ const char *cluster_why_cannot_allocate_ips(struct cluster *c)
 	if (cluster_is_locked_out(c))
 		return "this node was forgotten, and a key rotation has locked it out of its "
 		       "cluster: run heddle cluster leave --force, and join again with a new token";
-	if (!c->engine || (c->arrival.done && blocks_can_alloc_address(c->blocks)))
+	if (!c->engine || (c->readiness.done && blocks_can_alloc_address(c->blocks)))
 		return NULL;
-	if (!c->arrival.done && c->arrival.link_at == MS_NEVER &&
+	if (!c->readiness.done && c->readiness.link_reply_at == MS_NEVER &&
 	    !blocks_has_recovery_reply(c->blocks)) {
 		snprintf(c->why, sizeof(c->why),
 			 "this host has just booted, and no machine on its link answers: check its "
 			 "cable and switch port (ip neigh); containers start when another node "
 			 "answers, or %d s after netd started",
 			 LINK_WAIT_MS / 1000);
-	} else if (!c->arrival.done) {
+	} else if (!c->readiness.done) {
 		snprintf(c->why, sizeof(c->why),
 			 "this host has just booted, and is catching up with the other nodes: "
 			 "containers start in a moment (heddle node ls)");

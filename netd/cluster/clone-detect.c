@@ -30,13 +30,13 @@
 static void on_clone_check_done(void *ctx, int r, const struct admit_result *, const struct err *e)
 {
 	struct cluster *c = ctx;
-	struct clone_check *y = &c->copy;
+	struct clone_check *check = &c->copy;
 	ms_t now = cluster_now_ms(c);
 
-	y->state = r < 0 && e->sys == EADDRINUSE ? CLONE_FOUND : CLONE_NONE;
-	if (y->state == CLONE_FOUND) {
-		y->first_at = y->first_at ? y->first_at : now;
-		y->found_at = now;
+	check->state = r < 0 && e->sys == EADDRINUSE ? CLONE_FOUND : CLONE_NONE;
+	if (check->state == CLONE_FOUND) {
+		check->first_at = check->first_at ? check->first_at : now;
+		check->found_at = now;
 	}
 	if (!c->engine && c->retry_at != MS_NEVER)
 		c->retry_at = now;
@@ -56,38 +56,39 @@ static int set_cloned_host_error(const struct cluster *c, const struct ip_addr *
 int cluster_detect_clone(struct cluster *c, const struct ip_addr *was,
 			 const struct node_addr *members, size_t n, struct err *e)
 {
-	struct clone_check *y = &c->copy;
+	struct clone_check *check = &c->copy;
 	ms_t now = cluster_now_ms(c);
-	bool is_held = y->found_at && y->found_at - y->first_at > MOVE_GRACE_MS &&
-		       now - y->found_at < HOLD_DOWN_MS;
+	bool is_held = check->found_at && check->found_at - check->first_at > MOVE_GRACE_MS &&
+		       now - check->found_at < HOLD_DOWN_MS;
 
-	if (y->state == CLONE_CHECKING && now >= y->until)
-		y->state = admit_refusal_errno(c->admit) == EADDRINUSE ? CLONE_FOUND : CLONE_NONE;
-	if (y->state == CLONE_NONE && !is_held) {
-		admit_cancel_join_request(c->admit);
-		*y = (struct clone_check){ .moved = true };
+	if (check->state == CLONE_CHECKING && now >= check->until)
+		check->state = admit_refusal_errno(c->handshaker) == EADDRINUSE ? CLONE_FOUND
+										: CLONE_NONE;
+	if (check->state == CLONE_NONE && !is_held) {
+		admit_cancel_join_request(c->handshaker);
+		*check = (struct clone_check){ .moved = true };
 		return 0;
 	}
-	if (y->state != CLONE_CHECKING && y->state != CLONE_UNKNOWN) {
-		y->state = CLONE_UNKNOWN; /* check again on the next retry */
+	if (check->state != CLONE_CHECKING && check->state != CLONE_UNKNOWN) {
+		check->state = CLONE_UNKNOWN; /* check again on the next retry */
 		return set_cloned_host_error(c, was, e);
 	}
-	if (y->state == CLONE_UNKNOWN &&
-	    admit_request_gossip_keys(c->admit, &c->d->self.ring, members, n, &c->addr.ip,
+	if (check->state == CLONE_UNKNOWN &&
+	    admit_request_gossip_keys(c->handshaker, &c->d->self.ring, members, n, &c->addr.ip,
 				      on_clone_check_done, e) == 0) {
-		y->state = CLONE_CHECKING;
-		y->until = now + CHECK_TIMEOUT_MS;
+		check->state = CLONE_CHECKING;
+		check->until = now + CHECK_TIMEOUT_MS;
 	}
 
-	return y->found_at ? set_cloned_host_error(c, was, e)
-			   : err_msg(e, EAGAIN,
-				     "this host's address has changed: asking the other nodes "
-				     "whether an earlier host with this node's key still runs");
+	return check->found_at ? set_cloned_host_error(c, was, e)
+			       : err_msg(e, EAGAIN,
+					 "this host's address has changed: asking the other nodes "
+					 "whether an earlier host with this node's key still runs");
 }
 
 const struct ip_addr *cluster_clone_original_address(const struct cluster *c)
 {
-	return c->copy.found_at ? &c->copy.was : NULL;
+	return c->copy.found_at ? &c->copy.old_address : NULL;
 }
 
 /* ---- on other members ------------------------------------------------------ */
@@ -96,11 +97,11 @@ void cluster_report_clone(struct cluster *c, const char *name, const struct node
 			  const struct node_addr *copy)
 {
 	ms_t now = cluster_now_ms(c);
-	struct clone_report *slot = &c->copies[0];
+	struct clone_report *slot = &c->clones[0];
 	char at[IP_STRLEN], other[IP_STRLEN];
 
 	for (size_t i = 0; i < CLUSTER_CLONES; i++) {
-		struct clone_report *one = &c->copies[i];
+		struct clone_report *one = &c->clones[i];
 
 		if (one->at && ip_equal(&one->copy, &copy->ip)) {
 			slot = one;
@@ -138,7 +139,7 @@ json_t *cluster_cloned_nodes_json(const struct cluster *c)
 	char at[IP_STRLEN], other[IP_STRLEN];
 
 	for (size_t i = 0; i < CLUSTER_CLONES; i++) {
-		const struct clone_report *one = &c->copies[i];
+		const struct clone_report *one = &c->clones[i];
 
 		if (one->at && cluster_now_ms(c) - one->at <= REPORT_MS &&
 		    !cluster_has_member_at_address(c, &one->copy))

@@ -31,7 +31,7 @@ struct blocks;
 struct cluster;
 struct daemon;
 struct definitions;
-struct counts;
+struct endpoint_counts;
 struct dataplane_acks;
 struct rows;
 struct remote_trace_module;
@@ -60,14 +60,14 @@ struct cluster_subscriber {
 	 * Called with or after up(), once this node has caught up with the changes made while it
 	 * was off, or has found no member reachable.  Containers may start from now on.
 	 */
-	void (*arrived)(void *ctx);
+	void (*boot_ready)(void *ctx);
 	/* Any event of event.h; its pointers are borrowed for the call. */
 	void (*event)(void *ctx, const struct event *ev);
 	/*
 	 * Called before the loop sleeps, after all events, for work that is batched across events.
 	 * Also called while the node is not up.
 	 */
-	void (*told)(void *ctx);
+	void (*before_sleep)(void *ctx);
 	/* Return: 0, or a negative errno if leaving should require --force. */
 	int (*may_leave)(void *ctx, struct err *e);
 	/* Called before this node leaves, while it is still up: publish what other nodes need. */
@@ -134,7 +134,7 @@ const char *cluster_why_cannot_allocate_ips(struct cluster *c);
 ms_t cluster_now_ms(const struct cluster *c);
 
 /* NULL unless this node is up or leaving. */
-struct engine *cluster_gossip_engine(const struct cluster *c);
+struct gossip_engine *cluster_gossip_engine(const struct cluster *c);
 
 /* Whether @id is this node. */
 static inline bool cluster_is_local_node(const struct cluster *c, const struct node_id *id)
@@ -155,7 +155,7 @@ struct rows *cluster_gossip_rows(const struct cluster *c);
 struct blocks *cluster_block_allocator(const struct cluster *c);
 struct definitions *cluster_definitions(const struct cluster *c);
 struct dataplane_acks *cluster_dataplane_acks(const struct cluster *c);
-struct counts *cluster_endpoint_counts(const struct cluster *c);
+struct endpoint_counts *cluster_endpoint_counts(const struct cluster *c);
 struct remote_trace_module *cluster_remote_traces(const struct cluster *c);
 struct desired_fdb *cluster_desired_fdb(const struct cluster *c);
 

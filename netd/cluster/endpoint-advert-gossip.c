@@ -35,7 +35,7 @@ static const struct network_id cluster_network;
 /* Stored form of the member that admitted this node. */
 struct saved_advert {
 	uint8_t id[NODE_ID_LEN];
-	uint8_t card[ADVERT_MAX];
+	uint8_t advert[ADVERT_MAX];
 };
 
 static bool parse_endpoint_advert_row(const struct row *row, struct endpoint_advert *ret)
@@ -50,10 +50,10 @@ static bool parse_endpoint_advert_row(const struct row *row, struct endpoint_adv
 static void apply_peer_endpoint_advert(const struct cluster *c, const struct node_id *owner,
 				       const struct row *row)
 {
-	struct endpoint_advert card;
+	struct endpoint_advert advert;
 
-	if (!node_id_equal(owner, engine_id(c->engine)) && parse_endpoint_advert_row(row, &card))
-		tunnel_set_peer(c->trunk, owner, &card);
+	if (!node_id_equal(owner, engine_id(c->engine)) && parse_endpoint_advert_row(row, &advert))
+		tunnel_set_peer(c->tunnel, owner, &advert);
 }
 
 static bool load_admitter_advert(const struct cluster *c, struct node_id *ret_id,
@@ -73,38 +73,38 @@ static bool load_admitter_advert(const struct cluster *c, struct node_id *ret_id
 }
 
 void cluster_apply_endpoint_advert(struct cluster *c, const struct node_id *id,
-				   const struct endpoint_advert *card)
+				   const struct endpoint_advert *advert)
 {
-	tunnel_set_peer(c->trunk, id, card);
+	tunnel_set_peer(c->tunnel, id, advert);
 }
 
 void cluster_save_admitter_advert(struct cluster *c, const struct node_id *id,
-				  const struct endpoint_advert *card, const struct ip_addr *at)
+				  const struct endpoint_advert *advert, const struct ip_addr *at)
 {
 	struct saved_advert met = { .id = { 0 } };
-	struct endpoint_advert all = *card;
+	struct endpoint_advert all = *advert;
 	struct err e = { 0 };
 
 	/*
 	 * It accepted TCP at that address, but may know neither the address nor that it is
 	 * reachable.
 	 */
-	advert_add_endpoint(&all, &(struct node_addr){ *at, card->port });
+	advert_add_endpoint(&all, &(struct node_addr){ *at, advert->port });
 	all.open = true;
 	cluster_apply_endpoint_advert(c, id, &all);
 	memcpy(met.id, id->b, sizeof(met.id));
-	(void)advert_serialize(&all, met.card);
+	(void)advert_serialize(&all, met.advert);
 	if (store_put(c->d->store, STORE_CLUSTER, key_admitter, sizeof(key_admitter), &met,
 		      sizeof(met), STORE_DURABLE, &e) < 0)
 		log_warning("cannot save the endpoints of the member that admitted this node: %s",
 			    e.msg);
 }
 
-static size_t append_tcp_endpoints(const struct endpoint_advert *card, uint16_t port,
+static size_t append_tcp_endpoints(const struct endpoint_advert *advert, uint16_t port,
 				   struct node_addr *list, size_t n, size_t max)
 {
-	for (size_t i = 0; i < card->n && n < max; i++)
-		list[n++] = (struct node_addr){ card->addrs[i].ip, port };
+	for (size_t i = 0; i < advert->n && n < max; i++)
+		list[n++] = (struct node_addr){ advert->addrs[i].ip, port };
 
 	return n;
 }
@@ -114,10 +114,10 @@ size_t cluster_append_member_endpoints(const struct cluster *c, const struct mem
 {
 	const struct row *row = rows_find(c->rows, &cluster_network, &m->profile->id, ROW_SERVICE,
 					  advert_record_key, sizeof(advert_record_key));
-	struct endpoint_advert card;
+	struct endpoint_advert advert;
 
-	return row && parse_endpoint_advert_row(row, &card)
-		       ? append_tcp_endpoints(&card, m->profile->addr.port, list, n, max)
+	return row && parse_endpoint_advert_row(row, &advert)
+		       ? append_tcp_endpoints(&advert, m->profile->addr.port, list, n, max)
 		       : n;
 }
 
@@ -125,10 +125,10 @@ size_t cluster_append_admitter_addrs(const struct cluster *c, struct node_addr *
 				     size_t max)
 {
 	struct node_id id;
-	struct endpoint_advert card;
+	struct endpoint_advert advert;
 
-	return load_admitter_advert(c, &id, &card)
-		       ? append_tcp_endpoints(&card, c->addr.port, list, n, max)
+	return load_admitter_advert(c, &id, &advert)
+		       ? append_tcp_endpoints(&advert, c->addr.port, list, n, max)
 		       : n;
 }
 
@@ -142,10 +142,10 @@ static void publish_own_endpoint_advert(struct cluster *c)
 				    .key_len = sizeof(advert_record_key),
 				    .value = value };
 	struct err e = { 0 };
-	struct endpoint_advert card;
+	struct endpoint_advert advert;
 
-	tunnel_build_own_advert(c->trunk, &card);
-	text.value_len = (uint16_t)advert_serialize(&card, value);
+	tunnel_build_own_advert(c->tunnel, &advert);
+	text.value_len = (uint16_t)advert_serialize(&advert, value);
 	if (rows_put_own(c->rows, &cluster_network, &text, cluster_now_ms(c), &e) < 0)
 		log_warning("cannot publish this node's tunnel endpoints: %s", e.msg);
 }
@@ -173,10 +173,11 @@ static size_t list_node_tcp_endpoints(void *ctx, const struct node_id *id, struc
 			? cluster_append_member_endpoints(c, members_at(t, slot), list, 0, max - 1)
 			: 0;
 	struct node_id met;
-	struct endpoint_advert card;
+	struct endpoint_advert advert;
 
-	if (n > 0 && load_admitter_advert(c, &met, &card) && node_id_equal(&met, id) && card.n > 0)
-		list[n++] = (struct node_addr){ card.addrs[card.n - 1].ip, c->addr.port };
+	if (n > 0 && load_admitter_advert(c, &met, &advert) && node_id_equal(&met, id) &&
+	    advert.n > 0)
+		list[n++] = (struct node_addr){ advert.addrs[advert.n - 1].ip, c->addr.port };
 
 	return n > 0 ? n : cluster_append_admitter_addrs(c, list, 0, max);
 }
@@ -184,12 +185,12 @@ static size_t list_node_tcp_endpoints(void *ctx, const struct node_id *id, struc
 void split_brain_record_node_reply(struct cluster *c, const struct node_id *id)
 {
 	for (size_t i = 0; i < CLUSTER_FORGOTTEN; i++) {
-		struct forgotten_node *g = &c->gone[i];
+		struct forgotten_node *node = &c->forgotten_nodes[i];
 
-		if (!g->since || !node_id_equal(&g->id, id))
+		if (!node->since || !node_id_equal(&node->id, id))
 			continue;
-		g->heard_at = cluster_now_ms(c);
-		g->first_at = g->first_at ? g->first_at : g->heard_at;
+		node->last_at = cluster_now_ms(c);
+		node->first_at = node->first_at ? node->first_at : node->last_at;
 	}
 }
 
@@ -210,11 +211,11 @@ void cluster_create_tunnel(struct cluster *c)
 					  .ask_router = c->d->config.ask_router,
 					  .tcp = c->d->config.listen.list[0].port,
 					  .changed = republish_own_tunnel_advert,
-					  .doors = list_node_tcp_endpoints,
-					  .heard = on_nonmember_reply,
+					  .list_tcp_endpoints = list_node_tcp_endpoints,
+					  .nonmember_replied = on_nonmember_reply,
 					  .ctx = c };
 
-	c->trunk = cluster_tunnel_new(c->d->loop, &conf);
+	c->tunnel = cluster_tunnel_new(c->d->loop, &conf);
 }
 
 void cluster_start_advert_gossip(struct cluster *c)
@@ -226,14 +227,14 @@ void cluster_start_advert_gossip(struct cluster *c)
 	AUTO_FREE struct owned_row *rows = NULL;
 	struct node_addr at = { .port = c->addr.port };
 	struct node_id id;
-	struct endpoint_advert card;
+	struct endpoint_advert advert;
 	bool met;
 
-	if (own && parse_endpoint_advert_row(own, &card))
-		tunnel_load_reachability_flags(c->trunk, &card);
-	met = load_admitter_advert(c, &id, &card);
+	if (own && parse_endpoint_advert_row(own, &advert))
+		tunnel_load_reachability_flags(c->tunnel, &advert);
+	met = load_admitter_advert(c, &id, &advert);
 	if (met)
-		tunnel_set_peer(c->trunk, &id, &card);
+		tunnel_set_peer(c->tunnel, &id, &advert);
 	rows = rows_list_in_network(c->rows, &cluster_network, ROWS_ALL);
 	for (const struct owned_row *o = rows; o->row; o++)
 		apply_peer_endpoint_advert(c, o->owner, o->row);
@@ -267,7 +268,7 @@ void cluster_prune_tunnel_peers(struct cluster *c)
 {
 	/* Keep the admitting member as a peer until it has responded. */
 	if (c->d->self.tunnel && members_count(engine_members(c->engine)) > 1)
-		tunnel_prune_peers(c->trunk, is_member_or_joining, c);
+		tunnel_prune_peers(c->tunnel, is_member_or_joining, c);
 }
 
 void cluster_sync_tunnel_on_event(struct cluster *c, const struct event *ev)
@@ -283,11 +284,11 @@ void cluster_sync_tunnel_on_event(struct cluster *c, const struct event *ev)
 		break;
 	case EVENT_MEMBER_JOINED:
 	case EVENT_MEMBER_SUSPECT:
-		tunnel_reprobe_peer(c->trunk, &ev->node);
+		tunnel_reprobe_peer(c->tunnel, &ev->node);
 		break;
 	case EVENT_MEMBER_LEFT:
 	case EVENT_MEMBER_FORGOTTEN:
-		tunnel_remove_peer(c->trunk, &ev->node);
+		tunnel_remove_peer(c->tunnel, &ev->node);
 		break;
 	default:
 		break;

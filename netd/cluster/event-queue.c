@@ -30,7 +30,7 @@ struct queued {
 		struct block_event block;
 		struct dataplane_ack_event programmed;
 		struct endpoint_count_request count;
-		struct trace_report sighting;
+		struct trace_report trace_report;
 	} more;
 	_Alignas(max_align_t) uint8_t copies[]; /* the profile, then the row or the body */
 };
@@ -154,8 +154,8 @@ void cluster_dispatch_events(struct cluster *c)
 	do {
 		deliver_events_to_subscribers(c);
 		for (size_t i = 0; i < c->n_users; i++)
-			if (c->users[i].told)
-				c->users[i].told(c->users[i].ctx);
+			if (c->users[i].before_sleep)
+				c->users[i].before_sleep(c->users[i].ctx);
 	} while (c->events);
 }
 

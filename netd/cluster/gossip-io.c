@@ -73,7 +73,7 @@ static void queue_gossip_event(void *ctx, const struct event *ev)
 
 static bool is_reply_to_current_datagram(const struct cluster *c, const struct node_addr *to)
 {
-	return c->answering.path && node_addr_equal(&c->answering.path->from, to);
+	return c->replying_to.path && node_addr_equal(&c->replying_to.path->from, to);
 }
 
 /* Send a reply from the request's destination address, anything else from the advertised one. */
@@ -83,7 +83,7 @@ static const struct ip_addr *select_source_address(const struct cluster *c,
 	static const struct ip_addr any;
 
 	if (is_reply_to_current_datagram(c, to))
-		return &c->answering.path->local;
+		return &c->replying_to.path->local;
 
 	return c->addr.ip.family == to->ip.family ? &c->addr.ip : &any;
 }
@@ -153,11 +153,11 @@ static void send_gossip_datagram(void *ctx, const struct peer *to, const uint8_t
 		return;
 	}
 	if (r < 0) {
-		c->counters.unsealed++;
+		c->counters.no_key++;
 		return;
 	}
 	if (is_reply_to_current_datagram(c, &to->addr) &&
-	    !wire_charge_reply_allowance(c->answering.allowance, (size_t)r)) {
+	    !wire_charge_reply_allowance(c->replying_to.allowance, (size_t)r)) {
 		c->counters.not_allowed++;
 		return;
 	}
@@ -228,7 +228,7 @@ static void track_nonmember_session(struct cluster *c, const struct node_id *id,
 	if (is_known_member_id(c, id))
 		return;
 	for (unsigned int i = 0; i < CLUSTER_NONMEMBERS; i++) {
-		struct nonmember_session *one = &c->strangers[i];
+		struct nonmember_session *one = &c->nonmembers[i];
 
 		if (one->until > 0 && node_id_equal(&one->id, id))
 			return;
@@ -245,7 +245,7 @@ static void track_nonmember_session(struct cluster *c, const struct node_id *id,
 void cluster_expire_nonmember_sessions(struct cluster *c, ms_t now)
 {
 	for (unsigned int i = 0; i < CLUSTER_NONMEMBERS; i++) {
-		struct nonmember_session *one = &c->strangers[i];
+		struct nonmember_session *one = &c->nonmembers[i];
 
 		if (one->until == 0 || one->until > now)
 			continue;
@@ -270,7 +270,7 @@ static bool addr_list_contains(const struct config_addrs *list, const struct ip_
 static void check_member_source_address(struct cluster *c, const struct node_id *id,
 					const struct packet_addrs *path)
 {
-	static struct log_ratelimit pace;
+	static struct log_ratelimit ratelimit;
 	const struct members *t = engine_members(c->engine);
 	const struct ip_addr *ip = &path->from.ip;
 	uint32_t slot = members_find(t, id);
@@ -290,7 +290,7 @@ static void check_member_source_address(struct cluster *c, const struct node_id 
 		return;
 	c->counters.translated++;
 	log_ratelimited(
-		&pace, LOG_WARNING, LOG_AREA,
+		&ratelimit, LOG_WARNING, LOG_AREA,
 		"node %s announces the address %s but sends from %s: its address has just "
 		"changed, or there is NAT between the nodes, which VXLAN does not pass, or a "
 		"copy of its disk runs elsewhere",
@@ -315,10 +315,11 @@ static void handle_received_gossip_frame(struct cluster *c, const struct packet_
 		return;
 	check_member_source_address(c, &in->from, path);
 	if (!stream)
-		c->answering = (struct reply_context){ .path = path, .allowance = &in->allowance };
+		c->replying_to =
+			(struct reply_context){ .path = path, .allowance = &in->allowance };
 	engine_receive_gossip(c->engine, &o, in->plain, in->len, now);
-	c->answering.path = NULL;
-	c->heard_at = now;
+	c->replying_to.path = NULL;
+	c->received_at = now;
 }
 
 static void on_gossip_datagram(void *ctx, const struct packet_addrs *path, const uint8_t *data,
@@ -343,7 +344,7 @@ static void on_gossip_tcp_accepted(void *ctx, int fd, const struct packet_addrs 
 {
 	const struct cluster *c = ctx;
 
-	preauth_accept_conn(c->door, fd, path);
+	preauth_accept_conn(c->preauth, fd, path);
 }
 
 const struct sockets_ops cluster_sockets_ops = {
@@ -395,7 +396,7 @@ static void on_gossip_stream_frame(void *ctx, struct stream *s, const struct nod
 
 const struct streams_ops cluster_streams_ops = {
 	.seal = encrypt_stream_frame,
-	.knock = build_stream_hello_frame,
+	.build_first_hello = build_stream_hello_frame,
 	.frame = on_gossip_stream_frame,
 };
 
@@ -408,10 +409,10 @@ void cluster_renew_boot_id(struct cluster *c)
 	randombytes_buf(key, sizeof(key));
 	randombytes_buf(seed, sizeof(seed));
 	sessions_clear(&c->sessions);
-	memset(c->strangers, 0, sizeof(c->strangers));
+	memset(c->nonmembers, 0, sizeof(c->nonmembers));
 	sessions_init(&c->sessions, CLUSTER_SESSIONS, CLUSTER_WINDOWS, key);
 	wire_init_secure_channel(&c->wire, &c->d->self.identity.id, seed, &c->d->self.ring,
 				 &c->sessions);
 	sodium_memzero(seed, sizeof(seed));
-	tunnel_renew_boot_id(c->trunk);
+	tunnel_renew_boot_id(c->tunnel);
 }

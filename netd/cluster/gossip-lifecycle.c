@@ -74,7 +74,7 @@ static int restore_gossip_state_from_store(struct cluster *c, struct err *e)
 static void free_gossip_engine(struct cluster *c)
 {
 	desired_fdb_free(c->wanted);
-	remote_trace_free(c->sightings);
+	remote_trace_free(c->remote_trace);
 	endpoint_counts_free(c->counts);
 	dataplane_ack_free(c->programmed);
 	definitions_free(c->definitions);
@@ -84,7 +84,7 @@ static void free_gossip_engine(struct cluster *c)
 	c->wanted = NULL;
 	c->programmed = NULL;
 	c->counts = NULL;
-	c->sightings = NULL;
+	c->remote_trace = NULL;
 	c->definitions = NULL;
 	c->blocks = NULL;
 	c->rows = NULL;
@@ -114,14 +114,14 @@ static void start_gossip_engine(struct cluster *c, enum blocks_start how)
 	rows_start_replication(c->rows, now);
 	blocks_start_module(c->blocks, how, now);
 	c->phase = CLUSTER_UP;
-	c->retry_why.msg[0] = '\0';
+	c->retry_error.msg[0] = '\0';
 	c->clocks = clocks_take_snapshot();
-	c->upkeep_at = now;
+	c->maintenance_at = now;
 	c->up_s = now / 1000;
-	c->heard_at = now;
+	c->received_at = now;
 	c->unknown_since = MS_NEVER;
 	cluster_apply_stored_keyring(c);
-	c->look = (struct reachability_check){ .at = MS_NEVER };
+	c->reachability = (struct reachability_check){ .at = MS_NEVER };
 	cluster_arm_reachability_check(c);
 	for (size_t i = 0; i < c->n_users; i++)
 		if (c->users[i].up)
@@ -162,7 +162,7 @@ static int create_gossip_engine(struct cluster *c, struct err *e)
 	c->definitions = definitions_new(c->engine);
 	c->programmed = dataplane_ack_new(c->engine, c->rows);
 	c->counts = endpoint_counts_new(c->engine);
-	c->sightings = remote_trace_new(c->engine);
+	c->remote_trace = remote_trace_new(c->engine);
 	c->wanted = desired_fdb_new(&self->identity.id, c->desired_fdb_callback);
 	definitions_set_cluster_key(c->definitions, self->cluster_key);
 	if ((r = engine_attach_module(c->engine, &rows_ops, c->rows, e)) < 0 ||
@@ -170,7 +170,7 @@ static int create_gossip_engine(struct cluster *c, struct err *e)
 	    (r = engine_attach_module(c->engine, &definitions_ops, c->definitions, e)) < 0 ||
 	    (r = engine_attach_module(c->engine, &dataplane_ack_ops, c->programmed, e)) < 0 ||
 	    (r = engine_attach_module(c->engine, &endpoint_counts_ops, c->counts, e)) < 0 ||
-	    (r = engine_attach_module(c->engine, &remote_trace_ops, c->sightings, e)) < 0)
+	    (r = engine_attach_module(c->engine, &remote_trace_ops, c->remote_trace, e)) < 0)
 		return r;
 
 	return restore_gossip_state_from_store(c, e);
@@ -196,7 +196,7 @@ static int run_clone_detection(struct cluster *c, const struct ip_addr *was, str
 	}
 	free_gossip_engine(c);
 	cluster_drop_queued_events(c);
-	c->copy.was = *was;
+	c->copy.old_address = *was;
 
 	return r < 0 ? r : cluster_detect_clone(c, was, list, n, e);
 }
@@ -224,7 +224,7 @@ int cluster_start_gossip(struct cluster *c, struct err *e)
 	 * The generation must exceed that of all earlier starts, even if the disk was restored from
 	 * a backup, so derive it from the wall clock.
 	 */
-	next = c->ahead_of >= next ? c->ahead_of + 1 : next;
+	next = c->duplicate_generation >= next ? c->duplicate_generation + 1 : next;
 	r = node_state_bump_generation(c->d->store, self, next, e);
 	if (r == 0)
 		r = create_gossip_engine(c, e);
@@ -250,7 +250,7 @@ void cluster_stop_gossip(struct cluster *c, bool left)
 		if (c->users[i].down)
 			c->users[i].down(c->users[i].ctx, left);
 	cluster_fail_forget_calls(c);
-	preauth_close_all_conns(c->door);
+	preauth_close_all_conns(c->preauth);
 	streams_close_all(c->streams);
 	if (!left)
 		rows_flush_to_disk(c->rows);
@@ -258,19 +258,19 @@ void cluster_stop_gossip(struct cluster *c, bool left)
 	cluster_drop_queued_events(c);
 	cluster_expire_queued_messages(c, MS_NEVER);
 	c->phase = CLUSTER_NONE;
-	c->upkeep_at = c->rekey_at = c->unknown_since = MS_NEVER;
+	c->maintenance_at = c->rekey_at = c->unknown_since = MS_NEVER;
 	c->fresh = false;
 }
 
 /* Reset what describes the old cluster, so that it does not carry over into the next one. */
 static void clear_membership_state(struct cluster *c)
 {
-	memset(c->gone, 0, sizeof(c->gone));
+	memset(c->forgotten_nodes, 0, sizeof(c->forgotten_nodes));
 	memset(c->recent, 0, sizeof(c->recent));
-	memset(c->copies, 0, sizeof(c->copies));
-	memset(c->liars, 0, sizeof(c->liars));
+	memset(c->clones, 0, sizeof(c->clones));
+	memset(c->misbehaving, 0, sizeof(c->misbehaving));
 	c->copy = (struct clone_check){ .state = CLONE_UNKNOWN };
-	c->taken_times = 0;
+	c->key_in_use_retries = 0;
 	c->draining = false;
 }
 
@@ -280,7 +280,7 @@ void cluster_end_membership(struct cluster *c)
 
 	cluster_stop_gossip(c, true);
 	cluster_close_sockets(c);
-	cluster_tunnel_destroy(c->trunk);
+	cluster_tunnel_destroy(c->tunnel);
 	clear_membership_state(c);
 	c->left_at = cluster_now_ms(c);
 	if (node_state_erase_from_store(c->d->store, &c->d->self, &e) < 0)
@@ -299,8 +299,8 @@ static ms_t retry_backoff_ms(unsigned int times)
 
 void cluster_schedule_start_retry(struct cluster *c, const struct err *why)
 {
-	c->retry_why = *why;
-	(void)err_wrap(&c->retry_why, -EAGAIN,
+	c->retry_error = *why;
+	(void)err_wrap(&c->retry_error, -EAGAIN,
 		       "this node is not in its cluster yet, and will retry");
 	c->retry_at = cluster_now_ms(c) + retry_backoff_ms(c->retries++);
 }
@@ -312,7 +312,7 @@ void cluster_restart_on_duplicate_key(struct cluster *c)
 		    "the two hosts");
 	c->counters.restarts++;
 	cluster_stop_gossip(c, false);
-	(void)err_msg(&c->retry_why, EAGAIN,
+	(void)err_msg(&c->retry_error, EAGAIN,
 		      "another host runs with this node's key: a copy of its disk is in use there");
-	c->retry_at = cluster_now_ms(c) + retry_backoff_ms(c->taken_times++);
+	c->retry_at = cluster_now_ms(c) + retry_backoff_ms(c->key_in_use_retries++);
 }

@@ -15,7 +15,7 @@
 #include "netd/tunnel/endpoint-advert.h"
 #include "overlay/secure/handshake.h"
 
-struct admission;
+struct admit_handshaker;
 struct ev_loop;
 struct node_state;
 
@@ -26,30 +26,32 @@ struct admit_result {
 	uint8_t cluster_key[NODE_KEY_LEN];
 	uint8_t admission[NODE_SIG_LEN];
 	struct keyring ring;
-	struct node_addr by;  /* the member that responded */
-	struct ip_addr local; /* the local address of that connection */
-	bool tunnel;	      /* the cluster has a tunnel; only then are the next two set */
-	struct node_id by_id;
-	struct endpoint_advert card; /* of that member */
+	struct node_addr member_addr; /* the member that responded */
+	struct ip_addr local;	      /* the local address of that connection */
+	bool tunnel;		      /* the cluster has a tunnel; only then are the next two set */
+	struct node_id member_id;
+	struct endpoint_advert advert; /* of that member */
 	bool forgotten; /* also set on failure: a member refused this node as forgotten */
 };
 
 struct admit_ops {
 	/*
-	 * Decide whether to admit @h->peer_key as @h->peer_name.  Return: 0, or an enum
+	 * Decide whether to admit @handshake->peer_key as @handshake->peer_name.  Return: 0, or an enum
 	 * handshake_refusal.
 	 */
-	int (*judge)(void *ctx, const struct handshake *h, const struct node_addr *at);
+	int (*check_policy)(void *ctx, const struct handshake *handshake,
+			    const struct node_addr *at);
 	/* This node has admitted another one, which connected to the local address @here. */
-	void (*admitted)(void *ctx, const struct handshake *h, const struct node_addr *at,
+	void (*admitted)(void *ctx, const struct handshake *handshake, const struct node_addr *at,
 			 const struct ip_addr *here);
 	/* Get this node's advert; receive the advert of a node that was admitted or rekeyed. */
-	void (*card)(void *ctx, struct endpoint_advert *ret);
-	void (*met)(void *ctx, const struct node_id *id, const struct endpoint_advert *card);
+	void (*get_own_advert)(void *ctx, struct endpoint_advert *ret);
+	void (*advert_received)(void *ctx, const struct node_id *id,
+				const struct endpoint_advert *advert);
 };
 
 /* Completion callback.  @r: how many keys of the keyring are still missing; if negative, see @e. */
-typedef void admit_done(void *ctx, int r, const struct admit_result *gift, const struct err *e);
+typedef void admit_done(void *ctx, int r, const struct admit_result *result, const struct err *e);
 
 /**
  * admit_handshaker_new() - create the handshake state, with no request pending
@@ -57,13 +59,14 @@ typedef void admit_done(void *ctx, int r, const struct admit_result *gift, const
  * @ops:	borrowed
  * @port:	the port that this node listens on
  */
-struct admission *admit_handshaker_new(struct ev_loop *loop, const struct node_state *self,
-				       uint16_t port, const struct admit_ops *ops, void *ctx);
+struct admit_handshaker *admit_handshaker_new(struct ev_loop *loop, const struct node_state *self,
+					      uint16_t port, const struct admit_ops *ops,
+					      void *ctx);
 /* Accepts NULL, and does not call admit_done.  Close inbound connections first (preauth_close_all_conns()). */
-void admit_handshaker_free(struct admission *a);
+void admit_handshaker_free(struct admit_handshaker *handshaker);
 
 /* Respond to a handshake on an accepted connection.  Call from its opened() callback. */
-void admit_accept_handshake(struct admission *a, struct conn *c);
+void admit_accept_handshake(struct admit_handshaker *handshaker, struct conn *conn);
 
 /**
  * admit_request_join(), admit_request_gossip_keys() - try each of @addrs until one admits this node
@@ -75,20 +78,20 @@ void admit_accept_handshake(struct admission *a, struct conn *c);
  *
  * Return: 0, or -EAGAIN: a request is already pending.
  */
-int admit_request_join(struct admission *a, const struct token *token, const char *name,
-		       ms_t name_retry_ms, const struct node_addr *addrs, size_t n,
-		       const struct ip_addr *from, admit_done *done, struct err *e);
-int admit_request_gossip_keys(struct admission *a, const struct keyring *ring,
+int admit_request_join(struct admit_handshaker *handshaker, const struct token *token,
+		       const char *name, ms_t name_retry_ms, const struct node_addr *addrs,
+		       size_t n, const struct ip_addr *from, admit_done *done, struct err *e);
+int admit_request_gossip_keys(struct admit_handshaker *handshaker, const struct keyring *ring,
 			      const struct node_addr *addrs, size_t n, const struct ip_addr *from,
 			      admit_done *done, struct err *e);
-bool admit_is_own_join_pending(const struct admission *a);
+bool admit_is_own_join_pending(const struct admit_handshaker *handshaker);
 /* Return the errno of the first refusal so far; 0 if there was none or no request is pending. */
-int admit_refusal_errno(const struct admission *a);
+int admit_refusal_errno(const struct admit_handshaker *handshaker);
 /* Cancel the request without calling admit_done. */
-void admit_cancel_join_request(struct admission *a);
+void admit_cancel_join_request(struct admit_handshaker *handshaker);
 
 struct admit_counters {
-	uint64_t asked;	   /* inbound handshakes */
+	uint64_t inbound;  /* inbound handshakes */
 	uint64_t admitted; /* with a token */
 	uint64_t rekeyed;
 	uint64_t refused[REFUSED_ELSEWHERE + 1]; /* by enum handshake_refusal */
@@ -96,6 +99,6 @@ struct admit_counters {
 	uint64_t unfinished;
 };
 
-const struct admit_counters *admit_counters(const struct admission *a);
+const struct admit_counters *admit_counters(const struct admit_handshaker *handshaker);
 
 #endif

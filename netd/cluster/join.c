@@ -35,7 +35,7 @@ static void fail_cluster_join(struct cluster *c, const struct err *e)
 		log_error("cannot discard the pending join: %s", why.msg);
 }
 
-static void on_cluster_join_result(void *ctx, int r, const struct admit_result *gift,
+static void on_cluster_join_result(void *ctx, int r, const struct admit_result *result,
 				   const struct err *why)
 {
 	struct cluster *c = ctx;
@@ -44,15 +44,17 @@ static void on_cluster_join_result(void *ctx, int r, const struct admit_result *
 
 	if (r >= 0)
 		r = node_state_complete_join(c->d->store, &c->d->self, c->d->config.name,
-					     gift->cluster_key, gift->admission, &gift->ring,
-					     gift->tunnel, &e);
+					     result->cluster_key, result->admission, &result->ring,
+					     result->tunnel, &e);
 	if (r < 0) {
 		fail_cluster_join(c, &e);
 		return;
 	}
-	log_info("admitted as %s by %s", c->d->self.name, format_ip_and_port(&gift->by, by));
-	if (gift->tunnel)
-		cluster_save_admitter_advert(c, &gift->by_id, &gift->card, &gift->by.ip);
+	log_info("admitted as %s by %s", c->d->self.name,
+		 format_ip_and_port(&result->member_addr, by));
+	if (result->tunnel)
+		cluster_save_admitter_advert(c, &result->member_id, &result->advert,
+					     &result->member_addr.ip);
 	c->fresh = true;
 	r = cluster_start_gossip(c, &e);
 	if (r < 0) {
@@ -86,9 +88,9 @@ void cluster_start_join(struct cluster *c)
 	if (r == 0)
 		r = cluster_listen_and_pick_address(c, &e);
 	if (r == 0)
-		r = admit_request_join(c->admit, &token, c->d->config.name, get_name_retry_ms(c),
-				       self->join_addrs.list, self->join_addrs.n, &c->addr.ip,
-				       on_cluster_join_result, &e);
+		r = admit_request_join(c->handshaker, &token, c->d->config.name,
+				       get_name_retry_ms(c), self->join_addrs.list,
+				       self->join_addrs.n, &c->addr.ip, on_cluster_join_result, &e);
 	if (r < 0) {
 		fail_cluster_join(c, &e);
 		return;
@@ -203,21 +205,21 @@ static void get_own_endpoint_advert(void *ctx, struct endpoint_advert *ret)
 {
 	const struct cluster *c = ctx;
 
-	tunnel_build_own_advert(c->trunk, ret);
+	tunnel_build_own_advert(c->tunnel, ret);
 }
 
 static void on_handshake_advert(void *ctx, const struct node_id *id,
-				const struct endpoint_advert *card)
+				const struct endpoint_advert *advert)
 {
 	const struct cluster *c = ctx;
 
-	tunnel_record_inbound_tcp(c->trunk);
-	cluster_apply_endpoint_advert(ctx, id, card);
+	tunnel_record_inbound_tcp(c->tunnel);
+	cluster_apply_endpoint_advert(ctx, id, advert);
 }
 
 const struct admit_ops cluster_admit_ops = {
-	.judge = check_node_admission_policy,
+	.check_policy = check_node_admission_policy,
 	.admitted = on_node_admitted,
-	.card = get_own_endpoint_advert,
-	.met = on_handshake_advert,
+	.get_own_advert = get_own_endpoint_advert,
+	.advert_received = on_handshake_advert,
 };

@@ -46,7 +46,7 @@ static void handle_key_rotate(void *ctx, struct control_call *call, const struct
 		control_reply_error(call, &e);
 	else
 		control_reply(call, json_pack("{s:I}", "order",
-					      (json_int_t)c->d->self.ring.order.number));
+					      (json_int_t)c->d->self.ring.version.number));
 }
 
 /* A name means the forgotten node, whose replacement often has the same name. */

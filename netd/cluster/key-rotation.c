@@ -30,7 +30,7 @@ static unsigned int count_missing_keyring_keys(const struct keyring *ring)
 {
 	unsigned int n = 0;
 
-	for (unsigned int i = 0; i < ring->order.n; i++)
+	for (unsigned int i = 0; i < ring->version.n; i++)
 		n += !ring->held[i];
 
 	return n;
@@ -56,18 +56,18 @@ static void schedule_rekey(struct cluster *c, ms_t wait)
 
 static void apply_keyring_version(struct cluster *c, const struct definition *d)
 {
-	struct keyring_version order;
+	struct keyring_version version;
 	struct keyring ring;
 	int r;
 
 	if (d->kind != DEFINITION_KEY_ORDER ||
-	    keyring_version_parse(d->body, d->body_len, c->d->self.cluster_key, &order) != 0)
+	    keyring_version_parse(d->body, d->body_len, c->d->self.cluster_key, &version) != 0)
 		return;
 	ring = c->d->self.ring;
-	r = keyring_apply_version(&ring, &order);
+	r = keyring_apply_version(&ring, &version);
 	if (r >= 0) {
-		log_info("applying keyring version %llu: %u keys", (unsigned long long)order.number,
-			 order.n);
+		log_info("applying keyring version %llu: %u keys",
+			 (unsigned long long)version.number, version.n);
 		install_keyring(c, &ring);
 	}
 	if (r > 0) {
@@ -83,14 +83,14 @@ void cluster_update_keyring_on_event(struct cluster *c, const struct event *ev)
 		apply_keyring_version(c, ev->more);
 }
 
-static int publish_keyring_version(struct cluster *c, const struct keyring_version *order,
+static int publish_keyring_version(struct cluster *c, const struct keyring_version *version,
 				   struct err *e)
 {
 	uint8_t bytes[KEYRING_VERSION_LEN];
 	struct definition_id id;
 	int r;
 
-	keyring_version_encode(order, bytes);
+	keyring_version_encode(version, bytes);
 	r = definitions_add(c->definitions, DEFINITION_KEY_ORDER, NULL, bytes, sizeof(bytes), &id,
 			    cluster_now_ms(c), e);
 
@@ -110,7 +110,7 @@ void cluster_apply_stored_keyring(struct cluster *c)
 	for (uint32_t at = 0;
 	     definitions_next_of_kind(c->definitions, DEFINITION_KEY_ORDER, &at, &order);)
 		apply_keyring_version(c, &order);
-	if (c->d->self.admitter && publish_keyring_version(c, &c->d->self.ring.order, &e) < 0)
+	if (c->d->self.admitter && publish_keyring_version(c, &c->d->self.ring.version, &e) < 0)
 		log_error("cannot publish the keyring version: %s", e.msg);
 	if (count_missing_keyring_keys(&c->d->self.ring) > 0)
 		schedule_rekey(c, REKEY_JITTER_MS);
@@ -165,15 +165,15 @@ static void merge_keyring(struct cluster *c, const struct keyring *fetched)
 {
 	struct keyring ring = c->d->self.ring;
 
-	(void)keyring_apply_version(&ring, &fetched->order);
-	for (unsigned int i = 0; i < fetched->order.n; i++)
+	(void)keyring_apply_version(&ring, &fetched->version);
+	for (unsigned int i = 0; i < fetched->version.n; i++)
 		if (fetched->held[i])
 			(void)keyring_install_key(&ring, fetched->key[i]);
 	install_keyring(c, &ring);
 	sodium_memzero(&ring, sizeof(ring));
 }
 
-static void on_rekey_done(void *ctx, int r, const struct admit_result *gift, const struct err *e)
+static void on_rekey_done(void *ctx, int r, const struct admit_result *result, const struct err *e)
 {
 	struct cluster *c = ctx;
 
@@ -181,22 +181,22 @@ static void on_rekey_done(void *ctx, int r, const struct admit_result *gift, con
 		return;
 	if (r < 0) {
 		log_warning("cannot fetch the current keys: %s", e->msg);
-		if (gift->forgotten)
+		if (result->forgotten)
 			c->keys_refused_at = cluster_now_ms(c);
 		/*
 		 * Restart with a higher generation, so that the other process detects the conflict
 		 * too.
 		 */
-		c->taken |= e->sys == EADDRINUSE;
+		c->key_in_use |= e->sys == EADDRINUSE;
 		if (count_missing_keyring_keys(&c->d->self.ring) > 0)
 			schedule_rekey(c, REKEY_RETRY_MS);
 		return;
 	}
-	if (gift->tunnel)
-		cluster_apply_endpoint_advert(c, &gift->by_id, &gift->card);
+	if (result->tunnel)
+		cluster_apply_endpoint_advert(c, &result->member_id, &result->advert);
 	log_info("fetched the current keys with this node's certificate: keyring version %llu",
-		 (unsigned long long)gift->ring.order.number);
-	merge_keyring(c, &gift->ring);
+		 (unsigned long long)result->ring.version.number);
+	merge_keyring(c, &result->ring);
 	c->keys_refused_at = 0;
 	c->unknown_since = MS_NEVER;
 	if (count_missing_keyring_keys(&c->d->self.ring) > 0)
@@ -212,7 +212,7 @@ static void request_missing_gossip_keys(struct cluster *c)
 
 	if (n == 0)
 		return;
-	if (admit_request_gossip_keys(c->admit, &c->d->self.ring, list, n,
+	if (admit_request_gossip_keys(c->handshaker, &c->d->self.ring, list, n,
 				      c->d->self.tunnel ? &any : &c->addr.ip, on_rekey_done,
 				      &e) < 0)
 		log_debug("%s", e.msg);
@@ -224,7 +224,7 @@ void cluster_rekey_from_seeds(struct cluster *c)
 	const struct ip_addr any = { .family = 0 };
 	struct err e = { 0 };
 
-	if (seeds->n > 0 && admit_request_gossip_keys(c->admit, &c->d->self.ring, seeds->list,
+	if (seeds->n > 0 && admit_request_gossip_keys(c->handshaker, &c->d->self.ring, seeds->list,
 						      seeds->n, &any, on_rekey_done, &e) < 0)
 		log_debug("%s", e.msg);
 }
@@ -234,7 +234,7 @@ void cluster_rekey_if_isolated(struct cluster *c)
 	const struct members *t = engine_members(c->engine);
 
 	if (members_count(t) > 1 && members_alive_count(t) == 1 &&
-	    !admit_is_own_join_pending(c->admit))
+	    !admit_is_own_join_pending(c->handshaker))
 		request_missing_gossip_keys(c);
 }
 
@@ -297,22 +297,23 @@ int cluster_require_admitter(const struct cluster *c, struct err *e)
  * keys that no other node has.
  */
 static int issue_keyring_version(struct cluster *c, struct keyring *ring,
-				 const struct keyring_version *order, const uint8_t *key,
+				 const struct keyring_version *version, const uint8_t *key,
 				 struct err *e)
 {
 	struct keyring before = c->d->self.ring;
 	int r;
 
-	(void)keyring_apply_version(ring, order); /* cannot fail: it follows the current one */
+	(void)keyring_apply_version(ring, version); /* cannot fail: it follows the current one */
 	if (key)
 		(void)keyring_install_key(ring, key); /* cannot fail: the order lists it */
 	r = node_state_save_keyring(c->d->store, &c->d->self, ring, e);
 	if (r == 0) {
-		r = publish_keyring_version(c, order, e);
+		r = publish_keyring_version(c, version, e);
 		if (r < 0)
 			install_keyring(c, &before);
 		else
-			log_info("issued keyring version %llu", (unsigned long long)order->number);
+			log_info("issued keyring version %llu",
+				 (unsigned long long)version->number);
 	}
 	sodium_memzero(&before, sizeof(before));
 
@@ -323,17 +324,17 @@ int cluster_keyring_add_key(struct cluster *c, struct err *e)
 {
 	struct keyring ring = c->d->self.ring;
 	uint8_t key[FRAME_KEY_LEN];
-	struct keyring_version order;
+	struct keyring_version version;
 	int r = cluster_require_admitter(c, e);
 
 	if (r < 0)
 		return r;
 	do {
 		randombytes_buf(key, sizeof(key));
-		r = keyring_version_add_key(&ring.order, &c->d->self.cluster, key, &order, e);
+		r = keyring_version_add_key(&ring.version, &c->d->self.cluster, key, &version, e);
 	} while (r == -EEXIST);
 	if (r == 0)
-		r = issue_keyring_version(c, &ring, &order, key, e);
+		r = issue_keyring_version(c, &ring, &version, key, e);
 	sodium_memzero(key, sizeof(key));
 	sodium_memzero(&ring, sizeof(ring));
 
@@ -347,11 +348,12 @@ static int apply_key_rotation_step(struct cluster *c, unsigned int which,
 				   struct err *e)
 {
 	struct keyring ring = c->d->self.ring;
-	struct keyring_version order;
-	int r = step(&ring.order, &c->d->self.cluster, get_le32(ring.order.hash[which]), &order, e);
+	struct keyring_version version;
+	int r = step(&ring.version, &c->d->self.cluster, get_le32(ring.version.hash[which]),
+		     &version, e);
 
 	if (r == 0)
-		r = issue_keyring_version(c, &ring, &order, NULL, e);
+		r = issue_keyring_version(c, &ring, &version, NULL, e);
 	sodium_memzero(&ring, sizeof(ring));
 
 	return r;
@@ -360,30 +362,30 @@ static int apply_key_rotation_step(struct cluster *c, unsigned int which,
 /* Make the most recently added key the primary. */
 int cluster_keyring_set_primary(struct cluster *c, struct err *e)
 {
-	const struct keyring_version *order = &c->d->self.ring.order;
+	const struct keyring_version *version = &c->d->self.ring.version;
 	int r = cluster_require_admitter(c, e);
 
 	if (r < 0)
 		return r;
-	if (order->primary == order->n - 1)
+	if (version->primary == version->n - 1)
 		return err_cni(e, CNI_E_CONFIG,
 			       "the newest key is already in use: add one first (step \"add\")");
 
-	return apply_key_rotation_step(c, order->n - 1U, keyring_version_set_primary, e);
+	return apply_key_rotation_step(c, version->n - 1U, keyring_version_set_primary, e);
 }
 
 /* Remove the oldest key that is not the primary. */
 int cluster_keyring_remove_old_key(struct cluster *c, struct err *e)
 {
-	const struct keyring_version *order = &c->d->self.ring.order;
+	const struct keyring_version *version = &c->d->self.ring.version;
 	int r = cluster_require_admitter(c, e);
 
 	if (r < 0)
 		return r;
-	if (order->n == 1)
+	if (version->n == 1)
 		return err_cni(e, CNI_E_CONFIG,
 			       "cannot remove the only key: add another and use it first");
 
-	return apply_key_rotation_step(c, order->primary == 0 ? 1 : 0, keyring_version_remove_key,
+	return apply_key_rotation_step(c, version->primary == 0 ? 1 : 0, keyring_version_remove_key,
 				       e);
 }

@@ -14,11 +14,11 @@
 void cluster_report_misbehaviour(struct cluster *c, const struct node_id *id, const char *what)
 {
 	char name[NODE_ID_TEXT + NODE_NAME_MAX];
-	struct misbehaving_node *slot = &c->liars[0];
+	struct misbehaving_node *slot = &c->misbehaving[0];
 	ms_t now = cluster_now_ms(c);
 
 	for (size_t i = 0; i < CLUSTER_MISBEHAVING; i++) {
-		struct misbehaving_node *one = &c->liars[i];
+		struct misbehaving_node *one = &c->misbehaving[i];
 
 		if (one->what == what && node_id_equal(&one->id, id)) {
 			one->at = now;
@@ -39,7 +39,7 @@ json_t *cluster_misbehaving_nodes_json(const struct cluster *c)
 	json_t *list = json_array();
 
 	for (size_t i = 0; i < CLUSTER_MISBEHAVING; i++) {
-		const struct misbehaving_node *one = &c->liars[i];
+		const struct misbehaving_node *one = &c->misbehaving[i];
 
 		if (one->what && cluster_now_ms(c) - one->at < REPORT_MS)
 			json_array_append_new(list, json_pack("{s:s, s:s}", "name",

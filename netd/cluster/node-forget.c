@@ -43,7 +43,7 @@ struct forget_request {
 struct liveness_check;
 
 struct liveness_probe {
-	struct liveness_check *of;
+	struct liveness_check *check;
 	struct ev_io io;
 	int fd;
 	char name[PROBE_NAME_SIZE];
@@ -226,7 +226,7 @@ static void on_liveness_probe_result(struct ev_loop *loop, struct ev_io *io, int
 
 	if (getsockopt(p->fd, SOL_SOCKET, SO_ERROR, &error, &len) == 0 &&
 	    (error == 0 || error == ECONNREFUSED))
-		finish_node_liveness_check(p->of, p->name);
+		finish_node_liveness_check(p->check, p->name);
 	else
 		ev_io_stop(loop, io);
 }
@@ -246,7 +246,7 @@ static void start_tcp_probe(struct liveness_check *s, const struct node_addr *at
 		close(p->fd);
 		return;
 	}
-	p->of = s;
+	p->check = s;
 	snprintf(p->name, sizeof(p->name), "%s", name);
 	ev_io_init(&p->io, on_liveness_probe_result, p->fd, EV_WRITE);
 	p->io.data = p;
@@ -259,14 +259,14 @@ static void probe_node_containers(struct liveness_check *s, const struct network
 	AUTO_FREE struct owned_row *rows = rows_list_in_network(s->c->rows, network, ROWS_ALL);
 	struct node_addr at = { .port = PROBE_PORT };
 	char ip[IP_STRLEN], name[PROBE_NAME_SIZE];
-	struct endpoint_info t;
+	struct endpoint_info info;
 
 	for (const struct owned_row *o = rows; o->row; o++) {
-		if (!node_id_equal(o->owner, &s->request.id) || !endpoint_decode_row(o->row, &t) ||
-		    !*t.container || t.n_ips == 0)
+		if (!node_id_equal(o->owner, &s->request.id) ||
+		    !endpoint_decode_row(o->row, &info) || !*info.container || info.n_ips == 0)
 			continue;
-		at.ip = t.ips[0];
-		snprintf(name, sizeof(name), "its container %.12s at %s", endpoint_get_id(&t),
+		at.ip = info.ips[0];
+		snprintf(name, sizeof(name), "its container %.12s at %s", endpoint_get_id(&info),
 			 ip_str(&at.ip, ip));
 		start_tcp_probe(s, &at, name);
 	}

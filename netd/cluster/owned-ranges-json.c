@@ -79,14 +79,14 @@ json_t *cluster_owned_ranges_json(const struct cluster *c, const struct node_id 
 	json_t *list = json_array();
 
 	for (uint32_t i = 0; i < l->n_spaces; i++) {
-		const struct range_map *t = &l->spaces[i];
+		const struct range_map *map = &l->spaces[i];
 		struct space_info u;
 
-		if (!owner && t->n_frozen == 0)
+		if (!owner && map->n_frozen == 0)
 			continue;
-		u = describe_allocation_space(c, &t->grants[0]->id);
-		for (uint32_t k = 0; k < t->n_runs; k++) {
-			const struct owned_range *run = &t->runs[k];
+		u = describe_allocation_space(c, &map->grants[0]->id);
+		for (uint32_t k = 0; k < map->n_runs; k++) {
+			const struct owned_range *run = &map->runs[k];
 			json_t *o;
 
 			if (owner ? !node_id_equal(range_owner(run), owner) : !run->frozen)

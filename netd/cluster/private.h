@@ -101,7 +101,7 @@ struct clocks {
 
 struct cluster_counters {
 	uint64_t not_up;      /* datagrams received while this node was in no cluster */
-	uint64_t unsealed;    /* messages dropped for lack of a key */
+	uint64_t no_key;      /* messages dropped for lack of a key */
 	uint64_t held;	      /* messages queued for a hello exchange */
 	uint64_t held_lost;   /* of those, dropped because no hello arrived */
 	uint64_t not_allowed; /* replies that exceeded the anti-amplification limit */
@@ -122,7 +122,7 @@ struct forget_call {
 /* Clone detection after an address change: whether the host at the old address still runs. */
 struct clone_check {
 	enum { CLONE_UNKNOWN, CLONE_CHECKING, CLONE_FOUND, CLONE_NONE } state;
-	struct ip_addr was;	 /* the old address */
+	struct ip_addr old_address;
 	ms_t until;		 /* timeout of CLONE_CHECKING */
 	ms_t first_at, found_at; /* when the original was first and last detected; 0: never */
 	bool moved;		 /* this process came up at the new address */
@@ -144,8 +144,8 @@ struct forgotten_node {
 	bool admitter;
 	struct node_addr outside[ADVERT_ADDRS]; /* with a tunnel: its last underlay endpoints */
 	size_t n_outside;
-	ms_t first_at, heard_at; /* its first and last reply; 0: none */
-	bool told;		 /* the split brain was logged */
+	ms_t first_at, last_at; /* its first and last reply; 0: none */
+	bool logged;		/* the split brain was logged */
 };
 
 /* Whether other nodes can reach this node's advertised address; see advertise-address.c. */
@@ -164,10 +164,10 @@ struct misbehaving_node {
 
 struct boot_readiness {
 	bool done;
-	ms_t since;   /* when the engine, or else netd, started */
-	ms_t link_at; /* first reply from any host on the link; MS_NEVER: none yet */
-	ms_t met_at;  /* first reply from a member; MS_NEVER: none yet */
-	ms_t look_at;
+	ms_t since;	      /* when the engine, or else netd, started */
+	ms_t link_reply_at;   /* first reply from any host on the link; MS_NEVER: none yet */
+	ms_t member_reply_at; /* first reply from a member; MS_NEVER: none yet */
+	ms_t check_at;
 };
 
 struct cluster {
@@ -182,19 +182,19 @@ struct cluster {
 
 	struct sockets *port;
 	struct streams *streams;
-	struct preauth_pool *door;
-	struct admission *admit;
-	struct cluster_tunnel *trunk; /* idle unless the cluster has a tunnel */
+	struct preauth_pool *preauth;
+	struct admit_handshaker *handshaker;
+	struct cluster_tunnel *tunnel; /* idle unless the cluster has a tunnel */
 	struct sessions sessions;
 	struct wire wire;
 
-	struct engine *engine;
+	struct gossip_engine *engine;
 	struct rows *rows;
 	struct blocks *blocks;
 	struct definitions *definitions;
 	struct dataplane_acks *programmed;
-	struct counts *counts;
-	struct remote_trace_module *sightings;
+	struct endpoint_counts *counts;
+	struct remote_trace_module *remote_trace;
 	struct desired_fdb *wanted;
 	struct desired_fdb_callback desired_fdb_callback;
 
@@ -204,41 +204,41 @@ struct cluster {
 
 	struct queued_message *held, **held_end;
 	unsigned int n_held;
-	struct nonmember_session strangers[CLUSTER_NONMEMBERS];
+	struct nonmember_session nonmembers[CLUSTER_NONMEMBERS];
 	struct newcomer recent[CLUSTER_RECENT];
 	unsigned int next_recent;
-	struct reply_context answering;
+	struct reply_context replying_to;
 	struct clocks clocks;
 	struct ev_io uevents;
 
-	ms_t upkeep_at;		   /* MS_NEVER unless up */
+	ms_t maintenance_at;	   /* MS_NEVER unless up */
 	ms_t rekey_at;		   /* when to request missing keys; MS_NEVER: none are missing */
 	ms_t unknown_since;	   /* since when all frames have had unknown keys; or MS_NEVER */
 	ms_t keys_refused_at;	   /* when a member last refused this node as forgotten; 0: never */
 	ms_t lockout_loaded_at;	   /* when gossip started with a stored lockout; 0: it did not */
 	struct node_id rekey_from; /* a node that should have the missing keys; unset: any */
 	ms_t retry_at;		   /* when to retry a failed start or join; MS_NEVER: no retry */
-	struct err retry_why;	   /* empty: no error */
+	struct err retry_error;	   /* empty: no error */
 	unsigned int retries;
 	bool is_lockout_stored;
-	uint64_t up_s; /* when the engine started, by its clock */
-	ms_t heard_at; /* when the last message from another member arrived */
-	ms_t left_at;  /* when this process last left a cluster or was forgotten; 0: never */
-	bool fresh;    /* this process created the identity */
+	uint64_t up_s;	  /* when the engine started, by its clock */
+	ms_t received_at; /* when the last message from another member arrived */
+	ms_t left_at;	  /* when this process last left a cluster or was forgotten; 0: never */
+	bool fresh;	  /* this process created the identity */
 	bool draining;
 	/* Set by events, and handled after all events have been dispatched. */
-	bool forgotten, taken;
-	struct forgotten_node gone[CLUSTER_FORGOTTEN];
-	struct ev_timer halves;
+	bool forgotten, key_in_use;
+	struct forgotten_node forgotten_nodes[CLUSTER_FORGOTTEN];
+	struct ev_timer split_brain_timer;
 	struct clone_check copy;
-	struct clone_report copies[CLUSTER_CLONES];
-	struct misbehaving_node liars[CLUSTER_MISBEHAVING];
-	uint64_t too_much; /* definitions over quota, as of the last cluster_run_maintenance() */
-	uint32_t ahead_of; /* generation of the other process with this node's key */
-	unsigned int taken_times;
+	struct clone_report clones[CLUSTER_CLONES];
+	struct misbehaving_node misbehaving[CLUSTER_MISBEHAVING];
+	uint64_t over_limit; /* definitions over quota, as of the last cluster_run_maintenance() */
+	uint32_t duplicate_generation; /* generation of the other process with this node's key */
+	unsigned int key_in_use_retries;
 
-	struct reachability_check look;
-	struct boot_readiness arrival;
+	struct reachability_check reachability;
+	struct boot_readiness readiness;
 	void (*on_arrival)(void); /* NULL: none */
 	char why[512];		  /* buffer of cluster_why_cannot_allocate_ips() */
 
@@ -268,9 +268,9 @@ void split_brain_load_forgotten_nodes(struct cluster *c);
  * came back learns that it was forgotten, and replies at most once.
  */
 #define SPLIT_BRAIN_CONFIRM_MS 4000
-static inline bool forgotten_node_is_running(const struct forgotten_node *g)
+static inline bool forgotten_node_is_running(const struct forgotten_node *node)
 {
-	return g->since && g->heard_at - g->first_at >= SPLIT_BRAIN_CONFIRM_MS;
+	return node->since && node->last_at - node->first_at >= SPLIT_BRAIN_CONFIRM_MS;
 }
 
 /* Start probing forgotten nodes.  The timer stops when none are left. */
@@ -391,7 +391,7 @@ void cluster_confirm_address_reachable(struct cluster *c, const struct ip_addr *
 
 /* ---- endpoint-advert-gossip.c ----------------------------------------------------------------- */
 
-/* Create @c->trunk. */
+/* Create @c->tunnel. */
 void cluster_create_tunnel(struct cluster *c);
 /* Load and publish the adverts, after the engine has started in a cluster with a tunnel. */
 void cluster_start_advert_gossip(struct cluster *c);
@@ -402,10 +402,10 @@ void split_brain_record_node_reply(struct cluster *c, const struct node_id *id);
 void cluster_prune_tunnel_peers(struct cluster *c);
 /* Apply the advert that a node sent in a handshake. */
 void cluster_apply_endpoint_advert(struct cluster *c, const struct node_id *id,
-				   const struct endpoint_advert *card);
+				   const struct endpoint_advert *advert);
 /* Apply and save the advert of the member that admitted this node, reached at @at. */
 void cluster_save_admitter_advert(struct cluster *c, const struct node_id *id,
-				  const struct endpoint_advert *card, const struct ip_addr *at);
+				  const struct endpoint_advert *advert, const struct ip_addr *at);
 /*
  * Append a member's TCP endpoints on the underlay to @list, which has @n entries.  Return: the new
  * count, at most @max.

@@ -51,20 +51,22 @@ static void save_forgotten_nodes(const struct cluster *c)
 	char id[NODE_ID_TEXT], at[ADDRESS_STRLEN];
 
 	for (size_t i = 0; i < CLUSTER_FORGOTTEN; i++) {
-		const struct forgotten_node *g = &c->gone[i];
+		const struct forgotten_node *node = &c->forgotten_nodes[i];
 		json_t *outside;
 
-		if (!g->since)
+		if (!node->since)
 			continue;
 		outside = json_array();
-		for (size_t k = 0; k < g->n_outside; k++)
+		for (size_t k = 0; k < node->n_outside; k++)
 			json_array_append_new(outside,
-					      json_string(format_ip_and_port(&g->outside[k], at)));
-		json_array_append_new(list, json_pack("{s:s, s:s, s:s, s:b, s:I, s:o}", "id",
-						      node_id_text(&g->id, id), "name", g->name,
-						      "address", format_ip_and_port(&g->addr, at),
-						      "admitter", g->admitter, "since",
-						      (json_int_t)g->since, "outside", outside));
+					      json_string(
+						      format_ip_and_port(&node->outside[k], at)));
+		json_array_append_new(list,
+				      json_pack("{s:s, s:s, s:s, s:b, s:I, s:o}", "id",
+						node_id_text(&node->id, id), "name", node->name,
+						"address", format_ip_and_port(&node->addr, at),
+						"admitter", node->admitter, "since",
+						(json_int_t)node->since, "outside", outside));
 	}
 	text = json_dumps(list, JSON_COMPACT);
 	if (text)
@@ -84,45 +86,45 @@ void split_brain_load_forgotten_nodes(struct cluster *c)
 	    jn_parse(value, len, &list, NULL) < 0)
 		return;
 	json_array_foreach(list, i, one) {
-		struct forgotten_node *g = &c->gone[i];
+		struct forgotten_node *node = &c->forgotten_nodes[i];
 		const char *id = json_string_value(json_object_get(one, "id"));
 		const char *name = json_string_value(json_object_get(one, "name"));
 		const char *at = json_string_value(json_object_get(one, "address"));
 
 		if (i == CLUSTER_FORGOTTEN)
 			return;
-		if (!id || !name || !at || config_parse_addr(at, &g->addr) < 0 ||
-		    sodium_hex2bin(g->id.b, sizeof(g->id.b), id, strlen(id), NULL, &id_len, NULL) <
-			    0)
+		if (!id || !name || !at || config_parse_addr(at, &node->addr) < 0 ||
+		    sodium_hex2bin(node->id.b, sizeof(node->id.b), id, strlen(id), NULL, &id_len,
+				   NULL) < 0)
 			continue;
-		snprintf(g->name, sizeof(g->name), "%s", name);
-		g->admitter = json_is_true(json_object_get(one, "admitter"));
-		g->since = json_integer_value(json_object_get(one, "since"));
-		parse_underlay_endpoints(json_object_get(one, "outside"), g);
+		snprintf(node->name, sizeof(node->name), "%s", name);
+		node->admitter = json_is_true(json_object_get(one, "admitter"));
+		node->since = json_integer_value(json_object_get(one, "since"));
+		parse_underlay_endpoints(json_object_get(one, "outside"), node);
 	}
 }
 
 void split_brain_track_forgotten_node(struct cluster *c, const struct profile *p)
 {
-	struct forgotten_node *slot = &c->gone[0], new;
+	struct forgotten_node *slot = &c->forgotten_nodes[0], new;
 
 	if (!p)
 		return;
 	for (size_t i = 0; i < CLUSTER_FORGOTTEN; i++) {
-		struct forgotten_node *g = &c->gone[i];
+		struct forgotten_node *node = &c->forgotten_nodes[i];
 
-		if (g->since && node_id_equal(&g->id, &p->id)) {
-			slot = g;
+		if (node->since && node_id_equal(&node->id, &p->id)) {
+			slot = node;
 			break;
 		}
-		if (g->since < slot->since)
-			slot = g;
+		if (node->since < slot->since)
+			slot = node;
 	}
 	new = (struct forgotten_node){
 		.id = p->id, .addr = p->addr, .admitter = p->admitter, .since = (int64_t)time(NULL)
 	};
 	snprintf(new.name, sizeof(new.name), "%s", p->name);
-	new.n_outside = tunnel_candidate_endpoints(c->trunk, &p->id, new.outside);
+	new.n_outside = tunnel_candidate_endpoints(c->tunnel, &p->id, new.outside);
 	/* The event is repeated after a restart, when the node's advert is no longer known. */
 	if (new.n_outside == 0 && node_id_equal(&slot->id, &p->id)) {
 		new.n_outside = slot->n_outside;
@@ -131,7 +133,7 @@ void split_brain_track_forgotten_node(struct cluster *c, const struct profile *p
 	*slot = new;
 	save_forgotten_nodes(c);
 	if (c->started)
-		ev_timer_start(c->d->loop, &c->halves);
+		ev_timer_start(c->d->loop, &c->split_brain_timer);
 }
 
 static void probe_forgotten_nodes(struct ev_loop *loop, struct ev_timer *timer, int)
@@ -141,29 +143,30 @@ static void probe_forgotten_nodes(struct ev_loop *loop, struct ev_timer *timer, 
 	bool any = false;
 
 	for (size_t i = 0; c->engine && i < CLUSTER_FORGOTTEN; i++) {
-		struct forgotten_node *g = &c->gone[i];
+		struct forgotten_node *node = &c->forgotten_nodes[i];
 
-		if (!g->since)
+		if (!node->since)
 			continue;
-		if (cluster_has_member_at_address(c, &g->addr.ip) ||
-		    time(NULL) - g->since > KEEP_S) {
-			*g = (struct forgotten_node){ .since = 0 };
+		if (cluster_has_member_at_address(c, &node->addr.ip) ||
+		    time(NULL) - node->since > KEEP_S) {
+			*node = (struct forgotten_node){ .since = 0 };
 			save_forgotten_nodes(c);
 			continue;
 		}
-		if (cluster_now_ms(c) - g->heard_at > REPLY_TIMEOUT_MS)
-			g->first_at = g->heard_at = 0;
-		if (forgotten_node_is_running(g) && !g->told)
+		if (cluster_now_ms(c) - node->last_at > REPLY_TIMEOUT_MS)
+			node->first_at = node->last_at = 0;
+		if (forgotten_node_is_running(node) && !node->logged)
 			log_error("node %s at %s was forgotten, but is still running (split "
 				  "brain): two halves of the cluster assign the same addresses to "
 				  "containers; heddle doctor says which half must yield",
-				  g->name, format_ip_and_port(&g->addr, at));
-		g->told |= forgotten_node_is_running(g);
+				  node->name, format_ip_and_port(&node->addr, at));
+		node->logged |= forgotten_node_is_running(node);
 		any = true;
 		if (c->d->self.tunnel)
-			tunnel_probe_nonmember(c->trunk, &g->id, g->outside, g->n_outside);
+			tunnel_probe_nonmember(c->tunnel, &node->id, node->outside,
+					       node->n_outside);
 		else
-			cluster_probe_nonmember(c, &g->id, &g->addr);
+			cluster_probe_nonmember(c, &node->id, &node->addr);
 	}
 	if (!any && c->engine)
 		ev_timer_stop(loop, timer);
@@ -171,7 +174,8 @@ static void probe_forgotten_nodes(struct ev_loop *loop, struct ev_timer *timer, 
 
 void split_brain_start_probing(struct cluster *c)
 {
-	ev_timer_init(&c->halves, probe_forgotten_nodes, PROBE_INTERVAL_S, PROBE_INTERVAL_S);
-	c->halves.data = c;
-	ev_timer_start(c->d->loop, &c->halves);
+	ev_timer_init(&c->split_brain_timer, probe_forgotten_nodes, PROBE_INTERVAL_S,
+		      PROBE_INTERVAL_S);
+	c->split_brain_timer.data = c;
+	ev_timer_start(c->d->loop, &c->split_brain_timer);
 }

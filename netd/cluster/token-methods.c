@@ -23,7 +23,7 @@ static void handle_join_token_create(void *ctx, struct control_call *call,
 				     const struct jnode *params)
 {
 	const struct cluster *c = ctx;
-	struct stored_token note = { .made = (uint64_t)time(NULL) };
+	struct stored_token note = { .created = (uint64_t)time(NULL) };
 	uint64_t ttl = TTL_DEFAULT_S;
 	char text[TOKEN_TEXT_LEN + 1], id[TOKENS_ID_TEXT];
 	struct err e = { 0 };
@@ -35,7 +35,7 @@ static void handle_join_token_create(void *ctx, struct control_call *call,
 		return;
 	}
 	randombytes_buf(note.id, sizeof(note.id));
-	note.expires = (uint32_t)(note.made + ttl);
+	note.expires = (uint32_t)(note.created + ttl);
 	if (token_store_add(c->d->store, &note, &e) < 0) {
 		control_reply_error(call, &e);
 		return;
@@ -59,7 +59,7 @@ static void handle_join_token_list(void *ctx, struct control_call *call, const s
 	AUTO_JSON json_t *revoked = json_object();
 	AUTO_FREE struct stored_token *made = NULL;
 	char text[TOKENS_ID_TEXT], node[NODE_ID_TEXT + NODE_NAME_MAX];
-	struct definition of;
+	struct definition def;
 	struct err e = { 0 };
 	const char *id;
 	json_t *token;
@@ -71,22 +71,22 @@ static void handle_join_token_list(void *ctx, struct control_call *call, const s
 	}
 	/* Other nodes' tokens are known here only if they were revoked. */
 	for (uint32_t at = 0;
-	     definitions_next_of_kind(c->definitions, DEFINITION_REVOKED, &at, &of);)
-		if (of.body_len == DEFINITION_REVOKED_LEN) {
-			token_id_format(of.body, text);
+	     definitions_next_of_kind(c->definitions, DEFINITION_REVOKED, &at, &def);)
+		if (def.body_len == DEFINITION_REVOKED_LEN) {
+			token_id_format(def.body, text);
 			json_object_set_new(revoked, text,
 					    json_pack("{s:s, s:I, s:b, s:s}", "id", text, "expires",
-						      (json_int_t)get_le32(of.body + TOKEN_ID_LEN),
+						      (json_int_t)get_le32(def.body + TOKEN_ID_LEN),
 						      "revoked", 1, "revokedBy",
-						      cluster_node_name(c, &of.author, node)));
+						      cluster_node_name(c, &def.author, node)));
 		}
 	for (size_t i = 0; i < n; i++) {
 		if (made[i].expires <= now_s)
 			continue;
 		token = json_pack("{s:s, s:I, s:I, s:s, s:b}", "id",
 				  token_id_format(made[i].id, text), "made",
-				  (json_int_t)made[i].made, "expires", (json_int_t)made[i].expires,
-				  "by", c->d->self.name, "revoked", 0);
+				  (json_int_t)made[i].created, "expires",
+				  (json_int_t)made[i].expires, "by", c->d->self.name, "revoked", 0);
 		(void)json_object_update(token, json_object_get(revoked, text));
 		(void)json_object_del(revoked, text);
 		(void)json_array_append_new(list, token);

@@ -54,7 +54,7 @@ static bool parse_stored_token(const void *key, size_t key_len, const void *valu
 	if (key_len != KEY_LEN || memcmp(key, PREFIX, PREFIX_LEN) != 0 || len != NOTE_LEN)
 		return false;
 	memcpy(ret->id, (const uint8_t *)key + PREFIX_LEN, TOKEN_ID_LEN);
-	ret->made = get_le64(bytes);
+	ret->created = get_le64(bytes);
 	ret->expires = get_le32(bytes + 8);
 
 	return true;
@@ -106,7 +106,7 @@ int token_store_add(struct store *s, const struct stored_token *note, struct err
 	int r = token_store_list(s, &all, &n, e);
 
 	for (size_t i = 0; r == 0 && i < n; i++) {
-		if (all[i].expires > note->made)
+		if (all[i].expires > note->created)
 			continue;
 		token_store_build_key(all[i].id, key);
 		r = store_put(s, STORE_CLUSTER, key, sizeof(key), NULL, 0, STORE_LAZY, e);
@@ -114,7 +114,7 @@ int token_store_add(struct store *s, const struct stored_token *note, struct err
 	if (r < 0)
 		return r;
 	token_store_build_key(note->id, key);
-	put_le64(value, note->made);
+	put_le64(value, note->created);
 	put_le32(value + 8, note->expires);
 
 	return store_put(s, STORE_CLUSTER, key, sizeof(key), value, sizeof(value), STORE_DURABLE,

@@ -19,7 +19,7 @@ struct store;
 
 struct stored_token {
 	uint8_t id[TOKEN_ID_LEN];
-	uint64_t made; /* seconds since 1970 */
+	uint64_t created; /* seconds since 1970 */
 	uint32_t expires;
 };
 

@@ -18,20 +18,21 @@
 static const uint8_t advert_record_key[] = { 'c', 'a', 'r', 'd' };
 
 /* Local addresses all have WireGuard's port; the others are NAT mappings with their own ports. */
-static json_t *endpoint_advert_to_json(const struct endpoint_advert *card)
+static json_t *endpoint_advert_to_json(const struct endpoint_advert *advert)
 {
 	json_t *own = json_array(), *seen = json_array();
 	char text[ADDRESS_STRLEN], ip[IP_STRLEN];
 
-	for (size_t i = 0; i < card->n; i++)
-		if (i < card->own)
-			json_array_append_new(own, json_string(ip_str(&card->addrs[i].ip, ip)));
+	for (size_t i = 0; i < advert->n; i++)
+		if (i < advert->own)
+			json_array_append_new(own, json_string(ip_str(&advert->addrs[i].ip, ip)));
 		else
-			json_array_append_new(seen, json_string(format_ip_and_port(&card->addrs[i],
-										   text)));
+			json_array_append_new(seen,
+					      json_string(
+						      format_ip_and_port(&advert->addrs[i], text)));
 
-	return json_pack("{s:o, s:o, s:i, s:b}", "own", own, "seen", seen, "port", card->port,
-			 "public", card->open);
+	return json_pack("{s:o, s:o, s:i, s:b}", "own", own, "seen", seen, "port", advert->port,
+			 "public", advert->open);
 }
 
 static json_t *tunnel_path_to_json(const struct cluster *c, const struct member *m)
@@ -46,12 +47,12 @@ static json_t *tunnel_path_to_json(const struct cluster *c, const struct member 
 	const struct row *row = rows_find(c->rows, &cluster, id, ROW_SERVICE, advert_record_key,
 					  sizeof(advert_record_key));
 	json_t *o = cluster_member_json(c, m);
-	struct endpoint_advert card;
+	struct endpoint_advert advert;
 
 	(void)json_object_set_new(o, "path",
-				  json_string(names[tunnel_path_state(c->trunk, id, NULL)]));
-	if (row && advert_parse(row->bytes + row->key_len, row->value_len, &card) == 0)
-		(void)json_object_update_missing_new(o, endpoint_advert_to_json(&card));
+				  json_string(names[tunnel_path_state(c->tunnel, id, NULL)]));
+	if (row && advert_parse(row->bytes + row->key_len, row->value_len, &advert) == 0)
+		(void)json_object_update_missing_new(o, endpoint_advert_to_json(&advert));
 
 	return o;
 }
@@ -73,7 +74,7 @@ static json_t *unanswered_join_hint(const struct cluster *c)
 			"this node was admitted to the cluster at %s, but no node has answered it "
 			"since: open UDP port %u on the machine with that address, and on this one",
 			at, c->addr.port);
-	if (tunnel_count_paths(c->trunk).direct + tunnel_count_paths(c->trunk).tcp > 0)
+	if (tunnel_count_paths(c->tunnel).direct + tunnel_count_paths(c->tunnel).tcp > 0)
 		return json_sprintf("this node was admitted to the cluster at %s, but no node has "
 				    "answered it inside the tunnel since: open UDP and TCP port %u "
 				    "on the interface " TUNNEL_ALL " on the machine with that "
@@ -93,7 +94,7 @@ static void handle_peer_path_list(void *ctx, struct control_call *call, const st
 	json_t *nodes, *self;
 	char ip[IP_STRLEN];
 	struct err e = { 0 };
-	struct endpoint_advert card;
+	struct endpoint_advert advert;
 
 	if (cluster_require_up(c, &e) < 0) {
 		control_reply_error(call, &e);
@@ -107,8 +108,8 @@ static void handle_peer_path_list(void *ctx, struct control_call *call, const st
 		if (m->profile && !node_id_equal(&m->profile->id, engine_id(c->engine)))
 			json_array_append_new(nodes, tunnel_path_to_json(c, m));
 	}
-	tunnel_build_own_advert(c->trunk, &card);
-	self = endpoint_advert_to_json(&card);
+	tunnel_build_own_advert(c->tunnel, &advert);
+	self = endpoint_advert_to_json(&advert);
 	if (ip_is_set(advertise))
 		(void)json_object_set_new(self, "advertise", json_string(ip_str(advertise, ip)));
 	control_reply(call, json_pack("{s:o, s:o, s:o*}", "self", self, "nodes", nodes, "alone",

@@ -60,11 +60,11 @@ static int create_allocation_space(struct cluster *c, const char *name, struct s
 	json_t *pools;
 	uint64_t count = s->count;
 	struct definition_id id;
-	struct definition of;
+	struct definition def;
 	size_t len;
 	int r;
 
-	if (definitions_find_by_name(defs, DEFINITION_SPACE, name, &of))
+	if (definitions_find_by_name(defs, DEFINITION_SPACE, name, &def))
 		return 0;
 	pools = json_array();
 	for (size_t i = 0; i < s->n_pools; i++) {
@@ -180,17 +180,17 @@ static int load_allocation_space(struct cluster *c, const char *name, struct spa
 	};
 	struct space_def s = { 0 };
 	AUTO_JSON json_t *doc = NULL;
-	struct definition of;
+	struct definition def;
 	struct jnode root;
 
-	if (!definitions_find_by_name(cluster_definitions(c), DEFINITION_SPACE, name, &of))
+	if (!definitions_find_by_name(cluster_definitions(c), DEFINITION_SPACE, name, &def))
 		return set_no_range_owner_error(strcmp(name, VNI) == 0 ? "VNIs" : "subnets", e);
-	if (of.body_len < GRANT_ID_LEN || jn_parse((const char *)of.body + GRANT_ID_LEN,
-						   of.body_len - GRANT_ID_LEN, &doc, NULL) < 0)
+	if (def.body_len < GRANT_ID_LEN || jn_parse((const char *)def.body + GRANT_ID_LEN,
+						    def.body_len - GRANT_ID_LEN, &doc, NULL) < 0)
 		return err_cni(e, CNI_E_AGAIN, "the definition of the space \"%s\" is not JSON",
 			       name);
 	root = jn_root(doc);
-	memcpy(s.id.b, of.body, GRANT_ID_LEN);
+	memcpy(s.id.b, def.body, GRANT_ID_LEN);
 	if (jn_read_object_keys(&root, keys, &s, e) < 0)
 		return -EAGAIN;
 	*ret = s;

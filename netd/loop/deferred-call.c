@@ -34,25 +34,25 @@ void deferred_list_abort_all(struct deferred_list *ws)
 	struct err e = { 0 };
 
 	(void)err_cni(&e, CNI_E_AGAIN, "netd is shutting down");
-	for (struct deferred_op *w = ws->first; w; w = ws->first) {
-		deferred_op_cancel(w);
-		w->done(w, -EAGAIN, &e);
+	for (struct deferred_op *op = ws->first; op; op = ws->first) {
+		deferred_op_cancel(op);
+		op->done(op, -EAGAIN, &e);
 	}
 	if (ws->loop)
 		ev_timer_stop(ws->loop, &ws->timer);
 }
 
-void deferred_op_cancel(struct deferred_op *w)
+void deferred_op_cancel(struct deferred_op *op)
 {
-	if (!w->at)
+	if (!op->at)
 		return;
-	*w->at = w->next;
-	if (w->next)
-		w->next->at = w->at;
+	*op->at = op->next;
+	if (op->next)
+		op->next->at = op->at;
 	else
-		w->of->end = w->at;
-	w->at = NULL;
-	w->next = NULL;
+		op->list->end = op->at;
+	op->at = NULL;
+	op->next = NULL;
 }
 
 /* Arm the timer for the next poll, or for an earlier deadline. */
@@ -63,25 +63,25 @@ static void arm_deferred_retry_timer(struct deferred_list *ws)
 	ev_timer_stop(ws->loop, &ws->timer);
 	if (!ws->first)
 		return;
-	for (const struct deferred_op *w = ws->first; w; w = w->next)
-		if (w->deadline - now < wait)
-			wait = w->deadline > now ? w->deadline - now : 0;
+	for (const struct deferred_op *op = ws->first; op; op = op->next)
+		if (op->deadline - now < wait)
+			wait = op->deadline > now ? op->deadline - now : 0;
 	/* libev's cached time dates from the start of this iteration and may be stale. */
 	ev_now_update(ws->loop);
 	ev_timer_set(&ws->timer, (double)wait / 1000, 0);
 	ev_timer_start(ws->loop, &ws->timer);
 }
 
-/* Return: whether @w has completed, in which case it may have been freed. */
-static bool try_deferred_op(struct deferred_op *w)
+/* Return: whether @op has completed, in which case it may have been freed. */
+static bool try_deferred_op(struct deferred_op *op)
 {
 	struct err e = { 0 };
-	int r = w->step(w, &e);
+	int r = op->step(op, &e);
 
-	if (r == -EAGAIN && clock_ms() < w->deadline)
+	if (r == -EAGAIN && clock_ms() < op->deadline)
 		return false;
-	deferred_op_cancel(w);
-	w->done(w, r, &e);
+	deferred_op_cancel(op);
+	op->done(op, r, &e);
 
 	return true;
 }
@@ -107,59 +107,59 @@ void deferred_retry_all_calls(struct deferred_list *ws)
 	int64_t now = clock_ms();
 
 	/* A completed operation may free itself, but no other. */
-	for (struct deferred_op *w = ws->first, *next; w; w = next) {
-		const void *line = w->line;
+	for (struct deferred_op *op = ws->first, *next; op; op = next) {
+		const void *line = op->line;
 
-		next = w->next;
-		if (now < w->deadline && deferred_queue_is_blocked(&blocked, line))
+		next = op->next;
+		if (now < op->deadline && deferred_queue_is_blocked(&blocked, line))
 			continue;
-		if (!try_deferred_op(w) && line && blocked.n < BLOCKED_QUEUES &&
+		if (!try_deferred_op(op) && line && blocked.n < BLOCKED_QUEUES &&
 		    !deferred_queue_is_blocked(&blocked, line))
 			blocked.v[blocked.n++] = line;
 	}
 	arm_deferred_retry_timer(ws);
 }
 
-static bool op_is_queued_behind_another(const struct deferred_op *w)
+static bool op_is_queued_behind_another(const struct deferred_op *op)
 {
-	const struct deferred_op *first = w->of->first;
+	const struct deferred_op *first = op->list->first;
 
-	while (w->line && first != w && first->line != w->line)
+	while (op->line && first != op && first->line != op->line)
 		first = first->next;
 
-	return w->line && first != w;
+	return op->line && first != op;
 }
 
-void deferred_reset_timeout(struct deferred_op *w, int ms)
+void deferred_reset_timeout(struct deferred_op *op, int ms)
 {
-	w->deadline = clock_ms() + ms;
+	op->deadline = clock_ms() + ms;
 }
 
-void deferred_op_start(struct deferred_list *ws, struct deferred_op *w, int ms)
+void deferred_op_start(struct deferred_list *ws, struct deferred_op *op, int ms)
 {
-	w->deadline = clock_ms() + ms;
-	w->of = ws;
-	w->next = NULL;
-	w->at = ws->end;
-	*ws->end = w;
-	ws->end = &w->next;
-	if (!op_is_queued_behind_another(w))
-		(void)try_deferred_op(w);
+	op->deadline = clock_ms() + ms;
+	op->list = ws;
+	op->next = NULL;
+	op->at = ws->end;
+	*ws->end = op;
+	ws->end = &op->next;
+	if (!op_is_queued_behind_another(op))
+		(void)try_deferred_op(op);
 	arm_deferred_retry_timer(ws);
 }
 
 /* ---- deferred control calls ------------------------------------------------ */
 
-static void complete_deferred_call(struct deferred_op *w, int r, const struct err *e)
+static void complete_deferred_call(struct deferred_op *op, int r, const struct err *e)
 {
-	struct deferred_call *c = (struct deferred_call *)w;
+	struct deferred_call *c = (struct deferred_call *)op;
 	struct err why = *e;
 
 	control_set_cancel_callback(c->call, NULL, NULL);
 	/* The call timed out, but the client may retry. */
 	if (r == -EAGAIN)
 		why.cni = CNI_E_AGAIN;
-	c->answer(c, r, &why);
+	c->respond(c, r, &why);
 	c->end(c);
 }
 

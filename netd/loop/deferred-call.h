@@ -28,19 +28,19 @@ struct deferred_list {
 
 struct deferred_op {
 	/* Return: -EAGAIN to be retried; any other value completes the operation. */
-	int (*step)(struct deferred_op *w, struct err *e);
+	int (*step)(struct deferred_op *op, struct err *e);
 	/*
 	 * Called once with the result of step().  -EAGAIN means a timeout, and @e is from the last
-	 * attempt.  @w has been unlinked and may be freed.
+	 * attempt.  @op has been unlinked and may be freed.
 	 */
-	void (*done)(struct deferred_op *w, int r, const struct err *e);
+	void (*done)(struct deferred_op *op, int r, const struct err *e);
 	/*
 	 * An opaque key for what is awaited, or NULL not to queue.  Operations with the same key
 	 * succeed in FIFO order.
 	 */
 	const void *line;
 	int64_t deadline; /* ms */
-	struct deferred_list *of;
+	struct deferred_list *list;
 	struct deferred_op *next;
 	struct deferred_op **at; /* NULL: not linked */
 };
@@ -50,21 +50,21 @@ void deferred_list_init(struct deferred_list *ws, struct ev_loop *loop);
 /* Complete all operations as if they had timed out. */
 void deferred_list_abort_all(struct deferred_list *ws);
 
-/* Try @w now, or queue it, with a timeout of @ms.  done() may be called before this returns. */
-void deferred_op_start(struct deferred_list *ws, struct deferred_op *w, int ms);
+/* Try @op now, or queue it, with a timeout of @ms.  done() may be called before this returns. */
+void deferred_op_start(struct deferred_list *ws, struct deferred_op *op, int ms);
 
 /* Reset the timeout to @ms from now.  Call it from step(). */
-void deferred_reset_timeout(struct deferred_op *w, int ms);
+void deferred_reset_timeout(struct deferred_op *op, int ms);
 
-/* Cancel @w without calling done().  Does nothing if it is not linked. */
-void deferred_op_cancel(struct deferred_op *w);
+/* Cancel @op without calling done().  Does nothing if it is not linked. */
+void deferred_op_cancel(struct deferred_op *op);
 
 /* A deferred control call.  It must be the first member of the caller's allocated struct. */
 struct deferred_call {
 	struct deferred_op w; /* the caller sets step() */
 	struct control_call *call;
 	/* Answers the call with the result of step(). */
-	void (*answer)(struct deferred_call *c, int r, const struct err *e);
+	void (*respond)(struct deferred_call *c, int r, const struct err *e);
 	/* Called after answer(), or on disconnect: releases unused resources and frees @c. */
 	void (*end)(struct deferred_call *c);
 };

@@ -110,7 +110,7 @@ void log_write(enum log_level level, const char *area, const char *fmt, ...)
 	va_end(ap);
 }
 
-void log_ratelimited(struct log_ratelimit *pace, enum log_level level, const char *area,
+void log_ratelimited(struct log_ratelimit *ratelimit, enum log_level level, const char *area,
 		     const char *fmt, ...)
 {
 	int64_t now = clock_ms();
@@ -118,14 +118,14 @@ void log_ratelimited(struct log_ratelimit *pace, enum log_level level, const cha
 
 	if (!log_level_is_enabled(level))
 		return;
-	if (now < pace->next_ms) {
-		pace->suppressed++;
+	if (now < ratelimit->next_ms) {
+		ratelimit->suppressed++;
 		return;
 	}
-	if (pace->suppressed > 0)
+	if (ratelimit->suppressed > 0)
 		log_write(level, area, "suppressed %llu messages like the next one",
-			  (unsigned long long)pace->suppressed);
-	*pace = (struct log_ratelimit){ .next_ms = now + LOG_RATELIMIT_MS };
+			  (unsigned long long)ratelimit->suppressed);
+	*ratelimit = (struct log_ratelimit){ .next_ms = now + LOG_RATELIMIT_MS };
 
 	va_start(ap, fmt);
 	log_write_line(level, area, fmt, ap);

@@ -55,7 +55,7 @@ struct log_ratelimit {
  * Like log_write(), but at most once per LOG_RATELIMIT_MS.  The number of suppressed messages is logged
  * with the next one.  Use counters (metrics.h) for exact figures.
  */
-void log_ratelimited(struct log_ratelimit *pace, enum log_level level, const char *area,
+void log_ratelimited(struct log_ratelimit *ratelimit, enum log_level level, const char *area,
 		     const char *fmt, ...) __attribute__((format(printf, 4, 5)));
 
 #endif

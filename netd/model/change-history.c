@@ -52,14 +52,14 @@ void change_set_revision(json_t *body, uint32_t revision, const struct node_id *
 	json_object_set_new(body, "revision", json_integer(revision));
 }
 
-uint32_t change_get_included_revision(const struct definition *of, const struct node_id *by)
+uint32_t change_get_included_revision(const struct definition *def, const struct node_id *by)
 {
 	AUTO_JSON json_t *doc = NULL;
 	char key[2 * INCLUDES_ID + 1];
 	json_int_t revision = 0;
 	json_t *includes;
 
-	if (jn_parse((const char *)of->body, of->body_len, &doc, NULL) < 0)
+	if (jn_parse((const char *)def->body, def->body_len, &doc, NULL) < 0)
 		return 0;
 	includes = json_object_get(doc, INCLUDES);
 	sodium_bin2hex(key, sizeof(key), by->b, INCLUDES_ID);
@@ -131,11 +131,11 @@ void lost_change_free(struct lost_change *lost)
 
 /* ---- the history ----------------------------------------------------------- */
 
-void change_history_init(struct change_history *h, const struct definition *of)
+void change_history_init(struct change_history *h, const struct definition *def)
 {
 	*h = (struct change_history){ .revision = 1,
-				      .updated = of->created,
-				      .changed_by = of->author,
+				      .updated = def->created,
+				      .changed_by = def->author,
 				      .recent = json_array() };
 }
 
@@ -207,19 +207,20 @@ static bool is_own_change(const json_t *entry, uint32_t revision)
 	       json_integer_value(json_object_get(entry, "revision")) == revision;
 }
 
-bool change_history_is_superseded_by(const struct change_history *h, const struct definition *of,
+bool change_history_is_superseded_by(const struct change_history *h, const struct definition *def,
 				     uint32_t revision)
 {
 	if (revision != h->revision)
 		return revision > h->revision;
-	if (of->created != h->updated)
-		return of->created < h->updated;
+	if (def->created != h->updated)
+		return def->created < h->updated;
 
-	return memcmp(of->id.b, h->change.b, DEFINITION_ID_LEN) < 0;
+	return memcmp(def->id.b, h->change.b, DEFINITION_ID_LEN) < 0;
 }
 
-/* Return: how many entries of @h->recent, from the newest one on, the change @of has overwritten. */
-static size_t count_overwritten_changes(const struct change_history *h, const struct definition *of)
+/* Return: how many entries of @h->recent, from the newest one on, the change @def has overwritten. */
+static size_t count_overwritten_changes(const struct change_history *h,
+					const struct definition *def)
 {
 	size_t n = json_array_size(h->recent);
 	struct node_id author;
@@ -229,21 +230,21 @@ static size_t count_overwritten_changes(const struct change_history *h, const st
 
 		if (read_hex(entry, "author", author.b, NODE_ID_LEN) &&
 		    json_integer_value(json_object_get(entry, "revision")) >
-			    change_get_included_revision(of, &author))
+			    change_get_included_revision(def, &author))
 			break;
 	}
 
 	return n;
 }
 
-bool change_history_advance(struct change_history *h, const struct definition *of,
+bool change_history_advance(struct change_history *h, const struct definition *def,
 			    uint32_t revision, const struct node_id *self, json_t *current)
 {
-	const bool is_remote = !node_id_equal(&of->author, self);
-	const size_t n = is_remote ? count_overwritten_changes(h, of) : 0;
+	const bool is_remote = !node_id_equal(&def->author, self);
+	const size_t n = is_remote ? count_overwritten_changes(h, def) : 0;
 	const bool must_merge = is_remote && h->revision > 1 &&
 				node_id_equal(&h->changed_by, self) &&
-				change_get_included_revision(of, self) < h->revision;
+				change_get_included_revision(def, self) < h->revision;
 	const bool can_merge = n > 0 && is_own_change(json_array_get(h->recent, 0), h->revision);
 	/* The oldest overwritten change started from the common ancestor. */
 	AUTO_JSON json_t *base = n > 0 ? json_incref(json_array_get(h->recent, n - 1)) : NULL;
@@ -253,30 +254,30 @@ bool change_history_advance(struct change_history *h, const struct definition *o
 	for (size_t i = 0; i < n; i++)
 		json_array_remove(h->recent, 0);
 	h->revision = revision;
-	h->updated = of->created;
-	h->change = of->id;
-	h->changed_by = of->author;
-	if (is_remote && change_get_included_revision(of, &of->author) == revision)
+	h->updated = def->created;
+	h->change = def->id;
+	h->changed_by = def->author;
+	if (is_remote && change_get_included_revision(def, &def->author) == revision)
 		record_change(h, false, base ? json_object_get(base, "before") : current);
 	json_decref(current);
 
 	return can_merge || !must_merge;
 }
 
-void change_history_reject(struct change_history *h, const struct definition *of, uint32_t revision,
-			   json_t *settings)
+void change_history_reject(struct change_history *h, const struct definition *def,
+			   uint32_t revision, json_t *settings)
 {
 	AUTO_JSON json_t *after = settings;
 	const json_t *entry;
 	size_t i;
 
-	if (definition_id_equal(&of->id, &h->change) ||
-	    change_get_included_revision(of, &of->author) == revision)
+	if (definition_id_equal(&def->id, &h->change) ||
+	    change_get_included_revision(def, &def->author) == revision)
 		return;
 	json_array_foreach(h->recent, i, entry) {
 		if (!is_own_change(entry, revision))
 			continue;
-		queue_lost_change(h, &of->id, entry, after);
+		queue_lost_change(h, &def->id, entry, after);
 		return;
 	}
 }

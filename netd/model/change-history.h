@@ -49,8 +49,8 @@ struct change_history {
 	struct lost_change *lost; /* oldest first */
 };
 
-/* Start at revision 1, with the original definition @of. */
-void change_history_init(struct change_history *h, const struct definition *of);
+/* Start at revision 1, with the original definition @def. */
+void change_history_init(struct change_history *h, const struct definition *def);
 void change_history_clear(struct change_history *h);
 
 /* Return: a new reference to the stored form of @h, which omits @h->lost. */
@@ -58,29 +58,29 @@ json_t *change_history_to_json(const struct change_history *h);
 /* Replace an initialized history.  Return: 0, or -EINVAL with @h unchanged. */
 int change_history_from_json(struct change_history *h, json_t *stored);
 
-/* Whether the change @of, with @revision, replaces the current settings.  All nodes agree. */
-bool change_history_is_superseded_by(const struct change_history *h, const struct definition *of,
+/* Whether the change @def, with @revision, replaces the current settings.  All nodes agree. */
+bool change_history_is_superseded_by(const struct change_history *h, const struct definition *def,
 				     uint32_t revision);
 
 /**
- * change_history_advance() - record that the change @of replaces the current settings
+ * change_history_advance() - record that the change @def replaces the current settings
  * @self:	this node
  * @current:	the settings that are replaced; ownership is taken
  *
- * Local changes that @of does not include are queued in @h->lost.
+ * Local changes that @def does not include are queued in @h->lost.
  *
  * Return: false if a local change is lost and cannot be reapplied, because @h->recent lacks it, as
  * after a restart.
  */
-bool change_history_advance(struct change_history *h, const struct definition *of,
+bool change_history_advance(struct change_history *h, const struct definition *def,
 			    uint32_t revision, const struct node_id *self, json_t *current);
 
 /*
- * The change @of has lost against the current settings: queue it in @h->lost if its author will not
- * reapply it.  @settings: those of @of; ownership is taken
+ * The change @def has lost against the current settings: queue it in @h->lost if its author will not
+ * reapply it.  @settings: those of @def; ownership is taken
  */
-void change_history_reject(struct change_history *h, const struct definition *of, uint32_t revision,
-			   json_t *settings);
+void change_history_reject(struct change_history *h, const struct definition *def,
+			   uint32_t revision, json_t *settings);
 
 /* Record that this node has made the current revision.  @before: its base; ownership is taken */
 void change_history_record_own(struct change_history *h, json_t *before);
@@ -92,8 +92,8 @@ void lost_change_free(struct lost_change *lost);
 /* Set "revision" and "includes" in @body, a copy of the previous change's, for a change by @by. */
 void change_set_revision(json_t *body, uint32_t revision, const struct node_id *by);
 
-/* Return: the revision of the last change by @by that the change @of includes, or 0. */
-uint32_t change_get_included_revision(const struct definition *of, const struct node_id *by);
+/* Return: the revision of the last change by @by that the change @def includes, or 0. */
+uint32_t change_get_included_revision(const struct definition *def, const struct node_id *by);
 
 /**
  * change_merge() - three-way merge: apply the difference between @before and @after to @now

@@ -30,11 +30,11 @@ static void copy_keys(json_t *to, const json_t *from, const char *const *keys, s
 }
 
 /* Return: a new reference; NULL if the body is not JSON. */
-static json_t *parse_body(const struct definition *of)
+static json_t *parse_body(const struct definition *def)
 {
 	json_t *doc = NULL;
 
-	(void)jn_parse((const char *)of->body, of->body_len, &doc, NULL);
+	(void)jn_parse((const char *)def->body, def->body_len, &doc, NULL);
 
 	return doc;
 }
@@ -47,14 +47,14 @@ void network_edit_clear(struct network_edit *c)
 	*c = (struct network_edit){ 0 };
 }
 
-int network_edit_parse(const struct definition *of, struct network_edit *ret, struct err *e)
+int network_edit_parse(const struct definition *def, struct network_edit *ret, struct err *e)
 {
 	static const char *const header[] = { "version", "network", "revision", "includes" };
 	uint64_t version = 0, revision = 0;
 	AUTO_JSON json_t *doc = NULL;
 	struct network_id network;
 	struct jnode root;
-	int r = jn_parse((const char *)of->body, of->body_len, &doc, e);
+	int r = jn_parse((const char *)def->body, def->body_len, &doc, e);
 
 	root = jn_root(doc);
 	if (r < 0 || (r = jn_object(&root, e)) < 0 ||
@@ -110,43 +110,43 @@ json_t *network_settings_from_metadata(const json_t *metadata)
 	return settings;
 }
 
-json_t *network_settings_from_definition(const struct definition *of)
+json_t *network_settings_from_definition(const struct definition *def)
 {
-	AUTO_JSON json_t *body = parse_body(of);
+	AUTO_JSON json_t *body = parse_body(def);
 
 	return network_settings_from_metadata(body);
 }
 
-/* Parse the definition @of as if it had @body. */
-static int parse_with_body(const struct definition *of, const json_t *body, struct network_def *ret,
-			   struct err *e)
+/* Parse the definition @def as if it had @body. */
+static int parse_with_body(const struct definition *def, const json_t *body,
+			   struct network_def *ret, struct err *e)
 {
 	AUTO_FREE char *text = json_dumps(body, JSON_COMPACT);
-	struct definition changed = *of;
+	struct definition changed = *def;
 
 	if (!text || strlen(text) > UINT16_MAX)
 		return err_cni(e, CNI_E_CONFIG, "the settings of network %s are too large",
-			       of->name);
+			       def->name);
 	changed.body = (const uint8_t *)text;
 	changed.body_len = (uint16_t)strlen(text);
 
 	return network_def_parse(&changed, ret, e);
 }
 
-int network_settings_apply(const struct definition *of, const struct network_def *current,
+int network_settings_apply(const struct definition *def, const struct network_def *current,
 			   json_t *settings, struct network_def *ret, struct err *e)
 {
 	AUTO(network_changes_clear) struct network_changes changes = { 0 };
 	AUTO(network_def_clear) struct network_def d = { 0 };
 	const json_t *pools = json_object_get(settings, "pools");
-	AUTO_JSON json_t *body = parse_body(of);
+	AUTO_JSON json_t *body = parse_body(def);
 	json_t *subnet;
 	size_t i;
 	int r;
 
 	if (pools && current->net.scope != NETWORK_GLOBAL)
 		return err_cni(e, CNI_E_CONFIG, "the addresses of network %s cannot be changed",
-			       of->name);
+			       def->name);
 	copy_keys(body, settings, setting_keys, ARRAY_SIZE(setting_keys));
 	json_array_foreach(json_object_get(body, "subnets"), i, subnet) {
 		const json_t *pool = json_object_get(pools, json_text(subnet, "subnet"));
@@ -154,7 +154,7 @@ int network_settings_apply(const struct definition *of, const struct network_def
 		if (pool)
 			copy_keys(subnet, pool, pool_keys, ARRAY_SIZE(pool_keys));
 	}
-	if ((r = parse_with_body(of, body, &d, e)) < 0 ||
+	if ((r = parse_with_body(def, body, &d, e)) < 0 ||
 	    (r = network_update_compare(&current->net, &d.net, &changes, e)) < 0)
 		return r;
 	*ret = d;
@@ -300,10 +300,10 @@ json_t *network_settings_merge(const struct network *net, json_t *before, json_t
 
 #define OPTIONS_TRIED 64 /* bounds the work for one definition */
 
-int network_def_parse_known_options(const struct definition *of, struct network_def *ret,
+int network_def_parse_known_options(const struct definition *def, struct network_def *ret,
 				    struct err *e)
 {
-	AUTO_JSON json_t *body = parse_body(of);
+	AUTO_JSON json_t *body = parse_body(def);
 	AUTO_JSON json_t *given = json_incref(json_object_get(body, "options"));
 	AUTO_JSON json_t *known = json_object();
 	size_t tried = 0;
@@ -311,18 +311,18 @@ int network_def_parse_known_options(const struct definition *of, struct network_
 	json_t *value;
 
 	if (json_object_set(body, "options", known) < 0)
-		return network_def_parse(of, ret, e);
+		return network_def_parse(def, ret, e);
 	json_object_foreach(given, key, value) {
 		AUTO(network_def_clear) struct network_def d = { 0 };
 
 		if (tried++ == OPTIONS_TRIED)
 			break;
 		json_object_set(known, key, value);
-		if (parse_with_body(of, body, &d, NULL) < 0)
+		if (parse_with_body(def, body, &d, NULL) < 0)
 			(void)json_object_del(known, key);
 	}
 
-	return parse_with_body(of, body, ret, e);
+	return parse_with_body(def, body, ret, e);
 }
 
 #define BRIDGE	"com.docker.network.bridge."

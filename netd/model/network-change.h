@@ -27,7 +27,7 @@ struct network_edit {
 void network_edit_clear(struct network_edit *c);
 
 /* Parse a change from any node.  Its settings are not validated.  Return: 0 or -EINVAL. */
-int network_edit_parse(const struct definition *of, struct network_edit *ret, struct err *e);
+int network_edit_parse(const struct definition *def, struct network_edit *ret, struct err *e);
 
 /**
  * network_edit_serialize() - the body of a change
@@ -41,18 +41,18 @@ char *network_edit_serialize(const struct network_edit *c, const struct node_id 
 
 /* Return: new SETTINGS, from the object "heddle" of a conflist, or from a network's definition. */
 json_t *network_settings_from_metadata(const json_t *metadata);
-json_t *network_settings_from_definition(const struct definition *of);
+json_t *network_settings_from_definition(const struct definition *def);
 
 /**
  * network_settings_apply() - build a network's definition with other settings
- * @of:		its original definition
+ * @def:		its original definition
  * @current:	the network as it is now
  * @ret:	for network_def_clear()
  *
  * Return: 0; -EINVAL, -ENOTSUP or -EADDRINUSE if the settings are invalid, are unknown to this
  * release, or change what is fixed.
  */
-int network_settings_apply(const struct definition *of, const struct network_def *current,
+int network_settings_apply(const struct definition *def, const struct network_def *current,
 			   json_t *settings, struct network_def *ret, struct err *e);
 
 /**
@@ -75,7 +75,7 @@ json_t *network_settings_merge(const struct network *net, json_t *before, json_t
  * Like network_def_parse(), but leaves out the options that this release does not understand.  The
  * result must not be served: it only reserves the name, subnets and VNI.
  */
-int network_def_parse_known_options(const struct definition *of, struct network_def *ret,
+int network_def_parse_known_options(const struct definition *def, struct network_def *ret,
 				    struct err *e);
 
 /* Return: the first option of @net that releases without network changes reject, or NULL. */

@@ -262,24 +262,24 @@ static int parse_vni_and_address_spaces(const struct jnode *n, struct network_de
 	return r;
 }
 
-int network_def_parse(const struct definition *of, struct network_def *ret, struct err *e)
+int network_def_parse(const struct definition *def, struct network_def *ret, struct err *e)
 {
 	AUTO(network_def_clear) struct network_def d = { 0 };
-	const struct timespec created = { .tv_sec = (time_t)of->created };
+	const struct timespec created = { .tv_sec = (time_t)def->created };
 	AUTO_JSON json_t *doc = NULL;
 	struct jnode root;
-	int r = jn_parse((const char *)of->body, of->body_len, &doc, e);
+	int r = jn_parse((const char *)def->body, def->body_len, &doc, e);
 
 	if (r < 0)
-		return err_wrap(e, r, "definition of %s", of->name);
+		return err_wrap(e, r, "definition of %s", def->name);
 	root = jn_root(doc);
 	if (!network_metadata_is_supported(&root))
 		return err_cni(e, CNI_E_CONFIG,
-			       "definition of %s: its version is newer than this netd", of->name);
-	if ((r = parse_network_user_settings(of->name, &root, &d, e)) < 0 ||
+			       "definition of %s: its version is newer than this netd", def->name);
+	if ((r = parse_network_user_settings(def->name, &root, &d, e)) < 0 ||
 	    (r = parse_vni_and_address_spaces(&root, &d, e)) < 0 ||
 	    (r = network_def_validate(&d, e)) < 0)
-		return err_wrap(e, r, "definition of %s", of->name);
+		return err_wrap(e, r, "definition of %s", def->name);
 	free(d.net.created);
 	d.net.created = network_time_str(&created);
 	*ret = d;

@@ -61,7 +61,7 @@ char *network_def_serialize(const struct network_def *d);
  *
  * Return: 0; -EINVAL with the error in @e.
  */
-int network_def_parse(const struct definition *of, struct network_def *ret, struct err *e);
+int network_def_parse(const struct definition *def, struct network_def *ret, struct err *e);
 
 /* Return: the index of the subnet that contains @ip, or -1. */
 int network_def_find_subnet(const struct network_def *d, const struct ip_addr *ip);

@@ -308,10 +308,11 @@ char *service_def_serialize(const struct service_def *d)
 	AUTO_JSON json_t *vips = json_array();
 
 	for (size_t i = 0; vips && i < d->n_vips; i++)
-		if (json_array_append_new(vips, json_pack("{s:o, s:o}", "address",
-							  ip_json(&d->vips[i].ip), "return",
-							  json_hex_string(d->vips[i].back.bytes,
-									  d->vips[i].back.len))) <
+		if (json_array_append_new(vips,
+					  json_pack("{s:o, s:o}", "address",
+						    ip_json(&d->vips[i].ip), "return",
+						    json_hex_string(d->vips[i].reservation.bytes,
+								    d->vips[i].reservation.len))) <
 		    0)
 			return NULL;
 
@@ -367,12 +368,12 @@ static int service_def_read_vips(const struct jnode *n, struct service_def *d, s
 		if (!jn_get(&item, "address", &ip))
 			return jn_error(&item, e, "address is missing");
 		if ((r = jn_ip(&ip, &v->ip, e)) < 0 ||
-		    (r = network_def_parse_hex_field(&item, "return", v->back.bytes,
-						     sizeof(v->back.bytes), &len, e)) < 0)
+		    (r = network_def_parse_hex_field(&item, "return", v->reservation.bytes,
+						     sizeof(v->reservation.bytes), &len, e)) < 0)
 			return r;
 		if (i > 0 && d->vips[0].ip.family == v->ip.family)
 			return jn_error(&item, e, "two VIPs have the same address family");
-		v->back.len = (uint16_t)len;
+		v->reservation.len = (uint16_t)len;
 		d->n_vips++;
 	}
 
@@ -404,12 +405,12 @@ static int read_restricted_ports(const struct jnode *root, struct service_settin
 }
 
 /* Parse the version and the settings.  The caller owns @ret, even after an error. */
-static int parse_version_and_settings(const struct definition *of, json_t **ret,
+static int parse_version_and_settings(const struct definition *def, json_t **ret,
 				      struct service_settings *s, struct err *e)
 {
 	uint64_t version = 0;
 	struct jnode root;
-	int r = jn_parse((const char *)of->body, of->body_len, ret, e);
+	int r = jn_parse((const char *)def->body, def->body_len, ret, e);
 
 	if (r < 0)
 		return r;
@@ -430,39 +431,39 @@ static int parse_version_and_settings(const struct definition *of, json_t **ret,
 	return 0;
 }
 
-int service_def_parse(const struct definition *of, struct service_def *ret, struct err *e)
+int service_def_parse(const struct definition *def, struct service_def *ret, struct err *e)
 {
 	AUTO(service_def_clear) struct service_def d = { 0 };
 	AUTO_JSON json_t *doc = NULL;
 	struct jnode root;
-	int r = service_def_check_name(of->name, e);
+	int r = service_def_check_name(def->name, e);
 
 	if (r == 0)
-		r = parse_version_and_settings(of, &doc, &d.settings, e);
+		r = parse_version_and_settings(def, &doc, &d.settings, e);
 	root = jn_root(doc);
 	if (r < 0 || (r = service_read_endpoint_mode(&root, &d.dnsrr, e)) < 0 ||
 	    (r = network_def_parse_hex_field(&root, "network", d.network.b, NETWORK_ID_LEN, NULL,
 					     e)) < 0 ||
 	    (r = service_def_read_vips(&root, &d, e)) < 0)
-		return err_wrap(e, r, "definition of service %s", of->name);
+		return err_wrap(e, r, "definition of service %s", def->name);
 	if (d.dnsrr != (d.n_vips == 0))
 		return err_cni(e, CNI_E_CONFIG,
 			       "definition of service %s: mode vip requires virtual addresses, and "
 			       "dnsrr must have none",
-			       of->name);
+			       def->name);
 	*ret = d;
 	d = (struct service_def){ 0 };
 
 	return 0;
 }
 
-int service_edit_parse(const struct definition *of, struct service_change *ret, struct err *e)
+int service_edit_parse(const struct definition *def, struct service_change *ret, struct err *e)
 {
 	struct service_change c = { 0 };
 	AUTO_JSON json_t *doc = NULL;
 	uint64_t revision = 0;
 	struct jnode root;
-	int r = parse_version_and_settings(of, &doc, &c.settings, e);
+	int r = parse_version_and_settings(def, &doc, &c.settings, e);
 
 	root = jn_root(doc);
 	if (r == 0)

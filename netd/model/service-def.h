@@ -67,7 +67,7 @@ struct service_settings {
 
 struct service_vip {
 	struct ip_addr ip;
-	struct block_reservation back; /* releases the reserved VIP to the network */
+	struct block_reservation reservation; /* releases the reserved VIP to the network */
 };
 
 struct service_def {
@@ -140,7 +140,7 @@ char *service_edit_serialize(const struct service_change *c, const struct node_i
 			     const struct definition *before);
 
 /* Parse and validate a definition from any node.  Return: 0, or -EINVAL with the reason in @e. */
-int service_def_parse(const struct definition *of, struct service_def *ret, struct err *e);
-int service_edit_parse(const struct definition *of, struct service_change *ret, struct err *e);
+int service_def_parse(const struct definition *def, struct service_def *ret, struct err *e);
+int service_edit_parse(const struct definition *def, struct service_change *ret, struct err *e);
 
 #endif

@@ -145,7 +145,7 @@ enum endpoint_health service_health_next_state(const struct service_health *h,
 	if (passed)
 		return ENDPOINT_HEALTHY;
 	if (before == ENDPOINT_STARTING)
-		return now - past->began < startup_timeout ? before : ENDPOINT_UNHEALTHY;
+		return now - past->started_at < startup_timeout ? before : ENDPOINT_UNHEALTHY;
 
 	return past->failures < h->retries ? before : ENDPOINT_UNHEALTHY;
 }
@@ -154,7 +154,7 @@ uint32_t service_health_next_check_delay(const struct service_health *h,
 					 const struct service_health_history *past,
 					 enum endpoint_health health, int64_t now)
 {
-	int64_t ms = (now - past->began) / 4;
+	int64_t ms = (now - past->started_at) / 4;
 
 	if (health != ENDPOINT_STARTING)
 		return h->interval;

@@ -71,8 +71,8 @@ json_t *service_health_config_json(const struct service_health *h);
 
 /* The history of a container's checks. */
 struct service_health_history {
-	int64_t began;	   /* ms, on the same clock as @now */
-	uint32_t failures; /* consecutive */
+	int64_t started_at; /* ms, on the same clock as @now */
+	uint32_t failures;  /* consecutive */
 };
 
 /**

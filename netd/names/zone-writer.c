@@ -38,15 +38,15 @@ struct zone_writer {
 	bool has_scanned;   /* for files of a previous netd process */
 	bool dirty, all;
 	bool busy, failed; /* in the current pass */
-	struct log_ratelimit pace;
+	struct log_ratelimit ratelimit;
 	struct zone_writer_counters counters;
 };
 
 /* ---- files that netd has written ------------------------------------------ */
 
-static struct file *track_zone_file(struct zone_writer *f, const char *name)
+static struct file *track_zone_file(struct zone_writer *writer, const char *name)
 {
-	struct file *file = f->known;
+	struct file *file = writer->known;
 	size_t len = strlen(name) + 1;
 
 	while (file && strcmp(file->name, name) != 0)
@@ -57,17 +57,17 @@ static struct file *track_zone_file(struct zone_writer *f, const char *name)
 	memcpy(file->name, name, len);
 	file->ino = 0;
 	file->wanted = false;
-	file->next = f->known;
-	f->known = file;
+	file->next = writer->known;
+	writer->known = file;
 
 	return file;
 }
 
-static bool is_netd_zone_file(const struct zone_writer *f, const char *name)
+static bool is_netd_zone_file(const struct zone_writer *writer, const char *name)
 {
 	AUTO(zone_clear) struct dns_zone net = { 0 };
 
-	if (*name == '.' || zone_read(f->dir, name, &net, NULL) < 0)
+	if (*name == '.' || zone_read(writer->dir, name, &net, NULL) < 0)
 		return false;
 	for (size_t i = 0; i < net.n; i++)
 		if (strcmp(net.entries[i].key, "-") == 0)
@@ -76,12 +76,12 @@ static bool is_netd_zone_file(const struct zone_writer *f, const char *name)
 	return false;
 }
 
-static void remove_stale_zone_files(struct zone_writer *f)
+static void remove_stale_zone_files(struct zone_writer *writer)
 {
-	for (struct file **at = &f->known; *at;) {
+	for (struct file **at = &writer->known; *at;) {
 		struct file *file = *at;
 
-		if (file->wanted || zone_writer_write_file(f, file->name, NULL) < 0) {
+		if (file->wanted || zone_writer_write_file(writer, file->name, NULL) < 0) {
 			at = &file->next;
 			continue;
 		}
@@ -92,44 +92,46 @@ static void remove_stale_zone_files(struct zone_writer *f)
 
 /* ---- writing -------------------------------------------------------------- */
 
-void zone_writer_keep_file(struct zone_writer *f, const char *name)
+void zone_writer_keep_file(struct zone_writer *writer, const char *name)
 {
-	track_zone_file(f, name)->wanted = true;
+	track_zone_file(writer, name)->wanted = true;
 }
 
-static int count_zone_write_result(struct zone_writer *f, int r, const struct err *e)
+static int count_zone_write_result(struct zone_writer *writer, int r, const struct err *e)
 {
 	if (r == -ETIMEDOUT) {
-		f->busy = true;
+		writer->busy = true;
 	} else if (r < 0) {
-		f->failed = true;
-		f->counters.failed++;
-		log_ratelimited(&f->pace, LOG_ERROR, LOG_AREA,
+		writer->failed = true;
+		writer->counters.failed++;
+		log_ratelimited(&writer->ratelimit, LOG_ERROR, LOG_AREA,
 				"%s: local containers cannot resolve new containers on other nodes",
 				e->msg);
 	} else {
-		f->counters.written++;
+		writer->counters.written++;
 	}
 
 	return r;
 }
 
-int zone_writer_write_file(struct zone_writer *f, const char *name, const char *text)
+int zone_writer_write_file(struct zone_writer *writer, const char *name, const char *text)
 {
-	struct file *file = text ? track_zone_file(f, name) : NULL;
+	struct file *file = text ? track_zone_file(writer, name) : NULL;
 	struct err e = { 0 };
-	int r = zone_write(f->dir, name, text, 0, file ? &file->ino : NULL, &e);
+	int r = zone_write(writer->dir, name, text, 0, file ? &file->ino : NULL, &e);
 
-	return count_zone_write_result(f, r, &e);
+	return count_zone_write_result(writer, r, &e);
 }
 
-int zone_writer_update_line(struct zone_writer *f, const char *name, const char *line, bool gone)
+int zone_writer_update_line(struct zone_writer *writer, const char *name, const char *line,
+			    bool gone)
 {
-	const struct file *file = track_zone_file(f, name);
+	const struct file *file = track_zone_file(writer, name);
 	struct err e = { 0 };
-	int r = file->ino ? zone_update_line(f->dir, name, file->ino, line, gone, &e) : -ESTALE;
+	int r = file->ino ? zone_update_line(writer->dir, name, file->ino, line, gone, &e)
+			  : -ESTALE;
 
-	return r == -ESTALE ? r : count_zone_write_result(f, r, &e);
+	return r == -ESTALE ? r : count_zone_write_result(writer, r, &e);
 }
 
 static double thread_cpu_seconds(void)
@@ -141,46 +143,46 @@ static double thread_cpu_seconds(void)
 	return (double)t.tv_sec + (double)t.tv_nsec / 1e9;
 }
 
-static void write_pending_zone_files(struct zone_writer *f)
+static void write_pending_zone_files(struct zone_writer *writer)
 {
 	double cpu_start = thread_cpu_seconds(), cooldown;
-	bool all = f->all;
+	bool all = writer->all;
 
-	f->dirty = f->all = f->busy = f->failed = false;
-	if (!f->has_scanned) {
-		DIR *d = opendir(f->dir);
+	writer->dirty = writer->all = writer->busy = writer->failed = false;
+	if (!writer->has_scanned) {
+		DIR *d = opendir(writer->dir);
 		const struct dirent *item;
 
 		while (d && (item = readdir(d)))
-			if (is_netd_zone_file(f, item->d_name))
-				(void)track_zone_file(f, item->d_name);
+			if (is_netd_zone_file(writer, item->d_name))
+				(void)track_zone_file(writer, item->d_name);
 		if (d)
 			closedir(d);
-		f->has_scanned = true;
+		writer->has_scanned = true;
 	}
-	for (struct file *file = f->known; file; file = file->next)
+	for (struct file *file = writer->known; file; file = file->next)
 		file->wanted = false;
-	if (f->owner.write(f->owner.ctx, all))
-		remove_stale_zone_files(f);
+	if (writer->owner.write(writer->owner.ctx, all))
+		remove_stale_zone_files(writer);
 	cooldown = PAUSE_FACTOR * (thread_cpu_seconds() - cpu_start);
-	if (f->busy && cooldown < BUSY_S)
+	if (writer->busy && cooldown < BUSY_S)
 		cooldown = BUSY_S;
-	if (f->failed)
+	if (writer->failed)
 		cooldown = RETRY_S;
-	f->dirty |= f->busy || f->failed;
-	timer_restart(f->loop, &f->cooldown, cooldown);
+	writer->dirty |= writer->busy || writer->failed;
+	timer_restart(writer->loop, &writer->cooldown, cooldown);
 }
 
-void zone_writer_mark_dirty(struct zone_writer *f, bool all)
+void zone_writer_mark_dirty(struct zone_writer *writer, bool all)
 {
-	f->dirty = true;
-	f->all |= all;
+	writer->dirty = true;
+	writer->all |= all;
 }
 
-void zone_writer_flush(struct zone_writer *f)
+void zone_writer_flush(struct zone_writer *writer)
 {
-	if (f->dirty && !ev_is_active(&f->cooldown))
-		write_pending_zone_files(f);
+	if (writer->dirty && !ev_is_active(&writer->cooldown))
+		write_pending_zone_files(writer);
 }
 
 static void on_zone_write_cooldown_end(struct ev_loop *, struct ev_timer *t, int)
@@ -199,35 +201,35 @@ static void on_zone_rewrite_timer(struct ev_loop *, struct ev_timer *t, int)
 struct zone_writer *zone_writer_new(struct ev_loop *loop, const char *dir,
 				    const struct zone_writer_owner *owner)
 {
-	struct zone_writer *f = xcalloc(1, sizeof(*f));
+	struct zone_writer *writer = xcalloc(1, sizeof(*writer));
 
-	f->loop = loop;
-	f->dir = dir;
-	f->owner = *owner;
-	ev_timer_init(&f->cooldown, on_zone_write_cooldown_end, 0, 0);
-	ev_timer_init(&f->rewrite, on_zone_rewrite_timer, REWRITE_S, REWRITE_S);
-	f->cooldown.data = f->rewrite.data = f;
-	ev_timer_start(loop, &f->rewrite);
+	writer->loop = loop;
+	writer->dir = dir;
+	writer->owner = *owner;
+	ev_timer_init(&writer->cooldown, on_zone_write_cooldown_end, 0, 0);
+	ev_timer_init(&writer->rewrite, on_zone_rewrite_timer, REWRITE_S, REWRITE_S);
+	writer->cooldown.data = writer->rewrite.data = writer;
+	ev_timer_start(loop, &writer->rewrite);
 
-	return f;
+	return writer;
 }
 
-void zone_writer_free(struct zone_writer *f)
+void zone_writer_free(struct zone_writer *writer)
 {
-	if (!f)
+	if (!writer)
 		return;
-	ev_timer_stop(f->loop, &f->cooldown);
-	ev_timer_stop(f->loop, &f->rewrite);
-	while (f->known) {
-		struct file *file = f->known;
+	ev_timer_stop(writer->loop, &writer->cooldown);
+	ev_timer_stop(writer->loop, &writer->rewrite);
+	while (writer->known) {
+		struct file *file = writer->known;
 
-		f->known = file->next;
+		writer->known = file->next;
 		free(file);
 	}
-	free(f);
+	free(writer);
 }
 
-const struct zone_writer_counters *zone_writer_counters(const struct zone_writer *f)
+const struct zone_writer_counters *zone_writer_counters(const struct zone_writer *writer)
 {
-	return &f->counters;
+	return &writer->counters;
 }

@@ -43,26 +43,27 @@ struct zone_writer_counters {
 struct zone_writer *zone_writer_new(struct ev_loop *loop, const char *dir,
 				    const struct zone_writer_owner *owner);
 /* The files stay on disk. */
-void zone_writer_free(struct zone_writer *f);
+void zone_writer_free(struct zone_writer *writer);
 
 /* Schedule a write.  @all: any file may have changed */
-void zone_writer_mark_dirty(struct zone_writer *f, bool all);
+void zone_writer_mark_dirty(struct zone_writer *writer, bool all);
 /* Write pending changes, unless writing is paused.  Call it before the event loop sleeps. */
-void zone_writer_flush(struct zone_writer *f);
+void zone_writer_flush(struct zone_writer *writer);
 
 /* Mark a file as wanted.  Only valid within owner.write(). */
-void zone_writer_keep_file(struct zone_writer *f, const char *name);
+void zone_writer_keep_file(struct zone_writer *writer, const char *name);
 /*
  * Replace a file; a NULL @text removes it.  Return: 0, or a negative errno, and owner.write() is
  * retried later.
  */
-int zone_writer_write_file(struct zone_writer *f, const char *name, const char *text);
+int zone_writer_write_file(struct zone_writer *writer, const char *name, const char *text);
 /*
  * Update one line, which is cheaper than a full write.  Return: as zone_writer_write_file(); -ESTALE if a full
  * write is needed.
  */
-int zone_writer_update_line(struct zone_writer *f, const char *name, const char *line, bool gone);
+int zone_writer_update_line(struct zone_writer *writer, const char *name, const char *line,
+			    bool gone);
 
-const struct zone_writer_counters *zone_writer_counters(const struct zone_writer *f);
+const struct zone_writer_counters *zone_writer_counters(const struct zone_writer *writer);
 
 #endif

@@ -50,7 +50,7 @@ struct conflists {
 	json_t *local; /* as conflists_get_local_subnets() */
 	bool local_changed;
 	bool failed;
-	struct log_ratelimit pace;
+	struct log_ratelimit ratelimit;
 	struct conflist_counters counters;
 };
 
@@ -95,12 +95,12 @@ static void write_conflist(struct conflists *c, int dir, const char *file, const
 						  .bytes = text,
 						  .len = len + 1,
 						  .mode = 0644,
-						  .survives = true,
+						  .durable = true,
 						  .is_first = !found && !before });
 	if (r < 0) {
 		c->counters.failed++;
 		c->failed = true;
-		log_ratelimited(&c->pace, LOG_ERROR, LOG_AREA, "write %s/%s: %s", c->dir, file,
+		log_ratelimited(&c->ratelimit, LOG_ERROR, LOG_AREA, "write %s/%s: %s", c->dir, file,
 				strerror(-r));
 		return;
 	}
@@ -129,7 +129,7 @@ static void reconcile_conflist(struct conflists *c, int dir, const char *name, c
 	if (!json_object_get(c->known, file) && !is_netd_conflist(found) &&
 	    fstatat(dir, file, &st, AT_SYMLINK_NOFOLLOW) == 0) {
 		c->counters.taken++;
-		log_ratelimited(&c->pace, LOG_WARNING, LOG_AREA,
+		log_ratelimited(&c->ratelimit, LOG_WARNING, LOG_AREA,
 				"%s/%s is a network of this host: the cluster's network %s cannot "
 				"be used here until that file is removed",
 				c->dir, file, name);
@@ -214,7 +214,7 @@ void conflists_sync_to_disk(struct conflists *c)
 	c->failed = dir < 0;
 	if (dir < 0) {
 		c->counters.failed++;
-		log_ratelimited(&c->pace, LOG_ERROR, LOG_AREA, "open %s: %s", c->dir,
+		log_ratelimited(&c->ratelimit, LOG_ERROR, LOG_AREA, "open %s: %s", c->dir,
 				strerror(-dir));
 	} else {
 		c->counters.taken = 0;

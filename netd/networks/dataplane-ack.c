@@ -41,7 +41,7 @@ void acks_send_pending(void *ctx)
 
 		dataplane_ack_send(cluster_dataplane_acks(nets->c), &u->network, &u->owner,
 				   u->version, cluster_now_ms(nets->c));
-		nets->counters.programmed_told++;
+		nets->counters.programmed_acks++;
 	}
 	nets->n_pending_acks = 0;
 }

@@ -28,8 +28,9 @@ static bool release_dead_endpoints(struct networks *nets, const struct cluster_n
 
 	for (struct endpoint *ep = nets->endpoints, *next; ep; ep = next) {
 		next = ep->next;
-		if (!ep->away || (only && ep->network != only) || clock_ms() - ep->away_at < ms ||
-		    !endpoint_port_is_missing(ep) || endpoint_check_liveness(ep) != LIVENESS_DEAD)
+		if (!ep->port_missing || (only && ep->network != only) ||
+		    clock_ms() - ep->port_missing_since < ms || !endpoint_port_is_missing(ep) ||
+		    endpoint_check_liveness(ep) != LIVENESS_DEAD)
 			continue;
 		log_info("network %s: container %.12s ended without being detached: its addresses "
 			 "are free again",
@@ -54,7 +55,7 @@ static void on_dead_endpoint_scan_timer(struct ev_loop *loop, struct ev_timer *t
 
 	if (nets->up)
 		(void)release_dead_endpoints(nets, NULL, VANISHED_MS);
-	for (ep = nets->endpoints; ep && !ep->away; ep = ep->next)
+	for (ep = nets->endpoints; ep && !ep->port_missing; ep = ep->next)
 		;
 	if (!ep)
 		ev_timer_stop(loop, timer);
@@ -73,7 +74,7 @@ void endpoints_on_port_change(void *ctx, const struct owner *owner, bool gone)
 	struct endpoint *ep = endpoints_find_by_key(nets, owner->tag);
 
 	/* A port that merely leaves its bridge is also reported as gone, so verify it. */
-	if (ep && ep->committed && ep->away != gone && endpoint_port_is_missing(ep) == gone &&
-	    nets->up)
+	if (ep && ep->committed && ep->port_missing != gone &&
+	    endpoint_port_is_missing(ep) == gone && nets->up)
 		endpoint_set_port_missing(ep, gone);
 }

@@ -48,44 +48,45 @@ static void add_unique_dns_name(const char **list, size_t *n, const char *name)
  * Draining needs a separate line, because the dnsname plugin may own the container's main one.
  * @names: names whose responses omit the container if others exist; empty means all
  */
-static void print_draining_dns_record(struct zone_output *text, const struct endpoint_info *t,
+static void print_draining_dns_record(struct zone_output *text, const struct endpoint_info *info,
 				      const char **names)
 {
 	char container[ENDPOINT_ID_MAX + sizeof("@draining")];
 	struct ip_addr ips[ENDPOINT_IPS];
 
 	text->drains = true;
-	memcpy(ips, t->ips, sizeof(ips));
-	snprintf(container, sizeof(container), "%s@draining", t->container);
+	memcpy(ips, info->ips, sizeof(ips));
+	snprintf(container, sizeof(container), "%s@draining", info->container);
 	zone_print_entry(text->f, &(struct zone_entry){ .key = "-",
 							.link = text->bridge,
 							.device = "-",
 							.container = container,
 							.addrs = ips,
-							.n_addrs = (uint32_t)t->n_ips,
+							.n_addrs = (uint32_t)info->n_ips,
 							.names = names,
 							.draining = true });
 }
 
 /* List the services in which the container is starting or unhealthy. Return: their number. */
-static size_t list_unhealthy_services(const struct zone_output *text, const struct endpoint_info *t,
+static size_t list_unhealthy_services(const struct zone_output *text,
+				      const struct endpoint_info *info,
 				      const char *ret[ENDPOINT_NAMES + 1])
 {
 	size_t n = 0;
 
-	for (size_t i = 0; t->health && i < t->n_names; i++) {
-		enum endpoint_health health = endpoint_health(t, t->names[i]);
+	for (size_t i = 0; info->health && i < info->n_names; i++) {
+		enum endpoint_health health = endpoint_health(info, info->names[i]);
 
 		if ((health == ENDPOINT_STARTING || health == ENDPOINT_UNHEALTHY) &&
-		    service_has_health_check(text->n, t->names[i]))
-			add_unique_dns_name(ret, &n, t->names[i]);
+		    service_has_health_check(text->n, info->names[i]))
+			add_unique_dns_name(ret, &n, info->names[i]);
 	}
 
 	return n;
 }
 
 /* @entry is complete except for addresses and names. */
-static void print_endpoint_dns_records(struct zone_output *text, const struct endpoint_info *t,
+static void print_endpoint_dns_records(struct zone_output *text, const struct endpoint_info *info,
 				       struct zone_entry entry)
 {
 	const char *list[ENDPOINT_NAMES + 2] = { NULL }, *unhealthy[ENDPOINT_NAMES + 1] = { NULL };
@@ -94,19 +95,19 @@ static void print_endpoint_dns_records(struct zone_output *text, const struct en
 	size_t n = 0;
 
 	snprintf(short_id, sizeof(short_id), "%.*s", ENDPOINT_SHORT_ID,
-		 container_id_strip_namespace(t->container));
-	for (size_t i = 0; i < t->n_names; i++)
-		add_unique_dns_name(list, &n, t->names[i]);
+		 container_id_strip_namespace(info->container));
+	for (size_t i = 0; i < info->n_names; i++)
+		add_unique_dns_name(list, &n, info->names[i]);
 	add_unique_dns_name(list, &n, short_id);
-	memcpy(ips, t->ips, sizeof(ips));
+	memcpy(ips, info->ips, sizeof(ips));
 	entry.addrs = ips;
-	entry.n_addrs = t->n_ips;
+	entry.n_addrs = info->n_ips;
 	entry.names = list;
 	zone_print_entry(text->f, &entry);
-	if (t->draining)
-		print_draining_dns_record(text, t, (const char *[]){ NULL });
-	else if (list_unhealthy_services(text, t, unhealthy) > 0)
-		print_draining_dns_record(text, t, unhealthy);
+	if (info->draining)
+		print_draining_dns_record(text, info, (const char *[]){ NULL });
+	else if (list_unhealthy_services(text, info, unhealthy) > 0)
+		print_draining_dns_record(text, info, unhealthy);
 }
 
 /* Only the plugin knows such a network's policy; until it has written its line, nothing leaves. */
@@ -141,15 +142,15 @@ static void print_remote_endpoint_dns(struct zone_output *text, const struct nod
 	const struct zone_entry entry = {
 		.key = "-", .link = text->bridge, .device = "-", .container = container
 	};
-	struct endpoint_info t;
+	struct endpoint_info info;
 
 	if (row->kind != ROW_ENDPOINT || row->key_len == NETWORKS_OWN_KEY_LEN ||
-	    cluster_is_local_node(nets->c, owner) || !endpoint_decode_row(row, &t) ||
-	    cni_validate_id(endpoint_get_id(&t), "container", CNI_E_CONFIG, NULL) < 0)
+	    cluster_is_local_node(nets->c, owner) || !endpoint_decode_row(row, &info) ||
+	    cni_validate_id(endpoint_get_id(&info), "container", CNI_E_CONFIG, NULL) < 0)
 		return;
-	snprintf(container, sizeof(container), "%s@%s", endpoint_get_id(&t),
+	snprintf(container, sizeof(container), "%s@%s", endpoint_get_id(&info),
 		 cluster_node_name(nets->c, owner, node));
-	print_endpoint_dns_records(text, &t, entry);
+	print_endpoint_dns_records(text, &info, entry);
 }
 
 /* A service's name resolves only to its VIP. */
@@ -334,9 +335,10 @@ static bool parse_own_dns_name_reservation(const struct cluster *c, const struct
 
 void rootless_dns_names_reserve(const struct endpoint *ep)
 {
-	const struct endpoint_info *t = &ep->text;
+	const struct endpoint_info *info = &ep->text;
 	const struct cluster *c = ep->nets->c;
-	const char *user = t->n_names > 0 ? rootless_dns_name_suffix(t->names[0]) : NULL, *other;
+	const char *user = info->n_names > 0 ? rootless_dns_name_suffix(info->names[0]) : NULL,
+		   *other;
 	const int64_t until = time(NULL) + RESERVATION_S;
 	struct reservation_header head = { .network = ep->network->id };
 	AUTO_FREE struct owned_row *rows = NULL;
@@ -359,12 +361,12 @@ void rootless_dns_names_reserve(const struct endpoint *ep)
 		return;
 	memcpy(head.until, &until, sizeof(until));
 	memcpy(value, &head, sizeof(head));
-	for (size_t i = 0; i < t->n_names; i++) {
-		const size_t more = strlen(t->names[i]);
+	for (size_t i = 0; i < info->n_names; i++) {
+		const size_t more = strlen(info->names[i]);
 
-		if (!rootless_dns_name_suffix(t->names[i]) || len + more + 1 > sizeof(value))
+		if (!rootless_dns_name_suffix(info->names[i]) || len + more + 1 > sizeof(value))
 			continue;
-		memcpy(value + len, t->names[i], more);
+		memcpy(value + len, info->names[i], more);
 		value[len + more] = ' ';
 		len += more + 1;
 	}
@@ -389,12 +391,12 @@ static void expire_dns_name_reservations(const struct networks *nets)
 			networks_withdraw_own_gossip_row(nets, &names_cluster, at->row);
 }
 
-/* Find @name among @t's names if it is a rootless name; otherwise NULL. */
-static const char *find_rootless_dns_name(const struct endpoint_info *t, const char *name)
+/* Find @name among @info's names if it is a rootless name; otherwise NULL. */
+static const char *find_rootless_dns_name(const struct endpoint_info *info, const char *name)
 {
-	for (size_t i = 0; rootless_dns_name_suffix(name) && i < t->n_names; i++)
-		if (strcasecmp(t->names[i], name) == 0)
-			return t->names[i];
+	for (size_t i = 0; rootless_dns_name_suffix(name) && i < info->n_names; i++)
+		if (strcasecmp(info->names[i], name) == 0)
+			return info->names[i];
 
 	return NULL;
 }
@@ -410,7 +412,7 @@ static int set_dns_name_taken_error(const struct cluster_network *n, const struc
 		       cluster_node_name(n->nets->c, owner, node), name, RESERVATION_S / 60);
 }
 
-int rootless_dns_names_check_free(const struct cluster_network *n, const struct endpoint_info *t,
+int rootless_dns_names_check_free(const struct cluster_network *n, const struct endpoint_info *info,
 				  struct err *e)
 {
 	const struct rows *all = cluster_gossip_rows(n->nets->c);
@@ -422,8 +424,8 @@ int rootless_dns_names_check_free(const struct cluster_network *n, const struct 
 	struct name_reservation past;
 	bool users = false;
 
-	for (size_t i = 0; i < t->n_names; i++)
-		users |= rootless_dns_name_suffix(t->names[i]) != NULL;
+	for (size_t i = 0; i < info->n_names; i++)
+		users |= rootless_dns_name_suffix(info->names[i]) != NULL;
 	if (!users || !n->def.net.dns)
 		return 0;
 	/* A node that has just joined the network does not know its containers yet. */
@@ -437,7 +439,7 @@ int rootless_dns_names_check_free(const struct cluster_network *n, const struct 
 		if (node_id_equal(at->owner, self) || !endpoint_decode_row(at->row, &other))
 			continue;
 		for (size_t i = 0; i < other.n_names; i++)
-			if ((name = find_rootless_dns_name(t, other.names[i])))
+			if ((name = find_rootless_dns_name(info, other.names[i])))
 				return set_dns_name_taken_error(n, at->owner, name, e);
 	}
 	before = rows_list_in_network(all, &names_cluster, ROWS_ALL);
@@ -446,7 +448,7 @@ int rootless_dns_names_check_free(const struct cluster_network *n, const struct 
 		    !network_id_equal(&past.network, &n->id))
 			continue;
 		for (char *rest = past.names, *one; (one = strsep(&rest, " "));)
-			if ((name = find_rootless_dns_name(t, one)))
+			if ((name = find_rootless_dns_name(info, one)))
 				return set_dns_name_taken_error(n, at->owner, name, e);
 	}
 

@@ -26,18 +26,19 @@
 
 /* ---- names -------------------------------------------------------------------- */
 
-/* Whether @t fits into a row, with the container's ID and @n_ips addresses. */
-static bool endpoint_fits_in_gossip_row(struct endpoint_info t, const char *container, size_t n_ips)
+/* Whether @info fits into a row, with the container's ID and @n_ips addresses. */
+static bool endpoint_fits_in_gossip_row(struct endpoint_info info, const char *container,
+					size_t n_ips)
 {
 	uint8_t value[ROW_VALUE_MAX];
 
-	t.draining = true; /* leave room for the flag */
-	snprintf(t.container, sizeof(t.container), "%s", container);
-	t.n_ips = n_ips;
+	info.draining = true; /* leave room for the flag */
+	snprintf(info.container, sizeof(info.container), "%s", container);
+	info.n_ips = n_ips;
 	for (size_t i = 0; i < n_ips; i++)
-		t.ips[i].family = i == 0 ? AF_INET : AF_INET6;
+		info.ips[i].family = i == 0 ? AF_INET : AF_INET6;
 
-	return endpoint_encode_row(&t, value) > 0;
+	return endpoint_encode_row(&info, value) > 0;
 }
 
 static int parse_dns_alias(const struct jnode *item, const char *container,
@@ -142,7 +143,7 @@ struct reserve_call {
 
 static int parse_requested_ips(const struct jnode *n, void *data, struct err *e)
 {
-	struct reserve_call *m = data;
+	struct reserve_call *call = data;
 	int r = jn_array(n, e);
 
 	for (size_t i = 0; r == 0 && i < jn_count(n); i++) {
@@ -152,7 +153,7 @@ static int parse_requested_ips(const struct jnode *n, void *data, struct err *e)
 		r = jn_ip(&item, &ip, e);
 		if (r < 0)
 			break;
-		to = &m->want[ip.family == AF_INET6];
+		to = &call->want[ip.family == AF_INET6];
 		if (ip_is_set(to))
 			r = jn_error(&item, e,
 				     "a container can have only one %s address in a network",
@@ -165,15 +166,15 @@ static int parse_requested_ips(const struct jnode *n, void *data, struct err *e)
 
 static int parse_requested_mac(const struct jnode *n, void *data, struct err *e)
 {
-	struct reserve_call *m = data;
-	int r = jn_mac(n, m->text.mac, e);
+	struct reserve_call *call = data;
+	int r = jn_mac(n, call->text.mac, e);
 
-	m->has_mac = r == 0;
+	call->has_mac = r == 0;
 
 	return r;
 }
 
-static int parse_endpoint_reserve_params(const struct jnode *params, struct reserve_call *m,
+static int parse_endpoint_reserve_params(const struct jnode *params, struct reserve_call *call,
 					 struct err *e)
 {
 	static const struct jn_key keys[] = {
@@ -188,46 +189,47 @@ static int parse_endpoint_reserve_params(const struct jnode *params, struct rese
 		{ "mac", JN_CALL, .call = parse_requested_mac },
 		{ 0 },
 	};
-	int r = jn_read_object_keys(params, keys, m, e);
+	int r = jn_read_object_keys(params, keys, call, e);
 
 	if (r < 0)
 		return r;
-	if (!m->network || !m->container || !m->ifname)
+	if (!call->network || !call->container || !call->ifname)
 		return jn_error(params, e,
 				"the parameters network, container and ifname are required");
-	m->list = m->list ? m->list : m->network;
-	if ((r = cni_validate_id(m->list, "owner", CNI_E_CONFIG, e)) < 0 ||
-	    (r = cni_validate_id(m->container, "container", CNI_E_CONFIG, e)) < 0 ||
-	    (r = cni_validate_ifname(m->ifname, "ifname", e)) < 0)
+	call->list = call->list ? call->list : call->network;
+	if ((r = cni_validate_id(call->list, "owner", CNI_E_CONFIG, e)) < 0 ||
+	    (r = cni_validate_id(call->container, "container", CNI_E_CONFIG, e)) < 0 ||
+	    (r = cni_validate_ifname(call->ifname, "ifname", e)) < 0)
 		return r;
-	snprintf(m->text.ifname, sizeof(m->text.ifname), "%s", m->ifname);
+	snprintf(call->text.ifname, sizeof(call->text.ifname), "%s", call->ifname);
 
-	return parse_endpoint_names(params, m->container, &m->text, e);
+	return parse_endpoint_names(params, call->container, &call->text, e);
 }
 
 /* An endpoint whose container ended without a DEL is released here. */
-static int validate_endpoint_reservation(const struct reserve_call *m,
+static int validate_endpoint_reservation(const struct reserve_call *call,
 					 const struct cluster_network *n, struct err *e)
 {
 	struct endpoint *ep;
 	struct owner owner;
 	char text[IP_STRLEN];
 
-	owner_init_attachment_tags(&owner, m->list, m->container, m->ifname);
-	ep = endpoints_find_by_key(m->nets, owner.tag);
+	owner_init_attachment_tags(&owner, call->list, call->container, call->ifname);
+	ep = endpoints_find_by_key(call->nets, owner.tag);
 	if (ep && !endpoint_port_is_missing(ep))
 		return err_cni(
 			e, CNI_E_ENV,
 			"container %.12s has %s in network %s already, with %s: detach it first",
-			m->container, m->ifname, ep->network->def.net.name,
+			call->container, call->ifname, ep->network->def.net.name,
 			ip_str(&ep->text.ips[0], text));
 	if (ep)
 		endpoints_release(ep);
-	for (size_t i = 0; i < ARRAY_SIZE(m->want); i++)
-		if (ip_is_set(&m->want[i]) && network_def_find_subnet(&n->def, &m->want[i]) < 0)
+	for (size_t i = 0; i < ARRAY_SIZE(call->want); i++)
+		if (ip_is_set(&call->want[i]) &&
+		    network_def_find_subnet(&n->def, &call->want[i]) < 0)
 			return err_cni(e, CNI_E_CONFIG,
 				       "network %s: no configured subnet contains IP address %s",
-				       n->def.net.name, ip_str(&m->want[i], text));
+				       n->def.net.name, ip_str(&call->want[i], text));
 
 	return 0;
 }
@@ -244,47 +246,47 @@ static int set_mac_in_use_error(const struct cluster_network *n, const struct no
 		       cluster_node_name(n->nets->c, owner, node));
 }
 
-static int endpoint_choose_mac(struct reserve_call *m, const struct cluster_network *n,
+static int endpoint_choose_mac(struct reserve_call *call, const struct cluster_network *n,
 			       struct err *e)
 {
-	const struct endpoint *ep = m->has_mac ? endpoints_find_by_mac(n, m->text.mac) : NULL;
+	const struct endpoint *ep = call->has_mac ? endpoints_find_by_mac(n, call->text.mac) : NULL;
 	AUTO_FREE struct owned_row *rows = NULL;
-	struct endpoint_info t;
+	struct endpoint_info info;
 	char text[MAC_STRLEN];
 
-	if (m->has_mac && !mac_is_unicast(m->text.mac))
+	if (call->has_mac && !mac_is_unicast(call->text.mac))
 		return err_cni(e, CNI_E_CONFIG, "mac %s is a multicast or zero address",
-			       mac_str(m->text.mac, text));
+			       mac_str(call->text.mac, text));
 	if (ep)
 		return set_mac_in_use_error(n, engine_id(cluster_gossip_engine(n->nets->c)),
 					    &ep->text, e);
-	if (m->has_mac)
+	if (call->has_mac)
 		rows = rows_list_in_network(cluster_gossip_rows(n->nets->c), &n->id, ROWS_ALL);
 	for (const struct owned_row *at = rows; at && at->row; at++)
-		if (endpoint_decode_row(at->row, &t) && memcmp(t.mac, m->text.mac, 6) == 0)
-			return set_mac_in_use_error(n, at->owner, &t, e);
+		if (endpoint_decode_row(at->row, &info) && memcmp(info.mac, call->text.mac, 6) == 0)
+			return set_mac_in_use_error(n, at->owner, &info, e);
 	/* Check the data plane's hash table instead of scanning thousands of rows. */
-	while (!m->has_mac) {
-		randombytes_buf(m->text.mac, 6);
-		m->text.mac[0] = (uint8_t)((m->text.mac[0] & 0xfc) | 2);
-		if (!endpoints_find_by_mac(n, m->text.mac) &&
-		    !plane_has_remote_mac(n->nets->p, &n->id, m->text.mac))
+	while (!call->has_mac) {
+		randombytes_buf(call->text.mac, 6);
+		call->text.mac[0] = (uint8_t)((call->text.mac[0] & 0xfc) | 2);
+		if (!endpoints_find_by_mac(n, call->text.mac) &&
+		    !plane_has_remote_mac(n->nets->p, &n->id, call->text.mac))
 			break;
 	}
 
 	return 0;
 }
 
-static int allocate_endpoint_addresses(struct reserve_call *m, struct cluster_network *n,
+static int allocate_endpoint_addresses(struct reserve_call *call, struct cluster_network *n,
 				       struct err *e)
 {
 	int r = 0;
 
 	for (size_t i = 0; r == 0 && i < n->def.net.n_subnets; i++) {
 		bool v6 = n->def.net.subnets[i].subnet.addr.family == AF_INET6;
-		struct ip_addr ip = m->want[v6];
+		struct ip_addr ip = call->want[v6];
 
-		if (ip_is_set(&m->got[i]))
+		if (ip_is_set(&call->got[i]))
 			continue;
 		if (v6 && network_mtu_too_small_for_ipv6(n)) {
 			r = ip_is_set(&ip) ? network_err_ipv6_mtu(n, e) : 0;
@@ -294,47 +296,47 @@ static int allocate_endpoint_addresses(struct reserve_call *m, struct cluster_ne
 		if (r == -ENOSPC && endpoints_reclaim_dead(n))
 			r = ipam_alloc_address(n, i, &ip, e);
 		if (r == 0)
-			m->got[i] = ip;
+			call->got[i] = ip;
 	}
 
 	return r;
 }
 
-static int try_reserve_endpoint(struct deferred_op *w, struct err *e)
+static int try_reserve_endpoint(struct deferred_op *op, struct err *e)
 {
-	struct reserve_call *m = (struct reserve_call *)w;
-	const struct endpoint_origin of = { m->list, m->container, m->netns };
+	struct reserve_call *call = (struct reserve_call *)op;
+	const struct endpoint_origin of = { call->list, call->container, call->netns };
 	struct cluster_network *n;
 	int r;
 
-	if (!m->nets->up)
+	if (!call->nets->up)
 		return networks_err_left_cluster(e);
-	n = networks_find_by_name_or_id(m->nets, m->network);
+	n = networks_find_by_name_or_id(call->nets, call->network);
 	if (!n || n->removed)
-		return err_cni(e, CNI_E_CONFIG, "network %s not found", m->network);
+		return err_cni(e, CNI_E_CONFIG, "network %s not found", call->network);
 	if (n->def.net.scope != NETWORK_SWARM)
 		return err_cni(e, CNI_E_CONFIG, "network %s has the driver %s, not overlay",
-			       m->network, n->def.net.driver);
-	m->id = n->id;
+			       call->network, n->def.net.driver);
+	call->id = n->id;
 	network_stop_idle_timer(n);
-	if ((r = node_drain_check_admission(m->nets, m->anonymous ? NULL : m->container, m->name,
-					    e)) < 0 ||
-	    (r = networks_check_attach_allowed(n, m->network, e)) < 0 ||
-	    (r = validate_endpoint_reservation(m, n, e)) < 0 ||
+	if ((r = node_drain_check_admission(call->nets, call->anonymous ? NULL : call->container,
+					    call->name, e)) < 0 ||
+	    (r = networks_check_attach_allowed(n, call->network, e)) < 0 ||
+	    (r = validate_endpoint_reservation(call, n, e)) < 0 ||
 	    (r = network_start_forwarding(n, e)) < 0 ||
-	    (r = plane_check_host_firewall(m->nets->p, e)) < 0 ||
-	    (r = rootless_dns_names_check_free(n, &m->text, e)) < 0 ||
-	    (r = allocate_endpoint_addresses(m, n, e)) < 0 ||
-	    (r = endpoint_choose_mac(m, n, e)) < 0)
+	    (r = plane_check_host_firewall(call->nets->p, e)) < 0 ||
+	    (r = rootless_dns_names_check_free(n, &call->text, e)) < 0 ||
+	    (r = allocate_endpoint_addresses(call, n, e)) < 0 ||
+	    (r = endpoint_choose_mac(call, n, e)) < 0)
 		return r == -EBUSY ? -EAGAIN : r;
-	m->text.n_ips = 0;
+	call->text.n_ips = 0;
 	for (size_t i = 0; i < n->def.net.n_subnets; i++)
-		if (ip_is_set(&m->got[i]))
-			m->text.ips[m->text.n_ips++] = m->got[i];
-	r = endpoints_add(n, &of, &m->text, &m->ep, e);
+		if (ip_is_set(&call->got[i]))
+			call->text.ips[call->text.n_ips++] = call->got[i];
+	r = endpoints_add(n, &of, &call->text, &call->ep, e);
 	/* The endpoint owns the addresses from here on. */
 	if (r == 0)
-		memset(m->got, 0, sizeof(m->got));
+		memset(call->got, 0, sizeof(call->got));
 
 	return r == -EBUSY ? -EAGAIN : r;
 }
@@ -385,30 +387,30 @@ static void on_plugin_disconnect(struct control_watch *w)
 
 static void reply_to_endpoint_reserve(struct deferred_call *c, int r, const struct err *e)
 {
-	const struct reserve_call *m = (struct reserve_call *)c;
+	const struct reserve_call *call = (struct reserve_call *)c;
 
 	if (r < 0) {
-		m->nets->counters.refused++;
+		call->nets->counters.refused++;
 		control_reply_error(c->call, e);
 		return;
 	}
-	m->nets->counters.reserved++;
-	m->ep->watch.closed = on_plugin_disconnect;
-	control_watch(c->call, &m->ep->watch);
-	control_reply(c->call, endpoint_lease_json(m->ep));
+	call->nets->counters.reserved++;
+	call->ep->watch.closed = on_plugin_disconnect;
+	control_watch(c->call, &call->ep->watch);
+	control_reply(c->call, endpoint_lease_json(call->ep));
 }
 
 static void free_endpoint_reserve_call(struct deferred_call *c)
 {
-	struct reserve_call *m = (struct reserve_call *)c;
-	struct cluster_network *n = networks_find_by_id(m->nets, &m->id);
+	struct reserve_call *call = (struct reserve_call *)c;
+	struct cluster_network *n = networks_find_by_id(call->nets, &call->id);
 
-	for (size_t i = 0; n && i < ARRAY_SIZE(m->got); i++)
-		if (ip_is_set(&m->got[i]))
-			ipam_release_address(n, &m->got[i]);
+	for (size_t i = 0; n && i < ARRAY_SIZE(call->got); i++)
+		if (ip_is_set(&call->got[i]))
+			ipam_release_address(n, &call->got[i]);
 	if (n)
 		network_start_idle_timer(n);
-	free(m);
+	free(call);
 }
 
 static void handle_endpoint_reserve(void *ctx, struct control_call *call,
@@ -416,27 +418,27 @@ static void handle_endpoint_reserve(void *ctx, struct control_call *call,
 {
 	struct networks *nets = ctx;
 	const struct cluster_network *n;
-	struct reserve_call *m;
+	struct reserve_call *reserve;
 	struct err e = { 0 };
 
 	if (!networks_require_writable_store(nets, call))
 		return;
-	m = xcalloc(1, sizeof(*m));
-	m->c = (struct deferred_call){ { .step = try_reserve_endpoint },
-				       call,
-				       reply_to_endpoint_reserve,
-				       free_endpoint_reserve_call };
-	m->nets = nets;
-	if (parse_endpoint_reserve_params(params, m, &e) < 0) {
+	reserve = xcalloc(1, sizeof(*reserve));
+	reserve->c = (struct deferred_call){ { .step = try_reserve_endpoint },
+					     call,
+					     reply_to_endpoint_reserve,
+					     free_endpoint_reserve_call };
+	reserve->nets = nets;
+	if (parse_endpoint_reserve_params(params, reserve, &e) < 0) {
 		control_reply_error(call, &e);
-		free(m);
+		free(reserve);
 		return;
 	}
 	/* Requests for any free address wait for the same range transfer, so they share a queue. */
-	n = networks_find_by_name_or_id(nets, m->network);
-	if (n && !ip_is_set(&m->want[0]) && !ip_is_set(&m->want[1]))
-		m->c.w.line = &n->used;
-	deferred_call_start(&nets->waitings, &m->c, RESERVE_MS);
+	n = networks_find_by_name_or_id(nets, reserve->network);
+	if (n && !ip_is_set(&reserve->want[0]) && !ip_is_set(&reserve->want[1]))
+		reserve->c.w.line = &n->used;
+	deferred_call_start(&nets->deferred, &reserve->c, RESERVE_MS);
 }
 
 /* ---- identifying an endpoint ----------------------------------------------- */
@@ -455,16 +457,16 @@ static bool parse_attachment_params(struct control_call *call, const struct jnod
 		{ "ifname", JN_STR, offsetof(struct owner_params, ifname) },
 		{ 0 },
 	};
-	struct owner_params said = { 0 };
+	struct owner_params parsed = { 0 };
 	struct err e = { 0 };
-	int r = jn_read_object_keys(params, keys, &said, &e);
+	int r = jn_read_object_keys(params, keys, &parsed, &e);
 
-	if (r == 0 && (!said.list || !said.container || !said.ifname))
+	if (r == 0 && (!parsed.list || !parsed.container || !parsed.ifname))
 		r = jn_error(params, &e, "the parameters owner, container and ifname are required");
 	if (r < 0)
 		control_reply_error(call, &e);
 	else
-		owner_init_attachment_tags(ret, said.list, said.container, said.ifname);
+		owner_init_attachment_tags(ret, parsed.list, parsed.container, parsed.ifname);
 
 	return r == 0;
 }
@@ -474,23 +476,24 @@ static bool parse_attachment_params(struct control_call *call, const struct jnod
 struct commit_call {
 	struct deferred_call c;
 	struct networks *nets;
-	struct ack_wait told;
+	struct ack_wait acks;
 };
 
-static int poll_endpoint_commit_acks(struct deferred_op *w, struct err *)
+static int poll_endpoint_commit_acks(struct deferred_op *op, struct err *)
 {
-	const struct commit_call *m = (struct commit_call *)w;
+	const struct commit_call *call = (struct commit_call *)op;
 
-	return acks_poll_all_received(m->nets, &m->told);
+	return acks_poll_all_received(call->nets, &call->acks);
 }
 
 static void reply_to_endpoint_commit(struct deferred_call *c, int r, const struct err *)
 {
-	const struct commit_call *m = (struct commit_call *)c;
-	const bool programmed = acks_finish_dataplane_wait(m->nets, &m->told, r);
+	const struct commit_call *call = (struct commit_call *)c;
+	const bool programmed = acks_finish_dataplane_wait(call->nets, &call->acks, r);
 
-	control_reply(c->call, json_pack("{s:b, s:i}", "programmed", programmed, "mtu",
-					 (int)plane_network_mtu(m->nets->p, &m->told.network)));
+	control_reply(c->call,
+		      json_pack("{s:b, s:i}", "programmed", programmed, "mtu",
+				(int)plane_network_mtu(call->nets->p, &call->acks.network)));
 }
 
 static void free_endpoint_commit_call(struct deferred_call *c)
@@ -501,7 +504,7 @@ static void free_endpoint_commit_call(struct deferred_call *c)
 static void handle_endpoint_commit(void *ctx, struct control_call *call, const struct jnode *params)
 {
 	struct networks *nets = ctx;
-	struct commit_call *m;
+	struct commit_call *commit;
 	struct endpoint *ep;
 	struct owner owner;
 	struct err e = { 0 };
@@ -514,15 +517,16 @@ static void handle_endpoint_commit(void *ctx, struct control_call *call, const s
 		control_reply_error(call, &e);
 		return;
 	}
-	m = xcalloc(1, sizeof(*m));
+	commit = xcalloc(1, sizeof(*commit));
 	/* Peers acknowledge rows in version order, so commits queue per network. */
-	*m = (struct commit_call){ { { .step = poll_endpoint_commit_acks, .line = ep->network },
-				     call,
-				     reply_to_endpoint_commit,
-				     free_endpoint_commit_call },
-				   .nets = nets,
-				   .told = acks_begin_dataplane_wait(nets, &ep->network->id) };
-	deferred_call_start(&nets->waitings, &m->c, acks_timeout_ms(nets, &m->told));
+	*commit =
+		(struct commit_call){ { { .step = poll_endpoint_commit_acks, .line = ep->network },
+					call,
+					reply_to_endpoint_commit,
+					free_endpoint_commit_call },
+				      .nets = nets,
+				      .acks = acks_begin_dataplane_wait(nets, &ep->network->id) };
+	deferred_call_start(&nets->deferred, &commit->c, acks_timeout_ms(nets, &commit->acks));
 }
 
 /* ---- release, check, gc, status ------------------------------------------- */
@@ -550,7 +554,7 @@ static void handle_endpoint_release(void *ctx, struct control_call *call,
 static void handle_endpoint_check(void *ctx, struct control_call *call, const struct jnode *params)
 {
 	struct networks *nets = ctx;
-	AUTO_FREE char *trouble = NULL;
+	AUTO_FREE char *last_error = NULL;
 	const struct endpoint *ep;
 	struct owner owner;
 	struct err e = { 0 };
@@ -572,11 +576,11 @@ static void handle_endpoint_check(void *ctx, struct control_call *call, const st
 		return;
 	}
 	lease = endpoint_lease_json(ep);
-	trouble = network_last_error(ep->network, ep);
+	last_error = network_last_error(ep->network, ep);
 	if (lease)
 		(void)json_object_set_new(lease, "ips", ip_list_json(ep->text.ips, ep->text.n_ips));
-	if (lease && trouble)
-		(void)json_object_set_new(lease, "trouble", json_string(trouble));
+	if (lease && last_error)
+		(void)json_object_set_new(lease, "trouble", json_string(last_error));
 	control_reply(call, lease);
 }
 
@@ -676,16 +680,16 @@ static void handle_endpoint_status(void *ctx, struct control_call *call, const s
 	struct jnode name;
 	struct err e = { 0 };
 	const char *text, *why;
-	int trouble;
+	int last_error;
 
 	if (!networks_require_cluster_up(nets, call))
 		return;
-	trouble = store_last_error(nets->d->store);
-	if (trouble)
+	last_error = store_last_error(nets->d->store);
+	if (last_error)
 		control_reply_error_msg(
 			call, CNI_E_UNAVAILABLE,
 			"netd cannot write to its disk: %s; running containers are not affected",
-			strerror(abs(trouble)));
+			strerror(abs(last_error)));
 	else if (cluster_is_draining(nets->c))
 		control_reply_error_msg(call, CNI_E_UNAVAILABLE, "this node is being drained");
 	else if ((why = cluster_why_cannot_allocate_ips(nets->c)))
@@ -710,7 +714,7 @@ static void handle_endpoint_status(void *ctx, struct control_call *call, const s
 struct drain_call {
 	struct deferred_call c;
 	struct networks *nets;
-	struct ack_wait told[DRAIN_MAX];
+	struct ack_wait acks[DRAIN_MAX];
 	json_t *endpoints;
 	size_t n;
 };
@@ -749,7 +753,7 @@ static const char *resolve_container_id(const struct networks *nets, const char 
 	return found ? found->container : NULL;
 }
 
-static int drain_container_endpoints(struct drain_call *m, const struct jnode *params,
+static int drain_container_endpoints(struct drain_call *call, const struct jnode *params,
 				     struct err *e)
 {
 	const char *ref = "", *network = "", *id;
@@ -761,34 +765,34 @@ static int drain_container_endpoints(struct drain_call *m, const struct jnode *p
 	    (r = jn_get_bool(params, "on", &on, e)) < 0 ||
 	    (r = jn_get_bool(params, "starting", &starting, e)) < 0)
 		return r;
-	id = resolve_container_id(m->nets, ref, e);
+	id = resolve_container_id(call->nets, ref, e);
 	if (!id)
 		return -ENOENT;
-	for (struct endpoint *ep = m->nets->endpoints; ep; ep = ep->next) {
-		if (!endpoint_is_published(ep) || m->n == DRAIN_MAX ||
+	for (struct endpoint *ep = call->nets->endpoints; ep; ep = ep->next) {
+		if (!endpoint_is_published(ep) || call->n == DRAIN_MAX ||
 		    strcmp(ep->container, id) != 0 ||
 		    (*network && strcmp(ep->network->def.net.name, network) != 0))
 			continue;
 		r = endpoints_drain(ep, on, starting, e);
 		if (r < 0)
 			return r;
-		json_array_append_new(m->endpoints, endpoint_drain_json(ep));
-		m->told[m->n++] = acks_begin_dataplane_wait(m->nets, &ep->network->id);
+		json_array_append_new(call->endpoints, endpoint_drain_json(ep));
+		call->acks[call->n++] = acks_begin_dataplane_wait(call->nets, &ep->network->id);
 	}
-	if (m->n == 0 && *network)
+	if (call->n == 0 && *network)
 		r = err_cni(e, CNI_E_UNKNOWN, "container %.12s is not in network %.80s", ref,
 			    network);
 
 	return r;
 }
 
-static int poll_endpoint_drain_acks(struct deferred_op *w, struct err *)
+static int poll_endpoint_drain_acks(struct deferred_op *op, struct err *)
 {
-	const struct drain_call *m = (struct drain_call *)w;
+	const struct drain_call *call = (struct drain_call *)op;
 	int all = 0;
 
-	for (size_t i = 0; i < m->n; i++) {
-		int r = acks_poll_all_received(m->nets, &m->told[i]);
+	for (size_t i = 0; i < call->n; i++) {
+		int r = acks_poll_all_received(call->nets, &call->acks[i]);
 
 		if (r == -EAGAIN)
 			return r;
@@ -800,13 +804,13 @@ static int poll_endpoint_drain_acks(struct deferred_op *w, struct err *)
 
 static void reply_to_endpoint_drain(struct deferred_call *c, int r, const struct err *)
 {
-	const struct drain_call *m = (struct drain_call *)c;
+	const struct drain_call *call = (struct drain_call *)c;
 	bool all = r == 0;
 
-	for (size_t i = 0; i < m->n; i++)
-		all &= !acks_are_skipped(m->nets, &m->told[i]);
+	for (size_t i = 0; i < call->n; i++)
+		all &= !acks_are_skipped(call->nets, &call->acks[i]);
 	control_reply(c->call,
-		      json_pack("{s:b, s:O}", "programmed", all, "endpoints", m->endpoints));
+		      json_pack("{s:b, s:O}", "programmed", all, "endpoints", call->endpoints));
 }
 
 static void free_endpoint_drain_call(struct deferred_call *c)
@@ -818,13 +822,13 @@ static void free_endpoint_drain_call(struct deferred_call *c)
 static void handle_endpoint_drain(void *ctx, struct control_call *call, const struct jnode *params)
 {
 	struct networks *nets = ctx;
-	struct drain_call *m;
+	struct drain_call *drain;
 	struct err e = { 0 };
 
 	if (!networks_require_cluster_up(nets, call))
 		return;
-	m = xcalloc(1, sizeof(*m));
-	*m = (struct drain_call){
+	drain = xcalloc(1, sizeof(*drain));
+	*drain = (struct drain_call){
 		{ { .step = poll_endpoint_drain_acks },
 		  call,
 		  reply_to_endpoint_drain,
@@ -832,12 +836,12 @@ static void handle_endpoint_drain(void *ctx, struct control_call *call, const st
 		.nets = nets,
 		.endpoints = json_array(),
 	};
-	if (drain_container_endpoints(m, params, &e) < 0) {
+	if (drain_container_endpoints(drain, params, &e) < 0) {
 		control_reply_error(call, &e);
-		free_endpoint_drain_call(&m->c);
+		free_endpoint_drain_call(&drain->c);
 		return;
 	}
-	deferred_call_start(&nets->waitings, &m->c, DATAPLANE_ACK_MS);
+	deferred_call_start(&nets->deferred, &drain->c, DATAPLANE_ACK_MS);
 }
 
 /* ---- preallocated addresses ------------------------------------------------ */
@@ -877,53 +881,53 @@ static int parse_ip_request_params(const struct jnode *params, struct address_ca
 	return r;
 }
 
-static int preallocate_address(struct address_call *t, struct cluster_network *n, size_t i,
+static int preallocate_address(struct address_call *call, struct cluster_network *n, size_t i,
 			       struct err *e)
 {
-	int r = node_drain_check_admission(t->nets, NULL, NULL, e);
+	int r = node_drain_check_admission(call->nets, NULL, NULL, e);
 
 	if (r == 0)
-		r = networks_check_attach_allowed(n, t->network, e);
-	if (r == 0 && t->subnet.addr.family == AF_INET6 && network_mtu_too_small_for_ipv6(n))
+		r = networks_check_attach_allowed(n, call->network, e);
+	if (r == 0 && call->subnet.addr.family == AF_INET6 && network_mtu_too_small_for_ipv6(n))
 		r = network_err_ipv6_mtu(n, e);
 	if (r < 0)
 		return r;
-	t->id = n->id;
+	call->id = n->id;
 	network_stop_idle_timer(n);
 	if ((r = network_start_forwarding(n, e)) < 0 ||
-	    (r = ipam_alloc_address(n, i, &t->ip, e)) < 0)
+	    (r = ipam_alloc_address(n, i, &call->ip, e)) < 0)
 		return r;
-	r = network_store_preallocated_ip(n, &t->ip, e);
+	r = network_store_preallocated_ip(n, &call->ip, e);
 	if (r < 0)
-		ipam_release_address(n, &t->ip);
+		ipam_release_address(n, &call->ip);
 
 	return r;
 }
 
-static int try_preallocate_address(struct deferred_op *w, struct err *e)
+static int try_preallocate_address(struct deferred_op *op, struct err *e)
 {
-	struct address_call *t = (struct address_call *)w;
-	struct cluster_network *n = networks_find_swarm_scoped(t->nets, t->network, e);
+	struct address_call *call = (struct address_call *)op;
+	struct cluster_network *n = networks_find_swarm_scoped(call->nets, call->network, e);
 	char text[IP_NET_STRLEN];
 	int i, r;
 
 	if (!n)
 		return -EINVAL;
-	i = network_def_find_subnet(&n->def, &t->subnet.addr);
+	i = network_def_find_subnet(&n->def, &call->subnet.addr);
 	if (i < 0)
-		return err_cni(e, CNI_E_CONFIG, "network %s has no subnet with %s", t->network,
-			       ip_net_str(&t->subnet, text));
-	r = preallocate_address(t, n, (size_t)i, e);
+		return err_cni(e, CNI_E_CONFIG, "network %s has no subnet with %s", call->network,
+			       ip_net_str(&call->subnet, text));
+	r = preallocate_address(call, n, (size_t)i, e);
 	if (r != -EBUSY)
 		return r;
 	/* This host has just booted and is still syncing with the other members. */
-	if (!cluster_is_boot_ready(t->nets->c)) {
-		if (!t->waits)
+	if (!cluster_is_boot_ready(call->nets->c)) {
+		if (!call->waits)
 			log_info("network %s: a request for an address waits for other members, "
 				 "which have not answered since this host booted",
-				 t->network);
-		t->waits = true;
-		deferred_reset_timeout(w, RESERVE_MS);
+				 call->network);
+		call->waits = true;
+		deferred_reset_timeout(op, RESERVE_MS);
 	}
 
 	return -EAGAIN;
@@ -931,7 +935,7 @@ static int try_preallocate_address(struct deferred_op *w, struct err *e)
 
 static void reply_with_allocated_ip(struct deferred_call *c, int r, const struct err *e)
 {
-	const struct address_call *t = (struct address_call *)c;
+	const struct address_call *call = (struct address_call *)c;
 	json_t *answer;
 
 	if (r < 0) {
@@ -939,14 +943,14 @@ static void reply_with_allocated_ip(struct deferred_call *c, int r, const struct
 		return;
 	}
 	answer = json_object();
-	ip_json_set(answer, "ip", &t->ip);
+	ip_json_set(answer, "ip", &call->ip);
 	control_reply(c->call, answer);
 }
 
 static void free_ip_preallocate_call(struct deferred_call *c)
 {
-	const struct address_call *t = (struct address_call *)c;
-	struct cluster_network *n = networks_find_by_id(t->nets, &t->id);
+	const struct address_call *call = (struct address_call *)c;
+	struct cluster_network *n = networks_find_by_id(call->nets, &call->id);
 
 	if (n)
 		network_start_idle_timer(n);
@@ -956,45 +960,45 @@ static void free_ip_preallocate_call(struct deferred_call *c)
 static void handle_ip_preallocate(void *ctx, struct control_call *call, const struct jnode *params)
 {
 	struct networks *nets = ctx;
-	struct address_call said = { .nets = nets }, *t;
+	struct address_call parsed = { .nets = nets }, *lookup;
 	const struct cluster_network *n;
 	struct err e = { 0 };
 
 	if (!networks_require_writable_store(nets, call))
 		return;
-	if (parse_ip_request_params(params, &said, &e) < 0) {
+	if (parse_ip_request_params(params, &parsed, &e) < 0) {
 		control_reply_error(call, &e);
 		return;
 	}
 	/* Idempotent: a caller may request an address that it already holds. */
-	n = networks_find_by_name_or_id(nets, said.network);
-	if (n && network_address_is_preallocated(n, &said.ip)) {
+	n = networks_find_by_name_or_id(nets, parsed.network);
+	if (n && network_address_is_preallocated(n, &parsed.ip)) {
 		control_reply(call, NULL);
 		return;
 	}
-	t = xmemdup(&said, sizeof(said));
-	t->c = (struct deferred_call){ { .step = try_preallocate_address },
-				       call,
-				       reply_with_allocated_ip,
-				       free_ip_preallocate_call };
-	deferred_call_start(&nets->waitings, &t->c, RESERVE_MS);
+	lookup = xmemdup(&parsed, sizeof(parsed));
+	lookup->c = (struct deferred_call){ { .step = try_preallocate_address },
+					    call,
+					    reply_with_allocated_ip,
+					    free_ip_preallocate_call };
+	deferred_call_start(&nets->deferred, &lookup->c, RESERVE_MS);
 }
 
 static void handle_preallocated_ip_release(void *ctx, struct control_call *call,
 					   const struct jnode *params)
 {
 	const struct networks *nets = ctx;
-	struct address_call said = { .network = NULL };
+	struct address_call parsed = { .network = NULL };
 	struct cluster_network *n;
 	struct err e = { 0 };
 
-	if (parse_ip_request_params(params, &said, &e) < 0) {
+	if (parse_ip_request_params(params, &parsed, &e) < 0) {
 		control_reply_error(call, &e);
 		return;
 	}
-	n = nets->up ? networks_find_by_name_or_id(nets, said.network) : NULL;
+	n = nets->up ? networks_find_by_name_or_id(nets, parsed.network) : NULL;
 	if (n)
-		network_release_preallocated_ip(n, &said.ip);
+		network_release_preallocated_ip(n, &parsed.ip);
 	control_reply(call, NULL);
 }
 

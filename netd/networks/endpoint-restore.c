@@ -29,7 +29,7 @@
 
 /* Find the attachment's conflist name: the network's name, or the first word in the tag. */
 static bool endpoint_recover_owner_tag(const struct cluster_network *n,
-				       const struct endpoint_info *t, const char *tag,
+				       const struct endpoint_info *info, const char *tag,
 				       struct owner *ret, char list[NETWORK_NAME_MAX + 1])
 {
 	const char *words = owner_tag_description(tag);
@@ -43,7 +43,7 @@ static bool endpoint_recover_owner_tag(const struct cluster_network *n,
 		if (lists[i].len > NETWORK_NAME_MAX)
 			continue;
 		snprintf(list, NETWORK_NAME_MAX + 1, "%.*s", (int)lists[i].len, lists[i].name);
-		owner_init_attachment_tags(ret, list, t->container, t->ifname);
+		owner_init_attachment_tags(ret, list, info->container, info->ifname);
 		if (owner_tag_matches(ret, tag, strlen(tag)))
 			return true;
 	}
@@ -64,21 +64,21 @@ static bool find_veth_of_endpoint_row(const struct row *row, struct link *ret)
 }
 
 static int restore_endpoint(struct cluster_network *n, const char *list, const struct owner *owner,
-			    const struct endpoint_info *t, struct err *e)
+			    const struct endpoint_info *info, struct err *e)
 {
-	const struct endpoint_origin of = { .list = list, .container = t->container };
+	const struct endpoint_origin of = { .list = list, .container = info->container };
 	struct plane_endpoint p;
 	struct endpoint *ep;
 	int r = network_start_forwarding(n, e);
 
 	if (r < 0)
 		return r;
-	p = build_dataplane_endpoint(n, owner, t);
+	p = build_dataplane_endpoint(n, owner, info);
 	if (!plane_endpoint_was_attached(n->nets->p, &p))
 		return err_msg(e, ESTALE, "its port is locked to a different MAC or IP address");
-	for (size_t i = 0; r == 0 && i < t->n_ips; i++)
-		r = ipam_mark_address_used(n, &t->ips[i], e);
-	if (r < 0 || (r = endpoints_add(n, &of, t, &ep, e)) < 0)
+	for (size_t i = 0; r == 0 && i < info->n_ips; i++)
+		r = ipam_mark_address_used(n, &info->ips[i], e);
+	if (r < 0 || (r = endpoints_add(n, &of, info, &ep, e)) < 0)
 		return r;
 	r = endpoints_attach_and_publish(ep, e);
 	if (r < 0)
@@ -90,25 +90,25 @@ static int restore_endpoint(struct cluster_network *n, const char *list, const s
 static bool restore_endpoint_from_row(struct cluster_network *n, const struct row *row)
 {
 	char list[NETWORK_NAME_MAX + 1];
-	struct endpoint_info t;
+	struct endpoint_info info;
 	struct owner owner;
 	struct link port;
 	struct err e = { 0 };
 
-	if (row->key_len != OWNER_KEY_LEN || !endpoint_decode_row(row, &t) ||
+	if (row->key_len != OWNER_KEY_LEN || !endpoint_decode_row(row, &info) ||
 	    !find_veth_of_endpoint_row(row, &port) ||
-	    !endpoint_recover_owner_tag(n, &t, port.alias, &owner, list))
+	    !endpoint_recover_owner_tag(n, &info, port.alias, &owner, list))
 		return false;
-	if (restore_endpoint(n, list, &owner, &t, &e) < 0) {
+	if (restore_endpoint(n, list, &owner, &info, &e) < 0) {
 		log_error("network %s: container %.12s is running, but its endpoint cannot be "
 			  "restored: %s",
-			  n->def.net.name, t.container, e.msg);
+			  n->def.net.name, info.container, e.msg);
 		return false;
 	}
 	log_warning("network %s: container %.12s runs and was missing on this node's disk: "
 		    "restored from other nodes",
-		    n->def.net.name, t.container);
-	n->nets->counters.taken_back++;
+		    n->def.net.name, info.container);
+	n->nets->counters.restored++;
 
 	return true;
 }
@@ -126,14 +126,14 @@ static bool own_endpoint_row_is_current(const struct cluster_network *n, const s
 /* Rows arrive in datagrams and the ledger in a stream, so a row may precede its range. */
 static bool row_awaits_address_range(struct cluster_network *n, const struct row *row)
 {
-	struct endpoint_info t;
+	struct endpoint_info info;
 	struct link port;
 
 	if (row->key_len != OWNER_KEY_LEN || endpoints_find_by_key(n->nets, row->bytes) ||
-	    !endpoint_decode_row(row, &t))
+	    !endpoint_decode_row(row, &info))
 		return false;
-	for (size_t i = 0; i < t.n_ips; i++)
-		if (!ipam_owns_address(n, &t.ips[i]))
+	for (size_t i = 0; i < info.n_ips; i++)
+		if (!ipam_owns_address(n, &info.ips[i]))
 			return find_veth_of_endpoint_row(row, &port);
 
 	return false;

@@ -43,37 +43,38 @@ int engine_health_read(const struct jnode *params, const char *key, enum endpoin
 			text);
 }
 
-/* Return: the first name of @t whose service counts the engine's check, or NULL. */
-static const char *find_checked_name(const struct cluster_network *n, const struct endpoint_info *t)
+/* Return: the first name of @info whose service counts the engine's check, or NULL. */
+static const char *find_checked_name(const struct cluster_network *n,
+				     const struct endpoint_info *info)
 {
-	for (size_t i = 0; i < t->n_names; i++)
-		if (service_get_health_check(n, t->names[i]) == SERVICE_CHECK_ENGINE)
-			return t->names[i];
+	for (size_t i = 0; i < info->n_names; i++)
+		if (service_get_health_check(n, info->names[i]) == SERVICE_CHECK_ENGINE)
+			return info->names[i];
 
 	return NULL;
 }
 
-void engine_health_set(const struct cluster_network *n, struct endpoint_info *t,
+void engine_health_set(const struct cluster_network *n, struct endpoint_info *info,
 		       enum endpoint_health health)
 {
-	for (size_t i = 0; i < t->n_names; i++)
-		if (service_get_health_check(n, t->names[i]) == SERVICE_CHECK_ENGINE)
-			endpoint_set_health(t, t->names[i], health);
+	for (size_t i = 0; i < info->n_names; i++)
+		if (service_get_health_check(n, info->names[i]) == SERVICE_CHECK_ENGINE)
+			endpoint_set_health(info, info->names[i], health);
 }
 
 /* Return: "docker"; "podman" if the ID has the form of Podman's; else "". */
-static const char *guess_engine(const struct endpoint_info *t)
+static const char *guess_engine(const struct endpoint_info *info)
 {
-	if (*t->engine_id)
+	if (*info->engine_id)
 		return "docker";
 
-	return strspn(t->container, "0123456789abcdef") == PODMAN_ID_LEN ? "podman" : "";
+	return strspn(info->container, "0123456789abcdef") == PODMAN_ID_LEN ? "podman" : "";
 }
 
-void engine_health_await_report(const struct cluster_network *n, struct endpoint_info *t)
+void engine_health_await_report(const struct cluster_network *n, struct endpoint_info *info)
 {
-	if (clock_ms() < n->nets->podman_watched_until && strcmp(guess_engine(t), "podman") == 0)
-		engine_health_set(n, t, ENDPOINT_STARTING);
+	if (clock_ms() < n->nets->podman_watched_until && strcmp(guess_engine(info), "podman") == 0)
+		engine_health_set(n, info, ENDPOINT_STARTING);
 }
 
 void engine_health_renew(struct endpoint *ep)

@@ -28,15 +28,15 @@ void engine_health_init(struct networks *nets);
 int engine_health_read(const struct jnode *params, const char *key, enum endpoint_health *ret,
 		       struct err *e);
 
-/* Set the health for those names of @t whose service counts the engine's check. */
-void engine_health_set(const struct cluster_network *n, struct endpoint_info *t,
+/* Set the health for those names of @info whose service counts the engine's check. */
+void engine_health_set(const struct cluster_network *n, struct endpoint_info *info,
 		       enum endpoint_health health);
 
 /* As engine_health_set(), for an endpoint; publish a change, and log an error. */
 void engine_health_publish(struct endpoint *ep, enum endpoint_health health);
 
 /* If Podman's watcher is about to report on a new container, mark it as starting until then. */
-void engine_health_await_report(const struct cluster_network *n, struct endpoint_info *t);
+void engine_health_await_report(const struct cluster_network *n, struct endpoint_info *info);
 
 /* The endpoint's health has just been set or confirmed: restart its time to expiry. */
 void engine_health_renew(struct endpoint *ep);

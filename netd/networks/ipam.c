@@ -40,19 +40,19 @@ static const struct owned_range *find_ledger_range_of_ip(const struct cluster_ne
 							 const struct network_subnet *s,
 							 const struct ip_addr *ip)
 {
-	const struct range_map *t =
+	const struct range_map *map =
 		ledger_get_range_map(blocks_get_grant_ledger(cluster_block_allocator(n->nets->c)),
 				     subnet_address_space(n, s));
 
-	return t ? range_map_lookup(t, subnet_offset_of_ip(s, ip)) : NULL;
+	return map ? range_map_lookup(map, subnet_offset_of_ip(s, ip)) : NULL;
 }
 
 bool ipam_owns_address(struct cluster_network *n, const struct ip_addr *ip)
 {
 	const struct network_subnet *s = find_subnet_of_address(n, ip);
-	const struct owned_range *title = s ? find_ledger_range_of_ip(n, s, ip) : NULL;
+	const struct owned_range *range = s ? find_ledger_range_of_ip(n, s, ip) : NULL;
 
-	return title && cluster_is_local_node(n->nets->c, range_owner(title));
+	return range && cluster_is_local_node(n->nets->c, range_owner(range));
 }
 
 /* The name of the node that owns the address, or NULL. */
@@ -60,9 +60,9 @@ static const char *get_ip_owner_node_name(const struct cluster_network *n,
 					  const struct network_subnet *s, const struct ip_addr *ip,
 					  char ret[NODE_ID_TEXT + NODE_NAME_MAX])
 {
-	const struct owned_range *title = find_ledger_range_of_ip(n, s, ip);
+	const struct owned_range *range = find_ledger_range_of_ip(n, s, ip);
 
-	return title ? cluster_node_name(n->nets->c, range_owner(title), ret) : NULL;
+	return range ? cluster_node_name(n->nets->c, range_owner(range), ret) : NULL;
 }
 
 /* Set @e for an address that is a VIP, or that its owner refused to transfer. */
@@ -99,18 +99,18 @@ static int set_address_in_use_error(struct cluster_network *n, const struct ip_a
 	AUTO_FREE struct owned_row *rows =
 		rows_list_in_network(cluster_gossip_rows(n->nets->c), &n->id, ROWS_ALL);
 	char text[IP_STRLEN], node[NODE_ID_TEXT + NODE_NAME_MAX];
-	struct endpoint_info t;
+	struct endpoint_info info;
 
 	for (const struct owned_row *at = rows; at->row; at++) {
-		if (!endpoint_decode_row(at->row, &t) || !endpoint_has_ip(&t, ip))
+		if (!endpoint_decode_row(at->row, &info) || !endpoint_has_ip(&info, ip))
 			continue;
 		(void)cluster_node_name(n->nets->c, at->owner, node);
-		if (t.container[0])
+		if (info.container[0])
 			(void)err_cni(e, CNI_E_CONFIG,
 				      "Address already in use: %s in network %s is used by "
 				      "container %.64s (%s) on node %s",
-				      ip_str(ip, text), n->def.net.name, endpoint_get_id(&t),
-				      t.ifname, node);
+				      ip_str(ip, text), n->def.net.name, endpoint_get_id(&info),
+				      info.ifname, node);
 		else
 			(void)err_cni(e, CNI_E_CONFIG,
 				      "Address already in use: %s in network %s is the address of "
@@ -159,10 +159,10 @@ static bool has_gossip_rows_of_ip_owner(const struct cluster_network *n,
 {
 	AUTO_FREE struct owned_row *rows =
 		rows_list_in_network(cluster_gossip_rows(n->nets->c), &n->id, ROWS_ALL);
-	const struct owned_range *title = find_ledger_range_of_ip(n, s, ip);
+	const struct owned_range *range = find_ledger_range_of_ip(n, s, ip);
 
-	for (const struct owned_row *at = rows; title && at->row; at++)
-		if (at->row->kind == ROW_ENDPOINT && node_id_equal(at->owner, range_owner(title)))
+	for (const struct owned_row *at = rows; range && at->row; at++)
+		if (at->row->kind == ROW_ENDPOINT && node_id_equal(at->owner, range_owner(range)))
 			return true;
 
 	return false;
@@ -204,15 +204,16 @@ static int retry_if_address_space_unknown(int r, struct err *e)
 static int set_pool_exhausted_error(const struct cluster_network *n, const struct network_subnet *s,
 				    struct err *e)
 {
-	const struct range_map *t =
+	const struct range_map *map =
 		ledger_get_range_map(blocks_get_grant_ledger(cluster_block_allocator(n->nets->c)),
 				     subnet_address_space(n, s));
 	const struct member *absent = NULL;
 	const char *name;
 
 	/* Look for a dead node that owns part of the subnet. */
-	for (uint32_t i = 0; t && !absent && i < t->n_runs; i++) {
-		const struct member *m = cluster_find_member(n->nets->c, range_owner(&t->runs[i]));
+	for (uint32_t i = 0; map && !absent && i < map->n_runs; i++) {
+		const struct member *m =
+			cluster_find_member(n->nets->c, range_owner(&map->runs[i]));
 
 		absent = m && m->state == MEMBER_DEAD ? m : NULL;
 	}

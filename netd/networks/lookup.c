@@ -182,12 +182,12 @@ bool network_next_service(const struct cluster_network *n, const struct ip_addr 
 			  char ret[DEFINITION_NAME_MAX + 1])
 {
 	const struct definitions *all = cluster_definitions(n->nets->c);
-	struct definition of;
+	struct definition def;
 	struct service_def d;
 	bool found = false;
 
-	while (!found && definitions_next_of_kind(all, DEFINITION_SERVICE, at, &of)) {
-		if (service_def_parse(&of, &d, NULL) < 0)
+	while (!found && definitions_next_of_kind(all, DEFINITION_SERVICE, at, &def)) {
+		if (service_def_parse(&def, &d, NULL) < 0)
 			continue;
 		found = !ip;
 		for (size_t i = 0; ip && i < d.n_vips; i++)
@@ -196,7 +196,7 @@ bool network_next_service(const struct cluster_network *n, const struct ip_addr 
 		service_def_clear(&d);
 	}
 	if (found)
-		memcpy(ret, of.name, sizeof(of.name));
+		memcpy(ret, def.name, sizeof(def.name));
 
 	return found;
 }
@@ -225,19 +225,19 @@ void networks_withdraw_own_gossip_row(const struct networks *nets, const struct 
 			      cluster_now_ms(nets->c), NULL);
 }
 
-bool endpoint_has_name(const struct endpoint_info *t, const char *name)
+bool endpoint_has_name(const struct endpoint_info *info, const char *name)
 {
-	for (size_t i = 0; i < t->n_names; i++)
-		if (strcasecmp(t->names[i], name) == 0)
+	for (size_t i = 0; i < info->n_names; i++)
+		if (strcasecmp(info->names[i], name) == 0)
 			return true;
 
 	return false;
 }
 
-bool endpoint_has_ip(const struct endpoint_info *t, const struct ip_addr *ip)
+bool endpoint_has_ip(const struct endpoint_info *info, const struct ip_addr *ip)
 {
-	for (size_t i = 0; i < t->n_ips; i++)
-		if (ip_equal(&t->ips[i], ip))
+	for (size_t i = 0; i < info->n_ips; i++)
+		if (ip_equal(&info->ips[i], ip))
 			return true;
 
 	return false;
@@ -349,8 +349,8 @@ void notify_watcher_network_changed(const struct cluster_network *n)
 {
 	const struct networks_watcher *w = &n->nets->watcher;
 
-	if (w->place)
-		w->place(w->ctx, &n->id);
+	if (w->local_state)
+		w->local_state(w->ctx, &n->id);
 }
 
 void notify_watcher_endpoint_changed(const struct endpoint *ep, bool gone)
@@ -369,10 +369,10 @@ enum service_check service_get_health_check(const struct cluster_network *n, con
 	return w->checks ? w->checks(w->ctx, &n->id, name) : SERVICE_CHECK_NONE;
 }
 
-void endpoint_mark_health_starting(const struct cluster_network *n, struct endpoint_info *t)
+void endpoint_mark_health_starting(const struct cluster_network *n, struct endpoint_info *info)
 {
-	for (size_t i = 0; i < t->n_names; i++)
-		if (endpoint_health(t, t->names[i]) == ENDPOINT_UNCHECKED &&
-		    service_get_health_check(n, t->names[i]) == SERVICE_CHECK_OWN)
-			endpoint_set_health(t, t->names[i], ENDPOINT_STARTING);
+	for (size_t i = 0; i < info->n_names; i++)
+		if (endpoint_health(info, info->names[i]) == ENDPOINT_UNCHECKED &&
+		    service_get_health_check(n, info->names[i]) == SERVICE_CHECK_OWN)
+			endpoint_set_health(info, info->names[i], ENDPOINT_STARTING);
 }

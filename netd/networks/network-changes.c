@@ -44,13 +44,13 @@ int network_build_changed_def(const struct cluster_network *n, json_t *settings,
 			      struct network_def *ret, struct err *e)
 {
 	struct definition_id id;
-	struct definition of;
+	struct definition def;
 
 	memcpy(id.b, n->id.b, DEFINITION_ID_LEN);
-	if (!definitions_find_by_id(cluster_definitions(n->nets->c), &id, &of))
+	if (!definitions_find_by_id(cluster_definitions(n->nets->c), &id, &def))
 		return err_cni(e, CNI_E_UNKNOWN, "network %s was removed", n->def.net.name);
 
-	return network_settings_apply(&of, &n->def, settings, ret, e);
+	return network_settings_apply(&def, &n->def, settings, ret, e);
 }
 
 /* ---- applying settings ----------------------------------------------------- */
@@ -139,39 +139,39 @@ static void record_dropped_change(struct cluster_network *n, const char *why)
 	n->nets->reports_due = true;
 }
 
-static void accept_change(struct cluster_network *n, const struct definition *of,
+static void accept_change(struct cluster_network *n, const struct definition *def,
 			  const struct network_edit *c)
 {
 	char author[NODE_ID_TEXT + NODE_NAME_MAX];
 
 	free(MOVE_PTR(n->dropped));
-	if (!change_history_advance(&n->history, of, c->revision, local_node_id(n->nets),
+	if (!change_history_advance(&n->history, def, c->revision, local_node_id(n->nets),
 				    json_incref(n->settings)))
 		record_dropped_change(n, "netd had no record of it after a restart");
 	apply_settings(n, c->settings);
 	n->awaits_repair = true;
 	log_info("network %s has revision %u, by node %s", n->def.net.name, c->revision,
-		 cluster_node_name(n->nets->c, &of->author, author));
+		 cluster_node_name(n->nets->c, &def->author, author));
 }
 
 /* @only: NULL, or the one network whose changes are wanted */
-static void receive_change(struct networks *nets, const struct definition *of,
+static void receive_change(struct networks *nets, const struct definition *def,
 			   const struct network_id *only)
 {
 	AUTO(network_edit_clear) struct network_edit c = { 0 };
 	struct cluster_network *n;
 	struct err e = { 0 };
 
-	if (network_edit_parse(of, &c, &e) < 0) {
+	if (network_edit_parse(def, &c, &e) < 0) {
 		if (!only)
 			log_warning("ignoring an invalid %s", e.msg);
 		return;
 	}
 	n = only && !network_id_equal(only, &c.network) ? NULL
 							: networks_find_by_id(nets, &c.network);
-	if (!n || n->removed || !change_history_is_superseded_by(&n->history, of, c.revision))
+	if (!n || n->removed || !change_history_is_superseded_by(&n->history, def, c.revision))
 		return;
-	accept_change(n, of, &c);
+	accept_change(n, def, &c);
 	/* Until the merge is done, the stored history is the one from which a restart redoes it. */
 	if (n->history.lost)
 		nets->merges_due = true;
@@ -179,15 +179,15 @@ static void receive_change(struct networks *nets, const struct definition *of,
 		network_save_history(n);
 }
 
-void network_changes_on_definition(struct networks *nets, const struct definition *of)
+void network_changes_on_definition(struct networks *nets, const struct definition *def)
 {
-	const struct network_id id = definition_network(&of->id);
+	const struct network_id id = definition_network(&def->id);
 	struct definition change;
 
-	if (of->kind == DEFINITION_NETWORK_CHANGE)
-		receive_change(nets, of, NULL);
+	if (def->kind == DEFINITION_NETWORK_CHANGE)
+		receive_change(nets, def, NULL);
 	/* The changes of a network may arrive before it. */
-	for (uint32_t at = 0; of->kind == DEFINITION_NETWORK &&
+	for (uint32_t at = 0; def->kind == DEFINITION_NETWORK &&
 			      definitions_next_of_kind(cluster_definitions(nets->c),
 						       DEFINITION_NETWORK_CHANGE, &at, &change);)
 		receive_change(nets, &change, &id);
@@ -195,28 +195,28 @@ void network_changes_on_definition(struct networks *nets, const struct definitio
 
 void network_changes_load(struct networks *nets)
 {
-	struct definition of;
+	struct definition def;
 
 	for (struct cluster_network *n = nets->networks; n; n = n->next)
 		load_history(n);
 	for (uint32_t at = 0; definitions_next_of_kind(cluster_definitions(nets->c),
-						       DEFINITION_NETWORK_CHANGE, &at, &of);)
-		receive_change(nets, &of, NULL);
+						       DEFINITION_NETWORK_CHANGE, &at, &def);)
+		receive_change(nets, &def, NULL);
 }
 
 void network_changes_remove(struct networks *nets, const struct network_id *id, bool of_all_nodes)
 {
 	const struct history_key key = { KEY_PREFIX, *id };
 	struct definitions *defs = cluster_definitions(nets->c);
-	struct definition of;
+	struct definition def;
 
 	for (uint32_t at = 0;
-	     definitions_next_of_kind(defs, DEFINITION_NETWORK_CHANGE, &at, &of);) {
+	     definitions_next_of_kind(defs, DEFINITION_NETWORK_CHANGE, &at, &def);) {
 		AUTO(network_edit_clear) struct network_edit c = { 0 };
 
-		if ((of_all_nodes || cluster_is_local_node(nets->c, &of.author)) &&
-		    network_edit_parse(&of, &c, NULL) == 0 && network_id_equal(&c.network, id))
-			(void)definitions_remove(defs, &of.id, cluster_now_ms(nets->c), NULL);
+		if ((of_all_nodes || cluster_is_local_node(nets->c, &def.author)) &&
+		    network_edit_parse(&def, &c, NULL) == 0 && network_id_equal(&c.network, id))
+			(void)definitions_remove(defs, &def.id, cluster_now_ms(nets->c), NULL);
 	}
 	(void)store_put(nets->d->store, STORE_CLUSTER, &key, sizeof(key), NULL, 0, STORE_LAZY,
 			NULL);

@@ -95,14 +95,14 @@ void network_update_peer_min_mtu(struct cluster_network *n)
 {
 	AUTO_FREE struct owned_row *rows =
 		rows_list_in_network(cluster_gossip_rows(n->nets->c), &n->id, ROWS_ALL);
-	struct endpoint_info t;
+	struct endpoint_info info;
 
 	n->peer_min_mtu = 0;
 	for (const struct owned_row *at = rows; at->row; at++)
 		if (at->row->kind == ROW_ENDPOINT && at->row->key_len == NETWORKS_OWN_KEY_LEN &&
 		    !cluster_is_local_node(n->nets->c, at->owner) &&
-		    endpoint_decode_row(at->row, &t))
-			n->peer_min_mtu = min_nonzero(n->peer_min_mtu, t.mtu);
+		    endpoint_decode_row(at->row, &info))
+			n->peer_min_mtu = min_nonzero(n->peer_min_mtu, info.mtu);
 	n->nets->peers_due = true;
 	network_mark_dirty(n);
 }
@@ -164,26 +164,26 @@ void networks_free_all_networks(struct networks *nets)
 }
 
 static struct cluster_network *
-create_network_from_definition(struct networks *nets, const struct definition *of, struct err *e)
+create_network_from_definition(struct networks *nets, const struct definition *def, struct err *e)
 {
 	struct cluster_network *n = xcalloc(1, sizeof(*n));
 
 	/* A network with a later release's options still has its name, subnets and VNI. */
-	if (network_def_parse(of, &n->def, &n->unsupported) < 0 &&
-	    network_def_parse_known_options(of, &n->def, e) < 0) {
+	if (network_def_parse(def, &n->def, &n->unsupported) < 0 &&
+	    network_def_parse_known_options(def, &n->def, e) < 0) {
 		free(n);
 		return NULL;
 	}
-	change_history_init(&n->history, of);
-	n->settings = network_settings_from_definition(of);
+	change_history_init(&n->history, def);
+	n->settings = network_settings_from_definition(def);
 	n->applied = network_is_supported(n) ? json_incref(n->settings) : NULL;
 	n->has_new_option = !n->applied || network_find_new_option(&n->def.net);
 	n->nets = nets;
-	n->id = definition_network(&of->id);
-	n->author = of->author;
-	n->created = of->created;
-	n->wins = of->wins;
-	n->stays = config_stays_in_network(&nets->d->config, n->def.net.name);
+	n->id = definition_network(&def->id);
+	n->author = def->author;
+	n->created = def->created;
+	n->wins = def->wins;
+	n->always_in = config_stays_in_network(&nets->d->config, n->def.net.name);
 	ev_timer_init(&n->idle, on_network_idle_timer, IDLE_S, 0);
 	ev_timer_init(&n->retry, on_network_retry_timer, 0, 0);
 	n->idle.data = n->retry.data = n;
@@ -196,32 +196,32 @@ create_network_from_definition(struct networks *nets, const struct definition *o
 
 /* ---- definitions --------------------------------------------------------- */
 
-void networks_on_name_owner_change(struct networks *nets, const struct definition *of)
+void networks_on_name_owner_change(struct networks *nets, const struct definition *def)
 {
-	const struct network_id id = definition_network(&of->id);
+	const struct network_id id = definition_network(&def->id);
 	struct cluster_network *n = networks_find_by_id(nets, &id);
 
-	if (!n || n->wins == of->wins)
+	if (!n || n->wins == def->wins)
 		return;
-	n->wins = of->wins;
+	n->wins = def->wins;
 	nets->conflists_due = true;
 	zone_writer_mark_dirty(nets->names, true);
-	if (n->stays)
+	if (n->always_in)
 		network_start_idle_timer(n);
 	network_mark_dirty(n);
 }
 
-void networks_add_definition(struct networks *nets, const struct definition *of)
+void networks_add_definition(struct networks *nets, const struct definition *def)
 {
-	const struct network_id id = definition_network(&of->id);
+	const struct network_id id = definition_network(&def->id);
 	struct cluster_network *n = networks_find_by_id(nets, &id);
 	struct err e = { 0 };
 
 	if (n) {
-		networks_on_name_owner_change(nets, of);
+		networks_on_name_owner_change(nets, def);
 		return;
 	}
-	n = create_network_from_definition(nets, of, &e);
+	n = create_network_from_definition(nets, def, &e);
 	if (!n) {
 		log_warning("ignoring a network that this node cannot serve: %s", e.msg);
 		return;
@@ -243,9 +243,9 @@ void networks_add_definition(struct networks *nets, const struct definition *of)
 	network_mark_dirty(n);
 }
 
-void networks_remove_definition(struct networks *nets, const struct definition *of)
+void networks_remove_definition(struct networks *nets, const struct definition *def)
 {
-	const struct network_id id = definition_network(&of->id);
+	const struct network_id id = definition_network(&def->id);
 	struct cluster_network *n = networks_find_by_id(nets, &id);
 
 	if (!n || n->removed)
@@ -270,11 +270,11 @@ void networks_remove_definition(struct networks *nets, const struct definition *
 
 void networks_load_definitions(struct networks *nets)
 {
-	struct definition of;
+	struct definition def;
 
 	for (uint32_t at = 0;
-	     definitions_next_of_kind(cluster_definitions(nets->c), DEFINITION_NETWORK, &at, &of);)
-		networks_add_definition(nets, &of);
+	     definitions_next_of_kind(cluster_definitions(nets->c), DEFINITION_NETWORK, &at, &def);)
+		networks_add_definition(nets, &def);
 }
 
 /* ---- joining, and stored addresses ----------------------------------------- */
@@ -516,17 +516,17 @@ void network_recover_node_addresses(struct cluster_network *n)
 					  engine_id(cluster_gossip_engine(n->nets->c)),
 					  ROW_ENDPOINT, (const uint8_t *)NETWORKS_OWN_KEY,
 					  NETWORKS_OWN_KEY_LEN);
-	struct endpoint_info t;
+	struct endpoint_info info;
 	struct err e = { 0 };
 
-	if (n->state == NETWORK_SERVED || !row || !endpoint_decode_row(row, &t))
+	if (n->state == NETWORK_SERVED || !row || !endpoint_decode_row(row, &info))
 		return;
-	for (size_t i = 0; i < t.n_ips; i++) {
-		int at = network_def_find_subnet(&n->def, &t.ips[i]);
+	for (size_t i = 0; i < info.n_ips; i++) {
+		int at = network_def_find_subnet(&n->def, &info.ips[i]);
 
 		if (at >= 0 && !ip_is_set(&n->own[at]) &&
-		    ipam_mark_address_used(n, &t.ips[i], &e) == 0)
-			n->own[at] = t.ips[i];
+		    ipam_mark_address_used(n, &info.ips[i], &e) == 0)
+			n->own[at] = info.ips[i];
 	}
 	if (persist_node_addresses(n, &e) < 0)
 		log_warning("network %s: this node's own address: %s", n->def.net.name, e.msg);
@@ -605,12 +605,12 @@ int networks_adopt_after_restart(struct networks *nets, struct err *e)
 }
 
 /* Containers may be on it already: a restored disk can be older than the network. */
-void networks_add_remote_definition(struct networks *nets, const struct definition *of)
+void networks_add_remote_definition(struct networks *nets, const struct definition *def)
 {
-	const struct network_id id = definition_network(&of->id);
+	const struct network_id id = definition_network(&def->id);
 	struct cluster_network *n;
 
-	networks_add_definition(nets, of);
+	networks_add_definition(nets, def);
 	n = networks_find_by_id(nets, &id);
 	if (nets->up && n && n->state == NETWORK_KNOWN && network_bridge_exists(n)) {
 		adopt_network(n);

@@ -108,7 +108,7 @@ const uint8_t *networks_get_endpoint_row_key(const struct endpoint *ep);
 const struct endpoint_info *networks_get_endpoint_info(const struct endpoint *ep);
 
 /* Case-insensitive, as in DNS. */
-bool endpoint_has_name(const struct endpoint_info *t, const char *name);
+bool endpoint_has_name(const struct endpoint_info *info, const char *name);
 
 /*
  * The data of a local endpoint by its row key, even if it is not published yet. NULL if it was
@@ -135,9 +135,9 @@ typedef void networks_named_fn(void *ctx, const char *name, const struct ip_addr
 /* Callbacks for netd/services. They may only record the change. */
 struct networks_watcher {
 	networks_endpoint_fn *endpoint; /* a local endpoint was added, changed or withdrawn */
-	void (*place)(void *ctx,
-		      const struct network_id *id); /* networks_local_state() has changed */
-	void (*vtep)(void *ctx);		    /* this node's address on the underlay is set */
+	void (*local_state)(void *ctx,
+			    const struct network_id *id); /* networks_local_state() has changed */
+	void (*vtep)(void *ctx); /* this node's address on the underlay is set */
 	/* Call @fn for each service of a network with a virtual address. */
 	void (*names)(void *ctx, const struct network_id *id, networks_named_fn *fn, void *arg);
 	/* How the service with this name checks the health of its tasks. */
@@ -171,19 +171,20 @@ struct vip_allocation {
 
 	/* Private to netd/networks. */
 	struct ip_addr got[NETWORK_DEF_SUBNETS];
-	bool visits;
+	bool subscribed;
 };
 
 /*
  * Allocate a service's VIPs; usable as a step of deferred-call.h. Return: 0; -EAGAIN if other nodes
  * must transfer addresses first; or as networks_subscribe_to_gossip().
  */
-int networks_alloc_vips(struct networks *nets, struct vip_allocation *t, struct err *e);
+int networks_alloc_vips(struct networks *nets, struct vip_allocation *alloc, struct err *e);
 /*
  * Always call this afterwards. @used: the service was stored; otherwise its VIPs are released. If
  * netd exits first, the next start releases the VIPs that no service has.
  */
-void networks_finish_vip_alloc(struct networks *nets, const struct vip_allocation *t, bool used);
+void networks_finish_vip_alloc(struct networks *nets, const struct vip_allocation *alloc,
+			       bool used);
 
 /* Make VIPs available to containers again. Idempotent, and any node may do it. */
 void networks_release_vips(struct networks *nets, const struct service_vip *vips, size_t n);

@@ -149,30 +149,30 @@ struct node_drain_call {
 	size_t n;
 };
 
-static int poll_acks(struct deferred_op *w, struct err *)
+static int poll_acks(struct deferred_op *op, struct err *)
 {
-	const struct node_drain_call *m = (struct node_drain_call *)w;
+	const struct node_drain_call *call = (struct node_drain_call *)op;
 	int r = 0;
 
-	for (size_t i = 0; r == 0 && i < m->n; i++)
-		r = acks_poll_all_received(m->nets, &m->waits[i]);
+	for (size_t i = 0; r == 0 && i < call->n; i++)
+		r = acks_poll_all_received(call->nets, &call->waits[i]);
 
 	return r;
 }
 
 static void reply_to_node_drain(struct deferred_call *c, int r, const struct err *)
 {
-	const struct node_drain_call *m = (struct node_drain_call *)c;
+	const struct node_drain_call *call = (struct node_drain_call *)c;
 	json_t *endpoints = json_array();
 	bool programmed = r == 0;
 
-	for (size_t i = 0; programmed && i < m->n; i++)
-		programmed = !acks_are_skipped(m->nets, &m->waits[i]);
-	for (const struct endpoint *ep = m->nets->endpoints; ep; ep = ep->next)
+	for (size_t i = 0; programmed && i < call->n; i++)
+		programmed = !acks_are_skipped(call->nets, &call->waits[i]);
+	for (const struct endpoint *ep = call->nets->endpoints; ep; ep = ep->next)
 		if (endpoint_is_published(ep))
 			(void)json_array_append_new(endpoints, endpoint_drain_json(ep));
 	control_reply(c->call,
-		      json_pack("{s:b, s:b, s:o}", "draining", cluster_is_draining(m->nets->c),
+		      json_pack("{s:b, s:b, s:o}", "draining", cluster_is_draining(call->nets->c),
 				"programmed", programmed, "endpoints", endpoints));
 }
 
@@ -185,7 +185,7 @@ static void free_node_drain_call(struct deferred_call *c)
 static void handle_node_drain(void *ctx, struct control_call *call, const struct jnode *params)
 {
 	struct networks *nets = ctx;
-	struct node_drain_call *m;
+	struct node_drain_call *drain;
 	struct err e = { 0 };
 	bool on = true;
 
@@ -198,28 +198,28 @@ static void handle_node_drain(void *ctx, struct control_call *call, const struct
 		if (endpoint_is_published(ep) && endpoint_reconcile(ep, NULL) < 0)
 			endpoint_mark_dirty(ep);
 	}
-	m = xcalloc(1, sizeof(*m));
-	*m = (struct node_drain_call){
+	drain = xcalloc(1, sizeof(*drain));
+	*drain = (struct node_drain_call){
 		{ { .step = poll_acks }, call, reply_to_node_drain, free_node_drain_call },
 		.nets = nets,
 	};
 	for (const struct cluster_network *n = nets->networks; n; n = n->next) {
 		if (n->n_endpoints == 0)
 			continue;
-		m->waits = xreallocarray(m->waits, m->n + 1, sizeof(*m->waits));
-		m->waits[m->n++] = acks_begin_dataplane_wait(nets, &n->id);
+		drain->waits = xreallocarray(drain->waits, drain->n + 1, sizeof(*drain->waits));
+		drain->waits[drain->n++] = acks_begin_dataplane_wait(nets, &n->id);
 	}
-	deferred_call_start(&nets->waitings, &m->c, DATAPLANE_ACK_MS);
+	deferred_call_start(&nets->deferred, &drain->c, DATAPLANE_ACK_MS);
 }
 
 /* ---- endpoint.hold --------------------------------------------------------- */
 
 #define HOLD_MAX_S 86400
 
-bool node_drain_is_held(const struct networks *nets, const struct endpoint_info *t)
+bool node_drain_is_held(const struct networks *nets, const struct endpoint_info *info)
 {
-	return t->n_names > 0 &&
-	       json_integer_value(json_object_get(nets->holds, t->names[0])) > clock_ms();
+	return info->n_names > 0 &&
+	       json_integer_value(json_object_get(nets->holds, info->names[0])) > clock_ms();
 }
 
 static void handle_endpoint_hold(void *ctx, struct control_call *call, const struct jnode *params)

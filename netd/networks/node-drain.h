@@ -37,6 +37,6 @@ int node_drain_check_admission(const struct networks *nets, const char *containe
 			       struct err *e);
 
 /* Whether endpoint.hold has named the container. */
-bool node_drain_is_held(const struct networks *nets, const struct endpoint_info *t);
+bool node_drain_is_held(const struct networks *nets, const struct endpoint_info *info);
 
 #endif

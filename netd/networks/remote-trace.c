@@ -59,10 +59,10 @@ struct packet_trace {
 
 /* ---- one packet ------------------------------------------------------------------ */
 
-static int add_nft_trace_tables(struct packet_trace *s, struct err *e)
+static int add_nft_trace_tables(struct packet_trace *trace, struct err *e)
 {
-	const struct nft_table inet = { NFPROTO_INET, s->table };
-	const struct nft_table bridge = { NFPROTO_BRIDGE, s->table };
+	const struct nft_table inet = { NFPROTO_INET, trace->table };
+	const struct nft_table bridge = { NFPROTO_BRIDGE, trace->table };
 	const struct nft_chain outer[] = {
 		{ &inet, "in", "filter", NF_INET_PRE_ROUTING, -500 },
 		{ &inet, "out", "filter", NF_INET_LOCAL_OUT, -500 },
@@ -72,18 +72,18 @@ static int add_nft_trace_tables(struct packet_trace *s, struct err *e)
 	const struct nft_chain last = { &bridge, "last", "filter", NF_BR_POST_ROUTING, INT32_MAX };
 	struct nft_batch b;
 
-	nft_begin_batch(&b, s->nl, 0);
+	nft_begin_batch(&b, trace->nl, 0);
 	nft_add_owned_table(&b, &inet);
 	nft_add_owned_table(&b, &bridge);
 	for (size_t i = 0; i < ARRAY_SIZE(outer); i++) {
 		nft_add_chain(&b, &outer[i], NULL);
-		trace_add_tunnel_rules(&b, &outer[i], &s->packet);
+		trace_add_tunnel_rules(&b, &outer[i], &trace->packet);
 	}
 	nft_add_chain(&b, &inner, NULL);
-	trace_add_nftrace_rules(&b, &inner, &s->packet);
+	trace_add_nftrace_rules(&b, &inner, &trace->packet);
 	nft_add_chain(&b, &last, NULL);
 
-	return nft_explain_missing_feature(s->nl, FEATURE_TABLE_OWNER, nft_commit(&b, e), e);
+	return nft_explain_missing_feature(trace->nl, FEATURE_TABLE_OWNER, nft_commit(&b, e), e);
 }
 
 static void wait_for_parent_close(void *)
@@ -92,46 +92,46 @@ static void wait_for_parent_close(void *)
 }
 
 /* The last close blocks until the kernel has freed the tables, so leave that to a child. */
-static void close_packet_trace(struct packet_trace *s)
+static void close_packet_trace(struct packet_trace *trace)
 {
-	if (!s)
+	if (!trace)
 		return;
-	if (s->nl)
-		(void)run_detached(nl_fd(s->nl), wait_for_parent_close, NULL);
-	nl_close(s->nl);
-	if (s->events)
-		mnl_socket_close(s->events);
-	free(s);
+	if (trace->nl)
+		(void)run_detached(nl_fd(trace->nl), wait_for_parent_close, NULL);
+	nl_close(trace->nl);
+	if (trace->events)
+		mnl_socket_close(trace->events);
+	free(trace);
 }
 
 /* Return: 0, or a negative errno: rules cannot be added. */
 static int open_packet_trace(const struct trace_packet *p, struct packet_trace **ret, struct err *e)
 {
-	struct packet_trace *s = xcalloc(1, sizeof(*s));
+	struct packet_trace *trace = xcalloc(1, sizeof(*trace));
 	int r;
 
-	s->packet = *p;
-	if ((r = trace_generate_table_name(s->table, e)) < 0 ||
-	    (r = trace_subscribe_nft_events(&s->events, e)) < 0 ||
-	    (r = nl_open(NETLINK_NETFILTER, &s->nl, e)) < 0 ||
-	    (r = add_nft_trace_tables(s, e)) < 0) {
-		close_packet_trace(s);
+	trace->packet = *p;
+	if ((r = trace_generate_table_name(trace->table, e)) < 0 ||
+	    (r = trace_subscribe_nft_events(&trace->events, e)) < 0 ||
+	    (r = nl_open(NETLINK_NETFILTER, &trace->nl, e)) < 0 ||
+	    (r = add_nft_trace_tables(trace, e)) < 0) {
+		close_packet_trace(trace);
 		return r;
 	}
-	*ret = s;
+	*ret = trace;
 
 	return 0;
 }
 
 /* ---- reports ------------------------------------------------------------------ */
 
-static enum trace_stage classify_nft_trace_stage(const struct packet_trace *s,
+static enum trace_stage classify_nft_trace_stage(const struct packet_trace *trace,
 						 const struct nftnl_trace *t)
 {
 	const char *table = nftnl_trace_get_str(t, NFTNL_TRACE_TABLE);
 	const char *chain = nftnl_trace_get_str(t, NFTNL_TRACE_CHAIN);
 
-	if (!table || !chain || strcmp(table, s->table) != 0)
+	if (!table || !chain || strcmp(table, trace->table) != 0)
 		return TRACE_STAGE_NOT_SEEN;
 	if (strcmp(chain, "last") == 0)
 		return TRACE_STAGE_DELIVERED;
@@ -143,17 +143,18 @@ static enum trace_stage classify_nft_trace_stage(const struct packet_trace *s,
 
 static int handle_nft_trace_event(const struct nlmsghdr *nlh, void *data)
 {
-	struct packet_trace *s = data;
+	struct packet_trace *trace = data;
 	struct nftnl_trace *t = nftnl_trace_alloc();
 	enum trace_stage seen;
 	struct trace_drop drop;
 
 	if (t && nftnl_trace_nlmsg_parse(nlh, t) == 0 &&
-	    trace_matches_probe(t, &s->packet, &s->view)) {
-		seen = classify_nft_trace_stage(s, t);
-		s->seen = seen > s->seen ? seen : s->seen;
-		if (trace_parse_drop_event(t, &s->packet, &s->view, &drop) && !s->drop.found)
-			s->drop = drop;
+	    trace_matches_probe(t, &trace->packet, &trace->view)) {
+		seen = classify_nft_trace_stage(trace, t);
+		trace->seen = seen > trace->seen ? seen : trace->seen;
+		if (trace_parse_drop_event(t, &trace->packet, &trace->view, &drop) &&
+		    !trace->drop.found)
+			trace->drop = drop;
 	}
 	if (t)
 		nftnl_trace_free(t);
@@ -162,17 +163,17 @@ static int handle_nft_trace_event(const struct nlmsghdr *nlh, void *data)
 }
 
 /* How far the packet has got. @ret_drop: the first rule that dropped it or its reply. */
-static enum trace_stage read_packet_trace_result(struct packet_trace *s,
+static enum trace_stage read_packet_trace_result(struct packet_trace *trace,
 						 struct trace_drop *ret_drop)
 {
 	uint8_t b[TRACE_BUFFER_SIZE];
 	ssize_t n;
 
-	while ((n = mnl_socket_recvfrom(s->events, b, sizeof(b))) > 0)
-		(void)mnl_cb_run(b, (size_t)n, 0, 0, handle_nft_trace_event, s);
-	*ret_drop = s->drop;
+	while ((n = mnl_socket_recvfrom(trace->events, b, sizeof(b))) > 0)
+		(void)mnl_cb_run(b, (size_t)n, 0, 0, handle_nft_trace_event, trace);
+	*ret_drop = trace->drop;
 
-	return s->seen;
+	return trace->seen;
 }
 
 /* ---- trace slots ----------------------------------------------------------- */
@@ -185,8 +186,8 @@ static enum trace_stage read_packet_trace_result(struct packet_trace *s,
 /* A trace that runs on this node for a peer. */
 struct trace_slot {
 	struct node_id node;
-	uint32_t number;
-	struct packet_trace *sight; /* NULL: the slot is free */
+	uint32_t trace_id;
+	struct packet_trace *trace; /* NULL: the slot is free */
 	ev_timer end;
 };
 
@@ -194,7 +195,7 @@ struct trace_slot {
 struct trace_call {
 	struct deferred_call c;
 	struct networks *nets;
-	struct trace_report what;
+	struct trace_report request;
 	int64_t sent; /* ms */
 };
 
@@ -204,101 +205,104 @@ static struct trace_slot trace_slots[TRACE_SLOTS];
 
 static void expire_packet_trace(struct ev_loop *loop, ev_timer *timer, int)
 {
-	struct trace_slot *w = timer->data;
+	struct trace_slot *slot = timer->data;
 
 	ev_timer_stop(loop, timer);
-	close_packet_trace(w->sight);
-	w->sight = NULL;
+	close_packet_trace(slot->trace);
+	slot->trace = NULL;
 }
 
-static struct trace_slot *find_packet_trace_slot(const struct trace_report *s)
+static struct trace_slot *find_packet_trace_slot(const struct trace_report *report)
 {
 	struct trace_slot *empty = NULL;
 
 	for (size_t i = 0; i < TRACE_SLOTS; i++) {
-		struct trace_slot *w = &trace_slots[i];
+		struct trace_slot *slot = &trace_slots[i];
 
-		if (!w->sight)
-			empty = w;
-		else if (w->number == s->number && node_id_equal(&w->node, &s->with.id))
-			return w;
+		if (!slot->trace)
+			empty = slot;
+		else if (slot->trace_id == report->trace_id &&
+			 node_id_equal(&slot->node, &report->peer.id))
+			return slot;
 	}
 
 	return empty;
 }
 
 /* Return: whether the trace was started. */
-static bool start_packet_trace_for_peer(struct networks *nets, struct trace_slot *w,
-					const struct trace_report *s)
+static bool start_packet_trace_for_peer(struct networks *nets, struct trace_slot *slot,
+					const struct trace_report *report)
 {
-	const struct trace_packet packet = { .family = s->family,
-					     .proto = s->proto,
-					     .seq = s->seq,
-					     .sport = s->sport,
-					     .dport = s->dport,
+	const struct trace_packet packet = { .family = report->family,
+					     .proto = report->proto,
+					     .seq = report->seq,
+					     .sport = report->sport,
+					     .dport = report->dport,
 					     .tunnel_port = nets->d->config.vxlan_port };
-	static struct log_ratelimit pace;
+	static struct log_ratelimit ratelimit;
 	struct err e = { 0 };
 
-	if (open_packet_trace(&packet, &w->sight, &e) < 0) {
-		log_ratelimited(&pace, LOG_WARNING, LOG_AREA, "watch for a packet: %s", e.msg);
+	if (open_packet_trace(&packet, &slot->trace, &e) < 0) {
+		log_ratelimited(&ratelimit, LOG_WARNING, LOG_AREA, "watch for a packet: %s", e.msg);
 		return false;
 	}
-	w->node = s->with.id;
-	w->number = s->number;
-	ev_timer_init(&w->end, expire_packet_trace, TRACE_LIFETIME_S, 0.);
-	w->end.data = w;
-	ev_timer_start(nets->d->loop, &w->end);
+	slot->node = report->peer.id;
+	slot->trace_id = report->trace_id;
+	ev_timer_init(&slot->end, expire_packet_trace, TRACE_LIFETIME_S, 0.);
+	slot->end.data = slot;
+	ev_timer_start(nets->d->loop, &slot->end);
 
 	return true;
 }
 
-void remote_trace_on_request(struct networks *nets, const struct trace_report *question)
+void remote_trace_on_request(struct networks *nets, const struct trace_report *request)
 {
-	struct trace_report s = *question;
-	struct trace_slot *w = find_packet_trace_slot(&s);
+	struct trace_report report = *request;
+	struct trace_slot *slot = find_packet_trace_slot(&report);
 	struct trace_drop drop;
 
 	/* On failure send no reply: the requester then reports what it knows without this node. */
-	if (!nets->up || !w || (!w->sight && !start_packet_trace_for_peer(nets, w, &s)))
+	if (!nets->up || !slot ||
+	    (!slot->trace && !start_packet_trace_for_peer(nets, slot, &report)))
 		return;
-	s.seen = read_packet_trace_result(w->sight, &drop);
+	report.seen = read_packet_trace_result(slot->trace, &drop);
 	if (drop.found) {
-		s.policy = drop.policy;
-		s.answer = drop.answer;
-		s.tunnel = drop.tunnel;
-		s.made_here = drop.made_here;
-		s.table_family = drop.family;
-		snprintf(s.table, sizeof(s.table), "%s", drop.table);
-		snprintf(s.chain, sizeof(s.chain), "%s", drop.chain);
+		report.policy = drop.policy;
+		report.is_reply = drop.is_reply;
+		report.tunnel = drop.tunnel;
+		report.local_origin = drop.local_origin;
+		report.table_family = drop.family;
+		snprintf(report.table, sizeof(report.table), "%s", drop.table);
+		snprintf(report.chain, sizeof(report.chain), "%s", drop.chain);
 	}
-	remote_trace_send_reply(cluster_remote_traces(nets->c), &s);
+	remote_trace_send_reply(cluster_remote_traces(nets->c), &report);
 }
 
 /* ---- on the requesting node ------------------------------------------------ */
 
-static bool has_remote_trace_reply(const struct trace_call *a)
+static bool has_remote_trace_reply(const struct trace_call *call)
 {
-	const struct trace_report *s = &a->nets->sighting;
+	const struct trace_report *report = &call->nets->trace_report;
 
-	return s->number == a->what.number && node_id_equal(&s->with.id, &a->what.with.id);
+	return report->trace_id == call->request.trace_id &&
+	       node_id_equal(&report->peer.id, &call->request.peer.id);
 }
 
 /* Only the last reply is kept; a call whose reply is overwritten retransmits its request. */
-void remote_trace_on_reply(struct networks *nets, const struct trace_report *s)
+void remote_trace_on_reply(struct networks *nets, const struct trace_report *report)
 {
-	nets->sighting = *s;
+	nets->trace_report = *report;
 }
 
-static int poll_remote_trace_reply(struct deferred_op *w, struct err *)
+static int poll_remote_trace_reply(struct deferred_op *op, struct err *)
 {
-	struct trace_call *a = (struct trace_call *)w;
+	struct trace_call *call = (struct trace_call *)op;
 
-	if (!a->nets->up || has_remote_trace_reply(a))
+	if (!call->nets->up || has_remote_trace_reply(call))
 		return 0;
-	if (clock_ms() - a->sent >= RETRANSMIT_MS) {
-		a->sent = clock_ms();
-		remote_trace_send_request(cluster_remote_traces(a->nets->c), &a->what);
+	if (clock_ms() - call->sent >= RETRANSMIT_MS) {
+		call->sent = clock_ms();
+		remote_trace_send_request(cluster_remote_traces(call->nets->c), &call->request);
 	}
 
 	return -EAGAIN;
@@ -307,21 +311,22 @@ static int poll_remote_trace_reply(struct deferred_op *w, struct err *)
 static void reply_with_packet_trace(struct deferred_call *c, int, const struct err *)
 {
 	static const char *const seen[] = { "nowhere", "tunnel", "unpacked", "delivered" };
-	const struct trace_call *a = (struct trace_call *)c;
-	const struct trace_report *s = &a->nets->sighting;
+	const struct trace_call *call = (struct trace_call *)c;
+	const struct trace_report *report = &call->nets->trace_report;
 	json_t *drop = NULL;
 
-	if (!a->nets->up || !has_remote_trace_reply(a)) {
+	if (!call->nets->up || !has_remote_trace_reply(call)) {
 		control_reply_error_msg(c->call, CNI_E_AGAIN,
 					"the other node did not reply to the trace request");
 		return;
 	}
-	if (*s->table)
+	if (*report->table)
 		drop = json_pack("{s:s, s:s, s:s, s:b, s:b, s:b, s:b}", "family",
-				 nft_family_name(s->table_family), "table", s->table, "chain",
-				 s->chain, "policy", s->policy, "answer", s->answer, "tunnel",
-				 s->tunnel, "madeHere", s->made_here);
-	control_reply(c->call, json_pack("{s:s, s:o*}", "seen", seen[s->seen], "drop", drop));
+				 nft_family_name(report->table_family), "table", report->table,
+				 "chain", report->chain, "policy", report->policy, "answer",
+				 report->is_reply, "tunnel", report->tunnel, "madeHere",
+				 report->local_origin);
+	control_reply(c->call, json_pack("{s:s, s:o*}", "seen", seen[report->seen], "drop", drop));
 }
 
 static void free_packet_trace_call(struct deferred_call *c)
@@ -370,8 +375,8 @@ static int parse_packet_trace_params(const struct networks *nets, const struct j
 			e, CNI_E_CONFIG,
 			"host %s: no live node has this address; `heddle node ls` lists them",
 			ip_str(&ip, text));
-	*ret = (struct trace_report){ .with = member_peer(m),
-				      .number = (uint32_t)number,
+	*ret = (struct trace_report){ .peer = member_peer(m),
+				      .trace_id = (uint32_t)number,
 				      .family = ipv6 ? AF_INET6 : AF_INET,
 				      .proto = udp ? IPPROTO_UDP : IPPROTO_TCP,
 				      .seq = htonl((uint32_t)seq),
@@ -387,7 +392,7 @@ static void handle_packet_trace_request(void *ctx, struct control_call *call,
 	struct networks *nets = ctx;
 	struct trace_report what;
 	struct err e = { 0 };
-	struct trace_call *a;
+	struct trace_call *trace;
 
 	if (!networks_require_cluster_up(nets, call))
 		return;
@@ -396,15 +401,15 @@ static void handle_packet_trace_request(void *ctx, struct control_call *call,
 		return;
 	}
 	/* Discard the reply to an earlier request about the same packet. */
-	nets->sighting.number = 0;
-	a = xcalloc(1, sizeof(*a));
-	*a = (struct trace_call){ { { .step = poll_remote_trace_reply },
-				    call,
-				    reply_with_packet_trace,
-				    free_packet_trace_call },
-				  .nets = nets,
-				  .what = what };
-	deferred_call_start(&nets->waitings, &a->c, REPLY_TIMEOUT_MS);
+	nets->trace_report.trace_id = 0;
+	trace = xcalloc(1, sizeof(*trace));
+	*trace = (struct trace_call){ { { .step = poll_remote_trace_reply },
+					call,
+					reply_with_packet_trace,
+					free_packet_trace_call },
+				      .nets = nets,
+				      .request = what };
+	deferred_call_start(&nets->deferred, &trace->c, REPLY_TIMEOUT_MS);
 }
 
 void remote_trace_register_method(struct networks *nets)
@@ -419,6 +424,6 @@ void remote_trace_register_method(struct networks *nets)
 void remote_trace_stop(struct networks *nets)
 {
 	for (size_t i = 0; i < TRACE_SLOTS; i++)
-		if (trace_slots[i].sight)
+		if (trace_slots[i].trace)
 			expire_packet_trace(nets->d->loop, &trace_slots[i].end, 0);
 }

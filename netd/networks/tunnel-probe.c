@@ -41,7 +41,7 @@ struct peer_tunnel {
 	uint32_t generation;	   /* of the peer's netd */
 	int64_t since;		   /* ms; all times are of clock_ms() */
 	int64_t small_received_at, large_received_at;
-	uint8_t told; /* PROBE_HEARD_* of the node's last probe */
+	uint8_t peer_flags; /* PROBE_HEARD_* of the node's last probe */
 	uint16_t period_s;
 	uint32_t sent;
 	enum tunnel_state to, from;
@@ -54,7 +54,7 @@ struct tunnels {
 	ev_io io;
 	ev_timer timer;
 	struct peer_tunnel *v;
-	size_t n, room, next;
+	size_t n, capacity, next;
 	uint32_t total, broken;
 };
 
@@ -66,9 +66,10 @@ static uint16_t local_tunnel_probe_period(const struct tunnels *t)
 }
 
 /* Milliseconds without a probe after which the direction counts as broken. */
-static int64_t tunnel_probe_timeout_ms(const struct tunnels *t, const struct peer_tunnel *w)
+static int64_t tunnel_probe_timeout_ms(const struct tunnels *t, const struct peer_tunnel *tunnel)
 {
-	uint16_t own = local_tunnel_probe_period(t), period = w->period_s > own ? w->period_s : own;
+	uint16_t own = local_tunnel_probe_period(t),
+		 period = tunnel->period_s > own ? tunnel->period_s : own;
 
 	return (int64_t)(LOST_AFTER * period * 1000);
 }
@@ -78,12 +79,12 @@ static bool timestamp_is_within_ms(int64_t at, int64_t ms)
 	return at && clock_ms() - at <= ms;
 }
 
-static uint8_t received_probe_flags(const struct tunnels *t, const struct peer_tunnel *w)
+static uint8_t received_probe_flags(const struct tunnels *t, const struct peer_tunnel *tunnel)
 {
-	int64_t ms = tunnel_probe_timeout_ms(t, w);
+	int64_t ms = tunnel_probe_timeout_ms(t, tunnel);
 
-	return (timestamp_is_within_ms(w->small_received_at, ms) ? PROBE_RECEIVED_SMALL : 0) |
-	       (timestamp_is_within_ms(w->large_received_at, LARGE_EVERY * ms)
+	return (timestamp_is_within_ms(tunnel->small_received_at, ms) ? PROBE_RECEIVED_SMALL : 0) |
+	       (timestamp_is_within_ms(tunnel->large_received_at, LARGE_EVERY * ms)
 			? PROBE_RECEIVED_LARGE
 			: 0);
 }
@@ -96,9 +97,9 @@ static enum tunnel_state tunnel_health_from_probe_flags(uint8_t heard)
 	return heard & PROBE_RECEIVED_LARGE ? TUNNEL_OK : TUNNEL_SMALL;
 }
 
-static bool tunnel_is_broken(const struct peer_tunnel *w)
+static bool tunnel_is_broken(const struct peer_tunnel *tunnel)
 {
-	return w->to > TUNNEL_OK || w->from > TUNNEL_OK;
+	return tunnel->to > TUNNEL_OK || tunnel->from > TUNNEL_OK;
 }
 
 static const char *describe_tunnel_failure(enum tunnel_state state)
@@ -106,21 +107,21 @@ static const char *describe_tunnel_failure(enum tunnel_state state)
 	return state == TUNNEL_SMALL ? "only small packets arrive" : "no packet arrives";
 }
 
-static void log_tunnel_state_change(const struct tunnels *t, const struct peer_tunnel *w,
+static void log_tunnel_state_change(const struct tunnels *t, const struct peer_tunnel *tunnel,
 				    bool was_broken)
 {
 	char name[NODE_ID_TEXT + NODE_NAME_MAX];
 
-	(void)cluster_node_name(t->nets->c, &w->node, name);
-	if (w->to > TUNNEL_OK)
+	(void)cluster_node_name(t->nets->c, &tunnel->node, name);
+	if (tunnel->to > TUNNEL_OK)
 		log_warning("the tunnel to node %s is faulty, %s: traffic to its containers is "
 			    "lost; check that the VXLAN UDP port is open",
-			    name, describe_tunnel_failure(w->to));
-	if (w->from > TUNNEL_OK)
+			    name, describe_tunnel_failure(tunnel->to));
+	if (tunnel->from > TUNNEL_OK)
 		log_warning("the tunnel from node %s is faulty, %s: traffic from its containers is "
 			    "lost; check that the VXLAN UDP port is open",
-			    name, describe_tunnel_failure(w->from));
-	if (was_broken && !tunnel_is_broken(w))
+			    name, describe_tunnel_failure(tunnel->from));
+	if (was_broken && !tunnel_is_broken(tunnel))
 		log_info("the tunnels to and from node %s carry packets again", name);
 }
 
@@ -130,19 +131,22 @@ static void evaluate_tunnel_health(struct tunnels *t)
 	t->total = (uint32_t)t->n;
 	t->broken = 0;
 	for (size_t i = 0; i < t->n; i++) {
-		struct peer_tunnel *w = &t->v[i], was = *w;
-		bool is_early = timestamp_is_within_ms(w->since, tunnel_probe_timeout_ms(t, w));
-		enum tunnel_state from = tunnel_health_from_probe_flags(received_probe_flags(t, w)),
-				  to = tunnel_health_from_probe_flags(w->told);
+		struct peer_tunnel *tunnel = &t->v[i], was = *tunnel;
+		bool is_early =
+			timestamp_is_within_ms(tunnel->since, tunnel_probe_timeout_ms(t, tunnel));
+		enum tunnel_state from = tunnel_health_from_probe_flags(
+					  received_probe_flags(t, tunnel)),
+				  to = tunnel_health_from_probe_flags(tunnel->peer_flags);
 
-		w->from = from != TUNNEL_OK && is_early ? TUNNEL_UNKNOWN : from;
+		tunnel->from = from != TUNNEL_OK && is_early ? TUNNEL_UNKNOWN : from;
 		/*
 		 * Only the peer's probes report what it received, so without them @to is unknown.
 		 */
-		w->to = from == TUNNEL_NONE || (to != TUNNEL_OK && is_early) ? TUNNEL_UNKNOWN : to;
-		t->broken += tunnel_is_broken(w);
-		if (was.to != w->to || was.from != w->from)
-			log_tunnel_state_change(t, w, tunnel_is_broken(&was));
+		tunnel->to = from == TUNNEL_NONE || (to != TUNNEL_OK && is_early) ? TUNNEL_UNKNOWN
+										  : to;
+		t->broken += tunnel_is_broken(tunnel);
+		if (was.to != tunnel->to || was.from != tunnel->from)
+			log_tunnel_state_change(t, tunnel, tunnel_is_broken(&was));
 	}
 }
 
@@ -166,10 +170,10 @@ static struct peer_tunnel *find_peer_tunnel(const struct tunnels *t, const struc
 					    size_t next)
 {
 	for (size_t i = 0; i < t->n; i++) {
-		struct peer_tunnel *w = &t->v[(next + i) % t->n];
+		struct peer_tunnel *tunnel = &t->v[(next + i) % t->n];
 
-		if (node_id_equal(&w->node, node))
-			return w;
+		if (node_id_equal(&tunnel->node, node))
+			return tunnel;
 	}
 
 	return NULL;
@@ -180,32 +184,32 @@ static size_t track_peer_tunnel(struct tunnels *t, const struct member *m, size_
 {
 	const struct node_id *node = &m->profile->id;
 	const struct cluster_network *n = t->nets->networks;
-	struct peer_tunnel *w;
+	struct peer_tunnel *tunnel;
 
 	while (n && !peer_sends_tunnel_probes(n, node))
 		n = n->next;
 	if (!n)
 		return next;
-	w = find_peer_tunnel(t, node, next);
-	if (!w) {
-		t->v = array_grow(t->v, t->n, &t->room, sizeof(*t->v));
-		w = &t->v[t->n++];
-		*w = (struct peer_tunnel){ .node = *node, .since = clock_ms() };
+	tunnel = find_peer_tunnel(t, node, next);
+	if (!tunnel) {
+		t->v = array_grow(t->v, t->n, &t->capacity, sizeof(*t->v));
+		tunnel = &t->v[t->n++];
+		*tunnel = (struct peer_tunnel){ .node = *node, .since = clock_ms() };
 	}
 	/* A restarted netd sent no probes for a while, and reports that it has received none. */
-	if (w->generation != m->generation && !tunnel_is_broken(w))
-		w->since = clock_ms();
-	w->generation = m->generation;
-	w->network = n->id;
-	w->seen = true;
+	if (tunnel->generation != m->generation && !tunnel_is_broken(tunnel))
+		tunnel->since = clock_ms();
+	tunnel->generation = m->generation;
+	tunnel->network = n->id;
+	tunnel->seen = true;
 
-	return (size_t)(w - t->v) + 1;
+	return (size_t)(tunnel - t->v) + 1;
 }
 
 /* Keep only live peers that share a network with this node. */
 static void refresh_tunnel_list(struct tunnels *t)
 {
-	struct engine *engine = t->nets->up ? cluster_gossip_engine(t->nets->c) : NULL;
+	struct gossip_engine *engine = t->nets->up ? cluster_gossip_engine(t->nets->c) : NULL;
 	const struct members *members = engine ? engine_members(engine) : NULL;
 	size_t kept = 0, next = 0;
 
@@ -226,24 +230,25 @@ static void refresh_tunnel_list(struct tunnels *t)
 
 /* ---- probes -------------------------------------------------------------------------- */
 
-static void send_tunnel_probes(const struct tunnels *t, struct peer_tunnel *w)
+static void send_tunnel_probes(const struct tunnels *t, struct peer_tunnel *tunnel)
 {
-	struct probe p = { .flags = received_probe_flags(t, w),
+	struct probe p = { .flags = received_probe_flags(t, tunnel),
 			   .period_s = local_tunnel_probe_period(t) };
 	char vxlan[IFNAMSIZ];
 	int index;
 
-	plane_vxlan_name(&w->network, vxlan);
+	plane_vxlan_name(&tunnel->network, vxlan);
 	index = (int)if_nametoindex(vxlan);
 	if (!index)
 		return;
-	networks_node_mac(&w->network, &w->node, p.to);
-	networks_node_mac(&w->network, engine_id(cluster_gossip_engine(t->nets->c)), p.from);
+	networks_node_mac(&tunnel->network, &tunnel->node, p.to);
+	networks_node_mac(&tunnel->network, engine_id(cluster_gossip_engine(t->nets->c)), p.from);
 	(void)tunnel_probe_send_frame(t->fd, index, &p, 0);
-	if (w->to == TUNNEL_OK && w->sent++ % LARGE_EVERY != 0)
+	if (tunnel->to == TUNNEL_OK && tunnel->sent++ % LARGE_EVERY != 0)
 		return;
 	p.flags |= PROBE_IS_LARGE;
-	(void)tunnel_probe_send_frame(t->fd, index, &p, plane_network_mtu(t->nets->p, &w->network));
+	(void)tunnel_probe_send_frame(t->fd, index, &p,
+				      plane_network_mtu(t->nets->p, &tunnel->network));
 }
 
 static void run_tunnel_probe_round(struct ev_loop *, ev_timer *timer, int)
@@ -278,33 +283,33 @@ static void receive_tunnel_probes(struct ev_loop *, ev_io *io, int)
 	int r;
 
 	while ((r = tunnel_probe_receive_frame(t->fd, &p)) >= 0) {
-		struct peer_tunnel *w = r > 0 ? find_tunnel_probe_sender(t, &p) : NULL;
+		struct peer_tunnel *tunnel = r > 0 ? find_tunnel_probe_sender(t, &p) : NULL;
 
-		if (!w)
+		if (!tunnel)
 			continue;
 		if (p.flags & PROBE_IS_LARGE)
-			w->large_received_at = clock_ms();
+			tunnel->large_received_at = clock_ms();
 		else
-			w->small_received_at = clock_ms();
-		w->told = p.flags;
-		w->period_s = p.period_s;
+			tunnel->small_received_at = clock_ms();
+		tunnel->peer_flags = p.flags;
+		tunnel->period_s = p.period_s;
 	}
 }
 
 /* ---- status and metrics ---------------------------------------------------------------- */
 
-static json_t *tunnel_health_json(const struct tunnels *t, const struct peer_tunnel *w)
+static json_t *tunnel_health_json(const struct tunnels *t, const struct peer_tunnel *tunnel)
 {
-	const struct cluster_network *n = networks_find_by_id(t->nets, &w->network);
+	const struct cluster_network *n = networks_find_by_id(t->nets, &tunnel->network);
 	char id[NODE_ID_TEXT], name[NODE_ID_TEXT + NODE_NAME_MAX];
-	int64_t age = wireguard_handshake_age(t->nets->wireguard, &w->node);
+	int64_t age = wireguard_handshake_age(t->nets->wireguard, &tunnel->node);
 
 	return json_pack("{s:s, s:s, s:s, s:i, s:s, s:s, s:o*, s:o*}", "id",
-			 node_id_text(&w->node, id), "name",
-			 cluster_node_name(t->nets->c, &w->node, name), "network",
+			 node_id_text(&tunnel->node, id), "name",
+			 cluster_node_name(t->nets->c, &tunnel->node, name), "network",
 			 n ? n->def.net.name : "", "bytes",
-			 (int)plane_network_mtu(t->nets->p, &w->network), "to", state_names[w->to],
-			 "from", state_names[w->from], "handshake_s",
+			 (int)plane_network_mtu(t->nets->p, &tunnel->network), "to",
+			 state_names[tunnel->to], "from", state_names[tunnel->from], "handshake_s",
 			 age >= -1 ? json_integer(age) : NULL, "session",
 			 age >= -1 ? json_boolean(age >= 0 && age <= WG_SESSION_S) : NULL);
 }

@@ -35,17 +35,17 @@ static int read_settings(const struct jnode *params, const char *key, json_t **r
 static int check_settings_here(const struct cluster_network *n, json_t *settings, struct err *e)
 {
 	AUTO(network_def_clear) struct network_def def = { 0 };
-	const uint32_t room = n->def.net.scope == NETWORK_SWARM ? network_local_mtu(n) : 0;
+	const uint32_t max_mtu = n->def.net.scope == NETWORK_SWARM ? network_local_mtu(n) : 0;
 	const int r = network_build_changed_def(n, settings, &def, e);
 
 	if (r < 0)
 		return r;
-	if (room > 0 && def.options.mtu > room && def.options.mtu != n->def.options.mtu)
+	if (max_mtu > 0 && def.options.mtu > max_mtu && def.options.mtu != n->def.options.mtu)
 		return err_cni(e, CNI_E_CONFIG,
 			       "the MTU %u does not fit network %s: this host's link to the other "
 			       "nodes leaves %u after encapsulation; choose at most that, or raise "
 			       "the link's MTU on all hosts",
-			       def.options.mtu, n->def.net.name, room);
+			       def.options.mtu, n->def.net.name, max_mtu);
 
 	return 0;
 }
@@ -122,10 +122,10 @@ struct wait_call {
 	struct network_id id;
 };
 
-static int poll_pending_nodes(struct deferred_op *w, struct err *)
+static int poll_pending_nodes(struct deferred_op *op, struct err *)
 {
-	const struct wait_call *m = (struct wait_call *)w;
-	const struct cluster_network *n = networks_find_by_id(m->nets, &m->id);
+	const struct wait_call *call = (struct wait_call *)op;
+	const struct cluster_network *n = networks_find_by_id(call->nets, &call->id);
 	AUTO_JSON json_t *pending = n ? network_pending_nodes_json(n) : NULL;
 	const json_t *node;
 	size_t i;
@@ -141,8 +141,8 @@ static int poll_pending_nodes(struct deferred_op *w, struct err *)
 
 static void reply_to_network_wait(struct deferred_call *c, int, const struct err *)
 {
-	const struct wait_call *m = (struct wait_call *)c;
-	const struct cluster_network *n = networks_find_by_id(m->nets, &m->id);
+	const struct wait_call *call = (struct wait_call *)c;
+	const struct cluster_network *n = networks_find_by_id(call->nets, &call->id);
 
 	control_reply(c->call, json_pack("{s:o}", "pending",
 					 n ? network_pending_nodes_json(n) : json_array()));
@@ -157,18 +157,18 @@ static void handle_network_wait(void *ctx, struct control_call *call, const stru
 {
 	struct networks *nets = ctx;
 	const struct cluster_network *n = networks_find_from_params(nets, call, params);
-	struct wait_call *m;
+	struct wait_call *wait;
 
 	if (!n)
 		return;
-	m = xcalloc(1, sizeof(*m));
-	*m = (struct wait_call){ { { .step = poll_pending_nodes },
-				   call,
-				   reply_to_network_wait,
-				   free_network_wait_call },
-				 .nets = nets,
-				 .id = n->id };
-	deferred_call_start(&nets->waitings, &m->c, WAIT_MS);
+	wait = xcalloc(1, sizeof(*wait));
+	*wait = (struct wait_call){ { { .step = poll_pending_nodes },
+				      call,
+				      reply_to_network_wait,
+				      free_network_wait_call },
+				    .nets = nets,
+				    .id = n->id };
+	deferred_call_start(&nets->deferred, &wait->c, WAIT_MS);
 }
 
 /* ---- network.repaired ------------------------------------------------------ */

@@ -29,15 +29,15 @@
 /* ---- forwarding ----------------------------------------------------------------------------- */
 
 /* @role: 0 for the node's destination address; otherwise the source address of slot @role - 1. */
-static const struct desired_entry *translate_vtep_to_wireguard(const struct desired_entry *w,
+static const struct desired_entry *translate_vtep_to_wireguard(const struct desired_entry *entry,
 							       unsigned int role,
 							       struct desired_entry *ret)
 {
-	if (!w)
+	if (!entry)
 		return NULL;
-	*ret = *w;
-	ret->vtep = role == 0 ? tunnel_address_of_node(&w->node)
-			      : tunnel_source_address(&w->node, role - 1);
+	*ret = *entry;
+	ret->vtep = role == 0 ? tunnel_address_of_node(&entry->node)
+			      : tunnel_source_address(&entry->node, role - 1);
 
 	return ret;
 }
@@ -84,7 +84,7 @@ static int start_wireguard(struct networks *nets, struct err *e)
 	uint32_t more =
 		plane_encap_overhead(at->family, true) - plane_encap_overhead(AF_INET6, false);
 	uint32_t inside = (mtu ? mtu : UNDERLAY_MTU) - more;
-	const struct keyring_version *order = &nets->d->self.ring.order;
+	const struct keyring_version *version = &nets->d->self.ring.version;
 
 	/* The interface's IPv6 addresses need this minimum. Containers have their own lower MTU. */
 	if (inside < IPV6_MIN_MTU)
@@ -94,7 +94,7 @@ static int start_wireguard(struct networks *nets, struct err *e)
 	 * Tie it to the primary gossip key, so that `heddle key rotate` also rotates WireGuard's.
 	 */
 	return wireguard_start(nets->wireguard, engine_id(cluster_gossip_engine(nets->c)), inside,
-			       get_le32(order->hash[order->primary]), e);
+			       get_le32(version->hash[version->primary]), e);
 }
 
 int encrypted_start_wireguard(const struct cluster_network *n, struct err *e)
@@ -153,8 +153,8 @@ void encrypted_on_link_event(void *ctx, int index)
 void encrypted_update_wireguard_peers(struct networks *nets)
 {
 	struct wg_node *nodes = NULL;
-	size_t n_nodes = 0, room = 0, i;
-	struct endpoint_info t;
+	size_t n_nodes = 0, capacity = 0, i;
+	struct endpoint_info info;
 
 	if (!nets->peers_due || !nets->up)
 		return;
@@ -176,15 +176,15 @@ void encrypted_update_wireguard_peers(struct networks *nets)
 			if (i < n_nodes || at->row->kind != ROW_ENDPOINT ||
 			    at->row->key_len != NETWORKS_OWN_KEY_LEN ||
 			    cluster_is_local_node(nets->c, at->owner) || !m || !m->profile ||
-			    !endpoint_decode_row(at->row, &t) || t.n_tunnels == 0)
+			    !endpoint_decode_row(at->row, &info) || info.n_tunnels == 0)
 				continue;
-			nodes = array_grow(nodes, n_nodes, &room, sizeof(*nodes));
+			nodes = array_grow(nodes, n_nodes, &capacity, sizeof(*nodes));
 			nodes[n_nodes] = (struct wg_node){
 				.id = *at->owner,
 				.at = m->profile->addr.ip,
-				.n_tunnels = t.n_tunnels,
+				.n_tunnels = info.n_tunnels,
 			};
-			memcpy(nodes[n_nodes++].tunnels, t.tunnels, sizeof(t.tunnels));
+			memcpy(nodes[n_nodes++].tunnels, info.tunnels, sizeof(info.tunnels));
 		}
 	}
 	/* This takes ownership of the list. */
@@ -240,7 +240,7 @@ int encrypted_init_wireguard(struct networks *nets, void (*changed)(void *ctx), 
 	const struct wireguard_conf conf = { .port = nets->d->config.wireguard_port,
 					     .changed = changed,
 					     .is_member = is_member_tunnel_address,
-					     .copies = report_duplicate_wg_key,
+					     .duplicate_key = report_duplicate_wg_key,
 					     .ctx = nets };
 	int r = wireguard_new(nets->d->loop, &conf, &nets->wireguard, e);
 	if (r < 0)

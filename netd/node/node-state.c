@@ -36,7 +36,7 @@ struct stored_record {
 	uint8_t cluster_key[NODE_KEY_LEN];
 	uint8_t admission[NODE_SIG_LEN];
 	uint8_t cluster_seed[IDENTITY_SEED_LEN];
-	uint8_t order[KEYRING_VERSION_LEN];
+	uint8_t keyring_version[KEYRING_VERSION_LEN];
 	uint8_t held[KEYRING_MAX];
 	uint8_t key[KEYRING_MAX][FRAME_KEY_LEN];
 	uint8_t token[TOKEN_TEXT_LEN + 1];
@@ -79,8 +79,8 @@ static void node_state_encode(const struct node_state *self, struct stored_recor
 	if (self->member) {
 		const struct keyring *ring = &self->ring;
 
-		keyring_version_encode(&ring->order, ret->order);
-		for (unsigned int i = 0; i < ring->order.n; i++) {
+		keyring_version_encode(&ring->version, ret->keyring_version);
+		for (unsigned int i = 0; i < ring->version.n; i++) {
 			ret->held[i] = ring->held[i];
 			memcpy(ret->key[i], ring->key[i], FRAME_KEY_LEN);
 		}
@@ -95,15 +95,15 @@ static void node_state_encode(const struct node_state *self, struct stored_recor
 
 static int decode_keyring(const struct stored_record *record, struct keyring *ret)
 {
-	struct keyring_version order;
-	int r = keyring_version_parse(record->order, sizeof(record->order), record->cluster_key,
-				      &order);
+	struct keyring_version version;
+	int r = keyring_version_parse(record->keyring_version, sizeof(record->keyring_version),
+				      record->cluster_key, &version);
 
 	if (r < 0)
 		return r;
 	*ret = (struct keyring){ 0 };
-	r = keyring_apply_version(ret, &order);
-	for (unsigned int i = 0; i < order.n && r >= 0; i++)
+	r = keyring_apply_version(ret, &version);
+	for (unsigned int i = 0; i < version.n && r >= 0; i++)
 		if (record->held[i])
 			r = keyring_install_key(ret, record->key[i]);
 
@@ -244,13 +244,13 @@ static void ensure_node_keypair(struct node_state *self)
 static void generate_keyring(const struct identity *cluster, struct keyring *ret)
 {
 	uint8_t key[FRAME_KEY_LEN];
-	struct keyring_version order;
+	struct keyring_version version;
 
 	randombytes_buf(key, sizeof(key));
-	keyring_version_init(&order, cluster, key);
+	keyring_version_init(&version, cluster, key);
 	*ret = (struct keyring){ 0 };
-	(void)keyring_apply_version(ret, &order); /* the first version cannot be stale */
-	(void)keyring_install_key(ret, key);	  /* that version lists this key */
+	(void)keyring_apply_version(ret, &version); /* the first version cannot be stale */
+	(void)keyring_install_key(ret, key);	    /* that version lists this key */
 	sodium_memzero(key, sizeof(key));
 }
 

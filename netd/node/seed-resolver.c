@@ -44,81 +44,84 @@ int resolve_host_name(const struct config_name *name, struct config_addrs *ret, 
 
 /* ---- asynchronous resolution of seeds -------------------------------------- */
 
-static void start_seed_dns_queries(struct seed_resolver *l)
+static void start_seed_dns_queries(struct seed_resolver *resolver)
 {
 	struct gaicb *list[CONFIG_NAMES_MAX];
 
-	l->stale = false;
-	l->n = l->config->n_seed_names;
-	for (size_t i = 0; i < l->n; i++) {
-		const struct config_name *name = &l->config->seed_names[i];
+	resolver->stale = false;
+	resolver->n = resolver->config->n_seed_names;
+	for (size_t i = 0; i < resolver->n; i++) {
+		const struct config_name *name = &resolver->config->seed_names[i];
 
-		if (strcmp(name->host, l->names[i].host) != 0 || name->port != l->names[i].port)
-			l->found[i].n = 0;
-		l->names[i] = *name;
-		l->queries[i] =
-			(struct gaicb){ .ar_name = l->names[i].host, .ar_request = &lookup_hints };
-		list[i] = &l->queries[i];
+		if (strcmp(name->host, resolver->names[i].host) != 0 ||
+		    name->port != resolver->names[i].port)
+			resolver->found[i].n = 0;
+		resolver->names[i] = *name;
+		resolver->queries[i] = (struct gaicb){ .ar_name = resolver->names[i].host,
+						       .ar_request = &lookup_hints };
+		list[i] = &resolver->queries[i];
 	}
-	if (l->n > 0 && getaddrinfo_a(GAI_NOWAIT, list, (int)l->n, NULL) != 0)
-		l->n = 0;
+	if (resolver->n > 0 && getaddrinfo_a(GAI_NOWAIT, list, (int)resolver->n, NULL) != 0)
+		resolver->n = 0;
 }
 
 /* Update the seeds from the finished queries.  A name that has failed keeps its addresses. */
-static void apply_resolved_seeds(struct seed_resolver *l)
+static void apply_resolved_seeds(struct seed_resolver *resolver)
 {
-	struct config_addrs now = l->file, *seeds = &l->config->seeds;
+	struct config_addrs now = resolver->file, *seeds = &resolver->config->seeds;
 	bool same;
 
-	for (size_t i = 0; i < l->n; i++) {
-		struct config_addrs *found = &l->found[i];
+	for (size_t i = 0; i < resolver->n; i++) {
+		struct config_addrs *found = &resolver->found[i];
 
-		if (gai_error(&l->queries[i]) == 0) {
+		if (gai_error(&resolver->queries[i]) == 0) {
 			found->n = 0;
-			append_resolved_addrs(l->queries[i].ar_result, l->names[i].port, found);
+			append_resolved_addrs(resolver->queries[i].ar_result,
+					      resolver->names[i].port, found);
 		}
-		if (l->queries[i].ar_result)
-			freeaddrinfo(l->queries[i].ar_result);
+		if (resolver->queries[i].ar_result)
+			freeaddrinfo(resolver->queries[i].ar_result);
 		for (size_t k = 0; k < found->n && now.n < CONFIG_SEEDS_MAX; k++)
 			now.list[now.n++] = found->list[k];
 	}
-	l->n = 0;
+	resolver->n = 0;
 	same = now.n == seeds->n;
 	for (size_t i = 0; same && i < now.n; i++)
 		same = node_addr_equal(&now.list[i], &seeds->list[i]);
-	if (l->stale || same)
+	if (resolver->stale || same)
 		return;
 	*seeds = now;
-	l->changed(l->ctx);
+	resolver->changed(resolver->ctx);
 }
 
 static void poll_seed_dns_queries(struct ev_loop *loop, struct ev_timer *timer, int)
 {
-	struct seed_resolver *l = timer->data;
+	struct seed_resolver *resolver = timer->data;
 	bool in_progress = false;
 
-	for (size_t i = 0; i < l->n; i++)
-		in_progress = in_progress || gai_error(&l->queries[i]) == EAI_INPROGRESS;
-	if (l->n > 0 && !in_progress)
-		apply_resolved_seeds(l);
-	else if (l->n == 0)
-		start_seed_dns_queries(l);
-	timer_restart(loop, &l->timer, l->n > 0 || l->stale ? POLL_S : REFRESH_S);
+	for (size_t i = 0; i < resolver->n; i++)
+		in_progress = in_progress || gai_error(&resolver->queries[i]) == EAI_INPROGRESS;
+	if (resolver->n > 0 && !in_progress)
+		apply_resolved_seeds(resolver);
+	else if (resolver->n == 0)
+		start_seed_dns_queries(resolver);
+	timer_restart(loop, &resolver->timer,
+		      resolver->n > 0 || resolver->stale ? POLL_S : REFRESH_S);
 }
 
-void seed_resolver_reload(struct seed_resolver *l, struct ev_loop *loop)
+void seed_resolver_reload(struct seed_resolver *resolver, struct ev_loop *loop)
 {
-	l->file = l->config->seeds;
-	l->file.n = l->config->n_literal_seeds;
-	l->stale = true;
-	timer_restart(loop, &l->timer, 0);
+	resolver->file = resolver->config->seeds;
+	resolver->file.n = resolver->config->n_literal_seeds;
+	resolver->stale = true;
+	timer_restart(loop, &resolver->timer, 0);
 }
 
-void seed_resolver_start(struct seed_resolver *l, struct ev_loop *loop, struct config *config,
-			 void (*changed)(void *ctx), void *ctx)
+void seed_resolver_start(struct seed_resolver *resolver, struct ev_loop *loop,
+			 struct config *config, void (*changed)(void *ctx), void *ctx)
 {
-	*l = (struct seed_resolver){ .config = config, .changed = changed, .ctx = ctx };
-	ev_init(&l->timer, poll_seed_dns_queries);
-	l->timer.data = l;
-	seed_resolver_reload(l, loop);
+	*resolver = (struct seed_resolver){ .config = config, .changed = changed, .ctx = ctx };
+	ev_init(&resolver->timer, poll_seed_dns_queries);
+	resolver->timer.data = resolver;
+	seed_resolver_reload(resolver, loop);
 }

@@ -32,9 +32,9 @@ struct seed_resolver {
 	bool stale;				     /* reloaded since the queries began */
 };
 
-void seed_resolver_start(struct seed_resolver *l, struct ev_loop *loop, struct config *config,
-			 void (*changed)(void *ctx), void *ctx);
+void seed_resolver_start(struct seed_resolver *resolver, struct ev_loop *loop,
+			 struct config *config, void (*changed)(void *ctx), void *ctx);
 /* Resolve the names again after a configuration reload. */
-void seed_resolver_reload(struct seed_resolver *l, struct ev_loop *loop);
+void seed_resolver_reload(struct seed_resolver *resolver, struct ev_loop *loop);
 
 #endif

@@ -136,7 +136,7 @@ static int ensure_endpoint_nft_elements(struct plane *p, const struct plane_net 
 	int r = 0, each = 0;
 
 	list_antispoof_elements(&pins, ep);
-	if (net->conf.pin)
+	if (net->conf.antispoof)
 		r = changed ? owned_elements_check(p->nft, &ruleset_antispoof, &pins, &ep->owner, e)
 			    : -ESTALE;
 	if (r == -ESTALE && ++n)
@@ -162,7 +162,7 @@ static int release_endpoint_nft_elements(struct plane *p, const struct plane_net
 	int r = 0;
 
 	list_antispoof_elements(&pins, ep);
-	if (all || !net->conf.pin)
+	if (all || !net->conf.antispoof)
 		r = owned_elements_release(p->nft, &pins, element_filter_by_owner(&ep->owner), e);
 	r = r < 0 ? r : 0;
 
@@ -174,12 +174,13 @@ static int release_endpoint_nft_elements(struct plane *p, const struct plane_net
 bool plane_endpoint_was_attached(struct plane *p, const struct plane_endpoint *ep)
 {
 	const struct plane_net *net = plane_find_served_network(p, &ep->network);
-	AUTO(owned_elements_clear) struct owned_elements c = { 0 };
+	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
 	struct link s;
 
-	if (net && net->conf.pin) {
-		list_antispoof_elements(&c, ep);
-		return owned_elements_check(p->nft, &ruleset_antispoof, &c, &ep->owner, NULL) == 0;
+	if (net && net->conf.antispoof) {
+		list_antispoof_elements(&owned, ep);
+		return owned_elements_check(p->nft, &ruleset_antispoof, &owned, &ep->owner, NULL) ==
+		       0;
 	}
 
 	return net && link_find(p->route, ep->owner.host_ifname, &s, NULL) > 0 &&
@@ -219,19 +220,19 @@ static bool network_has_ingress_guard(const struct plane_net *net)
 
 int plane_isolate_network(const struct plane *p, const struct plane_net *net, struct err *e)
 {
-	AUTO(owned_elements_clear) struct owned_elements c = { 0 };
+	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
 	struct owner owner;
 
 	owner_init_attachment_tags(&owner, net->conf.name, "", "");
 	if (net->conf.internal) {
-		owned_elements_append(&c, &ruleset_internal, net->bridge, net->bridge);
-		owned_elements_append(&c, &ruleset_shut_own, net->bridge, net->bridge);
-		return owned_elements_acquire(p->nft, &ruleset_inet, &c, &owner, e);
+		owned_elements_append(&owned, &ruleset_internal, net->bridge, net->bridge);
+		owned_elements_append(&owned, &ruleset_shut_own, net->bridge, net->bridge);
+		return owned_elements_acquire(p->nft, &ruleset_inet, &owned, &owner, e);
 	}
-	owned_elements_append(&c, &ruleset_spanning, net->bridge, net->bridge);
+	owned_elements_append(&owned, &ruleset_spanning, net->bridge, net->bridge);
 
 	return network_has_ingress_guard(net)
-		       ? owned_elements_acquire(p->nft, &ruleset_elsewhere, &c, &owner, e)
+		       ? owned_elements_acquire(p->nft, &ruleset_elsewhere, &owned, &owner, e)
 		       : 0;
 }
 
@@ -328,7 +329,7 @@ void plane_mark_nft_checks_due(struct plane_net *net)
 static void reconcile_local_endpoint(struct plane *p, struct plane_net *net,
 				     struct local_endpoint *l)
 {
-	static struct log_ratelimit pace;
+	static struct log_ratelimit ratelimit;
 	uint32_t changed = 0;
 	struct err e;
 	int r;
@@ -340,7 +341,7 @@ static void reconcile_local_endpoint(struct plane *p, struct plane_net *net,
 		p->counters.repaired_claims += l->claims_settled ? changed : 0;
 		l->claims_settled |= r == 0;
 		if (r < 0) {
-			log_ratelimited(&pace, LOG_WARNING, LOG_AREA, "%s; retrying", e.msg);
+			log_ratelimited(&ratelimit, LOG_WARNING, LOG_AREA, "%s; retrying", e.msg);
 			p->counters.failures++;
 			plane_schedule_endpoint_check(p, l);
 		}
@@ -439,10 +440,10 @@ static void insert_local_endpoint(struct plane *p, struct local_endpoint *l)
 void plane_send_garps(struct plane *p, struct plane_net *net)
 {
 	for (struct local_endpoint *l = net->locals; l; l = l->next) {
-		for (size_t i = 0; l->news && i < l->ep.n_ips; i++)
+		for (size_t i = 0; l->unannounced && i < l->ep.n_ips; i++)
 			p->counters.announced += garp_send(p->announce, net->dev.bridge,
 							   &l->ep.ips[i], l->ep.mac) == 0;
-		l->news = false;
+		l->unannounced = false;
 	}
 }
 
@@ -482,7 +483,7 @@ int plane_attach_endpoint(struct plane *p, const struct plane_endpoint *ep, stru
 		free(l);
 		return r;
 	}
-	l->port_settled = l->claims_settled = l->news = true;
+	l->port_settled = l->claims_settled = l->unannounced = true;
 	insert_local_endpoint(p, l);
 
 	return 0;

@@ -145,21 +145,21 @@ static void parse_neigh_attrs(const struct nlmsghdr *nlh, uint8_t family, struct
 
 /* Skip the bridge's own addresses, and entries in neither device's table. */
 static bool classify_fdb_message(const struct ndmsg *ndm, uint32_t master,
-				 struct neigh_message *said)
+				 struct neigh_message *msg)
 {
-	bool in_vxlan = ndm->ndm_flags & NTF_SELF && ip_is_set(&said->is.ip);
+	bool in_vxlan = ndm->ndm_flags & NTF_SELF && ip_is_set(&msg->tuple.ip);
 
 	if (!in_vxlan && (!master || ndm->ndm_state & NUD_PERMANENT))
 		return false;
-	said->place = in_vxlan ? ENTRY_IN_VXLAN : ENTRY_IN_BRIDGE;
-	said->is.kind = in_vxlan && memcmp(said->is.mac, flood_mac, sizeof(flood_mac)) == 0
-				? ENTRY_FLOOD
-				: ENTRY_FDB;
+	msg->location = in_vxlan ? ENTRY_IN_VXLAN : ENTRY_IN_BRIDGE;
+	msg->tuple.kind = in_vxlan && memcmp(msg->tuple.mac, flood_mac, sizeof(flood_mac)) == 0
+				  ? ENTRY_FLOOD
+				  : ENTRY_FDB;
 	if (!in_vxlan)
-		said->is.ip = (struct ip_addr){ 0 };
-	if (said->is.kind == ENTRY_FLOOD)
-		memset(said->is.mac, 0, sizeof(said->is.mac));
-	said->usable = true;
+		msg->tuple.ip = (struct ip_addr){ 0 };
+	if (msg->tuple.kind == ENTRY_FLOOD)
+		memset(msg->tuple.mac, 0, sizeof(msg->tuple.mac));
+	msg->usable = true;
 
 	return true;
 }
@@ -167,26 +167,26 @@ static bool classify_fdb_message(const struct ndmsg *ndm, uint32_t master,
 bool neigh_message_parse(const struct nlmsghdr *nlh, struct neigh_message *ret)
 {
 	const struct ndmsg *ndm = mnl_nlmsg_get_payload(nlh);
-	struct neigh_message said = { .gone = nlh->nlmsg_type == RTM_DELNEIGH };
+	struct neigh_message msg = { .deleted = nlh->nlmsg_type == RTM_DELNEIGH };
 	uint32_t master = 0;
 	bool known;
 
-	if ((nlh->nlmsg_type != RTM_NEWNEIGH && !said.gone) ||
+	if ((nlh->nlmsg_type != RTM_NEWNEIGH && !msg.deleted) ||
 	    mnl_nlmsg_get_payload_len(nlh) < sizeof(*ndm))
 		return false;
-	parse_neigh_attrs(nlh, ndm->ndm_family, &said.is, &master);
-	said.index = ndm->ndm_ifindex;
-	said.ours = ndm->ndm_flags & NTF_EXT_LEARNED;
+	parse_neigh_attrs(nlh, ndm->ndm_family, &msg.tuple, &master);
+	msg.index = ndm->ndm_ifindex;
+	msg.ours = ndm->ndm_flags & NTF_EXT_LEARNED;
 	if (ndm->ndm_family == PF_BRIDGE) {
-		known = classify_fdb_message(ndm, master, &said);
+		known = classify_fdb_message(ndm, master, &msg);
 	} else {
-		said.is.kind = ENTRY_NEIGHBOUR;
-		said.place = ENTRY_IN_VXLAN;
-		said.usable = ndm->ndm_state & NUD_PERMANENT;
-		known = ip_is_set(&said.is.ip);
+		msg.tuple.kind = ENTRY_NEIGHBOUR;
+		msg.location = ENTRY_IN_VXLAN;
+		msg.usable = ndm->ndm_state & NUD_PERMANENT;
+		known = ip_is_set(&msg.tuple.ip);
 	}
 	if (known)
-		*ret = said;
+		*ret = msg;
 
 	return known;
 }
@@ -195,12 +195,12 @@ bool neigh_message_parse(const struct nlmsghdr *nlh, struct neigh_message *ret)
 int fdb_handle_dump_reply(const struct nlmsghdr *nlh, void *data)
 {
 	const struct fdb_dump_context *see = data;
-	struct neigh_message said;
+	struct neigh_message msg;
 
-	if (!neigh_message_parse(nlh, &said) || !said.usable ||
-	    said.index != (said.is.kind == ENTRY_NEIGHBOUR ? see->dev->bridge : see->dev->vxlan))
+	if (!neigh_message_parse(nlh, &msg) || !msg.usable ||
+	    msg.index != (msg.tuple.kind == ENTRY_NEIGHBOUR ? see->dev->bridge : see->dev->vxlan))
 		return 0;
-	fdb_state_mark_seen_in_dump(see->t, &said.is, said.place, said.ours);
+	fdb_state_mark_seen_in_dump(see->t, &msg.tuple, msg.location, msg.ours);
 
 	return 0;
 }
@@ -228,7 +228,7 @@ void fdb_put_dump_request(struct nl *nl, const struct overlay_ifindexes *dev, in
 
 struct static_fdb_query {
 	int port;
-	bool is;
+	bool found;
 };
 
 static int handle_static_fdb_reply(const struct nlmsghdr *nlh, void *data)
@@ -236,7 +236,7 @@ static int handle_static_fdb_reply(const struct nlmsghdr *nlh, void *data)
 	const struct ndmsg *ndm = mnl_nlmsg_get_payload(nlh);
 	struct static_fdb_query *l = data;
 
-	l->is = ndm->ndm_ifindex == l->port && ndm->ndm_state & NUD_NOARP;
+	l->found = ndm->ndm_ifindex == l->port && ndm->ndm_state & NUD_NOARP;
 
 	return 0;
 }
@@ -244,13 +244,13 @@ static int handle_static_fdb_reply(const struct nlmsghdr *nlh, void *data)
 int fdb_has_static_entry(struct nl *nl, int port, const uint8_t mac[6], struct err *e)
 {
 	struct static_fdb_query l = { .port = port };
-	struct err said;
+	struct err ignored;
 	int r;
 
 	(void)put_fdb_request(nl, RTM_GETNEIGH, 0, port, NTF_MASTER, mac);
-	r = nl_query(nl, handle_static_fdb_reply, &l, &said);
+	r = nl_query(nl, handle_static_fdb_reply, &l, &ignored);
 	if (r < 0 && r != -ENOENT && e)
-		*e = said;
+		*e = ignored;
 
-	return r < 0 && r != -ENOENT ? r : l.is;
+	return r < 0 && r != -ENOENT ? r : l.found;
 }

@@ -9,14 +9,14 @@
 
 /* ---- the table --------------------------------------------------------------- */
 
-void fdb_state_clear(struct entries *t)
+void fdb_state_clear(struct fdb_table *t)
 {
 	for (struct hash_node *n = hash_table_iterate(&t->all, NULL), *next; n; n = next) {
 		next = hash_table_iterate(&t->all, n);
-		free(HASH_ENTRY(struct entry, node, n));
+		free(HASH_ENTRY(struct fdb_entry, node, n));
 	}
 	hash_table_clear(&t->all);
-	*t = (struct entries){ 0 };
+	*t = (struct fdb_table){ 0 };
 }
 
 static bool fdb_tuple_same_key(const struct entry_tuple *a, const struct entry_tuple *b)
@@ -40,31 +40,31 @@ static uint32_t fdb_tuple_hash(const struct entry_tuple *is)
 						 : hash_table_fnv1a(is->ip.b, sizeof(is->ip.b)));
 }
 
-struct entry *fdb_state_find_entry(const struct entries *t, const struct entry_tuple *is)
+struct fdb_entry *fdb_state_find_entry(const struct fdb_table *t, const struct entry_tuple *is)
 {
 	struct hash_node *n = hash_table_find(&t->all, fdb_tuple_hash(is));
 
-	while (n && !fdb_tuple_same_key(&HASH_ENTRY(struct entry, node, n)->is, is))
+	while (n && !fdb_tuple_same_key(&HASH_ENTRY(struct fdb_entry, node, n)->tuple, is))
 		n = hash_table_find_next(n);
 
-	return n ? HASH_ENTRY(struct entry, node, n) : NULL;
+	return n ? HASH_ENTRY(struct fdb_entry, node, n) : NULL;
 }
 
 /* The entry, which is a new one if there is none. */
-static struct entry *find_or_create_fdb_entry(struct entries *t, const struct entry_tuple *is)
+static struct fdb_entry *find_or_create_fdb_entry(struct fdb_table *t, const struct entry_tuple *is)
 {
-	struct entry *e = fdb_state_find_entry(t, is);
+	struct fdb_entry *e = fdb_state_find_entry(t, is);
 
 	if (e)
 		return e;
 	e = xcalloc(1, sizeof(*e));
-	e->is = *is;
+	e->tuple = *is;
 	hash_table_add(&t->all, &e->node, fdb_tuple_hash(is));
 
 	return e;
 }
 
-static void queue_fdb_entry_for_sync(struct entries *t, struct entry *e)
+static void queue_fdb_entry_for_sync(struct fdb_table *t, struct fdb_entry *e)
 {
 	if (e->state & ENTRY_QUEUED)
 		return;
@@ -76,7 +76,7 @@ static void queue_fdb_entry_for_sync(struct entries *t, struct entry *e)
 	t->work_end = &e->next_work;
 }
 
-static void queue_fdb_entry_deletion(struct entries *t, struct entry *e)
+static void queue_fdb_entry_deletion(struct fdb_table *t, struct fdb_entry *e)
 {
 	e->state |= ENTRY_TO_DELETE;
 	queue_fdb_entry_for_sync(t, e);
@@ -84,13 +84,13 @@ static void queue_fdb_entry_deletion(struct entries *t, struct entry *e)
 
 /* ---- desired entries ------------------------------------------------------- */
 
-void fdb_state_add_desired(struct entries *t, const struct entry_tuple *is)
+void fdb_state_add_desired(struct fdb_table *t, const struct entry_tuple *is)
 {
-	struct entry *e = find_or_create_fdb_entry(t, is);
+	struct fdb_entry *e = find_or_create_fdb_entry(t, is);
 
 	/* Entries that the previous process has announced are not announced again. */
-	if (!fdb_tuple_same_value(&e->is, is) || !(e->state & ENTRY_IN_SYNC)) {
-		e->is = *is;
+	if (!fdb_tuple_same_value(&e->tuple, is) || !(e->state & ENTRY_IN_SYNC)) {
+		e->tuple = *is;
 		e->state &= (uint16_t)~ENTRY_IN_SYNC;
 		e->state |= ENTRY_NEEDS_GARP | ENTRY_FRESH;
 	}
@@ -101,15 +101,15 @@ void fdb_state_add_desired(struct entries *t, const struct entry_tuple *is)
 		queue_fdb_entry_for_sync(t, e);
 }
 
-static void clear_fdb_desired_flag(struct entries *t, struct entry *e)
+static void clear_fdb_desired_flag(struct fdb_table *t, struct fdb_entry *e)
 {
-	t->wanted[e->is.kind] -= !!(e->state & ENTRY_WANTED);
+	t->wanted[e->tuple.kind] -= !!(e->state & ENTRY_WANTED);
 	e->state &= (uint16_t)~ENTRY_WANTED;
 }
 
-void fdb_state_remove_desired(struct entries *t, const struct entry_tuple *is)
+void fdb_state_remove_desired(struct fdb_table *t, const struct entry_tuple *is)
 {
-	struct entry *e = fdb_state_find_entry(t, is);
+	struct fdb_entry *e = fdb_state_find_entry(t, is);
 
 	if (!e)
 		return;
@@ -117,36 +117,36 @@ void fdb_state_remove_desired(struct entries *t, const struct entry_tuple *is)
 	queue_fdb_entry_deletion(t, e);
 }
 
-struct entry *fdb_state_next_entry(const struct entries *t, const struct entry *e)
+struct fdb_entry *fdb_state_next_entry(const struct fdb_table *t, const struct fdb_entry *e)
 {
 	struct hash_node *n = hash_table_iterate(&t->all, e ? &e->node : NULL);
 
-	return n ? HASH_ENTRY(struct entry, node, n) : NULL;
+	return n ? HASH_ENTRY(struct fdb_entry, node, n) : NULL;
 }
 
-void fdb_state_mark_all_stale(struct entries *t)
+void fdb_state_mark_all_stale(struct fdb_table *t)
 {
 	t->complete = false;
-	for (struct entry *e = NULL; (e = fdb_state_next_entry(t, e));) {
+	for (struct fdb_entry *e = NULL; (e = fdb_state_next_entry(t, e));) {
 		clear_fdb_desired_flag(t, e);
 		if (!(e->state & ENTRY_PRESENT))
 			queue_fdb_entry_for_sync(t, e);
 	}
 }
 
-void fdb_state_purge_stale(struct entries *t)
+void fdb_state_purge_stale(struct fdb_table *t)
 {
 	t->complete = true;
-	for (struct entry *e = NULL; (e = fdb_state_next_entry(t, e));)
+	for (struct fdb_entry *e = NULL; (e = fdb_state_next_entry(t, e));)
 		if (!(e->state & ENTRY_WANTED))
 			queue_fdb_entry_deletion(t, e);
 }
 
 /* ---- notifications --------------------------------------------------------- */
 
-void fdb_state_requeue_entry(struct entries *t, const struct entry_tuple *is)
+void fdb_state_requeue_entry(struct fdb_table *t, const struct entry_tuple *is)
 {
-	struct entry *e = fdb_state_find_entry(t, is);
+	struct fdb_entry *e = fdb_state_find_entry(t, is);
 
 	if (!e)
 		return;
@@ -155,9 +155,9 @@ void fdb_state_requeue_entry(struct entries *t, const struct entry_tuple *is)
 	queue_fdb_entry_for_sync(t, e);
 }
 
-bool fdb_state_on_kernel_delete(struct entries *t, const struct entry_tuple *is)
+bool fdb_state_on_kernel_delete(struct fdb_table *t, const struct entry_tuple *is)
 {
-	const struct entry *e = fdb_state_find_entry(t, is);
+	const struct fdb_entry *e = fdb_state_find_entry(t, is);
 	const bool was = e && e->state & ENTRY_IN_SYNC;
 
 	if (was)
@@ -166,11 +166,11 @@ bool fdb_state_on_kernel_delete(struct entries *t, const struct entry_tuple *is)
 	return was && e->state & ENTRY_WANTED;
 }
 
-bool fdb_state_on_kernel_update(struct entries *t, const struct entry_tuple *is)
+bool fdb_state_on_kernel_update(struct fdb_table *t, const struct entry_tuple *is)
 {
-	const struct entry *e = fdb_state_find_entry(t, is);
+	const struct fdb_entry *e = fdb_state_find_entry(t, is);
 
-	return e && !fdb_tuple_same_value(&e->is, is) && fdb_state_on_kernel_delete(t, is);
+	return e && !fdb_tuple_same_value(&e->tuple, is) && fdb_state_on_kernel_delete(t, is);
 }
 
 /* ---- comparison with a dump ------------------------------------------------ */
@@ -183,36 +183,36 @@ static unsigned int required_fdb_dump_flags(uint8_t kind)
 	return kind == ENTRY_FDB ? SEEN_ANYWHERE : SEEN_IN(ENTRY_IN_VXLAN);
 }
 
-void fdb_state_begin_dump(struct entries *t, unsigned int kinds)
+void fdb_state_begin_dump(struct fdb_table *t, unsigned int kinds)
 {
-	for (struct entry *e = NULL; (e = fdb_state_next_entry(t, e));)
-		if (kinds & ENTRY_BIT(e->is.kind))
+	for (struct fdb_entry *e = NULL; (e = fdb_state_next_entry(t, e));)
+		if (kinds & ENTRY_BIT(e->tuple.kind))
 			e->state &= (uint16_t) ~(SEEN_ANYWHERE | ENTRY_MISMATCH | ENTRY_FRESH);
 }
 
-void fdb_state_mark_seen_in_dump(struct entries *t, const struct entry_tuple *is,
+void fdb_state_mark_seen_in_dump(struct fdb_table *t, const struct entry_tuple *is,
 				 enum entry_location place, bool ours)
 {
-	struct entry *e = fdb_state_find_entry(t, is);
+	struct fdb_entry *e = fdb_state_find_entry(t, is);
 
 	if (!e && !ours)
 		return;
 	e = e ? e : find_or_create_fdb_entry(t, is);
 	if (!(e->state & ENTRY_WANTED) && (is->kind != ENTRY_FDB || ip_is_set(&is->ip)))
-		e->is = *is;
+		e->tuple = *is;
 	e->state |= (uint16_t)SEEN_IN(place);
-	if (!fdb_tuple_same_value(&e->is, is))
+	if (!fdb_tuple_same_value(&e->tuple, is))
 		e->state |= ENTRY_MISMATCH;
 }
 
-bool fdb_state_dump_found_all(const struct entries *t, unsigned int kinds)
+bool fdb_state_dump_found_all(const struct fdb_table *t, unsigned int kinds)
 {
 	const unsigned int correct = ENTRY_WANTED | ENTRY_IN_SYNC;
 
-	for (const struct entry *e = NULL; (e = fdb_state_next_entry(t, e));) {
-		const unsigned int full = required_fdb_dump_flags(e->is.kind);
+	for (const struct fdb_entry *e = NULL; (e = fdb_state_next_entry(t, e));) {
+		const unsigned int full = required_fdb_dump_flags(e->tuple.kind);
 
-		if (kinds & ENTRY_BIT(e->is.kind) && (e->state & full) != full &&
+		if (kinds & ENTRY_BIT(e->tuple.kind) && (e->state & full) != full &&
 		    (e->state & (correct | ENTRY_FRESH)) == correct)
 			return false;
 	}
@@ -220,16 +220,16 @@ bool fdb_state_dump_found_all(const struct entries *t, unsigned int kinds)
 	return true;
 }
 
-uint32_t fdb_state_end_dump(struct entries *t, unsigned int kinds)
+uint32_t fdb_state_end_dump(struct fdb_table *t, unsigned int kinds)
 {
 	uint32_t drifted = 0;
 
-	for (struct entry *e = NULL; (e = fdb_state_next_entry(t, e));) {
-		const unsigned int full = required_fdb_dump_flags(e->is.kind);
+	for (struct fdb_entry *e = NULL; (e = fdb_state_next_entry(t, e));) {
+		const unsigned int full = required_fdb_dump_flags(e->tuple.kind);
 		const bool same = (e->state & (full | ENTRY_MISMATCH)) == full;
 		const bool was = e->state & ENTRY_IN_SYNC;
 
-		if (!(kinds & ENTRY_BIT(e->is.kind)) || e->state & ENTRY_FRESH)
+		if (!(kinds & ENTRY_BIT(e->tuple.kind)) || e->state & ENTRY_FRESH)
 			continue;
 		e->state &= (uint16_t) ~(ENTRY_IN_SYNC | ENTRY_PRESENT);
 		if (e->state & SEEN_ANYWHERE)
@@ -248,9 +248,9 @@ uint32_t fdb_state_end_dump(struct entries *t, unsigned int kinds)
 
 /* ---- the work queue -------------------------------------------------------- */
 
-struct entry *fdb_state_pop_pending(struct entries *t)
+struct fdb_entry *fdb_state_pop_pending(struct fdb_table *t)
 {
-	struct entry *e = t->work;
+	struct fdb_entry *e = t->work;
 
 	if (!e)
 		return NULL;
@@ -260,13 +260,13 @@ struct entry *fdb_state_pop_pending(struct entries *t)
 	return e;
 }
 
-void fdb_state_mark_installed(struct entry *e)
+void fdb_state_mark_installed(struct fdb_entry *e)
 {
 	e->state |= ENTRY_PRESENT | ENTRY_IN_SYNC | ENTRY_FRESH;
 	e->state &= (uint16_t)~ENTRY_NEEDS_GARP;
 }
 
-void fdb_state_mark_deleted(struct entries *t, struct entry *e)
+void fdb_state_mark_deleted(struct fdb_table *t, struct fdb_entry *e)
 {
 	e->state &= (uint16_t) ~(ENTRY_PRESENT | ENTRY_IN_SYNC | ENTRY_TO_DELETE);
 	e->state |= ENTRY_FRESH;

@@ -26,14 +26,14 @@ static const struct {
 	const char *name;
 } coexist_chains[] = { { AF_INET, "FORWARD" }, { AF_INET6, "FORWARD" }, { AF_INET6, "INPUT" } };
 
-static void log_forward_rule_failure(struct coexist_job *p, const char *why)
+static void log_forward_rule_failure(struct coexist_job *job, const char *why)
 {
-	static struct log_ratelimit pace;
+	static struct log_ratelimit ratelimit;
 
-	if (p->failures)
-		++*p->failures;
+	if (job->failures)
+		++*job->failures;
 	log_ratelimited(
-		&pace, LOG_WARNING, LOG_AREA,
+		&ratelimit, LOG_WARNING, LOG_AREA,
 		"cannot update the FORWARD chain, so traffic from other hosts' containers may be "
 		"dropped: %s",
 		why);
@@ -85,46 +85,46 @@ static void run_iptables_child(void *)
  * Return: 1 if an accept rule is missing or misplaced, or Docker's bridges have changed; 0; or a
  * negative errno.
  */
-static int forward_accept_rules_missing(struct coexist_job *p, struct err *e)
+static int forward_accept_rules_missing(struct coexist_job *job, struct err *e)
 {
 	uint32_t mark;
-	int r = ruleset_get_mark(p->nl, 0, &mark, e), settled = 1;
+	int r = ruleset_get_mark(job->nl, 0, &mark, e), settled = 1;
 
 	for (size_t i = 0; r == 0 && settled > 0 && i < ARRAY_SIZE(coexist_chains); i++)
-		settled = coexist_mark_rule_is_current(&(struct coexist){ p->nl,
+		settled = coexist_mark_rule_is_current(&(struct coexist){ job->nl,
 									  coexist_chains[i].family,
 									  coexist_chains[i].name,
 									  mark },
 						       e);
 	for (size_t i = 0; r == 0 && settled > 0 && i < ARRAY_SIZE(families); i++)
-		settled = docker_bridges_are_synced(p->nl, families[i], e);
+		settled = docker_bridges_are_synced(job->nl, families[i], e);
 
 	return r < 0 ? r : settled < 0 ? settled : !settled;
 }
 
 static void read_iptables_child_error(struct ev_loop *, ev_io *io, int)
 {
-	struct coexist_job *p = io->data;
-	ssize_t n = read(io->fd, p->said + p->len, sizeof(p->said) - 1 - p->len);
+	struct coexist_job *job = io->data;
+	ssize_t n = read(io->fd, job->output + job->len, sizeof(job->output) - 1 - job->len);
 
 	if (n > 0)
-		p->len += (size_t)n;
+		job->len += (size_t)n;
 	if (n > 0 || (n < 0 && (errno == EAGAIN || errno == EINTR)))
 		return;
-	ev_io_stop(p->loop, &p->io);
-	close(p->io.fd);
-	p->said[p->len] = '\0';
-	if (p->len > 0)
-		log_forward_rule_failure(p, p->said);
-	p->len = 0;
-	if (!p->again)
+	ev_io_stop(job->loop, &job->io);
+	close(job->io.fd);
+	job->output[job->len] = '\0';
+	if (job->len > 0)
+		log_forward_rule_failure(job, job->output);
+	job->len = 0;
+	if (!job->rerun)
 		return;
-	p->again = false;
-	coexist_ensure_accept_rules(p);
+	job->rerun = false;
+	coexist_ensure_accept_rules(job);
 }
 
 /* Return: 0, or a negative errno if no child was started. */
-static int fork_iptables_child(struct coexist_job *p)
+static int fork_iptables_child(struct coexist_job *job)
 {
 	int pipes[2], r;
 
@@ -136,31 +136,31 @@ static int fork_iptables_child(struct coexist_job *p)
 		close(pipes[0]);
 		return r;
 	}
-	ev_io_set(&p->io, pipes[0], EV_READ);
-	ev_io_start(p->loop, &p->io);
+	ev_io_set(&job->io, pipes[0], EV_READ);
+	ev_io_start(job->loop, &job->io);
 
 	return 0;
 }
 
-void coexist_ensure_accept_rules(struct coexist_job *p)
+void coexist_ensure_accept_rules(struct coexist_job *job)
 {
 	struct err e = { 0 };
 	int r;
 
-	if (ev_is_active(&p->io)) {
-		p->again = true;
+	if (ev_is_active(&job->io)) {
+		job->rerun = true;
 		return;
 	}
-	r = forward_accept_rules_missing(p, &e);
-	if (r > 0 && (r = fork_iptables_child(p)) < 0)
+	r = forward_accept_rules_missing(job, &e);
+	if (r > 0 && (r = fork_iptables_child(job)) < 0)
 		(void)err_sys(&e, -r, "start a child");
 	if (r < 0)
-		log_forward_rule_failure(p, e.msg);
+		log_forward_rule_failure(job, e.msg);
 }
 
-int coexist_check_rules_inserted(const struct coexist_job *p, struct err *e)
+int coexist_check_rules_inserted(const struct coexist_job *job, struct err *e)
 {
-	if (!ev_is_active(&p->io))
+	if (!ev_is_active(&job->io))
 		return 0;
 
 	return err_cni(e, CNI_E_AGAIN,
@@ -168,18 +168,18 @@ int coexist_check_rules_inserted(const struct coexist_job *p, struct err *e)
 		       "yet: waiting for iptables");
 }
 
-void coexist_iptables_job_init(struct coexist_job *p, struct ev_loop *loop, struct nl *nl,
+void coexist_iptables_job_init(struct coexist_job *job, struct ev_loop *loop, struct nl *nl,
 			       uint64_t *failures)
 {
-	*p = (struct coexist_job){ .loop = loop, .nl = nl, .failures = failures };
-	ev_init(&p->io, read_iptables_child_error);
-	p->io.data = p;
+	*job = (struct coexist_job){ .loop = loop, .nl = nl, .failures = failures };
+	ev_init(&job->io, read_iptables_child_error);
+	job->io.data = job;
 }
 
-void coexist_iptables_job_stop(struct coexist_job *p)
+void coexist_iptables_job_stop(struct coexist_job *job)
 {
-	if (!p->loop || !ev_is_active(&p->io))
+	if (!job->loop || !ev_is_active(&job->io))
 		return;
-	ev_io_stop(p->loop, &p->io);
-	close(p->io.fd);
+	ev_io_stop(job->loop, &job->io);
+	close(job->io.fd);
 }

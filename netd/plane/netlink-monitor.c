@@ -60,7 +60,7 @@ static void handle_rtnetlink_event(const struct nlmsghdr *nlh, void *data)
 	const struct ifaddrmsg *ifa = mnl_nlmsg_get_payload(nlh);
 	const struct monitor_events *ev = data;
 	const struct nlattr *attr;
-	struct neigh_message said;
+	struct neigh_message msg;
 	struct link s;
 
 	if (is_own_netlink_notification(ev, nlh))
@@ -96,8 +96,8 @@ static void handle_rtnetlink_event(const struct nlmsghdr *nlh, void *data)
 		break;
 	case RTM_NEWNEIGH:
 	case RTM_DELNEIGH:
-		if (neigh_message_parse(nlh, &said))
-			ev->entry(ev->ctx, &said);
+		if (neigh_message_parse(nlh, &msg))
+			ev->entry(ev->ctx, &msg);
 		break;
 	default:
 		break;

@@ -32,7 +32,7 @@ struct monitor_events {
 	/* deleted() reports deletions of objects in this nftables table; NULL: none. */
 	const char *table;
 	void (*deleted)(void *ctx);
-	void (*entry)(void *ctx, const struct neigh_message *said);
+	void (*entry)(void *ctx, const struct neigh_message *msg);
 	/* The iptables FORWARD chain changed. */
 	void (*others)(void *ctx);
 	/* An element with this tag, or another object (NULL), left heddle's shared tables. */

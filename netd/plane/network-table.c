@@ -118,22 +118,22 @@ void plane_update_flood_list(struct plane_net *net)
 	AUTO_FREE struct ip_addr *vteps = xcalloc(net->entries.all.n, sizeof(*vteps));
 	size_t n = 0;
 
-	for (const struct entry *e = NULL; (e = fdb_state_next_entry(&net->entries, e));)
-		if (e->is.kind == ENTRY_PEER && e->state & ENTRY_WANTED)
-			vteps[n++] = e->is.ip;
+	for (const struct fdb_entry *e = NULL; (e = fdb_state_next_entry(&net->entries, e));)
+		if (e->tuple.kind == ENTRY_PEER && e->state & ENTRY_WANTED)
+			vteps[n++] = e->tuple.ip;
 	for (size_t i = 0; i < n; i++)
 		update_vxlan_flood_entry(net, &vteps[i]);
 }
 
 /* ---- changes ------------------------------------------------------------------------------ */
 
-static struct entry_tuple fdb_tuple_from_desired(const struct desired_entry *w)
+static struct entry_tuple fdb_tuple_from_desired(const struct desired_entry *entry)
 {
-	struct entry_tuple is = { .kind = w->kind };
+	struct entry_tuple is = { .kind = entry->kind };
 
-	if (w->kind != DESIRED_PEER)
-		memcpy(is.mac, w->mac, sizeof(is.mac));
-	is.ip = w->kind == DESIRED_NEIGHBOUR ? w->ip : w->vtep;
+	if (entry->kind != DESIRED_PEER)
+		memcpy(is.mac, entry->mac, sizeof(is.mac));
+	is.ip = entry->kind == DESIRED_NEIGHBOUR ? entry->ip : entry->vtep;
 
 	return is;
 }

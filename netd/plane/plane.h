@@ -70,7 +70,7 @@ struct plane_network {
 	bool guarded; /* with @masquerade: only published ports are reachable from outside */
 	enum fastpath_mode fastpath; /* the same for all networks */
 	bool multicast;		     /* flood broadcast and multicast (head-end replication) */
-	bool pin;		     /* anti-spoofing of MAC, ARP, NDP and source address */
+	bool antispoof;		     /* anti-spoofing of MAC, ARP, NDP and source address */
 	bool encrypted;	       /* WireGuard: VTEPs are addresses from netd/model/tunnel-address.h */
 	bool no_forwarding[2]; /* IPv4, IPv6: do not enable forwarding despite a subnet */
 	struct plane_subnet subnets[PLANE_SUBNETS];

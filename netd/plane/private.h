@@ -72,19 +72,19 @@ int fdb_has_static_entry(struct nl *nl, int port, const uint8_t mac[6], struct e
 void fdb_put_dump_request(struct nl *nl, const struct overlay_ifindexes *dev, int list);
 /* Argument of the callback that handles dump replies. */
 struct fdb_dump_context {
-	struct entries *t;
+	struct fdb_table *t;
 	const struct overlay_ifindexes *dev;
 };
 int fdb_handle_dump_reply(const struct nlmsghdr *nlh, void *data);
 
 /* A parsed RTM_NEWNEIGH or RTM_DELNEIGH message. */
 struct neigh_message {
-	struct entry_tuple is; /* a bridge FDB entry has no ip */
-	enum entry_location place;
-	int index;   /* ifindex */
-	bool ours;   /* it has NTF_EXT_LEARNED */
-	bool gone;   /* RTM_DELNEIGH */
-	bool usable; /* a neighbour with a known MAC */
+	struct entry_tuple tuple; /* a bridge FDB entry has no ip */
+	enum entry_location location;
+	int index;    /* ifindex */
+	bool ours;    /* it has NTF_EXT_LEARNED */
+	bool deleted; /* RTM_DELNEIGH */
+	bool usable;  /* a neighbour with a known MAC */
 };
 
 /* Return: whether the message is about a kind of entry that netd creates. */
@@ -104,22 +104,22 @@ struct coexist_job {
 	struct nl *nl;	    /* nftables; borrowed */
 	uint64_t *failures; /* borrowed; NULL: not counted */
 	ev_io io;	    /* reads the child's error; active while a child runs */
-	bool again;	    /* another check was requested while the child ran */
-	char said[512];
+	bool rerun;	    /* another check was requested while the child ran */
+	char output[512];
 	size_t len;
 };
 
-void coexist_iptables_job_init(struct coexist_job *p, struct ev_loop *loop, struct nl *nl,
+void coexist_iptables_job_init(struct coexist_job *job, struct ev_loop *loop, struct nl *nl,
 			       uint64_t *failures);
 
 /* Stop waiting for the child, which keeps running. */
-void coexist_iptables_job_stop(struct coexist_job *p);
+void coexist_iptables_job_stop(struct coexist_job *job);
 
 /* Start inserting missing rules. Errors are only logged: not all hosts drop packets. */
-void coexist_ensure_accept_rules(struct coexist_job *p);
+void coexist_ensure_accept_rules(struct coexist_job *job);
 
 /* Return: 0; -EAGAIN, with a message, while missing rules are still being inserted. */
-int coexist_check_rules_inserted(const struct coexist_job *p, struct err *e);
+int coexist_check_rules_inserted(const struct coexist_job *job, struct err *e);
 
 /* ---- the plane ---------------------------------------------------------------------- */
 
@@ -130,15 +130,15 @@ struct local_endpoint {
 	struct plane_endpoint ep;
 	bool port_settled, claims_settled; /* was correct once: later differences are drift */
 	bool check_port, check_claims;
-	bool noted, due; /* to be checked: at the next timer; in the next loop iterations */
-	bool news;	 /* not yet announced to the other local containers */
+	bool noted, due;  /* to be checked: at the next timer; in the next loop iterations */
+	bool unannounced; /* not yet announced to the other local containers */
 };
 
 /* A network that is served or has desired entries. */
 struct plane_net {
 	struct plane_net *next;
 	struct network_id id;
-	struct entries entries;
+	struct fdb_table entries;
 	bool served;
 	/* Valid while it is served: */
 	struct plane_network conf; /* its name is owned */
@@ -166,7 +166,7 @@ struct fdb_dump {
 	ev_io io;
 	struct plane_net *net; /* the network being dumped */
 	int list;	       /* index below FDB_DUMPS */
-	bool again;	       /* this is the second pass */
+	bool is_second_pass;   /* this is the second pass */
 };
 
 struct plane {
@@ -194,10 +194,10 @@ struct plane {
 	struct fdb_dump listing;
 	ev_tstamp repaired_at;
 	struct plane_events events;
-	struct coexist_job pass;
+	struct coexist_job coexist_job;
 	struct {
-		uint64_t out, in, relayed, input, forward, forged;
-	} counted; /* the chains' counters at the last reconciliation */
+		uint64_t out, in, relayed, input, forward, spoofed;
+	} last_counts; /* the chains' counters at the last reconciliation */
 	struct plane_counters counters;
 };
 

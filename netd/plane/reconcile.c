@@ -69,40 +69,40 @@ static int reconcile_fdb_blocking(struct plane *p, struct plane_net *net, struct
 
 void plane_abort_fdb_dump(struct plane *p, const struct plane_net *net)
 {
-	struct fdb_dump *l = &p->listing;
+	struct fdb_dump *dump = &p->listing;
 
-	if (!l->nl || (net && net != l->net))
+	if (!dump->nl || (net && net != dump->net))
 		return;
-	ev_io_stop(p->loop, &l->io);
-	nl_close(l->nl);
-	l->nl = NULL;
-	l->net = NULL;
+	ev_io_stop(p->loop, &dump->io);
+	nl_close(dump->nl);
+	dump->nl = NULL;
+	dump->net = NULL;
 }
 
-static int request_fdb_dump(struct fdb_dump *l, int list, struct err *e)
+static int request_fdb_dump(struct fdb_dump *dump, int list, struct err *e)
 {
-	l->list = list;
-	fdb_put_dump_request(l->nl, &l->net->dev, list);
+	dump->list = list;
+	fdb_put_dump_request(dump->nl, &dump->net->dev, list);
 
-	return nl_dump_begin(l->nl, e);
+	return nl_dump_begin(dump->nl, e);
 }
 
 /* Return: 1 if the dump continues; 0 if the comparison is done; or a negative errno. */
 static int read_fdb_dump(struct plane *p, struct err *e)
 {
-	struct fdb_dump *l = &p->listing;
-	struct fdb_dump_context see = { .t = &l->net->entries, .dev = &l->net->dev };
-	int r = nl_dump_next(l->nl, fdb_handle_dump_reply, &see, e);
+	struct fdb_dump *dump = &p->listing;
+	struct fdb_dump_context see = { .t = &dump->net->entries, .dev = &dump->net->dev };
+	int r = nl_dump_next(dump->nl, fdb_handle_dump_reply, &see, e);
 
 	if (r != 0)
 		return r;
-	if (l->list + 1 < FDB_DUMPS) {
-		r = request_fdb_dump(l, l->list + 1, e);
-	} else if (!l->again && !fdb_state_dump_found_all(see.t, FDB | NEIGHBOURS)) {
-		l->again = true;
-		r = request_fdb_dump(l, 0, e);
+	if (dump->list + 1 < FDB_DUMPS) {
+		r = request_fdb_dump(dump, dump->list + 1, e);
+	} else if (!dump->is_second_pass && !fdb_state_dump_found_all(see.t, FDB | NEIGHBOURS)) {
+		dump->is_second_pass = true;
+		r = request_fdb_dump(dump, 0, e);
 	} else {
-		finish_fdb_dump(p, l->net);
+		finish_fdb_dump(p, dump->net);
 		return 0;
 	}
 
@@ -129,22 +129,22 @@ static void on_fdb_dump_readable(struct ev_loop *, ev_io *io, int)
 
 static int start_fdb_dump(struct plane *p, struct plane_net *net, struct err *e)
 {
-	struct fdb_dump *l = &p->listing;
+	struct fdb_dump *dump = &p->listing;
 	int r;
 
 	/* Clear the flag first: if it is set again during this dump, another dump is needed. */
 	net->list_entries = false;
-	r = nl_open(NETLINK_ROUTE, &l->nl, e);
+	r = nl_open(NETLINK_ROUTE, &dump->nl, e);
 	if (r < 0)
 		return r;
-	l->net = net;
-	l->again = false;
-	ev_io_init(&l->io, on_fdb_dump_readable, nl_fd(l->nl), EV_READ);
-	l->io.data = p;
-	ev_io_start(p->loop, &l->io);
+	dump->net = net;
+	dump->is_second_pass = false;
+	ev_io_init(&dump->io, on_fdb_dump_readable, nl_fd(dump->nl), EV_READ);
+	dump->io.data = p;
+	ev_io_start(p->loop, &dump->io);
 	fdb_state_begin_dump(&net->entries, FDB | NEIGHBOURS);
 
-	return request_fdb_dump(l, 0, e);
+	return request_fdb_dump(dump, 0, e);
 }
 
 static void start_next_fdb_dump(struct plane *p)
@@ -173,24 +173,25 @@ static void start_next_fdb_dump(struct plane *p)
 
 /* Whether the entry can be installed or deleted now. */
 static bool fdb_entry_is_ready_to_send(const struct plane *p, const struct plane_net *net,
-				       struct entry *e)
+				       struct fdb_entry *e)
 {
 	if (!fdb_entry_needs_install(e))
 		return !(e->state & ENTRY_WANTED) &&
 		       (e->state & ENTRY_TO_DELETE || !(e->state & ENTRY_PRESENT));
 	/* Defer a remote entry for a local container's MAC until that container is detached. */
-	if (e->is.kind == ENTRY_FDB && plane_find_endpoint_by_mac(p, net, e->is.mac))
+	if (e->tuple.kind == ENTRY_FDB && plane_find_endpoint_by_mac(p, net, e->tuple.mac))
 		return false;
 
 	/* The kernel rejects IPv6 neighbours on a bridge with IPv6 disabled. */
-	return !(net->no_ipv6 && e->is.kind == ENTRY_NEIGHBOUR && e->is.ip.family == AF_INET6);
+	return !(net->no_ipv6 && e->tuple.kind == ENTRY_NEIGHBOUR &&
+		 e->tuple.ip.family == AF_INET6);
 }
 
 /*
  * Send filter elements if @members, otherwise FDB and neighbour entries. An error does not say
  * which ones were refused, so it schedules a dump.
  */
-static int send_fdb_or_filter_batch(struct plane *p, struct plane_net *net, struct entry **list,
+static int send_fdb_or_filter_batch(struct plane *p, struct plane_net *net, struct fdb_entry **list,
 				    size_t n, bool members, struct err *e)
 {
 	struct nft_batch nft;
@@ -202,12 +203,12 @@ static int send_fdb_or_filter_batch(struct plane *p, struct plane_net *net, stru
 		nft_begin_batch(&nft, p->nft, 0);
 	for (size_t i = 0; i < n; i++) {
 		if (members)
-			vxlan_filter_put_peer_vtep(&nft, net, &list[i]->is.ip,
+			vxlan_filter_put_peer_vtep(&nft, net, &list[i]->tuple.ip,
 						   list[i]->state & ENTRY_WANTED);
 		else if (list[i]->state & ENTRY_WANTED)
-			fdb_put_replace_request(p->route, &net->dev, &list[i]->is);
+			fdb_put_replace_request(p->route, &net->dev, &list[i]->tuple);
 		else
-			fdb_put_delete_request(p->route, &net->dev, &list[i]->is);
+			fdb_put_delete_request(p->route, &net->dev, &list[i]->tuple);
 	}
 	r = members ? nft_commit(&nft, e) : nl_commit(p->route, e);
 	/* The entries to be deleted were already gone. */
@@ -218,19 +219,20 @@ static int send_fdb_or_filter_batch(struct plane *p, struct plane_net *net, stru
 	else if (r < 0)
 		net->check_entries = net->check_devices = true;
 	for (size_t i = 0; i < n; i++) {
-		struct entry *one = list[i];
+		struct fdb_entry *one = list[i];
 
 		if (r < 0 && members)
-			fdb_state_requeue_entry(&net->entries, &one->is);
+			fdb_state_requeue_entry(&net->entries, &one->tuple);
 		if (r < 0)
 			continue;
 		if (!(one->state & ENTRY_WANTED)) {
 			fdb_state_mark_deleted(&net->entries, one);
 			continue;
 		}
-		if (one->is.kind == ENTRY_NEIGHBOUR && one->state & ENTRY_NEEDS_GARP && net->locals)
+		if (one->tuple.kind == ENTRY_NEIGHBOUR && one->state & ENTRY_NEEDS_GARP &&
+		    net->locals)
 			p->counters.announced += garp_send(p->announce, net->dev.bridge,
-							   &one->is.ip, one->is.mac) == 0;
+							   &one->tuple.ip, one->tuple.mac) == 0;
 		fdb_state_mark_installed(one);
 	}
 
@@ -251,13 +253,13 @@ static int flush_pending_fdb_entries(struct plane *p, struct plane_net *net, siz
 	int r = 0;
 
 	while (r == 0 && net->entries.work && *left > 0) {
-		struct entry *members[BATCH], *puts[BATCH], *dels[BATCH], *one;
+		struct fdb_entry *members[BATCH], *puts[BATCH], *dels[BATCH], *one;
 		size_t n_members = 0, n_puts = 0, n_dels = 0;
 
 		for (size_t i = 0; i < BATCH && (one = fdb_state_pop_pending(&net->entries)); i++) {
 			/* The VXLAN device has one socket, of one address family. */
-			const bool foreign = one->is.kind != ENTRY_NEIGHBOUR &&
-					     one->is.ip.family != plane_vtep_family(p, net);
+			const bool foreign = one->tuple.kind != ENTRY_NEIGHBOUR &&
+					     one->tuple.ip.family != plane_vtep_family(p, net);
 			const bool wanted = one->state & ENTRY_WANTED;
 
 			if (!fdb_entry_is_ready_to_send(p, net, one))
@@ -271,7 +273,7 @@ static int flush_pending_fdb_entries(struct plane *p, struct plane_net *net, siz
 				continue;
 			}
 			one->state |= ENTRY_PRESENT;
-			if (one->is.kind == ENTRY_PEER)
+			if (one->tuple.kind == ENTRY_PEER)
 				members[n_members++] = one;
 			else if (wanted)
 				puts[n_puts++] = one;
@@ -296,7 +298,7 @@ static int flush_pending_fdb_entries(struct plane *p, struct plane_net *net, siz
 static int flush_network_to_kernel(struct plane *p, struct plane_net *net, struct budget *left,
 				   struct err *e)
 {
-	struct entry *work;
+	struct fdb_entry *work;
 	struct err next;
 	int r;
 
@@ -365,9 +367,9 @@ int plane_flush_to_kernel(struct plane *p, struct err *e)
 
 static void log_reconcile_failure(const struct err *e)
 {
-	static struct log_ratelimit pace;
+	static struct log_ratelimit ratelimit;
 
-	log_ratelimited(&pace, LOG_WARNING, LOG_AREA, "%s; retrying", e->msg);
+	log_ratelimited(&ratelimit, LOG_WARNING, LOG_AREA, "%s; retrying", e->msg);
 }
 
 static void reconcile_network_isolation(struct plane *p)
@@ -423,26 +425,26 @@ static void retry_failed_network_cleanups(struct plane *p)
 /* Offload established connections to the flowtable, if third-party rules allow it (fastpath.h). */
 static void update_flowtable_offload(struct plane *p)
 {
-	static struct log_ratelimit pace;
+	static struct log_ratelimit ratelimit;
 	AUTO_FREE const char **names = NULL;
-	struct fastpath_request w = { 0 };
+	struct fastpath_request req = { 0 };
 	struct err e = { 0 };
-	size_t room = 0;
+	size_t capacity = 0;
 	int r, now;
 
 	/* An internal network has no routed connections. */
 	for (const struct plane_net *net = p->nets; net; net = net->next)
 		if (net->served && net->conf.fastpath && !net->conf.internal) {
-			names = array_grow(names, w.n, &room, sizeof(*names));
-			names[w.n++] = net->bridge;
-			w.mode = net->conf.fastpath;
+			names = array_grow(names, req.n, &capacity, sizeof(*names));
+			names[req.n++] = net->bridge;
+			req.mode = net->conf.fastpath;
 		}
-	if (w.n == 0)
+	if (req.n == 0)
 		return;
-	w.bridges = names;
-	r = fastpath_reconcile(p->nft, &w, &e);
+	req.bridges = names;
+	r = fastpath_reconcile(p->nft, &req, &e);
 	if (r < 0) {
-		log_ratelimited(&pace, LOG_WARNING, LOG_AREA, "fastpath: %s", e.msg);
+		log_ratelimited(&ratelimit, LOG_WARNING, LOG_AREA, "fastpath: %s", e.msg);
 		return;
 	}
 	now = r ? FASTPATH_ON : FASTPATH_OFF;
@@ -451,7 +453,7 @@ static void update_flowtable_offload(struct plane *p)
 	if (r)
 		log_info("fastpath: established connections now bypass the firewall rules");
 	else
-		log_info("fastpath: the flowtable is off: %s", w.why);
+		log_info("fastpath: the flowtable is off: %s", req.why);
 	p->fastpath = now;
 }
 
@@ -459,13 +461,13 @@ static void update_flowtable_offload(struct plane *p)
 void plane_open_host_firewall(struct plane *p)
 {
 	p->check_others = false;
-	coexist_ensure_accept_rules(&p->pass);
+	coexist_ensure_accept_rules(&p->coexist_job);
 	update_flowtable_offload(p);
 }
 
 int plane_check_host_firewall(const struct plane *p, struct err *e)
 {
-	return coexist_check_rules_inserted(&p->pass, e);
+	return coexist_check_rules_inserted(&p->coexist_job, e);
 }
 
 static void reconcile_timer(struct ev_loop *, ev_timer *timer, int)
@@ -595,32 +597,32 @@ static void on_routing_rule_event(void *ctx)
 
 /* The container whose static entry was deleted, or replaced by one of the VXLAN device. */
 static struct local_endpoint *find_endpoint_with_lost_fdb(const struct plane *p,
-							  const struct neigh_message *said)
+							  const struct neigh_message *msg)
 {
-	struct local_endpoint *l = said->is.kind == ENTRY_FDB && said->place == ENTRY_IN_BRIDGE
-					   ? plane_find_endpoint_by_mac(p, NULL, said->is.mac)
+	struct local_endpoint *l = msg->tuple.kind == ENTRY_FDB && msg->location == ENTRY_IN_BRIDGE
+					   ? plane_find_endpoint_by_mac(p, NULL, msg->tuple.mac)
 					   : NULL;
 
-	return l && (said->gone || said->index == l->net->dev.vxlan) ? l : NULL;
+	return l && (msg->deleted || msg->index == l->net->dev.vxlan) ? l : NULL;
 }
 
-static void on_neigh_event(void *ctx, const struct neigh_message *said)
+static void on_neigh_event(void *ctx, const struct neigh_message *msg)
 {
 	struct plane *p = ctx;
-	struct plane_net *of_index = find_network_by_ifindex(p, said->index);
-	struct local_endpoint *l = find_endpoint_with_lost_fdb(p, said);
+	struct plane_net *of_index = find_network_by_ifindex(p, msg->index);
+	struct local_endpoint *l = find_endpoint_with_lost_fdb(p, msg);
 	bool drift;
 
 	if (l)
 		schedule_bridge_port_check(p, l);
 	if (!of_index)
 		return;
-	drift = said->gone || !said->usable
-			? fdb_state_on_kernel_delete(&of_index->entries, &said->is)
-			: fdb_state_on_kernel_update(&of_index->entries, &said->is);
+	drift = msg->deleted || !msg->usable
+			? fdb_state_on_kernel_delete(&of_index->entries, &msg->tuple)
+			: fdb_state_on_kernel_update(&of_index->entries, &msg->tuple);
 	if (!drift)
 		return;
-	if (said->is.kind == ENTRY_NEIGHBOUR)
+	if (msg->tuple.kind == ENTRY_NEIGHBOUR)
 		p->counters.repaired_neighbours++;
 	else
 		p->counters.repaired_fdb++;
@@ -704,7 +706,7 @@ int plane_start_reconciler(struct plane *p, struct err *e)
 
 	if (r < 0)
 		return r;
-	coexist_iptables_job_init(&p->pass, p->loop, p->nft, &p->counters.failures);
+	coexist_iptables_job_init(&p->coexist_job, p->loop, p->nft, &p->counters.failures);
 	ev_timer_init(&p->reconcile_timer, reconcile_timer, 0., 0.);
 	ev_timer_init(&p->full, on_dataplane_resync_timer, FULL_S, FULL_S);
 	ev_prepare_init(&p->prepare, flush_dataplane_before_poll);
@@ -726,5 +728,5 @@ void plane_stop_reconciler(struct plane *p)
 	ev_idle_stop(p->loop, &p->more);
 	plane_abort_fdb_dump(p, NULL);
 	netlink_monitor_free(p->watch);
-	coexist_iptables_job_stop(&p->pass);
+	coexist_iptables_job_stop(&p->coexist_job);
 }

@@ -418,7 +418,7 @@ int vxlan_filter_remove_network(struct plane *p, struct plane_net *net, struct e
 {
 	const struct nft_value port = make_port_vni_nft_key(net),
 			       bridge = make_bridge_pair_nft_key(net);
-	struct entry *m = NULL;
+	struct fdb_entry *m = NULL;
 	struct nft_batch b;
 	int r;
 
@@ -428,9 +428,9 @@ int vxlan_filter_remove_network(struct plane *p, struct plane_net *net, struct e
 		nft_del_elem(&b, &bridges, &bridge);
 	}
 	while ((m = fdb_state_next_entry(&net->entries, m))) {
-		if (m->is.kind != ENTRY_PEER || !(m->state & ENTRY_PRESENT))
+		if (m->tuple.kind != ENTRY_PEER || !(m->state & ENTRY_PRESENT))
 			continue;
-		vxlan_filter_put_peer_vtep(&b, net, &m->is.ip, false);
+		vxlan_filter_put_peer_vtep(&b, net, &m->tuple.ip, false);
 		m->state &= (uint16_t) ~(ENTRY_PRESENT | ENTRY_IN_SYNC);
 	}
 	r = nft_commit(&b, e);
@@ -451,7 +451,7 @@ struct filter_dump {
 		const struct nft_set *set;
 		struct nft_value key;
 	} * orphans;
-	size_t n, room;
+	size_t n, capacity;
 };
 
 /* Mark the element as present if it belongs to @net. Return: whether it does. */
@@ -488,7 +488,7 @@ static int mark_filter_element_if_stale(const struct nft_elem *elem, void *data)
 	for (struct plane_net *n = look->p->nets; n; n = n->next)
 		if (n->served && match_filter_element_to_network(n, look->set, &elem->key))
 			return 0;
-	look->orphans = array_grow(look->orphans, look->n, &look->room, sizeof(*look->orphans));
+	look->orphans = array_grow(look->orphans, look->n, &look->capacity, sizeof(*look->orphans));
 	look->orphans[look->n++] = (struct filter_orphan){ look->set, elem->key };
 
 	return 0;
@@ -515,9 +515,9 @@ static int dump_vxlan_filter_sets(struct filter_dump *look, struct err *e)
 	return r == -EINTR ? nft_report_busy(e) : r;
 }
 
-static bool peer_is_missing_from_filter(const struct entry *e)
+static bool peer_is_missing_from_filter(const struct fdb_entry *e)
 {
-	return e->is.kind == ENTRY_PEER &&
+	return e->tuple.kind == ENTRY_PEER &&
 	       (e->state & (ENTRY_WANTED | ENTRY_PRESENT)) == ENTRY_WANTED;
 }
 
@@ -530,7 +530,7 @@ static int repair_vxlan_filter_elements(const struct filter_dump *look, uint32_t
 					struct err *e)
 {
 	struct plane *p = look->p;
-	struct entry *m = NULL;
+	struct fdb_entry *m = NULL;
 	struct nft_batch b;
 	int r;
 
@@ -543,7 +543,7 @@ static int repair_vxlan_filter_elements(const struct filter_dump *look, uint32_t
 			continue;
 		while (!n->seen && (m = fdb_state_next_entry(&n->entries, m)))
 			if (peer_is_missing_from_filter(m))
-				vxlan_filter_put_peer_vtep(&b, n, &m->is.ip, true);
+				vxlan_filter_put_peer_vtep(&b, n, &m->tuple.ip, true);
 		if (!n->seen)
 			nft_add_elem(&b, select_port_vni_nft_set(n), &port, NULL, NULL);
 		if (!n->bridge_seen)
@@ -615,7 +615,7 @@ static int ensure_vxlan_filter_chains(struct plane *p, uint32_t *drifted, struct
 
 	if (r != 0)
 		return r < 0 ? r : 0;
-	p->counted.input = p->counted.forward = p->counted.forged = 0;
+	p->last_counts.input = p->last_counts.forward = p->last_counts.spoofed = 0;
 	++*drifted;
 
 	return vxlan_filter_install(p->nft, e);
@@ -623,7 +623,7 @@ static int ensure_vxlan_filter_chains(struct plane *p, uint32_t *drifted, struct
 
 static int repair_vxlan_filter(struct plane *p, struct err *e)
 {
-	static struct log_ratelimit pace;
+	static struct log_ratelimit ratelimit;
 	struct filter_dump look = { .p = p };
 	uint32_t drifted = 0;
 	struct err why;
@@ -632,7 +632,7 @@ static int repair_vxlan_filter(struct plane *p, struct err *e)
 	/* A kernel may have no tables for bridges: containers find other nodes after a while. */
 	if (p->counters.networks > 0 && filter_ensure_arp_guard(p->nft, &why) < 0)
 		log_ratelimited(
-			&pace, LOG_WARNING, LOG_AREA,
+			&ratelimit, LOG_WARNING, LOG_AREA,
 			"cannot install the ARP guard, so containers on other nodes may briefly "
 			"fail to reach this host: %s",
 			why.msg);
@@ -682,14 +682,16 @@ void plane_read_drop_counters(struct plane *p)
 		uint64_t *total, *before;
 		bool bytes;
 	} all[] = {
-		{ &leak_guard_chains[OUT], &p->counters.dropped_out, &p->counted.out },
-		{ &leak_guard_chains[INSIDE], &p->counters.dropped_in, &p->counted.in },
-		{ &leak_guard_chains[THROUGH], &p->counters.relayed, &p->counted.relayed, true },
-		{ &filter_chains[RECEIVED].chain, &p->counters.dropped_input, &p->counted.input },
+		{ &leak_guard_chains[OUT], &p->counters.dropped_out, &p->last_counts.out },
+		{ &leak_guard_chains[INSIDE], &p->counters.dropped_in, &p->last_counts.in },
+		{ &leak_guard_chains[THROUGH], &p->counters.relayed, &p->last_counts.relayed,
+		  true },
+		{ &filter_chains[RECEIVED].chain, &p->counters.dropped_input,
+		  &p->last_counts.input },
 		{ &filter_chains[FORWARDED].chain, &p->counters.dropped_forward,
-		  &p->counted.forward },
+		  &p->last_counts.forward },
 		{ &compat_chains[PREROUTING].chain, &p->counters.dropped_input,
-		  &p->counted.forged },
+		  &p->last_counts.spoofed },
 	};
 	const size_t n = ARRAY_SIZE(all) - (active_ruleset == &compat_ruleset ? 0 : 1);
 	struct nft_count now;

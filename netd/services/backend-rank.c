@@ -2,40 +2,40 @@
 /* backend-rank - see backend-rank.h */
 #include "netd/services/backend-rank.h"
 
-void backend_rank_compute(const struct rank_task *t, struct balance_task *ret)
+void backend_rank_compute(const struct rank_task *t, struct lb_task *ret)
 {
 	const bool none = t->starting || t->dead;
 
-	ret->rank = none ? BALANCE_RANK_NONE
-			 : (uint8_t)(4 * t->failing + 2 * t->doubted + t->draining);
+	ret->rank = none ? LB_RANK_NONE : (uint8_t)(4 * t->failing + 2 * t->suspect + t->draining);
 	if (none || t->failing)
-		ret->keeps = BALANCE_KEEPS_TCP;
+		ret->keeps = LB_KEEPS_TCP;
 	else
-		ret->keeps = t->doubted ? BALANCE_KEEPS_ANSWERED : BALANCE_KEEPS_ALL;
+		ret->keeps = t->suspect ? LB_KEEPS_ANSWERED : LB_KEEPS_ALL;
 }
 
 /* ---- hold-down of suspect nodes -------------------------------------------- */
 
-bool holddown_set_node_suspected(struct holddown *d, bool suspected)
+bool holddown_set_node_suspected(struct holddown *holddown, bool suspected)
 {
-	const bool back = d->excluded && !suspected;
+	const bool back = holddown->excluded && !suspected;
 
-	d->suspected = suspected;
-	d->excluded = d->excluded && suspected;
-	if (back && d->false_alarms < HOLDDOWN_MAX_DOUBLINGS)
-		d->false_alarms++;
+	holddown->suspected = suspected;
+	holddown->excluded = holddown->excluded && suspected;
+	if (back && holddown->false_alarms < HOLDDOWN_MAX_DOUBLINGS)
+		holddown->false_alarms++;
 
 	return back;
 }
 
-uint32_t holddown_delay_ms(const struct holddown *d)
+uint32_t holddown_delay_ms(const struct holddown *holddown)
 {
-	return d->suspected ? HOLDDOWN_FIRST_MS << d->false_alarms : HOLDDOWN_RESET_MS;
+	return holddown->suspected ? HOLDDOWN_FIRST_MS << holddown->false_alarms
+				   : HOLDDOWN_RESET_MS;
 }
 
-bool holddown_expire(struct holddown *d)
+bool holddown_expire(struct holddown *holddown)
 {
-	d->excluded = d->suspected;
+	holddown->excluded = holddown->suspected;
 
-	return d->excluded;
+	return holddown->excluded;
 }

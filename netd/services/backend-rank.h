@@ -22,11 +22,11 @@
 struct rank_task {
 	bool starting, failing; /* health check state; neither: healthy, or unchecked */
 	bool draining;
-	bool doubted, dead; /* state of its node */
+	bool suspect, dead; /* state of its node */
 };
 
 /* Set the task's rank, and which of its existing connections it keeps. */
-void backend_rank_compute(const struct rank_task *t, struct balance_task *ret);
+void backend_rank_compute(const struct rank_task *t, struct lb_task *ret);
 
 /*
  * ---- hold-down of suspect nodes ----
@@ -56,17 +56,17 @@ struct holddown {
 /**
  * holddown_set_node_suspected() - record that the node is suspected, or has refuted the suspicion
  *
- * Return: whether @d->excluded has changed.
+ * Return: whether @holddown->excluded has changed.
  */
-bool holddown_set_node_suspected(struct holddown *d, bool suspected);
+bool holddown_set_node_suspected(struct holddown *holddown, bool suspected);
 
 /* The delay from a state change until holddown_expire() must be called. */
-uint32_t holddown_delay_ms(const struct holddown *d);
+uint32_t holddown_delay_ms(const struct holddown *holddown);
 
 /*
- * Handle the timer's expiry.  Return: whether @d->excluded has changed; if not, the caller frees
- * @d.
+ * Handle the timer's expiry.  Return: whether @holddown->excluded has changed; if not, the caller frees
+ * @holddown.
  */
-bool holddown_expire(struct holddown *d);
+bool holddown_expire(struct holddown *holddown);
 
 #endif

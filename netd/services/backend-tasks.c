@@ -52,7 +52,7 @@ static struct task *next_task_of_endpoint(const struct endpoint_row *r, struct h
 
 		if (t->key_len != r->key_len || memcmp(t->key, r->key, r->key_len) != 0 ||
 		    !node_id_equal(&t->node, r->node) ||
-		    !network_id_equal(&t->of->def.network, r->network))
+		    !network_id_equal(&t->service->def.network, r->network))
 			continue;
 		*at = n;
 		return t;
@@ -64,7 +64,7 @@ static struct task *next_task_of_endpoint(const struct endpoint_row *r, struct h
 
 static void remove_service_task(struct task *t)
 {
-	struct service *s = t->of;
+	struct service *s = t->service;
 
 	*t->at = t->next;
 	if (t->next)
@@ -81,7 +81,7 @@ static void remove_service_task(struct task *t)
 /* Copy the fields that the load balancer needs, and mark the service dirty if they have changed. */
 static void update_task_from_endpoint(struct task *t, const struct endpoint_info *text)
 {
-	const enum endpoint_health health = endpoint_health(text, t->of->name);
+	const enum endpoint_health health = endpoint_health(text, t->service->name);
 	struct ip_addr ips[NETWORK_DEF_SUBNETS] = { { 0 } };
 
 	for (size_t i = 0; i < text->n_ips; i++)
@@ -92,12 +92,12 @@ static void update_task_from_endpoint(struct task *t, const struct endpoint_info
 	/* A restarted task gets a new start period: programming the service starts its checks. */
 	if (t->draining && !text->draining && health == ENDPOINT_STARTING)
 		health_stop_task_checks(t);
-	t->of->svcs->n_unhealthy += health == ENDPOINT_UNHEALTHY;
-	t->of->svcs->n_unhealthy -= t->health == ENDPOINT_UNHEALTHY;
+	t->service->svcs->n_unhealthy += health == ENDPOINT_UNHEALTHY;
+	t->service->svcs->n_unhealthy -= t->health == ENDPOINT_UNHEALTHY;
 	t->health = health;
 	memcpy(t->ips, ips, sizeof(ips));
 	t->draining = text->draining;
-	service_mark_dirty(t->of);
+	service_mark_dirty(t->service);
 }
 
 /* Create or update the service's task for this row. */
@@ -107,11 +107,11 @@ static void upsert_service_task(struct service *s, const struct endpoint_row *r)
 	struct task *t;
 
 	while ((t = next_task_of_endpoint(r, &at)))
-		if (t->of == s)
+		if (t->service == s)
 			break;
 	if (!t) {
 		t = xcalloc(1, sizeof(*t));
-		t->of = s;
+		t->service = s;
 		t->node = *r->node;
 		t->key_len = (uint8_t)r->key_len;
 		memcpy(t->key, r->key, r->key_len);
@@ -143,7 +143,7 @@ void tasks_update_from_endpoint(struct services *svcs, const struct network_id *
 		struct task *was = t;
 
 		t = next_task_of_endpoint(&r, &at);
-		if (!text || !endpoint_has_name(text, was->of->name))
+		if (!text || !endpoint_has_name(text, was->service->name))
 			remove_service_task(was);
 	}
 	for (size_t i = 0; text && i < text->n_names; i++) {
@@ -236,12 +236,12 @@ static enum member_state get_member_state(const struct services *svcs, const str
 
 bool task_node_is_live(const struct task *t)
 {
-	return get_member_state(t->of->svcs, &t->node) <= MEMBER_SUSPECT;
+	return get_member_state(t->service->svcs, &t->node) <= MEMBER_SUSPECT;
 }
 
 bool task_is_healthy(const struct task *t)
 {
-	return service_get_check(&t->of->settings) == SERVICE_CHECK_NONE ||
+	return service_get_check(&t->service->settings) == SERVICE_CHECK_NONE ||
 	       t->health == ENDPOINT_UNCHECKED || t->health == ENDPOINT_HEALTHY;
 }
 
@@ -262,7 +262,7 @@ const struct task **tasks_of_service_sorted(const struct service *s, size_t *ret
 	size_t n = 0;
 
 	for (const struct task *t = s->tasks; t; t = t->next)
-		if (get_member_state(t->of->svcs, &t->node) != MEMBER_LEFT)
+		if (get_member_state(t->service->svcs, &t->node) != MEMBER_LEFT)
 			all[n++] = t;
 	qsort(all, n, sizeof(struct task *), compare_service_tasks);
 	*ret_n = n;
@@ -275,7 +275,7 @@ const struct task **tasks_of_service_sorted(const struct service *s, size_t *ret
 struct suspect_node {
 	struct hash_node by_node; /* in services.holddowns */
 	struct node_id node;
-	struct holddown is;
+	struct holddown holddown;
 	struct services *svcs;
 	ev_timer timer;
 };
@@ -296,50 +296,51 @@ static struct suspect_node *find_suspect_node(const struct services *svcs,
 	return n ? HASH_ENTRY(struct suspect_node, by_node, n) : NULL;
 }
 
-static void free_suspect_node(struct suspect_node *d)
+static void free_suspect_node(struct suspect_node *suspect)
 {
-	ev_timer_stop(d->svcs->d->loop, &d->timer);
-	hash_table_remove(&d->svcs->holddowns, &d->by_node);
-	free(d);
+	ev_timer_stop(suspect->svcs->d->loop, &suspect->timer);
+	hash_table_remove(&suspect->svcs->holddowns, &suspect->by_node);
+	free(suspect);
 }
 
 static void on_holddown_timer(struct ev_loop *, ev_timer *timer, int)
 {
-	struct suspect_node *d = timer->data;
-	const struct member *m = cluster_find_member(d->svcs->c, &d->node);
+	struct suspect_node *suspect = timer->data;
+	const struct member *m = cluster_find_member(suspect->svcs->c, &suspect->node);
 
-	if (!holddown_expire(&d->is)) {
-		free_suspect_node(d);
+	if (!holddown_expire(&suspect->holddown)) {
+		free_suspect_node(suspect);
 		return;
 	}
 	if (m)
 		log_info("tasks on node %s get no new connections until it responds",
 			 m->profile->name);
-	tasks_mark_node_services_dirty(d->svcs, &d->node);
+	tasks_mark_node_services_dirty(suspect->svcs, &suspect->node);
 }
 
 bool holddowns_update_node(struct services *svcs, const struct node_id *node)
 {
 	const int state = get_member_state(svcs, node);
-	struct suspect_node *d = find_suspect_node(svcs, node);
+	struct suspect_node *suspect = find_suspect_node(svcs, node);
 	bool changed;
 
-	if (d && state > MEMBER_SUSPECT) {
-		free_suspect_node(d);
+	if (suspect && state > MEMBER_SUSPECT) {
+		free_suspect_node(suspect);
 		return true;
 	}
-	if (!d && state == MEMBER_SUSPECT) {
-		d = xcalloc(1, sizeof(*d));
-		d->node = *node;
-		d->svcs = svcs;
-		ev_timer_init(&d->timer, on_holddown_timer, 0., 0.);
-		d->timer.data = d;
-		hash_table_add(&svcs->holddowns, &d->by_node, hash_node_id(node));
+	if (!suspect && state == MEMBER_SUSPECT) {
+		suspect = xcalloc(1, sizeof(*suspect));
+		suspect->node = *node;
+		suspect->svcs = svcs;
+		ev_timer_init(&suspect->timer, on_holddown_timer, 0., 0.);
+		suspect->timer.data = suspect;
+		hash_table_add(&svcs->holddowns, &suspect->by_node, hash_node_id(node));
 	}
-	if (!d || d->is.suspected == (state == MEMBER_SUSPECT))
+	if (!suspect || suspect->holddown.suspected == (state == MEMBER_SUSPECT))
 		return false;
-	changed = holddown_set_node_suspected(&d->is, state == MEMBER_SUSPECT);
-	timer_restart(svcs->d->loop, &d->timer, holddown_delay_ms(&d->is) / 1000.);
+	changed = holddown_set_node_suspected(&suspect->holddown, state == MEMBER_SUSPECT);
+	timer_restart(svcs->d->loop, &suspect->timer,
+		      holddown_delay_ms(&suspect->holddown) / 1000.);
 
 	return changed;
 }
@@ -347,9 +348,9 @@ bool holddowns_update_node(struct services *svcs, const struct node_id *node)
 /* Whether a suspect node's tasks are excluded from new connections. */
 static bool is_node_held_down(const struct services *svcs, const struct node_id *node)
 {
-	const struct suspect_node *d = find_suspect_node(svcs, node);
+	const struct suspect_node *suspect = find_suspect_node(svcs, node);
 
-	return d && d->is.excluded;
+	return suspect && suspect->holddown.excluded;
 }
 
 void holddowns_clear(struct services *svcs)
@@ -371,29 +372,29 @@ static void set_network_subscription(struct service *s, bool needed)
 {
 	struct err e = { 0 };
 
-	if (s->visits == needed)
+	if (s->subscribed == needed)
 		return;
-	s->visits = needed;
+	s->subscribed = needed;
 	if (!needed) {
 		networks_unsubscribe_from_gossip(s->svcs->nets, &s->def.network);
 	} else if (networks_subscribe_to_gossip(s->svcs->nets, &s->def.network, &e) < 0) {
-		s->visits = false;
+		s->subscribed = false;
 		log_warning("service %s: cannot publish its ports on this node: %s", s->name,
 			    e.msg);
 	}
 }
 
-static struct balance_task make_ranked_backend(const struct task *t)
+static struct lb_task make_ranked_backend(const struct task *t)
 {
-	const struct cluster *c = t->of->svcs->c;
+	const struct cluster *c = t->service->svcs->c;
 	const struct rank_task rank = {
 		.starting = !task_is_healthy(t) && t->health != ENDPOINT_UNHEALTHY,
 		.failing = !task_is_healthy(t) && t->health == ENDPOINT_UNHEALTHY,
 		.draining = t->draining,
-		.doubted = is_node_held_down(t->of->svcs, &t->node),
+		.suspect = is_node_held_down(t->service->svcs, &t->node),
 		.dead = !task_node_is_live(t),
 	};
-	struct balance_task ret = { .node = t->node };
+	struct lb_task ret = { .node = t->node };
 
 	backend_rank_compute(&rank, &ret);
 	memcpy(ret.ips, t->ips, sizeof(ret.ips));
@@ -411,16 +412,16 @@ static int send_service_to_load_balancer(struct service *s,
 					 const struct networks_local_state *place, struct err *e)
 {
 	AUTO_FREE const struct task **sorted = NULL;
-	AUTO_FREE struct balance_task *tasks = NULL;
-	struct balance_port ports[SERVICE_PORTS];
-	struct balance_service to = { .id = s->id,
-				      .name = s->name,
-				      .network = s->def.network,
-				      .internal = place->internal,
-				      .clients = place->clients,
-				      .affinity = s->settings.affinity,
-				      .prefer_local = s->settings.prefer_local,
-				      .ports = ports };
+	AUTO_FREE struct lb_task *tasks = NULL;
+	struct lb_port ports[SERVICE_PORTS];
+	struct lb_service to = { .id = s->id,
+				 .name = s->name,
+				 .network = s->def.network,
+				 .internal = place->internal,
+				 .clients = place->clients,
+				 .affinity = s->settings.affinity,
+				 .prefer_local = s->settings.prefer_local,
+				 .ports = ports };
 
 	sorted = tasks_of_service_sorted(s, &to.n_tasks);
 	tasks = xcalloc(to.n_tasks, sizeof(*tasks));
@@ -431,9 +432,8 @@ static int send_service_to_load_balancer(struct service *s,
 		const struct service_port *p = &s->settings.ports[i];
 
 		if (service_find_by_published_port(s->svcs, p->proto, p->published) == s)
-			ports[to.n_ports++] = (struct balance_port){ p->published, p->target,
-								     p->proto, p->host_mode,
-								     p->at };
+			ports[to.n_ports++] = (struct lb_port){ p->published, p->target, p->proto,
+								p->host_mode, p->at };
 	}
 	memcpy(to.bridge, place->bridge, sizeof(to.bridge));
 	memcpy(to.own, place->own, sizeof(to.own));
@@ -463,7 +463,7 @@ static bool sync_service_to_load_balancer(struct service *s)
 	for (size_t i = 0; there && i < s->settings.n_ports; i++)
 		everywhere |= !s->settings.ports[i].host_mode;
 	set_network_subscription(s, everywhere);
-	if (!s->visits && !*place.bridge) {
+	if (!s->subscribed && !*place.bridge) {
 		service_remove_from_lb(s);
 		return true;
 	}
@@ -504,10 +504,10 @@ void services_flush_dirty_to_lb(struct services *svcs)
 		return;
 	svcs->complete = true;
 	for (size_t i = 0; i < svcs->n_earlier; i++)
-		if (!service_find_by_id(svcs, &svcs->earlier[i]))
-			lb_remove_service(svcs->to, &svcs->earlier[i]);
-	free(svcs->earlier);
-	svcs->earlier = NULL;
+		if (!service_find_by_id(svcs, &svcs->stale[i]))
+			lb_remove_service(svcs->to, &svcs->stale[i]);
+	free(svcs->stale);
+	svcs->stale = NULL;
 	svcs->n_earlier = 0;
 	lb_end_startup_resync(svcs->to);
 }

@@ -84,21 +84,21 @@ int service_assign_ports(const struct services *svcs, const struct service *own,
 /*
  * Apply a change.  Its settings stay if it is removed, as its successor may not have arrived yet.
  */
-static void apply_service_edit(struct services *svcs, const struct definition *of)
+static void apply_service_edit(struct services *svcs, const struct definition *def)
 {
 	struct service_settings before;
 	struct service_change c;
 	struct service *s;
 	struct err e = { 0 };
 
-	if (service_edit_parse(of, &c, &e) < 0) {
+	if (service_edit_parse(def, &c, &e) < 0) {
 		log_warning("ignoring an invalid service change: %s", e.msg);
 		return;
 	}
 	s = service_find_by_id(svcs, &c.service);
 	svcs->has_orphans |= !s;
-	if (s && change_history_is_superseded_by(&s->history, of, c.revision)) {
-		if (!change_history_advance(&s->history, of, c.revision, local_node_id(s),
+	if (s && change_history_is_superseded_by(&s->history, def, c.revision)) {
+		if (!change_history_advance(&s->history, def, c.revision, local_node_id(s),
 					    service_settings_json(&s->settings)))
 			log_warning("service %s was changed on two nodes at the same moment, and "
 				    "this node's change is lost: repeat it",
@@ -115,7 +115,7 @@ static void apply_service_edit(struct services *svcs, const struct definition *o
 		networks_mark_dns_names_dirty(svcs->nets, &s->def.network);
 		service_claim_ports(s, s->settings.n_ports);
 	} else if (s) {
-		change_history_reject(&s->history, of, c.revision,
+		change_history_reject(&s->history, def, c.revision,
 				      service_settings_json(&c.settings));
 	}
 	svcs->unsettled |= s && s->history.lost;
@@ -133,17 +133,17 @@ static int publish_service_edit(struct service *s, const struct service_settings
 	const struct definition_id before = s->history.change;
 	AUTO_FREE char *body = NULL;
 	struct definition_id id;
-	struct definition of;
-	bool found = definitions_find_by_id(defs, s->history.revision > 1 ? &before : &s->id, &of);
+	struct definition def;
+	bool found = definitions_find_by_id(defs, s->history.revision > 1 ? &before : &s->id, &def);
 	int r;
 
-	body = service_edit_serialize(&c, local_node_id(s), found ? &of : NULL);
+	body = service_edit_serialize(&c, local_node_id(s), found ? &def : NULL);
 	r = definitions_add(defs, DEFINITION_SERVICE_CHANGE, NULL, (const uint8_t *)body,
 			    strlen(body), &id, cluster_now_ms(s->svcs->c), e);
 	if (r < 0)
 		return r;
-	if (definitions_find_by_id(defs, &id, &of))
-		services_on_definition_added(s->svcs, &of);
+	if (definitions_find_by_id(defs, &id, &def))
+		services_on_definition_added(s->svcs, &def);
 	/* If this fails, the previous change stays stored until the service is removed. */
 	if (c.revision > 2)
 		(void)definitions_remove(defs, &before, cluster_now_ms(s->svcs->c), NULL);
@@ -244,23 +244,23 @@ void services_resolve_conflicts(struct services *svcs)
 static void apply_all_service_edits(struct services *svcs)
 {
 	const struct definitions *all = cluster_definitions(svcs->c);
-	struct definition of;
+	struct definition def;
 
-	for (uint32_t at = 0; definitions_next_of_kind(all, DEFINITION_SERVICE_CHANGE, &at, &of);)
-		apply_service_edit(svcs, &of);
+	for (uint32_t at = 0; definitions_next_of_kind(all, DEFINITION_SERVICE_CHANGE, &at, &def);)
+		apply_service_edit(svcs, &def);
 }
 
-static void add_service_from_definition(struct services *svcs, const struct definition *of)
+static void add_service_from_definition(struct services *svcs, const struct definition *def)
 {
 	struct service *s;
 	struct err e = { 0 };
 
-	if (service_find_by_id(svcs, &of->id)) {
-		services_on_name_conflict(svcs, of);
+	if (service_find_by_id(svcs, &def->id)) {
+		services_on_name_conflict(svcs, def);
 		return;
 	}
 	s = xcalloc(1, sizeof(*s));
-	if (service_def_parse(of, &s->def, &e) < 0) {
+	if (service_def_parse(def, &s->def, &e) < 0) {
 		free(s);
 		log_warning("ignoring an invalid service definition: %s", e.msg);
 		return;
@@ -268,11 +268,11 @@ static void add_service_from_definition(struct services *svcs, const struct defi
 	s->settings = s->def.settings;
 	s->def.settings = (struct service_settings){ .health = s->settings.health };
 	s->svcs = svcs;
-	s->id = of->id;
-	memcpy(s->name, of->name, sizeof(s->name));
-	s->created = of->created;
-	s->wins = of->wins;
-	change_history_init(&s->history, of);
+	s->id = def->id;
+	memcpy(s->name, def->name, sizeof(s->name));
+	s->created = def->created;
+	s->wins = def->wins;
+	change_history_init(&s->history, def);
 	s->reload = true;
 	s->next = svcs->services;
 	s->at = &svcs->services;
@@ -311,18 +311,18 @@ static void free_service(struct service *s)
 	free(s);
 }
 
-void services_on_definition_added(struct services *svcs, const struct definition *of)
+void services_on_definition_added(struct services *svcs, const struct definition *def)
 {
-	if (of->kind == DEFINITION_SERVICE)
-		add_service_from_definition(svcs, of);
-	else if (of->kind == DEFINITION_SERVICE_CHANGE)
-		apply_service_edit(svcs, of);
+	if (def->kind == DEFINITION_SERVICE)
+		add_service_from_definition(svcs, def);
+	else if (def->kind == DEFINITION_SERVICE_CHANGE)
+		apply_service_edit(svcs, def);
 }
 
-void services_on_definition_removed(struct services *svcs, const struct definition *of)
+void services_on_definition_removed(struct services *svcs, const struct definition *def)
 {
-	struct service *s = of->kind == DEFINITION_SERVICE ? service_find_by_id(svcs, &of->id)
-							   : NULL;
+	struct service *s = def->kind == DEFINITION_SERVICE ? service_find_by_id(svcs, &def->id)
+							    : NULL;
 	struct network_id network;
 
 	if (!s)
@@ -336,28 +336,28 @@ void services_on_definition_removed(struct services *svcs, const struct definiti
 	networks_mark_dns_names_dirty(svcs->nets, &network);
 }
 
-void services_on_name_conflict(struct services *svcs, const struct definition *of)
+void services_on_name_conflict(struct services *svcs, const struct definition *def)
 {
-	struct service *s = of->kind == DEFINITION_SERVICE ? service_find_by_id(svcs, &of->id)
-							   : NULL;
+	struct service *s = def->kind == DEFINITION_SERVICE ? service_find_by_id(svcs, &def->id)
+							    : NULL;
 	char id[DEFINITION_ID_TEXT];
 
-	if (!s || s->wins == of->wins)
+	if (!s || s->wins == def->wins)
 		return;
-	if (!of->wins)
+	if (!def->wins)
 		log_warning("service %s (%.12s) has lost its name to an older service", s->name,
 			    service_id_str(&s->id, id));
-	s->wins = of->wins;
+	s->wins = def->wins;
 	service_mark_dirty(s);
 }
 
 void services_load_definitions(struct services *svcs)
 {
-	struct definition of;
+	struct definition def;
 
 	for (uint32_t at = 0;
-	     definitions_next_of_kind(cluster_definitions(svcs->c), DEFINITION_SERVICE, &at, &of);)
-		add_service_from_definition(svcs, &of);
+	     definitions_next_of_kind(cluster_definitions(svcs->c), DEFINITION_SERVICE, &at, &def);)
+		add_service_from_definition(svcs, &def);
 	apply_all_service_edits(svcs);
 }
 

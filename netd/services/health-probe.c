@@ -32,110 +32,110 @@ int health_probe_parse_http_status(const char *text, size_t len)
 
 /* ---- completion ------------------------------------------------------------ */
 
-void health_probe_cancel(struct health_probe *c)
+void health_probe_cancel(struct health_probe *probe)
 {
-	ev_io_stop(c->loop, &c->io);
-	ev_timer_stop(c->loop, &c->timer);
-	close(c->fd);
+	ev_io_stop(probe->loop, &probe->io);
+	ev_timer_stop(probe->loop, &probe->timer);
+	close(probe->fd);
 }
 
-static void finish_health_probe(struct health_probe *c, const char *why)
+static void finish_health_probe(struct health_probe *probe, const char *why)
 {
-	health_probe_cancel(c);
-	c->done(c, why);
+	health_probe_cancel(probe);
+	probe->done(probe, why);
 }
 
-static void finish_probe_with_http_status(struct health_probe *c)
+static void finish_probe_with_http_status(struct health_probe *probe)
 {
 	char why[32];
 
-	snprintf(why, sizeof(why), "HTTP status %d", c->status);
-	finish_health_probe(c, c->status >= 200 && c->status <= 399 ? NULL : why);
+	snprintf(why, sizeof(why), "HTTP status %d", probe->status);
+	finish_health_probe(probe, probe->status >= 200 && probe->status <= 399 ? NULL : why);
 }
 
 static void on_health_probe_timeout(struct ev_loop *, ev_timer *t, int)
 {
-	struct health_probe *c = t->data;
+	struct health_probe *probe = t->data;
 
-	if (c->status > 0)
-		finish_probe_with_http_status(c);
+	if (probe->status > 0)
+		finish_probe_with_http_status(probe);
 	else
-		finish_health_probe(c, "the check timed out");
+		finish_health_probe(probe, "the check timed out");
 }
 
 /* ---- HTTP ------------------------------------------------------------------ */
 
-static void send_http_request(struct health_probe *c)
+static void send_http_request(struct health_probe *probe)
 {
 	char text[SERVICE_HEALTH_PATH + SERVICE_HEALTH_HOST + 128], ip[IP_STRLEN];
-	bool v6 = c->ip.family == AF_INET6;
+	bool v6 = probe->ip.family == AF_INET6;
 	int len = snprintf(text, sizeof(text),
 			   "GET %s HTTP/1.1\r\nHost: %s%s%s\r\nUser-Agent: heddle-health\r\n"
 			   "Accept: */*\r\nConnection: close\r\n\r\n",
-			   c->how->path, v6 && !*c->how->host ? "[" : "",
-			   *c->how->host ? c->how->host : ip_str(&c->ip, ip),
-			   v6 && !*c->how->host ? "]" : "");
+			   probe->config->path, v6 && !*probe->config->host ? "[" : "",
+			   *probe->config->host ? probe->config->host : ip_str(&probe->ip, ip),
+			   v6 && !*probe->config->host ? "]" : "");
 
 	/* The send buffer is empty, so the whole request fits. */
-	if (send(c->fd, text, (size_t)len, MSG_NOSIGNAL) != len) {
-		finish_health_probe(c, "cannot send the HTTP request");
+	if (send(probe->fd, text, (size_t)len, MSG_NOSIGNAL) != len) {
+		finish_health_probe(probe, "cannot send the HTTP request");
 		return;
 	}
-	ev_io_stop(c->loop, &c->io);
-	ev_io_set(&c->io, c->fd, EV_READ);
-	ev_io_start(c->loop, &c->io);
+	ev_io_stop(probe->loop, &probe->io);
+	ev_io_set(&probe->io, probe->fd, EV_READ);
+	ev_io_start(probe->loop, &probe->io);
 }
 
-static void read_http_response(struct health_probe *c)
+static void read_http_response(struct health_probe *probe)
 {
 	char text[4096];
-	ssize_t n = recv(c->fd, text, sizeof(text), 0);
-	size_t len = n > 0 ? (size_t)n : 0, room = sizeof(c->answer) - c->len;
+	ssize_t n = recv(probe->fd, text, sizeof(text), 0);
+	size_t len = n > 0 ? (size_t)n : 0, space_left = sizeof(probe->response) - probe->len;
 
 	if (n < 0 && (errno == EAGAIN || errno == EINTR))
 		return;
-	if (len > 0 && c->status <= 0) {
-		room = len < room ? len : room;
-		memcpy(c->answer + c->len, text, room);
-		c->len += room;
-		c->status = health_probe_parse_http_status(c->answer, c->len);
+	if (len > 0 && probe->status <= 0) {
+		space_left = len < space_left ? len : space_left;
+		memcpy(probe->response + probe->len, text, space_left);
+		probe->len += space_left;
+		probe->status = health_probe_parse_http_status(probe->response, probe->len);
 	}
-	if (c->status == -EBADMSG) {
-		finish_health_probe(c, "the response is not HTTP");
+	if (probe->status == -EBADMSG) {
+		finish_health_probe(probe, "the response is not HTTP");
 		return;
 	}
-	c->rest += len;
-	if (len > 0 && c->rest < HEALTH_PROBE_READ_MAX)
+	probe->bytes_read += len;
+	if (len > 0 && probe->bytes_read < HEALTH_PROBE_READ_MAX)
 		return;
-	if (c->status > 0)
-		finish_probe_with_http_status(c);
+	if (probe->status > 0)
+		finish_probe_with_http_status(probe);
 	else
-		finish_health_probe(c, "connection closed without a response");
+		finish_health_probe(probe, "connection closed without a response");
 }
 
 /* ---- the connection ------------------------------------------------------------------ */
 
 static void on_health_probe_io(struct ev_loop *, ev_io *io, int events)
 {
-	struct health_probe *c = io->data;
+	struct health_probe *probe = io->data;
 	socklen_t len = sizeof(int);
 	int error = 0;
 
 	if (events & EV_READ) {
-		read_http_response(c);
+		read_http_response(probe);
 		return;
 	}
-	if (getsockopt(c->fd, SOL_SOCKET, SO_ERROR, &error, &len) < 0)
+	if (getsockopt(probe->fd, SOL_SOCKET, SO_ERROR, &error, &len) < 0)
 		error = errno;
 	if (error)
-		finish_health_probe(c, strerror(error));
-	else if (c->how->type == SERVICE_HEALTH_HTTP)
-		send_http_request(c);
+		finish_health_probe(probe, strerror(error));
+	else if (probe->config->type == SERVICE_HEALTH_HTTP)
+		send_http_request(probe);
 	else
-		finish_health_probe(c, NULL);
+		finish_health_probe(probe, NULL);
 }
 
-int health_probe_start(struct health_probe *c, struct ev_loop *loop,
+int health_probe_start(struct health_probe *probe, struct ev_loop *loop,
 		       const struct service_health *how, const struct ip_addr *ip,
 		       const char *device)
 {
@@ -146,18 +146,20 @@ int health_probe_start(struct health_probe *c, struct ev_loop *loop,
 
 	if (fd < 0)
 		return -errno;
-	*c = (struct health_probe){ .done = c->done, .loop = loop, .how = how, .ip = *ip };
+	*probe = (struct health_probe){
+		.done = probe->done, .loop = loop, .config = how, .ip = *ip
+	};
 	/* Without the privilege to bind to a device, the routing table decides. */
 	(void)setsockopt(fd, SOL_SOCKET, SO_BINDTODEVICE, device, (socklen_t)strlen(device));
 	if (connect(fd, (struct sockaddr *)&to, node_addr_to_sockaddr(&at, &to)) < 0 &&
 	    errno != EINPROGRESS)
 		return -errno;
-	c->fd = MOVE_FD(fd);
-	ev_io_init(&c->io, on_health_probe_io, c->fd, EV_WRITE);
-	ev_timer_init(&c->timer, on_health_probe_timeout, how->timeout / 1000., 0.);
-	c->io.data = c->timer.data = c;
-	ev_io_start(loop, &c->io);
-	ev_timer_start(loop, &c->timer);
+	probe->fd = MOVE_FD(fd);
+	ev_io_init(&probe->io, on_health_probe_io, probe->fd, EV_WRITE);
+	ev_timer_init(&probe->timer, on_health_probe_timeout, how->timeout / 1000., 0.);
+	probe->io.data = probe->timer.data = probe;
+	ev_io_start(loop, &probe->io);
+	ev_timer_start(loop, &probe->timer);
 
 	return 0;
 }

@@ -20,34 +20,34 @@
 
 struct health_probe {
 	/* Set by the caller.  @why: NULL on success; else the reason of the failure, borrowed */
-	void (*done)(struct health_probe *c, const char *why);
+	void (*done)(struct health_probe *probe, const char *why);
 
 	/* Private. */
 	struct ev_loop *loop;
 	ev_io io;
 	ev_timer timer;
 	int fd;
-	const struct service_health *how; /* borrowed until done() */
+	const struct service_health *config; /* borrowed until done() */
 	struct ip_addr ip;
-	char answer[16]; /* start of the status line */
-	size_t len, rest;
+	char response[16]; /* start of the status line */
+	size_t len, bytes_read;
 	int status; /* 0: not known yet */
 };
 
 /**
  * health_probe_start() - start a probe
- * @c: the caller's storage, with done() set
+ * @probe: the caller's storage, with done() set
  * @device: the network's bridge, as another network may use the same addresses
  *
  * Return: 0, and done() is called exactly once, after this returns; or a negative errno, and done()
  * is not called.
  */
-int health_probe_start(struct health_probe *c, struct ev_loop *loop,
+int health_probe_start(struct health_probe *probe, struct ev_loop *loop,
 		       const struct service_health *how, const struct ip_addr *ip,
 		       const char *device);
 
 /* Abort a running probe without calling done(). */
-void health_probe_cancel(struct health_probe *c);
+void health_probe_cancel(struct health_probe *probe);
 
 /**
  * health_probe_parse_http_status() - parse the status code from the start of a response, "HTTP/1.1 200 OK"

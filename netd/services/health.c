@@ -23,14 +23,14 @@ struct health {
 	struct health_probe check;
 	struct task *t;
 	ev_timer timer; /* until the next check */
-	struct service_health_history past;
+	struct service_health_history history;
 	struct health *next; /* in the probe queue */
 	bool is_queued, is_running;
 };
 
 static const struct service_health *get_health_check_settings(const struct health *h)
 {
-	return &h->t->of->settings.health;
+	return &h->t->service->settings.health;
 }
 
 /* ---- health state ---------------------------------------------------------- */
@@ -43,8 +43,9 @@ static const char *const health_names[] = {
 
 const char *task_health_status_name(const struct task *t)
 {
-	return service_get_check(&t->of->settings) != SERVICE_CHECK_NONE ? health_names[t->health]
-									 : NULL;
+	return service_get_check(&t->service->settings) != SERVICE_CHECK_NONE
+		       ? health_names[t->health]
+		       : NULL;
 }
 
 /* Gossip a task's health if it has changed.  @why: the reason of a failed check, or NULL */
@@ -56,13 +57,14 @@ static void publish_task_health(struct task *t, enum endpoint_health health, con
 	if (t->health == health)
 		return;
 	if (health == ENDPOINT_UNHEALTHY)
-		log_warning("service %s: task %s is unhealthy: %s", t->of->name,
+		log_warning("service %s: task %s is unhealthy: %s", t->service->name,
 			    ip_str(&t->ips[!ip_is_set(&t->ips[0])], ip), why);
 	else if (t->health == ENDPOINT_UNHEALTHY && health == ENDPOINT_HEALTHY)
-		log_info("service %s: task %s is healthy again", t->of->name,
+		log_info("service %s: task %s is healthy again", t->service->name,
 			 ip_str(&t->ips[!ip_is_set(&t->ips[0])], ip));
-	if (networks_set_endpoint_health(t->of->svcs->nets, t->key, t->of->name, health, &e) < 0)
-		log_warning("service %s: %s", t->of->name, e.msg);
+	if (networks_set_endpoint_health(t->service->svcs->nets, t->key, t->service->name, health,
+					 &e) < 0)
+		log_warning("service %s: %s", t->service->name, e.msg);
 }
 
 /*
@@ -74,7 +76,7 @@ static void set_initial_task_health(struct task *t)
 {
 	if (t->health == ENDPOINT_UNCHECKED)
 		publish_task_health(t,
-				    t->of->history.revision == 1 && t->of->svcs->complete
+				    t->service->history.revision == 1 && t->service->svcs->complete
 					    ? ENDPOINT_STARTING
 					    : ENDPOINT_HEALTHY,
 				    NULL);
@@ -84,21 +86,21 @@ static void set_initial_task_health(struct task *t)
 
 static void schedule_next_health_check(struct health *h)
 {
-	const uint32_t ms = service_health_next_check_delay(get_health_check_settings(h), &h->past,
-							    h->t->health, clock_ms());
+	const uint32_t ms = service_health_next_check_delay(get_health_check_settings(h),
+							    &h->history, h->t->health, clock_ms());
 
 	ev_timer_set(&h->timer, ms / 1000., 0.);
-	ev_timer_start(h->t->of->svcs->d->loop, &h->timer);
+	ev_timer_start(h->t->service->svcs->d->loop, &h->timer);
 }
 
 static void record_health_probe_result(struct health *h, const char *why)
 {
-	struct services *svcs = h->t->of->svcs;
+	struct services *svcs = h->t->service->svcs;
 
 	svcs->checks++;
 	svcs->checks_failed += why != NULL;
 	publish_task_health(h->t,
-			    service_health_next_state(get_health_check_settings(h), &h->past,
+			    service_health_next_state(get_health_check_settings(h), &h->history,
 						      h->t->health, !why, clock_ms()),
 			    why);
 	schedule_next_health_check(h);
@@ -111,11 +113,11 @@ static bool start_task_health_probe(struct health *h)
 	struct networks_local_state place;
 	int r;
 
-	if (!networks_local_state(t->of->svcs->nets, &t->of->def.network, &place)) {
+	if (!networks_local_state(t->service->svcs->nets, &t->service->def.network, &place)) {
 		schedule_next_health_check(h);
 		return false;
 	}
-	r = health_probe_start(&h->check, t->of->svcs->d->loop, get_health_check_settings(h),
+	r = health_probe_start(&h->check, t->service->svcs->d->loop, get_health_check_settings(h),
 			       &t->ips[!ip_is_set(&t->ips[0])], place.bridge);
 	if (r < 0)
 		record_health_probe_result(h, strerror(-r));
@@ -148,10 +150,10 @@ static void wake_probe_queue(struct services *svcs)
 	ev_timer_start(svcs->d->loop, &h->timer);
 }
 
-static void on_health_probe_done(struct health_probe *c, const char *why)
+static void on_health_probe_done(struct health_probe *probe, const char *why)
 {
-	struct health *h = (struct health *)c;
-	struct services *svcs = h->t->of->svcs;
+	struct health *h = (struct health *)probe;
+	struct services *svcs = h->t->service->svcs;
 
 	h->is_running = false;
 	svcs->n_probes--;
@@ -161,16 +163,16 @@ static void on_health_probe_done(struct health_probe *c, const char *why)
 
 static void on_health_check_timer(struct ev_loop *, ev_timer *timer, int)
 {
-	struct health *h = timer->data, **end = &h->t->of->svcs->probe_queue;
+	struct health *h = timer->data, **end = &h->t->service->svcs->probe_queue;
 
 	if (h->is_queued) {
-		start_queued_health_probes(h->t->of->svcs);
+		start_queued_health_probes(h->t->service->svcs);
 		return;
 	}
 	set_initial_task_health(h->t);
 	/* A rolling update keeps a new task drained until it has passed. */
 	if (h->t->health != ENDPOINT_STARTING &&
-	    networks_is_endpoint_drained(h->t->of->svcs->nets, h->t->key)) {
+	    networks_is_endpoint_drained(h->t->service->svcs->nets, h->t->key)) {
 		schedule_next_health_check(h);
 		return;
 	}
@@ -179,7 +181,7 @@ static void on_health_check_timer(struct ev_loop *, ev_timer *timer, int)
 	h->next = NULL;
 	h->is_queued = true;
 	*end = h;
-	start_queued_health_probes(h->t->of->svcs);
+	start_queued_health_probes(h->t->service->svcs);
 }
 
 /* ---- starting and stopping checks ------------------------------------------ */
@@ -190,16 +192,16 @@ static void start_task_health_checks(struct task *t)
 
 	*h = (struct health){ .check.done = on_health_probe_done,
 			      .t = t,
-			      .past.began = clock_ms() };
+			      .history.started_at = clock_ms() };
 	ev_timer_init(&h->timer, on_health_check_timer, 0., 0.);
 	h->timer.data = h;
-	ev_timer_start(t->of->svcs->d->loop, &h->timer);
+	ev_timer_start(t->service->svcs->d->loop, &h->timer);
 	t->checked = h;
 }
 
 void health_stop_task_checks(struct task *t)
 {
-	struct services *svcs = t->of->svcs;
+	struct services *svcs = t->service->svcs;
 	struct health *h = t->checked, **at = &svcs->probe_queue;
 
 	if (!h)

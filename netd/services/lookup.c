@@ -129,8 +129,8 @@ struct service *service_find_by_published_port(const struct services *svcs, uint
 
 	for (const struct port_claim *c = NULL;
 	     (c = next_published_port_claim(svcs, proto, port, c));)
-		if (!best || service_is_older(c->of, best))
-			best = c->of;
+		if (!best || service_is_older(c->service, best))
+			best = c->service;
 
 	return best;
 }
@@ -140,8 +140,8 @@ static void mark_port_claimants_dirty(const struct services *svcs, uint8_t proto
 {
 	for (const struct port_claim *c = NULL;
 	     (c = next_published_port_claim(svcs, proto, port, c));) {
-		c->of->ports_dirty = c->of->svcs->unsettled = true;
-		service_mark_dirty(c->of);
+		c->service->ports_dirty = c->service->svcs->unsettled = true;
+		service_mark_dirty(c->service);
 	}
 }
 
@@ -155,7 +155,7 @@ void service_claim_ports(struct service *s, size_t n)
 		const struct service_port *p = &s->settings.ports[s->n_claims];
 		struct port_claim *c = &s->claims[s->n_claims];
 
-		*c = (struct port_claim){ .of = s, .proto = p->proto, .port = p->published };
+		*c = (struct port_claim){ .service = s, .proto = p->proto, .port = p->published };
 		hash_table_add(&s->svcs->ports, &c->by_port, hash_port(c->proto, c->port));
 		mark_port_claimants_dirty(s->svcs, c->proto, c->port);
 	}

@@ -22,17 +22,17 @@
 
 static json_t *service_task_to_json(const struct task *t)
 {
-	const struct cluster *c = t->of->svcs->c;
+	const struct cluster *c = t->service->svcs->c;
 	const struct endpoint_info *own = NULL;
 	struct endpoint_info text = { .n_names = 0 };
 	const struct row *row;
 
 	/* A local container has no row yet right after netd has started. */
 	if (cluster_is_local_node(c, &t->node))
-		own = networks_find_local_endpoint(t->of->svcs->nets, t->key);
+		own = networks_find_local_endpoint(t->service->svcs->nets, t->key);
 	row = own ? NULL
-		  : rows_find(cluster_gossip_rows(c), &t->of->def.network, &t->node, ROW_ENDPOINT,
-			      t->key, t->key_len);
+		  : rows_find(cluster_gossip_rows(c), &t->service->def.network, &t->node,
+			      ROW_ENDPOINT, t->key, t->key_len);
 	if (own)
 		text = *own;
 	else if (row)
@@ -150,18 +150,19 @@ static struct service *find_requested_service(struct services *svcs, struct cont
 struct query_call {
 	struct deferred_call c;
 	struct services *svcs;
-	bool one; /* only the service @of, not all */
-	struct definition_id of;
-	struct network_id visits[ROWS_NETWORKS];
+	bool one; /* only the service @service_id, not all */
+	struct definition_id service_id;
+	struct network_id subscriptions[ROWS_NETWORKS];
 	size_t n_subscriptions;
 };
 
-static int poll_service_tasks_synced(struct deferred_op *w, struct err *)
+static int poll_service_tasks_synced(struct deferred_op *op, struct err *)
 {
-	const struct query_call *l = (struct query_call *)w;
+	const struct query_call *call = (struct query_call *)op;
 
-	for (size_t i = 0; l->svcs->up && i < l->n_subscriptions; i++)
-		if (!rows_initial_sync_is_done(cluster_gossip_rows(l->svcs->c), &l->visits[i]))
+	for (size_t i = 0; call->svcs->up && i < call->n_subscriptions; i++)
+		if (!rows_initial_sync_is_done(cluster_gossip_rows(call->svcs->c),
+					       &call->subscriptions[i]))
 			return -EAGAIN;
 
 	return 0;
@@ -169,9 +170,9 @@ static int poll_service_tasks_synced(struct deferred_op *w, struct err *)
 
 static void reply_to_service_query(struct deferred_call *c, int, const struct err *)
 {
-	const struct query_call *l = (struct query_call *)c;
-	struct services *svcs = l->svcs;
-	const struct service *of;
+	const struct query_call *call = (struct query_call *)c;
+	struct services *svcs = call->svcs;
+	const struct service *service;
 	json_t *list;
 
 	if (!svcs->up) {
@@ -181,12 +182,12 @@ static void reply_to_service_query(struct deferred_call *c, int, const struct er
 	}
 	for (struct service *s = svcs->services; s; s = s->next)
 		tasks_reload_from_gossip(s);
-	of = l->one ? service_find_by_id(svcs, &l->of) : NULL;
-	if (of) {
-		control_reply(c->call, service_to_json(of, true));
+	service = call->one ? service_find_by_id(svcs, &call->service_id) : NULL;
+	if (service) {
+		control_reply(c->call, service_to_json(service, true));
 		return;
 	}
-	if (l->one) {
+	if (call->one) {
 		control_reply_error_msg(c->call, CNI_E_UNKNOWN,
 					"the service was removed meanwhile");
 		return;
@@ -200,38 +201,40 @@ static void reply_to_service_query(struct deferred_call *c, int, const struct er
 
 static void free_service_query_call(struct deferred_call *c)
 {
-	struct query_call *l = (struct query_call *)c;
+	struct query_call *call = (struct query_call *)c;
 
-	for (size_t i = 0; l->svcs->up && i < l->n_subscriptions; i++)
-		networks_unsubscribe_from_gossip(l->svcs->nets, &l->visits[i]);
-	free(l);
+	for (size_t i = 0; call->svcs->up && i < call->n_subscriptions; i++)
+		networks_unsubscribe_from_gossip(call->svcs->nets, &call->subscriptions[i]);
+	free(call);
 }
 
-/* @of: the service to inspect; NULL lists all */
+/* @service: the service to inspect; NULL lists all */
 static void start_service_query_call(struct services *svcs, struct control_call *call,
-				     const struct service *of)
+				     const struct service *service)
 {
-	struct query_call *l = xcalloc(1, sizeof(*l));
+	struct query_call *query = xcalloc(1, sizeof(*query));
 
-	*l = (struct query_call){ .c = { { .step = poll_service_tasks_synced },
-					 call,
-					 reply_to_service_query,
-					 free_service_query_call },
-				  .svcs = svcs,
-				  .one = of };
-	if (of)
-		l->of = of->id;
+	*query = (struct query_call){ .c = { { .step = poll_service_tasks_synced },
+					     call,
+					     reply_to_service_query,
+					     free_service_query_call },
+				      .svcs = svcs,
+				      .one = service };
+	if (service)
+		query->service_id = service->id;
 	/* If the subscription limit is reached, the tasks on further networks are not shown. */
 	for (const struct service *s = svcs->services; s; s = s->next) {
 		size_t i = 0;
 
-		while (i < l->n_subscriptions && !network_id_equal(&l->visits[i], &s->def.network))
+		while (i < query->n_subscriptions &&
+		       !network_id_equal(&query->subscriptions[i], &s->def.network))
 			i++;
-		if ((!of || s == of) && i == l->n_subscriptions && i < ROWS_NETWORKS &&
+		if ((!service || s == service) && i == query->n_subscriptions &&
+		    i < ROWS_NETWORKS &&
 		    networks_subscribe_to_gossip(svcs->nets, &s->def.network, NULL) == 0)
-			l->visits[l->n_subscriptions++] = s->def.network;
+			query->subscriptions[query->n_subscriptions++] = s->def.network;
 	}
-	deferred_call_start(&svcs->waitings, &l->c, QUERY_MS);
+	deferred_call_start(&svcs->deferred, &query->c, QUERY_MS);
 }
 
 static void handle_service_list(void *ctx, struct control_call *call, const struct jnode *)
@@ -265,15 +268,15 @@ struct create_call {
 	bool stored;
 };
 
-static int check_service_name_unused(const struct create_call *m, struct err *e)
+static int check_service_name_unused(const struct create_call *call, struct err *e)
 {
-	struct definition of;
+	struct definition def;
 
-	if (definitions_find_by_name(cluster_definitions(m->svcs->c), DEFINITION_SERVICE, m->name,
-				     &of))
+	if (definitions_find_by_name(cluster_definitions(call->svcs->c), DEFINITION_SERVICE,
+				     call->name, &def))
 		return err_cni(e, CNI_E_CONFIG,
 			       "name conflicts with an existing object: service %s already exists",
-			       m->name);
+			       call->name);
 
 	return 0;
 }
@@ -304,7 +307,7 @@ static int check_members_support(const struct services *svcs, const struct servi
 	return 0;
 }
 
-static int read_requested_vips(struct create_call *m, const struct jnode *params, struct err *e)
+static int read_requested_vips(struct create_call *call, const struct jnode *params, struct err *e)
 {
 	struct jnode list;
 	int r;
@@ -318,12 +321,12 @@ static int read_requested_vips(struct create_call *m, const struct jnode *params
 
 		if ((r = jn_ip(&item, &ip, e)) < 0)
 			break;
-		if (m->def.dnsrr)
+		if (call->def.dnsrr)
 			r = jn_error(&item, e, "a service with the endpoint mode dnsrr has no VIP");
-		else if (ip_is_set(&m->t.want[ip.family == AF_INET6]))
+		else if (ip_is_set(&call->t.want[ip.family == AF_INET6]))
 			r = jn_error(&item, e, "a service has only one %s VIP",
 				     ip_family_name(ip.family));
-		m->t.want[ip.family == AF_INET6] = ip;
+		call->t.want[ip.family == AF_INET6] = ip;
 	}
 
 	return r;
@@ -341,107 +344,108 @@ static int read_requested_settings(const struct jnode *params, struct service_se
 	return service_settings_read(params, s, e);
 }
 
-static int parse_service_create_params(struct create_call *m, const struct jnode *params,
+static int parse_service_create_params(struct create_call *call, const struct jnode *params,
 				       struct err *e)
 {
 	const char *name = "", *network = NULL;
 	struct networks_found net;
 	int r;
 
-	if ((r = store_check_writable(m->svcs->d->store, e)) < 0 ||
+	if ((r = store_check_writable(call->svcs->d->store, e)) < 0 ||
 	    (r = jn_get_str(params, "name", &name, e)) < 0 ||
 	    (r = service_def_check_name(name, e)) < 0 ||
 	    (r = jn_get_str(params, "network", &network, e)) < 0)
 		return r;
 	if (!network)
 		return jn_error(params, e, "a service needs a network");
-	snprintf(m->name, sizeof(m->name), "%s", name);
-	if ((r = networks_get_summary_by_name(m->svcs->nets, network, &net, e)) < 0 ||
-	    (r = service_read_endpoint_mode(params, &m->def.dnsrr, e)) < 0 ||
-	    (r = read_requested_settings(params, &m->def.settings, e)) < 0 ||
-	    (r = read_requested_vips(m, params, e)) < 0 ||
-	    (r = check_members_support(m->svcs, NULL, &m->def.settings, e)) < 0 ||
-	    (r = check_service_name_unused(m, e)) < 0)
+	snprintf(call->name, sizeof(call->name), "%s", name);
+	if ((r = networks_get_summary_by_name(call->svcs->nets, network, &net, e)) < 0 ||
+	    (r = service_read_endpoint_mode(params, &call->def.dnsrr, e)) < 0 ||
+	    (r = read_requested_settings(params, &call->def.settings, e)) < 0 ||
+	    (r = read_requested_vips(call, params, e)) < 0 ||
+	    (r = check_members_support(call->svcs, NULL, &call->def.settings, e)) < 0 ||
+	    (r = check_service_name_unused(call, e)) < 0)
 		return r;
-	m->def.network = m->t.network = net.id;
+	call->def.network = call->t.network = net.id;
 
-	return service_assign_ports(m->svcs, NULL, m->name, &m->def.settings, e);
+	return service_assign_ports(call->svcs, NULL, call->name, &call->def.settings, e);
 }
 
-static int reserve_service_vips(struct deferred_op *w, struct err *e)
+static int reserve_service_vips(struct deferred_op *op, struct err *e)
 {
-	struct create_call *m = (struct create_call *)w;
+	struct create_call *call = (struct create_call *)op;
 
-	return m->def.dnsrr ? 0 : networks_alloc_vips(m->svcs->nets, &m->t, e);
+	return call->def.dnsrr ? 0 : networks_alloc_vips(call->svcs->nets, &call->t, e);
 }
 
-static int add_service_definition(struct create_call *m, struct definition_id *ret, struct err *e)
+static int add_service_definition(struct create_call *call, struct definition_id *ret,
+				  struct err *e)
 {
-	struct definitions *defs = cluster_definitions(m->svcs->c);
+	struct definitions *defs = cluster_definitions(call->svcs->c);
 	AUTO_FREE char *body = NULL;
-	struct definition of;
+	struct definition def;
 	int r;
 
 	/* Another service may have taken the name or a port while this one waited for its VIPs. */
-	if ((r = check_service_name_unused(m, e)) < 0 ||
-	    (r = service_assign_ports(m->svcs, NULL, m->name, &m->def.settings, e)) < 0)
+	if ((r = check_service_name_unused(call, e)) < 0 ||
+	    (r = service_assign_ports(call->svcs, NULL, call->name, &call->def.settings, e)) < 0)
 		return r;
-	memcpy(m->def.vips, m->t.vips, sizeof(m->t.vips));
-	m->def.n_vips = m->t.n_vips;
-	body = service_def_serialize(&m->def);
-	r = definitions_add(defs, DEFINITION_SERVICE, m->name, (const uint8_t *)body, strlen(body),
-			    ret, cluster_now_ms(m->svcs->c), e);
-	if (r == 0 && definitions_find_by_id(defs, ret, &of))
-		services_on_definition_added(m->svcs, &of);
+	memcpy(call->def.vips, call->t.vips, sizeof(call->t.vips));
+	call->def.n_vips = call->t.n_vips;
+	body = service_def_serialize(&call->def);
+	r = definitions_add(defs, DEFINITION_SERVICE, call->name, (const uint8_t *)body,
+			    strlen(body), ret, cluster_now_ms(call->svcs->c), e);
+	if (r == 0 && definitions_find_by_id(defs, ret, &def))
+		services_on_definition_added(call->svcs, &def);
 
 	return r;
 }
 
 static void finish_service_create_call(struct deferred_call *c, int r, const struct err *e)
 {
-	struct create_call *m = (struct create_call *)c;
+	struct create_call *call = (struct create_call *)c;
 	const struct service *s;
 	struct definition_id id;
 	struct err why = *e;
 
-	if (r < 0 || add_service_definition(m, &id, &why) < 0) {
+	if (r < 0 || add_service_definition(call, &id, &why) < 0) {
 		control_reply_error(c->call, &why);
 		return;
 	}
-	m->stored = true;
-	s = service_find_by_id(m->svcs, &id);
+	call->stored = true;
+	s = service_find_by_id(call->svcs, &id);
 	control_reply(c->call, s ? service_to_json(s, false) : NULL);
 }
 
 static void free_service_create_call(struct deferred_call *c)
 {
-	struct create_call *m = (struct create_call *)c;
+	struct create_call *call = (struct create_call *)c;
 
-	networks_finish_vip_alloc(m->svcs->nets, &m->t, m->stored);
-	service_def_clear(&m->def);
-	free(m);
+	networks_finish_vip_alloc(call->svcs->nets, &call->t, call->stored);
+	service_def_clear(&call->def);
+	free(call);
 }
 
 static void handle_service_create(void *ctx, struct control_call *call, const struct jnode *params)
 {
 	struct services *svcs = ctx;
-	struct create_call *m;
+	struct create_call *create;
 	struct err e = { 0 };
 
 	if (!networks_require_cluster_up(svcs->nets, call))
 		return;
-	m = xcalloc(1, sizeof(*m));
-	m->c = (struct deferred_call){ { .step = reserve_service_vips },
-				       call,
-				       finish_service_create_call,
-				       free_service_create_call };
-	m->svcs = svcs;
-	if (parse_service_create_params(m, params, &e) < 0) {
+	create = xcalloc(1, sizeof(*create));
+	create->c = (struct deferred_call){ { .step = reserve_service_vips },
+					    call,
+					    finish_service_create_call,
+					    free_service_create_call };
+	create->svcs = svcs;
+	if (parse_service_create_params(create, params, &e) < 0) {
 		control_reply_error(call, &e);
-		free_service_create_call(&m->c);
+		free_service_create_call(&create->c);
 		return;
 	}
-	deferred_call_start(&svcs->waitings, &m->c, CREATE_MS);
+	deferred_call_start(&svcs->deferred, &create->c, CREATE_MS);
 }
 
 /* ---- update ------------------------------------------------------------------------- */
@@ -487,7 +491,7 @@ static void handle_service_update(void *ctx, struct control_call *call, const st
 
 /* ---- remove ---------------------------------------------------------------------------- */
 
-static void remove_service_edits(struct services *svcs, const struct definition_id *of)
+static void remove_service_edits(struct services *svcs, const struct definition_id *service_id)
 {
 	struct definitions *defs = cluster_definitions(svcs->c);
 	struct service_change c;
@@ -497,7 +501,7 @@ static void remove_service_edits(struct services *svcs, const struct definition_
 		if (service_edit_parse(&d, &c, NULL) < 0)
 			continue;
 		/* A removal may reorder the table, so restart the iteration. */
-		if (definition_id_equal(&c.service, of) &&
+		if (definition_id_equal(&c.service, service_id) &&
 		    definitions_remove(defs, &d.id, cluster_now_ms(svcs->c), NULL) == 0)
 			at = 0;
 		service_edit_clear(&c);
@@ -508,23 +512,23 @@ static void handle_service_remove(void *ctx, struct control_call *call, const st
 {
 	struct services *svcs = ctx;
 	const struct service *s = find_requested_service(svcs, call, params);
-	struct definition of = { .kind = DEFINITION_SERVICE };
+	struct definition def = { .kind = DEFINITION_SERVICE };
 	char id[DEFINITION_ID_TEXT], name[DEFINITION_NAME_MAX + 1];
 	struct err e = { 0 };
 
 	if (!s)
 		return;
-	of.id = s->id;
+	def.id = s->id;
 	memcpy(name, s->name, sizeof(name));
-	if (definitions_remove(cluster_definitions(svcs->c), &of.id, cluster_now_ms(svcs->c), &e) <
+	if (definitions_remove(cluster_definitions(svcs->c), &def.id, cluster_now_ms(svcs->c), &e) <
 	    0) {
 		control_reply_error(call, &e);
 		return;
 	}
-	services_on_definition_removed(svcs, &of);
-	remove_service_edits(svcs, &of.id);
+	services_on_definition_removed(svcs, &def);
+	remove_service_edits(svcs, &def.id);
 	control_reply(call,
-		      json_pack("{s:s, s:s}", "id", service_id_str(&of.id, id), "name", name));
+		      json_pack("{s:s, s:s}", "id", service_id_str(&def.id, id), "name", name));
 }
 
 void services_register_rpc_methods(struct services *svcs)

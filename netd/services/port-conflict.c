@@ -26,7 +26,7 @@ static const struct network_id cluster_wide;
 
 struct port_conflict {
 	uint8_t key[CONFLICT_KEY_LEN];
-	char holder[BALANCE_HOLDER_STRLEN];
+	char holder[LB_HOLDER_STRLEN];
 };
 
 static bool is_port_conflict_row(const struct row *row, const uint8_t key[CONFLICT_KEY_LEN])

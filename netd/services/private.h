@@ -51,7 +51,7 @@
 struct task {
 	struct task *next, **at;
 	struct hash_node by_row; /* in services.rows */
-	struct service *of;
+	struct service *service;
 	struct node_id node;
 	uint8_t key[ROW_KEY_MAX]; /* of its row */
 	uint8_t key_len;
@@ -64,7 +64,7 @@ struct task {
 /* A published port of a service. */
 struct port_claim {
 	struct hash_node by_port; /* in services.ports */
-	struct service *of;
+	struct service *service;
 	uint8_t proto;
 	uint16_t port;
 };
@@ -90,24 +90,24 @@ struct service {
 	bool dirty, reload; /* reload: tasks_reload_from_gossip() must rebuild the tasks */
 	struct service *next_dirty;
 	bool programmed; /* the load balancer has it */
-	bool visits;	 /* subscribed to its network's rows */
+	bool subscribed; /* subscribed to its network's rows */
 };
 
 struct services {
 	struct daemon *d;
 	struct cluster *c;
 	struct networks *nets;
-	struct balance *to;
+	struct load_balancer *to;
 	bool up;
 	bool complete; /* the load balancer has received all services since the start */
-	struct definition_id *earlier; /* programmed when this node lost its cluster */
+	struct definition_id *stale; /* programmed when this node lost its cluster */
 	size_t n_earlier;
 	struct service *services, *dirty;
 	uint32_t n_services, n_tasks;
 	struct hash_table names, ids, rows, ports, holddowns;
 	bool has_orphans; /* a change arrived before its service */
 	bool unsettled;	  /* services_resolve_conflicts() has work */
-	struct deferred_list waitings;
+	struct deferred_list deferred;
 	bool retry_calls;
 	struct ev_timer conflict_timer;
 	struct health *probe_queue; /* tasks that wait for a probe slot */
@@ -161,9 +161,9 @@ void services_resolve_conflicts(struct services *svcs);
 void services_load_definitions(struct services *svcs);
 void services_free_all_services(struct services *svcs);
 /* Handle a definition that was added, was removed, or has lost or won its name. */
-void services_on_definition_added(struct services *svcs, const struct definition *of);
-void services_on_definition_removed(struct services *svcs, const struct definition *of);
-void services_on_name_conflict(struct services *svcs, const struct definition *of);
+void services_on_definition_added(struct services *svcs, const struct definition *def);
+void services_on_definition_removed(struct services *svcs, const struct definition *def);
+void services_on_name_conflict(struct services *svcs, const struct definition *def);
 
 /* ---- backend-tasks.c --------------------------------------------------------------- */
 

@@ -173,7 +173,7 @@ static enum service_check get_named_service_check(void *ctx, const struct networ
 /* Program dirty services.  Runs before this node acknowledges other nodes' rows. */
 static void flush_load_balancer(void *ctx)
 {
-	static struct log_ratelimit pace;
+	static struct log_ratelimit ratelimit;
 	struct services *svcs = ctx;
 	struct err e = { 0 };
 
@@ -181,7 +181,7 @@ static void flush_load_balancer(void *ctx)
 		return;
 	services_flush_dirty_to_lb(svcs);
 	if (lb_flush_to_kernel(svcs->to, &e) < 0)
-		log_ratelimited(&pace, LOG_WARNING, LOG_AREA, "%s", e.msg);
+		log_ratelimited(&ratelimit, LOG_WARNING, LOG_AREA, "%s", e.msg);
 }
 
 static void resolve_services_after_events(void *ctx)
@@ -193,7 +193,7 @@ static void resolve_services_after_events(void *ctx)
 	if (!svcs->retry_calls)
 		return;
 	svcs->retry_calls = false;
-	deferred_retry_all_calls(&svcs->waitings);
+	deferred_retry_all_calls(&svcs->deferred);
 }
 
 /* ---- joining and leaving the cluster --------------------------------------- */
@@ -222,14 +222,14 @@ static void unload_services_on_cluster_down(void *ctx, bool left)
 	struct services *svcs = ctx;
 
 	svcs->up = false;
-	deferred_retry_all_calls(&svcs->waitings);
-	svcs->earlier = xreallocarray(svcs->earlier, svcs->n_earlier + svcs->n_services + 1,
-				      sizeof(*svcs->earlier));
+	deferred_retry_all_calls(&svcs->deferred);
+	svcs->stale = xreallocarray(svcs->stale, svcs->n_earlier + svcs->n_services + 1,
+				    sizeof(*svcs->stale));
 	for (struct service *s = svcs->services; s; s = s->next) {
 		if (left)
 			service_remove_from_lb(s);
 		else if (s->programmed)
-			svcs->earlier[svcs->n_earlier++] = s->id;
+			svcs->stale[svcs->n_earlier++] = s->id;
 	}
 	services_free_all_services(svcs);
 }
@@ -245,7 +245,7 @@ static json_t *services_status_json(void *ctx)
 }
 
 struct services *services_manager_new(struct daemon *d, struct cluster *c, struct networks *nets,
-				      struct balance *to)
+				      struct load_balancer *to)
 {
 	static const struct metric metrics[] = {
 		GAUGE_ROW("heddle_netd_services", "services of the cluster", struct services,
@@ -268,7 +268,7 @@ struct services *services_manager_new(struct daemon *d, struct cluster *c, struc
 	struct services *svcs = xcalloc(1, sizeof(*svcs));
 
 	*svcs = (struct services){ .d = d, .c = c, .nets = nets, .to = to };
-	deferred_list_init(&svcs->waitings, d->loop);
+	deferred_list_init(&svcs->deferred, d->loop);
 	metrics_register(d->metrics, metrics, svcs);
 	status_register_section(d->status, "services", services_status_json, svcs);
 	services_register_rpc_methods(svcs);
@@ -276,11 +276,11 @@ struct services *services_manager_new(struct daemon *d, struct cluster *c, struc
 					       .up = load_services_on_cluster_up,
 					       .down = unload_services_on_cluster_down,
 					       .event = services_on_cluster_event,
-					       .told = resolve_services_after_events,
+					       .before_sleep = resolve_services_after_events,
 					       .ctx = svcs });
 	networks_set_watcher(nets,
 			     &(struct networks_watcher){ .endpoint = on_local_endpoint_changed,
-							 .place = on_network_joined_or_left,
+							 .local_state = on_network_joined_or_left,
 							 .names = list_service_dns_names,
 							 .checks = get_named_service_check,
 							 .vtep = on_local_vtep_changed,
@@ -297,8 +297,8 @@ void services_manager_free(struct services *svcs)
 		return;
 	networks_set_watcher(svcs->nets, NULL);
 	ev_timer_stop(svcs->d->loop, &svcs->conflict_timer);
-	deferred_list_abort_all(&svcs->waitings);
+	deferred_list_abort_all(&svcs->deferred);
 	services_free_all_services(svcs);
-	free(svcs->earlier);
+	free(svcs->stale);
 	free(svcs);
 }

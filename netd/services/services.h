@@ -12,7 +12,7 @@
 #ifndef NETD_SERVICES_H
 #define NETD_SERVICES_H
 
-struct balance;
+struct load_balancer;
 struct services;
 struct cluster;
 struct daemon;
@@ -28,7 +28,7 @@ struct networks;
  * Call it after networks_manager_new() and before cluster_start().
  */
 struct services *services_manager_new(struct daemon *d, struct cluster *c, struct networks *nets,
-				      struct balance *to);
+				      struct load_balancer *to);
 
 /* Accepts NULL.  The kernel keeps balancing. */
 void services_manager_free(struct services *svcs);

@@ -55,7 +55,7 @@ struct conn {
 	bool in_call, close_pending;
 	struct conn **
 		preauth_slot; /* from conn_mark_unauthenticated(); NULL: no authentication is pending */
-	double auth_deadline, heard_at;
+	double auth_deadline, received_at;
 };
 
 /* ---- closing --------------------------------------------------------------- */
@@ -251,7 +251,7 @@ static int conn_deliver_message(struct conn *c)
 	if (c->in.len < LENGTH_LEN + len)
 		return -EAGAIN;
 
-	c->heard_at = ev_now(c->loop);
+	c->received_at = ev_now(c->loop);
 	conn_reset_timeout(c, c->role->idle_s);
 	c->role->ops->message(c->ctx, c, c->in.data + LENGTH_LEN, len);
 	buffer_consume(&c->in, LENGTH_LEN + len);
@@ -347,7 +347,7 @@ static struct conn *new_conn(struct ev_loop *loop, int fd, const struct conn_rol
 	c->ctx = ctx;
 	c->kind = (uint8_t)role->kind;
 	c->limit = role->limit;
-	c->heard_at = ev_now(loop);
+	c->received_at = ev_now(loop);
 	ev_io_init(&c->io, conn_on_io, fd, EV_READ);
 	ev_timer_init(&c->timer, conn_on_timeout, OPEN_TIMEOUT_S, 0);
 	c->io.data = c->timer.data = c;
@@ -416,7 +416,7 @@ void conn_mark_unauthenticated(struct conn *c, struct conn **preauth_slot)
 {
 	*preauth_slot = c;
 	c->preauth_slot = preauth_slot;
-	c->auth_deadline = c->heard_at + CONN_AUTH_TIMEOUT_S;
+	c->auth_deadline = c->received_at + CONN_AUTH_TIMEOUT_S;
 }
 
 void conn_mark_authenticated(struct conn *c)
@@ -430,7 +430,7 @@ void conn_mark_authenticated(struct conn *c)
 
 double conn_last_message_time(const struct conn *c)
 {
-	return c->heard_at;
+	return c->received_at;
 }
 
 void conn_set_max_message_size(struct conn *c, uint32_t limit)

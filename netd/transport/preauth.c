@@ -14,7 +14,7 @@
 #define HOST_PREFIX6_LEN 64 /* one host may control a whole /64 */
 
 struct preauth_slot {
-	struct preauth_pool *door;
+	struct preauth_pool *pool;
 	struct conn *conn; /* NULL: free */
 	struct ip_addr from;
 };
@@ -32,14 +32,14 @@ static void preauth_on_conn_opened(void *ctx, struct conn *c)
 {
 	const struct preauth_slot *p = ctx;
 
-	p->door->ops->enters(p->door->ctx, c, conn_kind(c));
+	p->pool->ops->kind_received(p->pool->ctx, c, conn_kind(c));
 }
 
 static void preauth_on_conn_closed(void *ctx, struct conn *, int why)
 {
 	const struct preauth_slot *p = ctx;
 
-	p->door->counters.silent += why != EBUSY;
+	p->pool->counters.silent += why != EBUSY;
 }
 
 static const struct conn_ops preauth_conn_ops = {
@@ -60,17 +60,17 @@ static struct preauth_slot *pick_longer_idle_conn(struct preauth_slot *p, struct
 											     : p;
 }
 
-static void evict_unauthenticated_conn(struct preauth_pool *d, struct preauth_slot *p,
+static void evict_unauthenticated_conn(struct preauth_pool *pool, struct preauth_slot *p,
 				       const struct ip_addr *from)
 {
-	static struct log_ratelimit pace;
+	static struct log_ratelimit ratelimit;
 	char text[IP_STRLEN];
 
-	d->counters.yielded++;
-	d->counters.yielded_at = clock_ms();
-	d->counters.yielded_to = *from;
+	pool->counters.evicted++;
+	pool->counters.evicted_at = clock_ms();
+	pool->counters.evicted_for = *from;
 	log_ratelimited(
-		&pace, LOG_WARNING, LOG_AREA,
+		&ratelimit, LOG_WARNING, LOG_AREA,
 		"all %d slots for unauthenticated connections are in use, so the longest-idle "
 		"one was closed for a new one from %s: joins may take longer. Restrict netd's "
 		"TCP port to this cluster's hosts with a firewall",
@@ -78,7 +78,7 @@ static void evict_unauthenticated_conn(struct preauth_pool *d, struct preauth_sl
 	conn_abort(p->conn, EBUSY);
 }
 
-void preauth_accept_conn(struct preauth_pool *d, int fd, const struct packet_addrs *path)
+void preauth_accept_conn(struct preauth_pool *pool, int fd, const struct packet_addrs *path)
 {
 	const struct ip_net source_net = {
 		.addr = path->from.ip,
@@ -88,7 +88,7 @@ void preauth_accept_conn(struct preauth_pool *d, int fd, const struct packet_add
 	struct preauth_slot *p = NULL, *idlest = NULL, *idlest_of_source = NULL;
 
 	for (unsigned int i = 0; i < PREAUTH_SLOTS; i++) {
-		struct preauth_slot *one = &d->slots[i];
+		struct preauth_slot *one = &pool->slots[i];
 
 		if (!one->conn) {
 			p = one;
@@ -100,48 +100,49 @@ void preauth_accept_conn(struct preauth_pool *d, int fd, const struct packet_add
 	}
 	if (!p) {
 		p = idlest_of_source ? idlest_of_source : idlest;
-		evict_unauthenticated_conn(d, p, &path->from.ip);
+		evict_unauthenticated_conn(pool, p, &path->from.ip);
 	}
 	p->from = from;
-	conn_mark_unauthenticated(conn_accept(d->loop, fd, path,
-					      d->tunnel ? &preauth_tunnel_role : &preauth_role, p),
+	conn_mark_unauthenticated(conn_accept(pool->loop, fd, path,
+					      pool->tunnel ? &preauth_tunnel_role : &preauth_role,
+					      p),
 				  &p->conn);
 }
 
-void preauth_set_tunnel_flag(struct preauth_pool *d, bool tunnel)
+void preauth_set_tunnel_flag(struct preauth_pool *pool, bool tunnel)
 {
-	d->tunnel = tunnel;
+	pool->tunnel = tunnel;
 }
 
 struct preauth_pool *preauth_pool_new(struct ev_loop *loop, const struct preauth_ops *ops,
 				      void *ctx)
 {
-	struct preauth_pool *d = xcalloc(1, sizeof(*d));
+	struct preauth_pool *pool = xcalloc(1, sizeof(*pool));
 
-	d->loop = loop;
-	d->ops = ops;
-	d->ctx = ctx;
+	pool->loop = loop;
+	pool->ops = ops;
+	pool->ctx = ctx;
 	for (unsigned int i = 0; i < PREAUTH_SLOTS; i++)
-		d->slots[i].door = d;
+		pool->slots[i].pool = pool;
 
-	return d;
+	return pool;
 }
 
-void preauth_close_all_conns(struct preauth_pool *d)
+void preauth_close_all_conns(struct preauth_pool *pool)
 {
 	for (unsigned int i = 0; i < PREAUTH_SLOTS; i++)
-		if (d->slots[i].conn)
-			conn_abort(d->slots[i].conn, EBUSY);
+		if (pool->slots[i].conn)
+			conn_abort(pool->slots[i].conn, EBUSY);
 }
 
-void preauth_pool_free(struct preauth_pool *d)
+void preauth_pool_free(struct preauth_pool *pool)
 {
-	if (d)
-		preauth_close_all_conns(d);
-	free(d);
+	if (pool)
+		preauth_close_all_conns(pool);
+	free(pool);
 }
 
-const struct preauth_counters *preauth_counters(const struct preauth_pool *d)
+const struct preauth_counters *preauth_counters(const struct preauth_pool *pool)
 {
-	return &d->counters;
+	return &pool->counters;
 }

@@ -24,29 +24,29 @@ struct preauth_ops {
 	 * A connection has sent its @kind, which may be invalid: call conn_set_role() or
 	 * conn_close().
 	 */
-	void (*enters)(void *ctx, struct conn *c, enum conn_kind kind);
+	void (*kind_received)(void *ctx, struct conn *c, enum conn_kind kind);
 };
 
 /* @ops: borrowed. */
 struct preauth_pool *preauth_pool_new(struct ev_loop *loop, const struct preauth_ops *ops,
 				      void *ctx);
-void preauth_pool_free(struct preauth_pool *d); /* accepts NULL */
+void preauth_pool_free(struct preauth_pool *pool); /* accepts NULL */
 /* Close all unauthenticated connections.  Must not be called from a callback of one. */
-void preauth_close_all_conns(struct preauth_pool *d);
+void preauth_close_all_conns(struct preauth_pool *pool);
 
 /* Set whether the preamble of new connections says that the cluster has a tunnel. */
-void preauth_set_tunnel_flag(struct preauth_pool *d, bool tunnel);
+void preauth_set_tunnel_flag(struct preauth_pool *pool, bool tunnel);
 
 /* Add an accepted socket to the pool.  Arguments as for accepted() in sockets.h. */
-void preauth_accept_conn(struct preauth_pool *d, int fd, const struct packet_addrs *path);
+void preauth_accept_conn(struct preauth_pool *pool, int fd, const struct packet_addrs *path);
 
 struct preauth_counters {
 	uint64_t silent;  /* sent nothing, or invalid data */
-	uint64_t yielded; /* evicted; below, the last time (clock_ms()) and for which client */
-	int64_t yielded_at;
-	struct ip_addr yielded_to;
+	uint64_t evicted; /* evicted; below, the last time (clock_ms()) and for which client */
+	int64_t evicted_at;
+	struct ip_addr evicted_for;
 };
 
-const struct preauth_counters *preauth_counters(const struct preauth_pool *d);
+const struct preauth_counters *preauth_counters(const struct preauth_pool *pool);
 
 #endif

@@ -33,7 +33,7 @@ struct pair {
 	struct sockets *port;
 	struct node_addr addr;
 	struct ev_io udp, tcp;
-	uint32_t overflown; /* the last value of SO_RXQ_OVFL */
+	uint32_t rxq_drops; /* the last value of SO_RXQ_OVFL */
 };
 
 struct sockets {
@@ -52,52 +52,52 @@ struct sockets {
 
 static void deliver_datagram(struct pair *pair, struct mmsghdr *m, const uint8_t *data)
 {
-	struct sockets *p = pair->port;
+	struct sockets *socks = pair->port;
 	struct packet_addrs path = { 0 };
 	uint32_t lost;
 
-	p->counters.datagrams_in++;
-	p->counters.bytes_in += m->msg_len;
+	socks->counters.datagrams_in++;
+	socks->counters.bytes_in += m->msg_len;
 	for (struct cmsghdr *c = CMSG_FIRSTHDR(&m->msg_hdr); c; c = CMSG_NXTHDR(&m->msg_hdr, c)) {
 		if (pktinfo_get_destination(c, &path.local) || c->cmsg_level != SOL_SOCKET ||
 		    c->cmsg_type != SO_RXQ_OVFL)
 			continue;
 		memcpy(&lost, CMSG_DATA(c), sizeof(lost));
-		p->counters.kernel_dropped += lost - pair->overflown;
-		pair->overflown = lost;
+		socks->counters.kernel_dropped += lost - pair->rxq_drops;
+		pair->rxq_drops = lost;
 	}
 	if (!node_addr_from_sockaddr(m->msg_hdr.msg_name, &path.from))
 		return;
 
 	if (m->msg_hdr.msg_flags & MSG_TRUNC || m->msg_len > DATAGRAM_MAX)
-		p->counters.giant++;
+		socks->counters.oversized++;
 	else if (m->msg_len == 0)
-		p->counters.empty++;
+		socks->counters.empty++;
 	else
-		p->ops->datagram(p->ctx, &path, data, m->msg_len);
+		socks->ops->datagram(socks->ctx, &path, data, m->msg_len);
 }
 
 /* Return: the number of datagrams. */
 static unsigned int receive_datagram_batch(struct pair *pair)
 {
-	struct sockets *p = pair->port;
+	struct sockets *socks = pair->port;
 	struct sockaddr_storage from[BATCH];
 	struct iovec data[BATCH];
 	struct mmsghdr m[BATCH] = { 0 };
 	int n;
 
 	for (unsigned int i = 0; i < BATCH; i++) {
-		data[i] = (struct iovec){ .iov_base = p->data[i], .iov_len = SLOT };
+		data[i] = (struct iovec){ .iov_base = socks->data[i], .iov_len = SLOT };
 		m[i].msg_hdr = (struct msghdr){ .msg_name = &from[i],
 						.msg_namelen = sizeof(from[i]),
 						.msg_iov = &data[i],
 						.msg_iovlen = 1,
-						.msg_control = p->control[i],
+						.msg_control = socks->control[i],
 						.msg_controllen = CONTROL_ROOM };
 	}
 	n = recvmmsg(pair->udp.fd, m, BATCH, MSG_DONTWAIT, NULL);
 	for (int i = 0; i < n; i++)
-		deliver_datagram(pair, &m[i], p->data[i]);
+		deliver_datagram(pair, &m[i], socks->data[i]);
 
 	return n < 0 ? 0 : (unsigned int)n;
 }
@@ -108,11 +108,11 @@ static void on_udp_readable(struct ev_loop *, struct ev_io *io, int)
 	receive_datagram_batch(io->data);
 }
 
-void sockets_drain_datagrams(struct sockets *p)
+void sockets_drain_datagrams(struct sockets *socks)
 {
-	for (size_t i = 0; i < p->n; i++)
+	for (size_t i = 0; i < socks->n; i++)
 		for (unsigned int n = 0; n < DRAIN_MAX / BATCH; n++)
-			if (receive_datagram_batch(&p->pairs[i]) < BATCH)
+			if (receive_datagram_batch(&socks->pairs[i]) < BATCH)
 				break;
 }
 
@@ -120,15 +120,15 @@ void sockets_drain_datagrams(struct sockets *p)
 
 static void resume_accepting_connections(struct ev_loop *loop, struct ev_timer *t, int)
 {
-	struct sockets *p = t->data;
+	struct sockets *socks = t->data;
 
-	for (size_t i = 0; i < p->n; i++)
-		ev_io_start(loop, &p->pairs[i].tcp);
+	for (size_t i = 0; i < socks->n; i++)
+		ev_io_start(loop, &socks->pairs[i].tcp);
 }
 
 static bool accept_one_connection(struct pair *pair)
 {
-	struct sockets *p = pair->port;
+	struct sockets *socks = pair->port;
 	struct sockaddr_storage from = { 0 }, local = { 0 };
 	socklen_t from_len = sizeof(from), local_len = sizeof(local);
 	struct packet_addrs path = { 0 };
@@ -145,9 +145,9 @@ static bool accept_one_connection(struct pair *pair)
 		 * When descriptors run out, the connection stays queued and the loop would spin, so
 		 * pause accepting.
 		 */
-		for (size_t i = 0; i < p->n; i++)
-			ev_io_stop(p->loop, &p->pairs[i].tcp);
-		timer_restart(p->loop, &p->accept_timer, ACCEPT_PAUSE_S);
+		for (size_t i = 0; i < socks->n; i++)
+			ev_io_stop(socks->loop, &socks->pairs[i].tcp);
+		timer_restart(socks->loop, &socks->accept_timer, ACCEPT_PAUSE_S);
 		return false;
 	}
 	if (!node_addr_from_sockaddr(&from, &path.from))
@@ -155,8 +155,8 @@ static bool accept_one_connection(struct pair *pair)
 	if (getsockname(fd, (struct sockaddr *)&local, &local_len) == 0 &&
 	    node_addr_from_sockaddr(&local, &here))
 		path.local = here.ip;
-	p->counters.accepted++;
-	p->ops->accepted(p->ctx, MOVE_FD(fd), &path);
+	socks->counters.accepted++;
+	socks->ops->accepted(socks->ctx, MOVE_FD(fd), &path);
 
 	return true;
 }
@@ -223,9 +223,9 @@ static int open_bound_socket(const struct node_addr *a, int type, struct err *e)
 	return MOVE_FD(fd);
 }
 
-static int open_udp_and_tcp(struct sockets *p, const struct node_addr *a, struct err *e)
+static int open_udp_and_tcp(struct sockets *socks, const struct node_addr *a, struct err *e)
 {
-	struct pair *pair = &p->pairs[p->n];
+	struct pair *pair = &socks->pairs[socks->n];
 	AUTO_FD int udp = -1;
 	int tcp;
 
@@ -236,15 +236,15 @@ static int open_udp_and_tcp(struct sockets *p, const struct node_addr *a, struct
 	if (tcp < 0)
 		return tcp;
 
-	*pair = (struct pair){ .port = p, .addr = *a };
+	*pair = (struct pair){ .port = socks, .addr = *a };
 	ev_io_init(&pair->udp, on_udp_readable, MOVE_FD(udp), EV_READ);
 	ev_io_init(&pair->tcp, on_listener_readable, tcp, EV_READ);
 	pair->udp.data = pair->tcp.data = pair;
 	/* Read datagrams before timers run, so that no timer takes a queued reply for lost. */
 	ev_set_priority(&pair->udp, 1);
-	ev_io_start(p->loop, &pair->udp);
-	ev_io_start(p->loop, &pair->tcp);
-	p->n++;
+	ev_io_start(socks->loop, &pair->udp);
+	ev_io_start(socks->loop, &pair->tcp);
+	socks->n++;
 
 	return 0;
 }
@@ -252,53 +252,53 @@ static int open_udp_and_tcp(struct sockets *p, const struct node_addr *a, struct
 int sockets_listen(struct ev_loop *loop, const struct node_addr *addrs, size_t n,
 		   const struct sockets_ops *ops, void *ctx, struct sockets **ret, struct err *e)
 {
-	struct sockets *p = xcalloc(1, sizeof(*p));
+	struct sockets *socks = xcalloc(1, sizeof(*socks));
 	int r = 0;
 
 	assert(n <= CONFIG_LISTEN_MAX);
-	p->loop = loop;
-	p->ops = ops;
-	p->ctx = ctx;
-	ev_timer_init(&p->accept_timer, resume_accepting_connections, 0, 0);
-	p->accept_timer.data = p;
+	socks->loop = loop;
+	socks->ops = ops;
+	socks->ctx = ctx;
+	ev_timer_init(&socks->accept_timer, resume_accepting_connections, 0, 0);
+	socks->accept_timer.data = socks;
 	for (size_t i = 0; r == 0 && i < n; i++)
-		r = open_udp_and_tcp(p, &addrs[i], e);
+		r = open_udp_and_tcp(socks, &addrs[i], e);
 	if (r < 0) {
-		sockets_free(p);
+		sockets_free(socks);
 		return r;
 	}
-	*ret = p;
+	*ret = socks;
 
 	return 0;
 }
 
-int sockets_add_listener(struct sockets *p, const struct node_addr *addr, struct err *e)
+int sockets_add_listener(struct sockets *socks, const struct node_addr *addr, struct err *e)
 {
-	for (size_t i = 0; i < p->n; i++) {
-		const struct ip_addr *one = &p->pairs[i].addr.ip;
+	for (size_t i = 0; i < socks->n; i++) {
+		const struct ip_addr *one = &socks->pairs[i].addr.ip;
 
 		if (one->family == addr->ip.family &&
 		    (ip_is_unspecified(one) || ip_equal(one, &addr->ip)))
 			return 0;
 	}
-	if (p->n == ARRAY_SIZE(p->pairs))
+	if (socks->n == ARRAY_SIZE(socks->pairs))
 		return err_sys(e, ENOSPC, "listen on one more address");
 
-	return open_udp_and_tcp(p, addr, e);
+	return open_udp_and_tcp(socks, addr, e);
 }
 
-void sockets_free(struct sockets *p)
+void sockets_free(struct sockets *socks)
 {
-	if (!p)
+	if (!socks)
 		return;
-	ev_timer_stop(p->loop, &p->accept_timer);
-	for (size_t i = 0; i < p->n; i++) {
-		ev_io_stop(p->loop, &p->pairs[i].udp);
-		ev_io_stop(p->loop, &p->pairs[i].tcp);
-		close(p->pairs[i].udp.fd);
-		close(p->pairs[i].tcp.fd);
+	ev_timer_stop(socks->loop, &socks->accept_timer);
+	for (size_t i = 0; i < socks->n; i++) {
+		ev_io_stop(socks->loop, &socks->pairs[i].udp);
+		ev_io_stop(socks->loop, &socks->pairs[i].tcp);
+		close(socks->pairs[i].udp.fd);
+		close(socks->pairs[i].tcp.fd);
 	}
-	free(p);
+	free(socks);
 }
 
 /* ---- sending -------------------------------------------------------------------------- */
@@ -323,13 +323,13 @@ int source_address_for_destination(const struct node_addr *to, struct ip_addr *r
 	return 0;
 }
 
-static const struct pair *select_send_socket(const struct sockets *p, const struct node_addr *to,
-					     const struct ip_addr *from)
+static const struct pair *select_send_socket(const struct sockets *socks,
+					     const struct node_addr *to, const struct ip_addr *from)
 {
 	const struct pair *any = NULL;
 
-	for (size_t i = 0; i < p->n; i++) {
-		const struct pair *one = &p->pairs[i];
+	for (size_t i = 0; i < socks->n; i++) {
+		const struct pair *one = &socks->pairs[i];
 
 		if (one->addr.ip.family != to->ip.family)
 			continue;
@@ -342,27 +342,27 @@ static const struct pair *select_send_socket(const struct sockets *p, const stru
 	return any;
 }
 
-static int count_send_failure(struct sockets *p, int error)
+static int count_send_failure(struct sockets *socks, int error)
 {
 	if (error == EAGAIN || error == ENOBUFS)
-		p->counters.send_full++;
+		socks->counters.send_full++;
 	else
-		p->counters.send_failed++;
+		socks->counters.send_failed++;
 
 	return -error;
 }
 
-int sockets_send_datagram(struct sockets *p, const struct node_addr *to, const struct ip_addr *from,
-			  const uint8_t *data, size_t len)
+int sockets_send_datagram(struct sockets *socks, const struct node_addr *to,
+			  const struct ip_addr *from, const uint8_t *data, size_t len)
 {
-	const struct pair *pair = select_send_socket(p, to, from);
+	const struct pair *pair = select_send_socket(socks, to, from);
 	_Alignas(struct cmsghdr) uint8_t control[CONTROL_ROOM] = { 0 };
 	struct sockaddr_storage s;
 	struct iovec iov = { .iov_base = (void *)data, .iov_len = len };
 	struct msghdr h = { .msg_name = &s, .msg_iov = &iov, .msg_iovlen = 1 };
 
 	if (!pair)
-		return count_send_failure(p, EAFNOSUPPORT);
+		return count_send_failure(socks, EAFNOSUPPORT);
 	h.msg_namelen = node_addr_to_sockaddr(to, &s);
 	h.msg_control = control;
 	if (from->family == to->ip.family && ip_is_unspecified(&pair->addr.ip))
@@ -370,14 +370,14 @@ int sockets_send_datagram(struct sockets *p, const struct node_addr *to, const s
 	if (h.msg_controllen == 0)
 		h.msg_control = NULL;
 	if (sendmsg(pair->udp.fd, &h, MSG_DONTWAIT | MSG_NOSIGNAL) < 0)
-		return count_send_failure(p, errno);
-	p->counters.datagrams_out++;
-	p->counters.bytes_out += len;
+		return count_send_failure(socks, errno);
+	socks->counters.datagrams_out++;
+	socks->counters.bytes_out += len;
 
 	return 0;
 }
 
-const struct sockets_counters *sockets_counters(const struct sockets *p)
+const struct sockets_counters *sockets_counters(const struct sockets *socks)
 {
-	return &p->counters;
+	return &socks->counters;
 }

@@ -40,13 +40,13 @@ struct sockets_ops {
  */
 int sockets_listen(struct ev_loop *loop, const struct node_addr *addrs, size_t n,
 		   const struct sockets_ops *ops, void *ctx, struct sockets **ret, struct err *e);
-void sockets_free(struct sockets *p); /* accepts NULL */
+void sockets_free(struct sockets *socks); /* accepts NULL */
 
 /* Listen on one more address, unless it is already covered.  Return: as sockets_listen(). */
-int sockets_add_listener(struct sockets *p, const struct node_addr *addr, struct err *e);
+int sockets_add_listener(struct sockets *socks, const struct node_addr *addr, struct err *e);
 
 /* Deliver the queued datagrams.  Call after a stall, before running timers that they may cancel. */
-void sockets_drain_datagrams(struct sockets *p);
+void sockets_drain_datagrams(struct sockets *socks);
 
 /**
  * sockets_send_datagram() - send one datagram
@@ -54,8 +54,8 @@ void sockets_drain_datagrams(struct sockets *p);
  *
  * Return: 0, or a negative errno; failures are counted.
  */
-int sockets_send_datagram(struct sockets *p, const struct node_addr *to, const struct ip_addr *from,
-			  const uint8_t *data, size_t len);
+int sockets_send_datagram(struct sockets *socks, const struct node_addr *to,
+			  const struct ip_addr *from, const uint8_t *data, size_t len);
 
 /**
  * source_address_for_destination() - look up the source address that the kernel would use for @to
@@ -67,7 +67,7 @@ int source_address_for_destination(const struct node_addr *to, struct ip_addr *r
 struct sockets_counters {
 	uint64_t datagrams_in, datagrams_out;
 	uint64_t bytes_in, bytes_out;
-	uint64_t giant;		 /* longer than DATAGRAM_MAX: dropped unread */
+	uint64_t oversized;	 /* longer than DATAGRAM_MAX: dropped unread */
 	uint64_t empty;		 /* of length 0 */
 	uint64_t kernel_dropped; /* the receive buffer was full */
 	uint64_t send_full;	 /* dropped because the send buffer was full */
@@ -75,6 +75,6 @@ struct sockets_counters {
 	uint64_t accepted;
 };
 
-const struct sockets_counters *sockets_counters(const struct sockets *p);
+const struct sockets_counters *sockets_counters(const struct sockets *socks);
 
 #endif

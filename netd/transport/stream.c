@@ -25,7 +25,7 @@ struct stream {
 	struct conn *conn;    /* NULL: about to be freed */
 	struct peer to;	      /* ID unset: not known yet */
 	bool unauthenticated; /* inbound and unauthenticated: not counted as open */
-	bool heard;	      /* an authentic frame has arrived */
+	bool authenticated;   /* an authentic frame has arrived */
 	bool hello_sent;      /* a first hello was sent and has no reply yet */
 	struct stream_message *waiting, **end;
 	size_t waiting_bytes;
@@ -125,7 +125,7 @@ static int stream_send_one_message(struct stream *s, const uint8_t *plain, size_
 static void stream_send_first_hello(struct stream *s)
 {
 	uint8_t hello[FRAME_MIN];
-	int r = s->hello_sent ? 0 : s->all->ops->knock(s->all->ctx, hello);
+	int r = s->hello_sent ? 0 : s->all->ops->build_first_hello(s->all->ctx, hello);
 
 	if (r <= 0)
 		return;
@@ -135,7 +135,7 @@ static void stream_send_first_hello(struct stream *s)
 
 static void stream_flush_send_queue(struct stream *s)
 {
-	while (s->waiting && s->heard && conn_is_open(s->conn)) {
+	while (s->waiting && s->authenticated && conn_is_open(s->conn)) {
 		struct stream_message *one = s->waiting;
 		int r = stream_send_one_message(s, one->plain, one->len);
 
@@ -285,7 +285,7 @@ void stream_mark_authenticated(struct stream *s, const struct node_id *id)
 			conn_mark_authenticated(s->conn);
 		}
 	}
-	s->heard = true;
+	s->authenticated = true;
 	stream_flush_send_queue(s);
 }
 

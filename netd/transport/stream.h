@@ -26,7 +26,7 @@ struct streams_ops {
 	/* As wire_encrypt_message() and wire_build_first_hello(). */
 	int (*seal)(void *ctx, const struct peer *to, const uint8_t *plain, size_t len,
 		    uint8_t *out);
-	int (*knock)(void *ctx, uint8_t out[FRAME_MIN]);
+	int (*build_first_hello)(void *ctx, uint8_t out[FRAME_MIN]);
 	/* A frame arrived from @from.  The callback may call stream_send_reply() and stream_mark_authenticated(). */
 	void (*frame)(void *ctx, struct stream *s, const struct node_addr *from,
 		      const uint8_t *frame, size_t len);

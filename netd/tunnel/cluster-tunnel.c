@@ -46,7 +46,7 @@ struct uplink_route {
 
 struct tunnel_peer {
 	struct node_id id;
-	struct endpoint_advert card;
+	struct endpoint_advert advert;
 	struct node_addr full_mtu_at; /* the endpoint that last replied to an MTU probe */
 	ms_t full_mtu_until;	      /* when to verify that endpoint again */
 	unsigned int missed;	      /* MTU probes to it without a reply since then */
@@ -62,13 +62,13 @@ struct cluster_tunnel {
 	struct tunnel_conf conf;
 	struct nl *nl; /* NULL: not started */
 	struct path_probe_socket *socket;
-	struct tcp_fallback *carry;
+	struct tcp_fallback *fallback;
 	struct pcp_mapping mapping; /* at the NAT router in front of this host */
 	struct path_prober hello;
-	struct path_table *ways;
+	struct path_table *paths;
 	struct tunnel_peer *v;
-	size_t n, room;
-	struct endpoint_advert card; /* as last published */
+	size_t n, capacity;
+	struct endpoint_advert advert; /* as last published */
 	struct reflexive_endpoints seen;
 	bool open;		     /* this node accepts unsolicited packets */
 	struct node_id confirmed_by; /* the node that last confirmed @open */
@@ -99,7 +99,7 @@ static struct tunnel_peer *find_tunnel_peer(const struct cluster_tunnel *t,
 
 static void rearm_tunnel_timer(struct cluster_tunnel *t)
 {
-	ms_t now = monotonic_ms(), at = path_table_next_deadline(t->ways);
+	ms_t now = monotonic_ms(), at = path_table_next_deadline(t->paths);
 
 	at = t->check_at < at ? t->check_at : at;
 	ev_now_update(t->loop);
@@ -112,12 +112,12 @@ static void rearm_tunnel_timer(struct cluster_tunnel *t)
 
 static void apply_wg_peer_changes(struct cluster_tunnel *t, const struct wg_change *v, size_t n)
 {
-	static struct log_ratelimit pace;
+	static struct log_ratelimit ratelimit;
 	struct err e;
 
 	t->read_at = 0;
 	if (wg_change(TUNNEL_ALL, v, n, &e) < 0)
-		log_ratelimited(&pace, LOG_ERROR, LOG_AREA, "%s", e.msg);
+		log_ratelimited(&ratelimit, LOG_ERROR, LOG_AREA, "%s", e.msg);
 }
 
 /*
@@ -125,16 +125,16 @@ static void apply_wg_peer_changes(struct cluster_tunnel *t, const struct wg_chan
  * relays for it, and the prefix of the traffic that it relays.
  */
 static struct wg_change build_desired_wg_peer(const struct cluster_tunnel *t,
-					      const struct tunnel_peer *n)
+					      const struct tunnel_peer *peer)
 {
 	struct wg_change c = { .keepalive = -1,
-			       .ips = { tunnel_address_of_node(&n->id),
+			       .ips = { tunnel_address_of_node(&peer->id),
 					tunnel_relayed_address(&t->conf.self->identity.id,
-							       &n->id) },
+							       &peer->id) },
 			       .n_ips = 2,
-			       .net = tunnel_prefix_via_relay(&n->id) };
+			       .net = tunnel_prefix_via_relay(&peer->id) };
 
-	memcpy(c.key, n->card.key, sizeof(c.key));
+	memcpy(c.key, peer->advert.key, sizeof(c.key));
 
 	return c;
 }
@@ -170,8 +170,8 @@ static void send_path_probe(struct cluster_tunnel *t, enum path_probe_form form,
 
 static void probe_peer_endpoint(void *ctx, const struct node_id *id, const struct node_addr *at)
 {
-	const struct tunnel_peer *n = find_tunnel_peer(ctx, id);
-	const bool mimic = n && n->card.tries && !ip_is_loopback(&at->ip);
+	const struct tunnel_peer *peer = find_tunnel_peer(ctx, id);
+	const bool mimic = peer && peer->advert.tries && !ip_is_loopback(&at->ip);
 
 	send_path_probe(ctx, mimic ? PATH_PROBE_MIMIC : PATH_PROBE_PLAIN, id, at, NULL);
 }
@@ -184,20 +184,21 @@ static void set_peer_endpoint(void *ctx, const struct node_id *id, const struct 
 			      enum path_action step)
 {
 	struct cluster_tunnel *t = ctx;
-	const struct tunnel_peer *n = find_tunnel_peer(t, id);
+	const struct tunnel_peer *peer = find_tunnel_peer(t, id);
 	struct wg_change c[2];
 	char text[ADDRESS_STRLEN];
 
-	if (!n)
+	if (!peer)
 		return;
 	refresh_wg_state(t);
 	/* The peer has just completed a handshake itself. */
-	if (step == PATH_START_HANDSHAKE && wg_has_session(wg_find_peer(&t->state, n->card.key)))
+	if (step == PATH_START_HANDSHAKE &&
+	    wg_has_session(wg_find_peer(&t->state, peer->advert.key)))
 		return;
 	log_debug("%s a node at %s",
 		  step == PATH_START_HANDSHAKE ? "starting a session with" : "send to",
 		  format_ip_and_port(at, text));
-	c[0] = c[1] = build_desired_wg_peer(t, n);
+	c[0] = c[1] = build_desired_wg_peer(t, peer);
 	c[0].at = *at;
 	c[0].renew = step == PATH_START_HANDSHAKE;
 	c[0].keepalive = 0;
@@ -210,14 +211,14 @@ static void set_peer_endpoint(void *ctx, const struct node_id *id, const struct 
 static void dial_tcp_fallback(void *ctx, const struct node_id *id)
 {
 	struct cluster_tunnel *t = ctx;
-	struct node_addr doors[TCP_ENDPOINTS];
+	struct node_addr endpoints[TCP_ENDPOINTS];
 
-	tcp_fallback_connect(t->carry, id, doors,
-			     t->conf.doors(t->conf.ctx, id, doors, TCP_ENDPOINTS));
+	tcp_fallback_connect(t->fallback, id, endpoints,
+			     t->conf.list_tcp_endpoints(t->conf.ctx, id, endpoints, TCP_ENDPOINTS));
 }
 
 static const struct path_table_ops path_callbacks = {
-	.ask = probe_peer_endpoint,
+	.send_probe = probe_peer_endpoint,
 	.use = set_peer_endpoint,
 	.call = dial_tcp_fallback,
 };
@@ -226,7 +227,7 @@ static void on_tcp_fallback_closed(void *ctx, const struct node_id *id)
 {
 	struct cluster_tunnel *t = ctx;
 
-	if (path_state(t->ways, id, NULL) == PATH_TCP)
+	if (path_state(t->paths, id, NULL) == PATH_TCP)
 		tunnel_reprobe_peer(t, id);
 }
 
@@ -237,8 +238,8 @@ static const struct tcp_fallback_ops fallback_callbacks = {
 
 void tunnel_accept_tcp_fallback(struct cluster_tunnel *t, struct conn *conn)
 {
-	if (t->carry)
-		tcp_fallback_accept(t->carry, conn);
+	if (t->fallback)
+		tcp_fallback_accept(t->fallback, conn);
 	else
 		conn_close(conn);
 }
@@ -264,7 +265,7 @@ static bool can_act_as_relay(const struct cluster_tunnel *t)
 
 void tunnel_build_own_advert(const struct cluster_tunnel *t, struct endpoint_advert *ret)
 {
-	struct endpoint_advert c = {
+	struct endpoint_advert advert = {
 		.port = t->conf.port, .open = t->open, .relays = can_act_as_relay(t), .tries = true
 	};
 	struct ip_addr own[OWN_ADDRS];
@@ -272,18 +273,18 @@ void tunnel_build_own_advert(const struct cluster_tunnel *t, struct endpoint_adv
 	size_t n = t->conf.underlay ? underlay_list_addresses(t->conf.underlay, OWN_ADDRS, own) : 0;
 
 	derive_wg_private_key(&t->conf.self->identity, secret);
-	derive_wg_public_key(secret, c.key);
+	derive_wg_public_key(secret, advert.key);
 	sodium_memzero(secret, sizeof(secret));
 	for (size_t i = 0; i < n; i++)
-		advert_add_endpoint(&c, &(struct node_addr){ own[i], c.port });
-	c.own = c.n;
+		advert_add_endpoint(&advert, &(struct node_addr){ own[i], advert.port });
+	advert.own = advert.n;
 	if (ip_is_set(&t->conf.advertise))
-		advert_add_endpoint(&c, &(struct node_addr){ t->conf.advertise, c.port });
+		advert_add_endpoint(&advert, &(struct node_addr){ t->conf.advertise, advert.port });
 	if (ip_is_set(&t->mapping.at.ip))
-		advert_add_endpoint(&c, &t->mapping.at);
+		advert_add_endpoint(&advert, &t->mapping.at);
 	for (size_t i = 0; i < t->seen.n; i++)
-		advert_add_endpoint(&c, &t->seen.at[i]);
-	*ret = c;
+		advert_add_endpoint(&advert, &t->seen.at[i]);
+	*ret = advert;
 }
 
 static void publish_advert_if_changed(struct cluster_tunnel *t)
@@ -291,9 +292,9 @@ static void publish_advert_if_changed(struct cluster_tunnel *t)
 	struct endpoint_advert now;
 
 	tunnel_build_own_advert(t, &now);
-	if (advert_equal(&now, &t->card))
+	if (advert_equal(&now, &t->advert))
 		return;
-	t->card = now;
+	t->advert = now;
 	t->conf.changed(t->conf.ctx);
 }
 
@@ -311,26 +312,26 @@ static void on_nat_port_mapping_changed(void *ctx)
 	publish_advert_if_changed(t);
 }
 
-void tunnel_load_reachability_flags(struct cluster_tunnel *t, const struct endpoint_advert *card)
+void tunnel_load_reachability_flags(struct cluster_tunnel *t, const struct endpoint_advert *advert)
 {
-	bool same = card->own == t->card.own;
+	bool same = advert->own == t->advert.own;
 
-	for (size_t i = 0; same && i < card->own; i++)
-		same = node_addr_equal(&card->addrs[i], &t->card.addrs[i]);
-	t->open = same && card->open;
-	t->accepted_tcp = same && card->relays;
-	tunnel_build_own_advert(t, &t->card);
+	for (size_t i = 0; same && i < advert->own; i++)
+		same = node_addr_equal(&advert->addrs[i], &t->advert.addrs[i]);
+	t->open = same && advert->open;
+	t->accepted_tcp = same && advert->relays;
+	tunnel_build_own_advert(t, &t->advert);
 }
 
 /*
  * Whether a node is behind the same NAT or in the same IPv6 /64 as this one, and so proves nothing
  * about public reachability.
  */
-static bool is_behind_same_nat(const struct cluster_tunnel *t, const struct tunnel_peer *n)
+static bool is_behind_same_nat(const struct cluster_tunnel *t, const struct tunnel_peer *peer)
 {
 	for (size_t i = 0; i < t->seen.n; i++)
-		for (size_t k = 0; k < n->card.n; k++) {
-			const struct ip_addr *a = &t->seen.at[i].ip, *b = &n->card.addrs[k].ip;
+		for (size_t k = 0; k < peer->advert.n; k++) {
+			const struct ip_addr *a = &t->seen.at[i].ip, *b = &peer->advert.addrs[k].ip;
 
 			if (a->family == b->family &&
 			    memcmp(a->b, b->b, a->family == AF_INET ? 4 : 8) == 0)
@@ -358,36 +359,36 @@ void tunnel_record_inbound_tcp(struct cluster_tunnel *t)
 		publish_advert_if_changed(t);
 }
 
-/* Record that node @n has reached this one unsolicited. */
-static void confirm_public_reachability(struct cluster_tunnel *t, const struct tunnel_peer *n)
+/* Record that node @peer has reached this one unsolicited. */
+static void confirm_public_reachability(struct cluster_tunnel *t, const struct tunnel_peer *peer)
 {
-	if (!n || is_behind_same_nat(t, n))
+	if (!peer || is_behind_same_nat(t, peer))
 		return;
-	t->confirmed_by = n->id;
+	t->confirmed_by = peer->id;
 	t->test_at = monotonic_ms() + TEST_MAX_MS;
 	set_publicly_reachable(t, true);
 }
 
-static void test_public_reachability(struct cluster_tunnel *t, const struct tunnel_peer *n,
+static void test_public_reachability(struct cluster_tunnel *t, const struct tunnel_peer *peer,
 				     const struct node_addr *at)
 {
 	const ms_t now = monotonic_ms(), pause = (ms_t)TEST_MIN_MS << (t->tests < 6 ? t->tests : 6);
 
-	if (now < t->test_at || is_behind_same_nat(t, n))
+	if (now < t->test_at || is_behind_same_nat(t, peer))
 		return;
 	/* Rotate targets: replies come in a fixed order, and only the first node may be failing. */
-	if (t->tests > 0 && t->n > 1 && node_id_equal(&n->id, &t->tried) &&
+	if (t->tests > 0 && t->n > 1 && node_id_equal(&peer->id, &t->tried) &&
 	    now < t->test_at + PROBE_CYCLE_MS)
 		return;
-	t->tried = n->id;
-	send_path_probe(t, PATH_PROBE_NAT_TEST, &n->id, at, NULL);
+	t->tried = peer->id;
+	send_path_probe(t, PATH_PROBE_NAT_TEST, &peer->id, at, NULL);
 	t->test_at = now + (pause < TEST_MAX_MS ? pause : TEST_MAX_MS);
 	if (++t->tests > TEST_FAILURES_MAX && t->open)
 		set_publicly_reachable(t, false);
 }
 
-/* Handle this node's reflexive endpoint @at, as reported by node @n. */
-static void handle_reflexive_endpoint(struct cluster_tunnel *t, const struct tunnel_peer *n,
+/* Handle this node's reflexive endpoint @at, as reported by node @peer. */
+static void handle_reflexive_endpoint(struct cluster_tunnel *t, const struct tunnel_peer *peer,
 				      const struct node_addr *at)
 {
 	const struct tunnel_peer *confirmed_by;
@@ -407,8 +408,8 @@ static void handle_reflexive_endpoint(struct cluster_tunnel *t, const struct tun
 		return;
 	/* Releases up to 2.0 have no reachability test; being seen at a local address has to do. */
 	if (underlay_mtu(t->conf.underlay, &at->ip) != 0) {
-		if (n && !n->card.tries)
-			confirm_public_reachability(t, n);
+		if (peer && !peer->advert.tries)
+			confirm_public_reachability(t, peer);
 	} else if (t->conf.ask_router && !t->open &&
 		   underlay_list_uplinks(t->conf.underlay, 1, &line) > 0) {
 		uint8_t secret[PCP_SECRET_LEN];
@@ -422,14 +423,14 @@ static void handle_reflexive_endpoint(struct cluster_tunnel *t, const struct tun
 /* ---- probes ---------------------------------------------------------------- */
 
 /* Reply to a probe; to a reachability test, from a random port that has no NAT state yet. */
-static void send_path_probe_reply(struct cluster_tunnel *t, const struct path_probe *h,
+static void send_path_probe_reply(struct cluster_tunnel *t, const struct path_probe *probe,
 				  const struct node_addr *to, const struct ip_addr *here)
 {
 	struct node_addr from = { .ip = *here };
 	uint8_t answer[PATH_PROBE_MAX];
-	int r = path_probe_build_reply(&t->hello, h, to, answer);
+	int r = path_probe_build_reply(&t->hello, probe, to, answer);
 
-	while (h->form == PATH_PROBE_NAT_TEST && (from.port == 0 || from.port == t->conf.port))
+	while (probe->form == PATH_PROBE_NAT_TEST && (from.port == 0 || from.port == t->conf.port))
 		from.port = (uint16_t)(FIRST_DYNAMIC_PORT +
 				       randombytes_uniform(UINT16_MAX - FIRST_DYNAMIC_PORT));
 	if (r > 0)
@@ -441,36 +442,36 @@ static void send_path_probe_reply(struct cluster_tunnel *t, const struct path_pr
 #define MTU_PROBE_INTERVAL_MS 1000 /* minimum interval: after a stall many replies arrive at once */
 
 /* Reverify a path's MTU, which may shrink when an uplink or a relay's own path changes. */
-static void reverify_path_mtu(struct cluster_tunnel *t, struct tunnel_peer *n)
+static void reverify_path_mtu(struct cluster_tunnel *t, struct tunnel_peer *peer)
 {
-	if (monotonic_ms() < n->full_mtu_until)
+	if (monotonic_ms() < peer->full_mtu_until)
 		return;
-	n->full_mtu_until = monotonic_ms() + MTU_PROBE_INTERVAL_MS;
-	if (n->missed++ < MTU_PROBE_TRIES) {
-		send_path_probe(t, PATH_PROBE_MTU, &n->id, &n->full_mtu_at, NULL);
+	peer->full_mtu_until = monotonic_ms() + MTU_PROBE_INTERVAL_MS;
+	if (peer->missed++ < MTU_PROBE_TRIES) {
+		send_path_probe(t, PATH_PROBE_MTU, &peer->id, &peer->full_mtu_at, NULL);
 		return;
 	}
-	n->full_mtu_at = (struct node_addr){ 0 };
-	n->mtu_probes = MTU_PROBE_TRIES;
+	peer->full_mtu_at = (struct node_addr){ 0 };
+	peer->mtu_probes = MTU_PROBE_TRIES;
 }
 
-static enum path_quality probe_path_quality(struct cluster_tunnel *t, struct tunnel_peer *n,
-					    const struct path_probe *h,
+static enum path_quality probe_path_quality(struct cluster_tunnel *t, struct tunnel_peer *peer,
+					    const struct path_probe *probe,
 					    const struct node_addr *from,
 					    const struct ip_addr *here)
 {
-	const bool can_probe_mtu = n && n->card.tries && !ip_is_loopback(&from->ip);
+	const bool can_probe_mtu = peer && peer->advert.tries && !ip_is_loopback(&from->ip);
 
-	if (can_probe_mtu && h->form == PATH_PROBE_MTU) {
-		n->full_mtu_at = *from;
-		n->full_mtu_until = monotonic_ms() + MTU_VALID_MS;
-		n->missed = 0;
+	if (can_probe_mtu && probe->form == PATH_PROBE_MTU) {
+		peer->full_mtu_at = *from;
+		peer->full_mtu_until = monotonic_ms() + MTU_VALID_MS;
+		peer->missed = 0;
 	}
-	if (can_probe_mtu && node_addr_equal(&n->full_mtu_at, from))
-		reverify_path_mtu(t, n);
-	if (can_probe_mtu && !node_addr_equal(&n->full_mtu_at, from)) {
-		send_path_probe(t, PATH_PROBE_MTU, &n->id, from, NULL);
-		n->mtu_probes++;
+	if (can_probe_mtu && node_addr_equal(&peer->full_mtu_at, from))
+		reverify_path_mtu(t, peer);
+	if (can_probe_mtu && !node_addr_equal(&peer->full_mtu_at, from)) {
+		send_path_probe(t, PATH_PROBE_MTU, &peer->id, from, NULL);
+		peer->mtu_probes++;
 		return PATH_LOW_MTU;
 	}
 
@@ -478,22 +479,22 @@ static enum path_quality probe_path_quality(struct cluster_tunnel *t, struct tun
 										      : PATH_GOOD;
 }
 
-static void set_peer_mtu_limit(struct cluster_tunnel *t, struct tunnel_peer *n,
+static void set_peer_mtu_limit(struct cluster_tunnel *t, struct tunnel_peer *peer,
 			       enum mtu_limit limit)
 {
-	if (limit != n->limit && tunnel_limit_peer_mtu(t->nl, &t->conf.self->identity.id, &n->id,
-						       limit == LIMIT_ON, NULL) == 0)
-		n->limit = limit;
+	if (limit != peer->limit && tunnel_limit_peer_mtu(t->nl, &t->conf.self->identity.id,
+							  &peer->id, limit == LIMIT_ON, NULL) == 0)
+		peer->limit = limit;
 }
 
 /* Lower the route MTU to a node whose path drops large packets.  Networks follow that MTU. */
-static void update_peer_route_mtu(struct cluster_tunnel *t, struct tunnel_peer *n)
+static void update_peer_route_mtu(struct cluster_tunnel *t, struct tunnel_peer *peer)
 {
-	if (!path_has_low_mtu(t->ways, &n->id)) {
-		n->mtu_probes = 0;
-		set_peer_mtu_limit(t, n, LIMIT_OFF);
-	} else if (n->mtu_probes > MTU_PROBE_TRIES) {
-		set_peer_mtu_limit(t, n, LIMIT_ON);
+	if (!path_has_low_mtu(t->paths, &peer->id)) {
+		peer->mtu_probes = 0;
+		set_peer_mtu_limit(t, peer, LIMIT_OFF);
+	} else if (peer->mtu_probes > MTU_PROBE_TRIES) {
+		set_peer_mtu_limit(t, peer, LIMIT_ON);
 	}
 }
 
@@ -502,34 +503,34 @@ static void update_peer_route_mtu(struct cluster_tunnel *t, struct tunnel_peer *
 #define UPLINKS_MAX	 3
 #define FAILBACK_HOLD_MS 2000 /* outlasts replies in flight, and is shorter than CHECK_MS */
 
-static struct uplink_route *find_uplink_route(struct tunnel_peer *n, const struct ip_addr *to)
+static struct uplink_route *find_uplink_route(struct tunnel_peer *peer, const struct ip_addr *to)
 {
-	for (size_t i = 0; i < n->n_routes; i++)
-		if (ip_equal(&n->routes[i].to, to))
-			return &n->routes[i];
+	for (size_t i = 0; i < peer->n_routes; i++)
+		if (ip_equal(&peer->routes[i].to, to))
+			return &peer->routes[i];
 
 	return NULL;
 }
 
-static void remove_uplink_route(struct cluster_tunnel *t, struct tunnel_peer *n,
+static void remove_uplink_route(struct cluster_tunnel *t, struct tunnel_peer *peer,
 				struct uplink_route *route)
 {
 	(void)tunnel_route_via_uplink(t->nl, &route->to, &route->line, false, NULL);
-	*route = n->routes[--n->n_routes];
+	*route = peer->routes[--peer->n_routes];
 }
 
-static void remove_all_uplink_routes(struct cluster_tunnel *t, struct tunnel_peer *n)
+static void remove_all_uplink_routes(struct cluster_tunnel *t, struct tunnel_peer *peer)
 {
-	while (n->n_routes > 0)
-		remove_uplink_route(t, n, &n->routes[0]);
+	while (peer->n_routes > 0)
+		remove_uplink_route(t, peer, &peer->routes[0]);
 }
 
 /* Route a peer through the uplink on which its reply arrived, at the local address @here. */
-static void route_via_reply_uplink(struct cluster_tunnel *t, struct tunnel_peer *n,
+static void route_via_reply_uplink(struct cluster_tunnel *t, struct tunnel_peer *peer,
 				   const struct ip_addr *from, const struct ip_addr *here)
 {
 	struct underlay_uplink lines[UPLINKS_MAX];
-	struct uplink_route *route = find_uplink_route(n, from);
+	struct uplink_route *route = find_uplink_route(peer, from);
 	struct ip_addr source;
 	size_t count = t->conf.underlay && from->family == AF_INET
 			       ? underlay_list_uplinks(t->conf.underlay, UPLINKS_MAX, lines)
@@ -539,23 +540,23 @@ static void route_via_reply_uplink(struct cluster_tunnel *t, struct tunnel_peer 
 		return;
 	if (ip_equal(here, &lines[0].at)) {
 		if (route) {
-			remove_uplink_route(t, n, route);
-			n->failback_until = monotonic_ms() + FAILBACK_HOLD_MS;
+			remove_uplink_route(t, peer, route);
+			peer->failback_until = monotonic_ms() + FAILBACK_HOLD_MS;
 		}
 		return;
 	}
 	/* The reply to a keepalive that left just before the failback must not undo it. */
-	if (monotonic_ms() < n->failback_until)
+	if (monotonic_ms() < peer->failback_until)
 		return;
 	/* The first uplink to deliver a reply keeps the route. */
-	if (route || n->n_routes == ARRAY_SIZE(n->routes))
+	if (route || peer->n_routes == ARRAY_SIZE(peer->routes))
 		return;
 	for (size_t i = 1; i < count; i++)
 		if (ip_equal(here, &lines[i].at) &&
 		    source_address_for_destination(&(struct node_addr){ *from, 0 }, &source) == 0 &&
 		    !ip_equal(&source, here) &&
 		    tunnel_route_via_uplink(t->nl, from, &lines[i], true, NULL) == 0) {
-			n->routes[n->n_routes++] = (struct uplink_route){ *from, lines[i] };
+			peer->routes[peer->n_routes++] = (struct uplink_route){ *from, lines[i] };
 			return;
 		}
 }
@@ -564,7 +565,7 @@ static void route_via_reply_uplink(struct cluster_tunnel *t, struct tunnel_peer 
 static bool is_default_uplink_dead(const struct cluster_tunnel *t)
 {
 	for (size_t i = 0; i < t->n; i++) {
-		const enum path_state state = path_state(t->ways, &t->v[i].id, NULL);
+		const enum path_state state = path_state(t->paths, &t->v[i].id, NULL);
 
 		if (t->v[i].n_routes == 0 && (state == PATH_DIRECT || state == PATH_TCP))
 			return false;
@@ -582,64 +583,65 @@ static void probe_other_uplinks(struct cluster_tunnel *t)
 	const bool dead = count > 1 && is_default_uplink_dead(t);
 
 	for (size_t i = 0; count > 1 && i < t->n; i++) {
-		struct tunnel_peer *n = &t->v[i];
+		struct tunnel_peer *peer = &t->v[i];
 
-		for (size_t k = 0; k < n->card.n; k++) {
-			const struct node_addr *at = &n->card.addrs[k];
+		for (size_t k = 0; k < peer->advert.n; k++) {
+			const struct node_addr *at = &peer->advert.addrs[k];
 
-			if (find_uplink_route(n, &at->ip))
-				send_path_probe(t, PATH_PROBE_PLAIN, &n->id, at, &lines[0]);
+			if (find_uplink_route(peer, &at->ip))
+				send_path_probe(t, PATH_PROBE_PLAIN, &peer->id, at, &lines[0]);
 			for (size_t line = 1; dead && line < count; line++)
-				if (at->ip.family == AF_INET && n->n_routes == 0)
-					send_path_probe(t, PATH_PROBE_PLAIN, &n->id, at,
+				if (at->ip.family == AF_INET && peer->n_routes == 0)
+					send_path_probe(t, PATH_PROBE_PLAIN, &peer->id, at,
 							&lines[line]);
 		}
 	}
 }
 
-static void handle_path_probe_reply(struct cluster_tunnel *t, const struct path_probe *h,
+static void handle_path_probe_reply(struct cluster_tunnel *t, const struct path_probe *probe,
 				    const struct node_addr *from, const struct ip_addr *here)
 {
-	struct tunnel_peer *n = find_tunnel_peer(t, &h->from);
+	struct tunnel_peer *peer = find_tunnel_peer(t, &probe->from);
 
-	if (h->form == PATH_PROBE_NAT_TEST) {
-		confirm_public_reachability(t, n);
+	if (probe->form == PATH_PROBE_NAT_TEST) {
+		confirm_public_reachability(t, peer);
 		return;
 	}
-	if (!n)
-		t->conf.heard(t->conf.ctx, &h->from);
+	if (!peer)
+		t->conf.nonmember_replied(t->conf.ctx, &probe->from);
 	/* An inbound TCP connection is unsolicited, so it proves reachability. */
-	if (tcp_fallback_authenticate(t->carry, from, &h->from)) {
+	if (tcp_fallback_authenticate(t->fallback, from, &probe->from)) {
 		tunnel_record_inbound_tcp(t);
-		confirm_public_reachability(t, n);
+		confirm_public_reachability(t, peer);
 	}
-	path_table_on_probe_reply(t->ways, &h->from, from, probe_path_quality(t, n, h, from, here),
-				  monotonic_ms());
-	if (n) {
-		route_via_reply_uplink(t, n, &from->ip, here);
-		update_peer_route_mtu(t, n);
+	path_table_on_probe_reply(t->paths, &probe->from, from,
+				  probe_path_quality(t, peer, probe, from, here), monotonic_ms());
+	if (peer) {
+		route_via_reply_uplink(t, peer, &from->ip, here);
+		update_peer_route_mtu(t, peer);
 	}
-	handle_reflexive_endpoint(t, n, &h->seen);
-	if (n && n->card.tries && !tunnel_contains_address(&from->ip) && !ip_is_loopback(&from->ip))
-		test_public_reachability(t, n, from);
+	handle_reflexive_endpoint(t, peer, &probe->seen);
+	if (peer && peer->advert.tries && !tunnel_contains_address(&from->ip) &&
+	    !ip_is_loopback(&from->ip))
+		test_public_reachability(t, peer, from);
 }
 
 static void on_path_probe_received(void *ctx, const struct node_addr *from,
 				   const struct ip_addr *here, const uint8_t *frame, size_t len)
 {
 	struct cluster_tunnel *t = ctx;
-	struct path_probe h;
+	struct path_probe probe;
 
-	if (path_probe_parse(&t->hello, frame, len, from, monotonic_ms(), &h) < 0)
+	if (path_probe_parse(&t->hello, frame, len, from, monotonic_ms(), &probe) < 0)
 		return;
 	/* Probe first: the peer's reply must arrive before its WireGuard packets do. */
-	if (tcp_fallback_is_unauthenticated(t->carry, from) && h.kind == PATH_PROBE_REQUEST)
-		probe_peer_endpoint(t, &h.from, from);
-	if (h.kind == PATH_PROBE_REQUEST) {
-		send_path_probe_reply(t, &h, from, here);
-		path_table_on_probe(t->ways, &h.from, from, monotonic_ms());
+	if (tcp_fallback_is_unauthenticated(t->fallback, from) && probe.kind == PATH_PROBE_REQUEST)
+		probe_peer_endpoint(t, &probe.from, from);
+	if (probe.kind == PATH_PROBE_REQUEST) {
+		send_path_probe_reply(t, &probe, from, here);
+		path_table_on_probe(t->paths, &probe.from, from, monotonic_ms());
 	} else {
-		handle_path_probe_reply(t, &h, from, here);
+		handle_path_probe_reply(t, &probe, from, here);
 	}
 	rearm_tunnel_timer(t);
 }
@@ -672,7 +674,7 @@ static int ensure_tunnel_interface(struct cluster_tunnel *t, struct err *e)
 	int index, r;
 
 	for (size_t i = 0; i < t->n; i++)
-		if (t->v[i].card.relays)
+		if (t->v[i].advert.relays)
 			insert_relay_sorted(&want, &t->v[i].id);
 
 	derive_wg_private_key(&t->conf.self->identity, want.secret);
@@ -692,26 +694,28 @@ static bool wg_peer_matches_desired(const struct wg_peer *p, const struct wg_cha
 	for (size_t i = 0; p && i < p->n_ips; i++)
 		found += ip_equal(&p->ips[i], &c->ips[0]) || ip_equal(&p->ips[i], &c->ips[1]);
 
-	return p && !p->strange && p->n_ips == 2 && found == 2 && ip_net_same(&p->net, &c->net);
+	return p && !p->has_more_ips && p->n_ips == 2 && found == 2 &&
+	       ip_net_same(&p->net, &c->net);
 }
 
-static void reconcile_wg_peer(struct cluster_tunnel *t, const struct tunnel_peer *n)
+static void reconcile_wg_peer(struct cluster_tunnel *t, const struct tunnel_peer *peer)
 {
-	const struct wg_peer *p = wg_find_peer(&t->state, n->card.key);
+	const struct wg_peer *p = wg_find_peer(&t->state, peer->advert.key);
 	const bool has = wg_has_session(p);
 	const struct node_addr at = p ? p->at : (struct node_addr){ .port = 0 };
-	struct wg_change c = build_desired_wg_peer(t, n);
+	struct wg_change c = build_desired_wg_peer(t, peer);
 	const bool right = wg_peer_matches_desired(p, &c);
 
 	/* The kernel deletes this route when the interface is deleted or goes down. */
-	if (n->limit == LIMIT_ON)
-		(void)tunnel_limit_peer_mtu(t->nl, &t->conf.self->identity.id, &n->id, true, NULL);
+	if (peer->limit == LIMIT_ON)
+		(void)tunnel_limit_peer_mtu(t->nl, &t->conf.self->identity.id, &peer->id, true,
+					    NULL);
 	c.renew = p && !right;
 	c.keepalive = has ? WG_KEEPALIVE_S : -1;
 	if (!p || !right || (has && p->keepalive != WG_KEEPALIVE_S))
 		apply_wg_peer_changes(t, &c, 1);
 	/* This must come last: it may reread the peers, which frees @p. */
-	path_table_on_wg_state(t->ways, &n->id, has, &at, monotonic_ms());
+	path_table_on_wg_state(t->paths, &peer->id, has, &at, monotonic_ms());
 }
 
 static void remove_unknown_wg_peers(struct cluster_tunnel *t)
@@ -722,7 +726,7 @@ static void remove_unknown_wg_peers(struct cluster_tunnel *t)
 		bool known = false;
 
 		for (size_t k = 0; k < t->n; k++)
-			known = known || memcmp(t->v[k].card.key, t->state.peers[i].key,
+			known = known || memcmp(t->v[k].advert.key, t->state.peers[i].key,
 						ADVERT_KEY_LEN) == 0;
 		if (known)
 			continue;
@@ -733,7 +737,7 @@ static void remove_unknown_wg_peers(struct cluster_tunnel *t)
 
 static void on_tunnel_maintenance_timer(struct ev_loop *, struct ev_timer *timer, int)
 {
-	static struct log_ratelimit pace;
+	static struct log_ratelimit ratelimit;
 	struct cluster_tunnel *t = timer->data;
 	struct err e;
 	int r;
@@ -741,7 +745,7 @@ static void on_tunnel_maintenance_timer(struct ev_loop *, struct ev_timer *timer
 	if (t->check_at <= monotonic_ms()) {
 		r = ensure_tunnel_interface(t, &e);
 		if (r < 0)
-			log_ratelimited(&pace, LOG_ERROR, LOG_AREA, "%s", e.msg);
+			log_ratelimited(&ratelimit, LOG_ERROR, LOG_AREA, "%s", e.msg);
 		else if (r > 0)
 			log_warning("the interface " TUNNEL_ALL " was deleted: recreated it");
 		if (r >= 0)
@@ -752,10 +756,10 @@ static void on_tunnel_maintenance_timer(struct ev_loop *, struct ev_timer *timer
 		if (monotonic_ms() - t->since > UNKNOWN_PEER_GRACE_MS)
 			remove_unknown_wg_peers(t);
 		t->check_at = monotonic_ms() +
-			      (path_table_awaits_handshake(t->ways) ? FAST_CHECK_MS : CHECK_MS);
+			      (path_table_awaits_handshake(t->paths) ? FAST_CHECK_MS : CHECK_MS);
 	}
-	path_table_run_timers(t->ways, monotonic_ms());
-	if (path_table_awaits_handshake(t->ways) && t->check_at > monotonic_ms() + FAST_CHECK_MS)
+	path_table_run_timers(t->paths, monotonic_ms());
+	if (path_table_awaits_handshake(t->paths) && t->check_at > monotonic_ms() + FAST_CHECK_MS)
 		t->check_at = monotonic_ms() + FAST_CHECK_MS;
 	rearm_tunnel_timer(t);
 }
@@ -763,53 +767,53 @@ static void on_tunnel_maintenance_timer(struct ev_loop *, struct ev_timer *timer
 /* ---- peers ----------------------------------------------------------------- */
 
 void tunnel_set_peer(struct cluster_tunnel *t, const struct node_id *id,
-		     const struct endpoint_advert *card)
+		     const struct endpoint_advert *advert)
 {
-	struct tunnel_peer *n = find_tunnel_peer(t, id);
+	struct tunnel_peer *peer = find_tunnel_peer(t, id);
 
-	if (n && advert_equal(&n->card, card))
+	if (peer && advert_equal(&peer->advert, advert))
 		return;
-	if (n && memcmp(n->card.key, card->key, ADVERT_KEY_LEN) != 0) {
+	if (peer && memcmp(peer->advert.key, advert->key, ADVERT_KEY_LEN) != 0) {
 		tunnel_remove_peer(t, id);
-		n = NULL;
+		peer = NULL;
 	}
-	if (!n) {
-		t->v = array_grow(t->v, t->n, &t->room, sizeof(*t->v));
-		n = &t->v[t->n++];
-		*n = (struct tunnel_peer){ .id = *id };
+	if (!peer) {
+		t->v = array_grow(t->v, t->n, &t->capacity, sizeof(*t->v));
+		peer = &t->v[t->n++];
+		*peer = (struct tunnel_peer){ .id = *id };
 	}
-	n->card = *card;
+	peer->advert = *advert;
 	if (!t->nl)
 		return;
 	/* Run the next check now, so that WireGuard has the peer before a path is found. */
 	t->check_at = monotonic_ms();
-	path_table_set_peer(t->ways, id, card, monotonic_ms());
+	path_table_set_peer(t->paths, id, advert, monotonic_ms());
 	rearm_tunnel_timer(t);
 }
 
 void tunnel_remove_peer(struct cluster_tunnel *t, const struct node_id *id)
 {
-	struct tunnel_peer *n = find_tunnel_peer(t, id);
+	struct tunnel_peer *peer = find_tunnel_peer(t, id);
 	struct wg_change c = { .remove = true };
 
-	if (!n)
+	if (!peer)
 		return;
-	memcpy(c.key, n->card.key, sizeof(c.key));
+	memcpy(c.key, peer->advert.key, sizeof(c.key));
 	if (t->nl) {
-		remove_all_uplink_routes(t, n);
-		set_peer_mtu_limit(t, n, LIMIT_OFF);
+		remove_all_uplink_routes(t, peer);
+		set_peer_mtu_limit(t, peer, LIMIT_OFF);
 	}
-	*n = t->v[--t->n];
+	*peer = t->v[--t->n];
 	if (!t->nl)
 		return;
 	apply_wg_peer_changes(t, &c, 1);
-	path_table_remove_peer(t->ways, id);
+	path_table_remove_peer(t->paths, id);
 }
 
 size_t tunnel_candidate_endpoints(const struct cluster_tunnel *t, const struct node_id *id,
 				  struct node_addr ret[ADVERT_ADDRS])
 {
-	const struct tunnel_peer *n = find_tunnel_peer(t, id);
+	const struct tunnel_peer *peer = find_tunnel_peer(t, id);
 	struct endpoint_advert all = { .n = 0 };
 	struct node_addr at;
 
@@ -817,8 +821,8 @@ size_t tunnel_candidate_endpoints(const struct cluster_tunnel *t, const struct n
 	if (tunnel_path_state(t, id, &at) != PATH_NONE && !tunnel_contains_address(&at.ip) &&
 	    !ip_is_loopback(&at.ip))
 		advert_add_endpoint(&all, &at);
-	for (size_t i = 0; n && i < n->card.n; i++)
-		advert_add_endpoint(&all, &n->card.addrs[i]);
+	for (size_t i = 0; peer && i < peer->advert.n; i++)
+		advert_add_endpoint(&all, &peer->advert.addrs[i]);
 	memcpy(ret, all.addrs, sizeof(all.addrs));
 
 	return all.n;
@@ -848,7 +852,7 @@ void tunnel_reprobe_peer(struct cluster_tunnel *t, const struct node_id *id)
 {
 	if (!t->nl)
 		return;
-	path_table_restart_discovery(t->ways, id, monotonic_ms());
+	path_table_restart_discovery(t->paths, id, monotonic_ms());
 	rearm_tunnel_timer(t);
 }
 
@@ -859,7 +863,7 @@ void tunnel_on_underlay_change(struct cluster_tunnel *t)
 	if (!t->nl)
 		return;
 	tunnel_build_own_advert(t, &now);
-	if (advert_equal(&now, &t->card))
+	if (advert_equal(&now, &t->advert))
 		return;
 	pcp_stop(&t->mapping);
 	for (size_t i = 0; i < t->n; i++)
@@ -869,25 +873,25 @@ void tunnel_on_underlay_change(struct cluster_tunnel *t)
 	t->open = false;
 	t->test_at = t->tests = 0;
 	publish_advert_if_changed(t);
-	path_table_restart_discovery(t->ways, NULL, monotonic_ms());
+	path_table_restart_discovery(t->paths, NULL, monotonic_ms());
 	rearm_tunnel_timer(t);
 }
 
 struct path_counts tunnel_count_paths(const struct cluster_tunnel *t)
 {
-	return t->nl ? path_counts(t->ways) : (struct path_counts){ 0 };
+	return t->nl ? path_counts(t->paths) : (struct path_counts){ 0 };
 }
 
 enum path_state tunnel_path_state(const struct cluster_tunnel *t, const struct node_id *id,
 				  struct node_addr *ret)
 {
-	return t->nl ? path_state(t->ways, id, ret) : PATH_NONE;
+	return t->nl ? path_state(t->paths, id, ret) : PATH_NONE;
 }
 
 bool tunnel_is_relayed_via(const struct cluster_tunnel *t, const struct node_id *id,
 			   const struct node_id *relay)
 {
-	return t->nl && path_is_relayed_via(t->ways, id, relay);
+	return t->nl && path_is_relayed_via(t->paths, id, relay);
 }
 
 /* ---- lifecycle ------------------------------------------------------------- */
@@ -910,14 +914,14 @@ static void close_tunnel_resources(struct cluster_tunnel *t)
 	ev_timer_stop(t->loop, &t->timer);
 	pcp_stop(&t->mapping);
 	path_probe_socket_close(t->socket);
-	tcp_fallback_free(t->carry);
-	path_table_free(t->ways);
+	tcp_fallback_free(t->fallback);
+	path_table_free(t->paths);
 	nl_close(t->nl);
 	wg_state_clear(&t->state);
 	sodium_memzero(&t->hello, sizeof(t->hello));
 	t->socket = NULL;
-	t->carry = NULL;
-	t->ways = NULL;
+	t->fallback = NULL;
+	t->paths = NULL;
 	t->nl = NULL;
 }
 
@@ -950,11 +954,11 @@ static int open_tunnel_resources(struct cluster_tunnel *t, struct err *e)
 		return r;
 	/* Remove the uplink routes of a previous process, whose reasons are unknown. */
 	tunnel_clear_uplink_routes(t->nl);
-	t->ways = path_table_new(self, &path_callbacks, t);
-	t->carry = tcp_fallback_new(t->loop, t->conf.port, t->conf.tcp, &fallback_callbacks, t);
+	t->paths = path_table_new(self, &path_callbacks, t);
+	t->fallback = tcp_fallback_new(t->loop, t->conf.port, t->conf.tcp, &fallback_callbacks, t);
 	t->hello = (struct path_prober){ .id = *self, .ring = &t->conf.self->ring };
 	tunnel_renew_boot_id(t);
-	tunnel_build_own_advert(t, &t->card);
+	tunnel_build_own_advert(t, &t->advert);
 
 	return 0;
 }
@@ -967,7 +971,7 @@ int cluster_tunnel_start(struct cluster_tunnel *t, struct err *e)
 		return 0;
 	r = open_tunnel_resources(t, e);
 	for (size_t i = 0; r == 0 && i < t->n; i++)
-		path_table_set_peer(t->ways, &t->v[i].id, &t->v[i].card, monotonic_ms());
+		path_table_set_peer(t->paths, &t->v[i].id, &t->v[i].advert, monotonic_ms());
 	if (r < 0) {
 		close_tunnel_resources(t);
 		return r;

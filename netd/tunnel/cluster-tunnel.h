@@ -40,9 +40,10 @@ struct tunnel_conf {
 	/* This node's advert has changed: publish it.  Called from the loop. */
 	void (*changed)(void *ctx);
 	/* List a node's TCP endpoints on the underlay.  Return: their number, at most @max. */
-	size_t (*doors)(void *ctx, const struct node_id *id, struct node_addr *list, size_t max);
+	size_t (*list_tcp_endpoints)(void *ctx, const struct node_id *id, struct node_addr *list,
+				     size_t max);
 	/* A node that is not a peer has replied to tunnel_probe_nonmember(). */
-	void (*heard)(void *ctx, const struct node_id *id);
+	void (*nonmember_replied)(void *ctx, const struct node_id *id);
 	void *ctx;
 };
 
@@ -70,11 +71,11 @@ void tunnel_build_own_advert(const struct cluster_tunnel *t, struct endpoint_adv
  * Restore the reachability flags from the previous process's advert, if the local addresses are
  * unchanged.  Call after cluster_tunnel_start().
  */
-void tunnel_load_reachability_flags(struct cluster_tunnel *t, const struct endpoint_advert *card);
+void tunnel_load_reachability_flags(struct cluster_tunnel *t, const struct endpoint_advert *advert);
 
 /* Add a peer, or update its advert. */
 void tunnel_set_peer(struct cluster_tunnel *t, const struct node_id *id,
-		     const struct endpoint_advert *card);
+		     const struct endpoint_advert *advert);
 void tunnel_remove_peer(struct cluster_tunnel *t, const struct node_id *id);
 
 /* Remove the peers for which @is_wanted returns false. */

@@ -19,7 +19,7 @@
 
 enum { RELAYS = 1, OPEN = 2 }; /* the first byte after the addresses */
 
-static_assert(AT_ADDRS + ADVERT_ADDRS * ADVERT_ADDR_LEN + 2 == ADVERT_MAX, "the size of a card");
+static_assert(AT_ADDRS + ADVERT_ADDRS * ADVERT_ADDR_LEN + 2 == ADVERT_MAX, "the size of an advert");
 
 void advert_encode_endpoint(const struct node_addr *a, uint8_t ret[ADVERT_ADDR_LEN])
 {
@@ -42,20 +42,20 @@ bool advert_decode_endpoint(const uint8_t b[ADVERT_ADDR_LEN], struct node_addr *
 	return true;
 }
 
-size_t advert_serialize(const struct endpoint_advert *c, uint8_t ret[ADVERT_MAX])
+size_t advert_serialize(const struct endpoint_advert *advert, uint8_t ret[ADVERT_MAX])
 {
 	uint8_t *to = ret + AT_ADDRS;
 
 	memset(ret, 0, ADVERT_MAX);
 	ret[0] = FORMAT;
-	ret[AT_OWN] = (uint8_t)c->own;
-	put_le16(ret + AT_PORT, c->port);
-	memcpy(ret + AT_KEY, c->key, ADVERT_KEY_LEN);
-	ret[AT_COUNT] = (uint8_t)c->n;
-	for (size_t i = 0; i < c->n; i++, to += ADVERT_ADDR_LEN)
-		advert_encode_endpoint(&c->addrs[i], to);
-	*to++ = c->relays ? RELAYS : c->open ? OPEN : 0;
-	*to++ = c->tries;
+	ret[AT_OWN] = (uint8_t)advert->own;
+	put_le16(ret + AT_PORT, advert->port);
+	memcpy(ret + AT_KEY, advert->key, ADVERT_KEY_LEN);
+	ret[AT_COUNT] = (uint8_t)advert->n;
+	for (size_t i = 0; i < advert->n; i++, to += ADVERT_ADDR_LEN)
+		advert_encode_endpoint(&advert->addrs[i], to);
+	*to++ = advert->relays ? RELAYS : advert->open ? OPEN : 0;
+	*to++ = advert->tries;
 
 	return (size_t)(to - ret);
 }
@@ -71,40 +71,40 @@ static bool is_usable_endpoint(const struct node_addr *a)
 int advert_parse(const uint8_t *bytes, size_t len, struct endpoint_advert *ret)
 {
 	const uint8_t *const end = bytes + len;
-	struct endpoint_advert c = { .n = 0 };
+	struct endpoint_advert advert = { .n = 0 };
 	uint8_t last[2] = { 0 };
 	struct node_addr at;
 
 	if (len < AT_ADDRS || bytes[0] != FORMAT || bytes[AT_COUNT] > ADVERT_ADDRS ||
 	    len < AT_ADDRS + (size_t)bytes[AT_COUNT] * ADVERT_ADDR_LEN)
 		return -EBADMSG;
-	c.port = get_le16(bytes + AT_PORT);
-	memcpy(c.key, bytes + AT_KEY, ADVERT_KEY_LEN);
-	if (c.port == 0 || sodium_is_zero(c.key, ADVERT_KEY_LEN))
+	advert.port = get_le16(bytes + AT_PORT);
+	memcpy(advert.key, bytes + AT_KEY, ADVERT_KEY_LEN);
+	if (advert.port == 0 || sodium_is_zero(advert.key, ADVERT_KEY_LEN))
 		return -EBADMSG;
 	for (size_t i = 0; i < bytes[AT_COUNT]; i++) {
 		if (advert_decode_endpoint(bytes + AT_ADDRS + i * ADVERT_ADDR_LEN, &at) &&
 		    is_usable_endpoint(&at))
-			advert_add_endpoint(&c, &at);
-		c.own = i < bytes[AT_OWN] ? c.n : c.own;
+			advert_add_endpoint(&advert, &at);
+		advert.own = i < bytes[AT_OWN] ? advert.n : advert.own;
 	}
 	bytes += AT_ADDRS + (size_t)bytes[AT_COUNT] * ADVERT_ADDR_LEN;
 	memcpy(last, bytes, end - bytes < 2 ? (size_t)(end - bytes) : 2);
-	c.relays = last[0] == RELAYS;
-	c.open = last[0] == RELAYS || last[0] == OPEN;
-	c.tries = last[1] == 1;
-	*ret = c;
+	advert.relays = last[0] == RELAYS;
+	advert.open = last[0] == RELAYS || last[0] == OPEN;
+	advert.tries = last[1] == 1;
+	*ret = advert;
 
 	return 0;
 }
 
-void advert_add_endpoint(struct endpoint_advert *c, const struct node_addr *at)
+void advert_add_endpoint(struct endpoint_advert *advert, const struct node_addr *at)
 {
-	for (size_t i = 0; i < c->n; i++)
-		if (node_addr_equal(&c->addrs[i], at))
+	for (size_t i = 0; i < advert->n; i++)
+		if (node_addr_equal(&advert->addrs[i], at))
 			return;
-	if (c->n < ADVERT_ADDRS)
-		c->addrs[c->n++] = *at;
+	if (advert->n < ADVERT_ADDRS)
+		advert->addrs[advert->n++] = *at;
 }
 
 bool advert_equal(const struct endpoint_advert *a, const struct endpoint_advert *b)

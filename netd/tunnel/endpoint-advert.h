@@ -56,13 +56,13 @@ void advert_encode_endpoint(const struct node_addr *a, uint8_t ret[ADVERT_ADDR_L
 bool advert_decode_endpoint(const uint8_t b[ADVERT_ADDR_LEN], struct node_addr *ret);
 
 /* Serialize an advert.  Return: its length in bytes. */
-size_t advert_serialize(const struct endpoint_advert *c, uint8_t ret[ADVERT_MAX]);
+size_t advert_serialize(const struct endpoint_advert *advert, uint8_t ret[ADVERT_MAX]);
 
 /* Parse an advert.  Return: 0 or -EBADMSG. */
 int advert_parse(const uint8_t *bytes, size_t len, struct endpoint_advert *ret);
 
 /* Add an endpoint, unless the advert already has it or is full. */
-void advert_add_endpoint(struct endpoint_advert *c, const struct node_addr *at);
+void advert_add_endpoint(struct endpoint_advert *advert, const struct node_addr *at);
 
 bool advert_equal(const struct endpoint_advert *a, const struct endpoint_advert *b);
 

@@ -96,15 +96,16 @@ static struct node_addr endpoint_covered_by_nonce(enum path_probe_form form,
 	return (struct node_addr){ at->ip, form == PATH_PROBE_NAT_TEST ? 0 : at->port };
 }
 
-static bool is_reply_nonce_valid(const struct path_prober *self, const struct path_probe *h,
+static bool is_reply_nonce_valid(const struct path_prober *self, const struct path_probe *probe,
 				 const struct node_addr *from, ms_t now)
 {
-	const struct node_addr at = endpoint_covered_by_nonce(h->form, from);
+	const struct node_addr at = endpoint_covered_by_nonce(probe->form, from);
 	uint8_t nonce[8];
 
 	for (unsigned int ago = 0; ago < 2; ago++) {
-		compute_probe_nonce(self, &h->from, &at, now / PATH_PROBE_PERIOD_MS - ago, nonce);
-		if (sodium_memcmp(nonce, h->nonce, sizeof(nonce)) == 0)
+		compute_probe_nonce(self, &probe->from, &at, now / PATH_PROBE_PERIOD_MS - ago,
+				    nonce);
+		if (sodium_memcmp(nonce, probe->nonce, sizeof(nonce)) == 0)
 			return true;
 	}
 
@@ -149,17 +150,16 @@ int path_probe_build_request(struct path_prober *self, enum path_probe_form form
 	return encrypt_path_probe(self, form, PATH_PROBE_REQUEST, to, text, ret);
 }
 
-int path_probe_build_reply(struct path_prober *self, const struct path_probe *question,
+int path_probe_build_reply(struct path_prober *self, const struct path_probe *request,
 			   const struct node_addr *at, uint8_t ret[PATH_PROBE_MAX])
 {
 	uint8_t text[PATH_PROBE_MAX] = { 0 };
 
 	memcpy(text, self->id.b, NODE_ID_LEN);
-	memcpy(text + AT_NONCE, question->nonce, sizeof(question->nonce));
+	memcpy(text + AT_NONCE, request->nonce, sizeof(request->nonce));
 	advert_encode_endpoint(at, text + AT_SEEN);
 
-	return encrypt_path_probe(self, question->form, PATH_PROBE_REPLY, &question->from, text,
-				  ret);
+	return encrypt_path_probe(self, request->form, PATH_PROBE_REPLY, &request->from, text, ret);
 }
 
 int path_probe_parse(const struct path_prober *self, const uint8_t *bytes, size_t len,
@@ -169,7 +169,7 @@ int path_probe_parse(const struct path_prober *self, const uint8_t *bytes, size_
 	uint8_t frame[PATH_PROBE_MAX], text[PATH_PROBE_MAX] = { 0 };
 	struct frame_head head;
 	const uint8_t *key;
-	struct path_probe h;
+	struct path_probe probe;
 	bool mimic;
 
 	if (len < PATH_PROBE_LEN || len > PATH_PROBE_MAX)
@@ -182,20 +182,21 @@ int path_probe_parse(const struct path_prober *self, const uint8_t *bytes, size_
 	key = keyring_find_key_by_id(self->ring, head.key_id);
 	if (!key || frame_decrypt(&head, key, &end, frame, len, text) < PATH_PROBE_PLAINTEXT_LEN)
 		return -EBADMSG;
-	h = (struct path_probe){ .kind = (enum path_probe_kind)head.kind,
-				 .form = (enum path_probe_form)(text[AT_FORM] & ~IS_REPLY) };
+	probe = (struct path_probe){ .kind = (enum path_probe_kind)head.kind,
+				     .form = (enum path_probe_form)(text[AT_FORM] & ~IS_REPLY) };
 	if (mimic)
-		h.kind = text[AT_FORM] & IS_REPLY ? PATH_PROBE_REPLY : PATH_PROBE_REQUEST;
-	memcpy(h.from.b, text, NODE_ID_LEN);
-	memcpy(h.nonce, text + AT_NONCE, sizeof(h.nonce));
+		probe.kind = text[AT_FORM] & IS_REPLY ? PATH_PROBE_REPLY : PATH_PROBE_REQUEST;
+	memcpy(probe.from.b, text, NODE_ID_LEN);
+	memcpy(probe.nonce, text + AT_NONCE, sizeof(probe.nonce));
 	/* The length check prevents amplification: no reply is longer than its request. */
-	if (node_id_equal(&h.from, &self->id) || h.form > PATH_PROBE_NAT_TEST ||
-	    len < path_probe_length(h.form, h.kind))
+	if (node_id_equal(&probe.from, &self->id) || probe.form > PATH_PROBE_NAT_TEST ||
+	    len < path_probe_length(probe.form, probe.kind))
 		return -EBADMSG;
-	if (h.kind == PATH_PROBE_REPLY && (!advert_decode_endpoint(text + AT_SEEN, &h.seen) ||
-					   !is_reply_nonce_valid(self, &h, at, now)))
+	if (probe.kind == PATH_PROBE_REPLY &&
+	    (!advert_decode_endpoint(text + AT_SEEN, &probe.seen) ||
+	     !is_reply_nonce_valid(self, &probe, at, now)))
 		return -EBADMSG;
-	*ret = h;
+	*ret = probe;
 
 	return 0;
 }

@@ -9,12 +9,12 @@
 #include "lib/base/memory.h"
 #include "netd/model/tunnel-address.h"
 
-#define HEARD_ADDRS 4 /* remembered source endpoints of a peer's probes */
+#define LEARNED_ADDRS 4 /* remembered source endpoints of a peer's probes */
 
 /* Backoff schedule of discovery. */
 static const struct {
 	unsigned int rounds; /* cumulative rounds */
-	ms_t pause;
+	ms_t backoff;
 } discovery_backoff[] = { { 10, 200 }, { 20, 1000 }, { 32, 5000 } };
 
 #define DISCOVERY_MAX_MS   60000
@@ -39,9 +39,9 @@ static const struct {
 
 struct peer_path {
 	struct node_id id;
-	struct endpoint_advert card;
-	struct node_addr heard[HEARD_ADDRS]; /* the newest first */
-	size_t n_heard;
+	struct endpoint_advert advert;
+	struct node_addr learned[LEARNED_ADDRS]; /* the newest first */
+	size_t n_learned;
 	struct node_addr at;	     /* the current endpoint; unset: none has replied yet */
 	bool confirmed;		     /* @at replies; otherwise discovery is running */
 	enum path_quality fit;	     /* of @at */
@@ -53,7 +53,7 @@ struct peer_path {
 	ms_t upgrade_at;	     /* when to search for a better path; MS_NEVER: not needed */
 	ms_t unanswered_since; /* since when a reply from @at is outstanding; MS_NEVER: none is */
 	bool session;
-	ms_t handshake_at, pause; /* next handshake (MS_NEVER: not needed), and its backoff */
+	ms_t handshake_at, backoff; /* next handshake (MS_NEVER: not needed), and its backoff */
 };
 
 struct path_table {
@@ -61,37 +61,37 @@ struct path_table {
 	const struct path_table_ops *ops;
 	void *ctx;
 	struct peer_path *v;
-	size_t n, room;
+	size_t n, capacity;
 };
 
-static struct peer_path *find_peer_path(const struct path_table *w, const struct node_id *id)
+static struct peer_path *find_peer_path(const struct path_table *paths, const struct node_id *id)
 {
-	for (size_t i = 0; i < w->n; i++)
-		if (node_id_equal(&w->v[i].id, id))
-			return &w->v[i];
+	for (size_t i = 0; i < paths->n; i++)
+		if (node_id_equal(&paths->v[i].id, id))
+			return &paths->v[i];
 
 	return NULL;
 }
 
 /* ---- ranking endpoints ----------------------------------------------------- */
 
-static bool advert_has_endpoint(const struct endpoint_advert *c, const struct node_addr *at)
+static bool advert_has_endpoint(const struct endpoint_advert *advert, const struct node_addr *at)
 {
-	for (size_t i = 0; i < c->n; i++)
-		if (node_addr_equal(&c->addrs[i], at))
+	for (size_t i = 0; i < advert->n; i++)
+		if (node_addr_equal(&advert->addrs[i], at))
 			return true;
 
 	return false;
 }
 
-static bool path_is_relayed(const struct peer_path *y)
+static bool path_is_relayed(const struct peer_path *path)
 {
-	return tunnel_contains_address(&y->at.ip);
+	return tunnel_contains_address(&path->at.ip);
 }
 
-static bool path_is_tcp(const struct peer_path *y)
+static bool path_is_tcp(const struct peer_path *path)
 {
-	return ip_is_loopback(&y->at.ip);
+	return ip_is_loopback(&path->at.ip);
 }
 
 /*
@@ -101,310 +101,315 @@ static bool path_is_tcp(const struct peer_path *y)
  */
 enum { RANK_LOCAL, RANK_REFLEXIVE, RANK_VPN, RANK_TCP, RANK_RELAYED, RANK_LOW_MTU };
 
-static int rank_candidate_endpoint(const struct peer_path *y, const struct node_addr *at)
+static int rank_candidate_endpoint(const struct peer_path *path, const struct node_addr *at)
 {
 	if (ip_is_loopback(&at->ip))
 		return RANK_TCP;
 	if (tunnel_contains_address(&at->ip))
 		return RANK_RELAYED;
-	for (size_t i = 0; i < y->card.own; i++)
-		if (node_addr_equal(&y->card.addrs[i], at))
+	for (size_t i = 0; i < path->advert.own; i++)
+		if (node_addr_equal(&path->advert.addrs[i], at))
 			return RANK_LOCAL;
 
 	return RANK_REFLEXIVE;
 }
 
-static int rank_endpoint_by_path_quality(const struct peer_path *y, const struct node_addr *at,
+static int rank_endpoint_by_path_quality(const struct peer_path *path, const struct node_addr *at,
 					 enum path_quality fit)
 {
-	const int rank = rank_candidate_endpoint(y, at);
+	const int rank = rank_candidate_endpoint(path, at);
 
 	return fit == PATH_LOW_MTU ? RANK_LOW_MTU : fit && rank < RANK_VPN ? RANK_VPN : rank;
 }
 
 /* The rank of the current path. */
-static int current_path_rank(const struct peer_path *y)
+static int current_path_rank(const struct peer_path *path)
 {
-	return rank_endpoint_by_path_quality(y, &y->at, y->fit);
+	return rank_endpoint_by_path_quality(path, &path->at, path->fit);
 }
 
 /* Whether the peer has no path, or only one that drops large packets. */
-static bool lacks_usable_path(const struct peer_path *y)
+static bool lacks_usable_path(const struct peer_path *path)
 {
-	return !y->confirmed || y->fit == PATH_LOW_MTU;
+	return !path->confirmed || path->fit == PATH_LOW_MTU;
 }
 
 /* Whether @at goes through a relay that is itself reached through a relay. */
-static bool path_is_doubly_relayed(const struct path_table *w, const struct peer_path *y,
+static bool path_is_doubly_relayed(const struct path_table *paths, const struct peer_path *path,
 				   const struct node_addr *at)
 {
-	for (size_t i = 0; tunnel_contains_address(&at->ip) && i < w->n; i++) {
-		const struct ip_addr by = tunnel_relayed_address(&w->v[i].id, &y->id);
+	for (size_t i = 0; tunnel_contains_address(&at->ip) && i < paths->n; i++) {
+		const struct ip_addr by = tunnel_relayed_address(&paths->v[i].id, &path->id);
 
 		if (ip_equal(&at->ip, &by))
-			return path_is_relayed(&w->v[i]);
+			return path_is_relayed(&paths->v[i]);
 	}
 
 	return false;
 }
 
-static void remember_source_endpoint(struct peer_path *y, const struct node_addr *from)
+static void remember_source_endpoint(struct peer_path *path, const struct node_addr *from)
 {
 	size_t i = 0;
 
-	if (rank_candidate_endpoint(y, from) >= RANK_TCP)
+	if (rank_candidate_endpoint(path, from) >= RANK_TCP)
 		return;
-	while (i < y->n_heard && !node_addr_equal(&y->heard[i], from))
+	while (i < path->n_learned && !node_addr_equal(&path->learned[i], from))
 		i++;
-	if (i == y->n_heard && y->n_heard < HEARD_ADDRS)
-		y->n_heard++;
-	if (i == HEARD_ADDRS)
+	if (i == path->n_learned && path->n_learned < LEARNED_ADDRS)
+		path->n_learned++;
+	if (i == LEARNED_ADDRS)
 		i--;
-	memmove(y->heard + 1, y->heard, i * sizeof(*y->heard));
-	y->heard[0] = *from;
+	memmove(path->learned + 1, path->learned, i * sizeof(*path->learned));
+	path->learned[0] = *from;
 }
 
 /* ---- discovery ------------------------------------------------------------- */
 
-static void restart_path_discovery(struct peer_path *y, ms_t now)
+static void restart_path_discovery(struct peer_path *path, ms_t now)
 {
-	y->confirmed = false;
-	y->rounds = 0;
-	y->next = now;
-	y->unanswered_since = MS_NEVER;
+	path->confirmed = false;
+	path->rounds = 0;
+	path->next = now;
+	path->unanswered_since = MS_NEVER;
 }
 
 /* Whether a relay is usable.  One without a session may not have this node's advert yet. */
-static bool has_usable_relay(const struct path_table *w)
+static bool has_usable_relay(const struct path_table *paths)
 {
-	for (size_t i = 0; i < w->n; i++)
-		if (w->v[i].card.relays && w->v[i].session && !lacks_usable_path(&w->v[i]) &&
-		    !path_is_relayed(&w->v[i]))
+	for (size_t i = 0; i < paths->n; i++)
+		if (paths->v[i].advert.relays && paths->v[i].session &&
+		    !lacks_usable_path(&paths->v[i]) && !path_is_relayed(&paths->v[i]))
 			return true;
 
 	return false;
 }
 
-static void probe_all_candidate_endpoints(const struct path_table *w, struct peer_path *y)
+static void probe_all_candidate_endpoints(const struct path_table *paths, struct peer_path *path)
 {
-	const size_t tcp_round = UDP_ROUNDS + (size_t)(y - w->v) % TCP_STAGGER;
+	const size_t tcp_round = UDP_ROUNDS + (size_t)(path - paths->v) % TCP_STAGGER;
 
-	for (size_t i = 0; i < y->card.n; i++)
-		w->ops->ask(w->ctx, &y->id, &y->card.addrs[i]);
-	for (size_t i = 0; i < y->n_heard; i++)
-		if (!advert_has_endpoint(&y->card, &y->heard[i]))
-			w->ops->ask(w->ctx, &y->id, &y->heard[i]);
+	for (size_t i = 0; i < path->advert.n; i++)
+		paths->ops->send_probe(paths->ctx, &path->id, &path->advert.addrs[i]);
+	for (size_t i = 0; i < path->n_learned; i++)
+		if (!advert_has_endpoint(&path->advert, &path->learned[i]))
+			paths->ops->send_probe(paths->ctx, &path->id, &path->learned[i]);
 	/* The TCP connection may still be open. */
-	if (!y->confirmed && path_is_tcp(y))
-		w->ops->ask(w->ctx, &y->id, &y->at);
+	if (!path->confirmed && path_is_tcp(path))
+		paths->ops->send_probe(paths->ctx, &path->id, &path->at);
 	/*
 	 * Use only relays with a direct path, or two nodes that relay for each other would loop
 	 * packets forever.
 	 */
-	for (size_t i = 0; lacks_usable_path(y) && y->rounds >= DIRECT_ROUNDS && i < w->n; i++) {
-		const struct peer_path *r = &w->v[i];
-		const struct node_addr at = { tunnel_relayed_address(&r->id, &y->id),
-					      y->card.port };
+	for (size_t i = 0; lacks_usable_path(path) && path->rounds >= DIRECT_ROUNDS && i < paths->n;
+	     i++) {
+		const struct peer_path *r = &paths->v[i];
+		const struct node_addr at = { tunnel_relayed_address(&r->id, &path->id),
+					      path->advert.port };
 
-		if (r != y && r->card.relays && r->confirmed && r->session && !path_is_relayed(r))
-			w->ops->ask(w->ctx, &y->id, &at);
+		if (r != path && r->advert.relays && r->confirmed && r->session &&
+		    !path_is_relayed(r))
+			paths->ops->send_probe(paths->ctx, &path->id, &at);
 	}
 	/*
 	 * A relay that is itself relayed adds a third layer of encapsulation, which exceeds the
 	 * MTU: dial it by TCP.
 	 */
-	for (size_t i = 0; y->confirmed && y->fit == PATH_LOW_MTU && i < w->n; i++)
-		if (w->v[i].card.relays && path_is_relayed(&w->v[i]))
-			w->ops->call(w->ctx, &w->v[i].id);
-	if (lacks_usable_path(y) && (y->card.open || y->by_tcp) && y->rounds >= tcp_round &&
-	    !has_usable_relay(w))
-		w->ops->call(w->ctx, &y->id);
-	y->rounds++;
-	y->triggered = 0;
+	for (size_t i = 0; path->confirmed && path->fit == PATH_LOW_MTU && i < paths->n; i++)
+		if (paths->v[i].advert.relays && path_is_relayed(&paths->v[i]))
+			paths->ops->call(paths->ctx, &paths->v[i].id);
+	if (lacks_usable_path(path) && (path->advert.open || path->by_tcp) &&
+	    path->rounds >= tcp_round && !has_usable_relay(paths))
+		paths->ops->call(paths->ctx, &path->id);
+	path->rounds++;
+	path->triggered = 0;
 }
 
 /*
  * Return the discovery interval.  It stays short on TCP, which is slow, and without a relay, when
  * this node may be unable to reach anything.
  */
-static ms_t path_discovery_interval(const struct path_table *w, const struct peer_path *y)
+static ms_t path_discovery_interval(const struct path_table *paths, const struct peer_path *path)
 {
-	const bool eager = y->confirmed ? path_is_tcp(y) : y->card.open && !has_usable_relay(w);
+	const bool eager = path->confirmed ? path_is_tcp(path)
+					   : path->advert.open && !has_usable_relay(paths);
 
 	for (size_t i = 0; i < ARRAY_SIZE(discovery_backoff); i++)
-		if (y->rounds < discovery_backoff[i].rounds)
-			return discovery_backoff[i].pause;
+		if (path->rounds < discovery_backoff[i].rounds)
+			return discovery_backoff[i].backoff;
 
 	return eager ? DISCOVERY_EAGER_MS : DISCOVERY_MAX_MS;
 }
 
 /* ---- keepalive ------------------------------------------------------------- */
 
-static void send_path_keepalive(const struct path_table *w, struct peer_path *y, ms_t now)
+static void send_path_keepalive(const struct path_table *paths, struct peer_path *path, ms_t now)
 {
-	if (y->unanswered_since != MS_NEVER && now - y->unanswered_since >= LOST_MS) {
-		restart_path_discovery(y, now);
+	if (path->unanswered_since != MS_NEVER && now - path->unanswered_since >= LOST_MS) {
+		restart_path_discovery(path, now);
 		return;
 	}
-	if (y->unanswered_since == MS_NEVER)
-		y->unanswered_since = now;
-	w->ops->ask(w->ctx, &y->id, &y->at);
-	y->next = now + RETRY_MS;
+	if (path->unanswered_since == MS_NEVER)
+		path->unanswered_since = now;
+	paths->ops->send_probe(paths->ctx, &path->id, &path->at);
+	path->next = now + RETRY_MS;
 }
 
 /* ---- WireGuard handshakes -------------------------------------------------- */
 
-static bool is_handshake_initiator(const struct path_table *w, const struct peer_path *y)
+static bool is_handshake_initiator(const struct path_table *paths, const struct peer_path *path)
 {
-	return node_id_cmp(&w->self, &y->id) < 0;
+	return node_id_cmp(&paths->self, &path->id) < 0;
 }
 
-static void start_wg_handshake(const struct path_table *w, struct peer_path *y, ms_t now)
+static void start_wg_handshake(const struct path_table *paths, struct peer_path *path, ms_t now)
 {
-	w->ops->use(w->ctx, &y->id, &y->at, PATH_START_HANDSHAKE);
-	y->handshake_at = now + y->pause;
-	y->pause = 2 * y->pause < HANDSHAKE_MAX_MS ? 2 * y->pause : HANDSHAKE_MAX_MS;
+	paths->ops->use(paths->ctx, &path->id, &path->at, PATH_START_HANDSHAKE);
+	path->handshake_at = now + path->backoff;
+	path->backoff = 2 * path->backoff < HANDSHAKE_MAX_MS ? 2 * path->backoff : HANDSHAKE_MAX_MS;
 }
 
 /* ---- events ---------------------------------------------------------------- */
 
-void path_table_on_probe(struct path_table *w, const struct node_id *id,
+void path_table_on_probe(struct path_table *paths, const struct node_id *id,
 			 const struct node_addr *from, ms_t now)
 {
-	struct peer_path *y = find_peer_path(w, id);
+	struct peer_path *path = find_peer_path(paths, id);
 
-	if (!y)
+	if (!path)
 		return;
-	remember_source_endpoint(y, from);
+	remember_source_endpoint(path, from);
 	/* The peer is up, and its NAT has just been opened for a probe from here. */
-	if (!y->confirmed && y->triggered < TRIGGERED_PROBES) {
-		y->triggered++;
-		w->ops->ask(w->ctx, id, from);
+	if (!path->confirmed && path->triggered < TRIGGERED_PROBES) {
+		path->triggered++;
+		paths->ops->send_probe(paths->ctx, id, from);
 	}
-	if (!y->confirmed && y->rounds >= discovery_backoff[0].rounds)
-		restart_path_discovery(y, now);
+	if (!path->confirmed && path->rounds >= discovery_backoff[0].rounds)
+		restart_path_discovery(path, now);
 }
 
-void path_table_on_probe_reply(struct path_table *w, const struct node_id *id,
+void path_table_on_probe_reply(struct path_table *paths, const struct node_id *id,
 			       const struct node_addr *from, enum path_quality fit, ms_t now)
 {
-	struct peer_path *y = find_peer_path(w, id);
-	const bool was_confirmed = y && y->confirmed;
+	struct peer_path *path = find_peer_path(paths, id);
+	const bool was_confirmed = path && path->confirmed;
 	bool same;
-	const ms_t share = w->n * KEEPALIVE_PER_PEER_MS;
+	const ms_t share = paths->n * KEEPALIVE_PER_PEER_MS;
 
-	if (!y)
+	if (!path)
 		return;
 	/* This reply was in flight when discovery restarted: still probe the better endpoints. */
-	if (!y->confirmed && y->rounds == 0)
-		probe_all_candidate_endpoints(w, y);
+	if (!path->confirmed && path->rounds == 0)
+		probe_all_candidate_endpoints(paths, path);
 	if (fit == PATH_LOW_MTU)
-		y->low_mtu_at = *from;
-	else if (node_addr_equal(&y->low_mtu_at, from))
-		y->low_mtu_at = (struct node_addr){ 0 };
-	if (path_is_doubly_relayed(w, y, from) ||
-	    (was_confirmed && !node_addr_equal(&y->at, from) &&
-	     rank_endpoint_by_path_quality(y, from, fit) >= current_path_rank(y)))
+		path->low_mtu_at = *from;
+	else if (node_addr_equal(&path->low_mtu_at, from))
+		path->low_mtu_at = (struct node_addr){ 0 };
+	if (path_is_doubly_relayed(paths, path, from) ||
+	    (was_confirmed && !node_addr_equal(&path->at, from) &&
+	     rank_endpoint_by_path_quality(path, from, fit) >= current_path_rank(path)))
 		return;
-	y->unanswered_since = MS_NEVER;
-	y->next = now + (share > KEEPALIVE_MS ? share : KEEPALIVE_MS);
-	y->confirmed = true;
-	y->by_tcp = y->by_tcp || ip_is_loopback(&from->ip);
-	same = was_confirmed && node_addr_equal(&y->at, from);
-	if (same && y->fit == fit)
+	path->unanswered_since = MS_NEVER;
+	path->next = now + (share > KEEPALIVE_MS ? share : KEEPALIVE_MS);
+	path->confirmed = true;
+	path->by_tcp = path->by_tcp || ip_is_loopback(&from->ip);
+	same = was_confirmed && node_addr_equal(&path->at, from);
+	if (same && path->fit == fit)
 		return;
-	y->at = *from;
-	y->fit = fit;
-	y->upgrade_at = current_path_rank(y) >= RANK_VPN ? now + discovery_backoff[0].pause
-							 : MS_NEVER;
+	path->at = *from;
+	path->fit = fit;
+	path->upgrade_at = current_path_rank(path) >= RANK_VPN ? now + discovery_backoff[0].backoff
+							       : MS_NEVER;
 	if (same)
 		return;
-	if (y->session) {
-		w->ops->use(w->ctx, id, &y->at, PATH_SWITCH_ENDPOINT);
+	if (path->session) {
+		paths->ops->use(paths->ctx, id, &path->at, PATH_SWITCH_ENDPOINT);
 		return;
 	}
-	y->pause = is_handshake_initiator(w, y) ? INITIATOR_TIMEOUT_MS : RESPONDER_TIMEOUT_MS;
-	y->handshake_at = now + y->pause;
-	if (is_handshake_initiator(w, y))
-		start_wg_handshake(w, y, now);
+	path->backoff = is_handshake_initiator(paths, path) ? INITIATOR_TIMEOUT_MS
+							    : RESPONDER_TIMEOUT_MS;
+	path->handshake_at = now + path->backoff;
+	if (is_handshake_initiator(paths, path))
+		start_wg_handshake(paths, path, now);
 }
 
-void path_table_on_wg_state(struct path_table *w, const struct node_id *id, bool has,
+void path_table_on_wg_state(struct path_table *paths, const struct node_id *id, bool has,
 			    const struct node_addr *at, ms_t now)
 {
-	struct peer_path *y = find_peer_path(w, id);
+	struct peer_path *path = find_peer_path(paths, id);
 	int rank;
 
-	if (!y)
+	if (!path)
 		return;
 	if (has)
-		y->handshake_at = MS_NEVER;
-	else if (y->confirmed && y->handshake_at == MS_NEVER)
-		y->handshake_at = now + (y->pause = is_handshake_initiator(w, y)
-							    ? INITIATOR_TIMEOUT_MS
-							    : RESPONDER_TIMEOUT_MS);
-	y->session = has;
+		path->handshake_at = MS_NEVER;
+	else if (path->confirmed && path->handshake_at == MS_NEVER)
+		path->handshake_at = now + (path->backoff = is_handshake_initiator(paths, path)
+								    ? INITIATOR_TIMEOUT_MS
+								    : RESPONDER_TIMEOUT_MS);
+	path->session = has;
 	/*
 	 * Past this check, WireGuard has roamed to @at on an authenticated packet, so it is a path.
 	 */
-	if (!has || !ip_is_set(&at->ip) || node_addr_equal(&y->at, at))
+	if (!has || !ip_is_set(&at->ip) || node_addr_equal(&path->at, at))
 		return;
-	rank = node_addr_equal(&y->low_mtu_at, at) ? RANK_LOW_MTU : rank_candidate_endpoint(y, at);
+	rank = node_addr_equal(&path->low_mtu_at, at) ? RANK_LOW_MTU
+						      : rank_candidate_endpoint(path, at);
 	/* A late packet on the old path has made WireGuard roam back. */
-	if (path_is_doubly_relayed(w, y, at) ||
-	    (y->confirmed && rank >= RANK_TCP && rank > current_path_rank(y))) {
-		if (y->confirmed)
-			w->ops->use(w->ctx, id, &y->at, PATH_SWITCH_ENDPOINT);
+	if (path_is_doubly_relayed(paths, path, at) ||
+	    (path->confirmed && rank >= RANK_TCP && rank > current_path_rank(path))) {
+		if (path->confirmed)
+			paths->ops->use(paths->ctx, id, &path->at, PATH_SWITCH_ENDPOINT);
 		return;
 	}
-	remember_source_endpoint(y, at);
-	y->at = *at;
-	y->fit = PATH_GOOD; /* until a probe shows otherwise */
-	y->upgrade_at = rank_candidate_endpoint(y, at) >= RANK_TCP ? now : MS_NEVER;
-	y->unanswered_since = MS_NEVER;
-	if (y->confirmed)
-		y->next = now;
+	remember_source_endpoint(path, at);
+	path->at = *at;
+	path->fit = PATH_GOOD; /* until a probe shows otherwise */
+	path->upgrade_at = rank_candidate_endpoint(path, at) >= RANK_TCP ? now : MS_NEVER;
+	path->unanswered_since = MS_NEVER;
+	if (path->confirmed)
+		path->next = now;
 }
 
-void path_table_restart_discovery(struct path_table *w, const struct node_id *id, ms_t now)
+void path_table_restart_discovery(struct path_table *paths, const struct node_id *id, ms_t now)
 {
-	for (size_t i = 0; i < w->n; i++)
-		if (!id || node_id_equal(&w->v[i].id, id))
-			restart_path_discovery(&w->v[i], now);
+	for (size_t i = 0; i < paths->n; i++)
+		if (!id || node_id_equal(&paths->v[i].id, id))
+			restart_path_discovery(&paths->v[i], now);
 }
 
 /* ---- timers ---------------------------------------------------------------- */
 
-void path_table_run_timers(struct path_table *w, ms_t now)
+void path_table_run_timers(struct path_table *paths, ms_t now)
 {
-	for (size_t i = 0; i < w->n; i++) {
-		struct peer_path *y = &w->v[i];
+	for (size_t i = 0; i < paths->n; i++) {
+		struct peer_path *path = &paths->v[i];
 
-		if (y->next <= now && y->confirmed)
-			send_path_keepalive(w, y, now);
-		if (y->next <= now && !y->confirmed) {
-			probe_all_candidate_endpoints(w, y);
-			y->next = now + path_discovery_interval(w, y);
+		if (path->next <= now && path->confirmed)
+			send_path_keepalive(paths, path, now);
+		if (path->next <= now && !path->confirmed) {
+			probe_all_candidate_endpoints(paths, path);
+			path->next = now + path_discovery_interval(paths, path);
 		}
-		if (y->upgrade_at <= now && y->confirmed) {
-			probe_all_candidate_endpoints(w, y);
-			y->upgrade_at = now + path_discovery_interval(w, y);
+		if (path->upgrade_at <= now && path->confirmed) {
+			probe_all_candidate_endpoints(paths, path);
+			path->upgrade_at = now + path_discovery_interval(paths, path);
 		}
-		if (y->handshake_at <= now && y->confirmed)
-			start_wg_handshake(w, y, now);
+		if (path->handshake_at <= now && path->confirmed)
+			start_wg_handshake(paths, path, now);
 	}
 }
 
-ms_t path_table_next_deadline(const struct path_table *w)
+ms_t path_table_next_deadline(const struct path_table *paths)
 {
 	ms_t at = MS_NEVER;
 
-	for (size_t i = 0; i < w->n; i++) {
-		const struct peer_path *y = &w->v[i];
+	for (size_t i = 0; i < paths->n; i++) {
+		const struct peer_path *path = &paths->v[i];
 
-		at = y->next < at ? y->next : at;
-		at = y->confirmed && y->handshake_at < at ? y->handshake_at : at;
-		at = y->confirmed && y->upgrade_at < at ? y->upgrade_at : at;
+		at = path->next < at ? path->next : at;
+		at = path->confirmed && path->handshake_at < at ? path->handshake_at : at;
+		at = path->confirmed && path->upgrade_at < at ? path->upgrade_at : at;
 	}
 
 	return at;
@@ -415,73 +420,73 @@ ms_t path_table_next_deadline(const struct path_table *w)
 struct path_table *path_table_new(const struct node_id *self, const struct path_table_ops *ops,
 				  void *ctx)
 {
-	struct path_table *w = xcalloc(1, sizeof(*w));
+	struct path_table *paths = xcalloc(1, sizeof(*paths));
 
-	*w = (struct path_table){ .self = *self, .ops = ops, .ctx = ctx };
+	*paths = (struct path_table){ .self = *self, .ops = ops, .ctx = ctx };
 
-	return w;
+	return paths;
 }
 
-void path_table_free(struct path_table *w)
+void path_table_free(struct path_table *paths)
 {
-	if (w)
-		free(w->v);
-	free(w);
+	if (paths)
+		free(paths->v);
+	free(paths);
 }
 
-void path_table_set_peer(struct path_table *w, const struct node_id *id,
-			 const struct endpoint_advert *card, ms_t now)
+void path_table_set_peer(struct path_table *paths, const struct node_id *id,
+			 const struct endpoint_advert *advert, ms_t now)
 {
-	struct peer_path *y = find_peer_path(w, id);
+	struct peer_path *path = find_peer_path(paths, id);
 
-	if (y && advert_equal(&y->card, card))
+	if (path && advert_equal(&path->advert, advert))
 		return;
-	if (!y) {
-		w->v = array_grow(w->v, w->n, &w->room, sizeof(*w->v));
-		y = &w->v[w->n++];
-		*y = (struct peer_path){ .id = *id,
-					 .handshake_at = MS_NEVER,
-					 .upgrade_at = MS_NEVER };
+	if (!path) {
+		paths->v = array_grow(paths->v, paths->n, &paths->capacity, sizeof(*paths->v));
+		path = &paths->v[paths->n++];
+		*path = (struct peer_path){ .id = *id,
+					    .handshake_at = MS_NEVER,
+					    .upgrade_at = MS_NEVER };
 	}
-	y->card = *card;
-	if (y->confirmed && current_path_rank(y) >= RANK_VPN) {
-		y->upgrade_at = now;
-		y->rounds = 0;
-	} else if (!y->confirmed || !advert_has_endpoint(card, &y->at)) {
-		restart_path_discovery(y, now);
+	path->advert = *advert;
+	if (path->confirmed && current_path_rank(path) >= RANK_VPN) {
+		path->upgrade_at = now;
+		path->rounds = 0;
+	} else if (!path->confirmed || !advert_has_endpoint(advert, &path->at)) {
+		restart_path_discovery(path, now);
 	}
 }
 
-void path_table_remove_peer(struct path_table *w, const struct node_id *id)
+void path_table_remove_peer(struct path_table *paths, const struct node_id *id)
 {
-	struct peer_path *y = find_peer_path(w, id);
+	struct peer_path *path = find_peer_path(paths, id);
 
-	if (y)
-		*y = w->v[--w->n];
+	if (path)
+		*path = paths->v[--paths->n];
 }
 
-enum path_state path_state(const struct path_table *w, const struct node_id *id,
+enum path_state path_state(const struct path_table *paths, const struct node_id *id,
 			   struct node_addr *ret)
 {
-	const struct peer_path *y = find_peer_path(w, id);
+	const struct peer_path *path = find_peer_path(paths, id);
 
-	if (!y || !ip_is_set(&y->at.ip))
+	if (!path || !ip_is_set(&path->at.ip))
 		return PATH_NONE;
 	if (ret)
-		*ret = y->at;
+		*ret = path->at;
 
-	if (!y->confirmed)
+	if (!path->confirmed)
 		return PATH_LOST;
 
-	return path_is_tcp(y) ? PATH_TCP : path_is_relayed(y) ? PATH_RELAYED : PATH_DIRECT;
+	return path_is_tcp(path) ? PATH_TCP : path_is_relayed(path) ? PATH_RELAYED : PATH_DIRECT;
 }
 
-struct path_counts path_counts(const struct path_table *w)
+struct path_counts path_counts(const struct path_table *paths)
 {
 	struct path_counts c = { 0 };
 
-	for (size_t i = 0; i < w->n; i++) {
-		const enum path_state state = path_state(w, &w->v[i].id, NULL);
+	for (size_t i = 0; i < paths->n; i++) {
+		const enum path_state state = path_state(paths, &paths->v[i].id, NULL);
 
 		c.direct += state == PATH_DIRECT;
 		c.relayed += state == PATH_RELAYED;
@@ -491,26 +496,26 @@ struct path_counts path_counts(const struct path_table *w)
 	return c;
 }
 
-bool path_is_relayed_via(const struct path_table *w, const struct node_id *id,
+bool path_is_relayed_via(const struct path_table *paths, const struct node_id *id,
 			 const struct node_id *relay)
 {
-	const struct peer_path *y = find_peer_path(w, id);
+	const struct peer_path *path = find_peer_path(paths, id);
 	const struct ip_addr at = tunnel_relayed_address(relay, id);
 
-	return y && ip_equal(&y->at.ip, &at);
+	return path && ip_equal(&path->at.ip, &at);
 }
 
-bool path_has_low_mtu(const struct path_table *w, const struct node_id *id)
+bool path_has_low_mtu(const struct path_table *paths, const struct node_id *id)
 {
-	const struct peer_path *y = find_peer_path(w, id);
+	const struct peer_path *path = find_peer_path(paths, id);
 
-	return y && y->confirmed && y->fit == PATH_LOW_MTU;
+	return path && path->confirmed && path->fit == PATH_LOW_MTU;
 }
 
-bool path_table_awaits_handshake(const struct path_table *w)
+bool path_table_awaits_handshake(const struct path_table *paths)
 {
-	for (size_t i = 0; i < w->n; i++)
-		if (w->v[i].confirmed && !w->v[i].session)
+	for (size_t i = 0; i < paths->n; i++)
+		if (paths->v[i].confirmed && !paths->v[i].session)
 			return true;
 
 	return false;

@@ -47,7 +47,7 @@ enum path_action {
 
 struct path_table_ops {
 	/* Send a probe to node @id. */
-	void (*ask)(void *ctx, const struct node_id *id, const struct node_addr *at);
+	void (*send_probe)(void *ctx, const struct node_id *id, const struct node_addr *at);
 	void (*use)(void *ctx, const struct node_id *id, const struct node_addr *at,
 		    enum path_action step);
 	/* Ensure a TCP connection to a node, and probe through it. */
@@ -57,15 +57,15 @@ struct path_table_ops {
 /* @ops: borrowed.  The callbacks must not call this module. */
 struct path_table *path_table_new(const struct node_id *self, const struct path_table_ops *ops,
 				  void *ctx);
-void path_table_free(struct path_table *w); /* accepts NULL */
+void path_table_free(struct path_table *paths); /* accepts NULL */
 
 /* Add a peer, or update its advert. */
-void path_table_set_peer(struct path_table *w, const struct node_id *id,
-			 const struct endpoint_advert *card, ms_t now);
-void path_table_remove_peer(struct path_table *w, const struct node_id *id);
+void path_table_set_peer(struct path_table *paths, const struct node_id *id,
+			 const struct endpoint_advert *advert, ms_t now);
+void path_table_remove_peer(struct path_table *paths, const struct node_id *id);
 
 /* Handle a probe request that node @id sent from @from. */
-void path_table_on_probe(struct path_table *w, const struct node_id *id,
+void path_table_on_probe(struct path_table *paths, const struct node_id *id,
 			 const struct node_addr *from, ms_t now);
 /* The quality of a path that replies. */
 enum path_quality {
@@ -75,22 +75,22 @@ enum path_quality {
 };
 
 /* Handle a probe reply that node @id sent from @from. */
-void path_table_on_probe_reply(struct path_table *w, const struct node_id *id,
+void path_table_on_probe_reply(struct path_table *paths, const struct node_id *id,
 			       const struct node_addr *from, enum path_quality fit, ms_t now);
 
 /*
  * Report WireGuard's state of a peer: whether it has a session, and its endpoint @at, which may be
  * unset.  WireGuard follows a roaming peer automatically, and so does this module.
  */
-void path_table_on_wg_state(struct path_table *w, const struct node_id *id, bool has,
+void path_table_on_wg_state(struct path_table *paths, const struct node_id *id, bool has,
 			    const struct node_addr *at, ms_t now);
 
 /* Restart discovery for node @id; if NULL, for all nodes, as after a local address change. */
-void path_table_restart_discovery(struct path_table *w, const struct node_id *id, ms_t now);
+void path_table_restart_discovery(struct path_table *paths, const struct node_id *id, ms_t now);
 
 /* Run the timers that are due; path_table_next_deadline() returns when to call it again. */
-void path_table_run_timers(struct path_table *w, ms_t now);
-ms_t path_table_next_deadline(const struct path_table *w);
+void path_table_run_timers(struct path_table *paths, ms_t now);
+ms_t path_table_next_deadline(const struct path_table *paths);
 
 enum path_state {
 	PATH_NONE, /* no endpoint has replied yet */
@@ -101,19 +101,19 @@ enum path_state {
 };
 
 /* Return the state of a node's path, PATH_NONE if unknown.  @ret: its endpoint; may be NULL. */
-enum path_state path_state(const struct path_table *w, const struct node_id *id,
+enum path_state path_state(const struct path_table *paths, const struct node_id *id,
 			   struct node_addr *ret);
 /* Whether the path to node @id goes through @relay. */
-bool path_is_relayed_via(const struct path_table *w, const struct node_id *id,
+bool path_is_relayed_via(const struct path_table *paths, const struct node_id *id,
 			 const struct node_id *relay);
 /* Whether the path to node @id drops full-size packets. */
-bool path_has_low_mtu(const struct path_table *w, const struct node_id *id);
+bool path_has_low_mtu(const struct path_table *paths, const struct node_id *id);
 /* The number of peers with each kind of path. */
 struct path_counts {
 	unsigned int direct, relayed, tcp;
 };
-struct path_counts path_counts(const struct path_table *w);
+struct path_counts path_counts(const struct path_table *paths);
 /* Whether any peer has a working path but no WireGuard session yet. */
-bool path_table_awaits_handshake(const struct path_table *w);
+bool path_table_awaits_handshake(const struct path_table *paths);
 
 #endif

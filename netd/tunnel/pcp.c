@@ -139,8 +139,8 @@ static void on_pcp_request_timer(struct ev_loop *, struct ev_timer *timer, int)
 	struct pcp_mapping *m = timer->data;
 	uint8_t msg[PCP_MESSAGE_MAX];
 
-	if (m->vain == TRIES) {
-		m->vain = 0;
+	if (m->unanswered == TRIES) {
+		m->unanswered = 0;
 		m->old = false;
 		m->router = (struct ip_addr){ 0 };
 		timer_restart(m->loop, &m->timer,
@@ -148,7 +148,7 @@ static void on_pcp_request_timer(struct ev_loop *, struct ev_timer *timer, int)
 		return;
 	}
 	(void)send(m->io.fd, msg, pcp_build_request(m, msg), MSG_DONTWAIT | MSG_NOSIGNAL);
-	timer_restart(m->loop, &m->timer, 0.25 * (1 << m->vain++));
+	timer_restart(m->loop, &m->timer, 0.25 * (1 << m->unanswered++));
 }
 
 static void on_pcp_response(struct ev_loop *, struct ev_io *io, int)
@@ -161,7 +161,7 @@ static void on_pcp_response(struct ev_loop *, struct ev_io *io, int)
 
 	if (len <= 0 || !pcp_parse_response(m, msg, (size_t)len, &seconds))
 		return;
-	m->vain = 0;
+	m->unanswered = 0;
 	if (seconds == 0) { /* NAT-PMP needs another request to get the mapping. */
 		timer_restart(m->loop, &m->timer, 0);
 		return;
@@ -201,7 +201,7 @@ static void on_pcp_announcement(struct ev_loop *loop, struct ev_io *io, int)
 	if (!is_pcp_announcement(msg, len) || !node_addr_from_sockaddr(&s, &from) ||
 	    !node_addr_equal(&from, &server) || ev_timer_remaining(loop, &m->timer) <= JITTER_S)
 		return;
-	m->vain = 0;
+	m->unanswered = 0;
 	timer_restart(loop, &m->timer, JITTER_S * randombytes_uniform(1000) / 1000.);
 }
 

@@ -34,10 +34,10 @@ struct pcp_mapping {
 	struct ip_addr host;   /* this host's address towards the router */
 	uint16_t port;
 	uint8_t nonce[12];
-	bool old;	       /* the router supports only NAT-PMP */
-	unsigned int vain;     /* requests since the last response */
-	struct ip_addr router; /* its external address, from NAT-PMP */
-	struct node_addr at;   /* the external endpoint; unset: no mapping */
+	bool old;		 /* the router supports only NAT-PMP */
+	unsigned int unanswered; /* requests since the last response */
+	struct ip_addr router;	 /* its external address, from NAT-PMP */
+	struct node_addr at;	 /* the external endpoint; unset: no mapping */
 };
 
 void pcp_init(struct pcp_mapping *m, struct ev_loop *loop, uint16_t port,

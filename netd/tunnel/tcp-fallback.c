@@ -18,7 +18,7 @@
 #define BATCH	       64 /* packets read per loop iteration */
 
 struct fallback_conn {
-	struct tcp_fallback *carry;
+	struct tcp_fallback *fallback;
 	struct conn *conn; /* NULL: free slot */
 	struct ev_io udp;  /* fd -1: the connection is not open yet */
 	struct ev_timer timer;
@@ -54,30 +54,30 @@ enum tcp_fallback_message_kind tcp_fallback_message_kind(const uint8_t *msg, siz
 
 /* ---- closing connections --------------------------------------------------- */
 
-static void fallback_conn_release(struct fallback_conn *l)
+static void fallback_conn_release(struct fallback_conn *fc)
 {
-	ev_io_stop(l->carry->loop, &l->udp);
-	ev_timer_stop(l->carry->loop, &l->timer);
-	if (l->udp.fd >= 0)
-		close(l->udp.fd);
-	l->conn = NULL;
+	ev_io_stop(fc->fallback->loop, &fc->udp);
+	ev_timer_stop(fc->fallback->loop, &fc->timer);
+	if (fc->udp.fd >= 0)
+		close(fc->udp.fd);
+	fc->conn = NULL;
 }
 
-static void fallback_conn_close(struct fallback_conn *l)
+static void fallback_conn_close(struct fallback_conn *fc)
 {
-	conn_close(l->conn);
-	fallback_conn_release(l);
+	conn_close(fc->conn);
+	fallback_conn_release(fc);
 }
 
 static void on_fallback_conn_closed(void *ctx, struct conn *, int)
 {
-	struct fallback_conn *l = ctx;
-	const struct node_id id = l->id;
-	const bool authenticated = l->authenticated;
+	struct fallback_conn *fc = ctx;
+	const struct node_id id = fc->id;
+	const bool authenticated = fc->authenticated;
 
-	fallback_conn_release(l);
+	fallback_conn_release(fc);
 	if (authenticated)
-		l->carry->ops->closed(l->carry->ctx, &id);
+		fc->fallback->ops->closed(fc->fallback->ctx, &id);
 }
 
 static void on_fallback_auth_timeout(struct ev_loop *, struct ev_timer *timer, int)
@@ -89,17 +89,17 @@ static void on_fallback_auth_timeout(struct ev_loop *, struct ev_timer *timer, i
 
 static void forward_tcp_to_wireguard(void *ctx, struct conn *, const uint8_t *msg, size_t len)
 {
-	const struct fallback_conn *l = ctx;
+	const struct fallback_conn *fc = ctx;
 	const enum tcp_fallback_message_kind kind = tcp_fallback_message_kind(msg, len);
 
 	/* Send errors count as packet loss. */
-	if (kind == FALLBACK_PROBE || (kind == FALLBACK_WIREGUARD && l->authenticated))
-		(void)send(l->udp.fd, msg, len, MSG_DONTWAIT | MSG_NOSIGNAL);
+	if (kind == FALLBACK_PROBE || (kind == FALLBACK_WIREGUARD && fc->authenticated))
+		(void)send(fc->udp.fd, msg, len, MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
 static void forward_wireguard_to_tcp(struct ev_loop *, struct ev_io *io, int)
 {
-	const struct fallback_conn *l = io->data;
+	const struct fallback_conn *fc = io->data;
 	uint8_t data[TCP_FALLBACK_PACKET_MAX];
 
 	for (int i = 0; i < BATCH; i++) {
@@ -108,15 +108,15 @@ static void forward_wireguard_to_tcp(struct ev_loop *, struct ev_io *io, int)
 		if (len < 0 && errno == EAGAIN)
 			return;
 		if (len > 0 && (size_t)len <= sizeof(data) &&
-		    conn_send_queue_len(l->conn) + (size_t)len <= TCP_FALLBACK_QUEUE_MAX)
-			(void)conn_send(l->conn, data, (size_t)len);
+		    conn_send_queue_len(fc->conn) + (size_t)len <= TCP_FALLBACK_QUEUE_MAX)
+			(void)conn_send(fc->conn, data, (size_t)len);
 	}
 }
 
 /* ---- opening connections --------------------------------------------------- */
 
 /* Open a loopback socket connected to WireGuard's port, its only sender.  Return: the fd or -1. */
-static int open_loopback_socket_to_wg(const struct tcp_fallback *c, struct node_addr *ret)
+static int open_loopback_socket_to_wg(const struct tcp_fallback *fallback, struct node_addr *ret)
 {
 	AUTO_FD int fd = socket(AF_INET, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	struct node_addr at = { .ip = { .family = AF_INET, .b = { 127, 0, 0, 1 } } };
@@ -126,7 +126,7 @@ static int open_loopback_socket_to_wg(const struct tcp_fallback *c, struct node_
 	if (fd < 0 || bind(fd, (struct sockaddr *)&s, len) < 0 ||
 	    getsockname(fd, (struct sockaddr *)&s, &len) < 0 || !node_addr_from_sockaddr(&s, ret))
 		return -1;
-	at.port = c->wireguard;
+	at.port = fallback->wireguard;
 	len = node_addr_to_sockaddr(&at, &s);
 	if (connect(fd, (struct sockaddr *)&s, len) < 0)
 		return -1;
@@ -134,34 +134,34 @@ static int open_loopback_socket_to_wg(const struct tcp_fallback *c, struct node_
 	return MOVE_FD(fd);
 }
 
-static bool start_loopback_udp_forwarding(struct fallback_conn *l)
+static bool start_loopback_udp_forwarding(struct fallback_conn *fc)
 {
-	const int fd = open_loopback_socket_to_wg(l->carry, &l->at);
+	const int fd = open_loopback_socket_to_wg(fc->fallback, &fc->at);
 
 	if (fd < 0)
 		return false;
-	ev_io_set(&l->udp, fd, EV_READ);
-	ev_io_start(l->carry->loop, &l->udp);
+	ev_io_set(&fc->udp, fd, EV_READ);
+	ev_io_start(fc->fallback->loop, &fc->udp);
 
 	return true;
 }
 
 static void on_fallback_conn_connected(void *ctx, struct conn *)
 {
-	struct fallback_conn *l = ctx;
-	struct tcp_fallback *c = l->carry;
+	struct fallback_conn *fc = ctx;
+	struct tcp_fallback *fallback = fc->fallback;
 
 	for (size_t i = 0; i < TCP_FALLBACK_CONNS; i++) {
-		struct fallback_conn *other = &c->conns[i];
+		struct fallback_conn *other = &fallback->conns[i];
 
-		if (other != l && other->conn && other->outbound &&
-		    node_id_equal(&other->id, &l->id))
+		if (other != fc && other->conn && other->outbound &&
+		    node_id_equal(&other->id, &fc->id))
 			fallback_conn_close(other);
 	}
-	if (start_loopback_udp_forwarding(l))
-		c->ops->opened(c->ctx, &l->id, &l->at);
+	if (start_loopback_udp_forwarding(fc))
+		fallback->ops->opened(fallback->ctx, &fc->id, &fc->at);
 	else
-		fallback_conn_close(l);
+		fallback_conn_close(fc);
 }
 
 static const struct conn_ops fallback_conn_ops = {
@@ -178,98 +178,100 @@ static const struct conn_role fallback_role = {
 };
 
 /* Return: a reinitialized slot, or NULL if all are in use. */
-static struct fallback_conn *alloc_fallback_conn_slot(struct tcp_fallback *c)
+static struct fallback_conn *alloc_fallback_conn_slot(struct tcp_fallback *fallback)
 {
 	for (size_t i = 0; i < TCP_FALLBACK_CONNS; i++) {
-		struct fallback_conn *l = &c->conns[i];
+		struct fallback_conn *fc = &fallback->conns[i];
 
-		if (l->conn)
+		if (fc->conn)
 			continue;
-		*l = (struct fallback_conn){ .carry = c };
-		ev_io_init(&l->udp, forward_wireguard_to_tcp, -1, EV_READ);
-		ev_timer_init(&l->timer, on_fallback_auth_timeout, AUTH_TIMEOUT_S, 0);
-		l->udp.data = l->timer.data = l;
-		return l;
+		*fc = (struct fallback_conn){ .fallback = fallback };
+		ev_io_init(&fc->udp, forward_wireguard_to_tcp, -1, EV_READ);
+		ev_timer_init(&fc->timer, on_fallback_auth_timeout, AUTH_TIMEOUT_S, 0);
+		fc->udp.data = fc->timer.data = fc;
+		return fc;
 	}
 
 	return NULL;
 }
 
-void tcp_fallback_connect(struct tcp_fallback *c, const struct node_id *id,
+void tcp_fallback_connect(struct tcp_fallback *fallback, const struct node_id *id,
 			  const struct node_addr *addrs, size_t n)
 {
 	static const struct ip_addr any;
-	struct fallback_conn *l;
+	struct fallback_conn *fc;
 	bool exists = false;
 
 	for (size_t i = 0; i < TCP_FALLBACK_CONNS; i++) {
-		l = &c->conns[i];
-		if (!l->conn || !node_id_equal(&l->id, id))
+		fc = &fallback->conns[i];
+		if (!fc->conn || !node_id_equal(&fc->id, id))
 			continue;
 		exists = true;
-		if (l->udp.fd >= 0)
-			c->ops->opened(c->ctx, id, &l->at);
+		if (fc->udp.fd >= 0)
+			fallback->ops->opened(fallback->ctx, id, &fc->at);
 	}
 	for (size_t i = 0; i < n && !exists; i++) {
-		l = alloc_fallback_conn_slot(c);
-		if (!l)
+		fc = alloc_fallback_conn_slot(fallback);
+		if (!fc)
 			return;
-		l->id = *id;
-		l->outbound = true;
-		l->conn = conn_start_connect(c->loop, &addrs[i], &any, c->port, &fallback_role, l);
-		if (l->conn)
-			ev_timer_start(c->loop, &l->timer);
+		fc->id = *id;
+		fc->outbound = true;
+		fc->conn = conn_start_connect(fallback->loop, &addrs[i], &any, fallback->port,
+					      &fallback_role, fc);
+		if (fc->conn)
+			ev_timer_start(fallback->loop, &fc->timer);
 	}
 }
 
-void tcp_fallback_accept(struct tcp_fallback *c, struct conn *conn)
+void tcp_fallback_accept(struct tcp_fallback *fallback, struct conn *conn)
 {
-	struct fallback_conn *l = alloc_fallback_conn_slot(c);
+	struct fallback_conn *fc = alloc_fallback_conn_slot(fallback);
 
-	if (!l || !start_loopback_udp_forwarding(l)) {
+	if (!fc || !start_loopback_udp_forwarding(fc)) {
 		conn_close(conn);
 		return;
 	}
-	l->conn = conn;
-	conn_set_role(conn, &fallback_role, l);
+	fc->conn = conn;
+	conn_set_role(conn, &fallback_role, fc);
 }
 
 /* ---- peer authentication --------------------------------------------------- */
 
-static const struct fallback_conn *find_fallback_conn_by_udp_addr(const struct tcp_fallback *c,
-								  const struct node_addr *at)
+static const struct fallback_conn *
+find_fallback_conn_by_udp_addr(const struct tcp_fallback *fallback, const struct node_addr *at)
 {
 	for (size_t i = 0; i < TCP_FALLBACK_CONNS; i++)
-		if (c->conns[i].conn && c->conns[i].udp.fd >= 0 &&
-		    node_addr_equal(&c->conns[i].at, at))
-			return &c->conns[i];
+		if (fallback->conns[i].conn && fallback->conns[i].udp.fd >= 0 &&
+		    node_addr_equal(&fallback->conns[i].at, at))
+			return &fallback->conns[i];
 
 	return NULL;
 }
 
-bool tcp_fallback_is_unauthenticated(const struct tcp_fallback *c, const struct node_addr *at)
+bool tcp_fallback_is_unauthenticated(const struct tcp_fallback *fallback,
+				     const struct node_addr *at)
 {
-	const struct fallback_conn *l = find_fallback_conn_by_udp_addr(c, at);
+	const struct fallback_conn *fc = find_fallback_conn_by_udp_addr(fallback, at);
 
-	return l && !l->authenticated;
+	return fc && !fc->authenticated;
 }
 
-bool tcp_fallback_authenticate(struct tcp_fallback *c, const struct node_addr *at,
+bool tcp_fallback_authenticate(struct tcp_fallback *fallback, const struct node_addr *at,
 			       const struct node_id *id)
 {
-	const struct fallback_conn *found = find_fallback_conn_by_udp_addr(c, at);
-	struct fallback_conn *l = found ? &c->conns[found - c->conns] : NULL;
+	const struct fallback_conn *found = find_fallback_conn_by_udp_addr(fallback, at);
+	struct fallback_conn *fc = found ? &fallback->conns[found - fallback->conns] : NULL;
 
-	if (!l || ((l->outbound || l->authenticated) && !node_id_equal(&l->id, id)))
+	if (!fc || ((fc->outbound || fc->authenticated) && !node_id_equal(&fc->id, id)))
 		return false;
-	if (!l->authenticated) {
-		l->id = *id;
-		l->authenticated = true;
-		ev_timer_stop(c->loop, &l->timer);
-		conn_mark_authenticated(l->conn);
+	if (!fc->authenticated) {
+		fc->id = *id;
+		fc->authenticated = true;
+		ev_timer_stop(fallback->loop, &fc->timer);
+		conn_mark_authenticated(fc->conn);
 	}
 
-	return !l->outbound;
+	return !fc->outbound;
 }
 
 /* ---- lifecycle ------------------------------------------------------------- */
@@ -277,23 +279,23 @@ bool tcp_fallback_authenticate(struct tcp_fallback *c, const struct node_addr *a
 struct tcp_fallback *tcp_fallback_new(struct ev_loop *loop, uint16_t wireguard, uint16_t port,
 				      const struct tcp_fallback_ops *ops, void *ctx)
 {
-	struct tcp_fallback *c = xcalloc(1, sizeof(*c));
+	struct tcp_fallback *fallback = xcalloc(1, sizeof(*fallback));
 
-	c->loop = loop;
-	c->wireguard = wireguard;
-	c->port = port;
-	c->ops = ops;
-	c->ctx = ctx;
+	fallback->loop = loop;
+	fallback->wireguard = wireguard;
+	fallback->port = port;
+	fallback->ops = ops;
+	fallback->ctx = ctx;
 
-	return c;
+	return fallback;
 }
 
-void tcp_fallback_free(struct tcp_fallback *c)
+void tcp_fallback_free(struct tcp_fallback *fallback)
 {
-	if (!c)
+	if (!fallback)
 		return;
 	for (size_t i = 0; i < TCP_FALLBACK_CONNS; i++)
-		if (c->conns[i].conn)
-			fallback_conn_close(&c->conns[i]);
-	free(c);
+		if (fallback->conns[i].conn)
+			fallback_conn_close(&fallback->conns[i]);
+	free(fallback);
 }

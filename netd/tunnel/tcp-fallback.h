@@ -40,19 +40,20 @@ struct tcp_fallback_ops {
  */
 struct tcp_fallback *tcp_fallback_new(struct ev_loop *loop, uint16_t wireguard, uint16_t port,
 				      const struct tcp_fallback_ops *ops, void *ctx);
-void tcp_fallback_free(struct tcp_fallback *c); /* accepts NULL */
+void tcp_fallback_free(struct tcp_fallback *fallback); /* accepts NULL */
 
 /* Connect to all @addrs of a node and keep the first that opens.  If connected, probe again. */
-void tcp_fallback_connect(struct tcp_fallback *c, const struct node_id *id,
+void tcp_fallback_connect(struct tcp_fallback *fallback, const struct node_id *id,
 			  const struct node_addr *addrs, size_t n);
 
 /* Take over an accepted CONN_TCP_FALLBACK connection.  Call from its opened() callback. */
-void tcp_fallback_accept(struct tcp_fallback *c, struct conn *conn);
+void tcp_fallback_accept(struct tcp_fallback *fallback, struct conn *conn);
 
 /* Whether @at is the local endpoint of a connection whose peer has not replied to a probe yet. */
-bool tcp_fallback_is_unauthenticated(const struct tcp_fallback *c, const struct node_addr *at);
+bool tcp_fallback_is_unauthenticated(const struct tcp_fallback *fallback,
+				     const struct node_addr *at);
 /* Authenticate the connection at @at as node @id.  Return: whether it is an inbound connection. */
-bool tcp_fallback_authenticate(struct tcp_fallback *c, const struct node_addr *at,
+bool tcp_fallback_authenticate(struct tcp_fallback *fallback, const struct node_addr *at,
 			       const struct node_id *id);
 
 /* Classify a message by its first bytes and its length. */

@@ -56,7 +56,7 @@ void wg_peer_add_allowed_ip(struct wg_peer *p, const struct ip_addr *ip, unsigne
 	if (len != ip_bits(ip->family) && len > 0 && !p->net.len)
 		p->net = net;
 	else if (p->n_ips == WG_IPS || len != ip_bits(ip->family))
-		p->strange = true;
+		p->has_more_ips = true;
 	else
 		p->ips[p->n_ips++] = *ip;
 }
@@ -110,7 +110,7 @@ static void sort_and_merge_wg_peers(struct wg_state *s)
 		if (p->sent > to->sent)
 			to->sent = p->sent;
 		to->keepalive |= p->keepalive;
-		to->strange |= p->strange;
+		to->has_more_ips |= p->has_more_ips;
 		for (size_t k = 0; k < p->n_ips; k++)
 			wg_peer_add_allowed_ip(to, &p->ips[k], ip_bits(p->ips[k].family));
 		if (p->net.len)

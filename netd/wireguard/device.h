@@ -40,7 +40,7 @@ struct wg_peer {
 	struct ip_addr ips[WG_IPS];
 	size_t n_ips;
 	struct ip_net net; /* one allowed prefix besides @ips; length 0: none */
-	bool strange;	   /* it has further allowed IPs that did not fit */
+	bool has_more_ips; /* it has further allowed IPs that did not fit */
 };
 
 /* A snapshot of an interface's state.  Free it with wg_state_clear(). */

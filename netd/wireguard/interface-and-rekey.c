@@ -317,8 +317,8 @@ static int wireguard_set_peers(struct wireguard *w, struct wg_interface *i, stru
 	int r;
 
 	for (size_t k = 0; k < w->n_nodes; k++)
-		if (w->nodes[k].copies)
-			w->conf.copies(w->conf.ctx, &w->nodes[k].id);
+		if (w->nodes[k].has_duplicate_key)
+			w->conf.duplicate_key(w->conf.ctx, &w->nodes[k].id);
 	for (size_t k = 0; k < all; k++)
 		if (w->complete || !v[k].remove ||
 		    !peer_is_cluster_member(w, wg_find_peer(&i->state, v[k].key)))
@@ -372,7 +372,7 @@ static bool can_move_node(const struct wg_interface *old, const struct wg_interf
 static bool is_old_wg_key_in_use(const struct wireguard *w, const struct wg_interface *old,
 				 const struct wg_interface *now)
 {
-	static struct log_ratelimit pace;
+	static struct log_ratelimit ratelimit;
 
 	for (size_t i = 0; i < w->n_nodes; i++) {
 		const struct ip_addr inside = tunnel_address_of_node(&w->nodes[i].id);
@@ -380,7 +380,7 @@ static bool is_old_wg_key_in_use(const struct wireguard *w, const struct wg_inte
 		char at[IP_STRLEN];
 
 		/* The session of a copied key belongs to the node that holds the key. */
-		if (w->nodes[i].copies && on_old && !wg_peer_allows_ip(on_old, &inside))
+		if (w->nodes[i].has_duplicate_key && on_old && !wg_peer_allows_ip(on_old, &inside))
 			continue;
 		if ((wg_has_session(wg_find_active_peer(&now->state, &w->nodes[i])) &&
 		     can_move_node(old, now, &w->nodes[i])) ||
@@ -388,7 +388,7 @@ static bool is_old_wg_key_in_use(const struct wireguard *w, const struct wg_inte
 			continue;
 		/* By now, a node that is down would have no session on the old one either. */
 		if (time(NULL) - now->created_at > WG_SESSION_S)
-			log_ratelimited(&pace, LOG_WARNING, LOG_AREA,
+			log_ratelimited(&ratelimit, LOG_WARNING, LOG_AREA,
 					"the old key of encrypted networks is still used, because "
 					"the node at %s does not answer with the new key: open UDP "
 					"port %u on both hosts",
@@ -521,7 +521,7 @@ static void publish_wg_keys_if_changed(struct wireguard *w)
 
 void wireguard_reconcile(struct wireguard *w)
 {
-	static struct log_ratelimit pace;
+	static struct log_ratelimit ratelimit;
 	bool changing;
 	struct err e;
 
@@ -531,7 +531,7 @@ void wireguard_reconcile(struct wireguard *w)
 	if (sync_wg_interfaces_and_peers(w, &e) < 0) {
 		w->last_error = e;
 		w->failures++;
-		log_ratelimited(&pace, LOG_ERROR, LOG_AREA, "encrypted networks: %s", e.msg);
+		log_ratelimited(&ratelimit, LOG_ERROR, LOG_AREA, "encrypted networks: %s", e.msg);
 	}
 	publish_wg_keys_if_changed(w);
 	/* Poll faster while any node rotates its key: the next step depends on a handshake. */

@@ -38,7 +38,7 @@ struct wireguard_conf {
 	/* Whether @at is the tunnel address of a cluster member. */
 	bool (*is_member)(void *ctx, const struct ip_addr *at);
 	/* Node @id advertises another node's key as its own. */
-	void (*copies)(void *ctx, const struct node_id *id);
+	void (*duplicate_key)(void *ctx, const struct node_id *id);
 	void *ctx;
 };
 

@@ -37,7 +37,7 @@ static bool peer_has_foreign_allowed_ips(const struct wg_peer *p, const struct w
 		    !ip_equal(&p->ips[i], &desired->ips[1]))
 			return true;
 
-	return p->strange || p->net.len;
+	return p->has_more_ips || p->net.len;
 }
 
 /*
@@ -89,7 +89,7 @@ static void resolve_duplicate_wg_key_owners(struct peers_diff_state *w, struct w
 					    size_t n)
 {
 	for (size_t i = 0; i < n; i++) {
-		nodes[i].copies = false;
+		nodes[i].has_duplicate_key = false;
 		for (size_t k = 0; k < nodes[i].n_tunnels; k++) {
 			const struct wg_peer *p = wg_find_peer(w->s, nodes[i].tunnels[k].key);
 			struct wg_node **holder = p ? &w->holders[p - w->s->peers] : NULL;
@@ -103,7 +103,7 @@ static void resolve_duplicate_wg_key_owners(struct peers_diff_state *w, struct w
 				*holder = &nodes[i];
 			}
 			if (loser)
-				loser->copies = true;
+				loser->has_duplicate_key = true;
 		}
 	}
 }

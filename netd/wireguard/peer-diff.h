@@ -26,9 +26,9 @@
 /* Another node of an encrypted network. */
 struct wg_node {
 	struct node_id id;
-	struct ip_addr at; /* on the underlay */
-	bool moved;	   /* its address has just changed */
-	bool copies;	   /* output: it advertises another node's key */
+	struct ip_addr at;	/* on the underlay */
+	bool moved;		/* its address has just changed */
+	bool has_duplicate_key; /* output: it advertises another node's key */
 	struct endpoint_tunnel tunnels[ENDPOINT_TUNNELS]; /* the newest first */
 	size_t n_tunnels;				  /* at least 1 */
 };

@@ -116,16 +116,16 @@ static int uapi_send(int fd, const char *text, size_t len)
 static int uapi_receive(int fd, char **ret)
 {
 	AUTO_FREE char *text = NULL;
-	size_t len = 0, room = 0;
+	size_t len = 0, capacity = 0;
 
 	while (len < 2 || memcmp(text + len - 2, "\n\n", 2) != 0) {
 		ssize_t n;
 
-		if (room - len < CHUNK) {
-			room = 2 * room + CHUNK;
-			text = xreallocarray(text, room + 1, 1);
+		if (capacity - len < CHUNK) {
+			capacity = 2 * capacity + CHUNK;
+			text = xreallocarray(text, capacity + 1, 1);
 		}
-		n = TEMP_FAILURE_RETRY(recv(fd, text + len, room - len, 0));
+		n = TEMP_FAILURE_RETRY(recv(fd, text + len, capacity - len, 0));
 		if (n <= 0)
 			return n < 0 ? -errno : -EPIPE;
 		len += (size_t)n;

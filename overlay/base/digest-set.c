@@ -7,11 +7,11 @@
 
 #include "overlay/base/bytes.h"
 
-void digest_set_clear(struct digest_set *m)
+void digest_set_clear(struct digest_set *set)
 {
-	free(m->digest);
-	free(m->index);
-	*m = (struct digest_set){ .n = 0 };
+	free(set->digest);
+	free(set->index);
+	*set = (struct digest_set){ .n = 0 };
 }
 
 uint64_t digest_of_id_and_state(const uint8_t *id, unsigned int state)
@@ -33,84 +33,84 @@ uint64_t digest_of_id_and_state(const uint8_t *id, unsigned int state)
 
 /* ---- hash index ------------------------------------------------------------ */
 
-static uint32_t digest_home_slot(const struct digest_set *m, uint64_t digest)
+static uint32_t digest_home_slot(const struct digest_set *set, uint64_t digest)
 {
-	return (uint32_t)digest & (m->n_index - 1);
+	return (uint32_t)digest & (set->n_index - 1);
 }
 
-static uint32_t find_digest_slot(const struct digest_set *m, uint64_t digest)
+static uint32_t find_digest_slot(const struct digest_set *set, uint64_t digest)
 {
-	uint32_t slot = digest_home_slot(m, digest);
+	uint32_t slot = digest_home_slot(set, digest);
 
-	while (m->index[slot] && m->digest[m->index[slot] - 1] != digest)
-		slot = (slot + 1) & (m->n_index - 1);
+	while (set->index[slot] && set->digest[set->index[slot] - 1] != digest)
+		slot = (slot + 1) & (set->n_index - 1);
 
 	return slot;
 }
 
 /* Backward-shift deletion, so that linear probing can stop at the first empty slot. */
-static void delete_hash_slot(struct digest_set *m, uint32_t hole)
+static void delete_hash_slot(struct digest_set *set, uint32_t hole)
 {
-	uint32_t mask = m->n_index - 1, next = hole;
+	uint32_t mask = set->n_index - 1, next = hole;
 
-	while (m->index[next = (next + 1) & mask]) {
-		uint32_t home = digest_home_slot(m, m->digest[m->index[next] - 1]);
+	while (set->index[next = (next + 1) & mask]) {
+		uint32_t home = digest_home_slot(set, set->digest[set->index[next] - 1]);
 
 		if (((next - home) & mask) < ((next - hole) & mask))
 			continue;
-		m->index[hole] = m->index[next];
+		set->index[hole] = set->index[next];
 		hole = next;
 	}
-	m->index[hole] = 0;
+	set->index[hole] = 0;
 }
 
-uint32_t digest_set_find(const struct digest_set *m, uint64_t digest)
+uint32_t digest_set_find(const struct digest_set *set, uint64_t digest)
 {
-	return m->n == 0 ? DIGEST_SET_NONE
-			 : m->index[find_digest_slot(m, digest)] - 1; /* 0 - 1: none */
+	return set->n == 0 ? DIGEST_SET_NONE
+			   : set->index[find_digest_slot(set, digest)] - 1; /* 0 - 1: none */
 }
 
 /* ---- entries --------------------------------------------------------------- */
 
-void digest_set_reserve(struct digest_set *m, uint32_t handle)
+void digest_set_reserve(struct digest_set *set, uint32_t handle)
 {
-	uint32_t cap = m->cap ? m->cap : 32;
+	uint32_t cap = set->cap ? set->cap : 32;
 
-	if (handle < m->cap)
+	if (handle < set->cap)
 		return;
 	while (cap <= handle)
 		cap *= 2;
-	m->digest = xreallocarray(m->digest, cap, sizeof(*m->digest));
-	m->index = xreallocarray(m->index, 2 * cap, sizeof(*m->index));
-	m->cap = cap;
-	m->n_index = 2 * cap;
-	memset(m->index, 0, m->n_index * sizeof(*m->index));
-	for (uint32_t i = 0; i < m->n; i++)
-		if (m->digest[i])
-			m->index[find_digest_slot(m, m->digest[i])] = i + 1;
+	set->digest = xreallocarray(set->digest, cap, sizeof(*set->digest));
+	set->index = xreallocarray(set->index, 2 * cap, sizeof(*set->index));
+	set->cap = cap;
+	set->n_index = 2 * cap;
+	memset(set->index, 0, set->n_index * sizeof(*set->index));
+	for (uint32_t i = 0; i < set->n; i++)
+		if (set->digest[i])
+			set->index[find_digest_slot(set, set->digest[i])] = i + 1;
 }
 
 /* XOR is its own inverse, so this both adds and removes a digest. */
-static void xor_digest_into_root(struct digest_set *m, uint64_t digest)
+static void xor_digest_into_root(struct digest_set *set, uint64_t digest)
 {
-	m->range[digest_bucket(digest)] ^= digest;
-	m->root ^= digest;
+	set->range[digest_bucket(digest)] ^= digest;
+	set->root ^= digest;
 }
 
-void digest_set_add(struct digest_set *m, uint32_t handle, uint64_t digest)
+void digest_set_add(struct digest_set *set, uint32_t handle, uint64_t digest)
 {
-	while (m->n <= handle)
-		m->digest[m->n++] = 0;
-	m->index[find_digest_slot(m, digest)] = handle + 1;
-	m->digest[handle] = digest;
-	xor_digest_into_root(m, digest);
+	while (set->n <= handle)
+		set->digest[set->n++] = 0;
+	set->index[find_digest_slot(set, digest)] = handle + 1;
+	set->digest[handle] = digest;
+	xor_digest_into_root(set, digest);
 }
 
-void digest_set_remove(struct digest_set *m, uint32_t handle)
+void digest_set_remove(struct digest_set *set, uint32_t handle)
 {
-	xor_digest_into_root(m, m->digest[handle]);
-	delete_hash_slot(m, find_digest_slot(m, m->digest[handle]));
-	m->digest[handle] = 0;
+	xor_digest_into_root(set, set->digest[handle]);
+	delete_hash_slot(set, find_digest_slot(set, set->digest[handle]));
+	set->digest[handle] = 0;
 }
 
 unsigned int digest_bucket_count(uint32_t entries, unsigned int each)

@@ -26,20 +26,20 @@ struct digest_set {
 	uint64_t range[DIGEST_BUCKETS], root;
 };
 
-void digest_set_clear(struct digest_set *m);
+void digest_set_clear(struct digest_set *set);
 
 /* The digest of an id in a given state, never 0.  Digests of two states do not cancel out. */
 uint64_t digest_of_id_and_state(const uint8_t *id, unsigned int state);
 
 /* Reserve room for handles up to @handle. */
-void digest_set_reserve(struct digest_set *m, uint32_t handle);
+void digest_set_reserve(struct digest_set *set, uint32_t handle);
 
 /* Add an entry, after digest_set_reserve() and with an unused digest; or remove one. */
-void digest_set_add(struct digest_set *m, uint32_t handle, uint64_t digest);
-void digest_set_remove(struct digest_set *m, uint32_t handle);
+void digest_set_add(struct digest_set *set, uint32_t handle, uint64_t digest);
+void digest_set_remove(struct digest_set *set, uint32_t handle);
 
 /* The handle of the entry with this digest, or DIGEST_SET_NONE. */
-uint32_t digest_set_find(const struct digest_set *m, uint64_t digest);
+uint32_t digest_set_find(const struct digest_set *set, uint64_t digest);
 
 /* How many buckets to use in a comparison, for about @each entries per bucket. */
 unsigned int digest_bucket_count(uint32_t entries, unsigned int each);

@@ -20,7 +20,7 @@
 #include "overlay/base/env.h"
 #include "overlay/base/tlv.h"
 
-struct engine;
+struct gossip_engine;
 struct event;
 
 /* The sender of a message; the frame has authenticated @from.id. */
@@ -34,7 +34,7 @@ struct module_ops {
 
 	/* Handle a TLV whose kind is in first_kind..last_kind. */
 	uint8_t first_kind, last_kind;
-	void (*receive)(void *self, const struct origin *o, const struct tlv *p, ms_t now);
+	void (*receive)(void *self, const struct origin *o, const struct tlv *tlv, ms_t now);
 
 	/* Run all work that is due; return when tick() must be called next. */
 	void (*tick)(void *self, ms_t now);

@@ -29,16 +29,16 @@ bool tlv_put(struct tlv_writer *w, uint8_t kind, const uint8_t *body, size_t len
 bool tlv_put_protobuf(struct tlv_writer *w, uint8_t kind, const pb_msgdesc_t *fields,
 		      const void *message)
 {
-	size_t room = tlv_space_left(w);
+	size_t space_left = tlv_space_left(w);
 	pb_ostream_t out;
 
-	if (room < TLV_HEADER)
+	if (space_left < TLV_HEADER)
 		return false;
-	room -= TLV_HEADER;
-	if (room > UINT16_MAX)
-		room = UINT16_MAX;
+	space_left -= TLV_HEADER;
+	if (space_left > UINT16_MAX)
+		space_left = UINT16_MAX;
 
-	out = pb_ostream_from_buffer(w->buf + w->len + TLV_HEADER, room);
+	out = pb_ostream_from_buffer(w->buf + w->len + TLV_HEADER, space_left);
 	if (!pb_encode(&out, fields, message))
 		return false;
 
@@ -65,9 +65,9 @@ int tlv_next(struct tlv_reader *r, struct tlv *ret)
 	return 1;
 }
 
-bool tlv_decode_protobuf(const struct tlv *p, const pb_msgdesc_t *fields, void *ret)
+bool tlv_decode_protobuf(const struct tlv *tlv, const pb_msgdesc_t *fields, void *ret)
 {
-	pb_istream_t in = pb_istream_from_buffer(p->body, p->len);
+	pb_istream_t in = pb_istream_from_buffer(tlv->body, tlv->len);
 
 	return pb_decode(&in, fields, ret);
 }

@@ -62,7 +62,7 @@ enum tlv_kind {
 	TLV_DATAPLANE_ACK = 56, /* row.proto Programmed */
 	TLV_COUNT_REQUEST = 57, /* row.proto Count; the next one, too */
 	TLV_COUNT_REPLY = 58,
-	TLV_TRACE_REQUEST = 59, /* row.proto Sighting; the next one, too */
+	TLV_TRACE_REQUEST = 59, /* row.proto TraceReport; the next one, too */
 	TLV_TRACE_REPLY = 60,
 	TLV_KINDS = 64, /* upper bound of the kinds */
 };
@@ -123,6 +123,6 @@ int tlv_next(struct tlv_reader *r, struct tlv *ret);
  *
  * Return: true, or false if the body is not valid.
  */
-bool tlv_decode_protobuf(const struct tlv *p, const pb_msgdesc_t *fields, void *ret);
+bool tlv_decode_protobuf(const struct tlv *tlv, const pb_msgdesc_t *fields, void *ret);
 
 #endif

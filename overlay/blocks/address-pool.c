@@ -9,18 +9,18 @@
 void pool_clear(struct pool *p)
 {
 	free(p->v);
-	*p = (struct pool){ .rest = p->rest };
+	*p = (struct pool){ .quarantine_ms = p->quarantine_ms };
 }
 
-/* Index of the first entry >= @number. */
-static uint32_t pool_address_lower_bound(const struct pool *p, uint64_t number)
+/* Index of the first entry >= @address. */
+static uint32_t pool_address_lower_bound(const struct pool *p, uint64_t address)
 {
 	uint32_t low = 0, high = p->n;
 
 	while (low < high) {
 		uint32_t mid = low + (high - low) / 2;
 
-		if (p->v[mid].number < number)
+		if (p->v[mid].address < address)
 			low = mid + 1;
 		else
 			high = mid;
@@ -29,40 +29,40 @@ static uint32_t pool_address_lower_bound(const struct pool *p, uint64_t number)
 	return low;
 }
 
-static struct pool_entry *pool_find_address(const struct pool *p, uint64_t number)
+static struct pool_entry *pool_find_address(const struct pool *p, uint64_t address)
 {
-	uint32_t at = pool_address_lower_bound(p, number);
+	uint32_t at = pool_address_lower_bound(p, address);
 
-	return at < p->n && p->v[at].number == number ? &p->v[at] : NULL;
+	return at < p->n && p->v[at].address == address ? &p->v[at] : NULL;
 }
 
-bool pool_address_is_used(const struct pool *p, uint64_t number)
+bool pool_address_is_used(const struct pool *p, uint64_t address)
 {
-	const struct pool_entry *e = pool_find_address(p, number);
+	const struct pool_entry *e = pool_find_address(p, address);
 
 	return e && e->until == MS_NEVER;
 }
 
-static void pool_insert_address(struct pool *p, uint64_t number)
+static void pool_insert_address(struct pool *p, uint64_t address)
 {
-	uint32_t at = pool_address_lower_bound(p, number);
+	uint32_t at = pool_address_lower_bound(p, address);
 
 	if (p->n == p->cap) {
 		p->cap = p->cap ? 2 * p->cap : 16;
 		p->v = xreallocarray(p->v, p->cap, sizeof(*p->v));
 	}
 	memmove(p->v + at + 1, p->v + at, (p->n - at) * sizeof(*p->v));
-	p->v[at] = (struct pool_entry){ .number = number, .until = MS_NEVER };
+	p->v[at] = (struct pool_entry){ .address = address, .until = MS_NEVER };
 	p->n++;
 	p->in_use++;
 }
 
-int pool_alloc_address(struct pool *p, uint64_t number, ms_t now)
+int pool_alloc_address(struct pool *p, uint64_t address, ms_t now)
 {
-	struct pool_entry *e = pool_find_address(p, number);
+	struct pool_entry *e = pool_find_address(p, address);
 
 	if (!e) {
-		pool_insert_address(p, number);
+		pool_insert_address(p, address);
 		return 0;
 	}
 	if (e->until > now)
@@ -73,12 +73,12 @@ int pool_alloc_address(struct pool *p, uint64_t number, ms_t now)
 	return 0;
 }
 
-int pool_mark_address_used(struct pool *p, uint64_t number)
+int pool_mark_address_used(struct pool *p, uint64_t address)
 {
-	struct pool_entry *e = pool_find_address(p, number);
+	struct pool_entry *e = pool_find_address(p, address);
 
 	if (!e) {
-		pool_insert_address(p, number);
+		pool_insert_address(p, address);
 		return 0;
 	}
 	p->in_use += e->until != MS_NEVER;
@@ -87,24 +87,24 @@ int pool_mark_address_used(struct pool *p, uint64_t number)
 	return 0;
 }
 
-int pool_quarantine_address(struct pool *p, uint64_t number, ms_t now)
+int pool_quarantine_address(struct pool *p, uint64_t address, ms_t now)
 {
-	struct pool_entry *e = pool_find_address(p, number);
+	struct pool_entry *e = pool_find_address(p, address);
 
 	if (!e || e->until != MS_NEVER)
 		return -ENOENT;
-	e->until = now + p->rest;
+	e->until = now + p->quarantine_ms;
 	p->in_use--;
 
 	return 0;
 }
 
-bool pool_remove_address(struct pool *p, uint64_t number)
+bool pool_remove_address(struct pool *p, uint64_t address)
 {
-	uint32_t at = pool_address_lower_bound(p, number);
+	uint32_t at = pool_address_lower_bound(p, address);
 	bool used;
 
-	if (at == p->n || p->v[at].number != number)
+	if (at == p->n || p->v[at].address != address)
 		return false;
 	used = p->v[at].until == MS_NEVER;
 	p->in_use -= used;
@@ -114,9 +114,9 @@ bool pool_remove_address(struct pool *p, uint64_t number)
 	return used;
 }
 
-const struct pool_entry *pool_next_taken_address(const struct pool *p, uint64_t number)
+const struct pool_entry *pool_next_taken_address(const struct pool *p, uint64_t address)
 {
-	uint32_t at = pool_address_lower_bound(p, number);
+	uint32_t at = pool_address_lower_bound(p, address);
 
 	return at < p->n ? &p->v[at] : NULL;
 }
@@ -145,16 +145,16 @@ bool pool_largest_free_range(const struct pool *p, struct span within, ms_t now,
 	bool any = false;
 
 	for (uint32_t i = pool_address_lower_bound(p, first);
-	     i < p->n && p->v[i].number <= within.last; i++) {
-		uint64_t number = p->v[i].number;
+	     i < p->n && p->v[i].address <= within.last; i++) {
+		uint64_t address = p->v[i].address;
 
 		if (p->v[i].until <= now)
 			continue;
-		if (number > first)
-			keep_larger_free_range(ret, &any, first, number - 1);
-		if (number == within.last)
+		if (address > first)
+			keep_larger_free_range(ret, &any, first, address - 1);
+		if (address == within.last)
 			return any;
-		first = number + 1;
+		first = address + 1;
 	}
 	keep_larger_free_range(ret, &any, first, within.last);
 
@@ -163,17 +163,17 @@ bool pool_largest_free_range(const struct pool *p, struct span within, ms_t now,
 
 bool pool_lowest_free(const struct pool *p, struct span within, ms_t now, uint64_t *ret)
 {
-	uint64_t number = within.first;
+	uint64_t address = within.first;
 
-	for (uint32_t i = pool_address_lower_bound(p, number); i < p->n && p->v[i].number == number;
-	     i++) {
+	for (uint32_t i = pool_address_lower_bound(p, address);
+	     i < p->n && p->v[i].address == address; i++) {
 		if (p->v[i].until <= now)
 			break;
-		if (number == within.last)
+		if (address == within.last)
 			return false;
-		number++;
+		address++;
 	}
-	*ret = number;
+	*ret = address;
 
 	return true;
 }
@@ -183,11 +183,11 @@ bool pool_oldest_quarantined(const struct pool *p, struct span within, uint64_t 
 	ms_t first = MS_NEVER;
 
 	for (uint32_t i = pool_address_lower_bound(p, within.first);
-	     i < p->n && p->v[i].number <= within.last; i++) {
+	     i < p->n && p->v[i].address <= within.last; i++) {
 		if (p->v[i].until >= first)
 			continue;
 		first = p->v[i].until;
-		*ret = p->v[i].number;
+		*ret = p->v[i].address;
 	}
 
 	return first != MS_NEVER;
@@ -198,7 +198,7 @@ uint64_t pool_count_unavailable(const struct pool *p, struct span within)
 	uint64_t n = 0;
 
 	for (uint32_t i = pool_address_lower_bound(p, within.first);
-	     i < p->n && p->v[i].number <= within.last; i++)
+	     i < p->n && p->v[i].address <= within.last; i++)
 		n++;
 
 	return n;

@@ -13,7 +13,7 @@
 #define POOL_QUARANTINE_MS (60 * 1000) /* default */
 
 struct pool_entry {
-	uint64_t number;
+	uint64_t address;
 	ms_t until; /* end of quarantine; MS_NEVER while in use */
 };
 
@@ -21,7 +21,7 @@ struct pool {
 	struct pool_entry *v; /* sorted; in use or quarantined */
 	uint32_t n, cap;
 	uint32_t in_use;
-	ms_t rest;
+	ms_t quarantine_ms;
 };
 
 /* An inclusive range of addresses. */
@@ -31,23 +31,23 @@ struct span {
 
 void pool_clear(struct pool *p);
 
-/* Allocate @number, which this node must own.  Return: -EBUSY if in use or quarantined. */
-int pool_alloc_address(struct pool *p, uint64_t number, ms_t now);
+/* Allocate @address, which this node must own.  Return: -EBUSY if in use or quarantined. */
+int pool_alloc_address(struct pool *p, uint64_t address, ms_t now);
 
-/* Mark @number as in use, even if it is quarantined. */
-int pool_mark_address_used(struct pool *p, uint64_t number);
+/* Mark @address as in use, even if it is quarantined. */
+int pool_mark_address_used(struct pool *p, uint64_t address);
 
-/* Move @number to quarantine.  Return: 0, or -ENOENT if it was not in use. */
-int pool_quarantine_address(struct pool *p, uint64_t number, ms_t now);
+/* Move @address to quarantine.  Return: 0, or -ENOENT if it was not in use. */
+int pool_quarantine_address(struct pool *p, uint64_t address, ms_t now);
 
 /* Remove an address that this node no longer owns.  Return: true if it was in use. */
-bool pool_remove_address(struct pool *p, uint64_t number);
+bool pool_remove_address(struct pool *p, uint64_t address);
 
-/* The first entry >= @number, or NULL. */
-const struct pool_entry *pool_next_taken_address(const struct pool *p, uint64_t number);
+/* The first entry >= @address, or NULL. */
+const struct pool_entry *pool_next_taken_address(const struct pool *p, uint64_t address);
 
 /* False for a quarantined address. */
-bool pool_address_is_used(const struct pool *p, uint64_t number);
+bool pool_address_is_used(const struct pool *p, uint64_t address);
 
 /* Drop the entries whose quarantine has expired. */
 void pool_expire_quarantine(struct pool *p, ms_t now);

@@ -65,9 +65,9 @@ void id_set_add(struct id_set *s, const struct node_id *id)
 static int get_or_create_address_space(struct blocks *b, const struct grant_id *id,
 				       struct space **ret, struct err *e)
 {
-	const struct range_map *t = ledger_get_range_map(&b->ledger, id);
+	const struct range_map *map = ledger_get_range_map(&b->ledger, id);
 
-	if (!t)
+	if (!map)
 		return err_sys(e, ENOENT, "unknown address space");
 	for (uint32_t i = 0; i < b->n_spaces; i++) {
 		if (grant_id_equal(&b->spaces[i].id, id)) {
@@ -78,8 +78,8 @@ static int get_or_create_address_space(struct blocks *b, const struct grant_id *
 	b->spaces = xreallocarray(b->spaces, b->n_spaces + 1, sizeof(*b->spaces));
 	*ret = &b->spaces[b->n_spaces++];
 	**ret = (struct space){ .id = *id,
-				.bounds.last = range_map_last(t),
-				.pool.rest = POOL_QUARANTINE_MS };
+				.bounds.last = range_map_last(map),
+				.pool.quarantine_ms = POOL_QUARANTINE_MS };
 
 	return 0;
 }
@@ -120,16 +120,16 @@ void blocks_gossip_ledger_entry(struct blocks *b, uint32_t handle, ms_t now)
 /* Evict local allocations whose range now belongs to another node. */
 static void evict_lost_addresses(struct blocks *b, struct space *s, ms_t now)
 {
-	const struct range_map *t = ledger_get_range_map(&b->ledger, &s->id);
+	const struct range_map *map = ledger_get_range_map(&b->ledger, &s->id);
 	const struct pool_entry *entry;
 	uint64_t number = 0;
 
 	while ((entry = pool_next_taken_address(&s->pool, number)) != NULL) {
 		struct block_event more = { .space = s->id,
-					    .run = { entry->number, entry->number } };
+					    .run = { entry->address, entry->address } };
 
-		number = entry->number;
-		if (!node_id_equal(range_owner(range_map_lookup(t, number)),
+		number = entry->address;
+		if (!node_id_equal(range_owner(range_map_lookup(map, number)),
 				   engine_id(b->engine)) &&
 		    pool_remove_address(&s->pool, number))
 			blocks_emit_event(b, EVENT_BLOCK_LOST, NULL, &more, now);
@@ -138,18 +138,21 @@ static void evict_lost_addresses(struct blocks *b, struct space *s, ms_t now)
 	}
 }
 
-int blocks_apply_grant(struct blocks *b, struct grant *l, uint64_t from, ms_t now)
+int blocks_apply_grant(struct blocks *b, struct grant *grant, uint64_t from, ms_t now)
 {
 	const struct node_id *self = engine_id(b->engine);
-	bool to_self = node_id_equal(&l->of.to, self), by_self = node_id_equal(&l->by, self);
-	bool mine_from_another = by_self && from != 0 && l->of.sequence > b->ledger.own_sequence;
-	struct block_event more = { .space = l->of.space, .run = { l->of.first, grant_last(l) } };
+	bool to_self = node_id_equal(&grant->body.to, self),
+	     by_self = node_id_equal(&grant->by, self);
+	bool mine_from_another = by_self && from != 0 &&
+				 grant->body.sequence > b->ledger.own_sequence;
+	struct block_event more = { .space = grant->body.space,
+				    .run = { grant->body.first, grant_last(grant) } };
 	uint32_t handle = DIGEST_SET_NONE;
 	const struct grant *in;
 	struct space *s;
 	int r;
 
-	r = ledger_add_grant(&b->ledger, l, by_self || to_self ? STORE_DURABLE : STORE_LAZY,
+	r = ledger_add_grant(&b->ledger, grant, by_self || to_self ? STORE_DURABLE : STORE_LAZY,
 			     &handle);
 	if (r < 0)
 		return r;
@@ -167,7 +170,7 @@ int blocks_apply_grant(struct blocks *b, struct grant *l, uint64_t from, ms_t no
 	}
 	if (r == 1)
 		blocks_emit_event(b, EVENT_BLOCK_FROZEN, NULL, &more, now);
-	if (to_self && !in->of.settles)
+	if (to_self && !in->body.settles)
 		blocks_emit_event(b, EVENT_BLOCK_GAINED, NULL, &more, now);
 	takeover_on_grant(b, in, now);
 
@@ -178,18 +181,18 @@ int blocks_transfer_range(struct blocks *b, const struct grant *parent, struct s
 			  const struct node_id *to, uint32_t generation, uint64_t request,
 			  bool settles, ms_t now, uint32_t *handle)
 {
-	const struct grant_body of = { .space = parent->of.space,
-				       .parent = parent->id,
-				       .first = run.first,
-				       .count = run.last - run.first + 1,
-				       .depth = parent->of.depth + 1,
-				       .to = *to,
-				       .generation = generation,
-				       .request = request,
-				       .sequence = b->ledger.own_sequence + 1,
-				       .settles = settles };
-	struct grant *l = grant_create(engine_env(b->engine), blocks_own_public_key(b), &of);
-	int r = blocks_apply_grant(b, l, 0, now);
+	const struct grant_body body = { .space = parent->body.space,
+					 .parent = parent->id,
+					 .first = run.first,
+					 .count = run.last - run.first + 1,
+					 .depth = parent->body.depth + 1,
+					 .to = *to,
+					 .generation = generation,
+					 .request = request,
+					 .sequence = b->ledger.own_sequence + 1,
+					 .settles = settles };
+	struct grant *grant = grant_create(engine_env(b->engine), blocks_own_public_key(b), &body);
+	int r = blocks_apply_grant(b, grant, 0, now);
 
 	if (r >= 0 && handle)
 		*handle = b->ledger.n - 1;
@@ -199,17 +202,17 @@ int blocks_transfer_range(struct blocks *b, const struct grant *parent, struct s
 
 /* ---- engine hooks ---------------------------------------------------------- */
 
-static void blocks_receive_tlv(void *self, const struct origin *o, const struct tlv *p, ms_t now)
+static void blocks_receive_tlv(void *self, const struct origin *o, const struct tlv *tlv, ms_t now)
 {
 	struct blocks *b = self;
-	struct grant *l;
+	struct grant *grant;
 	int r;
 
-	switch (p->kind) {
+	switch (tlv->kind) {
 	case TLV_GRANT:
-		r = grant_parse(engine_env(b->engine), p->body, p->len, &l);
+		r = grant_parse(engine_env(b->engine), tlv->body, tlv->len, &grant);
 		if (r == 0)
-			(void)blocks_apply_grant(b, l, node_id_short(&o->from.id), now);
+			(void)blocks_apply_grant(b, grant, node_id_short(&o->from.id), now);
 		else if (r == -EKEYREJECTED)
 			engine_counters(b->engine)->forged++;
 		else
@@ -217,20 +220,20 @@ static void blocks_receive_tlv(void *self, const struct origin *o, const struct 
 		break;
 	case TLV_RANGE_REQUEST:
 	case TLV_RANGE_REFUSAL:
-		range_request_receive(b, o, p, now);
+		range_request_receive(b, o, tlv, now);
 		break;
 	case TLV_RECOVERY_REQUEST:
 	case TLV_RECOVERY_REPLY:
-		recovery_receive_tlv(b, o, p, now);
+		recovery_receive_tlv(b, o, tlv, now);
 		break;
 	case TLV_FORGET:
 	case TLV_FORGET_ACK:
-		takeover_receive_tlv(b, o, p, now);
+		takeover_receive_tlv(b, o, tlv, now);
 		break;
 	case TLV_COMPARE:
 	case TLV_HAVE:
 	case TLV_WANT:
-		set_sync_receive(&b->sync, o, p, now);
+		set_sync_receive(&b->sync, o, tlv, now);
 		break;
 	default:
 		engine_counters(b->engine)->unknown_tlv++;
@@ -241,7 +244,7 @@ static void blocks_run_timers(void *self, ms_t now)
 {
 	struct blocks *b = self;
 
-	if (!b->begun)
+	if (!b->started)
 		return;
 	recovery_run_timers(b, now);
 	takeover_tick(b, now);
@@ -260,7 +263,7 @@ static ms_t blocks_next_deadline(const void *self)
 		if (b->spaces[i].req.active && b->spaces[i].req.next < first)
 			first = b->spaces[i].req.next;
 
-	return b->begun ? first : MS_NEVER;
+	return b->started ? first : MS_NEVER;
 }
 
 static uint64_t blocks_ledger_digest(void *self, const struct node_id *)
@@ -317,7 +320,7 @@ static int blocks_encode_broadcast(void *self, uint32_t key, struct tlv_writer *
 	return ledger_append_entry_tlv(&b->ledger.entries[key], w);
 }
 
-struct blocks *blocks_new(struct engine *e)
+struct blocks *blocks_new(struct gossip_engine *e)
 {
 	struct blocks *b = xcalloc(1, sizeof(*b));
 
@@ -339,11 +342,11 @@ void blocks_free(struct blocks *b)
 	for (uint32_t i = 0; i < b->n_spaces; i++)
 		pool_clear(&b->spaces[i].pool);
 	free(b->spaces);
-	free(b->met.from.v);
+	free(b->recovery_acks.from.v);
 	free(b->gained);
 	takeover_clear(b);
 	set_sync_clear(&b->sync);
-	digest_set_clear(&b->answers);
+	digest_set_clear(&b->reply_cache);
 	ledger_clear(&b->ledger);
 	free(b);
 }
@@ -358,12 +361,12 @@ static bool is_member_forgotten_cb(void *ctx, const struct node_id *id, uint32_t
 void blocks_start_module(struct blocks *b, enum blocks_start how, ms_t now)
 {
 	members_set_forgotten_filter(engine_members(b->engine),
-				     (struct members_forgotten){ .is = is_member_forgotten_cb,
-								 .ctx = b });
+				     (struct members_forgotten){
+					     .is_forgotten = is_member_forgotten_cb, .ctx = b });
 	(void)ledger_restore_finish(&b->ledger);
 	for (uint32_t i = 0; i < b->ledger.n; i++)
 		range_request_cache_reply(b, i);
-	b->begun = true;
+	b->started = true;
 	b->ready = how != BLOCKS_REBOOT;
 	if (!b->ready)
 		recovery_start_ledger_check(b, now);
@@ -396,18 +399,18 @@ int blocks_create_address_space(struct blocks *b, uint64_t count, struct grant_i
 				struct err *e)
 {
 	const struct env *env = engine_env(b->engine);
-	struct grant_body of = { .count = count,
-				 .to = *engine_id(b->engine),
-				 .generation = engine_own_generation(b->engine),
-				 .sequence = b->ledger.own_sequence + 1 };
+	struct grant_body body = { .count = count,
+				   .to = *engine_id(b->engine),
+				   .generation = engine_own_generation(b->engine),
+				   .sequence = b->ledger.own_sequence + 1 };
 	struct grant_id id;
-	struct grant *l;
+	struct grant *grant;
 	int r;
 
-	env->ops->random(env->ctx, of.nonce, sizeof(of.nonce));
-	l = grant_create(env, blocks_own_public_key(b), &of);
-	id = l->id;
-	r = blocks_apply_grant(b, l, 0, now);
+	env->ops->random(env->ctx, body.nonce, sizeof(body.nonce));
+	grant = grant_create(env, blocks_own_public_key(b), &body);
+	id = grant->id;
+	r = blocks_apply_grant(b, grant, 0, now);
 	if (r < 0)
 		return err_sys(e, -r, "cannot create the address space");
 	*ret = id;
@@ -542,16 +545,16 @@ static int for_each_owned_range(struct blocks *b, const struct grant_id *space,
 	int done = 0;
 
 	for (uint32_t i = 0; i < l->n_spaces; i++) {
-		const struct range_map *t = &l->spaces[i];
+		const struct range_map *map = &l->spaces[i];
 
-		if (space && !grant_id_equal(&t->grants[0]->id, space))
+		if (space && !grant_id_equal(&map->grants[0]->id, space))
 			continue;
-		for (uint64_t at = 0; at <= range_map_last(t);) {
-			struct owned_range run = *range_map_lookup(t, at);
+		for (uint64_t at = 0; at <= range_map_last(map);) {
+			struct owned_range run = *range_map_lookup(map, at);
 
 			if (node_id_equal(range_owner(&run), engine_id(b->engine)))
 				done += what(b, &run, now);
-			if (run.last == range_map_last(t))
+			if (run.last == range_map_last(map))
 				break;
 			at = run.last + 1;
 		}

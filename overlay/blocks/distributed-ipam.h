@@ -55,7 +55,7 @@ struct block_event {
 extern const struct module_ops blocks_ops;
 
 /* For engine_attach_module(e, &blocks_ops, b). */
-struct blocks *blocks_new(struct engine *e);
+struct blocks *blocks_new(struct gossip_engine *e);
 void blocks_free(struct blocks *b);
 
 /* Call after all records are restored and the engine has started. */

@@ -10,7 +10,7 @@
 #include "overlay/members/members.h"
 #include "overlay/members/stream-batch.h"
 
-void ledger_init(struct ledger *l, struct engine *engine)
+void ledger_init(struct ledger *l, struct gossip_engine *engine)
 {
 	*l = (struct ledger){ .engine = engine };
 }
@@ -113,8 +113,8 @@ bool ledger_is_valid_successor(const struct ledger *l, const struct grant *held_
 {
 	uint32_t *found = xcalloc(l->n_forgets + 1, sizeof(*found)), n = 0;
 	bool *seen = xcalloc(l->n_forgets + 1, sizeof(*seen)), may = false;
-	struct node_id owner = held_by->of.to;
-	uint32_t generation = held_by->of.generation;
+	struct node_id owner = held_by->body.to;
+	uint32_t generation = held_by->body.generation;
 
 	for (uint32_t next = 0; !may; next++) {
 		const struct forget *by;
@@ -144,7 +144,8 @@ bool ledger_is_valid_successor(const struct ledger *l, const struct grant *held_
 bool ledger_is_current_successor(const struct ledger *l, const struct grant *held_by,
 				 const struct node_id *successor)
 {
-	const struct forget *f = find_completed_forget(l, &held_by->of.to, held_by->of.generation),
+	const struct forget *f = find_completed_forget(l, &held_by->body.to,
+						       held_by->body.generation),
 			    *next;
 
 	for (uint32_t i = 0; f && i < l->n_forgets; i++) {
@@ -159,7 +160,7 @@ bool ledger_is_current_successor(const struct ledger *l, const struct grant *hel
 
 bool ledger_owner_is_forgotten(const struct ledger *l, const struct grant *held_by)
 {
-	return find_completed_forget(l, &held_by->of.to, held_by->of.generation) != NULL;
+	return find_completed_forget(l, &held_by->body.to, held_by->body.generation) != NULL;
 }
 
 static bool is_valid_successor_cb(void *ctx, const struct grant *held_by,
@@ -170,7 +171,7 @@ static bool is_valid_successor_cb(void *ctx, const struct grant *held_by,
 
 struct successor_check ledger_successor_check(const struct ledger *l)
 {
-	return (struct successor_check){ .may = is_valid_successor_cb,
+	return (struct successor_check){ .may_succeed = is_valid_successor_cb,
 					 .ctx = (void *)(uintptr_t)l };
 }
 
@@ -207,7 +208,7 @@ int ledger_persist_grant_chain(struct ledger *l, uint32_t handle)
 	if (!grant_is_root(e->grant))
 		r = ledger_persist_grant_chain(l,
 					       ledger_find_grant_or_forget(l,
-									   &e->grant->of.parent));
+									   &e->grant->body.parent));
 	if (r == 0)
 		r = store_grant(l, e->grant, STORE_DURABLE);
 	e->durable = r == 0;
@@ -219,7 +220,7 @@ int ledger_persist_grant_chain(struct ledger *l, uint32_t handle)
 static int insert_grant_entry(struct ledger *l, struct grant *grant, const enum durability *how,
 			      uint32_t *ret)
 {
-	struct range_map *space = ledger_get_range_map(l, &grant->of.space);
+	struct range_map *space = ledger_get_range_map(l, &grant->body.space);
 	struct successor_check successors = ledger_successor_check(l);
 	uint32_t handle;
 	int r = -ENOENT;
@@ -236,7 +237,7 @@ static int insert_grant_entry(struct ledger *l, struct grant *grant, const enum 
 	/* Persist ancestors first, so that a crash cannot orphan a grant. */
 	if (r == 0 && how && *how == STORE_DURABLE && !grant_is_root(grant))
 		r = ledger_persist_grant_chain(l,
-					       ledger_find_grant_or_forget(l, &grant->of.parent));
+					       ledger_find_grant_or_forget(l, &grant->body.parent));
 	if (r == 0 && how)
 		r = store_grant(l, grant, *how);
 	if (r == 0)
@@ -250,8 +251,9 @@ static int insert_grant_entry(struct ledger *l, struct grant *grant, const enum 
 	handle =
 		ledger_append(l, (struct ledger_entry){ .grant = grant,
 							.durable = !how || *how == STORE_DURABLE });
-	if (node_id_equal(&grant->by, engine_id(l->engine)) && grant->of.sequence > l->own_sequence)
-		l->own_sequence = grant->of.sequence;
+	if (node_id_equal(&grant->by, engine_id(l->engine)) &&
+	    grant->body.sequence > l->own_sequence)
+		l->own_sequence = grant->body.sequence;
 	if (ret)
 		*ret = handle;
 
@@ -367,7 +369,7 @@ static int cmp_grant_depth(const void *a, const void *b)
 {
 	const struct grant *const *x = a, *const *y = b;
 
-	return ((*x)->of.depth > (*y)->of.depth) - ((*x)->of.depth < (*y)->of.depth);
+	return ((*x)->body.depth > (*y)->body.depth) - ((*x)->body.depth < (*y)->body.depth);
 }
 
 uint32_t ledger_restore_finish(struct ledger *l)
@@ -397,9 +399,9 @@ struct tlv ledger_entry_as_tlv(const struct ledger_entry *e)
 
 bool ledger_append_entry_tlv(const struct ledger_entry *e, struct tlv_writer *w)
 {
-	struct tlv p = ledger_entry_as_tlv(e);
+	struct tlv tlv = ledger_entry_as_tlv(e);
 
-	return tlv_put(w, p.kind, p.body, p.len);
+	return tlv_put(w, tlv.kind, tlv.body, tlv.len);
 }
 
 static struct tlv ledger_entry_tlv_cb(const void *self, uint32_t handle)
@@ -425,7 +427,7 @@ void ledger_send_grant_chains(struct ledger *l, const struct peer *to, ledger_fi
 	struct tlv_reader last = { .at = end->buf, .end = end->buf + end->len };
 	uint8_t *digests = xcalloc(l->n, 1);
 	struct stream_batch o;
-	struct tlv p;
+	struct tlv tlv;
 
 	/*
 	 * Select the wanted grants, their ancestors, and all forgets (they authorize successors).
@@ -435,17 +437,17 @@ void ledger_send_grant_chains(struct ledger *l, const struct peer *to, ledger_fi
 
 		digests[i] |= e->forget || wanted(ctx, i, e);
 		if (digests[i] && e->grant && !grant_is_root(e->grant))
-			digests[ledger_find_grant_or_forget(l, &e->grant->of.parent)] = 1;
+			digests[ledger_find_grant_or_forget(l, &e->grant->body.parent)] = 1;
 	}
 	stream_batch_init(&o, l->engine, to);
 	for (uint32_t i = 0; i < l->n; i++) {
 		if (digests[i]) {
-			p = ledger_entry_as_tlv(&l->entries[i]);
-			stream_batch_append(&o, &p);
+			tlv = ledger_entry_as_tlv(&l->entries[i]);
+			stream_batch_append(&o, &tlv);
 		}
 	}
-	while (tlv_next(&last, &p) > 0)
-		stream_batch_append(&o, &p);
+	while (tlv_next(&last, &tlv) > 0)
+		stream_batch_append(&o, &tlv);
 	stream_batch_flush(&o);
 	free(digests);
 }

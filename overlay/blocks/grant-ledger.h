@@ -17,7 +17,7 @@
 
 #define LEDGER_SPACES 4096 /* limit; further spaces are rejected */
 
-struct engine;
+struct gossip_engine;
 
 struct ledger_entry {
 	const struct grant *grant; /* NULL for a forget */
@@ -26,7 +26,7 @@ struct ledger_entry {
 };
 
 struct ledger {
-	struct engine *engine;
+	struct gossip_engine *engine;
 	struct range_map *spaces; /* by the order of arrival */
 	struct ledger_entry *entries;
 	struct digest_set digests; /* entry digests, for anti-entropy */
@@ -36,7 +36,7 @@ struct ledger {
 	uint64_t own_sequence; /* highest sequence number this node has signed */
 };
 
-void ledger_init(struct ledger *l, struct engine *engine);
+void ledger_init(struct ledger *l, struct gossip_engine *engine);
 void ledger_clear(struct ledger *l);
 
 /**

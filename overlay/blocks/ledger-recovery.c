@@ -66,23 +66,23 @@ uint64_t membership_view_hash(const struct blocks *b)
 	return sum;
 }
 
-bool ack_set_reset_if_stale(const struct blocks *b, struct ack_set *w)
+bool ack_set_reset_if_stale(const struct blocks *b, struct ack_set *acks)
 {
-	if (w->from.n > 0 && w->view_hash != membership_view_hash(b))
-		w->from.n = 0;
+	if (acks->from.n > 0 && acks->view_hash != membership_view_hash(b))
+		acks->from.n = 0;
 
-	return w->from.n > 0;
+	return acks->from.n > 0;
 }
 
-bool ack_set_add(const struct blocks *b, struct ack_set *w, const struct node_id *id,
+bool ack_set_add(const struct blocks *b, struct ack_set *acks, const struct node_id *id,
 		 uint64_t view_hash)
 {
 	if (view_hash != membership_view_hash(b))
 		return false;
-	(void)ack_set_reset_if_stale(b, w);
-	w->view_hash = view_hash;
+	(void)ack_set_reset_if_stale(b, acks);
+	acks->view_hash = view_hash;
 
-	id_set_add(&w->from, id);
+	id_set_add(&acks->from, id);
 
 	return true;
 }
@@ -93,12 +93,12 @@ bool recovery_all_replied(struct blocks *b)
 
 	if (b->ready)
 		return true;
-	(void)ack_set_reset_if_stale(b, &b->met);
+	(void)ack_set_reset_if_stale(b, &b->recovery_acks);
 	for (uint32_t i = 0; i < members_slot_count(t); i++) {
 		const struct member *m = members_at(t, i);
 
 		if (member_must_reply_to_recovery(b, m) &&
-		    !id_set_has(&b->met.from, &m->profile->id) &&
+		    !id_set_has(&b->recovery_acks.from, &m->profile->id) &&
 		    !ledger_is_forgotten(&b->ledger, &m->profile->id, m->generation, false))
 			return false;
 	}
@@ -109,7 +109,7 @@ bool recovery_all_replied(struct blocks *b)
 bool blocks_awaits_reply_from(const struct blocks *b, const struct member *m)
 {
 	return !b->ready && member_must_reply_to_recovery(b, m) &&
-	       !id_set_has(&b->met.from, &m->profile->id);
+	       !id_set_has(&b->recovery_acks.from, &m->profile->id);
 }
 
 uint32_t blocks_pending_recovery_replies(const struct blocks *b)
@@ -118,7 +118,7 @@ uint32_t blocks_pending_recovery_replies(const struct blocks *b)
 
 	if (b->ready)
 		return 0;
-	known = count_required_members(b, &b->met.from, &pending);
+	known = count_required_members(b, &b->recovery_acks.from, &pending);
 	if (b->max_members_reported > known)
 		pending += b->max_members_reported - known;
 
@@ -127,7 +127,7 @@ uint32_t blocks_pending_recovery_replies(const struct blocks *b)
 	 * known to be stale, a member has already replied, and all have since left or been
 	 * forgotten.
 	 */
-	return pending == 0 && b->met.from.n == 0 && !b->disk_is_stale ? 1 : pending;
+	return pending == 0 && b->recovery_acks.from.n == 0 && !b->disk_is_stale ? 1 : pending;
 }
 
 void recovery_start_ledger_check(struct blocks *b, ms_t now)
@@ -166,7 +166,7 @@ static bool stored_ledger_is_trusted(const struct blocks *b)
 static void send_recovery_requests(struct blocks *b)
 {
 	const struct members *t = engine_members(b->engine);
-	block_RecoveryRequest meet = { .number = b->recovery_nonce };
+	block_RecoveryRequest meet = { .nonce = b->recovery_nonce };
 	uint32_t slots = members_slot_count(t), asked = 0;
 
 	for (uint32_t n = 0; n < slots && asked < MEMBERS_PER_ROUND; n++) {
@@ -177,7 +177,7 @@ static void send_recovery_requests(struct blocks *b)
 
 		/* Until the first reply, query dead members too: any may come back first. */
 		if (!member_must_reply_to_recovery(b, m) ||
-		    id_set_has(&b->met.from, &m->profile->id) ||
+		    id_set_has(&b->recovery_acks.from, &m->profile->id) ||
 		    (m->state == MEMBER_DEAD && b->first_reply_at != MS_NEVER))
 			continue;
 		to = member_peer(m);
@@ -206,17 +206,17 @@ void recovery_run_timers(struct blocks *b, ms_t now)
 	if (b->ready || now < b->recovery_deadline)
 		return;
 	b->recovery_deadline = now + RETRY_INTERVAL_MS;
-	(void)ack_set_reset_if_stale(b, &b->met);
+	(void)ack_set_reset_if_stale(b, &b->recovery_acks);
 	if (blocks_pending_recovery_replies(b) == 0 ||
 	    (b->first_reply_at != MS_NEVER && now - b->first_reply_at >= GRACE_PERIOD_MS &&
 	     stored_ledger_is_trusted(b))) {
 		finish_ledger_recovery(b, now);
 		return;
 	}
-	(void)count_required_members(b, &b->met.from, &pending);
+	(void)count_required_members(b, &b->recovery_acks.from, &pending);
 	if (pending == 0) {
 		/* A peer reported more members than we know: start the round over. */
-		b->met.from.n = 0;
+		b->recovery_acks.from.n = 0;
 		b->max_members_reported = 0;
 	}
 	send_recovery_requests(b);
@@ -248,13 +248,13 @@ static bool recovery_reply_filter(void *ctx, uint32_t, const struct ledger_entry
 	const struct recovery_query *q = ctx;
 
 	return e->grant && (is_requester_or_forgotten(q, &e->grant->by) ||
-			    is_requester_or_forgotten(q, &e->grant->of.to));
+			    is_requester_or_forgotten(q, &e->grant->body.to));
 }
 
 static void handle_recovery_request(struct blocks *b, const struct origin *o, uint32_t number)
 {
 	struct recovery_query q = { .ledger = &b->ledger, .who = o->from.id };
-	block_RecoveryReply met = { .number = number, .view_hash = membership_view_hash(b) };
+	block_RecoveryReply met = { .nonce = number, .view_hash = membership_view_hash(b) };
 	uint8_t buf[128];
 	struct tlv_writer w = { .buf = buf, .cap = sizeof(buf) };
 	uint32_t pending;
@@ -262,7 +262,7 @@ static void handle_recovery_request(struct blocks *b, const struct origin *o, ui
 	met.roots.size = (pb_size_t)engine_write_short_digests(b->engine, &o->from.id, number,
 							       met.roots.bytes,
 							       sizeof(met.roots.bytes));
-	met.members = count_required_members(b, &b->met.from, &pending);
+	met.members = count_required_members(b, &b->recovery_acks.from, &pending);
 	if (tlv_put_protobuf(&w, TLV_RECOVERY_REPLY, block_RecoveryReply_fields, &met))
 		ledger_send_grant_chains(&b->ledger, &o->from, recovery_reply_filter, &q, &w);
 }
@@ -270,32 +270,32 @@ static void handle_recovery_request(struct blocks *b, const struct origin *o, ui
 static void handle_recovery_reply(struct blocks *b, const struct origin *o,
 				  const block_RecoveryReply *m, ms_t now)
 {
-	if (b->ready || m->number != b->recovery_nonce)
+	if (b->ready || m->nonce != b->recovery_nonce)
 		return;
 	if (b->first_reply_at == MS_NEVER)
 		b->first_reply_at = now;
 	/* Start anti-entropy now: the next ping may be seconds away, and containers are waiting. */
-	engine_compare_short_digests(b->engine, o, m->number, m->roots.bytes, m->roots.size, now);
+	engine_compare_short_digests(b->engine, o, m->nonce, m->roots.bytes, m->roots.size, now);
 	if (m->members > b->max_members_reported)
 		b->max_members_reported = m->members;
-	if (ack_set_add(b, &b->met, &o->from.id, m->view_hash) &&
+	if (ack_set_add(b, &b->recovery_acks, &o->from.id, m->view_hash) &&
 	    blocks_pending_recovery_replies(b) == 0)
 		finish_ledger_recovery(b, now);
 }
 
-void recovery_receive_tlv(struct blocks *b, const struct origin *o, const struct tlv *p, ms_t now)
+void recovery_receive_tlv(struct blocks *b, const struct origin *o, const struct tlv *tlv, ms_t now)
 {
 	union {
-		block_RecoveryRequest meet;
-		block_RecoveryReply met;
+		block_RecoveryRequest request;
+		block_RecoveryReply reply;
 	} m;
 
-	if (p->kind == TLV_RECOVERY_REQUEST &&
-	    tlv_decode_protobuf(p, block_RecoveryRequest_fields, &m.meet))
-		handle_recovery_request(b, o, m.meet.number);
-	else if (p->kind == TLV_RECOVERY_REPLY && o->stream &&
-		 tlv_decode_protobuf(p, block_RecoveryReply_fields, &m.met))
-		handle_recovery_reply(b, o, &m.met, now);
+	if (tlv->kind == TLV_RECOVERY_REQUEST &&
+	    tlv_decode_protobuf(tlv, block_RecoveryRequest_fields, &m.request))
+		handle_recovery_request(b, o, m.request.nonce);
+	else if (tlv->kind == TLV_RECOVERY_REPLY && o->stream &&
+		 tlv_decode_protobuf(tlv, block_RecoveryReply_fields, &m.reply))
+		handle_recovery_reply(b, o, &m.reply, now);
 	else
 		engine_counters(b->engine)->bad_tlv++;
 }

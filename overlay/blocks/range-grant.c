@@ -16,9 +16,9 @@ _Static_assert(block_SignedGrant_size <= GRANT_BYTES_MAX, "a signed link fits in
 _Static_assert(block_Grant_size <= sizeof(((block_SignedGrant *)0)->grant.bytes),
 	       "the largest link can be signed");
 
-void grant_free(struct grant *l)
+void grant_free(struct grant *grant)
 {
-	free(l);
+	free(grant);
 }
 
 /* Validate the fields that can be checked without the parent grant. */
@@ -49,54 +49,54 @@ static bool grant_body_from_protobuf(const block_Grant *m, struct grant_body *re
 }
 
 static struct grant *grant_alloc(const block_SignedGrant *s, const block_Grant *m,
-				 const struct grant_body *of, const uint8_t *bytes, size_t len)
+				 const struct grant_body *body, const uint8_t *bytes, size_t len)
 {
 	static const uint8_t prefix[] = "heddle link id 1";
-	struct grant *l = xcalloc(1, sizeof(*l) + len);
+	struct grant *grant = xcalloc(1, sizeof(*grant) + len);
 	crypto_generichash_state hash;
 
-	l->of = *of;
-	l->len = (uint16_t)len;
-	memcpy(l->bytes, bytes, len);
-	memcpy(l->signer, m->signer, sizeof(l->signer));
-	node_id_of_key(l->signer, &l->by);
+	grant->body = *body;
+	grant->len = (uint16_t)len;
+	memcpy(grant->bytes, bytes, len);
+	memcpy(grant->signer, m->signer, sizeof(grant->signer));
+	node_id_of_key(grant->signer, &grant->by);
 	crypto_generichash_init(&hash, NULL, 0, GRANT_ID_LEN);
 	crypto_generichash_update(&hash, prefix, sizeof(prefix));
 	crypto_generichash_update(&hash, s->grant.bytes, s->grant.size);
-	crypto_generichash_final(&hash, l->id.b, GRANT_ID_LEN);
-	if (of->depth == 0)
-		l->of.space = l->id;
+	crypto_generichash_final(&hash, grant->id.b, GRANT_ID_LEN);
+	if (body->depth == 0)
+		grant->body.space = grant->id;
 
-	return l;
+	return grant;
 }
 
 struct grant *grant_create(const struct env *env, const uint8_t key[NODE_KEY_LEN],
-			   const struct grant_body *of)
+			   const struct grant_body *body)
 {
 	block_SignedGrant s = block_SignedGrant_init_zero;
 	pb_ostream_t inner = pb_ostream_from_buffer(s.grant.bytes, sizeof(s.grant.bytes));
 	uint8_t bytes[GRANT_BYTES_MAX];
 	pb_ostream_t outer = pb_ostream_from_buffer(bytes, sizeof(bytes));
 	block_Grant m = {
-		.first = of->first,
-		.count = of->count,
-		.depth = of->depth,
-		.generation = of->generation,
-		.request = of->request,
-		.sequence = of->sequence,
-		.settles = of->settles,
+		.first = body->first,
+		.count = body->count,
+		.depth = body->depth,
+		.generation = body->generation,
+		.request = body->request,
+		.sequence = body->sequence,
+		.settles = body->settles,
 		.signed_kind = SIGNED_GRANT,
 	};
 
 	memcpy(m.signer, key, sizeof(m.signer));
-	memcpy(m.to, of->to.b, sizeof(m.to));
-	if (of->depth == 0) {
+	memcpy(m.to, body->to.b, sizeof(m.to));
+	if (body->depth == 0) {
 		m.nonce.size = GRANT_ID_LEN;
-		memcpy(m.nonce.bytes, of->nonce, GRANT_ID_LEN);
+		memcpy(m.nonce.bytes, body->nonce, GRANT_ID_LEN);
 	} else {
 		m.space.size = m.parent.size = GRANT_ID_LEN;
-		memcpy(m.space.bytes, of->space.b, GRANT_ID_LEN);
-		memcpy(m.parent.bytes, of->parent.b, GRANT_ID_LEN);
+		memcpy(m.space.bytes, body->space.b, GRANT_ID_LEN);
+		memcpy(m.parent.bytes, body->parent.b, GRANT_ID_LEN);
 	}
 	/* Both buffers have room for the largest message, as asserted above. */
 	(void)pb_encode(&inner, block_Grant_fields, &m);
@@ -104,7 +104,7 @@ struct grant *grant_create(const struct env *env, const uint8_t key[NODE_KEY_LEN
 	env->ops->sign(env->ctx, s.grant.bytes, s.grant.size, s.signature);
 	(void)pb_encode(&outer, block_SignedGrant_fields, &s);
 
-	return grant_alloc(&s, &m, of, bytes, outer.bytes_written);
+	return grant_alloc(&s, &m, body, bytes, outer.bytes_written);
 }
 
 int grant_parse(const struct env *env, const uint8_t *bytes, size_t len, struct grant **ret)
@@ -112,17 +112,17 @@ int grant_parse(const struct env *env, const uint8_t *bytes, size_t len, struct 
 	block_SignedGrant s = block_SignedGrant_init_zero;
 	block_Grant m = block_Grant_init_zero;
 	pb_istream_t outer = pb_istream_from_buffer(bytes, len), inner;
-	struct grant_body of;
+	struct grant_body body;
 
 	if (len > GRANT_BYTES_MAX || !pb_decode(&outer, block_SignedGrant_fields, &s))
 		return -EBADMSG;
 	inner = pb_istream_from_buffer(s.grant.bytes, s.grant.size);
-	if (!pb_decode(&inner, block_Grant_fields, &m) || !grant_body_from_protobuf(&m, &of))
+	if (!pb_decode(&inner, block_Grant_fields, &m) || !grant_body_from_protobuf(&m, &body))
 		return -EBADMSG;
 	if (!env->ops->verify(env->ctx, m.signer, s.grant.bytes, s.grant.size, s.signature))
 		return -EKEYREJECTED;
 
-	*ret = grant_alloc(&s, &m, &of, bytes, len);
+	*ret = grant_alloc(&s, &m, &body, bytes, len);
 
 	return 0;
 }

@@ -38,7 +38,7 @@ struct grant_body {
 /* Immutable once added to a range map. */
 struct grant {
 	struct grant_id id;
-	struct grant_body of; /* in a root grant, of.space is set to @id */
+	struct grant_body body; /* in a root grant, of.space is set to @id */
 	uint8_t signer[NODE_KEY_LEN];
 	struct node_id by; /* the signer's id */
 	bool inherited;	   /* this grant or an ancestor was signed by a successor */
@@ -51,26 +51,26 @@ static inline bool grant_id_equal(const struct grant_id *a, const struct grant_i
 	return memcmp(a->b, b->b, GRANT_ID_LEN) == 0;
 }
 
-static inline bool grant_is_root(const struct grant *l)
+static inline bool grant_is_root(const struct grant *grant)
 {
-	return l->of.depth == 0;
+	return grant->body.depth == 0;
 }
 
 /* The last address of the range. */
-static inline uint64_t grant_last(const struct grant *l)
+static inline uint64_t grant_last(const struct grant *grant)
 {
-	return l->of.first + (l->of.count - 1);
+	return grant->body.first + (grant->body.count - 1);
 }
 
 /**
- * grant_create() - sign the grant body @of
+ * grant_create() - sign the grant body @body
  * @env: provides sign()
  * @key: this node's public key
  *
  * Return: a new grant; release it with grant_free().
  */
 struct grant *grant_create(const struct env *env, const uint8_t key[NODE_KEY_LEN],
-			   const struct grant_body *of);
+			   const struct grant_body *body);
 
 /**
  * grant_parse() - decode a grant and verify its signature
@@ -83,6 +83,6 @@ struct grant *grant_create(const struct env *env, const uint8_t key[NODE_KEY_LEN
  */
 int grant_parse(const struct env *env, const uint8_t *bytes, size_t len, struct grant **ret);
 
-void grant_free(struct grant *l);
+void grant_free(struct grant *grant);
 
 #endif

@@ -129,8 +129,8 @@ static int last_known_generation(const struct blocks *b, const struct node_id *i
 			then = e->forget->issuer_generation;
 		else if (e->forget && node_id_equal(&e->forget->subject, id))
 			then = e->forget->generation;
-		else if (e->grant && node_id_equal(&e->grant->of.to, id))
-			then = e->grant->of.generation;
+		else if (e->grant && node_id_equal(&e->grant->body.to, id))
+			then = e->grant->body.generation;
 		else
 			continue;
 		known = true;
@@ -231,7 +231,7 @@ static bool involves_forgotten_node(void *ctx, uint32_t, const struct ledger_ent
 	const struct ledger *l = ctx;
 
 	return e->grant && (ledger_is_forgotten(l, &e->grant->by, 0, false) ||
-			    ledger_is_forgotten(l, &e->grant->of.to, 0, false));
+			    ledger_is_forgotten(l, &e->grant->body.to, 0, false));
 }
 
 static bool has_conflicting_forget(const struct blocks *b, const struct forget *f)
@@ -304,7 +304,7 @@ static void send_forget_ack(struct blocks *b, const struct forget *f)
 		return;
 	to = member_peer(members_at(t, slot));
 	m.view_hash = membership_view_hash(b);
-	m.members = count_required_members(b, &b->met.from, &pending);
+	m.members = count_required_members(b, &b->recovery_acks.from, &pending);
 	memcpy(m.forget, f->id.b, sizeof(m.forget));
 	if (tlv_put_protobuf(&w, TLV_FORGET_ACK, block_ForgetAck_fields, &m))
 		ledger_send_grant_chains(&b->ledger, &to, involves_forgotten_node, &b->ledger, &w);
@@ -381,13 +381,13 @@ static int claim_inherited_ranges(struct blocks *b, ms_t now)
 	const struct node_id *self = engine_id(b->engine);
 
 	for (uint32_t i = 0; i < b->ledger.n_spaces; i++) {
-		const struct range_map *t = &b->ledger.spaces[i];
+		const struct range_map *map = &b->ledger.spaces[i];
 		uint64_t at = 0;
 		struct owned_range range;
 		int r = 0;
 
 		do {
-			range = *range_map_lookup(t, at);
+			range = *range_map_lookup(map, at);
 			if (ledger_is_current_successor(&b->ledger, range.by, self))
 				r = blocks_transfer_range(b, range.by,
 							  (struct span){ range.first, range.last },
@@ -396,15 +396,15 @@ static int claim_inherited_ranges(struct blocks *b, ms_t now)
 			if (r < 0)
 				return r;
 			at = range.last + 1;
-		} while (range.last != range_map_last(t));
+		} while (range.last != range_map_last(map));
 	}
 
 	return 0;
 }
 
-void takeover_on_grant(struct blocks *b, const struct grant *l, ms_t now)
+void takeover_on_grant(struct blocks *b, const struct grant *grant, ms_t now)
 {
-	if (b->ready && ledger_is_current_successor(&b->ledger, l, engine_id(b->engine)))
+	if (b->ready && ledger_is_current_successor(&b->ledger, grant, engine_id(b->engine)))
 		(void)claim_inherited_ranges(b, now);
 }
 
@@ -631,13 +631,13 @@ static void resume_or_withdraw_own_forget(struct blocks *b, uint32_t handle, ms_
 		(void)set_forget_state(b, handle, FORGET_WITHDRAWN, now);
 }
 
-static void handle_forget_record(struct blocks *b, const struct origin *o, const struct tlv *p,
+static void handle_forget_record(struct blocks *b, const struct origin *o, const struct tlv *tlv,
 				 ms_t now)
 {
 	const struct node_id *self = engine_id(b->engine);
 	struct forget f;
 	uint32_t handle;
-	int r = forget_parse_record(engine_env(b->engine), p->body, p->len, &f);
+	int r = forget_parse_record(engine_env(b->engine), tlv->body, tlv->len, &f);
 
 	if (r < 0) {
 		engine_counters(b->engine)->forged += r == -EKEYREJECTED;
@@ -665,16 +665,16 @@ static void handle_forget_record(struct blocks *b, const struct origin *o, const
 		send_forget_ack(b, &f);
 }
 
-void takeover_receive_tlv(struct blocks *b, const struct origin *o, const struct tlv *p, ms_t now)
+void takeover_receive_tlv(struct blocks *b, const struct origin *o, const struct tlv *tlv, ms_t now)
 {
 	struct takeover *takeover = NULL;
 	block_ForgetAck ack;
 
-	if (p->kind == TLV_FORGET) {
-		handle_forget_record(b, o, p, now);
+	if (tlv->kind == TLV_FORGET) {
+		handle_forget_record(b, o, tlv, now);
 		return;
 	}
-	if (!o->stream || !tlv_decode_protobuf(p, block_ForgetAck_fields, &ack)) {
+	if (!o->stream || !tlv_decode_protobuf(tlv, block_ForgetAck_fields, &ack)) {
 		engine_counters(b->engine)->bad_tlv++;
 		return;
 	}

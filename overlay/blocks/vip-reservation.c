@@ -28,16 +28,16 @@ static struct grant *sign_return_grant(const struct blocks *b, struct identity *
 {
 	static const struct env_ops ops = { .sign = escrow_sign_cb };
 	const struct env env = { .ops = &ops, .ctx = escrow };
-	const struct grant_body of = { .space = there->of.space,
-				       .parent = there->id,
-				       .first = there->of.first,
-				       .count = 1,
-				       .depth = there->of.depth + 1,
-				       .to = *engine_id(b->engine),
-				       .generation = engine_own_generation(b->engine),
-				       .sequence = 1 };
+	const struct grant_body body = { .space = there->body.space,
+					 .parent = there->id,
+					 .first = there->body.first,
+					 .count = 1,
+					 .depth = there->body.depth + 1,
+					 .to = *engine_id(b->engine),
+					 .generation = engine_own_generation(b->engine),
+					 .sequence = 1 };
 
-	return grant_create(&env, escrow->key, &of);
+	return grant_create(&env, escrow->key, &body);
 }
 
 static void save_return_grant(const struct grant *back, struct block_reservation *ret)
@@ -73,8 +73,8 @@ int blocks_recover_reservation(const struct blocks *b, const struct grant_id *sp
 			       uint64_t number, const uint8_t seed[RESERVE_SEED_LEN],
 			       struct block_reservation *ret)
 {
-	const struct range_map *t = ledger_get_range_map(&b->ledger, space);
-	const struct owned_range *owned = t ? range_map_lookup(t, number) : NULL;
+	const struct range_map *map = ledger_get_range_map(&b->ledger, space);
+	const struct owned_range *owned = map ? range_map_lookup(map, number) : NULL;
 	struct grant *back = NULL;
 	struct identity escrow;
 	int r = -ENOENT;
@@ -95,8 +95,8 @@ int blocks_reserve_vip(struct blocks *b, const struct grant_id *space, uint64_t 
 		       const uint8_t seed[RESERVE_SEED_LEN], struct block_reservation *ret,
 		       ms_t now, struct err *e)
 {
-	const struct range_map *t = ledger_get_range_map(&b->ledger, space);
-	const struct owned_range *owned = t ? range_map_lookup(t, number) : NULL;
+	const struct range_map *map = ledger_get_range_map(&b->ledger, space);
+	const struct owned_range *owned = map ? range_map_lookup(map, number) : NULL;
 	struct space *s = blocks_get_address_space(b, space);
 	int r;
 
@@ -120,7 +120,7 @@ int blocks_unreserve_vip(struct blocks *b, const struct block_reservation *p, ms
 			 struct err *e)
 {
 	struct grant *back;
-	struct grant_body of;
+	struct grant_body body;
 	struct space *s;
 	int r = grant_parse(engine_env(b->engine), p->bytes, p->len, &back);
 
@@ -128,17 +128,17 @@ int blocks_unreserve_vip(struct blocks *b, const struct block_reservation *p, ms
 		return err_sys(e, -r,
 			       "cannot release the reserved address: the signed record that "
 			       "returns it to the pool is corrupt");
-	of = back->of;
+	body = back->body;
 	r = blocks_apply_grant(b, back, 0, now);
 	if (r == -EEXIST)
 		return 0;
 	if (r < 0)
 		return err_sys(e, -r, "cannot release the reserved address");
-	s = blocks_get_address_space(b, &of.space);
+	s = blocks_get_address_space(b, &body.space);
 	/* Peers may still cache its previous user, so quarantine it. */
-	if (s && node_id_equal(&of.to, engine_id(b->engine)) &&
-	    pool_mark_address_used(&s->pool, of.first) == 0)
-		(void)pool_quarantine_address(&s->pool, of.first, now);
+	if (s && node_id_equal(&body.to, engine_id(b->engine)) &&
+	    pool_mark_address_used(&s->pool, body.first) == 0)
+		(void)pool_quarantine_address(&s->pool, body.first, now);
 
 	return 0;
 }

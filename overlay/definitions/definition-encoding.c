@@ -146,32 +146,34 @@ static struct signed_definition *alloc_definition(const definition_Definition *m
 	d->len = (uint16_t)len;
 	d->expires = m->kind == DEFINITION_REVOKED ? get_le32(m->body.bytes + TOKEN_ID_LEN)
 						   : DEFINITION_NEVER;
-	d->of = (struct definition){ .kind = (uint8_t)m->kind,
-				     .created = m->created,
-				     .body_len = m->body.size,
-				     .body = d->bytes + len };
-	memcpy(d->of.name, m->name, sizeof(d->of.name));
-	memcpy(d->of.id.b, digest, sizeof(d->of.id.b));
-	node_id_of_key(m->author.key, &d->of.author);
+	d->def = (struct definition){ .kind = (uint8_t)m->kind,
+				      .created = m->created,
+				      .body_len = m->body.size,
+				      .body = d->bytes + len };
+	memcpy(d->def.name, m->name, sizeof(d->def.name));
+	memcpy(d->def.id.b, digest, sizeof(d->def.id.b));
+	node_id_of_key(m->author.key, &d->def.author);
 
 	return d;
 }
 
 struct signed_definition *definition_sign(const struct env *env, const struct engine_self *self,
-					  const struct definition *of)
+					  const struct definition *def)
 {
 	definition_SignedDefinition s = definition_SignedDefinition_init_zero;
 	pb_ostream_t inner = pb_ostream_from_buffer(s.definition.bytes, sizeof(s.definition.bytes));
 	uint8_t bytes[DEFINITION_SIGNED_MAX], digest[DEFINITION_DIGEST_LEN];
 	pb_ostream_t outer = pb_ostream_from_buffer(bytes, sizeof(bytes));
-	definition_Definition m = { .kind = of->kind, .created = of->created, .has_author = true };
+	definition_Definition m = { .kind = def->kind,
+				    .created = def->created,
+				    .has_author = true };
 
 	encode_definition_signer(self, &m.author);
-	memcpy(m.name, of->name, sizeof(m.name));
+	memcpy(m.name, def->name, sizeof(m.name));
 	env->ops->random(env->ctx, m.nonce, sizeof(m.nonce));
-	m.body.size = of->body_len;
-	if (of->body_len > 0)
-		memcpy(m.body.bytes, of->body, of->body_len);
+	m.body.size = def->body_len;
+	if (def->body_len > 0)
+		memcpy(m.body.bytes, def->body, def->body_len);
 
 	/* Both buffers have room for the largest message, as asserted above. */
 	(void)pb_encode(&inner, definition_Definition_fields, &m);

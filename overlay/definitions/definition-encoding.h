@@ -20,10 +20,10 @@ struct engine_self;
 
 /* A definition with its signed encoding; immutable. */
 struct signed_definition {
-	struct definition of; /* @of.removed and @of.wins are set by the table */
-	uint64_t expires;     /* seconds since 1970, or DEFINITION_NEVER */
-	uint16_t len;	      /* of the signed bytes */
-	uint8_t bytes[];      /* the signed bytes, as sent and stored; then the body */
+	struct definition def; /* @def.removed and @def.wins are set by the table */
+	uint64_t expires;      /* seconds since 1970, or DEFINITION_NEVER */
+	uint16_t len;	       /* of the signed bytes */
+	uint8_t bytes[];       /* the signed bytes, as sent and stored; then the body */
 };
 
 /* The signed tombstone of a definition; immutable. */
@@ -68,12 +68,12 @@ bool definition_has_name(uint8_t kind);
  * definition_sign() - sign a definition
  * @env:	sign(), random()
  * @self:	the signer
- * @of:		kind, name, created and body, checked by definition_validate()
+ * @def:		kind, name, created and body, checked by definition_validate()
  *
  * Return: a new definition for free().
  */
 struct signed_definition *definition_sign(const struct env *env, const struct engine_self *self,
-					  const struct definition *of);
+					  const struct definition *def);
 
 /**
  * definition_parse() - decode a received definition

@@ -13,10 +13,10 @@
 
 /* ---- the module ------------------------------------------------------------ */
 
-static void definitions_receive_cb(void *self, const struct origin *o, const struct tlv *p,
+static void definitions_receive_cb(void *self, const struct origin *o, const struct tlv *tlv,
 				   ms_t now)
 {
-	definitions_receive_tlv(self, o, p, now);
+	definitions_receive_tlv(self, o, tlv, now);
 }
 
 static uint64_t definitions_root_hash_cb(void *self, const struct node_id *)
@@ -52,7 +52,7 @@ static void restore_definition(struct definitions *d, const struct record *r)
 
 	if (definition_parse(r->value, r->len, &proof, &in) < 0)
 		return;
-	if (r->key_len == DEFINITION_ID_LEN && memcmp(r->key, in->of.id.b, r->key_len) == 0)
+	if (r->key_len == DEFINITION_ID_LEN && memcmp(r->key, in->def.id.b, r->key_len) == 0)
 		(void)definitions_insert(d, in, &by, &handle);
 	else
 		free(in);
@@ -94,7 +94,7 @@ const struct module_ops definitions_ops = {
 	.restore = definitions_restore_record,
 };
 
-struct definitions *definitions_new(struct engine *e)
+struct definitions *definitions_new(struct gossip_engine *e)
 {
 	struct definitions *d = xcalloc(1, sizeof(*d));
 
@@ -127,19 +127,19 @@ void definitions_set_cluster_key(struct definitions *d, const uint8_t key[NODE_K
 
 void definitions_set_clock(struct definitions *d, uint64_t now_s, ms_t now)
 {
-	d->wall = now_s;
-	d->wall_at = now;
+	d->wall_clock_s = now_s;
+	d->wall_clock_at = now;
 	definitions_expire(d, now);
 }
 
 /* ---- adding, removing ------------------------------------------------------ */
 
 /* Fail if the name is taken, or if a keyring version is invalid or not newer. */
-static int check_definition_conflict(const struct definitions *d, const struct definition *of,
+static int check_definition_conflict(const struct definitions *d, const struct definition *def,
 				     struct err *e)
 {
-	if (of->kind == DEFINITION_KEY_ORDER) {
-		int order, r = definitions_cmp_keyring_version(d, of, &order);
+	if (def->kind == DEFINITION_KEY_ORDER) {
+		int order, r = definitions_cmp_keyring_version(d, def, &order);
 
 		if (r == -EKEYREJECTED)
 			return err_sys(e, EKEYREJECTED,
@@ -153,13 +153,13 @@ static int check_definition_conflict(const struct definitions *d, const struct d
 
 		return 0;
 	}
-	if (definition_has_name(of->kind) &&
-	    definitions_find_name_holder(d, of->kind, of->name) != DIGEST_SET_NONE)
+	if (definition_has_name(def->kind) &&
+	    definitions_find_name_holder(d, def->kind, def->name) != DIGEST_SET_NONE)
 		return err_sys(
 			e, EEXIST,
 			"definition %s: the name is already in use in the cluster; choose another "
 			"name, or remove that one first",
-			of->name);
+			def->name);
 
 	return 0;
 }
@@ -170,9 +170,9 @@ int definitions_add(struct definitions *d, uint8_t kind, const char *name, const
 	const struct definitions_source by = { .own = true, .now = now };
 	const uint64_t wall = definitions_wall_clock(d, now);
 	/* Never earlier than a known definition, so that a slow clock does not win names. */
-	struct definition of = { .kind = kind,
-				 .created = wall > d->latest ? wall : d->latest,
-				 .body = body };
+	struct definition def = { .kind = kind,
+				  .created = wall > d->latest ? wall : d->latest,
+				  .body = body };
 	const char *text = name ? name : "";
 	int r = definition_validate(kind, text, len, e);
 	struct definition_id id;
@@ -184,14 +184,14 @@ int definitions_add(struct definitions *d, uint8_t kind, const char *name, const
 			    kind);
 	if (r < 0)
 		return r;
-	memcpy(of.name, text, strlen(text));
-	of.body_len = (uint16_t)len;
-	r = check_definition_conflict(d, &of, e);
+	memcpy(def.name, text, strlen(text));
+	def.body_len = (uint16_t)len;
+	r = check_definition_conflict(d, &def, e);
 	if (r < 0)
 		return r;
 
-	made = definition_sign(engine_env(d->engine), engine_self(d->engine), &of);
-	id = made->of.id;
+	made = definition_sign(engine_env(d->engine), engine_self(d->engine), &def);
+	id = made->def.id;
 	r = definitions_insert(d, made, &by, &handle);
 	if (r == -EDQUOT)
 		return err_sys(
@@ -219,7 +219,7 @@ int definitions_remove(struct definitions *d, const struct definition_id *id, ms
 	if (handle == DIGEST_SET_NONE)
 		return definitions_is_removed(d, id) ? 0
 						     : err_sys(e, ENOENT, "definition: unknown ID");
-	if (definition_is_irremovable(d->entries[handle].live->of.kind))
+	if (definition_is_irremovable(d->entries[handle].live->def.kind))
 		return err_sys(e, EPERM, "cannot remove a keyring version or a token revocation");
 	made = definition_removal_sign(engine_env(d->engine), engine_self(d->engine), id,
 				       definitions_wall_clock(d, now));
@@ -260,8 +260,8 @@ bool definitions_token_is_revoked(const struct definitions *d, const uint8_t id[
 	for (uint32_t i = 0; i < d->n; i++) {
 		const struct signed_definition *live = d->entries[i].live;
 
-		if (live && live->of.kind == DEFINITION_REVOKED &&
-		    memcmp(live->of.body, id, TOKEN_ID_LEN) == 0)
+		if (live && live->def.kind == DEFINITION_REVOKED &&
+		    memcmp(live->def.body, id, TOKEN_ID_LEN) == 0)
 			return true;
 	}
 
@@ -274,7 +274,7 @@ bool definitions_next_of_kind(const struct definitions *d, uint8_t kind, uint32_
 	while (*at < d->n) {
 		const uint32_t i = (*at)++;
 
-		if (!d->entries[i].live || d->entries[i].live->of.kind != kind)
+		if (!d->entries[i].live || d->entries[i].live->def.kind != kind)
 			continue;
 		*ret = definitions_get_by_handle(d, i);
 		return true;

@@ -75,7 +75,7 @@ struct definition {
 extern const struct module_ops definitions_ops;
 
 /* For engine_attach_module(e, &definitions_ops, d). */
-struct definitions *definitions_new(struct engine *e);
+struct definitions *definitions_new(struct gossip_engine *e);
 void definitions_free(struct definitions *d);
 
 /*
@@ -144,15 +144,15 @@ bool definitions_next_of_kind(const struct definitions *d, uint8_t kind, uint32_
 uint64_t definitions_root_hash(const struct definitions *d);
 
 struct definitions_counters {
-	uint32_t live;	       /* current */
-	uint32_t removed;      /* tombstones currently stored */
-	uint64_t known;	       /* received again */
-	uint64_t stranger;     /* the author or remover was never admitted */
-	uint64_t expired;      /* received after they had expired */
-	uint64_t too_much;     /* rejected because of a limit */
-	uint64_t unstored;     /* store() failed */
-	uint64_t asked;	       /* requests for large definitions */
-	struct node_id greedy; /* the last signer that exceeded its quota */
+	uint32_t live;			  /* current */
+	uint32_t removed;		  /* tombstones currently stored */
+	uint64_t known;			  /* received again */
+	uint64_t not_admitted;		  /* the author or remover was never admitted */
+	uint64_t expired;		  /* received after they had expired */
+	uint64_t over_limit;		  /* rejected because of a limit */
+	uint64_t unstored;		  /* store() failed */
+	uint64_t requested;		  /* requests for large definitions */
+	struct node_id over_quota_signer; /* the last signer that exceeded its quota */
 };
 
 const struct definitions_counters *definitions_counters(const struct definitions *d);

@@ -35,19 +35,19 @@ static struct tlv definition_entry_as_tlv(const void *self, uint32_t handle)
 static int write_definition_broadcast(void *self, uint32_t key, struct tlv_writer *w)
 {
 	const struct definitions *d = self;
-	struct tlv p = definition_entry_as_tlv(d, key);
+	struct tlv tlv = definition_entry_as_tlv(d, key);
 
-	if (p.len + TLV_HEADER > INLINE_MAX) {
+	if (tlv.len + TLV_HEADER > INLINE_MAX) {
 		const struct signed_definition *of = d->entries[key].live;
 		definition_News m = definition_News_init_zero;
 
 		/* Only for definitions: removals always fit into a datagram. */
-		memcpy(m.definition, of->of.id.b, sizeof(m.definition));
+		memcpy(m.definition, of->def.id.b, sizeof(m.definition));
 
 		return tlv_put_protobuf(w, TLV_DEFINITION_NEWS, definition_News_fields, &m);
 	}
 
-	return tlv_put(w, p.kind, p.body, p.len);
+	return tlv_put(w, tlv.kind, tlv.body, tlv.len);
 }
 
 void definitions_gossip_init(struct definitions *d)
@@ -80,13 +80,13 @@ void definitions_gossip_entry(struct definitions *d, uint32_t handle, bool first
 
 /* ---- receiving ------------------------------------------------------------- */
 
-static int verify_and_insert_definition(struct definitions *d, const struct tlv *p, ms_t now,
+static int verify_and_insert_definition(struct definitions *d, const struct tlv *tlv, ms_t now,
 					uint32_t *handle)
 {
 	const struct definitions_source by = { .now = now };
 	struct proof proof;
 	struct signed_definition *in;
-	int r = definition_parse(p->body, p->len, &proof, &in);
+	int r = definition_parse(tlv->body, tlv->len, &proof, &in);
 
 	if (r < 0)
 		return r;
@@ -100,13 +100,13 @@ static int verify_and_insert_definition(struct definitions *d, const struct tlv 
 	return r;
 }
 
-static int verify_and_insert_removal(struct definitions *d, const struct tlv *p, ms_t now,
+static int verify_and_insert_removal(struct definitions *d, const struct tlv *tlv, ms_t now,
 				     uint32_t *handle)
 {
 	const struct definitions_source by = { .now = now };
 	struct proof proof;
 	struct removal *in;
-	int r = definition_removal_parse(p->body, p->len, &proof, &in);
+	int r = definition_removal_parse(tlv->body, tlv->len, &proof, &in);
 
 	if (r < 0)
 		return r;
@@ -121,18 +121,18 @@ static int verify_and_insert_removal(struct definitions *d, const struct tlv *p,
 }
 
 static void handle_definition_or_removal(struct definitions *d, const struct origin *o,
-					 const struct tlv *p, ms_t now)
+					 const struct tlv *tlv, ms_t now)
 {
 	bool in_bulk = o->stream &&
 		       broadcast_queue_length(engine_broadcast_queue(d->engine)) >= BULK;
 	uint32_t handle;
-	int r = p->kind == TLV_DEFINITION ? verify_and_insert_definition(d, p, now, &handle)
-					  : verify_and_insert_removal(d, p, now, &handle);
+	int r = tlv->kind == TLV_DEFINITION ? verify_and_insert_definition(d, tlv, now, &handle)
+					    : verify_and_insert_removal(d, tlv, now, &handle);
 	struct engine_counters *c = engine_counters(d->engine);
 
 	c->bad_tlv += r == -EBADMSG;
 	c->forged += r == -EKEYREJECTED;
-	d->counters.stranger += r == -EPERM;
+	d->counters.not_admitted += r == -EPERM;
 	d->counters.known += r == -EEXIST || r == -EALREADY;
 	d->counters.expired += r == -ETIME;
 	if (r == 0 && !in_bulk)
@@ -144,24 +144,24 @@ static void handle_definition_or_removal(struct definitions *d, const struct ori
 /* Whether this definition was requested recently.  If not, record that it is requested now. */
 static bool throttle_definition_request(struct definitions *d, uint64_t digest, ms_t now)
 {
-	for (unsigned int i = 0; i < DEFINITIONS_ASKED; i++)
-		if (d->asked[i].digest == digest && now - d->asked[i].at < REQUEST_RETRY_MS)
+	for (unsigned int i = 0; i < DEFINITIONS_REQUESTED; i++)
+		if (d->requested[i].digest == digest && now - d->requested[i].at < REQUEST_RETRY_MS)
 			return true;
-	d->asked[d->next_asked].digest = digest;
-	d->asked[d->next_asked].at = now;
-	d->next_asked = (d->next_asked + 1) % DEFINITIONS_ASKED;
+	d->requested[d->next_requested].digest = digest;
+	d->requested[d->next_requested].at = now;
+	d->next_requested = (d->next_requested + 1) % DEFINITIONS_REQUESTED;
 
 	return false;
 }
 
 static void handle_definition_announcement(struct definitions *d, const struct origin *o,
-					   const struct tlv *p, ms_t now)
+					   const struct tlv *tlv, ms_t now)
 {
 	definition_News m = definition_News_init_zero;
 	struct definition_id id;
 	uint64_t digest;
 
-	if (!tlv_decode_protobuf(p, definition_News_fields, &m)) {
+	if (!tlv_decode_protobuf(tlv, definition_News_fields, &m)) {
 		engine_counters(d->engine)->bad_tlv++;
 		return;
 	}
@@ -170,25 +170,25 @@ static void handle_definition_announcement(struct definitions *d, const struct o
 	if (digest_set_find(&d->digests, digest) != DIGEST_SET_NONE ||
 	    definitions_is_removed(d, &id) || throttle_definition_request(d, digest, now))
 		return;
-	d->counters.asked++;
+	d->counters.requested++;
 	set_sync_request_entries(&d->sync, &o->from, &digest, 1);
 }
 
-void definitions_receive_tlv(struct definitions *d, const struct origin *o, const struct tlv *p,
+void definitions_receive_tlv(struct definitions *d, const struct origin *o, const struct tlv *tlv,
 			     ms_t now)
 {
-	switch (p->kind) {
+	switch (tlv->kind) {
 	case TLV_DEFINITION:
 	case TLV_REMOVAL:
-		handle_definition_or_removal(d, o, p, now);
+		handle_definition_or_removal(d, o, tlv, now);
 		break;
 	case TLV_DEFINITION_NEWS:
-		handle_definition_announcement(d, o, p, now);
+		handle_definition_announcement(d, o, tlv, now);
 		break;
 	case TLV_DEFINITION_COMPARE:
 	case TLV_DEFINITION_HAVE:
 	case TLV_DEFINITION_WANT:
-		set_sync_receive(&d->sync, o, p, now);
+		set_sync_receive(&d->sync, o, tlv, now);
 		break;
 	default:
 		engine_counters(d->engine)->unknown_tlv++;

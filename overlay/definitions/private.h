@@ -7,8 +7,8 @@
 #include "overlay/secure/keyring.h"
 #include "overlay/members/set-anti-entropy.h"
 
-#define DEFINITIONS_BYTES (4 * 1024 * 1024) /* quota per node; twice that from others */
-#define DEFINITIONS_ASKED 16		    /* concurrent requests for large definitions */
+#define DEFINITIONS_BYTES     (4 * 1024 * 1024) /* quota per node; twice that from others */
+#define DEFINITIONS_REQUESTED 16		/* concurrent requests for large definitions */
 
 /* A live definition or a tombstone.  Its index (handle) is local to this process. */
 struct definitions_entry {
@@ -19,22 +19,22 @@ struct definitions_entry {
 };
 
 struct definitions {
-	struct engine *engine;
+	struct gossip_engine *engine;
 	struct definitions_entry *entries;
 	uint32_t n, cap, free;
 	struct digest_set digests;
 	struct set_sync sync;
-	size_t bytes;	 /* of live ones */
-	uint64_t latest; /* the latest creation time seen */
-	uint64_t wall;	 /* seconds since 1970 at @wall_at; 0: unknown */
-	ms_t wall_at;
+	size_t bytes;	       /* of live ones */
+	uint64_t latest;       /* the latest creation time seen */
+	uint64_t wall_clock_s; /* seconds since 1970 at @wall_clock_at; 0: unknown */
+	ms_t wall_clock_at;
 	bool has_cluster_key;
 	uint8_t cluster_key[NODE_KEY_LEN];
 	struct {
 		uint64_t digest;
 		ms_t at;
-	} asked[DEFINITIONS_ASKED];
-	uint32_t next_asked;
+	} requested[DEFINITIONS_REQUESTED];
+	uint32_t next_requested;
 	struct definitions_counters counters;
 };
 
@@ -80,7 +80,7 @@ bool definitions_is_removed(const struct definitions *d, const struct definition
  *
  * Return: 0, or -EKEYREJECTED or -EBADMSG if it is invalid.
  */
-int definitions_cmp_keyring_version(const struct definitions *d, const struct definition *of,
+int definitions_cmp_keyring_version(const struct definitions *d, const struct definition *def,
 				    int *ret);
 
 /* The handle of the definition that a name resolves to, or DIGEST_SET_NONE. */
@@ -96,7 +96,7 @@ void definitions_table_clear(struct definitions *d);
 
 void definitions_gossip_init(struct definitions *d);
 void definitions_gossip_entry(struct definitions *d, uint32_t handle, bool first, ms_t now);
-void definitions_receive_tlv(struct definitions *d, const struct origin *o, const struct tlv *p,
+void definitions_receive_tlv(struct definitions *d, const struct origin *o, const struct tlv *tlv,
 			     ms_t now);
 
 #endif

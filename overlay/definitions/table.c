@@ -44,7 +44,7 @@ uint32_t definitions_find_live_handle(const struct definitions *d, const struct 
 	uint32_t at = digest_set_find(&d->digests, definition_digest(id));
 	const struct signed_definition *live = at == DIGEST_SET_NONE ? NULL : d->entries[at].live;
 
-	return live && definition_id_equal(&live->of.id, id) ? at : DIGEST_SET_NONE;
+	return live && definition_id_equal(&live->def.id, id) ? at : DIGEST_SET_NONE;
 }
 
 bool definitions_is_removed(const struct definitions *d, const struct definition_id *id)
@@ -149,7 +149,7 @@ static bool definition_wins_name_conflict(const struct definition *a, const stru
 static bool definition_has_kind_and_name(const struct signed_definition *live, uint8_t kind,
 					 const char *name)
 {
-	return live && live->of.kind == kind && strcmp(live->of.name, name) == 0;
+	return live && live->def.kind == kind && strcmp(live->def.name, name) == 0;
 }
 
 uint32_t definitions_find_name_holder(const struct definitions *d, uint8_t kind, const char *name)
@@ -164,10 +164,11 @@ uint32_t definitions_find_name_holder(const struct definitions *d, uint8_t kind,
 
 /* The definition that holds this name, or DIGEST_SET_NONE. */
 static uint32_t find_definition_holding_name(const struct definitions *d,
-					     const struct definition *of)
+					     const struct definition *def)
 {
-	return definition_has_name(of->kind) ? definitions_find_name_holder(d, of->kind, of->name)
-					     : DIGEST_SET_NONE;
+	return definition_has_name(def->kind)
+		       ? definitions_find_name_holder(d, def->kind, def->name)
+		       : DIGEST_SET_NONE;
 }
 
 /* A new definition takes the name, unless the present holder wins over it. */
@@ -176,7 +177,7 @@ static void resolve_name_conflict(struct definitions *d, uint32_t handle, uint32
 	struct definitions_entry *e = &d->entries[handle];
 
 	e->wins = before == DIGEST_SET_NONE ||
-		  definition_wins_name_conflict(&e->live->of, &d->entries[before].live->of);
+		  definition_wins_name_conflict(&e->live->def, &d->entries[before].live->def);
 	if (e->wins && before != DIGEST_SET_NONE)
 		d->entries[before].wins = false;
 }
@@ -193,9 +194,9 @@ static uint32_t reassign_definition_name(struct definitions *d, const struct def
 		const struct signed_definition *live = d->entries[i].live;
 
 		if (!definition_has_kind_and_name(live, gone->kind, gone->name) ||
-		    (best && !definition_wins_name_conflict(&live->of, best)))
+		    (best && !definition_wins_name_conflict(&live->def, best)))
 			continue;
-		best = &live->of;
+		best = &live->def;
 		at = i;
 	}
 	if (at != DIGEST_SET_NONE)
@@ -206,28 +207,28 @@ static uint32_t reassign_definition_name(struct definitions *d, const struct def
 
 struct definition definitions_get_by_handle(const struct definitions *d, uint32_t handle)
 {
-	struct definition of = d->entries[handle].live->of;
+	struct definition def = d->entries[handle].live->def;
 
-	of.wins = d->entries[handle].wins;
+	def.wins = d->entries[handle].wins;
 
-	return of;
+	return def;
 }
 
 /* ---- events ---------------------------------------------------------------- */
 
 static void emit_definition_event(struct definitions *d, ms_t now, uint16_t kind,
-				  const struct definition *of)
+				  const struct definition *def)
 {
 	engine_emit_event(d->engine,
-			  &(struct event){ .kind = kind, .node = of->author, .more = of }, now);
+			  &(struct event){ .kind = kind, .node = def->author, .more = def }, now);
 }
 
 static void emit_definition_event_by_handle(struct definitions *d, ms_t now, uint16_t kind,
 					    uint32_t handle)
 {
-	const struct definition of = definitions_get_by_handle(d, handle);
+	const struct definition def = definitions_get_by_handle(d, handle);
 
-	emit_definition_event(d, now, kind, &of);
+	emit_definition_event(d, now, kind, &def);
 }
 
 /* Remove a live definition, and give its name to the next one. */
@@ -284,7 +285,7 @@ static uint32_t find_keyring_version(const struct definitions *d)
 	return definitions_find_name_holder(d, DEFINITION_KEY_ORDER, "");
 }
 
-int definitions_cmp_keyring_version(const struct definitions *d, const struct definition *of,
+int definitions_cmp_keyring_version(const struct definitions *d, const struct definition *def,
 				    int *ret)
 {
 	uint32_t at = find_keyring_version(d);
@@ -293,9 +294,9 @@ int definitions_cmp_keyring_version(const struct definitions *d, const struct de
 
 	if (!d->has_cluster_key)
 		return -EKEYREJECTED;
-	r = keyring_version_parse(of->body, of->body_len, d->cluster_key, &after);
+	r = keyring_version_parse(def->body, def->body_len, d->cluster_key, &after);
 	if (r == 0 && at != DIGEST_SET_NONE)
-		r = keyring_version_parse(d->entries[at].live->of.body, KEYRING_VERSION_LEN,
+		r = keyring_version_parse(d->entries[at].live->def.body, KEYRING_VERSION_LEN,
 					  d->cluster_key, &before);
 	if (r == 0)
 		*ret = at == DIGEST_SET_NONE ? 1 : keyring_version_cmp(&after, &before);
@@ -307,21 +308,23 @@ int definitions_cmp_keyring_version(const struct definitions *d, const struct de
 
 uint64_t definitions_wall_clock(const struct definitions *d, ms_t now)
 {
-	return d->wall && now > d->wall_at ? d->wall + (now - d->wall_at) / 1000 : d->wall;
+	return d->wall_clock_s && now > d->wall_clock_at
+		       ? d->wall_clock_s + (now - d->wall_clock_at) / 1000
+		       : d->wall_clock_s;
 }
 
 static bool definition_entry_has_expired(const struct definitions *d, uint64_t expires, ms_t now)
 {
-	return d->wall && expires <= definitions_wall_clock(d, now);
+	return d->wall_clock_s && expires <= definitions_wall_clock(d, now);
 }
 
 int definitions_check_insert(const struct definitions *d, const struct signed_definition *in,
 			     ms_t now)
 {
-	if (digest_is_present(d, definition_digest(&in->of.id)))
+	if (digest_is_present(d, definition_digest(&in->def.id)))
 		return -EEXIST;
-	if (in->of.kind == DEFINITION_KEY_ORDER) {
-		int order, r = definitions_cmp_keyring_version(d, &in->of, &order);
+	if (in->def.kind == DEFINITION_KEY_ORDER) {
+		int order, r = definitions_cmp_keyring_version(d, &in->def, &order);
 
 		/*
 		 * Of two definitions of the same keyring version, keep the one with the lower id.
@@ -329,12 +332,12 @@ int definitions_check_insert(const struct definitions *d, const struct signed_de
 		if (r < 0)
 			return r;
 		if (order == 0)
-			order = memcmp(d->entries[find_keyring_version(d)].live->of.id.b,
-				       in->of.id.b, sizeof(in->of.id.b));
+			order = memcmp(d->entries[find_keyring_version(d)].live->def.id.b,
+				       in->def.id.b, sizeof(in->def.id.b));
 
 		return order > 0 ? 0 : -EEXIST;
 	}
-	if (!definition_is_irremovable(in->of.kind) && definitions_is_removed(d, &in->of.id))
+	if (!definition_is_irremovable(in->def.kind) && definitions_is_removed(d, &in->def.id))
 		return -EALREADY;
 
 	return definition_entry_has_expired(d, in->expires, now) ? -ETIME : 0;
@@ -351,26 +354,26 @@ int definitions_check_removal(const struct definitions *d, const struct removal 
 static uint32_t insert_definition(struct definitions *d, struct signed_definition *in,
 				  const struct definitions_source *by)
 {
-	uint32_t order = in->of.kind == DEFINITION_KEY_ORDER ? find_keyring_version(d)
-							     : DIGEST_SET_NONE;
-	uint32_t before = find_definition_holding_name(d, &in->of);
+	uint32_t order = in->def.kind == DEFINITION_KEY_ORDER ? find_keyring_version(d)
+							      : DIGEST_SET_NONE;
+	uint32_t before = find_definition_holding_name(d, &in->def);
 	uint32_t handle = alloc_definition_slot(d);
 
 	d->entries[handle] = (struct definitions_entry){ .live = in };
-	digest_set_add(&d->digests, handle, definition_digest(&in->of.id));
+	digest_set_add(&d->digests, handle, definition_digest(&in->def.id));
 	d->counters.live++;
 	d->bytes += in->len;
 	resolve_name_conflict(d, handle, before);
-	if (in->of.created > d->latest)
-		d->latest = in->of.created;
+	if (in->def.created > d->latest)
+		d->latest = in->def.created;
 	if (order != DIGEST_SET_NONE)
 		remove_live_definition(d, by, order, NULL);
 	if (!by->stored) {
 		ms_t now = by->now;
-		const struct definition of = definitions_get_by_handle(d, handle);
+		const struct definition def = definitions_get_by_handle(d, handle);
 
-		emit_definition_event(d, now, EVENT_DEFINED, &of);
-		if (of.wins && before != DIGEST_SET_NONE)
+		emit_definition_event(d, now, EVENT_DEFINED, &def);
+		if (def.wins && before != DIGEST_SET_NONE)
 			emit_definition_event_by_handle(d, now, EVENT_NAME_LOST, before);
 	}
 
@@ -410,8 +413,8 @@ static bool definition_quota_allows(const struct definitions *d, struct signer_q
 
 		if (s->removals ? !removed : !live)
 			continue;
-		id = removed ? removed->id.b : live->of.id.b;
-		if (!node_id_equal(removed ? &removed->remover : &live->of.author, s->signer) ||
+		id = removed ? removed->id.b : live->def.id.b;
+		if (!node_id_equal(removed ? &removed->remover : &live->def.author, s->signer) ||
 		    (end && memcmp(id, end->b, DEFINITION_ID_LEN) > 0))
 			continue;
 		n++;
@@ -430,10 +433,10 @@ static int make_room_in_signer_quota(struct definitions *d, struct signer_quota 
 				     const struct definitions_source *by)
 {
 	if (!by->stored && !definition_quota_allows(d, s, len, NULL)) {
-		d->counters.too_much++;
+		d->counters.over_limit++;
 		if (by->own)
 			return -EDQUOT;
-		d->counters.greedy = *s->signer;
+		d->counters.over_quota_signer = *s->signer;
 		if (!definition_quota_allows(d, s, len, id))
 			return -EDQUOT;
 		while (!definition_quota_allows(d, s, len, NULL))
@@ -450,11 +453,11 @@ static int make_room_in_signer_quota(struct definitions *d, struct signer_quota 
 static int enforce_definition_quota(struct definitions *d, const struct signed_definition *in,
 				    const struct definitions_source *by)
 {
-	const bool final = definition_is_irremovable(in->of.kind);
-	struct signer_quota live = { &in->of.author, false, by->own && !final ? 1 : 2, 0 };
-	struct signer_quota removals = { &in->of.author, true, 1, 0 };
+	const bool final = definition_is_irremovable(in->def.kind);
+	struct signer_quota live = { &in->def.author, false, by->own && !final ? 1 : 2, 0 };
+	struct signer_quota removals = { &in->def.author, true, 1, 0 };
 
-	if (in->of.kind == DEFINITION_KEY_ORDER) {
+	if (in->def.kind == DEFINITION_KEY_ORDER) {
 		reserve_definition_slot(d);
 		return 0;
 	}
@@ -462,7 +465,7 @@ static int enforce_definition_quota(struct definitions *d, const struct signed_d
 	if (by->own && !final && !definition_quota_allows(d, &removals, 0, NULL))
 		return -EDQUOT;
 
-	return make_room_in_signer_quota(d, &live, in->len, &in->of.id, by);
+	return make_room_in_signer_quota(d, &live, in->len, &in->def.id, by);
 }
 
 int definitions_insert(struct definitions *d, struct signed_definition *in,
@@ -473,7 +476,7 @@ int definitions_insert(struct definitions *d, struct signed_definition *in,
 	if (r == 0)
 		r = enforce_definition_quota(d, in, by);
 	if (r == 0 && !by->stored)
-		r = persist_definition_record(d, RECORD_DEFINITION, &in->of.id, in->bytes, in->len,
+		r = persist_definition_record(d, RECORD_DEFINITION, &in->def.id, in->bytes, in->len,
 					      by->own);
 	if (r < 0) {
 		free(in);
@@ -493,7 +496,7 @@ int definitions_insert_removal(struct definitions *d, struct removal *in,
 
 	/* These kinds are never removed.  The removal is stored without effect, as on all nodes. */
 	if (handle != DIGEST_SET_NONE &&
-	    definition_is_irremovable(d->entries[handle].live->of.kind))
+	    definition_is_irremovable(d->entries[handle].live->def.kind))
 		handle = DIGEST_SET_NONE;
 	if (r == 0)
 		r = make_room_in_signer_quota(d, &share, 0, &in->id, by);

@@ -31,7 +31,7 @@ struct broadcast_lane {
 };
 
 struct broadcast_queue {
-	struct engine *engine;
+	struct gossip_engine *engine;
 	struct broadcast_source sources[BROADCAST_CLASSES];
 	struct broadcast_targets targets[BROADCAST_SCOPES];
 	struct broadcast_lane *lanes;
@@ -46,9 +46,9 @@ struct broadcast_queue {
 	int64_t urgent_tokens;
 };
 
-struct broadcast_queue *broadcast_queue_new(struct engine *e);
-void broadcast_queue_free(struct broadcast_queue *s);
-void broadcast_start_flush_timer(struct broadcast_queue *s, ms_t now);
+struct broadcast_queue *broadcast_queue_new(struct gossip_engine *e);
+void broadcast_queue_free(struct broadcast_queue *queue);
+void broadcast_start_flush_timer(struct broadcast_queue *queue, ms_t now);
 void broadcast_tick(void *self, ms_t now);
 ms_t broadcast_deadline(const void *self);
 

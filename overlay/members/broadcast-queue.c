@@ -17,243 +17,247 @@
 
 #define NONE UINT32_MAX
 
-static uint32_t hash_broadcast_key(const struct broadcast_queue *s, uint16_t lane, uint32_t key)
+static uint32_t hash_broadcast_key(const struct broadcast_queue *queue, uint16_t lane, uint32_t key)
 {
 	uint64_t h = ((uint64_t)lane << 32 | key) * 0x9e3779b97f4a7c15U;
 
-	return (uint32_t)(h >> 32) & (s->hash_len - 1);
+	return (uint32_t)(h >> 32) & (queue->hash_len - 1);
 }
 
-static uint32_t find_queued_broadcast(const struct broadcast_queue *s, uint16_t lane, uint32_t key)
+static uint32_t find_queued_broadcast(const struct broadcast_queue *queue, uint16_t lane,
+				      uint32_t key)
 {
 	uint32_t i;
 
-	if (s->hash_len == 0)
+	if (queue->hash_len == 0)
 		return NONE;
-	for (i = s->hash[hash_broadcast_key(s, lane, key)]; i != NONE; i = s->items[i].same_hash)
-		if (s->items[i].key == key && s->items[i].lane == lane)
+	for (i = queue->hash[hash_broadcast_key(queue, lane, key)]; i != NONE;
+	     i = queue->items[i].same_hash)
+		if (queue->items[i].key == key && queue->items[i].lane == lane)
 			break;
 	return i;
 }
 
-static uint16_t find_broadcast_lane(const struct broadcast_queue *s, uint16_t scope,
+static uint16_t find_broadcast_lane(const struct broadcast_queue *queue, uint16_t scope,
 				    enum broadcast_class class)
 {
 	uint16_t i;
 
-	for (i = 0; i < s->n_lanes; i++)
-		if (s->lanes[i].scope == scope && s->lanes[i].class == class)
+	for (i = 0; i < queue->n_lanes; i++)
+		if (queue->lanes[i].scope == scope && queue->lanes[i].class == class)
 			break;
 	return i;
 }
 
 /* The lane of (scope, class), created if needed.  Return: its index. */
-static uint16_t get_or_create_broadcast_lane(struct broadcast_queue *s, uint16_t scope,
+static uint16_t get_or_create_broadcast_lane(struct broadcast_queue *queue, uint16_t scope,
 					     enum broadcast_class class)
 {
-	uint16_t i = find_broadcast_lane(s, scope, class);
+	uint16_t i = find_broadcast_lane(queue, scope, class);
 
-	if (i < s->n_lanes)
+	if (i < queue->n_lanes)
 		return i;
-	s->lanes = xreallocarray(s->lanes, i + 1U, sizeof(*s->lanes));
-	s->lanes[i] = (struct broadcast_lane){ .scope = scope, .class = (uint8_t) class };
+	queue->lanes = xreallocarray(queue->lanes, i + 1U, sizeof(*queue->lanes));
+	queue->lanes[i] = (struct broadcast_lane){ .scope = scope, .class = (uint8_t) class };
 	for (unsigned int n = 0; n < BROADCAST_SEND_LIMIT; n++)
-		s->lanes[i].head[n] = NONE;
-	s->n_lanes++;
+		queue->lanes[i].head[n] = NONE;
+	queue->n_lanes++;
 	return i;
 }
 
 /* ---- lists ------------------------------------------------------------------ */
 
 /* The newest item comes first. */
-static void link_broadcast_into_lane(struct broadcast_queue *s, uint32_t i)
+static void link_broadcast_into_lane(struct broadcast_queue *queue, uint32_t i)
 {
-	struct broadcast_item *item = &s->items[i];
-	struct broadcast_lane *lane = &s->lanes[item->lane];
+	struct broadcast_item *item = &queue->items[i];
+	struct broadcast_lane *lane = &queue->lanes[item->lane];
 	uint32_t *head = &lane->head[item->sends];
 
 	item->prev = NONE;
 	item->next = *head;
 	if (*head != NONE)
-		s->items[*head].prev = i;
+		queue->items[*head].prev = i;
 	*head = i;
 	lane->sends_used |= 1U << item->sends;
 	lane->n++;
 }
 
-static void unlink_broadcast_from_lane(struct broadcast_queue *s, uint32_t i)
+static void unlink_broadcast_from_lane(struct broadcast_queue *queue, uint32_t i)
 {
-	struct broadcast_item *item = &s->items[i];
-	struct broadcast_lane *lane = &s->lanes[item->lane];
+	struct broadcast_item *item = &queue->items[i];
+	struct broadcast_lane *lane = &queue->lanes[item->lane];
 
 	if (item->prev != NONE)
-		s->items[item->prev].next = item->next;
+		queue->items[item->prev].next = item->next;
 	else
 		lane->head[item->sends] = item->next;
 	if (item->next != NONE)
-		s->items[item->next].prev = item->prev;
+		queue->items[item->next].prev = item->prev;
 	if (lane->head[item->sends] == NONE)
 		lane->sends_used &= ~(1U << item->sends);
 	lane->n--;
 }
 
 /* Free an item that is in no list. */
-static void free_broadcast(struct broadcast_queue *s, uint32_t i)
+static void free_broadcast(struct broadcast_queue *queue, uint32_t i)
 {
-	uint32_t *at = &s->hash[hash_broadcast_key(s, s->items[i].lane, s->items[i].key)];
+	uint32_t *at =
+		&queue->hash[hash_broadcast_key(queue, queue->items[i].lane, queue->items[i].key)];
 
 	while (*at != i)
-		at = &s->items[*at].same_hash;
-	*at = s->items[i].same_hash;
-	s->items[i].used = false;
-	s->items[i].next = s->free;
-	s->free = i;
-	s->n--;
+		at = &queue->items[*at].same_hash;
+	*at = queue->items[i].same_hash;
+	queue->items[i].used = false;
+	queue->items[i].next = queue->free;
+	queue->free = i;
+	queue->n--;
 }
 
 /* ---- pool ------------------------------------------------------------------- */
 
 /* Make room for items. */
-static void grow_broadcast_pool(struct broadcast_queue *s)
+static void grow_broadcast_pool(struct broadcast_queue *queue)
 {
-	uint32_t cap = s->cap ? s->cap * 2 : 16;
+	uint32_t cap = queue->cap ? queue->cap * 2 : 16;
 
-	s->items = xreallocarray(s->items, cap, sizeof(*s->items));
-	s->hash = xreallocarray(s->hash, cap, sizeof(*s->hash));
-	for (uint32_t i = s->cap; i < cap; i++)
-		s->items[i] = (struct broadcast_item){ .next = i + 1 < cap ? i + 1 : NONE };
-	s->free = s->cap;
-	s->cap = s->hash_len = cap;
-	for (uint32_t i = 0; i < s->hash_len; i++)
-		s->hash[i] = NONE;
-	for (uint32_t i = 0; i < s->cap; i++) {
-		struct broadcast_item *item = &s->items[i];
+	queue->items = xreallocarray(queue->items, cap, sizeof(*queue->items));
+	queue->hash = xreallocarray(queue->hash, cap, sizeof(*queue->hash));
+	for (uint32_t i = queue->cap; i < cap; i++)
+		queue->items[i] = (struct broadcast_item){ .next = i + 1 < cap ? i + 1 : NONE };
+	queue->free = queue->cap;
+	queue->cap = queue->hash_len = cap;
+	for (uint32_t i = 0; i < queue->hash_len; i++)
+		queue->hash[i] = NONE;
+	for (uint32_t i = 0; i < queue->cap; i++) {
+		struct broadcast_item *item = &queue->items[i];
 		uint32_t *head;
 
 		if (!item->used)
 			continue;
-		head = &s->hash[hash_broadcast_key(s, item->lane, item->key)];
+		head = &queue->hash[hash_broadcast_key(queue, item->lane, item->key)];
 		item->same_hash = *head;
 		*head = i;
 	}
 }
 
-static uint32_t alloc_broadcast(struct broadcast_queue *s, uint16_t lane, uint32_t key)
+static uint32_t alloc_broadcast(struct broadcast_queue *queue, uint16_t lane, uint32_t key)
 {
 	uint32_t i, *head;
 
-	if (s->free == NONE)
-		grow_broadcast_pool(s);
+	if (queue->free == NONE)
+		grow_broadcast_pool(queue);
 
-	i = s->free;
-	s->free = s->items[i].next;
-	head = &s->hash[hash_broadcast_key(s, lane, key)];
-	s->items[i] = (struct broadcast_item){
+	i = queue->free;
+	queue->free = queue->items[i].next;
+	head = &queue->hash[hash_broadcast_key(queue, lane, key)];
+	queue->items[i] = (struct broadcast_item){
 		.key = key, .lane = lane, .used = true, .same_hash = *head
 	};
 	*head = i;
-	s->n++;
+	queue->n++;
 	return i;
 }
 
 /* ---- the interface ---------------------------------------------------------- */
 
-struct broadcast_queue *broadcast_queue_new(struct engine *e)
+struct broadcast_queue *broadcast_queue_new(struct gossip_engine *e)
 {
-	struct broadcast_queue *s = xcalloc(1, sizeof(*s));
+	struct broadcast_queue *queue = xcalloc(1, sizeof(*queue));
 
-	s->engine = e;
-	s->free = NONE;
-	s->tokens = engine_settings(e)->gossip_rate;
-	return s;
+	queue->engine = e;
+	queue->free = NONE;
+	queue->tokens = engine_settings(e)->gossip_rate;
+	return queue;
 }
 
-void broadcast_queue_free(struct broadcast_queue *s)
+void broadcast_queue_free(struct broadcast_queue *queue)
 {
-	if (!s)
+	if (!queue)
 		return;
-	free(s->items);
-	free(s->hash);
-	free(s->lanes);
-	free(s);
+	free(queue->items);
+	free(queue->hash);
+	free(queue->lanes);
+	free(queue);
 }
 
-void broadcast_set_source(struct broadcast_queue *s, enum broadcast_class class,
+void broadcast_set_source(struct broadcast_queue *queue, enum broadcast_class class,
 			  struct broadcast_source source)
 {
 	assert(class < BROADCAST_CLASSES);
-	s->sources[class] = source;
+	queue->sources[class] = source;
 }
 
-void broadcast_set_targets(struct broadcast_queue *s, uint16_t scope,
+void broadcast_set_targets(struct broadcast_queue *queue, uint16_t scope,
 			   struct broadcast_targets targets)
 {
 	assert(scope < BROADCAST_SCOPES);
-	s->targets[scope] = targets;
+	queue->targets[scope] = targets;
 }
 
 /* The time of the flush after @now.  Ticks have a fixed phase, even if there is nothing to send. */
-static ms_t next_gossip_flush_time(const struct broadcast_queue *s, ms_t now)
+static ms_t next_gossip_flush_time(const struct broadcast_queue *queue, ms_t now)
 {
-	const struct settings *set = engine_settings(s->engine);
+	const struct settings *set = engine_settings(queue->engine);
 
 	if (!set->gossip_tick)
 		return now + set->gossip_gap;
-	return s->next + (now - s->next) / set->gossip_gap * set->gossip_gap + set->gossip_gap;
+	return queue->next + (now - queue->next) / set->gossip_gap * set->gossip_gap +
+	       set->gossip_gap;
 }
 
 /* Whether the lane's next flush is urgent: it goes to all members of a small scope. */
-static bool broadcast_lane_is_urgent(const struct broadcast_queue *s,
+static bool broadcast_lane_is_urgent(const struct broadcast_queue *queue,
 				     const struct broadcast_lane *lane)
 {
-	const struct settings *set = engine_settings(s->engine);
+	const struct settings *set = engine_settings(queue->engine);
 
 	return !set->gossip_tick && lane->fanout > set->gossip_fanout;
 }
 
-void broadcast_enqueue(struct broadcast_queue *s, uint16_t scope, enum broadcast_class class,
+void broadcast_enqueue(struct broadcast_queue *queue, uint16_t scope, enum broadcast_class class,
 		       uint32_t key, unsigned int limit, unsigned int fanout, ms_t now)
 {
-	uint16_t lane = get_or_create_broadcast_lane(s, scope, class);
+	uint16_t lane = get_or_create_broadcast_lane(queue, scope, class);
 	unsigned int left;
 	uint32_t i;
 
-	if (s->n == 0 && engine_settings(s->engine)->gossip_tick && s->next <= now)
-		s->next = next_gossip_flush_time(s, now);
-	i = find_queued_broadcast(s, lane, key);
+	if (queue->n == 0 && engine_settings(queue->engine)->gossip_tick && queue->next <= now)
+		queue->next = next_gossip_flush_time(queue, now);
+	i = find_queued_broadcast(queue, lane, key);
 	if (i != NONE)
-		unlink_broadcast_from_lane(s, i);
+		unlink_broadcast_from_lane(queue, i);
 	else
-		i = alloc_broadcast(s, lane, key);
+		i = alloc_broadcast(queue, lane, key);
 
-	left = s->items[i].limit - s->items[i].sends;
+	left = queue->items[i].limit - queue->items[i].sends;
 	if (limit > left)
 		left = limit < BROADCAST_SEND_LIMIT ? limit : BROADCAST_SEND_LIMIT;
-	s->items[i].sends = 0;
-	s->items[i].limit = (uint8_t)left;
-	s->items[i].queued_at = now;
-	if (fanout > s->lanes[lane].fanout)
-		s->lanes[lane].fanout = (uint8_t)fanout;
-	if (broadcast_lane_is_urgent(s, &s->lanes[lane]))
-		s->urgent_due = now;
-	link_broadcast_into_lane(s, i);
+	queue->items[i].sends = 0;
+	queue->items[i].limit = (uint8_t)left;
+	queue->items[i].queued_at = now;
+	if (fanout > queue->lanes[lane].fanout)
+		queue->lanes[lane].fanout = (uint8_t)fanout;
+	if (broadcast_lane_is_urgent(queue, &queue->lanes[lane]))
+		queue->urgent_due = now;
+	link_broadcast_into_lane(queue, i);
 }
 
-void broadcast_cancel(struct broadcast_queue *s, uint16_t scope, enum broadcast_class class,
+void broadcast_cancel(struct broadcast_queue *queue, uint16_t scope, enum broadcast_class class,
 		      uint32_t key)
 {
-	uint16_t lane = find_broadcast_lane(s, scope, class);
-	uint32_t i = lane < s->n_lanes ? find_queued_broadcast(s, lane, key) : NONE;
+	uint16_t lane = find_broadcast_lane(queue, scope, class);
+	uint32_t i = lane < queue->n_lanes ? find_queued_broadcast(queue, lane, key) : NONE;
 
 	if (i == NONE)
 		return;
-	unlink_broadcast_from_lane(s, i);
-	free_broadcast(s, i);
+	unlink_broadcast_from_lane(queue, i);
+	free_broadcast(queue, i);
 }
 
-size_t broadcast_queue_length(const struct broadcast_queue *s)
+size_t broadcast_queue_length(const struct broadcast_queue *queue)
 {
-	return s->n;
+	return queue->n;
 }
 
 /* ---- filling ---------------------------------------------------------------- */
@@ -262,31 +266,32 @@ size_t broadcast_queue_length(const struct broadcast_queue *s)
  * Add the items of one list until one does not fit.  Smaller items after it come first in the
  * next datagram.  Return: whether there may be room for more.
  */
-static bool fill_datagram_from_list(struct broadcast_queue *s, const struct broadcast_lane *lane,
-				    unsigned int sends, struct tlv_writer *w, uint32_t *sent)
+static bool fill_datagram_from_list(struct broadcast_queue *queue,
+				    const struct broadcast_lane *lane, unsigned int sends,
+				    struct tlv_writer *w, uint32_t *sent)
 {
-	const struct broadcast_source *source = &s->sources[lane->class];
+	const struct broadcast_source *source = &queue->sources[lane->class];
 	uint32_t i, next;
 
 	for (i = lane->head[sends]; i != NONE; i = next) {
-		int r = source->render(source->self, s->items[i].key, w);
+		int r = source->render(source->self, queue->items[i].key, w);
 
-		next = s->items[i].next;
+		next = queue->items[i].next;
 		if (r == 0)
 			return false;
-		unlink_broadcast_from_lane(s, i);
+		unlink_broadcast_from_lane(queue, i);
 		if (r < 0) {
-			free_broadcast(s, i);
+			free_broadcast(queue, i);
 			continue;
 		}
-		s->items[i].next = *sent;
+		queue->items[i].next = *sent;
 		*sent = i;
 	}
 	return true;
 }
 
 /* @lists: add only items with fewer sends than this. */
-static void fill_datagram_from_lane(struct broadcast_queue *s, struct broadcast_lane *lane,
+static void fill_datagram_from_lane(struct broadcast_queue *queue, struct broadcast_lane *lane,
 				    unsigned int lists, struct tlv_writer *w)
 {
 	struct tlv_writer part = *w;
@@ -295,54 +300,55 @@ static void fill_datagram_from_lane(struct broadcast_queue *s, struct broadcast_
 	if (lane->class == BROADCAST_MEMBER && part.cap > part.len + DATAGRAM_PAYLOAD / 2)
 		part.cap = part.len + DATAGRAM_PAYLOAD / 2;
 	for (unsigned int n = 0; n < lists; n++)
-		if (lane->sends_used >> n & 1 && !fill_datagram_from_list(s, lane, n, &part, &sent))
+		if (lane->sends_used >> n & 1 &&
+		    !fill_datagram_from_list(queue, lane, n, &part, &sent))
 			break;
 	w->len = part.len;
 	/* Requeue the sent items only now, so that none is added to the datagram twice. */
 	for (; sent != NONE; sent = next) {
-		struct broadcast_item *item = &s->items[sent];
+		struct broadcast_item *item = &queue->items[sent];
 
 		next = item->next;
 		if (++item->sends >= item->limit)
-			free_broadcast(s, sent);
+			free_broadcast(queue, sent);
 		else
-			link_broadcast_into_lane(s, sent);
+			link_broadcast_into_lane(queue, sent);
 	}
 }
 
-static void fill_datagram_from_scope(struct broadcast_queue *s, uint16_t scope, unsigned int lists,
-				     struct tlv_writer *w)
+static void fill_datagram_from_scope(struct broadcast_queue *queue, uint16_t scope,
+				     unsigned int lists, struct tlv_writer *w)
 {
 	for (unsigned int class = 0; class < BROADCAST_CLASSES; class ++) {
-		uint16_t lane = find_broadcast_lane(s, scope, class);
+		uint16_t lane = find_broadcast_lane(queue, scope, class);
 
-		if (lane < s->n_lanes && s->lanes[lane].n > 0)
-			fill_datagram_from_lane(s, &s->lanes[lane], lists, w);
+		if (lane < queue->n_lanes && queue->lanes[lane].n > 0)
+			fill_datagram_from_lane(queue, &queue->lanes[lane], lists, w);
 	}
 }
 
-void broadcast_piggyback(struct broadcast_queue *s, uint16_t scope, struct tlv_writer *w)
+void broadcast_piggyback(struct broadcast_queue *queue, uint16_t scope, struct tlv_writer *w)
 {
-	if (s->n == 0)
+	if (queue->n == 0)
 		return;
 	if (scope != 0)
-		fill_datagram_from_scope(s, scope, BROADCAST_SEND_LIMIT, w);
-	fill_datagram_from_scope(s, 0, BROADCAST_SEND_LIMIT, w);
+		fill_datagram_from_scope(queue, scope, BROADCAST_SEND_LIMIT, w);
+	fill_datagram_from_scope(queue, 0, BROADCAST_SEND_LIMIT, w);
 }
 
 /* ---- flushing --------------------------------------------------------------- */
 
 /* The fanout of this flush.  An urgent item raises it for one flush only. */
-static unsigned int consume_gossip_fanout(struct broadcast_queue *s, uint16_t scope)
+static unsigned int consume_gossip_fanout(struct broadcast_queue *queue, uint16_t scope)
 {
-	unsigned int fanout = engine_settings(s->engine)->gossip_fanout;
+	unsigned int fanout = engine_settings(queue->engine)->gossip_fanout;
 
-	for (uint16_t i = 0; i < s->n_lanes; i++) {
-		if (s->lanes[i].scope != scope || s->lanes[i].n == 0)
+	for (uint16_t i = 0; i < queue->n_lanes; i++) {
+		if (queue->lanes[i].scope != scope || queue->lanes[i].n == 0)
 			continue;
-		if (s->lanes[i].fanout > fanout)
-			fanout = s->lanes[i].fanout;
-		s->lanes[i].fanout = 0;
+		if (queue->lanes[i].fanout > fanout)
+			fanout = queue->lanes[i].fanout;
+		queue->lanes[i].fanout = 0;
 	}
 	return fanout < BROADCAST_FANOUT ? fanout : BROADCAST_FANOUT;
 }
@@ -351,34 +357,35 @@ static unsigned int consume_gossip_fanout(struct broadcast_queue *s, uint16_t sc
  * @fresh:	send only items that were added since the last flush of the scope.  The i-th
  *		datagram then contains items with up to i sends.
  */
-static void gossip_to_scope(struct broadcast_queue *s, uint16_t scope, bool fresh, ms_t now)
+static void gossip_to_scope(struct broadcast_queue *queue, uint16_t scope, bool fresh, ms_t now)
 {
-	struct broadcast_targets *targets = &s->targets[scope];
+	struct broadcast_targets *targets = &queue->targets[scope];
 	struct peer to[BROADCAST_FANOUT];
 	size_t n = 0;
 
 	if (targets->pick)
-		n = targets->pick(targets->self, scope, consume_gossip_fanout(s, scope), to, now);
-	for (size_t i = 0; i < n && s->n > 0; i++) {
+		n = targets->pick(targets->self, scope, consume_gossip_fanout(queue, scope), to,
+				  now);
+	for (size_t i = 0; i < n && queue->n > 0; i++) {
 		uint8_t buf[DATAGRAM_PAYLOAD];
 		struct tlv_writer w = { .buf = buf, .cap = sizeof(buf) };
 
 		if (fresh)
-			fill_datagram_from_scope(s, scope, (unsigned int)i + 1, &w);
+			fill_datagram_from_scope(queue, scope, (unsigned int)i + 1, &w);
 		else
-			broadcast_piggyback(s, scope, &w);
+			broadcast_piggyback(queue, scope, &w);
 		if (w.len == 0)
 			break;
-		s->tokens -= (int64_t)w.len + FRAME_OVERHEAD;
-		engine_send_without_gossip(s->engine, &to[i], &w);
+		queue->tokens -= (int64_t)w.len + FRAME_OVERHEAD;
+		engine_send_without_gossip(queue->engine, &to[i], &w);
 	}
 }
 
-static void mark_gossip_scope_flushed(struct broadcast_queue *s, uint16_t scope)
+static void mark_gossip_scope_flushed(struct broadcast_queue *queue, uint16_t scope)
 {
-	for (uint16_t i = 0; i < s->n_lanes; i++)
-		if (s->lanes[i].scope == scope)
-			s->lanes[i].flushed = s->next;
+	for (uint16_t i = 0; i < queue->n_lanes; i++)
+		if (queue->lanes[i].scope == scope)
+			queue->lanes[i].flushed = queue->next;
 }
 
 /* Add @rate tokens (bytes) per second, up to a burst of one second. */
@@ -396,71 +403,72 @@ static void refill_token_bucket(int64_t *tokens, ms_t *filled_at, int64_t rate, 
  * Urgent flushes are not paced, so that a container does not wait for earlier ones.  They have
  * their own token bucket, so that a burst of containers does not starve retransmissions.
  */
-static void flush_urgent_broadcasts(struct broadcast_queue *s, ms_t now)
+static void flush_urgent_broadcasts(struct broadcast_queue *queue, ms_t now)
 {
-	int64_t rate = engine_settings(s->engine)->gossip_rate, tokens = s->tokens;
+	int64_t rate = engine_settings(queue->engine)->gossip_rate, tokens = queue->tokens;
 
-	s->urgent_due = MS_NEVER;
-	refill_token_bucket(&s->urgent_tokens, &s->urgent_filled_at, BROADCAST_URGENT_FACTOR * rate,
-			    now);
-	for (uint16_t i = 0; i < s->n_lanes && s->urgent_tokens > 0; i++) {
-		if (s->lanes[i].n == 0 || !broadcast_lane_is_urgent(s, &s->lanes[i]))
+	queue->urgent_due = MS_NEVER;
+	refill_token_bucket(&queue->urgent_tokens, &queue->urgent_filled_at,
+			    BROADCAST_URGENT_FACTOR * rate, now);
+	for (uint16_t i = 0; i < queue->n_lanes && queue->urgent_tokens > 0; i++) {
+		if (queue->lanes[i].n == 0 || !broadcast_lane_is_urgent(queue, &queue->lanes[i]))
 			continue;
-		gossip_to_scope(s, s->lanes[i].scope, true, now);
-		s->urgent_tokens -= tokens - s->tokens;
-		s->tokens = tokens;
+		gossip_to_scope(queue, queue->lanes[i].scope, true, now);
+		queue->urgent_tokens -= tokens - queue->tokens;
+		queue->tokens = tokens;
 	}
 }
 
 void broadcast_tick(void *self, ms_t now)
 {
-	struct broadcast_queue *s = self;
+	struct broadcast_queue *queue = self;
 
-	if (s->n > 0 && now < s->next && now >= s->urgent_due)
-		flush_urgent_broadcasts(s, now);
-	if (s->n == 0 || now < s->next)
+	if (queue->n > 0 && now < queue->next && now >= queue->urgent_due)
+		flush_urgent_broadcasts(queue, now);
+	if (queue->n == 0 || now < queue->next)
 		return;
-	refill_token_bucket(&s->tokens, &s->filled_at, engine_settings(s->engine)->gossip_rate,
-			    now);
-	s->next = next_gossip_flush_time(s, now);
-	if (s->tokens <= 0)
+	refill_token_bucket(&queue->tokens, &queue->filled_at,
+			    engine_settings(queue->engine)->gossip_rate, now);
+	queue->next = next_gossip_flush_time(queue, now);
+	if (queue->tokens <= 0)
 		return;
 
-	if (now - s->aged_at >= BROADCAST_TTL_MS / 4) {
+	if (now - queue->aged_at >= BROADCAST_TTL_MS / 4) {
 		/* Drop old items: anti-entropy has delivered them by now. */
-		for (uint32_t i = 0; i < s->cap; i++)
-			if (s->items[i].used && now - s->items[i].queued_at > BROADCAST_TTL_MS) {
-				unlink_broadcast_from_lane(s, i);
-				free_broadcast(s, i);
+		for (uint32_t i = 0; i < queue->cap; i++)
+			if (queue->items[i].used &&
+			    now - queue->items[i].queued_at > BROADCAST_TTL_MS) {
+				unlink_broadcast_from_lane(queue, i);
+				free_broadcast(queue, i);
 			}
-		s->aged_at = now;
+		queue->aged_at = now;
 	}
 	/* Lanes of one scope are sent together. */
-	for (uint16_t i = 0; i < s->n_lanes; i++)
-		if (s->lanes[i].n > 0 && s->lanes[i].flushed != s->next) {
-			mark_gossip_scope_flushed(s, s->lanes[i].scope);
-			gossip_to_scope(s, s->lanes[i].scope, false, now);
+	for (uint16_t i = 0; i < queue->n_lanes; i++)
+		if (queue->lanes[i].n > 0 && queue->lanes[i].flushed != queue->next) {
+			mark_gossip_scope_flushed(queue, queue->lanes[i].scope);
+			gossip_to_scope(queue, queue->lanes[i].scope, false, now);
 		}
 }
 
 ms_t broadcast_deadline(const void *self)
 {
-	const struct broadcast_queue *s = self;
+	const struct broadcast_queue *queue = self;
 
-	if (s->n == 0)
+	if (queue->n == 0)
 		return MS_NEVER;
 
-	return s->urgent_due < s->next ? s->urgent_due : s->next;
+	return queue->urgent_due < queue->next ? queue->urgent_due : queue->next;
 }
 
-void broadcast_start_flush_timer(struct broadcast_queue *s, ms_t now)
+void broadcast_start_flush_timer(struct broadcast_queue *queue, ms_t now)
 {
-	const struct settings *set = engine_settings(s->engine);
+	const struct settings *set = engine_settings(queue->engine);
 
-	s->filled_at = s->aged_at = s->urgent_filled_at = now;
-	s->next = now;
-	s->urgent_tokens = BROADCAST_URGENT_FACTOR * (int64_t)set->gossip_rate;
-	s->urgent_due = MS_NEVER;
+	queue->filled_at = queue->aged_at = queue->urgent_filled_at = now;
+	queue->next = now;
+	queue->urgent_tokens = BROADCAST_URGENT_FACTOR * (int64_t)set->gossip_rate;
+	queue->urgent_due = MS_NEVER;
 	if (set->gossip_tick)
-		s->next += engine_random(s->engine, (uint32_t)set->gossip_gap);
+		queue->next += engine_random(queue->engine, (uint32_t)set->gossip_gap);
 }

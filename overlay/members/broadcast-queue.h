@@ -27,7 +27,7 @@
 #include "overlay/base/env.h"
 #include "overlay/base/tlv.h"
 
-struct engine;
+struct gossip_engine;
 
 #define BROADCAST_CLASSES 8  /* upper bound of the classes */
 #define BROADCAST_SCOPES  64 /* upper bound of the scopes; 0 is all members */
@@ -61,36 +61,36 @@ struct broadcast_targets {
 
 struct broadcast_queue;
 
-void broadcast_set_source(struct broadcast_queue *s, enum broadcast_class class,
+void broadcast_set_source(struct broadcast_queue *queue, enum broadcast_class class,
 			  struct broadcast_source source);
-void broadcast_set_targets(struct broadcast_queue *s, uint16_t scope,
+void broadcast_set_targets(struct broadcast_queue *queue, uint16_t scope,
 			   struct broadcast_targets targets);
 
 /**
  * broadcast_enqueue() - queue an item
- * @s:		the queue
+ * @queue:		the queue
  * @scope:	its receivers
  * @class:	the module's class
  * @key:	the module's handle
  * @limit:	sends by this node from now on, 1 to 32; for a queued item at least that many
  * @fanout:	receivers of the first flush: 3, or BROADCAST_FANOUT for a small scope
  */
-void broadcast_enqueue(struct broadcast_queue *s, uint16_t scope, enum broadcast_class class,
+void broadcast_enqueue(struct broadcast_queue *queue, uint16_t scope, enum broadcast_class class,
 		       uint32_t key, unsigned int limit, unsigned int fanout, ms_t now);
 
 /* Remove an item from the queue, if it is there. */
-void broadcast_cancel(struct broadcast_queue *s, uint16_t scope, enum broadcast_class class,
+void broadcast_cancel(struct broadcast_queue *queue, uint16_t scope, enum broadcast_class class,
 		      uint32_t key);
 
 /**
  * broadcast_piggyback() - add queued items to a datagram that is sent anyway
- * @s:		the queue
+ * @queue:		the queue
  * @scope:	its items come first, then those of scope 0
  * @w:		filled until nothing fits; its present content is kept
  */
-void broadcast_piggyback(struct broadcast_queue *s, uint16_t scope, struct tlv_writer *w);
+void broadcast_piggyback(struct broadcast_queue *queue, uint16_t scope, struct tlv_writer *w);
 
 /* Number of queued items. */
-size_t broadcast_queue_length(const struct broadcast_queue *s);
+size_t broadcast_queue_length(const struct broadcast_queue *queue);
 
 #endif

@@ -25,7 +25,7 @@ struct attached {
 	void *self;
 };
 
-struct engine {
+struct gossip_engine {
 	struct env env;
 	struct settings settings;
 	struct engine_self self;
@@ -46,7 +46,7 @@ struct engine {
 
 /* ---- lifecycle ------------------------------------------------------------- */
 
-static const struct profile *sign_own_member_profile(struct engine *e)
+static const struct profile *sign_own_member_profile(struct gossip_engine *e)
 {
 	struct profile of = { .addr = e->self.addr,
 			      .generation = e->self.generation,
@@ -72,15 +72,15 @@ static const struct module_ops broadcast_ops = {
 	.deadline = broadcast_deadline,
 };
 
-static void append_gossip_module(struct engine *e, const struct module_ops *ops, void *self)
+static void append_gossip_module(struct gossip_engine *e, const struct module_ops *ops, void *self)
 {
 	e->modules[e->n_modules++] = (struct attached){ .ops = ops, .self = self };
 }
 
-struct engine *engine_new_gossip(const struct env *env, const struct settings *settings,
-				 const struct engine_self *self)
+struct gossip_engine *engine_new_gossip(const struct env *env, const struct settings *settings,
+					const struct engine_self *self)
 {
-	struct engine *e = xcalloc(1, sizeof(*e));
+	struct gossip_engine *e = xcalloc(1, sizeof(*e));
 
 	e->env = *env;
 	e->settings = settings ? *settings : settings_default;
@@ -101,7 +101,7 @@ struct engine *engine_new_gossip(const struct env *env, const struct settings *s
 	return e;
 }
 
-void engine_free_gossip(struct engine *e)
+void engine_free_gossip(struct gossip_engine *e)
 {
 	if (!e)
 		return;
@@ -112,7 +112,7 @@ void engine_free_gossip(struct engine *e)
 	free(e);
 }
 
-int engine_attach_module(struct engine *e, const struct module_ops *ops, void *self,
+int engine_attach_module(struct gossip_engine *e, const struct module_ops *ops, void *self,
 			 struct err *err)
 {
 	/*
@@ -125,7 +125,7 @@ int engine_attach_module(struct engine *e, const struct module_ops *ops, void *s
 	return 0;
 }
 
-void engine_restore_record(struct engine *e, const struct record *r)
+void engine_restore_record(struct gossip_engine *e, const struct record *r)
 {
 	for (unsigned int i = 0; i < e->n_modules; i++) {
 		const struct module_ops *ops = e->modules[i].ops;
@@ -135,7 +135,7 @@ void engine_restore_record(struct engine *e, const struct record *r)
 	}
 }
 
-void engine_start_gossip(struct engine *e, ms_t now)
+void engine_start_gossip(struct gossip_engine *e, ms_t now)
 {
 	e->now = now;
 	/* Last, so that items of the other modules are sent at once. */
@@ -150,30 +150,30 @@ void engine_start_gossip(struct engine *e, ms_t now)
 
 /* ---- joining, leaving, changing --------------------------------------------------- */
 
-void engine_join_cluster(struct engine *e, const struct node_addr *seeds, size_t n, ms_t now)
+void engine_join_cluster(struct gossip_engine *e, const struct node_addr *seeds, size_t n, ms_t now)
 {
 	push_pull_join_cluster(e->sync, seeds, n, now);
 }
 
-void engine_leave_cluster(struct engine *e, ms_t now)
+void engine_leave_cluster(struct gossip_engine *e, ms_t now)
 {
 	members_mark_self_left(e->members, now);
 	e->left_at = now + LEAVE_TIMEOUT_MS;
 }
 
-bool engine_has_left_cluster(const struct engine *e)
+bool engine_has_left_cluster(const struct gossip_engine *e)
 {
 	return e->left_at != 0 &&
 	       (e->now >= e->left_at || broadcast_queue_length(e->broadcasts) == 0);
 }
 
-static void publish_own_member_profile(struct engine *e, ms_t now)
+static void publish_own_member_profile(struct gossip_engine *e, ms_t now)
 {
 	e->profile_version++;
 	members_set_own_profile(e->members, sign_own_member_profile(e), now);
 }
 
-void engine_set_member_flags(struct engine *e, bool drained, bool admitter, ms_t now)
+void engine_set_member_flags(struct gossip_engine *e, bool drained, bool admitter, ms_t now)
 {
 	if (e->self.drained == drained && e->self.admitter == admitter)
 		return;
@@ -183,7 +183,7 @@ void engine_set_member_flags(struct engine *e, bool drained, bool admitter, ms_t
 	publish_own_member_profile(e, now);
 }
 
-int engine_set_name_and_address(struct engine *e, const char *name,
+int engine_set_name_and_address(struct gossip_engine *e, const char *name,
 				const uint8_t admission[NODE_SIG_LEN], const struct node_addr *addr,
 				ms_t now, struct err *err)
 {
@@ -207,7 +207,7 @@ int engine_set_name_and_address(struct engine *e, const char *name,
  * An event long after its deadline means that this process was stalled, and could not have received
  * other members' acks.
  */
-static void detect_process_stall(struct engine *e, ms_t now)
+static void detect_process_stall(struct gossip_engine *e, ms_t now)
 {
 	ms_t due;
 
@@ -223,34 +223,35 @@ static void detect_process_stall(struct engine *e, ms_t now)
 	e->now = now;
 }
 
-static void dispatch_tlv(struct engine *e, const struct origin *o, const struct tlv *p, ms_t now)
+static void dispatch_tlv(struct gossip_engine *e, const struct origin *o, const struct tlv *tlv,
+			 ms_t now)
 {
 	for (unsigned int i = 0; i < e->n_modules; i++) {
 		const struct module_ops *ops = e->modules[i].ops;
 
-		if (ops->receive && p->kind >= ops->first_kind && p->kind <= ops->last_kind) {
-			ops->receive(e->modules[i].self, o, p, now);
+		if (ops->receive && tlv->kind >= ops->first_kind && tlv->kind <= ops->last_kind) {
+			ops->receive(e->modules[i].self, o, tlv, now);
 			return;
 		}
 	}
 	e->counters.unknown_tlv++;
 }
 
-void engine_receive_gossip(struct engine *e, const struct origin *o, const uint8_t *plain,
+void engine_receive_gossip(struct gossip_engine *e, const struct origin *o, const uint8_t *plain,
 			   size_t len, ms_t now)
 {
 	struct tlv_reader r = { .at = plain, .end = plain + len };
-	struct tlv p;
+	struct tlv tlv;
 	int more;
 
 	detect_process_stall(e, now);
-	while ((more = tlv_next(&r, &p)) > 0)
-		dispatch_tlv(e, o, &p, now);
+	while ((more = tlv_next(&r, &tlv)) > 0)
+		dispatch_tlv(e, o, &tlv, now);
 	if (more < 0)
 		e->counters.bad_message++;
 }
 
-void engine_run_gossip_timers(struct engine *e, ms_t now)
+void engine_run_gossip_timers(struct gossip_engine *e, ms_t now)
 {
 	detect_process_stall(e, now);
 	for (unsigned int i = 0; i < e->n_modules; i++)
@@ -258,7 +259,7 @@ void engine_run_gossip_timers(struct engine *e, ms_t now)
 			e->modules[i].ops->tick(e->modules[i].self, now);
 }
 
-ms_t engine_next_gossip_deadline(const struct engine *e)
+ms_t engine_next_gossip_deadline(const struct gossip_engine *e)
 {
 	ms_t at = MS_NEVER;
 
@@ -272,7 +273,7 @@ ms_t engine_next_gossip_deadline(const struct engine *e)
 	return at;
 }
 
-void engine_emit_event(struct engine *e, const struct event *ev, ms_t now)
+void engine_emit_event(struct gossip_engine *e, const struct event *ev, ms_t now)
 {
 	for (unsigned int i = 0; i < e->n_modules; i++)
 		if (e->modules[i].ops->member && ev->kind <= EVENT_MEMBER_FORGOTTEN)
@@ -283,7 +284,8 @@ void engine_emit_event(struct engine *e, const struct event *ev, ms_t now)
 /* ---- piggybacked digests --------------------------------------------------- */
 
 /* For each module with a root: its length, which is 8, and the root. */
-size_t engine_write_digests(struct engine *e, const struct node_id *to, uint8_t *buf, size_t cap)
+size_t engine_write_digests(struct gossip_engine *e, const struct node_id *to, uint8_t *buf,
+			    size_t cap)
 {
 	size_t len = 0;
 
@@ -299,7 +301,7 @@ size_t engine_write_digests(struct engine *e, const struct node_id *to, uint8_t 
 	return len;
 }
 
-void engine_compare_digests(struct engine *e, const struct origin *o, const uint8_t *digests,
+void engine_compare_digests(struct gossip_engine *e, const struct origin *o, const uint8_t *digests,
 			    size_t len, ms_t now)
 {
 	size_t at = 0;
@@ -325,8 +327,8 @@ static uint32_t module_short_digest(const struct attached *m, const struct node_
 	return (uint32_t)hash_mix64(m->ops->root(m->self, peer) ^ hash_mix64(number));
 }
 
-size_t engine_write_short_digests(struct engine *e, const struct node_id *to, uint32_t number,
-				  uint8_t *buf, size_t cap)
+size_t engine_write_short_digests(struct gossip_engine *e, const struct node_id *to,
+				  uint32_t number, uint8_t *buf, size_t cap)
 {
 	size_t len = 0;
 
@@ -339,7 +341,7 @@ size_t engine_write_short_digests(struct engine *e, const struct node_id *to, ui
 	return len;
 }
 
-void engine_compare_short_digests(struct engine *e, const struct origin *o, uint32_t number,
+void engine_compare_short_digests(struct gossip_engine *e, const struct origin *o, uint32_t number,
 				  const uint8_t *roots, size_t len, ms_t now)
 {
 	size_t at = 0;
@@ -359,48 +361,48 @@ void engine_compare_short_digests(struct engine *e, const struct origin *o, uint
 
 /* ---- for modules --------------------------------------------------------------------- */
 
-const struct env *engine_env(const struct engine *e)
+const struct env *engine_env(const struct gossip_engine *e)
 {
 	return &e->env;
 }
 
-const struct settings *engine_settings(const struct engine *e)
+const struct settings *engine_settings(const struct gossip_engine *e)
 {
 	return &e->settings;
 }
 
-const struct node_id *engine_id(const struct engine *e)
+const struct node_id *engine_id(const struct gossip_engine *e)
 {
 	return &e->id;
 }
 
-uint32_t engine_own_generation(const struct engine *e)
+uint32_t engine_own_generation(const struct gossip_engine *e)
 {
 	return e->self.generation;
 }
 
-const struct engine_self *engine_self(const struct engine *e)
+const struct engine_self *engine_self(const struct gossip_engine *e)
 {
 	return &e->self;
 }
 
-struct members *engine_members(struct engine *e)
+struct members *engine_members(struct gossip_engine *e)
 {
 	return e->members;
 }
 
-struct broadcast_queue *engine_broadcast_queue(struct engine *e)
+struct broadcast_queue *engine_broadcast_queue(struct gossip_engine *e)
 {
 	return e->broadcasts;
 }
 
-struct engine_counters *engine_counters(struct engine *e)
+struct engine_counters *engine_counters(struct gossip_engine *e)
 {
 	return &e->counters;
 }
 
 /* splitmix64: the choice of partners must be uniform, not secret. */
-uint32_t engine_random(struct engine *e, uint32_t n)
+uint32_t engine_random(struct gossip_engine *e, uint32_t n)
 {
 	uint64_t z = e->random += 0x9e3779b97f4a7c15U;
 
@@ -411,19 +413,20 @@ uint32_t engine_random(struct engine *e, uint32_t n)
 	return (uint32_t)((z >> 32) * n >> 32);
 }
 
-void engine_send_without_gossip(struct engine *e, const struct peer *to, const struct tlv_writer *w)
+void engine_send_without_gossip(struct gossip_engine *e, const struct peer *to,
+				const struct tlv_writer *w)
 {
 	e->env.ops->send(e->env.ctx, to, w->buf, w->len);
 }
 
-void engine_send_gossip_datagram(struct engine *e, const struct peer *to, struct tlv_writer *w,
-				 uint16_t scope)
+void engine_send_gossip_datagram(struct gossip_engine *e, const struct peer *to,
+				 struct tlv_writer *w, uint16_t scope)
 {
 	broadcast_piggyback(e->broadcasts, scope, w);
 	engine_send_without_gossip(e, to, w);
 }
 
-void engine_send_stream(struct engine *e, const struct peer *to, const struct tlv_writer *w)
+void engine_send_stream(struct gossip_engine *e, const struct peer *to, const struct tlv_writer *w)
 {
 	e->env.ops->stream(e->env.ctx, to, w->buf, w->len);
 }

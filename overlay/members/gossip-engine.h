@@ -19,7 +19,7 @@
 #include "overlay/base/module.h"
 #include "overlay/base/gossip-settings.h"
 
-struct engine;
+struct gossip_engine;
 struct members;
 struct broadcast_queue;
 
@@ -43,82 +43,84 @@ struct engine_self {
  *
  * Return: the engine.
  */
-struct engine *engine_new_gossip(const struct env *env, const struct settings *settings,
-				 const struct engine_self *self);
-void engine_free_gossip(struct engine *e);
+struct gossip_engine *engine_new_gossip(const struct env *env, const struct settings *settings,
+					const struct engine_self *self);
+void engine_free_gossip(struct gossip_engine *e);
 
 /* Add a module.  Pings and acks carry the modules' digests in this order. */
-int engine_attach_module(struct engine *e, const struct module_ops *ops, void *self,
+int engine_attach_module(struct gossip_engine *e, const struct module_ops *ops, void *self,
 			 struct err *err);
 
 /* Pass a record of an earlier process to its module; unknown kinds are ignored. */
-void engine_restore_record(struct engine *e, const struct record *r);
+void engine_restore_record(struct gossip_engine *e, const struct record *r);
 
 /* Start the protocol. */
-void engine_start_gossip(struct engine *e, ms_t now);
+void engine_start_gossip(struct gossip_engine *e, ms_t now);
 
 /**
  * engine_join_cluster() - join the cluster through seed nodes
  * @seeds: addresses; tried in random order until one replies
  * @n: 0 if this is the first node, or it has members on its disk
  */
-void engine_join_cluster(struct engine *e, const struct node_addr *seeds, size_t n, ms_t now);
+void engine_join_cluster(struct gossip_engine *e, const struct node_addr *seeds, size_t n,
+			 ms_t now);
 
 /* Leave the cluster; run the engine until engine_has_left_cluster(), at most a few seconds. */
-void engine_leave_cluster(struct engine *e, ms_t now);
-bool engine_has_left_cluster(const struct engine *e);
+void engine_leave_cluster(struct gossip_engine *e, ms_t now);
+bool engine_has_left_cluster(const struct gossip_engine *e);
 
 /* Set this node's flags, and gossip them if they changed. */
-void engine_set_member_flags(struct engine *e, bool drained, bool admitter, ms_t now);
+void engine_set_member_flags(struct gossip_engine *e, bool drained, bool admitter, ms_t now);
 
 /* Change this node's name or address and gossip it.  A new name needs a new certificate. */
-int engine_set_name_and_address(struct engine *e, const char *name,
+int engine_set_name_and_address(struct gossip_engine *e, const char *name,
 				const uint8_t admission[NODE_SIG_LEN], const struct node_addr *addr,
 				ms_t now, struct err *err);
 
-void engine_receive_gossip(struct engine *e, const struct origin *o, const uint8_t *plain,
+void engine_receive_gossip(struct gossip_engine *e, const struct origin *o, const uint8_t *plain,
 			   size_t len, ms_t now);
-void engine_run_gossip_timers(struct engine *e, ms_t now);
-ms_t engine_next_gossip_deadline(const struct engine *e);
+void engine_run_gossip_timers(struct gossip_engine *e, ms_t now);
+ms_t engine_next_gossip_deadline(const struct gossip_engine *e);
 
 /* For modules. */
-const struct env *engine_env(const struct engine *e);
-const struct settings *engine_settings(const struct engine *e);
-const struct node_id *engine_id(const struct engine *e);
-uint32_t engine_own_generation(const struct engine *e);
+const struct env *engine_env(const struct gossip_engine *e);
+const struct settings *engine_settings(const struct gossip_engine *e);
+const struct node_id *engine_id(const struct gossip_engine *e);
+uint32_t engine_own_generation(const struct gossip_engine *e);
 const struct engine_self *
-engine_self(const struct engine *e); /* as of the last engine_set_name_and_address() */
-struct members *engine_members(struct engine *e);
-struct broadcast_queue *engine_broadcast_queue(struct engine *e);
+engine_self(const struct gossip_engine *e); /* as of the last engine_set_name_and_address() */
+struct members *engine_members(struct gossip_engine *e);
+struct broadcast_queue *engine_broadcast_queue(struct gossip_engine *e);
 
 /* A random number below @n (at least 1); the generator is seeded by env's random(). */
-uint32_t engine_random(struct engine *e, uint32_t n);
+uint32_t engine_random(struct gossip_engine *e, uint32_t n);
 
 /* Send a datagram, and piggyback queued broadcasts of @scope in its free space. */
-void engine_send_gossip_datagram(struct engine *e, const struct peer *to, struct tlv_writer *w,
-				 uint16_t scope);
+void engine_send_gossip_datagram(struct gossip_engine *e, const struct peer *to,
+				 struct tlv_writer *w, uint16_t scope);
 
 /* Send without piggybacking, as a datagram or over a stream. */
-void engine_send_without_gossip(struct engine *e, const struct peer *to,
+void engine_send_without_gossip(struct gossip_engine *e, const struct peer *to,
 				const struct tlv_writer *w);
-void engine_send_stream(struct engine *e, const struct peer *to, const struct tlv_writer *w);
+void engine_send_stream(struct gossip_engine *e, const struct peer *to, const struct tlv_writer *w);
 
 /* Write the modules' state digests for a ping or ack, and compare those of a peer. */
-size_t engine_write_digests(struct engine *e, const struct node_id *to, uint8_t *buf, size_t cap);
-void engine_compare_digests(struct engine *e, const struct origin *o, const uint8_t *greeting,
-			    size_t len, ms_t now);
+size_t engine_write_digests(struct gossip_engine *e, const struct node_id *to, uint8_t *buf,
+			    size_t cap);
+void engine_compare_digests(struct gossip_engine *e, const struct origin *o,
+			    const uint8_t *greeting, size_t len, ms_t now);
 
 /*
  * The same with 4 bytes per module, salted with the random @number, so that a collision in one ping
  * does not recur in the next.
  */
-size_t engine_write_short_digests(struct engine *e, const struct node_id *to, uint32_t number,
-				  uint8_t *buf, size_t cap);
-void engine_compare_short_digests(struct engine *e, const struct origin *o, uint32_t number,
+size_t engine_write_short_digests(struct gossip_engine *e, const struct node_id *to,
+				  uint32_t number, uint8_t *buf, size_t cap);
+void engine_compare_short_digests(struct gossip_engine *e, const struct origin *o, uint32_t number,
 				  const uint8_t *roots, size_t len, ms_t now);
 
 /* Report an event to every module, then to env. */
-void engine_emit_event(struct engine *e, const struct event *ev, ms_t now);
+void engine_emit_event(struct gossip_engine *e, const struct event *ev, ms_t now);
 
 /* Counts of rejected input, for operators and the simulator. */
 struct engine_counters {
@@ -129,6 +131,6 @@ struct engine_counters {
 	uint64_t forged;	 /* an invalid signature or certificate */
 };
 
-struct engine_counters *engine_counters(struct engine *e);
+struct engine_counters *engine_counters(struct gossip_engine *e);
 
 #endif

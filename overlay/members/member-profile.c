@@ -74,7 +74,7 @@ struct profile *member_profile_sign(const struct env *env, const struct profile 
 	p->protocol = PROTOCOL_VERSION;
 	p->drained = of->drained;
 	p->admitter = of->admitter;
-	p->brief = true;
+	p->short_digests = true;
 	p->software = of->software;
 	p->features = of->features;
 	return p;
@@ -112,7 +112,7 @@ static int member_profile_from_protobuf(struct profile *p, const member_Profile 
 	p->protocol = m->protocol;
 	p->drained = m->drained;
 	p->admitter = m->admitter;
-	p->brief = m->brief;
+	p->short_digests = m->brief;
 	p->features = m->features;
 	if (m->software.size == VERSION_PACKED_LEN)
 		p->software = version_unpack(m->software.bytes);

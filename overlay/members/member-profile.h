@@ -27,11 +27,11 @@ struct profile {
 	struct version software;
 	uint32_t features; /* bits of enum member_feature */
 	char name[NODE_NAME_MAX + 1];
-	bool drained;	 /* takes no new containers */
-	bool admitter;	 /* holds the cluster's key */
-	bool brief;	 /* understands short digests in a ping or ack */
-	uint16_t len;	 /* of @bytes */
-	uint8_t bytes[]; /* the signed bytes, as sent */
+	bool drained;	    /* takes no new containers */
+	bool admitter;	    /* holds the cluster's key */
+	bool short_digests; /* understands short digests in a ping or ack */
+	uint16_t len;	    /* of @bytes */
+	uint8_t bytes[];    /* the signed bytes, as sent */
 };
 
 /**

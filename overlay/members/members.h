@@ -20,7 +20,7 @@
 
 #include "overlay/base/env.h"
 
-struct engine;
+struct gossip_engine;
 struct profile;
 
 enum member_state {
@@ -76,7 +76,7 @@ size_t members_pick_random_alive(struct members *t, size_t max, const struct nod
 
 /* Decides whether a generation of a member is forgotten and must be refused. */
 struct members_forgotten {
-	bool (*is)(void *ctx, const struct node_id *id, uint32_t generation);
+	bool (*is_forgotten)(void *ctx, const struct node_id *id, uint32_t generation);
 	void *ctx;
 };
 

@@ -16,7 +16,7 @@ struct prober;
 #define MEMBER_BUCKETS DIGEST_BUCKETS /* id ranges for push/pull, by the id's first byte */
 
 struct members {
-	struct engine *engine;
+	struct gossip_engine *engine;
 	struct member *m;
 	uint32_t n_slots, cap, free_slots;
 	uint32_t count;		  /* in the table */
@@ -48,7 +48,7 @@ struct member_claim {
 	size_t profile_len;
 };
 
-struct members *members_new(struct engine *e);
+struct members *members_new(struct gossip_engine *e);
 void members_free(struct members *t);
 extern const struct module_ops members_ops;
 
@@ -95,11 +95,11 @@ int members_encode_claim(const struct members *t, uint32_t index, uint8_t kind, 
 
 /**
  * members_decode_claim() - decode a received TLV
- * @room:	memory for the data that @ret points to
+ * @buf:	memory for the data that @ret points to
  *
  * Return: whether it is a valid claim; invalid ones are counted.
  */
-bool members_decode_claim(struct members *t, const struct tlv *p, struct _member_Claim *room,
+bool members_decode_claim(struct members *t, const struct tlv *tlv, struct _member_Claim *buf,
 			  struct member_claim *ret);
 
 /* Register this table with the broadcast queue. */
@@ -119,7 +119,7 @@ void members_broadcast_own_profile(struct members *t, ms_t now);
 
 /* ---- push-pull.c ------------------------------------------------------------------ */
 
-struct push_pull *push_pull_new(struct engine *e, struct members *t);
+struct push_pull *push_pull_new(struct gossip_engine *e, struct members *t);
 void push_pull_free(struct push_pull *s);
 void push_pull_start(struct push_pull *s, ms_t now);
 void push_pull_join_cluster(struct push_pull *s, const struct node_addr *seeds, size_t n, ms_t now);
@@ -131,7 +131,7 @@ extern const struct module_ops push_pull_ops;
 
 /* ---- swim-probe.c ----------------------------------------------------------------- */
 
-struct prober *probe_new_failure_detector(struct engine *e, struct members *t,
+struct prober *probe_new_failure_detector(struct gossip_engine *e, struct members *t,
 					  struct push_pull *sync);
 void probe_free_failure_detector(struct prober *p);
 void probe_start_failure_detector(struct prober *p, ms_t now);

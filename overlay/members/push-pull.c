@@ -48,18 +48,18 @@
 enum peer_knowledge { NOT_IN_REPLY = 0, PEER_HAS, PEER_LACKS };
 
 struct push_pull {
-	struct engine *engine;
+	struct gossip_engine *engine;
 	struct members *members;
 	struct node_addr seeds[SYNC_SEEDS];
 	uint8_t n_seeds;
 	bool joining;	  /* no Welcome received yet */
 	bool first;	  /* no member was known when joining began */
 	bool settling;	  /* joined: keep syncing until there is no difference */
-	bool in_progress; /* an exchange with @peer_id is running, with id @number */
+	bool in_progress; /* an exchange with @peer_id is running, with id @nonce */
 	bool changed;	  /* that exchange has changed the table */
 	bool profiles;	  /* the next one requests profiles */
 	uint16_t ranges;  /* of the active comparison */
-	uint32_t number;
+	uint32_t nonce;
 	struct node_id peer_id;
 	ms_t requested_at;
 	ms_t next;    /* earliest time of the next comparison */
@@ -108,48 +108,52 @@ struct message_batch {
 	uint8_t buf[BATCH_BYTES];
 };
 
-static void message_batch_init(struct message_batch *c, struct push_pull *s, const struct peer *to)
+static void message_batch_init(struct message_batch *batch, struct push_pull *s,
+			       const struct peer *to)
 {
-	c->s = s;
-	c->to = to;
-	c->w = (struct tlv_writer){ .buf = c->buf, .cap = sizeof(c->buf) };
+	batch->s = s;
+	batch->to = to;
+	batch->w = (struct tlv_writer){ .buf = batch->buf, .cap = sizeof(batch->buf) };
 }
 
-static void message_batch_flush(struct message_batch *c)
+static void message_batch_flush(struct message_batch *batch)
 {
-	if (c->w.len == 0)
+	if (batch->w.len == 0)
 		return;
-	c->s->tokens -= (int64_t)c->w.len;
-	engine_send_stream(c->s->engine, c->to, &c->w);
-	c->w.len = 0;
+	batch->s->tokens -= (int64_t)batch->w.len;
+	engine_send_stream(batch->s->engine, batch->to, &batch->w);
+	batch->w.len = 0;
 }
 
-static void message_batch_append_claim(struct message_batch *c, uint32_t slot, bool with_profile)
+static void message_batch_append_claim(struct message_batch *batch, uint32_t slot,
+				       bool with_profile)
 {
-	if (members_encode_claim(c->s->members, slot, TLV_SYNC_CLAIM, with_profile, &c->w) != 0)
+	if (members_encode_claim(batch->s->members, slot, TLV_SYNC_CLAIM, with_profile,
+				 &batch->w) != 0)
 		return;
-	message_batch_flush(c);
-	(void)members_encode_claim(c->s->members, slot, TLV_SYNC_CLAIM, with_profile, &c->w);
+	message_batch_flush(batch);
+	(void)members_encode_claim(batch->s->members, slot, TLV_SYNC_CLAIM, with_profile,
+				   &batch->w);
 }
 
-static void message_batch_append_tlv(struct message_batch *c, uint8_t kind,
+static void message_batch_append_tlv(struct message_batch *batch, uint8_t kind,
 				     const pb_msgdesc_t *fields, const void *message)
 {
-	if (tlv_put_protobuf(&c->w, kind, fields, message))
+	if (tlv_put_protobuf(&batch->w, kind, fields, message))
 		return;
-	message_batch_flush(c);
-	(void)tlv_put_protobuf(&c->w, kind, fields, message);
+	message_batch_flush(batch);
+	(void)tlv_put_protobuf(&batch->w, kind, fields, message);
 }
 
-static void append_member_sample(struct message_batch *c)
+static void append_member_sample(struct message_batch *batch)
 {
-	const struct members *t = c->s->members;
+	const struct members *t = batch->s->members;
 	struct peer some[SAMPLE];
-	size_t n = members_pick_random_alive(c->s->members, SAMPLE, &c->to->id, some);
+	size_t n = members_pick_random_alive(batch->s->members, SAMPLE, &batch->to->id, some);
 
-	message_batch_append_claim(c, MEMBER_SELF, true);
+	message_batch_append_claim(batch, MEMBER_SELF, true);
 	for (size_t i = 0; i < n; i++)
-		message_batch_append_claim(c, members_find(t, &some[i].id), true);
+		message_batch_append_claim(batch, members_find(t, &some[i].id), true);
 }
 
 static bool reply_rate_limit_allows(struct push_pull *s, ms_t now)
@@ -170,7 +174,7 @@ static void send_member_sync_request(struct push_pull *s, const struct peer *to,
 	unsigned int ranges = digest_bucket_count(members_count(s->members), RANGE_MEMBERS);
 	member_Sync m = { .profiles = s->profiles || s->settling || s->members->lacks_profiles };
 	struct members *t = s->members;
-	struct message_batch c;
+	struct message_batch batch;
 
 	if (t->scratch_cap < t->cap) {
 		t->scratch = xreallocarray(t->scratch, t->cap, 1);
@@ -183,28 +187,28 @@ static void send_member_sync_request(struct push_pull *s, const struct peer *to,
 	s->peer_id = to->id;
 	s->changed = false;
 	s->ranges = (uint16_t)ranges;
-	s->number = m.number = engine_random(s->engine, UINT32_MAX) + 1;
+	s->nonce = m.nonce = engine_random(s->engine, UINT32_MAX) + 1;
 	m.buckets.size = (pb_size_t)(4 * ranges);
 	hash_member_ranges(t, ranges, m.buckets.bytes);
-	message_batch_init(&c, s, to);
-	message_batch_append_tlv(&c, TLV_SYNC, member_Sync_fields, &m);
-	message_batch_flush(&c);
+	message_batch_init(&batch, s, to);
+	message_batch_append_tlv(&batch, TLV_SYNC, member_Sync_fields, &m);
+	message_batch_flush(&batch);
 }
 
 static void send_join_request(struct push_pull *s, ms_t now)
 {
 	const struct profile *own = members_at(s->members, MEMBER_SELF)->profile;
 	struct peer to = { .addr = s->seeds[engine_random(s->engine, s->n_seeds)] };
-	member_Join m = { .number = engine_random(s->engine, UINT32_MAX) + 1 };
-	struct message_batch c;
+	member_Join m = { .nonce = engine_random(s->engine, UINT32_MAX) + 1 };
+	struct message_batch batch;
 
 	s->join_at = now + JOIN_RETRY_MS / 2 + engine_random(s->engine, JOIN_RETRY_MS);
-	s->number = m.number;
+	s->nonce = m.nonce;
 	m.profile.size = own->len;
 	memcpy(m.profile.bytes, own->bytes, own->len);
-	message_batch_init(&c, s, &to);
-	message_batch_append_tlv(&c, TLV_JOIN, member_Join_fields, &m);
-	message_batch_flush(&c);
+	message_batch_init(&batch, s, &to);
+	message_batch_append_tlv(&batch, TLV_JOIN, member_Join_fields, &m);
+	message_batch_flush(&batch);
 }
 
 /*
@@ -227,7 +231,7 @@ static void handle_join_request(struct push_pull *s, const struct origin *o, con
 	member_Join m = member_Join_init_zero;
 	struct member_claim claim = { .id = o->from.id };
 	member_Welcome welcome;
-	struct message_batch c;
+	struct message_batch batch;
 
 	if (!tlv_decode_protobuf(part, member_Join_fields, &m)) {
 		engine_counters(s->engine)->bad_tlv++;
@@ -240,15 +244,15 @@ static void handle_join_request(struct push_pull *s, const struct origin *o, con
 	    !reply_rate_limit_allows(s, now))
 		return; /* the node will retry */
 
-	welcome = (member_Welcome){ .number = m.number };
-	message_batch_init(&c, s, &o->from);
+	welcome = (member_Welcome){ .nonce = m.nonce };
+	message_batch_init(&batch, s, &o->from);
 	if (members_count(s->members) > WHOLE_TABLE)
-		append_member_sample(&c);
+		append_member_sample(&batch);
 	else
 		for (uint32_t i = 0; i < members_slot_count(s->members); i++)
-			message_batch_append_claim(&c, i, true);
-	message_batch_append_tlv(&c, TLV_WELCOME, member_Welcome_fields, &welcome);
-	message_batch_flush(&c);
+			message_batch_append_claim(&batch, i, true);
+	message_batch_append_tlv(&batch, TLV_WELCOME, member_Welcome_fields, &welcome);
+	message_batch_flush(&batch);
 }
 
 static void handle_member_sync_request(struct push_pull *s, const struct origin *o,
@@ -258,7 +262,7 @@ static void handle_member_sync_request(struct push_pull *s, const struct origin 
 	member_SyncReply reply = member_SyncReply_init_zero;
 	const struct members *t = s->members;
 	uint8_t own[4 * MEMBER_BUCKETS];
-	struct message_batch c;
+	struct message_batch batch;
 	unsigned int ranges;
 
 	if (!tlv_decode_protobuf(part, member_Sync_fields, &m) || m.buckets.size % 4 != 0 ||
@@ -268,11 +272,11 @@ static void handle_member_sync_request(struct push_pull *s, const struct origin 
 	}
 
 	ranges = m.buckets.size / 4;
-	reply.number = m.number;
+	reply.nonce = m.nonce;
 	reply.busy = !reply_rate_limit_allows(s, now);
-	message_batch_init(&c, s, &o->from);
+	message_batch_init(&batch, s, &o->from);
 	if (reply.busy) {
-		append_member_sample(&c);
+		append_member_sample(&batch);
 	} else {
 		reply.differ.size = (pb_size_t)((ranges + 7) / 8);
 		hash_member_ranges(t, ranges, own);
@@ -283,10 +287,10 @@ static void handle_member_sync_request(struct push_pull *s, const struct origin 
 			if (t->m[i].profile &&
 			    bit_is_set(reply.differ.bytes,
 				       id_range_index(&t->m[i].profile->id, ranges)))
-				message_batch_append_claim(&c, i, m.profiles);
+				message_batch_append_claim(&batch, i, m.profiles);
 	}
-	message_batch_append_tlv(&c, TLV_SYNC_REPLY, member_SyncReply_fields, &reply);
-	message_batch_flush(&c);
+	message_batch_append_tlv(&batch, TLV_SYNC_REPLY, member_SyncReply_fields, &reply);
+	message_batch_flush(&batch);
 }
 
 /* ---- handling replies ------------------------------------------------------ */
@@ -313,11 +317,11 @@ static void handle_member_sync_claim(struct push_pull *s, const struct origin *o
 				     const struct tlv *part, ms_t now)
 {
 	struct members *t = s->members;
-	member_Claim room;
+	member_Claim buf;
 	struct member_claim c;
 	uint32_t slot;
 
-	if (!members_decode_claim(t, part, &room, &c))
+	if (!members_decode_claim(t, part, &buf, &c))
 		return;
 	/*
 	 * After a partition each half considers the other half dead.  A node that has just started
@@ -342,7 +346,7 @@ static void handle_member_sync_reply(struct push_pull *s, const struct origin *o
 		engine_counters(s->engine)->bad_tlv++;
 		return;
 	}
-	if (!is_from_sync_peer(s, o) || m.number != s->number)
+	if (!is_from_sync_peer(s, o) || m.nonce != s->nonce)
 		return;
 
 	s->in_progress = false;
@@ -351,21 +355,21 @@ static void handle_member_sync_reply(struct push_pull *s, const struct origin *o
 	if (differs && m.differ.size == (s->ranges + 7U) / 8) {
 		const struct peer *to = &o->from;
 		const struct members *t = s->members;
-		struct message_batch c;
+		struct message_batch batch;
 
 		/*
 		 * Push the claims that the reply lacked.  The peer knows the members added since
 		 * the request.
 		 */
-		message_batch_init(&c, s, to);
+		message_batch_init(&batch, s, to);
 		for (uint32_t i = 0; i < t->n_slots && i < t->scratch_cap; i++)
 			if (t->m[i].profile && t->scratch[i] != PEER_HAS &&
 			    bit_is_set(m.differ.bytes,
 				       id_range_index(&t->m[i].profile->id, s->ranges)))
-				message_batch_append_claim(&c, i,
+				message_batch_append_claim(&batch, i,
 							   t->scratch[i] == NOT_IN_REPLY ||
 								   s->profiles);
-		message_batch_flush(&c);
+		message_batch_flush(&batch);
 	}
 	/* If no claim differed, profiles may differ: request them next time. */
 	s->profiles = differs && !s->changed && !s->profiles;
@@ -476,7 +480,7 @@ const struct module_ops push_pull_ops = {
 	.deadline = push_pull_deadline,
 };
 
-struct push_pull *push_pull_new(struct engine *e, struct members *t)
+struct push_pull *push_pull_new(struct gossip_engine *e, struct members *t)
 {
 	struct push_pull *s = xcalloc(1, sizeof(*s));
 

@@ -18,7 +18,7 @@
 #define RANGE_ENTRIES	     8		 /* target number of entries per range */
 #define WANTED_MAX	     (64 * 1024) /* digests in a request; the next exchange requests the rest */
 
-void set_sync_init(struct set_sync *s, struct engine *engine, const struct set_ops *ops,
+void set_sync_init(struct set_sync *s, struct gossip_engine *engine, const struct set_ops *ops,
 		   const struct digest_set *digests, const void *self)
 {
 	*s = (struct set_sync){ .engine = engine, .ops = ops, .digests = digests, .self = self };
@@ -41,9 +41,9 @@ static void send_matching_set_entries(const struct set_sync *s, const struct pee
 	stream_batch_init(&o, s->engine, to);
 	for (uint32_t i = 0; i < s->digests->n; i++) {
 		if (s->digests->digest[i] && wanted(ctx, i)) {
-			struct tlv p = s->ops->part(s->self, i);
+			struct tlv tlv = s->ops->part(s->self, i);
 
-			stream_batch_append(&o, &p);
+			stream_batch_append(&o, &tlv);
 		}
 	}
 	stream_batch_flush(&o);
@@ -56,14 +56,14 @@ static unsigned int digest_range_index(uint64_t digest, unsigned int ranges)
 	return digest_bucket(digest) * ranges / DIGEST_BUCKETS;
 }
 
-static uint32_t hash_digest_range(const struct digest_set *m, unsigned int range,
+static uint32_t hash_digest_range(const struct digest_set *set, unsigned int range,
 				  unsigned int ranges)
 {
 	unsigned int each = DIGEST_BUCKETS / ranges;
 	uint64_t h = 0;
 
 	for (unsigned int i = 0; i < each; i++)
-		h ^= m->range[range * each + i];
+		h ^= set->range[range * each + i];
 
 	return (uint32_t)h;
 }
@@ -81,8 +81,8 @@ static void start_set_sync_exchange(struct set_sync *s, const struct peer *with,
 	if (s->in_progress || now < s->next)
 		return;
 
-	s->number = engine_random(s->engine, UINT32_MAX) + 1;
-	m.number = s->number;
+	s->nonce = engine_random(s->engine, UINT32_MAX) + 1;
+	m.nonce = s->nonce;
 	m.ranges.size = (pb_size_t)(4 * ranges);
 	for (unsigned int i = 0; i < ranges; i++)
 		put_le32(m.ranges.bytes + 4 * i, hash_digest_range(s->digests, i, ranges));
@@ -153,7 +153,7 @@ static void handle_set_sync_compare(struct set_sync *s, const struct origin *o,
 				    const set_Compare *m)
 {
 	const struct digest_set *all = s->digests;
-	struct have h = { .s = s, .to = &o->from, .m.number = m->number };
+	struct have h = { .s = s, .to = &o->from, .m.nonce = m->nonce };
 	unsigned int ranges = m->ranges.size / 4;
 
 	if (m->ranges.size % 4 != 0 || !digest_is_valid_bucket_count(ranges)) {
@@ -233,7 +233,7 @@ static void handle_set_sync_have(struct set_sync *s, const struct origin *o, con
 {
 	struct lacking lacking = { .s = s, .have = m, .ranges = s->ranges };
 
-	if (!s->in_progress || m->number != s->number || !node_id_equal(&o->from.id, &s->peer_id))
+	if (!s->in_progress || m->nonce != s->nonce || !node_id_equal(&o->from.id, &s->peer_id))
 		return;
 	if (s->n_peer_has == 0) {
 		/* The bits cover the present entries; later ones are always sent. */
@@ -304,7 +304,7 @@ static void handle_set_sync_want(struct set_sync *s, const struct origin *o, con
 	send_matching_set_entries(s, &o->from, set_entry_was_requested, &c);
 }
 
-void set_sync_receive(struct set_sync *s, const struct origin *o, const struct tlv *p, ms_t now)
+void set_sync_receive(struct set_sync *s, const struct origin *o, const struct tlv *tlv, ms_t now)
 {
 	union {
 		set_Compare compare;
@@ -312,13 +312,14 @@ void set_sync_receive(struct set_sync *s, const struct origin *o, const struct t
 		set_Want want;
 	} m;
 
-	if (p->kind == s->ops->compare && tlv_decode_protobuf(p, set_Compare_fields, &m.compare))
+	if (tlv->kind == s->ops->compare &&
+	    tlv_decode_protobuf(tlv, set_Compare_fields, &m.compare))
 		handle_set_sync_compare(s, o, &m.compare);
-	else if (p->kind == s->ops->have && o->stream &&
-		 tlv_decode_protobuf(p, set_Have_fields, &m.have))
+	else if (tlv->kind == s->ops->have && o->stream &&
+		 tlv_decode_protobuf(tlv, set_Have_fields, &m.have))
 		handle_set_sync_have(s, o, &m.have, now);
-	else if (p->kind == s->ops->want && o->stream &&
-		 tlv_decode_protobuf(p, set_Want_fields, &m.want))
+	else if (tlv->kind == s->ops->want && o->stream &&
+		 tlv_decode_protobuf(tlv, set_Want_fields, &m.want))
 		handle_set_sync_want(s, o, &m.want);
 	else
 		engine_counters(s->engine)->bad_tlv++;

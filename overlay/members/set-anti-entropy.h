@@ -27,12 +27,12 @@ struct set_ops {
 };
 
 struct set_sync {
-	struct engine *engine;
+	struct gossip_engine *engine;
 	const struct set_ops *ops;
 	const struct digest_set *digests;
 	const void *self; /* the table */
-	bool in_progress; /* an exchange with @peer_id is running, with id @number */
-	uint32_t number;
+	bool in_progress; /* an exchange with @peer_id is running, with id @nonce */
+	uint32_t nonce;
 	unsigned int ranges;
 	struct node_id peer_id;
 	ms_t requested_at;
@@ -46,7 +46,7 @@ struct set_sync {
 };
 
 /* @digests and @self must outlive @s. */
-void set_sync_init(struct set_sync *s, struct engine *engine, const struct set_ops *ops,
+void set_sync_init(struct set_sync *s, struct gossip_engine *engine, const struct set_ops *ops,
 		   const struct digest_set *digests, const void *self);
 void set_sync_clear(struct set_sync *s);
 
@@ -63,7 +63,7 @@ void set_sync_on_peer_digest(struct set_sync *s, const struct origin *o, bool eq
 bool set_sync_is_converged(const struct set_sync *s);
 
 /* Handle a TLV of one of the three kinds. */
-void set_sync_receive(struct set_sync *s, const struct origin *o, const struct tlv *p, ms_t now);
+void set_sync_receive(struct set_sync *s, const struct origin *o, const struct tlv *tlv, ms_t now);
 
 /* Request the entries with these digests from @to. */
 void set_sync_request_entries(struct set_sync *s, const struct peer *to, const uint64_t *digests,

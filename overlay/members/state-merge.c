@@ -257,7 +257,8 @@ static uint32_t add_member_from_claim(struct members *t, const struct member_cla
 	p = verify_claim_profile(t, c);
 	if (!p)
 		return MEMBER_NONE;
-	if (t->forgotten.is && t->forgotten.is(t->forgotten.ctx, &p->id, p->generation)) {
+	if (t->forgotten.is_forgotten &&
+	    t->forgotten.is_forgotten(t->forgotten.ctx, &p->id, p->generation)) {
 		members_release_profile(t, p);
 		return MEMBER_NONE;
 	}
@@ -490,23 +491,23 @@ int members_encode_claim(const struct members *t, uint32_t index, uint8_t kind, 
 	return tlv_put_protobuf(w, kind, member_Claim_fields, &c);
 }
 
-bool members_decode_claim(struct members *t, const struct tlv *p, struct _member_Claim *room,
+bool members_decode_claim(struct members *t, const struct tlv *tlv, struct _member_Claim *buf,
 			  struct member_claim *ret)
 {
-	if (!tlv_decode_protobuf(p, member_Claim_fields, room) || room->state > member_State_LEFT ||
-	    room->incarnation == UINT32_MAX) { /* the highest incarnation is irrefutable */
+	if (!tlv_decode_protobuf(tlv, member_Claim_fields, buf) || buf->state > member_State_LEFT ||
+	    buf->incarnation == UINT32_MAX) { /* the highest incarnation is irrefutable */
 		engine_counters(t->engine)->bad_tlv++;
 		return false;
 	}
 	*ret = (struct member_claim){
-		.ver = { .generation = room->generation,
-			 .incarnation = room->incarnation,
-			 .state = (enum member_state)room->state },
-		.from = room->from,
-		.profile = room->profile.size ? room->profile.bytes : NULL,
-		.profile_len = room->profile.size,
+		.ver = { .generation = buf->generation,
+			 .incarnation = buf->incarnation,
+			 .state = (enum member_state)buf->state },
+		.from = buf->from,
+		.profile = buf->profile.size ? buf->profile.bytes : NULL,
+		.profile_len = buf->profile.size,
 	};
-	memcpy(ret->id.b, room->id, NODE_ID_LEN);
+	memcpy(ret->id.b, buf->id, NODE_ID_LEN);
 	return true;
 }
 
@@ -544,15 +545,16 @@ void members_downgrade_dead_to_suspect(const struct members *t, const struct ori
 }
 
 /* The sender does not matter for the table, because the subject can refute a false claim. */
-static void receive_member_claim(void *self, const struct origin *o, const struct tlv *p, ms_t now)
+static void receive_member_claim(void *self, const struct origin *o, const struct tlv *tlv,
+				 ms_t now)
 {
 	struct members *t = self;
-	member_Claim room;
+	member_Claim buf;
 	struct member_claim c;
 	bool partition_may_heal, had_time;
 	uint32_t slot;
 
-	if (!members_decode_claim(t, p, &room, &c))
+	if (!members_decode_claim(t, tlv, &buf, &c))
 		return;
 	/*
 	 * A partition may be healing now, and the other side may still be gossiping that the
@@ -607,12 +609,12 @@ static void restore_member_record(void *self, const struct record *r)
 {
 	const struct tlv left = { .kind = TLV_CLAIM, .len = (uint16_t)r->len, .body = r->value };
 	struct member_claim c = { .profile = r->value, .profile_len = r->len };
-	member_Claim room;
+	member_Claim buf;
 
 	if (r->key_len != NODE_ID_LEN || r->len == 0 || r->len > DATAGRAM_PAYLOAD)
 		return;
 	memcpy(c.id.b, r->key, NODE_ID_LEN);
-	if (r->kind == RECORD_MEMBER || members_decode_claim(self, &left, &room, &c))
+	if (r->kind == RECORD_MEMBER || members_decode_claim(self, &left, &buf, &c))
 		(void)members_merge_claim(self, &c, false, 0);
 }
 
@@ -636,11 +638,11 @@ static size_t pick_gossip_targets(void *self, uint16_t, size_t max, struct peer 
 
 void members_register_broadcasts(struct members *t)
 {
-	struct broadcast_queue *s = engine_broadcast_queue(t->engine);
+	struct broadcast_queue *queue = engine_broadcast_queue(t->engine);
 
-	broadcast_set_source(s, BROADCAST_MEMBER,
+	broadcast_set_source(queue, BROADCAST_MEMBER,
 			     (struct broadcast_source){ .render = write_claim_broadcast,
 							.self = t });
-	broadcast_set_targets(s, 0,
+	broadcast_set_targets(queue, 0,
 			      (struct broadcast_targets){ .pick = pick_gossip_targets, .self = t });
 }

@@ -4,19 +4,19 @@
 
 #include "overlay/members/gossip-engine.h"
 
-void stream_batch_init(struct stream_batch *o, struct engine *e, const struct peer *to)
+void stream_batch_init(struct stream_batch *o, struct gossip_engine *e, const struct peer *to)
 {
 	o->engine = e;
 	o->to = to;
 	o->w = (struct tlv_writer){ .buf = o->buf, .cap = sizeof(o->buf) };
 }
 
-void stream_batch_append(struct stream_batch *o, const struct tlv *p)
+void stream_batch_append(struct stream_batch *o, const struct tlv *tlv)
 {
-	if (tlv_put(&o->w, p->kind, p->body, p->len))
+	if (tlv_put(&o->w, tlv->kind, tlv->body, tlv->len))
 		return;
 	stream_batch_flush(o);
-	(void)tlv_put(&o->w, p->kind, p->body, p->len);
+	(void)tlv_put(&o->w, tlv->kind, tlv->body, tlv->len);
 }
 
 void stream_batch_flush(struct stream_batch *o)

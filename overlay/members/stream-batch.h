@@ -8,19 +8,19 @@
 
 #define STREAM_BATCH_BYTES (16 * 1024) /* small enough not to delay other messages for long */
 
-struct engine;
+struct gossip_engine;
 
 struct stream_batch {
-	struct engine *engine;
+	struct gossip_engine *engine;
 	const struct peer *to;
 	struct tlv_writer w;
 	uint8_t buf[STREAM_BATCH_BYTES];
 };
 
-void stream_batch_init(struct stream_batch *o, struct engine *e, const struct peer *to);
+void stream_batch_init(struct stream_batch *o, struct gossip_engine *e, const struct peer *to);
 
-/* Send @p, now or with later TLVs; it must fit into STREAM_BATCH_BYTES. */
-void stream_batch_append(struct stream_batch *o, const struct tlv *p);
+/* Send @tlv, now or with later TLVs; it must fit into STREAM_BATCH_BYTES. */
+void stream_batch_append(struct stream_batch *o, const struct tlv *tlv);
 
 /* Send the remaining TLVs. */
 void stream_batch_flush(struct stream_batch *o);

@@ -14,14 +14,15 @@ static ms_t compute_suspicion_expiry(const struct suspicion *s)
 	double share;
 
 	if (s->wanted == 0)
-		return s->start + s->least;
+		return s->start + s->min_timeout;
 	share = log1p(s->n_from - 1) / log1p(s->wanted); /* the first one is not a confirmation */
-	return s->start + s->most - (ms_t)((double)(s->most - s->least) * fmin(share, 1));
+	return s->start + s->max_timeout -
+	       (ms_t)((double)(s->max_timeout - s->min_timeout) * fmin(share, 1));
 }
 
 static void lower_suspicion_deadline(struct suspicions *t, const struct suspicion *s)
 {
-	ms_t at = s->at < s->again ? s->at : s->again;
+	ms_t at = s->at < s->resend_at ? s->at : s->resend_at;
 
 	if (at < t->next)
 		t->next = at;
@@ -49,16 +50,17 @@ int suspicion_begin(struct suspicions *t, uint32_t member, uint64_t from, bool o
 
 	s = &t->s[t->n];
 	*s = (struct suspicion){ .member = member, .n_from = 1, .start = now, .from = { from } };
-	s->least = s->most = least > set->suspicion_min_ms ? least : set->suspicion_min_ms;
+	s->min_timeout = s->max_timeout = least > set->suspicion_min_ms ? least
+									: set->suspicion_min_ms;
 	/*
 	 * The suspect and this node cannot confirm.  With too few others there is no need to
 	 * wait.
 	 */
 	if (set->dynamic_suspicion && n >= set->confirmations + 2) {
 		s->wanted = (uint8_t)set->confirmations;
-		s->most = s->least * set->suspicion_max;
+		s->max_timeout = s->min_timeout * set->suspicion_max;
 	}
-	s->again = ours && set->resend_suspicion ? now + s->least : MS_NEVER;
+	s->resend_at = ours && set->resend_suspicion ? now + s->min_timeout : MS_NEVER;
 	if (t->n++ == 0)
 		t->next = MS_NEVER;
 	s->at = compute_suspicion_expiry(s);
@@ -77,7 +79,7 @@ bool suspicion_confirm(struct suspicions *t, uint32_t slot, uint64_t from)
 			return false;
 
 	s->from[s->n_from++] = from;
-	s->again = MS_NEVER;
+	s->resend_at = MS_NEVER;
 	s->at = compute_suspicion_expiry(s);
 	recompute_suspicion_deadline(t);
 	return true;
@@ -107,8 +109,8 @@ int suspicion_next_resend(struct suspicions *t, ms_t now)
 	if (t->n == 0 || now < t->next)
 		return -1;
 	for (uint32_t i = 0; i < t->n; i++)
-		if (now >= t->s[i].again) {
-			t->s[i].again += t->s[i].least;
+		if (now >= t->s[i].resend_at) {
+			t->s[i].resend_at += t->s[i].min_timeout;
 			recompute_suspicion_deadline(t);
 			return (int)i;
 		}
@@ -120,8 +122,8 @@ void suspicion_extend_deadlines(struct suspicions *t, ms_t late)
 	for (uint32_t i = 0; i < t->n; i++) {
 		t->s[i].start += late;
 		t->s[i].at += late;
-		if (t->s[i].again != MS_NEVER)
-			t->s[i].again += late;
+		if (t->s[i].resend_at != MS_NEVER)
+			t->s[i].resend_at += late;
 	}
 	recompute_suspicion_deadline(t);
 }

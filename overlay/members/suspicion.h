@@ -31,9 +31,9 @@ struct suspicion {
 	uint8_t n_from;
 	uint8_t wanted; /* K for this one: 0 if the cluster is too small */
 	ms_t start;
-	ms_t least, most;	       /* minimum and maximum timeout */
+	ms_t min_timeout, max_timeout; /* minimum and maximum timeout */
 	ms_t at;		       /* current expiry time */
-	ms_t again;		       /* when to resend it, while it is unconfirmed */
+	ms_t resend_at;		       /* when to resend it, while it is unconfirmed */
 	uint64_t from[SUSPICION_FROM]; /* node_id_short(); the first one started it */
 };
 

@@ -49,11 +49,11 @@
 /* The member that is probed now. */
 struct round {
 	bool active;
-	bool indirect;	     /* indirect pings were requested */
-	uint8_t sends;	     /* number of times that the ping was sent */
-	uint8_t nacks_asked; /* relays that were asked for a nack */
+	bool indirect;		 /* indirect pings were requested */
+	uint8_t sends;		 /* number of times that the ping was sent */
+	uint8_t nacks_requested; /* relays that were asked for a nack */
 	uint8_t nacks;
-	uint32_t number; /* the nonce that the ack must echo */
+	uint32_t nonce; /* the nonce that the ack must echo */
 	uint32_t member;
 	ms_t start, window, end; /* direct ack until start + window, any ack until end */
 };
@@ -63,14 +63,14 @@ struct relay {
 	bool active;
 	bool nack; /* a nack is due if there is no answer */
 	uint8_t sends;
-	uint32_t number;	 /* nonce of this node's ping */
+	uint32_t nonce;		 /* nonce of this node's ping */
 	uint32_t request_number; /* nonce of the request, for the ack or nack */
 	struct peer requester, target;
 	ms_t start, window;
 };
 
 struct prober {
-	struct engine *engine;
+	struct gossip_engine *engine;
 	struct members *members;
 	struct push_pull *sync;
 	struct round round;
@@ -98,16 +98,16 @@ static ms_t scale_by_local_health(const struct prober *p, ms_t time)
 
 /* ---- messages ------------------------------------------------------------------ */
 
-/* A ping or an ack; @number is the ping's. */
+/* A ping or an ack; @nonce is the ping's. */
 static void encode_ping_or_ack(struct prober *p, struct tlv_writer *w, enum tlv_kind kind,
-			       const struct node_id *to, uint32_t number)
+			       const struct node_id *to, uint32_t nonce)
 {
-	member_Ping m = { .number = number, .root = members_root_hash(p->members) };
+	member_Ping m = { .nonce = nonce, .root = members_root_hash(p->members) };
 	uint32_t slot = members_find(p->members, to);
 
 	/* Earlier releases do not understand short digests. */
-	if (slot != MEMBER_NONE && members_at(p->members, slot)->profile->brief)
-		m.roots.size = (pb_size_t)engine_write_short_digests(p->engine, to, number,
+	if (slot != MEMBER_NONE && members_at(p->members, slot)->profile->short_digests)
+		m.roots.size = (pb_size_t)engine_write_short_digests(p->engine, to, nonce,
 								     m.roots.bytes,
 								     sizeof(m.roots.bytes));
 	else
@@ -131,12 +131,12 @@ static void append_suspect_or_dead_claim(struct prober *p, struct tlv_writer *w,
 					   members_at(p->members, slot)->state == MEMBER_DEAD, w);
 }
 
-static void send_ping(struct prober *p, const struct peer *to, uint32_t number, bool stream)
+static void send_ping(struct prober *p, const struct peer *to, uint32_t nonce, bool stream)
 {
 	uint8_t buf[DATAGRAM_PAYLOAD];
 	struct tlv_writer w = { .buf = buf, .cap = sizeof(buf) };
 
-	encode_ping_or_ack(p, &w, TLV_PING, &to->id, number);
+	encode_ping_or_ack(p, &w, TLV_PING, &to->id, nonce);
 	if (engine_settings(p->engine)->buddy)
 		append_suspect_or_dead_claim(p, &w, &to->id);
 	if (stream)
@@ -150,8 +150,8 @@ static void send_relay_ack_or_nack(struct prober *p, const struct relay *r, bool
 {
 	uint8_t buf[DATAGRAM_PAYLOAD];
 	struct tlv_writer w = { .buf = buf, .cap = sizeof(buf) };
-	member_Ping ack = { .number = r->request_number, .root = members_root_hash(p->members) };
-	member_Nack no = { .number = r->request_number };
+	member_Ping ack = { .nonce = r->request_number, .root = members_root_hash(p->members) };
+	member_Nack no = { .nonce = r->request_number };
 
 	(void)(nack ? tlv_put_protobuf(&w, TLV_NACK, member_Nack_fields, &no)
 		    : tlv_put_protobuf(&w, TLV_ACK, member_Ping_fields, &ack));
@@ -185,7 +185,7 @@ static void start_probe_round(struct prober *p, ms_t now)
 		return;
 
 	p->round.active = true;
-	p->round.number = random_ping_nonce(p);
+	p->round.nonce = random_ping_nonce(p);
 	p->round.start = now;
 	p->round.window = scale_by_local_health(p, set->probe_timeout);
 	p->round.end = p->next_round;
@@ -215,7 +215,7 @@ static void advance_probe_round(struct prober *p, ms_t now)
 		struct peer to = current_probe_target(p);
 
 		r->sends++;
-		send_ping(p, &to, r->number, false);
+		send_ping(p, &to, r->nonce, false);
 	}
 	if (!r->indirect && now >= r->start + r->window) {
 		const struct settings *set = engine_settings(p->engine);
@@ -227,7 +227,7 @@ static void advance_probe_round(struct prober *p, ms_t now)
 			const struct peer *to = &others[i];
 			uint8_t buf[DATAGRAM_PAYLOAD];
 			struct tlv_writer w = { .buf = buf, .cap = sizeof(buf) };
-			member_PingReq m = { .number = p->round.number,
+			member_PingReq m = { .nonce = p->round.nonce,
 					     .nack = engine_settings(p->engine)->local_health };
 
 			memcpy(m.target, members_at(p->members, p->round.member)->profile->id.b,
@@ -235,9 +235,9 @@ static void advance_probe_round(struct prober *p, ms_t now)
 			(void)tlv_put_protobuf(&w, TLV_PING_REQ, member_PingReq_fields, &m);
 			engine_send_gossip_datagram(p->engine, to, &w, 0);
 		}
-		p->round.nacks_asked = set->local_health ? (uint8_t)n : 0;
+		p->round.nacks_requested = set->local_health ? (uint8_t)n : 0;
 		p->round.indirect = true;
-		send_ping(p, &target, p->round.number, true);
+		send_ping(p, &target, p->round.nonce, true);
 	}
 	if (now >= r->end) {
 		/*
@@ -245,7 +245,7 @@ static void advance_probe_round(struct prober *p, ms_t now)
 		 * probe itself counts.
 		 */
 		r->active = false;
-		adjust_local_health(p, r->nacks_asked ? r->nacks_asked - r->nacks : 1);
+		adjust_local_health(p, r->nacks_requested ? r->nacks_requested - r->nacks : 1);
 		members_mark_suspect(p->members, r->member, now);
 	}
 }
@@ -272,7 +272,7 @@ static void advance_indirect_ping(struct prober *p, struct relay *r, ms_t now)
 {
 	if (now >= next_ping_resend_time(p, r->start, r->window, r->sends)) {
 		r->sends++;
-		send_ping(p, &r->target, r->number, false);
+		send_ping(p, &r->target, r->nonce, false);
 	}
 	if (r->nack && now >= r->start + r->window) {
 		r->nack = false;
@@ -304,8 +304,8 @@ static void handle_ping_req(struct prober *p, const struct origin *o, const stru
 
 	*r = (struct relay){ .active = true,
 			     .nack = m.nack,
-			     .number = random_ping_nonce(p),
-			     .request_number = m.number,
+			     .nonce = random_ping_nonce(p),
+			     .request_number = m.nonce,
 			     .requester = o->from,
 			     .target = member_peer(members_at(p->members, slot)),
 			     .start = now,
@@ -320,7 +320,7 @@ static void compare_piggybacked_digests(struct prober *p, const struct origin *o
 {
 	push_pull_on_peer_root(p->sync, o, m->root, now);
 	engine_compare_digests(p->engine, o, m->greeting.bytes, m->greeting.size, now);
-	engine_compare_short_digests(p->engine, o, m->number, m->roots.bytes, m->roots.size, now);
+	engine_compare_short_digests(p->engine, o, m->nonce, m->roots.bytes, m->roots.size, now);
 }
 
 static void handle_ping(struct prober *p, const struct origin *o, const struct tlv *part, ms_t now)
@@ -334,7 +334,7 @@ static void handle_ping(struct prober *p, const struct origin *o, const struct t
 		engine_counters(p->engine)->bad_tlv++;
 		return;
 	}
-	encode_ping_or_ack(p, &w, TLV_ACK, &o->from.id, m.number);
+	encode_ping_or_ack(p, &w, TLV_ACK, &o->from.id, m.nonce);
 	/* A ping from another address may come from a clone of the member's disk: tell it. */
 	if (slot != MEMBER_NONE &&
 	    !ip_equal(&members_at(p->members, slot)->profile->addr.ip, &o->from.addr.ip))
@@ -357,12 +357,12 @@ static void handle_ping_ack(struct prober *p, const struct origin *o, const stru
 		engine_counters(p->engine)->bad_tlv++;
 		return;
 	}
-	if (p->round.active && m.number == p->round.number) {
+	if (p->round.active && m.nonce == p->round.nonce) {
 		p->round.active = false;
 		adjust_local_health(p, -1);
 	}
 	for (struct relay *r = p->relays; r < p->relays + RELAYS; r++)
-		if (r->active && m.number == r->number) {
+		if (r->active && m.nonce == r->nonce) {
 			send_relay_ack_or_nack(p, r, false);
 			r->active = false;
 		}
@@ -375,8 +375,8 @@ static void handle_ping_nack(struct prober *p, const struct origin *, const stru
 
 	if (!tlv_decode_protobuf(part, member_Nack_fields, &m))
 		engine_counters(p->engine)->bad_tlv++;
-	else if (p->round.active && m.number == p->round.number &&
-		 p->round.nacks < p->round.nacks_asked)
+	else if (p->round.active && m.nonce == p->round.nonce &&
+		 p->round.nacks < p->round.nacks_requested)
 		p->round.nacks++;
 }
 
@@ -484,7 +484,7 @@ const struct module_ops probe_ops = {
 	.member = probe_on_member_event,
 };
 
-struct prober *probe_new_failure_detector(struct engine *e, struct members *t,
+struct prober *probe_new_failure_detector(struct gossip_engine *e, struct members *t,
 					  struct push_pull *sync)
 {
 	struct prober *p = xcalloc(1, sizeof(*p));

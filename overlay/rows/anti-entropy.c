@@ -60,11 +60,11 @@ struct message_batch {
 	uint8_t buf[BATCH_BYTES];
 };
 
-static void message_batch_init(struct message_batch *c, struct rows *r, const struct peer *to)
+static void message_batch_init(struct message_batch *batch, struct rows *r, const struct peer *to)
 {
-	c->rows = r;
-	c->to = to;
-	c->w = (struct tlv_writer){ .buf = c->buf, .cap = sizeof(c->buf) };
+	batch->rows = r;
+	batch->to = to;
+	batch->w = (struct tlv_writer){ .buf = batch->buf, .cap = sizeof(batch->buf) };
 }
 
 static void send_row_sync_message(struct rows *r, const struct peer *to, const struct tlv_writer *w)
@@ -77,20 +77,20 @@ static void send_row_sync_message(struct rows *r, const struct peer *to, const s
 		engine_send_without_gossip(r->engine, to, w);
 }
 
-static void message_batch_flush(struct message_batch *c)
+static void message_batch_flush(struct message_batch *batch)
 {
-	if (c->w.len > 0)
-		send_row_sync_message(c->rows, c->to, &c->w);
-	c->w.len = 0;
+	if (batch->w.len > 0)
+		send_row_sync_message(batch->rows, batch->to, &batch->w);
+	batch->w.len = 0;
 }
 
-static void message_batch_append(struct message_batch *c, uint8_t kind, const pb_msgdesc_t *fields,
-				 const void *m)
+static void message_batch_append(struct message_batch *batch, uint8_t kind,
+				 const pb_msgdesc_t *fields, const void *m)
 {
-	if (tlv_put_protobuf(&c->w, kind, fields, m))
+	if (tlv_put_protobuf(&batch->w, kind, fields, m))
 		return;
-	message_batch_flush(c);
-	(void)tlv_put_protobuf(&c->w, kind, fields, m);
+	message_batch_flush(batch);
+	(void)tlv_put_protobuf(&batch->w, kind, fields, m);
 }
 
 /* The network that a message names, if both nodes are in it; otherwise count it and return NULL. */
@@ -103,7 +103,7 @@ static struct row_network *find_shared_network(struct rows *r, const uint8_t *by
 
 	if (n && rows_is_network_member(r, n, peer))
 		return n;
-	r->counters.stranger++;
+	r->counters.not_in_network++;
 
 	return NULL;
 }
@@ -149,7 +149,7 @@ static bool hash_child_id_ranges(const struct row_network *n, const struct id_ra
 	return from < end;
 }
 
-static void append_id_range_hashes(struct message_batch *c, const struct row_network *n,
+static void append_id_range_hashes(struct message_batch *batch, const struct row_network *n,
 				   const struct id_range *range)
 {
 	row_Compare m = { .depth = range->depth };
@@ -161,23 +161,23 @@ static void append_id_range_hashes(struct message_batch *c, const struct row_net
 		m.hashes.size = MERKLE_FANOUT * HASH_LEN;
 	for (unsigned int i = 0; i < m.hashes.size / HASH_LEN; i++)
 		put_le32(m.hashes.bytes + HASH_LEN * i, hashes[i]);
-	message_batch_append(c, TLV_ROW_COMPARE, row_Compare_fields, &m);
+	message_batch_append(batch, TLV_ROW_COMPARE, row_Compare_fields, &m);
 }
 
 static void compare_shared_networks(struct rows *r, const struct peer *to, bool by_stream)
 {
-	struct message_batch c;
+	struct message_batch batch;
 
 	r->counters.compared++;
 	r->sync.by_stream = by_stream;
-	message_batch_init(&c, r, to);
+	message_batch_init(&batch, r, to);
 	for (unsigned int i = 0; i <= ROWS_NETWORKS; i++) {
 		const struct row_network *n = &r->networks[i];
 
 		if (n->joined && rows_is_network_member(r, n, &to->id))
-			append_id_range_hashes(&c, n, &(struct id_range){ .depth = 0 });
+			append_id_range_hashes(&batch, n, &(struct id_range){ .depth = 0 });
 	}
-	message_batch_flush(&c);
+	message_batch_flush(&batch);
 	r->sync.by_stream = false;
 }
 
@@ -190,7 +190,7 @@ static void start_row_comparison(struct rows *r, const struct peer *to, ms_t now
 	s->wait = s->wait * 2 < BACKOFF_MAX_MS ? s->wait * 2 : BACKOFF_MAX_MS;
 	s->next = now + s->wait / 2 + engine_random(r->engine, (uint32_t)s->wait);
 	if (!by_stream)
-		s->open = (struct pending_compare){ .with = *to,
+		s->open = (struct pending_compare){ .peer = *to,
 						    .root = anti_entropy_shared_root(r, &to->id),
 						    .at = now + REPLY_TIMEOUT_MS };
 	compare_shared_networks(r, to, by_stream);
@@ -216,7 +216,7 @@ static void init_table_heads_message(row_Heads *m, const struct row_network *n,
 	memcpy(m->prefix, range->prefix, sizeof(m->prefix));
 }
 
-static void append_table_heads_in_range(struct message_batch *c, const struct row_network *n,
+static void append_table_heads_in_range(struct message_batch *batch, const struct row_network *n,
 					const struct id_range *range)
 {
 	uint32_t from = row_owners_range_begin(n, range), end = row_owners_range_end(n, range);
@@ -226,7 +226,7 @@ static void append_table_heads_in_range(struct message_batch *c, const struct ro
 		for (unsigned int i = 0; i < MERKLE_FANOUT; i++) {
 			struct id_range part = id_range_child(range, i);
 
-			append_table_heads_in_range(c, n, &part);
+			append_table_heads_in_range(batch, n, &part);
 		}
 		return;
 	}
@@ -234,7 +234,7 @@ static void append_table_heads_in_range(struct message_batch *c, const struct ro
 	for (uint32_t i = from; i < end && m.entries.size < sizeof(m.entries.bytes); i++)
 		if (n->owners[i].owner->table.head)
 			append_row_table_head(&m, n->owners[i].owner);
-	message_batch_append(c, TLV_ROW_HEADS, row_Heads_fields, &m);
+	message_batch_append(batch, TLV_ROW_HEADS, row_Heads_fields, &m);
 }
 
 static bool decode_id_range(uint32_t depth, const uint8_t *prefix, struct id_range *ret)
@@ -248,27 +248,27 @@ static bool decode_id_range(uint32_t depth, const uint8_t *prefix, struct id_ran
 }
 
 /* Descend into a range that differs: send its subrange hashes, or its heads. */
-static void reply_for_differing_range(struct message_batch *c, const struct row_network *n,
+static void reply_for_differing_range(struct message_batch *batch, const struct row_network *n,
 				      const struct id_range *part, bool peer_range_is_empty)
 {
 	uint32_t own = row_owners_range_end(n, part) - row_owners_range_begin(n, part);
 
 	if (peer_range_is_empty || own <= HEADS_THRESHOLD || part->depth == ID_RANGE_DEPTH)
-		append_table_heads_in_range(c, n, part);
+		append_table_heads_in_range(batch, n, part);
 	else
-		append_id_range_hashes(c, n, part);
+		append_id_range_hashes(batch, n, part);
 }
 
-static void handle_row_compare_request(struct rows *r, const struct origin *o, const struct tlv *p,
-				       ms_t)
+static void handle_row_compare_request(struct rows *r, const struct origin *o,
+				       const struct tlv *tlv, ms_t)
 {
 	row_Compare m = row_Compare_init_zero;
 	uint32_t hashes[MERKLE_FANOUT];
 	struct id_range range;
 	struct row_network *n;
-	struct message_batch c;
+	struct message_batch batch;
 
-	if (!tlv_decode_protobuf(p, row_Compare_fields, &m) ||
+	if (!tlv_decode_protobuf(tlv, row_Compare_fields, &m) ||
 	    !decode_id_range(m.depth, m.prefix, &range) || range.depth == ID_RANGE_DEPTH ||
 	    (m.hashes.size != 0 && m.hashes.size != sizeof(m.hashes.bytes))) {
 		engine_counters(r->engine)->bad_tlv++;
@@ -278,44 +278,44 @@ static void handle_row_compare_request(struct rows *r, const struct origin *o, c
 	if (!n)
 		return;
 
-	message_batch_init(&c, r, &o->from);
+	message_batch_init(&batch, r, &o->from);
 	if (hash_child_id_ranges(n, &range, hashes) && m.hashes.size == 0) {
-		append_table_heads_in_range(&c, n, &range);
+		append_table_heads_in_range(&batch, n, &range);
 	} else {
 		for (unsigned int i = 0; i < MERKLE_FANOUT; i++) {
 			struct id_range part = id_range_child(&range, i);
 
 			if (get_le32(m.hashes.bytes + HASH_LEN * i) != hashes[i])
-				reply_for_differing_range(&c, n, &part,
+				reply_for_differing_range(&batch, n, &part,
 							  get_le32(m.hashes.bytes + HASH_LEN * i) ==
 								  0);
 		}
 	}
-	message_batch_flush(&c);
+	message_batch_flush(&batch);
 }
 
 /* ---- pulling --------------------------------------------------------------- */
 
-static void append_row_pull_request(struct message_batch *c, const struct row_network *n,
+static void append_row_pull_request(struct message_batch *batch, const struct row_network *n,
 				    const struct row_table *t, row_Reach reach)
 {
 	row_Pull m = { .version = table_version(t), .reach = reach };
 
-	c->rows->counters.pulls++;
+	batch->rows->counters.pulls++;
 	m.network.size = (pb_size_t)network_id_encode(&n->id, m.network.bytes);
 	memcpy(m.owner, t->owner.b, NODE_ID_LEN);
-	message_batch_append(c, TLV_ROW_PULL, row_Pull_fields, &m);
+	message_batch_append(batch, TLV_ROW_PULL, row_Pull_fields, &m);
 }
 
 static void send_row_pull_request(struct rows *r, const struct row_network *n, struct row_owner *o,
 				  const struct peer *from, row_Reach reach, ms_t now)
 {
-	struct message_batch c;
+	struct message_batch batch;
 
 	o->pulled_at = now;
-	message_batch_init(&c, r, from);
-	append_row_pull_request(&c, n, &o->table, reach);
-	message_batch_flush(&c);
+	message_batch_init(&batch, r, from);
+	append_row_pull_request(&batch, n, &o->table, reach);
+	message_batch_flush(&batch);
 }
 
 static bool row_pull_retry_is_due(const struct row_owner *o, ms_t now)
@@ -384,28 +384,28 @@ void anti_entropy_announce_and_pull(struct rows *r, const struct row_network *n,
 				    bool again, ms_t now)
 {
 	struct row_owner *o = row_owner_find(n, &to->id);
-	struct message_batch c;
+	struct message_batch batch;
 
 	if (!o)
 		return;
 	o->pulled_at = again ? 0 : now;
-	message_batch_init(&c, r, to);
+	message_batch_init(&batch, r, to);
 	if (presence)
-		(void)tlv_put(&c.w, TLV_ROW, presence->bytes, presence->len);
-	append_row_pull_request(&c, n, &o->table, row_Reach_DELTA);
-	message_batch_flush(&c);
+		(void)tlv_put(&batch.w, TLV_ROW, presence->bytes, presence->len);
+	append_row_pull_request(&batch, n, &o->table, row_Reach_DELTA);
+	message_batch_flush(&batch);
 }
 
 void anti_entropy_compare_network(struct rows *r, const struct row_network *n,
 				  const struct peer *to, const struct gossiped_change *presence)
 {
-	struct message_batch c;
+	struct message_batch batch;
 
-	message_batch_init(&c, r, to);
+	message_batch_init(&batch, r, to);
 	if (presence)
-		(void)tlv_put(&c.w, TLV_ROW, presence->bytes, presence->len);
-	append_id_range_hashes(&c, n, &(struct id_range){ .depth = 0 });
-	message_batch_flush(&c);
+		(void)tlv_put(&batch.w, TLV_ROW, presence->bytes, presence->len);
+	append_id_range_hashes(&batch, n, &(struct id_range){ .depth = 0 });
+	message_batch_flush(&batch);
 }
 
 static void run_scheduled_row_pull(struct rows *r, struct scheduled_pull *d, ms_t now)
@@ -415,9 +415,9 @@ static void run_scheduled_row_pull(struct rows *r, struct scheduled_pull *d, ms_
 
 	d->active = false;
 	if (!o || table_version(&o->table) >= d->version ||
-	    (!d->again && !row_pull_retry_is_due(o, now)))
+	    (!d->is_retry && !row_pull_retry_is_due(o, now)))
 		return;
-	r->sync.by_stream = d->again;
+	r->sync.by_stream = d->is_retry;
 	send_row_pull_request(r, n, o, &d->from, row_Reach_DELTA, now);
 	r->sync.by_stream = false;
 }
@@ -468,16 +468,16 @@ static bool head_is_from_own_generation(struct rows *r, const struct head_entry 
 }
 
 /* Pull an owner's table if the peer's head is newer.  Return: whether the local head is newer. */
-static bool pull_row_table_if_behind(struct message_batch *c, struct row_network *n,
+static bool pull_row_table_if_behind(struct message_batch *batch, struct row_network *n,
 				     const struct head_entry *e, ms_t now)
 {
-	struct rows *r = c->rows;
+	struct rows *r = batch->rows;
 	struct row_owner *o = row_owner_get_or_create(r, n, &e->id);
 	uint64_t version = o ? table_version(&o->table) : 0,
 		 digest = o ? table_head_digest(&o->table) : 0;
 
 	if (!o) {
-		r->counters.stranger++;
+		r->counters.not_in_network++;
 		return false;
 	}
 	if (version == e->version && digest == e->digest)
@@ -492,17 +492,18 @@ static bool pull_row_table_if_behind(struct message_batch *c, struct row_network
 	}
 	if (row_pull_retry_is_due(o, now)) {
 		o->pulled_at = now;
-		append_row_pull_request(c, n, &o->table, row_Reach_DELTA);
+		append_row_pull_request(batch, n, &o->table, row_Reach_DELTA);
 		if (!r->sync.by_stream) {
 			/* Request the table again if the pull or its answer is lost. */
-			schedule_row_table_pull(c->rows,
+			schedule_row_table_pull(batch->rows,
 						&(struct scheduled_pull){
 							.active = true,
-							.again = true,
-							.scope = network_gossip_scope(c->rows, n),
+							.is_retry = true,
+							.scope = network_gossip_scope(batch->rows,
+										      n),
 							.owner = e->id,
 							.version = e->version,
-							.from = *c->to,
+							.from = *batch->to,
 							.at = now + REPLY_TIMEOUT_MS });
 		}
 	}
@@ -510,28 +511,28 @@ static bool pull_row_table_if_behind(struct message_batch *c, struct row_network
 	return false;
 }
 
-static void append_newer_table_head(struct message_batch *c, row_Heads *m,
+static void append_newer_table_head(struct message_batch *batch, row_Heads *m,
 				    const struct row_owner *o)
 {
 	if (!o->table.head)
 		return;
 	if (m->entries.size == sizeof(m->entries.bytes)) {
-		message_batch_append(c, TLV_ROW_HEADS, row_Heads_fields, m);
+		message_batch_append(batch, TLV_ROW_HEADS, row_Heads_fields, m);
 		m->entries.size = 0;
 	}
 	append_row_table_head(m, o);
 }
 
-static void handle_row_table_heads(struct rows *r, const struct origin *o, const struct tlv *p,
+static void handle_row_table_heads(struct rows *r, const struct origin *o, const struct tlv *tlv,
 				   ms_t now)
 {
 	row_Heads m = row_Heads_init_zero, newer;
 	struct id_range range;
 	struct row_network *n;
-	struct message_batch c;
+	struct message_batch batch;
 	uint32_t own;
 
-	if (!tlv_decode_protobuf(p, row_Heads_fields, &m) ||
+	if (!tlv_decode_protobuf(tlv, row_Heads_fields, &m) ||
 	    !decode_id_range(m.depth, m.prefix, &range) || !table_heads_are_valid(&m, &range)) {
 		engine_counters(r->engine)->bad_tlv++;
 		return;
@@ -540,7 +541,7 @@ static void handle_row_table_heads(struct rows *r, const struct origin *o, const
 	if (!n)
 		return;
 
-	message_batch_init(&c, r, &o->from);
+	message_batch_init(&batch, r, &o->from);
 	init_table_heads_message(&newer, n, &range);
 	newer.some = true;
 	own = row_owners_range_begin(n, &range);
@@ -549,16 +550,16 @@ static void handle_row_table_heads(struct rows *r, const struct origin *o, const
 
 		for (; own < n->n && node_id_cmp(&n->owners[own].id, &e.id) < 0; own++)
 			if (!m.some)
-				append_newer_table_head(&c, &newer, n->owners[own].owner);
-		if (pull_row_table_if_behind(&c, n, &e, now))
-			append_newer_table_head(&c, &newer, row_owner_find(n, &e.id));
+				append_newer_table_head(&batch, &newer, n->owners[own].owner);
+		if (pull_row_table_if_behind(&batch, n, &e, now))
+			append_newer_table_head(&batch, &newer, row_owner_find(n, &e.id));
 		own += own < n->n && node_id_equal(&n->owners[own].id, &e.id);
 	}
 	for (uint32_t end = row_owners_range_end(n, &range); own < end && !m.some; own++)
-		append_newer_table_head(&c, &newer, n->owners[own].owner);
+		append_newer_table_head(&batch, &newer, n->owners[own].owner);
 	if (newer.entries.size > 0)
-		message_batch_append(&c, TLV_ROW_HEADS, row_Heads_fields, &newer);
-	message_batch_flush(&c);
+		message_batch_append(&batch, TLV_ROW_HEADS, row_Heads_fields, &newer);
+	message_batch_flush(&batch);
 }
 
 /* A difference was found and there may be more, so compare again soon. */
@@ -622,15 +623,15 @@ static void send_up_to_date_reply(struct rows *r, const struct row_network *n,
 				  const struct peer *to)
 {
 	row_Table m = row_Table_init_zero;
-	struct message_batch c;
+	struct message_batch batch;
 
 	m.network.size = (pb_size_t)network_id_encode(&n->id, m.network.bytes);
-	message_batch_init(&c, r, to);
-	message_batch_append(&c, TLV_ROW_TABLE, row_Table_fields, &m);
-	message_batch_flush(&c);
+	message_batch_init(&batch, r, to);
+	message_batch_append(&batch, TLV_ROW_TABLE, row_Table_fields, &m);
+	message_batch_flush(&batch);
 }
 
-static void handle_row_pull_request(struct rows *r, const struct origin *o, const struct tlv *p,
+static void handle_row_pull_request(struct rows *r, const struct origin *o, const struct tlv *tlv,
 				    ms_t now)
 {
 	row_Pull m = row_Pull_init_zero;
@@ -638,7 +639,7 @@ static void handle_row_pull_request(struct rows *r, const struct origin *o, cons
 	struct row_network *n;
 	const struct row_owner *owner;
 
-	if (!tlv_decode_protobuf(p, row_Pull_fields, &m) || m.reach > row_Reach_WHOLE) {
+	if (!tlv_decode_protobuf(tlv, row_Pull_fields, &m) || m.reach > row_Reach_WHOLE) {
 		engine_counters(r->engine)->bad_tlv++;
 		return;
 	}
@@ -691,14 +692,14 @@ static void finish_row_table_transfer(struct rows *r, const struct origin *origi
 {
 	struct row_transfer *t = &r->sync.incoming.table;
 	struct row_network *n = &r->networks[r->sync.incoming.scope];
-	const struct head *head = &t->head->of;
+	const struct head *head = &t->head->head;
 	struct row_owner *o = row_owner_get_or_create(r, n, &head->owner);
 	const uint8_t *key = rows_member_public_key(r, &head->owner);
 	bool own = node_id_equal(&head->owner, engine_id(r->engine));
 
 	/* This node may have left the network since the table's first TLV arrived. */
 	if (!o || !key || !network_id_equal(&head->network, &n->id))
-		r->counters.stranger++;
+		r->counters.not_in_network++;
 	else if (!head_is_newer(head->version, t->head->digest, table_version(&o->table),
 				table_head_digest(&o->table)))
 		r->counters.old++;
@@ -724,7 +725,7 @@ static void finish_row_table_transfer(struct rows *r, const struct origin *origi
 		rows_on_recovery_reply(r, n, &origin->from.id);
 }
 
-static void handle_row_table_header(struct rows *r, const struct origin *o, const struct tlv *p,
+static void handle_row_table_header(struct rows *r, const struct origin *o, const struct tlv *tlv,
 				    ms_t now)
 {
 	struct row_incoming *in = &r->sync.incoming;
@@ -732,7 +733,7 @@ static void handle_row_table_header(struct rows *r, const struct origin *o, cons
 	struct row_network *n;
 
 	discard_incoming_row_table(r);
-	if (!tlv_decode_protobuf(p, row_Table_fields, &m)) {
+	if (!tlv_decode_protobuf(tlv, row_Table_fields, &m)) {
 		engine_counters(r->engine)->bad_tlv++;
 		return;
 	}
@@ -742,7 +743,7 @@ static void handle_row_table_header(struct rows *r, const struct origin *o, cons
 	if (!n || !m.has_head)
 		return;
 	if (!transfer_begin_row_table(&in->table, &m) ||
-	    !network_id_equal(&in->table.head->of.network, &n->id)) {
+	    !network_id_equal(&in->table.head->head.network, &n->id)) {
 		engine_counters(r->engine)->bad_tlv++;
 		discard_incoming_row_table(r);
 		return;
@@ -754,14 +755,14 @@ static void handle_row_table_header(struct rows *r, const struct origin *o, cons
 		finish_row_table_transfer(r, o, now);
 }
 
-static void handle_transferred_row(struct rows *r, const struct origin *o, const struct tlv *p,
+static void handle_transferred_row(struct rows *r, const struct origin *o, const struct tlv *tlv,
 				   ms_t now)
 {
 	struct row_incoming *in = &r->sync.incoming;
 
 	if (!in->active || !node_id_equal(&in->from, &o->from.id))
 		return; /* its table was rejected */
-	if (!transfer_add_row(&in->table, p)) {
+	if (!transfer_add_row(&in->table, tlv)) {
 		engine_counters(r->engine)->bad_tlv++;
 		discard_incoming_row_table(r);
 		return;
@@ -770,7 +771,7 @@ static void handle_transferred_row(struct rows *r, const struct origin *o, const
 		finish_row_table_transfer(r, o, now);
 }
 
-void anti_entropy_receive(struct rows *r, const struct origin *o, const struct tlv *p, ms_t now)
+void anti_entropy_receive(struct rows *r, const struct origin *o, const struct tlv *tlv, ms_t now)
 {
 	static void (*const handlers[])(struct rows *, const struct origin *, const struct tlv *,
 					ms_t) = {
@@ -782,7 +783,7 @@ void anti_entropy_receive(struct rows *r, const struct origin *o, const struct t
 	};
 
 	r->sync.by_stream = o->stream;
-	handlers[p->kind](r, o, p, now);
+	handlers[tlv->kind](r, o, tlv, now);
 	r->sync.by_stream = false;
 }
 
@@ -901,8 +902,8 @@ void anti_entropy_tick(struct rows *r, ms_t now)
 		 */
 		open->at = 0;
 		if (r->sync.differs_since != 0 &&
-		    anti_entropy_shared_root(r, &open->with.id) == open->root)
-			compare_shared_networks(r, &open->with, true);
+		    anti_entropy_shared_root(r, &open->peer.id) == open->root)
+			compare_shared_networks(r, &open->peer, true);
 	}
 	for (unsigned int i = 0; i < SCHEDULED_PULLS; i++)
 		if (r->sync.due[i].active && r->sync.due[i].at <= now)

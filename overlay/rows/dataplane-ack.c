@@ -25,7 +25,7 @@ struct ack {
 };
 
 struct dataplane_acks {
-	struct engine *engine;
+	struct gossip_engine *engine;
 	struct rows *rows;
 	struct ack received[RECEIVED_ACKS], pending[PENDING_ACKS];
 	unsigned int n_received, n_pending;
@@ -44,21 +44,21 @@ static struct ack *find_dataplane_ack(const struct ack *acks, unsigned int n,
 }
 
 /* Return: number of live peers; 0 also if the network is too large. */
-static size_t list_small_network_peers(const struct dataplane_acks *p,
+static size_t list_small_network_peers(const struct dataplane_acks *acks,
 				       const struct network_id *network,
 				       struct peer ret[DATAPLANE_ACK_MEMBERS])
 {
-	if (rows_member_count(p->rows, network) > DATAPLANE_ACK_MEMBERS)
+	if (rows_member_count(acks->rows, network) > DATAPLANE_ACK_MEMBERS)
 		return 0;
 
-	return rows_list_live_peers(p->rows, network, DATAPLANE_ACK_MEMBERS, ret);
+	return rows_list_live_peers(acks->rows, network, DATAPLANE_ACK_MEMBERS, ret);
 }
 
-static bool is_small_network_peer(const struct dataplane_acks *p, const struct network_id *network,
-				  const struct node_id *node)
+static bool is_small_network_peer(const struct dataplane_acks *acks,
+				  const struct network_id *network, const struct node_id *node)
 {
 	struct peer peers[DATAPLANE_ACK_MEMBERS];
-	size_t n = list_small_network_peers(p, network, peers);
+	size_t n = list_small_network_peers(acks, network, peers);
 
 	for (size_t i = 0; i < n; i++)
 		if (node_id_equal(&peers[i].id, node))
@@ -69,35 +69,36 @@ static bool is_small_network_peer(const struct dataplane_acks *p, const struct n
 
 /* ---- sending --------------------------------------------------------------- */
 
-void dataplane_ack_send(struct dataplane_acks *p, const struct network_id *network,
+void dataplane_ack_send(struct dataplane_acks *acks, const struct network_id *network,
 			const struct node_id *owner, uint64_t version, ms_t now)
 {
-	struct ack *w = find_dataplane_ack(p->pending, p->n_pending, network, owner);
+	struct ack *ack = find_dataplane_ack(acks->pending, acks->n_pending, network, owner);
 
-	if (!w && (p->n_pending == PENDING_ACKS || !is_small_network_peer(p, network, owner)))
+	if (!ack &&
+	    (acks->n_pending == PENDING_ACKS || !is_small_network_peer(acks, network, owner)))
 		return;
-	if (!w) {
-		w = &p->pending[p->n_pending++];
-		*w = (struct ack){ .network = *network, .node = *owner };
+	if (!ack) {
+		ack = &acks->pending[acks->n_pending++];
+		*ack = (struct ack){ .network = *network, .node = *owner };
 	}
-	if (p->next < now)
-		p->next = now;
-	if (w->version < version)
-		w->version = version;
+	if (acks->next < now)
+		acks->next = now;
+	if (ack->version < version)
+		ack->version = version;
 }
 
 /* Send as many of the acknowledgements pending for one owner as fit into a datagram. */
-static void send_pending_dataplane_acks(struct dataplane_acks *p, const struct node_id *to)
+static void send_pending_dataplane_acks(struct dataplane_acks *acks, const struct node_id *to)
 {
-	const struct members *t = engine_members(p->engine);
+	const struct members *t = engine_members(acks->engine);
 	uint32_t slot = members_find(t, to);
 	row_Programmed m = row_Programmed_init_zero;
 	uint8_t buf[DATAGRAM_PAYLOAD];
 	struct tlv_writer w = { .buf = buf, .cap = sizeof(buf) };
 	struct peer peer;
 
-	for (unsigned int i = p->n_pending; i-- > 0;) {
-		const struct ack *ack = &p->pending[i];
+	for (unsigned int i = acks->n_pending; i-- > 0;) {
+		const struct ack *ack = &acks->pending[i];
 
 		if (!node_id_equal(&ack->node, to) ||
 		    m.entries.size + (size_t)ENTRY_LEN > sizeof(m.entries.bytes))
@@ -105,92 +106,93 @@ static void send_pending_dataplane_acks(struct dataplane_acks *p, const struct n
 		memcpy(m.entries.bytes + m.entries.size, ack->network.b, NETWORK_ID_LEN);
 		put_le64(m.entries.bytes + m.entries.size + NETWORK_ID_LEN, ack->version);
 		m.entries.size += ENTRY_LEN;
-		p->pending[i] = p->pending[--p->n_pending];
+		acks->pending[i] = acks->pending[--acks->n_pending];
 	}
 	if (slot == MEMBER_NONE ||
 	    !tlv_put_protobuf(&w, TLV_DATAPLANE_ACK, row_Programmed_fields, &m))
 		return;
 	peer = member_peer(members_at(t, slot));
-	engine_send_without_gossip(p->engine, &peer, &w);
+	engine_send_without_gossip(acks->engine, &peer, &w);
 }
 
 static void flush_pending_dataplane_acks(void *self, ms_t now)
 {
-	struct dataplane_acks *p = self;
+	struct dataplane_acks *acks = self;
 
-	if (p->n_pending == 0 || now < p->next)
+	if (acks->n_pending == 0 || now < acks->next)
 		return;
-	while (p->n_pending > 0) {
-		const struct node_id to = p->pending[0].node;
+	while (acks->n_pending > 0) {
+		const struct node_id to = acks->pending[0].node;
 
-		send_pending_dataplane_acks(p, &to);
+		send_pending_dataplane_acks(acks, &to);
 	}
-	p->next = now + DATAPLANE_ACK_INTERVAL_MS;
+	acks->next = now + DATAPLANE_ACK_INTERVAL_MS;
 }
 
 static ms_t next_dataplane_ack_flush(const void *self)
 {
-	const struct dataplane_acks *p = self;
+	const struct dataplane_acks *acks = self;
 
-	return p->n_pending > 0 ? p->next : MS_NEVER;
+	return acks->n_pending > 0 ? acks->next : MS_NEVER;
 }
 
 /* ---- receiving ------------------------------------------------------------- */
 
-static void remove_matching_dataplane_acks(struct dataplane_acks *p,
-					   bool (*matches)(struct dataplane_acks *p,
-							   const struct ack *w, const void *ctx),
+static void remove_matching_dataplane_acks(struct dataplane_acks *acks,
+					   bool (*matches)(struct dataplane_acks *acks,
+							   const struct ack *ack, const void *ctx),
 					   const void *ctx)
 {
-	for (unsigned int i = p->n_received; i-- > 0;)
-		if (matches(p, &p->received[i], ctx))
-			p->received[i] = p->received[--p->n_received];
+	for (unsigned int i = acks->n_received; i-- > 0;)
+		if (matches(acks, &acks->received[i], ctx))
+			acks->received[i] = acks->received[--acks->n_received];
 }
 
-static bool ack_is_from_former_peer(struct dataplane_acks *p, const struct ack *w, const void *)
+static bool ack_is_from_former_peer(struct dataplane_acks *acks, const struct ack *ack,
+				    const void *)
 {
-	return !is_small_network_peer(p, &w->network, &w->node);
+	return !is_small_network_peer(acks, &ack->network, &ack->node);
 }
 
-static bool ack_is_from_node(struct dataplane_acks *, const struct ack *w, const void *node)
+static bool ack_is_from_node(struct dataplane_acks *, const struct ack *ack, const void *node)
 {
-	return node_id_equal(&w->node, node);
+	return node_id_equal(&ack->node, node);
 }
 
 /* The array holds the peers of all joined networks; if it is full, former peers are evicted. */
-static struct ack *add_received_dataplane_ack(struct dataplane_acks *p,
+static struct ack *add_received_dataplane_ack(struct dataplane_acks *acks,
 					      const struct network_id *network,
 					      const struct node_id *node)
 {
-	struct ack *w;
+	struct ack *ack;
 
-	if (p->n_received == RECEIVED_ACKS)
-		remove_matching_dataplane_acks(p, ack_is_from_former_peer, NULL);
-	if (p->n_received == RECEIVED_ACKS)
+	if (acks->n_received == RECEIVED_ACKS)
+		remove_matching_dataplane_acks(acks, ack_is_from_former_peer, NULL);
+	if (acks->n_received == RECEIVED_ACKS)
 		return NULL;
-	w = &p->received[p->n_received++];
-	*w = (struct ack){ .network = *network, .node = *node };
+	ack = &acks->received[acks->n_received++];
+	*ack = (struct ack){ .network = *network, .node = *node };
 
-	return w;
+	return ack;
 }
 
-static void handle_dataplane_ack(struct dataplane_acks *p, const struct node_id *from,
+static void handle_dataplane_ack(struct dataplane_acks *acks, const struct node_id *from,
 				 const struct network_id *network, uint64_t version, ms_t now)
 {
 	const struct dataplane_ack_event more = { .network = *network, .version = version };
-	struct ack *w;
+	struct ack *ack;
 
 	/* A version that was not sent yet cannot be acknowledged. */
-	if (version > rows_own_latest_version(p->rows, network) ||
-	    !is_small_network_peer(p, network, from))
+	if (version > rows_own_latest_version(acks->rows, network) ||
+	    !is_small_network_peer(acks, network, from))
 		return;
-	w = find_dataplane_ack(p->received, p->n_received, network, from);
-	if (!w)
-		w = add_received_dataplane_ack(p, network, from);
-	if (!w || w->version >= version)
+	ack = find_dataplane_ack(acks->received, acks->n_received, network, from);
+	if (!ack)
+		ack = add_received_dataplane_ack(acks, network, from);
+	if (!ack || ack->version >= version)
 		return;
-	w->version = version;
-	engine_emit_event(p->engine,
+	ack->version = version;
+	engine_emit_event(acks->engine,
 			  &(struct event){
 				  .kind = EVENT_DATAPLANE_ACK, .node = *from, .more = &more },
 			  now);
@@ -200,36 +202,36 @@ static void receive_dataplane_acks(void *self, const struct origin *o, const str
 				   ms_t now)
 {
 	row_Programmed m = row_Programmed_init_zero;
-	struct dataplane_acks *p = self;
+	struct dataplane_acks *acks = self;
 
 	if (!tlv_decode_protobuf(part, row_Programmed_fields, &m) ||
 	    m.entries.size % ENTRY_LEN != 0) {
-		engine_counters(p->engine)->bad_tlv++;
+		engine_counters(acks->engine)->bad_tlv++;
 		return;
 	}
 	for (pb_size_t i = 0; i < m.entries.size; i += ENTRY_LEN) {
 		struct network_id network;
 
 		memcpy(network.b, m.entries.bytes + i, NETWORK_ID_LEN);
-		handle_dataplane_ack(p, &o->from.id, &network,
+		handle_dataplane_ack(acks, &o->from.id, &network,
 				     get_le64(m.entries.bytes + i + NETWORK_ID_LEN), now);
 	}
 }
 
-bool dataplane_ack_received_from_all(const struct dataplane_acks *p,
+bool dataplane_ack_received_from_all(const struct dataplane_acks *acks,
 				     const struct network_id *network, uint64_t version)
 {
 	struct peer peers[DATAPLANE_ACK_MEMBERS];
-	uint32_t members = rows_member_count(p->rows, network);
-	size_t n = list_small_network_peers(p, network, peers);
+	uint32_t members = rows_member_count(acks->rows, network);
+	size_t n = list_small_network_peers(acks, network, peers);
 
 	if (members == 0 || members > DATAPLANE_ACK_MEMBERS)
 		return false;
 	for (size_t i = 0; i < n; i++) {
-		const struct ack *w =
-			find_dataplane_ack(p->received, p->n_received, network, &peers[i].id);
+		const struct ack *ack =
+			find_dataplane_ack(acks->received, acks->n_received, network, &peers[i].id);
 
-		if (!w || w->version < version)
+		if (!ack || ack->version < version)
 			return false;
 	}
 
@@ -254,17 +256,17 @@ const struct module_ops dataplane_ack_ops = {
 	.member = drop_departed_member_acks,
 };
 
-struct dataplane_acks *dataplane_ack_new(struct engine *e, struct rows *rows)
+struct dataplane_acks *dataplane_ack_new(struct gossip_engine *e, struct rows *rows)
 {
-	struct dataplane_acks *p = xcalloc(1, sizeof(*p));
+	struct dataplane_acks *acks = xcalloc(1, sizeof(*acks));
 
-	p->engine = e;
-	p->rows = rows;
+	acks->engine = e;
+	acks->rows = rows;
 
-	return p;
+	return acks;
 }
 
-void dataplane_ack_free(struct dataplane_acks *p)
+void dataplane_ack_free(struct dataplane_acks *acks)
 {
-	free(p);
+	free(acks);
 }

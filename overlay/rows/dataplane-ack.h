@@ -34,15 +34,15 @@ extern const struct module_ops dataplane_ack_ops;
  * dataplane_ack_new() - for engine_attach_module(e, &dataplane_ack_ops, p)
  * @rows:	must outlive it
  */
-struct dataplane_acks *dataplane_ack_new(struct engine *e, struct rows *rows);
-void dataplane_ack_free(struct dataplane_acks *p);
+struct dataplane_acks *dataplane_ack_new(struct gossip_engine *e, struct rows *rows);
+void dataplane_ack_free(struct dataplane_acks *acks);
 
 /*
  * Acknowledge that this node's kernel has @owner's rows of the network up to @version.  The next
  * engine_run_gossip_timers() sends it, at once or within DATAPLANE_ACK_INTERVAL_MS.  Pending acknowledgements to
  * one owner share a datagram.
  */
-void dataplane_ack_send(struct dataplane_acks *p, const struct network_id *network,
+void dataplane_ack_send(struct dataplane_acks *acks, const struct network_id *network,
 			const struct node_id *owner, uint64_t version, ms_t now);
 
 /**
@@ -54,7 +54,7 @@ void dataplane_ack_send(struct dataplane_acks *p, const struct network_id *netwo
  * Return: also true if there is no other member; false if the network has more than
  * DATAPLANE_ACK_MEMBERS, or if this node is not in it.
  */
-bool dataplane_ack_received_from_all(const struct dataplane_acks *p,
+bool dataplane_ack_received_from_all(const struct dataplane_acks *acks,
 				     const struct network_id *network, uint64_t version);
 
 #endif

@@ -66,14 +66,14 @@ struct desired_fdb {
 
 /* ---- nodes ----------------------------------------------------------------- */
 
-static uint32_t vtep_node_lower_bound(const struct desired_fdb *w, const struct node_id *id)
+static uint32_t vtep_node_lower_bound(const struct desired_fdb *fdb, const struct node_id *id)
 {
-	uint32_t low = 0, high = w->n_nodes;
+	uint32_t low = 0, high = fdb->n_nodes;
 
 	while (low < high) {
 		uint32_t mid = low + (high - low) / 2;
 
-		if (node_id_cmp(&w->nodes[mid]->id, id) < 0)
+		if (node_id_cmp(&fdb->nodes[mid]->id, id) < 0)
 			low = mid + 1;
 		else
 			high = mid;
@@ -82,30 +82,31 @@ static uint32_t vtep_node_lower_bound(const struct desired_fdb *w, const struct 
 	return low;
 }
 
-static struct vtep_node *find_vtep_node(const struct desired_fdb *w, const struct node_id *id)
+static struct vtep_node *find_vtep_node(const struct desired_fdb *fdb, const struct node_id *id)
 {
-	uint32_t i = vtep_node_lower_bound(w, id);
+	uint32_t i = vtep_node_lower_bound(fdb, id);
 
-	return i < w->n_nodes && node_id_equal(&w->nodes[i]->id, id) ? w->nodes[i] : NULL;
+	return i < fdb->n_nodes && node_id_equal(&fdb->nodes[i]->id, id) ? fdb->nodes[i] : NULL;
 }
 
-static struct vtep_node *get_or_create_vtep_node(struct desired_fdb *w, const struct node_id *id)
+static struct vtep_node *get_or_create_vtep_node(struct desired_fdb *fdb, const struct node_id *id)
 {
-	uint32_t at = vtep_node_lower_bound(w, id);
-	struct vtep_node *h = find_vtep_node(w, id);
+	uint32_t at = vtep_node_lower_bound(fdb, id);
+	struct vtep_node *vtep = find_vtep_node(fdb, id);
 
-	if (h)
-		return h;
-	if (w->n_nodes == w->cap_nodes) {
-		w->cap_nodes += w->cap_nodes / 2 + 8;
-		w->nodes = xreallocarray(w->nodes, w->cap_nodes, sizeof(struct vtep_node *));
+	if (vtep)
+		return vtep;
+	if (fdb->n_nodes == fdb->cap_nodes) {
+		fdb->cap_nodes += fdb->cap_nodes / 2 + 8;
+		fdb->nodes = xreallocarray(fdb->nodes, fdb->cap_nodes, sizeof(struct vtep_node *));
 	}
-	h = xcalloc(1, sizeof(*h));
-	h->id = *id;
-	memmove(w->nodes + at + 1, w->nodes + at, (w->n_nodes++ - at) * sizeof(struct vtep_node *));
-	w->nodes[at] = h;
+	vtep = xcalloc(1, sizeof(*vtep));
+	vtep->id = *id;
+	memmove(fdb->nodes + at + 1, fdb->nodes + at,
+		(fdb->n_nodes++ - at) * sizeof(struct vtep_node *));
+	fdb->nodes[at] = vtep;
 
-	return h;
+	return vtep;
 }
 
 /* ---- hash table of entries ------------------------------------------------- */
@@ -121,22 +122,22 @@ static uint64_t hash_fdb_key(const struct key *k)
 	return hash_mix64(h);
 }
 
-static struct fdb_slot **find_fdb_bucket(const struct desired_fdb *w, const struct key *k)
+static struct fdb_slot **find_fdb_bucket(const struct desired_fdb *fdb, const struct key *k)
 {
-	return &w->buckets[hash_fdb_key(k) & (w->n_buckets - 1)];
+	return &fdb->buckets[hash_fdb_key(k) & (fdb->n_buckets - 1)];
 }
 
-static void grow_fdb_hash_table(struct desired_fdb *w)
+static void grow_fdb_hash_table(struct desired_fdb *fdb)
 {
-	uint32_t n = 2 * w->n_buckets;
-	struct fdb_slot **old = w->buckets;
-	uint32_t n_old = w->n_buckets;
+	uint32_t n = 2 * fdb->n_buckets;
+	struct fdb_slot **old = fdb->buckets;
+	uint32_t n_old = fdb->n_buckets;
 
-	w->buckets = xcalloc(n, sizeof(struct fdb_slot *));
-	w->n_buckets = n;
+	fdb->buckets = xcalloc(n, sizeof(struct fdb_slot *));
+	fdb->n_buckets = n;
 	for (uint32_t i = 0; i < n_old; i++) {
 		while (old[i]) {
-			struct fdb_slot *s = old[i], **to = find_fdb_bucket(w, &s->key);
+			struct fdb_slot *s = old[i], **to = find_fdb_bucket(fdb, &s->key);
 
 			old[i] = s->next;
 			s->next = *to;
@@ -146,13 +147,13 @@ static void grow_fdb_hash_table(struct desired_fdb *w)
 	free(old);
 }
 
-static struct fdb_slot *get_or_create_fdb_slot(struct desired_fdb *w, const struct key *k)
+static struct fdb_slot *get_or_create_fdb_slot(struct desired_fdb *fdb, const struct key *k)
 {
 	struct fdb_slot **at, *s;
 
-	if (w->n_slots >= w->n_buckets)
-		grow_fdb_hash_table(w);
-	at = find_fdb_bucket(w, k);
+	if (fdb->n_slots >= fdb->n_buckets)
+		grow_fdb_hash_table(fdb);
+	at = find_fdb_bucket(fdb, k);
 	for (s = *at; s; s = s->next)
 		if (memcmp(&s->key, k, sizeof(*k)) == 0)
 			return s;
@@ -160,35 +161,35 @@ static struct fdb_slot *get_or_create_fdb_slot(struct desired_fdb *w, const stru
 	s->key = *k;
 	s->next = *at;
 	*at = s;
-	w->n_slots++;
+	fdb->n_slots++;
 
 	return s;
 }
 
-static void mark_fdb_slot_dirty(struct desired_fdb *w, struct fdb_slot *s)
+static void mark_fdb_slot_dirty(struct desired_fdb *fdb, struct fdb_slot *s)
 {
 	if (s->dirty)
 		return;
 	s->dirty = true;
-	s->next_dirty = w->dirty;
-	w->dirty = s;
+	s->next_dirty = fdb->dirty;
+	fdb->dirty = s;
 }
 
 /* ---- candidates ------------------------------------------------------------ */
 
-static struct candidate **fdb_candidate_list_of_row(struct vtep_node *h, uint64_t key_hash)
+static struct candidate **fdb_candidate_list_of_row(struct vtep_node *vtep, uint64_t key_hash)
 {
-	return &h->claims[key_hash % CANDIDATE_LISTS];
+	return &vtep->claims[key_hash % CANDIDATE_LISTS];
 }
 
-static void add_fdb_candidate(struct desired_fdb *w, struct vtep_node *by, const struct row *row,
+static void add_fdb_candidate(struct desired_fdb *fdb, struct vtep_node *by, const struct row *row,
 			      const struct key *k, const uint8_t mac[6])
 {
-	struct fdb_slot *s = get_or_create_fdb_slot(w, k);
+	struct fdb_slot *s = get_or_create_fdb_slot(fdb, k);
 	struct candidate *c = xcalloc(1, sizeof(*c));
 	struct candidate **of_row = fdb_candidate_list_of_row(by, row->leaf.key_hash);
 
-	mark_fdb_slot_dirty(w, s);
+	mark_fdb_slot_dirty(fdb, s);
 	*c = (struct candidate){ .next_in_slot = s->claims,
 				 .next_of_row = *of_row,
 				 .slot = s,
@@ -197,19 +198,19 @@ static void add_fdb_candidate(struct desired_fdb *w, struct vtep_node *by, const
 				 .row_kind = row->kind };
 	memcpy(c->mac, mac, sizeof(c->mac));
 	s->claims = *of_row = c;
-	w->counters.claims++;
+	fdb->counters.claims++;
 }
 
 /* Free a candidate that the caller has unlinked from its node's list. */
-static void free_fdb_candidate(struct desired_fdb *w, struct candidate *c)
+static void free_fdb_candidate(struct desired_fdb *fdb, struct candidate *c)
 {
 	struct candidate **at = &c->slot->claims;
 
 	while (*at != c)
 		at = &(*at)->next_in_slot;
 	*at = c->next_in_slot;
-	mark_fdb_slot_dirty(w, c->slot);
-	w->counters.claims--;
+	mark_fdb_slot_dirty(fdb, c->slot);
+	fdb->counters.claims--;
 	free(c);
 }
 
@@ -231,7 +232,7 @@ static bool fdb_candidate_matches_filter(const struct candidate *c,
 	return !filter->network || network_id_equal(&c->slot->key.network, filter->network);
 }
 
-static void remove_fdb_candidates_from_list(struct desired_fdb *w, struct candidate **at,
+static void remove_fdb_candidates_from_list(struct desired_fdb *fdb, struct candidate **at,
 					    const struct candidate_filter *filter)
 {
 	while (*at) {
@@ -242,20 +243,20 @@ static void remove_fdb_candidates_from_list(struct desired_fdb *w, struct candid
 			continue;
 		}
 		*at = c->next_of_row;
-		free_fdb_candidate(w, c);
+		free_fdb_candidate(fdb, c);
 	}
 }
 
-static void remove_node_fdb_candidates(struct desired_fdb *w, struct vtep_node *h,
+static void remove_node_fdb_candidates(struct desired_fdb *fdb, struct vtep_node *vtep,
 				       const struct candidate_filter *filter)
 {
 	if (filter->row) {
 		remove_fdb_candidates_from_list(
-			w, fdb_candidate_list_of_row(h, filter->row->leaf.key_hash), filter);
+			fdb, fdb_candidate_list_of_row(vtep, filter->row->leaf.key_hash), filter);
 		return;
 	}
 	for (size_t i = 0; i < CANDIDATE_LISTS; i++)
-		remove_fdb_candidates_from_list(w, &h->claims[i], filter);
+		remove_fdb_candidates_from_list(fdb, &vtep->claims[i], filter);
 }
 
 static bool fdb_candidate_is_preferred(const struct candidate *a, const struct candidate *b)
@@ -289,23 +290,23 @@ static struct ip_addr ip_from_fdb_key(const struct key *k)
 	return ip;
 }
 
-static bool network_is_joined(const struct desired_fdb *w, const struct network_id *network)
+static bool network_is_joined(const struct desired_fdb *fdb, const struct network_id *network)
 {
-	for (unsigned int i = 0; i < w->n_joined; i++)
-		if (network_id_equal(&w->joined[i], network))
+	for (unsigned int i = 0; i < fdb->n_joined; i++)
+		if (network_id_equal(&fdb->joined[i], network))
 			return true;
 
 	return false;
 }
 
 /* Return: whether the entry should exist. */
-static bool build_desired_fdb_entry(const struct desired_fdb *w, const struct fdb_slot *s,
+static bool build_desired_fdb_entry(const struct desired_fdb *fdb, const struct fdb_slot *s,
 				    struct desired_entry *ret)
 {
 	const struct candidate *c = select_best_fdb_candidate(s);
 
-	if (!c || node_id_equal(&c->by->id, &w->self) || c->by->vtep.family == 0 ||
-	    !network_is_joined(w, &s->key.network))
+	if (!c || node_id_equal(&c->by->id, &fdb->self) || c->by->vtep.family == 0 ||
+	    !network_is_joined(fdb, &s->key.network))
 		return false;
 	memset(ret, 0, sizeof(*ret)); /* entries are compared as bytes */
 	ret->kind = s->key.kind;
@@ -319,46 +320,46 @@ static bool build_desired_fdb_entry(const struct desired_fdb *w, const struct fd
 	return true;
 }
 
-static void reevaluate_fdb_slot(struct desired_fdb *w, struct fdb_slot *s)
+static void reevaluate_fdb_slot(struct desired_fdb *fdb, struct fdb_slot *s)
 {
 	struct desired_entry now;
-	bool wanted = build_desired_fdb_entry(w, s, &now);
+	bool wanted = build_desired_fdb_entry(fdb, s, &now);
 
-	w->counters.looked_at++;
+	fdb->counters.reevaluated++;
 	if (wanted != s->set || (wanted && memcmp(&now, &s->reported, sizeof(now)) != 0)) {
-		w->counters.changes++;
-		w->counters.entries[s->key.kind] += (uint32_t)wanted - (uint32_t)s->set;
-		w->changes.changed(w->changes.ctx, s->set ? &s->reported : NULL,
-				   wanted ? &now : NULL);
+		fdb->counters.changes++;
+		fdb->counters.entries[s->key.kind] += (uint32_t)wanted - (uint32_t)s->set;
+		fdb->changes.changed(fdb->changes.ctx, s->set ? &s->reported : NULL,
+				     wanted ? &now : NULL);
 	}
 	s->set = wanted;
 	if (wanted)
 		s->reported = now;
 	if (!s->claims) {
-		struct fdb_slot **at = find_fdb_bucket(w, &s->key);
+		struct fdb_slot **at = find_fdb_bucket(fdb, &s->key);
 
 		while (*at != s)
 			at = &(*at)->next;
 		*at = s->next;
-		w->n_slots--;
+		fdb->n_slots--;
 		free(s);
 	}
 }
 
-static void reevaluate_dirty_fdb_slots(struct desired_fdb *w)
+static void reevaluate_dirty_fdb_slots(struct desired_fdb *fdb)
 {
-	while (w->dirty) {
-		struct fdb_slot *s = w->dirty;
+	while (fdb->dirty) {
+		struct fdb_slot *s = fdb->dirty;
 
-		w->dirty = s->next_dirty;
+		fdb->dirty = s->next_dirty;
 		s->dirty = false;
-		reevaluate_fdb_slot(w, s);
+		reevaluate_fdb_slot(fdb, s);
 	}
 }
 
 /* ---- rows -------------------------------------------------------------------- */
 
-static void add_endpoint_fdb_candidates(struct desired_fdb *w, struct vtep_node *h,
+static void add_endpoint_fdb_candidates(struct desired_fdb *fdb, struct vtep_node *vtep,
 					const struct network_id *network, const struct row *row)
 {
 	row_Endpoint m = row_Endpoint_init_zero;
@@ -366,93 +367,93 @@ static void add_endpoint_fdb_candidates(struct desired_fdb *w, struct vtep_node 
 	struct key k = { .kind = DESIRED_FDB, .network = *network };
 
 	if (!pb_decode(&in, row_Endpoint_fields, &m)) {
-		w->counters.bad++;
+		fdb->counters.bad++;
 		return;
 	}
 	memcpy(k.name, m.mac, sizeof(m.mac));
-	add_fdb_candidate(w, h, row, &k, m.mac);
+	add_fdb_candidate(fdb, vtep, row, &k, m.mac);
 	for (pb_size_t i = 0; i < m.ip_count; i++) {
 		k = (struct key){ .kind = DESIRED_NEIGHBOUR, .network = *network };
 		if (m.ip[i].size != 4 && m.ip[i].size != 16) {
-			w->counters.bad++;
+			fdb->counters.bad++;
 			continue;
 		}
 		k.family = m.ip[i].size == 4 ? AF_INET : AF_INET6;
 		memcpy(k.name, m.ip[i].bytes, m.ip[i].size);
-		add_fdb_candidate(w, h, row, &k, m.mac);
+		add_fdb_candidate(fdb, vtep, row, &k, m.mac);
 	}
 }
 
-static void add_vtep_filter_candidate(struct desired_fdb *w, struct vtep_node *h,
+static void add_vtep_filter_candidate(struct desired_fdb *fdb, struct vtep_node *vtep,
 				      const struct row *row)
 {
 	static const uint8_t no_mac[6];
-	struct key k = { .kind = DESIRED_PEER, .family = h->vtep.family };
+	struct key k = { .kind = DESIRED_PEER, .family = vtep->vtep.family };
 
 	if (row->key_len != NETWORK_ID_LEN ||
 	    !network_id_decode(row->bytes, row->key_len, &k.network)) {
-		w->counters.bad++;
+		fdb->counters.bad++;
 		return;
 	}
-	memcpy(k.name, h->vtep.b, sizeof(k.name));
-	add_fdb_candidate(w, h, row, &k, no_mac);
+	memcpy(k.name, vtep->vtep.b, sizeof(k.name));
+	add_fdb_candidate(fdb, vtep, row, &k, no_mac);
 }
 
-void desired_fdb_update_row(struct desired_fdb *w, const struct network_id *network,
+void desired_fdb_update_row(struct desired_fdb *fdb, const struct network_id *network,
 			    const struct node_id *owner, const struct row *row, bool gone)
 {
-	struct vtep_node *h = get_or_create_vtep_node(w, owner);
+	struct vtep_node *vtep = get_or_create_vtep_node(fdb, owner);
 	const struct candidate_filter filter = { .network = row->kind == ROW_PRESENCE ? NULL
 										      : network,
 						 .row = row,
 						 .presence = row->kind == ROW_PRESENCE };
 
-	remove_node_fdb_candidates(w, h, &filter);
+	remove_node_fdb_candidates(fdb, vtep, &filter);
 	if (!gone && row->kind == ROW_ENDPOINT && network_id_is_set(network))
-		add_endpoint_fdb_candidates(w, h, network, row);
+		add_endpoint_fdb_candidates(fdb, vtep, network, row);
 	if (!gone && row->kind == ROW_PRESENCE)
-		add_vtep_filter_candidate(w, h, row);
-	reevaluate_dirty_fdb_slots(w);
+		add_vtep_filter_candidate(fdb, vtep, row);
+	reevaluate_dirty_fdb_slots(fdb);
 }
 
-void desired_fdb_remove_owner(struct desired_fdb *w, const struct network_id *network,
+void desired_fdb_remove_owner(struct desired_fdb *fdb, const struct network_id *network,
 			      const struct node_id *owner)
 {
-	struct vtep_node *h = find_vtep_node(w, owner);
+	struct vtep_node *vtep = find_vtep_node(fdb, owner);
 	bool all = !network_id_is_set(network);
 
-	if (!h)
+	if (!vtep)
 		return;
-	remove_node_fdb_candidates(w, h,
+	remove_node_fdb_candidates(fdb, vtep,
 				   &(struct candidate_filter){ .network = all ? NULL : network,
 							       .presence = all });
-	reevaluate_dirty_fdb_slots(w);
+	reevaluate_dirty_fdb_slots(fdb);
 }
 
-static void mark_network_fdb_dirty(struct desired_fdb *w, const struct network_id *network)
+static void mark_network_fdb_dirty(struct desired_fdb *fdb, const struct network_id *network)
 {
-	for (uint32_t i = 0; i < w->n_buckets; i++)
-		for (struct fdb_slot *s = w->buckets[i]; s; s = s->next)
+	for (uint32_t i = 0; i < fdb->n_buckets; i++)
+		for (struct fdb_slot *s = fdb->buckets[i]; s; s = s->next)
 			if (network_id_equal(&s->key.network, network))
-				mark_fdb_slot_dirty(w, s);
+				mark_fdb_slot_dirty(fdb, s);
 }
 
-void desired_fdb_join_network(struct desired_fdb *w, const struct network_id *network)
+void desired_fdb_join_network(struct desired_fdb *fdb, const struct network_id *network)
 {
-	if (network_is_joined(w, network) || w->n_joined == ROWS_NETWORKS)
+	if (network_is_joined(fdb, network) || fdb->n_joined == ROWS_NETWORKS)
 		return;
-	w->joined[w->n_joined++] = *network;
-	mark_network_fdb_dirty(w, network);
-	reevaluate_dirty_fdb_slots(w);
+	fdb->joined[fdb->n_joined++] = *network;
+	mark_network_fdb_dirty(fdb, network);
+	reevaluate_dirty_fdb_slots(fdb);
 }
 
-void desired_fdb_leave_network(struct desired_fdb *w, const struct network_id *network)
+void desired_fdb_leave_network(struct desired_fdb *fdb, const struct network_id *network)
 {
-	for (unsigned int i = 0; i < w->n_joined; i++)
-		if (network_id_equal(&w->joined[i], network))
-			w->joined[i--] = w->joined[--w->n_joined];
-	mark_network_fdb_dirty(w, network);
-	reevaluate_dirty_fdb_slots(w);
+	for (unsigned int i = 0; i < fdb->n_joined; i++)
+		if (network_id_equal(&fdb->joined[i], network))
+			fdb->joined[i--] = fdb->joined[--fdb->n_joined];
+	mark_network_fdb_dirty(fdb, network);
+	reevaluate_dirty_fdb_slots(fdb);
 }
 
 /* ---- members ------------------------------------------------------------------ */
@@ -460,11 +461,11 @@ void desired_fdb_leave_network(struct desired_fdb *w, const struct network_id *n
 /*
  * The VTEP is part of a filter entry's key, so a new VTEP moves these candidates to other entries.
  */
-static void rekey_vtep_filter_candidates(struct desired_fdb *w, struct vtep_node *h,
+static void rekey_vtep_filter_candidates(struct desired_fdb *fdb, struct vtep_node *vn,
 					 struct candidate **list)
 {
 	static const uint8_t no_mac[6];
-	const struct ip_addr *vtep = &h->vtep;
+	const struct ip_addr *vtep = &vn->vtep;
 	struct candidate *old = *list, *c, *next;
 
 	*list = NULL;
@@ -480,32 +481,32 @@ static void rekey_vtep_filter_candidates(struct desired_fdb *w, struct vtep_node
 		}
 		k.family = vtep->family;
 		memcpy(k.name, vtep->b, sizeof(k.name));
-		free_fdb_candidate(w, c);
-		add_fdb_candidate(w, h, &row, &k, no_mac);
+		free_fdb_candidate(fdb, c);
+		add_fdb_candidate(fdb, vn, &row, &k, no_mac);
 	}
 }
 
-void desired_fdb_update_member(struct desired_fdb *w, const struct node_id *id,
+void desired_fdb_update_member(struct desired_fdb *fdb, const struct node_id *id,
 			       const struct ip_addr *vtep, bool live)
 {
-	struct vtep_node *h = get_or_create_vtep_node(w, id);
+	struct vtep_node *vn = get_or_create_vtep_node(fdb, id);
 	bool moved;
 
-	if (h->live == live && ip_equal(&h->vtep, vtep))
+	if (vn->live == live && ip_equal(&vn->vtep, vtep))
 		return;
-	h->live = live;
-	moved = !ip_equal(&h->vtep, vtep);
-	h->vtep = *vtep;
+	vn->live = live;
+	moved = !ip_equal(&vn->vtep, vtep);
+	vn->vtep = *vtep;
 	for (size_t i = 0; i < CANDIDATE_LISTS; i++) {
 		if (moved)
-			rekey_vtep_filter_candidates(w, h, &h->claims[i]);
-		for (struct candidate *c = h->claims[i]; c; c = c->next_of_row)
-			mark_fdb_slot_dirty(w, c->slot);
+			rekey_vtep_filter_candidates(fdb, vn, &vn->claims[i]);
+		for (struct candidate *c = vn->claims[i]; c; c = c->next_of_row)
+			mark_fdb_slot_dirty(fdb, c->slot);
 	}
-	reevaluate_dirty_fdb_slots(w);
+	reevaluate_dirty_fdb_slots(fdb);
 }
 
-void desired_fdb_handle_event(struct desired_fdb *w, const struct event *ev)
+void desired_fdb_handle_event(struct desired_fdb *fdb, const struct event *ev)
 {
 	const struct row_event *row = ev->more;
 
@@ -515,14 +516,14 @@ void desired_fdb_handle_event(struct desired_fdb *w, const struct event *ev)
 	case EVENT_MEMBER_SUSPECT:
 	case EVENT_MEMBER_DEAD:
 		if (ev->profile)
-			desired_fdb_update_member(w, &ev->node, &ev->profile->addr.ip,
+			desired_fdb_update_member(fdb, &ev->node, &ev->profile->addr.ip,
 						  ev->kind != EVENT_MEMBER_DEAD);
 		break;
 	case EVENT_ROW:
-		desired_fdb_update_row(w, &row->network, &ev->node, row->row, row->gone);
+		desired_fdb_update_row(fdb, &row->network, &ev->node, row->row, row->gone);
 		break;
 	case EVENT_ROWS_REMOVED:
-		desired_fdb_remove_owner(w, ev->more, &ev->node);
+		desired_fdb_remove_owner(fdb, ev->more, &ev->node);
 		break;
 	default:
 		break;
@@ -533,51 +534,51 @@ void desired_fdb_handle_event(struct desired_fdb *w, const struct event *ev)
 
 struct desired_fdb *desired_fdb_new(const struct node_id *self, struct desired_fdb_callback changes)
 {
-	struct desired_fdb *w = xcalloc(1, sizeof(*w));
+	struct desired_fdb *fdb = xcalloc(1, sizeof(*fdb));
 
-	w->self = *self;
-	w->changes = changes;
-	w->n_buckets = MIN_BUCKETS;
-	w->buckets = xcalloc(w->n_buckets, sizeof(struct fdb_slot *));
-	get_or_create_vtep_node(w, self)->live = true;
+	fdb->self = *self;
+	fdb->changes = changes;
+	fdb->n_buckets = MIN_BUCKETS;
+	fdb->buckets = xcalloc(fdb->n_buckets, sizeof(struct fdb_slot *));
+	get_or_create_vtep_node(fdb, self)->live = true;
 
-	return w;
+	return fdb;
 }
 
-static void free_node_fdb_candidates(struct vtep_node *h)
+static void free_node_fdb_candidates(struct vtep_node *vtep)
 {
 	for (size_t i = 0; i < CANDIDATE_LISTS; i++) {
-		while (h->claims[i]) {
-			struct candidate *c = h->claims[i];
+		while (vtep->claims[i]) {
+			struct candidate *c = vtep->claims[i];
 
-			h->claims[i] = c->next_of_row;
+			vtep->claims[i] = c->next_of_row;
 			free(c);
 		}
 	}
 }
 
-void desired_fdb_free(struct desired_fdb *w)
+void desired_fdb_free(struct desired_fdb *fdb)
 {
-	if (!w)
+	if (!fdb)
 		return;
-	for (uint32_t i = 0; i < w->n_nodes; i++) {
-		free_node_fdb_candidates(w->nodes[i]);
-		free(w->nodes[i]);
+	for (uint32_t i = 0; i < fdb->n_nodes; i++) {
+		free_node_fdb_candidates(fdb->nodes[i]);
+		free(fdb->nodes[i]);
 	}
-	for (uint32_t i = 0; w->buckets && i < w->n_buckets; i++) {
-		while (w->buckets[i]) {
-			struct fdb_slot *s = w->buckets[i];
+	for (uint32_t i = 0; fdb->buckets && i < fdb->n_buckets; i++) {
+		while (fdb->buckets[i]) {
+			struct fdb_slot *s = fdb->buckets[i];
 
-			w->buckets[i] = s->next;
+			fdb->buckets[i] = s->next;
 			free(s);
 		}
 	}
-	free(w->nodes);
-	free(w->buckets);
-	free(w);
+	free(fdb->nodes);
+	free(fdb->buckets);
+	free(fdb);
 }
 
-const struct desired_fdb_counters *desired_fdb_counters(const struct desired_fdb *w)
+const struct desired_fdb_counters *desired_fdb_counters(const struct desired_fdb *fdb)
 {
-	return &w->counters;
+	return &fdb->counters;
 }

@@ -51,37 +51,37 @@ struct desired_fdb_callback {
 
 struct desired_fdb *desired_fdb_new(const struct node_id *self,
 				    struct desired_fdb_callback changes);
-void desired_fdb_free(struct desired_fdb *w);
+void desired_fdb_free(struct desired_fdb *fdb);
 
 /* A member was added or changed. */
-void desired_fdb_update_member(struct desired_fdb *w, const struct node_id *id,
+void desired_fdb_update_member(struct desired_fdb *fdb, const struct node_id *id,
 			       const struct ip_addr *vtep, bool live);
 
 /* A row was added, changed or removed. */
-void desired_fdb_update_row(struct desired_fdb *w, const struct network_id *network,
+void desired_fdb_update_row(struct desired_fdb *fdb, const struct network_id *network,
 			    const struct node_id *owner, const struct row *row, bool gone);
 
 /* All rows of an owner in a network were removed. */
-void desired_fdb_remove_owner(struct desired_fdb *w, const struct network_id *network,
+void desired_fdb_remove_owner(struct desired_fdb *fdb, const struct network_id *network,
 			      const struct node_id *owner);
 
 /* This node joined a network, ROWS_NETWORKS at most: accept its members. */
-void desired_fdb_join_network(struct desired_fdb *w, const struct network_id *network);
+void desired_fdb_join_network(struct desired_fdb *fdb, const struct network_id *network);
 
 /* This node left a network: remove its entries. */
-void desired_fdb_leave_network(struct desired_fdb *w, const struct network_id *network);
+void desired_fdb_leave_network(struct desired_fdb *fdb, const struct network_id *network);
 
 /* Handle events of members and rows; others are ignored. */
-void desired_fdb_handle_event(struct desired_fdb *w, const struct event *ev);
+void desired_fdb_handle_event(struct desired_fdb *fdb, const struct event *ev);
 
 struct desired_fdb_counters {
 	uint32_t entries[DESIRED_KINDS]; /* current */
 	uint32_t claims;		 /* current number of candidates */
 	uint64_t changes;		 /* reported */
-	uint64_t looked_at;		 /* entries that were re-evaluated */
+	uint64_t reevaluated;		 /* entries that were re-evaluated */
 	uint64_t bad;			 /* invalid endpoint rows */
 };
 
-const struct desired_fdb_counters *desired_fdb_counters(const struct desired_fdb *w);
+const struct desired_fdb_counters *desired_fdb_counters(const struct desired_fdb *fdb);
 
 #endif

@@ -12,24 +12,24 @@
 #include "overlay/rows/row.pb.h"
 
 /* A query about one network. */
-struct count {
-	struct count *next, **at;
+struct count_query {
+	struct count_query *next, **at;
 	struct network_id network;
-	uint32_t number; /* request id, echoed in replies */
-	ms_t retry_at;	 /* when to ask the nodes that have not replied */
+	uint32_t request_id; /* request id, echoed in replies */
+	ms_t retry_at;	     /* when to ask the nodes that have not replied */
 	size_t n;
-	struct counted nodes[];
+	struct endpoint_count nodes[];
 };
 
-struct counts {
-	struct engine *engine;
-	struct count *list;
+struct endpoint_counts {
+	struct gossip_engine *engine;
+	struct count_query *list;
 };
 
 /* ---- requests -------------------------------------------------------------- */
 
-static void send_endpoint_count_message(const struct counts *c, const struct peer *to, uint8_t kind,
-					const row_Count *m)
+static void send_endpoint_count_message(const struct endpoint_counts *c, const struct peer *to,
+					uint8_t kind, const row_Count *m)
 {
 	uint8_t buf[DATAGRAM_PAYLOAD];
 	struct tlv_writer w = { .buf = buf, .cap = sizeof(buf) };
@@ -38,10 +38,11 @@ static void send_endpoint_count_message(const struct counts *c, const struct pee
 		engine_send_without_gossip(c->engine, to, &w);
 }
 
-static void send_endpoint_count_requests(struct counts *c, struct count *of, ms_t now)
+static void send_endpoint_count_requests(struct endpoint_counts *c, struct count_query *of,
+					 ms_t now)
 {
 	const struct members *t = engine_members(c->engine);
-	row_Count m = { .number = of->number };
+	row_Count m = { .request_id = of->request_id };
 
 	memcpy(m.network, of->network.b, NETWORK_ID_LEN);
 	for (size_t i = 0; i < of->n; i++) {
@@ -56,13 +57,15 @@ static void send_endpoint_count_requests(struct counts *c, struct count *of, ms_
 	of->retry_at = now + COUNT_RETRY_MS;
 }
 
-struct count *endpoint_count_start(struct counts *c, const struct network_id *network, ms_t now)
+struct count_query *endpoint_count_start(struct endpoint_counts *c,
+					 const struct network_id *network, ms_t now)
 {
 	const struct members *t = engine_members(c->engine);
-	struct count *of = xcalloc(1, sizeof(*of) + members_slot_count(t) * sizeof(of->nodes[0]));
+	struct count_query *of =
+		xcalloc(1, sizeof(*of) + members_slot_count(t) * sizeof(of->nodes[0]));
 
 	of->network = *network;
-	of->number = engine_random(c->engine, UINT32_MAX) + 1;
+	of->request_id = engine_random(c->engine, UINT32_MAX) + 1;
 	for (uint32_t i = 0; i < members_slot_count(t); i++) {
 		const struct member *m = members_at(t, i);
 
@@ -80,7 +83,7 @@ struct count *endpoint_count_start(struct counts *c, const struct network_id *ne
 	return of;
 }
 
-void endpoint_count_free(struct count *of)
+void endpoint_count_free(struct count_query *of)
 {
 	if (!of)
 		return;
@@ -88,18 +91,18 @@ void endpoint_count_free(struct count *of)
 	if (of->next)
 		of->next->at = of->at;
 	for (size_t i = 0; i < of->n; i++)
-		free(of->nodes[i].one);
+		free(of->nodes[i].sample);
 	free(of);
 }
 
-const struct counted *endpoint_count_results(const struct count *of, size_t *n)
+const struct endpoint_count *endpoint_count_results(const struct count_query *of, size_t *n)
 {
 	*n = of->n;
 
 	return of->nodes;
 }
 
-static bool endpoint_count_lacks_replies(const struct count *of)
+static bool endpoint_count_lacks_replies(const struct count_query *of)
 {
 	for (size_t i = 0; i < of->n; i++)
 		if (!of->nodes[i].answered)
@@ -110,19 +113,19 @@ static bool endpoint_count_lacks_replies(const struct count *of)
 
 static void retry_endpoint_count_requests(void *self, ms_t now)
 {
-	struct counts *c = self;
+	struct endpoint_counts *c = self;
 
-	for (struct count *of = c->list; of; of = of->next)
+	for (struct count_query *of = c->list; of; of = of->next)
 		if (of->retry_at <= now && endpoint_count_lacks_replies(of))
 			send_endpoint_count_requests(c, of, now);
 }
 
 static ms_t next_endpoint_count_retry(const void *self)
 {
-	const struct counts *c = self;
+	const struct endpoint_counts *c = self;
 	ms_t at = MS_NEVER;
 
-	for (const struct count *of = c->list; of; of = of->next)
+	for (const struct count_query *of = c->list; of; of = of->next)
 		if (of->retry_at < at && endpoint_count_lacks_replies(of))
 			at = of->retry_at;
 
@@ -131,10 +134,10 @@ static ms_t next_endpoint_count_retry(const void *self)
 
 /* ---- sending replies ------------------------------------------------------- */
 
-void endpoint_count_reply(const struct counts *c, const struct endpoint_count_request *q,
+void endpoint_count_reply(const struct endpoint_counts *c, const struct endpoint_count_request *q,
 			  uint32_t containers, const struct endpoint_info *one)
 {
-	row_Count m = { .number = q->number, .containers = containers };
+	row_Count m = { .request_id = q->request_id, .containers = containers };
 
 	memcpy(m.network, q->network.b, NETWORK_ID_LEN);
 	if (one)
@@ -155,22 +158,22 @@ static struct row *sample_row_from_reply(const row_Count *m)
 					     1, false);
 }
 
-static void handle_endpoint_count_reply(struct counts *c, const struct node_id *from,
+static void handle_endpoint_count_reply(struct endpoint_counts *c, const struct node_id *from,
 					const row_Count *m, ms_t now)
 {
-	struct count *of = c->list;
+	struct count_query *of = c->list;
 
-	while (of &&
-	       (of->number != m->number || memcmp(of->network.b, m->network, NETWORK_ID_LEN) != 0))
+	while (of && (of->request_id != m->request_id ||
+		      memcmp(of->network.b, m->network, NETWORK_ID_LEN) != 0))
 		of = of->next;
 	for (size_t i = 0; of && i < of->n; i++) {
-		struct counted *one = &of->nodes[i];
+		struct endpoint_count *one = &of->nodes[i];
 
 		if (one->answered || !node_id_equal(&one->node, from))
 			continue;
 		one->answered = true;
 		one->containers = m->containers;
-		one->one = sample_row_from_reply(m);
+		one->sample = sample_row_from_reply(m);
 		engine_emit_event(c->engine,
 				  &(struct event){ .kind = EVENT_COUNT_REPLY, .node = *from }, now);
 	}
@@ -179,7 +182,7 @@ static void handle_endpoint_count_reply(struct counts *c, const struct node_id *
 static void receive_endpoint_count_message(void *self, const struct origin *o,
 					   const struct tlv *part, ms_t now)
 {
-	struct counts *c = self;
+	struct endpoint_counts *c = self;
 	row_Count m = row_Count_init_zero;
 
 	if (!tlv_decode_protobuf(part, row_Count_fields, &m)) {
@@ -190,7 +193,7 @@ static void receive_endpoint_count_message(void *self, const struct origin *o,
 		return;
 	if (part->kind == TLV_COUNT_REQUEST) {
 		const struct peer *from = &o->from;
-		struct endpoint_count_request q = { .from = *from, .number = m.number };
+		struct endpoint_count_request q = { .from = *from, .request_id = m.request_id };
 
 		memcpy(q.network.b, m.network, NETWORK_ID_LEN);
 		engine_emit_event(c->engine,
@@ -208,18 +211,18 @@ static void receive_endpoint_count_message(void *self, const struct origin *o,
 /* A node that left or is forgotten has no containers in the network. */
 static void zero_departed_member_count(void *self, const struct event *ev, ms_t)
 {
-	struct counts *c = self;
+	struct endpoint_counts *c = self;
 
 	if (ev->kind != EVENT_MEMBER_LEFT && ev->kind != EVENT_MEMBER_FORGOTTEN)
 		return;
-	for (struct count *of = c->list; of; of = of->next) {
+	for (struct count_query *of = c->list; of; of = of->next) {
 		for (size_t i = 0; i < of->n; i++) {
-			struct counted *one = &of->nodes[i];
+			struct endpoint_count *one = &of->nodes[i];
 
 			if (!node_id_equal(&one->node, &ev->node))
 				continue;
-			free(one->one);
-			*one = (struct counted){ .node = ev->node, .answered = true };
+			free(one->sample);
+			*one = (struct endpoint_count){ .node = ev->node, .answered = true };
 		}
 	}
 }
@@ -234,16 +237,16 @@ const struct module_ops endpoint_counts_ops = {
 	.member = zero_departed_member_count,
 };
 
-struct counts *endpoint_counts_new(struct engine *e)
+struct endpoint_counts *endpoint_counts_new(struct gossip_engine *e)
 {
-	struct counts *c = xcalloc(1, sizeof(*c));
+	struct endpoint_counts *c = xcalloc(1, sizeof(*c));
 
 	c->engine = e;
 
 	return c;
 }
 
-void endpoint_counts_free(struct counts *c)
+void endpoint_counts_free(struct endpoint_counts *c)
 {
 	free(c);
 }

@@ -16,29 +16,29 @@
 
 #define COUNT_RETRY_MS 250 /* ms between two requests to one node */
 
-struct count;
-struct counts;
+struct count_query;
+struct endpoint_counts;
 
 /* Data of EVENT_COUNT_REQUEST. */
 struct endpoint_count_request {
 	struct peer from;
 	struct network_id network;
-	uint32_t number; /* request id */
+	uint32_t request_id; /* request id */
 };
 
 /* The result from one node. */
-struct counted {
+struct endpoint_count {
 	struct node_id node;
 	bool answered;
 	uint32_t containers;
-	struct row *one; /* a sample container's row, or NULL */
+	struct row *sample; /* a sample container's row, or NULL */
 };
 
 extern const struct module_ops endpoint_counts_ops;
 
 /* For engine_attach_module(e, &endpoint_counts_ops, c). */
-struct counts *endpoint_counts_new(struct engine *e);
-void endpoint_counts_free(struct counts *c); /* may be NULL */
+struct endpoint_counts *endpoint_counts_new(struct gossip_engine *e);
+void endpoint_counts_free(struct endpoint_counts *c); /* may be NULL */
 
 /**
  * endpoint_count_start() - send the request to all other live nodes
@@ -47,17 +47,18 @@ void endpoint_counts_free(struct counts *c); /* may be NULL */
  *
  * Return: the query; pass it to endpoint_count_free() before endpoint_counts_free().
  */
-struct count *endpoint_count_start(struct counts *c, const struct network_id *network, ms_t now);
-void endpoint_count_free(struct count *of); /* may be NULL */
+struct count_query *endpoint_count_start(struct endpoint_counts *c,
+					 const struct network_id *network, ms_t now);
+void endpoint_count_free(struct count_query *of); /* may be NULL */
 
 /* The @n nodes that were asked, unordered.  A node that has left since has 0 containers. */
-const struct counted *endpoint_count_results(const struct count *of, size_t *n);
+const struct endpoint_count *endpoint_count_results(const struct count_query *of, size_t *n);
 
 /**
  * endpoint_count_reply() - send the number of containers that this node has in the network
  * @one: a sample container; NULL if there is none, or it has no row yet
  */
-void endpoint_count_reply(const struct counts *c, const struct endpoint_count_request *q,
+void endpoint_count_reply(const struct endpoint_counts *c, const struct endpoint_count_request *q,
 			  uint32_t containers, const struct endpoint_info *one);
 
 #endif

@@ -25,40 +25,41 @@ _Static_assert(sizeof(((endpoint_Endpoint *)0)->name) +
 
 _Static_assert(ENDPOINT_NAMES *HEALTH_BITS <= 32, "the health of all names is a number");
 
-static size_t find_endpoint_name_index(const struct endpoint_info *t, const char *name)
+static size_t find_endpoint_name_index(const struct endpoint_info *info, const char *name)
 {
 	size_t i = 0;
 
-	while (i < t->n_names && strcasecmp(t->names[i], name) != 0)
+	while (i < info->n_names && strcasecmp(info->names[i], name) != 0)
 		i++;
 
 	return i;
 }
 
-enum endpoint_health endpoint_health(const struct endpoint_info *t, const char *name)
+enum endpoint_health endpoint_health(const struct endpoint_info *info, const char *name)
 {
-	size_t i = find_endpoint_name_index(t, name);
+	size_t i = find_endpoint_name_index(info, name);
 
-	return i < t->n_names ? t->health >> i * HEALTH_BITS & HEALTH_MASK : ENDPOINT_UNCHECKED;
+	return i < info->n_names ? info->health >> i * HEALTH_BITS & HEALTH_MASK
+				 : ENDPOINT_UNCHECKED;
 }
 
-void endpoint_set_health(struct endpoint_info *t, const char *name, enum endpoint_health health)
+void endpoint_set_health(struct endpoint_info *info, const char *name, enum endpoint_health health)
 {
-	size_t i = find_endpoint_name_index(t, name);
+	size_t i = find_endpoint_name_index(info, name);
 
-	if (i == t->n_names)
+	if (i == info->n_names)
 		return;
-	t->health &= ~(HEALTH_MASK << i * HEALTH_BITS);
-	t->health |= (uint32_t)health << i * HEALTH_BITS;
+	info->health &= ~(HEALTH_MASK << i * HEALTH_BITS);
+	info->health |= (uint32_t)health << i * HEALTH_BITS;
 }
 
 /* ---- encoding -------------------------------------------------------------- */
 
-static bool decode_wireguard_tunnels(const endpoint_Endpoint *m, struct endpoint_info *t)
+static bool decode_wireguard_tunnels(const endpoint_Endpoint *m, struct endpoint_info *info)
 {
 	for (pb_size_t i = 0; i < m->tunnel_count; i++) {
 		const endpoint_Tunnel *from = &m->tunnel[i];
-		struct endpoint_tunnel *to = &t->tunnels[t->n_tunnels++];
+		struct endpoint_tunnel *to = &info->tunnels[info->n_tunnels++];
 
 		if (from->port == 0 || from->port > UINT16_MAX || from->slot >= ENDPOINT_TUNNELS)
 			return false;
@@ -78,33 +79,33 @@ static size_t encode_endpoint_protobuf(const endpoint_Endpoint *m, uint8_t ret[R
 	return pb_encode(&out, endpoint_Endpoint_fields, m) ? out.bytes_written : 0;
 }
 
-size_t endpoint_encode_row(const struct endpoint_info *t, uint8_t ret[ROW_VALUE_MAX])
+size_t endpoint_encode_row(const struct endpoint_info *info, uint8_t ret[ROW_VALUE_MAX])
 {
 	endpoint_Endpoint m = endpoint_Endpoint_init_zero;
 	size_t len;
 
-	memcpy(m.mac, t->mac, sizeof(m.mac));
-	for (size_t i = 0; i < t->n_ips; i++) {
-		m.ip[i].size = (pb_size_t)ip_size(t->ips[i].family);
-		memcpy(m.ip[i].bytes, t->ips[i].b, m.ip[i].size);
+	memcpy(m.mac, info->mac, sizeof(m.mac));
+	for (size_t i = 0; i < info->n_ips; i++) {
+		m.ip[i].size = (pb_size_t)ip_size(info->ips[i].family);
+		memcpy(m.ip[i].bytes, info->ips[i].b, m.ip[i].size);
 	}
-	m.ip_count = (pb_size_t)t->n_ips;
-	snprintf(m.container, sizeof(m.container), "%s", t->container);
-	snprintf(m.engine_id, sizeof(m.engine_id), "%s", t->engine_id);
-	snprintf(m.ifname, sizeof(m.ifname), "%s", t->ifname);
-	for (size_t i = 0; i < t->n_names; i++)
+	m.ip_count = (pb_size_t)info->n_ips;
+	snprintf(m.container, sizeof(m.container), "%s", info->container);
+	snprintf(m.engine_id, sizeof(m.engine_id), "%s", info->engine_id);
+	snprintf(m.ifname, sizeof(m.ifname), "%s", info->ifname);
+	for (size_t i = 0; i < info->n_names; i++)
 		memcpy(i < FIRST_NAMES ? m.name[m.name_count++] : m.more_name[m.more_name_count++],
-		       t->names[i], sizeof(t->names[i]));
-	m.mtu = t->mtu;
-	m.probes = t->probes;
-	m.draining = t->draining;
-	m.health = t->health;
-	for (size_t i = 0; i < t->n_tunnels; i++) {
+		       info->names[i], sizeof(info->names[i]));
+	m.mtu = info->mtu;
+	m.probes = info->probes;
+	m.draining = info->draining;
+	m.health = info->health;
+	for (size_t i = 0; i < info->n_tunnels; i++) {
 		endpoint_Tunnel *to = &m.tunnel[m.tunnel_count++];
 
-		memcpy(to->key, t->tunnels[i].key, sizeof(to->key));
-		to->port = t->tunnels[i].port;
-		to->slot = t->tunnels[i].slot;
+		memcpy(to->key, info->tunnels[i].key, sizeof(to->key));
+		to->port = info->tunnels[i].port;
+		to->slot = info->tunnels[i].slot;
 	}
 	if ((len = encode_endpoint_protobuf(&m, ret)) > 0)
 		return len;
@@ -116,15 +117,15 @@ size_t endpoint_encode_row(const struct endpoint_info *t, uint8_t ret[ROW_VALUE_
 	return encode_endpoint_protobuf(&m, ret);
 }
 
-static bool decode_endpoint_addresses(const endpoint_Endpoint *m, struct endpoint_info *t)
+static bool decode_endpoint_addresses(const endpoint_Endpoint *m, struct endpoint_info *info)
 {
 	for (pb_size_t i = 0; i < m->ip_count; i++) {
 		if (m->ip[i].size != 4 && m->ip[i].size != 16)
 			return false;
-		t->ips[i].family = m->ip[i].size == 4 ? AF_INET : AF_INET6;
-		memcpy(t->ips[i].b, m->ip[i].bytes, m->ip[i].size);
+		info->ips[i].family = m->ip[i].size == 4 ? AF_INET : AF_INET6;
+		memcpy(info->ips[i].b, m->ip[i].bytes, m->ip[i].size);
 	}
-	t->n_ips = m->ip_count;
+	info->n_ips = m->ip_count;
 
 	return true;
 }
@@ -143,25 +144,25 @@ bool endpoint_decode_row(const struct row *row, struct endpoint_info *ret)
 {
 	endpoint_Endpoint m = endpoint_Endpoint_init_zero;
 	pb_istream_t in = pb_istream_from_buffer(row->bytes + row->key_len, row->value_len);
-	struct endpoint_info t = { 0 };
+	struct endpoint_info info = { 0 };
 
 	if (row->kind != ROW_ENDPOINT || !pb_decode(&in, endpoint_Endpoint_fields, &m) ||
-	    !decode_endpoint_addresses(&m, &t) || !decode_wireguard_tunnels(&m, &t))
+	    !decode_endpoint_addresses(&m, &info) || !decode_wireguard_tunnels(&m, &info))
 		return false;
-	memcpy(t.mac, m.mac, sizeof(t.mac));
-	snprintf(t.container, sizeof(t.container), "%s", m.container);
+	memcpy(info.mac, m.mac, sizeof(info.mac));
+	snprintf(info.container, sizeof(info.container), "%s", m.container);
 	if (is_valid_container_id(m.engine_id))
-		snprintf(t.engine_id, sizeof(t.engine_id), "%s", m.engine_id);
-	snprintf(t.ifname, sizeof(t.ifname), "%s", m.ifname);
+		snprintf(info.engine_id, sizeof(info.engine_id), "%s", m.engine_id);
+	snprintf(info.ifname, sizeof(info.ifname), "%s", m.ifname);
 	for (pb_size_t i = 0; i < m.name_count; i++)
-		memcpy(t.names[t.n_names++], m.name[i], sizeof(t.names[0]));
+		memcpy(info.names[info.n_names++], m.name[i], sizeof(info.names[0]));
 	for (pb_size_t i = 0; i < m.more_name_count; i++)
-		memcpy(t.names[t.n_names++], m.more_name[i], sizeof(t.names[0]));
-	t.mtu = m.mtu;
-	t.probes = m.probes;
-	t.draining = m.draining;
-	t.health = m.health;
-	*ret = t;
+		memcpy(info.names[info.n_names++], m.more_name[i], sizeof(info.names[0]));
+	info.mtu = m.mtu;
+	info.probes = m.probes;
+	info.draining = m.draining;
+	info.health = m.health;
+	*ret = info;
 
 	return true;
 }

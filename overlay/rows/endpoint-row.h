@@ -56,25 +56,25 @@ struct endpoint_info {
 	size_t n_tunnels;
 };
 
-/* The ID by which users and the engine know the container.  Return: a pointer into @t. */
-static inline const char *endpoint_get_id(const struct endpoint_info *t)
+/* The ID by which users and the engine know the container.  Return: a pointer into @info. */
+static inline const char *endpoint_get_id(const struct endpoint_info *info)
 {
-	return *t->engine_id ? t->engine_id : t->container;
+	return *info->engine_id ? info->engine_id : info->container;
 }
 
 /*
  * Get or set the health for one of the endpoint's names, ignoring case.  Other names are unchecked.
  */
-enum endpoint_health endpoint_health(const struct endpoint_info *t, const char *name);
-void endpoint_set_health(struct endpoint_info *t, const char *name, enum endpoint_health health);
+enum endpoint_health endpoint_health(const struct endpoint_info *info, const char *name);
+void endpoint_set_health(struct endpoint_info *info, const char *name, enum endpoint_health health);
 
 /*
- * Encode @t as a row value.  If it does not fit, the engine's ID is omitted, and then the health,
+ * Encode @info as a row value.  If it does not fit, the engine's ID is omitted, and then the health,
  * so that the container counts as unchecked.
  *
  * Return: the length, or 0 if it still exceeds ROW_VALUE_MAX, which takes many or long names.
  */
-size_t endpoint_encode_row(const struct endpoint_info *t, uint8_t ret[ROW_VALUE_MAX]);
+size_t endpoint_encode_row(const struct endpoint_info *info, uint8_t ret[ROW_VALUE_MAX]);
 
 /* Decode an endpoint row.  Return: whether it is valid. */
 bool endpoint_decode_row(const struct row *row, struct endpoint_info *ret);

@@ -109,7 +109,7 @@ void initial_sync_start(struct rows *r, struct row_network *n, ms_t now)
 						 .until = now + TIMEOUT_MS,
 						 .wait = RETRY_MS,
 						 .direct_sends = DIRECT_SENDS };
-	if (r->begun)
+	if (r->started)
 		initial_sync_tick(r, n, now);
 }
 

@@ -183,7 +183,7 @@ void row_owner_remove(struct rows *r, struct row_network *n, const struct node_i
 	if (o->table.head)
 		row_store_remove(r, &n->id, id);
 	memmove(n->owners + at, n->owners + at + 1, (--n->n - at) * sizeof(*n->owners));
-	if (o->table.n > 0 || o->table.n_ahead > 0)
+	if (o->table.n > 0 || o->table.n_out_of_order > 0)
 		emit_row_event(r, EVENT_ROWS_REMOVED, &o->table.owner, &n->id);
 	free_row_owner(o);
 }
@@ -216,7 +216,7 @@ static void on_presence_row_change(struct rows *r, const struct node_id *owner,
 		return;
 	if (gone)
 		row_owner_remove(r, n, owner);
-	else if (!row_owner_insert(n, owner)->table.head && r->begun)
+	else if (!row_owner_insert(n, owner)->table.head && r->started)
 		anti_entropy_schedule_first_pull(r, n, owner, r->now);
 }
 

@@ -34,7 +34,7 @@ struct row_incoming {
 /* A pull that is sent at @at, unless the table has reached @version by then. */
 struct scheduled_pull {
 	bool active;
-	bool again; /* a retry after a lost datagram: use a stream */
+	bool is_retry; /* a retry after a lost datagram: use a stream */
 	uint16_t scope;
 	struct node_id owner;
 	uint64_t version;
@@ -44,7 +44,7 @@ struct scheduled_pull {
 
 /* A comparison by datagram that awaits its result. */
 struct pending_compare {
-	struct peer with;
+	struct peer peer;
 	uint64_t root; /* of all shared networks when it started */
 	ms_t at;       /* when to retry over a stream; 0: none is pending */
 };
@@ -129,7 +129,7 @@ struct gossiped_change {
 };
 
 struct rows {
-	struct engine *engine;
+	struct gossip_engine *engine;
 	struct row_network networks[ROWS_NETWORKS + 1]; /* by scope; the first is the cluster's */
 	struct gossiped_change recent[GOSSIP_RING_SIZE];
 	uint32_t next_recent; /* serial number */
@@ -137,10 +137,10 @@ struct rows {
 	struct row_sync sync;
 	struct restored_table *kept; /* restored from disk, for networks not joined yet */
 	struct rows_counters counters;
-	ms_t now;	  /* time of the current call, for events */
-	ms_t store_at;	  /* when changed tables are stored; MS_NEVER: there are none */
-	ms_t alone_until; /* without live members, own-row recovery waits until then */
-	bool begun;
+	ms_t now;		   /* time of the current call, for events */
+	ms_t store_at;		   /* when changed tables are stored; MS_NEVER: there are none */
+	ms_t wait_for_peers_until; /* without live members, own-row recovery waits until then */
+	bool started;
 };
 
 /* network-members.c */
@@ -219,7 +219,7 @@ void transfer_encode_row_table(const struct row_table *t, uint32_t reach, uint64
  * invalid.  transfer_decode_row_table() then cleans up itself; after the others, call transfer_clear_rows().
  */
 bool transfer_begin_row_table(struct row_transfer *t, const struct _row_Table *m);
-bool transfer_add_row(struct row_transfer *t, const struct tlv *p);
+bool transfer_add_row(struct row_transfer *t, const struct tlv *tlv);
 bool transfer_decode_row_table(struct row_transfer *t, const uint8_t *message, size_t len);
 void transfer_clear_rows(struct row_transfer *t);
 
@@ -247,7 +247,7 @@ void anti_entropy_on_peer_digest(struct rows *r, const struct origin *o, bool eq
 void anti_entropy_trigger(struct rows *r, ms_t now);
 
 /* A TLV of kind TLV_ROW_COMPARE to TLV_ROW_ITEM. */
-void anti_entropy_receive(struct rows *r, const struct origin *o, const struct tlv *p, ms_t now);
+void anti_entropy_receive(struct rows *r, const struct origin *o, const struct tlv *tlv, ms_t now);
 
 /* Changes before @head are missing: pull them from @from, unless they arrive soon. */
 void anti_entropy_schedule_gap_pull(struct rows *r, const struct row_network *n,

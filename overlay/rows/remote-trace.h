@@ -27,15 +27,15 @@ enum trace_stage {
 
 /* The packet to trace and, in a reply, the result.  Data of both events. */
 struct trace_report {
-	struct peer with;      /* the other node */
-	uint32_t number;       /* trace id, chosen by the requester */
+	struct peer peer;      /* the other node */
+	uint32_t trace_id;     /* trace id, chosen by the requester */
 	uint8_t family, proto; /* AF_INET, IPPROTO_TCP */
 	uint32_t seq;	       /* of TCP; this and the ports in network order */
 	uint16_t sport, dport;
 
 	enum trace_stage seen;
 	/* The rule that dropped it: table and chain are "" if none did. */
-	bool policy, answer, tunnel, made_here; /* as in struct trace_drop */
+	bool policy, is_reply, tunnel, local_origin; /* as in struct trace_drop */
 	uint8_t table_family;
 	char table[64], chain[64];
 };
@@ -43,11 +43,13 @@ struct trace_report {
 extern const struct module_ops remote_trace_ops;
 
 /* For engine_attach_module(e, &remote_trace_ops, s). */
-struct remote_trace_module *remote_trace_new(struct engine *e);
+struct remote_trace_module *remote_trace_new(struct gossip_engine *e);
 void remote_trace_free(struct remote_trace_module *s); /* may be NULL */
 
-/* Each sends one datagram to @s->with. */
-void remote_trace_send_request(const struct remote_trace_module *all, const struct trace_report *s);
-void remote_trace_send_reply(const struct remote_trace_module *all, const struct trace_report *s);
+/* Each sends one datagram to @report->peer. */
+void remote_trace_send_request(const struct remote_trace_module *all,
+			       const struct trace_report *report);
+void remote_trace_send_reply(const struct remote_trace_module *all,
+			     const struct trace_report *report);
 
 #endif

@@ -111,22 +111,22 @@ static int write_gossiped_row_change(void *self, uint32_t key, struct tlv_writer
 
 static void apply_remote_row_change(struct rows *r, struct row_network *n, struct row_owner *o,
 				    struct row_change *c, const struct origin *from,
-				    const struct tlv *p, ms_t now)
+				    const struct tlv *tlv, ms_t now)
 {
-	const struct head head = c->head.of;
+	const struct head head = c->head.head;
 	enum table_verdict v = row_owner_apply_change(r, n, o, c);
 
 	if (v == TABLE_APPLIED)
 		row_store_mark_dirty(r, o);
 	if (v == TABLE_APPLIED || v == TABLE_PENDING) {
-		gossip_row_change(r, n, o, &head, p->body, p->len, now);
+		gossip_row_change(r, n, o, &head, tlv->body, tlv->len, now);
 	} else {
 		free(c->row);
 		free(c);
 	}
 	r->counters.applied += v == TABLE_APPLIED;
-	r->counters.ahead += v == TABLE_PENDING;
-	r->counters.too_much += v == TABLE_FULL;
+	r->counters.out_of_order += v == TABLE_PENDING;
+	r->counters.over_limit += v == TABLE_FULL;
 	if (v == TABLE_PENDING || v == TABLE_FULL)
 		anti_entropy_schedule_gap_pull(r, n, &head, &from->from, now);
 }
@@ -137,7 +137,7 @@ static void apply_remote_row_change(struct rows *r, struct row_network *n, struc
 static struct row_change *verify_row_change(struct rows *r, const row_Change *m,
 					    const struct signed_head *head)
 {
-	const uint8_t *key = rows_member_public_key(r, &head->of.owner);
+	const uint8_t *key = rows_member_public_key(r, &head->head.owner);
 	struct row_change *c;
 
 	if (!key || !row_head_verify(engine_env(r->engine), head, key)) {
@@ -146,8 +146,8 @@ static struct row_change *verify_row_change(struct rows *r, const row_Change *m,
 	}
 	c = xmalloc(sizeof(*c));
 	c->head = *head;
-	c->row = row_decode(&m->row, head->of.version);
-	if (!c->row || memcmp(c->row->leaf.hash, head->of.change, MERKLE_HASH_LEN) != 0) {
+	c->row = row_decode(&m->row, head->head.version);
+	if (!c->row || memcmp(c->row->leaf.hash, head->head.change, MERKLE_HASH_LEN) != 0) {
 		engine_counters(r->engine)->bad_tlv++;
 		free(c->row);
 		free(c);
@@ -157,7 +157,7 @@ static struct row_change *verify_row_change(struct rows *r, const row_Change *m,
 	return c;
 }
 
-static void handle_row_change(struct rows *r, const struct origin *from, const struct tlv *p,
+static void handle_row_change(struct rows *r, const struct origin *from, const struct tlv *tlv,
 			      ms_t now)
 {
 	row_Change m = row_Change_init_zero;
@@ -166,25 +166,25 @@ static void handle_row_change(struct rows *r, const struct origin *from, const s
 	struct row_network *n;
 	struct row_owner *o;
 
-	if (!tlv_decode_protobuf(p, row_Change_fields, &m) || p->len > CHANGE_MAX || !m.has_row ||
-	    !row_head_decode(&m.head, &head)) {
+	if (!tlv_decode_protobuf(tlv, row_Change_fields, &m) || tlv->len > CHANGE_MAX ||
+	    !m.has_row || !row_head_decode(&m.head, &head)) {
 		engine_counters(r->engine)->bad_tlv++;
 		return;
 	}
-	n = rows_find_network(r, &head.of.network);
-	o = n ? row_owner_get_or_create(r, n, &head.of.owner) : NULL;
+	n = rows_find_network(r, &head.head.network);
+	o = n ? row_owner_get_or_create(r, n, &head.head.owner) : NULL;
 	if (!o) {
-		r->counters.stranger++;
+		r->counters.not_in_network++;
 		return;
 	}
-	if (is_local_node(r, &head.of.owner) ||
-	    !row_table_needs_version(&o->table, head.of.version)) {
+	if (is_local_node(r, &head.head.owner) ||
+	    !row_table_needs_version(&o->table, head.head.version)) {
 		r->counters.old++;
 		return;
 	}
 	c = verify_row_change(r, &m, &head);
 	if (c)
-		apply_remote_row_change(r, n, o, c, from, p, now);
+		apply_remote_row_change(r, n, o, c, from, tlv, now);
 }
 
 /* ---- own changes ----------------------------------------------------------- */
@@ -199,7 +199,7 @@ static uint64_t min_row_base_version(const struct row_network *n, const struct r
 				     const struct row *row)
 {
 	if (n->last_key_hash == row->leaf.key_hash && t->head && n->last_key_hash != 0)
-		return t->head->of.horizon;
+		return t->head->head.horizon;
 
 	return table_version(t);
 }
@@ -223,7 +223,7 @@ static void sign_and_publish_row_change(struct rows *r, struct row_network *n, s
 	memcpy(of.change, c->row->leaf.hash, MERKLE_HASH_LEN);
 	memcpy(of.root, root, MERKLE_HASH_LEN);
 	row_head_sign(engine_env(r->engine), &of, &c->head);
-	head = c->head.of;
+	head = c->head.head;
 	m.has_head = m.has_row = true;
 	row_head_encode(&c->head, &m.head);
 	row_encode(c->row, false, &m.row);
@@ -319,19 +319,19 @@ static bool own_row_recovery_is_done(struct rows *r, const struct row_network *n
 				     ms_t now)
 {
 	if (now < n->recovery_until ||
-	    (n->recovery_replies == 0 && (n_peers > 0 || now < r->alone_until)))
+	    (n->recovery_replies == 0 && (n_peers > 0 || now < r->wait_for_peers_until)))
 		return false;
 	/* The reply also showed who is in the other networks, so shorten their recovery too. */
 	if (n == r->networks && n->recovery_replies > 0 &&
-	    r->alone_until > now + RECOVERY_TIMEOUT_MS)
-		r->alone_until = now + RECOVERY_TIMEOUT_MS;
+	    r->wait_for_peers_until > now + RECOVERY_TIMEOUT_MS)
+		r->wait_for_peers_until = now + RECOVERY_TIMEOUT_MS;
 
 	return true;
 }
 
 void rows_extend_recovery_timeout(struct rows *r)
 {
-	r->alone_until = r->now + RECOVERY_LONG_TIMEOUT_MS;
+	r->wait_for_peers_until = r->now + RECOVERY_LONG_TIMEOUT_MS;
 }
 
 void rows_emit_recovered_event(struct rows *r, const struct row_network *n, ms_t now)
@@ -403,7 +403,7 @@ void rows_on_recovery_reply(struct rows *r, struct row_network *n, const struct 
 	n->recovery_replies++;
 	record_recovery_responder(n, from);
 	/* A silent member may delay new rows only if the disk is known to lack some. */
-	if (r->now < r->alone_until && n->n_responders < count_required_responders(r, n))
+	if (r->now < r->wait_for_peers_until && n->n_responders < count_required_responders(r, n))
 		return;
 	/* Repeated replies stand in for dead members, which so get a few retries to reappear. */
 	if (n->recovery_replies >= RECOVERY_REPLIES || n->recovery_replies >= others)
@@ -412,15 +412,15 @@ void rows_on_recovery_reply(struct rows *r, struct row_network *n, const struct 
 
 /* ---- the module ------------------------------------------------------------ */
 
-static void rows_receive_tlv(void *self, const struct origin *o, const struct tlv *p, ms_t now)
+static void rows_receive_tlv(void *self, const struct origin *o, const struct tlv *tlv, ms_t now)
 {
 	struct rows *r = self;
 
 	r->now = now;
-	if (p->kind == TLV_ROW)
-		handle_row_change(r, o, p, now);
+	if (tlv->kind == TLV_ROW)
+		handle_row_change(r, o, tlv, now);
 	else
-		anti_entropy_receive(r, o, p, now);
+		anti_entropy_receive(r, o, tlv, now);
 }
 
 static void rows_run_timers(void *self, ms_t now)
@@ -428,7 +428,7 @@ static void rows_run_timers(void *self, ms_t now)
 	struct rows *r = self;
 
 	r->now = now;
-	if (!r->begun)
+	if (!r->started)
 		return;
 	for (unsigned int i = 0; i <= ROWS_NETWORKS; i++) {
 		own_row_recovery_tick(r, &r->networks[i], now);
@@ -459,7 +459,7 @@ static ms_t rows_next_deadline(const void *self)
 			first = n->divergence.check_at;
 	}
 
-	return r->begun ? first : MS_NEVER;
+	return r->started ? first : MS_NEVER;
 }
 
 static uint64_t root_hash_for_peer(void *self, const struct node_id *peer)
@@ -510,7 +510,7 @@ const struct module_ops rows_ops = {
 	.restore = rows_restore_record,
 };
 
-struct rows *rows_new(struct engine *e)
+struct rows *rows_new(struct gossip_engine *e)
 {
 	struct rows *r = xcalloc(1, sizeof(*r));
 
@@ -547,7 +547,7 @@ void rows_free(struct rows *r)
 void rows_start_replication(struct rows *r, ms_t now)
 {
 	r->now = now;
-	r->begun = true;
+	r->started = true;
 	anti_entropy_start(r, now);
 	row_store_load_network(r, &r->networks[0]);
 	start_own_row_recovery(r, &r->networks[0], now);
@@ -735,23 +735,23 @@ struct owned_row *rows_list_in_network(const struct rows *r, const struct networ
 {
 	const struct row_network *n = find_network_const(r, network);
 	struct owned_row *list = NULL;
-	size_t used = 0, room = 0;
+	size_t used = 0, capacity = 0;
 
 	for (uint32_t i = 0; n && i < n->n; i++) {
 		const struct row_table *t = &n->owners[i].owner->table;
 
 		if (whose != ROWS_ALL && row_owner_is_dead_or_unknown(r, &t->owner))
 			continue;
-		for (uint32_t k = 0; k < t->n + t->n_ahead; k++) {
+		for (uint32_t k = 0; k < t->n + t->n_out_of_order; k++) {
 			const struct row *row = row_table_nth(t, k);
 
 			if (!row)
 				continue;
-			list = array_grow(list, used, &room, sizeof(*list));
+			list = array_grow(list, used, &capacity, sizeof(*list));
 			list[used++] = (struct owned_row){ &t->owner, row };
 		}
 	}
-	list = array_grow(list, used, &room, sizeof(*list));
+	list = array_grow(list, used, &capacity, sizeof(*list));
 	list[used] = (struct owned_row){ NULL, NULL };
 
 	return list;

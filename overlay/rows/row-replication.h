@@ -41,7 +41,7 @@ struct row_event {
 extern const struct module_ops rows_ops;
 
 /* For engine_attach_module(e, &rows_ops, r). */
-struct rows *rows_new(struct engine *e);
+struct rows *rows_new(struct gossip_engine *e);
 void rows_free(struct rows *r);
 
 /* Store changed tables now instead of within STORE_LAZY_MS; call it before the process ends. */
@@ -137,19 +137,19 @@ uint32_t rows_member_count(const struct rows *r, const struct network_id *networ
 uint64_t rows_network_root_hash(const struct rows *r, const struct network_id *network);
 
 struct rows_counters {
-	uint64_t applied;	/* changes that were added to the base */
-	uint64_t ahead;		/* changes that arrived out of order */
-	uint64_t old;		/* duplicate or stale changes */
-	uint64_t replaced;	/* tables that were replaced as a whole */
-	uint64_t pulls;		/* sent */
-	uint64_t mismatch;	/* tables that did not match the signed root: requested again */
-	uint64_t stranger;	/* for a network that this node, or the owner, is not in */
-	uint64_t too_much;	/* rejected because of a limit */
-	uint64_t busy;		/* pulls dropped by the rate limit */
-	uint64_t compared;	/* comparisons that this node started */
-	uint64_t sync_messages; /* sent for comparisons and repairs */
-	uint64_t sync_bytes;	/* their size, with frames */
-	uint64_t own_elsewhere; /* heads of this node's generation that another node made */
+	uint64_t applied;	 /* changes that were added to the base */
+	uint64_t out_of_order;	 /* changes that arrived out of order */
+	uint64_t old;		 /* duplicate or stale changes */
+	uint64_t replaced;	 /* tables that were replaced as a whole */
+	uint64_t pulls;		 /* sent */
+	uint64_t mismatch;	 /* tables that did not match the signed root: requested again */
+	uint64_t not_in_network; /* for a network that this node, or the owner, is not in */
+	uint64_t over_limit;	 /* rejected because of a limit */
+	uint64_t busy;		 /* pulls dropped by the rate limit */
+	uint64_t compared;	 /* comparisons that this node started */
+	uint64_t sync_messages;	 /* sent for comparisons and repairs */
+	uint64_t sync_bytes;	 /* their size, with frames */
+	uint64_t own_elsewhere;	 /* heads of this node's generation that another node made */
 };
 
 const struct rows_counters *rows_counters(const struct rows *r);

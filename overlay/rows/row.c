@@ -128,18 +128,20 @@ static uint64_t compute_table_head_digest(const struct signed_head *h)
 	return get_le64(hash);
 }
 
-void row_head_sign(const struct env *env, const struct head *of, struct signed_head *ret)
+void row_head_sign(const struct env *env, const struct head *head, struct signed_head *ret)
 {
-	row_Head m = { .version = of->version, .horizon = of->horizon, .signed_kind = SIGNED_HEAD };
+	row_Head m = { .version = head->version,
+		       .horizon = head->horizon,
+		       .signed_kind = SIGNED_HEAD };
 	pb_ostream_t out = pb_ostream_from_buffer(ret->bytes.head, sizeof(ret->bytes.head));
 
-	memcpy(m.owner, of->owner.b, NODE_ID_LEN);
-	m.network.size = (pb_size_t)network_id_encode(&of->network, m.network.bytes);
-	memcpy(m.change, of->change, MERKLE_HASH_LEN);
-	memcpy(m.root, of->root, MERKLE_HASH_LEN);
+	memcpy(m.owner, head->owner.b, NODE_ID_LEN);
+	m.network.size = (pb_size_t)network_id_encode(&head->network, m.network.bytes);
+	memcpy(m.change, head->change, MERKLE_HASH_LEN);
+	memcpy(m.root, head->root, MERKLE_HASH_LEN);
 	/* The buffer has room for the largest head, as asserted above. */
 	(void)pb_encode(&out, row_Head_fields, &m);
-	ret->of = *of;
+	ret->head = *head;
 	ret->bytes.len = (uint8_t)out.bytes_written;
 	env->ops->sign(env->ctx, ret->bytes.head, ret->bytes.len, ret->bytes.signature);
 	ret->digest = compute_table_head_digest(ret);
@@ -151,15 +153,15 @@ bool row_head_decode(const row_SignedHead *m, struct signed_head *ret)
 	pb_istream_t in = pb_istream_from_buffer(m->head.bytes, m->head.size);
 
 	if (!pb_decode(&in, row_Head_fields, &head) ||
-	    !network_id_decode(head.network.bytes, head.network.size, &ret->of.network) ||
+	    !network_id_decode(head.network.bytes, head.network.size, &ret->head.network) ||
 	    head.version == 0 || head.horizon >= head.version ||
 	    !signed_kind_matches(head.signed_kind, SIGNED_HEAD))
 		return false;
-	memcpy(ret->of.owner.b, head.owner, NODE_ID_LEN);
-	ret->of.version = head.version;
-	ret->of.horizon = head.horizon;
-	memcpy(ret->of.change, head.change, MERKLE_HASH_LEN);
-	memcpy(ret->of.root, head.root, MERKLE_HASH_LEN);
+	memcpy(ret->head.owner.b, head.owner, NODE_ID_LEN);
+	ret->head.version = head.version;
+	ret->head.horizon = head.horizon;
+	memcpy(ret->head.change, head.change, MERKLE_HASH_LEN);
+	memcpy(ret->head.root, head.root, MERKLE_HASH_LEN);
 	memcpy(ret->bytes.head, m->head.bytes, m->head.size);
 	memcpy(ret->bytes.signature, m->signature, NODE_SIG_LEN);
 	ret->bytes.len = (uint8_t)m->head.size;

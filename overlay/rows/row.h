@@ -111,7 +111,7 @@ struct head {
 };
 
 struct signed_head {
-	struct head of;
+	struct head head;
 	uint64_t digest; /* of the signed bytes; orders heads of equal version */
 	struct {
 		uint8_t head[HEAD_LEN_MAX]; /* the signed bytes, as sent */
@@ -120,7 +120,7 @@ struct signed_head {
 	} bytes;
 };
 
-void row_head_sign(const struct env *env, const struct head *of, struct signed_head *ret);
+void row_head_sign(const struct env *env, const struct head *head, struct signed_head *ret);
 
 /**
  * row_head_decode() - decode a received head

@@ -59,7 +59,7 @@ static void persist_row_table(struct rows *r, struct row_owner *o, enum durabili
 
 	o->dirty = false;
 	transfer_encode_row_table(t, row_Reach_WHOLE, 0, &w);
-	network = &t->head->of.network;
+	network = &t->head->head.network;
 	if (write_row_table_record(r, network, &t->owner, w.buf, w.len, how) < 0 &&
 	    how == STORE_DURABLE)
 		(void)write_row_table_record(r, network, &t->owner, w.buf, w.len, STORE_LAZY);
@@ -129,7 +129,7 @@ void row_store_restore(struct rows *r, const struct record *record)
 		return;
 	}
 	if (kept->table.reach != row_Reach_WHOLE ||
-	    !record_key_matches_head(record, &kept->table.head->of)) {
+	    !record_key_matches_head(record, &kept->table.head->head)) {
 		transfer_clear_rows(&kept->table);
 		free(kept);
 		return;
@@ -144,7 +144,7 @@ static struct restored_table *pop_restored_row_table(struct rows *r,
 {
 	struct restored_table **at = &r->kept, *ret;
 
-	while (*at && network && !network_id_equal(&(*at)->table.head->of.network, network))
+	while (*at && network && !network_id_equal(&(*at)->table.head->head.network, network))
 		at = &(*at)->next;
 	ret = *at;
 	if (ret)
@@ -156,10 +156,10 @@ static struct restored_table *pop_restored_row_table(struct rows *r,
 /* The head must be signed by its owner, and this node's own must be from an earlier generation. */
 static bool stored_table_head_is_valid(struct rows *r, const struct signed_head *head)
 {
-	const uint8_t *key = rows_member_public_key(r, &head->of.owner);
+	const uint8_t *key = rows_member_public_key(r, &head->head.owner);
 
-	if (node_id_equal(&head->of.owner, engine_id(r->engine)) &&
-	    head->of.version >> 32 >= engine_own_generation(r->engine))
+	if (node_id_equal(&head->head.owner, engine_id(r->engine)) &&
+	    head->head.version >> 32 >= engine_own_generation(r->engine))
 		return false;
 
 	return key && row_head_verify(engine_env(r->engine), head, key);
@@ -168,7 +168,7 @@ static bool stored_table_head_is_valid(struct rows *r, const struct signed_head 
 static bool install_restored_row_table(struct rows *r, struct row_network *n,
 				       struct row_transfer *t)
 {
-	struct row_owner *o = row_owner_get_or_create(r, n, &t->head->of.owner);
+	struct row_owner *o = row_owner_get_or_create(r, n, &t->head->head.owner);
 
 	if (!o || o->table.head || !stored_table_head_is_valid(r, t->head) ||
 	    !row_owner_replace_table(r, n, o, t->head, t->rows, t->n))
@@ -185,7 +185,7 @@ void row_store_load_network(struct rows *r, struct row_network *n)
 	struct restored_table *kept;
 
 	while ((kept = pop_restored_row_table(r, &n->id))) {
-		const struct node_id owner = kept->table.head->of.owner;
+		const struct node_id owner = kept->table.head->head.owner;
 
 		if (!install_restored_row_table(r, n, &kept->table))
 			row_store_remove(r, &n->id, &owner);
@@ -199,7 +199,7 @@ void row_store_delete_network(struct rows *r, const struct network_id *network)
 	struct restored_table *kept;
 
 	while ((kept = pop_restored_row_table(r, network))) {
-		const struct head *head = &kept->table.head->of;
+		const struct head *head = &kept->table.head->head;
 
 		row_store_remove(r, &head->network, &head->owner);
 		transfer_clear_rows(&kept->table);

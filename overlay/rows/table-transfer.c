@@ -33,7 +33,7 @@ static void encode_row_table_header(struct tlv_writer *w, const struct row_table
 {
 	row_Table m = row_Table_init_zero;
 
-	m.network.size = (pb_size_t)network_id_encode(&t->head->of.network, m.network.bytes);
+	m.network.size = (pb_size_t)network_id_encode(&t->head->head.network, m.network.bytes);
 	m.has_head = true;
 	row_head_encode(t->head, &m.head);
 	m.reach = (row_Reach)reach;
@@ -97,15 +97,15 @@ bool transfer_begin_row_table(struct row_transfer *t, const row_Table *m)
 
 static bool received_row_is_valid(const struct row_transfer *t, const struct row *row)
 {
-	return t->n < t->expected && !row->removed && row->version <= t->head->of.version &&
+	return t->n < t->expected && !row->removed && row->version <= t->head->head.version &&
 	       t->bytes + row_bytes(row) <= TABLE_BYTES &&
 	       (t->n == 0 || t->rows[t->n - 1]->leaf.key_hash < row->leaf.key_hash);
 }
 
-bool transfer_add_row(struct row_transfer *t, const struct tlv *p)
+bool transfer_add_row(struct row_transfer *t, const struct tlv *tlv)
 {
 	row_Row m = row_Row_init_zero;
-	struct row *row = tlv_decode_protobuf(p, row_Row_fields, &m) ? row_decode(&m, 0) : NULL;
+	struct row *row = tlv_decode_protobuf(tlv, row_Row_fields, &m) ? row_decode(&m, 0) : NULL;
 
 	if (!row || !received_row_is_valid(t, row)) {
 		free(row);
@@ -121,15 +121,15 @@ bool transfer_decode_row_table(struct row_transfer *t, const uint8_t *message, s
 {
 	struct tlv_reader reader = { .at = message, .end = message + len };
 	row_Table m = row_Table_init_zero;
-	struct tlv p;
+	struct tlv tlv;
 
-	if (tlv_next(&reader, &p) <= 0 || p.kind != TLV_ROW_TABLE ||
-	    !tlv_decode_protobuf(&p, row_Table_fields, &m) || !m.has_head)
+	if (tlv_next(&reader, &tlv) <= 0 || tlv.kind != TLV_ROW_TABLE ||
+	    !tlv_decode_protobuf(&tlv, row_Table_fields, &m) || !m.has_head)
 		return false;
 	if (!transfer_begin_row_table(t, &m))
 		goto fail;
-	while (tlv_next(&reader, &p) > 0)
-		if (p.kind != TLV_ROW_ITEM || !transfer_add_row(t, &p))
+	while (tlv_next(&reader, &tlv) > 0)
+		if (tlv.kind != TLV_ROW_ITEM || !transfer_add_row(t, &tlv))
 			goto fail;
 	if (transfer_is_complete(t))
 		return true;

@@ -18,9 +18,9 @@ void row_table_clear(struct row_table *t)
 {
 	for (uint32_t i = 0; i < t->n; i++)
 		free(t->rows[i]);
-	for (unsigned int i = 0; i < t->n_ahead; i++)
-		free_row_change(t->ahead[i]);
-	free(t->ahead);
+	for (unsigned int i = 0; i < t->n_out_of_order; i++)
+		free_row_change(t->out_of_order[i]);
+	free(t->out_of_order);
 	free(t->rows);
 	free(t->branches);
 	free(t->head);
@@ -139,22 +139,23 @@ int row_table_root_after_change(struct row_table *t, struct row *r, uint8_t ret[
 
 static void unlink_pending_row_change(struct row_table *t, unsigned int i)
 {
-	t->n_ahead--;
-	memmove(t->ahead + i, t->ahead + i + 1, (t->n_ahead - i) * sizeof(struct row_change *));
+	t->n_out_of_order--;
+	memmove(t->out_of_order + i, t->out_of_order + i + 1,
+		(t->n_out_of_order - i) * sizeof(struct row_change *));
 }
 
 static enum table_verdict queue_pending_row_change(struct row_table *t, struct row_change *c)
 {
-	unsigned int i = t->n_ahead;
+	unsigned int i = t->n_out_of_order;
 
-	if (t->n_ahead == TABLE_PENDING_LIMIT)
+	if (t->n_out_of_order == TABLE_PENDING_LIMIT)
 		return TABLE_FULL;
-	if (!t->ahead)
-		t->ahead = xcalloc(TABLE_PENDING_LIMIT, sizeof(struct row_change *));
-	for (; i > 0 && t->ahead[i - 1]->head.of.version > c->head.of.version; i--)
-		t->ahead[i] = t->ahead[i - 1];
-	t->ahead[i] = c;
-	t->n_ahead++;
+	if (!t->out_of_order)
+		t->out_of_order = xcalloc(TABLE_PENDING_LIMIT, sizeof(struct row_change *));
+	for (; i > 0 && t->out_of_order[i - 1]->head.head.version > c->head.head.version; i--)
+		t->out_of_order[i] = t->out_of_order[i - 1];
+	t->out_of_order[i] = c;
+	t->n_out_of_order++;
 
 	return TABLE_PENDING;
 }
@@ -162,9 +163,9 @@ static enum table_verdict queue_pending_row_change(struct row_table *t, struct r
 /* The row of the newest pending change with this key hash, or NULL. */
 static const struct row *find_newest_pending_row(const struct row_table *t, uint64_t key_hash)
 {
-	for (unsigned int i = t->n_ahead; i > 0; i--)
-		if (t->ahead[i - 1]->row->leaf.key_hash == key_hash)
-			return t->ahead[i - 1]->row;
+	for (unsigned int i = t->n_out_of_order; i > 0; i--)
+		if (t->out_of_order[i - 1]->row->leaf.key_hash == key_hash)
+			return t->out_of_order[i - 1]->row;
 
 	return NULL;
 }
@@ -173,8 +174,8 @@ bool row_table_needs_version(const struct row_table *t, uint64_t version)
 {
 	if (version <= table_version(t))
 		return false;
-	for (unsigned int i = 0; i < t->n_ahead; i++)
-		if (t->ahead[i]->head.of.version == version)
+	for (unsigned int i = 0; i < t->n_out_of_order; i++)
+		if (t->out_of_order[i]->head.head.version == version)
 			return false;
 
 	return true;
@@ -192,7 +193,7 @@ const struct row *row_table_find(const struct row_table *t, uint64_t key_hash)
 
 const struct row *row_table_nth(const struct row_table *t, uint32_t i)
 {
-	const struct row *r = i < t->n ? t->rows[i] : t->ahead[i - t->n]->row;
+	const struct row *r = i < t->n ? t->rows[i] : t->out_of_order[i - t->n]->row;
 	const struct row *newest = find_newest_pending_row(t, r->leaf.key_hash);
 
 	if (i < t->n)
@@ -223,7 +224,7 @@ static enum table_verdict try_apply_row_change(struct row_table *t, struct row_c
 	if (err == 0) {
 		was = swap_row_in_table(t, key_hash, put);
 		compute_row_table_root(t, root);
-		if (memcmp(root, c->head.of.root, MERKLE_HASH_LEN) == 0) {
+		if (memcmp(root, c->head.head.root, MERKLE_HASH_LEN) == 0) {
 			t->head = head;
 			*head = c->head;
 			if (!find_newest_pending_row(t, key_hash))
@@ -245,15 +246,15 @@ static enum table_verdict try_apply_row_change(struct row_table *t, struct row_c
 /* Apply the pending changes whose gap is now filled, and drop obsolete ones. */
 static void apply_pending_row_changes(struct row_table *t, const struct table_watch *watch)
 {
-	while (t->n_ahead > 0) {
-		struct row_change *c = t->ahead[0];
+	while (t->n_out_of_order > 0) {
+		struct row_change *c = t->out_of_order[0];
 
-		if (c->head.of.version <= table_version(t)) {
+		if (c->head.head.version <= table_version(t)) {
 			unlink_pending_row_change(t, 0);
 			free_row_change(c);
 			continue;
 		}
-		if (c->head.of.horizon > table_version(t))
+		if (c->head.head.horizon > table_version(t))
 			return;
 		unlink_pending_row_change(t, 0);
 		if (try_apply_row_change(t, c, watch) != TABLE_APPLIED) {
@@ -269,9 +270,9 @@ enum table_verdict row_table_apply_change(struct row_table *t, struct row_change
 	enum table_verdict v = TABLE_PENDING;
 	const struct row *was;
 
-	if (!row_table_needs_version(t, c->head.of.version))
+	if (!row_table_needs_version(t, c->head.head.version))
 		return TABLE_OLD;
-	if (c->head.of.horizon <= table_version(t))
+	if (c->head.head.horizon <= table_version(t))
 		v = try_apply_row_change(t, c, watch);
 	if (v == TABLE_APPLIED) {
 		apply_pending_row_changes(t, watch);
@@ -314,8 +315,9 @@ static void notify_row_differences(struct row_table *t, struct row **old, uint32
 static void notify_dropped_pending_rows(struct row_table *t, uint64_t version,
 					const struct table_watch *watch)
 {
-	for (unsigned int i = 0; i < t->n_ahead && t->ahead[i]->head.of.version <= version; i++) {
-		const struct row *r = t->ahead[i]->row;
+	for (unsigned int i = 0;
+	     i < t->n_out_of_order && t->out_of_order[i]->head.head.version <= version; i++) {
+		const struct row *r = t->out_of_order[i]->row;
 
 		if (!r->removed && !row_table_find_base(t, r->leaf.key_hash) &&
 		    find_newest_pending_row(t, r->leaf.key_hash)->version <= version)
@@ -337,7 +339,7 @@ bool row_table_replace(struct row_table *t, struct signed_head *head, struct row
 	if (bytes > TABLE_BYTES)
 		return false;
 	merkle_root(&leaves, root);
-	if (memcmp(root, head->of.root, MERKLE_HASH_LEN) != 0)
+	if (memcmp(root, head->head.root, MERKLE_HASH_LEN) != 0)
 		return false;
 	free(t->head);
 	free(t->branches);
@@ -346,9 +348,10 @@ bool row_table_replace(struct row_table *t, struct signed_head *head, struct row
 	t->rows = rows;
 	t->n = t->cap = n;
 	t->bytes = (uint32_t)bytes;
-	notify_dropped_pending_rows(t, head->of.version, watch);
-	while (t->n_ahead > 0 && t->ahead[0]->head.of.version <= head->of.version) {
-		struct row_change *c = t->ahead[0];
+	notify_dropped_pending_rows(t, head->head.version, watch);
+	while (t->n_out_of_order > 0 &&
+	       t->out_of_order[0]->head.head.version <= head->head.version) {
+		struct row_change *c = t->out_of_order[0];
 
 		unlink_pending_row_change(t, 0);
 		free_row_change(c);

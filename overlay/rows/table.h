@@ -34,8 +34,8 @@ struct row_table {
 	struct merkle_cache *branches; /* Merkle cache of a large table, or NULL */
 	uint32_t n, cap;
 	uint32_t bytes;
-	uint8_t n_ahead;
-	struct row_change **ahead; /* pending changes, sorted by version; may be NULL */
+	uint8_t n_out_of_order;
+	struct row_change **out_of_order; /* pending changes, sorted by version; may be NULL */
 };
 
 /* Called for each row that may have changed; @now is NULL if it was removed. */
@@ -56,7 +56,7 @@ void row_table_clear(struct row_table *t);
 
 static inline uint64_t table_version(const struct row_table *t)
 {
-	return t->head ? t->head->of.version : 0;
+	return t->head ? t->head->head.version : 0;
 }
 
 static inline uint64_t table_head_digest(const struct row_table *t)
@@ -102,7 +102,7 @@ const struct row *row_table_find_base(const struct row_table *t, uint64_t key_ha
 const struct row *row_table_find(const struct row_table *t, uint64_t key_hash);
 
 /*
- * Iterate over the @t->n + @t->n_ahead rows and pending changes; NULL for a superseded or removed
+ * Iterate over the @t->n + @t->n_out_of_order rows and pending changes; NULL for a superseded or removed
  * one.
  */
 const struct row *row_table_nth(const struct row_table *t, uint32_t i);

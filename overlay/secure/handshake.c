@@ -404,8 +404,8 @@ void handshake_send_credentials(struct handshake *h, const struct handshake_self
 		certificate_sign_membership(self->cluster, h->peer_key, h->peer_name, credentials);
 	else
 		memcpy(credentials, h->peer_admission, NODE_SIG_LEN);
-	keyring_version_encode(&ring->order, credentials + AT_ORDER);
-	for (unsigned int i = 0; i < ring->order.n; i++) {
+	keyring_version_encode(&ring->version, credentials + AT_ORDER);
+	for (unsigned int i = 0; i < ring->version.n; i++) {
 		credentials[AT_HELD] |= (uint8_t)(ring->held[i] << i);
 		memcpy(credentials + AT_KEYS + i * FRAME_KEY_LEN, ring->key[i], FRAME_KEY_LEN);
 	}
@@ -415,23 +415,24 @@ void handshake_send_credentials(struct handshake *h, const struct handshake_self
 }
 
 static int install_received_frame_keys(const uint8_t credentials[CREDENTIALS_LEN],
-				       const struct keyring_version *order, struct keyring *ring,
+				       const struct keyring_version *version, struct keyring *ring,
 				       struct err *e)
 {
 	int missing = 0;
 
 	/* The same keyring version may still bring keys that this node has lost. */
-	if (keyring_apply_version(ring, order) < 0 && keyring_version_cmp(order, &ring->order) < 0)
+	if (keyring_apply_version(ring, version) < 0 &&
+	    keyring_version_cmp(version, &ring->version) < 0)
 		return err_sys(e, ESTALE,
 			       "handshake: the peer has keyring version %llu, but this node "
 			       "already has version %llu: "
 			       "ask another member",
-			       (unsigned long long)order->number,
-			       (unsigned long long)ring->order.number);
-	for (unsigned int i = 0; i < order->n; i++)
+			       (unsigned long long)version->number,
+			       (unsigned long long)ring->version.number);
+	for (unsigned int i = 0; i < version->n; i++)
 		if (credentials[AT_HELD] & 1u << i)
 			(void)keyring_install_key(ring, credentials + AT_KEYS + i * FRAME_KEY_LEN);
-	for (unsigned int i = 0; i < order->n; i++)
+	for (unsigned int i = 0; i < version->n; i++)
 		missing += !ring->held[i];
 
 	return missing;
@@ -443,7 +444,7 @@ static int verify_and_install_credentials(const struct handshake *h,
 					  uint8_t admission[NODE_SIG_LEN], struct keyring *ring,
 					  struct err *e)
 {
-	struct keyring_version order;
+	struct keyring_version version;
 	int r;
 
 	if (!certificate_verify_membership(h->cluster_key, self->identity->key, self->name,
@@ -453,10 +454,10 @@ static int verify_and_install_credentials(const struct handshake *h,
 			"handshake: the membership certificate of %s is not signed by the cluster",
 			self->name);
 	if (keyring_version_parse(credentials + AT_ORDER, KEYRING_VERSION_LEN, h->cluster_key,
-				  &order) < 0)
+				  &version) < 0)
 		return err_sys(e, EKEYREJECTED,
 			       "handshake: the keyring version is not signed by the cluster");
-	r = install_received_frame_keys(credentials, &order, ring, e);
+	r = install_received_frame_keys(credentials, &version, ring, e);
 	if (r >= 0)
 		memcpy(admission, credentials, NODE_SIG_LEN);
 

@@ -40,31 +40,31 @@ uint32_t key_id(const uint8_t key[FRAME_KEY_LEN])
 
 /* ---- keyring versions ------------------------------------------------------ */
 
-static int find_frame_key_by_id(const struct keyring_version *o, uint32_t id)
+static int find_frame_key_by_id(const struct keyring_version *version, uint32_t id)
 {
-	for (int i = 0; i < o->n; i++)
-		if (get_le32(o->hash[i]) == id)
+	for (int i = 0; i < version->n; i++)
+		if (get_le32(version->hash[i]) == id)
 			return i;
 
 	return -ENOENT;
 }
 
-static void encode_keyring_body(const struct keyring_version *o, uint8_t ret[AT_SIGNATURE])
+static void encode_keyring_body(const struct keyring_version *version, uint8_t ret[AT_SIGNATURE])
 {
 	memset(ret, 0, AT_SIGNATURE);
-	put_le64(ret, o->number);
-	ret[AT_N] = o->n;
-	ret[AT_PRIMARY] = o->primary;
-	memcpy(ret + AT_HASHES, o->hash, (size_t)o->n * KEY_HASH_LEN);
+	put_le64(ret, version->number);
+	ret[AT_N] = version->n;
+	ret[AT_PRIMARY] = version->primary;
+	memcpy(ret + AT_HASHES, version->hash, (size_t)version->n * KEY_HASH_LEN);
 }
 
-static void sign_keyring_version(struct keyring_version *o, const struct identity *cluster)
+static void sign_keyring_version(struct keyring_version *version, const struct identity *cluster)
 {
 	uint8_t signed_data[AT_SIGNATURE];
 
-	encode_keyring_body(o, signed_data);
+	encode_keyring_body(version, signed_data);
 	identity_sign(cluster, SIGN_KEYRING_VERSION, signed_data, sizeof(signed_data),
-		      o->signature);
+		      version->signature);
 }
 
 void keyring_version_init(struct keyring_version *ret, const struct identity *cluster,
@@ -140,17 +140,17 @@ int keyring_version_remove_key(const struct keyring_version *last, const struct 
 	return 0;
 }
 
-void keyring_version_encode(const struct keyring_version *o, uint8_t ret[KEYRING_VERSION_LEN])
+void keyring_version_encode(const struct keyring_version *version, uint8_t ret[KEYRING_VERSION_LEN])
 {
-	encode_keyring_body(o, ret);
-	memcpy(ret + AT_SIGNATURE, o->signature, NODE_SIG_LEN);
+	encode_keyring_body(version, ret);
+	memcpy(ret + AT_SIGNATURE, version->signature, NODE_SIG_LEN);
 }
 
 /* Two keys with one id would make frames ambiguous. */
-static bool key_ids_are_unique(const struct keyring_version *o)
+static bool key_ids_are_unique(const struct keyring_version *version)
 {
-	for (int i = 0; i < o->n; i++)
-		if (find_frame_key_by_id(o, get_le32(o->hash[i])) != i)
+	for (int i = 0; i < version->n; i++)
+		if (find_frame_key_by_id(version, get_le32(version->hash[i])) != i)
 			return false;
 
 	return true;
@@ -159,25 +159,26 @@ static bool key_ids_are_unique(const struct keyring_version *o)
 int keyring_version_parse(const uint8_t *bytes, size_t len, const uint8_t cluster_key[NODE_KEY_LEN],
 			  struct keyring_version *ret)
 {
-	struct keyring_version o = { 0 };
+	struct keyring_version version = { 0 };
 	uint8_t canonical[AT_SIGNATURE];
 
 	if (len != KEYRING_VERSION_LEN || bytes[AT_N] < 1 || bytes[AT_N] > KEYRING_MAX ||
 	    bytes[AT_PRIMARY] >= bytes[AT_N])
 		return -EBADMSG;
 
-	o.number = get_le64(bytes);
-	o.n = bytes[AT_N];
-	o.primary = bytes[AT_PRIMARY];
-	memcpy(o.hash, bytes + AT_HASHES, (size_t)o.n * KEY_HASH_LEN);
-	memcpy(o.signature, bytes + AT_SIGNATURE, NODE_SIG_LEN);
-	encode_keyring_body(&o, canonical);
-	if (o.number == 0 || !key_ids_are_unique(&o) || memcmp(canonical, bytes, AT_SIGNATURE) != 0)
+	version.number = get_le64(bytes);
+	version.n = bytes[AT_N];
+	version.primary = bytes[AT_PRIMARY];
+	memcpy(version.hash, bytes + AT_HASHES, (size_t)version.n * KEY_HASH_LEN);
+	memcpy(version.signature, bytes + AT_SIGNATURE, NODE_SIG_LEN);
+	encode_keyring_body(&version, canonical);
+	if (version.number == 0 || !key_ids_are_unique(&version) ||
+	    memcmp(canonical, bytes, AT_SIGNATURE) != 0)
 		return -EBADMSG;
 	if (!identity_verify(cluster_key, SIGN_KEYRING_VERSION, canonical, AT_SIGNATURE,
-			     o.signature))
+			     version.signature))
 		return -EKEYREJECTED;
-	*ret = o;
+	*ret = version;
 
 	return 0;
 }
@@ -196,25 +197,26 @@ int keyring_version_cmp(const struct keyring_version *a, const struct keyring_ve
 
 /* ---- the ring ------------------------------------------------------------ */
 
-static int find_frame_key_by_hash(const struct keyring_version *o, const uint8_t hash[KEY_HASH_LEN])
+static int find_frame_key_by_hash(const struct keyring_version *version,
+				  const uint8_t hash[KEY_HASH_LEN])
 {
-	for (int i = 0; i < o->n; i++)
-		if (sodium_memcmp(o->hash[i], hash, KEY_HASH_LEN) == 0)
+	for (int i = 0; i < version->n; i++)
+		if (sodium_memcmp(version->hash[i], hash, KEY_HASH_LEN) == 0)
 			return i;
 
 	return -ENOKEY;
 }
 
-int keyring_apply_version(struct keyring *r, const struct keyring_version *order)
+int keyring_apply_version(struct keyring *r, const struct keyring_version *version)
 {
-	struct keyring next = { .order = *order };
+	struct keyring next = { .version = *version };
 	int missing = 0;
 
-	if (keyring_version_cmp(order, &r->order) <= 0)
+	if (keyring_version_cmp(version, &r->version) <= 0)
 		return -ESTALE;
 
-	for (int i = 0; i < order->n; i++) {
-		int old = find_frame_key_by_hash(&r->order, order->hash[i]);
+	for (int i = 0; i < version->n; i++) {
+		int old = find_frame_key_by_hash(&r->version, version->hash[i]);
 
 		if (old >= 0 && r->held[old]) {
 			memcpy(next.key[i], r->key[old], FRAME_KEY_LEN);
@@ -234,7 +236,7 @@ int keyring_install_key(struct keyring *r, const uint8_t key[FRAME_KEY_LEN])
 	int i;
 
 	hash_frame_key(key, h);
-	i = find_frame_key_by_hash(&r->order, h);
+	i = find_frame_key_by_hash(&r->version, h);
 	if (i < 0)
 		return i;
 
@@ -246,7 +248,7 @@ int keyring_install_key(struct keyring *r, const uint8_t key[FRAME_KEY_LEN])
 
 const uint8_t *keyring_find_key_by_id(const struct keyring *r, uint32_t id)
 {
-	int i = find_frame_key_by_id(&r->order, id);
+	int i = find_frame_key_by_id(&r->version, id);
 
 	return i >= 0 && r->held[i] ? r->key[i] : NULL;
 }
@@ -254,11 +256,11 @@ const uint8_t *keyring_find_key_by_id(const struct keyring *r, uint32_t id)
 const uint8_t *keyring_get_primary_key(const struct keyring *r, uint32_t *id)
 {
 	/* Prefer the primary key, then the following ones in the ring. */
-	for (unsigned int k = 0; k < r->order.n; k++) {
-		unsigned int i = (r->order.primary + k) % r->order.n;
+	for (unsigned int k = 0; k < r->version.n; k++) {
+		unsigned int i = (r->version.primary + k) % r->version.n;
 
 		if (r->held[i]) {
-			*id = get_le32(r->order.hash[i]);
+			*id = get_le32(r->version.hash[i]);
 			return r->key[i];
 		}
 	}

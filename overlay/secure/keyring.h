@@ -40,8 +40,8 @@ struct keyring_version {
 };
 
 struct keyring {
-	struct keyring_version order;
-	uint8_t key[KEYRING_MAX][FRAME_KEY_LEN]; /* in the order of @order.hash */
+	struct keyring_version version;
+	uint8_t key[KEYRING_MAX][FRAME_KEY_LEN]; /* in the order of @version.hash */
 	bool held[KEYRING_MAX];
 };
 
@@ -72,7 +72,8 @@ int keyring_version_set_primary(const struct keyring_version *last, const struct
 int keyring_version_remove_key(const struct keyring_version *last, const struct identity *cluster,
 			       uint32_t id, struct keyring_version *ret, struct err *e);
 
-void keyring_version_encode(const struct keyring_version *o, uint8_t ret[KEYRING_VERSION_LEN]);
+void keyring_version_encode(const struct keyring_version *version,
+			    uint8_t ret[KEYRING_VERSION_LEN]);
 
 /**
  * keyring_version_parse() - decode and verify a received keyring version
@@ -95,14 +96,14 @@ uint32_t key_id(const uint8_t key[FRAME_KEY_LEN]);
 
 /**
  * keyring_apply_version() - switch to a newer keyring version
- * @order: from keyring_version_parse()
+ * @version: from keyring_version_parse()
  *
  * Keys that it does not list are wiped.
  *
- * Return: the number of listed keys that this node lacks and must request; or -ESTALE if @order is
+ * Return: the number of listed keys that this node lacks and must request; or -ESTALE if @version is
  * not newer than the current version.
  */
-int keyring_apply_version(struct keyring *r, const struct keyring_version *order);
+int keyring_apply_version(struct keyring *r, const struct keyring_version *version);
 
 /* Add a key that the current version lists.  Return: 0, or -ENOKEY if it is not listed. */
 int keyring_install_key(struct keyring *r, const uint8_t key[FRAME_KEY_LEN]);

@@ -118,7 +118,7 @@ static void send_rate_limited_hello(struct wire *w, const struct hello *h, bool 
 
 	if (!(blind ? token_bucket_take(&w->blind_hellos, WIRE_HELLOS_BLIND, now)
 		    : token_bucket_take(&w->hellos, WIRE_HELLOS, now))) {
-		w->hellos_held++;
+		w->hellos_ratelimited++;
 		return;
 	}
 	r = wire_encrypt_hello(w, h, in->hello);

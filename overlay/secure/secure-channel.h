@@ -84,7 +84,7 @@ struct wire {
 	struct sessions *sessions; /* borrowed */
 	struct wire_bucket hellos, blind_hellos;
 	uint64_t count[WIRE_VERDICTS]; /* datagrams received, by verdict */
-	uint64_t hellos_held;	       /* hellos not sent because the bucket was empty */
+	uint64_t hellos_ratelimited;   /* hellos not sent because the bucket was empty */
 };
 
 /**

@@ -184,122 +184,123 @@ struct bandwidth_call {
 	bool has_clsact; /* the port already has a clsact qdisc, which is kept */
 };
 
-static int check_qdisc_conflicts(struct bandwidth_call *a, struct err *e)
+static int check_qdisc_conflicts(struct bandwidth_call *call, struct err *e)
 {
-	int r = nl_open(NETLINK_ROUTE, &a->host, e);
+	int r = nl_open(NETLINK_ROUTE, &call->host, e);
 	struct tc_tbf_state tbf;
 	struct tc_redirect redirect;
 
 	if (r == 0)
-		r = find_host_veth(a->rq, a->host, &a->port, e);
+		r = find_host_veth(call->rq, call->host, &call->port, e);
 	if (r <= 0)
 		return r < 0 ? r
 			     : err_cni(e, CNI_E_CONFIG,
 				       "prevResult: none of its host interfaces is the veth peer "
 				       "of %s in %s; bandwidth can limit only veth pairs",
-				       a->rq->ifname, a->rq->netns);
+				       call->rq->ifname, call->rq->netns);
 
-	r = a->conf.ingress.rate ? tc_get_tbf(a->host, a->port.index, &tbf, e) : 0;
-	if (r == 0 && a->conf.egress.rate)
-		r = tc_get_ingress(a->host, a->port.index, e);
+	r = call->conf.ingress.rate ? tc_get_tbf(call->host, call->port.index, &tbf, e) : 0;
+	if (r == 0 && call->conf.egress.rate)
+		r = tc_get_ingress(call->host, call->port.index, e);
 	if (r == TC_CLSACT) {
-		a->has_clsact = true;
-		r = tc_get_redirect(a->host, a->port.index, &redirect, e);
+		call->has_clsact = true;
+		r = tc_get_redirect(call->host, call->port.index, &redirect, e);
 		r = r > 0 && redirect.to < 0 ? 0 : r;
 	}
 	if (r > 0)
 		return err_sys(
 			e, EEXIST,
 			"limit the rate of %s: it already has a conflicting queueing discipline",
-			a->port.name);
+			call->port.name);
 
 	return r;
 }
 
 /* Warn if the burst is below the MTU: the token bucket can never pass a larger packet. */
-static void warn_if_burst_below_mtu(const struct bandwidth_call *a, const struct limit *l,
+static void warn_if_burst_below_mtu(const struct bandwidth_call *call, const struct limit *l,
 				    const char *name)
 {
-	if (l->rate && rate_limit_to_tbf(l).burst < a->port.mtu + ETH_HLEN)
+	if (l->rate && rate_limit_to_tbf(l).burst < call->port.mtu + ETH_HLEN)
 		fprintf(stderr,
 			"bandwidth: %sBurst: %" PRIu64
 			" bits is less than the largest packet of %s; packets of more than %" PRIu64
 			" bytes will be dropped\n",
-			name, l->burst, a->port.name, l->burst / 8);
+			name, l->burst, call->port.name, l->burst / 8);
 }
 
 /* Roll back a failed ADD; the port had none of these qdiscs before. */
-static void roll_back_bandwidth_limits(struct bandwidth_call *a)
+static void roll_back_bandwidth_limits(struct bandwidth_call *call)
 {
-	if (a->conf.egress.rate)
-		(void)bandwidth_remove_redirect(a->host, a->port.index, &a->ifb, NULL);
-	if (a->conf.ingress.rate)
-		(void)bandwidth_remove_tbf(a->host, a->port.index, NULL);
-	if (a->ifb.index)
-		(void)link_del_async(a->host, a->ifb.index, NULL);
+	if (call->conf.egress.rate)
+		(void)bandwidth_remove_redirect(call->host, call->port.index, &call->ifb, NULL);
+	if (call->conf.ingress.rate)
+		(void)bandwidth_remove_tbf(call->host, call->port.index, NULL);
+	if (call->ifb.index)
+		(void)link_del_async(call->host, call->ifb.index, NULL);
 }
 
 /* An existing ifb is an orphan, left by a container that vanished without a DEL. */
-static int create_ifb(struct bandwidth_call *a, struct err *e)
+static int create_ifb(struct bandwidth_call *call, struct err *e)
 {
 	struct link old;
-	int r = ifb_add(a->host, &a->rq->owner, a->port.mtu, &a->ifb, e);
+	int r = ifb_add(call->host, &call->rq->owner, call->port.mtu, &call->ifb, e);
 
-	if (r != -EEXIST || ifb_find(a->host, a->rq, &old, NULL) <= 0)
+	if (r != -EEXIST || ifb_find(call->host, call->rq, &old, NULL) <= 0)
 		return r;
-	r = link_del_async(a->host, old.index, e);
+	r = link_del_async(call->host, old.index, e);
 
-	return r < 0 ? r : ifb_add(a->host, &a->rq->owner, a->port.mtu, &a->ifb, e);
+	return r < 0 ? r : ifb_add(call->host, &call->rq->owner, call->port.mtu, &call->ifb, e);
 }
 
-static int install_bandwidth_limits(struct bandwidth_call *a, struct cni_result *res, struct err *e)
+static int install_bandwidth_limits(struct bandwidth_call *call, struct cni_result *res,
+				    struct err *e)
 {
-	int r = a->conf.egress.rate ? create_ifb(a, e) : 0;
+	int r = call->conf.egress.rate ? create_ifb(call, e) : 0;
 	struct tc_tbf ingress, egress;
 
 	if (r < 0)
 		return r;
 	/* Set up the ifb's tbf before redirecting packets to it. */
-	ingress = rate_limit_to_tbf(&a->conf.ingress);
-	egress = rate_limit_to_tbf(&a->conf.egress);
-	if (a->conf.ingress.rate)
-		tc_put_tbf(a->host, a->port.index, &ingress);
-	if (a->conf.egress.rate) {
-		tc_put_tbf(a->host, a->ifb.index, &egress);
-		if (!a->has_clsact)
-			tc_put_ingress(a->host, a->port.index);
+	ingress = rate_limit_to_tbf(&call->conf.ingress);
+	egress = rate_limit_to_tbf(&call->conf.egress);
+	if (call->conf.ingress.rate)
+		tc_put_tbf(call->host, call->port.index, &ingress);
+	if (call->conf.egress.rate) {
+		tc_put_tbf(call->host, call->ifb.index, &egress);
+		if (!call->has_clsact)
+			tc_put_ingress(call->host, call->port.index);
 	}
-	r = nl_commit(a->host, e);
-	if (r == 0 && a->conf.egress.rate) {
-		tc_put_redirect(a->host, a->port.index, a->has_clsact, a->ifb.index);
-		r = nl_commit(a->host, e);
+	r = nl_commit(call->host, e);
+	if (r == 0 && call->conf.egress.rate) {
+		tc_put_redirect(call->host, call->port.index, call->has_clsact, call->ifb.index);
+		r = nl_commit(call->host, e);
 	}
-	r = r < 0 ? err_wrap(e, r, "limit %s", a->port.name) : 0;
-	if (r == 0 && a->conf.egress.rate)
-		(void)attachment_add_to_result(res, a->ifb.name, a->ifb.mac, NULL);
+	r = r < 0 ? err_wrap(e, r, "limit %s", call->port.name) : 0;
+	if (r == 0 && call->conf.egress.rate)
+		(void)attachment_add_to_result(res, call->ifb.name, call->ifb.mac, NULL);
 	if (r < 0)
-		roll_back_bandwidth_limits(a);
+		roll_back_bandwidth_limits(call);
 
 	return r;
 }
 
 static int bandwidth_add(const struct cni_request *rq, struct cni_result *res, struct err *e)
 {
-	struct bandwidth_call a = { .rq = rq };
+	struct bandwidth_call call = { .rq = rq };
 	int r;
 
-	r = bandwidth_conf_read(rq, &a.conf, e);
+	r = bandwidth_conf_read(rq, &call.conf, e);
 	if (r < 0)
 		return r;
-	if (has_no_bandwidth_limits(&a.conf))
+	if (has_no_bandwidth_limits(&call.conf))
 		return 0;
-	r = check_qdisc_conflicts(&a, e);
+	r = check_qdisc_conflicts(&call, e);
 	if (r == 0) {
-		warn_if_burst_below_mtu(&a, &a.conf.ingress, "ingress");
-		warn_if_burst_below_mtu(&a, &a.conf.egress, "egress");
-		r = install_bandwidth_limits(&a, res, e);
+		warn_if_burst_below_mtu(&call, &call.conf.ingress, "ingress");
+		warn_if_burst_below_mtu(&call, &call.conf.egress, "egress");
+		r = install_bandwidth_limits(&call, res, e);
 	}
-	nl_close(a.host);
+	nl_close(call.host);
 
 	return r;
 }
@@ -493,16 +494,16 @@ static int bandwidth_check(const struct cni_request *rq, struct err *e)
 static int bandwidth_repair(const struct cni_request *rq, struct err *e)
 {
 	AUTO(cni_result_clear) struct cni_result res = { 0 };
-	struct bandwidth_call a = { .rq = rq };
+	struct bandwidth_call call = { .rq = rq };
 	int r;
 
-	if ((r = bandwidth_conf_read(rq, &a.conf, e)) < 0 || (r = bandwidth_del(rq, e)) < 0 ||
-	    has_no_bandwidth_limits(&a.conf))
+	if ((r = bandwidth_conf_read(rq, &call.conf, e)) < 0 || (r = bandwidth_del(rq, e)) < 0 ||
+	    has_no_bandwidth_limits(&call.conf))
 		return r;
-	r = check_qdisc_conflicts(&a, e);
+	r = check_qdisc_conflicts(&call, e);
 	if (r == 0)
-		r = install_bandwidth_limits(&a, &res, e);
-	nl_close(a.host);
+		r = install_bandwidth_limits(&call, &res, e);
+	nl_close(call.host);
 
 	return r;
 }

@@ -81,7 +81,7 @@ static int count_owned_nft_elements(struct nl *nft, struct cni_request *rq,
 						      &ruleset_published6, &ruleset_admitted6,
 						      &ruleset_pinned,	   NULL };
 	const char *gateway_ifname = prev ? attachment_host_ifname(prev) : "";
-	AUTO(owned_elements_clear) struct owned_elements c = { 0 };
+	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
 	const struct owner *owner = &rq->owner;
 	struct nft_value port = { 0 };
 	int r;
@@ -89,8 +89,8 @@ static int count_owned_nft_elements(struct nl *nft, struct cni_request *rq,
 	if (!*gateway_ifname && prev && prev->n_ifaces > 0)
 		return 0;
 	if (!*gateway_ifname) {
-		r = owned_elements_find(nft, sets, element_filter_by_owner(owner), &c, e);
-		return r < 0 ? r : (int)c.n;
+		r = owned_elements_find(nft, sets, element_filter_by_owner(owner), &owned, e);
+		return r < 0 ? r : (int)owned.n;
 	}
 	for (size_t i = 0; i < prev->n_ips; i++) {
 		const struct ip_addr *ip = &prev->ips[i].address.addr;
@@ -98,14 +98,16 @@ static int count_owned_nft_elements(struct nl *nft, struct cni_request *rq,
 
 		nft_value_append_ip(&key, ip);
 		nft_value_append_ifname(&key, gateway_ifname);
-		owned_elements_append_value(&c, sets[ip->family == AF_INET ? 0 : 2], &key, NULL);
-		owned_elements_append_value(&c, sets[ip->family == AF_INET ? 1 : 3], &key, NULL);
+		owned_elements_append_value(&owned, sets[ip->family == AF_INET ? 0 : 2], &key,
+					    NULL);
+		owned_elements_append_value(&owned, sets[ip->family == AF_INET ? 1 : 3], &key,
+					    NULL);
 	}
 	nft_value_append_ifname(&port, owner->host_ifname);
-	owned_elements_append_value(&c, &ruleset_pinned, &port, NULL);
-	owned_elements_append_value(&c, &ruleset_guarded, &port, NULL);
-	r = owned_elements_match(nft, &c, element_filter_by_owner(owner), e);
-	rq->unguarded = r >= 0 && c.list[c.n - 1].state == OWNERSHIP_NONE;
+	owned_elements_append_value(&owned, &ruleset_pinned, &port, NULL);
+	owned_elements_append_value(&owned, &ruleset_guarded, &port, NULL);
+	r = owned_elements_match(nft, &owned, element_filter_by_owner(owner), e);
+	rq->unguarded = r >= 0 && owned.list[owned.n - 1].state == OWNERSHIP_NONE;
 
 	return r > 0 && !rq->unguarded ? r - 1 : r;
 }
@@ -214,7 +216,7 @@ static int install_nat_and_forward_rules(struct parts *p, const struct cni_resul
 	AUTO(forward_policy_free_fields) struct forward_policy admit = { 0 };
 	AUTO(async_close_netlinkp) struct nl *own = NULL;
 	struct nl *nft = NULL;
-	struct firewall_batch j = { 0 };
+	struct firewall_batch batch = { 0 };
 	int r;
 
 	portmap->rq.prev = firewall->rq.prev = res;
@@ -227,13 +229,13 @@ static int install_nat_and_forward_rules(struct parts *p, const struct cni_resul
 		return r;
 	p->masq.ifname = attachment_host_ifname(res);
 	masq_set_mac(&p->masq, res, p->list[MAIN_PLUGIN].rq.ifname);
-	j.masq = p->masq.n_addrs > 0 ? &p->masq : NULL;
-	j.publish = portmap_get_mappings(ports);
-	j.admit = firewall->plugin ? &admit : NULL;
-	r = firewall_add_in_one_transaction(nft, &j, e);
-	if (r == 0 && ((j.masq && (r = masq_add(nft, j.masq, e)) < 0) ||
-		       (j.publish && (r = dnat_add_ports(nft, j.publish, e)) < 0) ||
-		       (j.admit && (r = forward_policy_add(nft, j.admit, e)) < 0)))
+	batch.masq = p->masq.n_addrs > 0 ? &p->masq : NULL;
+	batch.publish = portmap_get_mappings(ports);
+	batch.forward = firewall->plugin ? &admit : NULL;
+	r = firewall_add_in_one_transaction(nft, &batch, e);
+	if (r == 0 && ((batch.masq && (r = masq_add(nft, batch.masq, e)) < 0) ||
+		       (batch.publish && (r = dnat_add_ports(nft, batch.publish, e)) < 0) ||
+		       (batch.forward && (r = forward_policy_add(nft, batch.forward, e)) < 0)))
 		return r;
 
 	return r >= 0 && ports ? portmap_finish_add(nft, ports, e) : r;

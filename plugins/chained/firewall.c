@@ -68,15 +68,15 @@ static int firewall_read_forward_mark_bit(const struct jnode *n, void *data, str
 
 static int firewall_read_fastpath(const struct jnode *n, void *data, struct err *e)
 {
-	struct forward_policy *a = data;
+	struct forward_policy *policy = data;
 	const char *word = json_string_value(n->json);
 
 	if (!json_is_boolean(n->json) && !(word && strcmp(word, "force") == 0))
 		return jn_error(n, e, "must be true, false or \"force\"");
-	a->has_fastpath_key = true;
-	a->fastpath = word		      ? FASTPATH_FORCED
-		      : json_is_true(n->json) ? FASTPATH_ENABLED
-					      : FASTPATH_DISABLED;
+	policy->has_fastpath_key = true;
+	policy->fastpath = word			   ? FASTPATH_FORCED
+			   : json_is_true(n->json) ? FASTPATH_ENABLED
+						   : FASTPATH_DISABLED;
 
 	return 0;
 }
@@ -154,10 +154,10 @@ static int firewall_conf_read(const struct cni_request *rq, struct forward_polic
 /* ---- ADD ----------------------------------------------------------------- */
 
 /* Whether the attachment's packets of @family carry our fwmark. */
-static bool has_accept_fwmark(const struct forward_policy *a, uint8_t family)
+static bool has_accept_fwmark(const struct forward_policy *policy, uint8_t family)
 {
-	return forward_policy_uses_nftables(a) && *a->ifname &&
-	       forward_policy_has_family(a, family);
+	return forward_policy_uses_nftables(policy) && *policy->ifname &&
+	       forward_policy_has_family(policy, family);
 }
 
 /* Best effort: a container is still useful without the host's services, such as DNS. */
@@ -172,18 +172,18 @@ static void add_third_party_input_accept(const struct coexist *forward)
 }
 
 static struct fastpath_request describe_fastpath(const struct cni_request *rq,
-						 const struct forward_policy *a,
+						 const struct forward_policy *policy,
 						 char loader[PATH_MAX])
 {
-	const enum fastpath_mode mode = a->internal ? FASTPATH_DISABLED : a->fastpath;
+	const enum fastpath_mode mode = policy->internal ? FASTPATH_DISABLED : policy->fastpath;
 	const bool has_loader = mode && sibling_program_path(FASTPATH_LOADER, loader, NULL) == 0;
 
 	return (struct fastpath_request){
-		.bridges = &a->ifname,
+		.bridges = &policy->ifname,
 		.n = 1,
 		.mode = mode,
-		.has_acls = acl_is_set(&a->ingress) || acl_is_set(&a->egress),
-		.port = a->port,
+		.has_acls = acl_is_set(&policy->ingress) || acl_is_set(&policy->egress),
+		.port = policy->port,
 		.loader = has_loader ? loader : NULL,
 		.cni_path = rq->path,
 	};
@@ -194,30 +194,30 @@ static struct fastpath_request describe_fastpath(const struct cni_request *rq,
  * ADD, on a network without it, costs one lookup.
  */
 static int configure_fastpath(struct nl *nft, const struct cni_request *rq,
-			      const struct forward_policy *a, struct err *e)
+			      const struct forward_policy *policy, struct err *e)
 {
 	char loader[PATH_MAX];
-	struct fastpath_request w = describe_fastpath(rq, a, loader);
+	struct fastpath_request req = describe_fastpath(rq, policy, loader);
 	int r;
 
-	if (!*a->ifname)
+	if (!*policy->ifname)
 		return 0;
-	if (!a->has_fastpath_key &&
-	    (rq->command == CNI_ADD ? fastpath_table_get_mode(nft, a->ifname, NULL) <= 0
-				    : fastpath_check(nft, &w, NULL) == 0))
+	if (!policy->has_fastpath_key &&
+	    (rq->command == CNI_ADD ? fastpath_table_get_mode(nft, policy->ifname, NULL) <= 0
+				    : fastpath_check(nft, &req, NULL) == 0))
 		return 0;
-	r = fastpath_reconcile(nft, &w, e);
+	r = fastpath_reconcile(nft, &req, e);
 
 	return r < 0 ? r : 0;
 }
 
 static int check_fastpath(struct nl *nft, const struct cni_request *rq,
-			  const struct forward_policy *a, struct err *e)
+			  const struct forward_policy *policy, struct err *e)
 {
 	char loader[PATH_MAX];
-	const struct fastpath_request w = describe_fastpath(rq, a, loader);
+	const struct fastpath_request req = describe_fastpath(rq, policy, loader);
 
-	return *a->ifname && cni_check_is_strict(rq) ? fastpath_check(nft, &w, e) : 0;
+	return *policy->ifname && cni_check_is_strict(rq) ? fastpath_check(nft, &req, e) : 0;
 }
 
 int firewall_prepare_add(struct nl *nft, const struct cni_request *rq, struct forward_policy *ret,
@@ -253,14 +253,14 @@ int firewall_prepare_add(struct nl *nft, const struct cni_request *rq, struct fo
 static int install_forward_rules(const struct cni_request *rq, struct err *e)
 {
 	AUTO(nl_closep) struct nl *nft = NULL;
-	AUTO(forward_policy_free_fields) struct forward_policy a = { 0 };
+	AUTO(forward_policy_free_fields) struct forward_policy policy = { 0 };
 	int r;
 
 	if ((r = nl_open(NETLINK_NETFILTER, &nft, e)) < 0 ||
-	    (r = firewall_prepare_add(nft, rq, &a, e)) < 0)
+	    (r = firewall_prepare_add(nft, rq, &policy, e)) < 0)
 		return r;
 
-	return forward_policy_add(nft, &a, e);
+	return forward_policy_add(nft, &policy, e);
 }
 
 static int firewall_add(const struct cni_request *rq, struct cni_result *, struct err *e)
@@ -276,29 +276,30 @@ static int firewall_del(const struct cni_request *rq, struct err *e)
 	struct nl *nft = NULL;
 	/* If the config has become invalid, assume that it isolated its bridge. */
 	AUTO(forward_policy_free_fields)
-	struct forward_policy a = { .policy = INGRESS_ISOLATED, .zone = "trusted" };
+	struct forward_policy policy = { .policy = INGRESS_ISOLATED, .zone = "trusted" };
 	int r;
 
-	(void)firewall_conf_read(rq, &a, NULL);
-	forward_policy_init(&a, rq);
+	(void)firewall_conf_read(rq, &policy, NULL);
+	forward_policy_init(&policy, rq);
 	r = attachment_open_nft(rq, &own, &nft, e);
 
-	return r < 0 ? r : forward_policy_del(nft, &a, e);
+	return r < 0 ? r : forward_policy_del(nft, &policy, e);
 }
 
 /* ---- CHECK, GC, STATUS ----------------------------------------------------- */
 
-static int check_third_party_chains(struct nl *nft, const struct forward_policy *a, struct err *e)
+static int check_third_party_chains(struct nl *nft, const struct forward_policy *policy,
+				    struct err *e)
 {
 	static const char *const chains[] = { "FORWARD", "INPUT" };
 	struct coexist c = { .nl = nft };
 	struct err next;
-	int r = ruleset_get_mark(nft, a->mark, &c.mark, e);
+	int r = ruleset_get_mark(nft, policy->mark, &c.mark, e);
 
 	for (size_t i = 0; r == 0 && i < ARRAY_SIZE(families) * ARRAY_SIZE(chains); i++) {
 		c.family = families[i / ARRAY_SIZE(chains)];
 		c.chain = chains[i % ARRAY_SIZE(chains)];
-		if (has_accept_fwmark(a, c.family))
+		if (has_accept_fwmark(policy, c.family))
 			r = err_keep_first(r, e, coexist_check_mark_rule(&c, &next), &next);
 	}
 
@@ -308,25 +309,25 @@ static int check_third_party_chains(struct nl *nft, const struct forward_policy 
 static int firewall_check(const struct cni_request *rq, struct err *e)
 {
 	AUTO(nl_closep) struct nl *nft = NULL;
-	AUTO(forward_policy_free_fields) struct forward_policy a = { 0 };
+	AUTO(forward_policy_free_fields) struct forward_policy policy = { 0 };
 	struct err next;
 	int r, other;
 
-	if ((r = firewall_conf_read(rq, &a, e)) < 0 || !cni_check_expects_own_rules(rq))
+	if ((r = firewall_conf_read(rq, &policy, e)) < 0 || !cni_check_expects_own_rules(rq))
 		return r;
-	forward_policy_init(&a, rq);
+	forward_policy_init(&policy, rq);
 	if ((r = nl_open(NETLINK_NETFILTER, &nft, e)) < 0 ||
-	    (r = forward_policy_choose_backend(nft, &a, e)) < 0)
+	    (r = forward_policy_choose_backend(nft, &policy, e)) < 0)
 		return r;
 	/* Missing rules cut a container off only where the host's own firewall drops its packets. */
 	if (cni_check_is_strict(rq))
-		r = forward_policy_check(nft, &a, e);
-	else if (a.backend == FORWARD_BACKEND_IPTABLES && *a.ifname)
-		r = iptables_run_op(forward_policy_iptables, FIREWALL_CHECK, &a, e);
+		r = forward_policy_check(nft, &policy, e);
+	else if (policy.backend == FORWARD_BACKEND_IPTABLES && *policy.ifname)
+		r = iptables_run_op(forward_policy_iptables, FIREWALL_CHECK, &policy, e);
 	else
 		r = 0;
-	r = err_keep_first(r, e, check_fastpath(nft, rq, &a, &next), &next);
-	other = check_third_party_chains(nft, &a, &next);
+	r = err_keep_first(r, e, check_fastpath(nft, rq, &policy, &next), &next);
+	other = check_third_party_chains(nft, &policy, &next);
 
 	return err_keep_first(r, e, other, &next);
 }
@@ -347,10 +348,10 @@ static int firewall_gc(const struct cni_request *rq, struct err *e)
 	r = forward_policy_gc(nft, conf.backend, &gc, e);
 	if (r >= 0 && conf.fastpath) {
 		char loader[PATH_MAX];
-		struct fastpath_request w = describe_fastpath(rq, &conf, loader);
+		struct fastpath_request req = describe_fastpath(rq, &conf, loader);
 
-		w.n = 0; /* GC has no interface, so the modes stay */
-		r = fastpath_reconcile(nft, &w, e);
+		req.n = 0; /* GC has no interface, so the modes stay */
+		r = fastpath_reconcile(nft, &req, e);
 	}
 
 	return r < 0 ? r : 0;

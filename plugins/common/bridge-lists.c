@@ -10,24 +10,24 @@
 #include "plugins/common/iface-plugin.h"
 
 /* Return: 1 if @ret is ready for use, 0 if there is nothing to do, or a negative errno. */
-static int prepare(struct plugin_call *m, bool is_routed, struct acl_lists *lists,
+static int prepare(struct plugin_call *call, bool is_routed, struct acl_lists *lists,
 		   struct acl_bridge *ret, struct err *e)
 {
-	const bool is_add = m->rq->command == CNI_ADD;
+	const bool is_add = call->rq->command == CNI_ADD;
 	struct jnode firewall;
 	int r = 0;
 
-	lists->network = m->rq->network;
-	if (jn_get(&m->rq->conf, "firewall", &firewall))
-		r = acl_lists_parse(&firewall, m->rq->network, lists, e);
-	if (r < 0 || !m->bridge.index || !acl_bridge_may_change(&m->bridge, lists))
+	lists->network = call->rq->network;
+	if (jn_get(&call->rq->conf, "firewall", &firewall))
+		r = acl_lists_parse(&firewall, call->rq->network, lists, e);
+	if (r < 0 || !call->bridge.index || !acl_bridge_may_change(&call->bridge, lists))
 		return r;
-	r = iface_plugin_open_nft(m, e);
+	r = iface_plugin_open_nft(call, e);
 	if (r < 0)
 		return acl_lists_have_keywords(lists) || acl_is_set(&lists->plain) ? r : 0;
-	*ret = (struct acl_bridge){ .route = m->host,
-				    .nft = m->nft,
-				    .link = &m->bridge,
+	*ret = (struct acl_bridge){ .route = call->host,
+				    .nft = call->nft,
+				    .link = &call->bridge,
 				    .lists = lists,
 				    .is_routed = is_routed,
 				    .is_add = is_add,
@@ -36,31 +36,31 @@ static int prepare(struct plugin_call *m, bool is_routed, struct acl_lists *list
 	return 1;
 }
 
-int bridge_lists_apply(struct plugin_call *m, bool is_routed, struct err *e)
+int bridge_lists_apply(struct plugin_call *call, bool is_routed, struct err *e)
 {
 	AUTO(acl_lists_clear) struct acl_lists lists = { 0 };
 	struct acl_bridge a;
-	int r = prepare(m, is_routed, &lists, &a, e);
+	int r = prepare(call, is_routed, &lists, &a, e);
 
 	if (r > 0)
 		r = acl_bridge_apply(&a, e);
-	m->seals_port = r > 0;
+	call->seals_port = r > 0;
 
 	return r < 0 ? r : 0;
 }
 
-int bridge_lists_seal_port(struct plugin_call *m, struct err *e)
+int bridge_lists_seal_port(struct plugin_call *call, struct err *e)
 {
-	return m->seals_port ? acl_bridge_seal_port(m->rq->owner.host_ifname, e) : 0;
+	return call->seals_port ? acl_bridge_seal_port(call->rq->owner.host_ifname, e) : 0;
 }
 
-int bridge_lists_check(struct plugin_call *m, bool is_routed, struct err *e)
+int bridge_lists_check(struct plugin_call *call, bool is_routed, struct err *e)
 {
 	AUTO(acl_lists_clear) struct acl_lists lists = { 0 };
-	const char *port = m->rq->owner.host_ifname;
+	const char *port = call->rq->owner.host_ifname;
 	struct err step = { 0 };
 	struct acl_bridge a;
-	int r = cni_check_is_strict(m->rq) ? prepare(m, is_routed, &lists, &a, &step) : 0;
+	int r = cni_check_is_strict(call->rq) ? prepare(call, is_routed, &lists, &a, &step) : 0;
 
 	if (r > 0)
 		r = acl_bridge_check(&a, &step);

@@ -14,15 +14,15 @@ struct err;
 struct plugin_call;
 
 /*
- * ADD, before the port joins the bridge, and REPAIR.  Does nothing unless @m->bridge is set.
+ * ADD, before the port joins the bridge, and REPAIR.  Does nothing unless @call->bridge is set.
  * @is_routed: the bridge itself has the containers' gateway address
  */
-int bridge_lists_apply(struct plugin_call *m, bool is_routed, struct err *e);
+int bridge_lists_apply(struct plugin_call *call, bool is_routed, struct err *e);
 
 /* ADD and REPAIR, after bridge_lists_apply() and once the port exists: see acl_bridge_seal_port(). */
-int bridge_lists_seal_port(struct plugin_call *m, struct err *e);
+int bridge_lists_seal_port(struct plugin_call *call, struct err *e);
 
 /* Return: 0, -ESTALE with the differences, or another errno. */
-int bridge_lists_check(struct plugin_call *m, bool is_routed, struct err *e);
+int bridge_lists_check(struct plugin_call *call, bool is_routed, struct err *e);
 
 #endif

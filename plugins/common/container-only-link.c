@@ -46,28 +46,29 @@ static int find_best_default_route(struct nl *nl, uint8_t family, struct route *
 }
 
 /* Resolve a master such as "eth0.50": ADD and REPAIR create it; others need only its parent. */
-static int find_or_create_vlan_master(struct plugin_call *m, struct err *e)
+static int find_or_create_vlan_master(struct plugin_call *call, struct err *e)
 {
-	struct container_link *a = m->own;
+	struct container_link *a = call->own;
 	struct link trunk;
-	int id = vlan_find_parent(m->host, a->master_name, &trunk, e);
+	int id = vlan_find_parent(call->host, a->master_name, &trunk, e);
 
 	if (id < 0)
 		return id;
 	if (id == 0)
 		return err_cni(e, CNI_E_CONFIG, "master: there is no interface %s on this host",
 			       a->master_name);
-	if (m->rq->command == CNI_ADD || m->rq->command == CNI_REPAIR)
-		return vlan_create_subinterface(m->host, a->master_name, &trunk, id, &a->master, e);
+	if (call->rq->command == CNI_ADD || call->rq->command == CNI_REPAIR)
+		return vlan_create_subinterface(call->host, a->master_name, &trunk, id, &a->master,
+						e);
 	a->master = trunk;
 
 	return 0;
 }
 
-int container_link_find_master(struct plugin_call *m, struct err *e)
+int container_link_find_master(struct plugin_call *call, struct err *e)
 {
-	struct container_link *a = m->own;
-	struct nl *nl = a->master_in_container ? m->inside : m->host;
+	struct container_link *a = call->own;
+	struct nl *nl = a->master_in_container ? call->inside : call->host;
 	struct route best = { 0 };
 	int r;
 
@@ -80,7 +81,7 @@ int container_link_find_master(struct plugin_call *m, struct err *e)
 				       "master: there is no interface %s in the container",
 				       a->master_name);
 		if (r == -ENODEV)
-			r = find_or_create_vlan_master(m, e);
+			r = find_or_create_vlan_master(call, e);
 	} else {
 		/* IPv4 first, as upstream does. */
 		r = find_best_default_route(nl, AF_INET, &best, e);
@@ -102,18 +103,18 @@ int container_link_find_master(struct plugin_call *m, struct err *e)
 
 /* ---- step: the interface ----------------------------------------------------- */
 
-int container_link_create_by_netlink(struct plugin_call *m, struct err *e)
+int container_link_create_by_netlink(struct plugin_call *call, struct err *e)
 {
-	const struct container_link *a = m->own;
+	const struct container_link *a = call->own;
 	bool on_host = a->master.index && !a->master_in_container;
-	struct nl *nl = on_host ? m->host : m->inside;
+	struct nl *nl = on_host ? call->host : call->inside;
 	const struct link_child child = {
 		.kind = a->kind,
-		.name = m->rq->owner.host_ifname,
+		.name = call->rq->owner.host_ifname,
 		.master = a->master.index,
-		.netns = on_host ? m->rq->netns_fd : -1,
+		.netns = on_host ? call->rq->netns_fd : -1,
 		.mtu = a->common.mtu,
-		.group = m->rq->owner.group,
+		.group = call->rq->owner.group,
 		.value = a->value,
 	};
 
@@ -122,29 +123,29 @@ int container_link_create_by_netlink(struct plugin_call *m, struct err *e)
 	return link_report_missing_driver(nl_commit(nl, e), a->kind, e);
 }
 
-int container_link_create(struct plugin_call *m, struct err *e)
+int container_link_create(struct plugin_call *call, struct err *e)
 {
-	struct container_link *a = m->own;
+	struct container_link *a = call->own;
 	int r;
 
-	if ((r = a->create(m, e)) < 0 ||
-	    (r = link_get(m->inside, m->rq->owner.host_ifname, &a->link, e)) < 0)
+	if ((r = a->create(call, e)) < 0 ||
+	    (r = link_get(call->inside, call->rq->owner.host_ifname, &a->link, e)) < 0)
 		return r;
-	link_put_alias(m->inside, a->link.index, m->rq->owner.tag);
-	link_put_name(m->inside, a->link.index, m->rq->ifname);
+	link_put_alias(call->inside, a->link.index, call->rq->owner.tag);
+	link_put_name(call->inside, a->link.index, call->rq->ifname);
 
-	return nl_commit(m->inside, e);
+	return nl_commit(call->inside, e);
 }
 
-int container_link_check(struct plugin_call *m, struct err *e)
+int container_link_check(struct plugin_call *call, struct err *e)
 {
-	struct container_link *a = m->own;
-	const char *name = m->rq->ifname;
+	struct container_link *a = call->own;
+	const char *name = call->rq->ifname;
 	struct link master;
 	int r = 0;
 
 	/* iface_plugin_check_link() has reported a missing interface. */
-	if (plugin_env_get().keep_inside || link_get(m->inside, name, &a->link, NULL) < 0)
+	if (plugin_env_get().keep_inside || link_get(call->inside, name, &a->link, NULL) < 0)
 		return 0;
 	if (strcmp(a->link.kind, a->kind) != 0)
 		return cni_check_report_mismatch(e, "%s in the container is not a %s interface",
@@ -158,7 +159,7 @@ int container_link_check(struct plugin_call *m, struct err *e)
 	 */
 	if (!a->master_name || strcmp(a->kind, "veth") == 0)
 		return r;
-	CNI_CHECK_STEP(r, attachment_check_link(a->master_in_container ? m->inside : m->host,
+	CNI_CHECK_STEP(r, attachment_check_link(a->master_in_container ? call->inside : call->host,
 						a->master_name,
 						a->master_in_container ? "in the container"
 								       : "on the host",
@@ -171,22 +172,22 @@ int container_link_check(struct plugin_call *m, struct err *e)
 }
 
 /* Recreate the interface if it is missing, has the wrong kind, or is on the wrong master. */
-int container_link_repair(struct plugin_call *m, struct err *e)
+int container_link_repair(struct plugin_call *call, struct err *e)
 {
 	AUTO(link_list_clear) struct link_list all = { 0 };
-	const struct owner *owner = &m->rq->owner;
-	struct container_link *a = m->own;
-	int r = link_find(m->inside, m->rq->ifname, &a->link, e), index = 0;
+	const struct owner *owner = &call->rq->owner;
+	struct container_link *a = call->own;
+	int r = link_find(call->inside, call->rq->ifname, &a->link, e), index = 0;
 
 	if (r < 0 || plugin_env_get().keep_inside)
 		return r < 0 ? r : 0;
 	if (r > 0 && (!owner_tag_matches(owner, a->link.alias, strlen(a->link.alias)) ||
-		      container_link_check(m, NULL) != -ESTALE))
+		      container_link_check(call, NULL) != -ESTALE))
 		return 0;
 	if (r > 0)
-		r = container_link_delete(m, a->kind, e);
+		r = container_link_delete(call, a->kind, e);
 	else
-		r = link_list_all(m->inside, &all, e);
+		r = link_list_all(call->inside, &all, e);
 	if (r < 0)
 		return r;
 	for (size_t i = 0; i < all.n; i++)
@@ -194,17 +195,17 @@ int container_link_repair(struct plugin_call *m, struct err *e)
 			index = all.list[i].index;
 	if (index) {
 		/* The interface was renamed, and must be down to be renamed back. */
-		link_put_flags(m->inside, index, 0, IFF_UP);
-		link_put_name(m->inside, index, m->rq->ifname);
-		return nl_commit(m->inside, e);
+		link_put_flags(call->inside, index, 0, IFF_UP);
+		link_put_name(call->inside, index, call->rq->ifname);
+		return nl_commit(call->inside, e);
 	}
-	r = container_link_find_master(m, e);
+	r = container_link_find_master(call, e);
 	if (r == 0)
-		r = container_link_create(m, e);
+		r = container_link_create(call, e);
 	if (r == 0 && a->on_lan)
-		r = lan_disable_ra_if_ipv4_only(m->rq, m->made, e);
+		r = lan_disable_ra_if_ipv4_only(call->rq, call->made, e);
 	if (r < 0)
-		(void)container_link_delete(m, a->kind, NULL);
+		(void)container_link_delete(call, a->kind, NULL);
 
 	return r;
 }
@@ -212,47 +213,48 @@ int container_link_repair(struct plugin_call *m, struct err *e)
 /* ---- step: the addresses ------------------------------------------------------ */
 
 /* Report only this interface, dropping any that were copied from prevResult. */
-static void add_interface_to_result(struct plugin_call *m)
+static void add_interface_to_result(struct plugin_call *call)
 {
-	const struct link *link = &((const struct container_link *)m->own)->link;
-	struct cni_result others = { .ifaces = m->res->ifaces, .n_ifaces = m->res->n_ifaces };
+	const struct link *link = &((const struct container_link *)call->own)->link;
+	struct cni_result others = { .ifaces = call->res->ifaces, .n_ifaces = call->res->n_ifaces };
 
 	cni_result_clear(&others);
-	m->res->ifaces = NULL;
-	m->res->n_ifaces = 0;
-	(void)attachment_add_to_result(m->res, m->rq->ifname, link->has_mac ? link->mac : NULL,
-				       m->rq->netns);
+	call->res->ifaces = NULL;
+	call->res->n_ifaces = 0;
+	(void)attachment_add_to_result(call->res, call->rq->ifname,
+				       link->has_mac ? link->mac : NULL, call->rq->netns);
 }
 
 /* Runs after the interface is created, as the IPAM plugin may need it. */
-int container_link_run_ipam(struct plugin_call *m, struct err *e)
+int container_link_run_ipam(struct plugin_call *call, struct err *e)
 {
-	struct container_link *a = m->own;
+	struct container_link *a = call->own;
 	int r = 0;
 
-	if (ipam_configured(m->rq))
-		r = a->on_lan ? lan_allocate_unused_addresses(m, e) : ipam_add(m->rq, m->res, 0, e);
-	else if (m->res->n_ips == 0 && a->needs_address)
+	if (ipam_configured(call->rq))
+		r = a->on_lan ? lan_allocate_unused_addresses(call, e)
+			      : ipam_add(call->rq, call->res, 0, e);
+	else if (call->res->n_ips == 0 && a->needs_address)
 		r = err_cni(e, CNI_E_CONFIG,
 			    "ipam: a %s needs an address: configure an IPAM plugin", a->kind);
-	for (size_t i = 0; i < m->res->n_ips; i++)
-		m->res->ips[i].iface = 0;
+	for (size_t i = 0; i < call->res->n_ips; i++)
+		call->res->ips[i].iface = 0;
 	if (r < 0)
 		return r;
-	add_interface_to_result(m);
-	if (a->addressed && (r = a->addressed(m, e)) < 0)
+	add_interface_to_result(call);
+	if (a->after_ipam && (r = a->after_ipam(call, e)) < 0)
 		return r;
 
-	return attachment_set_dns(m->rq, m->res, e);
+	return attachment_set_dns(call->rq, call->res, e);
 }
 
 /* Setting the MAC address notifies neighbours, but not every driver allows it. */
-int container_link_announce_addresses(struct plugin_call *m, struct err *)
+int container_link_announce_addresses(struct plugin_call *call, struct err *)
 {
-	const struct link *link = &((const struct container_link *)m->own)->link;
+	const struct link *link = &((const struct container_link *)call->own)->link;
 
-	if (m->res->n_ips > 0 && link->has_mac)
-		(void)iface_announce_addresses(m->inside, link->index, link->mac, NULL);
+	if (call->res->n_ips > 0 && link->has_mac)
+		(void)iface_announce_addresses(call->inside, link->index, link->mac, NULL);
 
 	return 0;
 }
@@ -262,7 +264,7 @@ int container_link_announce_addresses(struct plugin_call *m, struct err *)
 struct link_deletion {
 	const struct cni_request *rq;
 	const char *kind;
-	bool lent;
+	bool is_host_device;
 };
 
 /*
@@ -282,8 +284,8 @@ static int delete_owned_link(void *data, struct err *e)
 		return r;
 	if (r == 0 && (r = link_find(inside, rq->ifname, &link, e)) <= 0)
 		return r;
-	d->lent = hostdev_is_moved(rq, &link);
-	if (d->lent ||
+	d->is_host_device = hostdev_is_moved(rq, &link);
+	if (d->is_host_device ||
 	    (strcmp(link.name, rq->owner.host_ifname) != 0 &&
 	     !owner_tag_matches(&rq->owner, link.alias, strlen(link.alias)) &&
 	     (strcmp(link.kind, d->kind) != 0 || !attachment_matches_prev_mac(rq, &link))))
@@ -292,20 +294,21 @@ static int delete_owned_link(void *data, struct err *e)
 	return link_del_async(inside, link.index, e);
 }
 
-int container_link_delete(struct plugin_call *m, const char *kind, struct err *e)
+int container_link_delete(struct plugin_call *call, const char *kind, struct err *e)
 {
-	struct link_deletion d = { .rq = m->rq, .kind = kind };
+	struct link_deletion d = { .rq = call->rq, .kind = kind };
 	AUTO(nl_closep) struct nl *host = NULL;
 	/* In a namespace that is gone there is nothing to delete. */
-	int r = m->rq->netns_fd >= 0 ? netns_run_inside(m->rq->netns_fd, delete_owned_link, &d, e)
-				     : 0;
+	int r = call->rq->netns_fd >= 0
+			? netns_run_inside(call->rq->netns_fd, delete_owned_link, &d, e)
+			: 0;
 
-	if (r < 0 || !d.lent)
+	if (r < 0 || !d.is_host_device)
 		return r;
-	m->userspace_driver = true;
+	call->userspace_driver = true;
 	r = nl_open(NETLINK_ROUTE, &host, e);
 
-	return r < 0 ? r : hostdev_move_back_to_host(host, m->rq, e);
+	return r < 0 ? r : hostdev_move_back_to_host(host, call->rq, e);
 }
 
 /* ---- GC ------------------------------------------------------------------ */
@@ -358,16 +361,16 @@ static int gc_links_in_netns(int fd, const char *path, void *data, struct err *e
 	return r < 0 && r != -ENODEV ? err_wrap(e, r, "%s", path) : 0;
 }
 
-int container_link_gc(struct plugin_call *m, struct err *e)
+int container_link_gc(struct plugin_call *call, struct err *e)
 {
 	AUTO_FD int self = netns_open_self(e);
 	struct link_gc_state c = { .host_fd = self,
-				   .kind = ((struct container_link *)m->own)->kind };
+				   .kind = ((struct container_link *)call->own)->kind };
 	int r;
 
 	if (self < 0)
 		return self;
-	gc_init_valid_attachments(&c.gc, m->rq->network, m->rq->valid, m->rq->n_valid);
+	gc_init_valid_attachments(&c.gc, call->rq->network, call->rq->valid, call->rq->n_valid);
 	r = netns_each(gc_links_in_netns, &c, e);
 	gc_clear_valid_attachments(&c.gc);
 

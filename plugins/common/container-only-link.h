@@ -15,18 +15,18 @@
 /* The first member of each such plugin's own struct. */
 struct container_link {
 	struct iface_plugin_conf common;
-	const char *kind;	   /* IFLA_INFO_KIND */
-	plugin_step_fn *create;	   /* creates it in the container, as owner.host_ifname */
-	bool has_master;	   /* it is stacked on a parent interface */
-	bool needs_address;	   /* an interface without one is useless */
-	bool on_lan;		   /* its LAN has hosts and routers unknown to IPAM */
-	bool probe_via_master;	   /* probe for address conflicts through the master */
-	bool master_in_container;  /* the key linkInContainer */
-	const char *master_name;   /* the key master; NULL: the default route's interface */
-	const char *what;	   /* what @value means, for messages; NULL: unused */
-	uint32_t value;		   /* see struct link_child */
-	plugin_step_fn *addressed; /* optional; runs after IPAM, before addresses are set */
-	struct link master, link;  /* link: the interface itself */
+	const char *kind;	    /* IFLA_INFO_KIND */
+	plugin_step_fn *create;	    /* creates it in the container, as owner.host_ifname */
+	bool has_master;	    /* it is stacked on a parent interface */
+	bool needs_address;	    /* an interface without one is useless */
+	bool on_lan;		    /* its LAN has hosts and routers unknown to IPAM */
+	bool probe_via_master;	    /* probe for address conflicts through the master */
+	bool master_in_container;   /* the key linkInContainer */
+	const char *master_name;    /* the key master; NULL: the default route's interface */
+	const char *what;	    /* what @value means, for messages; NULL: unused */
+	uint32_t value;		    /* see struct link_child */
+	plugin_step_fn *after_ipam; /* optional; runs after IPAM, before addresses are set */
+	struct link master, link;   /* link: the interface itself */
 };
 
 /* The standard steps of such a plugin. */
@@ -37,29 +37,29 @@ struct container_link {
 	{                                                                                          \
 		container_link_announce_addresses, container_link_check                            \
 	}
-int container_link_create(struct plugin_call *m, struct err *e);
-int container_link_repair(struct plugin_call *m, struct err *e);
-int container_link_run_ipam(struct plugin_call *m, struct err *e);
-int container_link_announce_addresses(struct plugin_call *m, struct err *e);
-int container_link_check(struct plugin_call *m, struct err *e); /* kind, mode and master */
+int container_link_create(struct plugin_call *call, struct err *e);
+int container_link_repair(struct plugin_call *call, struct err *e);
+int container_link_run_ipam(struct plugin_call *call, struct err *e);
+int container_link_announce_addresses(struct plugin_call *call, struct err *e);
+int container_link_check(struct plugin_call *call, struct err *e); /* kind, mode and master */
 
 int container_link_parse_master(const struct jnode *n, void *data,
 				struct err *e); /* "" counts as absent */
 
 /* Fill in @master.  ADD and REPAIR create a VLAN such as "eth0.50".  Return: 0 or an errno. */
-int container_link_find_master(struct plugin_call *m, struct err *e);
+int container_link_find_master(struct plugin_call *call, struct err *e);
 
 /* A create callback that uses RTM_NEWLINK. */
-int container_link_create_by_netlink(struct plugin_call *m, struct err *e);
+int container_link_create_by_netlink(struct plugin_call *call, struct err *e);
 
 /*
  * Delete the attachment's interface in the container, whichever plugin created it; a host device is
  * moved back instead.  An interface created by an upstream plugin must be of @kind.
  * Return: 0, even if there is none; or an errno.
  */
-int container_link_delete(struct plugin_call *m, const char *kind, struct err *e);
+int container_link_delete(struct plugin_call *call, const char *kind, struct err *e);
 
-int container_link_gc(struct plugin_call *m, struct err *e);
+int container_link_gc(struct plugin_call *call, struct err *e);
 
 /* ---- lan-addresses.c: addresses on an external LAN ---------------------------------- */
 
@@ -68,10 +68,10 @@ int container_link_gc(struct plugin_call *m, struct err *e);
  * (dhcp) detects conflicts itself.  Return: 0; -EADDRINUSE naming the holder; or another errno.  On
  * failure no lease remains.
  */
-int lan_allocate_unused_addresses(struct plugin_call *m, struct err *e);
+int lan_allocate_unused_addresses(struct plugin_call *call, struct err *e);
 
 /* Probe the addresses that IPAM has already returned, and replace them if they are in use. */
-int lan_replace_conflicting_addresses(struct plugin_call *m, struct err *e);
+int lan_replace_conflicting_addresses(struct plugin_call *call, struct err *e);
 
 /*
  * Turn off accept_ra in a container whose result has only IPv4 addresses, so that the LAN's routers

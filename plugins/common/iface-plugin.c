@@ -31,31 +31,32 @@ static const struct iface_plugin *maker; /* iface_plugin_main() sets it */
 
 /* ---- per-call state -------------------------------------------------------- */
 
-static void init_cni_call_context(struct plugin_call *m, const struct cni_request *rq,
+static void init_cni_call_context(struct plugin_call *call, const struct cni_request *rq,
 				  struct cni_result *res)
 {
 	const struct cni_iface *iface = res ? NULL : attachment_find_in_prev_result(rq);
 
-	*m = (struct plugin_call){ .plugin = maker,
-				   .rq = rq,
-				   .res = res,
-				   .made = res ?: rq->prev,
-				   .own = xcalloc(1, maker->size),
-				   .ipam_needs_link = ipam_needs_interface(rq),
-				   .iface = {
-					   .rq = rq, .res = res, .iface = maker->result_index } };
+	*call = (struct plugin_call){
+		.plugin = maker,
+		.rq = rq,
+		.res = res,
+		.made = res ?: rq->prev,
+		.own = xcalloc(1, maker->size),
+		.ipam_needs_link = ipam_needs_interface(rq),
+		.iface = { .rq = rq, .res = res, .iface = maker->result_index }
+	};
 	if (maker->defaults)
-		memcpy(m->own, maker->defaults, maker->size);
-	m->conf = m->own;
-	if (iface && mac_parse(iface->mac, m->prev_mac) == 0)
-		m->mac = m->prev_mac;
+		memcpy(call->own, maker->defaults, maker->size);
+	call->conf = call->own;
+	if (iface && mac_parse(iface->mac, call->prev_mac) == 0)
+		call->mac = call->prev_mac;
 }
 
-static int read_plugin_conf(struct plugin_call *m, struct err *e)
+static int read_plugin_conf(struct plugin_call *call, struct err *e)
 {
-	int r = jn_read_object_keys(&m->rq->conf, maker->keys, m->own, e);
+	int r = jn_read_object_keys(&call->rq->conf, maker->keys, call->own, e);
 
-	return r < 0 || !maker->read ? r : maker->read(m, e);
+	return r < 0 || !maker->read ? r : maker->read(call, e);
 }
 
 int iface_plugin_parse_mac_key(const struct jnode *n, void *data, struct err *e)
@@ -74,104 +75,108 @@ int iface_plugin_parse_mac_key(const struct jnode *n, void *data, struct err *e)
 	return r;
 }
 
-int iface_plugin_read_runtime_mac(struct plugin_call *m, struct err *e)
+int iface_plugin_read_runtime_mac(struct plugin_call *call, struct err *e)
 {
 	bool given = false;
-	int r = cni_get_requested_mac(m->rq, m->conf->mac, &given, e);
+	int r = cni_get_requested_mac(call->rq, call->conf->mac, &given, e);
 
-	m->conf->has_mac |= given;
+	call->conf->has_mac |= given;
 
 	return r;
 }
 
 /* Reads the config and opens both namespaces. */
-static int read_conf_and_open_netlink(struct plugin_call *m, struct err *e)
+static int read_conf_and_open_netlink(struct plugin_call *call, struct err *e)
 {
-	int r = read_plugin_conf(m, e);
+	int r = read_plugin_conf(call, e);
 
-	return r < 0 || m->userspace_driver
+	return r < 0 || call->userspace_driver
 		       ? r
-		       : attachment_open_netlink(m->rq, &m->host, &m->inside, e);
+		       : attachment_open_netlink(call->rq, &call->host, &call->inside, e);
 }
 
-static void close_cni_call_context(struct plugin_call *m)
+static void close_cni_call_context(struct plugin_call *call)
 {
-	nl_close(m->host);
-	nl_close(m->inside);
+	nl_close(call->host);
+	nl_close(call->inside);
 	/* CHECK deletes nothing, so closing the socket does not block. */
-	if (m->rq->command == CNI_CHECK)
-		nl_close(m->own_nft);
+	if (call->rq->command == CNI_CHECK)
+		nl_close(call->own_nft);
 	else
-		async_close_netlink(m->own_nft);
-	masq_clear(&m->masq);
+		async_close_netlink(call->own_nft);
+	masq_clear(&call->masq);
 	if (maker->clear)
-		maker->clear(m);
-	free(m->own);
+		maker->clear(call);
+	free(call->own);
 }
 
-int iface_plugin_open_nft(struct plugin_call *m, struct err *e)
+int iface_plugin_open_nft(struct plugin_call *call, struct err *e)
 {
-	return m->nft ? 0 : attachment_open_nft(m->rq, &m->own_nft, &m->nft, e);
+	return call->nft ? 0 : attachment_open_nft(call->rq, &call->own_nft, &call->nft, e);
 }
 
 /* ---- steps that plugins share ---------------------------------------------- */
 
-int iface_plugin_run_ipam(struct plugin_call *m, struct err *e)
+int iface_plugin_run_ipam(struct plugin_call *call, struct err *e)
 {
-	struct cni_request rq = *m->rq;
+	struct cni_request rq = *call->rq;
 	int r;
 
-	rq.new_bridge = !m->bridge.index || m->bridge.never_up;
-	r = ipam_add(&rq, m->res, maker->result_index, e);
+	rq.new_bridge = !call->bridge.index || call->bridge.never_up;
+	r = ipam_add(&rq, call->res, maker->result_index, e);
 	if (r == 0 && maker->complete)
-		r = maker->complete(m, e);
+		r = maker->complete(call, e);
 
-	return r < 0 ? r : attachment_set_dns(m->rq, m->res, e);
+	return r < 0 ? r : attachment_set_dns(call->rq, call->res, e);
 }
 
-int iface_plugin_configure_link(struct plugin_call *m, struct err *e)
+int iface_plugin_configure_link(struct plugin_call *call, struct err *e)
 {
-	return m->userspace_driver ? 0 : iface_configure(m->inside, &m->iface, &m->index, e);
+	return call->userspace_driver
+		       ? 0
+		       : iface_configure(call->inside, &call->iface, &call->index, e);
 }
 
-int iface_plugin_check_link(struct plugin_call *m, struct err *e)
+int iface_plugin_check_link(struct plugin_call *call, struct err *e)
 {
 	int r;
 
 	if (plugin_env_get().keep_inside)
 		return 0;
-	r = m->userspace_driver ? 0 : iface_check_against_result(m->inside, m->rq, e);
-	if (m->iface.by_gateway)
-		CNI_CHECK_STEP(r, iface_check_by_gateway(m->inside, m->rq, e));
+	r = call->userspace_driver ? 0 : iface_check_against_result(call->inside, call->rq, e);
+	if (call->iface.by_gateway)
+		CNI_CHECK_STEP(r, iface_check_by_gateway(call->inside, call->rq, e));
 
 	return r;
 }
 
-int iface_plugin_repair_link(struct plugin_call *m, struct err *e)
+int iface_plugin_repair_link(struct plugin_call *call, struct err *e)
 {
 	/* An address from DHCP is not put back if its lease has expired. */
-	int r = m->ipam_needs_link ? ipam_repair(m->rq, e) : 0;
+	int r = call->ipam_needs_link ? ipam_repair(call->rq, e) : 0;
 
-	return r < 0 || m->userspace_driver || plugin_env_get().keep_inside
+	return r < 0 || call->userspace_driver || plugin_env_get().keep_inside
 		       ? r
-		       : iface_repair_from_result(m->inside, &m->iface, &m->index, e);
+		       : iface_repair_from_result(call->inside, &call->iface, &call->index, e);
 }
 
-int iface_plugin_announce_addresses(struct plugin_call *m, struct err *e)
+int iface_plugin_announce_addresses(struct plugin_call *call, struct err *e)
 {
-	int r = m->index ? link_wait_up_by_name(m->host, m->rq->owner.host_ifname, &m->port, e) : 0;
+	int r = call->index ? link_wait_up_by_name(call->host, call->rq->owner.host_ifname,
+						   &call->port, e)
+			    : 0;
 
-	return r < 0 || !m->index || m->made->n_ips == 0 || !m->mac
+	return r < 0 || !call->index || call->made->n_ips == 0 || !call->mac
 		       ? r
-		       : iface_announce_addresses(m->inside, m->index, m->mac, e);
+		       : iface_announce_addresses(call->inside, call->index, call->mac, e);
 }
 
 /* ---- teardown -------------------------------------------------------------- */
 
 /* An attachment whose result has no host-side interface has no rules on the host. */
-bool iface_plugin_may_have_host_state(const struct plugin_call *m)
+bool iface_plugin_may_have_host_state(const struct plugin_call *call)
 {
-	return !m->made || m->made->n_ifaces == 0 || *attachment_host_ifname(m->made);
+	return !call->made || call->made->n_ifaces == 0 || *attachment_host_ifname(call->made);
 }
 
 /*
@@ -196,34 +201,36 @@ static int delegate_to_bridge_plugin(const struct cni_request *rq, struct err *e
 	return r < 0 ? r : 1;
 }
 
-static int delete_container_link(struct plugin_call *m, struct err *e)
+static int delete_container_link(struct plugin_call *call, struct err *e)
 {
-	return m->res && !maker->kind ? 0 : container_link_delete(m, maker->kind ?: "veth", e);
+	return call->res && !maker->kind ? 0
+					 : container_link_delete(call, maker->kind ?: "veth", e);
 }
 
 /*
  * Release the addresses last, when no interface or rule uses them.  DHCP is the exception: it needs
  * the interface to send its release.
  */
-static int tear_down_attachment(struct plugin_call *m, bool leased, struct err *e)
+static int tear_down_attachment(struct plugin_call *call, bool leased, struct err *e)
 {
-	int r = leased && m->ipam_needs_link ? ipam_del(m->rq, e) : 0;
+	int r = leased && call->ipam_needs_link ? ipam_del(call->rq, e) : 0;
 	struct err next = { 0 };
 
-	r = err_keep_first(r, e, (maker->host ? maker->host->end : delete_container_link)(m, &next),
+	r = err_keep_first(r, e,
+			   (maker->host ? maker->host->end : delete_container_link)(call, &next),
 			   &next);
 	if (maker->release)
-		r = err_keep_first(r, e, maker->release(m, &next), &next);
+		r = err_keep_first(r, e, maker->release(call, &next), &next);
 
 	/* On EEXIST a host device is back under another name, and no longer has the address. */
 	if ((r < 0 && r != -EEXIST) || !leased)
 		return r;
-	if (!m->ipam_needs_link)
-		r = err_keep_first(r, e, ipam_del(m->rq, &next), &next);
+	if (!call->ipam_needs_link)
+		r = err_keep_first(r, e, ipam_del(call->rq, &next), &next);
 
-	return m->res || maker->shares_addresses
+	return call->res || maker->shares_addresses
 		       ? r
-		       : err_keep_first(r, e, ipam_del_former_leases(m->rq, &next), &next);
+		       : err_keep_first(r, e, ipam_del_former_leases(call->rq, &next), &next);
 }
 
 /* ---- CNI commands ---------------------------------------------------------- */
@@ -279,13 +286,13 @@ static int find_peer_netns(int fd, const char *path, void *data, struct err *e)
  * for that before IPAM takes any lock.  If the pair stays, the ADD fails later; it fails without
  * waiting if the namespace is mounted, or a process keeps running in it.
  */
-static void wait_for_old_veth_removal(const struct plugin_call *m)
+static void wait_for_old_veth_removal(const struct plugin_call *call)
 {
-	const char *name = m->rq->owner.host_ifname;
-	struct peer_search s = { .host = m->host };
+	const char *name = call->rq->owner.host_ifname;
+	struct peer_search s = { .host = call->host };
 	int64_t deadline;
 
-	if (!m->host || !maker->host || link_find(m->host, name, &s.port, NULL) <= 0 ||
+	if (!call->host || !maker->host || link_find(call->host, name, &s.port, NULL) <= 0 ||
 	    strcmp(s.port.kind, "veth") != 0)
 		return;
 	/* An error concerns one namespace, and the search goes on. */
@@ -293,32 +300,33 @@ static void wait_for_old_veth_removal(const struct plugin_call *m)
 	if (s.found)
 		return;
 	deadline = clock_ms() + TEARDOWN_WAIT_MS;
-	while (link_find(m->host, name, &s.port, NULL) > 0 && clock_ms() < deadline)
+	while (link_find(call->host, name, &s.port, NULL) > 0 && clock_ms() < deadline)
 		(void)poll(NULL, 0, TEARDOWN_POLL_MS);
 }
 
 static int run_cni_add_steps(const struct cni_request *rq, struct cni_result *res, struct err *e)
 {
-	AUTO(close_cni_call_context) struct plugin_call m;
+	AUTO(close_cni_call_context) struct plugin_call call;
 	int r;
 
-	init_cni_call_context(&m, rq, res);
+	init_cni_call_context(&call, rq, res);
 	/* Validate as much as possible before changing anything. */
-	if ((r = read_conf_and_open_netlink(&m, e)) < 0 ||
-	    (maker->prepare && (r = maker->prepare(&m, e)) < 0) ||
-	    (r = link_random_macs(m.host_mac, m.conf->has_mac ? NULL : m.conf->mac, e)) < 0)
+	if ((r = read_conf_and_open_netlink(&call, e)) < 0 ||
+	    (maker->prepare && (r = maker->prepare(&call, e)) < 0) ||
+	    (r = link_random_macs(call.host_mac, call.conf->has_mac ? NULL : call.conf->mac, e)) <
+		    0)
 		return r;
-	m.mac = m.conf->mac;
-	wait_for_old_veth_removal(&m);
-	r = m.ipam_needs_link || maker->kind ? 0 : iface_plugin_run_ipam(&m, e);
+	call.mac = call.conf->mac;
+	wait_for_old_veth_removal(&call);
+	r = call.ipam_needs_link || maker->kind ? 0 : iface_plugin_run_ipam(&call, e);
 	for (size_t i = 0; r >= 0 && i < ARRAY_SIZE(maker->steps); i++)
 		if (maker->steps[i].add)
-			r = maker->steps[i].add(&m, e);
+			r = maker->steps[i].add(&call, e);
 	/*
 	 * Roll back the failed step too: it may have taken effect if the kernel's reply was lost.
 	 */
 	if (r < 0)
-		(void)tear_down_attachment(&m, m.res->n_ips > 0, NULL);
+		(void)tear_down_attachment(&call, call.res->n_ips > 0, NULL);
 
 	return r < 0 ? r : 0;
 }
@@ -337,7 +345,7 @@ static int iface_plugin_add(const struct cni_request *rq, struct cni_result *res
 }
 
 /* DEL and GC read only ipMasqBackend: an invalid config must not block them. */
-static void init_del_or_gc_context(struct plugin_call *m, const struct cni_request *rq)
+static void init_del_or_gc_context(struct plugin_call *call, const struct cni_request *rq)
 {
 	static const struct jn_key keys[] = {
 		{ "ipMasqBackend", JN_WORD, offsetof(struct iface_plugin_conf, masq_backend),
@@ -345,35 +353,36 @@ static void init_del_or_gc_context(struct plugin_call *m, const struct cni_reque
 		{ 0 },
 	};
 
-	init_cni_call_context(m, rq, NULL);
-	(void)jn_read_object_keys(&rq->conf, keys, m->conf, NULL);
+	init_cni_call_context(call, rq, NULL);
+	(void)jn_read_object_keys(&rq->conf, keys, call->conf, NULL);
 }
 
 static int iface_plugin_del(const struct cni_request *rq, struct err *e)
 {
-	AUTO(close_cni_call_context) struct plugin_call m;
+	AUTO(close_cni_call_context) struct plugin_call call;
 	struct jnode saved;
 	int r = 0;
 
-	init_del_or_gc_context(&m, rq);
+	init_del_or_gc_context(&call, rq);
 	if (!maker->host &&
-	    (iface_plugin_may_have_host_state(&m) || jn_get(&rq->conf, "tuning", &saved)))
+	    (iface_plugin_may_have_host_state(&call) || jn_get(&rq->conf, "tuning", &saved)))
 		r = delegate_to_bridge_plugin(rq, e);
 
-	return r < 0 ? r : tear_down_attachment(&m, r == 0, e);
+	return r < 0 ? r : tear_down_attachment(&call, r == 0, e);
 }
 
 static int iface_plugin_check(const struct cni_request *rq, struct err *e)
 {
-	AUTO(close_cni_call_context) struct plugin_call m;
+	AUTO(close_cni_call_context) struct plugin_call call;
 	int r;
 
-	init_cni_call_context(&m, rq, NULL);
-	if ((r = cni_require_prev_result(rq, e)) < 0 || (r = read_conf_and_open_netlink(&m, e)) < 0)
+	init_cni_call_context(&call, rq, NULL);
+	if ((r = cni_require_prev_result(rq, e)) < 0 ||
+	    (r = read_conf_and_open_netlink(&call, e)) < 0)
 		return r;
 	for (size_t i = 0; i < ARRAY_SIZE(maker->steps); i++)
 		if (maker->steps[i].check)
-			CNI_CHECK_STEP(r, maker->steps[i].check(&m, e));
+			CNI_CHECK_STEP(r, maker->steps[i].check(&call, e));
 	CNI_CHECK_STEP(r, ipam_check(rq, e));
 
 	return r;
@@ -381,47 +390,48 @@ static int iface_plugin_check(const struct cni_request *rq, struct err *e)
 
 static int iface_plugin_repair(const struct cni_request *rq, struct err *e)
 {
-	AUTO(close_cni_call_context) struct plugin_call m;
+	AUTO(close_cni_call_context) struct plugin_call call;
 	struct err next = { 0 };
 	struct link link;
 	int r;
 
-	init_cni_call_context(&m, rq, NULL);
-	if ((r = read_conf_and_open_netlink(&m, e)) < 0)
+	init_cni_call_context(&call, rq, NULL);
+	if ((r = read_conf_and_open_netlink(&call, e)) < 0)
 		return r;
 	/* The lease comes first: never recreate an interface with another container's address. */
-	r = m.ipam_needs_link ? 0 : ipam_repair(rq, e);
-	if (r < 0 && m.inside && link_find(m.inside, rq->ifname, &link, NULL) == 0)
+	r = call.ipam_needs_link ? 0 : ipam_repair(rq, e);
+	if (r < 0 && call.inside && link_find(call.inside, rq->ifname, &link, NULL) == 0)
 		return r;
 	for (size_t i = 0; i < ARRAY_SIZE(maker->steps); i++)
 		if (maker->steps[i].repair)
-			r = err_keep_first(r, e, maker->steps[i].repair(&m, &next), &next);
+			r = err_keep_first(r, e, maker->steps[i].repair(&call, &next), &next);
 
-	return m.ipam_needs_link ? err_keep_first(r, e, ipam_repair(rq, &next), &next) : r;
+	return call.ipam_needs_link ? err_keep_first(r, e, ipam_repair(rq, &next), &next) : r;
 }
 
 static int iface_plugin_gc(const struct cni_request *rq, struct err *e)
 {
-	AUTO(close_cni_call_context) struct plugin_call m;
+	AUTO(close_cni_call_context) struct plugin_call call;
 	struct err next = { 0 };
 	int r, others;
 
-	init_del_or_gc_context(&m, rq);
-	others = maker->host ? maker->host->gc(&m, e) : delegate_to_bridge_plugin(rq, e);
+	init_del_or_gc_context(&call, rq);
+	others = maker->host ? maker->host->gc(&call, e) : delegate_to_bridge_plugin(rq, e);
 	r = others < 0 ? others : 0;
 	if (maker->gc)
-		r = err_keep_first(r, e, maker->gc(&m, &next), &next);
+		r = err_keep_first(r, e, maker->gc(&call, &next), &next);
 
 	return others > 0 ? r : err_keep_first(r, e, ipam_gc(rq, &next), &next);
 }
 
 static int iface_plugin_status(const struct cni_request *rq, struct err *e)
 {
-	AUTO(close_cni_call_context) struct plugin_call m;
+	AUTO(close_cni_call_context) struct plugin_call call;
 	int r;
 
-	init_cni_call_context(&m, rq, NULL);
-	if ((r = read_plugin_conf(&m, e)) < 0 || (maker->ready && (r = maker->ready(&m, e)) < 0))
+	init_cni_call_context(&call, rq, NULL);
+	if ((r = read_plugin_conf(&call, e)) < 0 ||
+	    (maker->ready && (r = maker->ready(&call, e)) < 0))
 		return r;
 
 	return ipam_status(rq, e);

@@ -53,7 +53,7 @@ struct plugin_call {
 	bool seals_port; /* see bridge-lists.h */
 };
 
-typedef int plugin_step_fn(struct plugin_call *m, struct err *e);
+typedef int plugin_step_fn(struct plugin_call *call, struct err *e);
 
 struct plugin_step {
 	plugin_step_fn *add, *check, *repair; /* NULL: nothing to do */
@@ -82,7 +82,7 @@ struct iface_plugin {
 	plugin_step_fn *release;  /* optional; DEL: plugin-specific cleanup */
 	plugin_step_fn *ready;	  /* optional; STATUS */
 	plugin_step_fn *gc;	  /* optional; GC: plugin-specific cleanup */
-	void (*clear)(struct plugin_call *m); /* optional; frees what @own holds */
+	void (*clear)(struct plugin_call *call); /* optional; frees what @own holds */
 	struct plugin_step steps[12];
 };
 
@@ -91,34 +91,34 @@ int iface_plugin_main(const struct iface_plugin *plugin);
 
 /* ---- helpers for steps ----------------------------------------------------- */
 
-int iface_plugin_open_nft(struct plugin_call *m, struct err *e);
+int iface_plugin_open_nft(struct plugin_call *call, struct err *e);
 
 /* Whether DEL must look for host-side state. */
-bool iface_plugin_may_have_host_state(const struct plugin_call *m);
+bool iface_plugin_may_have_host_state(const struct plugin_call *call);
 
 /* JN_CALL parser for the key "mac", into a struct iface_plugin_conf. */
 int iface_plugin_parse_mac_key(const struct jnode *n, void *conf, struct err *e);
 
 /* Let a MAC address requested by the runtime override the config's. */
-int iface_plugin_read_runtime_mac(struct plugin_call *m, struct err *e);
+int iface_plugin_read_runtime_mac(struct plugin_call *call, struct err *e);
 
 /* Call IPAM, and complete the result with gateways, routes and DNS settings. */
-int iface_plugin_run_ipam(struct plugin_call *m, struct err *e);
+int iface_plugin_run_ipam(struct plugin_call *call, struct err *e);
 
 /* Configure, check and repair the container's addresses and routes: see iface.h. */
-int iface_plugin_configure_link(struct plugin_call *m, struct err *e);
-int iface_plugin_check_link(struct plugin_call *m, struct err *e);
-int iface_plugin_repair_link(struct plugin_call *m, struct err *e);
+int iface_plugin_configure_link(struct plugin_call *call, struct err *e);
+int iface_plugin_check_link(struct plugin_call *call, struct err *e);
+int iface_plugin_repair_link(struct plugin_call *call, struct err *e);
 
 /*
  * Wait until the port forwards frames, then send gratuitous ARP and unsolicited NA.  REPAIR does so
  * only if iface_plugin_repair_link() restored something.
  */
-int iface_plugin_announce_addresses(struct plugin_call *m, struct err *e);
+int iface_plugin_announce_addresses(struct plugin_call *call, struct err *e);
 
 /* Add, check and repair the ipMasq rules. */
-int iface_plugin_add_masquerade(struct plugin_call *m, struct err *e);
-int iface_plugin_check_masquerade(struct plugin_call *m, struct err *e);
-int iface_plugin_repair_masquerade(struct plugin_call *m, struct err *e);
+int iface_plugin_add_masquerade(struct plugin_call *call, struct err *e);
+int iface_plugin_check_masquerade(struct plugin_call *call, struct err *e);
+int iface_plugin_repair_masquerade(struct plugin_call *call, struct err *e);
 
 #endif

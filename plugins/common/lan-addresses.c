@@ -40,46 +40,47 @@ int lan_disable_ra_if_ipv4_only(const struct cni_request *rq, const struct cni_r
 			: netns_run_inside(rq->netns_fd, disable_accept_ra, (void *)rq->ifname, e);
 }
 
-static int probe_address_conflict(const struct plugin_call *m, struct err *e)
+static int probe_address_conflict(const struct plugin_call *call, struct err *e)
 {
-	const struct container_link *a = m->own;
+	const struct container_link *a = call->own;
 	AUTO_FD int self = a->probe_via_master ? netns_open_self(e) : -1;
 	struct addr_conflict_link on = {
-		.host = a->master_in_container ? m->inside : m->host,
+		.host = a->master_in_container ? call->inside : call->host,
 		.master = &a->master,
-		.inside = m->inside,
-		.netns_fd = m->rq->netns_fd,
+		.inside = call->inside,
+		.netns_fd = call->rq->netns_fd,
 		.index = a->link.index,
 		.mac = a->link.mac,
 	};
-	int r = a->probe_via_master && self < 0 ? self
-						: lan_disable_ra_if_ipv4_only(m->rq, m->res, e);
+	int r = a->probe_via_master && self < 0
+			? self
+			: lan_disable_ra_if_ipv4_only(call->rq, call->res, e);
 
 	if (r < 0)
 		return r;
-	link_put_flags(m->inside, a->link.index, IFF_UP, IFF_UP);
-	r = nl_commit(m->inside, e);
+	link_put_flags(call->inside, a->link.index, IFF_UP, IFF_UP);
+	r = nl_commit(call->inside, e);
 	if (a->probe_via_master) {
 		on.inside = on.host;
-		on.netns_fd = a->master_in_container ? m->rq->netns_fd : self;
+		on.netns_fd = a->master_in_container ? call->rq->netns_fd : self;
 		on.index = a->master.index;
 		on.mac = a->master.mac;
 	}
 
-	return r < 0 ? r : addr_conflict_check(&on, m->res, e);
+	return r < 0 ? r : addr_conflict_check(&on, call->res, e);
 }
 
 /*
  * After a crash the attachment gets its previous address.  The kernel tears down the old namespace
  * a moment later, and until then the interface in it still answers probes.
  */
-static int wait_until_address_free(const struct plugin_call *m, struct err *e)
+static int wait_until_address_free(const struct plugin_call *call, struct err *e)
 {
 	static const struct timespec pause = { .tv_nsec = 20000000 };
-	const int64_t end = clock_ms() + (m->res->had_before ? OLD_NETNS_WAIT_MS : 0);
+	const int64_t end = clock_ms() + (call->res->had_stale_lease ? OLD_NETNS_WAIT_MS : 0);
 	int r;
 
-	while ((r = probe_address_conflict(m, e)) == -EADDRINUSE && clock_ms() < end)
+	while ((r = probe_address_conflict(call, e)) == -EADDRINUSE && clock_ms() < end)
 		nanosleep(&pause, NULL);
 
 	return r;
@@ -89,30 +90,31 @@ static int wait_until_address_free(const struct plugin_call *m, struct err *e)
  * After a release host-local allocates the next address.  An IPAM that returns the same one again
  * was configured to, or has no other, so give up.
  */
-int lan_replace_conflicting_addresses(struct plugin_call *m, struct err *e)
+int lan_replace_conflicting_addresses(struct plugin_call *call, struct err *e)
 {
 	struct ip_addr first = { 0 };
 
 	for (int i = 0;; i++) {
-		const struct ip_addr now = m->res->ips[0].address.addr;
-		int r = wait_until_address_free(m, e);
+		const struct ip_addr now = call->res->ips[0].address.addr;
+		int r = wait_until_address_free(call, e);
 
 		if (r == 0)
 			return 0;
-		(void)ipam_del(m->rq, NULL);
+		(void)ipam_del(call->rq, NULL);
 		if (r != -EADDRINUSE || i == CONFLICT_RETRIES || ip_equal(&now, &first))
 			return r;
 		first = i == 0 ? now : first;
-		cni_result_clear(m->res);
-		r = ipam_add(m->rq, m->res, 0, e);
+		cni_result_clear(call->res);
+		r = ipam_add(call->rq, call->res, 0, e);
 		if (r < 0)
 			return r;
 	}
 }
 
-int lan_allocate_unused_addresses(struct plugin_call *m, struct err *e)
+int lan_allocate_unused_addresses(struct plugin_call *call, struct err *e)
 {
-	int r = ipam_add(m->rq, m->res, 0, e);
+	int r = ipam_add(call->rq, call->res, 0, e);
 
-	return r < 0 || ipam_needs_interface(m->rq) ? r : lan_replace_conflicting_addresses(m, e);
+	return r < 0 || ipam_needs_interface(call->rq) ? r
+						       : lan_replace_conflicting_addresses(call, e);
 }

@@ -200,7 +200,7 @@ static int delete_macvlan_relay_chains(struct nl *nft, const char *pair, const c
 
 struct orphaned_chains {
 	char (*names)[IFNAMSIZ];
-	size_t n, room;
+	size_t n, capacity;
 };
 
 static int collect_orphaned_chain(const char *name, const struct nft_chain_state *, void *data)
@@ -209,7 +209,7 @@ static int collect_orphaned_chain(const char *name, const struct nft_chain_state
 
 	if (strlen(name) >= IFNAMSIZ || if_nametoindex(name) > 0)
 		return 0;
-	gone->names = array_grow(gone->names, gone->n, &gone->room, sizeof(*gone->names));
+	gone->names = array_grow(gone->names, gone->n, &gone->capacity, sizeof(*gone->names));
 	strcpy(gone->names[gone->n++], name);
 
 	return 0;
@@ -319,54 +319,55 @@ int macvlan_relay_enable_forwarding(const struct cni_request *rq, const uint8_t 
 	return r < 0 ? r : macvlan_relay_install_chains(nft, &relay, e);
 }
 
-int macvlan_relay_create(struct plugin_call *m, const struct link_macvlan *wanted, struct err *e)
+int macvlan_relay_create(struct plugin_call *call, const struct link_macvlan *wanted, struct err *e)
 {
-	struct container_link *a = m->own;
+	struct container_link *a = call->own;
 	AUTO_FD int self = netns_open_self(e);
 	char outer[IFNAMSIZ], inner[IFNAMSIZ];
 	struct link_macvlan macvlan = *wanted;
 	const struct link_veth veth = {
-		.name = m->rq->owner.host_ifname,
+		.name = call->rq->owner.host_ifname,
 		.peer = inner,
 		.peer_netns = self,
 		.mac = wanted->mac,
 		.peer_mac = wanted->mac,
 		.mtu = wanted->mtu ? wanted->mtu : a->master.mtu,
-		.group = m->rq->owner.group,
+		.group = call->rq->owner.group,
 	};
 	struct link end;
 	int r;
 
 	if (self < 0)
 		return self;
-	format_relay_link_name(m->rq, PAIR_OUTER, outer);
-	format_relay_link_name(m->rq, PAIR_INNER, inner);
+	format_relay_link_name(call->rq, PAIR_OUTER, outer);
+	format_relay_link_name(call->rq, PAIR_INNER, inner);
 	macvlan.name = outer;
 	macvlan.netns = -1;
-	link_put_macvlan(m->host, &macvlan);
-	link_put_veth(m->host, &veth);
-	if ((r = nl_commit(m->host, e)) < 0 || (r = isolate_from_host_stack(outer, e)) < 0 ||
+	link_put_macvlan(call->host, &macvlan);
+	link_put_veth(call->host, &veth);
+	if ((r = nl_commit(call->host, e)) < 0 || (r = isolate_from_host_stack(outer, e)) < 0 ||
 	    (r = isolate_from_host_stack(veth.name, e)) < 0 ||
-	    (r = macvlan_relay_enable_forwarding(m->rq, wanted->mac, NULL, e)) < 0 ||
-	    (r = link_get(m->host, inner, &end, e)) < 0)
+	    (r = macvlan_relay_enable_forwarding(call->rq, wanted->mac, NULL, e)) < 0 ||
+	    (r = link_get(call->host, inner, &end, e)) < 0)
 		return r;
 	/* Move the veth in only now that the filter is in place. */
-	link_put_move_to_netns(m->host, end.index, m->rq->netns_fd, m->rq->owner.host_ifname);
-	if ((r = nl_commit(m->host, e)) < 0 || (r = link_get(m->host, outer, &end, e)) < 0)
+	link_put_move_to_netns(call->host, end.index, call->rq->netns_fd,
+			       call->rq->owner.host_ifname);
+	if ((r = nl_commit(call->host, e)) < 0 || (r = link_get(call->host, outer, &end, e)) < 0)
 		return r;
 	/*
 	 * ALLMULTI, because the container joins multicast groups (such as NDP's) on its own side.
 	 */
-	link_put_flags(m->host, end.index, IFF_UP | IFF_ALLMULTI, IFF_UP | IFF_ALLMULTI);
-	r = nl_commit(m->host, e);
+	link_put_flags(call->host, end.index, IFF_UP | IFF_ALLMULTI, IFF_UP | IFF_ALLMULTI);
+	r = nl_commit(call->host, e);
 	if (r == 0 && a->master.flags & IFF_RUNNING)
-		r = link_wait_up(m->host, end.index, e);
+		r = link_wait_up(call->host, end.index, e);
 	if (r < 0)
 		return r;
 	a->probe_via_master = true;
 	a->master_in_container = false;
 
-	return link_get(m->host, outer, &a->master, e);
+	return link_get(call->host, outer, &a->master, e);
 }
 
 /* ---- DEL, GC, CHECK -------------------------------------------------------- */

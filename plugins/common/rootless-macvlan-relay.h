@@ -25,12 +25,13 @@ struct link_macvlan;
 
 /**
  * macvlan_relay_create() - create the macvlan and the veth pair
- * @m: its master is the macvlan's parent, and is replaced by the macvlan for conflict probes
+ * @call: its master is the macvlan's parent, and is replaced by the macvlan for conflict probes
  * @wanted: the macvlan's settings, except name and namespace
  *
  * No traffic passes before macvlan_relay_enable_forwarding().  Return: 0 or a negative errno; macvlan_relay_delete() undoes it.
  */
-int macvlan_relay_create(struct plugin_call *m, const struct link_macvlan *wanted, struct err *e);
+int macvlan_relay_create(struct plugin_call *call, const struct link_macvlan *wanted,
+			 struct err *e);
 
 /* Start forwarding the frames with @mac and the addresses in @res.  Return: 0 or an errno. */
 int macvlan_relay_enable_forwarding(const struct cni_request *rq, const uint8_t *mac,

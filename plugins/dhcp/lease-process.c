@@ -46,12 +46,12 @@ struct lease_process {
 
 /* ---- DHCP options to send -------------------------------------------------- */
 
-static int append_dhcp_option(struct lease_process *k, uint8_t code, const char *data, size_t len,
-			      struct err *e)
+static int append_dhcp_option(struct lease_process *proc, uint8_t code, const char *data,
+			      size_t len, struct err *e)
 {
-	uint8_t *at = k->extras + k->client.extras_len;
+	uint8_t *at = proc->extras + proc->client.extras_len;
 
-	if (len > 255 || k->client.extras_len + 2 + len > sizeof(k->extras))
+	if (len > 255 || proc->client.extras_len + 2 + len > sizeof(proc->extras))
 		return err_msg(e, E2BIG,
 			       "provide: option %u has %zu bytes; the limits are 255 per option "
 			       "and %d in total",
@@ -59,12 +59,12 @@ static int append_dhcp_option(struct lease_process *k, uint8_t code, const char 
 	at[0] = code;
 	at[1] = (uint8_t)len;
 	memcpy(at + 2, data, len);
-	k->client.extras_len += 2 + len;
+	proc->client.extras_len += 2 + len;
 
 	return 0;
 }
 
-static int build_dhcp_options(struct lease_process *k, struct err *e)
+static int build_dhcp_options(struct lease_process *proc, struct err *e)
 {
 	bool has_id = false;
 	char id[256] = "";
@@ -72,18 +72,18 @@ static int build_dhcp_options(struct lease_process *k, struct err *e)
 	size_t i;
 	int r;
 
-	json_array_foreach(k->call.options, i, item)
-		if (k->client.n_options < sizeof(k->options))
-			k->options[k->client.n_options++] = (uint8_t)json_integer_value(item);
-	json_array_foreach(k->call.provide, i, item) {
+	json_array_foreach(proc->call.options, i, item)
+		if (proc->client.n_options < sizeof(proc->options))
+			proc->options[proc->client.n_options++] = (uint8_t)json_integer_value(item);
+	json_array_foreach(proc->call.provide, i, item) {
 		const json_t *value = json_array_get(item, 1);
 		uint8_t code = (uint8_t)json_integer_value(json_array_get(item, 0));
 
 		if (!json_is_string(value))
 			return err_msg(e, EINVAL, "provide[%zu] is not [NUMBER, TEXT]", i);
 		has_id |= code == DHCP_O_CLIENT;
-		r = append_dhcp_option(k, code, json_string_value(value), json_string_length(value),
-				       e);
+		r = append_dhcp_option(proc, code, json_string_value(value),
+				       json_string_length(value), e);
 		if (r < 0)
 			return r;
 	}
@@ -92,8 +92,8 @@ static int build_dhcp_options(struct lease_process *k, struct err *e)
 		return 0;
 
 	/* As upstream, the client ID is a zero byte followed by the attachment's names. */
-	r = snprintf(id + 1, sizeof(id) - 1, "%s/%s/%s", k->call.container, k->call.network,
-		     k->call.ifname);
+	r = snprintf(id + 1, sizeof(id) - 1, "%s/%s/%s", proc->call.container, proc->call.network,
+		     proc->call.ifname);
 	/* A truncated ID could be equal to another one. */
 	if (r >= (int)sizeof(id) - 1)
 		return err_msg(e, ENAMETOOLONG,
@@ -101,44 +101,44 @@ static int build_dhcp_options(struct lease_process *k, struct err *e)
 			       "in total, but a DHCP client ID allows at most 252",
 			       r - 2);
 
-	return append_dhcp_option(k, DHCP_O_CLIENT, id, (size_t)r + 1, e);
+	return append_dhcp_option(proc, DHCP_O_CLIENT, id, (size_t)r + 1, e);
 }
 
 /* ---- the lease's file ---------------------------------------------------- */
 
 /* Write the lease file.  CHECK reads its key "lost". */
-static int save_lease_file(const struct lease_process *k, struct err *e)
+static int save_lease_file(const struct lease_process *proc, struct err *e)
 {
 	char address[IP_NET_STRLEN], server[IP_STRLEN], temp[PATH_MAX];
-	AUTO_JSON json_t *doc = json_copy(k->doc);
+	AUTO_JSON json_t *doc = json_copy(proc->doc);
 	AUTO_FREE char *text = NULL;
 	int r;
 
-	ip_str(&k->lease.address.addr, address);
-	ip_str(&k->lease.server, server);
+	ip_str(&proc->lease.address.addr, address);
+	ip_str(&proc->lease.server, server);
 	/* Without a colon, the temporary name cannot be that of a lease. */
-	snprintf(temp, sizeof(temp), "%.*s/.heddle-%d.tmp", (int)(strrchr(k->file, '/') - k->file),
-		 k->file, getpid());
+	snprintf(temp, sizeof(temp), "%.*s/.heddle-%d.tmp",
+		 (int)(strrchr(proc->file, '/') - proc->file), proc->file, getpid());
 	(void)json_object_set_new(doc, "address", json_string(address));
 	(void)json_object_set_new(doc, "server", json_string(server));
-	(void)json_object_set_new(doc, "cookie", json_integer((json_int_t)k->cookie));
+	(void)json_object_set_new(doc, "cookie", json_integer((json_int_t)proc->cookie));
 	(void)json_object_del(doc, "lost");
 	(void)json_object_del(doc, "withdrawn");
-	(void)json_object_set_new(doc, "expires", json_integer(k->expires_at));
-	if (k->lost.msg[0])
+	(void)json_object_set_new(doc, "expires", json_integer(proc->expires_at));
+	if (proc->lost.msg[0])
 		(void)json_object_set_new(doc, "lost",
-					  json_string(k->lost.msg)
+					  json_string(proc->lost.msg)
 						  ?: json_string("it is not leased"));
-	if (k->withdrawn)
-		(void)json_object_set(doc, "withdrawn", k->withdrawn);
+	if (proc->withdrawn)
+		(void)json_object_set(doc, "withdrawn", proc->withdrawn);
 	text = json_dumps(doc, JSON_COMPACT);
-	r = file_replace(AT_FDCWD, &(struct file_new){ .name = k->file,
+	r = file_replace(AT_FDCWD, &(struct file_new){ .name = proc->file,
 						       .temp = temp,
 						       .bytes = text,
 						       .len = strlen(text),
 						       .mode = 0600 });
 
-	return r < 0 ? err_sys(e, -r, "save a lease as %s", k->file) : 0;
+	return r < 0 ? err_sys(e, -r, "save a lease as %s", proc->file) : 0;
 }
 
 /* ---- in the container ---------------------------------------------------- */
@@ -148,53 +148,53 @@ static int64_t lease_deadline(const struct dhcp_lease *lease, uint32_t seconds)
 	return seconds == UINT32_MAX ? NEVER : lease->begin + 1000 * (int64_t)seconds;
 }
 
-static void enter_dhcp_bound_state(struct lease_process *k, const struct dhcp_lease *lease)
+static void enter_dhcp_bound_state(struct lease_process *proc, const struct dhcp_lease *lease)
 {
-	k->lease = *lease;
-	k->renew_at = lease_deadline(lease, lease->renew);
-	k->rebind_at = lease_deadline(lease, lease->rebind);
-	k->expires_at = lease_deadline(lease, lease->seconds);
-	k->lost = (struct err){ 0 };
+	proc->lease = *lease;
+	proc->renew_at = lease_deadline(lease, lease->renew);
+	proc->rebind_at = lease_deadline(lease, lease->rebind);
+	proc->expires_at = lease_deadline(lease, lease->seconds);
+	proc->lost = (struct err){ 0 };
 }
 
 /* REPAIR names the address that it wants, and gets one attempt: its caller retries. */
 static int acquire_initial_lease(void *data, struct err *e)
 {
-	struct lease_process *k = data;
+	struct lease_process *proc = data;
 	struct ip_addr had = { 0 };
 	struct dhcp_lease lease;
 	int r;
 
-	(void)ip_parse(k->call.address, &had);
-	r = dhcp_confined_acquire(&k->client, &had,
-				  ip_is_set(&had) ? MIN(k->o->timeout, k->o->resend_timeout)
-						  : k->o->resend_timeout,
+	(void)ip_parse(proc->call.address, &had);
+	r = dhcp_confined_acquire(&proc->client, &had,
+				  ip_is_set(&had) ? MIN(proc->o->timeout, proc->o->resend_timeout)
+						  : proc->o->resend_timeout,
 				  &lease, e);
 	if (r == 0)
-		enter_dhcp_bound_state(k, &lease);
+		enter_dhcp_bound_state(proc, &lease);
 
 	return r;
 }
 
 static int renew_dhcp_lease(void *data, struct err *e)
 {
-	struct lease_process *k = data;
-	const bool rebinding = dhcp_now_ms() >= k->rebind_at;
-	struct dhcp_lease lease = k->lease;
-	int r = dhcp_confined_renew(&k->client, &lease, rebinding,
-				    rebinding ? k->expires_at : k->rebind_at, e);
+	struct lease_process *proc = data;
+	const bool rebinding = dhcp_now_ms() >= proc->rebind_at;
+	struct dhcp_lease lease = proc->lease;
+	int r = dhcp_confined_renew(&proc->client, &lease, rebinding,
+				    rebinding ? proc->expires_at : proc->rebind_at, e);
 
 	if (r == 0)
-		enter_dhcp_bound_state(k, &lease);
+		enter_dhcp_bound_state(proc, &lease);
 
 	return r;
 }
 
 static int release_dhcp_lease(void *data, struct err *e)
 {
-	const struct lease_process *k = data;
+	const struct lease_process *proc = data;
 
-	return dhcp_client_release(&k->client, &k->lease, e);
+	return dhcp_client_release(&proc->client, &proc->lease, e);
 }
 
 /*
@@ -202,36 +202,37 @@ static int release_dhcp_lease(void *data, struct err *e)
  */
 static int reacquire_lost_lease(void *data, struct err *e)
 {
-	struct lease_process *k = data;
-	const struct ip_addr address = k->lease.address.addr;
+	struct lease_process *proc = data;
+	const struct ip_addr address = proc->lease.address.addr;
 	struct dhcp_lease next;
 	char text[IP_STRLEN];
-	int r = k->withdrawn ? 0
-			     : dhcp_address_snapshot(k->call.ifname, &address, &k->withdrawn, e);
+	int r = proc->withdrawn
+			? 0
+			: dhcp_address_snapshot(proc->call.ifname, &address, &proc->withdrawn, e);
 
 	if (r < 0)
 		return r;
 	/* Saved first, so that the next daemon can restore the routes if this one is killed. */
-	(void)save_lease_file(k, NULL);
-	if ((r = dhcp_address_remove(k->call.ifname, &address, e)) < 0 ||
-	    (r = dhcp_confined_acquire(&k->client, &address, k->o->timeout, &next, e)) < 0)
+	(void)save_lease_file(proc, NULL);
+	if ((r = dhcp_address_remove(proc->call.ifname, &address, e)) < 0 ||
+	    (r = dhcp_confined_acquire(&proc->client, &address, proc->o->timeout, &next, e)) < 0)
 		return r;
 	if (!ip_equal(&next.address.addr, &address)) {
-		(void)dhcp_client_release(&k->client, &next, NULL);
+		(void)dhcp_client_release(&proc->client, &next, NULL);
 		return err_msg(e, EADDRNOTAVAIL,
 			       "the DHCP server offered %s instead of the container's address: "
 			       "reattach the container",
 			       ip_str(&next.address.addr, text));
 	}
-	enter_dhcp_bound_state(k, &next);
-	r = k->withdrawn ? dhcp_address_restore(k->call.ifname, k->withdrawn, e) : 0;
-	json_decref(MOVE_PTR(k->withdrawn));
+	enter_dhcp_bound_state(proc, &next);
+	r = proc->withdrawn ? dhcp_address_restore(proc->call.ifname, proc->withdrawn, e) : 0;
+	json_decref(MOVE_PTR(proc->withdrawn));
 
 	return r;
 }
 
 /* The namespace is opened each time: an open descriptor would keep it alive. */
-static int run_in_container_netns(struct lease_process *k, int (*fn)(void *k, struct err *e),
+static int run_in_container_netns(struct lease_process *proc, int (*fn)(void *k, struct err *e),
 				  struct err *e)
 {
 	char path[PATH_MAX];
@@ -239,26 +240,26 @@ static int run_in_container_netns(struct lease_process *k, int (*fn)(void *k, st
 	uint64_t cookie;
 	int r;
 
-	snprintf(path, sizeof(path), "%s%s", k->o->host_prefix, k->call.netns);
+	snprintf(path, sizeof(path), "%s%s", proc->o->host_prefix, proc->call.netns);
 	fd = netns_open(path, e);
 	if (fd < 0 || (r = netns_cookie(fd, &cookie, e)) < 0)
 		return fd < 0 ? fd : r;
 	/* A path such as /proc/PID/ns/net may by now be another process's, or the host's. */
-	if (k->cookie && cookie && cookie != k->cookie)
+	if (proc->cookie && cookie && cookie != proc->cookie)
 		return err_msg(
 			e, ENOENT,
 			"the container's namespace is gone: %s now refers to a different one",
 			path);
-	k->cookie = cookie ?: k->cookie;
+	proc->cookie = cookie ?: proc->cookie;
 
-	return netns_run_inside(fd, fn, k, e);
+	return netns_run_inside(fd, fn, proc, e);
 }
 
 /* ---- responding to ADD ----------------------------------------------------- */
 
-static int send_lease_result(const struct lease_process *k, int conn, struct err *e)
+static int send_lease_result(const struct lease_process *proc, int conn, struct err *e)
 {
-	const struct dhcp_lease *l = &k->lease;
+	const struct dhcp_lease *l = &proc->lease;
 	const struct cni_ip ip = { .iface = -1, .address = l->address, .gateway = l->router };
 	struct cni_result res = { 0 };
 	AUTO_JSON json_t *answer = json_object();
@@ -270,7 +271,7 @@ static int send_lease_result(const struct lease_process *k, int conn, struct err
 	for (size_t i = 0; i < l->n_routes; i++) {
 		struct cni_route route = { .dst = l->routes[i].dst,
 					   .gw = l->routes[i].gw,
-					   .priority = k->call.priority,
+					   .priority = proc->call.priority,
 					   .scope = -1 };
 
 		cni_result_add_route(&res, &route);
@@ -288,19 +289,19 @@ static int send_lease_result(const struct lease_process *k, int conn, struct err
 	return dhcp_rpc_send(conn, answer, e);
 }
 
-static int acquire_lease_and_respond(struct lease_process *k, int conn, struct err *e)
+static int acquire_lease_and_respond(struct lease_process *proc, int conn, struct err *e)
 {
-	int r = run_in_container_netns(k, acquire_initial_lease, e);
+	int r = run_in_container_netns(proc, acquire_initial_lease, e);
 
 	if (r < 0)
 		return r;
-	r = save_lease_file(k, e);
+	r = save_lease_file(proc, e);
 	if (r == 0)
-		r = send_lease_result(k, conn, e);
+		r = send_lease_result(proc, conn, e);
 	/* A caller that got no response will not use the address. */
 	if (r < 0) {
-		(void)run_in_container_netns(k, release_dhcp_lease, NULL);
-		remove(k->file);
+		(void)run_in_container_netns(proc, release_dhcp_lease, NULL);
+		remove(proc->file);
 	}
 
 	return r;
@@ -311,170 +312,175 @@ static int acquire_lease_and_respond(struct lease_process *k, int conn, struct e
  * it gets one attempt before the address is removed.  Earlier releases stored no expiry: such a
  * lease gets UNKNOWN_MS.
  */
-static int resume_saved_lease(struct lease_process *k, struct err *e)
+static int resume_saved_lease(struct lease_process *proc, struct err *e)
 {
-	const char *server = json_string_value(json_object_get(k->doc, "server"));
-	const json_t *expires = json_object_get(k->doc, "expires");
+	const char *server = json_string_value(json_object_get(proc->doc, "server"));
+	const json_t *expires = json_object_get(proc->doc, "expires");
 
-	if (ip_parse(k->call.address, &k->lease.address.addr) < 0 || !server ||
-	    ip_parse(server, &k->lease.server) < 0)
-		return err_msg(e, EINVAL, "%s: not a valid lease file", k->file);
-	k->expires_at = expires ? MAX(json_integer_value(expires), dhcp_now_ms() + k->o->timeout)
-				: dhcp_now_ms() + UNKNOWN_MS;
-	k->cookie = (uint64_t)json_integer_value(json_object_get(k->doc, "cookie"));
-	if (json_object_get(k->doc, "lost"))
-		err_msg(&k->lost, EADDRNOTAVAIL, "%s", json_text(k->doc, "lost"));
-	k->withdrawn = json_incref(json_object_get(k->doc, "withdrawn"));
+	if (ip_parse(proc->call.address, &proc->lease.address.addr) < 0 || !server ||
+	    ip_parse(server, &proc->lease.server) < 0)
+		return err_msg(e, EINVAL, "%s: not a valid lease file", proc->file);
+	proc->expires_at =
+		expires ? MAX(json_integer_value(expires), dhcp_now_ms() + proc->o->timeout)
+			: dhcp_now_ms() + UNKNOWN_MS;
+	proc->cookie = (uint64_t)json_integer_value(json_object_get(proc->doc, "cookie"));
+	if (json_object_get(proc->doc, "lost"))
+		err_msg(&proc->lost, EADDRNOTAVAIL, "%s", json_text(proc->doc, "lost"));
+	proc->withdrawn = json_incref(json_object_get(proc->doc, "withdrawn"));
 
 	return 0;
 }
 
 /* ---- renewal loop ---------------------------------------------------------- */
 
-static void log_lease_error(const struct lease_process *k, const struct err *e)
+static void log_lease_error(const struct lease_process *proc, const struct err *e)
 {
 	char text[IP_STRLEN] = "";
 
-	if (ip_is_set(&k->lease.address.addr))
-		ip_str(&k->lease.address.addr, text);
-	fprintf(stderr, "dhcp: %s %s of %s: %s\n", k->call.ifname, text, k->call.container, e->msg);
+	if (ip_is_set(&proc->lease.address.addr))
+		ip_str(&proc->lease.address.addr, text);
+	fprintf(stderr, "dhcp: %s %s of %s: %s\n", proc->call.ifname, text, proc->call.container,
+		e->msg);
 }
 
 /* Sleep until dhcp_now_ms() reaches @when.  Return: the signal that interrupted it, or 0. */
-static uint32_t sleep_until(const struct lease_process *k, int64_t when)
+static uint32_t sleep_until(const struct lease_process *proc, int64_t when)
 {
 	/* All zeros would disarm the timer. */
 	const struct itimerspec at = { .it_value = { .tv_sec = (time_t)MIN(when / 1000, INT32_MAX),
 						     .tv_nsec =
 							     (long)(when % 1000) * 1000000 + 1 } };
-	struct pollfd in[] = { { .fd = k->client.cancel_fd, .events = POLLIN },
-			       { .fd = k->timer_fd, .events = POLLIN } };
+	struct pollfd in[] = { { .fd = proc->client.cancel_fd, .events = POLLIN },
+			       { .fd = proc->timer_fd, .events = POLLIN } };
 	struct signalfd_siginfo info;
 
-	timerfd_settime(k->timer_fd, TFD_TIMER_ABSTIME, &at, NULL);
+	timerfd_settime(proc->timer_fd, TFD_TIMER_ABSTIME, &at, NULL);
 	(void)TEMP_FAILURE_RETRY(poll(in, ARRAY_SIZE(in), -1));
 
-	return read(k->client.cancel_fd, &info, sizeof(info)) == sizeof(info) ? info.ssi_signo : 0;
+	return read(proc->client.cancel_fd, &info, sizeof(info)) == sizeof(info) ? info.ssi_signo
+										 : 0;
 }
 
 /* One transition of RFC 2131, figure 5. */
-static int advance_lease_state(struct lease_process *k, struct err *e)
+static int advance_lease_state(struct lease_process *proc, struct err *e)
 {
 	int r;
 
-	if (!k->lost.msg[0] && dhcp_now_ms() >= k->expires_at) {
-		err_msg(&k->lost, ETIMEDOUT, "the lease has expired");
-		log_lease_error(k, &k->lost);
+	if (!proc->lost.msg[0] && dhcp_now_ms() >= proc->expires_at) {
+		err_msg(&proc->lost, ETIMEDOUT, "the lease has expired");
+		log_lease_error(proc, &proc->lost);
 	}
-	if (!k->lost.msg[0]) {
-		r = run_in_container_netns(k, renew_dhcp_lease, e);
+	if (!proc->lost.msg[0]) {
+		r = run_in_container_netns(proc, renew_dhcp_lease, e);
 		if (r != -EADDRNOTAVAIL)
 			return r;
-		k->lost = *e;
-		log_lease_error(k, e);
+		proc->lost = *e;
+		log_lease_error(proc, e);
 	}
-	r = run_in_container_netns(k, reacquire_lost_lease, e);
-	if (r < 0 && r != -ECANCELED && k->lost.msg[0])
-		k->lost = *e;
+	r = run_in_container_netns(proc, reacquire_lost_lease, e);
+	if (r < 0 && r != -ECANCELED && proc->lost.msg[0])
+		proc->lost = *e;
 
 	return r;
 }
 
 /* When to act after advance_lease_state() gave @r.  No retry skips rebinding or the expiry. */
-static int64_t next_dhcp_attempt_time(const struct lease_process *k, int r)
+static int64_t next_dhcp_attempt_time(const struct lease_process *proc, int r)
 {
 	const int64_t now = dhcp_now_ms();
 
-	if (k->lost.msg[0])
-		return now + (r == -ETIMEDOUT ? MIN(k->o->timeout, k->o->resend_max) : RETRY_MS);
+	if (proc->lost.msg[0])
+		return now +
+		       (r == -ETIMEDOUT ? MIN(proc->o->timeout, proc->o->resend_max) : RETRY_MS);
 	if (r == 0)
-		return MIN(MAX(k->renew_at, now + 1000), k->expires_at);
+		return MIN(MAX(proc->renew_at, now + 1000), proc->expires_at);
 
-	return MIN(now + RETRY_MS, k->rebind_at > k->attempted_at ? k->rebind_at : k->expires_at);
+	return MIN(now + RETRY_MS,
+		   proc->rebind_at > proc->attempted_at ? proc->rebind_at : proc->expires_at);
 }
 
-static int run_dhcp_renewal_loop(struct lease_process *k)
+static int run_dhcp_renewal_loop(struct lease_process *proc)
 {
 	struct err last = { 0 };
-	int64_t when = k->lost.msg[0] ? 0 : next_dhcp_attempt_time(k, 0);
+	int64_t when = proc->lost.msg[0] ? 0 : next_dhcp_attempt_time(proc, 0);
 	uint32_t signal;
 
-	while ((signal = sleep_until(k, when)) == 0) {
+	while ((signal = sleep_until(proc, when)) == 0) {
 		struct err e = { 0 };
 		int r;
 
-		k->attempted_at = dhcp_now_ms();
-		r = advance_lease_state(k, &e);
+		proc->attempted_at = dhcp_now_ms();
+		r = advance_lease_state(proc, &e);
 		if (r == -ECANCELED) /* the signal is still pending */
 			continue;
 		if (netns_is_gone(r)) {
-			remove(k->file);
+			remove(proc->file);
 			return 0;
 		}
 		if (r < 0 && strcmp(e.msg, last.msg) != 0)
-			log_lease_error(k, &e);
+			log_lease_error(proc, &e);
 		last = e;
-		(void)save_lease_file(k, NULL);
-		when = next_dhcp_attempt_time(k, r);
+		(void)save_lease_file(proc, NULL);
+		when = next_dhcp_attempt_time(proc, r);
 	}
 	if (signal == SIGUSR1) {
-		if (!k->lost.msg[0])
-			(void)run_in_container_netns(k, release_dhcp_lease, NULL);
-		remove(k->file);
+		if (!proc->lost.msg[0])
+			(void)run_in_container_netns(proc, release_dhcp_lease, NULL);
+		remove(proc->file);
 	}
 
 	return 0;
 }
 
 /* The daemon has blocked these signals. */
-static int open_signal_and_timer_fds(struct lease_process *k, struct err *e)
+static int open_signal_and_timer_fds(struct lease_process *proc, struct err *e)
 {
 	sigset_t set;
 
 	sigemptyset(&set);
 	sigaddset(&set, SIGTERM);
 	sigaddset(&set, SIGUSR1);
-	k->client.cancel_fd = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
-	if (k->client.cancel_fd < 0)
+	proc->client.cancel_fd = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
+	if (proc->client.cancel_fd < 0)
 		return err_sys(e, errno, "wait for signals");
-	k->timer_fd = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC);
+	proc->timer_fd = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC);
 
-	return k->timer_fd < 0 ? err_sys(e, errno, "create the timer of a lease") : 0;
+	return proc->timer_fd < 0 ? err_sys(e, errno, "create the timer of a lease") : 0;
 }
 
 int dhcp_lease_process_run(const struct dhcp_options *o, json_t *doc, int conn, const char *file)
 {
-	struct lease_process k = { .o = o, .doc = doc, .file = file };
+	struct lease_process proc = { .o = o, .doc = doc, .file = file };
 	struct err e = { 0 };
-	int r = dhcp_rpc_decode_request(doc, &k.call, &e);
+	int r = dhcp_rpc_decode_request(doc, &proc.call, &e);
 
-	k.client = (struct dhcp_client){
-		.ifname = k.call.ifname,
-		.extras = k.extras,
-		.options = k.options,
+	proc.client = (struct dhcp_client){
+		.ifname = proc.call.ifname,
+		.extras = proc.extras,
+		.options = proc.options,
 		.broadcast = o->broadcast,
 		.timeout = o->timeout,
 		.resend_max = o->resend_max,
 		.caller_fd = conn,
 	};
 	if (r == 0)
-		r = open_signal_and_timer_fds(&k, &e);
+		r = open_signal_and_timer_fds(&proc, &e);
 	if (r == 0)
-		r = build_dhcp_options(&k, &e);
+		r = build_dhcp_options(&proc, &e);
 	if (r == 0)
-		r = conn >= 0 ? acquire_lease_and_respond(&k, conn, &e)
-			      : resume_saved_lease(&k, &e);
+		r = conn >= 0 ? acquire_lease_and_respond(&proc, conn, &e)
+			      : resume_saved_lease(&proc, &e);
 	if (r < 0) {
 		AUTO_JSON json_t *answer = json_pack("{s:s}", "error", e.msg);
 
-		log_lease_error(&k, &e);
+		log_lease_error(&proc, &e);
 		if (conn >= 0)
 			(void)dhcp_rpc_send(conn, answer, NULL);
 		return 1;
 	}
 	if (conn >= 0)
 		close(conn);
-	k.client.caller_fd = -1;
+	proc.client.caller_fd = -1;
 
-	return run_dhcp_renewal_loop(&k);
+	return run_dhcp_renewal_loop(&proc);
 }

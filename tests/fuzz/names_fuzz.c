@@ -30,15 +30,15 @@ static void fuzz_query(const struct dns_zone *net, const uint8_t *data, size_t s
 	const struct dns_client asker = { .ip = { AF_INET, { 10, 0, 0, 2 } },
 					  .device = "br0",
 					  .by_tcp = by_tcp };
-	const struct dns_zone_view view = { .nets = net, .n = 1, .lives = is_alive };
-	struct dns_query q = { .room = DNS_UDP_SIZE };
+	const struct dns_zone_view view = { .nets = net, .n = 1, .is_alive = is_alive };
+	struct dns_query q = { .max_response = DNS_UDP_SIZE };
 	size_t len = 0;
 
 	if (dns_respond(&view, &asker, data, size, answer, &len) != DNS_RESPOND)
 		return;
 	(void)dns_parse_query(data, size, &q);
 	MUST(len >= DNS_HEADER && memcmp(answer, data, 2) == 0 && answer[2] & 0x80);
-	MUST(len <= (by_tcp ? DNS_SIZE : q.room));
+	MUST(len <= (by_tcp ? DNS_SIZE : q.max_response));
 }
 
 static void fuzz_zone_file(const uint8_t *data, size_t size)

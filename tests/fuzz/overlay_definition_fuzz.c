@@ -45,7 +45,7 @@ struct kept {
 };
 
 struct node {
-	struct engine *engine;
+	struct gossip_engine *engine;
 	struct rows *rows;
 	struct definitions *definitions;
 	struct dataplane_acks *programmed;
@@ -126,13 +126,13 @@ static const struct env_ops ops = { .random = fill,
 				    .event = on_event };
 
 /* Create an engine with the rows module that has joined the network. */
-static struct engine *make_engine(uint8_t key, struct rows **rows)
+static struct gossip_engine *make_engine(uint8_t key, struct rows **rows)
 {
 	const struct env env = { .ops = &ops };
 	struct engine_self self = {
 		.key = { key }, .name = "node", .generation = 1, .admission = { 1 }
 	};
-	struct engine *e;
+	struct gossip_engine *e;
 
 	self.addr = (struct node_addr){ { AF_INET, { 192, 0, 2, key } }, 7946 };
 	e = engine_new_gossip(&env, NULL, &self);
@@ -155,13 +155,13 @@ static struct origin origin_of(bool stream)
 }
 
 /* Add a member that is also in the network. */
-static void introduce_member(struct engine *to, ms_t now)
+static void introduce_member(struct gossip_engine *to, ms_t now)
 {
 	const struct origin o = origin_of(false);
 	uint8_t buf[DATAGRAM_PAYLOAD];
 	struct tlv_writer w = { .buf = buf, .cap = sizeof(buf) };
 	struct rows *rows;
-	struct engine *member = make_engine(2, &rows);
+	struct gossip_engine *member = make_engine(2, &rows);
 
 	engine_start_gossip(member, now);
 	rows_start_replication(rows, now);
@@ -223,15 +223,15 @@ static void must_have_one_winner(const struct definitions *d, const struct signe
 	struct definition winner;
 	unsigned int winners = 0;
 
-	MUST(definitions_find_by_name(d, of->of.kind, of->of.name, &winner));
+	MUST(definitions_find_by_name(d, of->def.kind, of->def.name, &winner));
 	for (uint32_t i = 0; i < d->n; i++) {
 		const struct signed_definition *other = d->entries[i].live;
 
-		if (!other || other->of.kind != of->of.kind ||
-		    strcmp(other->of.name, of->of.name) != 0)
+		if (!other || other->def.kind != of->def.kind ||
+		    strcmp(other->def.name, of->def.name) != 0)
 			continue;
 		winners += definitions_get_by_handle(d, i).wins;
-		MUST(winner.created <= other->of.created);
+		MUST(winner.created <= other->def.created);
 	}
 	MUST(winners == 1);
 }
@@ -251,8 +251,8 @@ static void check_invariants(const struct definitions *d)
 		bytes += e->live ? e->live->len : 0;
 		if (e->live || e->removed)
 			root ^= d->digests.digest[i];
-		orders += e->live && e->live->of.kind == DEFINITION_KEY_ORDER;
-		if (e->live && definition_has_name(e->live->of.kind))
+		orders += e->live && e->live->def.kind == DEFINITION_KEY_ORDER;
+		if (e->live && definition_has_name(e->live->def.kind))
 			must_have_one_winner(d, e->live);
 	}
 	MUST(live == d->counters.live && removed == d->counters.removed && bytes == d->bytes);
@@ -302,7 +302,7 @@ static void remove_one(struct node *n, uint8_t which, ms_t now)
 
 	if (!e || !e->live)
 		return;
-	id = e->live->of.id;
+	id = e->live->def.id;
 	MUST((definitions_remove(n->definitions, &id, now, NULL) == 0) == (e->removed != NULL));
 }
 

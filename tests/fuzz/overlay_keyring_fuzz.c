@@ -17,13 +17,13 @@
 
 static void apply_version(struct keyring *r, const struct keyring_version *o)
 {
-	struct keyring_version before = r->order;
+	struct keyring_version before = r->version;
 	uint32_t id = 0;
 	int missing = keyring_apply_version(r, o);
 
 	MUST((missing < 0) == (keyring_version_cmp(o, &before) <= 0));
-	MUST(keyring_version_cmp(&r->order, &before) >= 0);
-	MUST(missing <= KEYRING_MAX && r->order.n >= 1 && r->order.n <= KEYRING_MAX);
+	MUST(keyring_version_cmp(&r->version, &before) >= 0);
+	MUST(missing <= KEYRING_MAX && r->version.n >= 1 && r->version.n <= KEYRING_MAX);
 	if (keyring_get_primary_key(r, &id))
 		MUST(keyring_find_key_by_id(r, id));
 }

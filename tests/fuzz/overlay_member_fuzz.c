@@ -102,14 +102,14 @@ static void check_root(struct members *t)
 	MUST(t->root == root);
 }
 
-static struct engine *make_engine(void)
+static struct gossip_engine *make_engine(void)
 {
 	struct engine_self self = { .name = "self",
 				    .generation = 1,
 				    .addr = { .ip = { .family = AF_INET, .b = { 10, 0, 0, 1 } },
 					      .port = 7946 } };
 	struct env env = { .ops = &ops };
-	struct engine *e;
+	struct gossip_engine *e;
 
 	dice = 1;
 	e = engine_new_gossip(&env, NULL, &self);
@@ -120,7 +120,7 @@ static struct engine *make_engine(void)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	struct engine *e = make_engine();
+	struct gossip_engine *e = make_engine();
 	struct origin o = { .from.addr = { .ip = { .family = AF_INET, .b = { 10, 0, 0, 2 } },
 					   .port = 1 } };
 	ms_t now = 0;

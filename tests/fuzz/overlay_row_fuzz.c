@@ -49,13 +49,13 @@ static const struct env_ops ops = { .random = fill,
 				    .admitted = lax_admitted,
 				    .event = on_event };
 
-static struct engine *make_engine(uint8_t key, struct rows **rows, ms_t now)
+static struct gossip_engine *make_engine(uint8_t key, struct rows **rows, ms_t now)
 {
 	const struct env env = { .ops = &ops };
 	struct engine_self self = {
 		.key = { key }, .name = "node", .admission = { LAX_SIGNED }, .generation = 1
 	};
-	struct engine *e;
+	struct gossip_engine *e;
 
 	self.addr = (struct node_addr){ { AF_INET, { 192, 0, 2, key } }, 7946 };
 	e = engine_new_gossip(&env, NULL, &self);
@@ -69,8 +69,8 @@ static struct engine *make_engine(uint8_t key, struct rows **rows, ms_t now)
 }
 
 /* The member is known, and is in the network. */
-static void introduce_member(struct engine *to, struct engine *from, struct rows *of_from,
-			     const struct origin *o, ms_t now)
+static void introduce_member(struct gossip_engine *to, struct gossip_engine *from,
+			     struct rows *of_from, const struct origin *o, ms_t now)
 {
 	uint8_t buf[DATAGRAM_PAYLOAD];
 	struct tlv_writer w = { .buf = buf, .cap = sizeof(buf) };
@@ -103,7 +103,7 @@ static void check_invariants(const struct rows *r)
 			const struct row_table *t = &n->owners[at].owner->table;
 
 			MUST(t->n <= TABLE_ROWS && t->bytes <= TABLE_BYTES);
-			MUST(t->n_ahead <= TABLE_PENDING_LIMIT);
+			MUST(t->n_out_of_order <= TABLE_PENDING_LIMIT);
 			MUST(n->owners[at].digest == (t->head ? hash_mix64(t->head->digest) : 0));
 			root ^= n->owners[at].digest;
 		}
@@ -116,8 +116,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct origin o = { .from.addr = { { AF_INET, { 192, 0, 2, 2 } }, 7946 } };
 	struct rows *rows, *of_member;
 	ms_t now = 1000;
-	struct engine *e = make_engine(1, &rows, now);
-	struct engine *member = make_engine(2, &of_member, now);
+	struct gossip_engine *e = make_engine(1, &rows, now);
+	struct gossip_engine *member = make_engine(2, &of_member, now);
 
 	o.from.id = *engine_id(member);
 	MUST(rows_join_network(rows, &network, now, NULL) == 0);

@@ -54,7 +54,7 @@ static int render(void *self, uint32_t key, struct tlv_writer *w)
 
 static void hear(struct rumour *u, ms_t now)
 {
-	struct engine *e = u->node->engine;
+	struct gossip_engine *e = u->node->engine;
 	uint32_t alive = members_alive_count(engine_members(e));
 
 	if (u->heard)

@@ -56,7 +56,7 @@ struct held; /* a message queued for a paused process */
 struct sim_node {
 	struct sim *sim;
 	uint32_t index;
-	struct engine *engine; /* NULL: not running */
+	struct gossip_engine *engine; /* NULL: not running */
 	struct engine_self self;
 	struct node_id id;
 	int64_t clock_ahead;	/* ms by which its clock differs from the simulation's */

@@ -34,7 +34,7 @@ struct letter {
 struct node {
 	int index;
 	struct engine_self self;
-	struct engine *engine; /* NULL: not running */
+	struct gossip_engine *engine; /* NULL: not running */
 	struct rows *rows;
 	void *more;		    /* the module that the test attached */
 	unsigned int heard[EVENTS]; /* event counts by kind since the start */

@@ -30,7 +30,7 @@ struct sent {
 };
 
 struct world {
-	struct engine *e;
+	struct gossip_engine *e;
 	ms_t now;
 	uint64_t random;
 	const uint8_t *key; /* the key that sign() uses */

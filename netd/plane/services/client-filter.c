@@ -73,7 +73,7 @@ static const struct nft_set *const sets[] = { &lb_map_clients, &lb_set_listed, N
 static const struct ruleset ruleset = { &table, LB_TABLE_COMMENT, sets, chains,
 					ARRAY_SIZE(chains) };
 
-static const char *format_chain_name(const struct balance_port *port, char buf[IFNAMSIZ])
+static const char *format_chain_name(const struct lb_port *port, char buf[IFNAMSIZ])
 {
 	snprintf(buf, IFNAMSIZ, CHAIN_PREFIX "%u-%u", port->proto, port->published);
 
@@ -95,7 +95,7 @@ static bool has_same_filter(const struct kernel_service *a, const struct kernel_
 	return true;
 }
 
-void lb_add_desired_client_filter(struct balance *b, const struct kernel_service *was,
+void lb_add_desired_client_filter(struct load_balancer *lb, const struct kernel_service *was,
 				  struct kernel_service *now, const char *clients)
 {
 	char name[IFNAMSIZ];
@@ -104,12 +104,12 @@ void lb_add_desired_client_filter(struct balance *b, const struct kernel_service
 		return;
 	now->clients = xstrdup(clients);
 	now->has_client_chains = was->has_client_chains && has_same_filter(was, now);
-	b->write_clients |= !now->has_client_chains;
-	b->changed |= b->write_clients;
-	for (const struct balance_port *p = now->ports; p < now->ports + now->n_ports; p++) {
-		lb_add_desired_nft_element(&b->elements, &now->elements, MAP_CLIENTS, p->proto,
+	lb->write_clients |= !now->has_client_chains;
+	lb->changed |= lb->write_clients;
+	for (const struct lb_port *p = now->ports; p < now->ports + now->n_ports; p++) {
+		lb_add_desired_nft_element(&lb->elements, &now->elements, MAP_CLIENTS, p->proto,
 					   p->published, format_chain_name(p, name));
-		lb_add_desired_nft_element(&b->elements, &now->elements, MAP_LISTED, p->proto,
+		lb_add_desired_nft_element(&lb->elements, &now->elements, MAP_LISTED, p->proto,
 					   p->published);
 	}
 }
@@ -130,7 +130,7 @@ static void put_entry_rule(struct nft_batch *batch, const struct nft_chain *chai
 }
 
 static void put_port_rules(struct nft_batch *batch, const struct nft_chain *chain,
-			   const struct kernel_service *s, const struct balance_port *port)
+			   const struct kernel_service *s, const struct lb_port *port)
 {
 	const char *reject = port->proto == IPPROTO_TCP ? "meta l4proto tcp reject with tcp reset"
 							: "reject";
@@ -154,7 +154,7 @@ static void put_port_rules(struct nft_batch *batch, const struct nft_chain *chai
 
 /* A chain of this process is rewritten only if it has lost or gained rules. */
 static int ensure_port_chain(struct nl *nl, const struct kernel_service *s,
-			     const struct balance_port *port, struct err *e)
+			     const struct lb_port *port, struct err *e)
 {
 	char name[IFNAMSIZ];
 	const struct nft_chain chain = { .table = &table, .name = format_chain_name(port, name) };
@@ -184,24 +184,24 @@ static int ensure_base_chains(struct nl *nl, struct err *e)
 	return r == 0 ? ruleset_rebuild(nl, &ruleset, e) : r < 0 ? r : 0;
 }
 
-int lb_reconcile_client_filters(struct balance *b, bool all, struct err *e)
+int lb_reconcile_client_filters(struct load_balancer *lb, bool all, struct err *e)
 {
 	bool has_base = false;
 	struct hash_node *n = NULL;
 	int r = 0;
 
-	while (r == 0 && (n = hash_table_iterate(&b->services, n))) {
+	while (r == 0 && (n = hash_table_iterate(&lb->services, n))) {
 		struct kernel_service *s = HASH_ENTRY(struct kernel_service, node, n);
 
 		if (!s->clients || (s->has_client_chains && !all))
 			continue;
-		r = has_base ? 0 : ensure_base_chains(b->nft, e);
+		r = has_base ? 0 : ensure_base_chains(lb->nft, e);
 		has_base = true;
 		for (size_t i = 0; r == 0 && i < s->n_ports; i++)
-			r = ensure_port_chain(b->nft, s, &s->ports[i], e);
+			r = ensure_port_chain(lb->nft, s, &s->ports[i], e);
 		s->has_client_chains = r == 0;
 	}
-	b->write_clients = r < 0;
+	lb->write_clients = r < 0;
 
 	return r;
 }
@@ -228,7 +228,7 @@ static int collect_stale_chain(const char *name, const struct nft_chain_state *,
 	return 0;
 }
 
-int lb_prune_client_filters(struct balance *b, struct err *e)
+int lb_prune_client_filters(struct load_balancer *lb, struct err *e)
 {
 	AUTO_JSON json_t *used = json_object(), *names = json_array();
 	const struct hash_node *n = NULL;
@@ -238,18 +238,18 @@ int lb_prune_client_filters(struct balance *b, struct err *e)
 	size_t i;
 	int r;
 
-	while ((n = hash_table_iterate(&b->services, n))) {
+	while ((n = hash_table_iterate(&lb->services, n))) {
 		const struct kernel_service *s = HASH_ENTRY(const struct kernel_service, node, n);
 
 		for (i = 0; s->clients && i < s->n_ports; i++)
 			json_object_set_new(used, format_chain_name(&s->ports[i], name),
 					    json_true());
 	}
-	r = nft_each_chain(b->nft, &table, collect_stale_chain,
+	r = nft_each_chain(lb->nft, &table, collect_stale_chain,
 			   &(struct stale_chains){ used, names }, e);
 	if (r < 0 || json_array_size(names) == 0)
 		return r;
-	nft_begin_batch(&batch, b->nft, 0);
+	nft_begin_batch(&batch, lb->nft, 0);
 	json_array_foreach(names, i, stale)
 		nft_del_chain(&batch, &(struct nft_chain){ .table = &table,
 							   .name = json_string_value(stale) });

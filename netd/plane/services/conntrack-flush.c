@@ -33,43 +33,44 @@ static uint32_t hash_vip_and_backend(const struct ip_addr *vip, const struct ip_
 static bool is_stale_backend(const struct conntrack_flush *f, const struct ip_addr *vip,
 			     const struct ip_addr *task, bool answered)
 {
-	struct hash_node *n = hash_table_find(&f->looking, hash_vip_and_backend(vip, task));
+	struct hash_node *n = hash_table_find(&f->in_dump, hash_vip_and_backend(vip, task));
 
 	for (; n; n = hash_table_find_next(n)) {
 		const struct stale_backend *l = HASH_ENTRY(struct stale_backend, node, n);
 
 		if (ip_equal(&l->vip, vip) && ip_equal(&l->task, task) &&
-		    (!answered || l->keeps == BALANCE_KEEPS_TCP))
+		    (!answered || l->keeps == LB_KEEPS_TCP))
 			return true;
 	}
 
 	return false;
 }
 
-static bool is_service_vip(const struct balance *b, const struct ip_addr *ip)
+static bool is_service_vip(const struct load_balancer *lb, const struct ip_addr *ip)
 {
 	const struct nft_value key = LB_KEY(MAP_VIP + (ip->family == AF_INET6), "lo", ip);
 
-	return elements_find_desired(&b->elements, MAP_VIP + (ip->family == AF_INET6), &key);
+	return elements_find_desired(&lb->elements, MAP_VIP + (ip->family == AF_INET6), &key);
 }
 
 /* Whether an untranslated flow is addressed to a VIP or published port with no local listener. */
-static bool flow_predates_service(const struct balance *b, const struct conntrack_entry *flow)
+static bool flow_predates_service(const struct load_balancer *lb,
+				  const struct conntrack_entry *flow)
 {
 	const struct ip_addr *to = &flow->orig.dst;
 	const uint8_t v6 = to->family == AF_INET6;
 	const struct nft_value port = LB_KEY(MAP_TAKEN, flow->orig.proto, flow->orig.dport);
 
-	return is_service_vip(b, to) ||
-	       (elements_find_desired(&b->elements, MAP_PORT + v6, &port) &&
-		!elements_find_desired(&b->elements, MAP_TAKEN, &port) &&
+	return is_service_vip(lb, to) ||
+	       (elements_find_desired(&lb->elements, MAP_PORT + v6, &port) &&
+		!elements_find_desired(&lb->elements, MAP_TAKEN, &port) &&
 		conntrack_dst_is_local(to));
 }
 
-static bool should_delete_conntrack_flow(const struct balance *b,
+static bool should_delete_conntrack_flow(const struct load_balancer *lb,
 					 const struct conntrack_entry *flow)
 {
-	const struct conntrack_flush *f = &b->forget;
+	const struct conntrack_flush *f = &lb->forget;
 	static const struct ip_addr none = { 0 };
 	const bool answered = flow->status & IPS_SEEN_REPLY;
 
@@ -77,11 +78,11 @@ static bool should_delete_conntrack_flow(const struct balance *b,
 		return false;
 
 	if (!(flow->status & IPS_DST_NAT))
-		return f->flushing_untranslated && flow_predates_service(b, flow);
+		return f->flushing_untranslated && flow_predates_service(lb, flow);
 
 	return is_stale_backend(f, &flow->orig.dst, &flow->reply.src, answered) ||
 	       (is_stale_backend(f, &none, &flow->reply.src, answered) &&
-		!is_service_vip(b, &flow->orig.dst));
+		!is_service_vip(lb, &flow->orig.dst));
 }
 
 /* ---- the conntrack dump ---------------------------------------------------- */
@@ -97,64 +98,64 @@ static void clear_stale_backends(struct hash_table *lost)
 
 static int delete_conntrack_entry_if_stale(const struct nlmsghdr *nlh, void *data)
 {
-	struct balance *b = data;
+	struct load_balancer *lb = data;
 	struct conntrack_entry flow;
 
 	conntrack_parse_entry(nlh, &flow);
 
-	if (should_delete_conntrack_flow(b, &flow))
-		conntrack_queue_delete(&b->forget.doomed, &flow);
+	if (should_delete_conntrack_flow(lb, &flow))
+		conntrack_queue_delete(&lb->forget.to_delete, &flow);
 
 	return 0;
 }
 
-static void end_conntrack_dump(struct balance *b)
+static void end_conntrack_dump(struct load_balancer *lb)
 {
-	struct conntrack_flush *f = &b->forget;
+	struct conntrack_flush *f = &lb->forget;
 
 	if (!f->nl)
 		return;
-	ev_io_stop(b->loop, &f->io);
+	ev_io_stop(lb->loop, &f->io);
 	nl_close(f->nl);
 	f->nl = NULL;
-	clear_stale_backends(&f->looking);
-	free(f->doomed.list);
-	f->doomed = (struct conntrack_delete_queue){ .list = NULL };
+	clear_stale_backends(&f->in_dump);
+	free(f->to_delete.list);
+	f->to_delete = (struct conntrack_delete_queue){ .list = NULL };
 }
 
 static void on_conntrack_dump_readable(struct ev_loop *, ev_io *io, int)
 {
-	struct balance *b = io->data;
-	struct conntrack_flush *f = &b->forget;
+	struct load_balancer *lb = io->data;
+	struct conntrack_flush *f = &lb->forget;
 	struct err e;
-	int r = nl_dump_next(f->nl, delete_conntrack_entry_if_stale, b, &e);
+	int r = nl_dump_next(f->nl, delete_conntrack_entry_if_stale, lb, &e);
 
 	if (r > 0)
 		return;
 	if (r == 0) {
-		b->counters.forgotten += f->doomed.n;
-		r = conntrack_delete_queued(f->nl, &f->doomed, &e);
+		lb->counters.forgotten += f->to_delete.n;
+		r = conntrack_delete_queued(f->nl, &f->to_delete, &e);
 	}
 	if (r < 0)
 		log_warning("cannot flush conntrack entries, so connections to removed tasks may "
 			    "hang for a while: %s",
 			    e.msg);
-	end_conntrack_dump(b);
-	lb_start_conntrack_flush(b);
+	end_conntrack_dump(lb);
+	lb_start_conntrack_flush(lb);
 }
 
-static int start_conntrack_dump(struct balance *b, struct err *e)
+static int start_conntrack_dump(struct load_balancer *lb, struct err *e)
 {
-	struct conntrack_flush *f = &b->forget;
+	struct conntrack_flush *f = &lb->forget;
 	int r = nl_open(NETLINK_NETFILTER, &f->nl, e);
 
 	if (r < 0)
 		return r;
 	ev_io_init(&f->io, on_conntrack_dump_readable, nl_fd(f->nl), EV_READ);
-	f->io.data = b;
-	ev_io_start(b->loop, &f->io);
-	f->looking = f->lost;
-	f->lost = (struct hash_table){ 0 };
+	f->io.data = lb;
+	ev_io_start(lb->loop, &f->io);
+	f->in_dump = f->next_dump;
+	f->next_dump = (struct hash_table){ 0 };
 	f->flushing_untranslated = f->before;
 	f->before = false;
 	conntrack_put_dump(f->nl);
@@ -162,37 +163,37 @@ static int start_conntrack_dump(struct balance *b, struct err *e)
 	return nl_dump_begin(f->nl, e);
 }
 
-void lb_start_conntrack_flush(struct balance *b)
+void lb_start_conntrack_flush(struct load_balancer *lb)
 {
 	struct err e;
 
-	if (b->forget.nl || (b->forget.lost.n == 0 && !b->forget.before))
+	if (lb->forget.nl || (lb->forget.next_dump.n == 0 && !lb->forget.before))
 		return;
 	if (conntrack_is_empty()) {
-		b->forget.before = false;
-		clear_stale_backends(&b->forget.lost);
+		lb->forget.before = false;
+		clear_stale_backends(&lb->forget.next_dump);
 		return;
 	}
-	if (start_conntrack_dump(b, &e) < 0) {
+	if (start_conntrack_dump(lb, &e) < 0) {
 		log_warning("%s", e.msg);
-		end_conntrack_dump(b);
+		end_conntrack_dump(lb);
 	}
 }
 
-void lb_stop_conntrack_flush(struct balance *b)
+void lb_stop_conntrack_flush(struct load_balancer *lb)
 {
-	end_conntrack_dump(b);
-	clear_stale_backends(&b->forget.lost);
+	end_conntrack_dump(lb);
+	clear_stale_backends(&lb->forget.next_dump);
 }
 
-void lb_queue_pre_dnat_flow_flush(struct balance *b)
+void lb_queue_pre_dnat_flow_flush(struct load_balancer *lb)
 {
-	b->forget.before = true;
+	lb->forget.before = true;
 }
 
 /* Queue a flush of @task's flows through @vip, or through published ports if @vip is NULL. */
-static void queue_backend_conntrack_flush(struct balance *b, const struct ip_addr *vip,
-					  const struct ip_addr *task, enum balance_keeps keeps)
+static void queue_backend_conntrack_flush(struct load_balancer *lb, const struct ip_addr *vip,
+					  const struct ip_addr *task, enum lb_keeps keeps)
 {
 	static const struct ip_addr none = { 0 };
 	struct stale_backend *l;
@@ -203,7 +204,7 @@ static void queue_backend_conntrack_flush(struct balance *b, const struct ip_add
 	l->vip = vip ? *vip : none;
 	l->task = *task;
 	l->keeps = keeps;
-	hash_table_add(&b->forget.lost, &l->node, hash_vip_and_backend(&l->vip, &l->task));
+	hash_table_add(&lb->forget.next_dump, &l->node, hash_vip_and_backend(&l->vip, &l->task));
 }
 
 /* ---- which connections survive a change of tasks --------------------------- */
@@ -224,9 +225,9 @@ static int compare_retention_by_ip(const void *a, const void *b)
 }
 
 /* A task that gets new connections keeps all its existing ones. */
-void lb_collect_backend_addresses(struct kernel_service *now, const struct balance_service *s)
+void lb_collect_backend_addresses(struct kernel_service *now, const struct lb_service *s)
 {
-	uint8_t lowest = BALANCE_RANK_NONE;
+	uint8_t lowest = LB_RANK_NONE;
 	size_t n = 0;
 
 	now->n_tasks = 0;
@@ -234,14 +235,14 @@ void lb_collect_backend_addresses(struct kernel_service *now, const struct balan
 	for (size_t i = 0; i < s->n_tasks; i++)
 		lowest = s->tasks[i].rank < lowest ? s->tasks[i].rank : lowest;
 	for (size_t i = 0; i < s->n_tasks; i++) {
-		const struct balance_task *t = &s->tasks[i];
-		const bool used = t->rank == lowest && lowest != BALANCE_RANK_NONE;
+		const struct lb_task *t = &s->tasks[i];
+		const bool used = t->rank == lowest && lowest != LB_RANK_NONE;
 
 		for (int f = 0; f < 2; f++)
 			if (ip_is_set(&t->ips[f]))
-				now->tasks[n++] = (struct backend_retention){
-					t->ips[f], used ? BALANCE_KEEPS_ALL : t->keeps
-				};
+				now->tasks[n++] =
+					(struct backend_retention){ t->ips[f], used ? LB_KEEPS_ALL
+										    : t->keeps };
 	}
 	/* If two tasks have the same address, the one that keeps more connections wins. */
 	qsort(now->tasks, n, sizeof(*now->tasks), compare_retention_by_ip);
@@ -252,21 +253,21 @@ void lb_collect_backend_addresses(struct kernel_service *now, const struct balan
 }
 
 /* Which connections @was keeps now. A removed task may still run on an unreachable host. */
-static enum balance_keeps get_backend_flow_retention(const struct kernel_service *now,
-						     const struct backend_retention *was)
+static enum lb_keeps get_backend_flow_retention(const struct kernel_service *now,
+						const struct backend_retention *was)
 {
 	const struct backend_retention *found = now->n_tasks ? bsearch(was, now->tasks,
 								       now->n_tasks, sizeof(*was),
 								       compare_backend_addresses)
 							     : NULL;
 
-	return found ? found->keeps : BALANCE_KEEPS_TCP;
+	return found ? found->keeps : LB_KEEPS_TCP;
 }
 
-static bool has_port_mapping(const struct kernel_service *now, const struct balance_port *was)
+static bool has_port_mapping(const struct kernel_service *now, const struct lb_port *was)
 {
 	for (size_t i = 0; i < now->n_ports; i++) {
-		const struct balance_port *p = &now->ports[i];
+		const struct lb_port *p = &now->ports[i];
 
 		if (p->published == was->published && p->proto == was->proto &&
 		    p->target == was->target &&
@@ -277,7 +278,7 @@ static bool has_port_mapping(const struct kernel_service *now, const struct bala
 	return false;
 }
 
-static void flush_removed_backend_flows(struct balance *b, const struct kernel_service *of,
+static void flush_removed_backend_flows(struct load_balancer *lb, const struct kernel_service *of,
 					const struct kernel_service *now)
 {
 	bool lost_port = false;
@@ -287,53 +288,54 @@ static void flush_removed_backend_flows(struct balance *b, const struct kernel_s
 		lost_port = lost_port || !has_port_mapping(now, &of->ports[i]);
 	for (size_t i = 0; i < of->n_tasks; i++) {
 		const struct backend_retention *was = &of->tasks[i];
-		const enum balance_keeps keeps = get_backend_flow_retention(now, was);
+		const enum lb_keeps keeps = get_backend_flow_retention(now, was);
 
 		if (lost_port)
-			queue_backend_conntrack_flush(b, NULL, &was->ip, BALANCE_KEEPS_TCP);
+			queue_backend_conntrack_flush(lb, NULL, &was->ip, LB_KEEPS_TCP);
 		if (keeps <= was->keeps)
 			continue;
-		queue_backend_conntrack_flush(b, &of->vips_of[was->ip.family == AF_INET6], &was->ip,
-					      keeps);
+		queue_backend_conntrack_flush(lb, &of->vips_of[was->ip.family == AF_INET6],
+					      &was->ip, keeps);
 		if (of->n_ports > 0)
-			queue_backend_conntrack_flush(b, NULL, &was->ip, keeps);
+			queue_backend_conntrack_flush(lb, NULL, &was->ip, keeps);
 	}
 }
 
 /* The kernel's slots hold the earlier process's tasks. @port: NULL for the VIP */
-static void flush_inherited_backend_flows(struct balance *b, int f, const struct balance_port *port,
+static void flush_inherited_backend_flows(struct load_balancer *lb, int f,
+					  const struct lb_port *port,
 					  const struct kernel_service *now)
 {
 	const struct ip_addr *vip = &now->vips_of[f];
 	uint8_t data[ELEMENT_DATA];
 
-	for (uint32_t slot = 0; slot < BALANCE_TASKS; slot++) {
+	for (uint32_t slot = 0; slot < LB_TASKS; slot++) {
 		const struct nft_value key =
 			port ? LB_KEY(MAP_PORT_TASK + f, port->proto, port->published, slot)
 			     : LB_KEY(MAP_TASK + f, vip, slot);
 		struct backend_retention task = { .ip.family = f ? AF_INET6 : AF_INET };
-		enum balance_keeps keeps;
+		enum lb_keeps keeps;
 
-		if (!elements_get_kernel_data(&b->elements, f + (port ? MAP_PORT_TASK : MAP_TASK),
+		if (!elements_get_kernel_data(&lb->elements, f + (port ? MAP_PORT_TASK : MAP_TASK),
 					      &key, data))
 			return;
 		memcpy(task.ip.b, data, ip_size(task.ip.family));
 		keeps = get_backend_flow_retention(now, &task);
-		if (keeps > BALANCE_KEEPS_ALL)
-			queue_backend_conntrack_flush(b, port ? NULL : vip, &task.ip, keeps);
+		if (keeps > LB_KEEPS_ALL)
+			queue_backend_conntrack_flush(lb, port ? NULL : vip, &task.ip, keeps);
 	}
 }
 
-void lb_queue_conntrack_flushes(struct balance *b, const struct kernel_service *of,
+void lb_queue_conntrack_flushes(struct load_balancer *lb, const struct kernel_service *of,
 				const struct kernel_service *now)
 {
-	flush_removed_backend_flows(b, of, now);
+	flush_removed_backend_flows(lb, of, now);
 	for (int f = 0; f < 2; f++) {
 		const struct ip_addr *vip = &now->vips_of[f];
 
 		if (ip_is_set(vip) && !ip_equal(vip, &of->vips_of[f]))
-			flush_inherited_backend_flows(b, f, NULL, now);
+			flush_inherited_backend_flows(lb, f, NULL, now);
 		for (size_t i = 0; of->n_ports == 0 && i < now->n_ports; i++)
-			flush_inherited_backend_flows(b, f, &now->ports[i], now);
+			flush_inherited_backend_flows(lb, f, &now->ports[i], now);
 	}
 }

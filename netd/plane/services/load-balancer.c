@@ -15,8 +15,8 @@
 
 /* A service's next state, built completely before the current one is released. */
 struct service_build {
-	struct balance *b;
-	const struct balance_service *s;
+	struct load_balancer *b;
+	const struct lb_service *s;
 	struct kernel_service now;
 };
 
@@ -25,8 +25,7 @@ struct service_build {
 #define WANT(w, ...) lb_add_desired_nft_element(&(w)->b->elements, &(w)->now.elements, __VA_ARGS__)
 
 /* Whether the task can serve @port, or the VIP if @port is NULL, in family @f. */
-static bool backend_is_eligible(const struct balance_task *task, const struct balance_port *port,
-				int f)
+static bool backend_is_eligible(const struct lb_task *task, const struct lb_port *port, int f)
 {
 	if (port && ip_is_set(&port->at.addr) && task->lacks_restricted_ports)
 		return false;
@@ -35,11 +34,11 @@ static bool backend_is_eligible(const struct balance_task *task, const struct ba
 }
 
 /* Give each task of the lowest rank a slot. @choice gets the selector chain. Return: count. */
-static uint32_t add_backend_map_slots(struct service_build *w, const struct balance_port *port,
-				      int f, char choice[IFNAMSIZ])
+static uint32_t add_backend_map_slots(struct service_build *w, const struct lb_port *port, int f,
+				      char choice[IFNAMSIZ])
 {
-	const struct balance_service *s = w->s;
-	uint8_t rank = BALANCE_RANK_NONE;
+	const struct lb_service *s = w->s;
+	uint8_t rank = LB_RANK_NONE;
 	bool only_local = false;
 	uint32_t n = 0;
 
@@ -49,7 +48,7 @@ static uint32_t add_backend_map_slots(struct service_build *w, const struct bala
 	for (size_t i = 0; s->prefer_local && i < s->n_tasks; i++)
 		only_local |= s->tasks[i].local && s->tasks[i].rank == rank &&
 			      backend_is_eligible(&s->tasks[i], port, f);
-	for (size_t i = 0; rank < BALANCE_RANK_NONE && i < s->n_tasks && n < BALANCE_TASKS; i++) {
+	for (size_t i = 0; rank < LB_RANK_NONE && i < s->n_tasks && n < LB_TASKS; i++) {
 		const struct ip_addr *ip = &s->tasks[i].ips[f];
 
 		if (s->tasks[i].rank != rank || !backend_is_eligible(&s->tasks[i], port, f) ||
@@ -88,7 +87,7 @@ static void add_vip_nft_elements(struct service_build *w, int f)
 	lb_add_desired_vip(w->b, &w->now.vips, w->s->bridge, vip);
 }
 
-static void add_restricted_port(struct kernel_service *s, const struct balance_port *port,
+static void add_restricted_port(struct kernel_service *s, const struct lb_port *port,
 				const char chain[IFNAMSIZ])
 {
 	struct restricted_port p = { .port = *port };
@@ -99,8 +98,8 @@ static void add_restricted_port(struct kernel_service *s, const struct balance_p
 }
 
 /* A port without an eligible task rejects connections, unless the service has other tasks. */
-static void add_published_port_nft_elements(struct service_build *w,
-					    const struct balance_port *port, int f)
+static void add_published_port_nft_elements(struct service_build *w, const struct lb_port *port,
+					    int f)
 {
 	bool has_tasks = port->host_mode;
 	char choice[IFNAMSIZ];
@@ -109,7 +108,7 @@ static void add_published_port_nft_elements(struct service_build *w,
 		return;
 	WANT(w, MAP_TARGET, port->proto, port->published, port->target);
 	for (size_t i = 0; i < w->s->n_tasks; i++)
-		has_tasks = has_tasks || w->s->tasks[i].rank != BALANCE_RANK_NONE;
+		has_tasks = has_tasks || w->s->tasks[i].rank != LB_RANK_NONE;
 	if (add_backend_map_slots(w, port, f, choice) == 0 && has_tasks)
 		return;
 	if (ip_is_set(&port->at.addr))
@@ -126,10 +125,10 @@ static void add_published_port_nft_elements(struct service_build *w,
 static void add_remote_backend_fwmarks(struct service_build *w, int family, bool alive)
 {
 	for (size_t i = 0; i < w->s->n_tasks; i++) {
-		const struct balance_task *task = &w->s->tasks[i];
+		const struct lb_task *task = &w->s->tasks[i];
 
 		if (!task->local && ip_is_set(&task->ips[family]) &&
-		    (task->rank != BALANCE_RANK_NONE) == alive)
+		    (task->rank != LB_RANK_NONE) == alive)
 			WANT(w, MAP_AWAY + family, &task->ips[family],
 			     mesh_get_node_fwmark(w->b, &task->node, &task->vtep));
 	}
@@ -137,13 +136,13 @@ static void add_remote_backend_fwmarks(struct service_build *w, int family, bool
 
 /* ---- the service --------------------------------------------------------- */
 
-static void release_service_nft_elements(struct balance *b, struct kernel_service *of)
+static void release_service_nft_elements(struct load_balancer *lb, struct kernel_service *of)
 {
-	element_list_unref_all(&b->elements, &of->elements);
-	element_list_unref_all(&b->elements, &of->bound);
-	element_list_unref_all(&b->vips, &of->vips);
+	element_list_unref_all(&lb->elements, &of->elements);
+	element_list_unref_all(&lb->elements, &of->bound);
+	element_list_unref_all(&lb->vips, &of->vips);
 	if (of->n_ports > 0)
-		routing_mesh_unref(b);
+		routing_mesh_unref(lb);
 	free(of->tasks);
 	free(of->ports);
 	free(of->restricted);
@@ -151,7 +150,7 @@ static void release_service_nft_elements(struct balance *b, struct kernel_servic
 }
 
 /* A service with DNS round robin has no VIP.  @f: 0: IPv4; 1: IPv6 */
-static bool service_has_ip_family(const struct balance_service *s, int f)
+static bool service_has_ip_family(const struct lb_service *s, int f)
 {
 	bool has = ip_is_set(&s->vips[f]);
 
@@ -161,10 +160,10 @@ static bool service_has_ip_family(const struct balance_service *s, int f)
 	return has;
 }
 
-static int rebuild_service_nft_elements(struct balance *b, struct kernel_service *of,
-					const struct balance_service *s, struct err *e)
+static int rebuild_service_nft_elements(struct load_balancer *lb, struct kernel_service *of,
+					const struct lb_service *s, struct err *e)
 {
-	struct service_build w = { .b = b, .s = s, .now = { .id = of->id } };
+	struct service_build w = { .b = lb, .s = s, .now = { .id = of->id } };
 	struct kernel_service *now = &w.now;
 	bool everywhere = false;
 	int r = 0;
@@ -175,13 +174,13 @@ static int rebuild_service_nft_elements(struct balance *b, struct kernel_service
 	memcpy(now->vips_of, s->vips, sizeof(now->vips_of));
 	memcpy(now->bridge, s->bridge, sizeof(now->bridge));
 	if (s->n_ports > 0)
-		r = routing_mesh_ref(b);
+		r = routing_mesh_ref(lb);
 	if (r < 0) {
-		release_service_nft_elements(b, now);
+		release_service_nft_elements(lb, now);
 		return err_sys(e, -r, "balance service %s", s->name);
 	}
 	/* First, because elements are sent in this order. */
-	lb_add_desired_client_filter(b, of, now, s->clients);
+	lb_add_desired_client_filter(lb, of, now, s->clients);
 	/* Internal networks have no default route, so their clients are masqueraded. */
 	if (s->internal && s->n_ports > 0 && s->bridge[0])
 		WANT(&w, MAP_INTERNAL, s->bridge);
@@ -196,26 +195,26 @@ static int rebuild_service_nft_elements(struct balance *b, struct kernel_service
 		add_remote_backend_fwmarks(&w, f, false);
 		add_remote_backend_fwmarks(&w, f, true);
 	}
-	lb_bind_restricted_ports(b, now);
-	lb_queue_conntrack_flushes(b, of, now);
+	lb_bind_restricted_ports(lb, now);
+	lb_queue_conntrack_flushes(lb, of, now);
 	for (int f = 0; f < 2; f++)
 		now->publishes[f] = s->n_ports > 0 && service_has_ip_family(s, f);
 	if (now->n_ports != of->n_ports ||
 	    memcmp(now->publishes, of->publishes, sizeof(now->publishes)) != 0)
-		b->mesh.check = b->changed = true;
-	release_service_nft_elements(b, of);
+		lb->mesh.check = lb->changed = true;
+	release_service_nft_elements(lb, of);
 	now->node = of->node;
 	*of = *now;
 
 	return 0;
 }
 
-static void withdraw_service_from_kernel(struct balance *b, struct kernel_service *of)
+static void withdraw_service_from_kernel(struct load_balancer *lb, struct kernel_service *of)
 {
-	lb_queue_conntrack_flushes(b, of, &(struct kernel_service){ .n_tasks = 0 });
+	lb_queue_conntrack_flushes(lb, of, &(struct kernel_service){ .n_tasks = 0 });
 	if (of->n_ports > 0)
-		b->mesh.check = b->changed = true;
-	release_service_nft_elements(b, of);
+		lb->mesh.check = lb->changed = true;
+	release_service_nft_elements(lb, of);
 }
 
 /* ---- services ------------------------------------------------------------------------- */
@@ -225,10 +224,10 @@ static uint32_t hash_service_id(const struct definition_id *id)
 	return hash_table_fnv1a(id->b, sizeof(id->b));
 }
 
-static struct kernel_service *find_lb_service(const struct balance *b,
+static struct kernel_service *find_lb_service(const struct load_balancer *lb,
 					      const struct definition_id *id)
 {
-	struct hash_node *n = hash_table_find(&b->services, hash_service_id(id));
+	struct hash_node *n = hash_table_find(&lb->services, hash_service_id(id));
 
 	for (; n; n = hash_table_find_next(n)) {
 		struct kernel_service *s = HASH_ENTRY(struct kernel_service, node, n);
@@ -240,117 +239,117 @@ static struct kernel_service *find_lb_service(const struct balance *b,
 	return NULL;
 }
 
-static void delete_lb_service(struct balance *b, struct kernel_service *s)
+static void delete_lb_service(struct load_balancer *lb, struct kernel_service *s)
 {
-	hash_table_remove(&b->services, &s->node);
-	withdraw_service_from_kernel(b, s);
+	hash_table_remove(&lb->services, &s->node);
+	withdraw_service_from_kernel(lb, s);
 	free(s);
 }
 
-int lb_set_service(struct balance *b, const struct balance_service *s, struct err *e)
+int lb_set_service(struct load_balancer *lb, const struct lb_service *s, struct err *e)
 {
-	struct kernel_service *of = find_lb_service(b, &s->id);
+	struct kernel_service *of = find_lb_service(lb, &s->id);
 	const bool is_new = !of;
 	int r;
 
 	if (is_new) {
 		of = xcalloc(1, sizeof(*of));
 		of->id = s->id;
-		hash_table_add(&b->services, &of->node, hash_service_id(&s->id));
+		hash_table_add(&lb->services, &of->node, hash_service_id(&s->id));
 	}
-	r = rebuild_service_nft_elements(b, of, s, e);
+	r = rebuild_service_nft_elements(lb, of, s, e);
 	if (r < 0 && is_new)
-		delete_lb_service(b, of);
+		delete_lb_service(lb, of);
 
 	return r;
 }
 
-void lb_remove_service(struct balance *b, const struct definition_id *id)
+void lb_remove_service(struct load_balancer *lb, const struct definition_id *id)
 {
-	struct kernel_service *s = find_lb_service(b, id);
+	struct kernel_service *s = find_lb_service(lb, id);
 
 	if (s)
-		delete_lb_service(b, s);
+		delete_lb_service(lb, s);
 }
 
-void lb_end_startup_resync(struct balance *b)
+void lb_end_startup_resync(struct load_balancer *lb)
 {
-	elements_mark_desired_complete(&b->elements);
-	elements_mark_desired_complete(&b->vips);
-	b->mesh.check = b->changed = true;
+	elements_mark_desired_complete(&lb->elements);
+	elements_mark_desired_complete(&lb->vips);
+	lb->mesh.check = lb->changed = true;
 	/* The earlier process may have exited before it flushed them. */
-	lb_queue_pre_dnat_flow_flush(b);
+	lb_queue_pre_dnat_flow_flush(lb);
 }
 
 /* ---- startup and shutdown -------------------------------------------------- */
 
-void lb_free(struct balance *b)
+void lb_free(struct load_balancer *lb)
 {
 	struct hash_node *n;
 
-	if (!b)
+	if (!lb)
 		return;
-	lb_stop_reconciler(b);
-	while ((n = hash_table_iterate(&b->services, NULL)))
-		delete_lb_service(b, HASH_ENTRY(struct kernel_service, node, n));
-	hash_table_clear(&b->services);
-	element_list_unref_all(&b->elements, &b->taken);
-	routing_mesh_free(b);
-	lb_stop_conntrack_flush(b);
-	elements_free_nft_cache(&b->elements);
-	elements_free_nft_cache(&b->vips);
-	free(b->choices.names);
-	nl_close(b->nft);
-	nl_close(b->route);
-	free(b);
+	lb_stop_reconciler(lb);
+	while ((n = hash_table_iterate(&lb->services, NULL)))
+		delete_lb_service(lb, HASH_ENTRY(struct kernel_service, node, n));
+	hash_table_clear(&lb->services);
+	element_list_unref_all(&lb->elements, &lb->taken);
+	routing_mesh_free(lb);
+	lb_stop_conntrack_flush(lb);
+	elements_free_nft_cache(&lb->elements);
+	elements_free_nft_cache(&lb->vips);
+	free(lb->choices.names);
+	nl_close(lb->nft);
+	nl_close(lb->route);
+	free(lb);
 }
 
-static void lb_freep(struct balance **b)
+static void lb_freep(struct load_balancer **lb)
 {
-	lb_free(*b);
+	lb_free(*lb);
 }
 
-int lb_new(struct ev_loop *loop, struct plane *p, struct balance **ret, struct err *e)
+int lb_new(struct ev_loop *loop, struct plane *p, struct load_balancer **ret, struct err *e)
 {
-	AUTO(lb_freep) struct balance *b = xcalloc(1, sizeof(*b));
+	AUTO(lb_freep) struct load_balancer *lb = xcalloc(1, sizeof(*lb));
 	int r;
 
-	b->loop = loop;
-	b->plane = p;
-	r = nl_open(NETLINK_NETFILTER, &b->nft, e);
+	lb->loop = loop;
+	lb->plane = p;
+	r = nl_open(NETLINK_NETFILTER, &lb->nft, e);
 	if (r == 0)
-		r = nl_open(NETLINK_ROUTE, &b->route, e);
+		r = nl_open(NETLINK_ROUTE, &lb->route, e);
 	if (r == 0)
-		r = lb_load_kernel_state(b, e);
+		r = lb_load_kernel_state(lb, e);
 	if (r == 0)
-		r = lb_start_reconciler(b, e);
+		r = lb_start_reconciler(lb, e);
 	if (r < 0)
 		return err_wrap(e, r, "start the service load balancer");
-	*ret = MOVE_PTR(b);
+	*ret = MOVE_PTR(lb);
 
 	return 0;
 }
 
 /* ---- counters --------------------------------------------------------------------------------- */
 
-const struct lb_counters *lb_counters(const struct balance *b)
+const struct lb_counters *lb_counters(const struct load_balancer *lb)
 {
-	return &b->counters;
+	return &lb->counters;
 }
 
 /* clang-format off */
-#define BALANCE_COUNTER(name, help, member) \
+#define LB_COUNTER(name, help, member) \
 	COUNTER_ROW("heddle_netd_balance_" name "_total", help, struct lb_counters, member)
 
-static const struct metric balance_metrics[] = {
+static const struct metric lb_metrics[] = {
 	LABEL_ROW(METRIC_COUNTER, "heddle_netd_balance_repaired_total", "what=\"elements\"",
 		  "Kernel objects repaired after drift", struct lb_counters, repaired_elements),
 	LABEL_ROW(METRIC_COUNTER, "heddle_netd_balance_repaired_total", "what=\"addresses\"", NULL,
 		  struct lb_counters, repaired_addresses),
-	BALANCE_COUNTER("comparisons", "Full reconciliations with the kernel", comparisons),
-	BALANCE_COUNTER("overruns", "Times that netlink notifications were lost", overruns),
-	BALANCE_COUNTER("failures", "Changes that the kernel refused", failures),
-	BALANCE_COUNTER("forgotten", "Conntrack entries flushed for removed tasks", forgotten),
+	LB_COUNTER("comparisons", "Full reconciliations with the kernel", comparisons),
+	LB_COUNTER("overruns", "Times that netlink notifications were lost", overruns),
+	LB_COUNTER("failures", "Changes that the kernel refused", failures),
+	LB_COUNTER("forgotten", "Conntrack entries flushed for removed tasks", forgotten),
 	GAUGE_ROW("heddle_netd_balance_services", "Services whose connections this node balances",
 		  struct lb_counters, services),
 	GAUGE_ROW("heddle_netd_balance_elements", "Desired nftables map elements",
@@ -359,7 +358,7 @@ static const struct metric balance_metrics[] = {
 };
 /* clang-format on */
 
-void lb_register_metrics(struct balance *b, struct metrics *m)
+void lb_register_metrics(struct load_balancer *lb, struct metrics *m)
 {
-	metrics_register(m, balance_metrics, &b->counters);
+	metrics_register(m, lb_metrics, &lb->counters);
 }

@@ -29,43 +29,43 @@
 #include "overlay/base/node-id.h"
 #include "overlay/definitions/definitions.h"
 
-struct balance;
+struct load_balancer;
 struct err;
 struct ev_loop;
 struct metrics;
 struct plane;
 
-#define BALANCE_TASKS 4096 /* per service; further tasks get no connections */
+#define LB_TASKS 4096 /* per service; further tasks get no connections */
 
 /* A published port: open on every host (routing mesh), or only on hosts with a task. */
-struct balance_port {
+struct lb_port {
 	uint16_t published, target;
 	uint8_t proto; /* IPPROTO_TCP, IPPROTO_UDP or IPPROTO_SCTP */
 	bool host_mode;
 	struct ip_net at; /* restricted to the host's addresses in this network; unset: at all */
 };
 
-#define BALANCE_RANK_NONE UINT8_MAX
+#define LB_RANK_NONE UINT8_MAX
 
 /* Which existing connections a task keeps once it no longer gets new ones. */
-enum balance_keeps {
-	BALANCE_KEEPS_ALL,
-	BALANCE_KEEPS_ANSWERED, /* unanswered ones move to another task */
-	BALANCE_KEEPS_TCP,	/* only established TCP: UDP flows move too */
+enum lb_keeps {
+	LB_KEEPS_ALL,
+	LB_KEEPS_ANSWERED, /* unanswered ones move to another task */
+	LB_KEEPS_TCP,	   /* only established TCP: UDP flows move too */
 };
 
-struct balance_task {
+struct lb_task {
 	struct ip_addr ips[2]; /* IPv4, IPv6; unset: none */
 	struct node_id node;
 	struct ip_addr vtep;	     /* of its node */
 	bool local;		     /* on this node */
 	bool lacks_restricted_ports; /* its node does not know them, and may have no routing mesh */
-	uint8_t rank; /* the lowest rank gets new connections; BALANCE_RANK_NONE never does */
-	enum balance_keeps keeps;
+	uint8_t rank; /* the lowest rank gets new connections; LB_RANK_NONE never does */
+	enum lb_keeps keeps;
 };
 
 /* Everything is borrowed for the call. */
-struct balance_service {
+struct lb_service {
 	struct definition_id id;
 	const char *name; /* for comments */
 	struct network_id network;
@@ -76,9 +76,9 @@ struct balance_service {
 	bool affinity;		/* hash only the client's address */
 	const char *clients;	/* the allow-ingress list that restricts @ports; NULL: none */
 	bool prefer_local; /* of the tasks with the lowest rank, use this node's if it has any */
-	const struct balance_port *ports;
+	const struct lb_port *ports;
 	size_t n_ports;
-	const struct balance_task *tasks; /* in the same order on every node */
+	const struct lb_task *tasks; /* in the same order on every node */
 	size_t n_tasks;
 };
 
@@ -89,16 +89,16 @@ struct balance_service {
  * Changes nothing in the kernel before the first lb_set_service(). Return: 0; -EPERM without
  * CAP_NET_ADMIN; -EOPNOTSUPP without nf_tables; other socket errnos.
  */
-int lb_new(struct ev_loop *loop, struct plane *p, struct balance **ret, struct err *e);
+int lb_new(struct ev_loop *loop, struct plane *p, struct load_balancer **ret, struct err *e);
 
 /* Everything stays in the kernel, so load balancing continues without this process. */
-void lb_free(struct balance *b);
+void lb_free(struct load_balancer *lb);
 
 /**
  * lb_set_service() - add or update a service
  * @s: copied; an unchanged service causes no kernel update
  *
- * Removed tasks are treated as BALANCE_KEEPS_TCP, but their connections through published ports
+ * Removed tasks are treated as LB_KEEPS_TCP, but their connections through published ports
  * end. If no task has a rank, the service rejects connections at once.
  *
  * The caller must ensure that no two services have the same VIP.
@@ -106,10 +106,10 @@ void lb_free(struct balance *b);
  * Return: 0; -ENOSPC if the routing mesh has too many nodes. Changes that the kernel refuses are
  * logged, counted and retried.
  */
-int lb_set_service(struct balance *b, const struct balance_service *s, struct err *e);
+int lb_set_service(struct load_balancer *lb, const struct lb_service *s, struct err *e);
 
 /* Does nothing if the service is unknown. */
-void lb_remove_service(struct balance *b, const struct definition_id *id);
+void lb_remove_service(struct load_balancer *lb, const struct definition_id *id);
 
 /**
  * lb_set_local_mesh_node() - set this node's identity in the routing mesh
@@ -118,7 +118,7 @@ void lb_remove_service(struct balance *b, const struct definition_id *id);
  * Call it after plane_set_vtep() and before plane_gc_stale_networks(). Return: 0, or a kernel errno (it is
  * retried).
  */
-int lb_set_local_mesh_node(struct balance *b, const struct node_id *id, uint16_t port,
+int lb_set_local_mesh_node(struct load_balancer *lb, const struct node_id *id, uint16_t port,
 			   struct err *e);
 
 /*
@@ -126,10 +126,10 @@ int lb_set_local_mesh_node(struct balance *b, const struct node_id *id, uint16_t
  * @vtep: its underlay address; unset removes it
  * Return: 1 if changed; 0 if not; -ENOSPC beyond 4,095 nodes.
  */
-int lb_set_mesh_peer(struct balance *b, const struct node_id *id, const struct ip_addr *vtep,
+int lb_set_mesh_peer(struct load_balancer *lb, const struct node_id *id, const struct ip_addr *vtep,
 		     struct err *e);
 
-#define BALANCE_HOLDER_STRLEN 160
+#define LB_HOLDER_STRLEN 160
 
 /**
  * lb_find_host_port_owner() - find a local owner of a port, which takes precedence over a service
@@ -137,22 +137,22 @@ int lb_set_mesh_peer(struct balance *b, const struct node_id *id, const struct i
  *
  * Return: 1; 0 if the service gets the port; or a negative errno.
  */
-int lb_find_host_port_owner(struct balance *b, uint8_t proto, uint16_t port,
-			    char ret[BALANCE_HOLDER_STRLEN], struct err *e);
+int lb_find_host_port_owner(struct load_balancer *lb, uint8_t proto, uint16_t port,
+			    char ret[LB_HOLDER_STRLEN], struct err *e);
 
 /* Call once after startup, when all services are set: removes stale elements. */
-void lb_end_startup_resync(struct balance *b);
+void lb_end_startup_resync(struct load_balancer *lb);
 
 /* Send pending changes now. Return: 0, or a negative errno (it is retried). */
-int lb_flush_to_kernel(struct balance *b, struct err *e);
+int lb_flush_to_kernel(struct load_balancer *lb, struct err *e);
 
-#define BALANCE_TROUBLE_STRLEN 768
+#define LB_ERROR_STRLEN 768
 
 /*
  * A message about a persistent kernel error, or about the routing mesh's devices; NULL if there is
  * none. The failed step is retried.
  */
-const char *lb_last_error(const struct balance *b);
+const char *lb_last_error(const struct load_balancer *lb);
 
 struct lb_counters {
 	uint64_t repaired_elements;  /* drift caused by other programs and repaired */
@@ -165,7 +165,7 @@ struct lb_counters {
 	uint32_t services, elements;
 };
 
-const struct lb_counters *lb_counters(const struct balance *b);
-void lb_register_metrics(struct balance *b, struct metrics *m);
+const struct lb_counters *lb_counters(const struct load_balancer *lb);
+void lb_register_metrics(struct load_balancer *lb, struct metrics *m);
 
 #endif

@@ -30,7 +30,7 @@ static bool is_unprivileged_listener(const struct listener *l)
 }
 
 struct listener_scan {
-	struct balance *b;
+	struct load_balancer *b;
 	struct element_list taken;
 };
 
@@ -50,18 +50,18 @@ static bool exempt_port_with_host_listener(const struct publish_port *port,
 }
 
 /* The published ports, once for each family. The caller frees *@ret. Return: their number. */
-static size_t list_published_ports(const struct balance *b, struct publish_port **ret)
+static size_t list_published_ports(const struct load_balancer *lb, struct publish_port **ret)
 {
 	const struct hash_node *node = NULL;
-	size_t n = 0, room = 0;
+	size_t n = 0, capacity = 0;
 
-	while ((node = hash_table_iterate(&b->services, node))) {
+	while ((node = hash_table_iterate(&lb->services, node))) {
 		const struct kernel_service *s =
 			HASH_ENTRY(const struct kernel_service, node, node);
 
 		for (size_t k = 0; k < s->n_ports; k++)
 			for (int f = 0; f < 2; f++) {
-				*ret = array_grow(*ret, n, &room, sizeof(**ret));
+				*ret = array_grow(*ret, n, &capacity, sizeof(**ret));
 				(*ret)[n++] = (struct publish_port){
 					.proto = s->ports[k].proto,
 					.host_port = s->ports[k].published,
@@ -73,24 +73,24 @@ static size_t list_published_ports(const struct balance *b, struct publish_port 
 	return n;
 }
 
-int lb_scan_host_listeners(struct balance *b, struct err *e)
+int lb_scan_host_listeners(struct load_balancer *lb, struct err *e)
 {
 	AUTO_FREE struct publish_port *ports = NULL;
-	struct listener_scan look = { .b = b };
+	struct listener_scan look = { .b = lb };
 	struct publish p = { 0 };
 	int r;
 
-	p.n_ports = list_published_ports(b, &ports);
+	p.n_ports = list_published_ports(lb, &ports);
 	p.ports = ports;
 	r = p.n_ports ? for_each_shadowed_listener(&p, exempt_port_with_host_listener, &look, e)
 		      : 0;
 	/* An incomplete scan must not give a listener's port to a service. */
 	if (r < 0) {
-		element_list_unref_all(&b->elements, &look.taken);
+		element_list_unref_all(&lb->elements, &look.taken);
 		return r;
 	}
-	element_list_unref_all(&b->elements, &b->taken);
-	b->taken = look.taken;
+	element_list_unref_all(&lb->elements, &lb->taken);
+	lb->taken = look.taken;
 
 	return 0;
 }
@@ -105,15 +105,15 @@ static bool describe_listening_process(const struct publish_port *, const struct
 	/* A loopback listener leaves the port to the service on all external addresses. */
 	if (l->is_local || is_unprivileged_listener(l))
 		return false;
-	if (l->keeper)
-		(void)port_proxy_describe_container(l->keeper, "", text);
-	snprintf(ret, BALANCE_HOLDER_STRLEN, "%s", l->keeper ? text : "a program of this host");
+	if (l->proxy_pid)
+		(void)port_proxy_describe_container(l->proxy_pid, "", text);
+	snprintf(ret, LB_HOLDER_STRLEN, "%s", l->proxy_pid ? text : "a program of this host");
 
 	return true;
 }
 
-int lb_find_host_port_owner(struct balance *b, uint8_t proto, uint16_t port,
-			    char ret[BALANCE_HOLDER_STRLEN], struct err *e)
+int lb_find_host_port_owner(struct load_balancer *lb, uint8_t proto, uint16_t port,
+			    char ret[LB_HOLDER_STRLEN], struct err *e)
 {
 	static const struct nft_set *const maps[] = { &ruleset_port4, &ruleset_port6 };
 	const struct publish_port ports[] = {
@@ -126,11 +126,11 @@ int lb_find_host_port_owner(struct balance *b, uint8_t proto, uint16_t port,
 	int r;
 
 	for (size_t i = 0; i < ARRAY_SIZE(maps); i++) {
-		r = nft_get_elem(b->nft, maps[i], &key, &elem, e);
+		r = nft_get_elem(lb->nft, maps[i], &key, &elem, e);
 		if (r == 0)
 			continue;
 		if (r > 0)
-			snprintf(ret, BALANCE_HOLDER_STRLEN, "container %s",
+			snprintf(ret, LB_HOLDER_STRLEN, "container %s",
 				 owner_tag_description(elem.comment));
 		return r;
 	}

@@ -26,7 +26,7 @@
 #include "lib/firewall/nft.h"
 #include "lib/firewall/ruleset.h"
 
-#define BALANCE_PROTOCOL 105 /* of routes and addresses */
+#define LB_PROTOCOL 105 /* of routes and addresses */
 
 struct nl;
 struct plane;
@@ -77,7 +77,8 @@ extern const struct nft_set *const lb_maps[LB_MAPS];
 extern const struct nft_set lb_map_clients, lb_set_listed;
 
 /* Add a desired element: its key fields, then its data fields, as for nft_build_key(). */
-void lb_add_desired_nft_element(struct elements *t, struct element_list *l, enum lb_map map, ...);
+void lb_add_desired_nft_element(struct nft_element_table *t, struct element_list *l,
+				enum lb_map map, ...);
 /* Build a key for a map. */
 #define LB_KEY(map, ...) nft_build_key(lb_maps[map], __VA_ARGS__)
 
@@ -119,7 +120,7 @@ const char *lb_backend_chain_name(const struct selector_chain *c, char buf[IFNAM
 /* The selector chains that exist in the kernel. */
 struct selector_chains {
 	char (*names)[IFNAMSIZ];
-	size_t n, room;
+	size_t n, capacity;
 };
 
 /* List the selector chains and rewrite damaged ones. Return: how many were, or an errno. */
@@ -137,17 +138,17 @@ int lb_prune_backend_chains(struct selector_chains *c, struct nl *nl,
 struct stale_backend {
 	struct hash_node node;
 	struct ip_addr vip, task;
-	enum balance_keeps keeps;
+	enum lb_keeps keeps;
 };
 
 /* Conntrack entries are dumped and deleted incrementally; see conntrack-flush.c. */
 struct conntrack_flush {
-	struct hash_table lost;		    /* backends to flush in the next dump */
-	struct hash_table looking;	    /* backends to flush in the running dump */
+	struct hash_table next_dump;	    /* backends to flush in the next dump */
+	struct hash_table in_dump;	    /* backends to flush in the running dump */
 	bool before, flushing_untranslated; /* likewise, for flows that predate their service */
 	struct nl *nl;			    /* NULL: no dump is running */
 	ev_io io;
-	struct conntrack_delete_queue doomed;
+	struct conntrack_delete_queue to_delete;
 };
 
 /* A peer in the routing mesh. */
@@ -172,11 +173,11 @@ struct mesh {
 /* A task's address and which connections it keeps. */
 struct backend_retention {
 	struct ip_addr ip;
-	enum balance_keeps keeps;
+	enum lb_keeps keeps;
 };
 
 struct restricted_port {
-	struct balance_port port;
+	struct lb_port port;
 	char chain[IFNAMSIZ]; /* the selector chain */
 };
 
@@ -184,7 +185,7 @@ struct kernel_service {
 	struct hash_node node;
 	struct definition_id id;
 	struct element_list elements, vips;
-	struct balance_port *ports;
+	struct lb_port *ports;
 	size_t n_ports;
 	struct restricted_port *restricted; /* those of @ports that are restricted and served */
 	size_t n_restricted;
@@ -194,21 +195,21 @@ struct kernel_service {
 	bool publishes[2]; /* IPv4, IPv6: it has ports, and a VIP or a task of that family */
 	struct backend_retention *tasks; /* all, of both families, sorted */
 	size_t n_tasks;
-	char *clients;		/* as in struct balance_service; NULL also without ports */
+	char *clients;		/* as in struct lb_service; NULL also without ports */
 	bool has_client_chains; /* this process has written them for @clients */
 };
 
-struct balance {
+struct load_balancer {
 	struct ev_loop *loop;
 	struct plane *plane;
 	struct nl *nft, *route;
 	struct watch *watch;
 	struct hash_table services;
 	struct mesh mesh;
-	struct element_list taken; /* ports with a local listener */
-	struct elements elements;  /* of lb_maps */
-	struct elements vips;	   /* interface . address, see reconcile.c */
-	bool vips_are_addresses;   /* IPv4 VIPs are addresses too, not local routes */
+	struct element_list taken;	   /* ports with a local listener */
+	struct nft_element_table elements; /* of lb_maps */
+	struct nft_element_table vips;	   /* interface . address, see reconcile.c */
+	bool vips_are_addresses;	   /* IPv4 VIPs are addresses too, not local routes */
 	struct selector_chains choices;
 	struct conntrack_flush forget;
 	bool check_elements, check_vips;
@@ -216,8 +217,8 @@ struct balance {
 	bool changed;	    /* by the caller: flush before the loop sleeps */
 	bool settled;	    /* the table was installed once: later differences are drift */
 	bool held;	    /* the kernel refused a change: wait for the retry timer */
-	uint32_t refusals;  /* consecutive failures; @trouble has the last error */
-	char trouble[BALANCE_TROUBLE_STRLEN];
+	uint32_t refusals;  /* consecutive failures; @last_error has the last error */
+	char last_error[LB_ERROR_STRLEN];
 	ev_prepare prepare;
 	ev_timer reconcile_timer, full;
 	ev_timer listeners; /* runs while any service publishes a port */
@@ -225,54 +226,54 @@ struct balance {
 	struct lb_counters counters;
 };
 
-int lb_start_reconciler(struct balance *b, struct err *e);
-void lb_stop_reconciler(struct balance *b);
+int lb_start_reconciler(struct load_balancer *lb, struct err *e);
+void lb_stop_reconciler(struct load_balancer *lb);
 
 /* At startup: read what the earlier process left in the kernel, without changing it. */
-int lb_load_kernel_state(struct balance *b, struct err *e);
+int lb_load_kernel_state(struct load_balancer *lb, struct err *e);
 /* Add to @l that the bridge must answer ARP or NDP for a VIP. */
-void lb_add_desired_vip(struct balance *b, struct element_list *l, const char *bridge,
+void lb_add_desired_vip(struct load_balancer *lb, struct element_list *l, const char *bridge,
 			const struct ip_addr *vip);
 
 /* Count a service with published ports. Return: 0; -ENOSPC if there are too many nodes. */
-int routing_mesh_ref(struct balance *b);
-void routing_mesh_unref(struct balance *b);
+int routing_mesh_ref(struct load_balancer *lb);
+void routing_mesh_unref(struct load_balancer *lb);
 /* The fwmark that routes packets to a node, or 0 if it has none. */
-uint32_t mesh_get_node_fwmark(struct balance *b, const struct node_id *id,
+uint32_t mesh_get_node_fwmark(struct load_balancer *lb, const struct node_id *id,
 			      const struct ip_addr *vtep);
 /* Reconcile the mesh's devices, routes and chains, or remove them if no service needs them. */
-int routing_mesh_reconcile(struct balance *b, struct err *e);
+int routing_mesh_reconcile(struct load_balancer *lb, struct err *e);
 /* Why the mesh's devices are missing or down (borrowed), or NULL if they work. */
-const char *mesh_device_error(const struct balance *b);
+const char *mesh_device_error(const struct load_balancer *lb);
 
-void routing_mesh_free(struct balance *b);
+void routing_mesh_free(struct load_balancer *lb);
 
 /* Add the elements that restrict the ports of @now to @clients, if any.  @was: its previous state */
-void lb_add_desired_client_filter(struct balance *b, const struct kernel_service *was,
+void lb_add_desired_client_filter(struct load_balancer *lb, const struct kernel_service *was,
 				  struct kernel_service *now, const char *clients);
 /* Write the chains that those elements need; with @all, also repair those written earlier. */
-int lb_reconcile_client_filters(struct balance *b, bool all, struct err *e);
+int lb_reconcile_client_filters(struct load_balancer *lb, bool all, struct err *e);
 /* Delete the chains that no service needs.  The kernel's elements must be up to date. */
-int lb_prune_client_filters(struct balance *b, struct err *e);
+int lb_prune_client_filters(struct load_balancer *lb, struct err *e);
 
 /* Publish the service's restricted ports at the host's present addresses. */
-void lb_bind_restricted_ports(struct balance *b, struct kernel_service *s);
+void lb_bind_restricted_ports(struct load_balancer *lb, struct kernel_service *s);
 /* Likewise for all services, as the addresses may have changed. */
-void lb_rebind_restricted_ports(struct balance *b);
+void lb_rebind_restricted_ports(struct load_balancer *lb);
 
 /* Scan for local processes that listen on published ports. */
-int lb_scan_host_listeners(struct balance *b, struct err *e);
+int lb_scan_host_listeners(struct load_balancer *lb, struct err *e);
 
 /* Collect the addresses of a service's tasks, and which connections each keeps. */
-void lb_collect_backend_addresses(struct kernel_service *now, const struct balance_service *s);
+void lb_collect_backend_addresses(struct kernel_service *now, const struct lb_service *s);
 /* Queue a conntrack flush for connections that tasks had in @of and do not keep in @now. */
-void lb_queue_conntrack_flushes(struct balance *b, const struct kernel_service *of,
+void lb_queue_conntrack_flushes(struct load_balancer *lb, const struct kernel_service *of,
 				const struct kernel_service *now);
 
 /* Queue a flush of flows to a VIP or published port that began before DNAT was in place. */
-void lb_queue_pre_dnat_flow_flush(struct balance *b);
+void lb_queue_pre_dnat_flow_flush(struct load_balancer *lb);
 /* Run the queued flushes. Call it once the kernel's maps are up to date. */
-void lb_start_conntrack_flush(struct balance *b);
-void lb_stop_conntrack_flush(struct balance *b);
+void lb_start_conntrack_flush(struct load_balancer *lb);
+void lb_stop_conntrack_flush(struct load_balancer *lb);
 
 #endif

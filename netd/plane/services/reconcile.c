@@ -46,22 +46,22 @@ static bool nft_element_enables_dnat(const struct element *el)
 }
 
 /* A replaced element is deleted and added in one transaction: no packet sees it missing. */
-static int send_nft_element_batch(struct balance *b, struct err *e)
+static int send_nft_element_batch(struct load_balancer *lb, struct err *e)
 {
 	struct element *list[BATCH], *el;
 	struct nft_batch batch;
 	size_t n = 0;
 	int r;
 
-	while (n < BATCH && (el = elements_dequeue_for_nft_sync(&b->elements))) {
+	while (n < BATCH && (el = elements_dequeue_for_nft_sync(&lb->elements))) {
 		list[n++] = el;
 		if (nft_element_enables_dnat(el))
-			lb_queue_pre_dnat_flow_flush(b);
+			lb_queue_pre_dnat_flow_flush(lb);
 	}
-	nft_begin_batch(&batch, b->nft, 0);
+	nft_begin_batch(&batch, lb->nft, 0);
 	for (size_t i = 0; i < n; i++)
 		if (nft_element_needs_add(list[i]) && element_jumps_to_backend_chain(list[i]))
-			lb_add_backend_chain(&b->choices, &batch, (const char *)list[i]->data);
+			lb_add_backend_chain(&lb->choices, &batch, (const char *)list[i]->data);
 	for (size_t i = 0; i < n; i++)
 		element_put_nft_delete(&batch, lb_maps[list[i]->map], list[i]);
 	for (size_t i = 0; i < n; i++)
@@ -69,59 +69,59 @@ static int send_nft_element_batch(struct balance *b, struct err *e)
 	r = nft_commit(&batch, e);
 	for (size_t i = 0; i < n; i++) {
 		if (r == 0)
-			elements_mark_committed(&b->elements, list[i]);
+			elements_mark_committed(&lb->elements, list[i]);
 		else
-			elements_requeue_for_nft_sync(&b->elements, list[i]);
+			elements_requeue_for_nft_sync(&lb->elements, list[i]);
 	}
 
 	return r;
 }
 
-static int send_pending_lb_elements(struct balance *b, struct err *e)
+static int send_pending_lb_elements(struct load_balancer *lb, struct err *e)
 {
 	int r = 0;
 
-	while (r == 0 && b->elements.work)
-		r = send_nft_element_batch(b, e);
+	while (r == 0 && lb->elements.work)
+		r = send_nft_element_batch(lb, e);
 	/* Another program has changed the table: a comparison finds the differences. */
-	b->check_elements = b->check_elements || r < 0;
+	lb->check_elements = lb->check_elements || r < 0;
 
 	return r;
 }
 
 /* ---- comparing ------------------------------------------------------------------------- */
 
-static int dump_lb_maps(struct balance *b, struct err *e)
+static int dump_lb_maps(struct load_balancer *lb, struct err *e)
 {
 	int r = -EINTR;
 
 	for (int i = 0; i < DUMP_TRIES && r == -EINTR; i++) {
-		elements_begin_nft_reconcile(&b->elements);
+		elements_begin_nft_reconcile(&lb->elements);
 		r = 0;
 		for (uint8_t map = 0; r == 0 && map < LB_MAPS; map++)
-			r = elements_read_kernel_set(&b->elements, map, b->nft, lb_maps[map], e);
+			r = elements_read_kernel_set(&lb->elements, map, lb->nft, lb_maps[map], e);
 	}
 
 	return r == -EINTR ? nft_report_busy(e) : r;
 }
 
-static int diff_lb_table_with_kernel(struct balance *b, struct err *e)
+static int diff_lb_table_with_kernel(struct load_balancer *lb, struct err *e)
 {
 	uint32_t drifted;
-	int made = lb_ensure_vip_chains(b->nft, e), repaired, r;
+	int made = lb_ensure_vip_chains(lb->nft, e), repaired, r;
 
 	if (made < 0)
 		return made;
 	if (made)
-		lb_queue_pre_dnat_flow_flush(b);
-	repaired = lb_reconcile_backend_chains(&b->choices, b->nft, e);
-	r = repaired < 0 ? repaired : dump_lb_maps(b, e);
+		lb_queue_pre_dnat_flow_flush(lb);
+	repaired = lb_reconcile_backend_chains(&lb->choices, lb->nft, e);
+	r = repaired < 0 ? repaired : dump_lb_maps(lb, e);
 	if (r < 0)
 		return r;
-	drifted = elements_end_nft_reconcile(&b->elements) + (uint32_t)made + (uint32_t)repaired;
-	b->check_elements = false;
-	if (b->settled && drifted) {
-		b->counters.repaired_elements += drifted;
+	drifted = elements_end_nft_reconcile(&lb->elements) + (uint32_t)made + (uint32_t)repaired;
+	lb->check_elements = false;
+	if (lb->settled && drifted) {
+		lb->counters.repaired_elements += drifted;
 		log_warning(
 			"repaired the nftables table of services, which was missing or changed");
 	}
@@ -131,24 +131,24 @@ static int diff_lb_table_with_kernel(struct balance *b, struct err *e)
 
 static bool backend_chain_is_referenced(const void *data, const char *name)
 {
-	const struct balance *b = data;
+	const struct load_balancer *lb = data;
 	const struct hash_node *n = NULL;
 
-	while ((n = hash_table_iterate(&b->elements.all, n))) {
+	while ((n = hash_table_iterate(&lb->elements.all, n))) {
 		const struct element *el = HASH_ENTRY(const struct element, node, n);
 
 		if (element_jumps_to_backend_chain(el) &&
 		    (strcmp((const char *)el->data, name) == 0 ||
-		     strcmp((const char *)el->there, name) == 0))
+		     strcmp((const char *)el->kernel_data, name) == 0))
 			return true;
 	}
 
 	return false;
 }
 
-static int prune_unused_backend_chains(struct balance *b, struct err *e)
+static int prune_unused_backend_chains(struct load_balancer *lb, struct err *e)
 {
-	return lb_prune_backend_chains(&b->choices, b->nft, backend_chain_is_referenced, b, e);
+	return lb_prune_backend_chains(&lb->choices, lb->nft, backend_chain_is_referenced, lb, e);
 }
 
 /* ---- VIPs ------------------------------------------------------------------------------------ */
@@ -174,34 +174,34 @@ enum vip_form { VIP_ADDRESS, VIP_ROUTE };
 
 #define VIP_KEY(bridge, ip) LB_KEY(MAP_VIP + ((ip)->family == AF_INET6), bridge, ip)
 
-void lb_add_desired_vip(struct balance *b, struct element_list *l, const char *bridge,
+void lb_add_desired_vip(struct load_balancer *lb, struct element_list *l, const char *bridge,
 			const struct ip_addr *vip)
 {
-	const bool address = vip->family == AF_INET6 || b->vips_are_addresses;
+	const bool address = vip->family == AF_INET6 || lb->vips_are_addresses;
 	const struct nft_value key = VIP_KEY(bridge, vip);
 
-	element_list_ref_desired(&b->vips, l, address ? VIP_ADDRESS : VIP_ROUTE, &key, NULL);
+	element_list_ref_desired(&lb->vips, l, address ? VIP_ADDRESS : VIP_ROUTE, &key, NULL);
 }
 
 /* Programs such as kube-proxy set arp_ignore when they start. */
-static void adapt_vips_to_arp_ignore(struct balance *b)
+static void adapt_vips_to_arp_ignore(struct load_balancer *lb)
 {
 	const bool addresses = !sysctl_equals("0", "net/ipv4/conf/all/arp_ignore") ||
 			       !sysctl_equals("0", "net/ipv4/conf/default/arp_ignore");
 	struct hash_node *n = NULL;
 
-	if (addresses == b->vips_are_addresses)
+	if (addresses == lb->vips_are_addresses)
 		return;
-	b->vips_are_addresses = addresses;
-	while ((n = hash_table_iterate(&b->services, n))) {
+	lb->vips_are_addresses = addresses;
+	while ((n = hash_table_iterate(&lb->services, n))) {
 		struct kernel_service *s = HASH_ENTRY(struct kernel_service, node, n);
 		struct element_list before = s->vips;
 
 		s->vips = (struct element_list){ .n = 0 };
 		for (int f = 0; f < 2; f++)
 			if (s->bridge[0] && ip_is_set(&s->vips_of[f]))
-				lb_add_desired_vip(b, &s->vips, s->bridge, &s->vips_of[f]);
-		element_list_unref_all(&b->vips, &before);
+				lb_add_desired_vip(lb, &s->vips, s->bridge, &s->vips_of[f]);
+		element_list_unref_all(&lb->vips, &before);
 	}
 }
 
@@ -217,7 +217,8 @@ static struct ip_net vip_prefix_from_element_key(const struct element *el)
 }
 
 /* If the bridge is missing or has no IPv6, the VIP is retried after the next link event. */
-static int add_or_delete_vip_in_kernel(struct balance *b, const struct element *el, struct err *e)
+static int add_or_delete_vip_in_kernel(struct load_balancer *lb, const struct element *el,
+				       struct err *e)
 {
 	const int index = (int)if_nametoindex((const char *)el->key);
 	const bool add = nft_element_needs_add(el), del = !add && nft_element_needs_delete(el);
@@ -225,21 +226,21 @@ static int add_or_delete_vip_in_kernel(struct balance *b, const struct element *
 	const struct route route = { .dst = net,
 				     .index = index,
 				     .priority = VIP_METRIC,
-				     .protocol = BALANCE_PROTOCOL,
+				     .protocol = LB_PROTOCOL,
 				     .local = true,
 				     .only = true };
 	int r;
 
 	if (index && el->map == VIP_ROUTE && add)
-		route_put_add(b->route, &route);
+		route_put_add(lb->route, &route);
 	else if (index && el->map == VIP_ROUTE && del)
-		route_put_del(b->route, &route);
+		route_put_del(lb->route, &route);
 	else if (index && add)
-		addr_put_add_anycast(b->route, index, &net, IFA_F_NODAD | IFA_F_NOPREFIXROUTE,
-				     BALANCE_PROTOCOL);
+		addr_put_add_anycast(lb->route, index, &net, IFA_F_NODAD | IFA_F_NOPREFIXROUTE,
+				     LB_PROTOCOL);
 	else if (index && del)
-		addr_put_del(b->route, index, &net);
-	r = nl_commit(b->route, e);
+		addr_put_del(lb->route, index, &net);
+	r = nl_commit(lb->route, e);
 
 	return r == -EEXIST || r == -EADDRNOTAVAIL || r == -ESRCH || r == -ENODEV || r == -EACCES ||
 			       r == -EOPNOTSUPP
@@ -248,22 +249,22 @@ static int add_or_delete_vip_in_kernel(struct balance *b, const struct element *
 }
 
 /* Refused VIPs go back to the end of the queue; stop on reaching the first of them. */
-static int apply_pending_vips(struct balance *b, struct err *e)
+static int apply_pending_vips(struct load_balancer *lb, struct err *e)
 {
 	const struct element *refused = NULL;
 	int r = 0;
 
-	while (b->vips.work && b->vips.work != refused) {
-		struct element *el = elements_dequeue_for_nft_sync(&b->vips);
+	while (lb->vips.work && lb->vips.work != refused) {
+		struct element *el = elements_dequeue_for_nft_sync(&lb->vips);
 		struct err next;
-		int each = add_or_delete_vip_in_kernel(b, el, &next);
+		int each = add_or_delete_vip_in_kernel(lb, el, &next);
 
 		if (each == 0) {
-			elements_mark_committed(&b->vips, el);
+			elements_mark_committed(&lb->vips, el);
 			continue;
 		}
 		r = err_keep_first(r, e, each, &next);
-		elements_requeue_for_nft_sync(&b->vips, el);
+		elements_requeue_for_nft_sync(&lb->vips, el);
 		refused = refused ? refused : el;
 	}
 
@@ -273,8 +274,8 @@ static int apply_pending_vips(struct balance *b, struct err *e)
 /* ---- comparing ----------------------------------------------------------------------------- */
 
 /* @labelled: it has our protocol number; an unlabelled one counts only if it is desired */
-static void mark_vip_present_in_kernel(struct elements *vips, enum vip_form form, int index,
-				       const struct ip_addr *ip, bool labelled)
+static void mark_vip_present_in_kernel(struct nft_element_table *vips, enum vip_form form,
+				       int index, const struct ip_addr *ip, bool labelled)
 {
 	struct nft_value key;
 	char name[IFNAMSIZ];
@@ -288,7 +289,7 @@ static void mark_vip_present_in_kernel(struct elements *vips, enum vip_form form
 
 static int record_kernel_vip_address(const struct addr *addr, void *data)
 {
-	const bool labelled = addr->protocol == BALANCE_PROTOCOL;
+	const bool labelled = addr->protocol == LB_PROTOCOL;
 
 	/* Kernels before Linux 5.18 do not store the protocol of an address. */
 	if (labelled || (addr->protocol == 0 && addr_is_anycast(addr)))
@@ -300,43 +301,43 @@ static int record_kernel_vip_address(const struct addr *addr, void *data)
 
 static int record_kernel_vip_route(const struct route *route, void *data)
 {
-	if (route->protocol == BALANCE_PROTOCOL)
+	if (route->protocol == LB_PROTOCOL)
 		mark_vip_present_in_kernel(data, VIP_ROUTE, route->index, &route->dst.addr, true);
 
 	return 0;
 }
 
-static int diff_kernel_vips(struct balance *b, struct err *e)
+static int diff_kernel_vips(struct load_balancer *lb, struct err *e)
 {
 	uint32_t drifted;
 	int r;
 
-	adapt_vips_to_arp_ignore(b);
-	elements_begin_nft_reconcile(&b->vips);
-	r = addr_each(b->route, 0, record_kernel_vip_address, &b->vips, e);
+	adapt_vips_to_arp_ignore(lb);
+	elements_begin_nft_reconcile(&lb->vips);
+	r = addr_each(lb->route, 0, record_kernel_vip_address, &lb->vips, e);
 	if (r == 0)
-		r = route_each_local(b->route, AF_INET, record_kernel_vip_route, &b->vips, e);
+		r = route_each_local(lb->route, AF_INET, record_kernel_vip_route, &lb->vips, e);
 	if (r < 0)
 		return r;
-	drifted = elements_end_nft_reconcile(&b->vips);
-	b->check_vips = false;
-	if (b->settled)
-		b->counters.repaired_addresses += drifted;
+	drifted = elements_end_nft_reconcile(&lb->vips);
+	lb->check_vips = false;
+	if (lb->settled)
+		lb->counters.repaired_addresses += drifted;
 
 	return 0;
 }
 
-int lb_load_kernel_state(struct balance *b, struct err *e)
+int lb_load_kernel_state(struct load_balancer *lb, struct err *e)
 {
-	int r = dump_lb_maps(b, e);
+	int r = dump_lb_maps(lb, e);
 
 	if (r < 0)
 		return r;
-	(void)elements_end_nft_reconcile(&b->elements);
+	(void)elements_end_nft_reconcile(&lb->elements);
 	/* The first service needs the table. */
-	b->check_elements = true;
+	lb->check_elements = true;
 
-	return diff_kernel_vips(b, e);
+	return diff_kernel_vips(lb, e);
 }
 
 /* ---- the timer ------------------------------------------------------------------------------- */
@@ -345,123 +346,124 @@ int lb_load_kernel_state(struct balance *b, struct err *e)
 #define LISTENERS_S	    2.0 /* polled: the kernel has no event for listening sockets */
 #define PERSISTENT_FAILURES 3	/* consecutive failures before the error is reported */
 
-static void schedule_lb_reconcile(struct balance *b)
+static void schedule_lb_reconcile(struct load_balancer *lb)
 {
-	monitor_schedule_reconcile(b->loop, &b->reconcile_timer, b->repaired_at, b->refusals > 0);
+	monitor_schedule_reconcile(lb->loop, &lb->reconcile_timer, lb->repaired_at,
+				   lb->refusals > 0);
 }
 
-static bool lb_has_services(const struct balance *b)
+static bool lb_has_services(const struct load_balancer *lb)
 {
-	return b->services.n > 0 || b->elements.all.n > 0;
+	return lb->services.n > 0 || lb->elements.all.n > 0;
 }
 
 /* Run every step, so that a persistent error in one does not block the others. */
-static int reconcile_load_balancer(struct balance *b, struct err *e)
+static int reconcile_load_balancer(struct load_balancer *lb, struct err *e)
 {
-	const bool check_clients = b->check_elements;
+	const bool check_clients = lb->check_elements;
 	struct err next;
 	int r = 0;
 
-	b->changed = false;
-	if (b->check_elements && lb_has_services(b))
-		r = diff_lb_table_with_kernel(b, e);
-	if (check_clients || b->write_clients)
-		r = err_keep_first(r, e, lb_reconcile_client_filters(b, check_clients, &next),
+	lb->changed = false;
+	if (lb->check_elements && lb_has_services(lb))
+		r = diff_lb_table_with_kernel(lb, e);
+	if (check_clients || lb->write_clients)
+		r = err_keep_first(r, e, lb_reconcile_client_filters(lb, check_clients, &next),
 				   &next);
-	if (b->mesh.check)
-		r = err_keep_first(r, e, routing_mesh_reconcile(b, &next), &next);
-	r = err_keep_first(r, e, send_pending_lb_elements(b, &next), &next);
-	if (b->check_vips)
-		r = err_keep_first(r, e, diff_kernel_vips(b, &next), &next);
+	if (lb->mesh.check)
+		r = err_keep_first(r, e, routing_mesh_reconcile(lb, &next), &next);
+	r = err_keep_first(r, e, send_pending_lb_elements(lb, &next), &next);
+	if (lb->check_vips)
+		r = err_keep_first(r, e, diff_kernel_vips(lb, &next), &next);
 
-	return err_keep_first(r, e, apply_pending_vips(b, &next), &next);
+	return err_keep_first(r, e, apply_pending_vips(lb, &next), &next);
 }
 
-int lb_flush_to_kernel(struct balance *b, struct err *e)
+int lb_flush_to_kernel(struct load_balancer *lb, struct err *e)
 {
 	struct err why;
-	int r = reconcile_load_balancer(b, &why);
+	int r = reconcile_load_balancer(lb, &why);
 
-	b->counters.services = b->services.n;
-	b->counters.elements = b->elements.wanted;
-	if (b->mesh.users > 0)
-		ev_timer_start(b->loop, &b->listeners);
+	lb->counters.services = lb->services.n;
+	lb->counters.elements = lb->elements.wanted;
+	if (lb->mesh.users > 0)
+		ev_timer_start(lb->loop, &lb->listeners);
 	/* Flush conntrack only when the maps are current, or flows would return to old tasks. */
-	if (!b->elements.work)
-		lb_start_conntrack_flush(b);
-	b->refusals = r < 0 ? b->refusals + 1 : 0;
+	if (!lb->elements.work)
+		lb_start_conntrack_flush(lb);
+	lb->refusals = r < 0 ? lb->refusals + 1 : 0;
 	if (r < 0) {
-		snprintf(b->trouble, sizeof(b->trouble), "%s", why.msg);
-		b->counters.failures++;
-		b->held = b->elements.work || b->vips.work;
-		schedule_lb_reconcile(b);
+		snprintf(lb->last_error, sizeof(lb->last_error), "%s", why.msg);
+		lb->counters.failures++;
+		lb->held = lb->elements.work || lb->vips.work;
+		schedule_lb_reconcile(lb);
 		if (e)
 			*e = why;
 		return r;
 	}
 	/* Without services there is no table, and creating it for the first one is not drift. */
-	b->settled = lb_has_services(b);
+	lb->settled = lb_has_services(lb);
 
 	return 0;
 }
 
-const char *lb_last_error(const struct balance *b)
+const char *lb_last_error(const struct load_balancer *lb)
 {
-	return b->refusals >= PERSISTENT_FAILURES ? b->trouble : mesh_device_error(b);
+	return lb->refusals >= PERSISTENT_FAILURES ? lb->last_error : mesh_device_error(lb);
 }
 
-static void flush_lb_and_log_error(struct balance *b)
+static void flush_lb_and_log_error(struct load_balancer *lb)
 {
-	static struct log_ratelimit pace;
+	static struct log_ratelimit ratelimit;
 	struct err e;
 
-	if (lb_flush_to_kernel(b, &e) < 0)
-		log_ratelimited(&pace, LOG_WARNING, LOG_AREA, "%s; retrying", e.msg);
+	if (lb_flush_to_kernel(lb, &e) < 0)
+		log_ratelimited(&ratelimit, LOG_WARNING, LOG_AREA, "%s; retrying", e.msg);
 }
 
 static void flush_lb_before_poll(struct ev_loop *, ev_prepare *w, int)
 {
-	struct balance *b = w->data;
+	struct load_balancer *lb = w->data;
 
-	if (!b->held && (b->elements.work || b->vips.work || b->changed))
-		flush_lb_and_log_error(b);
+	if (!lb->held && (lb->elements.work || lb->vips.work || lb->changed))
+		flush_lb_and_log_error(lb);
 }
 
 static void reconcile_timer(struct ev_loop *, ev_timer *timer, int)
 {
-	struct balance *b = timer->data;
+	struct load_balancer *lb = timer->data;
 
-	b->held = false;
-	b->repaired_at = ev_now(b->loop);
-	flush_lb_and_log_error(b);
+	lb->held = false;
+	lb->repaired_at = ev_now(lb->loop);
+	flush_lb_and_log_error(lb);
 }
 
-static void schedule_full_lb_reconcile(struct balance *b)
+static void schedule_full_lb_reconcile(struct load_balancer *lb)
 {
-	b->check_elements = b->check_vips = b->mesh.check = true;
-	b->counters.comparisons++;
-	schedule_lb_reconcile(b);
+	lb->check_elements = lb->check_vips = lb->mesh.check = true;
+	lb->counters.comparisons++;
+	schedule_lb_reconcile(lb);
 }
 
 static void on_full_lb_reconcile_timer(struct ev_loop *, ev_timer *timer, int)
 {
-	struct balance *b = timer->data;
+	struct load_balancer *lb = timer->data;
 	struct err e;
 
-	if (b->elements.complete && !b->elements.work &&
-	    (prune_unused_backend_chains(b, &e) < 0 || lb_prune_client_filters(b, &e) < 0))
+	if (lb->elements.complete && !lb->elements.work &&
+	    (prune_unused_backend_chains(lb, &e) < 0 || lb_prune_client_filters(lb, &e) < 0))
 		log_debug("%s", e.msg);
-	schedule_full_lb_reconcile(b);
+	schedule_full_lb_reconcile(lb);
 }
 
 /* A port that has become free is queued, and goes to the service before the loop sleeps. */
 static void on_host_listener_scan_timer(struct ev_loop *loop, ev_timer *timer, int)
 {
-	struct balance *b = timer->data;
+	struct load_balancer *lb = timer->data;
 
-	(void)lb_scan_host_listeners(b, NULL);
-	lb_rebind_restricted_ports(b);
-	if (b->mesh.users == 0)
+	(void)lb_scan_host_listeners(lb, NULL);
+	lb_rebind_restricted_ports(lb);
+	if (lb->mesh.users == 0)
 		ev_timer_stop(loop, timer);
 }
 
@@ -469,32 +471,32 @@ static void on_host_listener_scan_timer(struct ev_loop *loop, ev_timer *timer, i
 
 static void on_lb_nft_table_deleted(void *ctx)
 {
-	struct balance *b = ctx;
+	struct load_balancer *lb = ctx;
 
 	/* The routing mesh owns the chains of published ports. */
-	b->check_elements = b->mesh.check = true;
-	schedule_lb_reconcile(b);
+	lb->check_elements = lb->mesh.check = true;
+	schedule_lb_reconcile(lb);
 }
 
 static void on_address_event(void *ctx, int)
 {
-	struct balance *b = ctx;
+	struct load_balancer *lb = ctx;
 
-	if (b->vips.wanted == 0 && !b->mesh.served)
+	if (lb->vips.wanted == 0 && !lb->mesh.served)
 		return;
-	b->check_vips = b->mesh.check = true;
-	schedule_lb_reconcile(b);
+	lb->check_vips = lb->mesh.check = true;
+	schedule_lb_reconcile(lb);
 }
 
 /* A policy rule or rp_filter has changed. */
 static void on_routing_change(void *ctx)
 {
-	struct balance *b = ctx;
+	struct load_balancer *lb = ctx;
 
-	if (!b->mesh.served)
+	if (!lb->mesh.served)
 		return;
-	b->mesh.check = true;
-	schedule_lb_reconcile(b);
+	lb->mesh.check = true;
+	schedule_lb_reconcile(lb);
 }
 
 /* A recreated bridge has no addresses, and a bridge loses its IPv6 ones when it goes down. */
@@ -506,13 +508,13 @@ static void on_link_event(void *ctx, const struct link *s, bool)
 
 static void on_netlink_overrun(void *ctx)
 {
-	struct balance *b = ctx;
+	struct load_balancer *lb = ctx;
 
-	b->counters.overruns++;
-	schedule_full_lb_reconcile(b);
+	lb->counters.overruns++;
+	schedule_full_lb_reconcile(lb);
 }
 
-int lb_start_reconciler(struct balance *b, struct err *e)
+int lb_start_reconciler(struct load_balancer *lb, struct err *e)
 {
 	const struct monitor_events events = {
 		.link = on_link_event,
@@ -522,31 +524,31 @@ int lb_start_reconciler(struct balance *b, struct err *e)
 		.table = LB_TABLE,
 		.deleted = on_lb_nft_table_deleted,
 		.overrun = on_netlink_overrun,
-		.own = { nl_port_id(b->nft), nl_port_id(b->route) },
-		.ctx = b,
+		.own = { nl_port_id(lb->nft), nl_port_id(lb->route) },
+		.ctx = lb,
 	};
-	int r = netlink_monitor_new(b->loop, &events, &b->watch, e);
+	int r = netlink_monitor_new(lb->loop, &events, &lb->watch, e);
 
 	if (r < 0)
 		return r;
-	ev_timer_init(&b->reconcile_timer, reconcile_timer, 0., 0.);
-	ev_timer_init(&b->full, on_full_lb_reconcile_timer, FULL_S, FULL_S);
-	ev_timer_init(&b->listeners, on_host_listener_scan_timer, LISTENERS_S, LISTENERS_S);
-	ev_prepare_init(&b->prepare, flush_lb_before_poll);
-	b->reconcile_timer.data = b->full.data = b->listeners.data = b->prepare.data = b;
-	ev_timer_start(b->loop, &b->full);
-	ev_prepare_start(b->loop, &b->prepare);
+	ev_timer_init(&lb->reconcile_timer, reconcile_timer, 0., 0.);
+	ev_timer_init(&lb->full, on_full_lb_reconcile_timer, FULL_S, FULL_S);
+	ev_timer_init(&lb->listeners, on_host_listener_scan_timer, LISTENERS_S, LISTENERS_S);
+	ev_prepare_init(&lb->prepare, flush_lb_before_poll);
+	lb->reconcile_timer.data = lb->full.data = lb->listeners.data = lb->prepare.data = lb;
+	ev_timer_start(lb->loop, &lb->full);
+	ev_prepare_start(lb->loop, &lb->prepare);
 
 	return 0;
 }
 
-void lb_stop_reconciler(struct balance *b)
+void lb_stop_reconciler(struct load_balancer *lb)
 {
-	if (!b->watch)
+	if (!lb->watch)
 		return;
-	ev_timer_stop(b->loop, &b->reconcile_timer);
-	ev_timer_stop(b->loop, &b->full);
-	ev_timer_stop(b->loop, &b->listeners);
-	ev_prepare_stop(b->loop, &b->prepare);
-	netlink_monitor_free(b->watch);
+	ev_timer_stop(lb->loop, &lb->reconcile_timer);
+	ev_timer_stop(lb->loop, &lb->full);
+	ev_timer_stop(lb->loop, &lb->listeners);
+	ev_prepare_stop(lb->loop, &lb->prepare);
+	netlink_monitor_free(lb->watch);
 }

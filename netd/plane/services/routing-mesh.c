@@ -79,7 +79,7 @@ static struct mesh_node *next_mesh_node(const struct mesh *m, const struct mesh_
 }
 
 /* Reuse the node's zone, which live connections depend on, or find a free one. 0: none is free. */
-static uint16_t allocate_conntrack_zone(const struct balance *b, const struct node_id *id)
+static uint16_t allocate_conntrack_zone(const struct load_balancer *lb, const struct node_id *id)
 {
 	uint8_t mac_of[6], data[ELEMENT_DATA];
 	struct nft_value mac;
@@ -87,14 +87,14 @@ static uint16_t allocate_conntrack_zone(const struct balance *b, const struct no
 
 	derive_mesh_mac(id, mac_of);
 	mac = LB_KEY(MAP_ZONE, mac_of);
-	if (elements_get_kernel_data(&b->elements, MAP_ZONE, &mac, data)) {
+	if (elements_get_kernel_data(&lb->elements, MAP_ZONE, &mac, data)) {
 		memcpy(&number, data, sizeof(number));
 		return number;
 	}
 	for (number = 1; number <= MESH_MARK_NODE_MASK; number++) {
 		const struct nft_value zone = LB_KEY(MAP_BACK, number);
 
-		if (!elements_has_nft_key(&b->elements, MAP_BACK, &zone))
+		if (!elements_has_nft_key(&lb->elements, MAP_BACK, &zone))
 			return number;
 	}
 
@@ -102,24 +102,25 @@ static uint16_t allocate_conntrack_zone(const struct balance *b, const struct no
 }
 
 /* Add or remove the node's VXLAN filter element and FDB entry. */
-static void update_peer_fdb_entries(struct balance *b, const struct mesh_node *n, bool wanted)
+static void update_peer_fdb_entries(struct load_balancer *lb, const struct mesh_node *n,
+				    bool wanted)
 {
-	struct desired_entry w = { .network = mesh_id, .kind = DESIRED_PEER, .vtep = n->vtep };
+	struct desired_entry entry = { .network = mesh_id, .kind = DESIRED_PEER, .vtep = n->vtep };
 
-	plane_update_desired_fdb(b->plane, wanted ? NULL : &w, wanted ? &w : NULL);
-	w.kind = DESIRED_FDB;
-	derive_mesh_mac(&n->id, w.mac);
-	plane_update_desired_fdb(b->plane, wanted ? NULL : &w, wanted ? &w : NULL);
+	plane_update_desired_fdb(lb->plane, wanted ? NULL : &entry, wanted ? &entry : NULL);
+	entry.kind = DESIRED_FDB;
+	derive_mesh_mac(&n->id, entry.mac);
+	plane_update_desired_fdb(lb->plane, wanted ? NULL : &entry, wanted ? &entry : NULL);
 }
 
-static int activate_mesh_node(struct balance *b, struct mesh_node *n)
+static int activate_mesh_node(struct load_balancer *lb, struct mesh_node *n)
 {
-	struct elements *t = &b->elements;
+	struct nft_element_table *t = &lb->elements;
 	uint8_t mac[6];
 
 	if (n->number)
 		return 0;
-	n->number = allocate_conntrack_zone(b, &n->id);
+	n->number = allocate_conntrack_zone(lb, &n->id);
 	if (!n->number)
 		return -ENOSPC;
 	derive_mesh_mac(&n->id, mac);
@@ -128,109 +129,109 @@ static int activate_mesh_node(struct balance *b, struct mesh_node *n)
 				   &n->vtep);
 	lb_add_desired_nft_element(t, &n->elements, MAP_BACK, n->number, MESH_MARK | n->number);
 	lb_add_desired_nft_element(t, &n->elements, MAP_NODE, MESH_MARK | n->number, mac);
-	update_peer_fdb_entries(b, n, true);
+	update_peer_fdb_entries(lb, n, true);
 
 	return 0;
 }
 
-static void deactivate_mesh_node(struct balance *b, struct mesh_node *n)
+static void deactivate_mesh_node(struct load_balancer *lb, struct mesh_node *n)
 {
 	if (!n->number)
 		return;
-	update_peer_fdb_entries(b, n, false);
-	element_list_unref_all(&b->elements, &n->elements);
+	update_peer_fdb_entries(lb, n, false);
+	element_list_unref_all(&lb->elements, &n->elements);
 	n->number = 0;
 }
 
 /* Nodes with the same VTEP share one filter element, which the removal of either one withdraws. */
-static void restore_nodes_at_vtep(struct balance *b, const struct ip_addr *vtep)
+static void restore_nodes_at_vtep(struct load_balancer *lb, const struct ip_addr *vtep)
 {
-	for (const struct mesh_node *n = NULL; (n = next_mesh_node(&b->mesh, n));)
+	for (const struct mesh_node *n = NULL; (n = next_mesh_node(&lb->mesh, n));)
 		if (n->number && ip_equal(&n->vtep, vtep))
-			update_peer_fdb_entries(b, n, true);
+			update_peer_fdb_entries(lb, n, true);
 }
 
-int lb_set_mesh_peer(struct balance *b, const struct node_id *id, const struct ip_addr *vtep,
+int lb_set_mesh_peer(struct load_balancer *lb, const struct node_id *id, const struct ip_addr *vtep,
 		     struct err *e)
 {
-	struct mesh_node *n = find_mesh_node(&b->mesh, id);
+	struct mesh_node *n = find_mesh_node(&lb->mesh, id);
 	const bool was = n != NULL;
 
 	if (n && ip_equal(&n->vtep, vtep))
 		return 0;
 	if (n) {
-		deactivate_mesh_node(b, n);
-		hash_table_remove(&b->mesh.nodes, &n->node);
-		restore_nodes_at_vtep(b, &n->vtep);
+		deactivate_mesh_node(lb, n);
+		hash_table_remove(&lb->mesh.nodes, &n->node);
+		restore_nodes_at_vtep(lb, &n->vtep);
 		free(n);
 	}
-	if (!ip_is_set(vtep) || node_id_equal(id, &b->mesh.self))
+	if (!ip_is_set(vtep) || node_id_equal(id, &lb->mesh.self))
 		return was;
 	n = xcalloc(1, sizeof(*n));
 	n->id = *id;
 	n->vtep = *vtep;
-	hash_table_add(&b->mesh.nodes, &n->node, hash_table_fnv1a(id->b, sizeof(id->b)));
-	if (b->mesh.users > 0 && activate_mesh_node(b, n) < 0)
+	hash_table_add(&lb->mesh.nodes, &n->node, hash_table_fnv1a(id->b, sizeof(id->b)));
+	if (lb->mesh.users > 0 && activate_mesh_node(lb, n) < 0)
 		return err_sys(e, ENOSPC, "publish ports with another node");
 
 	return 1;
 }
 
-uint32_t mesh_get_node_fwmark(struct balance *b, const struct node_id *id,
+uint32_t mesh_get_node_fwmark(struct load_balancer *lb, const struct node_id *id,
 			      const struct ip_addr *vtep)
 {
-	const struct mesh_node *n = find_mesh_node(&b->mesh, id);
+	const struct mesh_node *n = find_mesh_node(&lb->mesh, id);
 
-	if (!n && ip_is_set(vtep) && lb_set_mesh_peer(b, id, vtep, NULL) >= 0)
-		n = find_mesh_node(&b->mesh, id);
+	if (!n && ip_is_set(vtep) && lb_set_mesh_peer(lb, id, vtep, NULL) >= 0)
+		n = find_mesh_node(&lb->mesh, id);
 
 	return n && n->number ? MESH_MARK | n->number : 0;
 }
 
-int routing_mesh_ref(struct balance *b)
+int routing_mesh_ref(struct load_balancer *lb)
 {
 	int r = 0;
 
-	if (b->mesh.users++ > 0)
+	if (lb->mesh.users++ > 0)
 		return 0;
-	for (struct mesh_node *n = NULL; r == 0 && (n = next_mesh_node(&b->mesh, n));)
-		r = activate_mesh_node(b, n);
+	for (struct mesh_node *n = NULL; r == 0 && (n = next_mesh_node(&lb->mesh, n));)
+		r = activate_mesh_node(lb, n);
 
 	return r;
 }
 
-void routing_mesh_unref(struct balance *b)
+void routing_mesh_unref(struct load_balancer *lb)
 {
-	if (--b->mesh.users > 0)
+	if (--lb->mesh.users > 0)
 		return;
-	for (struct mesh_node *n = NULL; (n = next_mesh_node(&b->mesh, n));)
-		deactivate_mesh_node(b, n);
+	for (struct mesh_node *n = NULL; (n = next_mesh_node(&lb->mesh, n));)
+		deactivate_mesh_node(lb, n);
 }
 
 /* ---- the network of the mesh -------------------------------------------------------------- */
 
 /* Recompute the address families that published ports use. Return: whether they changed. */
-static bool update_mesh_ip_families(struct balance *b)
+static bool update_mesh_ip_families(struct load_balancer *lb)
 {
 	const struct hash_node *n = NULL;
 	bool has[2] = { false, false };
 
-	while ((n = hash_table_iterate(&b->services, n))) {
+	while ((n = hash_table_iterate(&lb->services, n))) {
 		const struct kernel_service *s = HASH_ENTRY(const struct kernel_service, node, n);
 
 		for (int f = 0; f < 2; f++)
 			has[f] |= s->publishes[f];
 	}
-	if (memcmp(has, b->mesh.families, sizeof(has)) == 0)
+	if (memcmp(has, lb->mesh.families, sizeof(has)) == 0)
 		return false;
-	memcpy(b->mesh.families, has, sizeof(has));
+	memcpy(lb->mesh.families, has, sizeof(has));
 
 	return true;
 }
 
-static int configure_mesh_network(struct balance *b, struct err *e)
+static int configure_mesh_network(struct load_balancer *lb, struct err *e)
 {
-	const struct mesh *m = &b->mesh;
+	const struct mesh *m = &lb->mesh;
 	struct desired_entry hop = { .network = mesh_id, .kind = DESIRED_NEIGHBOUR };
 	struct plane_network net = { .id = mesh_id,
 				     .name = "mesh of published ports",
@@ -248,13 +249,13 @@ static int configure_mesh_network(struct balance *b, struct err *e)
 			.net = { .addr = mesh_own[f], .len = (uint8_t)(f ? 125 : 29) },
 			.own = mesh_own[f],
 		};
-	r = plane_configure_network(b->plane, &net, e);
+	r = plane_configure_network(lb->plane, &net, e);
 	if (r < 0)
 		return r;
 	memcpy(hop.mac, mesh_hop_mac, sizeof(hop.mac));
 	for (int f = 0; f < 2; f++) {
 		hop.ip = mesh_hop[f];
-		plane_update_desired_fdb(b->plane, NULL, &hop);
+		plane_update_desired_fdb(lb->plane, NULL, &hop);
 	}
 
 	return 0;
@@ -266,7 +267,7 @@ static int configure_mesh_network(struct balance *b, struct err *e)
 static bool is_mesh_ip_rule(const struct rule *rule, int f)
 {
 	return (rule->src.addr.family == AF_INET6) == f && rule->table == MESH_TABLE &&
-	       rule->protocol == BALANCE_PROTOCOL;
+	       rule->protocol == LB_PROTOCOL;
 }
 
 static struct rule build_mesh_ip_rule(int f, uint32_t priority)
@@ -274,7 +275,7 @@ static struct rule build_mesh_ip_rule(int f, uint32_t priority)
 	return (struct rule){ .src.addr.family = mesh_hop[f].family,
 			      .table = MESH_TABLE,
 			      .priority = priority,
-			      .protocol = BALANCE_PROTOCOL,
+			      .protocol = LB_PROTOCOL,
 			      .mark = MESH_MARK,
 			      .mark_mask = ~MESH_MARK_NODE_MASK };
 }
@@ -286,7 +287,8 @@ static bool mesh_ip_rule_is_up_to_date(const struct rule *rule, uint32_t priorit
 }
 
 /* The rule must precede all others except `local`, or a VPN's rule would capture the packets. */
-static int ensure_mesh_ip_rule(struct balance *b, int f, const struct rule_list *now, struct err *e)
+static int ensure_mesh_ip_rule(struct load_balancer *lb, int f, const struct rule_list *now,
+			       struct err *e)
 {
 	uint32_t priority = MESH_PRIORITY;
 	bool there = false;
@@ -305,39 +307,39 @@ static int ensure_mesh_ip_rule(struct balance *b, int f, const struct rule_list 
 	if (!there) {
 		const struct rule rule = build_mesh_ip_rule(f, priority);
 
-		fib_rule_put_add(b->route, &rule);
-		r = nl_commit(b->route, e);
+		fib_rule_put_add(lb->route, &rule);
+		r = nl_commit(lb->route, e);
 		r = r == -EEXIST ? 0 : r;
 	}
 	for (size_t i = 0; r == 0 && i < now->n; i++)
 		if (is_mesh_ip_rule(&now->list[i], f) &&
 		    !mesh_ip_rule_is_up_to_date(&now->list[i], priority))
-			fib_rule_put_del(b->route, &now->list[i]);
+			fib_rule_put_del(lb->route, &now->list[i]);
 
-	return r < 0 ? r : nl_commit(b->route, e);
+	return r < 0 ? r : nl_commit(lb->route, e);
 }
 
 /* Route packets with a mesh fwmark to the mesh bridge. Some hosts have no IPv6. */
-static int ensure_mesh_routing(struct balance *b, int bridge, struct err *e)
+static int ensure_mesh_routing(struct load_balancer *lb, int bridge, struct err *e)
 {
 	const bool ipv6 = sysctl_equals("0", "net/ipv6/conf/" MESH_BRIDGE "/disable_ipv6");
 	AUTO(fib_rule_list_clear) struct rule_list rules = { 0 };
 	struct err next;
-	int r = fib_rule_list_all(b->route, &rules, e);
+	int r = fib_rule_list_all(lb->route, &rules, e);
 
 	for (int f = 0; r == 0 && f < 1 + ipv6; f++)
-		r = ensure_mesh_ip_rule(b, f, &rules, e);
+		r = ensure_mesh_ip_rule(lb, f, &rules, e);
 	for (int f = 0; f < 1 + ipv6; f++) {
 		const struct route route = { .dst.addr.family = mesh_hop[f].family,
 					     .gw = mesh_hop[f],
 					     .index = bridge,
 					     .table = MESH_TABLE,
 					     .scope = -1,
-					     .protocol = BALANCE_PROTOCOL,
+					     .protocol = LB_PROTOCOL,
 					     .onlink = true,
 					     .only = true };
 
-		r = err_keep_first(r, e, route_ensure(b->route, &route, &next), &next);
+		r = err_keep_first(r, e, route_ensure(lb->route, &route, &next), &next);
 	}
 
 	return r;
@@ -355,16 +357,16 @@ static int enable_accept_local_sysctls(const char *bridge, struct err *e)
 }
 
 /* Task bridges keep these sysctls after the mesh and its chains are removed. */
-static int mesh_ensure_sysctls(struct balance *b, struct err *e)
+static int mesh_ensure_sysctls(struct load_balancer *lb, struct err *e)
 {
 	const struct hash_node *n = NULL;
-	int r = ruleset_ensure(b->nft, &ruleset_localnet, e);
+	int r = ruleset_ensure(lb->nft, &ruleset_localnet, e);
 	struct err next;
 
 	if (r < 0)
 		return r;
 	r = enable_accept_local_sysctls(MESH_BRIDGE, e);
-	while ((n = hash_table_iterate(&b->services, n))) {
+	while ((n = hash_table_iterate(&lb->services, n))) {
 		const struct kernel_service *s = HASH_ENTRY(const struct kernel_service, node, n);
 
 		if (s->n_ports > 0 && if_nametoindex(s->bridge))
@@ -376,11 +378,11 @@ static int mesh_ensure_sysctls(struct balance *b, struct err *e)
 }
 
 /* Return: the index of the mesh's bridge; 0: it is missing, or another device has its name; -errno. */
-static int find_mesh_bridge_ifindex(struct balance *b, struct err *e)
+static int find_mesh_bridge_ifindex(struct load_balancer *lb, struct err *e)
 {
 	struct network_id id;
 	struct link s;
-	const int r = link_find(b->route, MESH_BRIDGE, &s, e);
+	const int r = link_find(lb->route, MESH_BRIDGE, &s, e);
 
 	if (r <= 0)
 		return r;
@@ -388,92 +390,92 @@ static int find_mesh_bridge_ifindex(struct balance *b, struct err *e)
 	return plane_is_overlay_device(&s, &id) && network_id_equal(&id, &mesh_id) ? s.index : 0;
 }
 
-const char *mesh_device_error(const struct balance *b)
+const char *mesh_device_error(const struct load_balancer *lb)
 {
-	return plane_get_device_error(b->plane, &mesh_id);
+	return plane_get_device_error(lb->plane, &mesh_id);
 }
 
 /* Published ports reach local tasks even if the path to other nodes cannot be set up. */
-static int ensure_routing_mesh(struct balance *b, struct err *e)
+static int ensure_routing_mesh(struct load_balancer *lb, struct err *e)
 {
-	const bool changed = update_mesh_ip_families(b);
-	int r = b->mesh.served && !changed ? 0 : configure_mesh_network(b, e), bridge, made;
+	const bool changed = update_mesh_ip_families(lb);
+	int r = lb->mesh.served && !changed ? 0 : configure_mesh_network(lb, e), bridge, made;
 	struct err next;
 
-	b->mesh.served = r == 0;
+	lb->mesh.served = r == 0;
 	/* The data plane may have begun a resync, and needs the entries again. */
-	for (const struct mesh_node *n = NULL; (n = next_mesh_node(&b->mesh, n));)
+	for (const struct mesh_node *n = NULL; (n = next_mesh_node(&lb->mesh, n));)
 		if (n->number)
-			update_peer_fdb_entries(b, n, true);
-	bridge = find_mesh_bridge_ifindex(b, &next);
+			update_peer_fdb_entries(lb, n, true);
+	bridge = find_mesh_bridge_ifindex(lb, &next);
 	r = err_keep_first(r, e, bridge < 0 ? bridge : 0, &next);
 	/* If the bridge is missing, the data plane recreates it, and we get a link event. */
-	if (b->mesh.served && bridge > 0) {
-		r = ensure_mesh_routing(b, bridge, e);
-		r = err_keep_first(r, e, mesh_ensure_sysctls(b, &next), &next);
-		r = err_keep_first(r, e, lb_ensure_egress_chain(b->nft, &next), &next);
+	if (lb->mesh.served && bridge > 0) {
+		r = ensure_mesh_routing(lb, bridge, e);
+		r = err_keep_first(r, e, mesh_ensure_sysctls(lb, &next), &next);
+		r = err_keep_first(r, e, lb_ensure_egress_chain(lb->nft, &next), &next);
 	}
-	made = lb_ensure_routing_mesh_chains(b->nft, &next);
+	made = lb_ensure_routing_mesh_chains(lb->nft, &next);
 	if (made > 0)
-		lb_queue_pre_dnat_flow_flush(b);
+		lb_queue_pre_dnat_flow_flush(lb);
 	r = err_keep_first(r, e, made, &next);
 
-	return err_keep_first(r, e, lb_scan_host_listeners(b, &next), &next);
+	return err_keep_first(r, e, lb_scan_host_listeners(lb, &next), &next);
 }
 
-static int remove_routing_mesh(struct balance *b, struct err *e)
+static int remove_routing_mesh(struct load_balancer *lb, struct err *e)
 {
 	AUTO(fib_rule_list_clear) struct rule_list rules = { 0 };
-	int r = lb_remove_routing_mesh_chains(b->nft, e);
+	int r = lb_remove_routing_mesh_chains(lb->nft, e);
 
 	if (r < 0)
 		return r;
-	(void)fib_rule_list_all(b->route, &rules, NULL);
+	(void)fib_rule_list_all(lb->route, &rules, NULL);
 	for (size_t i = 0; i < rules.n; i++) {
 		const int f = rules.list[i].src.addr.family == AF_INET6;
 
 		if (is_mesh_ip_rule(&rules.list[i], f))
-			fib_rule_put_del(b->route, &rules.list[i]);
+			fib_rule_put_del(lb->route, &rules.list[i]);
 	}
-	(void)nl_commit(b->route, NULL);
-	r = plane_remove_network(b->plane, &mesh_id, e);
-	b->mesh.served = r < 0;
+	(void)nl_commit(lb->route, NULL);
+	r = plane_remove_network(lb->plane, &mesh_id, e);
+	lb->mesh.served = r < 0;
 
 	return r;
 }
 
-int routing_mesh_reconcile(struct balance *b, struct err *e)
+int routing_mesh_reconcile(struct load_balancer *lb, struct err *e)
 {
 	int r = 0;
 
-	if (b->mesh.users > 0 && b->mesh.port)
-		r = ensure_routing_mesh(b, e);
-	else if (b->mesh.served && b->elements.complete)
-		r = remove_routing_mesh(b, e);
-	if (r == 0 && b->mesh.served && b->elements.complete)
-		plane_end_fdb_resync(b->plane, &mesh_id);
-	b->mesh.check = r < 0;
+	if (lb->mesh.users > 0 && lb->mesh.port)
+		r = ensure_routing_mesh(lb, e);
+	else if (lb->mesh.served && lb->elements.complete)
+		r = remove_routing_mesh(lb, e);
+	if (r == 0 && lb->mesh.served && lb->elements.complete)
+		plane_end_fdb_resync(lb->plane, &mesh_id);
+	lb->mesh.check = r < 0;
 
 	return r;
 }
 
-int lb_set_local_mesh_node(struct balance *b, const struct node_id *id, uint16_t port,
+int lb_set_local_mesh_node(struct load_balancer *lb, const struct node_id *id, uint16_t port,
 			   struct err *e)
 {
-	b->mesh.self = *id;
-	b->mesh.port = port;
-	b->mesh.check = b->changed = true;
+	lb->mesh.self = *id;
+	lb->mesh.port = port;
+	lb->mesh.check = lb->changed = true;
 
 	/* Connections of the earlier process need the devices until lb_end_startup_resync(). */
-	return if_nametoindex(MESH_BRIDGE) ? ensure_routing_mesh(b, e) : 0;
+	return if_nametoindex(MESH_BRIDGE) ? ensure_routing_mesh(lb, e) : 0;
 }
 
-void routing_mesh_free(struct balance *b)
+void routing_mesh_free(struct load_balancer *lb)
 {
-	for (struct mesh_node *n; (n = next_mesh_node(&b->mesh, NULL));) {
-		element_list_unref_all(&b->elements, &n->elements);
-		hash_table_remove(&b->mesh.nodes, &n->node);
+	for (struct mesh_node *n; (n = next_mesh_node(&lb->mesh, NULL));) {
+		element_list_unref_all(&lb->elements, &n->elements);
+		hash_table_remove(&lb->mesh.nodes, &n->node);
 		free(n);
 	}
-	hash_table_clear(&b->mesh.nodes);
+	hash_table_clear(&lb->mesh.nodes);
 }

@@ -88,7 +88,8 @@ static const struct nft_set *const netdev_maps[] = { &map_node, NULL };
 const struct nft_set *const lb_maps[LB_MAPS] = { INET_MAPS, &map_node, &lb_map_clients,
 						 &lb_set_listed };
 
-void lb_add_desired_nft_element(struct elements *t, struct element_list *l, enum lb_map map, ...)
+void lb_add_desired_nft_element(struct nft_element_table *t, struct element_list *l,
+				enum lb_map map, ...)
 {
 	struct nft_value key, data;
 	va_list args;
@@ -528,7 +529,7 @@ static void put_backend_selection_rules(struct nft_batch *b, const char *name)
 
 static void record_backend_chain_name(struct selector_chains *c, const char *name)
 {
-	c->names = array_grow(c->names, c->n, &c->room, sizeof(*c->names));
+	c->names = array_grow(c->names, c->n, &c->capacity, sizeof(*c->names));
 	snprintf(c->names[c->n++], IFNAMSIZ, "%s", name);
 }
 

@@ -104,7 +104,7 @@ static void report_gone(struct follow *to, const char *key)
 	if (!name || json_object_del(to->told, key) < 0)
 		return;
 	*name++ = '\0';
-	to->f->gone(to->ctx, space, name);
+	to->f->deleted(to->ctx, space, name);
 }
 
 /* All that has changed. */
@@ -210,7 +210,7 @@ void api_cancel_request(struct api_transfer *t)
 static void tell_whole(const struct api *a)
 {
 	for (size_t i = 0; i < a->n; i++)
-		a->list[i].f->whole(a->list[i].ctx);
+		a->list[i].f->synced(a->list[i].ctx);
 }
 
 static void change(struct follow *of, const char *what)

@@ -380,8 +380,8 @@ static void podmans_networks_are_read_where_heddle_serves_them(void **state)
 	assert_string_equal(network_names(&s), "bridge host looms none");
 	assert_non_null(s.networks[2].conf);
 	assert_non_null(s.networks[2].created);
-	assert_int_equal(s.n_apart, 1);
-	assert_string_equal(s.apart[0].name, "theirs");
+	assert_int_equal(s.n_podman_native, 1);
+	assert_string_equal(s.podman_native[0].name, "theirs");
 	assert_int_equal(lab.warnings, 1);
 	assert_non_null(strstr(lab.warning, "broken.json: not used"));
 	assert_int_equal(store_remove_network(&s.networks[2], &err), 0);

@@ -45,7 +45,7 @@ static void check(const struct situation *s, const char *me)
 	AUTO_JSON json_t *cluster = parse_doc(s->cluster), *members = parse_doc(s->members);
 	AUTO_JSON json_t *nodes = parse_doc(s->nodes), *secret = parse_doc(s->secret);
 	AUTO_JSON json_t *deleted = parse_doc(s->deleted);
-	const struct bootstrap_view v = { .me = me,
+	const struct bootstrap_view v = { .own_name = me,
 					  .cluster = cluster,
 					  .members = members,
 					  .nodes = nodes,
@@ -164,7 +164,7 @@ static void check_lost(const char *me, const char *expected)
 	AUTO_JSON json_t *secret =
 		parse_doc("{'member.n1':'id1','member.n2':'id2','member.n3':'id3','member.n7':''}");
 	const struct bootstrap_view v = {
-		.me = me, .members = members, .nodes = nodes, .secret = secret
+		.own_name = me, .members = members, .nodes = nodes, .secret = secret
 	};
 	AUTO_JSON json_t *lost = bootstrap_find_removed_members(&v), *wanted = parse_doc(expected);
 

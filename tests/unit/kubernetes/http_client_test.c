@@ -97,8 +97,8 @@ static void on_list_complete(void *ctx)
 }
 
 static const struct api_watch_handlers follower = { .put = on_put,
-						    .gone = on_delete,
-						    .whole = on_list_complete };
+						    .deleted = on_delete,
+						    .synced = on_list_complete };
 
 static void on_late(struct ev_loop *loop, ev_timer *t, int events)
 {

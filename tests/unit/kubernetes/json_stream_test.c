@@ -39,7 +39,7 @@ static void check(const char *text, bool whole, const char *said)
 		assert_in_range(n, 0, cut);
 		n += json_stream_feed(&p, copy + n, len - n);
 		assert_string_equal(l.said, said);
-		assert_int_equal(p.place == JSON_STREAM_END, whole);
+		assert_int_equal(p.state == JSON_STREAM_END, whole);
 		assert_int_equal(n == len, whole);
 	}
 }
@@ -82,7 +82,7 @@ static void invalid_input_parses_the_same_wherever_it_is_split(void **state)
 		n += json_stream_feed(&q, text + n, len - n);
 		assert_int_equal(json_stream_feed(&p, text, len), n);
 		assert_string_equal(parts.said, whole.said);
-		assert_int_equal(p.place, q.place);
+		assert_int_equal(p.state, q.state);
 	}
 }
 

@@ -338,8 +338,8 @@ static void check_responses(struct history *h)
 static void history_start(struct history *h, struct ev_loop *loop, unsigned int seed)
 {
 	static const struct api_watch_handlers f = { .put = on_put,
-						     .gone = on_delete,
-						     .whole = on_list_complete };
+						     .deleted = on_delete,
+						     .synced = on_list_complete };
 	struct sockaddr_in at = { .sin_family = AF_INET,
 				  .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
 	socklen_t len = sizeof(at);

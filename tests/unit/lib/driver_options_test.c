@@ -87,8 +87,8 @@ static void each_option_is_accepted_under_all_its_aliases(void **state)
 		parse_option("overlay", "com.docker.network.driver.overlay.vxlanid_list", "7").vni,
 		7);
 	assert_true(parse_option("overlay", "multicast", "1").multicast);
-	assert_true(parse_option("overlay", NULL, NULL).pin);
-	assert_false(parse_option("overlay", "pin", "false").pin);
+	assert_true(parse_option("overlay", NULL, NULL).antispoof);
+	assert_false(parse_option("overlay", "pin", "false").antispoof);
 	assert_true(parse_option("overlay", "encrypted", "").encrypted);
 	assert_true(parse_option("overlay", "secure", "true").encrypted);
 	assert_false(parse_option("overlay", "encrypted", "false").encrypted);
@@ -172,15 +172,15 @@ static void the_error_for_an_unknown_option_lists_the_known_ones(void **state)
 static void dockerds_driver_has_options_of_its_own(void **state)
 {
 	(void)state;
-	assert_true(parse_option("heddle", "ports", "heddle").maps);
-	assert_false(parse_option("heddle", "ports", "docker").maps);
+	assert_true(parse_option("heddle", "ports", "heddle").maps_ports);
+	assert_false(parse_option("heddle", "ports", "docker").maps_ports);
 	assert_int_equal(parse_option("bridge", "list_exposed", "true").list_exposed,
 			 LIST_EXPOSED_TRUE);
 	assert_int_equal(parse_option("overlay", "list_exposed", "false").list_exposed,
 			 LIST_EXPOSED_FALSE);
 	assert_int_equal(parse_option("macvlan", "list_exposed", "auto").list_exposed,
 			 LIST_EXPOSED_AUTO);
-	assert_true(parse_option("heddle", "scope", "swarm").spans);
+	assert_true(parse_option("heddle", "scope", "swarm").is_swarm_scope);
 	assert_true(parse_option("heddle", "com.docker.network.internal", "1").internal);
 	assert_true(parse_option("heddle", "encrypted", "").encrypted);
 	assert_int_equal(parse_option("heddle", "mtu", "1400").mtu, 1400);
@@ -230,7 +230,7 @@ static void routed_containers_keep_their_addresses_and_open_published_ports(void
 				  modes[i].ipv6);
 		assert_int_equal(driver_options_parse(&net, &o, &err), 0);
 		assert_int_equal(o.masquerade, modes[i].masquerade);
-		assert_int_equal(o.reached, modes[i].reached);
+		assert_int_equal(o.unpublished_reachable, modes[i].reached);
 		assert_int_equal(o.routed4, modes[i].routed4);
 		assert_int_equal(o.routed6, modes[i].routed6);
 	}

@@ -120,7 +120,7 @@ static void exclusive_creation_keeps_the_existing_file(void **state)
 static void a_file_survives_a_power_cut(void **state)
 {
 	(void)state;
-	assert_int_equal(write_file("one", (struct file_new){ .survives = true }), 0);
+	assert_int_equal(write_file("one", (struct file_new){ .durable = true }), 0);
 	assert_string_equal(synced, "fD");
 }
 

@@ -57,7 +57,7 @@ static int open_lab(void **state)
 	assert_non_null(lab);
 	assert_int_equal(zone_parse(strdup(blue_text), "blue", &lab->nets[0], NULL), 0);
 	assert_int_equal(zone_parse(strdup(red_text), "red", &lab->nets[1], NULL), 0);
-	lab->view = (struct dns_zone_view){ .nets = lab->nets, .n = 2, .lives = is_alive };
+	lab->view = (struct dns_zone_view){ .nets = lab->nets, .n = 2, .is_alive = is_alive };
 	*state = lab;
 
 	return 0;

@@ -21,7 +21,7 @@ static struct nft_value u32_value(uint32_t n)
 	return v;
 }
 
-static struct element *add_desired(struct elements *t, uint32_t key, uint32_t data)
+static struct element *add_desired(struct nft_element_table *t, uint32_t key, uint32_t data)
 {
 	const struct nft_value k = u32_value(key), d = u32_value(data);
 	struct element *el = elements_ref_desired(t, MAP, &k, &d);
@@ -31,7 +31,7 @@ static struct element *add_desired(struct elements *t, uint32_t key, uint32_t da
 	return el;
 }
 
-static void mark_present(struct elements *t, uint32_t key, uint32_t data)
+static void mark_present(struct nft_element_table *t, uint32_t key, uint32_t data)
 {
 	const struct nft_value k = u32_value(key), d = u32_value(data);
 
@@ -39,7 +39,7 @@ static void mark_present(struct elements *t, uint32_t key, uint32_t data)
 }
 
 /* Flush the work list to a simulated kernel that accepts every change. */
-static void flush_changes(struct elements *t, int *ret_deleted, int *ret_added)
+static void flush_changes(struct nft_element_table *t, int *ret_deleted, int *ret_added)
 {
 	struct element *el;
 
@@ -61,7 +61,7 @@ static void flush_changes(struct elements *t, int *ret_deleted, int *ret_added)
 
 static void sends_differences_only(void **state)
 {
-	struct elements t = { 0 };
+	struct nft_element_table t = { 0 };
 	struct element *one = add_desired(&t, 1, 10), *again;
 
 	(void)state;
@@ -86,7 +86,7 @@ static void sends_differences_only(void **state)
 
 static void adopts_what_an_earlier_process_left(void **state)
 {
-	struct elements t = { 0 };
+	struct nft_element_table t = { 0 };
 
 	(void)state;
 	elements_begin_nft_reconcile(&t);
@@ -106,7 +106,7 @@ static void adopts_what_an_earlier_process_left(void **state)
 
 static void detects_drift(void **state)
 {
-	struct elements t = { 0 };
+	struct nft_element_table t = { 0 };
 
 	(void)state;
 	add_desired(&t, 1, 10);
@@ -126,7 +126,7 @@ static void detects_drift(void **state)
 /* Enough elements to make the table grow while it is in use. */
 static void handles_thousands_of_elements(void **state)
 {
-	struct elements t = { 0 };
+	struct nft_element_table t = { 0 };
 	struct element_list list = { .list = NULL };
 
 	(void)state;

@@ -15,16 +15,16 @@
 
 static uint8_t rank_of(struct rank_task t)
 {
-	struct balance_task ret;
+	struct lb_task ret;
 
 	backend_rank_compute(&t, &ret);
 
 	return ret.rank;
 }
 
-static enum balance_keeps kept_connections(struct rank_task t)
+static enum lb_keeps kept_connections(struct rank_task t)
 {
-	struct balance_task ret;
+	struct lb_task ret;
 
 	backend_rank_compute(&t, &ret);
 
@@ -40,11 +40,11 @@ static void tasks_are_tried_in_rank_order(void **state)
 	const struct rank_task in_order[] = {
 		TASK(.draining = false),
 		TASK(.draining = true),
-		TASK(.doubted = true),
-		TASK(.doubted = true, .draining = true),
+		TASK(.suspect = true),
+		TASK(.suspect = true, .draining = true),
 		TASK(.failing = true),
 		TASK(.failing = true, .draining = true),
-		TASK(.failing = true, .doubted = true),
+		TASK(.failing = true, .suspect = true),
 		TASK(.dead = true),
 	};
 
@@ -56,19 +56,18 @@ static void tasks_are_tried_in_rank_order(void **state)
 static void dead_nodes_and_starting_tasks_get_no_connections(void **state)
 {
 	(void)state;
-	assert_int_equal(rank_of(TASK(.dead = true)), BALANCE_RANK_NONE);
-	assert_int_equal(rank_of(TASK(.starting = true)), BALANCE_RANK_NONE);
-	assert_int_equal(rank_of(TASK(.dead = true, .failing = true)), BALANCE_RANK_NONE);
+	assert_int_equal(rank_of(TASK(.dead = true)), LB_RANK_NONE);
+	assert_int_equal(rank_of(TASK(.starting = true)), LB_RANK_NONE);
+	assert_int_equal(rank_of(TASK(.dead = true, .failing = true)), LB_RANK_NONE);
 }
 
 static void kept_connections_depend_on_the_task_state(void **state)
 {
 	(void)state;
-	assert_int_equal(kept_connections(TASK(.draining = true)), BALANCE_KEEPS_ALL);
-	assert_int_equal(kept_connections(TASK(.doubted = true)), BALANCE_KEEPS_ANSWERED);
-	assert_int_equal(kept_connections(TASK(.dead = true)), BALANCE_KEEPS_TCP);
-	assert_int_equal(kept_connections(TASK(.failing = true, .doubted = true)),
-			 BALANCE_KEEPS_TCP);
+	assert_int_equal(kept_connections(TASK(.draining = true)), LB_KEEPS_ALL);
+	assert_int_equal(kept_connections(TASK(.suspect = true)), LB_KEEPS_ANSWERED);
+	assert_int_equal(kept_connections(TASK(.dead = true)), LB_KEEPS_TCP);
+	assert_int_equal(kept_connections(TASK(.failing = true, .suspect = true)), LB_KEEPS_TCP);
 }
 
 /* ---- suspect hold-down ----------------------------------------------------- */

@@ -202,12 +202,12 @@ static void an_unpublished_keyring_version_is_rolled_back(void **state)
 
 	w->store = store_no_definition;
 	assert_int_equal(cluster_keyring_add_key(&c, &e), -ENOSPC);
-	assert_int_equal(d->self.ring.order.number, 1);
+	assert_int_equal(d->self.ring.version.number, 1);
 	assert_int_equal(node_state_load(d->store, &stored, &e), 0);
-	assert_int_equal(stored.ring.order.number, 1);
+	assert_int_equal(stored.ring.version.number, 1);
 	w->store = NULL;
 	assert_int_equal(cluster_keyring_add_key(&c, &e), 0);
-	assert_int_equal(d->self.ring.order.number, 2);
+	assert_int_equal(d->self.ring.version.number, 2);
 
 	store_close(d->store);
 	assert_int_equal(chdir(dir), 0);
@@ -246,7 +246,7 @@ static void leaving_clears_the_drain_flag_and_old_reports(void **state)
 {
 	char dir[] = "/tmp/heddle-leave-XXXXXX";
 	struct daemon *d = calloc(1, sizeof(*d));
-	struct cluster c = { .d = d, .draining = true, .taken_times = 1 };
+	struct cluster c = { .d = d, .draining = true, .key_in_use_retries = 1 };
 	struct err e;
 
 	(void)state;
@@ -256,14 +256,14 @@ static void leaving_clears_the_drain_flag_and_old_reports(void **state)
 	assert_int_equal(store_open(NULL, dir, &d->store, &e), 0);
 	assert_int_equal(node_state_create_cluster(d->store, &d->self, "a", NULL, false, &e), 0);
 	cluster_create_tunnel(&c);
-	c.liars[0].what = "has misbehaved";
+	c.misbehaving[0].what = "has misbehaved";
 
 	cluster_end_membership(&c);
 	assert_false(cluster_is_draining(&c));
-	assert_null(c.liars[0].what);
-	assert_int_equal(c.taken_times, 0);
+	assert_null(c.misbehaving[0].what);
+	assert_int_equal(c.key_in_use_retries, 0);
 
-	cluster_tunnel_free(c.trunk);
+	cluster_tunnel_free(c.tunnel);
 	ev_loop_destroy(d->loop);
 	store_close(d->store);
 	assert_int_equal(chdir(dir), 0);

@@ -36,10 +36,10 @@ struct sent {
 	uint32_t put, del;
 };
 
-static struct sent flush_changes(struct entries *t)
+static struct sent flush_changes(struct fdb_table *t)
 {
 	struct sent sent = { 0 };
-	struct entry *e;
+	struct fdb_entry *e;
 
 	while ((e = fdb_state_pop_pending(t))) {
 		if (fdb_entry_needs_install(e)) {
@@ -55,7 +55,7 @@ static struct sent flush_changes(struct entries *t)
 	return sent;
 }
 
-static void assert_sent(struct entries *t, uint32_t put, uint32_t del)
+static void assert_sent(struct fdb_table *t, uint32_t put, uint32_t del)
 {
 	struct sent sent = flush_changes(t);
 
@@ -63,7 +63,7 @@ static void assert_sent(struct entries *t, uint32_t put, uint32_t del)
 	assert_int_equal(sent.del, del);
 }
 
-static void mark_present(struct entries *t, struct entry_tuple is)
+static void mark_present(struct fdb_table *t, struct entry_tuple is)
 {
 	fdb_state_mark_seen_in_dump(t, &is, ENTRY_IN_VXLAN, true);
 	if (is.kind != ENTRY_FDB)
@@ -72,14 +72,14 @@ static void mark_present(struct entries *t, struct entry_tuple is)
 	fdb_state_mark_seen_in_dump(t, &is, ENTRY_IN_BRIDGE, true);
 }
 
-static void add_desired(struct entries *t, struct entry_tuple is)
+static void add_desired(struct fdb_table *t, struct entry_tuple is)
 {
 	fdb_state_add_desired(t, &is);
 }
 
 static int setup(void **state)
 {
-	static struct entries t;
+	static struct fdb_table t;
 
 	*state = &t;
 
@@ -95,7 +95,7 @@ static int teardown(void **state)
 
 static void a_desired_entry_is_sent_once(void **state)
 {
-	struct entries *t = *state;
+	struct fdb_table *t = *state;
 
 	add_desired(t, fdb(1, 7));
 	add_desired(t, neighbour(5, 1));
@@ -107,7 +107,7 @@ static void a_desired_entry_is_sent_once(void **state)
 
 static void a_new_value_replaces_the_old_one(void **state)
 {
-	struct entries *t = *state;
+	struct fdb_table *t = *state;
 
 	add_desired(t, fdb(1, 7));
 	assert_sent(t, 1, 0);
@@ -119,7 +119,7 @@ static void a_new_value_replaces_the_old_one(void **state)
 
 static void a_stale_entry_is_deleted(void **state)
 {
-	struct entries *t = *state;
+	struct fdb_table *t = *state;
 	struct entry_tuple one = fdb(1, 7), other = fdb(2, 7);
 
 	add_desired(t, one);
@@ -135,7 +135,7 @@ static void a_stale_entry_is_deleted(void **state)
 
 static void an_entry_that_is_changed_and_then_removed_is_deleted(void **state)
 {
-	struct entries *t = *state;
+	struct fdb_table *t = *state;
 	struct entry_tuple is = fdb(1, 8);
 
 	add_desired(t, fdb(1, 7));
@@ -148,7 +148,7 @@ static void an_entry_that_is_changed_and_then_removed_is_deleted(void **state)
 
 static void an_entry_that_is_readded_before_its_deletion_is_kept(void **state)
 {
-	struct entries *t = *state;
+	struct fdb_table *t = *state;
 	struct entry_tuple is = fdb(1, 7);
 
 	add_desired(t, is);
@@ -160,7 +160,7 @@ static void an_entry_that_is_readded_before_its_deletion_is_kept(void **state)
 
 static void only_new_and_changed_entries_need_an_announcement(void **state)
 {
-	struct entries *t = *state;
+	struct fdb_table *t = *state;
 	struct entry_tuple old = neighbour(5, 1), new = neighbour(6, 1);
 
 	fdb_state_begin_dump(t, ALL);
@@ -177,7 +177,7 @@ static void only_new_and_changed_entries_need_an_announcement(void **state)
 
 static void old_entries_are_kept_until_the_desired_state_is_complete(void **state)
 {
-	struct entries *t = *state;
+	struct fdb_table *t = *state;
 
 	fdb_state_begin_dump(t, ALL);
 	mark_present(t, fdb(1, 7));
@@ -199,7 +199,7 @@ static void old_entries_are_kept_until_the_desired_state_is_complete(void **stat
 
 static void an_entry_not_owned_by_netd_is_not_deleted(void **state)
 {
-	struct entries *t = *state;
+	struct fdb_table *t = *state;
 	struct entry_tuple is = fdb(1, 7);
 
 	fdb_state_purge_stale(t);
@@ -212,7 +212,7 @@ static void an_entry_not_owned_by_netd_is_not_deleted(void **state)
 
 static void reconciliation_finds_drift(void **state)
 {
-	struct entries *t = *state;
+	struct fdb_table *t = *state;
 	struct entry_tuple half = fdb(4, 7);
 
 	add_desired(t, fdb(1, 7));
@@ -231,7 +231,7 @@ static void reconciliation_finds_drift(void **state)
 
 static void reconciliation_ignores_entries_of_other_kinds(void **state)
 {
-	struct entries *t = *state;
+	struct fdb_table *t = *state;
 
 	add_desired(t, fdb(1, 7));
 	add_desired(t, neighbour(5, 1));
@@ -244,7 +244,7 @@ static void reconciliation_ignores_entries_of_other_kinds(void **state)
 
 static void an_entry_that_was_never_sent_is_no_drift(void **state)
 {
-	struct entries *t = *state;
+	struct fdb_table *t = *state;
 
 	add_desired(t, fdb(1, 7));
 	fdb_state_begin_dump(t, ALL);
@@ -254,7 +254,7 @@ static void an_entry_that_was_never_sent_is_no_drift(void **state)
 
 static void reconciliation_ignores_concurrent_changes(void **state)
 {
-	struct entries *t = *state;
+	struct fdb_table *t = *state;
 	struct entry_tuple moved = fdb(2, 7), lost = fdb(3, 7);
 
 	add_desired(t, fdb(1, 7));
@@ -277,7 +277,7 @@ static void reconciliation_ignores_concurrent_changes(void **state)
 
 static void an_incomplete_reconciliation_is_detected(void **state)
 {
-	struct entries *t = *state;
+	struct fdb_table *t = *state;
 
 	add_desired(t, fdb(1, 7));
 	add_desired(t, neighbour(5, 1));
@@ -293,7 +293,7 @@ static void an_incomplete_reconciliation_is_detected(void **state)
 
 static void notifications_find_drift(void **state)
 {
-	struct entries *t = *state;
+	struct fdb_table *t = *state;
 	struct entry_tuple is = fdb(1, 7), other = fdb(1, 9), stranger = fdb(2, 7);
 
 	add_desired(t, is);
@@ -310,7 +310,7 @@ static void notifications_find_drift(void **state)
 
 static void after_invalidation_no_entry_is_deleted_until_completion(void **state)
 {
-	struct entries *t = *state;
+	struct fdb_table *t = *state;
 
 	add_desired(t, fdb(1, 7));
 	add_desired(t, fdb(2, 7));
@@ -327,7 +327,7 @@ static void after_invalidation_no_entry_is_deleted_until_completion(void **state
 
 static void ten_thousand_entries_are_found_and_deleted(void **state)
 {
-	struct entries *t = *state;
+	struct fdb_table *t = *state;
 	struct entry_tuple is = fdb(0, 7);
 
 	for (uint32_t i = 0; i < 10000; i++) {

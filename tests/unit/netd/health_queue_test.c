@@ -21,7 +21,7 @@ static void cancelled_probes_make_room_for_queued_ones(void **)
 
 	d.loop = ev_loop_new(0);
 	for (size_t i = 0; i < ARRAY_SIZE(tasks); i++) {
-		tasks[i] = (struct task){ .of = &s, .health = ENDPOINT_HEALTHY };
+		tasks[i] = (struct task){ .service = &s, .health = ENDPOINT_HEALTHY };
 		start_task_health_checks(&tasks[i]);
 	}
 	for (size_t i = 0; i < MAX_RUNNING_PROBES; i++) {

@@ -98,7 +98,7 @@ static void failures_count_consecutively_and_one_success_resets_them(void **stat
 	const struct service_health h = {
 		.type = SERVICE_HEALTH_TCP, .interval = 1000, .start = 5000, .retries = 2
 	};
-	struct service_health_history past = { .began = 100 };
+	struct service_health_history past = { .started_at = 100 };
 	static const struct {
 		int64_t at;
 		bool answers;
@@ -124,7 +124,7 @@ static void a_starting_container_is_probed_more_often(void **state)
 {
 	const struct service_health h = { .type = SERVICE_HEALTH_TCP, .interval = 10000 };
 	const struct service_health fast = { .type = SERVICE_HEALTH_TCP, .interval = 200 };
-	const struct service_health_history past = { .began = 1000 };
+	const struct service_health_history past = { .started_at = 1000 };
 
 	(void)state;
 	assert_int_equal(service_health_next_check_delay(&h, &past, ENDPOINT_STARTING, 1000), 50);

@@ -32,14 +32,15 @@ static void a_late_response_does_not_undo_a_newer_key_order(void **)
 
 	/* The response has order 2 and its key; order 3 has arrived meanwhile. */
 	late.ring = d.self.ring;
-	assert_int_equal(keyring_version_add_key(&late.ring.order, signer, second, &order, &e), 0);
+	assert_int_equal(keyring_version_add_key(&late.ring.version, signer, second, &order, &e),
+			 0);
 	assert_int_equal(keyring_apply_version(&late.ring, &order), 1);
 	assert_int_equal(keyring_install_key(&late.ring, second), 0);
-	assert_int_equal(keyring_version_add_key(&late.ring.order, signer, third, &order, &e), 0);
+	assert_int_equal(keyring_version_add_key(&late.ring.version, signer, third, &order, &e), 0);
 	assert_int_equal(keyring_apply_version(&d.self.ring, &order), 2);
 
 	on_rekey_done(&c, 0, &late, &e);
-	assert_int_equal(d.self.ring.order.number, 3);
+	assert_int_equal(d.self.ring.version.number, 3);
 	assert_non_null(keyring_find_key_by_id(&d.self.ring, key_id(second)));
 	assert_true(c.rekey_at != MS_NEVER); /* for the third key */
 

@@ -143,7 +143,7 @@ static void another_node_reads_the_same_definition(void **state)
 	assert_true(back.net.internal && back.net.attachable && back.net.ipv4 && back.net.ipv6);
 	assert_int_equal(back.vni, 77);
 	assert_int_equal(back.options.mtu, 1400);
-	assert_true(back.options.multicast && !back.options.pin && !back.options.masquerade);
+	assert_true(back.options.multicast && !back.options.antispoof && !back.options.masquerade);
 	assert_int_equal(back.net.n_subnets, 2);
 	assert_memory_equal(back.spaces, d.spaces, sizeof(d.spaces));
 	assert_string_equal(network_pairs_get(&back.net.labels, "a"), "b");

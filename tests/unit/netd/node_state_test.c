@@ -100,7 +100,7 @@ static void the_founder_of_a_cluster_is_its_first_member(void **state)
 						  "kiln-1", lab->self.admission));
 	assert_memory_equal(lab->self.cluster_key, lab->self.cluster.key, NODE_KEY_LEN);
 	assert_non_null(keyring_get_primary_key(&lab->self.ring, &id));
-	assert_int_equal(lab->self.ring.order.number, 1);
+	assert_int_equal(lab->self.ring.version.number, 1);
 
 	assert_int_equal(node_state_create_cluster(lab->store, &lab->self, "kiln-2", NULL, false,
 						   &err),
@@ -237,7 +237,7 @@ static void a_restart_does_not_change_the_keyring(void **state)
 						   &err),
 			 0);
 	randombytes_buf(key, sizeof(key));
-	assert_int_equal(keyring_version_add_key(&lab->self.ring.order, &lab->self.cluster, key,
+	assert_int_equal(keyring_version_add_key(&lab->self.ring.version, &lab->self.cluster, key,
 						 &next, &err),
 			 0);
 	ring = lab->self.ring;

@@ -721,7 +721,7 @@ static void count_probe(void *ctx, const struct node_id *, const struct node_add
 
 static void probes_trigger_a_limited_number_of_probes_per_round(void **)
 {
-	static const struct path_table_ops counting = { .ask = count_probe };
+	static const struct path_table_ops counting = { .send_probe = count_probe };
 	static const struct node_id self = { { 1 } }, peer = { { 2 } };
 	static const struct node_addr from = { { AF_INET, { 192, 0, 2, 2 } }, PORT };
 	int probes = 0;

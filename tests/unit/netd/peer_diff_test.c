@@ -168,7 +168,7 @@ static void a_copied_key_stays_with_the_node_that_answers_with_it(void **state)
 	s.peers[0].last_handshake = NOW - 1;
 	assert_int_equal(wg_diff_peers(&s, both, 2, NOW, &v), 0);
 	free(v);
-	assert_true(liar->copies && !holder->copies);
+	assert_true(liar->has_duplicate_key && !holder->has_duplicate_key);
 	wg_state_clear(&s);
 
 	/*
@@ -181,7 +181,7 @@ static void a_copied_key_stays_with_the_node_that_answers_with_it(void **state)
 	s.peers[0].last_handshake = NOW - 1;
 	s.peers[0].at = (struct node_addr){ holder->at, 51840 };
 	assert_int_equal(wg_diff_peers(&s, both, 2, NOW, &v), 1);
-	assert_true(v[0].renew && liar->copies && !holder->copies);
+	assert_true(v[0].renew && liar->has_duplicate_key && !holder->has_duplicate_key);
 	free(v);
 	wg_state_clear(&s);
 }
@@ -216,7 +216,7 @@ static void the_wireguard_go_response_is_parsed(void **state)
 	assert_int_equal(s.peers[0].keepalive, 25);
 	assert_int_equal(s.peers[0].n_ips, 1);
 	assert_int_equal(s.peers[0].net.len, 8);
-	assert_true(s.peers[0].strange);
+	assert_true(s.peers[0].has_more_ips);
 	assert_int_equal(wg_uapi_parse(refused, &s), -EADDRINUSE);
 	assert_int_equal(wg_uapi_parse(damaged, &s), -EBADMSG);
 	wg_state_clear(&s);

@@ -123,7 +123,7 @@ static int listen_on(uint16_t port)
 	return fd;
 }
 
-static void clear_scan(struct balance *b)
+static void clear_scan(struct load_balancer *b)
 {
 	element_list_unref_all(&b->elements, &b->taken);
 	elements_free_nft_cache(&b->elements);
@@ -132,9 +132,9 @@ static void clear_scan(struct balance *b)
 
 static void a_failed_scan_keeps_the_ports_of_listeners(void **state)
 {
-	struct balance_port port = { .published = 8080, .proto = IPPROTO_TCP };
+	struct lb_port port = { .published = 8080, .proto = IPPROTO_TCP };
 	struct kernel_service s = { .ports = &port, .n_ports = 1 };
-	struct balance b = { 0 };
+	struct load_balancer b = { 0 };
 	struct rlimit before;
 	int fd, r;
 
@@ -157,15 +157,15 @@ static void a_failed_scan_keeps_the_ports_of_listeners(void **state)
 
 static void a_listener_is_found_among_many_published_ports(void **state)
 {
-	static struct balance_port ports[3000];
+	static struct lb_port ports[3000];
 	struct kernel_service s = { .ports = ports, .n_ports = ARRAY_SIZE(ports) };
-	struct balance b = { 0 };
+	struct load_balancer b = { 0 };
 	int fd;
 
 	(void)lab_nl(state);
 	for (size_t i = 0; i < s.n_ports; i++)
-		ports[i] = (struct balance_port){ .published = (uint16_t)(10000 + i),
-						  .proto = IPPROTO_TCP };
+		ports[i] = (struct lb_port){ .published = (uint16_t)(10000 + i),
+					     .proto = IPPROTO_TCP };
 	fd = listen_on(ports[s.n_ports - 1].published);
 	hash_table_add(&b.services, &s.node, 1);
 	assert_done(lb_scan_host_listeners(&b, &lab_err));
@@ -180,7 +180,7 @@ static void a_shared_vtep_stays_until_its_last_node_is_removed(void **state)
 	static const struct node_id first = { { 1 } }, second = { { 2 } };
 	static const struct ip_addr vtep = { AF_INET, { 192, 0, 2, 1 } }, none = { 0 };
 	struct ev_loop *loop;
-	struct balance *b;
+	struct load_balancer *b;
 	struct plane *p;
 
 	(void)lab_nl(state);

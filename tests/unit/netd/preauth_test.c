@@ -47,7 +47,7 @@ static void on_enter(void *ctx, struct conn *c, enum conn_kind kind)
 	conn_set_role(c, &entered_role, NULL);
 }
 
-static const struct preauth_ops ops = { .enters = on_enter };
+static const struct preauth_ops ops = { .kind_received = on_enter };
 
 static int setup(void **state)
 {
@@ -128,14 +128,14 @@ static void one_address_evicts_only_its_own_connections(void **state)
 	(void)state;
 	fds[0] = connect_client("192.0.2.1");
 	fill_slots("192.0.2.66", fds + 1, PREAUTH_SLOTS - 1);
-	assert_int_equal(preauth_counters(door)->yielded, 0);
+	assert_int_equal(preauth_counters(door)->evicted, 0);
 	/* The first client has been idle longest, but is not evicted. */
 	more = connect_client("192.0.2.66");
 	assert_true(is_still_open(more));
 	assert_true(is_still_open(fds[0]));
 	assert_false(is_still_open(fds[1]));
 	assert_int_equal(ended, 1);
-	assert_int_equal(preauth_counters(door)->yielded, 1);
+	assert_int_equal(preauth_counters(door)->evicted, 1);
 	close(more);
 	close_clients(fds, PREAUTH_SLOTS);
 }
@@ -177,7 +177,7 @@ static void an_authenticated_node_takes_no_preauth_slot(void **state)
 	(void)state;
 	conn_mark_authenticated(proved);
 	fill_slots("192.0.2.66", fds, PREAUTH_SLOTS);
-	assert_int_equal(preauth_counters(door)->yielded, 0);
+	assert_int_equal(preauth_counters(door)->evicted, 0);
 	preauth_close_all_conns(door);
 	assert_int_equal(ended, PREAUTH_SLOTS);
 	assert_true(is_still_open(node));

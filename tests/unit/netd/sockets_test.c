@@ -143,7 +143,7 @@ static void empty_and_too_large_datagrams_are_counted(void **state)
 	assert_int_equal(h.len, DATAGRAM_MAX);
 	assert_int_equal(n->datagrams_in, 3);
 	assert_int_equal(n->empty, 1);
-	assert_int_equal(n->giant, 1);
+	assert_int_equal(n->oversized, 1);
 	end(&h);
 }
 

@@ -55,7 +55,7 @@ static int teardown(void **state)
 
 static struct stored_token token_of(uint8_t id, uint64_t made, uint32_t expires)
 {
-	return (struct stored_token){ .id = { id, 0xfe }, .made = made, .expires = expires };
+	return (struct stored_token){ .id = { id, 0xfe }, .created = made, .expires = expires };
 }
 
 static void note(uint8_t id, uint64_t made, uint32_t expires)
@@ -99,7 +99,7 @@ static void tokens_are_stored_until_they_expire(void **state)
 	open_store();
 	assert_int_equal(token_store_find(store, want.id, 199, &got, NULL), 0);
 	assert_memory_equal(got.id, want.id, sizeof(got.id));
-	assert_true(got.made == 100 && got.expires == 200);
+	assert_true(got.created == 100 && got.expires == 200);
 	assert_int_equal(token_store_find(store, want.id, 200, &got, NULL), -ENOENT);
 }
 

@@ -399,22 +399,22 @@ static void the_older_of_two_definitions_has_the_name(void **state)
 {
 	struct signed_definition *old = network_of(&people[0], "web", 100);
 	struct signed_definition *young = network_of(&people[1], "web", 101);
-	struct removal *gone = removed_by(&people[2], &old->of.id, 0);
+	struct removal *gone = removed_by(&people[2], &old->def.id, 0);
 
 	(void)state;
 	receive_definition(young);
 	assert_int_equal(world_events(world, EVENT_NAME_LOST), 0);
 	receive_definition(old);
 	assert_int_equal(world_events(world, EVENT_NAME_LOST), 1);
-	assert_true(name_resolves_to("web", &old->of.id));
+	assert_true(name_resolves_to("web", &old->def.id));
 	receive_removal(gone);
 	assert_int_equal(world_events(world, EVENT_NAME_WON), 1);
-	assert_true(name_resolves_to("web", &young->of.id));
+	assert_true(name_resolves_to("web", &young->def.id));
 
 	restart();
 	receive_definition(young); /* already on disk: neither is used */
 	receive_definition(old);
-	assert_true(name_resolves_to("web", &young->of.id));
+	assert_true(name_resolves_to("web", &young->def.id));
 	assert_int_equal(world->n_events, 0);
 	free(old);
 	free(young);
@@ -431,7 +431,7 @@ static void a_younger_definition_does_not_get_a_name_in_use(void **state)
 	(void)add("web");
 	young = network_of(&people[1], "web", 1001);
 	receive_definition(young);
-	assert_true(definitions_find_by_id(d, &young->of.id, &of) && !of.wins);
+	assert_true(definitions_find_by_id(d, &young->def.id, &of) && !of.wins);
 	assert_int_equal(world_events(world, EVENT_DEFINED), 2);
 	assert_int_equal(world_events(world, EVENT_NAME_LOST), 0);
 	free(young);
@@ -491,7 +491,7 @@ static void make_items(void)
 
 		record_item(i++, TLV_DEFINITION, of->bytes, of->len);
 		for (unsigned int n = engine_random(world->e, 3); n > 1 && i < THINGS; n--) {
-			struct removal *gone = removed_by(&people[n % PEOPLE], &of->of.id, 7);
+			struct removal *gone = removed_by(&people[n % PEOPLE], &of->def.id, 7);
 
 			record_item(i++, TLV_REMOVAL, gone->bytes, gone->len);
 			free(gone);
@@ -558,7 +558,7 @@ static void changed_bytes_are_refused(void **state)
 				 .body_len = 4 };
 	struct engine_self self = self_of(&people[0]);
 	struct signed_definition *good = defined_by(&people[0], &self, &of);
-	struct removal *gone = removed_by(&people[0], &good->of.id, 9);
+	struct removal *gone = removed_by(&people[0], &good->def.id, 9);
 	uint8_t bytes[DEFINITION_SIGNED_MAX];
 
 	(void)state;
@@ -578,7 +578,7 @@ static void changed_bytes_are_refused(void **state)
 	assert_true(engine_counters(world->e)->forged + engine_counters(world->e)->bad_tlv ==
 		    2U * (good->len + gone->len));
 	receive_definition(good);
-	assert_true(is_live(&good->of.id));
+	assert_true(is_live(&good->def.id));
 	free(good);
 	free(gone);
 }
@@ -607,8 +607,8 @@ static void author_has_to_be_admitted(void **state)
 	self.admission[0] ^= 1;
 	bad = defined_by(&people[0], &self, &of);
 	receive_definition(bad);
-	assert_false(is_live(&bad->of.id));
-	assert_int_equal(definitions_counters(d)->stranger, 1);
+	assert_false(is_live(&bad->def.id));
+	assert_int_equal(definitions_counters(d)->not_admitted, 1);
 	free(bad);
 }
 
@@ -637,7 +637,7 @@ static void a_removal_of_a_similar_id_removes_no_other_definition(void **state)
 {
 	struct signed_definition *first = network_of(&people[0], "web", 1);
 	struct signed_definition *second = network_of(&people[0], "db", 1);
-	struct definition_id like_first = first->of.id, like_second = second->of.id;
+	struct definition_id like_first = first->def.id, like_second = second->def.id;
 	struct removal *of_first, *of_second;
 
 	(void)state;
@@ -649,7 +649,7 @@ static void a_removal_of_a_similar_id_removes_no_other_definition(void **state)
 	receive_removal(of_first);
 	receive_removal(of_second);
 	receive_definition(second);
-	assert_true(is_live(&first->of.id) && is_live(&second->of.id));
+	assert_true(is_live(&first->def.id) && is_live(&second->def.id));
 	assert_false(is_live(&like_first));
 	assert_int_equal(definitions_counters(d)->removed, 2);
 	free(first);
@@ -728,7 +728,7 @@ static void the_highest_keyring_version_is_kept(void **state)
 	receive_definition(latest);
 	assert_int_equal(keyring_version_numbers(), 3);
 	assert_int_equal(engine_counters(world->e)->forged, 1);
-	assert_int_equal(definitions_remove(d, &latest->of.id, world->now, NULL), -EPERM);
+	assert_int_equal(definitions_remove(d, &latest->def.id, world->now, NULL), -EPERM);
 	free(bad);
 	free(later);
 	free(latest);
@@ -787,7 +787,8 @@ static void excessive_revocations_by_one_member_do_not_displace_others(void **st
 		}
 		root[round] = definitions_root_hash(d);
 		assert_int_equal(definitions_counters(d)->live, 2 * DEFINITIONS_LIVE);
-		assert_true(node_id_equal(&definitions_counters(d)->greedy, &people[1].id));
+		assert_true(
+			node_id_equal(&definitions_counters(d)->over_quota_signer, &people[1].id));
 	}
 	assert_true(root[0] == root[1]);
 
@@ -812,7 +813,7 @@ static void a_keyring_version_cannot_be_removed(void **state)
 	(void)state;
 	keyring_version_init(&first, &cluster, seed_of(3));
 	of = keyring_version_of(&people[0], &first);
-	gone = removed_by(&people[1], &of->of.id, 1);
+	gone = removed_by(&people[1], &of->def.id, 1);
 	for (int i = 0; i < 2; i++) {
 		definitions_set_cluster_key(d, cluster.key);
 		if (i)
@@ -823,7 +824,7 @@ static void a_keyring_version_cannot_be_removed(void **state)
 		root[i] = definitions_root_hash(d);
 		definitions_set_clock(d, 1 + DEFINITIONS_TOMBSTONE_TTL_S, world->now);
 		assert_int_equal(definitions_counters(d)->removed, 0);
-		assert_true(find_stored(RECORD_DEFINITION, of->of.id.b)->len > 0);
+		assert_true(find_stored(RECORD_DEFINITION, of->def.id.b)->len > 0);
 		close_world();
 		n_kept = 0;
 		open_world();
@@ -837,7 +838,7 @@ static void a_keyring_version_cannot_be_removed(void **state)
 static void revocation_is_final(void **state)
 {
 	struct signed_definition *of = revoked_by(&people[0], 1, 1000);
-	struct removal *gone = removed_by(&people[1], &of->of.id, 1);
+	struct removal *gone = removed_by(&people[1], &of->def.id, 1);
 	uint64_t root[2];
 
 	(void)state;
@@ -846,14 +847,14 @@ static void revocation_is_final(void **state)
 			receive_removal(gone);
 		receive_definition(of);
 		receive_removal(gone);
-		assert_true(is_live(&of->of.id));
-		assert_int_equal(definitions_remove(d, &of->of.id, world->now, NULL), -EPERM);
+		assert_true(is_live(&of->def.id));
+		assert_int_equal(definitions_remove(d, &of->def.id, world->now, NULL), -EPERM);
 		root[i] = definitions_root_hash(d);
 		restart();
-		assert_true(is_live(&of->of.id));
+		assert_true(is_live(&of->def.id));
 		assert_true(definitions_root_hash(d) == root[i]);
 		definitions_set_clock(d, 1000, world->now);
-		assert_false(is_live(&of->of.id));
+		assert_false(is_live(&of->def.id));
 		close_world();
 		n_kept = 0;
 		open_world();
@@ -988,7 +989,7 @@ static void an_announced_definition_is_requested_once(void **state)
 	world->now += 1000; /* the requested member did not respond */
 	receive_announcement(&one);
 	assert_int_equal(count_sent(TLV_DEFINITION_WANT), 1);
-	assert_int_equal(definitions_counters(d)->asked, 3);
+	assert_int_equal(definitions_counters(d)->requested, 3);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)

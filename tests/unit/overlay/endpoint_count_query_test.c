@@ -54,12 +54,12 @@ static void reply_to_all(void)
 	for (int i = 0; i < NODES; i++) {
 		struct endpoint_info one = { .container = "first" };
 
-		if (asked[i].number == 0)
+		if (asked[i].request_id == 0)
 			continue;
 		assert_true(network_id_equal(&asked[i].network, &network));
 		endpoint_count_reply(nodes[i].more, &asked[i], containers[i],
 				     containers[i] ? &one : NULL);
-		asked[i].number = 0;
+		asked[i].request_id = 0;
 	}
 }
 
@@ -72,11 +72,11 @@ static void query_and_reply(ms_t time)
 	run(STEP);
 }
 
-static const struct counted *counted_of(const struct count *of, int i)
+static const struct endpoint_count *counted_of(const struct count_query *of, int i)
 {
 	struct node_id id;
 	size_t n;
-	const struct counted *list = endpoint_count_results(of, &n);
+	const struct endpoint_count *list = endpoint_count_results(of, &n);
 
 	node_id_of_key(nodes[i].self.key, &id);
 	for (size_t at = 0; at < n; at++)
@@ -89,7 +89,7 @@ static const struct counted *counted_of(const struct count *of, int i)
 static void every_node_answers_with_its_number_of_containers(void **state)
 {
 	struct endpoint_info t;
-	struct count *of;
+	struct count_query *of;
 
 	(void)state;
 	containers[1] = 2;
@@ -100,7 +100,7 @@ static void every_node_answers_with_its_number_of_containers(void **state)
 	query_and_reply(STEP * 2);
 	assert_true(counted_of(of, 1)->answered);
 	assert_int_equal(counted_of(of, 1)->containers, 2);
-	assert_true(endpoint_decode_row(counted_of(of, 1)->one, &t));
+	assert_true(endpoint_decode_row(counted_of(of, 1)->sample, &t));
 	assert_string_equal(t.container, "first");
 	assert_true(counted_of(of, 2)->answered);
 	assert_int_equal(counted_of(of, 2)->containers, 0);
@@ -110,7 +110,7 @@ static void every_node_answers_with_its_number_of_containers(void **state)
 
 static void a_silent_node_is_queried_again(void **state)
 {
-	struct count *of, *other;
+	struct count_query *of, *other;
 
 	(void)state;
 	nodes[2].drops_input = true;
@@ -128,7 +128,7 @@ static void a_silent_node_is_queried_again(void **state)
 
 static void a_node_that_left_has_no_containers(void **state)
 {
-	struct count *of;
+	struct count_query *of;
 
 	(void)state;
 	nodes[2].drops_input = true;

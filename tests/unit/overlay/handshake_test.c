@@ -349,7 +349,7 @@ static void a_member_with_the_secret_cannot_admit_a_node(void **state)
 	handshake_send_credentials(&l->mallory.h, &l->mallory.self, &l->mallory.ring, l->m4);
 	assert_int_equal(finish(l, &l->joiner), -EKEYREJECTED);
 	assert_error(l, "is not signed by the cluster");
-	assert_int_equal(l->joiner.ring.order.number, 0);
+	assert_int_equal(l->joiner.ring.version.number, 0);
 	assert_true(sodium_is_zero(l->got, sizeof(l->got)));
 }
 
@@ -371,7 +371,7 @@ static void a_joiner_refuses_keys_without_its_clusters_keyring_version(void **st
 	handshake_send_credentials(&l->admitter.h, &l->admitter.self, &chosen, l->m4);
 	assert_int_equal(finish(l, &l->joiner), -EKEYREJECTED);
 	assert_error(l, "keyring version is not signed");
-	assert_int_equal(l->joiner.ring.order.number, 0);
+	assert_int_equal(l->joiner.ring.version.number, 0);
 }
 
 static void a_joiner_without_the_secret_is_refused(void **state)
@@ -558,7 +558,7 @@ static void older_keys_do_not_replace_newer_ones(void **state)
 	handshake_send_credentials(&l->mallory.h, &l->mallory.self, &l->mallory.ring, l->m4);
 	assert_int_equal(finish(l, &l->joiner), -ESTALE);
 	assert_error(l, "ask another member");
-	assert_int_equal(l->joiner.ring.order.number, next.number);
+	assert_int_equal(l->joiner.ring.version.number, next.number);
 }
 
 /* ---- message order and secret erasure -------------------------------------- */

@@ -262,7 +262,7 @@ static void two_keyring_versions_with_one_number_have_one_winner(void **state)
 	keyring_apply_version(&one, &y);
 	keyring_apply_version(&other, &y);
 	keyring_apply_version(&other, &x);
-	assert_memory_equal(&one.order, &other.order, sizeof(one.order));
+	assert_memory_equal(&one.version, &other.version, sizeof(one.version));
 }
 
 /* ---- keys ---------------------------------------------------------------- */

@@ -66,7 +66,7 @@ static void seeds_are_tried_until_one_responds(void **state)
 	struct person p[3] = { person_of(1), person_of(2), person_of(3) };
 	struct node_addr seeds[4] = { person_of(0).addr, p[0].addr, p[1].addr, p[2].addr };
 	struct world *w = world_new(NULL);
-	member_Welcome welcome = { .number = 1 };
+	member_Welcome welcome = { .nonce = 1 };
 	unsigned int asked[4] = { 0 };
 
 	(void)state;
@@ -93,7 +93,7 @@ static void a_joining_member_gets_a_welcome_and_is_announced(void **state)
 	struct person p = person_of(1), q = person_of(2);
 	struct world *w = world_new(NULL);
 	struct profile *made = profile_of(w, &q, "newcomer", 1, 1);
-	member_Join join = { .number = 9, .profile.size = made->len };
+	member_Join join = { .nonce = 9, .profile.size = made->len };
 	member_Welcome welcome = member_Welcome_init_zero;
 	const struct sent *s;
 
@@ -109,7 +109,7 @@ static void a_joining_member_gets_a_welcome_and_is_announced(void **state)
 	assert_true(s->stream);
 	assert_true(node_id_equal(&s->to.id, &q.id));
 	assert_true(tlv_decode_protobuf(find_tlv(s, TLV_WELCOME), member_Welcome_fields, &welcome));
-	assert_int_equal(welcome.number, 9);
+	assert_int_equal(welcome.nonce, 9);
 	world_advance(w, w->now + 500);
 	assert_true(count(w, TLV_CLAIM) >= 3);
 	member_profile_free(made);
@@ -121,7 +121,7 @@ static void a_join_with_the_profile_of_another_member_is_ignored(void **state)
 	struct person p = person_of(1), thief = person_of(2);
 	struct world *w = world_new(NULL);
 	struct profile *made = profile_of(w, &p, "a-member", 1, 1);
-	member_Join join = { .number = 9, .profile.size = made->len };
+	member_Join join = { .nonce = 9, .profile.size = made->len };
 
 	(void)state;
 	memcpy(join.profile.bytes, made->bytes, made->len);
@@ -134,7 +134,7 @@ static void a_join_with_the_profile_of_another_member_is_ignored(void **state)
 
 static void ping_with_root(struct world *w, const struct person *from, uint64_t root)
 {
-	member_Ping m = { .number = 1, .root = root };
+	member_Ping m = { .nonce = 1, .root = root };
 
 	world_deliver(w, from, TLV_PING, member_Ping_fields, &m);
 }
@@ -200,7 +200,7 @@ static uint32_t ask(struct world *w, const struct person *p, member_Sync *ret)
 	assert_non_null(s);
 	assert_true(tlv_decode_protobuf(find_tlv(s, TLV_SYNC), member_Sync_fields, ret));
 
-	return ret->number;
+	return ret->nonce;
 }
 
 static unsigned int claims_of(const struct world *w, const struct person *p)
@@ -238,7 +238,7 @@ static void only_missing_and_outdated_claims_are_sent_back(void **state)
 	world_join(w, &mine);
 	world_join(w, &older);
 	world_claim(w, &p, &older.id, (struct member_version){ 1, 5, MEMBER_ALIVE }, NULL);
-	reply.number = ask(w, &p, &sync);
+	reply.nonce = ask(w, &p, &sync);
 	reply.differ.size = (pb_size_t)((sync.buckets.size / 4 + 7) / 8);
 	memset(reply.differ.bytes, 0xff, sizeof(reply.differ.bytes));
 
@@ -260,7 +260,7 @@ static void a_sync_is_answered_with_the_ranges_that_differ(void **state)
 	struct person p = person_of(1);
 	struct world *w = world_new(NULL);
 	struct members *t = engine_members(w->e);
-	member_Sync sync = { .number = 3, .buckets.size = 4 };
+	member_Sync sync = { .nonce = 3, .buckets.size = 4 };
 	member_SyncReply reply = member_SyncReply_init_zero;
 	uint32_t root;
 
@@ -270,7 +270,7 @@ static void a_sync_is_answered_with_the_ranges_that_differ(void **state)
 	deliver_on_stream(w, &p, TLV_SYNC, member_Sync_fields, &sync);
 	assert_true(tlv_decode_protobuf(find_tlv(last(w, TLV_SYNC_REPLY), TLV_SYNC_REPLY),
 					member_SyncReply_fields, &reply));
-	assert_int_equal(reply.number, 3);
+	assert_int_equal(reply.nonce, 3);
 	assert_int_equal(reply.differ.bytes[0], 1);
 	assert_int_equal(claims_of(w, &p), 1);
 

@@ -42,10 +42,10 @@ static bool two_inherits_from_one(void *ctx, const struct grant *title, const st
 {
 	(void)ctx;
 
-	return node_id_equal(&title->of.to, &nodes[1].id) && node_id_equal(heir, &nodes[2].id);
+	return node_id_equal(&title->body.to, &nodes[1].id) && node_id_equal(heir, &nodes[2].id);
 }
 
-static const struct successor_check heirs = { .may = two_inherits_from_one };
+static const struct successor_check heirs = { .may_succeed = two_inherits_from_one };
 
 static struct grant *make(int signer, const struct grant_body *of)
 {
@@ -61,11 +61,11 @@ static struct grant *make(int signer, const struct grant_body *of)
 static struct grant *grant_range(const struct grant *parent, int from, int to, uint64_t first,
 				 uint64_t count)
 {
-	return make(from, &(struct grant_body){ .space = parent->of.space,
+	return make(from, &(struct grant_body){ .space = parent->body.space,
 						.parent = parent->id,
 						.first = first,
 						.count = count,
-						.depth = parent->of.depth + 1,
+						.depth = parent->body.depth + 1,
 						.to = nodes[to].id,
 						.sequence = ++sequence[from] });
 }
@@ -130,10 +130,10 @@ static void a_grant_round_trips(void **state)
 		     *read = copy(l);
 
 	(void)state;
-	assert_same_transfer(&read->of, &l->of);
+	assert_same_transfer(&read->body, &l->body);
 	assert_memory_equal(&read->id, &l->id, sizeof(l->id));
 	assert_true(node_id_equal(&read->by, &nodes[0].id));
-	assert_true(grant_id_equal(&founding->id, &l->of.space));
+	assert_true(grant_id_equal(&founding->id, &l->body.space));
 	grant_free(founding);
 	grant_free(l);
 	grant_free(read);
@@ -216,7 +216,7 @@ static void only_the_owner_of_a_range_can_grant_it(void **state)
 	struct range_map t = space_of(found(0, 256)), other = space_of(found(3, 256));
 	struct grant *l = grant_range(t.grants[0], 0, 1, 128, 64),
 		     *child = grant_range(l, 1, 2, 128, 64);
-	struct grant_body skip = child->of;
+	struct grant_body skip = child->body;
 
 	(void)state;
 	expect_refused(&t, grant_range(t.grants[0], 2, 2, 0, 8), NULL, -EPERM);
@@ -371,13 +371,13 @@ static void the_order_of_arrival_makes_no_difference(void **state)
 		for (int i = 0; i < 12; i++) {
 			const struct grant *parent = t.grants[random_below(t.n_grants)];
 			uint64_t first =
-				parent->of.first + random_below((uint32_t)parent->of.count);
+				parent->body.first + random_below((uint32_t)parent->body.count);
 			uint64_t count =
 				1 + random_below((uint32_t)(grant_last(parent) - first + 1));
 			int signer = 0;
 			struct grant *l;
 
-			while (!node_id_equal(&nodes[signer].id, &parent->of.to))
+			while (!node_id_equal(&nodes[signer].id, &parent->body.to))
 				signer++;
 			l = grant_range(parent, signer == 1 && random_below(2) ? 2 : signer,
 					(int)random_below(NODES), first, count);

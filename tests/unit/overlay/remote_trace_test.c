@@ -55,8 +55,8 @@ static struct peer peer_of(int i)
 
 static void a_node_reports_which_rule_dropped_the_packet(void **state)
 {
-	struct trace_report s = { .with = peer_of(1),
-				  .number = 7,
+	struct trace_report s = { .peer = peer_of(1),
+				  .trace_id = 7,
 				  .family = AF_INET6,
 				  .proto = IPPROTO_TCP,
 				  .seq = 0x01020304,
@@ -68,7 +68,7 @@ static void a_node_reports_which_rule_dropped_the_packet(void **state)
 	run(STEP * 2);
 	assert_int_equal(nodes[1].heard[EVENT_TRACE_REQUEST], 1);
 	assert_int_equal(nodes[2].heard[EVENT_TRACE_REQUEST], 0);
-	assert_int_equal(asked.number, 7);
+	assert_int_equal(asked.trace_id, 7);
 	assert_int_equal(asked.family, AF_INET6);
 	assert_int_equal(asked.seq, s.seq);
 	assert_int_equal(asked.sport, s.sport);
@@ -83,9 +83,9 @@ static void a_node_reports_which_rule_dropped_the_packet(void **state)
 	remote_trace_send_reply(nodes[1].more, &asked);
 	run(STEP * 2);
 	assert_int_equal(nodes[0].heard[EVENT_TRACE_REPLY], 1);
-	assert_int_equal(heard.number, 7);
+	assert_int_equal(heard.trace_id, 7);
 	assert_int_equal(heard.seen, TRACE_STAGE_IN_TUNNEL);
-	assert_true(heard.policy && heard.tunnel && !heard.answer && !heard.made_here);
+	assert_true(heard.policy && heard.tunnel && !heard.is_reply && !heard.local_origin);
 	assert_int_equal(heard.table_family, 2);
 	assert_string_equal(heard.table, "filter");
 	assert_string_equal(heard.chain, "INPUT");
@@ -93,7 +93,7 @@ static void a_node_reports_which_rule_dropped_the_packet(void **state)
 
 static void an_invalid_request_is_dropped(void **state)
 {
-	struct trace_report s = { .with = peer_of(1), .number = 1, .proto = IPPROTO_ICMP };
+	struct trace_report s = { .peer = peer_of(1), .trace_id = 1, .proto = IPPROTO_ICMP };
 
 	(void)state;
 	remote_trace_send_request(nodes[0].more, &s);

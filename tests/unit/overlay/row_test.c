@@ -166,7 +166,7 @@ static void a_head_round_trips(void **state)
 	row_head_sign(&env, &of, &h);
 	row_head_encode(&h, &m);
 	assert_true(row_head_decode(&m, &back));
-	assert_memory_equal(&back.of, &of, sizeof(of));
+	assert_memory_equal(&back.head, &of, sizeof(of));
 	assert_int_equal(back.digest, h.digest);
 	assert_true(row_head_verify(&env, &back, owner_identity.key));
 	for (size_t i = 0; i < back.bytes.len; i++) {
@@ -236,7 +236,7 @@ static void a_row_after_a_missing_change_is_used_at_once(void **state)
 	assert_non_null(row_table_find(&t, key_hash));
 	assert_int_equal(apply_change(&t, c[2]), TABLE_OLD);
 	assert_int_equal(apply_change(&t, c[1]), TABLE_APPLIED);
-	assert_int_equal(t.n_ahead, 0);
+	assert_int_equal(t.n_out_of_order, 0);
 	assert_non_null(row_table_find_base(&t, key_hash));
 	assert_same_rows(&t, &o.table);
 	for (size_t i = 0; i < 3; i++)
@@ -347,8 +347,8 @@ static bool replace_with_many(struct row_table *t, uint16_t n, uint16_t value_le
 		rows[key] = row_create(&text, 1, false);
 	}
 	qsort((void *)rows, n, sizeof(struct row *), cmp_rows);
-	head->of.version = 1;
-	merkle_root(&(struct merkle_leaves){ nth_leaf, (const void *)rows, n }, head->of.root);
+	head->head.version = 1;
+	merkle_root(&(struct merkle_leaves){ nth_leaf, (const void *)rows, n }, head->head.root);
 	if (row_table_replace(t, head, rows, n, NULL))
 		return true;
 	for (uint16_t i = 0; i < n; i++)
@@ -507,7 +507,7 @@ static void run_history(unsigned int seed)
 		if (table_version(&observers[i]) < table_version(&o.table))
 			(void)pull_table(&observers[i], &o.table);
 		assert_same_rows(&observers[i], &o.table);
-		assert_int_equal(observers[i].n_ahead, 0);
+		assert_int_equal(observers[i].n_out_of_order, 0);
 		row_table_clear(&observers[i]);
 	}
 	for (unsigned int i = 0; i < n_said; i++)

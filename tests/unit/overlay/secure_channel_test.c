@@ -659,7 +659,7 @@ static void the_reply_to_a_forged_frame_is_never_larger_than_the_frame(void **st
 		assert_true(l->b.in.hello_len <= d.len);
 	}
 	/* Replies are also rate-limited. */
-	assert_true(l->b.wire.hellos_held > 10000);
+	assert_true(l->b.wire.hellos_ratelimited > 10000);
 }
 
 static void forged_frames_cause_few_hellos(void **state)

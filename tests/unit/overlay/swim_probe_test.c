@@ -53,19 +53,19 @@ static uint32_t ping_number(const struct sent *s)
 
 	assert_true(tlv_decode_protobuf(find_tlv(s, TLV_PING), member_Ping_fields, &m));
 
-	return m.number;
+	return m.nonce;
 }
 
 static void ack(struct world *w, const struct person *from, uint32_t number)
 {
-	member_Ping m = { .number = number, .root = members_root_hash(engine_members(w->e)) };
+	member_Ping m = { .nonce = number, .root = members_root_hash(engine_members(w->e)) };
 
 	world_deliver(w, from, TLV_ACK, member_Ping_fields, &m);
 }
 
 static void nack(struct world *w, const struct person *from, uint32_t number)
 {
-	member_Nack m = { .number = number };
+	member_Nack m = { .nonce = number };
 
 	world_deliver(w, from, TLV_NACK, member_Nack_fields, &m);
 }
@@ -185,7 +185,7 @@ static void a_relay_pings_and_sends_a_nack_at_80_percent(void **state)
 {
 	struct person p[3];
 	struct world *w = quiet_world(p, 3);
-	member_PingReq req = { .number = 77, .nack = true };
+	member_PingReq req = { .nonce = 77, .nack = true };
 	ms_t begin = w->now;
 	unsigned int at;
 
@@ -205,7 +205,7 @@ static void a_relay_forwards_the_ack_with_the_requesters_number(void **state)
 {
 	struct person p[3];
 	struct world *w = quiet_world(p, 3);
-	member_PingReq req = { .number = 77, .nack = true };
+	member_PingReq req = { .nonce = 77, .nack = true };
 	member_Ping m = member_Ping_init_zero;
 	const struct sent *s;
 	unsigned int at;
@@ -218,7 +218,7 @@ static void a_relay_forwards_the_ack_with_the_requesters_number(void **state)
 	s = find_sent(w, 0, TLV_ACK, &at);
 	assert_non_null(s);
 	assert_true(tlv_decode_protobuf(find_tlv(s, TLV_ACK), member_Ping_fields, &m));
-	assert_int_equal(m.number, 77);
+	assert_int_equal(m.nonce, 77);
 	assert_true(node_id_equal(&s->to.id, &p[0].id));
 	world_advance(w, w->now + 450);
 	assert_null(find_sent(w, 0, TLV_NACK, &at));
@@ -229,7 +229,7 @@ static void a_ping_is_acked_to_its_source_with_its_number(void **state)
 {
 	struct person p[2];
 	struct world *w = quiet_world(p, 2);
-	member_Ping ping = { .number = 4711, .root = 1 };
+	member_Ping ping = { .nonce = 4711, .root = 1 };
 	member_Ping m = member_Ping_init_zero;
 
 	(void)state;
@@ -239,7 +239,7 @@ static void a_ping_is_acked_to_its_source_with_its_number(void **state)
 	assert_int_equal(w->n_sent, 1);
 	assert_int_equal(w->sent[0].to.addr.port, 1234);
 	assert_true(tlv_decode_protobuf(find_tlv(&w->sent[0], TLV_ACK), member_Ping_fields, &m));
-	assert_int_equal(m.number, 4711);
+	assert_int_equal(m.nonce, 4711);
 	assert_int_equal(m.root, members_root_hash(engine_members(w->e)));
 	world_free(w);
 }
@@ -248,7 +248,7 @@ static void the_ack_to_a_suspect_contains_the_suspicion(void **state)
 {
 	struct person p[2];
 	struct world *w = quiet_world(p, 2);
-	member_Ping ping = { .number = 1 };
+	member_Ping ping = { .nonce = 1 };
 	member_Claim c = member_Claim_init_zero;
 	const struct tlv *claim;
 
@@ -428,7 +428,7 @@ static void an_earlier_release_gets_and_sends_whole_roots(void **state)
 	struct table t = { .root = 0x0807060504030201U };
 	struct person p = person_of(1);
 	struct world *w = world_new(NULL);
-	member_Ping ping = { .number = 5, .greeting = { 9, { 8, 1, 2, 3, 4, 5, 6, 7, 8 } } };
+	member_Ping ping = { .nonce = 5, .greeting = { 9, { 8, 1, 2, 3, 4, 5, 6, 7, 8 } } };
 	member_Ping ack;
 
 	(void)state;
@@ -456,7 +456,7 @@ static void four_bytes_of_a_root_depend_on_the_number_of_the_ping(void **state)
 	struct table t = { .root = 0x0807060504030201U };
 	struct person p = person_of(1);
 	struct world *w = world_new(NULL);
-	member_Ping ping = { .number = 5 }, ack;
+	member_Ping ping = { .nonce = 5 }, ack;
 
 	(void)state;
 	assert_int_equal(engine_attach_module(w->e, &table_ops, &t, NULL), 0);
@@ -470,7 +470,7 @@ static void four_bytes_of_a_root_depend_on_the_number_of_the_ping(void **state)
 	(void)answer_to(w, &p, &ping);
 	assert_true(t.equal == 1 && t.different == 0);
 
-	ping.number++;
+	ping.nonce++;
 	ack = answer_to(w, &p, &ping);
 	assert_true(t.equal == 1 && t.different == 1);
 	assert_memory_not_equal(ack.roots.bytes, ping.roots.bytes, 4);

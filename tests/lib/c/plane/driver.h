@@ -20,7 +20,7 @@ struct driver {
 	struct ev_loop *loop;
 	struct underlay *underlay;
 	struct plane *plane;
-	struct balance *balance;
+	struct load_balancer *balance;
 	char line[LINE_MAX_LEN];
 	size_t len;
 };

@@ -78,7 +78,7 @@ static void read_flags(const char *text, struct plane_network *net)
 	net->masquerade = strstr(text, "masq") != NULL;
 	net->guarded = strstr(text, "guard") != NULL;
 	net->multicast = strstr(text, "multicast") != NULL;
-	net->pin = strstr(text, "pin") != NULL;
+	net->antispoof = strstr(text, "pin") != NULL;
 }
 
 /* ---- commands ----------------------------------------------------------------------- */

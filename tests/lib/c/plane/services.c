@@ -57,15 +57,15 @@ struct node_id node_of(const struct ip_addr *vtep)
 	return id;
 }
 
-static int read_task(const char *text, struct balance_task *ret, struct err *e)
+static int read_task(const char *text, struct lb_task *ret, struct err *e)
 {
 	const struct rank_task rank = { .draining = strstr(text, "/draining"),
-					.doubted = strstr(text, "/doubted"),
+					.suspect = strstr(text, "/doubted"),
 					.failing = strstr(text, "/failing"),
 					.dead = strstr(text, "/dead") };
 	char ips[2 * IP_STRLEN + 1] = "", node[IP_STRLEN] = "";
 
-	*ret = (struct balance_task){ .rank = 0 };
+	*ret = (struct lb_task){ .rank = 0 };
 	backend_rank_compute(&rank, ret);
 	if (sscanf(text, "%92[^@]@%45[^/]", ips, node) != 2)
 		return err_msg(e, EINVAL, "\"%s\" is no task", text);
@@ -77,11 +77,11 @@ static int read_task(const char *text, struct balance_task *ret, struct err *e)
 	return read_pair(ips, ret->ips, e);
 }
 
-static int read_port(const char *text, struct balance_port *ret, struct err *e)
+static int read_port(const char *text, struct lb_port *ret, struct err *e)
 {
 	char proto[8] = "";
 
-	*ret = (struct balance_port){ .host_mode = strstr(text, "/host") != NULL };
+	*ret = (struct lb_port){ .host_mode = strstr(text, "/host") != NULL };
 	if (sscanf(text, "%7[a-z]/%hu:%hu", proto, &ret->published, &ret->target) != 3)
 		return err_msg(e, EINVAL, "\"%s\" is no port", text);
 	ret->proto = strcmp(proto, "udp") == 0	  ? IPPROTO_UDP
@@ -102,8 +102,8 @@ static int read_service_id(const char *text, struct definition_id *ret, struct e
 	return r;
 }
 
-static int read_rest(const struct args *a, struct balance_service *s, struct balance_port *ports,
-		     struct balance_task *tasks, struct err *e)
+static int read_rest(const struct args *a, struct lb_service *s, struct lb_port *ports,
+		     struct lb_task *tasks, struct err *e)
 {
 	int r = 0;
 
@@ -123,9 +123,9 @@ static int read_rest(const struct args *a, struct balance_service *s, struct bal
 
 int do_service(struct driver *d, const struct args *a, struct err *e)
 {
-	AUTO_FREE struct balance_task *tasks = calloc(ARGS_MAX, sizeof(*tasks));
-	AUTO_FREE struct balance_port *ports = calloc(ARGS_MAX, sizeof(*ports));
-	struct balance_service s = { .name = word(a, 1), .tasks = tasks, .ports = ports };
+	AUTO_FREE struct lb_task *tasks = calloc(ARGS_MAX, sizeof(*tasks));
+	AUTO_FREE struct lb_port *ports = calloc(ARGS_MAX, sizeof(*ports));
+	struct lb_service s = { .name = word(a, 1), .tasks = tasks, .ports = ports };
 	int r = tasks && ports ? read_service_id(word(a, 1), &s.id, e) : -ENOMEM;
 
 	if (r == 0 && strcmp(word(a, 2), "-") != 0) {
@@ -170,7 +170,7 @@ int do_node(struct driver *d, const struct args *a, struct err *e)
 
 int do_holder(struct driver *d, const struct args *a, struct err *e)
 {
-	char holder[BALANCE_HOLDER_STRLEN];
+	char holder[LB_HOLDER_STRLEN];
 	int r = lb_find_host_port_owner(d->balance, IPPROTO_TCP, (uint16_t)atoi(word(a, 1)), holder,
 					e);
 

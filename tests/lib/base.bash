@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # shellcheck shell=bash disable=SC2034,SC2154 # for the tests; capture sets what a command said
 #
-# base - paths, failure reporting and waiting, for every test
+# base - paths, captured commands, failure reporting and waiting, for every test
 
 TOP_DIR=$(cd "${BASH_SOURCE[0]%/*}/../.." && pwd)
 BIN_DIR=$TOP_DIR/tests/lib/bin
@@ -59,6 +59,20 @@ find_inherited_sysctls
 # shellcheck disable=SC2086 # a list
 reset_sysctls() { [[ -z $INHERITED_SYSCTLS ]] || "$@" sysctl -qw $INHERITED_SYSCTLS; }
 
+# capture COMMAND…: run it; sets $status, $out and $errout
+capture() {
+	status=0
+	out=$("$@" 2>"$BATS_TEST_TMPDIR/stderr") || status=$?
+	IFS= read -r -d '' errout <"$BATS_TEST_TMPDIR/stderr" || errout=${errout%$'\n'}
+}
+
+# feed TEXT COMMAND…: run a command with a pipe as its stdin, as a runtime does
+feed() {
+	local text=$1
+	shift
+	printf '%s' "$text" | "$@"
+}
+
 # fail TEXT…: fail the test with TEXT and the output of the last captured command
 fail() {
 	printf '%s\n' "$*"
@@ -73,6 +87,24 @@ not() { ! "$@"; }
 fails_with() {
 	run "${@:2}"
 	[[ $status -ne 0 && $output == *"$1"* ]] || { echo "status $status: $output" >&2; return 1; }
+}
+
+# assert_ok: the captured command succeeded
+assert_ok() {
+	((status == 0)) || fail "the command failed"
+}
+
+# assert_silent: success with empty stdout, as for a plugin's DEL, CHECK, GC and STATUS
+assert_silent() {
+	assert_ok
+	[[ -z $out ]] || fail "stdout should be empty"
+}
+
+# assert_json FILTER [JQ-ARGUMENT…]: FILTER is true of stdout
+assert_json() {
+	local filter=$1
+	shift
+	jq_true "$filter" "$@" <<<"$out" >/dev/null || fail "not true of stdout: $filter"
 }
 
 # jq_true ARGUMENT…: like jq -e, but false on empty input, such as after a failed command.  jq 1.6 treats that as true.

@@ -10,7 +10,7 @@
 # shellcheck disable=SC2030,SC2031,SC2034,SC2154 # bats runs each test in a subshell; lib.bash sets out
 
 load ../../lib/command
-load ../plugins/names
+load ../../lib/names
 
 setup() {
 	local address
@@ -18,8 +18,7 @@ setup() {
 	heddle_setup
 	netns_add web far
 	names_setup
-	HEDDLE_IN=(nsenter --mount="/proc/$NAMES_HOST/ns/mnt" -- "$BIN_DIR/alone" "$(netns_name '')")
-	name_servers 127.0.0.1=1
+	names_upstream_start 127.0.0.1=1
 	in_ns host ip link add wan0 up type veth peer name eth0 netns "$(netns_name far)"
 	in_ns host ip address add 198.51.100.10/24 dev wan0
 	in_ns far ip link set eth0 up
@@ -47,7 +46,7 @@ reaches() { [[ $(in_ns web "$PY_DIR/addresses.py" tcp "$1" "${2:-443}" 20) != no
 is_open() { reaches "$@" || fail "$* should be open"; }
 is_closed() { ! reaches "$@" || fail "$* should be closed"; }
 # resolve ADDRESS DOMAIN [OPTION]
-resolve() { answers <<<"web ip-${1//./-}.$2 A ${3:-}: NOERROR $1"; }
+resolve() { assert_dns_answers <<<"web ip-${1//./-}.$2 A ${3:-}: NOERROR $1"; }
 name_sets() { in_ns host nft -j list sets | jq -r '.nftables[].set.name // empty | select(test("_name_.*4$"))'; }
 
 @test "only listed names resolve, and they open their public addresses until they leave the list" {
@@ -59,14 +58,14 @@ name_sets() { in_ns host nft -j list sets | jq -r '.nftables[].set.name // empty
 	is_closed 203.0.113.1 80
 	resolve 203.0.113.2 deep.B.example tcp
 	is_open 203.0.113.2
-	answers <<-END
+	assert_dns_answers <<-END
 		web ip-203-0-113-3.a.example A: NXDOMAIN
 		web ip-203-0-113-3.secretb.example A tcp: NXDOMAIN
 		web secret.ip-203-0-113-1.a.example TXT: NXDOMAIN
 		web b.example A: NXDOMAIN
 	END
 	is_closed 203.0.113.3
-	[[ $(asked | wc -l) == 2 ]] || fail "an unlisted name has left: $(asked)"
+	[[ $(names_upstream_queries | wc -l) == 2 ]] || fail "an unlisted name has left: $(names_upstream_queries)"
 	heddle_ok network inspect agents
 	assert_json 'any(.[0].AllowLists.Refused[]; .Container == "web" and .Name == "b.example")'
 
@@ -79,7 +78,7 @@ name_sets() { in_ns host nft -j list sets | jq -r '.nftables[].set.name // empty
 	heddle_ok network update --allow-egress-rm '*.b.example:443' agents
 	is_closed 203.0.113.2
 	is_open 203.0.113.1
-	answers <<<'web ip-203-0-113-2.b.example A: NXDOMAIN'
+	assert_dns_answers <<<'web ip-203-0-113-2.b.example A: NXDOMAIN'
 	heddle_ok network update --allow-egress-add '*.b.example:443' agents
 	is_closed 203.0.113.2
 
@@ -100,12 +99,12 @@ name_sets() { in_ns host nft -j list sets | jq -r '.nftables[].set.name // empty
 	in_ns far ip address add 2001:db8::1 dev eth0 nodad
 	in_ns host ip route add 2001:db8::/64 via 2001:db8:1::1
 	attach_with --allow-egress '*.b.example:443'
-	answers <<<'web ip-203-0-113-1.b.example AAAA: NOERROR 2001:db8::1'
+	assert_dns_answers <<<'web ip-203-0-113-1.b.example AAAA: NOERROR 2001:db8::1'
 	heddle_ok detach web
 	heddle_ok network rm agents
 	attach_with --allow-egress '*.b.example:443' --ipv6 --subnet fd00:81::/64
 	is_closed 2001:db8::1
-	answers <<<'web ip-203-0-113-1.b.example AAAA: NOERROR 2001:db8::1'
+	assert_dns_answers <<<'web ip-203-0-113-1.b.example AAAA: NOERROR 2001:db8::1'
 	is_open 2001:db8::1
 	is_closed 2001:db8::1 80
 	is_closed 203.0.113.1
@@ -114,8 +113,8 @@ name_sets() { in_ns host nft -j list sets | jq -r '.nftables[].set.name // empty
 @test "the stored samples of a zone's forwarding policy and of a lookup log still open" {
 	local stored=$TOP_DIR/tests/stored
 	attach_with --allow-egress '*.b.example:443'
-	set_servers 127.0.0.9
-	zcat "$stored/lookups-1.gz" | on_host tee "/run/cni/heddle.lookups/${NAMES##*/}/agents" >/dev/null
+	names_set_resolv_conf 127.0.0.9
+	zcat "$stored/lookups-1.gz" | on_host a tee "/run/cni/heddle.lookups/${NAMES##*/}/agents" >/dev/null
 	heddle_ok network inspect agents
 	assert_json 'any(.[0].AllowLists.Refused[]; .Container == "web" and .Name == "files.example")'
 
@@ -123,7 +122,7 @@ name_sets() { in_ns host nft -j list sets | jq -r '.nftables[].set.name // empty
 	awk -v own="$(tail -n 1 "$NAMES/agents" | cut -d ' ' -f 1-3)" 'NR == 2 { sub(/^[^ ]+ [^ ]+ [^ ]+/, own) } 1' \
 		"$stored/zone-1.txt" >"$BATS_TEST_TMPDIR/run/zone"
 	mv "$BATS_TEST_TMPDIR/run/zone" "$NAMES/agents"
-	answers <<-END
+	assert_dns_answers <<-END
 		web pypi.example TXT soon size=4096: NOERROR 3012 bytes
 		web files.example A: NXDOMAIN
 	END
@@ -145,7 +144,7 @@ name_sets() { in_ns host nft -j list sets | jq -r '.nftables[].set.name // empty
 	[[ $line == after ]] || fail "the connection should stay"
 
 	in_ns host nft -f - <<<"add element inet heddle $set { $(printf '%s,' 198.18.{0..15}.{0..255}) }"
-	answers <<<'web ip-203-0-113-2.b.example A: SERVFAIL'
+	assert_dns_answers <<<'web ip-203-0-113-2.b.example A: SERVFAIL'
 	is_closed 203.0.113.2
 	in_ns host nft flush set inet heddle "$set"
 	resolve 203.0.113.2 b.example soon
@@ -155,7 +154,7 @@ name_sets() { in_ns host nft -j list sets | jq -r '.nftables[].set.name // empty
 	[[ $(awk '/^(Uid|CapEff|Seccomp):/ { print $2 }' "/proc/$writer/status" | xargs) == '65534 0000000000001000 2' ]]
 	[[ $(awk '/^CapEff:/ { print $2 }' "/proc/$(names_pids)/status") == 0000000000000000 ]]
 	kill_and_wait "$writer"
-	answers <<<'web ip-203-0-113-3.b.example A: SERVFAIL'
+	assert_dns_answers <<<'web ip-203-0-113-3.b.example A: SERVFAIL'
 	resolve 203.0.113.3 b.example soon
 	is_open 203.0.113.3
 }

@@ -8,15 +8,14 @@
 # shellcheck disable=SC2030,SC2031,SC2034,SC2154 # bats runs each test in a subshell; lib.bash sets out
 
 load ../../lib/command
-load ../plugins/names
+load ../../lib/names
 
 setup() {
 	lab_setup
 	heddle_setup
 	netns_add web db other
 	names_setup
-	HEDDLE_IN=(nsenter --mount="/proc/$NAMES_HOST/ns/mnt" -- "$BIN_DIR/alone" "$(netns_name '')")
-	name_servers 127.0.0.1=1 127.0.0.2=2 127.0.0.3=3
+	names_upstream_start 127.0.0.1=1 127.0.0.2=2 127.0.0.3=3
 }
 teardown() {
 	names_teardown
@@ -41,7 +40,7 @@ refused() {
 	heddle_ok attach --network office --name web "$(netns_path web)"
 	heddle_ok attach --network office --name db "$(netns_path db)"
 	heddle_ok attach --network plain --name other "$(netns_path other)"
-	answers <<-END
+	assert_dns_answers <<-END
 		web db A: NOERROR 10.81.0.3
 		web www.example.com A: NOERROR 192.0.2.2
 		web www.example.com A tcp: NOERROR 192.0.2.2
@@ -51,22 +50,22 @@ refused() {
 	[[ -z $(names_pids names-sets) ]] || fail "no list has names, so no process needs CAP_NET_ADMIN"
 
 	heddle_ok network update --dns-servers-rm 127.0.0.3 office
-	answers <<<'web 2-2.example.com A: SERVFAIL'
+	assert_dns_answers <<<'web 2-2.example.com A: SERVFAIL'
 	heddle_ok network update --dns-servers 127.0.0.9 office
-	answers <<<'web unreachable.example.com A: SERVFAIL'
-	[[ $(asked | grep '^1 ') == '1 udp www.example.com' ]] || fail "only the other network may use the host's server"
+	assert_dns_answers <<<'web unreachable.example.com A: SERVFAIL'
+	[[ $(names_upstream_queries | grep '^1 ') == '1 udp www.example.com' ]] || fail "only the other network may use the host's server"
 	run_heddle why web www.example.com:80
 	[[ $out == *'the network office has its own name servers'*127.0.0.9* ]] || fail "why should name the network's server"
 
 	heddle_ok network update --internal office
-	answers <<<'web secret.example.com A: NXDOMAIN'
+	assert_dns_answers <<<'web secret.example.com A: NXDOMAIN'
 	heddle_ok network update --internal=false --dns-servers-rm 127.0.0.9 office
-	answers <<<'web www.example.com A: NOERROR 192.0.2.1'
+	assert_dns_answers <<<'web www.example.com A: NOERROR 192.0.2.1'
 
 	# A list in the conflist stops forwarding only if it is empty.
 	jq '.plugins[0].firewall.egress = []' "$conf" >"$conf.new" && mv "$conf.new" "$conf"
 	heddle_ok repair
-	answers <<-END
+	assert_dns_answers <<-END
 		web secret.example.com A: NXDOMAIN
 		web secret.example.com TXT tcp: NXDOMAIN
 		web host.docker.internal A: NOERROR 10.81.0.1
@@ -74,8 +73,8 @@ refused() {
 	END
 	jq '.plugins[0].firewall.egress = [{cidr: "169.254.53.53/32"}]' "$conf" >"$conf.new" && mv "$conf.new" "$conf"
 	heddle_ok repair
-	answers <<<'web www.example.com A: NOERROR 192.0.2.1'
-	! asked | grep -E 'secret|docker' || fail "a query has left"
+	assert_dns_answers <<<'web www.example.com A: NOERROR 192.0.2.1'
+	! names_upstream_queries | grep -E 'secret|docker' || fail "a query has left"
 }
 
 @test "a container on several networks uses the servers of all that have some" {
@@ -83,11 +82,11 @@ refused() {
 	heddle_ok network create --subnet 10.82.0.0/24 --dns-servers 127.0.0.2 office
 	heddle_ok network create --subnet 10.83.0.0/24 --dns-servers 127.0.0.3 lab
 	heddle_ok attach --network plain --network office --network lab --name web "$(netns_path web)"
-	answers <<-END
+	assert_dns_answers <<-END
 		web 2-2.example.com A: NOERROR 192.0.2.3
 		web 3-2.example.com A tcp: NOERROR 192.0.2.2
 	END
-	! asked | grep '^1 ' || fail "the host's server was asked"
+	! names_upstream_queries | grep '^1 ' || fail "the host's server was asked"
 }
 
 @test "a network without DNS but with a way out lets a container on an internal one resolve outside names" {
@@ -99,7 +98,7 @@ refused() {
 	heddle_ok network create --driver macvlan -o parent=lan0 --subnet 198.51.100.0/24 lan
 	heddle_ok attach --network lan --network back --name web "$(netns_path web)"
 	heddle_ok attach --network back --network plain --name db "$(netns_path db)"
-	answers <<-END
+	assert_dns_answers <<-END
 		web www.example.com A: NOERROR 192.0.2.1
 		web db A: NOERROR 10.81.0.3
 		db www.example.com A: NOERROR 192.0.2.1
@@ -107,11 +106,11 @@ refused() {
 
 	heddle_ok detach --network lan web
 	heddle_ok network update --internal plain
-	answers <<-END
+	assert_dns_answers <<-END
 		web secret.example.com A: NXDOMAIN
 		db secret.example.com A: NXDOMAIN
 	END
 	heddle_ok network update --internal=false plain
-	answers <<<'db www.example.com A: NOERROR 192.0.2.1'
-	! asked | grep secret || fail "a query has left"
+	assert_dns_answers <<<'db www.example.com A: NOERROR 192.0.2.1'
+	! names_upstream_queries | grep secret || fail "a query has left"
 }

@@ -6,7 +6,7 @@
 # shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # jq programs; bats runs each test in a subshell
 
 load ../../lib/command
-load ../plugins/names
+load ../../lib/names
 
 ALLOC=f6208a20-bd4d-1375-cc31-1b7bdf48ee88
 NOMAD_ARGS="IgnoreUnknown=true;NOMAD_NAMESPACE=default;NOMAD_JOB_ID=store;NOMAD_GROUP_NAME=db"
@@ -18,7 +18,6 @@ setup() {
 	heddle_setup
 	netns_add a b c d
 	names_setup
-	HEDDLE_IN=(nsenter --mount="/proc/$NAMES_HOST/ns/mnt" -- "$BIN_DIR/alone" "$(netns_name '')")
 }
 teardown() {
 	names_teardown
@@ -28,7 +27,7 @@ teardown() {
 
 # add CONFLIST ID NETNS CNI_ARGS [HOST_PORT]
 add() {
-	capture on_host env CNI_PATH="$PLUGINS" CNI_ARGS="$4" "$PY_DIR/run_conflist.py" ADD "$CNI_CONF_DIR/$1.conflist" \
+	capture on_host a env CNI_PATH="$PLUGINS" CNI_ARGS="$4" "$PY_DIR/run_conflist.py" ADD "$CNI_CONF_DIR/$1.conflist" \
 		"$CACHE_DIR" "$2" "$(netns_path "$3")" "${@:5}"
 }
 
@@ -51,7 +50,7 @@ os.execvp("sleep", ["sleep", "infinity"])' "$2"
 	assert_ok
 	add zz-heddle-shop "production-eu-$HEX2" c "IgnoreUnknown=1;NERDCTL_CNI_DHCP_HOSTNAME=${HEX2:0:12}"
 	assert_ok
-	answers <<-END
+	assert_dns_answers <<-END
 		c db.store A: NOERROR 10.81.0.2
 		c db.store.heddle.internal A: NOERROR 10.81.0.2
 		c cache.shop A: NOERROR 10.81.0.3
@@ -69,12 +68,12 @@ os.execvp("sleep", ["sleep", "infinity"])' "$2"
 
 	add zz-heddle-shop other d "$NOMAD_ARGS;K8S_POD_NAME=cache"
 	assert_ok
-	answers <<-END
+	assert_dns_answers <<-END
 		c cache A: NOERROR 10.81.0.5
 		c db.store A: NOERROR 10.81.0.2
 	END
 	heddle_ok detach --all cache
-	answers <<<'c cache A: NOERROR 10.81.0.3'
+	assert_dns_answers <<<'c cache A: NOERROR 10.81.0.3'
 }
 
 @test "nerdctl: its port reserver and its IPv6 network without a default route are no findings" {

@@ -7,14 +7,13 @@
 # shellcheck disable=SC2030,SC2031,SC2034,SC2154 # bats runs each test in a subshell; lib.bash sets out
 
 load ../../lib/command
-load ../plugins/names
+load ../../lib/names
 
 setup() {
 	lab_setup
 	heddle_setup
 	netns_add c{10..26}
 	names_setup
-	HEDDLE_IN=(nsenter --mount="/proc/$NAMES_HOST/ns/mnt" -- "$BIN_DIR/alone" "$(netns_name '')")
 }
 teardown() {
 	names_teardown

@@ -4,7 +4,7 @@
 # heddle-faults - fail and kill the command at every system call of a recorded run; see heddle_faults.py.  make test
 # covers all of create and samples the others, whose faults mostly hit plugins; HEDDLE_FULL=1 covers everything.
 
-load ../../lib/cni
+load ../../lib/lab
 
 teardown_file() { netns_sweep; }
 

@@ -8,14 +8,13 @@
 # shellcheck disable=SC2030,SC2031,SC2034,SC2154 # bats runs each test in a subshell; lib.bash sets out
 
 load ../../lib/command
-load ../plugins/names
+load ../../lib/names
 
 setup() {
 	lab_setup
 	heddle_setup
 	netns_add web db other
 	names_setup
-	HEDDLE_IN=(nsenter --mount="/proc/$NAMES_HOST/ns/mnt" -- "$BIN_DIR/alone" "$(netns_name '')")
 }
 teardown() {
 	names_teardown
@@ -38,7 +37,7 @@ refused() {
 	heddle_ok attach --network far --name other "$(netns_path other)"
 	refused 'no name resolution' attach --network plain:alias=x --name web "$(netns_path web)"
 	refused 'no name resolution' attach --network plain --link db:x --name web "$(netns_path web)"
-	answers <<-END
+	assert_dns_answers <<-END
 		web db A: NOERROR 10.81.0.3
 		db front A: NOERROR 10.81.0.2
 		db web.heddle.internal A: NOERROR 10.81.0.2
@@ -61,10 +60,10 @@ back db db, www 10.81.0.3' ]] || fail "names should be listed"
 	names_teardown
 	wait_for 30 no_names_server
 	heddle_ok repair
-	answers <<<'web db A: NOERROR 10.81.0.3'
+	assert_dns_answers <<<'web db A: NOERROR 10.81.0.3'
 
 	heddle_ok detach db
-	answers <<<'web db A: NXDOMAIN'
+	assert_dns_answers <<<'web db A: NXDOMAIN'
 	heddle_ok detach web
 	heddle_ok detach other
 	[[ -z $(ls "$NAMES") ]] || fail "left: $(ls "$NAMES")"
@@ -74,7 +73,7 @@ back db db, www 10.81.0.3' ]] || fail "names should be listed"
 	heddle_ok network create --subnet 10.81.0.0/24 back
 	heddle_ok attach --network back --name web "$(netns_path web)"
 	heddle_ok attach --network back --name db "$(netns_path db)"
-	answers <<-END
+	assert_dns_answers <<-END
 		web db HTTPS: NOERROR
 		web db SRV: NOERROR
 		web db AAAA: NOERROR
@@ -82,17 +81,17 @@ back db db, www 10.81.0.3' ]] || fail "names should be listed"
 }
 
 @test "names resolve on an IPv6-only network when ip6tables drops input" {
-	on_host ip6tables -P INPUT DROP
-	on_host ip6tables -A INPUT -m conntrack --ctstate RELATED,ESTABLISHED -j ACCEPT
+	on_host a ip6tables -P INPUT DROP
+	on_host a ip6tables -A INPUT -m conntrack --ctstate RELATED,ESTABLISHED -j ACCEPT
 	heddle_ok network create --ipv6 --ipv4=false --subnet fd00:81::/64 six
 	heddle_ok attach --network six --name web "$(netns_path web)"
 	heddle_ok attach --network six --name db "$(netns_path db)"
-	answers <<<'web db AAAA: NOERROR fd00:81::3'
+	assert_dns_answers <<<'web db AAAA: NOERROR fd00:81::3'
 	reaches web fd00:81::1
 }
 
 @test "doctor's fix opens an administrator's input-dropping ruleset for DNS queries only" {
-	on_host nft -f - <<-END
+	on_host a nft -f - <<-END
 		table inet filter {
 			chain input {
 				type filter hook input priority 0; policy drop;
@@ -105,51 +104,51 @@ back db db, www 10.81.0.3' ]] || fail "names should be listed"
 	heddle_ok attach --network back --name web "$(netns_path web)"
 	run_heddle doctor --json
 	assert_json 'length == 1 and (.[0].finding | contains("drops the packet: table inet filter, chain input"))'
-	on_host sh -ec "$(jq -r '.[].mend' <<<"$out")"
-	answers <<<'web web A: NOERROR 10.81.0.2'
+	on_host a sh -ec "$(jq -r '.[].mend' <<<"$out")"
+	assert_dns_answers <<<'web web A: NOERROR 10.81.0.2'
 	heddle_ok doctor
 	cannot_reach web 10.81.0.1
 }
 
 @test "names resolve when INPUT drops, through ufw's chains or a final rule" {
-	on_host iptables -P INPUT DROP
-	on_host iptables -N ufw-before-input
-	on_host iptables -A ufw-before-input -m conntrack --ctstate RELATED,ESTABLISHED -j ACCEPT
-	on_host iptables -A INPUT -j ufw-before-input
+	on_host a iptables -P INPUT DROP
+	on_host a iptables -N ufw-before-input
+	on_host a iptables -A ufw-before-input -m conntrack --ctstate RELATED,ESTABLISHED -j ACCEPT
+	on_host a iptables -A INPUT -j ufw-before-input
 	heddle_ok network create --subnet 10.81.0.0/24 back
 	heddle_ok network create --internal --subnet 10.82.0.0/24 inner
 	heddle_ok attach --network back --name web "$(netns_path web)"
 	heddle_ok attach --network inner --name db "$(netns_path db)"
-	answers <<-END
+	assert_dns_answers <<-END
 		web web A: NOERROR 10.81.0.2
 		db db A tcp: NOERROR 10.82.0.2
 	END
-	on_host iptables -F INPUT
-	on_host iptables -P INPUT ACCEPT
-	on_host iptables -A INPUT -j REJECT
+	on_host a iptables -F INPUT
+	on_host a iptables -P INPUT ACCEPT
+	on_host a iptables -A INPUT -j REJECT
 	run_heddle doctor --json
 	assert_json 'all(.[]; .mend == "heddle repair") and any(.[]; .finding | contains("chain INPUT of nftables table ip filter does not accept"))'
 	heddle_ok repair
-	answers <<<'web web A: NOERROR 10.81.0.2'
+	assert_dns_answers <<<'web web A: NOERROR 10.81.0.2'
 
 	# As with ufw: a chain whose last rule does not apply to traffic for the host itself.
-	on_host iptables -F INPUT
-	on_host iptables -N not-local
-	on_host iptables -A not-local -m addrtype --dst-type LOCAL -j RETURN
-	on_host iptables -A not-local -j DROP
-	on_host iptables -A INPUT -j not-local
-	on_host iptables -P INPUT DROP
+	on_host a iptables -F INPUT
+	on_host a iptables -N not-local
+	on_host a iptables -A not-local -m addrtype --dst-type LOCAL -j RETURN
+	on_host a iptables -A not-local -j DROP
+	on_host a iptables -A INPUT -j not-local
+	on_host a iptables -P INPUT DROP
 	heddle_ok repair
-	answers <<<'web web A: NOERROR 10.81.0.2'
-	on_host iptables -P INPUT ACCEPT
+	assert_dns_answers <<<'web web A: NOERROR 10.81.0.2'
+	on_host a iptables -P INPUT ACCEPT
 
 	# The administrator has to change their own ruleset, following doctor's advice.
-	on_host iptables -F INPUT
-	on_host nft 'add table inet mine; add chain inet mine in { type filter hook input priority 0; policy drop; }'
+	on_host a iptables -F INPUT
+	on_host a nft 'add table inet mine; add chain inet mine in { type filter hook input priority 0; policy drop; }'
 	run_heddle doctor --json
 	assert_json 'length > 0 and all(.[]; .finding | contains("drops the packet: table inet mine, chain in"))'
-	on_host sh -ec "$(jq -r '.[0].mend' <<<"$out")"
-	answers <<<'web web A: NOERROR 10.81.0.2'
+	on_host a sh -ec "$(jq -r '.[0].mend' <<<"$out")"
+	assert_dns_answers <<<'web web A: NOERROR 10.81.0.2'
 }
 
 # own_etc: give the host a private /etc, for `ip netns exec`
@@ -158,19 +157,19 @@ own_etc() {
 	mkdir -p "$ETC"
 	cp -L /etc/{hosts,nsswitch.conf,passwd,group} "$ETC"
 	: >"$ETC/resolv.conf"
-	on_host mount --bind "$ETC" /etc
-	on_host mount --bind "$BATS_TEST_TMPDIR/resolv.conf" /etc/resolv.conf
+	on_host a mount --bind "$ETC" /etc
+	on_host a mount --bind "$BATS_TEST_TMPDIR/resolv.conf" /etc/resolv.conf
 }
 
 # resolv_of NAME: the namespace's resolv.conf, without comments
-resolv_of() { on_host ip netns exec "$(netns_name "$1")" grep -v '^#' /etc/resolv.conf; }
+resolv_of() { on_host a ip netns exec "$(netns_name "$1")" grep -v '^#' /etc/resolv.conf; }
 
 @test "heddle why reports a name server that does not answer the container" {
 	own_etc
 	netns_add own
 	heddle_ok network create --disable-dns --subnet 10.82.0.0/24 plain
 	heddle_ok attach --network plain --dns 10.9.9.9 "$(netns_name own)"
-	capture on_host "${HEDDLE_CMD[@]}" why "$(netns_name own)" www.example.com:80
+	capture on_host a "${HEDDLE_CMD[@]}" why "$(netns_name own)" www.example.com:80
 	[[ $status == 1 && $out == "the name server of $(netns_name own), 10.9.9.9, does not answer its queries."* ]] || fail "why should name the server"
 }
 
@@ -181,7 +180,7 @@ resolv_of() { on_host ip netns exec "$(netns_name "$1")" grep -v '^#' /etc/resol
 	heddle_ok attach --network back --name db "$(netns_path db)"
 	heddle_ok attach --network back --resolv-conf --name web "$(netns_path web)"
 	[[ $(resolv_of web) == $'nameserver 169.254.53.53\nsearch heddle.internal' ]]
-	[[ $(on_host ip netns exec "$(netns_name web)" getent ahostsv4 db) == 10.81.0.2* ]]
+	[[ $(on_host a ip netns exec "$(netns_name web)" getent ahostsv4 db) == 10.81.0.2* ]]
 	heddle_ok attach --network plain --dns 10.9.9.9 --dns 10.9.9.8 --dns-search a.example --dns-search b.example \
 		--dns-option ndots:2 --dns-opt edns0 --name web "$(netns_path web)"
 	[[ $(resolv_of web) == $'nameserver 10.9.9.9\nnameserver 10.9.9.8\nsearch a.example b.example\noptions ndots:2 edns0' ]]
@@ -205,7 +204,7 @@ resolv_of() { on_host ip netns exec "$(netns_name "$1")" grep -v '^#' /etc/resol
 
 # traced OPTION…: attach web with a resolv.conf; strace sees no plugin, only the command
 traced() {
-	on_host env ASAN_OPTIONS=detect_leaks=0 strace -qq -o "$BATS_TEST_TMPDIR/calls" -e trace=getdents64 "$@" -- "${HEDDLE_CMD[@]}" \
+	on_host a env ASAN_OPTIONS=detect_leaks=0 strace -qq -o "$BATS_TEST_TMPDIR/calls" -e trace=getdents64 "$@" -- "${HEDDLE_CMD[@]}" \
 		attach --network back --resolv-conf --name web "$(netns_path web)"
 }
 
@@ -249,7 +248,7 @@ traced() {
 	refused 'not NAME:ALIAS' attach --link 'db:a b' --name web "$(netns_path web)"
 	heddle_ok network create --dns --ipv4=false --ipv6 --subnet fd00:84::/64 six
 	heddle_ok attach --network six --name web "$(netns_path web)"
-	answers <<<'web web AAAA: NOERROR fd00:84::2'
+	assert_dns_answers <<<'web web AAAA: NOERROR fd00:84::2'
 	run_heddle doctor --json
 	[[ $(jq '[.[] | select(.check == "names")] | length' <<<"$out") == 0 ]] || fail "names should work"
 	in_ns host nft add table inet strict '{ chain input { type filter hook input priority 0; udp dport 53 drop; }; }'
@@ -275,6 +274,6 @@ traced() {
 	kill -KILL "$stranger"
 	wait_for 30 is_free
 	heddle_ok repair
-	answers <<<'web web A: NOERROR 10.85.0.2'
+	assert_dns_answers <<<'web web A: NOERROR 10.85.0.2'
 }
 is_free() { ! has_server tcp 5300 in_ns host; }

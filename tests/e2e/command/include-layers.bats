@@ -4,7 +4,7 @@
 # include-layers - make lint rejects an include from a higher layer
 
 # shellcheck disable=SC2154 # lib.bash sets what it captures
-load ../../lib/cni
+load ../../lib/base
 
 setup() {
 	tree=$BATS_TEST_TMPDIR/tree

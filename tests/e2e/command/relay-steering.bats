@@ -6,7 +6,7 @@
 # shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2153,SC2154,SC2317 # that shell's variable; bats runs each test in a subshell; variables of lib.bash; callbacks
 
 load ../../lib/command
-load ../plugins/ports
+load ../../lib/ports
 load relay
 
 need_sk_lookup() {
@@ -19,7 +19,7 @@ has_no_hooks() { ! has_hooks && [[ $(in_ns host nft list chains) != *relay_bridg
 tcp_web() {
 	create --subnet 10.75.0.0/24 web
 	attach c1 web -p 8080:80
-	serve c1 80
+	ports_serve c1 80
 }
 # both_ways CHECK: without the hooks, with them, and without them again
 both_ways() {
@@ -43,17 +43,17 @@ both_ways() {
 	netns_add c3
 	attach c2 back
 	attach c3 dual -p 8083:80 -p 0.0.0.0:8084:80
-	serve c3 80
-	serve host 8080 8081 8084
+	ports_serve c3 80
+	ports_serve host 8080 8081 8084
 	wait_for_link_local outside wan0
 	# Addresses that are newer than the relay; the client has one of them on another link.
 	in_ns host sh -ec "ip address add 2001:db8:1::1/128 dev lo; ip address add 2001:db8::7/64 dev wan0 nodad preferred_lft 0
 		ip address add fe80::99/64 dev $(bridge_of dual) nodad; ip route add local 2001:db8:2::/64 dev lo"
 	in_ns outside sh -ec "ip route add 2001:db8:2::/64 via $WAN6; ip address add fe80::99/64 dev eth0 nodad"
-	is_known() { [[ $(ask outside tcp 2001:db8:2::5 8080) == c1* ]]; }
+	is_known() { [[ $(ports_ask outside tcp 2001:db8:2::5 8080) == c1* ]]; }
 	wait_for 30 is_known
 	local near
-	near=$(link_local host wan0)
+	near=$(link_local_address host wan0)
 	check() {
 		assert_answer "c1 80 10.75.0.1"$'\n'"c1 80 10.75.0.1" host tcp ::1 8080 , tcp "$WAN6" 8080
 		[[ $(client host ask_from 2001:db8:1::1 "$WAN6" 8080) == "c1 80 10.75.0.1" ]]
@@ -94,7 +94,7 @@ both_ways() {
 	tcp_web
 	create -o relay=force forced
 	attach c2 forced -p 8082:80
-	serve c2 80
+	ports_serve c2 80
 	check() {
 		in_ns host nft 'table inet mine { chain in { type filter hook input priority 0; tcp dport 8080 reject with tcp reset; }; }'
 		assert_closed outside tcp "$WAN6" 8080
@@ -118,7 +118,7 @@ both_ways() {
 	in_ns host ip route add default via "$OUTSIDE4"
 	server c1 log 90
 	in_ns host nft flush ruleset
-	is_closed() { [[ $(ask outside tcp "$WAN6" 8080) == *refused* ]]; }
+	is_closed() { [[ $(ports_ask outside tcp "$WAN6" 8080) == *refused* ]]; }
 	wait_for 30 is_closed
 	heddle_ok repair
 	assert_answer "c1 80 $RELAYED" outside tcp "$WAN6" 8080
@@ -140,9 +140,9 @@ both_ways() {
 	tcp_web
 	create --ipv6 --subnet 10.77.0.0/24 --subnet fd00:77::/64 dual
 	attach c2 dual -p 8082:80
-	serve c2 80
-	serve outside 8080
-	serve host 8080
+	ports_serve c2 80
+	ports_serve outside 8080
+	ports_serve host 8080
 	in_ns host sh -ec 'ip -6 rule add fwmark 1 lookup 100; ip -6 route add local default dev lo table 100'
 	in_ns host nft 'table ip6 proxy { chain divert { type filter hook prerouting priority -150; socket transparent 1 meta mark set 1; }
 		chain redirects { type nat hook prerouting priority -100; tcp dport 9090 redirect to 8080; }; }'
@@ -151,7 +151,7 @@ both_ways() {
 	has_no_hooks
 
 	# The first client is reset, and brings the hooks back.
-	[[ $(ask outside tcp "$WAN6" 9090) == *reset* ]]
+	[[ $(ports_ask outside tcp "$WAN6" 9090) == *reset* ]]
 	assert_answer "host 8080 $OUTSIDE6"$'\n'"c1 80 $RELAYED" outside tcp "$WAN6" 9090 , tcp "$WAN6" 8080
 }
 
@@ -162,11 +162,11 @@ both_ways() {
 	cp "$PLUGINS"/{bridge,host-local,heddle-ports} "$plugins"
 	HEDDLE_CMD[-1]=$plugins
 	tcp_web
-	old=$(worker)
+	old=$(relay_pid)
 	cp "$plugins/heddle-ports" "$plugins/new"
 	mv "$plugins/new" "$plugins/heddle-ports"
 	background outside python3 -S "$PY_DIR/relay.py" keep_asking "$WAN6" 8080 "$BATS_TEST_TMPDIR/stop" >"$BATS_TEST_TMPDIR/answers"
-	is_replaced() { [[ ! -e /proc/$old && /proc/$(worker)/exe -ef $plugins/heddle-ports ]] && has_no_hooks; }
+	is_replaced() { [[ ! -e /proc/$old && /proc/$(relay_pid)/exe -ef $plugins/heddle-ports ]] && has_no_hooks; }
 	wait_for 60 is_replaced
 	touch "$BATS_TEST_TMPDIR/stop"
 	wait_for 30 test -s "$BATS_TEST_TMPDIR/answers"
@@ -182,7 +182,7 @@ both_ways() {
 	chmod +x "$BATS_TEST_TMPDIR/plugins/heddle-ports"
 	HEDDLE_CMD[-1]=$BATS_TEST_TMPDIR/plugins
 	attach c1 web -p 8080:80
-	serve c1 80
+	ports_serve c1 80
 	has_hooks
 	assert_answer "c1 80 $RELAYED" outside tcp "$WAN6" 8080
 }

@@ -3,10 +3,12 @@
 #
 # relay - networks, servers and clients for the tests of heddle-ports
 #
-# plugins/ports.bash has the host, the machine outside and the servers; relay.py has the special clients.
+# lib/ports.bash has the servers and the plain clients; relay.py has the special clients.
 
 RELAYED=192.0.0.8
 
+setup_file() { ports_setup_file; }
+teardown_file() { ports_teardown_file; }
 setup() {
 	lab_setup
 	heddle_setup
@@ -14,6 +16,10 @@ setup() {
 	br_netfilter 0
 	netns_add c1 c2
 	outside_add
+}
+teardown() {
+	ports_request forget
+	lab_teardown
 }
 
 create() { heddle_ok network create --disable-dns "$@"; }
@@ -31,7 +37,7 @@ engine() {
 web() {
 	create --subnet 10.75.0.0/24 "$@" web
 	attach c1 web -p 8080:80 -p 8080:80/udp
-	serve c1 80
+	ports_serve c1 80
 }
 client() { in_ns "$1" python3 -S "$PY_DIR/relay.py" "${@:2}"; }
 # server CONTAINER KIND…: in the background, once it listens
@@ -39,17 +45,15 @@ server() {
 	background "$1" python3 -S "$PY_DIR/relay.py" "${@:2}" >"$BATS_TEST_TMPDIR/server.$1"
 	wait_for 30 test -s "$BATS_TEST_TMPDIR/server.$1"
 }
-worker() { in_ns host ss -Hltnp src 169.254.53.54 | sed 's/.*pid=//; s/,.*//'; }
 is_filtered() { [[ $(in_ns host nft list set inet heddle filtered) == *elements* ]]; }
 is_unfiltered() { ! is_filtered; }
 # is_unanswered FROM QUESTION: no container answers
-is_unanswered() { [[ $(ask "$1" briefly "${@:2}") != c[12]\ * ]] || fail "$*: a container answers"; }
+is_unanswered() { [[ $(ports_ask "$1" briefly "${@:2}") != c[12]\ * ]] || fail "$*: a container answers"; }
 assert_relayed() { assert_answer "c1 80 $RELAYED"$'\n'"c1 80 $RELAYED" outside tcp "$WAN6" 8080 , udp "$WAN6" 8080; }
 assert_not_relayed() {
 	assert_closed outside tcp "$WAN6" 8080
 	is_unanswered outside udp "$WAN6" 8080
 }
-link_local() { in_ns "$1" ip -6 -j address show dev "$2" scope link -tentative | jq -r '.[].addr_info[]?.local // empty'; }
-has_link_local() { [[ -n $(link_local "$1" "$2") && -n $(in_ns "$1" ip -6 route show fe80::/64 dev "$2") ]]; }
+has_link_local() { [[ -n $(link_local_address "$1" "$2") && -n $(in_ns "$1" ip -6 route show fe80::/64 dev "$2") ]]; }
 # wait_for_link_local CLIENT HOST-INTERFACE: the kernel adds these addresses a moment after the carrier
 wait_for_link_local() { wait_for 30 has_link_local "$1" eth0 && wait_for 30 has_link_local host "$2"; }

@@ -6,7 +6,7 @@
 # shellcheck disable=SC2016,SC2030,SC2031,SC2153,SC2154,SC2317 # jq programs; bats runs each test in a subshell; variables of lib.bash; callbacks
 
 load ../../lib/command
-load ../plugins/ports
+load ../../lib/ports
 load relay
 
 @test "port 53 stays free for name servers that start later" {
@@ -16,12 +16,12 @@ load relay
 	# Nor does a closed connection keep an engine from binding the published port again.
 	client host bind 8080
 	attach c2 web -p 53:53 -p 53:53/udp
-	serve c2 53
+	ports_serve c2 53
 	assert_answer "c2 53 $OUTSIDE4"$'\n'"c2 53 $RELAYED" outside udp "$WAN4" 53 , tcp "$WAN6" 53
 }
 
 @test "the relay starts alongside a name server on the host" {
-	serve host 53
+	ports_serve host 53
 	web
 	assert_answer "c1 80 10.75.0.1"$'\n'"host 53 ::1" host tcp ::1 8080 , udp ::1 53
 }
@@ -54,7 +54,7 @@ load relay
 		assert_relayed
 		in_ns host sh -c "${rule% | *}"
 		# At once, not when the relay has noticed.
-		[[ $(ask outside tcp "$WAN6" 8080) != c1* ]] || fail "relayed in spite of: $rule"
+		[[ $(ports_ask outside tcp "$WAN6" 8080) != c1* ]] || fail "relayed in spite of: $rule"
 		wait_for 30 is_filtered
 		assert_closed outside tcp "$WAN6" 8080
 		assert_answer "c1 80 10.75.0.1" host tcp ::1 8080
@@ -78,8 +78,8 @@ load relay
 	attach c1 web -p 8080:80 -p 8080:80/udp
 	create strict
 	attach c2 strict -p 8081:80
-	serve c1 80
-	serve c2 80
+	ports_serve c1 80
+	ports_serve c2 80
 	in_ns host sh -ec 'for chain in before user reject; do ip6tables -N ufw6-$chain-forward; done
 		ip6tables -A FORWARD -j ufw6-before-forward
 		ip6tables -A FORWARD -j ufw6-reject-forward
@@ -96,7 +96,7 @@ load relay
 	while read -r rule; do
 		assert_relayed
 		in_ns host sh -c "${rule% | *}"
-		[[ $(ask outside tcp "$WAN6" 8080) != c1* ]] || fail "relayed in spite of: $rule"
+		[[ $(ports_ask outside tcp "$WAN6" 8080) != c1* ]] || fail "relayed in spite of: $rule"
 		wait_for 30 is_filtered6
 		assert_closed outside tcp "$WAN6" 8080
 		in_ns host sh -c "${rule#* | }"
@@ -195,17 +195,17 @@ load relay
 	create --internal --ipv6 --subnet 10.76.0.0/24 --subnet fd00:76::/64 -o relay=force back
 	create --internal -o relay=force back4
 	web -o relay=force
-	engine ADD c2 back eth0 "$(mapping 5432 54)" "$(mapping 5432 54 udp)"
-	serve c2 54
+	engine ADD c2 back eth0 "$(port_mapping 5432 54)" "$(port_mapping 5432 54 udp)"
+	ports_serve c2 54
 	wait_for_link_local c2 "$(bridge_of back)"
 	wait_for_link_local outside wan0
 	assert_closed c2 tcp fd00:76::1 8080
-	assert_closed c2 tcp "$(link_local host "$(bridge_of back)")%eth0" 8080
+	assert_closed c2 tcp "$(link_local_address host "$(bridge_of back)")%eth0" 8080
 	is_unanswered c2 udp fd00:76::1 8080
-	assert_closed outside tcp "$(link_local host wan0)%eth0" 5432
+	assert_closed outside tcp "$(link_local_address host wan0)%eth0" 5432
 	engine DEL c2 back eth0
 
-	engine ADD c2 back4 eth0 "$(mapping 5432 54)" "$(mapping 5432 54 udp)"
+	engine ADD c2 back4 eth0 "$(port_mapping 5432 54)" "$(port_mapping 5432 54 udp)"
 	assert_closed outside tcp "$WAN6" 5432
 	is_unanswered outside broadcast 203.0.113.255 5432
 	assert_answer "c2 54 *" host tcp ::1 5432
@@ -217,7 +217,7 @@ load relay
 	mv "$CNI_CONF_DIR/zz-heddle-back4.conflist" "$BATS_TEST_TMPDIR/chain"
 	prev=
 	for i in 0 1 2; do
-		cni ADD "$(jq -r ".plugins[$i].type" "$BATS_TEST_TMPDIR/chain")" "$(jq -c --argjson prev "${prev:-null}" --argjson port "$(mapping 5432 54)" \
+		cni ADD "$(jq -r ".plugins[$i].type" "$BATS_TEST_TMPDIR/chain")" "$(jq -c --argjson prev "${prev:-null}" --argjson port "$(port_mapping 5432 54)" \
 			".plugins[$i]"' + {name, cniVersion, prevResult: $prev, runtimeConfig: {portMappings: [$port]}} | del(.prevResult | nulls)' \
 			"$BATS_TEST_TMPDIR/chain")" c2 c2 eth0
 		assert_ok
@@ -238,7 +238,7 @@ load relay
 	attach c2 six
 	is_unanswered c2 tcp fd00:76::1 8080
 	wait_for_link_local c2 "$(bridge_of six)"
-	is_unanswered c2 udp "$(link_local host "$(bridge_of six)")%eth0" 8080
+	is_unanswered c2 udp "$(link_local_address host "$(bridge_of six)")%eth0" 8080
 	assert_relayed
 
 	heddle_ok detach c1
@@ -253,7 +253,7 @@ load relay
 	create --ipv6 six
 	attach c1 web -p 50000-50002:50000-50002/udp
 	attach c2 six
-	serve outside 123
+	ports_serve outside 123
 	assert_answer "outside 123 $WAN6" host udp "$OUTSIDE6" 123 50001
 	assert_answer "outside 123 $WAN6" c2 udp "$OUTSIDE6" 123 50002
 	# A connected socket would get its reply in any case.
@@ -266,7 +266,7 @@ load relay
 	heddle_ok detach c1
 	attach c2 web --ip 10.75.0.2
 	attach c1 web -p 8080:80/udp
-	serve c2 80
+	ports_serve c2 80
 	assert_answer "c1 80 $RELAYED" outside udp "$WAN6" 8080 40000
 }
 
@@ -274,13 +274,13 @@ load relay
 	local order
 	create --ipv6 front
 	create back
-	serve c1 80
+	ports_serve c1 80
 	for order in "front back" "back front"; do
-		engine ADD c1 "${order% *}" eth0 "$(mapping 8080 80)" "$(mapping 8080 80 udp)"
-		engine ADD c1 "${order#* }" eth1 "$(mapping 8080 80)" "$(mapping 8080 80 udp)"
+		engine ADD c1 "${order% *}" eth0 "$(port_mapping 8080 80)" "$(port_mapping 8080 80 udp)"
+		engine ADD c1 "${order#* }" eth1 "$(port_mapping 8080 80)" "$(port_mapping 8080 80 udp)"
 		assert_answer "c1 80 $OUTSIDE6"$'\n'"c1 80 $OUTSIDE6" outside tcp "$WAN6" 8080 , udp "$WAN6" 8080
 		# The network that remains takes the port over.
-		engine DEL c1 "${order% *}" eth0 "$(mapping 8080 80)" "$(mapping 8080 80 udp)"
+		engine DEL c1 "${order% *}" eth0 "$(port_mapping 8080 80)" "$(port_mapping 8080 80 udp)"
 		assert_answer "c1 80 *"$'\n'"c1 80 *" outside tcp "$WAN6" 8080 , broadcast 203.0.113.255 8080
 		assert_answer "c1 80 *" host tcp ::1 8080
 		engine DEL c1 "${order#* }" eth1
@@ -304,7 +304,7 @@ load relay
 	[[ $(client host query ::1 8080 0) == '?' ]]
 	background host python3 -S "$PY_DIR/relay.py" hold ::1 8080 "$BATS_TEST_TMPDIR/go" >"$BATS_TEST_TMPDIR/held"
 	wait_for 30 grep -q connected "$BATS_TEST_TMPDIR/held"
-	[[ $(client host nodelay "$(worker)") == '1 1' ]]
+	[[ $(client host nodelay "$(relay_pid)") == '1 1' ]]
 }
 
 @test "the relay serves IPv6 clients and broadcasts behind an uplink bridge with br_netfilter" {
@@ -320,8 +320,8 @@ load relay
 @test "a UDP port at 127.0.0.1 leaves the LAN's broadcasts to the host" {
 	create web
 	attach c1 web -p 127.0.0.1:8080:80/udp
-	serve c1 80
-	serve host 8080
+	ports_serve c1 80
+	ports_serve host 8080
 	assert_answer "host 8080 $OUTSIDE4 by $WAN4" outside broadcast 203.0.113.255 8080
 }
 
@@ -333,7 +333,7 @@ load relay
 	for address in fd53:6865:6464:6c65::5{4,5}; do in_ns outside ip route add "$address" via "$WAN6"; done
 	attach c2 web -p 14:80 -p 14:80/udp
 	[[ $errout != *listens* ]]
-	serve c2 80
+	ports_serve c2 80
 	for address in 169.254.53.5{4,5} fd53:6865:6464:6c65::5{4,5}; do
 		is_unanswered outside tcp "$address" 14
 		is_unanswered outside udp "$address" 14
@@ -359,12 +359,12 @@ load relay
 
 @test "the fwmark for DNS queries opens no host port behind a DROP policy" {
 	in_ns host iptables -P INPUT DROP
-	serve host 53 5300
+	ports_serve host 53 5300
 	heddle_ok network create web
 	attach c1 web
 	in_ns outside ip route add 169.254.53.53 via "$WAN4"
-	[[ $(ask outside briefly tcp 169.254.53.53 5300; ask c1 briefly tcp 169.254.53.53 5300) != *host* ]]
-	[[ $(ask outside briefly tcp 169.254.53.53 53) == *'timed out' ]]
+	[[ $(ports_ask outside briefly tcp 169.254.53.53 5300; ports_ask c1 briefly tcp 169.254.53.53 5300) != *host* ]]
+	[[ $(ports_ask outside briefly tcp 169.254.53.53 53) == *'timed out' ]]
 	in_ns c1 busybox nslookup c1.heddle.internal 169.254.53.53
 }
 
@@ -373,7 +373,7 @@ load relay
 	mkdir "$disk"
 	HEDDLE_IN+=(unshare --mount --propagation private sh -c 'mount -t tmpfs backup-disk "$0" && exec "$@"' "$disk")
 	web
-	pid=$(worker)
+	pid=$(relay_pid)
 	[[ $(grep -cE '^(Uid:(	65534){4}|Cap(Prm|Eff):	0{16}|NoNewPrivs:	1)$' "/proc/$pid/status") == 4 ]]
 	[[ ! -e /proc/$pid/root/etc ]]
 	# Neither the locks nor a netlink socket.
@@ -438,9 +438,9 @@ load relay
 		heddle_ok repair
 		((++source))
 		assert_answer '*reset*' outside tcp "$WAN6" 8080 "$source"
-		serve c1 80
+		ports_serve c1 80
 		assert_answer "c1 80 $RELAYED" outside tcp "$WAN6" 8080 "$source"
-		ports forget
+		ports_request forget
 	done
 }
 
@@ -456,10 +456,10 @@ load relay
 	server c2 echo 90
 	background outside python3 -S "$PY_DIR/relay.py" hold "$WAN6" 9000 "$BATS_TEST_TMPDIR/go" >"$BATS_TEST_TMPDIR/held"
 	wait_for 30 grep -q connected "$BATS_TEST_TMPDIR/held"
-	old=$(worker)
+	old=$(relay_pid)
 	cp "$plugins/heddle-ports" "$plugins/new"
 	mv "$plugins/new" "$plugins/heddle-ports"
-	is_replaced() { [[ ! -e /proc/$old && /proc/$(worker)/exe -ef $plugins/heddle-ports ]]; }
+	is_replaced() { [[ ! -e /proc/$old && /proc/$(relay_pid)/exe -ef $plugins/heddle-ports ]]; }
 	wait_for 60 is_replaced
 	touch "$BATS_TEST_TMPDIR/go"
 	wait_for 30 grep -q 'still connected' "$BATS_TEST_TMPDIR/held"
@@ -471,7 +471,7 @@ load relay
 	heddle_ok why outside "[$WAN6]:8080"
 	heddle_ok doctor --json
 	assert_json 'length == 0'
-	kill_and_wait "$(ps -o ppid= "$(worker)" | tr -d ' ')"
+	kill_and_wait "$(ps -o ppid= "$(relay_pid)" | tr -d ' ')"
 	run_heddle why outside "[$WAN6]:8080"
 	[[ $status == 1 && $out == *'does not run'*'heddle repair'* ]] || fail "why should miss the relay"
 	heddle_ok repair
@@ -537,7 +537,7 @@ need_old_release() {
 	client host bind 53
 	assert_relayed
 	assert_answer "c1 80 10.75.0.1" host tcp ::1 8080
-	[[ $(ps -o uid= "$(worker)") -eq 65534 ]]
+	[[ $(ps -o uid= "$(relay_pid)") -eq 65534 ]]
 	heddle_ok doctor --json
 	assert_json 'length == 0'
 }
@@ -564,5 +564,5 @@ need_old_release() {
 	HEDDLE_CMD=("${new[@]}")
 	heddle_ok repair
 	assert_relayed
-	[[ $(ps -o uid= "$(worker)") -eq 65534 ]]
+	[[ $(ps -o uid= "$(relay_pid)") -eq 65534 ]]
 }

@@ -7,7 +7,7 @@
 # shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # jq programs; bats runs each test in a subshell
 
 load ../../lib/command
-load steps
+load ../../lib/repair-steps
 
 setup() {
 	lab_setup
@@ -58,7 +58,7 @@ attach_whole() {
 }
 # The chains of heddle-ports come and go with it.
 everything() {
-	snapshot outer | sed -E '/"(chain|name)":"relay(ed)?(_[a-z]+)?"/d'
+	kernel_snapshot outer | sed -E '/"(chain|name)":"relay(ed)?(_[a-z]+)?"/d'
 	find "$CACHE_DIR/networks" -type f ! -name '*last*' ! -name .heddle-index | sort
 }
 
@@ -76,7 +76,7 @@ detach_whole() {
 		{protocol: "icmp"}], egress: [{cidr: "0.0.0.0/0"}, {cidr: "::/0"}]}
 		| .bandwidth = {ingressRate: 1000000000, ingressBurst: 100000000, egressRate: 1000000000, egressBurst: 100000000}'
 	limit=$(outer ip -j link show type ifb | jq -r '.[0].ifname')
-	each_row bridge '
+	repair_each_row bridge '
 		check_bridge_and_gateways outer ip link set $bridge down
 		check_bridge_and_gateways outer ip address flush dev $bridge
 		check_bridge_and_gateways outer ip route flush dev $bridge
@@ -112,10 +112,10 @@ detach_whole() {
 
 # assert_set_is_repaired FAMILY SET
 assert_set_is_repaired() {
-	snapshot outer >"$BATS_TEST_TMPDIR/host"
+	kernel_snapshot outer >"$BATS_TEST_TMPDIR/host"
 	outer nft flush set "$1" heddle "$2"
 	assert_repaired "$2"
-	as_it_was "$BATS_TEST_TMPDIR/host" outer "$2"
+	assert_snapshot_is "$BATS_TEST_TMPDIR/host" outer "$2"
 }
 
 @test "bridge: the elements of hairpin are checked and repaired" {
@@ -136,7 +136,7 @@ assert_set_is_repaired() {
 @test "ptp: every step of ADD is checked and repaired, with all built-in plugins" {
 	local port PUBLISHED=1
 	attach_whole '.type = "ptp" | .firewall = {unpublished: "open"}'
-	each_row ptp '
+	repair_each_row ptp '
 		check_routed_veth outer ip link set $port down
 		check_routed_veth outer ip address flush dev $port
 		check_routed_veth outer ip route flush dev $port
@@ -163,7 +163,7 @@ assert_set_is_repaired() {
 	in_ns outside ip address add 10.76.0.254/24 dev eth0
 	attach_whole '.type = "macvlan" | .master = "wan0" | .ipam.routes = [{dst: "203.0.113.0/24", gw: "10.76.0.254"}]
 		| del(.portmap, .firewall, .bridge, .isGateway, .ipMasq, .hairpinMode)'
-	each_row macvlan '
+	repair_each_row macvlan '
 		iface_plugin_check_link inside ip link set eth0 down
 		iface_plugin_check_link inside ip address flush dev eth0
 		iface_plugin_check_link inside ip route flush table main

@@ -1,24 +1,24 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# firewalld - the firewall plugin with a real firewalld, on a private D-Bus, in the host's namespace (see forwarding.bash for the
+# firewalld - the firewall plugin with a real firewalld, on a private D-Bus, in the host's namespace (see lib/firewall.bash for the
 # topology)
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # jq programs; bats runs each test in a subshell
 
 load ../../lib/command
-load ../plugins/forwarding
+load ../../lib/injection
+load ../../lib/firewall
 
 setup() {
 	local program
 	for program in firewalld firewall-cmd dbus-daemon; do
 		command -v "$program" >/dev/null || skip "no $program"
 	done
-	lab_setup
-	netns_add c1 c2 c3
-	outside_add
+	firewall_setup
 	bus_start
 }
+teardown() { lab_teardown; }
 
 # The bus and firewalld's files are private to this test.
 bus_start() {
@@ -66,49 +66,49 @@ sources() { firewall-cmd --zone="${1:-trusted}" --list-sources | tr ' ' '\n' | g
 @test "default backend: with firewalld running, ADD adds addresses as zone sources and DEL removes them" {
 	firewalld_start
 	keys[a]='.backend = ""'
-	join c1 a
+	firewall_join c1 a
 	cannot_reach c1 203.0.113.2
-	admit c1 a
+	firewall_admit c1 a
 	assert_ok
-	see_outside c1
-	[[ $(sources) == "$(ip4 c1)/32"$'\n'"$(ip6 c1)/128" ]] || fail "sources: $(sources)"
-	check c1 a
+	assert_sees_outside c1
+	[[ $(sources) == "$(joined_ip4 c1)/32"$'\n'"$(joined_ip6 c1)/128" ]] || fail "sources: $(sources)"
+	firewall_check c1 a
 	assert_silent
-	admit c1 a
+	firewall_admit c1 a
 	assert_ok
-	firewall-cmd --zone=trusted --remove-source="$(ip4 c1)/32"
-	check c1 a
-	assert_error 100 "$(ip4 c1)/32"
-	admit c1 a
+	firewall-cmd --zone=trusted --remove-source="$(joined_ip4 c1)/32"
+	firewall_check c1 a
+	assert_error 100 "$(joined_ip4 c1)/32"
+	firewall_admit c1 a
 	assert_ok
-	attach c2 a
+	firewall_attach c2 a
 	cni DEL firewall "$(firewall_conf a)" c1 "" eth0
 	assert_silent
-	[[ $(sources) == "$(ip4 c2)/32"$'\n'"$(ip6 c2)/128" ]] || fail "sources: $(sources)"
-	leave c2 a
-	leave c2 a
+	[[ $(sources) == "$(joined_ip4 c2)/32"$'\n'"$(joined_ip6 c2)/128" ]] || fail "sources: $(sources)"
+	firewall_leave c2 a
+	firewall_leave c2 a
 	[[ -z $(sources) ]] || fail "sources: $(sources)"
-	assert_none_left
+	assert_no_firewall_state
 }
 
 @test "backend firewalld: the configured zone, GC, and firewalld's errors" {
 	firewalld_start
 	keys=([a]='.backend = "firewalld" | .firewalldZone = "work"' [b]='.backend = "firewalld" | .firewalldZone = "nowhere"')
-	attach c1 a
-	attach c2 a
+	firewall_attach c1 a
+	firewall_attach c2 a
 	[[ $(sources work | wc -l) == 4 && -z $(sources) ]] || fail "sources: $(sources work)"
 	cni_gc "$(firewall_conf a)" c2/eth0
 	assert_silent
-	[[ $(sources work) == "$(ip4 c2)/32"$'\n'"$(ip6 c2)/128" ]] || fail "sources: $(sources work)"
-	join c3 b
-	admit c3 b
+	[[ $(sources work) == "$(joined_ip4 c2)/32"$'\n'"$(joined_ip6 c2)/128" ]] || fail "sources: $(sources work)"
+	firewall_join c3 b
+	firewall_admit c3 b
 	assert_error 5 INVALID_ZONE nowhere
 	# The config names another zone by now.
 	keys[a]='.backend = "firewalld" | .firewalldZone = "home"'
 	cni_gc "$(firewall_conf a)"
 	assert_silent
 	[[ -z $(sources work) ]] || fail "sources: $(sources work)"
-	assert_none_left
+	assert_no_firewall_state
 	cni STATUS firewall "$(firewall_conf a)"
 	assert_silent
 }
@@ -117,60 +117,60 @@ sources() { firewall-cmd --zone="${1:-trusted}" --list-sources | tr ' ' '\n' | g
 	firewalld_start
 	keys[a]='.backend = "firewalld"'
 	policies[a]=open
-	attach c1 a
-	join c3 b
+	firewall_attach c1 a
+	firewall_join c3 b
 	keys[b]=${keys[a]}
 	results[c3]=$(jq -c --argjson ips "$(jq .ips <<<"${results[c1]}")" '.ips = $ips' <<<"${results[c3]}")
-	admit c3 b
-	assert_error 999 "$(ip4 c1)" "c1 eth0"
-	leave c3 b
+	firewall_admit c3 b
+	assert_error 999 "$(joined_ip4 c1)" "c1 eth0"
+	firewall_leave c3 b
 	[[ $(sources | wc -l) == 2 ]] || fail "sources: $(sources)"
-	see_outside c1
+	assert_sees_outside c1
 }
 
 @test "without firewalld the default backend is nftables and backend firewalld fails, except for DEL" {
 	keys[a]='.backend = ""'
-	attach c1 a
-	see_outside c1
-	[[ -z $(elements zoned4) ]]
-	leave c1 a
+	firewall_attach c1 a
+	assert_sees_outside c1
+	[[ -z $(firewall_elements zoned4) ]]
+	firewall_leave c1 a
 	keys[a]='.backend = "firewalld"'
-	admit c1 a
+	firewall_admit c1 a
 	assert_error 50 firewalld bus
 	cni STATUS firewall "$(firewall_conf a)"
 	assert_error 50 firewalld
 	firewalld_start
-	admit c1 a
+	firewall_admit c1 a
 	assert_ok
 	firewalld_kill
-	check c1 a
+	firewall_check c1 a
 	assert_error 50 firewalld
-	leave c1 a
-	assert_none_left
+	firewall_leave c1 a
+	assert_no_firewall_state
 	# Its rules are present, but the daemon is not running.
 	keys[a]='.backend = ""'
-	admit c1 a
+	firewall_admit c1 a
 	assert_ok
-	[[ -z $(elements zoned4) ]]
+	[[ -z $(firewall_elements zoned4) ]]
 }
 
 @test "an unresponsive bus or firewalld is named in the error, until it responds" {
 	local pid
 	firewalld_start
 	keys[a]='.backend = ""'
-	join c1 a
+	firewall_join c1 a
 	for pid in "$bus_pid" "$firewalld_pid"; do
 		kill -STOP "$pid"
 		# The second call knows of the first.
 		for _ in 1 2; do
-			admit c1 a
+			firewall_admit c1 a
 			assert_error 11 "systemctl status $(ps -o comm= "$pid" | cut -d- -f1)"
 		done
 		capture env --block-signal "$PLUGINS/heddle-firewalld" query trusted 192.0.2.1/32
 		[[ $status == 4 ]] || fail "it should end by itself with signals blocked, too"
 		kill -CONT "$pid"
 		wait_for 60 is_admitted c1 a
-		leave c1 a
+		firewall_leave c1 a
 	done
 	! grep -qs "$DBUS_SYSTEM_BUS_ADDRESS" /run/heddle/silent-* || fail "they have answered"
 }
@@ -178,15 +178,15 @@ sources() { firewall-cmd --zone="${1:-trusted}" --list-sources | tr ' ' '\n' | g
 @test "an address saved in firewalld's permanent settings is removed with its container" {
 	firewalld_start
 	keys[a]='.backend = ""'
-	attach c1 a
-	attach c2 a
+	firewall_attach c1 a
+	firewall_attach c2 a
 	firewall-cmd --permanent --zone=trusted --add-source=198.51.100.0/24
 	firewall-cmd --zone=trusted --add-source=198.51.100.0/24
 	firewall-cmd --runtime-to-permanent
-	leave c1 a
+	firewall_leave c1 a
 	firewall-cmd --reload
-	[[ $(sources) == "$(ip4 c2)/32"$'\n'"198.51.100.0/24"$'\n'"$(ip6 c2)/128" ]] || fail "sources: $(sources)"
-	see_outside c2
+	[[ $(sources) == "$(joined_ip4 c2)/32"$'\n'"198.51.100.0/24"$'\n'"$(joined_ip6 c2)/128" ]] || fail "sources: $(sources)"
+	assert_sees_outside c2
 }
 
 @test "heddle gc finds stale sources after a power-off, and keeps the administrator's" {
@@ -214,7 +214,7 @@ sources() { firewall-cmd --zone="${1:-trusted}" --list-sources | tr ' ' '\n' | g
 	firewall-cmd --reload
 	wait_for 30 has_source
 }
-is_admitted() { admit "$@" && ((status == 0)); }
+is_admitted() { firewall_admit "$@" && ((status == 0)); }
 has_source() { [[ $(sources) == 10.55.0.*/32 ]]; }
 
 @test "doctor's fix adds the bridges of multi-host networks to a zone" {
@@ -276,13 +276,13 @@ why_says() {
 	cp "$TOP_DIR/init/firewalld/zone.xml" "$BATS_TEST_TMPDIR/firewalld/zones/heddle.xml"
 	numbers[hb-a]=3
 	netns_add c4
-	join c1 a
-	join c2 a
-	join c3 hb-a
-	join c4 hb-a
+	firewall_join c1 a
+	firewall_join c2 a
+	firewall_join c3 hb-a
+	firewall_join c4 hb-a
 	firewalld_start
-	see_not c1 c2
-	see c3 c4
+	assert_sees_not c1 c2
+	assert_sees c3 c4
 }
 
 @test "a caller that is not root of the initial user namespace does not use the bus" {
@@ -299,6 +299,8 @@ why_says() {
 @test "DEL cleans up after an ADD that was killed at any request" {
 	firewalld_start
 	pair_add c1 eth0 10.1.0.5/24
+	# shellcheck disable=SC2317 # each_fault calls it
+	left() { firewall_state; }
 	each_fault firewall "$(chained firewall firewall '.backend = "firewalld"')" KILL sendto
 	[[ -z $(sources) ]] || fail "sources: $(sources)"
 }

@@ -7,6 +7,7 @@
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell; set by capture
 
 load ../../lib/command
+load ../../lib/injection
 
 setup() {
 	lab_setup

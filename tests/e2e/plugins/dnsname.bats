@@ -12,7 +12,7 @@
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 
 load ../../lib/cni
-load names
+load ../../lib/names
 
 setup() {
 	lab_setup
@@ -22,14 +22,6 @@ setup() {
 teardown() {
 	names_teardown
 	lab_teardown
-}
-
-# run_plugin of lib.bash, in the host's mount namespace, too
-run_plugin() {
-	local plugin=$1 input=$2
-	shift 2
-	capture feed "$input" env "$@" nsenter --mount="/proc/$NAMES_HOST/ns/mnt" \
-		--net="$(netns_path host)" -- "$PLUGINS/$plugin"
 }
 
 # named NETNS [FILTER]: the plugin's config for a container, with $prev
@@ -56,7 +48,7 @@ named_verb() {
 }
 
 # In queries, WEB and DB stand for addresses.
-ask() { sed "s/WEB/$IP_web/g; s/DB/$IP_db/g" | answers; }
+ask() { sed "s/WEB/$IP_web/g; s/DB/$IP_db/g" | assert_dns_answers; }
 
 OTHER='.name = "other" | if .type == "bridge" then .bridge = "other0" | .ipam.ranges = [[{subnet: "10.77.0.0/24"}]] else . end'
 
@@ -173,16 +165,16 @@ disturb() {
 		;;
 	1) in_ns host nft flush ruleset ;;
 	2) names_kill TERM ;;
-	3) set_servers 127.0.0.2 127.0.0.1 ;;
+	3) names_set_resolv_conf 127.0.0.2 127.0.0.1 ;;
 	4) join other ;;
 	5) named_verb DEL other && assert_silent && cni DEL bridge "$(conf dnsname)" 0123456789ab-other other eth0 ;;
-	6) set_servers 127.0.0.1 ;;
+	6) names_set_resolv_conf 127.0.0.1 ;;
 	esac
 }
 
 @test "no query is lost while servers die, rules are flushed and containers come and go" {
 	local askers=() i=0 asker
-	name_servers 127.0.0.1=11 127.0.0.2=11
+	names_upstream_start 127.0.0.1=11 127.0.0.2=11
 	join web
 	join db
 	ask_during web $((${LOOKUPS:-4200} / 6))
@@ -201,9 +193,9 @@ disturb() {
 # Containers of the same network, 50 a second if the machine can.
 guests_come_and_go() {
 	netns_add guest
-	nsenter --mount="/proc/$NAMES_HOST/ns/mnt" --net="$(netns_path host)" -- setpriv --pdeathsig KILL \
+	host_background a \
 		"$PY_DIR/churn.py" "$PLUGINS/bridge" "$(conf dnsname '.names = "named.internal"')" "$(netns_path guest)" 50 \
-		"$BATS_TEST_TMPDIR/asked-all" >"$BATS_TEST_TMPDIR/guests" 2>&1 3>&- &
+		"$BATS_TEST_TMPDIR/asked-all" >"$BATS_TEST_TMPDIR/guests" 2>&1
 	GUESTS=$!
 	lab_kill_later "$GUESTS"
 }
@@ -281,8 +273,8 @@ another_runs() { [[ $(names_pids "$1") =~ ^[0-9]+$ && $(names_pids "$1") != "$2"
 
 # delete_lock_file: returns when the server has taken its locks in a new one, which it does before it answers
 delete_lock_file() {
-	on_host rm /run/cni/heddle.lock
-	wait_for 30 on_host test -e /run/cni/heddle.lock
+	on_host a rm /run/cni/heddle.lock
+	wait_for 30 on_host a test -e /run/cni/heddle.lock
 	ask <<<'web web A: NOERROR WEB'
 }
 
@@ -294,7 +286,7 @@ start_two_servers() {
 	wait_for 30 names_started
 	server=$(names_pids) keeper=$(names_pids names-keeper)
 	kill -STOP "$server"
-	on_host rm /run/cni/heddle.lock
+	on_host a rm /run/cni/heddle.lock
 	join db # starts a second server
 }
 
@@ -331,7 +323,7 @@ start_two_servers() {
 
 @test "after the lock file was deleted, a server restarts while a forwarded query is pending" {
 	local server draining
-	name_servers 127.0.0.1=1:-1
+	names_upstream_start 127.0.0.1=1:-1
 	join web
 	delete_lock_file
 	server=$(names_pids)

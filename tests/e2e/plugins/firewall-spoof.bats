@@ -6,11 +6,14 @@
 # shellcheck disable=SC2016,SC2034,SC2153,SC2154 # jq programs; variables of the files that are loaded
 
 load ../../lib/cni
-load forwarding
+load ../../lib/firewall
+
+setup() { firewall_setup; }
+teardown() { lab_teardown; }
 
 forge() {
-	"$PY_DIR/forge.py" "$(netns_path c1)" eth0 "$(ip4 c1)" "$(ip6 c1)" \
-		"$(netns_path c2)" eth0 "$(ip4 c2)" "$(ip6 c2)" vlan
+	"$PY_DIR/forge.py" "$(netns_path c1)" eth0 "$(joined_ip4 c1)" "$(joined_ip6 c1)" \
+		"$(netns_path c2)" eth0 "$(joined_ip4 c2)" "$(joined_ip6 c2)" vlan
 }
 
 # assert_forged_are FATE: the spoofed frames met FATE, and the legitimate ones arrived
@@ -25,94 +28,94 @@ assert_forged_are() {
 
 @test "spoofed frames are dropped: MAC, IP, ARP, neighbour discovery" {
 	br_netfilter 0
-	attach c2 a
+	firewall_attach c2 a
 	keys[a]='.spoofchk = true'
-	attach c1 a
+	firewall_attach c1 a
 	assert_forged_are dropped
 	in_ns host nft list ruleset >"$BATS_TEST_TMPDIR/saved"
 	in_ns host nft flush ruleset
 	in_ns host nft -f "$BATS_TEST_TMPDIR/saved"
 	assert_forged_are dropped
-	see c1 c2
-	see c2 c1
-	see_outside c1
-	check c1 a
+	assert_sees c1 c2
+	assert_sees c2 c1
+	assert_sees_outside c1
+	firewall_check c1 a
 	assert_silent
 	# Last, because the frames that arrive poison the neighbour caches.
-	leave c1 a
+	firewall_leave c1 a
 	assert_forged_are arrived
 }
 
 @test "spoofed frames are dropped with backend iptables" {
 	br_netfilter 0
 	keys[a]='.backend = "iptables" | .spoofchk = true'
-	attach c1 a
-	attach c2 a
+	firewall_attach c1 a
+	firewall_attach c2 a
 	assert_forged_are dropped
-	see c1 c2
-	see_outside c1
-	check c1 a
+	assert_sees c1 c2
+	assert_sees_outside c1
+	firewall_check c1 a
 	assert_silent
-	leave c1 a
-	leave c2 a
-	assert_none_left
+	firewall_leave c1 a
+	firewall_leave c2 a
+	assert_no_firewall_state
 }
 
 @test "neighbour resolution works in both directions with anti-spoofing" {
 	keys[a]='.spoofchk = true'
-	attach c1 a
-	attach c2 a
+	firewall_attach c1 a
+	firewall_attach c2 a
 	in_ns c1 ip neigh flush all
 	in_ns c2 ip neigh flush all
-	see c1 c2
+	assert_sees c1 c2
 	in_ns c1 ip neigh flush all
 	in_ns c2 ip neigh flush all
-	see c2 c1
+	assert_sees c2 c1
 	in_ns c1 ip addr add 10.74.1.77/24 dev eth0
-	unanswered in_ns c1 ping -n -c1 -W0.3 -I 10.74.1.77 "$(ip4 c2)" || fail "another address is let through"
+	unanswered in_ns c1 ping -n -c1 -W0.3 -I 10.74.1.77 "$(joined_ip4 c2)" || fail "another address is let through"
 }
 
 @test "spoofchk: DEL cleans up with and without a result, even after another plugin has changed the MAC" {
 	keys[a]='.spoofchk = true'
-	attach c1 a
-	[[ $(left | grep -c '^pinned') == 11 ]] || fail "left: $(left)"
-	leave c1 a
-	assert_none_left "DEL"
-	attach c2 a
+	firewall_attach c1 a
+	[[ $(firewall_state | grep -c '^pinned') == 11 ]] || fail "left: $(firewall_state)"
+	firewall_leave c1 a
+	assert_no_firewall_state "DEL"
+	firewall_attach c2 a
 	cni DEL firewall "$(firewall_conf a)" c2 "" eth0
 	assert_silent
-	assert_none_left "DEL without prevResult"
-	admit c1 a
+	assert_no_firewall_state "DEL without prevResult"
+	firewall_admit c1 a
 	assert_ok
 	results[c1]=$(jq -c '.interfaces[2].mac = "02:00:00:00:00:99"' <<<"${results[c1]}")
-	check c1 a
+	firewall_check c1 a
 	assert_error 100 02:00:00:00:00:99
-	admit c1 a
+	firewall_admit c1 a
 	assert_ok
-	[[ $(left | grep -c '^pinned') == 11 ]] || fail "left: $(left)"
+	[[ $(firewall_state | grep -c '^pinned') == 11 ]] || fail "left: $(firewall_state)"
 	results[c1]=$(jq -c '.interfaces[2].mac = "02:00:00:00:00:98"' <<<"${results[c1]}")
-	leave c1 a
-	assert_none_left "DEL with another MAC"
+	firewall_leave c1 a
+	assert_no_firewall_state "DEL with another MAC"
 }
 
 @test "spoofchk: GC removes rules of invalid attachments, CHECK finds missing ones, ADD restores them" {
 	keys[a]='.spoofchk = true'
-	attach c1 a
-	attach c2 a
+	firewall_attach c1 a
+	firewall_attach c2 a
 	cni_gc "$(firewall_conf a)" c2/eth0
 	assert_silent
-	[[ $(left | grep -c '^pinned') == 11 ]] || fail "left: $(left)"
+	[[ $(firewall_state | grep -c '^pinned') == 11 ]] || fail "left: $(firewall_state)"
 	in_ns host nft flush set bridge heddle pinned6
-	check c2 a
+	firewall_check c2 a
 	assert_error 100 pinned6
-	admit c2 a
+	firewall_admit c2 a
 	assert_ok
 	in_ns host nft flush chain bridge heddle pinned
-	check c2 a
+	firewall_check c2 a
 	assert_error 100 bridge
-	admit c2 a
+	firewall_admit c2 a
 	assert_ok
-	check c2 a
+	firewall_check c2 a
 	assert_silent
 }
 
@@ -120,13 +123,13 @@ assert_forged_are() {
 	pair_add c1 eth0 10.1.0.5/24
 	cni ADD firewall "$(chained firewall firewall '.spoofchk = true | .ingressPolicy = ""')" id c1 eth0
 	assert_error 7 spoofchk port
-	assert_none_left
+	assert_no_firewall_state
 }
 
 @test "spoofchk in the bridge config applies from the container's first frame" {
 	local hear in config plugins=$PLUGINS
-	join c2 a
-	config=$(bridge_conf a | jq -c '.firewall = {spoofchk: true}')
+	firewall_join c2 a
+	config=$(firewall_bridge_conf a | jq -c '.firewall = {spoofchk: true}')
 	coproc HEAR { in_ns c2 "$PY_DIR/hasty.py" hear eth0; }
 	read -r -u "${HEAR[0]}" hear
 	[[ $hear == ready ]]
@@ -141,14 +144,14 @@ assert_forged_are() {
 	assert_ok
 	results[c1]=$out
 	wait_for grep -q sent "$BATS_TEST_TMPDIR/sender"
-	see c1 c2
+	assert_sees c1 c2
 	in=${HEAR[1]}
 	exec {in}>&-
 	read -r -u "${HEAR[0]}" hear
 	[[ $hear == 0 ]] || fail "$hear frames arrived before the pins"
 	cni DEL bridge "$(with_prev "$config")" c1 c1 eth0
 	assert_silent
-	! left | grep '^pinned' || fail "pins are left"
+	! firewall_state | grep '^pinned' || fail "pins are left"
 }
 
 # netd responds through a pipe, so its response to the commit waits until the test has checked.

@@ -1,65 +1,68 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# firewall - which container traffic is forwarded, verified with traffic (topology in forwarding.bash)
+# firewall - which container traffic is forwarded, verified with traffic (topology in lib/firewall.bash)
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # jq programs; bats runs each test in a subshell
 
 load ../../lib/cni
-load forwarding
+load ../../lib/firewall
+
+setup() { firewall_setup; }
+teardown() { lab_teardown; }
 
 # ---- policies ------------------------------------------------------------------
 
 @test "open: networks reach each other and the outside" {
-	attach c1 a
-	attach c3 b
+	firewall_attach c1 a
+	firewall_attach c3 b
 	assert_json '.ips | length == 2'
-	see c1 c3
-	see_outside c1
-	[[ $(elements admitted4) == *"$(ip4 c1) a0"* ]] || fail "admitted4: $(elements admitted4)"
-	[[ -z $(elements shut) ]]
-	check c1 a
+	assert_sees c1 c3
+	assert_sees_outside c1
+	[[ $(firewall_elements admitted4) == *"$(joined_ip4 c1) a0"* ]] || fail "admitted4: $(firewall_elements admitted4)"
+	[[ -z $(firewall_elements shut) ]]
+	firewall_check c1 a
 	assert_silent
 }
 
 @test "a container is admitted if the result lists its interface before the host's" {
 	in_ns host iptables -P FORWARD DROP
 	in_ns host ip6tables -P FORWARD DROP
-	join c1 a
+	firewall_join c1 a
 	results[c1]=$(jq -c '.interfaces |= [.[2], .[0], .[1]] | .ips[].interface = 0' <<<"${results[c1]}")
 	keys[a]='.spoofchk = true'
-	admit c1 a
+	firewall_admit c1 a
 	assert_ok
-	see_outside c1
-	check c1 a
+	assert_sees_outside c1
+	firewall_check c1 a
 	assert_silent
-	leave c1 a
-	assert_none_left
+	firewall_leave c1 a
+	assert_no_firewall_state
 }
 
 @test "same-bridge: neighbours reach each other, networks do not, all reach the outside" {
 	local on
 	policies=([a]=same-bridge [b]=same-bridge)
-	attach c1 a
-	attach c2 a
-	attach c3 b
+	firewall_attach c1 a
+	firewall_attach c2 a
+	firewall_attach c3 b
 	for on in $(br_netfilter_values); do
 		br_netfilter "$on"
-		see c1 c2
-		see_not c1 c3
-		cannot_reach c3 "$(ip4 c2)"
-		see_outside c1
+		assert_sees c1 c2
+		assert_sees_not c1 c3
+		cannot_reach c3 "$(joined_ip4 c2)"
+		assert_sees_outside c1
 	done
-	check c1 a
+	firewall_check c1 a
 	assert_silent
 }
 
 @test "same-bridge: a network without the policy is open to both sides" {
 	policies=([a]=same-bridge [b]=open)
-	attach c1 a
-	attach c3 b
-	see c1 c3
-	see c3 c1
+	firewall_attach c1 a
+	firewall_attach c3 b
+	assert_sees c1 c3
+	assert_sees c3 c1
 }
 
 # foreign_add: create another tool's container, on that tool's bridge
@@ -80,58 +83,58 @@ foreign_add() {
 	local policy on
 	route_from_outside
 	foreign_add
-	join c1 a
-	reaches outside "$(ip4 c1)"
-	reaches outside "$(ip6 c1)"
-	reaches foreign "$(ip4 c1)"
+	firewall_join c1 a
+	reaches outside "$(joined_ip4 c1)"
+	reaches outside "$(joined_ip6 c1)"
+	reaches foreign "$(joined_ip4 c1)"
 	for policy in same-bridge isolated; do
 		policies[a]=$policy
-		admit c1 a
+		firewall_admit c1 a
 		assert_ok
-		see_not outside c1
-		cannot_reach foreign "$(ip4 c1)"
-		see_outside c1
+		assert_sees_not outside c1
+		cannot_reach foreign "$(joined_ip4 c1)"
+		assert_sees_outside c1
 		reaches c1 172.17.0.2
-		leave c1 a
+		firewall_leave c1 a
 	done
 	# A container without the plugin still counts as a neighbour.
 	policies[a]=same-bridge
-	admit c1 a
-	join c2 a
+	firewall_admit c1 a
+	firewall_join c2 a
 	for on in $(br_netfilter_values); do
 		br_netfilter "$on"
-		see c2 c1
-		see c1 c2
+		assert_sees c2 c1
+		assert_sees c1 c2
 	done
-	check c1 a
+	firewall_check c1 a
 	assert_silent
-	leave c1 a
-	assert_none_left
+	firewall_leave c1 a
+	assert_no_firewall_state
 }
 
 @test "the key unpublished opens such ports, or closes them without a policy" {
 	route_from_outside
 	policies[a]=same-bridge
 	keys[a]='.unpublished = "open"'
-	attach c1 a
-	reaches outside "$(ip4 c1)"
-	reaches outside "$(ip6 c1)"
+	firewall_attach c1 a
+	reaches outside "$(joined_ip4 c1)"
+	reaches outside "$(joined_ip6 c1)"
 	keys[b]='.unpublished = "closed"'
-	attach c3 b
-	attach c2 b
-	see_not outside c3
-	see c1 c3
-	see c2 c3
-	check c1 a
+	firewall_attach c3 b
+	firewall_attach c2 b
+	assert_sees_not outside c3
+	assert_sees c1 c3
+	assert_sees c2 c3
+	firewall_check c1 a
 	assert_silent
-	check c3 b
+	firewall_check c3 b
 	assert_silent
 	cni ADD firewall "$(firewall_conf a c1 '.unpublished = "x"')" c1 c1 eth0
 	assert_error 7 'unpublished: "x" is neither open nor closed'
-	leave c1 a
-	leave c2 b
-	leave c3 b
-	assert_none_left
+	firewall_leave c1 a
+	firewall_leave c2 b
+	firewall_leave c3 b
+	assert_no_firewall_state
 }
 
 # need_flowtables: skip where the kernel has none
@@ -167,13 +170,13 @@ fastpath_gc() {
 	need_flowtables
 	in_ns host sysctl -qw net.netfilter.nf_conntrack_tcp_ignore_invalid_rst=1
 	keys[a]='.fastpath = true'
-	attach c1 a
+	firewall_attach c1 a
 	route_from_outside
 	talk c1 outside 203.0.113.2
 	wait_for 30 by_flowtable
 	goes_on
 	# The administrator's rule needs to see packets.
-	in_ns host nft add rule inet heddle admin ip saddr "$(ip4 c1)" counter
+	in_ns host nft add rule inet heddle admin ip saddr "$(joined_ip4 c1)" counter
 	fastpath_gc
 	wait_for 30 by_rules
 	goes_on
@@ -187,23 +190,23 @@ fastpath_gc() {
 	fastpath_gc
 	wait_for 30 by_flowtable
 	goes_on
-	check c1 a
+	firewall_check c1 a
 	assert_silent
 	# The network turns fastpath off.
-	leave c1 a
+	firewall_leave c1 a
 	keys[a]='.fastpath = false'
-	admit c1 a
+	firewall_admit c1 a
 	assert_ok
 	[[ $(in_ns host nft list tables) != *heddle_fastpath* ]]
 }
 
 @test "fastpath: container traffic is forwarded on any kernel" {
 	keys[a]='.fastpath = true'
-	attach c1 a
-	see_outside c1
-	check c1 a
+	firewall_attach c1 a
+	assert_sees_outside c1
+	firewall_check c1 a
 	assert_silent
-	leave c1 a
+	firewall_leave c1 a
 }
 
 stands_still() {
@@ -214,25 +217,25 @@ stands_still() {
 }
 
 @test "a new policy cuts an existing connection that it forbids" {
-	attach c1 a
-	attach c3 b
-	talk c1 c3 "$(ip4 c3)"
+	firewall_attach c1 a
+	firewall_attach c3 b
+	talk c1 c3 "$(joined_ip4 c3)"
 	goes_on
 	policies=([a]=same-bridge [b]=same-bridge)
-	admit c1 a
+	firewall_admit c1 a
 	assert_ok
 	goes_on
-	admit c3 b
+	firewall_admit c3 b
 	assert_ok
 	wait_for 30 stands_still
 }
 
 @test "internal: a connection to the outside ends when its network becomes internal" {
-	attach c1 a
+	firewall_attach c1 a
 	talk c1 outside 203.0.113.2
 	goes_on
 	keys[a]='.internal = true'
-	admit c1 a
+	firewall_admit c1 a
 	assert_ok
 	wait_for 30 stands_still
 }
@@ -241,30 +244,30 @@ stands_still() {
 @test "isolated: neighbours cannot reach each other, with and without br_netfilter" {
 	local on
 	policies[a]=isolated
-	attach c1 a
-	attach c2 a
+	firewall_attach c1 a
+	firewall_attach c2 a
 	for on in $(br_netfilter_values); do
 		br_netfilter "$on"
-		see_not c1 c2
-		cannot_reach c2 "$(ip4 c1)"
-		see_outside c1
+		assert_sees_not c1 c2
+		cannot_reach c2 "$(joined_ip4 c1)"
+		assert_sees_outside c1
 		reaches c2 10.74.1.1
 	done
-	check c2 a
+	firewall_check c2 a
 	assert_silent
 }
 
 @test "isolated: cannot be bypassed by routing through the host" {
 	policies[a]=isolated
 	br_netfilter 0
-	attach c1 a
-	attach c2 a
-	in_ns c1 ip route add "$(ip4 c2)/32" via 10.74.1.1
-	in_ns c2 ip route add "$(ip4 c1)/32" via 10.74.1.1
-	cannot_reach c1 "$(ip4 c2)"
-	leave c2 a
-	leave c1 a
-	reaches c1 "$(ip4 c2)"
+	firewall_attach c1 a
+	firewall_attach c2 a
+	in_ns c1 ip route add "$(joined_ip4 c2)/32" via 10.74.1.1
+	in_ns c2 ip route add "$(joined_ip4 c1)/32" via 10.74.1.1
+	cannot_reach c1 "$(joined_ip4 c2)"
+	firewall_leave c2 a
+	firewall_leave c1 a
+	reaches c1 "$(joined_ip4 c2)"
 }
 
 @test "a published port is reached from outside, with any policy of the network and of FORWARD" {
@@ -275,7 +278,7 @@ stands_still() {
 	wait_for_server tcp 7777 in_ns c3
 	for policy in open same-bridge isolated; do
 		policies[b]=$policy
-		attach c3 b
+		firewall_attach c3 b
 		config=$(prev=${results[c3]} chained firewall portmap '.name = "b" | .runtimeConfig.portMappings =
 			[{hostPort: 7777, containerPort: 7777, protocol: "tcp"}]')
 		cni ADD portmap "$config" c3 c3 eth0
@@ -284,8 +287,8 @@ stands_still() {
 			fail "not reached with policy $policy"
 		cni DEL portmap "$config" c3 c3 eth0
 		assert_silent
-		leave c3 b
-		cni DEL bridge "$(bridge_conf b)" c3 c3 eth0
+		firewall_leave c3 b
+		cni DEL bridge "$(firewall_bridge_conf b)" c3 c3 eth0
 		assert_silent
 	done
 }
@@ -302,8 +305,8 @@ publish_port() {
 @test "same-bridge: a published port is reached from another network, too, and no other port" {
 	local on
 	policies=([a]=same-bridge [b]=same-bridge)
-	attach c1 a
-	attach c3 b
+	firewall_attach c1 a
+	firewall_attach c3 b
 	publish_port c3 b 7777
 	background c3 socat TCP6-LISTEN:7777,fork,ipv6only=0 SYSTEM:'echo hello'
 	background c3 socat TCP6-LISTEN:7778,fork,ipv6only=0 SYSTEM:'echo hello'
@@ -315,15 +318,15 @@ publish_port() {
 		[[ $(read_from c1 "TCP6:[2001:db8::1]:7777") == hello ]]
 		! in_ns c1 socat -u "TCP4:203.0.113.1:7778,connect-timeout=1" STDOUT ||
 			fail "an unpublished port is reached"
-		! in_ns c1 socat -u "TCP4:$(ip4 c3):7778,connect-timeout=1" STDOUT ||
+		! in_ns c1 socat -u "TCP4:$(joined_ip4 c3):7778,connect-timeout=1" STDOUT ||
 			fail "an unpublished port is reached"
-		see_not c1 c3
+		assert_sees_not c1 c3
 	done
 }
 
 # strange_segment FROM: send an invalid TCP segment (SYN and FIN) to port 9 outside
 strange_segment() {
-	in_ns "$1" python3 - "$(ip4 "$1")" 203.0.113.2 <<-'END'
+	in_ns "$1" python3 - "$(joined_ip4 "$1")" 203.0.113.2 <<-'END'
 		import socket, struct, sys
 		source, destination = sys.argv[1:]
 		def checksum(data):
@@ -339,21 +342,20 @@ strange_segment() {
 	END
 }
 
-segments_outside() { in_ns outside nft -j list ruleset | jq '[.. | .counter? // empty | .packets] | add'; }
-segments_are() { [[ $(segments_outside) == "$1" ]]; }
+segments_are() { [[ $(packets_outside) == "$1" ]]; }
 
 @test "a container's packets with conntrack state invalid are dropped" {
 	in_ns outside nft 'table ip watch { chain in { type filter hook prerouting priority -400; tcp dport 9 counter; }; }'
-	join c1 a
+	firewall_join c1 a
 	reaches c1 203.0.113.2
 	strange_segment c1
 	wait_for 30 segments_are 1
-	admit c1 a
+	firewall_admit c1 a
 	assert_ok
 	strange_segment c1
 	# Sent after it on the same path, so the first would have arrived by now.
 	reaches c1 203.0.113.2
-	segments_are 1 || fail "$(segments_outside) arrived"
+	segments_are 1 || fail "$(packets_outside) arrived"
 }
 
 @test "the TCP MSS is clamped to a smaller uplink MTU, and follows its changes" {
@@ -362,7 +364,7 @@ segments_are() { [[ $(segments_outside) == "$1" ]]; }
 	for size in 1360 1340 1240; do
 		in_ns outside nft "add rule inet seen in tcp flags syn tcp option maxseg size $size counter"
 	done
-	attach c1 a
+	firewall_attach c1 a
 	in_ns host ip link set wan0 mtu 1400
 	tcp_source c1 outside 203.0.113.2
 	tcp_source c1 outside 2001:db8::2
@@ -385,18 +387,18 @@ mark_rules() {
 	route_from_outside
 	in_ns host iptables -P FORWARD DROP
 	in_ns host ip6tables -P FORWARD DROP
-	join c1 a
+	firewall_join c1 a
 	cannot_reach c1 203.0.113.2
-	admit c1 a
+	firewall_admit c1 a
 	assert_ok
-	attach c2 a
-	attach c3 b
-	see_outside c1
-	see c1 c3
+	firewall_attach c2 a
+	firewall_attach c3 b
+	assert_sees_outside c1
+	assert_sees c1 c3
 	br_netfilter 1
-	see c1 c2
-	cannot_reach outside "$(ip4 c1)"
-	cannot_reach outside "$(ip6 c1)"
+	assert_sees c1 c2
+	cannot_reach outside "$(joined_ip4 c1)"
+	cannot_reach outside "$(joined_ip6 c1)"
 	[[ $(mark_rules) == "1 1" ]] || fail "rules: $(mark_rules)"
 }
 
@@ -408,7 +410,7 @@ mark_rules() {
 	done
 	background host socat TCP-LISTEN:22,fork,reuseaddr SYSTEM:'echo in'
 	wait_for_server tcp 22 in_ns host
-	attach c1 a
+	firewall_attach c1 a
 	reaches c1 10.74.1.1
 	reaches c1 fd00:74:1::1
 	cannot_reach outside 203.0.113.1
@@ -416,34 +418,34 @@ mark_rules() {
 	in_ns host iptables -S INPUT | tail -n1 | grep -qx -- '-A INPUT -m mark --mark 0x2000000/0x2000000 -j ACCEPT'
 
 	in_ns host nft delete chain inet heddle input
-	check c1 a
+	firewall_check c1 a
 	assert_error 100 INPUT 0x2000000
 	cni REPAIR firewall "$(firewall_conf a c1)" c1 c1 eth0
 	assert_ok
 	reaches c1 10.74.1.1
-	check c1 a
+	firewall_check c1 a
 	assert_silent
 }
 
 @test "FORWARD flushed: CHECK reports it, and the next ADD restores the rule" {
 	in_ns host iptables -P FORWARD DROP
-	attach c1 a
+	firewall_attach c1 a
 	in_ns host iptables -F FORWARD
 	cannot_reach c1 203.0.113.2
-	check c1 a
+	firewall_check c1 a
 	assert_error 100 FORWARD 0x2000000
-	attach c2 a
+	firewall_attach c2 a
 	reaches c1 203.0.113.2
-	check c1 a
+	firewall_check c1 a
 	assert_silent
 }
 
 @test "FORWARD: a chain with rules gets the accept rule too; an empty chain and the other family do not" {
 	in_ns host ip6tables -S FORWARD
-	attach c1 a
+	firewall_attach c1 a
 	[[ $(mark_rules) == "0 0" ]] || fail "rules: $(mark_rules)"
 	in_ns host iptables -A FORWARD -j REJECT
-	attach c2 a
+	firewall_attach c2 a
 	[[ $(mark_rules) == "1 0" ]] || fail "rules: $(mark_rules)"
 	reaches c1 203.0.113.2
 }
@@ -451,11 +453,11 @@ mark_rules() {
 @test "FORWARD: an administrator's equivalent nft rule is accepted, a different one is not" {
 	in_ns host iptables -P FORWARD DROP
 	in_ns host nft insert rule ip filter FORWARD 'meta mark & 0x2000000 == 0x2000000 tcp dport 80 accept'
-	attach c1 a
+	firewall_attach c1 a
 	[[ $(mark_rules) == "1 0" ]] || fail "rules: $(mark_rules)"
 	in_ns host iptables -F FORWARD
 	in_ns host nft insert rule ip filter FORWARD 'meta mark & 0x2000000 == 0x2000000 accept'
-	attach c2 a
+	firewall_attach c2 a
 	reaches c1 203.0.113.2
 	[[ $(in_ns host nft -j list chain ip filter FORWARD | jq '[.nftables[].rule // empty] | length') == 1 ]]
 }
@@ -480,7 +482,7 @@ docker_forward() {
 @test "FORWARD: another tool's explicit drops still apply, even behind an older heddle rule" {
 	in_ns outside ip addr add 203.0.113.3/24 dev eth0
 	docker_forward
-	attach c1 a
+	firewall_attach c1 a
 	reaches c1 203.0.113.2
 	cannot_reach c1 203.0.113.3
 	[[ $(order_of iptables) == "DOCKER-USER DOCKER-FORWARD ACCEPT" ]] || fail "order: $(order_of iptables)"
@@ -489,11 +491,11 @@ docker_forward() {
 	in_ns host iptables -A FORWARD -m mark --mark 0x2000000/0x2000000 -j ACCEPT
 	in_ns host iptables -A FORWARD -j DOCKER-USER
 	reaches c1 203.0.113.3
-	attach c2 a
+	firewall_attach c2 a
 	cannot_reach c1 203.0.113.3
 	reaches c1 203.0.113.2
 	[[ $(order_of iptables) == "DOCKER-USER ACCEPT" ]] || fail "order: $(order_of iptables)"
-	check c1 a
+	firewall_check c1 a
 	assert_silent
 }
 
@@ -504,7 +506,7 @@ docker_forward() {
 	in_ns host iptables -A DOCKER-USER -s 203.0.113.3 -j DROP
 	background c1 socat "TCP4-LISTEN:80,fork" SYSTEM:'echo $SOCAT_PEERADDR'
 	wait_for_server tcp 80 in_ns c1
-	attach c1 a
+	firewall_attach c1 a
 	config=$(prev=${results[c1]} chained firewall portmap '.name = "a" | .runtimeConfig.portMappings =
 		[{hostPort: 7777, containerPort: 80, protocol: "tcp"}]')
 	cni ADD portmap "$config" c1 c1 eth0
@@ -528,19 +530,19 @@ dropped() { in_ns host iptables -nvxL DOCKER-USER | awk '$9 == "203.0.113.3" || 
 		-A ufw-reject-forward -j REJECT
 		COMMIT
 	END
-	attach c1 a
+	firewall_attach c1 a
 	reaches c1 203.0.113.2
 	[[ $(order_of iptables) == "ufw-before-forward ACCEPT ufw-reject-forward" ]] || fail "order: $(order_of iptables)"
 	# In a chain with other rules, heddle's goes right before the drop.
 	in_ns host iptables -F FORWARD
 	in_ns host iptables -A ufw-before-forward -j DROP
 	in_ns host iptables -A FORWARD -j ufw-before-forward
-	attach c2 a
+	firewall_attach c2 a
 	reaches c1 203.0.113.2
 	[[ $(in_ns host iptables -S ufw-before-forward 2) == *"--mark 0x2000000/0x2000000 -j ACCEPT" ]] ||
 		fail "$(in_ns host iptables -S)"
 	in_ns host iptables -I FORWARD -j DROP
-	attach c3 b
+	firewall_attach c3 b
 	cannot_reach c1 203.0.113.2
 }
 
@@ -561,208 +563,208 @@ docker_forward_20() {
 @test "FORWARD: ports that Docker closes by the policy stay closed, and those that it publishes are open" {
 	foreign_add
 	docker_forward_20
-	attach c1 a
+	firewall_attach c1 a
 	cannot_reach c1 172.17.0.2
 	[[ $(tcp_source c1 foreign 172.17.0.2) == 172.17.0.1 ]]
-	see_outside c1
-	[[ $(elements foreign4) == docker0 ]] || fail "foreign4: $(elements foreign4)"
-	check c1 a
+	assert_sees_outside c1
+	[[ $(firewall_elements foreign4) == docker0 ]] || fail "foreign4: $(firewall_elements foreign4)"
+	firewall_check c1 a
 	assert_silent
 	# Docker creates a network, and removes one.
 	in_ns host iptables -I FORWARD -o br-1 -j DOCKER
 	in_ns host iptables -D FORWARD -o docker0 -j DOCKER
-	check c1 a
+	firewall_check c1 a
 	assert_error 100 foreign4
-	attach c2 a
-	[[ $(elements foreign4) == br-1 ]] || fail "foreign4: $(elements foreign4)"
-	check c1 a
+	firewall_attach c2 a
+	[[ $(firewall_elements foreign4) == br-1 ]] || fail "foreign4: $(firewall_elements foreign4)"
+	firewall_check c1 a
 	assert_silent
 }
 
 @test "FORWARD that accepts by default needs no rule of ours" {
 	in_ns host iptables -A FORWARD -d 203.0.113.9 -j DROP
-	attach c1 a
+	firewall_attach c1 a
 	reaches c1 203.0.113.2
 	[[ $(mark_rules) == "0 0" ]] || fail "rules: $(mark_rules)"
 }
 
 @test "the admin chain comes first, and survives a reload of heddle's rules" {
-	attach c1 a
+	firewall_attach c1 a
 	in_ns host nft add rule inet heddle admin ip daddr 203.0.113.2 drop
 	cannot_reach c1 203.0.113.2
 	reaches c1 2001:db8::2
 	in_ns host nft flush chain inet heddle forward
 	reaches c1 203.0.113.2
-	check c1 a
+	firewall_check c1 a
 	assert_error 100 heddle
-	attach c2 a
+	firewall_attach c2 a
 	cannot_reach c1 203.0.113.2
-	check c1 a
+	firewall_check c1 a
 	assert_silent
 }
 
 @test "internal: nothing enters or leaves, not even replies; neighbours and the host reach each other" {
 	local on
 	keys[a]='.internal = true'
-	attach c1 a
-	attach c2 a
-	attach c3 b
+	firewall_attach c1 a
+	firewall_attach c2 a
+	firewall_attach c3 b
 	route_from_outside
 	for on in $(br_netfilter_values); do
 		br_netfilter "$on"
-		see c1 c2
-		see_not c1 c3
-		see_not c3 c1
+		assert_sees c1 c2
+		assert_sees_not c1 c3
+		assert_sees_not c3 c1
 		reaches_none c1 203.0.113.2 2001:db8::2 || fail "an internal network has a way out"
-		see_not outside c1
-		see_outside c3
+		assert_sees_not outside c1
+		assert_sees_outside c3
 	done
-	in_ns host ping -n -c1 -W10 "$(ip4 c1)" >/dev/null
-	check c1 a
+	in_ns host ping -n -c1 -W10 "$(joined_ip4 c1)" >/dev/null
+	firewall_check c1 a
 	assert_silent
 	in_ns host nft delete element inet heddle internal '{ a0 }'
-	check c1 a
+	firewall_check c1 a
 	assert_error 100 internal
-	leave c1 a
-	leave c2 a
-	leave c3 b
-	assert_none_left
+	firewall_leave c1 a
+	firewall_leave c2 a
+	firewall_leave c3 b
+	assert_no_firewall_state
 }
 
 @test "internal: isolated neighbours cannot reach each other either" {
 	local on
 	keys[a]='.internal = true'
 	policies[a]=isolated
-	attach c1 a
-	attach c2 a
+	firewall_attach c1 a
+	firewall_attach c2 a
 	for on in $(br_netfilter_values); do
 		br_netfilter "$on"
-		see_not c1 c2
+		assert_sees_not c1 c2
 		reaches_none c1 203.0.113.2 2001:db8::2 || fail "an internal network has a way out"
 	done
-	leave c1 a
-	leave c2 a
-	assert_none_left
+	firewall_leave c1 a
+	firewall_leave c2 a
+	assert_no_firewall_state
 }
 
 @test "internal: rejected without a bridge, and with backend iptables" {
 	keys[a]='.internal = true'
-	join c1 a
+	firewall_join c1 a
 	cni ADD firewall "$(firewall_conf a c1 '.backend = "iptables"')" c1 c1 eth0
 	assert_error 2 "internal: not supported with backend iptables"
 	results[c1]=$(jq -c '.interfaces |= .[2:] | del(.ips[].interface)' <<<"${results[c1]}")
-	admit c1 a
+	firewall_admit c1 a
 	assert_error 7 "internal: needs a bridge"
-	assert_none_left
+	assert_no_firewall_state
 }
 
 # ---- attachment lifecycle -------------------------------------------------------------
 
 @test "a network's shared rules are removed with the last container on its bridge" {
 	policies[a]=same-bridge
-	attach c1 a
-	attach c2 a
-	leave c1 a
-	[[ $(elements shut) == a0 && $(elements shut_own) == "a0 a0" ]]
-	leave c2 a
-	assert_none_left
-	leave c2 a
+	firewall_attach c1 a
+	firewall_attach c2 a
+	firewall_leave c1 a
+	[[ $(firewall_elements shut) == a0 && $(firewall_elements shut_own) == "a0 a0" ]]
+	firewall_leave c2 a
+	assert_no_firewall_state
+	firewall_leave c2 a
 }
 
 @test "a bridge shared by two networks stays isolated until both are gone" {
 	policies=([a]=same-bridge [b]=same-bridge)
-	attach c1 a
-	join c3 b
+	firewall_attach c1 a
+	firewall_join c3 b
 	results[c3]=$(jq -c '.interfaces[0].name = "a0"' <<<"${results[c3]}")
-	admit c3 b
+	firewall_admit c3 b
 	assert_ok
-	leave c1 a
-	[[ $(elements shut) == a0 ]] || fail "shut: $(elements shut)"
-	check c3 b
+	firewall_leave c1 a
+	[[ $(firewall_elements shut) == a0 ]] || fail "shut: $(firewall_elements shut)"
+	firewall_check c3 b
 	assert_silent
-	leave c3 b
-	assert_none_left
+	firewall_leave c3 b
+	assert_no_firewall_state
 }
 
 @test "a relaxed policy takes effect with the next container, unless another network shares the bridge" {
 	policies=([a]=isolated [b]=same-bridge)
-	attach c1 a
-	attach c2 a
-	join c3 b
+	firewall_attach c1 a
+	firewall_attach c2 a
+	firewall_join c3 b
 	results[c3]=$(jq -c '.interfaces[0].name = "a0"' <<<"${results[c3]}")
-	admit c3 b
+	firewall_admit c3 b
 	assert_ok
 	policies[a]=open
-	leave c1 a
-	admit c1 a
+	firewall_leave c1 a
+	firewall_admit c1 a
 	assert_ok
-	[[ $(elements shut) == a0 ]] || fail "the other network's bridge should stay shut"
-	leave c3 b
-	leave c1 a
-	admit c1 a
+	[[ $(firewall_elements shut) == a0 ]] || fail "the other network's bridge should stay shut"
+	firewall_leave c3 b
+	firewall_leave c1 a
+	firewall_admit c1 a
 	assert_ok
-	[[ -z $(elements shut)$(elements shut_own)$(elements isolated) ]] ||
-		fail "still shut: $(elements shut), $(elements shut_own), $(elements isolated)"
-	leave c1 a
-	leave c2 a
-	assert_none_left
+	[[ -z $(firewall_elements shut)$(firewall_elements shut_own)$(firewall_elements isolated) ]] ||
+		fail "still shut: $(firewall_elements shut), $(firewall_elements shut_own), $(firewall_elements isolated)"
+	firewall_leave c1 a
+	firewall_leave c2 a
+	assert_no_firewall_state
 }
 
 @test "DEL succeeds without prevResult and netns, before ADD, and with an invalid config" {
 	policies[a]=isolated
 	cni DEL firewall "$(firewall_conf a)" c1 "" eth0
 	assert_silent
-	attach c1 a
-	attach c2 a
+	firewall_attach c1 a
+	firewall_attach c2 a
 	cni DEL firewall "$(firewall_conf a)" c1 "" eth0
 	assert_silent
-	[[ $(elements admitted4) == "$(ip4 c2) a0" ]] || fail "admitted4: $(elements admitted4)"
-	[[ $(elements isolated) == "a0 a0" ]]
+	[[ $(firewall_elements admitted4) == "$(joined_ip4 c2) a0" ]] || fail "admitted4: $(firewall_elements admitted4)"
+	[[ $(firewall_elements isolated) == "a0 a0" ]]
 	cni DEL firewall "$(firewall_conf a c2 '.ingressPolicy = 7')" c2 "" eth0
 	assert_silent
-	assert_none_left
+	assert_no_firewall_state
 }
 
 @test "the address of a vanished container can be reused" {
-	attach c1 a
+	firewall_attach c1 a
 	in_ns host ip link del "$(jq -r '.interfaces[1].name' <<<"${results[c1]}")"
-	join c2 a
+	firewall_join c2 a
 	results[c2]=$(jq -c --argjson ips "$(jq .ips <<<"${results[c1]}")" '.ips = $ips' <<<"${results[c2]}")
-	admit c2 a
+	firewall_admit c2 a
 	assert_ok
-	leave c1 a
-	check c2 a
+	firewall_leave c1 a
+	firewall_check c2 a
 	assert_silent
 }
 
 @test "CHECK finds each element that is missing" {
 	policies[a]=isolated
-	attach c1 a
-	check c1 a
+	firewall_attach c1 a
+	firewall_check c1 a
 	assert_silent
-	in_ns host nft delete element inet heddle admitted6 "{ $(ip6 c1) . a0 }"
+	in_ns host nft delete element inet heddle admitted6 "{ $(joined_ip6 c1) . a0 }"
 	in_ns host nft delete element inet heddle shut '{ a0 }'
 	in_ns host nft flush set bridge heddle isolated_ports
-	check c1 a
+	firewall_check c1 a
 	assert_error 100 admitted6
 	assert_details isolated_ports shut
-	admit c1 a
+	firewall_admit c1 a
 	assert_ok
-	check c1 a
+	firewall_check c1 a
 	assert_silent
 }
 
 @test "GC removes rules of invalid attachments, and the bridge's with the last one" {
 	policies=([a]=same-bridge [b]=same-bridge)
-	attach c1 a
-	attach c2 a
-	attach c3 b
+	firewall_attach c1 a
+	firewall_attach c2 a
+	firewall_attach c3 b
 	cni_gc "$(firewall_conf a)" c2/eth0
 	assert_silent
-	[[ $(elements admitted4 | wc -l) == 2 && $(elements shut | sort | paste -sd ' ') == "a0 b0" ]]
+	[[ $(firewall_elements admitted4 | wc -l) == 2 && $(firewall_elements shut | sort | paste -sd ' ') == "a0 b0" ]]
 	cni_gc "$(firewall_conf a)"
 	assert_silent
-	[[ $(elements admitted4) == "$(ip4 c3) b0" && $(elements shut) == b0 ]]
+	[[ $(firewall_elements admitted4) == "$(joined_ip4 c3) b0" && $(firewall_elements shut) == b0 ]]
 }
 
 # at_once N VERB [FILTER]: run VERB concurrently for N containers of network a; their ports exist only as names, which
@@ -788,10 +790,10 @@ at_once() {
 	policies[a]=isolated
 	in_ns host iptables -P FORWARD DROP
 	at_once 20 ADD
-	[[ $(elements admitted4 | wc -l) == 20 && $(elements isolated_ports bridge | wc -l) == 20 ]]
+	[[ $(firewall_elements admitted4 | wc -l) == 20 && $(firewall_elements isolated_ports bridge | wc -l) == 20 ]]
 	[[ $(mark_rules) == "1 0" ]] || fail "rules: $(mark_rules)"
 	at_once 20 DEL
-	assert_none_left
+	assert_no_firewall_state
 }
 
 # ---- backend "iptables" -----------------------------------------------------------------
@@ -807,7 +809,7 @@ iptables_conf() { firewall_conf "$1" "${2:-}" '.backend = "iptables"'; }
 
 # attach_iptables CONTAINER NETWORK
 attach_iptables() {
-	join "$1" "$2"
+	firewall_join "$1" "$2"
 	cni ADD firewall "$(iptables_conf "$2" "$1")" "$1" "$1" eth0
 	assert_ok
 }
@@ -826,7 +828,7 @@ attach_iptables() {
 		assert_ok
 	done
 	diff <(filter_rules host) <(filter_rules reference) || fail "the rules differ"
-	[[ -z $(elements admitted4) ]]
+	[[ -z $(firewall_elements admitted4) ]]
 }
 
 @test "backend iptables: policies are enforced, with FORWARD policy drop" {
@@ -837,10 +839,10 @@ attach_iptables() {
 	attach_iptables c1 a
 	attach_iptables c2 a
 	attach_iptables c3 b
-	see_not c1 c2
-	see_not c1 c3
-	cannot_reach c3 "$(ip4 c1)"
-	see_outside c1
+	assert_sees_not c1 c2
+	assert_sees_not c1 c3
+	cannot_reach c3 "$(joined_ip4 c1)"
+	assert_sees_outside c1
 	cni CHECK firewall "$(iptables_conf a c1)" c1 c1 eth0
 	assert_silent
 	in_ns host iptables -F CNI-ISOLATION-STAGE-2
@@ -881,7 +883,7 @@ attach_iptables() {
 	cni ADD firewall "$(iptables_conf a c1)" c1 c1 eth0
 	assert_ok
 	diff <(printf '%s' "$before") <(printf '%s' "$(filter_rules host)") || fail "the rules differ"
-	leave c1 a
+	firewall_leave c1 a
 	[[ $(container_rules) == 0 ]] || fail "$(filter_rules host)"
 }
 
@@ -924,7 +926,7 @@ attach_iptables() {
 			fail "$version: prevResult differs"
 		cni DEL firewall "$config" id c1 eth0
 		assert_silent
-		assert_none_left "$version"
+		assert_no_firewall_state "$version"
 	done
 }
 

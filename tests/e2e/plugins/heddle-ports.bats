@@ -1,19 +1,18 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# heddle-ports - the relay for clients of published ports that DNAT cannot serve (ports.bash)
+# heddle-ports - the relay for clients of published ports that DNAT cannot serve (portmap.bash)
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # that shell's variable; bats runs each test in a subshell; variables of lib.bash
 
 load ../../lib/cni
-load ports
+load portmap
 
-pid() { in_ns host ss -Hltnp src 169.254.53.54 | sed 's/.*pid=//; s/,.*//'; }
-keeper() { ps -o ppid= "$(pid)" | tr -d " "; }
+keeper() { ps -o ppid= "$(relay_pid)" | tr -d " "; }
 runs() { in_ns host ss -Hltnp src 169.254.53.54 | grep -q heddle-ports; }
 kill_relay() {
 	local worker keeper
-	worker=$(pid) keeper=$(keeper)
+	worker=$(relay_pid) keeper=$(keeper)
 	kill_and_wait "$worker"
 	# The supervisor exits with its worker.
 	wait_for 30 is_dead "$keeper"
@@ -23,22 +22,20 @@ ended() { ! runs && [[ $(in_ns host nft list chains) != *'chain relay'* ]]; }
 ONLY_IP4='.ipam.ranges |= .[:1]'
 AUTO='.relay = "auto"'
 
-# near_of NETNS INTERFACE: its link-local address, once the kernel uses it and has the route for it
-near_of() { in_ns "$1" ip -6 -j address show dev "$2" scope link -tentative | jq -r '.[].addr_info[]?.local // empty'; }
-is_near() { [[ -n $(near_of "$1" "$2") && -n $(in_ns "$1" ip -6 route show fe80::/64 dev "$2") ]]; }
+is_near() { [[ -n $(link_local_address "$1" "$2") && -n $(in_ns "$1" ip -6 route show fe80::/64 dev "$2") ]]; }
 
 @test "::1, a link-local client and IPv6 lead to a container, which has IPv6 or has it not" {
 	local near c
 	wait_for 30 is_near host wan0
 	wait_for 30 is_near outside eth0
-	near=$(near_of host wan0)
+	near=$(link_local_address host wan0)
 	plug c1 "$ONLY_IP4"
 	[[ -z $ip6 ]]
-	add c1 "$(mapping 8001 80) $(mapping 5001 53 udp)" "$AUTO"
+	add c1 "$(port_mapping 8001 80) $(port_mapping 5001 53 udp)" "$AUTO"
 	assert_ok
-	publish c2 "$(mapping 8002 80) $(mapping 5002 53 udp)" "$AUTO"
+	publish c2 "$(port_mapping 8002 80) $(port_mapping 5002 53 udp)" "$AUTO"
 	for c in 1 2; do
-		serve "c$c" 80 53
+		ports_serve "c$c" 80 53
 		assert_answer "c$c 80 *"$'\n'"c$c 53 *" host tcp ::1 "800$c" , udp ::1 "500$c"
 		assert_answer "c$c 80 *"$'\n'"c$c 53 *" outside tcp "$near%eth0" "800$c" , udp "$near%eth0" "500$c"
 	done
@@ -52,9 +49,9 @@ is_near() { [[ -n $(near_of "$1" "$2") && -n $(in_ns "$1" ip -6 route show fe80:
 	assert_closed outside tcp "$WAN6" 8003
 
 	# It exits with the last container that has a published port.
-	unpublish c1 "$(mapping 8001 80) $(mapping 5001 53 udp)"
+	unpublish c1 "$(port_mapping 8001 80) $(port_mapping 5001 53 udp)"
 	runs
-	unpublish c2 "$(mapping 8002 80) $(mapping 5002 53 udp)"
+	unpublish c2 "$(port_mapping 8002 80) $(port_mapping 5002 53 udp)"
 	wait_for 30 ended
 }
 
@@ -62,48 +59,48 @@ is_near() { [[ -n $(near_of "$1" "$2") && -n $(in_ns "$1" ip -6 route show fe80:
 	wait_for 30 is_near host wan0
 	wait_for 30 is_near outside eth0
 	plug c1 "$ONLY_IP4"
-	add c1 "$(mapping 8001 80) $(mapping 5001 53 udp)"
+	add c1 "$(port_mapping 8001 80) $(port_mapping 5001 53 udp)"
 	assert_ok
-	publish c2 "$(mapping 8002 80)"
-	serve c1 80 53
-	serve c2 80
+	publish c2 "$(port_mapping 8002 80)"
+	ports_serve c1 80 53
+	ports_serve c2 80
 	assert_answer "c1 80 $OUTSIDE4"$'\n'"c2 80 $OUTSIDE6" outside tcp "$WAN4" 8001 , tcp "$WAN6" 8002
 	assert_closed outside tcp "$WAN6" 8001
 	assert_closed outside udp "$WAN6" 5001
-	assert_closed outside tcp "$(near_of host wan0)%eth0" 8002
+	assert_closed outside tcp "$(link_local_address host wan0)%eth0" 8002
 	assert_answer "c1 80 10.75.0.1" host tcp ::1 8001
-	add c1 "$(mapping 8001 80)" '.relay = "always"'
+	add c1 "$(port_mapping 8001 80)" '.relay = "always"'
 	assert_error 7 relay
 }
 
 @test "an IPv4 host address, ACLs and snat false each keep IPv6 clients out" {
 	plug c1 "$ONLY_IP4"
 	local ip1=$ip
-	add c1 "$(mapping 8080 80 tcp 0.0.0.0)" "$AUTO"
+	add c1 "$(port_mapping 8080 80 tcp 0.0.0.0)" "$AUTO"
 	assert_ok
-	serve c1 80
+	ports_serve c1 80
 	assert_answer "c1 80 $OUTSIDE4" outside tcp "$WAN4" 8080
 	assert_closed outside tcp "$WAN6" 8080
 	plug c2 "$ONLY_IP4"
-	add c2 "$(mapping 8081 81)" "$AUTO | .snat = false"
+	add c2 "$(port_mapping 8081 81)" "$AUTO | .snat = false"
 	assert_ok
-	serve c2 81
+	ports_serve c2 81
 	assert_closed outside tcp "$WAN6" 8081
 
 	# A container's ACL lists its clients, and heddle-ports is not among them.
-	unpublish c1 "$(mapping 8080 80 tcp 0.0.0.0)"
-	add c1 "$(mapping 8080 80)" "$AUTO"
+	unpublish c1 "$(port_mapping 8080 80 tcp 0.0.0.0)"
+	add c1 "$(port_mapping 8080 80)" "$AUTO"
 	assert_ok
 	assert_answer "c1 80 *" outside tcp "$WAN6" 8080
 	in_ns host nft add element inet heddle listed4 "{ $ip1 . \"pub0\" }"
-	[[ $(ask outside briefly tcp "$WAN6" 8080) != *c1* ]]
+	[[ $(ports_ask outside briefly tcp "$WAN6" 8080) != *c1* ]]
 	assert_answer "c1 80 *" host tcp ::1 8080
 }
 
 @test "a broadcast reaches a published UDP port, and the reply comes from the host's address" {
 	local to
-	publish c1 "$(mapping 10001 53 udp)" "$AUTO"
-	serve c1 53
+	publish c1 "$(port_mapping 10001 53 udp)" "$AUTO"
+	ports_serve c1 53
 	in_ns outside ip route add 255.255.255.255 dev eth0
 	for to in 203.0.113.255 255.255.255.255; do
 		assert_answer "c1 53 192.0.0.8 by $WAN4" outside broadcast "$to" 10001
@@ -117,12 +114,12 @@ is_near() { [[ -n $(near_of "$1" "$2") && -n $(in_ns "$1" ip -6 route show fe80:
 
 	# A neighbour's broadcast arrives once, through the bridge.
 	plug c2
-	[[ $(ask c2 briefly broadcast 10.75.0.255 10001) != *c1* ]]
+	[[ $(ports_ask c2 briefly broadcast 10.75.0.255 10001) != *c1* ]]
 }
 
 @test "127.0.0.1 reaches a container although the kernel does not route it" {
-	publish c1 "$(mapping 8080 80) $(mapping 5353 53 udp)"
-	serve c1 80 53
+	publish c1 "$(port_mapping 8080 80) $(port_mapping 5353 53 udp)"
+	ports_serve c1 80 53
 	in_ns host nft list set inet heddle detour | grep -q elements && fail "the kernel routes it"
 	in_ns host sysctl -qw net.ipv4.conf.pub0.route_localnet=0
 	detours() { in_ns host nft list set inet heddle detour | grep -q tcp; }
@@ -137,9 +134,9 @@ is_near() { [[ -n $(near_of "$1" "$2") && -n $(in_ns "$1" ip -6 route show fe80:
 	# A killed relay is detected, and an ADD or a repair restarts it.
 	kill_relay
 	! runs || fail "it should have ended"
-	cni CHECK portmap "$(publishing "$(mapping 8080 80) $(mapping 5353 53 udp)")" c1 c1 eth0
+	cni CHECK portmap "$(publishing "$(port_mapping 8080 80) $(port_mapping 5353 53 udp)")" c1 c1 eth0
 	assert_error 100 heddle-ports
-	add c1 "$(mapping 8080 80) $(mapping 5353 53 udp)"
+	add c1 "$(port_mapping 8080 80) $(port_mapping 5353 53 udp)"
 	assert_ok
 	assert_answer "c1 80 *" host tcp ::1 8080
 }
@@ -149,14 +146,14 @@ is_near() { [[ -n $(near_of "$1" "$2") && -n $(in_ns "$1" ip -6 route show fe80:
 	mkdir "$BATS_TEST_TMPDIR/plugins"
 	cp "$PLUGINS/portmap" "$PLUGINS/heddle-ports" "$BATS_TEST_TMPDIR/plugins"
 	plug c1
-	PLUGINS=$BATS_TEST_TMPDIR/plugins add c1 "$(mapping 8080 80) $(mapping 5353 53 udp)"
+	PLUGINS=$BATS_TEST_TMPDIR/plugins add c1 "$(port_mapping 8080 80) $(port_mapping 5353 53 udp)"
 	assert_ok
-	serve c1 80 53
-	old=$(readlink "/proc/$(pid)/exe")
+	ports_serve c1 80 53
+	old=$(readlink "/proc/$(relay_pid)/exe")
 	[[ $old == "$BATS_TEST_TMPDIR/plugins/heddle-ports" ]]
 	cp "$old" "$old.new"
 	mv "$old.new" "$old"
-	renewed() { [[ $(stat -Lc %i "/proc/$(pid)/exe") == $(stat -c %i "$old") ]]; }
+	renewed() { [[ $(stat -Lc %i "/proc/$(relay_pid)/exe") == $(stat -c %i "$old") ]]; }
 	wait_for 30 renewed
 	assert_answer "c1 80 *"$'\n'"c1 53 *" host tcp ::1 8080 , udp ::1 5353
 	assert_answer "c1 53 192.0.0.8 by $WAN4" outside broadcast 203.0.113.255 5353
@@ -164,9 +161,9 @@ is_near() { [[ -n $(near_of "$1" "$2") && -n $(in_ns "$1" ip -6 route show fe80:
 
 @test "the relay starts while an exiting process still holds a socket" {
 	plug c1
-	add c1 "$(mapping 8080 80)"
+	add c1 "$(port_mapping 8080 80)"
 	assert_ok
-	serve c1 80
+	ports_serve c1 80
 	kill_relay
 	in_ns host env ASAN_OPTIONS=detect_leaks=0 strace -qq -o /dev/null -e inject=bind:error=EADDRINUSE:when=2 "$PLUGINS/heddle-ports" --daemon 3>&-
 	runs
@@ -177,7 +174,7 @@ is_near() { [[ -n $(near_of "$1" "$2") && -n $(in_ns "$1" ip -6 route show fe80:
 	plug c1
 	{
 		flock 7
-		add c1 "$(mapping 8080 80)"
+		add c1 "$(port_mapping 8080 80)"
 	} 7>"$BATS_TEST_TMPDIR/lock"
 	assert_ok
 	runs
@@ -194,11 +191,11 @@ is_near() { [[ -n $(near_of "$1" "$2") && -n $(in_ns "$1" ip -6 route show fe80:
 	}
 	local limits='.conditionsV4 = ["ip daddr 127.0.0.1"]'
 	plug c1
-	serve c1 80
-	read_only "$(publishing "$(mapping 8080 80)" "$limits")"
+	ports_serve c1 80
+	read_only "$(publishing "$(port_mapping 8080 80)" "$limits")"
 	[[ $status == 0 && $errout == *'published ports are unreachable at 127.0.0.1: net.ipv4.conf.pub0.route_localnet is 0'* ]] || fail "it should say so"
-	unpublish c1 "$(mapping 8080 80)" "$limits"
-	read_only "$(publishing "$(mapping 8080 80)")"
+	unpublish c1 "$(port_mapping 8080 80)" "$limits"
+	read_only "$(publishing "$(port_mapping 8080 80)")"
 	[[ $status == 0 && ! $errout ]] || fail "it should have nothing to say"
 	assert_answer "c1 80 *" host tcp 127.0.0.1 8080
 

@@ -8,7 +8,7 @@
 # shellcheck disable=SC2016,SC2154 # for other shells; set by capture
 
 load ../../lib/cni
-load names
+load ../../lib/names
 load ../../lib/release
 
 DRIVER_SOCKET=/run/docker/plugins/heddle.sock
@@ -16,7 +16,7 @@ DRIVER_SOCKET=/run/docker/plugins/heddle.sock
 setup() {
 	lab_setup
 	names_setup
-	on_host sh -c 'mkdir -p /run/docker /run/systemd && mount -t tmpfs none /run/docker && mount -t tmpfs none /run/systemd'
+	on_host a sh -c 'mkdir -p /run/docker /run/systemd && mount -t tmpfs none /run/docker && mount -t tmpfs none /run/systemd'
 }
 teardown() {
 	names_teardown
@@ -24,27 +24,27 @@ teardown() {
 }
 
 # started COMMAND…: run it on the host until the test ends; $! is its PID
-started() { background host nsenter --mount="/proc/$NAMES_HOST/ns/mnt" "$@"; }
+started() { background host "${PLUGIN_IN[@]}" "$@"; }
 
-driver_responds() { on_host curl -sf -m 5 -X POST --unix-socket "$1" http://plugin/Plugin.Activate | grep -q NetworkDriver; }
+driver_responds() { on_host a curl -sf -m 5 -X POST --unix-socket "$1" http://plugin/Plugin.Activate | grep -q NetworkDriver; }
 
 # scan [PID]: every program prints a version, and leaves no table and no process but PID
 scan() {
 	local program
 	ln -sf "$PLUGINS/heddle-docker" "$BATS_TEST_TMPDIR/heddle-docker-names"
 	for program in "$PLUGINS"/* "$BATS_TEST_TMPDIR/heddle-docker-names"; do
-		capture on_host timeout 30 "$program" </dev/null
+		capture on_host a timeout 30 "$program" </dev/null
 		[[ $status -eq 0 && $errout =~ ${program##*/}.*\ v[0-9]+\.[0-9]+\.[0-9]+ ]] || fail "$program printed no version"
 	done
 	wait_for 30 host_runs_only "${1:-}"
-	[[ -z $(on_host nft list tables) ]]
+	[[ -z $(on_host a nft list tables) ]]
 }
-host_runs_only() { [[ $(ip netns pids "$(netns_name host)") == "$1" ]]; }
+host_runs_only() { [[ $(processes_of a | grep -vx "${HOST_PIDS[a]}") == "$1" ]]; }
 
 @test "with systemd, a scan of the plugin directory starts nothing, and units still start the driver" {
-	on_host mkdir /run/systemd/system
+	on_host a mkdir /run/systemd/system
 	scan
-	on_host test ! -e $DRIVER_SOCKET
+	on_host a test ! -e $DRIVER_SOCKET
 
 	started sh -c 'SYSTEMD_EXEC_PID=$$ exec "$0"' "$PLUGINS/heddle-docker"
 	wait_for 30 driver_responds $DRIVER_SOCKET
@@ -58,14 +58,14 @@ host_runs_only() { [[ $(ip netns pids "$(netns_name host)") == "$1" ]]; }
 	started "$PLUGINS/heddle-docker"
 	driver=$!
 	wait_for 30 driver_responds /run/heddle/docker.sock
-	inodes=$(on_host stat -c %i $DRIVER_SOCKET /run/heddle/docker.sock)
+	inodes=$(on_host a stat -c %i $DRIVER_SOCKET /run/heddle/docker.sock)
 	scan "$driver"
-	capture on_host timeout 30 "$PLUGINS/heddle-docker" $DRIVER_SOCKET
+	capture on_host a timeout 30 "$PLUGINS/heddle-docker" $DRIVER_SOCKET
 	((status == 1)) && [[ $errout == *'another process accepts connections there'* ]] || fail "it should refuse"
 	# The driver's socket is of another type, as is that of upstream's DHCP daemon.
-	capture on_host timeout 30 "$PLUGINS/dhcp" daemon -socketpath $DRIVER_SOCKET
+	capture on_host a timeout 30 "$PLUGINS/dhcp" daemon -socketpath $DRIVER_SOCKET
 	((status == 1)) && [[ $errout == *'another daemon is already listening there'* ]] || fail "it should refuse"
-	[[ $(on_host stat -c %i $DRIVER_SOCKET /run/heddle/docker.sock) == "$inodes" ]]
+	[[ $(on_host a stat -c %i $DRIVER_SOCKET /run/heddle/docker.sock) == "$inodes" ]]
 	driver_responds $DRIVER_SOCKET
 
 	kill_and_wait "$driver"
@@ -81,7 +81,7 @@ host_runs_only() { [[ $(ip netns pids "$(netns_name host)") == "$1" ]]; }
 	old_release
 	cp "$OLD_BUILD"/plugins/{bridge,host-local} "$PLUGINS"/heddle-{names,ports} "$bin"
 	netns_add c1
-	capture on_host env CNI_COMMAND=ADD CNI_CONTAINERID=c1 CNI_NETNS="$(netns_path c1)" CNI_IFNAME=eth0 CNI_PATH="$bin" \
+	capture on_host a env CNI_COMMAND=ADD CNI_CONTAINERID=c1 CNI_NETNS="$(netns_path c1)" CNI_IFNAME=eth0 CNI_PATH="$bin" \
 		"$bin/bridge" <<<"$(conf bridge '.dnsname = {} | .portmap = {} |
 			.runtimeConfig.portMappings = [{hostPort: 8080, containerPort: 80, protocol: "tcp"}]')"
 	assert_ok

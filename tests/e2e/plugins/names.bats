@@ -12,7 +12,8 @@
 # shellcheck disable=SC2030,SC2031,SC2154 # bats runs each test in a subshell; lib.bash sets out
 
 load ../../lib/cni
-load names
+load ../../lib/injection
+load ../../lib/names
 
 setup() {
 	lab_setup
@@ -23,7 +24,7 @@ setup() {
 	container c1 blue web,www,0a1b2c3d4e5f
 	container c2 blue db,www
 	container c3 red other '.bridge = "other0" | .ipam.ranges[0][0] = {subnet: "10.9.0.0/24"}'
-	capture on_host "$PLUGINS/heddle-names" --daemon
+	capture on_host a "$PLUGINS/heddle-names" --daemon
 	assert_silent
 	wait_for 30 names_started
 }
@@ -47,7 +48,7 @@ container() {
 }
 
 # In queries, IP1 to IP3 stand for the containers' addresses.
-ask() { sed "s/: / port=5300: /; s/IP1/$IP_c1/g; s/IP2/$IP_c2/g; s/IP3/$IP_c3/g" | answers; }
+ask() { sed "s/: / port=5300: /; s/IP1/$IP_c1/g; s/IP2/$IP_c2/g; s/IP3/$IP_c3/g" | assert_dns_answers; }
 
 @test "containers resolve all names of their own network over UDP and TCP, and no others" {
 	ask <<-END
@@ -86,7 +87,7 @@ ask() { sed "s/: / port=5300: /; s/IP1/$IP_c1/g; s/IP2/$IP_c2/g; s/IP3/$IP_c3/g"
 }
 
 @test "other queries are forwarded unchanged to the host's servers" {
-	name_servers 127.0.0.1=11 127.0.0.2=12:-1 127.0.0.3=13 127.0.0.4=14:2
+	names_upstream_start 127.0.0.1=11 127.0.0.2=12:-1 127.0.0.3=13 127.0.0.4=14:2
 	ask <<-END
 		c1 a.example.com A: NOERROR 192.0.2.11
 		c1 b.example.com A tcp times=2: NOERROR 192.0.2.11
@@ -96,32 +97,32 @@ ask() { sed "s/: / port=5300: /; s/IP1/$IP_c1/g; s/IP2/$IP_c2/g; s/IP3/$IP_c3/g"
 		c1 nosuch.heddle.internal A: NXDOMAIN
 		c1 e.example.com A times=20: NOERROR 192.0.2.11
 	END
-	[[ $(asked | uniq) == "11 udp a.example.com
+	[[ $(names_upstream_queries | uniq) == "11 udp a.example.com
 11 tcp b.example.com
 11 udp c.example.com
 11 tcp d.example.com
 11 udp nas
-11 udp e.example.com" ]] || fail "the server was asked: $(asked)"
+11 udp e.example.com" ]] || fail "the server was asked: $(names_upstream_queries)"
 	# Each from another port, with another ID.
 	(($(awk '/ e\./ {print $4}' "$BATS_TEST_TMPDIR/asked" | sort -u | wc -l) > 15))
 	(($(awk '/ e\./ {print $5}' "$BATS_TEST_TMPDIR/asked" | sort -u | wc -l) > 15))
 
 	# Upstream servers in turn: absent, silent, refusing.  resolv.conf is reloaded.
-	set_servers 127.0.0.9 127.0.0.3
+	names_set_resolv_conf 127.0.0.9 127.0.0.3
 	ask <<-END
 		c1 a.example.com A: NOERROR 192.0.2.13
 		c1 a.example.com A tcp: NOERROR 192.0.2.13
 	END
-	set_servers 127.0.0.2 127.0.0.4 127.0.0.3
+	names_set_resolv_conf 127.0.0.2 127.0.0.4 127.0.0.3
 	ask <<<'c1 a.example.com A: NOERROR 192.0.2.13'
-	set_servers 127.0.0.4
+	names_set_resolv_conf 127.0.0.4
 	ask <<-END
 		c1 a.example.com A: SERVFAIL
 		c1 nas A: NXDOMAIN
 	END
-	set_servers 127.0.0.2
+	names_set_resolv_conf 127.0.0.2
 	ask <<<'c1 nas A: NXDOMAIN'
-	set_servers 127.0.0.9
+	names_set_resolv_conf 127.0.0.9
 	ask <<-END
 		c1 a.example.com A: SERVFAIL
 		c1 a.example.com A tcp: SERVFAIL
@@ -129,8 +130,8 @@ ask() { sed "s/: / port=5300: /; s/IP1/$IP_c1/g; s/IP2/$IP_c2/g; s/IP3/$IP_c3/g"
 }
 
 @test "every query starts with the first upstream server, also after its SERVFAIL or silence" {
-	name_servers 127.0.0.1=11 127.0.0.2=12 127.0.0.3=13
-	set_servers 127.0.0.1 127.0.0.2
+	names_upstream_start 127.0.0.1=11 127.0.0.2=12 127.0.0.3=13
+	names_set_resolv_conf 127.0.0.1 127.0.0.2
 	local by
 	for by in udp tcp; do
 		: >"$BATS_TEST_TMPDIR/asked"
@@ -140,37 +141,37 @@ ask() { sed "s/: / port=5300: /; s/IP1/$IP_c1/g; s/IP2/$IP_c2/g; s/IP3/$IP_c3/g"
 			c1 11--1.example.com A $by: NOERROR 192.0.2.12
 			c3 later.example.com A $by soon: NOERROR 192.0.2.11
 		END
-		[[ $(asked | grep -m 1 later) == "11 $by later.example.com" ]] || fail "the servers got: $(asked)"
+		[[ $(names_upstream_queries | grep -m 1 later) == "11 $by later.example.com" ]] || fail "the servers got: $(names_upstream_queries)"
 	done
 
 	# A VPN puts its server first.
 	ask <<<'c1 11-2.example.com A: NOERROR 192.0.2.12'
-	set_servers 127.0.0.3 127.0.0.1 127.0.0.2
+	names_set_resolv_conf 127.0.0.3 127.0.0.1 127.0.0.2
 	ask <<<'c1 vpn.example.com A: NOERROR 192.0.2.13'
 }
 
 @test "UDP and TCP follow one policy for upstream servers that refuse, fail or are silent" {
-	name_servers 127.0.0.1=11:5 127.0.0.2=12:-1 127.0.0.3=13 127.0.0.4=14:2
+	names_upstream_start 127.0.0.1=11:5 127.0.0.2=12:-1 127.0.0.3=13 127.0.0.4=14:2
 	local by
 	for by in udp tcp; do
-		set_servers 127.0.0.1 127.0.0.4 127.0.0.3
+		names_set_resolv_conf 127.0.0.1 127.0.0.4 127.0.0.3
 		ask <<-END
 			c1 a.example.com A $by: NOERROR 192.0.2.13
 			c1 13-3.example.com A $by: NXDOMAIN
 			c1 13-5.example.com A $by: REFUSED
 			c1 13-5 A $by: NXDOMAIN
 		END
-		set_servers 127.0.0.2 127.0.0.3
+		names_set_resolv_conf 127.0.0.2 127.0.0.3
 		# The full wait for a server is a second; once it counts as silent, the next one is added sooner.
 		ask <<-END
 			c1 a.example.com A $by: NOERROR 192.0.2.13
 			c1 a.example.com A $by wait=0.9 soon: NOERROR 192.0.2.13
 		END
-		set_servers 127.0.0.2
+		names_set_resolv_conf 127.0.0.2
 		ask <<<"c1 nas A $by: NXDOMAIN"
 	done
 	# TCP, too, waits for a slow server.
-	set_servers 127.0.0.3
+	names_set_resolv_conf 127.0.0.3
 	ask <<<'c1 slow.example.com A tcp: NOERROR 192.0.2.13'
 }
 
@@ -182,7 +183,7 @@ ask() { sed "s/: / port=5300: /; s/IP1/$IP_c1/g; s/IP2/$IP_c2/g; s/IP3/$IP_c3/g"
 }
 
 @test "an alias overrides only the addresses of a public name, and an internal network forwards no type" {
-	name_servers 127.0.0.1=11
+	names_upstream_start 127.0.0.1=11
 	rename db shop.example.com
 	ask <<-END
 		c1 shop.example.com A: NOERROR IP2
@@ -200,8 +201,8 @@ ask() { sed "s/: / port=5300: /; s/IP1/$IP_c1/g; s/IP2/$IP_c2/g; s/IP3/$IP_c3/g"
 		c1 shop.example.com SOA: NOERROR
 		c1 example.com MX: NXDOMAIN
 	END
-	[[ $(asked | paste -sd ,) == '11 tcp shop.example.com,11 udp shop.example.com,11 udp shop.example.com' ]] ||
-		fail "the server got: $(asked)"
+	[[ $(names_upstream_queries | paste -sd ,) == '11 tcp shop.example.com,11 udp shop.example.com,11 udp shop.example.com' ]] ||
+		fail "the server got: $(names_upstream_queries)"
 }
 
 # rename OLD NEW [MODE]: in the names of the network blue, whose file is replaced
@@ -216,7 +217,7 @@ rename() {
 	# A host may lack this capability, as in a Docker container, while netd's user owns the files.
 	chown -R nobody "$BATS_TEST_TMPDIR/run"
 	chmod 700 "${NAMES%/*}" "$NAMES"
-	capture on_host setpriv --bounding-set=-dac_read_search prlimit --nofile=64:64 "$PLUGINS/heddle-names" --daemon
+	capture on_host a setpriv --bounding-set=-dac_read_search prlimit --nofile=64:64 "$PLUGINS/heddle-names" --daemon
 	assert_silent
 	ask <<<'c2 web A: NOERROR IP1' # it has read the file
 
@@ -232,8 +233,8 @@ rename() {
 	served_late "$server" ask <<<'c3 other A tcp: NOERROR IP3'
 
 	# A container's queries that wait for a silent server must leave descriptors for files.
-	name_servers 127.0.0.2=12:-1
-	set_servers 127.0.0.2
+	names_upstream_start 127.0.0.2=12:-1
+	names_set_resolv_conf 127.0.0.2
 	ask <<<'c2 new A ahead=250: NOERROR IP1'
 	(($(find "/proc/$server/fd" -type l | wc -l) > 40)) || fail "the questions should wait"
 	rename new later
@@ -243,7 +244,7 @@ rename() {
 one_server_runs() { [[ $(names_pids | wc -w) == 1 ]]; }
 
 @test "one server runs per host, exits with the last name, and needs its port free without BPF" {
-	capture on_host "$PLUGINS/heddle-names" --daemon
+	capture on_host a "$PLUGINS/heddle-names" --daemon
 	assert_silent
 	# The process just started may not have exited or renamed itself yet.
 	wait_for 30 one_server_runs
@@ -253,7 +254,7 @@ one_server_runs() { [[ $(names_pids | wc -w) == 1 ]]; }
 	wait_for 30 no_names_server
 
 	# Neither does one whose directory was deleted, and which is started again after a crash.
-	capture on_host "$PLUGINS/heddle-names" --daemon
+	capture on_host a "$PLUGINS/heddle-names" --daemon
 	assert_silent
 	rm -r "$NAMES"
 	names_kill KILL
@@ -262,7 +263,7 @@ one_server_runs() { [[ $(names_pids | wc -w) == 1 ]]; }
 	background host socat -u UDP-RECV:5300,bind=169.254.53.53 OPEN:/dev/null
 	wait_for 30 port_is_taken
 	# Without BPF.
-	capture on_host setpriv --bounding-set -bpf,-sys_admin "$PLUGINS/heddle-names" --daemon
+	capture on_host a setpriv --bounding-set -bpf,-sys_admin "$PLUGINS/heddle-names" --daemon
 	((status == 1)) && [[ $errout == *'169.254.53.53 port 5300: Address already in use'* ]] || fail "it should say so"
 }
 no_names_process() { [[ -z $(names_pids)$(names_pids names-keeper) ]]; }
@@ -271,14 +272,14 @@ port_is_taken() { in_ns host ss -Hlun | grep -q 169.254.53.53:5300; }
 @test "an idle server whose lock file is removed exits, and creates no file" {
 	rm "$NAMES"/*
 	wait_for 30 no_names_process
-	on_host sh -c 'mkdir -p /run/cni && mount -t tmpfs tmpfs /run/cni'
-	capture on_host "$PLUGINS/heddle-names" --daemon
+	on_host a sh -c 'mkdir -p /run/cni && mount -t tmpfs tmpfs /run/cni'
+	capture on_host a "$PLUGINS/heddle-names" --daemon
 	assert_silent
-	on_host test -e /run/cni/heddle.lock
+	on_host a test -e /run/cni/heddle.lock
 	rm -r "$NAMES"
-	on_host rm /run/cni/heddle.lock
+	on_host a rm /run/cni/heddle.lock
 	wait_for 30 no_names_process
-	on_host sh -c '[ ! -e /run/cni/heddle.lock ]'
+	on_host a sh -c '[ ! -e /run/cni/heddle.lock ]'
 }
 
 @test "a server whose /run was removed under its mount exits, and is not restarted" {
@@ -301,7 +302,7 @@ port_is_taken() { in_ns host ss -Hlun | grep -q 169.254.53.53:5300; }
 	mkdir "$bin" "$bin.mount"
 	cp "$PLUGINS/heddle-names" "$bin"
 	# shellcheck disable=SC2016 # for that shell
-	capture on_host unshare --mount --propagation private sh -c 'mount --bind "$0" "$0.mount" && exec "$0.mount/heddle-names" --daemon' "$bin"
+	capture on_host a unshare --mount --propagation private sh -c 'mount --bind "$0" "$0.mount" && exec "$0.mount/heddle-names" --daemon' "$bin"
 	assert_silent
 	wait_for 30 names_started
 	cp "$bin/heddle-names" "$bin/new"

@@ -7,7 +7,10 @@
 # shellcheck disable=SC2016,SC2034,SC2154 # jq programs; variables of the files that are loaded
 
 load ../../lib/cni
-load forwarding
+load ../../lib/firewall
+
+setup() { firewall_setup; }
+teardown() { lab_teardown; }
 
 reply='' # as plane() sets it
 NFT=(nft)
@@ -43,10 +46,10 @@ everything() {
 		in_ns host "$filter" -A FORWARD -o docker0 -j DOCKER
 		in_ns host "$filter" -P FORWARD DROP
 	done
-	attach c1 a
-	attach c2 b
-	attach c4 c
-	attach c5 d
+	firewall_attach c1 a
+	firewall_attach c2 b
+	firewall_attach c4 c
+	firewall_attach c5 d
 	cni ADD bridge "$(conf bridge-macspoofchk '.bridge = "m0"')" c3 c3 eth0
 	assert_ok
 	cni ADD bridge "$(conf bridge-macspoofchk '.name = "snat" | .bridge = "s0" | .ipam = {type: "static", addresses: [{address: "10.77.0.2/24"}, {address: "fd00:77::2/64"}]}
@@ -61,7 +64,7 @@ everything() {
 		| .runtimeConfig.portMappings += [{hostPort: 7790}, {hostPort: 7791, hostIP: ("203.0.113.1", "2001:db8::1")}
 			| . + {containerPort: 80, protocol: "tcp", reserved: true}]'
 	# Its second network has the same ports on standby.
-	cni ADD bridge "$(bridge_conf b)" c4 c4 eth1
+	cni ADD bridge "$(firewall_bridge_conf b)" c4 c4 eth1
 	results[c4]=$out
 	publish c4 b '.runtimeConfig.portMappings[].hostPort += 10' eth1
 	in_ns host nft add element inet heddle relay6 '{ tcp . 7777 }' # as of a container without IPv6
@@ -94,15 +97,15 @@ unused() {
 	rest=$(unused)
 	nft_loads_lists || rest=$(sed -E '/^((ingress|egress|listed)[46]|floating_egress)$/d' <<<"$rest")
 	[[ -z $rest ]] || fail "not in use: $rest"
-	check c1 a
+	firewall_check c1 a
 	assert_silent
-	check c2 b
+	firewall_check c2 b
 	assert_silent
 }
 
 @test "a saved ruleset loads before the interfaces in its dynamic sets exist, as at boot" {
 	policies=([a]=same-bridge) numbers=([a]=1)
-	attach c1 a
+	firewall_attach c1 a
 	save_learned() {
 		reaches c1 203.0.113.2 && in_ns host "${NFT[@]}" list ruleset >"$BATS_TEST_TMPDIR/saved" &&
 			sed -n '/set ways_by_index {/,/^\t}/p' "$BATS_TEST_TMPDIR/saved" | grep -q ' expires '

@@ -1,12 +1,12 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# portmap - host ports forwarded to containers by DNAT, verified with connections (ports.bash)
+# portmap - host ports forwarded to containers by DNAT, verified with connections (portmap.bash)
 
-# shellcheck disable=SC2016,SC2030,SC2031,SC2153,SC2154 # jq programs; bats runs each test in a subshell; variables of ports.bash
+# shellcheck disable=SC2016,SC2030,SC2031,SC2153,SC2154 # jq programs; bats runs each test in a subshell; variables of portmap.bash
 
 load ../../lib/cni
-load ports
+load portmap
 
 # ---- who reaches it -----------------------------------------------------------
 
@@ -26,11 +26,11 @@ assert_reached() {
 # bats test_tags=kernel,br_netfilter
 @test "reached from outside, the host, itself and a neighbour; with br_netfilter and without" {
 	local on ports
-	ports="$(mapping 8080 80) $(mapping 5353 53 udp)"
+	ports="$(port_mapping 8080 80) $(port_mapping 5353 53 udp)"
 	plug c2
 	publish c1 "$ports"
 	assert_json '. == $prev' --argjson prev "$prev"
-	serve c1 80 53
+	ports_serve c1 80 53
 	for on in $(br_netfilter_values); do
 		br_netfilter "$on"
 		assert_reached c1 tcp 8080 80
@@ -46,9 +46,9 @@ assert_reached() {
 	local on
 	plug c2 '.ipMasq = false'
 	plug c1 '.ipMasq = false'
-	add c1 "$(mapping 8080 80)"
+	add c1 "$(port_mapping 8080 80)"
 	assert_ok
-	serve c1 80
+	ports_serve c1 80
 	for on in $(br_netfilter_values); do
 		br_netfilter "$on"
 		assert_answer "c1 80 *" c2 tcp 10.75.0.1 8080
@@ -62,18 +62,18 @@ assert_reached() {
 	other=$(conf bridge-dual-stack)
 	cni ADD bridge "$other" c2 c2 eth0
 	assert_ok
-	publish c1 "$(mapping 8080 80)"
-	serve c1 80
+	publish c1 "$(port_mapping 8080 80)"
+	ports_serve c1 80
 	assert_answer "c1 80 *" c2 tcp "$WAN4" 8080
 	assert_answer "c1 80 *" c2 tcp "$WAN6" 8080
 }
 
 @test "published containers reach each other's ports" {
 	local on
-	publish c1 "$(mapping 8080 80)"
-	publish c2 "$(mapping 8081 80)"
-	serve c1 80
-	serve c2 80
+	publish c1 "$(port_mapping 8080 80)"
+	publish c2 "$(port_mapping 8081 80)"
+	ports_serve c1 80
+	ports_serve c2 80
 	for on in $(br_netfilter_values); do
 		br_netfilter "$on"
 		assert_answer "c2 80 *" c1 tcp "$WAN4" 8081
@@ -82,9 +82,9 @@ assert_reached() {
 }
 
 @test "packets through this host to the same port of another machine are not redirected" {
-	publish c1 "$(mapping 7000 80)"
-	serve c1 80
-	serve outside 7000
+	publish c1 "$(port_mapping 7000 80)"
+	ports_serve c1 80
+	ports_serve outside 7000
 	plug c2
 	assert_answer "outside 7000 $WAN4" c2 tcp "$OUTSIDE4" 7000
 	assert_answer "outside 7000 $WAN6" c2 tcp "$OUTSIDE6" 7000
@@ -92,14 +92,14 @@ assert_reached() {
 }
 
 @test "127.0.0.1 is not open to outside, although route_localnet is on" {
-	publish c1 "$(mapping 8080 80 tcp 127.0.0.1)"
-	serve c1 80
+	publish c1 "$(port_mapping 8080 80 tcp 127.0.0.1)"
+	ports_serve c1 80
 	assert_answer "c1 80 10.75.0.1" host tcp 127.0.0.1 8080
 	assert_closed outside tcp "$WAN4" 8080
 	in_ns outside sysctl -qw net.ipv4.conf.all.route_localnet=1
 	in_ns outside ip route add 127.0.0.1/32 via "$WAN4" table 100
 	in_ns outside ip rule add pref 0 to 127.0.0.1 dport 8080 lookup 100
-	[[ $(ask outside briefly tcp 127.0.0.1 8080) != c1* ]] || fail "outside got through to 127.0.0.1"
+	[[ $(ports_ask outside briefly tcp 127.0.0.1 8080) != c1* ]] || fail "outside got through to 127.0.0.1"
 }
 
 # loopback_from_outside: outside sends packets for 127.0.0.1:8081 to the host, whose kernel accepts them
@@ -111,30 +111,30 @@ loopback_from_outside() {
 }
 
 @test "services on 127.0.0.1 are closed to outside, even for untracked packets" {
-	publish c1 "$(mapping 8080 80)"
-	serve host 8081
+	publish c1 "$(port_mapping 8080 80)"
+	ports_serve host 8081
 	loopback_from_outside
-	[[ $(ask outside briefly tcp 127.0.0.1 8081) != host* ]] || fail "outside got through to 127.0.0.1"
+	[[ $(ports_ask outside briefly tcp 127.0.0.1 8081) != host* ]] || fail "outside got through to 127.0.0.1"
 	# Either of the two chains is enough to close it.
 	in_ns host nft flush chain inet heddle guard
-	[[ $(ask outside briefly tcp 127.0.0.1 8081) != host* ]] || fail "the chain loopback lets outside through"
+	[[ $(ports_ask outside briefly tcp 127.0.0.1 8081) != host* ]] || fail "the chain loopback lets outside through"
 	in_ns host nft flush chain inet heddle loopback
 	assert_answer "host 8081 $OUTSIDE4" outside tcp 127.0.0.1 8081
-	add c1 "$(mapping 8080 80)"
+	add c1 "$(port_mapping 8080 80)"
 	assert_ok
 	in_ns host nft 'add table ip untracked; add chain ip untracked raw { type filter hook prerouting priority -300; }
 		add rule ip untracked raw ip daddr 127.0.0.0/8 notrack'
-	[[ $(ask outside briefly tcp 127.0.0.1 8081) != host* ]] || fail "the chain guard lets untracked packets through"
+	[[ $(ports_ask outside briefly tcp 127.0.0.1 8081) != host* ]] || fail "the chain guard lets untracked packets through"
 }
 
 # ---- what is published --------------------------------------------------------
 
 @test "the same port can be published on two different host addresses" {
 	in_ns host ip addr add 203.0.113.7/24 dev wan0
-	publish c1 "$(mapping 8080 80 tcp "$WAN4") $(mapping 8080 80 udp "$WAN6")"
-	publish c2 "$(mapping 8080 81 tcp 203.0.113.7)"
-	serve c1 80
-	serve c2 81
+	publish c1 "$(port_mapping 8080 80 tcp "$WAN4") $(port_mapping 8080 80 udp "$WAN6")"
+	publish c2 "$(port_mapping 8080 81 tcp 203.0.113.7)"
+	ports_serve c1 80
+	ports_serve c2 81
 	assert_answer "c1 80 $OUTSIDE4" outside tcp "$WAN4" 8080
 	assert_answer "c1 80 $OUTSIDE6" outside udp "$WAN6" 8080
 	assert_answer "c2 81 $OUTSIDE4" outside tcp 203.0.113.7 8080
@@ -144,8 +144,8 @@ loopback_from_outside() {
 }
 
 @test "0.0.0.0 is every IPv4 address, :: every IPv6 address" {
-	publish c1 "$(mapping 8080 80 tcp 0.0.0.0) $(mapping 8081 80 tcp ::)"
-	serve c1 80
+	publish c1 "$(port_mapping 8080 80 tcp 0.0.0.0) $(port_mapping 8081 80 tcp ::)"
+	ports_serve c1 80
 	assert_answer "c1 80 $OUTSIDE4" outside tcp "$WAN4" 8080
 	assert_answer "c1 80 10.75.0.1" host tcp 127.0.0.1 8080
 	assert_closed outside tcp "$WAN6" 8080
@@ -154,15 +154,15 @@ loopback_from_outside() {
 }
 
 @test "a range of ports" {
-	publish c1 "$(mapping 9000 80 | jq -c '.range = 3')"
-	serve c1 80 81 82
+	publish c1 "$(port_mapping 9000 80 | jq -c '.range = 3')"
+	ports_serve c1 80 81 82
 	assert_answer "c1 80 $OUTSIDE4" outside tcp "$WAN4" 9000
 	assert_answer "c1 82 $OUTSIDE6" outside tcp "$WAN6" 9002
 	assert_closed outside tcp "$WAN4" 9003
 }
 
 @test "an sctp mapping gets its map element" {
-	publish c1 "$(mapping 9899 36412 SCTP)"
+	publish c1 "$(port_mapping 9899 36412 SCTP)"
 	in_ns host nft get element inet heddle port4 '{ sctp . 9899 }' | grep -q "$ip . 36412"
 	in_ns host nft get element inet heddle port6 '{ sctp . 9899 }' | grep -q "$ip6 . 36412"
 }
@@ -172,7 +172,7 @@ loopback_from_outside() {
 	local from
 	in_ns host python3 -c 'import socket; socket.socket(socket.AF_INET, socket.SOCK_STREAM, 132)' ||
 		skip "kernel: no SCTP"
-	publish c1 "$(mapping 9899 36412 sctp)"
+	publish c1 "$(port_mapping 9899 36412 sctp)"
 	background c1 socat SCTP4-LISTEN:36412,fork SYSTEM:'echo hello'
 	wait_for 30 eval 'in_ns c1 grep -q 36412 /proc/net/sctp/eps'
 	for from in outside host; do
@@ -183,7 +183,7 @@ loopback_from_outside() {
 @test "accepts the keys that go-cni writes, and null for no ports" {
 	publish c1 '{"HostPort":8080,"ContainerPort":80,"Protocol":"TCP","HostIP":"0.0.0.0"}
 		{"HostPort":8081,"ContainerPort":80,"Protocol":"","HostIP":""}'
-	serve c1 80
+	ports_serve c1 80
 	assert_answer "c1 80 $OUTSIDE4" outside tcp "$WAN4" 8080
 	assert_answer "c1 80 $OUTSIDE6" outside tcp "$WAN6" 8081
 	plug c2
@@ -193,36 +193,36 @@ loopback_from_outside() {
 }
 
 @test "accepts the same mapping twice in one request" {
-	publish c1 "$(mapping 8080 80) $(mapping 8080 80) $(mapping 8080 80 tcp 0.0.0.0) $(mapping 8080 80 tcp ::)"
-	serve c1 80
+	publish c1 "$(port_mapping 8080 80) $(port_mapping 8080 80) $(port_mapping 8080 80 tcp 0.0.0.0) $(port_mapping 8080 80 tcp ::)"
+	ports_serve c1 80
 	assert_answer "c1 80 $OUTSIDE4" outside tcp "$WAN4" 8080
 	assert_answer "c1 80 $OUTSIDE6" outside tcp "$WAN6" 8080
-	unpublish c1 "$(mapping 8080 80) $(mapping 8080 80 tcp 0.0.0.0)"
+	unpublish c1 "$(port_mapping 8080 80) $(port_mapping 8080 80 tcp 0.0.0.0)"
 	assert_unpublished
 }
 
 @test "rejects invalid values" {
 	plug c1
-	add c1 "$(mapping 8080 80 tcp ::1)"
+	add c1 "$(port_mapping 8080 80 tcp ::1)"
 	assert_error 7 'portMappings[0].hostIP' ::1 "127.0.0.1"
-	add c1 "$(mapping 8080 80) $(mapping 8080 81)"
+	add c1 "$(port_mapping 8080 80) $(port_mapping 8080 81)"
 	assert_error 7 "8080" "80" "81"
-	add c1 "$(mapping 8080 80) $(mapping 8080 81 tcp 0.0.0.0)"
+	add c1 "$(port_mapping 8080 80) $(port_mapping 8080 81 tcp 0.0.0.0)"
 	assert_error 7 "8080" "80" "81"
-	add c1 "$(mapping 0 80)"
+	add c1 "$(port_mapping 0 80)"
 	assert_error 7 'portMappings[0].hostPort'
 	add c1 '{"hostPort":80}'
 	assert_error 7 'portMappings[0]' containerPort
-	add c1 "$(mapping 65530 80 | jq -c '.range = 7')"
+	add c1 "$(port_mapping 65530 80 | jq -c '.range = 7')"
 	assert_error 7 65535
-	add c1 "$(mapping 8080 80 icmp)"
+	add c1 "$(port_mapping 8080 80 icmp)"
 	assert_error 7 'portMappings[0].protocol' icmp
-	add c1 "$(mapping 8080 80)" '.backend = "pf"'
+	add c1 "$(port_mapping 8080 80)" '.backend = "pf"'
 	assert_error 7 backend pf
-	add c1 "$(mapping 8080 80)" 'del(.prevResult)'
+	add c1 "$(port_mapping 8080 80)" 'del(.prevResult)'
 	assert_error 7 prevResult
 	# Engines pass the ports to each network of a container, even to one without addresses.
-	add c1 "$(mapping 8080 80)" 'del(.prevResult.ips)'
+	add c1 "$(port_mapping 8080 80)" 'del(.prevResult.ips)'
 	assert_ok
 	assert_unpublished
 }
@@ -230,26 +230,26 @@ loopback_from_outside() {
 # ---- snat, masqAll ------------------------------------------------------------
 
 @test "snat false: the container sees the client's address, and 127.0.0.1 is not served" {
-	publish c1 "$(mapping 8080 80)" '.snat = false'
-	serve c1 80
+	publish c1 "$(port_mapping 8080 80)" '.snat = false'
+	ports_serve c1 80
 	assert_answer "c1 80 $OUTSIDE4" outside tcp "$WAN4" 8080
 	assert_answer "c1 80 $WAN4" host tcp "$WAN4" 8080
-	[[ $(ask host briefly tcp 127.0.0.1 8080) != c1* ]]
+	[[ $(ports_ask host briefly tcp 127.0.0.1 8080) != c1* ]]
 	[[ $(in_ns host sysctl -n net.ipv4.conf.pub0.route_localnet) == 0 ]]
-	unpublish c1 "$(mapping 8080 80)" '.snat = false'
+	unpublish c1 "$(port_mapping 8080 80)" '.snat = false'
 	assert_unpublished
 }
 
 @test "masqAll: all clients appear with the host's address" {
-	publish c1 "$(mapping 8080 80)" '.masqAll = true'
-	publish c2 "$(mapping 8081 80)"
-	serve c1 80
-	serve c2 80
+	publish c1 "$(port_mapping 8080 80)" '.masqAll = true'
+	publish c2 "$(port_mapping 8081 80)"
+	ports_serve c1 80
+	ports_serve c2 80
 	assert_answer "c1 80 10.75.0.1" outside tcp "$WAN4" 8080
 	assert_answer "c1 80 fd00:75::1" outside tcp "$WAN6" 8080
 	assert_answer "c2 80 $OUTSIDE4" outside tcp "$WAN4" 8081
-	unpublish c1 "$(mapping 8080 80)" '.masqAll = true'
-	unpublish c2 "$(mapping 8081 80)"
+	unpublish c1 "$(port_mapping 8080 80)" '.masqAll = true'
+	unpublish c2 "$(port_mapping 8081 80)"
 	assert_unpublished
 }
 
@@ -260,10 +260,10 @@ ONLY_OUTSIDE='.conditionsV4 = ["ip saddr '$OUTSIDE4'"] | .conditionsV6 = ["ip6 s
 
 @test "conditions: the port is open only to clients that match" {
 	local ports from
-	ports="$(mapping 8080 80) $(mapping 5353 53 udp "$WAN4") $(mapping 5353 53 udp "$WAN6")"
+	ports="$(port_mapping 8080 80) $(port_mapping 5353 53 udp "$WAN4") $(port_mapping 5353 53 udp "$WAN6")"
 	plug c2
 	publish c1 "$ports" "$ONLY_OUTSIDE"
-	serve c1 80 53
+	ports_serve c1 80 53
 	assert_answer "c1 80 $OUTSIDE4"$'\n'"c1 80 $OUTSIDE6" outside tcp "$WAN4" 8080 , tcp "$WAN6" 8080
 	assert_answer "c1 53 $OUTSIDE4"$'\n'"c1 53 $OUTSIDE6" outside udp "$WAN4" 5353 , udp "$WAN6" 5353
 	assert_closed host tcp 127.0.0.1 8080
@@ -281,9 +281,9 @@ ONLY_OUTSIDE='.conditionsV4 = ["ip saddr '$OUTSIDE4'"] | .conditionsV6 = ["ip6 s
 }
 
 @test "conditions: apply per family, and support several values and several conditions" {
-	publish c1 "$(mapping 8080 80) $(mapping 8081 80) $(mapping 8082 80)" \
+	publish c1 "$(port_mapping 8080 80) $(port_mapping 8081 80) $(port_mapping 8082 80)" \
 		'.conditionsV4 = ["ip saddr", "{ 198.51.100.0/24, 203.0.113.2-203.0.113.9 }", "tcp dport { 8080, 8082 }"]'
-	serve c1 80
+	ports_serve c1 80
 	assert_answer "c1 80 $OUTSIDE4"$'\n'"c1 80 $OUTSIDE4" outside tcp "$WAN4" 8080 , tcp "$WAN4" 8082
 	assert_closed outside tcp "$WAN4" 8081
 	assert_closed host tcp "$WAN4" 8080
@@ -292,13 +292,13 @@ ONLY_OUTSIDE='.conditionsV4 = ["ip saddr '$OUTSIDE4'"] | .conditionsV6 = ["ip6 s
 }
 
 @test "conditions: a family without ports gets no chain, and CHECK expects none" {
-	publish c1 "$(mapping 8080 80 tcp "$WAN4")" "$ONLY_OUTSIDE"
-	publish c2 "$(mapping 8081 80 tcp "$WAN6")" "$ONLY_OUTSIDE"
+	publish c1 "$(port_mapping 8080 80 tcp "$WAN4")" "$ONLY_OUTSIDE"
+	publish c2 "$(port_mapping 8081 80 tcp "$WAN6")" "$ONLY_OUTSIDE"
 	[[ $(condition_chains | wc -l) == 2 ]]
-	unpublish c2 "$(mapping 8081 80 tcp "$WAN6")" "$ONLY_OUTSIDE"
+	unpublish c2 "$(port_mapping 8081 80 tcp "$WAN6")" "$ONLY_OUTSIDE"
 	[[ $(condition_chains | wc -l) == 1 ]]
 	with c1
-	cni CHECK portmap "$(publishing "$(mapping 8080 80 tcp "$WAN4")" "$ONLY_OUTSIDE")" c1 c1 eth0
+	cni CHECK portmap "$(publishing "$(port_mapping 8080 80 tcp "$WAN4")" "$ONLY_OUTSIDE")" c1 c1 eth0
 	assert_silent
 }
 
@@ -308,29 +308,29 @@ ONLY_OUTSIDE='.conditionsV4 = ["ip saddr '$OUTSIDE4'"] | .conditionsV6 = ["ip6 s
 			chain prerouting { type filter hook prerouting priority mangle; iifname "wan0" meta mark set 0x1100; }
 		}
 	END
-	publish c1 "$(mapping 8080 80)" '.conditionsV4 = ["meta mark & 0xff00 == 0x1100"]'
-	serve c1 80
+	publish c1 "$(port_mapping 8080 80)" '.conditionsV4 = ["meta mark & 0xff00 == 0x1100"]'
+	ports_serve c1 80
 	assert_answer "c1 80 $OUTSIDE4" outside tcp "$WAN4" 8080
 	assert_closed host tcp "$WAN4" 8080
 }
 
 @test "conditions: a port has one owner whatever its conditions, and a specific address overrides the wildcard" {
-	publish c1 "$(mapping 8080 80)" "$ONLY_OUTSIDE"
+	publish c1 "$(port_mapping 8080 80)" "$ONLY_OUTSIDE"
 	plug c2
-	add c2 "$(mapping 8080 81)" '.name = "other" | .conditionsV4 = ["ip saddr 10.0.0.0/8"]'
+	add c2 "$(port_mapping 8080 81)" '.name = "other" | .conditionsV4 = ["ip saddr 10.0.0.0/8"]'
 	assert_error 999 8080 "container c1 (network published)"
 	[[ $(condition_chains | wc -l) == 2 ]]
-	unpublish c1 "$(mapping 8080 80)" "$ONLY_OUTSIDE"
+	unpublish c1 "$(port_mapping 8080 80)" "$ONLY_OUTSIDE"
 	# If the specific address's conditions do not match, no other mapping applies instead.
 	with c2
-	add c2 "$(mapping 8080 81 tcp "$WAN4") $(mapping 8080 81 tcp "$WAN6")" \
+	add c2 "$(port_mapping 8080 81 tcp "$WAN4") $(port_mapping 8080 81 tcp "$WAN6")" \
 		'.name = "other" | .conditionsV4 = ["ip saddr != '"$OUTSIDE4"'"]'
 	assert_ok
 	with c1
-	add c1 "$(mapping 8080 80)" "$ONLY_OUTSIDE"
+	add c1 "$(port_mapping 8080 80)" "$ONLY_OUTSIDE"
 	assert_ok
-	serve c1 80
-	serve c2 81
+	ports_serve c1 80
+	ports_serve c2 81
 	assert_closed outside tcp "$WAN4" 8080
 	assert_answer "c2 81 *" host tcp "$WAN4" 8080
 	assert_answer "c2 81 $OUTSIDE6" outside tcp "$WAN6" 8080
@@ -339,25 +339,25 @@ ONLY_OUTSIDE='.conditionsV4 = ["ip saddr '$OUTSIDE4'"] | .conditionsV6 = ["ip6 s
 
 @test "conditions: only one of a container's two attachments has them" {
 	local first
-	publish c1 "$(mapping 8080 80)"
-	serve c1 80
+	publish c1 "$(port_mapping 8080 80)"
+	ports_serve c1 80
 	cni ADD bridge "$(conf bridge-dual-stack)" c1 c1 eth1
 	assert_ok
 	prev=$out
-	cni ADD portmap "$(publishing "$(mapping 8080 80) $(mapping 8081 80)" '.name = "dual-stack" | '"$ONLY_OUTSIDE")" c1 c1 eth1
+	cni ADD portmap "$(publishing "$(port_mapping 8080 80) $(port_mapping 8081 80)" '.name = "dual-stack" | '"$ONLY_OUTSIDE")" c1 c1 eth1
 	assert_ok
-	cni CHECK portmap "$(publishing "$(mapping 8080 80) $(mapping 8081 80)" '.name = "dual-stack" | '"$ONLY_OUTSIDE")" c1 c1 eth1
+	cni CHECK portmap "$(publishing "$(port_mapping 8080 80) $(port_mapping 8081 80)" '.name = "dual-stack" | '"$ONLY_OUTSIDE")" c1 c1 eth1
 	assert_silent
 	assert_answer "c1 80 *" host tcp "$WAN4" 8080
 	assert_closed host tcp "$WAN4" 8081
 	# It does not inherit a port without its conditions.
 	first=$prev
 	with c1
-	cni DEL portmap "$(publishing "$(mapping 8080 80)")" c1 c1 eth0
+	cni DEL portmap "$(publishing "$(port_mapping 8080 80)")" c1 c1 eth0
 	assert_silent
 	assert_closed host tcp "$WAN4" 8080
 	prev=$first
-	cni REPAIR portmap "$(publishing "$(mapping 8080 80) $(mapping 8081 80)" '.name = "dual-stack" | '"$ONLY_OUTSIDE")" c1 c1 eth1
+	cni REPAIR portmap "$(publishing "$(port_mapping 8080 80) $(port_mapping 8081 80)" '.name = "dual-stack" | '"$ONLY_OUTSIDE")" c1 c1 eth1
 	assert_ok
 	assert_answer "c1 80 $OUTSIDE4" outside tcp "$WAN4" 8080
 	assert_closed host tcp "$WAN4" 8080
@@ -365,17 +365,17 @@ ONLY_OUTSIDE='.conditionsV4 = ["ip saddr '$OUTSIDE4'"] | .conditionsV6 = ["ip6 s
 
 @test "conditions: after a change, each container keeps those it was added with" {
 	local now='.conditionsV4 = ["ip saddr != '$OUTSIDE4'"]'
-	publish c1 "$(mapping 8080 80)" "$ONLY_OUTSIDE"
-	publish c2 "$(mapping 8081 80)" "$now"
-	serve c1 80
-	serve c2 80
+	publish c1 "$(port_mapping 8080 80)" "$ONLY_OUTSIDE"
+	publish c2 "$(port_mapping 8081 80)" "$now"
+	ports_serve c1 80
+	ports_serve c2 80
 	assert_answer "c1 80 $OUTSIDE4" outside tcp "$WAN4" 8080
 	assert_closed outside tcp "$WAN4" 8081
 	assert_answer "c2 80 *" host tcp "$WAN4" 8081
 	[[ $(condition_chains | wc -l) == 3 ]]
-	unpublish c1 "$(mapping 8080 80)" "$now"
+	unpublish c1 "$(port_mapping 8080 80)" "$now"
 	[[ $(condition_chains | wc -l) == 1 ]]
-	unpublish c2 "$(mapping 8081 80)"
+	unpublish c2 "$(port_mapping 8081 80)"
 	assert_unpublished
 }
 
@@ -384,13 +384,13 @@ ONLY_OUTSIDE='.conditionsV4 = ["ip saddr '$OUTSIDE4'"] | .conditionsV6 = ["ip6 s
 	plug c1
 	for filter in '.' 'del(.runtimeConfig)' 'del(.prevResult)' 'del(.conditionsV4, .conditionsV6)' \
 		'.conditionsV4 = ["-s"]' '.backend = "iptables"'; do
-		add c1 "$(mapping 8080 80) $(mapping 8081 81 tcp "$WAN4")" "$ONLY_OUTSIDE"
+		add c1 "$(port_mapping 8080 80) $(port_mapping 8081 81 tcp "$WAN4")" "$ONLY_OUTSIDE"
 		assert_ok
-		cni DEL portmap "$(publishing "$(mapping 8080 80) $(mapping 8081 81 tcp "$WAN4")" "$ONLY_OUTSIDE | $filter")" c1 "" eth0
+		cni DEL portmap "$(publishing "$(port_mapping 8080 80) $(port_mapping 8081 81 tcp "$WAN4")" "$ONLY_OUTSIDE | $filter")" c1 "" eth0
 		assert_silent
 		assert_unpublished
 	done
-	add c1 "$(mapping 8080 80)" "$ONLY_OUTSIDE"
+	add c1 "$(port_mapping 8080 80)" "$ONLY_OUTSIDE"
 	prev=
 	cni_gc "$(chained portmap portmap)" c1/eth0
 	[[ $(condition_chains | wc -l) == 2 ]]
@@ -403,24 +403,24 @@ ONLY_OUTSIDE='.conditionsV4 = ["ip saddr '$OUTSIDE4'"] | .conditionsV6 = ["ip6 s
 
 @test "conditions: flushed rules fail closed, CHECK reports it, and an ADD restores them" {
 	local config gate
-	publish c1 "$(mapping 8080 80)" "$ONLY_OUTSIDE"
-	config=$(publishing "$(mapping 8080 80)" "$ONLY_OUTSIDE")
-	serve c1 80
+	publish c1 "$(port_mapping 8080 80)" "$ONLY_OUTSIDE"
+	config=$(publishing "$(port_mapping 8080 80)" "$ONLY_OUTSIDE")
+	ports_serve c1 80
 	for gate in $(condition_chains); do
 		in_ns host nft flush chain inet heddle "$gate"
 		cni CHECK portmap "$config" c1 c1 eth0
 		assert_error 100 "$gate"
-		add c1 "$(mapping 8080 80)" "$ONLY_OUTSIDE"
+		add c1 "$(port_mapping 8080 80)" "$ONLY_OUTSIDE"
 		assert_ok
 	done
 	cni CHECK portmap "$config" c1 c1 eth0
 	assert_silent
 	in_ns host nft flush table inet heddle
-	publish c2 "$(mapping 8081 80)"
+	publish c2 "$(port_mapping 8081 80)"
 	assert_closed outside tcp "$WAN4" 8080
 	assert_closed host tcp "$WAN6" 8080
 	with c1
-	add c1 "$(mapping 8080 80)" "$ONLY_OUTSIDE"
+	add c1 "$(port_mapping 8080 80)" "$ONLY_OUTSIDE"
 	assert_answer "c1 80 $OUTSIDE4" outside tcp "$WAN4" 8080
 	in_ns host nft list ruleset >"$BATS_TEST_TMPDIR/saved"
 	in_ns host nft flush ruleset
@@ -432,11 +432,11 @@ ONLY_OUTSIDE='.conditionsV4 = ["ip saddr '$OUTSIDE4'"] | .conditionsV6 = ["ip6 s
 
 @test "conditions: invalid syntax is rejected" {
 	plug c1
-	add c1 "$(mapping 8080 80)" '.conditionsV4 = ["ip saddr 10.0.0.0/8", "!", "-i", "eth0"]'
+	add c1 "$(port_mapping 8080 80)" '.conditionsV4 = ["ip saddr 10.0.0.0/8", "!", "-i", "eth0"]'
 	assert_error 7 'conditionsV4[1]' '"!"' "!="
-	add c1 "$(mapping 8080 80)" '.conditionsV6 = ["ip saddr 10.0.0.0/8"]'
+	add c1 "$(port_mapping 8080 80)" '.conditionsV6 = ["ip saddr 10.0.0.0/8"]'
 	assert_error 7 'conditionsV6[0]' "IPv6 conditions need ip6"
-	add c1 "$(mapping 8080 80)" '.conditionsV4 = "ip saddr 10.0.0.0/8"'
+	add c1 "$(port_mapping 8080 80)" '.conditionsV4 = "ip saddr 10.0.0.0/8"'
 	assert_error 7 conditionsV4
 	cni STATUS portmap "$(chained portmap portmap '.conditionsV4 = ["tcp flags syn"]')"
 	assert_error 7 'conditionsV4[0]' '"flags"' "ip saddr"
@@ -446,12 +446,12 @@ ONLY_OUTSIDE='.conditionsV4 = ["ip saddr '$OUTSIDE4'"] | .conditionsV6 = ["ip6 s
 # ---- port ownership -----------------------------------------------------------
 
 @test "a port in use is refused with its owner's name, and the DEL that follows leaves the owner's port" {
-	publish c1 "$(mapping 8080 80)"
-	serve c1 80
+	publish c1 "$(port_mapping 8080 80)"
+	ports_serve c1 80
 	plug c2
-	add c2 "$(mapping 8082 80) $(mapping 8080 80)"
+	add c2 "$(port_mapping 8082 80) $(port_mapping 8080 80)"
 	assert_error 999 8080 "container c1 (network published)"
-	unpublish c2 "$(mapping 8082 80) $(mapping 8080 80)"
+	unpublish c2 "$(port_mapping 8082 80) $(port_mapping 8080 80)"
 	assert_answer "c1 80 $OUTSIDE4" outside tcp "$WAN4" 8080
 	assert_closed outside tcp "$WAN4" 8082
 }
@@ -459,86 +459,86 @@ ONLY_OUTSIDE='.conditionsV4 = ["ip saddr '$OUTSIDE4'"] | .conditionsV6 = ["ip6 s
 @test "a container that vanished without DEL holds no port" {
 	local backend end holder
 	for backend in . "$IPTABLES"; do
-		publish c1 "$(mapping 8080 80) $(mapping 8081 80)" "$backend"
+		publish c1 "$(port_mapping 8080 80) $(port_mapping 8081 80)" "$backend"
 		# A third-party plugin created its interface, which has no owner tag.
 		end=$(jq -r '.interfaces[1].name' <<<"$prev")
 		in_ns host ip link set "$end" down
 		in_ns host ip link set "$end" name foreign alias ''
 		in_ns c1 ip link set eth0 alias ''
 		plug c2
-		add c2 "$(mapping 8080 80)" "$backend"
+		add c2 "$(port_mapping 8080 80)" "$backend"
 		holder="container c1 (network published)"
 		[[ $backend == . ]] || holder="published c1"
 		assert_error 999 8080 "$holder"
 		netns_del c1
-		add c2 "$(mapping 8080 80)" "$backend"
+		add c2 "$(port_mapping 8080 80)" "$backend"
 		assert_ok
-		serve c2 80
+		ports_serve c2 80
 		assert_answer "c2 80 $OUTSIDE4" outside tcp "$WAN4" 8080
 		# The next container with that address would answer there.
 		assert_closed outside tcp "$WAN4" 8081
-		unpublish c2 "$(mapping 8080 80)" "$backend"
+		unpublish c2 "$(port_mapping 8080 80)" "$backend"
 		cni DEL bridge "$(conf portmap)" c2 c2 eth0
 		assert_silent
-		ports forget
+		ports_request forget
 		netns_add c1
 	done
 }
 
 @test "a specific address is refused after a wildcard mapping, but a wildcard is accepted after a specific address" {
-	publish c1 "$(mapping 8080 80)"
+	publish c1 "$(port_mapping 8080 80)"
 	plug c2
-	add c2 "$(mapping 8080 80 tcp "$WAN4")"
+	add c2 "$(port_mapping 8080 80 tcp "$WAN4")"
 	assert_error 7 8080 "$WAN4" "published c1 eth0"
-	unpublish c1 "$(mapping 8080 80)"
+	unpublish c1 "$(port_mapping 8080 80)"
 	with c2
-	add c2 "$(mapping 8080 81 tcp "$WAN4")"
+	add c2 "$(port_mapping 8080 81 tcp "$WAN4")"
 	assert_ok
 	with c1
-	add c1 "$(mapping 8080 80)"
+	add c1 "$(port_mapping 8080 80)"
 	assert_ok
-	serve c1 80
-	serve c2 81
+	ports_serve c1 80
+	ports_serve c2 81
 	assert_answer "c2 81 $OUTSIDE4" outside tcp "$WAN4" 8080
 	assert_answer "c1 80 $OUTSIDE6" outside tcp "$WAN6" 8080
 	assert_answer "c1 80 *" host tcp 127.0.0.1 8080
 }
 
 @test "a second ADD accepts the rules that exist" {
-	publish c1 "$(mapping 8080 80)"
-	add c1 "$(mapping 8080 80)"
+	publish c1 "$(port_mapping 8080 80)"
+	add c1 "$(port_mapping 8080 80)"
 	assert_ok
-	unpublish c1 "$(mapping 8080 80)"
+	unpublish c1 "$(port_mapping 8080 80)"
 	assert_unpublished
 }
 
 @test "two attachments of a container may publish the same ports, as engines request" {
 	local first other
-	publish c1 "$(mapping 8080 80)"
+	publish c1 "$(port_mapping 8080 80)"
 	first=$prev
 	other=$(conf bridge-dual-stack)
 	cni ADD bridge "$other" c1 c1 eth1
 	assert_ok
 	prev=$out
-	cni ADD portmap "$(publishing "$(mapping 8080 80) $(mapping 8081 80)" '.name = "dual-stack"')" c1 c1 eth1
+	cni ADD portmap "$(publishing "$(port_mapping 8080 80) $(port_mapping 8081 80)" '.name = "dual-stack"')" c1 c1 eth1
 	assert_ok
-	cni CHECK portmap "$(publishing "$(mapping 8080 80) $(mapping 8081 80)" '.name = "dual-stack"')" c1 c1 eth1
+	cni CHECK portmap "$(publishing "$(port_mapping 8080 80) $(port_mapping 8081 80)" '.name = "dual-stack"')" c1 c1 eth1
 	assert_silent
-	serve c1 80
+	ports_serve c1 80
 	assert_answer "c1 80 *" host tcp "$WAN4" 8080
 	assert_answer "c1 80 *" host tcp "$WAN4" 8081
 	# Each DEL removes only its own mappings.
-	cni DEL portmap "$(publishing "$(mapping 8080 80) $(mapping 8081 80)" '.name = "dual-stack"')" c1 c1 eth1
+	cni DEL portmap "$(publishing "$(port_mapping 8080 80) $(port_mapping 8081 80)" '.name = "dual-stack"')" c1 c1 eth1
 	assert_silent
 	assert_answer "c1 80 *" host tcp "$WAN4" 8080
 	assert_closed host tcp "$WAN4" 8081
 	# Retry a DEL that was killed after its first transaction: the other network gets the port.
-	cni ADD portmap "$(publishing "$(mapping 8080 80)" '.name = "dual-stack"')" c1 c1 eth1
+	cni ADD portmap "$(publishing "$(port_mapping 8080 80)" '.name = "dual-stack"')" c1 c1 eth1
 	assert_ok
 	in_ns host nft delete element inet heddle port4 '{ tcp . 8080 }'
 	in_ns host nft flush set inet heddle published4
 	prev=$first
-	cni DEL portmap "$(publishing "$(mapping 8080 80)")" c1 c1 eth0
+	cni DEL portmap "$(publishing "$(port_mapping 8080 80)")" c1 c1 eth0
 	assert_silent
 	assert_answer "c1 80 *" host tcp "$WAN4" 8080
 	cni DEL portmap "$(publishing "" '.name = "dual-stack"')" c1 c1 eth1
@@ -560,7 +560,7 @@ member() {
 	esac
 	[[ $verb != ADD ]] || echo null >"$PREV.$network"
 	cni "$verb" bridge "$(conf portmap "$filter" --arg network "$network" --arg backend "${4:-nftables}" \
-		--argjson port "$(mapping 8080 80)" --argjson port6 "$(mapping 8080 80 tcp ::)" \
+		--argjson port "$(port_mapping 8080 80)" --argjson port6 "$(port_mapping 8080 80 tcp ::)" \
 		--argjson prev "$(<"$PREV.$network")" --arg bare "${without_ports-}")" c1 c1 "$ifname"
 	[[ $verb != ADD ]] || printf '%s' "$out" >"$PREV.$network"
 }
@@ -572,7 +572,7 @@ assert_open_to_outside() {
 
 @test "with an internal and an open network the port is forwarded to the open one, in either order" {
 	local order network backend
-	serve c1 80
+	ports_serve c1 80
 	for backend in nftables iptables; do
 		for order in "internal open" "open internal"; do
 			for network in $order; do
@@ -618,7 +618,7 @@ assert_open_to_outside() {
 		netns_add c1
 		member ADD other eth0 $backend
 		assert_ok
-		serve c1 80
+		ports_serve c1 80
 		assert_open_to_outside
 		member CHECK other eth0 $backend
 		assert_silent
@@ -630,26 +630,26 @@ assert_open_to_outside() {
 		assert_silent
 		assert_unpublished
 		assert_no_rules
-		ports forget
+		ports_request forget
 	done
 }
 
 @test "a container can publish ports on two attachments to one network" {
 	local first
-	publish c1 "$(mapping 8080 80)"
+	publish c1 "$(port_mapping 8080 80)"
 	first=$prev
 	cni ADD bridge "$(conf portmap '.isDefaultGateway = false | .isGateway = true')" c1 c1 eth1
 	assert_ok
 	prev=$out
-	cni ADD portmap "$(publishing "$(mapping 8081 80)")" c1 c1 eth1
+	cni ADD portmap "$(publishing "$(port_mapping 8081 80)")" c1 c1 eth1
 	assert_ok
-	cni DEL portmap "$(publishing "$(mapping 8081 80)")" c1 c1 eth1
+	cni DEL portmap "$(publishing "$(port_mapping 8081 80)")" c1 c1 eth1
 	assert_silent
-	serve c1 80
+	ports_serve c1 80
 	assert_answer "c1 80 *" host tcp "$WAN4" 8080
 	assert_closed host tcp "$WAN4" 8081
 	prev=$first
-	cni DEL portmap "$(publishing "$(mapping 8080 80)")" c1 c1 eth0
+	cni DEL portmap "$(publishing "$(port_mapping 8080 80)")" c1 c1 eth0
 	assert_unpublished
 }
 
@@ -657,9 +657,9 @@ assert_open_to_outside() {
 
 @test "DEL succeeds without runtimeConfig, prevResult or netns, twice, and before any ADD" {
 	local ports dels filter
-	ports="$(mapping 8080 80) $(mapping 8080 80 udp "$WAN4") $(mapping 9000 90 | jq -c '.range = 5')"
+	ports="$(port_mapping 8080 80) $(port_mapping 8080 80 udp "$WAN4") $(port_mapping 9000 90 | jq -c '.range = 5')"
 	plug c2
-	add c2 "$(mapping 7000 80)"
+	add c2 "$(port_mapping 7000 80)"
 	dels=('.' 'del(.runtimeConfig)' 'del(.prevResult)' 'del(.runtimeConfig, .prevResult)'
 		'.runtimeConfig.portMappings = "x"'
 		'.runtimeConfig.portMappings[0].hostPort = 1' '.backend = "pf"'
@@ -677,22 +677,22 @@ assert_open_to_outside() {
 		assert_silent
 	done
 	[[ $(published | wc -l) == 4 ]]
-	unpublish c2 "$(mapping 7000 80)"
+	unpublish c2 "$(port_mapping 7000 80)"
 	assert_unpublished
 }
 
 @test "DEL does not create heddle's table in a namespace without one" {
 	plug c1 '.ipMasq = false'
 	in_ns host nft flush ruleset
-	cni DEL portmap "$(publishing "$(mapping 8080 80)")" c1 c1 eth0
+	cni DEL portmap "$(publishing "$(port_mapping 8080 80)")" c1 c1 eth0
 	assert_silent
 	[[ -z $(in_ns host nft list ruleset) ]]
 }
 
 @test "GC closes the ports of attachments that are gone" {
-	publish c1 "$(mapping 8080 80) $(mapping 8080 80 udp "$WAN4")"
-	publish c2 "$(mapping 8081 80)"
-	serve c2 80
+	publish c1 "$(port_mapping 8080 80) $(port_mapping 8080 80 udp "$WAN4")"
+	publish c2 "$(port_mapping 8081 80)"
+	ports_serve c2 80
 	prev=
 	cni_gc "$(chained portmap portmap)" c2/eth0
 	assert_silent
@@ -708,8 +708,8 @@ assert_open_to_outside() {
 
 @test "CHECK finds a mapping that is missing, and a table without its rules" {
 	local config
-	publish c1 "$(mapping 8080 80)"
-	config=$(publishing "$(mapping 8080 80)")
+	publish c1 "$(port_mapping 8080 80)"
+	config=$(publishing "$(port_mapping 8080 80)")
 	cni CHECK portmap "$config" c1 c1 eth0
 	assert_silent
 	in_ns host nft delete element inet heddle port4 '{ tcp . 8080 }'
@@ -719,10 +719,10 @@ assert_open_to_outside() {
 	cni CHECK portmap "$config" c1 c1 eth0
 	assert_error 100 "table inet heddle"
 	# As `podman network reload` does it.
-	unpublish c1 "$(mapping 8080 80)"
-	add c1 "$(mapping 8080 80)"
+	unpublish c1 "$(port_mapping 8080 80)"
+	add c1 "$(port_mapping 8080 80)"
 	assert_ok
-	serve c1 80
+	ports_serve c1 80
 	assert_answer "c1 80 $OUTSIDE4" outside tcp "$WAN4" 8080
 }
 
@@ -736,41 +736,41 @@ assert_open_to_outside() {
 # ---- conntrack ----------------------------------------------------------------
 
 @test "a UDP client that keeps its port reaches the new container at once" {
-	publish c1 "$(mapping 5353 53 udp)"
+	publish c1 "$(port_mapping 5353 53 udp)"
 	plug c2
 	# The flow to another port is checked at the end.
 	in_ns host sysctl -qw net.netfilter.nf_conntrack_udp_timeout=600
-	serve c1 53
-	serve c2 53
+	ports_serve c1 53
+	ports_serve c2 53
 	assert_answer "c1 53 $OUTSIDE4" outside udp "$WAN4" 5353 40000
 	assert_answer "c1 53 $OUTSIDE6" outside udp "$WAN6" 5353 40000
 	# A flow to another port must not be flushed.
-	serve outside 7000
+	ports_serve outside 7000
 	assert_answer "outside 7000 *" host udp "$OUTSIDE4" 7000
-	unpublish c1 "$(mapping 5353 53 udp)"
+	unpublish c1 "$(port_mapping 5353 53 udp)"
 	with c2
-	add c2 "$(mapping 5353 53 udp)"
+	add c2 "$(port_mapping 5353 53 udp)"
 	assert_ok
 	assert_answer "c2 53 $OUTSIDE4" outside udp "$WAN4" 5353 40000
 	assert_answer "c2 53 $OUTSIDE6" outside udp "$WAN6" 5353 40000
-	unpublish c2 "$(mapping 5353 53 udp)"
+	unpublish c2 "$(port_mapping 5353 53 udp)"
 	wait_for 30 eval '[[ -z $(flows udp 5353) ]]'
 	[[ -n $(flows udp 7000) ]]
 }
 
 @test "a UDP client that sent before the port was published reaches the container" {
 	plug c1
-	serve c1 53
+	ports_serve c1 53
 	assert_closed outside udp "$WAN4" 5353 40000
 	[[ -n $(flows udp 5353) ]]
-	add c1 "$(mapping 5353 53 udp)"
+	add c1 "$(port_mapping 5353 53 udp)"
 	assert_ok
 	assert_answer "c1 53 $OUTSIDE4" outside udp "$WAN4" 5353 40000
 }
 
 @test "DEL without runtimeConfig flushes the conntrack entries, too" {
-	publish c1 "$(mapping 5353 53 udp)"
-	serve c1 53
+	publish c1 "$(port_mapping 5353 53 udp)"
+	ports_serve c1 53
 	assert_answer "c1 53 $OUTSIDE4" outside udp "$WAN4" 5353 40000
 	with c1
 	cni DEL portmap "$(publishing '' 'del(.runtimeConfig)')" c1 "" eth0
@@ -781,14 +781,14 @@ assert_open_to_outside() {
 # ---- listeners ----------------------------------------------------------------
 
 @test "a host process listening on the port causes only a warning" {
-	serve host 8080 8081
-	publish c1 "$(mapping 8080 80) $(mapping 8081 80 udp "$WAN4") $(mapping 8082 80)"
+	ports_serve host 8080 8081
+	publish c1 "$(port_mapping 8080 80) $(port_mapping 8081 80 udp "$WAN4") $(port_mapping 8082 80)"
 	[[ $errout == *"tcp port 8080"* && $errout == *"udp port 8081"* && $errout != *8082* ]] ||
 		fail "no such warning"
 	[[ $(wc -l <<<"$errout") == 2 ]] || fail "more than two lines"
-	serve c1 80
+	ports_serve c1 80
 	assert_answer "c1 80 $OUTSIDE4" outside tcp "$WAN4" 8080
-	unpublish c1 "$(mapping 8080 80) $(mapping 8081 80 udp "$WAN4") $(mapping 8082 80)"
+	unpublish c1 "$(port_mapping 8080 80) $(port_mapping 8081 80 udp "$WAN4") $(port_mapping 8082 80)"
 	[[ -z $errout ]]
 	assert_answer "host 8080 $OUTSIDE4" outside tcp "$WAN4" 8080
 }
@@ -806,13 +806,13 @@ assert_open_to_outside() {
 	background host "$BATS_TEST_TMPDIR/conmon" -c 0123abcd -n web >"$BATS_TEST_TMPDIR/said"
 	wait_for 30 grep -q ready "$BATS_TEST_TMPDIR/said"
 	plug c1
-	add c1 "$(mapping 8080 80)"
+	add c1 "$(port_mapping 8080 80)"
 	assert_fails "tcp port 8080" "container web of Podman"
-	add c1 "$(mapping 8080 80)" '.backend = "iptables"'
+	add c1 "$(port_mapping 8080 80)" '.backend = "iptables"'
 	assert_fails "tcp port 8080" "container web of Podman"
 	assert_unpublished
 	# The engine requests the ports again when the container joins another network.
-	cni ADD portmap "$(publishing "$(mapping 8080 80)")" 0123abcd c1 eth0
+	cni ADD portmap "$(publishing "$(port_mapping 8080 80)")" 0123abcd c1 eth0
 	assert_ok
 	[[ -z $errout ]] || fail "a warning about its own port"
 }
@@ -831,11 +831,11 @@ assert_no_rules() {
 @test "backend iptables: reached from outside, the host, itself and a neighbour" {
 	local ports
 	br_netfilter 1
-	ports="$(mapping 8080 80) $(mapping 5353 53 udp)"
+	ports="$(port_mapping 8080 80) $(port_mapping 5353 53 udp)"
 	plug c2
 	publish c1 "$ports" "$IPTABLES"
 	assert_unpublished
-	serve c1 80 53
+	ports_serve c1 80 53
 	assert_reached c1 tcp 8080 80
 	assert_reached c1 udp 5353 53
 	cni CHECK portmap "$(publishing "$ports" "$IPTABLES")" c1 c1 eth0
@@ -856,7 +856,7 @@ assert_no_rules() {
 	in_ns host-reference ip link add pub0 up type bridge
 	in_ns host-reference ip addr add 10.75.0.1/24 dev pub0	# for its route_localnet
 	plug c1
-	ports="$(seq 8000 8019 | while read -r n; do mapping "$n" 80; done) $(mapping 5353 53 udp)"
+	ports="$(seq 8000 8019 | while read -r n; do port_mapping "$n" 80; done) $(port_mapping 5353 53 udp)"
 	for config in '.' '.snat = false' '.markMasqBit = 5' '.conditionsV4 = ["!", "-s", "10.9.0.0/16"]
 		| .conditionsV6 = ["-m", "comment", "--comment", "a \"b\" c"]'; do
 		in_ns host iptables -t nat -F && in_ns host iptables -t nat -X
@@ -874,51 +874,51 @@ assert_no_rules() {
 }
 
 @test "backend iptables: another program's chain can set the masquerade mark" {
-	publish c1 "$(mapping 8080 80)" "$IPTABLES"
-	unpublish c1 "$(mapping 8080 80)" "$IPTABLES"
+	publish c1 "$(port_mapping 8080 80)" "$IPTABLES"
+	unpublish c1 "$(port_mapping 8080 80)" "$IPTABLES"
 	in_ns host iptables -t nat -N THEIR-MARK
 	in_ns host ip6tables -t nat -N THEIR-MARK
 	with c1
-	add c1 "$(mapping 8080 80)" "$IPTABLES"' | .externalSetMarkChain = "THEIR-MARK"'
+	add c1 "$(port_mapping 8080 80)" "$IPTABLES"' | .externalSetMarkChain = "THEIR-MARK"'
 	assert_ok
 	[[ $(nat_rules host | grep -c -- '-j THEIR-MARK') == 3 ]]
-	add c1 "$(mapping 8080 80)" '.backend = "nftables" | .externalSetMarkChain = "THEIR-MARK"'
+	add c1 "$(port_mapping 8080 80)" '.backend = "nftables" | .externalSetMarkChain = "THEIR-MARK"'
 	assert_error 2 externalSetMarkChain iptables
-	add c1 "$(mapping 8080 80)" '.backend = "nftables" | .conditionsV4 = ["-s", "10.0.0.0/8"]'
+	add c1 "$(port_mapping 8080 80)" '.backend = "nftables" | .conditionsV4 = ["-s", "10.0.0.0/8"]'
 	assert_error 7 'conditionsV4[0]' '"-s"' "ip saddr" 'backend "iptables"'
-	add c1 "$(mapping 8080 80)" "$IPTABLES"' | .conditionsV4 = ["a\n-A X"]'
+	add c1 "$(port_mapping 8080 80)" "$IPTABLES"' | .conditionsV4 = ["a\n-A X"]'
 	assert_error 7 'conditionsV4[0]' "line break"
-	add c1 "$(mapping 8080 80)" "$IPTABLES"' | .externalSetMarkChain = "A B"'
+	add c1 "$(port_mapping 8080 80)" "$IPTABLES"' | .externalSetMarkChain = "A B"'
 	assert_error 7 externalSetMarkChain
 }
 
 @test "iptables-only keys in a conflist written for upstream select backend iptables" {
-	publish c1 "$(mapping 8080 80)" '.conditionsV4 = ["-d", "'"$WAN4"'"]'
+	publish c1 "$(port_mapping 8080 80)" '.conditionsV4 = ["-d", "'"$WAN4"'"]'
 	[[ $(nat_rules host) == *"-d $WAN4/32"*"-j CNI-DN-"* ]]
 	[[ $(in_ns host nft list table inet heddle) != *"8080"* ]]
-	unpublish c1 "$(mapping 8080 80)" '.conditionsV4 = ["-d", "'"$WAN4"'"]'
+	unpublish c1 "$(port_mapping 8080 80)" '.conditionsV4 = ["-d", "'"$WAN4"'"]'
 	[[ $(nat_rules host) != *CNI-DN-* ]]
 	# As in Kubernetes' documentation: a pod without ports needs no such chain.
 	add c1 "" '.externalSetMarkChain = "KUBE-MARK-MASQ"'
 	assert_ok
-	add c1 "$(mapping 8080 80)" '.externalSetMarkChain = "KUBE-MARK-MASQ"'
+	add c1 "$(port_mapping 8080 80)" '.externalSetMarkChain = "KUBE-MARK-MASQ"'
 	assert_error 5 KUBE-MARK-MASQ
 }
 
 @test "backend iptables: a port in use is refused, and the DEL that follows leaves the owner's port" {
-	publish c1 "$(mapping 8080 80)" "$IPTABLES"
-	serve c1 80
+	publish c1 "$(port_mapping 8080 80)" "$IPTABLES"
+	ports_serve c1 80
 	plug c2
-	add c2 "$(mapping 8082 80) $(mapping 8080 80)" "$IPTABLES"
+	add c2 "$(port_mapping 8082 80) $(port_mapping 8080 80)" "$IPTABLES"
 	assert_error 999 8080 "published c1"
-	unpublish c2 "$(mapping 8082 80) $(mapping 8080 80)" "$IPTABLES"
+	unpublish c2 "$(port_mapping 8082 80) $(port_mapping 8080 80)" "$IPTABLES"
 	assert_answer "c1 80 $OUTSIDE4" outside tcp "$WAN4" 8080
 	assert_closed outside tcp "$WAN4" 8082
 }
 
 @test "backend iptables: DEL succeeds without runtimeConfig, prevResult or netns, twice, and before any ADD" {
 	local ports filter
-	ports="$(mapping 8080 80) $(mapping 8080 80 udp "$WAN4")"
+	ports="$(port_mapping 8080 80) $(port_mapping 8080 80 udp "$WAN4")"
 	plug c1
 	cni DEL portmap "$(publishing "$ports" "$IPTABLES")" c1 c1 eth0
 	assert_silent
@@ -952,7 +952,7 @@ assert_no_rules() {
 	local config
 	need_upstream portmap
 	plug c1
-	config=$(publishing "$(mapping 8080 80)" '.cniVersion = "1.0.0" | .prevResult.cniVersion = "1.0.0"')
+	config=$(publishing "$(port_mapping 8080 80)" '.cniVersion = "1.0.0" | .prevResult.cniVersion = "1.0.0"')
 	cni_reference ADD portmap "$config" c1 c1 eth0
 	assert_ok
 	[[ $(nat_rules host | grep -c CNI-DN-) -gt 2 ]]
@@ -962,15 +962,15 @@ assert_no_rules() {
 }
 
 @test "backend iptables: GC works, also with two attachments of a container to one network" {
-	publish c1 "$(mapping 8080 80)" "$IPTABLES"
+	publish c1 "$(port_mapping 8080 80)" "$IPTABLES"
 	cni ADD bridge "$(conf portmap '.isDefaultGateway = false | .isGateway = true')" c1 c1 eth1
 	assert_ok
 	prev=$out
-	cni ADD portmap "$(publishing "$(mapping 8081 80)" "$IPTABLES")" c1 c1 eth1
+	cni ADD portmap "$(publishing "$(port_mapping 8081 80)" "$IPTABLES")" c1 c1 eth1
 	assert_ok
-	serve c1 80
+	ports_serve c1 80
 	assert_answer "c1 80 *" host tcp "$WAN4" 8081
-	cni DEL portmap "$(publishing "$(mapping 8081 80)" "$IPTABLES")" c1 c1 eth1
+	cni DEL portmap "$(publishing "$(port_mapping 8081 80)" "$IPTABLES")" c1 c1 eth1
 	assert_silent
 	assert_answer "c1 80 *" host tcp "$WAN4" 8080
 	assert_closed host tcp "$WAN4" 8081
@@ -1008,34 +1008,34 @@ calls() {
 
 @test "an ADD does the same work with 2,000 mappings present" {
 	local before
-	publish c2 "$(mapping 7000 80)"
+	publish c2 "$(port_mapping 7000 80)"
 	plug c1
 	# An ADD after a DEL clears the marker that the container is being removed.
-	unpublish c1 "$(mapping 8080 80)"
-	before=$(calls "$(publishing "$(mapping 8080 80)")" c1)
-	unpublish c1 "$(mapping 8080 80)"
+	unpublish c1 "$(port_mapping 8080 80)"
+	before=$(calls "$(publishing "$(port_mapping 8080 80)")" c1)
+	unpublish c1 "$(port_mapping 8080 80)"
 	with c2
-	add c2 "$(mapping 10000 80 | jq -c '.range = 2000')" '.prevResult.ips[].address |= sub("/"; "9/") | .name = "many"'
+	add c2 "$(port_mapping 10000 80 | jq -c '.range = 2000')" '.prevResult.ips[].address |= sub("/"; "9/") | .name = "many"'
 	assert_ok
 	[[ $(published | wc -l) -gt 4000 ]]
 	with c1
-	diff <(printf '%s\n' "$before") <(calls "$(publishing "$(mapping 8080 80)")" c1)
+	diff <(printf '%s\n' "$before") <(calls "$(publishing "$(port_mapping 8080 80)")" c1)
 }
 
 @test "every port of a host can be published" {
 	local others
 	plug c1
-	serve c1 80 40000
+	ports_serve c1 80 40000
 	# Other programs change their own tables all the time.
 	nsenter --net="$(netns_path host)" -- timeout 300 \
 		bash -c 'nft add table inet other; while nft "add chain inet other c; delete chain inet other c"; do :; done' 3>&- &
 	others=$!
-	add c1 "$(mapping 1 1 | jq -c '.range = 65535')"
+	add c1 "$(port_mapping 1 1 | jq -c '.range = 65535')"
 	kill $others
 	assert_ok
 	assert_answer "c1 40000 $OUTSIDE4" outside tcp "$WAN4" 40000
 	assert_answer "c1 80 $OUTSIDE6" outside tcp "$WAN6" 80
-	unpublish c1 "$(mapping 1 1 | jq -c '.range = 65535')"
+	unpublish c1 "$(port_mapping 1 1 | jq -c '.range = 65535')"
 	assert_unpublished
 }
 

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # shellcheck shell=bash disable=SC2016 # jq programs
 #
-# steps - remove each part of what ADD sets up, driven by a table
+# repair-steps - remove each part of what ADD sets up, driven by a table
 #
 # The test has the container "web", and defines
 #
@@ -9,9 +9,9 @@
 #	assert_repaired ROW			CHECK sees the damage, and REPAIR fixes it
 #	talks					web, its neighbour, the host and outside reach each other
 
-# snapshot RUN: print links, addresses, routes, rules, qdiscs, interface sysctls and nftables of the namespace that RUN enters,
+# kernel_snapshot RUN: print links, addresses, routes, rules, qdiscs, interface sysctls and nftables of the namespace that RUN enters,
 # without numbers, timers and kernel-chosen addresses.
-snapshot() {
+kernel_snapshot() {
 	"$1" ip -j -d address | jq_sorted 'map([.ifname, .master, .mtu, .promiscuity, .ifalias, .group,
 		(.flags - ["LOWER_UP", "NO-CARRIER"] | sort), (select(.linkinfo.info_kind == "bridge") | .address),
 		(.linkinfo | .info_kind, (.info_data // {} | with_entries(select(.key | test("timer|learned|_id|_port") | not))),
@@ -28,25 +28,25 @@ snapshot() {
 			| [$set, .]), del(.elem?)' | sort
 }
 
-# as_it_was FILE RUN WHAT
-as_it_was() {
+# assert_snapshot_is FILE RUN WHAT
+assert_snapshot_is() {
 	local changed
-	changed=$(diff -U0 "$1" <(snapshot "$2")) || { echo "$3: not as before (-): ${changed:0:5000}" >&2; return 1; }
+	changed=$(diff -U0 "$1" <(kernel_snapshot "$2")) || { echo "$3: not as before (-): ${changed:0:5000}" >&2; return 1; }
 }
 
-# each_row PLUGIN TABLE: a row has a step's check function in plugins/PLUGIN.c, or another label, and a command that changes what it checks
-each_row() {
+# repair_each_row PLUGIN TABLE: a row has a step's check function in plugins/PLUGIN.c, or another label, and a command that changes what it checks
+repair_each_row() {
 	local step steps row
-	snapshot outer >"$BATS_TEST_TMPDIR/host"
-	snapshot inside >"$BATS_TEST_TMPDIR/web"
+	kernel_snapshot outer >"$BATS_TEST_TMPDIR/host"
+	kernel_snapshot inside >"$BATS_TEST_TMPDIR/web"
 	talks
 	while read -r step row; do
 		[[ $row ]] || continue
 		echo "$row"
 		eval "$row"
 		assert_repaired "$row"
-		as_it_was "$BATS_TEST_TMPDIR/host" outer "$row"
-		as_it_was "$BATS_TEST_TMPDIR/web" inside "$row"
+		assert_snapshot_is "$BATS_TEST_TMPDIR/host" outer "$row"
+		assert_snapshot_is "$BATS_TEST_TMPDIR/web" inside "$row"
 		talks || { echo "not all reach each other after: $row" >&2; return 1; }
 	done <<<"$2"
 	# Every step must have a row.

@@ -1,33 +1,17 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # shellcheck shell=bash disable=SC2016,SC2034,SC2154 # jq programs; variables for the tests, and of lib.bash
 #
-# ports - published ports of two containers on a bridge, and who reaches them
+# portmap - calls of the portmap plugin for two containers on a bridge
 #
 #	c1 eth0        c2 eth0
 #	   |              |
 #	hv…-----pub0-----hv…      host     wan0 203.0.113.1 ---- .2 eth0 outside
-#
-# Each container runs ports.py, which answers "NAME PORT ADDRESS-OF-THE-CLIENT".
 
-WAN4=203.0.113.1
-WAN6=2001:db8::1
-OUTSIDE4=203.0.113.2
-OUTSIDE6=2001:db8::2
+# shellcheck source=tests/lib/ports.bash
+. "$TOP_DIR/tests/lib/ports.bash"
 
-# One Python process serves all tests of this file, see ports.py.
-setup_file() {
-	mkfifo "$BATS_FILE_TMPDIR/do" "$BATS_FILE_TMPDIR/said"
-	timeout 1800 "$PY_DIR/ports.py" lab "$BATS_FILE_TMPDIR" 3>&- 4>&- &
-	echo $! >"$BATS_FILE_TMPDIR/pid"
-}
-teardown_file() { kill "$(<"$BATS_FILE_TMPDIR/pid")"; }
-
-# ports COMMAND…: send COMMAND to that process, and print its response
-ports() {
-	echo "$*" >"$BATS_FILE_TMPDIR/do"
-	cat "$BATS_FILE_TMPDIR/said"
-}
-
+setup_file() { ports_setup_file; }
+teardown_file() { ports_teardown_file; }
 setup() {
 	lab_setup
 	# A tentative link-local address would delay forwarded packets.
@@ -37,13 +21,8 @@ setup() {
 	PREV=$BATS_TEST_TMPDIR/prev
 }
 teardown() {
-	ports forget
+	ports_request forget
 	lab_teardown
-}
-
-# mapping HOST-PORT CONTAINER-PORT [PROTOCOL [HOST-IP]]
-mapping() {
-	printf '{"hostPort":%s,"containerPort":%s,"protocol":"%s"%s}\n' "$1" "$2" "${3:-tcp}" "${4:+,\"hostIP\":\"$4\"}"
 }
 
 # publishing MAPPINGS [FILTER]: the portmap config with these mappings, JSON objects without spaces, and $prev
@@ -83,37 +62,6 @@ unpublish() {
 	with "$1"
 	cni DEL portmap "$(publishing "$2" "${3:-.}")" "$1" "$1" eth0
 	assert_silent
-}
-
-# serve CONTAINER PORT…
-serve() {
-	local said
-	said=$(ports serve "$(netns_path "$1")" "$@")
-	[[ -z $said ]] || fail "$said"
-}
-
-# ask FROM [briefly] QUESTION [, QUESTION…]
-ask() {
-	local from=$1
-	shift
-	ports ask "$(netns_path "$from")" "$@"
-}
-
-# assert_answer "NAME PORT CLIENT" FROM PROTOCOL ADDRESS PORT [SOURCE-PORT] [, …]
-# CLIENT may be a pattern; each question has its line.
-assert_answer() {
-	local expected=$1 said
-	shift
-	said=$(ask "$@") || :
-	# shellcheck disable=SC2053 # a pattern
-	[[ $said == $expected ]] || fail "$*: $said, not $expected"
-}
-
-# assert_closed FROM PROTOCOL ADDRESS PORT: refused at once, since nothing listens on the host
-assert_closed() {
-	local said
-	said=$(ask "$@") || :
-	[[ $said == *refused* ]] || fail "$*: $said, not refused"
 }
 
 # published: elements of the maps and sets of published ports, excluding the bridge plugin's

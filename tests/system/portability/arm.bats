@@ -8,7 +8,7 @@ load ../../lib/base
 setup() {
 	JOB=$BATS_TEST_TMPDIR/job
 	mkdir "$JOB"
-	(cd "$TOP_DIR/tests" && cp --parents demos/local lib/bin/{apart,confined} "$JOB")
+	(cd "$TOP_DIR" && cp --parents tests/demos/local tests/lib/{*.bash,bin/apart,bin/confined} "$JOB")
 	cp "$BATS_TEST_DIRNAME"/arm-{host,cluster} "$JOB"
 }
 
@@ -44,7 +44,7 @@ boot() {
 	unpack armhf
 	install -m 0755 /dev/stdin "$JOB/start" <<-'END'
 		#!/bin/bash -e
-		for arch in arm64 armhf; do PLUGINS=/job/$arch/lib/heddle/plugins lib/bin/apart lib/bin/confined; done
+		for arch in arm64 armhf; do PLUGINS=/job/$arch/lib/heddle/plugins tests/lib/bin/apart tests/lib/bin/confined; done
 	END
 	boot start
 }

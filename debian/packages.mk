@@ -18,7 +18,7 @@ deb: deps-deb
 
 .PHONY: test-deb
 test-deb: deps-suite deps-lintian deb
-	@DEBS='$(CURDIR)/build/dist' SUITE=$(or $(SUITE),trixie) BEFORE='$(BEFORE)' tests/lib/bin/apart --online bats tests/system/packages/deb.bats
+	@DEBS='$(CURDIR)/build/dist' SUITE=$(or $(SUITE),trixie) BEFORE='$(BEFORE)' $(RUN_SYSTEM) tests/system/packages/deb.bats
 
 # The other forms in which heddle is installed: static archives, and an image for Kubernetes.
 include release/release.mk

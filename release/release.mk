@@ -118,12 +118,12 @@ test-arm:
 	@$(call need,qemu-system-arm busybox-static bats jq)
 	@$(MAKE) --no-print-directory release ARCH='arm64 armhf'
 	@$(MAKE) --no-print-directory image ARCH=arm64
-	@VERSION=$(VERSION) tests/lib/bin/apart --online bats tests/system/portability/arm.bats
+	@VERSION=$(VERSION) $(RUN_SYSTEM) tests/system/portability/arm.bats
 test-armhf:
 	@$(call need,qemu-system-arm busybox-static bats jq)
 	@$(MAKE) --no-print-directory release ARCH=armhf
-	@VERSION=$(VERSION) tests/lib/bin/apart --online bats --filter '^armhf' tests/system/portability/arm.bats
+	@VERSION=$(VERSION) $(RUN_SYSTEM) -f '^armhf' tests/system/portability/arm.bats
 test-clone:
 	@$(call need,git busybox-static bats iproute2)
 	@$(MAKE) --no-print-directory release-$(HOST_ARCH)
-	@VERSION=$(VERSION) HOST_ARCH=$(HOST_ARCH) bats tests/system/packages/clone.bats
+	@VERSION=$(VERSION) HOST_ARCH=$(HOST_ARCH) $(RUN_SYSTEM) tests/system/packages/clone.bats

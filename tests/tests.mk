@@ -61,6 +61,9 @@ $(BUILD)/unit/lib/file_test: HEDDLE_LDFLAGS += -Wl,--wrap=fsync
 # These tests fake the clock.
 $(BUILD)/unit/lib/link_test $(BUILD)/unit/netd/deferred_call_test: HEDDLE_LDFLAGS += -Wl,--wrap=clock_gettime
 
+# For suites of tests/system that download packages.  Their tests build on each other, so none can be repeated alone.
+RUN_SYSTEM := JOBS=1 RECHECK=0 HEDDLE_SLOW=1 tests/run -o -t 7200
+
 # $(call run_tests,TESTS)
 run_tests = $(AGAIN) built CHANGED= TESTS='$(1)' && $(MAKE) --no-print-directory check CHANGED= TESTS='$(1)'
 
@@ -146,7 +149,8 @@ test-engines: $(if $(SUITE),deps-suite,deps-engines)
 SUITE_BATS := $(sort $(wildcard tests/system/debian-13/*.bats))
 check-suite: plugins heddle netavark netd man $(PLANE)
 	@shown=$$(mktemp) && trap 'rm "$$shown"' EXIT && SUITE=$(SUITE) PODMAN='$(PODMAN)' ENGINES_SHOWN=$$shown \
-		tests/lib/bin/apart --online bats $(if $(PODMAN),tests/system/debian-13/podman5.bats,$(SUITE_BATS) tests/e2e/plugins/nft-saved.bats) \
+		$(RUN_SYSTEM) -l $(BUILD)/logs/$(SUITE)-engines \
+		$(if $(PODMAN),tests/system/debian-13/podman5.bats,$(SUITE_BATS) tests/e2e/plugins/nft-saved.bats) \
 		$(if $(WRITE),&& tests/soak/engines/table.py --versions "$$shown")
 check-engines: export PLUGINS := $(CURDIR)/$(BUILD)/plugins
 check-engines: all
@@ -163,7 +167,8 @@ check-engines: all
 .PHONY: test-docs
 test-docs: deps-suite
 	@$(AGAIN) all $(PLANE)
-	@for suite in $(or $(SUITE),bookworm trixie); do SUITE=$$suite tests/lib/bin/apart --online bats tests/system/docs/*.bats || exit 1; done
+	@for suite in $(or $(SUITE),bookworm trixie); do \
+		SUITE=$$suite $(RUN_SYSTEM) -l $(BUILD)/logs/$$suite-docs tests/system/docs/*.bats || exit 1; done
 
 # Reboots, flushes, restarts and clean-ups on a host with containers of three engines, then partitions, power failures
 # and `node forget` in a cluster of six: EVENTS events, chosen by SEED; 15 to 30 minutes.  SEEDS=200 runs that many

@@ -17,7 +17,7 @@ setup() {
 	ROOT=$BATS_TEST_TMPDIR/root
 	mkdir -p "$ROOT"/{bin,dev,etc,old,proc,run,sys,tmp,var/lib,opt/cni/bin,some/where}
 	cp "$(command -v busybox)" "$ROOT/bin/"
-	cp "$TOP_DIR/tests/system/packages/main-job" "$ROOT/"
+	cp "$TOP_DIR/tests/lib/main-job" "$ROOT/"
 	cp -al "$BATS_FILE_TMPDIR/release/." "$ROOT/some/where"
 }
 

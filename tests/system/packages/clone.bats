@@ -17,9 +17,9 @@ setup_file() {
 # installed_by COMMAND: runs it in the clone, on an overlay of /usr; then hides both source trees, and
 # runs the main job
 installed_by() {
-	cp "$BATS_TEST_DIRNAME/main-job" "$BATS_TEST_TMPDIR/"
+	cp "$TOP_DIR/tests/lib/main-job" "$BATS_TEST_TMPDIR/"
 	mkdir -p "$BATS_TEST_TMPDIR"/usr.{upper,work}
-	"$TOP_DIR/tests/lib/bin/apart" bash -exc '
+	"$BIN_DIR/apart" bash -exc '
 		tmp=$BATS_TEST_TMPDIR
 		mount -t overlay -o "lowerdir=/usr,upperdir=$tmp/usr.upper,workdir=$tmp/usr.work" overlay /usr
 		(cd "$CLONE" && eval "$1")

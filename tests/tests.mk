@@ -154,13 +154,13 @@ check-suite: plugins heddle netavark netd man $(PLANE)
 		$(if $(WRITE),&& tests/soak/engines/table.py --versions "$$shown")
 check-engines: export PLUGINS := $(CURDIR)/$(BUILD)/plugins
 check-engines: all
-	@tests/lib/bin/apart tests/soak/engines/run $(if $(WRITE),-w)
-	@tests/lib/bin/apart --online bats tests/soak/engines/*.bats
+	@tests/soak/engines/run $(if $(WRITE),-w)
+	@JOBS=1 RECHECK=0 tests/run -l $(BUILD)/logs tests/soak/engines/*.bats
 	@tests/run -f 'heddle why' tests/e2e/engines/firewalld.bats
 	@tests/run -f ufw tests/e2e/engines/why-faults.bats
 	@HEDDLE_SLOW=1 tests/run tests/e2e/engines/docker-traefik.bats
-	@tests/lib/bin/apart tests/soak/engines/crowd $(if $(WRITE),-w)
-	@tests/lib/bin/apart tests/soak/engines/answers $(if $(WRITE),-w)
+	@tests/soak/engines/parallel-start $(if $(WRITE),-w)
+	@tests/soak/engines/docker-driver-latency $(if $(WRITE),-w)
 
 # Runs the commands of README and docs/ on fresh hosts, as a reader would, and compares their output; 10 minutes per
 # Debian release after the first run, and as long again for the packages that README builds there.

@@ -4,17 +4,11 @@
 # Docker Swarm services on cluster networks: a manager and a worker, each with a real dockerd
 
 # shellcheck disable=SC2030,SC2031,SC2154 # bats runs each test in a subshell; lib/cluster.bash sets what it says
-HEDDLE_PLUGINS=${HEDDLE_PLUGINS:-${PLUGINS:-}}
-export HEDDLE_DOCKER=${HEDDLE_DOCKER:-20}
+export HEDDLE_DOCKER=${HEDDLE_DOCKER:-20} DOCKER_HOST=unix:///run/docker.sock
 load ../../lib/cluster
 load ../../lib/engine
 setup() { hosts_setup; }
 teardown() { docker_teardown; hosts_teardown; }
-
-heddle() {
-	on_host "$1" env DOCKER_HOST=unix:///run/docker.sock PATH="/usr/bin:$PATH" \
-		"$HEDDLE" --cni-plugin-path "$PLUGINS" "${@:2}"
-}
 
 # swarm_start MANAGER WORKER: a cluster and a swarm of both, and what each host needs once
 swarm_start() {
@@ -30,7 +24,7 @@ swarm_start() {
 	docker "$2" swarm join --token "$token" --advertise-addr "$(host_ip "$2")" --listen-addr "$(host_ip "$2")" "$(host_ip "$1")"
 }
 
-has_config() { docker "$1" network inspect "heddle-$2" >/dev/null 2>&1; }
+has_config() { docker_has "$1" "heddle-$2"; }
 has_no_config() { ! has_config "$@"; }
 
 # service HOST NAME NETWORK [OPTION…]

@@ -6,68 +6,56 @@
 #	outside -- host -- slirp4netns -- user's namespace: bridge -- one, two
 #
 # Podman creates the namespace, runs the plugins in it, and listens for published ports in its own process.  crun requires pure
-# cgroup v2, so the user also gets a mount namespace.
+# cgroup v2, so the host has no other cgroups.
 
 # shellcheck disable=SC2034 # variables that the loaded files read
 bats_require_minimum_version 1.5.0
-load host
+load installed-hosts
 
 setup_file() {
 	local missing
 	for missing in podman crun slirp4netns newuidmap; do
-		command -v "$missing" >/dev/null || skip "$missing is not installed"
+		type -P "$missing" >/dev/null || skip "$missing is not installed"
 	done
-	STATE=$(mktemp -d /tmp/heddle-engines.XXXXXX)
-	export ENGINE_SERVERS USER_HOST
-	host_up
+	installed_hosts_start
 	chmod 755 "$STATE"
 	user_up
 	user podman load --quiet --input "$STATE/bb.tar"
 }
 
-teardown_file() {
-	[[ -n ${STATE:-} ]] || return 0
-	kill "$USER_HOST"
-	host_down
-}
+teardown_file() { installed_hosts_stop; }
 
 teardown() {
-	# shellcheck disable=SC2086 # a list
-	[[ -z $SERVERS ]] || kill $SERVERS
 	user podman rm --all --force --time 0
 	user podman network prune --force
 }
 
 # /dev/net/tun for everybody, as machines with udev have it.
 user_up() {
-	heddle install --engine podman --write
-	cp "$BATS_TEST_DIRNAME/../../lib/containers.conf" "$STATE/etc/containers/containers.conf.d/60-machine.conf"
-	on_host useradd --create-home --home-dir "$STATE/home" weaver
-	read -r USER_HOST < <(exec nsenter --target "$ENGINE_HOST" --mount --net \
-		unshare --mount --propagation private sh -ec '
-			mount --make-rshared /
-			mkdir -p /run/cgroup2 /run/user
-			mount -t cgroup2 cgroup2 /run/cgroup2
-			umount -R /sys/fs/cgroup
-			mount --bind /run/cgroup2 /sys/fs/cgroup
-			mknod -m 0666 /run/tun c 10 200
-			mount --bind /run/tun /dev/net/tun
-			install -d -o weaver -g weaver -m 0700 /run/user/weaver
-			echo $$
-			exec sleep 600 >/dev/null 2>&1' 3>&- 4>&-)
+	heddle a install --engine podman --write
+	cp "$BATS_TEST_DIRNAME/../../lib/containers.conf" "$HOST_ETC/containers/containers.conf.d/60-machine.conf"
+	on_host a useradd --create-home --home-dir "$STATE/home" weaver
+	on_host a sh -ec '
+		mount --make-rshared /
+		mkdir -p /run/cgroup2 /run/user
+		mount -t cgroup2 cgroup2 /run/cgroup2
+		umount -R /sys/fs/cgroup
+		mount --bind /run/cgroup2 /sys/fs/cgroup
+		mknod -m 0666 /run/tun c 10 200
+		mount --bind /run/tun /dev/net/tun
+		install -d -o weaver -g weaver -m 0700 /run/user/weaver'
 }
 
 # user COMMAND...: run COMMAND as an unprivileged user of the host, in a new session's environment
 user() {
-	nsenter --target "$USER_HOST" --mount --net --wd=/ -- \
-		setpriv --reuid weaver --regid weaver --init-groups \
+	on_host a setpriv --reuid weaver --regid weaver --init-groups \
 		env -i PATH="$PATH" HOME="$STATE/home" XDG_RUNTIME_DIR=/run/user/weaver "$@" 3>&- 4>&-
 }
 
 start() { user podman run --detach --name "$1" --network shed "${@:2}" bb:latest >/dev/null; }
 
-# What the checks of host.bash want to know of a container.
-DRIVER=user
+# What the checks of installed-hosts.bash want to know of a container.
+ADAPTER=user
 user_pid() { user podman inspect --format '{{.State.Pid}}' "$1"; }
 
 shed() { user podman network create --ipv6 --subnet 10.71.0.0/24 --subnet fd00:71::/64 shed; }
@@ -94,18 +82,18 @@ shed() { user podman network create --ipv6 --subnet 10.71.0.0/24 --subnet fd00:7
 @test "published ports work from outside and from the host, and outbound connectivity works" {
 	shed
 	start one --publish 8080:80
-	serve_caller 4 "$(user_pid one)"
-	[[ -n $(on_outside nc -w "$PATIENCE" "$HOST_IP" 8080 </dev/null) ]]
-	[[ -n $(on_host nc -w "$PATIENCE" 127.0.0.1 8080 </dev/null) ]]
+	serve_inside one
+	[[ -n $(on_host outside nc -w "$PATIENCE" "$HOST_IP" 8080 </dev/null) ]]
+	[[ -n $(on_host a nc -w "$PATIENCE" 127.0.0.1 8080 </dev/null) ]]
 	[[ $(inside one nc -w "$PATIENCE" "$OUTSIDE_IP" 80 </dev/null) == "$HOST_IP" ]]
 	user podman rm --force --time 0 one
-	run ! on_outside nc -w 1 "$HOST_IP" 8080 </dev/null
+	run ! on_host outside nc -w 1 "$HOST_IP" 8080 </dev/null
 }
 
 # why_says STATUS TEXT TARGET: run heddle why as the user, without naming any namespace
 why_says() {
 	local status=0 said
-	said=$(user "$STATE/bin/heddle" why one "$3") || status=$?
+	said=$(user "$HEDDLE" why one "$3") || status=$?
 	[[ $status == "$1" && $said == *"$2"* ]] || { echo "why says, with $status: $said"; return 1; }
 }
 
@@ -113,8 +101,7 @@ why_says() {
 	shed
 	start one
 	start two
-	nsenter --target "$("${DRIVER}_pid" two)" --net -- socat TCP-LISTEN:80,fork,reuseaddr EXEC:cat 3>&- &
-	SERVERS+=" $!"
+	host_background a nsenter --target "$(user_pid two)" --net -- socat TCP-LISTEN:80,fork,reuseaddr EXEC:cat
 	wait_for inside two socat -u /dev/null TCP:127.0.0.1:80
 	why_says 0 'It connects: one' "$(address two 4):80"
 	why_says 1 'no program of two listens on port 81, but on 80' "$(address two 4):81"

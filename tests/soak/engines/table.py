@@ -3,16 +3,16 @@
 """table - results of the matrix, as people read them
 
 	table.py RESULTS [--write]
-	table.py --crowd RESULTS COUNT JOBS
-	table.py --answers RESULTS COUNT JOBS
+	table.py --parallel-start RESULTS COUNT JOBS
+	table.py --latency RESULTS COUNT JOBS
 	table.py --versions RESULTS
 
 RESULTS has a line a cell: engine, network, check, kind, outcome, seconds and
 reason, with tabs between.  --write puts the tables into
 docs/bench/engines.md, between a line that begins with `<!-- test-engines` and the next
-`<!-- end -->`, and so does --crowd with what `crowd` has measured: engine, ours
-and the reference's; and --answers with what `answers` has: kind of network, method,
-calls, and two times.  --versions does so with what tests have shown: engine, its version,
+`<!-- end -->`.  --parallel-start does so with the results of parallel-start: engine,
+our time and the reference's.  --latency does so with those of docker-driver-latency: kind of network,
+method, calls, and two times.  --versions does so with what tests have shown: engine, its version,
 where it is from, and check.  The status is 1 if a cell failed.
 """
 import collections
@@ -31,7 +31,7 @@ def fields(path):
 
 
 def engines():
-	with open(TOP / "tests/soak/engines/cells.tsv", encoding="utf-8") as file:
+	with open(TOP / "tests/soak/engines/matrix.tsv", encoding="utf-8") as file:
 		return unique(line.split("\t")[0] for line in file if line.strip() and line[0] != "#")
 
 
@@ -42,7 +42,7 @@ def read(path):
 
 
 def missing(cells):
-	"""What the tables would lack: engines of cells.tsv, and cells that others have."""
+	"""What the tables would lack: engines of matrix.tsv, and cells that others have."""
 	there = {cell[:3] for cell in cells}
 	matrix = unique(cell[1:3] for cell in cells if cell.network != "-")
 	return [" ".join((engine,) + pair) for engine in engines() for pair in matrix if (engine,) + pair not in there]
@@ -118,20 +118,20 @@ def written(path, name, heading):
 	return [line[2:-2].split(" | ") for line in lines[2:]] if lines[:1] == [row(heading)] else []
 
 
-def write_answers(path, count, jobs):
+def write_latency(path, count, jobs):
 	"""Methods that a container needs, on both kinds of network."""
 	took = {(kind, method): half + ", " + most for kind, method, calls, half, most in fields(path) if int(calls) > 1}
 	kinds = unique(kind for kind, _ in took)
 	heading = ["%s containers, %s at a time" % (count, jobs)] + [kind + ": half, 99 of 100, ms" for kind in kinds]
 	rows = [[method] + [took[kind, method] for kind in kinds] for method in unique(method for _, method in took)]
-	write("docs/bench/engines.md", "answers", grid(heading, rows))
+	write("docs/bench/engines.md", "latency", grid(heading, rows))
 
 
-def write_crowd(path, count, jobs):
+def write_parallel_start(path, count, jobs):
 	"""Engines that were not measured keep their rows."""
 	heading = ["%s containers, %s at a time" % (count, jobs), "ours, s", "reference, s"]
-	rows = {r[0]: r for r in written("docs/bench/engines.md", "crowd", heading) + fields(path)}
-	write("docs/bench/engines.md", "crowd", grid(heading, rows.values()))
+	rows = {r[0]: r for r in written("docs/bench/engines.md", "parallel-start", heading) + fields(path)}
+	write("docs/bench/engines.md", "parallel-start", grid(heading, rows.values()))
 
 
 def write_versions(shown):
@@ -156,11 +156,11 @@ def main():
 	if sys.argv[1] == "--versions":
 		write_versions(fields(sys.argv[2]))
 		return
-	if sys.argv[1] == "--crowd":
-		write_crowd(*sys.argv[2:])
+	if sys.argv[1] == "--parallel-start":
+		write_parallel_start(*sys.argv[2:])
 		return
-	if sys.argv[1] == "--answers":
-		write_answers(*sys.argv[2:])
+	if sys.argv[1] == "--latency":
+		write_latency(*sys.argv[2:])
 		return
 	cells = read(sys.argv[1])
 	print("\n" + details(cells) + "\n\n" + summary(cells) + "\n")

@@ -5,7 +5,6 @@
 #
 #	host a: container web 10.30.0.2, port 81 of the host ── host b 10.99.0.2: port 80
 
-HEDDLE_PLUGINS=${HEDDLE_PLUGINS:-${PLUGINS:-}}
 load ../../lib/cluster
 load ../../lib/engine
 
@@ -15,23 +14,17 @@ setup() {
 	heddle a network create --subnet 10.30.0.0/24 lan
 	container_new a web
 	heddle a attach --network lan web
-	serve a 81
-	serve b 80
+	echo_server a 81
+	echo_server b 80
 }
 teardown() {
 	docker_teardown
-	kill "${STARTED[@]}" 2>/dev/null || :
 	hosts_teardown
 }
 
-STARTED=()
-# start HOST COMMAND…: until the test ends
-start() {
-	nsenter --target "${HOST_PIDS[$1]}" --mount --net -- "${@:2}" >"$BATS_TEST_TMPDIR/${2##*/}.log" 2>&1 3>&- &
-	STARTED+=($!)
-}
-serve() {
-	start "$1" socat "TCP-LISTEN:$2,fork,reuseaddr" EXEC:cat
+# echo_server HOST PORT
+echo_server() {
+	daemon_start "$1" echo socat "TCP-LISTEN:$2,fork,reuseaddr" EXEC:cat
 	wait_for on_host "$1" socat -u /dev/null "TCP:127.0.0.1:$2"
 }
 
@@ -64,7 +57,7 @@ assert_fixed() {
 # of_docker STATUS TEXT FROM TARGET
 of_docker() {
 	local status=0 said
-	said=$(on_host a env PATH="/usr/bin:$PATH" "$HEDDLE" --cni-plugin-path "$PLUGINS" why "$3" "$4") || status=$?
+	said=$(heddle a why "$3" "$4") || status=$?
 	[[ $status == "$1" && ${said%%$'\n'*} == *"$2"* ]] || { echo "why says, with $status: $said"; return 1; }
 }
 
@@ -79,8 +72,7 @@ of_docker() {
 	db=$(docker_ip a db back)
 	of_docker 1 'no program of db listens on port 80' shop db:80
 	of_docker 1 'port 8080 of this host is forwarded to db, and no program of db listens on port 80' outside 10.99.0.1:8080
-	in_docker a db setpriv --pdeathsig KILL socat TCP-LISTEN:80,fork,reuseaddr EXEC:cat 3>&- &
-	STARTED+=($!)
+	daemon_start a db nsenter --target "$(docker a inspect -f '{{.State.Pid}}' db)" --net -- socat TCP-LISTEN:80,fork,reuseaddr EXEC:cat
 	wait_for of_docker 0 "It connects: shop → db ($db)" shop db:80
 	of_docker 0 'It connects: a machine outside → ' outside 10.99.0.1:8080
 	of_docker 1 'a rule of Docker drops the packet' lone "$db:80"
@@ -104,10 +96,11 @@ of_docker() {
 @test "Kubernetes: kube-proxy" {
 	local proxy=${HEDDLE_KUBERNETES:-${XDG_CACHE_HOME:-$HOME/.cache}/heddle/kubernetes-1.34}/bin/kube-proxy
 	[[ -x $proxy ]] || skip "no kube-proxy: tests/system/kubernetes/programs fetches it"
-	start a python3 "$BATS_TEST_DIRNAME/apiserver.py" 8001
+	daemon_start a apiserver python3 "$BATS_TEST_DIRNAME/apiserver.py" 8001
 	wait_for on_host a curl -sf -o /dev/null http://127.0.0.1:8001/api/v1/services
-	start a "$proxy" --master=http://127.0.0.1:8001 --proxy-mode=iptables --hostname-override=a --cluster-cidr=10.30.0.0/24 \
-		--conntrack-max-per-core=0 --conntrack-tcp-timeout-established=0 --conntrack-tcp-timeout-close-wait=0
+	daemon_start a kube-proxy "$proxy" --master=http://127.0.0.1:8001 --proxy-mode=iptables --hostname-override=a \
+		--cluster-cidr=10.30.0.0/24 --conntrack-max-per-core=0 --conntrack-tcp-timeout-established=0 \
+		--conntrack-tcp-timeout-close-wait=0
 	wait_for 60 has_rule 10.96.0.10
 	on_host a ip route add default via 10.99.0.2
 	why 1 'the Kubernetes Service default/shop has no endpoints' 10.96.0.10:80

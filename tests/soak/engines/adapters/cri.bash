@@ -1,17 +1,17 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # shellcheck shell=bash
-# cri - pods of containerd's CRI, created as a kubelet does; see cell
+# cri - pods of containerd's CRI, created as a kubelet does; see run-check
 
 CRI_SOCKET=/run/containerd/containerd.sock
 
-cri() { on_host "$ENGINE_TESTS_DIR/../../lib/py/cri.py" "$CRI_SOCKET" "$@"; }
+cri() { on_host a "$PY_DIR/cri.py" "$CRI_SOCKET" "$@"; }
 
 cri_probe() { command -v containerd >/dev/null || { echo "containerd is not installed"; return 1; }; }
 
 # Settings for a machine without CAP_SYS_RESOURCE or a registry, plus those that install adds.
 cri_up() {
-	mkdir -p "$STATE/etc/containerd"
-	cat >"$STATE/etc/containerd/config.toml" <<-'END'
+	mkdir -p "$HOST_ETC/containerd"
+	cat >"$HOST_ETC/containerd/config.toml" <<-'END'
 		version = 2
 		[plugins."io.containerd.grpc.v1.cri"]
 		  sandbox_image = "docker.io/library/bb:latest"
@@ -19,19 +19,19 @@ cri_up() {
 		[plugins."io.containerd.grpc.v1.cri".containerd]
 		  snapshotter = "native"
 	END
-	heddle install --engine containerd --write >/dev/null
+	heddle a install --engine containerd --write >/dev/null
 	containerd_start
-	on_host ctr -n k8s.io images import "$STATE/bb.tar" >/dev/null
+	on_host a ctr -n k8s.io images import "$STATE/bb.tar" >/dev/null
 }
 
 containerd_start() {
-	daemon_start containerd containerd
-	wait_until cri status >/dev/null 2>&1
+	daemon_start a containerd containerd
+	wait_for cri status >/dev/null 2>&1
 }
 
 cri_down() {
-	daemon_kill containerd
-	heddle install --engine containerd --undo >/dev/null
+	daemon_stop a containerd
+	heddle a install --engine containerd --undo >/dev/null
 }
 
 # Pods use the network of the first file; wait until containerd reports it.
@@ -46,24 +46,25 @@ cri_options() {
 
 cri_start() {
 	local id
-	[[ $2 == host || -n ${CRI_IS_READY:-} ]] || wait_until cri_network
+	[[ $2 == host || -n ${CRI_IS_READY:-} ]] || wait_for cri_network
 	# shellcheck disable=SC2046 # a list
 	id=$(cri run "$1" $(cri_options "${@:2}"))
 	echo "$id" >"$STATE/$1.pod"
 }
 
-cri_pid() { on_host ctr -n k8s.io task ls | awk -v id="$(<"$STATE/$1.pod")" '$1 == id { print $2 }'; }
+cri_pid() { on_host a ctr -n k8s.io task ls | awk -v id="$(<"$STATE/$1.pod")" '$1 == id { print $2 }'; }
 cri_remove() { cri remove "$(<"$STATE/$1.pod")" >/dev/null; }
 
 cri_restart() {
-	daemon_kill containerd
+	daemon_stop a containerd
 	containerd_start
 }
 
 cri_start_slowly() {
-	wait_until cri_network
+	wait_for cri_network
 	cri run "$1" >/dev/null 2>&1 &
-	cp "$STATE/containerd.pid" "$STATE/create.pid"
+	# shellcheck disable=SC2034 # for run-check
+	CREATOR=containerd
 }
 
 # containerd restarts, and a kubelet removes the pods that it does not know.

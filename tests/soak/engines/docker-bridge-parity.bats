@@ -3,12 +3,12 @@
 #
 # heddle's Docker networks compared with Docker's own bridge driver: reachability and open ports.
 
-HEDDLE_PLUGINS=${HEDDLE_PLUGINS:-${PLUGINS:-}}
 # The expected results for Docker's own bridges are those of 20.10.  e2e/engines/docker-parity.bats compares with Docker 28.
 export HEDDLE_DOCKER=20
 bats_require_minimum_version 1.5.0
 load ../../lib/cluster
 load ../../lib/engine
+load ../../lib/outside
 setup() { hosts_setup; }
 teardown() { docker_teardown; hosts_teardown; }
 
@@ -122,19 +122,7 @@ lan: - - open - - open'
 	nothing_is_left a
 }
 
-# ---- one network beside the other ------------------------------------------------
-
-serves_address() { [[ $(on_host "$1" ss -Hltn 'sport = :8000' | wc -l) == 2 ]]; }
-
-# serve_address HOST: servers at port 8000 that answer with the caller's address
-serve_address() {
-	local family
-	for family in 4 6,ipv6only=1; do
-		on_host "$1" socat -t10 "TCP${family%,*}-LISTEN:8000,reuseaddr,fork${family#[46]}" \
-			"SYSTEM:echo \$SOCAT_PEERADDR" >/dev/null 2>&1 3>&- 4>&- &
-	done
-	wait_for serves_address "$1"
-}
+# ---- one network compared with the other ------------------------------------------
 
 # pinged FROM ADDRESS…: print for each address whether it replies to the container
 pinged() {
@@ -147,7 +135,7 @@ pinged() {
 # seen_by_lan FROM ADDRESS: the container's source address as host b sees it
 seen_by_lan() {
 	local seen
-	seen=$(in_docker a "$1" nc -w 3 "$2" 8000 </dev/null | tr -d '[]')
+	seen=$(in_docker a "$1" nc -w 3 "$2" 80 </dev/null | tr -d '[]')
 	seen=$(getent ahosts "${seen:--}" | awk '{ print $1; exit }')
 	[[ $seen != "$(host_ip a)" && $seen != "$(host_ip6 a)" ]] || seen="the host"
 	echo "${seen:--}"
@@ -187,7 +175,8 @@ pair_up() {
 	host_start a b
 	netd_start a
 	docker_host a --experimental --ip6tables
-	serve_address b
+	serve_caller b 4
+	serve_caller b 6
 	gwbridge | grep -x "Docker's network docker_gwbridge is missing"
 	gwbridge --write | grep -x 'docker_gwbridge: written'
 	pair_up own 8001 1

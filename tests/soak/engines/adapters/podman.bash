@@ -1,15 +1,13 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # shellcheck shell=bash
-# podman - Podman's containers, on CNI; see cell
+# podman - Podman's containers, on CNI; see run-check
 
-podman() { on_host podman "$@"; }
-
-podman_probe() { command -v podman >/dev/null || { echo "podman is not installed"; return 1; }; }
+podman_probe() { type -P podman >/dev/null || { echo "podman is not installed"; return 1; }; }
 
 # Extra settings for a machine without systemd or CAP_SYS_RESOURCE.
 podman_up() {
-	heddle install --engine podman --write >/dev/null
-	cat >"$STATE/etc/containers/containers.conf.d/60-machine.conf" <<-'END'
+	heddle a install --engine podman --write >/dev/null
+	cat >"$HOST_ETC/containers/containers.conf.d/60-machine.conf" <<-'END'
 		[containers]
 		default_ulimits = ["nofile=1024:1024", "nproc=1024:1024"]
 		[engine]
@@ -17,13 +15,13 @@ podman_up() {
 		cgroup_manager = "cgroupfs"
 		events_logger = "file"
 	END
-	podman load --quiet --input "$STATE/bb.tar" >/dev/null
+	on_host a podman load --quiet --input "$STATE/bb.tar" >/dev/null
 }
 
 podman_down() {
-	podman rm --all --force --time 0 >/dev/null
-	on_host ip link delete cni-podman0 2>/dev/null || :
-	heddle install --engine podman --undo >/dev/null
+	on_host a podman rm --all --force --time 0 >/dev/null
+	on_host a ip link delete cni-podman0 2>/dev/null || :
+	heddle a install --engine podman --undo >/dev/null
 }
 
 # podman_command NAME NETWORK [ip=ADDRESS] [port=PORTS]: sets $command
@@ -44,19 +42,19 @@ podman_network() { network_name "$1"; }
 podman_start() {
 	local command
 	podman_command "$@"
-	on_host "${command[@]}" >/dev/null
+	on_host a "${command[@]}" >/dev/null
 }
 
-podman_pid() { podman inspect --format '{{.State.Pid}}' "$1"; }
-podman_remove() { podman rm --force --time 0 "$1" >/dev/null; }
+podman_pid() { on_host a podman inspect --format '{{.State.Pid}}' "$1"; }
+podman_remove() { on_host a podman rm --force --time 0 "$1" >/dev/null; }
 
 # There is no daemon, so restart the containers.
-podman_restart() { podman restart --time 0 "$@" >/dev/null; }
+podman_restart() { on_host a podman restart --time 0 "$@" >/dev/null; }
 
 podman_start_slowly() {
 	local command
 	podman_command "$@"
-	daemon_start create "${command[@]}"
+	daemon_start a create "${command[@]}"
 }
 
 # Podman complains about the mounts of a container that never ran, and leaks its namespace until the next boot.

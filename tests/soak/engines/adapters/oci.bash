@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # shellcheck shell=bash
-# oci - bundles of runc and crun, with our hooks; see cell
+# oci - bundles of runc and crun, with our hooks; see run-check
 
 oci_probe() { command -v "$ENGINE" >/dev/null || { echo "$ENGINE is not installed"; return 1; }; }
 oci_up() { :; }
@@ -26,7 +26,7 @@ oci_command() {
 oci() {
 	local command
 	oci_command "$@"
-	on_host "${command[@]}"
+	on_host a "${command[@]}"
 }
 
 # oci_bundle NAME NETWORK [ip=ADDRESS] [port=PORTS]
@@ -41,7 +41,7 @@ oci_bundle() {
 	done
 	mkdir -p "$bundle"
 	[[ -e $bundle/spec.json ]] || { runc spec --bundle "$bundle" && mv "$bundle/config.json" "$bundle/spec.json"; }
-	jq -s --arg rootfs "$STATE/rootfs" --arg heddle "$STATE/bin/heddle" --arg networks "$networks" --arg ports "$ports" '
+	jq -s --arg rootfs "$STATE/rootfs" --arg heddle "$HEDDLE" --arg networks "$networks" --arg ports "$ports" '
 		.[0] * .[1]
 		| .root = {path: $rootfs, readonly: true} | del(.process.rlimits)
 		| .process.terminal = false | .process.args = ["/bin/sleep", "100000"]
@@ -66,7 +66,7 @@ oci_start_slowly() {
 	local command
 	oci_bundle "$@"
 	oci_command run --detach --bundle "$STATE/bundle-$1" "$1"
-	daemon_start create "${command[@]}"
+	daemon_start a create "${command[@]}"
 }
 
 oci_recover() { oci_remove "$1"; }

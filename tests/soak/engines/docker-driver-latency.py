@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""answers - ask heddle-docker as dockerd does, and take the time of each answer
+"""docker-driver-latency - call heddle-docker as dockerd does, and time each response
 
-	answers.py SOCKET CONTAINERS JOBS SUBNET [NETWORK]
+	docker-driver-latency.py SOCKET CONTAINERS JOBS SUBNET [NETWORK]
 
 A network of this host or, as NAME, one of the cluster; as many containers are begun,
 all of them before the first is ended, by so many at a time.  A line for each method:

@@ -31,9 +31,9 @@ ip link add up0 up type veth peer name up0 netns far$N
 ip address add 192.0.2.10/24 dev up0; ip route add default via 192.0.2.1
 ip -n far$N link set lo up; ip -n far$N link set up0 up
 ip -n far$N address add 192.0.2.1/24 dev up0; ip -n far$N address add 203.0.113.1 dev lo
-heddle() { "$HEDDLE" --cni-plugin-path "${HEDDLE%/*}/plugins" "$@" >/dev/null; }
-heddle network create --allow-egress "$LIST" net$N
-heddle attach --network net$N c$N
+export CNI_PATH="${HEDDLE%/*}/plugins"
+"$HEDDLE" network create --allow-egress "$LIST" net$N >/dev/null
+"$HEDDLE" attach --network net$N c$N >/dev/null
 """
 
 

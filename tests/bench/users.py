@@ -5,7 +5,7 @@
 	make bench-users
 	ROUNDS=5 make bench-users
 
-Prints a page, which says what is measured.  The host is one of tests/system/debian-13/alice.bash; its process is the argument.
+Prints a page, which says what is measured.  The host is one of tests/lib/alice.bash; its process is the argument.
 """
 import ctypes
 import encodings.idna  # noqa: F401  pylint: disable=unused-import  # of addresses, and Python is not on that host

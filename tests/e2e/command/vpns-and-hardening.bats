@@ -5,5 +5,5 @@ load ../../lib/base
 
 # bats test_tags=slow
 @test "a container keeps its connectivity alongside VPNs, kill switches and hardening" {
-	"${BATS_TEST_DIRNAME}/../../soak/beside"
+	"$TOP_DIR/tests/soak/vpns-and-hardening"
 }

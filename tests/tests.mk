@@ -177,9 +177,10 @@ test-docs: deps-suite
 EVENTS ?= $(if $(SEEDS),3,30)
 test-days: deps-days
 	@$(AGAIN) plugins heddle netd man
-	@tests/lib/bin/apart tests/soak/days/run $(if $(SEED),-s $(SEED)) -n $(EVENTS) $(if $(SEEDS),-m $(SEEDS))
+	@tests/soak/days/run $(if $(SEED),-s $(SEED)) -n $(EVENTS) $(if $(SEEDS),-m $(SEEDS))
 	@seq $(or $(SEED),1) $$(($(or $(SEED),1) + $(or $(SEEDS),1) - 1)) | \
-		LUCK_EVENTS=$(EVENTS) xargs -P $(or $(JOBS),1) -I % env SEED=% tests/lib/bin/apart bats tests/soak/days/cluster-failures.bats
+		EVENT_COUNT=$(EVENTS) RECHECK=0 xargs -P $(or $(JOBS),1) -I % \
+		env SEED=% tests/run -l $(BUILD)/logs/seed-% -t 7200 tests/soak/days/cluster-failures.bats
 
 # The engine on a virtual clock: the quick set with its tables in build/, or the
 # full set, which takes an hour or two and writes the tables and plots of docs/sim.

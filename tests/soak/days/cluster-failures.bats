@@ -2,10 +2,10 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # Random failures on six hosts, chosen by SEED: partitions, power failures, a late switch, forgets, leaves and restarts.  After
-# each event all hosts see each other, all containers reach each other, and a new container starts.  LUCK_EVENTS sets the number
+# each event all hosts see each other, all containers reach each other, and a new container starts.  EVENT_COUNT sets the number
 # of events.
 
-# shellcheck disable=SC2154,SC2317 # lib.bash sets variables; events are called by their names
+# shellcheck disable=SC2154,SC2317 # tests/lib sets variables; events are called by their names
 load ../../lib/cluster
 
 HOSTS=(a b c d e f)
@@ -144,7 +144,7 @@ all_reach_all() {
 	heddle a network create --scope swarm --subnet 10.77.0.0/24 blau >&2
 	network_everywhere blau "${HOSTS[@]}"
 	for host in "${HOSTS[@]}"; do container_start "$host" c1; done
-	for ((n = 1; n <= ${LUCK_EVENTS:-8}; n++)); do
+	for ((n = 1; n <= ${EVENT_COUNT:-8}; n++)); do
 		event=${EVENTS[RANDOM % ${#EVENTS[@]}]}
 		log "$event"
 		"$event"

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # shellcheck shell=bash disable=SC2154 # lib/cluster.bash and the caller set what is not set here
 #
-# host - a systemd host with containers of Docker, Podman, containerd and plain namespaces
+# engines-host - a systemd host with containers of Docker, Podman, containerd and plain namespaces
 #
 #	lows	a network of the host: plain namespaces lows-1 and lows-2, Podman's lows-3,
 #		containerd's lows-4
@@ -18,6 +18,7 @@ OUTSIDE6=fd00:99::fe
 WORLD6=2001:db8::1 # behind it
 PORTS=(8100 8101 8200 8201 8300 8301)
 HERE=(lows-{1,2,3,4} dock-{1,2} web-{1,2,3,4}) # the containers of host a
+HTTPD=(busybox httpd -f -p 80 -h /proc/self/fdinfo) # for the outside, and the containers of other hosts
 
 on() { on_machine a "$@"; }
 
@@ -112,37 +113,27 @@ days_containerd_image() {
 	on rm /run/bb.tar
 }
 
-days_cluster_is_up() { [[ $(netd_ask a status | jq -r .cluster.phase) == up ]]; }
-
-# days_serve PID [COMMAND…]: serve port 80 in PID's network namespace until the test ends, which a daemon would outlive.  Not
-# through on_host, whose shell would be the parent.
-days_serve() {
-	nsenter --target "$1" --mount --net -- "${@:2}" \
-		setpriv --pdeathsig KILL busybox httpd -f -p 80 -h /proc/self/fdinfo >/dev/null 2>&1 3>&- &
-}
-
 # days_neighbour HOST CONTAINER: a node of the cluster with a container on web
 days_neighbour() {
 	netd_start "$1"
 	netd_run "$1" join "$(token_create a)" 10.99.0.1
-	wait_for days_has_web "$1"
-	on_host "$1" ip netns add "$2"
-	on_host "$1" "${NETD%/*}/heddle" --cni-plugin-path "$PLUGINS" attach --network web "$2" >/dev/null
-	days_serve "${HOST_PIDS[$1]}" ip netns exec "$2"
+	network_everywhere web "$1"
+	container_attach "$1" "$2" --network web
+	host_background "$1" ip netns exec "$2" "${HTTPD[@]}" >/dev/null 2>&1
 }
-days_has_web() { on_host "$1" test -e /etc/cni/net.d/zz-heddle-web.conflist; }
 
 days_set_up() {
 	on_underlay ip address add "$OUTSIDE/24" dev u0
 	on_underlay ip address add "$OUTSIDE6/64" dev u0 nodad
 	on_underlay ip address add "$WORLD6/128" dev lo
-	days_serve "$UNDERLAY_PID"
+	# Not through on_underlay, whose shell would be the parent.
+	nsenter --target "$UNDERLAY_PID" --net -- setpriv --pdeathsig KILL "${HTTPD[@]}" >/dev/null 2>&1 3>&- &
 	days_power_on
 	on netd init
 	on systemctl start heddle-netd docker
 	# Without relay=force, doctor warns that ports are closed to IPv6 clients whenever an event adds a firewall.
 	on heddle network create -o relay=force --subnet 10.70.0.0/24 lows >/dev/null
-	wait_for days_cluster_is_up
+	wait_for netd_is_up a
 	on heddle network create --scope swarm -o relay=force --subnet 10.80.0.0/24 web >/dev/null
 	machine_docker a import /bb.tar bb:latest >/dev/null
 	on podman import --quiet /bb.tar bb:latest >/dev/null

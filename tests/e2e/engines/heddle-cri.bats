@@ -7,27 +7,14 @@
 #	pods0 10.85.0.1/16 --- pods of containerd	10-pods.conflist
 #	hb-... 10.61.0.1/24 -- containers of heddle	zz-heddle-n.conflist
 #
-# The host is a network and a mount namespace with private /run and /var/lib, kept alive by a holder process.
+# All tests share the host a, whose /etc/cni/net.d is $CNI_CONF_DIR.
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 load ../../lib/command
+load ../../lib/host
 
 # cri VERB…: call containerd as a kubelet does
-cri() { on_host "$PY_DIR/cri.py" /run/containerd/containerd.sock "$@"; }
-
-on_host() { nsenter --target "$HOST" --mount --net -- "$@"; }
-
-heddle() { on_host "$HEDDLE" --cni-conf-dir "$CNI_CONF_DIR" --cni-plugin-path "$PLUGINS" "$@"; }
-
-host_start() {
-	read -r HOST < <(exec unshare --net --mount --propagation private sh -ec '
-		ip link set lo up
-		mount -t tmpfs tmpfs /run
-		mount -t tmpfs tmpfs /var/lib
-		mkdir -p /run/containerd /run/netns /run/lock /var/lib/cni
-		echo $$
-		exec sleep 1800 >/dev/null 2>&1' 3>&- 4>&-)
-}
+cri() { on_host a "$PY_DIR/cri.py" /run/containerd/containerd.sock "$@"; }
 
 containerd_start() {
 	cat >"$DIR/config.toml" <<-END
@@ -44,48 +31,46 @@ containerd_start() {
 		  snapshotter = "native"
 		[plugins."io.containerd.grpc.v1.cri".cni]
 		  bin_dir = "$PLUGINS"
-		  conf_dir = "$CNI_CONF_DIR"
+		  conf_dir = "/etc/cni/net.d"
 	END
-	# Not on_host(), whose shell would be the process to kill.
-	nsenter --target "$HOST" --mount --net -- \
-		containerd --config "$DIR/config.toml" >"$DIR/log" 2>&1 3>&- 4>&- &
-	CONTAINERD=$!
+	daemon_start a containerd containerd --config "$DIR/config.toml"
 	wait_for 60 cri status >/dev/null 2>&1
 }
 
 setup_file() {
-	export DIR CNI_CONF_DIR HOST CONTAINERD
+	export DIR CNI_CONF_DIR
 	DIR=$(mktemp -d /tmp/heddle-cri.XXXXXX)
 	CNI_CONF_DIR=$DIR/net.d
 	mkdir "$CNI_CONF_DIR"
 	pods_network 10-pods
-	host_start
+	hosts_setup
+	host_make a
+	on_host a mkdir -p /run/containerd /run/netns /run/lock /var/lib/cni /etc/cni/net.d
+	on_host a mount --bind "$CNI_CONF_DIR" /etc/cni/net.d
+	hosts_share
 	containerd_start
 	"$PY_DIR/cri.py" image "$DIR/bb.tar"
-	on_host ctr -n k8s.io images import "$DIR/bb.tar" >/dev/null
+	on_host a ctr -n k8s.io images import "$DIR/bb.tar" >/dev/null
 	# The CRI learns of the image through an event, and until then would try to pull it.
 	wait_for 60 cri has docker.io/library/bb:latest >/dev/null 2>&1
 }
 
 teardown_file() {
-	kill "$CONTAINERD"
+	daemon_stop a containerd
 	# Wait until no shim writes any more.
 	wait_for 60 only_the_holder_is_left
-	kill "$HOST"
+	hosts_teardown
 	rm -rf "$DIR"
 }
 
-only_the_holder_is_left() { [[ $(pgrep --ns "$HOST" --nslist mnt) == "$HOST" ]]; }
+only_the_holder_is_left() { [[ $(pgrep --ns "${HOST_PIDS[a]}" --nslist mnt) == "${HOST_PIDS[a]}" ]]; }
 
-setup() {
-	HEDDLE=${HEDDLE:-$(dirname "$PLUGINS")/heddle}
-	PODS=()
-}
+setup() { PODS=(); }
 
 teardown() {
 	local pod
 	for pod in "${PODS[@]}"; do cri remove "$pod" >/dev/null; done
-	heddle network rm --force n >/dev/null
+	heddle a network rm --force n >/dev/null
 }
 
 # pods_network FILE
@@ -116,23 +101,23 @@ containerd_comes_to() {
 }
 
 # no_port_on BRIDGE: the kernel tears down a removed pod's namespace asynchronously
-no_port_on() { [[ -z $(on_host ip -oneline link show master "$1") ]]; }
+no_port_on() { [[ -z $(on_host a ip -oneline link show master "$1") ]]; }
 
 @test "create and rm leave the pod network unchanged" {
 	pod_start p1
 	[[ $(pod_ip 0) == 10.85.* ]]
-	capture heddle network create --subnet 10.61.0.0/24 n
+	capture heddle a network create --subnet 10.61.0.0/24 n
 	assert_ok
 	[[ -z $errout ]] || fail "nothing is to be warned of"
 	containerd_comes_to pods
 	pod_start p2
 	[[ $(pod_ip 1) == 10.85.* ]]
 
-	heddle network rm n >/dev/null
+	heddle a network rm n >/dev/null
 	containerd_comes_to pods
 	pod_start p3
 	[[ $(pod_ip 2) == 10.85.* ]]
-	on_host ping -n -c1 -W10 "$(pod_ip 0)" >/dev/null
+	on_host a ping -n -c1 -W10 "$(pod_ip 0)" >/dev/null
 }
 
 # containerd 2 asks the plugins for STATUS each time; older ones do not.
@@ -152,9 +137,8 @@ no_port_on() { [[ -z $(on_host ip -oneline link show master "$1") ]]; }
 
 @test "create and doctor warn when a network would become the pod network" {
 	mv "$CNI_CONF_DIR/10-pods.conflist" "$DIR"
-	capture heddle network create --subnet 10.61.0.0/24 n
-	capture_doctor=$(on_host "$HEDDLE" --cni-conf-dir "$CNI_CONF_DIR" --cni-plugin-path "$PLUGINS" \
-		doctor --json) || :
+	capture heddle a network create --subnet 10.61.0.0/24 n
+	capture_doctor=$(heddle a doctor --json) || :
 	mv "$DIR/10-pods.conflist" "$CNI_CONF_DIR"
 	assert_ok
 	[[ $errout == *warning*pods* ]] || fail "create should warn"
@@ -163,54 +147,54 @@ no_port_on() { [[ -z $(on_host ip -oneline link show master "$1") ]]; }
 
 @test "containerd uses a heddle network if it is the only one" {
 	mv "$CNI_CONF_DIR/10-pods.conflist" "$DIR"
-	heddle network create --subnet 10.61.0.0/24 n >/dev/null 2>&1
+	heddle a network create --subnet 10.61.0.0/24 n >/dev/null 2>&1
 	wait_for 30 networks_are n
 	pod_start p1
 	[[ $(pod_ip 0) == 10.61.0.* ]]
-	heddle network inspect n | jq_true --arg id "${PODS[0]}" '.[0].Containers[$id].IPv4Address == "10.61.0.2/24"'
+	heddle a network inspect n | jq_true --arg id "${PODS[0]}" '.[0].Containers[$id].IPv4Address == "10.61.0.2/24"'
 
 	# containerd removes old pods using the current network; gc uses the right one.
 	mv "$DIR/10-pods.conflist" "$CNI_CONF_DIR"
 	containerd_comes_to pods
 	cri remove "${PODS[0]}" >/dev/null
 	wait_for 30 no_port_on "$(bridge_of n)"
-	heddle gc --json | jq_true --arg id "${PODS[0]}" '[.removed[] | select(.container == $id) | .kind] |
+	heddle a gc --json | jq_true --arg id "${PODS[0]}" '[.removed[] | select(.container == $id) | .kind] |
 		unique == ["element", "lease", "result"]'
 	PODS=()
 }
 
 @test "a healthy pod is listed once, with no differences" {
 	pod_start p1
-	capture heddle ps --json
+	capture heddle a ps --json
 	assert_json '[.[] | select(.ID == $id).Interface] == ["eth0"]' --arg id "${PODS[0]}"
 	# containerd's own network for lo has a version without CHECK.
-	capture heddle check --json "${PODS[0]}"
+	capture heddle a check --json "${PODS[0]}"
 	assert_ok
 	assert_json 'map({(.Network): .State}) | add == {"cni-loopback": "unchecked", pods: "ok"}'
 	pod_start p2
-	capture heddle why "${PODS[1]}" "$(pod_ip 0):80"
+	capture heddle a why "${PODS[1]}" "$(pod_ip 0):80"
 	[[ $out == 'no program of '*' listens on port 80.'* ]] || fail "heddle why should find both pods"
 }
 
 @test "gc leaves pods alone" {
 	local before
 	pod_start p1
-	before=$(on_host find /var/lib/cni -type f ! -name '.*' | sort)
-	heddle gc --json | jq_true '.removed == []'
-	[[ $(on_host find /var/lib/cni -type f ! -name '.*' | sort) == "$before" ]]
-	on_host ping -n -c1 -W10 "$(pod_ip 0)" >/dev/null
+	before=$(on_host a find /var/lib/cni -type f ! -name '.*' | sort)
+	heddle a gc --json | jq_true '.removed == []'
+	[[ $(on_host a find /var/lib/cni -type f ! -name '.*' | sort) == "$before" ]]
+	on_host a ping -n -c1 -W10 "$(pod_ip 0)" >/dev/null
 }
 
 @test "gc collects a pod whose namespace is gone, and containerd can still remove it" {
 	local netns
 	pod_start p1
-	netns=$(on_host cat "/var/lib/cni/results/pods-${PODS[0]}-eth0" |
+	netns=$(on_host a cat "/var/lib/cni/results/pods-${PODS[0]}-eth0" |
 		jq -r '.result.interfaces[] | select(.name == "eth0").sandbox')
 	# Simulate a crash: the namespace disappears without a DEL.
-	on_host sh -c 'kill -KILL $(ip netns pids "$1"); umount "$2" && rm "$2"' sh "${netns##*/}" \
+	on_host a sh -c 'kill -KILL $(ip netns pids "$1"); umount "$2" && rm "$2"' sh "${netns##*/}" \
 		"/run/netns/${netns##*/}"
 	wait_for 30 no_port_on pods0
-	heddle gc --json | jq_true --arg id "${PODS[0]}" '[.removed[] | select(.container == $id) | .kind] |
+	heddle a gc --json | jq_true --arg id "${PODS[0]}" '[.removed[] | select(.container == $id) | .kind] |
 		unique == ["element", "lease", "result"]'
 }
 
@@ -218,9 +202,9 @@ no_port_on() { [[ -z $(on_host ip -oneline link show master "$1") ]]; }
 	local ip
 	pod_start p1
 	ip=$(pod_ip 0)
-	on_host nft flush ruleset
-	on_host ip link del pods0
-	heddle repair "${PODS[0]}" | grep "eth0 of pods: "
-	on_host ping -n -c1 -W10 "$ip" >/dev/null
-	heddle repair | grep "nothing to repair"
+	on_host a nft flush ruleset
+	on_host a ip link del pods0
+	heddle a repair "${PODS[0]}" | grep "eth0 of pods: "
+	on_host a ping -n -c1 -W10 "$ip" >/dev/null
+	heddle a repair | grep "nothing to repair"
 }

@@ -11,20 +11,19 @@
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # text for other shells; what bats sets
 
 bats_require_minimum_version 1.5.0
-load lib
 load users-host
 
 setup_file() {
 	local missing
 	for missing in podman crun newuidmap systemd-socket-activate; do
-		command -v "$missing" >/dev/null || skip "$missing is not installed"
+		type -P "$missing" >/dev/null || skip "$missing is not installed"
 	done
 	users_up
-	import_rootfs
+	busybox_import as alice podman import --quiet
 }
 
 teardown_file() {
-	[[ -n ${ENGINE_HOST:-} ]] || return 0
+	[[ -n ${HOST_PIDS[a]:-} ]] || return 0
 	as alice podman rm --all --force --time 0
 	users_down
 }
@@ -33,14 +32,6 @@ teardown_file() {
 teardown() {
 	as alice podman rm --all --force --time 0
 	users_clean
-}
-
-import_rootfs() {
-	local applet
-	mkdir -p "$DIR"/rootfs/{etc,proc,sys,dev,tmp}
-	cp /bin/busybox "$DIR/rootfs/bin/"
-	for applet in sh ip ping nc sleep cat true nslookup; do ln -s busybox "$DIR/rootfs/bin/$applet"; done
-	tar -C "$DIR/rootfs" -c . | as alice podman import --quiet --change 'CMD ["/bin/sleep", "100000"]' - bb:latest
 }
 
 # ---- containers --------------------------------------------------------------
@@ -60,8 +51,8 @@ ip_of() { inside "$1" ip -json -4 address show dev "${2:-eth0}" | jq -r '.[].add
 	run as alice heddle attach --network web --name one "$(pid_of one)"
 	[[ $status -eq 0 && $output == *10.90.0.* ]]
 	inside one ping -c 1 -W 10 10.90.0.1
-	on_host ip netns exec db ping -c 1 -W 10 "$(ip_of one)"
-	[[ $(host_heddle ps --format '{{.Name}}') == *one.alice.users* ]]
+	on_host a ip netns exec db ping -c 1 -W 10 "$(ip_of one)"
+	[[ $(heddle a ps --format '{{.Name}}') == *one.alice.users* ]]
 	as alice heddle detach one
 	run ! inside one ip link show eth0
 	nobody_is_attached || has_left one
@@ -70,16 +61,16 @@ ip_of() { inside "$1" ip -json -4 address show dev "${2:-eth0}" | jq -r '.[].add
 @test "root's commands see a rootless container although its namespace has no path" {
 	start one
 	attach one
-	host_heddle check one.alice.users
-	host_heddle gc
+	heddle a check one.alice.users
+	heddle a gc
 	inside one ping -c 1 -W 10 10.90.0.1
-	on_host nft flush ruleset
-	host_heddle repair
-	host_heddle check one.alice.users
-	host_heddle network connect other one.alice.users
+	on_host a nft flush ruleset
+	heddle a repair
+	heddle a check one.alice.users
+	heddle a network connect other one.alice.users
 	inside one ping -c 1 -W 10 10.91.0.1
 	inside one ping -c 1 -W 10 10.90.0.1
-	host_heddle detach one.alice.users
+	heddle a detach one.alice.users
 	run ! inside one ip link show eth0
 }
 
@@ -97,9 +88,9 @@ ip_of() { inside "$1" ip -json -4 address show dev "${2:-eth0}" | jq -r '.[].add
 	# The first request starts it.
 	run as alice users.py "$(request detach id nobody)"
 	wait_for 60 nobody_is_attached
-	[[ -z $(on_host ip -json link show type veth | jq -r '.[].ifname') ]]
-	run ! on_host sh -c 'ls /var/lib/cni/networks/web | grep ^10'
-	[[ $(on_host nft list table bridge heddle) != *elements* ]]
+	[[ -z $(on_host a ip -json link show type veth | jq -r '.[].ifname') ]]
+	run ! on_host a sh -c 'ls /var/lib/cni/networks/web | grep ^10'
+	[[ $(on_host a nft list table bridge heddle) != *elements* ]]
 }
 
 # It opens the containers' namespaces, and an open namespace stays alive.
@@ -107,10 +98,10 @@ ip_of() { inside "$1" ip -json -4 address show dev "${2:-eth0}" | jq -r '.[].add
 	local watch
 	start one
 	attach one
-	host_heddle repair --watch >"$BATS_TEST_TMPDIR/watch" 3>&- 4>&- &
+	heddle a repair --watch >"$BATS_TEST_TMPDIR/watch" 3>&- 4>&- &
 	watch=$!
 	PIDS+=" $watch"
-	on_host nft flush ruleset
+	on_host a nft flush ruleset
 	wait_for 60 grep -q 'repaired one.alice.users' "$BATS_TEST_TMPDIR/watch"
 	kill -KILL "$(pid_of one)"
 	wait_for 60 nobody_is_attached
@@ -132,7 +123,7 @@ ip_of() { inside "$1" ip -json -4 address show dev "${2:-eth0}" | jq -r '.[].add
 
 @test "an unprivileged LXC container can be attached" {
 	local ids pid lxc=/run/home/alice/lxc
-	ids=$(on_host awk -F: '$1 == "alice" { print $2, $3 }' /etc/subuid)
+	ids=$(on_host a awk -F: '$1 == "alice" { print $2, $3 }' /etc/subuid)
 	# The container's root, a different UID on the host, creates files in /dev.
 	as alice sh -ec 'umask 022; mkdir -p "$0/one/rootfs/bin" "$0/one/rootfs/proc" "$0/one/rootfs/sys" "$0/one/rootfs/dev"
 		cp /bin/busybox "$0/one/rootfs/bin/"
@@ -144,7 +135,7 @@ ip_of() { inside "$1" ip -json -4 address show dev "${2:-eth0}" | jq -r '.[].add
 	as alice lxc-start -P "$lxc" -n one -d -- /bin/busybox sleep 600
 	pid=$(as alice lxc-info -P "$lxc" -n one -pH)
 	as alice heddle attach --network web --name box "$pid"
-	on_host nsenter --target "$pid" --net ping -c 1 -W 10 10.90.0.1
+	on_host a nsenter --target "$pid" --net ping -c 1 -W 10 10.90.0.1
 	as alice lxc-stop -P "$lxc" -n one -k
 	wait_for 60 nobody_is_attached
 }
@@ -155,7 +146,7 @@ ip_of() { inside "$1" ip -json -4 address show dev "${2:-eth0}" | jq -r '.[].add
 		sh -c 'read -r pid rest </proc/self/stat; echo $pid; exec sleep 600 >/dev/null 2>&1')
 	[[ -n $box ]] && PIDS+=" $box"
 	as alice heddle attach --network web --name box "$box"
-	on_host nsenter --target "$box" --net ping -c 1 -W 10 10.90.0.1
+	on_host a nsenter --target "$box" --net ping -c 1 -W 10 10.90.0.1
 	kill -KILL "$box"
 	PIDS=
 	wait_for 60 nobody_is_attached
@@ -163,28 +154,26 @@ ip_of() { inside "$1" ip -json -4 address show dev "${2:-eth0}" | jq -r '.[].add
 
 # dockerd runs in rootlesskit's namespaces, and has no privileges over the host's networks.
 @test "a rootless Docker container can be attached" {
-	local missing pid
+	local missing
 	for missing in rootlesskit dockerd docker slirp4netns; do
-		command -v "$missing" >/dev/null || skip "$missing is not installed"
+		as alice sh -c "command -v $missing" >/dev/null || skip "$missing is not installed"
 	done
-	on_host sh -ec 'mknod -m 0666 /run/tun c 10 200; mount --bind /run/tun /dev/net/tun' # for everybody, as machines with udev have it
+	on_host a sh -ec 'mknod -m 0666 /run/tun c 10 200; mount --bind /run/tun /dev/net/tun' # for everybody, as machines with udev have it
 	install -d -o 2001 -g 2001 "$DIR/docker"
-	read -r pid < <(as alice sh -c 'echo $$; exec rootlesskit --net=slirp4netns --disable-host-loopback --copy-up=/etc --copy-up=/run \
-		--state-dir="$0/kit" sh -c '\''rm -rf /run/docker /run/containerd; exec dockerd --bridge=none --iptables=false \
-			--ip6tables=false --storage-driver=vfs --data-root="$0/data" --exec-root="$0/exec" --pidfile="$0/pid" \
-			--host="unix://$0/socket"'\'' "$0" >"$0/log" 2>&1' "$DIR/docker")
+	session_of alice
+	dockerd_run_rootless a "$DIR/docker" "${SESSION[@]}"
 	docker_of_alice() { as alice docker --host "unix://$DIR/docker/socket" "$@"; }
-	wait_for docker_of_alice info >/dev/null 2>&1 || { tail "$DIR/docker/log"; return 1; }
-	tar -C "$DIR/rootfs" -c . | docker_of_alice import - bb
+	wait_for docker_of_alice info >/dev/null 2>&1 || { tail "$BATS_TEST_TMPDIR/dockerd-rootless-a.log"; return 1; }
+	busybox_import docker_of_alice import
 	docker_of_alice run --detach --name db --network none bb /bin/sleep 600
 	as alice heddle attach --network web --name db "$(docker_of_alice inspect --format '{{.State.Pid}}' db)"
 	root_has client
-	on_host ip netns exec client ping -c 1 -W 10 "$(as alice heddle ps --format '{{.Addresses}}' | cut -d/ -f1)"
+	on_host a ip netns exec client ping -c 1 -W 10 "$(as alice heddle ps --format '{{.Addresses}}' | cut -d/ -f1)"
 	docker_of_alice rm --force db
 	wait_for 60 has_left db.alice.users
-	kill "$pid"
-	wait_for on_host sh -c '! pgrep --uid alice dockerd'
-	wait_for on_host umount /dev/net/tun # slirp4netns has it open, and ends after dockerd
+	daemon_stop a dockerd-rootless
+	wait_for on_host a sh -c '! pgrep --uid alice dockerd'
+	wait_for on_host a umount /dev/net/tun # slirp4netns has it open, and ends after dockerd
 }
 
 @test "DNS: Podman 4 containers resolve each other, and heddle attach knows their names" {
@@ -204,7 +193,7 @@ ip_of() { inside "$1" ip -json -4 address show dev "${2:-eth0}" | jq -r '.[].add
 	root_has db # later: alice had the name first
 	start one
 	as alice heddle attach --network web --name one --alias db "$(pid_of one)"
-	db=$(on_host ip -netns db -json -4 address show dev eth0 | jq -r '.[0].addr_info[0].local')
+	db=$(on_host a ip -netns db -json -4 address show dev eth0 | jq -r '.[0].addr_info[0].local')
 	ask() { as alice podman exec one nslookup "$1" 169.254.53.53; }
 	[[ $(ask db) == *"$db"* && $(ask db) != *"$(ip_of db)"* && $(ask db) != *"$(ip_of one)"* ]]
 	[[ $(ask db.alice.users) == *"$(ip_of db)"* ]]
@@ -226,16 +215,16 @@ ip_of() { inside "$1" ip -json -4 address show dev "${2:-eth0}" | jq -r '.[].add
 	run -1 as alice heddle why one two:80
 	[[ $output == 'no program of two.alice.users listens on port 80.'* ]]
 	# Another user's container is treated as an unknown host: its name, processes and rules are not revealed.
-	ip=$(on_host ip -netns db -json -4 address show dev eth0 | jq -r '.[0].addr_info[0].local')
-	served on_host ip netns exec db -- TCP4-LISTEN:81,fork,reuseaddr EXEC:true
+	ip=$(on_host a ip -netns db -json -4 address show dev eth0 | jq -r '.[0].addr_info[0].local')
+	served on_host a ip netns exec db -- TCP4-LISTEN:81,fork,reuseaddr EXEC:true
 	run -1 as alice heddle why one "$ip:80"
 	[[ $output == "$ip itself refuses: no program listens on its port 80."* ]]
 	wait_for as alice heddle why one "$ip:81"
 	[[ $(as alice heddle why one db:81) == "It connects: one.alice.users → db ($ip)"* ]]
-	on_host nft 'table bridge guard { chain look { type filter hook forward priority 0; tcp dport 81 drop comment "of bob"; }; }'
+	on_host a nft 'table bridge guard { chain look { type filter hook forward priority 0; tcp dport 81 drop comment "of bob"; }; }'
 	run -1 as alice heddle why one "$ip:81"
 	[[ $output == *'table bridge guard'* && $output != *bob* ]]
-	on_host nft delete table bridge guard
+	on_host a nft delete table bridge guard
 	run -1 as alice heddle why bobs db:81
 	[[ $output == *'alice has no container bobs'* || $output == *'No such container: bobs'* ]]
 }
@@ -259,12 +248,12 @@ ip_of() { inside "$1" ip -json -4 address show dev "${2:-eth0}" | jq -r '.[].add
 	bare own alice
 	as alice heddle attach --network web --name one "$own"
 	root_has db
-	on_host ip link set lo up
+	on_host a ip link set lo up
 	as alice heddle map >"$url" 2>/dev/null 3>&- 4>&- &
 	map=$!
 	wait_for grep -q '#' "$url"
 	shows() {
-		on_host chromium --headless --no-sandbox --disable-gpu --disable-quic --no-first-run --disable-background-networking --disable-component-update \
+		on_host a chromium --headless --no-sandbox --disable-gpu --disable-quic --no-first-run --disable-background-networking --disable-component-update \
 			--disable-sync --user-data-dir="$BATS_TEST_TMPDIR/chromium" --virtual-time-budget=10000 --dump-dom "$(<"$url")" >"$page" 2>/dev/null
 		grep -q '<b class="">one.alice.users</b>' "$page"
 	}
@@ -307,7 +296,7 @@ driver() { as alice podman unshare env _CONTAINERS_ROOTLESS_UID=2001 "$DIR/netav
 
 # asks ADDRESS WORDS [COMMAND…]: the server behind port 8080 of ADDRESS returns WORDS
 asks() { [[ $("${@:3}" busybox nc -w 10 "$1" 8080 </dev/null) == *"$2"* ]]; }
-is_free() { [[ -z $(on_host ss -Hltn 'sport = 8080') ]]; }
+is_free() { [[ -z $(on_host a ss -Hltn 'sport = 8080') ]]; }
 
 @test "published ports: the server sees the client's own address, as long as the user listens there" {
 	local net call pid program
@@ -320,34 +309,34 @@ is_free() { [[ -z $(on_host ss -Hltn 'sport = 8080') ]]; }
 	call=$(jq -c '{container_id: "4f0c4f0c4f0c4f0c", container_name: "one", network: ., network_options: {interface_name: "eth0"},
 		port_mappings: [{container_port: 80, host_ip: "", host_port: 8080, protocol: "tcp", range: 1}]}' <<<"$net")
 	driver setup "/proc/$pid/ns/net" <<<"$call"
-	served on_host nsenter --target "$pid" --net -- TCP4-LISTEN:80,fork,reuseaddr SYSTEM:'echo from $SOCAT_PEERADDR'
+	served on_host a nsenter --target "$pid" --net -- TCP4-LISTEN:80,fork,reuseaddr SYSTEM:'echo from $SOCAT_PEERADDR'
 	# Another user listens: the port is not the container's.
 	listens_as bob
-	wait_for asks 192.168.77.1 'passed on' on_host ip netns exec lan
+	wait_for asks 192.168.77.1 'passed on' on_host a ip netns exec lan
 	server_end "$program" 8080
 	listens_as alice
-	wait_for asks 192.168.77.1 'from 192.168.77.9' on_host ip netns exec lan
-	asks 192.168.77.1 'from 192.168.77.1' on_host
+	wait_for asks 192.168.77.1 'from 192.168.77.9' on_host a ip netns exec lan
+	asks 192.168.77.1 'from 192.168.77.1' on_host a
 	[[ $(as alice heddle ps --format '{{.Ports}}') == '8080->80/tcp' ]]
-	host_heddle check "$(host_heddle ps --quiet)"
-	on_host nft flush ruleset
-	host_heddle repair
-	asks 192.168.77.1 'from 192.168.77.9' on_host ip netns exec lan
+	heddle a check "$(heddle a ps --quiet)"
+	on_host a nft flush ruleset
+	heddle a repair
+	asks 192.168.77.1 'from 192.168.77.9' on_host a ip netns exec lan
 	# It exits, and another process takes the port.
 	server_end "$program" 8080
 	listens_as bob
-	wait_for asks 192.168.77.1 'passed on' on_host ip netns exec lan
+	wait_for asks 192.168.77.1 'passed on' on_host a ip netns exec lan
 	driver teardown "/proc/$pid/ns/net" <<<"$call"
-	on_host ip netns del lan
+	on_host a ip netns del lan
 }
 
 @test "published ports: heddle attach -p listens as its user, for Podman 4" {
 	lan_up
 	start one
 	as alice heddle attach --network web -p 8080:80 one
-	served on_host nsenter --target "$(pid_of one)" --net -- TCP4-LISTEN:80,fork,reuseaddr SYSTEM:'echo from $SOCAT_PEERADDR'
-	wait_for asks 192.168.77.1 'from 192.168.77.9' on_host ip netns exec lan
-	asks 127.0.0.1 'from 10.90.0.1' on_host # that program passes it on
+	served on_host a nsenter --target "$(pid_of one)" --net -- TCP4-LISTEN:80,fork,reuseaddr SYSTEM:'echo from $SOCAT_PEERADDR'
+	wait_for asks 192.168.77.1 'from 192.168.77.9' on_host a ip netns exec lan
+	asks 127.0.0.1 'from 10.90.0.1' on_host a # that program passes it on
 	run as bob heddle attach --network web -p 8080:80 one
 	[[ $status -ne 0 ]]
 	as alice heddle detach one
@@ -355,7 +344,7 @@ is_free() { [[ -z $(on_host ss -Hltn 'sport = 8080') ]]; }
 	as alice heddle attach --network web -p 8080:80 one
 	as alice podman kill one
 	wait_for is_free
-	on_host ip netns del lan
+	on_host a ip netns del lan
 }
 
 @test "published ports: the proxy does not keep a lock that the caller of heddle attach has held" {
@@ -363,7 +352,7 @@ is_free() { [[ -z $(on_host ss -Hltn 'sport = 8080') ]]; }
 	start one
 	install -m 0666 /dev/null "$lock"
 	as alice flock "$lock" heddle attach --network web -p 8080:80 one
-	[[ -n $(on_host ss -Hltn 'sport = 8080') ]]
+	[[ -n $(on_host a ss -Hltn 'sport = 8080') ]]
 	flock --nonblock "$lock" true
 	as alice heddle detach one
 	wait_for is_free
@@ -374,8 +363,8 @@ is_free() { [[ -z $(on_host ss -Hltn 'sport = 8080') ]]; }
 	is_proxied() { [[ -n $(inside one ss -Htn state established 'sport = 80') ]]; }
 	start one
 	as alice heddle attach --network web -p 8080:80 one
-	served on_host nsenter --target "$(pid_of one)" --net -- TCP4-LISTEN:80,fork,reuseaddr EXEC:cat
-	nsenter --target "$ENGINE_HOST" --net socat -u TCP4:127.0.0.1:8080 /dev/null 3>&- &
+	served on_host a nsenter --target "$(pid_of one)" --net -- TCP4-LISTEN:80,fork,reuseaddr EXEC:cat
+	host_background a socat -u TCP4:127.0.0.1:8080 /dev/null
 	client=$!
 	wait_for is_proxied
 	as alice heddle detach one
@@ -392,10 +381,10 @@ is_free() { [[ -z $(on_host ss -Hltn 'sport = 8080') ]]; }
 	bare second alice
 	as alice heddle attach --network web --name first "$first"
 	as alice heddle attach --network web --name second "$second"
-	on_host sh -c 'mv "$0" "$0.kept" && touch "$0"' "$results"
+	on_host a sh -c 'mv "$0" "$0.kept" && touch "$0"' "$results"
 	kill -KILL "$first"
 	wait_for grep -q 'heddle-users: cannot forward published ports: ' "$DIR/helper.log"
-	on_host sh -c 'rm "$0" && mv "$0.kept" "$0"' "$results"
+	on_host a sh -c 'rm "$0" && mv "$0.kept" "$0"' "$results"
 	kill -KILL "$second"
 	wait_for nobody_is_attached
 }
@@ -406,15 +395,15 @@ is_free() { [[ -z $(on_host ss -Hltn 'sport = 8080') ]]; }
 	helper_stop
 	helper_start
 	jq -c --arg boot "$(</proc/sys/kernel/random/boot_id)" '.heddle.boot = $boot' "$TOP_DIR/tests/stored/user-1.json" >"$DIR/this-boot"
-	on_host install -D -m 600 "$DIR/this-boot" "$result"
-	[[ $(host_heddle ps --format '{{.Name}} {{.Addresses}} {{.Status}}') == 'one.alice.users 10.90.0.2/24 gone' ]]
+	on_host a install -D -m 600 "$DIR/this-boot" "$result"
+	[[ $(heddle a ps --format '{{.Name}} {{.Addresses}} {{.Status}}') == 'one.alice.users 10.90.0.2/24 gone' ]]
 	# The stored record belongs to an earlier boot.
-	on_host install -m 600 "$TOP_DIR/tests/stored/user-1.json" "$result"
-	[[ -z $(host_heddle ps --quiet) ]]
+	on_host a install -m 600 "$TOP_DIR/tests/stored/user-1.json" "$result"
+	[[ -z $(heddle a ps --quiet) ]]
 	run -1 as alice users.py "$(request detach id nobody)"	# starts heddle-users
 	start one
 	attach one
-	[[ $(host_heddle ps --format '{{.Name}} {{.Status}}') == 'one.alice.users alive' ]]
+	[[ $(heddle a ps --format '{{.Name}} {{.Status}}') == 'one.alice.users alive' ]]
 }
 
 # ---- what is refused ---------------------------------------------------------
@@ -427,15 +416,15 @@ is_free() { [[ -z $(on_host ss -Hltn 'sport = 8080') ]]; }
 	allow 'carl web'
 	as carl users.py "$(request attach network web id x)" "/proc/$own/ns/net"
 	as carl users.py "$(request detach network web id x)"
-	on_host rm /etc/heddle/users
+	on_host a rm /etc/heddle/users
 	refused carl 'may not use network' "$(request attach network web id x)" "/proc/$own/ns/net"
 	allow 'carl web'
-	on_host chmod 666 /etc/heddle/users
+	on_host a chmod 666 /etc/heddle/users
 	refused carl "must be a regular file that only root can write" "$(request attach network web id x)" "/proc/$own/ns/net"
-	on_host chmod 644 /etc/heddle/users
-	run on_host setpriv --reuid 2999 --regid 2999 --clear-groups /usr/bin/python3 "$DIR/bin/users.py" "$(request detach id x)"
+	on_host a chmod 644 /etc/heddle/users
+	run on_host a setpriv --reuid 2999 --regid 2999 --clear-groups /usr/bin/python3 "$DIR/bin/users.py" "$(request detach id x)"
 	[[ $status -ne 0 && $output == *'user 2999 has no name'* ]]
-	run on_host /usr/bin/python3 "$DIR/bin/users.py" "$(request detach id x)"
+	run on_host a /usr/bin/python3 "$DIR/bin/users.py" "$(request detach id x)"
 	[[ $status -ne 0 && $output == *'heddle-users serves only unprivileged users'* ]]
 }
 
@@ -447,14 +436,14 @@ is_free() { [[ -z $(on_host ss -Hltn 'sport = 8080') ]]; }
 	done
 	refused alice 'network' "$(request attach network ../web id x)" "/proc/$own/ns/net"
 	allow 'alice host' 'alice bridge' 'alice lan'
-	on_host ip link add lan0 type veth peer name lan1
-	host_heddle network create -d macvlan -o parent=lan0 -o macvlan_mode=passthru --subnet 192.168.77.0/24 lan
+	on_host a ip link add lan0 type veth peer name lan1
+	heddle a network create -d macvlan -o parent=lan0 -o macvlan_mode=passthru --subnet 192.168.77.0/24 lan
 	for name in host bridge; do
 		refused alice "network $name does not support rootless containers" "$(request attach network "$name" id x)" "/proc/$own/ns/net"
 	done
 	refused alice 'passthru' "$(request attach network lan id x)" "/proc/$own/ns/net"
-	host_heddle network rm lan
-	on_host ip link delete lan0
+	heddle a network rm lan
+	on_host a ip link delete lan0
 }
 
 @test "namespaces: only the user's own" {
@@ -462,9 +451,9 @@ is_free() { [[ -z $(on_host ss -Hltn 'sport = 8080') ]]; }
 	attach=$(request attach network web id x)
 	bare own alice
 	bare other bob
-	on_host ip netns add rootown
-	on_host touch /run/netns/bobs
-	on_host mount --bind "/proc/$other/ns/net" /run/netns/bobs
+	on_host a ip netns add rootown
+	on_host a touch /run/netns/bobs
+	on_host a mount --bind "/proc/$other/ns/net" /run/netns/bobs
 	refused alice 'is not yours' "$attach" /proc/self/ns/net
 	refused alice 'is not yours' "$attach" /run/netns/rootown
 	refused alice 'is not yours' "$attach" /run/netns/bobs
@@ -497,7 +486,7 @@ is_free() { [[ -z $(on_host ss -Hltn 'sport = 8080') ]]; }
 	local own key ip
 	bare own alice
 	root_has db
-	ip=$(on_host ip -netns db -json -4 address show dev eth0 | jq -r '.[0].addr_info[0].local')
+	ip=$(on_host a ip -netns db -json -4 address show dev eth0 | jq -r '.[0].addr_info[0].local')
 	for key in links user uid netns; do
 		refused alice "\"$key\\\" is unknown" "$(request attach network web id x "$key" 1)" "/proc/$own/ns/net"
 	done
@@ -517,18 +506,18 @@ is_free() { [[ -z $(on_host ss -Hltn 'sport = 8080') ]]; }
 	run as alice heddle attach --network web --name x --ip "$ip" "$own"
 	[[ $status -ne 0 && $output == *"cannot have the address $ip"* && $output != *db* ]]
 	# Its lease is lost, but not its record.
-	on_host rm "/var/lib/cni/networks/web/$ip"
+	on_host a rm "/var/lib/cni/networks/web/$ip"
 	run as alice heddle attach --network web --name x --ip "$ip" "$own"
 	[[ $status -ne 0 && $output == *"cannot have the address $ip"* && $output != *db* ]]
-	host_heddle network create --subnet 10.92.0.0/24 --ip-range 10.92.0.128/25 part
+	heddle a network create --subnet 10.92.0.0/24 --ip-range 10.92.0.128/25 part
 	run as alice heddle attach --network part --name x --ip 10.92.0.7 "$own"
 	[[ $status -ne 0 && $output == *"10.92.0.7 is not available to containers on network part"* ]]
 	as alice heddle attach --network part --name x --ip 10.92.0.200 "$own"
 	as alice heddle detach x
-	host_heddle network rm part
+	heddle a network rm part
 	as alice heddle attach --network web --name x --ip 10.90.0.77 --alias sql "$own"
-	[[ $(on_host nsenter --target "$own" --net ip address show dev eth0) == *10.90.0.77/24* ]]
-	on_host ip netns exec db busybox nslookup sql.alice.users 169.254.53.53 | grep -F 10.90.0.77
+	[[ $(on_host a nsenter --target "$own" --net ip address show dev eth0) == *10.90.0.77/24* ]]
+	on_host a ip netns exec db busybox nslookup sql.alice.users 169.254.53.53 | grep -F 10.90.0.77
 }
 
 @test "addresses: only the same container can request its recent address again" {
@@ -536,7 +525,7 @@ is_free() { [[ -z $(on_host ss -Hltn 'sport = 8080') ]]; }
 	bare one alice
 	bare two alice
 	as alice heddle attach --network web --name earlier "$one"
-	ip=$(on_host nsenter --target "$one" --net ip -json -4 address show dev eth0 | jq -r '.[0].addr_info[0].local')
+	ip=$(on_host a nsenter --target "$one" --net ip -json -4 address show dev eth0 | jq -r '.[0].addr_info[0].local')
 	as alice heddle detach earlier
 	run as alice heddle attach --network web --name later --ip "$ip" "$two"
 	[[ $status -ne 0 && $output == *"addresses=$ip/32"* ]]
@@ -551,9 +540,9 @@ is_free() { [[ -z $(on_host ss -Hltn 'sport = 8080') ]]; }
 		pids+=($!)
 	done
 	wait "${pids[@]}" || :
-	[[ $(host_heddle ps --quiet | wc -l) == 4 ]]
+	[[ $(heddle a ps --quiet | wc -l) == 4 ]]
 	[[ $(grep -l 'alice has 4 interfaces in network web, and the limit is 4' "$BATS_TEST_TMPDIR"/[1-6] | wc -l) == 2 ]]
-	as alice heddle detach "$(host_heddle ps --format '{{.Name}}' | sed -n '1s/[.].*//p')"
+	as alice heddle detach "$(heddle a ps --format '{{.Name}}' | sed -n '1s/[.].*//p')"
 	bare own alice
 	as alice heddle attach --network web --name again "$own"
 }
@@ -565,7 +554,7 @@ is_free() { [[ -z $(on_host ss -Hltn 'sport = 8080') ]]; }
 		bare pid alice
 		as alice heddle attach --network web --name "n$n" "$pid" >/dev/null
 	done
-	[[ $(on_host prlimit --nofile=12:1024 env CNI_PATH="$DIR/cni" "$DIR/bin/heddle" ps --format '{{.Status}}' | sort | uniq -c) == *'12 alive' ]]
+	[[ $(on_host a prlimit --nofile=12:1024 env CNI_PATH="$DIR/cni" "$DIR/bin/heddle" ps --format '{{.Status}}' | sort | uniq -c) == *'12 alive' ]]
 }
 
 @test "quota: an ID and interface whose record name collides with another's are rejected" {
@@ -577,7 +566,7 @@ is_free() { [[ -z $(on_host ss -Hltn 'sport = 8080') ]]; }
 	kill -KILL "$one" "$two"
 	PIDS=
 	wait_for 60 nobody_is_attached
-	run ! on_host sh -c 'ls /var/lib/cni/networks/web | grep ^10'
+	run ! on_host a sh -c 'ls /var/lib/cni/networks/web | grep ^10'
 }
 
 # Stop the process that detaches them, to simulate its delay on a busy host.
@@ -591,7 +580,7 @@ is_free() { [[ -z $(on_host ss -Hltn 'sport = 8080') ]]; }
 		kill -KILL "$own"
 	done
 	PIDS=
-	i=$(on_host sh -c 'ls /var/lib/cni/networks/web | grep -c ^10')
+	i=$(on_host a sh -c 'ls /var/lib/cni/networks/web | grep -c ^10')
 	kill -CONT "$watcher"
 	[[ $i -le 4 ]]
 }
@@ -611,8 +600,8 @@ is_free() { [[ -z $(on_host ss -Hltn 'sport = 8080') ]]; }
 @test "anti-spoofing: still enforced after root's repair" {
 	start one
 	attach one
-	on_host nft flush ruleset
-	host_heddle repair
+	on_host a nft flush ruleset
+	heddle a repair
 	inside one ping -c 1 -W 10 10.90.0.1
 	inside one ip address add 10.90.0.99/24 dev eth0
 	unanswered inside one ping -c 2 -W 1 -I 10.90.0.99 10.90.0.1
@@ -622,7 +611,7 @@ is_free() { [[ -z $(on_host ss -Hltn 'sport = 8080') ]]; }
 @test "anti-spoofing: enforced on the LAN, with a macvlan that the user cannot change" {
 	local own ip
 	lan_up
-	host_heddle network create -d macvlan -o parent=lan0 --ipv6 --subnet 192.168.77.0/24 --gateway 192.168.77.9 \
+	heddle a network create -d macvlan -o parent=lan0 --ipv6 --subnet 192.168.77.0/24 --gateway 192.168.77.9 \
 		--ip-range 192.168.77.128/26 --subnet fd00:77::/64 lan
 	allow 'alice lan'
 	bare own alice
@@ -631,7 +620,7 @@ is_free() { [[ -z $(on_host ss -Hltn 'sport = 8080') ]]; }
 	ip=$(as alice heddle ps --format '{{.Addresses}}' | grep -o '^192[^/]*')
 	as_root_of_one ping -c 1 -W 10 192.168.77.9
 	as_root_of_one ping -c 1 -W 10 fd00:77::9
-	on_host ip netns exec lan ping -c 1 -W 10 "$ip"
+	on_host a ip netns exec lan ping -c 1 -W 10 "$ip"
 	[[ $(as_root_of_one ip -details link show eth0) != *macvlan* ]]
 	as_root_of_one ip address add 192.168.77.99/24 dev eth0
 	as_root_of_one ip address add fd00:77::99/64 dev eth0 nodad
@@ -640,13 +629,13 @@ is_free() { [[ -z $(on_host ss -Hltn 'sport = 8080') ]]; }
 	as_root_of_one ping -c 1 -W 10 192.168.77.9
 	as_root_of_one ip link set eth0 address 02:11:22:33:44:55
 	unanswered as_root_of_one ping -c 2 -W 1 192.168.77.9
-	run ! host_heddle check one.alice.users
+	run ! heddle a check one.alice.users
 	kill -KILL "$own"
 	PIDS=
 	wait_for 60 nobody_is_attached
-	[[ -z $(on_host ip -brief link show type macvlan) ]]
-	host_heddle network rm lan
-	on_host ip netns del lan
+	[[ -z $(on_host a ip -brief link show type macvlan) ]]
+	heddle a network rm lan
+	on_host a ip netns del lan
 }
 
 # The bridge learns MACs from link-local control frames before any rule sees them.
@@ -655,11 +644,11 @@ is_free() { [[ -z $(on_host ss -Hltn 'sport = 8080') ]]; }
 	root_has db
 	start one
 	# A bridge created by an earlier release.
-	on_host sh -c 'for f in /sys/class/net/hb-*/bridge/no_linklocal_learn; do echo 0 >$f; done'
+	on_host a sh -c 'for f in /sys/class/net/hb-*/bridge/no_linklocal_learn; do echo 0 >$f; done'
 	attach one
-	mac=$(on_host ip -netns db -json link show dev eth0 | jq -r '.[0].address')
-	on_host ping -c 1 -W 10 "$(on_host ip -netns db -json -4 address show dev eth0 | jq -r '.[0].addr_info[0].local')"
-	before=$(on_host bridge -json fdb show | jq -r --arg mac "$mac" '.[] | select(.mac == $mac) | .ifname')
+	mac=$(on_host a ip -netns db -json link show dev eth0 | jq -r '.[0].address')
+	on_host a ping -c 1 -W 10 "$(on_host a ip -netns db -json -4 address show dev eth0 | jq -r '.[0].addr_info[0].local')"
+	before=$(on_host a bridge -json fdb show | jq -r --arg mac "$mac" '.[] | select(.mac == $mac) | .ifname')
 	for group in 00 02 03 0e; do
 		as alice podman unshare nsenter --net="/proc/$(pid_of one)/ns/net" python3 -c '
 import socket, sys
@@ -668,7 +657,7 @@ s.bind(("eth0", 0))
 s.send(bytes.fromhex("0180c20000" + sys.argv[1] + sys.argv[2].replace(":", "") + "88cc") + bytes(46))' "$group" "$mac"
 	done
 	inside one ping -c 1 -W 10 10.90.0.1
-	[[ -n $before && $(on_host bridge -json fdb show | jq -r --arg mac "$mac" '.[] | select(.mac == $mac) | .ifname') == "$before" ]]
+	[[ -n $before && $(on_host a bridge -json fdb show | jq -r --arg mac "$mac" '.[] | select(.mac == $mac) | .ifname') == "$before" ]]
 }
 
 @test "malformed requests and idle connections are handled" {

@@ -7,11 +7,10 @@
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # text for other shells; what bats sets
 
 bats_require_minimum_version 1.5.0
-load lib
 load users-host
 
 setup_file() { users_up; }
-teardown_file() { [[ -z ${ENGINE_HOST:-} ]] || users_down; }
+teardown_file() { users_down; }
 setup() { lan_up; }
 teardown() { users_clean; }
 
@@ -22,15 +21,15 @@ publishes() {
 	bare pid "$1"
 	as "$1" users.py "$(jq -nc --arg id "$2" --argjson port "$3" --arg proto "$proto" '{method: "attach", params: {network: "web",
 		id: $id, ports: [{hostPort: $port, containerPort: 80, protocol: $proto}]}}')" "/proc/$pid/ns/net" >/dev/null
-	served on_host nsenter --target "$pid" --net -- "$listen:80,fork,reuseaddr" SYSTEM:"echo container of $1"
+	served on_host a nsenter --target "$pid" --net -- "$listen:80,fork,reuseaddr" SYSTEM:"echo container of $1"
 }
 
 # lan_hears PORT WORDS: a LAN host gets WORDS from that port of the host
-lan_hears() { [[ $(on_host ip netns exec lan busybox nc -w 5 192.168.77.1 "$1" </dev/null) == "$2"* ]]; }
+lan_hears() { [[ $(on_host a ip netns exec lan busybox nc -w 5 192.168.77.1 "$1" </dev/null) == "$2"* ]]; }
 
 # lock_all [BYTE]: hold the lock on all containers, or on one, as a command would; $LOCKER is the holder's PID
 lock_all() {
-	read -r LOCKER < <(on_host python3 -c '
+	read -r LOCKER < <(on_host a python3 -c '
 import fcntl, os, sys, time
 lock = open("/var/lib/cni/results/.heddle.lock", "r+")
 fcntl.lockf(lock, fcntl.LOCK_EX, *[1, int(sys.argv[1])] if sys.argv[1:] else [])
@@ -43,10 +42,10 @@ time.sleep(300)' "$@" 3>&- 4>&-)
 @test "ports: what the host, root's containers and other users have is never a user's" {
 	local program
 	# Like a NodePort or a VM's forwarded port: no process listens on the host.
-	on_host nft 'table ip nat { chain prerouting { type nat hook prerouting priority dstnat; tcp dport 8081 dnat to 192.168.77.9:81; }; }'
-	on_host sysctl -qw net.ipv4.ip_forward=1
-	on_host nft 'table ip back { chain postrouting { type nat hook postrouting priority srcnat; ip daddr 192.168.77.9 masquerade; }; }'
-	served on_host ip netns exec lan -- TCP4-LISTEN:81,fork,reuseaddr SYSTEM:'echo service of the host'
+	on_host a nft 'table ip nat { chain prerouting { type nat hook prerouting priority dstnat; tcp dport 8081 dnat to 192.168.77.9:81; }; }'
+	on_host a sysctl -qw net.ipv4.ip_forward=1
+	on_host a nft 'table ip back { chain postrouting { type nat hook postrouting priority srcnat; ip daddr 192.168.77.9 masquerade; }; }'
+	served on_host a ip netns exec lan -- TCP4-LISTEN:81,fork,reuseaddr SYSTEM:'echo service of the host'
 	served as alice -- TCP4-LISTEN:8081,fork,reuseaddr SYSTEM:'echo program of alice'
 	served as alice -- TCP4-LISTEN:8080,fork,reuseaddr SYSTEM:'echo program of alice'
 	program=$SERVER
@@ -54,15 +53,15 @@ time.sleep(300)' "$@" 3>&- 4>&-)
 	publishes alice two 8081
 	wait_for lan_hears 8080 'container of alice'
 	lan_hears 8081 'service of the host'
-	on_host nft 'delete table ip nat; delete table ip back'
+	on_host a nft 'delete table ip nat; delete table ip back'
 	wait_for lan_hears 8081 'container of alice'
 
 	# It is added later, and needs no permission.
-	on_host ip netns add r1
-	host_heddle attach --force --network web --publish 8080:80 r1
-	served on_host ip netns exec r1 -- TCP4-LISTEN:80,fork,reuseaddr SYSTEM:'echo container of root'
+	on_host a ip netns add r1
+	heddle a attach --force --network web --publish 8080:80 r1
+	served on_host a ip netns exec r1 -- TCP4-LISTEN:80,fork,reuseaddr SYSTEM:'echo container of root'
 	wait_for lan_hears 8080 'container of root'
-	host_heddle detach r1
+	heddle a detach r1
 	lan_hears 8080 'container of alice'
 
 	# Another user's program, while alice's container cannot be changed.
@@ -74,14 +73,14 @@ time.sleep(300)' "$@" 3>&- 4>&-)
 }
 
 @test "ports: one that a service publishes is refused" {
-	local netd pid
-	on_host sh -c 'printf "%s\n" "name = solo" "advertise = 192.168.77.1" >/run/netd.conf'
-	read -r netd < <(on_host sh -c 'echo $$; exec "$0" --config /run/netd.conf >/dev/null 2>&1' "$PLUGINS/../netd" 3>&- 4>&-)
-	PIDS+=" $netd"
-	wait_for host_heddle netd status >/dev/null
-	host_heddle cluster init
-	host_heddle network create --scope swarm --subnet 10.92.0.0/24 grid
-	host_heddle service create --network grid --publish 8080:80 --publish 127.0.0.1:8081:80 hello
+	local pid
+	on_host a sh -c 'printf "%s\n" "name = solo" "advertise = 192.168.77.1" >/run/netd.conf'
+	host_background a "$NETD" --config /run/netd.conf >/dev/null 2>&1
+	PIDS+=" $!"
+	wait_for heddle a netd status >/dev/null
+	heddle a cluster init
+	heddle a network create --scope swarm --subnet 10.92.0.0/24 grid
+	heddle a service create --network grid --publish 8080:80 --publish 127.0.0.1:8081:80 hello
 	bare pid alice
 	run as alice users.py '{"method": "attach", "params": {"network": "web", "id": "one",
 		"ports": [{"hostPort": 8080, "containerPort": 80, "protocol": "tcp"}]}}' "/proc/$pid/ns/net"
@@ -95,7 +94,7 @@ time.sleep(300)' "$@" 3>&- 4>&-)
 	done
 	run as alice users.py "${request/AT/192.168.77.1}" "/proc/$pid/ns/net"
 	[[ $output == *'"result"'* ]] || { echo "$output"; return 1; }
-	host_heddle cluster leave
+	heddle a cluster leave
 }
 
 # A client such as syslog sends continuously from one source port.
@@ -104,8 +103,8 @@ time.sleep(300)' "$@" 3>&- 4>&-)
 	publishes alice one 5514 udp
 	served as alice -- UDP4-RECVFROM:5514,fork SYSTEM:'echo program of alice'
 	# An earlier flow would stay with the process.
-	wait_for eval '[[ $(on_host nft list table inet heddle_users) == *5514* ]]'
-	on_host ip netns exec lan python3 -c '
+	wait_for eval '[[ $(on_host a nft list table inet heddle_users) == *5514* ]]'
+	on_host a ip netns exec lan python3 -c '
 import os, socket, time
 print(os.getpid(), flush=True)
 s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM); s.bind(("", 5000)); s.settimeout(0.1)
@@ -129,16 +128,16 @@ while True:
 	served as alice -- TCP4-LISTEN:8080,fork,reuseaddr SYSTEM:'echo program of alice'
 	# It would move the port as soon as it is notified that an earlier test's namespace is gone.
 	helper_stop
-	on_host sh -c 'jq -c ".capabilityArgs.portMappings = .heddle.ports" "$0" >/run/record && cp /run/record "$0"' "$record"
-	host_heddle repair
-	on_host nft list map inet heddle port4 | grep 8080
+	on_host a sh -c 'jq -c ".capabilityArgs.portMappings = .heddle.ports" "$0" >/run/record && cp /run/record "$0"' "$record"
+	heddle a repair
+	on_host a nft list map inet heddle port4 | grep 8080
 	helper_start
 	run as alice users.py "$(request detach id nobody)"
-	moved() { [[ $(on_host nft list map inet heddle port4) != *8080* ]]; }
+	moved() { [[ $(on_host a nft list map inet heddle port4) != *8080* ]]; }
 	wait_for moved
 	wait_for lan_hears 8080 'container of alice'
 	# The record is written after the map.
-	is_rewritten() { run on_host grep portMappings "$record"; ((status == 1)); }
+	is_rewritten() { run on_host a grep portMappings "$record"; ((status == 1)); }
 	wait_for is_rewritten
 }
 
@@ -149,7 +148,7 @@ inside() { as "$1" nsenter --target "$2" --user --preserve-credentials --net "${
 on() {
 	bare "$2" "$3"
 	as "$3" users.py "$(request attach network "$1" id "$4")" "/proc/${!2}/ns/net" >/dev/null
-	wait_for eval '[[ $(on_host nft list table netdev heddle_users | grep -c "chain hv") == $(host_heddle ps --quiet | grep -c "^u2") ]]'
+	wait_for eval '[[ $(on_host a nft list table netdev heddle_users | grep -c "chain hv") == $(heddle a ps --quiet | grep -c "^u2") ]]'
 }
 
 # sends USER PID PORT COUNT: broadcast datagrams from PORT, as a fully privileged process in the container
@@ -175,11 +174,11 @@ while True: print("from", s.recv(100).decode(), flush=True)' >"$1" 3>&- 4>&- &
 
 @test "sending: no DHCP server's word, on the host's network and on the LAN" {
 	local one two net
-	host_heddle network create -d macvlan -o parent=lan0 --subnet 192.168.77.0/24 --ip-range 192.168.77.128/26 lan
+	heddle a network create -d macvlan -o parent=lan0 --subnet 192.168.77.0/24 --ip-range 192.168.77.128/26 lan
 	allow 'alice web' 'bob web' 'alice lan'
 	on web two bob two
-	hears "$BATS_TEST_TMPDIR/web" on_host nsenter --target "$two" --net
-	hears "$BATS_TEST_TMPDIR/lan" on_host ip netns exec lan
+	hears "$BATS_TEST_TMPDIR/web" on_host a nsenter --target "$two" --net
+	hears "$BATS_TEST_TMPDIR/lan" on_host a ip netns exec lan
 	for net in web lan; do
 		on "$net" one alice "$net"
 		sends alice "$one" 67 1
@@ -188,8 +187,8 @@ while True: print("from", s.recv(100).decode(), flush=True)' >"$1" 3>&- 4>&- &
 		run ! grep 'from 67' "$BATS_TEST_TMPDIR/$net"
 	done
 	kill -KILL "$one"
-	wait_for eval '[[ $(host_heddle ps --quiet --network lan) == "" ]]'
-	host_heddle network rm lan
+	wait_for eval '[[ $(heddle a ps --quiet --network lan) == "" ]]'
+	heddle a network rm lan
 }
 
 @test "sending: no flood of broadcasts, and no second interface by which one goes round" {
@@ -197,7 +196,7 @@ while True: print("from", s.recv(100).decode(), flush=True)' >"$1" 3>&- 4>&- &
 	on web one alice one
 	on web two bob two
 	sends alice "$one" 5000 20000
-	got=$(on_host nsenter --target "$two" --net cat /proc/net/dev | awk '$1 == "eth0:" { print $3 }')
+	got=$(on_host a nsenter --target "$two" --net cat /proc/net/dev | awk '$1 == "eth0:" { print $3 }')
 	((got < 15000)) || { echo "$got of 20000"; false; }
 	inside bob "$two" ping -c 1 -W 10 10.90.0.1
 	refused alice 'is already on network web' "$(request attach network web id one interface eth1)" "/proc/$one/ns/net"
@@ -207,21 +206,21 @@ while True: print("from", s.recv(100).decode(), flush=True)' >"$1" 3>&- 4>&- &
 @test "sending: as itself alone, also on a network to which root has connected it" {
 	local one
 	on web one alice one
-	host_heddle network connect other one.alice.users
+	heddle a network connect other one.alice.users
 	inside alice "$one" ping -c 1 -W 10 10.91.0.1
 	inside alice "$one" ip address add 10.91.0.99/24 dev eth1
 	unanswered inside alice "$one" ping -c 2 -W 1 -I 10.91.0.99 10.91.0.1
-	host_heddle network create -d macvlan -o parent=lan0 -o macvlan_mode=passthru --subnet 192.168.77.0/24 lan
-	run host_heddle network connect lan one.alice.users
+	heddle a network create -d macvlan -o parent=lan0 -o macvlan_mode=passthru --subnet 192.168.77.0/24 lan
+	run heddle a network connect lan one.alice.users
 	[[ $status -ne 0 && $output == *passthru* ]]
-	host_heddle network rm lan
+	heddle a network rm lan
 }
 
 # Addresses are assigned round robin.
 @test "addresses: an attach in a loop gets the same address again" {
 	local pid first i
 	bare pid alice
-	address() { on_host nsenter --target "$pid" --net ip -json -4 address show dev eth0 | jq -r '.[0].addr_info[0].local'; }
+	address() { on_host a nsenter --target "$pid" --net ip -json -4 address show dev eth0 | jq -r '.[0].addr_info[0].local'; }
 	as alice heddle attach --network web --name one "$pid"
 	first=$(address)
 	for i in 1 2 3; do
@@ -240,10 +239,10 @@ while True: print("from", s.recv(100).decode(), flush=True)' >"$1" 3>&- 4>&- &
 	local pid results=/var/lib/cni/results
 	bare pid alice
 	as alice heddle attach --network web --name one "$pid"
-	on_host sh -ec "mv $results/web-u* /var/lib/cni/; touch -d '11 seconds ago' /var/lib/cni/networks/web/10.*"
-	host_heddle repair
-	run on_host ls $results
-	on_host sh -c "mv /var/lib/cni/web-u* $results/"
+	on_host a sh -ec "mv $results/web-u* /var/lib/cni/; touch -d '11 seconds ago' /var/lib/cni/networks/web/10.*"
+	heddle a repair
+	run on_host a ls $results
+	on_host a sh -c "mv /var/lib/cni/web-u* $results/"
 	[[ $output != *web-u* ]]
 }
 
@@ -251,7 +250,7 @@ while True: print("from", s.recv(100).decode(), flush=True)' >"$1" 3>&- 4>&- &
 	local own
 	bare own bob
 	as bob heddle attach --network web --name payroll "$own"
-	on_host grep -rq payroll /run/heddle
+	on_host a grep -rq payroll /run/heddle
 	run as carl sh -c 'grep -rs payroll /run /var/lib /etc/cni /sys/class/net; find /run /var/lib /etc/cni | grep payroll; ip -details link | grep payroll
 		busybox nslookup 10.90.0.2 169.254.53.53; busybox nslookup payroll.bob.users 10.90.0.1' 2>/dev/null
 	echo "$output"
@@ -288,11 +287,11 @@ while True: print("from", s.recv(100).decode(), flush=True)' >"$1" 3>&- 4>&- &
 	main=$(cat "$DIR/helper.pid")
 	bare pid alice
 	as alice users.py "$(request networks)"
-	on_host test -e /var/lib/cni/results/.heddle.lock || on_host sh -c 'mkdir -p /var/lib/cni/results; : >/var/lib/cni/results/.heddle.lock'
+	on_host a test -e /var/lib/cni/results/.heddle.lock || on_host a sh -c 'mkdir -p /var/lib/cni/results; : >/var/lib/cni/results/.heddle.lock'
 	lock_all
 	as alice users.py "$(request attach network web id x)" "/proc/$pid/ns/net" >"$BATS_TEST_TMPDIR/answer" &
 	# /proc/locks has the locks of other tests, too.
-	waits() { grep -q -- "-> OFDLCK.* $(on_host stat --printf '%Hd %Ld %i' /var/lib/cni/results/.heddle.lock | xargs printf %02x:%02x:%s) " /proc/locks; }
+	waits() { grep -q -- "-> OFDLCK.* $(on_host a stat --printf '%Hd %Ld %i' /var/lib/cni/results/.heddle.lock | xargs printf %02x:%02x:%s) " /proc/locks; }
 	wait_for waits
 	kill "$main"
 	kill "$LOCKER"
@@ -306,7 +305,7 @@ while True: print("from", s.recv(100).decode(), flush=True)' >"$1" 3>&- 4>&- &
 @test "slowness: heddle repair fixes root's containers while a user's is being changed" {
 	local one of_alice of_zz
 	byte_of() {
-		on_host strace -e trace=fcntl env CNI_PATH="$DIR/cni" "$DIR/bin/heddle" check "$1" 2>&1 |
+		on_host a strace -e trace=fcntl env CNI_PATH="$DIR/cni" "$DIR/bin/heddle" check "$1" 2>&1 |
 			sed -n 's/.*F_OFD_SETLK.*l_start=\([0-9]*\), l_len=1}.*/\1/p'
 	}
 	on web one alice one
@@ -316,17 +315,17 @@ while True: print("from", s.recv(100).decode(), flush=True)' >"$1" 3>&- 4>&- &
 	of_alice=$LOCKER
 	lock_all "$(byte_of zz)"
 	of_zz=$LOCKER
-	on_host nft flush ruleset
-	run ! host_heddle check zzz
-	host_heddle repair 3>&- 4>&- &
+	on_host a nft flush ruleset
+	run ! heddle a check zzz
+	heddle a repair 3>&- 4>&- &
 	PIDS+=" $!"
-	wait_for host_heddle check zzz
+	wait_for heddle a check zzz
 	# zz was busy, too, when its turn came.
 	kill "$of_zz"
-	wait_for host_heddle check zz
+	wait_for heddle a check zz
 	kill "$of_alice"
 	wait "$!"
-	host_heddle check one.alice.users
+	heddle a check one.alice.users
 }
 
 @test "slowness: heddle why reads no pipe that a container has as its /etc/hosts" {
@@ -336,28 +335,28 @@ while True: print("from", s.recv(100).decode(), flush=True)' >"$1" 3>&- 4>&- &
 		mount -t tmpfs tmpfs /etc && mkfifo /etc/hosts /etc/resolv.conf && echo $$ && exec sleep 600 >/dev/null 2>&1')
 	PIDS+=" $pid"
 	as alice heddle attach --network web --name one "$pid"
-	run timeout 60 nsenter --target "$ENGINE_HOST" --mount --net -- env CNI_PATH="$DIR/cni" "$DIR/bin/heddle" why one.alice.users db:80
+	run on_host a timeout 60 env CNI_PATH="$DIR/cni" "$DIR/bin/heddle" why one.alice.users db:80
 	[[ $output == 'resolv.conf of one.alice.users lists no name server.'* ]]
 }
 
 @test "directory service UIDs work in the policy file and as ID prefixes" {
 	local one two id
-	on_host groupadd --gid 1234567891 frida
-	on_host useradd --uid 1234567890 --gid frida frida 2>/dev/null
+	on_host a groupadd --gid 1234567891 frida
+	on_host a useradd --uid 1234567890 --gid frida frida 2>/dev/null
 	allow '1234567890 other' '@1234567891 web interfaces=3'
 	bare one frida
 	bare two frida
 	for id in 111111111111aaaa 222222222222aaaa; do
 		as frida users.py "$(request attach network web id "$id")" "/proc/$([[ $id == 1* ]] && echo "$one" || echo "$two")/ns/net"
 	done
-	[[ $(host_heddle ps --quiet | sort) == $'u1234567890_111111111111\nu1234567890_222222222222' ]]
-	host_heddle detach u1234567890_111111111111
+	[[ $(heddle a ps --quiet | sort) == $'u1234567890_111111111111\nu1234567890_222222222222' ]]
+	heddle a detach u1234567890_111111111111
 }
 
 @test "heddle why suggests only commands that the user can run, and tells the host to use addresses" {
 	local one two
 	on web one alice one
-	run -1 host_heddle why host one.alice.users:80
+	run -1 heddle a why host one.alice.users:80
 	[[ $output == *'only containers can resolve the name one.alice.users, so this host cannot.'*'Use the container'\''s address, 10.90.0.'* ]]
 	on web two alice two
 	served inside alice "$two" -- TCP4-LISTEN:80,fork,reuseaddr EXEC:true
@@ -367,25 +366,25 @@ while True: print("from", s.recv(100).decode(), flush=True)' >"$1" 3>&- 4>&- &
 	as alice sh -c "$(sed -n '2s/^ *//p' <<<"$output")"
 	as alice heddle why one two:80
 	inside alice "$two" nft delete table inet f
-	on_host nft 'table bridge g { chain f { type filter hook forward priority 0; tcp dport 80 drop; }; }'
+	on_host a nft 'table bridge g { chain f { type filter hook forward priority 0; tcp dport 80 drop; }; }'
 	run -1 as alice heddle why one two:80
 	[[ $output == *'The administrator can fix it: nft '* ]]
-	on_host nft delete table bridge g
+	on_host a nft delete table bridge g
 }
 
 @test "heddle doctor finds what is wrong in /etc/heddle/users, and fixes it" {
 	local found
-	finding() { host_heddle doctor --json | jq -r '.[] | select(.check == "users") | '"$1"; }
-	[[ -z $(finding .finding) ]]
+	users_finding() { heddle a doctor --json | jq -r '.[] | select(.check == "users") | '"$1"; }
+	[[ -z $(users_finding .finding) ]]
 	allow 'alice web' 'nobodyatall web' '@nogroupatall web' 'alice typo' 'alice web adresses=10.90.0.0/26' \
 		'bob web addresses=10.77.0.0/24' 'carl'
-	on_host chmod 664 /etc/heddle/users
-	[[ $(finding .finding) == *"refuses all requests: "*"only root can write"* ]]
-	finding .mend | on_host sh
-	found=$(finding .finding)
+	on_host a chmod 664 /etc/heddle/users
+	[[ $(users_finding .finding) == *"refuses all requests: "*"only root can write"* ]]
+	users_finding .mend | on_host a sh
+	found=$(users_finding .finding)
 	[[ $(wc -l <<<"$found") == 6 && $found == *'line 2: this host has no user nobodyatall'*'line 3: this host has no group nogroupatall'* ]]
 	[[ $found == *'line 4: this host has no network typo'*'line 5: "adresses='*'line 6: addresses=10.77.0.0/24 is outside the subnets of network web'*'line 7: expected a network name'* ]]
-	finding .mend | on_host env PATH="$DIR/bin:$PATH" CNI_PATH="$DIR/cni" sh
-	[[ -z $(finding .finding) ]]
-	host_heddle network rm typo
+	users_finding .mend | on_host a env PATH="$DIR/bin:$PATH" CNI_PATH="$DIR/cni" sh
+	[[ -z $(users_finding .finding) ]]
+	heddle a network rm typo
 }

@@ -7,56 +7,61 @@
 #	              web 10.90.0.0/24 ------ 192.168.77.9, with lan_up
 #	alice's containers   bob's namespace    root's ip netns
 #
-# The host has private /etc, /run and /var/lib.  See lib.bash for the rest.
+# The host is a, for all tests of a file.  Users run copies of the programs, since they may not be able to read the build directory.
+
+load ../../lib/cluster
+load ../../lib/engine
 
 # ---- the host ----------------------------------------------------------------
 
-# crun requires pure cgroup v2, and Podman a world-accessible /dev/net/tun.
-host_up() {
-	ENGINE_HOST=$(namespace_hold "
-		mount --bind '$DIR/etc' /etc
-		for dir in /run /dev/shm /var/lib; do mount -t tmpfs -o mode=755 tmpfs \$dir; done
-		chmod 1777 /dev/shm
+# /run and /var/lib have their usual modes, and crun requires pure cgroup v2.
+users_host_make() {
+	hosts_setup
+	host_make a
+	hosts_share
+	host_mount_etc a
+	on_host a sh -ec '
+		chmod 755 /run /var/lib /etc/cni /etc/netns
+		mount -t tmpfs tmpfs /dev/shm
 		mkdir -p /run/lock /run/netns /run/user /run/home /run/cgroup /var/lib/cni
 		mount -t cgroup2 cgroup2 /run/cgroup
 		mount -t sysfs sysfs /sys
 		mount --move /run/cgroup /sys/fs/cgroup
-		mount --make-rshared /")
-	[[ $(readlink "/proc/$ENGINE_HOST/ns/net") != "$(readlink /proc/self/ns/net)" ]]
-	mkdir -p "$DIR/etc/containers/containers.conf.d"
-	cp "$BATS_TEST_DIRNAME/../../lib/containers.conf" "$DIR/etc/containers/containers.conf.d/60-machine.conf"
+		mount --make-rshared /
+		rm -rf /etc/heddle /etc/containers/containers.conf.d
+		install -D -m 644 "$0" /etc/containers/containers.conf.d/60-machine.conf' "$TOP_DIR/tests/lib/containers.conf"
 }
 
-# Sets ENGINE_HOST and DIR, with the programs that its users run.
+# Sets DIR, with the programs that its users run.
 users_up() {
 	local user n=0
-	export ENGINE_HOST DIR # which users may enter
+	export DIR # which users may enter
 	DIR=$(mktemp -d /tmp/heddle-engines.XXXXXX)
 	chmod 755 "$DIR"
-	mkdir -p "$DIR"/{etc,bin,rootfs/bin}
-	cp -r /etc/. "$DIR/etc"
-	rm -rf "$DIR"/etc/{heddle,cni,containers/containers.conf.d}
+	mkdir "$DIR/bin"
 	cp -r "$PLUGINS" "$DIR/cni"
 	cp -r "$PLUGINS/../netavark" "$DIR/"
-	cp "${HEDDLE:-$PLUGINS/../heddle}" "$PY_DIR/users.py" "$DIR/bin/"
-	host_up
+	cp "$HEDDLE" "$PY_DIR/users.py" "$DIR/bin/"
+	users_host_make
 	for user in alice bob carl dave erin; do
-		on_host useradd --create-home --home-dir "/run/home/$user" --uid $((2001 + n++)) "$user"
-		on_host install -d -o "$user" -g "$user" -m 0700 "/run/user/$user"
+		on_host a useradd --create-home --home-dir "/run/home/$user" --uid $((2001 + n++)) "$user"
+		on_host a install -d -o "$user" -g "$user" -m 0700 "/run/user/$user"
 	done
-	on_host groupadd --users alice,bob weavers
-	host_heddle network create --subnet 10.90.0.0/24 web
-	host_heddle network create --subnet 10.91.0.0/24 other
-	on_host mkdir /etc/heddle
+	on_host a groupadd --users alice,bob weavers
+	heddle a network create --subnet 10.90.0.0/24 web
+	heddle a network create --subnet 10.91.0.0/24 other
+	on_host a mkdir /etc/heddle
 	allow 'alice web interfaces=4' '@weavers web interfaces=1'
 	helper_start
 }
 
 users_down() {
-	host_heddle gc
+	[[ -n ${HOST_PIDS[a]:-} ]] || return 0
+	heddle a gc
 	# This includes heddle-users, and the process that holds the namespaces of alice's Podman.
 	# shellcheck disable=SC2046 # a list
-	kill -KILL $(pgrep --ns "$ENGINE_HOST" --nslist net)
+	kill -KILL $(processes_of a)
+	hosts_teardown
 	rm -rf --one-file-system "$DIR"
 }
 
@@ -65,38 +70,41 @@ users_clean() {
 	# shellcheck disable=SC2086 # a list
 	[[ -z ${PIDS:-} ]] || kill -KILL $PIDS
 	allow 'alice web interfaces=4' '@weavers web interfaces=1'
-	for name in $(on_host ip netns list | cut -d' ' -f1); do
-		host_heddle detach "$name" 2>/dev/null || :
-		on_host ip netns del "$name"
+	for name in $(on_host a ip netns list | cut -d' ' -f1); do
+		heddle a detach "$name" 2>/dev/null || :
+		on_host a ip netns del "$name"
 	done
-	on_host ip link delete lan0 2>/dev/null || :
+	on_host a ip link delete lan0 2>/dev/null || :
 	wait_for 60 nobody_is_attached || { tail "$DIR/helper.log"; return 1; }
 }
 
-host_heddle() { on_host env CNI_PATH="$DIR/cni" "$DIR/bin/heddle" "$@"; }
-
-# as USER COMMAND…: a new session of that user
-as() {
-	nsenter --target "$ENGINE_HOST" --mount --net --wd=/ -- \
-		setpriv --reuid "$1" --regid "$1" --init-groups env -i PATH="$DIR/bin:/usr/sbin:/usr/bin:/sbin:/bin" HOME="/run/home/$1" \
-		XDG_RUNTIME_DIR="/run/user/$1" STORAGE_DRIVER=vfs "${@:2}" 3>&- 4>&-
+# session_of USER: set the array SESSION to the words that run a command in a new session of that user
+session_of() {
+	SESSION=(setpriv --reuid "$1" --regid "$1" --init-groups env -i PATH="$DIR/bin:/usr/sbin:/usr/bin:/sbin:/bin" HOME="/run/home/$1"
+		XDG_RUNTIME_DIR="/run/user/$1" STORAGE_DRIVER=vfs)
 }
 
-allow() { printf '%s\n' "$@" | on_host tee /etc/heddle/users >/dev/null; }
+# as USER COMMAND…
+as() {
+	local SESSION
+	session_of "$1"
+	on_host a "${SESSION[@]}" "${@:2}" 3>&- 4>&-
+}
+
+allow() { printf '%s\n' "$@" | on_host a tee /etc/heddle/users >/dev/null; }
 
 # Socket activation, as with the systemd unit: the first request starts it.
 helper_start() {
-	on_host mkdir -p /var/lib/heddle
-	on_host rm -f /var/lib/heddle/users.sock
-	on_host sh -c 'echo $$ >"$0/helper.pid"
+	on_host a mkdir -p /var/lib/heddle
+	on_host a rm -f /var/lib/heddle/users.sock
+	on_host a sh -c 'echo $$ >"$0/helper.pid"
 		exec systemd-socket-activate --seqpacket --listen=/var/lib/heddle/users.sock \
 			--setenv=CNI_PATH="$0/cni" "$0/cni/heddle-users"' "$DIR" >>"$DIR/helper.log" 2>&1 3>&- 4>&- &
 	wait_for helper_listens
-	on_host chmod 666 /var/lib/heddle/users.sock
+	on_host a chmod 666 /var/lib/heddle/users.sock
 }
 
-# The socket file appears shortly before it accepts connections.
-helper_listens() { [[ -n $(on_host ss -Hx state listening src /var/lib/heddle/users.sock) ]]; }
+helper_listens() { socket_listens a /var/lib/heddle/users.sock; }
 
 # With its children, one of which may be detaching containers.
 helper_stop() {
@@ -114,21 +122,22 @@ bare() {
 
 # lan_up: create the machine lan, connected to the host's lan0.  `ip netns del lan` removes both
 lan_up() {
-	on_host ip -batch - <<-'END'
+	on_host a ip -batch - <<-'END'
 		netns add lan
 		link add lan0 type veth peer name eth0 netns lan
 		address add 192.168.77.1/24 dev lan0
 		link set lan0 up
 	END
-	on_host ip -netns lan -batch - <<-'END'
+	on_host a ip -netns lan -batch - <<-'END'
 		address add 192.168.77.9/24 dev eth0
 		address add fd00:77::9/64 dev eth0 nodad
 		link set eth0 up
 		link set lo up
 	END
-	wait_for link_is_up lan0 on_host
-	wait_for link_is_up eth0 on_host ip netns exec lan
+	wait_for has_carrier a lan0
+	wait_for lan_has_carrier
 }
+lan_has_carrier() { [[ $(in_container a lan ip link show dev eth0) == *' state UP '* ]]; }
 
 # served COMMAND… -- TYPE:PORT,… ANSWER: run socat through COMMAND and wait until it listens; $SERVER is its PID.  Without -t it
 # allows a response only half a second after the client's EOF.
@@ -148,17 +157,17 @@ port_is_free() { ! port_is_taken "$@"; }
 # server_end PID PORT: stop a server on the host.  It holds its port until it has been scheduled to exit.
 server_end() {
 	kill -KILL "$1"
-	wait_for port_is_free "$ENGINE_HOST" "$2"
+	wait_for port_is_free "${HOST_PIDS[a]}" "$2"
 }
 
 # root_has NAME: attach an `ip netns` container to the network
 root_has() {
-	on_host ip netns add "$1"
-	host_heddle attach --network web "$1" >/dev/null
+	on_host a ip netns add "$1"
+	heddle a attach --network web "$1" >/dev/null
 }
 
-nobody_is_attached() { [[ -z $(host_heddle ps --quiet) ]]; }
-has_left() { [[ $(host_heddle ps --format '{{.Name}}') != *"$1"* ]]; }
+nobody_is_attached() { [[ -z $(heddle a ps --quiet) ]]; }
+has_left() { [[ $(heddle a ps --format '{{.Name}}') != *"$1"* ]]; }
 
 # request METHOD [KEY VALUE…]: with these parameters
 request() {
@@ -169,7 +178,7 @@ request() {
 }
 
 # attached_here: attachments on this host's networks.  A tap in another test's container has no peer that identifies its host.
-attached_here() { host_heddle ps --network web && host_heddle ps --network other; }
+attached_here() { heddle a ps --network web && heddle a ps --network other; }
 
 # refused USER WORDS TEXT [PATH…]: heddle-users rejects the request with the reason, and creates nothing
 refused() {

@@ -1,27 +1,26 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# why.bats - heddle why for engine containers, which have their own file systems
+# why-container-files - heddle why for engine containers, which have their own file systems
 #
-# See lib.bash for the topology.  The host's name server is unreachable.
+# See podman-cni.bash for the topology.  The host's name server is unreachable.
 
 bats_require_minimum_version 1.5.0
-load lib
+load podman-cni
 
 setup_file() {
 	ENGINE_PLUGINS+=(dnsname heddle-names)
-	engine_up "$BATS_FILE_TMPDIR"
-	export HEDDLE=${HEDDLE:-$PLUGINS/../heddle}
+	engine_up
 	echo "nameserver $OUTSIDE_IP" >"$ENGINE_DIR/resolv.conf"
-	on_host mount --bind "$ENGINE_DIR/resolv.conf" /etc/resolv.conf
+	on_host a mount --bind "$ENGINE_DIR/resolv.conf" /etc/resolv.conf
 }
-teardown_file() { engine_down; }
+teardown_file() { hosts_teardown; }
 teardown() { engine_clean; }
 
 # why STATUS TEXT FROM TARGET: the output contains TEXT; sets $fix to the suggested fix
 why() {
 	local status=0 said
-	said=$(on_host "$HEDDLE" --cni-conf-dir "$ENGINE_DIR/net.d" --cni-plugin-path "$ENGINE_DIR/cni" why "${@:3}" 2>&1) || status=$?
+	said=$(heddle a why "${@:3}" 2>&1) || status=$?
 	fix=$(sed -n '2s/^ *//p' <<<"$said")
 	[[ $status == "$1" && ${said%%$'\n'*} == *"$2"* ]] || { echo "why says, with $status: $said"; return 1; }
 }
@@ -30,20 +29,20 @@ why() {
 serve() {
 	nsenter --target "$(container_pid "$1")" --net -- socat "TCP-LISTEN:$2,fork,reuseaddr" EXEC:cat 3>&- 4>&- &
 	SERVERS+=" $!"
-	wait_for_server tcp "$2" in_container "$1"
+	wait_for_server tcp "$2" in_podman a "$1"
 }
 
 @test "names are resolved with the container's own files, whatever its owner has put there" {
-	podman network create --subnet 10.85.0.0/24 back
-	podman run --detach --name web --network back bb
-	podman run --detach --name db --network back bb
+	podman a network create --subnet 10.85.0.0/24 back
+	podman a run --detach --name web --network back bb
+	podman a run --detach --name db --network back bb
 	serve db 5432
 	why 0 'It connects: web → db (10.85.0.3)' web db:5432
 	why 1 'no container and no machine has the name dbb' web dbb:5432
 	[[ $fix == 'Did you mean db?' ]]
-	podman exec web sh -c 'echo 10.85.0.3 store.example >>/etc/hosts'
+	podman a exec web sh -c 'echo 10.85.0.3 store.example >>/etc/hosts'
 	why 0 'It connects: web → db (10.85.0.3)' web store.example:5432
-	podman exec web sh -c 'echo "search example" >>/etc/resolv.conf; echo "10.85.0.99 db" >>/etc/hosts'
+	podman a exec web sh -c 'echo "search example" >>/etc/resolv.conf; echo "10.85.0.99 db" >>/etc/hosts'
 	why 1 '/etc/hosts of web has an old address of db, 10.85.0.99: the current one is 10.85.0.3' web db:5432
 	# A FIFO without a writer, and a symlink to a file that exists only on the host.
 	echo "10.85.0.3 secret" >"$ENGINE_DIR/hosts"

@@ -105,8 +105,8 @@ compare_with_model() {
 	network_new a web "${WEB_SUBNETS[@]}" -o allow-egress=203.0.113.2
 	in_container a far nft 'table inet count { counter listed {}; counter other {}; chain c { type filter hook input priority 0
 		icmp type echo-request ip daddr 203.0.113.2 counter name listed accept; icmp type echo-request counter name other; }; }'
-	counted() { in_container a far nft -j list counter inet count "$1" | jq '.nftables[1].counter.packets'; }
-	has_passed() { (($(counted listed) > $1)); }
+	far_counted() { in_container a far nft -j list counter inet count "$1" | jq '.nftables[1].counter.packets'; }
+	has_passed() { (($(far_counted listed) > $1)); }
 	docker a run --detach --restart always --name app --network web -p 8080:80 bb \
 		sh -c 'while :; do ping -c 1 -W 1 203.0.113.1 & ping -c 1 -W 1 203.0.113.2; sleep 0.05; done'
 	wait_for has_passed 0
@@ -114,11 +114,11 @@ compare_with_model() {
 	# What a reboot takes away: processes, interfaces, rules and /run.
 	docker_power_cut a
 	on_host a sh -ec "ip link delete $WEB_BRIDGE; nft flush ruleset; rm -rf /run/heddle /run/cni /run/docker/plugins/heddle.sock"
-	before=$(counted listed)
+	before=$(far_counted listed)
 	driver_start a
 	dockerd_start a
 	wait_for 60 has_passed $((before + 2))
-	[[ $(counted other) == 0 ]]
+	[[ $(far_counted other) == 0 ]]
 	has_filter
 }
 

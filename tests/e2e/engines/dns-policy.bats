@@ -4,7 +4,7 @@
 # Where the DNS queries of Docker's and Podman's containers go, on networks with servers of their own, --internal or an
 # egress list.  Server N of dns.py answers 192.0.2.N, and the host's is number 7.
 
-# shellcheck disable=SC2154,SC2034,SC2016,SC2030,SC2031 # variables of lib/cluster.bash; programs for other shells; each test is a subshell
+# shellcheck disable=SC2154,SC2034,SC2016,SC2030,SC2031 # variables of the libraries; programs for other shells; each test is a subshell
 
 bats_require_minimum_version 1.5.0
 
@@ -22,7 +22,6 @@ dns_host() {
 	docker_host a
 }
 network() { heddle a network create "${@:2}" "$1" && wait_for docker_has a "$1"; }
-start() { run_on a "$@" && track "$1"; }
 has_left() { grep -q "$1" "$BATS_TEST_TMPDIR/dns-a"; }
 is_guarded() { at "$1" nft list table inet heddle-dns-guard >/dev/null 2>&1; }
 
@@ -50,8 +49,8 @@ CLOSED='NXDOMAIN, NXDOMAIN, silence, silence'
 @test "Docker: --dns-servers and --internal apply to running containers, in both directions" {
 	dns_host
 	network web --subnet 10.7.1.0/24
-	start db web --ip 10.7.1.9
-	start app web --link db:sql
+	run_tracked db web --ip 10.7.1.9
+	run_tracked app web --link db:sql
 	wait_for resolves app sql 10.7.1.9
 	[[ $(ask_everywhere app www.example.com) == "$OPEN" ]]
 
@@ -62,7 +61,7 @@ CLOSED='NXDOMAIN, NXDOMAIN, silence, silence'
 	resolves app sql 10.7.1.9
 	# Each of these needs the names of all Docker containers.
 	wait_for reads_no_file app sql db www.example.com
-	start late web --ip 10.7.1.10
+	run_tracked late web --ip 10.7.1.10
 	docker a network create --subnet 10.7.2.0/24 --internal own
 	docker a network connect --ip 10.7.2.9 --alias cache own late
 	docker a network connect own app
@@ -84,7 +83,7 @@ CLOSED='NXDOMAIN, NXDOMAIN, silence, silence'
 	[[ $(heddle a doctor) != *'has no effect'* ]]
 
 	network_new a composed --subnet 10.7.3.0/24 -o dns-servers=127.0.0.8
-	start first composed
+	run_tracked first composed
 	wait_for resolves first www.example.com 192.0.2.8
 
 	# Without heddle's resolver, Docker's would ask the host's server.
@@ -103,7 +102,7 @@ CLOSED='NXDOMAIN, NXDOMAIN, silence, silence'
 @test "Docker: a list stops forwarding on an internal network, and without DNS --internal needs a restart" {
 	dns_host
 	network sealed --subnet 10.7.1.0/24 --internal --allow-egress good.example.com
-	start app sealed
+	run_tracked app sealed
 	wait_for is_guarded app
 	[[ $(ask_everywhere app secret.example.com) == "$CLOSED" ]]
 	[[ $(lookup app good.example.com) == NXDOMAIN ]]
@@ -112,7 +111,7 @@ CLOSED='NXDOMAIN, NXDOMAIN, silence, silence'
 	run ! heddle a network create --disable-dns --allow-egress none bare
 	[[ $output == *"an engine's resolver forwards every query"* ]]
 	network bare --subnet 10.7.2.0/24 --disable-dns
-	start job bare --stop-signal KILL
+	run_tracked job bare --stop-signal KILL
 	run ! heddle a network update --allow-egress none bare
 	[[ $(heddle a network update --internal bare) == *'Docker still forwards its DNS queries'* ]]
 	if (($(docker_major a) >= 26)); then
@@ -131,12 +130,12 @@ CLOSED='NXDOMAIN, NXDOMAIN, silence, silence'
 	name_server a 127.0.0.8 8
 	docker_host a
 	network warp --driver overlay --attachable --subnet 10.7.1.0/24 --allow-egress '*.b.example' --dns-servers 127.0.0.8
-	start app warp
+	run_tracked app warp
 	wait_for is_guarded app
 	resolves app ip-203-0-113-1.b.example 203.0.113.1
 	netd_stop a
 	netd_start a
-	start db warp --ip 10.7.1.9
+	run_tracked db warp --ip 10.7.1.9
 	wait_for resolves app db 10.7.1.9
 	resolves app ip-203-0-113-2.b.example 203.0.113.2
 	on_host a nft list sets inet | grep -w 203.0.113.2
@@ -155,7 +154,7 @@ CLOSED='NXDOMAIN, NXDOMAIN, silence, silence'
 	cp -a "$OLD_BUILD/plugins" "$PLUGINS"
 	dns_host
 	HEDDLE=$OLD_BUILD/heddle network web --subnet 10.7.1.0/24
-	start app web
+	run_tracked app web
 	[[ $(ask_everywhere app www.example.com) == "$OPEN" ]]
 	for program in "$new"/*; do cp --remove-destination "$program" "$PLUGINS"; done
 	driver_end a
@@ -176,11 +175,11 @@ CLOSED='NXDOMAIN, NXDOMAIN, silence, silence'
 		run docker a run --rm --network agents bb /bin/busybox nslookup -type=a secret.example.com.
 		[[ $output == *NXDOMAIN* ]]
 		network six --ipv4=false --ipv6 --subnet fd00:7::/64 --allow-egress good.example.com:443
-		start only6 six
+		run_tracked only6 six
 		resolves only6 good.example.com 192.0.2.7
 		[[ $(ask_everywhere only6 secret.example.com) == "$CLOSED" ]]
 	fi
-	start app agents --dns 127.0.0.8
+	run_tracked app agents --dns 127.0.0.8
 	wait_for is_guarded app
 	resolves app good.example.com 192.0.2.7
 	resolves app host.docker.internal 10.7.1.1
@@ -211,8 +210,7 @@ CLOSED='NXDOMAIN, NXDOMAIN, silence, silence'
 	need_podman5
 	host_start a
 	podman5_host a
-	# heddle mirrors networks only if Podman's driver is in one of its usual places.
-	on_host a sh -ec "mount -t tmpfs tmpfs /usr/local/lib; ln -s '${PLUGINS%/*}/netavark' /usr/local/lib/netavark"
+	podman5_install_driver a
 	name_server a 127.0.0.1 7
 	name_server a 127.0.0.8 8
 	finds() { podman5 a run --rm --network "$1" bb /bin/busybox nslookup -type=a "$2." | grep -qx "Address: $3"; }

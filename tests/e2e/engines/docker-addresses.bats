@@ -3,7 +3,7 @@
 #
 # Which addresses Docker's containers get, and those of other engines beside them.
 
-# shellcheck disable=SC2016,SC2154 # scripts for other shells; variables of lib/cluster.bash
+# shellcheck disable=SC2016,SC2154 # scripts for other shells; variables of the libraries
 
 load ../../lib/cluster
 load ../../lib/engine

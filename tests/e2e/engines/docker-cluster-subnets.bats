@@ -7,6 +7,7 @@
 
 load ../../lib/cluster
 load ../../lib/engine
+load compose
 
 setup() { hosts_setup; }
 teardown() { docker_teardown; hosts_teardown; }
@@ -46,14 +47,9 @@ has_forgotten_subnet() { ! knows_subnet "$@"; }
 	container_reaches b c2 "$(container_address a c1 4)"
 }
 
-compose() {
-	on_host "$1" env DOCKER_HOST=unix:///run/docker.sock DOCKER_CONFIG=/run/docker-config \
-		"$COMPOSE_BIN" --progress quiet -p shop -f "$BATS_TEST_TMPDIR/compose.yaml" "${@:2}"
-}
-
 # write_stack SETTINGS: of the network
 write_stack() {
-	cat >"$BATS_TEST_TMPDIR/compose.yaml" <<-END
+	cat >"$BATS_TEST_TMPDIR/shop.yaml" <<-END
 		services: {web: {image: bb, networks: [back], stop_signal: SIGKILL}}
 		networks: {back: {$1}}
 	END
@@ -62,27 +58,27 @@ write_stack() {
 # bats test_tags=slow
 @test "Compose is refused a second creation of its cluster network, and the advice works" {
 	need_dockerd
-	[[ -x $COMPOSE_BIN ]] || skip "no Compose: run tests/lib/bin/fetch podman-5"
+	need_compose
 	local host ipam creates='driver: heddle, driver_opts: {scope: swarm, network: back}'
 	cluster_start a b
 	docker_host a
 	docker_host b
 	write_stack "$creates, ipam: {driver: heddle}"
-	compose a up --detach
-	compose a down
+	compose a shop up --detach
+	compose a shop down
 	wait_for docker_has b back
 
 	for ipam in '' ", config: [{subnet: $(first_subnet a back)}]"; do
 		write_stack "$creates, ipam: {driver: heddle$ipam}"
 		for host in a b; do
-			run compose "$host" up --detach
+			run compose "$host" shop up --detach
 			[[ $status -ne 0 && $output == *'`external: true`'* ]] || fail "$output"
 			[[ $(docker "$host" network ls) != *shop_back* ]]
 		done
 	done
 
 	write_stack 'name: back, external: true'
-	compose a up --detach
-	compose b up --detach
+	compose a shop up --detach
+	compose b shop up --detach
 	wait_for docker_pings b shop-web-1 "$(docker_ip a shop-web-1 back)"
 }

@@ -7,27 +7,23 @@
 #	outside -> :80 proxy --front-- app --back (internal)-- db
 #	               `--shared-- mon, attached by heddle attach
 
-# shellcheck disable=SC2154,SC2016 # lib/cluster.bash sets what it says; programs for other shells
+# shellcheck disable=SC2154,SC2016 # the libraries set them; programs for other shells
 
 load ../../lib/cluster
 load ../../lib/engine
+load compose
 
 setup() {
 	need_dockerd
-	[[ -x $COMPOSE_BIN ]] || skip "no Compose: run tests/lib/bin/fetch podman-5"
+	need_compose
 	hosts_setup
 }
 teardown() { docker_teardown; hosts_teardown; }
 
 HOST=10.99.0.1 OUTSIDE=10.99.0.2
 
-compose() {
-	on_host a env DOCKER_HOST=unix:///run/docker.sock DOCKER_CONFIG=/run/docker-config \
-		"$COMPOSE_BIN" --progress quiet -p shop -f "$BATS_TEST_TMPDIR/compose.yaml" "$@"
-}
-
 write_stack() {
-	cat >"$BATS_TEST_TMPDIR/compose.yaml" <<-'END'
+	cat >"$BATS_TEST_TMPDIR/shop.yaml" <<-'END'
 		x-service: &service
 		  image: bb
 		  restart: always
@@ -61,8 +57,7 @@ write_stack() {
 attach_mon() {
 	container_new a mon
 	heddle a attach --network shared --resolv-conf mon >/dev/null
-	nsenter --target "${HOST_PIDS[a]}" --mount --net -- ip netns exec mon setpriv --pdeathsig KILL \
-		busybox httpd -f -p 80 -h /run >/dev/null 2>&1 3>&- 4>&- &
+	host_background a ip netns exec mon busybox httpd -f -p 80 -h /run >/dev/null 2>&1
 	disown
 	on_host a sh -c 'echo mon >/run/hostname'
 }
@@ -78,7 +73,7 @@ stack_up() {
 	wait_for docker_has a shared
 	attach_mon
 	write_stack
-	compose up --detach
+	compose a shop up --detach
 }
 
 all_run() { [[ $(docker a ps --quiet | wc -l) == 3 ]]; }
@@ -118,11 +113,11 @@ check_host() {
 @test "a stack works after up and after a restart, and heddle knows its services" {
 	stack_up
 	check_stack
-	compose restart
+	compose a shop restart
 	check_stack
 	check_host
 	heddle a why app db:80
 	[[ $(heddle a ps --format '{{.Name}} {{.Ports}}' | grep -c -- '->') == 1 ]]
-	compose down
+	compose a shop down
 	[[ -z $(resolvers_of a) && $(heddle a ps --format '{{.Name}}') == mon ]]
 }

@@ -4,7 +4,7 @@
 # A Docker container as a whole: its default route, ports and resolver, on several networks.  Host a runs dockerd; host b is
 # a machine outside.
 
-# shellcheck disable=SC2154,SC2016 # lib/cluster.bash sets what it says; programs for other shells
+# shellcheck disable=SC2154,SC2016 # the libraries set them; programs for other shells
 
 load ../../lib/cluster
 load ../../lib/engine
@@ -22,11 +22,9 @@ two_hosts() {
 	name_server b $OUTSIDE 8
 	docker_host a "$@"
 }
-start() { run_on a "$@" && track "$1"; }
 ports_of() { heddle a ps --format '{{.Name}} {{.Network}} {{.Ports}}' | sed -n "s/^$1 \(.*->.*\)/\1/p"; }
 has_ports() { [[ $(ports_of "$1") == "$2" ]]; }
 port_forwards_to() { [[ $(at b "$PY_DIR/addresses.py" tcp $HOST "$1" 1) == "$OUTSIDE to $2" ]]; }
-routes_via() { [[ $(default_route "$1") == "via $2 "* ]]; }
 has_no_resolver() { [[ -z $(resolvers_of a) ]]; }
 is_healthy() { heddle a check "$1" >/dev/null; }
 
@@ -36,8 +34,8 @@ is_healthy() { heddle a check "$1" >/dev/null; }
 	heddle a network create --subnet 10.7.1.0/24 front
 	heddle a network create --subnet 10.7.2.0/24 --internal back
 	wait_for docker_has a back
-	start db back --ip 10.7.2.2 --dns $OUTSIDE
-	start app back --ip 10.7.2.3 --dns $OUTSIDE --network-alias shop
+	run_tracked db back --ip 10.7.2.2 --dns $OUTSIDE
+	run_tracked app back --ip 10.7.2.3 --dns $OUTSIDE --network-alias shop
 	container_new a other
 	heddle a attach --network name=front,ip=10.7.1.200 other
 	wait_for eval '[[ $(heddle a why app other:80) == *"docker network connect front app"* ]]'
@@ -102,9 +100,9 @@ is_healthy() { heddle a check "$1" >/dev/null; }
 fake_proxy() {
 	on_host a cp -n /bin/dash /run/docker-proxy
 	on_host a cp -n /bin/dash /run/dockerd
-	nsenter --target "${HOST_PIDS[a]}" --mount --net -- "${@:3}" -c \
+	host_background a "${@:3}" -c \
 		"/run/docker-proxy -c 'sleep 600; :' -proto tcp -host-ip 0.0.0.0 -host-port $1 -container-ip $2 -container-port 80; :" \
-		>/dev/null 2>&1 3>&- 4>&- &
+		>/dev/null 2>&1
 	disown
 	wait_for pgrep -f "^/run/docker-proxy .* -host-port $1 "
 }
@@ -117,7 +115,7 @@ fake_proxy() {
 	network_new a two --subnet 10.7.2.0/24
 	fake_proxy 2222 10.7.0.2 setpriv --reuid 65534 /run/dockerd
 	fake_proxy 2223 10.7.0.2 sh
-	start web two -p 8080:80
+	run_tracked web two -p 8080:80
 	listen web 80
 	wait_for has_ports web 'two 8080->80/tcp'
 	port_forwards_to 8080 10.7.2.2
@@ -170,7 +168,7 @@ fake_proxy() {
 	network_new a left --subnet 10.7.3.0/24 -o ports=heddle
 	network_new a right --subnet 10.7.4.0/24 -o ports=heddle
 	network_new a inner --internal -o ports=heddle
-	start direct right -p 8081:80
+	run_tracked direct right -p 8081:80
 	listen direct 80
 	docker a network connect inner direct
 	docker a network connect left direct
@@ -191,7 +189,7 @@ fake_proxy() {
 	heddle a network create --subnet 10.7.2.0/24 -o com.docker.network.bridge.host_binding_ipv4=127.0.0.1 near
 	wait_for docker_has a near
 
-	start hole lan --ip 10.99.0.200 -p 8080:80
+	run_tracked hole lan --ip 10.99.0.200 -p 8080:80
 	listen hole 80
 	wait_for routes_via hole $OUTSIDE
 	[[ $(connect hole $OUTSIDE 7000) == "10.99.0.200 to $OUTSIDE" && $(at hole ip -o link | wc -l) == 2 ]]
@@ -210,7 +208,7 @@ fake_proxy() {
 	docker a network disconnect web hole
 	wait_for routes_via hole $OUTSIDE
 
-	start six web -p '[::1]:8081:80' -p 8082:80
+	run_tracked six web -p '[::1]:8081:80' -p 8082:80
 	listen six 80
 	connects a ::1 8081
 	connects b $HOST 8082
@@ -218,7 +216,7 @@ fake_proxy() {
 	[[ $(connect_briefly b $HOST 8082) == nothing ]]
 	on_host a iptables -D DOCKER-USER 1
 
-	start private near -p 8083:80 -p 0.0.0.0:8084:81
+	run_tracked private near -p 8083:80 -p 0.0.0.0:8084:81
 	listen private 80 81
 	wait_for has_ports private 'near 127.0.0.1:8083->80/tcp, 8084->81/tcp'
 	connects a 127.0.0.1 8083
@@ -229,7 +227,7 @@ fake_proxy() {
 	heddle a network create --subnet 10.7.3.0/24 -o gateway_mode=routed routed
 	wait_for docker_has a routed
 	on_host b ip route add 10.7.3.0/24 via $HOST
-	start direct routed -p 8087:80
+	run_tracked direct routed -p 8087:80
 	listen direct 80 81
 	wait_for connects b 10.7.3.2 80
 	[[ $(connect_briefly b 10.7.3.2 81) == nothing ]]
@@ -238,7 +236,7 @@ fake_proxy() {
 	# dockerd cannot see this port, which stays with its owner.
 	container_new a first
 	heddle a attach --network web -p 8085:80 first
-	start second web --ip 10.7.1.50 -p 8085:80 -p 8086:80
+	run_tracked second web --ip 10.7.1.50 -p 8085:80 -p 8086:80
 	listen second 80
 	wait_for port_forwards_to 8086 10.7.1.50
 	[[ $(connect_briefly b $HOST 8085) == nothing ]]
@@ -246,7 +244,7 @@ fake_proxy() {
 	[[ $status -ne 0 && $output == *8085* ]]
 
 	# A neighbour keeps its address only where br_netfilter translates the replies.
-	start client web --ip 10.7.1.51
+	run_tracked client web --ip 10.7.1.51
 	if on_host a sysctl -qw net.bridge.bridge-nf-call-iptables=1; then
 		[[ $(connect client $HOST 8086) == '10.7.1.51 to 10.7.1.50' ]]
 		on_host a sysctl -qw net.bridge.bridge-nf-call-iptables=0
@@ -258,7 +256,7 @@ fake_proxy() {
 @test "published ports work without docker-proxy, and for a container without IPv6" {
 	two_hosts --userland-proxy=false
 	docker a network create -d heddle --ipv6 --subnet 10.7.6.0/24 --subnet fd00:6::/64 dual
-	start web dual -p 8080:80 -p 81
+	run_tracked web dual -p 8080:80 -p 81
 	listen web 80 81
 	wait_for port_forwards_to 8080 10.7.6.2
 	wait_for port_forwards_to "$(docker a port web 81 | sed -n '1s/.*://p')" 10.7.6.2
@@ -267,10 +265,10 @@ fake_proxy() {
 	heddle a doctor
 	(($(docker_major a) >= 28)) || return 0 # earlier ones request an address anyway
 
-	start off dual --sysctl net.ipv6.conf.all.disable_ipv6=1
+	run_tracked off dual --sysctl net.ipv6.conf.all.disable_ipv6=1
 	wait_for is_healthy off
 	[[ $(heddle a names dual | grep -w off) != *fd00* ]]
-	start on dual
+	run_tracked on dual
 	[[ $(docker_ip a on dual GlobalIPv6Address) == fd00:6::3 ]]
 	at on ping -q -c 1 -W 10 fd00:6::1
 }
@@ -292,7 +290,7 @@ fake_proxy() {
 	heddle a network create --subnet 10.78.0.0/24 front
 	wait_for docker_has a front
 	docker a network create --subnet 10.79.0.0/24 own >/dev/null
-	start app front
+	run_tracked app front
 	wait_for is_healthy app
 	heddle a network connect --driver-opt com.docker.network.endpoint.ifname=back0 own app
 	docker a inspect app | jq -e '.[0].NetworkSettings.Networks.own.DriverOpts == {"com.docker.network.endpoint.ifname": "back0"}'
@@ -308,7 +306,7 @@ fake_proxy() {
 	two_hosts
 	heddle a network create --subnet 10.7.1.0/24 front
 	wait_for docker_has a front
-	start web front --ip 10.7.1.2 -p 8080:80 --network-alias shop
+	run_tracked web front --ip 10.7.1.2 -p 8080:80 --network-alias shop
 	listen web 80
 	wait_for is_healthy shop
 	wait_for has_ports web 'front 8080->80/tcp'
@@ -337,7 +335,7 @@ fake_proxy() {
 	two_hosts
 	heddle a network create --driver macvlan -o parent=eth0 --subnet 10.99.0.0/24 --gateway $OUTSIDE --ip-range 10.99.0.128/25 lan
 	wait_for docker_has a lan
-	start web lan --ip 10.99.0.130 --network-alias shop
+	run_tracked web lan --ip 10.99.0.130 --network-alias shop
 	wait_for is_healthy shop # the driver's last write of the result adds the alias
 	on_host a sh -ec "rm -r /var/lib/cni/results; touch -d '2 minutes ago' /var/lib/cni/networks/lan/10.* /run/cni/heddle.attached/*"
 	[[ $(heddle a repair) == *'its cached result was deleted'* ]]

@@ -3,7 +3,7 @@
 #
 # A Docker container's interfaces: their number, names and addresses.
 
-# shellcheck disable=SC2154,SC2016 # lib/cluster.bash sets what it says; jq programs
+# shellcheck disable=SC2154,SC2016 # the libraries set them; jq programs
 
 load ../../lib/cluster
 load ../../lib/engine

@@ -4,7 +4,7 @@
 # A name on several of a Docker container's networks, of which some are Docker's own and some heddle's.  docker-parity.bats
 # compares the order of heddle's networks with that of Docker's bridges.
 
-# shellcheck disable=SC2154,SC2016 # lib/cluster.bash sets what it says; conditions for eval
+# shellcheck disable=SC2154,SC2016 # the libraries set them; conditions for eval
 
 load ../../lib/cluster
 load ../../lib/engine

@@ -3,7 +3,7 @@
 #
 # A network's options are applied or refused, never dropped, and work as on Docker's bridge.  Host b is a machine outside.
 
-# shellcheck disable=SC2016,SC2154 # jq programs; variables of lib/cluster.bash
+# shellcheck disable=SC2016,SC2154 # jq programs; variables of the libraries
 
 load ../../lib/cluster
 load ../../lib/engine
@@ -34,11 +34,7 @@ with_br_netfilter() { on_host a sysctl -eqw "net.bridge.bridge-nf-call-iptables=
 attach_place() {
 	container_new a "$1"
 	heddle a attach "${@:2}" "$1" >/dev/null
-	place_in_namespace "$1"
-}
-place_in_namespace() {
-	read -r "PLACE_PIDS[$1]" < <(exec nsenter --target "${HOST_PIDS[a]}" --mount --net -- ip netns exec "$1" sh -c 'echo $$; exec sleep 600' 3>&- 4>&-)
-	echo "${PLACE_PIDS[$1]}" >>"$BATS_TEST_TMPDIR/listeners"
+	track_namespace "$1" a "$1"
 }
 
 @test "an entry that links a network is refused unless the network has its settings" {
@@ -239,7 +235,7 @@ watcher_end() {
 # behind CONTAINER NAME NUMBER: a machine NAME with 10.NUMBER.0.2 and fd00:NUMBER::2, to which CONTAINER routes
 behind() {
 	container_new a "$2"
-	place_in_namespace "$2"
+	track_namespace "$2" a "$2"
 	at "$1" ip link add wg0 up type veth peer eth0 netns "${PLACE_PIDS[$2]}"
 	at "$1" sh -ec "sysctl -qw net.ipv4.ip_forward=1 net.ipv6.conf.all.forwarding=1; ip address add 10.$3.0.1/24 dev wg0
 		ip address add fd00:$3::1/64 dev wg0 nodad"

@@ -4,7 +4,7 @@
 # The same observations on networks of Docker's driver "bridge" and on heddle's, with the same names and subnets.  Each
 # difference is listed here, and explained in docs/docker.md.  Host a runs dockerd; host b is a machine outside.
 
-# shellcheck disable=SC2154,SC2016 # lib/cluster.bash sets what it says; jq programs
+# shellcheck disable=SC2154,SC2016 # the libraries set them; jq programs
 
 load ../../lib/cluster
 load ../../lib/engine
@@ -20,7 +20,6 @@ observe() { echo "$1: $("${@:2}" 2>&1 | xargs -r -d '\n')" >>"$BATS_TEST_TMPDIR/
 network() {
 	if [[ $DRIVER == heddle ]]; then network_new a "$@"; else docker a network create "${@:2}" "$1" >/dev/null; fi
 }
-start() { run_on a "$@" && track "$1"; }
 
 # other_engine NAME NETWORK ADDRESS: on Docker's own networks there is only Docker
 other_engine() {
@@ -56,14 +55,13 @@ refusal() { docker a run --rm --network one "$@" bb true 2>&1 | grep -oE 'port i
 # follow COMMAND…: heddle follows some changes a moment after Docker's command has returned
 follow() { [[ $DRIVER == bridge ]] || wait_for "$@" || { heddle a ps; cat "$BATS_TEST_TMPDIR/driver-a.log"; false; }; }
 publishes() { heddle a ps --format '{{.Name}} {{.Network}} {{.Ports}}' | grep -q "^$1 $2 .*$3->"; }
-routes_via() { [[ $(default_route "$1") == "via $2 "* ]]; }
 has_name() { heddle a names "$1" | grep -qw "$2"; }
 lacks_name() { ! has_name "$@"; }
 
 observe_published_ports() {
-	start web one --network-alias www --hostname frontend --add-host gate:host-gateway -p 8080:80 -p 83 -p 127.0.0.1:8082:80 \
+	run_tracked web one --network-alias www --hostname frontend --add-host gate:host-gateway -p 8080:80 -p 83 -p 127.0.0.1:8082:80 \
 		-p 5353:82/udp -p 9000-9002:80-82 -p 9100-9109:84 -p $HOST:8083:80
-	start app one --expose 99 --link web:site
+	run_tracked app one --expose 99 --link web:site
 	listen web 80 81 82 83 84
 	follow publishes web one 8080
 
@@ -102,7 +100,7 @@ observe_published_ports() {
 
 observe_names() {
 	other_engine other one 10.7.1.200
-	start twin one --network-alias www --dns $OUTSIDE
+	run_tracked twin one --network-alias www --dns $OUTSIDE
 	follow has_name one twin
 	observe "name and alias" lookups app web twin
 	observe "outside name" lookups web www.example.com
@@ -122,7 +120,7 @@ observe_names() {
 }
 
 observe_second_network() {
-	start far two --expose 80 -P --ip 10.7.2.77 --mac-address 02:00:00:00:00:77
+	run_tracked far two --expose 80 -P --ip 10.7.2.77 --mac-address 02:00:00:00:00:77
 	listen far 80
 	follow publishes far two '[0-9]'
 	observe "-P" connect b $HOST "$(host_port far 80)"
@@ -160,12 +158,12 @@ observe_restart() {
 }
 
 observe_ipv6_and_internal() {
-	start mail six -p 25:25
+	run_tracked mail six -p 25:25
 	listen mail 25
 	follow publishes mail six 25
 	observe "IPv6: port from outside" connect b $HOST6 25
 	observe "IPv6: egress" at mail "$PY_DIR/addresses.py" tcp $OUTSIDE6 7000 $((MAJOR >= 27 ? 20 : 3))
-	start db closed
+	run_tracked db closed
 	other_engine cache closed 10.7.9.200
 	observe "internal: egress" connect_briefly db $OUTSIDE 7000
 	observe "internal: names" lookups db db cache www.example.com
@@ -178,27 +176,27 @@ observe_stacks() {
 	network proxy --subnet 10.8.0.0/24
 	network near --subnet 10.8.1.0/24 -o com.docker.network.container_iface_prefix=lan -o com.docker.network.bridge.host_binding_ipv4=127.0.0.1
 	network far --subnet 10.8.2.0/24 -o com.docker.network.bridge.host_binding_ipv4=$HOST
-	start site proxy --expose 99 --label traefik.enable=true
+	run_tracked site proxy --expose 99 --label traefik.enable=true
 	follow routes_via site 10.8.0.1
 	observe "docker ps, exposed for Traefik" docker_ps_ports site
 	observe "default route, exposed for Traefik" default_route site
 
-	start inner near -p 8080:80
-	start outer far -p 8080:80
+	run_tracked inner near -p 8080:80
+	run_tracked outer far -p 8080:80
 	listen inner 80
 	listen outer 80
 	observe "interface prefix" interfaces inner
 	observe "one port at two networks' addresses" eval 'connect a 127.0.0.1 8080; connect b $HOST 8080'
 	observe "docker port, network's address" docker_port inner
 
-	start router proxy -p 8081:80
+	run_tracked router proxy -p 8081:80
 	follow publishes router proxy 8081
 	observe "metric of the default route" eval 'at router ip -j route show default | jq ".[].metric // 0"'
 	for i in {11..21}; do
 		network "stack$i" --subnet "10.8.$i.0/24"
 		docker a network connect "stack$i" router
 	done
-	start last stack21 --ip 10.8.21.9
+	run_tracked last stack21 --ip 10.8.21.9
 	docker a restart -t 0 router >/dev/null
 	track router
 	follow resolves router last 10.8.21.9
@@ -206,8 +204,8 @@ observe_stacks() {
 
 	mac=$(inspect site '{{.NetworkSettings.Networks.proxy.MacAddress}}')
 	docker a rm --force site >/dev/null
-	start next proxy
-	start site proxy --mac-address "$mac"
+	run_tracked next proxy
+	run_tracked site proxy --mac-address "$mac"
 	((MAJOR < 28)) || observe "recreated with its old MAC address" eval 'docker_pings a site 10.8.0.2 && echo reaches its successor'
 	observe "dockerd's warnings about ARP" grep -c 'level=warning.*unsolicited ARP' "$BATS_TEST_TMPDIR/dockerd-a.log"
 	stop_listeners
@@ -223,8 +221,8 @@ observe_network_options() {
 	filtered=$(on_host a sysctl -e net.bridge.bridge-nf-call-iptables | tr -d ' ')
 	network game --subnet 10.7.4.0/24 -o $o.bridge.enable_icc=false -o $o.bridge.host_binding_ipv4=0.0.0.0 -o $o.enable_ipv6=false \
 		-o $o.bridge.default_bridge=false -o encryption=false
-	start wings game -p 8091:80
-	start player game
+	run_tracked wings game -p 8091:80
+	run_tracked player game
 	listen wings 80
 	follow publishes wings game 8091
 	observe "options that ask for nothing: egress" connect player $OUTSIDE 7000
@@ -237,7 +235,7 @@ observe_network_options() {
 }
 
 observe_subnet_behind_container() {
-	start tunnel two --ip 10.7.2.88
+	run_tracked tunnel two --ip 10.7.2.88
 	at tunnel ip address add 10.200.0.2/32 dev lo
 	on_host a ip route add 10.200.0.0/24 via 10.7.2.88
 	on_host b ip route replace 10.200.0.0/24 via $HOST
@@ -250,7 +248,7 @@ observe_subnet_behind_container() {
 observe_name_on_several_networks() {
 	local net
 	run_on a namesake one --network-alias shared
-	start client closed -p 8190:80
+	run_tracked client closed -p 8190:80
 	for net in two six closed; do docker a network connect --alias shared $net namesake; done
 	for net in two one; do docker a network connect $net client; done
 	for net in one two six closed; do follow has_name $net shared; done
@@ -268,7 +266,7 @@ observe_name_on_several_networks() {
 visit() { at b curl -sS --noproxy '*' --max-time 20 --happy-eyeballs-timeout-ms 20000 -o /dev/null -w '%{remote_ip}' --resolve "site.test:$1:[$HOST6],$HOST" "site.test:$1/hostname"; }
 
 observe_visitor_behind_firewall() {
-	start site one -p 8191:80
+	run_tracked site one -p 8191:80
 	docker a exec site httpd -p 80 -h /etc
 	follow publishes site one 8191
 	on_host a sh -ec 'ip6tables -N ufw6-before-forward; ip6tables -A ufw6-before-forward -m rt --rt-type 0 -j DROP
@@ -296,7 +294,7 @@ observe_all() {
 	observe_network_options
 	observe_subnet_behind_container
 	stop_listeners
-	docker a ps --all --quiet | xargs nsenter --target "${HOST_PIDS[a]}" --mount --net -- "$DOCKER_BIN" -H unix:///run/docker.sock rm --force >/dev/null
+	docker a ps --all --quiet | on_host a xargs "$DOCKER_BIN" -H unix:///run/docker.sock rm --force >/dev/null
 }
 
 # heddle's lines that differ from those of Docker's bridge

@@ -4,7 +4,7 @@
 # The spare interface on docker_gwbridge, by which dockerd lists a container's ports: who gets one, and that it carries no
 # traffic.  Host a runs dockerd; host b is a machine outside.
 
-# shellcheck disable=SC2154,SC2016 # lib/cluster.bash sets what it says; jq programs
+# shellcheck disable=SC2154,SC2016 # the libraries set them; jq programs
 
 load ../../lib/cluster
 load ../../lib/engine
@@ -16,9 +16,7 @@ HOST=10.99.0.1 OUTSIDE=10.99.0.2
 ROUTER=traefik.http.routers.app.entrypoints=web PORT_LABEL=traefik.http.services.app.loadBalancer.server.port=80
 BINDING=com.docker.network.bridge.host_binding_ipv4
 
-start() { run_on a "$@" && track "$1"; }
 listed() { docker a inspect "$1" | jq -r '.[0].NetworkSettings.Ports // {} | keys | join(" ")'; }
-routes_via() { [[ $(default_route "$1") == "via $2 "* ]]; }
 # spares [up]: the number of docker_gwbridge's ports
 spares() { on_host a ip -o link show master docker_gwbridge "$@" | wc -l; }
 has_unused_spares() { [[ $(spares) == "$1" && $(spares up) == 0 ]]; }
@@ -34,7 +32,7 @@ driver_is_silent() { diff /dev/null "$BATS_TEST_TMPDIR/driver-a.log"; }
 	on_host a ip route add 10.48.0.0/20 via $OUTSIDE
 	network_new a web --subnet 10.7.1.0/24
 	docker a network create --internal --subnet 10.7.9.0/24 closed
-	start web web -p 8080:80
+	run_tracked web web -p 8080:80
 	docker a network inspect docker_gwbridge | jq_true '.[0] | .IPAM.Config[0].Subnet == "10.48.16.0/20" and
 		.Options["com.docker.network.bridge.enable_icc"] == "false" and .Options["com.docker.network.advertise_addr_nmsgs"] == "1"'
 
@@ -84,8 +82,8 @@ driver_is_silent() { diff /dev/null "$BATS_TEST_TMPDIR/driver-a.log"; }
 	}
 	docker_host a
 	network_new a web --subnet 10.7.1.0/24
-	start alone web -p 8080:80
-	start shared web -p 8081:80
+	run_tracked alone web -p 8080:80
+	run_tracked shared web -p 8081:80
 	wait_for has_unused_spares 2
 	wait_for routes_via alone 10.7.1.1
 	wait_for routes_via shared 10.7.1.1
@@ -104,7 +102,7 @@ driver_is_silent() { diff /dev/null "$BATS_TEST_TMPDIR/driver-a.log"; }
 	docker a network create --driver overlay --attachable over
 	network_new a always --subnet 10.7.2.0/24 -o list_exposed=true
 	listen b 7000
-	start app always --expose 80
+	run_tracked app always --expose 80
 	docker a network connect over app
 	is_listed app 10.7.2.1
 	for _ in 1 2; do
@@ -122,18 +120,18 @@ driver_is_silent() { diff /dev/null "$BATS_TEST_TMPDIR/driver-a.log"; }
 	network_new a plain --subnet 10.7.1.0/24
 	network_new a always --subnet 10.7.2.0/24 -o list_exposed=true
 	network_new a never --subnet 10.7.3.0/24 -o list_exposed=false
-	start labelled plain --expose 80 --label $ROUTER --label $PORT_LABEL
-	start disabled plain --expose 80 --label traefik.enable=false
-	start refused never --expose 80 --label $ROUTER
-	start silent always
+	run_tracked labelled plain --expose 80 --label $ROUTER --label $PORT_LABEL
+	run_tracked disabled plain --expose 80 --label traefik.enable=false
+	run_tracked refused never --expose 80 --label $ROUTER
+	run_tracked silent always
 	is_unlisted labelled 10.7.1.1
 	is_unlisted disabled 10.7.1.1
 	is_unlisted refused 10.7.3.1
 	docker_refused a docker_gwbridge network inspect docker_gwbridge
 
-	start asked always --expose 80
+	run_tracked asked always --expose 80
 	is_listed asked 10.7.2.1
-	start app plain --expose 80 --label $ROUTER
+	run_tracked app plain --expose 80 --label $ROUTER
 	is_listed app 10.7.1.1
 	wait_for has_unused_spares 2
 	wait_for heddle a check app
@@ -158,11 +156,11 @@ driver_is_silent() { diff /dev/null "$BATS_TEST_TMPDIR/driver-a.log"; }
 	docker a network create -d heddle --subnet 10.7.3.0/24 vpn -o ports=heddle
 	docker a network create -d heddle --subnet 10.7.4.0/24 stack
 	docker a network create --subnet 10.7.9.0/24 own
-	start app 'my net' --expose 80 --label $ROUTER --restart always --stop-timeout 0
+	run_tracked app 'my net' --expose 80 --label $ROUTER --restart always --stop-timeout 0
 	is_listed app 10.7.1.1
-	start short "${id:0:10}" --expose 80 --label $ROUTER --stop-timeout 0
+	run_tracked short "${id:0:10}" --expose 80 --label $ROUTER --stop-timeout 0
 	is_listed short 10.7.2.1
-	start tunnel vpn --expose 80 --label $ROUTER --stop-timeout 0
+	run_tracked tunnel vpn --expose 80 --label $ROUTER --stop-timeout 0
 	is_unlisted tunnel 10.7.3.1
 
 	docker a network connect own app
@@ -188,18 +186,18 @@ driver_is_silent() { diff /dev/null "$BATS_TEST_TMPDIR/driver-a.log"; }
 	docker a network create --subnet 10.7.0.0/24 -o com.docker.network.bridge.name=gw0 docker_gwbridge
 	before=$(docker a network inspect docker_gwbridge)
 	network_new a always --subnet 10.7.2.0/24 -o list_exposed=true
-	start app always --expose 80
+	run_tracked app always --expose 80
 	is_unlisted app 10.7.2.1
 	[[ $(docker a network inspect docker_gwbridge) == "$before" ]]
 
 	# Containers that start at once create a single one.
 	docker a network rm docker_gwbridge
 	for _ in 1 2 3 4; do docker a create --network always --expose 80 bb; done >"$BATS_TEST_TMPDIR/created"
-	xargs -P 4 -n 1 nsenter --target "${HOST_PIDS[a]}" --mount --net -- "$DOCKER_BIN" -H unix:///run/docker.sock start <"$BATS_TEST_TMPDIR/created"
+	on_host a xargs -P 4 -n 1 "$DOCKER_BIN" -H unix:///run/docker.sock start <"$BATS_TEST_TMPDIR/created"
 	wait_for has_unused_spares 4
 	[[ $(subnet_of a docker_gwbridge) == '10.48.0.0/20 ' ]]
 
-	xargs nsenter --target "${HOST_PIDS[a]}" --mount --net -- "$DOCKER_BIN" -H unix:///run/docker.sock rm --force <"$BATS_TEST_TMPDIR/created"
+	on_host a xargs "$DOCKER_BIN" -H unix:///run/docker.sock rm --force <"$BATS_TEST_TMPDIR/created"
 	docker a network rm docker_gwbridge
 	on_host a "$HEDDLE" install --engine docker --ipv6 --write
 	[[ $(subnet_of a docker_gwbridge) == *10.48.*/20* ]]
@@ -213,7 +211,7 @@ driver_is_silent() { diff /dev/null "$BATS_TEST_TMPDIR/driver-a.log"; }
 	for n in 11 12; do
 		on_host a ip address add "10.99.0.$n/24" dev eth0
 		network_new a "site$n" --subnet "10.7.$n.0/24" -o "$BINDING=10.99.0.$n"
-		start "web$n" "site$n" -p 8080:80
+		run_tracked "web$n" "site$n" -p 8080:80
 		listen "web$n" 80
 	done
 	wait_for forwards 10.99.0.11 10.7.11.2
@@ -225,7 +223,7 @@ driver_is_silent() { diff /dev/null "$BATS_TEST_TMPDIR/driver-a.log"; }
 	# A host program keeps its port, and Docker still shows a port that it has chosen.
 	listen a 7000
 	docker_refused a 'address already in use' run --rm --network site11 -p 7000:80 bb true
-	start random site11 -p 80
+	run_tracked random site11 -p 80
 	[[ -n $(docker a port random 80) ]]
 
 	# The network with the default route decides on the address.
@@ -242,6 +240,6 @@ driver_is_silent() { diff /dev/null "$BATS_TEST_TMPDIR/driver-a.log"; }
 	wait_for forwards 10.99.0.11 10.7.11.2
 
 	network_new a shown --subnet 10.7.2.0/24 -o $BINDING=127.0.0.1 -o ports=docker
-	start shown shown -p 8081:80
+	run_tracked shown shown -p 8081:80
 	[[ $(docker a port shown) == *:8081* ]]
 }

@@ -43,8 +43,7 @@ mock_api_start() {
 		esac
 		printf 'HTTP/1.0 200 OK\r\n\r\n%s' "$body"
 	END
-	nsenter --target "${HOST_PIDS[a]}" --mount --net -- setpriv --pdeathsig KILL \
-		socat -t 120 UNIX-LISTEN:/run/docker.sock,fork EXEC:'sh /run/api' >/dev/null 2>&1 3>&- 4>&- &
+	host_background a socat -t 120 UNIX-LISTEN:/run/docker.sock,fork EXEC:'sh /run/api' >/dev/null 2>&1
 	disown
 	wait_for socket_listens a /run/docker.sock
 }

@@ -11,10 +11,11 @@
 #
 # bats file_tags=slow
 
-# shellcheck disable=SC2154,SC2016 # lib/cluster.bash sets what it says; programs for other shells
+# shellcheck disable=SC2154,SC2016 # the libraries set them; programs for other shells
 
 load ../../lib/cluster
 load ../../lib/engine
+load compose
 
 HOST=10.99.0.1 HOST6=fd00:99::1
 STACKS=(blog wiki site{1..10})
@@ -22,18 +23,12 @@ STACKS=(blog wiki site{1..10})
 setup() {
 	need_dockerd
 	TRAEFIK=$ENGINES_DIR/traefik/bin/traefik
-	[[ -x $COMPOSE_BIN ]] || skip "no Compose: run tests/lib/bin/fetch podman-5"
+	need_compose
 	[[ -x $TRAEFIK ]] || skip "no Traefik: run tests/lib/bin/fetch traefik"
 	command -v ufw >/dev/null || skip "no ufw: make test-engines installs it"
 	hosts_setup
 }
 teardown() { docker_teardown; hosts_teardown; }
-
-# compose STACK ARGUMENT…
-compose() {
-	on_host a env DOCKER_HOST=unix:///run/docker.sock DOCKER_CONFIG=/run/docker-config \
-		"$COMPOSE_BIN" --progress quiet -p "$1" -f "$BATS_TEST_TMPDIR/$1.yaml" "${@:2}"
-}
 
 # The app's page is its stack's name.  /cgi-bin/db shows where 20 connections to db arrive.
 write_site() {
@@ -120,10 +115,10 @@ run_stacks() {
 	docker a network create --driver "$DRIVER" proxy >/dev/null
 	for stack in "${STACKS[@]}"; do
 		write_site "$stack" >"$BATS_TEST_TMPDIR/$stack.yaml"
-		compose "$stack" up --detach
+		compose a "$stack" up --detach
 	done
 	write_edge >"$BATS_TEST_TMPDIR/edge.yaml"
-	compose edge up --detach
+	compose a edge up --detach
 	[[ $(docker a network ls --quiet --filter "driver=$DRIVER" --filter name=_default | wc -l) == "${#STACKS[@]}" ]]
 
 	observe >"$BATS_TEST_TMPDIR/before"

@@ -5,7 +5,7 @@
 #
 # bats file_tags=slow
 
-# shellcheck disable=SC2154 # lib/cluster.bash sets what it says
+# shellcheck disable=SC2154 # the libraries set them
 
 load ../../lib/cluster
 load ../../lib/engine
@@ -45,11 +45,9 @@ all_reach() {
 @test "eight containers on four network types survive an upgrade, a restart, a reboot and a downgrade" {
 	local new=$NETD i ids port=8080
 	NETD=$OLD_BUILD/netd
-	# shellcheck disable=SC2317 # docker_host calls it
-	driver_start() { :; } # netd has the driver's socket
 	cluster_start a b
 	key_share b a
-	docker_host a
+	dockerd_host a # netd has the driver's socket
 	on_host a "$OLD_BUILD/heddle" network create --scope swarm --subnet 10.20.0.0/24 web >/dev/null
 	on_host a env DOCKER_HOST=unix:///run/docker.sock PATH="/usr/bin:$PATH" "$OLD_BUILD/heddle" docker-join --run web >/dev/null
 	docker a network create -d heddle plain >/dev/null
@@ -68,8 +66,6 @@ all_reach() {
 	# In the packages' order: netd stops, heddle-docker takes over its socket, netd starts.
 	netd_stop a
 	NETD=$new
-	unset -f driver_start
-	load ../../lib/engine
 	driver_start a
 	netd_start a
 	has_all() { heddle a network inspect plain ipam maps >/dev/null 2>&1; }

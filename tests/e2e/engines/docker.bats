@@ -32,7 +32,7 @@ driver_network() {
 	heddle a network create --subnet 10.5.0.0/24 web
 	driver_network a web '"ports": "heddle"'
 	# A host process holds one port of the range.
-	nsenter --target "${HOST_PIDS[a]}" --mount --net -- setpriv --pdeathsig KILL busybox httpd -f -p 8101 >/dev/null 2>&1 3>&- 4>&- &
+	host_background a busybox httpd -f -p 8101 >/dev/null 2>&1
 	wait_for_server tcp 8101 on_host a
 	for i in 1 2; do
 		driver_joins a "e$i" "10.5.0.1$i/24" "{\"com.docker.network.portmap\": [{\"Proto\": 6, \"Port\": 443, \"HostPort\": 443$i}, {\"Proto\": 6, \"Port\": 80, \"HostPort\": 8100, \"HostPortEnd\": 8102}]}" |
@@ -76,7 +76,7 @@ driver_network() {
 # late_dockerd HOST: a mock that starts to list n1 at the query for the swarm plugin, which a sync pass sends between reading
 # dockerd's list and reading the store.  It logs the requests.
 late_dockerd() {
-	nsenter --target "${HOST_PIDS[$1]}" --mount --net -- setpriv --pdeathsig KILL python3 -uc '
+	host_background "$1" python3 -uc '
 import http.server, json, socketserver
 networks = []
 class Handler(http.server.BaseHTTPRequestHandler):
@@ -91,7 +91,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.do_GET()
     def log_message(self, *_):
         print(self.command, self.path)
-socketserver.UnixStreamServer("/run/docker.sock", Handler).serve_forever()' >"$BATS_TEST_TMPDIR/requests" 2>&1 3>&- 4>&- &
+socketserver.UnixStreamServer("/run/docker.sock", Handler).serve_forever()' >"$BATS_TEST_TMPDIR/requests" 2>&1
 	disown
 	wait_for socket_listens "$1" /run/docker.sock
 }
@@ -114,12 +114,14 @@ socketserver.UnixStreamServer("/run/docker.sock", Handler).serve_forever()' >"$B
 @test "the driver: dockerd's keep-alive connection is closed when the driver exits" {
 	local driver end
 	host_start a
-	nsenter --target "${HOST_PIDS[a]}" --mount --net -- setpriv --pdeathsig KILL "$PLUGINS/heddle-docker" /run/driver.sock 3>&- 4>&- &
+	host_background a "$PLUGINS/heddle-docker" /run/driver.sock
 	driver=$!
 	wait_for socket_listens a /run/driver.sock
 	mkfifo "$BATS_TEST_TMPDIR/calls"
-	nsenter --target "${HOST_PIDS[a]}" --mount --net -- setpriv --pdeathsig KILL \
-		timeout 60 socat - UNIX-CONNECT:/run/driver.sock <"$BATS_TEST_TMPDIR/calls" >"$BATS_TEST_TMPDIR/answers" 3>&- 4>&- &
+	# Opening the FIFO blocks until it has a writer.
+	# shellcheck disable=SC2016 # for that shell
+	host_background a sh -c 'exec timeout 60 socat - UNIX-CONNECT:/run/driver.sock <"$0"' "$BATS_TEST_TMPDIR/calls" \
+		>"$BATS_TEST_TMPDIR/answers"
 	end=$!
 	exec 9>"$BATS_TEST_TMPDIR/calls"
 	printf 'POST /Plugin.Activate HTTP/1.1\r\n\r\n' >&9
@@ -167,8 +169,7 @@ swarm_answers() { swarm NetworkDriver.GetCapabilities '{}' >/dev/null 2>&1; }
 	[[ $(driver_call a NetworkDriver.DeleteNetwork '{"NetworkID": "n1"}') == '{}' ]]
 	heddle a network inspect web
 
-	nsenter --target "${HOST_PIDS[a]}" --mount --net -- setpriv --pdeathsig KILL \
-		"${HEDDLE%/*}/docker-plugin/rootfs/relay" /run/relay.sock /run/heddle/docker.sock 3>&- 4>&- &
+	host_background a "${HEDDLE%/*}/docker-plugin/rootfs/relay" /run/relay.sock /run/heddle/docker.sock
 	disown
 	wait_for swarm_answers
 	[[ $(swarm NetworkDriver.GetCapabilities '{}' | jq -r .ConnectivityScope) == global ]]
@@ -413,12 +414,6 @@ with_docker() { on_host "$1" env DOCKER_HOST=unix:///run/docker.sock PATH="/usr/
 	nothing_is_left a
 }
 
-# background HOST COMMAND…: until the test ends
-background() {
-	nsenter --target "${HOST_PIDS[$1]}" --mount --net -- setpriv --pdeathsig KILL "${@:2}" >/dev/null 2>&1 3>&- 4>&- &
-	disown
-}
-
 # asks HOST PID <<<"NAME TYPE [OPTION…]: ANSWER": see dns.py
 asks() {
 	local line pid=$2
@@ -429,34 +424,7 @@ asks() {
 
 docker_pid() { docker "$1" inspect -f '{{.State.Pid}}' "$2"; }
 
-docker_pings_name() { docker "$1" exec "$2" ping -q -c 1 -W 10 "$3" >/dev/null; }
-
 # ---- several hosts -------------------------------------------------------------------
-
-# podman HOST ARGUMENT…: with no state but the host's own
-podman() {
-	on_host "$1" env CONTAINERS_CONF="$BATS_TEST_TMPDIR/containers.conf" podman --root /var/lib/podman \
-		--runroot /run/podman --tmpdir /run/podman/tmp --storage-driver vfs "${@:2}"
-}
-
-podman_host() {
-	cat >"$BATS_TEST_TMPDIR/containers.conf" <<-EOF
-		[containers]
-		default_ulimits = ["nofile=1024:1024", "nproc=1024:1024"]
-		[network]
-		network_backend = "cni"
-		cni_plugin_dirs = ["$PLUGINS"]
-		network_config_dir = "/etc/cni/net.d"
-		[engine]
-		runtime = "runc"
-		cgroup_manager = "cgroupfs"
-		events_logger = "file"
-	EOF
-	docker_prepare "$1"
-	make_rootfs
-	tar -C "$BATS_TEST_TMPDIR/rootfs" -c . |
-		podman "$1" import --quiet --change 'CMD ["/bin/sleep", "100000"]' - bb:latest >/dev/null
-}
 
 on_its_own() { on_host "$1" "$HEDDLE" network inspect web --format '{{len .Containers}}'; }
 has_containers() { [[ $(on_its_own "$1") == "$2" ]]; }
@@ -464,13 +432,15 @@ has_containers() { [[ $(on_its_own "$1") == "$2" ]]; }
 # bats test_tags=slow
 @test "two dockerds and a Podman share a network, and reach each other" {
 	need_dockerd
-	command -v podman >/dev/null || skip "podman is not installed"
+	need_podman
 	local to host
 	declare -A ip
 	cluster_start a b c
 	docker_host a
 	docker_host b
-	podman_host c
+	docker_prepare c
+	podman_prepare c
+	busybox_import podman c import --quiet
 	on_host a "$HEDDLE" network create --scope swarm --subnet 10.20.0.0/24 --ip-range 10.20.0.128/25 web >/dev/null
 	for host in a b; do wait_for docker_has "$host" web; done
 	[[ $(with_docker b docker-join web) == "docker network inspect --format {{.Id}} web" ]]
@@ -565,7 +535,8 @@ has_no_elements_of_containers() { ! our_elements "$1" | grep -q 'eth0\|docker'; 
 	cluster_start a b
 	for host in a b; do
 		on_host "$host" sh -c "echo nameserver $(host_ip "$host") >/run/resolv && mount --bind /run/resolv /etc/resolv.conf"
-		background "$host" "$PY_DIR/dns.py" serve "$BATS_TEST_TMPDIR/dns-$host" "$(host_ip "$host")=7"
+		host_background "$host" "$PY_DIR/dns.py" serve "$BATS_TEST_TMPDIR/dns-$host" "$(host_ip "$host")=7" >/dev/null 2>&1
+		disown
 		docker_host "$host"
 	done
 	heddle a network create --driver overlay --dns --subnet 10.20.0.0/24 web >/dev/null
@@ -584,9 +555,9 @@ has_no_elements_of_containers() { ! our_elements "$1" | grep -q 'eth0\|docker'; 
 		$(docker b inspect -f '{{.Id}}' db | head -c 12) A: NOERROR $ip
 		plain A soon: NOERROR $(container_address b plain 4)
 	END
-	docker_pings_name a app db
-	docker_pings_name a app plain
-	docker_pings_name b db app
+	docker_pings a app db
+	docker_pings a app plain
+	docker_pings b db app
 	# Each host knows the containers by Docker's IDs and names.
 	heddle a service create --network web store
 	has_task() { [[ $(heddle "$1" service ps --no-trunc --format '{{.ID}} {{.Name}}' store) == "$(docker b inspect -f '{{.Id}}' db) db" ]]; }
@@ -606,12 +577,12 @@ has_no_elements_of_containers() { ! our_elements "$1" | grep -q 'eth0\|docker'; 
 	heddle b attach --network back plain >/dev/null
 	docker a network connect back app
 	docker a network disconnect web app
-	docker_pings_name a app plain
+	docker_pings a app plain
 	docker a network connect web app
 	docker a network create plain >/dev/null
 	docker a network connect plain app
 	docker a network disconnect back app
-	docker_pings_name a app db
+	docker_pings a app db
 	docker a network disconnect web app
 	asks_host() { [[ $(docker a exec app ping -c 1 -W 1 db) == *"(192.0.2.7)"* ]]; }
 	wait_for asks_host

@@ -3,7 +3,7 @@
 #
 # heddle doctor checks what programs in containers of Docker and Podman see.  Host b is the router and the name server of host a.
 
-# shellcheck disable=SC2154,SC2016 # lib/cluster.bash sets what it says; jq programs
+# shellcheck disable=SC2154,SC2016 # the libraries set them; jq programs
 
 load ../../lib/cluster
 load ../../lib/engine

@@ -8,14 +8,15 @@
 #
 #	HEDDLE_SCREENSHOTS=DIRECTORY		keeps pictures at desktop and phone size
 
-# shellcheck disable=SC2154,SC2016 # lib/cluster.bash sets what it says; jq programs
+# shellcheck disable=SC2154,SC2016 # the libraries set them; jq programs
 
 load ../../lib/cluster
 load ../../lib/engine
+load compose
 
 setup() {
 	need_dockerd
-	[[ -x $COMPOSE_BIN ]] || skip "no Compose: run tests/lib/bin/fetch podman-5"
+	need_compose
 	command -v chromedriver >/dev/null || skip "chromium-driver is not installed"
 	hosts_setup
 }
@@ -25,13 +26,8 @@ teardown() {
 	hosts_teardown
 }
 
-compose() {
-	on_host "$1" env DOCKER_HOST=unix:///run/docker.sock DOCKER_CONFIG=/run/docker-config \
-		"$COMPOSE_BIN" --progress quiet -p shop -f "$BATS_TEST_TMPDIR/compose.yaml" "${@:2}"
-}
-
 write_stack() {
-	cat >"$BATS_TEST_TMPDIR/compose.yaml" <<-'END'
+	cat >"$BATS_TEST_TMPDIR/shop.yaml" <<-'END'
 		x-service: &service
 		  image: bb
 		  stop_signal: SIGKILL
@@ -62,10 +58,10 @@ choose() {
 
 open_map() {
 	local url=$BATS_TEST_TMPDIR/url
-	on_host a setpriv --pdeathsig KILL "$HEDDLE" --cni-plugin-path "$PLUGINS" map >"$url" 2>/dev/null 3>&- &
+	host_background a "$HEDDLE" --cni-plugin-path "$PLUGINS" map >"$url" 2>/dev/null
 	NETD_PIDS["map"]=$!
 	# The browser exits with the driver.
-	on_host a setpriv --pdeathsig KILL unshare --pid --fork --kill-child --mount-proc chromedriver --port=9515 >/dev/null 2>&1 3>&- &
+	host_background a unshare --pid --fork --kill-child --mount-proc chromedriver --port=9515 >/dev/null 2>&1
 	# shellcheck disable=SC2034 # hosts_teardown ends it
 	NETD_PIDS["driver"]=$!
 	wait_for test -s "$url"
@@ -75,8 +71,8 @@ open_map() {
 	webdriver "$SESSION/url" "{\"url\": \"$(<"$url")\"}"
 }
 
-# fits NAME: at both sizes nothing is wider than the window or the panel, and no long ID is shown
-fits() {
+# fits_window NAME: at both sizes nothing is wider than the window or the panel, and no long ID is shown
+fits_window() {
 	local size
 	for size in 390x844 1400x900; do
 		webdriver "$SESSION/goog/cdp/execute" '{"cmd": "Emulation.setDeviceMetricsOverride",
@@ -98,8 +94,8 @@ fits() {
 		docker_host "$host"
 		wait_for docker_has "$host" vault
 	done
-	compose a up --detach proxy app db
-	compose b up --detach api mail
+	compose a shop up --detach proxy app db
+	compose b shop up --detach api mail
 	heddle a service create --network vault -p 9000:80 api >/dev/null
 	track shop-app-1
 	wait_for resolves shop-app-1 shop-mail-1 "$(docker_ip b shop-mail-1 vault)"
@@ -119,7 +115,7 @@ fits() {
 	choose shop-app-1
 	shows '#panel' "also named app ID $(docker a inspect -f '{{.ID}}' shop-app-1 | head -c 12) "
 	[[ $(text_of '#panel') == *shop_back*shop_front*vault*'listens on 80'* ]]
-	fits container
+	fits_window container
 	js 'const f = document.getElementById("find"); f.value = "sql"; f.oninput()'
 	[[ $(text_of '.card:not(.dim) b') == shop-db-1 ]]
 
@@ -134,11 +130,11 @@ fits() {
 	# The service reveals its task's port.  This host cannot know the other container's port.
 	choose shop-app-1 shop-api-1
 	wait_for shows '#panel' 'shop-api-1 :80 It connects.'
-	fits pair
+	fits_window pair
 	choose shop-app-1 shop-mail-1
 	shows '#panel' 'Which port?'
 	[[ -z $(text_of '#panel .no') ]]
-	fits port
+	fits_window port
 	js 'document.querySelector("#panel input").value = 25; document.querySelector("#panel form").requestSubmit()'
 	wait_for shows '#panel' 'shop-mail-1 :25 It connects.'
 
@@ -146,7 +142,7 @@ fits() {
 	wait_for 90 shows '#news' 'Host b is dead: 2 containers there are unreachable.'
 	choose shop-app-1 shop-mail-1
 	shows '#panel' 'shop-mail-1 is unreachable: its host, b, does not answer.'
-	fits dead
+	fits_window dead
 	# A page that is opened later has them, too.
 	webdriver "$SESSION/refresh" '{}'
 	wait_for 60 shows '#news' 'Host b is dead: 2 containers there are unreachable.'

@@ -5,10 +5,11 @@
 #
 # bats file_tags=slow
 
-# shellcheck disable=SC2016,SC2154 # jq programs; variables of lib/cluster.bash
+# shellcheck disable=SC2016,SC2154 # jq programs; variables of the libraries
 
 load ../../lib/cluster
 load ../../lib/engine
+load compose
 
 HOST=10.99.0.1 OUTSIDE=10.99.0.2
 
@@ -19,14 +20,8 @@ setup() {
 	PATH=$PODMAN5_PATH:$PATH
 	host_start a b
 	podman5_host a
-	# heddle mirrors networks only if Podman's driver is in one of its usual places.
-	on_host a sh -ec "mkdir -p /run/local/upper/netavark /run/local/work
-		ln -s '${PLUGINS%/*}/netavark/heddle' /run/local/upper/netavark/
-		mount -t overlay local -o lowerdir=/usr/local/lib,upperdir=/run/local/upper,workdir=/run/local/work /usr/local/lib"
-	driver_start a
-	dockerd_start a
-	make_rootfs
-	tar -C "$BATS_TEST_TMPDIR/rootfs" -c . | docker a import -c 'CMD ["/bin/sleep", "100000"]' - bb:latest >/dev/null
+	podman5_install_driver a
+	docker_host a
 }
 
 teardown() {
@@ -164,12 +159,8 @@ leaves_as() { [[ $(connect d1 "$OUTSIDE" 7000) == "$1 to "* && $(connect p1 "$OU
 }
 
 @test "a Compose file's options limit bandwidth, can be updated, and return with compose down and up" {
-	compose() {
-		on_host a env DOCKER_HOST=unix:///run/docker.sock DOCKER_CONFIG=/run/docker-config \
-			"$COMPOSE_BIN" --progress quiet -p shop -f "$BATS_TEST_TMPDIR/compose.yaml" "$@"
-	}
-	[[ -x $COMPOSE_BIN ]] || skip "no Compose: run tests/lib/bin/fetch podman-5"
-	cat >"$BATS_TEST_TMPDIR/compose.yaml" <<-'END'
+	need_compose
+	cat >"$BATS_TEST_TMPDIR/shop.yaml" <<-'END'
 		services:
 		  app: {image: bb, stop_signal: SIGKILL}
 		networks:
@@ -177,18 +168,18 @@ leaves_as() { [[ $(connect d1 "$OUTSIDE" 7000) == "$1 to "* && $(connect p1 "$OU
 		    driver: heddle
 		    driver_opts: {ingress_rate: 10mbit, egress_rate: 5mbit, mtu: 1400}
 	END
-	compose up --detach
+	compose a shop up --detach
 	[[ $(limits) == '1 10Mbit 1 5Mbit' ]]
 
 	update -o ingress_rate=20mbit -o mtu=1300 shop_default
 	printed 'put the new ones into the Compose file'
 	[[ $(limits) == '1 20Mbit 1 5Mbit' && $(heddle a doctor) != *ignores* ]]
-	compose up --detach --force-recreate
+	compose a shop up --detach --force-recreate
 	track shop-app-1
 	[[ $(mtus shop-app-1) == 1300 ]]
 
-	compose down
-	compose up --detach
+	compose a shop down
+	compose a shop up --detach
 	track shop-app-1
 	[[ $(limits) == '1 10Mbit 1 5Mbit' && $(mtus shop-app-1) == 1400 ]]
 }

@@ -15,7 +15,6 @@ UPSTREAM=/usr/lib/cni
 setup() {
 	[[ -x $NOMAD ]] || skip "no Nomad: tests/lib/bin/fetch nomad"
 	hosts_setup
-	declare -gA NOMAD_PIDS=()
 	export CHECKPOINT_DISABLE=1 NOMAD_CLI_SHOW_HINTS=0
 }
 
@@ -23,11 +22,11 @@ setup() {
 teardown() {
 	local host pid
 	[[ -n ${UNDERLAY_PID-} ]] || return 0
-	for host in "${!NOMAD_PIDS[@]}"; do
+	for host in "${!HOST_PIDS[@]}"; do
+		[[ -e $BATS_TEST_TMPDIR/nomad-$host.log ]] || continue
 		[[ -n ${BATS_TEST_COMPLETED-} ]] || grep -E 'WARN|ERROR' "$BATS_TEST_TMPDIR/nomad-$host.log" | tail -n 20
-		for pid in /proc/[0-9]*; do
-			[[ ${pid#/proc/} == "${HOST_PIDS[$host]}" || ! $pid/ns/mnt -ef /proc/${HOST_PIDS[$host]}/ns/mnt ]] ||
-				kill -KILL "${pid#/proc/}" 2>/dev/null || :
+		for pid in $(pgrep --ns "${HOST_PIDS[$host]}" --nslist mnt); do
+			[[ $pid == "${HOST_PIDS[$host]}" ]] || kill -KILL "$pid" 2>/dev/null || :
 		done
 	done
 	hosts_teardown
@@ -80,18 +79,15 @@ node_is_ready() { nomad node status -json 2>/dev/null | jq_true --arg name "$1" 
 
 # nomad_start HOST: with a sysfs that has no cgroups, so that Nomad leaves the machine's alone
 nomad_start() {
-	[[ -n ${NOMAD_PIDS[$1]-} ]] || on_host "$1" sh -c 'umount -R /sys/fs/cgroup 2>/dev/null; mount -t sysfs sysfs /sys'
-	nsenter --target "${HOST_PIDS[$1]}" --mount --net -- "$NOMAD" agent -config /run/nomad.hcl \
-		>"$BATS_TEST_TMPDIR/nomad-$1.log" 2>&1 3>&- &
-	NOMAD_PIDS[$1]=$!
+	[[ -e $BATS_TEST_TMPDIR/nomad-$1.log ]] || on_host "$1" sh -c 'umount -R /sys/fs/cgroup 2>/dev/null; mount -t sysfs sysfs /sys'
+	daemon_start "$1" nomad "$NOMAD" agent -config /run/nomad.hcl
 	wait_for node_is_ready "$1"
 }
 
 # nomad_restart HOST N: its N allocations must pass CHECK
 nomad_restart() {
 	# A killed agent may not have saved its allocations' network state yet.
-	kill "${NOMAD_PIDS[$1]}"
-	wait "${NOMAD_PIDS[$1]}" || :
+	daemon_stop "$1" nomad
 	on_host "$1" rm -f /run/checked
 	nomad_start "$1"
 	wait_for has_checked "$@"

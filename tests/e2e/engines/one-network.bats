@@ -3,7 +3,7 @@
 #
 # One network, one name: after heddle network create, all engines of the host have it.
 
-# shellcheck disable=SC2154 # lib/cluster.bash sets what it says
+# shellcheck disable=SC2154 # the libraries set them
 
 load ../../lib/cluster
 load ../../lib/engine
@@ -76,13 +76,13 @@ bridge() { on_host a jq -r '.plugins[0].bridge' "$(conflist_path "$1")"; }
 }
 
 @test "the driver: a container that starts right after docker network create gets an address of its own" {
-	container_address() { driver_call a IpamDriver.RequestAddress '{"PoolID": "10.48.0.0/24"}' | jq -r .Address; }
+	next_address() { driver_call a IpamDriver.RequestAddress '{"PoolID": "10.48.0.0/24"}' | jq -r .Address; }
 	driver_start a
 	driver_refused a IpamDriver.RequestAddress '{"PoolID": "10.48.0.0/24"}' 'no heddle network has the subnet 10.48.0.0/24'
 	# No dockerd reports its name, so it is created after two seconds.
 	driver_call a NetworkDriver.CreateNetwork '{"NetworkID": "n1",
 		"IPv4Data": [{"AddressSpace": "heddle", "Pool": "10.48.0.0/24", "Gateway": "10.48.0.1/24"}]}'
-	[[ $(container_address) == 10.48.0.2/24 && $(container_address) == 10.48.0.3/24 ]]
+	[[ $(next_address) == 10.48.0.2/24 && $(next_address) == 10.48.0.3/24 ]]
 }
 
 @test "dockerd: heddle network create is enough, and all containers resolve each other" {

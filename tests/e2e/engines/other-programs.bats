@@ -9,7 +9,7 @@
 #
 # bats file_tags=slow
 
-# shellcheck disable=SC2016,SC2154 # for inner shells; lib/cluster.bash sets what it says
+# shellcheck disable=SC2016,SC2154 # for inner shells; the libraries set them
 
 bats_require_minimum_version 1.5.0
 
@@ -33,9 +33,6 @@ teardown() {
 	hosts_teardown
 }
 
-# Keeps docker_host from starting heddle's driver.
-driver_has_socket() { :; }
-
 # ---- the bystanders: each function takes the host first -----------------------------------
 
 on_both() { "$1" a "${@:2}"; "$1" control "${@:2}"; }
@@ -43,7 +40,7 @@ on_both() { "$1" a "${@:2}"; "$1" control "${@:2}"; }
 engines_start() {
 	# Or dockerd sets the policy of FORWARD to DROP, which closes netavark's ports.
 	on_host "$1" sysctl -qw net.ipv4.ip_forward=1
-	docker_host "$1"
+	dockerd_host "$1"
 	podman5_host "$1"
 	on_host "$1" mkdir -p /etc/cni/net.d
 	jq -n '{cniVersion: "1.0.0", name: "theirs", plugins: [
@@ -60,8 +57,7 @@ upstream() {
 # serve HOST NAME: a namespace with a process that answers on port 80
 serve() {
 	container_new "$1" "$2"
-	read -r "PLACE_PIDS[$1-$2]" < <(exec nsenter --target "${HOST_PIDS[$1]}" --mount -- \
-		nsenter --net="/run/netns/$2" sh -c 'echo $$; exec sleep 1800 >/dev/null 2>&1' 3>&- 4>&-)
+	track_namespace "$1-$2" "$1" "$2"
 	listen "$1-$2" 80
 }
 

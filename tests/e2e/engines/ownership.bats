@@ -6,10 +6,11 @@
 # The first six tests are a matrix.  Each makes the nine networks CREATOR-CONTAINER: created by heddle, docker or podman, with no
 # container, a stopped one or a running one.  It then lets one tool remove or prune them all, and names those that must go.
 
-# shellcheck disable=SC2154 # lib/cluster.bash sets what it says
+# shellcheck disable=SC2154 # the libraries set them
 
 load ../../lib/cluster
 load ../../lib/engine
+load compose
 
 CREATORS=(heddle docker podman)
 ALL=({heddle,docker,podman}-{none,stopped,running})
@@ -21,10 +22,7 @@ setup() {
 	PATH=$PODMAN5_PATH:$PATH
 	host_start a
 	podman5_host a
-	# heddle mirrors networks only if Podman's driver is in one of its usual places.
-	on_host a sh -ec "mkdir -p /run/local/upper/netavark /run/local/work
-		ln -s '${PLUGINS%/*}/netavark/heddle' /run/local/upper/netavark/
-		mount -t overlay local -o lowerdir=/usr/local/lib,upperdir=/run/local/upper,workdir=/run/local/work /usr/local/lib"
+	podman5_install_driver a
 }
 
 teardown() {
@@ -33,18 +31,11 @@ teardown() {
 	hosts_teardown
 }
 
-podman() { podman5 "$@"; }
-
-# Like docker_host, for a host whose mounts come from podman5_host.
-start_docker() {
-	driver_start a
-	dockerd_start a
-	make_rootfs
-	tar -C "$BATS_TEST_TMPDIR/rootfs" -c . | docker a import -c 'CMD ["/bin/sleep", "100000"]' - bb:latest >/dev/null
-}
+# tool heddle|docker|podman ARGUMENT…: on host a
+tool() { "${1/podman/podman5}" a "${@:2}"; }
 
 # listed TOOL: the networks with the label team=a that it has
-listed() { "$1" a network ls --filter label=team=a --format '{{.Name}}' | sort | xargs; }
+listed() { tool "$1" network ls --filter label=team=a --format '{{.Name}}' | sort | xargs; }
 
 # all_list NETWORK…: all three tools list exactly these networks
 all_list() {
@@ -57,21 +48,21 @@ all_list() {
 
 create_all() {
 	local name tool
-	start_docker
+	docker_host a
 	for name in "${ALL[@]}"; do
 		tool=${name%-*}
-		"$tool" a network create --driver "$([[ $tool == heddle ]] && echo bridge || echo heddle)" --label team=a "$name" >/dev/null
+		tool "$tool" network create --driver "$([[ $tool == heddle ]] && echo bridge || echo heddle)" --label team=a "$name" >/dev/null
 	done
 	wait_for all_list "${ALL[@]}"
 }
 
 # add_container ENGINE STATE: it has the name STATE, and is on the three networks *-STATE
 add_container() {
-	"$1" a create --name "$2" --network "heddle-$2" --stop-signal KILL bb >/dev/null
-	"$1" a network connect "docker-$2" "$2"
-	"$1" a network connect "podman-$2" "$2"
-	"$1" a start "$2" >/dev/null
-	[[ $2 == running ]] || "$1" a stop "$2" >/dev/null
+	tool "$1" create --name "$2" --network "heddle-$2" --stop-signal KILL bb >/dev/null
+	tool "$1" network connect "docker-$2" "$2"
+	tool "$1" network connect "podman-$2" "$2"
+	tool "$1" start "$2" >/dev/null
+	[[ $2 == running ]] || tool "$1" stop "$2" >/dev/null
 }
 
 # only_gone NETWORK…: all others are in all three tools, with their labels
@@ -89,7 +80,7 @@ only_gone() {
 # still_work ENGINE: the stopped container starts, and reaches the running one on each of its networks
 still_work() {
 	local creator
-	"$1" a start stopped >/dev/null
+	tool "$1" start stopped >/dev/null
 	for creator in "${CREATORS[@]}"; do
 		heddle a ps --format '{{.Network}} {{.Status}}' | grep -qx "$creator-stopped alive"
 		on_host a ping -q -c 1 -W 10 "$(heddle a ps --network "$creator-running" --format '{{.Addresses}}' | cut -d/ -f1)" >/dev/null
@@ -101,7 +92,7 @@ removed_by() {
 	create_all
 	add_container "$2" stopped
 	add_container "$2" running
-	"$1" a network "${@:3}" >/dev/null
+	tool "$1" network "${@:3}" >/dev/null
 	only_gone "$1-none"
 	still_work "$2"
 }
@@ -113,7 +104,7 @@ removed_by() {
 @test "docker network rm deletes only a network that Docker created, and that no other engine needs" {
 	removed_by docker podman rm "${ALL[@]}"
 	# The restored entry owns the network as the first one did.
-	podman a rm --force --time 0 stopped running >/dev/null
+	podman5 a rm --force --time 0 stopped running >/dev/null
 	docker a network rm docker-stopped docker-running heddle-none
 	only_gone docker-{none,stopped,running}
 }
@@ -137,7 +128,7 @@ removed_by() {
 	docker a rm --force stopped >/dev/null
 	add_container podman stopped
 	[[ $(heddle a network prune --force --json | jq -c .NetworksDeleted) == '[]' ]]
-	podman a rm stopped >/dev/null
+	podman5 a rm stopped >/dev/null
 	# An engine that does not answer may have containers.
 	dockerd_stop a
 	[[ $(heddle a network prune --force 2>&1) == *'network heddle-stopped is kept: Docker does not answer'* ]]
@@ -153,12 +144,8 @@ removed_by() {
 	only_gone {heddle,docker,podman}-{none,stopped}
 }
 
-compose() {
-	on_host a env DOCKER_HOST=unix:///run/docker.sock "$COMPOSE_BIN" --project-name shop --file "$BATS_TEST_TMPDIR/compose.yaml" "$@"
-}
-
 write_compose_file() {
-	cat >"$BATS_TEST_TMPDIR/compose.yaml" <<-'END'
+	cat >"$BATS_TEST_TMPDIR/shop.yaml" <<-'END'
 		services:
 		  web: { image: bb, stop_signal: SIGKILL }
 		networks:
@@ -167,15 +154,15 @@ write_compose_file() {
 }
 
 @test "compose up works after a compose down that had to leave the network" {
-	start_docker
+	docker_host a
 	write_compose_file
-	compose up --detach
-	podman a run --detach --name guest --network shop_default bb >/dev/null
-	compose down
-	compose up --detach
+	compose a shop up --detach
+	podman5 a run --detach --name guest --network shop_default bb >/dev/null
+	compose a shop down
+	compose a shop up --detach
 	docker_pings a shop-web-1 "$(heddle a ps --format '{{.Name}} {{.Addresses}}' | sed -n 's|^guest \(.*\)/.*|\1|p')"
-	podman a rm --force --time 0 guest >/dev/null
-	compose down
+	podman5 a rm --force --time 0 guest >/dev/null
+	compose a shop down
 	run heddle a network inspect shop_default
 	[[ $status -eq 1 ]]
 }
@@ -183,20 +170,20 @@ write_compose_file() {
 # Slow because dockerd waits 15 s for each call to a driver that is missing.
 # bats test_tags=slow
 @test "compose up works after a compose down without the driver, and the late deletion removes nothing in use" {
-	start_docker
+	docker_host a
 	write_compose_file
-	compose up --detach
+	compose a shop up --detach
 	driver_end a
-	run compose down
+	run compose a shop down
 	driver_start a
 	wait_for docker_has a shop_default
-	compose up --detach
+	compose a shop up --detach
 	[[ $(heddle a ps --quiet | wc -l) == 1 ]]
 	dockerd_stop a
 	dockerd_start a
-	compose up --detach
+	compose a shop up --detach
 	docker_pings a shop-web-1 192.168.78.1
-	compose down
+	compose a shop down
 	[[ -z $(docker a network ls --quiet --filter driver=heddle) ]]
 	nothing_is_left a
 }
@@ -205,10 +192,10 @@ docker_id() { docker a network inspect --format '{{.Id}}' "$1"; }
 
 @test "Docker's entries have all labels and options, keep their IDs, and are distinguished from Docker's own" {
 	local six own
-	start_docker
+	docker_host a
 	heddle a network create --ipv6 --subnet fd00:9::/64 --internal --label keep=1 -o mtu=1400 six
 	docker a network inspect six | jq_true '.[0] | .Internal and .Labels.keep == "1" and .Options.mtu == "1400"'
-	podman a network inspect six | jq_true '.[0] | .internal and .labels.keep == "1" and .options.mtu == "1400"'
+	podman5 a network inspect six | jq_true '.[0] | .internal and .labels.keep == "1" and .options.mtu == "1400"'
 	six=$(docker_id six)
 	on_host a "$PLUGINS/heddle-docker" --sync
 	docker a network prune --force --filter 'label!=keep'
@@ -225,17 +212,17 @@ docker_id() { docker a network inspect --format '{{.Id}}' "$1"; }
 
 	# Neither creating nor removing a network touches an engine's own one of that name.
 	own=$(docker a network create --subnet 10.77.0.0/24 own)
-	podman a network create --subnet 10.78.0.0/24 own >/dev/null
+	podman5 a network create --subnet 10.78.0.0/24 own >/dev/null
 	[[ $(heddle a network create own 2>&1) == *'cannot register network own with Docker'* ]]
 	heddle a network create podman >/dev/null
 	on_host a test ! -e /etc/containers/networks/podman.json
 	heddle a network rm own
-	[[ $(docker_id own) == "$own" && $(podman a network inspect --format '{{.Driver}}' own) == bridge ]]
+	[[ $(docker_id own) == "$own" && $(podman5 a network inspect --format '{{.Driver}}' own) == bridge ]]
 }
 
 @test "docker network create accepts the options and names that it accepted when netd was the driver" {
 	local id
-	start_docker
+	docker_host a
 	network_new a options -o scope=local -o encrypted=false -o com.docker.network.internal=true
 	wait_for heddle a network inspect options
 	heddle a network inspect options | jq_true '.[0] | .Internal and .Scope == "local"'
@@ -253,7 +240,7 @@ docker_id() { docker a network inspect --format '{{.Id}}' "$1"; }
 
 @test "a Docker network without a recorded creator gets one, and its conflist keeps the administrator's changes" {
 	local file before
-	start_docker
+	docker_host a
 	network_new a old --subnet 10.76.0.0/24 --aux-address printer=10.76.0.9
 	wait_for heddle a network inspect old
 	file=$(conflist_path old)
@@ -273,7 +260,7 @@ docker_id() { docker a network inspect --format '{{.Id}}' "$1"; }
 }
 
 @test "docker network rm keeps a network for a stopped container on a second entry" {
-	start_docker
+	docker_host a
 	network_new a first --subnet 10.75.0.0/24
 	wait_for heddle a network inspect first
 	docker a network create -d heddle -o network=first --ipam-driver heddle --ipam-opt network=first --subnet 10.75.0.0/24 second
@@ -289,7 +276,7 @@ docker_id() { docker a network inspect --format '{{.Id}}' "$1"; }
 
 @test "renaming a docker-ID network waits for reserved addresses, and keeps the administrator's changes" {
 	local id fallback file before
-	start_docker
+	docker_host a
 	network_new a shop --subnet 10.74.0.0/24
 	wait_for heddle a network inspect shop
 	id=$(docker_id shop)
@@ -321,14 +308,14 @@ podman_lacks() { ! podman_has "$1"; }
 @test "Podman gets the cluster's networks without Docker, and prune keeps them" {
 	on_host a "$NETD" init >/dev/null
 	netd_start a
-	nsenter --target "${HOST_PIDS[a]}" --mount --net -- env CNI_PATH="$PLUGINS" "${PLUGINS%/*}/heddle" repair --watch >/dev/null 2>&1 3>&- 4>&- &
+	host_background a env CNI_PATH="$PLUGINS" "$HEDDLE" repair --watch >/dev/null 2>&1
 	disown
 	# As if another host had created it: no command of this host tells Podman.
 	wait_for netd_ask a network.create '{"name": "far", "driver": "overlay", "scope": "swarm", "ipv4": true, "labels": {"team": "a"}}'
 	wait_for podman_has far
 	[[ $(listed podman) == far ]]
-	podman a run --rm --network far bb ip address | grep -q 'inet 10\.64\.'
-	podman a network prune --force >/dev/null
+	podman5 a run --rm --network far bb ip address | grep -q 'inet 10\.64\.'
+	podman5 a network prune --force >/dev/null
 	wait_for podman_has far
 	[[ $(heddle a network prune --force 2>&1) == *'network far is kept: other hosts may have stopped containers'* ]]
 	wait_for netd_ask a network.remove '{"name": "far"}'
@@ -378,8 +365,8 @@ podman_lacks() { ! podman_has "$1"; }
 	[[ $(heddle a network prune --force --json | jq -c .NetworksDeleted) == '["spare"]' ]]
 }
 
-# apply_fix TEXT: run the fix of doctor's finding that contains TEXT, and check that the finding is gone
-apply_fix() {
+# fix_finding TEXT: run the fix of doctor's finding that contains TEXT, and check that the finding is gone
+fix_finding() {
 	local command
 	command=$(heddle a doctor --json | jq -r --arg text "$1" '.[] | select(.check == "docker" and (.finding | contains($text))).mend')
 	[[ -n $command ]]
@@ -389,19 +376,19 @@ apply_fix() {
 lacks_finding() { [[ $(heddle a doctor --json) != *"$1"* ]]; }
 
 @test "doctor finds a driver that does not run, and networks that Docker or heddle has lost" {
-	start_docker
+	docker_host a
 	network_new a lost
 	network_new a dangling
 	wait_for heddle a network inspect lost dangling
 	on_host a rm "$(conflist_path dangling)"
-	apply_fix 'dangling refers to a heddle network that does not exist'
+	fix_finding 'dangling refers to a heddle network that does not exist'
 
 	driver_end a
 	on_host a sed -i 's/"creatorID": "/&0/' "$(conflist_path lost)"
 	[[ $(heddle a doctor) == *'the driver does not run'* ]]
 	heddle a doctor --json | jq_true 'any(.finding | contains("lost, but no longer lists it"))'
-	apply_fix 'the driver does not run'
-	apply_fix 'no longer lists it'
+	fix_finding 'the driver does not run'
+	fix_finding 'no longer lists it'
 
 	on_host a sh -c 'mkdir -p /etc/heddle && echo "docker-socket = off" >/etc/heddle/netd.conf'
 	docker_refused a 'docker-socket = off' network create -d heddle refused

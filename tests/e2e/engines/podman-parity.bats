@@ -7,7 +7,7 @@
 #
 # A scenario has one expected result for both drivers, or one for each and a row in the table of docs/podman.md.
 
-# shellcheck disable=SC2154 # lib/cluster.bash sets what it says
+# shellcheck disable=SC2154 # the libraries set them
 
 load ../../lib/cluster
 load ../../lib/engine

@@ -33,14 +33,13 @@ scenarios_run() {
 
 # A server may not listen yet, and aardvark-dns reloads its names in the background: a wrong result is retried.
 expect() {
-	local id=$1 wanted=$2 got end=$((SECONDS + ${SCENARIO_SECONDS:-30}))
-	shift 2
-	# shellcheck disable=SC2053 # a glob
-	until got=$("$@" 2>&1 | xargs); [[ $got == $wanted ]]; do
-		((SECONDS < end)) || { echo "$id with -d $DRIVER: '$got' instead of '$wanted'"; wrong=1; return 0; }
-		sleep 0.2
-	done
+	local got
+	WAIT_FACTOR=1 wait_for "${SCENARIO_SECONDS:-30}" result_is "${@:2}" 2>/dev/null ||
+		{ echo "$1 with -d $DRIVER: '$got' instead of '$2'"; wrong=1; }
 }
+# result_is GLOB COMMAND…: sets $got
+# shellcheck disable=SC2053 # a glob
+result_is() { got=$("${@:2}" 2>&1 | xargs); [[ $got == $1 ]]; }
 same() { expect "$@"; }
 differs() { if [[ $DRIVER == bridge ]]; then expect "$1" "$2" "${@:4}"; else expect "$1" "$3" "${@:4}"; fi; }
 
@@ -77,8 +76,8 @@ routes() { ip_json "$1" '.[] | "\(.gateway) \(.metric // 0)"' "-$2" route show "
 next_hop() { ip_json "$1" '.[].gateway' route get "$2"; }
 resolv() { inside "$1" sed -n "s/^$2 //p" /etc/resolv.conf; }
 
-# resolves CONTAINER NAME: the address that libc finds
-resolves() { inside "$1" ping -c 1 -W 1 "$2" 2>/dev/null | sed -n 's/^PING [^(]*(\([^)]*\)).*/\1/p' | grep . || echo unknown; }
+# libc_address CONTAINER NAME: the address that libc finds
+libc_address() { inside "$1" ping -c 1 -W 1 "$2" 2>/dev/null | sed -n 's/^PING [^(]*(\([^)]*\)).*/\1/p' | grep . || echo unknown; }
 # records CONTAINER NAME TYPE: from the first server of resolv.conf
 records() {
 	inside "$1" nslookup -type="$3" "$2" "$(resolv "$1" nameserver | head -n 1)" 2>&1 |
@@ -107,21 +106,21 @@ scenarios_one_network() {
 	same reach-neighbour 'db 10.81.0.3' fetch app 10.81.0.2
 	same reach-outside "outside $HOST_IP" fetch app $OUTSIDE
 	same host-reaches-container 'db 10.81.0.1' fetch host 10.81.0.2
-	same name 10.81.0.2 resolves app db
-	same name-upper-case 10.81.0.2 resolves app DB
-	same name-alias 10.81.0.2 resolves app sql
-	same name-short-id 10.81.0.2 resolves app "$(inspect db '{{slice .ID 0 12}}')"
-	same name-dns-podman 10.81.0.2 resolves app db.dns.podman
+	same name 10.81.0.2 libc_address app db
+	same name-upper-case 10.81.0.2 libc_address app DB
+	same name-alias 10.81.0.2 libc_address app sql
+	same name-short-id 10.81.0.2 libc_address app "$(inspect db '{{slice .ID 0 12}}')"
+	same name-dns-podman 10.81.0.2 libc_address app db.dns.podman
 	same name-shared '10.81.0.2 10.81.0.3' records app replica a
-	same name-unknown unknown resolves app nosuch.dns.podman
+	same name-unknown unknown libc_address app nosuch.dns.podman
 	same name-external 192.0.2.80 records app www.example.com a
-	differs name-of-host 10.81.0.1 "$HOST_IP" resolves app host.containers.internal
+	differs name-of-host 10.81.0.1 "$HOST_IP" libc_address app host.containers.internal
 	differs name-reverse '*db*sql*' db.heddle.internal records app 2.0.81.10.in-addr.arpa ptr
 	differs resolv-server 10.81.0.1 '169.254.53.53 169.254.53.* 169.254.53.* 169.254.53.*' resolv app nameserver
 	differs resolv-search dns.podman heddle.internal resolv app search
 	differs link-local 'fe80::*' '' ip_json db '.[].addr_info[].local // empty' -6 address show dev eth0
 	pod stop --time 0 db >/dev/null
-	same name-of-stopped unknown resolves app db.dns.podman
+	same name-of-stopped unknown libc_address app db.dns.podman
 	pod start db >/dev/null
 	same name-after-restart 'db 10.81.0.3' fetch app db
 	pod network reload app >/dev/null
@@ -163,7 +162,7 @@ scenarios_create_options() {
 	network six --subnet fd00:85::/64
 	container four six --network-alias vier
 	same ipv6-only fd00:85::2/64 addresses four
-	same ipv6-only-name fd00:85::2 resolves four vier
+	same ipv6-only-name fd00:85::2 libc_address four vier
 
 	expect network-dns accepted outcome network more1 --ignore --dns $OUTSIDE
 	differs ipam-none accepted refused outcome network more2 --ignore --ipam-driver none
@@ -180,7 +179,7 @@ scenarios_run_options() {
 	container two web:interface_name=net7 --dns 10.99.0.9
 	same static-addresses '10.81.0.77/24 fd00:81::77/64' addresses one
 	same static-mac 02:00:00:00:00:77 link_value one address
-	same add-host 10.1.2.3 resolves one nas
+	same add-host 10.1.2.3 libc_address one nas
 	same dns-search '*corp.example' resolv one search
 	same dns-option ndots:2 resolv one options
 	same container-interface-name 'lo net7' interfaces two
@@ -241,14 +240,14 @@ scenarios_two_networks() {
 	same two-interfaces 'eth0 eth1 lo' interfaces app
 	same two-names-front 10.81.0.2 records app proxy a
 	same two-names-back 10.82.0.2 records app db a
-	same names-of-other-network unknown resolves proxy db.dns.podman
+	same names-of-other-network unknown libc_address proxy db.dns.podman
 	same two-port "app $OUTSIDE" fetch outside "$HOST_IP:8080"
 	same lower-metric 10.82.0.1 next_hop app $OUTSIDE
 	same lower-metric-ipv6 fd00:82::1 next_hop app $OUTSIDE6
 	pod network disconnect back app
 	same disconnect-neighbour 'proxy *' fetch app proxy
 	same disconnect-external 192.0.2.80 records app www.example.com a
-	same disconnect-forgets unknown resolves app db.dns.podman
+	same disconnect-forgets unknown libc_address app db.dns.podman
 	same disconnect-port "app $OUTSIDE" fetch outside "$HOST_IP:8080"
 	pod network connect --alias late --ip 10.83.0.77 slow app
 	same connect-alias 10.83.0.77 records app late a
@@ -313,22 +312,22 @@ scenarios_beside_bridge() {
 	container cache new
 	container app old
 	pod network connect new app
-	same beside-old-name 10.81.0.2 resolves app db
-	same beside-old-alias 10.81.0.2 resolves app sql.dns.podman
-	same beside-new-name 10.82.0.2 resolves app cache
-	same beside-not-member unknown resolves cache db.dns.podman
+	same beside-old-name 10.81.0.2 libc_address app db
+	same beside-old-alias 10.81.0.2 libc_address app sql.dns.podman
+	same beside-new-name 10.82.0.2 libc_address app cache
+	same beside-not-member unknown libc_address cache db.dns.podman
 	pod network connect inner app
 	pod network disconnect new app
-	same beside-internal-old-name 10.81.0.2 resolves app db
+	same beside-internal-old-name 10.81.0.2 libc_address app db
 	same beside-internal-external 192.0.2.80 records app www.example.com a
 	container late old
-	same beside-later-container 10.81.0.4 resolves app late.dns.podman
+	same beside-later-container 10.81.0.4 libc_address app late.dns.podman
 	container peer new
 	pod network connect old peer
-	differs beside-connected-later 10.82.0.2 unknown resolves peer cache.dns.podman.
+	differs beside-connected-later 10.82.0.2 unknown libc_address peer cache.dns.podman.
 	pod network disconnect new peer
 	pod network connect new peer
-	same beside-connected-again 10.82.0.2 resolves peer cache
+	same beside-connected-again 10.82.0.2 libc_address peer cache
 	container lone podman
 	pod network connect inner lone
 	same internal-beside-default '' records lone www.example.com a

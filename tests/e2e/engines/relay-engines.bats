@@ -4,7 +4,7 @@
 # heddle-ports for containers of Docker, of Podman 5 and on an overlay network.  Host a has IPv4-only containers; host b is
 # an IPv6 client outside.  command/relay.bats has the relay's policy.
 
-# shellcheck disable=SC2154 # lib/cluster.bash sets what it says
+# shellcheck disable=SC2154 # the libraries set them
 
 load ../../lib/cluster
 load ../../lib/engine

@@ -29,12 +29,12 @@ podman_units() {
 	PATH=$PODMAN5_PATH:$PATH repair_watch "$1"
 	engine "$1" network create --driver heddle -o network=web web
 	on_host "$1" mkdir -p /run/systemd/system
-	nsenter --target "${HOST_PIDS[$1]}" --mount --net -- setpriv --pdeathsig KILL sh -c '
+	host_background "$1" sh -c '
 		for round in $(seq 1200); do
 			[ ! -e "$1/stop" ] || exit
 			for id in $("$0" ps --quiet); do "$0" healthcheck run "$id"; done
 			sleep 1
-		done' "$PODMAN5_PATH/podman" "$BATS_TEST_TMPDIR" >/dev/null 2>&1 3>&- 4>&- &
+		done' "$PODMAN5_PATH/podman" "$BATS_TEST_TMPDIR" >/dev/null 2>&1
 	NETD_PIDS["timers $1"]=$!
 }
 
@@ -72,12 +72,12 @@ states_are() { [[ $(service "$1" ps --format '{{.CurrentState}}' shop | sort | p
 containers() { engine "$1" ps --all --format '{{.Names}}' | sort | paste -sd ' '; }
 
 requests_start() {
-	nsenter --target "${HOST_PIDS[a]}" --net -- setpriv --pdeathsig KILL sh -c '
+	host_background a sh -c '
 		for i in $(seq 20000); do
 			[ ! -e "$0/stop-requests" ] || exit 0
 			curl -sS -f -m 20 http://127.0.0.1:8080/ 2>&1
 			sleep 0.05
-		done; exit 1' "$BATS_TEST_TMPDIR" >"$BATS_TEST_TMPDIR/answers" 3>&- 4>&- &
+		done; exit 1' "$BATS_TEST_TMPDIR" >"$BATS_TEST_TMPDIR/answers"
 	REQUESTS=$!
 }
 
@@ -164,7 +164,7 @@ deploy_update_and_drain() {
 	[[ $status -ne 0 && $output == *'not ready after 5 s'* ]]
 	run service b update shop -- docker run bb sh -c 'echo bad config; exit 3'
 	[[ $status -ne 0 && $output == *'bad config'*'it has exited'* ]]
-	nsenter --target "${HOST_PIDS[b]}" --mount --net -- "$HEDDLE" service update shop -- docker run bb 3>&- &
+	host_background b "$HEDDLE" service update shop -- docker run bb
 	local update=$!
 	wait_for states_are b Draining,Running,Running
 	kill -KILL "$update"

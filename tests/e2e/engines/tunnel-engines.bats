@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
-# shellcheck disable=SC2154 # bats and lib.bash set what they say
+# shellcheck disable=SC2154 # bats and the libraries set them
 #
 # One network over the cluster tunnel, for Docker, Podman and rootless containers:
 #
@@ -26,9 +26,9 @@ user_start() {
 		echo 'nobody web interfaces=1' >/etc/heddle/users
 		cp -r '$PLUGINS/.' /run/cni
 		cp '$HEDDLE' /run/bin/heddle"
-	nsenter --target "${HOST_PIDS[$1]}" --mount --net -- setpriv --pdeathsig KILL systemd-socket-activate --seqpacket \
+	host_background "$1" systemd-socket-activate --seqpacket \
 		--listen=/var/lib/heddle/users.sock --setenv=CNI_PATH=/run/cni /run/cni/heddle-users \
-		>"$BATS_TEST_TMPDIR/users.log" 2>&1 3>&- 4>&- &
+		>"$BATS_TEST_TMPDIR/users.log" 2>&1
 	wait_for on_host "$1" chmod 666 /var/lib/heddle/users.sock 2>/dev/null
 	read -r USER_PID < <(user_runs "$1" unshare --user --map-root-user --net sh -c 'echo $$; exec sleep 600 >/dev/null 2>&1')
 	[[ -n $USER_PID ]]
@@ -36,7 +36,7 @@ user_start() {
 		{ cat "$BATS_TEST_TMPDIR/users.log"; return 1; }
 }
 
-user_runs() { nsenter --target "${HOST_PIDS[$1]}" --mount --net --wd=/ -- setpriv --reuid nobody --regid nogroup --clear-groups "${@:2}" 3>&- 4>&-; }
+user_runs() { on_host "$1" setpriv --reuid nobody --regid nogroup --clear-groups "${@:2}" 3>&- 4>&-; }
 
 # bats test_tags=slow
 @test "Docker, Podman and rootless containers reach each other over the tunnel" {

@@ -1,18 +1,18 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# heddle why, with Docker, Compose and Podman containers.  See why-bed.bash for the topology and for how to add a fault.
+# heddle why, with Docker, Compose and Podman containers.  See why-host.bash for the topology and for how to add a fault.
 
 # shellcheck disable=SC2154,SC2016 # the libraries set what they say; programs for other shells
 
 load ../../lib/cluster
 load ../../lib/engine
-load why-bed
+load why-host
 
 setup() {
 	need_dockerd
 	need_podman5
-	[[ -x $COMPOSE_BIN ]] || skip "no Compose: run tests/lib/bin/fetch podman-5"
+	need_compose
 	hosts_setup
 }
 teardown() { podman5_teardown; docker_teardown; hosts_teardown; }
@@ -379,7 +379,7 @@ cluster_up() {
 	cluster_found a
 	cluster_join b a
 	settle a b
-	bed_up
+	engines_up
 	heddle a network create --scope swarm --subnet 10.30.0.0/24 wide >/dev/null
 	heddle a network create --scope swarm --subnet 10.31.0.0/24 --opt encrypted vault >/dev/null
 	for network in wide vault; do
@@ -461,7 +461,7 @@ fault_host_off() {
 
 one_host_up() {
 	host_start a b
-	bed_up
+	engines_up
 	stack_up
 }
 
@@ -485,7 +485,7 @@ one_host_up() {
 @test "heddle why diagnoses faults with ufw" {
 	command -v ufw >/dev/null || skip "no ufw: make test-engines installs it"
 	cluster_start a b
-	bed_up
+	engines_up
 	heddle a network create local >/dev/null
 	wait_for docker_has a local
 	try_faults ufw_before_host_program ufw_before_netd

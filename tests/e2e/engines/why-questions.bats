@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # heddle why, for faults from public questions about Compose and Podman.  A real request confirms each fault before heddle
-# diagnoses it.  See why-bed.bash for the topology and for how to add a fault.
+# diagnoses it.  See why-host.bash for the topology and for how to add a fault.
 #
 # bats file_tags=slow
 
@@ -10,15 +10,15 @@
 
 load ../../lib/cluster
 load ../../lib/engine
-load why-bed
+load why-host
 
 setup() {
 	need_dockerd
 	need_podman5
-	[[ -x $COMPOSE_BIN ]] || skip "no Compose: run tests/lib/bin/fetch podman-5"
+	need_compose
 	hosts_setup
 	host_start a b
-	bed_up
+	engines_up
 	stack_up
 }
 teardown() { podman5_teardown; docker_teardown; hosts_teardown; }
@@ -42,7 +42,7 @@ project() {
 		>"$BATS_TEST_TMPDIR/$1.yaml"
 	printf '  %s\n' "${@:3}" >>"$BATS_TEST_TMPDIR/$1.yaml"
 	undo "'$COMPOSE_BIN' --progress quiet -p $1 -f '$BATS_TEST_TMPDIR/$1.yaml' down"
-	compose "$1" up --detach
+	compose a "$1" up --detach
 	while read -r name command; do
 		[[ ! $command =~ ^\"httpd\ -f\ -p\ ([^ ]*:)?([0-9]+) ]] || wait_for_program "$name" "${BASH_REMATCH[2]}"
 	done < <(docker a ps --no-trunc --filter "label=com.docker.compose.project=$1" --format '{{.Names}} {{.Command}}')

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# shellcheck shell=bash disable=SC2154,SC2016 # lib/cluster.bash sets what it says; programs for other shells
+# shellcheck shell=bash disable=SC2154,SC2016 # the libraries set them; programs for other shells
 #
-# why-bed - one host with Docker, Compose and Podman, on which faults are injected one after another
+# why-host - one host with Docker, Compose and Podman, on which faults are injected one after another
 #
 #	host a 10.99.0.1                                          host b 10.99.0.2: a's router, with a web server
 #	  Compose project shop                                    on port 80, and the other node of a cluster
@@ -16,6 +16,8 @@
 # If the fix is a command, `run_fix` runs it, and `works` verifies connectivity with a real request.  Containers from `start` are
 # removed afterwards.  HEDDLE_FAULTS=REGEX selects faults by name; `bats --show-output-of-passing-tests` shows all diagnoses.
 
+load compose
+
 # shellcheck disable=SC2034 # for the faults
 HOST=10.99.0.1 ROUTER=10.99.0.2
 
@@ -25,9 +27,6 @@ sh_on() {
 	on_host "$1" env PATH="${PLUGINS%/*}:$PODMAN5_PATH:${DOCKER_BIN%/*}:$PATH" CNI_PATH="$PLUGINS" DOCKER_HOST=unix:///run/docker.sock \
 		DOCKER_CONFIG=/run/docker-config sh -ec "$2" 3>&- 4>&-
 }
-
-# compose PROJECT ARGUMENT…: of the file $BATS_TEST_TMPDIR/PROJECT.yaml
-compose() { sh_a "'$COMPOSE_BIN' --progress quiet -p $1 -f '$BATS_TEST_TMPDIR/$1.yaml' ${*:2}"; }
 
 # serve_http HOST PORT [NAMESPACE]
 serve_http() { on_host "$1" ${3:+ip netns exec "$3"} busybox httpd -p "$2" -h /etc 3>&- 4>&-; }
@@ -49,12 +48,11 @@ for _ in range(100000):
 ' >/dev/null 2>&1 3>&- 4>&-
 }
 
-# bed_up: the engines, without containers.  The hosts a and b exist.
-bed_up() {
+# engines_up: the engines, without containers.  The hosts a and b exist.
+engines_up() {
 	podman5_host a
-	# Where heddle looks for Podman's driver, before it gives Podman its networks.
-	on_host a sh -ec "mount -t tmpfs tmpfs /usr/local/lib; ln -s '${PLUGINS%/*}/netavark' /usr/local/lib/netavark
-		echo nameserver 127.0.0.53 >/etc/resolv.conf"
+	podman5_install_driver a
+	on_host a sh -c 'echo nameserver 127.0.0.53 >/etc/resolv.conf'
 	start_name_server
 	behind_router a b
 	serve_http b 80
@@ -86,7 +84,7 @@ stack_up() {
 		  front: {external: true}
 		  back: {external: true}
 	END
-	compose shop up --detach
+	compose a shop up --detach
 	podman5 a run --detach --stop-signal KILL --name mon --network front -p 9090:80 bb httpd -f -p 80 -h /etc >/dev/null
 	wait_for_program mon 80
 	works shop-proxy-1 app:80
@@ -139,7 +137,7 @@ run_compose_fix() {
 	cp "$file" "$file.before"
 	undo "mv '$file.before' '$file' && '$COMPOSE_BIN' --progress quiet -p $1 -f '$file' up --detach"
 	sed -i "$2" "$file"
-	compose "$1" up --detach
+	compose a "$1" up --detach
 }
 
 pid_of() { sh_a "docker inspect -f '{{.State.Pid}}' $1 2>/dev/null || podman inspect -f '{{.State.Pid}}' $1" | tail -n 1; }

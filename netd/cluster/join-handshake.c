@@ -34,24 +34,33 @@ struct responder {
 /* Initiator state: this node's own join or rekey request. */
 struct initiator {
 	bool active;
-	bool with_token;
+
+	/* The request. */
+	bool with_token; /* a join; else a rekey */
 	struct token token;
 	char name[NODE_NAME_MAX + 1];
+	ms_t name_deadline; /* a round in which the name was taken repeats until then, by clock_ms() */
 	struct node_addr addrs[ADMIT_ADDRS_MAX];
-	size_t n_addrs, next_addr;
-	unsigned int rounds; /* completed so far */
-	bool evicted;	     /* a member closed the connection without a response in this round */
-	bool name_taken;     /* a member refused the name in this round */
-	ms_t name_deadline;  /* such a round is repeated until then, by clock_ms() */
+	size_t n_addrs;
 	struct ip_addr from;
+	admit_done *done;
+
+	/* Retries: a round tries each of @addrs. */
+	size_t next_addr;
+	unsigned int rounds;	     /* completed so far */
+	bool evicted;		     /* in this round, a member closed without a response */
+	bool name_taken;	     /* in this round, a member refused the name */
+	struct ev_timer retry_timer; /* defers the next attempt until callbacks have returned */
+
+	/* The attempt at one address. */
+	struct conn *conn;
+	struct handshake handshake;
+
+	/* The outcome. */
 	struct admit_result result;
 	int missing_keys; /* keys that the received keyring lacks */
-	struct handshake handshake;
-	struct conn *conn;
-	struct ev_timer retry_timer; /* defers the next attempt until callbacks have returned */
-	admit_done *done;
-	int error; /* the most informative error so far; @answered: it came from a node */
-	bool answered;
+	int error;	  /* the most informative negative errno so far, with @err */
+	bool answered;	  /* @error came from a node */
 	struct err err;
 };
 
@@ -94,11 +103,12 @@ static void join_responder_send_refusal(struct responder *responder, enum handsh
 	join_responder_free(responder);
 }
 
-static void join_responder_handle_hello(struct responder *responder, const uint8_t *msg, size_t len)
+static void join_responder_handle_initiation(struct responder *responder, const uint8_t *msg,
+					     size_t len)
 {
 	struct admit_handshaker *handshaker = responder->handshaker;
 	const struct handshake_self self = join_responder_identity(handshaker->self);
-	uint8_t seed[HANDSHAKE_SEED_LEN], out[HANDSHAKE_2_LEN];
+	uint8_t seed[HANDSHAKE_SEED_LEN], out[HANDSHAKE_RESPONDER_PROOF_LEN];
 	int r;
 
 	handshaker->counters.inbound++;
@@ -117,9 +127,9 @@ static void join_responder_verify_and_admit(struct responder *responder, const u
 {
 	struct admit_handshaker *handshaker = responder->handshaker;
 	struct handshake_self self = join_responder_identity(handshaker->self);
-	const struct ip_addr here = conn_local_address(responder->conn);
-	bool joins = responder->handshake.mode == HANDSHAKE_JOIN;
-	uint8_t out[HANDSHAKE_4_LEN];
+	const struct ip_addr local = conn_local_address(responder->conn);
+	bool is_join = responder->handshake.mode == HANDSHAKE_JOIN;
+	uint8_t out[HANDSHAKE_CREDENTIALS_LEN];
 	int r = handshake_verify_initiator(&responder->handshake, &self, msg, len, NULL);
 
 	if (r < 0) {
@@ -136,10 +146,13 @@ static void join_responder_verify_and_admit(struct responder *responder, const u
 	handshake_send_credentials(&responder->handshake, &self, &handshaker->self->ring, out);
 	conn_send(responder->conn, out, sizeof(out));
 	sodium_memzero(out, sizeof(out));
-	*(joins ? &handshaker->counters.admitted : &handshaker->counters.rekeyed) += 1;
+	if (is_join)
+		handshaker->counters.admitted++;
+	else
+		handshaker->counters.rekeyed++;
 	handshaker->ops->admitted(handshaker->ctx, &responder->handshake,
-				  conn_peer_address(responder->conn), &here);
-	if (self.tunnel)
+				  conn_peer_address(responder->conn), &local);
+	if (responder->handshake.state == HANDSHAKE_AWAIT_EXTENSION)
 		return;
 	conn_flush_and_close(responder->conn);
 	join_responder_free(responder);
@@ -150,26 +163,26 @@ static void join_responder_verify_and_admit(struct responder *responder, const u
 static void handshake_send_advert(struct admit_handshaker *handshaker, struct conn *conn,
 				  struct handshake *handshake)
 {
-	uint8_t text[ADVERT_MAX], out[ADVERT_MAX + HANDSHAKE_EXTENSION_OVERHEAD];
+	uint8_t plain[ADVERT_MAX], out[ADVERT_MAX + HANDSHAKE_EXTENSION_OVERHEAD];
 	struct endpoint_advert own;
 	size_t len;
 
 	handshaker->ops->get_own_advert(handshaker->ctx, &own);
-	len = advert_serialize(&own, text);
-	if (handshake_encrypt_extension(handshake, text, len, out) == 0)
+	len = advert_serialize(&own, plain);
+	if (handshake_encrypt_extension(handshake, plain, len, out) == 0)
 		conn_send(conn, out, len + HANDSHAKE_EXTENSION_OVERHEAD);
 }
 
 static int handshake_read_advert(struct handshake *handshake, const uint8_t *msg, size_t len,
 				 struct node_id *ret_id, struct endpoint_advert *ret)
 {
-	uint8_t text[HANDSHAKE_MAX];
+	uint8_t plain[HANDSHAKE_MAX];
 
-	if (len > sizeof(text) || handshake_decrypt_extension(handshake, msg, len, text) < 0)
+	if (len > sizeof(plain) || handshake_decrypt_extension(handshake, msg, len, plain) < 0)
 		return -EBADMSG;
 	node_id_of_key(handshake->peer_key, ret_id);
 
-	return advert_parse(text, len - HANDSHAKE_EXTENSION_OVERHEAD, ret);
+	return advert_parse(plain, len - HANDSHAKE_EXTENSION_OVERHEAD, ret);
 }
 
 static void join_responder_exchange_adverts(struct responder *responder, const uint8_t *msg,
@@ -196,20 +209,26 @@ static void join_responder_on_message(void *ctx, struct conn *, const uint8_t *m
 {
 	struct responder *responder = ctx;
 
-	if (responder->handshake.next == 3)
+	switch (responder->handshake.state) {
+	case HANDSHAKE_AWAIT_INITIATOR_PROOF:
 		join_responder_verify_and_admit(responder, msg, len);
-	else if (responder->handshake.next == 5)
+		break;
+	case HANDSHAKE_AWAIT_EXTENSION:
 		join_responder_exchange_adverts(responder, msg, len);
-	else
-		join_responder_handle_hello(responder, msg, len);
+		break;
+	default: /* HANDSHAKE_IDLE: the connection is new */
+		join_responder_handle_initiation(responder, msg, len);
+	}
 }
 
-static void join_responder_on_closed(void *ctx, struct conn *, int why)
+static void join_responder_on_closed(void *ctx, struct conn *, int error)
 {
 	struct responder *responder = ctx;
 
-	*(why == EBUSY ? &responder->handshaker->counters.busy
-		       : &responder->handshaker->counters.unfinished) += 1;
+	if (error == EBUSY)
+		responder->handshaker->counters.busy++;
+	else
+		responder->handshaker->counters.unfinished++;
 	join_responder_free(responder);
 }
 
@@ -320,7 +339,7 @@ static void join_initiator_on_connected(void *ctx, struct conn *conn)
 {
 	struct admit_handshaker *handshaker = ctx;
 	struct initiator *request = &handshaker->request;
-	uint8_t seed[HANDSHAKE_SEED_LEN], out[HANDSHAKE_1_LEN];
+	uint8_t seed[HANDSHAKE_SEED_LEN], out[HANDSHAKE_INITIATION_LEN];
 	struct handshake_self self;
 	struct err e = { 0 };
 	int r = refuse_join_through_nat(conn, &e);
@@ -341,59 +360,93 @@ static void join_initiator_on_connected(void *ctx, struct conn *conn)
 	conn_send(conn, out, sizeof(out));
 }
 
+/* Verify the member's proof, and reply with this node's. */
+static int join_initiator_handle_proof(struct admit_handshaker *handshaker, struct conn *conn,
+				       const uint8_t *msg, size_t len, struct err *e)
+{
+	const struct handshake_self self = join_initiator_identity(handshaker);
+	uint8_t out[HANDSHAKE_INITIATOR_PROOF_LEN];
+	int r = handshake_prove_identity(&handshaker->request.handshake, &self, msg, len, out, e);
+
+	return r < 0 ? r : conn_send(conn, out, sizeof(out));
+}
+
+/* Store the certificate and the keys.  In a cluster with a tunnel, reply with this node's advert. */
+static int join_initiator_handle_credentials(struct admit_handshaker *handshaker, struct conn *conn,
+					     const uint8_t *msg, size_t len, struct err *e)
+{
+	struct initiator *request = &handshaker->request;
+	struct admit_result *result = &request->result;
+	const struct handshake_self self = join_initiator_identity(handshaker);
+	int r;
+
+	memcpy(result->cluster_key, self.cluster_key, NODE_KEY_LEN);
+	result->member_addr = *conn_peer_address(conn);
+	result->local = conn_local_address(conn);
+	r = handshake_finish(&request->handshake, &self, msg, len, result->admission, &result->ring,
+			     e);
+	if (r < 0)
+		return r;
+	request->missing_keys = r;
+	if (request->handshake.state == HANDSHAKE_SEND_EXTENSION)
+		handshake_send_advert(handshaker, conn, &request->handshake);
+
+	return 0;
+}
+
+static int join_initiator_handle_advert(struct initiator *request, const uint8_t *msg, size_t len,
+					struct err *e)
+{
+	struct admit_result *result = &request->result;
+
+	if (handshake_read_advert(&request->handshake, msg, len, &result->member_id,
+				  &result->advert) < 0)
+		return err_msg(e, EBADMSG, "the member sent no valid tunnel endpoints");
+
+	return 0;
+}
+
 static void join_initiator_on_message(void *ctx, struct conn *conn, const uint8_t *msg, size_t len)
 {
 	struct admit_handshaker *handshaker = ctx;
 	struct initiator *request = &handshaker->request;
-	const struct handshake_self self = join_initiator_identity(handshaker);
-	const uint8_t number = request->handshake.next;
-	uint8_t out[HANDSHAKE_3_LEN];
 	struct err e = { 0 };
 	int r;
 
-	if (number == 4) {
-		memcpy(request->result.cluster_key, self.cluster_key, NODE_KEY_LEN);
-		request->result.member_addr = *conn_peer_address(conn);
-		request->result.local = conn_local_address(conn);
-		r = request->missing_keys = handshake_finish(&request->handshake, &self, msg, len,
-							     request->result.admission,
-							     &request->result.ring, &e);
-	} else if (number == 6) {
-		r = request->missing_keys;
-		if (handshake_read_advert(&request->handshake, msg, len, &request->result.member_id,
-					  &request->result.advert) < 0)
-			r = err_msg(&e, EBADMSG, "the member sent no valid tunnel endpoints");
-	} else {
-		r = handshake_prove_identity(&request->handshake, &self, msg, len, out, &e);
-		if (r >= 0)
-			r = conn_send(conn, out, sizeof(out));
+	switch (request->handshake.state) {
+	case HANDSHAKE_AWAIT_CREDENTIALS:
+		r = join_initiator_handle_credentials(handshaker, conn, msg, len, &e);
+		break;
+	case HANDSHAKE_AWAIT_EXTENSION:
+		r = join_initiator_handle_advert(request, msg, len, &e);
+		break;
+	default: /* HANDSHAKE_AWAIT_RESPONDER_PROOF; this step fails in any other state */
+		r = join_initiator_handle_proof(handshaker, conn, msg, len, &e);
 	}
 	if (r < 0)
 		join_initiator_fail_address(handshaker, r, true, &e);
-	else if (number == 4 && request->result.tunnel)
-		handshake_send_advert(handshaker, conn, &request->handshake);
-	else if (number >= 4)
-		join_initiator_complete(handshaker, r);
+	else if (request->handshake.state == HANDSHAKE_IDLE)
+		join_initiator_complete(handshaker, request->missing_keys);
 }
 
-static void join_initiator_on_closed(void *ctx, struct conn *conn, int why)
+static void join_initiator_on_closed(void *ctx, struct conn *conn, int error)
 {
 	struct admit_handshaker *handshaker = ctx;
 	struct err e = { 0 };
 	int r;
 
 	handshaker->request.conn = NULL;
-	handshaker->request.evicted |= !why || why == ECONNRESET;
-	if (why && conn_is_open(conn))
-		r = err_sys(&e, why, "handshake");
-	else if (why == ETIMEDOUT || why == ECONNREFUSED)
+	handshaker->request.evicted |= !error || error == ECONNRESET;
+	if (error && conn_is_open(conn))
+		r = err_sys(&e, error, "handshake");
+	else if (error == ETIMEDOUT || error == ECONNREFUSED)
 		/* The most common cause is a firewall. */
-		r = err_msg(&e, why,
+		r = err_msg(&e, error,
 			    "connect: %s: is that host in a cluster, does netd run there, and do "
 			    "firewalls let TCP and UDP %u through?",
-			    strerror(why), conn_peer_address(conn)->port);
-	else if (why)
-		r = err_sys(&e, why, "connect");
+			    strerror(error), conn_peer_address(conn)->port);
+	else if (error)
+		r = err_sys(&e, error, "connect");
 	else
 		r = err_msg(&e, EPROTO,
 			    "it closed the connection: it is not netd, it is not in a cluster, or "
@@ -414,9 +467,9 @@ static const struct conn_role initiator_role = {
 	.ops = &initiator_ops,
 };
 
-static void join_initiator_try_next_address(struct ev_loop *loop, struct ev_timer *t, int)
+static void join_initiator_try_next_address(struct ev_loop *loop, struct ev_timer *timer, int)
 {
-	struct admit_handshaker *handshaker = t->data;
+	struct admit_handshaker *handshaker = timer->data;
 	struct initiator *request = &handshaker->request;
 	struct err e = { 0 };
 

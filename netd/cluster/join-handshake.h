@@ -6,6 +6,16 @@
  * one admits it (overlay/secure/handshake.h).  The initiator gives up on a member if there is NAT
  * between them, which VXLAN cannot traverse.  In a cluster with a tunnel NAT is allowed, and the
  * two nodes exchange their endpoint adverts (netd/tunnel/endpoint-advert.h).
+ *
+ *	initiator			responder
+ *	initiation		->
+ *				<-	proof of its identity and membership
+ *	proof of its identity	->	admit_ops.check_policy()
+ *				<-	credentials: certificate and keys; admit_ops.admitted()
+ *	with a tunnel: advert	->	admit_ops.advert_received()
+ *	admit_done		<-	advert
+ *
+ * In place of its proof or the credentials, the responder may send a refusal and close.
  */
 #ifndef NETD_JOIN_HANDSHAKE_H
 #define NETD_JOIN_HANDSHAKE_H

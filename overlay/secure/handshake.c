@@ -13,7 +13,17 @@
 #define TAG_LEN crypto_aead_xchacha20poly1305_ietf_ABYTES
 #define DH_LEN	crypto_scalarmult_BYTES
 
-/* Message 1. */
+/* The numbers are part of the wire format: each message's key is derived from its number. */
+enum handshake_message {
+	MESSAGE_INITIATION = 1,
+	MESSAGE_RESPONDER_PROOF = 2,
+	MESSAGE_INITIATOR_PROOF = 3,
+	MESSAGE_CREDENTIALS = 4,
+	MESSAGE_INITIATOR_EXTENSION = 5,
+	MESSAGE_RESPONDER_EXTENSION = 6,
+};
+
+/* The initiation. */
 #define AT_VERSION   0
 #define AT_MODE	     1
 #define AT_TUNNEL    2 /* 1: the initiator knows that the cluster has a tunnel */
@@ -21,24 +31,53 @@
 #define AT_EXPIRES   12
 #define AT_EPHEMERAL 16
 
-/* Proofs in messages 2 and 3; the name is padded with zeros. */
+/* A proof; the name is padded with zeros. */
 #define AT_NAME	     NODE_KEY_LEN
 #define AT_ADMISSION (AT_NAME + NODE_NAME_MAX + 1)
 #define AT_SIGNATURE (AT_ADMISSION + NODE_SIG_LEN)
 #define PROOF_LEN    (AT_SIGNATURE + NODE_SIG_LEN)
 
-/* Content of message 4. */
-#define AT_ORDER	NODE_SIG_LEN
-#define AT_HELD		(AT_ORDER + KEYRING_VERSION_LEN)
+/* The credentials. */
+#define AT_KEYRING	NODE_SIG_LEN
+#define AT_HELD		(AT_KEYRING + KEYRING_VERSION_LEN)
 #define AT_KEYS		(AT_HELD + 1)
 #define CREDENTIALS_LEN (AT_KEYS + KEYRING_MAX * FRAME_KEY_LEN)
 
-static_assert(AT_EPHEMERAL + DH_LEN == HANDSHAKE_1_LEN, "message 1");
-static_assert(DH_LEN + PROOF_LEN + TAG_LEN == HANDSHAKE_2_LEN, "message 2");
-static_assert(PROOF_LEN + TAG_LEN == HANDSHAKE_3_LEN, "message 3");
-static_assert(CREDENTIALS_LEN + TAG_LEN == HANDSHAKE_4_LEN, "message 4");
-static_assert(TAG_LEN == HANDSHAKE_EXTENSION_OVERHEAD, "messages 5 and 6");
+static_assert(AT_EPHEMERAL + DH_LEN == HANDSHAKE_INITIATION_LEN, "initiation");
+static_assert(DH_LEN + PROOF_LEN + TAG_LEN == HANDSHAKE_RESPONDER_PROOF_LEN, "responder's proof");
+static_assert(PROOF_LEN + TAG_LEN == HANDSHAKE_INITIATOR_PROOF_LEN, "initiator's proof");
+static_assert(CREDENTIALS_LEN + TAG_LEN == HANDSHAKE_CREDENTIALS_LEN, "credentials");
+static_assert(TAG_LEN == HANDSHAKE_EXTENSION_OVERHEAD, "extensions");
 static_assert(TOKEN_SECRET_LEN >= crypto_generichash_KEYBYTES_MIN, "a secret keys the hash");
+
+/* ---- states -------------------------------------------------------------- */
+
+/* Every step ends here.  Unless it @continues, the handshake is over: it never retries a message. */
+static void advance_state(struct handshake *h, bool continues)
+{
+	static const enum handshake_state initiator_next[] = {
+		[HANDSHAKE_IDLE] = HANDSHAKE_AWAIT_RESPONDER_PROOF,
+		[HANDSHAKE_AWAIT_RESPONDER_PROOF] = HANDSHAKE_AWAIT_CREDENTIALS,
+		[HANDSHAKE_AWAIT_CREDENTIALS] = HANDSHAKE_SEND_EXTENSION,
+		[HANDSHAKE_SEND_EXTENSION] = HANDSHAKE_AWAIT_EXTENSION,
+		[HANDSHAKE_AWAIT_EXTENSION] = HANDSHAKE_IDLE,
+	};
+	static const enum handshake_state responder_next[] = {
+		[HANDSHAKE_IDLE] = HANDSHAKE_AWAIT_INITIATOR_PROOF,
+		[HANDSHAKE_AWAIT_INITIATOR_PROOF] = HANDSHAKE_SEND_CREDENTIALS,
+		[HANDSHAKE_SEND_CREDENTIALS] = HANDSHAKE_AWAIT_EXTENSION,
+		[HANDSHAKE_AWAIT_EXTENSION] = HANDSHAKE_SEND_EXTENSION,
+		[HANDSHAKE_SEND_EXTENSION] = HANDSHAKE_IDLE,
+	};
+	const enum handshake_state *next = h->initiator ? initiator_next : responder_next;
+
+	h->state = continues ? next[h->state] : HANDSHAKE_IDLE;
+}
+
+static int report_unexpected_message(enum handshake_message message, struct err *e)
+{
+	return err_sys(e, EBADMSG, "handshake: unexpected message %u", message);
+}
 
 /* ---- transcript and keys ------------------------------------------------- */
 
@@ -95,31 +134,31 @@ static int derive_shared_secret(struct handshake *h, const uint8_t theirs[DH_LEN
 /* Each message has its own key, used once, so the nonce may be zeros. */
 static const uint8_t nonce[crypto_aead_xchacha20poly1305_ietf_NPUBBYTES];
 
-static void derive_handshake_message_key(const struct handshake *h, unsigned int number,
+static void derive_handshake_message_key(const struct handshake *h, enum handshake_message message,
 					 uint8_t key[FRAME_KEY_LEN])
 {
-	crypto_kdf_derive_from_key(key, FRAME_KEY_LEN, number, "hdshake1", h->secret);
+	crypto_kdf_derive_from_key(key, FRAME_KEY_LEN, message, "hdshake1", h->secret);
 }
 
-static void encrypt_handshake_message(struct handshake *h, unsigned int number,
+static void encrypt_handshake_message(struct handshake *h, enum handshake_message message,
 				      const uint8_t *plain, size_t len, uint8_t *out)
 {
 	uint8_t key[FRAME_KEY_LEN];
 
-	derive_handshake_message_key(h, number, key);
+	derive_handshake_message_key(h, message, key);
 	crypto_aead_xchacha20poly1305_ietf_encrypt(out, NULL, plain, len, h->transcript,
 						   sizeof(h->transcript), NULL, nonce, key);
 	sodium_memzero(key, sizeof(key));
 	hash_into_transcript(h, out, len + TAG_LEN);
 }
 
-static int decrypt_handshake_message(struct handshake *h, unsigned int number,
+static int decrypt_handshake_message(struct handshake *h, enum handshake_message message,
 				     const uint8_t *sealed, size_t len, uint8_t *plain)
 {
 	uint8_t key[FRAME_KEY_LEN];
 	int r;
 
-	derive_handshake_message_key(h, number, key);
+	derive_handshake_message_key(h, message, key);
 	r = crypto_aead_xchacha20poly1305_ietf_decrypt(plain, NULL, NULL, sealed, len,
 						       h->transcript, sizeof(h->transcript), nonce,
 						       key);
@@ -192,7 +231,7 @@ void handshake_refuse(struct handshake *h, enum handshake_refusal why,
 {
 	out[0] = HANDSHAKE_VERSION;
 	out[1] = (uint8_t)why;
-	h->next = 0;
+	advance_state(h, false);
 }
 
 enum handshake_refusal handshake_refusal_from_errno(int r)
@@ -213,13 +252,12 @@ enum handshake_refusal handshake_refusal_from_errno(int r)
 
 void handshake_start(struct handshake *h, const struct handshake_self *self,
 		     const struct token *token, const uint8_t seed[HANDSHAKE_SEED_LEN],
-		     uint8_t out[HANDSHAKE_1_LEN])
+		     uint8_t out[HANDSHAKE_INITIATION_LEN])
 {
 	init_handshake_state(h, true, self);
 	h->mode = token ? HANDSHAKE_JOIN : HANDSHAKE_REKEY;
-	h->next = 2;
 
-	memset(out, 0, HANDSHAKE_1_LEN);
+	memset(out, 0, HANDSHAKE_INITIATION_LEN);
 	out[AT_VERSION] = HANDSHAKE_VERSION;
 	out[AT_MODE] = h->mode;
 	out[AT_TUNNEL] = self->tunnel;
@@ -229,15 +267,16 @@ void handshake_start(struct handshake *h, const struct handshake_self *self,
 		memcpy(h->psk, token->secret, TOKEN_SECRET_LEN);
 	}
 	generate_ephemeral_key(h, seed, out + AT_EPHEMERAL);
-	hash_into_transcript(h, out, HANDSHAKE_1_LEN);
+	hash_into_transcript(h, out, HANDSHAKE_INITIATION_LEN);
+	advance_state(h, true);
 }
 
-static int parse_handshake_initiation(struct handshake *h, const struct handshake_self *self,
-				      const uint8_t *msg, size_t len, uint64_t now_s, struct err *e)
+static int parse_initiation(struct handshake *h, const struct handshake_self *self,
+			    const uint8_t *msg, size_t len, uint64_t now_s, struct err *e)
 {
-	if (len < HANDSHAKE_1_LEN)
+	if (len < HANDSHAKE_INITIATION_LEN)
 		return err_sys(e, EBADMSG, "handshake: message 1 has %zu bytes, not %d", len,
-			       HANDSHAKE_1_LEN);
+			       HANDSHAKE_INITIATION_LEN);
 	if (msg[AT_VERSION] < 1 || msg[AT_VERSION] > HANDSHAKE_VERSION + 1)
 		return err_sys(e, EPROTONOSUPPORT,
 			       "handshake: the peer's protocol version %u is incompatible with "
@@ -265,14 +304,14 @@ static int parse_handshake_initiation(struct handshake *h, const struct handshak
 
 int handshake_respond(struct handshake *h, const struct handshake_self *self, const uint8_t *msg,
 		      size_t len, uint64_t now_s, const uint8_t seed[HANDSHAKE_SEED_LEN],
-		      uint8_t out[HANDSHAKE_2_LEN], struct err *e)
+		      uint8_t out[HANDSHAKE_RESPONDER_PROOF_LEN], struct err *e)
 {
 	uint8_t proof[PROOF_LEN];
 	int r;
 
 	assert(self->admission);
 	init_handshake_state(h, false, self);
-	r = parse_handshake_initiation(h, self, msg, len, now_s, e);
+	r = parse_initiation(h, self, msg, len, now_s, e);
 	if (r < 0)
 		return r;
 
@@ -282,21 +321,16 @@ int handshake_respond(struct handshake *h, const struct handshake_self *self, co
 	if (derive_shared_secret(h, msg + AT_EPHEMERAL) < 0)
 		return err_sys(e, EBADMSG, "handshake: message 1 has no X25519 key");
 	sign_identity_proof(h, self, h->transcript, proof);
-	encrypt_handshake_message(h, 2, proof, PROOF_LEN, out + DH_LEN);
-	h->next = 3;
+	encrypt_handshake_message(h, MESSAGE_RESPONDER_PROOF, proof, PROOF_LEN, out + DH_LEN);
+	advance_state(h, true);
 
 	return 0;
 }
 
-/*
- * Check that a message is the expected one and has the right length, or report the peer's refusal.
- */
-static int check_expected_handshake_message(struct handshake *h, unsigned int number, size_t want,
-					    const uint8_t *msg, size_t len, struct err *e)
+/* Check that a message has the right length, or report the peer's refusal. */
+static int check_message_length(struct handshake *h, enum handshake_message message, size_t want,
+				const uint8_t *msg, size_t len, struct err *e)
 {
-	if (h->next != number)
-		return err_sys(e, EBADMSG, "handshake: unexpected message %u", number);
-	h->next = 0; /* a handshake never retries a message */
 	if (h->initiator && len == HANDSHAKE_REFUSAL_LEN) {
 		uint8_t why = msg[1];
 		static const char *const text[] = {
@@ -332,19 +366,19 @@ static int check_expected_handshake_message(struct handshake *h, unsigned int nu
 			       known ? text[why] : "an unknown reason");
 	}
 	if (len != want)
-		return err_sys(e, EBADMSG, "handshake: message %u has %zu bytes, not %zu", number,
+		return err_sys(e, EBADMSG, "handshake: message %u has %zu bytes, not %zu", message,
 			       len, want);
 
 	return 0;
 }
 
-int handshake_prove_identity(struct handshake *h, const struct handshake_self *self,
-			     const uint8_t *msg, size_t len, uint8_t out[HANDSHAKE_3_LEN],
-			     struct err *e)
+static int verify_responder_proof(struct handshake *h, const uint8_t *msg, size_t len,
+				  struct err *e)
 {
 	static const uint8_t no_key[NODE_KEY_LEN];
 	uint8_t proof[PROOF_LEN], signed_data[32];
-	int r = check_expected_handshake_message(h, 2, HANDSHAKE_2_LEN, msg, len, e);
+	int r = check_message_length(h, MESSAGE_RESPONDER_PROOF, HANDSHAKE_RESPONDER_PROOF_LEN, msg,
+				     len, e);
 
 	if (r < 0)
 		return r;
@@ -352,7 +386,8 @@ int handshake_prove_identity(struct handshake *h, const struct handshake_self *s
 	hash_into_transcript(h, msg, DH_LEN);
 	memcpy(signed_data, h->transcript, sizeof(signed_data));
 	if (derive_shared_secret(h, msg) < 0 ||
-	    decrypt_handshake_message(h, 2, msg + DH_LEN, len - DH_LEN, proof) < 0)
+	    decrypt_handshake_message(h, MESSAGE_RESPONDER_PROOF, msg + DH_LEN, len - DH_LEN,
+				      proof) < 0)
 		return err_sys(
 			e, EKEYREJECTED, "handshake: %s",
 			h->mode == HANDSHAKE_JOIN
@@ -364,24 +399,40 @@ int handshake_prove_identity(struct handshake *h, const struct handshake_self *s
 			       "handshake: the node at this address is not a member of the "
 			       "expected cluster: check the address");
 
-	sign_identity_proof(h, self, h->transcript, proof);
-	encrypt_handshake_message(h, 3, proof, PROOF_LEN, out);
-	h->next = 4;
-
 	return 0;
 }
 
-int handshake_verify_initiator(struct handshake *h, const struct handshake_self *self,
-			       const uint8_t *msg, size_t len, struct err *e)
+int handshake_prove_identity(struct handshake *h, const struct handshake_self *self,
+			     const uint8_t *msg, size_t len,
+			     uint8_t out[HANDSHAKE_INITIATOR_PROOF_LEN], struct err *e)
+{
+	uint8_t proof[PROOF_LEN];
+	int r;
+
+	if (h->state != HANDSHAKE_AWAIT_RESPONDER_PROOF)
+		return report_unexpected_message(MESSAGE_RESPONDER_PROOF, e);
+	r = verify_responder_proof(h, msg, len, e);
+	if (r == 0) {
+		sign_identity_proof(h, self, h->transcript, proof);
+		encrypt_handshake_message(h, MESSAGE_INITIATOR_PROOF, proof, PROOF_LEN, out);
+	}
+	advance_state(h, r == 0);
+
+	return r;
+}
+
+static int verify_initiator_proof(struct handshake *h, const struct handshake_self *self,
+				  const uint8_t *msg, size_t len, struct err *e)
 {
 	uint8_t proof[PROOF_LEN], signed_data[32];
-	int r = check_expected_handshake_message(h, 3, HANDSHAKE_3_LEN, msg, len, e);
+	int r = check_message_length(h, MESSAGE_INITIATOR_PROOF, HANDSHAKE_INITIATOR_PROOF_LEN, msg,
+				     len, e);
 
 	if (r < 0)
 		return r;
 
 	memcpy(signed_data, h->transcript, sizeof(signed_data));
-	if (decrypt_handshake_message(h, 3, msg, len, proof) < 0)
+	if (decrypt_handshake_message(h, MESSAGE_INITIATOR_PROOF, msg, len, proof) < 0)
 		return err_sys(e, EKEYREJECTED, "handshake: %s",
 			       h->mode == HANDSHAKE_JOIN
 				       ? "the node does not have the secret of its token"
@@ -389,29 +440,41 @@ int handshake_verify_initiator(struct handshake *h, const struct handshake_self 
 	if (verify_identity_proof(h, proof, signed_data, self->identity->key,
 				  h->mode == HANDSHAKE_REKEY) < 0)
 		return err_sys(e, EKEYREJECTED, "handshake: cannot verify the node's identity");
-	h->next = 4;
 
 	return 0;
 }
 
+int handshake_verify_initiator(struct handshake *h, const struct handshake_self *self,
+			       const uint8_t *msg, size_t len, struct err *e)
+{
+	int r;
+
+	if (h->state != HANDSHAKE_AWAIT_INITIATOR_PROOF)
+		return report_unexpected_message(MESSAGE_INITIATOR_PROOF, e);
+	r = verify_initiator_proof(h, self, msg, len, e);
+	advance_state(h, r == 0);
+
+	return r;
+}
+
 void handshake_send_credentials(struct handshake *h, const struct handshake_self *self,
-				const struct keyring *ring, uint8_t out[HANDSHAKE_4_LEN])
+				const struct keyring *ring, uint8_t out[HANDSHAKE_CREDENTIALS_LEN])
 {
 	uint8_t credentials[CREDENTIALS_LEN] = { 0 };
 
-	assert(!h->initiator && h->next == 4);
+	assert(h->state == HANDSHAKE_SEND_CREDENTIALS);
 	if (h->mode == HANDSHAKE_JOIN)
 		certificate_sign_membership(self->cluster, h->peer_key, h->peer_name, credentials);
 	else
 		memcpy(credentials, h->peer_admission, NODE_SIG_LEN);
-	keyring_version_encode(&ring->version, credentials + AT_ORDER);
+	keyring_version_encode(&ring->version, credentials + AT_KEYRING);
 	for (unsigned int i = 0; i < ring->version.n; i++) {
 		credentials[AT_HELD] |= (uint8_t)(ring->held[i] << i);
 		memcpy(credentials + AT_KEYS + i * FRAME_KEY_LEN, ring->key[i], FRAME_KEY_LEN);
 	}
-	encrypt_handshake_message(h, 4, credentials, CREDENTIALS_LEN, out);
+	encrypt_handshake_message(h, MESSAGE_CREDENTIALS, credentials, CREDENTIALS_LEN, out);
 	sodium_memzero(credentials, sizeof(credentials));
-	h->next = self->tunnel ? 5 : 0;
+	advance_state(h, self->tunnel);
 }
 
 static int install_received_frame_keys(const uint8_t credentials[CREDENTIALS_LEN],
@@ -453,7 +516,7 @@ static int verify_and_install_credentials(const struct handshake *h,
 			e, EKEYREJECTED,
 			"handshake: the membership certificate of %s is not signed by the cluster",
 			self->name);
-	if (keyring_version_parse(credentials + AT_ORDER, KEYRING_VERSION_LEN, h->cluster_key,
+	if (keyring_version_parse(credentials + AT_KEYRING, KEYRING_VERSION_LEN, h->cluster_key,
 				  &version) < 0)
 		return err_sys(e, EKEYREJECTED,
 			       "handshake: the keyring version is not signed by the cluster");
@@ -464,47 +527,63 @@ static int verify_and_install_credentials(const struct handshake *h,
 	return r;
 }
 
+static int decrypt_credentials(struct handshake *h, const uint8_t *msg, size_t len,
+			       uint8_t ret[CREDENTIALS_LEN], struct err *e)
+{
+	int r = check_message_length(h, MESSAGE_CREDENTIALS, HANDSHAKE_CREDENTIALS_LEN, msg, len,
+				     e);
+
+	if (r < 0)
+		return r;
+	if (decrypt_handshake_message(h, MESSAGE_CREDENTIALS, msg, len, ret) < 0)
+		return err_sys(e, EKEYREJECTED, "handshake: message 4 was corrupted in transit");
+
+	return 0;
+}
+
 int handshake_finish(struct handshake *h, const struct handshake_self *self, const uint8_t *msg,
 		     size_t len, uint8_t admission[NODE_SIG_LEN], struct keyring *ring,
 		     struct err *e)
 {
 	uint8_t credentials[CREDENTIALS_LEN];
-	int r = check_expected_handshake_message(h, 4, HANDSHAKE_4_LEN, msg, len, e);
+	int r;
 
-	if (r < 0)
-		return r;
-	if (decrypt_handshake_message(h, 4, msg, len, credentials) < 0)
-		return err_sys(e, EKEYREJECTED, "handshake: message 4 was corrupted in transit");
-	r = verify_and_install_credentials(h, self, credentials, admission, ring, e);
+	if (h->state != HANDSHAKE_AWAIT_CREDENTIALS)
+		return report_unexpected_message(MESSAGE_CREDENTIALS, e);
+	r = decrypt_credentials(h, msg, len, credentials, e);
+	if (r == 0)
+		r = verify_and_install_credentials(h, self, credentials, admission, ring, e);
 	sodium_memzero(credentials, sizeof(credentials));
-	h->next = r >= 0 && self->tunnel ? 5 : 0;
+	advance_state(h, r >= 0 && self->tunnel);
 
 	return r;
 }
 
-/* ---- messages 5 and 6 ---------------------------------------------------- */
+/* ---- extensions ---------------------------------------------------------- */
 
 int handshake_encrypt_extension(struct handshake *h, const uint8_t *content, size_t len,
 				uint8_t *out)
 {
-	const uint8_t number = h->initiator ? 5 : 6;
+	const enum handshake_message message = h->initiator ? MESSAGE_INITIATOR_EXTENSION
+							    : MESSAGE_RESPONDER_EXTENSION;
 
-	if (h->next != number)
+	if (h->state != HANDSHAKE_SEND_EXTENSION)
 		return -EBADMSG;
-	encrypt_handshake_message(h, number, content, len, out);
-	h->next = number == 5 ? 6 : 0;
+	encrypt_handshake_message(h, message, content, len, out);
+	advance_state(h, true);
 
 	return 0;
 }
 
 int handshake_decrypt_extension(struct handshake *h, const uint8_t *msg, size_t len, uint8_t *ret)
 {
-	const uint8_t number = h->initiator ? 6 : 5;
+	const enum handshake_message message = h->initiator ? MESSAGE_RESPONDER_EXTENSION
+							    : MESSAGE_INITIATOR_EXTENSION;
 
-	if (h->next != number || len < TAG_LEN ||
-	    decrypt_handshake_message(h, number, msg, len, ret) < 0)
+	if (h->state != HANDSHAKE_AWAIT_EXTENSION || len < TAG_LEN ||
+	    decrypt_handshake_message(h, message, msg, len, ret) < 0)
 		return -EBADMSG;
-	h->next = number == 5 ? 6 : 0;
+	advance_state(h, true);
 
 	return 0;
 }

@@ -5,19 +5,20 @@
  * Four messages over a stream, between an initiator without a valid frame key and a responder
  * that is a member:
  *
- *  1  mode, token id, expiry, ephemeral key            HANDSHAKE_1_LEN
- *  2  ephemeral key, { who, admission, signature }     HANDSHAKE_2_LEN
- *  3  { who, admission if it has one, signature }      HANDSHAKE_3_LEN
- *  4  { admission, keyring, frame keys }               HANDSHAKE_4_LEN
+ *  1  initiation          mode, token id, expiry, ephemeral key
+ *  2  responder's proof   ephemeral key, { who, admission, signature }
+ *  3  initiator's proof   { who, admission if it has one, signature }
+ *  4  credentials         { admission, keyring, frame keys }
  *
- *  5  in a cluster with a tunnel: the initiator's extension data
- *  6  the responder's extension data
+ * In a cluster with a tunnel, two more follow:
  *
- * The parts in braces, and messages 5 and 6, are encrypted.  Their keys are derived from the X25519
- * of the two ephemeral keys and, when joining, from the token's secret.  Each signature covers all
- * messages so far and the signer.  The initiator accepts only a certificate (admission) and a
- * keyring version that are signed by the cluster's key, which it knows from the token or from its
- * own disk.
+ *  5  initiator's extension   { any data }
+ *  6  responder's extension   { any data }
+ *
+ * The parts in braces are encrypted.  Their keys are derived from the X25519 of the two ephemeral
+ * keys and, when joining, from the token's secret.  Each signature covers all messages so far and
+ * the signer.  The initiator accepts only a certificate (admission) and a keyring version that are
+ * signed by the cluster's key, which it knows from the token or from its own disk.
  *
  *  joining    with a token, without an admission; the responder is an admitter
  *  re-keying  with an admission, after a missed key rotation; any member responds
@@ -48,15 +49,15 @@
 #include "overlay/secure/keyring.h"
 #include "overlay/secure/join-token.h"
 
-#define HANDSHAKE_VERSION	     1
-#define HANDSHAKE_1_LEN		     48
-#define HANDSHAKE_2_LEN		     272
-#define HANDSHAKE_3_LEN		     240
-#define HANDSHAKE_4_LEN		     353
-#define HANDSHAKE_REFUSAL_LEN	     2
-#define HANDSHAKE_MAX		     HANDSHAKE_4_LEN
-#define HANDSHAKE_SEED_LEN	     32
-#define HANDSHAKE_EXTENSION_OVERHEAD 16 /* bytes that encryption adds to messages 5 and 6 */
+#define HANDSHAKE_VERSION	      1
+#define HANDSHAKE_INITIATION_LEN      48
+#define HANDSHAKE_RESPONDER_PROOF_LEN 272
+#define HANDSHAKE_INITIATOR_PROOF_LEN 240
+#define HANDSHAKE_CREDENTIALS_LEN     353
+#define HANDSHAKE_REFUSAL_LEN	      2
+#define HANDSHAKE_MAX		      HANDSHAKE_CREDENTIALS_LEN
+#define HANDSHAKE_SEED_LEN	      32
+#define HANDSHAKE_EXTENSION_OVERHEAD  16 /* bytes that encryption adds to an extension */
 
 enum handshake_mode {
 	HANDSHAKE_JOIN = 1,
@@ -75,6 +76,28 @@ enum handshake_refusal {
 	REFUSED_ELSEWHERE = 9, /* re-keying: a member with this key is alive at another address */
 };
 
+/*
+ * What a side does next.  Each side passes through its states from top to bottom.  It returns to
+ * HANDSHAKE_IDLE after its last step, which without a tunnel is that of the credentials, and after
+ * a refusal, or an invalid initiation, proof or credentials.
+ *
+ *	initiator		responder
+ *	IDLE			IDLE
+ *	AWAIT_RESPONDER_PROOF	AWAIT_INITIATOR_PROOF
+ *	AWAIT_CREDENTIALS	SEND_CREDENTIALS
+ *	SEND_EXTENSION		AWAIT_EXTENSION
+ *	AWAIT_EXTENSION		SEND_EXTENSION
+ */
+enum handshake_state {
+	HANDSHAKE_IDLE,			 /* next: handshake_start() or handshake_respond() */
+	HANDSHAKE_AWAIT_RESPONDER_PROOF, /* handshake_prove_identity() */
+	HANDSHAKE_AWAIT_INITIATOR_PROOF, /* handshake_verify_initiator() */
+	HANDSHAKE_SEND_CREDENTIALS,	 /* handshake_send_credentials() */
+	HANDSHAKE_AWAIT_CREDENTIALS,	 /* handshake_finish() */
+	HANDSHAKE_SEND_EXTENSION,	 /* handshake_encrypt_extension() */
+	HANDSHAKE_AWAIT_EXTENSION,	 /* handshake_decrypt_extension() */
+};
+
 /* This node.  All pointers are borrowed for the call. */
 struct handshake_self {
 	const struct identity *identity;
@@ -82,13 +105,13 @@ struct handshake_self {
 	const uint8_t *admission;	/* NODE_SIG_LEN bytes; NULL before joining */
 	const uint8_t *cluster_key;	/* NODE_KEY_LEN bytes */
 	const struct identity *cluster; /* of an admitter, else NULL */
-	bool tunnel;			/* the cluster has a tunnel: messages 5 and 6 follow */
+	bool tunnel;			/* the cluster has a tunnel: the extensions follow */
 };
 
 /* One handshake, on either side.  Always end it with handshake_wipe(). */
 struct handshake {
+	enum handshake_state state;
 	uint8_t mode; /* enum handshake_mode */
-	uint8_t next; /* number of the next message, in or out; 0: ended */
 	bool initiator;
 	uint8_t refusal; /* initiator: the enum handshake_refusal that it received, or 0 */
 	uint8_t transcript[32];
@@ -102,17 +125,17 @@ struct handshake {
 };
 
 /**
- * handshake_start() - initiator: message 1
+ * handshake_start() - initiator: initiation out
  * @self:	this node
  * @token:	for joining; NULL to re-key
  * @seed:	random, used for nothing else
  */
 void handshake_start(struct handshake *h, const struct handshake_self *self,
 		     const struct token *token, const uint8_t seed[HANDSHAKE_SEED_LEN],
-		     uint8_t out[HANDSHAKE_1_LEN]);
+		     uint8_t out[HANDSHAKE_INITIATION_LEN]);
 
 /**
- * handshake_respond() - responder: message 1 in, message 2 out
+ * handshake_respond() - responder: initiation in, own proof out
  * @now_s:	seconds since 1970
  * @seed:	random, used for nothing else
  *
@@ -123,22 +146,22 @@ void handshake_start(struct handshake *h, const struct handshake_self *self,
  */
 int handshake_respond(struct handshake *h, const struct handshake_self *self, const uint8_t *msg,
 		      size_t len, uint64_t now_s, const uint8_t seed[HANDSHAKE_SEED_LEN],
-		      uint8_t out[HANDSHAKE_2_LEN], struct err *e);
+		      uint8_t out[HANDSHAKE_RESPONDER_PROOF_LEN], struct err *e);
 
 /**
- * handshake_prove_identity() - initiator: message 2 in, message 3 out
+ * handshake_prove_identity() - initiator: responder's proof in, own proof out
  *
  * Return: 0, or
  *   -EKEYREJECTED	the responder lacks the token's secret, or is not in its cluster
  *   -ECONNREFUSED	refused; @e has the reason
- *   -EBADMSG	not a message 2
+ *   -EBADMSG	not a responder's proof
  */
 int handshake_prove_identity(struct handshake *h, const struct handshake_self *self,
-			     const uint8_t *msg, size_t len, uint8_t out[HANDSHAKE_3_LEN],
-			     struct err *e);
+			     const uint8_t *msg, size_t len,
+			     uint8_t out[HANDSHAKE_INITIATOR_PROOF_LEN], struct err *e);
 
 /**
- * handshake_verify_initiator() - responder: message 3 in
+ * handshake_verify_initiator() - responder: initiator's proof in
  *
  * On success peer_key and peer_name identify the node that handshake_send_credentials() would admit.  The
  * caller must check that the token was not revoked, that the name is free, and that the node was
@@ -151,14 +174,14 @@ int handshake_verify_initiator(struct handshake *h, const struct handshake_self 
 			       const uint8_t *msg, size_t len, struct err *e);
 
 /**
- * handshake_send_credentials() - responder: message 4
+ * handshake_send_credentials() - responder: credentials out
  * @ring:	all its keys are sent
  */
 void handshake_send_credentials(struct handshake *h, const struct handshake_self *self,
-				const struct keyring *ring, uint8_t out[HANDSHAKE_4_LEN]);
+				const struct keyring *ring, uint8_t out[HANDSHAKE_CREDENTIALS_LEN]);
 
 /**
- * handshake_finish() - initiator: message 4 in
+ * handshake_finish() - initiator: credentials in
  * @admission:	the cluster's signature for this node, checked
  * @ring:	empty when joining; the present one when re-keying
  *
@@ -172,7 +195,7 @@ int handshake_finish(struct handshake *h, const struct handshake_self *self, con
 		     struct err *e);
 
 /*
- * handshake_encrypt_extension(), handshake_decrypt_extension() - messages 5 and 6, of any content
+ * handshake_encrypt_extension(), handshake_decrypt_extension() - an extension, of any content
  * @out: @len + HANDSHAKE_EXTENSION_OVERHEAD bytes
  * @ret: @len - HANDSHAKE_EXTENSION_OVERHEAD bytes
  *

@@ -85,18 +85,18 @@ static bool run(const struct token *token, const struct spoiler *s, bool *change
 	size_t len;
 
 	handshake_start(&ours, &node, token, seeds[0], in);
-	len = pass(s, 1, in, HANDSHAKE_1_LEN, changed);
+	len = pass(s, 1, in, HANDSHAKE_INITIATION_LEN, changed);
 	if (handshake_respond(&theirs, &admitter, in, len, NOW, seeds[1], out, NULL) < 0)
 		return false;
-	len = pass(s, 2, out, HANDSHAKE_2_LEN, changed);
+	len = pass(s, 2, out, HANDSHAKE_RESPONDER_PROOF_LEN, changed);
 	if (handshake_prove_identity(&ours, &node, out, len, in, NULL) < 0)
 		return false;
-	len = pass(s, 3, in, HANDSHAKE_3_LEN, changed);
+	len = pass(s, 3, in, HANDSHAKE_INITIATOR_PROOF_LEN, changed);
 	if (handshake_verify_initiator(&theirs, &admitter, in, len, NULL) < 0)
 		return false;
 	MUST(memcmp(theirs.peer_key, joiner.key, NODE_KEY_LEN) == 0);
 	handshake_send_credentials(&theirs, &admitter, &ring, out);
-	len = pass(s, 4, out, HANDSHAKE_4_LEN, changed);
+	len = pass(s, 4, out, HANDSHAKE_CREDENTIALS_LEN, changed);
 
 	return handshake_finish(&ours, &node, out, len, admission, &got, NULL) == 0;
 }

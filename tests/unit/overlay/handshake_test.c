@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include <cmocka.h>
+#include <sodium.h>
 
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
@@ -38,7 +39,8 @@ struct lab {
 	struct keyring_version order;
 	struct token token;
 	struct party admitter, joiner, mallory;
-	uint8_t m1[HANDSHAKE_1_LEN], m2[HANDSHAKE_2_LEN], m3[HANDSHAKE_3_LEN], m4[HANDSHAKE_4_LEN];
+	uint8_t m1[HANDSHAKE_INITIATION_LEN], m2[HANDSHAKE_RESPONDER_PROOF_LEN],
+		m3[HANDSHAKE_INITIATOR_PROOF_LEN], m4[HANDSHAKE_CREDENTIALS_LEN];
 	uint8_t got[NODE_SIG_LEN]; /* what the joiner received */
 	struct err e;
 	uint8_t seed; /* for the next handshake */
@@ -220,6 +222,28 @@ static void with_a_tunnel_each_side_sends_extra_data(void **state)
 	assert_int_equal(handshake_encrypt_extension(&l->joiner.h, (const uint8_t *)"again", 5,
 						     out),
 			 -EBADMSG);
+}
+
+/* Nodes of two releases must derive the same keys.  The digest is that of release 2.0.0's messages. */
+static void the_wire_format_is_that_of_earlier_releases(void **state)
+{
+	struct lab *l = *state;
+	uint8_t out[5 + HANDSHAKE_EXTENSION_OVERHEAD], got[5];
+	char digest[2 * sizeof(l->joiner.h.transcript) + 1];
+
+	join_with_tunnel(l);
+	assert_int_equal(handshake_encrypt_extension(&l->joiner.h, (const uint8_t *)"hello", 5,
+						     out),
+			 0);
+	assert_int_equal(handshake_decrypt_extension(&l->admitter.h, out, sizeof(out), got), 0);
+	assert_int_equal(handshake_encrypt_extension(&l->admitter.h, (const uint8_t *)"there", 5,
+						     out),
+			 0);
+	/* The transcript is the hash of all six messages. */
+	sodium_bin2hex(digest, sizeof(digest), l->admitter.h.transcript,
+		       sizeof(l->admitter.h.transcript));
+	assert_string_equal(digest,
+			    "662d53563bf9982faf71aceaf93a95bc5b423893de15653c6db8a60add94ba68");
 }
 
 static void the_extra_tunnel_data_cannot_be_changed(void **state)
@@ -464,7 +488,7 @@ static void a_key_of_small_order_is_refused(void **state)
 static void a_captured_handshake_is_refused(void **state)
 {
 	struct lab *l = *state;
-	uint8_t m1[HANDSHAKE_1_LEN], m3[HANDSHAKE_3_LEN];
+	uint8_t m1[HANDSHAKE_INITIATION_LEN], m3[HANDSHAKE_INITIATOR_PROOF_LEN];
 
 	a_token_gets_a_node_its_certificate_and_the_keys(state);
 	memcpy(m1, l->m1, sizeof(m1));
@@ -478,7 +502,7 @@ static void a_captured_handshake_is_refused(void **state)
 static void a_captured_response_is_refused_in_another_handshake(void **state)
 {
 	struct lab *l = *state;
-	uint8_t m2[HANDSHAKE_2_LEN];
+	uint8_t m2[HANDSHAKE_RESPONDER_PROOF_LEN];
 
 	start(l, &l->joiner, &l->token);
 	assert_int_equal(answer(l, &l->admitter), 0);
@@ -585,12 +609,12 @@ static void a_message_of_another_length_is_refused(void **state)
 	static uint8_t msg[HANDSHAKE_MAX + 8];
 
 	for (size_t len = 0; len < sizeof(msg); len++) {
-		if (len < HANDSHAKE_1_LEN)
+		if (len < HANDSHAKE_INITIATION_LEN)
 			assert_int_equal(handshake_respond(&l->admitter.h, &l->admitter.self, msg,
 							   len, NOW, seed_of(9), l->m2, NULL),
 					 -EBADMSG);
 		start(l, &l->joiner, &l->token);
-		if (len != HANDSHAKE_2_LEN && len != HANDSHAKE_REFUSAL_LEN)
+		if (len != HANDSHAKE_RESPONDER_PROOF_LEN && len != HANDSHAKE_REFUSAL_LEN)
 			assert_int_equal(handshake_prove_identity(&l->joiner.h, &l->joiner.self,
 								  msg, len, l->m3, NULL),
 					 -EBADMSG);
@@ -601,7 +625,7 @@ static void a_message_of_another_length_is_refused(void **state)
 static void the_first_message_reveals_nothing_about_the_secret(void **state)
 {
 	struct lab *l = *state;
-	uint8_t with[HANDSHAKE_1_LEN];
+	uint8_t with[HANDSHAKE_INITIATION_LEN];
 	struct token other = l->token;
 
 	memset(other.secret, 0, sizeof(other.secret));
@@ -660,6 +684,7 @@ int main(void)
 		test(a_member_that_missed_a_rotation_gets_the_keys_by_its_identity),
 		test(the_joiner_notices_that_the_responder_lacks_a_key),
 		test(with_a_tunnel_each_side_sends_extra_data),
+		test(the_wire_format_is_that_of_earlier_releases),
 		test(the_extra_tunnel_data_cannot_be_changed),
 		test(a_release_without_tunnels_is_refused),
 		test(an_invalid_token_is_refused_and_the_joiner_gets_the_reason),

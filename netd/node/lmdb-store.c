@@ -481,7 +481,7 @@ static int store_try_clear(struct store *s, uint8_t table)
 	return mdb_txn_commit(txn);
 }
 
-int store_clear(struct store *s, enum store_table table, struct err *e)
+int store_clear_table(struct store *s, enum store_table table, struct err *e)
 {
 	int r = store_flush(s, e);
 

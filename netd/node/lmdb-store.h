@@ -99,7 +99,7 @@ int store_each(struct store *s, enum store_table table,
 int store_flush(struct store *s, struct err *e);
 
 /* Remove all keys of a table, durably.  Return: 0, or as store_put(). */
-int store_clear(struct store *s, enum store_table table, struct err *e);
+int store_clear_table(struct store *s, enum store_table table, struct err *e);
 
 /* Store an engine record.  This implements store() of struct env_ops. */
 int store_put_gossip_record(struct store *s, const struct record *r, enum durability how,

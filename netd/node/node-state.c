@@ -268,9 +268,9 @@ static int check_not_in_cluster(const struct node_state *self, struct err *e)
 /* Delete the previous cluster's records, before this node enters another. */
 static int clear_stored_cluster_records(struct store *s, struct err *e)
 {
-	int r = store_clear(s, STORE_RECORDS, e);
+	int r = store_clear_table(s, STORE_RECORDS, e);
 
-	return r < 0 ? r : store_clear(s, STORE_CLUSTER, e);
+	return r < 0 ? r : store_clear_table(s, STORE_CLUSTER, e);
 }
 
 int node_state_create_cluster(struct store *s, struct node_state *self, const char *name,

@@ -269,10 +269,10 @@ static void clearing_a_table_does_not_change_the_other_tables(void **state)
 	put(s, "k", "cluster", STORE_DURABLE);
 	assert_int_equal(store_put(s, STORE_PLANE, "k", 1, "plane", 5, STORE_DURABLE, &err), 0);
 	put(s, "waits", "too", STORE_LAZY);
-	assert_int_equal(store_clear(s, STORE_PLANE, &err), 0);
+	assert_int_equal(store_clear_table(s, STORE_PLANE, &err), 0);
 	assert_int_equal(listing_of(s).n, 2);
 	commits = metric_in(m, COMMITS);
-	assert_int_equal(store_clear(s, STORE_CLUSTER, &err), 0);
+	assert_int_equal(store_clear_table(s, STORE_CLUSTER, &err), 0);
 	assert_int_equal(listing_of(s).n, 0);
 	assert_true(metric_in(m, COMMITS) == commits + 1);
 	metrics_free(m);

@@ -427,22 +427,30 @@ static const char *find_live_zone_line(const char *text, size_t len, const char 
 	return "";
 }
 
+/* Read a zone's complete lines.  @ret: NULL on entry; owned by the caller.  Return: their length, or a negative errno. */
+static ssize_t read_zone_text(const char *dir, const char *name, ino_t *ino, char **ret,
+			      struct err *e)
+{
+	char path[PATH_MAX];
+	int r;
+
+	snprintf(path, sizeof(path), "%s/%s", dir, name);
+	r = read_zone_text_from_offset(path, 0, ino, ret);
+
+	return *ret ? (ssize_t)strip_partial_line(*ret) : err_sys(e, -r, "read %s", path);
+}
+
 int zone_read_entry(const char *dir, const char *name, const char *key, struct dns_zone *ret,
 		    struct err *e)
 {
 	AUTO_FREE char *text = NULL;
-	char path[PATH_MAX];
-	const char *line;
 	ino_t ino = 0;
-	size_t len;
-	int r;
+	const ssize_t len = read_zone_text(dir, name, &ino, &text, e);
+	const char *line;
 
-	snprintf(path, sizeof(path), "%s/%s", dir, name);
-	r = read_zone_text_from_offset(path, 0, &ino, &text);
 	if (!text)
-		return err_sys(e, -r, "read %s", path);
-	len = strip_partial_line(text);
-	line = len > 0 ? find_live_zone_line(text, len, key) : "";
+		return (int)len;
+	line = len > 0 ? find_live_zone_line(text, (size_t)len, key) : "";
 
 	return zone_parse(xasprintf("%.*s\n%.*s\n", (int)strcspn(text, "\n"), text,
 				    (int)strcspn(line, "\n"), line),
@@ -451,22 +459,18 @@ int zone_read_entry(const char *dir, const char *name, const char *key, struct d
 
 int zone_read(const char *dir, const char *name, struct dns_zone *ret, struct err *e)
 {
-	char path[PATH_MAX];
 	char *text = NULL;
 	ino_t ino = 0;
-	size_t len;
+	const ssize_t len = read_zone_text(dir, name, &ino, &text, e);
 	int r;
 
-	snprintf(path, sizeof(path), "%s/%s", dir, name);
-	r = read_zone_text_from_offset(path, 0, &ino, &text);
 	if (!text)
-		return err_sys(e, -r, "read %s", path);
-	len = strip_partial_line(text);
+		return (int)len;
 	r = zone_parse(text, name, ret, e);
 	if (r < 0)
 		return r;
 	ret->ino = ino;
-	ret->len = len;
+	ret->len = (size_t)len;
 
 	return 0;
 }

@@ -6,11 +6,11 @@
 #include <netinet/in.h>
 #include <stdint.h>
 #include <string.h>
-#include <strings.h>
 #include <sys/socket.h>
 
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/ip-protocol.h"
 #include "lib/base/ip.h"
 #include "lib/firewall/dnat.h"
 
@@ -87,16 +87,13 @@ static int port_parse_host_ip(char *text, struct ip_addr *ret)
 
 static int port_parse_proto(const char *text, uint8_t *ret)
 {
-	static const uint8_t protocols[] = { IPPROTO_TCP, IPPROTO_UDP, IPPROTO_SCTP };
+	const uint8_t proto = ip_protocol_find_number(text);
 
-	for (size_t i = 0; i < ARRAY_SIZE(protocols); i++) {
-		if (strcasecmp(text, portmappings_proto_name(protocols[i])) == 0) {
-			*ret = protocols[i];
-			return 0;
-		}
-	}
+	if (!ip_protocol_has_ports(proto))
+		return -EINVAL;
+	*ret = proto;
 
-	return -EINVAL;
+	return 0;
 }
 
 int port_spec_parse(const char *text, struct port_spec *ret, struct err *e)

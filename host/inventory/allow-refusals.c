@@ -11,6 +11,7 @@
 #include "host/inventory/inventory.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/ip-protocol.h"
 #include "lib/base/json-reader.h"
 #include "lib/base/memory.h"
 #include "lib/firewall/acl-match.h"
@@ -134,19 +135,10 @@ static bool has_name(const struct allow_list *list, const char *name, const stru
 
 static json_t *format_protocol(uint8_t protocol)
 {
-	switch (protocol) {
-	case IPPROTO_TCP:
-		return json_string("tcp");
-	case IPPROTO_UDP:
-		return json_string("udp");
-	case IPPROTO_SCTP:
-		return json_string("sctp");
-	case IPPROTO_ICMP:
-	case IPPROTO_ICMPV6:
-		return json_string("icmp");
-	default:
-		return json_sprintf("%u", protocol);
-	}
+	const char *name =
+		ip_protocol_find_name(protocol == IPPROTO_ICMPV6 ? IPPROTO_ICMP : protocol);
+
+	return name ? json_string(name) : json_sprintf("%u", protocol);
 }
 
 /* @entry: NULL if no entry would help. */

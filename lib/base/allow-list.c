@@ -14,6 +14,7 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/ip-protocol.h"
 #include "lib/base/memory.h"
 
 #define SEPARATORS  ", \t\r\n"
@@ -27,35 +28,6 @@ static const char *const keywords[] = {
 	[ALLOW_ANY] = "any",   [ALLOW_INTERNET] = "internet", [ALLOW_LAN] = "lan",
 	[ALLOW_HOST] = "host", [ALLOW_DNS] = "dns",
 };
-
-static const struct {
-	const char *name;
-	uint8_t number;
-} protocols[] = {
-	{ "tcp", IPPROTO_TCP },
-	{ "udp", IPPROTO_UDP },
-	{ "sctp", IPPROTO_SCTP },
-	{ "icmp", IPPROTO_ICMP },
-};
-
-/* Return: 0 for an unknown name. */
-static uint8_t find_protocol_number(const char *name)
-{
-	for (size_t i = 0; i < ARRAY_SIZE(protocols); i++)
-		if (strcasecmp(name, protocols[i].name) == 0)
-			return protocols[i].number;
-
-	return 0;
-}
-
-static const char *find_protocol_name(uint8_t number)
-{
-	for (size_t i = 0; i < ARRAY_SIZE(protocols); i++)
-		if (protocols[i].number == number)
-			return protocols[i].name;
-
-	return NULL;
-}
 
 /* ---- entries.  Each parser returns NULL, or why the text is invalid. ---------------------------- */
 
@@ -207,7 +179,7 @@ int allow_entry_parse(const char *text, enum allow_direction direction, struct a
 	slash = strrchr(copy, '/');
 	if (slash && isalpha((unsigned char)slash[1])) {
 		*slash = '\0';
-		entry.protocol = find_protocol_number(slash + 1);
+		entry.protocol = ip_protocol_find_number(slash + 1);
 		why = entry.protocol ? NULL : "the protocol must be tcp, udp, sctp or icmp";
 	}
 	port = split_port(copy);
@@ -259,7 +231,7 @@ const char *allow_entry_format(const struct allow_entry *entry, char buf[ALLOW_E
 					entry->last_port);
 	if (entry->protocol && !(entry->first_port && entry->protocol == IPPROTO_TCP))
 		snprintf(buf + len, ALLOW_ENTRY_STRLEN - len, "/%s",
-			 find_protocol_name(entry->protocol));
+			 ip_protocol_find_name(entry->protocol));
 
 	return buf;
 }
@@ -411,12 +383,14 @@ json_t *allow_list_to_json(const struct allow_list *list, enum allow_direction d
 			port = json_sprintf("%u-%u", entry->first_port, entry->last_port);
 		else if (entry->first_port)
 			port = json_integer(entry->first_port);
-		json_array_append_new(
-			rules,
-			json_pack("{s:s, s:s*, s:o*}", entry->kind == ALLOW_CIDR ? "cidr" : key,
-				  entry->kind == ALLOW_CIDR ? ip_net_str(&entry->cidr, text)
-							    : format_where(entry, false, text),
-				  "protocol", find_protocol_name(entry->protocol), "port", port));
+		json_array_append_new(rules,
+				      json_pack("{s:s, s:s*, s:o*}",
+						entry->kind == ALLOW_CIDR ? "cidr" : key,
+						entry->kind == ALLOW_CIDR
+							? ip_net_str(&entry->cidr, text)
+							: format_where(entry, false, text),
+						"protocol", ip_protocol_find_name(entry->protocol),
+						"port", port));
 	}
 
 	return rules;
@@ -450,7 +424,7 @@ static const char *parse_json_keys(json_t *rule, enum allow_direction direction,
 				 (long long)json_integer_value(value));
 			why = parse_ports(json_is_integer(value) ? number : text, ret);
 		} else if (strcasecmp(key, "protocol") == 0) {
-			ret->protocol = find_protocol_number(text);
+			ret->protocol = ip_protocol_find_number(text);
 			why = ret->protocol ? NULL : "the protocol must be tcp, udp, sctp or icmp";
 		} else if (!*ret_where && strcasecmp(key, "cidr") == 0) {
 			why = parse_cidr(*ret_where = text, ret);

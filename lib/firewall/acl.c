@@ -14,6 +14,7 @@
 #include "lib/base/allow-list.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/ip-protocol.h"
 #include "lib/base/ip.h"
 #include "lib/base/json-reader.h"
 #include "lib/base/memory.h"
@@ -118,39 +119,21 @@ static int acl_add_disjoint_matches(struct acl *a, const struct acl_box *box)
 
 struct acl_rule {
 	struct ip_net cidr; /* unset: any address of either family */
-	const char *protocol;
-	uint16_t from, to; /* ports; 0, 0: none given */
+	uint8_t protocol;   /* 0: any; IPPROTO_ICMP also stands for ICMPv6 */
+	uint16_t from, to;  /* ports; 0, 0: none given */
 };
-
-static const struct protocol {
-	const char *name;
-	uint8_t number, number6;
-	bool has_ports;
-} protocols[] = {
-	{ "tcp", IPPROTO_TCP, IPPROTO_TCP, true },
-	{ "udp", IPPROTO_UDP, IPPROTO_UDP, true },
-	{ "sctp", IPPROTO_SCTP, IPPROTO_SCTP, true },
-	{ "icmp", IPPROTO_ICMP, IPPROTO_ICMPV6, false },
-};
-
-static const struct protocol *find_ip_protocol_by_name(const char *name)
-{
-	for (size_t i = 0; i < ARRAY_SIZE(protocols); i++)
-		if (strcasecmp(name, protocols[i].name) == 0)
-			return &protocols[i];
-
-	return NULL;
-}
 
 static int parse_acl_rule_protocol(const struct jnode *n, void *data, struct err *e)
 {
 	struct acl_rule *rule = data;
-	int r = jn_str(n, &rule->protocol, e);
+	const char *name;
+	int r = jn_str(n, &name, e);
 
-	if (r == 0 && !find_ip_protocol_by_name(rule->protocol))
-		return jn_error(n, e, "\"%s\" is not tcp, udp, sctp or icmp", rule->protocol);
+	if (r < 0)
+		return r;
+	rule->protocol = ip_protocol_find_number(name);
 
-	return r;
+	return rule->protocol ? 0 : jn_error(n, e, "\"%s\" is not tcp, udp, sctp or icmp", name);
 }
 
 /* A number, or "FROM-TO". */
@@ -194,7 +177,6 @@ static const struct jn_key rule_keys[] = {
 
 static int parse_acl_rule(const struct jnode *n, struct acl_rule *ret, struct err *e)
 {
-	const struct protocol *protocol;
 	struct acl_rule rule = { 0 };
 	const char *name;
 	json_t *value;
@@ -217,8 +199,7 @@ static int parse_acl_rule(const struct jnode *n, struct acl_rule *ret, struct er
 	r = jn_read_object_keys(n, rule_keys, &rule, e);
 	if (r < 0)
 		return r;
-	protocol = rule.protocol ? find_ip_protocol_by_name(rule.protocol) : NULL;
-	if (rule.from && !(protocol && protocol->has_ports))
+	if (rule.from && !ip_protocol_has_ports(rule.protocol))
 		return jn_error(n, e, "a port needs protocol tcp, udp or sctp");
 	if (ip_is_set(&rule.cidr.addr) && ip_net_has_host_bits(&rule.cidr))
 		return jn_error(n, e, "cidr has host bits set: write the network's address");
@@ -240,8 +221,6 @@ static void set_acl_match_range(struct acl_range *side, const void *from, const 
 
 static struct acl_box acl_rule_to_match(const struct acl_rule *rule, uint8_t family)
 {
-	const struct protocol *protocol = rule->protocol ? find_ip_protocol_by_name(rule->protocol)
-							 : NULL;
 	uint16_t from = htons(rule->from), to = htons(rule->to);
 	struct acl_box box = { .family = family };
 
@@ -252,8 +231,10 @@ static struct acl_box acl_rule_to_match(const struct acl_rule *rule, uint8_t fam
 
 		set_acl_match_range(&box.side[ACL_ADDRESS], first.b, last.b, ip_size(first.family));
 	}
-	if (protocol) {
-		uint8_t number = family == AF_INET ? protocol->number : protocol->number6;
+	if (rule->protocol) {
+		const uint8_t number = rule->protocol == IPPROTO_ICMP && family != AF_INET
+					       ? IPPROTO_ICMPV6
+					       : rule->protocol;
 
 		set_acl_match_range(&box.side[ACL_PROTOCOL], &number, &number, 1);
 	}
@@ -265,13 +246,9 @@ static struct acl_box acl_rule_to_match(const struct acl_rule *rule, uint8_t fam
 
 int acl_add_entry(struct acl *a, const struct allow_entry *entry)
 {
-	struct acl_rule rule = { entry->cidr, NULL, entry->first_port, entry->last_port };
-	struct acl_box box;
-
-	for (size_t i = 0; i < ARRAY_SIZE(protocols); i++)
-		if (protocols[i].number == entry->protocol)
-			rule.protocol = protocols[i].name;
-	box = acl_rule_to_match(&rule, entry->cidr.addr.family);
+	const struct acl_rule rule = { entry->cidr, entry->protocol, entry->first_port,
+				       entry->last_port };
+	struct acl_box box = acl_rule_to_match(&rule, entry->cidr.addr.family);
 
 	return acl_add_disjoint_matches(a, &box);
 }

@@ -4,32 +4,18 @@
 
 #include <netinet/in.h>
 #include <stdlib.h>
-#include <strings.h>
 
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/ip-protocol.h"
 #include "lib/base/json-reader.h"
 #include "lib/base/memory.h"
 
 #define PORTS_MAX 65535
 
-static const struct {
-	const char *name;
-	uint8_t proto;
-} protocols[] = {
-	{ "tcp", IPPROTO_TCP },
-	{ "udp", IPPROTO_UDP },
-	{ "sctp", IPPROTO_SCTP },
-};
-
 const char *portmappings_proto_name(uint8_t proto)
 {
-	for (size_t i = 0; i < ARRAY_SIZE(protocols); i++) {
-		if (protocols[i].proto == proto)
-			return protocols[i].name;
-	}
-
-	return "?";
+	return ip_protocol_has_ports(proto) ? ip_protocol_find_name(proto) : "?";
 }
 
 struct portmappings_list {
@@ -51,16 +37,13 @@ static int parse_port_mapping_protocol(const struct jnode *n, void *data, struct
 	const char *text;
 	int r = jn_str(n, &text, e);
 
-	if (r < 0)
+	if (r < 0 || !*text)
 		return r;
-	for (size_t i = 0; i < ARRAY_SIZE(protocols); i++) {
-		if (strcasecmp(text, protocols[i].name) == 0) {
-			entry->proto = protocols[i].proto;
-			return 0;
-		}
-	}
+	entry->proto = ip_protocol_find_number(text);
 
-	return *text ? jn_error(n, e, "\"%s\" is not tcp, udp or sctp", text) : 0;
+	return ip_protocol_has_ports(entry->proto)
+		       ? 0
+		       : jn_error(n, e, "\"%s\" is not tcp, udp or sctp", text);
 }
 
 static int parse_mapping_host_ip(const struct jnode *n, void *data, struct err *e)

@@ -121,7 +121,7 @@ int doctor_check_docker_gwbridge(struct doctor *d, struct err *e)
 
 	for (size_t i = 0; i < d->inventory.n && !s.example; i++)
 		if (d->inventory.v[i]->entry &&
-		    json_is_true(json_object_get(d->inventory.v[i]->entry->heddle, "reserved")))
+		    cache_entry_has_ports_reserved(d->inventory.v[i]->entry))
 			s.example = d->inventory.v[i];
 	r = s.example ? link_find(d->route, DOCKER_GWBRIDGE, &bridge, e) : 0;
 	if (r <= 0 || (r = addr_list_all(d->route, bridge.index, &s.subnets, e)) < 0)

@@ -240,7 +240,7 @@ static bool report_port_conflict(const struct publish_port *port, const struct l
 	AUTO_FREE char *fix = NULL;
 
 	/* dockerd has bound the port for this container, so the listener is its own. */
-	if (ep->entry && json_is_true(json_object_get(ep->entry->heddle, "reserved")))
+	if (ep->entry && cache_entry_has_ports_reserved(ep->entry))
 		return true;
 	if (!l->proxy_pid)
 		socket_owner_describe(l->inode, who);

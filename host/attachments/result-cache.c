@@ -154,6 +154,16 @@ const char *cache_entry_container_ifname(const struct cache_entry *entry)
 	return inside && *inside ? inside : entry->ifname;
 }
 
+bool cache_entry_has_ports_reserved(const struct cache_entry *entry)
+{
+	return json_is_true(json_object_get(entry->heddle, "reserved"));
+}
+
+void cache_entry_set_ports_reserved(struct cache_entry *entry)
+{
+	json_object_set_new(entry->heddle, "reserved", json_true());
+}
+
 struct host_paths cache_entry_with_docker_env(const struct host_paths *env,
 					      const struct cache_entry *entry)
 {
@@ -162,7 +172,7 @@ struct host_paths cache_entry_with_docker_env(const struct host_paths *env,
 
 	copy.plugin_env.inside_ifname = json_string_value(json_object_get(heddle, "inside"));
 	copy.plugin_env.engine_id = json_string_value(json_object_get(heddle, "container"));
-	copy.plugin_env.ports_reserved = json_is_true(json_object_get(heddle, "reserved"));
+	copy.plugin_env.ports_reserved = cache_entry_has_ports_reserved(entry);
 
 	return copy;
 }

@@ -78,12 +78,18 @@ bool cache_entry_may_match_netns(const struct cache_entry *entry, int netns);
  * metadata, as Docker chooses the name, or else ifname.
  *
  * cache_entry_with_docker_env() returns a copy of @env that passes Docker's choices to the plugins:
- * that name; "container", Docker's ID; and "reserved", if dockerd has bound the container's
- * published ports.  The copy borrows from both arguments.
+ * that name; "container", Docker's ID; and cache_entry_has_ports_reserved().  The copy borrows from both arguments.
  */
 const char *cache_entry_container_ifname(const struct cache_entry *entry);
 struct host_paths cache_entry_with_docker_env(const struct host_paths *env,
 					      const struct cache_entry *entry);
+
+/*
+ * Whether dockerd has bound the container's published ports, so that their listeners are no conflict.
+ * It is "reserved" in heddle's metadata, and reaches the plugins as plugin_env.ports_reserved.
+ */
+bool cache_entry_has_ports_reserved(const struct cache_entry *entry);
+void cache_entry_set_ports_reserved(struct cache_entry *entry);
 
 /*
  * Whether the container's engine requested the attachment, rather than a user by `heddle attach`.

@@ -222,17 +222,18 @@ static void add_renamed_ifname(json_t *heddle, const struct inventory_endpoint *
  * Adds what heddle-docker stores in its results.  On a network without DNS, the container's ID and
  * name are missing until heddle-docker next inspects it.
  */
-static void add_docker_metadata(json_t *heddle, const struct inventory_endpoint *ep,
+static void add_docker_metadata(struct cache_entry *entry, const struct inventory_endpoint *ep,
 				const struct surviving_records *records)
 {
 	const struct zone_entry *names = records->names;
+	json_t *heddle = entry->heddle;
 
 	json_object_set_new(heddle, "engine", json_true());
 	json_object_set_new(heddle, "container", json_string(names ? names->container : ""));
 	if (names)
 		json_object_set_new(heddle, "name", json_string(names->names[0]));
 	if (ep->ports && records->docker->port_allocator == DOCKER_PORTS_BY_DOCKERD)
-		json_object_set_new(heddle, "reserved", json_true());
+		cache_entry_set_ports_reserved(entry);
 }
 
 /*
@@ -273,7 +274,7 @@ static int rebuild_cache_entry(const struct host_paths *env, const struct invent
 	json_object_set_new(entry.heddle, "attached", json_integer(0)); /* not known */
 	add_renamed_ifname(entry.heddle, ep);
 	if (docker)
-		add_docker_metadata(entry.heddle, ep, &records);
+		add_docker_metadata(&entry, ep, &records);
 	entry.network = xstrdup(ep->network);
 	entry.container_id = xstrdup(ep->container_id);
 	entry.ifname = xstrdup(ep->ifname);

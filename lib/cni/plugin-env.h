@@ -48,7 +48,10 @@ struct plugin_env {
 	/* HEDDLE_PORTS_ONLY: REPAIR of an interface plugin runs only its built-in portmap. */
 	bool ports_only;
 
-	/* HEDDLE_PORTS_RESERVED: the listeners on the published ports are dockerd's reservations. */
+	/*
+	 * HEDDLE_PORTS_RESERVED: the listeners on the published ports are dockerd's reservations.
+	 * Callers take it from the cached result's "reserved", by cache_entry_has_ports_reserved().
+	 */
 	bool ports_reserved;
 
 	/* HEDDLE_INSIDE: the name that dockerd has given the interface.  CNI_IFNAME stays the key. */

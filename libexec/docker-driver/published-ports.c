@@ -285,7 +285,7 @@ static int set_port_mappings(const struct sandbox *s, const struct docker_endpoi
 	else
 		json_object_del(entry.capability_args, "portMappings");
 	if (endpoint->port_allocator == DOCKER_PORTS_BY_DOCKERD)
-		json_object_set_new(entry.heddle, "reserved", json_true());
+		cache_entry_set_ports_reserved(&entry);
 	/* Written first: check and doctor then report a port that could not be published. */
 	if ((r = cache_write_attachment(d->env, &entry, e)) < 0 || !mappings)
 		return r;

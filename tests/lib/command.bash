@@ -15,6 +15,19 @@ heddle_ok() {
 	assert_ok
 }
 
+# heddle_refused TEXT ARGUMENT…: it fails, and the error contains TEXT
+heddle_refused() {
+	run_heddle "${@:2}"
+	((status != 0)) || fail "it should be refused"
+	[[ $errout == *"$1"* ]] || fail "stderr should have: $1"
+}
+
+# heddle_attach CONTAINER NETWORK [OPTION…]: attach the test's namespace of that name
+heddle_attach() { heddle_ok attach --name "$1" --network "$2" "${@:3}" "$(netns_path "$1")"; }
+
+# has_published_port [PORT]: an IPv4 port of the host, by default 8080
+has_published_port() { [[ $(in_ns host nft list map inet heddle port4 2>/dev/null) == *"${1:-8080}"* ]]; }
+
 # assert_golden FILE: stdout equals the golden FILE.  HEDDLE_GOLDEN=write updates the file instead; review it before you
 # commit.
 assert_golden() {

@@ -9,10 +9,7 @@ load ../../lib/cluster
 load ../../lib/allow
 
 setup() { hosts_setup; }
-teardown() {
-	[[ ! -s $BATS_TEST_TMPDIR/pids ]] || xargs kill <"$BATS_TEST_TMPDIR/pids" 2>/dev/null || :
-	hosts_teardown
-}
+teardown() { hosts_teardown; }
 
 WEB_FILE=/etc/cni/net.d/zz-heddle-web.conflist
 
@@ -20,14 +17,13 @@ update() { heddle a network update "$@" web >/dev/null; }
 attach_c1() { container_attach a c1 --network web --ip 10.60.0.2 --ip6 fd60::2 -p 8080:443 -p 8080:443/udp -p 8081:80; }
 edit_web() { on_host a cat "$WEB_FILE" | jq "$1" >"$BATS_TEST_TMPDIR/edited" && on_host a cp "$BATS_TEST_TMPDIR/edited" "$WEB_FILE"; }
 
-# background NAMESPACE COMMAND…: until the test ends
-background() {
-	nsenter --target "${HOST_PIDS[a]}" --mount --net -- ip netns exec "$@" <&0 3>&- 4>&- &
-	echo $! >>"$BATS_TEST_TMPDIR/pids"
+# start_in NAMESPACE COMMAND…: until the test ends; $! is the command
+start_in() {
+	host_background a ip netns exec "$@"
 	disown
 }
 echo_server() {
-	background "$1" socat "TCP6-LISTEN:$2,fork,reuseaddr" PIPE 2>/dev/null
+	start_in "$1" socat "TCP6-LISTEN:$2,fork,reuseaddr" PIPE 2>/dev/null
 	wait_for_server tcp "$2" in_container a "$1"
 }
 answers() { [[ $(in_container a "$1" socat -t 20 - "TCP:$2,connect-timeout=20" <<<hello 2>/dev/null) == hello ]]; }
@@ -39,12 +35,12 @@ is_rejected() {
 	[[ $status -ne 0 && $output == *"$1"* ]] || fail "${*:2}: $output"
 }
 
-# count_at NAMESPACE: counts the datagrams for port 7777; counted NAMESPACE prints their number
+# count_at NAMESPACE: counts the datagrams for port 7777; datagrams_counted NAMESPACE prints their number
 count_at() {
 	on_host a ${1:+ip netns exec "$1"} nft 'table inet count { counter seen {}; chain c { type filter hook input priority 100; udp dport 7777 counter name seen; }; }'
 }
-counted() { on_host a ${1:+ip netns exec "$1"} nft -j list counter inet count seen | jq '.nftables[1].counter.packets'; }
-has_counted() { (($(counted "$1") > 0)); }
+datagrams_counted() { on_host a ${1:+ip netns exec "$1"} nft -j list counter inet count seen | jq '.nftables[1].counter.packets'; }
+has_counted() { (($(datagrams_counted "$1") > 0)); }
 
 @test "egress: what arrives agrees with the model, for each destination, family and list" {
 	allow_world
@@ -93,7 +89,7 @@ has_counted() { (($(counted "$1") > 0)); }
 	for gateway in 10.60.0.1 fd60::1; do in_container a c1 ip neighbour replace $gateway lladdr 01:80:c2:00:00:0e dev eth0; done
 	send_to_host() { for to in 192.0.2.10 '[2001:db8::10]'; do in_container a c1 socat -u - "UDP:$to:7777" <<<x; done; }
 	send_to_host
-	[[ $(counted '') == 0 ]]
+	[[ $(datagrams_counted '') == 0 ]]
 	port=$(on_host a ip -j link show master "$WEB_BRIDGE" | jq -r '.[] | select(.ifalias | contains("c1")).ifname')
 	on_host a sysctl -qw "net.ipv4.conf.$port.rp_filter=0"
 	send_to_host
@@ -166,7 +162,7 @@ has_counted() { (($(counted "$1") > 0)); }
 	edit_web '.plugins[0].firewall.egress = [{cidr: "203.0.113.2/32"}]'
 	count_at far
 	container_new a c1
-	background c1 python3 -c '
+	start_in c1 python3 -c '
 import socket, time
 s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
 open("/run/sends", "w")
@@ -174,16 +170,16 @@ for _ in range(500000):
     try: s.sendto(b"x", ("192.0.2.1", 7777))
     except OSError: pass
     time.sleep(0.0002)'
+	local sender=$!
 	wait_for on_host a test -e /run/sends
 	for _ in 1 2 3 4 5; do
 		heddle a attach --network web c1
 		heddle a detach c1
 	done
 	heddle a attach --network web c1
-	[[ $(counted far) == 0 ]]
+	[[ $(datagrams_counted far) == 0 ]]
 	# Packets can pass while the flush itself is running.
-	kill_and_wait "$(<"$BATS_TEST_TMPDIR/pids")"
-	: >"$BATS_TEST_TMPDIR/pids"
+	kill_and_wait "$sender"
 	pin_gateway in_container a c1
 	in_container a c1 sh -ec 'ip address add 10.99.9.9/32 dev eth0; ip address add fd99::9/128 dev eth0 nodad'
 	send() { in_container a c1 socat -u - "UDP:$1:7777${2:+,bind=$2}" <<<x; }
@@ -198,7 +194,7 @@ for _ in range(500000):
 	on_host a nft flush ruleset
 	send 203.0.113.2
 	heddle a repair
-	[[ $(counted far) == 0 ]]
+	[[ $(datagrams_counted far) == 0 ]]
 	send 203.0.113.2
 	wait_for has_counted far
 }
@@ -277,8 +273,8 @@ for _ in range(500000):
 # hold NAME NAMESPACE ADDRESS:PORT: an open connection to an echo server; `carries NAME` sends a line through it
 hold() {
 	mkfifo "$BATS_TEST_TMPDIR/$1.in"
-	background "$2" socat - "TCP:$3" <>"$BATS_TEST_TMPDIR/$1.in" >"$BATS_TEST_TMPDIR/$1.out" 2>/dev/null
-	tail -n 1 "$BATS_TEST_TMPDIR/pids" >"$BATS_TEST_TMPDIR/$1.pid"
+	start_in "$2" sh -c 'exec socat - "$0" <>"$1"' "TCP:$3" "$BATS_TEST_TMPDIR/$1.in" >"$BATS_TEST_TMPDIR/$1.out" 2>/dev/null
+	echo $! >"$BATS_TEST_TMPDIR/$1.pid"
 	carries "$1"
 }
 say() {

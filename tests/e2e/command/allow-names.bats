@@ -7,7 +7,7 @@
 #
 # dns.py answers a name that begins with "ip-" with the address in its first label.
 
-# shellcheck disable=SC2030,SC2031,SC2034,SC2154 # bats runs each test in a subshell; lib.bash sets out
+# shellcheck disable=SC2030,SC2031,SC2034,SC2154 # bats runs each test in a subshell; capture sets out
 
 load ../../lib/command
 load ../../lib/names
@@ -42,9 +42,9 @@ attach_with() {
 	heddle_ok network create --subnet 10.81.0.0/24 "$@" agents
 	heddle_ok attach --network agents --name web "$(netns_path web)"
 }
-reaches() { [[ $(in_ns web "$PY_DIR/addresses.py" tcp "$1" "${2:-443}" 20) != nothing ]]; }
-is_open() { reaches "$@" || fail "$* should be open"; }
-is_closed() { ! reaches "$@" || fail "$* should be closed"; }
+web_reaches() { [[ $(in_ns web "$PY_DIR/addresses.py" tcp "$1" "${2:-443}" 20) != nothing ]]; }
+is_open() { web_reaches "$@" || fail "$* should be open"; }
+is_closed() { ! web_reaches "$@" || fail "$* should be closed"; }
 # resolve ADDRESS DOMAIN [OPTION]
 resolve() { assert_dns_answers <<<"web ip-${1//./-}.$2 A ${3:-}: NOERROR $1"; }
 name_sets() { in_ns host nft -j list sets | jq -r '.nftables[].set.name // empty | select(test("_name_.*4$"))'; }

@@ -54,7 +54,6 @@ default_routes() {
 has_address() { [[ -n $(in_ns "$1" ip -4 address show dev eth0 scope global 2>/dev/null) ]]; }
 has_routes() { has_address "$1" && [[ $(default_routes "$1") == "$2" ]]; }
 port_of() { in_ns host ip -j link | jq -r --argjson i "$(link_json "$1" eth0 .link_index)" '.[] | select(.ifindex == $i).ifname'; }
-is_published() { [[ $(in_ns host nft list map inet heddle port4 2>/dev/null) == *"$1"* ]]; }
 logged() { grep -q "$1" "$BATS_TEST_TMPDIR/watch"; }
 watch() { background host "${HEDDLE_CMD[@]}" repair --watch >"$BATS_TEST_TMPDIR/watch"; }
 run_fix() { PATH=$BATS_TEST_TMPDIR/bin:$PATH in_ns host sh -ec "$1" >/dev/null; }
@@ -77,14 +76,14 @@ run_fix() { PATH=$BATS_TEST_TMPDIR/bin:$PATH in_ns host sh -ec "$1" >/dev/null; 
 	in_ns host ip link set "$(port_of nosix)" nomaster
 	rm "/run/heddle/names/$(stat -Lc %i "$(netns_path host)")/lan"
 	heddle_ok repair --automatic
-	is_published 8080
+	has_published_port 8080
 	reaches nosix 203.0.113.2
 	diff <(echo "$before") <(all_insides)
 
 	in_ns host nft flush ruleset
 	watch
 	for name in "${names[@]}"; do wait_for 30 logged "repaired $name "; done
-	is_published 8080
+	has_published_port 8080
 	diff <(echo "$before") <(all_insides)
 }
 

@@ -5,7 +5,7 @@
 #
 # Server N of dns.py answers 192.0.2.N.  The host's is number 1.
 
-# shellcheck disable=SC2030,SC2031,SC2034,SC2154 # bats runs each test in a subshell; lib.bash sets out
+# shellcheck disable=SC2030,SC2031,SC2034,SC2154 # bats runs each test in a subshell; capture sets out
 
 load ../../lib/command
 load ../../lib/names
@@ -22,19 +22,12 @@ teardown() {
 	lab_teardown
 }
 
-# refused WORD ARGUMENT…: the command fails, and the error contains WORD
-refused() {
-	run_heddle "${@:2}"
-	((status != 0)) || fail "it should be refused"
-	[[ $errout == *"$1"* ]] || fail "stderr should have: $1"
-}
-
 @test "a network's servers replace the host's, and running containers follow every change" {
 	local conf=$CNI_CONF_DIR/zz-heddle-office.conflist
-	refused 'not an IP address' network create --dns-servers dns.example office
-	refused "heddle's own" network create --dns-servers 169.254.53.53 office
-	refused 'without --disable-dns' network create --disable-dns --dns-servers 127.0.0.2 office
-	refused 8 network create --dns-servers "$(echo 127.0.0.{1..9} | tr ' ' ,)" office
+	heddle_refused 'not an IP address' network create --dns-servers dns.example office
+	heddle_refused "heddle's own" network create --dns-servers 169.254.53.53 office
+	heddle_refused 'without --disable-dns' network create --disable-dns --dns-servers 127.0.0.2 office
+	heddle_refused 8 network create --dns-servers "$(echo 127.0.0.{1..9} | tr ' ' ,)" office
 	heddle_ok network create --subnet 10.81.0.0/24 --dns-servers 127.0.0.2 --dns-servers 127.0.0.3 office
 	heddle_ok network create --subnet 10.82.0.0/24 plain
 	heddle_ok attach --network office --name web "$(netns_path web)"

@@ -11,15 +11,9 @@ load ../../lib/cluster
 setup() { hosts_setup; }
 teardown() { hosts_teardown; }
 
-# attached CONTAINER OPTION…
-attached() {
-	container_new a "$1"
-	heddle a attach "${@:2}" "$1" >/dev/null
-}
-
 # start HOST COMMAND…: in the background, until the test ends
 start() {
-	nsenter --target "${HOST_PIDS[$1]}" --mount --net -- setpriv --pdeathsig KILL "${@:2}" >/dev/null 2>&1 3>&- 4>&- &
+	host_background "$@" >/dev/null 2>&1
 	disown
 }
 
@@ -45,7 +39,7 @@ while True:
 seen_as() { [[ $(on_host "$2" ${3:+ip netns exec "$3"} nc -w 1 "${@:4}" <<<'') == "$1" ]]; }
 
 # resolves <<<"CONTAINER NAME TYPE [OPTION…]: ANSWER": see dns.py
-resolves() { on_host a "$PY_DIR/dns.py" ask /run/netns/; }
+assert_resolved() { on_host a "$PY_DIR/dns.py" ask /run/netns/; }
 
 # upstream ADDRESS=NUMBER[:CODE]: host a's only DNS server
 upstream() {
@@ -61,14 +55,14 @@ upstream() {
 	upstream 127.0.0.2=2:3
 	heddle a network create --ipv6 --subnet 10.1.0.0/24 --subnet fd00:1::/64 web
 	heddle a network create --internal --subnet 10.2.0.0/24 back
-	attached app --network web
-	attached db --network back
-	attached both --network web --network back
-	attached rootless --network web --name c1.alice.users
+	container_attach a app --network web
+	container_attach a db --network back
+	container_attach a both --network web --network back
+	container_attach a rootless --network web --name c1.alice.users
 	container_new a pod
 	on_host a sh -c 'jq ".plugins[0] + {name, cniVersion}" "$1" | CNI_COMMAND=ADD CNI_CONTAINERID=pod CNI_IFNAME=eth0 CNI_PATH=$0 \
 		CNI_NETNS=/run/netns/pod CNI_ARGS="IgnoreUnknown=1;K8S_POD_NAMESPACE=default;K8S_POD_NAME=pod" "$0/bridge"' "$PLUGINS" "$(conflist_path web)"
-	resolves <<-END
+	assert_resolved <<-END
 		app host.docker.internal A: NOERROR 10.1.0.1
 		app host.containers.internal A tcp: NOERROR 10.1.0.1
 		app host.docker.internal AAAA: NOERROR fd00:1::1
@@ -80,9 +74,9 @@ upstream() {
 		pod host.docker.internal A: NXDOMAIN
 	END
 	upstream 127.0.0.3=3
-	resolves <<<'app host.docker.internal A soon: NOERROR 192.0.2.3'
+	assert_resolved <<<'app host.docker.internal A soon: NOERROR 192.0.2.3'
 	upstream 127.0.0.4=4:-1
-	resolves <<<'app host.docker.internal A soon wait=9: NOERROR 10.1.0.1'
+	assert_resolved <<<'app host.docker.internal A soon wait=9: NOERROR 10.1.0.1'
 }
 
 @test "host.docker.internal on an overlay is the node, not the gateway" {
@@ -90,10 +84,10 @@ upstream() {
 	cluster_start a
 	upstream 127.0.0.2=2:3
 	heddle a network create --scope swarm --subnet 10.20.0.0/24 shop
-	attached app --network shop
+	container_attach a app --network shop
 	node=$(on_host a ip -j route get "$(in_container a app ip -j -4 address show eth0 | jq -r '.[0].addr_info[0].local')" | jq -r '.[0].prefsrc')
 	[[ $node == 10.20.0.* && $node != 10.20.0.1 ]]
-	resolves <<<"app host.docker.internal A: NOERROR $node"
+	assert_resolved <<<"app host.docker.internal A: NOERROR $node"
 	container_reaches a app "$node"
 }
 
@@ -103,8 +97,8 @@ upstream() {
 	host=$(host_ip a) client=$(host_ip b)
 	heddle a network create web
 	heddle a network create -d macvlan -o parent=eth0 --subnet "${host%.*}.0/24" --gateway "$client" --ip-range "${host%.*}.200/30" lan
-	attached one --network lan --network web -p 8081:80 -p 8081:80/udp
-	attached two --network web --network lan -p 8082:80 -p 8082:80/udp
+	container_attach a one --network lan --network web -p 8081:80 -p 8081:80/udp
+	container_attach a two --network web --network lan -p 8082:80 -p 8082:80/udp
 	serve a one
 	serve a two
 	serve b
@@ -127,9 +121,9 @@ upstream() {
 	heddle a network create --ipv6 --subnet 10.1.0.0/24 --subnet fd00:1::/64 \
 		-o com.docker.network.host_ipv4=10.99.0.25 -o com.docker.network.host_ipv6=fd00:99::25 post
 	heddle a network create --ipv6 -o outbound_addr6=fd00:99::25 six
-	attached mail --network post
-	attached near --network post
-	attached other --network six
+	container_attach a mail --network post
+	container_attach a near --network post
+	container_attach a other --network six
 	serve a near
 	wait_for seen_as 10.99.0.25 a mail 10.99.0.2 80
 	wait_for seen_as fd00:99::25 a mail fd00:99::2 80
@@ -165,10 +159,10 @@ edit_plugin() { on_host a sh -c 'jq ".plugins[0] |= ($1)" "$0" >/run/edited && c
 	heddle a network create --subnet 10.3.0.0/24 --internal back
 	heddle a network create --subnet 10.4.0.0/24 pinned
 	edit_plugin pinned '.firewall.spoofchk = true'
-	attached one --network web
-	attached two --network routed
-	attached three --network back
-	attached four --network pinned
+	container_attach a one --network web
+	container_attach a two --network routed
+	container_attach a three --network back
+	container_attach a four --network pinned
 	add_address one 10.1.0.200/24
 	add_address one fd00:1::200/64
 	add_address two 10.2.0.200/24
@@ -201,8 +195,8 @@ edit_plugin() { on_host a sh -c 'jq ".plugins[0] |= ($1)" "$0" >/run/edited && c
 	# The rules survive a save and a restore, and two containers may have one MAC.
 	on_host a sh -c 'nft list table inet heddle >/run/saved && nft delete table inet heddle && nft -f /run/saved'
 	wait_for seen_as 10.99.0.1 a one -s 10.1.0.200 10.99.0.2 80
-	attached twin1 --network web --mac-address 02:00:00:00:00:07
-	attached twin2 --network web --mac-address 02:00:00:00:00:07
+	container_attach a twin1 --network web --mac-address 02:00:00:00:00:07
+	container_attach a twin2 --network web --mac-address 02:00:00:00:00:07
 	for name in one two three four twin1 twin2; do heddle a detach $name; done
 	[[ $(on_host a nft list ruleset) != *'comment "h1:'* ]]
 }
@@ -215,7 +209,7 @@ edit_plugin() { on_host a sh -c 'jq ".plugins[0] |= ($1)" "$0" >/run/edited && c
 	on_host b ip address add 10.99.0.3/24 dev eth0
 	heddle a network create --subnet 10.1.0.0/24 web
 	edit_plugin web '.firewall.egress = [{cidr: "10.99.0.2/32"}]'
-	attached one --network web
+	container_attach a one --network web
 	add_address one 10.1.0.200/24
 	wait_for seen_as 10.99.0.1 a one -s 10.1.0.200 10.99.0.2 80
 	unanswered in_container a one ping -c 1 -W 1 -I 10.1.0.200 10.99.0.3
@@ -226,7 +220,7 @@ edit_plugin() { on_host a sh -c 'jq ".plugins[0] |= ($1)" "$0" >/run/edited && c
 	serve b
 	heddle a network create --subnet 10.1.0.0/24 web
 	edit_plugin web '.tuning.mac = "02:00:00:00:00:09"'
-	attached one --network web
+	container_attach a one --network web
 	add_address one 10.1.0.200/24
 	[[ $(on_host a nft list set inet heddle floating4) == *02:00:00:00:00:09* ]]
 	wait_for seen_as 10.99.0.1 a one -s 10.1.0.200 10.99.0.2 80

@@ -5,7 +5,7 @@
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # jq programs; bats runs each test in a subshell
 load ../../lib/command
-load engine
+load simulated-engine
 load ../../lib/release
 
 A=10.60.0.2 B=10.60.0.3 OUTSIDE=203.0.113.2
@@ -38,17 +38,17 @@ apply() {
 
 state() {
 	nft_elements | sort
-	on_host nft list chains inet | grep chain | sort
-	on_host ip -j link show | jq -c '.[] | [.ifname, .mtu]' | sort
-	on_host tc qdisc show | grep -v noqueue | sort
+	in_ns host nft list chains inet | grep chain | sort
+	in_ns host ip -j link show | jq -c '.[] | [.ifname, .mtu]' | sort
+	in_ns host tc qdisc show | grep -v noqueue | sort
 }
 
-in_set() { [[ $(on_host nft list set inet heddle "$1" 2>/dev/null) == *"$2"* ]]; }
+in_set() { [[ $(in_ns host nft list set inet heddle "$1" 2>/dev/null) == *"$2"* ]]; }
 not_in_set() { ! in_set "$@"; }
 
 # mtus: those of the bridge, its ports and the containers, each value once
 mtus() {
-	{ on_host ip -j link show "$BRIDGE"; on_host ip -j link show master "$BRIDGE"
+	{ in_ns host ip -j link show "$BRIDGE"; in_ns host ip -j link show master "$BRIDGE"
 	  in_ns a ip -j link show eth0; in_ns b ip -j link show eth0; } | jq '.[].mtu' | sort -u | xargs
 }
 has_mtus() { [[ $(mtus) == "$1" ]]; }
@@ -78,7 +78,7 @@ has_mtus() { [[ $(mtus) == "$1" ]]; }
 	wait_for 30 no_ifb
 	[[ $(nft_elements) != *10.60.0.* ]] || fail "left: $(nft_elements)"
 }
-no_ifb() { [[ -z $(on_host ip link show type ifb) ]]; }
+no_ifb() { [[ -z $(in_ns host ip link show type ifb) ]]; }
 
 @test "the watcher applies an edit, and keeps the last good config while the file is missing or invalid" {
 	local file=$CNI_CONF_DIR/zz-heddle-web.conflist broken
@@ -93,7 +93,7 @@ no_ifb() { [[ -z $(on_host ip link show type ifb) ]]; }
 		"edit 'del(.firewall.internal) | .firewall.ingressPolicy = \"ajar\"'" \
 		"edit '.firewall = {strict: true}'"; do
 		eval "$broken"
-		on_host nft flush ruleset
+		in_ns host nft flush ruleset
 		wait_for 30 in_set admitted4 $A
 		wait_for 30 in_set admitted4 $B
 		in_set internal "$BRIDGE" || fail "open after: $broken"
@@ -116,8 +116,8 @@ applied() { echo /run/cni/heddle.applied/"$(stat -Lc %i "$(netns_path host)")"-*
 }
 
 @test "the MTU is left alone where a person has set it, and on another program's bridge and ports" {
-	on_host ip link add lan0 type bridge
-	on_host ip link add wire0 up master lan0 type veth peer name wire1
+	in_ns host ip link add lan0 type bridge
+	in_ns host ip link add wire0 up master lan0 type veth peer name wire1
 	web_with_two -o com.docker.network.bridge.name=lan0
 	in_ns b ip link set eth0 mtu 1111
 	edit '.mtu = 1300'
@@ -129,14 +129,14 @@ applied() { echo /run/cni/heddle.applied/"$(stat -Lc %i "$(netns_path host)")"-*
 	[[ $(link_json a eth0 .mtu) == 1500 && $(link_json host lan0 .mtu) == 1500 ]]
 
 	heddle_ok network create --subnet 10.62.0.0/24 moved
-	on_host ip link del "$(bridge_of moved)"
-	on_host ip link add lan1 type bridge
+	in_ns host ip link del "$(bridge_of moved)"
+	in_ns host ip link add lan1 type bridge
 	edit_network moved '.plugins[0] += {bridge: "lan1", mtu: 1400}'
 	heddle_ok repair
 	[[ $(link_json host lan1 .mtu) == 1500 ]]
 
 	netns_add c
-	on_host ip link set wire1 up
+	in_ns host ip link set wire1 up
 	heddle_ok network create -d macvlan -o parent=wire1 --subnet 10.61.0.0/24 lan
 	heddle_ok attach --name c --network lan "$(netns_path c)"
 	edit_network lan '.plugins[0].mtu = 1280'
@@ -155,7 +155,7 @@ applied() { echo /run/cni/heddle.applied/"$(stat -Lc %i "$(netns_path host)")"-*
 	apply '.mtu = 1400'
 	wait_for 30 changed_in_order 1400 'hv hv eth eth hb'
 }
-is_monitored() { on_host ip link set lo alias "$RANDOM" && [[ -s $events ]]; }
+is_monitored() { in_ns host ip link set lo alias "$RANDOM" && [[ -s $events ]]; }
 # changed_in_order MTU PREFIXES: the links in the order of their first notification with that MTU
 changed_in_order() {
 	[[ $(tr -d '\0' <"$events" | sed -n "s/^\(.*: \(hb\|hv\|eth\)[^ @:]*\)[@:].* mtu $1 .*/\2 \1/p" |
@@ -182,12 +182,12 @@ changed_in_order() {
 	reaches a 10.55.0.100
 }
 
-# connect FROM ADDRESS:PORT: hold a TCP connection open
-connect() {
+# hold_connection FROM ADDRESS:PORT: hold a TCP connection open
+hold_connection() {
 	background "$1" socat -u "TCP:$2" /dev/null
 	wait_for 30 is_tracked "${2#*:}"
 }
-is_tracked() { [[ -n $(on_host conntrack -L -p tcp --state ESTABLISHED --orig-port-dst "$1" 2>/dev/null) ]]; }
+is_tracked() { [[ -n $(in_ns host conntrack -L -p tcp --state ESTABLISHED --orig-port-dst "$1" 2>/dev/null) ]]; }
 serve() {
 	background "$1" socat "TCP-LISTEN:$2,fork,reuseaddr" PIPE
 	wait_for_server tcp "$2" in_ns "$1"
@@ -199,15 +199,15 @@ serve() {
 	web_with_two
 	apply '.firewall.unpublished = "open"'
 	serve outside 7001; serve host 7002; serve a 80; serve b 7003
-	connect a $OUTSIDE:7001
-	connect a 10.60.0.1:7002
-	connect outside 203.0.113.1:8080
-	connect outside $B:7003
+	hold_connection a $OUTSIDE:7001
+	hold_connection a 10.60.0.1:7002
+	hold_connection outside 203.0.113.1:8080
+	hold_connection outside $B:7003
 	apply 'del(.firewall.unpublished) | .ipMasq = false | .firewall.ingressPolicy = "isolated"'
 	! is_tracked 7003 || fail "the unpublished port is still connected"
 	is_tracked 7001; is_tracked 7002; is_tracked 8080
 	apply '.firewall.internal = true'
-	! is_tracked 7001 && ! is_tracked 8080 || fail "$(on_host conntrack -L)"
+	! is_tracked 7001 && ! is_tracked 8080 || fail "$(in_ns host conntrack -L)"
 	is_tracked 7002
 }
 

@@ -396,7 +396,6 @@ serve() {
 	done
 	(($(in_ns web ip rule | grep -c 'from 10.5[67]') <= 4))
 }
-bridge_of() { jq -r '.plugins[0].bridge' "$CNI_CONF_DIR/zz-heddle-$1.conflist"; }
 
 # As in systemd-nspawn, Incus and many CI runners.
 @test "with a read-only /proc/sys, containers start and have outbound connectivity" {

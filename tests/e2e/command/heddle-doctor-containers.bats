@@ -20,8 +20,8 @@ setup() {
 }
 teardown() { lab_teardown; }
 
-# on_host COMMAND…: the files in $PROC stand in for the kernel's limits and counters, which all namespaces share
-on_host() {
+# with_kernel_limits COMMAND…: on the host, where the files in $PROC stand in for the limits and counters that all namespaces share
+with_kernel_limits() {
 	in_ns host unshare --mount sh -ec '
 		[ ! -d "$0" ] || {
 			mount --bind "$0/neigh" /proc/sys/net/ipv4/neigh
@@ -31,13 +31,13 @@ on_host() {
 		}
 		exec "$@"' "$PROC" "$@"
 }
-doctor() { capture on_host "${HEDDLE_IN[@]}" "${HEDDLE_CMD[@]}" doctor --json; }
+doctor() { capture with_kernel_limits "${HEDDLE_IN[@]}" "${HEDDLE_CMD[@]}" doctor --json; }
 finds() {
 	doctor
 	assert_json 'length == 1 and (.[0] | .check == $c and .severity == $s and (.finding | contains($t)))' --arg c "$1" --arg s "$2" --arg t "$3"
 }
 finds_nothing() { doctor && assert_json 'length == 0'; }
-assert_fixed() { on_host sh -ec "$(jq -r '.[0].mend' <<<"$out")" >/dev/null && finds_nothing; }
+assert_fixed() { with_kernel_limits sh -ec "$(jq -r '.[0].mend' <<<"$out")" >/dev/null && finds_nothing; }
 packets_of() { in_ns "$1" nft -j list counter inet count seen | jq '.nftables[].counter.packets // empty'; }
 
 @test "the probe of a published port reaches neither the container nor the LAN, and leaves nothing" {

@@ -4,7 +4,7 @@
 # On a network with more than 16 attachments, doctor runs one CHECK per group in the same state.  This must not hide a
 # problem of a single container.
 
-# shellcheck disable=SC2030,SC2031,SC2034,SC2154 # bats runs each test in a subshell; lib.bash sets out
+# shellcheck disable=SC2030,SC2031,SC2034,SC2154 # bats runs each test in a subshell; capture sets out
 
 load ../../lib/command
 load ../../lib/names

@@ -28,8 +28,8 @@ setup() {
 }
 teardown() { lab_teardown; }
 
-# netd_answers FILTER [JQ-ARGUMENT…]: mock a netd that responds with $ANSWERS, edited by FILTER
-netd_answers() {
+# mock_netd FILTER [JQ-ARGUMENT…]: mock a netd that responds with $ANSWERS, edited by FILTER
+mock_netd() {
 	jq "$@" <<<"$ANSWERS" >"$BATS_TEST_TMPDIR/new"
 	mv "$BATS_TEST_TMPDIR/new" "$BATS_TEST_TMPDIR/answers"
 	[[ -S $SOCKET ]] && return
@@ -66,59 +66,59 @@ finds() {
 
 @test "no finding on a host without netd, or whose netd is in no cluster" {
 	finds_nothing
-	netd_answers '.status.cluster.phase = "none" | .status.ready = false'
+	mock_netd '.status.cluster.phase = "none" | .status.ready = false'
 	finds_nothing
 }
 
 @test "reports a multi-host network without netd" {
 	spanning_network n
 	finds netd error 'systemctl start heddle-netd' 'network n spans hosts' "$SOCKET"
-	netd_answers .
+	mock_netd .
 	finds_nothing
 }
 
 @test "reports a multi-host network on a host in no cluster" {
 	spanning_network n
-	netd_answers '.status.cluster.phase = "none"'
+	mock_netd '.status.cluster.phase = "none"'
 	finds netd error 'netd join TOKEN ADDRESS' 'network n spans hosts' 'in no cluster'
 }
 
 @test "reports why netd accepts no new containers" {
-	netd_answers '.status += {ready: false, why: "the disk is not writable"}'
+	mock_netd '.status += {ready: false, why: "the disk is not writable"}'
 	finds netd error 'heddle netd status' 'the disk is not writable'
 }
 
 @test "reports containers that no engine knows" {
-	netd_answers '.status.networks.unknown = 3'
+	mock_netd '.status.networks.unknown = 3'
 	doctor
 	assert_json 'length == 1 and .[0].check == "netd" and (.[0].finding | startswith("3 containers here"))'
 }
 
 @test "reports a dead node, but not one that has left" {
-	netd_answers "$(with_node b 203.0.113.9:4794 left)"
+	mock_netd "$(with_node b 203.0.113.9:4794 left)"
 	finds_nothing
-	netd_answers "$(with_node b 203.0.113.9:4794 dead)"
+	mock_netd "$(with_node b 203.0.113.9:4794 dead)"
 	finds netd warning 'ping -c 3 203.0.113.9' 'node b at 203.0.113.9:4794' '77 s'
 }
 
 @test "does not advise forgetting a long-absent node, which may only be powered off" {
-	netd_answers "$(with_node b 203.0.113.9:4794 dead) | .\"node.list\".nodes[-1].state_for_s = 100000"
+	mock_netd "$(with_node b 203.0.113.9:4794 dead) | .\"node.list\".nodes[-1].state_for_s = 100000"
 	finds netd warning 'ping -c 3 203.0.113.9' '27 hours' 'its host does not answer either'
 	[[ $out != *forget* ]]
 }
 
 @test "a dead node whose host answers pings: suggests a stopped netd or a firewall" {
 	# outside has no listener at 4794, and answers a ping.
-	netd_answers "$(with_node b 203.0.113.2:4794 dead)"
+	mock_netd "$(with_node b 203.0.113.2:4794 dead)"
 	finds netd warning 'ssh 203.0.113.2 systemctl start heddle-netd' 'its host is up, but netd is not running'
 	alone='| ."node.list".nodes[0].alone_s = 16'
-	netd_answers "$(with_node b 203.0.113.2:4794 dead) $alone"
+	mock_netd "$(with_node b 203.0.113.2:4794 dead) $alone"
 	finds netd error 'journalctl -u heddle-netd' 'for 16 s' 'node b is up, but netd is not running there'
 
 	shut_port 4794
-	netd_answers "$(with_node b 203.0.113.2:4794 dead)"
+	mock_netd "$(with_node b 203.0.113.2:4794 dead)"
 	finds netd error 'nft list ruleset' 'node b' 'open port 4794, UDP and TCP'
-	netd_answers "$(with_node b '[2001:db8::2]:4794' dead) $alone"
+	mock_netd "$(with_node b '[2001:db8::2]:4794' dead) $alone"
 	finds netd error 'nft list ruleset' 'for 16 s' 'the host of node b answers' 'open port 4794, UDP and TCP'
 }
 
@@ -128,52 +128,52 @@ shut_port() {
 }
 
 @test "a node that reaches no peer suspects a local problem" {
-	netd_answers "$(with_node b 203.0.113.9:4794 dead) | .\"node.list\".nodes[0].alone_s = 16"
+	mock_netd "$(with_node b 203.0.113.9:4794 dead) | .\"node.list\".nodes[0].alone_s = 16"
 	finds netd error 'journalctl -u heddle-netd' 'nothing from other nodes for 16 s' 'this host is disconnected'
 }
 
 @test "the only holder of the cluster key is advised to copy it, if there is another node" {
-	netd_answers '."node.list".nodes[0].admitter = true'
+	mock_netd '."node.list".nodes[0].admitter = true'
 	finds_nothing
 	background outside socat TCP-LISTEN:4794,fork,reuseaddr /dev/null
 	wait_for_server tcp 4794 in_ns outside
-	netd_answers "$(with_node b 203.0.113.2:4794 alive) | .\"node.list\".nodes[0].admitter = true"
+	mock_netd "$(with_node b 203.0.113.2:4794 alive) | .\"node.list\".nodes[0].admitter = true"
 	finds netd warning 'heddle key seal b' 'only this node holds the cluster' 'heddle key open'
-	netd_answers "$(with_node b 203.0.113.2:4794 alive) | .\"node.list\".nodes[].admitter = true"
+	mock_netd "$(with_node b 203.0.113.2:4794 alive) | .\"node.list\".nodes[].admitter = true"
 	finds_nothing
-	netd_answers "$(with_node b 203.0.113.9:4794 dead) | .\"node.list\".nodes[1].admitter = true"
+	mock_netd "$(with_node b 203.0.113.9:4794 dead) | .\"node.list\".nodes[1].admitter = true"
 	finds netd warning 'ping -c 3 203.0.113.9' 'it alone holds the cluster'
 }
 
 @test "reports a cloned disk, and partitions that have forgotten each other" {
-	netd_answers '.status.cluster.copies = [{name: "b", address: "203.0.113.2", copy: "203.0.113.9"}]'
+	mock_netd '.status.cluster.copies = [{name: "b", address: "203.0.113.2", copy: "203.0.113.9"}]'
 	finds netd warning 'ssh 203.0.113.9 heddle doctor' 'node b' 'runs at 203.0.113.2'
-	netd_answers '.status.cluster = {phase: "none", member: true, copy_of: "203.0.113.2"} |
+	mock_netd '.status.cluster = {phase: "none", member: true, copy_of: "203.0.113.2"} |
 		.status += {ready: false, why: "another host runs with this key"}'
 	doctor
 	assert_json 'length == 1 and (.[0].mend | contains("rm -r /var/lib/heddle/netd")) and (.[0].finding | contains("netd join"))'
 
 	local half='.status.cluster += {other_half: [{name: "c", address: "203.0.113.3:4794", admitter: false},
 		{name: "d", address: "203.0.113.4:4794", admitter: true}]}'
-	netd_answers "$half | .status.cluster.yields = true"
+	mock_netd "$half | .status.cluster.yields = true"
 	finds netd error 'heddle netd leave --force' 'This half must yield' 'netd join TOKEN 203.0.113.4:4794'
-	netd_answers "$half | .status.cluster.admitter = true"
+	mock_netd "$half | .status.cluster.admitter = true"
 	finds netd error 'heddle token create' 'This half stays'
 }
 
 @test "reports a misbehaving node" {
-	netd_answers '.status.cluster.liars = [{"name": "b", "what": "has revoked too much"}]'
+	mock_netd '.status.cluster.liars = [{"name": "b", "what": "has revoked too much"}]'
 	finds netd warning 'journalctl -u heddle-netd' 'node b has revoked too much' 'forget the node'
 }
 
 @test "a member without an address gets the cause, not advice to join a cluster" {
 	spanning_network n
-	netd_answers '.status = {ready: false, why: "this host has no address", cluster: {phase: "none", member: true}}'
+	mock_netd '.status = {ready: false, why: "this host has no address", cluster: {phase: "none", member: true}}'
 	finds netd error 'ip -brief address' 'this host has no address'
 }
 
 @test "reports a network that has lost its definition" {
-	netd_answers '."network.list".networks = [{name: "n", id: "abc",
+	mock_netd '."network.list".networks = [{name: "n", id: "abc",
 		conflicts: [{text: "the subnet 10.61.0.0/24", network: "m", id: "def"}]}]'
 	finds netd error 'heddle network rm abc' 'network n (abc) has lost the subnet 10.61.0.0/24 to network m (def)'
 }
@@ -181,17 +181,17 @@ shut_port() {
 @test "probes nodes over both families, and reports one whose port is closed" {
 	background outside socat TCP-LISTEN:4794,fork,reuseaddr /dev/null
 	wait_for_server tcp 4794 in_ns outside
-	netd_answers "$(with_node b 203.0.113.2:4794 alive)"
+	mock_netd "$(with_node b 203.0.113.2:4794 alive)"
 	finds_nothing
-	netd_answers "$(with_node b 203.0.113.2:4795 alive)"
+	mock_netd "$(with_node b 203.0.113.2:4795 alive)"
 	finds tunnels error 'nft list ruleset' 'node b cannot be reached by TCP at 203.0.113.2:4795' 'Connection refused'
-	netd_answers "$(with_node b '[2001:db8::2]:4795' alive)"
+	mock_netd "$(with_node b '[2001:db8::2]:4795' alive)"
 	finds tunnels error 'nft list ruleset' 'at [2001:db8::2]:4795' 'Connection refused'
 }
 
 @test "waits for an unresponsive node, then reports it" {
 	shut_port 4794
-	netd_answers "$(with_node b 203.0.113.2:4794 alive)"
+	mock_netd "$(with_node b 203.0.113.2:4794 alive)"
 	finds tunnels error 'nft list ruleset' 'node b' 'no answer'
 }
 
@@ -200,7 +200,7 @@ shut_port() {
 	in_ns host ip link add hb-span mtu 1450 type bridge
 	background outside socat TCP-LISTEN:4794,fork,reuseaddr /dev/null
 	wait_for_server tcp 4794 in_ns outside
-	netd_answers "$(with_node b 203.0.113.2:4794 alive)"
+	mock_netd "$(with_node b 203.0.113.2:4794 alive)"
 	finds_nothing
 	in_ns host ip link set wan0 mtu 1400
 	finds tunnels error 'ip route get 203.0.113.2' 'network n has MTU 1450 plus 50 bytes of encapsulation' \

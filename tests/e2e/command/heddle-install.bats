@@ -3,45 +3,32 @@
 #
 # heddle install: engines pick up the settings that it writes, and users' own settings are preserved
 #
-# dhcpcd, which must ignore container interfaces, is a mock; make test-full uses the one in PATH.  The engines run on a
+# dhcpcd, which must ignore container interfaces, is a mock; a slow test uses the one in PATH.  The engines run on a
 # host of namespaces whose /etc is a copy of the machine's.  Debian 12 has no CRI-O, so its drop-in is only inspected.
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 bats_require_minimum_version 1.5.0
-load ../../lib/command
+load ../../lib/host
 
 setup() {
-	lab_setup
-	HEDDLE=${HEDDLE:-$(dirname "$PLUGINS")/heddle}
+	hosts_setup
+	host_make a
+	on_host a mkdir -p /run/lock /run/netns /var/lib/cni
+	# Tests read and edit the host's /etc from outside.
 	ROOT=$BATS_TEST_TMPDIR/root
 	mkdir -p "$ROOT/etc"
-	host_start
+	cp -a /etc/. "$ROOT/etc"
+	rm -rf "$ROOT"/etc/{containers/containers.conf.d,docker,cni,lxc/heddle.conf}
+	on_host a mount --bind "$ROOT/etc" /etc
 }
 
 teardown() {
 	# dhcpcd gets no signal when its parent exits.
 	[[ ! -e $BATS_TEST_TMPDIR/dhcpcd ]] || kill "$(<"$BATS_TEST_TMPDIR/dhcpcd")" || :
-	lab_teardown
+	hosts_teardown
 }
 
-# Overlay the machine's /etc, and give the engines private state directories.
-host_start() {
-	read -r HOST < <(exec nsenter --net="$(netns_path host)" \
-		unshare --mount --propagation private sh -ec '
-			cp -a /etc/. "$1/etc"
-			rm -rf "$1"/etc/containers/containers.conf.d "$1/etc/docker" "$1/etc/cni" "$1/etc/lxc/heddle.conf"
-			mount --bind "$1/etc" /etc
-			mount -t tmpfs tmpfs /run
-			mount -t tmpfs tmpfs /var/lib
-			mkdir -p /run/lock /run/netns /var/lib/cni
-			echo $$
-			exec sleep 1800 >/dev/null 2>&1' sh "$ROOT" 3>&- 4>&-)
-	lab_kill_later "$HOST"
-}
-
-on_host() { nsenter --target "$HOST" --net --mount -- "$@"; }
-
-install() { capture on_host "$HEDDLE" --cni-plugin-path "$PLUGINS" install --engine "$@"; }
+install() { capture heddle a install --engine "$@"; }
 
 written() {
 	install "$@" --write
@@ -83,14 +70,14 @@ podman_is() {
 	assert_etc_is "$before"
 
 	written podman
-	[[ $(on_host "${podman[@]}" '{{.Host.NetworkBackend}}') == cni ]]
-	on_host podman --cgroup-manager cgroupfs network create --subnet 10.77.0.0/24 n >/dev/null
-	[[ $(on_host podman --cgroup-manager cgroupfs network ls --format '{{.Name}}') == *n* ]] ||
+	[[ $(on_host a "${podman[@]}" '{{.Host.NetworkBackend}}') == cni ]]
+	on_host a podman --cgroup-manager cgroupfs network create --subnet 10.77.0.0/24 n >/dev/null
+	[[ $(on_host a podman --cgroup-manager cgroupfs network ls --format '{{.Name}}') == *n* ]] ||
 		fail "podman should find the plugins of a network"
 	install podman --json
 	[[ $(jq -r '.files[0].state' <<<"$out") == there ]] || fail "it is there"
 	undone podman
-	on_host rm -rf /etc/cni # Podman's
+	on_host a rm -rf /etc/cni # Podman's
 	assert_etc_is "$before"
 }
 
@@ -100,7 +87,7 @@ podman_is() {
 	podman_is 4.3.1
 	written podman # as before the system was upgraded
 	podman_is 5.4.2
-	capture on_host "$HEDDLE" --cni-plugin-path "$PLUGINS" doctor --json
+	capture heddle a doctor --json
 	[[ $(jq -r '.[] | select(.check == "podman").mend' <<<"$out") == "heddle install --engine podman --write" ]] ||
 		fail "doctor should tell why Podman refuses all commands"
 	written podman
@@ -122,7 +109,7 @@ podman_is() {
 
 @test "before Podman is installed its settings are not guessed" {
 	mkdir "$BATS_TEST_TMPDIR/none"
-	capture on_host env PATH="$BATS_TEST_TMPDIR/none" "$HEDDLE" --cni-plugin-path "$PLUGINS" install --engine podman --write
+	capture on_host a env PATH="$BATS_TEST_TMPDIR/none" "$HEDDLE" --cni-plugin-path "$PLUGINS" install --engine podman --write
 	[[ $status == 1 && $errout == *"install it first"* ]] || fail "it should say what is missing"
 	[[ ! -e $ROOT/etc/containers/containers.conf.d ]] || fail "it has written settings"
 }
@@ -139,8 +126,8 @@ podman_with_netavark() {
 		ps) cat "$BATS_TEST_TMPDIR/containers" ;;
 		esac
 	END
-	on_host mkdir -p /etc/containers/networks
-	on_host sh -c 'cat >/etc/containers/networks/shop.json' <<-'END'
+	on_host a mkdir -p /etc/containers/networks
+	on_host a sh -c 'cat >/etc/containers/networks/shop.json' <<-'END'
 		{ "name": "shop", "driver": "bridge", "network_interface": "podman1", "dns_enabled": true,
 		  "subnets": [ { "subnet": "10.61.0.0/24", "gateway": "10.61.0.1" } ] }
 	END
@@ -206,14 +193,14 @@ refused_by() {
 # obey FILE [TABLE]: follow the message's advice
 obey() {
 	local line=${errout##*: set }
-	on_host sh -c 'cat >"$0"' "$1" <<<"[${2:-network}]"$'\n'"${line%% there, or*}"
+	on_host a sh -c 'cat >"$0"' "$1" <<<"[${2:-network}]"$'\n'"${line%% there, or*}"
 }
 
 @test "a later drop-in is reported if it overrides heddle's settings, but not if it appends to a list" {
 	local dir=/etc/containers/containers.conf.d crio=/etc/crio/crio.conf.d before
 	podman_is 4.3.1
-	on_host mkdir -p "$dir" "$crio"
-	on_host sh -c 'echo "[network]
+	on_host a mkdir -p "$dir" "$crio"
+	on_host a sh -c 'echo "[network]
 		network_backend = \"netavark\"" >"$0/60-site.conf"' "$dir"
 	before=$(etc_files)
 	refused_by "$dir/60-site.conf" network_backend podman
@@ -221,18 +208,18 @@ obey() {
 	obey "$dir/60-site.conf"
 	written podman
 	# Now heddle's drop-in exists, and another file sorts after it.
-	on_host sh -c 'printf "[network]\ncni_plugin_dirs = [ # ours\n  \"/opt/cni/bin\" ]\n" >"$0/70-site.conf"' "$dir"
+	on_host a sh -c 'printf "[network]\ncni_plugin_dirs = [ # ours\n  \"/opt/cni/bin\" ]\n" >"$0/70-site.conf"' "$dir"
 	refused_by "$dir/70-site.conf" cni_plugin_dirs podman
-	on_host sh -c 'printf "[network]\ncni_plugin_dirs = [\"/opt/cni/bin\", {append=true}]\n" >"$0/70-site.conf"' "$dir"
+	on_host a sh -c 'printf "[network]\ncni_plugin_dirs = [\"/opt/cni/bin\", {append=true}]\n" >"$0/70-site.conf"' "$dir"
 	install podman --write
 	assert_ok
-	on_host mv "$dir/70-site.conf" "$dir/40-site.conf"
-	on_host sh -c 'echo "[network]
+	on_host a mv "$dir/70-site.conf" "$dir/40-site.conf"
+	on_host a sh -c 'echo "[network]
 		cni_plugin_dirs = [\"/opt/cni/bin\"]" >"$0/40-site.conf"' "$dir"
 	undone podman
 	written podman
 
-	on_host sh -c 'echo "[crio.network]
+	on_host a sh -c 'echo "[crio.network]
 		plugin_dirs = [\"/opt/other\"]" >"$0/99-site.conf"' "$crio"
 	refused_by "$crio/99-site.conf" plugin_dirs crio
 	obey "$crio/99-site.conf" crio.network
@@ -264,14 +251,14 @@ obey() {
 	done
 	sed -i '/dns_bind_port/d' "$file"
 	# A drop-in written with other options still counts as heddle's.
-	capture on_host "$HEDDLE" --cni-plugin-path "$PLUGINS:/usr/lib/cni" install --engine podman --write
+	capture on_host a "$HEDDLE" --cni-plugin-path "$PLUGINS:/usr/lib/cni" install --engine podman --write
 	assert_ok
 	[[ $(<"$file") == *"\"$PLUGINS\", \"/usr/lib/cni\"]"* ]] || fail "the new options should be there"
 	undone podman
 }
 
 # containerd_dump: the effective settings, quoted as in containerd 1
-containerd_dump() { on_host containerd config dump | tr "'" '"'; }
+containerd_dump() { on_host a containerd config dump | tr "'" '"'; }
 
 @test "containerd's CRI runs heddle's plugins, and --undo restores its config" {
 	local before config=$ROOT/etc/containerd/config.toml
@@ -408,7 +395,9 @@ containerd_imports() {
 
 @test "Docker connects to the socket named in the plugin's file" {
 	local socket=$BATS_TEST_TMPDIR/netd.sock before
-	on_host which dockerd >/dev/null || skip "no dockerd"
+	# Only here, since it puts Docker's containerd first on PATH.
+	load ../../lib/docker
+	need_dockerd
 	before=$(etc_files)
 	install docker --write
 	assert_ok
@@ -416,12 +405,11 @@ containerd_imports() {
 	written docker --socket "$socket"
 
 	socket_start "$socket"
-	dockerd_start
-	run ! docker network create --driver heddle n
+	dockerd_start a --bridge none --iptables=false
+	run ! docker a network create --driver heddle n
 	[[ $output == *"no network for you"* ]]
 	grep -q 'POST /Plugin.Activate' "$BATS_TEST_TMPDIR/asked"
-	kill "$DOCKERD"
-	wait_for 120 eval '! kill -0 $DOCKERD 2>/dev/null'
+	dockerd_stop a
 	undone docker --socket "$socket"
 	rm -f "$ROOT/etc/docker/key.json" # an older dockerd's
 	assert_etc_is "$before"
@@ -435,22 +423,8 @@ socket_start() {
 		printf 'HTTP/1.1 500 no\r\nContent-Length: 18\r\nConnection: close\r\n\r\nno network for you'
 	END
 	chmod +x "$BATS_TEST_TMPDIR/answer"
-	nsenter --target "$HOST" --net --mount -- socat "UNIX-LISTEN:$1,fork" \
-		"EXEC:$BATS_TEST_TMPDIR/answer" 3>&- 4>&- &
-	lab_kill_later $!
+	daemon_start a mock socat "UNIX-LISTEN:$1,fork" "EXEC:$BATS_TEST_TMPDIR/answer"
 	wait_for 30 test -S "$1"
-}
-
-docker() { on_host /usr/bin/docker --host "unix://$BATS_TEST_TMPDIR/docker.sock" "$@"; }
-
-dockerd_start() {
-	on_host mkdir -p /run/docker
-	nsenter --target "$HOST" --net --mount -- dockerd --data-root "$BATS_TEST_TMPDIR/docker" \
-		--exec-root /run/docker --pidfile /run/docker.pid --host "unix://$BATS_TEST_TMPDIR/docker.sock" \
-		--storage-driver vfs --bridge none --iptables=false >"$BATS_TEST_TMPDIR/dockerd" 2>&1 3>&- 4>&- &
-	DOCKERD=$!
-	lab_kill_later "$DOCKERD"
-	wait_for 120 docker info >/dev/null 2>&1
 }
 
 @test "containerd: --write without --drain keeps the drain setting" {
@@ -466,10 +440,10 @@ dockerd_start() {
 	local before
 	written podman --drain
 	if command -v podman >/dev/null; then
-		[[ $(on_host podman --cgroup-manager cgroupfs info --format '{{.Host.OCIRuntime.Path}}') == "${HEDDLE%/*}"/heddle-* ]]
+		[[ $(on_host a podman --cgroup-manager cgroupfs info --format '{{.Host.OCIRuntime.Path}}') == "${HEDDLE%/*}"/heddle-* ]]
 	fi
 	undone podman
-	[[ -z $(on_host ls /etc/containers/containers.conf.d) ]]
+	[[ -z $(on_host a ls /etc/containers/containers.conf.d) ]]
 
 	# Each --undo reverts only its own part: the network settings were there before.
 	written podman
@@ -480,10 +454,10 @@ dockerd_start() {
 	undone podman
 
 	written docker --drain
-	[[ $(on_host jq -r '.runtimes[."default-runtime"].path' /etc/docker/daemon.json) == "$HEDDLE-runc" ]]
+	[[ $(on_host a jq -r '.runtimes[."default-runtime"].path' /etc/docker/daemon.json) == "$HEDDLE-runc" ]]
 	undone docker --drain
 	[[ ! -e $ROOT/etc/docker/daemon.json ]]
-	on_host sh -c 'mkdir -p /etc/docker && echo "{\"debug\": true}" >/etc/docker/daemon.json'
+	on_host a sh -c 'mkdir -p /etc/docker && echo "{\"debug\": true}" >/etc/docker/daemon.json'
 	install docker --drain --write
 	[[ $status -ne 0 && $(<"$ROOT/etc/docker/daemon.json") == '{"debug": true}' ]]
 	install docker --drain --undo
@@ -508,7 +482,7 @@ dockerd_start() {
 	written containerd --drain
 	undone containerd --drain
 	assert_etc_is "$before"
-	[[ $(on_host containerd config dump) != *heddle-runc* ]]
+	[[ $(on_host a containerd config dump) != *heddle-runc* ]]
 	undone containerd
 	install crio --drain
 	[[ $status == 125 && $errout == *"is for --engine podman, docker and containerd"* ]]
@@ -567,40 +541,39 @@ dhcpcd_runs() {
 
 # dhcpcd_host SYSTEMCTL: a container on a host with that command, which has started dhcpcd
 dhcpcd_host() {
-	local holder
 	mkdir -p "$BATS_TEST_TMPDIR/bin"
 	{ echo '#!/bin/sh -e' && "$1"; } >"$BATS_TEST_TMPDIR/bin/systemctl"
 	printf '#!/bin/sh\nexec %s --cni-plugin-path %s "$@"\n' "$HEDDLE" "$PLUGINS" >"$BATS_TEST_TMPDIR/bin/heddle"
 	chmod +x "$BATS_TEST_TMPDIR/bin/"*
 	PATH=$BATS_TEST_TMPDIR/bin:$PATH
 	[[ -e $ROOT/etc/dhcpcd.conf ]] || printf 'duid\npersistent\n' >"$ROOT/etc/dhcpcd.conf"
-	on_host ip link add plain0 up type veth peer name plain1
-	on_host ip link set plain1 up
-	on_host heddle network create --subnet 10.61.0.0/24 n
-	netns_hold holder
-	on_host heddle attach --network n --name c1 "/proc/$holder/ns/net"
-	on_host systemctl restart dhcpcd
+	on_host a ip link add plain0 up type veth peer name plain1
+	on_host a ip link set plain1 up
+	on_host a heddle network create --subnet 10.61.0.0/24 n
+	host_make c1
+	on_host a heddle attach --network n --name c1 "/proc/${HOST_PIDS[c1]}/ns/net"
+	on_host a systemctl restart dhcpcd
 	wait_for 60 dhcpcd_finding
 	wait_for 60 has_link_local plain0
 }
-dhcpcd_finding() { on_host heddle doctor --json | jq -er '.[] | select(.check == "dhcpcd").mend'; }
-has_link_local() { [[ -n $(on_host ip -4 address show dev "$1" to 169.254.0.0/16) ]]; }
+dhcpcd_finding() { on_host a heddle doctor --json | jq -er '.[] | select(.check == "dhcpcd").mend'; }
+has_link_local() { [[ -n $(on_host a ip -4 address show dev "$1" to 169.254.0.0/16) ]]; }
 
 # assert_dhcpcd_is_fixed: after doctor's fix, the host's interface keeps its address and a new container's gets none
 assert_dhcpcd_is_fixed() {
-	local before holder
-	before=$(on_host ip -4 -brief address show dev plain0)
-	on_host sh -ec "$(dhcpcd_finding)"
+	local before
+	before=$(on_host a ip -4 -brief address show dev plain0)
+	on_host a sh -ec "$(dhcpcd_finding)"
 	! dhcpcd_finding || fail "it should be fixed"
-	[[ $(on_host ip -4 -brief address show dev plain0) == "$before" ]] || fail "the host's address should stay"
-	netns_hold holder
-	on_host heddle attach --network n --name c2 "/proc/$holder/ns/net"
+	[[ $(on_host a ip -4 -brief address show dev plain0) == "$before" ]] || fail "the host's address should stay"
+	host_make c2
+	on_host a heddle attach --network n --name c2 "/proc/${HOST_PIDS[c2]}/ns/net"
 }
 
 @test "doctor finds a dhcpcd that configures interfaces of containers, and its fix ends that" {
 	dhcpcd_host dhcpcd_stands_in
 	assert_dhcpcd_is_fixed
-	on_host systemctl restart dhcpcd
+	on_host a systemctl restart dhcpcd
 	! dhcpcd_finding || fail "the next start should leave them alone"
 }
 
@@ -610,8 +583,8 @@ assert_dhcpcd_is_fixed() {
 	dhcpcd_host dhcpcd_runs
 	assert_dhcpcd_is_fixed
 	# It handles this interface after the containers'.
-	on_host ip link add plain2 up type veth peer name plain3
-	on_host ip link set plain3 up
+	on_host a ip link add plain2 up type veth peer name plain3
+	on_host a ip link set plain3 up
 	wait_for 60 has_link_local plain2
 	! dhcpcd_finding || fail "a new container's interface should be left alone"
 }
@@ -647,8 +620,8 @@ assert_dhcpcd_is_fixed() {
 	written lxc
 	mkdir -p "$lxc/$$-one"
 	echo 'lxc.include = /etc/lxc/heddle.conf' >"$lxc/$$-one/config"
-	on_host lxc-info -P "$lxc" -n "$$-one" -c lxc.hook.start-host | grep -F "$HEDDLE"
-	on_host lxc-info -P "$lxc" -n "$$-one" -c lxc.net.0.type | grep -F empty
+	on_host a lxc-info -P "$lxc" -n "$$-one" -c lxc.hook.start-host | grep -F "$HEDDLE"
+	on_host a lxc-info -P "$lxc" -n "$$-one" -c lxc.net.0.type | grep -F empty
 	undone lxc
 	assert_etc_is "$before"
 }

@@ -4,7 +4,7 @@
 # heddle network ls, inspect and prune, ps, graph.
 #
 # Output is compared with tests/e2e/golden, which has networks of heddle, Podman, nerdctl and a third party, and their
-# attachments.  HEDDLE_GOLDEN=write updates the golden files instead (lib.bash).
+# attachments.  HEDDLE_GOLDEN=write updates the golden files instead (lib/command.bash).
 
 load ../../lib/command
 
@@ -52,12 +52,6 @@ assert_said() {
 	for word; do
 		[[ $errout == *"$word"* ]] || fail "stderr should have: $word"
 	done
-}
-
-# attach NAME NETWORK: a namespace of the test gets an interface
-attach() {
-	run_heddle attach --name "$1" --network "$2" "$(netns_path "$1")"
-	assert_ok
 }
 
 # ---- ls ----------------------------------------------------------------------
@@ -195,7 +189,7 @@ other eth0 ' ]] || fail "the template"
 @test "inspect: lists the currently attached containers" {
 	netns_add c1
 	run_heddle network create --subnet 10.61.0.0/24 --ip-range 10.61.0.128/25 n
-	attach c1 n
+	heddle_attach c1 n
 	run_heddle network inspect n
 	assert_json '.[0].Containers.c1 | .Name == "c1" and .IPv4Address == "10.61.0.129/24" and .IPv6Address == ""'
 	[[ $(jq -r '.[0].Containers.c1.MacAddress' <<<"$out") == "$(link_json c1 eth0 .address)" ]] || fail "the MAC address"
@@ -223,7 +217,7 @@ exists() { [[ -e $CNI_CONF_DIR/zz-heddle-$1.conflist ]]; }
 	run_heddle network create --subnet 10.61.0.0/24 used
 	run_heddle network create --subnet 10.62.0.0/24 unused
 	run_heddle network create --subnet 10.63.0.0/24 kept --label keep
-	attach c1 used
+	heddle_attach c1 used
 
 	answer n
 	assert_ok
@@ -313,7 +307,7 @@ attached_at() { run_heddle ps --format '{{.AttachedAt}}'; }
 	run_heddle network create --subnet 10.61.0.0/24 n
 	# time() may be a tick behind the clock of date.
 	before=$(($(date +%s) - 1))
-	attach c1 n
+	heddle_attach c1 n
 	after=$(date +%s)
 	run_heddle ps --format '{{.HostInterface}}'
 	[[ $(link_json host "$out" .ifindex) == "$(link_json c1 eth0 .link_index)" ]] || fail "it should be the other end"
@@ -343,8 +337,8 @@ ps_says() {
 @test "ps: shows whether a container is alive" {
 	netns_add c1 c2
 	run_heddle network create --subnet 10.61.0.0/24 n
-	attach c1 n
-	attach c2 n
+	heddle_attach c1 n
+	heddle_attach c2 n
 	netns_del c2
 	# The kernel destroys a namespace and its veth pair asynchronously.
 	wait_for 30 ps_says $'c1 10.61.0.2/24 alive\nc2 10.61.0.3/24 gone'

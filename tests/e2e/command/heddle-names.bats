@@ -5,7 +5,7 @@
 #
 # web and db are namespaces of `ip netns`, on the network back; other is on another one.
 
-# shellcheck disable=SC2030,SC2031,SC2034,SC2154 # bats runs each test in a subshell; lib.bash sets out
+# shellcheck disable=SC2030,SC2031,SC2034,SC2154 # bats runs each test in a subshell; capture sets out
 
 load ../../lib/command
 load ../../lib/names
@@ -21,13 +21,6 @@ teardown() {
 	lab_teardown
 }
 
-# refused WORD ARGUMENT…: the command fails, and the error contains WORD
-refused() {
-	run_heddle "${@:2}"
-	((status != 0)) || fail "it should be refused"
-	[[ $errout == *"$1"* ]] || fail "stderr should have: $1"
-}
-
 @test "containers of heddle attach find each other by name and alias, and after a flush, too" {
 	heddle_ok network create --subnet 10.81.0.0/24 back
 	heddle_ok network create --dns --subnet 10.82.0.0/24 far
@@ -35,8 +28,8 @@ refused() {
 	heddle_ok attach --network back --name web --alias www --alias front "$(netns_path web)"
 	heddle_ok attach --network back:alias=www --link web:front-end --name db "$(netns_path db)"
 	heddle_ok attach --network far --name other "$(netns_path other)"
-	refused 'no name resolution' attach --network plain:alias=x --name web "$(netns_path web)"
-	refused 'no name resolution' attach --network plain --link db:x --name web "$(netns_path web)"
+	heddle_refused 'no name resolution' attach --network plain:alias=x --name web "$(netns_path web)"
+	heddle_refused 'no name resolution' attach --network plain --link db:x --name web "$(netns_path web)"
 	assert_dns_answers <<-END
 		web db A: NOERROR 10.81.0.3
 		db front A: NOERROR 10.81.0.2
@@ -190,10 +183,10 @@ resolv_of() { on_host a ip netns exec "$(netns_name "$1")" grep -v '^#' /etc/res
 	[[ ! -e $ETC/netns/$(netns_name web) ]]
 
 	# The host's name server is on loopback, which the container cannot reach.
-	refused 'name one with --dns' attach --network plain --resolv-conf --name web "$(netns_path web)"
+	heddle_refused 'name one with --dns' attach --network plain --resolv-conf --name web "$(netns_path web)"
 	heddle_ok ps --format '{{.Name}}'
 	[[ $out == db ]] || fail "web should not be attached"
-	refused 'dns.example: must be an IP address' attach --dns dns.example --name web "$(netns_path web)"
+	heddle_refused 'dns.example: must be an IP address' attach --dns dns.example --name web "$(netns_path web)"
 
 	heddle_ok attach --network back --dns-search . --name other "$(netns_path other)"
 	[[ $(resolv_of other) == 'nameserver 169.254.53.53' ]]
@@ -228,7 +221,7 @@ traced() {
 	mkdir -p "${file%/*}"
 	echo 'nameserver 10.9.9.9' >"$file"
 	heddle_ok network create --subnet 10.81.0.0/24 back
-	refused 'heddle has not written it' attach --network back --resolv-conf --name web "$(netns_path web)"
+	heddle_refused 'heddle has not written it' attach --network back --resolv-conf --name web "$(netns_path web)"
 	heddle_ok attach --network back --name web "$(netns_path web)"
 	heddle_ok detach web
 	[[ $(<"$file") == 'nameserver 10.9.9.9' ]]
@@ -240,12 +233,12 @@ traced() {
 }
 
 @test "DNS options are validated, and work on an IPv6-only network" {
-	refused '--dns' network create --dns --driver macvlan -o parent=lo wire
-	refused 'dns' network create --dns --config-only template
+	heddle_refused '--dns' network create --dns --driver macvlan -o parent=lo wire
+	heddle_refused 'dns' network create --dns --config-only template
 	heddle_ok network create --dns --disable-dns --subnet 10.84.0.0/24 without
-	refused 'no name resolution' attach --network without --alias x --name web "$(netns_path web)"
-	refused 'a name has a to z' attach --alias 'a b' --name web "$(netns_path web)"
-	refused 'not NAME:ALIAS' attach --link 'db:a b' --name web "$(netns_path web)"
+	heddle_refused 'no name resolution' attach --network without --alias x --name web "$(netns_path web)"
+	heddle_refused 'a name has a to z' attach --alias 'a b' --name web "$(netns_path web)"
+	heddle_refused 'not NAME:ALIAS' attach --link 'db:a b' --name web "$(netns_path web)"
 	heddle_ok network create --dns --ipv4=false --ipv6 --subnet fd00:84::/64 six
 	heddle_ok attach --network six --name web "$(netns_path web)"
 	assert_dns_answers <<<'web web AAAA: NOERROR fd00:84::2'
@@ -269,7 +262,7 @@ traced() {
 	background host busybox nc -l -p 5300
 	local stranger=$!
 	wait_for_server tcp 5300 in_ns host
-	refused 'port 5300: Address already in use' repair
+	heddle_refused 'port 5300: Address already in use' repair
 	[[ $(in_ns host nft list map inet heddle port4) == *8080*10.85.0.2* ]] || fail "the port should be open"
 	kill -KILL "$stranger"
 	wait_for 30 is_free

@@ -6,7 +6,7 @@
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # jq programs; bats runs each test in a subshell
 load ../../lib/command
-load engine
+load simulated-engine
 
 setup() {
 	lab_setup
@@ -17,8 +17,8 @@ teardown() { lab_teardown; }
 
 # flush_and_wait: the watcher has restored port 8080
 flush_and_wait() {
-	on_host nft flush ruleset
-	wait_for 30 is_published
+	in_ns host nft flush ruleset
+	wait_for 30 has_published_port
 }
 
 @test "a failed repair is retried, even if an unrelated round succeeds in between" {
@@ -30,11 +30,11 @@ flush_and_wait() {
 	watcher_start
 	flush_and_wait
 	mv "$BATS_TEST_TMPDIR"/plugins/{bridge,away}
-	on_host nft flush ruleset
+	in_ns host nft flush ruleset
 	wait_for 30 grep -q 'cannot repair web' "$LOG"
 	mv "$BATS_TEST_TMPDIR"/plugins/{away,bridge}
-	on_host ip link add other0 up type veth peer name other1
-	wait_for 90 is_published
+	in_ns host ip link add other0 up type veth peer name other1
+	wait_for 90 has_published_port
 	[[ $(grep -c 'cannot repair web' "$LOG") == 1 ]] || fail "one failure should be told once: $(<"$LOG")"
 }
 
@@ -49,9 +49,9 @@ flush_and_wait() {
 	# Without the config no result is rebuilt, however slow this test is.
 	rm "$CNI_CONF_DIR"/*other.conflist
 	flush_and_wait
-	! is_published 8081 || fail "it has no result yet"
+	! has_published_port 8081 || fail "it has no result yet"
 	mv "$BATS_TEST_TMPDIR/other-late-eth0" "$CACHE_DIR/results"
-	wait_for 30 is_published 8081
+	wait_for 30 has_published_port 8081
 }
 
 @test "a locked container and a blocked repair delay no other, and are repaired when they are free" {
@@ -77,12 +77,12 @@ flush_and_wait() {
 	watcher_start {lock}<&-
 	flush_and_wait
 	flush_and_wait
-	! is_published 8081 || fail "a locked container was repaired"
+	! has_published_port 8081 || fail "a locked container was repaired"
 	rm "$BATS_TEST_TMPDIR/bin/slow.runs"
 	flock --unlock "$lock"
 	wait "$attach" || :
-	wait_for 30 is_published 8081
-	wait_for 90 is_published 8082
+	wait_for 30 has_published_port 8081
+	wait_for 90 has_published_port 8082
 }
 
 @test "a repair that keeps being undone is reported once, and still repeated" {
@@ -99,7 +99,7 @@ flush_and_wait() {
 	[[ $(grep -c 'web eth0 of lan needs the same repair again and again' "$LOG") == 1 ]] || fail "$(<"$LOG")"
 }
 
-gateways() { on_host ip -o -4 address show dev lan0 | awk '{ print $4 }' | xargs; }
+gateways() { in_ns host ip -o -4 address show dev lan0 | awk '{ print $4 }' | xargs; }
 has_gateway() { [[ $(gateways 2>/dev/null) == "$1" ]]; }
 
 @test "with forceAddress and an edited subnet the old container does not take the bridge back" {
@@ -112,14 +112,14 @@ has_gateway() { [[ $(gateways 2>/dev/null) == "$1" ]]; }
 	has_gateway 10.56.0.1/24
 	! grep -q '^repaired' "$LOG" || fail "$(<"$LOG")"
 	# The old container comes first, and creates the bridge with its gateway.
-	on_host ip link del lan0
+	in_ns host ip link del lan0
 	wait_for 30 has_gateway 10.56.0.1/24
 	reaches b 10.56.0.1
 }
 
 @test "the repair of an old container does not undo an edit of internal, unpublished or ingressPolicy" {
 	local edited
-	shared() { on_host nft list table inet heddle | grep -B4 'elements = { "lan0"' | grep -o 'set [a-z_]*' | xargs; }
+	shared() { in_ns host nft list table inet heddle | grep -B4 'elements = { "lan0"' | grep -o 'set [a-z_]*' | xargs; }
 	network_write lan 10.55.0.0/24 '.firewall = {internal: true, ingressPolicy: "same-bridge", unpublished: "open"}'
 	engine_add lan old a
 	[[ $(shared) == *internal* ]]

@@ -62,7 +62,7 @@ why() {
 }
 
 # Also just after a fix, while the kernel resolves the neighbour again.
-connects() { wait_for 10 connects_now "$1" "$2" || fail "$1 to $2 should connect"; }
+assert_connects() { wait_for 10 connects_now "$1" "$2" || fail "$1 to $2 should connect"; }
 connects_now() {
 	why "$1" "$2"
 	[[ $status == 0 && $out == "It connects: "* ]]
@@ -77,7 +77,7 @@ fails() {
 # assert_fixed FROM TARGET: the suggested command fixes this path, and c stays isolated
 assert_fixed() {
 	PATH=$BATS_TEST_TMPDIR/bin:$PATH in_ns host sh -c "$fix" || fail "the fix fails: $fix"
-	connects "$1" "$2"
+	assert_connects "$1" "$2"
 	why a 10.2.0.2:80
 	((status == 1)) || fail "after the fix a should not see c"
 }
@@ -90,19 +90,19 @@ tables() { in_ns host nft list tables; }
 	local before
 	before=$(tables)
 	serve b UDP-LISTEN:80,fork
-	connects a 10.1.0.3:80
-	connects a "[fd00:1::3]:80"
-	connects a 10.1.0.3:80/udp
-	connects a 192.0.2.10:8080
-	connects a 192.0.2.1:80
-	connects b 192.0.2.10:8080
-	connects host 10.1.0.3:80
-	connects host 127.0.0.1:8080
-	connects outside 192.0.2.10:8080
+	assert_connects a 10.1.0.3:80
+	assert_connects a "[fd00:1::3]:80"
+	assert_connects a 10.1.0.3:80/udp
+	assert_connects a 192.0.2.10:8080
+	assert_connects a 192.0.2.1:80
+	assert_connects b 192.0.2.10:8080
+	assert_connects host 10.1.0.3:80
+	assert_connects host 127.0.0.1:8080
+	assert_connects outside 192.0.2.10:8080
 	run_heddle why :8080
 	[[ $status == 0 && $out == "It connects: a machine outside "*"(192.0.2.10)"* ]] || fail "a port alone is this host's"
-	connects outside 192.0.2.10:8080/udp
-	connects outside "[2001:db8:2::10]:8080"
+	assert_connects outside 192.0.2.10:8080/udp
+	assert_connects outside "[2001:db8:2::10]:8080"
 	wait_for 30 nothing_left "$before"
 }
 nothing_left() { [[ $(tables) == "$1" && -z $(in_ns host ip -o route show 198.51.100.9) ]]; }
@@ -206,7 +206,7 @@ nothing_left() { [[ $(tables) == "$1" && -z $(in_ns host ip -o route show 198.51
 	serve c TCP-LISTEN:81,fork,bind=127.0.0.1
 	fails host 10.2.0.2:81 "listens on 127.0.0.1 only"
 	serve c TCP-LISTEN:82,fork
-	connects host 10.2.0.2:82
+	assert_connects host 10.2.0.2:82
 	serve b TCP6-LISTEN:83,fork,ipv6only=1
 	fails a 10.1.0.3:83 "b refuses: its program on port 83 listens on another address"
 	fails c "[fd00:1::3]:80" "c has no IPv6 address"
@@ -242,7 +242,7 @@ nothing_left() { [[ $(tables) == "$1" && -z $(in_ns host ip -o route show 198.51
 		index=$(in_ns "$name" ip -json link show eth1 | jq '.[0].link_index')
 		in_ns host ip link set "$(in_ns host ip -json link | jq -r --argjson i "$index" '.[] | select(.ifindex == $i).ifname')" nomaster
 	done
-	connects a 10.1.0.3:80
+	assert_connects a 10.1.0.3:80
 	fails a 10.2.0.2:80 "the network shop of a is incomplete"
 	in_ns b ip link set eth0 arp off
 	in_ns b ip neigh flush dev eth0
@@ -269,7 +269,7 @@ broken() {
 	told=$fix
 	if [[ -n ${5:-} ]]; then
 		in_ns "$1" sh -ec "$5"
-		connects "$from" "$target"
+		assert_connects "$from" "$target"
 	else
 		assert_fixed "$from" "$target"
 	fi
@@ -298,7 +298,7 @@ broken() {
 
 @test "finds a blocking IPsec policy" {
 	in_ns host ip xfrm policy add src 10.9.9.0/24 dst 10.9.9.1 dir fwd action block 2>/dev/null || skip "kernel: no IPsec"
-	connects a 192.0.2.1:80
+	assert_connects a 192.0.2.1:80
 	broken host 'ip xfrm policy add src 10.1.0.0/24 dst 192.0.2.1 dir fwd action block' 'a 192.0.2.1:80' \
 		'an IPsec policy on this host blocks packets to 192.0.2.1' 'ip xfrm policy flush'
 }
@@ -334,7 +334,7 @@ time.sleep(600)'
 	wait_for 30 grep -q '^State:.T' "/proc/$SERVER/status"
 	fails a 127.0.0.1:91 'a is paused: its programs do not run'
 	kill -CONT "$SERVER"
-	connects a 127.0.0.1:91
+	assert_connects a 127.0.0.1:91
 }
 is_full() { in_ns b ss -Hltn 'sport = 90' | awk '$2 > $3 { full = 1 } END { exit !full }'; }
 
@@ -387,15 +387,15 @@ is_full() { in_ns b ss -Hltn 'sport = 90' | awk '$2 > $3 { full = 1 } END { exit
 	in_ns host ip route add default via 192.0.2.1
 	in_ns host nft 'table inet own { chain way { type filter hook forward priority 5; ip saddr 203.0.113.5 drop; }; }'
 	in_ns outside nft 'table ip own { chain came { type filter hook prerouting priority 0; ip daddr { 203.0.113.5, 203.0.113.6 } counter; }; }'
-	connects outside 192.0.2.10:8080
-	connects 203.0.113.6 192.0.2.10:8080
+	assert_connects outside 192.0.2.10:8080
+	assert_connects 203.0.113.6 192.0.2.10:8080
 	fails 203.0.113.6 192.0.2.10:9999 "port 9999 is not published"
 	fails 203.0.113.5 192.0.2.10:8080 "table inet own, chain way"
 	assert_fixed 203.0.113.5 192.0.2.10:8080
 	in_ns outside nft list ruleset | grep 'counter packets 0 bytes 0'
 	# A container's address, and one of this host.
 	fails 10.1.0.2 10.2.0.2:80 "a and c are on different networks"
-	connects 192.0.2.10 10.1.0.3:80
+	assert_connects 192.0.2.10 10.1.0.3:80
 }
 
 # asked WORDS TEXT: with WORDS as a user would type them
@@ -447,7 +447,7 @@ time.sleep(600)'
 	in_ns host ip link set up1 up
 	in_ns outside ip link set up1 up
 	in_ns outside ip route add 192.0.2.10/32 dev up1
-	connects a 192.0.2.1:80 # and so each knows the other's MAC address
+	assert_connects a 192.0.2.1:80 # and so each knows the other's MAC address
 	broken host 'sysctl -qw net.ipv4.conf.up1.rp_filter=1' 'a 192.0.2.1:80' 'this host drops packets that arrive on up1, because the return route uses another interface (rp_filter)'
 	in_ns b ip address add 10.1.0.33/24 dev eth0
 	why a 10.1.0.33:80/udp
@@ -479,9 +479,9 @@ has_two_connections() { [[ $(in_ns a ss -Htn dport = 80 | wc -l) == 2 ]]; }
 	in_ns host ip address add 198.18.0.10/24 dev up1.10
 	in_ns host ip link set up1.10 up
 	in_ns outside ip link set up1 up
-	connects a 192.0.2.1:80
+	assert_connects a 192.0.2.1:80
 	in_ns outside ip route add 192.0.2.10/32 dev up1
-	connects a 192.0.2.1:80 # and so each knows the other's MAC address
+	assert_connects a 192.0.2.1:80 # and so each knows the other's MAC address
 	broken host 'sysctl -qw net/ipv4/conf/up1.10/rp_filter=1' 'a 192.0.2.1:80' 'this host drops packets that arrive on up1.10'
 }
 
@@ -504,7 +504,7 @@ has_two_connections() { [[ $(in_ns a ss -Htn dport = 80 | wc -l) == 2 ]]; }
 # do_and_connect COMMAND FROM TARGET: COMMAND carries out a fix that is given in prose
 do_and_connect() {
 	PATH=$BATS_TEST_TMPDIR/bin:$PATH in_ns host sh -ec "$1"
-	connects "$2" "$3"
+	assert_connects "$2" "$3"
 }
 
 @test "two with one address, a port off its bridge, networks that are apart, internal, or the LAN's" {
@@ -543,7 +543,7 @@ do_and_connect() {
 	join p plain
 	fails p 192.0.2.1:80 "packets of p leave this host with the address 10.5.0.2, without masquerading, and get no reply from 192.0.2.1, which answers this host"
 	in_ns outside ip route add 10.5.0.0/24 via 192.0.2.10
-	connects p 192.0.2.1:80
+	assert_connects p 192.0.2.1:80
 	in_ns outside iptables -A INPUT -p tcp --dport 80 -j DROP
 	fails a 192.0.2.1:80 "the packet leaves this host normally, via up0, and 192.0.2.1 does not answer"
 	# It has a route back now, so the missing masquerading is not the cause.
@@ -616,7 +616,7 @@ do_and_connect() {
 }
 # noted TEXT: a machine of the LAN connects, with this note or with none
 noted() {
-	connects outside 192.0.2.10:8080
+	assert_connects outside 192.0.2.10:8080
 	[[ -n $1 && $fix == "$1"* || -z $1$fix ]] || fail "the note should be: $1"
 }
 
@@ -652,7 +652,7 @@ files() {
 	local b c
 	b=$(netns_name b) c=$(netns_name c)
 	files a 'nameserver 169.254.53.53' ''
-	connects a b:80
+	assert_connects a b:80
 	files a 'nameserver 169.254.53.53' "10.1.0.99 $b"
 	fails a b:80 '/etc/hosts of a has an old address of b, 10.1.0.99: the current one is 10.1.0.3'
 	files a 'nameserver 169.254.53.53' "10.1.0.2 $b"
@@ -672,7 +672,7 @@ files() {
 	files a '' ''
 	fails a b:80 'resolv.conf of a lists no name server'
 	files a 'nameserver 169.254.53.53' ''
-	connects a b:80
+	assert_connects a b:80
 	# A name server that knows no name.
 	background outside python3 -c 'import socket
 s = socket.socket(type=socket.SOCK_DGRAM)
@@ -700,7 +700,7 @@ for i in range(1000):
 	run_heddle why nobody 10.1.0.3:80
 	refused "No such container: nobody (there are also \"host\" and \"outside\")"
 	fails a 192.0.2.1 "192.0.2.1 needs a port"
-	connects a 10.1.0.3 # that of its program
+	assert_connects a 10.1.0.3 # that of its program
 	run_heddle why "$(netns_name a)" 10.1.0.3:door
 	refused "10.1.0.3:door: a target is NAME:PORT or ADDRESS:PORT, as db:5432"
 	run_heddle why "$(netns_name a)" 10.1.0.3:80/icmp

@@ -3,7 +3,7 @@
 #
 # include-layers - make lint rejects an include from a higher layer
 
-# shellcheck disable=SC2154 # lib.bash sets what it captures
+# shellcheck disable=SC2154 # capture sets what a command said
 load ../../lib/base
 
 setup() {

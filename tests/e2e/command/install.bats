@@ -122,16 +122,16 @@ in_sandbox() {
 	cat >"$tmp/host" <<-'END'
 		mount -t tmpfs none /run
 		mount -t tmpfs none /var/lib/cni
-		heddle() { "$1/usr/bin/heddle" --cni-conf-dir "$1/net.d" --state-dir "$1/state" "${@:2}"; }
-		lacks() { heddle "$1" --cni-plugin-path "$1/bin" --json doctor | jq -r '.[] | select(.finding | contains("was not found in")) | .mend'; }
-		heddle "$1" network create --subnet 10.61.0.0/24 n
+		installed() { "$1/usr/bin/heddle" --cni-conf-dir "$1/net.d" --state-dir "$1/state" "${@:2}"; }
+		lacks() { installed "$1" --cni-plugin-path "$1/bin" --json doctor | jq -r '.[] | select(.finding | contains("was not found in")) | .mend'; }
+		installed "$1" network create --subnet 10.61.0.0/24 n
 		ip netns add c1 && ip netns add c2
-		heddle "$1" attach --network n c1
+		installed "$1" attach --network n c1
 		fix=$(lacks "$1" | sort -u)
 		[[ $fix == "make install CNIBINDIR=$1/bin" ]]
 		$fix PREFIX="$1/usr"
 		[[ -z $(lacks "$1") ]]
-		heddle "$1" --cni-plugin-path "$1/bin" attach --network n c2
+		installed "$1" --cni-plugin-path "$1/bin" attach --network n c2
 		ip netns exec c1 ping -q -c 1 -W 10 10.61.0.3
 	END
 	in_sandbox make install PREFIX="$tmp/usr" >/dev/null
@@ -147,9 +147,9 @@ in_sandbox() {
 		mount -t tmpfs none /usr/local
 		mount --bind "$1/cni" /usr/lib/cni
 		unset CNI_PATH
-		heddle() { "$1/usr/bin/heddle" --cni-conf-dir "$1/net.d" --state-dir "$1/state" "${@:2}"; }
-		foreign() { heddle "$1" --json doctor | jq -r '.[] | select(.finding | contains("is not heddle")) | .mend'; }
-		heddle "$1" network create n
+		installed() { "$1/usr/bin/heddle" --cni-conf-dir "$1/net.d" --state-dir "$1/state" "${@:2}"; }
+		foreign() { installed "$1" --json doctor | jq -r '.[] | select(.finding | contains("is not heddle")) | .mend'; }
+		installed "$1" network create n
 		[[ -z $(foreign "$1") ]]
 		rm -r "$1/usr/lib/heddle/cni"
 		fix=$(foreign "$1" | sort -u)

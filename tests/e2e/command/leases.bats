@@ -5,7 +5,7 @@
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # jq programs; bats runs each test in a subshell
 load ../../lib/command
-load engine
+load simulated-engine
 
 setup() {
 	lab_setup
@@ -54,8 +54,8 @@ holder_of() { tr -d '\r' <"$CACHE_DIR/networks/$1" | xargs; }
 }
 
 @test "the lease of a macvlan is restored although it has no host interface" {
-	on_host ip link add wire0 up type veth peer name wire1
-	on_host ip link set wire1 up
+	in_ns host ip link add wire0 up type veth peer name wire1
+	in_ns host ip link set wire1 up
 	network_write lan 10.55.0.0/24 '{type: "macvlan", master: "wire0", ipam}'
 	plugin ADD lan a a
 	assert_ok

@@ -5,7 +5,7 @@
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # jq programs; bats runs each test in a subshell
 load ../../lib/command
-load engine
+load simulated-engine
 
 setup() {
 	lab_setup
@@ -19,11 +19,11 @@ teardown() { lab_teardown; }
 
 # is_left_alone NETNS: repair gives it no interface, and opens no port
 is_left_alone() {
-	on_host nft flush ruleset
+	in_ns host nft flush ruleset
 	heddle_ok repair --json
 	assert_json '.checked == 0'
 	! link_exists "$1" eth0 || fail "it has got an interface"
-	! is_published || fail "the port is open"
+	! has_published_port || fail "the port is open"
 }
 
 @test "after a power failure a namespace that reuses a dead container's path is not attached" {
@@ -44,14 +44,14 @@ is_left_alone() {
 	engine_add lan web a "$PORT_8080"
 	replace_netns a
 	forget_adds
-	on_host nft flush ruleset
+	in_ns host nft flush ruleset
 	engine_add closed db a
 	mac=$(link_json a eth0 .address)
 	heddle_ok repair --json
 	assert_json '.checked == 1'
 	[[ $(addresses_of a) == 10.56.0.2/24 && $(link_json a eth0 .address) == "$mac" ]] || fail "its interface was changed"
 	[[ -z $(in_ns a ip route show default) ]] || fail "it has got a default route"
-	! is_published || fail "the port is open"
+	! has_published_port || fail "the port is open"
 }
 
 @test "in the same boot a reused path is told from a container whose interface was deleted" {
@@ -102,14 +102,14 @@ is_left_alone() {
 	engine_add lan web a "$PORT_8080"
 	in_ns a ip link del eth0
 	in_ns a ip link add eth0 type veth peer name other0
-	on_host nft flush ruleset
+	in_ns host nft flush ruleset
 	run_heddle repair web
 	[[ $status == 1 && $errout == *"is not the interface of this attachment: remove or rename it"* ]] || fail "repair"
 	[[ -z $(addresses_of a) ]] || fail "the interface has got an address"
-	! is_published || fail "the port is open"
+	! has_published_port || fail "the port is open"
 	in_ns a ip link set eth0 name own0
 	heddle_ok repair web
-	is_published
+	has_published_port
 }
 
 @test "a deleted interface is not recreated if its address is leased to another container" {
@@ -162,7 +162,7 @@ is_left_alone() {
 	: >"$dir/resume"
 	wait "$repair" || :
 	! link_exists a eth0 || fail "it has got an interface"
-	! is_published || fail "the port is open"
+	! has_published_port || fail "the port is open"
 }
 
 @test "the result of an earlier ADD is not restored over a later one" {
@@ -173,7 +173,7 @@ is_left_alone() {
 	IP=$(result_ip)
 	heddle_ok repair
 	[[ $(addresses_of a) == "$IP/24" ]] || fail "it has $(addresses_of a)"
-	! is_published || fail "the old port is open"
+	! has_published_port || fail "the old port is open"
 }
 
 @test "a rebuilt result has the gateway, even if the config names none" {
@@ -184,8 +184,8 @@ is_left_alone() {
 	rm "$CACHE_DIR"/results/*
 	age_leases
 	heddle_ok repair
-	on_host ip link del routed0
-	on_host ip link del local0
+	in_ns host ip link del routed0
+	in_ns host ip link del local0
 	heddle_ok repair
 	reaches a 10.55.0.1
 	reaches b 10.56.0.1
@@ -230,7 +230,7 @@ add_beside_gc() {
 	wait_for 30 test -e "$BATS_TEST_TMPDIR/stopped"
 	: >"$BATS_TEST_TMPDIR/calls"
 	jq -c '{cniVersion, name} + (.plugins[] | select(.type == "bridge"))' "$CNI_CONF_DIR"/*lan.conflist |
-		on_host env CNI_COMMAND=ADD CNI_PATH="$PLUGINS" CNI_CONTAINERID="$1" CNI_NETNS="$(netns_path "$2")" CNI_IFNAME=eth0 \
+		in_ns host env CNI_COMMAND=ADD CNI_PATH="$PLUGINS" CNI_CONTAINERID="$1" CNI_NETNS="$(netns_path "$2")" CNI_IFNAME=eth0 \
 			ASAN_OPTIONS=detect_leaks=0 strace -o "$BATS_TEST_TMPDIR/calls" -e trace=fcntl "$PLUGINS/bridge" \
 			>"$BATS_TEST_TMPDIR/result" 3>&- &
 	add=$!
@@ -266,7 +266,7 @@ add_beside_gc() {
 	mkdir -p "$CACHE_DIR/results"
 	cni ADD host-local "$(jq -c '{cniVersion, name} + .plugins[0]' "$CNI_CONF_DIR"/*lan.conflist)" web a eth0
 	IP=$(result_ip)
-	on_host ip link add cali0 type veth peer name eth0 netns "$(netns_name a)"
+	in_ns host ip link add cali0 type veth peer name eth0 netns "$(netns_name a)"
 	in_ns a ip address add "$IP/32" dev eth0
 	age_leases
 	heddle_ok gc
@@ -284,7 +284,7 @@ add_beside_gc() {
 		"$entry" >"$BATS_TEST_TMPDIR/entry"
 	mv "$BATS_TEST_TMPDIR/entry" "$entry"
 	rm "$CNI_CONF_DIR"/*pods.conflist
-	on_host nft 'add table inet heddle_policy; add chain inet heddle_policy forward { type filter hook forward priority 0; }'
+	in_ns host nft 'add table inet heddle_policy; add chain inet heddle_policy forward { type filter hook forward priority 0; }'
 	run_heddle gc
 	assert_silent
 	kill_container a
@@ -298,13 +298,13 @@ add_beside_gc() {
 	network_write lan 10.55.0.0/24 '.portmap.backend = "iptables"'
 	netns_add c
 	engine_add lan web a "$PORT_8080"
-	on_host iptables-save >"$BATS_TEST_TMPDIR/rules"
+	in_ns host iptables-save >"$BATS_TEST_TMPDIR/rules"
 	plugin ADD lan second c "$PORT_8080"
 	[[ $status == 1 && $out == *"is taken by lan web"* ]] || fail "the port of a running container should be taken"
 	plugin DEL lan web a
 	CNI_ARGS=IP=$IP plugin ADD lan web2 b
 	assert_ok
-	on_host iptables-restore "$BATS_TEST_TMPDIR/rules"
+	in_ns host iptables-restore "$BATS_TEST_TMPDIR/rules"
 	plugin ADD lan second c "$PORT_8080"
 	assert_ok
 }
@@ -319,7 +319,7 @@ restart_while_held() {
 	netns_del a
 	: >"$BATS_TEST_TMPDIR/calls"
 	jq -c '{cniVersion, name} + .plugins[0]' "$CNI_CONF_DIR"/*lan.conflist |
-		on_host env CNI_COMMAND=ADD CNI_PATH="$BATS_TEST_TMPDIR/bin:$PLUGINS" CNI_CONTAINERID=web CNI_NETNS="$(netns_path b)" \
+		in_ns host env CNI_COMMAND=ADD CNI_PATH="$BATS_TEST_TMPDIR/bin:$PLUGINS" CNI_CONTAINERID=web CNI_NETNS="$(netns_path b)" \
 			CNI_IFNAME=eth0 ASAN_OPTIONS=detect_leaks=0 strace -o "$BATS_TEST_TMPDIR/calls" "$PLUGINS/bridge" \
 			>"$BATS_TEST_TMPDIR/result" 3>&- &
 	ADD=$!
@@ -354,7 +354,7 @@ hang_add() {
 	heddle_ok network create --subnet 10.57.0.0/24 --disable-dns wire
 	edit_network wire '.plugins[0].ipam = {type: "slow"}'
 	jq -c '{cniVersion, name} + .plugins[0]' "$CNI_CONF_DIR"/*wire.conflist |
-		on_host env CNI_COMMAND=ADD CNI_PATH="$BATS_TEST_TMPDIR/others" CNI_CONTAINERID=stuck \
+		in_ns host env CNI_COMMAND=ADD CNI_PATH="$BATS_TEST_TMPDIR/others" CNI_CONTAINERID=stuck \
 			CNI_NETNS="$(netns_path b)" CNI_IFNAME=eth0 "$PLUGINS/bridge" >/dev/null 3>&- &
 	wait_for 30 test -e "$BATS_TEST_TMPDIR/stopped"
 }
@@ -384,7 +384,7 @@ hang_add() {
 	network_write lan 10.55.0.0/24
 	cni ADD host-local "$(jq -c '{cniVersion, name} + .plugins[0]' "$CNI_CONF_DIR"/*lan.conflist)" web a eth0
 	IP=$(result_ip)
-	on_host ip link add cali0 type veth peer name eth0 netns "$(netns_name a)"
+	in_ns host ip link add cali0 type veth peer name eth0 netns "$(netns_name a)"
 	in_ns a ip address add "$IP/32" dev eth0
 	mkdir -p "$CACHE_DIR/results"
 	jq -c --arg netns "$BATS_TEST_TMPDIR/unseen" --arg config "$(base64 -w0 "$CNI_CONF_DIR"/*lan.conflist)" \
@@ -404,7 +404,7 @@ hang_add() {
 	install -m 755 "$HEDDLE" "$BATS_TEST_TMPDIR/heddle"
 	chmod a+rx "$BATS_RUN_TMPDIR" "$BATS_RUN_TMPDIR/test" "$BATS_TEST_TMPDIR"
 	chmod -R a+rX "$CNI_CONF_DIR" "$CACHE_DIR"
-	capture on_host setpriv --reuid=65534 --regid=65534 --clear-groups "$BATS_TEST_TMPDIR/heddle" "${HEDDLE_CMD[@]:1}" \
+	capture in_ns host setpriv --reuid=65534 --regid=65534 --clear-groups "$BATS_TEST_TMPDIR/heddle" "${HEDDLE_CMD[@]:1}" \
 		ps --format '{{.Status}}' --network lan
 	[[ $status == 0 && $out == alive ]] || fail "ps"
 }

@@ -8,7 +8,7 @@
 bats_require_minimum_version 1.5.0
 
 load ../../lib/command
-load engine
+load simulated-engine
 load ../../lib/release
 
 UPSTREAM=/usr/lib/cni
@@ -34,7 +34,7 @@ need_upstream_plugins() { [[ -x $UPSTREAM/portmap ]] || skip "no upstream plugin
 
 # engine CNI_PATH ADD|DEL NAME [HOST_PORT]
 engine() {
-	on_host env CNI_PATH="$1" "$PY_DIR/run_conflist.py" "$2" "$CONFLIST" "$CACHE_DIR" "$3" "$(netns_path "$3")" "${@:4}"
+	in_ns host env CNI_PATH="$1" "$PY_DIR/run_conflist.py" "$2" "$CONFLIST" "$CACHE_DIR" "$3" "$(netns_path "$3")" "${@:4}"
 }
 
 # mixed_plugins TYPE: sets $MIXED to a path with upstream's bridge, named TYPE in $CONFLIST, and heddle's chained plugins
@@ -51,9 +51,9 @@ mixed_plugins() {
 # Upstream's DEL fails if its masquerading rules are missing.
 without_masquerading() { sed -i 's/"ipMasq": true/"ipMasq": false/' "$CONFLIST"; }
 
-host_state() { on_host sh -c 'iptables -S; iptables -t nat -S; nft list tables; ip -br link | cut -d" " -f1; ip route
+host_state() { in_ns host sh -c 'iptables -S; iptables -t nat -S; nft list tables; ip -br link | cut -d" " -f1; ip route
 	ip -6 route show type blackhole; ip rule; ip -6 rule'; }
-tagged_elements() { on_host nft list ruleset 2>/dev/null | grep -o "h1:[^\"]* theirs $1 eth0" || :; }
+tagged_elements() { in_ns host nft list ruleset 2>/dev/null | grep -o "h1:[^\"]* theirs $1 eth0" || :; }
 has_no_elements_of() { [[ -z $(tagged_elements "$1") ]]; }
 
 # origins ID=ORIGIN…: what ps lists
@@ -74,7 +74,7 @@ repair_as_before() {
 	cni REPAIR portmap "$(jq -c '{cniVersion: "1.1.0", name: "theirs", type: "portmap", runtimeConfig: .capabilityArgs,
 		prevResult: (.result | .cniVersion = "1.1.0")}' "$CACHE_DIR/results/theirs-$1-eth0")" "$1" "$1" eth0
 	assert_ok
-	is_published "$2"
+	has_published_port "$2"
 }
 
 @test "upstream's containers are listed, but neither repaired, checked nor touched by the package's scripts" {
@@ -117,8 +117,8 @@ repair_as_before() {
 	# As under a release that recorded no ADD.
 	forget_adds
 	watcher_start
-	on_host nft flush ruleset
-	wait_for is_published 8081
+	in_ns host nft flush ruleset
+	wait_for has_published_port 8081
 	heddle_ok repair
 	origins a=other b=heddle
 	has_no_elements_of a
@@ -135,11 +135,11 @@ repair_as_before() {
 	compgen -G "$(records)*"
 	origins a=other
 	heddle_ok repair
-	run ! is_published
+	run ! has_published_port
 }
 
 @test "a macvlan without a record is heddle's by its tag" {
-	on_host ip link add lan0 up type veth
+	in_ns host ip link add lan0 up type veth
 	network_write lan 10.55.0.0/24 '{type: "macvlan", master: "lan0", ipam}'
 	engine_add lan a a
 	forget_adds
@@ -153,10 +153,10 @@ repair_as_before() {
 	without_masquerading
 	mixed_plugins bridge
 	engine "$MIXED" ADD a 8080
-	on_host nft flush ruleset
+	in_ns host nft flush ruleset
 	origins a=chained
 	heddle_ok repair
-	is_published
+	has_published_port
 	heddle_ok check a
 	cp "$TOP_DIR/tests/stored/attached-chained-1.json" "$(records)"*
 	origins a=chained
@@ -172,7 +172,7 @@ repair_as_before() {
 	ln -s "$UPSTREAM/portmap" "${MIXED%%:*}"
 	engine "$MIXED" ADD a 8080
 	diff <(jq .plugins "$TOP_DIR/tests/stored/attached-chained-plugins-1.json") <(jq .plugins "$(records)"*)
-	on_host iptables -F CNI-FORWARD
+	in_ns host iptables -F CNI-FORWARD
 	origins a=chained
 	heddle_ok repair --automatic
 	[[ $out == 'repaired a eth0 '*CNI-FORWARD* ]] || fail "the firewall is heddle's"
@@ -189,13 +189,13 @@ repair_as_before() {
 	forget_adds
 	heddle_ok repair --dry-run
 	[[ $out == 'would repair a eth0 of theirs: an earlier release added rules'* && $out != *' b eth0 '* ]] || fail "dry run"
-	is_published 8080
+	has_published_port 8080
 
 	watcher_start
 	wait_for has_no_elements_of a
 	wait_for origins a=other b=chained
-	is_published 8081
-	[[ $(on_host iptables -t nat -S) == *'--dport 8080 -j DNAT'* ]]
+	has_published_port 8081
+	[[ $(in_ns host iptables -t nat -S) == *'--dport 8080 -j DNAT'* ]]
 }
 
 @test "after a flush, misplaced elements are told from an ADD's by the interface plugin" {
@@ -203,12 +203,12 @@ repair_as_before() {
 	engine "$UPSTREAM" ADD a 8080
 	mixed_plugins their-bridge
 	engine "$MIXED" ADD b 8081
-	on_host sh -ec 'iptables -t nat -F; iptables -F'
+	in_ns host sh -ec 'iptables -t nat -F; iptables -F'
 	repair_as_before a 8080
 	forget_adds
 	run_heddle repair
 	has_no_elements_of a
-	is_published 8081
+	has_published_port 8081
 	origins a=other b=chained
 }
 
@@ -227,8 +227,8 @@ repair_as_before() {
 	before=$(host_state) own=$(tagged_elements c)
 	engine "$UPSTREAM" ADD b 8081
 	run in_ns host "${HEDDLE_IN[@]}" "$OLD_BUILD/heddle" "${HEDDLE_CMD[@]:1}" --cni-plugin-path "$OLD_BUILD/plugins" repair
-	is_published 8080 || fail "$output"
-	is_published 8081
+	has_published_port 8080 || fail "$output"
+	has_published_port 8081
 	engine "$UPSTREAM" DEL b 8081
 	netns_del b
 
@@ -242,7 +242,7 @@ repair_as_before() {
 
 @test "the package's removal deletes heddle's interfaces, tables and routes, and no similar ones" {
 	local before
-	on_host sh -ec 'ip link add hb-ring0 up type veth peer name hvabcdefgh01234
+	in_ns host sh -ec 'ip link add hb-ring0 up type veth peer name hvabcdefgh01234
 		ip link add hb-0123456789ab type veth peer name hv-0123456789ab
 		ip link add hb-lab up type bridge
 		ip link add hb-busy type bridge; ip link set hb-ring0 master hb-busy
@@ -257,7 +257,7 @@ repair_as_before() {
 	heddle_ok attach --network web -p 8080:80 "$(netns_name a)"
 	heddle_ok detach "$(netns_name a)"
 	# As netd leaves them.
-	on_host sh -ec 'ip link add hb-0011aabbccdd type bridge; ip link add hv-0011aabbccdd master hb-0011aabbccdd type vxlan id 7 dstport 4789
+	in_ns host sh -ec 'ip link add hb-0011aabbccdd type bridge; ip link add hv-0011aabbccdd master hb-0011aabbccdd type vxlan id 7 dstport 4789
 		ip tuntap add heddle-wg0 mode tun
 		ip -6 route add blackhole fd53:6865:6464:7767::/64 proto 104 metric 4096
 		ip -6 route add blackhole fd53:6865:6464:7772::/64 proto 104 metric 4096
@@ -266,8 +266,8 @@ repair_as_before() {
 		for family in -4 -6; do ip $family rule add fwmark 0x4000000/0xfffff000 lookup 1045104 protocol 105; done'
 	# The tables on the host, by the manual.
 	sed -n '/^| table | created by/,/^$/p' "$TOP_DIR/docs/nftables.md" | grep -v 'inside a' | cut -d'|' -f2 |
-		grep -oE '[a-z0-9]+ heddle[a-z_]*' | sed 's/^/add table /' | on_host nft -f -
-	[[ $(on_host nft list tables) == *heddle_overlay* ]]
+		grep -oE '[a-z0-9]+ heddle[a-z_]*' | sed 's/^/add table /' | in_ns host nft -f -
+	[[ $(in_ns host nft list tables) == *heddle_overlay* ]]
 	prerm remove_unused
 	diff <(echo "$before") <(host_state)
 }

@@ -3,22 +3,23 @@
 #
 # relay-steering - heddle-ports selects the same TCP clients by sk_lookup as by tproxy, which a UDP port brings back
 
-# shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2153,SC2154,SC2317 # that shell's variable; bats runs each test in a subshell; variables of lib.bash; callbacks
+# shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2153,SC2154,SC2317 # that shell's variable; bats runs each test in a subshell; variables of tests/lib; callbacks
 
 load ../../lib/command
 load ../../lib/ports
 load relay
 
 need_sk_lookup() {
-	printf '%s\n' 5.17 "$(uname -r)" | sort -CV || skip "sk_lookup has no ingress_ifindex before Linux 5.17"
-	grep -Eq '^ +0 +0 +4294967295$' /proc/self/uid_map || skip "no BPF in a user namespace"
+	local why
+	why=$(python3 -S "$PY_DIR/sk_lookup_probe.py")
+	[[ -z $why ]] || skip "kernel: no sk_lookup program with ingress_ifindex: $why"
 }
 has_hooks() { [[ $(in_ns host nft list chains) == *'chain relay '* ]]; }
 has_no_hooks() { ! has_hooks && [[ $(in_ns host nft list chains) != *relay_bridged* ]]; }
 # tcp_web: c1 publishes 8080 by TCP on an IPv4-only network
 tcp_web() {
 	create --subnet 10.75.0.0/24 web
-	attach c1 web -p 8080:80
+	heddle_attach c1 web -p 8080:80
 	ports_serve c1 80
 }
 # both_ways CHECK: without the hooks, with them, and without them again
@@ -26,7 +27,7 @@ both_ways() {
 	has_no_hooks || fail "the hooks exist without a UDP port"
 	"$1"
 	netns_add udp
-	attach udp web -p 7000:70/udp
+	heddle_attach udp web -p 7000:70/udp
 	has_hooks || fail "a UDP port has no hooks"
 	"$1"
 	heddle_ok detach udp
@@ -41,8 +42,8 @@ both_ways() {
 	create --ipv6 --subnet 10.77.0.0/24 --subnet fd00:77::/64 dual
 	tcp_web
 	netns_add c3
-	attach c2 back
-	attach c3 dual -p 8083:80 -p 0.0.0.0:8084:80
+	heddle_attach c2 back
+	heddle_attach c3 dual -p 8083:80 -p 0.0.0.0:8084:80
 	ports_serve c3 80
 	ports_serve host 8080 8081 8084
 	wait_for_link_local outside wan0
@@ -93,7 +94,7 @@ both_ways() {
 	need_sk_lookup
 	tcp_web
 	create -o relay=force forced
-	attach c2 forced -p 8082:80
+	heddle_attach c2 forced -p 8082:80
 	ports_serve c2 80
 	check() {
 		in_ns host nft 'table inet mine { chain in { type filter hook input priority 0; tcp dport 8080 reject with tcp reset; }; }'
@@ -139,7 +140,7 @@ both_ways() {
 	need_sk_lookup
 	tcp_web
 	create --ipv6 --subnet 10.77.0.0/24 --subnet fd00:77::/64 dual
-	attach c2 dual -p 8082:80
+	heddle_attach c2 dual -p 8082:80
 	ports_serve c2 80
 	ports_serve outside 8080
 	ports_serve host 8080
@@ -181,7 +182,7 @@ both_ways() {
 	printf '#!/bin/sh\nexec setpriv --bounding-set -sys_admin %s "$@"\n' "$PLUGINS/heddle-ports" >"$BATS_TEST_TMPDIR/plugins/heddle-ports"
 	chmod +x "$BATS_TEST_TMPDIR/plugins/heddle-ports"
 	HEDDLE_CMD[-1]=$BATS_TEST_TMPDIR/plugins
-	attach c1 web -p 8080:80
+	heddle_attach c1 web -p 8080:80
 	ports_serve c1 80
 	has_hooks
 	assert_answer "c1 80 $RELAYED" outside tcp "$WAN6" 8080

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# shellcheck shell=bash disable=SC2016,SC2034,SC2153,SC2154 # jq programs; variables for the tests, and of lib.bash
+# shellcheck shell=bash disable=SC2016,SC2034,SC2153,SC2154 # jq programs; variables for the tests, and of tests/lib
 #
 # relay - networks, servers and clients for the tests of heddle-ports
 #
@@ -23,8 +23,6 @@ teardown() {
 }
 
 create() { heddle_ok network create --disable-dns "$@"; }
-# attach CONTAINER NETWORK ARGUMENT…
-attach() { heddle_ok attach --name "$1" --network "$2" "${@:3}" "$(netns_path "$1")"; }
 # engine VERB CONTAINER NETWORK IFNAME MAPPING…: engines pass a container's ports to each of its networks
 engine() {
 	local ports
@@ -36,7 +34,7 @@ engine() {
 # web [OPTION…]: c1 publishes 8080 by TCP and UDP on an IPv4-only network
 web() {
 	create --subnet 10.75.0.0/24 "$@" web
-	attach c1 web -p 8080:80 -p 8080:80/udp
+	heddle_attach c1 web -p 8080:80 -p 8080:80/udp
 	ports_serve c1 80
 }
 client() { in_ns "$1" python3 -S "$PY_DIR/relay.py" "${@:2}"; }

@@ -3,10 +3,11 @@
 #
 # relay - heddle-ports on heddle's own networks: its policy, its limits, and what it leaves to the host
 
-# shellcheck disable=SC2016,SC2030,SC2031,SC2153,SC2154,SC2317 # jq programs; bats runs each test in a subshell; variables of lib.bash; callbacks
+# shellcheck disable=SC2016,SC2030,SC2031,SC2153,SC2154,SC2317 # jq programs; bats runs each test in a subshell; variables of tests/lib; callbacks
 
 load ../../lib/command
 load ../../lib/ports
+load ../../lib/release
 load relay
 
 @test "port 53 stays free for name servers that start later" {
@@ -15,7 +16,7 @@ load relay
 	client host bind 53
 	# Nor does a closed connection keep an engine from binding the published port again.
 	client host bind 8080
-	attach c2 web -p 53:53 -p 53:53/udp
+	heddle_attach c2 web -p 53:53 -p 53:53/udp
 	ports_serve c2 53
 	assert_answer "c2 53 $OUTSIDE4"$'\n'"c2 53 $RELAYED" outside udp "$WAN4" 53 , tcp "$WAN6" 53
 }
@@ -35,7 +36,7 @@ load relay
 	# Of two datagrams, only the second one arrives.
 	in_ns outside ip address add "$RELAYED/32" dev eth0
 	in_ns host ip route add default via "$OUTSIDE4"
-	attach c2 web -p 9000:90/udp
+	heddle_attach c2 web -p 9000:90/udp
 	server c2 log 90
 	client outside send "$RELAYED" "$WAN4" 9000
 	client outside send "$OUTSIDE4" "$WAN4" 9000
@@ -75,9 +76,9 @@ load relay
 	mkdir -p "$CNI_CONF_DIR"
 	jq --arg leases "$CACHE_DIR/networks" '.plugins[0].ipam.dataDir = $leases' \
 		"$TOP_DIR/tests/stored/lenient-1.conflist" >"$CNI_CONF_DIR/zz-heddle-web.conflist"
-	attach c1 web -p 8080:80 -p 8080:80/udp
+	heddle_attach c1 web -p 8080:80 -p 8080:80/udp
 	create strict
-	attach c2 strict -p 8081:80
+	heddle_attach c2 strict -p 8081:80
 	ports_serve c1 80
 	ports_serve c2 80
 	in_ns host sh -ec 'for chain in before user reject; do ip6tables -N ufw6-$chain-forward; done
@@ -132,7 +133,7 @@ load relay
 
 @test "a blocking rule also ends connections, UDP flows and broadcasts that are being relayed" {
 	web
-	attach c2 web -p 9000:90
+	heddle_attach c2 web -p 9000:90
 	server c2 echo 90
 	background outside python3 -S "$PY_DIR/relay.py" hold "$WAN6" 9000 "$BATS_TEST_TMPDIR/go" >"$BATS_TEST_TMPDIR/held"
 	wait_for 30 grep -q connected "$BATS_TEST_TMPDIR/held"
@@ -231,11 +232,11 @@ load relay
 	[[ -d /proc/sys/net/bridge ]] || skip "kernel: no br_netfilter"
 	web -o relay=force
 	create --ipv6 --subnet 10.76.0.0/24 --subnet fd00:76::/64 six
-	attach c2 six
+	heddle_attach c2 six
 	assert_answer "c1 80 $RELAYED" c2 tcp fd00:76::1 8080
 	heddle_ok detach c2
 	edit_network six '.plugins[0].firewall.egress = [{cidr: "2001:db8::2/128"}]'
-	attach c2 six
+	heddle_attach c2 six
 	is_unanswered c2 tcp fd00:76::1 8080
 	wait_for_link_local c2 "$(bridge_of six)"
 	is_unanswered c2 udp "$(link_local_address host "$(bridge_of six)")%eth0" 8080
@@ -243,7 +244,7 @@ load relay
 
 	heddle_ok detach c1
 	edit_network web '.plugins[0].firewall.ingress = [{cidr: "198.51.100.0/24"}]'
-	attach c1 web -p 8080:80 -p 8080:80/udp
+	heddle_attach c1 web -p 8080:80 -p 8080:80/udp
 	assert_not_relayed
 	assert_answer "c1 80 10.75.0.1" host tcp ::1 8080
 }
@@ -251,8 +252,8 @@ load relay
 @test "replies to UDP queries of the host and of containers are not intercepted" {
 	create web
 	create --ipv6 six
-	attach c1 web -p 50000-50002:50000-50002/udp
-	attach c2 six
+	heddle_attach c1 web -p 50000-50002:50000-50002/udp
+	heddle_attach c2 six
 	ports_serve outside 123
 	assert_answer "outside 123 $WAN6" host udp "$OUTSIDE6" 123 50001
 	assert_answer "outside 123 $WAN6" c2 udp "$OUTSIDE6" 123 50002
@@ -264,8 +265,8 @@ load relay
 	web
 	assert_answer "c1 80 $RELAYED" outside udp "$WAN6" 8080 40000
 	heddle_ok detach c1
-	attach c2 web --ip 10.75.0.2
-	attach c1 web -p 8080:80/udp
+	heddle_attach c2 web --ip 10.75.0.2
+	heddle_attach c1 web -p 8080:80/udp
 	ports_serve c2 80
 	assert_answer "c1 80 $RELAYED" outside udp "$WAN6" 8080 40000
 }
@@ -291,7 +292,7 @@ load relay
 @test "replies to 192.0.0.8 return through the publishing network, whichever has the default route" {
 	in_ns host sysctl -qw net.ipv4.conf.all.rp_filter=1
 	create --subnet 10.76.0.0/24 first
-	attach c1 first -p 8081:80
+	heddle_attach c1 first -p 8081:80
 	web
 	assert_relayed
 	assert_answer "c1 80 $OUTSIDE4"$'\n'"c1 80 $RELAYED" outside tcp "$WAN4" 8081 , tcp "$WAN6" 8081
@@ -299,7 +300,7 @@ load relay
 
 @test "::1 reaches a server that listens on 0.0.0.0 in a dual-stack network, without Nagle's delay" {
 	create --ipv6 web
-	attach c1 web -p 8080:80 -p 8080:80/udp
+	heddle_attach c1 web -p 8080:80 -p 8080:80/udp
 	server c1 echo 80
 	[[ $(client host query ::1 8080 0) == '?' ]]
 	background host python3 -S "$PY_DIR/relay.py" hold ::1 8080 "$BATS_TEST_TMPDIR/go" >"$BATS_TEST_TMPDIR/held"
@@ -319,7 +320,7 @@ load relay
 
 @test "a UDP port at 127.0.0.1 leaves the LAN's broadcasts to the host" {
 	create web
-	attach c1 web -p 127.0.0.1:8080:80/udp
+	heddle_attach c1 web -p 127.0.0.1:8080:80/udp
 	ports_serve c1 80
 	ports_serve host 8080
 	assert_answer "host 8080 $OUTSIDE4 by $WAN4" outside broadcast 203.0.113.255 8080
@@ -331,7 +332,7 @@ load relay
 	# A neighbour routes the listeners' addresses to the host.
 	for address in 169.254.53.5{4,5}; do in_ns outside ip route add "$address" via "$WAN4"; done
 	for address in fd53:6865:6464:6c65::5{4,5}; do in_ns outside ip route add "$address" via "$WAN6"; done
-	attach c2 web -p 14:80 -p 14:80/udp
+	heddle_attach c2 web -p 14:80 -p 14:80/udp
 	[[ $errout != *listens* ]]
 	ports_serve c2 80
 	for address in 169.254.53.5{4,5} fd53:6865:6464:6c65::5{4,5}; do
@@ -361,7 +362,7 @@ load relay
 	in_ns host iptables -P INPUT DROP
 	ports_serve host 53 5300
 	heddle_ok network create web
-	attach c1 web
+	heddle_attach c1 web
 	in_ns outside ip route add 169.254.53.53 via "$WAN4"
 	[[ $(ports_ask outside briefly tcp 169.254.53.53 5300; ports_ask c1 briefly tcp 169.254.53.53 5300) != *host* ]]
 	[[ $(ports_ask outside briefly tcp 169.254.53.53 53) == *'timed out' ]]
@@ -385,7 +386,7 @@ load relay
 	# 256 descriptors: 64 connections from outside, 16 of them for one address.
 	HEDDLE_IN+=(prlimit --nofile=256:256)
 	create web
-	attach c1 web -p 8080:80
+	heddle_attach c1 web -p 8080:80
 	server c1 echo 80
 	in_ns outside ip address add 2001:db8::3/64 dev eth0 nodad
 	[[ $(client outside flood "$WAN6" 8080 30 "$OUTSIDE6" 2001:db8::3) == '16 16' ]]
@@ -395,8 +396,8 @@ load relay
 
 @test "a server's last reply arrives although it closes during an upload, also at a slow reader" {
 	create web
-	attach c1 web -p 8080:80
-	attach c2 web -p 9000:90
+	heddle_attach c1 web -p 8080:80
+	heddle_attach c2 web -p 9000:90
 	server c1 refuse 80 100
 	server c2 refuse 90 200000
 	[[ $(client outside upload "$WAN6" 8080 100 200) == 200 ]]
@@ -410,8 +411,8 @@ load relay
 	}
 	create web
 	create db
-	attach c1 web -p 8080:80
-	attach c2 db -p 9000:90
+	heddle_attach c1 web -p 8080:80
+	heddle_attach c2 db -p 9000:90
 	server c1 echo 80
 	server c2 echo 90
 	hold 8080
@@ -428,7 +429,7 @@ load relay
 @test "a client may use its source port again after the relay has reset its connection" {
 	local bridged source=40000
 	create web
-	attach c1 web -p 8080:80
+	heddle_attach c1 web -p 8080:80
 	in_ns host sh -ec "ip link add br0 type bridge; ip address flush dev wan0; ip link set wan0 master br0; ip link set br0 up
 		ip address add $WAN6/64 dev br0 nodad"
 	wait_for 30 is_up host br0
@@ -452,7 +453,7 @@ load relay
 	# The plugins are on a mount of their own, in a mount namespace that ends with the caller.
 	HEDDLE_IN+=(unshare --mount --propagation private sh -c 'mount --bind "$0" "$0" && exec "$@"' "$plugins")
 	web
-	attach c2 web -p 9000:90
+	heddle_attach c2 web -p 9000:90
 	server c2 echo 90
 	background outside python3 -S "$PY_DIR/relay.py" hold "$WAN6" 9000 "$BATS_TEST_TMPDIR/go" >"$BATS_TEST_TMPDIR/held"
 	wait_for 30 grep -q connected "$BATS_TEST_TMPDIR/held"
@@ -489,7 +490,7 @@ load relay
 		heddle_ok detach c1
 		heddle_ok network rm web
 		create "$@" web
-		attach c1 web -p 8080:80 -p 8080:80/udp
+		heddle_attach c1 web -p 8080:80 -p 8080:80/udp
 		heddle_ok doctor --json
 		assert_json 'length == 0'
 	}
@@ -509,24 +510,13 @@ load relay
 	[[ $status != 0 && $errout == *'off, auto or force'* ]]
 }
 
-# need_old_release: a build of b131ae54 in HEDDLE_OLD_RELAY, unless the caller has put one there
-need_old_release() {
-	if [[ -z ${HEDDLE_OLD_RELAY:-} ]]; then
-		git -C "$TOP_DIR" rev-parse -q --verify 'b131ae54^{commit}' >/dev/null || skip "there is no commit b131ae54"
-		mkdir -p "$BATS_FILE_TMPDIR/old"
-		git -C "$TOP_DIR" archive b131ae54 | tar -C "$BATS_FILE_TMPDIR/old" -x
-		make -C "$BATS_FILE_TMPDIR/old" -s BUILD=build plugins build/heddle >&2
-		HEDDLE_OLD_RELAY=$BATS_FILE_TMPDIR/old/build
-	fi
-}
-
 # bats test_tags=slow
 @test "repair replaces the relay of release b131ae54, which has a client and holds port 53" {
 	local new=("${HEDDLE_CMD[@]}")
-	need_old_release
-	HEDDLE_CMD[0]=$HEDDLE_OLD_RELAY/heddle HEDDLE_CMD[-1]=$HEDDLE_OLD_RELAY/plugins
+	need_release 2.0.0-4 plugins build/heddle
+	HEDDLE_CMD[0]=$OLD_BUILD/heddle HEDDLE_CMD[-1]=$OLD_BUILD/plugins
 	web
-	attach c2 web -p 9000:90
+	heddle_attach c2 web -p 9000:90
 	server c2 echo 90
 	background host python3 -S "$PY_DIR/relay.py" hold ::1 9000 "$BATS_TEST_TMPDIR/go" >"$BATS_TEST_TMPDIR/held"
 	wait_for 30 grep -q connected "$BATS_TEST_TMPDIR/held"
@@ -545,10 +535,10 @@ need_old_release() {
 # bats test_tags=slow
 @test "an idle relay of release b131ae54 execs the new binary, and repair takes its user away" {
 	local new=("${HEDDLE_CMD[@]}") wrapper=("${HEDDLE_IN[@]}") plugins=$BATS_TEST_TMPDIR/plugins
-	need_old_release
+	need_release 2.0.0-4 plugins build/heddle
 	mkdir "$plugins"
-	cp "$HEDDLE_OLD_RELAY"/plugins/{bridge,host-local,heddle-ports} "$plugins"
-	HEDDLE_CMD[0]=$HEDDLE_OLD_RELAY/heddle HEDDLE_CMD[-1]=$plugins
+	cp "$OLD_BUILD"/plugins/{bridge,host-local,heddle-ports} "$plugins"
+	HEDDLE_CMD[0]=$OLD_BUILD/heddle HEDDLE_CMD[-1]=$plugins
 	# That release finds its binary on a separate file system only while its caller's mount namespace exists.
 	HEDDLE_IN=()
 	web

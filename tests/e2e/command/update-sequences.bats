@@ -6,7 +6,7 @@
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # jq programs; bats runs each test in a subshell
 load ../../lib/command
-load engine
+load simulated-engine
 
 A=10.60.0.2 B=10.60.0.3 OUTSIDE=203.0.113.2 STEPS=8
 
@@ -41,7 +41,7 @@ new_host() {
 	rm -rf "$CNI_CONF_DIR" "$CACHE_DIR" "$BATS_TEST_TMPDIR/state" /run/cni/heddle.applied
 	netns_add host a b
 	outside_add
-	on_host ip -batch - <<-END
+	in_ns host ip -batch - <<-END
 		link set lo up
 		address add 203.0.113.11/24 dev wan0
 		address add 203.0.113.12/24 dev wan0
@@ -113,14 +113,14 @@ restart_named() {
 # A table without elements has no effect, and a DEL leaves it too.  heddle-ports adds and removes its chains in its own time.
 describe_host() {
 	local name
-	on_host nft -j list ruleset | jq -c '[.nftables[] | del(.metainfo) | to_entries[] | .value + {kind: .key} | del(.handle)]
+	in_ns host nft -j list ruleset | jq -c '[.nftables[] | del(.metainfo) | to_entries[] | .value + {kind: .key} | del(.handle)]
 		| [.[] | select(.elem) | [.family, .table]] as $used
 		| .[] | select([.family, .table // .name] as $table | $used | index([$table]))
 		| select(.name != "ways_by_index") | select((if .kind == "chain" then .name else .chain end) // "" | startswith("relay") | not)
 		| del(.. | .counter?)
 		| if .elem then .elem[] as $elem | {name, elem: $elem} else . end'
-	on_host ip -j -d link show | jq -c '.[] | [.ifname, .mtu, .master, .linkinfo.info_slave_data.hairpin]'
-	on_host tc -j qdisc show | jq -c '.[] | [.dev, .kind, .options.rate]'
+	in_ns host ip -j -d link show | jq -c '.[] | [.ifname, .mtu, .master, .linkinfo.info_slave_data.hairpin]'
+	in_ns host tc -j qdisc show | jq -c '.[] | [.dev, .kind, .options.rate]'
 	for name in a b; do
 		echo "$name: $(link_json $name eth0 .mtu)"
 	done
@@ -134,7 +134,7 @@ assert_reachability() {
 	if [[ ${value[icc]:--} == - ]]; then
 		in_ns a ping -n -c1 -W10 -M 'do' -s $((${mtu/-/1500} - 28)) $B >/dev/null || fail "a does not reach b"
 	else
-		cannot_reach a $B || fail "a reaches b: $(on_host nft list table bridge heddle)"
+		cannot_reach a $B || fail "a reaches b: $(in_ns host nft list table bridge heddle)"
 	fi
 	if [[ ${value[internal]:--} != - ]]; then
 		in_ns a ip route replace default via 10.60.0.1

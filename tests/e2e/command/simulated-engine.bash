@@ -1,9 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # shellcheck shell=bash disable=SC2016,SC2034,SC2154 # jq programs; variables for the tests, and of capture
 #
-# engine - simulate a container engine and host events, for tests of gc, repair and leases.  Load it after lib.
-
-on_host() { in_ns host "$@"; }
+# simulated-engine - the calls and cache of a container engine, and host events, for tests of gc, repair and leases.  Load it
+# after command.bash.
 
 # network_write NAME SUBNET [FILTER]: write a typical user's conflist; FILTER edits its plugin
 network_write() {
@@ -35,7 +34,6 @@ engine_add() {
 }
 
 PORT_8080='{"portMappings": [{"hostPort": 8080, "containerPort": 80, "protocol": "tcp"}]}'
-is_published() { [[ $(on_host nft list map inet heddle port4 2>/dev/null) == *"${1:-8080}"* ]]; }
 
 records() { printf '/run/cni/heddle.attached/%s-' "$(stat -Lc %i "$(netns_path host)")"; }
 

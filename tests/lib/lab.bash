@@ -180,6 +180,9 @@ tcp_source() {
 	read_from "$1" "TCP$family:$address:7777"
 }
 
+# nat_rules NAMESPACE: those of iptables and ip6tables
+nat_rules() { in_ns "$1" iptables -t nat -S && in_ns "$1" ip6tables -t nat -S; }
+
 # ---- kernel features ---------------------------------------------------------
 
 # need_link_type KIND [IP-LINK-ARGUMENT…]: skip if the kernel cannot create such a link

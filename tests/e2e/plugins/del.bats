@@ -4,7 +4,7 @@
 # del - bridge's DEL finds the attachment's state from minimal input, removes only that, and returns as soon as the link
 # is gone
 
-# shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
+# shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # jq programs; bats runs each test in a subshell; variables of tests/lib
 
 load ../../lib/cni
 
@@ -220,8 +220,8 @@ assert_intact() {
 
 # ---- returns when the link is gone ------------------------------------------
 
-# on_host COMMAND…: with the environment of a DEL of c1
-on_host() {
+# with_del_environment COMMAND…: on the host, with the variables of a DEL of c1
+with_del_environment() {
 	env CNI_COMMAND=DEL CNI_PATH="$PLUGINS" CNI_CONTAINERID=c1 CNI_NETNS="$(netns_path c1)" CNI_IFNAME=eth0 \
 		nsenter --net="$(netns_path host)" -- "$@"
 }
@@ -230,7 +230,7 @@ on_host() {
 	local i said
 	for i in 1 2 3 4 5; do
 		add c1
-		said=$(printf '%s' "$config" | on_host "$PLUGINS/bridge" 2>&1)
+		said=$(printf '%s' "$config" | with_del_environment "$PLUGINS/bridge" 2>&1)
 		[[ -z $said ]] || fail "DEL said: $said"
 		assert_nothing_left
 		! link_exists c1 eth0 || fail "eth0 should be gone"
@@ -239,7 +239,7 @@ on_host() {
 
 @test "DEL closes its pipes although the child that waits for the kernel is still running" {
 	add c1
-	capture feed "$config" on_host "$PY_DIR/pipes.py" "$PLUGINS/bridge"
+	capture feed "$config" with_del_environment "$PY_DIR/pipes.py" "$PLUGINS/bridge"
 	assert_ok
 	[[ $out == free ]] || fail "no child outlived the pipes"
 	assert_nothing_left
@@ -247,7 +247,7 @@ on_host() {
 
 @test "DEL's child deletes the link on a kernel without close_range(2), too" {
 	add c1
-	capture feed "$config" on_host env ASAN_OPTIONS=detect_leaks=0 strace -f -qq -o "$BATS_TEST_TMPDIR/calls" \
+	capture feed "$config" with_del_environment env ASAN_OPTIONS=detect_leaks=0 strace -f -qq -o "$BATS_TEST_TMPDIR/calls" \
 		-e trace=sendto,close_range -e inject=close_range:error=ENOSYS "$PLUGINS/bridge"
 	assert_ok
 	grep -q 'close_range.*INJECTED' "$BATS_TEST_TMPDIR/calls"
@@ -260,7 +260,7 @@ on_host() {
 	add c1
 	printf '%s' "$config" >"$BATS_TEST_TMPDIR/config"
 	# sh would reap the plugin, so the plugin waits until sh has exec'd tail.
-	on_host sh -c '{ until read -r name <"/proc/$$/comm" && [ "$name" = tail ]; do sleep 0.02; done; exec "$1" <"$2"; } &
+	with_del_environment sh -c '{ until read -r name <"/proc/$$/comm" && [ "$name" = tail ]; do sleep 0.02; done; exec "$1" <"$2"; } &
 		echo $! >"$3"; exec tail -f /dev/null' sh \
 		"$PLUGINS/bridge" "$BATS_TEST_TMPDIR/config" "$BATS_TEST_TMPDIR/pid" 3>&- >/dev/null &
 	wait_for 30 test -s "$BATS_TEST_TMPDIR/pid"
@@ -375,7 +375,7 @@ on_host() {
 @test "DEL with another plugin type and without prevResult takes the lock only once" {
 	add c1
 	config=$(jq -c '.type = "dummy"' <<<"$config")
-	capture feed "$config" on_host env ASAN_OPTIONS=detect_leaks=0 strace -f -qq -o "$BATS_TEST_TMPDIR/calls" \
+	capture feed "$config" with_del_environment env ASAN_OPTIONS=detect_leaks=0 strace -f -qq -o "$BATS_TEST_TMPDIR/calls" \
 		-e trace=fcntl "$PLUGINS/dummy"
 	assert_silent
 	[[ $(grep -c F_OFD_SETLK "$BATS_TEST_TMPDIR/calls") == 1 ]] || fail "$(<"$BATS_TEST_TMPDIR/calls")"
@@ -385,11 +385,8 @@ on_host() {
 @test "DEL releases a lease in the default directory although the config now names another" {
 	LEASES=$BATS_TEST_TMPDIR/cni/networks
 	mkdir "$BATS_TEST_TMPDIR/cni"
-	run_plugin() {
-		# shellcheck disable=SC2016 # for that shell
-		capture feed "$2" env "${@:3}" nsenter --net="$(netns_path host)" -- unshare --mount --propagation private \
-			sh -c 'mkdir -p /var/lib/cni && mount --bind "$0" /var/lib/cni && exec "$@"' "$BATS_TEST_TMPDIR/cni" "$PLUGINS/$1"
-	}
+	PLUGIN_IN=(unshare --mount --propagation private sh -c 'mkdir -p /var/lib/cni && mount --bind "$0" /var/lib/cni && exec "$@"'
+		"$BATS_TEST_TMPDIR/cni")
 	config=$(jq -c 'del(.ipam.dataDir)' <<<"$config")
 	add c1
 	[[ $(leases) ]]

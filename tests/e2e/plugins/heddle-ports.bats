@@ -3,7 +3,7 @@
 #
 # heddle-ports - the relay for clients of published ports that DNAT cannot serve (portmap.bash)
 
-# shellcheck disable=SC2016,SC2030,SC2031,SC2154 # that shell's variable; bats runs each test in a subshell; variables of lib.bash
+# shellcheck disable=SC2016,SC2030,SC2031,SC2154 # that shell's variable; bats runs each test in a subshell; variables of tests/lib
 
 load ../../lib/cni
 load portmap

@@ -3,7 +3,7 @@
 #
 # ipv6-host - how IPv6 networks affect the host's own IPv6
 
-# shellcheck disable=SC2016,SC2154 # jq programs; variables of lib.bash
+# shellcheck disable=SC2016,SC2154 # jq programs; variables of tests/lib
 
 load ../../lib/cni
 

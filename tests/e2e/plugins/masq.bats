@@ -24,16 +24,11 @@ setup() {
 }
 teardown() { lab_teardown; }
 
-add() {
-	cni ADD bridge "$2" "$1" "$1" eth0
-	assert_ok
-}
-
 # add_pair CONF [CONF]: both containers; sets $ip1 and $ip2
 add_pair() {
-	add c1 "$1"
+	cni_add bridge c1 "$1"
 	ip1=$(result_ip)
-	add c2 "${2:-$1}"
+	cni_add bridge c2 "${2:-$1}"
 	ip2=$(result_ip)
 }
 
@@ -126,7 +121,7 @@ multicast() {
 
 @test "multicast that is routed keeps its source" {
 	[[ -e /proc/net/ip_mr_vif && -e /proc/net/ip6_mr_vif ]] || skip "kernel: no multicast routing"
-	add c1 "$(conf bridge-dual-stack)"
+	cni_add bridge c1 "$(conf bridge-dual-stack)"
 	in_ns outside ip route add 10.66.0.0/16 via 203.0.113.1
 	in_ns outside ip route add fd00:66::/64 via 2001:db8::1
 	# With br_netfilter the connection's NAT is decided on the bridge, before routing.
@@ -142,7 +137,7 @@ multicast() {
 # ---- address ownership ------------------------------------------------------
 
 @test "a running container's address is refused to another, and the error names the holder" {
-	add c1 "$(static 10.69.0.7/24)"
+	cni_add bridge c1 "$(static 10.69.0.7/24)"
 	cni ADD bridge "$(static 10.69.0.7/24)" c2 c2 eth0
 	assert_error 999 10.69.0.7 byhand0 "by-hand c1 eth0"
 	cni DEL bridge "$(static 10.69.0.7/24)" c2 c2 eth0
@@ -153,11 +148,11 @@ multicast() {
 @test "the address of a container that vanished without a DEL is free again" {
 	local old
 	old=$(static 10.69.0.7/24)
-	add c1 "$old"
+	cni_add bridge c1 "$old"
 	old=$(with_prev "$old")
 	netns_del c1
 	wait_for 30 eval '[[ -z $(host_links | grep -v wan0) ]]'
-	add c2 "$(static 10.69.0.7/24)"
+	cni_add bridge c2 "$(static 10.69.0.7/24)"
 	# A late DEL takes nothing from the new holder.
 	cni DEL bridge "$old" c1 "" eth0
 	assert_silent
@@ -165,11 +160,11 @@ multicast() {
 }
 
 @test "after nft flush ruleset CHECK fails, and the next ADD recreates the table" {
-	add c1 "$(conf bridge)"
+	cni_add bridge c1 "$(conf bridge)"
 	in_ns host nft flush ruleset
 	cni CHECK bridge "$(with_prev "$(conf bridge)")" c1 c1 eth0
 	assert_error 100 "table inet heddle"
-	add c2 "$(conf bridge)"
+	cni_add bridge c2 "$(conf bridge)"
 	assert_source c2 outside 203.0.113.2 "$HOST4"
 	cni DEL bridge "$(conf bridge)" c1 c1 eth0
 	assert_silent
@@ -178,12 +173,12 @@ multicast() {
 
 @test "a saved and restored ruleset serves containers old and new" {
 	local saved=$BATS_TEST_TMPDIR/ruleset
-	add c1 "$(conf bridge '.macspoofchk = true')"
+	cni_add bridge c1 "$(conf bridge '.macspoofchk = true')"
 	in_ns host nft list ruleset >"$saved"
 	in_ns host nft flush ruleset
 	in_ns host nft -f "$saved"
 	diff "$saved" <(in_ns host nft list ruleset)
-	add c2 "$(conf bridge '.macspoofchk = true')"
+	cni_add bridge c2 "$(conf bridge '.macspoofchk = true')"
 	assert_source c1 outside 203.0.113.2 "$HOST4"
 	assert_source c2 outside 203.0.113.2 "$HOST4"
 	# The restored table was recognised, not recreated.
@@ -212,8 +207,8 @@ multicast() {
 }
 
 @test "macspoofchk of one container leaves others on its bridge alone" {
-	add c1 "$(conf bridge-macspoofchk)"
-	add c2 "$(conf bridge-macspoofchk '.macspoofchk = false')"
+	cni_add bridge c1 "$(conf bridge-macspoofchk)"
+	cni_add bridge c2 "$(conf bridge-macspoofchk '.macspoofchk = false')"
 	in_ns c2 ip link set eth0 address 02:00:00:00:00:99
 	reaches c2 10.68.0.1
 }
@@ -225,9 +220,9 @@ floating_macs() { in_ns host nft list set inet heddle floating4 | grep -oE '(..:
 	local config parts
 	for parts in . '.firewall = {}'; do
 		config=$(conf bridge-static ".ipMasq = true | .ipMasqSubnet = true | $parts")
-		add c1 "$config"
+		cni_add bridge c1 "$config"
 		in_ns c1 ip link del eth0
-		add c1 "$config"
+		cni_add bridge c1 "$config"
 		[[ $(floating_macs) == "$(link_json c1 eth0 .address)" ]] || fail "$parts: $(floating_macs)"
 		cni DEL bridge "$(with_prev "$config")" c1 c1 eth0
 		assert_silent
@@ -238,7 +233,7 @@ floating_macs() { in_ns host nft list set inet heddle floating4 | grep -oE '(..:
 @test "ipMasqSubnet: CHECK and DEL accept a MAC that a later plugin has changed" {
 	local config
 	config=$(conf bridge-static '.ipMasq = true | .ipMasqSubnet = true')
-	add c1 "$config"
+	cni_add bridge c1 "$config"
 	config=$(with_prev "$config" | jq -c '(.prevResult.interfaces[] | select(.sandbox)).mac = "02:00:00:00:00:09"')
 	in_ns c1 ip link set eth0 address 02:00:00:00:00:09
 	cni CHECK bridge "$config" c1 c1 eth0
@@ -262,7 +257,7 @@ floating_macs() { in_ns host nft list set inet heddle floating4 | grep -oE '(..:
 	in_ns host ip addr add 203.0.113.25/24 dev wan0
 	in_ns host ip addr add 2001:db8::25/64 dev wan0 nodad preferred_lft 0
 	config=$(conf bridge-dual-stack '.ipMasqBackend = "iptables" | .ipMasqSourceV4 = "203.0.113.25" | .ipMasqSourceV6 = "2001:db8::25"')
-	add c1 "$config"
+	cni_add bridge c1 "$config"
 	config=$(with_prev "$config")
 	assert_source c1 outside 203.0.113.2 203.0.113.25
 	assert_source c1 outside 2001:db8::2 "$(socat_form 2001:db8::25)"
@@ -272,9 +267,6 @@ floating_macs() { in_ns host nft list set inet heddle floating4 | grep -oE '(..:
 	assert_silent
 	[[ $(nat_rules host) != *SNAT* ]]
 }
-
-# nat_rules NAMESPACE: in both families
-nat_rules() { in_ns "$1" iptables -t nat -S && in_ns "$1" ip6tables -t nat -S; }
 
 @test "backend iptables: the rules match the upstream plugin's" {
 	local config

@@ -9,7 +9,7 @@
 #
 # Containers query the server directly on port 5300; dnsname.bats covers the rest.
 
-# shellcheck disable=SC2030,SC2031,SC2154 # bats runs each test in a subshell; lib.bash sets out
+# shellcheck disable=SC2030,SC2031,SC2154 # bats runs each test in a subshell; capture sets out
 
 load ../../lib/cni
 load ../../lib/injection

@@ -3,38 +3,34 @@
 #
 # netavark.bats - Podman 5's driver, called as netavark calls it
 #
-# The host is a network and a mount namespace with its own networks, leases and /run.  podman_create and podman_run
+# The host is a network and a mount namespace with its own networks, leases and /run.  podman_create and podman_start
 # handle the driver's responses as Podman does; tests/system/debian-13/podman5.bats uses the real Podman.
-# shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell; lib.bash sets out
+# shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # jq programs; bats runs each test in a subshell; variables of tests/lib
 
 bats_require_minimum_version 1.5.0
 load ../../lib/cni
+load ../../lib/cluster
 
 NETWORKS=/etc/containers/networks
 
 setup() {
 	lab_setup
-	HEDDLE=${HEDDLE:-$(dirname "$PLUGINS")/heddle}
-	DRIVER=$(dirname "$HEDDLE")/netavark/heddle
-	read -r HOST < <(exec nsenter --net="$(netns_path host)" \
-		unshare --mount --propagation private sh -ec '
-			mount -t tmpfs tmpfs /run
-			mount -t tmpfs tmpfs /var/lib
-			mkdir "$1/etc" "$1/work"
-			mount -t overlay -o "lowerdir=/etc,upperdir=$1/etc,workdir=$1/work" overlay /etc
-			rm -rf /etc/cni /etc/containers/networks
-			mkdir -p /run/netns /run/lock /var/lib/cni /etc/containers/networks
-			echo $$
-			exec sleep 1800 >/dev/null 2>&1' sh "$BATS_TEST_TMPDIR" 3>&- 4>&-)
-	lab_kill_later "$HOST"
+	hosts_setup
+	host_make a
+	lab_use_host a
+	host_mount_etc a
+	on_host a mkdir -p /run/netns /run/lock /var/lib/cni "$NETWORKS"
+	HOST_ENTER[a]="-- env CNI_PATH=$PLUGINS"
+	DRIVER=${HEDDLE%/*}/netavark/heddle
 }
-teardown() { lab_teardown; }
+teardown() {
+	hosts_teardown
+	lab_teardown
+}
 
 # ---- what Podman does -------------------------------------------------------
 
-on_host() { nsenter --target "$HOST" --net --mount -- env "CNI_PATH=$PLUGINS" "$@"; }
-heddle() { capture on_host "$HEDDLE" "$@"; }
-driver() { capture feed "$1" on_host "$DRIVER" "${@:2}"; }
+driver() { capture feed "$1" on_host a "$DRIVER" "${@:2}"; }
 
 # podman_json NAME [FILTER]: what `podman network create --driver heddle NAME` gives to the driver
 podman_json() {
@@ -46,32 +42,31 @@ podman_json() {
 # podman_create NAME [FILTER]: Podman saves the response unchanged
 podman_create() {
 	driver "$(podman_json "$@")" create
-	((status != 0)) || on_host sh -c 'cat >"$0"' "$NETWORKS/$1.json" <<<"$out"
+	((status != 0)) || on_host a sh -c 'cat >"$0"' "$NETWORKS/$1.json" <<<"$out"
 }
 
 # call_json CONTAINER NETWORK [FILTER]: the request for setup and teardown
 call_json() {
-	on_host cat "$NETWORKS/$2.json" | jq -c --arg name "$1" --arg id "$(printf %s "$1" | sha256sum | cut -d' ' -f1)" \
+	on_host a cat "$NETWORKS/$2.json" | jq -c --arg name "$1" --arg id "$(printf %s "$1" | sha256sum | cut -d' ' -f1)" \
 		'{container_id: $id, container_name: $name, port_mappings: null, network: .,
 		  network_options: {aliases: [$id[:12]], interface_name: "eth0", static_ips: null, static_mac: null,
 		                    options: null}} | '"${3:-.}"
 }
 
-# podman_run CONTAINER NETWORK [FILTER]: in a namespace of that name
-podman_run() {
-	on_host test -e "/run/netns/$1" || on_host ip netns add "$1"
+# podman_start CONTAINER NETWORK [FILTER]: in a namespace of that name
+podman_start() {
+	on_host a test -e "/run/netns/$1" || on_host a ip netns add "$1"
 	driver "$(call_json "$@")" setup "/run/netns/$1"
 }
 podman_stop() { driver "$(call_json "$@")" teardown "/run/netns/$1"; }
 
 # ---- assertions -------------------------------------------------------------
 
-in_container() { on_host ip netns exec "$@"; }
 ip_of() { jq -r '.interfaces.eth0.subnets[0].ipnet | sub("/.*"; "")' <<<"$out"; }
 # The kernel removes a namespace in the background.
-no_ports() { [[ -z $(on_host ip -oneline link show type veth) ]]; }
-bridges() { on_host ip -json link show type bridge | jq -r '.[].ifname'; }
-cached() { on_host find /var/lib/cni -type f ! -name '.*' ! -name lock ! -name 'last_reserved_ip.*'; }
+no_ports() { [[ -z $(on_host a ip -oneline link show type veth) ]]; }
+bridges() { on_host a ip -json link show type bridge | jq -r '.[].ifname'; }
+cached() { on_host a find /var/lib/cni -type f ! -name '.*' ! -name lock ! -name 'last_reserved_ip.*'; }
 
 # refused TEXT...: the output is one object with only an error, which contains every TEXT
 refused() {
@@ -106,15 +101,15 @@ nothing_left() {
 	podman_create second '.ipv6_enabled = true'
 	assert_json '.subnets[0].subnet == "10.48.16.0/20" and (.subnets[1].subnet | startswith("fd")) and .ipv6_enabled'
 	# Subnets of Podman's own drivers count as in use, too.
-	on_host sh -c "cat >$NETWORKS/theirs.json" <<<'{"name":"theirs","driver":"bridge","subnets":[{"subnet":"10.48.32.0/20"}]}'
-	heddle network create third
+	on_host a sh -c "cat >$NETWORKS/theirs.json" <<<'{"name":"theirs","driver":"bridge","subnets":[{"subnet":"10.48.32.0/20"}]}'
+	capture heddle a network create third
 	assert_ok
-	heddle network inspect --format '{{(index .IPAM.Config 0).Subnet}}' third
+	capture heddle a network inspect --format '{{(index .IPAM.Config 0).Subnet}}' third
 	[[ $out == 10.48.48.0/20 ]] || fail "the next one is free"
 }
 
 @test "create: a subnet, bridge or name of another network is refused" {
-	heddle network create --subnet 10.44.0.0/24 web
+	capture heddle a network create --subnet 10.44.0.0/24 web
 	podman_create looms '.subnets = [{subnet: "10.44.0.0/25"}]'
 	refused 'Pool overlaps' 'the network web has 10.44.0.0/24'
 	podman_create web
@@ -125,7 +120,7 @@ nothing_left() {
 	refused 'the network looms has 10.45.0.0/24'
 	podman_create more '.network_interface = "br7"'
 	refused 'same bridge name'
-	heddle network create --subnet 10.45.0.0/16 more
+	capture heddle a network create --subnet 10.45.0.0/16 more
 	((status == 1)) && [[ $errout == *"looms has 10.45.0.0/24"* ]] || fail "the command looks there, too"
 }
 
@@ -156,19 +151,19 @@ nothing_left() {
 	local one two
 	podman_create lows-network '.subnets = [{subnet: "192.168.1.0/24",
 		lease_range: {start_ip: "192.168.1.129", end_ip: "192.168.1.255"}}]'
-	podman_run one lows-network
+	podman_start one lows-network
 	assert_ok
 	assert_json '.interfaces.eth0.subnets[0].gateway == "192.168.1.1" and (.interfaces.eth0.mac_address | length == 17)'
 	one=$(ip_of)
-	podman_run two lows-network
+	podman_start two lows-network
 	two=$(ip_of)
 	[[ $one == 192.168.1.129 && $two == 192.168.1.130 ]] || fail "addresses are of the range: $one $two"
-	in_container one ping -n -c1 -W10 "$two"
-	in_container two ping -n -c1 -W10 192.168.1.1
+	in_container a one ping -n -c1 -W10 "$two"
+	in_container a two ping -n -c1 -W10 192.168.1.1
 
 	podman_stop one lows-network
 	assert_silent
-	in_container two ping -n -c1 -W10 192.168.1.1
+	in_container a two ping -n -c1 -W10 192.168.1.1
 	podman_stop two lows-network
 	assert_silent
 	nothing_left
@@ -178,56 +173,56 @@ nothing_left() {
 
 # results_read CONTAINER: how many cached results its teardown opens
 results_read() {
-	call_json "$1" lows | on_host env ASAN_OPTIONS=detect_leaks=0 strace -qq -e trace=openat -o "$BATS_TEST_TMPDIR/strace" "$DRIVER" teardown "/run/netns/$1"
+	call_json "$1" lows | on_host a env ASAN_OPTIONS=detect_leaks=0 strace -qq -e trace=openat -o "$BATS_TEST_TMPDIR/strace" "$DRIVER" teardown "/run/netns/$1"
 	grep -c '"lows-.* = [0-9]' "$BATS_TEST_TMPDIR/strace"
 }
 
 @test "a teardown does not read the results of all other containers" {
 	local i few
 	podman_create lows
-	for i in 1 2 3; do podman_run "c$i" lows; done
+	for i in 1 2 3; do podman_start "c$i" lows; done
 	few=$(results_read c1)
-	for i in 4 5 6 7 8; do podman_run "c$i" lows; done
+	for i in 4 5 6 7 8; do podman_start "c$i" lows; done
 	((few > 0 && $(results_read c2) <= few)) || fail "$(<"$BATS_TEST_TMPDIR/strace")"
 }
 
 @test "requested addresses, MAC and interface name are applied, in both families" {
 	podman_create six '.subnets = [{subnet: "10.81.0.0/24"}, {subnet: "fd00:81::/64"}] | .options = {mtu: "1400"}
 		| .routes = [{destination: "10.99.0.0/16", gateway: "10.81.0.5", metric: 100}]'
-	podman_run s1 six '.network_options += {interface_name: "net7", static_mac: "02:00:00:00:00:77",
+	podman_start s1 six '.network_options += {interface_name: "net7", static_mac: "02:00:00:00:00:77",
 		static_ips: ["10.81.0.77", "fd00:81::77"]}'
 	assert_ok
 	assert_json '.interfaces.net7 == {mac_address: "02:00:00:00:00:77", subnets: [
 		{ipnet: "10.81.0.77/24", gateway: "10.81.0.1"}, {ipnet: "fd00:81::77/64", gateway: "fd00:81::1"}]}'
-	[[ $(in_container s1 cat /sys/class/net/net7/mtu) == 1400 ]]
-	[[ $(in_container s1 ip route show 10.99.0.0/16) == '10.99.0.0/16 via 10.81.0.5 dev net7 metric 100'* ]]
-	in_container s1 ping -n -c1 -W10 fd00:81::1
-	podman_run s2 six '.network_options.static_ips = ["10.82.0.5"]'
+	[[ $(in_container a s1 cat /sys/class/net/net7/mtu) == 1400 ]]
+	[[ $(in_container a s1 ip route show 10.99.0.0/16) == '10.99.0.0/16 via 10.81.0.5 dev net7 metric 100'* ]]
+	in_container a s1 ping -n -c1 -W10 fd00:81::1
+	podman_start s2 six '.network_options.static_ips = ["10.82.0.5"]'
 	refused 'no configured subnet contains IP address 10.82.0.5'
-	podman_run s2 six '.network_options.options = {vrf: "blue"}'
+	podman_start s2 six '.network_options.options = {vrf: "blue"}'
 	refused 'option vrf'
 }
 
 @test "Podman and heddle attach share one network without duplicate addresses" {
 	podman_create looms '.subnets = [{subnet: "10.44.0.0/29"}]'
-	podman_run one looms
+	podman_start one looms
 	[[ $(ip_of) == 10.44.0.2 ]] || fail "the first address"
-	on_host ip netns add two
-	heddle attach --network looms --format '{{.IPAddress}}' two
+	on_host a ip netns add two
+	capture heddle a attach --network looms --format '{{.IPAddress}}' two
 	[[ $out == 10.44.0.3/29 ]] || fail "the next one"
-	podman_run three looms '.network_options.static_ips = ["10.44.0.3"]'
+	podman_start three looms '.network_options.static_ips = ["10.44.0.3"]'
 	refused '10.44.0.3'
 	podman_stop one looms
-	in_container two ping -n -c1 -W10 10.44.0.1
-	heddle detach two
+	in_container a two ping -n -c1 -W10 10.44.0.1
+	capture heddle a detach two
 	assert_ok
 }
 
 @test "a setup that fails leaves nothing" {
 	podman_create looms '.subnets = [{subnet: "10.44.0.0/24"}]'
 	local port='.port_mappings = [{host_ip: "", host_port: 8080, container_port: 80, protocol: "tcp", range: 1}]'
-	podman_run one looms "$port"
-	podman_run two looms "$port"
+	podman_start one looms "$port"
+	podman_start two looms "$port"
 	refused 8080
 	podman_stop one looms
 	nothing_left
@@ -241,15 +236,15 @@ results_read() {
 	outside_add
 	podman_create looms '.subnets = [{subnet: "10.44.0.0/24"}]'
 	podman_create inner '.subnets = [{subnet: "10.45.0.0/24"}] | .internal = true'
-	podman_run one inner "$ports"' | .network_options.interface_name = "eth1"'
+	podman_start one inner "$ports"' | .network_options.interface_name = "eth1"'
 	assert_ok
-	podman_run one looms "$ports"
+	podman_start one looms "$ports"
 	assert_ok
-	heddle ps --format '{{.Network}} {{.Ports}}'
+	capture heddle a ps --format '{{.Network}} {{.Ports}}'
 	[[ $out == *'looms 8081->80/tcp'*'9000-9002->9000-9002/tcp'*'127.0.0.1:8082->81/udp'* ]] || fail "all of them"
-	on_host ip netns exec one socat TCP4-LISTEN:9002,reuseaddr SYSTEM:'echo here' 3>&- &
+	on_host a ip netns exec one socat TCP4-LISTEN:9002,reuseaddr SYSTEM:'echo here' 3>&- &
 	lab_kill_later $!
-	wait_for_server tcp 9002 in_container one
+	wait_for_server tcp 9002 in_container a one
 	[[ $(read_from outside TCP4:203.0.113.1:9002) == here ]]
 	podman_stop one looms "$ports"
 	podman_stop one inner "$ports"' | .network_options.interface_name = "eth1"'
@@ -259,24 +254,24 @@ results_read() {
 @test "reload: teardown and setup work on a running container" {
 	local ip mac wish
 	podman_create looms
-	podman_run one looms
+	podman_start one looms
 	ip=$(ip_of) mac=$(jq -r .interfaces.eth0.mac_address <<<"$out")
-	on_host nft flush ruleset
+	on_host a nft flush ruleset
 	wish=".network_options += {static_ips: [\"$ip\"], static_mac: \"$mac\"}"
 	podman_stop one looms
-	podman_run one looms "$wish"
+	podman_start one looms "$wish"
 	assert_ok
 	[[ $(ip_of) == "$ip" && $(jq -r .interfaces.eth0.mac_address <<<"$out") == "$mac" ]]
-	in_container one ping -n -c1 -W10 "$(jq -r '.interfaces.eth0.subnets[0].gateway' <<<"$out")"
+	in_container a one ping -n -c1 -W10 "$(jq -r '.interfaces.eth0.subnets[0].gateway' <<<"$out")"
 }
 
 @test "a container whose namespace is gone can be torn down, and start again" {
 	podman_create looms '.subnets = [{subnet: "10.44.0.0/29"}]'
-	podman_run one looms
-	on_host ip netns del one
-	podman_run one looms
+	podman_start one looms
+	on_host a ip netns del one
+	podman_start one looms
 	assert_ok
-	on_host ip netns del one
+	on_host a ip netns del one
 	podman_stop one looms
 	assert_silent
 	nothing_left
@@ -285,18 +280,18 @@ results_read() {
 @test "a container starts again after Podman was killed between its setup and Podman's own record" {
 	podman_create looms '.subnets = [{subnet: "10.44.0.0/29"}]'
 	podman_create inner '.subnets = [{subnet: "10.45.0.0/29"}] | .internal = true'
-	podman_run one looms '.port_mappings = [{host_ip: "", host_port: 8080, container_port: 80, protocol: "tcp", range: 1}]'
-	podman_run one inner '.network_options.interface_name = "eth1"'
+	podman_start one looms '.port_mappings = [{host_ip: "", host_port: 8080, container_port: 80, protocol: "tcp", range: 1}]'
+	podman_start one inner '.network_options.interface_name = "eth1"'
 	# Podman creates another namespace, and the first one stays mounted.
-	on_host ip netns add again
+	on_host a ip netns add again
 	driver "$(call_json one looms '.port_mappings = [{host_ip: "", host_port: 8080, container_port: 80, protocol: "tcp", range: 1}]')" \
 		setup /run/netns/again
 	assert_ok
 	driver "$(call_json one inner '.network_options.interface_name = "eth1"')" setup /run/netns/again
 	assert_ok
-	in_container again ping -n -c1 -W10 10.44.0.1
-	[[ $(in_container one ip -brief link show type veth) == '' ]] || fail "the earlier namespace has interfaces"
-	heddle ps --format '{{.Name}} {{.Network}}'
+	in_container a again ping -n -c1 -W10 10.44.0.1
+	[[ $(in_container a one ip -brief link show type veth) == '' ]] || fail "the earlier namespace has interfaces"
+	capture heddle a ps --format '{{.Name}} {{.Network}}'
 	[[ $out == 'one inner'$'\n''one looms' ]] || fail "the container is on each network once"
 	driver "$(call_json one looms)" teardown /run/netns/again
 	assert_silent
@@ -306,13 +301,13 @@ results_read() {
 }
 
 @test "a network created by an earlier release still works" {
-	on_host sh -c "cat >$NETWORKS/lows-network.json" <"$TOP_DIR/tests/stored/podman-1.json"
-	podman_run one lows-network
+	on_host a sh -c "cat >$NETWORKS/lows-network.json" <"$TOP_DIR/tests/stored/podman-1.json"
+	podman_start one lows-network
 	assert_ok
 	assert_json '.interfaces.eth0.subnets[0] == {ipnet: "192.168.1.129/24", gateway: "192.168.1.1"} and
 		(.interfaces.eth0.subnets | length) == 2 and .dns_server_ips[0] == "169.254.53.53"'
-	[[ $(in_container one ip route show) == *'default via 192.168.1.1 dev eth0 metric 50'*'10.99.0.0/16 via 192.168.1.5 dev eth0 metric 100'* ]]
-	heddle network inspect --format '{{.Labels.team}} {{.Internal}}' lows-network
+	[[ $(in_container a one ip route show) == *'default via 192.168.1.1 dev eth0 metric 50'*'10.99.0.0/16 via 192.168.1.5 dev eth0 metric 100'* ]]
+	capture heddle a network inspect --format '{{.Labels.team}} {{.Internal}}' lows-network
 	[[ $out == 'a false' ]] || fail "its label is there"
 	podman_stop one lows-network
 	assert_silent
@@ -323,31 +318,31 @@ results_read() {
 		{subnet: "fd00:1:2:3:4::/64", lease_range: {end_ip: "fd00:1:2:3::9"}}] | .options = {mode: "managed"}'
 	assert_ok
 	assert_json '[.subnets[].subnet] == ["10.81.0.0/24", "fd00:1:2:3::/64"]'
-	podman_run one looms
+	podman_start one looms
 	assert_json '[.interfaces.eth0.subnets[].ipnet] == ["10.81.0.50/24", "fd00:1:2:3::2/64"]'
 }
 
 @test "a port at ::1 does not keep a container from starting" {
 	podman_create looms
-	podman_run one looms '.port_mappings = [{host_ip: ("127.0.0.1", "::1"), host_port: 8080, container_port: 80, protocol: "tcp", range: 1}]'
+	podman_start one looms '.port_mappings = [{host_ip: ("127.0.0.1", "::1"), host_port: 8080, container_port: 80, protocol: "tcp", range: 1}]'
 	assert_ok
-	heddle ps --format '{{.Ports}}'
+	capture heddle a ps --format '{{.Ports}}'
 	[[ $out == '127.0.0.1:8080->80/tcp' ]] || fail "the other port is published"
 }
 
 @test "-o metric competes with 100 in both families, also on a network of heddle's" {
-	heddle network create --ipv6 --subnet 10.80.0.0/24 --subnet fd00:80::/64 --disable-dns web
+	capture heddle a network create --ipv6 --subnet 10.80.0.0/24 --subnet fd00:80::/64 --disable-dns web
 	podman_create joined '.options = {network: "web"}'
 	podman_create slow '.subnets = [{subnet: "10.81.0.0/24"}, {subnet: "fd00:81::/64"}] | .options = {metric: "200"}'
 	podman_create fast '.subnets = [{subnet: "10.82.0.0/24"}, {subnet: "fd00:82::/64"}] | .options = {metric: "50"}'
 	# Route lookups only: nothing is sent.
-	exits() { for to in 192.0.2.1 2001:db8::1; do in_container one ip -json route get $to; done | jq -r '.[].dev' | xargs; }
-	podman_run one joined
-	podman_run one slow '.network_options.interface_name = "eth1"'
+	exits() { for to in 192.0.2.1 2001:db8::1; do in_container a one ip -json route get $to; done | jq -r '.[].dev' | xargs; }
+	podman_start one joined
+	podman_start one slow '.network_options.interface_name = "eth1"'
 	[[ $(exits) == 'eth0 eth0' ]] || fail "$(exits)"
-	podman_run one fast '.network_options.interface_name = "eth2"'
+	podman_start one fast '.network_options.interface_name = "eth2"'
 	[[ $(exits) == 'eth2 eth2' ]] || fail "$(exits)"
-	heddle doctor
+	capture heddle a doctor
 	assert_ok
 }
 
@@ -357,8 +352,8 @@ results_read() {
 	podman_create front '.subnets = [{subnet: "10.81.0.0/24"}, {subnet: "fd00:81::/64"}]'
 	podman_create back '.subnets = [{subnet: "10.82.0.0/24"}, {subnet: "fd00:82::/64"}]'
 	podman_create slow '.subnets = [{subnet: "10.83.0.0/24"}, {subnet: "fd00:83::/64"}] | .options = {metric: "200"}'
-	metrics() { in_container app ip -json "-$1" route show default | jq -r '.[] | "\(.dev):\(.metric)"' | xargs; }
-	join() { podman_run app "$1" "$ports | .network_options.interface_name = \"$2\"" && assert_ok; }
+	metrics() { in_container a app ip -json "-$1" route show default | jq -r '.[] | "\(.dev):\(.metric)"' | xargs; }
+	join() { podman_start app "$1" "$ports | .network_options.interface_name = \"$2\"" && assert_ok; }
 	assert_replies() {
 		local to protocol
 		for to in 203.0.113.1 2001:db8::1; do
@@ -368,25 +363,25 @@ results_read() {
 			done
 		done
 		[[ $(metrics 4) == "$1" && $(metrics 6) == "$1" ]] || fail "default routes: $(metrics 4); $(metrics 6)"
-		heddle check app
+		capture heddle a check app
 		assert_ok
 	}
 	join front eth0
-	in_container app sysctl -qw net.ipv4.conf.{all,default,eth0}.rp_filter=1
-	nsenter --target "$HOST" --mount -- nsenter --net=/run/netns/app python3 "$PY_DIR/ports.py" serve app 80 3>&- &
+	in_container a app sysctl -qw net.ipv4.conf.{all,default,eth0}.rp_filter=1
+	host_background a nsenter --net=/run/netns/app python3 "$PY_DIR/ports.py" serve app 80
 	lab_kill_later $!
-	wait_for_server udp 80 in_container app
+	wait_for_server udp 80 in_container a app
 	# Among equal metrics the newest route is preferred.
 	join back eth1
 	assert_replies 'eth1:100 eth0:101'
 	# An interface that repair recreates is the newest.
-	in_container app ip link delete eth0
-	heddle repair app
+	in_container a app ip link delete eth0
+	capture heddle a repair app
 	assert_replies 'eth0:100 eth1:101'
 	# The new network's own route may be the less preferred one.
 	podman_stop app back '.network_options.interface_name = "eth1"'
 	podman_stop app front "$ports"
-	podman_run app back '.network_options.interface_name = "eth1"'
+	podman_start app back '.network_options.interface_name = "eth1"'
 	join slow eth2
 	assert_replies 'eth1:100 eth2:200'
 }
@@ -395,16 +390,16 @@ results_read() {
 	podman_create vault '.subnets = [{subnet: "10.81.0.0/24"}, {subnet: "fd00:81::/64"}] | .options = {isolate: "strict"}'
 	podman_create open '.subnets = [{subnet: "10.82.0.0/24"}, {subnet: "fd00:82::/64"}] | .options = {isolate: "false"}'
 	podman_create shut '.subnets = [{subnet: "10.83.0.0/24"}, {subnet: "fd00:83::/64"}]'
-	podman_run db vault
-	podman_run replica vault
-	podman_run other open
-	podman_run usual shut
+	podman_start db vault
+	podman_start replica vault
+	podman_start other open
+	podman_start usual shut
 	local to
-	for to in 10.83.0.2 fd00:83::2; do wait_for in_container other "${PING_ONCE[@]}" $to; done
-	for to in 10.81.0.2 fd00:81::2; do wait_for in_container replica "${PING_ONCE[@]}" $to; done
-	for to in 10.81.0.2 fd00:81::2; do unanswered in_container other ping -n -c1 -W0.5 $to; done
-	for to in 10.82.0.2 fd00:82::2; do unanswered in_container db ping -n -c1 -W0.5 $to; done
-	heddle doctor
+	for to in 10.83.0.2 fd00:83::2; do wait_for in_container a other "${PING_ONCE[@]}" $to; done
+	for to in 10.81.0.2 fd00:81::2; do wait_for in_container a replica "${PING_ONCE[@]}" $to; done
+	for to in 10.81.0.2 fd00:81::2; do unanswered in_container a other ping -n -c1 -W0.5 $to; done
+	for to in 10.82.0.2 fd00:82::2; do unanswered in_container a db ping -n -c1 -W0.5 $to; done
+	capture heddle a doctor
 	assert_ok
 	podman_stop db vault
 	podman_stop replica vault
@@ -419,7 +414,7 @@ NAMED='.dns_enabled = true'
 
 # upstream: the host's name server, which answers 192.0.2.11
 upstream() {
-	on_host sh -ec 'echo nameserver 127.0.0.1 >/run/resolv.conf; umount /etc/resolv.conf 2>/dev/null || :
+	on_host a sh -ec 'echo nameserver 127.0.0.1 >/run/resolv.conf; umount /etc/resolv.conf 2>/dev/null || :
 		rm -f /etc/resolv.conf; cp /run/resolv.conf /etc/resolv.conf'
 	background host "$PY_DIR/dns.py" serve "$BATS_TEST_TMPDIR/asked" 127.0.0.1=11
 	wait_for 30 grep -qs ready "$BATS_TEST_TMPDIR/asked"
@@ -428,7 +423,7 @@ upstream() {
 # answers <<<"CONTAINER NAME TYPE [OPTION…]: ANSWER": see dns.py
 answers() {
 	local wrong
-	wrong=$(on_host "$PY_DIR/dns.py" ask /run/netns/) || fail "$wrong"
+	wrong=$(on_host a "$PY_DIR/dns.py" ask /run/netns/) || fail "$wrong"
 }
 
 own_server() { jq -r '.dns_server_ips[1]' <<<"$out"; }
@@ -438,11 +433,11 @@ own_server() { jq -r '.dns_server_ips[1]' <<<"$out"; }
 	upstream
 	podman_create front "$NAMED"' | .subnets = [{subnet: "10.81.0.0/24"}] | .internal = true'
 	podman_create back "$NAMED"
-	podman_run db front
+	podman_start db front
 	front=$(own_server)
-	podman_run app front
+	podman_start app front
 	assert_json ".dns_server_ips == [\"169.254.53.53\", \"$front\", \"$front\", \"$front\"]"
-	podman_run app back "$eth1"
+	podman_start app back "$eth1"
 	back=$(own_server)
 	[[ $front != "$back" && $front$back =~ ^(169\.254\.53\.[12][0-9][0-9]){2}$ ]] || fail "$front and $back"
 	answers <<<"app www.example.com A at=$back: NOERROR 192.0.2.11"
@@ -452,13 +447,13 @@ own_server() { jq -r '.dns_server_ips[1]' <<<"$out"; }
 		app db A at=$front tcp: NOERROR 10.81.0.2
 		app db A: NOERROR 10.81.0.2
 	END
-	on_host nft flush ruleset
-	heddle repair
+	on_host a nft flush ruleset
+	capture heddle a repair
 	answers <<<"app db A at=$front: NOERROR 10.81.0.2"
 
 	# If two networks of one container hash to the same address, the second takes the next.
-	in_container app ip route add "$back" via 10.81.0.1
-	podman_run app back "$eth1"
+	in_container a app ip route add "$back" via 10.81.0.1
+	podman_start app back "$eth1"
 	[[ $(own_server) == 169.254.53.* && $(own_server) != "$back" && $(own_server) != "$front" ]] || fail "a third address"
 }
 
@@ -466,9 +461,9 @@ own_server() { jq -r '.dns_server_ips[1]' <<<"$out"; }
 @test "a container that an earlier release started is not given its only server address by a second network" {
 	podman_create front "$NAMED"
 	podman_create back "$NAMED"
-	podman_run app front
-	in_container app ip route del "$(own_server)"
-	podman_run app back '.network_options.interface_name = "eth1"'
+	podman_start app front
+	in_container a app ip route del "$(own_server)"
+	podman_start app back '.network_options.interface_name = "eth1"'
 	assert_json '.dns_server_ips | length == 3 and all(test("^169.254.53.[12]..$"))'
 }
 
@@ -476,10 +471,10 @@ own_server() { jq -r '.dns_server_ips[1]' <<<"$out"; }
 	local server
 	podman_create inner "$NAMED"' | .subnets = [{subnet: "10.81.0.0/24"}] | .internal = true'
 	# Podman names its namespaces so.
-	podman_run netns-1 inner
+	podman_start netns-1 inner
 	server=$(own_server)
-	in_container netns-1 ip link set eth0 down
-	heddle repair
+	in_container a netns-1 ip link set eth0 down
+	capture heddle a repair
 	assert_ok
 	answers <<<"netns-1 netns-1 A at=$server: NOERROR 10.81.0.2"
 }
@@ -487,8 +482,8 @@ own_server() { jq -r '.dns_server_ips[1]' <<<"$out"; }
 @test "an IPv6-only network has names, and NAME.dns.podman resolves" {
 	upstream
 	podman_create six "$NAMED"' | .subnets = [{subnet: "fd00:81::/64"}]'
-	podman_run db six
-	podman_run app six
+	podman_start db six
+	podman_start app six
 	assert_json '.dns_server_ips[0] == "fd53:6865:6464:6c65::53"'
 	answers <<-END
 		app db AAAA: NOERROR fd00:81::2
@@ -501,17 +496,17 @@ own_server() { jq -r '.dns_server_ips[1]' <<<"$out"; }
 	local server
 	server=$(own_server)
 	podman_create inner "$NAMED"' | .subnets = [{subnet: "fd00:82::/64"}] | .internal = true'
-	podman_run guest inner
-	wait_for in_container guest "${PING_ONCE[@]}" fd00:82::1
-	in_container guest ip address add fd00:81::3/128 dev eth0 nodad
-	in_container guest ip route replace "$server" via fd00:82::1 src fd00:81::3
+	podman_start guest inner
+	wait_for in_container a guest "${PING_ONCE[@]}" fd00:82::1
+	in_container a guest ip address add fd00:81::3/128 dev eth0 nodad
+	in_container a guest ip route replace "$server" via fd00:82::1 src fd00:81::3
 	answers <<<"guest www.example.com A at=$server wait=0.5: silence"
 	[[ $(<"$BATS_TEST_TMPDIR/asked") == ready ]] || fail "nothing should be forwarded"
 }
 
 @test "a hostname with a trailing dot resolves, and one that is invalid in DNS only gives a warning" {
 	podman_create web "$NAMED"' | .subnets = [{subnet: "10.81.0.0/24"}]'
-	podman_run mail web '.network_options.aliases += ["mail.example.com.", "x" * 64, "bücher", "smtp", "two\nlines"]'
+	podman_start mail web '.network_options.aliases += ["mail.example.com.", "x" * 64, "bücher", "smtp", "two\nlines"]'
 	((status == 0)) && [[ $errout == *'"bücher" will not resolve'*'xxx" will not resolve'* ]] || fail "two warnings"
 	[[ $errout == *'"two\nlines" will not resolve'* && $(wc -l <<<"$errout") == 3 ]] || fail "one line for each warning"
 	answers <<-END
@@ -525,15 +520,15 @@ own_server() { jq -r '.dns_server_ips[1]' <<<"$out"; }
 	podman_create routed "$NAMED"' | .internal = true | .subnets = [{subnet: "10.81.0.0/24"}]
 		| .routes = [{destination: "10.82.0.0/24", gateway: "10.81.0.250"}]'
 	podman_create routeless "$NAMED"' | .options = {no_default_route: "true"}'
-	podman_run a routed
-	podman_run b routeless
+	podman_start a routed
+	podman_start b routeless
 	answers <<-END
 		a secret.example.com A: NXDOMAIN
 		a secret.example.com TXT tcp: NXDOMAIN
 		b www.example.com A: NOERROR 192.0.2.11
 	END
 	! grep secret "$BATS_TEST_TMPDIR/asked" || fail "a query left the internal network"
-	heddle doctor
+	capture heddle a doctor
 	assert_ok
 }
 
@@ -543,21 +538,21 @@ own_server() { jq -r '.dns_server_ips[1]' <<<"$out"; }
 	podman_create inner "$NAMED | .internal = true"
 	podman_create closed '.internal = true'
 	podman_create outer
-	podman_run a outer "$eth1"
-	podman_run a inner
-	podman_run b inner
-	podman_run b outer "$eth1"
-	podman_run c inner
-	podman_run c closed "$eth1"
+	podman_start a outer "$eth1"
+	podman_start a inner
+	podman_start b inner
+	podman_start b outer "$eth1"
+	podman_start c inner
+	podman_start c closed "$eth1"
 	answers <<-END
 		a www.example.com A: NOERROR 192.0.2.11
 		b www.example.com A: NOERROR 192.0.2.11
 		c www.example.com A: NXDOMAIN
 	END
-	heddle names --format '{{.Network}}'
+	capture heddle a names --format '{{.Network}}'
 	[[ $out == $'inner\ninner\ninner' ]] || fail "outer has no names"
-	heddle gc
-	heddle doctor
+	capture heddle a gc
+	capture heddle a doctor
 	assert_ok
 	podman_stop a outer "$eth1"
 	answers <<-END
@@ -568,7 +563,7 @@ own_server() { jq -r '.dns_server_ips[1]' <<<"$out"; }
 	podman_stop b inner
 	podman_stop c inner
 	podman_stop b outer "$eth1"
-	[[ -z $(on_host find /run/heddle/names -type f; on_host ip address show to 169.254.53.53) ]] || fail "names are left"
+	[[ -z $(on_host a find /run/heddle/names -type f; on_host a ip address show to 169.254.53.53) ]] || fail "names are left"
 }
 
 # podman_names DIRECTORY: with these aardvark-dns files, a container also resolves the names of Podman's own networks
@@ -576,9 +571,9 @@ podman_names() {
 	local dir=$1/containers/networks/aardvark-dns id
 	id=$(call_json app new | jq -r .container_id)
 	answers <<<'app db.dns.podman A: NXDOMAIN'
-	on_host mkdir -p "$dir"
-	printf '%s\n' 10.89.0.1 "$id 10.89.0.2  app" '0a 10.89.0.3 fd00:89::3 db,SQL 192.0.2.53' 'torn' | on_host tee "$dir/old%int" >/dev/null
-	printf '%s\n' 10.89.1.1 '0b 10.89.1.2  stranger' | on_host tee "$dir/other" >/dev/null
+	on_host a mkdir -p "$dir"
+	printf '%s\n' 10.89.0.1 "$id 10.89.0.2  app" '0a 10.89.0.3 fd00:89::3 db,SQL 192.0.2.53' 'torn' | on_host a tee "$dir/old%int" >/dev/null
+	printf '%s\n' 10.89.1.1 '0b 10.89.1.2  stranger' | on_host a tee "$dir/other" >/dev/null
 	answers <<-END
 		app db.dns.podman A: NOERROR 10.89.0.3
 		app sql AAAA: NOERROR fd00:89::3
@@ -586,37 +581,37 @@ podman_names() {
 		app stranger A: NXDOMAIN
 		app www.example.com A: NXDOMAIN
 	END
-	on_host mv "$dir/old%int" "$dir/old"
+	on_host a mv "$dir/old%int" "$dir/old"
 	answers <<<'app www.example.com A: NOERROR 192.0.2.11'
-	on_host rm -r "$dir"
+	on_host a rm -r "$dir"
 	answers <<<'app db.dns.podman A: NXDOMAIN'
 }
 
 @test "a container that is on a network of Podman's own driver too keeps that network's names" {
 	upstream
 	podman_create new "$NAMED | .internal = true"
-	podman_run app new
+	podman_start app new
 	podman_names /run
 }
 
 @test "an unreadable aardvark-dns file is retried" {
 	local dir=/run/containers/networks/aardvark-dns
 	podman_create new "$NAMED"
-	podman_run app new
-	on_host mkdir -p $dir
+	podman_start app new
+	on_host a mkdir -p $dir
 	printf '%s\n' 10.89.0.1 "$(call_json app new | jq -r .container_id) 10.89.0.2  app" '0a 10.89.0.3  db' |
-		on_host install -m 0 /dev/stdin $dir/old
+		on_host a install -m 0 /dev/stdin $dir/old
 	answers <<<'app db.dns.podman A: NXDOMAIN'
-	on_host chmod 0644 $dir/old
-	has_db() { on_host "$PY_DIR/dns.py" ask /run/netns/ <<<'app db.dns.podman A: NOERROR 10.89.0.3'; }
+	on_host a chmod 0644 $dir/old
+	has_db() { on_host a "$PY_DIR/dns.py" ask /run/netns/ <<<'app db.dns.podman A: NOERROR 10.89.0.3'; }
 	wait_for has_db
 }
 
 @test "rootless Podman has the names of its own networks in the user's runtime directory" {
 	upstream
 	podman_create new "$NAMED | .internal = true"
-	on_host env _CONTAINERS_ROOTLESS_UID=1000 XDG_RUNTIME_DIR=/run/user/1000 "$PLUGINS/heddle-names" --daemon 3>&-
-	podman_run app new
+	on_host a env _CONTAINERS_ROOTLESS_UID=1000 XDG_RUNTIME_DIR=/run/user/1000 "$PLUGINS/heddle-names" --daemon 3>&-
+	podman_start app new
 	podman_names /run/user/1000
 }
 
@@ -624,7 +619,7 @@ podman_names() {
 
 @test "-o network=NAME joins an existing heddle network" {
 	local setting
-	heddle network create --subnet 10.44.0.0/24 --internal web
+	capture heddle a network create --subnet 10.44.0.0/24 --internal web
 	podman_create pw '.dns_enabled = true | .options = {network: "web"} | .subnets = [{subnet: "10.45.0.0/24"}]'
 	refused 'all settings come from network web'
 	for setting in '.ipam_options = {driver: "dhcp"}' '.network_dns_servers = ["203.0.113.2"]' '.routes = [{destination: "10.9.0.0/16"}]'; do
@@ -636,12 +631,12 @@ podman_names() {
 	podman_create pw '.dns_enabled = true | .options = {network: "web"} | .labels = {a: "b"}'
 	assert_ok
 	assert_json '.subnets[0].subnet == "10.44.0.0/24" and .internal and .options == {network: "web"}'
-	podman_run one pw
+	podman_start one pw
 	assert_ok
 	[[ $(ip_of) == 10.44.0.2 ]] || fail "an address of web"
-	heddle ps --format '{{.Name}} {{.Network}}'
+	capture heddle a ps --format '{{.Name}} {{.Network}}'
 	[[ $out == 'one web' ]] || fail "it is on web"
-	heddle network ls --format '{{.Name}}'
+	capture heddle a network ls --format '{{.Name}}'
 	[[ $out != *pw* ]] || fail "pw is a second name"
 	podman_stop one pw
 	assert_silent
@@ -649,19 +644,19 @@ podman_names() {
 }
 
 @test "doctor and Podman report an alias whose network was removed" {
-	heddle network create --subnet 10.44.0.0/24 web
+	capture heddle a network create --subnet 10.44.0.0/24 web
 	podman_create pw '.dns_enabled = true | .options = {network: "web"}'
-	heddle doctor
+	capture heddle a doctor
 	assert_ok
-	heddle network rm web
+	capture heddle a network rm web
 	assert_ok
-	podman_run one pw
+	podman_start one pw
 	refused '-o network=web' 'network web not found'
-	heddle doctor --json
+	capture heddle a doctor --json
 	assert_json 'length == 1 and .[0].check == "second-names" and .[0].mend == "podman network rm pw"'
 	# Its network may come back.
-	heddle network create --subnet 10.45.0.0/24 web
-	podman_run one pw
+	capture heddle a network create --subnet 10.45.0.0/24 web
+	podman_start one pw
 	assert_ok
 	[[ $(ip_of) == 10.45.0.2 ]] || fail "an address of the new network"
 	podman_stop one pw
@@ -669,29 +664,32 @@ podman_names() {
 }
 
 @test "doctor's fix removes a second name whose network is gone, and no other" {
-	heddle network create --subnet 10.44.0.0/24 web
+	capture heddle a network create --subnet 10.44.0.0/24 web
 	podman_create pw '.dns_enabled = true | .options = {network: "web"}'
-	heddle network rm web
-	heddle network create --subnet 10.45.0.0/24 lan
+	capture heddle a network rm web
+	capture heddle a network create --subnet 10.45.0.0/24 lan
 	podman_create other '.dns_enabled = true | .options = {network: "lan"}'
-	podman_run one other
+	podman_start one other
 	assert_ok
-	heddle doctor --json
-	podman() { [[ "$1 $2" == "network rm" ]] && on_host rm "$NETWORKS/$3.json"; }
-	eval "$(jq -r '.[].mend' <<<"$out")"
-	heddle doctor
+	capture heddle a doctor --json
+	install -D /dev/stdin "$BATS_TEST_TMPDIR/bin/podman" <<-END
+		#!/bin/sh
+		[ "\$1 \$2" = "network rm" ] && rm "$NETWORKS/\$3.json"
+	END
+	PATH=$BATS_TEST_TMPDIR/bin:$PATH on_host a sh -ec "$(jq -r '.[].mend' <<<"$out")"
+	capture heddle a doctor
 	assert_ok
-	in_container one ping -q -c 1 -W 10 10.45.0.1
+	in_container a one ping -q -c 1 -W 10 10.45.0.1
 	podman_stop one other
 }
 
 @test "a container stops although the file of the network that it joined is gone" {
 	local ports='.port_mappings = [{host_ip: "", host_port: 8080, container_port: 80, protocol: "tcp", range: 1}]'
-	heddle network create --subnet 10.44.0.0/24 web
+	capture heddle a network create --subnet 10.44.0.0/24 web
 	podman_create pw '.dns_enabled = true | .options = {network: "web"}'
-	podman_run one pw "$ports"
+	podman_start one pw "$ports"
 	assert_ok
-	on_host sh -c 'rm /etc/cni/net.d/*web*'
+	on_host a sh -c 'rm /etc/cni/net.d/*web*'
 	podman_stop one pw "$ports"
 	assert_silent
 	[[ -z $(cached) && -z $(nft_elements) ]] || fail "port or lease stay: $(cached; nft_elements)"
@@ -699,7 +697,7 @@ podman_names() {
 	assert_silent
 	# The port is free for the next container.
 	podman_create looms
-	podman_run two looms "$ports"
+	podman_start two looms "$ports"
 	assert_ok
 }
 
@@ -707,27 +705,27 @@ podman_names() {
 
 @test "ls, ps, gc, doctor and rm know Podman's networks" {
 	podman_create looms '.subnets = [{subnet: "10.44.0.0/24"}]'
-	podman_run one looms
-	heddle network ls --format '{{.ID}} {{.Name}}' --no-trunc
+	podman_start one looms
+	capture heddle a network ls --format '{{.ID}} {{.Name}}' --no-trunc
 	[[ $out == *"$(podman_json looms | jq -r .id) looms"* ]] || fail "with Podman's ID"
-	heddle ps --format '{{.Name}} {{.Network}} {{.Addresses}}'
+	capture heddle a ps --format '{{.Name}} {{.Network}} {{.Addresses}}'
 	[[ $out == 'one looms 10.44.0.2/24' ]] || fail "the container is on it"
-	heddle gc
+	capture heddle a gc
 	assert_ok
-	in_container one ping -n -c1 -W10 10.44.0.1
-	heddle doctor
+	in_container a one ping -n -c1 -W10 10.44.0.1
+	capture heddle a doctor
 	assert_ok
-	heddle network rm looms
+	capture heddle a network rm looms
 	((status == 1)) && [[ $errout == *'active endpoints (name:"one"'* ]] || fail "it is in use"
 
 	# After a power failure Podman calls no teardown, and later only removes the file.
-	on_host ip netns del one
+	on_host a ip netns del one
 	wait_for 30 no_ports
-	heddle gc
+	capture heddle a gc
 	assert_ok
 	[[ -n $(bridges) && -z $(cached) ]] || fail "the bridge is no left-over, the lease is"
-	heddle network rm looms
+	capture heddle a network rm looms
 	assert_ok
 	nothing_left
-	! on_host test -e "$NETWORKS/looms.json" || fail "Podman has it still"
+	! on_host a test -e "$NETWORKS/looms.json" || fail "Podman has it still"
 }

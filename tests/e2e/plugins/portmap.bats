@@ -821,8 +821,6 @@ assert_open_to_outside() {
 
 IPTABLES='.backend = "iptables"'
 
-nat_rules() { in_ns "$1" iptables -t nat -S && in_ns "$1" ip6tables -t nat -S; }
-
 # The shared chains stay.
 assert_no_rules() {
 	[[ $(nat_rules host | grep -cE -- 'CNI-DN-') == 0 ]] || fail "rules left: $(nat_rules host)"

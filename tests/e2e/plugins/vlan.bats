@@ -27,8 +27,7 @@ create() {
 
 # attach CONTAINER NETWORK [OPTION…]: sets ip_CONTAINER
 attach() {
-	run_heddle attach --name "$1" --network "$2" "${@:3}" "$(netns_path "$1")"
-	assert_ok
+	heddle_attach "$@"
 	printf -v "ip_$1" %s "$(in_ns "$1" ip -j -4 addr show dev eth0 | jq -r '.[0].addr_info[0].local')"
 }
 
@@ -49,11 +48,6 @@ port_of() { in_ns host ip -j link show type veth | jq -r --arg c " $1 " '.[] | s
 serve_hello() {
 	background "$1" socat TCP-LISTEN:80,fork,reuseaddr SYSTEM:'echo hello'
 	wait_for_server tcp 80 in_ns "$1"
-}
-
-add() {
-	cni ADD bridge "$2" "$1" "$1" eth0
-	assert_ok
 }
 
 # differs CONF WORD…: CHECK of c1 fails with every WORD
@@ -195,7 +189,7 @@ doctor() { run_heddle doctor --json; }
 @test "the port has the config's VLANs, and CHECK detects missing ones" {
 	local config port
 	config=$(conf bridge-l2 '.vlan = 100 | .vlanTrunk = [{id: 5, minID: 10, maxID: 12}, {id: 20}]')
-	add c1 "$config"
+	cni_add bridge c1 "$config"
 	port=$(result_host_ifname)
 	[[ $(vlans "$port") == "1 5 10 11 12 20 100*" ]] || fail "VLANs: $(vlans "$port")"
 	config=$(with_prev "$config")
@@ -214,9 +208,9 @@ doctor() { run_heddle doctor --json; }
 }
 
 @test "preserveDefaultVlan: false takes the port out of VLAN 1" {
-	add c1 "$(conf bridge-l2 '.vlan = 100 | .preserveDefaultVlan = false')"
+	cni_add bridge c1 "$(conf bridge-l2 '.vlan = 100 | .preserveDefaultVlan = false')"
 	[[ $(vlans "$(result_host_ifname)") == "100*" ]]
-	add c2 "$(conf bridge-l2 '.vlanTrunk = [{minID: 1, maxID: 4094}] | .preserveDefaultVlan = false')"
+	cni_add bridge c2 "$(conf bridge-l2 '.vlanTrunk = [{minID: 1, maxID: 4094}] | .preserveDefaultVlan = false')"
 	[[ $(vlans "$(result_host_ifname)") != *'*'* ]]
 }
 
@@ -225,12 +219,12 @@ doctor() { run_heddle doctor --json; }
 	cni ADD bridge "$(conf bridge-l2 '.vlan = 100')" c1 c1 eth0
 	assert_error 7 "layer2 exists but does not filter VLANs" "ip link set layer2 type bridge vlan_filtering 1"
 	in_ns host ip link set layer2 type bridge vlan_filtering 1
-	add c1 "$(conf bridge-l2 '.vlan = 100')"
+	cni_add bridge c1 "$(conf bridge-l2 '.vlan = 100')"
 }
 
 @test "traffic stays in its VLAN" {
-	add c1 "$(conf bridge-l2 '.vlan = 100')"
-	add c2 "$(conf bridge-l2 '.vlan = 200')"
+	cni_add bridge c1 "$(conf bridge-l2 '.vlan = 100')"
+	cni_add bridge c2 "$(conf bridge-l2 '.vlan = 200')"
 	in_ns c1 ip addr add 10.5.0.1/24 dev eth0
 	in_ns c2 ip addr add 10.5.0.2/24 dev eth0
 	cannot_reach c1 10.5.0.2

@@ -31,7 +31,7 @@ ARCHIVE_TESTS := $(wildcard tests/e2e/*/archive*.bats)
 NO_ARCHIVE := $(SAN)$(OFFLINE)$(if $(shell command -v apt-get),,1)
 E2E := $(filter-out $(if $(NO_ARCHIVE),$(ARCHIVE_TESTS)),$(sort $(wildcard tests/e2e/*/*.bats)))
 # Not with sanitizers, which take three times as long: engines run code that the other tests run, too.
-NOT_SAN := $(if $(SAN),tests/e2e/engines/% %/install.bats %/parallel.bats)
+NOT_SAN := $(if $(SAN),tests/e2e/engines/% %/make-install.bats %/parallel.bats)
 ALL_TESTS := $(SIM) $(filter-out $(NOT_SAN),$(E2E)) $(UNITS)
 UNPRIVILEGED_UNITS = $(patsubst tests/%.c,$(BUILD)/%,$(shell grep -LE 'lab\.h|unshare.CLONE|Needs root' $(UNIT_SRC)))
 

@@ -3,7 +3,7 @@
 """surface OLD_INSTALL NEW_INSTALL RECORDS - list what the old release offered to programs, and the new one does not
 
 Compares installed files, commands and flags, documented words that were strings of the programs, control methods and metrics.
-Of the session that cases/surface has recorded with both releases it compares exit statuses, JSON keys with their types, table
+Of the session that surface.bats has recorded with both releases it compares exit statuses, JSON keys with their types, table
 columns and doctor's checks.  A loss passes only if corrections.tsv has it, with words that NEWS.md has.
 """
 import collections
@@ -118,7 +118,7 @@ def compare_session():
 
 def find_correction(loss):
     """Its words in the upgrade notes, or None."""
-    notes = read(HERE.parents[1] / "NEWS.md")
+    notes = read(HERE.parents[2] / "NEWS.md")
     rows = (line.split("\t") for line in read(HERE / "corrections.tsv").splitlines() if not line.startswith("#"))
     return next((words for pattern, words in rows if re.fullmatch(pattern, loss) and words in notes), None)
 

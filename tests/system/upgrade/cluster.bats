@@ -1,0 +1,243 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# A rolling upgrade of three nodes, under traffic.
+#
+# The old release creates a plain and an encrypted network, a service with a published port and a health check, a valid and a revoked
+# token, and rotates the key.  After each switch of a node, every node must list what was stored, and every container reach the others.
+# Nodes of both releases create networks and services, rotate keys and admit new nodes.  No ping and no request may be lost.
+
+# shellcheck disable=SC2034 # installation.bash prints $stage
+
+load installation
+
+NODES=(n1 n2 n3)
+
+setup() {
+	upgrade_setup
+	NETWORKS=(grid) members=3
+	if command -v wireguard-go >/dev/null || on_underlay ip link add probe type wireguard 2>/dev/null; then
+		NETWORKS+=(vault)
+	fi
+}
+teardown() { upgrade_teardown; }
+
+# ---- containers: that of NETWORK on NODE is called NETWORK-NODE ---------------------------
+
+# add_container NODE NETWORK[:OPTIONS]
+add_container() { container_attach "$1" "${2%%:*}-$1" --resolv-conf --network "$2"; }
+
+# start_httpd NODE NETWORK
+start_httpd() {
+	mkdir -p "$BATS_TEST_TMPDIR/www"
+	echo hello >"$BATS_TEST_TMPDIR/www/index.html"
+	daemon_start "$1" "httpd-$2" ip netns exec "$2-$1" busybox httpd -f -p 80 -h "$BATS_TEST_TMPDIR/www"
+}
+
+# pings_by_name NETWORK FROM-NODE TO-NODE
+pings_by_name() { in_container "$2" "$1-$2" ping -q -c 1 -W 2 "$1-$3" >/dev/null; }
+
+address_of() { heddle "$2" ps --format '{{.Name}} {{.Addresses}}' | sed -n "s|^$1-$2 \([0-9.]*\).*|\1|p"; }
+
+# ---- the state of the cluster -------------------------------------------------------------
+
+sees_all_members() { (($(heddle "$1" node ls --format '{{.State}}' | grep -c alive) == members)); }
+sees_all_tasks() { (($(heddle "$1" service ps --json shop | grep -ci '"healthy"') == 3)); }
+has_networks() { heddle "$1" network inspect "${@:2}" >/dev/null; }
+
+list_stored() {
+	heddle "$1" network inspect "${NETWORKS[@]}" | jq_sorted -c '.[] | { Name, Id, Created, IPAM, Options, Labels }'
+	heddle "$1" service inspect shop | jq_sorted -c '.[] | { ID, CreatedAt, Spec, Endpoint }'
+	heddle "$1" ps --format '{{.Name}} {{.Addresses}} {{.MacAddress}} {{.Ports}} {{.Status}}' | grep -E '^(grid|vault)-'
+	heddle "$1" token ls --quiet | sort
+	heddle "$1" netd status | jq -c '.cluster | { id, name }'
+}
+
+has_what_was_stored() { list_stored "$1" | diff "$BATS_TEST_TMPDIR/stored-$1" -; }
+
+check_cluster() {
+	local node other network
+	for node in "${NODES[@]}"; do
+		wait_for sees_all_members "$node"
+		wait_for sees_all_tasks "$node"
+		wait_for has_what_was_stored "$node"
+		heddle "$node" check "grid-$node"
+		wait_for client_gets "10.99.0.${node#n}:8080"
+		wait_for in_container "$node" "grid-$node" curl -sf -m 2 -o /dev/null http://shop/
+		for other in "${NODES[@]}"; do
+			for network in "${NETWORKS[@]}"; do wait_for pings_by_name "$network" "$node" "$other"; done
+		done
+	done
+}
+
+# ---- steps ----------------------------------------------------------------------------------
+
+# switch NODE old|new
+switch() {
+	stage="$1 at the $2 release"
+	if [[ $2 == new ]]; then install_release "$1" "$NEW_INSTALL"; else install_release "$1" "$OLD_INSTALL"; fi
+	daemon_stop "$1" repair
+	netd_stop "$1"
+	netd_start "$1"
+	heddle "$1" gc
+	heddle "$1" repair
+	daemon_start "$1" repair heddle repair --watch
+	check_cluster
+}
+
+# create_and_remove NODE NETWORK: a network and a service made there work on all nodes, and n2 removes them
+create_and_remove() {
+	local node
+	heddle "$1" network create --scope swarm "$2"
+	for node in "${NODES[@]}"; do
+		wait_for has_networks "$node" "$2"
+		add_container "$node" "$2:alias=$2-all"
+	done
+	heddle "$1" service create --network "$2" -p 8090:80 "$2-all"
+	start_httpd n2 "$2"
+	for node in n1 n3; do heddle "$node" service drain -t 0 "$2-$node"; done
+	for node in "${NODES[@]}"; do
+		wait_for pings_by_name "$2" "$node" n1
+		wait_for pings_by_name "$2" "$node" n3
+		wait_for client_gets "10.99.0.${node#n}:8090"
+	done
+	run ! heddle n2 network rm "$2"
+	heddle n2 service rm "$2-all"
+	for node in "${NODES[@]}"; do heddle "$node" detach "$2-$node"; done
+	wait_for heddle n2 network rm "$2"
+	for node in "${NODES[@]}"; do wait_for has_no_conflist "$node" "$2"; done
+}
+
+key_order_of() { heddle "$1" netd status | jq .cluster.keys.order; }
+
+# Each step of a rotation must have reached all members before the next one.
+rotate_key() {
+	local step n
+	for step in add use remove; do
+		heddle "$1" key rotate "$step"
+		for ((n = 1; n <= members; n++)); do wait_for prints "$(key_order_of "$1")" key_order_of "n$n"; done
+	done
+}
+
+# add_node NODE INSTALLATION THROUGH-NODE: with the tokens of the old release
+add_node() {
+	host_with_release "$1" "$2" "${1#n}"
+	netd_start "$1"
+	run ! netd_run "$1" join "$revoked_token" "10.99.0.${3#n}"
+	netd_run "$1" join "$token" "10.99.0.${3#n}"
+	((++members))
+	wait_for sees_all_members n2
+	wait_for has_networks "$1" grid
+	add_container "$1" grid
+	wait_for pings_by_name grid "$1" n2
+	wait_for pings_by_name grid n3 "$1"
+}
+
+# create_cluster [OPTION OF NETD INIT]
+create_cluster() {
+	local node network
+	stage='the old release by itself'
+	for node in "${NODES[@]}"; do host_with_release "$node" "$OLD_INSTALL" "${node#n}"; done
+	netd_run n1 init "$@"
+	for node in "${NODES[@]}"; do
+		netd_start "$node"
+		daemon_start "$node" repair heddle repair --watch
+	done
+	token=$(heddle n1 token create --ttl 2h)
+	revoked_token=$(heddle n1 token create --ttl 2h)
+	for node in n2 n3; do netd_run "$node" join "$token" 10.99.0.1; done
+	wait_for sees_all_members n3
+	heddle n1 token revoke "$revoked_token"
+	heddle n3 key open "$(heddle n1 key seal n3)"
+	rotate_key n1
+	heddle n1 network create --scope swarm --subnet 10.20.0.0/22 --ip-range 10.20.2.0/23 --ipv6 --subnet fd20::/64 --label team=a grid
+	((${#NETWORKS[@]} == 1)) || heddle n2 network create --scope swarm -o encrypted vault
+	for node in "${NODES[@]}"; do
+		wait_for has_networks "$node" "${NETWORKS[@]}"
+		for network in "${NETWORKS[@]}"; do add_container "$node" "$network:alias=${network/grid/shop}"; done
+		start_httpd "$node" grid
+	done
+	heddle n2 service create --network grid -p 8080:80 --health-tcp 80 --health-interval 2s -l team=a shop
+	for node in "${NODES[@]}"; do
+		wait_for sees_all_tasks "$node"
+		list_stored "$node" >"$BATS_TEST_TMPDIR/stored-$node"
+	done
+	check_cluster
+}
+
+start_traffic() {
+	local n network
+	for n in 1 2 3; do
+		for network in "${NETWORKS[@]}"; do
+			daemon_start "n$n" "ping-$network" ip netns exec "$network-n$n" ping -i 0.2 "$(address_of "$network" "n$((n % 3 + 1))")"
+		done
+		daemon_start client "curl-n$n" curl -sN -m 10 --rate 3/s -w '%{http_code}\n' -H 'Connection: close' "http://10.99.0.$n:8080/?[1-9999]"
+	done
+}
+
+# Replies are counted up to the last one, as a request may be under way when ping ends.
+has_all_replies() {
+	awk -F 'icmp_seq=' '/bytes from/ && !seen[$2 + 0]++ { replies++; if ($2 + 0 > last) last = $2 + 0 }
+		END { print replies + 0, "of", last + 0; exit !(replies > 0 && replies == last) }' "$1"
+}
+
+list_errors() { heddle "$1" doctor --json | jq -r '.[] | select(.severity == "error").finding'; }
+
+check_traffic() {
+	local node network
+	stage='at the end'
+	for node in "${NODES[@]}"; do
+		daemon_stop client "curl-$node"
+		daemon_stop "$node" "${NETWORKS[@]/#/ping-}"
+		for network in "${NETWORKS[@]}"; do has_all_replies "$BATS_TEST_TMPDIR/ping-$network-$node.log"; done
+		grep -q '^200' "$BATS_TEST_TMPDIR/curl-$node-client.log"
+		run ! grep '^000' "$BATS_TEST_TMPDIR/curl-$node-client.log"
+		# Just after a restart a node may not have probed its VXLAN paths yet.
+		wait_for prints '' list_errors "$node"
+		run ! prints '[1-9]*' netd_metric "$node" heddle_netd_liars
+	done
+}
+
+rolling_upgrade() {
+	local node
+	create_cluster "$@"
+	start_traffic
+
+	switch n1 new
+	create_and_remove n1 by-new
+	create_and_remove n3 by-old
+	rotate_key n1
+	add_node n4 "$OLD_INSTALL" n1
+	switch n2 new
+	rotate_key n3
+	add_node n5 "$NEW_INSTALL" n3
+	switch n3 new
+	rotate_key n1
+
+	# What the new release has made works with the old one.
+	heddle n1 network create --scope swarm --subnet 10.30.0.0/24 kept
+	add_container n1 kept
+	wait_for has_networks n2 kept
+	add_container n2 kept
+	switch n1 old
+	wait_for pings_by_name kept n1 n2
+	heddle n1 check kept-n1
+	heddle n1 detach kept-n1
+	create_and_remove n1 by-back
+	switch n1 new
+
+	check_traffic
+	for node in n4 n5; do
+		heddle "$node" detach "grid-$node"
+		heddle "$node" netd leave
+	done
+	echo "# $(cat "$BATS_TEST_TMPDIR"/ping-*.log | grep -c 'bytes from') pings, $(cat "$BATS_TEST_TMPDIR"/curl-*.log | grep -c '^200') requests" >&3
+}
+
+@test "a cluster is upgraded node by node under traffic, and one node goes back" {
+	rolling_upgrade
+}
+
+@test "a cluster that netd init --tunnel has created is upgraded in the same way" {
+	rolling_upgrade --tunnel
+}

@@ -23,8 +23,8 @@
 #include "cli/map/connections.h"
 #include "cli/map/http-request.h"
 #include "host/inventory/network-json.h"
-#include "host/why/why.h"
 #include "host/base/netd-request.h"
+#include "host/why/indirect-node-path.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 

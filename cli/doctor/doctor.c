@@ -9,6 +9,8 @@
 
 #include "cli/doctor/cluster-checks.h"
 #include "cli/print/subcommand-args.h"
+#include "host/why/compose-fix.h"
+#include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/json.h"

@@ -14,7 +14,7 @@
 
 #include "host/networks/store.h"
 #include "host/inventory/inventory.h"
-#include "host/why/why.h"
+#include "host/why/causes.h"
 
 struct host_paths;
 struct command_line;

@@ -11,6 +11,7 @@
 
 #include "host/attachments/result-cache.h"
 #include "cli/doctor/doctor.h"
+#include "host/why/read-file-run-command.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/memory.h"
 #include "lib/docker/dockerd-client.h"

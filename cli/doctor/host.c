@@ -4,7 +4,7 @@
  *
  * The connectivity checks send probes from a container of each network: to the outside, to another
  * container, and to the name server. The code of `heddle why` traces them and finds the cause
- * (host/why/why.h). No probe leaves this host. A rule that blocks only certain destinations or ports
+ * (host/why/probe.h). No probe leaves this host. A rule that blocks only certain destinations or ports
  * is assumed to be intended, and is not reported.
  */
 #include <net/if.h>
@@ -19,13 +19,18 @@
 #include "host/attachments/attach-detach.h"
 #include "host/attachments/netns-target.h"
 #include "cli/doctor/doctor.h"
-#include "host/why/allow-list.h"
 #include "cli/doctor/group-similar-attachments.h"
 #include "host/attachments/result-cache.h"
 #include "host/networks/bridge.h"
-#include "host/why/why.h"
+#include "host/why/allow-list.h"
+#include "host/why/blame-rule.h"
+#include "host/why/dns.h"
 #include "host/why/incomplete-attachment.h"
+#include "host/why/probe.h"
+#include "host/why/probes-for-doctor-and-users.h"
+#include "host/why/why.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/err.h"
 #include "lib/base/memory.h"
 #include "lib/firewall/nft.h"
 #include "lib/firewall/ruleset.h"

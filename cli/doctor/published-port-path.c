@@ -15,6 +15,11 @@
 
 #include "cli/doctor/container-sample.h"
 #include "cli/doctor/doctor.h"
+#include "host/why/blame-rule.h"
+#include "host/why/probe-result.h"
+#include "host/why/probe.h"
+#include "host/why/target-listeners.h"
+#include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/firewall/dnat.h"
 #include "lib/kernel/netns.h"

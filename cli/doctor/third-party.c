@@ -14,7 +14,7 @@
 
 #include "cli/doctor/doctor.h"
 #include "host/gc/stale-host-state.h"
-#include "host/why/why.h"
+#include "host/why/read-file-run-command.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"

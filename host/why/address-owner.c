@@ -1,8 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* address-owner - find the attachment, container or network that has an address; see why.h */
+#include "host/why/address-owner.h"
+
 #include <stdio.h>
 #include <string.h>
 
+#include "host/why/arguments-and-output.h"
+#include "host/why/causes.h"
 #include "host/why/container-inventory.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"

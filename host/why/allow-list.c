@@ -6,6 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "host/why/address-owner.h"
+#include "host/why/causes.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/firewall/acl-bridge.h"

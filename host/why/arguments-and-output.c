@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* arguments-and-output - parse the client and the target, and format causes and the verdict; see why.h */
+#include "host/why/arguments-and-output.h"
+
 #include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -15,9 +17,17 @@
 
 #include "host/attachments/attach-detach.h"
 #include "host/attachments/netns-target.h"
+#include "host/why/address-owner.h"
+#include "host/why/causes.h"
+#include "host/why/compose-fix.h"
 #include "host/why/container-inventory.h"
+#include "host/why/container-state.h"
+#include "host/why/kubernetes-pod-query.h"
+#include "host/why/probe.h"
+#include "host/why/target-listeners.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/err.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/firewall/dnat.h"
@@ -28,9 +38,9 @@
 /* ---- causes -------------------------------------------------------------------------------------- */
 
 const struct cause_row causes[] = {
-#define CAUSE(name, check, sentence, fix) [CAUSE_##name] = { check, sentence, fix, "error" },
-#define WARN(name, check, sentence, fix)  [CAUSE_##name] = { check, sentence, fix, "warning" },
-#define NOTE(name, check, sentence, fix)  [CAUSE_##name] = { check, sentence, fix, "note" },
+#define CAUSE(name, check, message, fix) [CAUSE_##name] = { check, message, fix, "error" },
+#define WARN(name, check, message, fix)	 [CAUSE_##name] = { check, message, fix, "warning" },
+#define NOTE(name, check, message, fix)	 [CAUSE_##name] = { check, message, fix, "note" },
 #include "host/why/causes.inc"
 #undef CAUSE
 #undef WARN

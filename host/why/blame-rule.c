@@ -5,6 +5,8 @@
  * A suggested fix accepts only this connection. It never opens a whole chain, stops a firewall or
  * flushes rules.
  */
+#include "host/why/blame-rule.h"
+
 #include <net/if.h>
 #include <netinet/in.h>
 #include <ctype.h>
@@ -12,7 +14,13 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "host/why/address-owner.h"
 #include "host/why/allow-list.h"
+#include "host/why/causes.h"
+#include "host/why/container-state.h"
+#include "host/why/probe.h"
+#include "host/why/read-file-run-command.h"
+#include "host/why/remote-node.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/memory.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* causes - CAUSE(name, doctor's check, message, suggested fix), WARN() for warnings, NOTE() for advice; see why.h */
+/* causes - CAUSE(name, doctor's check, message, suggested fix), WARN() for warnings, NOTE() for advice; see causes.h */
 
 /* ---- dns.c: name resolution ---------------------------------------------------------------------------- */
 

@@ -1,9 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* client-interfaces - diagnose a client whose interfaces are down or missing; see why.h */
+#include "host/why/client-interfaces.h"
+
 #include <string.h>
 
-#include "host/why/why.h"
+#include "host/why/address-owner.h"
+#include "host/why/container-state.h"
 #include "host/why/incomplete-attachment.h"
+#include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/docker/dockerd-client.h"
 #include "lib/kernel/link.h"

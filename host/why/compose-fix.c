@@ -4,9 +4,12 @@
  *
  * The next `compose up` undoes a `docker network connect`, and Compose has no -p or --dns.
  */
+#include "host/why/compose-fix.h"
+
 #include <stdio.h>
 #include <string.h>
 
+#include "host/why/causes.h"
 #include "host/why/container-inventory.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"

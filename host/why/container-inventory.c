@@ -8,9 +8,11 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "host/why/why.h"
 #include "host/base/netd-request.h"
 #include "host/base/paths.h"
+#include "host/why/causes.h"
+#include "host/why/read-file-run-command.h"
+#include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/json-lenient.h"
 #include "lib/base/json.h"

@@ -2,15 +2,24 @@
 /*
  * container-state - causes in a container's state and networks, and the engine's command for each; see why.h
  */
+#include "host/why/container-state.h"
+
 #include <errno.h>
 #include <netinet/in.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "host/why/arguments-and-output.h"
+#include "host/why/causes.h"
 #include "host/why/container-inventory.h"
+#include "host/why/host-port.h"
+#include "host/why/read-file-run-command.h"
+#include "host/why/remote-node.h"
+#include "host/why/target-listeners.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/err.h"
 #include "lib/base/memory.h"
 #include "lib/base/text.h"
 #include "lib/kernel/netns.h"

@@ -8,6 +8,8 @@
  *
  * Source: resolv.conf(5), nsswitch.conf(5), hosts(5).
  */
+#include "host/why/dns.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <ifaddrs.h>
@@ -22,11 +24,21 @@
 #include <sys/random.h>
 #include <sys/stat.h>
 
+#include "host/why/address-owner.h"
+#include "host/why/allow-list.h"
+#include "host/why/blame-rule.h"
+#include "host/why/causes.h"
 #include "host/why/confined-file-read.h"
 #include "host/why/container-inventory.h"
-#include "host/why/allow-list.h"
+#include "host/why/container-state.h"
+#include "host/why/probe-result.h"
+#include "host/why/probe.h"
+#include "host/why/service-vip.h"
+#include "host/why/subnet-overlap.h"
+#include "host/why/target-listeners.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/err.h"
 #include "lib/base/file.h"
 #include "lib/base/memory.h"
 #include "lib/base/text.h"

@@ -4,9 +4,15 @@
  *
  * The probe is repeated, and the counters of iptables-legacy, qdiscs and rp_filter are compared.
  */
+#include "host/why/drop-counters.h"
+
 #include <stdio.h>
 #include <string.h>
 
+#include "host/why/address-owner.h"
+#include "host/why/causes.h"
+#include "host/why/probe.h"
+#include "host/why/read-file-run-command.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/kernel/link.h"

@@ -3,15 +3,26 @@
  * host-port - diagnose a port of this host: its DNAT target, or the container that should publish it;
  * see why.h
  */
+#include "host/why/host-port.h"
+
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "host/why/container-inventory.h"
-#include "host/why/service-vip.h"
-#include "host/why/why.h"
 #include "host/base/paths.h"
+#include "host/why/address-owner.h"
+#include "host/why/blame-rule.h"
+#include "host/why/causes.h"
+#include "host/why/container-inventory.h"
+#include "host/why/container-state.h"
+#include "host/why/ipv6-port-relay.h"
+#include "host/why/probe-result.h"
+#include "host/why/probe.h"
+#include "host/why/read-file-run-command.h"
+#include "host/why/service-vip.h"
+#include "host/why/target-listeners.h"
+#include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/memory.h"
 #include "lib/firewall/dnat.h"

@@ -8,7 +8,10 @@
 
 #include "host/attachments/attach-detach.h"
 #include "host/attachments/result-cache.h"
+#include "host/base/paths.h"
+#include "host/why/causes.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/err.h"
 #include "lib/base/memory.h"
 
 /* Return: owned by the caller; NULL if CHECK reports no difference. */

@@ -4,7 +4,11 @@
 #define WHY_INCOMPLETE_ATTACHMENT_H
 
 #include "host/attachments/container-inside.h"
-#include "host/why/why.h"
+#include "host/why/causes.h"
+
+struct cache_entry;
+struct host_paths;
+struct store;
 
 struct attachment_gaps {
 	/* The first difference that CHECK reports, apart from what is closed.  Owned; NULL: none. */

@@ -6,13 +6,19 @@
  * traversal fails. The cause is derived from netd's observations (path.list), and from probes
  * through this host's own rules.
  */
+#include "host/why/indirect-node-path.h"
+
 #include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "host/why/why.h"
 #include "host/base/netd-request.h"
+#include "host/why/blame-rule.h"
+#include "host/why/causes.h"
+#include "host/why/probe.h"
+#include "host/why/probes-for-doctor-and-users.h"
+#include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"

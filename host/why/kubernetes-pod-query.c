@@ -1,11 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* kubernetes-pod-query - pass a query about a pod to heddle's Kubernetes agent; see why.h */
+#include "host/why/kubernetes-pod-query.h"
+
 #include <errno.h>
 #include <netinet/in.h>
 #include <string.h>
 
+#include "host/why/arguments-and-output.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/err.h"
 #include "lib/base/json.h"
 #include "lib/cni/netd-client.h"
 #include "lib/cni/pod-registry.h"

@@ -1,7 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* mtu-black-hole - detect a path that silently drops large packets; see why.h */
+#include "host/why/mtu-black-hole.h"
+
 #include <netinet/in.h>
 
+#include "host/why/blame-rule.h"
+#include "host/why/causes.h"
+#include "host/why/probe.h"
+#include "host/why/remote-node.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 

@@ -1,8 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* neighbour-table - diagnose wrong MAC addresses, and failed ARP or neighbour discovery; see why.h */
+#include "host/why/neighbour-table.h"
+
 #include <stdio.h>
 #include <string.h>
 
+#include "host/why/address-owner.h"
+#include "host/why/causes.h"
+#include "host/why/probe.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/memory.h"

@@ -1,8 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* probe-progress - how far the packet got and what is ruled out, when no probe shows a cause; see why.h */
+#include "host/why/probe-progress.h"
+
 #include <stdio.h>
 #include <string.h>
 
+#include "host/why/causes.h"
+#include "host/why/probe.h"
 #include "host/why/why.h"
 #include "lib/base/text.h"
 #include "lib/kernel/netns.h"

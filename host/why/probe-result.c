@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* probe-result - send the probe, and interpret its reply or timeout; see why.h */
+#include "host/why/probe-result.h"
+
 #include <errno.h>
 #include <netinet/icmp6.h>
 #include <netinet/ip_icmp.h>
@@ -7,10 +9,24 @@
 
 #include "host/attachments/attach-detach.h"
 #include "host/attachments/result-cache.h"
+#include "host/why/address-owner.h"
 #include "host/why/allow-list.h"
-#include "host/why/why.h"
+#include "host/why/blame-rule.h"
+#include "host/why/causes.h"
+#include "host/why/client-interfaces.h"
+#include "host/why/container-state.h"
+#include "host/why/drop-counters.h"
 #include "host/why/incomplete-attachment.h"
+#include "host/why/mtu-black-hole.h"
+#include "host/why/neighbour-table.h"
+#include "host/why/probe-progress.h"
+#include "host/why/probe.h"
+#include "host/why/remote-node.h"
+#include "host/why/route.h"
+#include "host/why/subnet-overlap.h"
+#include "host/why/why.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/err.h"
 #include "lib/interface/dad.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"

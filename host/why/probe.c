@@ -14,6 +14,8 @@
  *
  * Source: linux/netfilter/nf_tables.h (NFNLGRP_NFTRACE), RFC 9293.
  */
+#include "host/why/probe.h"
+
 #include <net/if.h>
 #include <netinet/in.h>
 #include <arpa/inet.h>
@@ -39,8 +41,10 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "host/why/causes.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/err.h"
 #include "lib/firewall/nft-probe.h"
 #include "lib/firewall/nft-rule.h"
 #include "lib/firewall/nft.h"

@@ -1,14 +1,21 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* probes-for-doctor-and-users - the probes of `heddle doctor` and heddle-users; see why.h */
+#include "host/why/probes-for-doctor-and-users.h"
+
 #include <errno.h>
 #include <netinet/in.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "host/attachments/attach-detach.h"
+#include "host/why/client-interfaces.h"
 #include "host/why/container-inventory.h"
+#include "host/why/probe-result.h"
+#include "host/why/probe.h"
+#include "host/why/target-listeners.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/err.h"
 #include "lib/base/memory.h"
 #include "lib/kernel/netns.h"
 #include "lib/network/network.h"

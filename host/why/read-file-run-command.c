@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* read-file-run-command - read a file of the host, or the output of a command; see why.h */
+#include "host/why/read-file-run-command.h"
+
 #include <fcntl.h>
 #include <string.h>
 
-#include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/file.h"
 #include "lib/base/memory.h"

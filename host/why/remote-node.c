@@ -5,6 +5,8 @@
  * The remote netd traces the probe, and reports which rule of its host drops it. If it does not
  * respond, only this host is examined.
  */
+#include "host/why/remote-node.h"
+
 #include <netinet/in.h>
 #include <arpa/inet.h>
 #include <linux/netfilter.h>
@@ -15,9 +17,18 @@
 #include <string.h>
 #include <sys/random.h>
 
-#include "host/why/container-inventory.h"
-#include "host/why/why.h"
 #include "host/base/netd-request.h"
+#include "host/why/address-owner.h"
+#include "host/why/blame-rule.h"
+#include "host/why/causes.h"
+#include "host/why/container-inventory.h"
+#include "host/why/indirect-node-path.h"
+#include "host/why/neighbour-table.h"
+#include "host/why/probe-progress.h"
+#include "host/why/probe.h"
+#include "host/why/read-file-run-command.h"
+#include "host/why/target-listeners.h"
+#include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"

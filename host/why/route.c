@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* route - diagnose the routes to the target and back, including those of macvlans; see why.h */
+#include "host/why/route.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/in.h>
@@ -7,9 +9,17 @@
 #include <string.h>
 
 #include "host/networks/bridge.h"
+#include "host/why/address-owner.h"
+#include "host/why/causes.h"
+#include "host/why/host-port.h"
+#include "host/why/probe-result.h"
+#include "host/why/probe.h"
 #include "host/why/service-vip.h"
+#include "host/why/subnet-overlap.h"
+#include "host/why/target-listeners.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/err.h"
 #include "lib/base/subprocess.h"
 #include "lib/kernel/addr.h"
 #include "lib/kernel/link.h"

@@ -5,9 +5,13 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "host/why/why.h"
 #include "host/base/netd-request.h"
 #include "host/base/service-port.h"
+#include "host/why/address-owner.h"
+#include "host/why/causes.h"
+#include "host/why/probe-result.h"
+#include "host/why/probe.h"
+#include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/json.h"
 #include "lib/firewall/dnat.h"

@@ -17,4 +17,9 @@ void why_select_service_task(struct why *w);
 /* Nothing has the host's port at this address.  Return: whether a service has it at another. */
 bool diagnose_restricted_service_port(struct why *w);
 
+/* The step for a target that is a service.  Return: whether the diagnosis has ended. */
+bool diagnose_service_vip(struct why *w);
+
+bool why_service_exists(const struct why *w, const char *name);
+
 #endif

@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* subnet-overlap - a container network with the subnet of a LAN, which hides that LAN from this host; see why.h */
+#include "host/why/subnet-overlap.h"
+
 #include <linux/netlink.h>
 #include <string.h>
 
+#include "host/why/causes.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/kernel/addr.h"

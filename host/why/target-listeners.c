@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* target-listeners - diagnose a target whose program does not listen, or is paused; see why.h */
+#include "host/why/target-listeners.h"
+
 #include <arpa/inet.h>
 #include <dirent.h>
 #include <linux/inet_diag.h>
@@ -7,7 +9,12 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "host/why/address-owner.h"
+#include "host/why/causes.h"
 #include "host/why/container-inventory.h"
+#include "host/why/container-state.h"
+#include "host/why/host-port.h"
+#include "host/why/read-file-run-command.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/memory.h"

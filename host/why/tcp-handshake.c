@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* tcp-handshake - a complete TCP connection, for --connect: does the server close it at once?  See why.h */
+#include "host/why/tcp-handshake.h"
+
 #include <ctype.h>
 #include <errno.h>
 #include <netinet/in.h>
 #include <poll.h>
 #include <string.h>
 
+#include "host/why/causes.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/kernel/netns.h"

@@ -11,6 +11,8 @@
 #include "host/networks/store.h"
 #include "host/inventory/network-json.h"
 #include "host/inventory/inventory.h"
+#include "host/why/arguments-and-output.h"
+#include "host/why/probes-for-doctor-and-users.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"

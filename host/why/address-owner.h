@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* address-owner - the attachment, container or network that has an address */
+#ifndef WHY_ADDRESS_OWNER_H
+#define WHY_ADDRESS_OWNER_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+struct inventory_endpoint;
+struct ip_addr;
+struct network;
+struct why;
+struct why_end_point;
+
+/*
+ * Iterates over the live attachments of a container, by name or ID. Start with *@at = 0; NULL at
+ * the end.
+ */
+const struct inventory_endpoint *next_container_attachment(const struct why *w, const char *name,
+							   size_t *at);
+/* An attachment that is in use and has the address; NULL: none. */
+const struct inventory_endpoint *find_attachment_by_ip(const struct why *w,
+						       const struct ip_addr *ip);
+/* The network of this host or of the cluster that has the address in a subnet; NULL: none. */
+const struct network *find_network_by_ip(const struct why *w, const struct ip_addr *ip);
+/* Whether a host interface of @kind has @ip or, unless @same, an address in its subnet. */
+bool host_has_link_for_ip(const char *kind, const struct ip_addr *ip, bool same);
+/* Opens the container of any engine that has @ip. Return: whether there is one. */
+bool find_container_by_ip(const struct why *w, const struct ip_addr *ip, struct why_end_point *ret);
+
+#endif

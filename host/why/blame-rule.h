@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* blame-rule - the rule that drops the probe, its owner, and a narrow fix; see why.h */
+#ifndef WHY_BLAME_RULE_H
+#define WHY_BLAME_RULE_H
+
+#include <stdbool.h>
+
+#include "host/why/causes.h"
+
+struct trace_drop;
+struct why;
+
+/* Reports the rule or chain policy in w->packet.drop as the cause. */
+bool diagnose_dropping_rule(struct why *w);
+/*
+ * Likewise for a rule that drops the ICMP error of path MTU discovery. @bytes: the size that
+ * passes.
+ */
+bool diagnose_dropped_pmtu_icmp(struct why *w, unsigned int bytes);
+/* Report a rule that applies SNAT, DNAT or notrack to the probe. */
+bool diagnose_snat(struct why *w);
+bool diagnose_dnat(struct why *w, enum cause cause);
+bool diagnose_notrack(struct why *w);
+/* Another program's DNAT rule takes the port that @container publishes. */
+bool diagnose_hijacked_port(struct why *w, const char *container);
+/* It connects from a guessed address: notes a rule on the way that drops by source address. */
+void note_source_blocklist(struct why *w);
+
+bool is_iptables_chain(const struct trace_drop *d);
+/*
+ * The start of a command that inserts a rule into the chain of @d, such as "iptables -I FORWARD".
+ * Return: owned by the caller.
+ */
+char *format_insert_rule_command(const struct trace_drop *d);
+/*
+ * A command that accepts only this connection. @inside: from netns_exec_prefix(), or "" for the host.
+ * Return: owned by the caller.
+ */
+char *suggest_accept_rule(const struct why *w, const struct trace_drop *d, const char *inside);
+
+#endif

@@ -1,0 +1,60 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* causes - the table of causes of `heddle why` and `heddle doctor`, and their messages and fixes */
+#ifndef WHY_CAUSES_H
+#define WHY_CAUSES_H
+
+#include <stdbool.h>
+
+struct ip_addr;
+struct why;
+struct why_end_point;
+
+/*
+ * Each row of causes.inc has the name of doctor's check, a message and a suggested fix.  Both texts
+ * can contain placeholders:
+ *
+ *	{1} … {9}			the arguments given with the cause
+ *	{client} {server} {host} {ip}	from the query of `heddle why`
+ *	{port} {proto} {target}
+ *	{vxlan}				the UDP port of this host's VXLAN devices
+ *
+ *	{in-client} {in-server}		the command that enters its namespace
+ *
+ * A fix that begins with a lower-case letter is a command.  Its arguments are shell-quoted, unless
+ * the whole fix is {1}.
+ */
+enum cause {
+#define CAUSE(name, check, message, fix) CAUSE_##name,
+#define WARN(name, check, message, fix)	 CAUSE_##name,
+#define NOTE(name, check, message, fix)	 CAUSE_##name,
+#include "host/why/causes.inc"
+#undef CAUSE
+#undef WARN
+#undef NOTE
+};
+
+extern const struct cause_row {
+	const char *check; /* name of doctor's check; NULL: the running one */
+	const char *message, *fix;
+	const char *severity; /* "error"; "warning": nothing is broken yet; "note": advice */
+} causes[];
+
+/*
+ * Expands the message of @cause, or its suggested fix. @w: NULL when called by doctor. @args: the
+ * values of {1} … {9}, from index 1. Return: owned by the caller.
+ */
+char *cause_format_message(enum cause cause, bool fix, const struct why *w,
+			   const char *const args[]);
+/* Likewise for any @text.  @quoted: shell-quote the values.  Return: owned by the caller. */
+char *cause_expand_text(const char *text, bool quoted, const struct why *w,
+			const char *const args[]);
+/*
+ * The command prefix that enters the namespace of @at, such as "ip netns exec web "; "" for the
+ * host. Valid until the next call.
+ */
+const char *netns_exec_prefix(const struct why *w, const struct why_end_point *at);
+/* Format a number or an address for @args. The results share a ring of 16 static buffers. */
+const char *cause_arg_int(long long number);
+const char *cause_arg_ip(const struct ip_addr *ip);
+
+#endif

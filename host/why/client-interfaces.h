@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* client-interfaces - the client's interfaces; see why.h */
+#ifndef WHY_CLIENT_INTERFACES_H
+#define WHY_CLIENT_INTERFACES_H
+
+#include <stdbool.h>
+
+struct why;
+
+bool diagnose_client_links(struct why *w); /* are the client's interfaces up? */
+
+/* Whether engines give containers interfaces of this kind; a VPN makes others. */
+bool is_engine_link_kind(const char *kind);
+
+#endif

@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* compose-fix - fixes for Compose's containers, as keys of compose.yaml */
+#ifndef WHY_COMPOSE_FIX_H
+#define WHY_COMPOSE_FIX_H
+
+#include "host/why/causes.h"
+
+struct why;
+
+/*
+ * The fix of @cause as a change to compose.yaml, if it is about a container of Compose.  Of @w,
+ * doctor needs only env, store and inventory.  Return: owned by the caller; NULL: the usual fix applies.
+ */
+char *compose_format_fix(enum cause cause, const struct why *w, const char *const args[]);
+
+#endif

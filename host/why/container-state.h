@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* container-state - causes in a container's state and networks; see why.h */
+#ifndef WHY_CONTAINER_STATE_H
+#define WHY_CONTAINER_STATE_H
+
+#include <stdbool.h>
+
+struct err;
+struct inventory_item;
+struct why;
+struct why_end_point;
+
+/* Return: NULL if the client is no container. */
+const struct inventory_item *why_get_client_container(const struct why *w);
+/* Return: "docker", "podman" or "heddle", whose commands manage that container. */
+const char *why_get_container_engine(const struct why *w, const struct why_end_point *point);
+/*
+ * Finds w->from in the inventory.  Return: 0, with a cause if it does not run; -ENOENT without a
+ * message; -ENOTUNIQ.
+ */
+int why_open_client_container(struct why *w, struct err *e);
+bool diagnose_stopped_container(struct why *w, const struct inventory_item *c);
+/* For a target that does not answer: in a crash loop it runs only for moments.  @c may be NULL. */
+bool diagnose_container_restart_loop(struct why *w, const struct inventory_item *c);
+/* Return: whether a stopped container exited cleanly, so that starting it should work. */
+bool container_exited_cleanly(const struct inventory_item *c);
+bool diagnose_no_network(struct why *w);
+/* All networks of the client are internal. */
+bool diagnose_internal_network(struct why *w);
+/* Client and server share no network.  @owner, @chain: of the rule that drops; NULL: heddle's. */
+bool diagnose_network_isolation(struct why *w, const char *owner, const char *chain);
+/* Why the client cannot resolve w->host, which is a name of @c. */
+bool diagnose_container_name_lookup(struct why *w, const struct inventory_item *c);
+
+/* It connects to a container, but the client's HTTP requests would go to a proxy. */
+void note_http_proxy(struct why *w);
+
+#endif

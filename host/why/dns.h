@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* dns - name resolution, as the client does it; see why.h */
+#ifndef WHY_DNS_H
+#define WHY_DNS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct ip_addr;
+struct why;
+
+bool diagnose_name_resolution(struct why *w);
+
+/* After a failure: a container has the name, but it has resolved to another address. */
+bool diagnose_shadowed_name(struct why *w);
+
+/*
+ * Sends one DNS query from @netns. Return: DNS_OK if it has an answer, another RCODE, or
+ * -ETIMEDOUT.
+ */
+int why_query_dns_server(int netns, const struct ip_addr *server, const char *name, int family);
+/*
+ * The address for ":8080": the source address of the default route, or else the host's first one.
+ * Return: whether the host has one of @family.
+ */
+bool why_find_host_address(const struct why *w, uint8_t family, struct ip_addr *ret);
+
+#endif

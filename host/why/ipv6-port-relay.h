@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* ipv6-port-relay - IPv6 clients that heddle-ports relays to an IPv4-only container; see why.h */
+#ifndef WHY_IPV6_PORT_RELAY_H
+#define WHY_IPV6_PORT_RELAY_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct ip_addr;
+struct why;
+
+/* After w->packet to this host was not translated.  @ret_ip: where it is relayed to; unset: it is not */
+bool diagnose_ipv6_relay(struct why *w, struct ip_addr *ret_ip, uint16_t *ret_port);
+
+#endif

@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* mtu-black-hole - paths that drop large packets; see why.h */
+#ifndef WHY_MTU_BLACK_HOLE_H
+#define WHY_MTU_BLACK_HOLE_H
+
+#include <stdbool.h>
+
+struct why;
+
+/* The probe connects, but large packets are lost. */
+bool diagnose_mtu_black_hole(struct why *w);
+
+#endif

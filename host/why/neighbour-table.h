@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* neighbour-table - ARP and neighbour discovery; see why.h */
+#ifndef WHY_NEIGHBOUR_TABLE_H
+#define WHY_NEIGHBOUR_TABLE_H
+
+#include <stdbool.h>
+
+struct why;
+
+/* The target's MAC address in the client's neighbour table.  Return: owned by the caller; "": none. */
+char *neighbour_get_mac(const struct why *w);
+/* The client's neighbour entry has another MAC address than the target's; or resolution fails. */
+bool diagnose_wrong_neighbour_mac(struct why *w);
+bool diagnose_neighbour_failure(struct why *w);
+
+#endif

@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* probe-progress - how far the packet got, when no probe shows a cause */
+#ifndef WHY_PROBE_PROGRESS_H
+#define WHY_PROBE_PROGRESS_H
+
+#include <stdbool.h>
+
+struct why;
+
+/* Without a cause, reports how far the probe got and what is ruled out. Return: true. */
+bool report_probe_progress(struct why *w);
+
+#endif

@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* probe-result - what a reply or a timeout means; see why.h */
+#ifndef WHY_PROBE_RESULT_H
+#define WHY_PROBE_RESULT_H
+
+#include <stdbool.h>
+
+struct why;
+
+bool diagnose_with_probe(struct why *w); /* sends the probe, and interprets the result */
+
+/* An attachment of the container lacks something that `heddle repair` restores. */
+bool diagnose_incomplete_attachment(struct why *w, const char *container);
+
+/*
+ * Initializes w->packet as the client would send it, traced in the client, the host and the server.
+ */
+void why_prepare_probe(struct why *w);
+
+#endif

@@ -1,0 +1,105 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* probe - the traced probe, and the simulated external host; see why.h */
+#ifndef WHY_PROBE_H
+#define WHY_PROBE_H
+
+#include <net/if.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "lib/base/ip.h"
+#include "lib/firewall/nft-trace.h"
+
+struct err;
+struct why;
+
+#define PACKET_NAMESPACES 3
+#define PACKET_DEVICES	  2
+#define PACKET_PASSED	  16 /* the first ones are kept */
+#define PACKET_CHAINS	  32 /* likewise */
+
+#define TRACE_WAIT_MS 300 /* time to trace a probe that expects no reply */
+
+enum packet_reply {
+	PACKET_SILENT,
+	PACKET_ACCEPTED,  /* SYN-ACK */
+	PACKET_REFUSED,	  /* RST */
+	PACKET_REPORTED,  /* by ICMP: @icmp */
+	PACKET_UNSENT,	  /* @error is why */
+	PACKET_DELIVERED, /* a UDP or contained probe that no rule dropped */
+};
+
+struct packet {
+	/* Input, set by the caller. */
+	struct ip_addr to;
+	uint16_t port;
+	uint16_t own_port;     /* source port, even if in use; 0: a free one */
+	struct ip_addr own_ip; /* source address; unset: chosen by routing */
+	uint8_t proto;	       /* IPPROTO_TCP, IPPROTO_UDP */
+	size_t data;	       /* payload bytes */
+	unsigned int ms;       /* timeout for the reply */
+	/* The network namespaces to trace it in: the sender's, this host's, the target's. */
+	int namespaces[PACKET_NAMESPACES];
+	size_t n_namespaces;
+	bool ends_here;	       /* the target is in the last namespace */
+	bool keep_on_host;     /* drop the probe before it leaves this host */
+	bool simulated_sender; /* simulated sender: drop the reply before it leaves this host */
+	/* Host interfaces whose netdev and bridge rules are traced too; "": none. */
+	char devices[PACKET_DEVICES][IFNAMSIZ];
+	/* Called once tracing is set up, before the probe is sent; may be NULL. */
+	void (*ready)(void *ctx, const struct trace_packet *p);
+	void *ctx;
+
+	int failure; /* set by diagnose_with_probe(): negative errno of why_send_probe() */
+	/* Output of why_send_probe(). */
+	enum packet_reply reply;
+	int error;
+	struct ip_addr from;
+	uint16_t from_port;
+	unsigned int mtu; /* of the sender's route */
+	struct {
+		uint8_t type, code;
+		struct ip_addr by;
+	} icmp;
+	struct trace_drop drop; /* its namespace is an index into the array above */
+	struct trace_drop passed[PACKET_PASSED]; /* host rules that matched without dropping */
+	size_t n_passed;
+	struct trace_drop chains[PACKET_CHAINS]; /* other programs' chains that it traversed */
+	size_t n_chains;
+	bool seen[PACKET_NAMESPACES];
+	/* Addresses after NAT, as last traced in the host's namespace. */
+	struct ip_addr last_from, last_to;
+	uint16_t last_port;	  /* destination port */
+	uint16_t tunnel_port;	  /* this host's VXLAN port */
+	bool tunneled;		  /* this host encapsulated it in VXLAN */
+	char out[IFNAMSIZ];	  /* egress interface; "": it did not leave */
+	char reply_in[IFNAMSIZ];  /* ingress interface of the reply; "": no reply */
+	char reply_out[IFNAMSIZ]; /* egress interface of the reply; "": none */
+	double reply_ms;
+};
+
+/*
+ * Sends the probe, and waits for a reply, a drop or the timeout. Return: 0, or a negative errno if
+ * it cannot be traced.
+ */
+int why_send_probe(struct packet *p, struct err *e);
+
+/*
+ * The source address that routing selects for @to; sends nothing. @ret_mtu: the route's MTU, 0 if
+ * unknown; may be NULL. Return: 0, or the negative errno of connect() if there is no route.
+ */
+int why_find_source_address(const struct ip_addr *to, uint16_t port, struct ip_addr *ret,
+			    unsigned int *ret_mtu);
+
+/*
+ * Creates a simulated external host with address @ip in w->outside. It lasts until why_release_namespaces() or
+ * exit. Return: 0; -ENETUNREACH if this host has no route to @ip; another negative errno.
+ */
+int simulated_host_create(struct why *w, const struct ip_addr *ip, struct err *e);
+void simulated_host_destroy(struct why *w);
+struct ip_addr simulated_host_ip(uint8_t family); /* a documentation address */
+/* Another address in the subnet of @own; simulated_host_ip() if the subnet has no room. */
+struct ip_addr pick_lan_neighbour_ip(const struct ip_addr *own);
+
+#endif

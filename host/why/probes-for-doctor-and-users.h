@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* probes-for-doctor-and-users - the probes of `heddle doctor` and heddle-users */
+#ifndef WHY_PROBES_FOR_DOCTOR_AND_USERS_H
+#define WHY_PROBES_FOR_DOCTOR_AND_USERS_H
+
+#include <stdint.h>
+
+struct attachment_inventory;
+struct err;
+struct host_paths;
+struct inventory_endpoint;
+struct ip_addr;
+struct store;
+struct why;
+
+/*
+ * why_probe_egress() - whether a container reaches what is outside of this host
+ * @inventory, @store:	borrowed
+ * @ret:		the result; release it with why_release_namespaces()
+ *
+ * The packet is dropped after this host's last rule, so it does not leave.
+ *
+ * Return: 0 or a negative errno; -EAFNOSUPPORT if the container has no address of that family.
+ */
+int why_probe_egress(const struct host_paths *env, const struct store *store,
+		     const struct attachment_inventory *inventory,
+		     const struct inventory_endpoint *from, uint8_t family, struct why *ret,
+		     struct err *e);
+/* Whether a UDP datagram reaches a local socket. @netns: the target's path; NULL: this host. */
+int why_probe_udp(const struct host_paths *env, const struct store *store,
+		  const struct attachment_inventory *inventory,
+		  const struct inventory_endpoint *from, const struct ip_addr *to, uint16_t port,
+		  const char *netns, struct why *ret, struct err *e);
+/**
+ * why_probe_user_connection() - whether a container of an ordinary user reaches a target
+ * @inventory:	the user's containers alone: all others are machines like any other
+ * @to:		of @inventory; NULL: the target is none of them
+ * @query:	with ip, port, proto, host and target
+ * @ret:	as why_probe_egress(); it may be @query
+ */
+int why_probe_user_connection(const struct host_paths *env, const struct store *store,
+			      const struct attachment_inventory *inventory,
+			      const struct inventory_endpoint *from,
+			      const struct inventory_endpoint *to, const struct why *query,
+			      struct why *ret, struct err *e);
+void why_release_namespaces(struct why *w);
+
+#endif

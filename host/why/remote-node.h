@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* remote-node - a target on another host of the cluster; see why.h */
+#ifndef WHY_REMOTE_NODE_H
+#define WHY_REMOTE_NODE_H
+
+#include <stdbool.h>
+
+struct why;
+
+/*
+ * Diagnoses a target on another node, with netd's help. @bytes: the largest packet that arrives
+ * there; 0 if none does.
+ */
+bool diagnose_remote_target(struct why *w, unsigned int bytes);
+/* The connection works: notes why the path to the target's node is not direct, if it is not. */
+void note_indirect_path(struct why *w);
+/* w->host is a container of @node, which the cluster has declared dead. */
+bool diagnose_dead_node(struct why *w, const char *node);
+/* A rule of this host dropped w->packet inside the tunnel to that host. */
+bool diagnose_dropped_vxlan(struct why *w);
+
+#endif

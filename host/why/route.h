@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* route - routes to the target and back; see why.h */
+#ifndef WHY_ROUTE_H
+#define WHY_ROUTE_H
+
+#include <stdbool.h>
+
+struct link;
+struct why;
+
+bool diagnose_target_address(struct why *w); /* who has the target address? */
+
+/* The client's egress interface for the target. Return: whether it has a route. */
+bool find_client_egress_link(const struct why *w, struct link *ret);
+
+/* This host routes the target's subnet via another interface than its bridge. */
+bool diagnose_route_conflict(struct why *w);
+/* A UDP server on the wildcard address would reply from another address than the query's. */
+bool diagnose_udp_reply_source(struct why *w);
+/* A LAN client connects: notes if clients behind the router would fail, by asymmetric routing. */
+void note_asymmetric_routing(struct why *w);
+/* The port is published, but the probe was not DNATed to its container. */
+bool diagnose_missing_dnat(struct why *w);
+
+/* Explains why this host does not forward the probe, although no rule drops it. */
+bool diagnose_forwarding_route(struct why *w);
+bool diagnose_missing_host_route(struct why *w);
+/* The probe left via another interface than the one on the target's subnet, such as a VPN's. */
+bool diagnose_wrong_egress(struct why *w);
+
+#endif

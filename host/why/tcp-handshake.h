@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* tcp-handshake - a complete TCP connection, for --connect; see why.h */
+#ifndef WHY_TCP_HANDSHAKE_H
+#define WHY_TCP_HANDSHAKE_H
+
+#include <stdbool.h>
+
+struct why;
+
+bool diagnose_full_tcp_handshake(struct why *w); /* --connect: the server sees this connection */
+
+#endif

@@ -2,7 +2,7 @@
 /*
  * key-rotation - distribution and rotation of the keys that encrypt frames
  *
- * A key order, which is a signed version of the keyring, is gossiped as a definition and lists only
+ * A keyring version is signed by the cluster, is gossiped as a definition, and lists only the keys'
  * hashes.  Nodes fetch the keys by a handshake with a member that has them.  A node that has missed
  * a whole rotation can decrypt nothing: after receiving only frames with unknown keys for a while,
  * it requests the new keys with its certificate.  A node that receives nothing at all does the same
@@ -52,7 +52,7 @@ static void schedule_rekey(struct cluster *c, ms_t wait)
 	c->rekey_at = cluster_now_ms(c) + wait;
 }
 
-/* ---- key orders ------------------------------------------------------------ */
+/* ---- keyring versions ------------------------------------------------------ */
 
 static void apply_keyring_version(struct cluster *c, const struct definition *d)
 {
@@ -98,7 +98,7 @@ static int publish_keyring_version(struct cluster *c, const struct keyring_versi
 }
 
 /*
- * Apply the stored key orders.  An admitter also publishes its own, which a crash or the first
+ * Apply the stored versions.  An admitter also publishes its own, which a crash or the first
  * start may have left unpublished.
  */
 void cluster_apply_stored_keyring(struct cluster *c)
@@ -160,7 +160,7 @@ static size_t list_rekey_addresses(const struct cluster *c, struct node_addr lis
 	return n;
 }
 
-/* A newer key order may have arrived during the handshake: keep it, and take the keys it lists. */
+/* A newer version may have arrived during the handshake: keep it, and take the keys it lists. */
 static void merge_keyring(struct cluster *c, const struct keyring *fetched)
 {
 	struct keyring ring = c->d->self.ring;
@@ -292,7 +292,7 @@ int cluster_require_admitter(const struct cluster *c, struct err *e)
 }
 
 /*
- * Issue a key order.  It is stored before it is published, so that this node cannot lose an order
+ * Issue a keyring version.  It is stored before it is published, so that this node cannot lose one
  * that others have.  If publishing fails it is rolled back, because this node would otherwise use
  * keys that no other node has.
  */
@@ -305,7 +305,7 @@ static int issue_keyring_version(struct cluster *c, struct keyring *ring,
 
 	(void)keyring_apply_version(ring, version); /* cannot fail: it follows the current one */
 	if (key)
-		(void)keyring_install_key(ring, key); /* cannot fail: the order lists it */
+		(void)keyring_install_key(ring, key); /* cannot fail: the version lists it */
 	r = node_state_save_keyring(c->d->store, &c->d->self, ring, e);
 	if (r == 0) {
 		r = publish_keyring_version(c, version, e);

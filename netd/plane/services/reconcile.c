@@ -167,7 +167,7 @@ static int prune_unused_backend_chains(struct load_balancer *lb, struct err *e)
 /* Route and address may briefly coexist, so that there is no gap; an address has metric 0. */
 #define VIP_METRIC 105
 
-/* The maps of balance.vips. */
+/* The maps of load_balancer.vips. */
 enum vip_form { VIP_ADDRESS, VIP_ROUTE };
 
 /* ---- desired VIPs ---------------------------------------------------------- */

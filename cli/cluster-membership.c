@@ -17,6 +17,7 @@
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/subprocess.h"
+#include "lib/base/well-known-paths.h"
 #include "lib/cni/netd-client.h"
 #include "lib/cni/netd-join.h"
 
@@ -35,7 +36,7 @@ static int start_netd_if_stopped(const struct host_paths *env, const struct comm
 
 	if ((r != -ENOENT && r != -ECONNREFUSED) ||
 	    strcmp(netd_socket(env->netd_socket), NETD_SOCKET) != 0 ||
-	    access("/run/systemd/system", F_OK) < 0)
+	    access(SYSTEMD_BOOTED_DIR, F_OK) < 0)
 		return 0;
 	if (geteuid() != 0)
 		return err_msg(e, EPERM,

@@ -22,6 +22,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/file.h"
+#include "lib/base/well-known-paths.h"
 #include "lib/cni/cni.h"
 #include "lib/kernel/netns.h"
 #include "lib/network/driver-options.h"
@@ -29,8 +30,7 @@
 
 /* ---- heddle lxc-hook ------------------------------------------------------- */
 
-#define CONFIG_MAX	((size_t)1 << 20)
-#define NAMED_NETNS_DIR "/run/netns/"
+#define CONFIG_MAX ((size_t)1 << 20)
 
 struct lxc_hook_request {
 	struct attach_options *options;
@@ -58,7 +58,7 @@ static int check_netns_name_conflict(const struct host_paths *env, const char *n
 		const char *netns = cache_entry_netns(&c.entries[i]);
 		AUTO_FD int fd = -1;
 
-		if (strncmp(netns, NAMED_NETNS_DIR, strlen(NAMED_NETNS_DIR)) != 0)
+		if (strncmp(netns, NAMED_NETNS_DIR "/", strlen(NAMED_NETNS_DIR "/")) != 0)
 			continue;
 		fd = cache_entry_open_netns(&c.entries[i], NULL);
 		if (!netns_is_gone(fd))

@@ -43,6 +43,7 @@
 #include "lib/base/ip-json.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/base/well-known-paths.h"
 #include "lib/cni/config-dir.h"
 #include "lib/docker/dockerd-client.h"
 
@@ -57,7 +58,7 @@ static void warn_if_default_pod_network(const struct host_paths *env, const stru
 	const char *socket = find_cri_runtime_socket();
 	char file[NAME_MAX + 1];
 
-	snprintf(file, sizeof(file), "zz-heddle-%s.conflist", net->name);
+	snprintf(file, sizeof(file), NETWORK_FILE_NAME("%s"), net->name);
 	if (!socket || net->config_only || cni_find_first_config(env->conf_dir, &first, NULL) < 0 ||
 	    !first || strcmp(first, file) != 0)
 		return;

@@ -24,6 +24,8 @@
 #include "lib/base/json-lenient.h"
 #include "lib/base/memory.h"
 #include "lib/base/subprocess.h"
+#include "lib/base/well-known-paths.h"
+#include "lib/docker/dockerd-client.h"
 
 /* ---- draining pods --------------------------------------------------------- */
 
@@ -141,7 +143,6 @@ static void remove_drain_marker(const char *id)
 
 #define RUNTIME_WAIT_S	 10 /* default drain timeout; short, so that a stop doesn't hang */
 #define RUNTIME_FILE_MAX (4u << 20)
-#define RUNTIME_PATH	 "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
 const char *runtime_name_from_argv0(const char *argv0)
 {
@@ -179,7 +180,7 @@ static json_t *load_docker_container_config(const char *bundle)
 	const json_t *mount;
 	size_t i;
 
-	snprintf(path, sizeof(path), "%s/config.json", bundle);
+	snprintf(path, sizeof(path), "%s/" OCI_CONFIG_FILE, bundle);
 	config = load_json_file(path);
 	json_array_foreach(json_object_get(config, "mounts"), i, mount) {
 		const char *source = json_string_value(json_object_get(mount, "source")) ?: "";
@@ -187,7 +188,8 @@ static json_t *load_docker_container_config(const char *bundle)
 
 		if (!end || strcmp(end, "/hostname") != 0)
 			continue;
-		snprintf(path, sizeof(path), "%.*s/config.v2.json", (int)(end - source), source);
+		snprintf(path, sizeof(path), "%.*s/" DOCKER_CONTAINER_FILE, (int)(end - source),
+			 source);
 		return load_json_file(path);
 	}
 
@@ -265,7 +267,7 @@ int runtime_wrapper_main(const char *name, int argc, char **argv)
 	struct err e;
 
 	/* Podman calls its runtime without PATH. */
-	setenv("PATH", RUNTIME_PATH, 0);
+	setenv("PATH", DEFAULT_EXEC_PATH, 0);
 	if (runtime_args_parse(argc, argv, &l)) {
 		if (l.signal == 0)
 			undrain_before_start(name, &l, argv);

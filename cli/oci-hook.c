@@ -18,6 +18,7 @@
 #include "lib/base/file.h"
 #include "lib/base/json-reader.h"
 #include "lib/base/memory.h"
+#include "lib/base/well-known-paths.h"
 #include "lib/cni/cni.h"
 
 /* ---- hook ------------------------------------------------------------------ */
@@ -47,7 +48,7 @@ static int oci_hook_attach(const struct host_paths *env, const struct store *sto
 			   const char *network, const struct oci_state *state, const char *name,
 			   struct attach_options *options, struct err *e)
 {
-	AUTO_FREE char *path = xasprintf("%s/config.json", state->bundle), *root_path = NULL;
+	AUTO_FREE char *path = xasprintf("%s/" OCI_CONFIG_FILE, state->bundle), *root_path = NULL;
 	struct container c = { .id = state->id, .name = name };
 	AUTO_JSON json_t *config = NULL;
 	struct container_request wish;
@@ -134,7 +135,7 @@ int command_oci_hook(const struct host_paths *env, struct command_line *line, st
 		"Hook for createRuntime and poststop of OCI runtimes: attaches a container to "
 		"the networks that its annotations name, and detaches it again.");
 	/* A hook may be started without any environment; plugins look for iptables. */
-	(void)setenv("PATH", "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", 0);
+	(void)setenv("PATH", DEFAULT_EXEC_PATH, 0);
 
 	return oci_hook_run(env, network, e);
 }

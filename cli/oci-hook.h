@@ -17,6 +17,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#define OCI_CONFIG_FILE "config.json" /* in a bundle */
+
 struct attach_options;
 struct err;
 

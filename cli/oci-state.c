@@ -88,7 +88,7 @@ int oci_get_netns_path(const struct oci_state *state, json_t *config, char ret[P
 	const char *path = "";
 	int r;
 
-	root.key = "config.json";
+	root.key = OCI_CONFIG_FILE;
 	r = jn_object(&root, e);
 	if (r < 0 || !jn_get(&root, "linux", &os) || !jn_get(&os, "namespaces", &list))
 		return r;

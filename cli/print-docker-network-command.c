@@ -23,9 +23,9 @@
 /* Return: a JSON array of arguments, owned by the caller. */
 static json_t *build_docker_create_argv(const json_t *doc, const char *name, bool swarm)
 {
-	AUTO_FREE char *config = xasprintf(swarm ? "heddle-%s" : "network=%s", name);
+	AUTO_FREE char *config = xasprintf(swarm ? SWARM_CONFIG_PREFIX "%s" : "network=%s", name);
 	json_t *words = swarm ? json_pack("[s, s, s, s, s, s, s, s, s, s]", "docker", "network",
-					  "create", "-d", "heddle:swarm", "--scope", "swarm",
+					  "create", "-d", SWARM_PLUGIN, "--scope", "swarm",
 					  "--attachable", "--config-from", config)
 			      : json_pack("[s, s, s, s, s, s, s, s, s, s, s]", "docker", "network",
 					  "create", "-d", "heddle", "--ipam-driver", "heddle",

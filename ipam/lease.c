@@ -19,6 +19,7 @@
 #include "lib/base/err.h"
 #include "lib/base/file.h"
 #include "lib/base/memory.h"
+#include "lib/base/well-known-paths.h"
 #include "lib/cni/attach-record.h"
 #include "lib/cni/attachment-liveness.h"
 
@@ -128,7 +129,7 @@ static void read_boot_id(struct lease_host *ret)
 
 static void read_machine_id(struct lease_host *ret)
 {
-	read_id_file("/etc/machine-id", ret->machine, sizeof(ret->machine) - 1);
+	read_id_file(MACHINE_ID_FILE, ret->machine, sizeof(ret->machine) - 1);
 }
 
 void lease_read_host_ids(struct lease_host *ret)

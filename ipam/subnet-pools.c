@@ -16,6 +16,7 @@
 #include "lib/base/err.h"
 #include "lib/base/file.h"
 #include "lib/base/memory.h"
+#include "lib/base/well-known-paths.h"
 #include "lib/kernel/addr.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
@@ -203,7 +204,7 @@ static void reserve_name_server_addresses(struct pools *p)
 {
 	AUTO(cni_dns_clear) struct cni_dns dns = { 0 };
 
-	if (resolv_conf_read("/etc/resolv.conf", &dns, NULL) < 0)
+	if (resolv_conf_read(HOST_RESOLV_CONF, &dns, NULL) < 0)
 		return;
 	for (char **server = dns.nameservers; server && *server; server++) {
 		struct pools_use use = { .on_link = true, .is_lan = true };
@@ -218,7 +219,7 @@ static void reserve_name_server_addresses(struct pools *p)
 /* The host's ULA prefix.  Without a machine ID, each network gets a random one. */
 static struct ip_net host_ula_prefix(void)
 {
-	AUTO_FD int fd = open("/etc/machine-id", O_RDONLY | O_CLOEXEC);
+	AUTO_FD int fd = open(MACHINE_ID_FILE, O_RDONLY | O_CLOEXEC);
 	AUTO_FREE char *id = NULL;
 	uint8_t random[16] = { 0 };
 	size_t len;

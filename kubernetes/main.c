@@ -20,6 +20,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/memory.h"
 #include "lib/base/version.h"
+#include "lib/base/well-known-paths.h"
 #include "netd/loop/log.h"
 #include "netd/loop/metrics.h"
 
@@ -194,7 +195,7 @@ int main(int argc, char **argv)
 					     .pod_cidr = "",
 					     .netd_conf = "",
 					     .listen = "127.0.0.1:4795",
-					     .run_dir = "/run/heddle",
+					     .run_dir = HEDDLE_RUN_DIR,
 					     .plugins = "/plugins",
 					     .bin_dir = "/host/opt/cni/bin",
 					     .conf_dir = "/host/etc/cni/net.d",

@@ -14,6 +14,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
+#include "lib/base/well-known-paths.h"
 
 #define RESPONSE_MAX (4 * 1024 * 1024)
 
@@ -115,7 +116,7 @@ static int connect_and_send_request(const char *run_dir, const char *method, con
 
 	if (fd < 0)
 		return -errno;
-	if (snprintf(to.sun_path, sizeof(to.sun_path), "%s/netd.sock", run_dir) >=
+	if (snprintf(to.sun_path, sizeof(to.sun_path), "%s/" NETD_SOCKET_NAME, run_dir) >=
 	    (int)sizeof(to.sun_path))
 		return -ENAMETOOLONG;
 	text[len] = '\n'; /* replaces the NUL */

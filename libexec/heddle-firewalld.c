@@ -31,13 +31,13 @@
 #include <unistd.h>
 
 #include "lib/base/helper-daemon.h"
+#include "lib/base/well-known-paths.h"
 
 #define NAME	       "org.fedoraproject.FirewallD1"
 #define PATH	       "/org/fedoraproject/FirewallD1"
 #define ZONE	       NAME ".zone"
 #define PERMANENT      NAME ".config"
 #define PERMANENT_PATH PATH "/config"
-#define DIR	       "/run/heddle"
 
 enum { DONE, FAILED, NOT_RUNNING, MISSING, TIMED_OUT };
 
@@ -66,14 +66,14 @@ struct peer {
 };
 
 static const struct peer bus_peer = {
-	DIR "/silent-bus",
+	HEDDLE_RUN_DIR "/silent-bus",
 	"the system bus does not answer: see systemctl status dbus",
 	3,
 };
 
 /* firewalld may be busy reloading its rules. */
 static const struct peer firewalld_peer = {
-	DIR "/silent-firewalld",
+	HEDDLE_RUN_DIR "/silent-firewalld",
 	"it does not answer: see systemctl status firewalld",
 	10,
 };
@@ -118,7 +118,7 @@ static void install_alarm_handler(void)
 	address = getenv("DBUS_SYSTEM_BUS_ADDRESS");
 	if (!address)
 		address = "";
-	mkdir(DIR, 0755);
+	mkdir(HEDDLE_RUN_DIR, 0755);
 	signal(SIGALRM, on_dbus_timeout);
 	sigemptyset(&alarm_only);
 	sigaddset(&alarm_only, SIGALRM);

@@ -18,6 +18,7 @@
 #include "lib/base/err.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/base/well-known-paths.h"
 #include "lib/cni/owner-tag.h"
 #include "lib/docker/driver-call-counters.h"
 #include "lib/docker/dockerd-client.h"
@@ -441,7 +442,7 @@ static void warn_of_missing_docker_driver(const struct docker_methods *m)
 {
 	AUTO_JSON json_t *records = NULL;
 
-	if (m->d->config.docker_socket && access("/run/systemd/system", F_OK) < 0 &&
+	if (m->d->config.docker_socket && access(SYSTEMD_BOOTED_DIR, F_OK) < 0 &&
 	    access(PLUGIN_SOCKET, F_OK) < 0 && read_legacy_docker_records(m, &records, NULL) == 0 &&
 	    json_object_size(json_object_get(records, "networks")) > 0)
 		log_warning(

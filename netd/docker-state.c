@@ -12,10 +12,8 @@
 #include "lib/base/file.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/base/well-known-paths.h"
 #include "lib/docker/endpoint-record.h"
-
-#define LINKS_DIR  "/var/lib/heddle/docker" /* host/networks/docker-id-map.h */
-#define PODMAN_DIR "/etc/containers/networks"
 
 static void count_docker_endpoints(json_t *row, const struct docker_endpoint_list *endpoints,
 				   bool is_internal)
@@ -41,8 +39,8 @@ static void count_docker_endpoints(json_t *row, const struct docker_endpoint_lis
 static json_t *describe_docker_network(const char *conf_dir, const char *id, const char *name,
 				       const struct docker_endpoint_list *endpoints)
 {
-	AUTO_FREE char *file = xasprintf("%s/zz-heddle-%s.conflist", conf_dir, name);
-	AUTO_FREE char *podman_file = xasprintf(PODMAN_DIR "/%s.json", name);
+	AUTO_FREE char *file = xasprintf("%s/" NETWORK_FILE_NAME("%s"), conf_dir, name);
+	AUTO_FREE char *podman_file = xasprintf(PODMAN_NETWORK_DIR "/%s.json", name);
 	AUTO_JSON json_t *doc = json_load_file(file, 0, NULL)
 					?: json_load_file(podman_file, 0, NULL);
 	/* Podman's file has "subnets" and "internal" in the same form. */
@@ -74,14 +72,14 @@ static json_t *describe_docker_network(const char *conf_dir, const char *id, con
 json_t *docker_state_read_networks(const char *conf_dir)
 {
 	AUTO(docker_endpoint_list_clear) struct docker_endpoint_list endpoints = { 0 };
-	AUTO_DIR DIR *dir = opendir(LINKS_DIR);
+	AUTO_DIR DIR *dir = opendir(DEFAULT_HEDDLE_STATE_DIR "/" DOCKER_IDS_SUBDIR);
 	json_t *all = json_object();
 
 	docker_endpoint_list_load(&endpoints);
 	for (const struct dirent *file; dir && (file = readdir(dir));) {
 		char name[NAME_MAX + 1] = "";
 
-		if (strchr(file->d_name, '.') || strcmp(file->d_name, "adopted") == 0 ||
+		if (strchr(file->d_name, '.') || strcmp(file->d_name, DOCKER_IDS_ADOPTED) == 0 ||
 		    readlinkat(dirfd(dir), file->d_name, name, sizeof(name) - 1) <= 0)
 			continue;
 		name[strcspn(name, "/")] = '\0';

@@ -20,6 +20,7 @@
 #include "lib/cni/netd-client.h"
 #include "lib/cni/netd-join.h"
 #include "lib/base/version.h"
+#include "lib/base/well-known-paths.h"
 #include "netd/node/config.h"
 #include "netd/node/node-state.h"
 #include "netd/daemon.h"
@@ -35,7 +36,7 @@
 enum { KEY_ALONE = 0x100, KEY_NAME, KEY_TUNNEL };
 
 struct arguments {
-	const char *file; /* NULL: CONFIG_FILE */
+	const char *file; /* NULL: NETD_CONF_FILE */
 	const char *name; /* of the node; NULL: the configuration's */
 	bool alone, tunnel;
 	char **args; /* the subcommand and its arguments */
@@ -43,7 +44,7 @@ struct arguments {
 };
 
 static const struct argp_option options[] = {
-	{ "config", 'c', "FILE", 0, "Configuration (" CONFIG_FILE ")" },
+	{ "config", 'c', "FILE", 0, "Configuration (" NETD_CONF_FILE ")" },
 	{ "name", KEY_NAME, "NAME", 0, "init: override the configured node name" },
 	{ "tunnel", KEY_TUNNEL, NULL, 0,
 	  "init: connect the nodes through a WireGuard tunnel, which works behind NAT" },
@@ -103,7 +104,7 @@ static int netd_command_run_daemon(struct arguments *a, struct config *c, struct
 /* The configuration has already been loaded and validated. */
 static int netd_command_check_config(struct arguments *a, struct config *, struct err *)
 {
-	const char *file = a->file ? a->file : CONFIG_FILE;
+	const char *file = a->file ? a->file : NETD_CONF_FILE;
 
 	if (access(file, F_OK) == 0)
 		printf("%s is valid\n", file);

@@ -25,6 +25,7 @@
 #include "lib/base/file.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/base/well-known-paths.h"
 #include "lib/cni/config-dir.h"
 #include "lib/cni/exec.h"
 #include "lib/network/conflist.h"
@@ -50,7 +51,7 @@ static void report_config_warning(const char *text)
 /* minikube renames every *bridge* and *podman* file.  With --driver=none, that is on this host. */
 static void report_configs_disabled_by_minikube(struct doctor *d)
 {
-	static const char prefix[] = "zz-heddle-", suffix[] = ".mk_disabled";
+	static const char prefix[] = NETWORK_FILE_PREFIX, suffix[] = ".mk_disabled";
 	AUTO_DIR DIR *dir = opendir(d->env->conf_dir);
 	const struct dirent *file;
 
@@ -402,7 +403,7 @@ static void check_directory_writable(struct doctor *d, const char *wanted, json_
 int doctor_check_state_dirs_writable(struct doctor *d, struct err *)
 {
 	AUTO_JSON json_t *seen = json_object();
-	AUTO_FREE char *results = xasprintf("%s/results", d->env->cache_dir);
+	AUTO_FREE char *results = xasprintf("%s/" CNI_RESULTS_SUBDIR, d->env->cache_dir);
 
 	check_directory_writable(d, results, seen);
 	for (size_t i = 0; i < d->store.n && !d->is_full; i++)

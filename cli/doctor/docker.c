@@ -16,6 +16,7 @@
 #include "host/why/incomplete-attachment.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/json.h"
+#include "lib/base/well-known-paths.h"
 #include "lib/docker/dockerd-client.h"
 
 #define DOCKER_TIMEOUT_MS 5000
@@ -35,7 +36,7 @@ static void report_missing_docker_driver(struct doctor *d, const char *network)
 	(void)plugin_find(d->env, "heddle-docker", path, NULL);
 	if (docker_mirror_is_disabled())
 		doctor_report(d, CAUSE_DOCKER_DISABLED, network);
-	else if (access("/run/systemd/system", F_OK) == 0)
+	else if (access(SYSTEMD_BOOTED_DIR, F_OK) == 0)
 		doctor_report(d, CAUSE_DOCKER_NO_UNIT, network);
 	else
 		doctor_report(d, CAUSE_DOCKER_NO_DRIVER, network, path);

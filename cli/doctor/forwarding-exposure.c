@@ -11,10 +11,12 @@
 #include "host/repair/forward-guard.h"
 #include "cli/doctor/doctor.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/well-known-paths.h"
 #include "lib/firewall/firewall-coexist.h"
 #include "lib/firewall/route-localnet.h"
 #include "lib/firewall/nft.h"
 #include "lib/firewall/ruleset.h"
+#include "lib/firewall/table-names.h"
 #include "lib/kernel/forwarding.h"
 #include "lib/kernel/host-settings.h"
 #include "lib/kernel/link.h"
@@ -122,7 +124,7 @@ static int check_docker_forward_policy(struct doctor *d, struct err *e)
 
 static int check_transit_filter(struct doctor *d, uint8_t family, struct err *e)
 {
-	const struct nft_table table = { .family = family, .name = "heddle_transit" };
+	const struct nft_table table = { .family = family, .name = TRANSIT_TABLE };
 	const struct nft_chain forward = { .table = &table, .name = "forward" };
 	struct nft_chain_state state;
 	char pair[2][IFNAMSIZ];
@@ -130,7 +132,7 @@ static int check_transit_filter(struct doctor *d, uint8_t family, struct err *e)
 
 	/* Only systemd has a unit that should be running. */
 	if (!forwarding_is_by_heddle(family) || !forward_guard_is_wanted(d->env) ||
-	    access("/run/systemd/system", F_OK) < 0)
+	    access(SYSTEMD_BOOTED_DIR, F_OK) < 0)
 		return 0;
 	r = nft_get_chain(d->nft, &forward, &state, e);
 	if (r == 0 && (r = find_forwarding_link_pair(d, family, FORWARDING_BY_HEDDLE, pair, e)) > 0)

@@ -49,7 +49,7 @@ static void check_docker_entry_options(struct doctor *d, const json_t *entry)
 	if (json_is_true(json_object_get(entry, "Internal")) && !net->internal)
 		text_append(ignored, sizeof(ignored), ", ", "--internal");
 	/* A mirror's options are heddle's own copy.  The creator's differ only after an update. */
-	if (json_object_get(json_object_get(entry, "Labels"), "heddle.network") ||
+	if (json_object_get(json_object_get(entry, "Labels"), DOCKER_MIRROR_LABEL) ||
 	    strcmp(json_text(entry, "Id"), ownership_get_docker_id(net)) == 0)
 		options = NULL;
 	json_object_foreach(options, key, value)

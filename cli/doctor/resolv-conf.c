@@ -25,14 +25,14 @@
 #include "lib/base/err.h"
 #include "lib/base/file.h"
 #include "lib/base/memory.h"
+#include "lib/base/well-known-paths.h"
 #include "lib/kernel/netns.h"
 #include "lib/names/dns-wire.h"
+#include "lib/names/docker-dns.h"
 #include "lib/names/zone-file.h"
 
 #define MAX_BYTES	65536
 #define READ_TIMEOUT_MS 5000
-#define DOCKER_RESOLVER "127.0.0.11"
-#define NAMED_NETNS_DIR "/run/netns/"
 #define SHORT_ID_LEN	12
 
 struct resolv_conf {
@@ -79,7 +79,7 @@ static void read_resolv_confs_via_proc(const struct sample *s, struct resolv_con
 		snprintf(path, sizeof(path), "/proc/%.20s/root", process->d_name);
 		if (i < s->n && !ret[i].was_read && stat(path, &st) == 0 &&
 		    !is_same_file(&st, &own_root))
-			read_resolv_conf_servers(path, "/etc/resolv.conf", &ret[i]);
+			read_resolv_conf_servers(path, HOST_RESOLV_CONF, &ret[i]);
 	}
 }
 
@@ -91,12 +91,13 @@ static void read_container_resolv_confs(const void *sample, void *confs)
 	read_resolv_confs_via_proc(s, ret);
 	/* A namespace of ip-netns(8) has its file on the host. */
 	for (size_t i = 0; i < s->n; i++) {
-		const char *named = strstr(s->v[i].endpoints[0]->netns, NAMED_NETNS_DIR);
+		const char *named = strstr(s->v[i].endpoints[0]->netns, NAMED_NETNS_DIR "/");
 		AUTO_FREE char *path = NULL;
 
 		if (ret[i].was_read || !named)
 			continue;
-		path = xasprintf("/etc/netns/%s/resolv.conf", named + strlen(NAMED_NETNS_DIR));
+		path = xasprintf(NETNS_ETC_DIR "/%s/resolv.conf",
+				 named + strlen(NAMED_NETNS_DIR "/"));
 		read_resolv_conf_servers("/", path, &ret[i]);
 	}
 }
@@ -136,7 +137,7 @@ static bool is_docker_resolver(const struct ip_addr *server)
 {
 	struct ip_addr resolver;
 
-	return ip_parse(DOCKER_RESOLVER, &resolver) == 0 && ip_equal(server, &resolver);
+	return ip_parse(RESOLVER_ADDRESS, &resolver) == 0 && ip_equal(server, &resolver);
 }
 
 static bool dns_query_fails(const struct sample_container *c, const struct inventory_endpoint *ep,

@@ -22,6 +22,7 @@
 #include "lib/cni/netd-client.h"
 #include "lib/cni/owner-tag.h"
 #include "lib/cni/pod-registry.h"
+#include "lib/docker/dockerd-client.h"
 #include "lib/docker/endpoint-record.h"
 #include "lib/firewall/port-conflict.h"
 #include "lib/firewall/nft.h"
@@ -42,7 +43,7 @@
 static int find_active_gwbridge(struct doctor *d, struct link *ret, struct err *e)
 {
 	AUTO(link_list_clear) struct link_list links = { 0 };
-	int r = link_find(d->route, "docker_gwbridge", ret, e);
+	int r = link_find(d->route, DOCKER_GWBRIDGE, ret, e);
 
 	if (r <= 0 || (r = link_list_all(d->route, &links, e)) < 0)
 		return r;
@@ -56,9 +57,9 @@ static int find_active_gwbridge(struct doctor *d, struct link *ret, struct err *
 /* Whether a running dockerd has neither --iptables=false nor that key in its file. */
 static bool dockerd_manages_iptables(void)
 {
-	AUTO_FREE char *pid = why_read_file("/run/docker.pid", NULL);
+	AUTO_FREE char *pid = why_read_file(DOCKERD_PIDFILE, NULL);
 	AUTO_FREE char *path = xasprintf("/proc/%.*s/cmdline", (int)strspn(pid, "0123456789"), pid);
-	AUTO_JSON json_t *config = json_load_file("/etc/docker/daemon.json", 0, NULL);
+	AUTO_JSON json_t *config = json_load_file(DOCKERD_CONFIG, 0, NULL);
 	size_t len = 0;
 	AUTO_FREE char *words = why_read_file(*pid ? path : "", &len);
 
@@ -165,8 +166,10 @@ int doctor_check_docker_swarm(struct doctor *d, struct err *)
 	static const char *const list_plugins[] = {
 		"docker", "plugin", "ls", "--format", "{{.Name}} {{.Enabled}}", NULL
 	};
-	const char *list[] = { "docker",   "network",	"ls", "--filter", "label=heddle.network",
-			       "--format", "{{.Name}}", NULL };
+	const char *list[] = {
+		"docker",   "network",	 "ls", "--filter", "label=" DOCKER_MIRROR_LABEL,
+		"--format", "{{.Name}}", NULL
+	};
 	AUTO_FREE char *plugins = NULL, *names = NULL;
 	bool spans = false;
 
@@ -181,7 +184,7 @@ int doctor_check_docker_swarm(struct doctor *d, struct err *)
 	}
 	if (!text_has_line(plugins, "heddle:swarm true")) {
 		/* A manager knows all networks of its swarm. */
-		list[4] = "driver=heddle:swarm";
+		list[4] = "driver=" SWARM_PLUGIN;
 		names = why_run_command(list);
 		if (names && *names)
 			doctor_report(d, CAUSE_SWARM_MISSING, strtok(names, "\n"));
@@ -190,7 +193,7 @@ int doctor_check_docker_swarm(struct doctor *d, struct err *)
 	names = why_run_command(list);
 	for (size_t i = 0; names && i < d->store.n; i++) {
 		const struct network *net = &d->store.networks[i];
-		AUTO_FREE char *name = xasprintf("heddle-%s", net->name);
+		AUTO_FREE char *name = xasprintf(SWARM_CONFIG_PREFIX "%s", net->name);
 
 		if (net->scope == NETWORK_SWARM && !text_has_line(names, name))
 			doctor_report(d, CAUSE_SWARM_NETWORK, net->name, name);

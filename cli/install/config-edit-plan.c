@@ -21,6 +21,7 @@
 #include "lib/base/json-reader.h"
 #include "lib/base/memory.h"
 #include "lib/base/subprocess.h"
+#include "lib/base/well-known-paths.h"
 
 /* ---- profile ------------------------------------------------------------------------ */
 
@@ -346,7 +347,7 @@ int install_plan_apply_file(const struct install_file *f, bool undo, bool *chang
 	dir = open(dir_path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (dir < 0)
 		return err_sys(e, errno, "open the directory of %s", real);
-	snprintf(temp, sizeof(temp), ".heddle-%d.tmp", getpid());
+	snprintf(temp, sizeof(temp), TEMP_FILE_FORMAT, getpid());
 	/* Owner and mode stay, so that the same users can read the new file. */
 	r = file_replace(dir, &(struct file_new){ .name = basename(name),
 						  .temp = temp,

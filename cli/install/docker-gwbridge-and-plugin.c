@@ -21,6 +21,7 @@
 #include "lib/base/memory.h"
 #include "lib/base/subprocess.h"
 #include "lib/base/text.h"
+#include "lib/docker/dockerd-client.h"
 
 /*
  * Runs the docker command @argv.  @ret: its output, may be NULL
@@ -67,7 +68,6 @@ static int run_docker_with_args(const char *const argv[], char *list, char **ret
 
 /* ---- gwbridge ----------------------------------------------------------------------- */
 
-#define NETWORK	   "docker_gwbridge"
 #define LABEL	   "heddle.install"
 #define SUBNET_LEN sizeof("fd00:0000:0000::/64")
 
@@ -89,7 +89,7 @@ struct install_gwbridge {
 	bool ours;
 };
 
-static const char *const gwbridge_rm[] = { "docker", "network", "rm", NETWORK, NULL };
+static const char *const gwbridge_rm[] = { "docker", "network", "rm", DOCKER_GWBRIDGE, NULL };
 
 /* Finds the state of docker_gwbridge.  The name filter also matches substrings of other names. */
 static int gwbridge_get_state(struct install_gwbridge *g, struct err *e)
@@ -98,18 +98,18 @@ static int gwbridge_get_state(struct install_gwbridge *g, struct err *e)
 					  "network",
 					  "ls",
 					  "--filter",
-					  "name=" NETWORK,
+					  "name=" DOCKER_GWBRIDGE,
 					  "--format",
 					  "{{.Name}} {{.IPv6}} {{.Label \"" LABEL "\"}}",
 					  NULL };
-	const size_t len = strlen(NETWORK " ");
+	const size_t len = strlen(DOCKER_GWBRIDGE " ");
 	AUTO_FREE char *text = NULL;
 	int r = run_docker(ls, &text, e);
 
 	g->state = INSTALL_MISSING;
 	for (const char *line = text; line && *line;
 	     line += strcspn(line, "\n"), line += *line == '\n') {
-		if (strncmp(line, NETWORK " ", len) != 0)
+		if (strncmp(line, DOCKER_GWBRIDGE " ", len) != 0)
 			continue;
 		g->state = strncmp(line + len, "true", 4) == 0 ? INSTALL_UP_TO_DATE
 							       : INSTALL_OUTDATED;
@@ -122,7 +122,8 @@ static int gwbridge_get_state(struct install_gwbridge *g, struct err *e)
 static int gwbridge_check_unused(struct err *e)
 {
 	static const char *const count[] = {
-		"docker", "network", "inspect", "--format", "{{len .Containers}}", NETWORK, NULL
+		"docker",	 "network", "inspect", "--format", "{{len .Containers}}",
+		DOCKER_GWBRIDGE, NULL
 	};
 	AUTO_FREE char *n = NULL;
 	int r = run_docker(count, &n, e);
@@ -131,7 +132,7 @@ static int gwbridge_check_unused(struct err *e)
 		return r;
 
 	return err_msg(e, EBUSY,
-		       "%d containers are on Docker's network " NETWORK
+		       "%d containers are on Docker's network " DOCKER_GWBRIDGE
 		       ", which must be recreated: stop them, repeat this command, and "
 		       "start them again",
 		       atoi(n));
@@ -154,11 +155,12 @@ static char *gwbridge_format_options(const json_t *request)
 static int gwbridge_create_with_ipv6(struct install_gwbridge *g, struct err *e)
 {
 	static const char *const inspect[] = { "docker",   "network",		"inspect",
-					       "--format", gwbridge_as_options, NETWORK,
+					       "--format", gwbridge_as_options, DOCKER_GWBRIDGE,
 					       NULL };
 	char subnet[SUBNET_LEN];
-	const char *const create[] = { "docker", "network", "create",	    "--ipv6", "--subnet",
-				       subnet,	 "--label", gwbridge_label, NETWORK,  NULL };
+	const char *const create[] = { "docker",	"network", "create",  "--ipv6",
+				       "--subnet",	subnet,	   "--label", gwbridge_label,
+				       DOCKER_GWBRIDGE, NULL };
 	AUTO_FREE char *options = NULL;
 	AUTO_JSON json_t *request = NULL;
 	struct host_paths env;
@@ -216,17 +218,17 @@ int install_gwbridge(const struct install_options *o, bool write, bool json, str
 
 	if (json) {
 		doc = json_pack("{s:[], s:[], s:[{s:s, s:s}]}", "files", "notes", "networks",
-				"name", NETWORK, "state", install_state_str(g.state));
+				"name", DOCKER_GWBRIDGE, "state", install_state_str(g.state));
 		json_dumpf(doc, stdout, JSON_INDENT(2));
 		putchar('\n');
 		return 0;
 	}
 	if (write || o->undo)
-		printf(NETWORK ": %s\n", done);
+		printf(DOCKER_GWBRIDGE ": %s\n", done);
 	else if (g.state == INSTALL_UP_TO_DATE)
-		printf("Docker's network " NETWORK " has IPv6\n");
+		printf("Docker's network " DOCKER_GWBRIDGE " has IPv6\n");
 	else
-		printf("Docker's network " NETWORK
+		printf("Docker's network " DOCKER_GWBRIDGE
 		       " %s\nheddle install --engine docker --ipv6 --write creates it with "
 		       "IPv6\n",
 		       g.state == INSTALL_MISSING ? "is missing" : "has no IPv6");
@@ -241,9 +243,7 @@ int install_gwbridge(const struct install_options *o, bool write, bool json, str
 
 /* ---- swarm -------------------------------------------------------------------------- */
 
-#define PLUGIN	      "heddle:swarm"
-#define PLUGIN_FILTER "driver=heddle:swarm"
-#define DRIVER_SOCKET "/run/heddle/docker.sock"
+#define PLUGIN_FILTER "driver=" SWARM_PLUGIN
 
 struct install_swarm {
 	char dir[PATH_MAX];
@@ -279,7 +279,7 @@ static int swarm_plugin_get_state(const char *program, struct install_swarm *s, 
 					  "ls",	      "--no-trunc",
 					  "--format", "{{.Name}} {{.Enabled}} {{.Description}}",
 					  NULL };
-	const size_t len = strlen(PLUGIN " ");
+	const size_t len = strlen(SWARM_PLUGIN " ");
 	char path[PATH_MAX + sizeof("/config.json")];
 	AUTO_JSON json_t *config = NULL;
 	AUTO_FREE char *text = NULL;
@@ -303,7 +303,7 @@ static int swarm_plugin_get_state(const char *program, struct install_swarm *s, 
 		const char *word = line + len;
 		size_t rest;
 
-		if (strncmp(line, PLUGIN " ", len) != 0)
+		if (strncmp(line, SWARM_PLUGIN " ", len) != 0)
 			continue;
 		s->enabled = strncmp(word, "true ", 5) == 0;
 		word += strcspn(word, " ") + 1;
@@ -324,8 +324,10 @@ static int swarm_plugin_get_state(const char *program, struct install_swarm *s, 
  */
 static int swarm_plugin_remove(bool enabled, struct err *e)
 {
-	static const char *const off[] = { "docker", "plugin", "disable", "-f", PLUGIN, NULL };
-	static const char *const rm[] = { "docker", "plugin", "rm", "-f", PLUGIN, NULL };
+	static const char *const off[] = {
+		"docker", "plugin", "disable", "-f", SWARM_PLUGIN, NULL
+	};
+	static const char *const rm[] = { "docker", "plugin", "rm", "-f", SWARM_PLUGIN, NULL };
 	int r = enabled ? run_docker(off, NULL, e) : 0;
 
 	return r < 0 ? r : run_docker(rm, NULL, e);
@@ -333,13 +335,13 @@ static int swarm_plugin_remove(bool enabled, struct err *e)
 
 static int swarm_plugin_create(struct install_swarm *s, struct err *e)
 {
-	const char *const create[] = { "docker", "plugin", "create", PLUGIN, s->dir, NULL };
-	static const char *const enable[] = { "docker", "plugin", "enable", PLUGIN, NULL };
+	const char *const create[] = { "docker", "plugin", "create", SWARM_PLUGIN, s->dir, NULL };
+	static const char *const enable[] = { "docker", "plugin", "enable", SWARM_PLUGIN, NULL };
 	int r = 0;
 
-	if (access(DRIVER_SOCKET, F_OK) < 0)
+	if (access(SWARM_DRIVER_SOCKET, F_OK) < 0)
 		return err_msg(e, EAGAIN,
-			       "heddle-docker does not listen at " DRIVER_SOCKET
+			       "heddle-docker does not listen at " SWARM_DRIVER_SOCKET
 			       ": systemctl enable --now heddle-docker.socket");
 	if (s->state == INSTALL_OUTDATED)
 		r = swarm_plugin_remove(s->enabled, e);
@@ -378,7 +380,7 @@ static int swarm_plugin_uninstall(struct install_swarm *s, struct err *e)
 	task = tasks ? tasks + strspn(tasks, " \n") : "";
 	if (*task)
 		return err_msg(e, EBUSY,
-			       "the container %.*s is on a network of " PLUGIN
+			       "the container %.*s is on a network of " SWARM_PLUGIN
 			       ": remove the services, or docker node update --availability drain "
 			       "this host",
 			       (int)strcspn(task, " \n"), task);
@@ -415,7 +417,7 @@ int install_swarm(const struct install_options *o, bool write, bool json, struct
 
 	if (json) {
 		doc = json_pack("{s:[], s:[], s:[{s:s, s:s, s:s}]}", "files", "notes", "plugins",
-				"name", PLUGIN, "state", install_state_str(s.state), "folder",
+				"name", SWARM_PLUGIN, "state", install_state_str(s.state), "folder",
 				s.dir);
 		if (!doc)
 			return err_msg(e, EINVAL, "%s: the path is not UTF-8", s.dir);
@@ -424,11 +426,11 @@ int install_swarm(const struct install_options *o, bool write, bool json, struct
 		return 0;
 	}
 	if (write || o->undo)
-		printf(PLUGIN ": %s\n", done);
+		printf(SWARM_PLUGIN ": %s\n", done);
 	else if (s.state == INSTALL_UP_TO_DATE && s.enabled)
-		printf("Docker's plugin " PLUGIN " is as it should be\n");
+		printf("Docker's plugin " SWARM_PLUGIN " is as it should be\n");
 	else
-		printf("Docker's plugin " PLUGIN
+		printf("Docker's plugin " SWARM_PLUGIN
 		       " %s (source: %s)\nheddle install --engine docker --swarm --write "
 		       "installs and enables it\n",
 		       s.state == INSTALL_MISSING    ? "is missing"

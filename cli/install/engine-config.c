@@ -19,6 +19,8 @@
 #include "lib/base/err.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/base/well-known-paths.h"
+#include "lib/docker/dockerd-client.h"
 
 /* ---- overriding drop-ins --------------------------------------------------- */
 
@@ -227,13 +229,8 @@ void install_note_network_settings_kept(struct install_plan *p, const char *engi
 
 #define PODMAN_DRAIN "/etc/containers/containers.conf.d/50-heddle-drain.conf"
 
-/* Where Podman looks for drivers without a setting.  Source: containers.conf(5). */
-static const char *const podman_driver_dirs[] = {
-	"/usr/local/libexec/netavark",
-	"/usr/libexec/netavark",
-	"/usr/local/lib/netavark",
-	"/usr/lib/netavark",
-};
+/* Where Podman looks for drivers without a setting. */
+static const char *const podman_driver_dirs[] = NETAVARK_PLUGIN_DIRS;
 
 static bool has_netavark_plugin(const struct install_options *o, const char *dir)
 {
@@ -398,7 +395,6 @@ static int plan_crio_config(const struct host_paths *env, const struct install_o
 
 /* ---- Docker ----------------------------------------------------------------------- */
 
-#define DOCKER_CONFIG  "/etc/docker/daemon.json"
 #define DOCKER_RUNTIME "heddle-runc"
 
 /*
@@ -411,7 +407,7 @@ static int plan_docker_daemon_json(const struct install_options *o, const char *
 	AUTO_FREE char *text = NULL, *path = xasprintf("%s-runc", o->program);
 	AUTO_JSON json_t *config = NULL;
 	const json_t *runtime;
-	int r = install_read_config_file(o->root, DOCKER_CONFIG, &text, e);
+	int r = install_read_config_file(o->root, DOCKERD_CONFIG, &text, e);
 
 	if (r < 0)
 		return r;
@@ -420,7 +416,7 @@ static int plan_docker_daemon_json(const struct install_options *o, const char *
 	runtime = json_object_get(json_object_get(config, "runtimes"), DOCKER_RUNTIME);
 	if (o->undo && runtime)
 		return err_msg(e, EEXIST,
-			       "%s" DOCKER_CONFIG " was edited, or not written by heddle install: "
+			       "%s" DOCKERD_CONFIG " was edited, or not written by heddle install: "
 			       "remove " DOCKER_RUNTIME
 			       " from \"default-runtime\" and \"runtimes\" "
 			       "yourself, then run systemctl reload docker",
@@ -428,8 +424,8 @@ static int plan_docker_daemon_json(const struct install_options *o, const char *
 	if (!config ||
 	    (!o->undo && (strcmp(json_text(runtime, "path"), path) != 0 ||
 			  strcmp(json_text(config, "default-runtime"), DOCKER_RUNTIME) != 0)))
-		return install_plan_add_owned_file(p, o->root, DOCKER_CONFIG, ours, false, e);
-	install_plan_add_shared_file(p, o->root, DOCKER_CONFIG, text, text, text);
+		return install_plan_add_owned_file(p, o->root, DOCKERD_CONFIG, ours, false, e);
+	install_plan_add_shared_file(p, o->root, DOCKERD_CONFIG, text, text, text);
 	p->files[p->n - 1].lines = "\"default-runtime\": \"" DOCKER_RUNTIME "\"\n";
 
 	return 0;
@@ -449,7 +445,7 @@ static int plan_docker_config(const struct host_paths *, const struct install_op
 					     o->program);
 	int r = 0;
 
-	if (strcmp(o->socket, INSTALL_DOCKER_SOCKET) != 0)
+	if (strcmp(o->socket, PLUGIN_SOCKET) != 0)
 		r = install_plan_add_owned_file(p, o->root, "/etc/docker/plugins/heddle.spec",
 						address, false, e);
 	if (r < 0)

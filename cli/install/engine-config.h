@@ -29,8 +29,6 @@ struct command_line;
 struct err;
 struct install_plan;
 
-#define INSTALL_DOCKER_SOCKET "/run/docker/plugins/heddle.sock" /* where dockerd looks by default */
-
 struct install_options {
 	const char *root;	   /* "" or the directory that /etc is in */
 	const char *socket;	   /* the Docker driver's socket */

@@ -19,6 +19,7 @@
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
 #include "lib/base/build-id.h"
+#include "lib/docker/dockerd-client.h"
 
 /* ---- heddle install: the settings that make an engine use our binaries ---------------------- */
 
@@ -232,7 +233,7 @@ static void parse_install_options(struct command_line *line, struct install_requ
 		  "With --root: assume that Podman has no CNI (version 5 and later)",
 		  .flag = &rq->o.netavark },
 		{ "socket", 0, "PATH",
-		  "For Docker: the network driver's socket (" INSTALL_DOCKER_SOCKET ")",
+		  "For Docker: the network driver's socket (" PLUGIN_SOCKET ")",
 		  .text = &rq->o.socket },
 		{ "swarm", 0, NULL, "For Docker: install the plugin for swarm services",
 		  .flag = &rq->swarm },
@@ -268,8 +269,7 @@ static void check_install_options(const struct command_line *line, const struct 
 	if ((rq->swarm || rq->ipv6) && !is_docker)
 		command_exit_usage(line, "%s is for --engine docker",
 				   rq->swarm ? "--swarm" : "--ipv6");
-	if ((rq->swarm || rq->ipv6) &&
-	    (*rq->o.root || strcmp(rq->o.socket, INSTALL_DOCKER_SOCKET) != 0))
+	if ((rq->swarm || rq->ipv6) && (*rq->o.root || strcmp(rq->o.socket, PLUGIN_SOCKET) != 0))
 		command_exit_usage(
 			line,
 			"%s acts on the running Docker, and cannot be combined with --root "
@@ -316,7 +316,7 @@ static int show_or_apply_settings(const struct host_paths *env, struct install_r
 
 int command_install(const struct host_paths *env, struct command_line *line, struct err *e)
 {
-	struct install_request rq = { .o = { .root = "", .socket = INSTALL_DOCKER_SOCKET } };
+	struct install_request rq = { .o = { .root = "", .socket = PLUGIN_SOCKET } };
 	int r;
 
 	parse_install_options(line, &rq);

@@ -27,6 +27,7 @@
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
 #include "lib/base/subprocess.h"
+#include "lib/base/well-known-paths.h"
 #include "lib/network/network.h"
 
 /* The default network, which both backends have without a file, with its bridge under CNI. */
@@ -133,7 +134,7 @@ static int plan_network_conversion(const struct host_paths *env, const struct in
 		r = convert_netavark_to_conflist(env, found.gl_pathv[i], &name, &text, e);
 		if (r < 0 || !text)
 			continue;
-		path = xasprintf("%s/zz-heddle-%s.conflist", env->conf_dir, name);
+		path = xasprintf("%s/" NETWORK_FILE_NAME("%s"), env->conf_dir, name);
 		r = install_read_config_file("", path, &before, e);
 		/* An existing file with other content belongs to the user. */
 		if (r == 0 && (before ? strcmp(before, text) == 0 : !o->undo))
@@ -163,7 +164,7 @@ static void backend_migration_clear(struct migration *b)
 /* Whether the new backend will have a network @name, counting the conflists in the plan. */
 static bool new_backend_has_network(const struct migration *b, const char *name)
 {
-	AUTO_FREE char *path = xasprintf("%s/zz-heddle-%s.conflist", b->env->conf_dir, name);
+	AUTO_FREE char *path = xasprintf("%s/" NETWORK_FILE_NAME("%s"), b->env->conf_dir, name);
 
 	if (strcmp(name, default_network.name) == 0 ||
 	    (!b->o->undo && store_network_by_name(&b->store, name)))

@@ -24,10 +24,11 @@
 #include "lib/base/json.h"
 #include "lib/base/lock.h"
 #include "lib/base/memory.h"
+#include "lib/base/well-known-paths.h"
 #include "lib/cni/attach-record.h"
 #include "lib/network/conflist.h"
 
-#define RECORD_DIR     LOCK_DIR "/heddle.applied"
+#define RECORD_DIR     CNI_RUN_DIR "/heddle.applied"
 #define RECORD_BYTES   (2u << 20) /* size limit */
 #define RECORD_VERSION 1
 

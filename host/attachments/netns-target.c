@@ -14,12 +14,12 @@
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
 #include "lib/base/subprocess.h"
+#include "lib/base/well-known-paths.h"
 #include "lib/cni/cni.h"
 #include "lib/kernel/netns.h"
 
 /* ---- target ------------------------------------------------------------------------- */
 
-#define NETNS_DIR  "/run/netns"
 #define PID_DIGITS 7 /* of the largest PID, 4194303 */
 
 void netns_target_close(struct target *t)
@@ -42,12 +42,12 @@ bool netns_target_is_pid(const char *text)
 /* Whether the namespace @fd is mounted at /run/netns/@name, and @name is a valid container ID. */
 static bool netns_has_name(int fd, const char *name)
 {
-	char path[sizeof(NETNS_DIR) + NAME_MAX + 1];
+	char path[sizeof(NAMED_NETNS_DIR) + NAME_MAX + 1];
 	AUTO_FD int other = -1;
 
 	if (*name == '.')
 		return false;
-	snprintf(path, sizeof(path), NETNS_DIR "/%s", name);
+	snprintf(path, sizeof(path), NAMED_NETNS_DIR "/%s", name);
 	other = netns_open(path, NULL);
 
 	return other >= 0 && netns_same(fd, other) &&
@@ -67,14 +67,14 @@ static void identify_netns(const char *text, struct target *t)
 	if (!netns_target_is_pid(text) && netns_has_name(t->fd, base)) {
 		t->name = xstrdup(base);
 	} else {
-		dir = opendir(NETNS_DIR);
+		dir = opendir(NAMED_NETNS_DIR);
 		while (dir && !t->name && (file = readdir(dir)))
 			if (netns_has_name(t->fd, file->d_name))
 				t->name = xstrdup(file->d_name);
 	}
 	if (t->name) {
 		free(t->path);
-		t->path = xasprintf(NETNS_DIR "/%s", t->name);
+		t->path = xasprintf(NAMED_NETNS_DIR "/%s", t->name);
 	}
 }
 
@@ -86,7 +86,8 @@ int netns_target_open(const char *text, struct target *ret, struct err *e)
 	if (strchr(text, '/'))
 		t.path = xstrdup(text);
 	else
-		t.path = xasprintf(netns_target_is_pid(text) ? "/proc/%s/ns/net" : NETNS_DIR "/%s",
+		t.path = xasprintf(netns_target_is_pid(text) ? "/proc/%s/ns/net"
+							     : NAMED_NETNS_DIR "/%s",
 				   text);
 	t.fd = netns_open(t.path, e);
 	if (t.fd == -ENOENT && !strchr(text, '/'))

@@ -24,14 +24,12 @@
 #include "lib/base/ip.h"
 #include "lib/base/json-reader.h"
 #include "lib/base/memory.h"
+#include "lib/base/well-known-paths.h"
 #include "lib/cni/result.h"
 
 /* ---- resolv-file -------------------------------------------------------------------- */
 
-#define NETNS_ETC_DIR	 "/etc/netns"
-#define MARK		 "# Written by heddle attach."
-#define NETNS_DIR	 "/run/netns/"
-#define HOST_RESOLV_CONF "/etc/resolv.conf"
+#define MARK "# Written by heddle attach."
 
 static void resolv_file_path(const char *netns, const char *file, char ret[PATH_MAX])
 {
@@ -228,8 +226,8 @@ int resolv_file_remove_by_attachment(const struct cache_entry *entry, struct err
 {
 	const char *path = cache_entry_netns(entry);
 
-	return strncmp(path, NETNS_DIR, strlen(NETNS_DIR)) == 0
-		       ? resolv_file_remove(path + strlen(NETNS_DIR), e)
+	return strncmp(path, NAMED_NETNS_DIR "/", strlen(NAMED_NETNS_DIR "/")) == 0
+		       ? resolv_file_remove(path + strlen(NAMED_NETNS_DIR "/"), e)
 		       : 0;
 }
 
@@ -244,7 +242,7 @@ void resolv_file_find_stale(struct strlist *ret)
 		resolv_file_path(item->d_name, "resolv.conf", path);
 		if (*item->d_name == '.' || resolv_file_is_ours(path) <= 0)
 			continue;
-		snprintf(path, sizeof(path), NETNS_DIR "%s", item->d_name);
+		snprintf(path, sizeof(path), NAMED_NETNS_DIR "/%s", item->d_name);
 		if (access(path, F_OK) < 0)
 			strlist_add_csv(ret, item->d_name);
 	}

@@ -24,6 +24,7 @@
 #include "lib/base/json-reader.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/base/well-known-paths.h"
 #include "lib/cni/attach-record.h"
 #include "lib/cni/container-name.h"
 #include "lib/cni/result.h"
@@ -357,7 +358,7 @@ static char *cache_file_name(const struct cache_entry *entry)
 
 static int cache_open_dir(const struct host_paths *env, struct err *e)
 {
-	AUTO_FREE char *path = xasprintf("%s/results", env->cache_dir);
+	AUTO_FREE char *path = xasprintf("%s/" CNI_RESULTS_SUBDIR, env->cache_dir);
 	int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
 	return fd >= 0 ? fd : err_sys(e, errno, "open %s", path);
@@ -612,7 +613,7 @@ static int cache_make_dirs(const struct host_paths *env, struct err *e)
 	AUTO_FREE char *path = NULL;
 	int r;
 
-	path = xasprintf("%s/results", env->cache_dir);
+	path = xasprintf("%s/" CNI_RESULTS_SUBDIR, env->cache_dir);
 	/* libcni's mode: arguments may be confidential. */
 	r = file_make_dirs(path, 0700);
 
@@ -626,7 +627,7 @@ static int cache_open_lock(const struct host_paths *env, struct err *e)
 
 	if (r < 0)
 		return r;
-	path = xasprintf("%s/results/.heddle.lock", env->cache_dir);
+	path = xasprintf("%s/" CNI_RESULTS_SUBDIR "/.heddle.lock", env->cache_dir);
 	fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
 
 	return fd < 0 ? err_sys(e, errno, "lock %s", path) : fd;
@@ -724,7 +725,7 @@ int cache_write_attachment(const struct host_paths *env, const struct cache_entr
 	if (dir < 0)
 		return dir;
 	/* Readers ignore names with a dot in front. */
-	snprintf(temp, sizeof(temp), ".heddle-%d.tmp", getpid());
+	snprintf(temp, sizeof(temp), TEMP_FILE_FORMAT, getpid());
 	r = file_replace(dir, &(struct file_new){ .name = name,
 						  .temp = temp,
 						  .bytes = text,

@@ -9,9 +9,9 @@
 #include <unistd.h>
 
 #include "lib/base/text.h"
+#include "lib/base/well-known-paths.h"
 #include "lib/cni/netd-client.h"
 
-#define PODMAN_DIR     "/etc/containers/networks"
 #define ROOTLESS_CACHE "/run/heddle/cni"
 
 static const char *getenv_or(const char *name, const char *fallback)
@@ -83,7 +83,7 @@ static const char *default_podman_dir(void)
 	const char *data = getenv_or("XDG_DATA_HOME", ""), *home = getenv_or("HOME", "");
 
 	if (!host_is_rootless())
-		return PODMAN_DIR;
+		return PODMAN_NETWORK_DIR;
 	snprintf(path, sizeof(path), "%s%s/containers/storage/networks", *data ? data : home,
 		 *data ? "" : "/.local/share");
 

@@ -13,10 +13,7 @@
 
 #include "lib/cni/plugin-env.h"
 
-/* Default directories. */
-#define DEFAULT_CNI_CONF_DIR	 "/etc/cni/net.d"
-#define DEFAULT_HEDDLE_STATE_DIR "/var/lib/heddle"
-#define DEFAULT_CNI_CACHE_DIR	 "/var/lib/cni"
+/* The other default directories are in lib/base/well-known-paths.h. */
 #define DEFAULT_CNI_PLUGIN_PATH                                                                    \
 	"/usr/local/libexec/cni:/usr/libexec/cni:/usr/local/lib/cni:/usr/lib/cni:/opt/cni/bin"
 

@@ -19,10 +19,12 @@
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/subprocess.h"
+#include "lib/base/well-known-paths.h"
 #include "lib/cni/gc.h"
 #include "lib/firewall/iptables.h"
 #include "lib/firewall/nft.h"
 #include "lib/firewall/firewalld.h"
+#include "lib/firewall/table-names.h"
 #include "lib/kernel/bridge.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"
@@ -30,7 +32,6 @@
 
 #define RULE	     "iptables rule"
 #define SOURCE	     "firewalld source"
-#define HELPER	     "heddle-firewalld" /* beside the plugins */
 #define DEFAULT_ZONE "trusted"
 
 struct firewall_scan {
@@ -143,7 +144,7 @@ static int scan_firewalld_zone(const struct firewall_scan *s, const char *zone, 
 {
 	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
 	char helper[PATH_MAX], *source, *rest;
-	int r = plugin_find(s->env, HELPER, helper, NULL);
+	int r = plugin_find(s->env, FIREWALLD_HELPER, helper, NULL);
 
 	/* Without the helper, no plugin can have added a source to firewalld. */
 	if (r < 0)
@@ -284,7 +285,7 @@ static int remove_stale_firewall_rule(const struct host_paths *env, const json_t
 	}
 	if (strcmp(kind, SOURCE) != 0)
 		return 0;
-	r = plugin_find(env, HELPER, helper, e);
+	r = plugin_find(env, FIREWALLD_HELPER, helper, e);
 	if (r == 0)
 		r = subprocess_run((const char *const[]){ helper, "remove", json_text(item, "zone"),
 							  json_text(item, "name"), NULL },
@@ -299,8 +300,8 @@ static int remove_stale_firewall_rule(const struct host_paths *env, const json_t
 
 /* The inet table comes first: its presence is what others test for. */
 static const struct nft_table policy_tables[] = {
-	{ .family = NFPROTO_INET, .name = "heddle_policy" },
-	{ .family = NFPROTO_BRIDGE, .name = "heddle_policy" },
+	{ .family = NFPROTO_INET, .name = POLICY_TABLE },
+	{ .family = NFPROTO_BRIDGE, .name = POLICY_TABLE },
 };
 
 /* Whether the NetworkPolicy table is installed.  Return: 1, 0 or a negative errno. */

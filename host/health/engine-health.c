@@ -10,6 +10,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/err.h"
 #include "lib/base/json.h"
+#include "lib/base/well-known-paths.h"
 #include "lib/cni/netd-client.h"
 
 #define NS_PER_MS	   1000000
@@ -89,7 +90,7 @@ const char *engine_health_get_status(const json_t *inspect, json_t *history, boo
 
 bool engine_health_has_timers(void)
 {
-	return access("/run/systemd/system", F_OK) == 0;
+	return access(SYSTEMD_BOOTED_DIR, F_OK) == 0;
 }
 
 /* ---- reporting ------------------------------------------------------------- */

@@ -23,13 +23,14 @@
 #include "lib/base/json-lenient.h"
 #include "lib/base/memory.h"
 #include "lib/base/subprocess.h"
+#include "lib/base/well-known-paths.h"
 
 #define TIMED_OUT 124 /* timeout(1)'s exit status */
 
 /* Running Podman would create its storage on a host where nobody has used it. */
 static bool has_podman_run(void)
 {
-	return access("/run/libpod", F_OK) == 0 || access("/run/containers/storage", F_OK) == 0;
+	return access(PODMAN_RUN_DIR, F_OK) == 0 || access("/run/containers/storage", F_OK) == 0;
 }
 
 /* Podman prints the containers that it knows, and fails for the others. */
@@ -58,7 +59,7 @@ static void run_reporter(const struct host_paths *env, pid_t parent)
 	struct health_reporter reporter = { .engine = "podman",
 					    .netd_socket = env->netd_socket,
 					    .inspect = inspect_with_podman };
-	AUTO_FREE char *results = xasprintf("%s/results", env->cache_dir);
+	AUTO_FREE char *results = xasprintf("%s/" CNI_RESULTS_SUBDIR, env->cache_dir);
 	AUTO_FD int files = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
 	char events[sizeof(struct inotify_event) + NAME_MAX + 1];
 

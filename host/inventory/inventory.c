@@ -26,6 +26,7 @@
 #include "lib/base/json-reader.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/base/well-known-paths.h"
 #include "lib/cni/attach-record.h"
 #include "lib/cni/result.h"
 #include "lib/docker/endpoint-record.h"
@@ -389,7 +390,7 @@ static int load_all_leases(const struct host_paths *env, const struct store *s,
 {
 	struct lease_scan w = { .u = inv, .s = s };
 	AUTO_JSON json_t *dirs = json_object();
-	AUTO_FREE char *usual = xasprintf("%s/networks", env->cache_dir);
+	AUTO_FREE char *usual = xasprintf("%s/" CNI_LEASES_SUBDIR, env->cache_dir);
 	const struct dirent *d;
 	const char *path;
 	json_t *value;
@@ -909,7 +910,7 @@ static enum attachment_origin find_endpoint_origin(const struct inventory_endpoi
 
 static void set_endpoint_states(struct attachment_inventory *inv, const struct host_paths *env)
 {
-	AUTO_FREE char *path = xasprintf("%s/results", env->cache_dir);
+	AUTO_FREE char *path = xasprintf("%s/" CNI_RESULTS_SUBDIR, env->cache_dir);
 	AUTO(liveness_scan_clear) struct liveness_scan scan = { 0 };
 	const bool has_results = access(path, X_OK) == 0;
 

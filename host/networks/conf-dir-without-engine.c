@@ -12,8 +12,7 @@
 #include "host/networks/store.h"
 #include "host/base/paths.h"
 #include "lib/base/cleanup.h"
-
-#define NETD_CONFIG "/etc/heddle/netd.conf"
+#include "lib/base/well-known-paths.h"
 
 /* The directories that engines of this host read; NULL: not set. */
 struct host_dirs {
@@ -23,7 +22,7 @@ struct host_dirs {
 
 static const char *read_netd_cni_conf_dir(char ret[PATH_MAX])
 {
-	FILE *f = fopen(NETD_CONFIG, "re");
+	FILE *f = fopen(NETD_CONF_FILE, "re");
 	char line[PATH_MAX];
 	size_t len;
 

@@ -20,6 +20,7 @@
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/subprocess.h"
+#include "lib/base/well-known-paths.h"
 #include "lib/docker/dockerd-client.h"
 
 #define DOCKER_TIMEOUT_MS 10000
@@ -164,8 +165,7 @@ static bool has_podman_state(const struct host_paths *env)
 	if (host_is_rootless())
 		return access(own, F_OK) == 0 || access(older, F_OK) == 0;
 
-	return access("/var/lib/containers/storage", F_OK) == 0 ||
-	       access("/etc/containers/storage.conf", F_OK) == 0;
+	return access(PODMAN_STORAGE_DIR, F_OK) == 0 || access(PODMAN_STORAGE_CONF, F_OK) == 0;
 }
 
 static json_t *list_podman_references(const struct host_paths *env)

@@ -63,7 +63,7 @@ static bool path_exists(const char *path)
 
 static bool is_docker_only_containerd(const char *socket)
 {
-	return strcmp(socket, CONTAINERD_SOCKET) == 0 && path_exists("/run/docker.sock") &&
+	return strcmp(socket, CONTAINERD_SOCKET) == 0 && path_exists(DOCKERD_SOCKET) &&
 	       !path_exists("/run/containerd/io.containerd.runtime.v2.task/k8s.io") &&
 	       !path_exists("/var/lib/kubelet");
 }

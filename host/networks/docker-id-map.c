@@ -19,6 +19,7 @@
 #include "lib/base/err.h"
 #include "lib/base/file.h"
 #include "lib/base/memory.h"
+#include "lib/base/well-known-paths.h"
 
 #define PORTS_SUFFIX   "/ports"
 #define KEEP_SUFFIX    ".keep"
@@ -28,7 +29,8 @@
 /* An ID with a slash is a pool's subnet, which has no file. */
 static char *format_docker_id_path(const struct host_paths *env, const char *id, const char *suffix)
 {
-	return xasprintf("%s/docker/%s%s", env->state_dir, strchr(id, '/') ? "" : id, suffix);
+	return xasprintf("%s/" DOCKER_IDS_SUBDIR "/%s%s", env->state_dir, strchr(id, '/') ? "" : id,
+			 suffix);
 }
 
 int docker_ids_map_to_network(const struct host_paths *env, const char *id, const char *name,

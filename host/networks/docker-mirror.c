@@ -22,16 +22,13 @@
 #include "lib/base/file.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/base/well-known-paths.h"
 #include "lib/docker/dockerd-client.h"
 #include "lib/network/conflist-metadata.h"
 
-#define TIMEOUT_MS   10000
-#define REMOVAL_MS   3000 /* from dockerd hiding an entry to its DeleteNetwork call */
-#define POLL_MS	     20
-#define SWARM_PLUGIN "heddle:swarm"
-#define SWARM_PREFIX "heddle-"
-#define MIRROR_LABEL "heddle.network"
-#define NETD_CONF    "/etc/heddle/netd.conf"
+#define TIMEOUT_MS 10000
+#define REMOVAL_MS 3000 /* from dockerd hiding an entry to its DeleteNetwork call */
+#define POLL_MS	   20
 
 /* dockerd's state for one pass, which holds the lock. */
 struct sync_pass {
@@ -45,7 +42,7 @@ struct sync_pass {
 
 bool docker_mirror_is_disabled(void)
 {
-	AUTO(dockerd_closep) FILE *f = fopen(NETD_CONF, "re");
+	AUTO(dockerd_closep) FILE *f = fopen(NETD_CONF_FILE, "re");
 	AUTO_FREE char *line = NULL;
 	size_t size = 0;
 	char value[5];
@@ -156,7 +153,8 @@ static bool is_config_only_mirror(const struct sync_pass *p, const struct networ
 
 static char *format_docker_network_name(const struct sync_pass *p, const struct network *net)
 {
-	return xasprintf("%s%s", is_config_only_mirror(p, net) ? SWARM_PREFIX : "", net->name);
+	return xasprintf("%s%s", is_config_only_mirror(p, net) ? SWARM_CONFIG_PREFIX : "",
+			 net->name);
 }
 
 /* Given the subnets, Docker allows --ip and doesn't check them for overlap with the bridge. */
@@ -181,7 +179,7 @@ static json_t *format_docker_network_json(const struct sync_pass *p, const struc
 	json_t *body;
 
 	json_object_set_new(options, "network", json_string(net->name));
-	json_object_set_new(labels, MIRROR_LABEL, json_string(net->name));
+	json_object_set_new(labels, DOCKER_MIRROR_LABEL, json_string(net->name));
 	/*
 	 * Tasks use heddle's gateway instead of docker_gwbridge, so that replies to connections
 	 * from heddle's load balancer return the same way.
@@ -209,7 +207,7 @@ static json_t *format_docker_network_json(const struct sync_pass *p, const struc
 static const char *get_mirrored_network_name(const json_t *entry)
 {
 	if (*json_text(json_object_get(entry, "ConfigFrom"), "Network") ||
-	    !json_object_get(json_object_get(entry, "Labels"), MIRROR_LABEL))
+	    !json_object_get(json_object_get(entry, "Labels"), DOCKER_MIRROR_LABEL))
 		return NULL;
 
 	return json_string_value(json_object_get(json_object_get(entry, "Options"), "network"));

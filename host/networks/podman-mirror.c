@@ -27,6 +27,7 @@
 #include "lib/base/file.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/base/well-known-paths.h"
 #include "lib/kernel/async-close.h"
 #include "lib/network/conflist-metadata.h"
 
@@ -37,17 +38,14 @@
 /* Podman warns about each network whose driver it lacks. */
 static bool is_netavark_driver_installed(const struct host_paths *env)
 {
-	static const char *const drivers[] = {
-		/* containers.conf(5), netavark_plugin_dirs */
-		"/usr/local/libexec/netavark/heddle",
-		"/usr/libexec/netavark/heddle",
-		"/usr/local/lib/netavark/heddle",
-		"/usr/lib/netavark/heddle",
-	};
+	static const char *const dirs[] = NETAVARK_PLUGIN_DIRS;
 
-	for (size_t i = 0; env->podman_dir && !host_is_rootless() && i < ARRAY_SIZE(drivers); i++)
-		if (access(drivers[i], X_OK) == 0)
+	for (size_t i = 0; env->podman_dir && !host_is_rootless() && i < ARRAY_SIZE(dirs); i++) {
+		AUTO_FREE char *driver = xasprintf("%s/heddle", dirs[i]);
+
+		if (access(driver, X_OK) == 0)
 			return true;
+	}
 
 	return false;
 }

@@ -21,6 +21,7 @@
 #include "lib/base/err.h"
 #include "lib/base/file.h"
 #include "lib/base/memory.h"
+#include "lib/base/well-known-paths.h"
 #include "lib/cni/config-dir.h"
 #include "lib/kernel/nl.h"
 #include "lib/network/network.h"
@@ -129,8 +130,9 @@ static int write_conflist_file(const struct network *net, const char *path, bool
 int store_add_network(const struct host_paths *env, struct network *net, struct err *e)
 {
 	AUTO_FREE char *path =
-		net->config_only ? xasprintf("%s/networks/%s.json", env->state_dir, net->name)
-				 : xasprintf("%s/zz-heddle-%s.conflist", env->conf_dir, net->name);
+		net->config_only
+			? xasprintf("%s/networks/%s.json", env->state_dir, net->name)
+			: xasprintf("%s/" NETWORK_FILE_NAME("%s"), env->conf_dir, net->name);
 	const int r = write_conflist_file(net, path, true, e);
 
 	if (r < 0)
@@ -215,7 +217,7 @@ void store_clear(struct store *s)
 
 char *store_get_lease_dir(const struct host_paths *env)
 {
-	return xasprintf("%s/networks", env->cache_dir);
+	return xasprintf("%s/" CNI_LEASES_SUBDIR, env->cache_dir);
 }
 
 /* ---- the list ------------------------------------------------------------ */

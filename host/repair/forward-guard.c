@@ -19,17 +19,18 @@
 #include "lib/base/err.h"
 #include "lib/base/file.h"
 #include "lib/base/memory.h"
+#include "lib/base/well-known-paths.h"
+#include "lib/docker/dockerd-client.h"
 #include "lib/firewall/forward-guard.h"
 #include "lib/kernel/sysctl.h"
 
-#define STATE_FILE    "forwarding"
-#define DOCKER_SOCKET "/run/docker.sock"
+#define STATE_FILE "forwarding"
 
 /* ---- the forwarding policy ------------------------------------------------- */
 
 static bool is_host_new_to_containers(const struct host_paths *env)
 {
-	AUTO_FREE char *path = xasprintf("%s/networks", env->cache_dir);
+	AUTO_FREE char *path = xasprintf("%s/" CNI_LEASES_SUBDIR, env->cache_dir);
 	AUTO(cache_clear) struct cache c = { 0 };
 	const struct dirent *entry;
 	bool had_leases = false;
@@ -81,7 +82,7 @@ bool forward_guard_is_wanted(const struct host_paths *env)
 
 	/* systemd creates the socket early in the boot.  podman-docker has a symbolic link there. */
 	return strcmp(word, "containers") == 0 ||
-	       (lstat(DOCKER_SOCKET, &st) == 0 && S_ISSOCK(st.st_mode));
+	       (lstat(DOCKERD_SOCKET, &st) == 0 && S_ISSOCK(st.st_mode));
 }
 
 /* ---- the process ---------------------------------------------------------------------------- */

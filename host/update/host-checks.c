@@ -242,7 +242,7 @@ static int check_entry_replaceable(struct references *refs, const struct network
 {
 	struct err why = { 0 };
 
-	if (!json_object_get(json_object_get(entry, "Labels"), "heddle.network"))
+	if (!json_object_get(json_object_get(entry, "Labels"), DOCKER_MIRROR_LABEL))
 		return err_msg(
 			e, EBUSY,
 			"cannot open network %s: Docker's network %s was created as internal, "

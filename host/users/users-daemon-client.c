@@ -14,6 +14,7 @@
 #include "lib/base/err.h"
 #include "lib/base/json-reader.h"
 #include "lib/base/memory.h"
+#include "lib/base/well-known-paths.h"
 #include "lib/cni/error.h"
 
 #define RESPONSE_SIZE ((size_t)1 << 20)

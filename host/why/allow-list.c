@@ -13,6 +13,7 @@
 #include "lib/firewall/acl-bridge.h"
 #include "lib/firewall/acl-match.h"
 #include "lib/firewall/ruleset.h"
+#include "lib/firewall/table-names.h"
 #include "lib/kernel/nl.h"
 #include "lib/network/allow-options.h"
 #include "lib/network/network.h"
@@ -26,7 +27,7 @@ static bool is_plain_acl_chain(const char *chain)
 /* netd tests a network's ingress list on its services' ports in chains of its own. */
 static bool is_service_client_rule(const struct trace_drop *d)
 {
-	return d->found && strcmp(d->table, "heddle_services") == 0 &&
+	return d->found && strcmp(d->table, LB_TABLE) == 0 &&
 	       strncmp(d->chain, "from-", strlen("from-")) == 0;
 }
 

@@ -42,6 +42,7 @@ const struct cause_row causes[] = {
 #define WARN(name, check, message, fix)	 [CAUSE_##name] = { check, message, fix, "warning" },
 #define NOTE(name, check, message, fix)	 [CAUSE_##name] = { check, message, fix, "note" },
 #include "host/why/causes.inc"
+#include "lib/base/well-known-paths.h"
 #undef CAUSE
 #undef WARN
 #undef NOTE
@@ -296,11 +297,11 @@ int why_parse_target(struct why *w, struct err *e)
 
 bool why_open_netns(struct why_end_point *point, const char *netns)
 {
-	const char *name = netns ? strstr(netns, "/run/netns/") : NULL;
+	const char *name = netns ? strstr(netns, NAMED_NETNS_DIR "/") : NULL;
 
 	if (name && (name == netns || strncmp(netns, "/var", (size_t)(name - netns)) == 0))
 		snprintf(point->netns_name, sizeof(point->netns_name), "%s",
-			 name + strlen("/run/netns/"));
+			 name + strlen(NAMED_NETNS_DIR "/"));
 	point->netns = netns && *netns ? netns_open(netns, NULL) : -1;
 
 	return point->netns >= 0;

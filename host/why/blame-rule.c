@@ -27,6 +27,7 @@
 #include "lib/base/subprocess.h"
 #include "lib/firewall/nft.h"
 #include "lib/firewall/dnat.h"
+#include "lib/firewall/table-names.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
 #include "lib/network/driver-options.h"
@@ -259,7 +260,7 @@ static bool blame_program_owning_rule(struct why *w, const char *verb, const cha
 	    (engine && (diagnose_network_isolation(w, engine, d->chain) ||
 			(!w->server.is_container && diagnose_internal_network(w)))))
 		return true;
-	if (strcmp(d->table, "heddle_policy") == 0)
+	if (strcmp(d->table, POLICY_TABLE) == 0)
 		return blame_network_policy(w, verb, it);
 	if (strncmp(d->table, "heddle", 6) == 0)
 		return blame_heddle_rule(w, verb, it);

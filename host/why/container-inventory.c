@@ -18,6 +18,7 @@
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/text.h"
+#include "lib/base/well-known-paths.h"
 #include "lib/cni/container-name.h"
 #include "lib/docker/dockerd-client.h"
 #include "lib/firewall/dnat.h"
@@ -231,9 +232,8 @@ static json_t *run_podman_json(const char *const argv[])
 /* Running Podman would create its storage on a host where nobody has used it. */
 static bool is_podman_in_use(void)
 {
-	return host_is_rootless() || access("/run/libpod", F_OK) == 0 ||
-	       access("/var/lib/containers/storage", F_OK) == 0 ||
-	       access("/etc/containers/storage.conf", F_OK) == 0;
+	return host_is_rootless() || access(PODMAN_RUN_DIR, F_OK) == 0 ||
+	       access(PODMAN_STORAGE_DIR, F_OK) == 0 || access(PODMAN_STORAGE_CONF, F_OK) == 0;
 }
 
 static void load_podman_containers(void)

@@ -42,10 +42,12 @@
 #include "lib/base/file.h"
 #include "lib/base/memory.h"
 #include "lib/base/text.h"
+#include "lib/base/well-known-paths.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
 #include "lib/names/dns-wire.h"
+#include "lib/names/docker-dns.h"
 #include "lib/names/zone-file.h"
 #include "lib/network/conflist.h"
 
@@ -165,7 +167,7 @@ static int resolve_name_in_container(const struct why_end_point *client, const c
 
 	for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
 		AUTO_FREE char *path = xasprintf("/etc/%s", names[i]);
-		AUTO_FREE char *of_netns = xasprintf("/etc/netns/%s/%s", named, names[i]);
+		AUTO_FREE char *of_netns = xasprintf(NETNS_ETC_DIR "/%s/%s", named, names[i]);
 		const bool has_one = own < 0 && *named && access(of_netns, F_OK) == 0;
 
 		texts[i] = confined_read_container_file(own < 0 ? root : own,
@@ -404,7 +406,7 @@ static bool blame_client_dns_server(struct why *w, const struct resolver_result 
 	AUTO(nl_closep) struct nl *nl = NULL;
 	bool silent, engines;
 
-	(void)ip_parse("127.0.0.11", &dockers);
+	(void)ip_parse(RESOLVER_ADDRESS, &dockers);
 	if (result->n_servers == 0)
 		return why_blame(w, CAUSE_NAME_NO_SERVER, NAMES_ADDRESS);
 	/* An engine's server runs on this host, and forwards to the host's servers. */

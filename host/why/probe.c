@@ -48,6 +48,7 @@
 #include "lib/firewall/nft-probe.h"
 #include "lib/firewall/nft-rule.h"
 #include "lib/firewall/nft.h"
+#include "lib/firewall/table-names.h"
 #include "lib/kernel/addr.h"
 #include "lib/kernel/async-close.h"
 #include "lib/kernel/link.h"
@@ -292,7 +293,8 @@ static int handle_trace_event(const struct nlmsghdr *nlh, void *data)
 	    trace_matches_probe(t, &run->traced, view)) {
 		const bool dropped = trace_parse_drop_event(t, &run->traced, view, &drop);
 		/* An earlier probe's table is deleted with a delay, and may match this port. */
-		const bool by_us = strncmp(drop.table, "heddle_why_", 11) == 0;
+		const bool by_us =
+			strncmp(drop.table, WHY_TABLE_PREFIX, strlen(WHY_TABLE_PREFIX)) == 0;
 
 		p->tunneled |= drop.tunnel && drop.local_origin;
 		p->seen[run->at] |= !drop.is_reply;

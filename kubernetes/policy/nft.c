@@ -19,6 +19,7 @@
 #include "lib/cni/owner-tag.h"
 #include "lib/firewall/nft-rule.h"
 #include "lib/firewall/ruleset.h"
+#include "lib/firewall/table-names.h"
 #include "lib/kernel/bridge.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"

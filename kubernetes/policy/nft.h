@@ -32,8 +32,6 @@ struct err;
 struct nl;
 struct policy;
 
-#define POLICY_TABLE "heddle_policy"
-
 /* Map IDs. Each IPv4 map is followed by its IPv6 counterpart. */
 enum policy_map {
 	POLICY_MAP_IN,				  /* pod address : ingress chain */

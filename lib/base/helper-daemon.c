@@ -24,6 +24,7 @@
 #include "lib/base/memory.h"
 #include "lib/base/subprocess.h"
 #include "lib/base/lock.h"
+#include "lib/base/well-known-paths.h"
 
 bool helper_is_running(const char *lock)
 {
@@ -70,7 +71,7 @@ static bool can_start_via_systemd(const struct helper *h, const char *program)
 	snprintf(file, sizeof(file), "/proc/1/root%s", program);
 	snprintf(dir, sizeof(dir), "/proc/1/root%s", h->dir);
 
-	return access("/run/systemd/system", F_OK) == 0 &&
+	return access(SYSTEMD_BOOTED_DIR, F_OK) == 0 &&
 	       is_same_inode("/proc/1/ns/net", "/proc/self/ns/net") &&
 	       is_same_inode("/proc/1/ns/user", "/proc/self/ns/user") &&
 	       is_same_inode(file, program) && is_same_inode(dir, h->dir);
@@ -151,12 +152,11 @@ static bool is_path_within(const char *path, const char *dir)
 }
 
 /* A helper daemon needs only the mounts at, above or below these paths. */
-static const char *const used_paths[] = {
-	"/proc",	   "/sys",	    "/dev/log",		"/dev/null",
-	"/dev/urandom",	   "/etc",	    "/etc/resolv.conf", "/etc/hosts",
-	LOCK_DIR,	   "/run/heddle",   "/run/systemd",	"/run/NetworkManager",
-	"/run/resolvconf", "/proc/self/exe"
-};
+static const char *const used_paths[] = { "/proc",	     "/sys",	      "/dev/log",
+					  "/dev/null",	     "/dev/urandom",  "/etc",
+					  HOST_RESOLV_CONF,  "/etc/hosts",    CNI_RUN_DIR,
+					  HEDDLE_RUN_DIR,    "/run/systemd",  "/run/NetworkManager",
+					  "/run/resolvconf", "/proc/self/exe" };
 
 static bool is_used_mount(const struct mntent *m, char *const resolved[])
 {

@@ -14,8 +14,8 @@
 #include "lib/base/clock.h"
 #include "lib/base/file-broker.h"
 #include "lib/base/file.h"
+#include "lib/base/well-known-paths.h"
 
-#define NETD_DIR	 "/run/heddle" /* owned by netd's user */
 #define POLL_INTERVAL_NS 2000000L
 
 static int grant_group_lock_access(int fd, gid_t gid)
@@ -35,13 +35,13 @@ static int open_lock_file(void)
 	 * Recreate the file with netd's group: it may have been deleted while netd, which cannot
 	 * create it, runs.
 	 */
-	r = file_make_dirs(LOCK_DIR, 0755);
+	r = file_make_dirs(CNI_RUN_DIR, 0755);
 	if (r < 0)
 		return r;
 	fd = open(LOCK_FILE, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
 	if (fd < 0)
 		return -errno;
-	if (stat(NETD_DIR, &st) == 0 && st.st_gid != 0)
+	if (stat(HEDDLE_RUN_DIR, &st) == 0 && st.st_gid != 0)
 		(void)grant_group_lock_access(fd, st.st_gid);
 
 	return fd;

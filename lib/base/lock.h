@@ -12,8 +12,9 @@
 #include <stdbool.h>
 #include <sys/types.h>
 
-#define LOCK_DIR  "/run/cni"
-#define LOCK_FILE LOCK_DIR "/heddle.lock"
+#include "lib/base/well-known-paths.h"
+
+#define LOCK_FILE CNI_RUN_DIR "/heddle.lock"
 
 /**
  * lock_acquire() - acquire an exclusive lock

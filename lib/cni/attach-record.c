@@ -17,10 +17,11 @@
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/lock.h"
+#include "lib/base/well-known-paths.h"
 #include "lib/cni/cni.h"
 #include "lib/kernel/netns.h"
 
-#define RECORD_DIR	 LOCK_DIR "/heddle.attached"
+#define RECORD_DIR	 CNI_RUN_DIR "/heddle.attached"
 #define RECORD_PATH_SIZE (sizeof(RECORD_DIR "/18446744073709551615-") + OWNER_KEY_LEN)
 #define RECORD_BYTES	 65535 /* size limit */
 #define RECORD_VERSION	 1

@@ -14,9 +14,9 @@
 #include "lib/base/clock.h"
 #include "lib/base/file.h"
 #include "lib/base/lock.h"
+#include "lib/base/well-known-paths.h"
 
-#define MARKER_DIR  "/run/cni"
-#define MARKER_FILE MARKER_DIR "/heddle.departed"
+#define MARKER_FILE CNI_RUN_DIR "/heddle.departed"
 #define N_SLOTS	    4096
 
 struct del_marker {
@@ -53,7 +53,7 @@ void del_marker_write(const char *host_ifname)
 	AUTO_FD int fd = open_del_markers(O_WRONLY | O_CREAT);
 	struct del_marker entry = { .netns = own_netns(), .at = clock_ms() };
 
-	if (fd < 0 && file_make_dirs(MARKER_DIR, 0755) == 0)
+	if (fd < 0 && file_make_dirs(CNI_RUN_DIR, 0755) == 0)
 		fd = open_del_markers(O_WRONLY | O_CREAT);
 	strncpy(entry.ifname, host_ifname, IFNAMSIZ - 1);
 	/* Best effort: without the marker, a concurrent repair only leaves garbage for gc. */

@@ -17,10 +17,12 @@
 
 #include <jansson.h>
 
+#include "lib/base/well-known-paths.h"
+
 struct err;
 struct netd;
 
-#define NETD_SOCKET "/run/heddle/netd.sock"
+#define NETD_SOCKET HEDDLE_RUN_DIR "/" NETD_SOCKET_NAME
 
 /* Return: @path; if that is NULL, $HEDDLE_NETD_SOCKET, or NETD_SOCKET. */
 const char *netd_socket(const char *path);

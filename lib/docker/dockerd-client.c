@@ -13,6 +13,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/json-lenient.h"
 #include "lib/base/memory.h"
+#include "lib/base/well-known-paths.h"
 
 static struct timeval timeout; /* 0: none */
 
@@ -30,7 +31,7 @@ bool dockerd_is_running(void)
 
 	if (access(DOCKERD_PIDFILE, F_OK) == 0)
 		return true;
-	if (access("/run/systemd/system", F_OK) < 0)
+	if (access(SYSTEMD_BOOTED_DIR, F_OK) < 0)
 		return access(DOCKERD_SOCKET, F_OK) == 0;
 
 	return lstat(units[0], &st) == 0 || lstat(units[1], &st) == 0;

@@ -13,9 +13,23 @@
 
 #define DOCKERD_SOCKET	"/run/docker.sock"
 #define DOCKERD_PIDFILE "/run/docker.pid" /* exists while dockerd runs */
+#define DOCKERD_CONFIG	"/etc/docker/daemon.json"
+
+/* dockerd's file about a container, in that container's directory. */
+#define DOCKER_CONTAINER_FILE "config.v2.json"
 
 /* The socket on which dockerd calls the driver "heddle". */
 #define PLUGIN_SOCKET "/run/docker/plugins/heddle.sock"
+
+/* The managed plugin for swarms, and the driver's socket to which it relays dockerd's calls. */
+#define SWARM_PLUGIN	    "heddle:swarm"
+#define SWARM_DRIVER_SOCKET "/run/heddle/docker.sock"
+
+/* Precedes a cluster network's name in that of its config-only network in Docker. */
+#define SWARM_CONFIG_PREFIX "heddle-"
+
+/* The label of the entries that heddle creates in Docker's list of networks. */
+#define DOCKER_MIRROR_LABEL "heddle.network"
 
 /* The bridge on which dockerd allocates the ports of containers whose networks give no gateway. */
 #define DOCKER_GWBRIDGE "docker_gwbridge"

@@ -13,13 +13,15 @@
 #include <string.h>
 
 #include "lib/base/cleanup.h"
+#include "lib/firewall/fastpath.h"
 #include "lib/firewall/nft.h"
 #include "lib/firewall/ruleset.h"
+#include "lib/firewall/table-names.h"
 #include "lib/kernel/nl.h"
 
 /* heddle's tables whose verdicts depend only on the connection and its interfaces, or on VXLAN. */
-static const char *const own_tables[] = { "heddle",	     "heddle_overlay", "heddle_services",
-					  "heddle_fastpath", "heddle_transit", "heddle_answers" };
+static const char *const own_tables[] = { "heddle",	  FILTER_TABLE,	 LB_TABLE,
+					  FASTPATH_TABLE, TRANSIT_TABLE, REPLY_ROUTING_TABLE };
 
 static bool is_own_table(const char *name)
 {
@@ -33,15 +35,16 @@ static bool is_own_table(const char *name)
 /* Whether a base chain may look at each packet of a connection.  Return: FILTER_*, or 0. */
 static unsigned int base_chain_filter_kind(uint8_t family, const char *table, uint32_t hook)
 {
-	if (strncmp(table, "heddle_why_", strlen("heddle_why_")) == 0) /* it traces one probe */
+	if (strncmp(table, WHY_TABLE_PREFIX, strlen(WHY_TABLE_PREFIX)) ==
+	    0) /* it traces one probe */
 		return 0;
-	if (strcmp(table, "heddle_policy") == 0)
+	if (strcmp(table, POLICY_TABLE) == 0)
 		return FILTER_OWN;
 	if (family == NFPROTO_BRIDGE)
 		return FILTER_BRIDGE;
 	/* tc filters come before a netdev chain.  Rootless containers' interfaces have none of ours. */
 	if (family == NFPROTO_NETDEV)
-		return strcmp(table, "heddle_users") == 0 ? 0 : FILTER_FORWARD;
+		return strcmp(table, ROOTLESS_TABLE) == 0 ? 0 : FILTER_FORWARD;
 	if (family != NFPROTO_IPV4 && family != NFPROTO_IPV6 && family != NFPROTO_INET)
 		return 0;
 

@@ -29,10 +29,9 @@
 #include "lib/kernel/nl.h"
 #include "lib/kernel/tc.h"
 
-#define NAME	      "heddle-fastpath"
 #define FOREIGN_QDISC "-foreign-qdisc"
 #define BUILD_SIZE    sizeof("01234567")
-#define NAME_SIZE     (sizeof(NAME FOREIGN_QDISC) + BUILD_SIZE)
+#define NAME_SIZE     (sizeof(FASTPATH_LOADER FOREIGN_QDISC) + BUILD_SIZE)
 #define PRIORITY      0xfff0u
 #define HELD_CHAIN    104
 
@@ -114,12 +113,14 @@ static int parse_tc_bpf_filter(const struct nlmsghdr *nlh, void *data)
 	mnl_attr_for_each(attr, nlh, sizeof(*tcm))
 		if (mnl_attr_get_type(attr) == TCA_OPTIONS)
 			nl_nest_store_fields(attr, fields, &bpf);
-	if (strncmp(bpf.name, NAME, strlen(NAME)) != 0 || tcm->tcm_handle - 1 >= SLOTS)
+	if (strncmp(bpf.name, FASTPATH_LOADER, strlen(FASTPATH_LOADER)) != 0 ||
+	    tcm->tcm_handle - 1 >= SLOTS)
 		return 0;
 	f->ids[tcm->tcm_handle - 1] = bpf.id;
 	f->has_ours = true;
 	f->has_foreign_qdisc |= strstr(bpf.name, FOREIGN_QDISC) != NULL;
-	if (tcm->tcm_handle - 1 >= HELD && sscanf(bpf.name, NAME "-%8[0-9a-f]", f->build) != 1)
+	if (tcm->tcm_handle - 1 >= HELD &&
+	    sscanf(bpf.name, FASTPATH_LOADER "-%8[0-9a-f]", f->build) != 1)
 		*f->build = '\0';
 
 	return 0;
@@ -157,7 +158,8 @@ static int set_filters(struct nl *nl, int index, unsigned int first, unsigned in
 	} else if (r < 0) {
 		return r;
 	}
-	snprintf(name, sizeof(name), NAME "-%.8s%s", build, is_foreign ? FOREIGN_QDISC : "");
+	snprintf(name, sizeof(name), FASTPATH_LOADER "-%.8s%s", build,
+		 is_foreign ? FOREIGN_QDISC : "");
 	for (unsigned int i = 0; i < n; i++)
 		put_tc_bpf_filter(nl, index, first + i, fds[i], name);
 

@@ -21,6 +21,7 @@
 #include <stddef.h>
 
 #include "lib/base/lock.h"
+#include "lib/base/well-known-paths.h"
 
 struct err;
 struct link;
@@ -29,7 +30,7 @@ struct nl;
 
 #define FASTPATH_LOADER "heddle-fastpath"
 /* Why the programs could not be loaded.  While it is newer than the loader, nothing tries again. */
-#define FASTPATH_ERROR_FILE LOCK_DIR "/heddle.fastpath"
+#define FASTPATH_ERROR_FILE CNI_RUN_DIR "/heddle.fastpath"
 
 enum { PORT_INGRESS, PORT_EGRESS, UPLINK_INGRESS, UPLINK_EGRESS, FASTPATH_PROGRAMS };
 

@@ -15,8 +15,7 @@
 #include "lib/base/memory.h"
 #include "lib/firewall/nft.h"
 #include "lib/base/subprocess.h"
-
-#define HELPER "heddle-firewalld"
+#include "lib/base/well-known-paths.h"
 
 /* Its exit statuses. */
 enum { DONE, FAILED, NOT_RUNNING, MISSING, NO_REPLY };
@@ -69,7 +68,7 @@ static int run_firewalld_helper(const char *verb, const char *zone, const struct
 	AUTO_FREE const char **argv = xcalloc(n + 4, sizeof(*argv));
 	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
 	char helper[PATH_MAX];
-	int r = sibling_program_path(HELPER, helper, e);
+	int r = sibling_program_path(FIREWALLD_HELPER, helper, e);
 
 	if (r < 0)
 		return r;

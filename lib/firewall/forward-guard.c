@@ -17,6 +17,7 @@
 #include "lib/firewall/nft-rule.h"
 #include "lib/firewall/nft.h"
 #include "lib/firewall/ruleset.h"
+#include "lib/firewall/table-names.h"
 #include "lib/kernel/forwarding.h"
 #include "lib/kernel/host-settings.h"
 #include "lib/kernel/link.h"
@@ -36,7 +37,7 @@ struct guard_rules {
 
 #define RULES(i, family_, nfproto)                                                                 \
 	{                                                                                          \
-		.family = family_, .table = { nfproto, "heddle_transit" },                         \
+		.family = family_, .table = { nfproto, TRANSIT_TABLE },                            \
 		.closed = { .table = &rules[i].table,                                              \
 			    .name = "closed",                                                      \
 			    .comment = "interfaces of the host that lead to no container",         \

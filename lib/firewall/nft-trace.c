@@ -18,6 +18,7 @@
 #include "lib/base/err.h"
 #include "lib/firewall/nft-rule.h"
 #include "lib/firewall/nft.h"
+#include "lib/firewall/table-names.h"
 
 #define TRACED " meta nftrace set 1"
 
@@ -42,7 +43,7 @@ int trace_generate_table_name(char ret[TRACE_TABLE], struct err *e)
 
 	if (getrandom(&number, sizeof(number), 0) < 0)
 		return err_sys(e, errno, "choose a name for a table");
-	snprintf(ret, TRACE_TABLE, "heddle_why_%08x", number);
+	snprintf(ret, TRACE_TABLE, WHY_TABLE_PREFIX "%08x", number);
 
 	return 0;
 }

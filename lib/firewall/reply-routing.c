@@ -16,11 +16,12 @@
 #include "lib/firewall/ifname-ruleset.h"
 #include "lib/firewall/nft-rule.h"
 #include "lib/firewall/ruleset.h"
+#include "lib/firewall/table-names.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
 #include "lib/kernel/sysctl.h"
 
-static const struct nft_table table = { .family = NFPROTO_INET, .name = "heddle_answers" };
+static const struct nft_table table = { .family = NFPROTO_INET, .name = REPLY_ROUTING_TABLE };
 
 static const struct nft_set container_ifaces =
 	IFNAME_SET(table, "interfaces that lead to containers with published ports");

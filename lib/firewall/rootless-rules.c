@@ -9,9 +9,10 @@
 #include "lib/firewall/nft-rule.h"
 #include "lib/firewall/dnat.h"
 #include "lib/firewall/ruleset.h"
+#include "lib/firewall/table-names.h"
 
-static const struct nft_table table = { .family = NFPROTO_INET, .name = "heddle_users" };
-static const struct nft_table frames = { .family = NFPROTO_NETDEV, .name = "heddle_users" };
+static const struct nft_table table = { .family = NFPROTO_INET, .name = ROOTLESS_TABLE };
+static const struct nft_table frames = { .family = NFPROTO_NETDEV, .name = ROOTLESS_TABLE };
 
 #define PORT_MAP(symbol_, name_, ip_, ...)                                                         \
 	static const struct nft_set symbol_ = {                                                    \

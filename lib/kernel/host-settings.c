@@ -17,6 +17,7 @@
 #include "lib/base/err.h"
 #include "lib/base/file.h"
 #include "lib/base/memory.h"
+#include "lib/base/well-known-paths.h"
 #include "lib/kernel/sysctl.h"
 
 #define FILE_MAX   (4u << 20)
@@ -102,7 +103,7 @@ static int open_sysctl_ledger_file(bool create)
 	int fd;
 
 	if (create)
-		(void)file_make_dirs(LOCK_DIR, 0755);
+		(void)file_make_dirs(CNI_RUN_DIR, 0755);
 	fd = open(HOST_SETTINGS_FILE, O_RDWR | O_CLOEXEC | O_NOFOLLOW | (create ? O_CREAT : 0),
 		  0600);
 

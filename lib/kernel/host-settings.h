@@ -18,8 +18,9 @@
 #include <sys/types.h>
 
 #include "lib/base/lock.h"
+#include "lib/base/well-known-paths.h"
 
-#define HOST_SETTINGS_FILE LOCK_DIR "/heddle.settings"
+#define HOST_SETTINGS_FILE CNI_RUN_DIR "/heddle.settings"
 
 struct err;
 

@@ -17,9 +17,10 @@
 #include "lib/base/hash-table.h"
 #include "lib/base/lock.h"
 #include "lib/base/memory.h"
+#include "lib/base/well-known-paths.h"
 
 /* Not in /run/heddle, whose owner could make root write through a symbolic link. */
-#define LOGS_DIR     LOCK_DIR "/heddle.lookups"
+#define LOGS_DIR     CNI_RUN_DIR "/heddle.lookups"
 #define BUCKET_SLOTS 8
 #define SLOT_MAGIC   0x316b6c68 /* slots of another format count as free */
 

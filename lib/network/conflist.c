@@ -15,6 +15,7 @@
 #include "lib/base/ip-json.h"
 #include "lib/base/json-reader.h"
 #include "lib/base/memory.h"
+#include "lib/base/well-known-paths.h"
 #include "lib/network/allow-options.h"
 #include "lib/network/conflist-metadata.h"
 #include "lib/network/network.h"
@@ -108,7 +109,7 @@ static void add_default_route(json_t *routes, const struct network *net, uint8_t
 
 static json_t *format_ipam_config(const struct network *net, const char *leases)
 {
-	bool elsewhere = leases && strcmp(leases, NETWORK_LEASES) != 0;
+	bool elsewhere = leases && strcmp(leases, DEFAULT_LEASE_DIR) != 0;
 	json_t *routes;
 
 	if (network_has_dhcp(net))
@@ -383,5 +384,5 @@ const char *network_get_lease_dir(const struct network *net)
 {
 	const json_t *dir = json_object_get(network_get_ipam_config(net), "dataDir");
 
-	return json_string_length(dir) > 0 ? json_string_value(dir) : NETWORK_LEASES;
+	return json_string_length(dir) > 0 ? json_string_value(dir) : DEFAULT_LEASE_DIR;
 }

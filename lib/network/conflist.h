@@ -17,13 +17,10 @@ struct network;
 /* The DNS domain of container names. */
 #define NETWORK_DOMAIN "heddle.internal"
 
-/* host-local's default dataDir, with one directory of leases per network. */
-#define NETWORK_LEASES "/var/lib/cni/networks"
-
 /**
  * network_build_conflist() - generate the conflist of a heddle network
  * @net: validated; receives conf, id and link (except an overlay's link, which netd chooses)
- * @leases: lease directory; NULL for NETWORK_LEASES
+ * @leases: lease directory; NULL for DEFAULT_LEASE_DIR
  *
  * A config-only network has no plugins, so its document is not a conflist.
  *

@@ -18,6 +18,7 @@
 #include "lib/base/file.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/base/well-known-paths.h"
 #include "lib/cni/netd-client.h"
 #include "lib/docker/dockerd-client.h"
 #include "lib/network/validate.h"
@@ -26,7 +27,6 @@
 
 #define NETD_TIMEOUT_MS 5000
 #define LOCK_MS		25000	    /* dockerd waits 30 s for its driver */
-#define DONE		"adopted"   /* ID link whose target is the version of netd's records */
 #define WAS_LINKED	"WasLinked" /* key in an entry: it was already taken over when fetched */
 
 static const char *const families[] = { "ipv4", "ipv6" };
@@ -278,7 +278,7 @@ static void adopt_netd_docker_records(const struct driver *d, const json_t *reco
 {
 	struct err e = { 0 };
 	AUTO_FD int lock = lock_adoption(d, &e);
-	AUTO_FREE char *done = docker_ids_resolve_nowait(d->env, DONE);
+	AUTO_FREE char *done = docker_ids_resolve_nowait(d->env, DOCKER_IDS_ADOPTED);
 	const bool is_first = !done || strcmp(done, json_text(records, "number")) != 0;
 	const json_t *record;
 	const char *id;
@@ -297,13 +297,14 @@ static void adopt_netd_docker_records(const struct driver *d, const json_t *reco
 	if (!is_first)
 		return;
 	map_pool_ids_to_subnets(d, records);
-	(void)docker_ids_map_to_network(d->env, DONE, json_text(records, "number"), false, NULL);
+	(void)docker_ids_map_to_network(d->env, DOCKER_IDS_ADOPTED, json_text(records, "number"),
+					false, NULL);
 }
 
 /* Return: 1 with @ret, owned by the caller; 0 if this host has no netd; a negative errno. */
 static int fetch_netd_docker_records(const struct driver *d, json_t **ret)
 {
-	AUTO_FREE char *netd = xasprintf("%s/netd", d->env->state_dir);
+	AUTO_FREE char *netd = xasprintf("%s/" NETD_DATA_SUBDIR, d->env->state_dir);
 	int r;
 
 	if (access(netd, F_OK) < 0)

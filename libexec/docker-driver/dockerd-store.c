@@ -51,7 +51,7 @@ static char *get_data_root_path(const char *name)
 	root = find_dockerd_flag(args, len, "--data-root");
 	if (!root) {
 		config = json_load_file(find_dockerd_flag(args, len, "--config-file")
-						?: "/etc/docker/daemon.json",
+						?: DOCKERD_CONFIG,
 					0, NULL);
 		root = json_text(config, "data-root");
 	}
@@ -116,7 +116,7 @@ DIR *dockerd_store_open_containers(void)
 
 json_t *dockerd_store_read_container(DIR *containers, const char *id, const char *text)
 {
-	AUTO_FREE char *path = xasprintf("%s/config.v2.json", id);
+	AUTO_FREE char *path = xasprintf("%s/" DOCKER_CONTAINER_FILE, id);
 	AUTO_FD int fd = openat(dirfd(containers), path, O_RDONLY | O_CLOEXEC);
 	AUTO_FREE char *bytes = NULL;
 	size_t len = 0;

@@ -19,7 +19,7 @@ struct upstream_request;
 
 struct forwarder {
 	struct ev_loop *loop;
-	const char *resolv_file; /* RESOLV_FILE */
+	const char *resolv_file; /* HOST_RESOLV_CONF */
 	struct resolv host_servers;
 	int set_writer; /* from set_writer_start(); -1: none */
 };

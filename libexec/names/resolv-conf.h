@@ -17,7 +17,6 @@
 #include "lib/base/dns-servers.h"
 #include "lib/base/ip.h"
 
-#define RESOLV_FILE    "/etc/resolv.conf"
 #define RESOLV_SERVERS 3 /* libc's limit */
 
 union resolv_address {
@@ -35,7 +34,7 @@ struct resolv {
 
 /**
  * resolv_conf_reload_if_changed() - reread the file if it has changed
- * @path: RESOLV_FILE
+ * @path: HOST_RESOLV_CONF
  * @resolv: zeroed at first; unchanged if the file cannot be read
  *
  * As in libc, the default server is 127.0.0.1. Our own address is skipped.

@@ -29,6 +29,7 @@
 #include "lib/base/json-reader.h"
 #include "lib/base/json.h"
 #include "lib/base/version.h"
+#include "lib/base/well-known-paths.h"
 #include "libexec/netavark/dns.h"
 #include "libexec/netavark/plugin.h"
 
@@ -111,7 +112,7 @@ int main(int argc, char **argv)
 	if (host_is_rootless())
 		env.conf_dir = host_user_conf_dir();
 	/* The plugins search it for iptables. */
-	(void)setenv("PATH", "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", 0);
+	(void)setenv("PATH", DEFAULT_EXEC_PATH, 0);
 
 	if (run_netavark_command(&env, argc > 1 ? argv[1] : NULL, argc > 2 ? argv[2] : NULL, &e) >=
 	    0)

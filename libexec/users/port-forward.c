@@ -19,6 +19,7 @@
 #include "lib/base/err.h"
 #include "lib/base/json-reader.h"
 #include "lib/base/memory.h"
+#include "lib/base/well-known-paths.h"
 #include "lib/cni/interface-plugin.h"
 #include "lib/cni/cni.h"
 #include "lib/cni/owner-tag.h"
@@ -288,7 +289,7 @@ static time_t monotonic_seconds(void)
 /* Return: whether the cache has changed. This also catches attachments by root's commands. */
 static bool poll_cache_dir_mtime(const struct host_paths *env, struct timespec *seen)
 {
-	AUTO_FREE char *path = xasprintf("%s/results", env->cache_dir);
+	AUTO_FREE char *path = xasprintf("%s/" CNI_RESULTS_SUBDIR, env->cache_dir);
 	const struct timespec before = *seen;
 	struct stat st = { 0 };
 

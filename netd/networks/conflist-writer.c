@@ -26,13 +26,12 @@
 
 #define LOG_AREA "networks"
 #include "lib/base/memory.h"
+#include "lib/base/well-known-paths.h"
 #include "netd/loop/timer.h"
 #include "netd/networks/private.h"
 #include "netd/loop/log.h"
 
-#define PREFIX "zz-heddle-"
-#define SUFFIX ".conflist"
-/* Not SUFFIX, which containerd would load, nor the CLI's temporary name, which it removes. */
+/* Not .conflist, which containerd would load, nor the CLI's temporary name, which it removes. */
 #define TEMP	 ".netd.tmp"
 #define FILE_MAX (1024 * 1024)
 #define RESCAN_S 30
@@ -120,7 +119,7 @@ static void reconcile_conflist(struct conflists *c, int dir, const char *name, c
 	AUTO_JSON json_t *found = NULL;
 	struct stat st;
 
-	snprintf(file, sizeof(file), PREFIX "%s" SUFFIX, name);
+	snprintf(file, sizeof(file), NETWORK_FILE_NAME("%s"), name);
 	found = load_conflist(dir, file);
 	if (found && json_equal(found, doc)) {
 		json_object_set(now, file, found);
@@ -166,7 +165,7 @@ static void scan_other_conflists(struct conflists *c, int dir, const json_t *now
 	while (d && (entry = readdir(d))) {
 		AUTO_JSON json_t *doc = NULL;
 
-		if (fnmatch(PREFIX "?*" SUFFIX, entry->d_name, 0) != 0 ||
+		if (fnmatch(NETWORK_FILE_NAME("?*"), entry->d_name, 0) != 0 ||
 		    json_object_get(now, entry->d_name))
 			continue;
 		doc = load_conflist(dir, entry->d_name);

@@ -20,7 +20,9 @@
 #include "lib/base/memory.h"
 #include "lib/base/file.h"
 #include "lib/base/text.h"
+#include "lib/base/well-known-paths.h"
 #include "lib/cni/cni.h"
+#include "lib/docker/dockerd-client.h"
 #include "overlay/secure/certificate.h"
 
 #define FILE_MAX   (256 * 1024)
@@ -599,17 +601,17 @@ static const struct config_key keys[CONFIG_KEYS] = {
 	{ KEY("listen", listen, listen), .compute_default = default_listen_addrs },
 	{ KEY("advertise", advertise, advertise), "" },
 	{ KEY("seeds", seeds, seeds), "", .reload = true },
-	{ KEY("data-dir", path, data_dir), "/var/lib/heddle/netd" },
-	{ KEY("run-dir", run_dir, run_dir), "/run/heddle" },
+	{ KEY("data-dir", path, data_dir), DEFAULT_HEDDLE_STATE_DIR "/" NETD_DATA_SUBDIR },
+	{ KEY("run-dir", run_dir, run_dir), HEDDLE_RUN_DIR },
 	{ KEY("control-group", control_group, control_gid), .compute_default = default_control_socket_group },
-	{ KEY("cni-conf-dir", path, cni_conf_dir), "/etc/cni/net.d" },
+	{ KEY("cni-conf-dir", path, cni_conf_dir), DEFAULT_CNI_CONF_DIR },
 	{ KEY("always-in", network_names, always_in), "" },
 	{ KEY("unguarded", network_names, unguarded), "" },
 	{ KEY("user", user, uid), "" },
 	{ KEY("log-level", log_level, log_level), "info", .reload = true },
 	{ KEY("log-format", log_format, log_format), "text", .reload = true },
 	{ KEY("metrics", metrics, metrics), .compute_default = default_metrics_socket },
-	{ KEY("docker-socket", docker_socket, docker_socket), "/run/docker/plugins/heddle.sock" },
+	{ KEY("docker-socket", docker_socket, docker_socket), PLUGIN_SOCKET },
 	{ KEY("vxlan-port", port, vxlan_port), "4789" },
 	{ KEY("wireguard-port", port, wireguard_port), "51840" },
 	{ KEY("relay", boolean, relay), "true" },
@@ -769,7 +771,7 @@ int config_parse(const char *name, const char *text, size_t len, struct config *
 
 int config_load(const char *file, struct config *ret, struct err *e)
 {
-	const char *path = file ? file : CONFIG_FILE;
+	const char *path = file ? file : NETD_CONF_FILE;
 	AUTO_FREE char *text = NULL;
 	AUTO_FD int fd = open(path, O_RDONLY | O_CLOEXEC);
 	size_t len;
@@ -825,7 +827,7 @@ void config_reload(struct config *now, struct config *next, char *ret, size_t le
 
 const char *config_control_socket_path(const struct config *c, char ret[CONFIG_SOCKET_LEN])
 {
-	snprintf(ret, CONFIG_SOCKET_LEN, "%s/netd.sock", c->run_dir);
+	snprintf(ret, CONFIG_SOCKET_LEN, "%s/" NETD_SOCKET_NAME, c->run_dir);
 
 	return ret;
 }

@@ -27,8 +27,6 @@
 
 struct err;
 
-#define CONFIG_FILE "/etc/heddle/netd.conf"
-
 /*
  * The gossip port, UDP and TCP.  It is unassigned by IANA, close to VXLAN's 4789 and below the
  * ephemeral range; 7946 and 2377 are Docker's, 8472 is flannel's.
@@ -114,7 +112,7 @@ struct config {
 
 /**
  * config_load() - read and check the file
- * @file:	its path; NULL: CONFIG_FILE, which may be missing
+ * @file:	its path; NULL: NETD_CONF_FILE, which may be missing
  * @ret:	config_clear() frees it
  *
  * Return: 0; -EINVAL with file, line, key, value and rule; -ENOENT if @file is

@@ -268,8 +268,6 @@ void plane_abort_fdb_dump(struct plane *p, const struct plane_net *net);
 /* Make third-party firewall chains accept traffic within overlay networks. */
 void plane_open_host_firewall(struct plane *p);
 
-#define FILTER_TABLE "heddle_overlay"
-
 /* Recreate the chains and any missing sets, keeping the elements. Return: 0 or an errno. */
 int vxlan_filter_install(struct nl *nl, struct err *e);
 /* @renew: recreate existing chains, which may be from another version or for other ports. */

@@ -14,6 +14,7 @@
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
 #include "lib/firewall/fastpath.h"
+#include "lib/firewall/table-names.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"
 #include "netd/plane/gratuitous-arp.h"

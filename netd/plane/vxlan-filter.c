@@ -32,6 +32,7 @@
 #include "lib/base/memory.h"
 #include "lib/firewall/nft-rule.h"
 #include "lib/firewall/ruleset.h"
+#include "lib/firewall/table-names.h"
 #include "lib/kernel/missing-features.h"
 #include "netd/model/tunnel-address.h"
 #include "netd/plane/private.h"

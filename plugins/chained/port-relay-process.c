@@ -13,6 +13,7 @@
 #include "lib/base/err.h"
 #include "lib/base/helper-daemon.h"
 #include "lib/base/lock.h"
+#include "lib/base/well-known-paths.h"
 #include "lib/cni/cni.h"
 #include "lib/firewall/dnat.h"
 #include "lib/firewall/port-relay-sync.h"
@@ -22,7 +23,7 @@
 #define POLL_MS 10
 
 static const struct helper relay = { "heddle-ports", "published ports of this host's containers",
-				     PUBLISH_RELAYS_CURRENT, LOCK_DIR };
+				     PUBLISH_RELAYS_CURRENT, CNI_RUN_DIR };
 
 /* Identify an old relay by its network namespace, its name and its capabilities. */
 static bool is_old_port_relay_process(pid_t pid)
@@ -74,7 +75,7 @@ static bool stop_old_port_relay(void)
 /* Where systemd restarts the service, a relay started here would be in the wrong control group. */
 static void wait_for_port_relay_restart(void)
 {
-	const bool restarted = access("/run/systemd/system", F_OK) == 0;
+	const bool restarted = access(SYSTEMD_BOOTED_DIR, F_OK) == 0;
 
 	for (int ms = 0; ms < WAIT_MS; ms += POLL_MS) {
 		if (restarted ? helper_is_running(PUBLISH_RELAYS_CURRENT)

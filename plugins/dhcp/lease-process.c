@@ -18,6 +18,7 @@
 #include "lib/base/file.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/base/well-known-paths.h"
 #include "lib/cni/result.h"
 #include "lib/kernel/netns.h"
 #include "plugins/dhcp/suspend-address.h"
@@ -117,7 +118,7 @@ static int save_lease_file(const struct lease_process *proc, struct err *e)
 	ip_str(&proc->lease.address.addr, address);
 	ip_str(&proc->lease.server, server);
 	/* Without a colon, the temporary name cannot be that of a lease. */
-	snprintf(temp, sizeof(temp), "%.*s/.heddle-%d.tmp",
+	snprintf(temp, sizeof(temp), "%.*s/" TEMP_FILE_FORMAT,
 		 (int)(strrchr(proc->file, '/') - proc->file), proc->file, getpid());
 	(void)json_object_set_new(doc, "address", json_string(address));
 	(void)json_object_set_new(doc, "server", json_string(server));

@@ -23,6 +23,7 @@
 #include "lib/base/json-reader.h"
 #include "lib/base/memory.h"
 #include "lib/firewall/nft-rule.h"
+#include "lib/firewall/table-names.h"
 #include "netd/plane/services/private.h"
 
 #define CHAIN_PREFIX "from-"

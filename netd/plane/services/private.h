@@ -46,7 +46,6 @@ struct watch;
  * have separate chains, which exist only on hosts with such ports. docs/kernel.md explains the
  * table.
  */
-#define LB_TABLE	 "heddle_services"
 #define LB_TABLE_COMMENT "services of heddle's netd, see docs/nftables.md"
 
 /* Each IPv4 map is followed by its IPv6 twin; the maps for both families come last. */

@@ -11,6 +11,7 @@
 #include "lib/base/memory.h"
 #include "lib/firewall/nft-probe.h"
 #include "lib/firewall/nft-rule.h"
+#include "lib/firewall/table-names.h"
 #include "netd/node/underlay.h"
 #include "netd/plane/services/private.h"
 

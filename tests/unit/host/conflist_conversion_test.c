@@ -16,6 +16,7 @@
 #include "host/networks/conf-file.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/well-known-paths.h"
 #include "lib/network/conflist.h"
 #include "lib/network/network.h"
 #include "tests/unit/addresses.h"
@@ -259,7 +260,7 @@ static void the_config_names_the_lease_directory_only_if_it_is_not_the_default(v
 		const char *dir, *want;
 	} cases[] = {
 		{ NULL, NULL },
-		{ NETWORK_LEASES, NULL },
+		{ DEFAULT_LEASE_DIR, NULL },
 		{ "/tmp/leases", "/tmp/leases" },
 	};
 
@@ -272,7 +273,7 @@ static void the_config_names_the_lease_directory_only_if_it_is_not_the_default(v
 		dir = json_string_value(
 			json_object_get(json_object_get(plugin(&net, 0), "ipam"), "dataDir"));
 		assert_true(dir ? strcmp(dir, cases[i].want) == 0 : !cases[i].want);
-		assert_string_equal(network_get_lease_dir(&net), dir ? dir : NETWORK_LEASES);
+		assert_string_equal(network_get_lease_dir(&net), dir ? dir : DEFAULT_LEASE_DIR);
 	}
 }
 

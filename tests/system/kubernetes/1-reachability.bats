@@ -29,16 +29,16 @@ tainted() {
 @test "kubectl apply is enough: pods run afterwards, and not before" {
 	web n1 | kubectl apply -f - >/dev/null
 	plain_pod | kubectl apply -f - >/dev/null
-	wait_at_most 60 tainted 3
+	wait_for 60 tainted 3
 	# The state that a removed network plugin leaves.
 	((MINOR < 24)) || kubectl patch node n1 --subresource=status -p '{"status": {"conditions": [
 		{"type": "NetworkUnavailable", "status": "True", "reason": "CalicoIsDown"}]}}' >/dev/null
 	[[ $(kubectl get pod plain -o jsonpath='{.status.phase}') == Pending ]]
-	kubectl apply -f - <"$TESTS/../../../kubernetes/heddle.yaml"
-	wait_at_most 120 running 1 -l app=web || dump_pods
+	kubectl apply -f - <"$TOP_DIR/kubernetes/heddle.yaml"
+	wait_for 120 running 1 -l app=web || dump_pods
 	kubectl -n heddle rollout status daemonset/heddle --timeout=60s || dump_pods
-	wait_at_most 60 tainted 0
-	wait_at_most 60 running 1 -l app=plain || dump_pods
+	wait_for 60 tainted 0
+	wait_for 60 running 1 -l app=plain || dump_pods
 }
 
 @test "nodes without a pod reach pods and Services, and their NodePorts work" {
@@ -51,7 +51,7 @@ tainted() {
 		answered net out "$CLUSTER/control/probe" ask 2000 "tcp/10.99.0.${n#n}/30001" "tcp/fd99::${n#n}/30001"
 	done
 	(web n2; web n3) | kubectl apply -f - >/dev/null
-	wait_at_most 120 running 3 -l app=web || dump_pods
+	wait_for 120 running 3 -l app=web || dump_pods
 }
 
 @test "annotations limit what a pod receives and sends" {
@@ -90,11 +90,11 @@ pod_answers() {
 	((MINOR >= 33)) || skip "a resize came with Kubernetes 1.33"
 	resources() { jq -nc --arg cpu "$1" --arg memory "$2" '{requests: {$cpu, $memory}, limits: {$cpu, $memory}}'; }
 	RESOURCES=$(resources 50m 32Mi) app_pod sized '' | kubectl apply -f - >/dev/null
-	wait_at_most 60 pod_answers sized || dump_pods
+	wait_for 60 pod_answers sized || dump_pods
 	ip=$(ips pod/sized '.status.podIPs[*].ip')
 	kubectl patch pod sized --subresource resize -p "{\"spec\": {\"containers\": [{\"name\": \"c\", \"resources\": $(resources 100m 64Mi)}]}}" >/dev/null
 	is_resized() { [[ $(kubectl get pod sized -o jsonpath='{.status.containerStatuses[0].resources.limits}') == '{"cpu":"100m","memory":"64Mi"}' ]]; }
-	wait_at_most 60 is_resized || dump_pods
+	wait_for 60 is_resized || dump_pods
 	pod_answers sized
 	[[ $(ips pod/sized '.status.podIPs[*].ip') == "$ip" && $(kubectl get pod sized -o jsonpath='{.status.containerStatuses[0].restartCount}') == 0 ]]
 	kubectl delete pod sized >/dev/null
@@ -104,7 +104,7 @@ pod_answers() {
 	((MINOR >= 33)) || skip "user namespaces came with Kubernetes 1.33"
 	[[ $(on n2 containerd --version) != *' '1.* ]] || skip "containerd gives pods user namespaces from version 2 on: SUITE=forky"
 	app_pod mapped 'hostUsers: false' | kubectl apply -f - >/dev/null
-	wait_at_most 60 pod_answers mapped || dump_pods
+	wait_for 60 pod_answers mapped || dump_pods
 	[[ $(on n2 sh -c 'readlink /proc/[0-9]*/ns/user | sort -u | wc -l') == 2 ]]
 	kubectl delete pod mapped >/dev/null
 }
@@ -116,10 +116,10 @@ pod_answers() {
 			on n2 env CNI_COMMAND=STATUS CNI_PATH=/opt/cni/bin /opt/cni/bin/overlay
 	}
 	status
-	heddle n2 node drain
+	heddle_in_pod n2 node drain
 	run status
 	[[ $status != 0 && $output == *'"code": 50'*drained* ]] || { echo "$output"; return 1; }
-	heddle n2 node drain --off
+	heddle_in_pod n2 node drain --off
 	status
 }
 
@@ -173,12 +173,12 @@ pod_answers() {
 	for n in n1 n2 n3; do
 		answers="4 - 4 web-$n"
 		[[ $n != n2 ]] || answers="8 web-n2"
-		wait_at_most 60 answers_are "$answers" kubectl exec "web-$n" -- /probe
-		wait_at_most 60 answers_are "$answers" on "$n" /cluster/probe
+		wait_for 60 answers_are "$answers" kubectl exec "web-$n" -- /probe
+		wait_for 60 answers_are "$answers" on "$n" /cluster/probe
 	done
 	# externalTrafficPolicy: clients outside
 	list=(tcp/10.99.0.{1,2,3}/30102 udp/10.99.0.{1,2,3}/30102 tcp/fd99::{1,2,3}/30102 udp/fd99::{1,2,3}/30102)
-	wait_at_most 60 answers_are "8 - 4 web-n2" net out "$CLUSTER/control/probe"
+	wait_for 60 answers_are "8 - 4 web-n2" net out "$CLUSTER/control/probe"
 }
 
 @test "SCTP reaches the pods of a Service, in both families" {
@@ -198,7 +198,7 @@ pod_answers() {
 	client_is() { [[ $(client "$1" "$2") == "$3" ]]; }
 	for ip in $(ips service/sctp '.spec.clusterIPs'); do
 		for n in n1 n3; do
-			wait_at_most 60 client_is "$n" "$ip" "${POD[$n $([[ $ip == *:* ]] && echo 6 || echo 4)]}" || { cat "$BATS_TEST_TMPDIR/why"; return 1; }
+			wait_for 60 client_is "$n" "$ip" "${POD[$n $([[ $ip == *:* ]] && echo 6 || echo 4)]}" || { cat "$BATS_TEST_TMPDIR/why"; return 1; }
 		done
 	done
 	kubectl delete service sctp >/dev/null

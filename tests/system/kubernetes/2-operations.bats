@@ -11,7 +11,7 @@ need_soak() { [[ -n ${HEDDLE_SOAK:-} ]] || skip "only in make soak-kubernetes"; 
 # many NUMBER: scale a Deployment to NUMBER pods
 many() {
 	kubectl scale deployment many --replicas="$1" >/dev/null
-	wait_at_most 900 running "$1" -l app=many || dump_pods
+	wait_for 900 running "$1" -l app=many || dump_pods
 }
 
 many_create() {
@@ -61,7 +61,7 @@ shop() {
 		  selector: {app: shop}
 		  ports: [{port: 80, targetPort: 8080}]
 	END
-	wait_at_most 300 running "$1" -l app=shop || dump_pods
+	wait_for 300 running "$1" -l app=shop || dump_pods
 }
 
 served() { [[ $(on n2 /cluster/probe ask 2000 "${shop[@]}") != *" -"* ]]; }
@@ -91,12 +91,12 @@ left_is() { [[ $(left) == "$1" ]]; }
 	many 10
 	kubectl rollout restart deployment many
 	kubectl rollout status deployment many --timeout=300s
-	wait_at_most 120 running 10 -l app=many
+	wait_for 120 running 10 -l app=many
 	addresses_differ
 	many 1
 	kubectl delete deployment many >/dev/null
-	wait_at_most 120 running 0 -l app=many
-	wait_at_most 60 left_is "$before" || { diff <(echo "$before") <(left); return 1; }
+	wait_for 120 running 0 -l app=many
+	wait_for 60 left_is "$before" || { diff <(echo "$before") <(left); return 1; }
 }
 
 @test "starting 60 pods at once, updating them and draining a node lose no request" {
@@ -105,20 +105,20 @@ left_is() { [[ $(left) == "$1" ]]; }
 	addresses
 	shop 6
 	for ip in $(ips service/shop '.spec.clusterIPs'); do shop+=("tcp/$ip/80"); done
-	wait_at_most 60 served
+	wait_for 60 served
 	watch_begin n1 "${shop[@]}"
 	shop 60
 	addresses_differ
 	shop 6
 	kubectl rollout restart deployment shop
 	kubectl rollout status deployment shop --timeout=300s
-	wait_at_most 120 running 6 -l app=shop
+	wait_for 120 running 6 -l app=shop
 	kubectl drain n3 --ignore-daemonsets --force --timeout=300s
 	[[ -z $(kubectl get pods -l app=shop --field-selector spec.nodeName=n3 -o name) ]]
 	run watch_end
 	kubectl uncordon n3
 	web n3 | kubectl apply -f - >/dev/null
-	wait_at_most 300 running 3 -l app=web || dump_pods
+	wait_for 300 running 3 -l app=web || dump_pods
 	echo "$output"
 	[[ $output == "lost 0 of "* ]]
 }
@@ -130,7 +130,7 @@ left_is() { [[ $(left) == "$1" ]]; }
 	old=$(on n2 pgrep -x netd)
 	on n2 kill -KILL "$old"
 	other() { local new; new=$(on n2 pgrep -x netd) && [[ $new != "$old" ]]; }
-	wait_at_most 120 other
+	wait_for 120 other
 	kubectl -n heddle wait --for=condition=Ready pods -l app=heddle --timeout=120s
 	run watch_end
 	echo "$output"
@@ -145,12 +145,12 @@ left_is() { [[ $(left) == "$1" ]]; }
 	shop 12
 	[[ $(kubectl get pods -l app=shop --field-selector spec.nodeName=n3 -o name) ]]
 	watch_begin n1 "tcp/${POD[n2 4]}/8080" "udp/${POD[n2 6]}/8080" "tcp/${SERVICE[n2 4]}/80" "tcp/${SERVICE[n1 6]}/80"
-	machine_off n3
+	machine_kill n3
 	dead() { [[ $(kubectl get node n3 --no-headers) == *NotReady* ]]; }
-	wait_at_most 120 dead
+	wait_for 120 dead
 	# Enough requests to reach every pod.
 	while ((${#shop[@]} < 100)); do shop+=("${shop[@]}"); done
-	wait_at_most 60 served
+	wait_for 60 served
 	run watch_end
 	echo "$output"
 	[[ $output == "lost 0 of "* ]]
@@ -160,8 +160,8 @@ left_is() { [[ $(left) == "$1" ]]; }
 @test "a node that returns gets its pods back" {
 	local ready started
 	reboot n3
-	wait_at_most 300 all_reach || { matrix; dump_pods; }
-	wait_at_most 120 running 0 -l app=shop # deleted while it was off
+	wait_for 300 all_reach || { matrix; dump_pods; }
+	wait_for 120 running 0 -l app=shop # deleted while it was off
 	addresses_differ
 	# It was not ready before pods could start there.
 	ready=$(kubectl get node n3 -o jsonpath='{.status.conditions[?(@.type=="Ready")].lastTransitionTime}')
@@ -171,7 +171,7 @@ left_is() { [[ $(left) == "$1" ]]; }
 }
 
 @test "a node that is deleted and reinstalled reclaims its name" {
-	machine_off n3
+	machine_kill n3
 	kubectl delete node n3
 	kubectl delete pod web-n3 --force --grace-period=0 2>/dev/null
 	rm -rf --one-file-system "$CLUSTER/n3"
@@ -179,24 +179,24 @@ left_is() { [[ $(left) == "$1" ]]; }
 	kubelet_start n3
 	proxy_start n3
 	web n3 | kubectl apply -f - >/dev/null
-	wait_at_most 300 running 3 -l app=web || dump_pods
-	wait_at_most 120 all_reach || { matrix; dump_pods; }
+	wait_for 300 running 3 -l app=web || dump_pods
+	wait_for 120 all_reach || { matrix; dump_pods; }
 	addresses_differ
-	[[ $(heddle n1 node ls -q | wc -l) == 3 ]]
+	[[ $(heddle_in_pod n1 node ls -q | wc -l) == 3 ]]
 }
 
 @test "a DaemonSet update does not interrupt traffic, and pods start meanwhile" {
 	local n target=()
 	addresses
 	for n in n1 n2 n3; do
-		on "$n" ctr -n k8s.io images tag --force "docker.io/library/heddle:$(<"$TESTS/../../../VERSION")" docker.io/library/heddle:next >/dev/null
+		on "$n" ctr -n k8s.io images tag --force "docker.io/library/heddle:$(<"$TOP_DIR/VERSION")" docker.io/library/heddle:next >/dev/null
 		target+=("tcp/${POD[$n 4]}/8080" "udp/${POD[$n 6]}/8080" "tcp/${SERVICE[$n 4]}/80")
 	done
 	watch_begin n1 "${target[@]}"
 	kubectl -n heddle set image daemonset/heddle install=heddle:next netd=heddle:next agent=heddle:next
 	many_create 6
 	kubectl -n heddle rollout status daemonset/heddle --timeout=600s || dump_pods
-	wait_at_most 300 running 6 -l app=many || dump_pods
+	wait_for 300 running 6 -l app=many || dump_pods
 	run watch_end
 	echo "$output"
 	[[ $output == "lost 0 of "* ]]

@@ -41,10 +41,10 @@ policy_places() {
 }
 
 @test "reachability matches the cases of Kubernetes' own NetworkPolicy tests" {
-	local cases=$TESTS/../../lib/py/policy_cases.py fifo=$BATS_TEST_TMPDIR/lines unknown=
+	local cases=$PY_DIR/policy_cases.py fifo=$BATS_TEST_TMPDIR/lines unknown=
 	((MINOR >= 22)) || unknown=endPort
 	policy_pods | kubectl apply -f - >/dev/null
-	wait_at_most 300 running 3 -n x && wait_at_most 300 running 3 -n y && wait_at_most 300 running 3 -n z
+	wait_for 300 running 3 -n x && wait_for 300 running 3 -n y && wait_for 300 running 3 -n z
 	mkfifo "$fifo"
 	net n1 "$TESTS/tell.py" https://10.99.0.1:6443 "$CLUSTER/control/server.crt" admin-of-this-test <"$fifo" 3>&- &
 	POLICY_WITHOUT=$unknown POLICY_WAIT_S=60 "$cases" "$TESTS/policies.json" "$fifo" "$(policy_places)"
@@ -76,7 +76,7 @@ first_packets() {
 		spec: {podSelector: {matchLabels: {first: silent}}, policyTypes: [Egress]}
 	END
 	(for i in 1 2 3 4 5 6; do pod "silent-$i" silent; done; pod free free) | kubectl apply -f - >/dev/null
-	wait_at_most 300 ended || dump_pods
+	wait_for 300 ended || dump_pods
 	run kubectl logs -l first=silent --tail=-1
 	echo "$output"
 	(($(grep -c -- ' -$' <<<"$output") == 18))
@@ -108,13 +108,13 @@ first_packets() {
 		metadata: {name: closed}
 		spec: {podSelector: {matchLabels: {on: n2}}}
 	END
-	wait_at_most 60 says "the NetworkPolicy closed of the namespace default refuses it" default/web-n1 default/web-n2:8080 || { echo "$output"; return 1; }
+	wait_for 60 says "the NetworkPolicy closed of the namespace default refuses it" default/web-n1 default/web-n2:8080 || { echo "$output"; return 1; }
 	says "the NetworkPolicy closed of the namespace default refuses it" default/web-n3 default/cluster-n2:80 || { echo "$output"; return 1; }
 	kubectl delete networkpolicy closed >/dev/null
 }
 
 @test "policies are enforced for new pods while others have unusual strings in every field that allows them" {
-	net n1 "$TESTS/../../lib/py/odd_pods.py" "${SEED:-1}" default "" https://10.99.0.1:6443 "$CLUSTER/control/server.crt" admin-of-this-test \
+	net n1 "$PY_DIR/odd_pods.py" "${SEED:-1}" default "" https://10.99.0.1:6443 "$CLUSTER/control/server.crt" admin-of-this-test \
 		>"$BATS_TEST_TMPDIR/fields"
 	cat "$BATS_TEST_TMPDIR/fields"
 	grep -qxF '.metadata.annotations{}' "$BATS_TEST_TMPDIR/fields"

@@ -9,10 +9,10 @@ load pods
 	local n
 	kubectl -n heddle patch configmap heddle --type merge -p '{"data": {"network": "routes"}}' >/dev/null
 	reboot n1 n2 n3
-	wait_at_most 300 all_reach || { matrix; dump_pods; }
+	wait_for 300 all_reach || { matrix; dump_pods; }
 	addresses_differ
 	for n in n1 n2 n3; do
-		[[ $(heddle "$n" netd status --json | jq -r .cluster.phase) == none ]]
+		[[ $(heddle_in_pod "$n" netd status --json | jq -r .cluster.phase) == none ]]
 		[[ -z $(net "$n" ip -o link show type vxlan) ]]
 		(($(net "$n" ip route show proto 105 | wc -l) == 2))
 	done

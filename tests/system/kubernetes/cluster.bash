@@ -10,6 +10,13 @@
 # CLUSTER is the directory of its files, PROGRAMS that of tests/system/kubernetes/programs, MINOR their version: 34 of 1.34.
 # SYSTEM is the root of the nodes' Debian, if it is not this machine's.
 # IPv6: fd99::N.
+#
+# These are not the hosts of tests/lib/host.bash: a node has its own processes and root file system, and outlives the test that boots it.
+
+# The waits of this suite already allow for a busy machine.
+WAIT_FACTOR=${WAIT_FACTOR:-1}
+# shellcheck source=tests/lib/base.bash
+. "${BASH_SOURCE[0]%/*}/../../lib/base.bash"
 
 # Old versions need options that present ones refuse.
 DUAL_STACK=() REMOTE=()
@@ -50,8 +57,8 @@ close_files() {
 	done
 }
 
-# background MACHINE NAME COMMAND...: its output is in CLUSTER/MACHINE-NAME.log
-background() {
+# machine_daemon MACHINE NAME COMMAND...: its output is in CLUSTER/MACHINE-NAME.log
+machine_daemon() {
 	local machine=$1 name=$2
 	shift 2
 	(
@@ -64,7 +71,7 @@ background() {
 
 # machine_start NAME COMMAND...: COMMAND is its first process
 machine_start() {
-	local name=$1 child=
+	local name=$1 child
 	shift
 	(
 		close_files
@@ -72,10 +79,8 @@ machine_start() {
 	) >>"$CLUSTER/$name.log" 2>&1 </dev/null &
 	local outer=$!
 	disown
-	while [[ ! $child ]]; do
-		sleep 0.05
-		read -r child <"/proc/$outer/task/$outer/children" || : # no newline ends it
-	done
+	wait_for 60 grep -q . "/proc/$outer/task/$outer/children"
+	child=$(<"/proc/$outer/task/$outer/children")
 	echo "${child%% *}" >"$CLUSTER/$name.pid"
 }
 
@@ -88,11 +93,11 @@ plug() {
 	net wire ip link set "$1" master wire up
 }
 
-machine_off() {
+machine_kill() {
 	local pid
 	pid=$(machine_pid "$1") || return 0
 	kill -KILL "$pid" 2>/dev/null || :
-	wait_at_most 60 test ! -d "/proc/$pid"
+	wait_for 60 test ! -d "/proc/$pid"
 	net wire ip link delete "$1" 2>/dev/null || :
 	rm -f "$CLUSTER/$1.pid"
 }
@@ -113,7 +118,7 @@ node_group() {
 }
 
 kubelet_start() {
-	background "$1" kubelet kubelet --kubeconfig=/cluster/kubeconfig --hostname-override="$1" --node-ip="10.99.0.${1#n},fd99::${1#n}" \
+	machine_daemon "$1" kubelet kubelet --kubeconfig=/cluster/kubeconfig --hostname-override="$1" --node-ip="10.99.0.${1#n},fd99::${1#n}" \
 		"${REMOTE[@]}" --container-runtime-endpoint=unix:///run/containerd/containerd.sock \
 		--fail-swap-on=false --cgroup-driver=cgroupfs --cgroup-root="$(node_group "$1")" --authentication-token-webhook=false --authorization-mode=AlwaysAllow \
 		--anonymous-auth=true --resolv-conf= --oom-score-adj=0 --eviction-hard= --image-gc-high-threshold=100 \
@@ -125,7 +130,7 @@ kubelet_start() {
 proxy_start() {
 	local mode=iptables
 	[[ $1 != n2 ]] || ((${MINOR:-34} < 31)) || mode=nftables
-	background "$1" proxy kube-proxy --kubeconfig=/cluster/kubeconfig --hostname-override="$1" --proxy-mode=$mode \
+	machine_daemon "$1" proxy kube-proxy --kubeconfig=/cluster/kubeconfig --hostname-override="$1" --proxy-mode=$mode \
 		--cluster-cidr="$POD_CIDR" --conntrack-max-per-core=0 --conntrack-min=0 --conntrack-tcp-timeout-established=0 \
 		--conntrack-tcp-timeout-close-wait=0 --oom-score-adj=0 "${DUAL_STACK[@]}"
 }
@@ -133,12 +138,12 @@ proxy_start() {
 # node_on NAME: a machine with a runtime; images are on its disk
 node_on() {
 	machine_start "$1" "$TESTS/node" "$1" "$CLUSTER/$1" "$PROGRAMS" "${SYSTEM:-/}"
-	wait_at_most 60 quietly on "$1" test -e /run/up
+	wait_for 60 quietly on "$1" test -e /run/up
 	plug "$1" "${1#n}"
 	net "$1" ip route add default via 10.99.0.100
 	net "$1" ip -6 route add default via fd99::100 # addresses of Services need a route
-	background "$1" containerd containerd --config /cluster/containerd.toml
-	wait_at_most 120 quietly on "$1" ctr version
+	machine_daemon "$1" containerd containerd --config /cluster/containerd.toml
+	wait_for 120 quietly on "$1" ctr version
 	[[ -e $CLUSTER/$1/disk/images ]] || node_images "$1"
 }
 
@@ -190,22 +195,22 @@ control_files() {
 }
 
 control_start() {
-	background n1 etcd etcd --data-dir /var/lib/etcd --unsafe-no-fsync
-	background n1 apiserver kube-apiserver --etcd-servers=http://127.0.0.1:2379 --token-auth-file=/cluster/tokens.csv \
+	machine_daemon n1 etcd etcd --data-dir /var/lib/etcd --unsafe-no-fsync
+	machine_daemon n1 apiserver kube-apiserver --etcd-servers=http://127.0.0.1:2379 --token-auth-file=/cluster/tokens.csv \
 		--tls-cert-file=/cluster/server.crt --tls-private-key-file=/cluster/server.key --authorization-mode=RBAC \
 		--service-cluster-ip-range="$SERVICE_CIDR" --service-account-issuer=https://cluster.test \
 		--service-account-signing-key-file=/cluster/sa.key --service-account-key-file=/cluster/sa.pub \
 		--advertise-address=10.99.0.1 --allow-privileged=true --kubelet-preferred-address-types=InternalIP \
 		"${DUAL_STACK[@]}"
 	# Its controllers exit if it is not healthy within 10 s.
-	wait_at_most 300 quietly kubectl get --raw /healthz
-	wait_at_most 300 quietly kubectl get namespace kube-system
-	background n1 controllers kube-controller-manager --kubeconfig=/cluster/kubeconfig --allocate-node-cidrs=true \
+	wait_for 300 quietly kubectl get --raw /healthz
+	wait_for 300 quietly kubectl get namespace kube-system
+	machine_daemon n1 controllers kube-controller-manager --kubeconfig=/cluster/kubeconfig --allocate-node-cidrs=true \
 		--cluster-cidr="$POD_CIDR" --service-cluster-ip-range="$SERVICE_CIDR" --leader-elect=false \
 		--service-account-private-key-file=/cluster/sa.key --root-ca-file=/cluster/server.crt \
 		--use-service-account-credentials=false --node-monitor-grace-period=20s \
 		--controllers='*,-ttl,-csrsigning,-csrapproving,-attachdetach' "${DUAL_STACK[@]}"
-	background n1 scheduler kube-scheduler --kubeconfig=/cluster/kubeconfig --leader-elect=false
+	machine_daemon n1 scheduler kube-scheduler --kubeconfig=/cluster/kubeconfig --leader-elect=false
 }
 
 # As kubeadm leaves it: what it was told.
@@ -222,7 +227,7 @@ networking:
 # reboot NODE...
 reboot() {
 	local n
-	for n; do machine_off "$n"; done
+	for n; do machine_kill "$n"; done
 	for n; do
 		node_on "$n"
 		[[ $n != n1 ]] || control_start
@@ -233,14 +238,6 @@ reboot() {
 # ---- all of it ----------------------------------------------------------------
 
 quietly() { "$@" >/dev/null 2>&1; }
-wait_at_most() {
-	local end=$((SECONDS + $1))
-	shift
-	until "$@"; do
-		((SECONDS < end)) || { echo "gave up waiting for: $*" >&2; return 1; }
-		sleep 0.2
-	done
-}
 
 # cluster_up IMAGE: three nodes without a pod network
 cluster_up() {
@@ -249,26 +246,26 @@ cluster_up() {
 	control_files
 	gcc -O2 -static -o "$root/probe" "$TESTS/probe.c"
 	cp "$root/probe" "$CLUSTER/control/probe"
-	"$TESTS/../../../kubernetes/oci" probe:1 "$root" /probe "$CLUSTER/control/probe.tar" >/dev/null
+	"$TOP_DIR/kubernetes/oci" probe:1 "$root" /probe "$CLUSTER/control/probe.tar" >/dev/null
 	cp "$1" "$CLUSTER/control/heddle.tar"
 	machine_start wire sh -c 'ip link add wire type bridge && ip link set wire up && exec sleep infinity'
-	wait_at_most 60 quietly net wire ip link show wire
+	wait_for 60 quietly net wire ip link show wire
 	machine_start out sh -c 'ip link set lo up; exec sleep infinity'
 	plug out 100
 	for n in n1 n2 n3; do node_on "$n"; done
 	control_start
 	control_kubeadm
 	for n in n1 n2 n3; do kubelet_start "$n"; proxy_start "$n"; done
-	wait_at_most 300 has_nodes
+	wait_for 300 has_nodes
 	# The controller manager creates the default service account.
-	wait_at_most 300 quietly kubectl get serviceaccount default
+	wait_for 300 quietly kubectl get serviceaccount default
 }
 has_nodes() { (($(kubectl get nodes --no-headers 2>/dev/null | wc -l) == 3)); }
 
 cluster_down() {
 	local machine
 	for machine in n3 n2 n1 out wire; do
-		[[ ! -e $CLUSTER/$machine.pid ]] || machine_off "$machine" 2>/dev/null
+		[[ ! -e $CLUSTER/$machine.pid ]] || machine_kill "$machine" 2>/dev/null
 	done
 	find /sys/fs/cgroup -depth -type d -path "*heddle-${CLUSTER##*.}-*" -exec rmdir {} + 2>/dev/null || :
 }

@@ -46,12 +46,12 @@ watch_begin() {
 }
 watch_end() {
 	kill "$WATCH"
-	wait_at_most 60 test -s "$BATS_TEST_TMPDIR/watch"
+	wait_for 60 test -s "$BATS_TEST_TMPDIR/watch"
 	cat "$BATS_TEST_TMPDIR/watch"
 }
 
-# heddle NODE ARGUMENT...: the command, beside netd
-heddle() {
+# heddle_in_pod NODE ARGUMENT...: the command, beside netd
+heddle_in_pod() {
 	local pod
 	pod=$(kubectl -n heddle get pods -l app=heddle -o name --field-selector "spec.nodeName=$1")
 	kubectl -n heddle exec "$pod" -c netd -- heddle "${@:2}"

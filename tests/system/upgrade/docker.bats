@@ -20,7 +20,8 @@ setup() {
 	dockerd_start h "${DOCKERD_OPTIONS[@]}"
 	import_web_server
 }
-teardown() { docker_teardown; upgrade_teardown; }
+# The shell would report each service that docker_teardown kills.
+teardown() { docker_teardown 2>/dev/null; upgrade_teardown; }
 
 # netd_is_driver INSTALLATION: up to 2.0.0-3
 netd_is_driver() { on_host h test ! -e "$1/cni/heddle-docker"; }

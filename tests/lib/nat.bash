@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# shellcheck shell=bash disable=SC2154 # lib.bash sets what it says
+# shellcheck shell=bash disable=SC2154 # tests/lib sets variables
 #
-# nat - hosts behind home NAT routers; load it with lib.bash
+# nat - hosts behind home NAT routers; load it after cluster.bash
 #
 #	host a (10.99.0.1)     router r (10.99.0.2)
 #	       └───── u0 ─────────────┘     └ lan ─ host b (192.168.1.10)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# shellcheck shell=bash disable=SC2016,SC2034,SC2154 # jq programs; variables for the tests, and of lib.bash
+# shellcheck shell=bash disable=SC2016,SC2034,SC2154 # jq programs; variables for the tests, and of lab.bash
 #
 # ports - servers and clients of published ports, in the namespaces of lab.bash
 #

@@ -5,14 +5,15 @@
 #
 # engine.bash includes this file.
 
-# A PLACE is a host, or a container of host a that track has noted.
+# A PLACE is a host, or a container that track or track_on has noted.
 declare -gA PLACE_PIDS
 
-# track CONTAINER…: again after each start
-track() {
+# track_on HOST CONTAINER…: of that host's Docker; again after each start
+track_on() {
 	local name pid
-	while read -r name pid; do PLACE_PIDS[${name#/}]=$pid; done < <(docker a inspect -f '{{.Name}} {{.State.Pid}}' "$@")
+	while read -r name pid; do PLACE_PIDS[${name#/}]=$pid; done < <(docker "$1" inspect -f '{{.Name}} {{.State.Pid}}' "${@:2}")
 }
+track() { track_on a "$@"; }
 
 # run_tracked NAME NETWORK [OPTION…]: a container of host a's Docker
 run_tracked() { run_on a "$@" && track "$1"; }

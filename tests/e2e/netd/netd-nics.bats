@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
-# shellcheck disable=SC2016,SC2154 # jq programs; bats and crowd.bash set what they say
+# shellcheck disable=SC2016,SC2154 # jq programs; bats and tests/lib set variables
 #
 # Hosts with two NICs: eth0 is private to the hosts, eth1 has a public address.
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
-# shellcheck disable=SC2016,SC2154 # jq programs; bats and home.bash set what they say
+# shellcheck disable=SC2016,SC2154 # jq programs; bats and tests/lib set variables
 #
 # Tunnel peers without a direct path: heddle doctor and heddle why explain why, and their suggested fix opens one.
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
-# shellcheck disable=SC2154 # bats and crowd.bash set what they say
+# shellcheck disable=SC2154 # bats and tests/lib set variables
 #
 # Services: one VIP for the tasks of all hosts, and a published port on every node.
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
-# shellcheck disable=SC2016,SC2154 # jq programs; bats and crowd.bash set what they say
+# shellcheck disable=SC2016,SC2154 # jq programs; bats and tests/lib set variables
 #
 # Container traffic over the cluster tunnel, on each path type: full-size packets, bulk transfers, and published ports on hosts
 # behind NAT.  Engines are in engines/tunnel-engines.bats.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
-# shellcheck disable=SC2016,SC2154 # jq programs; bats and crowd.bash set what they say
+# shellcheck disable=SC2016,SC2154 # jq programs; bats and tests/lib set variables
 #
 # A cluster with a tunnel: hosts behind NAT and one with a public address.  Uses kernel WireGuard, or wireguard-go as a fallback.
 

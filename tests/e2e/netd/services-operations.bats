@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
-# shellcheck disable=SC2154 # bats and crowd.bash set what they say
+# shellcheck disable=SC2154 # bats and tests/lib set variables
 #
 # Day-two operation of services: healed partitions, a reboot, an upgrade.
 

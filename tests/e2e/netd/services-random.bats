@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
-# shellcheck disable=SC2154 # bats and crowd.bash set what they say
+# shellcheck disable=SC2154 # bats and tests/lib set variables
 #
 # Randomized test of a service on three hosts.  A seed chooses the events: create, remove, publish, scale and drain from any host,
 # netd kills, IPv6 on and off, and external deletion of rules, routes, addresses and devices.  After each event every host's port,

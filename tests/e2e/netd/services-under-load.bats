@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
-# shellcheck disable=SC2016,SC2154 # jq programs; crowd.bash sets what it says
+# shellcheck disable=SC2016,SC2154 # jq programs; tests/lib sets variables
 #
 # Continuous client load on a service while its tasks, their hosts and netd come and go.
 #

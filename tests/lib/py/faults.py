@@ -39,7 +39,7 @@ import time
 
 TOP = os.path.abspath(os.path.join(os.path.dirname(__file__), "../../.."))
 PLUGINS = os.environ.get("HEDDLE_PLUGINS", os.path.join(TOP, "build", "plugins"))
-PREFIX = "heddle-e2e-%d-" % os.getpid()	# lib.bash sweeps these names when the process is gone
+PREFIX = "heddle-e2e-%d-" % os.getpid()	# lab.bash sweeps these names when the process is gone
 RUN_DIR = "/run/cni"			# heddle's locks, and its record of the host's settings
 LIMIT_S = 60				# of one run; more is a hang
 

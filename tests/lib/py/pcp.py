@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """pcp - the port of a router at home: `pcp.py ADDRESS [old]`
 
-It forwards UDP ports of its address outside (eth0) to who asks, by the table `ip router` of home.bash.  old: by NAT-PMP
+It forwards UDP ports of its address outside (eth0) to who asks, by the table `ip router` of nat.bash.  old: by NAT-PMP
 alone.
 """
 import socket

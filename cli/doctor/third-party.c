@@ -166,10 +166,9 @@ int doctor_check_docker_swarm(struct doctor *d, struct err *)
 	static const char *const list_plugins[] = {
 		"docker", "plugin", "ls", "--format", "{{.Name}} {{.Enabled}}", NULL
 	};
-	const char *list[] = {
-		"docker",   "network",	 "ls", "--filter", "label=" DOCKER_MIRROR_LABEL,
-		"--format", "{{.Name}}", NULL
-	};
+	static const char by_label[] = "label=" DOCKER_MIRROR_LABEL;
+	const char *list[] = { "docker", "network",  "ls",	  "--filter",
+			       by_label, "--format", "{{.Name}}", NULL };
 	AUTO_FREE char *plugins = NULL, *names = NULL;
 	bool spans = false;
 

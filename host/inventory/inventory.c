@@ -453,13 +453,6 @@ static void add_legacy_docker_endpoint(struct attachment_inventory *inv,
 	}
 }
 
-static void load_docker_endpoint_records(struct attachment_inventory *inv)
-{
-	docker_endpoint_list_load(&inv->docker_endpoints);
-	for (size_t i = 0; i < inv->docker_endpoints.n; i++)
-		add_legacy_docker_endpoint(inv, inv->docker_endpoints.v[i]);
-}
-
 /* ---- records: owner tags in the kernel (owner-tag.h) ----------------------- */
 
 /*
@@ -970,7 +963,9 @@ int inventory_load_network(const struct host_paths *env, const struct store *s, 
 	    (r = load_all_leases(env, s, &inv, e)) < 0 ||
 	    (r = load_ifbs_and_nft_elements(&inv, e)) < 0 || (r = scan_all_namespaces(&inv, e)) < 0)
 		return r;
-	load_docker_endpoint_records(&inv);
+	docker_endpoint_list_load(&inv.docker_endpoints);
+	for (size_t i = 0; i < inv.docker_endpoints.n; i++)
+		add_legacy_docker_endpoint(&inv, inv.docker_endpoints.v[i]);
 	set_endpoint_states(&inv, env);
 	if (inv.n > 0)
 		qsort(inv.v, inv.n, sizeof(struct inventory_endpoint *), compare_endpoint_names);

@@ -242,7 +242,7 @@ bool docker_endpoint_uses_gwbridge(const struct docker_endpoint *ep)
 
 void docker_endpoint_list_add(struct docker_endpoint_list *list, struct docker_endpoint *ep)
 {
-	list->v = array_grow(list->v, list->n, &list->capacity, sizeof(*list->v));
+	list->v = array_grow(list->v, list->n, &list->capacity, sizeof(struct docker_endpoint *));
 	list->v[list->n++] = ep;
 }
 

@@ -100,14 +100,30 @@ static int create_gwbridge_once(const struct host_paths *env, struct err *e)
 	return r < 0 || why ? err_msg(e, EIO, "dockerd: %s", why ?: "no response") : 0;
 }
 
+/*
+ * dockerd creates the device before it lists the network.  If a container gets its spare in between,
+ * dockerd creates the network itself, which fails the start with "already exists".
+ */
+static void wait_for_other_creator(void)
+{
+	AUTO_FD int lock = open(DOCKER_ENDPOINT_DIR, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+	if (lock >= 0)
+		(void)file_lock(lock, CREATE_MS);
+}
+
 int docker_gwbridge_ensure(const struct host_paths *env, struct err *e)
 {
 	int r = 0;
 
-	if (has_gwbridge_device())
+	if (has_gwbridge_device()) {
+		wait_for_other_creator();
 		return 1;
+	}
 	if (is_gwbridge_reported_missing())
 		r = create_gwbridge_once(env, e);
+	else
+		wait_for_other_creator();
 	dockerd_set_timeout(0);
 
 	return has_gwbridge_device() ? 1 : r;

@@ -205,6 +205,22 @@ driver_is_silent() { diff /dev/null "$BATS_TEST_TMPDIR/driver-a.log"; }
 }
 
 # bats test_tags=slow
+@test "a container waits while another one's start creates docker_gwbridge, whose device appears before the network" {
+	local holder start
+	driver_waits() { grep -q -- "-> FLOCK.* $(on_host a stat --printf '%Hd %Ld %i' /run/heddle/docker | xargs printf %02x:%02x:%s) " /proc/locks; }
+	docker_host a
+	network_new a web --subnet 10.7.1.0/24
+	run_on a first web -p 8080:80
+	read -r holder < <(on_host a flock --no-fork /run/heddle/docker sh -c 'echo $$; exec setpriv --pdeathsig KILL sleep 300' 3>&- 4>&-)
+	run_on a second web -p 8081:80 3>&- 4>&- &
+	start=$!
+	wait_for 10 driver_waits
+	kill "$holder"
+	wait "$start"
+	wait_for has_unused_spares 2
+}
+
+# bats test_tags=slow
 @test "a network's host address reserves a port at that address only" {
 	local n
 	docker_host a

@@ -6,7 +6,7 @@
 #
 # bats file_tags=slow
 
-# shellcheck disable=SC2154,SC2016 # lib/cluster.bash sets what it says; awk programs
+# shellcheck disable=SC2154,SC2016 # the libraries set them; awk programs
 
 load ../../lib/cluster
 load ../../lib/engine
@@ -22,7 +22,6 @@ driver_pids() {
 		[[ $(cat "/proc/$pid/comm" 2>/dev/null) != heddle-docker ]] || echo "$pid"
 	done
 }
-is_traced() { ! grep -qs '^TracerPid:.0$' "/proc/$1/status"; }
 has_name() { [[ $(heddle a names web) == *" $1"* ]]; }
 # The process that follows a Join publishes the aliases last, and does not wait for requests in poll().
 driver_is_idle() {

@@ -15,6 +15,7 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/ip-protocol.h"
 #include "lib/base/json-reader.h"
 #include "lib/cni/cni.h"
 #include "lib/firewall/dnat.h"
@@ -67,7 +68,7 @@ static int validate_request_lists(const struct request *rq, struct err *e)
 	for (size_t i = 0; r == 0 && i < rq->n_ports; i++) {
 		const struct publish_port *port = &rq->ports[i];
 
-		if (!portmappings_proto_name(port->proto) || !port->host_port || !port->port ||
+		if (!ip_protocol_has_ports(port->proto) || !port->host_port || !port->port ||
 		    (port->host_ip.family != AF_INET && port->host_ip.family != AF_INET6))
 			r = err_cni(e, CNI_E_CONFIG, "ports: invalid port mapping");
 	}

@@ -3,6 +3,7 @@
 #include "libexec/users/request.h"
 
 #include <errno.h>
+#include <netinet/in.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>
@@ -86,6 +87,23 @@ static void an_unterminated_request_is_refused(void **state)
 	assert_true(user_request_validate(&rq, NULL) < 0);
 }
 
+static void a_port_of_a_protocol_without_ports_is_refused(void **state)
+{
+	static struct request rq = {
+		.method = REQUEST_NETWORKS,
+		.n_ports = 1,
+		.ports = { { .proto = IPPROTO_UDP,
+			     .host_port = 53,
+			     .port = 53,
+			     .host_ip.family = AF_INET } },
+	};
+
+	(void)state;
+	assert_int_equal(user_request_validate(&rq, NULL), 0);
+	rq.ports[0].proto = IPPROTO_ICMP;
+	assert_true(user_request_validate(&rq, NULL) < 0);
+}
+
 #define ATTACH(params) "{\"method\":\"attach\",\"params\":{" params "}}"
 #define MANY                                                                                       \
 	"\"a\",\"a\",\"a\",\"a\",\"a\",\"a\",\"a\",\"a\",\"a\",\"a\",\"a\",\"a\",\"a\",\"a\","     \
@@ -155,6 +173,7 @@ int main(void)
 		cmocka_unit_test(query_methods_are_parsed),
 		cmocka_unit_test(a_ports_host_address_is_recognized_in_any_spelling),
 		cmocka_unit_test(an_unterminated_request_is_refused),
+		cmocka_unit_test(a_port_of_a_protocol_without_ports_is_refused),
 		cmocka_unit_test(everything_else_is_refused_with_the_reason),
 	};
 

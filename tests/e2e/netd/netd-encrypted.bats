@@ -307,7 +307,6 @@ key_copy() {
 	pair_says a b
 }
 
-netd_is_traced() { grep -qs '^TracerPid:[[:space:]]*[1-9]' "/proc/${NETD_PIDS[$1]}/status"; }
 has_failed() { netd_counted "$1" heddle_netd_encrypted_failures_total 1; }
 
 # key_is_new HOST INTERFACE: whether its key was created within the last minute
@@ -322,7 +321,7 @@ key_is_new() { on_host "$1" ip -j link show "$2" | jq_true '.[0].ifalias | split
 
 	strace -qq -p "${NETD_PIDS[a]}" -o /dev/null -e trace=recvfrom -e inject=recvfrom:error=ECONNRESET:when=2+2 3>&- &
 	tracer=$!
-	wait_for netd_is_traced a
+	wait_for is_traced "${NETD_PIDS[a]}"
 	on_host a ip link delete heddle-wg0
 	wait_for has_failed a
 	kill "$tracer"

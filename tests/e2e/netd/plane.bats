@@ -497,13 +497,12 @@ traced() {
 	local log=$BATS_TEST_TMPDIR/calls tracer
 	strace -qq -p "${PLANE_PID[$1]}" -e trace=sendto,recvmsg,epoll_wait,write -o "$log" >/dev/null 3>&- &
 	tracer=$!
-	wait_for 30 plane_is_traced "$1"
+	wait_for 30 is_traced "${PLANE_PID[$1]}"
 	"${@:2}"
 	kill "$tracer"
 	wait "$tracer" || :
 	cat "$log"
 }
-plane_is_traced() { ! grep -q '^TracerPid:[[:space:]]0$' "/proc/${PLANE_PID[$1]}/status"; }
 
 # netlink_work: count netlink requests and bytes in both directions in a trace, up to the first response, excluding notifications
 netlink_work() {
@@ -666,7 +665,7 @@ fails_in_kernel() {
 	local tracer
 	strace -qq -p "${PLANE_PID[$1]}" -o /dev/null -e trace=sendto -e inject=sendto:error=ENOMEM 3>&- &
 	tracer=$!
-	wait_for 30 plane_is_traced "$1"
+	wait_for 30 is_traced "${PLANE_PID[$1]}"
 	plane_asked "$@"
 	kill "$tracer"
 	wait "$tracer" || :

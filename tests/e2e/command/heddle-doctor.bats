@@ -644,17 +644,17 @@ with_dockerd() {
 
 @test "every suggested fix command is run by a test, and a new one without a test is reported" {
 	local tree=$BATS_TEST_TMPDIR/tree
-	capture "$PY_DIR/fixes.py"
+	capture "$TOP_DIR/tests/checks/fixes.py"
 	assert_silent
-	mkdir -p "$tree/host/why" "$tree/tests/e2e"
+	mkdir -p "$tree/host/why" "$tree"/tests/{checks,e2e}
 	printf 'LINK_DOWN\te2e/some.bats\ta link\n' >"$tree/tests/checks/fixes.tsv"
 	echo '@test "a link" {' >"$tree/tests/e2e/some.bats"
 	printf 'CAUSE(LINK_DOWN, NULL, "{1} is down",\n      "ip link set {1} "\n      "up")\n' >"$tree/host/why/causes.inc"
-	capture "$PY_DIR/fixes.py" "$tree"
+	capture "$TOP_DIR/tests/checks/fixes.py" "$tree"
 	assert_silent
 	echo 'WARN(ALL_LOST, "netd", "all is lost", "rm -r /srv/new")' >>"$tree/host/why/causes.inc"
 	echo '@test "another" {' >"$tree/tests/e2e/some.bats"
-	capture "$PY_DIR/fixes.py" "$tree"
+	capture "$TOP_DIR/tests/checks/fixes.py" "$tree"
 	[[ $status -eq 1 && $out == *"some.bats has no test 'a link'"*"has ALL_LOST: rm -r /srv/new"* ]] || fail "both should be named"
 }
 

@@ -20,7 +20,8 @@ check_line() {
 
 @test "a function of tests/lib that is defined again is reported with both places" {
 	local line
-	for line in 'WORD() { :; }' $'\tWORD () {' 'function WORD {' 'WORD() (' 'setup() { WORD() { :; }; }' 'WORD()'; do
+	for line in 'WORD() { :; }' $'\tWORD () {' 'function WORD {' 'WORD() (' 'setup() { WORD() { :; }; }' 'WORD()' \
+		'if true; then WORD() { :; }; fi' '@test "one line" { WORD() { :; }; echo "a" b; }'; do
 		check_line "${line//WORD/on_host}"
 		[[ $status == 1 && $output == 'tests/e2e/new.bats:2: on_host() is defined in tests/lib/host.bash: '* ]] || fail "$line: $output"
 	done
@@ -34,7 +35,9 @@ check_line() {
 @test "a dockerd that is started outside the library is reported" {
 	local line word=docker
 	for line in 'WORD &' 'on_host a WORD &' 'daemon_start a engine WORD' 'host_background a /usr/sbin/WORD >log' \
-		'nsenter --target 1 -- WORD "$@"' 'sh -c "exec WORD --bridge=none"' 'subprocess.Popen(["WORD", "--debug"])'; do
+		'nsenter --target 1 -- WORD "$@"' 'sh -c "exec WORD --bridge=none"' 'subprocess.Popen(["WORD", "--debug"])' \
+		'nohup WORD >log &' 'on_host a env DEBUG=1 WORD &' 'timeout 60 WORD "${OPTIONS[@]}" &' 'ip netns exec host WORD &' \
+		'run WORD' 'if true; then WORD; fi' 'on_host a sh -c "WORD >log &"'; do
 		check_line "${line//WORD/${word}d}"
 		[[ $status == 1 && $output == "tests/e2e/new.bats:2: ${word}d is started here: "* ]] || fail "$line: $output"
 	done

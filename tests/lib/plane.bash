@@ -10,9 +10,9 @@
 #	    └───────┬─────────┘
 #	          wire: a bridge; out there 10.99.0.254
 #
-#	hosts_add a b
-#	network_up				# network "blue" on all hosts, each told of the others
-#	container_add a c1			# 10.1.0.101, told to the others
+#	plane_hosts_add a b
+#	plane_network_up			# network "blue" on all hosts, each told of the others
+#	plane_container_add a c1		# 10.1.0.101, told to the others
 #
 # Addresses derive from numbers: host 1 is a, container c7 has .107, and so on.
 

@@ -400,7 +400,7 @@ program_ends() {
 	[[ $(balances a failures) == 0 ]]
 }
 
-# service_refused HOST ERRNO [WORDS…]: as service_on, where the kernel refuses a part
+# service_refused HOST ERRNO [WORDS…]: as plane_service_on, where the kernel refuses a part
 service_refused() {
 	local words
 	mapfile -t words < <(task_args_of "$1")

@@ -267,6 +267,10 @@ struct docker_endpoint *docker_endpoint_load(const char *id)
 	AUTO_FREE char *path = format_record_path(id);
 	AUTO_JSON json_t *doc = *id ? json_load_file(path, 0, NULL) : NULL;
 
+	/* The file's name counts, so that a damaged record is still rewritten and removed in place. */
+	if (json_is_object(doc))
+		json_object_set_new(doc, "id", json_string(id));
+
 	return docker_endpoint_from_json(doc);
 }
 

@@ -30,7 +30,7 @@ answers() { on_host a "$PY_DIR/dns.py" ask /run/netns/ <<<"$1 $2 $3: NOERROR $4"
 bridge() { on_host a jq -r '.plugins[0].bridge' "$(conflist_path "$1")"; }
 
 @test "the driver: a Docker endpoint is an attachment of heddle's network" {
-	local address joined link
+	local address joined link record
 	driver_start a
 	heddle a network create --subnet 10.48.0.0/24 web
 	driver_refused a NetworkDriver.CreateNetwork '' 'NetworkID is missing'
@@ -38,6 +38,14 @@ bridge() { on_host a jq -r '.plugins[0].bridge' "$(conflist_path "$1")"; }
 	driver_refused a NetworkDriver.Join '[]' 'EndpointID is missing'
 	driver_refused a NetworkDriver.Join '{"EndpointID": "e9"}' 'endpoint e9 is unknown'
 	driver_refused a NetworkDriver.Nothing '{}' 'no such method'
+
+	# An endpoint whose record is damaged can still be removed.
+	for record in '{' '{}' '{"id": "e7"}'; do
+		on_host a tee /run/heddle/docker/e8 <<<"$record" >/dev/null
+		[[ $(driver_call a NetworkDriver.Leave '{"NetworkID": "n1", "EndpointID": "e8"}') == '{}' ]]
+		[[ $(driver_call a NetworkDriver.DeleteEndpoint '{"NetworkID": "n1", "EndpointID": "e8"}') == '{}' ]]
+		[[ -z $(on_host a ls /run/heddle/docker) ]]
+	done
 
 	# Replay dockerd's calls for a network that joins heddle's.
 	[[ $(driver_call a IpamDriver.RequestPool '{"AddressSpace": "heddle", "Pool": "10.48.0.0/24", "Options": {"network": "web"}}' | jq -r .PoolID) == 10.48.0.0/24 ]]

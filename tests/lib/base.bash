@@ -80,6 +80,9 @@ fail() {
 	return 1
 }
 
+# assert_apart: under bats, stop unless the file has its own /run, /etc and /var/lib
+assert_apart() { [[ -n ${HEDDLE_APART:-} || -z ${BATS_ROOT:-} ]] || fail "this test would write to the machine: run it by tests/run"; }
+
 # not COMMAND…: unlike `! COMMAND`, this fails a test, and can be an argument of wait_for
 not() { ! "$@"; }
 

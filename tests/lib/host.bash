@@ -33,6 +33,7 @@ hold_namespace() {
 
 hosts_setup() {
 	trace_test_body_only
+	assert_apart || return
 	HOST_PIDS=() NETD_PIDS=() HOST_ENTER=() DAEMON_PIDS=()
 	HOSTS_MADE=0
 	UNDERLAY_PID=$(hold_namespace "ip link add u0 type bridge; ip link set u0 up")

@@ -67,7 +67,7 @@ netns_sweep() {
 lab_setup() {
 	trace_test_body_only
 	# The host has the /run and /var/lib of this process.
-	[[ -n ${HEDDLE_APART:-} || -z ${BATS_ROOT:-} ]] || fail "this test would write to the machine: run it by tests/lib/bin/apart bats" || return
+	assert_apart || return
 	# bats-exec-test is one process per test, whose PID names the namespaces.
 	unset "${!CNI_@}"
 	export HEDDLE_STRICT_CHECK=1 # `HEDDLE_STRICT_CHECK= cni CHECK …` is an engine's CHECK

@@ -38,6 +38,15 @@ machine_mask_units() {
 	done
 }
 
+# machine_install_docker DIRECTORY: Debian's units, and links to the unpacked programs
+machine_install_docker() {
+	local program image=$1/image
+	mkdir -p "$image"/usr/{bin,sbin,lib/systemd/system}
+	for program in "$DOCKER_DIR"/usr/{bin,sbin}/*; do ln -s "$program" "$image${program#"$DOCKER_DIR"}"; done
+	find "$DOCKER_DIR" -path '*/systemd/system/*' -type f -exec cp {} "$image/usr/lib/systemd/system" ';'
+	machine_configure_docker "$1"
+}
+
 # machine_configure_podman DIRECTORY, machine_configure_docker DIRECTORY: do without what a machine in a namespace lacks
 machine_configure_podman() {
 	install -D -m 0644 "$TOP_DIR/tests/lib/containers.conf" "$1/image/etc/containers/containers.conf.d/60-machine.conf"

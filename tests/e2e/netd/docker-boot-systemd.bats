@@ -15,21 +15,12 @@ setup() {
 	DISK=$BATS_TEST_TMPDIR/a
 	mkdir -p "$DISK"/kept/{layers,var/lib,etc/cni,etc/systemd/system}
 	install_into "$DISK/image" >/dev/null
-	install_docker "$DISK/image"
+	machine_install_docker "$DISK"
 }
 
 teardown() {
 	hosts_teardown
 	machine_leave
-}
-
-# install_docker IMAGE: Debian's units, and links to the unpacked programs
-install_docker() {
-	local program
-	mkdir -p "$1"/usr/{bin,sbin,lib/systemd/system} "$1/etc/docker"
-	for program in "$DOCKER_DIR"/usr/{bin,sbin}/*; do ln -s "$program" "$1${program#"$DOCKER_DIR"}"; done
-	find "$DOCKER_DIR" -path '*/systemd/system/*' -type f -exec cp {} "$1/usr/lib/systemd/system" ';'
-	echo '{"storage-driver": "vfs"}' >"$1/etc/docker/daemon.json"
 }
 
 # boot: boot until the enabled units have started

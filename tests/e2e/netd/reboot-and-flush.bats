@@ -5,11 +5,13 @@
 
 # shellcheck disable=SC2154 # tests/lib sets variables
 load ../../lib/cluster
+load ../../lib/docker
 load ../../lib/systemd
 
+# bats test_tags=slow
 @test "containers of all engines have connectivity after a reboot, a firewall flush and a cleanup" {
 	! ldd "$NETD" | grep -q libasan || skip "netd is built with sanitizers, which do not run in its sandbox"
-	command -v dockerd >/dev/null || skip "dockerd is not installed: package docker.io"
+	need_dockerd
 	# Its hosts reboot in `make test-engines`: cluster.bats.
 	[[ $(command podman --version) == *' 4.'* ]] || skip "this Podman has no CNI: $(command podman --version)"
 	machine_needs

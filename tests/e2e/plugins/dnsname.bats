@@ -7,7 +7,7 @@
 #	   |            |               |
 #	hv…---named0---hv…    host    hv…---other0
 #
-# LOOKUPS=100000 tests/lib/bin/apart bats --filter 'no query' dnsname.bats: that many, while 50 containers a second come and go
+# LOOKUPS=100000 tests/run -f 'no query' FILE: that many, while 50 containers a second come and go
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 

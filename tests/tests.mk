@@ -103,7 +103,7 @@ test-release:
 .PHONY: built check check-full
 # Prerequisites: a test program needs itself; bats files need everything that is installed, and a few helpers.
 BATS := $(filter %.bats,$(or $(TESTS),$(E2E)))
-start = $(if $(shell grep -lE '(\}/|load (\.\./netd/)?)$(1)\b' $(BATS) /dev/null),$(BUILD)/$(1))
+start = $(if $(shell grep -lE '(\}/|load \.\./\.\./lib/)$(1)\b' $(BATS) /dev/null),$(BUILD)/$(1))
 built: $(filter-out %.bats,$(or $(TESTS),$(ALL_TESTS))) \
        $(if $(BATS),all $(foreach p,plane policy heddle-kubernetes,$(call start,$(p))))
 check: built

@@ -72,7 +72,7 @@ drop_input() { on_host "$1" nft 'add table inet deaf; add chain inet deaf in { t
 	overlay_attach a web c1
 	overlay_attach b web c2
 	settle a b
-	for change in 'attach a web c3' 'network_create a db'; do
+	for change in 'overlay_attach a web c3' 'network_create a db'; do
 		drop_input b
 		$change
 		! is_settled a b || fail "b has missed: $change"

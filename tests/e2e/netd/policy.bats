@@ -207,7 +207,7 @@ filters() { [[ $(in_ns host ip -d link show dev "$1") == *"nf_call_iptables 1"* 
 # As in kube-proxy's ipvs mode.
 # bats test_tags=br_netfilter
 @test "policies also apply to Service connections that IPVS translates" {
-	modprobe ip_vs_rr 2>/dev/null || [[ -e /proc/net/ip_vs ]] || skip "this kernel has no IPVS"
+	env modprobe ip_vs_rr 2>/dev/null || [[ -e /proc/net/ip_vs ]] || skip "this kernel has no IPVS"
 	local server=${ips[db]%% *}
 	in_ns host sh -ec "echo 1 >/proc/sys/net/ipv4/vs/conntrack
 		ip address add 10.96.0.10 dev lo

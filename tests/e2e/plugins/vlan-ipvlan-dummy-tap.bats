@@ -71,7 +71,7 @@ refuses() {
 
 # Where no udev runs, /dev/net/tun comes with the driver.
 need_tun() {
-	[[ -e /dev/net/tun ]] || modprobe tun || skip "kernel: no tun"
+	[[ -e /dev/net/tun ]] || env modprobe tun || skip "kernel: no tun"
 }
 
 # tap_of NAMESPACE: "tap", its multiqueue and persist flags, and its owner

@@ -17,7 +17,7 @@ SYSCTLS = "/proc/sys/net/"
 VOLATILE = re.compile(r"netfilter/(nf_conntrack_count|nf_log/)|/(mtu|stable_secret)$|fastopen_key")
 # The engines' own state, and what the tests mount.
 ENGINES = {f"{top}/{name}" for top in ("/run", "/var/lib")
-           for name in ("docker", "containerd", "containers", "libpod", "runc", "cgroup", "podman5", "netns")}
+           for name in ("docker", "containerd", "containers", "libpod", "runc", "cgroup", "etc", "podman5", "netns")}
 RANDOM = [
     (r"\bveth[0-9a-f]{7}\b", "vethDOCKER"),
     (r"\bhd[0-9a-f]{12}\b", "hdENDPOINT"),

@@ -243,7 +243,7 @@ int install_gwbridge(const struct install_options *o, bool write, bool json, str
 
 /* ---- swarm -------------------------------------------------------------------------- */
 
-#define PLUGIN_FILTER "driver=" SWARM_PLUGIN
+#define PLUGIN_FILTER ("driver=" SWARM_PLUGIN)
 
 struct install_swarm {
 	char dir[PATH_MAX];

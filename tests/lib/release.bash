@@ -29,6 +29,7 @@ old_release() {
 
 # need_release [NAME [TARGET…]]: old_release for a bats test, which must have the tag `slow`
 need_release() {
+	[[ -z ${HEDDLE_WITHOUT_SLOW:-} ]] || fail "this test builds an earlier release: give it the tag slow" || return
 	has_release "${1:-}" || skip "the history lacks the release $(release_commit "${1:-}")"
 	old_release "$@"
 }

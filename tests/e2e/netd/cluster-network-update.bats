@@ -187,6 +187,7 @@ netd_without_option() {
 	heddle b attach --network later c1
 }
 
+# bats test_tags=slow
 @test "beside a node of the last release, updates and new options are refused by its name" {
 	local BEFORE
 	build_before ''

@@ -161,6 +161,7 @@ forget_while_off() {
 	is_readmitted a "$id"
 }
 
+# bats test_tags=slow
 @test "a forgotten holder of the cluster key can be readmitted while a node of the last release is a member" {
 	build_before ''
 	cluster_start a b

@@ -408,7 +408,7 @@ static void a_group_is_deleted_and_nothing_else(void **state)
 	struct nl *nl = lab_nl(state);
 	char name[IFNAMSIZ];
 
-	for (int i = 0; i < 4; i++) {
+	for (unsigned char i = 0; i < 4; i++) {
 		snprintf(name, sizeof(name), "group%d", i);
 		link_put_group(nl, add_bridge(nl, name), i < 3 ? 1u << 30 | 5 : 1u << 30 | 6);
 		assert_done(nl_commit(nl, &lab_err));

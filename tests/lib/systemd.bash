@@ -44,6 +44,7 @@ machine_install_docker() {
 	mkdir -p "$image"/usr/{bin,sbin,lib/systemd/system}
 	for program in "$DOCKER_DIR"/usr/{bin,sbin}/*; do ln -s "$program" "$image${program#"$DOCKER_DIR"}"; done
 	find "$DOCKER_DIR" -path '*/systemd/system/*' -type f -exec cp {} "$image/usr/lib/systemd/system" ';'
+	sed -i '/^SocketGroup=/d' "$image/usr/lib/systemd/system/docker.socket" # the package would create that group
 	machine_configure_docker "$1"
 }
 

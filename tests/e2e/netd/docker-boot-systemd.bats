@@ -48,7 +48,6 @@ filters_transit() { on_machine a nft list table ip heddle_transit >/dev/null 2>&
 @test "the FORWARD policy is DROP after a boot, even if netd enabled forwarding before dockerd started" {
 	boot
 	# Install Docker first, then heddle.
-	on_machine a groupadd --force docker
 	on_machine a systemctl enable --quiet --now docker.socket docker.service
 	[[ $(policy) == '-P FORWARD DROP' ]]
 	on_machine a systemctl enable --quiet --now heddle-repair.service heddle-netd.service heddle-docker.socket heddle-docker-sync.service
@@ -80,7 +79,6 @@ filters_transit() { on_machine a nft list table ip heddle_transit >/dev/null 2>&
 	local fix
 	rm -r "$DISK/kept"
 	boot
-	on_machine a groupadd --force docker
 	on_machine a systemctl start heddle-docker.socket docker.service
 	on_machine a heddle network create web
 	driver_finding() { on_machine a heddle doctor --json | jq -r '.[] | select(.finding | contains("the driver does not listen")).mend'; }
@@ -115,7 +113,6 @@ filters_transit() { on_machine a nft list table ip heddle_transit >/dev/null 2>&
 	local pid
 	rm -r "$DISK/kept"
 	boot
-	on_machine a groupadd --force docker
 	on_machine a systemctl start heddle-docker.socket docker.service heddle-docker-sync.service
 	on_machine a heddle network create web
 	on_machine a sh -ec 'mkdir /tmp/image; cp /bin/busybox /tmp/image; tar -C /tmp/image -c . | docker import - bb'

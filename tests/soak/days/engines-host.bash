@@ -70,7 +70,12 @@ days_image() {
 	mkdir -p "$DISK"/kept/{var/{lib,log},etc/cni,etc/systemd/system}
 	install_into "$DISK/image" || return
 	mkdir -p "$etc/containers/containers.conf.d"
-	if [[ -x /usr/sbin/dockerd || -x /usr/bin/dockerd ]]; then machine_configure_docker "$DISK"; else machine_install_docker "$DISK"; fi
+	if [[ -x /usr/sbin/dockerd || -x /usr/bin/dockerd ]]; then
+		machine_configure_docker "$DISK"
+	else
+		machine_install_docker "$DISK"
+		rm "$DISK"/image/usr/bin/{ctr,containerd*} # ctr's containers need the machine's containerd
+	fi
 	cat >"$etc/containers/containers.conf.d/60-days.conf" <<-'END'
 		[containers]
 		default_ulimits = ["nofile=1024:1024", "nproc=1024:1024"]

@@ -353,7 +353,7 @@ static struct experiment heal = {
 	.title = "Rows after a partition, a disconnect and restarts",
 	.metrics = METRICS,
 	.points = { 6, 6 },
-	.seeds = { 10, 20 },
+	.seeds = { 3, 20 },
 	.run = run,
 	.report = report,
 };

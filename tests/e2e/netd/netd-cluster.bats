@@ -13,6 +13,8 @@ teardown() { hosts_teardown; }
 generation() { netd_ask "$1" node.list | jq ".nodes[] | select(.name == \"$2\").generation"; }
 # started_after GENERATION HOST NODE: as HOST sees it
 started_after() { (($(generation "$2" "$3") > $1)); }
+# clock_has_passed GENERATION, which counts seconds since 2026
+clock_has_passed() { ((EPOCHSECONDS - 1767225600 > $1)); }
 
 phase_is() { [[ $(netd_ask "$1" status | jq -r .cluster.phase) == "$2" ]]; }
 
@@ -263,6 +265,8 @@ knows() { [[ $(NETD_CONTROL=${3:-/run/heddle/netd.sock} netd_ask "$1" status | j
 		was=$(generation a b)
 		netd_stop b
 	done
+	# Several starts in one second put the generation ahead of the clock.
+	wait_for clock_has_passed "$was"
 	disk_restore b "$BATS_TEST_TMPDIR/disk"
 	netd_start b
 	wait_for started_after "$was" a b

@@ -344,7 +344,7 @@ page_names() { page_lines Start | sed '1,/heddle network create/d; /heddle key s
 # bats test_tags=slow
 @test "an overlay's DNS servers apply on another host, and running containers follow a change" {
 	names_start a b
-	on_host b "$PY_DIR/dns.py" serve "$BATS_TEST_TMPDIR/asked" 127.0.0.1=1 127.0.0.2=2 >/dev/null 2>&1 3>&- 4>&- &
+	host_background b "$PY_DIR/dns.py" serve "$BATS_TEST_TMPDIR/asked" 127.0.0.1=1 127.0.0.2=2 >/dev/null 2>&1
 	disown
 	wait_for grep -qs ready "$BATS_TEST_TMPDIR/asked"
 	heddle a network update --dns-servers 127.0.0.2 warp

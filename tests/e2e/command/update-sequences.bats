@@ -110,12 +110,16 @@ restart_named() {
 	fi
 }
 
-# A table without elements has no effect, and a DEL leaves it too.  heddle-ports adds and removes its chains in its own time.
+# A table without elements has no effect, and a DEL leaves it too.  The same holds for the chains and sets of icc=false,
+# which share the bridge table with the allow-lists.  heddle-ports adds and removes its chains in its own time.
 describe_host() {
 	local name
 	in_ns host nft -j list ruleset | jq -c '[.nftables[] | del(.metainfo) | to_entries[] | .value + {kind: .key} | del(.handle)]
 		| [.[] | select(.elem) | [.family, .table]] as $used
+		| any(.name == "isolated_ports" and .elem) as $isolates
 		| .[] | select([.family, .table // .name] as $table | $used | index([$table]))
+		| select(.family != "bridge" or $isolates or .elem or
+			(.kind != "set" and (.chain // .name | IN("prerouting", "pinned", "target", "forward") | not)))
 		| select(.name != "ways_by_index") | select((if .kind == "chain" then .name else .chain end) // "" | startswith("relay") | not)
 		| del(.. | .counter?)
 		| if .elem then .elem[] as $elem | {name, elem: $elem} else . end'
@@ -185,7 +189,7 @@ run_sequence() {
 	for seed in ${SEEDS:-1 2}; do run_sequence "$seed"; done
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,soak
 @test "the same for forty more sequences" {
 	local seed
 	for seed in {3..42}; do run_sequence "$seed"; done

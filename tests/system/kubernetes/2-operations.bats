@@ -6,8 +6,6 @@
 
 load pods
 
-need_soak() { [[ -n ${HEDDLE_SOAK:-} ]] || skip "only in make soak-kubernetes"; }
-
 # many NUMBER: scale a Deployment to NUMBER pods
 many() {
 	kubectl scale deployment many --replicas="$1" >/dev/null
@@ -81,8 +79,8 @@ left_is() { [[ $(left) == "$1" ]]; }
 
 # ---- tests --------------------------------------------------------------------
 
+# bats test_tags=soak
 @test "scaling from 1 pod to 100 and back, and a rolling restart, duplicate no address and leave nothing" {
-	need_soak
 	local before
 	before=$(left)
 	many_create 1
@@ -99,8 +97,8 @@ left_is() { [[ $(left) == "$1" ]]; }
 	wait_for 60 left_is "$before" || { diff <(echo "$before") <(left); return 1; }
 }
 
+# bats test_tags=soak
 @test "starting 60 pods at once, updating them and draining a node lose no request" {
-	need_soak
 	local ip shop=()
 	addresses
 	shop 6
@@ -141,8 +139,9 @@ left_is() { [[ $(left) == "$1" ]]; }
 @test "a dead node does not affect requests to other nodes, and Services continue without its pods" {
 	local ip shop=()
 	addresses
-	for ip in $(ips service/shop '.spec.clusterIPs'); do shop+=("tcp/$ip/80"); done
 	shop 12
+	for ip in $(ips service/shop '.spec.clusterIPs'); do shop+=("tcp/$ip/80"); done
+	((${#shop[@]} > 0))
 	[[ $(kubectl get pods -l app=shop --field-selector spec.nodeName=n3 -o name) ]]
 	watch_begin n1 "tcp/${POD[n2 4]}/8080" "udp/${POD[n2 6]}/8080" "tcp/${SERVICE[n2 4]}/80" "tcp/${SERVICE[n1 6]}/80"
 	machine_kill n3

@@ -61,8 +61,8 @@ $(BUILD)/unit/lib/file_test: HEDDLE_LDFLAGS += -Wl,--wrap=fsync
 # These tests fake the clock.
 $(BUILD)/unit/lib/link_test $(BUILD)/unit/netd/deferred_call_test: HEDDLE_LDFLAGS += -Wl,--wrap=clock_gettime
 
-# For suites of tests/system that download packages.  Their tests build on each other, so none can be repeated alone.
-RUN_SYSTEM := JOBS=1 RECHECK=0 HEDDLE_SLOW=1 tests/run -o -t 7200
+# For suites of tests/system that download packages.  The tests of a file build on each other, so none can be repeated alone.
+RUN_SYSTEM := JOBS=2 RECHECK=0 HEDDLE_SLOW=1 tests/run -o -t 7200
 
 # $(call run_tests,TESTS)
 run_tests = $(AGAIN) built CHANGED= TESTS='$(1)' && $(MAKE) --no-print-directory check CHANGED= TESTS='$(1)'
@@ -109,13 +109,13 @@ built: $(filter-out %.bats,$(or $(TESTS),$(ALL_TESTS))) \
 check: built
 	@HEDDLE_PLUGINS=$(CURDIR)/$(BUILD)/plugins tests/run -l $(BUILD)/logs $(or $(TESTS),$(ALL_TESTS))
 
-# The tests that CI skips because they take more than 30 s, with CI's numbers of seeds and faults.
+# The tests that CI skips because they take more than 30 s, with CI's numbers of seeds and faults.  They mostly wait, and
+# those of the plugins and netd wait longest.
 .PHONY: test-slow
 test-slow: deps-test
-	@tests/lib/bin/fetch nomad traefik cni-plugins docker-20 docker-26
-	+@HEDDLE_SLOW=only $(MAKE) --no-print-directory test TESTS="$$(grep -lE '^# bats (file|test)_tags=(.*,)?slow' $(E2E) | xargs)"
-	@for version in 20 26; do HEDDLE_DOCKER=$$version \
-		tests/run -f 'docker stats|earlier release' tests/e2e/engines/docker-start-cost.bats || exit 1; done
+	@tests/lib/bin/fetch nomad traefik cni-plugins
+	+@HEDDLE_SLOW=only JOBS=$(or $(JOBS),$$((4 * $$(nproc)))) $(MAKE) --no-print-directory test \
+		TESTS="$$(grep -lE '^# bats (file|test)_tags=(.*,)?slow' $(E2E) | sort -r | xargs)"
 
 test-full: deps-test
 	@tests/lib/bin/fetch nomad traefik cni-plugins

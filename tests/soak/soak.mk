@@ -3,7 +3,7 @@
 # Soak targets: long searches with new seeds, and unusual platforms.  They run on demand, and block no release.  What they
 # find becomes a test of CI.
 
-SOAKS := $(addprefix soak-,sim days fuzz faults sanitizers engines kubernetes docs platforms lint)
+SOAKS := $(addprefix soak-,sim days fuzz faults sanitizers engines kernel kubernetes docs platforms lint)
 .PHONY: $(SOAKS)
 $(SOAKS): export HEDDLE_SOAK := 1
 $(SOAKS): export RECHECK := 0
@@ -21,6 +21,9 @@ soak-engines:
 	$(SUBMAKE) test-engines
 	$(SUBMAKE) test-engines SUITE=forky
 	tests/system/compose/run 20 26
+	for version in 20 26; do HEDDLE_DOCKER=$$version \
+		tests/run -f 'docker stats|earlier release' tests/e2e/engines/docker-start-cost.bats || exit 1; done
+soak-kernel: test-kernel
 soak-kubernetes: test-kubernetes
 soak-docs: test-docs
 soak-platforms:

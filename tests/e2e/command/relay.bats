@@ -510,7 +510,7 @@ load relay
 	[[ $status != 0 && $errout == *'off, auto or force'* ]]
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,soak
 @test "repair replaces the relay of release b131ae54, which has a client and holds port 53" {
 	local new=("${HEDDLE_CMD[@]}")
 	need_release 2.0.0-4 plugins build/heddle
@@ -532,7 +532,7 @@ load relay
 	assert_json 'length == 0'
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,soak
 @test "an idle relay of release b131ae54 execs the new binary, and repair takes its user away" {
 	local new=("${HEDDLE_CMD[@]}") wrapper=("${HEDDLE_IN[@]}") plugins=$BATS_TEST_TMPDIR/plugins
 	need_release 2.0.0-4 plugins build/heddle

@@ -85,7 +85,7 @@ mac_of() { docker_ip a "$1" "$2" MacAddress; }
 	wait_for lan_knows "$(mac_of hole lan)"
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,soak
 @test "a container joins 32 networks, and starts again with all of them" {
 	local i
 	has_checked_all() { [[ $(heddle a ps --format '{{.Name}}' | grep -cx proxy) == 32 ]] && is_healthy proxy; }

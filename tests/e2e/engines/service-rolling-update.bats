@@ -144,6 +144,7 @@ deploy_update_and_drain() {
 	deploy_update_and_drain
 }
 
+# bats test_tags=soak
 @test "no request fails during a deployment, rolling updates and the maintenance of a host, with Podman" {
 	need_podman5
 	ENGINE=podman

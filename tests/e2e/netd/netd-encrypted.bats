@@ -446,7 +446,7 @@ needs_smaller() {
 	[[ $status -eq 1 ]]
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,soak
 @test "a node of a release without encryption stays in the cluster, but is excluded from encrypted networks" {
 	local BEFORE
 	build_before 95f9fd0

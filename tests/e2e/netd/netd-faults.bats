@@ -817,7 +817,7 @@ unknown_are() { [[ $(netd_metric "$1" heddle_netd_endpoints_unknown) == "$2" ]];
 	flood_lost_nothing
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,soak
 @test "netd and the plugins of an earlier release are replaced host by host, under flood pings, also of an encrypted network" {
 	local BEFORE now=$NETD plugins=$PLUGINS host other plain plain_pid
 	build_before 2.0.0-2 plugins
@@ -853,7 +853,7 @@ unknown_are() { [[ $(netd_metric "$1" heddle_netd_endpoints_unknown) == "$2" ]];
 	wait_for endpoints_are c warp "new-a a" "new-b b" "new-c c"
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,soak
 @test "hosts of an earlier release and of this one reboot, one by one and all at once, while one is off" {
 	local BEFORE now=$NETD host
 	build_before 2.0.0-2

@@ -442,7 +442,7 @@ two_uplinks_start() {
 uplink_routes_are() { [[ $(on_host "$1" ip -4 route show proto 104 | grep -c 'metric 1025') -eq $2 ]]; }
 leaves_by() { on_host "$1" ip route get "$3" | grep -q " dev $2 "; }
 
-# bats test_tags=slow
+# bats test_tags=slow,soak
 @test "nodes that support only plain hellos interoperate with newer nodes and relay for them" {
 	local BEFORE host
 	build_before 2.0.0-3

@@ -115,7 +115,7 @@ create_two() {
 	wait_for says_so
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,soak
 @test "concurrent updates of one service also survive with a host of an earlier release" {
 	local BEFORE
 	build_before 2.0.0-2

@@ -6,11 +6,14 @@
 
 teardown_file() { netns_sweep; }
 
-# faults SCENARIO...  Sanitizers take three times as long, and the normal build covers all calls, so every fifth is enough.
+# faults SCENARIO...  HEDDLE_FULL=1 injects every error at every call.  Otherwise it is one error, and only at every fifth call
+# in the slow files and with sanitizers, which take three times as long.
 faults() {
 	local scenario sample=()
 	[[ -z ${HEDDLE_FULL:-} ]] || sample=(--every-error)
-	! ldd "$PLUGINS/bridge" 2>/dev/null | grep -q libasan || sample+=(--each 5)
+	if [[ -z ${HEDDLE_FULL:-} && $BATS_TEST_FILENAME == */faults-*.bats ]] || ldd "$PLUGINS/bridge" 2>/dev/null | grep -q libasan; then
+		sample+=(--each 5)
+	fi
 	for scenario; do
 		"$PY_DIR/faults.py" "${sample[@]}" "$scenario"
 	done

@@ -214,7 +214,8 @@ Each entry describes the state in which the check passes.
 	IPv6, or that may run a VPN and has no default route, gets a note (see THE INSIDE OF A CONTAINER in *heddle-repair*(8)).
 
 *versions*
-	No driver, helper or daemon of heddle on this host runs an older version than the command. A finding is a note.
+	No driver, helper or daemon of heddle on this host runs an older version than the command, or another commit from a file that has since
+	been replaced. A finding is a note.
 
 *limits*
 	The kernel's neighbour tables and its conntrack table are less than 90% full. See *KERNEL LIMITS*.

@@ -22,6 +22,7 @@ static const struct daemon {
 	bool follows_file;    /* it runs its program file again when that is replaced */
 } daemons[] = {
 	{ "heddle-docker" },
+	{ "heddle-docker-n" }, /* heddle-docker-names; the kernel keeps 15 characters */
 	{ "heddle-users" },
 	{ "heddle", .argument = "--watch" },
 	{ "netd", .is_shared_name = true },
@@ -90,19 +91,22 @@ static void check_daemon(struct doctor *d, pid_t pid, const struct daemon *daemo
 	struct version running;
 	AUTO_FD int fd = -1;
 	char *deleted;
+	bool is_old;
 
 	snprintf(path, sizeof(path), "/proc/%d/exe", pid);
 	fd = open(path, O_RDONLY | O_CLOEXEC);
 	if (fd < 0 || readlink(path, program, sizeof(program) - 1) < 0)
 		return;
 	running = build_id_read_version(fd);
-	if (version_cmp(&running, &own) >= 0 || (daemon->is_shared_name && !is_heddle_binary(fd)))
+	if ((deleted = strstr(program, " (deleted)")))
+		*deleted = '\0';
+	/* Builds of shallow clones all have the distance 0, so only the replaced file shows their order. */
+	is_old = version_cmp(&running, &own) < 0 || (deleted && running.commit != own.commit);
+	if (!is_old || (daemon->is_shared_name && !is_heddle_binary(fd)))
 		return;
 
 	/* No release before 2.1.0 has a version note. */
 	version = version_is_known(&running) ? version_format(&running, text) : "2.0.0";
-	if ((deleted = strstr(program, " (deleted)")))
-		*deleted = '\0';
 	if (!deleted)
 		doctor_report(d, CAUSE_OLD_PROGRAM, program, version, heddle_version);
 	else if (daemon->follows_file)

@@ -35,6 +35,25 @@ has_notes() { [[ -n $(notes "$@") ]]; }
 	[[ -z $(notes heddle a) ]]
 }
 
+@test "doctor notes a replaced daemon whose version differs only in the commit, as in shallow clones" {
+	local old=$BATS_TEST_TMPDIR/old/heddle version
+	version=$("$HEDDLE" --version)
+	[[ $version == *.g* ]] || skip "the version of a release has no commit"
+	LC_ALL=C sed "s/\.g${version##*.g}/.g0000001/g" "$HEDDLE" | install -D /dev/stdin "$old"
+	HEDDLE=$old repair_watch a
+	[[ -z $(notes heddle a) ]]
+	cp --remove-destination "$HEDDLE" "$old"
+	[[ $(notes heddle a) == "note: $old still runs as version "*'.g0000001, '* ]]
+}
+
+@test "doctor notes Docker's watcher under its former name" {
+	local old=$BATS_TEST_TMPDIR/old/heddle-docker-names
+	make_older "$PLUGINS/heddle-docker" "$old"
+	host_background a "$old" --watch >/dev/null 2>&1
+	wait_for has_notes heddle a
+	[[ $(notes heddle a) == "note: $old runs as version 1.0.0"* ]]
+}
+
 @test "doctor suggests restarting a unit of an older build" {
 	local here=$BATS_TEST_TMPDIR/a
 	machine_needs

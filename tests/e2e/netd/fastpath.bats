@@ -202,6 +202,7 @@ has_cleartext() { grep -aq marked "$BATS_TEST_TMPDIR/$1"; }
 	((status == 0))
 }
 
+# bats test_tags=soak
 @test "conntrack keeps an idle connection for days, and sees it close" {
 	need_br_netfilter
 	bridge_start true
@@ -215,6 +216,7 @@ has_cleartext() { grep -aq marked "$BATS_TEST_TMPDIR/$1"; }
 	wait_for closed
 }
 
+# bats test_tags=soak
 @test "conntrack keeps a reset connection for at most five minutes" {
 	local server
 	has_unread_data() { (($(in_container a c2 ss -Htn 'sport = :7' | awk '{ print $2 }') > 0)); }
@@ -264,6 +266,7 @@ has_cleartext() { grep -aq marked "$BATS_TEST_TMPDIR/$1"; }
 	[[ $output == *'timed out'* ]]
 }
 
+# bats test_tags=soak
 @test "bandwidth limits apply to every packet, even if they are added later" {
 	local ifb
 	bridge_start true
@@ -281,6 +284,7 @@ has_cleartext() { grep -aq marked "$BATS_TEST_TMPDIR/$1"; }
 	heddle a check c1
 }
 
+# bats test_tags=soak
 @test "upstream's bandwidth plugin still works after a network with fastpath" {
 	local real=$PLUGINS
 	[[ -x /usr/lib/cni/bandwidth ]] || skip "upstream's plugins are not installed"
@@ -296,6 +300,7 @@ has_cleartext() { grep -aq marked "$BATS_TEST_TMPDIR/$1"; }
 	doctor_says "the plugin $PLUGINS/bandwidth would conflict"
 }
 
+# bats test_tags=soak
 @test "third-party rules disable fastpath, force keeps it enabled, and false removes everything" {
 	need_br_netfilter
 	bridge_start true
@@ -340,6 +345,7 @@ has_cleartext() { grep -aq marked "$BATS_TEST_TMPDIR/$1"; }
 	[[ $(liberal) == 0 && $(ignores_rst) == 0 ]]
 }
 
+# bats test_tags=soak
 @test "an address and a MAC that move to a new container reset the old connection" {
 	local mac talker
 	bridge_start true
@@ -355,6 +361,7 @@ has_cleartext() { grep -aq marked "$BATS_TEST_TMPDIR/$1"; }
 	is_fast a "$(port a c3)" "$IP4"
 }
 
+# bats test_tags=soak
 @test "without the loader or BPF, containers use the normal kernel path and doctor explains why" {
 	local real=$PLUGINS
 	mkdir "$BATS_TEST_TMPDIR/plugins"
@@ -376,6 +383,7 @@ has_cleartext() { grep -aq marked "$BATS_TEST_TMPDIR/$1"; }
 	is_fast a "$(port a c2)" "$IP4"
 }
 
+# bats test_tags=soak
 @test "a connection can be reset after 2.5 GiB, and true sets no sysctl for that" {
 	local before
 	need_br_netfilter
@@ -387,7 +395,7 @@ has_cleartext() { grep -aq marked "$BATS_TEST_TMPDIR/$1"; }
 	[[ $(ignores_rst) == 0 ]]
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,soak
 @test "a connection can be reset after 2.5 GiB over IPv6, with force beside an ACL and a rule that drops invalid packets" {
 	need_br_netfilter
 	bridge_start true
@@ -399,6 +407,7 @@ has_cleartext() { grep -aq marked "$BATS_TEST_TMPDIR/$1"; }
 	resets_after 2560 "$IP4"
 }
 
+# bats test_tags=soak
 @test "repair replaces the programs of another build" {
 	local real=$PLUGINS old
 	cp -rL "$real" "$BATS_TEST_TMPDIR/old"
@@ -436,6 +445,7 @@ has_cleartext() { grep -aq marked "$BATS_TEST_TMPDIR/$1"; }
 	has_no_filters a
 }
 
+# bats test_tags=soak
 @test "deleting the key turns it off, also after a ruleset flush, and network rm leaves no table" {
 	has_no_table() { [[ $(on_host a nft list tables) != *heddle_fastpath* ]]; }
 	bridge_start true
@@ -460,6 +470,7 @@ has_cleartext() { grep -aq marked "$BATS_TEST_TMPDIR/$1"; }
 	has_no_table
 }
 
+# bats test_tags=soak
 @test "doctor notices, and repair and the watcher follow, rules that come and go" {
 	local name
 	bridge_start true
@@ -482,6 +493,7 @@ has_cleartext() { grep -aq marked "$BATS_TEST_TMPDIR/$1"; }
 	is_fast a "$name" "$IP4"
 }
 
+# bats test_tags=soak
 @test "connections in a conntrack zone take the normal path" {
 	need_br_netfilter
 	bridge_start '"force"'
@@ -514,12 +526,14 @@ stream() {
 has_size() { (($(stat -c %s "$BATS_TEST_TMPDIR/$1") >= $2)); }
 flows() { wait_for has_size "$1" $(($(stat -c %s "$BATS_TEST_TMPDIR/$1") + ${2:-20})); }
 is_offloaded() { [[ $(on_host a conntrack -L -p tcp "$@" 2>/dev/null) == *OFFLOAD* ]]; }
+# forwarded: the packets that have taken the kernel's normal path.  Interface counters include offloaded ones.
+forwarded() { on_host a nstat -asz IpForwDatagrams | awk '$1 == "IpForwDatagrams" { print $2 }'; }
 is_not_offloaded() { ! is_offloaded "$@"; }
 # stalls CLIENT SERVER-ADDRESS HOST SERVER CLIENT-ADDRESS: whichever end has sent last retransmits in vain
 stalls() { { in_container a "$1" ss -Hti "dst $2"; in_container "$3" "$4" ss -Hti "dst $5"; } | grep -qE 'backoff:([3-9]|1[0-9])'; }
 
-# bats test_tags=kernel
 @test "flowtable: true leaves TCP to the rules, and with force a connection can be reset after 2.5 GiB" {
+	local before
 	flowtable_start true
 	stream out c1 "$LAN"
 	is_not_offloaded -d "$LAN"
@@ -531,12 +545,12 @@ stalls() { { in_container a "$1" ss -Hti "dst $2"; in_container "$3" "$4" ss -Ht
 	[[ $(ignores_rst) == 1 ]]
 	touch "$BATS_TEST_TMPDIR/out.end"
 	SERVER=(b lan)
+	before=$(forwarded)
 	resets_after 2560 "$LAN"
 	# The normal path would need 40,960 packets of 64 KiB.
-	(($(on_host a ip -j -s link show type bridge | jq '[.[].stats64.tx.packets] | add') < 20000))
+	(($(forwarded) - before < 20000))
 }
 
-# bats test_tags=kernel
 @test "flowtable: an allow-list's connections are offloaded, and narrowing it stops one" {
 	flowtable_start '"force"' --allow-egress lan
 	stream out c1 "$LAN"
@@ -546,7 +560,6 @@ stalls() { { in_container a "$1" ss -Hti "dst $2"; in_container "$3" "$4" ss -Ht
 	wait_for is_closed
 }
 
-# bats test_tags=kernel
 @test "flowtable: isolation ends only the connections that it forbids; false and the chain admin end the offload" {
 	local other
 	flowtable_start true -o isolate=false
@@ -596,7 +609,6 @@ stalls() { { in_container a "$1" ss -Hti "dst $2"; in_container "$3" "$4" ss -Ht
 
 # ---- two hosts ------------------------------------------------------------------------------
 
-# bats test_tags=kernel
 @test "overlay connections bypass the VXLAN device on all CPUs, and removing the network cleans up the uplink" {
 	local on cpu pids=()
 	overlay_start true
@@ -624,6 +636,7 @@ stalls() { { in_container a "$1" ss -Hti "dst $2"; in_container "$3" "$4" ss -Ht
 	wait_for has_no_filters a
 }
 
+# bats test_tags=soak
 @test "an encrypted network sends no cleartext while an unencrypted one has BPF programs on the uplink" {
 	overlay_start force -o encrypted
 	capture_start sealed
@@ -644,6 +657,7 @@ stalls() { { in_container a "$1" ss -Hti "dst $2"; in_container "$3" "$4" ss -Ht
 	wait_for has_cleartext sealed
 }
 
+# bats test_tags=soak
 @test "an IPsec policy stops an open connection's cleartext at once" {
 	overlay_start true
 	talk
@@ -657,6 +671,7 @@ stalls() { { in_container a "$1" ss -Hti "dst $2"; in_container "$3" "$4" ss -Ht
 	wait_for is_bypassed
 }
 
+# bats test_tags=soak
 @test "an open connection survives a reduction of the route MTU and the uplink MTU" {
 	overlay_start true
 	talk 20000
@@ -673,6 +688,7 @@ stalls() { { in_container a "$1" ss -Hti "dst $2"; in_container "$3" "$4" ss -Ht
 	goes_on 150
 }
 
+# bats test_tags=soak
 @test "the uplink keeps another tool's ingress qdisc, and the host's input rules see VXLAN" {
 	host_start a b
 	on_host a tc qdisc add dev eth0 ingress
@@ -683,6 +699,7 @@ stalls() { { in_container a "$1" ss -Hti "dst $2"; in_container "$3" "$4" ss -Ht
 	(($(on_host b iptables -vnxL INPUT | awk '/4789/ { print $1 }') >= 1000))
 }
 
+# bats test_tags=soak
 @test "the uplink follows later input rules and a qdisc on the VXLAN device, and keeps a clsact qdisc that it had" {
 	host_start a b
 	on_host a tc qdisc add dev eth0 clsact
@@ -704,7 +721,7 @@ stalls() { { in_container a "$1" ss -Hti "dst $2"; in_container "$3" "$4" ss -Ht
 	is_fast a "$(vxlan a)" "$IP4"
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,soak
 @test "an overlay connection can be reset after 2.5 GiB, and takes the normal path in a conntrack zone" {
 	need_br_netfilter
 	overlay_start true

@@ -112,8 +112,8 @@ check: built
 # The tests that CI skips because they take more than 30 s, with CI's numbers of seeds and faults.  They mostly wait, and
 # those of the plugins and netd wait longest.
 .PHONY: test-slow
-test-slow: deps-test
-	@tests/lib/bin/fetch nomad traefik cni-plugins
+test-slow: deps-test deps-engines
+	@tests/lib/bin/fetch nomad cni-plugins
 	+@HEDDLE_SLOW=only JOBS=$(or $(JOBS),$$((4 * $$(nproc)))) $(MAKE) --no-print-directory test \
 		TESTS="$$(grep -lE '^# bats (file|test)_tags=(.*,)?slow' $(E2E) | sort -r | xargs)"
 

@@ -3,7 +3,7 @@
 #
 # A host whose netd was Docker's driver is upgraded, restarted, rebooted and downgraded.
 #
-# bats file_tags=slow,soak
+# bats file_tags=slow
 
 # shellcheck disable=SC2154 # the libraries set them
 

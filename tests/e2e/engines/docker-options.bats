@@ -246,7 +246,7 @@ behind() {
 }
 routers() { on_host a nft -j list set inet heddle routers | jq '.nftables[1].set.elem | length'; }
 
-# bats test_tags=slow
+# bats test_tags=br_netfilter,slow
 @test "dockerd: a subnet behind a container gets out, and nothing gets in" {
 	need_dockerd
 	local state key refusal

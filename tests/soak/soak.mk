@@ -23,7 +23,7 @@ soak-engines:
 	tests/system/compose/run 20 26
 	for version in 20 26; do HEDDLE_DOCKER=$$version \
 		tests/run -f 'docker stats|earlier release' tests/e2e/engines/docker-start-cost.bats || exit 1; done
-# One test needs the last release, which would take an hour to build in the emulator.
+# One test needs the last release, which takes too long to build in the emulator.
 soak-kernel: deps-kernel
 	TOP_DIR='$(CURDIR)' bash -c '. tests/lib/release.bash && { ! has_release || old_release; }'
 	$(SUBMAKE) test-kernel

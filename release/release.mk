@@ -14,9 +14,8 @@ HOST_ARCH       = $(shell dpkg --print-architecture)
 # ARCH in the environment is meant for other builds, such as the kernel's.
 CHOSEN_ARCH    := $(if $(filter command,$(origin ARCH)),$(ARCH))
 $(foreach a,$(filter-out $(ARCHS),$(CHOSEN_ARCH)),$(error ARCH=$(a) is not supported: use one of $(ARCHS)))
-# The date of the files and manual pages: that of the commit, which the archive of `make dist` has in its changelog.
-RELEASE_TIME = $(or $(SOURCE_DATE_EPOCH),$(shell if [ -e .git ]; then git -c safe.directory='$(CURDIR)' log -1 --format=%ct; \
-                 else date -d "$$(sed -n 's/^ -- .*>  //p' debian/changelog)" +%s; fi))
+# The date of the files and manual pages.
+RELEASE_TIME = $(or $(SOURCE_DATE_EPOCH),$(shell release/source-date))
 
 # ---- a build for one architecture, in build/ARCH -------------------------------
 

@@ -113,12 +113,12 @@ check: built
 # those of the plugins and netd wait longest.
 .PHONY: test-slow
 test-slow: deps-test deps-engines
-	@tests/lib/bin/fetch nomad cni-plugins
+	@tests/lib/bin/fetch nomad cni-plugins dhcpcd
 	+@HEDDLE_SLOW=only JOBS=$(or $(JOBS),$$((4 * $$(nproc)))) $(MAKE) --no-print-directory test \
 		TESTS="$$(grep -lE '^# bats (file|test)_tags=(.*,)?slow' $(E2E) | sort -r | xargs)"
 
 test-full: deps-test
-	@tests/lib/bin/fetch nomad traefik cni-plugins
+	@tests/lib/bin/fetch nomad traefik cni-plugins dhcpcd
 	@$(AGAIN) built SAN=$(SAN)
 	@$(MAKE) --no-print-directory check-full SAN=$(SAN)
 # The model uses none of heddle's code, so only a change to the model can make it fail.

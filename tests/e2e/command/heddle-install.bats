@@ -523,7 +523,7 @@ dhcpcd_stands_in() {
 	END
 }
 
-# dhcpcd_runs: start the real dhcpcd as its unit does, but without waiting for udev
+# dhcpcd_runs: start the real dhcpcd as its unit does, but without its hooks and without waiting for udev
 dhcpcd_runs() {
 	echo "started=$BATS_TEST_TMPDIR/dhcpcd"
 	cat <<-'END'
@@ -534,7 +534,7 @@ dhcpcd_runs() {
 			kill "$pid"
 			timeout 30 tail -s 0.1 --pid="$pid" -f /dev/null
 		fi
-		dhcpcd --nodev -B >/dev/null 2>&1 3>&- 4>&- &
+		dhcpcd --nodev --script /bin/true -B >/dev/null 2>&1 3>&- 4>&- &
 		echo $! >"$started"
 	END
 }
@@ -579,7 +579,8 @@ assert_dhcpcd_is_fixed() {
 
 # bats test_tags=slow
 @test "the real dhcpcd ignores container interfaces after doctor's fix" {
-	command -v dhcpcd || skip "no dhcpcd"
+	[[ -e $ENGINES_DIR/dhcpcd/complete ]] || skip "no dhcpcd: run tests/lib/bin/fetch dhcpcd"
+	PATH=$ENGINES_DIR/dhcpcd/usr/sbin:$PATH
 	dhcpcd_host dhcpcd_runs
 	assert_dhcpcd_is_fixed
 	# It handles this interface after the containers'.

@@ -38,6 +38,8 @@ machine_mask_units() {
 	done
 }
 
+need_unpacked_docker() { [[ -e $DOCKER_DIR/complete ]] || skip "no dockerd: run tests/lib/bin/fetch docker-28"; }
+
 # machine_install_docker DIRECTORY: Debian's units, and links to the unpacked programs
 machine_install_docker() {
 	local program image=$1/image

@@ -9,7 +9,7 @@ load ../../lib/systemd
 
 setup() {
 	! ldd "$NETD" | grep -q libasan || skip "netd is built with sanitizers, which do not run in its sandbox"
-	[[ -e $DOCKER_DIR/complete ]] || skip "no dockerd: run tests/lib/bin/fetch docker-28"
+	need_unpacked_docker
 	machine_needs
 	hosts_setup
 	DISK=$BATS_TEST_TMPDIR/a

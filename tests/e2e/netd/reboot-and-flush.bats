@@ -10,7 +10,7 @@ load ../../lib/systemd
 # bats test_tags=slow
 @test "containers of all engines have connectivity after a reboot, a firewall flush and a cleanup" {
 	! ldd "$NETD" | grep -q libasan || skip "netd is built with sanitizers, which do not run in its sandbox"
-	[[ -e $DOCKER_DIR/complete ]] || skip "no dockerd: run tests/lib/bin/fetch docker-28"
+	need_unpacked_docker
 	# Its hosts reboot in `make test-engines`: cluster.bats.
 	[[ $(command podman --version) == *' 4.'* ]] || skip "this Podman has no CNI: $(command podman --version)"
 	machine_needs

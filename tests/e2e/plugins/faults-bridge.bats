@@ -8,6 +8,8 @@
 load ../../lib/cni
 load faults
 
+export FAULTS_SAMPLED=1
+
 @test "faults in ADD and DEL" { faults add del; }
 
 @test "faults in the first ADD on a host" { faults add-first; }

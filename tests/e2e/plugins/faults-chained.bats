@@ -8,6 +8,8 @@
 load ../../lib/cni
 load faults
 
+export FAULTS_SAMPLED=1
+
 @test "faults in DEL without port mappings in the request" { faults parts-del-bare portmap-del-bare; }
 
 @test "faults in GC, with all built-in plugins" { faults parts-gc parts-add-gc; }

@@ -8,6 +8,8 @@
 load ../../lib/cni
 load faults
 
+export FAULTS_SAMPLED=1
+
 @test "faults in ptp" { faults ptp-add ptp-del ptp-gc ptp-add-gc; }
 
 @test "faults in macvlan" { faults macvlan-add macvlan-del macvlan-gc macvlan-add-gc; }

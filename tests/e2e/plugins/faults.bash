@@ -7,11 +7,11 @@
 teardown_file() { netns_sweep; }
 
 # faults SCENARIO...  HEDDLE_FULL=1 injects every error at every call.  Otherwise it is one error, and only at every fifth call
-# in the slow files and with sanitizers, which take three times as long.
+# if a file sets FAULTS_SAMPLED, or with sanitizers, which take three times as long.
 faults() {
 	local scenario sample=()
 	[[ -z ${HEDDLE_FULL:-} ]] || sample=(--every-error)
-	if [[ -z ${HEDDLE_FULL:-} && $BATS_TEST_FILENAME == */faults-*.bats ]] || ldd "$PLUGINS/bridge" 2>/dev/null | grep -q libasan; then
+	if [[ -z ${HEDDLE_FULL:-} && -n ${FAULTS_SAMPLED:-} ]] || ldd "$PLUGINS/bridge" 2>/dev/null | grep -q libasan; then
 		sample+=(--each 5)
 	fi
 	for scenario; do

@@ -5,11 +5,16 @@
 #
 # bats waits for the end of its tests' output, which a leaked process would keep open until the time limit.
 
-setup_suite() { :; }
+# In any other PID namespace, the children of PID 1 are not the tests' to kill.
+setup_suite() {
+	grep -qz 'tests/lib/bin/apart$' /proc/1/cmdline || { echo 'PID 1 is not tests/lib/bin/apart: use tests/run' >&2; return 1; }
+	IS_APART=1
+}
 
 # The children of a killed orphan are the next round's orphans.
 teardown_suite() {
 	local orphans
+	[[ -n ${IS_APART:-} ]] || return 0
 	for _ in {1..50}; do
 		mapfile -t orphans < <(pgrep --parent 1 | grep -vx "$BATS_ROOT_PID")
 		((${#orphans[@]} > 0)) || break

@@ -37,6 +37,9 @@ UNPRIVILEGED_UNITS = $(patsubst tests/%.c,$(BUILD)/%,$(shell grep -LE 'lab\.h|un
 
 # cmocka 2 deprecates macros such as assert_in_range(), whose replacements Debian 12's version lacks.
 $(BUILD)/obj/tests/unit/%.o: HEDDLE_CPPFLAGS += -DCMOCKA_DISABLE_DEPRECATION_WARNINGS
+# Optimizing a test's own code takes longer than running it.  _FORTIFY_SOURCE needs optimization.
+$(BUILD)/obj/tests/unit/%.o: OPTIMIZE := -O0
+$(BUILD)/obj/tests/unit/%.o: HEDDLE_CFLAGS += -U_FORTIFY_SOURCE
 
 # A unit test links the archives of its directory.  Those of lib, ipam and plugins need only the last rule.
 CLIA     := $(BUILD)/libcli.a

@@ -17,7 +17,7 @@
 #include "lib/base/json-reader.h"
 #include "lib/base/memory.h"
 #include "lib/cni/cni.h"
-#include "lib/firewall/dnat.h"
+#include "lib/firewall/ports/dnat.h"
 #include "lib/names/zone-file.h"
 
 struct attach_request {

@@ -28,7 +28,7 @@
 #include "lib/base/json-reader.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
-#include "lib/firewall/acl-bridge.h"
+#include "lib/firewall/lists/allow-bridge.h"
 #include "lib/network/conflist.h"
 
 /* ---- command line ---------------------------------------------------------- */
@@ -182,7 +182,7 @@ static int apply_saved_settings(const struct host_paths *env, const struct updat
 		return 0;
 	/* Without containers, no plugin has run that would remove the last list. */
 	if (net->link && has_change(job, CHANGE_OPTION) && !has_allow_list(net) &&
-	    acl_bridge_remove(net->name, net->link, &why) < 0)
+	    allow_bridge_remove(net->name, net->link, &why) < 0)
 		notice_warn("%s", why.msg);
 	if (has_change(job, CHANGE_SUBNET) && network_ensure_bridge(net, false, &why) < 0)
 		notice_warn("%s", why.msg);

@@ -2,10 +2,10 @@
 /*
  * overlay-agent - the components of the Kubernetes node agent, which main.c starts
  *
- *	install.c  init container: installs the plugins and netd's configuration
+ *	install-plugins.c  init container: installs the plugins and netd's configuration
  *	overlay-agent.c    overlay mode: joins this node to netd's cluster
- *	pod-routes.c   routes mode: direct routes to other nodes' pods
- *	health.c   health probes, metrics and the NetworkUnavailable condition
+ *	pod-routes.c       routes mode: direct routes to other nodes' pods
+ *	health-server.c    health probes, metrics and the NetworkUnavailable condition
  */
 #ifndef KUBERNETES_OVERLAY_AGENT_H
 #define KUBERNETES_OVERLAY_AGENT_H

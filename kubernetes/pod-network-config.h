@@ -48,7 +48,7 @@ int pod_network_write_conflist(const char *dir, const json_t *doc, struct err *e
  * @doc: the conflist; the reference is stolen
  *
  * kube-proxy's DNAT rules must see replies, even those that only cross the bridge. The policy agent
- * enables br_netfilter on the bridge before a pod starts (policy/nft.h).  Logs a warning if the
+ * enables br_netfilter on the bridge before a pod starts (policy/ruleset.h).  Logs a warning if the
  * runtime prefers another file; that is no error, as Multus and service meshes rely on it.
  *
  * Return: as pod_network_write_conflist(); -EAGAIN if netd has not created the bridge yet; -EOPNOTSUPP

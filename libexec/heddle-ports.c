@@ -10,9 +10,9 @@
  * or at once if one runs already.  It exits when no container has a published port.  Without
  * arguments it prints its version.
  *
- * An sk_lookup program (ports/steering.h) or tproxy rules (lib/firewall/ruleset-relay.c) deliver the
+ * An sk_lookup program (ports/steering.h) or tproxy rules (lib/firewall/ruleset/ruleset-relay.c) deliver the
  * clients of all ports to a few sockets.
- * ports/ports.h describes the two processes, lib/firewall/port-relay-policy.h the policy.
+ * ports/ports.h describes the two processes, lib/firewall/ports/port-relay-policy.h the policy.
  *
  * Exit status: 0; 1 with the reason on standard error.  Under systemd also 75 to be restarted, and
  * 69 not to be, as another program has its port.
@@ -35,9 +35,9 @@
 #include "lib/base/err.h"
 #include "lib/base/helper-daemon.h"
 #include "lib/base/subprocess.h"
-#include "lib/firewall/dnat.h"
-#include "lib/firewall/port-relay-sync.h"
-#include "lib/firewall/ruleset.h"
+#include "lib/firewall/ports/dnat.h"
+#include "lib/firewall/ports/port-relay-sync.h"
+#include "lib/firewall/ruleset/ruleset.h"
 #include "lib/kernel/nl.h"
 #include "libexec/ports/ports.h"
 

@@ -8,7 +8,7 @@
  *
  *	libexec/users/request.h  parsing and validation
  *	libexec/users/peer-cred.h  peer credentials, namespace ownership
- *	host/users/acl.h  the administrator's ACL
+ *	host/users/users-acl.h  the administrator's ACL
  *	libexec/users/attach.h  attach and detach, with the code of `heddle attach`
  *	libexec/users/port-forward.h  DNAT of published ports
  *	libexec/users/read-only-requests.h  read-only requests

@@ -23,7 +23,7 @@
 
 #include "ipam/requested-ips.h"
 #include "lib/cni/interface-plugin.h"
-#include "lib/firewall/antispoof.h"
+#include "lib/firewall/forward/antispoof.h"
 #include "lib/kernel/bridge.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/ip-json.h"

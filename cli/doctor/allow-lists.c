@@ -5,7 +5,7 @@
 
 #include "cli/doctor/doctor.h"
 #include "lib/base/cleanup.h"
-#include "lib/firewall/acl-bridge.h"
+#include "lib/firewall/lists/allow-bridge.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/route.h"
 #include "lib/network/allow-options.h"
@@ -41,7 +41,7 @@ static int check_network(struct doctor *d, const struct network *net, struct err
 	allow_conf_get_list(net->conf, ALLOW_INGRESS, &ingress);
 	/* Without containers nothing is cut off, and the next ADD restores the rules. */
 	if (net->link && inventory_find_live_endpoint(&d->inventory, net->name) &&
-	    acl_bridge_is_cut_off(net->name, net->link) > 0)
+	    allow_bridge_is_cut_off(net->name, net->link) > 0)
 		doctor_report(d, CAUSE_ALLOW_LIST_FILTER, net->name, net->link);
 	if ((egress.is_set || ingress.is_set) && allow_conf_is_audit(net->conf))
 		doctor_report(d, CAUSE_ALLOW_LIST_AUDIT, net->name);

@@ -6,9 +6,9 @@
 
 #include "cli/doctor/doctor.h"
 #include "lib/base/cleanup.h"
-#include "lib/firewall/forward-drop-search.h"
-#include "lib/firewall/dnat.h"
-#include "lib/firewall/port-relay-policy.h"
+#include "lib/firewall/coexist/forward-drop-search.h"
+#include "lib/firewall/ports/dnat.h"
+#include "lib/firewall/ports/port-relay-policy.h"
 #include "lib/kernel/addr.h"
 
 /* One with which the host reaches the Internet or its site, and is reached.  @ret: unset: none */

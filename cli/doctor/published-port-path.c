@@ -21,7 +21,7 @@
 #include "host/why/target-listeners.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
-#include "lib/firewall/dnat.h"
+#include "lib/firewall/ports/dnat.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"

@@ -13,7 +13,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
-#include "lib/firewall/dnat.h"
+#include "lib/firewall/ports/dnat.h"
 
 #define NS_PER_MS 1000000
 

@@ -34,7 +34,7 @@
 #include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
-#include "lib/names/forward-policy.h"
+#include "lib/names/dns-policy.h"
 #include "lib/names/zone-file.h"
 #include "lib/network/driver-options.h"
 #include "lib/network/network.h"

@@ -8,8 +8,8 @@
 #include "host/base/paths.h"
 #include "lib/base/cleanup.h"
 #include "lib/cni/exec.h"
-#include "lib/firewall/fastpath-tc.h"
-#include "lib/firewall/fastpath.h"
+#include "lib/firewall/fastpath/fastpath-tc.h"
+#include "lib/firewall/fastpath/fastpath.h"
 #include "lib/kernel/nl.h"
 
 const char *fastpath_find_loader(const struct host_paths *env, char buf[PATH_MAX])

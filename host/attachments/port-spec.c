@@ -12,7 +12,7 @@
 #include "lib/base/err.h"
 #include "lib/base/ip-protocol.h"
 #include "lib/base/ip.h"
-#include "lib/firewall/dnat.h"
+#include "lib/firewall/ports/dnat.h"
 
 #define TEXT_MAX 128 /* bytes; the longest valid value has 79 */
 

@@ -18,8 +18,8 @@
 #include "lib/base/ip.h"
 #include "lib/base/json-reader.h"
 #include "lib/base/memory.h"
-#include "lib/firewall/port-conflict.h"
-#include "lib/firewall/dnat.h"
+#include "lib/firewall/ports/port-conflict.h"
+#include "lib/firewall/ports/dnat.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
 

@@ -19,7 +19,7 @@ struct port_spec;
  *	8080->80/tcp  127.0.0.1:53->53/udp  [::1]:8443->443/tcp
  *
  * Pure.  The list has the form that runtimes pass to plugins
- * (lib/firewall/dnat.h).
+ * (lib/firewall/ports/dnat.h).
  */
 
 /**

@@ -26,9 +26,9 @@
 #include "lib/cni/del-marker.h"
 #include "lib/cni/owner-tag.h"
 #include "lib/docker/dockerd-client.h"
-#include "lib/firewall/fastpath.h"
-#include "lib/firewall/route-localnet.h"
-#include "lib/firewall/ruleset.h"
+#include "lib/firewall/fastpath/fastpath.h"
+#include "lib/firewall/ports/route-localnet.h"
+#include "lib/firewall/ruleset/ruleset.h"
 #include "lib/kernel/nl.h"
 
 #define CONFIG_TRIES 3 /* repairs of one attachment, while its network's config keeps changing */

@@ -24,9 +24,9 @@
 #include "lib/base/lock.h"
 #include "lib/cni/attach-record.h"
 #include "lib/cni/cni.h"
-#include "lib/firewall/acl-bridge.h"
-#include "lib/firewall/forward-policy.h"
-#include "lib/firewall/port-conditions.h"
+#include "lib/firewall/lists/allow-bridge.h"
+#include "lib/firewall/forward/forward-policy.h"
+#include "lib/firewall/ports/port-conditions.h"
 #include "lib/interface/tuning-backup.h"
 #include "lib/kernel/nl.h"
 
@@ -205,7 +205,7 @@ static int prune_shared_nft_state(struct err *e)
 	if (r < 0)
 		return r;
 	r = forward_policy_prune_unused(nl, e);
-	r = err_keep_first(r, e, acl_bridge_prune(nl, &next), &next);
+	r = err_keep_first(r, e, allow_bridge_prune(nl, &next), &next);
 	r = err_keep_first(r, e, port_conditions_prune_chains(nl, NULL, &next), &next);
 
 	return r < 0 ? r : 0;

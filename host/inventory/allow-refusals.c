@@ -14,8 +14,8 @@
 #include "lib/base/ip-protocol.h"
 #include "lib/base/json-reader.h"
 #include "lib/base/memory.h"
-#include "lib/firewall/acl-match.h"
-#include "lib/firewall/acl-rules.h"
+#include "lib/firewall/lists/allow-match.h"
+#include "lib/firewall/lists/allow-rules.h"
 #include "lib/kernel/nl.h"
 #include "lib/names/lookup-log.h"
 #include "lib/network/allow-options.h"
@@ -88,11 +88,11 @@ static int read_refusals(struct report *p, struct err *e)
 	int r = 0;
 
 	for (int i = 0; r >= 0 && i < 4; i++) {
-		struct acl_set s;
+		struct allow_set s;
 
 		p->family = i < 2 ? AF_INET : AF_INET6;
 		p->has_port = i % 2;
-		acl_init_refused_set(&s, p->net->name, p->direction, p->family, p->has_port);
+		allow_init_refused_set(&s, p->net->name, p->direction, p->family, p->has_port);
 		r = nft_dump_elems_complete(p->nft, &s.set, collect_refusal, p, e);
 	}
 	if (p->n > 0)
@@ -123,11 +123,11 @@ static const char *find_container_name(const struct report *p, const struct ip_a
 }
 
 /* @f: NULL to ask whether @name may be resolved. */
-static bool has_name(const struct allow_list *list, const char *name, const struct acl_flow *f)
+static bool has_name(const struct allow_list *list, const char *name, const struct allow_flow *f)
 {
 	for (size_t i = 0; name && i < list->n; i++)
 		if (allow_entry_matches_name(&list->entries[i], name) &&
-		    (!f || acl_name_could_allow(&list->entries[i], f)))
+		    (!f || allow_name_could_permit(&list->entries[i], f)))
 			return true;
 
 	return name && !f && allow_list_resolves_all(list);
@@ -162,18 +162,18 @@ static void add_row(struct report *p, const char *container, const struct refusa
 
 static void add_connection(struct report *p, const struct refusal *x)
 {
-	struct acl_flow f = { .peer = x->peer, .protocol = x->protocol, .port = x->port };
+	struct allow_flow f = { .peer = x->peer, .protocol = x->protocol, .port = x->port };
 	const char *name = lookup_log_find_name(p->lookups, p->n_lookups, &x->peer);
 	char address[IP_STRLEN];
 	struct allow_entry entry;
 	bool is_excepted;
 
 	if (p->direction == ALLOW_EGRESS)
-		acl_flow_locate(p->route, &f, false);
-	is_excepted = acl_find_exception(&p->list, &f);
-	if (acl_allows(&p->list, &f) || (!is_excepted && has_name(&p->list, name, &f)))
+		allow_flow_locate(p->route, &f, false);
+	is_excepted = allow_list_find_exception(&p->list, &f);
+	if (allow_list_permits(&p->list, &f) || (!is_excepted && has_name(&p->list, name, &f)))
 		return;
-	entry = acl_suggest_entry(&f, name);
+	entry = allow_suggest_entry(&f, name);
 	add_row(p, find_container_name(p, &x->container, address), x, name,
 		is_excepted ? NULL : &entry);
 }

@@ -8,7 +8,7 @@
 #include "lib/base/strlist.h"
 #include "lib/base/err.h"
 #include "lib/base/json-reader.h"
-#include "lib/firewall/dnat.h"
+#include "lib/firewall/ports/dnat.h"
 
 struct inventory_endpoint *const *
 inventory_network_endpoints(const struct attachment_inventory *inv, const char *network, size_t *n)

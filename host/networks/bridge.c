@@ -10,9 +10,9 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
-#include "lib/firewall/fastpath-table.h"
-#include "lib/firewall/acl-bridge.h"
-#include "lib/firewall/route-localnet.h"
+#include "lib/firewall/fastpath/fastpath-table.h"
+#include "lib/firewall/lists/allow-bridge.h"
+#include "lib/firewall/ports/route-localnet.h"
 #include "lib/kernel/addr.h"
 #include "lib/kernel/bridge.h"
 #include "lib/kernel/host-settings.h"
@@ -143,7 +143,7 @@ int bridge_remove(const struct network *net, struct bridge_users *users, struct 
 	if (!net->link || strcmp(net->driver, "bridge") != 0)
 		return 0;
 	if ((r = nl_open(NETLINK_ROUTE, &nl, e)) < 0 ||
-	    (r = acl_bridge_remove(net->name, net->link, e)) < 0 ||
+	    (r = allow_bridge_remove(net->name, net->link, e)) < 0 ||
 	    (!net->adopted && (r = delete_bridge(nl, net, users, e)) < 0) ||
 	    (r = restore_bridge_settings(nl, net, e)) < 0)
 		return r;

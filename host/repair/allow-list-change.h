@@ -6,7 +6,7 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-#include "lib/firewall/acl-match.h"
+#include "lib/firewall/lists/allow-match.h"
 
 struct allow_list_change {
 	const char *network;
@@ -22,13 +22,13 @@ int allow_list_change_init(struct allow_list_change *c, const char *network, con
 void allow_list_change_clear(struct allow_list_change *c);
 
 /* For a connection from one of the network's containers to anything else. */
-bool allow_list_change_cuts_egress(const struct allow_list_change *c, struct acl_flow flow,
+bool allow_list_change_cuts_egress(const struct allow_list_change *c, struct allow_flow flow,
 				   bool is_dnat);
 
 /*
  * For a connection to a container from anything but the network and this host.  @flow.port: 0 if
  * another node has translated the published port; then only a client without any entry is cut.
  */
-bool allow_list_change_cuts_ingress(const struct allow_list_change *c, struct acl_flow flow);
+bool allow_list_change_cuts_ingress(const struct allow_list_change *c, struct allow_flow flow);
 
 #endif

@@ -23,11 +23,11 @@
 #include "lib/base/memory.h"
 #include "lib/cni/del-marker.h"
 #include "lib/cni/owner-tag.h"
-#include "lib/firewall/fastpath-filters.h"
-#include "lib/firewall/fastpath.h"
-#include "lib/firewall/nft.h"
-#include "lib/firewall/ruleset.h"
-#include "lib/firewall/firewalld.h"
+#include "lib/firewall/fastpath/fastpath-filters.h"
+#include "lib/firewall/fastpath/fastpath.h"
+#include "lib/firewall/nft/nft.h"
+#include "lib/firewall/ruleset/ruleset.h"
+#include "lib/firewall/coexist/firewalld.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
@@ -293,7 +293,7 @@ static void handle_nftables_event(const struct nlmsghdr *nlh, void *data)
 			      (is_filter && is_shared);
 		break;
 	case NFT_MSG_NEWRULE:
-		/* Our rule may have to move behind the new one (lib/firewall/firewall-coexist.h). */
+		/* Our rule may have to move behind the new one (lib/firewall/coexist/firewall-coexist.h). */
 		watch->all |= is_filter && is_shared;
 		break;
 	case NFT_MSG_DELTABLE:

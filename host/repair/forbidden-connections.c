@@ -13,7 +13,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/json.h"
-#include "lib/firewall/conntrack-port-flush.h"
+#include "lib/firewall/ports/conntrack-port-flush.h"
 #include "lib/kernel/addr.h"
 #include "lib/kernel/nl.h"
 #include "lib/network/conflist.h"
@@ -53,7 +53,7 @@ struct connection_search {
 	struct conntrack_delete_queue to_delete;
 };
 
-/* ---- the rules of lib/firewall/ruleset-inet.c, for a first packet ---------------------------- */
+/* ---- the rules of lib/firewall/ruleset/ruleset-inet.c, for a first packet ---------------------------- */
 
 static bool has_flag(const json_t *object, const char *key)
 {
@@ -120,16 +120,16 @@ static bool is_cut_by_allow_list(const struct connection_search *s, const struct
 
 	if (c->client.kind == END_NETWORK && c->server.kind != END_NETWORK)
 		return allow_list_change_cuts_egress(&s->lists,
-						     (struct acl_flow){ c->dialled, c->proto,
-									c->dialled_port },
+						     (struct allow_flow){ c->dialled, c->proto,
+									  c->dialled_port },
 						     c->is_dnat);
 
 	return c->server.kind == END_NETWORK && c->client.kind != END_NETWORK &&
 	       c->client.kind != END_HOST &&
 	       allow_list_change_cuts_ingress(&s->lists,
-					      (struct acl_flow){ c->client.addr, c->proto,
-								 knows_port ? c->dialled_port
-									    : 0 });
+					      (struct allow_flow){ c->client.addr, c->proto,
+								   knows_port ? c->dialled_port
+									      : 0 });
 }
 
 /* ---- conntrack --------------------------------------------------------------------------------- */

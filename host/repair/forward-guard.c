@@ -21,7 +21,7 @@
 #include "lib/base/memory.h"
 #include "lib/base/well-known-paths.h"
 #include "lib/docker/dockerd-client.h"
-#include "lib/firewall/forward-guard.h"
+#include "lib/firewall/forward/transit-filter.h"
 #include "lib/kernel/sysctl.h"
 
 #define STATE_FILE "forwarding"
@@ -89,21 +89,21 @@ bool forward_guard_is_wanted(const struct host_paths *env)
 
 static void run_forward_guard(pid_t parent)
 {
-	AUTO(forward_guard_closep) struct forward_guard *guard = NULL;
+	AUTO(transit_filter_closep) struct transit_filter *guard = NULL;
 	struct err e = { 0 };
 	char last_warning[sizeof(e.msg)] = "";
 	int r = prctl(PR_SET_PDEATHSIG, SIGKILL) < 0
 			? err_sys(&e, errno, "set the parent-death signal")
-			: forward_guard_open(&guard, &e);
+			: transit_filter_open(&guard, &e);
 
 	if (r < 0)
 		notice_warn("%s", e.msg);
 	while (r == 0 && getppid() == parent) {
-		if (forward_guard_sync(guard, &e) < 0 && strcmp(last_warning, e.msg) != 0) {
+		if (transit_filter_sync(guard, &e) < 0 && strcmp(last_warning, e.msg) != 0) {
 			notice_warn("%s", e.msg);
 			memcpy(last_warning, e.msg, sizeof(last_warning));
 		}
-		(void)poll(NULL, 0, FORWARD_GUARD_SYNC_MS);
+		(void)poll(NULL, 0, TRANSIT_FILTER_SYNC_MS);
 	}
 }
 

@@ -22,9 +22,9 @@
 #include "lib/cni/attach-record.h"
 #include "lib/cni/cni.h"
 #include "lib/cni/gc.h"
-#include "lib/firewall/forward-policy.h"
-#include "lib/firewall/iptables.h"
-#include "lib/firewall/port-conditions.h"
+#include "lib/firewall/forward/forward-policy.h"
+#include "lib/firewall/iptables/iptables.h"
+#include "lib/firewall/ports/port-conditions.h"
 #include "lib/kernel/nl.h"
 
 #define REASON "an earlier release added rules for it, although " ORIGIN_OTHER_REASON

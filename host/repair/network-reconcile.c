@@ -24,7 +24,7 @@
 #include "lib/base/lock.h"
 #include "lib/base/memory.h"
 #include "lib/docker/dockerd-client.h"
-#include "lib/firewall/acl-bridge.h"
+#include "lib/firewall/lists/allow-bridge.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"
 #include "lib/network/allow-options.h"
@@ -334,7 +334,7 @@ static int remove_unused_lists(const struct network *net, struct err *e)
 	    allow_conf_has_list(net->conf, ALLOW_INGRESS))
 		return 0;
 
-	return acl_bridge_remove(net->name, net->link, e);
+	return allow_bridge_remove(net->name, net->link, e);
 }
 
 static int apply_network_file(struct network_run *run, enum repair_attachments when, struct err *e)

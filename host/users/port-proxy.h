@@ -16,7 +16,7 @@
 #include <sys/types.h>
 
 #include "lib/base/ip.h"
-#include "lib/firewall/dnat.h"
+#include "lib/firewall/ports/dnat.h"
 
 struct err;
 

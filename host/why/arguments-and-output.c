@@ -30,7 +30,7 @@
 #include "lib/base/err.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
-#include "lib/firewall/dnat.h"
+#include "lib/firewall/ports/dnat.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"

@@ -15,7 +15,7 @@
 #include <string.h>
 
 #include "host/why/address-owner.h"
-#include "host/why/allow-list.h"
+#include "host/why/allow-list-steps.h"
 #include "host/why/causes.h"
 #include "host/why/container-state.h"
 #include "host/why/probe.h"
@@ -25,9 +25,9 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/memory.h"
 #include "lib/base/subprocess.h"
-#include "lib/firewall/nft.h"
-#include "lib/firewall/dnat.h"
-#include "lib/firewall/table-names.h"
+#include "lib/firewall/nft/nft.h"
+#include "lib/firewall/ports/dnat.h"
+#include "lib/firewall/nft/table-names.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
 #include "lib/network/driver-options.h"

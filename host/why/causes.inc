@@ -298,7 +298,7 @@ CAUSE(ARP_DROPPED, NULL, "ARP between {client} and {server} is dropped by a brid
 CAUSE(DISCOVERY_DROPPED, NULL, "the firewall inside {server} drops ICMPv6, which IPv6 neighbour discovery needs",
       "{in-server} ip6tables -I INPUT -p icmpv6 -j ACCEPT")
 
-/* ---- allow-list.c, and doctor's allow-lists.c ------------------------------------------------------------------------- */
+/* ---- allow-list-steps.c, and doctor's allow-lists.c ------------------------------------------------------------------- */
 
 CAUSE(NOT_ON_ALLOW_LIST, NULL, "the list {1} of network {2} has no entry that allows {3}", "heddle network update --{1}-add {3} {2}")
 CAUSE(ALLOW_LIST_EXCEPTS, NULL, "the list {1} of network {2} refuses it by the entry {3}", "heddle network update --{1}-rm {3} {2}")
@@ -451,7 +451,7 @@ CAUSE(PATH_TCP_ALONE, NULL,
       "{1}: UDP does not pass between the two hosts, although it does pass between this host and others; heddle doctor on {2} says more",
       "heddle node ls")
 
-/* ---- cli/doctor/host.c: missing state, and failed probes ------------------------------------------------- */
+/* ---- cli/doctor/this-host.c: missing state, and failed probes ------------------------------------------------- */
 
 CAUSE(CANNOT_LOOK, NULL, "cannot run this check: {1}", "")
 WARN(BRIDGE_HAS_MORE, NULL,
@@ -506,7 +506,7 @@ WARN(CONNTRACK_TIGHT, NULL,
      "limit, also in /etc/sysctl.d",
      "sysctl -w net.netfilter.nf_conntrack_max={3}")
 
-/* ---- host.c: the kernel ------------------------------------------------------------------------------------------- */
+/* ---- this-host.c: the kernel -------------------------------------------------------------------------------------- */
 
 WARN(TRANSIT, NULL,
      "{1} packets between networks of this host were dropped by the rule of table {2} heddle_transit: this host forwards only "
@@ -531,7 +531,7 @@ CAUSE(NO_FEATURE, NULL, "the kernel cannot create {1}: {2}", "modprobe {3}")
 CAUSE(UNSUPPORTED_KERNEL, NULL, "{1}", "Boot a newer kernel. Until then, findings about tables and containers may be wrong.")
 WARN(OLD_KERNEL, NULL, "{1}", "Boot a newer kernel if you need that feature.")
 
-/* ---- host.c: networks --------------------------------------------------------------------------------------------- */
+/* ---- this-host.c: networks ---------------------------------------------------------------------------------------- */
 
 CAUSE(SUBNETS_OVERLAP, NULL,
       "{1} of {2} and {3} of {4} overlap, and this host reaches the containers of one of them only: give one of the networks a different "
@@ -546,7 +546,7 @@ WARN(BRIDGE_MTU, NULL,
      "plugin firewall, or \"mtu\": {5}",
      "${EDITOR:-vi} {6}")
 
-/* ---- config.c: files ---------------------------------------------------------------------------------------------- */
+/* ---- network-configs.c: files ------------------------------------------------------------------------------------- */
 
 WARN(LEFT_OVER, NULL, "{2} {3} is left over: {4}", "{1}")
 WARN(REMAINS, NULL, "{1} leftover resources belong to {2} {3} of {4}: {5}", "heddle gc")

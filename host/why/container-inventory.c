@@ -21,7 +21,7 @@
 #include "lib/base/well-known-paths.h"
 #include "lib/cni/container-name.h"
 #include "lib/docker/dockerd-client.h"
-#include "lib/firewall/dnat.h"
+#include "lib/firewall/ports/dnat.h"
 #include "lib/network/network.h"
 
 #define MAX_PER_ENGINE	  1024 /* containers; engines list the newest first */

@@ -25,7 +25,7 @@
 #include <sys/stat.h>
 
 #include "host/why/address-owner.h"
-#include "host/why/allow-list.h"
+#include "host/why/allow-list-steps.h"
 #include "host/why/blame-rule.h"
 #include "host/why/causes.h"
 #include "host/why/confined-file-read.h"

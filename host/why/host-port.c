@@ -25,7 +25,7 @@
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/memory.h"
-#include "lib/firewall/dnat.h"
+#include "lib/firewall/ports/dnat.h"
 #include "lib/kernel/netns.h"
 
 /*

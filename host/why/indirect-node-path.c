@@ -22,7 +22,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
-#include "lib/firewall/nft.h"
+#include "lib/firewall/nft/nft.h"
 #include "lib/kernel/netns.h"
 
 #define DISCARD_PORT	   9  /* the simulated peer's port, which no NAT assigns */

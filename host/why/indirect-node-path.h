@@ -6,7 +6,7 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-#include "lib/firewall/nft-trace.h"
+#include "lib/firewall/nft/nft-trace.h"
 
 struct host_paths;
 struct packet;

@@ -8,9 +8,9 @@
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/helper-daemon.h"
-#include "lib/firewall/forward-drop-search.h"
-#include "lib/firewall/dnat.h"
-#include "lib/firewall/port-relay-policy.h"
+#include "lib/firewall/coexist/forward-drop-search.h"
+#include "lib/firewall/ports/dnat.h"
+#include "lib/firewall/ports/port-relay-policy.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
 

@@ -10,7 +10,7 @@
 #include "host/attachments/attach-detach.h"
 #include "host/attachments/result-cache.h"
 #include "host/why/address-owner.h"
-#include "host/why/allow-list.h"
+#include "host/why/allow-list-steps.h"
 #include "host/why/blame-rule.h"
 #include "host/why/causes.h"
 #include "host/why/client-interfaces.h"

@@ -9,7 +9,7 @@
 #include <stdint.h>
 
 #include "lib/base/ip.h"
-#include "lib/firewall/nft-trace.h"
+#include "lib/firewall/nft/nft-trace.h"
 
 struct err;
 struct why;

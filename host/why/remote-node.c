@@ -32,7 +32,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
-#include "lib/firewall/nft.h"
+#include "lib/firewall/nft/nft.h"
 #include "lib/network/driver-options.h"
 #include "lib/network/network.h"
 

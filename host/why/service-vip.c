@@ -14,7 +14,7 @@
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/json.h"
-#include "lib/firewall/dnat.h"
+#include "lib/firewall/ports/dnat.h"
 #include "lib/kernel/addr.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"

@@ -19,7 +19,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/memory.h"
 #include "lib/base/text.h"
-#include "lib/firewall/dnat.h"
+#include "lib/firewall/ports/dnat.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/sock-diag.h"

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "kubernetes/policy/nft.h"
+#include "kubernetes/policy/ruleset.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/json-reader.h"
@@ -156,7 +156,7 @@ static void add_pod_ips_to_policy_set(struct policy *p, struct policy_pod *pod,
 	}
 }
 
-/* Add the map elements that dispatch an interface's packets to the pod's chains (nft.h). */
+/* Add the map elements that dispatch an interface's packets to the pod's chains (ruleset.h). */
 static void add_pod_verdict_map_elements(struct policy *p, struct policy_pod *pod,
 					 const struct policy_iface *at)
 {

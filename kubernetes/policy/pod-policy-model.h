@@ -26,7 +26,7 @@
  * the API says meanwhile; until it is reported, they deny everything. hostNetwork pods have no
  * policies and match no selector.
  *
- * This module does no I/O; nft.h writes to the kernel.
+ * This module does no I/O; ruleset.h writes to the kernel.
  */
 #ifndef POD_POLICY_MODEL_H
 #define POD_POLICY_MODEL_H
@@ -45,7 +45,7 @@ struct policy_chain {
 	struct policy_chain *next;
 	char name[IFNAMSIZ]; /* hash of everything its rules depend on */
 	char *text;	     /* "ingress of NS: POLICY, …"; NULL: left by a previous process */
-	uint32_t number;     /* unique among chains; see nft.h */
+	uint32_t number;     /* unique among chains; see ruleset.h */
 	enum policy_direction direction;
 	struct policy_rules lines;
 	bool used;	/* some pod refers to it */
@@ -77,7 +77,7 @@ struct policy_pod {
 	struct policy_iface *ifaces;
 	bool from_plugin; /* attached by the plugin: ignore the API's addresses, which may be stale */
 	bool settled;	  /* the policies that predate the pod are known */
-	bool bridge_checked; /* br_netfilter is enabled on its bridges, if any (nft.h) */
+	bool bridge_checked; /* br_netfilter is enabled on its bridges, if any (ruleset.h) */
 	bool port_searched;  /* policy_find_bridge_ports() has tried to find its bridge port */
 	struct policy_chain *chains[2]; /* by direction; NULL: not isolated */
 	struct element_list elements;
@@ -155,7 +155,7 @@ bool policy_is_pod_reported(const struct policy *p, const char *namespace, const
 /* Set the bridge port of the interface with this address, unless the plugin has reported it. */
 void policy_record_pod_bridge_port(struct policy *p, const struct ip_addr *ip, const char *port);
 
-/* ---- for nft.c ---------------------------------------------------------------------------- */
+/* ---- for ruleset.c ---------------------------------------------------------------------------- */
 
 /* Record that the kernel has this chain. One that only a previous process used is marked unused. */
 void policy_mark_chain_installed(struct policy *p, const char *name);

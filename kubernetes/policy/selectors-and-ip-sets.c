@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "kubernetes/policy/nft.h"
+#include "kubernetes/policy/ruleset.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/json-reader.h"
@@ -425,7 +425,7 @@ static struct policy_set *find_policy_set_by_name(const struct policy_sets *all,
 	return n ? HASH_ENTRY(struct policy_set, by_name, n) : NULL;
 }
 
-/* Set IDs follow the IDs of the fixed maps (nft.h). */
+/* Set IDs follow the IDs of the fixed maps (ruleset.h). */
 static struct policy_set *insert_policy_set(struct policy_sets *all, const struct policy_set *new)
 {
 	struct policy_set *s = xmemdup(new, sizeof(*new));

@@ -21,8 +21,8 @@
 
 #include "lib/base/hash-table.h"
 #include "lib/base/ip.h"
-#include "lib/firewall/nft-element-sync.h"
-#include "lib/firewall/nft.h"
+#include "lib/firewall/nft/nft-element-sync.h"
+#include "lib/firewall/nft/nft.h"
 
 struct err;
 struct jnode;

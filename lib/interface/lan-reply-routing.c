@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "lib/base/cleanup.h"
-#include "lib/firewall/udp-reply-source.h"
+#include "lib/firewall/ports/udp-reply-source.h"
 #include "lib/interface/iface.h"
 #include "lib/kernel/addr.h"
 #include "lib/kernel/link.h"

@@ -3,7 +3,7 @@
  * missing-features - recent kernel features, and the message for a kernel that lacks one
  *
  * Distributions backport features, so no code compares version numbers: it sends the request, or
- * a probe (lib/firewall/nft-probe.h), and looks at the kernel's response.  docs/install.md lists
+ * a probe (lib/firewall/nft/nft-probe.h), and looks at the kernel's response.  docs/install.md lists
  * the features.
  */
 #ifndef MISSING_FEATURES_H

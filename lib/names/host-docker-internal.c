@@ -8,7 +8,7 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/cni/cni.h"
-#include "lib/firewall/firewalld.h"
+#include "lib/firewall/coexist/firewalld.h"
 #include "lib/names/zone-file.h"
 
 #define USERS_SUFFIX ".users" /* of every container name that heddle-users gives */

@@ -19,7 +19,7 @@
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
 #include "lib/names/docker-dns.h"
-#include "lib/names/forward-policy.h"
+#include "lib/names/dns-policy.h"
 #include "lib/names/lookup-log.h"
 #include "lib/names/per-network-server-address.h"
 #include "lib/names/host-docker-internal.h"

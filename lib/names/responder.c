@@ -10,7 +10,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/cni/container-name.h"
 #include "lib/names/dns-wire.h"
-#include "lib/names/forward-policy.h"
+#include "lib/names/dns-policy.h"
 
 #define MAX_ADDRESSES 1024     /* per name */
 #define TASKS	      "tasks." /* prefix that resolves a service to its containers */

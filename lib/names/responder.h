@@ -15,7 +15,7 @@
  *	another name in a network's
  *	domain                         NXDOMAIN
  *	any other name that none of the
- *	client's networks forwards     NXDOMAIN (forward-policy.h)
+ *	client's networks forwards     NXDOMAIN (dns-policy.h)
  *
  * The client is a container, identified by its source address and ingress interface. It sees only
  * the names of networks that it is attached to.

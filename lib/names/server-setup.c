@@ -12,7 +12,7 @@
 #include "lib/base/helper-daemon.h"
 #include "lib/base/lock.h"
 #include "lib/cni/cni.h"
-#include "lib/firewall/ruleset.h"
+#include "lib/firewall/ruleset/ruleset.h"
 #include "lib/kernel/addr.h"
 #include "lib/kernel/async-close.h"
 #include "lib/kernel/nl.h"

@@ -17,7 +17,7 @@
  * them. "-" is an empty field. Further fields are reserved for later releases. A name that begins
  * with "~" is a derived one (lib/cni/container-name.h).
  *
- * Three such fields hold the forwarding policy (forward-policy.h): "servers=ADDRESS,ADDRESS";
+ * Three such fields hold the forwarding policy (dns-policy.h): "servers=ADDRESS,ADDRESS";
  * "list=" and the mode of the egress list; and "listed=ENTRY,ENTRY", the list's entries that are
  * names.  An enforced list also sets "internal", so that earlier releases forward nothing.
  *

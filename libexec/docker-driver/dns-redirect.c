@@ -16,8 +16,8 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
-#include "lib/firewall/nft-rule.h"
-#include "lib/firewall/nft.h"
+#include "lib/firewall/nft/nft-rule.h"
+#include "lib/firewall/nft/nft.h"
 #include "libexec/docker-driver/resolver.h"
 #include "libexec/docker-driver/sandbox.h"
 

@@ -14,7 +14,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/file.h"
 #include "lib/base/memory.h"
-#include "lib/firewall/dnat.h"
+#include "lib/firewall/ports/dnat.h"
 #include "lib/kernel/sysctl.h"
 #include "libexec/docker-driver/sandbox.h"
 

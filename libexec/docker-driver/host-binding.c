@@ -10,7 +10,7 @@
 #include "host/attachments/published-ports.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/json.h"
-#include "lib/firewall/dnat.h"
+#include "lib/firewall/ports/dnat.h"
 #include "lib/network/driver-options.h"
 #include "lib/network/network.h"
 

@@ -22,7 +22,7 @@
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/cni/owner-tag.h"
-#include "lib/firewall/dnat.h"
+#include "lib/firewall/ports/dnat.h"
 #include "lib/kernel/nl.h"
 #include "libexec/docker-driver/driver.h"
 #include "libexec/docker-driver/sandbox.h"

@@ -2,7 +2,7 @@
 /*
  * heddle-fastpath BRIDGE BUILD - load the programs of flows.bpf.c, and let the bridge hold them
  *
- * Plugins run it; BUILD goes into the filters' name (lib/firewall/fastpath-tc.h).
+ * Plugins run it; BUILD goes into the filters' name (lib/firewall/fastpath/fastpath-tc.h).
  * Exit status 1: the kernel refuses them; 2: other errors.
  */
 #include <bpf/libbpf.h>
@@ -16,8 +16,8 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/helper-daemon.h"
-#include "lib/firewall/fastpath-tc.h"
-#include "lib/firewall/conntrack-port-flush.h"
+#include "lib/firewall/fastpath/fastpath-tc.h"
+#include "lib/firewall/ports/conntrack-port-flush.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/sysctl.h"
 

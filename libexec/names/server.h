@@ -9,7 +9,7 @@
  *	zones.c       the zones of all networks
  *	aardvark.c    the zones of Podman's own networks
  *	udp.c, tcp.c  receive queries, and respond or forward
- *	forwarding.c  chooses the servers, and applies egress lists
+ *	forwarder.c   chooses the servers, and applies egress lists
  *	upstream.c    the exchange with those servers
  *	set-writer.c  adds the addresses of listed names to nftables sets
  */
@@ -26,7 +26,7 @@
 #include "lib/base/file-broker.h"
 #include "lib/names/responder.h"
 #include "libexec/names/aardvark.h"
-#include "libexec/names/forwarding.h"
+#include "libexec/names/forwarder.h"
 #include "libexec/names/resolv-conf.h"
 
 struct err;

@@ -33,7 +33,7 @@
 #include <sys/queue.h>
 #include <sys/socket.h>
 
-#include "lib/firewall/forward-drop-search.h"
+#include "lib/firewall/coexist/forward-drop-search.h"
 #include "libexec/ports/steering.h"
 
 struct err;

@@ -21,9 +21,9 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/lock.h"
-#include "lib/firewall/dnat.h"
-#include "lib/firewall/port-relay-policy.h"
-#include "lib/firewall/ruleset.h"
+#include "lib/firewall/ports/dnat.h"
+#include "lib/firewall/ports/port-relay-policy.h"
+#include "lib/firewall/ruleset/ruleset.h"
 #include "lib/kernel/nl.h"
 #include "libexec/ports/ports.h"
 

@@ -9,7 +9,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
-#include "lib/firewall/ruleset.h"
+#include "lib/firewall/ruleset/ruleset.h"
 #include "libexec/ports/ports.h"
 
 #define BACKLOG		1024

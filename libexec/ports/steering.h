@@ -16,7 +16,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "lib/firewall/forward-drop-search.h"
+#include "lib/firewall/coexist/forward-drop-search.h"
 
 struct nl;
 struct nlmsghdr;

@@ -13,7 +13,7 @@
 
 #include "host/attachments/result-cache.h"
 #include "host/attachments/network-flag-parse.h"
-#include "host/users/acl.h"
+#include "host/users/users-acl.h"
 #include "host/users/recent-addresses.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
@@ -106,7 +106,7 @@ static bool may_request_address(const struct address_rules *rules, const struct 
 	AUTO_FREE char *all = list_recent_addresses(rules->uid);
 	char *rest = all, *line;
 
-	for (size_t i = 0; i < ACL_MAX_ADDRESSES; i++)
+	for (size_t i = 0; i < USERS_ACL_MAX_ADDRESSES; i++)
 		if (ip_net_contains(&rules->grant->addresses[i], ip))
 			return true;
 	while ((line = strsep(&rest, "\n")))
@@ -133,7 +133,7 @@ int address_authorize_for_user(const struct address_rules *rules, const struct i
 		return err_msg(e, EPERM,
 			       "you may not choose the address %s in network %s: ask the "
 			       "administrator to add addresses=%s/%d to your line in %s",
-			       text, net->name, text, ip_bits(ip->family), ACL_FILE);
+			       text, net->name, text, ip_bits(ip->family), USERS_ACL_FILE);
 
 	return 0;
 }

@@ -13,13 +13,13 @@ struct endpoint_spec;
 struct err;
 struct ip_addr;
 struct network;
-struct acl_grant;
+struct users_acl_grant;
 
 struct address_rules {
 	uid_t uid;
 	const char *container; /* its ID in cache_entry */
 	const struct network *net;
-	const struct acl_grant *grant;
+	const struct users_acl_grant *grant;
 };
 
 /**

@@ -9,20 +9,20 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "libexec/users/peer-cred.h"
-#include "host/users/acl.h"
+#include "host/users/users-acl.h"
 
 /* A missing and a forbidden network get the same error, so that names cannot be probed. */
 int authorize_user_for_network(const struct caller *c, const struct store *store, const char *name,
-			       struct acl_grant *grant, struct network **ret, struct err *e)
+			       struct users_acl_grant *grant, struct network **ret, struct err *e)
 {
-	const struct acl_user who = {
+	const struct users_acl_user who = {
 		.name = c->name, .uid = c->uid, .is_in = caller_is_in_group, .data = c
 	};
 	AUTO_FREE char *text = NULL;
-	int r = acl_load(ACL_FILE, &text, e);
+	int r = users_acl_load(USERS_ACL_FILE, &text, e);
 
 	if (r == 0)
-		r = acl_find_grant(text, &who, name, grant, e);
+		r = users_acl_find_grant(text, &who, name, grant, e);
 	if (r < 0)
 		return r;
 	*ret = store_network_by_name(store, name);
@@ -30,14 +30,14 @@ int authorize_user_for_network(const struct caller *c, const struct store *store
 		return err_msg(e, EPERM,
 			       "%s may not use network %s, or it does not exist: the administrator "
 			       "can allow it with the line \"%s %s\" in %s",
-			       c->name, name, c->name, name, ACL_FILE);
+			       c->name, name, c->name, name, USERS_ACL_FILE);
 
 	return 0;
 }
 
 int authorize_user_for_any_network(const struct caller *c, const struct store *store, struct err *e)
 {
-	struct acl_grant grant;
+	struct users_acl_grant grant;
 	struct network *net;
 
 	for (size_t i = 0; i < store->n; i++)
@@ -48,5 +48,5 @@ int authorize_user_for_any_network(const struct caller *c, const struct store *s
 	return err_msg(e, EPERM,
 		       "%s may not use any network of this host: the administrator can allow one "
 		       "with a line \"%s NETWORK\" in %s",
-		       c->name, c->name, ACL_FILE);
+		       c->name, c->name, USERS_ACL_FILE);
 }

@@ -8,7 +8,7 @@
 struct caller;
 struct err;
 struct network;
-struct acl_grant;
+struct users_acl_grant;
 struct store;
 
 /**
@@ -17,10 +17,10 @@ struct store;
  * @ret: borrowed from @store
  *
  * Return: 0; -EPERM with the ACL line to add, also if the network does not exist; or as
- * acl_load() and acl_find_grant().
+ * users_acl_load() and users_acl_find_grant().
  */
 int authorize_user_for_network(const struct caller *c, const struct store *store, const char *name,
-			       struct acl_grant *grant, struct network **ret, struct err *e);
+			       struct users_acl_grant *grant, struct network **ret, struct err *e);
 
 /* Check that the user may use at least one network. Return: 0, or -EPERM with the line to add. */
 int authorize_user_for_any_network(const struct caller *c, const struct store *store,

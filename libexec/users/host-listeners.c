@@ -12,7 +12,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
-#include "lib/firewall/dnat.h"
+#include "lib/firewall/ports/dnat.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/sock-diag.h"
 

@@ -14,7 +14,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "lib/firewall/dnat.h"
+#include "lib/firewall/ports/dnat.h"
 
 struct err;
 

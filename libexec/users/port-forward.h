@@ -5,7 +5,7 @@
  * For `-p`, rootless Podman runs a userspace proxy, which hides the client's address from the
  * server. While a process of the user's listens on such a port, and no other user's does, the
  * kernel forwards connections straight to the container. The DNAT comes last
- * (lib/firewall/rootless-rules.h), so the container gets only what the proxy would have got. An
+ * (lib/firewall/ports/rootless-rules.h), so the container gets only what the proxy would have got. An
  * IPv4-only listener enables only the IPv4 mappings.
  *
  * The requested ports are in the attachment's cache entry, as "ports" in the object "heddle".

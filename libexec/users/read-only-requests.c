@@ -26,7 +26,7 @@
 #include "libexec/users/authorize.h"
 #include "libexec/users/attach.h"
 #include "libexec/users/peer-cred.h"
-#include "host/users/acl.h"
+#include "host/users/users-acl.h"
 #include "libexec/users/request.h"
 
 /* ---- networks ------------------------------------------------------------ */
@@ -50,7 +50,7 @@ int show_permitted_network(const struct host_paths *env, const struct caller *c,
 			   const struct request *rq, json_t **ret, struct err *e)
 {
 	AUTO(store_clear) struct store store = { 0 };
-	struct acl_grant grant;
+	struct users_acl_grant grant;
 	struct network *net;
 	int r = store_load(env, NULL, &store, e);
 
@@ -73,7 +73,7 @@ int show_permitted_networks(const struct host_paths *env, const struct caller *c
 	if (r < 0 || (r = authorize_user_for_any_network(c, &store, e)) < 0)
 		return r;
 	for (size_t i = 0; i < store.n; i++) {
-		struct acl_grant grant;
+		struct users_acl_grant grant;
 		struct network *net;
 
 		if (authorize_user_for_network(c, &store, store.networks[i].name, &grant, &net,
@@ -142,7 +142,7 @@ int show_user_containers(const struct host_paths *env, const struct caller *c,
 	AUTO(user_containers_clear) struct user_containers s = { 0 };
 	AUTO_JSON json_t *rows = json_array();
 	AUTO(nl_closep) struct nl *route = NULL;
-	struct acl_grant grant;
+	struct users_acl_grant grant;
 	struct network *net;
 	int r;
 

@@ -18,7 +18,7 @@
 #include "lib/base/ip-protocol.h"
 #include "lib/base/json-reader.h"
 #include "lib/cni/cni.h"
-#include "lib/firewall/dnat.h"
+#include "lib/firewall/ports/dnat.h"
 
 static int parse_object_strictly(const struct jnode *obj, const struct jn_key *keys, void *ret,
 				 struct err *e)

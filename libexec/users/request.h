@@ -11,7 +11,7 @@
  *
  * "network" returns one network's subnets, and "networks" those of all permitted networks. An
  * attach may also have "interface", "mac", and the lists "ips", "aliases" and "ports"; the last has
- * the format of "portMappings" (lib/firewall/dnat.h).
+ * the format of "portMappings" (lib/firewall/ports/dnat.h).
  *
  * A request with any other key is rejected, since it may come from a later release.
  *
@@ -25,7 +25,7 @@
 #include <stddef.h>
 
 #include "lib/base/ip.h"
-#include "lib/firewall/dnat.h"
+#include "lib/firewall/ports/dnat.h"
 #include "lib/network/network.h"
 
 struct err;

@@ -11,7 +11,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/json.h"
-#include "lib/firewall/dnat.h"
+#include "lib/firewall/ports/dnat.h"
 #include "libexec/users/request.h"
 
 static bool service_publishes_port(const json_t *service, const struct publish_port *wanted)

@@ -12,7 +12,7 @@
 #include "lib/base/err.h"
 #include "lib/base/ip-json.h"
 #include "lib/base/json-reader.h"
-#include "lib/firewall/dnat.h"
+#include "lib/firewall/ports/dnat.h"
 #include "lib/network/conflist-metadata.h"
 #include "netd/model/change-history.h"
 #include "netd/model/network-def.h"

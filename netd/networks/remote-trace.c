@@ -23,9 +23,9 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/clock.h"
 #include "lib/base/memory.h"
-#include "lib/firewall/nft-probe.h"
-#include "lib/firewall/nft.h"
-#include "lib/firewall/nft-trace.h"
+#include "lib/firewall/nft/nft-probe.h"
+#include "lib/firewall/nft/nft.h"
+#include "lib/firewall/nft/nft-trace.h"
 #include "lib/kernel/async-close.h"
 #include "lib/kernel/nl.h"
 #include "netd/networks/private.h"
@@ -41,7 +41,7 @@
  *	another node ── tunnel ──> this host ── bridge ──> container
  *	                 input             all rules
  *
- * Two tables mark it (lib/firewall/nft-trace.h); they are gone with their socket.  The kernel's reports
+ * Two tables mark it (lib/firewall/nft/nft-trace.h); they are gone with their socket.  The kernel's reports
  * wait in a socket until a question comes, so nothing runs meanwhile.
  */
 #define TRACE_BUFFER_SIZE 16384

@@ -21,7 +21,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "lib/firewall/fastpath.h"
+#include "lib/firewall/fastpath/fastpath.h"
 #include "netd/loop/log.h"
 #include "overlay/base/node-id.h"
 

@@ -4,8 +4,8 @@
  *
  * A port does not learn, and is locked to the container's MAC, which has a static FDB entry. The
  * table `bridge heddle` prevents address spoofing, and `inet heddle` masquerades packets that leave
- * the network. Containers of other network types use both too (lib/firewall/antispoof.h,
- * lib/firewall/masquerade.h).
+ * the network. Containers of other network types use both too (lib/firewall/forward/antispoof.h,
+ * lib/firewall/forward/masquerade.h).
  *
  * Checking one container takes a dozen netlink requests, and a control call must not wait for a
  * thousand containers, so only a few are checked in each loop iteration.
@@ -18,10 +18,10 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
-#include "lib/firewall/owned-nft-elements.h"
-#include "lib/firewall/route-localnet.h"
-#include "lib/firewall/masquerade.h"
-#include "lib/firewall/antispoof.h"
+#include "lib/firewall/ruleset/owned-nft-elements.h"
+#include "lib/firewall/ports/route-localnet.h"
+#include "lib/firewall/forward/masquerade.h"
+#include "lib/firewall/forward/antispoof.h"
 #include "lib/kernel/missing-features.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"

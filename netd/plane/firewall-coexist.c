@@ -9,11 +9,11 @@
 #include <unistd.h>
 
 #include "lib/base/cleanup.h"
-#include "lib/firewall/firewall-coexist.h"
+#include "lib/firewall/coexist/firewall-coexist.h"
 #include "lib/base/err.h"
 #include "lib/kernel/async-close.h"
 #include "lib/kernel/nl.h"
-#include "lib/firewall/ruleset.h"
+#include "lib/firewall/ruleset/ruleset.h"
 #include "netd/plane/private.h"
 
 #define LOG_AREA "pass"

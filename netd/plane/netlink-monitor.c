@@ -16,7 +16,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
-#include "lib/firewall/ruleset.h"
+#include "lib/firewall/ruleset/ruleset.h"
 #include "netd/plane/private.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"

@@ -11,9 +11,9 @@
 #include "lib/base/err.h"
 #include "lib/base/mac.h"
 #include "lib/base/memory.h"
-#include "lib/firewall/acl-bridge.h"
-#include "lib/firewall/fastpath.h"
-#include "lib/firewall/route-localnet.h"
+#include "lib/firewall/lists/allow-bridge.h"
+#include "lib/firewall/fastpath/fastpath.h"
+#include "lib/firewall/ports/route-localnet.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/route.h"
 #include "lib/kernel/nl.h"
@@ -184,7 +184,7 @@ int plane_remove_network(struct plane *p, const struct network_id *id, struct er
 
 	if (!net) {
 		r = plane_remove_bridge_and_vxlan(p, id, e);
-		(void)acl_bridge_prune(p->nft, NULL);
+		(void)allow_bridge_prune(p->nft, NULL);
 		return r;
 	}
 	while (net->locals) {
@@ -196,7 +196,7 @@ int plane_remove_network(struct plane *p, const struct network_id *id, struct er
 	for (size_t i = 0; i < net->conf.n_subnets; i++)
 		(void)main_table_rule_remove(p->route, &net->conf.subnets[i].net, NULL);
 	r = err_keep_first(r, e, plane_remove_bridge_and_vxlan(p, id, &next), &next);
-	(void)acl_bridge_prune(p->nft, NULL);
+	(void)allow_bridge_prune(p->nft, NULL);
 	(void)localnet_release_guard(p->nft, NULL);
 	r = err_keep_first(r, e, vxlan_filter_remove_network(p, net, &next), &next);
 	net->conf.internal = net->conf.guarded = false;

@@ -31,7 +31,7 @@
 
 #include "lib/base/ip.h"
 #include "lib/cni/owner-tag.h"
-#include "lib/firewall/fastpath.h"
+#include "lib/firewall/fastpath/fastpath.h"
 #include "overlay/rows/desired-fdb.h"
 
 struct err;

@@ -21,7 +21,7 @@
 #include "lib/base/err.h"
 #include "lib/base/hash-table.h"
 #include "netd/plane/fdb-state.h"
-#include "lib/firewall/nft.h"
+#include "lib/firewall/nft/nft.h"
 #include "netd/plane/plane.h"
 #include "netd/plane/netlink-monitor.h"
 
@@ -96,7 +96,7 @@ bool neigh_message_parse(const struct nlmsghdr *nlh, struct neigh_message *ret);
  * Make third-party firewall chains accept packets with heddle's mark, without blocking the loop
  *
  * Netlink shows within microseconds whether the rule is missing. iptables inserts it
- * (lib/firewall/firewall-coexist.h) and may wait many seconds for other programs' locks, so a child process
+ * (lib/firewall/coexist/firewall-coexist.h) and may wait many seconds for other programs' locks, so a child process
  * runs it and reports errors through a pipe.
  */
 struct coexist_job {

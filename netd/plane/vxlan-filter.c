@@ -12,7 +12,7 @@
  *		 container would look like a member to the next host
  *
  * With br_netfilter, frames between the ports of our bridges also pass the forward hook. They get a
- * mark that makes third-party chains with a drop policy accept them (lib/firewall/firewall-coexist.h),
+ * mark that makes third-party chains with a drop policy accept them (lib/firewall/coexist/firewall-coexist.h),
  * because no plugin has added a rule for remote containers. Other tables isolate containers.
  *
  * The table is `inet heddle_overlay`; docs/kernel.md explains it.
@@ -30,9 +30,9 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
-#include "lib/firewall/nft-rule.h"
-#include "lib/firewall/ruleset.h"
-#include "lib/firewall/table-names.h"
+#include "lib/firewall/nft/nft-rule.h"
+#include "lib/firewall/ruleset/ruleset.h"
+#include "lib/firewall/nft/table-names.h"
 #include "lib/kernel/missing-features.h"
 #include "netd/model/tunnel-address.h"
 #include "netd/plane/private.h"
@@ -228,7 +228,7 @@ static const struct nft_chain leak_guard_chains[CHAINS] = {
 #define ENCRYPTED "udp dport . @th,96,24 @encrypted "
 #define BY	  "iifname " TUNNEL_DEVICE_PREFIX "* "
 #define INTO	  "oifname " TUNNEL_DEVICE_PREFIX "* "
-/* The mark makes third-party chains accept these packets too (lib/firewall/firewall-coexist.h). */
+/* The mark makes third-party chains accept these packets too (lib/firewall/coexist/firewall-coexist.h). */
 #define ACCEPT "meta mark set meta mark | $mark accept"
 
 /* The largest container packet is 1,440 bytes when encrypted once, 1,400 without IPv6 header. */

@@ -38,7 +38,7 @@ struct definitions {
 	struct definitions_counters counters;
 };
 
-/* ---- table.c ---------------------------------------------------- */
+/* ---- definition-table.c ----------------------------------------- */
 
 /* The origin of a new entry. */
 struct definitions_source {

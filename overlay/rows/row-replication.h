@@ -4,7 +4,7 @@
  *
  * Theory of operation
  *
- * Each member writes only its own rows (row.h) and keeps one table per owner and network (table.h).
+ * Each member writes only its own rows (row.h) and keeps one table per owner and network (row-table.h).
  * A change goes directly to all members of a small network; in a large one it goes to three
  * members, which gossip it.  Anti-entropy repairs lost changes (anti-entropy.c).
  *
@@ -25,7 +25,7 @@
 #define OVERLAY_ROW_REPLICATION_H
 
 #include "overlay/base/module.h"
-#include "overlay/rows/table.h"
+#include "overlay/rows/row-table.h"
 
 #define ROWS_NETWORKS 63 /* per node, not counting the cluster network */
 

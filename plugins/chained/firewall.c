@@ -15,22 +15,22 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#include "lib/firewall/forward-policy.h"
-#include "lib/firewall/acl-rules.h"
+#include "lib/firewall/forward/forward-policy.h"
+#include "lib/firewall/lists/allow-rules.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/subprocess.h"
 #include "lib/cni/interface-plugin.h"
 #include "lib/cni/cni.h"
 #include "lib/cni/foreign-attachment.h"
-#include "lib/firewall/firewall-coexist.h"
+#include "lib/firewall/coexist/firewall-coexist.h"
 #include "lib/cni/gc.h"
 #include "lib/cni/plugin-env.h"
-#include "lib/firewall/fastpath-table.h"
-#include "lib/firewall/fastpath-tc.h"
-#include "lib/firewall/iptables.h"
+#include "lib/firewall/fastpath/fastpath-table.h"
+#include "lib/firewall/fastpath/fastpath-tc.h"
+#include "lib/firewall/iptables/iptables.h"
 #include "lib/kernel/async-close.h"
 #include "lib/kernel/nl.h"
-#include "lib/firewall/ruleset.h"
+#include "lib/firewall/ruleset/ruleset.h"
 #include "plugins/chained/chained.h"
 
 static const uint8_t families[] = { AF_INET, AF_INET6 };
@@ -119,11 +119,11 @@ static bool has_keyword_list(const struct cni_request *rq)
 static int parse_firewall_acls(const struct cni_request *rq, struct forward_policy *conf,
 			       struct err *e)
 {
-	AUTO(acl_lists_clear) struct acl_lists lists = { 0 };
+	AUTO(allow_lists_clear) struct allow_lists lists = { 0 };
 	struct jnode list;
-	int r = acl_lists_parse(&rq->conf, rq->network, &lists, e);
+	int r = allow_lists_parse(&rq->conf, rq->network, &lists, e);
 
-	if (r == 0 && acl_lists_have_keywords(&lists) && !rq->whole)
+	if (r == 0 && allow_lists_have_keywords(&lists) && !rq->whole)
 		return report_keywords_unsupported(e);
 	if (r == 0 && !lists.ingress.is_set && jn_get(&rq->conf, "ingress", &list))
 		r = acl_parse(&list, rq->network, ACL_INGRESS, &conf->ingress, e);

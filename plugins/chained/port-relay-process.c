@@ -15,9 +15,9 @@
 #include "lib/base/lock.h"
 #include "lib/base/well-known-paths.h"
 #include "lib/cni/cni.h"
-#include "lib/firewall/dnat.h"
-#include "lib/firewall/port-relay-sync.h"
-#include "lib/firewall/ruleset.h"
+#include "lib/firewall/ports/dnat.h"
+#include "lib/firewall/ports/port-relay-sync.h"
+#include "lib/firewall/ruleset/ruleset.h"
 
 #define WAIT_MS 2000
 #define POLL_MS 10

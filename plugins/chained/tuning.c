@@ -24,7 +24,7 @@
 #include "lib/cni/cni.h"
 #include "lib/cni/gc.h"
 #include "lib/cni/plugin-env.h"
-#include "lib/firewall/antispoof.h"
+#include "lib/firewall/forward/antispoof.h"
 #include "lib/interface/iface.h"
 #include "lib/kernel/async-close.h"
 #include "lib/kernel/netns.h"

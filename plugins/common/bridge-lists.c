@@ -5,13 +5,13 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/cni/plugin-env.h"
-#include "lib/firewall/acl-bridge.h"
-#include "lib/firewall/acl-rules.h"
+#include "lib/firewall/lists/allow-bridge.h"
+#include "lib/firewall/lists/allow-rules.h"
 #include "plugins/common/iface-plugin.h"
 
 /* Return: 1 if @ret is ready for use, 0 if there is nothing to do, or a negative errno. */
-static int prepare(struct plugin_call *call, bool is_routed, struct acl_lists *lists,
-		   struct acl_bridge *ret, struct err *e)
+static int prepare(struct plugin_call *call, bool is_routed, struct allow_lists *lists,
+		   struct allow_bridge *ret, struct err *e)
 {
 	const bool is_add = call->rq->command == CNI_ADD;
 	struct jnode firewall;
@@ -19,31 +19,31 @@ static int prepare(struct plugin_call *call, bool is_routed, struct acl_lists *l
 
 	lists->network = call->rq->network;
 	if (jn_get(&call->rq->conf, "firewall", &firewall))
-		r = acl_lists_parse(&firewall, call->rq->network, lists, e);
-	if (r < 0 || !call->bridge.index || !acl_bridge_may_change(&call->bridge, lists))
+		r = allow_lists_parse(&firewall, call->rq->network, lists, e);
+	if (r < 0 || !call->bridge.index || !allow_bridge_may_change(&call->bridge, lists))
 		return r;
 	r = iface_plugin_open_nft(call, e);
 	if (r < 0)
-		return acl_lists_have_keywords(lists) || acl_is_set(&lists->plain) ? r : 0;
-	*ret = (struct acl_bridge){ .route = call->host,
-				    .nft = call->nft,
-				    .link = &call->bridge,
-				    .lists = lists,
-				    .is_routed = is_routed,
-				    .is_add = is_add,
-				    .prune = is_add || plugin_env_prunes("firewall") };
+		return allow_lists_have_keywords(lists) || acl_is_set(&lists->plain) ? r : 0;
+	*ret = (struct allow_bridge){ .route = call->host,
+				      .nft = call->nft,
+				      .link = &call->bridge,
+				      .lists = lists,
+				      .is_routed = is_routed,
+				      .is_add = is_add,
+				      .prune = is_add || plugin_env_prunes("firewall") };
 
 	return 1;
 }
 
 int bridge_lists_apply(struct plugin_call *call, bool is_routed, struct err *e)
 {
-	AUTO(acl_lists_clear) struct acl_lists lists = { 0 };
-	struct acl_bridge a;
+	AUTO(allow_lists_clear) struct allow_lists lists = { 0 };
+	struct allow_bridge a;
 	int r = prepare(call, is_routed, &lists, &a, e);
 
 	if (r > 0)
-		r = acl_bridge_apply(&a, e);
+		r = allow_bridge_apply(&a, e);
 	call->seals_port = r > 0;
 
 	return r < 0 ? r : 0;
@@ -51,20 +51,20 @@ int bridge_lists_apply(struct plugin_call *call, bool is_routed, struct err *e)
 
 int bridge_lists_seal_port(struct plugin_call *call, struct err *e)
 {
-	return call->seals_port ? acl_bridge_seal_port(call->rq->owner.host_ifname, e) : 0;
+	return call->seals_port ? allow_bridge_seal_port(call->rq->owner.host_ifname, e) : 0;
 }
 
 int bridge_lists_check(struct plugin_call *call, bool is_routed, struct err *e)
 {
-	AUTO(acl_lists_clear) struct acl_lists lists = { 0 };
+	AUTO(allow_lists_clear) struct allow_lists lists = { 0 };
 	const char *port = call->rq->owner.host_ifname;
 	struct err step = { 0 };
-	struct acl_bridge a;
+	struct allow_bridge a;
 	int r = cni_check_is_strict(call->rq) ? prepare(call, is_routed, &lists, &a, &step) : 0;
 
 	if (r > 0)
-		r = acl_bridge_check(&a, &step);
-	if (r > 0 && !acl_bridge_is_port_sealed(port))
+		r = allow_bridge_check(&a, &step);
+	if (r > 0 && !allow_bridge_is_port_sealed(port))
 		return cni_check_report_mismatch(
 			e, "the port %s accepts IP packets, which bypass the allow-list", port);
 

@@ -3,7 +3,7 @@
  * bridge-lists - the steps of bridge and overlay that apply the built-in firewall's lists to the bridge
  *
  * The firewall part runs too late for that: the container's interface is up by then.
- * See lib/firewall/acl-bridge.h.
+ * See lib/firewall/lists/allow-bridge.h.
  */
 #ifndef BRIDGE_LISTS_H
 #define BRIDGE_LISTS_H
@@ -19,7 +19,7 @@ struct plugin_call;
  */
 int bridge_lists_apply(struct plugin_call *call, bool is_routed, struct err *e);
 
-/* ADD and REPAIR, after bridge_lists_apply() and once the port exists: see acl_bridge_seal_port(). */
+/* ADD and REPAIR, after bridge_lists_apply() and once the port exists: see allow_bridge_seal_port(). */
 int bridge_lists_seal_port(struct plugin_call *call, struct err *e);
 
 /* Return: 0, -ESTALE with the differences, or another errno. */

@@ -15,7 +15,7 @@
 
 #include "lib/base/mac.h"
 #include "lib/cni/cni.h"
-#include "lib/firewall/masquerade.h"
+#include "lib/firewall/forward/masquerade.h"
 #include "lib/interface/iface.h"
 #include "lib/kernel/link.h"
 

@@ -8,7 +8,7 @@
 
 #include <string.h>
 
-#include "lib/firewall/acl.h"
+#include "lib/firewall/lists/acl.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/json-reader.h"

@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "lib/base/cleanup.h"
-#include "lib/firewall/iptables.h"
+#include "lib/firewall/iptables/iptables.h"
 
 static void check_comment(const struct iptables_line *line, const char *prefix)
 {

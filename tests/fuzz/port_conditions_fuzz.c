@@ -12,8 +12,8 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/json-reader.h"
-#include "lib/firewall/port-conditions.h"
-#include "lib/firewall/ruleset.h"
+#include "lib/firewall/ports/port-conditions.h"
+#include "lib/firewall/ruleset/ruleset.h"
 
 /* The rule builder aborts on syntax that it cannot parse. */
 static void must_make_rules(const struct port_conditions *g)

@@ -9,7 +9,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/json-reader.h"
-#include "lib/firewall/dnat.h"
+#include "lib/firewall/ports/dnat.h"
 
 static void check_invariants(const struct publish_port *ports, size_t n)
 {

@@ -8,7 +8,7 @@
 
 #include <string.h>
 
-#include "kubernetes/policy/nft.h"
+#include "kubernetes/policy/ruleset.h"
 #include "kubernetes/policy/pod-policy-model.h"
 
 struct packet {

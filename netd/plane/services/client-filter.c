@@ -22,8 +22,8 @@
 #include "lib/base/err.h"
 #include "lib/base/json-reader.h"
 #include "lib/base/memory.h"
-#include "lib/firewall/nft-rule.h"
-#include "lib/firewall/table-names.h"
+#include "lib/firewall/nft/nft-rule.h"
+#include "lib/firewall/nft/table-names.h"
 #include "netd/plane/services/private.h"
 
 #define CHAIN_PREFIX "from-"

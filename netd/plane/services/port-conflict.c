@@ -17,8 +17,8 @@
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
 #include "lib/cni/owner-tag.h"
-#include "lib/firewall/port-conflict.h"
-#include "lib/firewall/ruleset.h"
+#include "lib/firewall/ports/port-conflict.h"
+#include "lib/firewall/ruleset/ruleset.h"
 #include "netd/plane/services/private.h"
 
 /* ---- listeners ---------------------------------------------------------------------------- */

@@ -19,12 +19,12 @@
 #include <ev.h>
 
 #include "lib/base/hash-table.h"
-#include "lib/firewall/conntrack-port-flush.h"
+#include "lib/firewall/ports/conntrack-port-flush.h"
 #include "netd/plane/services/load-balancer.h"
-#include "lib/firewall/mesh-addresses.h"
-#include "lib/firewall/nft-element-sync.h"
-#include "lib/firewall/nft.h"
-#include "lib/firewall/ruleset.h"
+#include "lib/firewall/ruleset/mesh-addresses.h"
+#include "lib/firewall/nft/nft-element-sync.h"
+#include "lib/firewall/nft/nft.h"
+#include "lib/firewall/ruleset/ruleset.h"
 
 #define LB_PROTOCOL 105 /* of routes and addresses */
 

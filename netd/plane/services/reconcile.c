@@ -11,7 +11,7 @@
 #include <string.h>
 
 #include "lib/base/err.h"
-#include "lib/firewall/table-names.h"
+#include "lib/firewall/nft/table-names.h"
 #include "lib/kernel/addr.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"

@@ -18,7 +18,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
-#include "lib/firewall/ruleset.h"
+#include "lib/firewall/ruleset/ruleset.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"

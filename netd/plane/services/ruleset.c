@@ -9,9 +9,9 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/memory.h"
-#include "lib/firewall/nft-probe.h"
-#include "lib/firewall/nft-rule.h"
-#include "lib/firewall/table-names.h"
+#include "lib/firewall/nft/nft-probe.h"
+#include "lib/firewall/nft/nft-rule.h"
+#include "lib/firewall/nft/table-names.h"
 #include "netd/node/underlay.h"
 #include "netd/plane/services/private.h"
 
@@ -253,7 +253,7 @@ static const struct nft_rule mesh_way[] = {
 
 static const struct nft_rule mesh_home[] = { FROM_HOME, { 0 } };
 
-/* Third-party chains accept the mark (lib/firewall/firewall-coexist.h). */
+/* Third-party chains accept the mark (lib/firewall/coexist/firewall-coexist.h). */
 static const struct nft_rule mesh_onward[] = {
 	{ "from the task", ASYMMETRIC_REPLY "ip saddr set ct reply ip saddr" },
 	{ "from the task", ASYMMETRIC_REPLY "ip6 saddr set ct reply ip6 saddr" },

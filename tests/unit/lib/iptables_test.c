@@ -11,8 +11,8 @@
 #include "lib/base/cleanup.h"
 #include "lib/cni/cni.h"
 #include "lib/cni/gc.h"
-#include "lib/firewall/iptables.h"
-#include "lib/firewall/masquerade.h"
+#include "lib/firewall/iptables/iptables.h"
+#include "lib/firewall/forward/masquerade.h"
 #include "tests/unit/lab.h"
 
 #define NETWORK "lows-network"

@@ -7,8 +7,8 @@
 
 #include <cmocka.h>
 
-#include "lib/firewall/nft.h"
-#include "lib/firewall/nft-element-sync.h"
+#include "lib/firewall/nft/nft.h"
+#include "lib/firewall/nft/nft-element-sync.h"
 
 #define MAP 3
 

@@ -13,8 +13,8 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/ip.h"
-#include "lib/firewall/nft-rule.h"
-#include "lib/firewall/nft.h"
+#include "lib/firewall/nft/nft-rule.h"
+#include "lib/firewall/nft/nft.h"
 #include "tests/unit/lab.h"
 
 static const struct nft_table table = { .family = NFPROTO_INET, .name = "t" };

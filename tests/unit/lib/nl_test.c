@@ -19,7 +19,7 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
-#include "lib/firewall/nft.h"
+#include "lib/firewall/nft/nft.h"
 #include "lib/kernel/addr.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"

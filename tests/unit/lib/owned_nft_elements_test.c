@@ -16,13 +16,13 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "lib/firewall/nft-rule.h"
-#include "lib/firewall/owned-nft-elements.h"
+#include "lib/firewall/nft/nft-rule.h"
+#include "lib/firewall/ruleset/owned-nft-elements.h"
 #include "lib/base/cleanup.h"
 #include "lib/cni/cni.h"
 #include "lib/cni/gc.h"
-#include "lib/firewall/masquerade.h"
-#include "lib/firewall/antispoof.h"
+#include "lib/firewall/forward/masquerade.h"
+#include "lib/firewall/forward/antispoof.h"
 #include "tests/unit/lab.h"
 
 #define NETWORK	   "lows-network"

@@ -15,7 +15,7 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
-#include "lib/firewall/port-conditions.h"
+#include "lib/firewall/ports/port-conditions.h"
 #include "lib/base/json-reader.h"
 #include "tests/unit/lab.h"
 

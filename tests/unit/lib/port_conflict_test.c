@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* port_conflict_test - the search for host sockets that a published port would shadow */
-#include "lib/firewall/port-conflict.h"
+#include "lib/firewall/ports/port-conflict.h"
 
 #include <dirent.h>
 #include <netinet/in.h>

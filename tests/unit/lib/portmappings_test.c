@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* portmappings_test - parsing of the runtimes' portMappings lists, valid and invalid */
-#include "lib/firewall/dnat.h"
+#include "lib/firewall/ports/dnat.h"
 
 #include <netinet/in.h>
 #include <setjmp.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* users_acl_test - the permissions that the administrator's ACL file grants to a user */
-#include "host/users/acl.h"
+#include "host/users/users-acl.h"
 
 #include <errno.h>
 #include <setjmp.h>
@@ -20,12 +20,12 @@ static bool is_developer(const char *group, const void *data)
 	return strcmp(group, "developers") == 0;
 }
 
-static const struct acl_user alice = { .name = "alice", .is_in = is_developer };
+static const struct users_acl_user alice = { .name = "alice", .is_in = is_developer };
 
-static int find_permission(const char *text, const char *network, struct acl_grant *ret,
+static int find_permission(const char *text, const char *network, struct users_acl_grant *ret,
 			   struct err *e)
 {
-	return acl_find_grant(text, &alice, network, ret, e);
+	return users_acl_find_grant(text, &alice, network, ret, e);
 }
 
 static void the_first_line_for_a_user_and_network_wins(void **state)
@@ -43,8 +43,8 @@ static void the_first_line_for_a_user_and_network_wins(void **state)
 		{ "alice\nweb\n", 0, 0 },
 		{ "@admins web\n", 0, 0 },
 		{ "developers web\n", 0, 0 },
-		{ "alice web", 1, ACL_DEFAULT_INTERFACES },
-		{ "  alice\t web \r\n", 1, ACL_DEFAULT_INTERFACES },
+		{ "alice web", 1, USERS_ACL_DEFAULT_INTERFACES },
+		{ "  alice\t web \r\n", 1, USERS_ACL_DEFAULT_INTERFACES },
 		{ "@developers web interfaces=3 # three\n", 1, 3 },
 		{ "bob web interfaces=1\nalice web interfaces=0\nalice web\n", 1, 0 },
 		{ "alice web interfaces=65535\nalice web no\n", 1, 65535 },
@@ -52,7 +52,7 @@ static void the_first_line_for_a_user_and_network_wins(void **state)
 
 	(void)state;
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		struct acl_grant grant = { .interfaces = 0 };
+		struct users_acl_grant grant = { .interfaces = 0 };
 		int r = find_permission(cases[i].text, "web", &grant, NULL);
 
 		if (r != cases[i].found || grant.interfaces != cases[i].interfaces)
@@ -62,7 +62,7 @@ static void the_first_line_for_a_user_and_network_wins(void **state)
 
 static void a_line_has_subnets_to_choose_from(void **state)
 {
-	struct acl_grant grant = { .interfaces = 0 };
+	struct users_acl_grant grant = { .interfaces = 0 };
 	struct ip_addr ip;
 
 	(void)state;
@@ -102,7 +102,7 @@ static void an_invalid_line_allows_nothing(void **state)
 
 	(void)state;
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		struct acl_grant grant = { .interfaces = 7 };
+		struct users_acl_grant grant = { .interfaces = 7 };
 		struct err e = { 0 };
 
 		assert_int_equal(find_permission(cases[i].text, "web", &grant, &e), -EINVAL);

@@ -19,16 +19,16 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/json-reader.h"
 #include "lib/cni/owner-tag.h"
-#include "lib/firewall/acl.h"
-#include "lib/firewall/reply-routing.h"
-#include "lib/firewall/udp-reply-source.h"
-#include "lib/firewall/port-conditions.h"
-#include "lib/firewall/dnat.h"
+#include "lib/firewall/lists/acl.h"
+#include "lib/firewall/ports/reply-routing.h"
+#include "lib/firewall/ports/udp-reply-source.h"
+#include "lib/firewall/ports/port-conditions.h"
+#include "lib/firewall/ports/dnat.h"
 #include "plugins/common/rootless-macvlan-relay.h"
-#include "lib/firewall/ruleset.h"
-#include "lib/firewall/nft-trace.h"
-#include "lib/firewall/forward-guard.h"
-#include "lib/firewall/rootless-rules.h"
+#include "lib/firewall/ruleset/ruleset.h"
+#include "lib/firewall/nft/nft-trace.h"
+#include "lib/firewall/forward/transit-filter.h"
+#include "lib/firewall/ports/rootless-rules.h"
 #include "netd/plane/private.h"
 #include "netd/plane/services/private.h"
 #include "tests/unit/lab.h"
@@ -89,15 +89,15 @@ static void make_reply_routing(struct nl *nl)
 	static const uint8_t mac[] = { 2, 0, 0, 0, 0, 1 };
 	const struct ip_addr addrs[] = { { AF_INET, { 10, 1, 0, 5 } }, { AF_INET6, { 0xfd, 1 } } };
 	const struct relay relay = { { "br0", 2 }, { "up0", 3 }, mac, addrs, 2 };
-	struct forward_guard *transit;
+	struct transit_filter *transit;
 	AUTO_FD int here = open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC);
 
 	assert_done(macvlan_relay_install_chains(nl, &relay, &lab_err));
 	assert_done(reply_routing_ensure(nl, "br0", &lab_err));
 	assert_done(udp_reply_source_ensure(here, "br0", &lab_err));
-	assert_done(forward_guard_open(&transit, &lab_err));
-	assert_done(forward_guard_sync(transit, &lab_err));
-	forward_guard_closep(&transit);
+	assert_done(transit_filter_open(&transit, &lab_err));
+	assert_done(transit_filter_sync(transit, &lab_err));
+	transit_filter_closep(&transit);
 }
 
 static void make_traces(struct nl *nl)

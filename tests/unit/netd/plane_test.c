@@ -11,7 +11,7 @@
 #include <sys/socket.h>
 
 #include "lib/base/cleanup.h"
-#include "lib/firewall/table-names.h"
+#include "lib/firewall/nft/table-names.h"
 #include "netd/plane/private.h"
 #include "netd/plane/services/private.h"
 #include "tests/unit/lab.h"

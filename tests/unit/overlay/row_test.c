@@ -14,7 +14,7 @@
 #include <cmocka.h>
 
 #include "overlay/base/identity.h"
-#include "overlay/rows/table.h"
+#include "overlay/rows/row-table.h"
 #include "overlay/rows/row.pb.h"
 
 #define HISTORIES 400

@@ -1,0 +1,462 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* network-configs - checks of network configs, plugins, leftovers, leases and /etc/heddle/users */
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <grp.h>
+#include <pwd.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "host/attachments/plugin-chain.h"
+#include "cli/doctor/doctor.h"
+#include "cli/install/engine-config.h"
+#include "cli/install/config-edit-plan.h"
+#include "host/networks/cri-default-network.h"
+#include "cli/print/subcommand-args.h"
+#include "host/inventory/lease-count.h"
+#include "host/gc/stale-host-state.h"
+#include "host/repair/cache-rebuild.h"
+#include "host/users/users-acl.h"
+#include "lib/base/strlist.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/file.h"
+#include "lib/base/json.h"
+#include "lib/base/memory.h"
+#include "lib/base/well-known-paths.h"
+#include "lib/cni/config-dir.h"
+#include "lib/cni/exec.h"
+#include "lib/network/conflist.h"
+
+#define CONFIG_VERSION_MS 5000
+#define CONFIG_BYTES	  4096 /* as much as a lease and a result take */
+
+/* ---- invalid files in the config directory --------------------------------- */
+
+static struct doctor *warned; /* the callback of store_load() receives only the text */
+
+static void report_config_warning(const char *text)
+{
+	const char *colon = strchr(text, ':');
+	AUTO_FREE char *file = xstrndup(text, colon ? (size_t)(colon - text) : 0);
+
+	if (*file == '/' && access(file, F_OK) == 0)
+		doctor_report(warned, CAUSE_CONFIG_FILE, text, file);
+	else
+		doctor_report(warned, CAUSE_CONFIG_DIR, text, warned->env->conf_dir);
+}
+
+/* minikube renames every *bridge* and *podman* file.  With --driver=none, that is on this host. */
+static void report_configs_disabled_by_minikube(struct doctor *d)
+{
+	static const char prefix[] = NETWORK_FILE_PREFIX, suffix[] = ".mk_disabled";
+	AUTO_DIR DIR *dir = opendir(d->env->conf_dir);
+	const struct dirent *file;
+
+	while (dir && (file = readdir(dir))) {
+		const char *end = strrchr(file->d_name, '.');
+		AUTO_FREE char *path = NULL;
+
+		if (strncmp(file->d_name, prefix, strlen(prefix)) != 0 || !end ||
+		    strcmp(end, suffix) != 0)
+			continue;
+		path = xasprintf("%s/%.*s", d->env->conf_dir, (int)(end - file->d_name),
+				 file->d_name);
+		if (access(path, F_OK) < 0)
+			doctor_report(d, CAUSE_CONFIG_DISABLED, path);
+	}
+}
+
+int doctor_check_config_dir(struct doctor *d, struct err *e)
+{
+	AUTO(store_clear) struct store again = { 0 };
+
+	report_configs_disabled_by_minikube(d);
+	warned = d;
+
+	return store_load(d->env, report_config_warning, &again, e);
+}
+
+/* ---- how engines use the configs ------------------------------------------- */
+
+int doctor_check_podman_backend(struct doctor *d, struct err *)
+{
+	AUTO_FREE char *text = NULL;
+
+	if (install_read_config_file("", PODMAN_DROP_IN, &text, NULL) == 0 && text &&
+	    strstr(text, "network_backend = \"cni\"") && podman_supports_cni(NULL) == 0)
+		doctor_report(d, CAUSE_PODMAN_WITHOUT_CNI, PODMAN_DROP_IN);
+
+	return 0;
+}
+
+int doctor_check_pod_network(struct doctor *d, struct err *e)
+{
+	const char *socket = find_cri_runtime_socket();
+	AUTO_FREE char *first = NULL;
+	AUTO_FREE char *agent_file = xasprintf("%s/" CNI_PODS_FILE, d->env->conf_dir);
+	const bool has_agent = access(agent_file, F_OK) == 0;
+	int r = socket || has_agent ? cni_find_first_config(d->env->conf_dir, &first, e) : 0;
+
+	if (has_agent && first && strcmp(first, CNI_PODS_FILE) != 0)
+		doctor_report(d, CAUSE_PODS_ON_OTHER, first, d->env->conf_dir);
+	for (size_t i = 0; socket && r == 0 && first && i < d->store.n; i++) {
+		const struct network *net = &d->store.networks[i];
+		const char *name = net->file ? strrchr(net->file, '/') : NULL;
+
+		if (net->origin == NETWORK_OURS && name && strcmp(name + 1, first) == 0)
+			doctor_report(d, CAUSE_PODS_ON_OURS, first, d->env->conf_dir, socket,
+				      net->name);
+	}
+
+	return r;
+}
+
+/* CRI-O's garbage collection detaches containers that it does not know: those of heddle's commands. */
+int doctor_check_crio_gc(struct doctor *d, struct err *)
+{
+	for (size_t i = 0; crio_socket_exists() && i < d->store.n; i++) {
+		const struct network *net = &d->store.networks[i];
+		const char *end = net->file ? strrchr(net->file, '.') : NULL;
+		size_t n, k = 0;
+		struct inventory_endpoint *const *v =
+			inventory_network_endpoints(&d->inventory, net->name, &n);
+
+		while (k < n &&
+		       (v[k]->state != INVENTORY_ALIVE || !v[k]->entry || !v[k]->entry->heddle))
+			k++;
+		/* libcni reads the key in lists alone. */
+		if (k < n && end && strcmp(end, ".conflist") == 0 &&
+		    !json_object_get(net->conf, "disableGC"))
+			doctor_report(d, CAUSE_CRIO_GC, v[k]->name, net->name, net->file);
+	}
+
+	return 0;
+}
+
+/* Podman keeps its second name for a network after that is removed, possibly on another host. */
+int doctor_check_podman_aliases(struct doctor *d, struct err *)
+{
+	const struct network_pairs *joined = &d->store.joined;
+	const struct network *found;
+
+	for (size_t i = 0; i < joined->n; i++)
+		if (store_find_network(&d->store, joined->v[i].value, &found, NULL) < 0)
+			doctor_report(d, CAUSE_SECOND_NAME, joined->v[i].key, joined->v[i].value);
+
+	return 0;
+}
+
+/* ---- plugins ------------------------------------------------------------------------------------------- */
+
+/* Checks a plugin once per origin and CNI version. @seen: those that are done */
+static void check_plugin_binary(struct doctor *d, const struct network *net, const char *type,
+				bool is_ipam, json_t *seen)
+{
+	const char *version = json_text(net->conf, "cniVersion"), *dirs = d->env->plugin_path;
+	AUTO_FREE char *key = xasprintf("%d %s %s", net->origin, version, type);
+	/* make install picks a directory that is searched first and has no foreign plugins. */
+	AUTO_FREE char *install =
+		d->env->default_plugins
+			? xstrdup("make install")
+			: xasprintf("make install CNIBINDIR=%.*s", (int)strcspn(dirs, ":"), dirs);
+	/* Others come with the program that made the network, such as flannel or Calico. */
+	static const char own[] =
+		" bandwidth bridge dhcp dnsname dummy firewall host tap ipvlan macvlan host-device "
+		"loopback host-local none tuning policy portmap ptp sbr overlay static vlan vrf ";
+	bool versions[CNI_N_VERSIONS] = { false };
+	char path[PATH_MAX];
+	enum cni_version v;
+	struct err e = { 0 };
+
+	if (!*type || json_object_get(seen, key))
+		return;
+	json_object_set_new(seen, key, json_true());
+	if (exec_find_plugin(dirs, type, path) < 0) {
+		if (word_in_list(own, type))
+			doctor_report(d, CAUSE_PLUGIN_MISSING, install, type, net->name, dirs);
+		else
+			doctor_report(d, CAUSE_PLUGIN_OF_OTHER,
+				      net->file ? net->file : d->env->conf_dir, type, net->name,
+				      dirs);
+		return;
+	}
+	if ((net->origin == NETWORK_OURS || net->origin == NETWORK_BUILTIN) &&
+	    !plugin_is_heddle(path))
+		doctor_report(d, CAUSE_PLUGIN_NOT_OURS, install, path, type, net->name);
+	if (is_ipam || !*version) /* engines do not check those */
+		return;
+	/* Engines skip a network if one of its plugins does not list exactly this version. */
+	if (plugin_query_cni_versions(d->env, type, path, CONFIG_VERSION_MS, versions, &e) < 0)
+		doctor_report(d, CAUSE_PLUGIN_FAILS, install, path, net->name, e.msg);
+	else if (cni_version_parse(version, &v) < 0 || !versions[v])
+		doctor_report(d, CAUSE_PLUGIN_VERSION, install, path, version, net->name);
+}
+
+int doctor_check_plugins(struct doctor *d, struct err *)
+{
+	AUTO_JSON json_t *seen = json_object();
+
+	for (size_t i = 0; i < d->store.n; i++) {
+		const struct network *net = &d->store.networks[i];
+		const json_t *plugin;
+		size_t j;
+
+		if (!net->file && !inventory_find_live_endpoint(&d->inventory, net->name))
+			continue;
+		json_array_foreach(json_object_get(net->conf, "plugins"), j, plugin) {
+			const json_t *ipam = json_object_get(plugin, "ipam");
+
+			/* The upstream plugins also treat this as "no addresses". */
+			if (net->file && json_object_size(ipam) > 0 &&
+			    !json_object_get(ipam, "type"))
+				doctor_report(d, CAUSE_IPAM_WITHOUT_TYPE, net->name, net->file);
+			check_plugin_binary(d, net, json_text(plugin, "type"), false, seen);
+			check_plugin_binary(d, net, json_text(ipam, "type"), true, seen);
+		}
+	}
+
+	return 0;
+}
+
+/* ---- CNI STATUS ------------------------------------------------------------ */
+
+/* The conflist as CNI 1.1, reduced to heddle's plugins that answer STATUS without netd. */
+static json_t *build_status_conflist(const struct doctor *d, const struct network *net)
+{
+	json_t *conf = json_copy(net->conf), *own = json_array(), *plugin;
+	char path[PATH_MAX];
+	size_t i;
+
+	json_array_foreach(json_object_get(net->conf, "plugins"), i, plugin)
+		if (strcmp(json_text(plugin, "type"), "overlay") != 0 &&
+		    exec_find_plugin(d->env->plugin_path, json_text(plugin, "type"), path) == 0 &&
+		    plugin_is_heddle(path))
+			(void)json_array_append(own, plugin);
+	(void)json_object_del(conf, "cniVersions");
+	(void)json_object_set_new(conf, "cniVersion", json_string("1.1.0"));
+	(void)json_object_set_new(conf, "plugins", own);
+
+	return conf;
+}
+
+/*
+ * Networks made by heddle differ only in name, bridge and addresses.  So STATUS of one is valid
+ * for all, as long as host-local reads its ranges and has addresses left.
+ */
+static bool is_equivalent_config_checked(const struct network *net, const json_t *conf,
+					 json_t *seen)
+{
+	AUTO_JSON json_t *shape = json_deep_copy(json_object_get(conf, "plugins"));
+	AUTO_FREE struct leases_count *counts = NULL;
+	AUTO_FREE char *key = NULL;
+	json_t *ipam = json_object_get(json_array_get(shape, 0), "ipam");
+	size_t n = 0;
+
+	(void)json_object_del(json_array_get(shape, 0), "bridge");
+	if (json_object_del(ipam, "ranges") < 0 || leases_count(net, &counts, &n, NULL) < 0 ||
+	    n == 0)
+		return false;
+	for (size_t i = 0; i < n; i++)
+		if (counts[i].available == 0)
+			return false;
+	key = json_dumps(shape, JSON_COMPACT | JSON_SORT_KEYS);
+	if (json_object_get(seen, key))
+		return true;
+	(void)json_object_set_new(seen, key, json_true());
+
+	return false;
+}
+
+/* Counting leases would restore the deleted ones, and doctor is to report them and change nothing. */
+static bool network_lacks_leases(const struct doctor *d, const struct network *net)
+{
+	size_t n, k;
+	struct inventory_endpoint *const *v =
+		inventory_network_endpoints(&d->inventory, net->name, &n);
+	const json_t *trace;
+
+	for (size_t i = 0; i < n; i++) {
+		size_t leases = 0;
+
+		json_array_foreach(v[i]->traces, k, trace)
+			leases += strcmp(json_text(trace, "kind"), "lease") == 0;
+		if (v[i]->state == INVENTORY_ALIVE && v[i]->entry && leases < v[i]->n_ips)
+			return true;
+	}
+
+	return false;
+}
+
+/*
+ * STATUS does not look for free addresses, as Kubernetes evicts the pods of a node where it fails.
+ * A full disk would be reported for every network.
+ */
+int doctor_check_cni_status(struct doctor *d, struct err *)
+{
+	AUTO_JSON json_t *seen = json_object();
+
+	for (size_t i = 0; i < d->store.n && !d->is_full; i++) {
+		const struct network *net = &d->store.networks[i];
+		AUTO_JSON json_t *conf = net->conf && net->file ? build_status_conflist(d, net)
+								: NULL;
+		struct network own = *net;
+		struct err why = { 0 };
+
+		own.conf = conf;
+		if (json_array_size(json_object_get(conf, "plugins")) > 0 &&
+		    !is_equivalent_config_checked(net, conf, seen) &&
+		    (plugin_chain_run_status(d->env, &own, &why) < 0 ||
+		     (!network_lacks_leases(d, net) && leases_check_available(&own, &why) < 0)))
+			doctor_report(d, CAUSE_NO_ATTACHMENT, why.msg, net->file);
+	}
+
+	return 0;
+}
+
+/* ---- left-overs and leases ---------------------------------------------------------------------------------- */
+
+int doctor_check_stale_resources(struct doctor *d, struct err *e)
+{
+	AUTO_JSON json_t *gone = json_array(), *kept = json_array();
+	const json_t *thing;
+	size_t i;
+	int r;
+
+	for (i = 0; i < d->inventory.n; i++) {
+		const struct inventory_endpoint *ep = d->inventory.v[i];
+
+		if (ep->state == INVENTORY_GONE && inventory_is_endpoint_listed(ep))
+			doctor_report(d, CAUSE_REMAINS,
+				      cause_arg_int((long long)json_array_size(ep->traces)),
+				      ep->container_id, ep->ifname, ep->network, ep->why);
+	}
+	r = gc_find_stale_host_state(d->env, &d->store, gone, kept, e);
+	json_array_foreach(gone, i, thing)
+		doctor_report(d, CAUSE_LEFT_OVER, "heddle gc", json_text(thing, "kind"),
+			      json_text(thing, "name"),
+			      *json_text(thing, "why") ? json_text(thing, "why")
+						       : "its network is gone");
+	json_array_foreach(kept, i, thing)
+		doctor_report(d, CAUSE_LEFT_OVER, "ip -details link", json_text(thing, "kind"),
+			      json_text(thing, "name"), json_text(thing, "why"));
+
+	return r;
+}
+
+int doctor_check_leases(struct doctor *d, struct err *)
+{
+	for (size_t i = 0; i < d->inventory.n; i++) {
+		const struct inventory_endpoint *ep = d->inventory.v[i];
+		const struct network *net = store_network_by_name(&d->store, ep->network);
+		const json_t *trace;
+		struct ip_addr ip;
+		size_t j;
+
+		if (cache_rebuild_is_needed(ep))
+			doctor_report(d, CAUSE_RESULT_GONE, ep->name, ep->ifname, ep->network);
+		if (!net || net->n_subnets == 0 || ep->state == INVENTORY_GONE)
+			continue;
+		/* A network may be recreated with another subnet while it has containers. */
+		json_array_foreach(ep->traces, j, trace)
+			if (strcmp(json_text(trace, "kind"), "lease") == 0 &&
+			    ip_parse(json_text(trace, "name"), &ip) == 0 &&
+			    !network_find_subnet(net, &ip))
+				doctor_report(d, CAUSE_LEASE_OUTSIDE, ep->container_id, ep->ifname,
+					      json_text(trace, "name"), net->name);
+	}
+
+	return 0;
+}
+
+/* ---- whether leases and cached results can be written --------------------------------------------------------- */
+
+static void check_directory_writable(struct doctor *d, const char *wanted, json_t *seen)
+{
+	static const char zeros[CONFIG_BYTES];
+	AUTO_FREE char *path = xstrdup(wanted);
+	AUTO_FD int dir = -1, file = -1;
+	int r;
+
+	if (json_object_get(seen, wanted))
+		return;
+	(void)json_object_set_new(seen, wanted, json_true());
+	/* The directory, or its nearest parent that exists: the path is cut to that. */
+	dir = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	while (dir < 0 && errno == ENOENT && strrchr(path, '/') > path) {
+		*strrchr(path, '/') = '\0';
+		dir = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	}
+	/* O_TMPFILE leaves nothing behind, but not every file system supports it. */
+	if (dir >= 0)
+		file = openat(dir, ".", O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
+	r = file < 0 ? -errno : file_write(file, zeros, sizeof(zeros));
+	if (r == 0 || (dir >= 0 && (r == -EOPNOTSUPP || r == -EISDIR)) ||
+	    ((r == -EACCES || r == -EPERM) && geteuid() != 0))
+		return;
+	d->is_full = true;
+	doctor_report(d, r == -EROFS ? CAUSE_READ_ONLY : CAUSE_NO_ROOM, wanted, strerror(-r), path);
+}
+
+int doctor_check_state_dirs_writable(struct doctor *d, struct err *)
+{
+	AUTO_JSON json_t *seen = json_object();
+	AUTO_FREE char *results = xasprintf("%s/" CNI_RESULTS_SUBDIR, d->env->cache_dir);
+
+	check_directory_writable(d, results, seen);
+	for (size_t i = 0; i < d->store.n && !d->is_full; i++)
+		if (d->store.networks[i].conf && d->store.networks[i].file)
+			check_directory_writable(d, network_get_lease_dir(&d->store.networks[i]),
+						 seen);
+
+	return 0;
+}
+
+/* ---- /etc/heddle/users ----------------------------------------------------- */
+
+/* Reports a line whose user, group, network or addresses do not exist. */
+static void check_users_acl_line(struct doctor *d, const struct users_acl_line *line)
+{
+	const bool is_group = *line->who == '@';
+	const char *const number = cause_arg_int(line->number), *const name = line->who + is_group;
+	const struct network *net = store_network_by_name(&d->store, line->network);
+	char subnet[IP_NET_STRLEN], *end;
+	const unsigned int id = (unsigned int)strtoul(name, &end, 10);
+
+	if (is_group ? !getgrnam(name) && (*end || !getgrgid(id))
+		     : !getpwnam(name) && (*end || !getpwuid(id)))
+		doctor_report(d, CAUSE_USER_UNKNOWN, number, is_group ? "group" : "user", name);
+	if (!net)
+		doctor_report(d, CAUSE_USER_NETWORK, number, line->network);
+	for (size_t i = 0; net && i < USERS_ACL_MAX_ADDRESSES; i++) {
+		const struct ip_net *addresses = &line->grant.addresses[i];
+
+		if (ip_is_set(&addresses->addr) && !network_find_subnet(net, &addresses->addr))
+			doctor_report(d, CAUSE_USER_ADDRESSES, number,
+				      ip_net_str(addresses, subnet), net->name);
+	}
+}
+
+int doctor_check_users_acl(struct doctor *d, struct err *)
+{
+	AUTO_FREE char *text = NULL;
+	struct users_acl_line line = { 0 };
+	struct err why = { 0 };
+	char *rest;
+	int r;
+
+	if (users_acl_load(USERS_ACL_FILE, &text, &why) < 0) {
+		doctor_report(d, CAUSE_USERS_REFUSED, why.msg);
+		return 0;
+	}
+	rest = text;
+	while ((r = users_acl_parse_next_line(&rest, &line, &why)) != 0)
+		if (r < 0)
+			doctor_report(d, CAUSE_USER_LINE, cause_arg_int(line.number), why.msg);
+		else
+			check_users_acl_line(d, &line);
+
+	return 0;
+}

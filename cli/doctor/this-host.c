@@ -1,0 +1,736 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * this-host - checks of the kernel, networks, attachments and container connectivity
+ *
+ * The connectivity checks send probes from a container of each network: to the outside, to another
+ * container, and to the name server. The code of `heddle why` traces them and finds the cause
+ * (host/why/probe.h). No probe leaves this host. A rule that blocks only certain destinations or ports
+ * is assumed to be intended, and is not reported.
+ */
+#include <net/if.h>
+#include <netinet/in.h>
+#include <errno.h>
+#include <linux/if_link.h>
+#include <linux/netfilter.h>
+#include <linux/rtnetlink.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "host/attachments/attach-detach.h"
+#include "host/attachments/netns-target.h"
+#include "cli/doctor/doctor.h"
+#include "cli/doctor/group-similar-attachments.h"
+#include "host/attachments/result-cache.h"
+#include "host/networks/bridge.h"
+#include "host/why/allow-list-steps.h"
+#include "host/why/blame-rule.h"
+#include "host/why/dns.h"
+#include "host/why/incomplete-attachment.h"
+#include "host/why/probe.h"
+#include "host/why/probes-for-doctor-and-users.h"
+#include "host/why/why.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/memory.h"
+#include "lib/firewall/nft/nft.h"
+#include "lib/firewall/ruleset/ruleset.h"
+#include "lib/firewall/forward/transit-filter.h"
+#include "lib/kernel/addr.h"
+#include "lib/kernel/link.h"
+#include "lib/kernel/netns.h"
+#include "lib/kernel/nl.h"
+#include "lib/kernel/route.h"
+#include "lib/kernel/sysctl.h"
+#include "lib/names/dns-wire.h"
+#include "lib/names/zone-file.h"
+#include "lib/names/server-setup.h"
+#include "lib/network/allow-options.h"
+#include "lib/network/conflist.h"
+#include "lib/network/validate.h"
+
+#define ALWAYS_CHECKED                                                                             \
+	16 /* up to so many attachments of a network all get a CHECK (group-similar-attachments.h) */
+#define HOST_UPLINKS 8
+#define HOST_PORT    9 /* needs no listener */
+
+/* Whether it is a bridge network with a conflist, which is what most checks are about. */
+static bool is_bridge_network(const struct network *net)
+{
+	return net->conf && net->link && conflist_find_plugin(net->conf, "bridge");
+}
+
+/* Whether it is such a network, and its bridge is the containers' gateway. */
+static bool is_gateway_network(const struct network *net)
+{
+	const json_t *bridge = conflist_find_plugin(net->conf, "bridge");
+
+	return is_bridge_network(net) &&
+	       (json_is_true(json_object_get(bridge, "isGateway")) ||
+		json_is_true(json_object_get(bridge, "isDefaultGateway")));
+}
+
+/* ---- the kernel's settings --------------------------------------------------------------------- */
+
+/* Lists the interfaces of IPv4 default routes. @ret: zeroed by the caller; ends with 0. */
+static int list_uplinks(struct doctor *d, int ret[HOST_UPLINKS + 1], struct err *e)
+{
+	AUTO(route_list_clear) struct route_list routes = { 0 };
+	const int r = route_list_all(d->route, AF_INET, &routes, e);
+
+	for (size_t i = 0; i < routes.n; i++) {
+		size_t k = 0;
+
+		while (k < HOST_UPLINKS && ret[k] && ret[k] != routes.list[i].index)
+			k++;
+		if (routes.list[i].dst.len == 0 && k < HOST_UPLINKS)
+			ret[k] = routes.list[i].index;
+	}
+
+	return r;
+}
+
+/*
+ * Checks the uplinks. The check "bridges" reports forwarding of bridges, under this check's name.
+ */
+int doctor_check_forwarding(struct doctor *d, struct err *e)
+{
+	int uplinks[HOST_UPLINKS + 1] = { 0 };
+	int r = list_uplinks(d, uplinks, e);
+	char name[IFNAMSIZ];
+
+	/* Transit packets that were dropped because only heddle has enabled forwarding. */
+	for (int v6 = 0; v6 < 2 && r == 0; v6++) {
+		uint64_t n = 0;
+
+		r = transit_filter_count_drops(d->nft, v6 ? AF_INET6 : AF_INET, &n, e);
+		if (r == 0 && n > 0)
+			doctor_report(d, CAUSE_TRANSIT, cause_arg_int((long long)n),
+				      v6 ? "ip6" : "ip",
+				      v6 ? "net.ipv6.conf.all.forwarding" : "net.ipv4.ip_forward");
+	}
+	for (const int *at = uplinks; *at; at++)
+		if (inventory_find_live_endpoint(&d->inventory, NULL) &&
+		    !sysctl_equals("0", "net/ipv4/ip_forward") &&
+		    if_indextoname((unsigned int)*at, name) &&
+		    sysctl_equals("0", "net/ipv4/conf/%s/forwarding", name))
+			doctor_report(d, CAUSE_LINK_FORWARDS_NOTHING, name, "ipv4");
+
+	return r;
+}
+
+/* Whether the container's packets from an address leave by this attachment. */
+static bool is_egress_attachment(const struct inventory_endpoint *ep, const struct ip_addr *from)
+{
+	const struct ip_addr outside = simulated_host_ip(AF_INET);
+	AUTO_FD int netns = *ep->netns ? netns_open(ep->netns, NULL) : -1;
+	AUTO(nl_closep) struct nl *nl = NULL;
+	struct link link;
+
+	return netns >= 0 && netns_nl_open(netns, NETLINK_ROUTE, &nl, NULL) == 0 &&
+	       link_find(nl, inventory_get_ifname(ep), &link, NULL) > 0 &&
+	       route_lookup_oif(nl, from, &outside, NULL) == link.index;
+}
+
+/*
+ * A container on two networks sends all replies via its default route. Strict rp_filter drops those
+ * whose source is its address on the @other network.
+ */
+static void check_multihomed_rp_filter(struct doctor *d, const struct inventory_endpoint *ep,
+				       const struct inventory_endpoint *other)
+{
+	const struct ip_addr *from;
+	const struct network *net;
+	char buf[IFNAMSIZ];
+	int index;
+
+	if (strcmp(ep->network, other->network) == 0 || other->n_ips == 0 ||
+	    (from = &other->ips[0].addr)->family != AF_INET ||
+	    store_find_network(&d->store, ep->network, &net, NULL) < 0 || !is_bridge_network(net) ||
+	    net->n_subnets == 0)
+		return;
+	index = (int)if_nametoindex(network_gateway_ifname(net, buf));
+	/* The host's own address there always has a route. */
+	if (index > 0 && is_egress_attachment(ep, from) &&
+	    route_lookup_input(d->route, index, from, &net->subnets[0].gateway, NULL) == -EXDEV)
+		doctor_report(d, CAUSE_STRICT_TWO_NETWORKS, network_gateway_ifname(net, buf),
+			      net->name);
+}
+
+/*
+ * Checks a second uplink with source-based routing. After DNAT, strict rp_filter looks up the
+ * return route from the container's address, which uses the first uplink.
+ */
+static void check_uplink_rp_filter(struct doctor *d, int uplink, const struct ip_addr *container)
+{
+	const struct ip_addr outside = simulated_host_ip(AF_INET), *own = NULL;
+	AUTO(addr_list_clear) struct addr_list all = { 0 };
+	char name[IFNAMSIZ];
+
+	(void)addr_list_all(d->route, uplink, &all, NULL);
+
+	for (size_t i = 0; i < all.n && !own; i++)
+		if (all.list[i].net.addr.family == AF_INET)
+			own = &all.list[i].net.addr;
+	if (own && if_indextoname((unsigned int)uplink, name) &&
+	    route_lookup_input(d->route, uplink, &outside, own, NULL) == 0 &&
+	    route_lookup_input(d->route, uplink, &outside, container, NULL) == -EXDEV)
+		doctor_report(d, CAUSE_STRICT_UPLINK, name, cause_arg_ip(own));
+}
+
+int doctor_check_rp_filter(struct doctor *d, struct err *e)
+{
+	AUTO_JSON json_t *first = json_object(); /* container ID -> index of its first attachment */
+	const struct ip_addr *published = NULL;	 /* of a container with ports */
+	int uplinks[HOST_UPLINKS + 1] = { 0 };
+	int r;
+
+	for (size_t i = 0; i < d->inventory.n; i++) {
+		const struct inventory_endpoint *ep = d->inventory.v[i], *other;
+		const json_t *at = json_object_get(first, inventory_get_engine_id(ep));
+
+		if (ep->state != INVENTORY_ALIVE)
+			continue;
+		if (!published && ep->n_ips > 0 && ep->ips[0].addr.family == AF_INET &&
+		    json_array_size(ep->ports) > 0)
+			published = &ep->ips[0].addr;
+		if (!at) {
+			json_object_set_new(first, inventory_get_engine_id(ep),
+					    json_integer((json_int_t)i));
+			continue;
+		}
+		other = d->inventory.v[json_integer_value(at)];
+		check_multihomed_rp_filter(d, ep, other);
+		check_multihomed_rp_filter(d, other, ep);
+	}
+	r = published ? list_uplinks(d, uplinks, e) : 0;
+	for (const int *at = uplinks; r == 0 && *at; at++)
+		check_uplink_rp_filter(d, *at, published);
+
+	return r;
+}
+
+/* ---- the kernel's features ---------------------------------------------------------------------- */
+
+static int create_ruleset_table(const struct ruleset *rs, struct err *e)
+{
+	AUTO(nl_closep) struct nl *nl = NULL;
+	struct ruleset_state view;
+	struct nft_batch batch;
+	int r;
+
+	if ((r = nl_open(NETLINK_NETFILTER, &nl, e)) < 0 ||
+	    (r = ruleset_probe_installed(nl, rs, &view, e)) < 0)
+		return r;
+	nft_begin_batch(&batch, nl, 0);
+	ruleset_build(&batch, rs, &view);
+
+	return nft_commit(&batch, e);
+}
+
+/* The error of each feature; "" if it works. */
+enum { HOST_BRIDGE, HOST_VETH, HOST_INET, HOST_TABLE, HOST_MACVLAN, HOST_FEATURES };
+
+static int probe_kernel_features(void *data, struct err *e)
+{
+	static const uint8_t macs[][MAC_LEN] = { { 2, 0, 0, 0, 0, 1 },
+						 { 2, 0, 0, 0, 0, 2 },
+						 { 2, 0, 0, 0, 0, 3 } };
+	const struct link_bridge bridge = { .name = "bridge0" };
+	struct link_veth veth = {
+		.name = "veth0", .peer = "veth1", .mac = macs[1], .peer_mac = macs[2]
+	};
+	struct link_macvlan macvlan = { .name = "mac0", .netns = -1, .mode = MACVLAN_MODE_BRIDGE };
+	AUTO(nl_closep) struct nl *nl = NULL;
+	AUTO_FD int self = -1;
+	struct err *whys = data;
+	struct link link;
+	int r = nl_open(NETLINK_ROUTE, &nl, e);
+
+	if (r < 0)
+		return r;
+	link_put_bridge(nl, &bridge, macs[0]);
+	(void)nl_commit(nl, &whys[HOST_BRIDGE]);
+	self = veth.peer_netns = netns_open_self(&whys[HOST_VETH]);
+	if (self >= 0)
+		link_put_veth(nl, &veth);
+	if (self >= 0 && nl_commit(nl, &whys[HOST_VETH]) == 0 &&
+	    link_get(nl, veth.name, &link, &whys[HOST_MACVLAN]) >= 0) {
+		macvlan.master = link.index;
+		link_put_macvlan(nl, &macvlan);
+		(void)nl_commit(nl, &whys[HOST_MACVLAN]);
+	}
+	(void)create_ruleset_table(&ruleset_inet, &whys[HOST_INET]);
+	(void)create_ruleset_table(&ruleset_bridge, &whys[HOST_TABLE]);
+
+	return 0;
+}
+
+int doctor_check_kernel_features(struct doctor *d, struct err *e)
+{
+	static const char *const names[HOST_FEATURES][2] = {
+		[HOST_BRIDGE] = { "a bridge", "bridge" },
+		[HOST_VETH] = { "a veth pair", "veth" },
+		[HOST_INET] = { "table inet heddle", "nf_tables" },
+		[HOST_TABLE] = { "table bridge heddle", "nf_tables" },
+		[HOST_MACVLAN] = { "a macvlan interface", "macvlan" },
+	};
+	AUTO_FD int scratch = netns_create_anonymous(e);
+	struct err whys[HOST_FEATURES] = { 0 };
+	int r = scratch < 0 ? scratch : netns_run_inside(scratch, probe_kernel_features, whys, e);
+	bool has_macvlan = false;
+
+	for (size_t i = 0; i < d->store.n; i++)
+		has_macvlan |= d->store.networks[i].conf &&
+			       strcmp(d->store.networks[i].driver, "macvlan") == 0;
+	for (size_t i = 0; r == 0 && i < HOST_FEATURES; i++)
+		if (whys[i].sys != 0 && (i != HOST_MACVLAN || has_macvlan))
+			doctor_report(d, CAUSE_NO_FEATURE, names[i][0], whys[i].msg, names[i][1]);
+
+	return r;
+}
+
+/* ---- subnets, routes and MTU ----------------------------------------------------------------------- */
+
+int doctor_check_subnet_overlap(struct doctor *d, struct err *)
+{
+	char x[IP_NET_STRLEN], y[IP_NET_STRLEN];
+
+	for (size_t i = 0; i < d->store.n; i++)
+		for (size_t j = i + 1; j < d->store.n; j++) {
+			const struct network *a = &d->store.networks[i], *b = &d->store.networks[j];
+
+			/*
+			 * Skip config-only networks, which have no containers, and two networks on
+			 * the same link.
+			 */
+			if (!a->conf || a->config_only || !b->conf || b->config_only ||
+			    (a->link && b->link && strcmp(a->link, b->link) == 0 &&
+			     network_get_vlan_id(a) == network_get_vlan_id(b)))
+				continue;
+			for (size_t k = 0; k < a->n_subnets; k++)
+				for (size_t m = 0; m < b->n_subnets; m++)
+					if (ip_net_overlaps(&a->subnets[k].subnet,
+							    &b->subnets[m].subnet) &&
+					    !(network_can_share_subnet(a, &a->subnets[k],
+								       &b->subnets[m]) &&
+					      network_can_share_subnet(b, &b->subnets[m],
+								       &a->subnets[k])))
+						doctor_report(d, CAUSE_SUBNETS_OVERLAP,
+							      ip_net_str(&a->subnets[k].subnet, x),
+							      a->name,
+							      ip_net_str(&b->subnets[m].subnet, y),
+							      b->name);
+		}
+
+	return 0;
+}
+
+/*
+ * Skips macvlan networks, whose subnet the host routes via the parent. A route wider than the
+ * subnet, such as the default or a VPN's, is no conflict.
+ */
+int doctor_check_route_conflicts(struct doctor *d, struct err *e)
+{
+	AUTO(route_list_clear) struct route_list routes = { 0 };
+	const int r = route_list_all(d->route, 0, &routes, e);
+	char x[IP_NET_STRLEN], y[IP_NET_STRLEN], way[IFNAMSIZ];
+
+	for (size_t i = 0; i < d->store.n; i++) {
+		const struct network *net = &d->store.networks[i];
+
+		/*
+		 * Podman 4's file for its default network remains after Podman 5 creates that
+		 * network itself.
+		 */
+		if (!is_bridge_network(net) ||
+		    (net->origin != NETWORK_OURS &&
+		     !inventory_find_live_endpoint(&d->inventory, net->name) &&
+		     if_nametoindex(net->link) == 0))
+			continue;
+		for (size_t j = 0; j < net->n_subnets; j++)
+			for (size_t k = 0; k < routes.n; k++) {
+				const struct ip_net *subnet = &net->subnets[j].subnet;
+				const struct ip_net *dst = &routes.list[k].dst;
+				char ifname[IF_NAMESIZE] = "?";
+
+				if (dst->len < subnet->len || !ip_net_overlaps(dst, subnet) ||
+				    ip_is_link_local(&dst->addr))
+					continue;
+				if (routes.list[k].index != 0)
+					if_indextoname((unsigned int)routes.list[k].index, ifname);
+				if (strcmp(ifname, network_gateway_ifname(net, way)) != 0)
+					doctor_report(d, CAUSE_ROUTE_OVERLAPS,
+						      ip_net_str(subnet, x), net->name,
+						      ip_net_str(dst, y), ifname);
+			}
+	}
+
+	return r;
+}
+
+int doctor_check_mtu(struct doctor *d, struct err *e)
+{
+	AUTO(route_list_clear) struct route_list routes = { 0 };
+	int index = 0, r = route_list_all(d->route, 0, &routes, e);
+	struct link uplink = { 0 }, bridge;
+
+	/* Other tables only route special traffic, such as that of published services. */
+	for (size_t i = 0; i < routes.n; i++)
+		if (routes.list[i].dst.len == 0 && routes.list[i].index != 0 &&
+		    routes.list[i].table == RT_TABLE_MAIN)
+			index = routes.list[i].index;
+	if (r == 0 && index != 0)
+		r = link_get_by_index(d->route, index, &uplink, e);
+	for (size_t i = 0; r == 0 && index != 0 && i < d->store.n; i++) {
+		const struct network *net = &d->store.networks[i];
+
+		/* The firewall plugin does MSS clamping. */
+		if (!net->internal && net->file && is_bridge_network(net) &&
+		    !conflist_find_plugin(net->conf, "firewall") &&
+		    link_get(d->route, net->link, &bridge, NULL) == 0 && bridge.mtu > uplink.mtu)
+			doctor_report(d, CAUSE_BRIDGE_MTU, net->link, net->name,
+				      cause_arg_int(bridge.mtu), uplink.name,
+				      cause_arg_int(uplink.mtu), net->file);
+	}
+
+	return r;
+}
+
+/* ---- missing state of attachments ------------------------------------------ */
+
+/* Maps a plugin's CHECK error to the check name that scripts see, by keyword. */
+static const char *map_error_to_check_name(const char *text)
+{
+	static const char *const words[][2] = {
+		{ "does not accept packets", "forward-chains" },
+		{ "`ip rule`", "routes" },
+		{ "nftables", "tables" },
+		{ "lease", "leases" },
+		{ "firewalld", "firewalld" },
+		{ "forward", "forwarding" },
+		{ "the bridge ", "bridges" },
+		{ "nf_call_iptables", "bridges" },
+		{ "gateway", "bridges" },
+		{ " on the host", "bridges" },
+		{ "the host has no route", "bridges" },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(words); i++)
+		if (strstr(text, words[i][0]))
+			return words[i][1];
+
+	return "attachments";
+}
+
+/* Return: whether it is an error.  A container that has closed itself gets only a note. */
+static bool report_incomplete_attachment(struct doctor *d, const struct inventory_endpoint *ep)
+{
+	AUTO(attachment_gaps_clear) struct attachment_gaps gaps;
+
+	attachment_gaps_find(d->env, &d->store, ep->entry, &gaps);
+	if (gaps.part)
+		doctor_report_as(d, map_error_to_check_name(gaps.part), gaps.cause, ep->name,
+				 gaps.part, ep->network, gaps.caution);
+	else if (inside_is_closed(&gaps.inside))
+		doctor_report(d, CAUSE_CONTAINER_CLOSED, ep->name, gaps.reopening, ep->network);
+
+	return gaps.part;
+}
+
+/* Reports only the first incomplete attachment of a network. Return: whether there is one. */
+static bool check_attachments_complete(struct doctor *d, const struct network *net)
+{
+	AUTO(zone_clear) struct dns_zone names = { 0 };
+	AUTO_JSON json_t *sound = json_object(); /* signatures that have passed CHECK */
+	size_t n;
+	struct inventory_endpoint *const *v =
+		inventory_network_endpoints(&d->inventory, net->name, &n);
+
+	if (n > ALWAYS_CHECKED)
+		(void)zone_read(zone_dir(), net->name, &names, NULL);
+	for (size_t i = 0; i < n; i++) {
+		AUTO_FREE char *signature = NULL;
+		struct err why = { 0 };
+		int r;
+
+		if (v[i]->state != INVENTORY_ALIVE || !v[i]->entry || !v[i]->linked)
+			continue;
+		if (n > ALWAYS_CHECKED)
+			signature = signature_compute_for_attachment(d->route, net, &names, v[i]);
+		if (signature && json_object_get(sound, signature))
+			continue;
+		r = container_check_attachment(d->env, &d->store, v[i]->entry, &why);
+		if (r == -ESTALE && report_incomplete_attachment(d, v[i]))
+			return true;
+		/* A CHECK that could not run, as for a container that has just ended, proves nothing. */
+		if (signature && r >= 0)
+			json_object_set_new(sound, signature, json_true());
+	}
+
+	return false;
+}
+
+/* An extra address on the bridge has no lease, so IPAM may assign it to a container. */
+static void check_extra_bridge_addresses(struct doctor *d, const struct network *net)
+{
+	AUTO(addr_list_clear) struct addr_list all = { 0 };
+	char buf[IFNAMSIZ];
+	struct link link;
+
+	if (link_find(d->route, network_gateway_ifname(net, buf), &link, NULL) > 0)
+		(void)addr_list_all(d->route, link.index, &all, NULL);
+
+	for (size_t i = 0; i < net->n_subnets; i++) {
+		const struct ip_addr *gateway = &net->subnets[i].gateway, *other = NULL;
+
+		for (size_t k = 0; k < all.n && ip_is_set(gateway); k++)
+			if (ip_net_contains(&net->subnets[i].subnet, &all.list[k].net.addr) &&
+			    !ip_equal(&all.list[k].net.addr, gateway))
+				other = &all.list[k].net.addr;
+		if (other)
+			doctor_report(d, CAUSE_BRIDGE_HAS_MORE, link.name, cause_arg_ip(other),
+				      cause_arg_ip(gateway), net->name);
+	}
+}
+
+int doctor_check_bridges(struct doctor *d, struct err *)
+{
+	for (size_t i = 0; i < d->store.n; i++) {
+		const struct network *net = &d->store.networks[i];
+
+		if (!check_attachments_complete(d, net) && is_gateway_network(net))
+			check_extra_bridge_addresses(d, net);
+	}
+
+	return 0;
+}
+
+/* ---- outbound connectivity ------------------------------------------------- */
+
+/* The next attachment of heddle's after @after that can send a probe; NULL if there is none. */
+static const struct inventory_endpoint *
+next_running_attachment(const struct doctor *d, const struct network *net,
+			const struct inventory_endpoint *after)
+{
+	size_t n;
+	struct inventory_endpoint *const *v =
+		inventory_network_endpoints(&d->inventory, net->name, &n);
+	bool found = !after;
+
+	for (size_t i = 0; i < n; i++) {
+		if (found && v[i]->state == INVENTORY_ALIVE && v[i]->origin != ORIGIN_OTHER &&
+		    *v[i]->netns && v[i]->n_ips > 0)
+			return v[i];
+		found = found || v[i] == after;
+	}
+
+	return NULL;
+}
+
+/* A command that accepts packets with heddle's @mark in the chain that dropped the probe. */
+static char *suggest_mark_accept_rule(const struct trace_drop *d, uint32_t mark)
+{
+	AUTO_FREE char *insert = format_insert_rule_command(d);
+
+	if (is_iptables_chain(d))
+		return xasprintf("%s -m mark --mark 0x%x/0x%x -j ACCEPT", insert, mark, mark);
+	if (d->policy)
+		return xasprintf("nft add rule %s %s %s meta mark and 0x%x == 0x%x accept",
+				 nft_family_name(d->family), d->table, d->chain, mark, mark);
+
+	return xasprintf("%s position %llu meta mark and 0x%x == 0x%x accept", insert,
+			 (unsigned long long)d->handle, mark, mark);
+}
+
+static int report_egress_failure(struct doctor *d, const struct network *net,
+				 const struct inventory_endpoint *ep, const struct why *w,
+				 struct err *e)
+{
+	const struct trace_drop *drop = &w->packet.drop;
+	const bool legacy = w->area && strcmp(w->area, "legacy-iptables") == 0;
+	const bool chain = drop->found && drop->netns_index == 1 && w->area &&
+			   strcmp(w->area, "forward-chains") == 0;
+	AUTO_FREE char *text = NULL, *accept = NULL;
+	char buf[IFNAMSIZ];
+	uint32_t mark;
+	int r = ruleset_get_mark(d->nft, 0, &mark, e);
+
+	/* A rule for certain addresses. */
+	if (r < 0 || (!drop->policy && strstr(w->cause, " daddr ")))
+		return r;
+	if (!legacy && !chain) {
+		text = xasprintf("%s of %s does not reach the outside%s: %s", ep->name, net->name,
+				 w->ip.family == AF_INET6 ? " by IPv6" : "", w->cause);
+		doctor_add_finding(d, w->area, false, text, w->fix);
+	} else if (!conflist_find_plugin(net->conf, "firewall")) {
+		/* Only the firewall plugin sets the mark. */
+		doctor_report(d, CAUSE_UNMARKED, net->name, network_gateway_ifname(net, buf));
+	} else if (legacy) {
+		accept = xasprintf("iptables-legacy -I FORWARD -m mark --mark 0x%x/0x%x -j ACCEPT",
+				   mark, mark);
+		doctor_report(d, CAUSE_LEGACY_DROPS, accept);
+	} else {
+		accept = suggest_mark_accept_rule(drop, mark);
+		doctor_report(d, CAUSE_CHAIN_DROPS, accept, drop->chain,
+			      nft_family_name(drop->family), drop->table);
+	}
+
+	return 0;
+}
+
+/* `nerdctl network create --ipv6` writes a config without an IPv6 default route.  A closed container has a note. */
+static const struct inventory_endpoint *
+next_attachment_with_default_route(const struct doctor *d, const struct network *net,
+				   const struct inventory_endpoint *ep, uint8_t family)
+{
+	do {
+		ep = next_running_attachment(d, net, ep);
+	} while (ep && (cache_entry_omits_default_route(ep->entry, family) ||
+			attachment_is_closed(ep->entry, family)));
+
+	return ep;
+}
+
+static int check_network_egress(struct doctor *d, const struct network *net, uint8_t family,
+				struct err *e)
+{
+	const struct inventory_endpoint *ep = NULL;
+
+	while ((ep = next_attachment_with_default_route(d, net, ep, family))) {
+		AUTO(why_release_namespaces) struct why w;
+		int r = why_probe_egress(d->env, &d->store, &d->inventory, ep, family, &w, e);
+
+		if (r < 0)
+			return r == -EAFNOSUPPORT ? 0 : r;
+		/* A missing kernel feature is a finding of the check "kernel". */
+		if (w.end == WHY_CONNECTS || w.packet.failure == -ENOSYS ||
+		    is_allow_list_rule(&w.packet.drop))
+			return 0;
+		if (w.packet.failure < 0)
+			return err_msg(e, -w.packet.failure, "%s", w.cause);
+		/*
+		 * A container with its own route, such as a VPN's, says nothing about the others.
+		 */
+		if (!w.area || strcmp(w.area, WHY_OWN_ROUTE) != 0)
+			return report_egress_failure(d, net, ep, &w, e);
+	}
+
+	return 0;
+}
+
+/* Podman's `-o no_default_route`, which alone writes this key as false (host/networks/netavark.c). */
+static bool is_without_default_route(const struct network *net)
+{
+	return net->origin == NETWORK_PODMAN &&
+	       json_is_false(
+		       json_object_get(conflist_find_plugin(net->conf, "firewall"), "internal"));
+}
+
+bool doctor_network_has_egress(const struct network *net)
+{
+	return !net->internal && !is_without_default_route(net) && is_gateway_network(net);
+}
+
+int doctor_check_egress(struct doctor *d, struct err *e)
+{
+	/* An error of these checks already explains a failure here. */
+	static const char *const others[] = { "forwarding",	"firewalld",   "tables", "bridges",
+					      "forward-chains", "allow-lists", NULL };
+	int r = 0;
+
+	if (doctor_has_error(d, others))
+		return 0;
+	for (size_t i = 0; i < d->store.n && r == 0; i++) {
+		const struct network *net = &d->store.networks[i];
+
+		/* A list would record the probe as a connection that it has refused. */
+		if (!doctor_network_has_egress(net) || allow_conf_has_list(net->conf, ALLOW_EGRESS))
+			continue;
+		r = check_network_egress(d, net, AF_INET, e);
+		if (r == 0)
+			r = check_network_egress(d, net, AF_INET6, e);
+	}
+
+	return r;
+}
+
+/* ---- connectivity within a bridge, and to the name server ------------------ */
+
+/* If it is set, frames within a bridge pass the FORWARD chain.  Docker and Kubernetes need it. */
+int doctor_check_bridge_netfilter(struct doctor *d, struct err *e)
+{
+	if (!sysctl_equals("1", "net/bridge/bridge-nf-call-iptables"))
+		return 0;
+	for (size_t i = 0; i < d->store.n; i++) {
+		const struct network *net = &d->store.networks[i];
+		const struct inventory_endpoint *from = next_running_attachment(d, net, NULL);
+		const struct inventory_endpoint *to = from ? next_running_attachment(d, net, from)
+							   : NULL;
+		AUTO(why_release_namespaces) struct why w = { 0 };
+		int r;
+
+		if (!is_bridge_network(net) || !to)
+			continue;
+		r = why_probe_udp(d->env, &d->store, &d->inventory, from, &to->ips[0].addr,
+				  HOST_PORT, to->netns, &w, e);
+		if (r < 0)
+			return r;
+		if (w.packet.drop.found && w.packet.drop.netns_index == 1 &&
+		    !is_allow_list_rule(&w.packet.drop))
+			doctor_report(d, CAUSE_BRIDGE_NETFILTER, net->link, from->name, to->name,
+				      net->name, w.cause);
+	}
+
+	return 0;
+}
+
+/* Queries heddle's DNS server from a container, for the container's own name. */
+static void check_own_name_resolves(struct doctor *d, const struct inventory_endpoint *ep,
+				    const struct zone_entry *entry)
+{
+	AUTO_FD int netns = netns_open(ep->netns, NULL);
+	AUTO(why_release_namespaces)
+	struct why w = { .self = -1, .client.netns = -1, .server.netns = -1 };
+	int family = AF_INET6, r;
+	struct ip_addr server;
+
+	for (size_t i = 0; i < entry->n_addrs; i++)
+		if (entry->addrs[i].family == AF_INET)
+			family = AF_INET;
+	(void)ip_parse(family == AF_INET ? NAMES_ADDRESS : NAMES_ADDRESS6, &server);
+	r = netns < 0 ? DNS_OK : why_query_dns_server(netns, &server, entry->names[0], family);
+	if (r == DNS_OK)
+		return;
+	if (r < 0 && dns_server_check(family, NULL) >= 0 &&
+	    why_probe_udp(d->env, &d->store, &d->inventory, ep, &server, 53, NULL, &w, NULL) == 0 &&
+	    w.packet.drop.found)
+		doctor_report(d, CAUSE_NAMES_DROPPED, w.fix, ep->name, ep->network,
+			      cause_arg_ip(&server), w.cause);
+	else
+		doctor_report(d,
+			      r > 0				   ? CAUSE_NAMES_WRONG
+			      : dns_server_check(family, NULL) < 0 ? CAUSE_NAMES_INCOMPLETE
+								   : CAUSE_NAMES_SILENT,
+			      ep->name, ep->network, cause_arg_ip(&server));
+}
+
+/* Queries from one container per network, unless an earlier error would explain a failure. */
+int doctor_check_container_dns(struct doctor *d, struct err *)
+{
+	for (size_t i = 0; i < d->store.n && !doctor_has_error(d, NULL); i++) {
+		const struct network *net = &d->store.networks[i];
+		AUTO(zone_clear) struct dns_zone names = { 0 };
+		const struct inventory_endpoint *ep = NULL;
+		const struct zone_entry *entry = NULL;
+
+		if (zone_read(zone_dir(), net->name, &names, NULL) < 0)
+			continue;
+		while ((!entry || !entry->names[0]) && (ep = next_running_attachment(d, net, ep)))
+			entry = zone_find_entry(&names, NAMES_CONTAINER,
+						inventory_get_engine_id(ep), &(size_t){ 0 });
+		if (ep)
+			check_own_name_resolves(d, ep, entry);
+	}
+
+	return 0;
+}

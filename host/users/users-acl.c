@@ -1,0 +1,164 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* users-acl - see users-acl.h */
+#include "host/users/users-acl.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/file.h"
+#include "lib/base/memory.h"
+
+#define FILE_SIZE   ((size_t)1 << 20)
+#define COUNT_LIMIT 65535
+
+static int parse_interface_quota(const char *number, struct users_acl_grant *ret)
+{
+	unsigned long n = strtoul(number, NULL, 10);
+
+	if (!*number || strlen(number) > 5 || number[strspn(number, "0123456789")] ||
+	    n > COUNT_LIMIT)
+		return -EINVAL;
+	ret->interfaces = (unsigned int)n;
+
+	return 0;
+}
+
+static int parse_allowed_subnet(const char *subnet, struct users_acl_grant *ret)
+{
+	size_t i = 0;
+
+	while (i < USERS_ACL_MAX_ADDRESSES && ip_is_set(&ret->addresses[i].addr))
+		i++;
+
+	return i < USERS_ACL_MAX_ADDRESSES ? ip_net_parse(subnet, &ret->addresses[i]) : -E2BIG;
+}
+
+static int parse_acl_option(const char *word, unsigned int line, struct users_acl_grant *ret,
+			    struct err *e)
+{
+	static const struct {
+		const char *key, *want;
+		int (*read)(const char *value, struct users_acl_grant *ret);
+	} keys[] = {
+		{ "interfaces=", "not a number from 0 to 65535", parse_interface_quota },
+		{ "addresses=",
+		  "not a subnet such as 10.90.0.64/26, or exceeds the limit of 8 per line",
+		  parse_allowed_subnet },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
+		const size_t len = strlen(keys[i].key);
+
+		if (strncmp(word, keys[i].key, len) != 0)
+			continue;
+		return keys[i].read(word + len, ret) < 0
+			       ? err_msg(e, EINVAL, "%s, line %u: \"%.64s\" is %s", USERS_ACL_FILE,
+					 line, word, keys[i].want)
+			       : 0;
+	}
+
+	return err_msg(
+		e, EINVAL,
+		"%s, line %u: \"%.64s\" is unknown: expected interfaces=N or addresses=SUBNET",
+		USERS_ACL_FILE, line, word);
+}
+
+int users_acl_parse_next_line(char **text, struct users_acl_line *ret, struct err *e)
+{
+	static const char blanks[] = " \t\r";
+	unsigned int n = ret->number;
+	char *line;
+
+	while ((line = strsep(text, "\n"))) {
+		char *rest, *who = strtok_r(line, blanks, &rest), *word;
+
+		n++;
+		if (!who || *who == '#')
+			continue;
+		*ret = (struct users_acl_line){ .number = n,
+						.who = who,
+						.network = strtok_r(NULL, blanks, &rest),
+						.grant.interfaces = USERS_ACL_DEFAULT_INTERFACES };
+		if (!ret->network || *ret->network == '#')
+			return err_msg(e, EINVAL,
+				       "%s, line %u: expected a network name after \"%.64s\"",
+				       USERS_ACL_FILE, n, who);
+		while ((word = strtok_r(NULL, blanks, &rest)) && *word != '#') {
+			int r = parse_acl_option(word, n, &ret->grant, e);
+
+			if (r < 0)
+				return r;
+		}
+		return 1;
+	}
+
+	return 0;
+}
+
+static bool acl_subject_matches(const char *who, const struct users_acl_user *caller)
+{
+	char number[16];
+
+	snprintf(number, sizeof(number), "%u", caller->uid);
+
+	return *who == '@' ? caller->is_in(who + 1, caller->data)
+			   : strcmp(who, caller->name) == 0 || strcmp(who, number) == 0;
+}
+
+int users_acl_find_grant(const char *text, const struct users_acl_user *who, const char *network,
+			 struct users_acl_grant *ret, struct err *e)
+{
+	AUTO_FREE char *copy = xstrdup(text);
+	struct users_acl_line line = { 0 };
+	struct err why = { 0 };
+	char *rest = copy;
+	int r;
+
+	while ((r = users_acl_parse_next_line(&rest, &line, &why)) != 0) {
+		if (!line.network || strcmp(line.network, network) != 0 ||
+		    !acl_subject_matches(line.who, who))
+			continue;
+		if (r < 0 && e)
+			*e = why;
+		if (r > 0)
+			*ret = line.grant;
+		return r;
+	}
+
+	return 0;
+}
+
+int users_acl_load(const char *path, char **ret, struct err *e)
+{
+	AUTO_FD int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+	AUTO_FREE char *text = NULL;
+	struct stat st;
+	size_t len;
+	int r;
+
+	if (fd < 0 && errno == ENOENT) {
+		*ret = xstrdup("");
+		return 0;
+	}
+	if (fd < 0 || fstat(fd, &st) < 0)
+		return err_sys(e, errno, "open %s", path);
+	if (!S_ISREG(st.st_mode) || st.st_uid != 0 || (st.st_mode & (S_IWGRP | S_IWOTH)))
+		return err_msg(e, EPERM,
+			       "%s must be a regular file that only root can write: chown root %s; "
+			       "chmod 644 %s",
+			       path, path, path);
+	r = file_read(fd, FILE_SIZE, &text, &len);
+	if (r < 0)
+		return err_sys(e, -r, "read %s", path);
+	if (strlen(text) != len)
+		return err_msg(e, EINVAL, "%s is not a text file", path);
+	*ret = MOVE_PTR(text);
+
+	return 0;
+}

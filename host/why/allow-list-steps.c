@@ -1,0 +1,161 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* allow-list-steps - see allow-list-steps.h */
+#include "host/why/allow-list-steps.h"
+
+#include <linux/netlink.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "host/why/address-owner.h"
+#include "host/why/causes.h"
+#include "host/why/why.h"
+#include "lib/base/cleanup.h"
+#include "lib/firewall/lists/allow-bridge.h"
+#include "lib/firewall/lists/allow-match.h"
+#include "lib/firewall/ruleset/ruleset.h"
+#include "lib/firewall/nft/table-names.h"
+#include "lib/kernel/nl.h"
+#include "lib/network/allow-options.h"
+#include "lib/network/network.h"
+
+static bool is_plain_acl_chain(const char *chain)
+{
+	return strlen(chain) == SHARED_CHAIN_LEN && strchr(SHARED_CHAIN_ACLS, *chain) &&
+	       !chain[1 + strspn(chain + 1, "0123456789abcdef")];
+}
+
+/* netd tests a network's ingress list on its services' ports in chains of its own. */
+static bool is_service_client_rule(const struct trace_drop *d)
+{
+	return d->found && strcmp(d->table, LB_TABLE) == 0 &&
+	       strncmp(d->chain, "from-", strlen("from-")) == 0;
+}
+
+bool is_allow_list_rule(const struct trace_drop *d)
+{
+	if (is_service_client_rule(d))
+		return true;
+
+	return d->found && strcmp(d->table, ruleset_inet_table.name) == 0 &&
+	       (is_plain_acl_chain(d->chain) || strncmp(d->chain, "allow_", strlen("allow_")) == 0);
+}
+
+/* The name of a plain ACL's chain is a hash, so that network is found by the probe's address. */
+static const struct network *find_list_owner(const struct why *w, enum allow_direction direction)
+{
+	char prefix[ALLOW_OBJECT_STRLEN];
+
+	for (size_t i = 0; i < w->store.n; i++) {
+		allow_object_name(w->store.networks[i].name, "", prefix);
+		if (strncmp(w->packet.drop.chain, prefix, strlen(prefix)) == 0)
+			return &w->store.networks[i];
+	}
+
+	return find_network_by_ip(w, direction == ALLOW_EGRESS ? &w->packet.from : &w->dnat_ip);
+}
+
+/* Ends the diagnosis with the change that would allow @f. */
+static bool blame_list(struct why *w, const struct network *net, enum allow_direction direction,
+		       const struct allow_flow *f, const char *name)
+{
+	AUTO(allow_list_clear) struct allow_list list = { 0 };
+	const char *option = allow_option_name(direction);
+	const struct allow_entry entry = allow_suggest_entry(f, name), *exception;
+	char text[ALLOW_ENTRY_STRLEN];
+
+	allow_conf_get_list(net->conf, direction, &list);
+	if (!list.is_set || !network_pairs_get(&net->options, option))
+		return why_blame(w, CAUSE_NOT_ON_ACL,
+				 direction == ALLOW_EGRESS ? "egress" : "ingress", net->name,
+				 cause_arg_ip(&f->peer),
+				 cause_arg_int(list.is_set ? f->port : w->dnat_port),
+				 net->file ?: "its config");
+	exception = allow_list_find_exception(&list, f);
+
+	return why_blame(w, exception ? CAUSE_ALLOW_LIST_EXCEPTS : CAUSE_NOT_ON_ALLOW_LIST, option,
+			 net->name, allow_entry_format(exception ?: &entry, text));
+}
+
+bool diagnose_allow_list_rule(struct why *w)
+{
+	const char *chain = w->packet.drop.chain, *suffix = strrchr(chain, '_');
+	const bool is_ingress = is_service_client_rule(&w->packet.drop) ||
+				(suffix ? strcmp(suffix, "_in") == 0 : *chain == 'i');
+	const enum allow_direction direction = is_ingress ? ALLOW_INGRESS : ALLOW_EGRESS;
+	struct allow_flow f = { .peer = is_ingress ? w->packet.from : w->ip,
+				.protocol = w->proto,
+				.port = w->port };
+	AUTO(nl_closep) struct nl *route = NULL;
+	const struct network *net;
+
+	if (!is_allow_list_rule(&w->packet.drop))
+		return false;
+	if (strcmp(chain, "allow_prerouting") == 0)
+		return why_blame(w, CAUSE_ALLOW_LIST_SOURCE, cause_arg_ip(&w->packet.from));
+	net = find_list_owner(w, direction);
+	if (!net)
+		return false;
+	if (!is_ingress && nl_open(NETLINK_ROUTE, &route, NULL) == 0)
+		allow_flow_locate(route, &f, w->published);
+
+	return blame_list(w, net, direction, &f, !is_ingress && w->from_dns ? w->host : NULL);
+}
+
+static bool lets_resolve(const struct network *net, const char *name)
+{
+	AUTO(allow_list_clear) struct allow_list list = { 0 };
+
+	allow_conf_get_list(net->conf, ALLOW_EGRESS, &list);
+	for (size_t i = 0; i < list.n; i++)
+		if (allow_entry_matches_name(&list.entries[i], name))
+			return true;
+
+	return allow_list_resolves_all(&list) || allow_conf_is_audit(net->conf);
+}
+
+bool diagnose_unlisted_name(struct why *w)
+{
+	const struct network *closed = NULL;
+	const struct inventory_endpoint *ep;
+	char text[ALLOW_ENTRY_STRLEN];
+	struct allow_entry entry;
+	size_t at = 0;
+
+	if (!w->client.is_container || allow_entry_parse(w->host, ALLOW_EGRESS, &entry, NULL) < 0 ||
+	    entry.kind != ALLOW_NAME)
+		return false;
+	while ((ep = next_container_attachment(w, w->client.name, &at))) {
+		const struct network *net = store_network_by_name(&w->store, ep->network);
+
+		if (!net || net->internal)
+			continue;
+		if (lets_resolve(net, entry.name))
+			return false;
+		closed = net;
+	}
+	entry.protocol = w->port ? w->proto : 0;
+	entry.first_port = entry.last_port = w->port;
+
+	return closed && why_blame(w, CAUSE_NAME_NOT_ON_ALLOW_LIST, closed->name,
+				   allow_entry_format(&entry, text));
+}
+
+static bool blame_filter_of(struct why *w, const struct why_end_point *point)
+{
+	const struct inventory_endpoint *ep;
+	size_t at = 0;
+
+	while (point->is_container && (ep = next_container_attachment(w, point->name, &at))) {
+		const struct network *net = store_network_by_name(&w->store, ep->network);
+
+		if (net && net->link && allow_bridge_is_cut_off(net->name, net->link) > 0)
+			return why_blame(w, CAUSE_ALLOW_LIST_FILTER, net->name, net->link);
+	}
+
+	return false;
+}
+
+bool diagnose_allow_list_filter(struct why *w)
+{
+	return blame_filter_of(w, &w->client) || blame_filter_of(w, &w->server);
+}

@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* allow-list-steps - steps of `heddle why` that name a network's allow-list, and the entry that would help */
+#ifndef WHY_ALLOW_LIST_STEPS_H
+#define WHY_ALLOW_LIST_STEPS_H
+
+#include <stdbool.h>
+
+struct trace_drop;
+struct why;
+
+/* Whether the rule belongs to an allow-list or a plain ACL.  Doctor treats those as intended. */
+bool is_allow_list_rule(const struct trace_drop *d);
+
+/* Each returns whether it has found the cause. */
+bool diagnose_allow_list_rule(struct why *w);	/* of w->packet.drop */
+bool diagnose_unlisted_name(struct why *w);	/* w->host does not resolve */
+bool diagnose_allow_list_filter(struct why *w); /* the tc filter drops everything after a flush */
+
+#endif

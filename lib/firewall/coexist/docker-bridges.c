@@ -1,0 +1,197 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* docker-bridges - keep the set of Docker's bridges, to which packets are not marked; see firewall-coexist.h. */
+#include "lib/firewall/coexist/firewall-coexist.h"
+
+#include <errno.h>
+#include <stdio.h> /* libnftnl/expr.h needs FILE */
+
+#include <libnftnl/expr.h>
+#include <linux/netfilter/nf_tables.h>
+#include <net/if.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/firewall/ruleset/owned-nft-elements.h"
+#include "lib/firewall/nft/nft.h"
+#include "lib/firewall/ruleset/ruleset.h"
+
+/* ---- Docker's rules ---------------------------------------------------------- */
+
+/* Whether the rule is `-o NAME -j DOCKER` with a complete name, not a wildcard. */
+static bool parse_docker_bridge_rule(const struct nft_dumped_rule *rule, char ret[IFNAMSIZ])
+{
+	const struct nftnl_expr *const *x = rule->list;
+	const char *name, *chain;
+	uint32_t len;
+
+	if (rule->n != 3 || !nft_expr_is(x[0], "meta") ||
+	    !nftnl_expr_is_set(x[0], NFTNL_EXPR_META_DREG) ||
+	    nftnl_expr_get_u32(x[0], NFTNL_EXPR_META_KEY) != NFT_META_OIFNAME ||
+	    !nft_expr_is(x[1], "cmp") ||
+	    nftnl_expr_get_u32(x[1], NFTNL_EXPR_CMP_OP) != NFT_CMP_EQ ||
+	    !nft_expr_is(x[2], "immediate"))
+		return false;
+	name = nftnl_expr_get(x[1], NFTNL_EXPR_CMP_DATA, &len);
+	chain = nftnl_expr_get_str(x[2], NFTNL_EXPR_IMM_CHAIN);
+	if (!name || len > IFNAMSIZ || !memchr(name, '\0', len) || !chain ||
+	    strcmp(chain, "DOCKER") != 0)
+		return false;
+	strcpy(ret, name);
+
+	return true;
+}
+
+struct docker_bridges {
+	const struct nft_set *set;
+	struct owned_elements named; /* in Docker's rules; sorted by name */
+	struct owned_elements gone;  /* only in our set */
+};
+
+static void docker_bridges_clear(struct docker_bridges *b)
+{
+	owned_elements_clear(&b->named);
+	owned_elements_clear(&b->gone);
+}
+
+static int compare_bridge_names(const void *a, const void *b)
+{
+	const struct owned_element *x = a, *y = b;
+
+	return memcmp(x->key.b, y->key.b, IFNAMSIZ);
+}
+
+static int collect_docker_bridge(const struct nft_dumped_rule *rule, void *data)
+{
+	struct docker_bridges *b = data;
+	char name[IFNAMSIZ] = "";
+
+	if (parse_docker_bridge_rule(rule, name))
+		owned_elements_append(&b->named, b->set, name);
+
+	return 0;
+}
+
+static int list_docker_bridges(struct nl *nl, uint8_t family, struct docker_bridges *b,
+			       struct err *e)
+{
+	const struct nft_table filter = { .family = family, .name = "filter" };
+	const struct nft_chain docker = { .table = &filter, .name = "DOCKER" };
+	const struct nft_chain forward = { .table = &filter, .name = "FORWARD" };
+	struct owned_elements *owned = &b->named;
+	struct nft_chain_state state;
+	int r = nft_get_chain(nl, &docker, &state, e);
+	size_t n = 0;
+
+	if (r > 0)
+		r = nft_each_rule(nl, &forward, collect_docker_bridge, b, e);
+	if (owned->n > 0)
+		qsort(owned->list, owned->n, sizeof(*owned->list), compare_bridge_names);
+
+	/* A rule appears twice if the dump was restarted. */
+	for (size_t i = 0; i < owned->n; i++)
+		if (n == 0 || compare_bridge_names(&owned->list[n - 1], &owned->list[i]) != 0)
+			owned->list[n++] = owned->list[i];
+	owned->n = n;
+
+	return r;
+}
+
+/* ---- our set ------------------------------------------------------------------- */
+
+static int match_docker_bridge_element(const struct nft_elem *elem, void *data)
+{
+	const struct owned_element key = { .key = elem->key };
+	struct docker_bridges *b = data;
+	struct owned_element *found =
+		bsearch(&key, b->named.list, b->named.n, sizeof(key), compare_bridge_names);
+
+	if (found)
+		found->state = OWNERSHIP_OURS;
+	else
+		owned_elements_append_value(&b->gone, b->set, &elem->key, NULL);
+
+	return 0;
+}
+
+/*
+ * Return: the number of missing and stale elements; 0 also if Docker has no rules or heddle marks
+ * no packets; or a negative errno.
+ */
+static int diff_docker_bridges(struct nl *nl, uint8_t family, struct docker_bridges *ret,
+			       struct err *e)
+{
+	const struct nft_chain marking = { .table = &ruleset_inet_table, .name = "forward" };
+	struct nft_chain_state state;
+	int r, n;
+
+	ret->set = family == AF_INET ? &ruleset_foreign4 : &ruleset_foreign6;
+	r = list_docker_bridges(nl, family, ret, e);
+	if (r < 0 || ret->named.n == 0 || (r = nft_get_chain(nl, &marking, &state, e)) <= 0)
+		return r;
+	r = nft_dump_elems(nl, ret->set, match_docker_bridge_element, ret, e);
+	n = (int)ret->gone.n;
+	for (size_t i = 0; i < ret->named.n; i++)
+		n += ret->named.list[i].state != OWNERSHIP_OURS;
+
+	return r < 0 ? r : n;
+}
+
+/* Return: 0; -ERESTART or -EINTR to retry; or another errno. */
+static int try_sync_docker_bridges(struct nl *nl, uint8_t family, struct err *e)
+{
+	AUTO(docker_bridges_clear) struct docker_bridges all = { 0 };
+	struct ruleset_state view = { 0 };
+	struct nft_batch b;
+	uint32_t genid;
+	int r;
+
+	if ((r = nft_get_genid(nl, &genid, e)) < 0 ||
+	    (r = diff_docker_bridges(nl, family, &all, e)) <= 0 ||
+	    (r = ruleset_probe_installed(nl, &ruleset_inet, &view, e)) < 0)
+		return r;
+	nft_begin_batch(&b, nl, genid);
+	ruleset_build(&b, &ruleset_inet, &view);
+	for (size_t i = 0; i < all.named.n; i++)
+		if (all.named.list[i].state != OWNERSHIP_OURS)
+			nft_add_elem(&b, all.set, &all.named.list[i].key, NULL, "Docker's");
+	for (size_t i = 0; i < all.gone.n; i++)
+		nft_del_elem(&b, all.set, &all.gone.list[i].key);
+
+	return nft_commit(&b, e);
+}
+
+int docker_bridges_sync(struct nl *nl, uint8_t family, struct err *e)
+{
+	int r = -ERESTART, tries = 0;
+
+	while (nft_should_retry(&r, &tries, e))
+		r = try_sync_docker_bridges(nl, family, e);
+
+	return r < 0 ? err_wrap(e, r, "update the set of Docker's bridges") : 0;
+}
+
+int docker_bridges_are_synced(struct nl *nl, uint8_t family, struct err *e)
+{
+	AUTO(docker_bridges_clear) struct docker_bridges all = { 0 };
+	int r = diff_docker_bridges(nl, family, &all, e);
+
+	/* -EINTR: the set is being changed, so another notification will follow. */
+	return r == -EINTR ? 0 : r < 0 ? r : r == 0;
+}
+
+int docker_bridges_check(struct nl *nl, uint8_t family, struct err *e)
+{
+	int r = docker_bridges_are_synced(nl, family, e);
+
+	if (r != 0)
+		return r < 0 ? r : 0;
+
+	return err_cni(
+		e, CNI_E_CHECK,
+		"set foreign%c of nftables table inet heddle differs from Docker's bridges in "
+		"chain FORWARD: heddle repair restores it",
+		family == AF_INET ? '4' : '6');
+}

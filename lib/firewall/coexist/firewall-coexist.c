@@ -1,0 +1,453 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* firewall-coexist - see firewall-coexist.h. */
+#include "lib/firewall/coexist/firewall-coexist.h"
+
+#include <errno.h>
+#include <stdio.h> /* libnftnl/expr.h needs FILE */
+
+#include <libnftnl/expr.h>
+#include <linux/netfilter.h>
+#include <linux/netfilter/nf_tables.h>
+#include <linux/netfilter/xt_addrtype.h>
+#include <linux/netfilter/xt_mark.h>
+#include <stdbool.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/memory.h"
+#include "lib/cni/plugin-env.h"
+#include "lib/firewall/iptables/iptables.h"
+#include "lib/firewall/nft/nft.h"
+#include "lib/firewall/ruleset/ruleset.h"
+#include "lib/kernel/nl.h"
+
+#define DEPTH_MAX 8 /* of unconditional jumps that are followed */
+
+/* ---- rules, as the kernel returns them --------------------------------------- */
+
+enum rule_kind {
+	KIND_OTHER, /* conditional, or without a verdict */
+	KIND_OURS,
+	KIND_ACCEPT, /* accepts every packet */
+	KIND_DROP,   /* drops or rejects every packet */
+	KIND_JUMP,   /* sends every packet to the chain @to */
+	KIND_RETURN, /* returns for every packet */
+};
+
+struct parsed_rule {
+	uint64_t handle;
+	enum rule_kind kind;
+	char to[COEXIST_NAME_SIZE];
+};
+
+struct parsed_rules {
+	struct parsed_rule *list;
+	size_t n, capacity;
+	uint32_t mark;
+	bool input; /* the chain sees packets addressed to the host */
+};
+
+static void parsed_chain_rules_clear(struct parsed_rules *rules)
+{
+	free(rules->list);
+}
+
+static bool nft_expr_u32_equals(const struct nftnl_expr *expr, uint16_t attr, uint32_t value)
+{
+	return nftnl_expr_is_set(expr, attr) && nftnl_expr_get_u32(expr, attr) == value;
+}
+
+static bool nft_expr_data_equals(const struct nftnl_expr *expr, uint16_t attr, uint32_t value)
+{
+	uint32_t len;
+	const void *data = nftnl_expr_get(expr, attr, &len);
+
+	return data && len == sizeof(value) && memcmp(data, &value, sizeof(value)) == 0;
+}
+
+/* The data of the xtables match @name; NULL for another expression, or under @size bytes. */
+static const void *get_xt_match_info(const struct nftnl_expr *expr, const char *name, size_t size)
+{
+	uint32_t len = 0;
+	const void *info =
+		nft_expr_is(expr, "match") &&
+				strcmp(nftnl_expr_get_str(expr, NFTNL_EXPR_MT_NAME), name) == 0
+			? nftnl_expr_get(expr, NFTNL_EXPR_MT_INFO, &len)
+			: NULL;
+
+	return len >= size ? info : NULL;
+}
+
+/* iptables before 1.8.8 writes the mark match as one xtables expression, later ones as three. */
+static bool is_mark_accept_rule(const struct nft_dumped_rule *rule, uint32_t mark)
+{
+	const struct nftnl_expr *const *x = rule->list;
+	const struct xt_mark_mtinfo1 *info =
+		rule->n == 2 ? get_xt_match_info(x[0], "mark", sizeof(*info)) : NULL;
+
+	if (rule->n == 4 ? !(nft_expr_is(x[0], "meta") &&
+			     nft_expr_u32_equals(x[0], NFTNL_EXPR_META_KEY, NFT_META_MARK) &&
+			     nftnl_expr_is_set(x[0], NFTNL_EXPR_META_DREG) &&
+			     nft_expr_is(x[1], "bitwise") &&
+			     nft_expr_data_equals(x[1], NFTNL_EXPR_BITWISE_MASK, mark) &&
+			     nft_expr_data_equals(x[1], NFTNL_EXPR_BITWISE_XOR, 0) &&
+			     nft_expr_is(x[2], "cmp") &&
+			     nft_expr_u32_equals(x[2], NFTNL_EXPR_CMP_OP, NFT_CMP_EQ) &&
+			     nft_expr_data_equals(x[2], NFTNL_EXPR_CMP_DATA, mark))
+			 : !(info && info->mark == mark && info->mask == mark && !info->invert))
+		return false;
+
+	return nft_expr_is(x[rule->n - 1], "immediate") &&
+	       nft_expr_u32_equals(x[rule->n - 1], NFTNL_EXPR_IMM_VERDICT, NF_ACCEPT);
+}
+
+/* "--dst-type LOCAL": in ufw-not-local it matches every packet from a container to the host. */
+static bool is_dst_type_local_match(const struct nftnl_expr *expr)
+{
+	const struct xt_addrtype_info_v1 *info = get_xt_match_info(expr, "addrtype", sizeof(*info));
+
+	return info && nftnl_expr_get_u32(expr, NFTNL_EXPR_MT_REV) == 1 && info->source == 0 &&
+	       info->flags == 0 && (info->dest & XT_ADDRTYPE_LOCAL);
+}
+
+/*
+ * A rule is unconditional if only comments precede its verdict.  @input: see struct parsed_rules.
+ */
+static void classify_unconditional_rule(const struct nft_dumped_rule *rule, bool input,
+					struct parsed_rule *ret)
+{
+	const struct nftnl_expr *x;
+	uint32_t verdict;
+	const char *to;
+	size_t i = 0;
+
+	while (i < rule->n && i < NFT_MAX_EXPRS &&
+	       (get_xt_match_info(rule->list[i], "comment", 0) ||
+		(input && is_dst_type_local_match(rule->list[i]))))
+		i++;
+	if (i == rule->n || i == NFT_MAX_EXPRS)
+		return;
+	x = rule->list[i];
+	if (nft_expr_is(x, "reject") ||
+	    (nft_expr_is(x, "target") &&
+	     strcmp(nftnl_expr_get_str(x, NFTNL_EXPR_TG_NAME), "REJECT") == 0))
+		ret->kind = KIND_DROP;
+	if (!nft_expr_is(x, "immediate") || !nftnl_expr_is_set(x, NFTNL_EXPR_IMM_VERDICT))
+		return;
+	verdict = nftnl_expr_get_u32(x, NFTNL_EXPR_IMM_VERDICT);
+	to = nftnl_expr_get_str(x, NFTNL_EXPR_IMM_CHAIN);
+	if ((verdict == (uint32_t)NFT_JUMP || verdict == (uint32_t)NFT_GOTO) && to &&
+	    strlen(to) < sizeof(ret->to)) {
+		ret->kind = KIND_JUMP;
+		strcpy(ret->to, to);
+	} else {
+		ret->kind = verdict == NF_ACCEPT	      ? KIND_ACCEPT
+			    : verdict == NF_DROP	      ? KIND_DROP
+			    : verdict == (uint32_t)NFT_RETURN ? KIND_RETURN
+							      : KIND_OTHER;
+	}
+}
+
+static int classify_and_append_rule(const struct nft_dumped_rule *rule, void *data)
+{
+	struct parsed_rules *rules = data;
+	struct parsed_rule found = { .handle = rule->handle };
+
+	if (is_mark_accept_rule(rule, rules->mark))
+		found.kind = KIND_OURS;
+	else
+		classify_unconditional_rule(rule, rules->input, &found);
+
+	/* An interrupted dump restarts from the first rule, which then appears again. */
+	for (size_t i = 0; i < rules->n; i++)
+		if (rules->list[i].handle == found.handle)
+			rules->n = 0;
+	rules->list = array_grow(rules->list, rules->n, &rules->capacity, sizeof(*rules->list));
+	rules->list[rules->n++] = found;
+
+	return 0;
+}
+
+/* ---- where the mark rule belongs ------------------------------------------- */
+
+/* The verdict for a packet that matches no conditional rule of a chain. */
+enum chain_verdict { END_OPEN, END_ACCEPT, END_DROP };
+
+static void record_mark_rule(struct coexist_view *v, const char *chain)
+{
+	v->n_ours = strcmp(v->ours, chain) == 0 ? v->n_ours + 1 : 1;
+	snprintf(v->ours, sizeof(v->ours), "%s", chain);
+	v->accepts = v->in_place = true;
+}
+
+static void set_mark_rule_position(struct coexist_view *v, const char *chain, size_t position)
+{
+	snprintf(v->chain, sizeof(v->chain), "%s", chain);
+	v->position = position;
+}
+
+struct chain_walk {
+	struct nl *nl;
+	const struct nft_table *table;
+	uint32_t mark;
+	bool input;
+	struct coexist_view view;
+	struct err *e;
+};
+
+static int read_chain_rules(struct chain_walk *w, const char *name, struct parsed_rules *ret)
+{
+	const struct nft_chain chain = { .table = w->table, .name = name };
+
+	return nft_each_rule(w->nl, &chain, classify_and_append_rule, ret, w->e);
+}
+
+/* Our rule counts even after the drop: somebody inserted that drop above it on purpose. */
+static int find_mark_rules_after_drop(struct chain_walk *w, const char *chain,
+				      const struct parsed_rules *rules, size_t from, int depth)
+{
+	int r = 0;
+
+	for (size_t i = from; r == 0 && i < rules->n; i++) {
+		const struct parsed_rule *rule = &rules->list[i];
+		AUTO(parsed_chain_rules_clear)
+		struct parsed_rules next = { .mark = w->mark, .input = w->input };
+
+		if (rule->kind == KIND_OURS)
+			record_mark_rule(&w->view, chain);
+		if (rule->kind != KIND_JUMP || depth == DEPTH_MAX)
+			continue;
+		r = read_chain_rules(w, rule->to, &next);
+		if (r == 0)
+			r = find_mark_rules_after_drop(w, rule->to, &next, 0, depth + 1);
+	}
+
+	return r;
+}
+
+/*
+ * Return: enum chain_verdict, or a negative errno.
+ *
+ * If a chain begins with the drop (ufw-reject-forward), our rule belongs before the jump to it,
+ * since a reload of that chain would remove it.
+ */
+static int find_chain_default_verdict(struct chain_walk *w, const char *chain, int depth)
+{
+	AUTO(parsed_chain_rules_clear)
+	struct parsed_rules rules = { .mark = w->mark, .input = w->input };
+	int end = read_chain_rules(w, chain, &rules), r = 0;
+	struct coexist_view *v = &w->view;
+	size_t position = 1, i;
+
+	for (i = 0; end == END_OPEN && i < rules.n; i++) {
+		const struct parsed_rule *rule = &rules.list[i];
+
+		if (rule->kind == KIND_OURS) {
+			record_mark_rule(v, chain);
+			continue;
+		}
+		if (rule->kind == KIND_RETURN)
+			break;
+		if (rule->kind == KIND_JUMP && depth < DEPTH_MAX)
+			end = find_chain_default_verdict(w, rule->to, depth + 1);
+		if (rule->kind == KIND_ACCEPT)
+			end = END_ACCEPT;
+		if (rule->kind == KIND_DROP || (end == END_DROP && v->position == 1)) {
+			set_mark_rule_position(v, chain, position);
+			end = END_DROP;
+		}
+		if (end != END_OPEN)
+			break;
+		v->in_place = false;
+		position++;
+	}
+	if (end == END_OPEN)
+		set_mark_rule_position(v, chain, position);
+	if (end == END_DROP)
+		r = find_mark_rules_after_drop(w, chain, &rules, i + 1, depth);
+
+	return r < 0 ? r : end;
+}
+
+int coexist_find_default_drop(struct nl *nl, const struct nft_chain *chain, uint32_t mark,
+			      struct coexist_view *ret, struct err *e)
+{
+	struct chain_walk w = {
+		.nl = nl,
+		.table = chain->table,
+		.mark = mark,
+		.input = strcmp(chain->name, "INPUT") == 0,
+		.e = e,
+	};
+	struct nft_chain_state state;
+	int r = nft_get_chain(nl, chain, &state, e);
+
+	if (r > 0)
+		r = state.n_rules > 0 ? find_chain_default_verdict(&w, chain->name, 0) : END_OPEN;
+	else
+		state.policy = NF_ACCEPT;
+	if (r < 0)
+		return r;
+	w.view.drops = r == END_DROP || (r == END_OPEN && state.policy == NF_DROP);
+	if (!*w.view.chain)
+		set_mark_rule_position(&w.view, chain->name, 1);
+	*ret = w.view;
+
+	return 0;
+}
+
+#define RULE "-m mark --mark 0x%x/0x%x -j ACCEPT"
+
+static int inspect_filter_chain(const struct coexist *c, struct coexist_view *ret, struct err *e)
+{
+	const struct nft_table table = { .family = c->family, .name = "filter" };
+	const struct nft_chain chain = { .table = &table, .name = c->chain };
+
+	return coexist_find_default_drop(c->nl, &chain, c->mark, ret, e);
+}
+
+static bool is_mark_rule_missing(const struct coexist_view *v)
+{
+	return v->drops && !v->accepts;
+}
+
+/* Containers would bypass conditional rules that were appended after ours. */
+static bool is_mark_rule_misplaced(const struct coexist_view *v)
+{
+	return v->accepts && !v->in_place;
+}
+
+/* ---- inserting the mark rule ----------------------------------------------- */
+
+/* Removes our rules from their chain; with @insert, adds one at the right place. */
+static int rewrite_mark_rule(const struct coexist *c, const struct coexist_view *v, bool insert,
+			     struct err *e)
+{
+	AUTO_FREE char *script = NULL;
+	size_t len;
+	FILE *f = xcheck_alloc(open_memstream(&script, &len));
+
+	fputs("*filter\n", f);
+	for (size_t i = 0; i < v->n_ours; i++)
+		fprintf(f, "-D %s " RULE "\n", v->ours, c->mark, c->mark);
+	if (insert)
+		fprintf(f, "-I %s %zu " RULE "\n", v->chain, v->position, c->mark, c->mark);
+	fputs("COMMIT\n", f);
+	fclose(f);
+
+	return iptables_restore(c->family, xcheck_alloc(script), e);
+}
+
+/* Verify the result: the program may be iptables-legacy, which has separate chains. */
+static int insert_and_verify_mark_rule(const struct coexist *c, const struct coexist_view *v,
+				       struct err *e)
+{
+	struct coexist_view now, inserted = { .n_ours = 1 };
+	int r = rewrite_mark_rule(c, v, true, e);
+
+	if (r == -ENOENT)
+		return err_sys(e, ENOENT,
+			       "the iptables program is missing: install the iptables package, or "
+			       "let chain %s of nftables table %s filter accept `meta mark & 0x%x "
+			       "== 0x%x`",
+			       c->chain, nft_family_name(c->family), c->mark, c->mark);
+	if (r < 0)
+		return r;
+	r = inspect_filter_chain(c, &now, e);
+	if (r < 0 || !is_mark_rule_missing(&now))
+		return r;
+	snprintf(inserted.ours, sizeof(inserted.ours), "%s", c->chain);
+	(void)rewrite_mark_rule(c, &inserted, false, NULL);
+
+	return err_cni(
+		e, CNI_E_INTERNAL,
+		"the iptables program does not write to nftables table %s filter, whose chain %s "
+		"drops packets by default: choose the nft variant of iptables "
+		"(`update-alternatives "
+		"--config iptables`), or remove that table",
+		nft_family_name(c->family), c->chain);
+}
+
+/*
+ * The lock lets only one of many concurrent ADDs insert the rule.  Moving a misplaced rule may
+ * fail: it still works, and the administrator may have written it in a form that iptables cannot
+ * delete.
+ */
+static int place_mark_rule_locked(const struct coexist *c, struct err *e)
+{
+	AUTO_FD int lock = -1;
+	struct coexist_view v;
+	int r;
+
+	r = iptables_lock_acquire(&lock, e);
+	if (r == 0)
+		r = inspect_filter_chain(c, &v, e);
+	if (r == 0 && is_mark_rule_misplaced(&v))
+		(void)rewrite_mark_rule(c, &v, true, NULL);
+
+	return r == 0 && is_mark_rule_missing(&v) ? insert_and_verify_mark_rule(c, &v, e) : r;
+}
+
+/* The chain `forward` always marks packets; for INPUT, ruleset_input must be installed. */
+static bool are_packets_marked(const struct coexist *c, struct err *e)
+{
+	return strcmp(c->chain, "INPUT") != 0 || ruleset_is_installed(c->nl, &ruleset_input, e) > 0;
+}
+
+int coexist_mark_rule_is_current(const struct coexist *c, struct err *e)
+{
+	struct coexist_view v;
+	int r = inspect_filter_chain(c, &v, e);
+
+	return r < 0 ? r
+		     : !is_mark_rule_missing(&v) && !is_mark_rule_misplaced(&v) &&
+			       (!v.drops || are_packets_marked(c, e));
+}
+
+int coexist_add_mark_rule(const struct coexist *c, struct err *e)
+{
+	int r = coexist_mark_rule_is_current(c, e);
+
+	if (r == 0 && !are_packets_marked(c, e))
+		r = ruleset_rebuild(c->nl, &ruleset_input, e);
+	if (r == 0)
+		r = place_mark_rule_locked(c, e);
+
+	return r < 0 ? err_wrap(e, r, "accept containers' packets in iptables chain %s", c->chain)
+		     : 0;
+}
+
+int coexist_remove_mark_rule(const struct coexist *c, struct err *e)
+{
+	struct coexist_view v;
+	int r = inspect_filter_chain(c, &v, e);
+
+	if (r == 0 && v.n_ours > 0)
+		r = rewrite_mark_rule(c, &v, false, e);
+
+	return r < 0 ? err_wrap(e, r, "delete the rule for heddle's mark from chain %s", c->chain)
+		     : 0;
+}
+
+int coexist_check_mark_rule(const struct coexist *c, struct err *e)
+{
+	struct coexist_view v;
+	int r = inspect_filter_chain(c, &v, e);
+
+	if (r == 0 && is_mark_rule_misplaced(&v) && cni_check_is_strict(NULL))
+		return err_cni(e, CNI_E_CHECK,
+			       "chain %s of nftables table %s filter has rules that containers "
+			       "bypass, because heddle's rule that accepts the mark 0x%x/0x%x "
+			       "comes before them: the next ADD moves that rule",
+			       c->chain, nft_family_name(c->family), c->mark, c->mark);
+	if (r < 0 || !v.drops || (!is_mark_rule_missing(&v) && are_packets_marked(c, e)))
+		return r;
+
+	return err_cni(e, CNI_E_CHECK,
+		       "chain %s of nftables table %s filter does not accept packets of containers "
+		       "(mark 0x%x/0x%x): heddle repair restores it",
+		       c->chain, nft_family_name(c->family), c->mark, c->mark);
+}

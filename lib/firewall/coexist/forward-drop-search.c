@@ -1,0 +1,457 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* forward-drop-search - see forward-drop-search.h. */
+#include "lib/firewall/coexist/forward-drop-search.h"
+
+#include <errno.h>
+#include <net/if.h>
+#include <netinet/in.h>
+#include <stdio.h> /* libnftnl needs FILE */
+#include <stdlib.h>
+#include <string.h>
+
+#include <libnftnl/chain.h>
+#include <libnftnl/expr.h>
+#include <libnftnl/rule.h>
+#include <linux/netfilter/nf_tables.h>
+#include <linux/netfilter/nfnetlink.h>
+#include <linux/netfilter/xt_mark.h>
+#include <linux/netfilter_ipv4/ip_tables.h>
+#include <linux/netfilter_ipv6/ip6_tables.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/memory.h"
+#include "lib/firewall/nft/nft.h"
+#include "lib/firewall/ruleset/ruleset.h"
+#include "lib/kernel/nl.h"
+
+static bool has_prefix(const char *text, const char *prefix)
+{
+	return strncmp(text, prefix, strlen(prefix)) == 0;
+}
+
+static bool is_container_engine_table(const char *name)
+{
+	return strcmp(name, "heddle") == 0 || has_prefix(name, "heddle_") ||
+	       strcmp(name, "docker-bridges") == 0 || strcmp(name, "netavark") == 0 ||
+	       strcmp(name, "libvirt_network") == 0;
+}
+
+static bool is_container_engine_chain(const char *name)
+{
+	return (has_prefix(name, "DOCKER") && strcmp(name, "DOCKER-USER") != 0) ||
+	       has_prefix(name, "NETAVARK_") || has_prefix(name, "CNI-ISOLATION-") ||
+	       has_prefix(name, "LIBVIRT_");
+}
+
+/* The administrator's `ufw route` rules are in ufw6-user-forward, which is not among these. */
+static bool is_stock_ufw_chain(const char *name)
+{
+	static const char *const stock[] = { "ufw6-before-forward", "ufw6-after-forward",
+					     "ufw6-reject-forward", "ufw6-skip-to-policy-forward" };
+
+	for (size_t i = 0; i < ARRAY_SIZE(stock); i++)
+		if (strcmp(name, stock[i]) == 0)
+			return true;
+
+	return false;
+}
+
+/* Whether a search for rules of @kind ignores those of the chain @name.  Its jumps still count. */
+static bool is_exempt_chain(const char *name, enum forward_filter kind)
+{
+	return is_container_engine_chain(name) ||
+	       (kind == FORWARD_FILTER_IPV6 && is_stock_ufw_chain(name));
+}
+
+/* iptables targets that drop a packet, or leave the verdict to userspace. */
+static bool is_dropping_target(const char *name)
+{
+	return strcmp(name, "REJECT") == 0 || strcmp(name, "NFQUEUE") == 0 ||
+	       strcmp(name, "TARPIT") == 0;
+}
+
+/* ---- nftables ---------------------------------------------------------------------------- */
+
+struct chain {
+	uint8_t family;
+	char table[NFT_NAME_MAXLEN], name[NFT_NAME_MAXLEN];
+	bool drops; /* by its policy */
+};
+
+struct search {
+	struct chain *chains; /* that the forward hook reaches; grows during the search */
+	size_t n, capacity;
+	enum forward_filter kind;
+	uint32_t mark;
+	struct chain current;
+	bool accepted; /* the rule for heddle's mark has been seen in the current chain */
+};
+
+static void drop_search_clear(struct search *s)
+{
+	free(s->chains);
+}
+
+static void queue_chain_for_drop_search(struct search *s, uint8_t family, const char *table,
+					const char *name, bool drops)
+{
+	struct chain chain = { .family = family, .drops = drops };
+
+	if (family == NFPROTO_IPV4 && s->kind == FORWARD_FILTER_IPV6)
+		return;
+	snprintf(chain.table, sizeof(chain.table), "%s", table);
+	snprintf(chain.name, sizeof(chain.name), "%s", name);
+	for (size_t i = 0; i < s->n; i++)
+		if (s->chains[i].family == family && strcmp(s->chains[i].table, table) == 0 &&
+		    strcmp(s->chains[i].name, name) == 0)
+			return;
+	s->chains = array_grow(s->chains, s->n, &s->capacity, sizeof(*s->chains));
+	s->chains[s->n++] = chain;
+}
+
+static int queue_forward_base_chain(const struct nlmsghdr *nlh, void *data)
+{
+	struct nftnl_chain *c = xcheck_alloc(nftnl_chain_alloc());
+
+	if (nftnl_chain_nlmsg_parse(nlh, c) == 0 && nftnl_chain_is_set(c, NFTNL_CHAIN_HOOKNUM) &&
+	    nftnl_chain_get_u32(c, NFTNL_CHAIN_HOOKNUM) == NF_INET_FORWARD) {
+		const uint8_t family = (uint8_t)nftnl_chain_get_u32(c, NFTNL_CHAIN_FAMILY);
+		const char *table = nftnl_chain_get_str(c, NFTNL_CHAIN_TABLE);
+		const char *name = nftnl_chain_get_str(c, NFTNL_CHAIN_NAME);
+		const bool of_iptables = family != NFPROTO_INET && strcmp(table, "filter") == 0 &&
+					 strcmp(name, "FORWARD") == 0;
+
+		if ((family == NFPROTO_IPV4 || family == NFPROTO_IPV6 || family == NFPROTO_INET) &&
+		    !is_container_engine_table(table))
+			queue_chain_for_drop_search(
+				data, family, table, name,
+				!of_iptables &&
+					nftnl_chain_get_u32(c, NFTNL_CHAIN_POLICY) == NF_DROP);
+	}
+	nftnl_chain_free(c);
+
+	return 0;
+}
+
+/* What the expressions of one rule do. */
+struct effect {
+	struct search *search;
+	bool drops, accepts;
+	size_t n_conditions;
+	bool tests_mark; /* heddle's */
+	bool only_ipv4;	 /* nft adds this test to every IPv4 match in a table inet */
+	bool is_masked;	 /* the register has been changed since it was loaded */
+	uint32_t loaded; /* NFT_META_* in the register; UINT32_MAX: something else */
+	char in[IFNAMSIZ], out[IFNAMSIZ]; /* the interfaces that it is limited to, or "" */
+};
+
+static void parse_nft_cmp_expr(const struct nftnl_expr *x, struct effect *f)
+{
+	uint32_t len = 0;
+	const void *value = nftnl_expr_get(x, NFTNL_EXPR_CMP_DATA, &len);
+
+	if (nftnl_expr_get_u32(x, NFTNL_EXPR_CMP_OP) != NFT_CMP_EQ || !value)
+		return;
+	if (f->loaded == NFT_META_MARK && len == sizeof(uint32_t))
+		f->tests_mark = memcmp(value, &f->search->mark, len) == 0;
+	else if (f->loaded == NFT_META_NFPROTO && len == 1 && !f->is_masked)
+		f->only_ipv4 |= *(const uint8_t *)value == NFPROTO_IPV4;
+	/* Without the NUL it is a prefix. */
+	else if ((f->loaded == NFT_META_IIFNAME || f->loaded == NFT_META_OIFNAME) &&
+		 len <= IFNAMSIZ && memchr(value, 0, len))
+		memcpy(f->loaded == NFT_META_IIFNAME ? f->in : f->out, value, len);
+}
+
+static void parse_xt_mark_match(const struct nftnl_expr *x, struct effect *f)
+{
+	struct xt_mark_mtinfo1 info;
+	uint32_t len = 0;
+	const void *data = nftnl_expr_get(x, NFTNL_EXPR_MT_INFO, &len);
+
+	if (strcmp(nftnl_expr_get_str(x, NFTNL_EXPR_MT_NAME), "mark") != 0 || len < sizeof(info))
+		return;
+	memcpy(&info, data, sizeof(info));
+	f->tests_mark = info.mark == f->search->mark && info.mask == info.mark && !info.invert;
+}
+
+static void parse_nft_verdict_expr(const struct nftnl_expr *x, struct effect *f)
+{
+	const int verdict = (int)nftnl_expr_get_u32(x, NFTNL_EXPR_IMM_VERDICT);
+	struct search *s = f->search;
+
+	f->drops |= verdict == NF_DROP || verdict == NF_QUEUE;
+	f->accepts = verdict == NF_ACCEPT;
+	if (verdict == NFT_JUMP || verdict == NFT_GOTO)
+		queue_chain_for_drop_search(s, s->current.family, s->current.table,
+					    nftnl_expr_get_str(x, NFTNL_EXPR_IMM_CHAIN), false);
+}
+
+static int scan_nft_expr_for_drop(struct nftnl_expr *x, void *data)
+{
+	struct effect *f = data;
+
+	if (f->only_ipv4 && f->search->kind == FORWARD_FILTER_IPV6)
+		return 0;
+	if (nft_expr_is(x, "immediate") && nftnl_expr_is_set(x, NFTNL_EXPR_IMM_VERDICT)) {
+		parse_nft_verdict_expr(x, f);
+	} else if (nft_expr_is(x, "reject") || nft_expr_is(x, "queue")) {
+		f->drops = true;
+	} else if (nft_expr_is(x, "target")) {
+		f->drops |= is_dropping_target(nftnl_expr_get_str(x, NFTNL_EXPR_TG_NAME));
+	} else if (nft_expr_is(x, "lookup")) {
+		/* A verdict map can get an element that drops at any time. */
+		f->drops |= nftnl_expr_is_set(x, NFTNL_EXPR_LOOKUP_DREG) &&
+			    nftnl_expr_get_u32(x, NFTNL_EXPR_LOOKUP_DREG) == NFT_REG_VERDICT;
+		f->n_conditions++;
+	} else if (nft_expr_is(x, "cmp")) {
+		parse_nft_cmp_expr(x, f);
+		f->n_conditions++;
+	} else if (nft_expr_is(x, "match")) {
+		parse_xt_mark_match(x, f);
+		f->n_conditions += strcmp(nftnl_expr_get_str(x, NFTNL_EXPR_MT_NAME), "comment") !=
+				   0;
+	}
+	f->is_masked = nft_expr_is(x, "bitwise");
+	if (!f->is_masked)
+		f->loaded = nft_expr_is(x, "meta") ? nftnl_expr_get_u32(x, NFTNL_EXPR_META_KEY)
+						   : UINT32_MAX;
+
+	return 0;
+}
+
+static int scan_nft_rule_for_drop(const struct nlmsghdr *nlh, void *data)
+{
+	struct search *s = data;
+	struct effect f = { .search = s, .loaded = UINT32_MAX };
+	struct nftnl_rule *rule;
+
+	if (s->accepted || s->current.drops)
+		return 0;
+	rule = xcheck_alloc(nftnl_rule_alloc());
+	/* An expression that this libnftnl does not know may do anything. */
+	if (nftnl_rule_nlmsg_parse(nlh, rule) < 0)
+		f.drops = true;
+	else
+		(void)nftnl_expr_foreach(rule, scan_nft_expr_for_drop, &f);
+	nftnl_rule_free(rule);
+	s->accepted = f.accepts && f.tests_mark && f.n_conditions == 1;
+	/* Docker before 28 writes icc=false into FORWARD itself, as `-i BRIDGE -o BRIDGE -j DROP`. */
+	s->current.drops = f.drops && !is_exempt_chain(s->current.name, s->kind) &&
+			   !(*f.in && strcmp(f.in, f.out) == 0);
+
+	return 0;
+}
+
+static struct nlmsghdr *put_nft_dump_request(struct nl *nft, uint16_t type, uint8_t family)
+{
+	struct nlmsghdr *nlh = nl_put(nft, (uint16_t)(NFNL_SUBSYS_NFTABLES << 8 | type), NLM_F_DUMP,
+				      "list the forward rules of nftables");
+	struct nfgenmsg *nfg = mnl_nlmsg_put_extra_header(nlh, sizeof(*nfg));
+
+	nfg->nfgen_family = family;
+
+	return nlh;
+}
+
+static int find_nft_forward_drop(struct nl *nft, enum forward_filter kind,
+				 char ret[FORWARD_FILTER_STRLEN], struct err *e)
+{
+	AUTO(drop_search_clear) struct search s = { .kind = kind };
+	int r = ruleset_get_mark(nft, 0, &s.mark, e);
+
+	if (r < 0)
+		return r;
+	queue_chain_for_drop_search(&s, NFPROTO_INET, ruleset_inet_table.name,
+				    ruleset_inet.own->name, false);
+	(void)put_nft_dump_request(nft, NFT_MSG_GETCHAIN, NFPROTO_UNSPEC);
+	r = nl_query(nft, queue_forward_base_chain, &s, e);
+	for (size_t i = 0; r >= 0 && i < s.n; i++) {
+		struct nlmsghdr *nlh =
+			put_nft_dump_request(nft, NFT_MSG_GETRULE, s.chains[i].family);
+
+		s.current = s.chains[i];
+		s.accepted = false;
+		mnl_attr_put_strz(nlh, NFTA_RULE_TABLE, s.current.table);
+		mnl_attr_put_strz(nlh, NFTA_RULE_CHAIN, s.current.name);
+		r = nl_query(nft, scan_nft_rule_for_drop, &s, e);
+		if (r >= 0 && s.current.drops) {
+			snprintf(ret, FORWARD_FILTER_STRLEN, "chain %.64s of table %s %.64s",
+				 s.current.name, nft_family_name(s.current.family),
+				 s.current.table);
+			return 1;
+		}
+	}
+
+	return r < 0 ? r : 0;
+}
+
+/* ---- legacy iptables --------------------------------------------------------------------- */
+
+/* A table as the kernel hands it out: rules one after the other, and jumps as byte offsets. */
+struct legacy_table {
+	bool v4;
+	const uint8_t *rules;
+	uint32_t size;
+};
+
+struct legacy_rule {
+	const struct xt_entry_target *target;
+	int verdict; /* of a standard target: -NF_* - 1, or the offset of a chain */
+	bool stays_on_bridge;
+	uint32_t next;
+};
+
+/* Return: false past the last rule. */
+static bool read_legacy_iptables_rule(const struct legacy_table *t, uint32_t at,
+				      struct legacy_rule *ret)
+{
+	const struct ipt_entry *e4 = (const void *)(t->rules + at);
+	const struct ip6t_entry *e6 = (const void *)(t->rules + at);
+	const char *in, *out;
+
+	if (at >= t->size)
+		return false;
+	in = t->v4 ? e4->ip.iniface : e6->ipv6.iniface;
+	out = t->v4 ? e4->ip.outiface : e6->ipv6.outiface;
+	ret->target =
+		(const void *)(t->rules + at + (t->v4 ? e4->target_offset : e6->target_offset));
+	ret->verdict = *ret->target->u.user.name
+			       ? XT_RETURN
+			       : ((const struct xt_standard_target *)ret->target)->verdict;
+	ret->stays_on_bridge = *in && strncmp(in, out, IFNAMSIZ) == 0 &&
+			       !(t->v4 ? e4->ip.invflags : e6->ipv6.invflags);
+	ret->next = at + (t->v4 ? e4->next_offset : e6->next_offset);
+
+	return ret->next > at;
+}
+
+/* A user's chain begins after an ERROR entry, which holds its name. */
+static const char *legacy_iptables_chain_name(const struct legacy_rule *rule)
+{
+	return strcmp(rule->target->u.user.name, XT_ERROR_TARGET) == 0
+		       ? (const char *)rule->target->data
+		       : NULL;
+}
+
+struct legacy_chain {
+	uint32_t start;
+	const char *name;
+};
+
+/* @end: of the built-in chain at @start.  Return: the name of a chain that drops, or NULL. */
+static const char *find_drop_in_legacy_chain(const struct legacy_table *t, uint32_t start,
+					     uint32_t end, enum forward_filter kind)
+{
+	AUTO_FREE struct legacy_chain *all = NULL;
+	size_t n = 0, capacity = 0, n_reached = 1;
+	struct legacy_rule rule;
+
+	all = array_grow(all, n, &capacity, sizeof(*all));
+	all[n++] = (struct legacy_chain){ start, "FORWARD" };
+	for (uint32_t at = 0; read_legacy_iptables_rule(t, at, &rule); at = rule.next) {
+		if (!legacy_iptables_chain_name(&rule))
+			continue;
+		all = array_grow(all, n, &capacity, sizeof(*all));
+		all[n++] = (struct legacy_chain){ rule.next, legacy_iptables_chain_name(&rule) };
+	}
+	/* Chains that are reached move to the front. */
+	for (size_t i = 0; i < n_reached; i++) {
+		for (uint32_t at = all[i].start;
+		     at != end && read_legacy_iptables_rule(t, at, &rule) &&
+		     !legacy_iptables_chain_name(&rule);
+		     at = rule.next) {
+			if ((rule.verdict == -NF_DROP - 1 ||
+			     is_dropping_target(rule.target->u.user.name)) &&
+			    !rule.stays_on_bridge && !is_exempt_chain(all[i].name, kind))
+				return all[i].name;
+			for (size_t k = n_reached; rule.verdict >= 0 && k < n; k++) {
+				const struct legacy_chain chain = all[k];
+
+				if (chain.start != (uint32_t)rule.verdict)
+					continue;
+				all[k] = all[n_reached];
+				all[n_reached++] = chain;
+			}
+		}
+	}
+
+	return NULL;
+}
+
+/* The requests of ip6tables have the same numbers and headers as those of iptables. */
+static int find_drop_in_legacy_table(bool v4, const char *name, enum forward_filter kind,
+				     char ret[FORWARD_FILTER_STRLEN])
+{
+	AUTO_FD int fd = socket(v4 ? AF_INET : AF_INET6, SOCK_RAW | SOCK_CLOEXEC, IPPROTO_RAW);
+	const int level = v4 ? IPPROTO_IP : IPPROTO_IPV6;
+	AUTO_FREE struct ipt_get_entries *entries = NULL;
+	struct ipt_getinfo info = { 0 };
+	socklen_t len = sizeof(info);
+	const char *chain;
+
+	snprintf(info.name, sizeof(info.name), "%s", name);
+	if (fd < 0 || getsockopt(fd, level, IPT_SO_GET_INFO, &info, &len) < 0)
+		return -errno;
+	if (!(info.valid_hooks & 1u << NF_INET_FORWARD))
+		return 0;
+	len = (socklen_t)sizeof(*entries) + info.size;
+	entries = xcalloc(1, len);
+	memcpy(entries->name, info.name, sizeof(entries->name));
+	entries->size = info.size;
+	if (getsockopt(fd, level, IPT_SO_GET_ENTRIES, entries, &len) < 0)
+		return -errno;
+	chain = find_drop_in_legacy_chain(
+		&(struct legacy_table){ v4, (const uint8_t *)entries + sizeof(*entries),
+					info.size },
+		info.hook_entry[NF_INET_FORWARD], info.underflow[NF_INET_FORWARD], kind);
+	if (chain)
+		snprintf(ret, FORWARD_FILTER_STRLEN, "chain %.32s of table %s of %s-legacy", chain,
+			 name, v4 ? "iptables" : "ip6tables");
+
+	return chain != NULL;
+}
+
+/* Only tables that are listed: asking for another one would load it. */
+static int find_legacy_forward_drop(bool v4, enum forward_filter kind,
+				    char ret[FORWARD_FILTER_STRLEN], struct err *e)
+{
+	FILE *f = fopen(v4 ? "/proc/thread-self/net/ip_tables_names"
+			   : "/proc/thread-self/net/ip6_tables_names",
+			"re");
+	char name[XT_TABLE_MAXNAMELEN];
+	int r = 0;
+
+	while (r == 0 && f && fgets(name, sizeof(name), f)) {
+		name[strcspn(name, "\n")] = '\0';
+		r = find_drop_in_legacy_table(v4, name, kind, ret);
+	}
+	if (f)
+		fclose(f);
+
+	return r < 0 ? err_sys(e, -r, "read table %s of legacy iptables", name) : r;
+}
+
+/* Return: 1 if there is a rule of at least @kind; 0; a negative errno. */
+static int find_forward_drop(struct nl *nft, enum forward_filter kind,
+			     char ret[FORWARD_FILTER_STRLEN], struct err *e)
+{
+	int r = -ERESTART, tries = 0;
+
+	while (nft_should_retry(&r, &tries, e))
+		r = find_nft_forward_drop(nft, kind, ret, e);
+	if (r == 0 && kind != FORWARD_FILTER_IPV6)
+		r = find_legacy_forward_drop(true, kind, ret, e);
+
+	return r == 0 ? find_legacy_forward_drop(false, kind, ret, e) : r;
+}
+
+int forward_filter_find_drop(struct nl *nft, char ret[FORWARD_FILTER_STRLEN], struct err *e)
+{
+	int r = find_forward_drop(nft, FORWARD_FILTER_SOME, ret, e);
+
+	if (r <= 0 || (r = find_forward_drop(nft, FORWARD_FILTER_IPV6, ret, e)) < 0)
+		return r;
+
+	return r > 0 ? FORWARD_FILTER_IPV6 : FORWARD_FILTER_SOME;
+}

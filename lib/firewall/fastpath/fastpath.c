@@ -1,0 +1,354 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* fastpath - see fastpath.h. */
+#include "lib/firewall/fastpath/fastpath.h"
+
+#include <errno.h>
+#include <linux/netlink.h>
+#include <net/if_arp.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/memory.h"
+#include "lib/firewall/fastpath/fastpath-filters.h"
+#include "lib/firewall/fastpath/fastpath-table.h"
+#include "lib/firewall/fastpath/fastpath-tc.h"
+#include "lib/firewall/nft/nft.h"
+#include "lib/firewall/ruleset/ruleset.h"
+#include "lib/kernel/host-settings.h"
+#include "lib/kernel/link.h"
+#include "lib/kernel/nl.h"
+#include "lib/kernel/sysctl.h"
+
+#define BE_LIBERAL	   "net/netfilter/nf_conntrack_tcp_be_liberal"
+#define IGNORE_INVALID_RST "net/netfilter/nf_conntrack_tcp_ignore_invalid_rst"
+
+/* The lock's holder may be loading the programs.  netd, which only detaches them, cannot wait. */
+#define LOAD_WAIT_MS   30000
+#define DETACH_WAIT_MS 200
+
+enum operation { RECONCILE_ALL, FLUSH_FLOWTABLE, PAUSE_FLOWTABLE };
+
+struct fastpath_state {
+	struct fastpath_table actual, wanted;
+	struct nl *route;
+	struct link_list all;
+	struct fastpath_filters filters;
+};
+
+static void fastpath_state_clear(struct fastpath_state *v)
+{
+	fastpath_table_clear(&v->actual);
+	fastpath_table_clear(&v->wanted);
+	nl_close(v->route);
+	link_list_clear(&v->all);
+}
+
+/* ---- conntrack ----------------------------------------------------------------------------- */
+
+static bool is_sysctl_on(const char *name)
+{
+	char value[8];
+
+	return sysctl_get(value, sizeof(value), "%s", name) == 0 && *value != '0';
+}
+
+/* Whether conntrack sees connections within @bridge.  ACLs turn that on for their bridge. */
+static bool is_tracked(const struct link *bridge)
+{
+	return bridge->filters_ip || is_sysctl_on("net/bridge/bridge-nf-call-iptables") ||
+	       is_sysctl_on("net/bridge/bridge-nf-call-ip6tables");
+}
+
+enum fastpath_conntrack fastpath_check_conntrack(const struct link *bridge)
+{
+	if (is_tracked(bridge) && !is_sysctl_on(BE_LIBERAL))
+		return CONNTRACK_CHECKS_WINDOWS;
+
+	return bridge->filters_ip && !is_sysctl_on(IGNORE_INVALID_RST) ? CONNTRACK_CHECKS_RST
+								       : CONNTRACK_ALLOWS;
+}
+
+/* These sysctls relax conntrack for the whole host, so only "force" sets them. */
+static void relax_conntrack(void)
+{
+	if (!is_sysctl_on(IGNORE_INVALID_RST))
+		(void)host_setting_set(SETTING_TCP_IGNORE_INVALID_RST, NULL, "1", NULL);
+	if (!is_sysctl_on(BE_LIBERAL))
+		(void)host_setting_set(SETTING_TCP_BE_LIBERAL, NULL, "1", NULL);
+}
+
+/* ---- desired state ------------------------------------------------------------------------- */
+
+static bool is_requested(const struct fastpath_request *req, const char *name)
+{
+	for (size_t i = 0; i < req->n; i++)
+		if (strcmp(req->bridges[i], name) == 0)
+			return true;
+
+	return false;
+}
+
+static enum fastpath_mode get_mode(const struct fastpath_table *t, const char *name)
+{
+	return ifname_list_contains(&t->forced, name)	 ? FASTPATH_FORCED
+	       : ifname_list_contains(&t->bridges, name) ? FASTPATH_ENABLED
+							 : FASTPATH_DISABLED;
+}
+
+static void derive_modes_and_devices(struct fastpath_state *v, const struct fastpath_request *req)
+{
+	for (struct link *l = v->all.list; l < v->all.list + v->all.n; l++) {
+		const bool requested = is_requested(req, l->name);
+		const enum fastpath_mode mode = requested ? req->mode
+							  : get_mode(&v->actual, l->name);
+
+		l->filters_ip |= requested && req->has_acls;
+		if (mode != FASTPATH_DISABLED)
+			ifname_list_add(&v->wanted.bridges, l->name);
+		if (mode == FASTPATH_FORCED)
+			ifname_list_add(&v->wanted.forced, l->name);
+		if (!l->master && l->flags & IFF_UP && l->type == ARPHRD_ETHER &&
+		    strcmp(l->name, RULESET_MESH) != 0)
+			ifname_list_add(&v->wanted.devices, l->name);
+	}
+}
+
+/*
+ * Offloaded connections never pass a rule again, so even "force" leaves the flowtable off beside
+ * NetworkPolicies and the chain admin.
+ */
+static void derive_flowtable(struct fastpath_state *v, struct fastpath_request *req)
+{
+	struct fastpath_table *t = &v->wanted;
+	const struct ifname_list *users;
+
+	req->no_flowtables |= v->actual.no_flowtables;
+	t->no_flowtables = req->no_flowtables && t->bridges.n > 0;
+	t->only_forced = v->filters.kinds & FILTERS_FLOWTABLE;
+	if (t->only_forced)
+		snprintf(req->why, sizeof(req->why), "%s may need to see every packet",
+			 v->filters.name);
+	else if (req->no_flowtables)
+		snprintf(req->why, sizeof(req->why), "this kernel has no flowtables");
+	if (req->no_flowtables || v->filters.kinds & FILTER_OWN)
+		return;
+	users = t->only_forced ? &t->forced : &t->bridges;
+	for (size_t i = 0; i < users->n && t->flowtable == FLOWTABLE_OFF; i++)
+		if (ifname_list_contains(&t->devices, users->list[i]))
+			t->flowtable = is_sysctl_on(IGNORE_INVALID_RST) ? FLOWTABLE_ON
+									: FLOWTABLE_WITHOUT_TCP;
+}
+
+/* Return: 1, 0 if there is nothing to do, or a negative errno. */
+static int read_fastpath_state(struct nl *nft, struct fastpath_request *req, enum operation op,
+			       struct fastpath_state *v, struct err *e)
+{
+	int r = fastpath_table_read(nft, &v->actual, e);
+
+	if (r < 0 || (op != RECONCILE_ALL && v->actual.flowtable == FLOWTABLE_OFF))
+		return r;
+	if ((r = nl_open(NETLINK_ROUTE, &v->route, e)) < 0)
+		return r;
+	/* After `nft flush ruleset` there are programs without a table. */
+	if (req->mode == FASTPATH_DISABLED && fastpath_table_matches(&v->actual, &v->wanted) &&
+	    !fastpath_tc_has_any_clsact(v->route))
+		return 0;
+	if ((r = fastpath_find_packet_filters(nft, &v->filters, e)) < 0 ||
+	    (r = link_list_all(v->route, &v->all, e)) < 0)
+		return r;
+	derive_modes_and_devices(v, req);
+	if (op != PAUSE_FLOWTABLE)
+		derive_flowtable(v, req);
+
+	return 1;
+}
+
+/* ---- changes ------------------------------------------------------------------------------- */
+
+static int reconcile_programs(const struct fastpath_state *v, struct fastpath_request *req,
+			      struct err *e)
+{
+	AUTO_FREE struct fastpath_tc_bridge *list = xcalloc(v->wanted.bridges.n + 1, sizeof(*list));
+	struct fastpath_tc_request rq = {
+		.bridges = list, .loader = req->loader, .port = req->port, .dry_run = req->dry_run
+	};
+	char plugin[PATH_MAX];
+	int r;
+
+	for (const struct link *l = v->all.list; l < v->all.list + v->all.n; l++) {
+		const enum fastpath_mode mode = strcmp(l->kind, "bridge") == 0
+							? get_mode(&v->wanted, l->name)
+							: FASTPATH_DISABLED;
+
+		if (mode == FASTPATH_FORCED)
+			list[rq.n++] = (struct fastpath_tc_bridge){ l, true, true };
+		else if (mode == FASTPATH_ENABLED && !(v->filters.kinds & FILTERS_NEIGHBOURS) &&
+			 fastpath_check_conntrack(l) == CONNTRACK_ALLOWS)
+			list[rq.n++] = (struct fastpath_tc_bridge){
+				l, !fastpath_tc_has_conflicting_plugin(req->cni_path, plugin),
+				!(v->filters.kinds & FILTER_LOCAL)
+			};
+	}
+	r = fastpath_tc_reconcile(v->route, &v->all, &rq, e);
+	if (!*req->change)
+		memcpy(req->change, rq.change, sizeof(req->change));
+	for (size_t i = 0; i < rq.n && !req->dry_run; i++)
+		if (list[i].is_active && is_tracked(list[i].link) &&
+		    get_mode(&v->wanted, list[i].link->name) == FASTPATH_FORCED)
+			relax_conntrack();
+
+	return r;
+}
+
+static int reconcile_table(struct nl *nft, uint32_t genid, const struct fastpath_state *v,
+			   struct fastpath_request *req, enum operation op, struct err *e)
+{
+	const bool differs = !fastpath_table_matches(&v->actual, &v->wanted);
+	int r = 0;
+
+	if (differs && !*req->change)
+		snprintf(req->change, sizeof(req->change), "%s",
+			 v->wanted.flowtable == FLOWTABLE_OFF &&
+					 v->actual.flowtable != FLOWTABLE_OFF
+				 ? "the flowtable is on, and must be off"
+				 : "the table " FASTPATH_TABLE " is outdated");
+	if (req->dry_run)
+		return 0;
+	if (differs || op != RECONCILE_ALL)
+		r = fastpath_table_replace(nft, genid, &v->wanted, e);
+	/* Only now is it known that the kernel has flowtables, and so that the sysctl is of use. */
+	if (r == 0 && v->wanted.flowtable == FLOWTABLE_WITHOUT_TCP && v->wanted.forced.n > 0 &&
+	    host_setting_set(SETTING_TCP_IGNORE_INVALID_RST, NULL, "1", NULL) == 0 &&
+	    is_sysctl_on(IGNORE_INVALID_RST))
+		return -ERESTART;
+
+	return r;
+}
+
+/* Return: the flowtable's new state; for PAUSE_FLOWTABLE, whether there was one; or an errno. */
+static int try_reconcile(struct nl *nft, struct fastpath_request *req, enum operation op,
+			 struct err *e)
+{
+	AUTO(fastpath_state_clear) struct fastpath_state v = { 0 };
+	uint32_t genid;
+	int r;
+
+	snprintf(req->why, sizeof(req->why), "no network has it");
+	if ((r = nft_get_genid(nft, &genid, e)) < 0 ||
+	    (r = read_fastpath_state(nft, req, op, &v, e)) <= 0 ||
+	    (r = reconcile_table(nft, genid, &v, req, op, e)) < 0 ||
+	    (op == RECONCILE_ALL && (r = reconcile_programs(&v, req, e)) < 0))
+		return r;
+
+	return op == PAUSE_FLOWTABLE ? 1 : (int)v.wanted.flowtable;
+}
+
+static int reconcile_with_retries(struct nl *nft, struct fastpath_request *req, enum operation op,
+				  struct err *e)
+{
+	int r = -ERESTART, tries = 0, missing = 0;
+
+	while (nft_should_retry(&r, &tries, e) || missing) {
+		r = try_reconcile(nft, req, op, e);
+		/* An interface that was deleted since it was listed gives ENOENT, too. */
+		missing = (r == -ENOENT || r == -EOPNOTSUPP) && !req->no_flowtables ? missing + 1
+										    : 0;
+		req->no_flowtables |= missing > 2;
+	}
+
+	return r;
+}
+
+/* tc has no transactions, hence the lock.  Without it, the next reconciliation corrects a race. */
+int fastpath_reconcile(struct nl *nft, struct fastpath_request *req, struct err *e)
+{
+	const int wait_ms = req->loader ? LOAD_WAIT_MS : DETACH_WAIT_MS;
+	int lock = req->dry_run ? -1 : lock_acquire(FASTPATH_LOADER, wait_ms);
+	const int r = reconcile_with_retries(nft, req, RECONCILE_ALL, e);
+
+	cleanup_fd(&lock);
+
+	return r;
+}
+
+int fastpath_unset_mode(struct nl *nft, const char *bridge, struct err *e)
+{
+	struct fastpath_request req = { .bridges = &bridge, .n = 1, .mode = FASTPATH_DISABLED };
+	int r = fastpath_reconcile(nft, &req, e);
+
+	return r < 0 ? r : 0;
+}
+
+int fastpath_flush_flowtable(struct nl *nft, struct err *e)
+{
+	int r = reconcile_with_retries(nft, &(struct fastpath_request){ .n = 0 }, FLUSH_FLOWTABLE,
+				       e);
+
+	return r < 0 ? r : 0;
+}
+
+int fastpath_pause_flowtable(struct nl *nft, struct err *e)
+{
+	return reconcile_with_retries(nft, &(struct fastpath_request){ .n = 0 }, PAUSE_FLOWTABLE,
+				      e);
+}
+
+/* ---- queries ------------------------------------------------------------------------------- */
+
+bool fastpath_is_in_use(void)
+{
+	AUTO(fastpath_table_clear) struct fastpath_table t = { 0 };
+	AUTO(nl_closep) struct nl *nft = NULL;
+
+	return nl_open(NETLINK_NETFILTER, &nft, NULL) == 0 &&
+	       (fastpath_table_read(nft, &t, NULL) == -EINTR || t.bridges.n > 0);
+}
+
+static int check_programs(const struct fastpath_request *req, struct err *e)
+{
+	AUTO(nl_closep) struct nl *route = NULL;
+	enum fastpath_programs programs;
+	char plugin[PATH_MAX];
+	struct link link;
+	int r;
+
+	if ((r = nl_open(NETLINK_ROUTE, &route, e)) < 0 ||
+	    (r = link_find(route, req->bridges[0], &link, e)) <= 0)
+		return r;
+	programs = fastpath_tc_get_programs(route, link.index, req->loader);
+	if (programs == PROGRAMS_NONE)
+		return 0;
+	if (req->mode == FASTPATH_DISABLED)
+		return err_cni(e, CNI_E_CHECK, "%s has the BPF programs of fastpath, which is off",
+			       link.name);
+	if (programs == PROGRAMS_OUTDATED)
+		return err_cni(e, CNI_E_CHECK, "%s has the BPF programs of another build of heddle",
+			       link.name);
+	if (req->port && *req->port && link_find(route, req->port, &link, NULL) > 0 &&
+	    fastpath_tc_port_lacks_programs(route, &link) &&
+	    (req->mode == FASTPATH_FORCED ||
+	     !fastpath_tc_has_conflicting_plugin(req->cni_path, plugin)))
+		return err_cni(e, CNI_E_CHECK, "%s lacks the BPF programs of fastpath", link.name);
+
+	return 0;
+}
+
+int fastpath_check(struct nl *nft, const struct fastpath_request *req, struct err *e)
+{
+	static const char *const words[] = { [FASTPATH_DISABLED] = "false",
+					     [FASTPATH_ENABLED] = "true",
+					     [FASTPATH_FORCED] = "force" };
+	const int mode = fastpath_table_get_mode(nft, req->bridges[0], e);
+
+	/* The iptables backend works on a kernel without nftables. */
+	if (mode < 0)
+		return req->mode == FASTPATH_DISABLED ? 0 : mode;
+	if (mode != (int)req->mode)
+		return err_cni(e, CNI_E_CHECK, "fastpath is %s for %s, and should be %s",
+			       words[mode], req->bridges[0], words[req->mode]);
+
+	return check_programs(req, e);
+}

@@ -1,0 +1,895 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* forward-policy - see forward-policy.h. */
+#include "lib/firewall/forward/forward-policy.h"
+
+#include <errno.h>
+#include <linux/netlink.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/mac.h"
+#include "lib/base/memory.h"
+#include "lib/cni/interface-plugin.h"
+#include "lib/cni/cni.h"
+#include "lib/cni/gc.h"
+#include "lib/cni/plugin-env.h"
+#include "lib/firewall/ruleset/owned-nft-elements.h"
+#include "lib/firewall/coexist/firewall-coexist.h"
+#include "lib/firewall/ports/port-conditions.h"
+#include "lib/firewall/iptables/iptables.h"
+#include "lib/firewall/forward/masquerade.h"
+#include "lib/firewall/forward/antispoof.h"
+#include "lib/firewall/ports/dnat.h"
+#include "lib/firewall/ruleset/ruleset.h"
+#include "lib/firewall/coexist/firewalld.h"
+#include "lib/firewall/ruleset/surplus-nft-elements.h"
+#include "lib/kernel/bridge.h"
+#include "lib/kernel/nl.h"
+
+/* Another DEL can remove an ACL chain between its creation and the first jump to it. */
+#define ACL_TRIES 8
+
+#define TWINS RULESET_BOTH_FAMILIES
+
+/* ---- the attachment ------------------------------------------------------------ */
+
+void forward_policy_init(struct forward_policy *policy, const struct cni_request *rq)
+{
+	const struct cni_result *prev = rq->prev;
+
+	policy->owner = &rq->owner;
+	policy->prune = rq->command != CNI_ADD && plugin_env_prunes("firewall");
+	policy->keep_surplus = rq->command == CNI_REPAIR && !policy->prune;
+	policy->network = rq->network;
+	policy->container_id = rq->container_id;
+	owner_init_attachment_tags(&policy->of_network, rq->network, "", "");
+	policy->ifname = prev ? attachment_host_ifname(prev) : "";
+	policy->bridge = prev ? attachment_nth_host_ifname(prev, 0) : "";
+	policy->port = *policy->ifname ? attachment_nth_host_ifname(prev, 1) : "";
+	/* The MAC of its interface in the result. */
+	for (size_t i = 0; prev && i < prev->n_ifaces; i++) {
+		const struct cni_iface *iface = &prev->ifaces[i];
+
+		if (iface->sandbox && iface->mac && strcmp(iface->name, rq->ifname) == 0)
+			policy->has_mac = mac_parse(iface->mac, policy->mac) == 0;
+	}
+	policy->addrs = xcalloc(prev ? prev->n_ips : 0, sizeof(*policy->addrs));
+	policy->n_addrs = 0;
+	/* An address may belong to another interface of the result. */
+	for (size_t i = 0; prev && i < prev->n_ips; i++) {
+		const int at = prev->ips[i].iface;
+
+		if (at < 0 || (size_t)at >= prev->n_ifaces ||
+		    strcmp(prev->ifaces[at].name, rq->ifname) == 0)
+			policy->addrs[policy->n_addrs++] = prev->ips[i].address.addr;
+	}
+}
+
+void forward_policy_free_fields(struct forward_policy *policy)
+{
+	acl_clear(&policy->ingress);
+	acl_clear(&policy->egress);
+	free(policy->addrs);
+	policy->addrs = NULL;
+	policy->n_addrs = 0;
+}
+
+static bool has_acls(const struct forward_policy *policy)
+{
+	return acl_is_set(&policy->ingress) || acl_is_set(&policy->egress);
+}
+
+bool forward_policy_uses_nftables(const struct forward_policy *policy)
+{
+	return policy->backend != FORWARD_BACKEND_IPTABLES || has_acls(policy) || policy->spoofchk;
+}
+
+bool forward_policy_has_family(const struct forward_policy *policy, uint8_t family)
+{
+	for (size_t i = 0; i < policy->n_addrs; i++)
+		if (policy->addrs[i].family == family)
+			return true;
+
+	return false;
+}
+
+int forward_policy_choose_backend(struct nl *nl, struct forward_policy *policy, struct err *e)
+{
+	int r;
+
+	if (policy->backend == FORWARD_BACKEND_FIREWALLD && !firewalld_bus_allowed())
+		return err_cni(e, CNI_E_UNAVAILABLE,
+			       "backend: only root of the host can use firewalld: omit the key, or "
+			       "set \"nftables\"");
+	if (policy->backend == FORWARD_BACKEND_FIREWALLD) {
+		r = firewalld_check_sources(policy->zone, NULL, 0, e);
+		return r != 0 ? (r < 0 ? r : 0)
+			      : err_cni(e, CNI_E_UNAVAILABLE,
+					"backend: \"firewalld\" is not on the system bus: start "
+					"it, or omit the key");
+	}
+	if (policy->backend != FORWARD_BACKEND_AUTO)
+		return 0;
+	r = firewalld_has_rules(nl, e);
+	if (r > 0)
+		r = firewalld_bus_allowed() ? firewalld_check_sources(policy->zone, NULL, 0, e) : 0;
+	if (r < 0)
+		return r;
+	policy->backend = r > 0 ? FORWARD_BACKEND_FIREWALLD : FORWARD_BACKEND_NFTABLES;
+
+	return 0;
+}
+
+/* ---- elements of one attachment -------------------------------------------- */
+
+static const struct nft_set *const own_sets[] = {
+	TWINS(admitted),	  TWINS(ingress),   TWINS(egress), TWINS(listed),
+	&ruleset_floating_egress, &ruleset_routers, NULL
+};
+static const struct nft_set *const other_sets[] = { TWINS(zoned), &ruleset_isolated_ports,
+						    &ruleset_hairpin_ports, NULL };
+
+static bool has_hairpin(const struct forward_policy *policy)
+{
+	return policy->hairpin && policy->policy == INGRESS_ISOLATED &&
+	       policy->backend != FORWARD_BACKEND_IPTABLES;
+}
+
+static bool may_route_sources(const struct forward_policy *policy)
+{
+	return policy->routed_sources && policy->has_mac &&
+	       policy->backend != FORWARD_BACKEND_IPTABLES && policy->policy != INGRESS_ISOLATED &&
+	       !policy->internal && !policy->spoofchk && !has_acls(policy);
+}
+
+/*
+ * The elements keyed by address and host interface, which together identify a container's packets.
+ * @all: every key that the attachment may have had, not only those of its current config.
+ */
+static void list_container_address_elements(struct owned_elements *ret,
+					    const struct forward_policy *policy, bool all)
+{
+	/* Neighbours also reach the container at its IPv6 link-local address. */
+	const struct ip_addr link_local = ip_link_local_from_mac(policy->mac);
+	/*
+	 * Where br_netfilter is on, packets between neighbours in a VLAN enter and leave by the bridge,
+	 * routed packets by the VLAN's gateway.
+	 */
+	const char *const ifnames[] = { policy->ifname, policy->bridge };
+	const size_t n_ifnames = strcmp(policy->bridge, policy->ifname) != 0 ? 2 : 1;
+
+	for (size_t i = 0; i < (policy->n_addrs + policy->has_mac) * n_ifnames; i++) {
+		const bool own = i / n_ifnames < policy->n_addrs;
+		const struct ip_addr *ip = own ? &policy->addrs[i / n_ifnames] : &link_local;
+		const char *host_ifname = ifnames[i % n_ifnames];
+		const bool v4 = ip->family == AF_INET;
+
+		/* With the iptables backend, its chains accept the traffic instead. */
+		if (own && (all || policy->backend != FORWARD_BACKEND_IPTABLES))
+			owned_elements_append(ret, v4 ? &ruleset_admitted4 : &ruleset_admitted6, ip,
+					      host_ifname);
+		if (all || acl_is_set(&policy->ingress)) {
+			owned_elements_append(ret, v4 ? &ruleset_listed4 : &ruleset_listed6, ip,
+					      host_ifname);
+			owned_elements_append(ret, v4 ? &ruleset_ingress4 : &ruleset_ingress6, ip,
+					      host_ifname, policy->ingress.name);
+		}
+		if (all || acl_is_set(&policy->egress))
+			owned_elements_append(ret, v4 ? &ruleset_egress4 : &ruleset_egress6, ip,
+					      host_ifname, policy->egress.name);
+	}
+	if (policy->has_mac && (all || acl_is_set(&policy->egress)))
+		owned_elements_append(ret, &ruleset_floating_egress, policy->mac, policy->ifname,
+				      policy->egress.name);
+}
+
+/* Containers of one bridge may have the same MAC.  The first one's element then serves them all. */
+static void list_router_element(struct owned_elements *ret, const struct forward_policy *policy,
+				bool all)
+{
+	if (all ? policy->has_mac : may_route_sources(policy))
+		owned_elements_append(ret, &ruleset_routers, policy->mac, policy->ifname);
+}
+
+/* The elements keyed by the attachment's bridge port. */
+static void list_bridge_port_elements(struct owned_elements *ret,
+				      const struct forward_policy *policy, bool all)
+{
+	const struct antispoof pin = { policy->port, policy->mac, policy->addrs, policy->n_addrs };
+
+	if (*policy->port && (all || policy->spoofchk))
+		antispoof_list_elements(ret, &pin);
+	if (*policy->port && (all || (policy->backend != FORWARD_BACKEND_IPTABLES &&
+				      policy->policy == INGRESS_ISOLATED)))
+		owned_elements_append(ret, &ruleset_isolated_ports, policy->port);
+	if (*policy->port && policy->has_mac && (all || has_hairpin(policy)))
+		owned_elements_append(ret, &ruleset_hairpin_ports, policy->port, policy->mac);
+}
+
+/* The elements that record which of its addresses are sources of a firewalld zone. */
+static void list_firewalld_elements(struct owned_elements *ret, const struct forward_policy *policy,
+				    bool all)
+{
+	for (size_t i = 0;
+	     (all || policy->backend == FORWARD_BACKEND_FIREWALLD) && i < policy->n_addrs; i++)
+		owned_elements_append(ret,
+				      policy->addrs[i].family == AF_INET ? &ruleset_zoned4
+									 : &ruleset_zoned6,
+				      &policy->addrs[i]);
+}
+
+/* ---- elements that the attachments of a bridge share ----------------------- */
+
+static const struct nft_set *const shared_sets[] = {
+	&ruleset_shut,	   &ruleset_shut_own,	      &ruleset_isolated,
+	&ruleset_internal, &ruleset_strict,	      &ruleset_reached,
+	&ruleset_closed,   &ruleset_isolated_hairpin, NULL
+};
+
+/* The set shut_own also permits traffic between the containers of an internal network. */
+static bool bridge_belongs_in_set(const struct forward_policy *policy, const struct nft_set *set)
+{
+	const bool open = policy->policy == INGRESS_OPEN;
+	/* Any policy but "open" blocks unpublished ports already. */
+	const bool closed = open && policy->unpublished == UNPUBLISHED_CLOSED;
+
+	return set == &ruleset_shut	  ? !open
+	       : set == &ruleset_isolated ? policy->policy == INGRESS_ISOLATED
+	       : set == &ruleset_shut_own
+		       ? policy->policy != INGRESS_ISOLATED && (!open || policy->internal || closed)
+	       : set == &ruleset_isolated_hairpin ? has_hairpin(policy)
+	       : set == &ruleset_internal	  ? policy->internal
+	       : set == &ruleset_strict		  ? policy->strict
+	       : set == &ruleset_reached	  ? !open && policy->unpublished == UNPUBLISHED_OPEN
+						  : closed;
+}
+
+/* The key is the bridge, or bridge . bridge.  The iptables backend has chains for the policy. */
+static void list_bridge_elements(struct owned_elements *ret, const struct forward_policy *policy,
+				 bool wanted)
+{
+	ret->network = &policy->of_network;
+	for (size_t i = 0;
+	     !(wanted && policy->backend == FORWARD_BACKEND_IPTABLES) && shared_sets[i]; i++)
+		if (bridge_belongs_in_set(policy, shared_sets[i]) == wanted)
+			owned_elements_append(ret, shared_sets[i], policy->ifname, policy->ifname);
+	ret->network = NULL;
+}
+
+/*
+ * Matches heddle's tags only, never the administrator's elements.  @network: an owner, or NULL for
+ * any.
+ */
+static bool tag_matches_network(const char *tag, size_t len, const void *network)
+{
+	char link[IFNAMSIZ];
+
+	return owner_tag_to_ifname(tag, len, link) &&
+	       (!network || owner_tag_matches_network(network, tag, len));
+}
+
+static bool tag_matches_other_network(const char *tag, size_t len, const void *network)
+{
+	char link[IFNAMSIZ];
+
+	return owner_tag_to_ifname(tag, len, link) && !owner_tag_matches_network(network, tag, len);
+}
+
+static bool tag_matches_other_attachment(const char *tag, size_t len, const void *owner)
+{
+	return !owner_tag_matches(owner, tag, len);
+}
+
+/* The interface name ends a key of admitted4 or admitted6, and begins a key of a shared set. */
+static bool nft_keys_share_bridge(const struct nft_value *admitted, const struct nft_value *shared)
+{
+	return admitted->len >= IFNAMSIZ &&
+	       memcmp(shared->b, admitted->b + admitted->len - IFNAMSIZ, IFNAMSIZ) == 0;
+}
+
+static const struct element_filter of_any_network = { .match = tag_matches_network };
+
+/*
+ * After a config change, find the bridge's elements that no longer apply.  There are none if the
+ * bridge also has containers of another network, whose settings are unknown.
+ *
+ * Return: their number, or a negative errno.
+ */
+static int find_obsolete_bridge_elements(struct nl *nl, const struct forward_policy *policy,
+					 struct owned_elements *ret, struct err *e)
+{
+	static const struct nft_set *const admitted[] = { TWINS(admitted), NULL };
+	const struct element_filter others = { .match = tag_matches_other_network,
+					       .data = policy->owner };
+	AUTO(owned_elements_clear) struct owned_elements all = { 0 };
+	int n, r;
+
+	list_bridge_elements(ret, policy, false);
+	n = owned_elements_match(nl, ret, of_any_network, e);
+	if (n <= 0 || (policy->prune && plugin_env_prunes("shared-bridge")))
+		return n;
+	r = owned_elements_find(nl, admitted, others, &all, e);
+	for (size_t i = 0; r == 0 && i < all.n; i++)
+		if (nft_keys_share_bridge(&all.list[i].key, &ret->list[0].key))
+			return 0;
+
+	return r < 0 ? r : n;
+}
+
+static int remove_obsolete_bridge_elements(struct nl *nl, const struct forward_policy *policy,
+					   struct err *e)
+{
+	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
+	int r = policy->keep_surplus ? 0 : find_obsolete_bridge_elements(nl, policy, &owned, e);
+
+	if (r > 0)
+		r = owned_elements_release(nl, &owned, of_any_network, e);
+
+	return r < 0 ? r : 0;
+}
+
+/* ---- elements that the config no longer wants ------------------------------- */
+
+static void list_surplus_elements(struct owned_elements *ret, const struct forward_policy *policy)
+{
+	AUTO(owned_elements_clear) struct owned_elements wanted = { 0 };
+
+	list_container_address_elements(ret, policy, true);
+	/* A rebuilt cache entry has lost the key routedSources. */
+	list_router_element(ret, policy, policy->routed_sources);
+	list_bridge_port_elements(ret, policy, true);
+	list_container_address_elements(&wanted, policy, false);
+	list_router_element(&wanted, policy, false);
+	list_bridge_port_elements(&wanted, policy, false);
+	/* No update turns anti-spoofing off, and netd has elements for an overlay's ports. */
+	if (*policy->port)
+		antispoof_list_elements(&wanted,
+					&(struct antispoof){ policy->port, policy->mac,
+							     policy->addrs, policy->n_addrs });
+	surplus_elements_subtract(ret, &wanted);
+}
+
+static int check_surplus_elements(struct nl *nl, const struct forward_policy *policy, struct err *e)
+{
+	AUTO(owned_elements_clear) struct owned_elements own = { 0 }, shared = { 0 };
+	int r = find_obsolete_bridge_elements(nl, policy, &shared, e);
+	struct err next;
+
+	if (r > 0)
+		r = surplus_elements_check(nl, &shared, of_any_network, e);
+	list_surplus_elements(&own, policy);
+
+	return err_keep_first(r, e,
+			      surplus_elements_check(nl, &own,
+						     element_filter_by_owner(policy->owner), &next),
+			      &next);
+}
+
+/* The chain of a former ACL goes with the last jump to it. */
+static int remove_surplus_elements(struct nl *nl, const struct forward_policy *policy,
+				   struct err *e)
+{
+	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
+	int r;
+
+	list_surplus_elements(&owned, policy);
+	r = surplus_elements_remove(nl, &owned, element_filter_by_owner(policy->owner), e);
+	if (r == 0)
+		r = shared_chain_prune(nl, &policy->of_network, SHARED_CHAIN_ACLS, e);
+
+	return r < 0 ? r : 0;
+}
+
+struct bridge_usage {
+	struct owned_elements *elements;
+	size_t n_unused;
+};
+
+static int mark_bridge_in_use(const struct nft_elem *elem, void *data)
+{
+	struct bridge_usage *u = data;
+
+	for (size_t i = 0; i < u->elements->n; i++) {
+		struct owned_element *el = &u->elements->list[i];
+
+		if (el->state == OWNERSHIP_OTHER || !nft_keys_share_bridge(&elem->key, &el->key))
+			continue;
+		el->state = OWNERSHIP_OTHER;
+		u->n_unused--;
+	}
+
+	return u->n_unused == 0 ? -ECANCELED : 0;
+}
+
+/*
+ * Delete the shared elements of bridges without containers: of @on's bridge, or if @on is NULL, all
+ * that @network (NULL: any) owns.
+ *
+ * The dump stops as soon as every bridge is known to be in use, so the socket cannot be used for
+ * another dump afterwards.  (Closing a second socket would block until earlier deletions are
+ * complete.)
+ *
+ * Return: the number deleted, -ERESTART or -EINTR to retry, or another errno.
+ */
+static int try_release_unused_bridges(struct nl *nl, const struct forward_policy *on,
+				      const struct owner *network, struct err *e)
+{
+	const struct element_filter ours = { .match = tag_matches_network,
+					     .data = on ? NULL : network };
+	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
+	struct bridge_usage u = { .elements = &owned };
+	struct nft_batch b;
+	uint32_t genid;
+	int n = 0, r;
+
+	for (size_t i = 0; on && shared_sets[i]; i++)
+		owned_elements_append(&owned, shared_sets[i], on->ifname, on->ifname);
+	if ((r = nft_get_genid(nl, &genid, e)) < 0 ||
+	    (r = on ? owned_elements_match(nl, &owned, ours, e)
+		    : owned_elements_find(nl, shared_sets, ours, &owned, e)) < 0)
+		return r;
+	for (size_t i = 0; i < owned.n; i++)
+		if (!on || owned.list[i].state == OWNERSHIP_OURS)
+			owned.list[u.n_unused++] = owned.list[i];
+	if ((owned.n = u.n_unused) == 0)
+		return 0;
+	r = nft_dump_elems(nl, &ruleset_admitted4, mark_bridge_in_use, &u, e);
+	if (r == 0)
+		r = nft_dump_elems(nl, &ruleset_admitted6, mark_bridge_in_use, &u, e);
+	if (r < 0 && r != -ECANCELED)
+		return r;
+
+	nft_begin_batch(&b, nl, genid);
+	for (size_t i = 0; i < owned.n; i++) {
+		if (owned.list[i].state == OWNERSHIP_OTHER)
+			continue;
+		nft_del_elem(&b, owned.list[i].set, &owned.list[i].key);
+		n++;
+	}
+	r = nft_commit(&b, e);
+
+	return r < 0 ? r : n;
+}
+
+static int release_unused_bridges(struct nl *nl, const struct forward_policy *on,
+				  const struct owner *network, struct err *e)
+{
+	int r = -ERESTART, tries = 0;
+
+	while (nft_should_retry(&r, &tries, e))
+		r = try_release_unused_bridges(nl, on, network, e);
+
+	return r == -EOPNOTSUPP ? 0 : r;
+}
+
+int forward_policy_prune_unused(struct nl *nl, struct err *e)
+{
+	int lists = shared_chain_prune(nl, NULL, SHARED_CHAIN_ACLS, e), shared;
+
+	if (lists < 0)
+		return lists;
+	shared = release_unused_bridges(nl, NULL, NULL, e);
+
+	return shared < 0 ? shared : lists + shared;
+}
+
+/* ---- add -------------------------------------------------------------------------- */
+
+/*
+ * Bridged traffic between neighbours bypasses conntrack and the ACLs unless br_netfilter passes it
+ * to the IP hooks.
+ */
+static int enable_br_netfilter_for_acls(const struct forward_policy *policy, struct err *e)
+{
+	AUTO(nl_closep) struct nl *nl = NULL;
+	int r;
+
+	if (!has_acls(policy) || !*policy->port)
+		return 0;
+	if (access("/proc/sys/net/bridge", F_OK) < 0)
+		return err_cni(e, CNI_E_CONFIG,
+			       "%s: filtering between containers of one bridge needs the kernel "
+			       "module br_netfilter: load it (modprobe br_netfilter, and add it to "
+			       "/etc/modules-load.d)",
+			       acl_is_set(&policy->ingress) ? "ingress" : "egress");
+	r = nl_open(NETLINK_ROUTE, &nl, e);
+
+	return r < 0 ? r : bridge_enable_netfilter(nl, policy->bridge, e);
+}
+
+/* Appends the router's element to @own, unless another attachment has it. */
+static int list_router_element_if_free(struct nl *nl, const struct forward_policy *policy,
+				       struct owned_elements *own, struct err *e)
+{
+	const struct element_filter others = { .match = tag_matches_other_attachment,
+					       .data = policy->owner };
+	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
+	int r;
+
+	list_router_element(&owned, policy, false);
+	r = owned.n > 0 ? owned_elements_match(nl, &owned, others, e) : 0;
+	if (r == 0)
+		list_router_element(own, policy, false);
+
+	return r < 0 ? r : 0;
+}
+
+/*
+ * The port's elements are added first.  The table is created or repaired even if there is no
+ * address. Zone sources are recorded before firewalld gets them, so that DEL always finds them.
+ */
+static int add_forward_elements(struct nl *nl, const struct forward_policy *policy, struct err *e)
+{
+	AUTO(owned_elements_clear) struct owned_elements port = { 0 }, own = { 0 }, zoned = { 0 };
+	struct ruleset rs = ruleset_inet;
+	int r = 0;
+
+	rs.mark = policy->mark;
+	list_bridge_port_elements(&port, policy, false);
+	list_container_address_elements(&own, policy, false);
+	list_bridge_elements(&own, policy, true);
+	list_firewalld_elements(&zoned, policy, false);
+	/* A container that starts again without a DEL may have another MAC address. */
+	if (port.n > 0 &&
+	    ((r = owned_elements_acquire(nl, &ruleset_bridge, &port, policy->owner, e)) < 0 ||
+	     (r = owned_elements_prune(nl, &port, antispoof_sets, policy->owner, e)) < 0))
+		return r;
+	if ((r = list_router_element_if_free(nl, policy, &own, e)) < 0 ||
+	    (r = owned_elements_acquire(nl, &rs, &own, policy->owner, e)) < 0 ||
+	    (!policy->prune && !policy->keep_surplus &&
+	     (r = owned_elements_prune(nl, &own, own_sets, policy->owner, e)) < 0) ||
+	    zoned.n == 0)
+		return r < 0 ? r : 0;
+	if ((r = owned_elements_acquire(nl, &ruleset_inet, &zoned, policy->owner, e)) < 0 ||
+	    (r = firewalld_add_sources(policy->zone, policy->addrs, policy->n_addrs, e)) < 0)
+		return r;
+
+	return r > 0 ? 0 : err_cni(e, CNI_E_AGAIN, "firewalld has just stopped: try again");
+}
+
+/* Call @fn for each address family of the attachment. */
+static int for_each_address_family(struct nl *nl, const struct forward_policy *policy,
+				   int (*fn)(struct nl *nl, uint8_t family, struct err *e),
+				   struct err *e)
+{
+	int r = forward_policy_has_family(policy, AF_INET) ? fn(nl, AF_INET, e) : 0;
+
+	return r == 0 && forward_policy_has_family(policy, AF_INET6) ? fn(nl, AF_INET6, e) : r;
+}
+
+int forward_policy_validate_config(const struct forward_policy *policy, struct err *e)
+{
+	if (policy->internal && policy->backend == FORWARD_BACKEND_IPTABLES)
+		return err_cni(
+			e, CNI_E_FIELD,
+			"internal: not supported with backend iptables: omit the key backend");
+	if (policy->strict &&
+	    (policy->policy == INGRESS_OPEN || policy->backend == FORWARD_BACKEND_IPTABLES))
+		return err_cni(e, CNI_E_FIELD,
+			       "strict: needs the ingressPolicy \"same-bridge\" or \"isolated\", "
+			       "and a backend other than iptables");
+
+	return 0;
+}
+
+/* Refuses settings that could not be enforced. */
+static int validate_forward_policy(const struct forward_policy *policy, struct err *e)
+{
+	const char *key = policy->policy != INGRESS_OPEN ? "ingressPolicy"
+			  : policy->internal		 ? "internal"
+			  : acl_is_set(&policy->ingress) ? "ingress"
+			  : acl_is_set(&policy->egress)	 ? "egress"
+							 : NULL;
+
+	if (!*policy->ifname && key)
+		return err_cni(e, CNI_E_CONFIG,
+			       "%s: needs a bridge on the host, but prevResult.interfaces[0] is "
+			       "not a host interface",
+			       key);
+	if (policy->spoofchk && (!*policy->port || !policy->has_mac))
+		return err_cni(e, CNI_E_CONFIG,
+			       "spoofchk: needs the container's bridge port, as "
+			       "prevResult.interfaces[1], and its MAC in prevResult.interfaces");
+
+	return forward_policy_validate_config(policy, e);
+}
+
+static int delete_forward_elements(struct nl *nl, const void *what, struct err *e);
+
+int forward_policy_add(struct nl *nl, const struct forward_policy *policy, struct err *e)
+{
+	const bool nftables = forward_policy_uses_nftables(policy);
+	int r = validate_forward_policy(policy, e);
+
+	if (r < 0 || !*policy->ifname)
+		return r;
+	if (nftables)
+		r = enable_br_netfilter_for_acls(policy, e);
+	for (int try = 0; nftables && (try == 0 ? r == 0 : r == -ENOENT && try < ACL_TRIES); try++)
+		if ((r = acl_install_chain(nl, &policy->ingress, &policy->of_network, e)) == 0 &&
+		    (r = acl_install_chain(nl, &policy->egress, &policy->of_network, e)) == 0)
+			r = add_forward_elements(nl, policy, e);
+	if (r == 0 && policy->backend == FORWARD_BACKEND_IPTABLES)
+		r = iptables_run_op(forward_policy_iptables, FIREWALL_ADD, policy, e);
+	if (r == 0 && nftables)
+		r = remove_obsolete_bridge_elements(nl, policy, e);
+	if (r == 0 && nftables && policy->prune)
+		r = remove_surplus_elements(nl, policy, e);
+	if (r == 0 && nftables)
+		r = for_each_address_family(nl, policy, docker_bridges_sync, e);
+	/* A failed REPAIR must not lift the restrictions of a running container. */
+	if (r < 0 && nftables && !policy->prune && !policy->keep_surplus)
+		(void)delete_forward_elements(nl, policy, NULL);
+
+	return r < 0 ? err_wrap(e, r, "add forwarding rules") : 0;
+}
+
+/* ---- del, gc ------------------------------------------------------------------------ */
+
+static int find_forward_elements(struct nl *nl, struct element_filter filter,
+				 struct owned_elements *ret, struct err *e)
+{
+	int r = owned_elements_find(nl, own_sets, filter, ret, e);
+
+	if (r == 0)
+		r = owned_elements_find(nl, other_sets, filter, ret, e);
+
+	return r < 0 ? r : owned_elements_find(nl, antispoof_sets, filter, ret, e);
+}
+
+/* Remove the zone sources before their record.  A stopped firewalld has lost them already. */
+static int release_elements_and_zone_sources(struct nl *nl, const char *zone,
+					     struct owned_elements *owned,
+					     struct element_filter filter, struct err *e)
+{
+	AUTO_FREE struct ip_addr *addrs = xcalloc(owned->n + 1, sizeof(*addrs));
+	int r = owned_elements_match(nl, owned, filter, e);
+	size_t n = 0;
+
+	for (size_t i = 0; i < owned->n; i++) {
+		const struct owned_element *one = &owned->list[i];
+
+		if (one->state != OWNERSHIP_OURS ||
+		    (one->set != &ruleset_zoned4 && one->set != &ruleset_zoned6))
+			continue;
+		addrs[n].family = one->set == &ruleset_zoned4 ? AF_INET : AF_INET6;
+		memcpy(addrs[n].b, one->key.b, ip_size(addrs[n].family));
+		n++;
+	}
+	if (r > 0 && n > 0 && firewalld_bus_allowed())
+		r = firewalld_remove_sources(zone, addrs, n, e);
+
+	return r < 0 ? r : owned_elements_release(nl, owned, filter, e);
+}
+
+/* Finds the elements by the keys in prevResult or, without a host interface, by owner tag. */
+static int delete_forward_elements(struct nl *nl, const void *what, struct err *e)
+{
+	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
+	const struct forward_policy *policy = what;
+	int own, lists = 0, r = 0;
+	bool listed = false;
+
+	if (*policy->ifname) {
+		list_firewalld_elements(&owned, policy, true);
+		list_container_address_elements(&owned, policy, true);
+		list_router_element(&owned, policy, true);
+		list_bridge_port_elements(&owned, policy, true);
+	} else if ((r = find_forward_elements(nl, element_filter_by_owner(policy->owner), &owned,
+					      e)) < 0) {
+		return r;
+	}
+	own = release_elements_and_zone_sources(nl, policy->zone, &owned,
+						element_filter_by_owner(policy->owner), e);
+	/* Anti-spoofing elements with another MAC: a later plugin of the chain has changed it. */
+	if (own < 0 || (r = owned_elements_prune(nl, &owned, antispoof_sets, policy->owner, e)) < 0)
+		return own < 0 ? own : r;
+	own += r;
+
+	for (const struct acl *list = &policy->ingress; list;
+	     list = list == &policy->ingress ? &policy->egress : NULL) {
+		r = acl_is_set(list) ? shared_chain_release(nl, list->name, e) : 0;
+		if (r < 0)
+			return r;
+		lists += r;
+	}
+	/* The config may have changed since ADD. */
+	for (size_t i = 0; i < owned.n; i++)
+		listed |= owned.list[i].state == OWNERSHIP_OURS && owned.list[i].data.len > 0;
+	if (lists == 0 && listed &&
+	    (lists = shared_chain_prune(nl, NULL, SHARED_CHAIN_ACLS, e)) < 0)
+		return lists;
+
+	if (*policy->ifname ? policy->n_addrs > 0 : own > 0)
+		r = release_unused_bridges(nl, *policy->ifname ? policy : NULL, &policy->of_network,
+					   e);
+
+	return r < 0 ? r : own + lists + r;
+}
+
+static int gc_forward_elements(struct nl *nl, const void *what, struct err *e)
+{
+	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
+	const struct gc *gc = what;
+	int own = find_forward_elements(nl, element_filter_garbage(gc), &owned, e), lists,
+	    shared = 0;
+
+	if (own == 0)
+		own = release_elements_and_zone_sources(nl, gc->zone, &owned,
+							element_filter_garbage(gc), e);
+	if (own < 0 || (lists = shared_chain_prune(nl, &gc->owner, SHARED_CHAIN_ACLS, e)) < 0)
+		return own < 0 ? own : lists;
+	if (gc->n_valid == 0)
+		shared = release_unused_bridges(nl, NULL, &gc->owner, e);
+
+	return shared < 0 ? shared : own + lists + shared;
+}
+
+static const struct firewall_ops part = {
+	.error_prefix = { [FIREWALL_DEL] = "delete forwarding rules",
+			  [FIREWALL_GC] = "delete stale forwarding rules" },
+	.nftables = { [FIREWALL_DEL] = delete_forward_elements,
+		      [FIREWALL_GC] = gc_forward_elements },
+	.iptables = forward_policy_iptables,
+	.has_chains = forward_policy_has_iptables_chain,
+};
+
+int forward_policy_del(struct nl *nl, const struct forward_policy *policy, struct err *e)
+{
+	return firewall_dispatch_to_backend(nl, &part, FIREWALL_DEL,
+					    policy->backend == FORWARD_BACKEND_IPTABLES, policy, e);
+}
+
+int forward_policy_gc(struct nl *nl, enum forward_backend backend, const struct gc *gc,
+		      struct err *e)
+{
+	return firewall_dispatch_to_backend(nl, &part, FIREWALL_GC,
+					    backend == FORWARD_BACKEND_IPTABLES, gc, e);
+}
+
+/* ---- check ------------------------------------------------------------------------- */
+
+static int check_forward_elements(struct nl *nl, const struct forward_policy *policy, struct err *e)
+{
+	AUTO(owned_elements_clear) struct owned_elements own = { 0 }, port = { 0 };
+	struct ruleset rs = ruleset_inet;
+	struct err next;
+	int r;
+
+	rs.mark = policy->mark;
+	list_container_address_elements(&own, policy, false);
+	list_bridge_elements(&own, policy, true);
+	list_firewalld_elements(&own, policy, false);
+	list_bridge_port_elements(&port, policy, false);
+	r = list_router_element_if_free(nl, policy, &own, e);
+	if (r == 0)
+		r = owned_elements_check(nl, &rs, &own, policy->owner, e);
+	if (port.n > 0)
+		r = err_keep_first(r, e,
+				   owned_elements_check(nl, &ruleset_bridge, &port, policy->owner,
+							&next),
+				   &next);
+	if (r == 0 && policy->backend == FORWARD_BACKEND_FIREWALLD) {
+		r = firewalld_check_sources(policy->zone, policy->addrs, policy->n_addrs, e);
+		return r != 0 ? (r < 0 ? r : 0)
+			      : err_cni(e, CNI_E_CHECK, "firewalld is not running");
+	}
+
+	return r;
+}
+
+/* A recreated bridge has lost nf_call_iptables, whatever the host's global setting is. */
+static int check_br_netfilter(const struct forward_policy *policy, struct err *e)
+{
+	AUTO(nl_closep) struct nl *nl = NULL;
+	struct link bridge;
+	int r;
+
+	if (!has_acls(policy) || !*policy->port)
+		return 0;
+	if ((r = nl_open(NETLINK_ROUTE, &nl, e)) < 0 ||
+	    (r = link_get(nl, policy->bridge, &bridge, e)) < 0)
+		return r;
+
+	return bridge.filters_ip
+		       ? 0
+		       : cni_check_report_mismatch(
+				 e,
+				 "bridge %s has nf_call_iptables off, so traffic between its "
+				 "ports bypasses the ingress and egress lists",
+				 policy->bridge);
+}
+
+int forward_policy_check(struct nl *nl, const struct forward_policy *policy, struct err *e)
+{
+	const bool nftables = forward_policy_uses_nftables(policy);
+	struct err next;
+	int r;
+
+	if (!*policy->ifname)
+		return 0;
+	r = nftables ? check_forward_elements(nl, policy, e) : 0;
+	if (nftables && policy->prune)
+		r = err_keep_first(r, e, check_surplus_elements(nl, policy, &next), &next);
+	r = err_keep_first(r, e, check_br_netfilter(policy, &next), &next);
+	r = err_keep_first(r, e, acl_check_chain(nl, &policy->ingress, &next), &next);
+	r = err_keep_first(r, e, acl_check_chain(nl, &policy->egress, &next), &next);
+	if (policy->backend == FORWARD_BACKEND_IPTABLES)
+		r = err_keep_first(r, e,
+				   iptables_run_op(forward_policy_iptables, FIREWALL_CHECK, policy,
+						   &next),
+				   &next);
+	if (nftables)
+		r = err_keep_first(r, e,
+				   for_each_address_family(nl, policy, docker_bridges_check, &next),
+				   &next);
+
+	return r < 0 ? err_wrap(e, r, "forwarding rules") : 0;
+}
+
+/* ---- with masquerading and ports, in one transaction ------------------------------------------- */
+
+/*
+ * Not possible with ports of one host address (they need a conflict check), port conditions and
+ * ACLs (they have chains), or anti-spoofing and isolated ports (they are in another table).
+ */
+static bool fits_one_nft_transaction(const struct firewall_batch *batch)
+{
+	const struct publish *p = batch->publish;
+	const struct forward_policy *policy = batch->forward;
+
+	for (size_t i = 0; p && i < p->n_ports; i++)
+		if (!ip_is_unspecified(&p->ports[i].host_ip))
+			return false;
+
+	return (!batch->masq || batch->masq->backend != MASQ_IPTABLES) &&
+	       (!p || (!p->iptables && !port_conditions_are_set(p->conditions4) &&
+		       !port_conditions_are_set(p->conditions6))) &&
+	       (!policy ||
+		(*policy->ifname && policy->backend == FORWARD_BACKEND_NFTABLES &&
+		 policy->policy != INGRESS_ISOLATED && !policy->spoofchk && !has_acls(policy)));
+}
+
+int firewall_add_in_one_transaction(struct nl *nl, const struct firewall_batch *batch,
+				    struct err *e)
+{
+	struct ruleset rs = batch->publish   ? ruleset_publish
+			    : batch->forward ? ruleset_inet
+					     : ruleset_masq;
+	const struct owner *owner = NULL; /* the same in each part */
+	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
+	int r;
+
+	if (!fits_one_nft_transaction(batch))
+		return 0;
+	if (batch->publish) {
+		dnat_list_elements(&owned, batch->publish);
+		owner = batch->publish->owner;
+	}
+	if (batch->masq) {
+		masq_list_elements(&owned, batch->masq);
+		owner = batch->masq->owner;
+	}
+	if (batch->forward) {
+		list_container_address_elements(&owned, batch->forward, false);
+		list_router_element(&owned, batch->forward, false);
+		list_bridge_elements(&owned, batch->forward, true);
+		rs.mark = batch->forward->mark;
+		owner = batch->forward->owner;
+	}
+	r = owned_elements_acquire(nl, &rs, &owned, owner, e);
+	if (r < 0)
+		return r == -EEXIST ? 0 : r;
+	if (batch->masq)
+		r = masq_drop_stale_floating(nl, batch->masq, &owned, e);
+	if (batch->forward && r == 0)
+		r = remove_obsolete_bridge_elements(nl, batch->forward, e);
+	if (batch->forward && r == 0)
+		r = for_each_address_family(nl, batch->forward, docker_bridges_sync, e);
+
+	return r < 0 ? r : 1;
+}

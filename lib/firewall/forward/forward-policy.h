@@ -1,0 +1,186 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * forward-policy - the forwarding policy: which containers' traffic is accepted, and network isolation
+ *
+ * This implements the firewall plugin.  An attachment's outgoing packets, their replies, and
+ * packets to its published ports are accepted and marked (firewall-coexist.h).  Its packets with conntrack
+ * state invalid are dropped.  With the iptables backend, upstream's chains do this and enforce the
+ * policy; ACLs and anti-spoofing still use nftables.
+ *
+ * An ingress policy other than "open" puts the bridge into the set `shut`:
+ *  - same-bridge: no traffic between this bridge and another one of that set
+ *  - isolated: in addition, none between the containers of this bridge
+ *
+ * With hairpin, the containers of an isolated bridge still reach each other's published ports.
+ *
+ * With routed_sources, a container may forward packets of a subnet behind it, as a VPN server does.
+ * They are accepted if this host routes their source back through the same bridge, and so are the
+ * replies.  They are not masqueraded.  An internal or isolated bridge, spoofchk and ACLs turn it off.
+ *
+ * With strict, either policy also separates the bridge from the containers of open bridges.  An
+ * internal bridge forwards only between its own containers, whatever its policy.  A network's ACLs
+ * (acl.h) limit new connections.  spoofchk drops packets with a spoofed source (antispoof.h).
+ *
+ * An attachment owns set elements for its addresses (table inet heddle), for its bridge port (table
+ * bridge heddle), and for the addresses that are sources of a firewalld zone.
+ *
+ * The elements of a bridge are shared by its attachments.  The first one adds them with the network
+ * as their owner.  They are removed when no element of admitted4 or admitted6 names the bridge any
+ * more. Attachments without an address have no such element, so they leave that to GC.  The
+ * decision and the removal are bound to one generation (nft.h), so a concurrent ADD cannot lose
+ * elements that it relies on.
+ *
+ * Source: docs/kernel.md, "Forwarding".
+ */
+#ifndef FORWARD_POLICY_H
+#define FORWARD_POLICY_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "lib/firewall/lists/acl.h"
+#include "lib/firewall/fastpath/fastpath.h"
+#include "lib/base/ip.h"
+#include "lib/cni/owner-tag.h"
+
+struct cni_request;
+struct err;
+struct gc;
+struct masq;
+struct nl;
+struct publish;
+
+enum forward_backend {
+	FORWARD_BACKEND_AUTO,
+	FORWARD_BACKEND_NFTABLES,
+	FORWARD_BACKEND_IPTABLES,
+	FORWARD_BACKEND_FIREWALLD
+};
+enum ingress_policy { INGRESS_OPEN, INGRESS_SAME_BRIDGE, INGRESS_ISOLATED };
+/* Whether unpublished ports are open to hosts other than our containers. */
+enum unpublished_ports { UNPUBLISHED_BY_POLICY, UNPUBLISHED_OPEN, UNPUBLISHED_CLOSED };
+
+/* The policy for one attachment.  It owns the ACLs and @addrs; the rest is borrowed. */
+struct forward_policy {
+	enum forward_backend backend;
+	enum ingress_policy policy;
+	enum unpublished_ports unpublished;
+	bool internal; /* nothing is routed into or out of its bridge */
+	bool strict;
+	bool hairpin;
+	bool routed_sources;
+	bool spoofchk;
+	bool prune; /* elements that the config no longer wants are differences (plugin-env.h) */
+	bool keep_surplus;     /* a REPAIR without @prune, which removes nothing */
+	bool has_fastpath_key; /* the config has the key */
+	enum fastpath_mode fastpath;
+	uint32_t mark;	  /* of accepted packets, 0: the host's current one */
+	const char *zone; /* of firewalld */
+	struct acl ingress, egress;
+	const struct owner *owner;
+	const char *network;
+	struct owner of_network;
+	const char *container_id;
+	const char *admin_chain; /* the administrator's iptables chain */
+	const char *ifname;	 /* host interface that routes to it; "" if there is none */
+	const char *bridge;	 /* its bridge: @ifname, unless the gateway is in a VLAN */
+	const char *port;	 /* its port of that bridge, "" if there is none */
+	bool has_mac;
+	uint8_t mac[6]; /* the container's */
+	struct ip_addr *addrs;
+	size_t n_addrs;
+};
+
+/**
+ * forward_policy_init() - complete the policy from a request's prevResult
+ * @policy: the caller has set the config's values; forward_policy_free_fields() frees it
+ * @rq: borrowed; without prevResult there are no addresses and interfaces
+ */
+void forward_policy_init(struct forward_policy *policy, const struct cni_request *rq);
+void forward_policy_free_fields(struct forward_policy *policy);
+
+/**
+ * forward_policy_choose_backend() - resolve FORWARD_BACKEND_AUTO to the host's backend
+ * @nl: as for forward_policy_add()
+ * @policy: @policy->backend is not FORWARD_BACKEND_AUTO afterwards
+ *
+ * That is firewalld if its rules are in this namespace and we can reach it on the system bus, and
+ * otherwise nftables.  iptables is used only if the config names it: engines read its chains, but
+ * the host does not need them.
+ *
+ * Return: 0; -EBUSY with CNI_E_UNAVAILABLE if the config asks for firewalld and it is unavailable;
+ * or another errno.
+ */
+int forward_policy_choose_backend(struct nl *nl, struct forward_policy *policy, struct err *e);
+
+/* Refuses keys that exclude each other.  Return: 0, or -EINVAL with CNI_E_FIELD. */
+int forward_policy_validate_config(const struct forward_policy *policy, struct err *e);
+
+/* Whether it uses nftables: with the iptables backend, only for ACLs and anti-spoofing. */
+bool forward_policy_uses_nftables(const struct forward_policy *policy);
+
+bool forward_policy_has_family(const struct forward_policy *policy, uint8_t family);
+
+/**
+ * forward_policy_add() - accept an attachment's traffic, and enforce its policy
+ * @nl: open NETLINK_NETFILTER socket of the host's namespace
+ * @policy: with a backend chosen; nothing is done for an attachment without a host interface
+ *
+ * Return: 0; -EINVAL for a policy, internal or an ACL without a host interface, for spoofchk
+ * without a bridge port, and for internal with the iptables backend; -EEXIST if another attachment
+ * has one of the addresses on the same interface; -EAGAIN with CNI_E_AGAIN; -ENOENT if a program is
+ * missing; or another errno.  On failure its elements are removed.
+ */
+int forward_policy_add(struct nl *nl, const struct forward_policy *policy, struct err *e);
+
+/**
+ * forward_policy_del() - undo forward_policy_add()
+ * @policy: the attachment; without @policy->ifname its elements are searched by owner
+ *
+ * nftables and firewalld's sources are always searched.  So is iptables if it is the backend, or if
+ * nothing was found and it has our chains: the backend may have changed since ADD.
+ *
+ * Return: the number of elements removed, or a negative errno.
+ */
+int forward_policy_del(struct nl *nl, const struct forward_policy *policy, struct err *e);
+
+/* Return: 0, or -ESTALE with CNI_E_CHECK if the state differs from what forward_policy_add() creates. */
+int forward_policy_check(struct nl *nl, const struct forward_policy *policy, struct err *e);
+
+/* Remove garbage elements of @gc's network.  Return: how many elements, or a negative errno. */
+int forward_policy_gc(struct nl *nl, enum forward_backend backend, const struct gc *gc,
+		      struct err *e);
+
+/*
+ * Remove the ACLs and bridge elements that no attachment uses.  Return: their number, or a negative
+ * errno.
+ */
+int forward_policy_prune_unused(struct nl *nl, struct err *e);
+
+/* ---- masquerading, published ports and forwarding in one transaction -------------------------- */
+
+/*
+ * Each module can add its own elements and resolve conflicts.  This is a faster path for the usual
+ * case without conflicts.
+ */
+
+/* The parts of one attachment; each may be NULL. */
+struct firewall_batch {
+	const struct masq *masq;
+	const struct publish *publish;
+	const struct forward_policy *forward; /* with a backend chosen */
+};
+
+/**
+ * firewall_add_in_one_transaction() - add all elements of an attachment in one transaction
+ * @nl: open NETLINK_NETFILTER socket of the host's namespace
+ *
+ * Return: 1; 0 if nothing was added, because of a conflict or because a setting needs more than
+ * elements of table inet heddle: call masq_add(), dnat_add_ports() and forward_policy_add(), which also explain
+ * errors; or a negative errno, after which elements may be left.
+ */
+int firewall_add_in_one_transaction(struct nl *nl, const struct firewall_batch *batch,
+				    struct err *e);
+
+#endif

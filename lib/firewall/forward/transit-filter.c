@@ -1,0 +1,322 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* transit-filter - see transit-filter.h. */
+#include "lib/firewall/forward/transit-filter.h"
+
+#include <linux/netfilter.h>
+#include <linux/netlink.h>
+#include <linux/rtnetlink.h>
+#include <net/if.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/clock.h"
+#include "lib/base/err.h"
+#include "lib/base/memory.h"
+#include "lib/firewall/nft/nft-rule.h"
+#include "lib/firewall/nft/nft.h"
+#include "lib/firewall/ruleset/ruleset.h"
+#include "lib/firewall/nft/table-names.h"
+#include "lib/kernel/forwarding.h"
+#include "lib/kernel/host-settings.h"
+#include "lib/kernel/link.h"
+#include "lib/kernel/nl.h"
+
+#define ELEMENT_TIMEOUT_S 60
+#define RENEW_MS	  20000
+#define PRIORITY	  10 /* after the chain that marks containers' packets */
+
+/* The tables, sets and chains of one family. */
+struct guard_rules {
+	uint8_t family;
+	struct nft_table table;
+	struct nft_set closed, bridges, sources;
+	struct nft_chain forward;
+};
+
+#define RULES(i, family_, nfproto)                                                                 \
+	{                                                                                          \
+		.family = family_, .table = { nfproto, TRANSIT_TABLE },                            \
+		.closed = { .table = &rules[i].table,                                              \
+			    .name = "closed",                                                      \
+			    .comment = "interfaces of the host that lead to no container",         \
+			    .key = { NFT_TYPE_IFNAME },                                            \
+			    .timeout_s = ELEMENT_TIMEOUT_S },                                      \
+		.bridges = { .table = &rules[i].table,                                             \
+			     .name = "bridges",                                                    \
+			     .comment = "bridge . itself",                                         \
+			     .key = { NFT_TYPE_IFNAME, NFT_TYPE_IFNAME },                          \
+			     .timeout_s = ELEMENT_TIMEOUT_S },                                     \
+		.sources = { .table = &rules[i].table,                                             \
+			     .name = "sources",                                                    \
+			     .comment = "interfaces that forwarded before heddle did",             \
+			     .key = { NFT_TYPE_IFNAME },                                           \
+			     .timeout_s = ELEMENT_TIMEOUT_S },                                     \
+		.forward = { .table = &rules[i].table,                                             \
+			     .name = "forward",                                                    \
+			     .type = "filter",                                                     \
+			     .hook = NF_INET_FORWARD,                                              \
+			     .priority = PRIORITY },                                               \
+	}
+
+static const struct guard_rules rules[] = {
+	RULES(0, AF_INET, NFPROTO_IPV4),
+	RULES(1, AF_INET6, NFPROTO_IPV6),
+};
+
+struct guarded_link {
+	char name[IFNAMSIZ];
+	bool is_bridge, was_seen_before; /* by the previous sync, too */
+	bool is_source; /* it forwarded before: only packets that leave by it are dropped */
+};
+
+struct guarded_links {
+	struct guarded_link *list;
+	size_t n, capacity;
+};
+
+struct transit_filter {
+	struct nl *route, *nft;
+	int link_events;				/* netlink socket for RTMGRP_LINK */
+	bool changed[ARRAY_SIZE(rules)];		/* since the interfaces were listed */
+	struct guarded_links closed[ARRAY_SIZE(rules)]; /* as of the last sync */
+	int64_t renewed_ms[ARRAY_SIZE(rules)];
+};
+
+/* ---- interfaces ------------------------------------------------------------------------ */
+
+static const struct guarded_link *find_link_by_name(const struct guarded_links *links,
+						    const char *name)
+{
+	for (size_t i = 0; i < links->n; i++)
+		if (strcmp(links->list[i].name, name) == 0)
+			return &links->list[i];
+
+	return NULL;
+}
+
+/*
+ * The kernel forwards by the input interface's setting.  An interface that forwarded before heddle
+ * therefore got no packets from those that did not.  Container bridges have arp_notify.
+ */
+static bool is_source(uint8_t family, const struct link *link)
+{
+	return !(link->arp_notify && strcmp(link->kind, "bridge") == 0) &&
+	       forwarding_was_preexisting(family, link->name);
+}
+
+/* Skips bridge ports, which do not route, and heddle's own bridges and veth ends. */
+static int list_links_to_guard(struct nl *route, const struct guard_rules *guard,
+			       const struct guarded_links *before, struct guarded_links *ret,
+			       struct err *e)
+{
+	AUTO(link_list_clear) struct link_list all = { 0 };
+	int r = link_list_all(route, &all, e);
+
+	for (const struct link *link = all.list; link < all.list + all.n; link++) {
+		struct guarded_link *new;
+		bool unasked;
+
+		if (link->master || !(link->flags & IFF_UP) || link->flags & IFF_LOOPBACK ||
+		    is_heddle_ifname(link->name))
+			continue;
+		unasked = forwarding_is_side_effect(guard->family, link->name);
+		if (!unasked && !is_source(guard->family, link))
+			continue;
+		ret->list = array_grow(ret->list, ret->n, &ret->capacity, sizeof(*ret->list));
+		new = &ret->list[ret->n++];
+		memset(new, 0, sizeof(*new));
+		memcpy(new->name, link->name, IFNAMSIZ);
+		new->is_bridge = strcmp(link->kind, "bridge") == 0;
+		new->is_source = !unasked;
+		new->was_seen_before = find_link_by_name(before, link->name) != NULL;
+	}
+
+	return r;
+}
+
+/* Whether the set of interfaces to block differs from that of the last sync. */
+static bool have_guarded_links_changed(const struct guarded_links *now,
+				       const struct guarded_links *before)
+{
+	for (size_t i = 0; i < now->n; i++) {
+		const struct guarded_link *old = find_link_by_name(before, now->list[i].name);
+
+		if (now->list[i].was_seen_before != (old && old->was_seen_before) ||
+		    (old && old->is_source != now->list[i].is_source))
+			return true;
+	}
+	for (size_t i = 0; i < before->n; i++)
+		if (before->list[i].was_seen_before &&
+		    !find_link_by_name(now, before->list[i].name))
+			return true;
+
+	return false;
+}
+
+/* ---- rules ------------------------------------------------------------------------------- */
+
+static const struct nft_rule forward_rules[] = {
+	{ "of a container", "meta mark & $mark != 0 accept" },
+	{ "within a bridge", "iifname . oifname @bridges accept" },
+	{ "forwarded before heddle", "iifname @sources accept" },
+	{ "between networks of the host", "iifname @closed oifname @closed counter drop" },
+	{ 0 },
+};
+
+static void put_transit_filter_table(struct nft_batch *b, const struct guard_rules *r,
+				     uint32_t mark)
+{
+	nft_add_table(b, &r->table,
+		      "this host forwards for containers alone: see docs/nftables.md");
+	nft_add_set(b, &r->closed);
+	nft_add_set(b, &r->bridges);
+	nft_add_set(b, &r->sources);
+	nft_add_chain(b, &r->forward, NULL);
+	nft_add_rules(b, &r->forward, forward_rules, mark);
+}
+
+static int refresh_transit_filter_sets(struct transit_filter *guard, const struct guard_rules *r,
+				       const struct guarded_links *now, bool is_installed,
+				       struct err *e)
+{
+	struct nft_batch b;
+	uint32_t mark;
+	int ret = ruleset_get_mark(guard->nft, 0, &mark, e);
+
+	if (ret < 0)
+		return ret;
+	nft_begin_batch(&b, guard->nft, 0);
+	if (!is_installed)
+		put_transit_filter_table(&b, r, mark);
+	nft_flush_set(&b, &r->closed);
+	nft_flush_set(&b, &r->bridges);
+	nft_flush_set(&b, &r->sources);
+	for (size_t i = 0; i < now->n; i++) {
+		const struct guarded_link *link = &now->list[i];
+
+		if (link->was_seen_before)
+			nft_add_elem_fields(&b, &r->closed, NULL, link->name);
+		if (link->was_seen_before && link->is_source)
+			nft_add_elem_fields(&b, &r->sources, NULL, link->name);
+		if (link->was_seen_before && link->is_bridge)
+			nft_add_elem_fields(&b, &r->bridges, NULL, link->name, link->name);
+	}
+
+	return nft_commit(&b, e);
+}
+
+/* ---- change detection ------------------------------------------------------ */
+
+/*
+ * A host has an interface per container, so they are dumped only after a change.  The sysctls are
+ * polled, since enabling IPv6 forwarding on an interface sends no notification.
+ */
+static bool is_transit_filter_current(const struct transit_filter *guard, size_t i)
+{
+	const struct guarded_links *closed = &guard->closed[i];
+
+	if (guard->changed[i] || clock_ms() - guard->renewed_ms[i] >= RENEW_MS)
+		return false;
+	for (size_t k = 0; k < closed->n; k++)
+		if (!closed->list[k].was_seen_before ||
+		    forwarding_is_side_effect(rules[i].family, closed->list[k].name) ==
+			    closed->list[k].is_source)
+			return false;
+
+	return true;
+}
+
+/* ---- synchronisation ------------------------------------------------------- */
+
+static int sync_transit_filter_family(struct transit_filter *guard, size_t i, struct err *e)
+{
+	struct guarded_links now = { 0 };
+	const bool wanted = forwarding_is_by_heddle(rules[i].family);
+	struct nft_chain_state state;
+	int r = nft_get_chain(guard->nft, &rules[i].forward, &state, e);
+	const bool exists = r > 0;
+	/* Another number of rules: the chain was flushed, or is from an earlier release. */
+	const bool is_installed = exists && state.n_rules == ARRAY_SIZE(forward_rules) - 1;
+	struct nft_batch b;
+
+	if (is_installed && wanted && is_transit_filter_current(guard, i))
+		return 0;
+	guard->changed[i] = false;
+	if (exists && !(wanted && is_installed)) {
+		nft_begin_batch(&b, guard->nft, 0);
+		nft_del_table(&b, &rules[i].table);
+		r = nft_commit(&b, e);
+	}
+	if (r >= 0 && wanted)
+		r = list_links_to_guard(guard->route, &rules[i], &guard->closed[i], &now, e);
+	if (r >= 0 && wanted &&
+	    (!is_installed || have_guarded_links_changed(&now, &guard->closed[i]) ||
+	     clock_ms() - guard->renewed_ms[i] >= RENEW_MS)) {
+		r = refresh_transit_filter_sets(guard, &rules[i], &now, is_installed, e);
+		guard->renewed_ms[i] = clock_ms();
+	}
+	free(guard->closed[i].list);
+	guard->closed[i] = now;
+	guard->changed[i] |= r < 0;
+
+	return r < 0 ? r : 0;
+}
+
+int transit_filter_sync(struct transit_filter *guard, struct err *e)
+{
+	struct err next;
+	int r = 0;
+
+	/* Any notification counts as a change, also a lost one. */
+	if (nl_drain_events(guard->link_events, NULL, NULL) != 0)
+		for (size_t i = 0; i < ARRAY_SIZE(rules); i++)
+			guard->changed[i] = true;
+	for (size_t i = 0; i < ARRAY_SIZE(rules); i++)
+		r = err_keep_first(r, e, sync_transit_filter_family(guard, i, &next), &next);
+
+	return r;
+}
+
+int transit_filter_count_drops(struct nl *nft, uint8_t family, uint64_t *ret, struct err *e)
+{
+	struct nft_count count;
+	int r = nft_count(nft, &rules[family == AF_INET6].forward, &count, e);
+
+	if (r == 0)
+		*ret = count.packets;
+
+	return r;
+}
+
+int transit_filter_open(struct transit_filter **ret, struct err *e)
+{
+	AUTO(transit_filter_closep) struct transit_filter *guard = xcalloc(1, sizeof(*guard));
+	int r;
+
+	for (size_t i = 0; i < ARRAY_SIZE(rules); i++)
+		guard->changed[i] = true;
+	guard->link_events = nl_subscribe(NETLINK_ROUTE, RTMGRP_LINK);
+	if (guard->link_events < 0)
+		return err_sys(e, -guard->link_events, "watch the host's interfaces");
+	if ((r = nl_open(NETLINK_ROUTE, &guard->route, e)) < 0 ||
+	    (r = nl_open(NETLINK_NETFILTER, &guard->nft, e)) < 0)
+		return r;
+	*ret = MOVE_PTR(guard);
+
+	return 0;
+}
+
+void transit_filter_closep(struct transit_filter **guard)
+{
+	if (!*guard)
+		return;
+	for (size_t i = 0; i < ARRAY_SIZE((*guard)->closed); i++)
+		free((*guard)->closed[i].list);
+	nl_close((*guard)->route);
+	nl_close((*guard)->nft);
+	if ((*guard)->link_events >= 0)
+		close((*guard)->link_events);
+	free(*guard);
+}

@@ -1,0 +1,834 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* allow-bridge - see allow-bridge.h. */
+#include "lib/firewall/lists/allow-bridge.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <limits.h>
+#include <net/if.h> /* before the kernel's headers */
+#include <netinet/in.h>
+
+#include <linux/netfilter_bridge.h>
+#include <linux/netfilter_ipv4.h>
+#include <linux/netlink.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/memory.h"
+#include "lib/base/strlist.h"
+#include "lib/cni/owner-tag.h"
+#include "lib/firewall/lists/allow-rules.h"
+#include "lib/firewall/nft/nft-rule.h"
+#include "lib/firewall/ruleset/owned-nft-elements.h"
+#include "lib/firewall/ruleset/ruleset.h"
+#include "lib/kernel/async-close.h"
+#include "lib/kernel/host-settings.h"
+#include "lib/kernel/link.h"
+#include "lib/kernel/nl.h"
+#include "lib/kernel/sysctl.h"
+#include "lib/kernel/tc-mark-filter.h"
+
+/* The comment of a network's elements, and its bridge's alias: "allow_4b5e57f6eb2f_ web". */
+#define PREFIX	   "allow_"
+#define PREFIX_LEN (sizeof(PREFIX) - 1 + 12 + 1)
+
+/* ---- what all networks share ------------------------------------------------------------------- */
+
+#define BY_BRIDGE(name, comment, to)                                                               \
+	static const struct nft_set name = {                                                       \
+		&ruleset_inet_table, #name, comment, { NFT_TYPE_IFNAME }, { to }                   \
+	}
+BY_BRIDGE(allow_bridges, "bridges with an allow-list", NFT_TYPE_NONE);
+BY_BRIDGE(allow_exclusive, "bridges that no other network may use", NFT_TYPE_NONE);
+BY_BRIDGE(allow_own_sources, "bridges that enforce an egress list", NFT_TYPE_NONE);
+BY_BRIDGE(allow_no_relay, "bridges that enforce an ingress list", NFT_TYPE_NONE);
+BY_BRIDGE(allow_out, "bridge : its egress list", NFT_TYPE_VERDICT);
+BY_BRIDGE(allow_host, "bridge : its egress list, for this host", NFT_TYPE_VERDICT);
+BY_BRIDGE(allow_in, "bridge : its ingress list", NFT_TYPE_VERDICT);
+BY_BRIDGE(allow_unknown, "bridge : its egress list, for unknown sources", NFT_TYPE_VERDICT);
+
+/*
+ * These two are maps for the sake of `nft flush ruleset`.  Some kernels run a deleted base chain until
+ * they unregister its hook, and may get to the lists' hooks first.  Elements of maps end at once.
+ */
+static const struct nft_set allow_groups = { &ruleset_bridge_table,
+					     "allow_groups",
+					     "containers' ports of bridges that fail closed",
+					     { NFT_TYPE_GROUP },
+					     { NFT_TYPE_VERDICT } };
+static const struct nft_set allow_ports = { &ruleset_bridge_table,
+					    "allow_ports",
+					    "other ports of bridges that fail closed",
+					    { NFT_TYPE_IFNAME },
+					    { NFT_TYPE_VERDICT } };
+
+#define INET_SETS                                                                                  \
+	&allow_bridges, &allow_exclusive, &allow_own_sources, &allow_no_relay, &allow_out,         \
+		&allow_host, &allow_in, &allow_unknown
+#define BRIDGE_SETS &allow_groups, &allow_ports
+static const struct nft_set *const shared_sets[] = { INET_SETS, BRIDGE_SETS, NULL };
+
+/*
+ * This host's resets and ICMP errors go to a packet's source, and quote the packet.  So a forged
+ * source would carry data past the list.
+ */
+static const struct nft_rule prerouting[] = {
+	{ "no egress list", "iifname != @allow_own_sources accept" },
+	{ "has no address yet", "ip saddr 0.0.0.0 accept" },
+	{ "has no address yet", "ip6 saddr :: accept" },
+	{ "stays on the link", "ip6 saddr fe80::/10 accept" },
+	{ "a source that is not routed to this bridge", "fib saddr . iif oif 0 drop" },
+	{ 0 },
+};
+
+/* A plain ACL filters neither neighbour discovery nor multicasts between containers. */
+#define UNKNOWN(ip, admitted)                                                                      \
+	{                                                                                          \
+		"from an unknown address",                                                         \
+			"ct state ! untracked meta pkttype host " ip                               \
+			" saddr . iifname != @" admitted " iifname vmap @allow_unknown"            \
+	}
+
+/*
+ * An address is looked up both before and after the jumps by address in `forward`.  A packet that
+ * passes while ADD or DEL commits would otherwise miss its jump there, yet count as known here.
+ */
+static const struct nft_rule before_forward[] = {
+	{ "a known connection", "ct state established,related accept" },
+	UNKNOWN("ip", "admitted4"),
+	UNKNOWN("ip6", "admitted6"),
+	{ 0 },
+};
+
+/* An egress list always gives a verdict, so a packet gets past its jump only while that is being deleted. */
+static const struct nft_rule forward[] = {
+	{ "a known connection", "ct state established,related accept" },
+	{ "to a network with a list", "oifname vmap @allow_in" },
+	{ "from a network with a list", "iifname vmap @allow_out" },
+	{ "its jump is being deleted", "iifname @allow_own_sources drop" },
+	UNKNOWN("ip", "admitted4"),
+	UNKNOWN("ip6", "admitted6"),
+	{ 0 },
+};
+
+static const struct nft_rule input[] = {
+	{ "a known connection", "ct state established,related accept" },
+	{ "from a network with a list", "iifname vmap @allow_host" },
+	{ "its jump is being deleted", "iifname @allow_own_sources drop" },
+	{ 0 },
+};
+
+static_assert(TC_MARK_FILTER_BIT == 0x1000000, "MARK");
+
+/* Not part of a struct ruleset, whose chains are deleted for a new layout: elements jump to it. */
+static const struct nft_chain mark_chain = { &ruleset_bridge_table, "allow_mark" };
+static const struct nft_rule mark[] = {
+	{ "the lists are in place", "meta mark set meta mark | 0x1000000 accept" },
+	{ 0 },
+};
+
+static const struct nft_rule frames[] = {
+	{ "from a container with a list", "iifgroup vmap @allow_groups" },
+	{ "from another port of its bridge", "iifname vmap @allow_ports" },
+	{ 0 },
+};
+
+#define BEFORE_FORWARD (NF_IP_PRI_FILTER - 11)
+#define AFTER_FORWARD  (NF_IP_PRI_FILTER - 9)
+
+static const struct ruleset_chain inet_chains[] = {
+	{ { &ruleset_inet_table, "allow_prerouting", "filter", NF_INET_PRE_ROUTING, NF_IP_PRI_RAW },
+	  prerouting },
+	{ { &ruleset_inet_table, "allow_before_forward", "filter", NF_INET_FORWARD,
+	    BEFORE_FORWARD },
+	  before_forward },
+	{ { &ruleset_inet_table, "allow_forward", "filter", NF_INET_FORWARD, AFTER_FORWARD },
+	  forward },
+	{ { &ruleset_inet_table, "allow_input", "filter", NF_INET_LOCAL_IN, AFTER_FORWARD },
+	  input },
+};
+
+/* Last, so that no other chain overwrites the mark. */
+static const struct ruleset_chain bridge_chain = {
+	{ &ruleset_bridge_table, "allow_input", "filter", NF_BR_LOCAL_IN, NF_BR_PRI_LAST }, frames
+};
+
+static const struct nft_set *const inet_sets[] = { INET_SETS, RULESET_BOTH_FAMILIES(admitted),
+						   NULL };
+static const struct nft_set *const bridge_sets[] = { BRIDGE_SETS, NULL };
+
+#define N_RULESETS 2
+static const struct ruleset rulesets[N_RULESETS] = {
+	{ &ruleset_inet_table, RULESET_INET_COMMENT, inet_sets, inet_chains,
+	  ARRAY_SIZE(inet_chains) },
+	{ &ruleset_bridge_table, RULESET_INET_COMMENT, bridge_sets, &bridge_chain, 1 },
+};
+
+/* ---- the desired state of one network ---------------------------------------------------------- */
+
+struct desired {
+	char comment[NFT_COMMENT_SIZE];
+	struct allow_rules rules;	/* zeroed: no lists */
+	struct owned_elements elements; /* in the shared sets */
+	bool fails_closed;
+};
+
+static void desired_clear(struct desired *d)
+{
+	allow_rules_clear(&d->rules);
+	owned_elements_clear(&d->elements);
+}
+
+static const char *format_comment(const char *network, char buf[NFT_COMMENT_SIZE])
+{
+	char prefix[ALLOW_OBJECT_STRLEN];
+
+	snprintf(buf, NFT_COMMENT_SIZE, "%s %.64s", allow_object_name(network, "", prefix),
+		 network);
+
+	return buf;
+}
+
+static bool is_same_network(const char *name_or_comment, const char *comment)
+{
+	return strncmp(name_or_comment, comment, PREFIX_LEN) == 0;
+}
+
+static bool has_prefix(const char *text)
+{
+	return strncmp(text, PREFIX, strlen(PREFIX)) == 0 && strlen(text) >= PREFIX_LEN &&
+	       text[PREFIX_LEN - 1] == '_';
+}
+
+static bool has_lists(const struct allow_lists *l)
+{
+	return allow_lists_have_keywords(l) || acl_is_set(&l->plain);
+}
+
+/*
+ * heddle sets no_linklocal_learn on its bridges, and records what it changes on the others.  A bridge
+ * that has lists keeps them if that flag is cleared.
+ */
+static bool is_created_by_heddle(const struct link *bridge)
+{
+	return strncmp(bridge->name, "hb-", 3) == 0 || has_prefix(bridge->alias) ||
+	       (bridge->guarded &&
+		!host_setting_is_recorded(SETTING_BRIDGE_ACCEPT_RA, bridge->name));
+}
+
+/* A chain's name is too long for nft_build_key(). */
+static void append_jump(struct desired *d, const struct nft_set *map, enum allow_chain_id id)
+{
+	const struct nft_value key = nft_build_key(map, d->rules.bridge);
+	struct nft_value data = { .len = ALLOW_OBJECT_STRLEN };
+
+	memcpy(data.b, d->rules.chains[id], ALLOW_OBJECT_STRLEN);
+	if (*d->rules.chains[id])
+		owned_elements_append_value(&d->elements, map, &key, &data);
+}
+
+static void list_bridge_elements(struct desired *d, const struct allow_lists *l, const char *bridge)
+{
+	owned_elements_append(&d->elements, &allow_bridges, bridge);
+	if (allow_lists_have_keywords(l))
+		owned_elements_append(&d->elements, &allow_exclusive, bridge);
+	if (l->egress.is_set && !l->audit)
+		owned_elements_append(&d->elements, &allow_own_sources, bridge);
+	if (l->ingress.is_set && !l->audit)
+		owned_elements_append(&d->elements, &allow_no_relay, bridge);
+	append_jump(d, l->egress.is_set ? &allow_out : &allow_unknown, ALLOW_CHAIN_OUT);
+	append_jump(d, &allow_host, ALLOW_CHAIN_HOST);
+	append_jump(d, &allow_in, ALLOW_CHAIN_IN);
+}
+
+/* The ports of a bridge that are not containers of one network. */
+struct other_ports {
+	struct strlist names;
+	bool has_containers; /* of other networks */
+	bool has_foreign;    /* anything but an overlay's VXLAN device */
+};
+
+static void other_ports_clear(struct other_ports *p)
+{
+	strlist_clear(&p->names);
+}
+
+static int list_ports(const struct allow_bridge *a, uint32_t group, struct other_ports *others,
+		      struct err *e)
+{
+	AUTO(link_list_clear) struct link_list all = { 0 };
+	const int r = link_list_all(a->route, &all, e);
+
+	for (const struct link *l = all.list; l < all.list + all.n; l++) {
+		if (l->master != a->link->index || l->group == group)
+			continue;
+		strlist_add(&others->names, l->name);
+		others->has_containers |= strcmp(l->kind, "veth") == 0 && is_heddle_ifname(l->name);
+		others->has_foreign |= strcmp(l->kind, "vxlan") != 0 ||
+				       strncmp(l->name, "hv-", 3) != 0;
+	}
+
+	return r;
+}
+
+/* Return: NULL, or why the bridge's traffic is not just this network's. */
+static const char *find_obstacle(const struct allow_bridge *a, const struct other_ports *others)
+{
+	if (!a->is_routed)
+		return "it is not the containers' gateway, or has VLANs";
+	if (!is_created_by_heddle(a->link))
+		return "heddle did not create it";
+	if (allow_lists_have_keywords(a->lists) ? others->has_containers && a->is_add
+						: others->has_foreign)
+		return "another network's containers use it";
+
+	return NULL;
+}
+
+static int desired_init(struct desired *d, const struct allow_bridge *a, struct other_ports *others,
+			struct err *e)
+{
+	const struct allow_lists *l = a->lists;
+	const char *obstacle;
+	struct owner owner;
+	int r;
+
+	format_comment(l->network, d->comment);
+	if (!has_lists(l))
+		return 0;
+	owner_init_network(&owner, l->network);
+	if ((r = list_ports(a, owner.group, others, e)) < 0)
+		return r;
+	obstacle = find_obstacle(a, others);
+	if (obstacle && allow_lists_have_keywords(l))
+		return err_cni(
+			e, CNI_E_CONFIG,
+			"cannot apply the allow-lists of network %s to the bridge %s: %s; give "
+			"the network a bridge of its own",
+			l->network, a->link->name, obstacle);
+	if (obstacle)
+		return 0;
+	allow_rules_init(&d->rules, l, a->link->name);
+	list_bridge_elements(d, l, a->link->name);
+	d->fails_closed = !l->audit || acl_is_set(&l->plain);
+	if (d->fails_closed)
+		owned_elements_append(&d->elements, &allow_groups, owner.group, mark_chain.name);
+	for (size_t i = 0; d->fails_closed && i < others->names.n; i++)
+		owned_elements_append(&d->elements, &allow_ports, others->names.v[i],
+				      mark_chain.name);
+
+	return 0;
+}
+
+/* ---- the kernel's state ------------------------------------------------------------------------ */
+
+struct actual {
+	const char *comment;
+	struct ruleset_state shared[N_RULESETS];
+	struct strlist chains, sets; /* of the network */
+	struct strlist shared_sets;
+	struct owned_elements elements;
+	bool has_other_networks, has_mark_chain;
+};
+
+static void actual_clear(struct actual *s)
+{
+	strlist_clear(&s->chains);
+	strlist_clear(&s->sets);
+	strlist_clear(&s->shared_sets);
+	owned_elements_clear(&s->elements);
+}
+
+static int note_chain(const char *name, const struct nft_chain_state *, void *data)
+{
+	struct actual *s = data;
+
+	if (is_same_network(name, s->comment))
+		strlist_add(&s->chains, name);
+	else
+		s->has_other_networks |= has_prefix(name);
+
+	return 0;
+}
+
+static int note_set(const char *name, void *data)
+{
+	struct actual *s = data;
+
+	if (strncmp(name, PREFIX, strlen(PREFIX)) == 0)
+		strlist_add(is_same_network(name, s->comment) ? &s->sets : &s->shared_sets, name);
+
+	return 0;
+}
+
+static bool comment_matches(const char *text, size_t, const void *comment)
+{
+	return is_same_network(text, comment);
+}
+
+static int actual_read(struct nl *nft, struct actual *s, struct err *e)
+{
+	const struct element_filter ours = { comment_matches, s->comment };
+	struct nft_chain_state state;
+	int r = nft_get_chain(nft, &mark_chain, &state, e);
+
+	s->has_mark_chain = r > 0;
+	if (r >= 0)
+		r = nft_each_chain(nft, &ruleset_inet_table, note_chain, s, e);
+	for (size_t i = 0; r >= 0 && i < N_RULESETS; i++)
+		if ((r = ruleset_probe_installed(nft, &rulesets[i], &s->shared[i], e)) >= 0)
+			r = nft_each_set(nft, rulesets[i].table, note_set, s, e);
+
+	return r < 0 ? r : owned_elements_find(nft, shared_sets, ours, &s->elements, e);
+}
+
+static bool has_element(const struct owned_elements *owned, const struct owned_element *x)
+{
+	for (size_t i = 0; i < owned->n; i++)
+		if (owned->list[i].set == x->set && nft_value_equal(&owned->list[i].key, &x->key))
+			return true;
+
+	return false;
+}
+
+static int count_element(const struct nft_elem *, void *n)
+{
+	++*(size_t *)n;
+
+	return 0;
+}
+
+/* Return: 1 if the sets exist and have their boxes, 0, or a negative errno. */
+static int are_sets_current(struct nl *nft, const struct allow_rules *rules, const struct actual *s,
+			    struct err *e)
+{
+	for (const struct allow_set *x = rules->sets; x < rules->sets + rules->n_sets; x++) {
+		size_t n = 0;
+		int r;
+
+		if (!strlist_has(&s->sets, x->name))
+			return 0;
+		if (!x->boxes)
+			continue;
+		r = nft_dump_elems(nft, &x->set, count_element, &n, e);
+		if (r < 0 || n != acl_count_boxes(x->boxes, &x->set))
+			return r < 0 ? r : 0;
+	}
+
+	return s->sets.n == rules->n_sets;
+}
+
+/* Return: 1 if each chain has its number of rules and jumps, 0, or a negative errno. */
+static int are_chains_current(struct nl *nft, const struct allow_rules *rules, struct err *e)
+{
+	struct nft_chain_lookup looks[ALLOW_CHAINS];
+	struct nft_chain chains[ALLOW_CHAINS];
+	struct nft_use uses[ALLOW_CHAINS];
+	struct nft_batch b;
+	size_t n = 0;
+	int r;
+
+	for (enum allow_chain_id id = 0; id < ALLOW_CHAINS; id++) {
+		const bool is_in_map = id == ALLOW_CHAIN_OUT || id == ALLOW_CHAIN_HOST ||
+				       id == ALLOW_CHAIN_IN;
+
+		if (!*rules->chains[id])
+			continue;
+		chains[n] = (struct nft_chain){ &ruleset_inet_table, rules->chains[id] };
+		looks[n].chain = &chains[n];
+		uses[n++] = (struct nft_use){ rules->chains[id], is_in_map };
+	}
+	nft_begin_counting_rules(&b, uses, n);
+	allow_rules_put(&b, rules);
+	r = nft_get_chains(nft, looks, n, e);
+	for (size_t i = 0; r == 0 && i < n; i++)
+		if (!looks[i].found || looks[i].state.n_rules != uses[i].n)
+			return 0;
+
+	return r < 0 ? r : 1;
+}
+
+/* Return: 1 if nftables has exactly the desired state, 0, or a negative errno. */
+static int is_current(struct nl *nft, const struct desired *d, const struct actual *s,
+		      struct err *e)
+{
+	int r;
+
+	if (!d->rules.lists)
+		return s->chains.n + s->sets.n + s->elements.n == 0;
+	if (!s->shared[0].installed || !s->shared[1].installed || s->elements.n != d->elements.n)
+		return 0;
+	for (size_t i = 0; i < d->elements.n; i++)
+		if (!has_element(&s->elements, &d->elements.list[i]))
+			return 0;
+	r = are_sets_current(nft, &d->rules, s, e);
+
+	return r <= 0 ? r : are_chains_current(nft, &d->rules, e);
+}
+
+/* ---- changing nftables ------------------------------------------------------------------------- */
+
+static bool wants_chain(const struct allow_rules *rules, const char *name)
+{
+	for (enum allow_chain_id id = 0; id < ALLOW_CHAINS; id++)
+		if (strcmp(rules->chains[id], name) == 0)
+			return true;
+
+	return false;
+}
+
+/* Names' addresses and refused connections outlive a change of the list. */
+static bool keeps_set(const struct allow_rules *rules, const char *name)
+{
+	for (size_t i = 0; i < rules->n_sets; i++)
+		if (strcmp(rules->sets[i].name, name) == 0)
+			return !rules->sets[i].boxes;
+
+	return false;
+}
+
+/* Elements and chains that stay are not recreated: a packet could miss them during the commit. */
+static void put_deletions(struct nft_batch *b, const struct desired *d, const struct actual *s)
+{
+	for (const struct owned_element *x = s->elements.list; x < s->elements.list + s->elements.n;
+	     x++)
+		if (!has_element(&d->elements, x))
+			nft_del_elem(b, x->set, &x->key);
+	for (size_t i = 0; i < s->chains.n; i++)
+		nft_flush_chain(b, &(struct nft_chain){ &ruleset_inet_table, s->chains.v[i] });
+	for (size_t i = 0; i < s->chains.n; i++)
+		if (!wants_chain(&d->rules, s->chains.v[i]))
+			nft_del_chain(b,
+				      &(struct nft_chain){ &ruleset_inet_table, s->chains.v[i] });
+	for (size_t i = 0; i < s->sets.n; i++)
+		if (!keeps_set(&d->rules, s->sets.v[i]))
+			nft_del_set(b, &(struct nft_set){ &ruleset_inet_table, s->sets.v[i] });
+}
+
+static void put_additions(struct nft_batch *b, const struct desired *d, const struct actual *s)
+{
+	const struct allow_rules *rules = &d->rules;
+
+	for (size_t i = 0; i < N_RULESETS; i++)
+		ruleset_build(b, &rulesets[i], &s->shared[i]);
+	nft_ensure_chain(b, &mark_chain, NULL);
+	nft_flush_chain(b, &mark_chain);
+	nft_add_rules(b, &mark_chain, mark, 0);
+	for (const struct allow_set *x = rules->sets; x < rules->sets + rules->n_sets; x++) {
+		if (x->boxes || !strlist_has(&s->sets, x->name))
+			nft_add_set(b, &x->set);
+		if (x->boxes)
+			acl_put_boxes(b, x->boxes, &x->set, NULL);
+	}
+	for (enum allow_chain_id id = 0; id < ALLOW_CHAINS; id++)
+		if (*rules->chains[id] && !strlist_has(&s->chains, rules->chains[id]))
+			nft_add_chain(b,
+				      &(struct nft_chain){ &ruleset_inet_table, rules->chains[id] },
+				      d->comment);
+	allow_rules_put(b, rules);
+	for (const struct owned_element *x = d->elements.list; x < d->elements.list + d->elements.n;
+	     x++)
+		if (!has_element(&s->elements, x))
+			nft_add_elem(b, x->set, &x->key, x->data.len ? &x->data : NULL, d->comment);
+}
+
+static void put_shared_deletions(struct nft_batch *b, const struct actual *s)
+{
+	for (size_t i = 0; i < N_RULESETS; i++)
+		for (size_t k = 0; k < rulesets[i].n_chains; k++)
+			if (s->shared[i].chain_exists[k])
+				nft_del_chain(b, &rulesets[i].chains[k].chain);
+	for (size_t i = 0; shared_sets[i]; i++)
+		if (strlist_has(&s->shared_sets, shared_sets[i]->name))
+			nft_del_set(b, shared_sets[i]);
+	if (s->has_mark_chain)
+		nft_del_chain(b, &mark_chain);
+}
+
+/* Return: 1 if nftables differed from @d, 0, -ERESTART or -EINTR to retry, or another errno. */
+static int try_reconcile(struct nl *nft, const struct desired *d, bool dry_run, struct err *e)
+{
+	AUTO(actual_clear) struct actual s = { .comment = d->comment };
+	struct nft_batch b;
+	uint32_t genid;
+	int r;
+
+	if ((r = nft_get_genid(nft, &genid, e)) < 0 || (r = actual_read(nft, &s, e)) < 0 ||
+	    (r = is_current(nft, d, &s, e)) != 0)
+		return r < 0 ? r : 0;
+	if (dry_run)
+		return 1;
+	nft_begin_batch(&b, nft, genid);
+	put_deletions(&b, d, &s);
+	if (d->rules.lists)
+		put_additions(&b, d, &s);
+	else if (!s.has_other_networks)
+		put_shared_deletions(&b, &s);
+	r = nft_commit(&b, e);
+
+	return r < 0 ? r : 1;
+}
+
+static int reconcile(struct nl *nft, const struct desired *d, bool dry_run, struct err *e)
+{
+	int r = -ERESTART, tries = 0;
+
+	while (nft_should_retry(&r, &tries, e))
+		r = try_reconcile(nft, d, dry_run, e);
+
+	return r == -EOPNOTSUPP && !d->rules.lists ? 0 : r;
+}
+
+/* ---- the bridge -------------------------------------------------------------------------------- */
+
+static int set_alias(struct nl *route, const struct link *bridge, const char *alias, struct err *e)
+{
+	if (strcmp(bridge->alias, alias) == 0 || (*bridge->alias && !has_prefix(bridge->alias)))
+		return 0;
+	link_put_alias(route, bridge->index, alias);
+
+	return nl_commit(route, e);
+}
+
+/* The filter goes first and the alias last, so an interrupted removal is finished by the next. */
+static int remove_lists(struct nl *route, struct nl *nft, const struct link *bridge,
+			const char *comment, struct err *e)
+{
+	struct desired none = { .fails_closed = false };
+	int r = bridge ? tc_mark_filter_del(route, bridge->index, e) : 0;
+
+	snprintf(none.comment, sizeof(none.comment), "%.128s", comment);
+	if (r < 0 || (r = reconcile(nft, &none, false, e)) < 0)
+		return r;
+
+	return bridge ? set_alias(route, bridge, "", e) : 0;
+}
+
+static int install_lists(const struct allow_bridge *a, const struct desired *d, struct err *e)
+{
+	const int index = a->link->index;
+	int r;
+
+	if ((r = set_alias(a->route, a->link, d->comment, e)) < 0 ||
+	    (!d->fails_closed && (r = tc_mark_filter_del(a->route, index, e)) < 0) ||
+	    (r = reconcile(a->nft, d, false, e)) < 0)
+		return r;
+	if (!d->fails_closed)
+		return 0;
+	r = tc_mark_filter_exists(a->route, index, e);
+	if (r == 0)
+		r = tc_mark_filter_add(a->route, index, e);
+	if (r == -ENOENT && !allow_lists_have_keywords(a->lists))
+		return 0;
+
+	return r < 0 ? err_wrap(e, r,
+				"add the filter that keeps the allow-list closed after a flush "
+				"(it needs the kernel modules sch_ingress and cls_bpf)")
+		     : 1;
+}
+
+/* @ret: the comment of the network whose lists are on the bridge.  Return: 1, 0 or an errno. */
+static int find_holder(struct nl *nft, const struct link *bridge, char ret[NFT_COMMENT_SIZE],
+		       struct err *e)
+{
+	const struct nft_value key = nft_build_key(&allow_bridges, bridge->name);
+	struct nft_elem elem;
+	const int r = nft_get_elem(nft, &allow_bridges, &key, &elem, e);
+
+	snprintf(ret, NFT_COMMENT_SIZE, "%.128s", r > 0 ? elem.comment : bridge->alias);
+
+	return r < 0 ? r : has_prefix(ret);
+}
+
+static int has_bridge(struct nl *nft, const struct nft_set *set, const char *bridge, struct err *e)
+{
+	const struct nft_value key = nft_build_key(set, bridge);
+	struct nft_elem elem;
+
+	return nft_get_elem(nft, set, &key, &elem, e);
+}
+
+/* A plain ACL falls back to its jumps by address, and a network without containers needs no lists. */
+static int evict_holder(const struct allow_bridge *a, const char *holder, struct err *e)
+{
+	AUTO(other_ports_clear) struct other_ports others = { 0 };
+	struct owner owner;
+	int r;
+
+	owner_init_network(&owner, a->lists->network);
+	if ((r = list_ports(a, owner.group, &others, e)) < 0)
+		return r;
+	/* After a flush the kind of list is unknown, and the filter must stay. */
+	if (others.has_containers &&
+	    (has_bridge(a->nft, &allow_bridges, a->link->name, NULL) <= 0 ||
+	     has_bridge(a->nft, &allow_exclusive, a->link->name, NULL) != 0))
+		return err_cni(e, CNI_E_CONFIG,
+			       "network %s cannot use the bridge %s: the allow-list of network%s "
+			       "covers all of it; give one of them another bridge",
+			       a->lists->network, a->link->name, holder + PREFIX_LEN);
+
+	return remove_lists(a->route, a->nft, a->link, holder, e);
+}
+
+/*
+ * A bridge with someone else's alias, such as netd's, gives no hint.  A new one may have the name of
+ * a deleted bridge whose lists were left.
+ */
+bool allow_bridge_may_change(const struct link *link, const struct allow_lists *lists)
+{
+	return has_lists(lists) || *link->alias || link->never_up;
+}
+
+int allow_bridge_apply(const struct allow_bridge *a, struct err *e)
+{
+	AUTO(other_ports_clear) struct other_ports others = { 0 };
+	AUTO(desired_clear) struct desired d = { 0 };
+	char holder[NFT_COMMENT_SIZE];
+	struct allow_bridge fresh = *a;
+	struct link link = *a->link;
+	int held, r;
+
+	if ((r = desired_init(&d, a, &others, e)) < 0)
+		return r;
+	held = find_holder(a->nft, a->link, holder, e);
+	if (held < 0)
+		return d.rules.lists ? held : 0;
+	if (held && !is_same_network(holder, d.comment)) {
+		if (!a->is_add && !d.rules.lists)
+			return 0;
+		if ((r = evict_holder(a, holder, e)) < 0)
+			return r;
+		held = 0;
+		if (has_prefix(link.alias))
+			*link.alias = '\0';
+	}
+	fresh.link = &link;
+	if (!d.rules.lists)
+		return (a->prune || has_lists(a->lists)) &&
+				       (held ||
+					tc_mark_filter_exists(a->route, link.index, NULL) > 0)
+			       ? remove_lists(a->route, a->nft, &link, d.comment, e)
+			       : 0;
+
+	return install_lists(&fresh, &d, e);
+}
+
+int allow_bridge_check(const struct allow_bridge *a, struct err *e)
+{
+	AUTO(other_ports_clear) struct other_ports others = { 0 };
+	AUTO(desired_clear) struct desired d = { 0 };
+	const char *bridge = a->link->name;
+	char holder[NFT_COMMENT_SIZE];
+	int differs, has_filter, r;
+
+	if ((r = desired_init(&d, a, &others, e)) < 0)
+		return r;
+	if (!d.rules.lists && ((!a->prune && !has_lists(a->lists)) ||
+			       ((r = find_holder(a->nft, a->link, holder, NULL)) != 0 &&
+				(r < 0 || !is_same_network(holder, d.comment)))))
+		return 0;
+	if ((r = has_filter = tc_mark_filter_exists(a->route, a->link->index, e)) < 0 ||
+	    (r = differs = reconcile(a->nft, &d, true, e)) < 0)
+		return r;
+	/* Containers of one network can have different plain ACLs, from the configs of their ADDs. */
+	if (differs && d.rules.lists && !a->prune && !allow_lists_have_keywords(a->lists))
+		differs = has_bridge(a->nft, &allow_unknown, bridge, NULL) <= 0 ||
+			  ruleset_check(a->nft, &rulesets[0], NULL) < 0 ||
+			  allow_bridge_is_cut_off(a->lists->network, bridge) != 0;
+	if (differs)
+		return err_cni(
+			e, CNI_E_CHECK,
+			"the allow-lists of the bridge %s in nftables are missing or outdated",
+			bridge);
+	if (has_filter != d.fails_closed)
+		return err_cni(e, CNI_E_CHECK, "the bridge %s %s the tc filter of an allow-list",
+			       bridge, has_filter ? "still has" : "lacks");
+
+	return d.fails_closed;
+}
+
+/* Without an address of its own, any reverse path filter drops all of a port's IPv4. */
+int allow_bridge_seal_port(const char *port, struct err *e)
+{
+	int r = sysctl_set("1", e, "net/ipv4/conf/%s/rp_filter", port);
+
+	if (r == 0)
+		r = sysctl_set("1", e, "net/ipv6/conf/%s/disable_ipv6", port);
+
+	return r == -ENOENT ? 0 : r; /* no IPv6 on this host, or the container has just exited */
+}
+
+bool allow_bridge_is_port_sealed(const char *port)
+{
+	return !sysctl_equals("0", "net/ipv4/conf/%s/rp_filter", port) &&
+	       !sysctl_equals("0", "net/ipv6/conf/%s/disable_ipv6", port);
+}
+
+int allow_bridge_remove(const char *network, const char *bridge, struct err *e)
+{
+	AUTO(async_close_netlinkp) struct nl *nft = NULL;
+	AUTO(nl_closep) struct nl *route = NULL;
+	char comment[NFT_COMMENT_SIZE], holder[NFT_COMMENT_SIZE];
+	struct link link;
+	int r;
+
+	format_comment(network, comment);
+	if ((r = nl_open(NETLINK_ROUTE, &route, e)) < 0 ||
+	    (r = nl_open(NETLINK_NETFILTER, &nft, e)) < 0 ||
+	    (r = link_find(route, bridge, &link, e)) < 0)
+		return r == -EPROTONOSUPPORT ? 0 : r;
+	if (r > 0 && find_holder(nft, &link, holder, NULL) > 0 && !is_same_network(holder, comment))
+		r = 0;
+
+	return remove_lists(route, nft, r > 0 ? &link : NULL, comment, e);
+}
+
+static bool is_list_comment(const char *text, size_t, const void *)
+{
+	return has_prefix(text);
+}
+
+int allow_bridge_prune(struct nl *nft, struct err *e)
+{
+	static const struct nft_set *const sets[] = { &allow_bridges, NULL };
+	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
+	int r = owned_elements_find(nft, sets, (struct element_filter){ is_list_comment }, &owned,
+				    e);
+
+	for (size_t i = 0; r == 0 && i < owned.n; i++)
+		if (if_nametoindex((const char *)owned.list[i].key.b) == 0 && errno == ENODEV)
+			r = remove_lists(NULL, nft, NULL, owned.list[i].tag, e);
+
+	return r == -EOPNOTSUPP ? 0 : r;
+}
+
+int allow_bridge_filters_clients(struct nl *nft, const char *bridge)
+{
+	return has_bridge(nft, &allow_no_relay, bridge, NULL);
+}
+
+int allow_bridge_is_cut_off(const char *network, const char *bridge)
+{
+	AUTO(nl_closep) struct nl *route = NULL, *nft = NULL;
+	struct ruleset_state state;
+	struct nft_value key;
+	struct nft_elem elem;
+	struct owner owner;
+	struct link link;
+	int r;
+
+	owner_init_network(&owner, network);
+	key = nft_build_key(&allow_groups, owner.group);
+	if ((r = nl_open(NETLINK_ROUTE, &route, NULL)) < 0 ||
+	    (r = link_find(route, bridge, &link, NULL)) <= 0 ||
+	    (r = tc_mark_filter_exists(route, link.index, NULL)) <= 0 ||
+	    (r = nl_open(NETLINK_NETFILTER, &nft, NULL)) < 0 ||
+	    (r = ruleset_probe_installed(nft, &rulesets[1], &state, NULL)) < 0 ||
+	    (r = nft_get_elem(nft, &allow_groups, &key, &elem, NULL)) < 0)
+		return r;
+
+	return r == 0 || !state.installed;
+}

@@ -1,0 +1,75 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * allow-bridge - apply a network's lists to everything that enters or leaves by its bridge
+ *
+ * The jumps of acl.h are keyed on a container's address, which the container can change.  These are
+ * keyed on the bridge, are installed before a container's interface exists, and stay without
+ * containers.  They lead to the chains of allow-rules.h.  The base chains that hold them exist only
+ * while some network has a list, and come after heddle's other filter chains, so a list only narrows.
+ *
+ * A list fails closed.  A rule of table bridge heddle marks the frames from the bridge's ports, and
+ * the bridge's tc filter (tc-mark-filter.h) drops unmarked ones.  The mark and the lists are
+ * installed in one transaction, so after a flush the bridge passes nothing to the host until the
+ * lists are back.
+ *
+ * A list with keywords needs a bridge that heddle created and that no other network uses.  A plain
+ * egress ACL gets all this only while its bridge is such a one, and only for the sources that the
+ * jumps by address miss.
+ *
+ * The bridge's alias names the network, so an ADD without a list sees at no cost that there is
+ * nothing to remove.
+ */
+#ifndef ALLOW_BRIDGE_H
+#define ALLOW_BRIDGE_H
+
+#include <stdbool.h>
+
+struct allow_lists;
+struct err;
+struct link;
+struct nl;
+
+/* Everything is borrowed. */
+struct allow_bridge {
+	struct nl *route, *nft;
+	const struct link *link;
+	const struct allow_lists *lists;
+	bool is_routed; /* the bridge itself has the containers' gateway address */
+	bool is_add;	/* a container is about to join */
+	bool prune;	/* remove or replace what @lists no longer asks for; always with @is_add */
+};
+
+/* Whether allow_bridge_apply() may have work, judged without a request to the kernel. */
+bool allow_bridge_may_change(const struct link *link, const struct allow_lists *lists);
+
+/**
+ * allow_bridge_apply() - install, replace or remove a bridge's lists
+ *
+ * Return: 1 if the bridge now fails closed, else 0; -EINVAL with CNI_E_CONFIG if it cannot hold a
+ * list with keywords, or another network's list forbids sharing it; or another errno.
+ */
+int allow_bridge_apply(const struct allow_bridge *a, struct err *e);
+
+/* Return: as allow_bridge_apply(); or -ESTALE with CNI_E_CHECK if that would change something. */
+int allow_bridge_check(const struct allow_bridge *a, struct err *e);
+
+/*
+ * A bridge hands frames for 01:80:c2:00:00:0X to the IP stack of the port itself, past the bridge's
+ * rules and filter.  These make the port's stack discard them, and test that it does.
+ */
+int allow_bridge_seal_port(const char *port, struct err *e);
+bool allow_bridge_is_port_sealed(const char *port);
+
+/* Remove the lists of @network and the filter of @bridge, which may be gone.  Return: 0 or an errno. */
+int allow_bridge_remove(const char *network, const char *bridge, struct err *e);
+
+/* Remove the lists of bridges that no longer exist.  Return: 0 or a negative errno. */
+int allow_bridge_prune(struct nl *nft, struct err *e);
+
+/* Whether @bridge enforces an ingress list.  Return: 1, 0 or a negative errno. */
+int allow_bridge_filters_clients(struct nl *nft, const char *bridge);
+
+/* Whether the filter drops what @network's containers send to the host.  Return: 1, 0 or an errno. */
+int allow_bridge_is_cut_off(const char *network, const char *bridge);
+
+#endif

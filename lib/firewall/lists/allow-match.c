@@ -1,0 +1,129 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* allow-match - see allow-match.h. */
+#include "lib/firewall/lists/allow-match.h"
+
+#include <net/if_arp.h>
+#include <netinet/in.h>
+#include <string.h>
+
+#include "lib/firewall/ruleset/ruleset.h"
+#include "lib/kernel/link.h"
+#include "lib/kernel/route.h"
+
+void allow_flow_locate(struct nl *route, struct allow_flow *f, bool is_dnat)
+{
+	const enum allow_scope scope = allow_get_scope(&f->peer);
+	struct link link = { .index = 0 };
+	int index;
+
+	*f->device = '\0';
+	if (is_dnat || route_is_local_address(route, &f->peer, NULL) > 0) {
+		f->place = ALLOW_PLACE_HOST;
+		return;
+	}
+	index = route_lookup_oif(route, NULL, &f->peer, NULL);
+	if (index > 0 && link_get_by_index(route, index, &link, NULL) == 0)
+		memcpy(f->device, link.name, sizeof(f->device));
+	if (scope == ALLOW_SCOPE_SPECIAL)
+		f->place = ALLOW_PLACE_NONE;
+	else if (scope == ALLOW_SCOPE_PRIVATE ||
+		 (link.type == ARPHRD_ETHER &&
+		  route_find_connected_link(route, &f->peer, NULL) > 0))
+		f->place = ALLOW_PLACE_LAN;
+	else
+		f->place = ALLOW_PLACE_INTERNET;
+}
+
+static bool matches_peer(const struct allow_entry *entry, const struct allow_flow *f)
+{
+	switch (entry->kind) {
+	case ALLOW_CIDR:
+	case ALLOW_EXCEPT:
+		return ip_net_contains(&entry->cidr, &f->peer);
+	case ALLOW_ANY:
+		return true;
+	case ALLOW_INTERNET:
+		return f->place == ALLOW_PLACE_INTERNET;
+	case ALLOW_LAN:
+		return f->place == ALLOW_PLACE_LAN;
+	case ALLOW_HOST:
+		return f->place == ALLOW_PLACE_HOST;
+	case ALLOW_DEV:
+		return strcmp(entry->name, f->device) == 0;
+	default:
+		return false;
+	}
+}
+
+static const struct allow_entry *find_match(const struct allow_list *list,
+					    const struct allow_flow *f, bool is_exception)
+{
+	for (size_t i = 0; i < list->n; i++) {
+		const struct allow_entry *entry = &list->entries[i];
+
+		if ((entry->kind == ALLOW_EXCEPT) == is_exception && matches_peer(entry, f) &&
+		    allow_entry_matches_port(entry, f->protocol, f->port))
+			return entry;
+	}
+
+	return NULL;
+}
+
+const struct allow_entry *allow_list_find_exception(const struct allow_list *list,
+						    const struct allow_flow *f)
+{
+	return find_match(list, f, true);
+}
+
+bool allow_list_permits(const struct allow_list *list, const struct allow_flow *f)
+{
+	return !list->is_set || (!find_match(list, f, true) && find_match(list, f, false));
+}
+
+bool allow_name_could_permit(const struct allow_entry *entry, const struct allow_flow *f)
+{
+	return entry->kind == ALLOW_NAME && f->place == ALLOW_PLACE_INTERNET &&
+	       allow_entry_matches_port(entry, f->protocol, f->port);
+}
+
+bool allow_list_permits_by_name(struct nl *nft, const char *network, const struct allow_list *list,
+				const struct allow_flow *f)
+{
+	char name[ALLOW_OBJECT_STRLEN];
+	const struct nft_set set = { &ruleset_inet_table, name,
+				     .key = { f->peer.family == AF_INET ? NFT_TYPE_IPV4
+									: NFT_TYPE_IPV6 } };
+	const struct nft_value key = nft_build_key(&set, &f->peer);
+	struct nft_elem elem;
+
+	for (size_t i = 0; i < list->n; i++) {
+		if (!allow_name_could_permit(&list->entries[i], f))
+			continue;
+		allow_name_set(network, &list->entries[i], f->peer.family, name);
+		if (nft_get_elem(nft, &set, &key, &elem, NULL) > 0)
+			return !allow_list_find_exception(list, f);
+	}
+
+	return false;
+}
+
+struct allow_entry allow_suggest_entry(const struct allow_flow *f, const char *name)
+{
+	struct allow_entry entry = { .kind = ALLOW_CIDR, .cidr = ip_host_net(&f->peer) }, named;
+
+	if (f->place == ALLOW_PLACE_HOST)
+		entry = (struct allow_entry){ .kind = ALLOW_HOST };
+	else if (f->place == ALLOW_PLACE_INTERNET && name &&
+		 allow_entry_parse(name, ALLOW_EGRESS, &named, NULL) == 0 &&
+		 named.kind == ALLOW_NAME)
+		entry = named;
+	if (f->protocol == IPPROTO_TCP || f->protocol == IPPROTO_UDP ||
+	    f->protocol == IPPROTO_SCTP) {
+		entry.protocol = f->protocol;
+		entry.first_port = entry.last_port = f->port;
+	} else if (f->protocol == IPPROTO_ICMP || f->protocol == IPPROTO_ICMPV6) {
+		entry.protocol = IPPROTO_ICMP;
+	}
+
+	return entry;
+}

@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * allow-match - what the rules of allow-rules.h decide about a connection, computed in userspace
+ *
+ * For cutting connections after a change, and for suggesting entries.  It uses this host's own route
+ * to a destination, so it does not see routing rules that select containers' packets.
+ */
+#ifndef ALLOW_MATCH_H
+#define ALLOW_MATCH_H
+
+#include <net/if.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "lib/base/allow-list.h"
+
+struct nl;
+
+enum allow_place { ALLOW_PLACE_NONE, ALLOW_PLACE_HOST, ALLOW_PLACE_LAN, ALLOW_PLACE_INTERNET };
+
+/* A connection with something outside the network. */
+struct allow_flow {
+	struct ip_addr
+		peer; /* egress: the address that the container dialled; ingress: the client */
+	uint8_t protocol;
+	uint16_t port; /* as dialled */
+	/* Egress only, from allow_flow_locate(). */
+	enum allow_place place;
+	char device[IFNAMSIZ]; /* by which it leaves; "": none */
+};
+
+/* Set @f->place and @f->device.  @is_dnat: the connection goes to a published port. */
+void allow_flow_locate(struct nl *route, struct allow_flow *f, bool is_dnat);
+
+/* Return: the except= entry that refuses @f, or NULL. */
+const struct allow_entry *allow_list_find_exception(const struct allow_list *list,
+						    const struct allow_flow *f);
+
+/* Whether @list is not set, or allows @f by an entry other than a name. */
+bool allow_list_permits(const struct allow_list *list, const struct allow_flow *f);
+
+/* Whether @entry is a name that allows @f if it has resolved to @f->peer. */
+bool allow_name_could_permit(const struct allow_entry *entry, const struct allow_flow *f);
+
+/* Whether a name of @network's @list allows @f now, according to its set in the kernel. */
+bool allow_list_permits_by_name(struct nl *nft, const char *network, const struct allow_list *list,
+				const struct allow_flow *f);
+
+/* The narrowest entry that allows @f.  @name: has resolved to @f->peer; or NULL. */
+struct allow_entry allow_suggest_entry(const struct allow_flow *f, const char *name);
+
+#endif

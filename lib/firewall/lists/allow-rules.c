@@ -1,0 +1,586 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* allow-rules - see allow-rules.h. */
+#include "lib/firewall/lists/allow-rules.h"
+
+#include <netinet/in.h>
+#include <sha256.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/json-reader.h"
+#include "lib/base/memory.h"
+#include "lib/firewall/ruleset/mesh-addresses.h"
+#include "lib/firewall/nft/nft-rule.h"
+#include "lib/firewall/ruleset/ruleset.h"
+
+/* Raise it when the rules change, so that a repair replaces those of an earlier release. */
+#define RULES_VERSION 1
+
+#define MATCH_STRLEN 160
+
+static const uint8_t families[] = { AF_INET, AF_INET6 };
+
+/* ---- config ------------------------------------------------------------------------------------ */
+
+static int parse_keyword_list(const struct jnode *n, enum allow_direction direction,
+			      struct allow_list *ret, struct err *e)
+{
+	struct err why = { 0 };
+
+	return allow_list_from_json(n->json, direction, ret, &why) < 0
+		       ? jn_error(n, e, "%s", why.msg)
+		       : 0;
+}
+
+static int parse_mode(const struct jnode *n, struct allow_lists *l, struct err *e)
+{
+	const char *mode = json_string_value(n->json) ?: "";
+
+	l->audit = strcmp(mode, "audit") == 0;
+
+	return l->audit || strcmp(mode, "enforce") == 0
+		       ? 0
+		       : jn_error(n, e, "must be \"enforce\" or \"audit\"");
+}
+
+int allow_lists_parse(const struct jnode *firewall, const char *network, struct allow_lists *ret,
+		      struct err *e)
+{
+	AUTO(allow_lists_clear) struct allow_lists l = { .network = network };
+	struct jnode n;
+	int r = 0;
+
+	if (jn_get(firewall, "egress", &n))
+		r = allow_json_has_keywords(n.json)
+			    ? parse_keyword_list(&n, ALLOW_EGRESS, &l.egress, e)
+			    : acl_parse(&n, network, ACL_EGRESS, &l.plain, e);
+	if (r == 0 && jn_get(firewall, "ingress", &n) && allow_json_has_keywords(n.json))
+		r = parse_keyword_list(&n, ALLOW_INGRESS, &l.ingress, e);
+	if (r == 0 && jn_get(firewall, "allowMode", &n))
+		r = parse_mode(&n, &l, e);
+	if (r < 0)
+		return r;
+	l.audit &= allow_lists_have_keywords(&l);
+	*ret = l;
+	l = (struct allow_lists){ 0 };
+
+	return 0;
+}
+
+void allow_lists_clear(struct allow_lists *l)
+{
+	allow_list_clear(&l->egress);
+	allow_list_clear(&l->ingress);
+	acl_clear(&l->plain);
+}
+
+/* ---- names and sets ---------------------------------------------------------------------------- */
+
+static const char *get_ip_word(uint8_t family)
+{
+	return family == AF_INET ? "ip" : "ip6";
+}
+
+static enum nft_type get_ip_type(uint8_t family)
+{
+	return family == AF_INET ? NFT_TYPE_IPV4 : NFT_TYPE_IPV6;
+}
+
+static const char *format_set_name(const char *network, const char *stem, const char *more,
+				   uint8_t family, char buf[ALLOW_OBJECT_STRLEN])
+{
+	char suffix[ALLOW_OBJECT_STRLEN];
+
+	snprintf(suffix, sizeof(suffix), "%s%s_%c", stem, more, family == AF_INET ? '4' : '6');
+
+	return allow_object_name(network, suffix, buf);
+}
+
+void allow_init_refused_set(struct allow_set *ret, const char *network,
+			    enum allow_direction direction, uint8_t family, bool has_port)
+{
+	*ret = (struct allow_set){
+		.set = { .table = &ruleset_inet_table,
+			 .name = ret->name,
+			 .comment = "not on the list: client . server . protocol, and the port",
+			 .key = { get_ip_type(family), get_ip_type(family), NFT_TYPE_PROTO,
+				  has_port ? NFT_TYPE_PORT : NFT_TYPE_NONE },
+			 .timeout_s = ALLOW_REFUSED_TIMEOUT_S,
+			 .size = ALLOW_REFUSED_MAX },
+	};
+	format_set_name(network, direction == ALLOW_EGRESS ? "refused_out" : "refused_in",
+			has_port ? "" : "_other", family, ret->name);
+}
+
+static struct allow_set *append_set(struct allow_rules *r, struct nft_set set)
+{
+	struct allow_set *s = &r->sets[r->n_sets++];
+
+	s->set = set;
+	s->set.table = &ruleset_inet_table;
+	s->set.name = s->name;
+
+	return s;
+}
+
+static void append_box_set(struct allow_rules *r, enum allow_direction direction, uint8_t family,
+			   const struct acl *boxes)
+{
+	struct allow_set *s = append_set(
+		r, (struct nft_set){
+			   .comment = "address of the other side . protocol . destination port",
+			   .key = { get_ip_type(family), NFT_TYPE_PROTO, NFT_TYPE_PORT },
+			   .ranges = true });
+
+	format_set_name(r->lists->network, direction == ALLOW_EGRESS ? "out_" : "in_", r->version,
+			family, s->name);
+	s->boxes = boxes;
+}
+
+static void append_list_sets(struct allow_rules *r, enum allow_direction direction, uint8_t family)
+{
+	append_box_set(r, direction, family, &r->boxes[direction]);
+	for (int has_port = 0; has_port < 2; has_port++)
+		allow_init_refused_set(&r->sets[r->n_sets++], r->lists->network, direction, family,
+				       has_port);
+}
+
+static bool needs_scope(const struct allow_list *egress)
+{
+	return allow_list_has_kind(egress, ALLOW_INTERNET) ||
+	       allow_list_has_kind(egress, ALLOW_LAN) || allow_list_has_kind(egress, ALLOW_NAME);
+}
+
+static void append_scope_sets(struct allow_rules *r, uint8_t family)
+{
+	const struct allow_lists *l = r->lists;
+	const enum nft_type ip = get_ip_type(family);
+	struct allow_set *s = append_set(
+		r,
+		(struct nft_set){
+			.comment = "recent destinations twice, to compare them with the next hop",
+			.key = { ip, ip },
+			.timeout_s = 1 });
+
+	format_set_name(l->network, "self", "", family, s->name);
+	for (size_t i = 0; i < l->egress.n; i++) {
+		const struct allow_entry *entry = &l->egress.entries[i];
+
+		if (entry->kind != ALLOW_NAME)
+			continue;
+		s = append_set(r, (struct nft_set){ .comment = entry->name,
+						    .key = { ip },
+						    .timeout_s = ALLOW_NAME_SET_TIMEOUT_S,
+						    .size = ALLOW_NAME_SET_SIZE,
+						    .filled_by_netlink = true });
+		allow_name_set(l->network, entry, family, s->name);
+	}
+}
+
+static void compute_version(struct allow_rules *r)
+{
+	const struct allow_lists *l = r->lists;
+	AUTO_FREE char *egress = allow_list_format(&l->egress),
+		       *ingress = allow_list_format(&l->ingress);
+	AUTO_FREE char *all = xasprintf("%d %d %s %s %s %s", RULES_VERSION, l->audit, r->bridge,
+					l->plain.name, egress, ingress);
+	uint8_t digest[SHA256_DIGEST_LENGTH];
+	SHA256_CTX ctx;
+
+	SHA256_Init(&ctx);
+	SHA256_Update(&ctx, (const uint8_t *)all, strlen(all));
+	SHA256_Final(digest, &ctx);
+	snprintf(r->version, sizeof(r->version), "%02x%02x%02x%02x", digest[0], digest[1],
+		 digest[2], digest[3]);
+}
+
+/* An ingress entry's port is the published one, which nft cannot use in a set's key. */
+static bool is_box(const struct allow_entry *entry, enum allow_direction direction)
+{
+	return entry->kind == ALLOW_CIDR && (direction == ALLOW_EGRESS || !entry->first_port);
+}
+
+static void compute_boxes(struct acl *ret, const struct allow_list *list,
+			  enum allow_direction direction)
+{
+	snprintf(ret->name, sizeof(ret->name), "boxes");
+	for (size_t i = 0; i < list->n && acl_is_set(ret); i++)
+		if (is_box(&list->entries[i], direction) &&
+		    acl_add_entry(ret, &list->entries[i]) < 0)
+			acl_clear(ret);
+}
+
+static bool needs_chain(const struct allow_lists *l, enum allow_chain_id id)
+{
+	switch (id) {
+	case ALLOW_CHAIN_OUT:
+		return l->egress.is_set || acl_is_set(&l->plain);
+	case ALLOW_CHAIN_IN:
+	case ALLOW_CHAIN_REFUSE_IN:
+		return l->ingress.is_set;
+	case ALLOW_CHAIN_HOST:
+	case ALLOW_CHAIN_PUBLISHED:
+	case ALLOW_CHAIN_REFUSE_OUT:
+		return l->egress.is_set;
+	default:
+		return needs_scope(&l->egress);
+	}
+}
+
+void allow_rules_init(struct allow_rules *ret, const struct allow_lists *lists, const char *bridge)
+{
+	static const char *const names[ALLOW_CHAINS] = { "out",	      "in",	   "refuse_in",
+							 "host",      "published", "scope",
+							 "public",    "internet",  "lan",
+							 "refuse_out" };
+	const size_t sets_per_family = 7 + lists->egress.n;
+
+	*ret = (struct allow_rules){ .lists = lists, .bridge = bridge };
+	ret->sets = xcalloc(ARRAY_SIZE(families) * sets_per_family, sizeof(*ret->sets));
+	compute_version(ret);
+	compute_boxes(&ret->boxes[ALLOW_EGRESS], &lists->egress, ALLOW_EGRESS);
+	compute_boxes(&ret->boxes[ALLOW_INGRESS], &lists->ingress, ALLOW_INGRESS);
+	for (enum allow_chain_id id = 0; id < ALLOW_CHAINS; id++)
+		if (needs_chain(lists, id))
+			allow_object_name(lists->network, names[id], ret->chains[id]);
+	for (size_t i = 0; i < ARRAY_SIZE(families); i++) {
+		if (acl_is_set(&lists->plain))
+			append_box_set(ret, ALLOW_EGRESS, families[i], &lists->plain);
+		if (lists->egress.is_set)
+			append_list_sets(ret, ALLOW_EGRESS, families[i]);
+		if (lists->ingress.is_set)
+			append_list_sets(ret, ALLOW_INGRESS, families[i]);
+		if (needs_scope(&lists->egress))
+			append_scope_sets(ret, families[i]);
+	}
+}
+
+void allow_rules_clear(struct allow_rules *r)
+{
+	free(r->sets);
+	acl_clear(&r->boxes[ALLOW_EGRESS]);
+	acl_clear(&r->boxes[ALLOW_INGRESS]);
+	*r = (struct allow_rules){ 0 };
+}
+
+/* ---- rules for entries ------------------------------------------------------------------------- */
+
+/* A chain that is being filled. */
+struct writer {
+	struct nft_batch *b;
+	const struct allow_rules *r;
+	struct nft_chain chain;
+	enum allow_direction direction;
+	bool is_translated; /* DNAT may have changed the destination */
+	const char *refuse;
+};
+
+#define RULE(w, comment, ...) nft_add_rule((w)->b, &(w)->chain, (comment), __VA_ARGS__)
+
+/* The match for an entry's protocol and ports, with a final space; or "". */
+static const char *format_port_match(const struct writer *w, const struct allow_entry *entry,
+				     uint8_t family, char buf[MATCH_STRLEN])
+{
+	const bool is_icmp6 = entry->protocol == IPPROTO_ICMP && family == AF_INET6;
+	const char *field = w->is_translated ? "ct original proto-dst" : "th dport";
+	int len = 0;
+
+	*buf = '\0';
+	if (entry->protocol)
+		len = snprintf(buf, MATCH_STRLEN, "meta l4proto %u ",
+			       is_icmp6 ? IPPROTO_ICMPV6 : entry->protocol);
+	if (entry->first_port != entry->last_port)
+		snprintf(buf + len, MATCH_STRLEN - (size_t)len, "%s %u-%u ", field,
+			 entry->first_port, entry->last_port);
+	else if (entry->first_port)
+		snprintf(buf + len, MATCH_STRLEN - (size_t)len, "%s %u ", field, entry->first_port);
+
+	return buf;
+}
+
+/* The match for an entry's address or interface, with a final space; or "". */
+static const char *format_peer_match(const struct writer *w, const struct allow_entry *entry,
+				     uint8_t family, char buf[MATCH_STRLEN])
+{
+	const bool is_egress = w->direction == ALLOW_EGRESS;
+	char text[IP_NET_STRLEN], set[ALLOW_OBJECT_STRLEN];
+
+	*buf = '\0';
+	if (entry->kind == ALLOW_DEV)
+		snprintf(buf, MATCH_STRLEN, "oifname \"%.15s\" ", entry->name);
+	else if (entry->kind == ALLOW_NAME)
+		snprintf(buf, MATCH_STRLEN, "%s daddr @%s ", get_ip_word(family),
+			 allow_name_set(w->r->lists->network, entry, family, set));
+	else if (ip_is_set(&entry->cidr.addr) && entry->cidr.len == 0)
+		snprintf(buf, MATCH_STRLEN, "meta nfproto %s ",
+			 family == AF_INET ? "ipv4" : "ipv6");
+	else if (ip_is_set(&entry->cidr.addr))
+		snprintf(buf, MATCH_STRLEN, "%s%s %s %s ",
+			 is_egress && w->is_translated ? "ct original " : "", get_ip_word(family),
+			 is_egress ? "daddr" : "saddr", ip_net_str(&entry->cidr, text));
+
+	return buf;
+}
+
+/* One rule, or one per family if they differ. */
+static void put_entry(const struct writer *w, const struct allow_entry *entry)
+{
+	const bool per_family = entry->kind == ALLOW_NAME || entry->protocol == IPPROTO_ICMP;
+	const bool refuses = entry->kind == ALLOW_EXCEPT;
+	const char *allow = w->direction == ALLOW_EGRESS ? "accept" : "return";
+	char comment[ALLOW_ENTRY_STRLEN], peer[MATCH_STRLEN], port[MATCH_STRLEN];
+
+	for (size_t i = 0; i < ARRAY_SIZE(families); i++) {
+		if (ip_is_set(&entry->cidr.addr) ? entry->cidr.addr.family != families[i]
+						 : i > 0 && !per_family)
+			continue;
+		RULE(w, allow_entry_format(entry, comment), "%s%s%s %s",
+		     format_port_match(w, entry, families[i], port),
+		     format_peer_match(w, entry, families[i], peer), refuses ? "goto" : allow,
+		     refuses ? w->refuse : "");
+	}
+}
+
+static void put_entries(const struct writer *w, enum allow_kind kind)
+{
+	const struct allow_lists *l = w->r->lists;
+	const struct allow_list *list = w->direction == ALLOW_EGRESS ? &l->egress : &l->ingress;
+
+	for (size_t i = 0; i < list->n; i++)
+		if (list->entries[i].kind == kind)
+			put_entry(w, &list->entries[i]);
+}
+
+static void put_box_lookups(const struct writer *w, const char *verdict)
+{
+	const struct acl *boxes = w->direction == ALLOW_EGRESS && acl_is_set(&w->r->lists->plain)
+					  ? &w->r->lists->plain
+					  : &w->r->boxes[w->direction];
+
+	for (const struct allow_set *s = w->r->sets; s < w->r->sets + w->r->n_sets; s++)
+		if (s->boxes == boxes && acl_count_boxes(boxes, &s->set) > 0)
+			RULE(w, "on the list", "%s %s . meta l4proto . th dport @%s %s",
+			     s->set.key[0] == NFT_TYPE_IPV4 ? "ip" : "ip6",
+			     w->direction == ALLOW_EGRESS ? "daddr" : "saddr", s->name, verdict);
+}
+
+/* ---- chains ------------------------------------------------------------------------------------ */
+
+/* What `out` and `host` have in common. */
+static void put_egress_addresses(const struct writer *w)
+{
+	put_entries(w, ALLOW_EXCEPT);
+	RULE(w, "to a published port", "ct status dnat goto %s",
+	     w->r->chains[ALLOW_CHAIN_PUBLISHED]);
+	put_box_lookups(w, "accept");
+	if (!acl_is_set(&w->r->boxes[ALLOW_EGRESS]))
+		put_entries(w, ALLOW_CIDR);
+}
+
+static void put_out_chain(struct writer *w)
+{
+	if (acl_is_set(&w->r->lists->plain)) {
+		put_box_lookups(w, "return");
+		RULE(w, "not on the list", "drop");
+		return;
+	}
+	RULE(w, "its own network", "oifname \"%s\" accept", w->r->bridge);
+	put_egress_addresses(w);
+	put_entries(w, ALLOW_DEV);
+	if (*w->r->chains[ALLOW_CHAIN_SCOPE])
+		RULE(w, "internet, lan and names", "jump %s", w->r->chains[ALLOW_CHAIN_SCOPE]);
+	RULE(w, "not on the list", "goto %s", w->refuse);
+}
+
+/* The DNS server's addresses are those of ruleset-inet.c. */
+static void put_host_chain(struct writer *w)
+{
+	static const uint8_t protocols[] = { IPPROTO_UDP, IPPROTO_TCP };
+
+	RULE(w, "neighbour discovery, listeners' reports", "icmpv6 type 130-136 accept");
+	RULE(w, "listeners' reports", "icmpv6 type 143 accept");
+	RULE(w, "listeners' reports", "meta l4proto igmp accept");
+	for (size_t i = 0; i < ARRAY_SIZE(protocols); i++) {
+		RULE(w, "names for containers",
+		     "ip daddr 169.254.53.53 meta l4proto %u ct original proto-dst 53 accept",
+		     protocols[i]);
+		RULE(w, "names for containers",
+		     "ip6 daddr fd53:6865:6464:6c65::53 meta l4proto %u th dport 53 accept",
+		     protocols[i]);
+	}
+	put_egress_addresses(w);
+	put_entries(w, ALLOW_HOST);
+	RULE(w, "not on the list", "goto %s", w->refuse);
+}
+
+static void put_published_chain(struct writer *w)
+{
+	w->is_translated = true;
+	put_entries(w, ALLOW_EXCEPT);
+	put_entries(w, ALLOW_HOST);
+	put_entries(w, ALLOW_CIDR);
+	RULE(w, "not on the list", "goto %s", w->refuse);
+}
+
+static void put_scope_chain(struct writer *w)
+{
+	for (const struct allow_prefix *p = allow_prefixes; p < allow_prefixes + allow_n_prefixes;
+	     p++) {
+		const bool v4 = !strchr(p->cidr, ':');
+		char match[MATCH_STRLEN];
+
+		if (strcmp(strchr(p->cidr, '/'), "/0") == 0)
+			snprintf(match, sizeof(match), "meta nfproto %s", v4 ? "ipv4" : "ipv6");
+		else
+			snprintf(match, sizeof(match), "%s daddr %s", v4 ? "ip" : "ip6", p->cidr);
+		if (p->scope == ALLOW_SCOPE_SPECIAL)
+			RULE(w, "neither internet nor lan", "%s return", match);
+		else if (p->scope == ALLOW_SCOPE_PRIVATE)
+			RULE(w, "private", "%s goto %s", match, w->r->chains[ALLOW_CHAIN_LAN]);
+		else
+			RULE(w, "public", "%s goto %s", match, w->r->chains[ALLOW_CHAIN_PUBLIC]);
+	}
+}
+
+/*
+ * nft compares two fields only through a set.  While that set is full, no rule matches.  On a link
+ * other than Ethernet (type 1), such as a tunnel, every destination is its own next hop.
+ */
+static void put_public_chain(struct writer *w)
+{
+	const char *internet = w->r->chains[ALLOW_CHAIN_INTERNET];
+
+	RULE(w, "through a tunnel", "meta oiftype != 1 goto %s", internet);
+	for (size_t i = 0; i < ARRAY_SIZE(families); i++) {
+		const char *ip = get_ip_word(families[i]);
+		char set[ALLOW_OBJECT_STRLEN];
+
+		format_set_name(w->r->lists->network, "self", "", families[i], set);
+		RULE(w, "behind a router",
+		     "update @%s { %s daddr . %s daddr } %s daddr . rt %s nexthop != @%s goto %s",
+		     set, ip, ip, ip, ip, set, internet);
+		RULE(w, "on a link of this host", "%s daddr . rt %s nexthop @%s goto %s", ip, ip,
+		     set, w->r->chains[ALLOW_CHAIN_LAN]);
+	}
+}
+
+static void put_internet_chain(struct writer *w)
+{
+	put_entries(w, ALLOW_INTERNET);
+	put_entries(w, ALLOW_NAME);
+}
+
+static void put_lan_chain(struct writer *w)
+{
+	put_entries(w, ALLOW_LAN);
+}
+
+/*
+ * The node that a service's client has reached has tested the list, and translated the port.  Only
+ * the client can be tested again here, in case that node lacks the list.
+ */
+static void put_mesh_client_rules(const struct writer *w, const struct allow_list *list)
+{
+	char comment[ALLOW_ENTRY_STRLEN], peer[MATCH_STRLEN];
+
+	for (const struct allow_entry *x = list->entries; x < list->entries + list->n; x++)
+		if (x->kind != ALLOW_EXCEPT && x->first_port)
+			RULE(w, allow_entry_format(x, comment), "iifname " RULESET_MESH " %sreturn",
+			     format_peer_match(w, x, x->cidr.addr.family, peer));
+	RULE(w, "not on the list", "iifname " RULESET_MESH " goto %s", w->refuse);
+}
+
+static void put_in_chain(struct writer *w)
+{
+	const struct allow_list *list = &w->r->lists->ingress;
+	const bool has_boxes = acl_is_set(&w->r->boxes[ALLOW_INGRESS]);
+
+	w->is_translated = true;
+	RULE(w, "its own network", "iifname \"%s\" return", w->r->bridge);
+	RULE(w, "tested by another node",
+	     "iifname " RULESET_MESH " ip saddr " MESH_PREFIX4 " return");
+	RULE(w, "tested by another node",
+	     "iifname " RULESET_MESH " ip6 saddr " MESH_PREFIX6 " return");
+	put_entries(w, ALLOW_EXCEPT);
+	put_box_lookups(w, "return");
+	for (int has_port = 0; has_port < 2; has_port++) {
+		if (has_port)
+			put_mesh_client_rules(w, list);
+		for (const struct allow_entry *x = list->entries; x < list->entries + list->n; x++)
+			if (x->kind != ALLOW_EXCEPT && (x->first_port != 0) == has_port &&
+			    !(has_boxes && is_box(x, ALLOW_INGRESS)))
+				put_entry(w, x);
+	}
+	RULE(w, "not on the list", "goto %s", w->refuse);
+}
+
+static void put_record_rules(const struct writer *w, uint8_t family)
+{
+	const char *ip = get_ip_word(family);
+	const char *original = w->direction == ALLOW_EGRESS ? "ct original " : "";
+	struct allow_set ports, other;
+
+	allow_init_refused_set(&ports, w->r->lists->network, w->direction, family, true);
+	allow_init_refused_set(&other, w->r->lists->network, w->direction, family, false);
+	for (int i = 0; i < 2; i++)
+		RULE(w, "record",
+		     "meta l4proto %s update @%s { %s saddr . %s%s daddr . meta l4proto . "
+		     "ct original proto-dst }",
+		     i == 0 ? "tcp" : "udp", ports.name, ip, original, ip);
+	RULE(w, "record",
+	     "meta l4proto != tcp meta l4proto != udp update @%s { %s saddr . %s%s daddr . meta "
+	     "l4proto }",
+	     other.name, ip, original, ip);
+}
+
+/* A reset for an invalid packet would end the allowed connection that it strayed from. */
+static void put_refuse_chain(struct writer *w)
+{
+	const bool audit = w->r->lists->audit;
+
+	RULE(w, "of no known connection", "ct state invalid %s", audit ? "accept" : "drop");
+	for (size_t i = 0; i < ARRAY_SIZE(families); i++)
+		put_record_rules(w, families[i]);
+	if (audit) {
+		RULE(w, "audit mode", "%s", w->direction == ALLOW_EGRESS ? "accept" : "return");
+		return;
+	}
+	/* With br_netfilter a reset goes straight to the port, and NAT does not restore its source. */
+	RULE(w, "not on the list", "tcp flags syn ct status dnat meta iifkind bridge reject");
+	RULE(w, "not on the list", "meta l4proto tcp reject with tcp reset");
+	RULE(w, "not on the list", "reject");
+}
+
+void allow_rules_put(struct nft_batch *b, const struct allow_rules *r)
+{
+	static void (*const put[ALLOW_CHAINS])(struct writer * w) = {
+		[ALLOW_CHAIN_OUT] = put_out_chain,
+		[ALLOW_CHAIN_IN] = put_in_chain,
+		[ALLOW_CHAIN_REFUSE_IN] = put_refuse_chain,
+		[ALLOW_CHAIN_HOST] = put_host_chain,
+		[ALLOW_CHAIN_PUBLISHED] = put_published_chain,
+		[ALLOW_CHAIN_SCOPE] = put_scope_chain,
+		[ALLOW_CHAIN_PUBLIC] = put_public_chain,
+		[ALLOW_CHAIN_INTERNET] = put_internet_chain,
+		[ALLOW_CHAIN_LAN] = put_lan_chain,
+		[ALLOW_CHAIN_REFUSE_OUT] = put_refuse_chain,
+	};
+
+	for (enum allow_chain_id id = 0; id < ALLOW_CHAINS; id++) {
+		const bool is_ingress = id == ALLOW_CHAIN_IN || id == ALLOW_CHAIN_REFUSE_IN;
+		struct writer w = {
+			.b = b,
+			.r = r,
+			.chain = { .table = &ruleset_inet_table, .name = r->chains[id] },
+			.direction = is_ingress ? ALLOW_INGRESS : ALLOW_EGRESS,
+			.refuse = r->chains[is_ingress ? ALLOW_CHAIN_REFUSE_IN
+						       : ALLOW_CHAIN_REFUSE_OUT],
+		};
+
+		if (*r->chains[id])
+			put[id](&w);
+	}
+}

@@ -1,0 +1,105 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * allow-rules - the chains and sets of table inet heddle that hold one network's lists
+ *
+ * Their names begin with the network's prefix (allow_object_name()).  allow-bridge.h installs them,
+ * and jumps to `out`, `host` and `in`, with the first packet of a connection only.
+ *
+ *	out		forwarded from the bridge: own network, except, CIDRs, dev, then `scope`
+ *	host		from the bridge to this host: neighbour discovery, DNS, except, CIDRs, host
+ *	published	either of these after DNAT: entries match what the container dialled
+ *	scope		sorts the destination by its prefix into `public` and `lan`
+ *	public		a public address that is its own next hop is on a link of this host: `lan`
+ *	internet	the ports of "internet" entries, and names
+ *	lan		the ports of "lan" entries
+ *	in		forwarded to the bridge: own network, except, clients and published ports
+ *	refuse_out, refuse_in	record the connection, and reject it unless the mode is audit
+ *
+ * A plain egress ACL (acl.h) has only `out`, with its boxes and a drop.
+ */
+#ifndef ALLOW_RULES_H
+#define ALLOW_RULES_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "lib/base/allow-list.h"
+#include "lib/firewall/lists/acl.h"
+#include "lib/firewall/nft/nft.h"
+
+struct jnode;
+
+/* The lists in a network's config. */
+struct allow_lists {
+	const char *network; /* borrowed */
+	struct allow_list egress, ingress;
+	bool audit;
+	struct acl plain; /* "egress" without keywords; then @egress is not set */
+};
+
+/**
+ * allow_lists_parse() - read the keys "egress", "ingress" and "allowMode"
+ * @firewall: the config of the firewall plugin
+ * @ret: allow_lists_clear() frees it; a plain ingress ACL is left out
+ *
+ * Return: 0, or -EINVAL with the JSON path.
+ */
+int allow_lists_parse(const struct jnode *firewall, const char *network, struct allow_lists *ret,
+		      struct err *e);
+void allow_lists_clear(struct allow_lists *l);
+
+static inline bool allow_lists_have_keywords(const struct allow_lists *l)
+{
+	return l->egress.is_set || l->ingress.is_set;
+}
+
+enum allow_chain_id {
+	ALLOW_CHAIN_OUT,
+	ALLOW_CHAIN_IN,
+	ALLOW_CHAIN_REFUSE_IN,
+	ALLOW_CHAIN_HOST,
+	ALLOW_CHAIN_PUBLISHED,
+	ALLOW_CHAIN_SCOPE,
+	ALLOW_CHAIN_PUBLIC,
+	ALLOW_CHAIN_INTERNET,
+	ALLOW_CHAIN_LAN,
+	ALLOW_CHAIN_REFUSE_OUT,
+	ALLOW_CHAINS
+};
+
+/* A set with its name.  It points to itself, so it must not be copied. */
+struct allow_set {
+	struct nft_set set;
+	char name[ALLOW_OBJECT_STRLEN];
+	const struct acl *boxes; /* its elements, of its family; NULL: they are added later */
+};
+
+/*
+ * The set of refused connections: client . server . protocol, and with @has_port the port that the
+ * client dialled.  For egress the server is the address that it dialled, for ingress the container.
+ */
+#define ALLOW_REFUSED_MAX	1024
+#define ALLOW_REFUSED_TIMEOUT_S 86400
+void allow_init_refused_set(struct allow_set *ret, const char *network,
+			    enum allow_direction direction, uint8_t family, bool has_port);
+
+/* Everything that a network's lists need in the kernel.  It must not be copied. */
+struct allow_rules {
+	const struct allow_lists *lists; /* NULL: none */
+	const char *bridge;
+	char version
+		[9]; /* a hash of all that the rules depend on; in the names of the sets of boxes */
+	char chains[ALLOW_CHAINS][ALLOW_OBJECT_STRLEN]; /* "": not needed */
+	struct allow_set *sets;
+	size_t n_sets;
+	struct acl boxes[2]; /* by enum allow_direction; not set if there would be too many */
+};
+
+/* @lists and @bridge are borrowed. */
+void allow_rules_init(struct allow_rules *ret, const struct allow_lists *lists, const char *bridge);
+void allow_rules_clear(struct allow_rules *r);
+
+/* Append the rules to the chains, which are empty. */
+void allow_rules_put(struct nft_batch *b, const struct allow_rules *r);
+
+#endif

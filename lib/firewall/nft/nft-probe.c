@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* nft-probe - see nft-probe.h. */
+#include "lib/firewall/nft/nft-probe.h"
+
+#include <errno.h>
+#include <stdbool.h>
+
+#include "lib/firewall/nft/nft.h"
+
+#include <linux/netfilter.h>
+
+#define PROBE_TABLE "heddle_probe"
+#define HOOK_EGRESS 1 /* NF_NETDEV_EGRESS, in the headers since Linux 5.16 */
+
+/* Depending on the release, an unknown flag or hook is answered with either errno. */
+static bool is_unsupported_feature_errno(int r)
+{
+	return r == -EINVAL || r == -EOPNOTSUPP;
+}
+
+int nft_probe_feature(struct nl *nl, enum feature feature, struct err *e)
+{
+	const bool egress = feature == FEATURE_EGRESS_HOOK;
+	const struct nft_table table = { egress ? NFPROTO_NETDEV : NFPROTO_INET, PROBE_TABLE };
+	const struct nft_chain chain = { &table, "egress", "filter", HOOK_EGRESS, .device = "lo" };
+	struct nft_batch b;
+	int r;
+
+	nft_begin_batch(&b, nl, 0);
+	if (egress) {
+		nft_add_table(&b, &table, "probe");
+		nft_add_chain(&b, &chain, NULL);
+	} else {
+		nft_add_owned_table(&b, &table);
+	}
+	nft_del_table(&b, &table);
+	r = nft_commit(&b, e);
+
+	return is_unsupported_feature_errno(r) ? feature_report_kernel_lacks(feature, e) : r;
+}
+
+int nft_explain_missing_feature(struct nl *nl, enum feature feature, int r, struct err *e)
+{
+	if (is_unsupported_feature_errno(r) && nft_probe_feature(nl, feature, NULL) == -ENOSYS)
+		return feature_report_kernel_lacks(feature, e);
+
+	return r;
+}

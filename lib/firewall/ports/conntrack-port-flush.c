@@ -1,0 +1,288 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* conntrack-port-flush - see conntrack-port-flush.h. */
+#include "lib/firewall/ports/conntrack-port-flush.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <libmnl/libmnl.h>
+#include <linux/netfilter/nf_conntrack_common.h>
+#include <linux/netfilter/nfnetlink.h>
+#include <linux/netfilter/nfnetlink_conntrack.h>
+#include <netinet/in.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/clock.h"
+#include "lib/base/memory.h"
+#include "lib/firewall/fastpath/fastpath.h"
+#include "lib/kernel/nl.h"
+
+#define TUPLE_SIZE 128
+
+struct conntrack_key {
+	uint8_t tuple[TUPLE_SIZE]; /* the payload of CTA_TUPLE_ORIG */
+	uint16_t len;
+	uint32_t id;
+	uint8_t family;
+};
+
+bool conntrack_is_empty(void)
+{
+	char text[16] = "";
+	AUTO_FD int fd = open("/proc/sys/net/netfilter/nf_conntrack_count", O_RDONLY | O_CLOEXEC);
+
+	return fd < 0 || (read(fd, text, sizeof(text) - 1) > 0 && text[0] == '0');
+}
+
+/* bind() succeeds only for a local address. */
+bool conntrack_dst_is_local(const struct ip_addr *ip)
+{
+	struct sockaddr_storage at;
+	const socklen_t len = ip_to_sockaddr(ip, 0, &at);
+	AUTO_FD int fd = socket(ip->family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+
+	return fd >= 0 && bind(fd, (struct sockaddr *)&at, len) == 0;
+}
+
+static void parse_conntrack_tuple(const struct nlattr *nest, struct conntrack_tuple *t)
+{
+	const struct nlattr *part, *attr;
+
+	mnl_attr_for_each_nested(part, nest) {
+		const bool ip = mnl_attr_get_type(part) == CTA_TUPLE_IP;
+
+		if (!ip && mnl_attr_get_type(part) != CTA_TUPLE_PROTO)
+			continue;
+		mnl_attr_for_each_nested(attr, part) {
+			const uint16_t type = mnl_attr_get_type(attr);
+
+			if (ip && (type == CTA_IP_V4_SRC || type == CTA_IP_V6_SRC))
+				nl_attr_ip(attr, type == CTA_IP_V4_SRC ? AF_INET : AF_INET6,
+					   &t->src);
+			else if (ip && (type == CTA_IP_V4_DST || type == CTA_IP_V6_DST))
+				nl_attr_ip(attr, type == CTA_IP_V4_DST ? AF_INET : AF_INET6,
+					   &t->dst);
+			else if (!ip && type == CTA_PROTO_NUM)
+				t->proto = nl_attr_u8(attr);
+			else if (!ip && type == CTA_PROTO_SRC_PORT)
+				t->sport = ntohs(nl_attr_u16(attr));
+			else if (!ip && type == CTA_PROTO_DST_PORT)
+				t->dport = ntohs(nl_attr_u16(attr));
+		}
+	}
+}
+
+void conntrack_parse_entry(const struct nlmsghdr *nlh, struct conntrack_entry *ret)
+{
+	const struct nlattr *attr;
+
+	*ret = (struct conntrack_entry){ .id = 0 };
+	mnl_attr_for_each(attr, nlh, sizeof(struct nfgenmsg)) {
+		switch (mnl_attr_get_type(attr)) {
+		case CTA_TUPLE_ORIG:
+			ret->orig_attr = attr;
+			parse_conntrack_tuple(attr, &ret->orig);
+			break;
+		case CTA_TUPLE_REPLY:
+			parse_conntrack_tuple(attr, &ret->reply);
+			break;
+		case CTA_STATUS:
+			ret->status = ntohl(mnl_attr_get_u32(attr));
+			break;
+		case CTA_ID:
+			ret->id = mnl_attr_get_u32(attr);
+			break;
+		default:
+			break;
+		}
+	}
+}
+
+static struct nlmsghdr *put_conntrack_request(struct nl *nl, uint16_t type, uint16_t flags,
+					      uint8_t family)
+{
+	struct nlmsghdr *req = nl_put(nl, (NFNL_SUBSYS_CTNETLINK << 8) | type, flags,
+				      "list or delete conntrack entries");
+	struct nfgenmsg *nfg = mnl_nlmsg_put_extra_header(req, sizeof(*nfg));
+
+	nfg->nfgen_family = family;
+	nfg->version = NFNETLINK_V0;
+
+	return req;
+}
+
+void conntrack_put_dump(struct nl *nl)
+{
+	(void)put_conntrack_request(nl, IPCTNL_MSG_CT_GET, NLM_F_DUMP, AF_UNSPEC);
+}
+
+void conntrack_queue_delete(struct conntrack_delete_queue *d, const struct conntrack_entry *f)
+{
+	const size_t len = f->orig_attr ? mnl_attr_get_payload_len(f->orig_attr) : SIZE_MAX;
+	struct conntrack_key *copy;
+
+	if (len > TUPLE_SIZE)
+		return;
+	d->list = array_grow(d->list, d->n, &d->capacity, sizeof(*d->list));
+	d->has_offloaded |= (f->status & IPS_OFFLOAD) != 0;
+	copy = &d->list[d->n++];
+	*copy = (struct conntrack_key){ .len = (uint16_t)len,
+					.id = f->id,
+					.family = f->orig.dst.family };
+	memcpy(copy->tuple, mnl_attr_get_payload(f->orig_attr), len);
+}
+
+#define RELEASE_WAIT_MS	 5000
+#define RELEASE_GRACE_MS 200
+
+static int delete_entries(struct nl *nl, const struct conntrack_key *keys, size_t n, struct err *e)
+{
+	for (const struct conntrack_key *key = keys; key < keys + n; key++) {
+		struct nlmsghdr *req =
+			put_conntrack_request(nl, IPCTNL_MSG_CT_DELETE, 0, key->family);
+
+		mnl_attr_put(req, CTA_TUPLE_ORIG | NLA_F_NESTED, key->len, key->tuple);
+		mnl_attr_put_u32(req, CTA_ID, key->id);
+	}
+
+	return nl_commit(nl, e);
+}
+
+/*
+ * Linux 6.1 refuses to delete the entry of an offloaded connection, and releases it shortly after its
+ * flowtable is gone.  Without ours, that may have just happened, or the flowtable is another tool's.
+ */
+static int delete_offloaded_entries(struct nl *nl, const struct conntrack_delete_queue *d,
+				    struct err *e)
+{
+	const bool is_paused = fastpath_pause_flowtable(nl, NULL) > 0;
+	const int64_t deadline = clock_ms() + (is_paused ? RELEASE_WAIT_MS : RELEASE_GRACE_MS);
+	int r = 0;
+
+	for (size_t i = 0; i < d->n && (r == 0 || r == -ENOENT); i++)
+		while ((r = delete_entries(nl, &d->list[i], 1, e)) == -EBUSY &&
+		       clock_ms() < deadline)
+			(void)poll(NULL, 0, 5);
+	if (is_paused)
+		(void)fastpath_reconcile(nl, &(struct fastpath_request){ .n = 0 }, NULL);
+
+	return r;
+}
+
+int conntrack_delete_queued(struct nl *nl, struct conntrack_delete_queue *d, struct err *e)
+{
+	int r = delete_entries(nl, d->list, d->n, e);
+
+	/* Only the first error is reported. */
+	if (r == -EBUSY || (r == -ENOENT && d->has_offloaded))
+		r = delete_offloaded_entries(nl, d, e);
+	free(d->list);
+	*d = (struct conntrack_delete_queue){ .list = NULL };
+
+	return r == -ENOENT ? 0 : r;
+}
+
+struct flush_search {
+	const struct publish *p;
+	bool stale; /* true: entries that bypass the container; false: those that reach it */
+	struct conntrack_delete_queue to_delete;
+};
+
+/*
+ * Whether the tuple's destination is one of @p's ports, which are sorted by protocol and number. If
+ * the ports are unknown, every tuple matches.
+ */
+static bool tuple_matches_published_port(const struct publish *p, const struct conntrack_tuple *t)
+{
+	size_t low = 0, high = p->n_ports;
+
+	while (low < high) {
+		const size_t mid = low + (high - low) / 2;
+		const struct publish_port *port = &p->ports[mid];
+
+		if (port->proto < t->proto ||
+		    (port->proto == t->proto && port->host_port < t->dport))
+			low = mid + 1;
+		else
+			high = mid;
+	}
+	for (; low < p->n_ports && p->ports[low].proto == t->proto &&
+	       p->ports[low].host_port == t->dport;
+	     low++) {
+		const struct ip_addr *ip = &p->ports[low].host_ip;
+
+		if (ip->family == t->dst.family && (ip_is_unspecified(ip) || ip_equal(ip, &t->dst)))
+			return true;
+	}
+
+	return p->n_ports == 0;
+}
+
+/*
+ * Connections that are only forwarded to the same port of another machine are kept: a published
+ * port is reached at a local address.
+ */
+static int queue_stale_conntrack_delete(const struct nlmsghdr *nlh, void *data)
+{
+	struct flush_search *s = data;
+	const struct ip_addr *ours;
+	struct conntrack_entry f;
+	bool is_to_container;
+
+	conntrack_parse_entry(nlh, &f);
+	ours = f.orig.dst.family == AF_INET ? &s->p->ip4 : &s->p->ip6;
+	is_to_container = f.status & IPS_DST_NAT && ip_equal(&f.reply.src, ours);
+	if (f.orig_attr && f.orig.proto != IPPROTO_TCP &&
+	    tuple_matches_published_port(s->p, &f.orig) &&
+	    (s->stale ? !is_to_container && conntrack_dst_is_local(&f.orig.dst) : is_to_container))
+		conntrack_queue_delete(&s->to_delete, &f);
+
+	return 0;
+}
+
+static int flush_matching_conntrack(struct nl *nl, struct flush_search *s, struct err *e)
+{
+	int r;
+
+	conntrack_put_dump(nl);
+	r = nl_query(nl, queue_stale_conntrack_delete, s, e);
+	if (r == 0)
+		r = conntrack_delete_queued(nl, &s->to_delete, e);
+	free(s->to_delete.list);
+
+	/* A kernel without conntrack has nothing to flush. */
+	return r == -EOPNOTSUPP || r == -EINVAL ? 0 : r;
+}
+
+static bool has_non_tcp_ports(const struct publish *p)
+{
+	for (size_t i = 0; i < p->n_ports; i++) {
+		if (p->ports[i].proto != IPPROTO_TCP)
+			return true;
+	}
+
+	return false;
+}
+
+int conntrack_flush_stale_ports(struct nl *nl, const struct publish *p, struct err *e)
+{
+	struct flush_search s = { .p = p, .stale = true };
+
+	return !has_non_tcp_ports(p) || conntrack_is_empty() ? 0
+							     : flush_matching_conntrack(nl, &s, e);
+}
+
+bool conntrack_flush_needed(const struct publish *p)
+{
+	return (p->n_ports == 0 || has_non_tcp_ports(p)) && !conntrack_is_empty();
+}
+
+int conntrack_flush_container(struct nl *nl, const struct publish *p, struct err *e)
+{
+	struct flush_search s = { .p = p };
+
+	return conntrack_flush_needed(p) ? flush_matching_conntrack(nl, &s, e) : 0;
+}

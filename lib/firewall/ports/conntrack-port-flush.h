@@ -1,0 +1,94 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * conntrack-port-flush - flush the conntrack entries that a change of a published port makes stale
+ *
+ * NAT is decided by a connection's first packet.  A client that keeps sending from one port, as
+ * with DNS or syslog, would keep reaching a removed container, or miss a new one, until it pauses.
+ *
+ * TCP entries are kept.  A new connection gets a new entry anyway, and an open one should survive
+ * when an engine removes and restores a container's ports, as `podman network reload` does.
+ *
+ * Source: linux/netfilter/nfnetlink_conntrack.h; nf_conntrack_netlink.c.
+ */
+#ifndef CONNTRACK_PORT_FLUSH_H
+#define CONNTRACK_PORT_FLUSH_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "lib/firewall/ports/dnat.h"
+
+struct err;
+struct nl;
+struct nlattr;
+struct nlmsghdr;
+
+/**
+ * conntrack_flush_stale_ports() - after ADD: delete the entries that bypass the new container
+ * @nl: open NETLINK_NETFILTER socket of the host's namespace
+ * @p: the attachment, whose ports are published now
+ *
+ * These are UDP and SCTP entries for its host ports without DNAT to it.  That takes one dump of the
+ * whole table, 12 ms at its default size, which is skipped without such ports or without entries.
+ *
+ * Return: 0, also without conntrack; or a negative errno.
+ */
+int conntrack_flush_stale_ports(struct nl *nl, const struct publish *p, struct err *e);
+
+/* A cheap test of whether conntrack_flush_container() would have to dump the table. */
+bool conntrack_flush_needed(const struct publish *p);
+
+/*
+ * After DEL: delete the entries with DNAT to this container for its published ports, or for any
+ * port if they are unknown.  Return: 0, also without conntrack; or a negative errno.
+ */
+int conntrack_flush_container(struct nl *nl, const struct publish *p, struct err *e);
+
+/*
+ * ---- dumping and deleting entries ---------------------------------------------------------------
+ *
+ *	conntrack_put_dump(nl);
+ *	nl_query(nl, cb, …)		cb: conntrack_parse_entry(), and conntrack_queue_delete() for those that are to go
+ *	conntrack_delete_queued(nl, &doomed, e);
+ */
+
+struct conntrack_tuple {
+	struct ip_addr src, dst;
+	uint16_t sport, dport;
+	uint8_t proto;
+};
+
+struct conntrack_entry {
+	struct conntrack_tuple orig, reply; /* original and reply direction */
+	const struct nlattr *orig_attr;
+	uint32_t status; /* IPS_* */
+	uint32_t id;
+};
+
+/* Copies of the entries to delete; deleting during the dump would disturb it.  Zeroed: empty. */
+struct conntrack_delete_queue {
+	struct conntrack_key *list; /* owned */
+	size_t n, capacity;
+	bool has_offloaded; /* one was in a flowtable */
+};
+
+/*
+ * Whether this namespace has no entries.  It saves a dump of the table, which all namespaces share.
+ */
+bool conntrack_is_empty(void);
+
+/* Whether an address is local, so that a connection to it is not merely forwarded. */
+bool conntrack_dst_is_local(const struct ip_addr *dst);
+
+/* Queue a request to dump all entries. */
+void conntrack_put_dump(struct nl *nl);
+
+void conntrack_parse_entry(const struct nlmsghdr *nlh, struct conntrack_entry *ret);
+
+void conntrack_queue_delete(struct conntrack_delete_queue *d, const struct conntrack_entry *f);
+
+/* Delete the entries, and clear the list.  Return: 0, also if one has expired; or an errno. */
+int conntrack_delete_queued(struct nl *nl, struct conntrack_delete_queue *d, struct err *e);
+
+#endif

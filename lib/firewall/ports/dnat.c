@@ -1,0 +1,662 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* dnat - see dnat.h. */
+#include "lib/firewall/ports/dnat.h"
+
+#include <errno.h>
+#include <netinet/in.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/memory.h"
+#include "lib/cni/gc.h"
+#include "lib/firewall/ruleset/owned-nft-elements.h"
+#include "lib/firewall/ports/port-conditions.h"
+#include "lib/firewall/iptables/iptables.h"
+#include "lib/firewall/ruleset/surplus-nft-elements.h"
+#include "lib/firewall/ruleset/ruleset.h"
+#include "lib/firewall/ports/port-failover.h"
+
+#define DEL_BY_KEY 64
+
+/* The sets and maps of one address family. */
+static const struct family {
+	const struct nft_set *any; /* proto . port */
+	const struct nft_set *one; /* host address . proto . port */
+	const struct nft_set *any_conditions, *one_conditions;
+	const struct nft_set *published; /* every container that has ports */
+	const struct nft_set *keep_source;
+	const struct nft_set *masq_all;
+	const struct nft_set *direct;
+	const struct nft_set *any_reserved, *one_reserved;
+} families[] = {
+	{ &ruleset_port4, &ruleset_hostport4, &ruleset_gate4, &ruleset_hostgate4,
+	  &ruleset_published4, &ruleset_keepsource4, &ruleset_masqall4, &ruleset_direct4,
+	  &ruleset_reserved4, &ruleset_hostreserved4 },
+	{ &ruleset_port6, &ruleset_hostport6, &ruleset_gate6, &ruleset_hostgate6,
+	  &ruleset_published6, &ruleset_keepsource6, &ruleset_masqall6, &ruleset_direct6,
+	  &ruleset_reserved6, &ruleset_hostreserved6 },
+};
+
+#define TWINS RULESET_BOTH_FAMILIES
+
+static const struct nft_set *const sets[] = {
+	TWINS(port),
+	TWINS(hostport),
+	TWINS(gate),
+	TWINS(hostgate),
+	TWINS(masqall),
+	TWINS(keepsource),
+	TWINS(spare),
+	TWINS(direct),
+	TWINS(relay),
+	&ruleset_near6,
+	TWINS(outside),
+	TWINS(forced),
+	TWINS(relayable),
+	&ruleset_lenient6,
+	TWINS(reserved),
+	TWINS(hostreserved),
+	NULL,
+};
+/* Elements of these sets apply to all networks of a container; `forced` and `lenient6` do not. */
+static const struct nft_set *const shared_relay_sets[] = { TWINS(relay), &ruleset_near6,
+							   TWINS(outside), NULL };
+static const struct nft_set *const published[] = { TWINS(published), NULL };
+
+static bool is_port_conditions_element(const struct owned_element *el)
+{
+	return el->set->data[0] == NFT_TYPE_GOTO;
+}
+
+/* Each port's element, followed by that of its conditions, if any. */
+static void list_port_mapping_elements(struct owned_elements *ret, const struct family *f,
+				       const struct publish *p, const struct ip_addr *ip)
+{
+	const struct port_conditions *conditions = ip->family == AF_INET ? p->conditions4
+									 : p->conditions6;
+
+	for (size_t i = 0; i < p->n_ports; i++) {
+		const struct publish_port *port = &p->ports[i];
+		const uint16_t number = port->host_port;
+
+		if (port->host_ip.family != ip->family)
+			continue;
+		if (ip_is_unspecified(&port->host_ip)) {
+			owned_elements_append(ret, f->any, port->proto, number, ip, port->port);
+			if (port_conditions_are_set(conditions))
+				owned_elements_append(ret, f->any_conditions, port->proto, number,
+						      conditions->name);
+			continue;
+		}
+		owned_elements_append(ret, f->one, &port->host_ip, port->proto, number, ip,
+				      port->port);
+		if (port_conditions_are_set(conditions))
+			owned_elements_append(ret, f->one_conditions, &port->host_ip, port->proto,
+					      number, conditions->name);
+	}
+}
+
+static int compare_nft_element_keys(const void *a, const void *b)
+{
+	const struct nft_value *one = &((const struct owned_element *)a)->key,
+			       *other = &((const struct owned_element *)b)->key;
+
+	return memcmp(one->b, other->b, one->len);
+}
+
+/*
+ * Two host ports may map to one container port, so remove duplicates.  Loopback mappings are left
+ * out: only the host may use them.
+ */
+static void list_direct_port_elements(struct owned_elements *ret, const struct family *f,
+				      const struct publish *p, const struct ip_addr *ip)
+{
+	size_t n = ret->n;
+	struct owned_element *all;
+
+	for (size_t i = 0; i < p->n_ports; i++) {
+		const struct publish_port *port = &p->ports[i];
+
+		if (port->host_ip.family == ip->family && !ip_is_loopback(&port->host_ip))
+			owned_elements_append(ret, f->direct, ip, port->proto, port->port);
+	}
+	if (ret->n == n)
+		return;
+	all = ret->list + n;
+	qsort(all, ret->n - n, sizeof(*all), compare_nft_element_keys);
+	for (size_t i = 1, end = ret->n - n; i < end; i++)
+		if (compare_nft_element_keys(&all[i], &ret->list[n]) != 0)
+			ret->list[++n] = all[i];
+	ret->n = n + 1;
+}
+
+/* The ports that heddle-ports relays.  Another network of the container may own these elements. */
+static void list_relay_elements(struct owned_elements *ret, const struct publish *p,
+				enum publish_relay relay)
+{
+	const struct nft_set *by6 = ip_is_set(&p->ip6) ? &ruleset_near6 : &ruleset_relay6;
+	const struct publish_port *last = NULL; /* 127.0.0.1 and 127.0.0.2 share an element */
+	bool any_outside = false;
+
+	ret->network = p->owner;
+	for (size_t i = 0; i < p->n_ports; i++) {
+		const struct publish_port *port = &p->ports[i];
+		const bool v4 = port->host_ip.family == AF_INET;
+		const bool outside = v4 ? relay >= PUBLISH_RELAY_BROADCASTS &&
+						     port->proto == IPPROTO_UDP &&
+						     ip_is_unspecified(&port->host_ip)
+					: relay >= PUBLISH_RELAY_IP6;
+
+		if (port->proto == IPPROTO_SCTP || (v4 && !ip_is_set(&p->ip4)) ||
+		    !(ip_is_unspecified(&port->host_ip) || ip_is_loopback(&port->host_ip)) ||
+		    (last && last->proto == port->proto && last->host_port == port->host_port &&
+		     last->host_ip.family == port->host_ip.family))
+			continue;
+		owned_elements_append(ret, v4 ? &ruleset_relay4 : by6, port->proto,
+				      port->host_port);
+		if (outside)
+			owned_elements_append(ret, v4 ? &ruleset_outside4 : &ruleset_outside6,
+					      port->proto, port->host_port);
+		if (outside && relay == PUBLISH_RELAY_FORCED)
+			owned_elements_append(ret, v4 ? &ruleset_forced4 : &ruleset_forced6,
+					      port->proto, port->host_port);
+		if (outside && !v4 && relay >= PUBLISH_RELAY_LENIENT)
+			owned_elements_append(ret, &ruleset_lenient6, port->proto, port->host_port);
+		any_outside |= outside;
+		last = port;
+	}
+	if (any_outside && ip_is_set(&p->ip4))
+		owned_elements_append(ret, &ruleset_relayable4, &p->ip4);
+	if (any_outside && ip_is_set(&p->ip6))
+		owned_elements_append(ret, &ruleset_relayable6, &p->ip6);
+	ret->network = NULL;
+}
+
+/*
+ * Also in a family in which the container has no address: that is where DNAT leaves clients.  @all:
+ * unmarked ports too, as the arguments of a DEL may lack the marks.
+ */
+static void list_reserved_port_elements(struct owned_elements *ret, const struct publish *p,
+					bool all)
+{
+	uint16_t last[ARRAY_SIZE(families)] = { 0 }; /* the ports are sorted */
+
+	for (size_t i = 0; i < p->n_ports; i++) {
+		const struct publish_port *port = &p->ports[i];
+		const size_t own = port->host_ip.family == AF_INET6;
+		const bool is_wildcard = ip_is_unspecified(&port->host_ip);
+
+		if (!(all || port->reserved) || port->proto != IPPROTO_TCP)
+			continue;
+		if (!is_wildcard)
+			owned_elements_append(ret, families[own].one_reserved, &port->host_ip,
+					      port->host_port);
+		for (size_t k = 0; k < ARRAY_SIZE(families); k++) {
+			if (last[k] == port->host_port ||
+			    !(all || port->reserved_all[k] || (is_wildcard && k == own)))
+				continue;
+			owned_elements_append(ret, families[k].any_reserved, port->host_port);
+			last[k] = port->host_port;
+		}
+	}
+}
+
+/* @all: every key that the attachment may have had, not only those of its current config. */
+static void list_dnat_elements(struct owned_elements *ret, const struct publish *p, bool all)
+{
+	ret->netns_fd = p->netns_fd;
+	for (const struct family *f = families; f < families + ARRAY_SIZE(families); f++) {
+		const struct ip_addr *ip = f == families ? &p->ip4 : &p->ip6;
+		const size_t before = ret->n;
+
+		if (!ip_is_set(ip))
+			continue;
+		list_port_mapping_elements(ret, f, p, ip);
+		if (ret->n == before && !all)
+			continue;
+		owned_elements_append(ret, f->published, ip, p->ifname);
+		if (all || !p->snat)
+			owned_elements_append(ret, f->keep_source, ip, p->ifname);
+		if (all || (p->snat && p->masq_all))
+			owned_elements_append(ret, f->masq_all, ip, p->ifname);
+		if (all || (ip->family == AF_INET ? p->direct4 : p->direct6))
+			list_direct_port_elements(ret, f, p, ip);
+	}
+}
+
+static void list_desired_dnat_elements(struct owned_elements *ret, const struct publish *p)
+{
+	list_dnat_elements(ret, p, false);
+	if (p->relay && ret->n > 0)
+		list_relay_elements(ret, p, p->relay);
+	list_reserved_port_elements(ret, p, false);
+}
+
+/* ---- other attachments of the container ------------------------------------- */
+
+/*
+ * Remove the ports that a sibling holds from @owned, with their conditions.  @spare: turn those without
+ * conditions into standby elements instead.  Return: the number of such ports, or an errno.
+ */
+static int skip_ports_held_by_siblings(struct nl *nl, struct owned_elements *owned,
+				       const struct publish *p, bool spare, struct err *e)
+{
+	struct element_filter siblings = { .match = tag_is_sibling_attachment, .data = p };
+	size_t n = owned->n, kept = 0;
+	bool leave = false;
+	int left = 0, r = owned_elements_match(nl, owned, siblings, e);
+
+	if (r <= 0)
+		return r;
+	for (size_t i = 0; i < n; i++) {
+		struct owned_element *claim = &owned->list[i];
+
+		/* A relay element, which applies to all networks of the container. */
+		if (claim->network && claim->state == OWNERSHIP_OURS)
+			continue;
+		if (!is_port_conditions_element(claim))
+			leave = claim->state == OWNERSHIP_OURS && element_is_port_mapping(claim);
+		if (leave && element_is_port_mapping(claim)) {
+			left++;
+			if (!spare ||
+			    (i + 1 < n && is_port_conditions_element(&owned->list[i + 1])))
+				continue;
+			port_make_standby(claim);
+		} else if (leave) {
+			continue;
+		}
+		owned->list[kept++] = *claim;
+	}
+	owned->n = kept;
+
+	return left;
+}
+
+static bool is_shared_relay_set(const struct nft_set *set)
+{
+	for (size_t i = 0; shared_relay_sets[i]; i++)
+		if (shared_relay_sets[i] == set)
+			return true;
+
+	return false;
+}
+
+static int try_hand_over_relay_elements(struct nl *nl, const struct owned_elements *released,
+					const struct publish *p, struct err *e)
+{
+	AUTO(owned_elements_clear) struct owned_elements passed = { 0 };
+	struct nft_elem port, mark;
+	struct nft_batch b;
+	uint32_t genid;
+	int r = nft_get_genid(nl, &genid, e);
+
+	for (size_t i = 0; r >= 0 && i < released->n; i++) {
+		const struct owned_element *el = &released->list[i];
+		const bool by6 = el->set == &ruleset_near6 || el->set == &ruleset_outside6;
+
+		if (el->state != OWNERSHIP_OURS || !is_shared_relay_set(el->set))
+			continue;
+		r = by6 ? nft_get_elem(nl, &ruleset_port6, &el->key, &port, e) : 0;
+		if (r == 0 && el->set != &ruleset_near6)
+			r = nft_get_elem(nl, &ruleset_port4, &el->key, &port, e);
+		if (r <= 0 || !tag_is_sibling_attachment(port.comment, strlen(port.comment), p) ||
+		    (r = nft_get_elem(nl, el->set, &el->key, &mark, e)) != 0)
+			continue;
+		owned_elements_append_value(&passed, el->set, &el->key, NULL);
+		memcpy(passed.list[passed.n - 1].tag, port.comment, OWNER_TAG_SIZE);
+	}
+	if (r < 0)
+		return r;
+	nft_begin_batch(&b, nl, genid);
+	for (size_t i = 0; i < passed.n; i++)
+		nft_add_elem(&b, passed.list[i].set, &passed.list[i].key, NULL, passed.list[i].tag);
+
+	return nft_commit(&b, e);
+}
+
+/* Give the relay elements that were just released to the siblings that now hold their ports. */
+static int hand_over_relay_elements(struct nl *nl, const struct owned_elements *released,
+				    const struct publish *p, struct err *e)
+{
+	int r = released->n > 0 ? -ERESTART : 0, tries = 0;
+
+	while (nft_should_retry(&r, &tries, e))
+		r = try_hand_over_relay_elements(nl, released, p, e);
+
+	return r;
+}
+
+/* The attachment's relay elements, if a sibling has published ports too. */
+static int find_relay_elements_to_hand_over(struct nl *nl, const struct publish *p,
+					    struct owned_elements *ret, struct err *e)
+{
+	AUTO(owned_elements_clear) struct owned_elements siblings = { 0 };
+	int r = owned_elements_find(nl, published,
+				    (struct element_filter){ tag_is_sibling_attachment, p },
+				    &siblings, e);
+
+	if (r == 0 && siblings.n > 0)
+		r = owned_elements_find(nl, shared_relay_sets, element_filter_by_owner(p->owner),
+					ret, e);
+	for (size_t i = 0; i < ret->n; i++)
+		ret->list[i].state = OWNERSHIP_OURS;
+
+	return r == -EOPNOTSUPP ? 0 : r;
+}
+
+/* ---- conflicts with wildcard mappings -------------------------------------- */
+
+static int check_wildcard_port_conflicts(struct nl *nl, const struct publish *p, struct err *e)
+{
+	char ip[IP_STRLEN];
+	struct nft_elem elem;
+
+	for (size_t i = 0; i < p->n_ports; i++) {
+		const struct publish_port *port = &p->ports[i];
+		const struct family *f = &families[port->host_ip.family == AF_INET6];
+		const struct nft_value key = nft_build_key(f->any, port->proto, port->host_port);
+		int r;
+
+		if (ip_is_unspecified(&port->host_ip))
+			continue;
+		r = nft_get_elem(nl, f->any, &key, &elem, e);
+		if (r < 0)
+			return r;
+		if (r == 0 || owner_tag_matches(p->owner, elem.comment, strlen(elem.comment)) ||
+		    tag_is_sibling_attachment(elem.comment, strlen(elem.comment), p))
+			continue;
+		(void)err_cni(e, CNI_E_CONFIG,
+			      "host port %u of %s is already published on all addresses by %s: "
+			      "choose another port, or detach that container",
+			      port->host_port, ip_str(&port->host_ip, ip),
+			      owner_tag_description(elem.comment));
+		return -EEXIST;
+	}
+
+	return 0;
+}
+
+/* ---- counting ports -------------------------------------------------------- */
+
+/*
+ * Store the number of port and condition elements in the `published` element that follows them. DEL
+ * uses it to notice that its list is incomplete.
+ */
+static void set_published_port_counts(struct owned_elements *owned)
+{
+	unsigned int ports = 0;
+
+	for (size_t i = 0; i < owned->n; i++) {
+		struct owned_element *claim = &owned->list[i];
+
+		ports += element_is_port_mapping(claim) || is_port_conditions_element(claim);
+		if (claim->set != &ruleset_published4 && claim->set != &ruleset_published6)
+			continue;
+		claim->count = ports;
+		ports = 0;
+	}
+}
+
+void dnat_list_elements(struct owned_elements *ret, const struct publish *p)
+{
+	list_desired_dnat_elements(ret, p);
+	set_published_port_counts(ret);
+}
+
+/* Whether DEL has found as many port and condition elements as ADD counted. */
+static bool were_all_ports_found(const struct owned_elements *found)
+{
+	size_t had = 0, n = 0;
+
+	for (size_t i = 0; i < found->n; i++) {
+		const struct owned_element *el = &found->list[i];
+
+		if (el->state == OWNERSHIP_OURS) {
+			had += el->count;
+			n += el->data.len > 0;
+		}
+	}
+
+	return had > 0 && n == had;
+}
+
+/* ---- port conditions ------------------------------------------------------- */
+
+static bool uses_conditions_chain(const struct owned_elements *owned,
+				  const struct port_conditions *cond)
+{
+	for (size_t i = 0; i < owned->n; i++)
+		if (is_port_conditions_element(&owned->list[i]) &&
+		    strcmp((const char *)owned->list[i].data.b, cond->name) == 0)
+			return true;
+
+	return false;
+}
+
+/* Call @act for each conditions chain that @owned refers to; a family without ports has none. */
+static int for_each_conditions_chain(
+	struct nl *nl, const struct owned_elements *owned, const struct publish *p,
+	int (*act)(struct nl *nl, const struct port_conditions *cond, struct err *e), struct err *e)
+{
+	int r = uses_conditions_chain(owned, p->conditions4) ? act(nl, p->conditions4, e) : 0;
+
+	return r == 0 && uses_conditions_chain(owned, p->conditions6) ? act(nl, p->conditions6, e)
+								      : r;
+}
+
+static bool has_port_conditions(const struct publish *p)
+{
+	return port_conditions_are_set(p->conditions4) || port_conditions_are_set(p->conditions6);
+}
+
+/* ---- ADD, DEL, CHECK and GC ------------------------------------------------ */
+
+static int delete_port_mappings(struct nl *nl, const void *what, struct err *e);
+
+static int acquire_published_ports(struct nl *nl, struct owned_elements *owned,
+				   const struct publish *p, struct err *e)
+{
+	int r, left;
+
+	do {
+		set_published_port_counts(owned);
+		r = -ENOENT;
+		for (int i = 0; i < SHARED_CHAIN_TRIES && r == -ENOENT; i++) {
+			r = for_each_conditions_chain(nl, owned, p, port_conditions_add_chain, e);
+			if (r == 0)
+				r = owned_elements_acquire(nl, &ruleset_publish, owned, p->owner,
+							   e);
+		}
+		left = r == -EEXIST ? port_take_over_from_siblings(nl, owned, p, NULL) : 0;
+		if (r == -EEXIST && left <= 0)
+			left = skip_ports_held_by_siblings(nl, owned, p, true, NULL);
+	} while (left > 0);
+	if (r == -EEXIST && has_port_conditions(p))
+		(void)port_conditions_prune_chains(nl, p->owner, NULL);
+
+	return r;
+}
+
+static int add_port_mappings(struct nl *nl, const void *what, struct err *e)
+{
+	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
+	const struct publish *p = what;
+	int r;
+
+	list_desired_dnat_elements(&owned, p);
+	r = check_wildcard_port_conflicts(nl, p, e);
+	if (r == 0 && owned.n > 0)
+		r = acquire_published_ports(nl, &owned, p, e);
+	/* The kernel may have committed the transaction although its reply was lost. */
+	if (r < 0 && r != -EEXIST)
+		(void)delete_port_mappings(nl, p, NULL);
+
+	return r;
+}
+
+static int delete_port_mappings_by_owner(struct nl *nl, const struct publish *p, struct err *e)
+{
+	AUTO(owned_elements_clear) struct owned_elements marks = { 0 };
+	int r = find_relay_elements_to_hand_over(nl, p, &marks, e), more;
+
+	if (r < 0 ||
+	    (r = owned_elements_delete_matching(nl, sets, element_filter_by_owner(p->owner), e)) <
+		    0 ||
+	    (more = port_fail_over_to_siblings(nl, p, e)) < 0 ||
+	    (more = hand_over_relay_elements(nl, &marks, p, e)) < 0 ||
+	    /* The config may have changed, so it does not name the chains to remove. */
+	    (more = port_conditions_prune_chains(nl, p->owner, e)) < 0)
+		return r < 0 ? r : more;
+	more = owned_elements_delete_matching(nl, published, element_filter_by_owner(p->owner), e);
+
+	return more < 0 ? more : r + more;
+}
+
+/*
+ * The container's element in `published` is deleted with its ports or after them.  While it exists,
+ * an interrupted DEL is repeated from the start.
+ */
+static int delete_port_mappings(struct nl *nl, const void *what, struct err *e)
+{
+	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
+	const struct publish *p = what;
+	int r, more;
+
+	list_dnat_elements(&owned, p, true);
+	if (owned.n > 0) {
+		list_relay_elements(&owned, p, PUBLISH_RELAY_FORCED);
+		list_reserved_port_elements(&owned, p, true);
+	}
+	/* Dumping the maps is faster than looking up many ports. */
+	if (owned.n == 0 || owned.n > DEL_BY_KEY)
+		return delete_port_mappings_by_owner(nl, p, e);
+	r = owned_elements_match(nl, &owned, element_filter_by_owner(p->owner), e);
+	if (r > 0 && !were_all_ports_found(&owned))
+		return delete_port_mappings_by_owner(nl, p, e);
+	if (r > 0)
+		r = owned_elements_release(nl, &owned, element_filter_by_owner(p->owner), e);
+	if (r < 0 || (more = port_fail_over_to_siblings(nl, p, e)) < 0 ||
+	    (more > 0 && (more = hand_over_relay_elements(nl, &owned, p, e)) < 0) ||
+	    (has_port_conditions(p) && (more = port_conditions_prune_chains(nl, p->owner, e)) < 0))
+		return r < 0 ? r : more;
+
+	return r;
+}
+
+static int check_port_mappings(struct nl *nl, const void *what, struct err *e)
+{
+	AUTO(owned_elements_clear) struct owned_elements owned = { 0 }, all = { 0 };
+	const struct publish *p = what;
+	struct err next;
+	int r;
+
+	list_desired_dnat_elements(&owned, p);
+	r = skip_ports_held_by_siblings(nl, &owned, p, false, e);
+	/* An earlier release left each port to the first attachment. */
+	if (r > 0) {
+		list_desired_dnat_elements(&all, p);
+		r = port_check_take_over(nl, &all, p, e);
+	}
+	if (r >= 0 && owned.n > 0) {
+		r = owned_elements_check(nl, &ruleset_publish, &owned, p->owner, e);
+		r = err_keep_first(r, e,
+				   for_each_conditions_chain(nl, &owned, p,
+							     port_conditions_check_chain, &next),
+				   &next);
+	}
+
+	return r;
+}
+
+/* The elements that the relay's settings, snat, masqAll and routed mode can add. */
+static void list_surplus_port_elements(struct owned_elements *ret, const struct publish *p)
+{
+	AUTO(owned_elements_clear) struct owned_elements wanted = { 0 };
+
+	if (p->iptables)
+		return;
+	list_dnat_elements(ret, p, true);
+	list_relay_elements(ret, p, PUBLISH_RELAY_FORCED);
+	list_desired_dnat_elements(&wanted, p);
+	surplus_elements_subtract(ret, &wanted);
+}
+
+int dnat_check_surplus(struct nl *nl, const struct publish *p, struct err *e)
+{
+	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
+	int r;
+
+	list_surplus_port_elements(&owned, p);
+	r = surplus_elements_check(nl, &owned, element_filter_by_owner(p->owner), e);
+
+	return r < 0 ? err_wrap(e, r, "published ports") : 0;
+}
+
+int dnat_remove_surplus(struct nl *nl, const struct publish *p, struct err *e)
+{
+	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
+
+	list_surplus_port_elements(&owned, p);
+
+	return surplus_elements_remove(nl, &owned, element_filter_by_owner(p->owner), e);
+}
+
+bool dnat_has_ports_of_add(struct nl *nl, const struct publish *p)
+{
+	static const struct nft_set *const counted[] = { TWINS(port),	   TWINS(hostport),
+							 TWINS(gate),	   TWINS(hostgate),
+							 TWINS(published), NULL };
+	AUTO(owned_elements_clear) struct owned_elements owned = { 0 }, none = { 0 };
+
+	if (owned_elements_check(nl, &ruleset_publish, &none, p->owner, NULL) < 0 ||
+	    owned_elements_find(nl, counted, element_filter_by_owner(p->owner), &owned, NULL) < 0)
+		return false;
+	for (size_t i = 0; i < owned.n; i++)
+		owned.list[i].state = OWNERSHIP_OURS;
+
+	return were_all_ports_found(&owned);
+}
+
+static int gc_port_mappings(struct nl *nl, const void *gc, struct err *e)
+{
+	int r = owned_elements_delete_matching(nl, sets, element_filter_garbage(gc), e), more = 0;
+
+	if (r >= 0 &&
+	    (more = port_conditions_prune_chains(nl, &((const struct gc *)gc)->owner, e)) >= 0) {
+		r += more;
+		more = owned_elements_delete_matching(nl, published, element_filter_garbage(gc), e);
+	}
+
+	return r < 0 ? r : more < 0 ? more : r + more;
+}
+
+static const struct firewall_ops part = {
+	.error_prefix = { "publish ports", "close published ports", "published ports",
+			  "delete stale published ports" },
+	.nftables = { add_port_mappings, delete_port_mappings, check_port_mappings,
+		      gc_port_mappings },
+	.iptables = dnat_iptables,
+	.has_chains = dnat_has_iptables_chain,
+};
+
+int dnat_add_ports(struct nl *nl, const struct publish *p, struct err *e)
+{
+	return firewall_dispatch_to_backend(nl, &part, FIREWALL_ADD, p->iptables, p, e);
+}
+
+int dnat_del_ports(struct nl *nl, const struct publish *p, struct err *e)
+{
+	return firewall_dispatch_to_backend(nl, &part, FIREWALL_DEL, p->iptables, p, e);
+}
+
+int dnat_check_ports(struct nl *nl, const struct publish *p, struct err *e)
+{
+	return firewall_dispatch_to_backend(nl, &part, FIREWALL_CHECK, p->iptables, p, e);
+}
+
+int dnat_gc_ports(struct nl *nl, bool iptables, const struct gc *gc, struct err *e)
+{
+	return firewall_dispatch_to_backend(nl, &part, FIREWALL_GC, iptables, gc, e);
+}

@@ -1,0 +1,355 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* port-conflict - see port-conflict.h. */
+#include "lib/firewall/ports/port-conflict.h"
+
+#include <arpa/inet.h>
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/inet_diag.h>
+#include <netinet/in.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/file.h"
+#include "lib/base/memory.h"
+#include "lib/cni/cni.h"
+#include "lib/cni/container-name.h"
+#include "lib/cni/plugin-env.h"
+#include "lib/firewall/ports/nerdctl-reserver.h"
+#include "lib/firewall/ruleset/ruleset.h"
+#include "lib/kernel/nl.h"
+#include "lib/kernel/sock-diag.h"
+
+struct socket_owner {
+	uint32_t inode;
+	pid_t pid;
+};
+
+struct socket_owners {
+	struct socket_owner *list; /* sorted by inode */
+	size_t n, capacity;
+};
+
+/* Processes that hold ports for engines, and the option that identifies their container. */
+static const struct {
+	const char *program, *name_after, *text;
+} port_proxies[] = {
+	{ "conmon", "-n", "container %.64s of Podman" },
+	{ "docker-proxy", "-container-ip", "container %.64s of Docker" },
+	{ "rootlessport", NULL, "a container of an ordinary user" },
+};
+
+static void read_process_name(pid_t pid, char ret[32])
+{
+	(void)file_read_proc(pid, "comm", ret, 32);
+	ret[strcspn(ret, "\n")] = '\0';
+}
+
+/* Return: the index in port_proxies, or -1. */
+static int find_port_proxy_type(pid_t pid)
+{
+	char name[32];
+
+	read_process_name(pid, name);
+	for (size_t i = 0; i < ARRAY_SIZE(port_proxies); i++)
+		if (strcmp(name, port_proxies[i].program) == 0)
+			return (int)i;
+
+	return -1;
+}
+
+/* ---- sockets ------------------------------------------------------------------- */
+
+static void list_process_sockets(struct socket_owners *k, pid_t pid)
+{
+	char path[32], target[32];
+	const struct dirent *entry;
+	unsigned int inode;
+	DIR *dir;
+
+	snprintf(path, sizeof(path), "/proc/%d/fd", pid);
+	dir = opendir(path);
+	while (dir && (entry = readdir(dir))) {
+		ssize_t n = readlinkat(dirfd(dir), entry->d_name, target, sizeof(target) - 1);
+
+		target[n > 0 ? n : 0] = '\0';
+		if (sscanf(target, "socket:[%u]", &inode) != 1)
+			continue;
+		k->list = array_grow(k->list, k->n, &k->capacity, sizeof(*k->list));
+		k->list[k->n++] = (struct socket_owner){ inode, pid };
+	}
+	if (dir)
+		closedir(dir);
+}
+
+static int compare_socket_inodes(const void *a, const void *b)
+{
+	const struct socket_owner *x = a, *y = b;
+
+	return (x->inode > y->inode) - (x->inode < y->inode);
+}
+
+/* The sockets of all port proxies and of the process @also, as far as /proc lets us read them. */
+static void list_port_proxy_sockets(pid_t also, struct socket_owners *ret)
+{
+	const struct dirent *entry;
+	AUTO_FREE struct nerdctl_reserver *reservers = NULL;
+	const size_t n_reservers = nerdctl_list_reservers(&reservers);
+	DIR *dir = opendir("/proc");
+
+	for (size_t i = 0; i < n_reservers; i++)
+		list_process_sockets(ret, reservers[i].pid);
+	if (also)
+		list_process_sockets(ret, also);
+	while (dir && (entry = readdir(dir))) {
+		pid_t pid = (pid_t)strtol(entry->d_name, NULL, 10);
+
+		if (pid > 0 && pid != also && find_port_proxy_type(pid) >= 0)
+			list_process_sockets(ret, pid);
+	}
+	if (dir)
+		closedir(dir);
+	if (ret->n > 0)
+		qsort(ret->list, ret->n, sizeof(*ret->list), compare_socket_inodes);
+}
+
+static void socket_owners_clear(struct socket_owners *k)
+{
+	free(k->list);
+	*k = (struct socket_owners){ 0 };
+}
+
+static pid_t find_socket_owner(const struct socket_owners *k, uint32_t inode)
+{
+	const struct socket_owner want = { .inode = inode }, *found = NULL;
+
+	if (k->n > 0)
+		found = bsearch(&want, k->list, k->n, sizeof(want), compare_socket_inodes);
+
+	return found ? found->pid : 0;
+}
+
+bool socket_owner_describe(uint32_t inode, char text[SOCKET_OWNER_STRLEN])
+{
+	DIR *dir = opendir("/proc");
+	const struct dirent *entry;
+	bool found = false;
+	char name[32];
+
+	snprintf(text, SOCKET_OWNER_STRLEN, "a program of this host");
+	while (dir && !found && (entry = readdir(dir))) {
+		AUTO(socket_owners_clear) struct socket_owners sockets = { 0 };
+		pid_t pid = (pid_t)strtol(entry->d_name, NULL, 10);
+
+		if (pid <= 0)
+			continue;
+		list_process_sockets(&sockets, pid);
+		for (size_t i = 0; i < sockets.n; i++)
+			found = found || sockets.list[i].inode == inode;
+		read_process_name(pid, name);
+		if (found && *name)
+			snprintf(text, SOCKET_OWNER_STRLEN, "%s (process %d)", name, pid);
+	}
+	if (dir)
+		closedir(dir);
+
+	return found;
+}
+
+/* ---- the engine ---------------------------------------------------------------- */
+
+/* Return: the parent of @pid if @pid's name is @name, or else 0. */
+static pid_t get_parent_pid_if_named(pid_t pid, const char *name)
+{
+	char have[32], stat[256];
+	const char *end;
+	int parent;
+
+	read_process_name(pid, have);
+	if (strcmp(have, name) != 0 || !file_read_proc(pid, "stat", stat, sizeof(stat)))
+		return 0;
+	end = strrchr(stat, ')');
+
+	return end && sscanf(end, ") %*c %d", &parent) == 1 ? parent : 0;
+}
+
+/*
+ * The engine that runs this plugin: our parent or, under heddle's netavark driver, netavark's
+ * parent.  0: it is in another PID namespace.
+ */
+static pid_t find_container_engine_pid(void)
+{
+	pid_t netavark = get_parent_pid_if_named(getppid(), "heddle");
+	pid_t engine = netavark > 0 ? get_parent_pid_if_named(netavark, "netavark") : 0;
+
+	return engine > 0 ? engine : getppid();
+}
+
+/* ---- the container of a port proxy ----------------------------------------- */
+
+/* The argument after @option in the NUL-separated @args, or "". */
+static const char *find_cmdline_option_value(const char *args, size_t len, const char *option)
+{
+	const char *end = args + len;
+
+	for (const char *at = args; at < end; at += strlen(at) + 1)
+		if (strcmp(at, option) == 0 && at + strlen(at) + 1 < end)
+			return at + strlen(at) + 1;
+
+	return "";
+}
+
+/* Whether the process and the container belong to the same unprivileged user. */
+static bool is_same_rootless_user(pid_t pid, const char *container_id)
+{
+	char status[2048], id[sizeof(CNI_USER_ID) + 10];
+	const char *line;
+	unsigned int uid;
+
+	(void)file_read_proc(pid, "status", status, sizeof(status));
+	line = strstr(status, "\nUid:");
+	if (!line || sscanf(line, "\nUid: %u", &uid) != 1 || uid == 0)
+		return false;
+	snprintf(id, sizeof(id), CNI_USER_ID, uid);
+
+	return strncmp(container_id, id, strlen(id)) == 0;
+}
+
+bool port_proxy_describe_container(pid_t pid, const char *container_id,
+				   char text[SOCKET_OWNER_STRLEN])
+{
+	char args[8192];
+	size_t len = file_read_proc(pid, "cmdline", args, sizeof(args));
+	int kind = find_port_proxy_type(pid);
+	AUTO_FREE struct nerdctl_reserver *reservers = NULL;
+	const size_t n_reservers = kind < 0 ? nerdctl_list_reservers(&reservers) : 0;
+
+	for (size_t i = 0; i < n_reservers; i++) {
+		if (reservers[i].pid != pid)
+			continue;
+		snprintf(text, SOCKET_OWNER_STRLEN, "container %.*s of nerdctl", CONTAINER_SHORT_ID,
+			 container_id_strip_namespace(reservers[i].container_id));
+		return strcmp(reservers[i].container_id, container_id) == 0;
+	}
+	if (kind < 0)
+		snprintf(text, SOCKET_OWNER_STRLEN, "process %d", pid);
+	else
+		snprintf(text, SOCKET_OWNER_STRLEN, port_proxies[kind].text,
+			 port_proxies[kind].name_after
+				 ? find_cmdline_option_value(args, len,
+							     port_proxies[kind].name_after)
+				 : "");
+
+	return kind >= 0 &&
+	       (strcmp(find_cmdline_option_value(args, len, "-c"), container_id) == 0 ||
+		is_same_rootless_user(pid, container_id));
+}
+
+struct listener_search {
+	const struct publish *p;
+	uint8_t proto;
+	listener_fn *fn;
+	void *data;
+	struct socket_owners *owners;
+	pid_t engine;
+	bool has_owners;
+	uint8_t reported[65536 / 8]; /* bitmap of the ports of @proto that are done */
+};
+
+static bool port_mapping_shadows_socket(const struct listener_search *s,
+					const struct publish_port *port,
+					const struct inet_diag_msg *msg,
+					const struct ip_addr *bound)
+{
+	if (port->proto != s->proto || port->host_port != ntohs(msg->id.idiag_sport))
+		return false;
+	/* A socket bound to :: usually accepts IPv4, too. */
+	if (port->host_ip.family != bound->family)
+		return bound->family == AF_INET6 && ip_is_unspecified(bound);
+
+	return ip_is_unspecified(&port->host_ip) || ip_is_unspecified(bound) ||
+	       ip_equal(&port->host_ip, bound);
+}
+
+/* No client connects to the addresses of heddle-ports, so a published port cannot shadow them. */
+static bool is_relay_socket(const struct ip_addr *bound, uint16_t port)
+{
+	static const char *const addresses[] = { RULESET_RELAY4, RULESET_RELAY_OUTSIDE4,
+						 RULESET_RELAY6, RULESET_RELAY_OUTSIDE6 };
+	struct ip_addr ip;
+
+	for (size_t i = 0; port == RULESET_RELAY_PORT && i < ARRAY_SIZE(addresses); i++)
+		if (ip_parse(addresses[i], &ip) == 0 && ip_equal(&ip, bound))
+			return true;
+
+	return false;
+}
+
+static int report_shadowed_socket(const struct nlmsghdr *nlh, void *data)
+{
+	const struct inet_diag_msg *msg = mnl_nlmsg_get_payload(nlh);
+	struct ip_addr bound = { .family = msg->idiag_family };
+	struct listener_search *s = data;
+
+	if (mnl_nlmsg_get_payload_len(nlh) < sizeof(*msg))
+		return 0;
+	memcpy(bound.b, msg->id.idiag_src, ip_size(bound.family));
+	if (is_relay_socket(&bound, ntohs(msg->id.idiag_sport)))
+		return 0;
+	for (size_t i = 0; i < s->p->n_ports; i++) {
+		const struct publish_port *port = &s->p->ports[i];
+		uint8_t *reported = &s->reported[port->host_port / 8];
+		uint8_t bit = (uint8_t)(1 << port->host_port % 8);
+
+		struct listener l = { .inode = msg->idiag_inode,
+				      .uid = msg->idiag_uid,
+				      .is_local = ip_is_loopback(&bound) };
+
+		if (!port_mapping_shadows_socket(s, port, msg, &bound) || *reported & bit)
+			continue;
+		/* Scan /proc only when the first listener is found, which is rare. */
+		if (!s->has_owners) {
+			s->engine = find_container_engine_pid();
+			list_port_proxy_sockets(s->engine, s->owners);
+		}
+		s->has_owners = true;
+		l.proxy_pid = find_socket_owner(s->owners, msg->idiag_inode);
+		if ((!l.proxy_pid || l.proxy_pid != s->engine) && s->fn(port, &l, s->data))
+			*reported |= bit;
+	}
+
+	return 0;
+}
+
+int for_each_shadowed_listener(const struct publish *p, listener_fn *fn, void *data, struct err *e)
+{
+	static const uint8_t protocols[] = { IPPROTO_TCP, IPPROTO_UDP, IPPROTO_SCTP };
+	AUTO(socket_owners_clear) struct socket_owners owners = { 0 };
+	struct listener_search s = { .p = p, .fn = fn, .data = data, .owners = &owners };
+	AUTO(nl_closep) struct nl *nl = NULL;
+	int r;
+
+	/* dockerd has bound these ports for this container, so the listeners are its own. */
+	if (p->container_id && plugin_env_get().ports_reserved)
+		return 0;
+	r = nl_open(NETLINK_SOCK_DIAG, &nl, e);
+	if (r < 0)
+		return r == -EPROTONOSUPPORT ? 0 : r;
+	for (size_t i = 0; r == 0 && i < ARRAY_SIZE(protocols); i++) {
+		s.proto = protocols[i];
+		memset(s.reported, 0, sizeof(s.reported));
+		for (size_t k = 0; k < p->n_ports; k++)
+			if (p->ports[k].proto == s.proto) {
+				r = sock_diag_each_listener(nl, s.proto, report_shadowed_socket, &s,
+							    e);
+				break;
+			}
+	}
+
+	return r;
+}

@@ -1,0 +1,446 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* port-failover - see port-failover.h. */
+#include "lib/firewall/ports/port-failover.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <linux/netlink.h>
+#include <netinet/in.h>
+#include <stdbool.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/memory.h"
+#include "lib/cni/plugin-env.h"
+#include "lib/firewall/ruleset/owned-nft-elements.h"
+#include "lib/firewall/ports/dnat.h"
+#include "lib/kernel/addr.h"
+#include "lib/kernel/netns.h"
+#include "lib/kernel/nl.h"
+#include "lib/kernel/route.h"
+
+enum reach {
+	REACH_NONE, /* no interface has the address */
+	REACH_NEAR, /* its interface has no default route */
+	REACH_FAR,
+};
+
+/* How many clients can reach @ip in the container.  Return: enum reach, or a negative errno. */
+static int rank_address_reachability(struct nl *inside, const struct ip_addr *ip, struct err *e)
+{
+	AUTO(route_list_clear) struct route_list routes = { 0 };
+	AUTO(addr_list_clear) struct addr_list addrs = { 0 };
+	int r = addr_list_all(inside, 0, &addrs, e), index = 0;
+
+	for (size_t i = 0; i < addrs.n; i++)
+		if (ip_equal(&addrs.list[i].net.addr, ip))
+			index = addrs.list[i].index;
+	if (r < 0 || index == 0)
+		return r < 0 ? r : REACH_NONE;
+	r = route_list_all(inside, ip->family, &routes, e);
+	/* In any table: policy routing may give the address a table of its own. */
+	for (size_t i = 0; i < routes.n; i++)
+		if (routes.list[i].index == index && routes.list[i].dst.len == 0)
+			return REACH_FAR;
+
+	return r < 0 ? r : REACH_NEAR;
+}
+
+int address_is_more_reachable(int netns_fd, const struct ip_addr *ip, const struct ip_addr *than,
+			      struct err *e)
+{
+	AUTO(nl_closep) struct nl *inside = NULL;
+	int mine, theirs, r = netns_nl_open(netns_fd, NETLINK_ROUTE, &inside, e);
+
+	if (r < 0 || (theirs = rank_address_reachability(inside, than, e)) < 0)
+		return r < 0 ? r : theirs;
+	mine = rank_address_reachability(inside, ip, e);
+
+	return mine < 0 ? mine : mine > theirs;
+}
+
+static const struct sibling_sets {
+	const struct nft_set *port, *conditions, *spare;
+	uint8_t family;
+	bool any; /* the port's key has no host address */
+} maps[] = {
+	{ &ruleset_port4, &ruleset_gate4, &ruleset_spare4, AF_INET, true },
+	{ &ruleset_hostport4, &ruleset_hostgate4, &ruleset_spare4, AF_INET, false },
+	{ &ruleset_port6, &ruleset_gate6, &ruleset_spare6, AF_INET6, true },
+	{ &ruleset_hostport6, &ruleset_hostgate6, &ruleset_spare6, AF_INET6, false },
+};
+
+static const struct sibling_sets *find_sets_for_port_map(const struct nft_set *port)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(maps); i++)
+		if (maps[i].port == port)
+			return &maps[i];
+
+	return NULL;
+}
+
+bool element_is_port_mapping(const struct owned_element *el)
+{
+	return find_sets_for_port_map(el->set) != NULL;
+}
+
+/* ---- ownership ------------------------------------------------------------- */
+
+#define ID_CUT_MIN 16 /* characters of a container ID that a truncated tag must have */
+
+/*
+ * A tag's hash identifies the attachment.  The container ID is only in its text, "network id
+ * ifname", which may be truncated.
+ */
+bool tag_is_sibling_attachment(const char *tag, size_t len, const void *data)
+{
+	const struct publish *p = data;
+	const char *id = strchr(owner_tag_description(tag), ' ');
+	size_t n;
+
+	if (!id || owner_tag_matches(p->owner, tag, len))
+		return false;
+	n = strcspn(++id, " ");
+	if (!id[n] && len == OWNER_TAG_SIZE - 1)
+		return n >= ID_CUT_MIN && strncmp(id, p->container_id, n) == 0;
+
+	return strlen(p->container_id) == n && memcmp(id, p->container_id, n) == 0;
+}
+
+/* ---- active and standby ports ---------------------------------------------- */
+
+/* A port of the container, active or standby. */
+struct sibling_port {
+	const struct sibling_sets *sets;
+	struct nft_value key, data; /* of the port's element */
+	struct nft_value spare_key, spare_data;
+	struct ip_addr ip; /* the container's */
+	char tag[OWNER_TAG_SIZE];
+	bool ours;	     /* of @p itself */
+	bool has_conditions; /* it has conditions */
+	bool switches_role;  /* standby becomes active, or the reverse */
+};
+
+struct sibling_ports {
+	struct sibling_port *list;
+	size_t n, capacity;
+};
+
+static void sibling_ports_clear(struct sibling_ports *l)
+{
+	free(l->list);
+}
+
+static void append_sibling_port(struct sibling_ports *l, const struct sibling_port *port)
+{
+	l->list = array_grow(l->list, l->n, &l->capacity, sizeof(*l->list));
+	l->list[l->n++] = *port;
+}
+
+static void append_port_to_nft_key(struct nft_value *v, const uint8_t *number)
+{
+	uint16_t net;
+
+	memcpy(&net, number, sizeof(net));
+	nft_value_append_port(v, ntohs(net));
+}
+
+/* Derive the standby element and the address from the port's element. */
+static void port_to_standby_element(struct sibling_port *port)
+{
+	const size_t size = ip_size(port->sets->family);
+	const uint8_t *key = port->key.b;
+	struct ip_addr host = { .family = port->sets->family };
+
+	port->ip.family = port->sets->family;
+	memcpy(port->ip.b, port->data.b, size);
+	if (!port->sets->any) {
+		memcpy(host.b, key, size);
+		key += size;
+	}
+	port->spare_key = port->spare_data = (struct nft_value){ .len = 0 };
+	nft_value_append_ip(&port->spare_key, &host);
+	nft_value_append_proto(&port->spare_key, key[0]);
+	append_port_to_nft_key(&port->spare_key, key + 4);
+	nft_value_append_ip(&port->spare_key, &port->ip);
+	append_port_to_nft_key(&port->spare_data, port->data.b + size);
+}
+
+/* Derive the port's element and the address from the standby element. */
+static void standby_element_to_port(struct sibling_port *port, const struct nft_set *spare)
+{
+	const size_t size = spare == &ruleset_spare4 ? 4 : 16;
+	const uint8_t *key = port->spare_key.b;
+	struct ip_addr host = { .family = size == 4 ? AF_INET : AF_INET6 };
+
+	memcpy(host.b, key, size);
+	port->sets = &maps[(size == 4 ? 0 : 2) + !ip_is_unspecified(&host)];
+	port->ip.family = host.family;
+	memcpy(port->ip.b, key + size + 8, size);
+	port->key = port->data = (struct nft_value){ .len = 0 };
+	if (!port->sets->any)
+		nft_value_append_ip(&port->key, &host);
+	nft_value_append_proto(&port->key, key[size]);
+	append_port_to_nft_key(&port->key, key + size + 4);
+	nft_value_append_ip(&port->data, &port->ip);
+	append_port_to_nft_key(&port->data, port->spare_data.b);
+}
+
+void port_make_standby(struct owned_element *port)
+{
+	struct sibling_port p = { .sets = find_sets_for_port_map(port->set),
+				  .key = port->key,
+				  .data = port->data };
+
+	port_to_standby_element(&p);
+	port->set = p.sets->spare;
+	port->key = p.spare_key;
+	port->data = p.spare_data;
+}
+
+/* ---- takeover at ADD ------------------------------------------------------- */
+
+/* Caches the ranking of a sibling's address, which usually all its ports share. */
+struct sibling_address {
+	struct ip_addr ip;
+	int worse, is_assigned; /* ranks below ours; the container still has it */
+};
+
+static int rank_sibling_address(const struct publish *p, const struct ip_addr *ip,
+				struct sibling_address *a, struct err *e)
+{
+	const struct ip_addr none = { .family = ip->family };
+
+	if (ip_equal(ip, &a->ip))
+		return 0;
+	a->worse = address_is_more_reachable(p->netns_fd, ip->family == AF_INET ? &p->ip4 : &p->ip6,
+					     ip, e);
+	if (a->worse < 0)
+		return a->worse;
+	a->is_assigned = address_is_more_reachable(p->netns_fd, ip, &none, e);
+	if (a->is_assigned < 0)
+		return a->is_assigned;
+	a->ip = *ip;
+
+	return 0;
+}
+
+/* Find out whether a port that is taken over has conditions, and whether it becomes a standby. */
+static int read_port_conditions_and_standby(struct nl *nl, struct sibling_port *port,
+					    bool is_assigned, struct err *e)
+{
+	struct nft_elem elem;
+	int has_conditions = nft_get_elem(nl, port->sets->conditions, &port->key, &elem, e);
+	int spared = nft_get_elem(nl, port->sets->spare, &port->spare_key, &elem, e);
+
+	port->has_conditions = has_conditions > 0;
+	port->switches_role = is_assigned && has_conditions == 0 && spared == 0;
+
+	return has_conditions < 0 ? has_conditions : spared < 0 ? spared : 0;
+}
+
+static int find_ports_to_take_over(struct nl *nl, const struct owned_elements *owned,
+				   const struct publish *p, struct sibling_ports *ret,
+				   struct err *e)
+{
+	struct sibling_address address = { .worse = 0 };
+	struct nft_elem elem;
+	int r = 0;
+
+	for (size_t i = 0; r >= 0 && i < owned->n; i++) {
+		struct sibling_port port = { .sets = find_sets_for_port_map(owned->list[i].set),
+					     .key = owned->list[i].key };
+
+		if (!port.sets ||
+		    (r = nft_get_elem(nl, owned->list[i].set, &port.key, &elem, e)) <= 0 ||
+		    owner_tag_matches(p->owner, elem.comment, strlen(elem.comment)))
+			continue;
+		if (!tag_is_sibling_attachment(elem.comment, strlen(elem.comment), p)) {
+			ret->n = 0;
+			return 0;
+		}
+		port.data = elem.data;
+		memcpy(port.tag, elem.comment, sizeof(port.tag));
+		port_to_standby_element(&port);
+		r = rank_sibling_address(p, &port.ip, &address, e);
+		if (r == 0 && address.worse)
+			r = read_port_conditions_and_standby(nl, &port, address.is_assigned, e);
+		if (r == 0 && address.worse)
+			append_sibling_port(ret, &port);
+	}
+
+	return r < 0 ? r : 0;
+}
+
+static int try_take_over_ports(struct nl *nl, const struct owned_elements *owned,
+			       const struct publish *p, struct err *e)
+{
+	AUTO(sibling_ports_clear) struct sibling_ports worse = { 0 };
+	struct nft_batch b;
+	uint32_t genid;
+	int r = nft_get_genid(nl, &genid, e);
+
+	if (r < 0 || (r = find_ports_to_take_over(nl, owned, p, &worse, e)) < 0 || worse.n == 0)
+		return r;
+	nft_begin_batch(&b, nl, genid);
+	for (size_t i = 0; i < worse.n; i++) {
+		const struct sibling_port *port = &worse.list[i];
+
+		nft_del_elem(&b, port->sets->port, &port->key);
+		if (port->has_conditions)
+			nft_del_elem(&b, port->sets->conditions, &port->key);
+		if (port->switches_role)
+			nft_add_elem(&b, port->sets->spare, &port->spare_key, &port->spare_data,
+				     port->tag);
+	}
+	r = nft_commit(&b, e);
+
+	return r < 0 ? r : (int)worse.n;
+}
+
+int port_take_over_from_siblings(struct nl *nl, const struct owned_elements *owned,
+				 const struct publish *p, struct err *e)
+{
+	/* A table of an older layout has no standby maps. */
+	int r = p->netns_fd > 0 ? ruleset_ensure(nl, &ruleset_publish, e) : 0, tries = 0;
+
+	if (r < 0 || p->netns_fd <= 0)
+		return r;
+	r = -ERESTART;
+	while (nft_should_retry(&r, &tries, e))
+		r = try_take_over_ports(nl, owned, p, e);
+
+	return r;
+}
+
+int port_check_take_over(struct nl *nl, const struct owned_elements *owned, const struct publish *p,
+			 struct err *e)
+{
+	AUTO(sibling_ports_clear) struct sibling_ports worse = { 0 };
+	char key[NFT_KEY_STRLEN];
+	int r = p->netns_fd > 0 ? find_ports_to_take_over(nl, owned, p, &worse, e) : 0;
+
+	if (r < 0 || worse.n == 0 || !cni_check_is_strict(NULL))
+		return r < 0 ? r : 0;
+
+	return err_cni(e, CNI_E_CHECK,
+		       "%s in nftables map %s points to the container's address in another "
+		       "network, which fewer clients can reach",
+		       nft_key_str(worse.list[0].sets->port, &worse.list[0].key, key),
+		       worse.list[0].sets->port->name);
+}
+
+/* ---- failover at DEL ------------------------------------------------------- */
+
+struct sibling_search {
+	const struct publish *p;
+	const struct nft_set *spare;
+	struct sibling_ports *found;
+	struct err *e;
+};
+
+static int collect_standby_port(const struct nft_elem *elem, void *data)
+{
+	const struct sibling_search *s = data;
+	struct sibling_port port = { .spare_key = elem->key,
+				     .spare_data = elem->data,
+				     .ours = owner_tag_matches(s->p->owner, elem->comment,
+							       strlen(elem->comment)) };
+
+	if (!port.ours && !tag_is_sibling_attachment(elem->comment, strlen(elem->comment), s->p))
+		return 0;
+	memcpy(port.tag, elem->comment, sizeof(port.tag));
+	standby_element_to_port(&port, s->spare);
+	append_sibling_port(s->found, &port);
+
+	return 0;
+}
+
+/* The sibling address that most clients can reach; unspecified if none is assigned. */
+static int find_best_sibling_address(const struct sibling_ports *l, const struct publish *p,
+				     uint8_t family, struct ip_addr *ret, struct err *e)
+{
+	int r = 0;
+
+	*ret = (struct ip_addr){ .family = family };
+	for (size_t i = 0; r >= 0 && i < l->n && p->netns_fd > 0; i++) {
+		const struct sibling_port *port = &l->list[i];
+
+		if (port->ours || port->ip.family != family || ip_equal(&port->ip, ret))
+			continue;
+		r = address_is_more_reachable(p->netns_fd, &port->ip, ret, e);
+		if (r > 0)
+			*ret = port->ip;
+	}
+
+	return r < 0 ? r : 0;
+}
+
+/* Select the standby ports of the best address whose host port is free. */
+static int select_ports_to_promote(struct nl *nl, struct sibling_ports *l, const struct publish *p,
+				   struct err *e)
+{
+	struct nft_elem elem;
+	struct ip_addr best4, best6;
+	int r = find_best_sibling_address(l, p, AF_INET, &best4, e);
+
+	if (r == 0)
+		r = find_best_sibling_address(l, p, AF_INET6, &best6, e);
+	for (size_t i = 0; r >= 0 && i < l->n; i++) {
+		struct sibling_port *port = &l->list[i];
+
+		if (port->ours ||
+		    !ip_equal(&port->ip, port->ip.family == AF_INET ? &best4 : &best6))
+			continue;
+		r = nft_get_elem(nl, port->sets->port, &port->key, &elem, e);
+		port->switches_role = r == 0;
+	}
+
+	return r < 0 ? r : 0;
+}
+
+/* Most containers have one network, so the generation is read only if there are standby ports. */
+static int try_fail_over_ports(struct nl *nl, const struct publish *p, uint32_t *genid,
+			       struct err *e)
+{
+	const struct nft_set *const spares[] = { &ruleset_spare4, &ruleset_spare6 };
+	AUTO(sibling_ports_clear) struct sibling_ports l = { 0 };
+	struct nft_batch b;
+	int r = 0;
+
+	for (size_t i = 0; r >= 0 && i < ARRAY_SIZE(spares); i++)
+		r = nft_dump_elems(nl, spares[i], collect_standby_port,
+				   &(struct sibling_search){ p, spares[i], &l, e }, e);
+	if (r < 0 || l.n == 0)
+		return r;
+	if (*genid == 0)
+		return (r = nft_get_genid(nl, genid, e)) < 0 ? r : -ERESTART;
+	if ((r = select_ports_to_promote(nl, &l, p, e)) < 0)
+		return r;
+	nft_begin_batch(&b, nl, *genid);
+	for (size_t i = 0; i < l.n; i++) {
+		const struct sibling_port *port = &l.list[i];
+
+		if (port->ours || port->switches_role)
+			nft_del_elem(&b, port->sets->spare, &port->spare_key);
+		if (port->switches_role)
+			nft_add_elem(&b, port->sets->port, &port->key, &port->data, port->tag);
+	}
+	*genid = 0;
+	r = nft_commit(&b, e);
+
+	return r < 0 ? r : 1;
+}
+
+int port_fail_over_to_siblings(struct nl *nl, const struct publish *p, struct err *e)
+{
+	uint32_t genid = 0;
+	int r = -ERESTART, tries = 0;
+
+	while (nft_should_retry(&r, &tries, e))
+		r = try_fail_over_ports(nl, p, &genid, e);
+
+	return r == -EOPNOTSUPP ? 0 : r;
+}

@@ -1,0 +1,242 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* port-relay-policy - see port-relay-policy.h. */
+#include "lib/firewall/ports/port-relay-policy.h"
+
+#include <errno.h>
+#include <net/if.h>
+#include <netinet/in.h>
+#include <string.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/cni/owner-tag.h"
+#include "lib/firewall/lists/allow-bridge.h"
+#include "lib/firewall/ruleset/ruleset.h"
+#include "lib/kernel/route.h"
+
+/* Return: 1, 0 or a negative errno. */
+static int nft_set_has_key(struct nl *nft, const struct nft_set *set, struct nft_value key)
+{
+	struct nft_elem elem;
+
+	return nft_get_elem(nft, set, &key, &elem, NULL);
+}
+
+/* A tag's words are "network id ifname", of which the end may be cut. */
+static bool is_same_container(const char *tag, const char *other)
+{
+	const char *a = strchr(owner_tag_description(tag), ' '),
+		   *b = strchr(owner_tag_description(other), ' ');
+	size_t n, m;
+
+	if (!a || !b)
+		return strcmp(tag, other) == 0;
+	n = strcspn(++a, " ");
+	m = strcspn(++b, " ");
+
+	return (n == m || !(n < m ? a[n] : b[m])) && strncmp(a, b, n < m ? n : m) == 0;
+}
+
+/* Whether the container of @port has put that port into @marks.  Return: 1, 0 or an errno. */
+static int is_port_in_relay_set(struct nl *nft, const struct nft_set *marks,
+				const struct relay_client *c, const struct nft_elem *port)
+{
+	const struct nft_value key = nft_build_key(marks, c->proto, c->port);
+	struct nft_elem mark;
+	int r = nft_get_elem(nft, marks, &key, &mark, NULL);
+
+	return r <= 0 ? r : is_same_container(mark.comment, port->comment);
+}
+
+/* ---- the port ---------------------------------------------------------------------------- */
+
+/* @host_ip: NULL for the maps of every address.  Return: 1, 0, -EACCES with conditions, an errno. */
+static int lookup_port_in_dnat_map(struct nl *nft, const struct nft_set *ports,
+				   const struct nft_set *gates, const struct ip_addr *host_ip,
+				   const struct relay_client *c, struct nft_elem *ret)
+{
+	const struct nft_value key = host_ip ? nft_build_key(ports, host_ip, c->proto, c->port)
+					     : nft_build_key(ports, c->proto, c->port);
+	int r = nft_get_elem(nft, ports, &key, ret, NULL);
+
+	if (r <= 0)
+		return r;
+	r = nft_set_has_key(nft, gates, key);
+
+	return r > 0 ? -EACCES : r < 0 ? r : 1;
+}
+
+/* In the order of the chain `ports`.  Return: as lookup_port_in_dnat_map(). */
+static int find_published_port(struct nl *nft, const struct relay_client *c, struct nft_elem *ret)
+{
+	const bool v4 = c->target.family == AF_INET;
+	struct nft_elem port6;
+	int r = lookup_port_in_dnat_map(nft, v4 ? &ruleset_hostport4 : &ruleset_hostport6,
+					v4 ? &ruleset_hostgate4 : &ruleset_hostgate6, &c->target, c,
+					ret);
+
+	if (r == 0)
+		r = lookup_port_in_dnat_map(nft, v4 ? &ruleset_port4 : &ruleset_port6,
+					    v4 ? &ruleset_gate4 : &ruleset_gate6, NULL, c, ret);
+	if (r < 0 || (r > 0 && !c->fallback))
+		return r;
+	if (v4 || (r == 0 && c->fallback))
+		return 0;
+
+	/* 0.0.0.0 and :: can have the same port published for two containers. */
+	if (r > 0)
+		port6 = *ret;
+	r = lookup_port_in_dnat_map(nft, &ruleset_port4, &ruleset_gate4, NULL, c, ret);
+	if (r <= 0)
+		return r;
+
+	return c->fallback ? is_same_container(port6.comment, ret->comment)
+			   : is_port_in_relay_set(nft, &ruleset_relay6, c, ret);
+}
+
+/* ---- the policy for clients from outside --------------------------------------------------- */
+
+static int deny_if_element_has_ifname(const struct nft_elem *elem, void *data)
+{
+	const char *name = (const char *)elem->key.b + elem->key.len - IFNAMSIZ;
+
+	return strncmp(name, data, IFNAMSIZ) == 0 ? -EACCES : 0;
+}
+
+/*
+ * A container can make up link-local addresses, so its interface on the host identifies it.  An
+ * egress list names destinations that the relay's addresses are not among.
+ */
+static int check_relay_client_origin(struct nl *nft, char from[IFNAMSIZ], const char *to)
+{
+	int r = nft_set_has_key(nft, &ruleset_internal, nft_build_key(&ruleset_internal, from));
+
+	if (r == 0)
+		r = nft_set_has_key(nft, &ruleset_isolated,
+				    nft_build_key(&ruleset_isolated, from, to));
+	if (r == 0)
+		r = nft_dump_elems_complete(nft, &ruleset_egress4, deny_if_element_has_ifname, from,
+					    NULL) < 0 ||
+		    nft_dump_elems_complete(nft, &ruleset_egress6, deny_if_element_has_ifname, from,
+					    NULL) < 0;
+
+	return r > 0 ? -EACCES : r;
+}
+
+/* An ingress list names clients, which the container cannot tell apart behind the relay. */
+static int check_relay_destination(struct nl *nft, const struct ip_addr *ip, const char *to)
+{
+	const struct nft_set *listed = ip->family == AF_INET ? &ruleset_listed4 : &ruleset_listed6;
+	int r = nft_set_has_key(nft, listed, nft_build_key(listed, ip, to));
+
+	if (r == 0)
+		r = allow_bridge_filters_clients(nft, to);
+	if (r == 0)
+		r = nft_set_has_key(nft, &ruleset_internal, nft_build_key(&ruleset_internal, to));
+
+	return r > 0 ? -EACCES : r;
+}
+
+/* @ret: "" for an address behind a router.  Return: 0 or an errno. */
+static int get_interface_name(struct nl *route, int index, const struct ip_addr *ip,
+			      char ret[IFNAMSIZ])
+{
+	*ret = '\0';
+	if (index == 0 && ip_is_set(ip))
+		index = route_find_connected_link(route, ip, NULL);
+	if (index <= 0)
+		return index;
+
+	return if_indextoname((unsigned int)index, ret) ? 0 : -errno;
+}
+
+/* The policies of the client's and the container's networks.  Return: 0, -EACCES or an errno. */
+static int check_network_policies(struct nl *nft, struct nl *route, const struct relay_client *c,
+				  const struct ip_addr *ip)
+{
+	char from[IFNAMSIZ], to[IFNAMSIZ];
+	int r;
+
+	if ((r = get_interface_name(route, 0, ip, to)) < 0 ||
+	    (r = check_relay_destination(nft, ip, to)) < 0 ||
+	    (r = get_interface_name(route, c->index, &c->from, from)) < 0 ||
+	    (*from && (r = check_relay_client_origin(nft, from, to)) < 0))
+		return r;
+
+	/* The bridge itself has delivered a neighbour's broadcast. */
+	return c->target.family == AF_INET && *from && strcmp(from, to) == 0 ? -EACCES : 0;
+}
+
+static int check_external_relay_client(struct nl *nft, struct nl *route,
+				       const struct relay_client *c, const struct nft_elem *port,
+				       const struct ip_addr *ip, enum forward_filter filtered)
+{
+	const bool v4 = c->target.family == AF_INET;
+	const struct nft_set *relayable = ip->family == AF_INET ? &ruleset_relayable4
+								: &ruleset_relayable6;
+	int r = is_port_in_relay_set(nft, v4 ? &ruleset_outside4 : &ruleset_outside6, c, port);
+
+	if (r > 0)
+		r = nft_set_has_key(nft, relayable, nft_build_key(relayable, ip));
+	if (r <= 0)
+		return r < 0 ? r : -EACCES;
+	r = check_network_policies(nft, route, c, ip);
+	if (r < 0)
+		return r;
+	if (filtered == FORWARD_FILTER_NONE)
+		return 0;
+	r = is_port_in_relay_set(nft, v4 ? &ruleset_forced4 : &ruleset_forced6, c, port);
+	if (r == 0 && !v4 && filtered != FORWARD_FILTER_IPV6)
+		r = is_port_in_relay_set(nft, &ruleset_lenient6, c, port);
+
+	return r == 0 ? -EPERM : r < 0 ? r : 0;
+}
+
+static struct relay_target parse_port_target(const struct nft_elem *port)
+{
+	const uint8_t family = port->data.len > sizeof(struct in6_addr) ? AF_INET6 : AF_INET;
+	const size_t size = ip_size(family);
+	struct relay_target target = { .ip.family = family };
+
+	memcpy(target.ip.b, port->data.b, size);
+	target.port = (uint16_t)(port->data.b[size] << 8 | port->data.b[size + 1]);
+
+	return target;
+}
+
+int relay_find_container_target(struct nl *nft, struct nl *route, const struct relay_client *c,
+				enum forward_filter filtered, struct relay_target *ret)
+{
+	struct relay_target target;
+	struct nft_elem port;
+	int r = find_published_port(nft, c, &port);
+
+	if (r <= 0)
+		return r < 0 ? r : -ENOENT;
+	target = parse_port_target(&port);
+	r = c->outside ? check_external_relay_client(nft, route, c, &port, &target.ip, filtered)
+		       : 0;
+	if (r == 0 || r == -EPERM)
+		*ret = target;
+
+	return r;
+}
+
+int relay_check_connection(struct nl *nft, struct nl *route, const struct relay_client *c,
+			   enum forward_filter filtered, const struct relay_target *target)
+{
+	struct relay_target mapped;
+	struct nft_elem port;
+
+	if (find_published_port(nft, c, &port) > 0) {
+		mapped = parse_port_target(&port);
+		if (ip_equal(&mapped.ip, &target->ip))
+			return check_external_relay_client(nft, route, c, &port, &target->ip,
+							   filtered);
+		/* The port has moved to another address, but forward rules concern both. */
+		if (check_external_relay_client(nft, route, c, &port, &mapped.ip, filtered) ==
+		    -EPERM)
+			return -EPERM;
+	}
+
+	return check_network_policies(nft, route, c, &target->ip);
+}

@@ -1,0 +1,120 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* reply-routing - see reply-routing.h. */
+#include "lib/firewall/ports/reply-routing.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <linux/netfilter.h>
+#include <linux/netfilter_ipv4.h>
+#include <linux/netlink.h>
+#include <linux/rtnetlink.h>
+#include <stdbool.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/cni/cni.h"
+#include "lib/firewall/ruleset/ifname-ruleset.h"
+#include "lib/firewall/nft/nft-rule.h"
+#include "lib/firewall/ruleset/ruleset.h"
+#include "lib/firewall/nft/table-names.h"
+#include "lib/kernel/nl.h"
+#include "lib/kernel/route.h"
+#include "lib/kernel/sysctl.h"
+
+static const struct nft_table table = { .family = NFPROTO_INET, .name = REPLY_ROUTING_TABLE };
+
+static const struct nft_set container_ifaces =
+	IFNAME_SET(table, "interfaces that lead to containers with published ports");
+
+#define MARK "0x40000000"
+static_assert(REPLY_ROUTING_CT_MARK == 0x40000000, "MARK");
+#define MARKED_REPLY "iifname @ways ct direction reply ct mark & " MARK " != 0 "
+
+static const struct nft_rule prerouting_rules[] = {
+	/* accept_local would let it in: replies have such a source during routing. */
+	{ "a container that pretends to be this host",
+	  "iifname @ways ct state new fib saddr type local drop" },
+	{ "the answer would leave by another way",
+	  "ct state new ct status dnat fib saddr . iif oif 0 ct mark set ct mark | " MARK },
+	{ "by the way of the question", MARKED_REPLY "ip saddr set ct original ip daddr" },
+	{ "by the way of the question", MARKED_REPLY "ip6 saddr set ct original ip6 daddr" },
+	{ 0 },
+};
+static const struct nft_rule forward_rules[] = {
+	{ "from the container", MARKED_REPLY "ip saddr set ct reply ip saddr" },
+	{ "from the container", MARKED_REPLY "ip6 saddr set ct reply ip6 saddr" },
+	{ 0 },
+};
+
+/*
+ * The first chain runs after all DNAT and before routing.  The second restores the source after
+ * routing, before other chains see the packet.
+ */
+static const struct ruleset reply_routing_ruleset = {
+	.table = &table,
+	.comment = "answers of published ports, see docs/nftables.md",
+	.sets = (const struct nft_set *const[]){ &container_ifaces, NULL },
+	.chains =
+		(const struct ruleset_chain[]){
+			{ { &table, "prerouting", "filter", NF_INET_PRE_ROUTING, -95 },
+			  prerouting_rules },
+			{ { &table, "forward", "filter", NF_INET_FORWARD, NF_IP_PRI_RAW },
+			  forward_rules },
+		},
+	.n_chains = 2,
+};
+
+/* Whether the host has routing rules that select a table by source address. */
+static int has_source_routing_rules(struct err *e)
+{
+	AUTO(nl_closep) struct nl *route = NULL;
+	AUTO(fib_rule_list_clear) struct rule_list l = { 0 };
+	int r = nl_open(NETLINK_ROUTE, &route, e);
+
+	if (r == 0)
+		r = fib_rule_list_all(route, &l, e);
+	for (size_t i = 0; i < l.n && r == 0; i++)
+		r = l.list[i].src.len > 0 && l.list[i].table != RT_TABLE_MAIN &&
+		    l.list[i].protocol != RULE_PROTOCOL;
+
+	return r;
+}
+
+int reply_routing_check(struct nl *nft, const char *ifname, struct err *e)
+{
+	int r = has_source_routing_rules(e);
+	const struct nft_value name = nft_build_key(&container_ifaces, ifname);
+	bool exists[RULESET_CHAINS];
+	struct nft_elem elem;
+
+	if (r <= 0)
+		return r;
+	r = nft_get_elem(nft, &container_ifaces, &name, &elem, e);
+	if (r > 0 && (r = ifname_ruleset_is_complete(nft, &reply_routing_ruleset, exists, e)) == 0)
+		return cni_check_report_mismatch(
+			e, "nftables table inet heddle_answers lacks rules: "
+			   "published ports reply only through the first uplink");
+	if (r > 0 && !sysctl_accepts_local(ifname))
+		return cni_check_report_mismatch(
+			e,
+			"net.ipv4.conf.%s.accept_local or rp_filter was changed: "
+			"published ports reply only through the first uplink",
+			ifname);
+
+	return r != 0 ? (r < 0 ? r : 0)
+		      : cni_check_report_mismatch(
+				e,
+				"%s is missing in nftables set ways of table inet heddle_answers: "
+				"published ports reply only through the first uplink",
+				ifname);
+}
+
+int reply_routing_ensure(struct nl *nft, const char *ifname, struct err *e)
+{
+	int r = has_source_routing_rules(e);
+
+	if (r <= 0 || (r = ifname_ruleset_add(nft, &reply_routing_ruleset, ifname, e)) < 0)
+		return r;
+
+	return sysctl_accept_local(ifname, e);
+}

@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * rootless-rules - DNAT and layer 2 filters for rootless containers
+ *
+ * The table `inet heddle_users` runs after all other DNAT rules of the host.  So it cannot take a
+ * port from root's containers, another engine or the administrator.
+ *
+ * The table is owned by the socket that created it: `nft flush ruleset` leaves it alone, and it is
+ * deleted when the process exits.  Connections then reach the process that listens on the port.
+ */
+#ifndef ROOTLESS_RULES_H
+#define ROOTLESS_RULES_H
+
+#include <net/if.h>
+#include <stddef.h>
+
+#include "lib/firewall/nft/nft.h"
+
+struct err;
+struct nl;
+struct publish;
+
+/*
+ * The sets of containers with published ports, NULL-terminated.  Each element has its owner's tag.
+ */
+extern const struct nft_set *const rootless_container_sets[];
+
+/**
+ * rootless_ports_write() - replace all port mappings of rootless containers
+ * @nl: open NETLINK_NETFILTER socket, the same each time
+ * @list: the containers; their owner, addresses, ports and interface are used
+ *
+ * Loopback mappings are left to the user's port proxy.  The list must not have a port twice.
+ *
+ * Return: 0; -EPERM if another process owns the table; or another errno.  On failure nothing was
+ * changed.
+ */
+int rootless_ports_write(struct nl *nl, const struct publish *list, size_t n, struct err *e);
+
+/**
+ * rootless_l2_filter_write() - replace the filters against rogue DHCP servers and broadcast storms
+ * @nl: open NETLINK_NETFILTER socket, the same each time
+ * @names: the host interfaces of all rootless containers; missing ones are skipped
+ *
+ * Anti-spoofing (antispoof.h, rootless-macvlan-relay.h) restricts a container to its addresses.  It could
+ * still reply to the LAN's DHCP clients, which an unprivileged user of the host cannot, or loop a
+ * broadcast between two of its interfaces.  The table `netdev heddle_users` is owned by the socket,
+ * too.
+ *
+ * Return: as rootless_ports_write().
+ */
+int rootless_l2_filter_write(struct nl *nl, const char (*names)[IFNAMSIZ], size_t n, struct err *e);
+
+#endif

@@ -1,0 +1,567 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* owned-nft-elements - see owned-nft-elements.h. */
+#include "lib/firewall/ruleset/owned-nft-elements.h"
+
+#include <errno.h>
+#include <net/if.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/ip.h"
+#include "lib/base/memory.h"
+#include "lib/cni/gc.h"
+#include "lib/cni/attachment-liveness.h"
+#include "lib/cni/plugin-env.h"
+#include "lib/firewall/fastpath/fastpath.h"
+#include "lib/kernel/nl.h"
+
+#define TAKE_TRIES 1000
+/* Keys deleted per transaction.  That takes under a millisecond, so races are rare. */
+#define RELEASE_STEP 64
+/* Longer lists are first added without a lookup; the kernel refuses all if one key exists. */
+#define MAX_KEYS_LOOKED_UP 64
+
+/* ---- lists ----------------------------------------------------------------- */
+
+void owned_elements_append_value(struct owned_elements *owned, const struct nft_set *set,
+				 const struct nft_value *key, const struct nft_value *data)
+{
+	owned->list = array_grow(owned->list, owned->n, &owned->capacity, sizeof(*owned->list));
+	owned->list[owned->n] =
+		(struct owned_element){ .set = set, .network = owned->network, .key = *key };
+	if (data)
+		owned->list[owned->n].data = *data;
+	owned->n++;
+}
+
+void owned_elements_append(struct owned_elements *owned, const struct nft_set *set, ...)
+{
+	struct nft_pair p;
+	va_list args;
+
+	va_start(args, set);
+	p = nft_pair_from_args(set, &args);
+	va_end(args);
+	owned_elements_append_value(owned, set, &p.key, p.data.len ? &p.data : NULL);
+}
+
+void owned_elements_clear(struct owned_elements *owned)
+{
+	free(owned->list);
+	*owned = (struct owned_elements){ .list = NULL };
+}
+
+/* ---- filters and errors ---------------------------------------------------- */
+
+static bool nft_element_matches_filter(const struct element_filter *f, const struct nft_elem *elem)
+{
+	return f->match && f->match(elem->comment, strlen(elem->comment), f->data);
+}
+
+static bool tag_matches_owner(const char *tag, size_t len, const void *data)
+{
+	return owner_tag_matches(data, tag, len);
+}
+
+struct element_filter element_filter_by_owner(const struct owner *owner)
+{
+	return (struct element_filter){ .match = tag_matches_owner, .data = owner };
+}
+
+static bool tag_is_garbage(const char *tag, size_t len, const void *data)
+{
+	return gc_is_garbage_tag(data, tag, len);
+}
+
+struct element_filter element_filter_garbage(const struct gc *gc)
+{
+	return (struct element_filter){ .match = tag_is_garbage, .data = gc };
+}
+
+static const char *describe_element_owner(const struct nft_elem *elem)
+{
+	return *elem->comment ? owner_tag_description(elem->comment)
+			      : "an element without a comment";
+}
+
+/* Report a conflict in terms of ports and containers, not set elements.  Return: -EEXIST. */
+static int report_nft_key_conflict(const struct owned_element *el, const struct nft_elem *elem,
+				   struct err *e)
+{
+	char key[NFT_KEY_STRLEN], network[128], id[256];
+	const char *text = nft_key_str(el->set, &el->key, key), *port = strrchr(text, ' ');
+	const char *proto = port ? port - 2 : text;
+
+	while (proto > text && proto[-1] != ' ')
+		proto--;
+	if (port && strstr(el->set->name, "port") &&
+	    sscanf(describe_element_owner(elem), "%127s %255s", network, id) == 2)
+		(void)err_cni(e, CNI_E_INTERNAL,
+			      "port %s/%.*s of the host is taken by container %s (network %s)",
+			      port + 1, (int)strcspn(proto, " "), proto, id, network);
+	else
+		(void)err_cni(e, CNI_E_INTERNAL, "%s is taken by %s", text,
+			      describe_element_owner(elem));
+	err_detail(e, "detach that container");
+	err_detail(e, "nftables set %s of table %s %s", el->set->name,
+		   nft_family_name(el->set->table->family), el->set->table->name);
+
+	return -EEXIST;
+}
+
+/* ---- acquire --------------------------------------------------------------- */
+
+/*
+ * Look up the first keys of @list, at most NFT_MAX_LOOKUPS, and @genid as nft_lookup_elems() does. Return: the
+ * number looked up, or a negative errno.
+ */
+static int lookup_nft_key_batch(struct nl *nl, const struct owned_element *list, size_t n,
+				struct nft_lookup ret[NFT_MAX_LOOKUPS], uint32_t *genid,
+				struct err *e)
+{
+	int r;
+
+	n = n < NFT_MAX_LOOKUPS ? n : NFT_MAX_LOOKUPS;
+	for (size_t i = 0; i < n; i++)
+		ret[i] = (struct nft_lookup){ .set = list[i].set, .key = &list[i].key };
+	r = nft_lookup_elems(nl, ret, n, genid, e);
+
+	return r < 0 ? r : (int)n;
+}
+
+/* The DNAT address of a port mapping, in @ret; NULL for other elements. */
+static const struct ip_addr *read_dnat_address(const struct owned_element *el,
+					       const struct nft_elem *elem, struct ip_addr *ret)
+{
+	if (el->set->data[0] != NFT_TYPE_IPV4 && el->set->data[0] != NFT_TYPE_IPV6)
+		return NULL;
+	*ret = (struct ip_addr){ .family = el->set->data[0] == NFT_TYPE_IPV4 ? AF_INET : AF_INET6 };
+	memcpy(ret->b, elem->data.b, ip_size(ret->family));
+
+	return ret;
+}
+
+int owned_elements_delete_dead_owner(struct nl *nl, const struct nft_set *taken,
+				     const struct owner *dead, struct err *e)
+{
+	AUTO(owned_elements_clear) struct owned_elements found = { 0 };
+	size_t n = 0;
+	int r;
+
+	r = owned_elements_find(nl, ruleset_inet_sets, element_filter_by_owner(dead), &found, e);
+	if (r == 0)
+		r = owned_elements_find(nl, ruleset_bridge_sets, element_filter_by_owner(dead),
+					&found, e);
+	for (size_t i = 0; i < found.n; i++) {
+		const struct nft_set *set = found.list[i].set;
+
+		if (set == taken || (set != &ruleset_zoned4 && set != &ruleset_zoned6))
+			found.list[n++] = found.list[i];
+	}
+	found.n = n;
+
+	return r < 0 ? r : owned_elements_release(nl, &found, element_filter_by_owner(dead), e);
+}
+
+/*
+ * Set the state of @one from its lookup.  An element of ours with other data is left from an ADD
+ * without DEL, and is added to @old.
+ *
+ * Return: 0; -ERESTART after removing the elements of a dead owner; -EEXIST; or another errno.
+ */
+static int resolve_nft_key_owner(struct nl *nl, struct owned_elements *owned,
+				 struct owned_element *one, const struct nft_lookup *lookup,
+				 const struct owner *owner, struct owned_elements *old,
+				 struct err *e)
+{
+	const struct nft_elem *elem = &lookup->elem;
+	const size_t len = lookup->found ? strlen(elem->comment) : 0;
+	struct liveness_query holder = { .tag = elem->comment, .new_netns = owned->netns_fd };
+	struct owner dead = { .group = 0 };
+	struct ip_addr ip;
+	int r;
+
+	one->state = lookup->found ? OWNERSHIP_OURS : OWNERSHIP_NONE;
+	if (!lookup->found || one->network)
+		return 0;
+	if (owner_tag_matches(owner, elem->comment, len)) {
+		if (!nft_value_equal(&one->data, &elem->data) ||
+		    one->count != owner_tag_count(elem->comment)) {
+			owned_elements_append_value(old, one->set, &one->key, NULL);
+			one->state = OWNERSHIP_NONE;
+		}
+		return 0;
+	}
+	holder.ip = read_dnat_address(one, elem, &ip);
+	holder.scope = holder.ip ? LIVENESS_ALL_NETNS : LIVENESS_HOST_ONLY;
+	if (liveness_check(&holder, NULL) != LIVENESS_DEAD)
+		return report_nft_key_conflict(one, elem, e);
+	memcpy(dead.tag, elem->comment, OWNER_KEY_LEN);
+	r = owned_elements_delete_dead_owner(nl, one->set, &dead, e);
+
+	return r < 0 ? r : -ERESTART;
+}
+
+static int resolve_all_nft_key_owners(struct nl *nl, struct owned_elements *owned,
+				      const struct owner *owner, struct err *e)
+{
+	AUTO(owned_elements_clear) struct owned_elements old = { 0 };
+	struct nft_lookup lookup[NFT_MAX_LOOKUPS];
+	int r = 0;
+
+	for (size_t i = 0; i < owned->n; i += NFT_MAX_LOOKUPS) {
+		int n = lookup_nft_key_batch(nl, owned->list + i, owned->n - i, lookup, NULL, e);
+
+		for (int k = 0; r == 0 && k < n; k++)
+			r = resolve_nft_key_owner(nl, owned, &owned->list[i + (size_t)k],
+						  &lookup[k], owner, &old, e);
+		if (n < 0 || r < 0)
+			return n < 0 ? n : r;
+	}
+	if (old.n > 0)
+		r = owned_elements_release(nl, &old, element_filter_by_owner(owner), e);
+
+	return r < 0 ? r : 0;
+}
+
+/*
+ * The kernel refuses a key that exists, so only a batch that creates the table has to be bound to
+ * the generation.
+ */
+static int try_add_owned_nft_elements(struct nl *nl, const struct ruleset *rs,
+				      struct owned_elements *owned, const struct owner *owner,
+				      bool skip_lookup, struct err *e)
+{
+	struct ruleset_state view;
+	bool isolates = false;
+	struct nft_batch b;
+	uint32_t genid;
+	int r;
+
+	if ((r = nft_get_genid(nl, &genid, e)) < 0 ||
+	    (r = ruleset_probe_installed(nl, rs, &view, e)) < 0 ||
+	    (!skip_lookup && (r = resolve_all_nft_key_owners(nl, owned, owner, e)) < 0))
+		return r;
+
+	nft_begin_batch(&b, nl, view.installed ? 0 : genid);
+	ruleset_build(&b, rs, &view);
+	for (size_t i = 0; i < owned->n; i++) {
+		const struct owned_element *one = &owned->list[i];
+		const struct owner *by = one->network ? one->network : owner;
+		char counted[OWNER_TAG_SIZE];
+
+		if (one->state == OWNERSHIP_OURS)
+			continue;
+		owner_tag_with_count(by, one->count, counted);
+		nft_add_elem(&b, one->set, &one->key, one->data.len ? &one->data : NULL,
+			     one->count ? counted : by->tag);
+		isolates |= ruleset_set_isolates(one->set);
+	}
+	/* Established connections must pass the rules again, since they may now be forbidden. */
+	if (isolates)
+		nft_flush_set(&b, &ruleset_established_cache);
+	r = nft_commit(&b, e);
+	if (r == 0 && isolates)
+		return fastpath_flush_flowtable(nl, e);
+
+	return r == -EEXIST ? -ERESTART : r;
+}
+
+int owned_elements_acquire(struct nl *nl, const struct ruleset *rs, struct owned_elements *owned,
+			   const struct owner *owner, struct err *e)
+{
+	/* Creating the table is bound to a generation, so keep it out of a long transaction. */
+	int r = owned->n > MAX_KEYS_LOOKED_UP ? ruleset_ensure(nl, rs, e) : 0;
+
+	if (r < 0)
+		return r;
+	for (size_t i = 0; i < owned->n; i++)
+		owned->list[i].state = OWNERSHIP_NONE;
+	r = -ERESTART;
+	/* -ENOENT: the table, or a chain that an element refers to, was deleted meanwhile. */
+	for (int i = 0; r == -ERESTART ? i < TAKE_TRIES : r == -ENOENT && i < 2; i++)
+		r = try_add_owned_nft_elements(nl, rs, owned, owner,
+					       i == 0 && owned->n > MAX_KEYS_LOOKED_UP, e);
+
+	return r == -ERESTART ? nft_report_busy(e) : r;
+}
+
+/* ---- release --------------------------------------------------------------- */
+
+static int lookup_matching_nft_elements(struct nl *nl, struct owned_element *list, size_t n,
+					const struct element_filter *mine, uint32_t *genid,
+					struct err *e)
+{
+	struct nft_lookup lookup[NFT_MAX_LOOKUPS];
+	int found = 0;
+
+	for (size_t i = 0; i < n; i += NFT_MAX_LOOKUPS) {
+		int asked =
+			lookup_nft_key_batch(nl, list + i, n - i, lookup, i == 0 ? genid : NULL, e);
+
+		if (asked < 0)
+			return asked;
+		for (int k = 0; k < asked; k++) {
+			const bool ours = lookup[k].found &&
+					  nft_element_matches_filter(mine, &lookup[k].elem);
+			struct owned_element *one = &list[i + (size_t)k];
+
+			one->state = ours ? OWNERSHIP_OURS : OWNERSHIP_NONE;
+			if (ours)
+				one->count = owner_tag_count(lookup[k].elem.comment);
+			found += ours;
+		}
+	}
+
+	return found;
+}
+
+int owned_elements_match(struct nl *nl, struct owned_elements *owned, struct element_filter mine,
+			 struct err *e)
+{
+	int r = lookup_matching_nft_elements(nl, owned->list, owned->n, &mine, &owned->seen, e);
+
+	/* Without nftables in the kernel there is nothing of ours. */
+	return r == -EOPNOTSUPP ? 0 : r;
+}
+
+/*
+ * Delete the elements that matched in generation @genid.  Return: their number, or a negative
+ * errno.
+ */
+static int delete_matched_nft_elements(struct nl *nl, const struct owned_element *list, size_t n,
+				       uint32_t genid, struct err *e)
+{
+	struct nft_batch b;
+	int found = 0, r;
+
+	nft_begin_batch(&b, nl, genid);
+	for (size_t i = 0; i < n; i++) {
+		if (list[i].state != OWNERSHIP_OURS)
+			continue;
+		nft_del_elem(&b, list[i].set, &list[i].key);
+		found++;
+	}
+	r = nft_commit(&b, e);
+
+	return r < 0 ? r : found;
+}
+
+/* Return: how many of the @n claims were deleted, or a negative errno. */
+static int try_release_owned_nft_elements(struct nl *nl, struct owned_element *list, size_t n,
+					  const struct element_filter *mine, struct err *e)
+{
+	uint32_t genid;
+	int r = lookup_matching_nft_elements(nl, list, n, mine, &genid, e);
+
+	return r <= 0 ? r : delete_matched_nft_elements(nl, list, n, genid, e);
+}
+
+int owned_elements_release(struct nl *nl, struct owned_elements *owned, struct element_filter mine,
+			   struct err *e)
+{
+	int released = 0;
+
+	for (size_t i = 0; i < owned->n; i += RELEASE_STEP) {
+		size_t n = owned->n - i < RELEASE_STEP ? owned->n - i : RELEASE_STEP;
+		int r = -ERESTART, tries = 0;
+
+		if (owned->seen && n == owned->n)
+			r = delete_matched_nft_elements(nl, owned->list, n, owned->seen, e);
+		owned->seen = 0;
+		while (nft_should_retry(&r, &tries, e))
+			r = try_release_owned_nft_elements(nl, owned->list + i, n, &mine, e);
+		if (r == -EOPNOTSUPP)
+			continue;
+		if (r < 0)
+			return r;
+		released += r;
+	}
+
+	return released;
+}
+
+/* ---- search ---------------------------------------------------------------- */
+
+struct element_search {
+	const struct nft_set *set;
+	const struct element_filter *filter;
+	struct owned_elements *found;
+};
+
+static int collect_matching_nft_element(const struct nft_elem *elem, void *data)
+{
+	struct element_search *s = data;
+	struct owned_element *el;
+
+	if (!nft_element_matches_filter(s->filter, elem))
+		return 0;
+	owned_elements_append_value(s->found, s->set, &elem->key, &elem->data);
+	el = &s->found->list[s->found->n - 1];
+	el->count = owner_tag_count(elem->comment);
+	memcpy(el->tag, elem->comment, sizeof(el->tag));
+
+	return 0;
+}
+
+static int compare_nft_element_keys(const void *a, const void *b)
+{
+	const struct owned_element *x = a, *y = b;
+
+	return memcmp(x->key.b, y->key.b, sizeof(x->key.b));
+}
+
+/* Repeated dumps of one set return duplicates. */
+static void remove_duplicate_nft_elements(struct owned_elements *owned, size_t from)
+{
+	size_t n = from;
+
+	if (owned->n > from)
+		qsort(owned->list + from, owned->n - from, sizeof(*owned->list),
+		      compare_nft_element_keys);
+	for (size_t i = from; i < owned->n; i++)
+		if (n == from ||
+		    compare_nft_element_keys(&owned->list[n - 1], &owned->list[i]) != 0)
+			owned->list[n++] = owned->list[i];
+	owned->n = n;
+}
+
+int owned_elements_find(struct nl *nl, const struct nft_set *const sets[],
+			struct element_filter filter, struct owned_elements *ret, struct err *e)
+{
+	uint32_t genid;
+	int r;
+
+	/* As in owned_elements_match(). */
+	r = nft_get_genid(nl, &genid, e);
+	if (r < 0)
+		return r == -EOPNOTSUPP ? 0 : r;
+	for (size_t i = 0; sets[i]; i++) {
+		struct element_search s = { .set = sets[i], .filter = &filter, .found = ret };
+		const size_t before = ret->n;
+
+		r = nft_dump_elems_complete(nl, sets[i], collect_matching_nft_element, &s, e);
+		if (r < 0)
+			return r;
+		if (r > 1)
+			remove_duplicate_nft_elements(ret, before);
+	}
+
+	return 0;
+}
+
+int owned_elements_delete_matching(struct nl *nl, const struct nft_set *const sets[],
+				   struct element_filter filter, struct err *e)
+{
+	AUTO(owned_elements_clear) struct owned_elements found = { .list = NULL };
+	int r;
+
+	r = owned_elements_find(nl, sets, filter, &found, e);
+	if (r < 0)
+		return r;
+
+	return owned_elements_release(nl, &found, filter, e);
+}
+
+int owned_elements_prune(struct nl *nl, const struct owned_elements *owned,
+			 const struct nft_set *const sets[], const struct owner *owner,
+			 struct err *e)
+{
+	AUTO(owned_elements_clear) struct owned_elements found = { 0 };
+	bool some = false, all = true;
+	size_t n = 0;
+	int r;
+
+	for (size_t i = 0; i < owned->n; i++)
+		for (size_t k = 0; sets[k]; k++) {
+			some |= sets[k] == owned->list[i].set &&
+				owned->list[i].state == OWNERSHIP_OURS;
+			all &= sets[k] != owned->list[i].set ||
+			       owned->list[i].state == OWNERSHIP_OURS;
+		}
+	if (!some || all)
+		return 0;
+	r = owned_elements_find(nl, sets, element_filter_by_owner(owner), &found, e);
+	for (size_t i = 0; i < found.n; i++) {
+		size_t k = 0;
+
+		while (k < owned->n && (owned->list[k].set != found.list[i].set ||
+					!nft_value_equal(&owned->list[k].key, &found.list[i].key)))
+			k++;
+		if (k == owned->n)
+			found.list[n++] = found.list[i];
+	}
+	found.n = n;
+
+	return r < 0 ? r : owned_elements_release(nl, &found, element_filter_by_owner(owner), e);
+}
+
+/* ---- check ----------------------------------------------------------------- */
+
+/* Whether an earlier release has installed the table: it is not current, but no base chain is empty. */
+static bool is_ruleset_outdated(struct nl *nl, const struct ruleset *rs)
+{
+	struct ruleset_state view;
+	bool has_rules = false;
+
+	if (ruleset_probe_installed(nl, rs, &view, NULL) < 0 || view.installed)
+		return false;
+	for (size_t i = 0; i < rs->n_chains; i++) {
+		struct nft_chain_state state;
+
+		if (!rs->chains[i].chain.type ||
+		    nft_get_chain(nl, &rs->chains[i].chain, &state, NULL) <= 0)
+			continue;
+		if (state.n_rules == 0)
+			return false;
+		has_rules = true;
+	}
+
+	return has_rules;
+}
+
+int owned_elements_check(struct nl *nl, const struct ruleset *rs, struct owned_elements *owned,
+			 const struct owner *owner, struct err *e)
+{
+	struct nft_lookup lookup[NFT_MAX_LOOKUPS];
+	char key[NFT_KEY_STRLEN];
+	struct err next;
+	int r, n;
+
+	/* Such a table works, but its sets may differ from this release's. */
+	if (!cni_check_is_strict(NULL) && is_ruleset_outdated(nl, rs))
+		return 0;
+	r = ruleset_check(nl, rs, e);
+	for (size_t i = 0; i < owned->n; i += NFT_MAX_LOOKUPS) {
+		n = lookup_nft_key_batch(nl, owned->list + i, owned->n - i, lookup, NULL, &next);
+		if (n < 0)
+			return err_keep_first(r, e, n, &next);
+		for (int k = 0; k < n; k++) {
+			const struct owned_element *one = &owned->list[i + (size_t)k];
+			const struct nft_elem *elem = &lookup[k].elem;
+			int each = 0;
+
+			nft_key_str(one->set, &one->key, key);
+			if (!lookup[k].found)
+				each = err_cni(&next, CNI_E_CHECK,
+					       "%s is missing in nftables set %s of table %s %s",
+					       key, one->set->name,
+					       nft_family_name(one->set->table->family),
+					       one->set->table->name);
+			else if (!one->network &&
+				 !owner_tag_matches(owner, elem->comment, strlen(elem->comment)))
+				each = err_cni(&next, CNI_E_CHECK,
+					       "%s in nftables set %s belongs to %s", key,
+					       one->set->name, describe_element_owner(elem));
+			else if (!nft_value_equal(&one->data, &elem->data))
+				each = err_cni(&next, CNI_E_CHECK,
+					       "%s in nftables map %s has the wrong value", key,
+					       one->set->name);
+			r = err_keep_first(r, e, each, &next);
+		}
+	}
+
+	return r;
+}

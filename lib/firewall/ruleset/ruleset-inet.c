@@ -1,0 +1,567 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* ruleset-inet - table inet heddle, see ruleset.h. */
+#include <assert.h>
+#include <linux/netfilter_ipv4.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/firewall/nft/nft-rule.h"
+#include "lib/firewall/ruleset/ruleset.h"
+
+/* ---- DNAT: published ports and DNS ----------------------------------------- */
+
+/*
+ * Containers' DNS queries go to our server (lib/names), even if the host's port 53 is in use. These
+ * rules precede published ports, so that a container that publishes port 53 does not get them.
+ */
+#define NAMES4 "169.254.53.53"
+#define NAMES6 "fd53:6865:6464:6c65::53"
+/* Additional server addresses, one for each network of a Podman container. */
+#define BLOCK4 "169.254.53.128/25"
+#define BLOCK6 "fd53:6865:6464:6c65::80/121"
+/* With br_netfilter the server cannot see where such an IPv6 query came in, so it is checked here. */
+#define RPF " fib saddr . iif oif != 0"
+
+/*
+ * For packets to a local address.  A mapping of one address wins over a wildcard mapping.  For a
+ * port with conditions, a goto to their chain (port-conditions.h) skips the remaining rules.
+ */
+static const struct nft_rule ports[] = {
+	{ "port of one address, on conditions",
+	  "ip daddr . meta l4proto . th dport vmap @hostgate4" },
+	{ "port of one address",
+	  "dnat ip addr . port to ip daddr . meta l4proto . th dport map @hostport4" },
+	{ "port of any address, on conditions",
+	  "meta nfproto ipv4 meta l4proto . th dport vmap @gate4" },
+	{ "port of any address",
+	  "meta nfproto ipv4 dnat ip addr . port to meta l4proto . th dport map @port4" },
+	{ "port of one address, on conditions",
+	  "ip6 daddr . meta l4proto . th dport vmap @hostgate6" },
+	{ "port of one address",
+	  "dnat ip6 addr . port to ip6 daddr . meta l4proto . th dport map @hostport6" },
+	{ "port of any address, on conditions",
+	  "meta nfproto ipv6 meta l4proto . th dport vmap @gate6" },
+	{ "port of any address",
+	  "meta nfproto ipv6 dnat ip6 addr . port to meta l4proto . th dport map @port6" },
+	/*
+	 * dockerd's own DNAT comes next, and leads to an interface that is down.  A mapping to itself
+	 * ends the search without setting `ct status dnat`, so the client is relayed or reset.
+	 */
+	{ "reserved by an engine", "ip daddr != 0.0.0.0 tcp dport @reserved4 dnat ip to ip daddr" },
+	{ "reserved by an engine", "ip6 daddr != :: tcp dport @reserved6 dnat ip6 to ip6 daddr" },
+	{ "reserved by an engine", "ip daddr . tcp dport @hostreserved4 dnat ip to ip daddr" },
+	{ "reserved by an engine", "ip6 daddr . tcp dport @hostreserved6 dnat ip6 to ip6 daddr" },
+	{ 0 },
+};
+
+static const struct nft_rule prerouting_dns[] = {
+	{ "names for containers", "ip daddr " NAMES4 " udp dport 53 dnat ip to " NAMES4 " : 5300" },
+	{ "names for containers", "ip daddr " NAMES4 " tcp dport 53 dnat ip to " NAMES4 " : 5300" },
+	{ "names, by a network's address",
+	  "ip daddr " BLOCK4 " udp dport 53 dnat ip to " NAMES4 " : 5300" },
+	{ "names, by a network's address",
+	  "ip daddr " BLOCK4 " tcp dport 53 dnat ip to " NAMES4 " : 5300" },
+	{ "names, by a network's address",
+	  "ip6 daddr " BLOCK6 " udp dport 53" RPF " dnat ip6 to " NAMES6 " : 53" },
+	{ "names, by a network's address",
+	  "ip6 daddr " BLOCK6 " tcp dport 53" RPF " dnat ip6 to " NAMES6 " : 53" },
+	{ 0 },
+};
+
+/* A packet from a container that may route a subnet behind it.  1 is ARPHRD_ETHER. */
+#define FROM_ROUTER "meta iiftype 1 ether saddr . iifname @routers "
+#define SET_ROUTED  " ct mark set ct mark | 0x1000000"
+#define IS_ROUTED   "ct mark & 0x1000000 != 0 "
+static_assert(RULESET_ROUTED_CT_MARK == 0x1000000, "SET_ROUTED, IS_ROUTED");
+
+/*
+ * The reverse path is checked here, because `forward` can do that only since Linux 5.19.  As in all
+ * chains, a rule's cheap matches precede its set lookups.
+ */
+static const struct nft_rule prerouting[] = {
+	{ "from a subnet behind a container",
+	  FROM_ROUTER "ip saddr . iifname != @admitted4" RPF SET_ROUTED },
+	{ "from a subnet behind a container",
+	  "ip6 saddr != :: " FROM_ROUTER "ip6 saddr . iifname != @admitted6" RPF SET_ROUTED },
+	{ "no router passes on what a link-local address sends", "ip6 saddr fe80::/10 return" },
+	{ "DNS queries", "th dport 53 jump prerouting_dns" },
+	{ "to this host", "fib daddr type local jump ports" },
+	{ 0 },
+};
+
+/*
+ * A local client of localhost tries ::1 first, which DNAT cannot forward: IPv6 has no
+ * route_localnet. Untranslated, it reaches the chain `relay`, or is refused at once and falls back
+ * to 127.0.0.1.
+ */
+static const struct nft_rule output[] = {
+	{ "::1 leads to no container", "ip6 daddr ::1 return" },
+	{ "nor does a link-local address", "ip6 saddr fe80::/10 return" },
+	{ "nor does 127.0.0.1, where the kernel does not route it",
+	  "ip daddr 127.0.0.0/8 meta l4proto @detour return" },
+	{ "to this host", "fib daddr type local jump ports" },
+	{ 0 },
+};
+
+/*
+ * If the server has bound port 53 itself (NAMES_SK_LOOKUP_LOCK), its address is mapped to itself.  That
+ * keeps later NAT rules, also of other tools, from matching.
+ */
+static const struct nft_rule names[] = {
+	{ "no DNS query", "th dport != 53 return" },
+	{ "names for containers", "ip daddr " NAMES4 " udp dport 53 dnat ip to " NAMES4 " : 53" },
+	{ "names for containers", "ip daddr " NAMES4 " tcp dport 53 dnat ip to " NAMES4 " : 53" },
+	{ "names for containers", "ip6 daddr " NAMES6 " udp dport 53 dnat ip6 to " NAMES6 " : 53" },
+	{ "names for containers", "ip6 daddr " NAMES6 " tcp dport 53 dnat ip6 to " NAMES6 " : 53" },
+	{ "names, by a network's address",
+	  "ip daddr " BLOCK4 " udp dport 53 dnat ip to " NAMES4 " : 53" },
+	{ "names, by a network's address",
+	  "ip daddr " BLOCK4 " tcp dport 53 dnat ip to " NAMES4 " : 53" },
+	{ "names, by a network's address",
+	  "ip6 daddr " BLOCK6 " udp dport 53" RPF " dnat ip6 to " NAMES6 " : 53" },
+	{ "names, by a network's address",
+	  "ip6 daddr " BLOCK6 " tcp dport 53" RPF " dnat ip6 to " NAMES6 " : 53" },
+	{ 0 },
+};
+
+/*
+ * Publishing on 127.0.0.1 needs route_localnet, which would also accept a container's packets to
+ * 127.0.0.1 (CVE-2020-8558).  No legitimate packet arrives with that destination before NAT.  This
+ * chain drops the first packet of such a connection before any DNAT rule sees it.
+ */
+static const struct nft_rule loopback[] = {
+	{ "127.0.0.0/8 from outside", "ip daddr 127.0.0.0/8 iifname != lo drop" },
+	{ 0 },
+};
+
+/*
+ * This input chain drops such packets if conntrack does not track them.  NATed connections pass:
+ * replies to a client at 127.0.0.1, and whatever another tool redirects there.
+ */
+static const struct nft_rule guard[] = {
+	{ "translated", "ip daddr 127.0.0.0/8 iifname != lo ct status snat,dnat accept" },
+	{ "127.0.0.0/8 from outside", "ip daddr 127.0.0.0/8 iifname != lo drop" },
+	{ 0 },
+};
+
+/* ---- masquerading --------------------------------------------------------------------------- */
+
+/* Keys of floating addresses (masquerade.h), without the interface.  1 is ARPHRD_ETHER. */
+#define FLOATING4 "meta iiftype 1 ip saddr . ether saddr . "
+#define FLOATING6 "meta iiftype 1 ip6 saddr . ether saddr . "
+
+/*
+ * Hairpin NAT.  When the host, the container itself or a neighbour connects to a published port,
+ * the reply must pass through the host, or it would have the wrong source address.  A neighbour's
+ * packet arrives on the container's own host interface.  With br_netfilter it has no input
+ * interface and needs no SNAT, since the bridged reply passes these hooks.
+ */
+static const struct nft_rule hairpin[] = {
+	{ "published with masqAll", "ip daddr . oifname @masqall4 masquerade" },
+	{ "published, asked by itself or its like",
+	  "ip saddr . oifname @published4 ip daddr . oifname @published4 "
+	  "ip daddr . oifname != @keepsource4 masquerade" },
+	{ "published, asked by a neighbour",
+	  "ip daddr . iifname @published4 ip daddr . oifname @published4 "
+	  "ip daddr . oifname != @keepsource4 masquerade" },
+	{ "published, asked by an isolated neighbour",
+	  "oifname @isolated_hairpin ip saddr . oifname @admitted4 ip daddr . oifname @published4 "
+	  "masquerade" },
+	{ "published, asked at 127.0.0.1", "ip saddr 127.0.0.0/8 ip daddr . oifname @published4 "
+					   "ip daddr . oifname != @keepsource4 masquerade" },
+	{ "published with masqAll", "ip6 daddr . oifname @masqall6 masquerade" },
+	{ "published, asked by itself or its like",
+	  "ip6 saddr . oifname @published6 ip6 daddr . oifname @published6 "
+	  "ip6 daddr . oifname != @keepsource6 masquerade" },
+	{ "published, asked by a neighbour",
+	  "ip6 daddr . iifname @published6 ip6 daddr . oifname @published6 "
+	  "ip6 daddr . oifname != @keepsource6 masquerade" },
+	{ "published, asked by an isolated neighbour",
+	  "oifname @isolated_hairpin ip6 saddr . oifname @admitted6 ip6 daddr . oifname "
+	  "@published6 masquerade" },
+	{ 0 },
+};
+
+static const struct nft_rule postrouting[] = {
+	{ "maybe to a published port", "ct status dnat jump hairpin" },
+
+	/*
+	 * Current kernels report the output interface as the input interface of routed multicast
+	 * (ip_mc_output()), so the masquerade rules would not match it; the first two rules avoid
+	 * relying on that.
+	 *
+	 * A packet that stays on its bridge is either bridged (seen here only with br_netfilter,
+	 * without an input interface) or routed back out.  In both cases the output interface is
+	 * the bridge.
+	 */
+	{ "multicast keeps its source", "ip daddr 224.0.0.0/4 return" },
+	{ "multicast keeps its source", "ip6 daddr ff00::/8 return" },
+	{ "stays on its own network", "ip saddr . oifname @masq4 return" },
+	{ "stays on its own network", "ip6 saddr . oifname @masq6 return" },
+	{ "routed within its network", "ip saddr . oifgroup @routed4 return" },
+	{ "routed within its network", "ip6 saddr . oifgroup @routed6 return" },
+	{ "leaves with a chosen address", "snat ip to ip saddr . iifname map @snat4" },
+	{ "leaves with a chosen address", "snat ip6 to ip6 saddr . iifname map @snat6" },
+	{ "leaves its own network", "ip saddr . iifname @masq4 masquerade" },
+	{ "leaves its own network", "ip6 saddr . iifname @masq6 masquerade" },
+
+	{ "a floating address stays on its network", FLOATING4 "oifname @floating4 return" },
+	{ "a floating address stays on its network", FLOATING6 "oifname @floating6 return" },
+	{ "a floating address leaves with a chosen one",
+	  "meta iiftype 1 snat ip to ip saddr . ether saddr . iifname map @floating_snat4" },
+	{ "a floating address leaves with a chosen one",
+	  "meta iiftype 1 snat ip6 to ip6 saddr . ether saddr . iifname map @floating_snat6" },
+	{ "a floating address leaves", FLOATING4 "iifname @floating4 masquerade" },
+	{ "a floating address leaves", FLOATING6 "iifname @floating6 masquerade" },
+	{ 0 },
+};
+
+/* ---- forwarding ----------------------------------------------------------------------------- */
+
+#define ACCEPT		" meta mark set meta mark | $mark accept"
+#define NOT_ESTABLISHED "ct state ! established,related,untracked " /* neither replies nor NDP */
+/* The key of ruleset_established_cache. */
+#define IFINDEX_PAIR "iif | 0x40000000 . oif | 0x40000000"
+
+/*
+ * A drop here is final, but other tables can still drop what we accept.  Accepted packets are
+ * marked, so that one rule in another tool's chain can accept them, too (firewall-coexist.h).
+ */
+static const struct nft_rule forward[] = {
+	{ "the operator's rules", "jump admin" },
+	{ "a known connection, by a known way",
+	  "ct status assured " IFINDEX_PAIR " @ways_by_index" ACCEPT },
+	/* With br_netfilter, which sees each copy of a multicast. */
+	{ "neighbour discovery and listeners' reports within one network",
+	  "ct state untracked iifname . oifname @shut_own iifname . oifname != @isolated" ACCEPT },
+	{ "a new TCP connection", "tcp flags syn jump segments" },
+	{ "a first reply, by a known way",
+	  "ct state established " IFINDEX_PAIR " @ways_by_index" ACCEPT },
+	{ "a known connection", "ct state established,related jump known" },
+	RULESET_RELAY_GUARD,
+	{ "isolated from its neighbours", "ct status ! dnat iifname . oifname @isolated drop" },
+	{ "isolated from its neighbours' published ports",
+	  "ct status dnat iifname . oifname @isolated oifname != @isolated_hairpin drop" },
+	{ "another network",
+	  "ct status ! dnat iifname @shut oifname @shut iifname . oifname != @shut_own drop" },
+	{ "out of a strictly isolated network",
+	  "ct status ! dnat iifname @strict iifname . oifname != @shut_own jump strict" },
+	{ "into a strictly isolated network",
+	  "ct status ! dnat oifname @strict iifname . oifname != @shut_own jump strict" },
+	{ "out of an internal network",
+	  "iifname @internal iifname . oifname != @shut_own jump internal" },
+	{ "into an internal network",
+	  "oifname @internal iifname . oifname != @shut_own jump internal" },
+
+	/*
+	 * Allowed packets return from the ACL's chain (acl.h); others are dropped there.  The ACL
+	 * also applies to neighbours and to clients of published ports, after DNAT.
+	 */
+	{ "from a container with a list", NOT_ESTABLISHED "ip saddr . iifname vmap @egress4" },
+	{ "from a container with a list", NOT_ESTABLISHED "ip6 saddr . iifname vmap @egress6" },
+	{ "from a floating address with a list", NOT_ESTABLISHED FLOATING4
+	  "iifname @floating4 ether saddr . iifname vmap @floating_egress" },
+	{ "from a floating address with a list", NOT_ESTABLISHED FLOATING6
+	  "iifname @floating6 ether saddr . iifname vmap @floating_egress" },
+	{ "to a container with a list", NOT_ESTABLISHED "ip daddr . oifname vmap @ingress4" },
+	{ "to a container with a list", NOT_ESTABLISHED "ip6 daddr . oifname vmap @ingress6" },
+
+	{ "of no known connection", "ct state invalid jump invalid_local" },
+	{ "from a container, of no known connection",
+	  "ct state invalid ip saddr . iifname @admitted4 drop" },
+	{ "from a container", "ip saddr . iifname @admitted4 oifname != @foreign4" ACCEPT },
+	{ "to a container: answers",
+	  "ct state established,related ip daddr . oifname @admitted4" ACCEPT },
+	{ "to a container: a published port",
+	  "ct status dnat ip daddr . oifname @admitted4" ACCEPT },
+	{ "to a container: on its list", "ip daddr . oifname @listed4" ACCEPT },
+	{ "to a container: a published port, untranslated",
+	  "ip daddr . meta l4proto . th dport @direct4" ACCEPT },
+	{ "from a container, of no known connection",
+	  "ct state invalid ip6 saddr . iifname @admitted6 drop" },
+	{ "from a container", "ip6 saddr . iifname @admitted6 oifname != @foreign6" ACCEPT },
+	{ "to a container: answers",
+	  "ct state established,related ip6 daddr . oifname @admitted6" ACCEPT },
+	{ "to a container: a published port",
+	  "ct status dnat ip6 daddr . oifname @admitted6" ACCEPT },
+	{ "to a container: on its list", "ip6 daddr . oifname @listed6" ACCEPT },
+	{ "to a container: a published port, untranslated",
+	  "ip6 daddr . meta l4proto . th dport @direct6" ACCEPT },
+	{ "to a container: nothing else",
+	  NOT_ESTABLISHED "ip daddr . oifname @admitted4 jump unpublished" },
+	{ "to a container: nothing else",
+	  NOT_ESTABLISHED "ip6 daddr . oifname @admitted6 jump unpublished" },
+
+	{ "from a floating address, of no known connection",
+	  "ct state invalid " FLOATING4 "iifname @floating4 drop" },
+	{ "from a floating address, of no known connection",
+	  "ct state invalid " FLOATING6 "iifname @floating6 drop" },
+	{ "from a floating address", FLOATING4 "iifname @floating4 oifname != @foreign4" ACCEPT },
+	{ "from a floating address", FLOATING6 "iifname @floating6 oifname != @foreign6" ACCEPT },
+	/* A reply does not have the container's MAC yet. */
+	{ "to a floating address: replies",
+	  "ct direction reply ct status snat oifname @shut" ACCEPT },
+	{ "to a floating address: replies",
+	  "ct direction reply ct status snat oifname @closed" ACCEPT },
+
+	{ "from a subnet behind a container",
+	  IS_ROUTED FROM_ROUTER "meta nfproto ipv4 oifname != @foreign4" ACCEPT },
+	{ "from a subnet behind a container",
+	  IS_ROUTED FROM_ROUTER "meta nfproto ipv6 oifname != @foreign6" ACCEPT },
+	/* Another rule has let the first packet in. */
+	{ "from a subnet behind a container: replies", "ct direction reply " FROM_ROUTER ACCEPT },
+	{ "to a subnet behind a container: replies",
+	  IS_ROUTED "ct direction reply oifname @shut" ACCEPT },
+	{ "to a subnet behind a container: replies",
+	  IS_ROUTED "ct direction reply oifname @closed" ACCEPT },
+	{ 0 },
+};
+
+/*
+ * Cache that established connections between these two interfaces pass, whatever their addresses.
+ */
+#define CACHE_IFINDEX_PAIR " add @ways_by_index { " IFINDEX_PAIR " }"
+
+/*
+ * Fills the cache ways_by_index, so it sees about one packet per interface pair in ten seconds.
+ * `forward` would give the same verdicts, and decides about everything that is not accepted here:
+ * packets between two bridges of the set `shut` (isolated ones included), and from or to an
+ * internal one.  Docker's rules accept established connections as well, so foreign4 is not
+ * consulted.
+ */
+static const struct nft_rule known[] = {
+	{ "from a container", "oifname != @shut ip saddr . iifname @admitted4 iifname != @internal "
+			      "oifname != @internal" CACHE_IFINDEX_PAIR ACCEPT },
+	{ "from a container",
+	  "oifname != @shut ip6 saddr . iifname @admitted6 iifname != @internal "
+	  "oifname != @internal" CACHE_IFINDEX_PAIR ACCEPT },
+	/* With br_netfilter. */
+	{ "within one network",
+	  "iifname . oifname @shut_own iifname . oifname != @isolated" CACHE_IFINDEX_PAIR ACCEPT },
+	{ "to a container", "iifname != @shut ip daddr . oifname @admitted4 oifname != @internal "
+			    "iifname != @internal" CACHE_IFINDEX_PAIR ACCEPT },
+	{ "to a container", "iifname != @shut ip6 daddr . oifname @admitted6 oifname != @internal "
+			    "iifname != @internal" CACHE_IFINDEX_PAIR ACCEPT },
+	{ 0 },
+};
+
+/*
+ * Invalid packets that may stay within their network.  Conntrack takes an RST for an old one if it has
+ * missed 2 GiB of the connection, as on the fast path, even if that is off by now.  The receiver
+ * checks the sequence number itself, as it does without br_netfilter.
+ */
+static const struct nft_rule invalid_local[] = {
+	/* Without br_netfilter, conntrack has not seen the bridged request. */
+	{ "a reply to a subnet behind a neighbour",
+	  FROM_ROUTER "iifname . oifname @shut_own" ACCEPT },
+	{ "an RST within one network", "tcp flags rst iifname . oifname @shut_own" ACCEPT },
+	{ "an RST within one network",
+	  "tcp flags rst ip saddr . iifname @admitted4 ip saddr . oifname @admitted4" ACCEPT },
+	{ "an RST within one network",
+	  "tcp flags rst ip6 saddr . iifname @admitted6 ip6 saddr . oifname @admitted6" ACCEPT },
+	{ 0 },
+};
+
+/*
+ * TCP MSS clamping.  A container's MTU is 1500, and the host's route may have a smaller one at any
+ * time.  Peers would then send segments that a router drops, possibly without an ICMP error.
+ */
+static const struct nft_rule segments[] = {
+	{ "segments that fit the way out",
+	  "ip saddr . iifname @admitted4 tcp option maxseg size set rt mtu" },
+	{ "segments that fit the way out",
+	  "ip6 saddr . iifname @admitted6 tcp option maxseg size set rt mtu" },
+	{ 0 },
+};
+
+/*
+ * The remaining packets to a container: new connections to an unpublished port that no ACL allows.
+ * With br_netfilter, its neighbours' packets pass here too.
+ */
+static const struct nft_rule unpublished[] = {
+	{ "a published port, by another node", "iifname " RULESET_MESH " return" },
+	{ "from its own network", "iifname . oifname @shut_own return" },
+	{ "an unpublished port", "oifname @shut oifname != @reached drop" },
+	{ "an unpublished port", "oifname @closed drop" },
+	{ 0 },
+};
+
+/* Only traffic between two containers is dropped; traffic with the outside returns. */
+static const struct nft_rule strict[] = {
+	{ "another network", "ip saddr . iifname @admitted4 ip daddr . oifname @admitted4 drop" },
+	{ "another network", "ip6 saddr . iifname @admitted6 ip6 daddr . oifname @admitted6 drop" },
+	{ "another network", FLOATING4 "iifname @floating4 ip daddr . oifname @admitted4 drop" },
+	{ "another network", FLOATING6 "iifname @floating6 ip6 daddr . oifname @admitted6 drop" },
+	{ "another network", FROM_ROUTER "ip daddr . oifname @admitted4 drop" },
+	{ "another network", FROM_ROUTER "ip6 daddr . oifname @admitted6 drop" },
+	{ 0 },
+};
+
+#define BY_SERVICE_PORT "ct mark & 0x8000000 != 0 " /* RULESET_PORT_CT_MARK */
+static_assert(RULESET_PORT_CT_MARK == 0x8000000, "BY_SERVICE_PORT");
+
+/*
+ * A service's published port reaches into an internal network, as in Docker.  Only replies leave:
+ * its containers cannot connect to other published ports.
+ */
+static const struct nft_rule internal[] = {
+	{ "a service's published port: in",
+	  BY_SERVICE_PORT "ct direction original iifname != @internal return" },
+	{ "a service's published port: answers", BY_SERVICE_PORT "ct direction reply return" },
+	{ "a published port, by another node: in",
+	  "iifname " RULESET_MESH " ct direction original return" },
+	{ "a published port, by another node: answers",
+	  "oifname " RULESET_MESH " ct direction reply return" },
+	{ "out of an internal network, or into it", "drop" },
+	{ 0 },
+};
+
+/* ---- other hooks ---------------------------------------------------------------------------- */
+
+/*
+ * Packets routed through this host to containers on other hosts, which would take them for traffic
+ * within the network.  Local containers are in masq4, and `forward` has their rules.  Masqueraded
+ * packets do not get here: other programs' guests appear as this host, which reaches all
+ * containers.
+ */
+static const struct nft_rule elsewhere[] = {
+	{ "from this host, or bridged", "iif 0 return" },
+	{ "a published port", "ct status dnat return" },
+	{ "a published port, by another node", "iifname " RULESET_MESH " return" },
+	{ "from its own network", "iifname . oifname @spanning return" },
+	{ "an unpublished port of another host",
+	  "oifname . oifname @spanning ip daddr . oifname != @masq4 drop" },
+	{ "an unpublished port of another host",
+	  "oifname . oifname @spanning ip6 daddr . oifname != @masq6 drop" },
+	{ 0 },
+};
+
+#define MARK " meta mark set meta mark | $mark"
+
+/*
+ * Marks the packets that containers may send to the host, for firewalls that drop by default
+ * (firewall-coexist.h).  Without the sk_lookup BPF program, DNAT maps port 53 to the DNS server's port 5300;
+ * a packet that was addressed to 5300 may be for another program.
+ */
+static const struct nft_rule input[] = {
+	{ "names for containers",
+	  "ip daddr " NAMES4 " th dport 53 ip saddr . iifname @admitted4" MARK },
+	{ "names for containers",
+	  "ip daddr " NAMES4 " th dport 5300 ct status dnat ip saddr . iifname @admitted4" MARK },
+	{ "names for containers",
+	  "ip6 daddr " NAMES6 " th dport 53 ip6 saddr . iifname @admitted6" MARK },
+	{ "a container's ping", "ip saddr . iifname @admitted4 icmp type 8" MARK },
+	{ "a container's ping", "ip6 saddr . iifname @admitted6 icmpv6 type 128" MARK },
+	{ "a container looks for its neighbour",
+	  "ip6 saddr . iifname @admitted6 icmpv6 type 135-136" MARK },
+	{ 0 },
+};
+
+/* ---- chains --------------------------------------------------------------------------------- */
+
+static const struct nft_chain admin = { .table = &ruleset_inet_table, .name = "admin" };
+
+/* One before dstnat (-100): iptables-nft's rules, Docker's too, come after ours. */
+#define PRIORITY_DSTNAT -101
+
+#define CHAIN(name) { &ruleset_inet_table, #name }, .lines = name
+#define HOOK(name, type, hook, priority)                                                           \
+	{ &ruleset_inet_table, #name, type, NF_INET_##hook, priority }, .lines = name
+
+/*
+ * The first two are ruleset_masq; only ruleset_publish has the last two.  A program with an older
+ * layout deletes the chains that it knows, so no chain of a later layout may jump to those.
+ */
+#define MASQ_CHAINS	2
+#define LOCALNET_CHAINS 2
+static const struct ruleset_chain inet_chains[] = {
+	/*
+	 * Just after srcnat (100): the first NAT rule wins, and that should be the administrator's.
+	 */
+	{ HOOK(postrouting, "nat", POST_ROUTING, 101) },
+	{ CHAIN(hairpin) },
+	{ HOOK(prerouting, "nat", PRE_ROUTING, PRIORITY_DSTNAT) },
+	{ HOOK(output, "nat", LOCAL_OUT, PRIORITY_DSTNAT) },
+	{ CHAIN(prerouting_dns) },
+	{ CHAIN(ports) },
+	{ HOOK(forward, "filter", FORWARD, NF_IP_PRI_FILTER - 10), .marks = true },
+	{ CHAIN(known), .marks = true },
+	{ CHAIN(segments) },
+	{ CHAIN(invalid_local), .marks = true },
+	{ CHAIN(unpublished) },
+	{ CHAIN(internal) },
+	{ CHAIN(strict) },
+	{ HOOK(guard, "filter", LOCAL_IN, NF_IP_PRI_RAW) },
+	/* Before all other DNAT chains, such as that of services at -102. */
+	{ HOOK(loopback, "nat", PRE_ROUTING, PRIORITY_DSTNAT - 2) },
+};
+
+/* Before prerouting. */
+static const struct ruleset_chain names_chain = { HOOK(names, "nat", PRE_ROUTING,
+						       PRIORITY_DSTNAT - 1) };
+/* After every tool's masquerading; firewalld's is the last (110).  It sees only new connections. */
+static const struct ruleset_chain elsewhere_chain = { HOOK(elsewhere, "nat", POST_ROUTING, 120) };
+static const struct ruleset_chain input_chain = {
+	HOOK(input, "filter", LOCAL_IN, NF_IP_PRI_FILTER - 10), .marks = true
+};
+
+#define COMMENT RULESET_INET_COMMENT
+
+const struct ruleset ruleset_publish = {
+	.table = &ruleset_inet_table,
+	.comment = COMMENT,
+	.sets = ruleset_inet_sets,
+	.chains = inet_chains,
+	.n_chains = ARRAY_SIZE(inet_chains),
+	.own = &admin,
+};
+
+const struct ruleset ruleset_localnet = {
+	.table = &ruleset_inet_table,
+	.comment = COMMENT,
+	.sets = ruleset_inet_sets,
+	.chains = &inet_chains[ARRAY_SIZE(inet_chains) - LOCALNET_CHAINS],
+	.n_chains = LOCALNET_CHAINS,
+};
+
+const struct ruleset ruleset_inet = {
+	.table = &ruleset_inet_table,
+	.comment = COMMENT,
+	.sets = ruleset_inet_sets,
+	.chains = inet_chains,
+	.n_chains = ARRAY_SIZE(inet_chains) - LOCALNET_CHAINS,
+	.own = &admin,
+};
+
+const struct ruleset ruleset_masq = {
+	.table = &ruleset_inet_table,
+	.comment = COMMENT,
+	.sets = ruleset_inet_sets,
+	.chains = inet_chains,
+	.n_chains = MASQ_CHAINS,
+};
+
+const struct ruleset ruleset_names = {
+	.table = &ruleset_inet_table,
+	.comment = COMMENT,
+	.sets = ruleset_inet_sets,
+	.chains = &names_chain,
+	.n_chains = 1,
+};
+
+const struct ruleset ruleset_input = {
+	.table = &ruleset_inet_table,
+	.comment = COMMENT,
+	.sets = ruleset_inet_sets,
+	.chains = &input_chain,
+	.n_chains = 1,
+};
+
+const struct ruleset ruleset_elsewhere = {
+	.table = &ruleset_inet_table,
+	.comment = COMMENT,
+	.sets = ruleset_inet_sets,
+	.chains = &elsewhere_chain,
+	.n_chains = 1,
+};
+
+static_assert(ARRAY_SIZE(inet_chains) <= RULESET_CHAINS, "inet_chains");

@@ -1,0 +1,264 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* ruleset - see ruleset.h. */
+#include "lib/firewall/ruleset/ruleset.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/firewall/nft/nft-rule.h"
+#include "lib/kernel/nl.h"
+
+#define LAYOUT_COMMENT "heddle layout %u, compatible with %u, %u rules and jumps"
+#define MARK_COMMENT   ", mark 0x"
+
+/* The use count that the kernel will report for each chain: its rules plus the jumps to it. */
+static void count_chain_uses(const struct ruleset *rs, struct nft_use ret[RULESET_CHAINS])
+{
+	struct nft_batch b;
+
+	for (size_t i = 0; i < rs->n_chains; i++)
+		ret[i] = (struct nft_use){ .chain = rs->chains[i].chain.name };
+	nft_begin_counting_rules(&b, ret, rs->n_chains);
+	for (size_t i = 0; i < rs->n_chains; i++)
+		nft_add_rules(&b, &rs->chains[i].chain, rs->chains[i].lines, RULESET_MARK);
+}
+
+/* The mark that a config has requested, 0 if none has. */
+static uint32_t parse_mark_from_comment(const char *comment)
+{
+	const char *at = strstr(comment, MARK_COMMENT);
+
+	return at ? (uint32_t)strtoul(at + strlen(MARK_COMMENT), NULL, 16) : 0;
+}
+
+static int check_fwmark_conflict(uint32_t has, uint32_t wanted, struct err *e)
+{
+	if (!has || !wanted || has == wanted)
+		return 0;
+
+	return err_cni(
+		e, CNI_E_CONFIG,
+		"markBit: another network of this host has set bit %d and this one wants %d, "
+		"but a host can have only one: set the same bit, or none, in each config (see "
+		"docs/nftables.md for how to change it)",
+		ffs((int)has) - 1, ffs((int)wanted) - 1);
+}
+
+static int check_chain_layout(const struct ruleset *rs, size_t i,
+			      const struct nft_chain_lookup *look, struct ruleset_state *view,
+			      struct err *e)
+{
+	const struct ruleset_chain *c = &rs->chains[i];
+	unsigned int layout = 0, compatible = 0, n_rules = 0;
+	struct nft_use uses[RULESET_CHAINS];
+	int n_read;
+
+	view->chain_exists[i] = look->found;
+	if (!look->found) {
+		view->installed = false;
+		return 0;
+	}
+	/* A chain without such a comment counts as layout 0, older than any. */
+	n_read = sscanf(look->state.comment, LAYOUT_COMMENT, &layout, &compatible, &n_rules);
+	if (n_read < 2)
+		layout = compatible = 0;
+	/* Earlier releases did not record the number of rules. */
+	if (n_read == 2 && layout == RULESET_LAYOUT) {
+		count_chain_uses(rs, uses);
+		n_rules = uses[i].n;
+	}
+	/* To change the mark, the administrator deletes only the base chain. */
+	if (c->marks && c->chain.type)
+		view->mark = parse_mark_from_comment(look->state.comment);
+	if (compatible > RULESET_LAYOUT)
+		return err_cni(e, CNI_E_INTERNAL,
+			       "nftables table %s %s has layout %u, which a program of layout %u "
+			       "cannot use: install the newer heddle's plugins everywhere",
+			       nft_family_name(rs->table->family), rs->table->name, layout,
+			       RULESET_LAYOUT);
+	if (layout < RULESET_LAYOUT || look->state.n_rules == 0 || look->state.n_rules < n_rules)
+		view->installed = false;
+
+	return 0;
+}
+
+int ruleset_probe_installed(struct nl *nl, const struct ruleset *rs, struct ruleset_state *ret,
+			    struct err *e)
+{
+	struct ruleset_state view = { .installed = true };
+	struct nft_chain_lookup looks[RULESET_CHAINS];
+	int r;
+
+	static_assert(RULESET_CHAINS <= NL_GET_BATCH_SIZE, "one exchange reads all chains");
+	for (size_t i = 0; i < rs->n_chains; i++)
+		looks[i].chain = &rs->chains[i].chain;
+	r = nft_get_chains(nl, looks, rs->n_chains, e);
+	for (size_t i = 0; r == 0 && i < rs->n_chains; i++)
+		r = check_chain_layout(rs, i, &looks[i], &view, e);
+	if (r == 0)
+		r = check_fwmark_conflict(view.mark, rs->mark, e);
+	if (r < 0)
+		return r;
+	if (rs->mark && !view.mark)
+		view.installed = false;
+	*ret = view;
+
+	return 0;
+}
+
+int ruleset_get_mark(struct nl *nl, uint32_t wanted, uint32_t *ret, struct err *e)
+{
+	const struct nft_chain forward = { .table = ruleset_inet.table, .name = "forward" };
+	struct nft_chain_state state = { .comment = "" };
+	uint32_t has;
+	int r = nft_get_chain(nl, &forward, &state, e);
+
+	if (r < 0)
+		return r;
+	has = parse_mark_from_comment(state.comment);
+	r = check_fwmark_conflict(has, wanted, e);
+	if (r < 0)
+		return r;
+	*ret = wanted ? wanted : has ? has : RULESET_MARK;
+
+	return 0;
+}
+
+void ruleset_build(struct nft_batch *b, const struct ruleset *rs, const struct ruleset_state *view)
+{
+	const uint32_t mark = view->mark ? view->mark : rs->mark;
+	struct nft_use uses[RULESET_CHAINS];
+
+	if (view->installed)
+		return;
+	nft_add_table(b, rs->table, rs->comment);
+	for (size_t i = 0; rs->sets[i]; i++)
+		nft_add_set(b, rs->sets[i]);
+	if (rs->own)
+		nft_ensure_chain(b, rs->own, "yours: packets of containers pass here first");
+
+	/* A jump's target is deleted after, and created before, the chain that jumps. */
+	count_chain_uses(rs, uses);
+	for (size_t i = 0; i < rs->n_chains; i++)
+		if (view->chain_exists[i])
+			nft_del_chain(b, &rs->chains[i].chain);
+	for (size_t i = rs->n_chains; i > 0; i--) {
+		const struct ruleset_chain *c = &rs->chains[i - 1];
+		char comment[NFT_COMMENT_SIZE];
+		int len = snprintf(comment, sizeof(comment), LAYOUT_COMMENT, RULESET_LAYOUT,
+				   RULESET_COMPATIBLE, uses[i - 1].n);
+
+		if (c->marks && mark)
+			snprintf(comment + len, sizeof(comment) - (size_t)len, MARK_COMMENT "%x",
+				 mark);
+		nft_add_chain(b, &c->chain, comment);
+		nft_add_rules(b, &c->chain, c->lines, mark ? mark : RULESET_MARK);
+	}
+}
+
+int ruleset_check(struct nl *nl, const struct ruleset *rs, struct err *e)
+{
+	struct ruleset_state view;
+	int r;
+
+	r = ruleset_probe_installed(nl, rs, &view, e);
+	if (r < 0 || view.installed)
+		return r;
+
+	return err_cni(e, CNI_E_CHECK,
+		       "nftables table %s %s is missing or lacks rules: heddle repair restores it",
+		       nft_family_name(rs->table->family), rs->table->name);
+}
+
+void ruleset_write(struct nft_batch *b, const struct ruleset *rs)
+{
+	if (rs->comment)
+		nft_add_table(b, rs->table, rs->comment);
+	for (size_t i = 0; rs->sets[i]; i++)
+		nft_add_set(b, rs->sets[i]);
+	for (size_t i = 0; i < rs->n_chains; i++)
+		nft_add_chain(b, &rs->chains[i].chain, NULL);
+	for (size_t i = 0; i < rs->n_chains; i++)
+		nft_add_rules(b, &rs->chains[i].chain, rs->chains[i].lines, 0);
+}
+
+/* ---- tables of netd ------------------------------------------------------------------ */
+
+static bool ruleset_sets_mark(const struct ruleset *rs)
+{
+	for (size_t i = 0; i < rs->n_chains; i++)
+		if (rs->chains[i].marks)
+			return true;
+
+	return false;
+}
+
+/* The mark is per host, and the first network that sets markBit may change it later. */
+static int probe_ruleset_with_host_mark(struct nl *nl, const struct ruleset *rs,
+					struct ruleset_state *ret, struct err *e)
+{
+	uint32_t mark = 0;
+	int r = ruleset_sets_mark(rs) ? ruleset_get_mark(nl, 0, &mark, e) : 0;
+
+	if (r == 0)
+		r = ruleset_probe_installed(nl, rs, ret, e);
+	if (r < 0)
+		return r;
+	ret->installed = ret->installed && ret->mark == mark;
+	ret->mark = mark;
+
+	return 0;
+}
+
+int ruleset_is_installed(struct nl *nl, const struct ruleset *rs, struct err *e)
+{
+	struct ruleset_state view;
+	int r = probe_ruleset_with_host_mark(nl, rs, &view, e);
+
+	return r < 0 ? r : view.installed;
+}
+
+static int try_install_ruleset(struct nl *nl, const struct ruleset *rs, bool renew, struct err *e)
+{
+	struct ruleset_state view = { 0 };
+	struct nft_batch b;
+	uint32_t genid;
+	int r = nft_get_genid(nl, &genid, e);
+
+	if (r == 0)
+		r = renew ? probe_ruleset_with_host_mark(nl, rs, &view, e)
+			  : ruleset_probe_installed(nl, rs, &view, e);
+	if (r < 0)
+		return r;
+	view.installed = view.installed && !renew;
+	nft_begin_batch(&b, nl, genid);
+	ruleset_build(&b, rs, &view);
+
+	return nft_commit(&b, e);
+}
+
+int ruleset_ensure(struct nl *nl, const struct ruleset *rs, struct err *e)
+{
+	int r = -ERESTART, tries = 0;
+
+	while (nft_should_retry(&r, &tries, e))
+		r = try_install_ruleset(nl, rs, false, e);
+
+	return r;
+}
+
+int ruleset_rebuild(struct nl *nl, const struct ruleset *rs, struct err *e)
+{
+	int r = -ERESTART, tries = 0;
+
+	while (nft_should_retry(&r, &tries, e))
+		r = try_install_ruleset(nl, rs, true, e);
+
+	return r;
+}

@@ -1,0 +1,365 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * ruleset - the layout of heddle's nftables tables
+ *
+ * The tables `inet heddle` and `bridge heddle` are each created by the first ADD that needs them.
+ * Chains and rules are fixed; an attachment adds set elements, never rules (owned-nft-elements.h).
+ * docs/kernel.md explains the design.
+ *
+ * The layout has a version, which each chain's comment records together with its number of rules.
+ * (The kernel cannot change the comments of tables and sets.)  A table with an older layout or with
+ * missing rules is rebuilt in one batch: chains are recreated, missing sets added, and elements
+ * kept.  A newer layout names the oldest version whose programs may use it, and is never changed.
+ *
+ * To extend the layout, add sets and chains to the lists in ruleset-*.c and raise RULESET_LAYOUT.
+ * To change the meaning of a set or map, rename it and raise RULESET_COMPATIBLE too.
+ */
+#ifndef RULESET_H
+#define RULESET_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "lib/firewall/nft/nft.h"
+
+#define RULESET_LAYOUT	   24u
+#define RULESET_COMPATIBLE 1u /* the oldest layout whose programs can use this one */
+#define RULESET_CHAINS	   16 /* in one table, at most */
+
+struct err;
+struct nl;
+struct owner;
+struct nft_rule;
+
+struct ruleset_chain {
+	struct nft_chain chain;
+	const struct nft_rule *lines; /* the rules, as nft writes them (nft-rule.h) */
+	bool marks;		      /* they set $mark */
+};
+
+struct ruleset {
+	const struct nft_table *table;
+	const char *comment;
+	const struct nft_set *const *sets;  /* ended by NULL */
+	const struct ruleset_chain *chains; /* a chain precedes those that it jumps to */
+	size_t n_chains;
+	uint32_t mark;		     /* for the chains to set; 0: keep the current one */
+	const struct nft_chain *own; /* the administrator's chain, created empty; or NULL */
+};
+
+#define RULESET_INET_COMMENT "containers of heddle, see docs/nftables.md"
+
+/* The sets of both families. */
+#define RULESET_BOTH_FAMILIES(name) &ruleset_##name##4, &ruleset_##name##6
+
+extern const struct nft_table ruleset_inet_table, ruleset_bridge_table;
+extern const struct nft_set *const ruleset_inet_sets[], *const ruleset_bridge_sets[];
+extern const struct ruleset ruleset_inet, ruleset_bridge;
+/*
+ * ruleset_inet, and two chains that protect 127.0.0.0/8 where published ports need route_localnet.
+ */
+extern const struct ruleset ruleset_publish;
+/* Only those two chains. */
+extern const struct ruleset ruleset_localnet;
+/*
+ * The first chains of each table, which suffice for masquerading and for anti-spoofing.  Each base
+ * chain costs time for every packet of the host, so the others are added only when needed.
+ */
+extern const struct ruleset ruleset_masq, ruleset_antispoof;
+/*
+ * An optional chain of `inet heddle`: keeps DNS queries to our server from being DNATed by others.
+ */
+extern const struct ruleset ruleset_names;
+/*
+ * Optional chains of `inet heddle`, for published ports that DNAT cannot forward.  The last one, which
+ * is ruleset_relay_source, exists while heddle-ports runs; the others only while it needs tproxy.
+ */
+extern const struct ruleset ruleset_relay, ruleset_relay_source;
+/*
+ * The addresses of heddle-ports, for local and for outside clients.  No interface has them, but a
+ * socket keeps other programs from binding its port on the wildcard address.  So the port is one
+ * that is privileged, not ephemeral, and not assigned by IANA.
+ */
+#define RULESET_RELAY4	       "169.254.53.54"
+#define RULESET_RELAY6	       "fd53:6865:6464:6c65::54"
+#define RULESET_RELAY_OUTSIDE4 "169.254.53.55"
+#define RULESET_RELAY_OUTSIDE6 "fd53:6865:6464:6c65::55"
+#define RULESET_RELAY_PORT     14
+/* What containers see of outside clients: the dummy addresses of RFC 7600 and RFC 9780. */
+#define RULESET_RELAY_SOURCE4 "192.0.0.8"
+#define RULESET_RELAY_SOURCE6 "100:0:0:1::8"
+/*
+ * The rules that keep others from using these addresses.  ICMP errors pass: a router without an IPv4
+ * address sends them from 192.0.0.8 (RFC 7600).
+ */
+/* clang-format off */
+#define RULESET_RELAY_GUARD \
+	{ "only the relay has this source", \
+	  "ip saddr " RULESET_RELAY_SOURCE4 " ip daddr @relayable4 ct state ! related drop" }, \
+	{ "only the relay has this source", \
+	  "ip6 saddr " RULESET_RELAY_SOURCE6 " ip6 daddr @relayable6 ct state ! related drop" }, \
+	{ "to the relay's source, of no connection", \
+	  "ip daddr " RULESET_RELAY_SOURCE4 " ip saddr @relayable4 drop" }, \
+	{ "to the relay's source, of no connection", \
+	  "ip6 daddr " RULESET_RELAY_SOURCE6 " ip6 saddr @relayable6 drop" }
+/* clang-format on */
+/*
+ * SO_PRIORITY of its sockets: to containers for outside clients, and for UDP replies.  Unlike a
+ * firewall mark it selects no route.
+ */
+#define RULESET_RELAY_FROM_OUTSIDE 0x68640010
+#define RULESET_RELAY_REPLY	   0x68640020
+/* An optional chain of `inet heddle`: resets the clients that would reach an engine's own proxy. */
+extern const struct ruleset ruleset_reset;
+/* An optional chain of `inet heddle`: marks packets that containers may send to the host itself. */
+extern const struct ruleset ruleset_input;
+/* An optional chain of `inet heddle`: protects containers on other hosts (ruleset_spanning). */
+extern const struct ruleset ruleset_elsewhere;
+
+/* Masqueraded: container address . its host interface. */
+extern const struct nft_set ruleset_masq4, ruleset_masq6;
+/* Exceptions, for its own network: container address . group of that network's interfaces. */
+extern const struct nft_set ruleset_routed4, ruleset_routed6;
+/* Keys of masq4 and masq6 -> the source address to use instead of the outgoing interface's. */
+extern const struct nft_set ruleset_snat4, ruleset_snat6;
+/*
+ * Floating addresses (masquerade.h), which are forwarded and masqueraded: subnet . container's MAC . host
+ * interface.  The same key -> SNAT address.  MAC . interface -> jump to the container's egress ACL.
+ */
+extern const struct nft_set ruleset_floating4, ruleset_floating6;
+extern const struct nft_set ruleset_floating_snat4, ruleset_floating_snat6;
+extern const struct nft_set ruleset_floating_egress;
+/* Wildcard port mappings: proto . port -> address . port */
+extern const struct nft_set ruleset_port4, ruleset_port6;
+/* Ports of one address of the host: host address . proto . port -> address . port */
+extern const struct nft_set ruleset_hostport4, ruleset_hostport6;
+/* Keys of the four sets above -> go to the chain with the port's conditions (port-conditions.h). */
+extern const struct nft_set ruleset_gate4, ruleset_gate6;
+extern const struct nft_set ruleset_hostgate4, ruleset_hostgate6;
+/* Containers with published ports: container address . its host interface. */
+extern const struct nft_set ruleset_published4, ruleset_published6;
+/*
+ * keepsource: those without hairpin NAT.  spare: standby ports (port-failover.h).  masqall: those whose
+ * clients are all masqueraded.
+ */
+extern const struct nft_set ruleset_keepsource4, ruleset_keepsource6;
+extern const struct nft_set ruleset_spare4, ruleset_spare6;
+extern const struct nft_set ruleset_masqall4, ruleset_masqall6;
+/* Ports that are open without translation, too: container address . proto . its port */
+extern const struct nft_set ruleset_direct4, ruleset_direct6;
+/*
+ * Published ports, proto . port, that heddle-ports relays for the host's own clients: at 127.0.0.1,
+ * and over IPv6 to a container without it (relay6) or with it (near6).
+ */
+extern const struct nft_set ruleset_relay4, ruleset_relay6, ruleset_near6;
+/* Those that it relays for outside clients; of these, also while the host is `filtered`. */
+extern const struct nft_set ruleset_outside4, ruleset_outside6;
+extern const struct nft_set ruleset_forced4, ruleset_forced6;
+/* Those whose IPv6 clients it also relays while the host is `filtered`, but not `filtered6`. */
+extern const struct nft_set ruleset_lenient6;
+/* Addresses of containers that it may connect outside clients to. */
+extern const struct nft_set ruleset_relayable4, ruleset_relayable6;
+/* Has TCP and UDP while an administrator's rule can drop forwarded packets (forward-drop-search.h). */
+extern const struct nft_set ruleset_filtered;
+/* The same for a rule of the kind FORWARD_FILTER_IPV6. */
+extern const struct nft_set ruleset_filtered6;
+/* TCP ports that an engine's proxy listens on: port; host address . port */
+extern const struct nft_set ruleset_reserved4, ruleset_reserved6;
+extern const struct nft_set ruleset_hostreserved4, ruleset_hostreserved6;
+/* Protocols whose packets to 127.0.0.0/8 it relays too, because route_localnet is off. */
+extern const struct nft_set ruleset_detour;
+/* Containers whose traffic is forwarded: container address . its host interface. */
+extern const struct nft_set ruleset_admitted4, ruleset_admitted6;
+/*
+ * shut: bridges that are isolated from each other.  shut_own: bridge . bridge, where traffic within
+ * the bridge is allowed.  isolated: bridge . bridge, where it is not.
+ */
+extern const struct nft_set ruleset_shut, ruleset_shut_own, ruleset_isolated;
+/* Bridges of `isolated` whose containers reach each other's published ports. */
+extern const struct nft_set ruleset_isolated_hairpin;
+/* Containers that may route other sources (forward-policy.h): MAC . host interface. */
+extern const struct nft_set ruleset_routers;
+/* Bridges of `shut` that are also isolated from the containers of open bridges. */
+extern const struct nft_set ruleset_strict;
+/* Internal bridges: only traffic within the bridge is forwarded. */
+extern const struct nft_set ruleset_internal;
+/*
+ * Exceptions.  reached: in `shut`, but unpublished ports are open.  closed: not in `shut`, but they
+ * are blocked.
+ */
+extern const struct nft_set ruleset_reached, ruleset_closed;
+/* Multi-host networks, as bridge . bridge: unpublished ports on other hosts are blocked. */
+extern const struct nft_set ruleset_spanning;
+/* Docker's bridges (firewall-coexist.h). */
+extern const struct nft_set ruleset_foreign4, ruleset_foreign6;
+/*
+ * A cache with a timeout of ten seconds: input . output interface, between which established
+ * connections pass.  It is flushed whenever a set for which ruleset_set_isolates() is true gets an
+ * element.
+ *
+ * Indexes are cheaper to look up than names.  Each has the bit 0x40000000 set, so that nft lists a
+ * number: it would list a plain index as the interface's name, and then refuse a saved ruleset
+ * while that interface does not exist, as at boot.
+ */
+extern const struct nft_set ruleset_established_cache;
+bool ruleset_set_isolates(const struct nft_set *set);
+/* Bridge ports of containers with the policy "isolated". */
+extern const struct nft_set ruleset_isolated_ports;
+/* Those on a bridge of `isolated_hairpin`: port . the container's MAC. */
+extern const struct nft_set ruleset_hairpin_ports;
+
+/*
+ * ACLs (acl.h): container address . host interface -> jump to the ingress or egress chain.
+ * listed: the containers with an ingress ACL.
+ */
+extern const struct nft_set ruleset_ingress4, ruleset_ingress6;
+extern const struct nft_set ruleset_egress4, ruleset_egress6;
+extern const struct nft_set ruleset_listed4, ruleset_listed6;
+/* Addresses that are a source of a zone of firewalld: DEL reads them, no rule does. */
+extern const struct nft_set ruleset_zoned4, ruleset_zoned6;
+
+/*
+ * The fwmark bit of packets that are forwarded for containers, so that other tools' chains can
+ * accept them.  Rules contain it, so a host has only one: the first config with markBit changes it,
+ * and the comment of the marking chain records it.
+ */
+#define RULESET_MARK 0x2000000
+
+/*
+ * The routing mesh's bridge.  Other nodes send clients of services' published ports through it,
+ * after DNAT (netd/plane/services/routing-mesh.c).
+ */
+#define RULESET_MESH "hb-6d6573680000"
+
+/* Conntrack mark of connections to services' published ports, on the host that the client chose. */
+#define RULESET_PORT_CT_MARK 0x8000000u
+
+/* Conntrack mark of connections from a subnet behind a container of ruleset_routers. */
+#define RULESET_ROUTED_CT_MARK 0x1000000u
+
+/* Bridge ports with a fixed source MAC; port . MAC that may pass it. */
+extern const struct nft_set ruleset_guarded, ruleset_allowed_mac;
+/* Anti-spoofing: the ports that have it; their allowed port . MAC and port . address. */
+extern const struct nft_set ruleset_pinned, ruleset_pinned_mac;
+extern const struct nft_set ruleset_pinned4, ruleset_pinned6;
+/* port . MAC . address, which suffices for nearly every packet. */
+extern const struct nft_set ruleset_pinned_own4, ruleset_pinned_own6;
+/* Port . MAC, and port . IPv6 address, as neighbour discovery sends them. */
+extern const struct nft_set ruleset_pinned_nd_mac, ruleset_pinned_nd;
+
+/* The state of a table in the kernel. */
+struct ruleset_state {
+	bool installed; /* installed, complete and of a usable layout */
+	bool chain_exists[RULESET_CHAINS];
+	uint32_t mark; /* requested by a config, 0: none */
+};
+
+/**
+ * ruleset_probe_installed() - read whether a table's chains are installed and current
+ * @nl: open NETLINK_NETFILTER socket
+ * @rs: the table's layout
+ * @ret: the table's state
+ *
+ * Return: 0, also if there is no table; -EINVAL if it has a newer, incompatible layout, or with
+ * CNI_E_CONFIG if it sets another mark than @rs asks for; or another errno.
+ */
+int ruleset_probe_installed(struct nl *nl, const struct ruleset *rs, struct ruleset_state *ret,
+			    struct err *e);
+
+/**
+ * ruleset_build() - create or rebuild a table, unless it is current
+ * @b: batch bound to the generation in which @view was read
+ * @rs: the table's layout
+ * @view: from ruleset_probe_installed()
+ */
+void ruleset_build(struct nft_batch *b, const struct ruleset *rs, const struct ruleset_state *view);
+
+/**
+ * ruleset_get_mark() - the mark that containers' packets get on this host
+ * @wanted:	the requested mark, 0: any
+ * @ret:	@wanted, or the one that was requested before, or RULESET_MARK
+ *
+ * Return: 0; -EINVAL with CNI_E_CONFIG if another one was requested before; or
+ * another errno.
+ */
+int ruleset_get_mark(struct nl *nl, uint32_t wanted, uint32_t *ret, struct err *e);
+
+/* ruleset_probe_installed() and ruleset_build() in a transaction of their own.  Return: 0 or an errno. */
+int ruleset_ensure(struct nl *nl, const struct ruleset *rs, struct err *e);
+
+/*
+ * Whether a table is current and sets the host's current mark.  For netd's tables, which each new
+ * version recreates.  Return: 1, 0 or a negative errno.
+ */
+int ruleset_is_installed(struct nl *nl, const struct ruleset *rs, struct err *e);
+/*
+ * Recreate the chains and add missing sets in one transaction; elements stay.  Return: 0 or an
+ * errno.
+ */
+int ruleset_rebuild(struct nl *nl, const struct ruleset *rs, struct err *e);
+
+/*
+ * Write a small table without a layout version in its chains.  If @rs has no comment, the caller
+ * must have created the table.
+ */
+void ruleset_write(struct nft_batch *b, const struct ruleset *rs);
+
+/* Return: 0 if the table is current, -ESTALE with CNI_E_CHECK if not, or another errno. */
+int ruleset_check(struct nl *nl, const struct ruleset *rs, struct err *e);
+
+/*
+ * Shared chains: chains that map elements of several attachments jump to
+ *
+ * The first attachment that needs one creates it, and the last one deletes it.  The kernel's use
+ * count tells whether it has other users.  Its name is a hash of its content, so it is never
+ * changed, only refilled after a flush.  Its comment is its network's tag, by which GC finds it.
+ * The chain of an ACL (acl.h) has two sets, NAME_4 and NAME_6, which are deleted with it.
+ *
+ * Call shared_chain_add() before adding the elements, and repeat both on -ENOENT: a concurrent DEL
+ * has deleted the chain.  After deleting the elements call shared_chain_release(), or
+ * shared_chain_prune() if their chains are unknown.
+ */
+
+#define SHARED_CHAIN_TRIES 10 /* to add elements that refer to one */
+
+/* The length of a name (one less for port conditions), and its first letter. */
+#define SHARED_CHAIN_LEN	15
+#define SHARED_CHAIN_CONDITIONS 'g'
+#define SHARED_CHAIN_ACLS	"ie" /* ingress and egress ACLs */
+
+struct shared_chain {
+	const char *what;	    /* kind of chain, for errors */
+	struct nft_chain chain;	    /* of table inet heddle */
+	const struct nft_set *sets; /* @n_sets sets that only its rules use */
+	size_t n_sets;
+	void (*put_rules)(struct nft_batch *b, const struct shared_chain *c);
+	void (*put_elems)(struct nft_batch *b, const struct shared_chain *c, const char *tag);
+	const void *data; /* for the two callbacks */
+};
+
+/**
+ * shared_chain_add() - create the chain, or restore its rules
+ * @nl: open NETLINK_NETFILTER socket
+ * @c: the chain; the table is created too
+ * @network: its owner
+ *
+ * Return: 0; -EAGAIN with CNI_E_AGAIN; or another errno.
+ */
+int shared_chain_add(struct nl *nl, const struct shared_chain *c, const struct owner *network,
+		     struct err *e);
+
+/* Return: 0; -ESTALE with CNI_E_CHECK if it is missing or lacks rules; or another errno. */
+int shared_chain_check(struct nl *nl, const struct shared_chain *c, struct err *e);
+
+/* Delete the chain and its sets if it is unused.  Return: 1 if it was deleted, 0, or an errno. */
+int shared_chain_release(struct nl *nl, const char *name, struct err *e);
+
+/*
+ * Delete the unused chains of @network (any owner in it; NULL: all networks) whose names begin with
+ * a letter of @kinds.  Return: their number, or an errno.
+ */
+int shared_chain_prune(struct nl *nl, const struct owner *network, const char *kinds,
+		       struct err *e);
+
+#endif

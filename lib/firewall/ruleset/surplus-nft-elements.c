@@ -1,0 +1,64 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* surplus-nft-elements - see surplus-nft-elements.h. */
+#include "lib/firewall/ruleset/surplus-nft-elements.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/base/err.h"
+
+static int compare_set_and_key(const void *a, const void *b)
+{
+	const struct owned_element *x = a, *y = b;
+	const int order = strcmp(x->set->name, y->set->name);
+
+	return order != 0 ? order : memcmp(x->key.b, y->key.b, x->key.len);
+}
+
+void surplus_elements_subtract(struct owned_elements *possible, struct owned_elements *wanted)
+{
+	size_t n = 0;
+
+	if (wanted->n == 0)
+		return;
+	qsort(wanted->list, wanted->n, sizeof(*wanted->list), compare_set_and_key);
+	for (size_t i = 0; i < possible->n; i++)
+		if (!bsearch(&possible->list[i], wanted->list, wanted->n, sizeof(*wanted->list),
+			     compare_set_and_key))
+			possible->list[n++] = possible->list[i];
+	possible->n = n;
+}
+
+int surplus_elements_check(struct nl *nl, struct owned_elements *unwanted,
+			   struct element_filter mine, struct err *e)
+{
+	int r = owned_elements_match(nl, unwanted, mine, e);
+	char key[NFT_KEY_STRLEN];
+	struct err next;
+
+	if (r <= 0)
+		return r;
+	r = 0;
+	for (const struct owned_element *one = unwanted->list; one < unwanted->list + unwanted->n;
+	     one++)
+		if (one->state == OWNERSHIP_OURS)
+			r = err_keep_first(
+				r, e,
+				err_cni(&next, CNI_E_CHECK,
+					"%s is in nftables set %s, but no longer in the config",
+					nft_key_str(one->set, &one->key, key), one->set->name),
+				&next);
+
+	return r;
+}
+
+int surplus_elements_remove(struct nl *nl, struct owned_elements *unwanted,
+			    struct element_filter mine, struct err *e)
+{
+	int r = owned_elements_match(nl, unwanted, mine, e);
+
+	if (r > 0)
+		r = owned_elements_release(nl, unwanted, mine, e);
+
+	return r < 0 ? r : 0;
+}

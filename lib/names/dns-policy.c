@@ -1,0 +1,157 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* dns-policy - see dns-policy.h */
+#include "lib/names/dns-policy.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/json.h"
+#include "lib/base/memory.h"
+#include "lib/cni/cni.h"
+#include "lib/names/zone-file.h"
+
+void dns_policy_text_clear(struct dns_policy_text *text)
+{
+	free(text->servers);
+	free(text->listed);
+	*text = (struct dns_policy_text){ 0 };
+}
+
+/* ---- from the config ------------------------------------------------------- */
+
+static const json_t *get_firewall_config(const struct cni_request *rq)
+{
+	return json_object_get(rq->whole ? rq->whole->json : rq->conf.json, "firewall");
+}
+
+static int read_servers(const struct cni_request *rq, char **ret, struct err *e)
+{
+	AUTO_FREE char *given = cni_arg(rq->args, DNS_SERVERS_ARG);
+	struct dns_servers servers = { .n = 0 };
+	int r = given ? dns_servers_add_text(&servers, given, e) : 0;
+	struct jnode list;
+
+	if (r == 0 && jn_get(&rq->conf, "dnsServers", &list))
+		r = dns_servers_add_json(&list, &servers, e);
+	if (r == 0)
+		*ret = dns_servers_format(&servers);
+
+	return r;
+}
+
+/* Return: NULL if @list has no names; owned by the caller. */
+static char *format_listed_names(const struct allow_list *list)
+{
+	char *text = NULL, entry[ALLOW_ENTRY_STRLEN];
+	size_t len;
+	FILE *f;
+
+	if (!allow_list_has_kind(list, ALLOW_NAME))
+		return NULL;
+	f = xcheck_alloc(open_memstream(&text, &len));
+	for (size_t i = 0, n = 0; i < list->n; i++)
+		if (list->entries[i].kind == ALLOW_NAME)
+			fprintf(f, "%s%s", n++ ? "," : "",
+				allow_entry_format(&list->entries[i], entry));
+
+	return xcheck_alloc(fclose(f) == 0 ? text : NULL);
+}
+
+/* A plain ACL says nothing about DNS, unless it is empty. */
+static bool restricts_dns(const json_t *rules)
+{
+	return json_is_array(rules) &&
+	       (json_array_size(rules) == 0 || allow_json_has_keywords(rules));
+}
+
+int dns_policy_fill_zone_entry(const struct cni_request *rq, struct zone_entry *entry,
+			       struct dns_policy_text *text, struct err *e)
+{
+	const json_t *firewall = get_firewall_config(rq);
+	const json_t *rules = json_object_get(firewall, "egress");
+	AUTO(allow_list_clear) struct allow_list list = { 0 };
+	int r = read_servers(rq, &text->servers, e);
+	bool is_audited;
+
+	if (r < 0)
+		return r;
+	entry->servers = entry->internal ? NULL : text->servers;
+	if (!restricts_dns(rules))
+		return 0;
+	r = allow_list_from_json(rules, ALLOW_EGRESS, &list, e);
+	if (r < 0)
+		return r;
+	is_audited = json_array_size(rules) > 0 &&
+		     strcmp(json_text(firewall, "allowMode"), "audit") == 0;
+	/* Docker 25 and earlier forward on an internal network, so a list must still block that. */
+	if (entry->internal) {
+		if (!is_audited && !allow_list_resolves_all(&list))
+			entry->list = ZONE_LIST_ENFORCED;
+		return 0;
+	}
+	entry->listed = text->listed = format_listed_names(&list);
+	if (allow_list_resolves_all(&list))
+		entry->list = entry->listed ? ZONE_LIST_RESOLVES_ALL : ZONE_LIST_NONE;
+	else
+		entry->list = is_audited ? ZONE_LIST_AUDITED : ZONE_LIST_ENFORCED;
+	entry->internal = entry->list == ZONE_LIST_ENFORCED;
+
+	return 0;
+}
+
+bool dns_policy_is_configured(const struct cni_request *rq)
+{
+	AUTO_FREE char *given = cni_arg(rq->args, DNS_SERVERS_ARG);
+
+	return given || json_object_get(rq->conf.json, "dnsServers") ||
+	       restricts_dns(json_object_get(get_firewall_config(rq), "egress"));
+}
+
+bool dns_policy_equal(const struct zone_entry *a, const struct zone_entry *b)
+{
+	return a->internal == b->internal && a->list == b->list &&
+	       strcmp(a->servers ?: "", b->servers ?: "") == 0 &&
+	       strcmp(a->listed ?: "", b->listed ?: "") == 0;
+}
+
+/* ---- for a query ----------------------------------------------------------- */
+
+/* Only the entry that matches is parsed: a list may have many, and this runs for each query. */
+bool dns_policy_find_listed(const struct zone_entry *entry, const char *name, size_t *at,
+			    struct allow_entry *ret)
+{
+	while (entry->listed && entry->listed[*at]) {
+		const char *item = entry->listed + *at;
+		const size_t len = strcspn(item, ","), name_len = strcspn(item, ":/,");
+		char text[ALLOW_ENTRY_STRLEN];
+
+		*at += len + (item[len] == ',');
+		if (len >= sizeof(text) || name_len > ALLOW_NAME_MAX)
+			continue;
+		ret->kind = ALLOW_NAME;
+		*(char *)mempcpy(ret->name, item, name_len) = '\0';
+		if (!allow_entry_matches_name(ret, name))
+			continue;
+		*(char *)mempcpy(text, item, len) = '\0';
+		if (allow_entry_parse(text, ALLOW_EGRESS, ret, NULL) == 0 &&
+		    ret->kind == ALLOW_NAME)
+			return true;
+	}
+
+	return false;
+}
+
+bool dns_policy_is_listed(const struct zone_entry *entry, const char *name)
+{
+	struct allow_entry found;
+	size_t at = 0;
+
+	return dns_policy_find_listed(entry, name, &at, &found);
+}
+
+bool dns_policy_can_forward(const struct zone_entry *entry, const char *name)
+{
+	return !entry->internal || dns_policy_is_listed(entry, name);
+}

@@ -1,0 +1,263 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* forwarder - see forwarder.h */
+#include "libexec/names/forwarder.h"
+
+#include <errno.h>
+#include <ev.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <syslog.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/memory.h"
+#include "lib/base/strlist.h"
+#include "lib/cni/container-name.h"
+#include "lib/names/dns-answer.h"
+#include "lib/names/dns-policy.h"
+#include "lib/names/lookup-log.h"
+#include "libexec/names/server.h"
+#include "libexec/names/set-writer.h"
+#include "libexec/names/upstream.h"
+
+#define DNS_PORT    53
+#define TTL_MAX_S   60 /* so that clients soon fill a set again after a flush */
+#define LOG_EVERY_S 60.0
+
+/* A query from a container that has an egress list. */
+struct listed_query {
+	struct forwarder *forwarder;
+	struct upstream_request rq; /* the caller's; only its callback is used later */
+	struct strlist sets;	    /* the IPv4 sets of the entries that cover the name */
+	struct pending_record {
+		char *network;
+		struct lookup_record record;
+	} * records;
+	size_t n_records;
+	ev_io writer; /* while the response is held */
+	uint8_t *response;
+	size_t response_len;
+	uint8_t servfail[DNS_UDP_SIZE];
+	size_t servfail_len;
+};
+
+/* ---- the lookup log -------------------------------------------------------- */
+
+static struct lookup_record make_lookup_record(const struct zone_entry *entry, const char *name)
+{
+	struct lookup_record record = { .time = time(NULL),
+					.is_unlisted = entry->list != ZONE_LIST_RESOLVES_ALL &&
+						       !dns_policy_is_listed(entry, name) };
+
+	if (entry->n_addrs > 0)
+		record.client = entry->addrs[0];
+	snprintf(record.container, sizeof(record.container), "%s",
+		 entry->names[0] ? container_name_strip_mark(entry->names[0]) : entry->container);
+	snprintf(record.name, sizeof(record.name), "%s", name);
+
+	return record;
+}
+
+void forwarder_log_refusal(const struct dns_route *route)
+{
+	for (const struct dns_route_entry *at = route->v; at < route->v + route->n; at++) {
+		const struct lookup_record record = make_lookup_record(at->entry, route->name);
+
+		if (at->entry->list != ZONE_LIST_NONE)
+			lookup_log_add(at->network, &record);
+	}
+}
+
+static void log_addresses(const struct listed_query *q, const struct dns_answer *answer)
+{
+	const size_t n = answer->n < LOOKUP_LOG_ADDRESSES ? answer->n : LOOKUP_LOG_ADDRESSES;
+
+	for (size_t i = 0; n > 0 && i < q->n_records; i++) {
+		struct lookup_record *record = &q->records[i].record;
+
+		memcpy(record->addresses, answer->addresses, n * sizeof(*record->addresses));
+		record->n_addresses = (uint8_t)n;
+		lookup_log_add(q->records[i].network, record);
+	}
+}
+
+/* ---- the response ---------------------------------------------------------- */
+
+static void free_listed_query(struct listed_query *q)
+{
+	for (size_t i = 0; i < q->n_records; i++)
+		free(q->records[i].network);
+	free(q->records);
+	strlist_clear(&q->sets);
+	free(q->response);
+	free(q);
+}
+
+static void finish_listed_query(struct listed_query *q, const uint8_t *response, size_t len)
+{
+	q->rq.done(response, len, q->rq.data);
+	free_listed_query(q);
+}
+
+static void fail_listed_query(struct listed_query *q, int error)
+{
+	static double next_log;
+	const struct pending_record *first = q->records;
+
+	if (ev_now(q->forwarder->loop) >= next_log) {
+		next_log = ev_now(q->forwarder->loop) + LOG_EVERY_S;
+		syslog(LOG_WARNING, "cannot allow the addresses of %s for %s: %s",
+		       first->record.name, first->record.container,
+		       error == -ENFILE	  ? "its entry in the egress list has too many addresses"
+		       : error == -ENOENT ? "its nftables set is missing: run heddle repair"
+					  : strerror(-error));
+	}
+	finish_listed_query(q, q->servfail, q->servfail_len);
+}
+
+static void on_sets_written(struct ev_loop *loop, ev_io *io, int)
+{
+	struct listed_query *q = io->data;
+	const int r = set_writer_receive(io->fd);
+
+	ev_io_stop(loop, io);
+	close(io->fd);
+	if (r < 0)
+		fail_listed_query(q, r);
+	else
+		finish_listed_query(q, q->response, q->response_len);
+}
+
+/* Return: as set_writer_send(). */
+static int request_set_update(const struct listed_query *q, const struct dns_answer *answer)
+{
+	static struct set_request rq;
+
+	if (q->forwarder->set_writer < 0)
+		return -ECHILD;
+	if (q->sets.n > ARRAY_SIZE(rq.sets))
+		return -E2BIG;
+	rq.n_sets = (uint32_t)q->sets.n;
+	for (size_t i = 0; i < q->sets.n; i++)
+		snprintf(rq.sets[i], sizeof(rq.sets[i]), "%s", q->sets.v[i]);
+	rq.n_addresses = (uint32_t)answer->n;
+	memcpy(rq.addresses, answer->addresses, answer->n * sizeof(*rq.addresses));
+
+	return set_writer_send(q->forwarder->set_writer, &rq);
+}
+
+static void on_upstream_response(const uint8_t *response, size_t len, void *data)
+{
+	struct listed_query *q = data;
+	struct dns_answer answer = { .n = 0 };
+	int r = dns_answer_parse(response, len, &answer);
+
+	log_addresses(q, &answer);
+	if (q->sets.n == 0 || (r == 0 && answer.n == 0)) {
+		finish_listed_query(q, response, len);
+		return;
+	}
+	if (r == 0)
+		r = request_set_update(q, &answer);
+	/* The next server starts a new writer. */
+	if (r == -EPIPE)
+		ev_feed_signal_event(q->forwarder->loop, SIGTERM);
+	if (r < 0) {
+		fail_listed_query(q, r);
+		return;
+	}
+	q->response = memcpy(xmalloc(len), response, len);
+	q->response_len = len;
+	dns_answer_limit_ttls(q->response, len, TTL_MAX_S);
+	ev_io_init(&q->writer, on_sets_written, r, EV_READ);
+	q->writer.data = q;
+	ev_io_start(q->forwarder->loop, &q->writer);
+}
+
+/* ---- the query ------------------------------------------------------------- */
+
+/* Return: whether the networks have servers of their own. */
+static bool find_network_servers(const struct dns_route *route, struct resolv *ret)
+{
+	struct dns_servers servers = { .n = 0 };
+	bool found = false;
+
+	for (const struct dns_route_entry *at = route->v; at < route->v + route->n; at++) {
+		if (!at->entry->servers || !dns_policy_can_forward(at->entry, route->name))
+			continue;
+		found = true;
+		/* Several networks may have more than DNS_SERVERS_MAX together. */
+		(void)dns_servers_add_text(&servers, at->entry->servers, NULL);
+	}
+	for (ret->n = 0; ret->n < servers.n; ret->n++) {
+		struct sockaddr_storage address;
+
+		(void)ip_to_sockaddr(&servers.list[ret->n], DNS_PORT, &address);
+		memcpy(&ret->servers[ret->n], &address, sizeof(*ret->servers));
+	}
+
+	return found;
+}
+
+static void add_list_of_attachment(struct listed_query *q, const struct dns_route_entry *at,
+				   const char *name)
+{
+	char set[ALLOW_OBJECT_STRLEN];
+	struct allow_entry listed;
+	size_t cursor = 0;
+
+	q->records = xreallocarray(q->records, q->n_records + 1, sizeof(*q->records));
+	q->records[q->n_records++] = (struct pending_record){ xstrdup(at->network),
+							      make_lookup_record(at->entry, name) };
+	while (dns_policy_find_listed(at->entry, name, &cursor, &listed))
+		strlist_add_csv(&q->sets, allow_name_set(at->network, &listed, AF_INET, set));
+}
+
+/* Return: NULL if none of the client's networks has a list. */
+static struct listed_query *create_listed_query(struct forwarder *f, const struct dns_route *route,
+						const struct upstream_request *rq)
+{
+	struct listed_query *q = NULL;
+
+	for (const struct dns_route_entry *at = route->v; at < route->v + route->n; at++) {
+		if (at->entry->list == ZONE_LIST_NONE)
+			continue;
+		q = q ?: xcalloc(1, sizeof(*q));
+		add_list_of_attachment(q, at, route->name);
+	}
+	if (!q)
+		return NULL;
+	q->forwarder = f;
+	q->rq = *rq;
+	q->servfail_len =
+		upstream_write_error_response(q->servfail, rq->packet, rq->len, DNS_SERVFAIL);
+
+	return q;
+}
+
+bool forwarder_start_query(struct forwarder *f, const struct dns_route *route,
+			   const struct upstream_request *rq)
+{
+	struct listed_query *q = create_listed_query(f, route, rq);
+	struct upstream_request upstream = *rq;
+	struct resolv own = { .n = 0 };
+
+	upstream.servers = &own;
+	if (!find_network_servers(route, &own)) {
+		resolv_conf_reload_if_changed(f->resolv_file, &f->host_servers);
+		upstream.servers = &f->host_servers;
+	}
+	if (q) {
+		upstream.done = on_upstream_response;
+		upstream.data = q;
+	}
+	if (upstream_start_query(f->loop, &upstream))
+		return true;
+	if (q)
+		free_listed_query(q);
+
+	return false;
+}

@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * forwarder - forward a query as the policy of the client's networks says (lib/names/dns-policy.h)
+ *
+ * The servers are those of the networks that let the name pass, or the host's if they have none.
+ * The response for a listed name is held until its addresses are in the name's sets (set-writer.h),
+ * and is SERVFAIL if they cannot be added.
+ */
+#ifndef NAMES_FORWARDER_H
+#define NAMES_FORWARDER_H
+
+#include <stdbool.h>
+
+#include "libexec/names/resolv-conf.h"
+
+struct dns_route;
+struct ev_loop;
+struct upstream_request;
+
+struct forwarder {
+	struct ev_loop *loop;
+	const char *resolv_file; /* HOST_RESOLV_CONF */
+	struct resolv host_servers;
+	int set_writer; /* from set_writer_start(); -1: none */
+};
+
+/**
+ * forwarder_start_query() - as upstream_start_query()
+ * @route: from dns_respond_and_route(); not used after the call
+ * @rq: its servers are ignored
+ *
+ * Return: false if the query could not be started; its callback is then not called.
+ */
+bool forwarder_start_query(struct forwarder *f, const struct dns_route *route,
+			   const struct upstream_request *rq);
+
+/* Record a name that was not forwarded in the logs of the client's networks (lookup-log.h). */
+void forwarder_log_refusal(const struct dns_route *route);
+
+#endif

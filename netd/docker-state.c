@@ -28,7 +28,7 @@ static void count_docker_endpoints(json_t *row, const struct docker_endpoint_lis
 			continue;
 		all++;
 		running += has_joined;
-		by_gwbridge += has_joined && !is_internal && docker_endpoint_uses_gwbridge(record);
+		by_gwbridge += has_joined && docker_endpoint_uses_gwbridge(record, is_internal);
 	}
 	json_object_set_new(row, "endpoints", json_integer(all));
 	json_object_set_new(row, "containers", json_integer(running));

@@ -88,7 +88,7 @@ static void sample_running_containers(const struct attachment_inventory *inv, st
 		struct sample_container c = { .engine = get_endpoint_engine(ep) };
 
 		if (taken[c.engine] == SAMPLE_PER_ENGINE ||
-		    attachment_is_closed(ep->entry, ep->ips[0].addr.family) ||
+		    attachment_is_closed(ep->entry, inventory_get_ip(ep)->family) ||
 		    (c.netns = netns_open(ep->netns, NULL)) < 0)
 			continue;
 		for (size_t k = 0; k < inv->n; k++) {
@@ -131,14 +131,14 @@ static bool lacks_default_route(const struct sample_container *c,
 	AUTO(nl_closep) struct nl *nl = NULL;
 
 	if (netns_nl_open(c->netns, NETLINK_ROUTE, &nl, NULL) < 0 ||
-	    route_list_all(nl, ep->ips[0].addr.family, &routes, NULL) < 0)
+	    route_list_all(nl, inventory_get_ip(ep)->family, &routes, NULL) < 0)
 		return false;
 	for (size_t i = 0; i < routes.n; i++)
 		if (routes.list[i].dst.len <= 1)
 			return false;
 
 	/* A container that is being stopped has lost its address, too. */
-	return route_is_local_address(nl, &ep->ips[0].addr, NULL) > 0;
+	return route_is_local_address(nl, inventory_get_ip(ep), NULL) > 0;
 }
 
 static void check_default_route(struct doctor *d, const struct sample_container *c)
@@ -149,7 +149,7 @@ static void check_default_route(struct doctor *d, const struct sample_container 
 		AUTO_FREE char *restart = NULL;
 
 		if (!net || !doctor_network_has_egress(net) ||
-		    cache_entry_omits_default_route(ep->entry, ep->ips[0].addr.family) ||
+		    cache_entry_omits_default_route(ep->entry, inventory_get_ip(ep)->family) ||
 		    !lacks_default_route(c, ep))
 			continue;
 		restart = sample_get_restart_command(c);

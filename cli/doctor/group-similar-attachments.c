@@ -120,8 +120,8 @@ static char *describe_container_interface(const struct network *net,
 }
 
 /* A container has an entry for each of its interfaces on the network. */
-static const char *describe_attachment_dns_name(const struct dns_zone *names,
-						const struct inventory_endpoint *ep)
+static char *describe_attachment_dns_name(const struct dns_zone *names,
+					  const struct inventory_endpoint *ep)
 {
 	const struct zone_entry *entry;
 	size_t at = 0;
@@ -129,16 +129,16 @@ static const char *describe_attachment_dns_name(const struct dns_zone *names,
 	while (names->n > 0 &&
 	       (entry = zone_find_entry(names, NAMES_CONTAINER, ep->container_id, &at)))
 		if (strncmp(entry->key, ep->key, OWNER_KEY_LEN) == 0)
-			return entry->internal ? "internal" : "named";
+			return xasprintf("%s %d", entry->device, entry->internal);
 
-	return "nameless";
+	return xstrdup("nameless");
 }
 
 char *signature_compute_for_attachment(struct nl *host, const struct network *net,
 				       const struct dns_zone *names,
 				       const struct inventory_endpoint *ep)
 {
-	AUTO_FREE char *inside = NULL;
+	AUTO_FREE char *inside = NULL, *name = NULL;
 	uint64_t records = 0;
 	const json_t *trace;
 	struct link port;
@@ -148,6 +148,7 @@ char *signature_compute_for_attachment(struct nl *host, const struct network *ne
 	    link_get(host, ep->host_ifname, &port, NULL) < 0 ||
 	    !(inside = describe_container_interface(net, ep)))
 		return NULL;
+	name = describe_attachment_dns_name(names, ep);
 	json_array_foreach(ep->traces, i, trace)
 		records += fnv1a(json_text(trace, "kind"));
 	for (i = 0; i < ep->elements.n; i++)
@@ -156,5 +157,5 @@ char *signature_compute_for_attachment(struct nl *host, const struct network *ne
 	return xasprintf("%llx %llx %zu %d %x %u %x %s %s",
 			 (unsigned long long)hash_expected_routes_and_ports(ep->entry),
 			 (unsigned long long)records, ep->n_ips, port.master, port.flags, port.mtu,
-			 port.port, describe_attachment_dns_name(names, ep), inside);
+			 port.port, name, inside);
 }

@@ -45,15 +45,6 @@ static void port_prober_clear(struct prober *p)
 	cleanup_fd(&p->w.self);
 }
 
-static const struct ip_addr *find_endpoint_ipv4(const struct inventory_endpoint *ep)
-{
-	for (size_t i = 0; i < ep->n_ips; i++)
-		if (ep->ips[i].addr.family == AF_INET)
-			return &ep->ips[i].addr;
-
-	return NULL;
-}
-
 /* The source address of the default route, or else the first one that is on no container network. */
 static struct ip_addr find_uplink_address(const struct store *store)
 {
@@ -109,7 +100,7 @@ static bool is_expected_dnat_target(const struct doctor *d, const struct sample_
 	AUTO(nl_closep) struct nl *nl = NULL;
 
 	for (size_t i = 0; i < d->inventory.n; i++) {
-		const struct ip_addr *own = find_endpoint_ipv4(d->inventory.v[i]);
+		const struct ip_addr *own = inventory_find_ip(d->inventory.v[i], AF_INET);
 
 		if (own && ip_equal(own, ip) && json_array_size(d->inventory.v[i]->ports) > 0)
 			return true;
@@ -164,7 +155,7 @@ static void check_container_port_listener(struct doctor *d, const struct sample_
 {
 	struct port_listeners listeners;
 
-	if (why_find_listeners(c->netns, port->proto, port->port, find_endpoint_ipv4(ep),
+	if (why_find_listeners(c->netns, port->proto, port->port, inventory_find_ip(ep, AF_INET),
 			       &listeners, NULL) == 0 &&
 	    !listeners.any && !listeners.elsewhere && ip_is_set(&listeners.loopback))
 		doctor_report(d, CAUSE_PORT_TO_LOOPBACK, cause_arg_int(port->host_port), ep->name,
@@ -176,7 +167,7 @@ static int check_endpoint_published_ports(struct prober *p, const struct sample_
 {
 	size_t n = 0, checked = 0;
 	AUTO_FREE struct publish_port *ports =
-		find_endpoint_ipv4(ep) ? inventory_published_ports(ep, &n) : NULL;
+		inventory_find_ip(ep, AF_INET) ? inventory_published_ports(ep, &n) : NULL;
 	int r = 0;
 
 	for (size_t i = 0; r == 0 && i < n && checked < PORTS_PER_CONTAINER; i++) {

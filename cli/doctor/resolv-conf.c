@@ -143,7 +143,7 @@ static bool is_docker_resolver(const struct ip_addr *server)
 static bool dns_query_fails(const struct sample_container *c, const struct inventory_endpoint *ep,
 			    const struct ip_addr *server, const char *name)
 {
-	const int r = why_query_dns_server(c->netns, server, name, ep->ips[0].addr.family);
+	const int r = why_query_dns_server(c->netns, server, name, inventory_get_ip(ep)->family);
 
 	return r == -ETIMEDOUT || r == DNS_REFUSED || r == DNS_SERVFAIL;
 }

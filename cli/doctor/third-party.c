@@ -102,14 +102,14 @@ int doctor_check_docker_rules(struct doctor *d, struct err *e)
  * Whether a container of Docker on that network has its default route there
  * (libexec/docker-driver/endpoint.c).
  */
-static bool network_routes_via_gwbridge(const char *network)
+static bool network_routes_via_gwbridge(const struct network *net)
 {
 	AUTO(docker_endpoint_list_clear) struct docker_endpoint_list all = { 0 };
 
 	docker_endpoint_list_load(&all);
 	for (size_t i = 0; i < all.n; i++)
-		if (docker_endpoint_uses_gwbridge(all.v[i]) &&
-		    strcmp(all.v[i]->network, network) == 0)
+		if (docker_endpoint_uses_gwbridge(all.v[i], net->internal) &&
+		    strcmp(all.v[i]->network, net->name) == 0)
 			return true;
 
 	return false;
@@ -136,8 +136,7 @@ int doctor_check_docker_ipv6(struct doctor *d, struct err *e)
 	for (size_t i = 0; i < routes.n; i++)
 		host_has |= routes.list[i].dst.len == 0;
 	for (size_t i = 0; !bridge_has && host_has && i < d->store.n; i++)
-		if (d->store.networks[i].ipv6 &&
-		    network_routes_via_gwbridge(d->store.networks[i].name))
+		if (d->store.networks[i].ipv6 && network_routes_via_gwbridge(&d->store.networks[i]))
 			doctor_report(d, CAUSE_DOCKER_IPV6, d->store.networks[i].name);
 
 	return 0;

@@ -138,20 +138,21 @@ static bool is_egress_attachment(const struct inventory_endpoint *ep, const stru
 static void check_multihomed_rp_filter(struct doctor *d, const struct inventory_endpoint *ep,
 				       const struct inventory_endpoint *other)
 {
-	const struct ip_addr *from;
+	const struct ip_addr *from = inventory_find_ip(other, AF_INET), *own;
+	const struct network_subnet *subnet;
 	const struct network *net;
 	char buf[IFNAMSIZ];
 	int index;
 
-	if (strcmp(ep->network, other->network) == 0 || other->n_ips == 0 ||
-	    (from = &other->ips[0].addr)->family != AF_INET ||
+	if (strcmp(ep->network, other->network) == 0 || !from ||
+	    !(own = inventory_find_ip(ep, AF_INET)) ||
 	    store_find_network(&d->store, ep->network, &net, NULL) < 0 || !is_bridge_network(net) ||
-	    net->n_subnets == 0)
+	    !(subnet = network_find_subnet(net, own)))
 		return;
 	index = (int)if_nametoindex(network_gateway_ifname(net, buf));
 	/* The host's own address there always has a route. */
 	if (index > 0 && is_egress_attachment(ep, from) &&
-	    route_lookup_input(d->route, index, from, &net->subnets[0].gateway, NULL) == -EXDEV)
+	    route_lookup_input(d->route, index, from, &subnet->gateway, NULL) == -EXDEV)
 		doctor_report(d, CAUSE_STRICT_TWO_NETWORKS, network_gateway_ifname(net, buf),
 			      net->name);
 }
@@ -190,9 +191,8 @@ int doctor_check_rp_filter(struct doctor *d, struct err *e)
 
 		if (ep->state != INVENTORY_ALIVE)
 			continue;
-		if (!published && ep->n_ips > 0 && ep->ips[0].addr.family == AF_INET &&
-		    json_array_size(ep->ports) > 0)
-			published = &ep->ips[0].addr;
+		if (!published && json_array_size(ep->ports) > 0)
+			published = inventory_find_ip(ep, AF_INET);
 		if (!at) {
 			json_object_set_new(first, inventory_get_engine_id(ep),
 					    json_integer((json_int_t)i));
@@ -671,7 +671,7 @@ int doctor_check_bridge_netfilter(struct doctor *d, struct err *e)
 
 		if (!is_bridge_network(net) || !to)
 			continue;
-		r = why_probe_udp(d->env, &d->store, &d->inventory, from, &to->ips[0].addr,
+		r = why_probe_udp(d->env, &d->store, &d->inventory, from, inventory_get_ip(to),
 				  HOST_PORT, to->netns, &w, e);
 		if (r < 0)
 			return r;

@@ -102,6 +102,23 @@ static inline const char *inventory_get_ifname(const struct inventory_endpoint *
 	return ep->inside ? ep->inside : ep->ifname;
 }
 
+/* Its first address of @family.  Return: borrowed; NULL: none. */
+static inline const struct ip_addr *inventory_find_ip(const struct inventory_endpoint *ep,
+						      uint8_t family)
+{
+	for (size_t i = 0; i < ep->n_ips; i++)
+		if (ep->ips[i].addr.family == family)
+			return &ep->ips[i].addr;
+
+	return NULL;
+}
+
+/* Its IPv4 address, or else its IPv6 address: @ips are in the order of the network's subnets. */
+static inline const struct ip_addr *inventory_get_ip(const struct inventory_endpoint *ep)
+{
+	return inventory_find_ip(ep, AF_INET) ?: &ep->ips[0].addr;
+}
+
 struct attachment_inventory {
 	struct cache cache;
 	struct docker_endpoint_list docker_endpoints;

@@ -11,6 +11,7 @@
 
 #include "host/attachments/result-cache.h"
 #include "host/attachments/attach-detach.h"
+#include "host/networks/bridge.h"
 #include "host/networks/store.h"
 #include "host/inventory/inventory.h"
 #include "lib/base/cleanup.h"
@@ -149,6 +150,7 @@ static int read_cni_result_from_kernel(const struct inventory_endpoint *ep,
 	AUTO(nl_closep) struct nl *host = NULL;
 	AUTO(nl_closep) struct nl *inside = NULL;
 	AUTO(route_list_clear) struct route_list routes = { 0 };
+	char gateway[IFNAMSIZ];
 	struct owner owner;
 	struct link link;
 	int r, own;
@@ -161,6 +163,8 @@ static int read_cni_result_from_kernel(const struct inventory_endpoint *ep,
 	add_host_interface_to_result(res, host, net->link);
 	add_host_interface_to_result(res, host, owner.host_ifname);
 	own = cni_result_add_iface(res, ifname, ep->mac, records->netns);
+	if (network_get_vlan_id(net) > 0)
+		add_host_interface_to_result(res, host, network_gateway_ifname(net, gateway));
 	r = route_list_all(inside, 0, &routes, e);
 	for (size_t i = 0; i < ep->n_ips; i++) {
 		const struct cni_ip ip = {

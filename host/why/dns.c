@@ -499,7 +499,7 @@ static bool diagnose_unresolved_name(struct why *w, const struct resolver_result
 			if (strcmp(w->inventory.v[i]->name, w->host) == 0 &&
 			    w->inventory.v[i]->n_ips > 0)
 				return why_blame(w, CAUSE_NAME_OF_OWN_LINK,
-						 cause_arg_ip(&w->inventory.v[i]->ips[0].addr));
+						 cause_arg_ip(inventory_get_ip(w->inventory.v[i])));
 		return explain_external_dns_name(w, result);
 	}
 	fact = xasprintf("%s is a %s", w->host, c ? "container on a shared network" : "service");
@@ -516,7 +516,7 @@ static const char *find_container_address(const struct why *w, const struct inve
 
 	while (client && (ep = next_container_attachment(w, c->name, &at)))
 		if (ep->n_ips > 0 && json_object_get(client->networks, ep->network))
-			return cause_arg_ip(&ep->ips[0].addr);
+			return cause_arg_ip(inventory_get_ip(ep));
 
 	return json_string_value(json_array_get(c->addresses, 0)) ?: "another one";
 }
@@ -585,8 +585,9 @@ static bool is_hosts_entry_stale(struct why *w, const struct ip_addr *listed)
 				return false;
 	}
 
-	return any && why_blame(w, CAUSE_NAME_OLD, cause_arg_ip(listed),
-				any->n_ips > 0 ? cause_arg_ip(&any->ips[0].addr) : "another one");
+	return any &&
+	       why_blame(w, CAUSE_NAME_OLD, cause_arg_ip(listed),
+			 any->n_ips > 0 ? cause_arg_ip(inventory_get_ip(any)) : "another one");
 }
 
 /* Every interface has a link-local IPv6 address, and no visitor uses that of a container bridge. */

@@ -6,21 +6,17 @@
 
 #include "lib/cni/attach-record.h"
 #include "lib/cni/cni.h"
+#include "lib/cni/interface-plugin.h"
 #include "lib/cni/plugin-env.h"
 
-/* bridge and ptp list the host end directly before the container's interface. */
 const char *cni_check_get_host_veth(const struct cni_request *rq)
 {
 	const struct cni_result *prev = rq->prev;
 
 	if (cni_check_is_strict(rq) || !prev || attach_record_find_host_mac(rq->owner.tag, prev))
 		return rq->owner.host_ifname;
-	for (size_t i = 1; i < prev->n_ifaces; i++)
-		if (prev->ifaces[i].sandbox && strcmp(prev->ifaces[i].name, rq->ifname) == 0 &&
-		    !prev->ifaces[i - 1].sandbox)
-			return prev->ifaces[i - 1].name;
 
-	return rq->owner.host_ifname;
+	return attachment_find_host_veth(rq, prev) ?: rq->owner.host_ifname;
 }
 
 bool cni_check_expects_own_veth(const struct cni_request *rq)

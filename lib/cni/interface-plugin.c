@@ -107,17 +107,40 @@ struct cni_iface *attachment_add_to_result(struct cni_result *res, const char *n
 	return &res->ifaces[at];
 }
 
+/* An ifb follows both ends of the veth pair; a bridge may have any name. */
+static bool is_host_interface(const struct cni_result *res, size_t i)
+{
+	return !res->ifaces[i].sandbox && (i < 2 || !ifb_is_name(res->ifaces[i].name));
+}
+
 const char *attachment_nth_host_ifname(const struct cni_result *res, size_t n)
 {
-	for (size_t i = 0; i < res->n_ifaces; i++) {
-		const struct cni_iface *iface = &res->ifaces[i];
-
-		/* An ifb follows both ends of the veth pair; a bridge may have any name. */
-		if (!iface->sandbox && (i < 2 || !ifb_is_name(iface->name)) && n-- == 0)
-			return iface->name;
-	}
+	for (size_t i = 0; i < res->n_ifaces; i++)
+		if (is_host_interface(res, i) && n-- == 0)
+			return res->ifaces[i].name;
 
 	return "";
+}
+
+const char *attachment_find_host_veth(const struct cni_request *rq, const struct cni_result *res)
+{
+	const char *first = attachment_nth_host_ifname(res, 0), *veth = NULL;
+	bool is_past_container = false;
+
+	for (size_t i = 0; i < res->n_ifaces; i++) {
+		const char *name = res->ifaces[i].name;
+
+		is_past_container |= veth && res->ifaces[i].sandbox &&
+				     strcmp(name, rq->ifname) == 0;
+		if (!is_host_interface(res, i) || bridge_vlan_is_name(name, first))
+			continue;
+		if (strcmp(name, rq->owner.host_ifname) == 0)
+			return name;
+		if (!is_past_container)
+			veth = name;
+	}
+
+	return veth;
 }
 
 const char *attachment_host_ifname(const struct cni_result *prev)

@@ -77,6 +77,13 @@ const char *attachment_nth_host_ifname(const struct cni_result *res, size_t n);
  */
 const char *attachment_host_ifname(const struct cni_result *prev);
 
+/*
+ * The host end of the container's veth pair: the interface with heddle's name for it.  A result has
+ * no roles, so for another plugin's it is the last host interface before the container's, or else
+ * after it, that is neither an ifb nor a VLAN gateway.  Return: borrowed from @res; NULL: none.
+ */
+const char *attachment_find_host_veth(const struct cni_request *rq, const struct cni_result *res);
+
 /* The container's interface in prevResult; NULL if its MAC address is missing there. */
 const struct cni_iface *attachment_find_in_prev_result(const struct cni_request *rq);
 

@@ -235,9 +235,9 @@ struct ip_addr docker_endpoint_find_gateway(const struct docker_endpoint *ep, ui
 	return (struct ip_addr){ 0 };
 }
 
-bool docker_endpoint_uses_gwbridge(const struct docker_endpoint *ep)
+bool docker_endpoint_uses_gwbridge(const struct docker_endpoint *ep, bool is_internal)
 {
-	return ep->gateway == DOCKER_GATEWAY_WITHHELD && !ep->sets_default_route;
+	return !is_internal && ep->gateway == DOCKER_GATEWAY_WITHHELD && !ep->sets_default_route;
 }
 
 void docker_endpoint_list_add(struct docker_endpoint_list *list, struct docker_endpoint *ep)

@@ -128,7 +128,7 @@ const struct ip_net *docker_endpoint_get_address(const struct docker_endpoint *e
 /* Return: the first gateway of @family; unset if there is none. */
 struct ip_addr docker_endpoint_find_gateway(const struct docker_endpoint *ep, uint8_t family);
 
-/* Whether the container's default route is on docker_gwbridge, unless the network is internal. */
-bool docker_endpoint_uses_gwbridge(const struct docker_endpoint *ep);
+/* Whether the endpoint puts the container's default route on docker_gwbridge.  @is_internal: its network is */
+bool docker_endpoint_uses_gwbridge(const struct docker_endpoint *ep, bool is_internal);
 
 #endif

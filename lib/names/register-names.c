@@ -14,6 +14,8 @@
 #include "lib/cni/cni.h"
 #include "lib/cni/container-name.h"
 #include "lib/cni/gc.h"
+#include "lib/cni/ifb-name.h"
+#include "lib/cni/interface-plugin.h"
 #include "lib/cni/plugin-env.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
@@ -104,27 +106,10 @@ static int parse_link_aliases(struct registration *reg, struct err *e)
 
 /* ---- the attachment ------------------------------------------------------ */
 
-/*
- * The result lists the bridge, if any, and then the host end of the veth. A host interface listed
- * after the container's is the gateway of a VLAN.
- */
 static int find_host_interfaces(struct registration *reg, struct err *e)
 {
-	const struct cni_result *res = reg->res;
-	bool past_container = false;
-
-	for (size_t i = 0; i < res->n_ifaces; i++) {
-		const char *name = res->ifaces[i].name;
-
-		if (res->ifaces[i].sandbox) {
-			past_container = true;
-			continue;
-		}
-		if (!reg->entry.device || past_container)
-			reg->entry.device = name;
-		if (!reg->entry.link || !past_container)
-			reg->entry.link = name;
-	}
+	reg->entry.device = attachment_host_ifname(reg->res);
+	reg->entry.link = attachment_find_host_veth(reg->rq, reg->res);
 	if (reg->entry.link)
 		return 0;
 
@@ -377,6 +362,20 @@ int dns_register(const struct cni_request *rq, const char *domain, struct cni_re
 
 /* ---- CHECK, repair and GC -------------------------------------------------- */
 
+/*
+ * Whether @entry expects queries on an interface that has another role; releases up to 2.1 wrote
+ * bandwidth's ifb there.  An interface that the result lacks may be right, if that was rebuilt.
+ */
+static bool has_wrong_device(const struct registration *reg, const struct zone_entry *entry)
+{
+	bool is_known = ifb_is_name(entry->device);
+
+	for (size_t i = 0; i < reg->res->n_ifaces; i++)
+		is_known |= strcmp(reg->res->ifaces[i].name, entry->device) == 0;
+
+	return is_known && strcmp(entry->device, reg->entry.device) != 0;
+}
+
 int dns_registration_check(const struct cni_request *rq, const char *domain, struct err *e)
 {
 	AUTO(zone_clear) struct dns_zone net = { 0 };
@@ -393,6 +392,11 @@ int dns_registration_check(const struct cni_request *rq, const char *domain, str
 		first = cni_check_report_mismatch(
 			e, "%s/%s has no name in %s: heddle repair restores it", rq->container_id,
 			rq->ifname, zone_dir());
+	else if (has_wrong_device(&reg, &net.entries[i]))
+		first = cni_check_report_mismatch(
+			e, "the DNS queries of %s/%s arrive on %s, but the zone file %s/%s says %s",
+			rq->container_id, rq->ifname, reg.entry.device, zone_dir(), rq->network,
+			net.entries[i].device);
 	else if (net.entries[i].internal != reg.entry.internal &&
 		 net.entries[i].list == reg.entry.list)
 		first = cni_check_report_mismatch(

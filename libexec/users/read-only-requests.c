@@ -279,7 +279,7 @@ int diagnose_user_connection(const struct host_paths *env, const struct caller *
 	if (ip_parse(w.host, &w.ip) == 0)
 		to = ip_is_loopback(&w.ip) ? from : find_user_container_by_ip(&s, &w.ip);
 	else if ((to = find_user_container(&s, w.host, from)) && to->n_ips > 0)
-		w.ip = to->ips[0].addr;
+		w.ip = *inventory_get_ip(to);
 	else if (resolve_container_name(&s, from, w.host, &w.ip))
 		to = find_user_container_by_ip(&s, &w.ip);
 	else

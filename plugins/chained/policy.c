@@ -24,6 +24,7 @@
 #include "lib/base/ip.h"
 #include "lib/cni/pod-registry.h"
 #include "lib/cni/cni.h"
+#include "lib/cni/interface-plugin.h"
 #include "lib/cni/netd-client.h"
 #include "lib/cni/plugin-env.h"
 
@@ -63,17 +64,6 @@ static int connect_to_policy_agent(const struct policy_conf *conf, int start_ms,
 	return r;
 }
 
-/* The host-side veth: the last host interface before the container's in the result. */
-static const char *host_veth_name(const struct cni_result *res)
-{
-	const char *port = NULL;
-
-	for (size_t i = 0; i < res->n_ifaces && !res->ifaces[i].sandbox; i++)
-		port = res->ifaces[i].name;
-
-	return port;
-}
-
 /* Describe the pod for the agent.  Return: 1; 0 if CNI_ARGS name no pod; or an errno. */
 static int pod_to_json(const struct cni_request *rq, const struct cni_result *res, json_t **ret,
 		       struct err *e)
@@ -87,8 +77,8 @@ static int pod_to_json(const struct cni_request *rq, const struct cni_result *re
 		return 0;
 	pod = json_pack("{s:s, s:s, s:s*, s:s, s:s*, s:[], s:s, s:s, s:s}", "namespace", namespace,
 			"name", name, "uid", uid, "id", rq->owner.host_ifname, "port",
-			host_veth_name(res), "ips", "network", rq->network, "container",
-			rq->container_id, "ifname", rq->ifname);
+			attachment_find_host_veth(rq, res), "ips", "network", rq->network,
+			"container", rq->container_id, "ifname", rq->ifname);
 	if (!pod)
 		return err_msg(e, EINVAL, "pod %s/%s: one of its names is not valid UTF-8",
 			       namespace, name);

@@ -359,3 +359,11 @@ page_names() { page_lines Start | sed '1,/heddle network create/d; /heddle key s
 	heddle b network update --dns-servers-rm 127.0.0.2 warp
 	answers b <<<'db www.example.com A soon: NOERROR 192.0.2.1'
 }
+
+@test "a new container on an overlay with egress_rate resolves names" {
+	names_start a
+	heddle a network update -o egress_rate=10mbit warp
+	wait_for on_host a grep -q egressRate "$(conflist_path warp)"
+	join a web
+	answers a <<<"web web A soon: NOERROR $IP4_web"
+}

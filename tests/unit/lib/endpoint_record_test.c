@@ -122,9 +122,10 @@ static void an_absent_key_differs_from_false_and_from_empty(void **)
 	AUTO_JSON json_t *doc = json_of_text("{'gateways': []}"), *written = NULL;
 	AUTO_ENDPOINT *no_gateways = docker_endpoint_from_json(doc);
 
-	assert_true(docker_endpoint_uses_gwbridge(published));
-	assert_false(docker_endpoint_uses_gwbridge(reserved));
-	assert_false(docker_endpoint_uses_gwbridge(adopted));
+	assert_true(docker_endpoint_uses_gwbridge(published, false));
+	assert_false(docker_endpoint_uses_gwbridge(published, true));
+	assert_false(docker_endpoint_uses_gwbridge(reserved, false));
+	assert_false(docker_endpoint_uses_gwbridge(adopted, false));
 	assert_int_equal(adopted->gateway, DOCKER_GATEWAY_UNKNOWN);
 	assert_true(adopted->is_adopted);
 	assert_string_equal(adopted->adopted.name, "c1");

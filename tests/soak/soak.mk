@@ -23,9 +23,9 @@ soak-engines:
 	tests/system/compose/run 20 26
 	for version in 20 26; do HEDDLE_DOCKER=$$version \
 		tests/run -f 'docker stats|earlier release' tests/e2e/engines/docker-start-cost.bats || exit 1; done
-# One test needs the last release, which takes too long to build in the emulator.
+# One test needs release 2.0.0, which takes too long to build in the emulator.
 soak-kernel: deps-kernel
-	TOP_DIR='$(CURDIR)' bash -c '. tests/lib/release.bash && { ! has_release || old_release; }'
+	TOP_DIR='$(CURDIR)' bash -c '. tests/lib/release.bash && { ! has_release 2.0.0-5 || old_release 2.0.0-5; }'
 	$(SUBMAKE) test-kernel
 soak-kubernetes: test-kubernetes
 soak-docs: test-docs
@@ -33,6 +33,7 @@ soak-platforms:
 	tests/system/portability/toolchains forky
 	$(SUBMAKE) test ALL=1 SUITE=trixie
 	$(SUBMAKE) test-arm
+	tests/system/upgrade/run 2.0.0-5
 	tests/system/upgrade/run 2.0.0-4
 	tests/system/upgrade/run 2.0.0-3
 	FROM=2.0.0-4 tests/system/compose/run 28

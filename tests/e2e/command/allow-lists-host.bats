@@ -82,7 +82,7 @@ arrives() {
 }
 
 @test "hand-written lists and their running containers keep their meaning across an upgrade" {
-	need_release ''
+	need_release 2.0.0-5
 	host_start a
 	allow_outside
 	old() { HEDDLE=$OLD_BUILD/heddle PLUGINS=$OLD_BUILD/plugins "$@"; }

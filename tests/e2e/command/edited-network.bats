@@ -264,9 +264,9 @@ edit_again() {
 }
 
 # bats test_tags=slow
-@test "the upgrade from the last release loosens nothing, until a person runs heddle repair" {
+@test "the upgrade from release 2.0.0 loosens nothing, until a person runs heddle repair" {
 	local new=("${HEDDLE_CMD[@]}")
-	need_release ''
+	need_release 2.0.0-5
 	HEDDLE_CMD=("$OLD_BUILD/heddle" "${new[@]:1}" --cni-plugin-path "$OLD_BUILD/plugins")
 	web_with_two
 	edit '.firewall += {internal: true, ingressPolicy: "isolated"}'

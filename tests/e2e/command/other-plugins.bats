@@ -213,11 +213,10 @@ repair_as_before() {
 }
 
 # bats test_tags=slow
-@test "the upgrade removes what the last release's repair added for upstream's containers, and nothing else" {
+@test "the upgrade removes what the repair of release 2.0.0 added for upstream's containers, and nothing else" {
 	local before own
 	need_upstream_plugins
-	has_release 2.0.0-5 || skip "the history lacks the release"
-	old_release 2.0.0-5
+	need_release 2.0.0-5
 	netns_add c
 	engine "$UPSTREAM" ADD a 8080
 	engine "$OLD_BUILD/plugins" ADD c 8082

@@ -147,9 +147,9 @@ CLOSED='NXDOMAIN, NXDOMAIN, silence, silence'
 }
 
 # bats test_tags=slow
-@test "Docker: after an upgrade, a list and servers apply to a container that the last release started" {
+@test "Docker: after an upgrade, a list and servers apply to a container that release 2.0.0 started" {
 	need_dockerd
-	need_release
+	need_release 2.0.0-5
 	local new=$PLUGINS PLUGINS=$BATS_TEST_TMPDIR/plugins program
 	cp -a "$OLD_BUILD/plugins" "$PLUGINS"
 	dns_host

@@ -322,9 +322,9 @@ routers() { on_host a nft -j list set inet heddle routers | jq '.nftables[1].set
 }
 
 # bats test_tags=slow
-@test "dockerd: networks of the last release keep working, and doctor notes what they ignore" {
+@test "dockerd: networks of release 2.0.0 keep working, and doctor notes what they ignore" {
 	need_dockerd
-	old_release
+	need_release 2.0.0-5
 	host_start a b
 	PLUGINS=$OLD_BUILD/plugins docker_host a
 	docker a network create -d heddle --subnet 10.82.0.0/24 -o $BRIDGE.host_binding_ipv4=0.0.0.0 base

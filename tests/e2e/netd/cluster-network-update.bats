@@ -188,9 +188,9 @@ netd_without_option() {
 }
 
 # bats test_tags=slow
-@test "beside a node of the last release, updates and new options are refused by its name" {
+@test "beside a node of release 2.0.0, updates and new options are refused by its name" {
 	local BEFORE
-	build_before ''
+	build_before 2.0.0-5
 	cluster_start a
 	heddle a network create --scope swarm -o egress_rate=1mbit limited
 	host_start b

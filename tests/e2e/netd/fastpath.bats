@@ -428,11 +428,11 @@ has_cleartext() { grep -aq marked "$BATS_TEST_TMPDIR/$1"; }
 }
 
 # bats test_tags=slow
-@test "repair replaces the programs of the last release" {
+@test "repair replaces the programs of release 2.0.0" {
 	local real=$PLUGINS old
-	need_release
+	need_release 2.0.0-5
 	PLUGINS=$OLD_BUILD/plugins
-	[[ -x $PLUGINS/heddle-fastpath ]] || skip "the last release was built without clang or libbpf"
+	[[ -x $PLUGINS/heddle-fastpath ]] || skip "that release was built without clang or libbpf"
 	HEDDLE=$OLD_BUILD/heddle bridge_start true
 	talk
 	old=$(program_ids a)

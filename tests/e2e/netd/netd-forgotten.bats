@@ -162,8 +162,8 @@ forget_while_off() {
 }
 
 # bats test_tags=slow
-@test "a forgotten holder of the cluster key can be readmitted while a node of the last release is a member" {
-	build_before ''
+@test "a forgotten holder of the cluster key can be readmitted while a node of release 2.0.0 is a member" {
+	build_before 2.0.0-5
 	cluster_start a b
 	key_share b a
 	host_start old

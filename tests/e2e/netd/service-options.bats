@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# A service's port at one address or CIDR, --prefer-local and --ip; and services in a cluster with a node of the last release.
+# A service's port at one address or CIDR, --prefer-local and --ip; and services in a cluster with a node of release 2.0.0.
 
 # shellcheck disable=SC2030,SC2031,SC2154 # bats runs each test in a subshell; tests/lib sets variables
 load ../../lib/cluster
@@ -131,13 +131,13 @@ health_is() { [[ $(heddle a service ps --format '{{.Health}}' shop) == "$1" ]]; 
 	wait_for 90 health_is ''
 }
 
-# old COMMAND…: with the programs of the last release
+# old COMMAND…: with the programs of release 2.0.0
 old() { NETD=$OLD_BUILD/netd HEDDLE=$OLD_BUILD/heddle PLUGINS=$OLD_BUILD/plugins "$@"; }
 counts_engine_checks() { [[ $(netd_ask "$1" service.inspect '{"name": "shop"}' | jq .engineHealth) == "$2" ]]; }
 
 # bats test_tags=slow
 @test "with a node of release 2.0.0, services work, new options are refused with its name, and old state keeps its meaning" {
-	need_release 1b3e46a3 netd heddle plugins
+	need_release 2.0.0-5 netd heddle plugins
 	cluster_start a b
 	host_start c
 	old cluster_join c a
@@ -180,7 +180,7 @@ counts_engine_checks() { [[ $(netd_ask "$1" service.inspect '{"name": "shop"}' |
 
 # bats test_tags=slow
 @test "a node of release 2.0.0 that joins later never serves a restricted port, and its changes keep the restriction" {
-	need_release 1b3e46a3 netd heddle plugins
+	need_release 2.0.0-5 netd heddle plugins
 	cluster_start a
 	web_create a
 	task a

@@ -172,9 +172,8 @@ replace_namespace() {
 }
 
 # bats test_tags=slow
-@test "an engine's CHECK accepts a container of the last release before any repair" {
-	has_release || skip "the history lacks the last release"
-	old_release
+@test "an engine's CHECK accepts a container of release 2.0.0 before any repair" {
+	need_release 2.0.0-5
 	PLUGINS=$OLD_BUILD/plugins attach
 	engine_check
 	assert_silent

@@ -78,7 +78,7 @@ host_runs_only() { [[ $(processes_of a | grep -vx "${HOST_PIDS[a]}") == "$1" ]];
 @test "the plugins of the last release start this release's DNS server and relay" {
 	local bin=$BATS_TEST_TMPDIR/plugins
 	mkdir "$bin"
-	old_release
+	need_release
 	cp "$OLD_BUILD"/plugins/{bridge,host-local} "$PLUGINS"/heddle-{names,ports} "$bin"
 	netns_add c1
 	capture on_host a env CNI_COMMAND=ADD CNI_CONTAINERID=c1 CNI_NETNS="$(netns_path c1)" CNI_IFNAME=eth0 CNI_PATH="$bin" \

@@ -12,13 +12,11 @@ import pathlib
 import re
 import subprocess
 import sys
+import tempfile
 
 HERE = pathlib.Path(__file__).resolve().parent
 OLD, NEW, RECORDS = map(pathlib.Path, sys.argv[1:])
-# Marked in earlier manuals and found in their programs, but not interfaces: names of C sources and of a function, which
-# only the debug information has.
-SOURCE_NAMES = {"control.h", "netd.h", "netd_ask", "owner.h", "spaces.h"}
-# Likewise a coincidence: heddle-policy(8) quotes kubectl's --force, and a message of that plugin ended with "in force".
+# Not an interface: heddle-policy(8) quotes kubectl's --force, and a message of that plugin ended with "in force".
 COINCIDENCES = {"word of cni/policy": {"force"}}
 compared = collections.Counter()
 losses = []
@@ -61,13 +59,21 @@ def list_marked_words(pages):
     return {word for span in spans for word in re.findall(r"[A-Za-z][\w.-]{2,}\w", span)}
 
 
+def read_stripped(program):
+    """Symbols and debug information are no interface, and depend on the compiler's flags."""
+    with tempfile.TemporaryDirectory() as directory:
+        copy = pathlib.Path(directory, "stripped")
+        subprocess.run(["strip", "-o", copy, program], check=True)
+        return copy.read_bytes()
+
+
 def list_strings(top, programs):
-    return {word.decode() for program in programs for word in re.findall(rb"[\w.-]+(?=\0)", (top / program).read_bytes())}
+    return {word.decode() for program in programs for word in re.findall(rb"[\w.-]+(?=\0)", read_stripped(top / program))}
 
 
 def compare_words(kind, pages, old_programs, new_programs):
     documented = list_strings(OLD, old_programs) & list_marked_words(pages)
-    documented -= SOURCE_NAMES | COINCIDENCES.get(kind, set())
+    documented -= COINCIDENCES.get(kind, set())
     # The linker may store a string as the end of a longer one.
     present = "\0".join(list_strings(NEW, new_programs)) + "\0"
     compare(kind, documented, {word for word in documented if word + "\0" in present})

@@ -10,6 +10,7 @@
 #include "lib/base/err.h"
 #include "tests/unit/policy_packets.h"
 #include "tests/unit/policy_reference.h"
+#include "tests/unit/seeds.h"
 
 #define NODE "n1"
 
@@ -648,7 +649,7 @@ static void run_seed(uint64_t seed)
 static void random_policies_match_the_reference_implementation(void **state)
 {
 	const char *seed = getenv("SEED"), *seeds = getenv("SEEDS");
-	const uint64_t n = seeds ? strtoull(seeds, NULL, 10) : 100;
+	const uint64_t n = seeds ? strtoull(seeds, NULL, 10) : SEED_COUNT(100);
 
 	(void)state;
 	if (seed)

@@ -29,12 +29,13 @@
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "tests/unit/lab.h"
+#include "tests/unit/seeds.h"
 
 #define OBJECTS	  6
 #define CHUNK	  3   /* names that one chunk of a list covers */
 #define STEPS	  120 /* per simulated run */
 #define CONNS	  64
-#define SEEDS	  200
+#define SEEDS	  SEED_COUNT(200)
 #define TURN_MS	  7
 #define END_STEPS 5000 /* after the last fault, for the store to catch up */
 #define TURNS	  6    /* event loop iterations per step: enough to connect and send */

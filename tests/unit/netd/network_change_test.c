@@ -10,6 +10,7 @@
 #include "lib/base/memory.h"
 #include "netd/model/change-history.h"
 #include "netd/model/network-change.h"
+#include "tests/unit/seeds.h"
 
 #define SPACE "'space': '0102030405060708090a0b0c0d0e0f10'"
 #define OVERLAY(options)                                                                           \
@@ -292,7 +293,7 @@ static void all_changes_of_all_sides_survive_a_partition(void **)
 	AUTO_FREE struct definition *room = xcalloc(CHANGES_MAX, sizeof(*room));
 
 	changes = room;
-	for (unsigned int seed = 1; seed <= 1000; seed++) {
+	for (unsigned int seed = 1; seed <= SEED_COUNT(1000); seed++) {
 		AUTO_JSON json_t *expected = json_object();
 
 		srandom(seed);

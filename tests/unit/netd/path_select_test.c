@@ -18,13 +18,14 @@
 #include "netd/model/tunnel-address.h"
 #include "netd/tunnel/path-select.h"
 #include "tests/unit/addresses.h"
+#include "tests/unit/seeds.h"
 
 #define PORT	 51840
 #define HOSTS	 7
 #define PACKETS	 512
 #define MAPPINGS 64
 #define STEP_MS	 10
-#define SEEDS	 30
+#define SEEDS	 SEED_COUNT(30)
 
 enum kind { PUBLIC, KEEPS_PORT, NEW_PORTS }; /* of a host, or of its NAT */
 

@@ -23,6 +23,7 @@
 #include "overlay/base/digest-set.h"
 #include "overlay/secure/join-token.h"
 #include "tests/unit/overlay_keys.h"
+#include "tests/unit/seeds.h"
 
 #define RECORDS 128
 #define PEOPLE	3
@@ -524,7 +525,7 @@ static void order_of_arrival_makes_no_difference(void **state)
 	make_items();
 	for (unsigned int i = 0; i < THINGS; i++)
 		order[i] = i;
-	for (unsigned int run = 0; run < 100; run++) {
+	for (unsigned int run = 0; run < SEED_COUNT(100); run++) {
 		receive_in_random_order(order);
 		for (unsigned int n = 0; n < 5; n++) {
 			const char name[] = { (char)('a' + n), '\0' };

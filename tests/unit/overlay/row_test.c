@@ -16,8 +16,9 @@
 #include "overlay/base/identity.h"
 #include "overlay/rows/row-table.h"
 #include "overlay/rows/row.pb.h"
+#include "tests/unit/seeds.h"
 
-#define HISTORIES 400
+#define HISTORIES SEED_COUNT(400)
 #define CHANGES	  60
 #define OBSERVERS 4
 #define KEYS	  7

@@ -27,6 +27,8 @@ DEPS_SUITE := $(DEPS_DEMO) bats slirp4netns busybox-static debootstrap debian-ar
 DEPS_KERNEL := $(DEPS_TEST) qemu-system-x86 xz-utils ipvsadm
 DEPS_LINT := clang-format clang-tidy cppcheck shellcheck
 DEPS_FUZZ := clang libclang-rt-dev
+# Where tests/lib/bin/fetch unpacks what it downloads.
+ENGINES_CACHE := $(or $(HEDDLE_ENGINES),$(or $(XDG_CACHE_HOME),$(HOME)/.cache)/heddle/engines)
 # A mirror may fail temporarily, or another apt may hold the lock.
 APT       := DEBIAN_FRONTEND=noninteractive apt-get -y -q -o Acquire::Retries=5 -o DPkg::Lock::Timeout=300
 

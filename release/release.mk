@@ -33,7 +33,7 @@ cross_variables = RELR= SYSROOT='$(call sysroot_of,$(1))' TOOL_PREFIX=$(TRIPLET_
 # $(call make_for,ARCH): make with that architecture's tools.  -s keeps the build's path out of the build ID.
 RELEASE_CFLAGS ?= -O2
 make_for = $(AGAIN) BUILD=build/$(1) BUILD_ARCH=$(1) SAN= STATIC=1 BPF_CLANG= CFLAGS='$(RELEASE_CFLAGS)' CPPFLAGS= LDFLAGS=-s \
-	$(if $(call is_cross,$(1)),$(call cross_variables,$(1)),CC=cc)
+	SMARTCOLS_CACHE= $(if $(call is_cross,$(1)),$(call cross_variables,$(1)),CC=cc)
 
 .PHONY: release $(ARCHS:%=release-%) $(ARCHS:%=toolchain-%)
 $(ARCHS:%=toolchain-%): toolchain-%:
@@ -54,7 +54,7 @@ BUILD_ARCH  = $(HOST_ARCH)
 STATIC_DIR  := $(BUILD)/static
 STATIC_PROGRAMS := $(addprefix $(STATIC_DIR)/,heddle netd heddle-docker heddle-users heddle-firewalld)
 STATIC_GLUE := $(MNL_OWN) $(BUILD)/obj/lib/static/builtin-nss-only.o $(BUILD)/obj/lib/static/gnutls-systemd-stubs.o
-SMARTCOLS_SOURCE := build/util-linux
+SMARTCOLS   := $(STATIC_DIR)/smartcols
 
 # netd serves no TLS: libmicrohttpd's references to GnuTLS resolve to abort(), except those in lib/static/gnutls-systemd-stubs.c.
 WITHOUT_TLS = $(shell $(TOOL_PREFIX)nm -u $(call has,libmicrohttpd.a) 2>/dev/null | \
@@ -69,13 +69,13 @@ $(Q)output=$$($(CC) $(HEDDLE_LDFLAGS:-pie=$(STATIC_KIND)) $(LDFLAGS) -o $@ $^ $(
 endef
 
 $(STATIC_PROGRAMS): $(STATIC_GLUE)
-$(STATIC_DIR)/heddle: $(CLI_SRC:%.c=$(BUILD)/obj/%.o) $(LIBA) $(STATIC_DIR)/libsmartcols.a
+$(STATIC_DIR)/heddle: $(CLI_SRC:%.c=$(BUILD)/obj/%.o) $(LIBA) $(SMARTCOLS)/libsmartcols.a
 	$(call link_release)
 $(STATIC_DIR)/heddle-docker: $(BUILD)/obj/libexec/heddle-docker.o $(DOCKER_DRIVER_SRC:%.c=$(BUILD)/obj/%.o) $(HOSTA) $(LIBA) \
-                             $(STATIC_DIR)/libsmartcols.a
+                             $(SMARTCOLS)/libsmartcols.a
 	$(call link_release)
 $(STATIC_DIR)/heddle-users: $(BUILD)/obj/libexec/heddle-users.o $(USERS_SRC:%.c=$(BUILD)/obj/%.o) $(HOSTA) $(LIBA) \
-                            $(STATIC_DIR)/libsmartcols.a
+                            $(SMARTCOLS)/libsmartcols.a
 	$(call link_release)
 $(STATIC_DIR)/heddle-firewalld: $(BUILD)/obj/libexec/heddle-firewalld.o $(LIBA)
 	$(call link_release,-ldbus-1)
@@ -88,13 +88,12 @@ $(STATIC_DIR)/libnl-3.a $(STATIC_DIR)/libnl-genl-3.a: $(STATIC_DIR)/%: $(SYSROOT
 	$(call say,GEN)
 	$(Q)$(TOOL_PREFIX)objcopy --redefine-sym nl_close=libnl_close $(call has,$*) $@
 
-# Debian ships no static libsmartcols.
-$(SMARTCOLS_SOURCE)/debian/changelog:
-	$(call say,FETCH)
-	$(Q)release/debian-fetch source $(SMARTCOLS_SOURCE) util-linux
-$(STATIC_DIR)/libsmartcols.a: $(SMARTCOLS_SOURCE)/debian/changelog
+# Debian ships no static libsmartcols.  All clones share the one for the tests; a release builds its own.
+SMARTCOLS_CACHE = $(ENGINES_CACHE)/smartcols
+$(SMARTCOLS)/libsmartcols.a:
 	$(call say,BUILD)
-	$(Q)CC='$(CC)' CFLAGS='-O2 $(HARDEN) -ffunction-sections -fdata-sections' release/build-smartcols $(SMARTCOLS_SOURCE) $@
+	$(Q)CC='$(CC)' CFLAGS='-O2 $(HARDEN) -ffunction-sections -fdata-sections' \
+		release/build-smartcols build/util-linux $(@D) '$(SMARTCOLS_CACHE)'
 
 # ---- the archive ---------------------------------------------------------------
 
@@ -104,7 +103,7 @@ archive: all $(STATIC_PROGRAMS)
 	@$(MAKE) --no-print-directory stage STAGE='$(STAGE)' BPF_CLANG= PREFIX=/usr/local \
 		CNIBINDIR=/usr/local/libexec/heddle/cni ZSHDIR=/usr/local/share/zsh/site-functions || { rm -rf '$(STAGE)'; exit 1; }
 	@$(REMOVE_STAGE); SOURCE_DATE_EPOCH=$(RELEASE_TIME) CC='$(CC)' SYSROOT='$(SYSROOT)' TOOL_PREFIX=$(TOOL_PREFIX) \
-		release/archive '$(STAGE)/usr/local' $(STATIC_DIR) $(SMARTCOLS_SOURCE) \
+		release/archive '$(STAGE)/usr/local' $(STATIC_DIR) $(SMARTCOLS) \
 		'$(ARCHIVE_DIR)/heddle-$(VERSION)-linux-$(BUILD_ARCH).tar.gz'
 
 # ---- tests ---------------------------------------------------------------------

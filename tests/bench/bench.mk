@@ -7,10 +7,9 @@ BENCH_SRC := $(filter-out $(addprefix tests/bench/,ask.c ends.c least.c steps.c)
 BENCH_ARGS ?=
 
 # The newest peers that Debian and conda-forge have (tests/lib/bin/fetch).  netavark is left out if it is not there.
-BENCH_PEERS      := $(or $(HEDDLE_ENGINES),$(or $(XDG_CACHE_HOME),$(HOME)/.cache)/heddle/engines)
-UPSTREAM_CNI     := $(BENCH_PEERS)/cni-plugins/usr/lib/cni
-UPSTREAM_VERSION  = $(shell cut -f2 $(BENCH_PEERS)/cni-plugins/versions)
-PEER_NETAVARK    ?= $(shell ls $(BENCH_PEERS)/podman-5/lib/podman/netavark 2>/dev/null)
+UPSTREAM_CNI     := $(ENGINES_CACHE)/cni-plugins/usr/lib/cni
+UPSTREAM_VERSION  = $(shell cut -f2 $(ENGINES_CACHE)/cni-plugins/versions)
+PEER_NETAVARK    ?= $(shell ls $(ENGINES_CACHE)/podman-5/lib/podman/netavark 2>/dev/null)
 
 .PHONY: deps-bench bench bench-run
 deps-bench:

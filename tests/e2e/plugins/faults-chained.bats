@@ -3,12 +3,12 @@
 #
 # faults-chained - fail and kill the chained plugins, built in and alone, at every system call; see faults.py.
 #
+# covers: plugins/chained/{builtin-chain,firewall,portmap}.* tests/lib/py/faults.py
+#
 # bats file_tags=slow
 
 load ../../lib/cni
 load faults
-
-export FAULTS_SAMPLED=1
 
 @test "faults in DEL without port mappings in the request" { faults parts-del-bare portmap-del-bare; }
 

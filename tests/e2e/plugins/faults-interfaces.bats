@@ -3,12 +3,12 @@
 #
 # faults-interfaces - fail and kill ptp, macvlan and host-device at every system call of ADD, DEL and GC; see faults.py.
 #
+# covers: plugins/{ptp,macvlan,host-device}.c tests/lib/py/faults.py
+#
 # bats file_tags=slow
 
 load ../../lib/cni
 load faults
-
-export FAULTS_SAMPLED=1
 
 @test "faults in ptp" { faults ptp-add ptp-del ptp-gc ptp-add-gc; }
 

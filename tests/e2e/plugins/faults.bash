@@ -6,13 +6,16 @@
 
 teardown_file() { netns_sweep; }
 
-# faults SCENARIO...  HEDDLE_FULL=1 injects every error at every call.  Otherwise it is one error, and only at every fifth call
-# if a file sets FAULTS_SAMPLED, or with sanitizers, which take three times as long.
+# faults SCENARIO...: one error, at every fifth call.  The commit decides which fifth, so that successive commits cover all calls and
+# a failure can be repeated.  HEDDLE_EVERY_CALL=1 takes all calls, and HEDDLE_FULL=1 also every error at each.  Sanitizers, which take
+# three times as long, always get a fifth.
 faults() {
-	local scenario sample=()
+	local scenario commit sample=()
 	[[ -z ${HEDDLE_FULL:-} ]] || sample=(--every-error)
-	if [[ -z ${HEDDLE_FULL:-} && -n ${FAULTS_SAMPLED:-} ]] || ldd "$PLUGINS/bridge" 2>/dev/null | grep -q libasan; then
-		sample+=(--each 5)
+	if [[ -z ${HEDDLE_FULL:-}${HEDDLE_EVERY_CALL:-} ]] || ldd "$PLUGINS/bridge" 2>/dev/null | grep -q libasan; then
+		commit=$(git -C "$TOP_DIR" rev-parse HEAD 2>/dev/null) || commit=0
+		sample+=(--each 5 --offset $((0x${commit:0:7} % 5)))
+		echo "faults.py ${sample[*]}"
 	fi
 	for scenario; do
 		"$PY_DIR/faults.py" "${sample[@]}" "$scenario"

@@ -1,8 +1,11 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# faults - fail and kill ADD, DEL and GC at every system call of a recorded run; see faults.py.  HEDDLE_FULL=1 adds
-# errors, and the scenarios of faults-*.bats.
+# faults - fail and kill ADD, DEL and GC at the system calls of a recorded run; see faults.py, and faults.bash for
+# the calls that are taken.
+#
+# covers: plugins/common/{iface-plugin,attachment-host-state}.* plugins/chained/builtin-chain.* lib/kernel/nl.*
+# covers: lib/firewall/ruleset/owned-* tests/lib/py/faults.py
 
 load ../../lib/cni
 load faults
@@ -13,12 +16,7 @@ load faults
 
 @test "faults in firewall's ADD, with a policy, ACLs and anti-spoofing" { faults firewall-add; }
 
-@test "faults in portmap, at every fifth call" {
-	local scenario
-	for scenario in add del gc; do
-		"$PY_DIR/faults.py" --each 5 "portmap-$scenario"
-	done
-}
+@test "faults in portmap" { faults portmap-{add,del,gc}; }
 
 @test "a system call that the kernel restarts is one place for a fault" {
 	cd "$PY_DIR"

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """faults - fail, and kill, a plugin at every system call that it makes
 
-	faults.py [--every-error] [--each N] [--only CALL:K[:ERROR|:KILL]] SCENARIO
+	faults.py [--every-error] [--each N [--offset K]] [--only CALL:K[:ERROR|:KILL]] SCENARIO
 
 A run of the plugin is recorded with strace.  Each system call after main() is
 a pair (call, k): the k-th time that a process makes this call.  For each pair
@@ -665,6 +665,7 @@ def main(doc, scenarios):
 	parser = argparse.ArgumentParser(description=doc, formatter_class=argparse.RawDescriptionHelpFormatter)
 	parser.add_argument("--every-error", action="store_true", help="all errors of a call, not the first alone")
 	parser.add_argument("--each", metavar="N", type=int, default=1, help="one fault in N, for a quick run")
+	parser.add_argument("--offset", metavar="K", type=int, default=0, help="selects which one in N")
 	parser.add_argument("--only", metavar="CALL:K", help="this pair alone, for a person who looks into it")
 	parser.add_argument("scenario", choices=scenarios)
 	args = parser.parse_args()
@@ -673,7 +674,7 @@ def main(doc, scenarios):
 	scenario = scenarios[args.scenario]()
 	passed = failed = missed = 0
 	for number, fault in enumerate(faults(scenario.record(), args.every_error, scenario.begins)):
-		if not wanted(fault, args.only) or number % args.each:
+		if not wanted(fault, args.only) or (number - args.offset) % args.each:
 			continue
 		complaints, reached = scenario.case(fault)
 		missed += not reached

@@ -3,6 +3,8 @@
 # shellcheck disable=SC2016,SC2154 # a script for the host's shell; bats sets some variables
 #
 # allow-flush - an egress list stays closed while the kernel commits `nft flush ruleset`, and the reload that follows
+#
+# covers: lib/firewall/lists/allow-bridge.* lib/kernel/tc-mark-filter.*
 
 load ../../lib/cluster
 load ../../lib/allow

@@ -4,6 +4,8 @@
 #
 # allow-lists-host - allow-lists while their host changes: its rules, its routes, and the release of heddle
 #
+# covers: lib/firewall/lists/* plugins/common/bridge-lists.*
+#
 # bats file_tags=slow
 
 bats_require_minimum_version 1.5.0

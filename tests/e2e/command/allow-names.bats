@@ -6,6 +6,9 @@
 #	web ---- host 198.51.100.10 ---- 198.51.100.1 far, which also has 203.0.113.1 to .3, 192.168.50.1 and 169.254.7.7
 #
 # dns.py answers a name that begins with "ip-" with the address in its first label.
+#
+# covers: lib/firewall/lists/allow-rules.* lib/base/allow-list.* lib/names/{dns-answer,dns-policy,lookup-log}.*
+# covers: libexec/names/{set-writer,forwarder}.* host/inventory/allow-refusals.* tests/stored/{lookups,zone}-*
 
 # shellcheck disable=SC2030,SC2031,SC2034,SC2154 # bats runs each test in a subshell; capture sets out
 

@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # The static archive, as `make archive` packs it, in a root that has only busybox; and its install script there.
+#
+# covers: release/* lib/static/* init/install-tree tests/lib/main-job
 
 # shellcheck disable=SC2016 # the scripts are for the shell in that root
 load ../../lib/base

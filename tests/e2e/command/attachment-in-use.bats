@@ -2,6 +2,9 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # Whether an attachment is in use: all commands agree, whoever created it and whichever of its records remain.
+#
+# covers: host/inventory/{inventory,endpoint-lookup,recheck-endpoint}.* host/repair/cache-rebuild.*
+# covers: host/attachments/{container-find,result-cache}.* lib/cni/{attachment-liveness,owner-tag}.*
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 load ../../lib/command

@@ -2,6 +2,9 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # The command line: help, usage errors and shell completion.
+#
+# covers: cli/{main.c,commands.h,print-docker-network-command.c} cli/print/subcommand-args.* host/base/paths.*
+# covers: lib/base/{strlist,strutil,text}.* completions/* tests/e2e/golden/lines.txt tests/lib/py/lines.py
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 load ../../lib/command

@@ -4,6 +4,8 @@
 # Which queries leave the host, and for which servers: --dns-servers, --internal and an empty egress list
 #
 # Server N of dns.py answers 192.0.2.N.  The host's is number 1.
+#
+# covers: lib/names/dns-policy.* lib/base/dns-servers.* libexec/names/{forwarder,upstream}.* host/attachments/external-dns.*
 
 # shellcheck disable=SC2030,SC2031,SC2034,SC2154 # bats runs each test in a subshell; capture sets out
 

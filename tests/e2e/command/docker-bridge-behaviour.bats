@@ -3,6 +3,8 @@
 #
 # Behaviour that users of Docker's bridge expect, for the containers of every engine.  Host b is
 # another machine on host a's LAN.
+#
+# covers: lib/names/host-docker-internal.* lib/interface/lan-reply-routing.* lib/firewall/forward/masquerade.*
 
 # shellcheck disable=SC2016,SC2154 # scripts for other shells; variables of lib/cluster.bash
 

@@ -2,6 +2,9 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # heddle repair and its watcher apply an edited conflist to running containers, in both directions.
+#
+# covers: host/repair/{network-*,allow-list-change.*,forbidden-connections.*} host/attachments/{applied-config,live-settings}.*
+# covers: lib/firewall/ruleset/surplus-* cli/doctor/held-networks.c tests/stored/applied-*
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # jq programs; bats runs each test in a subshell
 load ../../lib/command

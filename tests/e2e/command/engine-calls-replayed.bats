@@ -2,6 +2,9 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # engine-calls-replayed - names, heddle ps and doctor under the replayed calls and files of Nomad, nerdctl and minikube
+#
+# covers: lib/cni/{container-name,config-dir}.* lib/firewall/ports/nerdctl-reserver.* host/networks/cri-default-network.*
+# covers: tests/lib/py/run_conflist.py
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # jq programs; bats runs each test in a subshell
 

@@ -5,6 +5,8 @@
 # checks that need a container with its own file system.
 #
 #	outside 203.0.113.2 -> host 203.0.113.1:8080 -> c1 10.1.0.2:80
+#
+# covers: cli/doctor/{container-sample,published-port-path,kernel-table-limits}.* host/why/probes-for-doctor-and-users.*
 
 # shellcheck disable=SC2016,SC2154 # jq programs; lib sets what it says
 load ../../lib/command

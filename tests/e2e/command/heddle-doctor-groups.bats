@@ -3,6 +3,8 @@
 #
 # On a network with more than 16 attachments, doctor runs one CHECK per group in the same state.  This must not hide a
 # problem of a single container.
+#
+# covers: cli/doctor/group-similar-attachments.*
 
 # shellcheck disable=SC2030,SC2031,SC2034,SC2154 # bats runs each test in a subshell; capture sets out
 

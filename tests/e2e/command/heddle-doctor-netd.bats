@@ -8,6 +8,8 @@
 #	whose answers a test writes
 #
 # netd is mocked here; netd-*.bats test the real one's responses.
+#
+# covers: cli/doctor/cluster* host/base/netd-request.* tests/lib/py/netd.py
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 load ../../lib/command

@@ -2,6 +2,10 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # heddle doctor: provoke each finding, and check that its suggested fix clears it.
+#
+# covers: cli/doctor/{checks,doctor,this-host,network-configs,kernel-features,third-party}.* host/why/{causes.*,probes-for-*}
+# covers: host/inventory/lease-count.* host/networks/{conf-file,cri-default-network}.* lib/kernel/missing-features.*
+# covers: tests/checks/fixes.*
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 load ../../lib/command

@@ -7,6 +7,9 @@
 #	outside 203.0.113.2 ---- wan0 host vms0 10.8.0.1 ---- vm1 10.8.0.2, vm2 10.8.0.3
 #	                             |
 #	                             c1
+#
+# covers: lib/firewall/forward/transit-filter.* host/repair/forward-guard.* lib/kernel/{forwarding,accept-ra}.*
+# covers: cli/doctor/forwarding-exposure.c cli/restore-host.c
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 load ../../lib/command

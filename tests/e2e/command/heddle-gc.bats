@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # heddle gc: removes orphaned state, and keeps whatever may be alive.
+#
+# covers: cli/gc.c host/gc/{dead-attachments,stale-host-state}.* host/inventory/recheck-endpoint.c lib/cni/attachment-liveness.*
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 load ../../lib/command

@@ -4,6 +4,8 @@
 # A multihomed host whose two ISPs each drop packets with another source address
 #
 #	world 203.0.113.7, 2001:db8:7::7 ==== up0, up1 host 198.51.0.10, 198.51.1.10 ---- web, port 8080
+#
+# covers: lib/firewall/ports/reply-routing.* lib/kernel/fib-rule.c
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 load ../../lib/command

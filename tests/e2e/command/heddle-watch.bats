@@ -3,6 +3,8 @@
 #
 # heddle repair --watch as a work queue: pending work, blocking and retries.  tests/unit/host/work_queue_test.c covers
 # the timing.
+#
+# covers: host/repair/{drift-watch,watcher,work-queue}.* host/attachments/{applied-config,reconcile}.*
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # jq programs; bats runs each test in a subshell
 load ../../lib/command

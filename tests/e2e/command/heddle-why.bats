@@ -4,6 +4,8 @@
 # heddle why - break a path, check the reported cause, and check that the suggested fix opens only that path
 #
 #	outside 192.0.2.1 ---- host 192.0.2.10 ---- web: a 10.1.0.2, b 10.1.0.3 (port 80 at 8080); shop: c 10.2.0.2
+#
+# covers: cli/why.c host/why/* lib/firewall/nft/nft-trace.* lib/kernel/sock-diag.*
 
 # shellcheck disable=SC2030,SC2031,SC2034,SC2154 # bats runs each test in a subshell
 

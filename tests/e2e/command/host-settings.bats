@@ -3,6 +3,9 @@
 #
 # Host settings have an owner: they keep their guard, and are restored by network rm and by the package's removal.
 # Drafts change nothing at all.
+#
+# covers: lib/kernel/{host-settings,sysctl}.* lib/firewall/ports/route-localnet.* cli/{restore-host,doctor/forwarding-exposure}.c
+# covers: host/networks/conf-dir-without-engine.* debian/*.{prerm,postrm} tests/stored/settings-*
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 load ../../lib/command

@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # include-layers - make lint rejects an include from a higher layer
+#
+# covers: tests/checks/arrows*
 
 # shellcheck disable=SC2154 # capture sets what a command said
 load ../../lib/base

@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # leases - lease files that were deleted under running containers, and those of an earlier boot
+#
+# covers: ipam/{host-local,lease,lease-index}.* lib/cni/attach-record.*
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # jq programs; bats runs each test in a subshell
 load ../../lib/command

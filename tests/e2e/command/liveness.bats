@@ -2,6 +2,9 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # liveness - repair touches only what is alive, and gc only what is dead, whatever an engine does meanwhile
+#
+# covers: lib/cni/{attach-record,attachment-liveness,del-marker,repair-preconditions}.* host/gc/dead-attachments.*
+# covers: host/inventory/recheck-endpoint.c host/repair/cache-rebuild.* lib/base/lock.* tests/stored/attached-1.json
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # jq programs; bats runs each test in a subshell
 load ../../lib/command

@@ -4,6 +4,8 @@
 # make install: where it puts files, and which files it leaves alone.
 #
 # /usr/lib/cni is replaced by a test directory in a private mount namespace; dpkg still reports who owns the paths.
+#
+# covers: Makefile init/{install.mk,install-tree} man/*.scd host/base/paths.* host/attachments/plugin-find.c lib/base/build-id.*
 
 setup() {
 	cd "$BATS_TEST_DIRNAME/../../.." || return 1

@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # random-events - check random event sequences on one host against the invariants of tests/soak/model/model.py
+#
+# covers: tests/soak/model/* host/gc/dead-attachments.* host/repair/watcher.*
 
 load ../../lib/command
 

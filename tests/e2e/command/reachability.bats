@@ -8,6 +8,9 @@
 #	         web: server, same      two: other      back (internal): internal      four (IPv4 only): server4
 #
 # The host did not forward before heddle was installed.  Every client routes everything through the host.
+#
+# covers: lib/firewall/forward/forward-policy.* lib/firewall/ruleset/ruleset-{inet,bridge}.c lib/firewall/fastpath/fastpath.*
+# covers: lib/network/conflist.* tests/lib/py/reachability.py
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # that shell's variable; bats runs each test in a subshell
 load ../../lib/command

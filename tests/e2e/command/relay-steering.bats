@@ -2,6 +2,9 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # relay-steering - heddle-ports selects the same TCP clients by sk_lookup as by tproxy, which a UDP port brings back
+#
+# covers: libexec/ports/{steering,relay-nft-rules}.* lib/firewall/ruleset/ruleset-relay.c lib/kernel/bpf.*
+# covers: tests/lib/py/{relay,sk_lookup_probe}.py
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2153,SC2154,SC2317 # that shell's variable; bats runs each test in a subshell; variables of tests/lib; callbacks
 

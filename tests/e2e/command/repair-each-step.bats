@@ -3,6 +3,9 @@
 #
 # repair-each-step - remove everything that ADD configures from under a running container.  CHECK reports it, REPAIR restores the
 # host, the container and connectivity, and DEL leaves nothing.
+#
+# covers: plugins/common/{iface-plugin,attachment-host-state}.* plugins/chained/builtin-chain.* lib/interface/{iface,veth}.*
+# covers: conf-examples/parts.conflist
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # jq programs; bats runs each test in a subshell
 

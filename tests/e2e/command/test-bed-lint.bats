@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # test-bed-lint - make lint rejects a copy of a function of tests/lib, and a dockerd that is started elsewhere
+#
+# covers: tests/checks/test-bed
 
 # shellcheck disable=SC2016 # lines of other scripts
 load ../../lib/base

@@ -3,6 +3,9 @@
 #
 # After any sequence of updates, a host has the same rules, links and reachability as one whose network was created with
 # the final settings, once the containers that the command named are restarted.  SEEDS='7 8' runs other sequences.
+#
+# covers: lib/network/{update,conflist-patch}.* host/update/{local-network,restarts}.* host/repair/network-*
+# covers: host/attachments/live-settings.* lib/firewall/ruleset/surplus-*
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # jq programs; bats runs each test in a subshell
 load ../../lib/command

@@ -1,5 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
+#
+# covers: tests/soak/vpns-and-hardening
 
 load ../../lib/base
 

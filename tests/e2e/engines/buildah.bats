@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # buildah.bats - RUN in a Containerfile gets its network from heddle's plugins
+#
+# covers: plugins/bridge.c conf-examples/podman/containers.conf
 
 bats_require_minimum_version 1.5.0
 load podman-cni

@@ -4,6 +4,8 @@
 # dnsname-podman - an unmodified Podman 4 adds dnsname to its networks
 #
 # See podman-cni.bash for the topology.  The host's resolv.conf lists a loopback and an external address, where no server responds.
+#
+# covers: plugins/{,chained/}dnsname.c lib/names/per-network-server-address.*
 
 # shellcheck disable=SC2154 # podman-cni.bash
 

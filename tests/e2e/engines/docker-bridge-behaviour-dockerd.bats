@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # What command/docker-bridge-behaviour.bats tests, for containers of a real dockerd.
+#
+# covers: lib/names/host-docker-internal.* lib/interface/lan-reply-routing.* libexec/docker-driver/dns-lookup.c
 
 # shellcheck disable=SC2154 # set by lib/cluster.bash
 

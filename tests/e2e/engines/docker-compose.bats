@@ -6,6 +6,8 @@
 #
 #	outside -> :80 proxy --front-- app --back (internal)-- db
 #	               `--shared-- mon, attached by heddle attach
+#
+# covers: libexec/docker-driver/{endpoint,inspect-after-join,resolver,sandbox}.* host/why/container-inventory.*
 
 # shellcheck disable=SC2154,SC2016 # the libraries set them; programs for other shells
 

@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # A Docker container's interfaces: their number, names and addresses.
+#
+# covers: libexec/docker-driver/{endpoint,sandbox}.* lib/docker/endpoint-record.*
 
 # shellcheck disable=SC2154,SC2016 # the libraries set them; jq programs
 

@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # heddle repair --watch alongside an active dockerd.
+#
+# covers: host/repair/{drift-watch,watcher}.*
 
 # shellcheck disable=SC2154 # set by lib/cluster.bash
 

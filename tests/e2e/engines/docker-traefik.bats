@@ -9,6 +9,8 @@
 #	                       --wiki_default--- app, db
 #	                       --proxy---------- blog's app, wiki's app and db
 #
+# covers: libexec/docker-driver/exposed-ports.* lib/firewall/coexist/forward-drop-search.*
+#
 # bats file_tags=slow
 
 # shellcheck disable=SC2154,SC2016 # the libraries set them; programs for other shells

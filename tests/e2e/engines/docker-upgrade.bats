@@ -3,6 +3,8 @@
 #
 # A host whose netd was Docker's driver is upgraded, restarted, rebooted and downgraded.
 #
+# covers: libexec/docker-driver/adopt* cli/print-docker-network-command.c
+#
 # bats file_tags=slow
 
 # shellcheck disable=SC2154 # the libraries set them

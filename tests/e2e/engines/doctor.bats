@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # heddle doctor checks what programs in containers of Docker and Podman see.  Host b is the router and the name server of host a.
+#
+# covers: cli/doctor/{container-sample,resolv-conf}.* host/why/confined-file-read.*
 
 # shellcheck disable=SC2154,SC2016 # the libraries set them; jq programs
 

@@ -8,6 +8,8 @@
 #	hb-... 10.61.0.1/24 -- containers of heddle	zz-heddle-n.conflist
 #
 # All tests share the host a, whose /etc/cni/net.d is $CNI_CONF_DIR.
+#
+# covers: host/networks/cri-default-network.* lib/cni/config-dir.* host/attachments/result-cache.* tests/lib/py/cri.py
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 load ../../lib/command

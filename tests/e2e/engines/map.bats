@@ -7,6 +7,8 @@
 #	                          `--vault (overlay, encrypted)------------'
 #
 #	HEDDLE_SCREENSHOTS=DIRECTORY		keeps pictures at desktop and phone size
+#
+# covers: cli/map/* cli/map-server.c
 
 # shellcheck disable=SC2154,SC2016 # the libraries set them; jq programs
 

@@ -7,6 +7,8 @@
 # steps.  Only a gets heddle, with one container of its own.  After each step the host c must reach the same ports on both, and
 # rules, routes and links must be the same.
 #
+# covers: host/attachments/attachment-origin.* cli/restore-host.c debian/heddle.{postinst,prerm,postrm}
+#
 # bats file_tags=slow
 
 # shellcheck disable=SC2016,SC2154 # for inner shells; the libraries set them

@@ -5,6 +5,10 @@
 #
 # The first six tests are a matrix.  Each makes the nine networks CREATOR-CONTAINER: created by heddle, docker or podman, with no
 # container, a stopped one or a running one.  It then lets one tool remove or prune them all, and names those that must go.
+#
+# covers: host/networks/{container-references,creator-and-alias,docker-id-map,docker-mirror,engine-sync,podman-mirror}.*
+# covers: host/gc/network-remove.* libexec/docker-driver/{network,adopt-network-config,watch-events}.c
+# covers: cli/{doctor/docker,lxc-environment}.c
 
 # shellcheck disable=SC2154 # the libraries set them
 

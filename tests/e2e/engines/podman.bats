@@ -5,6 +5,8 @@
 #
 # See podman-cni.bash for the topology.  After every test Podman removes all containers and networks, and no state may remain: see
 # engine_clean.
+#
+# covers: plugins/{bridge,chained/portmap,chained/firewall}.c ipam/requested-ips.* conf-examples/podman/*
 
 bats_require_minimum_version 1.5.0
 load podman-cni

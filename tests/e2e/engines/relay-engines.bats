@@ -3,6 +3,9 @@
 #
 # heddle-ports for containers of Docker, of Podman 5 and on an overlay network.  Host a has IPv4-only containers; host b is
 # an IPv6 client outside.  command/relay.bats has the relay's policy.
+#
+# covers: lib/firewall/ports/port-relay-policy.* lib/firewall/coexist/forward-drop-search.*
+# covers: libexec/docker-driver/{host-binding,published-ports}.*
 
 # shellcheck disable=SC2154 # the libraries set them
 

@@ -5,6 +5,8 @@
 # One network over the cluster tunnel, for Docker, Podman and rootless containers:
 #
 #	a: public, user's namespace	b: at home, Docker	c: at another home, Podman
+#
+# covers: netd/tunnel/cluster-tunnel.*
 
 load ../../lib/cluster
 load ../../lib/nat

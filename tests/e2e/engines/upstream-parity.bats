@@ -4,6 +4,8 @@
 # upstream-parity - the same config creates the same network as with the upstream plugins
 #
 # twins.py defines what is compared; the upstream plugins come from Debian's package.
+#
+# covers: conf-examples/*.conflist man/*.scd docs/reference.md tests/checks/keys tests/lib/py/twin*.py plugins/*.c lib/cni/result.*
 
 load ../../lib/cni
 

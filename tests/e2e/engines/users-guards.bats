@@ -4,6 +4,9 @@
 # users-guards.bats - what a user's container cannot take from others: the table under "Security model" in docs/users.md
 #
 # The containers are plain namespaces owned by the users.
+#
+# covers: libexec/heddle-users.c libexec/users/* host/users/{users-acl,recent-addresses}.* lib/firewall/ports/rootless-rules.*
+# covers: lib/network/rootless-antispoof.* host/base/service-port.h tests/lib/py/users.py
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # text for other shells; what bats sets
 
 bats_require_minimum_version 1.5.0

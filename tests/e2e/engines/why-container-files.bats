@@ -4,6 +4,8 @@
 # why-container-files - heddle why for engine containers, which have their own file systems
 #
 # See podman-cni.bash for the topology.  The host's name server is unreachable.
+#
+# covers: host/why/{confined-file-read,dns,read-file-run-command}.*
 
 bats_require_minimum_version 1.5.0
 load podman-cni

@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # heddle why, with Docker, Compose and Podman containers.  See why-host.bash for the topology and for how to add a fault.
+#
+# covers: host/why/{blame-rule,causes,compose-fix,container-inventory,container-state,host-port,target-listeners}.*
 
 # shellcheck disable=SC2154,SC2016 # the libraries set what they say; programs for other shells
 

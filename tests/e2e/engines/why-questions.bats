@@ -4,6 +4,8 @@
 # heddle why, for faults from public questions about Compose and Podman.  A real request confirms each fault before heddle
 # diagnoses it.  See why-host.bash for the topology and for how to add a fault.
 #
+# covers: host/why/{causes,compose-fix,container-state,dns,probe-result,subnet-overlap}.*
+#
 # bats file_tags=slow
 
 # shellcheck disable=SC2154,SC2016 # the libraries set what they say; programs for other shells

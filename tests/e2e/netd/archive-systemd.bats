@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # The static archive's install script on a host with a real systemd.
+#
+# covers: release/install init/install-tree init/*.{service,socket}
 
 # shellcheck disable=SC2016,SC2154 # for inner shells; tests/lib sets variables
 load ../../lib/cluster

@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # Allow-lists on cluster networks, and on their services' published ports
+#
+# covers: netd/plane/services/client-filter.c netd/model/network-change.* lib/network/allow-options.*
 
 # shellcheck disable=SC2154 # bats sets output
 

@@ -5,6 +5,9 @@
 #
 #	c1  c2      c3
 #	host a      host b		the overlay web, or on host a the bridge network web
+#
+# covers: lib/firewall/fastpath/* lib/firewall/lists/allow-rules.* libexec/fastpath/* host/attachments/fastpath-repair.*
+# covers: cli/doctor/fastpath.c tests/lib/py/{abort,echo}.py
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # jq programs; bats runs each test in a subshell
 # bats file_tags=br_netfilter

@@ -9,6 +9,9 @@
 #	HEDDLE_GOLDEN=write bats tests/e2e/netd/footprint.bats && git diff tests/e2e/golden
 #
 # Each variant has a host of its own, and all take each step together, so that they wait for helpers to exit only once.
+#
+# covers: tests/e2e/golden/footprint-* tests/lib/py/footprint.py lib/kernel/host-settings.* lib/base/well-known-paths.h
+# covers: debian/heddle.prerm
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # for inner shells; bats runs each test in a subshell
 load ../../lib/cluster

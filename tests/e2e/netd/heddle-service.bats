@@ -2,6 +2,9 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # heddle service: a name and a VIP, with tasks on several hosts.
+#
+# covers: cli/service.c cli/services/{drain.*,service-*} netd/services/* netd/model/service-* netd/networks/vip.c
+# covers: overlay/blocks/vip-reservation.c
 
 # shellcheck disable=SC2030,SC2031,SC2154 # bats runs each test in a subshell; tests/lib sets variables
 load ../../lib/cluster

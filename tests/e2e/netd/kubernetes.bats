@@ -3,6 +3,10 @@
 #
 # heddle-kubernetes: nodes discover each other only through the API server.  kube_api.py mocks it; `make test-kubernetes` uses a
 # real one.
+#
+# covers: kubernetes/*.{c,h} kubernetes/{heddle.yaml,kubernetes.mk} kubernetes/api/*
+# covers: kubernetes/policy/{agent,evaluate,explain-connection,parse}.* host/why/kubernetes-pod-query.* lib/base/json-lenient.*
+# covers: tests/lib/py/{kube_api,odd_pods}.py
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell; tests/lib sets variables
 load ../../lib/cluster

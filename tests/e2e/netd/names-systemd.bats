@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # heddle-names under a real systemd: it runs as its own service, whoever starts it
+#
+# covers: libexec/heddle-names.c libexec/names/{set-writer,sockets}.* lib/base/{helper-daemon,fd-passing}.* tests/lib/py/resolve.py
 
 # shellcheck disable=SC2016,SC2154 # for the inner shell; tests/lib sets variables
 bats_require_minimum_version 1.5.0

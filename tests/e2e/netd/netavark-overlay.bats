@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # Podman 5's driver on a network of a cluster, called as netavark calls it
+#
+# covers: libexec/netavark/{attach,create}.c
 # shellcheck disable=SC2154 # bats sets output
 
 load ../../lib/cluster

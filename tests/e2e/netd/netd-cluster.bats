@@ -2,6 +2,10 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # Membership: discovery, failure detection and rejoining.
+#
+# covers: overlay/{base,members}/*
+# covers: netd/cluster/{advertise*,clo*,cluster.*,event*,gossip*,join*,pending*,private.h,register*,status.c,vmgenid.c}
+# covers: netd/transport/* netd/node/node-state.* netd/loop/metrics.* tests/e2e/golden/metrics.txt docs/metrics.md
 
 # shellcheck disable=SC2016 # jq programs
 bats_require_minimum_version 1.5.0

@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # Coexistence with Docker: br_netfilter is on, and `ip filter FORWARD` has policy DROP.
+#
+# covers: netd/plane/firewall-coexist.c lib/firewall/coexist/firewall-coexist.*
 
 load ../../lib/cluster
 load iptables-lock

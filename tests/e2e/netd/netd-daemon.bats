@@ -2,6 +2,9 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # The netd process: configuration, user and access control, signals, systemd notification, a full disk, and SIGKILL.
+#
+# covers: netd/{daemon.*,main.c} netd/loop/* netd/node/{config,daemon-context,lmdb-store,metrics-server,privileges-and-notify}.*
+# covers: lib/base/unix-socket.* conf-examples/netd.conf
 
 # shellcheck disable=SC2016 # jq programs
 load ../../lib/cluster

@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # netd's docker.* methods and metrics describe what heddle-docker serves.  The tests call the driver as dockerd does.
+#
+# covers: netd/docker-* lib/docker/driver-call-counters.*
 
 # shellcheck disable=SC2154 # tests/lib sets variables
 load ../../lib/cluster

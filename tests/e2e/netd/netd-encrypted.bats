@@ -3,6 +3,8 @@
 #
 # Encrypted networks: no cleartext reaches the underlay, whatever happens to netd, the keys or the interface.  Uses kernel
 # WireGuard, or wireguard-go as a fallback.
+#
+# covers: netd/wireguard/* netd/networks/wireguard-encryption.c netd/model/tunnel-address.*
 
 load ../../lib/cluster
 

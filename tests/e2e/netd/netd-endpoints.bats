@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # netd's methods for endpoints and packets, in states that other tests pass through too quickly
+#
+# covers: netd/networks/{endpoint-methods,endpoints,dead-endpoint-reclaim,remote-trace}.c overlay/rows/* tests/lib/c/ask.c
 
 # shellcheck disable=SC2154 # bats sets output
 load ../../lib/cluster

@@ -3,6 +3,9 @@
 # shellcheck disable=SC2016,SC2030,SC2031 # shells of hosts; each test has its own variables
 #
 # Cluster faults: no avoidable packet loss, no duplicate address, no lost network, and automatic recovery.
+#
+# covers: overlay/{blocks,rows}/* netd/cluster/{boot-ready,clock-jump-detect,gossip-lifecycle,start-mode}.c
+# covers: netd/networks/{endpoint-restore,endpoints,ipam,vip}.c netd/node/{link-liveness,lmdb-store}.*
 
 load ../../lib/cluster
 

@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # A forgotten host that returns: every node says so, a key rotation locks it out, and an operator can readmit it.
+#
+# covers: netd/cluster/{forgotten-member,key-methods,key-rotation,node-forget}.* overlay/blocks/forget-record.*
 
 # shellcheck disable=SC2016,SC2030,SC2031 # jq programs; bats runs each test in a subshell
 

@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # Hosts that differ in NIC MTU, attached LANs and other software, and hosts that change address.
+#
+# covers: netd/networks/{lan-overlap,network-state}.c netd/node/{seed-resolver,underlay}.* netd/cluster/advertise-address.c
 
 # shellcheck disable=SC2016 # jq programs
 load ../../lib/cluster

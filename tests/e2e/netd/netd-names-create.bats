@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # DNS on multi-host networks: `heddle network create` enables it unless --disable-dns is given
+#
+# covers: netd/networks/{conflist-writer,dns-zones}.c host/networks/cluster-network.*
 
 # shellcheck disable=SC2154 # bats sets output
 

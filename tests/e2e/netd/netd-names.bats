@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # DNS on multi-host networks: each host answers for the containers of all hosts.
+#
+# covers: netd/names/* netd/networks/dns-zones.c lib/names/zone-file* overlay/rows/endpoint-row.* docs/operations.md
 
 # shellcheck disable=SC2154 # bats sets output
 

@@ -3,6 +3,8 @@
 # shellcheck disable=SC2016,SC2154 # jq programs; bats and tests/lib set variables
 #
 # Hosts with two NICs: eth0 is private to the hosts, eth1 has a public address.
+#
+# covers: netd/cluster/advertise-address.c netd/node/underlay.* netd/transport/sockets.* netd/plane/services/routing-mesh.c
 
 load ../../lib/cluster
 load service-clients

@@ -2,6 +2,10 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # Operator commands, valid and invalid, and their output.
+#
+# covers: overlay/blocks/* overlay/rows/endpoint-count-query.*
+# covers: netd/cluster/{method-params,node-*,owned-ranges-json,split-brain,vni-subnet-alloc}.*
+# covers: netd/networks/{dead-endpoint-reclaim,ipam,network-methods}.c cli/{,doctor/}cluster.*
 
 # shellcheck disable=SC2030,SC2031,SC2154 # bats runs each test in a subshell; tests/lib sets variables
 bats_require_minimum_version 1.5.0

@@ -3,6 +3,8 @@
 # shellcheck disable=SC2016,SC2154 # jq programs; bats and tests/lib set variables
 #
 # Tunnel peers without a direct path: heddle doctor and heddle why explain why, and their suggested fix opens one.
+#
+# covers: host/why/indirect-node-path.* netd/cluster/tunnel-path-methods.c netd/tunnel/path-*
 
 load ../../lib/cluster
 load ../../lib/nat

@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # Hosts that lost contact reconnect, and lost hosts can be forgotten.
+#
+# covers: netd/cluster/node-forget.c overlay/blocks/{forget-record,range-takeover}.*
 
 # shellcheck disable=SC2016,SC2030,SC2031 # jq programs; bats runs each test in a subshell
 

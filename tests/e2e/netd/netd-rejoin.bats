@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # Joins that take time: right after a leave, while the admitter may still list the node as a member, or behind a firewall.
+#
+# covers: netd/cluster/{join*,pending-calls.c} lib/cni/netd-join.*
 
 load ../../lib/cluster
 

@@ -4,6 +4,8 @@
 #
 # ISPs, NATs and firewalls that pass only some traffic.  Hosts advertise only verified reachability, so containers connect
 # whenever a path exists.
+#
+# covers: netd/tunnel/* netd/cluster/endpoint-advert-gossip.c netd/node/seed-resolver.* tests/lib/py/pcp.py
 
 load ../../lib/cluster
 load ../../lib/nat

@@ -2,6 +2,9 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # Traffic from non-members, and join authorization: invalid input is rejected and counted, with no other effect.
+#
+# covers: overlay/secure/* netd/transport/* netd/cluster/{join-handshake.*,key-*,token-*,gossip-io.c,misbehaving-nodes.c}
+# covers: netd/loop/control-server.* docs/control.md tests/lib/py/netd.py
 
 load ../../lib/cluster
 

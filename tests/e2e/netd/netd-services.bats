@@ -3,6 +3,9 @@
 # shellcheck disable=SC2154 # bats and tests/lib set variables
 #
 # Services: one VIP for the tasks of all hosts, and a published port on every node.
+#
+# covers: netd/services/* cli/service.c cli/services/{drain.*,replica*,rolling-update.*,task-readiness.*}
+# covers: netd/plane/services/load-balancer.* lib/firewall/ports/udp-reply-source.* docs/services.md tests/system/docs/typist.py
 
 load ../../lib/cluster
 load ../../lib/podman

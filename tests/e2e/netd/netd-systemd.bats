@@ -2,6 +2,9 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # The unit from `make install` under a real systemd: readiness, user, sandbox, and the effects of a stop, a restart and a crash.
+#
+# covers: init/heddle-{netd.*,repair.service} init/heddle.sysusers debian/heddle-netd.{preinst,postinst} netd/main.c
+# covers: netd/node/privileges-and-notify.* netd/loop/unix-listener.* lib/base/socket-activation.* lib/docker/driver-call-counters.*
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # awk; bats runs each test in a subshell; tests/lib sets variables
 load ../../lib/cluster

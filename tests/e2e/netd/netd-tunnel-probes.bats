@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # Tunnel probes: container traffic dropped by a firewall between hosts is reported with the host, direction and size.
+#
+# covers: netd/networks/tunnel-probe.c netd/plane/{vxlan-probe-frame,packet-socket}.*
 
 load ../../lib/cluster
 

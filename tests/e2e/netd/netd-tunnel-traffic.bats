@@ -4,6 +4,8 @@
 #
 # Container traffic over the cluster tunnel, on each path type: full-size packets, bulk transfers, and published ports on hosts
 # behind NAT.  Engines are in engines/tunnel-engines.bats.
+#
+# covers: netd/tunnel/{cluster-tunnel,interface,tcp-fallback}.*
 
 load ../../lib/cluster
 load service-clients

@@ -3,6 +3,8 @@
 # shellcheck disable=SC2016,SC2154 # jq programs; bats and tests/lib set variables
 #
 # A cluster with a tunnel: hosts behind NAT and one with a public address.  Uses kernel WireGuard, or wireguard-go as a fallback.
+#
+# covers: netd/tunnel/* netd/cluster/endpoint-advert-gossip.c netd/model/tunnel-address.* netd/wireguard/{device,kernel,userspace}.*
 
 load ../../lib/cluster
 load service-clients

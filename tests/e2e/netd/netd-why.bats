@@ -4,6 +4,8 @@
 # heddle why for a container on another host: the remote netd reports which rule drops the packet
 #
 #	host a: web 10.30.0.101 ── tunnel ── host b: db 10.30.0.102, port 80
+#
+# covers: host/why/remote-node.* {netd/networks,overlay/rows}/remote-trace.* lib/firewall/nft/nft-trace.*
 
 load ../../lib/cluster
 

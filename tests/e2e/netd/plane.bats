@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # plane - netd's data plane in isolation: the kernel state that it creates and reconciles
+#
+# covers: netd/plane/*.{c,h} lib/firewall/nft/nft-element-sync.* overlay/rows/desired-fdb.* tests/lib/c/plane/* tests/lib/py/vxlan.py
 
 load ../../lib/plane
 

@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # NetworkPolicies between pods on two nodes of an overlay.  policy.bats covers one node.
+#
+# covers: kubernetes/policy/{ruleset,pod-policy-model}.* tests/lib/py/policy_chance.py
 
 # shellcheck disable=SC2154 # tests/lib sets variables
 load ../../lib/cluster

@@ -6,6 +6,9 @@
 #	db  client  other
 #	 |    |       |
 #	 bridge pods0        host: the agent, whose objects come from the test (tests/lib/c/policy.c)
+#
+# covers: kubernetes/policy/* plugins/{,chained/}policy.c lib/cni/pod-registry.* tests/lib/c/policy.c tests/lib/py/policy_*.py
+# covers: tests/stored/pod-* tests/system/kubernetes/policies.json
 
 # shellcheck disable=SC2016,SC2034,SC2154 # jq programs; variables of tests/lib
 

@@ -4,6 +4,8 @@
 # readme - the documented commands behave as described, on a host made of namespaces
 #
 # `make test-docs` runs all pages on a Debian with systemd and engines.
+#
+# covers: README.md docs/{questions,nftables}.md tests/system/docs/typist.py
 
 # shellcheck disable=SC2154 # tests/lib sets variables
 load ../../lib/cluster

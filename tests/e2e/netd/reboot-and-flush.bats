@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # The short form of `make test-days`: a reboot, a flushed firewall and a clean-up.
+#
+# covers: tests/soak/days/{run,engines-host.bash} init/heddle-repair.service tests/lib/py/reach.py
 
 # shellcheck disable=SC2154 # tests/lib sets variables
 load ../../lib/cluster

@@ -3,6 +3,8 @@
 # shellcheck disable=SC2034 # services.bash reads STATE
 #
 # services-mesh - the routing mesh (services' published ports on every host), with only netd's data plane
+#
+# covers: netd/plane/services/* lib/firewall/ruleset/mesh-addresses.h tests/lib/c/plane/* tests/lib/py/{tell,vxlan}.py
 
 load ../../lib/plane
 load ../../lib/plane-services

@@ -3,6 +3,8 @@
 # shellcheck disable=SC2154 # bats and tests/lib set variables
 #
 # Day-two operation of services: healed partitions, a reboot, an upgrade.
+#
+# covers: netd/services/definitions.c netd/model/{change-history,service-def}.* overlay/definitions/*
 
 load ../../lib/cluster
 load service-clients

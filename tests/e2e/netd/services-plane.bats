@@ -3,6 +3,8 @@
 # shellcheck disable=SC2034,SC2154 # services.bash reads TASKS and STATE, and their keys are words
 #
 # services-plane - netd's load balancing in isolation: VIPs, and the kernel state that it creates and reconciles
+#
+# covers: netd/plane/services/* lib/firewall/nft/nft-element-sync.* tests/lib/c/plane/* tests/lib/py/tell.py
 
 load ../../lib/plane
 load ../../lib/plane-services

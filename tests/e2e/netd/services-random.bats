@@ -8,6 +8,8 @@
 # service existed.
 #
 #	SEED=7 EVENTS=40 bats tests/e2e/netd/services-random.bats
+#
+# covers: netd/services/backend-tasks.c netd/plane/services/reconcile.c
 
 load ../../lib/cluster
 load service-clients

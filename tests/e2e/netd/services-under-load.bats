@@ -6,6 +6,8 @@
 #
 # A request may fail only if it was connected to a task when that was killed.  A SYN sent to a dead task is retransmitted by the
 # client's kernel and then reaches another task.
+#
+# covers: netd/services/backend-* netd/plane/services/conntrack-flush.c tests/lib/py/crowd.py
 
 load ../../lib/cluster
 load service-clients

@@ -3,6 +3,8 @@
 #
 # heddle-users with the units from `make install`, under a real systemd.  Rejected requests are tested in
 # engines/heddle-users.bats.
+#
+# covers: init/heddle-users.* libexec/heddle-users.c
 
 # shellcheck disable=SC2016,SC2154 # text for other shells; tests/lib sets variables
 load ../../lib/cluster

@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # heddle doctor names the daemons that still run an older build
+#
+# covers: cli/doctor/versions.c lib/base/{build-id.*,version*}
 
 # shellcheck disable=SC2016,SC2154 # for the inner shell; cluster.bash sets what it says
 load ../../lib/cluster

@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # heddle why on a service: the verdict is about the task that the load balancer picked for the probe.
+#
+# covers: host/why/service-vip.*
 
 # shellcheck disable=SC2030,SC2031,SC2154 # bats runs each test in a subshell; the libraries set variables
 load ../../lib/cluster

@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # confined - the processes that parse containers' packets; tests/unit/lib/confine_test.c has what they cannot do
+#
+# covers: lib/base/{confine,file-broker,syscall-filter,fd-passing}.* plugins/dhcp/confined-client.* tests/lib/bin/confined
 
 load ../../lib/cni
 

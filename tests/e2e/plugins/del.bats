@@ -3,6 +3,9 @@
 #
 # del - bridge's DEL finds the attachment's state from minimal input, removes only that, and returns as soon as the link
 # is gone
+#
+# covers: plugins/common/attachment-host-state.c lib/kernel/{async-close,netns}.* lib/cni/{del-marker,owner-tag}.* lib/interface/veth.*
+# covers: tests/lib/py/pipes.py
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # jq programs; bats runs each test in a subshell; variables of tests/lib
 

@@ -8,6 +8,10 @@
 #	hv…---named0---hv…    host    hv…---other0
 #
 # LOOKUPS=100000 tests/run -f 'no query' FILE: that many, while 50 containers a second come and go
+#
+# covers: plugins/{,chained/}dnsname.c lib/names/{register-names.*,server-setup.*,zone-file*} libexec/heddle-names.c
+# covers: libexec/names/{sk-lookup,sockets,supervisor}.c lib/base/helper-daemon.* conf-examples/dnsname.conflist
+# covers: tests/lib/py/{churn,resolve}.py
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 

@@ -2,6 +2,9 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # firewall-lists - ingress and egress ACLs and the fwmark, verified with traffic (topology in lib/firewall.bash)
+#
+# covers: lib/firewall/lists/{acl,allow-rules}.* lib/firewall/ruleset/shared-chain.c plugins/chained/firewall.c lib/base/ip-protocol.*
+# covers: conf-examples/firewall-lists.conflist
 
 # shellcheck disable=SC2016,SC2034,SC2154 # jq programs; variables of the files that are loaded
 

@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # firewall-spoof - spoofchk: a container can send only from its own addresses, verified with raw frames (see forge.py)
+#
+# covers: lib/firewall/forward/antispoof.* lib/firewall/ruleset/ruleset-bridge.c tests/lib/py/{forge,frames,hasty}.py
 
 # shellcheck disable=SC2016,SC2034,SC2153,SC2154 # jq programs; variables of the files that are loaded
 

@@ -2,6 +2,10 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # firewall - which container traffic is forwarded, verified with traffic (topology in lib/firewall.bash)
+#
+# covers: plugins/{,chained/}firewall.c lib/firewall/{forward,iptables}/forward-policy*
+# covers: lib/firewall/{iptables/backend-*,coexist/firewall-*,ruleset/ruleset-inet.c,fastpath/*,nft/nft-probe.*}
+# covers: conf-examples/firewall.conflist
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # jq programs; bats runs each test in a subshell
 

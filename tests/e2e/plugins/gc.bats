@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # gc - GC removes heddle's stale state for the network; STATUS reports whether containers can start now or soon
+#
+# covers: lib/cni/{gc,owner-tag}.* lib/interface/link-gc.* lib/firewall/ruleset/owned-* plugins/common/attachment-host-state.c
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 

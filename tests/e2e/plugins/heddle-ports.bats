@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # heddle-ports - the relay for clients of published ports that DNAT cannot serve (portmap.bash)
+#
+# covers: libexec/ports/* libexec/heddle-ports.c plugins/chained/port-relay-process.* lib/firewall/ports/port-relay-*
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # that shell's variable; bats runs each test in a subshell; variables of tests/lib
 

@@ -4,6 +4,8 @@
 # helper-start - when a helper starts, and when it only prints its version
 #
 # Nomad runs every program in its plugin directory without arguments.
+#
+# covers: libexec/heddle-*.c lib/base/{helper-daemon,unix-socket}.*
 
 # shellcheck disable=SC2016,SC2154 # for other shells; set by capture
 

@@ -3,6 +3,9 @@
 #
 # ipam - host-local and static run directly: sharing a directory with the upstream plugin, concurrently, after a reboot,
 # and on limited file systems
+#
+# covers: ipam/{host-local,lease,lease-index,range,requested-ips,static,delegate}.* plugins/{host-local,static}.c
+# covers: lib/base/{clock,file,lock}.*
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 

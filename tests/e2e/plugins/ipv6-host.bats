@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # ipv6-host - how IPv6 networks affect the host's own IPv6
+#
+# covers: lib/kernel/{accept-ra,forwarding,sysctl}.*
 
 # shellcheck disable=SC2016,SC2154 # jq programs; variables of tests/lib
 

@@ -8,6 +8,9 @@
 #	     |              |
 #	  hv…------------hv…
 #	          bridge           host     wan0 203.0.113.1 ---- .2 eth0 outside
+#
+# covers: lib/firewall/forward/{masquerade,antispoof}.* lib/firewall/iptables/{iptables,backend-dispatch}.*
+# covers: lib/firewall/ruleset/ruleset{,-inet,-bridge,-sets}.* lib/base/subprocess.* tests/lib/py/multicast.py
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 

@@ -8,6 +8,9 @@
 #	hv…----lows0----hv…  host  hv…-+--other0	name servers: 127.0.0.1 and others of lo
 #
 # Containers query the server directly on port 5300; dnsname.bats covers the rest.
+#
+# covers: libexec/heddle-names.c libexec/names/* lib/names/{dns-wire,responder,zone-file}.* lib/base/hash-table.* lib/kernel/bpf.*
+# covers: tests/lib/py/dns.py
 
 # shellcheck disable=SC2030,SC2031,SC2154 # bats runs each test in a subshell; capture sets out
 

@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # networkd - containers beside a systemd-networkd whose file matches every interface
+#
+# covers: init/networkd/*
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # for an inner shell; bats runs each test in a subshell
 

@@ -3,6 +3,8 @@
 #
 # nft-saved - a host saves its rules with `nft list ruleset` and loads them at boot: every rule and every
 # element must come back.  `make test-engines SUITE=trixie` saves and loads with the nft of that Debian.
+#
+# covers: lib/firewall/nft/{nft,nft-rule,nft-value}.* lib/firewall/ruleset/ruleset* netd/plane/{vxlan-filter,services/ruleset}.c
 
 # shellcheck disable=SC2016,SC2034,SC2154 # jq programs; variables of the files that are loaded
 

@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # none - a container with only lo; loopback - the plugin that sets lo up
+#
+# covers: plugins/{none,loopback}.c lib/interface/loopback-link.* conf-examples/{none,loopback}.conflist
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 

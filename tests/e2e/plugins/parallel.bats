@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # parallel - concurrent plugin calls, on one network and on several
+#
+# covers: lib/base/lock.* ipam/lease.* lib/kernel/bridge.* lib/firewall/ruleset/ruleset.*
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 

@@ -3,6 +3,8 @@
 #
 # protocol - the contract between every plugin and a runtime: environment, stdin, versions, validation, error object,
 # result.  Source: CNI specification 0.1.0 to 1.1.0; upstream's skel where the specification is silent.
+#
+# covers: lib/cni/{cni,error,result}.* lib/kernel/netns.* lib/base/{cleanup,err,ip-json,json,json-reader,memory,text}.*
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 

@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # Config keys that are empty, switched off, or missing by the time of DEL
+#
+# covers: plugins/chained/portmap.c plugins/common/attachment-host-state.c
 
 # shellcheck disable=SC2154 # set by cni.bash and portmap.bash
 

@@ -4,6 +4,8 @@
 # vlan, ipvlan, dummy and tap - interfaces that exist only in the container; and vrf
 #
 #	c1 eth0 ─── trunk0, wire0 (host) ──── far0 (outside)
+#
+# covers: plugins/{vlan,ipvlan,dummy,tap,vrf}.c plugins/common/container-only-link.* conf-examples/{vlan,ipvlan,dummy,tap,vrf}.conflist
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell; set by capture
 

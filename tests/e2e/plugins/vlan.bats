@@ -6,6 +6,8 @@
 #
 #	c1 eth0 ── VLAN 100 ── br0 ── VLAN 200 ── eth0 c2
 #	                     br0.100  br0.200             host     wan0 203.0.113.1 ---- .2 eth0 outside
+#
+# covers: lib/kernel/bridge-vlan.c
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 

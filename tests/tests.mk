@@ -16,11 +16,17 @@ demo-overlay: deps-demo
 	@HEDDLE=$(abspath $(BUILD))/heddle PLUGINS=$(abspath $(BUILD))/plugins NETD=$(abspath $(BUILD))/netd tests/demos/overlay
 
 # SUITE=trixie: in that Debian, with its compiler and libraries.  TESTS='tests/e2e/plugins/bridge.bats …': only these.
-# CHANGED=1: the tests of directories that differ from the upstream branch; CHANGED=COMMIT: from that commit.
+# CHANGED=1: the tests of the files that differ from the upstream branch; CHANGED=COMMIT: from that commit.
+# $(call files_since,COMMIT), $(call tests_of,FILES).  If either command fails, an empty list would pass for "nothing to check".
+checked_shell = $(shell $(1))$(if $(filter-out 0,$(.SHELLSTATUS)),$(error $(2)))
+files_since = $(call checked_shell,git diff --name-only '$(1)' -- && git ls-files --others --exclude-standard,Cannot compare the tree with $(1))
+tests_of    = $(call checked_shell,tests/lib/bin/changed '$(BUILD)' $(1),Cannot select the tests of the changed files)
 ifdef CHANGED
 SINCE := $(if $(filter 1,$(CHANGED)),$(shell git merge-base HEAD '@{upstream}' 2>/dev/null || echo HEAD),$(CHANGED))
-CHANGED_FILES := $(shell git diff --name-only '$(SINCE)' && git ls-files --others --exclude-standard)
-TESTS := $(shell tests/lib/bin/changed '$(BUILD)' $(CHANGED_FILES))
+CHANGED_FILES := $(call files_since,$(SINCE))
+ifneq ($(MAKECMDGOALS),lint)
+TESTS := $(call tests_of,$(CHANGED_FILES))
+endif
 endif
 # The first tier: the unit tests and each program's basic workflow.  Long files come first.
 FIRST_TIER := $(patsubst %,tests/e2e/%.bats,$(addprefix netd/netd-,cluster overlay-basics names-create) \
@@ -32,8 +38,10 @@ NO_ARCHIVE := $(SAN)$(OFFLINE)$(if $(shell command -v apt-get),,1)
 E2E := $(filter-out $(if $(NO_ARCHIVE),$(ARCHIVE_TESTS)),$(sort $(wildcard tests/e2e/*/*.bats)))
 # Not with sanitizers, which take three times as long: engines run code that the other tests run, too.
 NOT_SAN := $(if $(SAN),tests/e2e/engines/% %/make-install.bats %/parallel.bats)
+# With REST=1 BASE=COMMIT these run only if their sources have changed since: with fixed seeds they would repeat their last result.
+UNCHANGED = $(if $(BASE),$(filter-out $(call tests_of,$(call files_since,$(BASE))),$(SIM) tests/e2e/command/make.bats))
 ALL_TESTS := $(SIM) $(filter-out $(NOT_SAN),$(E2E)) $(UNITS)
-UNPRIVILEGED_UNITS = $(patsubst tests/%.c,$(BUILD)/%,$(shell grep -LE 'lab\.h|unshare.CLONE|Needs root' $(UNIT_SRC)))
+UNPRIVILEGED_UNITS = $(patsubst tests/%.c,$(BUILD)/%,$(shell tests/lib/bin/unprivileged-units $(UNIT_SRC)))
 
 # cmocka 2 deprecates macros such as assert_in_range(), whose replacements Debian 12's version lacks.
 $(BUILD)/obj/tests/unit/%.o: HEDDLE_CPPFLAGS += -DCMOCKA_DISABLE_DEPRECATION_WARNINGS
@@ -88,7 +96,7 @@ test:
 	@echo 'No test belongs to the files that differ from $(SINCE).'
 else
 test: deps-test
-	+@$(call run_tests,$(or $(TESTS),$(filter-out $(if $(REST),$(FIRST_TIER)),$(ALL_TESTS))))
+	+@$(call run_tests,$(or $(TESTS),$(filter-out $(if $(REST),$(FIRST_TIER) $(UNCHANGED)),$(ALL_TESTS))))
 endif
 test-first-tier: deps-quick
 	+@$(call run_tests,$(FIRST_TIER))
@@ -109,11 +117,15 @@ BATS := $(filter %.bats,$(or $(TESTS),$(E2E)))
 start = $(if $(shell grep -lE '(\}/|load \.\./\.\./lib/)$(1)\b' $(BATS) /dev/null),$(BUILD)/$(1))
 built: $(filter-out %.bats,$(or $(TESTS),$(ALL_TESTS))) \
        $(if $(BATS),all $(foreach p,plane policy heddle-kubernetes,$(call start,$(p))))
+# The only variables of the caller that reach the tests.
+TEST_OPTIONS := JOBS RECHECK WAIT_FACTOR SEED SEEDS EVENTS $(addprefix HEDDLE_,DOCKER EVERY_CALL FASTPATH FAULTS FULL GOLDEN SCREENSHOTS SEED SLOW SOAK)
+RUN_TESTS = tests/lib/bin/clean-env $(TEST_OPTIONS) -- HEDDLE_PLUGINS='$(CURDIR)/$(BUILD)/plugins' tests/run
+# make would replace the caller's values with its own, which are relative paths and lists.
+unexport HEDDLE NETD PLUGINS
 check: built
-	@HEDDLE_PLUGINS=$(CURDIR)/$(BUILD)/plugins tests/run -l $(BUILD)/logs $(or $(TESTS),$(ALL_TESTS))
+	@$(RUN_TESTS) -l $(BUILD)/logs $(or $(TESTS),$(ALL_TESTS))
 
-# The tests that CI skips because they take more than 30 s, with CI's numbers of seeds and faults.  They mostly wait, and
-# those of the plugins and netd wait longest.
+# The tests that CI skips because they use more than 20 s of CPU, with CI's numbers of seeds and faults.
 .PHONY: test-slow
 test-slow: deps-test deps-engines
 	@tests/lib/bin/fetch nomad cni-plugins dhcpcd
@@ -126,7 +138,7 @@ test-full: deps-test
 	@$(MAKE) --no-print-directory check-full SAN=$(SAN)
 # The model uses none of heddle's code, so only a change to the model can make it fail.
 check-full: built $(EXPLORE)
-	@RECHECK=0 HEDDLE_FULL=1 HEDDLE_PLUGINS=$(CURDIR)/$(BUILD)/plugins tests/run -l $(BUILD)/logs $(SIM) $(EXPLORE) $(UNITS) $(E2E)
+	@RECHECK=0 HEDDLE_FULL=1 $(RUN_TESTS) -l $(BUILD)/logs $(SIM) $(EXPLORE) $(UNITS) $(E2E)
 
 # Tests of features that this kernel may lack, run under Debian's kernel in virtual machines, with or without KVM.
 # PART=1/3 runs the first third, and shows the results of all parts; FILTER selects tests by name.
@@ -275,6 +287,7 @@ SH_FILES  = $(sort $(shell find . \( -name .git -o -path ./build -o -name corpus
                 FILENAME ~ /\.(bash|bats)$$/ || /^\043!.*[\/ ](ba)?sh( |$$)|^\043 shellcheck shell=/ { print substr(FILENAME, 3); nextfile } \
                 FNR > 1 { nextfile }' {} +))
 changed   = $(if $(CHANGED),$(filter $(CHANGED_FILES),$(1)),$(1))
+# NODES=75000 gives the analyzer its full budget for each function.
 lint: deps-lint $(OVERLAY_GEN)
 	@tests/lint '$(HEDDLE_CPPFLAGS)' '$(call changed,$(C_FILES))' '$(call changed,$(H_FILES))' '$(call changed,$(SH_FILES))'
 

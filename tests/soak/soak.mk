@@ -37,4 +37,5 @@ soak-platforms:
 	tests/system/upgrade/run 2.0.0-4
 	tests/system/upgrade/run 2.0.0-3
 	FROM=2.0.0-4 tests/system/compose/run 28
+soak-lint: export NODES := 75000
 soak-lint: lint

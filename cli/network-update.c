@@ -21,6 +21,7 @@
 #include "host/networks/store.h"
 #include "host/repair/network-reconcile.h"
 #include "host/update/cluster-update.h"
+#include "host/update/cut-off.h"
 #include "host/update/local-network.h"
 #include "host/update/restarts.h"
 #include "lib/base/cleanup.h"
@@ -203,7 +204,7 @@ static const char *format_update_class(enum update_class update)
 }
 
 static void print_json(const struct update_job *job, const struct reconcile_report *report,
-		       json_t *restart, json_t *pending)
+		       json_t *restart, json_t *cut_off, json_t *pending)
 {
 	json_t *changes = json_array();
 	AUTO_JSON json_t *all = json_pack("{s:s, s:b, s:o, s:O, s:O, s:O, s:O*}", "network",
@@ -217,6 +218,7 @@ static void print_json(const struct update_job *job, const struct reconcile_repo
 							 network_change_kind_str(c->kind), "name",
 							 c->name, "from", c->from, "to", c->to,
 							 "live", c->update == UPDATE_LIVE));
+	json_object_set(all, "cutOff", cut_off);
 	command_print_json(all, JSON_INDENT(2));
 }
 
@@ -266,6 +268,7 @@ int command_network_update(const struct host_paths *env, struct command_line *li
 	AUTO(update_job_clear) struct update_job job = { 0 };
 	AUTO(store_clear) struct store s = { 0 };
 	AUTO_JSON json_t *restart = json_array(), *pending = NULL;
+	AUTO_JSON json_t *cut_off = json_array(), *restorable = json_array();
 	struct fixed_flags fixed = { 0 };
 	const struct network *net;
 	int r;
@@ -287,14 +290,20 @@ int command_network_update(const struct host_paths *env, struct command_line *li
 			err_detail(e, "the new settings are saved: heddle repair applies them");
 		else
 			r = update_list_restarts(env, &job.net, &job.changes, restart, e);
+		if (r >= 0)
+			r = update_list_cut_off(env, &s, &job.net, cut_off, restorable, e);
 		add_missing_restarts(restart, report.restart);
 	}
 	if (is_managed_by_netd(net) && !job.dry_run)
 		pending = update_wait_for_nodes(env, net->name);
-	if (line->json)
-		print_json(&job, &report, restart, pending);
-	else
+	if (line->json) {
+		add_missing_restarts(restart, restorable);
+		print_json(&job, &report, restart, cut_off, pending);
+	} else {
 		print_text(&job, &report, restart);
+		reconcile_print_report_rows(stdout, job.dry_run ? "would cut off" : "cut off",
+					    cut_off);
+	}
 	warn_about_docker_network(net, &job);
 	if (r < 0)
 		return r;

@@ -133,11 +133,15 @@ Each entry describes the state in which the check passes.
 	For each network with the option _fastpath_, a note gives the kernel's state of the BPF programs and of the flowtable. A warning names the
 	chain, sysctl or plugin that prevents the programs, gives the loader's error, or says that the state has not followed a change of rules.
 
+*several-networks*
+	No container has its default route or its published ports on a network that has become internal, while a restart would move them to
+	another of its networks. A note names each container that can bypass an egress list, through a network that has none and is not internal.
+
 *ways*
 	A container on each network with a gateway can send to the outside, over IPv4 and IPv6. If *doctor* can tell which firewall drops its
 	probe, the finding is named *forward-chains*, *legacy-iptables* or *firewalld*. *forward-chains* means a chain whose policy or last rule
 	drops everything else. *legacy-iptables* means iptables-legacy, whose rules nft does not show. Rules that block specific destinations are
-	not reported.
+	not reported. A container whose default route is on another network is not probed for this one.
 
 *garbage*
 	Removed attachments and networks have left nothing behind. See *heddle-gc*(8).

@@ -26,6 +26,7 @@ CHECK("localnet", doctor_check_route_localnet)
 CHECK("mtu", doctor_check_mtu)
 CHECK("bridge-netfilter", doctor_check_bridge_netfilter)
 CHECK("fastpath", doctor_check_fastpath)
+CHECK("several-networks", doctor_check_several_networks)
 CHECK("ways", doctor_check_egress) /* reports firewalls under their own check names */
 CHECK("garbage", doctor_check_stale_resources)
 CHECK("leases", doctor_check_leases)

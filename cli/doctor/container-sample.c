@@ -8,7 +8,9 @@
 
 #include "cli/doctor/doctor.h"
 #include "host/attachments/result-cache.h"
+#include "host/inventory/container-view.h"
 #include "host/why/incomplete-attachment.h"
+#include "host/why/other-networks.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/memory.h"
 #include "lib/kernel/netns.h"
@@ -31,12 +33,8 @@ static enum sample_engine get_endpoint_engine(const struct inventory_endpoint *e
 {
 	if (ep->engine_id)
 		return SAMPLE_DOCKER;
-	/* Podman has this name for its namespaces with CNI and with netavark. */
-	if (ep->entry && cache_entry_is_engine_owned(ep->entry) &&
-	    strstr(ep->netns, "/netns/netns-"))
-		return SAMPLE_PODMAN;
 
-	return SAMPLE_OTHER;
+	return is_podman_endpoint(ep) ? SAMPLE_PODMAN : SAMPLE_OTHER;
 }
 
 /* Containers on several networks have most faults, so they come first; then each network in turn. */
@@ -112,33 +110,18 @@ static void container_sample_clear(struct sample *s)
 	}
 }
 
-char *sample_get_restart_command(const struct sample_container *c)
-{
-	/* In a pod of Podman the name is the pod's, and only the ID is the container's. */
-	if (c->engine == SAMPLE_PODMAN)
-		return xasprintf("podman restart %.12s", c->endpoints[0]->container_id);
-	if (c->engine == SAMPLE_DOCKER)
-		return xasprintf("docker restart %s", c->endpoints[0]->name);
-
-	return xstrdup("Start the container again.");
-}
-
-/* A VPN client may have its default route in another table, or split into two halves. */
-static bool lacks_default_route(const struct sample_container *c,
+static bool lacks_default_route(const struct doctor *d, const struct sample_container *c,
 				const struct inventory_endpoint *ep)
 {
-	AUTO(route_list_clear) struct route_list routes = { 0 };
+	const struct ip_addr *ip = inventory_get_ip(ep);
+	AUTO(container_view_clear) struct container_view view = { 0 };
 	AUTO(nl_closep) struct nl *nl = NULL;
 
-	if (netns_nl_open(c->netns, NETLINK_ROUTE, &nl, NULL) < 0 ||
-	    route_list_all(nl, inventory_get_ip(ep)->family, &routes, NULL) < 0)
-		return false;
-	for (size_t i = 0; i < routes.n; i++)
-		if (routes.list[i].dst.len <= 1)
-			return false;
-
 	/* A container that is being stopped has lost its address, too. */
-	return route_is_local_address(nl, inventory_get_ip(ep), NULL) > 0;
+	return container_view_load(&d->store, &d->inventory, ep, &view) &&
+	       !view.has_default_route[view_family_of(ip->family)] &&
+	       netns_nl_open(c->netns, NETLINK_ROUTE, &nl, NULL) == 0 &&
+	       route_is_local_address(nl, ip, NULL) > 0;
 }
 
 static void check_default_route(struct doctor *d, const struct sample_container *c)
@@ -150,9 +133,9 @@ static void check_default_route(struct doctor *d, const struct sample_container 
 
 		if (!net || !doctor_network_has_egress(net) ||
 		    cache_entry_omits_default_route(ep->entry, inventory_get_ip(ep)->family) ||
-		    !lacks_default_route(c, ep))
+		    !lacks_default_route(d, c, ep))
 			continue;
-		restart = sample_get_restart_command(c);
+		restart = why_format_restart_command(ep);
 		doctor_report(d, CAUSE_DEFAULT_ROUTE_MISSING, restart, ep->name, ep->network);
 		return;
 	}

@@ -34,9 +34,6 @@ struct sample {
 	size_t n;
 };
 
-/* The engine's command that restarts @c, or else a sentence.  Return: owned by the caller. */
-char *sample_get_restart_command(const struct sample_container *c);
-
 /* Both add their findings to @d.  Return: 0, or a negative errno if the check could not be made. */
 int resolv_conf_check(struct doctor *d, const struct sample *s, struct err *e);
 int check_published_port_paths(struct doctor *d, const struct sample *s, struct err *e);

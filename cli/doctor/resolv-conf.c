@@ -20,6 +20,7 @@
 #include "cli/doctor/doctor.h"
 #include "host/why/confined-file-read.h"
 #include "host/why/dns.h"
+#include "host/why/other-networks.h"
 #include "host/why/target-listeners.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
@@ -176,7 +177,7 @@ static bool check_container_nameservers(struct doctor *d, const struct sample_co
 	const struct ip_addr localhost = { .family = AF_INET, .b = { 127, 0, 0, 1 } };
 	const struct ip_addr *first = &conf->servers[0];
 	const struct inventory_endpoint *ep = c->endpoints[0], *named = NULL;
-	AUTO_FREE char *name = NULL, *restart = sample_get_restart_command(c);
+	AUTO_FREE char *name = NULL, *restart = why_format_restart_command(c->endpoints[0]);
 	AUTO_FD int still_there = -1;
 
 	for (size_t i = 0; i < c->n_endpoints && !name; i++) {

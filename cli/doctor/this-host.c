@@ -21,6 +21,7 @@
 #include "cli/doctor/doctor.h"
 #include "cli/doctor/group-similar-attachments.h"
 #include "host/attachments/result-cache.h"
+#include "host/inventory/container-view.h"
 #include "host/networks/bridge.h"
 #include "host/why/allow-list-steps.h"
 #include "host/why/blame-rule.h"
@@ -578,6 +579,19 @@ static int report_egress_failure(struct doctor *d, const struct network *net,
 	return 0;
 }
 
+/* A probe that took another attachment would pass none of this network's rules, and might leave the host. */
+static bool is_routed_elsewhere(const struct doctor *d, const struct inventory_endpoint *ep,
+				uint8_t family)
+{
+	AUTO(container_view_clear) struct container_view view = { 0 };
+	const struct view_attachment *route;
+
+	(void)container_view_load(&d->store, &d->inventory, ep, &view);
+	route = view.route[view_family_of(family)];
+
+	return route && route->ep != ep;
+}
+
 /* `nerdctl network create --ipv6` writes a config without an IPv6 default route.  A closed container has a note. */
 static const struct inventory_endpoint *
 next_attachment_with_default_route(const struct doctor *d, const struct network *net,
@@ -585,8 +599,9 @@ next_attachment_with_default_route(const struct doctor *d, const struct network 
 {
 	do {
 		ep = next_running_attachment(d, net, ep);
-	} while (ep && (cache_entry_omits_default_route(ep->entry, family) ||
-			attachment_is_closed(ep->entry, family)));
+	} while (ep &&
+		 (cache_entry_omits_default_route(ep->entry, family) ||
+		  attachment_is_closed(ep->entry, family) || is_routed_elsewhere(d, ep, family)));
 
 	return ep;
 }

@@ -175,10 +175,22 @@ static int record_file(const struct network_run *run, bool is_held, struct err *
 
 /* ---- attachments ----------------------------------------------------------------- */
 
+static bool has_firewall_key_changed(const struct network_run *run, const char *key)
+{
+	const json_t *was = json_object_get(conflist_find_plugin(run->former, "firewall"), key);
+	const json_t *is = json_object_get(conflist_find_plugin(run->net->conf, "firewall"), key);
+
+	return !json_equal(was ?: json_false(), is ?: json_false());
+}
+
+/* A network that is internal, or enforces an ingress list, relays no clients from outside either. */
 static bool has_relay_changed(const struct network_run *run)
 {
 	return !json_equal(conflist_find_plugin(run->former, "portmap"),
-			   conflist_find_plugin(run->net->conf, "portmap"));
+			   conflist_find_plugin(run->net->conf, "portmap")) ||
+	       has_firewall_key_changed(run, "internal") ||
+	       has_firewall_key_changed(run, "ingress") ||
+	       has_firewall_key_changed(run, "allowMode");
 }
 
 /* The entry is read again under the container's lock: the container may be detached by then. */

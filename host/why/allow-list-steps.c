@@ -8,6 +8,7 @@
 
 #include "host/why/address-owner.h"
 #include "host/why/causes.h"
+#include "host/why/other-networks.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/firewall/lists/allow-bridge.h"
@@ -98,7 +99,11 @@ bool diagnose_allow_list_rule(struct why *w)
 	if (!is_ingress && nl_open(NETLINK_ROUTE, &route, NULL) == 0)
 		allow_flow_locate(route, &f, w->published);
 
-	return blame_list(w, net, direction, &f, !is_ingress && w->from_dns ? w->host : NULL);
+	(void)blame_list(w, net, direction, &f, !is_ingress && w->from_dns ? w->host : NULL);
+	if (!is_ingress)
+		note_list_bypass(w);
+
+	return true;
 }
 
 static bool lets_resolve(const struct network *net, const char *name)

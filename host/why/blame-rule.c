@@ -18,6 +18,7 @@
 #include "host/why/allow-list-steps.h"
 #include "host/why/causes.h"
 #include "host/why/container-state.h"
+#include "host/why/other-networks.h"
 #include "host/why/probe.h"
 #include "host/why/read-file-run-command.h"
 #include "host/why/remote-node.h"
@@ -162,8 +163,10 @@ static bool blame_heddle_rule(struct why *w, const char *verb, const char *it)
 	const struct trace_drop *d = &w->packet.drop;
 
 	if (diagnose_allow_list_rule(w) ||
-	    (!w->server.is_container && diagnose_internal_network(w)) ||
-	    diagnose_network_isolation(w, NULL, NULL) || diagnose_icc_off(w))
+	    (!w->server.is_container &&
+	     (diagnose_internal_network(w) || diagnose_route_on_internal_network(w))) ||
+	    diagnose_port_on_internal_network(w) || diagnose_network_isolation(w, NULL, NULL) ||
+	    diagnose_icc_off(w))
 		return true;
 	if (w->from_outside && w->server.is_container && !w->published)
 		return why_blame(w, CAUSE_NOT_FROM_OUTSIDE);

@@ -312,6 +312,8 @@ CAUSE(ALLOW_LIST_FILTER, NULL,
       "through this host",
       "heddle repair")
 NOTE(ALLOW_LIST_AUDIT, NULL, "the allow-lists of network {1} block nothing: they are in audit mode", "heddle network update --opt-rm allow-mode {1}")
+NOTE(ALLOW_LIST_BYPASS, NULL, "container {1} can bypass the egress list of network {2} through {3}, which enforces none",
+     "Give that network an egress list too, or make it internal.")
 WARN(ALLOW_LIST_NO_GATEWAY, NULL,
      "the egress list of network {1} takes the {3} internet for lan, because the default route on {2} has no {3} gateway",
      "Give that route a gateway, or use CIDRs in place of internet, lan and names.")
@@ -481,6 +483,10 @@ CAUSE(NAMES_SILENT, NULL, "container {1} of network {2} queries {3} port 53 for 
 /* ---- container-sample.c, resolv-conf.c, published-port-path.c: what programs in containers see ------------------------------------- */
 
 CAUSE(DEFAULT_ROUTE_MISSING, "default-route", "container {2} has no default route, although its network {3} has a gateway", "{1}")
+CAUSE(ROUTE_ON_INTERNAL, "several-networks",
+      "container {2} has no way out: its default route is on network {3}, which has become internal, and a restart moves it to {4}", "{1}")
+CAUSE(PORTS_ON_INTERNAL, "several-networks",
+      "container {2} is not reached at its published {5}: network {3} has become internal, and a restart moves its ports to {4}", "{1}")
 CAUSE(RESOLV_CONF_EMPTY, "resolv-conf", "container {2} cannot resolve names: its /etc/resolv.conf lists no name server", "{1}")
 CAUSE(RESOLV_CONF_LOOPBACK, "resolv-conf",
       "container {1} cannot resolve names: its /etc/resolv.conf lists {2}, which is the container itself, and no name server runs there",

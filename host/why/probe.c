@@ -41,6 +41,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "host/inventory/container-view.h"
 #include "host/why/causes.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
@@ -576,11 +577,7 @@ static int create_anonymous_netns(void *data, struct err *e)
 
 struct ip_addr simulated_host_ip(uint8_t family)
 {
-	if (family == AF_INET)
-		return (struct ip_addr){ .family = AF_INET, .b = { 198, 51, 100, 9 } };
-
-	return (struct ip_addr){ .family = AF_INET6,
-				 .b = { 0x20, 0x01, 0x0d, 0xb8, 0xff, 0xff, [15] = 9 } };
+	return view_get_outside_ip(family);
 }
 
 struct ip_addr pick_lan_neighbour_ip(const struct ip_addr *own)

@@ -16,6 +16,7 @@
  *	read-file-run-command.c		files and commands of the host
  *	container-inventory.c		the containers of all engines, also stopped and remote ones
  *	container-state.c		causes in a container's state and networks
+ *	other-networks.c		causes that show only across a container's networks
  *	compose-fix.c			fixes for Compose's containers, as keys of compose.yaml
  *	client-interfaces.c		the client's interfaces
  *	address-owner.c			the attachment, container or network that has an address

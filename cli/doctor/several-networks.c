@@ -1,0 +1,67 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* several-networks - the check "several-networks": a restricted network beside one that is open */
+#include <string.h>
+
+#include "cli/doctor/doctor.h"
+#include "host/inventory/container-view.h"
+#include "host/why/other-networks.h"
+#include "lib/base/cleanup.h"
+#include "lib/network/allow-options.h"
+#include "lib/network/conflist.h"
+
+/* An update moves neither to another network (host/update/cut-off.h). */
+static void check_route_and_ports(struct doctor *d, const struct container_view *view,
+				  const struct view_attachment *a)
+{
+	AUTO_FREE char *restart = why_format_restart_command(a->ep);
+	AUTO_FREE char *ports = view_format_ports(a->ports);
+	const struct view_attachment *next;
+
+	for (enum view_family f = 0; f < VIEW_FAMILIES; f++)
+		if (view->route[f] == a && (next = container_view_find_next_route(view, f)))
+			doctor_report(d, CAUSE_ROUTE_ON_INTERNAL, restart, a->ep->name, a->network,
+				      next->label);
+	if (json_array_size(a->ports) > 0 && (next = container_view_find_next_ports(view)))
+		doctor_report(d, CAUSE_PORTS_ON_INTERNAL, restart, a->ep->name, a->network,
+			      next->label, ports);
+}
+
+static void check_attachment(struct doctor *d, const struct inventory_endpoint *ep)
+{
+	AUTO(container_view_clear) struct container_view view = { 0 };
+	const struct view_attachment *open, *listed;
+
+	if (!container_view_load(&d->store, &d->inventory, ep, &view))
+		return;
+	for (const struct view_attachment *a = view.v; a < view.v + view.n; a++)
+		if (a->ep == ep && a->is_internal)
+			check_route_and_ports(d, &view, a);
+	open = container_view_find_list_bypass(&view, &listed);
+	if (open)
+		doctor_report(d, CAUSE_ALLOW_LIST_BYPASS, ep->name, listed->network, open->label);
+}
+
+/* An attachment that was made on an internal network has neither a default route nor ports. */
+static bool has_become_internal(const struct network *net, const struct inventory_endpoint *ep)
+{
+	return net->internal && ep->entry &&
+	       !json_is_true(json_object_get(conflist_find_plugin(ep->entry->conf, "firewall"),
+					     "internal"));
+}
+
+int doctor_check_several_networks(struct doctor *d, struct err *)
+{
+	for (const struct network *net = d->store.networks; net < d->store.networks + d->store.n;
+	     net++) {
+		const bool has_list = !net->internal && allow_conf_restricts_egress(net->conf);
+		size_t n;
+		struct inventory_endpoint *const *v =
+			inventory_network_endpoints(&d->inventory, net->name, &n);
+
+		for (size_t i = 0; i < n; i++)
+			if (has_list || has_become_internal(net, v[i]))
+				check_attachment(d, v[i]);
+	}
+
+	return 0;
+}

@@ -1,0 +1,395 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* container-view - see container-view.h */
+#include "host/inventory/container-view.h"
+
+#include <linux/netlink.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "host/attachments/external-dns.h"
+#include "host/attachments/published-ports.h"
+#include "host/inventory/inventory.h"
+#include "host/networks/store.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/json-reader.h"
+#include "lib/base/json.h"
+#include "lib/base/memory.h"
+#include "lib/base/text.h"
+#include "lib/docker/dockerd-client.h"
+#include "lib/firewall/ruleset/ruleset.h"
+#include "lib/kernel/netns.h"
+#include "lib/kernel/nl.h"
+#include "lib/kernel/route.h"
+#include "lib/network/allow-options.h"
+#include "lib/network/conflist.h"
+#include "lib/network/driver-options.h"
+#include "lib/network/network.h"
+
+#define DOCKER_TIMEOUT_MS 5000
+#define PORTS_NAMED	  16
+
+static const uint8_t families[VIEW_FAMILIES] = { [VIEW_IPV4] = AF_INET, [VIEW_IPV6] = AF_INET6 };
+
+struct ip_addr view_get_outside_ip(uint8_t family)
+{
+	if (family == AF_INET)
+		return (struct ip_addr){ .family = AF_INET, .b = { 198, 51, 100, 9 } };
+
+	return (struct ip_addr){ .family = AF_INET6,
+				 .b = { 0x20, 0x01, 0x0d, 0xb8, 0xff, 0xff, [15] = 9 } };
+}
+
+/* ---- heddle's attachments -------------------------------------------------- */
+
+/* @list: the value of the option; NULL if it is not set */
+static enum view_access get_list_access(const char *list, enum allow_direction direction)
+{
+	AUTO(allow_list_clear) struct allow_list parsed = { 0 };
+
+	if (!list || allow_list_parse(list, direction, &parsed, NULL) < 0 || !parsed.is_set)
+		return VIEW_OPEN;
+
+	return parsed.n > 0 ? VIEW_LISTED : VIEW_CLOSED;
+}
+
+static void set_internal(struct view_attachment *a, bool is_internal)
+{
+	a->is_internal = is_internal;
+	a->egress = a->ingress = is_internal ? VIEW_CLOSED : VIEW_OPEN;
+}
+
+static void apply_network_settings(struct view_attachment *a, const struct network *net)
+{
+	struct driver_options o;
+	const bool has_options = driver_options_parse(net, &o, NULL) == 0;
+
+	set_internal(a, net->internal);
+	a->masquerades = has_options && o.masquerade && strcmp(net->driver, "macvlan") != 0;
+	if (net->internal)
+		return;
+	if (has_options && !o.allow_audit) {
+		a->egress = get_list_access(o.allow_egress, ALLOW_EGRESS);
+		a->ingress = get_list_access(o.allow_ingress, ALLOW_INGRESS);
+	}
+	/* A list that was written into the conflist by hand. */
+	if (a->egress == VIEW_OPEN && allow_conf_restricts_egress(net->conf))
+		a->egress = VIEW_LISTED;
+}
+
+void container_view_set_network(struct container_view *view, const struct network *net)
+{
+	for (struct view_attachment *a = view->v; a < view->v + view->n; a++)
+		if (a->ep && strcmp(a->network, net->name) == 0)
+			apply_network_settings(a, net);
+}
+
+/* Engines give the ports to each network.  All but one get standby elements, in another map. */
+static bool carries_ports(const struct inventory_endpoint *ep)
+{
+	bool is_standby = false;
+
+	for (size_t i = 0; i < ep->elements.n; i++) {
+		const struct nft_set *set = ep->elements.list[i].set;
+
+		if (set == &ruleset_port4 || set == &ruleset_port6 || set == &ruleset_hostport4 ||
+		    set == &ruleset_hostport6)
+			return true;
+		is_standby |= set == &ruleset_spare4 || set == &ruleset_spare6;
+	}
+
+	return !is_standby;
+}
+
+/*
+ * Docker sets only one default route, and a network that was internal at the ADD has set none.  For
+ * these a gateway in the result stands for the route.
+ */
+static bool has_unused_gateway(const struct inventory_endpoint *ep, uint8_t family)
+{
+	const json_t *firewall = ep->entry ? conflist_find_plugin(ep->entry->conf, "firewall")
+					   : NULL;
+	const json_t *ip;
+	struct ip_addr gateway;
+	size_t i;
+
+	if (!ep->entry || (!ep->engine_id && !json_is_true(json_object_get(firewall, "internal"))))
+		return false;
+	json_array_foreach(json_object_get(ep->entry->result, "ips"), i, ip)
+		if (ip_parse(json_text(ip, "gateway"), &gateway) == 0 && gateway.family == family)
+			return true;
+
+	return false;
+}
+
+static void read_endpoint(const struct store *store, struct view_attachment *a)
+{
+	const struct inventory_endpoint *ep = a->ep;
+	const struct network *net = store_network_by_name(store, ep->network);
+	const json_t *conf = net ? net->conf : ep->entry ? ep->entry->conf : NULL;
+
+	a->network = xstrdup(ep->network);
+	a->has_dns = ep->entry && cache_entry_has_dns(ep->entry);
+	a->offers_ports = conflist_find_plugin(conf, "portmap");
+	a->ports = port_mappings_format(carries_ports(ep) ? ep->ports : NULL);
+	for (enum view_family f = 0; f < VIEW_FAMILIES; f++)
+		a->offers_route[f] = has_unused_gateway(ep, families[f]);
+	if (net)
+		apply_network_settings(a, net);
+}
+
+/* `heddle attach` may give a namespace attachments under another ID than its engine's. */
+static const struct inventory_endpoint *find_link_endpoint(const struct attachment_inventory *inv,
+							   const struct inventory_endpoint *of,
+							   const char *ifname)
+{
+	for (size_t i = 0; i < inv->n; i++) {
+		const struct inventory_endpoint *ep = inv->v[i];
+
+		if (ep->state == INVENTORY_ALIVE && strcmp(inventory_get_ifname(ep), ifname) == 0 &&
+		    (strcmp(ep->netns, of->netns) == 0 ||
+		     strcmp(inventory_get_engine_id(ep), inventory_get_engine_id(of)) == 0))
+			return ep;
+	}
+
+	return NULL;
+}
+
+/* ---- other drivers' attachments -------------------------------------------- */
+
+static void read_docker_network(const char *name, const json_t *endpoint, struct view_attachment *a)
+{
+	AUTO_FREE char *path = xasprintf("/networks/%s", json_text(endpoint, "NetworkID"));
+	AUTO_JSON json_t *network = dockerd_get_json(DOCKERD_SOCKET, path);
+
+	a->network = xstrdup(name);
+	set_internal(a, json_is_true(json_object_get(network, "Internal")));
+	a->offers_route[VIEW_IPV4] |= *json_text(endpoint, "IPAddress") != '\0';
+	a->offers_route[VIEW_IPV6] |= *json_text(endpoint, "GlobalIPv6Address") != '\0';
+}
+
+/* dockerd publishes on the network with the default route.  It has a binding for each family. */
+static void read_docker_ports(const json_t *settings, struct view_attachment *a)
+{
+	const json_t *bindings;
+	const char *port; /* "80/tcp" */
+
+	json_object_foreach(json_object_get(settings, "Ports"), port, bindings)
+		if (json_array_size(bindings) > 0)
+			json_array_append_new(a->ports,
+					      json_sprintf("%s->%s",
+							   json_text(json_array_get(bindings, 0),
+								     "HostPort"),
+							   port));
+}
+
+static void ask_dockerd(const char *id, struct container_view *view)
+{
+	AUTO_FREE char *path = xasprintf("/containers/%s/json", id);
+	AUTO_JSON json_t *container = NULL;
+	const json_t *settings, *endpoint;
+	bool has_foreign = false, has_ports = false;
+	const char *name;
+
+	for (size_t i = 0; i < view->n; i++) {
+		has_foreign |= !view->v[i].ep && !view->v[i].is_tunnel;
+		has_ports |= json_array_size(view->v[i].ports) > 0;
+	}
+	if (!has_foreign || !dockerd_is_running())
+		return;
+	dockerd_set_timeout(DOCKER_TIMEOUT_MS);
+	container = dockerd_get_json(DOCKERD_SOCKET, path);
+	settings = json_object_get(container, "NetworkSettings");
+	for (struct view_attachment *a = view->v; a < view->v + view->n; a++) {
+		json_object_foreach(json_object_get(settings, "Networks"), name, endpoint)
+			if (!a->network && strcmp(json_text(endpoint, "MacAddress"), a->mac) == 0)
+				read_docker_network(name, endpoint, a);
+		if (!a->ep && !has_ports && a->offers_ports && a == view->route[VIEW_IPV4])
+			read_docker_ports(settings, a);
+	}
+}
+
+/* ---- the namespace --------------------------------------------------------- */
+
+static void add_link(const struct store *store, const struct inventory_endpoint *ep,
+		     const struct link *link, struct container_view *view)
+{
+	struct view_attachment *a = &view->v[view->n++];
+
+	*a = (struct view_attachment){ .ep = ep, .index = link->index };
+	snprintf(a->ifname, sizeof(a->ifname), "%s", link->name);
+	(void)mac_str(link->mac, a->mac);
+	if (ep) {
+		read_endpoint(store, a);
+		return;
+	}
+	/* A veth, macvlan, ipvlan or VLAN has its other end or its parent in another namespace. */
+	a->is_tunnel = *link->kind && link->peer_netns_id < 0;
+	a->offers_ports = !a->is_tunnel && strcmp(link->kind, "veth") == 0;
+	a->ports = json_array();
+}
+
+static struct view_attachment *find_by_index(const struct container_view *view, int index)
+{
+	for (size_t i = 0; i < view->n; i++)
+		if (view->v[i].index == index)
+			return &view->v[i];
+
+	return NULL;
+}
+
+static void read_routes(struct nl *nl, const struct route_list *routes, struct container_view *view)
+{
+	for (const struct route *r = routes->list; r < routes->list + routes->n; r++) {
+		const enum view_family f = view_family_of(r->dst.addr.family);
+		struct view_attachment *a = find_by_index(view, r->index);
+
+		view->has_default_route[f] |= r->dst.len <= 1;
+		if (a && r->dst.len == 0)
+			a->offers_route[f] = true;
+	}
+	for (enum view_family f = 0; f < VIEW_FAMILIES; f++) {
+		const struct ip_addr outside = view_get_outside_ip(families[f]);
+
+		if (view->has_default_route[f])
+			view->route[f] =
+				find_by_index(view, route_lookup_oif(nl, NULL, &outside, NULL));
+	}
+}
+
+static int open_namespace(const struct inventory_endpoint *ep)
+{
+	if (ep->state != INVENTORY_ALIVE || !*ep->netns ||
+	    strcmp(ep->netns, CACHE_NETNS_PENDING) == 0)
+		return -1;
+
+	return ep->entry ? cache_entry_open_netns(ep->entry, NULL) : netns_open(ep->netns, NULL);
+}
+
+bool container_view_load(const struct store *store, const struct attachment_inventory *inv,
+			 const struct inventory_endpoint *ep, struct container_view *ret)
+{
+	AUTO(route_list_clear) struct route_list routes = { 0 };
+	AUTO(link_list_clear) struct link_list links = { 0 };
+	AUTO(nl_closep) struct nl *nl = NULL;
+	AUTO_FD int netns = open_namespace(ep);
+
+	*ret = (struct container_view){ 0 };
+	if (netns < 0 || netns_nl_open(netns, NETLINK_ROUTE, &nl, NULL) < 0 ||
+	    link_list_all(nl, &links, NULL) < 0 || route_list_all(nl, 0, &routes, NULL) < 0)
+		return false;
+	ret->v = xcalloc(links.n + 1, sizeof(*ret->v));
+	for (const struct link *link = links.list; link < links.list + links.n; link++) {
+		const struct inventory_endpoint *own = find_link_endpoint(inv, ep, link->name);
+
+		/* Docker's spare interface is down, as are the kernel's fallback tunnels. */
+		if (!(link->flags & IFF_LOOPBACK) && (own || link->flags & IFF_UP))
+			add_link(store, own, link, ret);
+	}
+	read_routes(nl, &routes, ret);
+	if (ep->engine_id)
+		ask_dockerd(ep->engine_id, ret);
+	for (struct view_attachment *a = ret->v; a < ret->v + ret->n; a++) {
+		a->label = a->network ? xasprintf("network %s", a->network)
+				      : xasprintf("interface %s", a->ifname);
+		/* Without a default route, an unknown network is presumably internal. */
+		if (!a->network && !a->is_tunnel)
+			set_internal(a, !a->offers_route[VIEW_IPV4] && !a->offers_route[VIEW_IPV6]);
+		if (!a->network)
+			a->network = xstrdup("");
+		if (!ret->dns && a->has_dns)
+			ret->dns = a;
+	}
+
+	return true;
+}
+
+void container_view_clear(struct container_view *view)
+{
+	for (size_t i = 0; i < view->n; i++) {
+		free(view->v[i].network);
+		free(view->v[i].label);
+		json_decref(view->v[i].ports);
+	}
+	free(view->v);
+	*view = (struct container_view){ 0 };
+}
+
+/* ---- questions ------------------------------------------------------------- */
+
+bool container_view_has_way_out(const struct container_view *view, enum view_family family)
+{
+	const struct view_attachment *route = view->route[family];
+
+	for (size_t i = 0; route && route->is_tunnel && i < view->n; i++)
+		if (!view->v[i].is_tunnel && view->v[i].egress != VIEW_CLOSED)
+			return true;
+
+	return route && !route->is_tunnel && route->egress != VIEW_CLOSED;
+}
+
+const struct view_attachment *container_view_find_next_route(const struct container_view *view,
+							     enum view_family family)
+{
+	const struct view_attachment *first = NULL;
+
+	for (const struct view_attachment *a = view->v; a < view->v + view->n; a++) {
+		if (a->is_internal || a->is_tunnel || !a->offers_route[family])
+			continue;
+		if (a->egress == VIEW_CLOSED)
+			return NULL;
+		first = first ?: a;
+	}
+
+	return first;
+}
+
+const struct view_attachment *container_view_find_next_ports(const struct container_view *view)
+{
+	const struct view_attachment *first = NULL;
+
+	for (const struct view_attachment *a = view->v; a < view->v + view->n; a++) {
+		if (a->is_internal || !a->offers_ports)
+			continue;
+		if (a->ingress == VIEW_CLOSED)
+			return NULL;
+		first = first ?: a;
+	}
+
+	return first;
+}
+
+const struct view_attachment *
+container_view_find_list_bypass(const struct container_view *view,
+				const struct view_attachment **ret_listed)
+{
+	const struct view_attachment *listed = NULL, *open = NULL;
+
+	for (const struct view_attachment *a = view->v; a < view->v + view->n; a++) {
+		if (a->is_internal || a->is_tunnel)
+			continue;
+		if (a->egress == VIEW_OPEN)
+			open = open ?: a;
+		else
+			listed = listed ?: a;
+	}
+	if (!listed || !open)
+		return NULL;
+	*ret_listed = listed;
+
+	return open;
+}
+
+char *view_format_ports(const json_t *ports)
+{
+	const size_t n = json_array_size(ports);
+	char list[PORTS_NAMED * 80] = "";
+
+	for (size_t i = 0; i < n && i < PORTS_NAMED; i++)
+		text_append(list, sizeof(list), ", ", "%s",
+			    json_string_value(json_array_get(ports, i)));
+	if (n > PORTS_NAMED)
+		text_append(list, sizeof(list), " ", "and %zu more", n - PORTS_NAMED);
+
+	return xasprintf("port%s %s", n == 1 ? "" : "s", list);
+}

@@ -1,0 +1,167 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* cut-off - see cut-off.h */
+#include "host/update/cut-off.h"
+
+#include <string.h>
+
+#include "host/attachments/reconcile.h"
+#include "host/inventory/container-view.h"
+#include "host/inventory/inventory.h"
+#include "host/networks/store.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/json.h"
+#include "lib/base/memory.h"
+#include "lib/base/text.h"
+#include "lib/network/network.h"
+
+#define WHY_SIZE 2048
+
+struct loss {
+	bool way_out[VIEW_FAMILIES];
+	bool is_partial;   /* it keeps its way out in the other family */
+	bool needs_router; /* only masquerading ends, which a router can make up for */
+	json_t *ports;
+	/* What takes over at a restart; NULL: nothing. */
+	const struct view_attachment *next_route, *next_ports;
+};
+
+static void loss_clear(struct loss *loss)
+{
+	json_decref(loss->ports);
+}
+
+static bool loses_way_out(const struct loss *loss)
+{
+	return loss->way_out[VIEW_IPV4] || loss->way_out[VIEW_IPV6];
+}
+
+/* Makes @view that after the update.  @ret: zeroed by the caller. */
+static void find_loss(struct container_view *view, const struct network *net, struct loss *ret)
+{
+	AUTO_FREE bool *was_reachable = xcalloc(view->n + 1, sizeof(*was_reachable));
+	bool had_way_out[VIEW_FAMILIES], was_masqueraded[VIEW_FAMILIES];
+
+	for (enum view_family f = 0; f < VIEW_FAMILIES; f++) {
+		had_way_out[f] = container_view_has_way_out(view, f);
+		was_masqueraded[f] = had_way_out[f] && view->route[f]->masquerades;
+	}
+	for (size_t i = 0; i < view->n; i++)
+		was_reachable[i] = view->v[i].ingress != VIEW_CLOSED;
+	container_view_set_network(view, net);
+	for (enum view_family f = 0; f < VIEW_FAMILIES; f++) {
+		if (had_way_out[f] && !container_view_has_way_out(view, f)) {
+			ret->way_out[f] = true;
+			ret->next_route = ret->next_route
+						  ?: container_view_find_next_route(view, f);
+		} else if (was_masqueraded[f] && !view->route[f]->masquerades) {
+			ret->way_out[f] = ret->needs_router = true;
+		} else {
+			ret->is_partial |= had_way_out[f];
+		}
+	}
+	ret->ports = json_array();
+	for (size_t i = 0; i < view->n; i++)
+		if (was_reachable[i] && view->v[i].ingress == VIEW_CLOSED)
+			json_array_extend(ret->ports, view->v[i].ports);
+	if (json_array_size(ret->ports) > 0)
+		ret->next_ports = container_view_find_next_ports(view);
+}
+
+static void append_clause(char why[WHY_SIZE], const char *what, const struct view_attachment *next)
+{
+	text_append(why, WHY_SIZE, ", and ", "%s (a restart %s%s)", what,
+		    next ? "restores that, through " : "does not restore that",
+		    next ? next->label : "");
+}
+
+static char *describe_loss(const struct loss *loss)
+{
+	char why[WHY_SIZE] = "";
+
+	if (loses_way_out(loss)) {
+		AUTO_FREE char *what =
+			xasprintf("its %sway out%s",
+				  !loss->is_partial	     ? ""
+				  : loss->way_out[VIEW_IPV4] ? "IPv4 "
+							     : "IPv6 ",
+				  loss->needs_router
+					  ? ", unless the LAN routes its subnet to this host"
+					  : "");
+
+		append_clause(why, what, loss->next_route);
+	}
+	if (json_array_size(loss->ports) > 0) {
+		AUTO_FREE char *ports = view_format_ports(loss->ports);
+		AUTO_FREE char *what = xasprintf("its published %s", ports);
+
+		append_clause(why, what, loss->next_ports);
+	}
+
+	return xasprintf("it loses %s", why);
+}
+
+static int add_row(const struct cache_entry *entry, const struct loss *loss, json_t *rows,
+		   json_t *restart, struct err *e)
+{
+	AUTO_FREE char *why = describe_loss(loss);
+	const bool is_restored = (!loses_way_out(loss) || loss->next_route) &&
+				 (json_array_size(loss->ports) == 0 || loss->next_ports);
+	const int r = reconcile_add_report_row(rows, entry, why, e);
+
+	if (r < 0)
+		return r;
+	json_object_update_new(json_array_get(rows, json_array_size(rows) - 1),
+			       json_pack("{s:b, s:O, s:b}", "wayOut", loses_way_out(loss), "ports",
+					 loss->ports, "restartRestores", is_restored));
+
+	return loss->next_route || loss->next_ports
+		       ? reconcile_add_report_row(restart, entry, why, e)
+		       : 0;
+}
+
+/* Asked of an imaginary container, so that other updates read no namespace. */
+static bool can_cut_off(const struct network *old, const struct network *net)
+{
+	const struct inventory_endpoint ep = { 0 };
+	struct view_attachment a = { .ep = &ep, .network = net->name }, was;
+	struct container_view view = { .v = &a, .n = 1 };
+
+	container_view_set_network(&view, old);
+	was = a;
+	container_view_set_network(&view, net);
+
+	return (a.egress == VIEW_CLOSED && was.egress != VIEW_CLOSED) ||
+	       (a.ingress == VIEW_CLOSED && was.ingress != VIEW_CLOSED) ||
+	       (was.masquerades && !a.masquerades);
+}
+
+int update_list_cut_off(const struct host_paths *env, const struct store *s,
+			const struct network *net, json_t *rows, json_t *restart, struct err *e)
+{
+	AUTO(inventory_clear_attachments) struct attachment_inventory inv = { 0 };
+	const struct network *old = store_network_by_name(s, net->name);
+	struct inventory_endpoint *const *v;
+	size_t n;
+	int r;
+
+	if (!old || !can_cut_off(old, net) ||
+	    (r = cache_has_network_entries(env, net->name, e)) == 0)
+		return 0;
+	if (r < 0 || (r = inventory_load_attachments(env, s, &inv, e)) < 0)
+		return r;
+	v = inventory_network_endpoints(&inv, net->name, &n);
+	for (size_t i = 0; r >= 0 && i < n; i++) {
+		AUTO(container_view_clear) struct container_view view = { 0 };
+		AUTO(loss_clear) struct loss loss = { 0 };
+
+		/* The interfaces of one container on the network are adjacent. */
+		if (!v[i]->entry || (i > 0 && strcmp(v[i]->netns, v[i - 1]->netns) == 0) ||
+		    !container_view_load(s, &inv, v[i], &view))
+			continue;
+		find_loss(&view, net, &loss);
+		if (loses_way_out(&loss) || json_array_size(loss.ports) > 0)
+			r = add_row(v[i]->entry, &loss, rows, restart, e);
+	}
+
+	return r;
+}

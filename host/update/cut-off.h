@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * cut-off - which running containers an update deprives of their way out or of published ports
+ *
+ * An update moves no route and no port to a container's other network, because that could reopen
+ * what the user has just closed.  A restart does.
+ */
+#ifndef UPDATE_CUT_OFF_H
+#define UPDATE_CUT_OFF_H
+
+#include <jansson.h>
+
+struct err;
+struct host_paths;
+struct network;
+struct store;
+
+/**
+ * update_list_cut_off() - find this host's containers that the new settings cut off
+ * @s: from before the update
+ * @net: with the new settings; the result is the same whether or not they have been applied
+ * @rows: an array; gets a row of reconcile_add_report_row() for each such container, with the further
+ *        keys "wayOut" (it loses that), "ports" (those that it loses) and "restartRestores"
+ * @restart: an array; gets the rows of containers to which a restart restores anything
+ *
+ * Return: 0, or as inventory_load_attachments().
+ */
+int update_list_cut_off(const struct host_paths *env, const struct store *s,
+			const struct network *net, json_t *rows, json_t *restart, struct err *e);
+
+#endif

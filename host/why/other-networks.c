@@ -1,0 +1,92 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* other-networks - see other-networks.h */
+#include "host/why/other-networks.h"
+
+#include <string.h>
+
+#include "host/inventory/container-view.h"
+#include "host/why/address-owner.h"
+#include "host/why/why.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/memory.h"
+#include "lib/base/text.h"
+
+/* Podman has this name for its namespaces with both. */
+bool is_podman_endpoint(const struct inventory_endpoint *ep)
+{
+	return ep->entry && cache_entry_is_engine_owned(ep->entry) &&
+	       strstr(ep->netns, "/netns/netns-");
+}
+
+char *why_format_restart_command(const struct inventory_endpoint *ep)
+{
+	if (ep->engine_id)
+		return xasprintf("docker restart %s", ep->name);
+	/* In a pod of Podman the name is the pod's, and only the ID is the container's. */
+	if (is_podman_endpoint(ep))
+		return xasprintf("podman restart %.12s", ep->container_id);
+
+	return xstrdup("Start the container again.");
+}
+
+/* Return: an attachment of the container; NULL if it has none of heddle's, or no view. */
+static const struct inventory_endpoint *
+load_view(const struct why *w, const struct why_end_point *point, struct container_view *ret)
+{
+	const struct inventory_endpoint *ep =
+		point->is_container ? next_container_attachment(w, point->name, &(size_t){ 0 })
+				    : NULL;
+
+	return ep && container_view_load(&w->store, &w->inventory, ep, ret) ? ep : NULL;
+}
+
+bool diagnose_route_on_internal_network(struct why *w)
+{
+	AUTO(container_view_clear) struct container_view view = { 0 };
+	const struct inventory_endpoint *ep = load_view(w, &w->client, &view);
+	const enum view_family f = view_family_of(w->ip.family);
+	const struct view_attachment *route = view.route[f], *next;
+	AUTO_FREE char *restart = NULL;
+
+	if (!ep || !route || !route->ep || !route->is_internal ||
+	    !(next = container_view_find_next_route(&view, f)))
+		return false;
+	restart = why_format_restart_command(ep);
+
+	return why_blame(w, CAUSE_ROUTE_ON_INTERNAL, restart, ep->name, route->network,
+			 next->label);
+}
+
+bool diagnose_port_on_internal_network(struct why *w)
+{
+	AUTO(container_view_clear) struct container_view view = { 0 };
+	const struct inventory_endpoint *ep = w->published ? find_attachment_by_ip(w, &w->dnat_ip)
+							   : NULL;
+	const struct view_attachment *next;
+
+	if (!ep || !container_view_load(&w->store, &w->inventory, ep, &view) ||
+	    !(next = container_view_find_next_ports(&view)))
+		return false;
+	for (const struct view_attachment *a = view.v; a < view.v + view.n; a++)
+		if (a->ep == ep && a->is_internal && json_array_size(a->ports) > 0) {
+			AUTO_FREE char *restart = why_format_restart_command(ep);
+			AUTO_FREE char *ports = view_format_ports(a->ports);
+
+			return why_blame(w, CAUSE_PORTS_ON_INTERNAL, restart, ep->name, a->network,
+					 next->label, ports);
+		}
+
+	return false;
+}
+
+void note_list_bypass(struct why *w)
+{
+	AUTO(container_view_clear) struct container_view view = { 0 };
+	const struct view_attachment *open, *listed;
+
+	if (load_view(w, &w->client, &view) &&
+	    (open = container_view_find_list_bypass(&view, &listed)))
+		text_append(w->cause, sizeof(w->cause), "; ",
+			    "%s can bypass the list through %s, which enforces none",
+			    w->client.name, open->label);
+}

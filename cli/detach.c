@@ -8,6 +8,7 @@
 #include "host/attachments/attach-detach.h"
 #include "host/attachments/resolv-conf.h"
 #include "cli/commands.h"
+#include "cli/disconnect-effects.h"
 #include "host/networks/store.h"
 #include "cli/services/drain.h"
 #include "host/repair/cache-rebuild.h"
@@ -81,6 +82,34 @@ static void drain_before_detach(const struct host_paths *env, const struct detac
 	}
 }
 
+static int detach_from_all_networks(const struct host_paths *env, const struct store *store,
+				    const struct cache *c, struct err *e)
+{
+	const int r = container_detach_all(env, store, c, e);
+	struct err why = { 0 };
+
+	if (r == 0 && resolv_file_remove_by_attachment(&c->entries[0], &why) < 0)
+		notice_warn("%s; run heddle gc to try again", why.msg);
+
+	return r;
+}
+
+static int detach_from_some_networks(const struct host_paths *env, const struct store *store,
+				     const struct cache *c, struct err *e)
+{
+	AUTO(strlist_clear) struct strlist leaving = { 0 }, losses = { 0 };
+	int r;
+
+	for (size_t i = 0; i < c->n; i++)
+		strlist_add(&leaving, c->entries[i].network);
+	disconnect_list_losses(env, store, c, &leaving, &losses);
+	r = container_detach_all(env, store, c, e);
+	if (r == 0)
+		disconnect_finish(env, c->entries[0].container_id, &losses);
+
+	return r;
+}
+
 static int detach_container_as_root(const struct host_paths *env, const struct detach_request *rq,
 				    struct err *e)
 {
@@ -88,7 +117,6 @@ static int detach_container_as_root(const struct host_paths *env, const struct d
 	AUTO(store_clear) struct store store = { 0 };
 	AUTO(cache_clear) struct cache c = { 0 };
 	const struct network *net;
-	struct err why = { 0 };
 	AUTO_FD int lock = -1;
 	int r = store_load_skip_bridge_subnet(env, &store, e);
 	size_t all;
@@ -118,14 +146,9 @@ static int detach_container_as_root(const struct host_paths *env, const struct d
 			       "container %s was attached by its engine, which detaches it when it "
 			       "stops: use --all to detach it now",
 			       rq->target);
-	r = container_detach_all(env, &store, &c, e);
 
-	/* Remove /etc/netns/NAME/resolv.conf with the last network. */
-	if (r == 0 && c.n > 0 && c.n == all &&
-	    resolv_file_remove_by_attachment(&c.entries[0], &why) < 0)
-		notice_warn("%s; run heddle gc to try again", why.msg);
-
-	return r;
+	return c.n == all ? detach_from_all_networks(env, &store, &c, e)
+			  : detach_from_some_networks(env, &store, &c, e);
 }
 
 int command_detach(const struct host_paths *env, struct command_line *line, struct err *e)

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "cli/attach-options.h"
+#include "cli/disconnect-effects.h"
 #include "host/base/netd-request.h"
 #include "host/attachments/result-cache.h"
 #include "host/attachments/attach-detach.h"
@@ -671,6 +672,30 @@ static int cmd_network_connect(const struct host_paths *env, struct command_line
 
 /* ---- network disconnect ------------------------------------------------------------- */
 
+/* Return: 1; 0 if @c has no attachment on the network @name; a negative errno. */
+static int detach_from_network(const struct host_paths *env, const struct store *store,
+			       const struct cache *c, const char *name, bool force, struct err *e)
+{
+	bool found = false;
+	int r = 0;
+
+	for (size_t i = 0; r == 0 && i < c->n; i++) {
+		struct err failed = { 0 };
+
+		if (strcmp(c->entries[i].network, name) != 0)
+			continue;
+		r = force ? container_detach_by_force(env, store, &c->entries[i], &failed, e)
+			  : container_detach(env, store, &c->entries[i], e);
+		if (*failed.msg)
+			notice_warn("%s", failed.msg);
+		found = true;
+	}
+	if (r == 0 && found)
+		container_republish_ports(env, c->entries[0].container_id);
+
+	return r < 0 ? r : found;
+}
+
 /* With -f a plugin error is only a warning: the cached result is removed, and gc does the rest. */
 static int cmd_network_disconnect(const struct host_paths *env, struct command_line *line,
 				  struct err *e)
@@ -686,8 +711,8 @@ static int cmd_network_disconnect(const struct host_paths *env, struct command_l
 	const struct network *net = NULL;
 	struct err unknown = { 0 };
 	AUTO_FD int lock = -1;
+	AUTO(strlist_clear) struct strlist leaving = { 0 }, losses = { 0 };
 	const char *name;
-	size_t n = 0;
 	int r, found;
 
 	command_parse_args(line, options, "NETWORK CONTAINER",
@@ -707,27 +732,20 @@ static int cmd_network_disconnect(const struct host_paths *env, struct command_l
 	if (lock < 0)
 		return lock == -ENOENT ? store_hint_not_a_container(&store, line->argv[1], e)
 				       : lock;
+	strlist_add(&leaving, name);
+	disconnect_list_losses(env, &store, &c, &leaving, &losses);
 	if (get_docker_container_id(&c) && !force) {
 		close(MOVE_FD(lock)); /* the Docker driver needs this lock */
-		return delegate_connect_to_dockerd("disconnect", name, get_docker_container_id(&c),
-						   NULL, e);
+		r = delegate_connect_to_dockerd("disconnect", name, get_docker_container_id(&c),
+						NULL, e);
+		r = r < 0 ? r : 1;
+	} else {
+		r = detach_from_network(env, &store, &c, name, force, e);
 	}
-
-	for (size_t i = 0; r == 0 && i < c.n; i++) {
-		struct err failed = { 0 };
-
-		if (strcmp(c.entries[i].network, name) != 0)
-			continue;
-		r = force ? container_detach_by_force(env, &store, &c.entries[i], &failed, e)
-			  : container_detach(env, &store, &c.entries[i], e);
-		if (*failed.msg)
-			notice_warn("%s", failed.msg);
-		n++;
-	}
-	if (r == 0 && n > 0)
-		container_republish_ports(env, c.entries[0].container_id);
-	if (r < 0 || n > 0)
-		return r;
+	if (r > 0)
+		disconnect_finish(env, c.entries[0].container_id, &losses);
+	if (r != 0)
+		return r < 0 ? r : 0;
 	if (found < 0) {
 		*e = unknown;
 		return found;

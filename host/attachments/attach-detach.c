@@ -19,6 +19,7 @@
 #include "host/attachments/network-flag-parse.h"
 #include "host/attachments/published-ports.h"
 #include "host/attachments/reconcile.h"
+#include "host/attachments/resolv-conf.h"
 #include "host/attachments/attachment-origin.h"
 #include "host/attachments/applied-config.h"
 #include "host/networks/hook-attached-containers.h"
@@ -760,6 +761,9 @@ int container_attach(const struct host_paths *env, const struct store *store,
 	}
 	if (r == 0 && p.n + p.cached.n > 1 && external_dns_register(env, store, c->id, &why) < 0)
 		notice_warn("%s may be unable to resolve external names: %s", c->name, why.msg);
+	if (r == 0 && p.cached.n > 0 && !request->engine && !c->user &&
+	    resolv_file_update_servers(env, c->id, &why) < 0)
+		notice_warn("%s", why.msg);
 	if (r == 0 && ret)
 		*ret = MOVE_PTR(rows);
 

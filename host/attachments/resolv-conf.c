@@ -26,10 +26,13 @@
 #include "lib/base/memory.h"
 #include "lib/base/well-known-paths.h"
 #include "lib/cni/result.h"
+#include "lib/names/zone-file.h"
 
 /* ---- resolv-file -------------------------------------------------------------------- */
 
-#define MARK "# Written by heddle attach."
+#define MARK		  "# Written by heddle attach."
+#define HOST_SERVERS_MARK "# The host's servers, until the container has a network with DNS again."
+#define MAX_FILE_SIZE	  65536
 
 static void resolv_file_path(const char *netns, const char *file, char ret[PATH_MAX])
 {
@@ -222,13 +225,102 @@ int resolv_file_remove(const char *netns, struct err *e)
 	return 0;
 }
 
-int resolv_file_remove_by_attachment(const struct cache_entry *entry, struct err *e)
+/* Return: the name of the attachment's namespace in `ip netns`, borrowed; NULL if it has none. */
+static const char *get_netns_name(const struct cache_entry *entry)
 {
 	const char *path = cache_entry_netns(entry);
 
 	return strncmp(path, NAMED_NETNS_DIR "/", strlen(NAMED_NETNS_DIR "/")) == 0
-		       ? resolv_file_remove(path + strlen(NAMED_NETNS_DIR "/"), e)
-		       : 0;
+		       ? path + strlen(NAMED_NETNS_DIR "/")
+		       : NULL;
+}
+
+int resolv_file_remove_by_attachment(const struct cache_entry *entry, struct err *e)
+{
+	return get_netns_name(entry) ? resolv_file_remove(get_netns_name(entry), e) : 0;
+}
+
+/*
+ * Copies the lines of @text, which it modifies, to @f, except for the servers: those that still apply
+ * go to @kept.  @offered: by the container's networks.  Return: whether any server no longer applies.
+ */
+static bool filter_servers(char *text, const struct strlist *offered, FILE *f, struct strlist *kept)
+{
+	const bool are_hosts = strstr(text, HOST_SERVERS_MARK);
+	bool has_dropped = false;
+	char *line;
+
+	while ((line = strsep(&text, "\n"))) {
+		char server[64];
+		struct ip_addr ip;
+
+		if (sscanf(line, "nameserver %63s", server) != 1) {
+			if (*line && strcmp(line, HOST_SERVERS_MARK) != 0)
+				fprintf(f, "%s\n", line);
+		} else if (are_hosts ? offered->n > 0
+				     : ip_parse(server, &ip) == 0 && dns_is_server_address(&ip) &&
+					       !strlist_has(offered, server)) {
+			has_dropped = true;
+		} else {
+			strlist_add(kept, server);
+		}
+	}
+
+	return has_dropped;
+}
+
+/* In place: `ip netns exec` has bind-mounted this inode for the programs that are running. */
+static int replace_servers(int fd, const char *path, const struct cache *cached, struct err *e)
+{
+	AUTO(resolv_file_clear) struct resolv_file offered = { 0 }, kept = { 0 };
+	AUTO_FREE char *old = NULL, *text = NULL;
+	const struct strlist *servers;
+	bool has_dropped;
+	size_t len;
+	FILE *f;
+	int r = file_read(fd, MAX_FILE_SIZE, &old, NULL);
+
+	if (r < 0)
+		return err_sys(e, -r, "read %s", path);
+	merge_result_dns(&offered, cached);
+	f = xcheck_alloc(open_memstream(&text, &len));
+	has_dropped = filter_servers(old, &offered.servers, f, &kept.servers);
+	if (kept.servers.n + offered.servers.n == 0) {
+		merge_host_resolv_conf(&kept);
+		fputs(HOST_SERVERS_MARK "\n", f);
+	}
+	servers = kept.servers.n > 0 ? &kept.servers : &offered.servers;
+	print_servers_and_search(f, servers, &(struct strlist){ 0 });
+	(void)xcheck_alloc(fclose(f) == 0 ? text : NULL);
+	if (!has_dropped)
+		return 0;
+	if (servers->n == 0)
+		return err_msg(e, ENOENT,
+			       "neither the remaining networks nor " HOST_RESOLV_CONF
+			       " name a DNS server that the container can reach: write one into %s",
+			       path);
+	r = lseek(fd, 0, SEEK_SET) < 0 ? -errno : file_write(fd, text, len);
+	if (r == 0 && ftruncate(fd, (off_t)len) < 0)
+		r = -errno;
+
+	return r < 0 ? err_sys(e, -r, "write %s", path) : 0;
+}
+
+int resolv_file_update_servers(const struct host_paths *env, const char *id, struct err *e)
+{
+	AUTO(cache_clear) struct cache cached = { 0 };
+	const int r = cache_load_attachments(env, NULL, id, &cached, e);
+	char path[PATH_MAX];
+	AUTO_FD int fd = -1;
+
+	if (r < 0 || cached.n == 0 || !get_netns_name(&cached.entries[0]))
+		return r;
+	resolv_file_path(get_netns_name(&cached.entries[0]), "resolv.conf", path);
+	if (resolv_file_is_ours(path) <= 0)
+		return 0;
+	fd = open(path, O_RDWR | O_CLOEXEC | O_NOFOLLOW);
+
+	return fd < 0 ? err_sys(e, errno, "open %s", path) : replace_servers(fd, path, &cached, e);
 }
 
 void resolv_file_find_stale(struct strlist *ret)
@@ -252,7 +344,6 @@ void resolv_file_find_stale(struct strlist *ret)
 
 #define TEMP_TEMPLATE "/run/heddle-resolv.XXXXXX"
 #define RESOLV_CONF   "etc/resolv.conf"
-#define MAX_FILE_SIZE 65536
 
 /* glibc has them since 2.36. */
 #ifndef OPEN_TREE_CLONE

@@ -46,6 +46,18 @@ int resolv_file_check_writable(const char *netns, struct err *e);
 int resolv_file_write(const char *netns, const struct resolv_file *file, const struct cache *cached,
 		      struct err *e);
 
+/**
+ * resolv_file_update_servers() - follow a change of a container's networks
+ * @id: of the container, whose lock the caller holds
+ *
+ * Removes the addresses of heddle's DNS server that no network provides any more.  If no server is
+ * left, the networks' are written, or else the host's, until a network has one.  Other lines stay.
+ *
+ * Return: 0, also if the container has no network, or no file of heddle's; -ENOENT if there is no
+ * server, in which case the file stays; or another errno.
+ */
+int resolv_file_update_servers(const struct host_paths *env, const char *id, struct err *e);
+
 /* Remove the file if it is heddle's.  Return: 0, also if there is none; or an errno. */
 int resolv_file_remove(const char *netns, struct err *e);
 /* As resolv_file_remove(), for an attachment's namespace; does nothing if that has no name. */

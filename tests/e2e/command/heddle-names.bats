@@ -197,6 +197,32 @@ resolv_of() { on_host a ip netns exec "$(netns_name "$1")" grep -v '^#' /etc/res
 	[[ $out == *"removed resolv.conf $(netns_name other)"* && ! -e $ETC/netns/$(netns_name other) ]]
 }
 
+@test "a namespace's resolv.conf follows its networks, also for programs that are running" {
+	own_etc
+	local file inode
+	file=$ETC/netns/$(netns_name web)/resolv.conf
+	heddle_ok network create --subnet 10.81.0.0/24 back
+	heddle_ok network create --ipv4=false --ipv6 --subnet fd00:84::/64 six
+	heddle_ok network create --disable-dns --subnet 10.82.0.0/24 plain
+	heddle_attach web plain --network back --dns-option ndots:2
+	inode=$(stat -c %i "$file")
+	heddle_ok network connect six web
+	heddle_ok network disconnect back web
+	[[ $(resolv_of web) == $'search heddle.internal\noptions ndots:2\nnameserver fd53:6865:6464:6c65::53' ]]
+	[[ $(on_host a ip netns exec "$(netns_name web)" getent ahostsv6 web) == fd00:84::2* ]]
+
+	# The host has no route out, so no query can reach this address.
+	echo 'nameserver 192.0.2.53' >"$BATS_TEST_TMPDIR/resolv.conf"
+	heddle_ok detach --network six web
+	[[ $(resolv_of web | grep nameserver) == 'nameserver 192.0.2.53' ]]
+	heddle_ok network connect back web
+	[[ $(resolv_of web | grep nameserver) == 'nameserver 169.254.53.53' && $(stat -c %i "$file") == "$inode" ]]
+
+	names_set_resolv_conf 127.0.0.1
+	heddle_ok network disconnect back web
+	[[ $errout == *"name a DNS server that the container can reach: write one into /etc/netns/"* ]]
+}
+
 # traced OPTION…: attach web with a resolv.conf; strace sees no plugin, only the command
 traced() {
 	on_host a env ASAN_OPTIONS=detect_leaks=0 strace -qq -o "$BATS_TEST_TMPDIR/calls" -e trace=getdents64 "$@" -- "${HEDDLE_CMD[@]}" \

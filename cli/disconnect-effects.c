@@ -1,0 +1,107 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* disconnect-effects - see disconnect-effects.h */
+#include "cli/disconnect-effects.h"
+
+#include <string.h>
+
+#include "host/attachments/resolv-conf.h"
+#include "host/base/progress-and-warnings.h"
+#include "host/inventory/container-view.h"
+#include "host/inventory/inventory.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/memory.h"
+#include "lib/base/strlist.h"
+
+/* Docker publishes the ports again on another network.  Other engines give them to each one. */
+static bool takes_over_ports(const struct view_attachment *a, const struct view_attachment *from,
+			     bool is_docker)
+{
+	if (a->is_internal || !a->offers_ports)
+		return false;
+
+	return is_docker || (a->ep && from->ep && json_equal(a->ep->ports, from->ep->ports));
+}
+
+static void list_closed_ports(const struct container_view *view,
+			      const struct inventory_endpoint *ep, const struct strlist *leaving,
+			      struct strlist *ret)
+{
+	for (const struct view_attachment *a = view->v; a < view->v + view->n; a++) {
+		AUTO_FREE char *ports = NULL, *text = NULL;
+		bool stays_open = false;
+
+		if (!strlist_has(leaving, a->network) || a->is_internal ||
+		    json_array_size(a->ports) == 0)
+			continue;
+		for (const struct view_attachment *b = view->v; b < view->v + view->n; b++)
+			stays_open |= !strlist_has(leaving, b->network) &&
+				      takes_over_ports(b, a, ep->engine_id);
+		if (stays_open)
+			continue;
+		ports = view_format_ports(a->ports);
+		text = xasprintf("closed %s of container %s, which only network %s published",
+				 ports, ep->name, a->network);
+		strlist_add(ret, text);
+	}
+}
+
+/* heddle cannot rewrite a file that the engine or a hook has mounted.  Docker has its own resolver. */
+static void list_lost_dns(const struct container_view *view, const struct inventory_endpoint *ep,
+			  const struct strlist *leaving, struct strlist *ret)
+{
+	AUTO_FREE char *text = NULL;
+	bool has_network = false;
+
+	if (!view->dns || ep->engine_id || !cache_entry_is_engine_owned(ep->entry))
+		return;
+	for (const struct view_attachment *a = view->v; a < view->v + view->n; a++) {
+		if (a->is_tunnel || strlist_has(leaving, a->network))
+			continue;
+		if (a->has_dns)
+			return;
+		has_network = true;
+	}
+	text = xasprintf("container %s has left its last network with heddle's DNS: if its "
+			 "/etc/resolv.conf lists no other server, connect it to such a network",
+			 ep->name);
+	if (has_network)
+		strlist_add(ret, text);
+}
+
+void disconnect_list_losses(const struct host_paths *env, const struct store *store,
+			    const struct cache *c, const struct strlist *networks,
+			    struct strlist *ret)
+{
+	AUTO(inventory_clear_attachments) struct attachment_inventory inv = { 0 };
+	AUTO(container_view_clear) struct container_view view = { 0 };
+	bool can_lose = false;
+
+	/* The inventory reads the whole host. */
+	for (size_t i = 0; i < c->n; i++)
+		can_lose |= json_array_size(cache_entry_port_mappings(&c->entries[i])) > 0 ||
+			    cache_entry_is_engine_owned(&c->entries[i]);
+	if (!can_lose || inventory_load_attachments(env, store, &inv, NULL) < 0)
+		return;
+	for (size_t i = 0; i < inv.n; i++) {
+		const struct inventory_endpoint *ep = inv.v[i];
+
+		if (ep->entry && strcmp(ep->container_id, c->entries[0].container_id) == 0 &&
+		    container_view_load(store, &inv, ep, &view)) {
+			list_closed_ports(&view, ep, networks, ret);
+			list_lost_dns(&view, ep, networks, ret);
+			return;
+		}
+	}
+}
+
+void disconnect_finish(const struct host_paths *env, const char *container_id,
+		       const struct strlist *losses)
+{
+	struct err e = { 0 };
+
+	for (size_t i = 0; i < losses->n; i++)
+		notice_warn("%s", losses->v[i]);
+	if (resolv_file_update_servers(env, container_id, &e) < 0)
+		notice_warn("%s", e.msg);
+}

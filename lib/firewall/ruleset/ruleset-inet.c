@@ -56,6 +56,8 @@ static const struct nft_rule ports[] = {
 static const struct nft_rule prerouting_dns[] = {
 	{ "names for containers", "ip daddr " NAMES4 " udp dport 53 dnat ip to " NAMES4 " : 5300" },
 	{ "names for containers", "ip daddr " NAMES4 " tcp dport 53 dnat ip to " NAMES4 " : 5300" },
+	{ "names for containers", "ip6 daddr " NAMES6 " udp dport 53 dnat ip6 to " NAMES6 " : 53" },
+	{ "names for containers", "ip6 daddr " NAMES6 " tcp dport 53 dnat ip6 to " NAMES6 " : 53" },
 	{ "names, by a network's address",
 	  "ip daddr " BLOCK4 " udp dport 53 dnat ip to " NAMES4 " : 5300" },
 	{ "names, by a network's address",

@@ -51,6 +51,7 @@ static const struct nft_rule relay_bridged[] = {
 
 static const struct nft_rule relay_select[] = {
 	{ "IPv4 that DNAT can handle", "ip daddr != 127.0.0.0/8 meta pkttype != broadcast return" },
+	{ "DNS queries of containers", "ip6 daddr " RULESET_HELPERS6 " return" },
 	{ "127.0.0.1, which the kernel does not route",
 	  "iifname lo ip daddr 127.0.0.0/8 meta l4proto @detour meta l4proto . th dport @relay4 "
 	  "jump relayed" },

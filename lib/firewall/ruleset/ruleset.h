@@ -23,7 +23,7 @@
 
 #include "lib/firewall/nft/nft.h"
 
-#define RULESET_LAYOUT	   24u
+#define RULESET_LAYOUT	   25u
 #define RULESET_COMPATIBLE 1u /* the oldest layout whose programs can use this one */
 #define RULESET_CHAINS	   16 /* in one table, at most */
 
@@ -76,6 +76,8 @@ extern const struct ruleset ruleset_names;
  * is ruleset_relay_source, exists while heddle-ports runs; the others only while it needs tproxy.
  */
 extern const struct ruleset ruleset_relay, ruleset_relay_source;
+/* All IPv6 addresses of heddle's helpers.  They are local, but no port is published at them. */
+#define RULESET_HELPERS6 "fd53:6865:6464:6c65::/64"
 /*
  * The addresses of heddle-ports, for local and for outside clients.  No interface has them, but a
  * socket keeps other programs from binding its port on the wildcard address.  So the port is one

@@ -19,6 +19,7 @@
 #include "host/networks/docker-mirror.h"
 #include "host/networks/podman-mirror.h"
 #include "host/networks/store.h"
+#include "host/networks/overlay-exposure.h"
 #include "host/repair/network-reconcile.h"
 #include "host/update/cluster-update.h"
 #include "host/update/cut-off.h"
@@ -305,6 +306,7 @@ int command_network_update(const struct host_paths *env, struct command_line *li
 					    cut_off);
 	}
 	warn_about_docker_network(net, &job);
+	overlay_warn_of_exposure(&job.net, net);
 	if (r < 0)
 		return r;
 

@@ -28,6 +28,7 @@
 #include "host/networks/container-references.h"
 #include "host/networks/cluster-network.h"
 #include "host/networks/store.h"
+#include "host/networks/overlay-exposure.h"
 #include "cli/print/subcommand-args.h"
 #include "cli/print/network-filter.h"
 #include "cli/print/template.h"
@@ -149,6 +150,7 @@ static int cmd_network_create(const struct host_paths *env, struct command_line 
 	if (r < 0)
 		return r;
 	warn_if_default_pod_network(env, &new.net);
+	overlay_warn_of_exposure(&new.net, NULL);
 	if (!is_draft_conf_dir(env))
 		engines_register_network(env, &new.net);
 	printf(line->json ? "{\"Id\":\"%s\"}\n" : "%s\n", new.net.id);

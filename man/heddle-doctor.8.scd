@@ -129,6 +129,9 @@ Each entry describes the state in which the check passes.
 	No network is cut off by the tc filter of its allow-list, as after a flush of nftables. A warning says that a default route without a
 	gateway defeats the keywords _internet_ and _lan_, and a note names each network in audit mode. What a list refuses is no finding.
 
+*unmasqueraded-overlays*
+	For each overlay with _ip-masq=false_, a note says which unpublished ports are open to machines that route to it.
+
 *fastpath*
 	For each network with the option _fastpath_, a note gives the kernel's state of the BPF programs and of the flowtable. A warning names the
 	chain, sysctl or plugin that prevents the programs, gives the loader's error, or says that the state has not followed a change of rules.

@@ -36,6 +36,8 @@ enum update_class {
 #define DRIVER_OPTION_IPV4 "com.docker.network.enable_ipv4"
 #define DRIVER_OPTION_IPV6 "com.docker.network.enable_ipv6"
 
+#define DRIVER_OPTION_BLOCK_TCP "block-unpublished-tcp"
+
 struct driver_options {
 	const char *bridge;   /* bridge name; NULL: derived from the network ID */
 	const char *parent;   /* macvlan parent; NULL: the default route's interface */
@@ -56,6 +58,7 @@ struct driver_options {
 	bool bridge_address;		    /* the bridge holds the gateway address */
 	bool link_local;		    /* keep link-local addresses even without IPv6 */
 	bool unpublished_reachable;	    /* unpublished ports are reachable from outside */
+	bool block_unpublished_tcp;	    /* on an overlay, also without masquerading */
 	uint32_t vni;			    /* overlay VNI; 0: not given */
 	bool multicast;			    /* the overlay forwards multicast between hosts */
 	bool antispoof;			    /* anti-spoofing on an overlay */

@@ -20,6 +20,8 @@ enum member_feature {
 	FEATURE_NETWORK_CHANGES = 1 << 0,
 	/* Knows a service's restricted ports, and its preference for local tasks. */
 	FEATURE_SERVICE_OPTIONS = 1 << 1,
+	/* Knows the network option DRIVER_OPTION_BLOCK_TCP. */
+	FEATURE_BLOCK_TCP = 1 << 2,
 };
 
 /* Return: the bits of enum member_feature that this build announces. */

@@ -50,10 +50,22 @@ static int check_settings_here(const struct cluster_network *n, json_t *settings
 	return 0;
 }
 
-static int require_support(const struct cluster_network *n, struct err *e)
+static bool has_block_tcp_option(const json_t *settings)
+{
+	return json_object_get(json_object_get(settings, "options"), DRIVER_OPTION_BLOCK_TCP);
+}
+
+static int require_support(const struct cluster_network *n, const json_t *settings, struct err *e)
 {
 	struct err why = { 0 };
 
+	if (has_block_tcp_option(settings) && !has_block_tcp_option(n->settings) &&
+	    cluster_require_feature(n->nets->c, FEATURE_BLOCK_TCP,
+				    "the option " DRIVER_OPTION_BLOCK_TCP, &why) < 0)
+		return err_cni(e, CNI_E_CONFIG,
+			       "%s. With --force, such nodes keep their settings and refuse new "
+			       "containers until their upgrade",
+			       why.msg);
 	if (cluster_require_feature(n->nets->c, FEATURE_NETWORK_CHANGES,
 				    "updating a cluster network", &why) == 0)
 		return 0;
@@ -86,7 +98,7 @@ static int update_network(struct cluster_network *n, const struct jnode *params,
 	if (json_equal(merged, n->settings) && json_array_size(dropped) == 0)
 		return 0;
 	if ((r = check_settings_here(n, merged, e)) < 0 ||
-	    (!force && (r = require_support(n, e)) < 0))
+	    (!force && (r = require_support(n, merged, e)) < 0))
 		return r;
 
 	return network_publish_change(n, merged, dry_run, e);

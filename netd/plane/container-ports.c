@@ -218,6 +218,11 @@ static bool network_has_ingress_guard(const struct plane_net *net)
 	return net->conf.guarded && network_is_masqueraded(net);
 }
 
+static bool network_has_syn_guard(const struct plane_net *net)
+{
+	return net->conf.blocks_tcp && !net->conf.internal && !network_has_ingress_guard(net);
+}
+
 int plane_isolate_network(const struct plane *p, const struct plane_net *net, struct err *e)
 {
 	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
@@ -228,6 +233,10 @@ int plane_isolate_network(const struct plane *p, const struct plane_net *net, st
 		owned_elements_append(&owned, &ruleset_internal, net->bridge, net->bridge);
 		owned_elements_append(&owned, &ruleset_shut_own, net->bridge, net->bridge);
 		return owned_elements_acquire(p->nft, &ruleset_inet, &owned, &owner, e);
+	}
+	if (network_has_syn_guard(net)) {
+		owned_elements_append(&owned, &ruleset_spanning_tcp, net->bridge, net->bridge);
+		return owned_elements_acquire(p->nft, &ruleset_elsewhere_tcp, &owned, &owner, e);
 	}
 	owned_elements_append(&owned, &ruleset_spanning, net->bridge, net->bridge);
 
@@ -244,22 +253,23 @@ int plane_release_network_isolation(const struct plane *p, const struct plane_ne
 				    struct err *e)
 {
 	AUTO(owned_elements_clear)
-	struct owned_elements internal = { 0 }, own = { 0 }, guard = { 0 };
+	struct owned_elements internal = { 0 }, own = { 0 }, guards = { 0 };
 	struct owner owner;
 	struct err next;
-	int r = 0, each = 0;
+	int r = 0, each;
 
 	owner_init_attachment_tags(&owner, net->conf.name, "", "");
 	owned_elements_append(&internal, &ruleset_internal, net->bridge, net->bridge);
 	owned_elements_append(&own, &ruleset_shut_own, net->bridge, net->bridge);
-	owned_elements_append(&guard, &ruleset_spanning, net->bridge, net->bridge);
+	if (!network_has_ingress_guard(net))
+		owned_elements_append(&guards, &ruleset_spanning, net->bridge, net->bridge);
+	if (!network_has_syn_guard(net))
+		owned_elements_append(&guards, &ruleset_spanning_tcp, net->bridge, net->bridge);
 	if (!net->conf.internal)
 		r = owned_elements_release(p->nft, &internal, element_filter_by_owner(&owner), e);
 	if (r > 0 && !net->locals)
 		r = owned_elements_release(p->nft, &own, element_filter_by_owner(&owner), e);
-	if (!network_has_ingress_guard(net))
-		each = owned_elements_release(p->nft, &guard, element_filter_by_owner(&owner),
-					      &next);
+	each = owned_elements_release(p->nft, &guards, element_filter_by_owner(&owner), &next);
 
 	return err_keep_first(r < 0 ? r : 0, e, each < 0 ? each : 0, &next);
 }

@@ -199,7 +199,7 @@ int plane_remove_network(struct plane *p, const struct network_id *id, struct er
 	(void)allow_bridge_prune(p->nft, NULL);
 	(void)localnet_release_guard(p->nft, NULL);
 	r = err_keep_first(r, e, vxlan_filter_remove_network(p, net, &next), &next);
-	net->conf.internal = net->conf.guarded = false;
+	net->conf.internal = net->conf.guarded = net->conf.blocks_tcp = false;
 	r = err_keep_first(r, e, plane_release_network_isolation(p, net, &next), &next);
 	if (net->conf.fastpath)
 		(void)fastpath_unset_mode(p->nft, net->bridge, NULL);

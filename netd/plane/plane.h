@@ -67,7 +67,8 @@ struct plane_network {
 	uint8_t own_mac[6];	/* the VXLAN device's MAC, unique to this node */
 	bool internal;		/* no routing into or out of the network */
 	bool masquerade;	/* outbound packets get the host's address */
-	bool guarded; /* with @masquerade: only published ports are reachable from outside */
+	bool guarded;	 /* with @masquerade: only published ports are reachable from outside */
+	bool blocks_tcp; /* otherwise: at least the unpublished TCP ports are closed */
 	enum fastpath_mode fastpath; /* the same for all networks */
 	bool multicast;		     /* flood broadcast and multicast (head-end replication) */
 	bool antispoof;		     /* anti-spoofing of MAC, ARP, NDP and source address */

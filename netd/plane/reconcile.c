@@ -653,7 +653,8 @@ static void schedule_network_nft_check(struct plane *p, const char *tag)
 		struct owner owner;
 
 		/* Only internal and guarded networks have elements without a container. */
-		if (!n->served || (tag && !n->conf.internal && !n->conf.guarded))
+		if (!n->served ||
+		    (tag && !n->conf.internal && !n->conf.guarded && !n->conf.blocks_tcp))
 			continue;
 		owner_init_attachment_tags(&owner, n->conf.name, "", "");
 		if (tag && !owner_tag_matches(&owner, tag, strlen(tag)))

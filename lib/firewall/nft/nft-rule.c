@@ -126,6 +126,7 @@ static const struct {
 	{ "assured", IPS_ASSURED },
 	{ "syn", 2 },
 	{ "rst", 4 },
+	{ "ack", 16 },
 	{ "local", RTN_LOCAL },
 	{ "host", PACKET_HOST },
 	{ "broadcast", PACKET_BROADCAST },

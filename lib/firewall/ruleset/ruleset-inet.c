@@ -360,6 +360,13 @@ static const struct nft_rule invalid_local[] = {
 	  "tcp flags rst ip saddr . iifname @admitted4 ip saddr . oifname @admitted4" ACCEPT },
 	{ "an RST within one network",
 	  "tcp flags rst ip6 saddr . iifname @admitted6 ip6 saddr . oifname @admitted6" ACCEPT },
+	/* Without it, conntrack also misses a SYN-ACK from the overlay.  These packets may leave. */
+	{ "its replies enter by another host",
+	  "meta l4proto tcp iifname . iifname @spanning_tcp ip saddr . iifname @admitted4 "
+	  "ip saddr . iifname != @masq4 oifname != @foreign4" ACCEPT },
+	{ "its replies enter by another host",
+	  "meta l4proto tcp iifname . iifname @spanning_tcp ip6 saddr . iifname @admitted6 "
+	  "ip6 saddr . iifname != @masq6 oifname != @foreign6" ACCEPT },
 	{ 0 },
 };
 
@@ -437,6 +444,24 @@ static const struct nft_rule elsewhere[] = {
 	{ 0 },
 };
 
+/*
+ * The same without masquerading, where this host may see a reply and not its request.  It is a filter
+ * chain: a NAT chain would miss a SYN that follows a stray ACK, which conntrack takes for a connection.
+ */
+static const struct nft_rule elsewhere_tcp[] = {
+	{ "no new TCP connection", "meta l4proto != tcp return" },
+	{ "no new TCP connection", "tcp flags ! syn return" },
+	{ "a reply, which may enter by any host", "tcp flags ack return" },
+	{ "a published port", "ct status dnat return" },
+	{ "a published port, by another node", "iifname " RULESET_MESH " return" },
+	{ "from its own network", "iifname . oifname @spanning_tcp return" },
+	{ "an unpublished port of another host",
+	  "oifname . oifname @spanning_tcp ip daddr . oifname != @admitted4 drop" },
+	{ "an unpublished port of another host",
+	  "oifname . oifname @spanning_tcp ip6 daddr . oifname != @admitted6 drop" },
+	{ 0 },
+};
+
 #define MARK " meta mark set meta mark | $mark"
 
 /*
@@ -502,6 +527,8 @@ static const struct ruleset_chain names_chain = { HOOK(names, "nat", PRE_ROUTING
 						       PRIORITY_DSTNAT - 1) };
 /* After every tool's masquerading; firewalld's is the last (110).  It sees only new connections. */
 static const struct ruleset_chain elsewhere_chain = { HOOK(elsewhere, "nat", POST_ROUTING, 120) };
+static const struct ruleset_chain elsewhere_tcp_chain = { HOOK(elsewhere_tcp, "filter", FORWARD,
+							       NF_IP_PRI_FILTER - 9) };
 static const struct ruleset_chain input_chain = {
 	HOOK(input, "filter", LOCAL_IN, NF_IP_PRI_FILTER - 10), .marks = true
 };
@@ -563,6 +590,14 @@ const struct ruleset ruleset_elsewhere = {
 	.comment = COMMENT,
 	.sets = ruleset_inet_sets,
 	.chains = &elsewhere_chain,
+	.n_chains = 1,
+};
+
+const struct ruleset ruleset_elsewhere_tcp = {
+	.table = &ruleset_inet_table,
+	.comment = COMMENT,
+	.sets = ruleset_inet_sets,
+	.chains = &elsewhere_tcp_chain,
 	.n_chains = 1,
 };
 

@@ -99,6 +99,8 @@ SET(reached, "shut bridges whose unpublished ports are open", IFNAME);
 SET(closed, "other bridges whose containers are reached at published ports only", IFNAME);
 SET(spanning, "networks over several hosts, reached at published ports only: bridge . itself",
     IFNAME, IFNAME);
+SET(spanning_tcp, "networks over several hosts, unpublished TCP ports closed: bridge . itself",
+    IFNAME, IFNAME);
 #define OF_DOCKER "bridges of Docker's, whose rules decide: packets to them get no mark"
 SET(foreign4, OF_DOCKER, IFNAME);
 SET(foreign6, OF_DOCKER, IFNAME);
@@ -175,6 +177,7 @@ const struct nft_set *const ruleset_inet_sets[] = {
 	&ruleset_reached,
 	&ruleset_closed,
 	&ruleset_spanning,
+	&ruleset_spanning_tcp,
 	&ruleset_isolated_hairpin,
 	&ruleset_routers,
 	TWINS(foreign),

@@ -118,6 +118,8 @@ extern const struct ruleset ruleset_reset;
 extern const struct ruleset ruleset_input;
 /* An optional chain of `inet heddle`: protects containers on other hosts (ruleset_spanning). */
 extern const struct ruleset ruleset_elsewhere;
+/* The same for TCP only, without connection state (ruleset_spanning_tcp). */
+extern const struct ruleset ruleset_elsewhere_tcp;
 
 /* Masqueraded: container address . its host interface. */
 extern const struct nft_set ruleset_masq4, ruleset_masq6;
@@ -193,6 +195,8 @@ extern const struct nft_set ruleset_internal;
 extern const struct nft_set ruleset_reached, ruleset_closed;
 /* Multi-host networks, as bridge . bridge: unpublished ports on other hosts are blocked. */
 extern const struct nft_set ruleset_spanning;
+/* Those whose replies may enter by any host: only TCP SYNs to these ports are blocked. */
+extern const struct nft_set ruleset_spanning_tcp;
 /* Docker's bridges (firewall-coexist.h). */
 extern const struct nft_set ruleset_foreign4, ruleset_foreign6;
 /*

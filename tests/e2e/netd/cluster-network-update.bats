@@ -221,3 +221,18 @@ netd_without_option() {
 	wait_for pending_is a web ''
 	[[ $(heddle a doctor) != *'not in force everywhere'* ]]
 }
+
+# bats test_tags=slow
+@test "beside a node of the last release, block-unpublished-tcp is refused by its name" {
+	local BEFORE refusal='the option block-unpublished-tcp needs a newer release of heddle on node b'
+	build_before ''
+	cluster_start a
+	host_start b
+	NETD=$BEFORE cluster_join b a
+	heddle a network create --scope swarm -o ip-masq=false web
+	update_refused a "$refusal" -o block-unpublished-tcp=true web
+	fails_with "$refusal" heddle a network create --scope swarm -o block-unpublished-tcp=true other
+	netd_stop b
+	netd_start b
+	wait_for heddle a network update -o block-unpublished-tcp=true web
+}

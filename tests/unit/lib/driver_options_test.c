@@ -89,6 +89,7 @@ static void each_option_is_accepted_under_all_its_aliases(void **state)
 	assert_true(parse_option("overlay", "multicast", "1").multicast);
 	assert_true(parse_option("overlay", NULL, NULL).antispoof);
 	assert_false(parse_option("overlay", "pin", "false").antispoof);
+	assert_true(parse_option("overlay", "block-unpublished-tcp", "true").block_unpublished_tcp);
 	assert_true(parse_option("overlay", "encrypted", "").encrypted);
 	assert_true(parse_option("overlay", "secure", "true").encrypted);
 	assert_false(parse_option("overlay", "encrypted", "false").encrypted);
@@ -110,6 +111,7 @@ static void an_invalid_option_is_refused_with_dockers_message(void **state)
 		{ "bridge", "mtu", "99999999999999999999", "failed to parse mtu value" },
 		{ "bridge", "vlan", "4095", "invalid VLAN: 4095" },
 		{ "overlay", "vni", "0", "invalid vxlan id value: 0" },
+		{ "overlay", "block-unpublished-tcp", "all", "must be true or false" },
 		{ "overlay", "encrypted", "maybe", "failed to parse encrypted value: maybe (" },
 		{ "bridge", "encrypted", "", "only a network that spans hosts can be encrypted" },
 		{ "bridge", "icc", "yes", "failed to parse icc value: yes (" },

@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* unmasqueraded-overlays - notes on the ports that such networks leave open, see doctor.h */
+#include "cli/doctor/doctor.h"
+#include "host/networks/overlay-exposure.h"
+
+int doctor_check_unmasqueraded_overlays(struct doctor *d, struct err *)
+{
+	for (size_t i = 0; i < d->store.n; i++) {
+		const struct network *net = &d->store.networks[i];
+		const enum overlay_exposure exposure = overlay_get_exposure(net);
+
+		if (exposure == OVERLAY_ALL_OPEN)
+			doctor_report(d, CAUSE_OVERLAY_ALL_OPEN, net->name);
+		else if (exposure == OVERLAY_UDP_OPEN)
+			doctor_report(d, CAUSE_OVERLAY_UDP_OPEN, net->name);
+	}
+
+	return 0;
+}

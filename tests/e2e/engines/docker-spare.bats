@@ -261,3 +261,23 @@ driver_is_silent() { diff /dev/null "$BATS_TEST_TMPDIR/driver-a.log"; }
 	run_tracked shown shown -p 8081:80
 	[[ $(docker a port shown) == *:8081* ]]
 }
+
+@test "a container with a port starts on two IPv6-only networks, and its spare goes down" {
+	local name second
+	docker_host a
+	(($(docker_major a) >= 28)) || skip "Docker has networks without IPv4 from version 28 on"
+	on_host a ip link add lan0 up type veth peer name lan1
+	on_host a ip link set lan1 up
+	network_new a one --ipv4=false --ipv6 --subnet fd00:1::/64
+	network_new a direct --ipv4=false --ipv6 --subnet fd00:2::/64 -o ports=heddle
+	docker a network create -d macvlan -o parent=lan0 --ipv4=false --ipv6 --subnet fd00:3::/64 lan
+	has_no_ipv4_route() { [[ -z $(at "$1" ip -4 route) ]]; }
+	# dockerd joins the networks in any order, and most starts have the one that used to fail.
+	for second in direct lan; do
+		for name in "$second"{1,2}; do
+			run_tracked "$name" one --network "$second" -p 80 --stop-signal KILL
+			wait_for has_no_ipv4_route "$name"
+		done
+	done
+	[[ $(spares up) == 0 ]]
+}

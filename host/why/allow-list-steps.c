@@ -83,9 +83,10 @@ bool diagnose_allow_list_rule(struct why *w)
 	const bool is_ingress = is_service_client_rule(&w->packet.drop) ||
 				(suffix ? strcmp(suffix, "_in") == 0 : *chain == 'i');
 	const enum allow_direction direction = is_ingress ? ALLOW_INGRESS : ALLOW_EGRESS;
-	struct allow_flow f = { .peer = is_ingress ? w->packet.from : w->ip,
-				.protocol = w->proto,
-				.port = w->port };
+	/* The probe may be a query to the client's name server, before the target has an address. */
+	struct allow_flow f = { .peer = is_ingress ? w->packet.from : w->packet.to,
+				.protocol = w->packet.proto,
+				.port = w->packet.port };
 	AUTO(nl_closep) struct nl *route = NULL;
 	const struct network *net;
 

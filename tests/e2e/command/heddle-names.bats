@@ -168,6 +168,19 @@ resolv_of() { on_host a ip netns exec "$(netns_name "$1")" grep -v '^#' /etc/res
 	[[ $status == 1 && $out == "the name server of $(netns_name own), 10.9.9.9, does not answer its queries."* ]] || fail "why should name the server"
 }
 
+@test "heddle why suggests the entry for a name server on the LAN that an egress list blocks" {
+	own_etc
+	outside_add
+	background outside "$PY_DIR/dns.py" serve "$BATS_TEST_TMPDIR/lan" 203.0.113.2=7
+	wait_for 30 grep -qs ready "$BATS_TEST_TMPDIR/lan"
+	heddle_ok network create --disable-dns --allow-egress internet --subnet 10.82.0.0/24 plain
+	heddle_ok attach --network plain --dns 203.0.113.2 "$(netns_name web)"
+	capture on_host a "${HEDDLE_CMD[@]}" why "$(netns_name web)" www.example.com:443
+	[[ $status == 1 && $out == *'heddle network update --allow-egress-add 203.0.113.2:53/udp plain'* ]] || fail "why should name the server"
+	heddle_ok network update --allow-egress-add 203.0.113.2:53/udp plain
+	[[ $(in_ns web "$PY_DIR/dns.py" lookup www.example.com A at=203.0.113.2) == 'NOERROR 192.0.2.7' ]]
+}
+
 @test "attach writes a resolv.conf for ip netns exec, which is removed with the container" {
 	own_etc
 	heddle_ok network create --subnet 10.81.0.0/24 back

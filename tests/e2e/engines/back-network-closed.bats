@@ -24,11 +24,12 @@ holds() { jq_true "$2" <<<"$1" >/dev/null || fail "not true: $2: $1"; }
 findings() { heddle a doctor --json || :; }
 run_fix() { on_host a env PATH="$PODMAN5_PATH:${PLUGINS%/*}:$PATH" CNI_PATH="$PLUGINS" sh -ec "$1" >/dev/null 3>&- 4>&-; }
 is_online() { wait_for connects app "$OUTSIDE" 7000 && wait_for connects b "$HOST" 8080; }
-has_port() { [[ $(heddle a ps) == *'8080->80/tcp'* ]]; }
+# The driver records a name and the ports a moment after the start.
+is_recorded() { heddle a ps --format '{{.Name}} {{.Ports}}' | grep -e "$1" >/dev/null; }
 is_healthy() { heddle a doctor; }
 
 @test "Docker: update names the containers that it cuts off, and the restart of doctor and why restores them" {
-	local planned said
+	local planned said text
 	need_dockerd
 	docker_host a
 	heddle a network create --ipv6 back >/dev/null
@@ -41,7 +42,7 @@ is_healthy() { heddle a doctor; }
 	run_on a mixed back --network own --stop-signal KILL
 	listen app 80
 	is_online
-	wait_for has_port
+	for text in "^db " ^mixed '8080->80/tcp'; do wait_for is_recorded "$text"; done
 
 	planned=$(heddle a network update --json --dry-run --internal back)
 	is_online

@@ -124,8 +124,9 @@ json_t *pod_network_bridge_conflist(const char *bridge, int mtu, const json_t *r
 					  true));
 }
 
-int replace_host_file(const char *dir, const char *name, const void *bytes, size_t len, mode_t mode,
-		      struct err *e)
+static int save_host_file(int (*save)(int dir, const struct file_new *f), const char *dir,
+			  const char *name, const void *bytes, size_t len, mode_t mode,
+			  struct err *e)
 {
 	AUTO_FD int at = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	AUTO_FREE char *temp = xasprintf(".%s.heddle", name);
@@ -133,14 +134,20 @@ int replace_host_file(const char *dir, const char *name, const void *bytes, size
 
 	if (at < 0)
 		return err_sys(e, errno, "open %s", dir);
-	r = file_replace(at, &(struct file_new){ .name = name,
-						 .temp = temp,
-						 .bytes = bytes,
-						 .len = len,
-						 .mode = mode,
-						 .durable = true });
+	r = save(at, &(struct file_new){ .name = name,
+					 .temp = temp,
+					 .bytes = bytes,
+					 .len = len,
+					 .mode = mode,
+					 .durable = true });
 
 	return r < 0 ? err_sys(e, -r, "write %s/%s", dir, name) : 0;
+}
+
+int replace_host_file(const char *dir, const char *name, const void *bytes, size_t len, mode_t mode,
+		      struct err *e)
+{
+	return save_host_file(file_replace, dir, name, bytes, len, mode, e);
 }
 
 int pod_network_write_conflist(const char *dir, const json_t *doc, struct err *e)
@@ -152,7 +159,7 @@ int pod_network_write_conflist(const char *dir, const json_t *doc, struct err *e
 
 	if (found && json_equal(found, doc))
 		return 0;
-	r = replace_host_file(dir, CNI_PODS_FILE, text, strlen(text), 0644, e);
+	r = save_host_file(file_rewrite, dir, CNI_PODS_FILE, text, strlen(text), 0644, e);
 	if (r < 0)
 		return r;
 	log_info("wrote %s: pods can start", path);

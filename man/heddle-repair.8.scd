@@ -171,6 +171,7 @@ The systemd unit *heddle-repair* runs *heddle repair --watch*. The Debian packag
 The watcher listens for the kernel's notifications of deleted interfaces, addresses, routes and rules on the host, and repairs the affected
 containers within a second. The watcher recreates a macvlan, ipvlan or VLAN interface as soon as the parent interface returns. The watcher
 does not undo changes inside a container; *heddle repair* does. It also applies a network's file when that changes (see EDITED NETWORKS).
+While a file is a symlink, the watcher reads the files every five seconds.
 
 On a host with the option _fastpath_, the watcher also turns the flowtable and the BPF programs off and on as other tools' rules and qdiscs
 come and go. *heddle repair* does the same, and replaces the programs of another build.

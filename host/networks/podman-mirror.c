@@ -82,7 +82,7 @@ static void save_podman_network(const char *dir_path, const char *name, const js
 	if (r == 0 && (dir = open(dir_path, O_DIRECTORY | O_CLOEXEC)) < 0)
 		r = -errno;
 	if (r == 0 && (r = file_lock(dir, LOCK_MS)) == 0)
-		r = file_replace(dir, &(struct file_new){ .name = file,
+		r = file_rewrite(dir, &(struct file_new){ .name = file,
 							  .temp = ".heddle.tmp",
 							  .bytes = text,
 							  .len = strlen(text),

@@ -98,25 +98,51 @@ int store_lock(const struct host_paths *env, struct err *e)
 
 /* ---- networks ------------------------------------------------------------ */
 
+static int read_only_error(const char *path, struct err *e)
+{
+	AUTO_FREE char *target = realpath(path, NULL);
+
+	return err_msg(
+		e, EROFS,
+		"cannot write %s: it is a symlink to %s, which is read-only; make the change "
+		"with the tool that manages that file",
+		path, target ?: "a file");
+}
+
+/* @ret: the text of the file @path, owned by the caller. */
+static int format_conflist_file(const json_t *conf, const char *path, char **ret, struct err *e)
+{
+	AUTO_FREE char *text = json_dumps(conf, JSON_INDENT(2));
+
+	if (strlen(text) + 1 > CONF_FILE_MAX)
+		return err_msg(
+			e, EFBIG,
+			"cannot write %s: it would have %zu bytes, and heddle reads only %u; "
+			"use fewer or shorter labels",
+			path, strlen(text) + 1, CONF_FILE_MAX);
+	if (file_check_rewritable(AT_FDCWD, path) < 0)
+		return read_only_error(path, e);
+	*ret = xasprintf("%s\n", text);
+
+	return 0;
+}
+
 static int write_conflist_file(const struct network *net, const char *path, bool is_new,
 			       struct err *e)
 {
 	const char *name = strrchr(path, '/') + 1;
-	AUTO_FREE char *dir_path = xstrndup(path, (size_t)(name - 1 - path));
-	AUTO_FREE char *text = json_dumps(net->conf, JSON_INDENT(2));
+	AUTO_FREE char *dir_path = xstrndup(path, (size_t)(name - 1 - path)), *text = NULL;
 	AUTO_FD int dir = open_or_create_dir(dir_path, e);
 	char temp[NAME_MAX + 1];
-	size_t len = strlen(text);
-	int r;
+	int r = dir < 0 ? dir : format_conflist_file(net->conf, path, &text, e);
 
-	if (dir < 0)
-		return dir;
-	text[len] = '\n'; /* instead of the NUL */
+	if (r < 0)
+		return r;
 	snprintf(temp, sizeof(temp), TEMP_PREFIX "%d" TEMP_SUFFIX, getpid());
-	r = file_replace(dir, &(struct file_new){ .name = name,
+	r = file_rewrite(dir, &(struct file_new){ .name = name,
 						  .temp = temp,
 						  .bytes = text,
-						  .len = len + 1,
+						  .len = strlen(text),
 						  .mode = 0644, /* readable by all engines */
 						  .durable = true,
 						  .is_first = is_new });
@@ -161,6 +187,13 @@ int store_replace_network(const struct network *net, struct err *e)
 		(void)json_array_remove(plugins, n_inline);
 
 	return write_conflist_file(&(struct network){ .conf = doc }, net->file, false, e);
+}
+
+int store_check_replace_network(const struct network *net, struct err *e)
+{
+	AUTO_FREE char *text = NULL;
+
+	return format_conflist_file(net->conf, net->file, &text, e);
 }
 
 int store_remove_network(const struct network *net, struct err *e)
@@ -566,6 +599,25 @@ void store_watch_conf_dirs(const struct host_paths *env, int inotify)
 	(void)inotify_add_watch(inotify, env->conf_dir, mask);
 	if (env->podman_dir)
 		(void)inotify_add_watch(inotify, env->podman_dir, mask);
+}
+
+static bool has_config_symlink(const char *path)
+{
+	AUTO_DIR DIR *dir = path ? opendir(path) : NULL;
+	const struct dirent *d;
+	char target;
+
+	while (dir && (d = readdir(dir)))
+		if ((d->d_type == DT_LNK || d->d_type == DT_UNKNOWN) && is_config_file(d) &&
+		    readlinkat(dirfd(dir), d->d_name, &target, 1) > 0)
+			return true;
+
+	return false;
+}
+
+bool store_has_symlinks(const struct host_paths *env)
+{
+	return has_config_symlink(env->conf_dir) || has_config_symlink(env->podman_dir);
 }
 
 bool store_has_changed(int inotify)

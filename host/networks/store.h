@@ -122,6 +122,12 @@ struct network *store_network_by_name_or_alias(const struct store *s, const char
 /* Add the config directories to an inotify descriptor. Repeat it if one may have been replaced. */
 void store_watch_conf_dirs(const struct host_paths *env, int inotify);
 
+/*
+ * Whether a network's file is a symlink.  Such files must be polled: the directories' watches miss
+ * a change of the target, and of any symlink on the way to it.
+ */
+bool store_has_symlinks(const struct host_paths *env);
+
 /* Drain the non-blocking descriptor @inotify. Return: whether an event concerned a network. */
 bool store_has_changed(int inotify);
 
@@ -149,12 +155,18 @@ int store_lock(const struct host_paths *env, struct err *e);
  *
  * The write is atomic and durable.
  *
- * Return: 0; -EEXIST if the file exists; the errno of writing.
+ * Return: 0; -EEXIST if the file exists; -EFBIG above CONF_FILE_MAX; the errno of writing.
  */
 int store_add_network(const struct host_paths *env, struct network *net, struct err *e);
 
-/* Save a changed @net->conf over @net->file, under store_lock().  Return: 0; the errno of writing. */
+/*
+ * Save a changed @net->conf over @net->file as file_rewrite() does, under store_lock().
+ * Return: 0; as store_check_replace_network(); the errno of writing.
+ */
 int store_replace_network(const struct network *net, struct err *e);
+
+/* Return: 0; -EFBIG above CONF_FILE_MAX; -EROFS if @net->file is a symlink to a read-only file. */
+int store_check_replace_network(const struct network *net, struct err *e);
 
 /*
  * Delete a network's file. Call store_fsync_conf_dir() after the last removal.

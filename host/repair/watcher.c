@@ -53,7 +53,7 @@
 
 /* The config files are read again after a change, for ADDs that had read the former one. */
 #define RESCAN_MS     3000
-#define POLL_FILES_MS 5000 /* if the host has run out of inotify instances */
+#define POLL_FILES_MS 5000 /* for symlinks, or if the host has run out of inotify instances */
 
 struct worker {
 	struct work_item *item;
@@ -333,9 +333,12 @@ static void enqueue_changed_networks(struct watcher *w)
 		if (network_has_new_file(w->env, &s.networks[i]))
 			work_queue_add(&w->queue, key, now);
 	}
-	w->files_at = w->files_changed ? now + RESCAN_MS
-		      : w->files < 0   ? now + POLL_FILES_MS
-				       : WORK_NEVER;
+	if (w->files_changed)
+		w->files_at = now + RESCAN_MS;
+	else if (w->files < 0 || store_has_symlinks(w->env))
+		w->files_at = now + POLL_FILES_MS;
+	else
+		w->files_at = WORK_NEVER;
 	w->files_changed = false;
 }
 

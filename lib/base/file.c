@@ -4,10 +4,12 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/time.h>
 
@@ -83,8 +85,12 @@ static int write_contents_and_mode(int fd, const struct file_new *f)
 
 	if (r < 0)
 		return r;
-	if (f->like && fchown(fd, f->like->st_uid, f->like->st_gid) < 0)
-		return -errno;
+	if (f->like && fchown(fd, f->like->st_uid, f->like->st_gid) < 0) {
+		/* EINVAL: the ID is not mapped in this user namespace. */
+		if (!f->owner_is_optional || (errno != EPERM && errno != EINVAL))
+			return -errno;
+		(void)!fchown(fd, (uid_t)-1, f->like->st_gid);
+	}
 	if (fchmod(fd, f->like ? f->like->st_mode & 07777 : f->mode) < 0)
 		return -errno;
 
@@ -119,6 +125,60 @@ int file_replace(int dir, const struct file_new *f)
 		(void)unlinkat(dir, f->temp, 0);
 
 	return r == 0 && f->durable && fsync(dir) < 0 ? -errno : r;
+}
+
+int file_check_rewritable(int dir, const char *name)
+{
+	struct stat link, target;
+
+	if (fstatat(dir, name, &link, AT_SYMLINK_NOFOLLOW) < 0 || !S_ISLNK(link.st_mode) ||
+	    fstatat(dir, name, &target, 0) < 0)
+		return 0;
+	if (!(target.st_mode & (S_IWUSR | S_IWGRP | S_IWOTH)))
+		return -EROFS;
+
+	return faccessat(dir, name, W_OK, 0) < 0 && (errno == EROFS || errno == EPERM) ? -EROFS : 0;
+}
+
+/* Follows the symlink @f.name to its end, and replaces that file. */
+static int replace_link_target(int dir, struct file_new f)
+{
+	AUTO_FREE char *name = xstrdup(f.name);
+	AUTO_FD int parent = -1;
+
+	for (int depth = 0; depth <= MAXSYMLINKS; depth++) {
+		char target[PATH_MAX], *base;
+		const ssize_t len = readlinkat(dir, name, target, sizeof(target) - 1);
+
+		f.name = name;
+		if (len < 0)
+			return errno == EINVAL ? file_replace(dir, &f) : -errno;
+		target[len] = '\0';
+		base = strrchr(target, '/') ? strrchr(target, '/') + 1 : target;
+		free(name);
+		name = xstrdup(base);
+		*base = '\0';
+		dir = openat(dir, *target ? target : ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+		if (dir < 0)
+			return -errno;
+		cleanup_fd(&parent);
+		parent = dir;
+	}
+
+	return -ELOOP;
+}
+
+int file_rewrite(int dir, const struct file_new *f)
+{
+	struct file_new same = *f;
+	struct stat st;
+
+	if (f->is_first || fstatat(dir, f->name, &st, 0) < 0 || !S_ISREG(st.st_mode))
+		return file_replace(dir, f);
+	same.like = &st;
+	same.owner_is_optional = true;
+
+	return file_check_rewritable(dir, f->name) ?: replace_link_target(dir, same);
 }
 
 int file_make_dirs(const char *path, mode_t mode)

@@ -43,6 +43,7 @@ struct file_new {
 	size_t len;
 	mode_t mode;		 /* regardless of the umask */
 	const struct stat *like; /* copy owner and mode from this file; or NULL */
+	bool owner_is_optional;	 /* with @like: no error if the caller may not set the owner */
 	bool durable;		 /* fsync, so that the file survives a power failure */
 	bool is_first;		 /* fail with -EEXIST instead of replacing a file */
 };
@@ -55,6 +56,24 @@ struct file_new {
  * unchanged, unless it was the directory's fsync() that failed.
  */
 int file_replace(int dir, const struct file_new *f);
+
+/**
+ * file_rewrite() - file_replace() for a config file that an administrator or another tool may manage
+ * @dir: open directory
+ * @f: its mode is only for a new file, and its @like is not used
+ *
+ * An existing file keeps its mode, and its owner and group as far as the caller may set them.  A
+ * symlink stays, and its target is replaced; a dangling one counts as no file.
+ *
+ * Return: as file_check_rewritable() and file_replace().
+ */
+int file_rewrite(int dir, const struct file_new *f);
+
+/*
+ * Return: 0 unless @name in @dir is a symlink to a read-only file, which is -EROFS: a file that has
+ * no write permission for anybody, is immutable, or is on a read-only mount.
+ */
+int file_check_rewritable(int dir, const char *name);
 
 /**
  * file_make_dirs() - create a directory and its parents, like mkdir -p

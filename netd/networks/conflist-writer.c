@@ -58,7 +58,7 @@ struct conflists {
 /* Return: the document; NULL: missing or unreadable. */
 static json_t *load_conflist(int dir, const char *file)
 {
-	AUTO_FD int fd = openat(dir, file, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+	AUTO_FD int fd = openat(dir, file, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
 	AUTO_FREE char *text = NULL;
 	json_t *doc = NULL;
 	size_t len;
@@ -84,18 +84,24 @@ static void write_conflist(struct conflists *c, int dir, const char *file, const
 	const json_t *before = json_object_get(c->known, file);
 	const bool is_restored = before && !json_equal(before, found);
 	AUTO_FREE char *text = json_dumps(doc, JSON_INDENT(2));
+	/* A symlink to anything but this network's conflist is replaced, and its target left alone. */
+	int (*const save)(int, const struct file_new *) =
+		is_netd_conflist(found) &&
+				strcmp(json_text(found, "name"), json_text(doc, "name")) == 0
+			? file_rewrite
+			: file_replace;
 	size_t len = strlen(text);
 	int r;
 
 	text[len] = '\n'; /* instead of the NUL */
 	/* A new file does not replace another program's new file; netd's own is replaced. */
-	r = file_replace(dir, &(struct file_new){ .name = file,
-						  .temp = TEMP,
-						  .bytes = text,
-						  .len = len + 1,
-						  .mode = 0644,
-						  .durable = true,
-						  .is_first = !found && !before });
+	r = save(dir, &(struct file_new){ .name = file,
+					  .temp = TEMP,
+					  .bytes = text,
+					  .len = len + 1,
+					  .mode = 0644,
+					  .durable = true,
+					  .is_first = !found && !before });
 	if (r < 0) {
 		c->counters.failed++;
 		c->failed = true;

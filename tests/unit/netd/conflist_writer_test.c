@@ -20,6 +20,7 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/memory.h"
 #include "netd/networks/private.h"
 
 #define TURNS 2000 /* limit on loop iterations of 1 ms while waiting */
@@ -173,6 +174,30 @@ static void a_deleted_or_changed_file_is_written_again(void **state)
 	assert_int_equal(conflists_counters(d->files)->restored, 2);
 }
 
+static void only_a_symlink_to_the_networks_own_file_is_written_through(void **state)
+{
+	struct desk *d = *state;
+	AUTO_FREE char *file = path(d, "warp"), *target = xasprintf("%s/target", d->dir);
+	AUTO_JSON json_t *other = json_pack("{s:s}", "name", "other"), *found = NULL;
+	struct stat st;
+
+	d->names[0] = "warp";
+	d->n = 1;
+	conflists_sync_to_disk(d->files);
+	assert_true(chmod(file, 0640) == 0 && rename(file, target) == 0 &&
+		    symlink(target, file) == 0);
+	d->change = 1;
+	conflists_sync_to_disk(d->files);
+	assert_true(is_ours(d, "warp") && lstat(file, &st) == 0 && S_ISLNK(st.st_mode));
+	assert_true(stat(target, &st) == 0 && (st.st_mode & 0777) == 0640);
+
+	assert_int_equal(json_dump_file(other, target, 0), 0);
+	conflists_sync_to_disk(d->files);
+	found = json_load_file(target, 0, NULL);
+	assert_true(is_ours(d, "warp") && json_equal(found, other));
+	assert_int_equal(unlink(target), 0);
+}
+
 static void a_file_of_a_local_network_is_not_changed(void **state)
 {
 	struct desk *d = *state;
@@ -210,6 +235,9 @@ int main(void)
 						teardown),
 		cmocka_unit_test_setup_teardown(a_deleted_or_changed_file_is_written_again, start,
 						teardown),
+		cmocka_unit_test_setup_teardown(
+			only_a_symlink_to_the_networks_own_file_is_written_through, start,
+			teardown),
 		cmocka_unit_test_setup_teardown(a_file_of_a_local_network_is_not_changed, start,
 						teardown),
 		cmocka_unit_test_setup_teardown(files_of_an_earlier_netd_are_deleted, start,

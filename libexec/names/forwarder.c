@@ -179,11 +179,26 @@ static void on_upstream_response(const uint8_t *response, size_t len, void *data
 
 /* ---- the query ------------------------------------------------------------- */
 
-/* Return: whether the networks have servers of their own. */
+static bool is_client_address(const struct dns_route *route, const struct ip_addr *ip)
+{
+	for (const struct dns_route_entry *at = route->v; at < route->v + route->n; at++)
+		for (size_t i = 0; i < at->entry->n_addrs; i++)
+			if (ip_equal(&at->entry->addrs[i], ip))
+				return true;
+
+	return false;
+}
+
+/*
+ * A container that is one of the servers may forward to its resolv.conf.  It gets only the servers
+ * after itself, so that no query loops, not even between two such containers.
+ * Return: whether the client has servers other than the host's.
+ */
 static bool find_network_servers(const struct dns_route *route, struct resolv *ret)
 {
 	struct dns_servers servers = { .n = 0 };
 	bool found = false;
+	size_t first = 0;
 
 	for (const struct dns_route_entry *at = route->v; at < route->v + route->n; at++) {
 		if (!at->entry->servers || !dns_policy_can_forward(at->entry, route->name))
@@ -192,14 +207,17 @@ static bool find_network_servers(const struct dns_route *route, struct resolv *r
 		/* Several networks may have more than DNS_SERVERS_MAX together. */
 		(void)dns_servers_add_text(&servers, at->entry->servers, NULL);
 	}
-	for (ret->n = 0; ret->n < servers.n; ret->n++) {
+	for (size_t i = 0; i < servers.n; i++)
+		if (is_client_address(route, &servers.list[i]))
+			first = i + 1;
+	for (ret->n = 0; first + ret->n < servers.n; ret->n++) {
 		struct sockaddr_storage address;
 
-		(void)ip_to_sockaddr(&servers.list[ret->n], DNS_PORT, &address);
+		(void)ip_to_sockaddr(&servers.list[first + ret->n], DNS_PORT, &address);
 		memcpy(&ret->servers[ret->n], &address, sizeof(*ret->servers));
 	}
 
-	return found;
+	return first > 0 ? ret->n > 0 : found;
 }
 
 static void add_list_of_attachment(struct listed_query *q, const struct dns_route_entry *at,

@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cli/doctor/setting-addresses.h"
 #include "cli/network-option-flags.h"
 #include "host/attachments/reconcile.h"
 #include "host/networks/bridge.h"
@@ -24,6 +25,7 @@
 #include "host/update/cluster-update.h"
 #include "host/update/cut-off.h"
 #include "host/update/local-network.h"
+#include "host/update/pending-repairs.h"
 #include "host/update/restarts.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
@@ -89,7 +91,7 @@ static void parse_update_options(struct command_line *line, struct update_job *j
 		{ "ipv4", 0, "BOOL", "Refused unless unchanged", .flag = &fixed->ipv4,
 		  .given = &fixed->ipv4_given },
 		{ "dns", 0, "BOOL", "Refused unless unchanged", .flag = &fixed->dns,
-		  .given = &fixed->dns_given },
+		  .given = &fixed->dns_given, .value_hint = NETWORK_DNS_FLAG_HINT },
 		{ "disable-dns", 0, NULL, "Refused unless unchanged", .flag = &fixed->no_dns },
 		{ "attachable", .refused = "containers may always attach" },
 		{ "config-only", .refused = "a network cannot become a template" },
@@ -146,6 +148,27 @@ static bool has_change(const struct update_job *job, enum network_change_kind ki
 	return false;
 }
 
+static bool has_changed_option(const struct update_job *job, const char *key)
+{
+	for (const struct network_change *c = job->changes.v; c < job->changes.v + job->changes.n;
+	     c++)
+		if (c->kind == CHANGE_OPTION && driver_option_is_alias(&job->net, c->name, key))
+			return true;
+
+	return false;
+}
+
+/* Whether the update's own changes need a repair of the running containers. */
+static bool changes_attachments(const struct update_job *job)
+{
+	for (size_t i = 0; i < job->changes.n; i++)
+		if (job->changes.v[i].update == UPDATE_LIVE &&
+		    job->changes.v[i].kind != CHANGE_LABEL)
+			return true;
+
+	return false;
+}
+
 /* A container that needs a restart for several reasons gets one row. */
 static void add_missing_restarts(json_t *rows, const json_t *more)
 {
@@ -158,6 +181,25 @@ static void add_missing_restarts(json_t *rows, const json_t *more)
 	json_array_foreach(more, i, row)
 		if (!json_object_get(listed, json_text(row, "id")))
 			json_array_append(rows, row);
+}
+
+/* A setting that only the object "heddle" had was not in effect, so it can cut containers off now. */
+static int list_cut_off(const struct host_paths *env, const struct store *s,
+			const struct update_job *job, json_t *rows, json_t *restart, struct err *e)
+{
+	AUTO_FREE struct network *networks = xcalloc(s->n, sizeof(*networks));
+	struct store before = *s; /* a shallow copy */
+
+	for (size_t i = 0; i < s->n; i++) {
+		networks[i] = s->networks[i];
+		if (job->in_effect.name && strcmp(networks[i].name, job->in_effect.name) == 0) {
+			networks[i].internal = job->in_effect.internal;
+			networks[i].options = job->in_effect.options;
+		}
+	}
+	before.networks = networks;
+
+	return update_list_cut_off(env, &before, &job->net, rows, restart, e);
 }
 
 static bool has_allow_list(const struct network *net)
@@ -190,8 +232,9 @@ static int apply_saved_settings(const struct host_paths *env, const struct updat
 		notice_warn("%s", why.msg);
 	if (podman_mirror_sync_networks(env, &why) < 0)
 		notice_warn("cannot update Podman's networks: %s", why.msg);
-	/* Docker's entry cannot be changed, and only these two of its settings have an effect. */
-	if (has_change(job, CHANGE_SUBNET) || has_change(job, CHANGE_INTERNAL))
+	/* Docker's entry cannot be changed, and only these of its settings have an effect. */
+	if (has_change(job, CHANGE_SUBNET) || has_change(job, CHANGE_INTERNAL) ||
+	    has_changed_option(job, "ports"))
 		docker_mirror_add_network(env, net);
 
 	return 0;
@@ -208,10 +251,11 @@ static void print_json(const struct update_job *job, const struct reconcile_repo
 		       json_t *restart, json_t *cut_off, json_t *pending)
 {
 	json_t *changes = json_array();
-	AUTO_JSON json_t *all = json_pack("{s:s, s:b, s:o, s:O, s:O, s:O, s:O*}", "network",
+	AUTO_JSON json_t *all = json_pack("{s:s, s:b, s:o, s:O, s:O, s:O, s:O, s:O*}", "network",
 					  job->net.name, "dryRun", job->dry_run, "changes", changes,
-					  "restart", restart, "left", report->left, "failed",
-					  report->failed, "pendingNodes", pending);
+					  "repaired", report->repaired, "restart", restart, "left",
+					  report->left, "failed", report->failed, "pendingNodes",
+					  pending);
 
 	for (const struct network_change *c = job->changes.v; c < job->changes.v + job->changes.n;
 	     c++)
@@ -228,8 +272,9 @@ static const char *format_value(const char *value)
 	return !value ? "unset" : *value ? value : "\"\"";
 }
 
+/* The repairs are left out where they would only repeat the changes, once for each container. */
 static void print_text(const struct update_job *job, const struct reconcile_report *report,
-		       const json_t *restart)
+		       const json_t *restart, bool had_pending_edit)
 {
 	if (job->changes.n == 0)
 		printf("network %s already has these settings\n", job->net.name);
@@ -238,6 +283,9 @@ static void print_text(const struct update_job *job, const struct reconcile_repo
 		printf("%s %s%s%s: %s -> %s (%s)\n", job->dry_run ? "would change" : "changed",
 		       network_change_kind_str(c->kind), c->name ? " " : "", c->name ?: "",
 		       format_value(c->from), format_value(c->to), format_update_class(c->update));
+	if (job->dry_run || had_pending_edit || !changes_attachments(job))
+		reconcile_print_report_rows(stdout, job->dry_run ? "would repair" : "repaired",
+					    report->repaired);
 	reconcile_print_report_rows(stdout, job->dry_run ? "would have to restart" : "restart",
 				    restart);
 	reconcile_print_report_rows(stdout, "left", report->left);
@@ -263,6 +311,19 @@ static void warn_about_docker_network(const struct network *net, const struct up
 			    net->name);
 }
 
+static void warn_about_likely_typos(const struct network *old, const struct update_job *job)
+{
+	AUTO(strlist_clear) struct strlist absent = { 0 };
+
+	network_update_list_absent(old, &job->request, &absent);
+	for (size_t i = 0; i < absent.n; i++)
+		notice_warn("network %s has no %s, so that is not removed", old->name, absent.v[i]);
+	if (has_changed_option(job, "outbound_addr4") || has_changed_option(job, "outbound_addr6"))
+		setting_warn_about_outbound_addresses(&job->net);
+	if (has_changed_option(job, "dns-servers"))
+		setting_warn_about_dns_servers(&job->net);
+}
+
 int command_network_update(const struct host_paths *env, struct command_line *line, struct err *e)
 {
 	AUTO(reconcile_report_clear) struct reconcile_report report = { 0 };
@@ -272,6 +333,7 @@ int command_network_update(const struct host_paths *env, struct command_line *li
 	AUTO_JSON json_t *cut_off = json_array(), *restorable = json_array();
 	struct fixed_flags fixed = { 0 };
 	const struct network *net;
+	bool had_pending_edit;
 	int r;
 
 	parse_update_options(line, &job, &fixed);
@@ -279,6 +341,7 @@ int command_network_update(const struct host_paths *env, struct command_line *li
 	    (r = store_find_network(&s, line->argv[0], &net, e)) < 0 ||
 	    (r = update_check_owner(net, e)) < 0 || (r = check_fixed_flags(net, &fixed, e)) < 0)
 		return r;
+	had_pending_edit = update_has_pending_edit(env, net);
 	r = is_managed_by_netd(net) ? update_save_cluster_network(env, &s, net, &job, e)
 				    : update_save_local_network(env, net->name, &job, e);
 	if (r < 0)
@@ -286,13 +349,16 @@ int command_network_update(const struct host_paths *env, struct command_line *li
 
 	reconcile_report_init(&report, REPAIR_OURS);
 	if (!draft_network_is_shadowed(env, net)) {
-		r = job.dry_run ? 0 : apply_saved_settings(env, &job, &report, e);
+		if (job.dry_run)
+			update_list_pending_repairs(env, net, report.repaired);
+		else
+			r = apply_saved_settings(env, &job, &report, e);
 		if (r < 0)
 			err_detail(e, "the new settings are saved: heddle repair applies them");
 		else
 			r = update_list_restarts(env, &job.net, &job.changes, restart, e);
 		if (r >= 0)
-			r = update_list_cut_off(env, &s, &job.net, cut_off, restorable, e);
+			r = list_cut_off(env, &s, &job, cut_off, restorable, e);
 		add_missing_restarts(restart, report.restart);
 	}
 	if (is_managed_by_netd(net) && !job.dry_run)
@@ -301,10 +367,11 @@ int command_network_update(const struct host_paths *env, struct command_line *li
 		add_missing_restarts(restart, restorable);
 		print_json(&job, &report, restart, cut_off, pending);
 	} else {
-		print_text(&job, &report, restart);
+		print_text(&job, &report, restart, had_pending_edit);
 		reconcile_print_report_rows(stdout, job.dry_run ? "would cut off" : "cut off",
 					    cut_off);
 	}
+	warn_about_likely_typos(net, &job);
 	warn_about_docker_network(net, &job);
 	overlay_warn_of_exposure(&job.net, net);
 	if (r < 0)

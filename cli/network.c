@@ -19,6 +19,7 @@
 #include "host/attachments/netns-target.h"
 #include "host/repair/forward-guard.h"
 #include "cli/commands.h"
+#include "cli/doctor/setting-addresses.h"
 #include "cli/network-option-flags.h"
 #include "cli/network-update.h"
 #include "host/networks/conf-dir-without-engine.h"
@@ -96,7 +97,7 @@ static void parse_create_options(struct command_line *line, struct network_reque
 		{ "internal", 0, "BOOL", "No traffic to or from outside the network",
 		  .flag = &new->net.internal },
 		{ "dns", 0, "BOOL", "Resolve container names (the default, except for macvlan)",
-		  .flag = &new->net.dns, .given = &dns_given },
+		  .flag = &new->net.dns, .given = &dns_given, .value_hint = NETWORK_DNS_FLAG_HINT },
 		{ "disable-dns", 0, NULL, "Do not resolve container names", .flag = &no_dns },
 		{ "attachable", 0, "BOOL",
 		  "Accepted for Docker compatibility: containers may always attach",
@@ -151,6 +152,7 @@ static int cmd_network_create(const struct host_paths *env, struct command_line 
 		return r;
 	warn_if_default_pod_network(env, &new.net);
 	overlay_warn_of_exposure(&new.net, NULL);
+	setting_warn_about_outbound_addresses(&new.net);
 	if (!is_draft_conf_dir(env))
 		engines_register_network(env, &new.net);
 	printf(line->json ? "{\"Id\":\"%s\"}\n" : "%s\n", new.net.id);

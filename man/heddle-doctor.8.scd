@@ -25,7 +25,8 @@ fix. An *error* means that something is broken now; a *warning* is a leftover, o
 about a host that works. Running a suggested command never interrupts traffic that currently works. Where a fix needs your decision, the suggested command only shows more information.
 
 *doctor* changes nothing on the host. Kernel features are tested in a temporary network namespace. To test connectivity, *doctor* sends
-a probe from a container and traces the probe as *heddle-why*(8) does. The probe is dropped before it leaves the host. To diagnose one
+a probe from a container and traces the probe as *heddle-why*(8) does. The probe is dropped before it leaves the host. Only a network's
+own DNS servers get a real query. To diagnose one
 specific connection, use *heddle why*.
 
 # CHECKS
@@ -211,6 +212,15 @@ Each entry describes the state in which the check passes.
 *options*
 	No Docker network has an option that the heddle network behind it ignores. No network has *host_binding_ipv4=0.0.0.0* or
 	*enable_icc=false* with the stricter meaning of earlier releases. The findings are notes.
+
+*settings*
+	In each conflist of a local network that heddle created, _plugins_ has the settings of the object _heddle_, which commands show. A
+	difference is an error if _plugins_ permits more: in _internal_, isolation, masquerading, the host address and relay of published ports, a
+	rate limit or an allow-list. Any other is a note.
+
+*setting-addresses*
+	Each outbound address is an address of this host. The first DNS server of each network with containers answers a query for _localhost_;
+	if not, the next is tried. The findings are notes.
 
 *fixed-addresses*
 	No Docker container has a fixed address inside the range from which its heddle network assigns addresses. The findings are notes.

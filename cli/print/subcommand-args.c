@@ -22,6 +22,7 @@ enum { KEY_JSON = 0x10000, KEY_FIRST }; /* argp keys: KEY_FIRST + the option's i
 struct parse_state {
 	struct command_line *line;
 	const struct command_option *options;
+	const char *hint; /* the last .value_hint of the flags that were given without a value */
 };
 
 /* A row with only a name is an alias of the previous option. */
@@ -48,9 +49,10 @@ static int store_option_value(const struct command_option *o, const char *text, 
 	const int value = o->flag && text ? boolean_parse(text) : 1;
 
 	if (value < 0)
-		return err_msg(e, EINVAL,
-			       "invalid argument \"%s\" for \"--%s\" flag: neither true nor false",
-			       text, o->name);
+		return err_msg(
+			e, EINVAL,
+			"invalid argument \"%s\" for \"--%s\" flag: neither true nor false%s%s",
+			text, o->name, o->value_hint ? "; " : "", o->value_hint ?: "");
 	if (o->given)
 		*o->given = true;
 	if (o->read)
@@ -71,7 +73,7 @@ static int store_option_value(const struct command_option *o, const char *text, 
 
 static error_t handle_argp_key(int key, char *arg, struct argp_state *state)
 {
-	const struct parse_state *p = state->input;
+	struct parse_state *p = state->input;
 	const struct command_option *o = p->options, *named;
 	struct err e;
 
@@ -94,6 +96,8 @@ static error_t handle_argp_key(int key, char *arg, struct argp_state *state)
 		return ARGP_ERR_UNKNOWN;
 	for (named = o; is_option_alias(o);)
 		o--;
+	if (o->value_hint && !arg)
+		p->hint = o->value_hint;
 	if (o->refused)
 		argp_error(state, "--%s: %s", named->name, o->refused);
 	else if (store_option_value(o, arg, &e) < 0)
@@ -106,7 +110,7 @@ static const char *const dashes[] = { "\u2012", "\u2013", "\u2014", "\u2212" };
 
 /* @option and @last are the last two words: an option without its value may have consumed @last. */
 static void check_argument_count(const struct command_line *line, const char *args,
-				 const char *option, const char *last)
+				 const char *option, const char *last, const char *hint)
 {
 	int need = 0, most = 0;
 
@@ -133,6 +137,9 @@ static void check_argument_count(const struct command_line *line, const char *ar
 					   word);
 		most = memmem(word, len, "...", 3) ? INT_MAX : most + 1;
 	}
+	if (line->n > most && hint)
+		command_exit_usage(line, "\"%s\" is one argument too many; %s", line->argv[most],
+				   hint);
 	if (line->n > most)
 		command_exit_usage(line,
 				   most == 0 ? "this command takes no arguments: '%s'"
@@ -201,7 +208,7 @@ void command_parse_args(struct command_line *line, const struct command_option *
 	line->n = 0;
 	argp_err_exit_status = COMMAND_USAGE;
 	(void)argp_parse(&argp, argc, argv, 0, NULL, &input);
-	check_argument_count(line, args ? args : "", option, last);
+	check_argument_count(line, args ? args : "", option, last, input.hint);
 }
 
 void command_exit_usage(const struct command_line *line, const char *fmt, ...)

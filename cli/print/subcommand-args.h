@@ -79,6 +79,7 @@ struct command_option {
 	int (*read)(const struct command_option *o, const char *text, struct err *e);
 	void *to;
 	bool *given;			   /* set if the option is present */
+	const char *value_hint;		   /* for users who give @flag a value of another kind */
 	const char *refused;		   /* why the option is unsupported */
 	const struct command_option *rows; /* a nested table, whose rows use this @to */
 };

@@ -24,6 +24,7 @@
 #include "lib/base/memory.h"
 #include "lib/base/well-known-paths.h"
 #include "lib/docker/dockerd-client.h"
+#include "lib/network/driver-options.h"
 #include "lib/network/conflist-metadata.h"
 
 #define TIMEOUT_MS 10000
@@ -337,6 +338,25 @@ static bool delete_docker_network(const struct sync_pass *p, const json_t *entry
 	return status > 0 && (status < 300 || status == 404);
 }
 
+/* A mirror repeats ports=heddle, which would otherwise outlast an update of its network. */
+static void follow_ports_option(const struct sync_pass *p, const json_t *entry,
+				const struct network *net)
+{
+	const char *id = json_text(entry, "Id");
+	AUTO_FREE char *linked = NULL;
+	struct driver_options o;
+	struct err e = { 0 };
+	bool maps_ports = false;
+
+	if (json_is_true(json_object_get(entry, "ConfigOnly")) ||
+	    strcmp(json_text(json_object_get(entry, "Options"), "ports"), "heddle") != 0 ||
+	    driver_options_parse(net, &o, NULL) < 0 || o.maps_ports)
+		return;
+	linked = docker_ids_resolve_network(p->env, id, &maps_ports);
+	if (linked && maps_ports && docker_ids_map_to_network(p->env, id, linked, false, &e) < 0)
+		warn_once("cannot apply the option ports of network %s: %s", net->name, e.msg);
+}
+
 /* Deletes a mirror whose network is gone or has changed. Return: whether it was deleted. */
 static bool delete_stale_docker_mirror(struct sync_pass *p, const json_t *entry)
 {
@@ -345,6 +365,8 @@ static bool delete_stale_docker_mirror(struct sync_pass *p, const json_t *entry)
 					     : NULL;
 	struct err why = { 0 };
 
+	if (net)
+		follow_ports_option(p, entry, net);
 	if (!mirrored || (net && is_docker_mirror_current(p, entry, net)))
 		return false;
 	if (references_check_docker_network(&p->refs, entry, &why) == 0)

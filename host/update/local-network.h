@@ -21,6 +21,8 @@ struct update_job {
 	bool force;   /* allow a subnet that overlaps the host's LAN */
 	/* Results */
 	struct network net; /* with the new settings */
+	/* Of a local network: the old settings, but those that were named as the plugins had them. */
+	struct network in_effect;
 	struct network_changes changes;
 };
 

@@ -64,6 +64,11 @@ static const char *get_restart_reason(const struct cache_entry *entry, const str
 			       ? "it has an address that is now reserved"
 			       : NULL;
 	case CHANGE_OPTION:
+		/* Only Docker's attachments have "container". */
+		if (strcmp(change->name, "ports") == 0 &&
+		    json_object_get(entry->heddle, "container") &&
+		    json_array_size(cache_entry_port_mappings(entry)) > 0)
+			return "its ports were allocated by the previous setting";
 		return strstr(change->name, "host_binding") &&
 				       json_array_size(cache_entry_port_mappings(entry)) > 0
 			       ? "its ports stay published on the previous address"

@@ -602,6 +602,19 @@ NOTE(BINDS_IPV4_ONLY, NULL,
 NOTE(ICC_CLOSES_PORTS, NULL,
      "the containers of the network {1} do not reach each other's published ports: an earlier release created it with enable_icc=false",
      "To open these ports to them, as Docker does, remove the network and create it again.")
+CAUSE(SETTING_LOOSER, NULL, "the network {1} is more open than its settings say: in {2}, {3}",
+      "To apply the setting, run `heddle network update {4} {1}`. To keep what the containers have, write that into the object heddle.")
+NOTE(SETTING_DIFFERS, NULL, "the network {1} differs from its settings: in {2}, {3}",
+     "If that edit is not intended, apply the setting with `heddle network update {4} {1}`.")
+NOTE(SETTING_LINK_DIFFERS, NULL, "the network {1} differs from its settings: in {2}, {3}",
+     "Give both the same value. Running containers keep their interface until they are restarted.")
+NOTE(OUTBOUND_NOT_LOCAL, NULL,
+     "the outbound address {2} of the network {1} is not an address of this host: its containers get no replies from outside, unless "
+     "that address is routed here",
+     "Correct the option, or remove it with `heddle network update --opt-rm outbound_addr{3} {1}`.")
+NOTE(NETWORK_SERVER_SILENT, NULL,
+     "the DNS server {2} of the network {1} does not answer queries from this host: if none does, its containers resolve no outside names",
+     "Start that server, or remove it with `heddle network update --dns-servers-rm {2} {1}`.")
 NOTE(FIXED_IN_RANGE, NULL,
      "the network {1} may give these fixed addresses to other containers that start first, as after a reboot: {2}",
      "Create the network with an --ip-range (ip_range in compose.yaml) that does not contain them.")

@@ -79,6 +79,20 @@ int dns_servers_add_json(const struct jnode *array, void *servers, struct err *e
 	return r;
 }
 
+bool dns_servers_remove(struct dns_servers *servers, const struct ip_addr *ip)
+{
+	for (size_t i = 0; i < servers->n; i++) {
+		if (!ip_equal(&servers->list[i], ip))
+			continue;
+		servers->n--;
+		memmove(&servers->list[i], &servers->list[i + 1],
+			(servers->n - i) * sizeof(*servers->list));
+		return true;
+	}
+
+	return false;
+}
+
 char *dns_servers_format(const struct dns_servers *servers)
 {
 	char text[DNS_SERVERS_MAX * IP_STRLEN] = "", ip[IP_STRLEN];

@@ -26,6 +26,9 @@ struct dns_servers {
 int dns_servers_add_text(struct dns_servers *servers, const char *text, struct err *e);
 int dns_servers_add_json(const struct jnode *array, void *servers, struct err *e); /* for JN_CALL */
 
+/* Return: whether @servers had @ip.  The others keep their order. */
+bool dns_servers_remove(struct dns_servers *servers, const struct ip_addr *ip);
+
 /* Return, for both: NULL if there is no server; owned by the caller. */
 char *dns_servers_format(const struct dns_servers *servers);
 json_t *dns_servers_to_json(const struct dns_servers *servers);

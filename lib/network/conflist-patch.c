@@ -13,8 +13,6 @@
 #include "lib/network/conflist.h"
 #include "lib/network/network.h"
 
-static void patch_object(json_t *doc, json_t *old, json_t *new);
-
 static bool is_same_json(const json_t *a, const json_t *b)
 {
 	return a == b || json_equal(a, b);
@@ -70,7 +68,7 @@ static void patch_ranges(json_t *doc, const json_t *old, const json_t *new)
 			json_t *written = find_range(doc, json_text(range, "subnet"));
 
 			if (written)
-				patch_object(written, was, range);
+				conflist_patch_object(written, was, range);
 			else if (!was)
 				json_array_append(doc, set);
 		}
@@ -84,7 +82,7 @@ static void patch_key(json_t *doc, const char *key, json_t *old, json_t *new)
 	if (is_same_json(old, new))
 		return;
 	if (json_is_object(written) && json_is_object(new ?: old))
-		patch_object(written, old, new);
+		conflist_patch_object(written, old, new);
 	else if (json_is_array(written) && strcmp(key, "ranges") == 0)
 		patch_ranges(written, old, new);
 	else if (json_is_array(written) &&
@@ -99,7 +97,7 @@ static void patch_key(json_t *doc, const char *key, json_t *old, json_t *new)
 		json_object_set(doc, key, new);
 }
 
-static void patch_object(json_t *doc, json_t *old, json_t *new)
+void conflist_patch_object(json_t *doc, json_t *old, json_t *new)
 {
 	const char *key;
 	json_t *value;
@@ -121,8 +119,8 @@ static void patch_chained_plugins(const json_t *doc, json_t *old, json_t *new)
 
 		if (!written)
 			continue;
-		patch_object(written, json_object_get(old, types[i]),
-			     json_object_get(new, types[i]));
+		conflist_patch_object(written, json_object_get(old, types[i]),
+				      json_object_get(new, types[i]));
 		json_object_del(old, types[i]);
 		json_object_del(new, types[i]);
 	}
@@ -148,10 +146,10 @@ int conflist_patch(json_t *doc, const struct network *old, const struct network 
 	was = conflist_find_plugin(from.conf, old->driver);
 	is = conflist_find_plugin(to.conf, old->driver);
 	patch_chained_plugins(doc, was, is);
-	patch_object(plugin, was, is);
+	conflist_patch_object(plugin, was, is);
 	json_object_del(from.conf, "plugins");
 	json_object_del(to.conf, "plugins");
-	patch_object(doc, from.conf, to.conf);
+	conflist_patch_object(doc, from.conf, to.conf);
 
 	return 0;
 }

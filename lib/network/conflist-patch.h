@@ -23,4 +23,7 @@ struct network;
 int conflist_patch(json_t *doc, const struct network *old, const struct network *new,
 		   struct err *e);
 
+/* The same for one object of a conflist.  @old and @new: as generated, and borrowed. */
+void conflist_patch_object(json_t *doc, json_t *old, json_t *new);
+
 #endif

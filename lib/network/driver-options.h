@@ -16,6 +16,7 @@
 
 struct err;
 struct network;
+struct network_pair;
 
 #define IFPREFIX_MAX 12 /* leaves room for a number within IFNAMSIZ */
 
@@ -95,6 +96,12 @@ struct driver_option_info {
 int driver_option_describe(const struct network *net, const char *key,
 			   struct driver_option_info *ret, struct err *e);
 
+/* Whether @a and @b name the same option of the driver of @net. */
+bool driver_option_is_alias(const struct network *net, const char *a, const char *b);
+
+/* Return: the pair of @net that sets the option @key under any of its aliases, or NULL. */
+const struct network_pair *driver_option_find(const struct network *net, const char *key);
+
 /**
  * driver_options_check_applied() - check that adding an option would not change a network
  *
@@ -121,7 +128,7 @@ int driver_options_apply_families(struct network *net, bool ipv4_given, bool ipv
  *
  * Removes the options that only ask for what heddle does anyway.  Earlier releases, such as another
  * node's netd, refuse these, and read host_binding_ipv4=0.0.0.0 as "IPv4 only".  A stored network
- * keeps that meaning, so that an upgrade opens no port.
+ * keeps that meaning, so that an upgrade opens no port.  host_binding_ipv4 gets Docker's name.
  *
  * Return: 0; -EINVAL for an invalid option, or for two aliases with different values.
  */

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "lib/base/cleanup.h"
+#include "lib/base/dns-servers.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
 #include "lib/network/allow-options.h"
@@ -40,26 +41,6 @@ int network_update_refuse(const struct network *net, const char *setting, const 
 
 /* ---- applying options ------------------------------------------------------ */
 
-static bool is_alias_of(const struct network *net, const char *key,
-			const struct driver_option_info *option)
-{
-	struct driver_option_info other;
-
-	return driver_option_describe(net, key, &other, NULL) == 0 &&
-	       strcmp(other.name, option->name) == 0;
-}
-
-/* Return: the pair that sets @option under any of its aliases, or NULL. */
-static const struct network_pair *find_option(const struct network *net,
-					      const struct driver_option_info *option)
-{
-	for (size_t i = net->options.n; i-- > 0;)
-		if (is_alias_of(net, net->options.v[i].key, option))
-			return &net->options.v[i];
-
-	return NULL;
-}
-
 /* An option keeps the alias that it has, which users' scripts may look for.  @value NULL: remove. */
 static int set_option(struct network *net, const char *key, const char *value, struct err *e)
 {
@@ -78,7 +59,7 @@ static int set_option(struct network *net, const char *key, const char *value, s
 	for (size_t i = net->options.n; i-- > 0;) {
 		const char *alias = net->options.v[i].key;
 
-		if (!is_alias_of(net, alias, &option))
+		if (!driver_option_is_alias(net, alias, key))
 			continue;
 		if (value && !is_set)
 			network_pairs_set(&net->options, alias, value);
@@ -104,59 +85,61 @@ static int set_requested_options(struct network *net, const struct network_pairs
 	for (size_t i = 0; i < options->n; i++)
 		network_pairs_add(&given.options, options->v[i].key, options->v[i].value);
 	r = driver_options_normalize(&given, e);
-	for (size_t i = 0; r == 0 && i < options->n; i++)
-		r = set_option(net, options->v[i].key,
-			       network_pairs_get(&given.options, options->v[i].key), e);
+	for (size_t i = 0; r == 0 && i < options->n; i++) {
+		const char *key = options->v[i].key,
+			   *value = network_pairs_get(&given.options, key);
+		const struct network_pair *renamed = value ? NULL : driver_option_find(&given, key);
+
+		r = renamed ? set_option(net, renamed->key, renamed->value, e)
+			    : set_option(net, key, value, e);
+	}
 
 	return r;
 }
 
-static bool has_entry(char *const *entries, size_t n, const char *entry)
+/* As allow_option_edit(), but removing a server that is absent is no error.  @ret: NULL if empty. */
+static int edit_dns_servers(const char *value, const char *entries, bool add, char **ret,
+			    struct err *e)
 {
-	for (size_t i = 0; i < n; i++)
-		if (strcmp(entries[i], entry) == 0)
-			return true;
+	AUTO(strlist_clear) struct strlist edits = { 0 };
+	struct dns_servers servers = { .n = 0 };
+	int r = value ? dns_servers_add_text(&servers, value, e) : 0;
+	const size_t n_before = servers.n;
+	struct ip_addr ip;
 
-	return false;
+	strlist_add_csv(&edits, entries);
+	for (size_t i = 0; r == 0 && i < edits.n; i++)
+		if (add)
+			r = dns_servers_add_text(&servers, edits.v[i], e);
+		else if (ip_parse(edits.v[i], &ip) == 0)
+			(void)dns_servers_remove(&servers, &ip);
+	if (r == 0)
+		*ret = value && servers.n == n_before ? xstrdup(value)
+						      : dns_servers_format(&servers);
+
+	return r;
 }
 
 /* Adds or removes the entries @edit->value of the list option @edit->key. */
 static int edit_list_option(struct network *net, const struct network_pair *edit, bool add,
 			    struct err *e)
 {
-	AUTO(strlist_clear) struct strlist entries = { 0 }, removed = { 0 };
+	const struct network_pair *pair = driver_option_find(net, edit->key);
+	const char *value = pair ? pair->value : NULL;
 	AUTO_FREE char *list = NULL;
 	struct driver_option_info option;
-	const struct network_pair *pair;
-	const int r = driver_option_describe(net, edit->key, &option, e);
+	int r = driver_option_describe(net, edit->key, &option, e);
 
 	if (r < 0)
 		return r;
 	if (!option.is_list)
 		return err_msg(e, EINVAL, "option %s is not a list for driver %s", edit->key,
 			       net->driver);
-	pair = find_option(net, &option);
-	if (allow_option_is_list(edit->key, NULL))
-		return allow_option_edit(edit->key, pair ? pair->value : NULL, edit->value, add,
-					 &list, e)
-			       ?: set_option(net, edit->key, list, e);
-	if (!pair && !add)
-		return 0;
-	if (pair && strcmp(pair->value, option.empty_list ?: "") != 0)
-		strlist_add_csv(&entries, pair->value);
-	strlist_add_csv(add ? &entries : &removed, edit->value);
-	for (size_t i = 0; i < entries.n; i++) {
-		const char *entry = entries.v[i];
-		char *longer;
+	r = allow_option_is_list(edit->key, NULL)
+		    ? allow_option_edit(edit->key, value, edit->value, add, &list, e)
+		    : edit_dns_servers(value, edit->value, add, &list, e);
 
-		if (has_entry(entries.v, i, entry) || has_entry(removed.v, removed.n, entry))
-			continue;
-		longer = xasprintf("%s%s%s", list ?: "", list ? "," : "", entry);
-		free(list);
-		list = longer;
-	}
-
-	return set_option(net, edit->key, list ?: option.empty_list, e);
+	return r < 0 ? r : set_option(net, edit->key, list, e);
 }
 
 static int apply_options(struct network *net, const struct network_update *u, struct err *e)
@@ -280,6 +263,76 @@ int network_update_apply(const struct network *old, const struct network_update 
 	return 0;
 }
 
+/* ---- the request ------------------------------------------------------------ */
+
+static bool has_option_key(const struct network_pairs *pairs, const struct network *net,
+			   const char *key)
+{
+	for (size_t i = 0; i < pairs->n; i++)
+		if (driver_option_is_alias(net, pairs->v[i].key, key))
+			return true;
+
+	return false;
+}
+
+bool network_update_names(const struct network_update *u, const struct network *net,
+			  enum network_change_kind kind, const char *name)
+{
+	if (kind == CHANGE_INTERNAL)
+		return u->internal_given;
+	if (kind == CHANGE_AUX_ADDRESS)
+		return network_pairs_get(&u->ipam.aux, name);
+	for (size_t i = 0; i < u->options_rm.n; i++)
+		if (driver_option_is_alias(net, u->options_rm.v[i], name))
+			return true;
+
+	return has_option_key(&u->options, net, name) ||
+	       has_option_key(&u->entries_add, net, name) ||
+	       has_option_key(&u->entries_rm, net, name);
+}
+
+static void list_aux_addresses(const struct network *net, struct network_pairs *ret)
+{
+	char text[IP_STRLEN];
+
+	for (const struct network_subnet *s = net->subnets; s < net->subnets + net->n_subnets; s++)
+		for (size_t i = 0; i < s->n_aux; i++)
+			network_pairs_add(ret, s->aux[i].name, ip_str(&s->aux[i].addr, text));
+}
+
+static void add_absent(struct strlist *list, const char *what, const char *name)
+{
+	AUTO_FREE char *text = xasprintf("%s %s", what, name);
+
+	strlist_add(list, text);
+}
+
+void network_update_list_absent(const struct network *old, const struct network_update *u,
+				struct strlist *ret)
+{
+	AUTO(network_pairs_clear) struct network_pairs aux = { 0 };
+	AUTO(strlist_clear) struct strlist removed = { 0 };
+	const char *has = network_pairs_get(&old->options, "dns-servers");
+	struct dns_servers servers = { .n = 0 };
+	struct ip_addr ip;
+
+	for (size_t i = 0; i < u->labels_rm.n; i++)
+		if (!network_pairs_get(&old->labels, u->labels_rm.v[i]))
+			add_absent(ret, "label", u->labels_rm.v[i]);
+	list_aux_addresses(old, &aux);
+	for (size_t i = 0; i < u->aux_rm.n; i++)
+		if (!network_pairs_get(&aux, u->aux_rm.v[i]))
+			add_absent(ret, "auxiliary address named", u->aux_rm.v[i]);
+	for (size_t i = 0; i < u->entries_rm.n; i++)
+		if (strcmp(u->entries_rm.v[i].key, "dns-servers") == 0)
+			strlist_add_csv(&removed, u->entries_rm.v[i].value);
+	if (has)
+		(void)dns_servers_add_text(&servers, has, NULL);
+	for (size_t i = 0; i < removed.n; i++)
+		if (ip_parse(removed.v[i], &ip) < 0 || !dns_servers_remove(&servers, &ip))
+			add_absent(ret, "DNS server", removed.v[i]);
+}
+
 /* ---- comparing ------------------------------------------------------------- */
 
 void network_changes_clear(struct network_changes *c)
@@ -325,6 +378,18 @@ static void add_change(struct network_changes *c, enum network_change_kind kind,
 	};
 }
 
+void network_changes_add_missing(struct network_changes *c, const struct network *net,
+				 const struct network_change *change)
+{
+	for (const struct network_change *has = c->v; has < c->v + c->n; has++)
+		if (has->kind == change->kind &&
+		    (is_same_value(has->name, change->name) ||
+		     (has->kind == CHANGE_OPTION &&
+		      driver_option_is_alias(net, has->name, change->name))))
+			return;
+	add_change(c, change->kind, change->name, change->from, change->to, change->update);
+}
+
 static void compare_pairs(const struct network_pairs *old, const struct network_pairs *new,
 			  enum network_change_kind kind, enum update_class update,
 			  struct network_changes *c)
@@ -356,15 +421,6 @@ static int compare_options(const struct network *old, const struct network *new,
 	}
 
 	return 0;
-}
-
-static void list_aux_addresses(const struct network *net, struct network_pairs *ret)
-{
-	char text[IP_STRLEN];
-
-	for (const struct network_subnet *s = net->subnets; s < net->subnets + net->n_subnets; s++)
-		for (size_t i = 0; i < s->n_aux; i++)
-			network_pairs_add(ret, s->aux[i].name, ip_str(&s->aux[i].addr, text));
 }
 
 static int compare_aux_addresses(const struct network *old, const struct network *new,

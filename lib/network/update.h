@@ -47,6 +47,10 @@ void network_update_clear(struct network_update *u);
 int network_update_apply(const struct network *old, const struct network_update *u,
 			 struct network *ret, struct err *e);
 
+/* Append what @u removes although @old lacks it, each as a text such as "label team". */
+void network_update_list_absent(const struct network *old, const struct network_update *u,
+				struct strlist *ret);
+
 enum network_change_kind {
 	CHANGE_OPTION,
 	CHANGE_LABEL,
@@ -69,6 +73,14 @@ struct network_changes {
 };
 
 void network_changes_clear(struct network_changes *c);
+
+/* Append a copy of @change, unless @c has a change of that setting of @net. */
+void network_changes_add_missing(struct network_changes *c, const struct network *net,
+				 const struct network_change *change);
+
+/* Whether @u names a setting of @net.  @kind: CHANGE_INTERNAL, _OPTION or _AUX_ADDRESS. */
+bool network_update_names(const struct network_update *u, const struct network *net,
+			  enum network_change_kind kind, const char *name);
 
 /* Return: "option", "label", "internal", "subnet", "ip-range" or "aux-address". */
 const char *network_change_kind_str(enum network_change_kind kind);

@@ -15,6 +15,7 @@
 #include "lib/base/dns-servers.h"
 #include "lib/base/err.h"
 #include "lib/base/json.h"
+#include "lib/network/driver-options.h"
 #include "lib/network/conflist-metadata.h"
 #include "libexec/netavark/plugin.h"
 
@@ -141,15 +142,22 @@ static int move_dns_servers_to_option(json_t *doc, struct err *e)
 	return 0;
 }
 
-/* Podman stores @doc, which must lose the options that driver_options_normalize() has removed. */
-static void remove_redundant_options(json_t *doc, json_t *given, const struct network *net)
+/* Podman stores @doc, whose options must follow what driver_options_normalize() has done. */
+static void store_normalized_options(json_t *doc, json_t *given, const struct network *net)
 {
 	const json_t *value;
 	const char *key;
 
-	json_object_foreach(given, key, value)
-		if (!network_pairs_get(&net->options, key))
-			json_object_del(json_object_get(doc, "options"), key);
+	json_object_foreach(given, key, value) {
+		const struct network_pair *renamed = driver_option_find(net, key);
+
+		if (network_pairs_get(&net->options, key))
+			continue;
+		json_object_del(json_object_get(doc, "options"), key);
+		if (renamed)
+			json_object_set_new(json_object_get(doc, "options"), renamed->key,
+					    json_string(renamed->value));
+	}
 }
 
 int netavark_handle_network_create(const struct host_paths *env, json_t *doc, struct err *e)
@@ -194,7 +202,7 @@ int netavark_handle_network_create(const struct host_paths *env, json_t *doc, st
 		err_detail(e, "to use the existing network, pass -o network=NAME");
 	if (r < 0)
 		return r;
-	remove_redundant_options(doc, given, net);
+	store_normalized_options(doc, given, net);
 	netavark_update_network_json(net, doc);
 
 	/* Routes are parsed when the conflist is generated, at each setup.  Validate them now. */

@@ -234,7 +234,7 @@ traced() {
 
 @test "frames of a bridge whose network has no firewall plugin, and a chain that drops" {
 	create n
-	edit_network n 'del(.plugins[0].firewall)'
+	edit_network n 'del(.heddle, .plugins[0].firewall)'
 	attach --network n
 	netns_add c2
 	in_ns host "${HEDDLE_CMD[@]}" attach --network n "$(netns_path c2)" >/dev/null
@@ -470,7 +470,7 @@ doctor_with_crio() {
 	in_ns host ip link set wan0 mtu 1400
 	doctor
 	assert_json 'all(.[]; .check != "mtu")'
-	edit_network n 'del(.plugins[0].firewall)'
+	edit_network n 'del(.heddle, .plugins[0].firewall)'
 	finds mtu warning 'has MTU 1500' 'wan0 has 1400' '"mtu": 1400'
 }
 
@@ -542,14 +542,14 @@ on_small_disk() {
 
 @test "reports a config that its plugin rejects" {
 	create n
-	edit_network n '.plugins[0].mtu = "1400"'
+	edit_network n '.plugins[0].mtu = "1400" | .heddle.options.mtu = "1400"'
 	finds configs error 'network n: bridge: mtu: "1400" is a string: write 1400'
 	EDITOR=true run_fix
 }
 
 @test "containers on a bridge of the host's own LAN do not need forwarding" {
 	create n
-	edit_network n '.plugins[0] |= (del(.isDefaultGateway) | .isGateway = false | .ipMasq = false)'
+	edit_network n '.plugins[0] |= (del(.isDefaultGateway) | .isGateway = false | .ipMasq = false) | .heddle.options["ip-masq"] = "false"'
 	attach --network n
 	in_ns host sysctl -qw net.ipv4.ip_forward=0
 	doctor
@@ -682,7 +682,7 @@ with_dockerd() {
 @test "a bridge whose traffic bypasses the lists is a finding of the check bridges" {
 	[[ -d /proc/sys/net/bridge ]] || skip "kernel: no br_netfilter"
 	create n
-	edit_network n '.plugins[0].firewall.ingress = [{protocol: "icmp"}]'
+	edit_network n '.plugins[0].firewall.ingress = [{protocol: "icmp"}] | del(.heddle)'
 	attach --network n
 	in_ns host ip link set "$(bridge_of n)" type bridge nf_call_iptables 0
 	finds bridges error nf_call_iptables

@@ -66,10 +66,6 @@ refused() {
 		--aux-address-rm nas
 	diff <(jq_sorted '.plugins[0].ipam.routes |= sort' <<<"$before") <(jq_sorted '.plugins[0].ipam.routes |= sort' <"$FILE")
 	[[ -z $errout ]]
-
-	edit_network web '.plugins[0].firewall.ingressPolicy = "isolated"'
-	update -o icc=true
-	[[ $errout == *'the key ingressPolicy of the plugin firewall'*'was edited by hand'* ]]
 }
 
 @test "update refuses what cannot change, with the reason" {

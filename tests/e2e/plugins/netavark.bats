@@ -96,6 +96,11 @@ nothing_left() {
 	assert_json '.api_version == "1.0.0"'
 }
 
+@test "create: host_binding_ipv4 is stored by Docker's name" {
+	podman_create bound '.options = {host_binding_ipv4: "127.0.0.1"}'
+	assert_json '.options == {"com.docker.network.bridge.host_binding_ipv4": "127.0.0.1"}'
+}
+
 @test "create: a network without a subnet gets a free one" {
 	podman_create first
 	assert_ok

@@ -121,6 +121,21 @@ static void a_stored_option_keeps_its_meaning_until_it_is_given(void **)
 	assert_null(network_pairs_get(&net.options, BINDING));
 }
 
+/* The limit ends the work: a list is never built and searched beyond it. */
+static void too_many_dns_servers_are_refused_when_they_are_added(void **)
+{
+	AUTO(network_update_clear) struct network_update u = { 0 };
+	AUTO(network_clear) struct network net = make_network(), new = { 0 };
+
+	for (int i = 0; i < 1000; i++) {
+		AUTO_FREE char *server = xasprintf("10.0.%d.%d", i / 250, 1 + i % 250);
+
+		network_pairs_add(&u.entries_add, "dns-servers", server);
+	}
+	assert_int_equal(network_update_apply(&net, &u, &new, &err), -EINVAL);
+	assert_non_null(strstr(err.msg, "too many DNS servers"));
+}
+
 /* Return: the rate in bits per second, or -1 if it is refused. */
 static int64_t parse_rate(const char *text)
 {
@@ -164,6 +179,7 @@ int main(void)
 		cmocka_unit_test(patched_conflist_equals_that_of_a_new_network),
 		cmocka_unit_test(a_chained_plugin_gets_the_keys_of_the_built_in_one),
 		cmocka_unit_test(a_stored_option_keeps_its_meaning_until_it_is_given),
+		cmocka_unit_test(too_many_dns_servers_are_refused_when_they_are_added),
 		cmocka_unit_test(rates_need_a_unit_of_bits),
 		cmocka_unit_test(only_a_local_network_can_force_the_fast_path),
 	};

@@ -1,0 +1,75 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* hand-edits - see hand-edits.h */
+#include "host/update/hand-edits.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "host/base/progress-and-warnings.h"
+#include "host/update/local-network.h"
+#include "lib/base/cleanup.h"
+#include "lib/network/conflist-mismatch.h"
+#include "lib/network/conflist-patch.h"
+
+static bool is_named(const struct update_job *job, const struct conflist_mismatch *m)
+{
+	return m->update != UPDATE_REFUSED &&
+	       network_update_names(&job->request, &job->net, m->kind, m->name);
+}
+
+/* A value that no option can express, such as a hand-written ACL, is left out. */
+static void set_actual_value(struct network *net, const struct conflist_mismatch *m)
+{
+	const struct network_pair *pair;
+
+	if (m->kind == CHANGE_INTERNAL)
+		net->internal = strcmp(m->actual, "true") == 0;
+	if (m->kind != CHANGE_OPTION ||
+	    (m->actual && driver_options_check_applied(net, m->name, m->actual, NULL) == -EINVAL))
+		return;
+	while ((pair = driver_option_find(net, m->name)))
+		network_pairs_remove(&net->options, pair->key);
+	if (m->actual)
+		network_pairs_add(&net->options, m->name, m->actual);
+}
+
+int update_patch_conflist(json_t *doc, const struct network *old, struct update_job *job,
+			  struct err *e)
+{
+	AUTO(conflist_mismatches_clear) struct conflist_mismatches before = { 0 }, left = { 0 };
+	int r;
+
+	conflist_find_mismatches(doc, &job->net, &before);
+	r = conflist_patch(doc, old, &job->net, e);
+	if (r < 0)
+		return r;
+	for (const struct conflist_mismatch *m = before.v; m < before.v + before.n; m++) {
+		if (!is_named(job, m))
+			continue;
+		set_actual_value(&job->in_effect, m);
+		network_changes_add_missing(&job->changes, &job->net,
+					    &(struct network_change){ m->kind, m->name, m->actual,
+								      m->shown, m->update });
+	}
+	conflist_find_mismatches(doc, &job->net, &left);
+	for (size_t i = 0; i < left.n; i++)
+		if (is_named(job, &left.v[i]))
+			conflist_resolve_mismatch(doc, &job->net, &left, i);
+
+	return 0;
+}
+
+void update_warn_about_hand_edits(const json_t *doc, const struct network *net, const char *file)
+{
+	AUTO(conflist_mismatches_clear) struct conflist_mismatches list;
+
+	conflist_find_mismatches(doc, net, &list);
+	for (const struct conflist_mismatch *m = list.v; m < list.v + list.n; m++)
+		if (m->update == UPDATE_REFUSED)
+			notice_warn("%s: %s; containers get the latter", file, m->description);
+		else
+			notice_warn(
+				"%s: %s; containers get the latter until you run `heddle network "
+				"update %s %s`",
+				file, m->description, m->flags, net->name);
+}

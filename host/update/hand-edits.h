@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * hand-edits - what an update does where a conflist's plugins differ from its settings
+ *
+ * A setting that the command line names is written to the plugins, even if the object "heddle" has it
+ * already.  Any other difference stays, with a warning.
+ */
+#ifndef UPDATE_HAND_EDITS_H
+#define UPDATE_HAND_EDITS_H
+
+#include <jansson.h>
+
+struct err;
+struct network;
+struct update_job;
+
+/**
+ * update_patch_conflist() - carry an update into the conflist of @old
+ * @doc: as for conflist_patch()
+ * @job: its changes gain the settings that change only in the plugins; its in_effect, a copy
+ *	of @old, receives the values that the plugins had
+ *
+ * Return: as conflist_patch().
+ */
+int update_patch_conflist(json_t *doc, const struct network *old, struct update_job *job,
+			  struct err *e);
+
+/* Warn about each setting of @net that the plugins in @doc, which is saved in @file, do not have. */
+void update_warn_about_hand_edits(const json_t *doc, const struct network *net, const char *file);
+
+#endif

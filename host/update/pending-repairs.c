@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* pending-repairs - see pending-repairs.h */
+#include "host/update/pending-repairs.h"
+
+#include "host/attachments/result-cache.h"
+#include "host/repair/network-reconcile.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/json-reader.h"
+#include "lib/network/network.h"
+
+bool update_has_pending_edit(const struct host_paths *env, const struct network *net)
+{
+	AUTO_JSON json_t *held = network_list_held_changes(env, net);
+	AUTO(cache_clear) struct cache c = { 0 };
+
+	if (held)
+		return json_array_size(held) > 0;
+	(void)cache_load_attachments(env, net->name, NULL, &c, NULL);
+	for (size_t i = 0; i < c.n; i++)
+		if (network_has_unapplied_edit(env, net, &c.entries[i]))
+			return true;
+
+	return false;
+}
+
+/* A failure is left to the update itself, whose new settings may cure it. */
+void update_list_pending_repairs(const struct host_paths *env, const struct network *net,
+				 json_t *rows)
+{
+	AUTO(reconcile_report_clear) struct reconcile_report report;
+	struct err ignored = { 0 };
+
+	reconcile_report_init(&report, REPAIR_DRY_RUN);
+	report.scope = REPAIR_SCOPE_UPDATE;
+	(void)network_reconcile(env, net->name, &report, &ignored);
+	(void)json_array_extend(rows, report.repaired);
+}

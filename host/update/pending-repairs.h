@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * pending-repairs - what an update changes in running containers besides its own settings
+ *
+ * An update repairs the network's attachments, and so also applies an edit of the file that no repair
+ * has applied yet, or that an upgrade has held back (host/attachments/applied-config.h).
+ */
+#ifndef UPDATE_PENDING_REPAIRS_H
+#define UPDATE_PENDING_REPAIRS_H
+
+#include <jansson.h>
+#include <stdbool.h>
+
+struct host_paths;
+struct network;
+
+/* Whether the attachments of @net may lack an edit of its file.  Cheap, unless the network is held. */
+bool update_has_pending_edit(const struct host_paths *env, const struct network *net);
+
+/* Append to @rows what a repair by the present file would change, as in struct reconcile_report. */
+void update_list_pending_repairs(const struct host_paths *env, const struct network *net,
+				 json_t *rows);
+
+#endif

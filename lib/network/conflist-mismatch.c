@@ -1,0 +1,487 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* conflist-mismatch - see conflist-mismatch.h */
+#include "lib/network/conflist-mismatch.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/dns-servers.h"
+#include "lib/base/json-reader.h"
+#include "lib/base/json.h"
+#include "lib/base/memory.h"
+#include "lib/network/allow-options.h"
+#include "lib/network/conflist-patch.h"
+#include "lib/network/conflist.h"
+
+#define PLAIN_ACL "a hand-written list"
+
+/* One of the two conflists that are compared. */
+struct half {
+	const json_t *conf;
+	json_t *plugin; /* the driver's */
+};
+
+struct mismatch_rule {
+	const char *option; /* NULL: --internal */
+	/* "KEY" of the driver's plugin, or "PLUGIN.KEY".  The first has the value. */
+	const char *keys[4];
+	/* Return: the setting's value, owned by the caller; NULL: not set.  By default, the key's. */
+	char *(*read)(const struct half *h, const char *key);
+	bool (*is_relevant)(const struct half *h); /* must hold for both halves; may be NULL */
+	const char *order; /* the values from the strictest to the loosest, for word_in_list() */
+	bool (*is_looser)(const char *key, const char *actual, const char *shown);
+	bool is_link; /* running containers cannot follow, and heddle may have chosen the value */
+};
+
+/* ---- keys ------------------------------------------------------------------ */
+
+/* @path: as in mismatch_rule.keys.  Return: the object that would have the key, or NULL. */
+static json_t *find_parent(const struct half *h, const char *path)
+{
+	const char *dot = strchr(path, '.');
+	AUTO_FREE char *type = dot ? xstrndup(path, (size_t)(dot - path)) : NULL;
+
+	return type ? conflist_find_plugin(h->conf, type) : h->plugin;
+}
+
+static const char *get_key_name(const char *path)
+{
+	return strchr(path, '.') ? strchr(path, '.') + 1 : path;
+}
+
+static json_t *get_key(const struct half *h, const char *path)
+{
+	return json_object_get(find_parent(h, path), get_key_name(path));
+}
+
+static bool has_text(const struct half *h, const char *path, const char *text)
+{
+	return strcmp(json_string_value(get_key(h, path)) ?: "", text) == 0;
+}
+
+static void copy_key(const struct half *to, const struct half *from, const char *path)
+{
+	json_t *value = get_key(from, path), *parent = find_parent(to, path);
+
+	if (value && !parent) {
+		AUTO_FREE char *type = xstrndup(path, strcspn(path, "."));
+
+		parent = json_object();
+		json_object_set_new(to->plugin, type, parent);
+	}
+	if (value)
+		json_object_set_new(parent, get_key_name(path), json_deep_copy(value));
+	else
+		json_object_del(parent, get_key_name(path));
+}
+
+/* ---- values ---------------------------------------------------------------- */
+
+/* 0, false and "" mean the same to the plugins as a missing key. */
+static char *read_value(const struct half *h, const char *key)
+{
+	const json_t *value = get_key(h, key);
+	char text[IP_STRLEN];
+	struct ip_addr ip;
+
+	if (json_string_length(value) > 0)
+		return xstrdup(ip_parse(json_string_value(value), &ip) == 0
+				       ? ip_str(&ip, text)
+				       : json_string_value(value));
+	if (json_number_value(value) > 0)
+		return xasprintf("%.0f", json_number_value(value));
+
+	return json_is_true(value) ? xstrdup("true") : NULL;
+}
+
+static char *read_bool(const struct half *h, const char *key)
+{
+	return read_value(h, key) ?: xstrdup("false");
+}
+
+static char *read_rate(const struct half *h, const char *key)
+{
+	AUTO_FREE char *rate = read_value(h, key);
+
+	return rate ? xasprintf("%sbit", rate) : NULL;
+}
+
+static bool has_icc(const struct half *h)
+{
+	return !has_text(h, "firewall.ingressPolicy", "isolated");
+}
+
+static char *read_icc(const struct half *h, const char *)
+{
+	return xstrdup(has_icc(h) ? "true" : "false");
+}
+
+static bool is_open_to_networks(const struct half *h)
+{
+	return has_icc(h) && !has_text(h, "firewall.ingressPolicy", "same-bridge");
+}
+
+static char *read_isolate(const struct half *h, const char *)
+{
+	if (is_open_to_networks(h))
+		return xstrdup("false");
+
+	return xstrdup(json_is_true(get_key(h, "firewall.strict")) ? "strict" : "true");
+}
+
+static char *read_gateway_mode(const struct half *h, const char *key)
+{
+	return xstrdup(has_text(h, key, "open") ? "nat-unprotected" : "nat");
+}
+
+static char *read_relay(const struct half *h, const char *key)
+{
+	const bool is_lenient = json_is_true(get_key(h, "portmap.relayLenient"));
+
+	return read_value(h, key) ?: xstrdup(is_lenient ? "lenient" : "auto");
+}
+
+static char *read_dns_servers(const struct half *h, const char *key)
+{
+	const struct jnode list = jn_root(get_key(h, key));
+	struct dns_servers servers = { .n = 0 };
+
+	if (list.json)
+		(void)dns_servers_add_json(&list, &servers, NULL);
+
+	return dns_servers_format(&servers);
+}
+
+static enum allow_direction get_direction(const char *key)
+{
+	return strcmp(get_key_name(key), "egress") == 0 ? ALLOW_EGRESS : ALLOW_INGRESS;
+}
+
+static char *read_allow_list(const struct half *h, const char *key)
+{
+	AUTO(allow_list_clear) struct allow_list list = { 0 };
+
+	allow_conf_get_list(h->conf, get_direction(key), &list);
+	if (list.is_set)
+		return allow_list_format(&list);
+
+	return json_is_array(get_key(h, key)) ? xstrdup(PLAIN_ACL) : NULL;
+}
+
+static char *read_allow_mode(const struct half *h, const char *key)
+{
+	return read_value(h, key) ?: xstrdup("enforce");
+}
+
+/* ---- when a setting has an effect -------------------------------------------- */
+
+static bool is_not_internal(const struct half *h)
+{
+	return !json_is_true(get_key(h, "firewall.internal"));
+}
+
+static bool has_allow_list(const struct half *h)
+{
+	return allow_conf_has_list(h->conf, ALLOW_EGRESS) ||
+	       allow_conf_has_list(h->conf, ALLOW_INGRESS);
+}
+
+/* Doctor's fix for a routed network of an earlier release sets "", and leaves the settings alone. */
+static bool has_no_empty_unpublished(const struct half *h)
+{
+	return !get_key(h, "firewall.unpublished") || !has_text(h, "firewall.unpublished", "");
+}
+
+/* ---- which value is looser ---------------------------------------------------- */
+
+static bool has_higher_rate(const char *, const char *actual, const char *shown)
+{
+	return shown && (!actual || strtod(actual, NULL) > strtod(shown, NULL));
+}
+
+static bool has_other_address(const char *, const char *actual, const char *shown)
+{
+	struct ip_addr ip;
+
+	return shown && ip_parse(shown, &ip) == 0 && !ip_is_unspecified(&ip) &&
+	       (!actual || ip_parse(actual, &ip) < 0 || !ip_is_loopback(&ip));
+}
+
+/* Whether the entry @wide matches all that @narrow does.  Keywords are compared only by name. */
+static bool entry_covers(const struct allow_entry *wide, const struct allow_entry *narrow)
+{
+	if ((wide->protocol && wide->protocol != narrow->protocol) ||
+	    (wide->first_port &&
+	     (narrow->first_port < wide->first_port || narrow->last_port > wide->last_port)))
+		return false;
+	if (wide->kind != narrow->kind)
+		return wide->kind == ALLOW_ANY && narrow->kind == ALLOW_CIDR;
+	if (wide->kind == ALLOW_CIDR || wide->kind == ALLOW_EXCEPT)
+		return wide->cidr.len <= narrow->cidr.len &&
+		       ip_net_contains(&wide->cidr, &narrow->cidr.addr);
+
+	return strcmp(wide->name, narrow->name) == 0 ||
+	       (wide->kind == ALLOW_NAME && allow_entry_matches_name(wide, narrow->name));
+}
+
+/* Whether @wide covers the exceptions of @narrow, or without @exceptions its other entries. */
+static bool list_covers(const struct allow_list *wide, const struct allow_list *narrow,
+			bool exceptions)
+{
+	for (size_t i = 0; i < narrow->n; i++) {
+		bool is_covered = (narrow->entries[i].kind == ALLOW_EXCEPT) != exceptions;
+
+		for (size_t k = 0; !is_covered && k < wide->n; k++)
+			is_covered = entry_covers(&wide->entries[k], &narrow->entries[i]);
+		if (!is_covered)
+			return false;
+	}
+
+	return true;
+}
+
+/* A plain ACL in place of a list counts as looser, because it cannot be compared. */
+static bool allows_more(const char *key, const char *actual, const char *shown)
+{
+	AUTO(allow_list_clear) struct allow_list has = { 0 }, says = { 0 };
+
+	if (!shown || allow_list_parse(shown, get_direction(key), &says, NULL) < 0)
+		return false;
+	if (!actual || strcmp(actual, PLAIN_ACL) == 0 ||
+	    allow_list_parse(actual, get_direction(key), &has, NULL) < 0)
+		return true;
+
+	return !list_covers(&says, &has, false) || (has.n > 0 && !list_covers(&has, &says, true));
+}
+
+static bool is_looser(const struct mismatch_rule *rule, const char *actual, const char *shown)
+{
+	if (rule->is_looser)
+		return rule->is_looser(rule->keys[0], actual, shown);
+
+	return rule->order && word_in_list(rule->order, actual) &&
+	       word_in_list(strstr(rule->order, shown) ?: "", actual);
+}
+
+/* ---- the settings ------------------------------------------------------------- */
+
+/* clang-format off */
+static const struct mismatch_rule rules[] = {
+	{ NULL, { "firewall.internal", "firewall.hairpin", "ipMasq", "ipMasqSubnet" }, read_bool,
+	  .order = " true false " },
+	{ "icc", { "firewall.ingressPolicy", "firewall.hairpin" }, read_icc, .order = " false true " },
+	{ "isolate", { "firewall.ingressPolicy", "firewall.strict" }, read_isolate, has_icc,
+	  .order = " strict true false " },
+	{ "gateway_mode", { "firewall.unpublished" }, read_gateway_mode, has_no_empty_unpublished,
+	  .order = " nat nat-unprotected " },
+	{ "ip-masq", { "ipMasq", "ipMasqSubnet" }, read_bool, is_not_internal, .order = " false true " },
+	{ "outbound_addr4", { "ipMasqSourceV4" } },
+	{ "outbound_addr6", { "ipMasqSourceV6" } },
+	{ "mtu", { "mtu" } },
+	{ "host_binding_ipv4", { "portmap.hostIP" }, .is_looser = has_other_address },
+	{ "relay", { "portmap.relay", "portmap.relayLenient" }, read_relay,
+	  .order = " off auto lenient force " },
+	{ "dns-servers", { "dnsServers" }, read_dns_servers },
+	{ "fastpath", { "firewall.fastpath" }, read_bool },
+	{ "ingress_rate", { "bandwidth.ingressRate", "bandwidth.ingressBurst" }, read_rate,
+	  .is_looser = has_higher_rate },
+	{ "egress_rate", { "bandwidth.egressRate", "bandwidth.egressBurst" }, read_rate,
+	  .is_looser = has_higher_rate },
+	{ OPTION_ALLOW_EGRESS, { "firewall.egress" }, read_allow_list, .is_looser = allows_more },
+	{ OPTION_ALLOW_INGRESS, { "firewall.ingress" }, read_allow_list, .is_looser = allows_more },
+	{ OPTION_ALLOW_MODE, { "firewall.allowMode" }, read_allow_mode, has_allow_list,
+	  .order = " enforce audit " },
+	{ "com.docker.network.bridge.name", { "bridge" }, .is_link = true },
+	{ "vlan", { "vlan" }, .is_link = true },
+	{ "parent", { "master" }, .is_link = true },
+	{ "macvlan_mode", { "mode" }, .is_link = true },
+};
+/* clang-format on */
+
+/* ---- comparing ----------------------------------------------------------------- */
+
+void conflist_mismatches_clear(struct conflist_mismatches *list)
+{
+	for (struct conflist_mismatch *m = list->v; m < list->v + list->n; m++) {
+		free(m->name);
+		free(m->shown);
+		free(m->actual);
+		free(m->description);
+		free(m->flags);
+	}
+	free(list->v);
+	json_decref(list->generated);
+	*list = (struct conflist_mismatches){ 0 };
+}
+
+static void append_mismatch(struct conflist_mismatches *list, const struct conflist_mismatch *m)
+{
+	list->v = xreallocarray(list->v, list->n + 1, sizeof(*list->v));
+	list->v[list->n++] = *m;
+}
+
+/* The flags end up in a shell, and a list may have "*". */
+static char *format_flags(const struct network *net, const char *option,
+			  const struct network_pair *pair)
+{
+	if (!option)
+		return xstrdup(net->internal ? "--internal" : "--internal=false");
+	if (!pair)
+		return xasprintf("--opt-rm %s", option);
+
+	return xasprintf(strpbrk(pair->value, "* []") ? "-o '%s=%s'" : "-o %s=%s", pair->key,
+			 pair->value);
+}
+
+static void compare_setting(const struct mismatch_rule *rule, const struct network *net,
+			    const struct half *file, const struct half *generated,
+			    struct conflist_mismatches *list)
+{
+	struct driver_option_info option = { .update = UPDATE_LIVE };
+	const struct network_pair *pair = NULL;
+	AUTO_FREE char *shown = (rule->read ?: read_value)(generated, rule->keys[0]);
+	AUTO_FREE char *actual = (rule->read ?: read_value)(file, rule->keys[0]);
+	struct conflist_mismatch m = { .rule = rule };
+
+	if (strcmp(shown ?: "", actual ?: "") == 0 ||
+	    (rule->is_relevant && !(rule->is_relevant(file) && rule->is_relevant(generated))) ||
+	    (rule->option && driver_option_describe(net, rule->option, &option, NULL) < 0))
+		return;
+	pair = rule->option ? driver_option_find(net, rule->option) : NULL;
+	if (rule->is_link && !pair)
+		return;
+	m.kind = rule->option ? CHANGE_OPTION : CHANGE_INTERNAL;
+	m.name = rule->option ? xstrdup(pair ? pair->key : rule->option) : NULL;
+	m.description = xasprintf("%s is %s in the object heddle, but %s by the key %s in plugins",
+				  rule->option ?: "internal", shown ?: "unset", actual ?: "unset",
+				  rule->keys[0]);
+	m.flags = format_flags(net, rule->option, pair);
+	/* Containers follow the firewall's keys even where the option itself cannot be changed. */
+	m.update = rule->is_link ? UPDATE_REFUSED : option.update ?: UPDATE_LIVE;
+	m.is_looser = is_looser(rule, actual, shown);
+	m.shown = MOVE_PTR(shown);
+	m.actual = MOVE_PTR(actual);
+	append_mismatch(list, &m);
+}
+
+/* Return: host-local's range for the subnet of @ip, or NULL. */
+static json_t *find_ipam_range(const json_t *plugin, const struct ip_addr *ip)
+{
+	const json_t *sets = json_object_get(json_object_get(plugin, "ipam"), "ranges");
+	json_t *set, *range;
+	struct ip_net subnet;
+	size_t i, k;
+
+	json_array_foreach(sets, i, set)
+		json_array_foreach(set, k, range)
+			if (ip_net_parse(json_text(range, "subnet"), &subnet) == 0 &&
+			    ip_net_contains(&subnet, ip))
+				return range;
+
+	return NULL;
+}
+
+static bool is_excluded(const json_t *range, const struct ip_addr *ip)
+{
+	struct ip_addr excluded;
+	const json_t *item;
+	size_t i;
+
+	json_array_foreach(json_object_get(range, "exclude"), i, item)
+		if (ip_parse(json_string_value(item) ?: "", &excluded) == 0 &&
+		    ip_equal(&excluded, ip))
+			return true;
+
+	return false;
+}
+
+static void compare_aux_address(const struct network_aux *aux, const struct half *file,
+				struct conflist_mismatches *list)
+{
+	const json_t *range = find_ipam_range(file->plugin, &aux->addr);
+	struct conflist_mismatch m = { .kind = CHANGE_AUX_ADDRESS,
+				       .update = UPDATE_NEW_CONTAINERS };
+	char text[IP_STRLEN];
+
+	if (!range || is_excluded(range, &aux->addr))
+		return;
+	m.name = xstrdup(aux->name);
+	m.shown = xstrdup(ip_str(&aux->addr, text));
+	m.description = xasprintf("%s is an auxiliary address in the object heddle, but the key "
+				  "exclude in plugins lacks it",
+				  text);
+	m.flags = xasprintf("--aux-address %s=%s", aux->name, text);
+	append_mismatch(list, &m);
+}
+
+void conflist_find_mismatches(const json_t *doc, const struct network *net,
+			      struct conflist_mismatches *ret)
+{
+	AUTO(network_clear) struct network copy = { 0 };
+	const struct half file = { doc, conflist_find_plugin(doc, net->driver) };
+	struct half generated;
+
+	*ret = (struct conflist_mismatches){ 0 };
+	network_copy(net, &copy);
+	if (!file.plugin || network_build_conflist(&copy, NULL, NULL) < 0)
+		return;
+	ret->generated = json_incref(copy.conf);
+	generated = (struct half){ copy.conf, conflist_find_plugin(copy.conf, net->driver) };
+	for (size_t i = 0; i < ARRAY_SIZE(rules); i++)
+		compare_setting(&rules[i], net, &file, &generated, ret);
+	for (const struct network_subnet *s = net->subnets; s < net->subnets + net->n_subnets; s++)
+		for (size_t i = 0; i < s->n_aux; i++)
+			compare_aux_address(&s->aux[i], &file, ret);
+}
+
+/* ---- resolving ------------------------------------------------------------------- */
+
+static void exclude_address(const struct half *file, const char *text)
+{
+	struct ip_addr ip;
+	json_t *range = ip_parse(text, &ip) < 0 ? NULL : find_ipam_range(file->plugin, &ip);
+
+	if (!json_is_array(json_object_get(range, "exclude")))
+		json_object_set_new(range, "exclude", json_array());
+	json_array_append_new(json_object_get(range, "exclude"), json_string(text));
+}
+
+/* An internal network has no default routes.  Routes that the user added stay. */
+static void patch_default_routes(const struct half *file, const struct network *net,
+				 const struct half *generated)
+{
+	AUTO(network_clear) struct network opposite = { 0 };
+
+	network_copy(net, &opposite);
+	opposite.internal = !net->internal;
+	/* The routes depend on no option, but some options are invalid on the opposite network. */
+	network_pairs_clear(&opposite.options);
+	if (network_build_conflist(&opposite, NULL, NULL) == 0)
+		conflist_patch_object(json_object_get(file->plugin, "ipam"),
+				      network_get_ipam_config(&opposite),
+				      json_object_get(generated->plugin, "ipam"));
+}
+
+void conflist_resolve_mismatch(json_t *doc, const struct network *net,
+			       const struct conflist_mismatches *list, size_t i)
+{
+	const struct half file = { doc, conflist_find_plugin(doc, net->driver) };
+	const struct half generated = { list->generated,
+					conflist_find_plugin(list->generated, net->driver) };
+	const struct conflist_mismatch *m = &list->v[i];
+
+	if (m->kind == CHANGE_AUX_ADDRESS) {
+		exclude_address(&file, m->shown);
+		return;
+	}
+	for (size_t k = 0; k < ARRAY_SIZE(m->rule->keys) && m->rule->keys[k]; k++)
+		copy_key(&file, &generated, m->rule->keys[k]);
+	/* The policy "open" by itself would also open the unpublished ports. */
+	if ((m->rule->read == read_icc || m->rule->read == read_isolate) &&
+	    has_text(&generated, "firewall.unpublished", "closed") &&
+	    !has_text(&file, "firewall.unpublished", "open"))
+		copy_key(&file, &generated, "firewall.unpublished");
+	if (m->kind == CHANGE_INTERNAL)
+		patch_default_routes(&file, net, &generated);
+}

@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * conflist-mismatch - settings on which the two halves of a conflist disagree
+ *
+ * The object "heddle" has the settings that commands show, and "plugins" has the keys that containers
+ * get.  A hand edit of one half makes them differ.  No I/O.
+ */
+#ifndef NETWORK_CONFLIST_MISMATCH_H
+#define NETWORK_CONFLIST_MISMATCH_H
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "lib/network/update.h"
+
+struct mismatch_rule;
+
+struct conflist_mismatch {
+	enum network_change_kind kind; /* CHANGE_INTERNAL, CHANGE_OPTION or CHANGE_AUX_ADDRESS */
+	char *name;		       /* as in struct network_change */
+	char *shown, *actual;	       /* the value by "heddle" and by "plugins"; NULL: not set */
+	char *description;	  /* "internal is true in the object heddle, but false in …" */
+	char *flags;		  /* with which `heddle network update` applies @shown */
+	enum update_class update; /* UPDATE_REFUSED: no update can apply it */
+	bool is_looser;		  /* "plugins" permits traffic that "heddle" forbids */
+	const struct mismatch_rule *rule;
+};
+
+struct conflist_mismatches {
+	struct conflist_mismatch *v;
+	size_t n;
+	json_t *generated; /* the conflist of the settings */
+};
+
+void conflist_mismatches_clear(struct conflist_mismatches *list);
+
+/**
+ * conflist_find_mismatches() - compare a conflist's plugins with a network's settings
+ * @ret: free with conflist_mismatches_clear(); empty if the settings are invalid, or if @doc lacks
+ *	the driver's plugin
+ *
+ * Keys that belong to no setting are ignored, and so are those that earlier releases did not write.
+ */
+void conflist_find_mismatches(const json_t *doc, const struct network *net,
+			      struct conflist_mismatches *ret);
+
+/* Write the keys of the setting @list->v[@i] into @doc, which was compared with @net. */
+void conflist_resolve_mismatch(json_t *doc, const struct network *net,
+			       const struct conflist_mismatches *list, size_t i);
+
+#endif

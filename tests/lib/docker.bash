@@ -49,14 +49,18 @@ docker_prepare() {
 	host_mount_sys "$1"
 }
 
-docker() { on_host "$1" "$DOCKER_BIN" -H unix:///run/docker.sock "${@:2}"; }
+# The client needs 0.1 s of CPU to start, and a fifth less with one thread and no garbage collection.
+docker() { GOMAXPROCS=1 GOGC=off on_host "$1" "$DOCKER_BIN" -H unix:///run/docker.sock "${@:2}"; }
+
+# docker_get HOST PATH: the response of dockerd's API.  For polling, since curl starts five times as fast as the client.
+docker_get() { on_host "$1" curl -sf --unix-socket /run/docker.sock "http://docker$2"; }
 
 docker_major() { docker "$1" version -f '{{.Server.Version}}' | cut -d. -f1; }
 
 dockerd_answers() {
 	kill -0 "${DAEMON_PIDS[$1/dockerd]}" 2>/dev/null ||
 		{ tail -n 20 "${BATS_TEST_TMPDIR:-$BATS_FILE_TMPDIR}/dockerd-$1.log" >&2; exit 1; }
-	docker "$1" info >/dev/null 2>&1
+	docker_get "$1" /_ping >/dev/null
 }
 
 # dockerd_run HOST [ARGUMENT…]: the host's daemon `dockerd` (see daemon_start); does not wait for it
@@ -164,7 +168,7 @@ in_docker() {
 }
 subnet_of() { docker "$1" network inspect -f '{{range .IPAM.Config}}{{.Subnet}} {{end}}' "$2"; }
 
-docker_has() { docker "$1" network inspect "$2" >/dev/null 2>&1; }
+docker_has() { docker_get "$1" "/networks/$2" >/dev/null; }
 
 # docker_refused HOST TEXT COMMAND…: the docker command fails with TEXT
 docker_refused() {

@@ -143,7 +143,7 @@ process_kill() {
 PING_ONCE=(ping -q -n -i 0.2 -c 1 -w 5)
 
 # wait_for [SECONDS] COMMAND…: retry until COMMAND succeeds, or fail.  SECONDS (default 30) is for an idle machine, and is
-# multiplied by WAIT_FACTOR on a busy one.  Polling backs off over time to reduce CPU load.
+# multiplied by WAIT_FACTOR on a busy one.  Polling backs off to save CPU time: quickly to 0.25 s, and within ten seconds to 1 s.
 WAIT_FACTOR=${WAIT_FACTOR:-4}
 wait_for() {
 	local seconds=30 ms=20 pause end
@@ -155,7 +155,7 @@ wait_for() {
 		((SECONDS < end)) || { echo "waited $seconds s in vain for: $*" >&2; return 1; }
 		printf -v pause '0.%03d' "$ms"
 		sleep "$pause"
-		((ms >= 250)) || ((ms += ms / 5))
+		((ms += ms / (ms < 250 ? 5 : 12), ms = ms > 999 ? 999 : ms))
 	done
 }
 

@@ -10,24 +10,25 @@ DEPS_UNITS := libcmocka-dev libcurl4-openssl-dev
 DEPS_QUICK := $(DEPS_DEMO) $(DEPS_UNITS) bats gojq python3 iptables conntrack strace netcat-openbsd tcpdump attr procps curl
 # Without these, fastpath has no BPF programs.
 DEPS_BPF := clang libbpf-dev
-DEPS_TEST := $(DEPS_QUICK) $(DEPS_BPF) ethtool faketime \
+DEPS_TEST := $(DEPS_QUICK) $(DEPS_BPF) ethtool faketime slirp4netns rootlesskit uidmap \
              podman buildah runc crun lxc bubblewrap systemd wireguard-go busybox-static dnsmasq-base containernetworking-plugins mandoc containerd zsh
 # Under systemd these packages start services, and lxc's creates a bridge with NAT and enables forwarding.  On such
 # hosts the administrator has to install them.
 STARTS_SERVICE := $(if $(wildcard /run/systemd/system),podman lxc containerd)
 # For the page of `heddle map`: 120 MB to download, 370 MB on the disk.
 DEPS_BROWSER := chromium chromium-driver
-# Under systemd its package starts the service, and a test must not change the machine's firewall.
-DEPS_FIREWALLD := firewalld dbus-daemon
-DEPS_TEST += $(if $(wildcard /run/systemd/system),,$(DEPS_FIREWALLD))
+# Under systemd their packages start services, and a test must not change the machine's firewall.
+DEPS_FIREWALLS := firewalld dbus-daemon ufw
+DEPS_TEST += $(if $(wildcard /run/systemd/system),,$(DEPS_FIREWALLS))
 # The same goes for Docker's, needed for the additional engines of `make test-engines`.
-DEPS_ENGINES := $(DEPS_TEST) slirp4netns rootlesskit uidmap ufw $(if $(wildcard /run/systemd/system),,docker.io)
+DEPS_ENGINES := $(DEPS_TEST) ufw $(if $(wildcard /run/systemd/system),,docker.io)
 DEPS_DAYS := $(DEPS_ENGINES) $(if $(wildcard /run/systemd/system),,network-manager)
 DEPS_SUITE := $(DEPS_DEMO) bats slirp4netns busybox-static debootstrap debian-archive-keyring wireguard-go
 DEPS_KERNEL := $(DEPS_TEST) qemu-system-x86 xz-utils ipvsadm
 DEPS_LINT := clang-format clang-tidy cppcheck shellcheck
 DEPS_FUZZ := clang libclang-rt-dev
-# Where tests/lib/bin/fetch unpacks what it downloads.
+# What tests/lib/bin/fetch downloads for CI, and where it unpacks it.
+FETCH_TEST := docker-28 podman-5 nomad dhcpcd
 ENGINES_CACHE := $(or $(HEDDLE_ENGINES),$(or $(XDG_CACHE_HOME),$(HOME)/.cache)/heddle/engines)
 # A mirror may fail temporarily, or another apt may hold the lock.
 APT       := DEBIAN_FRONTEND=noninteractive apt-get -y -q -o Acquire::Retries=5 -o DPkg::Lock::Timeout=300
@@ -37,7 +38,7 @@ APT       := DEBIAN_FRONTEND=noninteractive apt-get -y -q -o Acquire::Retries=5 
 deps:      ; @$(call need,$(DEPS) $(DEPS_UNITS))
 deps-demo: ; @$(call need,$(DEPS_DEMO))
 deps-quick: ; @$(call need,$(DEPS_QUICK))
-deps-test: ; @tests/lib/bin/probe || exit 1; $(call need,$(DEPS_TEST) $(DEPS_BROWSER)) && tests/lib/bin/fetch docker-28 podman-5
+deps-test: ; @tests/lib/bin/probe || exit 1; $(call need,$(DEPS_TEST) $(DEPS_BROWSER)) && tests/lib/bin/fetch $(FETCH_TEST)
 deps-engines: ; @$(call need,$(DEPS_ENGINES)) && tests/lib/bin/fetch docker-20 docker-28 podman-5 traefik
 deps-days: ; @$(call need,$(DEPS_DAYS))
 deps-suite: ; @$(call need,$(DEPS_SUITE))

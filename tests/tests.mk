@@ -28,10 +28,12 @@ ifneq ($(MAKECMDGOALS),lint)
 TESTS := $(call tests_of,$(CHANGED_FILES))
 endif
 endif
-# The first tier: the unit tests and each program's basic workflow.  Long files come first.
+# The first tier: the unit tests and each program's basic workflow.  Long files come first.  The Kubernetes agent is
+# not built for it, except with sanitizers, which no other tier has.
 FIRST_TIER := $(patsubst %,tests/e2e/%.bats,$(addprefix netd/netd-,cluster overlay-basics names-create) \
               $(addprefix command/heddle-,attach create) \
-              $(addprefix plugins/,portmap bridge ipam dnsname del protocol masq ptp gc none-loopback host)) $(UNITS)
+              $(addprefix plugins/,portmap bridge ipam dnsname del protocol masq ptp gc none-loopback host)) \
+              $(if $(SAN),$(UNITS),$(filter-out $(BUILD)/unit/kubernetes/%,$(UNITS)))
 # The static archive has no sanitizers, and its build downloads a source package, which OFFLINE=1 rules out.
 ARCHIVE_TESTS := $(wildcard tests/e2e/*/archive*.bats)
 NO_ARCHIVE := $(SAN)$(OFFLINE)$(if $(shell command -v apt-get),,1)
@@ -40,7 +42,11 @@ E2E := $(filter-out $(if $(NO_ARCHIVE),$(ARCHIVE_TESTS)),$(sort $(wildcard tests
 NOT_SAN := $(if $(SAN),tests/e2e/engines/% %/make-install.bats %/parallel.bats)
 # With REST=1 BASE=COMMIT these run only if their sources have changed since: with fixed seeds they would repeat their last result.
 UNCHANGED = $(if $(BASE),$(filter-out $(call tests_of,$(call files_since,$(BASE))),$(SIM) tests/e2e/command/make.bats))
-ALL_TESTS := $(SIM) $(filter-out $(NOT_SAN),$(E2E)) $(UNITS)
+# The order in which files start.  The longest come first, and those of netd, which mostly wait, alternate with the others.
+LONGEST := $(patsubst %,tests/e2e/%.bats,netd/netd-faults netd/netd-restrictive-networks plugins/dhcp engines/service-rolling-update)
+OTHERS  := $(foreach dir,engines command plugins,$(filter tests/e2e/$(dir)/%,$(filter-out $(LONGEST),$(E2E))))
+ORDERED := $(LONGEST) $(subst :, ,$(join $(addsuffix :,$(filter-out $(LONGEST) $(OTHERS),$(E2E))),$(OTHERS)))
+ALL_TESTS := $(SIM) $(filter-out $(NOT_SAN),$(ORDERED)) $(UNITS)
 UNPRIVILEGED_UNITS = $(patsubst tests/%.c,$(BUILD)/%,$(shell tests/lib/bin/unprivileged-units $(UNIT_SRC)))
 
 # cmocka 2 deprecates macros such as assert_in_range(), whose replacements Debian 12's version lacks.
@@ -82,8 +88,8 @@ run_tests = $(AGAIN) built CHANGED= TESTS='$(1)' && $(MAKE) --no-print-directory
 .PHONY: test-first-tier test-unprivileged
 ifdef SUITE
 test: deps-suite
-	@tests/lib/bin/fetch docker-28 podman-5
-	@tests/lib/bin/in-debian '$(SUITE)' '$(sort $(DEPS_TEST) $(DEPS_BROWSER) $(DEPS_FIREWALLD) git)' \
+	@tests/lib/bin/fetch $(FETCH_TEST)
+	@tests/lib/bin/in-debian '$(SUITE)' '$(sort $(DEPS_TEST) $(DEPS_BROWSER) $(DEPS_FIREWALLS) git)' \
 		make --no-print-directory test OFFLINE=1 $(if $(ALL),ALL=1) SAN='$(SAN)' TESTS='$(TESTS)'
 else ifeq ($(ALL)$(REST)$(CHANGED)$(TESTS),)
 # The second probe has ip and nft, which a new system may lack for the first.
@@ -128,12 +134,12 @@ check: built
 # The tests that CI skips because they use more than 20 s of CPU, with CI's numbers of seeds and faults.
 .PHONY: test-slow
 test-slow: deps-test deps-engines
-	@tests/lib/bin/fetch nomad cni-plugins dhcpcd
-	+@HEDDLE_SLOW=only JOBS=$(or $(JOBS),$$((4 * $$(nproc)))) $(MAKE) --no-print-directory test \
+	@tests/lib/bin/fetch cni-plugins
+	+@HEDDLE_SLOW=only $(MAKE) --no-print-directory test \
 		TESTS="$$(grep -lE '^# bats (file|test)_tags=(.*,)?slow' $(E2E) | sort -r | xargs)"
 
 test-full: deps-test
-	@tests/lib/bin/fetch nomad traefik cni-plugins dhcpcd
+	@tests/lib/bin/fetch traefik cni-plugins
 	@$(AGAIN) built SAN=$(SAN)
 	@$(MAKE) --no-print-directory check-full SAN=$(SAN)
 # The model uses none of heddle's code, so only a change to the model can make it fail.

@@ -5,8 +5,6 @@
 # allow-lists-host - allow-lists while their host changes: its rules, its routes, and the release of heddle
 #
 # covers: lib/firewall/lists/* plugins/common/bridge-lists.*
-#
-# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/cluster
@@ -83,6 +81,7 @@ arrives() {
 	allow_table ingress --container c1 --address 10.60.0.2 --address fd60::2 --unchanged -- 192.0.2.1
 }
 
+# bats test_tags=slow
 @test "hand-written lists and their running containers keep their meaning across an upgrade" {
 	need_release 2.0.0-5
 	host_start a

@@ -101,7 +101,6 @@ has_counted() { (($(datagrams_counted "$1") > 0)); }
 	[[ $(on_host a sysctl -n "net.ipv4.conf.$port.rp_filter") == 1 ]]
 }
 
-# bats test_tags=slow
 @test "it fails closed after a flush; doctor and why name the filter; the command for a downgrade removes it" {
 	allow_world --allow-egress internet:443
 	attach_c1
@@ -125,7 +124,6 @@ has_counted() { (($(datagrams_counted "$1") > 0)); }
 	allow_table egress --container c1 --unchanged --skip-published -- all
 }
 
-# bats test_tags=slow
 @test "removing the package removes the filter, and leaves the list to running containers" {
 	allow_world --allow-egress internet:443
 	attach_c1
@@ -135,7 +133,6 @@ has_counted() { (($(datagrams_counted "$1") > 0)); }
 	allow_table egress --container c1 --unchanged -- internet:443
 }
 
-# bats test_tags=slow
 @test "an overlay has the same table, also after a flush, and its lists go with it" {
 	host_start a
 	allow_outside
@@ -202,7 +199,6 @@ for _ in range(500000):
 	wait_for has_counted far
 }
 
-# bats test_tags=slow
 @test "a bridge that is shared, or not heddle's, gets no bridge-wide rule; the options refuse it" {
 	allow_world
 	edit_web '.plugins[0].firewall.egress = []'

@@ -3,7 +3,7 @@
 #
 # heddle install: engines pick up the settings that it writes, and users' own settings are preserved
 #
-# dhcpcd, which must ignore container interfaces, is a mock; a slow test uses the one in PATH.  The engines run on a
+# dhcpcd, which must ignore container interfaces, is a mock; one test uses the real one.  The engines run on a
 # host of namespaces whose /etc is a copy of the machine's.  Debian 12 has no CRI-O, so its drop-in is only inspected.
 #
 # covers: cli/install/* cli/oci-{drain-wrapper,runtime-args}.* host/networks/netavark.* init/networkd/*
@@ -579,7 +579,6 @@ assert_dhcpcd_is_fixed() {
 	! dhcpcd_finding || fail "the next start should leave them alone"
 }
 
-# bats test_tags=slow
 @test "the real dhcpcd ignores container interfaces after doctor's fix" {
 	[[ -e $ENGINES_DIR/dhcpcd/complete ]] || skip "no dhcpcd: run tests/lib/bin/fetch dhcpcd"
 	PATH=$ENGINES_DIR/dhcpcd/usr/sbin:$PATH

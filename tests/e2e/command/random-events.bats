@@ -7,10 +7,16 @@
 
 load ../../lib/command
 
-@test "50 random event sequences preserve addresses, ports and isolation, with gc and the watcher running" {
+# run_sequences COUNT
+run_sequences() {
 	mkdir "$BATS_TEST_TMPDIR/tmpfs"
 	# shellcheck disable=SC2016 # for that shell
 	unshare --mount sh -c 'mount -t tmpfs tmpfs "$0" && setfattr -n user.probe -v 1 "$0"' "$BATS_TEST_TMPDIR/tmpfs" ||
 		skip "kernel: tmpfs has no extended attributes for the stamps of leases (Linux 6.6)"
-	"$TOP_DIR/tests/soak/model/life.py" --plugins "$PLUGINS" --seeds 50 --shrink 0
+	"$TOP_DIR/tests/soak/model/life.py" --plugins "$PLUGINS" --seeds "$1" --shrink 0
 }
+
+@test "20 random event sequences preserve addresses, ports and isolation, with gc and the watcher running" { run_sequences 20; }
+
+# bats test_tags=slow
+@test "the same for 50 sequences" { run_sequences 50; }

@@ -77,7 +77,6 @@ both_ways() {
 	assert_answer "host 8080 ::1" host tcp ::1 8080
 }
 
-# bats test_tags=slow
 @test "an address that the host has lost with an interface is an outside client's" {
 	need_sk_lookup
 	in_ns host sh -ec 'sysctl -qw net.ipv6.route.skip_notify_on_dev_down=1

@@ -5,7 +5,6 @@
 
 load ../../lib/base
 
-# bats test_tags=slow
 @test "a container keeps its connectivity alongside VPNs, kill switches and hardening" {
 	"$TOP_DIR/tests/soak/vpns-and-hardening"
 }

@@ -101,7 +101,6 @@ CLOSED='NXDOMAIN, NXDOMAIN, silence, silence'
 	heddle a check first
 }
 
-# bats test_tags=slow
 @test "Docker: a list stops forwarding on an internal network, and without DNS --internal needs a restart" {
 	dns_host
 	network sealed --subnet 10.7.1.0/24 --internal --allow-egress good.example.com
@@ -125,7 +124,6 @@ CLOSED='NXDOMAIN, NXDOMAIN, silence, silence'
 	run ! has_left 'secret\|good'
 }
 
-# bats test_tags=slow
 @test "Docker: the names and servers of an overlay apply, also after netd has restarted" {
 	need_dockerd
 	cluster_start a
@@ -170,7 +168,6 @@ CLOSED='NXDOMAIN, NXDOMAIN, silence, silence'
 	run ! has_left 'secret\|^7 .*b.example'
 }
 
-# bats test_tags=slow
 @test "Docker: only the names of an egress list leave, from the first query and without heddle's resolver" {
 	dns_host
 	network agents --subnet 10.7.1.0/24 --allow-egress good.example.com:443
@@ -208,7 +205,6 @@ CLOSED='NXDOMAIN, NXDOMAIN, silence, silence'
 	driver_start a
 }
 
-# bats test_tags=slow
 @test "Podman: the servers of network create --dns and of network update --dns-add, which heddle keeps" {
 	need_podman5
 	host_start a

@@ -57,7 +57,6 @@ write_stack() {
 	END
 }
 
-# bats test_tags=slow
 @test "Compose is refused a second creation of its cluster network, and the advice works" {
 	need_dockerd
 	need_compose

@@ -183,7 +183,6 @@ fake_proxy() {
 	[[ $(on_host a nft list map inet heddle port4) != *elements* && ! -s $BATS_TEST_TMPDIR/driver-a.log ]]
 }
 
-# bats test_tags=slow
 @test "published ports work on a macvlan, at ::1, at the network's host address, and alongside heddle attach" {
 	two_hosts
 	listen b 7000
@@ -255,7 +254,6 @@ fake_proxy() {
 	[[ $(connect client $HOST 8086) == '10.7.1.1 to 10.7.1.50' ]]
 }
 
-# bats test_tags=slow
 @test "published ports work without docker-proxy, and for a container without IPv6" {
 	two_hosts --userland-proxy=false
 	docker a network create -d heddle --ipv6 --subnet 10.7.6.0/24 --subnet fd00:6::/64 dual

@@ -194,7 +194,6 @@ watcher_end() {
 	done
 }
 
-# bats test_tags=slow
 @test "dockerd: a subnet, relay and routedSources are not overridden, and doctor advises in Compose's terms" {
 	need_dockerd
 	local id fix
@@ -249,7 +248,7 @@ behind() {
 }
 routers() { on_host a nft -j list set inet heddle routers | jq '.nftables[1].set.elem | length'; }
 
-# bats test_tags=br_netfilter,slow
+# bats test_tags=br_netfilter,soak
 @test "dockerd: a subnet behind a container gets out, and nothing gets in" {
 	need_dockerd
 	local state key refusal

@@ -75,7 +75,6 @@ driver_is_silent() { diff /dev/null "$BATS_TEST_TMPDIR/driver-a.log"; }
 	driver_is_silent
 }
 
-# bats test_tags=slow
 @test "the last Leave deletes the spare, unless another interface is up" {
 	local sandbox endpoint
 	leave() {
@@ -97,7 +96,6 @@ driver_is_silent() { diff /dev/null "$BATS_TEST_TMPDIR/driver-a.log"; }
 	[[ $(at alone ip -o link | wc -l) == 1 ]]
 }
 
-# bats test_tags=slow
 @test "a container that is left on an overlay of Docker's gets docker_gwbridge back" {
 	docker_host a
 	docker a swarm init --advertise-addr $HOST --listen-addr $HOST
@@ -149,7 +147,6 @@ driver_is_silent() { diff /dev/null "$BATS_TEST_TMPDIR/driver-a.log"; }
 	driver_is_silent
 }
 
-# bats test_tags=slow
 @test "exposed ports: Docker's own names and data root, a restart of dockerd, and Docker's own networks" {
 	local id
 	docker_host a --data-root /var/lib/elsewhere
@@ -181,7 +178,6 @@ driver_is_silent() { diff /dev/null "$BATS_TEST_TMPDIR/driver-a.log"; }
 	driver_is_silent
 }
 
-# bats test_tags=slow
 @test "an existing docker_gwbridge stays as it is, and one with another device name gets no exposed ports" {
 	local before
 	docker_host a
@@ -206,7 +202,6 @@ driver_is_silent() { diff /dev/null "$BATS_TEST_TMPDIR/driver-a.log"; }
 	driver_is_silent
 }
 
-# bats test_tags=slow
 @test "a container waits while another one's start creates docker_gwbridge, whose device appears before the network" {
 	local holder start
 	driver_waits() { grep -q -- "-> FLOCK.* $(on_host a stat --printf '%Hd %Ld %i' /run/heddle/docker | xargs printf %02x:%02x:%s) " /proc/locks; }
@@ -222,7 +217,6 @@ driver_is_silent() { diff /dev/null "$BATS_TEST_TMPDIR/driver-a.log"; }
 	wait_for has_unused_spares 2
 }
 
-# bats test_tags=slow
 @test "a network's host address reserves a port at that address only" {
 	local n
 	docker_host a

@@ -5,8 +5,6 @@
 # survive `docker stats` and live restore.  HEDDLE_OTHERS is the number of other containers, by default 30.
 #
 # covers: libexec/docker-driver/{endpoint,inspect-after-join,sandbox}.*
-#
-# bats file_tags=slow
 
 # shellcheck disable=SC2154,SC2016 # the libraries set them; awk programs
 
@@ -53,6 +51,7 @@ calls_per_start() {
 	done | sort -n | head -1
 }
 
+# bats test_tags=slow
 @test "a start makes as many system calls beside other containers as on an empty host" {
 	local others=${HEDDLE_OTHERS:-30} i published exposed beside
 	strace -o /dev/null true || skip "machine: strace does not work"

@@ -10,8 +10,6 @@
 #	                       --proxy---------- blog's app, wiki's app and db
 #
 # covers: libexec/docker-driver/exposed-ports.* lib/firewall/coexist/forward-drop-search.*
-#
-# bats file_tags=slow
 
 # shellcheck disable=SC2154,SC2016 # the libraries set them; programs for other shells
 
@@ -27,7 +25,7 @@ setup() {
 	TRAEFIK=$ENGINES_DIR/traefik/bin/traefik
 	need_compose
 	[[ -x $TRAEFIK ]] || skip "no Traefik: run tests/lib/bin/fetch traefik"
-	command -v ufw >/dev/null || skip "no ufw: make test-engines installs it"
+	command -v ufw >/dev/null || skip "no ufw: make deps-engines installs it"
 	hosts_setup
 }
 teardown() { docker_teardown; hosts_teardown; }
@@ -141,11 +139,13 @@ start_host() {
 	docker_host a
 }
 
+# bats test_tags=slow
 @test "Traefik serves twelve stacks behind ufw on Docker's bridge" {
 	start_host
 	run_stacks bridge
 }
 
+# bats test_tags=slow
 @test "Traefik serves the same stacks on heddle, with the same results" {
 	start_host
 	run_stacks heddle

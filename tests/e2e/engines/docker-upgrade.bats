@@ -4,8 +4,6 @@
 # A host whose netd was Docker's driver is upgraded, restarted, rebooted and downgraded.
 #
 # covers: libexec/docker-driver/adopt* cli/print-docker-network-command.c
-#
-# bats file_tags=slow
 
 # shellcheck disable=SC2154 # the libraries set them
 
@@ -44,6 +42,7 @@ all_reach() {
 	wait_for port_forwards_to 8083 web-1
 }
 
+# bats test_tags=slow
 @test "eight containers on four network types survive an upgrade, a restart, a reboot and a downgrade" {
 	local new=$NETD i ids port=8080
 	NETD=$OLD_BUILD/netd

@@ -236,7 +236,6 @@ swarm_answers() { swarm NetworkDriver.GetCapabilities '{}' >/dev/null 2>&1; }
 	docker a network rm lows >/dev/null
 }
 
-# bats test_tags=slow
 @test "dockerd: ports are published through heddle's own maps" {
 	need_dockerd
 	local port
@@ -301,7 +300,6 @@ swarm_answers() { swarm NetworkDriver.GetCapabilities '{}' >/dev/null 2>&1; }
 	docker a rm --force c1 c2 >/dev/null
 }
 
-# bats test_tags=slow
 @test "dockerd restarts with and without live-restore" {
 	need_dockerd
 	host_start a
@@ -328,7 +326,6 @@ swarm_answers() { swarm NetworkDriver.GetCapabilities '{}' >/dev/null 2>&1; }
 
 both_run() { [[ $(docker "$1" ps --format '{{.Names}}' | sort | xargs) == "c1 c2" ]]; }
 
-# bats test_tags=slow
 @test "dockerd: containers with restart=always return after a reboot" {
 	need_dockerd
 	cluster_start a b
@@ -357,7 +354,6 @@ both_run() { [[ $(docker "$1" ps --format '{{.Names}}' | sort | xargs) == "c1 c2
 	docker a network rm lows web >/dev/null
 }
 
-# bats test_tags=slow
 @test "dockerd: after a total power failure, containers start once the other hosts are back" {
 	need_dockerd
 	cluster_start a b
@@ -387,7 +383,6 @@ both_run() { [[ $(docker "$1" ps --format '{{.Names}}' | sort | xargs) == "c1 c2
 with_docker() { on_host "$1" env DOCKER_HOST=unix:///run/docker.sock PATH="/usr/bin:$PATH" "$HEDDLE" "${@:2}"; }
 
 
-# bats test_tags=slow
 @test "five running containers survive a netd kill" {
 	need_dockerd
 	local i pids=() ip begin
@@ -433,7 +428,6 @@ docker_pid() { docker "$1" inspect -f '{{.State.Pid}}' "$2"; }
 on_its_own() { on_host "$1" "$HEDDLE" network inspect web --format '{{len .Containers}}'; }
 has_containers() { [[ $(on_its_own "$1") == "$2" ]]; }
 
-# bats test_tags=slow
 @test "two dockerds and a Podman share a network, and reach each other" {
 	need_dockerd
 	need_podman
@@ -485,7 +479,6 @@ has_containers() { [[ $(on_its_own "$1") == "$2" ]]; }
 
 has_no_elements_of_containers() { ! our_elements "$1" | grep -q 'eth0\|docker'; }
 
-# bats test_tags=slow
 @test "Docker can create a cluster network" {
 	need_dockerd
 	local name subnet ip host
@@ -532,7 +525,6 @@ has_no_elements_of_containers() { ! our_elements "$1" | grep -q 'eth0\|docker'; 
 	done
 }
 
-# bats test_tags=slow
 @test "Docker containers on two hosts resolve each other and heddle attach containers" {
 	need_dockerd
 	local host ip

@@ -95,7 +95,6 @@ inside() { nsenter --target "${PLACE_PIDS[$1]}" --mount --root --wd /bin/busybox
 	nothing_left_the_host
 }
 
-# bats test_tags=slow
 @test "Docker: why suggests a restart for a lost default route, also if the container has disabled IPv6" {
 	need_dockerd
 	docker_host a

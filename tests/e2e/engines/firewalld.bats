@@ -297,7 +297,6 @@ why_says() {
 	[[ $out != *"not on the system bus"* ]]
 }
 
-# bats test_tags=slow
 @test "DEL cleans up after an ADD that was killed at any request" {
 	firewalld_start
 	pair_add c1 eth0 10.1.0.5/24

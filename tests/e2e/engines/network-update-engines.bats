@@ -4,8 +4,6 @@
 # heddle network update under containers of Docker and Podman.  Host b is a machine outside.
 #
 # covers: host/update/{host-checks,local-network,restarts}.* lib/network/update.* host/networks/netavark.*
-#
-# bats file_tags=slow
 
 # shellcheck disable=SC2016,SC2154 # jq programs; variables of the libraries
 

@@ -4,8 +4,6 @@
 # nomad - real Nomad agents on heddle's plugins.  Host a is server and client; the tasks run with the driver raw_exec.
 #
 # covers: lib/cni/{container-name,foreign-attachment}.*
-#
-# bats file_tags=slow
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 

@@ -8,8 +8,6 @@
 # rules, routes and links must be the same.
 #
 # covers: host/attachments/attachment-origin.* cli/restore-host.c debian/heddle.{postinst,prerm,postrm}
-#
-# bats file_tags=slow
 
 # shellcheck disable=SC2016,SC2154 # for inner shells; the libraries set them
 
@@ -142,6 +140,7 @@ wait_for_watcher() {
 	wait_for connects c "$(host_ip a)" $OWN_PORT
 }
 
+# bats test_tags=slow
 @test "containers of upstream's plugins, Docker's bridge and netavark behave as on a host without heddle" {
 	on_both engines_start
 	on_both containers_start first 800

@@ -171,8 +171,7 @@ write_compose_file() {
 	[[ $status -eq 1 ]]
 }
 
-# Slow because dockerd waits 15 s for each call to a driver that is missing.
-# bats test_tags=slow
+# dockerd waits 15 s for each call to a driver that is missing.
 @test "compose up works after a compose down without the driver, and the late deletion removes nothing in use" {
 	docker_host a
 	write_compose_file

@@ -4,8 +4,6 @@
 # Services whose tasks Docker or Podman run: the engines' health checks, rolling updates, and the maintenance of a host.
 #
 # covers: cli/services/{replica*,rolling-update.*,task-readiness.*,node-drain.*} host/health/* netd/networks/engine-health.*
-#
-# bats file_tags=slow
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # scripts of other shells; bats runs each test in a subshell
 load ../../lib/cluster
@@ -146,13 +144,14 @@ deploy_update_and_drain() {
 	deploy_update_and_drain
 }
 
-# bats test_tags=soak
+# bats test_tags=slow,soak
 @test "no request fails during a deployment, rolling updates and the maintenance of a host, with Podman" {
 	need_podman5
 	ENGINE=podman
 	deploy_update_and_drain
 }
 
+# bats test_tags=slow
 @test "tasks without a check are replaced once they listen, also after an interruption; scale and rm find their tasks" {
 	need_dockerd
 	ENGINE=docker

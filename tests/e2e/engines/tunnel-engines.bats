@@ -40,7 +40,6 @@ user_start() {
 
 user_runs() { on_host "$1" setpriv --reuid nobody --regid nogroup --clear-groups "${@:2}" 3>&- 4>&-; }
 
-# bats test_tags=slow
 @test "Docker, Podman and rootless containers reach each other over the tunnel" {
 	local from to
 	declare -A ip net

@@ -483,9 +483,8 @@ one_host_up() {
 		accepts_and_closes macvlan_from_bridge engine_networks_apart docker_policy_for_podman podman_flushed_rules
 }
 
-# bats test_tags=slow
 @test "heddle why diagnoses faults with ufw" {
-	command -v ufw >/dev/null || skip "no ufw: make test-engines installs it"
+	command -v ufw >/dev/null || skip "no ufw: make deps-engines installs it"
 	cluster_start a b
 	engines_up
 	heddle a network create local >/dev/null
@@ -493,7 +492,6 @@ one_host_up() {
 	try_faults ufw_before_host_program ufw_before_netd
 }
 
-# bats test_tags=slow
 @test "faults between two hosts" {
 	cluster_up
 	try_faults remote_on_other_network unused_overlay_address wireguard_port wireguard_port_there

@@ -5,8 +5,6 @@
 # diagnoses it.  See why-host.bash for the topology and for how to add a fault.
 #
 # covers: host/why/{causes,compose-fix,container-state,dns,probe-result,subnet-overlap}.*
-#
-# bats file_tags=slow
 
 # shellcheck disable=SC2154,SC2016 # the libraries set what they say; programs for other shells
 
@@ -351,15 +349,18 @@ fault_ipv6_only_listener() {
 		host_vpn_route bridge_down
 }
 
+# bats test_tags=slow
 @test "heddle why diagnoses common network and address problems" {
 	try_faults subnet_hides_machine macvlan_from_host two_projects old_address no_default_route firewall_in_target vpn_kill_switch
 }
 
+# bats test_tags=slow
 @test "heddle why diagnoses common DNS problems" {
 	try_faults name_behind_vpn loopback_name_server unreachable_name_server podman_default_network stale_extra_hosts host_hosts_file \
 		host_mode_client own_hostname
 }
 
+# bats test_tags=slow
 @test "questions about programs and ports" {
 	try_faults expose_only random_host_port host_mode_ports udp_only not_listening_yet crash_loop restart_during_question \
 		restarting_namesake ipv6_only_listener

@@ -80,7 +80,6 @@ update() { heddle a network update "$@" web && wait_for is_applied; }
 has_client_chains() { [[ $(on_host a nft list table inet heddle_services) == *'chain '@(clients|from)-* ]]; }
 has_no_client_chains() { ! has_client_chains; }
 
-# bats test_tags=slow
 @test "the rules for a service's clients exist only while its network has a list, and outlive netd" {
 	cluster_start a
 	host_start stranger
@@ -104,7 +103,6 @@ has_no_client_chains() { ! has_client_chains; }
 
 list_is() { [[ $(heddle "$1" network inspect web | jq -r '.[0].Options["allow-egress"] | split(",") | sort | join(",")') == "$2" ]]; }
 
-# bats test_tags=slow
 @test "an entry added on one side of a partition and one removed on the other hold on both hosts" {
 	local host
 	cluster_start a b
@@ -135,7 +133,6 @@ list_is() { [[ $(heddle "$1" network inspect web | jq -r '.[0].Options["allow-eg
 
 bridge_has_filter() { [[ $(on_host "$1" tc filter show dev "$(heddle "$1" network inspect -f '{{.Interface}}' web)" ingress) == *"pref 104"* ]]; }
 
-# bats test_tags=slow
 @test "a service's port counts as host, the lists spare the network and the nodes, and they leave a node without containers" {
 	local at
 	cluster_start a b

@@ -119,7 +119,6 @@ update_refused() {
 	update_refused a "force is a setting of each node's netd.conf" -o fastpath=force web
 }
 
-# bats test_tags=slow
 @test "updates on both sides of a partition merge across a restart, and a failed merge is reported" {
 	local host big
 	cluster_start a b

@@ -116,7 +116,6 @@ at_terminal() {
 	as_member /proc/self/fd/9 network rm vault
 }
 
-# bats test_tags=slow
 @test "with a tunnel, the hint has the outer address, status names the relay, and all overlays are encrypted" {
 	needs_mixed_endpoints
 	# This router is a symmetric NAT, so a relays between b and c.

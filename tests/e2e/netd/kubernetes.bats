@@ -183,7 +183,6 @@ traced() {
 	[[ $(on_host a ls /run/heddle/pods | wc -l) -eq 1 ]] || fail "the pod has lost its policies"
 }
 
-# bats test_tags=slow
 @test "a node stays in the pod network after its last pod is removed" {
 	api_node a; api_node b
 	agent_start a b

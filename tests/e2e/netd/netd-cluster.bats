@@ -139,7 +139,6 @@ knows() { [[ $(NETD_CONTROL=${3:-/run/heddle/netd.sock} netd_ask "$1" status | j
 
 # ---- tests that wait for protocol timeouts --------------------------------------------
 
-# bats test_tags=slow
 @test "an unreachable node is declared dead, and returns with its identity" {
 	local was
 	cluster_start a b c
@@ -154,7 +153,6 @@ knows() { [[ $(NETD_CONTROL=${3:-/run/heddle/netd.sock} netd_ask "$1" status | j
 	wait_for started_after "$was" c b
 }
 
-# bats test_tags=slow
 @test "a forgotten node is removed permanently" {
 	cluster_start a b c
 	run netd_ask a node.forget '{"node": "b"}'
@@ -178,7 +176,6 @@ knows() { [[ $(NETD_CONTROL=${3:-/run/heddle/netd.sock} netd_ask "$1" status | j
 	wait_for all_see_all a b c
 }
 
-# bats test_tags=slow
 @test "a node that is forgotten while suspended must join again" {
 	cluster_start a b c
 	local id
@@ -194,7 +191,6 @@ knows() { [[ $(NETD_CONTROL=${3:-/run/heddle/netd.sock} netd_ask "$1" status | j
 	[[ $(node_id b) != "$id" ]]
 }
 
-# bats test_tags=slow
 @test "a suspended netd is alive again after it resumes" {
 	local was
 	cluster_start a b
@@ -206,7 +202,6 @@ knows() { [[ $(NETD_CONTROL=${3:-/run/heddle/netd.sock} netd_ask "$1" status | j
 	[[ $(generation a b) -eq $was ]]
 }
 
-# bats test_tags=slow
 @test "members follow a node's address change" {
 	cluster_start a b c
 	on_host b ip address delete "$(host_ip b)/24" dev eth0
@@ -220,7 +215,6 @@ knows() { [[ $(NETD_CONTROL=${3:-/run/heddle/netd.sock} netd_ask "$1" status | j
 	wait_for 30 at_new_address c
 }
 
-# bats test_tags=slow
 @test "with two underlays, replies come from the address that the request was sent to" {
 	host_start a b
 	host_plug a eth1
@@ -237,7 +231,6 @@ knows() { [[ $(NETD_CONTROL=${3:-/run/heddle/netd.sock} netd_ask "$1" status | j
 	[[ $(netd_log b) != *"sends from"* ]]
 }
 
-# bats test_tags=slow
 @test "NAT between nodes is detected and reported" {
 	host_start a b
 	cluster_found a
@@ -257,7 +250,6 @@ knows() { [[ $(NETD_CONTROL=${3:-/run/heddle/netd.sock} netd_ask "$1" status | j
 	phase_is b none
 }
 
-# bats test_tags=slow
 @test "a node restored from a backup keeps its identity, and its generation keeps increasing" {
 	local was
 	cluster_start a b
@@ -313,7 +305,6 @@ doctor_names_both() { doctor "$1" | grep -E 'copy of (its|the) disk' | grep -F 1
 	done
 }
 
-# bats test_tags=slow
 @test "a disk clone that starts while the original is suspended yields when the original resumes" {
 	local was host
 	cluster_start a b
@@ -336,7 +327,6 @@ doctor_names_both() { doctor "$1" | grep -E 'copy of (its|the) disk' | grep -F 1
 	wait_for all_see_all a b
 }
 
-# bats test_tags=slow
 @test "a host rejoins after its address has changed across a reboot" {
 	cluster_start a b
 	netd_stop b

@@ -59,7 +59,6 @@ flood_lost_nothing() {
 	flood_lost_nothing
 }
 
-# bats test_tags=slow
 @test "a flood ping loses nothing while both ends consider each other dead" {
 	cluster_start a b c
 	network_create a warp
@@ -222,7 +221,6 @@ try_on_all() {
 	done
 }
 
-# bats test_tags=slow
 @test "both sides of a partition keep working, and no address is assigned twice" {
 	warp_with_one_each a b c
 	# From here on, c owns VNIs.
@@ -242,7 +240,6 @@ try_on_all() {
 	all_is_well warp a b c
 }
 
-# bats test_tags=slow
 @test "the cluster recovers from a one-way partition" {
 	warp_with_one_each a b c
 	wire_bad 'iifname "c-eth0" drop'
@@ -260,7 +257,6 @@ try_on_all() {
 	all_is_well warp a b c
 }
 
-# bats test_tags=slow
 @test "the cluster works while every third packet is lost" {
 	warp_with_one_each a b c
 	wire_bad 'numgen random mod 100 < 30 drop'
@@ -271,7 +267,6 @@ try_on_all() {
 	all_is_well warp a b c
 }
 
-# bats test_tags=slow
 @test "a host's address changes while its containers are running" {
 	warp_with_one_each a b c
 	on_host b ip address delete "$(host_ip b)/24" dev eth0
@@ -297,7 +292,6 @@ netd_start_clocked() {
 	netd_start "$@"
 }
 
-# bats test_tags=slow
 @test "the cluster tolerates clock jumps of years in both directions" {
 	ls /usr/lib/*/faketime/libfaketime.so.1 || skip "no libfaketime"
 	warp_with_one_each a b c
@@ -399,7 +393,6 @@ kill_points() {
 	all_is_well warp a b
 }
 
-# bats test_tags=slow
 @test "netd recovers from a kill in every write of ADD and DEL" {
 	warp_with_one_each a b
 	kill_points 12
@@ -496,7 +489,6 @@ has_unmet() { [[ $(netd_ask "$1" status | jq .cluster.unmet) -gt 0 ]]; }
 	will_reach a c1 "$(container_address b c1 4)"
 }
 
-# bats test_tags=slow
 @test "the cluster recovers when all hosts reboot at once" {
 	warp_with_one_each a b c
 	for host in a b c; do netd_kill "$host"; done
@@ -575,7 +567,6 @@ own_address() { on_host "$1" ip -j -4 address | jq -r '.[] | select(.ifname | st
 	[[ $(addresses a b c) != *"$(own_address c)"* ]]
 }
 
-# bats test_tags=slow
 @test "if a network is recreated while netd is stopped for minutes, the first container joins the new one" {
 	warp_with_one_each a b
 	overlay_detach a warp c1
@@ -595,7 +586,6 @@ own_address() { on_host "$1" ip -j -4 address | jq -r '.[] | select(.ifname | st
 # with_heddle_on_path HOST COMMAND…: run COMMAND with this build's heddle and plugins
 with_heddle_on_path() { on_host "$1" env CNI_PATH="$PLUGINS" PATH="${PLUGINS%/*}:$PATH" "${@:2}"; }
 
-# bats test_tags=slow
 @test "doctor's fix moves a partitioned host's container into a network that was recreated meanwhile" {
 	local host fix
 	cluster_start a b
@@ -623,7 +613,6 @@ with_heddle_on_path() { on_host "$1" env CNI_PATH="$PLUGINS" PATH="${PLUGINS%/*}
 	will_reach b c1 "$(container_address a c1 4)"
 }
 
-# bats test_tags=slow
 @test "a forgotten host boots behind a switch port that is blocked for a minute" {
 	local n old opens
 	cluster_start a b c
@@ -650,7 +639,6 @@ with_heddle_on_path() { on_host "$1" env CNI_PATH="$PLUGINS" PATH="${PLUGINS%/*}
 	all_is_well warp a b c
 }
 
-# bats test_tags=slow
 @test "the cluster recovers from total power failures, with one host lost and with staggered returns" {
 	local host
 	warp_with_one_each a b c d
@@ -754,7 +742,6 @@ unknown_are() { [[ $(netd_metric "$1" heddle_netd_endpoints_unknown) == "$2" ]];
 	none_twice a b
 }
 
-# bats test_tags=slow
 @test "a host starts from a disk copy that predates its latest address assignments" {
 	warp_with_one_each a b c
 	netd_stop b

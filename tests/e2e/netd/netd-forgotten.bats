@@ -70,7 +70,6 @@ forget_while_off() {
 	has_keys_of c a
 }
 
-# bats test_tags=slow
 @test "a host that is locked out says so and assigns no addresses, until it is readmitted or joins again" {
 	cluster_start a b
 	gateway_answers a b
@@ -121,7 +120,6 @@ forget_while_off() {
 	will_reach b four "$(container_address a one 4)"
 }
 
-# bats test_tags=slow
 @test "a rotation locks a host out although its removal waits for a node that is off" {
 	cluster_start a b c
 	host_off b
@@ -144,7 +142,6 @@ forget_while_off() {
 	settle a b c
 }
 
-# bats test_tags=slow
 @test "advice and readmit name the forgotten node, not its replacement of the same name" {
 	local id
 	cluster_start a b

@@ -200,7 +200,6 @@ stop_by_fix() {
 	will_reach b c1 "$(container_address a c1 4)"
 }
 
-# bats test_tags=slow
 @test "doctor on both hosts reports a process that bound the VXLAN port before netd, until it exits" {
 	cluster_start a b
 	network_create a web

@@ -343,7 +343,6 @@ page_names() { page_lines Start | sed '1,/heddle network create/d; /heddle key s
 	[[ -z $(typed a 'heddle ps --format "{{.Name}}"')$(typed b 'heddle ps --format "{{.Name}}"') ]]
 }
 
-# bats test_tags=slow
 @test "an overlay's DNS servers apply on another host, and running containers follow a change" {
 	names_start a b
 	host_background b "$PY_DIR/dns.py" serve "$BATS_TEST_TMPDIR/asked" 127.0.0.1=1 127.0.0.2=2 >/dev/null 2>&1

@@ -382,7 +382,6 @@ vanished_are() { netd_counted "$1" heddle_netd_endpoints_vanished_total "$2"; }
 	wait_for heddle a network rm blau
 }
 
-# bats test_tags=slow
 @test "the addresses of a vanished container are free after a minute" {
 	cluster_start a b
 	heddle a network create --scope swarm --subnet 10.77.0.0/24 blau
@@ -416,7 +415,6 @@ forget_both() {
 	wait $!
 }
 
-# bats test_tags=slow
 @test "two halves that forgot each other are named on both sides, and the commands join them" {
 	local host
 	cluster_start a b c d

@@ -153,7 +153,6 @@ point_name_at() {
 # boots N: the captured hellos have N boot IDs; the first 8 bytes of each mimic WireGuard
 boots() { (($(sed -n 's/^0[124]00000068656568\(.\{32\}\).*/\1/p' "$BATS_TEST_TMPDIR/caught" | sort -u | wc -l) == $1)); }
 
-# bats test_tags=slow
 @test "an IPv6-only home host is not public, and hosts without a common address family get an error" {
 	host_start a r1
 	on_host r1 sh -ec '
@@ -182,7 +181,6 @@ boots() { (($(sed -n 's/^0[124]00000068656568\(.\{32\}\).*/\1/p' "$BATS_TEST_TMP
 	assert_connected a b c
 }
 
-# bats test_tags=slow
 @test "a DNS name among the seeds finds the only public host after its address changes" {
 	host_start a
 	router_start r1 192.168.1
@@ -310,7 +308,6 @@ leaves_to() { netd_ask "$1" path.list | jq_true --arg n "$2" --arg at "$3:51840"
 has_mtu() { [[ $(in_container "$1" "$2" cat /sys/class/net/eth0/mtu) == "$3" ]]; }
 is_cut() { on_host "$1" ip -6 route | grep -q 'heddle-wg-all .* mtu 1280'; }
 
-# bats test_tags=slow
 @test "a reduced path MTU behind a relay is detected" {
 	needs_mixed_endpoints
 	homes_start fully-random
@@ -336,7 +333,6 @@ is_cut() { on_host "$1" ip -6 route | grep -q 'heddle-wg-all .* mtu 1280'; }
 	assert_connected a b c
 }
 
-# bats test_tags=slow
 @test "an admitted node joins when its port is opened minutes later" {
 	host_start a b c
 	netd_run a init --tunnel
@@ -369,7 +365,6 @@ paths_are() {
 	done
 }
 
-# bats test_tags=slow
 @test "ten router types: each pair gets the path that docs/home.md lists" {
 	# a: reachable by all; b: only by peers that it has sent to; c: likewise, with a different port per peer; d: no UDP
 	declare -A kinds=([none]=a [translated]=a [forwarded]=a [kept]=b [changed]=b [short]=b [carried]=b [random]=c [carrier]=c [mute]=d)
@@ -417,7 +412,6 @@ two_uplinks_start() {
 	wait_for path_is b a direct
 }
 
-# bats test_tags=slow
 @test "traffic fails over to a second uplink when the first dies behind its router, and fails back" {
 	host_start a
 	two_uplinks_start
@@ -430,7 +424,6 @@ two_uplinks_start() {
 	assert_connected a b
 }
 
-# bats test_tags=slow
 @test "failing back removes the uplink route to each of a peer's addresses" {
 	host_start a
 	on_host a ip address add 10.99.0.200/32 dev eth0

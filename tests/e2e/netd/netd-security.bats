@@ -311,7 +311,6 @@ rotate() {
 	done
 }
 
-# bats test_tags=slow
 @test "a key is rotated in steps, and the old key is no longer accepted" {
 	local key
 	cluster_start a b
@@ -331,7 +330,6 @@ rotate() {
 	wait_for all_see_all a b
 }
 
-# bats test_tags=slow
 @test "a node that missed a rotation gets the keys by its identity" {
 	cluster_start a b c
 	netd_stop c

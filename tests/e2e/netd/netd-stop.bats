@@ -4,8 +4,6 @@
 # A real engine stops a container under client load: the task is drained before it gets the signal.
 #
 # covers: cli/oci-{drain-wrapper,runtime-args}.* cli/services/drain.*
-#
-# bats file_tags=slow
 
 # shellcheck disable=SC2154 # tests/lib sets variables
 load ../../lib/cluster

@@ -334,7 +334,6 @@ netd_is_called() { (($(on_host a ss -Hxl | awk '/heddle.netd.sock/ { print $3 }'
 fix_of() { "${@:2}" doctor --json | jq_true -r --arg like "$1" '[.[].mend | select(test($like))] | first // empty'; }
 has_no_fix() { ! fix_of "$@" >/dev/null; }
 
-# bats test_tags=slow
 @test "doctor's commands start a netd that is stopped: on its host, and on another one" {
 	local ip fix start='systemctl start heddle-netd$'
 	two_hosts

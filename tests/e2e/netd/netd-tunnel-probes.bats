@@ -65,7 +65,6 @@ shut() {
 	[[ $output == *'packets of 1450 bytes'*'node a'*'do not arrive here'* ]]
 }
 
-# bats test_tags=slow
 @test "a restart of netd raises no alarm about the tunnel on the other node" {
 	cluster_start a b
 	heddle a network create --scope swarm web

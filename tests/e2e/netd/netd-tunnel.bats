@@ -92,7 +92,6 @@ all_ping() {
 	done
 }
 
-# bats test_tags=slow
 @test "hosts reconnect after their addresses change" {
 	local host
 	homes_start
@@ -128,7 +127,6 @@ all_ping() {
 	all_ping
 }
 
-# bats test_tags=slow
 @test "after a total power failure, one unchanged address is enough to reconnect" {
 	local host
 	homes_start
@@ -161,7 +159,6 @@ passes() { head -c "$2" /dev/zero | on_host "$1" socat -u - "UDP6-SENDTO:[$3]:51
 
 has_come() { on_host "$1" nft list chain ip6 t in | grep -q 'packets [1-9]'; }
 
-# bats test_tags=slow
 @test "a relay forwards only WireGuard packets, and none that is encrypted twice" {
 	homes_start fully-random
 	wait_for is_by b c a
@@ -175,7 +172,6 @@ has_come() { on_host "$1" nft list chain ip6 t in | grep -q 'packets [1-9]'; }
 	[[ $status -ne 0 ]]
 }
 
-# bats test_tags=slow
 @test "another relay takes over when one dies, and none is used once a direct path opens" {
 	local host
 	needs_mixed_endpoints
@@ -206,7 +202,6 @@ is_over_tcp() { netd_ask "$1" node.list | jq_true --arg n "$2" '.nodes[] | selec
 
 ls_says() { heddle "$1" node ls | grep -q " $2 .* $3"; }
 
-# bats test_tags=slow
 @test "the tunnel falls back to TCP while UDP is blocked" {
 	local host
 	host_start a
@@ -253,7 +248,6 @@ paths_are() {
 		$(netd_metric "$1" 'heddle_netd_paths{kind="relay"}') -eq $3 ]]
 }
 
-# bats test_tags=slow
 @test "a member with relay = false does not relay, and a host behind NAT does not relay for its neighbours" {
 	host_start a d
 	router_start r1 192.168.1
@@ -312,7 +306,6 @@ tunnel_forwarding_is() {
 
 knows_other_half() { netd_ask "$1" status | jq_true --arg n "$2" '.cluster.other_half[] | select(.name == $n)' >/dev/null; }
 
-# bats test_tags=slow
 @test "two partitions that forgot each other are reported on both sides, and one can join the other" {
 	local host
 	homes_start

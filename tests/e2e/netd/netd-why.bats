@@ -124,7 +124,6 @@ no_probe_is_left() {
 	for host; do [[ $(on_host "$host" nft list tables) != *heddle_why* ]] || return 1; done
 }
 
-# bats test_tags=slow
 @test "why diagnoses a host that is off, before and after it is declared dead" {
 	why 1 'no container of the network wide has 10.30.0.99' 10.30.0.99:80
 	host_stop b

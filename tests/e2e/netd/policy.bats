@@ -425,7 +425,6 @@ ll() { in_ns "$1" ip -6 -o address show dev eth0 scope link | awk '{sub("/.*", "
 }
 
 # Nine pods with the names of the cases, on a bridge of their own.
-# bats test_tags=slow
 @test "reachability matches the Kubernetes NetworkPolicy test cases" {
 	local space name pods='{}'
 	for space in x y z; do

@@ -9,7 +9,6 @@
 load ../../lib/cluster
 load ../../lib/systemd
 
-# bats test_tags=slow
 @test "containers of all engines have connectivity after a reboot, a firewall flush and a cleanup" {
 	! ldd "$NETD" | grep -q libasan || skip "netd is built with sanitizers, which do not run in its sandbox"
 	need_unpacked_docker

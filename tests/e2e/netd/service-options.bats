@@ -71,7 +71,6 @@ ports_are() { [[ $(heddle "$1" service ls --format '{{.Ports}}') == "$2" ]]; }
 # echoes HOST PROTOCOL ADDRESS:PORT
 echoes() { [[ $(echo hi | on_host "$1" socat -t 1 - "$2:$3" 2>/dev/null) == hi ]]; }
 
-# bats test_tags=slow
 @test "a network's ingress list holds for restricted ports, over TCP and UDP in both families, and why names it" {
 	local protocol at
 	cluster_start a b
@@ -114,7 +113,6 @@ reporters_are() { [[ $(pgrep -c -x -P "${NETD_PIDS[repair a]}" heddle-health) ==
 
 health_is() { [[ $(heddle a service ps --format '{{.Health}}' shop) == "$1" ]]; }
 
-# bats test_tags=slow
 @test "a new container waits for the report of Podman's watcher, and a result that is not repeated expires" {
 	local id
 	id=$(printf 'a%.0s' {1..64})

@@ -138,7 +138,6 @@ create_two() {
 }
 is_listed_nowhere() { [[ -z $(heddle a service ls -q)$(heddle b service ls -q) ]]; }
 
-# bats test_tags=slow
 @test "a service removed while a host is displaced by its clone is removed on that host, too" {
 	services_start a b d e
 	heddle a service create --network web -p 8080:80 hello

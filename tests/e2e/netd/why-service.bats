@@ -74,7 +74,6 @@ start_service() {
 	wait_for blames_mute
 }
 
-# bats test_tags=slow
 @test "why finds no fault in a healthy service on a Docker host" {
 	need_dockerd
 	start_service

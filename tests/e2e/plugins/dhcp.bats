@@ -440,8 +440,7 @@ keeps_nothing() { [[ -z $(ls "$BATS_TEST_TMPDIR/dhcp.sock.leases") ]]; }
 	[[ $(result_ip) == 192.168.1.130 ]]
 }
 
-# Slow because it waits for the daemon's retries.
-# bats test_tags=slow
+# It waits for the daemon's retries.
 @test "without a server, ADD returns the daemon's error and leaves nothing" {
 	cni ADD bridge "$(dhcp_conf '.bridge = "lonely0"')" c1 c1 eth0
 	((status != 0)) || fail "there is no server on lonely0"
@@ -486,7 +485,6 @@ add_in_background() {
 	assert_fails "no DHCP server answered on eth0 within 900 ms"
 }
 
-# bats test_tags=slow
 @test "heddle attach outlasts the daemon's default wait, and prints its error" {
 	stop_server
 	FLAGS='' daemon_again

@@ -4,8 +4,6 @@
 # faults-bridge - fail and kill the bridge plugin, without built-in plugins, at every system call; see faults.py.
 #
 # covers: plugins/bridge.c ipam/delegate.* tests/lib/py/faults.py
-#
-# bats file_tags=slow
 
 load ../../lib/cni
 load faults

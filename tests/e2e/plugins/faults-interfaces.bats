@@ -4,8 +4,6 @@
 # faults-interfaces - fail and kill ptp, macvlan and host-device at every system call of ADD, DEL and GC; see faults.py.
 #
 # covers: plugins/{ptp,macvlan,host-device}.c tests/lib/py/faults.py
-#
-# bats file_tags=slow
 
 load ../../lib/cni
 load faults

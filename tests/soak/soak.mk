@@ -3,7 +3,7 @@
 # Soak targets: long searches with new seeds, and unusual platforms.  They run on demand, and block no release.  What they
 # find becomes a test of CI.
 
-SOAKS := $(addprefix soak-,sim days fuzz faults sanitizers engines kernel kubernetes docs platforms lint)
+SOAKS := $(addprefix soak-,sim days pairs fuzz faults sanitizers engines kernel kubernetes docs platforms lint)
 .PHONY: $(SOAKS)
 $(SOAKS): export HEDDLE_SOAK := 1
 $(SOAKS): export RECHECK := 0
@@ -13,6 +13,12 @@ soak-sim:
 	HEDDLE_SEED=$(or $(SEED),$(shell date +%s)) $(SUBMAKE) test TESTS=build/sim
 	$(SUBMAKE) explore
 soak-days: test-days
+# SEEDS seeds, beginning with SEED.  All of them run, also after a failure.
+soak-pairs: deps-test
+	tests/lib/bin/fetch docker-28 podman-5
+	$(AGAIN) all
+	first=$(or $(SEED),$$(date +%s)); status=0; for seed in $$(seq $$first $$((first + $(or $(SEEDS),5) - 1))); do echo "seed $$seed"; \
+		HEDDLE_PLUGINS=$(abspath $(BUILD))/plugins tests/pairs/run.py --seed $$seed --reduce --patience 20 || status=1; done; exit $$status
 soak-fuzz: fuzz
 soak-faults: test-full
 soak-sanitizers:

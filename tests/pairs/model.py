@@ -1,0 +1,177 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""model - what the manual promises for a row
+
+Each check has a name, an expectation and a probe.  The expectation is True if the probe must work, False if it must fail, and None where
+the manual promises neither.  Change an expectation only together with the page that it follows.  If heddle does something else, that is
+a fault, and belongs in faults.txt.
+
+Sources: heddle-network(8), heddle-attach(8), docs/names.md, docs/allow-lists.md, docs/security.md, and "Who reaches a container" in
+docs/nftables.md.
+"""
+import ipaddress
+import itertools
+
+from bed import FAR, HOST_PORT, NAMELESS, OWN_NAME_SERVER, PRIVATE_PORT, ROUTER, ROUTER_PORT, SPARE, UPLINK
+from factors import OFF, engines_of
+from probes import Echo, Fact, Lookup
+
+BULK, FRAGMENTED = 100_000, 3000  # bytes: many full TCP segments, and a datagram above the MTU
+
+labels = (f"q{number}" for number in itertools.count())
+
+
+class Model:
+    def __init__(self, scenario):
+        """The scenario's event has happened, and its settings are those that hold now."""
+        self.scenario, self.bed, self.app, self.peer = scenario, scenario.bed, scenario.app, scenario.peer
+        self.settings = scenario.settings
+        self.families = scenario.families
+        self.addresses = {container: container.addresses(scenario.first.subnets) for container in (self.app, self.peer)}
+
+        self.is_macvlan = self.settings["kind"] == "macvlan"
+        self.is_internal = self.has("internal")
+        self.has_dns = not self.is_macvlan and not self.has("dns")
+        # In audit mode the lists block nothing.
+        self.egress = OFF if self.has("audit") else self.settings["egress"]
+        self.has_ingress_list = self.has("ingress") and not self.has("audit")
+
+    def has(self, factor):
+        return self.settings[factor] != OFF
+
+    def has_other_way_out(self, container):
+        return container is self.app and self.settings["second"] in ("bridge", "macvlan", "dockers")
+
+    def checks(self):
+        """Yields each check as (name, expectation, probe)."""
+        for who, container, other in ("app", self.app, self.peer), ("peer", self.peer, self.app):
+            yield f"{who}-families", True, Fact("the list of families", sorted(self.addresses[container]), self.families)
+            for family in self.addresses[container].keys() & self.addresses[other].keys():
+                for name, expected, probe in itertools.chain(self.interface(container, family), self.neighbour(container, other, family),
+                                                             self.outbound(container, family), self.inbound(container, family)):
+                    yield f"{who}-{name}{family}", expected, probe
+        if self.settings["second"] in ("macvlan", "dockers"):
+            for family, address in self.app.addresses(self.scenario.second.subnets).items():
+                yield f"second-macvlan{family}", True, Echo(self.bed.router, address.ip, PRIVATE_PORT, source=FAR[family])
+        if self.has("publish"):
+            if self.settings["engine"] == "attach" and self.settings["event"] == "leave":
+                is_named = self.settings["publish"] + "->" in self.scenario.warnings
+                yield "port-warning", True, Fact("disconnect's naming the port", is_named, self.has_port_left())
+            for family, protocol in itertools.product(self.families, ("tcp", "udp")):
+                for name, expected, probe in self.published_port(family, protocol):
+                    yield f"port-{name}-{protocol}{family}", expected, probe
+
+    def interface(self, container, family):
+        address = self.addresses[container][family]
+        if self.settings["kind"] != "overlay" or self.has("mtu"):
+            yield "mtu", True, Fact("the MTU", address.mtu, 1300 if self.has("mtu") else 1500)
+        if self.has("range") and family == self.families[0]:
+            yield "range", True, Fact(f"{address.ip} in --ip-range", ipaddress.ip_address(address.ip) in self.scenario.first.range, True)
+        if self.has("prefix") and self.settings["engine"] != "podman":
+            yield "prefix", True, Fact("the interface's prefix", address.interface[:3], "lan")
+        if self.has("link_local"):
+            yield "link-local", True, Fact("having a link-local address", address.has_link_local, True)
+
+    def neighbour(self, container, other, family):
+        address = self.addresses[other][family].ip
+        yield "neighbour-name", self.has_dns or None, Lookup(container.netns, container.name_servers(), other.name, address)
+        yield "neighbour-tcp", not self.has("icc"), Echo(container.netns, address, PRIVATE_PORT, "tcp", BULK)
+        yield "neighbour-udp", not self.has("icc"), Echo(container.netns, address, PRIVATE_PORT, "udp", FRAGMENTED)
+
+    def gets_out(self, container, *lists):
+        """The expectation for a destination that these egress lists allow."""
+        if not self.has_other_way_out(container):
+            return not self.is_internal and self.egress in (OFF, *lists)
+        # A list does not restrict the other network, but its own may have the default route.
+        return self.is_internal or self.egress == OFF or None
+
+    def lookup_outside(self, container, family, domain):
+        # A network that forwards nothing does not lend its servers to the container's other network.
+        is_lent = not (self.has_other_way_out(container) and (self.is_internal or self.egress in ("none", "name")))
+        upstream = set(ROUTER.values()) if not self.has("servers") else {OWN_NAME_SERVER} if is_lent else None
+        return Lookup(container.netns, container.name_servers(), f"{next(labels)}.{domain}", FAR[family], upstream)
+
+    def source_address(self, container, family):
+        if container.host != "a" or self.has_other_way_out(container):
+            return None
+        if self.is_macvlan or self.has("masq") or self.settings["gateway"] == "routed":
+            return self.addresses[container][family].ip
+        return SPARE[family] if self.has("outbound") and family == self.families[0] else UPLINK[family]
+
+    def outbound(self, container, family):
+        def connects(*lists):
+            expected = self.gets_out(container, *lists)
+            # docs/kernel.md: a reply that enters by another node needs block-unpublished-tcp, or br_netfilter.
+            return None if expected and container.host != "a" and self.has("masq") and not self.has("block") else expected
+
+        netns = container.netns
+        lookup = self.lookup_outside(container, family, "example.com") if self.egress == "name" else None
+        yield "listed-name", self.gets_out(container, "internet", "name"), self.lookup_outside(container, family, "example.com")
+        yield "unlisted-name", self.gets_out(container, "internet"), self.lookup_outside(container, family, "example.org")
+        yield "listed-server", connects("internet", "name"), Echo(netns, FAR[family], ROUTER_PORT, size=BULK, lookup=lookup,
+                                                                  seen_as=self.source_address(container, family))
+        yield "unlisted-server", connects("internet"), Echo(netns, NAMELESS[family], ROUTER_PORT)
+        yield "lan", connects(), Echo(netns, ROUTER[family], ROUTER_PORT)
+        # An internal network reaches the host, but has no route to this address.
+        if container.host == "a" and not (self.is_macvlan or self.is_internal or self.has_other_way_out(container)):
+            yield "host", self.egress == OFF, Echo(netns, UPLINK[family], HOST_PORT)
+
+    def inbound(self, container, family):
+        """Connections to an unpublished port."""
+        address = self.addresses[container][family].ip
+        is_unprotected = self.settings["gateway"] == "open"
+        is_closed = self.is_internal or self.has_ingress_list
+
+        # "Overlays without masquerading" in docs/security.md.  The router's route names host a.
+        is_behind_other_node = container.host != "a" and self.has("masq") and not self.has("block")
+        if (is_unprotected or is_behind_other_node) and not is_closed:
+            # heddle-firewall(8): "if the host's other rules allow it".  Docker's FORWARD policy does not.
+            from_far = "docker" not in engines_of(self.settings) or None
+        else:
+            from_far = self.is_macvlan
+        yield "from-far", from_far, Echo(self.bed.router, address, PRIVATE_PORT, source=FAR[family])
+
+        if self.is_macvlan or is_unprotected:
+            from_stranger = None
+        else:
+            from_stranger = self.settings["isolate"] == "no" and not is_closed
+        yield "from-stranger", from_stranger, Echo(self.bed.stranger.netns, address, PRIVATE_PORT)
+
+    def has_port_left(self):
+        """heddle attach publishes on the last network that can, and disconnect closes that network's ports."""
+        row = self.scenario.row
+        return ((row["engine"], row["event"], row["second"]) == ("attach", "leave", "bridge")
+                and (row["order"] == "last" or self.is_macvlan or self.is_internal))
+
+    def published_port(self, family, protocol):
+        # With a second bridge, either network may have the port.
+        is_alone, is_bound = self.settings["second"] != "bridge", self.has("binding")
+        works = not (self.is_macvlan or self.is_internal or self.has_port_left()) or not is_alone
+        host = SPARE[family] if is_bound else UPLINK[family]
+        if is_bound and family != self.families[0]:
+            return
+
+        def echo(netns, address, source=None):
+            return Echo(netns, address, int(self.settings["publish"]), protocol, BULK if protocol == "tcp" else 1000, source)
+
+        yield "from-lan", works, echo(self.bed.router, host, ROUTER[family])
+        yield "from-far", (False if is_alone else None) if self.has_ingress_list else works, echo(self.bed.router, host, FAR[family])
+        yield "from-host", works, echo(self.bed.host, host)
+        yield "from-stranger", works and not self.has_ingress_list or None, echo(self.bed.stranger.netns, host)
+        if works and self.settings["kind"] == "bridge" and not self.is_internal and self.egress == OFF:
+            yield "from-neighbour", is_alone or not self.has_ingress_list or None, echo(self.peer.netns, host)
+        if family == 4 and not is_bound:
+            yield "at-loopback", works, echo(self.bed.host, "127.0.0.1")
+        if is_bound and is_alone:
+            yield "at-other-address", False, echo(self.bed.router, UPLINK[family], ROUTER[family])
+        if self.families == [4] and is_alone and not is_bound:
+            # relay=auto depends on the host's forward rules.
+            is_off = self.has_ingress_list or self.settings["relay"] == "off" or not works
+            yield "relayed", False if is_off else self.has("relay") or None, echo(self.bed.router, UPLINK[6], FAR[6])
+
+
+def is_documented(finding, settings):
+    """Whether the manual lets doctor report this about a host that works."""
+    if finding["severity"] == "note":
+        return True
+    # Beside br_netfilter or Docker's rules, fastpath=true stays off.
+    return finding["check"] == "fastpath" and settings["fastpath"] == "yes" and "set fastpath to force" in finding["mend"]

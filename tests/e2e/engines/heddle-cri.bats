@@ -7,7 +7,7 @@
 #	pods0 10.85.0.1/16 --- pods of containerd	10-pods.conflist
 #	hb-... 10.61.0.1/24 -- containers of heddle	zz-heddle-n.conflist
 #
-# All tests share the host a, whose /etc/cni/net.d is $CNI_CONF_DIR.
+# All tests share the host a, whose /etc/cni/net.d is $CNI_CONF_DIR, and its neighbour outside.
 #
 # covers: host/networks/cri-default-network.* lib/cni/config-dir.* host/attachments/result-cache.* tests/lib/py/cri.py
 
@@ -46,7 +46,7 @@ setup_file() {
 	mkdir "$CNI_CONF_DIR"
 	pods_network 10-pods
 	hosts_setup
-	host_make a
+	host_start a outside
 	on_host a mkdir -p /run/containerd /run/netns /run/lock /var/lib/cni /etc/cni/net.d
 	on_host a mount --bind "$CNI_CONF_DIR" /etc/cni/net.d
 	hosts_share
@@ -73,6 +73,7 @@ teardown() {
 	local pod
 	for pod in "${PODS[@]}"; do cri remove "$pod" >/dev/null; done
 	heddle a network rm --force n >/dev/null
+	[[ ! -e $DIR/10-pods.conflist ]] || { mv "$DIR/10-pods.conflist" "$CNI_CONF_DIR" && containerd_comes_to pods; }
 }
 
 # pods_network FILE
@@ -83,7 +84,8 @@ pods_network() {
 	END
 }
 
-pod_start() { PODS+=("$(cri run "$1")"); }
+# pod_start NAME [HOSTPORT:PORT]
+pod_start() { PODS+=("$(cri run "$@")"); }
 
 # networks: the networks that containerd has loaded for new pods
 networks() { cri status | jq -r '.networks | map(select(. != "cni-loopback")) | join(" ")'; }
@@ -163,6 +165,41 @@ no_port_on() { [[ -z $(on_host a ip -oneline link show master "$1") ]]; }
 	heddle a gc --json | jq_true --arg id "${PODS[0]}" '[.removed[] | select(.container == $id) | .kind] |
 		unique == ["element", "lease", "result"]'
 	PODS=()
+}
+
+# pod_serves [HOSTPORT:PORT]: the first pod, on the heddle network n, answers "hello" at port 80
+pod_serves() {
+	mv "$CNI_CONF_DIR/10-pods.conflist" "$DIR"
+	heddle a network create --subnet 10.61.0.0/24 n >/dev/null 2>&1
+	wait_for 30 networks_are n
+	pod_start p1 "$@"
+	cri start "${PODS[0]}" 'exec /bin/busybox nc -ll -p 80 -e /bin/busybox echo hello' >/dev/null
+	wait_for says_hello a "$(pod_ip 0)" 80
+}
+
+# says_hello FROM ADDRESS PORT
+says_hello() { [[ $(on_host "$1" "$PY_DIR/addresses.py" tcp "$2" "$3" 10) == hello ]]; }
+
+@test "a pod's host port is published, and is free for the next pod after its removal" {
+	pod_serves 8080:80
+	says_hello outside "$(host_ip a)" 8080
+	says_hello a 127.0.0.1 8080
+	cri remove "${PODS[0]}" >/dev/null
+	PODS=()
+	pod_start p2 8080:81
+	cri start "${PODS[0]}" 'exec /bin/busybox nc -ll -p 81 -e /bin/busybox echo hello' >/dev/null
+	wait_for says_hello outside "$(host_ip a)" 8080
+}
+
+@test "ctr run --cni joins the pods' network, and leaves it on exit" {
+	pod_serves
+	# Debian's ctr looks for plugins only in /usr/lib/cni.
+	capture on_host a unshare --mount sh -ec 'mount --bind "$0" /usr/lib/cni; exec "$@"' "$PLUGINS" \
+		ctr -n k8s.io run --rm --cni --snapshotter native docker.io/library/bb:latest "heddle-e2e-$SRANDOM" \
+		/bin/busybox nc -w 20 "$(pod_ip 0)" 80 </dev/null
+	assert_ok
+	[[ $out == hello ]] || fail "the pod should answer"
+	[[ $(on_host a sh -c 'cd /var/lib/cni/networks/n && echo 10.*') == "$(pod_ip 0)" ]]
 }
 
 @test "a healthy pod is listed once, with no differences" {

@@ -1,66 +1,15 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# Docker Swarm services on cluster networks: a manager and a worker, each with a real dockerd
+# Docker Swarm services on cluster networks: scaling, VIPs and faults.  The basic test is tests/e2e/engines/docker-swarm.bats.
 
 # shellcheck disable=SC2030,SC2031,SC2154 # bats runs each test in a subshell; lib/cluster.bash sets what it says
-export HEDDLE_DOCKER=${HEDDLE_DOCKER:-20} DOCKER_HOST=unix:///run/docker.sock
+export HEDDLE_DOCKER=${HEDDLE_DOCKER:-20}
 load ../../lib/cluster
 load ../../lib/engine
+load ../../e2e/engines/swarm
 setup() { hosts_setup; }
 teardown() { docker_teardown; hosts_teardown; }
-
-# swarm_start MANAGER WORKER: a cluster and a swarm of both, and what each host needs once
-swarm_start() {
-	local host token
-	cluster_start "$@"
-	key_share "$2" "$1"
-	for host; do
-		docker_host "$host"
-		heddle "$host" install --engine docker --swarm --write
-	done
-	docker "$1" swarm init --advertise-addr "$(host_ip "$1")" --listen-addr "$(host_ip "$1")" >/dev/null
-	token=$(docker "$1" swarm join-token --quiet worker)
-	docker "$2" swarm join --token "$token" --advertise-addr "$(host_ip "$2")" --listen-addr "$(host_ip "$2")" "$(host_ip "$1")"
-}
-
-has_config() { docker_has "$1" "heddle-$2"; }
-has_no_config() { ! has_config "$@"; }
-
-# service HOST NAME NETWORK [OPTION…]
-service() { docker "$1" service create --detach --stop-grace-period 1s --no-resolve-image --name "$2" --network "$3" "${@:4}" bb >/dev/null; }
-
-# tasks HOST…: a line for each container of a service there, with its addresses on web
-tasks() {
-	local host id
-	for host; do
-		for id in $(docker "$host" ps --quiet --filter label=com.docker.swarm.service.name); do
-			echo "$(docker_ip "$host" "$id" web) $(docker_ip "$host" "$id" web GlobalIPv6Address)"
-		done
-	done
-}
-
-# task HOST: one of them
-task() { docker "$1" ps --quiet --filter label=com.docker.swarm.service.name | head -n 1; }
-
-# run_tasks COUNT HOST…: whether COUNT tasks run, each with unique addresses
-run_tasks() {
-	local all
-	all=$(tasks "${@:2}")
-	[[ $(grep -c . <<<"$all") == "$1" && $(tr ' ' '\n' <<<"$all" | sort -u | wc -l) == $((2 * $1)) ]]
-}
-
-# all_reached COMMAND…: it pings each task
-all_reached() {
-	local ip
-	for ip in $(tasks a b); do
-		"$@" ping -q -c 1 -W 10 "$ip" >/dev/null || { echo "$ip does not answer: $*" >&2; return 1; }
-	done
-}
-
-no_tasks() { [[ -z $(tasks "$@") ]]; }
-
-names_all() { [[ $("${@:2}" | grep -c '^Address: 10\.70\.7\.') == "$1" ]]; }
 
 # port_forwards_to_tasks HOST…: from each of these hosts to each.  Ten requests miss no task, as a rule.
 port_forwards_to_tasks() {
@@ -79,7 +28,7 @@ port_forwards_to_tasks() {
 	done
 }
 
-@test "swarm services on a cluster network are created, scaled, resolved by name and removed" {
+@test "a swarm service is scaled and gets a VIP, and the plugin is removed after its last task" {
 	need_dockerd
 	local error
 	swarm_start a b
@@ -106,12 +55,6 @@ port_forwards_to_tasks() {
 	port_forwards_to_tasks a b
 	heddle a service rm hello-world >/dev/null
 
-	service a web1 web --mode global --publish mode=host,published=8081,target=80
-	wait_for 120 run_tasks 7 a b
-	docker a exec "$(docker a ps --quiet --filter name=web1)" httpd -p 80
-	serves() { [[ $(on_host b curl -s -m 5 -o /dev/null -w '%{http_code}' "http://$(host_ip a):8081/") == 404 ]]; }
-	wait_for serves
-	docker a service rm web1 >/dev/null
 	# Any container may join, from any host.
 	docker b run --rm --network web bb ping -q -c 1 -W 10 hello-world
 	heddle a doctor

@@ -1,0 +1,65 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# Podman 5 with heddle's driver on a macvlan network, and in a build
+#
+#	host a 10.99.0.1     outside 10.99.0.2
+#
+# All tests share the hosts.
+#
+# covers: libexec/netavark/{attach,create}.c
+
+# shellcheck disable=SC2034,SC2154 # PLACE_PIDS is an associative array of traffic.bash
+load ../../lib/cluster
+load ../../lib/engine
+
+OUTSIDE=10.99.0.2
+
+setup_file() {
+	need_podman5
+	hosts_setup
+	host_start a outside
+	podman5_host a
+	podman5_install_driver a
+	hosts_share
+}
+
+teardown_file() {
+	[[ -n ${HOST_PIDS[a]:-} ]] || return 0
+	docker_teardown
+	hosts_teardown
+}
+
+teardown() {
+	stop_listeners
+	podman5 a rm --all --force --time 0 >/dev/null
+}
+
+@test "a macvlan network of heddle's puts a container on the LAN, with its own address and MAC" {
+	local ip mac pid
+	heddle a network create --driver macvlan -o parent=eth0 --subnet 10.99.0.0/24 --gateway $OUTSIDE --ip-range 10.99.0.64/28 lan
+	podman5 a run --detach --name one --network lan bb
+	read -r ip mac pid < <(podman5 a inspect --format \
+		'{{with .NetworkSettings.Networks.lan}}{{.IPAddress}} {{.MacAddress}}{{end}} {{.State.Pid}}' one)
+	PLACE_PIDS[one]=$pid
+	((${ip##*.} / 16 == 4))
+	listen one 80
+	listen outside 80
+	[[ $(connect outside "$ip" 80) == "$OUTSIDE to $ip" ]]
+	[[ $(connect one $OUTSIDE 80) == "$ip to $OUTSIDE" ]]
+	[[ $(on_host outside ip neighbour show "$ip") == *" lladdr $mac "* ]]
+}
+
+@test "RUN in a build resolves a container of its network, reaches outside, and releases its address" {
+	local context=$BATS_TEST_TMPDIR/context
+	podman5 a network create --driver heddle --subnet 10.81.0.0/24 web
+	podman5 a run --detach --name db --network web bb
+	PLACE_PIDS[db]=$(podman5 a inspect --format '{{.State.Pid}}' db)
+	listen db 80
+	listen outside 80
+	mkdir "$context"
+	printf '%s\n' 'FROM bb' "RUN nc -w 20 db 80 </dev/null && echo && nc -w 20 $OUTSIDE 80 </dev/null" >"$context/Containerfile"
+	run podman5 a build --pull=never --network web "$context"
+	[[ $status -eq 0 && $output == *'10.81.0.3 to 10.81.0.2'*"$(host_ip a) to $OUTSIDE"* ]] || { echo "$output"; return 1; }
+	podman5 a run --rm --network web:ip=10.81.0.3 bb nc -w 20 db 80
+}

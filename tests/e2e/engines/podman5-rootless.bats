@@ -1,0 +1,97 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# Rootless Podman 5 with heddle's driver: on a network of the host, through heddle-users, and on a network of the user's own
+#
+#	lan 192.168.77.9 --- host 192.168.77.1 --- web 10.90.0.0/24: alice's containers, root's ip netns
+#	                      └── slirp4netns --- mine 10.71.0.0/24: alice's containers
+#
+# covers: libexec/netavark/rootless.c lib/firewall/ports/rootless-*
+
+# shellcheck disable=SC2016,SC2154 # text for other shells; what bats sets
+load users-host
+
+# alice may be unable to enter the directory that Podman was unpacked in, so she gets it at another path.  That is not in /run,
+# which rootless Podman hides from netavark.
+podman5_for_alice() {
+	local podman=$DIR/podman5
+	on_host a mkdir "$podman"
+	on_host a mount --bind -o ro "$PODMAN5_DIR" "$podman"
+	on_host a sh -ec 'mknod -m 0666 /run/tun c 10 200; mount --bind /run/tun /dev/net/tun' # for everybody, as machines with udev have it
+	as alice mkdir -p /run/home/alice/.config/containers /run/home/alice/hooks
+	as alice tee /run/home/alice/.config/containers/containers.conf >/dev/null <<-END
+		[containers]
+		default_ulimits = ["nofile=1024:1024", "nproc=1024:1024"]
+		pids_limit = 0
+		seccomp_profile = "$podman/share/containers/seccomp.json"
+		[engine]
+		runtime = "runc"
+		cgroup_manager = "cgroupfs"
+		events_logger = "file"
+		helper_binaries_dir = ["$podman/bin", "$podman/lib/podman", "$podman/libexec/podman", "$podman/debian/usr/lib/podman"]
+		conmon_path = ["$podman/bin/conmon"]
+		hooks_dir = ["/run/home/alice/hooks"]
+		[network]
+		network_backend = "netavark"
+		network_config_dir = "/run/home/alice/networks"
+		netavark_plugin_dirs = ["$DIR/netavark"]
+		default_rootless_network_cmd = "slirp4netns"
+	END
+}
+
+alice_podman5() { as alice CNI_PATH="$DIR/cni" PODMAN_IGNORE_CGROUPSV1_WARNING=1 "$DIR/podman5/bin/podman" "$@"; }
+
+setup_file() {
+	local missing
+	need_podman5
+	for missing in runc newuidmap slirp4netns systemd-socket-activate; do
+		type -P "$missing" >/dev/null || skip "$missing is not installed"
+	done
+	users_up
+	podman5_for_alice
+	busybox_import alice_podman5 import --quiet
+}
+
+teardown_file() { users_down; }
+
+setup() { lan_up; }
+
+teardown() {
+	stop_listeners
+	alice_podman5 rm --all --force --time 0
+	users_clean
+}
+
+# start NAME NETWORK [OPTION…]: a container of alice's, with a server on port 80
+start() {
+	alice_podman5 run --detach --name "$1" --network "${@:2}" bb >/dev/null
+	# shellcheck disable=SC2034 # for traffic.bash
+	PLACE_PIDS[$1]=$(alice_podman5 inspect --format '{{.State.Pid}}' "$1")
+	listen "$1" 80
+}
+
+# lan_gets GLOB: the response from the host's port 8080
+# shellcheck disable=SC2053 # a glob
+lan_gets() { [[ $(in_container a lan "$PY_DIR/addresses.py" tcp 192.168.77.1 8080 5) == $1 ]]; }
+
+@test "-o network= joins a network of the host: names, root's containers, and a published port that shows the client's address" {
+	local ip
+	root_has client
+	alice_podman5 network create --driver heddle -o network=web web
+	start db web -p 8080:80
+	ip=$(alice_podman5 inspect --format '{{.NetworkSettings.Networks.web.IPAddress}}' db)
+	[[ $(in_container a client "$PY_DIR/addresses.py" tcp "$ip" 80 20) == "$(container_address a client 4) to $ip" ]]
+	[[ $(alice_podman5 run --rm --network web bb nc -w 20 db 80) == 10.90.0.*" to $ip" ]]
+	# Podman proxies connections until heddle-users has seen it listen.
+	wait_for lan_gets "192.168.77.9 to $ip"
+	alice_podman5 rm --force --time 0 db
+	wait_for has_left db.alice.users
+	lan_gets nothing
+}
+
+@test "a network of the user's own has names and published ports" {
+	alice_podman5 network create --driver heddle --subnet 10.71.0.0/24 mine
+	start db mine -p 8080:80
+	[[ $(alice_podman5 run --rm --network mine bb nc -w 20 db 80) == '10.71.0.3 to 10.71.0.2' ]]
+	wait_for lan_gets '* to 10.71.0.2'
+}

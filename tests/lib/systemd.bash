@@ -24,8 +24,9 @@ declare -gA MACHINES
 
 # install_into DIRECTORY: run `make install` for the build under test
 install_into() {
-	local build=${NETD%/*}
-	make --no-print-directory -C "$TOP_DIR" BUILD="${build#"$TOP_DIR/"}" DESTDIR="$1" install
+	local build=${NETD%/*} sanitized=
+	[[ $build != */san ]] || sanitized=1
+	make --no-print-directory -C "$TOP_DIR" BUILD="${build#"$TOP_DIR/"}" SAN=$sanitized DESTDIR="$1" install
 }
 
 # machine_mask_units DIRECTORY: those that a machine in a namespace cannot have

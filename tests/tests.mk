@@ -19,8 +19,9 @@ demo-overlay: deps-demo
 # CHANGED=1: the tests of the files that differ from the upstream branch; CHANGED=COMMIT: from that commit.
 # $(call files_since,COMMIT), $(call tests_of,FILES).  If either command fails, an empty list would pass for "nothing to check".
 checked_shell = $(shell $(1))$(if $(filter-out 0,$(.SHELLSTATUS)),$(error $(2)))
+quote_words = $(foreach word,$(1),'$(subst ','\'',$(word))')
 files_since = $(call checked_shell,git diff --name-only '$(1)' -- && git ls-files --others --exclude-standard,Cannot compare the tree with $(1))
-tests_of    = $(call checked_shell,tests/lib/bin/changed '$(BUILD)' $(1),Cannot select the tests of the changed files)
+tests_of    = $(call checked_shell,tests/lib/bin/changed '$(BUILD)' $(call quote_words,$(1)),Cannot select the tests of the changed files)
 ifdef CHANGED
 SINCE := $(if $(filter 1,$(CHANGED)),$(shell git merge-base HEAD '@{upstream}' 2>/dev/null || echo HEAD),$(CHANGED))
 CHANGED_FILES := $(call files_since,$(SINCE))

@@ -41,7 +41,9 @@ static uint16_t find_ipv6_filtered_port(struct doctor *d, const struct inventory
 
 	for (size_t i = 0; i < n; i++) {
 		const struct relay_client client = { .proto = ports[i].proto,
-						     .target = *host,
+						     .target = ip_is_unspecified(&ports[i].host_ip)
+								       ? *host
+								       : ports[i].host_ip,
 						     .port = ports[i].host_port,
 						     .outside = true };
 		struct relay_target target;

@@ -97,6 +97,8 @@ static char *format_attach_record(const struct cni_request *rq, const struct cni
 		(void)json_object_set_new(doc, "chained", json_true());
 	if (doc && rq->command == CNI_ADD)
 		(void)json_object_set_new(doc, "follows", json_true());
+	if (doc && (rq->command == CNI_ADD || attach_record_relays_6to4(rq->owner.tag)))
+		(void)json_object_set_new(doc, "relays6to4", json_true());
 	if (doc && plugins)
 		(void)json_object_set(doc, "plugins", plugins);
 
@@ -156,6 +158,13 @@ bool attach_record_has_plugin(const struct attach_record *record, const char *ty
 			return true;
 
 	return !record->plugins;
+}
+
+bool attach_record_relays_6to4(const char *key)
+{
+	AUTO(attach_record_clear) struct attach_record record = { 0 };
+
+	return attach_record_read(key, &record) && record.relays_6to4;
 }
 
 void attach_record_remove(const char *key)
@@ -221,6 +230,7 @@ bool attach_record_read(const char *key, struct attach_record *ret)
 		.ips = xcalloc(json_array_size(ips) + 1, sizeof(*ret->ips)),
 		.is_chained = json_is_true(json_object_get(doc, "chained")),
 		.follows_config = json_is_true(json_object_get(doc, "follows")),
+		.relays_6to4 = json_is_true(json_object_get(doc, "relays6to4")),
 		.plugins = json_incref(json_object_get(doc, "plugins")),
 	};
 	memcpy(ret->key, key, OWNER_KEY_LEN);

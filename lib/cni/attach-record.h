@@ -46,6 +46,7 @@ struct attach_record {
 	size_t n_ips;
 	bool is_chained;     /* written by a chained plugin: the interface is another project's */
 	bool follows_config; /* the ADD was by 2.1.0 or later, whose repair follows an edited config */
+	bool relays_6to4;    /* the ADD was by 2.2.0 or later, which opens more ports (dnat.h) */
 	json_t *plugins;     /* the types of the chained plugins that wrote it; NULL: not known */
 };
 
@@ -64,6 +65,9 @@ bool attach_record_has_plugin(const struct attach_record *record, const char *ty
 
 /* @key: a tag of owner-tag.h, here and below. */
 void attach_record_remove(const char *key);
+
+/* The record's @relays_6to4; false if there is none. */
+bool attach_record_relays_6to4(const char *key);
 
 /* Works for a user who cannot read the record. */
 bool attach_record_exists(const char *key);

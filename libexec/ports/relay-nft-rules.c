@@ -206,10 +206,11 @@ static void delete_relay_chains(struct rules *r, size_t n)
 	(void)nft_commit(&b, NULL);
 }
 
-/* sk_lookup sees no UDP broadcast, and the program handles only IPv6. */
+/* sk_lookup sees no UDP broadcast, and the program handles only IPv6 ports of all addresses. */
 static bool needs_tproxy(const struct rules *r)
 {
-	return r->keeps_tproxy || r->detour || r->steering.n_datagram > 0 || r->steering.error < 0;
+	return r->keeps_tproxy || r->detour || r->steering.n_datagram > 0 ||
+	       r->steering.n_one_address > 0 || r->steering.error < 0;
 }
 
 bool relay_rules_lag_behind_ports(const struct rules *r)

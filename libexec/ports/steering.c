@@ -202,6 +202,27 @@ static int apply_element(const struct nft_elem *elem, void *data)
 	return 0;
 }
 
+static int count_element(const struct nft_elem *, void *data)
+{
+	++*(size_t *)data;
+
+	return 0;
+}
+
+/* The program selects by port alone, and would take the clients of the host's other addresses. */
+static int count_one_address_ports(struct steering *s, struct nl *nft)
+{
+	size_t n = 0;
+	const int r = nft_dump_elems_complete(nft, &ruleset_hostrelay6, count_element, &n, NULL);
+
+	if (r < 0)
+		return r;
+	s->n_relayed += n - s->n_one_address;
+	s->n_one_address = n;
+
+	return 0;
+}
+
 static int read_port_sets(struct steering *s, struct nl *nft)
 {
 	AUTO_FREE void *sets = xcalloc(1, sizeof(s->sets));
@@ -220,7 +241,7 @@ static int read_port_sets(struct steering *s, struct nl *nft)
 		set_port_sets(s, true, port, c.sets[true][port]);
 	}
 
-	return 0;
+	return count_one_address_ports(s, nft);
 }
 
 void steering_set_forward_filter(struct steering *s, enum forward_filter filtered)
@@ -249,6 +270,7 @@ void steering_note_event(struct steering *s, const struct nlmsghdr *nlh)
 		if (mnl_attr_get_type(attr) != NFTA_SET_ELEM_LIST_SET)
 			continue;
 		s->internal_stale |= strcmp(mnl_attr_get_str(attr), ruleset_internal.name) == 0;
+		s->sets_stale |= strcmp(mnl_attr_get_str(attr), ruleset_hostrelay6.name) == 0;
 		for (int i = 0; i < N_SETS; i++)
 			if (strcmp(mnl_attr_get_str(attr), port_sets[i]->name) == 0)
 				c.bit = (uint8_t)IN(i);

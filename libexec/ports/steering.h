@@ -38,6 +38,7 @@ struct steering {
 	int error;		  /* of a map update; the program must not be used then */
 	size_t n_relayed;	  /* elements of the relay's sets */
 	size_t n_datagram;	  /* of these, those that only tproxy can serve */
+	size_t n_one_address;	  /* and those of one IPv6 address, which need tproxy too */
 	uint8_t sets[2][1 << 16]; /* for TCP and UDP, by port: a bit for each set that has it */
 };
 

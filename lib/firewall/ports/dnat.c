@@ -56,13 +56,21 @@ static const struct nft_set *const sets[] = {
 	TWINS(forced),
 	TWINS(relayable),
 	&ruleset_lenient6,
+	&ruleset_hostrelay6,
+	&ruleset_hostoutside6,
+	&ruleset_hostforced6,
+	&ruleset_hostlenient6,
+	&ruleset_port64,
+	&ruleset_spare64,
 	TWINS(reserved),
 	TWINS(hostreserved),
 	NULL,
 };
 /* Elements of these sets apply to all networks of a container; `forced` and `lenient6` do not. */
-static const struct nft_set *const shared_relay_sets[] = { TWINS(relay), &ruleset_near6,
-							   TWINS(outside), NULL };
+static const struct nft_set *const shared_relay_sets[] = {
+	TWINS(relay),	     &ruleset_near6,	    TWINS(outside),
+	&ruleset_hostrelay6, &ruleset_hostoutside6, NULL
+};
 static const struct nft_set *const published[] = { TWINS(published), NULL };
 
 static bool is_port_conditions_element(const struct owned_element *el)
@@ -95,6 +103,34 @@ static void list_port_mapping_elements(struct owned_elements *ret, const struct 
 		if (port_conditions_are_set(conditions))
 			owned_elements_append(ret, f->one_conditions, &port->host_ip, port->proto,
 					      number, conditions->name);
+	}
+}
+
+bool dnat_is_6to4_port(const struct publish *p, size_t i)
+{
+	const struct publish_port *port = &p->ports[i];
+	struct publish_port key = *port;
+	const struct publish_port *twin;
+
+	if (port->host_ip.family != AF_INET6 || port->proto == IPPROTO_SCTP || ip_is_set(&p->ip6) ||
+	    !ip_is_set(&p->ip4))
+		return false;
+	if (!ip_is_unspecified(&port->host_ip))
+		return true;
+	key.host_ip = (struct ip_addr){ .family = AF_INET };
+	twin = bsearch(&key, p->ports, p->n_ports, sizeof(key), portmappings_compare_host_side);
+
+	return !twin || twin->port != port->port;
+}
+
+static void list_6to4_mapping_elements(struct owned_elements *ret, const struct publish *p)
+{
+	for (size_t i = 0; i < p->n_ports; i++) {
+		const struct publish_port *port = &p->ports[i];
+
+		if (dnat_is_6to4_port(p, i))
+			owned_elements_append(ret, &ruleset_port64, &port->host_ip, port->proto,
+					      port->host_port, &p->ip4, port->port);
 	}
 }
 
@@ -132,15 +168,44 @@ static void list_direct_port_elements(struct owned_elements *ret, const struct f
 	ret->n = n + 1;
 }
 
+/* The relay's ports of one IPv6 address.  Return: whether it serves outside clients at any of them. */
+static bool list_one_address_relay_elements(struct owned_elements *ret, const struct publish *p,
+					    enum publish_relay relay)
+{
+	static const struct {
+		enum publish_relay from;
+		const struct nft_set *set;
+	} levels[] = {
+		{ PUBLISH_RELAY_HOST, &ruleset_hostrelay6 },
+		{ PUBLISH_RELAY_IP6, &ruleset_hostoutside6 },
+		{ PUBLISH_RELAY_LENIENT, &ruleset_hostlenient6 },
+		{ PUBLISH_RELAY_FORCED, &ruleset_hostforced6 },
+	};
+	const size_t before = ret->n;
+
+	for (size_t i = 0; i < p->n_ports; i++) {
+		const struct publish_port *port = &p->ports[i];
+
+		if (ip_is_unspecified(&port->host_ip) || !dnat_is_6to4_port(p, i))
+			continue;
+		for (size_t k = 0; k < ARRAY_SIZE(levels) && relay >= levels[k].from; k++)
+			owned_elements_append(ret, levels[k].set, &port->host_ip, port->proto,
+					      port->host_port);
+	}
+
+	return ret->n > before && relay >= PUBLISH_RELAY_IP6;
+}
+
 /* The ports that heddle-ports relays.  Another network of the container may own these elements. */
 static void list_relay_elements(struct owned_elements *ret, const struct publish *p,
-				enum publish_relay relay)
+				enum publish_relay relay, bool with_6to4)
 {
 	const struct nft_set *by6 = ip_is_set(&p->ip6) ? &ruleset_near6 : &ruleset_relay6;
 	const struct publish_port *last = NULL; /* 127.0.0.1 and 127.0.0.2 share an element */
-	bool any_outside = false;
+	bool any_outside;
 
 	ret->network = p->owner;
+	any_outside = with_6to4 && list_one_address_relay_elements(ret, p, relay);
 	for (size_t i = 0; i < p->n_ports; i++) {
 		const struct publish_port *port = &p->ports[i];
 		const bool v4 = port->host_ip.family == AF_INET;
@@ -214,6 +279,8 @@ static void list_dnat_elements(struct owned_elements *ret, const struct publish 
 		if (!ip_is_set(ip))
 			continue;
 		list_port_mapping_elements(ret, f, p, ip);
+		if (ip->family == AF_INET && (all || (p->relay && p->relays_6to4)))
+			list_6to4_mapping_elements(ret, p);
 		if (ret->n == before && !all)
 			continue;
 		owned_elements_append(ret, f->published, ip, p->ifname);
@@ -230,7 +297,7 @@ static void list_desired_dnat_elements(struct owned_elements *ret, const struct 
 {
 	list_dnat_elements(ret, p, false);
 	if (p->relay && ret->n > 0)
-		list_relay_elements(ret, p, p->relay);
+		list_relay_elements(ret, p, p->relay, p->relays_6to4);
 	list_reserved_port_elements(ret, p, false);
 }
 
@@ -283,6 +350,28 @@ static bool is_shared_relay_set(const struct nft_set *set)
 	return false;
 }
 
+/* Find the mapping that a shared relay element is for.  Return: 1, 0 or a negative errno. */
+static int find_relayed_mapping(struct nl *nl, const struct owned_element *el, struct nft_elem *ret,
+				struct err *e)
+{
+	const bool by6 = el->set == &ruleset_near6 || el->set == &ruleset_outside6;
+	struct nft_value any = { .len = sizeof(struct in6_addr) + el->key.len };
+	int r;
+
+	if (el->set == &ruleset_hostrelay6 || el->set == &ruleset_hostoutside6)
+		return nft_get_elem(nl, &ruleset_port64, &el->key, ret, e);
+	r = by6 ? nft_get_elem(nl, &ruleset_port6, &el->key, ret, e) : 0;
+	if (r == 0 && (el->set == &ruleset_relay6 || el->set == &ruleset_outside6)) {
+		/* The same key, after the address :: */
+		memcpy(any.b + sizeof(struct in6_addr), el->key.b, el->key.len);
+		r = nft_get_elem(nl, &ruleset_port64, &any, ret, e);
+	}
+	if (r == 0 && el->set != &ruleset_near6)
+		r = nft_get_elem(nl, &ruleset_port4, &el->key, ret, e);
+
+	return r;
+}
+
 static int try_hand_over_relay_elements(struct nl *nl, const struct owned_elements *released,
 					const struct publish *p, struct err *e)
 {
@@ -294,13 +383,10 @@ static int try_hand_over_relay_elements(struct nl *nl, const struct owned_elemen
 
 	for (size_t i = 0; r >= 0 && i < released->n; i++) {
 		const struct owned_element *el = &released->list[i];
-		const bool by6 = el->set == &ruleset_near6 || el->set == &ruleset_outside6;
 
 		if (el->state != OWNERSHIP_OURS || !is_shared_relay_set(el->set))
 			continue;
-		r = by6 ? nft_get_elem(nl, &ruleset_port6, &el->key, &port, e) : 0;
-		if (r == 0 && el->set != &ruleset_near6)
-			r = nft_get_elem(nl, &ruleset_port4, &el->key, &port, e);
+		r = find_relayed_mapping(nl, el, &port, e);
 		if (r <= 0 || !tag_is_sibling_attachment(port.comment, strlen(port.comment), p) ||
 		    (r = nft_get_elem(nl, el->set, &el->key, &mark, e)) != 0)
 			continue;
@@ -526,7 +612,7 @@ static int delete_port_mappings(struct nl *nl, const void *what, struct err *e)
 
 	list_dnat_elements(&owned, p, true);
 	if (owned.n > 0) {
-		list_relay_elements(&owned, p, PUBLISH_RELAY_FORCED);
+		list_relay_elements(&owned, p, PUBLISH_RELAY_FORCED, true);
 		list_reserved_port_elements(&owned, p, true);
 	}
 	/* Dumping the maps is faster than looking up many ports. */
@@ -578,7 +664,7 @@ static void list_surplus_port_elements(struct owned_elements *ret, const struct 
 	if (p->iptables)
 		return;
 	list_dnat_elements(ret, p, true);
-	list_relay_elements(ret, p, PUBLISH_RELAY_FORCED);
+	list_relay_elements(ret, p, PUBLISH_RELAY_FORCED, true);
 	list_desired_dnat_elements(&wanted, p);
 	surplus_elements_subtract(ret, &wanted);
 }
@@ -605,9 +691,10 @@ int dnat_remove_surplus(struct nl *nl, const struct publish *p, struct err *e)
 
 bool dnat_has_ports_of_add(struct nl *nl, const struct publish *p)
 {
-	static const struct nft_set *const counted[] = { TWINS(port),	   TWINS(hostport),
-							 TWINS(gate),	   TWINS(hostgate),
-							 TWINS(published), NULL };
+	static const struct nft_set *const counted[] = {
+		TWINS(port),	 TWINS(hostport),  TWINS(gate), TWINS(hostgate),
+		&ruleset_port64, TWINS(published), NULL
+	};
 	AUTO(owned_elements_clear) struct owned_elements owned = { 0 }, none = { 0 };
 
 	if (owned_elements_check(nl, &ruleset_publish, &none, p->owner, NULL) < 0 ||

@@ -77,6 +77,7 @@ struct publish {
 	const struct port_conditions *conditions4,
 		*conditions6; /* conditions for clients; only with nftables */
 	enum publish_relay relay;
+	bool relays_6to4; /* @relay also serves the ports for which dnat_is_6to4_port() is true */
 	/* only with iptables */
 	const char *network;
 	const char *inside;		  /* interface in the container */
@@ -85,6 +86,12 @@ struct publish {
 	const char *set_mark_chain;	  /* another tool's, which masquerades; NULL: ours */
 	struct iptables_args condition_args4, condition_args6;
 };
+
+/*
+ * Whether only the map port64 can lead to @p->ports[@i]: it is at an IPv6 address or at ::, the container
+ * has only IPv4, and 0.0.0.0 does not have the same mapping.
+ */
+bool dnat_is_6to4_port(const struct publish *p, size_t i);
 
 /**
  * dnat_add_ports() - add the port mappings

@@ -63,13 +63,14 @@ int address_is_more_reachable(int netns_fd, const struct ip_addr *ip, const stru
 
 static const struct sibling_sets {
 	const struct nft_set *port, *conditions, *spare;
-	uint8_t family;
-	bool any; /* the port's key has no host address */
+	uint8_t host_family, family; /* of the host's address, and of the container's */
+	bool any;		     /* the port's key has no host address */
 } maps[] = {
-	{ &ruleset_port4, &ruleset_gate4, &ruleset_spare4, AF_INET, true },
-	{ &ruleset_hostport4, &ruleset_hostgate4, &ruleset_spare4, AF_INET, false },
-	{ &ruleset_port6, &ruleset_gate6, &ruleset_spare6, AF_INET6, true },
-	{ &ruleset_hostport6, &ruleset_hostgate6, &ruleset_spare6, AF_INET6, false },
+	{ &ruleset_port4, &ruleset_gate4, &ruleset_spare4, AF_INET, AF_INET, true },
+	{ &ruleset_hostport4, &ruleset_hostgate4, &ruleset_spare4, AF_INET, AF_INET, false },
+	{ &ruleset_port6, &ruleset_gate6, &ruleset_spare6, AF_INET6, AF_INET6, true },
+	{ &ruleset_hostport6, &ruleset_hostgate6, &ruleset_spare6, AF_INET6, AF_INET6, false },
+	{ &ruleset_port64, NULL, &ruleset_spare64, AF_INET6, AF_INET, false },
 };
 
 static const struct sibling_sets *find_sets_for_port_map(const struct nft_set *port)
@@ -152,13 +153,13 @@ static void port_to_standby_element(struct sibling_port *port)
 {
 	const size_t size = ip_size(port->sets->family);
 	const uint8_t *key = port->key.b;
-	struct ip_addr host = { .family = port->sets->family };
+	struct ip_addr host = { .family = port->sets->host_family };
 
 	port->ip.family = port->sets->family;
 	memcpy(port->ip.b, port->data.b, size);
 	if (!port->sets->any) {
-		memcpy(host.b, key, size);
-		key += size;
+		memcpy(host.b, key, ip_size(host.family));
+		key += ip_size(host.family);
 	}
 	port->spare_key = port->spare_data = (struct nft_value){ .len = 0 };
 	nft_value_append_ip(&port->spare_key, &host);
@@ -176,9 +177,11 @@ static void standby_element_to_port(struct sibling_port *port, const struct nft_
 	struct ip_addr host = { .family = size == 4 ? AF_INET : AF_INET6 };
 
 	memcpy(host.b, key, size);
-	port->sets = &maps[(size == 4 ? 0 : 2) + !ip_is_unspecified(&host)];
-	port->ip.family = host.family;
-	memcpy(port->ip.b, key + size + 8, size);
+	port->sets = spare == &ruleset_spare64
+			     ? find_sets_for_port_map(&ruleset_port64)
+			     : &maps[(size == 4 ? 0 : 2) + !ip_is_unspecified(&host)];
+	port->ip.family = port->sets->family;
+	memcpy(port->ip.b, key + size + 8, ip_size(port->ip.family));
 	port->key = port->data = (struct nft_value){ .len = 0 };
 	if (!port->sets->any)
 		nft_value_append_ip(&port->key, &host);
@@ -232,7 +235,9 @@ static int read_port_conditions_and_standby(struct nl *nl, struct sibling_port *
 					    bool is_assigned, struct err *e)
 {
 	struct nft_elem elem;
-	int has_conditions = nft_get_elem(nl, port->sets->conditions, &port->key, &elem, e);
+	int has_conditions = port->sets->conditions ? nft_get_elem(nl, port->sets->conditions,
+								   &port->key, &elem, e)
+						    : 0;
 	int spared = nft_get_elem(nl, port->sets->spare, &port->spare_key, &elem, e);
 
 	port->has_conditions = has_conditions > 0;
@@ -405,7 +410,8 @@ static int select_ports_to_promote(struct nl *nl, struct sibling_ports *l, const
 static int try_fail_over_ports(struct nl *nl, const struct publish *p, uint32_t *genid,
 			       struct err *e)
 {
-	const struct nft_set *const spares[] = { &ruleset_spare4, &ruleset_spare6 };
+	const struct nft_set *const spares[] = { &ruleset_spare4, &ruleset_spare6,
+						 &ruleset_spare64 };
 	AUTO(sibling_ports_clear) struct sibling_ports l = { 0 };
 	struct nft_batch b;
 	int r = 0;

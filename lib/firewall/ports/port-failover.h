@@ -4,8 +4,8 @@
  *
  * Engines pass a container's ports to each of its networks, in any order.  The attachments of
  * one container are siblings.  A port is mapped to the one whose address most clients can reach,
- * or among equals to the first.  The others keep it as a standby in the maps spare4 and spare6,
- * which no rule reads:
+ * or among equals to the first.  The others keep it as a standby in the maps spare4, spare6 and
+ * spare64, which no rule reads:
  *
  *	host address . protocol . port . container address : container port
  *

@@ -40,7 +40,9 @@ static bool is_same_container(const char *tag, const char *other)
 static int is_port_in_relay_set(struct nl *nft, const struct nft_set *marks,
 				const struct relay_client *c, const struct nft_elem *port)
 {
-	const struct nft_value key = nft_build_key(marks, c->proto, c->port);
+	const struct nft_value key = marks->key[0] == NFT_TYPE_IPV6
+					     ? nft_build_key(marks, &c->target, c->proto, c->port)
+					     : nft_build_key(marks, c->proto, c->port);
 	struct nft_elem mark;
 	int r = nft_get_elem(nft, marks, &key, &mark, NULL);
 
@@ -65,15 +67,37 @@ static int lookup_port_in_dnat_map(struct nl *nft, const struct nft_set *ports,
 	return r > 0 ? -EACCES : r < 0 ? r : 1;
 }
 
-/* In the order of the chain `ports`.  Return: as lookup_port_in_dnat_map(). */
-static int find_published_port(struct nl *nft, const struct relay_client *c, struct nft_elem *ret)
+/* @host_ip: one address, or ::.  Return: 1, 0 or an errno. */
+static int lookup_6to4_port(struct nl *nft, const struct ip_addr *host_ip,
+			    const struct relay_client *c, struct nft_elem *ret)
 {
+	const struct nft_value key = nft_build_key(&ruleset_port64, host_ip, c->proto, c->port);
+
+	return nft_get_elem(nft, &ruleset_port64, &key, ret, NULL);
+}
+
+/* A port's element of one of the maps. */
+struct published_port {
+	struct nft_elem elem;
+	bool is_one_address_6to4; /* the sets hostoutside6, hostforced6 and hostlenient6 apply */
+};
+
+/* In the order of the chain `ports`.  Return: as lookup_port_in_dnat_map(). */
+static int find_published_port(struct nl *nft, const struct relay_client *c,
+			       struct published_port *found)
+{
+	struct nft_elem *ret = &found->elem;
 	const bool v4 = c->target.family == AF_INET;
 	struct nft_elem port6;
 	int r = lookup_port_in_dnat_map(nft, v4 ? &ruleset_hostport4 : &ruleset_hostport6,
 					v4 ? &ruleset_hostgate4 : &ruleset_hostgate6, &c->target, c,
 					ret);
 
+	found->is_one_address_6to4 = false;
+	if (r == 0 && !v4 && (r = lookup_6to4_port(nft, &c->target, c, ret)) > 0) {
+		found->is_one_address_6to4 = true;
+		return !c->fallback;
+	}
 	if (r == 0)
 		r = lookup_port_in_dnat_map(nft, v4 ? &ruleset_port4 : &ruleset_port6,
 					    v4 ? &ruleset_gate4 : &ruleset_gate6, NULL, c, ret);
@@ -83,8 +107,15 @@ static int find_published_port(struct nl *nft, const struct relay_client *c, str
 		return 0;
 
 	/* 0.0.0.0 and :: can have the same port published for two containers. */
-	if (r > 0)
+	if (r > 0) {
 		port6 = *ret;
+	} else {
+		r = lookup_6to4_port(nft, &(struct ip_addr){ .family = AF_INET6 }, c, ret);
+		if (r > 0)
+			r = is_port_in_relay_set(nft, &ruleset_relay6, c, ret);
+		if (r != 0)
+			return r;
+	}
 	r = lookup_port_in_dnat_map(nft, &ruleset_port4, &ruleset_gate4, NULL, c, ret);
 	if (r <= 0)
 		return r;
@@ -167,13 +198,19 @@ static int check_network_policies(struct nl *nft, struct nl *route, const struct
 }
 
 static int check_external_relay_client(struct nl *nft, struct nl *route,
-				       const struct relay_client *c, const struct nft_elem *port,
-				       const struct ip_addr *ip, enum forward_filter filtered)
+				       const struct relay_client *c,
+				       const struct published_port *found, const struct ip_addr *ip,
+				       enum forward_filter filtered)
 {
 	const bool v4 = c->target.family == AF_INET;
 	const struct nft_set *relayable = ip->family == AF_INET ? &ruleset_relayable4
 								: &ruleset_relayable6;
-	int r = is_port_in_relay_set(nft, v4 ? &ruleset_outside4 : &ruleset_outside6, c, port);
+	const bool one = found->is_one_address_6to4;
+	const struct nft_set *outside6 = one ? &ruleset_hostoutside6 : &ruleset_outside6;
+	const struct nft_set *forced6 = one ? &ruleset_hostforced6 : &ruleset_forced6;
+	const struct nft_set *lenient6 = one ? &ruleset_hostlenient6 : &ruleset_lenient6;
+	const struct nft_elem *port = &found->elem;
+	int r = is_port_in_relay_set(nft, v4 ? &ruleset_outside4 : outside6, c, port);
 
 	if (r > 0)
 		r = nft_set_has_key(nft, relayable, nft_build_key(relayable, ip));
@@ -184,9 +221,9 @@ static int check_external_relay_client(struct nl *nft, struct nl *route,
 		return r;
 	if (filtered == FORWARD_FILTER_NONE)
 		return 0;
-	r = is_port_in_relay_set(nft, v4 ? &ruleset_forced4 : &ruleset_forced6, c, port);
+	r = is_port_in_relay_set(nft, v4 ? &ruleset_forced4 : forced6, c, port);
 	if (r == 0 && !v4 && filtered != FORWARD_FILTER_IPV6)
-		r = is_port_in_relay_set(nft, &ruleset_lenient6, c, port);
+		r = is_port_in_relay_set(nft, lenient6, c, port);
 
 	return r == 0 ? -EPERM : r < 0 ? r : 0;
 }
@@ -207,12 +244,12 @@ int relay_find_container_target(struct nl *nft, struct nl *route, const struct r
 				enum forward_filter filtered, struct relay_target *ret)
 {
 	struct relay_target target;
-	struct nft_elem port;
+	struct published_port port;
 	int r = find_published_port(nft, c, &port);
 
 	if (r <= 0)
 		return r < 0 ? r : -ENOENT;
-	target = parse_port_target(&port);
+	target = parse_port_target(&port.elem);
 	r = c->outside ? check_external_relay_client(nft, route, c, &port, &target.ip, filtered)
 		       : 0;
 	if (r == 0 || r == -EPERM)
@@ -225,10 +262,10 @@ int relay_check_connection(struct nl *nft, struct nl *route, const struct relay_
 			   enum forward_filter filtered, const struct relay_target *target)
 {
 	struct relay_target mapped;
-	struct nft_elem port;
+	struct published_port port;
 
 	if (find_published_port(nft, c, &port) > 0) {
-		mapped = parse_port_target(&port);
+		mapped = parse_port_target(&port.elem);
 		if (ip_equal(&mapped.ip, &target->ip))
 			return check_external_relay_client(nft, route, c, &port, &target->ip,
 							   filtered);

@@ -38,6 +38,9 @@ static const struct nft_rule ports[] = {
 	  "ip6 daddr . meta l4proto . th dport vmap @hostgate6" },
 	{ "port of one address",
 	  "dnat ip6 addr . port to ip6 daddr . meta l4proto . th dport map @hostport6" },
+	/* A mapping to itself ends the search, and leaves the client to the relay. */
+	{ "port of one address, relayed",
+	  "ip6 daddr . meta l4proto . th dport @hostrelay6 dnat ip6 to ip6 daddr" },
 	{ "port of any address, on conditions",
 	  "meta nfproto ipv6 meta l4proto . th dport vmap @gate6" },
 	{ "port of any address",

@@ -48,6 +48,7 @@ static const struct nft_rule relay_bridged[] = {
 #define BROADCAST "meta pkttype broadcast meta l4proto . th dport @outside4 ip saddr != 0.0.0.0 "
 #define TO_HOST6(set)                                                                              \
 	"meta nfproto ipv6 meta l4proto . th dport @" set " fib daddr type local jump "
+#define AT_ADDRESS6(set) "ip6 daddr . meta l4proto . th dport @" set " jump "
 
 static const struct nft_rule relay_select[] = {
 	{ "IPv4 that DNAT can handle", "ip daddr != 127.0.0.0/8 meta pkttype != broadcast return" },
@@ -63,12 +64,16 @@ static const struct nft_rule relay_select[] = {
 	  "iifname lo ip6 daddr fe80::/10 meta l4proto . th dport @relay6 jump relayed" },
 	{ "the host at a link-local address",
 	  "iifname lo ip6 daddr fe80::/10 meta l4proto . th dport @near6 jump relayed" },
+	{ "the host at a port of one address", "iifname lo " AT_ADDRESS6("hostrelay6") "relayed" },
 	{ "the host at other ports", "iifname lo return" },
 	{ "the host's own broadcast", BROADCAST "fib saddr type local jump relayed" },
 	{ "nothing leaves an internal network", "iifname @internal return" },
 	{ "a broadcast", BROADCAST "ip saddr . iifname != @admitted4 jump relay_outside" },
 	{ "a link-local client, or IPv6 to a container without it",
 	  TO_HOST6("outside6") "relay_outside" },
+	{ "a port of one address, to a container without IPv6",
+	  "ip6 daddr . meta l4proto . th dport @hostoutside6 fib daddr type local "
+	  "jump relay_outside" },
 	{ 0 },
 };
 
@@ -76,6 +81,9 @@ static const struct nft_rule relay_outside[] = {
 	{ "no forward rule could drop it", "meta l4proto != @filtered jump relayed_outside" },
 	{ "forced", "meta nfproto ipv4 meta l4proto . th dport @forced4 jump relayed_outside" },
 	{ "forced", "meta nfproto ipv6 meta l4proto . th dport @forced6 jump relayed_outside" },
+	{ "forced", AT_ADDRESS6("hostforced6") "relayed_outside" },
+	{ "no forward rule could drop IPv6",
+	  "meta l4proto != @filtered6 " AT_ADDRESS6("hostlenient6") "relayed_outside" },
 	{ "no forward rule could drop IPv6",
 	  "meta nfproto ipv6 meta l4proto != @filtered6 meta l4proto . th dport @lenient6 "
 	  "jump relayed_outside" },

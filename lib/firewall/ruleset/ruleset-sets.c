@@ -75,6 +75,13 @@ SET(outside6, "relayed for IPv6 clients outside the host that DNAT cannot handle
 SET(forced4, "relayed in spite of the administrator's forward rules", PROTO, PORT);
 SET(forced6, "relayed in spite of the administrator's forward rules", PROTO, PORT);
 SET(lenient6, "relayed in spite of ufw's own chains and of rules for IPv4", PROTO, PORT);
+#define ONE6 NFT_TYPE_IPV6, PROTO, PORT
+SET(hostrelay6, "relayed for the host at one address, to a container without IPv6", ONE6);
+SET(hostoutside6, "relayed for clients outside the host at one address", ONE6);
+SET(hostforced6, "relayed in spite of the administrator's forward rules", ONE6);
+SET(hostlenient6, "relayed in spite of ufw's own chains and of rules for IPv4", ONE6);
+MAP(port64, TO4, "relayed from one IPv6 address, or from all: container . its port", ONE6);
+MAP(spare64, PORT, BY_ANOTHER, ONE6, NFT_TYPE_IPV4);
 SET(relayable4, "containers that outside clients may be relayed to", NFT_TYPE_IPV4);
 SET(relayable6, "containers that outside clients may be relayed to", NFT_TYPE_IPV6);
 SET(filtered, "not relayed from outside, as a forward rule of the administrator can drop", PROTO);
@@ -158,6 +165,12 @@ const struct nft_set *const ruleset_inet_sets[] = {
 	TWINS(outside),
 	TWINS(forced),
 	&ruleset_lenient6,
+	&ruleset_hostrelay6,
+	&ruleset_hostoutside6,
+	&ruleset_hostforced6,
+	&ruleset_hostlenient6,
+	&ruleset_port64,
+	&ruleset_spare64,
 	TWINS(relayable),
 	&ruleset_filtered,
 	&ruleset_filtered6,

@@ -162,6 +162,14 @@ extern const struct nft_set ruleset_outside4, ruleset_outside6;
 extern const struct nft_set ruleset_forced4, ruleset_forced6;
 /* Those whose IPv6 clients it also relays while the host is `filtered`, but not `filtered6`. */
 extern const struct nft_set ruleset_lenient6;
+/* The same four sets for ports of one IPv6 address of the host: that address . proto . port */
+extern const struct nft_set ruleset_hostrelay6, ruleset_hostoutside6;
+extern const struct nft_set ruleset_hostforced6, ruleset_hostlenient6;
+/*
+ * IPv6 ports of containers without IPv6, unless port4 has the same mapping: host address or :: . proto .
+ * port -> IPv4 address . port.  Only heddle-ports reads it.  spare64 has its standby ports.
+ */
+extern const struct nft_set ruleset_port64, ruleset_spare64;
 /* Addresses of containers that it may connect outside clients to. */
 extern const struct nft_set ruleset_relayable4, ruleset_relayable6;
 /* Has TCP and UDP while an administrator's rule can drop forwarded packets (forward-drop-search.h). */

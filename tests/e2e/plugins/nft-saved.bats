@@ -32,7 +32,7 @@ publish() {
 
 # everything: create attachments that together use every set, map and rule of both tables
 everything() {
-	local filter
+	local filter set
 	policies=([a]=isolated [b]=same-bridge [c]=open [d]=open) numbers=([a]=1 [b]=2 [c]=3 [d]=4)
 	keys[a]='.spoofchk = true | .egress = [{cidr: "203.0.113.0/24", protocol: "tcp", port: "1-9"}]
 		| .ingress = [{cidr: "2001:db8::/64", protocol: "udp", port: 53}]'
@@ -70,6 +70,9 @@ everything() {
 	results[c4]=$out
 	publish c4 b '.runtimeConfig.portMappings[].hostPort += 10' eth1
 	in_ns host nft add element inet heddle relay6 '{ tcp . 7777 }' # as of a container without IPv6
+	for set in host{relay,outside,forced,lenient}6; do in_ns host nft add element inet heddle "$set" '{ 2001:db8::1 . tcp . 7792 }'; done
+	in_ns host nft 'add element inet heddle port64 { 2001:db8::1 . tcp . 7792 : 10.9.0.2 . 80 }
+		add element inet heddle spare64 { 2001:db8::1 . tcp . 7792 . 10.9.1.2 : 80 }'
 }
 
 # compared FILE: omit dynamic elements, whose timeouts are running, and those of netd's map `back`.  nft 1.1.7 loads the

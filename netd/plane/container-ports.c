@@ -227,6 +227,7 @@ int plane_isolate_network(const struct plane *p, const struct plane_net *net, st
 {
 	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
 	struct owner owner;
+	int r;
 
 	owner_init_attachment_tags(&owner, net->conf.name, "", "");
 	if (net->conf.internal) {
@@ -236,7 +237,10 @@ int plane_isolate_network(const struct plane *p, const struct plane_net *net, st
 	}
 	if (network_has_syn_guard(net)) {
 		owned_elements_append(&owned, &ruleset_spanning_tcp, net->bridge, net->bridge);
-		return owned_elements_acquire(p->nft, &ruleset_elsewhere_tcp, &owned, &owner, e);
+		r = owned_elements_acquire(p->nft, &ruleset_elsewhere_tcp, &owned, &owner, e);
+
+		/* The chain `forward` marks the replies, for other firewalls that drop by default. */
+		return r < 0 ? r : ruleset_ensure(p->nft, &ruleset_inet, e);
 	}
 	owned_elements_append(&owned, &ruleset_spanning, net->bridge, net->bridge);
 

@@ -327,6 +327,10 @@ static const struct nft_rule forward[] = {
 	  IS_ROUTED "ct direction reply oifname @shut" ACCEPT },
 	{ "to a subnet behind a container: replies",
 	  IS_ROUTED "ct direction reply oifname @closed" ACCEPT },
+
+	/* This host has not seen the request.  A segment with ACK opens no connection. */
+	{ "to another host's container: TCP replies",
+	  "tcp flags ack oifname . oifname @spanning_tcp" ACCEPT },
 	{ 0 },
 };
 

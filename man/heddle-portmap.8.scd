@@ -45,7 +45,6 @@ The container normally sees the client's real address. The following clients are
 otherwise bypass the NAT:
 
 - clients that connect to 127.0.0.1
-- containers on another bridge of this host that does not masquerade them; the container may be on that bridge too
 - the container itself
 - clients on the same bridge, unless br_netfilter is enabled
 

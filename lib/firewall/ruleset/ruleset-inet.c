@@ -159,9 +159,6 @@ static const struct nft_rule guard[] = {
  * the reply must pass through the host, or it would have the wrong source address.  A neighbour's
  * packet arrives on the container's own host interface.  With br_netfilter it has no input
  * interface and needs no SNAT, since the bridged reply passes these hooks.
- *
- * The container may be on a local client's bridge too, and would then reply there.  So such a client is
- * masqueraded here if its network does not do that.
  */
 static const struct nft_rule hairpin[] = {
 	{ "published with masqAll", "ip daddr . oifname @masqall4 masquerade" },
@@ -174,9 +171,6 @@ static const struct nft_rule hairpin[] = {
 	{ "published, asked by an isolated neighbour",
 	  "oifname @isolated_hairpin ip saddr . oifname @admitted4 ip daddr . oifname @published4 "
 	  "masquerade" },
-	{ "published, asked from a bridge without masquerading",
-	  "meta iifkind bridge ip saddr . iifname @admitted4 ip saddr . iifname != @masq4 "
-	  "ip daddr . oifname @published4 ip daddr . oifname != @keepsource4 masquerade" },
 	{ "published, asked at 127.0.0.1", "ip saddr 127.0.0.0/8 ip daddr . oifname @published4 "
 					   "ip daddr . oifname != @keepsource4 masquerade" },
 	{ "published with masqAll", "ip6 daddr . oifname @masqall6 masquerade" },
@@ -189,9 +183,6 @@ static const struct nft_rule hairpin[] = {
 	{ "published, asked by an isolated neighbour",
 	  "oifname @isolated_hairpin ip6 saddr . oifname @admitted6 ip6 daddr . oifname "
 	  "@published6 masquerade" },
-	{ "published, asked from a bridge without masquerading",
-	  "meta iifkind bridge ip6 saddr . iifname @admitted6 ip6 saddr . iifname != @masq6 "
-	  "ip6 daddr . oifname @published6 ip6 daddr . oifname != @keepsource6 masquerade" },
 	{ 0 },
 };
 

@@ -317,7 +317,6 @@ static void an_older_layout_is_refilled_and_keeps_its_elements(void **state)
 	assert_done(masq_add(nl, &a.masq, &lab_err));
 	lab_expect("nft -f - 2>&1 <<'END'\n"
 		   "flush chain inet heddle postrouting\n"
-		   "flush chain inet heddle hairpin\n"
 		   "delete set inet heddle masq6\n"
 		   "delete chain inet heddle postrouting\n"
 		   "table inet heddle { chain postrouting {\n"

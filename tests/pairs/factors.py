@@ -2,7 +2,7 @@
 """factors - what the all-pairs test varies, and which combinations the manual supports
 
 A row gives each factor a value, and is written as its values that are not the default: "kind=overlay mtu=1300".  A combination is
-written in the same way, and stands for all rows that have these values.
+written in the same way, and stands for all rows that have these values.  It may have alternatives: "publish=8080,53".
 """
 from typing import NamedTuple
 
@@ -99,12 +99,17 @@ MASKS = {("internal", "yes"), ("egress", "none"), ("event", "revert"), ("audit",
 
 
 def parse(text):
-    """Returns the combination."""
-    combination = dict(word.partition("=")[::2] for word in text.split())
-    for name, value in combination.items():
-        if value not in VALUES.get(name, ()):
-            raise ValueError(f"{name}={value} is no value of a factor in tests/pairs/factors.py")
+    """Returns the combination: a list of values for each of its factors."""
+    combination = {name: values.split(",") for name, _, values in (word.partition("=") for word in text.split())}
+    for name, values in combination.items():
+        for value in values:
+            if value not in VALUES.get(name, ()):
+                raise ValueError(f"{name}={value} is no value of a factor in tests/pairs/factors.py")
     return combination
+
+
+def first_row_of(combination):
+    return DEFAULT | {name: values[0] for name, values in combination.items()}
 
 
 def show(row):
@@ -116,7 +121,10 @@ def engines_of(row):
 
 
 def contains(row, combination):
-    return combination.items() <= row.items()
+    """beside=docker also stands for the rows of Docker's own containers."""
+    if row["engine"] == "docker":
+        row = row | {"beside": "docker"}
+    return all(row[name] in values for name, values in combination.items())
 
 
 def why_unsupported(row):

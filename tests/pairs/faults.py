@@ -18,7 +18,7 @@ class Case(NamedTuple):
 
     @property
     def row(self):
-        return factors.DEFAULT | self.combination
+        return factors.first_row_of(self.combination)
 
     def expects(self, check):
         return any(fnmatch.fnmatchcase(check, pattern) for pattern in self.failing)

@@ -98,15 +98,23 @@ class Model:
         return SPARE[family] if self.has("outbound") and family == self.families[0] else UPLINK[family]
 
     def outbound(self, container, family):
+        # Without masquerading, replies to host b's container enter by host a.  docs/security.md rules that out with any list, and
+        # docs/kernel.md says that TCP then needs block-unpublished-tcp, or br_netfilter.
+        is_asymmetric = container.host != "a" and self.has("masq")
+        has_list = self.has("egress") or self.has("ingress")
+
         def connects(*lists):
             expected = self.gets_out(container, *lists)
-            # docs/kernel.md: a reply that enters by another node needs block-unpublished-tcp, or br_netfilter.
-            return None if expected and container.host != "a" and self.has("masq") and not self.has("block") else expected
+            return None if expected and is_asymmetric and (has_list or not self.has("block")) else expected
+
+        def resolves(*lists):
+            expected = self.gets_out(container, *lists)
+            return None if expected and is_asymmetric and has_list and not self.has_dns else expected
 
         netns = container.netns
         lookup = self.lookup_outside(container, family, "example.com") if self.egress == "name" else None
-        yield "listed-name", self.gets_out(container, "internet", "name"), self.lookup_outside(container, family, "example.com")
-        yield "unlisted-name", self.gets_out(container, "internet"), self.lookup_outside(container, family, "example.org")
+        yield "listed-name", resolves("internet", "name"), self.lookup_outside(container, family, "example.com")
+        yield "unlisted-name", resolves("internet"), self.lookup_outside(container, family, "example.org")
         yield "listed-server", connects("internet", "name"), Echo(netns, FAR[family], ROUTER_PORT, size=BULK, lookup=lookup,
                                                                   seen_as=self.source_address(container, family))
         yield "unlisted-server", connects("internet"), Echo(netns, NAMELESS[family], ROUTER_PORT)

@@ -51,7 +51,7 @@ def select_cases(arguments):
         cases = [case for case in faults.read() if factors.engines_of(case.row)[-1] in engines]
     else:
         avoided = [case.combination for case in faults.read() if case.failing]
-        cases = list(map(faults.Case, covering.generate(arguments.seed, engines, avoided)))
+        cases = [faults.parse(factors.show(row)) for row in covering.generate(arguments.seed, engines, avoided)]
     first, step = map(int, arguments.part.split("/"))
     if not cases[first - 1::step]:
         raise ValueError("no row is selected")

@@ -30,6 +30,7 @@ class Model:
 
         self.is_macvlan = self.settings["kind"] == "macvlan"
         self.is_internal = self.has("internal")
+        self.is_masqueraded = not (self.is_macvlan or self.has("masq") or self.settings["gateway"] == "routed")
         self.has_dns = not self.is_macvlan and not self.has("dns")
         # In audit mode the lists block nothing.
         self.egress = OFF if self.has("audit") else self.settings["egress"]
@@ -93,7 +94,7 @@ class Model:
     def source_address(self, container, family):
         if container.host != "a" or self.has_other_way_out(container):
             return None
-        if self.is_macvlan or self.has("masq") or self.settings["gateway"] == "routed":
+        if not self.is_masqueraded:
             return self.addresses[container][family].ip
         return SPARE[family] if self.has("outbound") and family == self.families[0] else UPLINK[family]
 
@@ -166,7 +167,8 @@ class Model:
         yield "from-host", works, echo(self.bed.host, host)
         yield "from-stranger", works and not self.has_ingress_list or None, echo(self.bed.stranger.netns, host)
         if works and self.settings["kind"] == "bridge" and not self.is_internal and self.egress == OFF:
-            yield "from-neighbour", is_alone or not self.has_ingress_list or None, echo(self.peer.netns, host)
+            # ip-masq in heddle-network(8): replies to an unmasqueraded neighbour bypass the NAT of another network's port.
+            yield "from-neighbour", is_alone or self.is_masqueraded and not self.has_ingress_list or None, echo(self.peer.netns, host)
         if family == 4 and not is_bound:
             yield "at-loopback", works, echo(self.bed.host, "127.0.0.1")
         if is_bound and is_alone:

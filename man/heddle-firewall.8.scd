@@ -106,6 +106,10 @@ The key _unpublished_ controls new connections to ports that are not published. 
 *allowMode* ("enforce" or "audit", default "enforce")
 	With "audit", lists with keywords only record what they would refuse. See ACLS.
 
+*bindDNS* (boolean, default false)
+	If *egress* has only *dev=* and *dns* rules and is enforced, queries to the network's _dnsServers_ leave by those interfaces, or fail.
+	*heddle network create* and *update* set it together with such a list.
+
 *spoofchk* (boolean, default false)
 	Enable anti-spoofing on the container's bridge port. The port then drops:
 

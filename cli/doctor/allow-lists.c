@@ -4,6 +4,7 @@
 #include <net/if_arp.h>
 
 #include "cli/doctor/doctor.h"
+#include "host/why/tunnel-only.h"
 #include "lib/base/cleanup.h"
 #include "lib/firewall/lists/allow-bridge.h"
 #include "lib/kernel/link.h"
@@ -33,6 +34,32 @@ static int check_default_routes(struct doctor *d, const struct network *net, str
 	return r;
 }
 
+static void check_tunnels(struct doctor *d, const struct network *net,
+			  const struct allow_list *egress)
+{
+	AUTO_FREE char *devices = allow_list_format_devices(egress);
+
+	if (!devices || net->internal || allow_conf_is_audit(net->conf))
+		return;
+	for (const struct allow_entry *x = egress->entries; x < egress->entries + egress->n; x++) {
+		const char *fault = x->kind == ALLOW_DEV ? tunnel_find_fault(d->route, x->name)
+							 : NULL;
+
+		if (fault)
+			doctor_report(d, CAUSE_TUNNEL_IS_DOWN, net->name, x->name, fault);
+	}
+	/* Without heddle's DNS server, the containers send their queries themselves. */
+	if (!net->dns || !allow_list_relies_on_devices(egress) ||
+	    !allow_list_resolves_all(egress) || allow_conf_binds_dns(net->conf))
+		return;
+	if (!allow_list_has_only_devices(egress))
+		doctor_report(d, CAUSE_TUNNEL_DNS_MIXED, net->name, devices);
+	else if (json_array_size(allow_conf_get_dns_servers(net->conf)) == 0)
+		doctor_report(d, CAUSE_TUNNEL_DNS_OF_HOST, net->name, devices);
+	else
+		doctor_report(d, CAUSE_TUNNEL_DNS_UNBOUND, net->name, devices);
+}
+
 static int check_network(struct doctor *d, const struct network *net, struct err *e)
 {
 	AUTO(allow_list_clear) struct allow_list egress = { 0 }, ingress = { 0 };
@@ -45,6 +72,7 @@ static int check_network(struct doctor *d, const struct network *net, struct err
 		doctor_report(d, CAUSE_ALLOW_LIST_FILTER, net->name, net->link);
 	if ((egress.is_set || ingress.is_set) && allow_conf_is_audit(net->conf))
 		doctor_report(d, CAUSE_ALLOW_LIST_AUDIT, net->name);
+	check_tunnels(d, net, &egress);
 
 	return allow_list_has_kind(&egress, ALLOW_INTERNET) ||
 			       allow_list_has_kind(&egress, ALLOW_LAN) ||

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* network-options - the checks "options" and "fixed-addresses": notes about networks that work */
+/* network-options - the checks "options" and "fixed-addresses": settings that do not do what they say */
 #include <string.h>
 #include <unistd.h>
 
@@ -12,6 +12,7 @@
 #include "lib/base/memory.h"
 #include "lib/base/text.h"
 #include "lib/docker/dockerd-client.h"
+#include "lib/network/allow-options.h"
 #include "lib/network/conflist.h"
 #include "lib/network/driver-options.h"
 
@@ -61,6 +62,24 @@ static void check_docker_entry_options(struct doctor *d, const json_t *entry)
 			      net->name);
 }
 
+/* Docker's own drivers accept any option.  A config-only network hands its options on. */
+static void check_lists_of_other_driver(struct doctor *d, const json_t *entry)
+{
+	const char *driver = json_text(entry, "Driver");
+
+	if (strstr(driver, "heddle") || json_is_true(json_object_get(entry, "ConfigOnly")) ||
+	    find_linked_network(d, json_text(entry, "Id")))
+		return;
+	for (enum allow_direction i = ALLOW_EGRESS; i <= ALLOW_INGRESS; i++) {
+		const char *list =
+			json_text(json_object_get(entry, "Options"), allow_option_name(i));
+
+		if (*list && strcmp(list, "all") != 0)
+			doctor_report_as(d, "allow-lists", CAUSE_ALLOW_LIST_OTHER_DRIVER,
+					 json_text(entry, "Name"), driver, allow_option_name(i));
+	}
+}
+
 /* A network keeps the meaning that its options had when it was created. */
 static void check_options_of_earlier_release(struct doctor *d, const struct network *net)
 {
@@ -83,8 +102,10 @@ int doctor_check_network_options(struct doctor *d, struct err *)
 	const json_t *entry;
 	size_t i;
 
-	json_array_foreach(entries, i, entry)
+	json_array_foreach(entries, i, entry) {
 		check_docker_entry_options(d, entry);
+		check_lists_of_other_driver(d, entry);
+	}
 	for (i = 0; i < d->store.n; i++)
 		check_options_of_earlier_release(d, &d->store.networks[i]);
 

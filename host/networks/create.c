@@ -32,6 +32,7 @@
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
+#include "lib/network/allow-options.h"
 #include "lib/network/conflist.h"
 #include "lib/network/driver-options.h"
 #include "lib/network/network.h"
@@ -609,6 +610,7 @@ static int complete_network_config(const struct host_paths *env, struct network_
 	    (r = driver_options_normalize(&n->net, e)) < 0 ||
 	    (r = inspect_host_interfaces(n, s, e)) < 0 || (r = complete_subnets(env, n, s, e)) < 0)
 		return r;
+	n->net.dns_bound = !n->is_in_use && allow_options_can_bind_dns(&n->net);
 
 	if ((r = network_check_addresses(&n->net, e)) < 0 ||
 	    (r = network_build_conflist(&n->net, leases, e)) < 0 ||

@@ -118,7 +118,8 @@ static json_t *format_podman_mirror_json(const struct network *net, const char *
 	doc = json_pack("{s:s, s:s, s:s, s:s, s:b, s:o, s:o}", "name", name, "id", id, "driver",
 			NETAVARK_DRIVER, "created", net->created, "dns_enabled", false, "options",
 			options, "labels", network_pairs_to_json(&net->labels));
-	joined.dns = joined.adopted = false; /* these options don't apply to mirrors */
+	/* These options don't apply to mirrors. */
+	joined.dns = joined.adopted = joined.dns_bound = false;
 	if (doc)
 		netavark_update_network_json(&joined, doc);
 

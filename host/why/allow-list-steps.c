@@ -9,6 +9,7 @@
 #include "host/why/address-owner.h"
 #include "host/why/causes.h"
 #include "host/why/other-networks.h"
+#include "host/why/tunnel-only.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/firewall/lists/allow-bridge.h"
@@ -72,6 +73,8 @@ static bool blame_list(struct why *w, const struct network *net, enum allow_dire
 				 cause_arg_int(list.is_set ? f->port : w->dnat_port),
 				 net->file ?: "its config");
 	exception = allow_list_find_exception(&list, f);
+	if (!exception && diagnose_tunnel_flow(w, net, &list, f))
+		return true;
 
 	return why_blame(w, exception ? CAUSE_ALLOW_LIST_EXCEPTS : CAUSE_NOT_ON_ALLOW_LIST, option,
 			 net->name, allow_entry_format(exception ?: &entry, text));
@@ -121,6 +124,7 @@ static bool lets_resolve(const struct network *net, const char *name)
 
 bool diagnose_unlisted_name(struct why *w)
 {
+	AUTO(allow_list_clear) struct allow_list list = { 0 };
 	const struct network *closed = NULL;
 	const struct inventory_endpoint *ep;
 	char text[ALLOW_ENTRY_STRLEN];
@@ -139,11 +143,17 @@ bool diagnose_unlisted_name(struct why *w)
 			return false;
 		closed = net;
 	}
+	if (!closed)
+		return false;
 	entry.protocol = w->port ? w->proto : 0;
 	entry.first_port = entry.last_port = w->port;
+	/* An entry for the name would allow its addresses beside the tunnel, too. */
+	allow_conf_get_list(closed->conf, ALLOW_EGRESS, &list);
+	if (allow_list_relies_on_devices(&list))
+		entry = (struct allow_entry){ .kind = ALLOW_DNS };
 
-	return closed && why_blame(w, CAUSE_NAME_NOT_ON_ALLOW_LIST, closed->name,
-				   allow_entry_format(&entry, text));
+	return why_blame(w, CAUSE_NAME_NOT_ON_ALLOW_LIST, closed->name,
+			 allow_entry_format(&entry, text));
 }
 
 static bool blame_filter_of(struct why *w, const struct why_end_point *point)

@@ -314,6 +314,23 @@ CAUSE(ALLOW_LIST_FILTER, NULL,
 NOTE(ALLOW_LIST_AUDIT, NULL, "the allow-lists of network {1} block nothing: they are in audit mode", "heddle network update --opt-rm allow-mode {1}")
 NOTE(ALLOW_LIST_BYPASS, NULL, "container {1} can bypass the egress list of network {2} through {3}, which enforces none",
      "Give that network an egress list too, or make it internal.")
+CAUSE(TUNNEL_DOWN, NULL, "the tunnel is down: the egress list of network {1} allows what leaves by {2}, and that interface {3}",
+      "Start the tunnel.")
+CAUSE(TUNNEL_NOT_ROUTED, NULL, "the egress list of network {1} allows what leaves by {2}, but this host routes {3} by {4}",
+      "Route that address through the tunnel. An entry for it would let its traffic bypass the tunnel.")
+CAUSE(TUNNEL_NOT_HOST, NULL, "the egress list of network {1} allows only what leaves by {2}, and {3} is this host",
+      "Run that server in a container on the network. With an entry for this host, DNS queries could leave beside the tunnel.")
+CAUSE(TUNNEL_DNS_NOT_ROUTED, NULL, "the DNS queries of network {1} leave only by {2}, but this host routes its DNS server {3} by {4}",
+      "Choose a server behind the tunnel with heddle network update --dns-servers.")
+NOTE(TUNNEL_IS_DOWN, NULL, "the egress list of network {1} allows what leaves by {2}, but that interface {3}", "Start the tunnel.")
+WARN(TUNNEL_DNS_OF_HOST, NULL, "the DNS queries of network {1} can leave beside {2}: they go to this host's DNS servers",
+     "Give the network a server behind the tunnel with heddle network update --dns-servers.")
+WARN(TUNNEL_DNS_UNBOUND, NULL, "the DNS queries of network {1} can leave beside {2}: an earlier release has set its egress list",
+     "heddle network update --allow-egress-rm dns {1} && heddle network update --allow-egress-add dns {1}")
+NOTE(TUNNEL_DNS_MIXED, NULL, "the DNS queries of network {1} can leave beside {2}: its egress list has other entries than dev= and dns",
+     "Remove those entries, or add an unreachable route with a high metric for the network's DNS servers.")
+CAUSE(ALLOW_LIST_OTHER_DRIVER, NULL, "the network {1} enforces no list: its driver {2} ignores the option {3}",
+      "Remove the network, and create it again with the driver heddle. In Compose, put `driver: heddle` next to driver_opts.")
 WARN(ALLOW_LIST_NO_GATEWAY, NULL,
      "the egress list of network {1} takes the {3} internet for lan, because the default route on {2} has no {3} gateway",
      "Give that route a gateway, or use CIDRs in place of internet, lan and names.")

@@ -36,6 +36,7 @@
 #include "host/why/service-vip.h"
 #include "host/why/subnet-overlap.h"
 #include "host/why/target-listeners.h"
+#include "host/why/tunnel-only.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
@@ -49,7 +50,7 @@
 #include "lib/names/dns-wire.h"
 #include "lib/names/docker-dns.h"
 #include "lib/names/zone-file.h"
-#include "lib/network/conflist.h"
+#include "lib/network/allow-options.h"
 
 #define MAX_FILE_BYTES	  (1 << 20) /* of a file */
 #define LOOKUP_TIMEOUT_MS 15000	    /* for all names of the search list, and their servers */
@@ -347,10 +348,8 @@ static bool blame_network_dns_server(struct why *w)
 
 	while (w->client.is_container && (ep = next_container_attachment(w, w->client.name, &at))) {
 		const struct network *net = store_network_by_name(&w->store, ep->network);
-		const json_t *plugin = !net ? NULL
-					    : conflist_find_plugin(net->conf, "dnsname")
-						      ?: conflist_find_plugin(net->conf, "bridge");
-		const json_t *first = json_array_get(json_object_get(plugin, "dnsServers"), 0);
+		const json_t *first = net ? json_array_get(allow_conf_get_dns_servers(net->conf), 0)
+					  : NULL;
 		struct ip_addr server;
 		int code;
 
@@ -465,7 +464,7 @@ static bool explain_external_dns_name(struct why *w, const struct resolver_resul
 
 	if (strncmp(w->host, "host.", 5) == 0 && strstr(w->host, ".internal"))
 		return why_blame(w, CAUSE_NAME_OF_HOST);
-	if (diagnose_unlisted_name(w))
+	if (diagnose_unlisted_name(w) || (strchr(w->host, '.') && diagnose_tunnel_dns(w)))
 		return true;
 	if (resolve_name(NULL, w->host, &own, NULL) == 0 && w->client.is_container &&
 	    ip_is_set(&own.listed))

@@ -499,6 +499,42 @@ bool allow_list_resolves_all(const struct allow_list *list)
 	       allow_list_has_kind(list, ALLOW_INTERNET);
 }
 
+bool allow_list_has_only_devices(const struct allow_list *list)
+{
+	const size_t n = count_entries(list, ALLOW_DEV);
+
+	return n > 0 && n + count_entries(list, ALLOW_DNS) == list->n;
+}
+
+bool allow_list_relies_on_devices(const struct allow_list *list)
+{
+	return allow_list_has_kind(list, ALLOW_DEV) && !allow_list_has_kind(list, ALLOW_INTERNET) &&
+	       !allow_list_has_kind(list, ALLOW_NAME);
+}
+
+char *allow_list_format_devices(const struct allow_list *list)
+{
+	char *text = NULL, *end = NULL;
+
+	for (const struct allow_entry *x = list->entries; x < list->entries + list->n; x++) {
+		const struct allow_entry *first = list->entries;
+
+		if (x->kind != ALLOW_DEV)
+			continue;
+		while (first->kind != ALLOW_DEV || strcmp(first->name, x->name) != 0)
+			first++;
+		if (first != x)
+			continue;
+		if (text)
+			*end++ = ',';
+		else
+			end = text = xcalloc(list->n, IFNAMSIZ);
+		end = stpcpy(end, x->name);
+	}
+
+	return text;
+}
+
 bool allow_entry_matches_name(const struct allow_entry *entry, const char *name)
 {
 	const char *suffix = entry->name + 1;

@@ -112,6 +112,15 @@ int allow_list_from_json(const json_t *rules, enum allow_direction direction,
 /* Whether every name may be resolved: without a list, or with "dns" or an "internet" entry. */
 bool allow_list_resolves_all(const struct allow_list *list);
 
+/* Whether @list has dev= entries, and no other but "dns". */
+bool allow_list_has_only_devices(const struct allow_list *list);
+
+/* Whether @list has dev= entries, and neither "internet" nor a name: a tunnel is its way out. */
+bool allow_list_relies_on_devices(const struct allow_list *list);
+
+/* The interfaces of the dev= entries, with commas between them.  The caller frees it; NULL: none. */
+char *allow_list_format_devices(const struct allow_list *list);
+
 /*
  * Whether an ALLOW_NAME entry covers @name, which is in any case and has no final dot.
  * "*.example.com" covers the names below example.com at any depth, but not example.com itself.

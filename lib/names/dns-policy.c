@@ -15,6 +15,7 @@
 void dns_policy_text_clear(struct dns_policy_text *text)
 {
 	free(text->servers);
+	free(text->via);
 	free(text->listed);
 	*text = (struct dns_policy_text){ 0 };
 }
@@ -91,6 +92,9 @@ int dns_policy_fill_zone_entry(const struct cni_request *rq, struct zone_entry *
 			entry->list = ZONE_LIST_ENFORCED;
 		return 0;
 	}
+	if (entry->servers && !is_audited && allow_list_has_only_devices(&list) &&
+	    json_is_true(json_object_get(firewall, "bindDNS")))
+		entry->via = text->via = allow_list_format_devices(&list);
 	entry->listed = text->listed = format_listed_names(&list);
 	if (allow_list_resolves_all(&list))
 		entry->list = entry->listed ? ZONE_LIST_RESOLVES_ALL : ZONE_LIST_NONE;
@@ -113,6 +117,7 @@ bool dns_policy_equal(const struct zone_entry *a, const struct zone_entry *b)
 {
 	return a->internal == b->internal && a->list == b->list &&
 	       strcmp(a->servers ?: "", b->servers ?: "") == 0 &&
+	       strcmp(a->via ?: "", b->via ?: "") == 0 &&
 	       strcmp(a->listed ?: "", b->listed ?: "") == 0;
 }
 

@@ -2,8 +2,9 @@
 /*
  * dns-policy - which of an attachment's DNS queries are forwarded, and to which servers
  *
- * The policy follows from the plugin's keys "dnsServers", "firewall.egress" and "firewall.allowMode".
- * It is stored in the attachment's zone entry (zone-file.h), where both resolvers find it.
+ * The policy follows from the plugin's keys "dnsServers", "firewall.egress", "firewall.allowMode" and
+ * "firewall.bindDNS".  It is stored in the attachment's zone entry (zone-file.h), where both
+ * resolvers find it.
  */
 #ifndef NAMES_DNS_POLICY_H
 #define NAMES_DNS_POLICY_H
@@ -24,7 +25,7 @@ struct zone_entry;
 
 /* The strings that a zone entry borrows. */
 struct dns_policy_text {
-	char *servers, *listed;
+	char *servers, *via, *listed;
 };
 
 void dns_policy_text_clear(struct dns_policy_text *text);

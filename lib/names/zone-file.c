@@ -29,6 +29,7 @@
 #define DRAINING "draining"
 #define HOST	 "host="
 #define SERVERS	 "servers="
+#define VIA	 "via="
 #define LIST	 "list="
 #define LISTED	 "listed="
 
@@ -248,6 +249,8 @@ static void parse_named_field(char *field, struct zone_entry *ret)
 		parse_host_addresses(field + strlen(HOST), ret);
 	else if (strncmp(field, SERVERS, strlen(SERVERS)) == 0)
 		ret->servers = field + strlen(SERVERS);
+	else if (strncmp(field, VIA, strlen(VIA)) == 0)
+		ret->via = field + strlen(VIA);
 	else if (strncmp(field, LISTED, strlen(LISTED)) == 0)
 		ret->listed = field + strlen(LISTED);
 	else if (strncmp(field, LIST, strlen(LIST)) == 0)
@@ -579,6 +582,8 @@ void zone_print_entry(FILE *f, const struct zone_entry *entry)
 			fprintf(f, "%s%s", n++ ? "," : " " HOST, ip_str(&entry->host[i], text));
 	if (entry->servers)
 		fprintf(f, " " SERVERS "%s", entry->servers);
+	if (entry->servers && entry->via)
+		fprintf(f, " " VIA "%s", entry->via);
 	if (entry->list != ZONE_LIST_NONE)
 		fprintf(f, " " LIST "%s", list_modes[entry->list]);
 	if (entry->list != ZONE_LIST_NONE && entry->listed)

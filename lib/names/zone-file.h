@@ -17,7 +17,8 @@
  * them. "-" is an empty field. Further fields are reserved for later releases. A name that begins
  * with "~" is a derived one (lib/cni/container-name.h).
  *
- * Three such fields hold the forwarding policy (dns-policy.h): "servers=ADDRESS,ADDRESS";
+ * Four such fields hold the forwarding policy (dns-policy.h): "servers=ADDRESS,ADDRESS";
+ * "via=INTERFACE,INTERFACE", the only interfaces by which queries to those servers may leave;
  * "list=" and the mode of the egress list; and "listed=ENTRY,ENTRY", the list's entries that are
  * names.  An enforced list also sets "internal", so that earlier releases forward nothing.
  *
@@ -77,6 +78,7 @@ struct zone_entry {
 	const char **links;	/* name, alias, name, …, NULL; or NULL */
 	struct ip_addr host[2]; /* host.docker.internal, IPv4 and IPv6; unset: no such address */
 	const char *servers;	/* upstream servers, with commas between them; NULL: the host's */
+	const char *via;	/* interfaces that lead to @servers, likewise; NULL: any */
 	const char *listed;	/* the list's names, as entries with commas between them; or NULL */
 	enum zone_list list;
 	bool internal; /* no query is forwarded, except for @listed */

@@ -128,6 +128,15 @@ int allow_options_validate(const struct network *net, const struct driver_option
 		   : 0;
 }
 
+bool allow_options_can_bind_dns(const struct network *net)
+{
+	AUTO(allow_list_clear) struct allow_list egress = { 0 };
+	const char *value = network_pairs_get(&net->options, OPTION_ALLOW_EGRESS);
+
+	return parse_value(OPTION_ALLOW_EGRESS, value, &egress, NULL) == 0 &&
+	       allow_list_has_only_devices(&egress);
+}
+
 /* ---- the conflist ---------------------------------------------------------- */
 
 static const char *get_conf_key(enum allow_direction direction)
@@ -135,8 +144,11 @@ static const char *get_conf_key(enum allow_direction direction)
 	return direction == ALLOW_EGRESS ? "egress" : "ingress";
 }
 
-void allow_options_to_conf(const struct driver_options *o, json_t *firewall)
+void allow_options_to_conf(const struct network *net, const struct driver_options *o,
+			   json_t *firewall)
 {
+	if (net->dns_bound)
+		json_object_set_new(firewall, "bindDNS", json_true());
 	for (enum allow_direction d = ALLOW_EGRESS; d <= ALLOW_INGRESS; d++) {
 		AUTO(allow_list_clear) struct allow_list list = { 0 };
 		const char *value = d == ALLOW_EGRESS ? o->allow_egress : o->allow_ingress;
@@ -149,6 +161,24 @@ void allow_options_to_conf(const struct driver_options *o, json_t *firewall)
 		if (o->allow_audit)
 			json_object_set_new(firewall, "allowMode", json_string("audit"));
 	}
+}
+
+const json_t *allow_conf_get_dns_servers(const json_t *conf)
+{
+	return json_object_get(conflist_find_plugin(conf, "dnsname")
+				       ?: conflist_find_plugin(conf, "bridge"),
+			       "dnsServers");
+}
+
+bool allow_conf_binds_dns(const json_t *conf)
+{
+	AUTO(allow_list_clear) struct allow_list egress = { 0 };
+
+	allow_conf_get_list(conf, ALLOW_EGRESS, &egress);
+
+	return json_is_true(json_object_get(conflist_find_plugin(conf, "firewall"), "bindDNS")) &&
+	       allow_list_has_only_devices(&egress) && !allow_conf_is_audit(conf) &&
+	       json_array_size(allow_conf_get_dns_servers(conf)) > 0;
 }
 
 bool allow_conf_is_audit(const json_t *conf)

@@ -41,8 +41,22 @@ int allow_option_edit(const char *key, const char *value, const char *entries, b
 int allow_options_validate(const struct network *net, const struct driver_options *o,
 			   struct err *e);
 
+/*
+ * Whether @net's egress list ties the queries for its DNS servers to the list's interfaces.  That is
+ * stored in @net->dns_bound when the network is created and when its list changes, so an upgrade does
+ * not take DNS away from a network whose server is outside the tunnel.
+ */
+bool allow_options_can_bind_dns(const struct network *net);
+
 /* Write the keys of the firewall plugin. */
-void allow_options_to_conf(const struct driver_options *o, json_t *firewall);
+void allow_options_to_conf(const struct network *net, const struct driver_options *o,
+			   json_t *firewall);
+
+/* Whether the queries of the conflist @conf leave only by the interfaces of its egress list. */
+bool allow_conf_binds_dns(const json_t *conf);
+
+/* The array "dnsServers" of the conflist @conf.  Return: borrowed; NULL if it has none. */
+const json_t *allow_conf_get_dns_servers(const json_t *conf);
 
 /* Whether the conflist @conf has an egress list of either kind, and is not in audit mode. */
 bool allow_conf_restricts_egress(const json_t *conf);

@@ -137,6 +137,7 @@ int network_metadata_parse(const struct jnode *heddle, struct network *net, stru
 		{ "routesPublished", JN_BOOL, offsetof(struct network, routes_published) },
 		{ "fromTop", JN_BOOL, offsetof(struct network, from_top) },
 		{ "relayLenient", JN_BOOL, offsetof(struct network, relay_lenient) },
+		{ "dnsBound", JN_BOOL, offsetof(struct network, dns_bound) },
 		{ "subnets", JN_CALL, .call = parse_subnets_json },
 		{ "options", JN_CALL, offsetof(struct network, options),
 		  .call = network_pairs_from_json },
@@ -202,7 +203,7 @@ static json_t *subnets_to_json(const struct network *net)
 json_t *network_metadata_to_json(const struct network *net)
 {
 	return json_pack("{s:i, s:s, s:s, s:b, s:b, s:b, s:b, s:b, s:b, s:o, s:o, s:o, s:s*, s:s*, "
-			 "s:o*, s:o*, s:o*, s:o*}",
+			 "s:o*, s:o*, s:o*, s:o*, s:o*}",
 			 "version", VERSION, "driver", net->driver, "scope",
 			 network_scope_str(net->scope), "ipv4", net->ipv4, "ipv6", net->ipv6,
 			 "internal", net->internal, "attachable", net->attachable, "configOnly",
@@ -212,5 +213,6 @@ json_t *network_metadata_to_json(const struct network *net)
 			 net->config_from, "dns", net->dns ? json_true() : NULL, "routesPublished",
 			 net->routes_published ? json_true() : NULL, "fromTop",
 			 net->from_top ? json_true() : NULL, "relayLenient",
-			 net->relay_lenient ? json_true() : NULL);
+			 net->relay_lenient ? json_true() : NULL, "dnsBound",
+			 net->dns_bound ? json_true() : NULL);
 }

@@ -69,6 +69,7 @@ struct network {
 	bool routes_published; /* routed mode opens only published ports; false: all */
 	bool from_top;	       /* allocate downwards, as Docker's IPAM allocates upwards */
 	bool relay_lenient;    /* the default of the option relay is portmap's "relayLenient" */
+	bool dns_bound;	       /* see allow_options_can_bind_dns() */
 	char *config_from;     /* NULL: none */
 	struct network_subnet *subnets;
 	size_t n_subnets;

@@ -257,6 +257,9 @@ int network_update_apply(const struct network *old, const struct network_update 
 		network_pairs_set(&net.labels, u->labels.v[i].key, u->labels.v[i].value);
 	if ((r = apply_addresses(&net, u, e)) < 0 || (r = apply_options(&net, u, e)) < 0)
 		return r;
+	if (strcmp(network_pairs_get(&old->options, OPTION_ALLOW_EGRESS) ?: "",
+		   network_pairs_get(&net.options, OPTION_ALLOW_EGRESS) ?: "") != 0)
+		net.dns_bound = allow_options_can_bind_dns(&net);
 	*ret = net;
 	net = (struct network){ 0 };
 

@@ -220,6 +220,32 @@ static bool find_network_servers(const struct dns_route *route, struct resolv *r
 	return first > 0 ? ret->n > 0 : found;
 }
 
+static bool has_server(const struct zone_entry *entry, const union resolv_address *server)
+{
+	const struct ip_addr ip = ip_from_sockaddr(&server->any, NULL);
+	struct dns_servers servers = { .n = 0 };
+
+	(void)dns_servers_add_text(&servers, entry->servers, NULL);
+
+	return dns_servers_remove(&servers, &ip);
+}
+
+/* @are_hosts: the host's servers stand in for those of the networks, so they are bound too. */
+static void bind_servers(const struct dns_route *route, bool are_hosts, struct upstream_request *rq)
+{
+	const union resolv_address *servers = rq->servers->servers;
+
+	memset(rq->devices, 0, sizeof(rq->devices));
+	for (const struct dns_route_entry *at = route->v; at < route->v + route->n; at++) {
+		if (!at->entry->via || !at->entry->servers ||
+		    !dns_policy_can_forward(at->entry, route->name))
+			continue;
+		for (size_t i = 0; i < rq->servers->n; i++)
+			if (are_hosts || has_server(at->entry, &servers[i]))
+				upstream_choose_device(&servers[i], at->entry->via, rq->devices[i]);
+	}
+}
+
 static void add_list_of_attachment(struct listed_query *q, const struct dns_route_entry *at,
 				   const char *name)
 {
@@ -268,6 +294,7 @@ bool forwarder_start_query(struct forwarder *f, const struct dns_route *route,
 		resolv_conf_reload_if_changed(f->resolv_file, &f->host_servers);
 		upstream.servers = &f->host_servers;
 	}
+	bind_servers(route, upstream.servers != &own, &upstream);
 	if (q) {
 		upstream.done = on_upstream_response;
 		upstream.data = q;

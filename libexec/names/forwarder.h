@@ -3,6 +3,7 @@
  * forwarder - forward a query as the policy of the client's networks says (lib/names/dns-policy.h)
  *
  * The servers are those of the networks that let the name pass, or the host's if they have none.
+ * Queries to the servers of a network with only dev= entries leave by those interfaces, or fail.
  * The response for a listed name is held until its addresses are in the name's sets (set-writer.h),
  * and is SERVFAIL if they cannot be added.
  */
@@ -27,7 +28,7 @@ struct forwarder {
 /**
  * forwarder_start_query() - as upstream_start_query()
  * @route: from dns_respond_and_route(); not used after the call
- * @rq: its servers are ignored
+ * @rq: its servers and devices are ignored
  *
  * Return: false if the query could not be started; its callback is then not called.
  */

@@ -3,12 +3,14 @@
 #include "libexec/names/upstream.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "lib/base/cleanup.h"
 #include "libexec/names/dns-tcp-framing.h"
 #include "libexec/names/server.h"
 
@@ -154,6 +156,57 @@ static void on_upstream_query_timeout(struct ev_loop *, ev_timer *timer, int)
 							    q->code));
 }
 
+/* ---- interfaces ----------------------------------------------------------- */
+
+/* Since Linux 5.7 this needs no capability.  @device: "" for any.  Return: 0, or -1 with errno. */
+static int connect_via(int fd, const union resolv_address *server, const char *device)
+{
+	if (*device &&
+	    setsockopt(fd, SOL_SOCKET, SO_BINDTODEVICE, device, (socklen_t)strlen(device)) < 0)
+		return -1;
+
+	return connect(fd, &server->any, resolv_size(server));
+}
+
+/* Return: the source address of queries to @server; unset if there is no route by @device. */
+static struct ip_addr find_source(const union resolv_address *server, const char *device)
+{
+	AUTO_FD int fd = socket(server->any.sa_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	union resolv_address source = { 0 };
+	socklen_t len = sizeof(source);
+
+	if (fd < 0 || connect_via(fd, server, device) < 0 || getsockname(fd, &source.any, &len) < 0)
+		return (struct ip_addr){ 0 };
+
+	return ip_from_sockaddr(&source.any, NULL);
+}
+
+/* The confined server cannot read routes, but a route shows in the source address that it gives. */
+void upstream_choose_device(const union resolv_address *server, const char *devices,
+			    char ret[IFNAMSIZ])
+{
+	struct ip_addr routed;
+	bool is_up = false;
+
+	snprintf(ret, IFNAMSIZ, "%.*s", (int)strcspn(devices, ","), devices);
+	if (!strchr(devices, ','))
+		return;
+	routed = find_source(server, "");
+	for (const char *at = devices; *at; at += *at == ',') {
+		const size_t len = strcspn(at, ",");
+		char name[IFNAMSIZ];
+		struct ip_addr source;
+
+		snprintf(name, sizeof(name), "%.*s", (int)len, at);
+		at += len;
+		source = find_source(server, name);
+		if (len == 0 || !ip_is_set(&source) || (is_up && !ip_equal(&source, &routed)))
+			continue;
+		memcpy(ret, name, IFNAMSIZ);
+		is_up = true;
+	}
+}
+
 /* ---- attempts ------------------------------------------------------------- */
 
 static void on_upstream_socket_ready(struct ev_loop *loop, ev_io *io, int events);
@@ -161,6 +214,7 @@ static void on_upstream_socket_ready(struct ev_loop *loop, ev_io *io, int events
 static bool query_next_nameserver(struct upstream_query *q)
 {
 	const union resolv_address *server = &q->servers.servers[q->n_attempts];
+	const char *device = q->rq.devices[q->n_attempts];
 	struct attempt *a = &q->attempts[q->n_attempts++];
 	const int type = q->rq.by_tcp ? SOCK_STREAM : SOCK_DGRAM;
 	int fd = fd_reserve_reject_reserved_fd(
@@ -172,7 +226,7 @@ static bool query_next_nameserver(struct upstream_query *q)
 	a->io.data = a;
 	if (fd < 0)
 		return false;
-	if ((connect(fd, &server->any, resolv_size(server)) < 0 && errno != EINPROGRESS) ||
+	if ((connect_via(fd, server, device) < 0 && errno != EINPROGRESS) ||
 	    (q->rq.by_tcp ? !(a->response = malloc(FRAME_SIZE))
 			  : send(fd, q->rq.packet, q->rq.len, 0) < 0)) {
 		close_upstream_socket(a);

@@ -18,6 +18,7 @@
 #define NAMES_UPSTREAM_H
 
 #include <ev.h>
+#include <net/if.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -28,6 +29,8 @@ struct upstream_query;
 
 struct upstream_request {
 	const struct resolv *servers; /* copied */
+	/* For each server, the interface that its socket is bound to; "": none. */
+	char devices[DNS_SERVERS_MAX][IFNAMSIZ];
 	bool by_tcp;
 	const uint8_t *packet; /* copied; dns_parse_query() accepts it */
 	size_t len;
@@ -50,6 +53,16 @@ struct upstream_request {
 /* Return: the pending query, or NULL without memory or random numbers. */
 struct upstream_query *upstream_start_query(struct ev_loop *loop,
 					    const struct upstream_request *rq);
+
+/**
+ * upstream_choose_device() - pick the interface for a server's queries
+ * @devices:	one or more names, with commas between them
+ * @ret:	the one by which this host routes @server; else one that is up; else the first
+ *
+ * Sends nothing.
+ */
+void upstream_choose_device(const union resolv_address *server, const char *devices,
+			    char ret[IFNAMSIZ]);
 
 /* The ID under which the servers see the query. */
 uint16_t upstream_get_query_id(const struct upstream_query *q);

@@ -87,7 +87,8 @@ static int create_network_reference(const struct host_paths *env, json_t *doc, c
 	if (found->dns && (r = netavark_refuse_disabled_dns(doc, name, e)) < 0)
 		return r;
 	net = *found;
-	net.dns = net.adopted = false; /* only networks that Podman defines have these keys */
+	/* Only networks that Podman defines have these keys. */
+	net.dns = net.adopted = net.dns_bound = false;
 
 	netavark_update_network_json(&net, doc);
 

@@ -235,6 +235,7 @@ int network_def_parse_create_request(const struct jnode *params, struct network_
 	    (r = parse_network_user_settings(name, params, &d, e)) < 0)
 		return r;
 	d.vni = d.options.vni;
+	d.net.dns_bound = allow_options_can_bind_dns(&d.net);
 	*ret = d;
 	d = (struct network_def){ 0 };
 

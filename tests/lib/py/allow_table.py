@@ -54,7 +54,7 @@ def covers(entry, place, protocol, port):
     if (wanted or ("tcp" if first else protocol)) != protocol or (first and not int(first) <= port <= int(last or first)):
         return False
     if where.startswith("dev="):
-        return where[4:] == place.device
+        return where[4:] == place.device and any(name == place.device for _, name in socket.if_nameindex())
     if where.isalpha():
         return where in (place.label, "any")
     return ipaddress.ip_address(place.address) in ipaddress.ip_network(where.strip("[]"))

@@ -97,8 +97,9 @@ def serve_one(log, address, number, code):
             if packet := answer(query, number, code):
                 udp.sendto(packet, peer)
 
-    tcp = socket.create_server((address, 53))
-    udp = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+    family = socket.AF_INET6 if ":" in address else socket.AF_INET
+    tcp = socket.create_server((address, 53), family=family)
+    udp = socket.socket(family, socket.SOCK_DGRAM)
     udp.bind((address, 53))
     return [threading.Thread(target=by_tcp), threading.Thread(target=by_udp)]
 

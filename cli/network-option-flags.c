@@ -4,7 +4,9 @@
 
 #include <errno.h>
 #include <string.h>
+#include <sys/stat.h>
 
+#include "host/base/progress-and-warnings.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/json-reader.h"
@@ -35,14 +37,29 @@ int network_flag_parse_pair(const struct command_option *o, const char *text, st
 	return 0;
 }
 
-/* The flag has the option's name.  If it is repeated, its values are joined by commas. */
+/* list.txt is also a valid DNS name. */
+static void warn_if_file_name(const struct command_option *o, const char *text)
+{
+	struct stat st;
+
+	if (strcmp(o->value, "LIST") == 0 && strchr(text, '.') && stat(text, &st) == 0 &&
+	    S_ISREG(st.st_mode))
+		notice_warn("--%s takes entries, and does not read the file %s: for that, write "
+			    "--%s \"$(cat %s)\"",
+			    o->name, text, o->name, text);
+}
+
+/* The flag has the option's name.  If it is repeated, its values are joined. */
 static int parse_list_flag(const struct command_option *o, const char *text, struct err *e)
 {
 	const char *before = network_pairs_get(o->to, o->name);
-	AUTO_FREE char *list = xasprintf("%s%s%s", before ?: "", before ? "," : "", text);
+	/* A comment must not run on into the next value. */
+	const char *separator = !before ? "" : strchr(before, '#') ? "\n" : ",";
+	AUTO_FREE char *list = xasprintf("%s%s%s", before ?: "", separator, text);
 
 	if (network_flag_check_utf8(text, e) < 0)
 		return -EINVAL;
+	warn_if_file_name(o, text);
 	network_pairs_set(o->to, o->name, list);
 
 	return 0;
@@ -57,6 +74,7 @@ static int parse_entry_flag(const struct command_option *o, const char *text, st
 
 	if (network_flag_check_utf8(text, e) < 0)
 		return -EINVAL;
+	warn_if_file_name(o, text);
 	network_pairs_add(strcmp(suffix, "-add") == 0 ? &u->entries_add : &u->entries_rm, option,
 			  text);
 

@@ -167,6 +167,43 @@ static char *split_port(char *text)
 	return colon + 1;
 }
 
+/* Other tools' forms of an entry.  Return: whether @ret has what to write in place of @text. */
+static bool find_correction(const char *text, char ret[ALLOW_ENTRY_STRLEN])
+{
+	const char *host = strstr(text, "://");
+
+	if (host) {
+		const char *port = strncasecmp(text, "https:", strlen("https:")) == 0 ? ":443"
+				   : strncasecmp(text, "http:", strlen("http:")) == 0 ? ":80"
+										      : ":PORT";
+		const int len = (int)strcspn(host += strlen("://"), "/?#");
+		const char *colon = memrchr(host, ':', (size_t)len);
+
+		snprintf(ret, ALLOW_ENTRY_STRLEN, "%.*s%s", len, host,
+			 colon && host[len - 1] != ']' ? "" : port);
+		return len > 0;
+	}
+	if (strncmp(text, "localhost", strcspn(text, ":/")) == 0 &&
+	    strcspn(text, ":/") == strlen("localhost"))
+		return snprintf(ret, ALLOW_ENTRY_STRLEN, "host%s", text + strlen("localhost")) > 0;
+
+	return *text == '.' && isalnum((unsigned char)text[1]) &&
+	       snprintf(ret, ALLOW_ENTRY_STRLEN, "*%.130s and %.130s", text, text + 1) > 0;
+}
+
+static int report_invalid_entry(const char *text, enum allow_direction direction, const char *why,
+				struct err *e)
+{
+	char correction[ALLOW_ENTRY_STRLEN];
+
+	if (direction == ALLOW_EGRESS && find_correction(text, correction))
+		return err_cni(e, CNI_E_CONFIG, "invalid entry \"%s\": write %s", text, correction);
+	if (!parse_ports(text, &(struct allow_entry){ 0 }))
+		why = "a port needs an entry of its own: repeat what comes before the colon";
+
+	return err_cni(e, CNI_E_CONFIG, "invalid entry \"%s\": %s", text, why);
+}
+
 int allow_entry_parse(const char *text, enum allow_direction direction, struct allow_entry *ret,
 		      struct err *e)
 {
@@ -191,7 +228,7 @@ int allow_entry_parse(const char *text, enum allow_direction direction, struct a
 	if (!why || (direction == ALLOW_INGRESS && entry.kind == ALLOW_NAME))
 		why = validate_entry(&entry, direction);
 	if (why)
-		return err_cni(e, CNI_E_CONFIG, "invalid entry \"%s\": %s", text, why);
+		return report_invalid_entry(text, direction, why, e);
 	*ret = entry;
 
 	return 0;
@@ -309,11 +346,20 @@ bool allow_list_has_kind(const struct allow_list *list, enum allow_kind kind)
 	return count_entries(list, kind) > 0;
 }
 
+/* A # inside a word starts no comment: that could hide the rest of the line by accident. */
+static const char *skip_separators_and_comments(const char *at)
+{
+	while (*(at += strspn(at, SEPARATORS)) == '#')
+		at += strcspn(at, "\n");
+
+	return at;
+}
+
 int allow_list_parse(const char *text, enum allow_direction direction, struct allow_list *ret,
 		     struct err *e)
 {
 	AUTO(allow_list_clear) struct allow_list list = { 0 };
-	const char *at = text + strspn(text, SEPARATORS);
+	const char *at = skip_separators_and_comments(text);
 
 	if (!*at)
 		return err_cni(
@@ -329,7 +375,7 @@ int allow_list_parse(const char *text, enum allow_direction direction, struct al
 			return report_too_many_entries(e);
 		snprintf(word, sizeof(word), "%.*s", (int)(len < sizeof(word) ? len : sizeof(word)),
 			 at);
-		at += len + strspn(at + len, SEPARATORS);
+		at = skip_separators_and_comments(at + len);
 		if (strcmp(word, "none") == 0 || strcmp(word, "all") == 0) {
 			if (n > 0 || *at)
 				return err_cni(e, CNI_E_CONFIG,

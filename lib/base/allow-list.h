@@ -67,7 +67,7 @@ struct allow_list {
 void allow_list_clear(struct allow_list *list);
 
 /**
- * allow_list_parse() - parse entries that are separated by commas or white space
+ * allow_list_parse() - parse entries between commas, white space and # comments
  * @ret: allow_list_clear() frees it; it keeps the order of @text, without duplicates
  *
  * Return: 0; -EINVAL for an empty text, a bad entry, "none" or "all" beside other entries, or a list

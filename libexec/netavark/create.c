@@ -15,6 +15,7 @@
 #include "lib/base/dns-servers.h"
 #include "lib/base/err.h"
 #include "lib/base/json.h"
+#include "lib/network/allow-options.h"
 #include "lib/network/driver-options.h"
 #include "lib/network/conflist-metadata.h"
 #include "libexec/netavark/plugin.h"
@@ -161,6 +162,22 @@ static void store_normalized_options(json_t *doc, json_t *given, const struct ne
 	}
 }
 
+/* The rules are in the user's network namespace, from where the real host is just another machine. */
+static void warn_about_rootless_list(const struct network *net)
+{
+	AUTO(allow_list_clear) struct allow_list egress = { 0 };
+
+	allow_conf_get_list(net->conf, ALLOW_EGRESS, &egress);
+	if (allow_list_has_kind(&egress, ALLOW_HOST))
+		notice_warn("network %s is rootless, so host in its egress list opens no port of "
+			    "this host: list the host's address instead",
+			    net->name);
+	if (allow_list_has_kind(&egress, ALLOW_INTERNET))
+		notice_warn("network %s is rootless, so internet in its egress list includes the "
+			    "public addresses of this host and its LAN: refuse them with except=",
+			    net->name);
+}
+
 int netavark_handle_network_create(const struct host_paths *env, json_t *doc, struct err *e)
 {
 	const bool wants_ipv6 = is_json_key_true(doc, "ipv6_enabled");
@@ -203,6 +220,8 @@ int netavark_handle_network_create(const struct host_paths *env, json_t *doc, st
 		err_detail(e, "to use the existing network, pass -o network=NAME");
 	if (r < 0)
 		return r;
+	if (host_is_rootless())
+		warn_about_rootless_list(net);
 	store_normalized_options(doc, given, net);
 	netavark_update_network_json(net, doc);
 

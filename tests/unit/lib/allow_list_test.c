@@ -24,6 +24,8 @@ static void lists_have_one_canonical_text_that_survives_json(void **)
 	} cases[] = {
 		{ "none", "none" },
 		{ " all\n", "all" },
+		{ "# nothing, yet\r\nnone # all\n#", "none" },
+		{ "#\nlan # dns, host\n\t#internet\nhost:22,#dns", "lan,host:22" },
 		{ "internet, lan host:22/tcp,dns,internet", "internet,lan,host:22,dns" },
 		{ "10.0.0.1/32:53-53/UDP,10.0.0.1:53/udp", "10.0.0.1:53/udp" },
 		{ "10.0.0.0/8/tcp,internet/icmp", "10.0.0.0/8/tcp,internet/icmp" },
@@ -61,6 +63,16 @@ static void invalid_lists_are_refused_with_the_reason(void **)
 		enum allow_direction direction;
 	} cases[] = {
 		{ " , ", "write none" },
+		{ "# lan\n", "write none" },
+		{ "lan#x,except=10.0.0.1", "use a CIDR, internet" },
+		{ "https://a.example", "write a.example:443" },
+		{ "http://a.example/simple/", "write a.example:80" },
+		{ "https://a.example:8443/x", "write a.example:8443" },
+		{ "ssh://[2001:db8::1]", "write [2001:db8::1]:PORT" },
+		{ ".example.com:443", "write *.example.com:443 and example.com:443" },
+		{ "a.example:80,443", "a port needs an entry of its own" },
+		{ "localhost:5432", "write host:5432" },
+		{ "local:5432", "use a CIDR, internet" },
 		{ "none,lan", "none cannot be combined" },
 		{ "lan,all", "all cannot be combined" },
 		{ "interent", "use a CIDR, internet" },

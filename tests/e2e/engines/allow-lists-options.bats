@@ -4,7 +4,7 @@
 #
 # allow-lists-options - lists as options of Docker's and Podman's networks
 #
-# covers: cli/doctor/network-options.c host/networks/netavark.*
+# covers: cli/doctor/network-options.c host/networks/netavark.* libexec/docker-driver/dns-lookup.c
 
 bats_require_minimum_version 1.5.0
 load ../../lib/cluster
@@ -41,4 +41,19 @@ teardown() { podman5_teardown; docker_teardown; hosts_teardown; }
 	[[ $(ask) == 'NOERROR 192.0.2.8' ]]
 	heddle a network update --allow-egress-rm lan tunnelled
 	[[ $(ask) == SERVFAIL ]]
+}
+
+@test "Docker: a container resolves its own alias from its start, although Docker's resolver is not asked" {
+	local option i
+	need_dockerd
+	host_start a
+	name_server a 127.0.0.8 8:3
+	docker_host a
+	for option in allow-egress=api.example:80 dns-servers=127.0.0.8; do
+		docker a network create --driver heddle --subnet 10.7.1.0/24 -o "$option" sandbox
+		for i in 1 2 3; do
+			docker a run --rm --network sandbox --network-alias "app$i" bb /bin/busybox ping -c 1 "app$i"
+		done
+		docker a network rm sandbox
+	done
 }

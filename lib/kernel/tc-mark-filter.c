@@ -18,9 +18,16 @@
 #include "lib/kernel/nl.h"
 #include "lib/kernel/tc.h"
 
-#define NAME   "heddle-allow-lists"
-#define HANDLE 0x68646c /* identifies the filter: classic BPF has no name */
+#define NAME   "heddle-allow-lists-2" /* the number changes with the program */
+#define HANDLE 0x68646c		      /* identifies the filter: classic BPF has no name */
 #define INFO   TC_H_MAKE(TC_MARK_FILTER_PREF << 16, htons(ETH_P_ALL))
+
+static const struct sock_filter classic[] = {
+	BPF_STMT(BPF_LD | BPF_W | BPF_ABS, (uint32_t)(SKF_AD_OFF + SKF_AD_MARK)),
+	BPF_JUMP(BPF_JMP | BPF_JSET | BPF_K, TC_MARK_FILTER_BIT, 0, 1),
+	BPF_STMT(BPF_RET | BPF_K, (uint32_t)TC_ACT_UNSPEC),
+	BPF_STMT(BPF_RET | BPF_K, TC_ACT_SHOT),
+};
 
 static struct nlmsghdr *put_request(struct nl *nl, uint16_t type, uint16_t flags, int index,
 				    uint32_t parent, uint32_t handle, uint32_t info)
@@ -46,8 +53,32 @@ static int commit_clsact(struct nl *nl, uint16_t type, uint16_t flags, int index
 }
 
 struct filters {
-	bool has_ours, has_any;
+	bool has_ours, is_current, has_any;
 };
+
+static bool has_payload(const struct nlattr *attr, const void *payload, size_t len)
+{
+	return mnl_attr_get_payload_len(attr) == len &&
+	       memcmp(mnl_attr_get_payload(attr), payload, len) == 0;
+}
+
+static bool has_current_program(const struct nlmsghdr *nlh)
+{
+	const struct nlattr *attr, *option;
+
+	mnl_attr_for_each(attr, nlh, sizeof(struct tcmsg)) {
+		if (mnl_attr_get_type(attr) != TCA_OPTIONS)
+			continue;
+		mnl_attr_for_each_nested(option, attr) {
+			if (mnl_attr_get_type(option) == TCA_BPF_NAME)
+				return has_payload(option, NAME, sizeof(NAME));
+			if (mnl_attr_get_type(option) == TCA_BPF_OPS)
+				return has_payload(option, classic, sizeof(classic));
+		}
+	}
+
+	return false;
+}
 
 static int note_filter(const struct nlmsghdr *nlh, void *data)
 {
@@ -55,7 +86,10 @@ static int note_filter(const struct nlmsghdr *nlh, void *data)
 	struct filters *f = data;
 
 	f->has_any = true;
-	f->has_ours |= tcm->tcm_handle == HANDLE && tcm->tcm_info == INFO;
+	if (tcm->tcm_handle == HANDLE && tcm->tcm_info == INFO) {
+		f->has_ours = true;
+		f->is_current = has_current_program(nlh);
+	}
 
 	return 0;
 }
@@ -69,10 +103,18 @@ static int list_filters(struct nl *nl, int index, uint32_t parent, struct filter
 
 int tc_mark_filter_exists(struct nl *nl, int index, struct err *e)
 {
-	struct filters f = { false, false };
+	struct filters f = { 0 };
 	const int r = list_filters(nl, index, TC_H_MIN_INGRESS, &f, e);
 
 	return r < 0 ? r : f.has_ours;
+}
+
+int tc_mark_filter_is_current(struct nl *nl, int index, struct err *e)
+{
+	struct filters f = { 0 };
+	const int r = list_filters(nl, index, TC_H_MIN_INGRESS, &f, e);
+
+	return r < 0 ? r : f.is_current;
 }
 
 /* Return: the program's descriptor, or -1.  TC_ACT_UNSPEC passes a packet on to later filters. */
@@ -81,7 +123,7 @@ static int load_program(void)
 	static const struct bpf_insn program[] = {
 		{ BPF_LDX | BPF_MEM | BPF_W, BPF_REG_2, BPF_REG_1,
 		  offsetof(struct __sk_buff, mark) },
-		{ BPF_JMP | BPF_JSET | BPF_K, BPF_REG_2, 0, 2, TC_MARK_FILTER_BIT },
+		{ BPF_JMP | BPF_JSET | BPF_K, BPF_REG_2, 0, 2, (int32_t)TC_MARK_FILTER_BIT },
 		{ BPF_ALU64 | BPF_MOV | BPF_K, BPF_REG_0, 0, 0, TC_ACT_SHOT },
 		{ BPF_JMP | BPF_EXIT },
 		{ BPF_ALU | BPF_AND | BPF_K, BPF_REG_2, 0, 0, ~TC_MARK_FILTER_BIT },
@@ -103,12 +145,6 @@ static int load_program(void)
 
 int tc_mark_filter_add(struct nl *nl, int index, struct err *e)
 {
-	static const struct sock_filter classic[] = {
-		BPF_STMT(BPF_LD | BPF_W | BPF_ABS, (uint32_t)(SKF_AD_OFF + SKF_AD_MARK)),
-		BPF_JUMP(BPF_JMP | BPF_JSET | BPF_K, TC_MARK_FILTER_BIT, 0, 1),
-		BPF_STMT(BPF_RET | BPF_K, (uint32_t)TC_ACT_UNSPEC),
-		BPF_STMT(BPF_RET | BPF_K, TC_ACT_SHOT),
-	};
 	AUTO_FD int fd = load_program();
 	struct nlattr *options;
 	struct nlmsghdr *req;
@@ -134,7 +170,7 @@ int tc_mark_filter_add(struct nl *nl, int index, struct err *e)
 
 int tc_mark_filter_del(struct nl *nl, int index, struct err *e)
 {
-	struct filters left = { false, false };
+	struct filters left = { 0 };
 	int r = tc_mark_filter_exists(nl, index, e);
 
 	if (r <= 0)

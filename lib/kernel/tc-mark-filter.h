@@ -14,13 +14,20 @@
 struct err;
 struct nl;
 
-#define TC_MARK_FILTER_BIT  0x1000000
+/* Mullvad's mark 0x6d6f6c65 and Tailscale's 0xff0000 lack it.  Release 2.1.0 used 0x1000000. */
+#define TC_MARK_FILTER_BIT  0x80000000U
 #define TC_MARK_FILTER_PREF 104 /* as in `tc filter del dev NAME ingress pref 104` */
 
 /* Whether the interface @index has the filter.  Return: 1, 0 or a negative errno. */
 int tc_mark_filter_exists(struct nl *nl, int index, struct err *e);
 
-/* Add or replace the filter.  Return: 0; -ENOENT if the kernel lacks cls_bpf; or another errno. */
+/* Likewise, but 0 for the filter of an earlier release, which tests another bit. */
+int tc_mark_filter_is_current(struct nl *nl, int index, struct err *e);
+
+/*
+ * Add the filter, or replace it atomically.
+ * Return: 0; -ENOENT if the kernel lacks cls_bpf; or another errno.
+ */
 int tc_mark_filter_add(struct nl *nl, int index, struct err *e);
 
 /* Delete it, and a clsact qdisc that has no other filter.  Return: 0, also without it; or an errno. */

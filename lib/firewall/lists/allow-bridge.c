@@ -121,12 +121,17 @@ static const struct nft_rule input[] = {
 	{ 0 },
 };
 
-static_assert(TC_MARK_FILTER_BIT == 0x1000000, "MARK");
+static_assert(TC_MARK_FILTER_BIT == 0x80000000, "MARK");
 
 /* Not part of a struct ruleset, whose chains are deleted for a new layout: elements jump to it. */
-static const struct nft_chain mark_chain = { &ruleset_bridge_table, "allow_mark" };
+static const struct nft_chain mark_chain = { &ruleset_bridge_table, "allow_flag" };
+/*
+ * The same of release 2.1.0, with another bit.  Each network leaves it by itself: first its elements,
+ * then its filter.  In between the filter drops the network's packets.
+ */
+static const struct nft_chain old_mark_chain = { &ruleset_bridge_table, "allow_mark" };
 static const struct nft_rule mark[] = {
-	{ "the lists are in place", "meta mark set meta mark | 0x1000000 accept" },
+	{ "the lists are in place", "meta mark set meta mark | 0x80000000 accept" },
 	{ 0 },
 };
 
@@ -331,7 +336,7 @@ struct actual {
 	struct strlist chains, sets; /* of the network */
 	struct strlist shared_sets;
 	struct owned_elements elements;
-	bool has_other_networks, has_mark_chain;
+	bool has_other_networks, has_mark_chain, has_old_mark_chain;
 };
 
 static void actual_clear(struct actual *s)
@@ -377,6 +382,9 @@ static int actual_read(struct nl *nft, struct actual *s, struct err *e)
 
 	s->has_mark_chain = r > 0;
 	if (r >= 0)
+		r = nft_get_chain(nft, &old_mark_chain, &state, e);
+	s->has_old_mark_chain = r > 0;
+	if (r >= 0)
 		r = nft_each_chain(nft, &ruleset_inet_table, note_chain, s, e);
 	for (size_t i = 0; r >= 0 && i < N_RULESETS; i++)
 		if ((r = ruleset_probe_installed(nft, &rulesets[i], &s->shared[i], e)) >= 0)
@@ -385,11 +393,17 @@ static int actual_read(struct nl *nft, struct actual *s, struct err *e)
 	return r < 0 ? r : owned_elements_find(nft, shared_sets, ours, &s->elements, e);
 }
 
+static bool jumps_to_old_mark_chain(const struct owned_element *x)
+{
+	return x->data.len > 0 && strcmp((const char *)x->data.b, old_mark_chain.name) == 0;
+}
+
 static bool has_element(const struct owned_elements *owned, const struct owned_element *x)
 {
 	for (size_t i = 0; i < owned->n; i++)
 		if (owned->list[i].set == x->set && nft_value_equal(&owned->list[i].key, &x->key))
-			return true;
+			return jumps_to_old_mark_chain(&owned->list[i]) ==
+			       jumps_to_old_mark_chain(x);
 
 	return false;
 }
@@ -546,6 +560,8 @@ static void put_shared_deletions(struct nft_batch *b, const struct actual *s)
 			nft_del_set(b, shared_sets[i]);
 	if (s->has_mark_chain)
 		nft_del_chain(b, &mark_chain);
+	if (s->has_old_mark_chain)
+		nft_del_chain(b, &old_mark_chain);
 }
 
 /* Return: 1 if nftables differed from @d, 0, -ERESTART or -EINTR to retry, or another errno. */
@@ -618,7 +634,7 @@ static int install_lists(const struct allow_bridge *a, const struct desired *d, 
 		return r;
 	if (!d->fails_closed)
 		return 0;
-	r = tc_mark_filter_exists(a->route, index, e);
+	r = tc_mark_filter_is_current(a->route, index, e);
 	if (r == 0)
 		r = tc_mark_filter_add(a->route, index, e);
 	if (r == -ENOENT && !allow_lists_have_keywords(a->lists))
@@ -746,6 +762,11 @@ int allow_bridge_check(const struct allow_bridge *a, struct err *e)
 	if (has_filter != d.fails_closed)
 		return err_cni(e, CNI_E_CHECK, "the bridge %s %s the tc filter of an allow-list",
 			       bridge, has_filter ? "still has" : "lacks");
+	if (has_filter && (r = tc_mark_filter_is_current(a->route, a->link->index, e)) <= 0)
+		return r
+			       ?: err_cni(e, CNI_E_CHECK,
+					  "the bridge %s has the tc filter of an earlier release",
+					  bridge);
 
 	return d.fails_closed;
 }

@@ -4,6 +4,7 @@
 #include <net/if_arp.h>
 
 #include "cli/doctor/doctor.h"
+#include "host/why/allow-list-steps.h"
 #include "host/why/tunnel-only.h"
 #include "lib/base/cleanup.h"
 #include "lib/firewall/lists/allow-bridge.h"
@@ -63,6 +64,7 @@ static void check_tunnels(struct doctor *d, const struct network *net,
 static int check_network(struct doctor *d, const struct network *net, struct err *e)
 {
 	AUTO(allow_list_clear) struct allow_list egress = { 0 }, ingress = { 0 };
+	char text[ALLOW_ENTRY_STRLEN];
 
 	allow_conf_get_list(net->conf, ALLOW_EGRESS, &egress);
 	allow_conf_get_list(net->conf, ALLOW_INGRESS, &ingress);
@@ -73,6 +75,11 @@ static int check_network(struct doctor *d, const struct network *net, struct err
 	if ((egress.is_set || ingress.is_set) && allow_conf_is_audit(net->conf))
 		doctor_report(d, CAUSE_ALLOW_LIST_AUDIT, net->name);
 	check_tunnels(d, net, &egress);
+	for (size_t i = 0; d->nft && i < egress.n; i++)
+		if (is_name_entry_full(d->nft, net->name, &egress.entries[i]))
+			doctor_report(d, CAUSE_ALLOW_NAME_FULL, net->name,
+				      allow_entry_format(&egress.entries[i], text),
+				      cause_arg_int(ALLOW_NAME_SET_SIZE));
 
 	return allow_list_has_kind(&egress, ALLOW_INTERNET) ||
 			       allow_list_has_kind(&egress, ALLOW_LAN) ||

@@ -156,6 +156,63 @@ bool diagnose_unlisted_name(struct why *w)
 			 allow_entry_format(&entry, text));
 }
 
+static int count_address(const struct nft_elem *, void *n)
+{
+	++*(size_t *)n;
+
+	return 0;
+}
+
+bool is_name_entry_full(struct nl *nft, const char *network, const struct allow_entry *entry)
+{
+	for (int v6 = 0; entry->kind == ALLOW_NAME && v6 <= 1; v6++) {
+		char name[ALLOW_OBJECT_STRLEN];
+		const struct nft_set set = { &ruleset_inet_table, name,
+					     .key = { v6 ? NFT_TYPE_IPV6 : NFT_TYPE_IPV4 } };
+		size_t n = 0;
+
+		allow_name_set(network, entry, v6 ? AF_INET6 : AF_INET, name);
+		if (nft_dump_elems(nft, &set, count_address, &n, NULL) >= 0 &&
+		    n >= ALLOW_NAME_SET_SIZE)
+			return true;
+	}
+
+	return false;
+}
+
+static bool blame_full_entry_of(struct why *w, struct nl *nft, const struct network *net)
+{
+	AUTO(allow_list_clear) struct allow_list list = { 0 };
+	char text[ALLOW_ENTRY_STRLEN];
+
+	allow_conf_get_list(net->conf, ALLOW_EGRESS, &list);
+	for (const struct allow_entry *x = list.entries; x < list.entries + list.n; x++)
+		if (allow_entry_matches_name(x, w->host) && is_name_entry_full(nft, net->name, x))
+			return why_blame(w, CAUSE_ALLOW_NAME_FULL, net->name,
+					 allow_entry_format(x, text),
+					 cause_arg_int(ALLOW_NAME_SET_SIZE));
+
+	return false;
+}
+
+bool diagnose_full_name_entry(struct why *w)
+{
+	AUTO(nl_closep) struct nl *nft = NULL;
+	const struct inventory_endpoint *ep;
+	size_t at = 0;
+
+	while (w->client.is_container && (ep = next_container_attachment(w, w->client.name, &at))) {
+		const struct network *net = store_network_by_name(&w->store, ep->network);
+
+		if (net && allow_conf_has_list(net->conf, ALLOW_EGRESS) &&
+		    (nft || nl_open(NETLINK_NETFILTER, &nft, NULL) == 0) &&
+		    blame_full_entry_of(w, nft, net))
+			return true;
+	}
+
+	return false;
+}
+
 static bool blame_filter_of(struct why *w, const struct why_end_point *point)
 {
 	const struct inventory_endpoint *ep;

@@ -5,15 +5,21 @@
 
 #include <stdbool.h>
 
+struct allow_entry;
+struct nl;
 struct trace_drop;
 struct why;
 
 /* Whether the rule belongs to an allow-list or a plain ACL.  Doctor treats those as intended. */
 bool is_allow_list_rule(const struct trace_drop *d);
 
+/* Whether @entry is a name whose set of either family has no room for another address. */
+bool is_name_entry_full(struct nl *nft, const char *network, const struct allow_entry *entry);
+
 /* Each returns whether it has found the cause. */
 bool diagnose_allow_list_rule(struct why *w);	/* of w->packet.drop */
 bool diagnose_unlisted_name(struct why *w);	/* w->host does not resolve */
+bool diagnose_full_name_entry(struct why *w);	/* likewise */
 bool diagnose_allow_list_filter(struct why *w); /* the tc filter drops everything after a flush */
 
 #endif

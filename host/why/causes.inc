@@ -304,6 +304,8 @@ CAUSE(NOT_ON_ALLOW_LIST, NULL, "the list {1} of network {2} has no entry that al
 CAUSE(ALLOW_LIST_EXCEPTS, NULL, "the list {1} of network {2} refuses it by the entry {3}", "heddle network update --{1}-rm {3} {2}")
 CAUSE(NAME_NOT_ON_ALLOW_LIST, NULL, "the list allow-egress of network {1} does not let {client} resolve {host}",
       "heddle network update --allow-egress-add {2} {1}")
+CAUSE(ALLOW_NAME_FULL, NULL, "the entry {2} in the egress list of network {1} holds {3} addresses, its limit, so lookups with new ones fail",
+      "Replace it by several narrower entries, or by a CIDR.")
 CAUSE(NOT_ON_ACL, NULL, "the {1} list of network {2} has no rule for {3} and port {4}", "Add such a rule to the firewall's key {1} in {5}.")
 CAUSE(ALLOW_LIST_SOURCE, NULL, "a network with an egress list drops packets from {1}, which this host does not route to that network",
       "Send from the container's own address.")

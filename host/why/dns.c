@@ -464,7 +464,8 @@ static bool explain_external_dns_name(struct why *w, const struct resolver_resul
 
 	if (strncmp(w->host, "host.", 5) == 0 && strstr(w->host, ".internal"))
 		return why_blame(w, CAUSE_NAME_OF_HOST);
-	if (diagnose_unlisted_name(w) || (strchr(w->host, '.') && diagnose_tunnel_dns(w)))
+	if (diagnose_unlisted_name(w) || diagnose_full_name_entry(w) ||
+	    (strchr(w->host, '.') && diagnose_tunnel_dns(w)))
 		return true;
 	if (resolve_name(NULL, w->host, &own, NULL) == 0 && w->client.is_container &&
 	    ip_is_set(&own.listed))

@@ -2,12 +2,13 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # shellcheck disable=SC2154 # bats sets output
 #
-# allow-comments - lists from a file, and the warnings about entries that do not mean what they seem to
+# allow-entries - lists from a file, and the messages about entries that do not do what they seem to
 #
-# covers: conf-examples/allow-egress.txt cli/network-option-flags.* lib/base/allow-list.* libexec/netavark/create.c
+# covers: conf-examples/allow-egress.txt cli/network-option-flags.* lib/base/allow-list.* libexec/netavark/create.c host/why/allow-list-steps.*
 
 bats_require_minimum_version 1.5.0
 load ../../lib/cluster
+load ../../lib/engine
 
 setup() { hosts_setup; }
 teardown() { hosts_teardown; }
@@ -38,4 +39,19 @@ egress() { heddle a network inspect web | jq -r '.[0].Options["allow-egress"]'; 
 	[[ $output != *warning* ]]
 	run -0 create internet,host:5432
 	[[ $output != *warning* ]]
+}
+
+@test "why and doctor name an entry that is full" {
+	local set
+	host_start a
+	stub_resolver a
+	heddle a network create --allow-egress '*.b.example:443' web
+	container_attach a c1 --network web
+	on_host a sh -c 'mkdir -p /etc/netns/c1; echo nameserver 169.254.53.53 >/etc/netns/c1/resolv.conf'
+	set=$(on_host a nft -j list sets | jq -r '.nftables[].set.name // empty | select(test("_name_.*4$"))')
+	[[ $(heddle a doctor) != *'its limit'* ]]
+	on_host a nft -f - <<<"add element inet heddle $set { $(printf '%s,' 198.18.{0..15}.{0..255}) }"
+	run heddle a why c1 a.b.example:443
+	[[ $output == *'the entry *.b.example:443 in the egress list of network web holds 4096 addresses'* ]]
+	[[ $(heddle a doctor) == *'holds 4096 addresses, its limit'* ]]
 }

@@ -321,6 +321,13 @@ results_read() {
 	assert_silent
 }
 
+@test "a stored network whose DNS queries are bound to a tunnel keeps that" {
+	on_host a sh -c "cat >$NETWORKS/tunnelled.json" <"$TOP_DIR/tests/stored/podman-2.json"
+	podman_start one tunnelled
+	assert_ok
+	on_host a sh -c 'grep " servers=127.0.0.8 via=wg0" /run/heddle/names/*/tunnelled'
+}
+
 @test "create: host bits, a lease range with one bound, and mode=managed are accepted" {
 	podman_create looms '.subnets = [{subnet: "10.81.0.1/24", lease_range: {start_ip: "10.81.0.50"}},
 		{subnet: "fd00:1:2:3:4::/64", lease_range: {end_ip: "fd00:1:2:3::9"}}] | .options = {mode: "managed"}'

@@ -17,7 +17,7 @@
 #include "lib/firewall/ruleset/ruleset.h"
 
 /* Raise it when the rules change, so that a repair replaces those of an earlier release. */
-#define RULES_VERSION 1
+#define RULES_VERSION 2
 
 #define MATCH_STRLEN 160
 
@@ -301,7 +301,10 @@ static const char *format_port_match(const struct writer *w, const struct allow_
 	return buf;
 }
 
-/* The match for an entry's address or interface, with a final space; or "". */
+/*
+ * The match for an entry's address or interface, with a final space; or "".  A name's match restarts
+ * the address's timeout, so it must be the last of its rule.
+ */
 static const char *format_peer_match(const struct writer *w, const struct allow_entry *entry,
 				     uint8_t family, char buf[MATCH_STRLEN])
 {
@@ -312,7 +315,8 @@ static const char *format_peer_match(const struct writer *w, const struct allow_
 	if (entry->kind == ALLOW_DEV)
 		snprintf(buf, MATCH_STRLEN, "oifname \"%.15s\" ", entry->name);
 	else if (entry->kind == ALLOW_NAME)
-		snprintf(buf, MATCH_STRLEN, "%s daddr @%s ", get_ip_word(family),
+		snprintf(buf, MATCH_STRLEN, "%1$s daddr @%2$s update @%2$s { %1$s daddr } ",
+			 get_ip_word(family),
 			 allow_name_set(w->r->lists->network, entry, family, set));
 	else if (ip_is_set(&entry->cidr.addr) && entry->cidr.len == 0)
 		snprintf(buf, MATCH_STRLEN, "meta nfproto %s ",

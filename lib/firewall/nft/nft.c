@@ -840,6 +840,9 @@ static void parse_nft_element_attr(const struct nlattr *nest, struct nft_elem *r
 		case NFTA_SET_ELEM_USERDATA:
 			read_comment_udata(attr, NFTNL_UDATA_SET_ELEM_COMMENT, ret->comment);
 			break;
+		case NFTA_SET_ELEM_EXPIRATION:
+			ret->expires_s = (uint32_t)(be64toh(mnl_attr_get_u64(attr)) / 1000);
+			break;
 		default:
 			break;
 		}

@@ -96,7 +96,7 @@ struct nft_set {
 	 */
 	uint8_t raw_offset, raw_bits;
 	uint32_t size;		/* with @timeout_s: the most elements; 0: 65,535 */
-	bool filled_by_netlink; /* with @timeout_s: not by rules */
+	bool filled_by_netlink; /* with @timeout_s: rules only renew its elements */
 };
 
 /* A base chain with policy accept, or a regular chain. */
@@ -369,6 +369,7 @@ struct nft_elem {
 	struct nft_value key;
 	struct nft_value data;		/* of a map */
 	char comment[NFT_COMMENT_SIZE]; /* "" if it has none */
+	uint32_t expires_s;		/* the time that it has left, in a set with a timeout */
 };
 
 /* Return: 1, 0 if there is no such element, set or table, or a negative errno. */

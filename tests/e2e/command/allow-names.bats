@@ -97,10 +97,7 @@ name_sets() { in_ns host nft -j list sets | jq -r '.nftables[].set.name // empty
 }
 
 @test "a listed name opens its IPv6 address, and its AAAA record resolves without IPv6 too" {
-	in_ns host ip address add 2001:db8:1::10/64 dev wan0 nodad
-	in_ns far ip address add 2001:db8:1::1/64 dev eth0 nodad
-	in_ns far ip address add 2001:db8::1 dev eth0 nodad
-	in_ns host ip route add 2001:db8::/64 via 2001:db8:1::1
+	far_gets_ipv6
 	attach_with --allow-egress '*.b.example:443'
 	assert_dns_answers <<<'web ip-203-0-113-1.b.example AAAA: NOERROR 2001:db8::1'
 	heddle_ok detach web
@@ -176,4 +173,45 @@ name_sets() { in_ns host nft -j list sets | jq -r '.nftables[].set.name // empty
 	heddle_ok network update --allow-egress internet:80 agents
 	resolve 203.0.113.1 a.example
 	is_closed 203.0.113.1
+}
+
+# expire_in SECONDS ADDRESS: shorten the time that the address has left in the only set of its family
+expire_in() {
+	local set
+	set=$(name_sets)
+	[[ $2 != *:* ]] || set=${set%4}6
+	in_ns host nft "delete element inet heddle $set { $2 }; add element inet heddle $set { $2 expires ${1}s }"
+}
+# seconds_left ADDRESS: in any name's set; nothing if none has it
+seconds_left() {
+	in_ns host nft -j list table inet heddle |
+		jq --arg ip "$1" '.nftables[].set // empty | select(.name | test("_name_")) | .elem[]?.elem | select(.val == $ip).expires'
+}
+has_expired() { [[ -z $(seconds_left "$1") ]]; }
+far_gets_ipv6() {
+	in_ns host ip address add 2001:db8:1::10/64 dev wan0 nodad
+	in_ns far ip address add 2001:db8:1::1/64 dev eth0 nodad
+	in_ns far ip address add 2001:db8::1 dev eth0 nodad
+	in_ns host ip route add 2001:db8::/64 via 2001:db8:1::1
+}
+
+@test "each connection that a name allows renews its address, and an unused address expires" {
+	local address
+	far_gets_ipv6
+	attach_with --allow-egress '*.b.example:443' --ipv6 --subnet fd00:81::/64
+	resolve 203.0.113.1 b.example
+	resolve 203.0.113.2 b.example
+	assert_dns_answers <<<'web ip-203-0-113-1.b.example AAAA: NOERROR 2001:db8::1'
+	for address in 203.0.113.1 2001:db8::1; do
+		expire_in 600 $address
+		is_closed $address 80
+		(($(seconds_left $address) <= 600))
+		is_open $address
+		(($(seconds_left $address) > 3000))
+	done
+	expire_in 1 203.0.113.2
+	wait_for has_expired 203.0.113.2
+	is_closed 203.0.113.2
+	has_expired 203.0.113.2
+	[[ $(names_upstream_queries | wc -l) == 3 ]] || fail "heddle has made a lookup: $(names_upstream_queries)"
 }

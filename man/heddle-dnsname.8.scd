@@ -176,6 +176,10 @@ _/run/heddle/names/INODE/NETWORK_
 _/run/cni/heddle.lookups/INODE/NETWORK_
 	Up to 1,024 outside names that the containers of a network with an egress list have looked up. It is removed with the network.
 
+_/run/cni/heddle.lookups/INODE/NETWORK_:addresses
+	The public addresses that these lookups have returned, from which the sets of the list's names are refilled. It has at most 3.3 MiB,
+	and is removed with the network.
+
 # SEE ALSO
 
 *heddle*(8), *heddle-bridge*(8), *heddle-network*(8), *heddle-repair*(8)

@@ -20,6 +20,7 @@
 #include "ipam/lease.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/names/address-record.h"
 #include "lib/names/lookup-log.h"
 #include "lib/base/file.h"
 #include "lib/base/text.h"
@@ -173,6 +174,7 @@ int network_remover_remove(const struct network_remover *remover, const struct n
 
 	if (r < 0)
 		return r;
+	address_record_remove(net->name);
 	lookup_log_remove(net->name);
 	if (net->origin == NETWORK_OURS && !net->config_only &&
 	    is_cluster_network(remover->env, net)) {

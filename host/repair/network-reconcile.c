@@ -17,6 +17,7 @@
 #include "host/networks/cluster-network.h"
 #include "host/networks/store.h"
 #include "host/repair/forbidden-connections.h"
+#include "host/repair/name-addresses.h"
 #include "host/repair/network-mtu.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
@@ -349,6 +350,14 @@ static int remove_unused_lists(const struct network *net, struct err *e)
 	return allow_bridge_remove(net->name, net->link, e);
 }
 
+static void refill_name_sets(const struct network_run *run)
+{
+	struct err why = { 0 };
+
+	if (name_addresses_sync(run->net, &why) < 0)
+		reconcile_add_network_row(run->report->failed, run->net, "network", why.msg);
+}
+
 static int apply_network_file(struct network_run *run, enum repair_attachments when, struct err *e)
 {
 	const bool is_changed = run->record.is_held ||
@@ -366,11 +375,16 @@ static int apply_network_file(struct network_run *run, enum repair_attachments w
 		r = applied_config_validate(run->env, run->net, e);
 	if (r < 0 || (is_changed && (r = record_intent(run, e)) < 0))
 		return r;
+	/* A failure must not keep the new settings from being applied. */
+	if (is_changed && run->report->how != REPAIR_DRY_RUN)
+		(void)name_addresses_save(run->net->name, former, NULL);
 	if (when == ATTACHMENTS_ALWAYS || (when == ATTACHMENTS_IF_CHANGED && is_changed && former &&
 					   (was_held || !json_equal(former, run->net->conf))))
 		r = repair_network_attachments(run, e);
 	else if (when == ATTACHMENTS_IF_CHANGED)
 		r = repair_late_attachments(run, e);
+	if (r == 0 && former && run->report->how != REPAIR_DRY_RUN)
+		refill_name_sets(run);
 	if (r == 0 && is_changed && former && run->report->how != REPAIR_DRY_RUN)
 		r = forbidden_connections_cut(&run->store, run->net, former, e);
 	if (r == 0 && is_changed && !former && run->report->how != REPAIR_DRY_RUN)

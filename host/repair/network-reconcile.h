@@ -3,7 +3,8 @@
  * network-reconcile - apply a network's file to its running attachments
  *
  *	1. repair each attachment by the current config (host/attachments/applied-config.h)
- *	2. end the connections that are now forbidden (forbidden-connections.h)
+ *	2. refill the sets of names (name-addresses.h), and end the connections that are now forbidden
+ *	   (forbidden-connections.h)
  *	3. set the MTU (network-mtu.h)
  *	4. record the file as applied
  *

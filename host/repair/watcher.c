@@ -25,6 +25,7 @@
 #include "host/networks/podman-mirror.h"
 #include "host/networks/store.h"
 #include "host/repair/cache-rebuild.h"
+#include "host/repair/name-addresses.h"
 #include "host/repair/network-reconcile.h"
 #include "host/repair/misplaced-elements.h"
 #include "host/repair/work-queue.h"
@@ -76,6 +77,7 @@ struct watcher {
 	int files;	  /* inotify on the config directories */
 	int64_t files_at; /* when to look for changed files */
 	bool files_changed;
+	int64_t names_at; /* when to save the addresses of listed names */
 	pid_t health_reporter;
 	struct work_queue queue;
 	struct worker workers[N_WORKERS];
@@ -317,11 +319,15 @@ static void scan_cache_for_new_containers(struct watcher *w)
 
 /* ---- changed config files ------------------------------------------------------------------ */
 
-/* A file that is missing or cannot be parsed is not in the store, and so changes nothing. */
+/*
+ * A file that is missing or cannot be parsed is not in the store, and so changes nothing.  A network
+ * with listed names is also queued periodically, which saves their addresses (name-addresses.h).
+ */
 static void enqueue_changed_networks(struct watcher *w)
 {
 	AUTO(store_clear) struct store s = { 0 };
 	const int64_t now = clock_ms();
+	bool has_names = false;
 
 	store_watch_conf_dirs(w->env, w->files);
 	if (store_load_skip_bridge_subnet(w->env, &s, NULL) == 0)
@@ -329,16 +335,23 @@ static void enqueue_changed_networks(struct watcher *w)
 					       &w->health_reporter);
 	for (size_t i = 0; i < s.n; i++) {
 		AUTO_FREE char *key = xasprintf(KEY_NETWORK "%s", s.networks[i].name);
+		const bool lists_names = name_addresses_are_listed(s.networks[i].conf);
 
-		if (network_has_new_file(w->env, &s.networks[i]))
+		has_names |= lists_names;
+		if ((lists_names && w->names_at <= now) ||
+		    network_has_new_file(w->env, &s.networks[i]))
 			work_queue_add(&w->queue, key, now);
 	}
+	if (!has_names)
+		w->names_at = WORK_NEVER;
+	else if (w->names_at <= now || w->names_at == WORK_NEVER)
+		w->names_at = now + NAME_ADDRESSES_SYNC_MS;
 	if (w->files_changed)
 		w->files_at = now + RESCAN_MS;
 	else if (w->files < 0 || store_has_symlinks(w->env))
 		w->files_at = now + POLL_FILES_MS;
 	else
-		w->files_at = WORK_NEVER;
+		w->files_at = w->names_at;
 	w->files_changed = false;
 }
 

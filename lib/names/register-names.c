@@ -20,6 +20,7 @@
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
+#include "lib/names/address-record.h"
 #include "lib/names/docker-dns.h"
 #include "lib/names/dns-policy.h"
 #include "lib/names/lookup-log.h"
@@ -283,7 +284,8 @@ static int apply_dns_registration(const struct registration *reg,
 	host_address_fill_zone_entry(reg->rq, &entry);
 	r = zone_put_entry(zone_dir(), reg->rq->network, reg->domain, &entry, e);
 	if (r == 0 && entry.list != ZONE_LIST_NONE)
-		r = lookup_log_create(reg->rq->network, e);
+		r = lookup_log_create(reg->rq->network, e)
+			    ?: address_record_create(reg->rq->network, e);
 	/* After an ADD, the Docker driver does this. */
 	if (r == 0 && reg->rq->command == CNI_REPAIR)
 		r = docker_dns_guard_sync(reg->rq->netns, NULL, e);

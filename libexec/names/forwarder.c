@@ -16,6 +16,7 @@
 #include "lib/base/memory.h"
 #include "lib/base/strlist.h"
 #include "lib/cni/container-name.h"
+#include "lib/names/address-record.h"
 #include "lib/names/dns-answer.h"
 #include "lib/names/dns-policy.h"
 #include "lib/names/lookup-log.h"
@@ -24,7 +25,7 @@
 #include "libexec/names/upstream.h"
 
 #define DNS_PORT    53
-#define TTL_MAX_S   60 /* so that clients soon fill a set again after a flush */
+#define TTL_MAX_S   60 /* so that no client caches an address for longer than it is allowed */
 #define LOG_EVERY_S 60.0
 
 /* A query from a container that has an egress list. */
@@ -35,9 +36,11 @@ struct listed_query {
 	struct pending_record {
 		char *network;
 		struct lookup_record record;
+		struct strlist entry_names; /* of the entries that cover the name */
 	} * records;
 	size_t n_records;
-	ev_io writer; /* while the response is held */
+	bool is_audited; /* the name may be listed soon */
+	ev_io writer;	 /* while the response is held */
 	uint8_t *response;
 	size_t response_len;
 	uint8_t servfail[DNS_UDP_SIZE];
@@ -84,12 +87,28 @@ static void log_addresses(const struct listed_query *q, const struct dns_answer 
 	}
 }
 
+static void record_addresses(const struct pending_record *p, const struct dns_answer *answer)
+{
+	const int64_t until = address_record_now() + ALLOW_NAME_SET_TIMEOUT_S;
+	AUTO_FD int fd = answer->n > 0 ? address_record_open(p->network) : -1;
+
+	for (size_t i = 0; fd >= 0 && i < answer->n; i++) {
+		for (size_t k = 0; k < p->entry_names.n; k++)
+			address_record_add(fd, p->entry_names.v[k], true, &answer->addresses[i],
+					   until);
+		if (!strlist_has(&p->entry_names, p->record.name))
+			address_record_add(fd, p->record.name, false, &answer->addresses[i], until);
+	}
+}
+
 /* ---- the response ---------------------------------------------------------- */
 
 static void free_listed_query(struct listed_query *q)
 {
-	for (size_t i = 0; i < q->n_records; i++)
+	for (size_t i = 0; i < q->n_records; i++) {
 		free(q->records[i].network);
+		strlist_clear(&q->records[i].entry_names);
+	}
 	free(q->records);
 	strlist_clear(&q->sets);
 	free(q->response);
@@ -156,8 +175,18 @@ static void on_upstream_response(const uint8_t *response, size_t len, void *data
 	int r = dns_answer_parse(response, len, &answer);
 
 	log_addresses(q, &answer);
-	if (q->sets.n == 0 || (r == 0 && answer.n == 0)) {
+	for (size_t i = 0; r == 0 && i < q->n_records; i++)
+		record_addresses(&q->records[i], &answer);
+	if (r == 0 ? answer.n == 0 || (q->sets.n == 0 && !q->is_audited) : q->sets.n == 0) {
 		finish_listed_query(q, response, len);
+		return;
+	}
+	q->response = memcpy(xmalloc(len), response, len);
+	q->response_len = len;
+	if (r == 0)
+		dns_answer_limit_ttls(q->response, len, TTL_MAX_S);
+	if (q->sets.n == 0) {
+		finish_listed_query(q, q->response, len);
 		return;
 	}
 	if (r == 0)
@@ -169,9 +198,6 @@ static void on_upstream_response(const uint8_t *response, size_t len, void *data
 		fail_listed_query(q, r);
 		return;
 	}
-	q->response = memcpy(xmalloc(len), response, len);
-	q->response_len = len;
-	dns_answer_limit_ttls(q->response, len, TTL_MAX_S);
 	ev_io_init(&q->writer, on_sets_written, r, EV_READ);
 	q->writer.data = q;
 	ev_io_start(q->forwarder->loop, &q->writer);
@@ -251,13 +277,19 @@ static void add_list_of_attachment(struct listed_query *q, const struct dns_rout
 {
 	char set[ALLOW_OBJECT_STRLEN];
 	struct allow_entry listed;
+	struct strlist *names;
 	size_t cursor = 0;
 
 	q->records = xreallocarray(q->records, q->n_records + 1, sizeof(*q->records));
 	q->records[q->n_records++] = (struct pending_record){ xstrdup(at->network),
 							      make_lookup_record(at->entry, name) };
-	while (dns_policy_find_listed(at->entry, name, &cursor, &listed))
+	q->is_audited |= at->entry->list == ZONE_LIST_AUDITED;
+	names = &q->records[q->n_records - 1].entry_names;
+	while (dns_policy_find_listed(at->entry, name, &cursor, &listed)) {
 		strlist_add_csv(&q->sets, allow_name_set(at->network, &listed, AF_INET, set));
+		if (!strlist_has(names, listed.name))
+			strlist_add(names, listed.name);
+	}
 }
 
 /* Return: NULL if none of the client's networks has a list. */

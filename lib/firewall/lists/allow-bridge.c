@@ -21,6 +21,7 @@
 #include "lib/base/strlist.h"
 #include "lib/cni/owner-tag.h"
 #include "lib/firewall/lists/allow-rules.h"
+#include "lib/firewall/lists/name-sets.h"
 #include "lib/firewall/nft/nft-rule.h"
 #include "lib/firewall/ruleset/owned-nft-elements.h"
 #include "lib/firewall/ruleset/ruleset.h"
@@ -30,6 +31,7 @@
 #include "lib/kernel/nl.h"
 #include "lib/kernel/sysctl.h"
 #include "lib/kernel/tc-mark-filter.h"
+#include "lib/names/address-record.h"
 
 /* The comment of a network's elements, and its bridge's alias: "allow_4b5e57f6eb2f_ web". */
 #define PREFIX	   "allow_"
@@ -549,6 +551,23 @@ static void put_additions(struct nft_batch *b, const struct desired *d, const st
 			nft_add_elem(b, x->set, &x->key, x->data.len ? &x->data : NULL, d->comment);
 }
 
+/* In the transaction that creates the sets, so that no connection finds them empty. */
+static void put_recorded_addresses(struct nft_batch *b, const struct allow_rules *rules,
+				   const struct actual *s)
+{
+	AUTO(address_record_clear) struct address_record record = { 0 };
+	bool is_read = false;
+
+	for (const struct allow_set *x = rules->sets; x < rules->sets + rules->n_sets; x++) {
+		if (!x->entry || strlist_has(&s->sets, x->name))
+			continue;
+		if (!is_read && address_record_read(rules->lists->network, &record, NULL) < 0)
+			return;
+		is_read = true;
+		name_set_put_recorded(b, x, &record);
+	}
+}
+
 static void put_shared_deletions(struct nft_batch *b, const struct actual *s)
 {
 	for (size_t i = 0; i < N_RULESETS; i++)
@@ -565,7 +584,8 @@ static void put_shared_deletions(struct nft_batch *b, const struct actual *s)
 }
 
 /* Return: 1 if nftables differed from @d, 0, -ERESTART or -EINTR to retry, or another errno. */
-static int try_reconcile(struct nl *nft, const struct desired *d, bool dry_run, struct err *e)
+static int try_reconcile(struct nl *nft, const struct desired *d, bool dry_run, bool refills,
+			 struct err *e)
 {
 	AUTO(actual_clear) struct actual s = { .comment = d->comment };
 	struct nft_batch b;
@@ -583,6 +603,8 @@ static int try_reconcile(struct nl *nft, const struct desired *d, bool dry_run, 
 		put_additions(&b, d, &s);
 	else if (!s.has_other_networks)
 		put_shared_deletions(&b, &s);
+	if (refills)
+		put_recorded_addresses(&b, &d->rules, &s);
 	r = nft_commit(&b, e);
 
 	return r < 0 ? r : 1;
@@ -592,8 +614,12 @@ static int reconcile(struct nl *nft, const struct desired *d, bool dry_run, stru
 {
 	int r = -ERESTART, tries = 0;
 
-	while (nft_should_retry(&r, &tries, e))
-		r = try_reconcile(nft, d, dry_run, e);
+	while (nft_should_retry(&r, &tries, e)) {
+		r = try_reconcile(nft, d, dry_run, true, e);
+		/* In a user namespace the socket's buffer cannot grow to hold many addresses. */
+		if (r == -EMSGSIZE)
+			r = try_reconcile(nft, d, dry_run, false, e);
+	}
 
 	return r == -EOPNOTSUPP && !d->rules.lists ? 0 : r;
 }

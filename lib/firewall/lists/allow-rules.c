@@ -115,6 +115,20 @@ void allow_init_refused_set(struct allow_set *ret, const char *network,
 			has_port ? "" : "_other", family, ret->name);
 }
 
+void allow_init_name_set(struct allow_set *ret, const char *network,
+			 const struct allow_entry *entry, uint8_t family)
+{
+	*ret = (struct allow_set){ .set = { .table = &ruleset_inet_table,
+					    .name = ret->name,
+					    .comment = entry->name,
+					    .key = { get_ip_type(family) },
+					    .timeout_s = ALLOW_NAME_SET_TIMEOUT_S,
+					    .size = ALLOW_NAME_SET_SIZE,
+					    .filled_by_netlink = true },
+				   .entry = entry };
+	allow_name_set(network, entry, family, ret->name);
+}
+
 static struct allow_set *append_set(struct allow_rules *r, struct nft_set set)
 {
 	struct allow_set *s = &r->sets[r->n_sets++];
@@ -166,18 +180,10 @@ static void append_scope_sets(struct allow_rules *r, uint8_t family)
 			.timeout_s = 1 });
 
 	format_set_name(l->network, "self", "", family, s->name);
-	for (size_t i = 0; i < l->egress.n; i++) {
-		const struct allow_entry *entry = &l->egress.entries[i];
-
-		if (entry->kind != ALLOW_NAME)
-			continue;
-		s = append_set(r, (struct nft_set){ .comment = entry->name,
-						    .key = { ip },
-						    .timeout_s = ALLOW_NAME_SET_TIMEOUT_S,
-						    .size = ALLOW_NAME_SET_SIZE,
-						    .filled_by_netlink = true });
-		allow_name_set(l->network, entry, family, s->name);
-	}
+	for (size_t i = 0; i < l->egress.n; i++)
+		if (l->egress.entries[i].kind == ALLOW_NAME)
+			allow_init_name_set(&r->sets[r->n_sets++], l->network,
+					    &l->egress.entries[i], family);
 }
 
 static void compute_version(struct allow_rules *r)

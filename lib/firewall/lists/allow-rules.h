@@ -72,7 +72,12 @@ struct allow_set {
 	struct nft_set set;
 	char name[ALLOW_OBJECT_STRLEN];
 	const struct acl *boxes; /* its elements, of its family; NULL: they are added later */
+	const struct allow_entry *entry; /* the name whose addresses it has; or NULL */
 };
+
+/* The set of allow_name_set().  @entry is borrowed. */
+void allow_init_name_set(struct allow_set *ret, const char *network,
+			 const struct allow_entry *entry, uint8_t family);
 
 /*
  * The set of refused connections: client . server . protocol, and with @has_port the port that the

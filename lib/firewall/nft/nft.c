@@ -490,6 +490,16 @@ void nft_add_elem_fields(struct nft_batch *b, const struct nft_set *set, const c
 	nft_add_elem(b, set, &p.key, p.data.len ? &p.data : NULL, comment);
 }
 
+void nft_add_expiring_elem(struct nft_batch *b, const struct nft_set *set,
+			   const struct nft_value *key, uint32_t left_s)
+{
+	struct nlattr *elem = start_nft_element_attr(b, NFT_MSG_NEWSETELEM, set);
+
+	nft_put_element_key(b->open, set, key);
+	mnl_attr_put_u64(b->open, NFTA_SET_ELEM_EXPIRATION, htobe64(1000ull * left_s));
+	mnl_attr_nest_end(b->open, elem);
+}
+
 void nft_del_elem(struct nft_batch *b, const struct nft_set *set, const struct nft_value *key)
 {
 	struct nlattr *elem = start_nft_element_attr(b, NFT_MSG_DELSETELEM, set);

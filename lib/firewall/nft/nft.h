@@ -275,6 +275,10 @@ void nft_add_elem(struct nft_batch *b, const struct nft_set *set, const struct n
 /* The same, with the fields of key and data as nft_build_key() takes them. */
 void nft_add_elem_fields(struct nft_batch *b, const struct nft_set *set, const char *comment, ...);
 
+/* As nft_add_elem(), for an element that has only @left_s of its set's timeout left. */
+void nft_add_expiring_elem(struct nft_batch *b, const struct nft_set *set,
+			   const struct nft_value *key, uint32_t left_s);
+
 /* The kernel compares the key only: the caller has checked the owner. */
 void nft_del_elem(struct nft_batch *b, const struct nft_set *set, const struct nft_value *key);
 

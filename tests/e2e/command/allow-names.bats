@@ -8,7 +8,8 @@
 # dns.py answers a name that begins with "ip-" with the address in its first label.
 #
 # covers: lib/firewall/lists/allow-rules.* lib/base/allow-list.* lib/names/{dns-answer,dns-policy,lookup-log}.*
-# covers: libexec/names/{set-writer,forwarder}.* host/inventory/allow-refusals.* tests/stored/{lookups,zone}-*
+# covers: libexec/names/{set-writer,forwarder}.* host/inventory/allow-refusals.* tests/stored/{addresses,lookups,zone}-*
+# covers: lib/names/address-record.* lib/firewall/lists/name-sets.* host/repair/name-addresses.*
 
 # shellcheck disable=SC2030,SC2031,SC2034,SC2154 # bats runs each test in a subshell; capture sets out
 
@@ -82,14 +83,11 @@ name_sets() { in_ns host nft -j list sets | jq -r '.nftables[].set.name // empty
 	is_closed 203.0.113.2
 	is_open 203.0.113.1
 	assert_dns_answers <<<'web ip-203-0-113-2.b.example A: NXDOMAIN'
-	heddle_ok network update --allow-egress-add '*.b.example:443' agents
-	is_closed 203.0.113.2
 
 	in_ns host nft flush ruleset
 	heddle_ok repair
-	is_closed 203.0.113.1
-	resolve 203.0.113.1 a.example
 	is_open 203.0.113.1
+	is_closed 203.0.113.2
 
 	# The addresses were closed by the list, and not by the test's network.
 	heddle_ok network update --allow-egress all agents
@@ -214,4 +212,97 @@ far_gets_ipv6() {
 	is_closed 203.0.113.2
 	has_expired 203.0.113.2
 	[[ $(names_upstream_queries | wc -l) == 3 ]] || fail "heddle has made a lookup: $(names_upstream_queries)"
+}
+
+lookup_file() { echo "/run/cni/heddle.lookups/${NAMES##*/}/agents${1:-}"; }
+flush_name_sets() {
+	local set
+	for set in $(name_sets); do in_ns host nft flush set inet heddle "$set"; done
+}
+
+@test "addresses survive a flush, a repair and a change of their entry, and refused names do not evict them" {
+	far_gets_ipv6
+	attach_with --allow-egress 'ip-203-0-113-1.a.example:443,*.b.example:443' --ipv6 --subnet fd00:81::/64
+	resolve 203.0.113.1 a.example
+	resolve 203.0.113.2 b.example
+	assert_dns_answers <<<'web ip-203-0-113-1.a.example AAAA: NOERROR 2001:db8::1'
+	in_ns web python3 -c 'import socket
+s = socket.socket(type=socket.SOCK_DGRAM)
+s.settimeout(60)
+for i in range(4000):
+    s.sendto(b"\0\1\1\0\0\1\0\0\0\0\0\0\5n%04d\7example\0\0\1\0\1" % i, ("169.254.53.53", 53))
+    s.recv(512)'
+	not on_host a grep -q ip-203-0-113 "$(lookup_file)"
+
+	# The plugin alone restores them, as for a container that starts.
+	in_ns host nft flush ruleset
+	netns_add second
+	heddle_ok attach --network agents --name second "$(netns_path second)"
+	(($(seconds_left 203.0.113.1) > 3000))
+	heddle_ok repair
+	is_open 203.0.113.1; is_open 203.0.113.2; is_open 2001:db8::1
+	is_closed 203.0.113.3
+
+	flush_name_sets
+	heddle_ok repair
+	is_open 203.0.113.1
+
+	heddle_ok network update --allow-egress 'ip-203-0-113-1.a.example:80,ip-203-0-113-2.b.example:80' agents
+	is_open 203.0.113.1 80; is_open 203.0.113.2 80
+	is_closed 203.0.113.1 443
+	[[ $(names_upstream_queries | wc -l) == 3 ]] || fail "heddle has made a lookup: $(names_upstream_queries)"
+
+	heddle_ok detach web
+	heddle_ok detach second
+	heddle_ok network rm agents
+	not on_host a test -e "$(lookup_file :addresses)"
+}
+
+@test "what only the sets know is saved with its remaining time, and an expired address stays out" {
+	attach_with --allow-egress '*.b.example:443'
+	resolve 203.0.113.1 b.example
+	resolve 203.0.113.2 b.example
+	# As under 2.1.0, which had no record.
+	on_host a rm "$(lookup_file :addresses)"
+	expire_in 600 203.0.113.1
+	expire_in 1 203.0.113.2
+	wait_for has_expired 203.0.113.2
+	heddle_ok network update --allow-egress '*.b.example:80' agents
+	in_ns host nft flush ruleset
+	heddle_ok repair
+	(($(seconds_left 203.0.113.1) <= 600))
+	is_open 203.0.113.1 80
+	is_closed 203.0.113.2 80
+}
+
+# hold_open ADDRESS: a connection to port 7000 there, for still_echoes
+hold_open() {
+	background far socat TCP-LISTEN:7000,reuseaddr,fork PIPE
+	wait_for_server tcp 7000 in_ns far
+	coproc HELD { in_ns web socat - "TCP:$1:7000" 3>&-; }
+	still_echoes
+}
+still_echoes() { echo line >&"${HELD[1]}" && read -rt 60 <&"${HELD[0]}"; }
+
+@test "a name that is added after an audit keeps its connection and its addresses" {
+	attach_with --allow-egress none -o allow-mode=audit
+	resolve 203.0.113.1 a.example
+	resolve 203.0.113.2 a.example
+	resolve 203.0.113.3 c.example
+	hold_open 203.0.113.1
+	heddle_ok network update --allow-egress 'ip-203-0-113-1.a.example:7000,ip-203-0-113-2.a.example:443' --opt-rm allow-mode agents
+	still_echoes
+	is_open 203.0.113.2
+	is_closed 203.0.113.3
+}
+
+@test "an address with an open connection keeps its name, also by the stored sample of a record" {
+	attach_with --allow-egress 'keep.example:7000,gone.example:7000' -o allow-mode=audit
+	hold_open 203.0.113.1
+	# It gives keep.example 203.0.113.1 and .2, both long expired.
+	zcat "$TOP_DIR/tests/stored/addresses-1.gz" | on_host a tee "$(lookup_file :addresses)" >/dev/null
+	heddle_ok network update --allow-egress-rm gone.example:7000 --opt-rm allow-mode agents
+	still_echoes
+	not has_expired 203.0.113.1
+	has_expired 203.0.113.2
 }

@@ -1,0 +1,113 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* name-addresses - see name-addresses.h */
+#include "host/repair/name-addresses.h"
+
+#include <errno.h>
+#include <linux/netfilter/nf_conntrack_common.h>
+#include <linux/netlink.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/firewall/lists/name-sets.h"
+#include "lib/firewall/ports/conntrack-port-flush.h"
+#include "lib/kernel/nl.h"
+#include "lib/names/address-record.h"
+#include "lib/network/allow-options.h"
+#include "lib/network/network.h"
+
+struct name_sync {
+	const struct network *net;
+	struct allow_list list;
+	struct address_record record;
+	struct nl *nl;
+	int fd;
+};
+
+static void name_sync_clear(struct name_sync *s)
+{
+	allow_list_clear(&s->list);
+	address_record_clear(&s->record);
+	nl_closep(&s->nl);
+	cleanup_fd(&s->fd);
+}
+
+bool name_addresses_are_listed(const json_t *conf)
+{
+	AUTO(allow_list_clear) struct allow_list list = { 0 };
+
+	allow_conf_get_list(conf, ALLOW_EGRESS, &list);
+
+	return allow_list_has_kind(&list, ALLOW_NAME);
+}
+
+/* Containers that an earlier release has attached have no record yet. */
+static int open_and_save(struct name_sync *s, const char *network, const json_t *conf,
+			 struct err *e)
+{
+	int r;
+
+	allow_conf_get_list(conf, ALLOW_EGRESS, &s->list);
+	if ((r = address_record_create(network, e)) < 0 ||
+	    (r = nl_open(NETLINK_NETFILTER, &s->nl, e)) < 0)
+		return r;
+	s->fd = address_record_open(network);
+
+	return s->fd < 0 ? err_sys(e, errno, "open the record")
+			 : name_sets_save(s->nl, network, &s->list, s->fd, e);
+}
+
+int name_addresses_save(const char *network, const json_t *conf, struct err *e)
+{
+	AUTO(name_sync_clear) struct name_sync s = { .fd = -1 };
+	const int r = name_addresses_are_listed(conf) ? open_and_save(&s, network, conf, e) : 0;
+
+	return r < 0 ? err_wrap(e, r, "save the addresses of the listed names") : 0;
+}
+
+static int renew_if_named(const struct nlmsghdr *nlh, void *data)
+{
+	struct name_sync *s = data;
+	const int64_t until = address_record_now() + ALLOW_NAME_SET_TIMEOUT_S;
+	struct conntrack_entry f;
+
+	conntrack_parse_entry(nlh, &f);
+	if (!(f.status & IPS_SEEN_REPLY) || !network_find_subnet(s->net, &f.orig.src))
+		return 0;
+	for (const struct allow_entry *x = s->list.entries; x < s->list.entries + s->list.n; x++)
+		if (x->kind == ALLOW_NAME &&
+		    allow_entry_matches_port(x, f.orig.proto, f.orig.dport) &&
+		    address_record_find(&s->record, x, &f.orig.dst))
+			address_record_add(s->fd, x->name, true, &f.orig.dst, until);
+
+	return 0;
+}
+
+static int renew_open_connections(struct name_sync *s, struct err *e)
+{
+	int r;
+
+	if (conntrack_is_empty())
+		return 0;
+	conntrack_put_dump(s->nl);
+	r = nl_query(s->nl, renew_if_named, s, e);
+	address_record_clear(&s->record);
+
+	return r < 0 ? r : address_record_read(s->net->name, &s->record, e);
+}
+
+int name_addresses_sync(const struct network *net, struct err *e)
+{
+	AUTO(name_sync_clear) struct name_sync s = { .net = net, .fd = -1 };
+	int r;
+
+	if (!name_addresses_are_listed(net->conf))
+		return 0;
+	if ((r = open_and_save(&s, net->name, net->conf, e)) < 0 ||
+	    (r = address_record_read(net->name, &s.record, e)) < 0 ||
+	    (s.record.n > 0 &&
+	     ((r = renew_open_connections(&s, e)) < 0 ||
+	      (r = name_sets_refill(s.nl, net->name, &s.list, &s.record, e)) < 0)))
+		return err_wrap(e, r, "restore the addresses of the listed names");
+
+	return 0;
+}

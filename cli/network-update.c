@@ -33,6 +33,7 @@
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/firewall/lists/allow-bridge.h"
+#include "lib/network/allow-options.h"
 #include "lib/network/conflist.h"
 
 /* ---- command line ---------------------------------------------------------- */
@@ -209,16 +210,36 @@ static bool has_allow_list(const struct network *net)
 	return json_object_get(firewall, "egress") || json_object_get(firewall, "ingress");
 }
 
+static bool names_restriction(const struct update_job *job)
+{
+	static const char *const options[] = { OPTION_ALLOW_EGRESS, OPTION_ALLOW_INGRESS,
+					       OPTION_ALLOW_MODE, "icc" };
+
+	for (size_t i = 0; i < ARRAY_SIZE(options); i++)
+		if (network_update_names(&job->request, &job->net, CHANGE_OPTION, options[i]))
+			return true;
+
+	return job->request.internal_given;
+}
+
+/* The watcher may apply the new file before this process does. */
+static int count_ended_connections(const struct update_job *job, const struct update_verdict *v)
+{
+	return v->ended + (v->is_requested && job->changes.n > 0 ? v->ended_by_watcher : 0);
+}
+
 /* Also runs if no setting has changed: that finishes an update that was killed. */
 static int apply_saved_settings(const struct host_paths *env, const struct update_job *job,
-				struct reconcile_report *report, struct err *e)
+				struct update_verdict *verdict, struct reconcile_report *report,
+				struct err *e)
 {
 	AUTO(store_clear) struct store s = { 0 };
 	const struct network *net;
 	struct err why = { 0 };
 	int r;
 
-	if ((r = network_reconcile(env, job->net.name, report, e)) < 0 ||
+	verdict->is_requested = names_restriction(job);
+	if ((r = network_reconcile_update(env, job->net.name, verdict, report, e)) < 0 ||
 	    (r = store_load_skip_bridge_subnet(env, &s, e)) < 0 ||
 	    (r = store_find_network(&s, job->net.name, &net, e)) < 0)
 		return r;
@@ -248,7 +269,7 @@ static const char *format_update_class(enum update_class update)
 }
 
 static void print_json(const struct update_job *job, const struct reconcile_report *report,
-		       json_t *restart, json_t *cut_off, json_t *pending)
+		       json_t *restart, json_t *cut_off, json_t *pending, int ended)
 {
 	json_t *changes = json_array();
 	AUTO_JSON json_t *all = json_pack("{s:s, s:b, s:o, s:O, s:O, s:O, s:O, s:O*}", "network",
@@ -264,6 +285,7 @@ static void print_json(const struct update_job *job, const struct reconcile_repo
 							 c->name, "from", c->from, "to", c->to,
 							 "live", c->update == UPDATE_LIVE));
 	json_object_set(all, "cutOff", cut_off);
+	json_object_set_new(all, "endedConnections", json_integer(ended));
 	command_print_json(all, JSON_INDENT(2));
 }
 
@@ -274,7 +296,7 @@ static const char *format_value(const char *value)
 
 /* The repairs are left out where they would only repeat the changes, once for each container. */
 static void print_text(const struct update_job *job, const struct reconcile_report *report,
-		       const json_t *restart, bool had_pending_edit)
+		       const json_t *restart, bool had_pending_edit, int ended)
 {
 	if (job->changes.n == 0)
 		printf("network %s already has these settings\n", job->net.name);
@@ -283,6 +305,9 @@ static void print_text(const struct update_job *job, const struct reconcile_repo
 		printf("%s %s%s%s: %s -> %s (%s)\n", job->dry_run ? "would change" : "changed",
 		       network_change_kind_str(c->kind), c->name ? " " : "", c->name ?: "",
 		       format_value(c->from), format_value(c->to), format_update_class(c->update));
+	if (ended > 0)
+		printf("ended %d open connection%s that the settings forbid\n", ended,
+		       ended == 1 ? "" : "s");
 	if (job->dry_run || had_pending_edit || !changes_attachments(job))
 		reconcile_print_report_rows(stdout, job->dry_run ? "would repair" : "repaired",
 					    report->repaired);
@@ -331,6 +356,7 @@ int command_network_update(const struct host_paths *env, struct command_line *li
 	AUTO(store_clear) struct store s = { 0 };
 	AUTO_JSON json_t *restart = json_array(), *pending = NULL;
 	AUTO_JSON json_t *cut_off = json_array(), *restorable = json_array();
+	struct update_verdict verdict = { 0 };
 	struct fixed_flags fixed = { 0 };
 	const struct network *net;
 	bool had_pending_edit;
@@ -352,7 +378,7 @@ int command_network_update(const struct host_paths *env, struct command_line *li
 		if (job.dry_run)
 			update_list_pending_repairs(env, net, report.repaired);
 		else
-			r = apply_saved_settings(env, &job, &report, e);
+			r = apply_saved_settings(env, &job, &verdict, &report, e);
 		if (r < 0)
 			err_detail(e, "the new settings are saved: heddle repair applies them");
 		else
@@ -365,9 +391,11 @@ int command_network_update(const struct host_paths *env, struct command_line *li
 		pending = update_wait_for_nodes(env, net->name);
 	if (line->json) {
 		add_missing_restarts(restart, restorable);
-		print_json(&job, &report, restart, cut_off, pending);
+		print_json(&job, &report, restart, cut_off, pending,
+			   count_ended_connections(&job, &verdict));
 	} else {
-		print_text(&job, &report, restart, had_pending_edit);
+		print_text(&job, &report, restart, had_pending_edit,
+			   count_ended_connections(&job, &verdict));
 		reconcile_print_report_rows(stdout, job.dry_run ? "would cut off" : "cut off",
 					    cut_off);
 	}

@@ -79,8 +79,9 @@ An edit concerns the whole bridge, so *repair* _TARGET_ applies it to the networ
 
 ## Open connections
 
-When an edit forbids connections that were permitted before, *repair* deletes their conntrack entries, and no others. A change of masquerading
-applies to new connections only. Closing unpublished ports does not end the connections to them on a routed or overlay network.
+When *repair* applies an edit of _egress_, _ingress_, _allowMode_, _internal_ or _ingressPolicy_, or finishes an interrupted update of them, it
+deletes the conntrack entries of all connections that the current settings forbid, and prints their number. Connections to the unpublished ports
+of a routed or overlay network stay. Other edits, such as of masquerading, _strict_ or _unpublished_, apply to new connections only.
 
 ## MTU
 

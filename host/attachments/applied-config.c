@@ -61,6 +61,9 @@ void applied_config_read(const struct host_paths *env, const char *network,
 		.conf = json_incref(json_object_get(doc, "conflist")),
 		.mtus = json_incref(json_object_get(doc, "mtus")),
 		.applied = (time_t)json_integer_value(json_object_get(doc, "applied")),
+		.must_judge = json_is_true(json_object_get(doc, "mustJudge")),
+		.judged = json_incref(json_object_get(doc, "judged")),
+		.ended = (int)json_integer_value(json_object_get(doc, "ended")),
 	};
 }
 
@@ -68,16 +71,18 @@ void applied_config_clear(struct applied_config *record)
 {
 	json_decref(record->conf);
 	json_decref(record->mtus);
+	json_decref(record->judged);
 	*record = (struct applied_config){ 0 };
 }
 
 int applied_config_write(const struct host_paths *env, const char *network,
 			 const struct applied_config *record, struct err *e)
 {
-	AUTO_JSON json_t *doc = json_pack("{s:i, s:b, s:I, s:O*, s:O*}", "version", RECORD_VERSION,
-					  "held", record->is_held, "applied",
+	AUTO_JSON json_t *doc = json_pack("{s:i, s:b, s:I, s:O*, s:O*, s:b, s:O*, s:i}", "version",
+					  RECORD_VERSION, "held", record->is_held, "applied",
 					  (json_int_t)record->applied, "mtus", record->mtus,
-					  "conflist", record->conf);
+					  "conflist", record->conf, "mustJudge", record->must_judge,
+					  "judged", record->judged, "ended", record->ended);
 	AUTO_FREE char *text = json_dumps(doc, JSON_COMPACT);
 	AUTO_FREE char *name = format_record_name(env, network);
 	AUTO_FREE char *temp = xasprintf(".%s", name);

@@ -32,6 +32,14 @@ struct applied_config {
 	json_t *conf;	/* owned; NULL: unknown */
 	json_t *mtus;	/* owned; the values of the key mtu that attachments may have, or NULL */
 	time_t applied; /* when @conf was recorded */
+	/* Other restrictions than @conf's may have been in force, so open connections must be judged. */
+	bool must_judge;
+	/*
+	 * Owned; has a key for each attachment whose ADD had other restrictions than @conf, and whose
+	 * connections were judged since.  NULL in a record of 2.1.0.
+	 */
+	json_t *judged;
+	int ended; /* connections that the watcher ended when it applied @conf */
 };
 
 /* @ret: empty if there is no readable record; applied_config_clear() frees it. */

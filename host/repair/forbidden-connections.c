@@ -9,10 +9,11 @@
 
 #include "host/attachments/live-settings.h"
 #include "host/networks/store.h"
-#include "host/repair/allow-list-change.h"
+#include "host/repair/list-verdict.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/json.h"
+#include "lib/base/memory.h"
 #include "lib/firewall/ports/conntrack-port-flush.h"
 #include "lib/kernel/addr.h"
 #include "lib/kernel/nl.h"
@@ -39,7 +40,6 @@ struct connection {
 	bool is_dnat;
 };
 
-/* One version of the network's config. */
 struct policy {
 	const json_t *plugin, *firewall;
 };
@@ -47,10 +47,11 @@ struct policy {
 struct connection_search {
 	const struct store *store;
 	const struct network *net;
-	struct policy former, current;
-	struct allow_list_change lists;
+	struct policy policy;
+	struct enforced_lists lists;
 	struct addr_list local;
 	struct conntrack_delete_queue to_delete;
+	int n_open; /* of these */
 };
 
 /* ---- the rules of lib/firewall/ruleset/ruleset-inet.c, for a first packet ---------------------------- */
@@ -116,20 +117,19 @@ static bool is_forbidden(const struct policy *p, const struct connection *c)
 /* On an overlay, a client that was not translated here came through a service's port on another node. */
 static bool is_cut_by_allow_list(const struct connection_search *s, const struct connection *c)
 {
-	const bool knows_port = c->is_dnat || !is_overlay(&s->current);
+	const bool knows_port = c->is_dnat || !is_overlay(&s->policy);
 
 	if (c->client.kind == END_NETWORK && c->server.kind != END_NETWORK)
-		return allow_list_change_cuts_egress(&s->lists,
-						     (struct allow_flow){ c->dialled, c->proto,
-									  c->dialled_port },
-						     c->is_dnat);
+		return enforced_lists_forbid_egress(&s->lists, &c->client.addr,
+						    (struct allow_flow){ c->dialled, c->proto,
+									 c->dialled_port },
+						    c->is_dnat);
 
 	return c->server.kind == END_NETWORK && c->client.kind != END_NETWORK &&
 	       c->client.kind != END_HOST &&
-	       allow_list_change_cuts_ingress(&s->lists,
-					      (struct allow_flow){ c->client.addr, c->proto,
-								   knows_port ? c->dialled_port
-									      : 0 });
+	       enforced_lists_forbid_ingress(&s->lists, (struct allow_flow){
+								c->client.addr, c->proto,
+								knows_port ? c->dialled_port : 0 });
 }
 
 /* ---- conntrack --------------------------------------------------------------------------------- */
@@ -159,7 +159,7 @@ static struct connection_end classify_end(const struct connection_search *s,
 	return end;
 }
 
-static int queue_if_newly_forbidden(const struct nlmsghdr *nlh, void *data)
+static int queue_if_forbidden(const struct nlmsghdr *nlh, void *data)
 {
 	struct connection_search *s = data;
 	struct conntrack_entry f;
@@ -174,16 +174,17 @@ static int queue_if_newly_forbidden(const struct nlmsghdr *nlh, void *data)
 				 .dialled_port = f.orig.dport,
 				 .is_dnat = f.status & IPS_DST_NAT };
 	if ((c.client.kind == END_NETWORK || c.server.kind == END_NETWORK) &&
-	    ((is_forbidden(&s->current, &c) && !is_forbidden(&s->former, &c)) ||
-	     is_cut_by_allow_list(s, &c)))
+	    (is_forbidden(&s->policy, &c) || is_cut_by_allow_list(s, &c))) {
 		conntrack_queue_delete(&s->to_delete, &f);
+		s->n_open += !f.is_closed;
+	}
 
 	return 0;
 }
 
 static void connection_search_clear(struct connection_search *s)
 {
-	allow_list_change_clear(&s->lists);
+	enforced_lists_clear(&s->lists);
 	addr_list_clear(&s->local);
 	free(s->to_delete.list);
 }
@@ -194,31 +195,41 @@ static struct policy get_policy(const json_t *conf)
 				.firewall = conflist_find_plugin(conf, "firewall") };
 }
 
-int forbidden_connections_cut(const struct store *s, const struct network *net,
-			      const json_t *former, struct err *e)
+bool forbidden_connections_may_differ(const json_t *a, const json_t *b)
+{
+	static const char *const keys[] = { "egress", "ingress", "allowMode", "internal",
+					    "ingressPolicy" };
+	const json_t *one = conflist_find_plugin(a, "firewall");
+	const json_t *other = conflist_find_plugin(b, "firewall");
+
+	for (size_t i = 0; i < ARRAY_SIZE(keys); i++)
+		if (!json_equal(json_object_get(one, keys[i]) ?: json_false(),
+				json_object_get(other, keys[i]) ?: json_false()))
+			return true;
+
+	return false;
+}
+
+int forbidden_connections_cut(const struct store *s, const struct network *net, struct err *e)
 {
 	AUTO(connection_search_clear)
 	struct connection_search search = { .store = s,
 					    .net = net,
-					    .former = get_policy(former),
-					    .current = get_policy(net->conf) };
+					    .policy = get_policy(net->conf) };
 	AUTO(nl_closep) struct nl *route = NULL, *ct = NULL;
-	size_t n;
 	int r;
 
-	if (!search.current.firewall ||
-	    json_equal(search.former.firewall, search.current.firewall) || conntrack_is_empty())
+	if (!search.policy.firewall || conntrack_is_empty())
 		return 0;
 	if ((r = nl_open(NETLINK_ROUTE, &route, e)) < 0 ||
 	    (r = addr_list_all(route, 0, &search.local, e)) < 0 ||
-	    (r = allow_list_change_init(&search.lists, net->name, former, net->conf, e)) < 0 ||
+	    (r = enforced_lists_init(&search.lists, net, e)) < 0 ||
 	    (r = nl_open(NETLINK_NETFILTER, &ct, e)) < 0)
 		return r;
 	conntrack_put_dump(ct);
-	r = nl_query(ct, queue_if_newly_forbidden, &search, e);
-	n = search.to_delete.n;
-	if (r == 0 && n > 0)
+	r = nl_query(ct, queue_if_forbidden, &search, e);
+	if (r == 0 && search.to_delete.n > 0)
 		r = conntrack_delete_queued(ct, &search.to_delete, e);
 
-	return r < 0 ? err_wrap(e, r, "end the connections that are now forbidden") : (int)n;
+	return r < 0 ? err_wrap(e, r, "end the connections that are now forbidden") : search.n_open;
 }

@@ -46,6 +46,7 @@ struct network_run {
 	struct applied_config record;
 	json_t *former; /* borrowed; the conflist that was in effect, NULL: there were no containers */
 	time_t started;
+	struct update_verdict *verdict; /* NULL: not an update */
 };
 
 static void network_run_clear(struct network_run *run)
@@ -78,6 +79,9 @@ bool network_has_unapplied_edit(const struct host_paths *env, const struct netwo
 		return false;
 	applied_config_read(env, net->name, &record);
 
+	if (record.must_judge)
+		return true;
+
 	return record.conf && !record.is_held ? !json_equal(record.conf, net->conf)
 					      : differs_from_add(net, entry);
 }
@@ -90,7 +94,8 @@ bool network_has_new_file(const struct host_paths *env, const struct network *ne
 		return false;
 	applied_config_read(env, net->name, &record);
 
-	return !json_equal(record.conf, net->conf) || record.applied + RECENT_S > time(NULL);
+	return record.must_judge || !json_equal(record.conf, net->conf) ||
+	       record.applied + RECENT_S > time(NULL);
 }
 
 /* ---- what was in effect ---------------------------------------------------------- */
@@ -134,21 +139,79 @@ static json_t *find_former_conflist(const struct network_run *run)
 		       : oldest->conf;
 }
 
-/* Before the first change: ends the hold, and notes the MTU that some links are about to get. */
-static int record_intent(struct network_run *run, struct err *e)
+/* Return: an object with a key for each attachment whose ADD had other restrictions than the file. */
+static json_t *list_attachments_with_other_restrictions(const struct network_run *run)
+{
+	const struct cache *c = &run->attachments;
+	json_t *keys = json_object();
+
+	for (const struct cache_entry *entry = c->entries; entry < c->entries + c->n; entry++) {
+		AUTO_JSON json_t *merged = NULL;
+		AUTO_FREE char *key = NULL;
+
+		if (!entry->conf || attachment_find_recorded_origin(entry) == ORIGIN_OTHER ||
+		    !forbidden_connections_may_differ(entry->conf, run->net->conf))
+			continue;
+		merged = live_settings_merge(entry, run->net, run->net->conf, false);
+		key = xasprintf("%s %s", entry->container_id, entry->ifname);
+		if (merged && forbidden_connections_may_differ(entry->conf, merged))
+			(void)json_object_set_new(keys, key, json_true());
+	}
+
+	return keys;
+}
+
+/* An ADD installs the file's restrictions for the whole bridge, also if no repair has seen that file. */
+static bool must_judge_connections(const struct network_run *run)
+{
+	const struct applied_config *record = &run->record;
+	const bool is_applied = record->conf && !record->is_held;
+	AUTO_JSON json_t *others = NULL;
+	const json_t *value;
+	const char *key;
+
+	if (record->must_judge || (run->verdict && run->verdict->is_requested) ||
+	    (is_applied && forbidden_connections_may_differ(record->conf, run->net->conf)))
+		return true;
+	if (is_applied && !record->judged)
+		return false;
+	others = list_attachments_with_other_restrictions(run);
+	json_object_foreach(others, key, value)
+		if (!is_applied || !json_object_get(record->judged, key))
+			return true;
+
+	return false;
+}
+
+static int write_record(const struct network_run *run, const struct applied_config *record,
+			struct err *e)
+{
+	return run->report->how == REPAIR_DRY_RUN
+		       ? 0
+		       : applied_config_write(run->env, run->net->name, record, e);
+}
+
+/*
+ * Before the first change: ends the hold, and notes the MTU that some links are about to get, and
+ * whether connections are to be judged.
+ */
+static int record_intent(struct network_run *run, bool must_judge, struct err *e)
 {
 	struct applied_config *record = &run->record;
 	AUTO_JSON json_t *mtu = json_integer(network_mtu_of_conflist(run->net->conf));
-	bool is_known = false;
+	bool is_known = false, was_noted;
 	const json_t *value;
 	size_t i;
 
 	if (record->is_held)
 		applied_config_clear(record);
+	was_noted = record->must_judge == must_judge;
+	record->must_judge = must_judge;
+	record->ended = 0;
 	json_array_foreach(record->mtus, i, value)
 		is_known |= json_equal(value, mtu);
 	if (is_known)
-		return 0;
+		return was_noted ? 0 : write_record(run, record, e);
 	if (!record->mtus)
 		record->mtus = json_array();
 	if (json_array_size(record->mtus) == 0 && run->former &&
@@ -157,21 +220,22 @@ static int record_intent(struct network_run *run, struct err *e)
 					    json_integer(network_mtu_of_conflist(run->former)));
 	(void)json_array_append(record->mtus, mtu);
 
-	return run->report->how == REPAIR_DRY_RUN
-		       ? 0
-		       : applied_config_write(run->env, run->net->name, record, e);
+	return write_record(run, record, e);
 }
 
-static int record_file(const struct network_run *run, bool is_held, struct err *e)
+/* @judged: for the record; borrowed, or NULL */
+static int record_file(const struct network_run *run, bool is_held, json_t *judged, struct err *e)
 {
 	AUTO_JSON json_t *mtus = json_pack("[I]", network_mtu_of_conflist(run->net->conf));
-	const struct applied_config record = {
-		.is_held = is_held, .conf = run->net->conf, .mtus = mtus, .applied = run->started
-	};
+	const struct applied_config record = { .is_held = is_held,
+					       .conf = run->net->conf,
+					       .mtus = mtus,
+					       .applied = run->started,
+					       .must_judge = run->record.must_judge,
+					       .judged = judged,
+					       .ended = run->record.ended };
 
-	return run->report->how == REPAIR_DRY_RUN
-		       ? 0
-		       : applied_config_write(run->env, run->net->name, &record, e);
+	return write_record(run, &record, e);
 }
 
 /* ---- attachments ----------------------------------------------------------------- */
@@ -358,11 +422,32 @@ static void refill_name_sets(const struct network_run *run)
 		reconcile_add_network_row(run->report->failed, run->net, "network", why.msg);
 }
 
+/* A container that has failed to follow may still open connections, so the next repair judges again. */
+static int judge_connections(struct network_run *run, enum repair_attachments when, struct err *e)
+{
+	const int n = run->former ? forbidden_connections_cut(&run->store, run->net, e) : 0;
+	AUTO_FREE char *text = NULL;
+
+	if (n < 0)
+		return n;
+	run->record.must_judge = has_failed_attachment(run);
+	run->record.ended = when == ATTACHMENTS_IF_CHANGED ? n : 0;
+	text = xasprintf("ended %d that the settings forbid", n);
+	if (run->verdict)
+		run->verdict->ended = n;
+	else if (n > 0)
+		reconcile_add_network_row(run->report->repaired, run->net, "connections", text);
+
+	return 0;
+}
+
 static int apply_network_file(struct network_run *run, enum repair_attachments when, struct err *e)
 {
 	const bool is_changed = run->record.is_held ||
 				!json_equal(run->record.conf, run->net->conf);
+	const bool must_judge = must_judge_connections(run);
 	AUTO_JSON json_t *former = json_incref(find_former_conflist(run));
+	AUTO_JSON json_t *judged = NULL;
 	/* A held attachment may have what an edit added that has been undone since. */
 	const bool was_held = run->record.is_held;
 	/* Without a record, nothing is known about the bridge of an empty network. */
@@ -371,22 +456,27 @@ static int apply_network_file(struct network_run *run, enum repair_attachments w
 	int r = 0;
 
 	run->former = former;
+	if (run->verdict && !is_changed)
+		run->verdict->ended_by_watcher = run->record.ended;
 	if (is_changed && former && !json_equal(former, run->net->conf))
 		r = applied_config_validate(run->env, run->net, e);
-	if (r < 0 || (is_changed && (r = record_intent(run, e)) < 0))
+	if (r < 0 || ((is_changed || must_judge) && (r = record_intent(run, must_judge, e)) < 0))
 		return r;
+	if (is_changed || must_judge)
+		judged = list_attachments_with_other_restrictions(run);
 	/* A failure must not keep the new settings from being applied. */
 	if (is_changed && run->report->how != REPAIR_DRY_RUN)
 		(void)name_addresses_save(run->net->name, former, NULL);
-	if (when == ATTACHMENTS_ALWAYS || (when == ATTACHMENTS_IF_CHANGED && is_changed && former &&
-					   (was_held || !json_equal(former, run->net->conf))))
+	if (when == ATTACHMENTS_ALWAYS ||
+	    (when == ATTACHMENTS_IF_CHANGED && former &&
+	     (must_judge || (is_changed && (was_held || !json_equal(former, run->net->conf))))))
 		r = repair_network_attachments(run, e);
 	else if (when == ATTACHMENTS_IF_CHANGED)
 		r = repair_late_attachments(run, e);
 	if (r == 0 && former && run->report->how != REPAIR_DRY_RUN)
 		refill_name_sets(run);
-	if (r == 0 && is_changed && former && run->report->how != REPAIR_DRY_RUN)
-		r = forbidden_connections_cut(&run->store, run->net, former, e);
+	if (r == 0 && must_judge && run->report->how != REPAIR_DRY_RUN)
+		r = judge_connections(run, when, e);
 	if (r == 0 && is_changed && !former && run->report->how != REPAIR_DRY_RUN)
 		r = remove_unused_lists(run->net, e);
 	r = err_keep_first(r < 0 ? r : 0, e,
@@ -395,8 +485,8 @@ static int apply_network_file(struct network_run *run, enum repair_attachments w
 						 &next),
 			   &next);
 
-	if (r == 0 && is_changed)
-		r = record_file(run, false, e);
+	if (r == 0 && (is_changed || must_judge))
+		r = record_file(run, false, judged, e);
 	if (r == 0 && run->net->scope == NETWORK_SWARM)
 		r = report_gwbridge_users(run, e);
 	if (r == 0 && run->report->how != REPAIR_DRY_RUN && !has_failed_attachment(run))
@@ -425,7 +515,7 @@ static int record_hold(const struct network_run *run, struct err *e)
 {
 	AUTO_JSON json_t *changes = list_held_changes(run->env, run->net->name);
 
-	return record_file(run, json_array_size(changes) > 0, e);
+	return record_file(run, json_array_size(changes) > 0, NULL, e);
 }
 
 static int open_network_run(struct network_run *run, const char *name, struct err *e)
@@ -456,9 +546,11 @@ json_t *network_list_held_changes(const struct host_paths *env, const struct net
 
 static int reconcile_one_network(const struct host_paths *env, const char *name,
 				 enum repair_attachments when, bool ignores_hold,
-				 struct reconcile_report *report, struct err *e)
+				 struct update_verdict *verdict, struct reconcile_report *report,
+				 struct err *e)
 {
-	AUTO(network_run_clear) struct network_run run = { .env = env, .report = report };
+	AUTO(network_run_clear)
+	struct network_run run = { .env = env, .report = report, .verdict = verdict };
 	AUTO_FREE char *lock_name = xasprintf("network %s", name);
 	AUTO_FD int lock = report->how == REPAIR_DRY_RUN ? -1 : lock_acquire(lock_name, LOCK_MS);
 	int r;
@@ -476,11 +568,18 @@ static int reconcile_one_network(const struct host_paths *env, const char *name,
 int network_reconcile(const struct host_paths *env, const char *name,
 		      struct reconcile_report *report, struct err *e)
 {
+	return network_reconcile_update(env, name, NULL, report, e);
+}
+
+int network_reconcile_update(const struct host_paths *env, const char *name,
+			     struct update_verdict *verdict, struct reconcile_report *report,
+			     struct err *e)
+{
 	int r;
 
 	if (report->scope == REPAIR_SCOPE_AUTOMATIC)
 		report->scope = REPAIR_SCOPE_UPDATE;
-	r = reconcile_one_network(env, name, ATTACHMENTS_ALWAYS, true, report, e);
+	r = reconcile_one_network(env, name, ATTACHMENTS_ALWAYS, true, verdict, report, e);
 
 	return r < 0 ? err_wrap(e, r, "apply the config of network %s", name) : 0;
 }
@@ -488,7 +587,8 @@ int network_reconcile(const struct host_paths *env, const char *name,
 int network_reconcile_if_changed(const struct host_paths *env, const char *name,
 				 struct reconcile_report *report, struct err *e)
 {
-	const int r = reconcile_one_network(env, name, ATTACHMENTS_IF_CHANGED, false, report, e);
+	const int r =
+		reconcile_one_network(env, name, ATTACHMENTS_IF_CHANGED, false, NULL, report, e);
 
 	return r < 0 ? err_wrap(e, r, "apply the config of network %s", name) : 0;
 }
@@ -504,7 +604,7 @@ int network_reconcile_finish_all(const struct host_paths *env, struct reconcile_
 
 		if (has_conflist_file(net) &&
 		    reconcile_one_network(env, net->name, ATTACHMENTS_NEVER,
-					  report->scope != REPAIR_SCOPE_AUTOMATIC, report,
+					  report->scope != REPAIR_SCOPE_AUTOMATIC, NULL, report,
 					  &why) < 0)
 			reconcile_add_network_row(report->failed, net, "network", why.msg);
 	}

@@ -9,6 +9,11 @@
  *	4. record the file as applied
  *
  * Each step is idempotent and the record comes last, so the next repair finishes an interrupted one.
+ *
+ * Connections are judged only after an edit of the settings in forbidden_connections_may_differ(), or
+ * at the caller's request.  That is noted in the record before step 1, and so is not forgotten if the
+ * run is interrupted and the edit is then undone.
+ *
  * A lock per network keeps `heddle network update` and the watcher apart.
  */
 #ifndef REPAIR_NETWORK_RECONCILE_H
@@ -29,6 +34,18 @@
  */
 int network_reconcile(const struct host_paths *env, const char *name,
 		      struct reconcile_report *report, struct err *e);
+
+struct update_verdict {
+	bool is_requested; /* judge the open connections, even if the file is unchanged */
+	/* Results */
+	int ended;	      /* connections */
+	int ended_by_watcher; /* if that has applied the file first */
+};
+
+/* The same for `heddle network update`.  Ended connections are counted in @verdict, and get no row. */
+int network_reconcile_update(const struct host_paths *env, const char *name,
+			     struct update_verdict *verdict, struct reconcile_report *report,
+			     struct err *e);
 
 /* The same for the watcher: a held network is left alone, and an unchanged file costs little. */
 int network_reconcile_if_changed(const struct host_paths *env, const char *name,

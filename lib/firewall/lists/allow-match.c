@@ -9,6 +9,7 @@
 #include "lib/firewall/ruleset/ruleset.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/route.h"
+#include "lib/names/address-record.h"
 
 void allow_flow_locate(struct nl *route, struct allow_flow *f, bool is_dnat)
 {
@@ -105,6 +106,19 @@ bool allow_list_permits_by_name(struct nl *nft, const char *network, const struc
 	}
 
 	return false;
+}
+
+const char *allow_list_find_recorded_name(const struct allow_list *list,
+					  const struct address_record *record,
+					  const struct allow_flow *f)
+{
+	const struct named_address *pair = NULL;
+
+	for (size_t i = 0; !pair && i < list->n; i++)
+		if (allow_name_could_permit(&list->entries[i], f))
+			pair = address_record_find(record, &list->entries[i], &f->peer);
+
+	return pair && !allow_list_find_exception(list, f) ? pair->name : NULL;
 }
 
 struct allow_entry allow_suggest_entry(const struct allow_flow *f, const char *name)

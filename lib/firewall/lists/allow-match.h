@@ -14,6 +14,7 @@
 
 #include "lib/base/allow-list.h"
 
+struct address_record;
 struct nl;
 
 enum allow_place { ALLOW_PLACE_NONE, ALLOW_PLACE_HOST, ALLOW_PLACE_LAN, ALLOW_PLACE_INTERNET };
@@ -45,6 +46,14 @@ bool allow_name_could_permit(const struct allow_entry *entry, const struct allow
 /* Whether a name of @network's @list allows @f now, according to its set in the kernel. */
 bool allow_list_permits_by_name(struct nl *nft, const char *network, const struct allow_list *list,
 				const struct allow_flow *f);
+
+/*
+ * Return: a name that has had @f->peer according to @record, however long ago, and for which @list
+ * would allow @f; borrowed from @record.  NULL if there is none.
+ */
+const char *allow_list_find_recorded_name(const struct allow_list *list,
+					  const struct address_record *record,
+					  const struct allow_flow *f);
 
 /* The narrowest entry that allows @f.  @name: has resolved to @f->peer; or NULL. */
 struct allow_entry allow_suggest_entry(const struct allow_flow *f, const char *name);

@@ -7,6 +7,7 @@
 #include <fcntl.h>
 #include <libmnl/libmnl.h>
 #include <linux/netfilter/nf_conntrack_common.h>
+#include <linux/netfilter/nf_conntrack_tcp.h>
 #include <linux/netfilter/nfnetlink.h>
 #include <linux/netfilter/nfnetlink_conntrack.h>
 #include <netinet/in.h>
@@ -75,6 +76,22 @@ static void parse_conntrack_tuple(const struct nlattr *nest, struct conntrack_tu
 	}
 }
 
+static bool is_tcp_closed(const struct nlattr *info)
+{
+	const struct nlattr *protocol, *attr;
+
+	mnl_attr_for_each_nested(protocol, info) {
+		if (mnl_attr_get_type(protocol) != CTA_PROTOINFO_TCP)
+			continue;
+		mnl_attr_for_each_nested(attr, protocol)
+			if (mnl_attr_get_type(attr) == CTA_PROTOINFO_TCP_STATE)
+				return mnl_attr_get_u8(attr) == TCP_CONNTRACK_TIME_WAIT ||
+				       mnl_attr_get_u8(attr) == TCP_CONNTRACK_CLOSE;
+	}
+
+	return false;
+}
+
 void conntrack_parse_entry(const struct nlmsghdr *nlh, struct conntrack_entry *ret)
 {
 	const struct nlattr *attr;
@@ -91,6 +108,9 @@ void conntrack_parse_entry(const struct nlmsghdr *nlh, struct conntrack_entry *r
 			break;
 		case CTA_STATUS:
 			ret->status = ntohl(mnl_attr_get_u32(attr));
+			break;
+		case CTA_PROTOINFO:
+			ret->is_closed = is_tcp_closed(attr);
 			break;
 		case CTA_ID:
 			ret->id = mnl_attr_get_u32(attr);

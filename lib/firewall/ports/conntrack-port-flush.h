@@ -64,6 +64,7 @@ struct conntrack_entry {
 	const struct nlattr *orig_attr;
 	uint32_t status; /* IPS_* */
 	uint32_t id;
+	bool is_closed; /* a TCP connection that has ended */
 };
 
 /* Copies of the entries to delete; deleting during the dump would disturb it.  Zeroed: empty. */

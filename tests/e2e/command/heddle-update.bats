@@ -6,7 +6,7 @@
 #	outside 203.0.113.2 ---- wan0 host ---- c1, c2, … on the network web
 #
 # covers: cli/network-{update,option-flags}.* host/update/{host-checks,local-network,restarts}.*
-# covers: lib/network/{update,conflist-patch,driver-options}.* host/repair/{network-*,allow-list-change.*}
+# covers: lib/network/{update,conflist-patch,driver-options}.* host/repair/{network-*,list-verdict.*}
 # covers: tests/stored/{lenient,limits}-*
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell

@@ -109,7 +109,7 @@ run_fixes() {
 	edit_network web '.heddle.options += {icc: "false", mtu: "1400"}'
 	finds error note
 	update -o icc=false
-	[[ $out == 'changed option icc: true -> false (live)' && $errout == *'mtu is 1400 in the object heddle'* ]]
+	[[ $out == 'changed option icc: true -> false (live)'* && $errout == *'mtu is 1400 in the object heddle'* ]]
 	cannot_reach a $B
 	update -o mtu=1400
 	[[ $(link_json a eth0 .mtu) == 1400 ]]

@@ -1,0 +1,119 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* list-verdict - see list-verdict.h */
+#include "host/repair/list-verdict.h"
+
+#include <libmnl/libmnl.h>
+#include <linux/netlink.h>
+#include <linux/rtnetlink.h>
+#include <string.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/firewall/ruleset/mesh-addresses.h"
+#include "lib/kernel/nl.h"
+#include "lib/names/zone-file.h"
+#include "lib/network/allow-options.h"
+#include "lib/network/network.h"
+
+int enforced_lists_init(struct enforced_lists *l, const struct network *net, struct err *e)
+{
+	int r;
+
+	*l = (struct enforced_lists){ .network = net->name };
+	if (allow_conf_is_audit(net->conf))
+		return 0;
+	for (enum allow_direction d = ALLOW_EGRESS; d <= ALLOW_INGRESS; d++)
+		allow_conf_get_list(net->conf, d, &l->lists[d]);
+	if (!l->lists[ALLOW_EGRESS].is_set)
+		return 0;
+	l->bridge = net->link ? (int)if_nametoindex(net->link) : 0;
+	if ((r = nl_open(NETLINK_ROUTE, &l->route, e)) < 0 ||
+	    (r = nl_open(NETLINK_NETFILTER, &l->nft, e)) < 0)
+		return r;
+
+	return address_record_read(net->name, &l->addresses, e);
+}
+
+void enforced_lists_clear(struct enforced_lists *l)
+{
+	for (enum allow_direction d = ALLOW_EGRESS; d <= ALLOW_INGRESS; d++)
+		allow_list_clear(&l->lists[d]);
+	address_record_clear(&l->addresses);
+	nl_closep(&l->route);
+	nl_closep(&l->nft);
+}
+
+/* Every list allows heddle's DNS server, whose further addresses are translated to the first. */
+static bool is_dns_query(const struct allow_flow *f)
+{
+	struct ip_net v4, v6;
+
+	return f->port == 53 && ip_net_parse(NAMES_ADDRESS "/24", &v4) == 0 &&
+	       ip_net_parse(NAMES_ADDRESS6 "/120", &v6) == 0 &&
+	       (ip_net_contains(&v4, &f->peer) || ip_net_contains(&v6, &f->peer));
+}
+
+static int parse_device(const struct nlmsghdr *nlh, void *device)
+{
+	const struct nlattr *attr;
+
+	mnl_attr_for_each(attr, nlh, sizeof(struct rtmsg))
+		if (mnl_attr_get_type(attr) == RTA_OIF)
+			(void)if_indextoname(mnl_attr_get_u32(attr), device);
+
+	return 0;
+}
+
+/* A routing rule may send a network's packets through a tunnel that the host's own do not take. */
+static void find_device_for_client(const struct enforced_lists *l, const struct ip_addr *client,
+				   struct allow_flow *f)
+{
+	struct nlmsghdr *req = nl_put(l->route, RTM_GETROUTE, 0, "look up a container's route");
+	struct rtmsg *rtm = mnl_nlmsg_put_extra_header(req, sizeof(*rtm));
+
+	rtm->rtm_family = client->family;
+	rtm->rtm_dst_len = rtm->rtm_src_len = ip_bits(client->family);
+	mnl_attr_put(req, RTA_DST, ip_size(client->family), f->peer.b);
+	mnl_attr_put(req, RTA_SRC, ip_size(client->family), client->b);
+	mnl_attr_put_u32(req, RTA_IIF, (uint32_t)l->bridge);
+	(void)nl_query(l->route, parse_device, f->device, NULL);
+}
+
+bool enforced_lists_forbid_egress(const struct enforced_lists *l, const struct ip_addr *client,
+				  struct allow_flow flow, bool is_dnat)
+{
+	const struct allow_list *list = &l->lists[ALLOW_EGRESS];
+
+	if (!list->is_set || is_dns_query(&flow))
+		return false;
+	allow_flow_locate(l->route, &flow, is_dnat);
+	if (l->bridge && flow.place != ALLOW_PLACE_HOST && allow_list_has_kind(list, ALLOW_DEV))
+		find_device_for_client(l, client, &flow);
+
+	return !allow_list_permits(list, &flow) &&
+	       !allow_list_find_recorded_name(list, &l->addresses, &flow) &&
+	       !allow_list_permits_by_name(l->nft, l->network, list, &flow);
+}
+
+static bool is_mesh_address(const struct ip_addr *ip)
+{
+	struct ip_net mesh;
+
+	return ip_net_parse(ip->family == AF_INET ? MESH_PREFIX4 : MESH_PREFIX6, &mesh) == 0 &&
+	       ip_net_contains(&mesh, ip);
+}
+
+bool enforced_lists_forbid_ingress(const struct enforced_lists *l, struct allow_flow flow)
+{
+	const struct allow_list *current = &l->lists[ALLOW_INGRESS];
+	const bool knows_port = flow.port != 0;
+
+	if (allow_list_permits(current, &flow) || is_mesh_address(&flow.peer))
+		return false;
+	for (size_t i = 0; !knows_port && i < current->n; i++) {
+		flow.port = current->entries[i].first_port;
+		if (allow_list_permits(current, &flow))
+			return false;
+	}
+
+	return true;
+}

@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* list-verdict - whether a network's allow-lists forbid a connection that is already open */
+#ifndef REPAIR_LIST_VERDICT_H
+#define REPAIR_LIST_VERDICT_H
+
+#include <stdbool.h>
+
+#include "lib/firewall/lists/allow-match.h"
+#include "lib/names/address-record.h"
+
+struct network;
+
+struct enforced_lists {
+	const char *network;
+	struct allow_list lists[2]; /* by enum allow_direction; not set in audit mode */
+	struct address_record addresses;
+	int bridge;		/* its index; 0: missing */
+	struct nl *route, *nft; /* of its own, because the caller is in the middle of a dump */
+};
+
+/* @net is borrowed.  Return: 0 or a negative errno; either way enforced_lists_clear() frees @l. */
+int enforced_lists_init(struct enforced_lists *l, const struct network *net, struct err *e);
+void enforced_lists_clear(struct enforced_lists *l);
+
+/*
+ * For a connection from the network's container @client to anything else.  A name allows it if the
+ * name's set has the address, or if the name is recorded to have had it at any time.
+ */
+bool enforced_lists_forbid_egress(const struct enforced_lists *l, const struct ip_addr *client,
+				  struct allow_flow flow, bool is_dnat);
+
+/*
+ * For a connection to a container from anything but the network and this host.  @flow.port: 0 if
+ * another node has translated the published port; then only a client without any entry is forbidden.
+ */
+bool enforced_lists_forbid_ingress(const struct enforced_lists *l, struct allow_flow flow);
+
+#endif

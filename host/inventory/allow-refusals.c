@@ -7,6 +7,7 @@
 #include <netinet/in.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "host/inventory/inventory.h"
 #include "lib/base/cleanup.h"
@@ -17,6 +18,7 @@
 #include "lib/firewall/lists/allow-match.h"
 #include "lib/firewall/lists/allow-rules.h"
 #include "lib/kernel/nl.h"
+#include "lib/names/address-record.h"
 #include "lib/names/lookup-log.h"
 #include "lib/network/allow-options.h"
 #include "lib/network/network.h"
@@ -25,6 +27,7 @@ struct refusal {
 	struct ip_addr container, peer;
 	uint8_t protocol;
 	uint16_t port; /* 0: not recorded for this protocol */
+	int64_t time;  /* of the last one, in seconds since 1970 */
 };
 
 /* The report about one direction. */
@@ -36,6 +39,7 @@ struct report {
 	struct allow_list list, suggested;
 	struct lookup_record *lookups;
 	size_t n_lookups;
+	struct address_record addresses;
 	struct refusal *refusals;
 	size_t n, capacity;
 	uint8_t family; /* of the set that is being read */
@@ -50,6 +54,7 @@ static void report_clear(struct report *p)
 	allow_list_clear(&p->list);
 	allow_list_clear(&p->suggested);
 	free(p->lookups);
+	address_record_clear(&p->addresses);
 	free(p->refusals);
 }
 
@@ -62,7 +67,8 @@ static int collect_refusal(const struct nft_elem *elem, void *data)
 	const uint8_t *rest = elem->key.b + 2 * size;
 	struct refusal x = { .container.family = p->family,
 			     .peer.family = p->family,
-			     .protocol = *rest };
+			     .protocol = *rest,
+			     .time = time(NULL) - ALLOW_REFUSED_TIMEOUT_S + elem->expires_s };
 	const bool is_egress = p->direction == ALLOW_EGRESS;
 
 	memcpy(is_egress ? x.container.b : x.peer.b, elem->key.b, size);
@@ -99,6 +105,30 @@ static int read_refusals(struct report *p, struct err *e)
 		qsort(p->refusals, p->n, sizeof(*p->refusals), compare_refusals);
 
 	return r < 0 ? r : 0;
+}
+
+static int read_report(struct report *p, struct err *e)
+{
+	int r;
+
+	if ((r = nl_open(NETLINK_ROUTE, &p->route, e)) < 0 ||
+	    (r = nl_open(NETLINK_NETFILTER, &p->nft, e)) < 0 || (r = read_refusals(p, e)) < 0 ||
+	    p->direction != ALLOW_EGRESS ||
+	    (r = lookup_log_read(p->net->name, &p->lookups, &p->n_lookups, e)) < 0)
+		return r;
+
+	return address_record_read(p->net->name, &p->addresses, e);
+}
+
+/* Return: the listed name that has had the address of @f, if no set has it any more; or NULL. */
+static const char *find_expired_name(const struct report *p, const struct allow_flow *f)
+{
+	const char *name = allow_list_find_recorded_name(&p->list, &p->addresses, f);
+
+	return name && !allow_list_permits(&p->list, f) &&
+			       !allow_list_permits_by_name(p->nft, p->net->name, &p->list, f)
+		       ? name
+		       : NULL;
 }
 
 /* ---- rows ------------------------------------------------------------------- */
@@ -160,18 +190,38 @@ static void add_row(struct report *p, const char *container, const struct refusa
 		(void)allow_list_add(&p->suggested, entry, NULL);
 }
 
+/* @listed: may be a wildcard, so a name from the lookup log is preferred. */
+static void add_expired(struct report *p, const struct refusal *x, const struct allow_flow *f,
+			const char *listed)
+{
+	const char *name = lookup_log_find_name(p->lookups, p->n_lookups, &x->peer);
+	char address[IP_STRLEN];
+
+	add_row(p, find_container_name(p, &x->container, address), x,
+		has_name(&p->list, name, f) ? name : listed, NULL);
+	json_object_set_new(json_array_get(p->rows, json_array_size(p->rows) - 1), "Expired",
+			    json_true());
+}
+
 static void add_connection(struct report *p, const struct refusal *x)
 {
 	struct allow_flow f = { .peer = x->peer, .protocol = x->protocol, .port = x->port };
 	const char *name = lookup_log_find_name(p->lookups, p->n_lookups, &x->peer);
 	char address[IP_STRLEN];
 	struct allow_entry entry;
+	const char *expired;
 	bool is_excepted;
 
 	if (p->direction == ALLOW_EGRESS)
 		allow_flow_locate(p->route, &f, false);
+	expired = find_expired_name(p, &f);
+	if (expired) {
+		add_expired(p, x, &f, expired);
+		return;
+	}
 	is_excepted = allow_list_find_exception(&p->list, &f);
-	if (allow_list_permits(&p->list, &f) || (!is_excepted && has_name(&p->list, name, &f)))
+	if (allow_list_permits(&p->list, &f) || (!is_excepted && has_name(&p->list, name, &f)) ||
+	    allow_list_find_recorded_name(&p->list, &p->addresses, &f))
 		return;
 	entry = allow_suggest_entry(&f, name);
 	add_row(p, find_container_name(p, &x->container, address), x, name,
@@ -201,9 +251,7 @@ static int add_direction(struct report *p, json_t *lists, struct err *e)
 	allow_conf_get_list(p->net->conf, p->direction, &p->suggested);
 	if (!p->list.is_set)
 		return 0;
-	if ((r = nl_open(NETLINK_ROUTE, &p->route, e)) < 0 ||
-	    (r = nl_open(NETLINK_NETFILTER, &p->nft, e)) < 0 || (r = read_refusals(p, e)) < 0 ||
-	    (is_egress && (r = lookup_log_read(p->net->name, &p->lookups, &p->n_lookups, e)) < 0))
+	if ((r = read_report(p, e)) < 0)
 		return r;
 	for (size_t i = 0; i < p->n; i++)
 		if (i == 0 || compare_refusals(&p->refusals[i - 1], &p->refusals[i]) != 0)
@@ -244,4 +292,62 @@ int allow_refusals_add_to_inspect(const struct network *net,
 		json_object_set(doc, "AllowLists", lists);
 
 	return 0;
+}
+
+static bool has_had_address(const struct report *p, const char *name, const struct ip_addr *ip)
+{
+	for (size_t i = 0; i < p->addresses.n; i++)
+		if (ip_equal(&p->addresses.v[i].ip, ip) &&
+		    strcmp(p->addresses.v[i].name, name) == 0)
+			return true;
+
+	return false;
+}
+
+static bool is_address_of(const struct inventory_endpoint *ep, const struct ip_addr *ip)
+{
+	for (size_t i = 0; i < ep->n_ips; i++)
+		if (ip_equal(&ep->ips[i].addr, ip))
+			return true;
+
+	return false;
+}
+
+/* Return: 0 if the log has none. */
+static int64_t find_last_lookup(const struct report *p, const struct inventory_endpoint *client,
+				const char *name)
+{
+	for (const struct lookup_record *x = p->lookups; x < p->lookups + p->n_lookups; x++)
+		if (is_address_of(client, &x->client) && strcmp(x->name, name) == 0)
+			return x->time;
+
+	return 0;
+}
+
+bool allow_refusals_find_expired(const struct network *net, const struct inventory_endpoint *client,
+				 const char *name, struct allow_flow *flow)
+{
+	AUTO(report_clear) struct report p = { .net = net, .direction = ALLOW_EGRESS };
+	int64_t looked_up;
+
+	allow_conf_get_list(net->conf, ALLOW_EGRESS, &p.list);
+	if (!allow_list_has_kind(&p.list, ALLOW_NAME) || allow_conf_is_audit(net->conf) ||
+	    read_report(&p, NULL) < 0)
+		return false;
+	looked_up = find_last_lookup(&p, client, name);
+	for (const struct refusal *x = p.refusals; x < p.refusals + p.n; x++) {
+		struct allow_flow f = { .peer = x->peer, .protocol = x->protocol, .port = x->port };
+
+		if (!is_address_of(client, &x->container) || x->time < looked_up ||
+		    x->protocol != flow->protocol || (flow->port && x->port != flow->port) ||
+		    !has_had_address(&p, name, &x->peer))
+			continue;
+		allow_flow_locate(p.route, &f, false);
+		if (has_name(&p.list, name, &f) && find_expired_name(&p, &f)) {
+			*flow = f;
+			return true;
+		}
+	}
+
+	return false;
 }

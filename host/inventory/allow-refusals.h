@@ -4,9 +4,12 @@
 #define INVENTORY_ALLOW_REFUSALS_H
 
 #include <jansson.h>
+#include <stdbool.h>
 
+struct allow_flow;
 struct attachment_inventory;
 struct err;
+struct inventory_endpoint;
 struct network;
 
 /**
@@ -19,5 +22,17 @@ struct network;
 int allow_refusals_add_to_inspect(const struct network *net,
 				  const struct attachment_inventory *inventory, json_t *doc,
 				  struct err *e);
+
+/**
+ * allow_refusals_find_expired() - whether a container still dials an expired address of a listed name
+ * @client: its attachment to @net
+ * @name: in lower case, without a final dot
+ * @flow: has the protocol, and the port or 0 for any; gets the address as its peer
+ *
+ * Return: true if the address was refused since the container's last lookup of @name, and no set has
+ * it now.  False also if that cannot be read.
+ */
+bool allow_refusals_find_expired(const struct network *net, const struct inventory_endpoint *client,
+				 const char *name, struct allow_flow *flow);
 
 #endif

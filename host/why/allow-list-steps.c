@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "host/inventory/allow-refusals.h"
 #include "host/why/address-owner.h"
 #include "host/why/causes.h"
 #include "host/why/other-networks.h"
@@ -17,6 +18,7 @@
 #include "lib/firewall/ruleset/ruleset.h"
 #include "lib/firewall/nft/table-names.h"
 #include "lib/kernel/nl.h"
+#include "lib/names/address-record.h"
 #include "lib/network/allow-options.h"
 #include "lib/network/network.h"
 
@@ -56,6 +58,19 @@ static const struct network *find_list_owner(const struct why *w, enum allow_dir
 	return find_network_by_ip(w, direction == ALLOW_EGRESS ? &w->packet.from : &w->dnat_ip);
 }
 
+/* @f has been refused, so no set has its address. */
+static bool blame_expiry(struct why *w, const struct network *net, const struct allow_list *list,
+			 const struct allow_flow *f)
+{
+	AUTO(address_record_clear) struct address_record record = { 0 };
+	const char *name = address_record_read(net->name, &record, NULL) == 0
+				   ? allow_list_find_recorded_name(list, &record, f)
+				   : NULL;
+
+	return name &&
+	       why_blame(w, CAUSE_ALLOW_NAME_EXPIRED, net->name, name, cause_arg_ip(&f->peer));
+}
+
 /* Ends the diagnosis with the change that would allow @f. */
 static bool blame_list(struct why *w, const struct network *net, enum allow_direction direction,
 		       const struct allow_flow *f, const char *name)
@@ -73,7 +88,8 @@ static bool blame_list(struct why *w, const struct network *net, enum allow_dire
 				 cause_arg_int(list.is_set ? f->port : w->dnat_port),
 				 net->file ?: "its config");
 	exception = allow_list_find_exception(&list, f);
-	if (!exception && diagnose_tunnel_flow(w, net, &list, f))
+	if (!exception &&
+	    ((!name && blame_expiry(w, net, &list, f)) || diagnose_tunnel_flow(w, net, &list, f)))
 		return true;
 
 	return why_blame(w, exception ? CAUSE_ALLOW_LIST_EXCEPTS : CAUSE_NOT_ON_ALLOW_LIST, option,
@@ -208,6 +224,27 @@ bool diagnose_full_name_entry(struct why *w)
 		    (nft || nl_open(NETLINK_NETFILTER, &nft, NULL) == 0) &&
 		    blame_full_entry_of(w, nft, net))
 			return true;
+	}
+
+	return false;
+}
+
+bool diagnose_expired_address(struct why *w)
+{
+	struct allow_flow f = { .protocol = w->proto, .port = w->port };
+	const struct inventory_endpoint *ep;
+	struct allow_entry entry;
+	size_t at = 0;
+
+	if (!w->client.is_container || allow_entry_parse(w->host, ALLOW_EGRESS, &entry, NULL) < 0 ||
+	    entry.kind != ALLOW_NAME)
+		return false;
+	while ((ep = next_container_attachment(w, w->client.name, &at))) {
+		const struct network *net = store_network_by_name(&w->store, ep->network);
+
+		if (net && allow_refusals_find_expired(net, ep, entry.name, &f))
+			return why_blame(w, CAUSE_ALLOW_NAME_EXPIRED, net->name, entry.name,
+					 cause_arg_ip(&f.peer));
 	}
 
 	return false;

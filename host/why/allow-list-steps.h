@@ -17,9 +17,11 @@ bool is_allow_list_rule(const struct trace_drop *d);
 bool is_name_entry_full(struct nl *nft, const char *network, const struct allow_entry *entry);
 
 /* Each returns whether it has found the cause. */
-bool diagnose_allow_list_rule(struct why *w);	/* of w->packet.drop */
-bool diagnose_unlisted_name(struct why *w);	/* w->host does not resolve */
-bool diagnose_full_name_entry(struct why *w);	/* likewise */
+bool diagnose_allow_list_rule(struct why *w); /* of w->packet.drop */
+bool diagnose_unlisted_name(struct why *w);   /* w->host does not resolve */
+bool diagnose_full_name_entry(struct why *w); /* likewise */
+bool diagnose_expired_address(
+	struct why *w); /* of w->host; before a lookup, which would renew it */
 bool diagnose_allow_list_filter(struct why *w); /* the tc filter drops everything after a flush */
 
 #endif

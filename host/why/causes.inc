@@ -306,6 +306,9 @@ CAUSE(NAME_NOT_ON_ALLOW_LIST, NULL, "the list allow-egress of network {1} does n
       "heddle network update --allow-egress-add {2} {1}")
 CAUSE(ALLOW_NAME_FULL, NULL, "the entry {2} in the egress list of network {1} holds {3} addresses, its limit, so lookups with new ones fail",
       "Replace it by several narrower entries, or by a CIDR.")
+CAUSE(ALLOW_NAME_EXPIRED, NULL,
+      "the address {3} of {2} has expired from the egress list of network {1}: it lasts an hour after its last connection",
+      "Make the program look the name up again, for example by restarting it.")
 CAUSE(NOT_ON_ACL, NULL, "the {1} list of network {2} has no rule for {3} and port {4}", "Add such a rule to the firewall's key {1} in {5}.")
 CAUSE(ALLOW_LIST_SOURCE, NULL, "a network with an egress list drops packets from {1}, which this host does not route to that network",
       "Send from the container's own address.")

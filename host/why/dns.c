@@ -650,6 +650,8 @@ bool diagnose_name_resolution(struct why *w)
 		return !choose_host_address(w) && why_blame(w, CAUSE_NO_ADDRESS);
 	if (w->from_outside)
 		return why_blame(w, CAUSE_NAME_OUTSIDE);
+	if (diagnose_expired_address(w))
+		return true;
 	if (resolve_name(w->client.is_container || w->client.pid ? &w->client : NULL, w->host,
 			 &result, &e) < 0)
 		return why_blame(w, CAUSE_NAME_FILES, e.msg);

@@ -275,14 +275,14 @@ for i in range(4000):
 	is_closed 203.0.113.2 80
 }
 
-# hold_open ADDRESS: a connection to port 7000 there, for still_echoes
+# hold_open ADDRESS: a connection to port 7000 there, for held_line_returns
 hold_open() {
 	background far socat TCP-LISTEN:7000,reuseaddr,fork PIPE
 	wait_for_server tcp 7000 in_ns far
 	coproc HELD { in_ns web socat - "TCP:$1:7000" 3>&-; }
-	still_echoes
+	held_line_returns
 }
-still_echoes() { echo line >&"${HELD[1]}" && read -rt 60 <&"${HELD[0]}"; }
+held_line_returns() { echo line >&"${HELD[1]}" && read -rt 60 <&"${HELD[0]}"; }
 
 @test "a name that is added after an audit keeps its connection and its addresses" {
 	attach_with --allow-egress none -o allow-mode=audit
@@ -291,7 +291,7 @@ still_echoes() { echo line >&"${HELD[1]}" && read -rt 60 <&"${HELD[0]}"; }
 	resolve 203.0.113.3 c.example
 	hold_open 203.0.113.1
 	heddle_ok network update --allow-egress 'ip-203-0-113-1.a.example:7000,ip-203-0-113-2.a.example:443' --opt-rm allow-mode agents
-	still_echoes
+	held_line_returns
 	is_open 203.0.113.2
 	is_closed 203.0.113.3
 }
@@ -302,7 +302,30 @@ still_echoes() { echo line >&"${HELD[1]}" && read -rt 60 <&"${HELD[0]}"; }
 	# It gives keep.example 203.0.113.1 and .2, both long expired.
 	zcat "$TOP_DIR/tests/stored/addresses-1.gz" | on_host a tee "$(lookup_file :addresses)" >/dev/null
 	heddle_ok network update --allow-egress-rm gone.example:7000 --opt-rm allow-mode agents
-	still_echoes
+	held_line_returns
 	not has_expired 203.0.113.1
 	has_expired 203.0.113.2
+}
+
+@test "inspect and why show a refusal by expiry, and why does not cure it by a lookup" {
+	local name=ip-203-0-113-1.b.example target
+	attach_with --allow-egress '*.b.example:443'
+	resolve 203.0.113.1 b.example
+	expire_in 2 203.0.113.1
+	wait_for has_expired 203.0.113.1
+	is_closed 203.0.113.1
+	heddle_ok network inspect agents
+	assert_json '.[0].AllowLists | .SuggestedEgress == "*.b.example:443" and .Refused == [{Container: "web", Direction: "egress",
+		Name: "'$name'", Address: "203.0.113.1", Port: 443, Protocol: "tcp", Entry: "", Expired: true}]'
+	for target in $name 203.0.113.1; do
+		run_heddle why web "$target:443"
+		[[ $out == *"the address 203.0.113.1 of "*"b.example has expired"* ]] || fail "$out"
+	done
+	is_closed 203.0.113.1
+
+	resolve 203.0.113.1 b.example
+	is_open 203.0.113.1
+	heddle_ok why web 203.0.113.1:443
+	heddle_ok network inspect agents
+	assert_json '.[0].AllowLists.Refused == []'
 }

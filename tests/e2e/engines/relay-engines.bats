@@ -63,18 +63,20 @@ check_modes() {
 	on_host a sh -c '! ip6tables -N DOCKER-USER 2>/dev/null || ip6tables -I FORWARD -j DOCKER-USER'
 	check_modes DOCKER-USER
 
-	# The relay serves no port of a single address.  heddle's own networks keep the strict default.
+	# The relay also serves a port of a single IPv6 address.  heddle's own networks keep the strict default.
 	heddle a network create --subnet 10.7.3.0/24 net3
 	wait_for docker_has a net3
 	run_on a web3 net3 -p 8083:80 -p "[$HOST6]:8084:80" -p 0.0.0.0:8085:80
 	track web3
 	listen web3 80
 	wait_for is_relayed 8083
-	is_refused b $HOST6 8084
+	wait_for is_relayed 8084
+	is_refused a ::1 8084
 	on_host a iptables -I DOCKER-USER -s 198.51.100.7 -j DROP
 	wait_for is_filtered
 	is_relayed 8080
 	is_refused b $HOST6 8083
+	is_refused b $HOST6 8084
 	[[ $(heddle a why :8082) == 'It connects'*"IPv6 clients do not connect to $HOST6"*'heddle-ports does not relay'* ]]
 	# dockerd does not hold this port for IPv6, so a program of the host may.
 	on_host a busybox httpd -p "[$HOST6]:8085" -h /etc 3>&- 4>&-
@@ -96,7 +98,7 @@ check_modes() {
 	listen plain 80
 	listen bound 80
 	wait_for is_relayed 8080
-	is_refused b $HOST6 8081
+	wait_for is_relayed 8081
 	wait_for connects b $HOST 8082
 	is_refused b $HOST6 8082
 	is_refused a 127.0.0.1 8082

@@ -20,7 +20,7 @@ enum member_feature {
 	FEATURE_NETWORK_CHANGES = 1 << 0,
 	/* Knows a service's restricted ports, and its preference for local tasks. */
 	FEATURE_SERVICE_OPTIONS = 1 << 1,
-	/* Knows the network option DRIVER_OPTION_BLOCK_TCP. */
+	/* Knows the network option DRIVER_OPTION_BLOCK_TCP, and updates ports and list_exposed. */
 	FEATURE_BLOCK_TCP = 1 << 2,
 };
 

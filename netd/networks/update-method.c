@@ -50,18 +50,33 @@ static int check_settings_here(const struct cluster_network *n, json_t *settings
 	return 0;
 }
 
-static bool has_block_tcp_option(const json_t *settings)
+static const json_t *get_option(const json_t *settings, const char *key)
 {
-	return json_object_get(json_object_get(settings, "options"), DRIVER_OPTION_BLOCK_TCP);
+	return json_object_get(json_object_get(settings, "options"), key);
+}
+
+/* Return: an option whose change from @old to @new needs FEATURE_BLOCK_TCP; or NULL. */
+static const char *find_newer_change(const json_t *old, const json_t *new)
+{
+	static const char *const once_fixed[] = { "ports", "list_exposed" };
+
+	if (get_option(new, DRIVER_OPTION_BLOCK_TCP) && !get_option(old, DRIVER_OPTION_BLOCK_TCP))
+		return DRIVER_OPTION_BLOCK_TCP;
+	for (size_t i = 0; i < ARRAY_SIZE(once_fixed); i++)
+		if (!json_equal(get_option(old, once_fixed[i]) ?: json_null(),
+				get_option(new, once_fixed[i]) ?: json_null()))
+			return once_fixed[i];
+
+	return NULL;
 }
 
 static int require_support(const struct cluster_network *n, const json_t *settings, struct err *e)
 {
+	const char *option = find_newer_change(n->settings, settings);
+	AUTO_FREE char *what = option ? xasprintf("the option %s", option) : NULL;
 	struct err why = { 0 };
 
-	if (has_block_tcp_option(settings) && !has_block_tcp_option(n->settings) &&
-	    cluster_require_feature(n->nets->c, FEATURE_BLOCK_TCP,
-				    "the option " DRIVER_OPTION_BLOCK_TCP, &why) < 0)
+	if (what && cluster_require_feature(n->nets->c, FEATURE_BLOCK_TCP, what, &why) < 0)
 		return err_cni(e, CNI_E_CONFIG,
 			       "%s. With --force, such nodes keep their settings and refuse new "
 			       "containers until their upgrade",

@@ -230,6 +230,7 @@ netd_without_option() {
 	NETD=$BEFORE cluster_join b a
 	heddle a network create --scope swarm -o ip-masq=false web
 	update_refused a "$refusal" -o block-unpublished-tcp=true web
+	update_refused a 'the option list_exposed needs a newer release of heddle on node b' -o list_exposed=true web
 	fails_with "$refusal" heddle a network create --scope swarm -o block-unpublished-tcp=true other
 	netd_stop b
 	netd_start b

@@ -98,9 +98,23 @@ int store_lock(const struct host_paths *env, struct err *e)
 
 /* ---- networks ------------------------------------------------------------ */
 
-static int read_only_error(const char *path, struct err *e)
+/* Return: as file_check_rewritable(), with the message. */
+static int check_link_target(const char *path, struct err *e)
 {
-	AUTO_FREE char *target = realpath(path, NULL);
+	const char *name = strrchr(path, '/') + 1;
+	AUTO_FREE char *dir_path = xstrndup(path, (size_t)(name - path)), *target = NULL;
+	AUTO_FD int dir = open(dir_path, O_PATH | O_DIRECTORY | O_CLOEXEC);
+	const int r = dir < 0 ? 0 : file_check_rewritable(dir, name);
+
+	if (r == 0)
+		return 0;
+	target = realpath(path, NULL);
+	if (r == -EXDEV)
+		return err_msg(
+			e, EXDEV,
+			"cannot write %s: it leads to %s through a symlink of a user who does "
+			"not own that file; give the symlink to root with chown -h",
+			path, target ?: "a file");
 
 	return err_msg(
 		e, EROFS,
@@ -113,6 +127,7 @@ static int read_only_error(const char *path, struct err *e)
 static int format_conflist_file(const json_t *conf, const char *path, char **ret, struct err *e)
 {
 	AUTO_FREE char *text = json_dumps(conf, JSON_INDENT(2));
+	int r;
 
 	if (strlen(text) + 1 > CONF_FILE_MAX)
 		return err_msg(
@@ -120,8 +135,9 @@ static int format_conflist_file(const json_t *conf, const char *path, char **ret
 			"cannot write %s: it would have %zu bytes, and heddle reads only %u; "
 			"use fewer or shorter labels",
 			path, strlen(text) + 1, CONF_FILE_MAX);
-	if (file_check_rewritable(AT_FDCWD, path) < 0)
-		return read_only_error(path, e);
+	r = check_link_target(path, e);
+	if (r < 0)
+		return r;
 	*ret = xasprintf("%s\n", text);
 
 	return 0;

@@ -127,58 +127,110 @@ int file_replace(int dir, const struct file_new *f)
 	return r == 0 && f->durable && fsync(dir) < 0 ? -errno : r;
 }
 
-int file_check_rewritable(int dir, const char *name)
+/* A position on the way from a symlink to its final target. */
+struct link_end {
+	int dir;
+	char name[PATH_MAX];
+	struct stat st;
+};
+
+static bool is_read_only(const struct link_end *end)
 {
-	struct stat link, target;
-
-	if (fstatat(dir, name, &link, AT_SYMLINK_NOFOLLOW) < 0 || !S_ISLNK(link.st_mode) ||
-	    fstatat(dir, name, &target, 0) < 0)
-		return 0;
-	if (!(target.st_mode & (S_IWUSR | S_IWGRP | S_IWOTH)))
-		return -EROFS;
-
-	return faccessat(dir, name, W_OK, 0) < 0 && (errno == EROFS || errno == EPERM) ? -EROFS : 0;
+	return !(end->st.st_mode & (S_IWUSR | S_IWGRP | S_IWOTH)) ||
+	       (faccessat(end->dir, end->name, W_OK, 0) < 0 && (errno == EROFS || errno == EPERM));
 }
 
-/* Follows the symlink @f.name to its end, and replaces that file. */
-static int replace_link_target(int dir, struct file_new f)
+/* Moves @end, whose name is that of the open symlink @link, to the link's target. */
+static int follow_link(int link, struct link_end *end)
 {
-	AUTO_FREE char *name = xstrdup(f.name);
-	AUTO_FD int parent = -1;
+	char target[PATH_MAX], *base;
+	const ssize_t len = readlinkat(link, "", target, sizeof(target) - 1);
+	int dir;
+
+	if (len < 0)
+		return -errno;
+	target[len] = '\0';
+	base = strrchr(target, '/') ? strrchr(target, '/') + 1 : target;
+	snprintf(end->name, sizeof(end->name), "%s", base);
+	*base = '\0';
+	dir = openat(end->dir, *target ? target : ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (dir < 0)
+		return -errno;
+	close(end->dir);
+	end->dir = dir;
+
+	return 0;
+}
+
+/*
+ * Follows symlinks from @end to a regular file.  Another user's link may lead only to that user's
+ * own file, or the user could choose which file root replaces.
+ * Return: 0; -ENOENT if there is no regular file; as file_check_rewritable(); or another errno.
+ */
+static int find_writable_end(struct link_end *end)
+{
+	uid_t stranger = 0;
 
 	for (int depth = 0; depth <= MAXSYMLINKS; depth++) {
-		char target[PATH_MAX], *base;
-		const ssize_t len = readlinkat(dir, name, target, sizeof(target) - 1);
+		AUTO_FD int fd = openat(end->dir, end->name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+		int r;
 
-		f.name = name;
-		if (len < 0)
-			return errno == EINVAL ? file_replace(dir, &f) : -errno;
-		target[len] = '\0';
-		base = strrchr(target, '/') ? strrchr(target, '/') + 1 : target;
-		free(name);
-		name = xstrdup(base);
-		*base = '\0';
-		dir = openat(dir, *target ? target : ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-		if (dir < 0)
+		if (fd < 0 || fstat(fd, &end->st) < 0)
 			return -errno;
-		cleanup_fd(&parent);
-		parent = dir;
+		if (!S_ISLNK(end->st.st_mode) && !S_ISREG(end->st.st_mode))
+			return -ENOENT;
+		if (stranger != 0 && end->st.st_uid != stranger)
+			return -EXDEV;
+		if (S_ISREG(end->st.st_mode))
+			return depth > 0 && is_read_only(end) ? -EROFS : 0;
+		if (end->st.st_uid != geteuid())
+			stranger = end->st.st_uid;
+		r = follow_link(fd, end);
+		if (r < 0)
+			return r;
 	}
 
 	return -ELOOP;
 }
 
+/* @end: the caller closes its directory, also after a failure. */
+static int resolve_for_rewrite(int dir, const char *name, struct link_end *end)
+{
+	end->dir = fcntl(dir, F_DUPFD_CLOEXEC, 0);
+	snprintf(end->name, sizeof(end->name), "%s", name);
+
+	return end->dir < 0 ? -errno : find_writable_end(end);
+}
+
+int file_check_rewritable(int dir, const char *name)
+{
+	struct link_end end;
+	const int r = resolve_for_rewrite(dir, name, &end);
+
+	cleanup_fd(&end.dir);
+
+	return r == -EROFS || r == -EXDEV ? r : 0;
+}
+
 int file_rewrite(int dir, const struct file_new *f)
 {
 	struct file_new same = *f;
-	struct stat st;
+	struct link_end end;
+	int r;
 
-	if (f->is_first || fstatat(dir, f->name, &st, 0) < 0 || !S_ISREG(st.st_mode))
+	if (f->is_first)
 		return file_replace(dir, f);
-	same.like = &st;
+	r = resolve_for_rewrite(dir, f->name, &end);
+	same.name = end.name;
+	same.like = &end.st;
 	same.owner_is_optional = true;
+	if (r == 0)
+		r = file_replace(end.dir, &same);
+	else if (r == -ENOENT || r == -ENOTDIR || r == -ELOOP)
+		r = file_replace(dir, f);
+	cleanup_fd(&end.dir);
 
-	return file_check_rewritable(dir, f->name) ?: replace_link_target(dir, same);
+	return r;
 }
 
 int file_make_dirs(const char *path, mode_t mode)

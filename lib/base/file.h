@@ -70,8 +70,10 @@ int file_replace(int dir, const struct file_new *f);
 int file_rewrite(int dir, const struct file_new *f);
 
 /*
- * Return: 0 unless @name in @dir is a symlink to a read-only file, which is -EROFS: a file that has
- * no write permission for anybody, is immutable, or is on a read-only mount.
+ * Whether file_rewrite() would write through the symlink @name in the open directory @dir.
+ * Return: -EROFS if its target has no write permission for anybody, is immutable, or is on a
+ * read-only mount; -EXDEV if a link of a user other than root and the caller leads to a link or file
+ * that is not that user's; otherwise 0.
  */
 int file_check_rewritable(int dir, const char *name);
 

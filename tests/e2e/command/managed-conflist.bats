@@ -64,6 +64,21 @@ has_mtu() { [[ $(link_json a eth0 .mtu) == "$1" ]]; }
 	cmp "$FILE" "$BATS_TEST_TMPDIR/before"
 }
 
+@test "another user's symlink leads an update only to that user's own file" {
+	link_file
+	cp "$FILE" "$BATS_TEST_TMPDIR/before"
+	chown -h 1 "$MANAGED/link"
+	heddle_refused 'through a symlink of a user who does not own that file' network update -o mtu=1400 web
+	heddle_refused 'chown -h' network update --dry-run -o mtu=1400 web
+	cmp "$FILE" "$BATS_TEST_TMPDIR/before"
+	chown -h root "$MANAGED/link"
+	heddle_ok network update -o mtu=1400 web
+
+	chown -h 1 "$MANAGED/link" "$MANAGED/1/web"
+	heddle_ok network update -o mtu=1300 web
+	jq_true '.plugins[0].mtu == 1300' <"$MANAGED/1/web"
+}
+
 @test "the watcher applies a change behind a symlink" {
 	netns_add a
 	heddle_attach a web

@@ -216,15 +216,14 @@ static bool is_client_address(const struct dns_route *route, const struct ip_add
 }
 
 /*
- * A container that is one of the servers may forward to its resolv.conf.  It gets only the servers
- * after itself, so that no query loops, not even between two such containers.
+ * A container that is one of the servers may forward to its resolv.conf.  It gets only the other
+ * servers, so that its queries do not come back to it.
  * Return: whether the client has servers other than the host's.
  */
 static bool find_network_servers(const struct dns_route *route, struct resolv *ret)
 {
 	struct dns_servers servers = { .n = 0 };
 	bool found = false;
-	size_t first = 0;
 
 	for (const struct dns_route_entry *at = route->v; at < route->v + route->n; at++) {
 		if (!at->entry->servers || !dns_policy_can_forward(at->entry, route->name))
@@ -233,17 +232,17 @@ static bool find_network_servers(const struct dns_route *route, struct resolv *r
 		/* Several networks may have more than DNS_SERVERS_MAX together. */
 		(void)dns_servers_add_text(&servers, at->entry->servers, NULL);
 	}
-	for (size_t i = 0; i < servers.n; i++)
-		if (is_client_address(route, &servers.list[i]))
-			first = i + 1;
-	for (ret->n = 0; first + ret->n < servers.n; ret->n++) {
+	ret->n = 0;
+	for (size_t i = 0; i < servers.n; i++) {
 		struct sockaddr_storage address;
 
-		(void)ip_to_sockaddr(&servers.list[first + ret->n], DNS_PORT, &address);
-		memcpy(&ret->servers[ret->n], &address, sizeof(*ret->servers));
+		if (is_client_address(route, &servers.list[i]))
+			continue;
+		(void)ip_to_sockaddr(&servers.list[i], DNS_PORT, &address);
+		memcpy(&ret->servers[ret->n++], &address, sizeof(*ret->servers));
 	}
 
-	return first > 0 ? ret->n > 0 : found;
+	return servers.n > 0 ? ret->n > 0 : found;
 }
 
 static bool has_server(const struct zone_entry *entry, const union resolv_address *server)

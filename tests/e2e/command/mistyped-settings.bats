@@ -69,6 +69,8 @@ fix_note() {
 	[[ $(names_upstream_queries) == '1 udp www.example.com' ]]
 	update --dns-servers-add 127.0.0.2
 	assert_dns_answers <<<'a other.example.com A: NOERROR 192.0.2.2'
+	update --dns-servers 127.0.0.2,10.60.0.2
+	assert_dns_answers <<<'a third.example.com A: NOERROR 192.0.2.2'
 }
 
 @test "removing what is not there is a warning" {

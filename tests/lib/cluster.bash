@@ -193,6 +193,11 @@ sees() { nodes "$1" | grep -qx "$2 $3"; }
 
 node_id() { netd_ask "$1" status | jq -r .cluster.id; }
 
+generation() { netd_ask "$1" node.list | jq ".nodes[] | select(.name == \"$2\").generation"; }
+# started_after GENERATION HOST NODE: as HOST sees it
+started_after() { (($(generation "$2" "$3") > $1)); }
+phase_is() { [[ $(netd_ask "$1" status | jq -r .cluster.phase) == "$2" ]]; }
+
 # all_see_all HOST…: each sees all of them alive, and nobody else
 all_see_all() {
 	local name want

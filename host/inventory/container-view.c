@@ -317,7 +317,7 @@ void container_view_clear(struct container_view *view)
 
 /* ---- questions ------------------------------------------------------------- */
 
-bool container_view_has_way_out(const struct container_view *view, enum view_family family)
+bool container_view_has_outbound(const struct container_view *view, enum view_family family)
 {
 	const struct view_attachment *route = view->route[family];
 

@@ -87,7 +87,7 @@ void container_view_clear(struct container_view *view);
 void container_view_set_network(struct container_view *view, const struct network *net);
 
 /* Whether its default route of that family leads anywhere.  A tunnel needs a network that does. */
-bool container_view_has_way_out(const struct container_view *view, enum view_family family);
+bool container_view_has_outbound(const struct container_view *view, enum view_family family);
 
 /*
  * The attachment that gets the default route, or the published ports, at the container's next start.

@@ -17,8 +17,8 @@
 #define WHY_SIZE 2048
 
 struct loss {
-	bool way_out[VIEW_FAMILIES];
-	bool is_partial;   /* it keeps its way out in the other family */
+	bool outbound[VIEW_FAMILIES];
+	bool is_partial;   /* it keeps its outbound connectivity in the other family */
 	bool needs_router; /* only masquerading ends, which a router can make up for */
 	json_t *ports;
 	/* What takes over at a restart; NULL: nothing. */
@@ -30,33 +30,33 @@ static void loss_clear(struct loss *loss)
 	json_decref(loss->ports);
 }
 
-static bool loses_way_out(const struct loss *loss)
+static bool loses_outbound(const struct loss *loss)
 {
-	return loss->way_out[VIEW_IPV4] || loss->way_out[VIEW_IPV6];
+	return loss->outbound[VIEW_IPV4] || loss->outbound[VIEW_IPV6];
 }
 
 /* Makes @view that after the update.  @ret: zeroed by the caller. */
 static void find_loss(struct container_view *view, const struct network *net, struct loss *ret)
 {
 	AUTO_FREE bool *was_reachable = xcalloc(view->n + 1, sizeof(*was_reachable));
-	bool had_way_out[VIEW_FAMILIES], was_masqueraded[VIEW_FAMILIES];
+	bool had_outbound[VIEW_FAMILIES], was_masqueraded[VIEW_FAMILIES];
 
 	for (enum view_family f = 0; f < VIEW_FAMILIES; f++) {
-		had_way_out[f] = container_view_has_way_out(view, f);
-		was_masqueraded[f] = had_way_out[f] && view->route[f]->masquerades;
+		had_outbound[f] = container_view_has_outbound(view, f);
+		was_masqueraded[f] = had_outbound[f] && view->route[f]->masquerades;
 	}
 	for (size_t i = 0; i < view->n; i++)
 		was_reachable[i] = view->v[i].ingress != VIEW_CLOSED;
 	container_view_set_network(view, net);
 	for (enum view_family f = 0; f < VIEW_FAMILIES; f++) {
-		if (had_way_out[f] && !container_view_has_way_out(view, f)) {
-			ret->way_out[f] = true;
+		if (had_outbound[f] && !container_view_has_outbound(view, f)) {
+			ret->outbound[f] = true;
 			ret->next_route = ret->next_route
 						  ?: container_view_find_next_route(view, f);
 		} else if (was_masqueraded[f] && !view->route[f]->masquerades) {
-			ret->way_out[f] = ret->needs_router = true;
+			ret->outbound[f] = ret->needs_router = true;
 		} else {
-			ret->is_partial |= had_way_out[f];
+			ret->is_partial |= had_outbound[f];
 		}
 	}
 	ret->ports = json_array();
@@ -78,12 +78,12 @@ static char *describe_loss(const struct loss *loss)
 {
 	char why[WHY_SIZE] = "";
 
-	if (loses_way_out(loss)) {
+	if (loses_outbound(loss)) {
 		AUTO_FREE char *what =
-			xasprintf("its %sway out%s",
-				  !loss->is_partial	     ? ""
-				  : loss->way_out[VIEW_IPV4] ? "IPv4 "
-							     : "IPv6 ",
+			xasprintf("its %soutbound connectivity%s",
+				  !loss->is_partial	      ? ""
+				  : loss->outbound[VIEW_IPV4] ? "IPv4 "
+							      : "IPv6 ",
 				  loss->needs_router
 					  ? ", unless the LAN routes its subnet to this host"
 					  : "");
@@ -104,15 +104,15 @@ static int add_row(const struct cache_entry *entry, const struct loss *loss, jso
 		   json_t *restart, struct err *e)
 {
 	AUTO_FREE char *why = describe_loss(loss);
-	const bool is_restored = (!loses_way_out(loss) || loss->next_route) &&
+	const bool is_restored = (!loses_outbound(loss) || loss->next_route) &&
 				 (json_array_size(loss->ports) == 0 || loss->next_ports);
 	const int r = reconcile_add_report_row(rows, entry, why, e);
 
 	if (r < 0)
 		return r;
 	json_object_update_new(json_array_get(rows, json_array_size(rows) - 1),
-			       json_pack("{s:b, s:O, s:b}", "wayOut", loses_way_out(loss), "ports",
-					 loss->ports, "restartRestores", is_restored));
+			       json_pack("{s:b, s:O, s:b}", "outbound", loses_outbound(loss),
+					 "ports", loss->ports, "restartRestores", is_restored));
 
 	return loss->next_route || loss->next_ports
 		       ? reconcile_add_report_row(restart, entry, why, e)
@@ -159,7 +159,7 @@ int update_list_cut_off(const struct host_paths *env, const struct store *s,
 		    !container_view_load(s, &inv, v[i], &view))
 			continue;
 		find_loss(&view, net, &loss);
-		if (loses_way_out(&loss) || json_array_size(loss.ports) > 0)
+		if (loses_outbound(&loss) || json_array_size(loss.ports) > 0)
 			r = add_row(v[i]->entry, &loss, rows, restart, e);
 	}
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * cut-off - which running containers an update deprives of their way out or of published ports
+ * cut-off - which running containers an update deprives of outbound connectivity or published ports
  *
  * An update moves no route and no port to a container's other network, because that could reopen
  * what the user has just closed.  A restart does.
@@ -20,7 +20,7 @@ struct store;
  * @s: from before the update
  * @net: with the new settings; the result is the same whether or not they have been applied
  * @rows: an array; gets a row of reconcile_add_report_row() for each such container, with the further
- *        keys "wayOut" (it loses that), "ports" (those that it loses) and "restartRestores"
+ *        keys "outbound" (it loses that), "ports" (those that it loses) and "restartRestores"
  * @restart: an array; gets the rows of containers to which a restart restores anything
  *
  * Return: 0, or as inventory_load_attachments().

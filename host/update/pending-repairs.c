@@ -24,7 +24,7 @@ bool update_has_pending_edit(const struct host_paths *env, const struct network 
 	return false;
 }
 
-/* A failure is left to the update itself, whose new settings may cure it. */
+/* A failure is left to the update itself, whose new settings may fix it. */
 void update_list_pending_repairs(const struct host_paths *env, const struct network *net,
 				 json_t *rows)
 {

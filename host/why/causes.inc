@@ -506,7 +506,7 @@ CAUSE(NAMES_SILENT, NULL, "container {1} of network {2} queries {3} port 53 for 
 
 CAUSE(DEFAULT_ROUTE_MISSING, "default-route", "container {2} has no default route, although its network {3} has a gateway", "{1}")
 CAUSE(ROUTE_ON_INTERNAL, "several-networks",
-      "container {2} has no way out: its default route is on network {3}, which has become internal, and a restart moves it to {4}", "{1}")
+      "container {2} has no outbound connectivity: its default route is on network {3}, which has become internal, and a restart moves it to {4}", "{1}")
 CAUSE(PORTS_ON_INTERNAL, "several-networks",
       "container {2} is not reached at its published {5}: network {3} has become internal, and a restart moves its ports to {4}", "{1}")
 CAUSE(RESOLV_CONF_EMPTY, "resolv-conf", "container {2} cannot resolve names: its /etc/resolv.conf lists no name server", "{1}")

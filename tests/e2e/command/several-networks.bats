@@ -33,31 +33,31 @@ cuts_off() {
 	cuts_off front '' -o ip-masq=false
 	cuts_off back '' --allow-egress internet
 	cuts_off back '' --allow-egress none -o allow-mode=audit
-	cuts_off back "it loses its way out $stays" --allow-egress none
+	cuts_off back "it loses its outbound connectivity $stays" --allow-egress none
 	cuts_off back "it loses its published port 8080->80/tcp $stays" --allow-ingress none
-	cuts_off back "it loses its way out, unless the LAN routes its subnet to this host $stays" -o ip-masq=false
-	cuts_off back "it loses its way out $moves, and its published port 8080->80/tcp $moves" --internal
+	cuts_off back "it loses its outbound connectivity, unless the LAN routes its subnet to this host $stays" -o ip-masq=false
+	cuts_off back "it loses its outbound connectivity $moves, and its published port 8080->80/tcp $moves" --internal
 	reaches app 203.0.113.2
 
 	heddle_ok network update --internal back
-	[[ $out == *$'\ncut off app eth1 of back: it loses its way out'* ]]
+	[[ $out == *$'\ncut off app eth1 of back: it loses its outbound connectivity'* ]]
 	cannot_reach app 203.0.113.2
 	cuts_off back '' --allow-egress none
 	heddle_ok detach app
 	heddle_attach app front --network back -p 8080:80
 	reaches app 203.0.113.2
-	cuts_off front "it loses its way out $stays, and its published port 8080->80/tcp $stays" --internal
+	cuts_off front "it loses its outbound connectivity $stays, and its published port 8080->80/tcp $stays" --internal
 }
 
 @test "an update tells the families apart, and sees through a container's tunnel" {
 	heddle_ok network create --ipv4=false --ipv6 --subnet fd00:63::/64 six
 	heddle_attach app front --network six
-	cuts_off six 'it loses its IPv6 way out (a restart does not restore that)' --internal
+	cuts_off six 'it loses its IPv6 outbound connectivity (a restart does not restore that)' --internal
 	heddle_ok network disconnect six app
 	in_ns app ip tuntap add tun0 mode tun
 	in_ns app ip link set tun0 up
 	in_ns app ip route add 128.0.0.0/1 dev tun0
-	cuts_off front 'it loses its way out (a restart does not restore that)' --internal
+	cuts_off front 'it loses its outbound connectivity (a restart does not restore that)' --internal
 }
 
 @test "disconnect and detach name the ports that they close" {

@@ -48,7 +48,7 @@ is_healthy() { heddle a doctor; }
 	is_online
 	said=$(heddle a network update --json --internal back)
 	[[ $(jq .cutOff <<<"$planned") == "$(jq .cutOff <<<"$said")" ]]
-	holds "$said" '[.cutOff[] | [.container, .wayOut, .ports, .restartRestores]]
+	holds "$said" '[.cutOff[] | [.container, .outbound, .ports, .restartRestores]]
 		== [["app", true, ["8080->80/tcp"], true], ["db", true, [], false], ["mixed", true, [], true]]'
 	holds "$said" '[.restart[].container] == ["app", "mixed"] and (.restart[1].why | contains("through network own"))'
 	not connects app "$OUTSIDE" 7000
@@ -93,7 +93,7 @@ is_healthy() { heddle a doctor; }
 	holds "$said" '[.cutOff[] | [.ports, .restartRestores]] == [[["8080->80/tcp"], true]] and .restart[0].container == "app"'
 	not connects b "$HOST" 8080
 	not connects b "$(host_ip6 a)" 8080
-	if [[ $(jq '.cutOff[0].wayOut' <<<"$said") == true ]]; then
+	if [[ $(jq '.cutOff[0].outbound' <<<"$said") == true ]]; then
 		not connects app "$OUTSIDE" 7000
 	else
 		wait_for connects app "$OUTSIDE" 7000

@@ -22,6 +22,8 @@
 #include "lib/network/allow-options.h"
 #include "lib/network/network.h"
 
+#define DNS_PORT 53
+
 static bool is_plain_acl_chain(const char *chain)
 {
 	return strlen(chain) == SHARED_CHAIN_LEN && strchr(SHARED_CHAIN_ACLS, *chain) &&
@@ -71,6 +73,25 @@ static bool blame_expiry(struct why *w, const struct network *net, const struct 
 	       why_blame(w, CAUSE_ALLOW_NAME_EXPIRED, net->name, name, cause_arg_ip(&f->peer));
 }
 
+/* Only why offers lan=: the user has typed the name, whereas a container chooses those in the log. */
+static bool offer_lan_name(struct why *w, const struct network *net, const struct allow_flow *f,
+			   const char *name)
+{
+	const struct allow_entry by_address = allow_suggest_entry(f, NULL);
+	char text[ALLOW_ENTRY_STRLEN];
+	struct allow_entry entry;
+
+	snprintf(text, sizeof(text), ALLOW_LAN_PREFIX "%s", name);
+	if (allow_entry_parse(text, ALLOW_EGRESS, &entry, NULL) < 0)
+		return false;
+	entry.protocol = by_address.protocol;
+	entry.first_port = entry.last_port = by_address.first_port;
+
+	return net->dns && allow_name_could_permit(&entry, f) &&
+	       why_blame(w, CAUSE_ALLOW_NAME_ON_LAN, net->name, allow_entry_format(&entry, text),
+			 cause_arg_ip(&f->peer));
+}
+
 /* Ends the diagnosis with the change that would allow @f. */
 static bool blame_list(struct why *w, const struct network *net, enum allow_direction direction,
 		       const struct allow_flow *f, const char *name)
@@ -89,8 +110,12 @@ static bool blame_list(struct why *w, const struct network *net, enum allow_dire
 				 net->file ?: "its config");
 	exception = allow_list_find_exception(&list, f);
 	if (!exception &&
-	    ((!name && blame_expiry(w, net, &list, f)) || diagnose_tunnel_flow(w, net, &list, f)))
+	    ((!name && blame_expiry(w, net, &list, f)) || diagnose_tunnel_flow(w, net, &list, f) ||
+	     (name && offer_lan_name(w, net, f, name))))
 		return true;
+	if (!exception && direction == ALLOW_EGRESS && f->port == DNS_PORT && !ip_is_set(&w->ip))
+		return why_blame(w, CAUSE_DNS_SERVER_NOT_ON_LIST, net->name, cause_arg_ip(&f->peer),
+				 allow_entry_format(&entry, text));
 
 	return why_blame(w, exception ? CAUSE_ALLOW_LIST_EXCEPTS : CAUSE_NOT_ON_ALLOW_LIST, option,
 			 net->name, allow_entry_format(exception ?: &entry, text));

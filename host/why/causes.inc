@@ -304,6 +304,15 @@ CAUSE(NOT_ON_ALLOW_LIST, NULL, "the list {1} of network {2} has no entry that al
 CAUSE(ALLOW_LIST_EXCEPTS, NULL, "the list {1} of network {2} refuses it by the entry {3}", "heddle network update --{1}-rm {3} {2}")
 CAUSE(NAME_NOT_ON_ALLOW_LIST, NULL, "the list allow-egress of network {1} does not let {client} resolve {host}",
       "heddle network update --allow-egress-add {2} {1}")
+CAUSE(ALLOW_NAME_ON_LAN, NULL,
+      "{host} resolves to {3} on the LAN, which the egress list of network {1} does not allow: a name without lan= opens only the internet",
+      "heddle network update --allow-egress-add {2} {1}")
+CAUSE(DNS_SERVER_NOT_ON_LIST, NULL, "the egress list of network {1} refuses the queries of {client} to its name server {2}",
+      "heddle network update --allow-egress-add {3} {1}")
+NOTE(DOCKER_DNS_REFUSED, NULL, "the egress list of network {2} refuses the queries of the Docker container {1} to its name server {3}",
+     "heddle network update --allow-egress-add {4} {2}")
+NOTE(ALLOW_LIST_MARK_BIT, NULL, "network {1} sets {2} to 31, the bit of the packet mark that the allow-list of network {3} sets and clears",
+     "Choose another bit in {4}.")
 CAUSE(ALLOW_NAME_FULL, NULL, "the entry {2} in the egress list of network {1} holds {3} addresses, its limit, so lookups with new ones fail",
       "Replace it by several narrower entries, or by a CIDR.")
 CAUSE(ALLOW_NAME_EXPIRED, NULL,

@@ -80,7 +80,7 @@ static const char *parse_interface(const char *text, struct allow_entry *ret)
 static const char *parse_name(const char *text, struct allow_entry *ret)
 {
 	static const char bad[] =
-		"use a CIDR, internet, lan, host, dns, dev=INTERFACE, except=CIDR, "
+		"use a CIDR, internet, lan, host, dns, dev=INTERFACE, except=CIDR, lan=NAME, "
 		"or a name such as example.com or *.example.com";
 	size_t len = strlen(text);
 	const char *label = ret->name;
@@ -104,6 +104,22 @@ static const char *parse_name(const char *text, struct allow_entry *ret)
 	}
 }
 
+/* No wildcard: whoever can register a name below it could choose any address on the LAN. */
+static const char *parse_lan_name(const char *text, struct allow_entry *ret)
+{
+	if (*text == '*')
+		return "lan= takes no wildcard: list each name";
+	if (!parse_cidr(text, &(struct allow_entry){ 0 }))
+		return "an address or a CIDR needs no lan=";
+	if (parse_name(text, ret))
+		return "lan= takes a name with its domain, such as registry.example.com";
+	if (strcmp(ret->name, "host.docker.internal") == 0 ||
+	    strcmp(ret->name, "host.containers.internal") == 0)
+		return "lan= does not open this host: write host:PORT";
+
+	return NULL;
+}
+
 static const char *parse_where(const char *text, struct allow_entry *ret)
 {
 	struct ip_addr ip;
@@ -121,6 +137,11 @@ static const char *parse_where(const char *text, struct allow_entry *ret)
 	if (strncmp(text, "dev=", strlen("dev=")) == 0) {
 		ret->kind = ALLOW_DEV;
 		return parse_interface(text + strlen("dev="), ret);
+	}
+	if (strncmp(text, ALLOW_LAN_PREFIX, strlen(ALLOW_LAN_PREFIX)) == 0) {
+		ret->kind = ALLOW_NAME;
+		ret->is_lan = true;
+		return parse_lan_name(text + strlen(ALLOW_LAN_PREFIX), ret);
 	}
 	if (strpbrk(text, "/:") || ip_parse(text, &ip) == 0) {
 		ret->kind = ALLOW_CIDR;
@@ -241,8 +262,10 @@ static const char *format_where(const struct allow_entry *entry, bool before_por
 	const struct ip_net *net = &entry->cidr;
 	char text[IP_NET_STRLEN];
 
-	if (entry->kind == ALLOW_DEV || entry->kind == ALLOW_NAME)
-		snprintf(buf, ALLOW_ENTRY_STRLEN, "%s%s", entry->kind == ALLOW_DEV ? "dev=" : "",
+	if (entry->kind == ALLOW_DEV)
+		snprintf(buf, ALLOW_ENTRY_STRLEN, "dev=%s", entry->name);
+	else if (entry->kind == ALLOW_NAME)
+		snprintf(buf, ALLOW_ENTRY_STRLEN, "%s%s", entry->is_lan ? ALLOW_LAN_PREFIX : "",
 			 entry->name);
 	else if (entry->kind != ALLOW_CIDR && entry->kind != ALLOW_EXCEPT)
 		snprintf(buf, ALLOW_ENTRY_STRLEN, "%s", keywords[entry->kind]);
@@ -287,7 +310,7 @@ static size_t find_entry(const struct allow_list *list, const struct allow_entry
 	for (size_t i = 0; i < list->n; i++) {
 		const struct allow_entry *a = &list->entries[i];
 
-		if (a->kind == b->kind && a->protocol == b->protocol &&
+		if (a->kind == b->kind && a->is_lan == b->is_lan && a->protocol == b->protocol &&
 		    a->first_port == b->first_port && a->last_port == b->last_port &&
 		    a->cidr.len == b->cidr.len && ip_equal(&a->cidr.addr, &b->cidr.addr) &&
 		    strcmp(a->name, b->name) == 0)
@@ -303,6 +326,16 @@ static size_t count_entries(const struct allow_list *list, enum allow_kind kind)
 
 	for (size_t i = 0; i < list->n; i++)
 		n += list->entries[i].kind == kind;
+
+	return n;
+}
+
+static size_t count_lan_names(const struct allow_list *list)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < list->n; i++)
+		n += list->entries[i].is_lan;
 
 	return n;
 }
@@ -344,6 +377,11 @@ bool allow_list_remove(struct allow_list *list, const struct allow_entry *entry)
 bool allow_list_has_kind(const struct allow_list *list, enum allow_kind kind)
 {
 	return count_entries(list, kind) > 0;
+}
+
+bool allow_list_has_lan_names(const struct allow_list *list)
+{
+	return count_lan_names(list) > 0;
 }
 
 /* A # inside a word starts no comment: that could hide the rest of the line by accident. */
@@ -555,7 +593,7 @@ bool allow_list_has_only_devices(const struct allow_list *list)
 bool allow_list_relies_on_devices(const struct allow_list *list)
 {
 	return allow_list_has_kind(list, ALLOW_DEV) && !allow_list_has_kind(list, ALLOW_INTERNET) &&
-	       !allow_list_has_kind(list, ALLOW_NAME);
+	       count_entries(list, ALLOW_NAME) == count_lan_names(list);
 }
 
 char *allow_list_format_devices(const struct allow_list *list)
@@ -634,6 +672,13 @@ enum allow_scope allow_get_scope(const struct ip_addr *ip)
 	return ALLOW_SCOPE_SPECIAL;
 }
 
+bool allow_name_set_takes(bool is_lan, const struct ip_addr *ip)
+{
+	const enum allow_scope scope = allow_get_scope(ip);
+
+	return scope == ALLOW_SCOPE_PUBLIC || (is_lan && scope == ALLOW_SCOPE_PRIVATE);
+}
+
 /* ---- names of nftables objects ----------------------------------------------------------------- */
 
 #define HASH_STRLEN 13
@@ -667,7 +712,7 @@ const char *allow_name_set(const char *network, const struct allow_entry *entry,
 {
 	char text[ALLOW_ENTRY_STRLEN], hash[HASH_STRLEN], suffix[24];
 
-	snprintf(suffix, sizeof(suffix), "name_%s_%c",
+	snprintf(suffix, sizeof(suffix), "%s_%s_%c", entry->is_lan ? "lname" : "name",
 		 format_hash(allow_entry_format(entry, text), hash), family == AF_INET ? '4' : '6');
 
 	return allow_object_name(network, suffix, buf);

@@ -34,6 +34,8 @@ struct err;
 #define ALLOW_NAME_MAX	   253 /* RFC 1035 */
 #define ALLOW_ENTRY_STRLEN 280 /* any entry as text, and its NUL */
 
+#define ALLOW_LAN_PREFIX "lan=" /* of a name with is_lan */
+
 enum allow_direction { ALLOW_EGRESS, ALLOW_INGRESS };
 
 enum allow_kind {
@@ -55,6 +57,7 @@ struct allow_entry {
 	char name[ALLOW_NAME_MAX + 1];
 	uint8_t protocol; /* IPPROTO_TCP, _UDP, _SCTP or _ICMP (of either family); 0: all */
 	uint16_t first_port, last_port; /* 0, 0: all */
+	bool is_lan; /* ALLOW_NAME: it allows the name's "lan" addresses, not its "internet" ones */
 };
 
 /* A zeroed struct is "all". */
@@ -94,6 +97,8 @@ bool allow_list_remove(struct allow_list *list, const struct allow_entry *entry)
 
 bool allow_list_has_kind(const struct allow_list *list, enum allow_kind kind);
 
+bool allow_list_has_lan_names(const struct allow_list *list);
+
 /* Return: a new reference, or NULL for "all". */
 json_t *allow_list_to_json(const struct allow_list *list, enum allow_direction direction);
 
@@ -115,7 +120,7 @@ bool allow_list_resolves_all(const struct allow_list *list);
 /* Whether @list has dev= entries, and no other but "dns". */
 bool allow_list_has_only_devices(const struct allow_list *list);
 
-/* Whether @list has dev= entries, and neither "internet" nor a name: a tunnel is its way out. */
+/* Whether @list has dev= entries, and neither "internet" nor a plain name, so it needs a tunnel. */
 bool allow_list_relies_on_devices(const struct allow_list *list);
 
 /* The interfaces of the dev= entries, with commas between them.  The caller frees it; NULL: none. */
@@ -149,6 +154,12 @@ extern const size_t allow_n_prefixes;
 enum allow_scope allow_get_scope(const struct ip_addr *ip);
 
 /*
+ * Whether the set of a name takes @ip.  That of a lan= entry also takes public addresses, which its
+ * rule allows only on a link of this host.
+ */
+bool allow_name_set_takes(bool is_lan, const struct ip_addr *ip);
+
+/*
  * The nftables objects of a network's lists are in table inet heddle, and their names begin with
  * "allow_", twelve digits of the network's ID, and "_".
  */
@@ -160,7 +171,8 @@ const char *allow_object_name(const char *network, const char *suffix,
 
 /*
  * The set of @family's addresses that an ALLOW_NAME entry has resolved to.  Its key is the address.
- * It exists as long as the entry does, so other changes of the list keep its elements.
+ * It exists as long as the entry does, so other changes of the list keep its elements.  The suffix
+ * is "name_HASH_4" or "name_HASH_6", and begins with "lname" for a lan= entry.
  */
 #define ALLOW_NAME_SET_SIZE	 4096
 #define ALLOW_NAME_SET_TIMEOUT_S 3600

@@ -105,7 +105,7 @@ void address_record_add(int fd, const char *name, bool is_entry, const struct ip
 	off_t at = (off_t)(((size_t)source * BUCKETS + hash % BUCKETS) * sizeof(bucket));
 	size_t i;
 
-	if (allow_get_scope(ip) != ALLOW_SCOPE_PUBLIC || (!is_entry && *name == '*') ||
+	if (allow_get_scope(ip) == ALLOW_SCOPE_SPECIAL || (!is_entry && *name == '*') ||
 	    pread(fd, bucket, sizeof(bucket), at) < 0)
 		return;
 	memcpy(slot.address, ip->b, ip_size(ip->family));
@@ -128,7 +128,7 @@ static void append_pair(struct address_record *record, size_t *capacity, const c
 	struct named_address pair = { expires_s < latest ? expires_s : latest, *ip };
 	struct allow_entry entry;
 
-	if (allow_get_scope(ip) != ALLOW_SCOPE_PUBLIC ||
+	if (allow_get_scope(ip) == ALLOW_SCOPE_SPECIAL ||
 	    allow_entry_parse(name, ALLOW_EGRESS, &entry, NULL) < 0 || entry.kind != ALLOW_NAME ||
 	    strcmp(entry.name, name) != 0)
 		return;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * address-record - the public addresses that names have resolved to on a network with an egress list
+ * address-record - the addresses that names have resolved to on a network with an egress list
  *
  * The kernel's sets end with a flush, and with a change of their entry.  They are filled again from
  * this record (lib/firewall/lists/name-sets.h), which also tells the name of an open connection.  It
@@ -55,7 +55,7 @@ void address_record_remove(const char *network);
 int address_record_open(const char *network);
 
 /*
- * Store that @name has @ip until @expires_s, unless a later time is stored or @ip is not public.
+ * Store that @name has @ip until @expires_s, unless a later time is stored or no set takes @ip.
  * @is_entry: @name is that of an entry of the list.  A failure loses the pair, and is not reported.
  */
 void address_record_add(int fd, const char *name, bool is_entry, const struct ip_addr *ip,

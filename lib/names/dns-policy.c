@@ -129,14 +129,16 @@ bool dns_policy_find_listed(const struct zone_entry *entry, const char *name, si
 {
 	while (entry->listed && entry->listed[*at]) {
 		const char *item = entry->listed + *at;
-		const size_t len = strcspn(item, ","), name_len = strcspn(item, ":/,");
+		const bool is_lan = strncmp(item, ALLOW_LAN_PREFIX, strlen(ALLOW_LAN_PREFIX)) == 0;
+		const char *listed = is_lan ? item + strlen(ALLOW_LAN_PREFIX) : item;
+		const size_t len = strcspn(item, ","), name_len = strcspn(listed, ":/,");
 		char text[ALLOW_ENTRY_STRLEN];
 
 		*at += len + (item[len] == ',');
 		if (len >= sizeof(text) || name_len > ALLOW_NAME_MAX)
 			continue;
 		ret->kind = ALLOW_NAME;
-		*(char *)mempcpy(ret->name, item, name_len) = '\0';
+		*(char *)mempcpy(ret->name, listed, name_len) = '\0';
 		if (!allow_entry_matches_name(ret, name))
 			continue;
 		*(char *)mempcpy(text, item, len) = '\0';

@@ -215,7 +215,7 @@ static bool entry_covers(const struct allow_entry *wide, const struct allow_entr
 	    (wide->first_port &&
 	     (narrow->first_port < wide->first_port || narrow->last_port > wide->last_port)))
 		return false;
-	if (wide->kind != narrow->kind)
+	if (wide->kind != narrow->kind || wide->is_lan != narrow->is_lan)
 		return wide->kind == ALLOW_ANY && narrow->kind == ALLOW_CIDR;
 	if (wide->kind == ALLOW_CIDR || wide->kind == ALLOW_EXCEPT)
 		return wide->cidr.len <= narrow->cidr.len &&

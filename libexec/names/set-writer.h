@@ -4,8 +4,8 @@
  *
  * The server parses packets, and has no capabilities.  Its child "names-sets" keeps CAP_NET_ADMIN
  * and takes one kind of request: add these addresses to these sets.  It refuses every set that is
- * not the set of a name (allow_name_set()), and skips every address that is not public.  It exits
- * after its last client.
+ * not the set of a name (allow_name_set()), and skips the addresses that a set does not take
+ * (allow_name_set_takes()).  It exits after its last client.
  *
  * A request carries its own socket for the response, an int that is 0 or a negative errno.
  */

@@ -22,6 +22,8 @@ enum member_feature {
 	FEATURE_SERVICE_OPTIONS = 1 << 1,
 	/* Knows the network option DRIVER_OPTION_BLOCK_TCP, and updates ports and list_exposed. */
 	FEATURE_BLOCK_TCP = 1 << 2,
+	/* Knows lan=NAME in an egress list. */
+	FEATURE_LAN_NAMES = 1 << 3,
 };
 
 /* Return: the bits of enum member_feature that this build announces. */

@@ -8,6 +8,7 @@
 #include "lib/base/json-reader.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/network/allow-options.h"
 #include "netd/cluster/member-features.h"
 #include "netd/model/network-change.h"
 #include "netd/networks/private.h"
@@ -70,13 +71,22 @@ static const char *find_newer_change(const json_t *old, const json_t *new)
 	return NULL;
 }
 
+static bool has_lan_names(const json_t *settings)
+{
+	return allow_option_has_lan_names(
+		json_string_value(get_option(settings, OPTION_ALLOW_EGRESS)));
+}
+
 static int require_support(const struct cluster_network *n, const json_t *settings, struct err *e)
 {
 	const char *option = find_newer_change(n->settings, settings);
 	AUTO_FREE char *what = option ? xasprintf("the option %s", option) : NULL;
 	struct err why = { 0 };
 
-	if (what && cluster_require_feature(n->nets->c, FEATURE_BLOCK_TCP, what, &why) < 0)
+	if ((what && cluster_require_feature(n->nets->c, FEATURE_BLOCK_TCP, what, &why) < 0) ||
+	    (has_lan_names(settings) && !has_lan_names(n->settings) &&
+	     cluster_require_feature(n->nets->c, FEATURE_LAN_NAMES, "the entry lan=NAME", &why) <
+		     0))
 		return err_cni(e, CNI_E_CONFIG,
 			       "%s. With --force, such nodes keep their settings and refuse new "
 			       "containers until their upgrade",

@@ -17,9 +17,10 @@ LAN = {4: "10.99.0.0/24", 6: "fd00:99::/64"}
 OTHER_LAN = {4: "10.98.0.0/24", 6: "fd00:98::/64"}
 UPLINK = {4: "10.99.0.1", 6: "fd00:99::1"}  # host a
 SPARE = {4: "10.99.0.12", 6: "fd00:99::12"}  # host a's second address
-ROUTER = {4: "10.99.0.3", 6: "fd00:99::3"}  # also the hosts' name server
+ROUTER = {4: "10.99.0.3", 6: "fd00:99::3"}  # also the hosts' name server, and LAN_NAME
 FAR = {4: "203.0.113.1", 6: "2001:db8:f::1"}  # on the internet: every name below example.com and example.org
 NAMELESS = {4: "203.0.113.2", 6: "2001:db8:f::2"}  # on the internet, without a name
+LAN_NAME = "registry.example.net"
 OWN_NAME_SERVER = "203.0.113.53"  # for dns-servers
 
 ROUTER_PORT, HOST_PORT = 443, 5432  # TCP
@@ -89,7 +90,7 @@ class Bed:
         probes.serve_tcp(self.host, HOST_PORT)
         probes.serve_tcp(self.router, ROUTER_PORT)
         for address in (*ROUTER.values(), OWN_NAME_SERVER):
-            probes.serve_dns(self.router, address, FAR)
+            probes.serve_dns(self.router, address, FAR, {LAN_NAME: ROUTER})
 
         # A container of a network that has nothing to do with the rows.
         shell.call("heddle", "a", "network", "create", "--subnet", "10.97.0.0/24", "--ipv6", "--subnet", "fd00:97::/64", "other")

@@ -42,7 +42,8 @@ OPTIONS = {
     "rate_in": Option(ROUTED, {"yes": "-o ingress_rate=100mbit"}, is_live=True),
     "rate_out": Option(ROUTED, {"yes": "-o egress_rate=100mbit"}, is_live=True),
     "egress": Option(ROUTED, {"none": "-o allow-egress=none", "internet": "-o allow-egress=internet",
-                              "name": "-o allow-egress=*.example.com:443"}, is_live=True),
+                              "name": "-o allow-egress=*.example.com:443",
+                              "lan-name": "-o allow-egress=*.example.com:443,lan=registry.example.net:443"}, is_live=True),
     "ingress": Option(ROUTED, {"lan": "-o allow-ingress={lan}"}, is_live=True),
     "audit": Option(ROUTED, {"yes": "-o allow-mode=audit"}, is_live=True),
     "servers": Option(ROUTED, {"yes": "-o dns-servers={name_server}"}, is_live=True),
@@ -153,7 +154,7 @@ def why_unsupported(row):
 
     if kind == "overlay" and row["fastpath"] == "force":
         return "a cluster network refuses fastpath=force"
-    if row["dns"] != OFF and (row["servers"] != OFF or row["egress"] in ("none", "name")):
+    if row["dns"] != OFF and (row["servers"] != OFF or row["egress"] in ("none", "name", "lan-name")):
         return "dns-servers and such a list need DNS"
     if engine == "docker" and event == "revert" and row["internal"] != OFF:
         return "--internal=false is refused while Docker lists the network as internal"

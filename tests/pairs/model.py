@@ -11,7 +11,7 @@ docs/nftables.md.
 import ipaddress
 import itertools
 
-from bed import FAR, HOST_PORT, NAMELESS, OWN_NAME_SERVER, PRIVATE_PORT, ROUTER, ROUTER_PORT, SPARE, UPLINK
+from bed import FAR, HOST_PORT, LAN_NAME, NAMELESS, OWN_NAME_SERVER, PRIVATE_PORT, ROUTER, ROUTER_PORT, SPARE, UPLINK
 from factors import OFF, engines_of
 from probes import Echo, Fact, Lookup
 
@@ -33,7 +33,8 @@ class Model:
         self.is_masqueraded = not (self.is_macvlan or self.has("masq") or self.settings["gateway"] == "routed")
         self.has_dns = not self.is_macvlan and not self.has("dns")
         # In audit mode the lists block nothing.
-        self.egress = OFF if self.has("audit") else self.settings["egress"]
+        self.egress = OFF if self.has("audit") else self.settings["egress"].removeprefix("lan-")
+        self.lists_lan_name = self.settings["egress"] == "lan-name"
         self.has_ingress_list = self.has("ingress") and not self.has("audit")
 
     def has(self, factor):
@@ -91,6 +92,12 @@ class Model:
         upstream = set(ROUTER.values()) if not self.has("servers") else {OWN_NAME_SERVER} if is_lent else None
         return Lookup(container.netns, container.name_servers(), f"{next(labels)}.{domain}", FAR[family], upstream)
 
+    def queries_lan_itself(self, container):
+        """`internet` does not include a name server on the LAN.  Otherwise this host forwards the queries."""
+        if container.tool != "docker":
+            return not self.has_dns
+        return container is self.app and self.has("resolver") and not self.has("servers")
+
     def source_address(self, container, family):
         if container.host != "a" or self.has_other_way_out(container):
             return None
@@ -109,7 +116,7 @@ class Model:
             return None if expected and is_asymmetric and (has_list or not self.has("block")) else expected
 
         def resolves(*lists):
-            expected = self.gets_out(container, *lists)
+            expected = self.gets_out(container, *(() if self.queries_lan_itself(container) and self.egress == "internet" else lists))
             return None if expected and is_asymmetric and has_list and not self.has_dns else expected
 
         netns = container.netns
@@ -119,7 +126,11 @@ class Model:
         yield "listed-server", connects("internet", "name"), Echo(netns, FAR[family], ROUTER_PORT, size=BULK, lookup=lookup,
                                                                   seen_as=self.source_address(container, family))
         yield "unlisted-server", connects("internet"), Echo(netns, NAMELESS[family], ROUTER_PORT)
-        yield "lan", connects(), Echo(netns, ROUTER[family], ROUTER_PORT)
+        if self.lists_lan_name:
+            lookup = Lookup(netns, container.name_servers(), LAN_NAME, ROUTER[family])
+            yield "lan-name", connects("name"), Echo(netns, ROUTER[family], ROUTER_PORT, lookup=lookup)
+        else:
+            yield "lan", connects(), Echo(netns, ROUTER[family], ROUTER_PORT)
         # An internal network reaches the host, but has no route to this address.
         if container.host == "a" and not (self.is_macvlan or self.is_internal or self.has_other_way_out(container)):
             yield "host", self.egress == OFF, Echo(netns, UPLINK[family], HOST_PORT)

@@ -130,8 +130,8 @@ def serve_udp(netns, port):
     return serve_datagrams(netns, "::", port, echo)
 
 
-def serve_dns(netns, address, answers):
-    """Names below example.com and example.org have the addresses `answers`, which is by family."""
+def serve_dns(netns, address, answers, exceptions):
+    """Names below example.com and example.org have the addresses `answers`, which is by family.  `exceptions` has those of other names."""
     def respond(query, _):
         end, labels = 12, []
         while query[end]:
@@ -141,7 +141,7 @@ def serve_dns(netns, address, answers):
         question, (kind,) = query[12:end + 5], struct.unpack_from("!H", query, end + 1)
         if labels[-2:-1] != ["example"]:
             return query[:2] + struct.pack("!5H", 0x8180 | NXDOMAIN, 1, 0, 0, 0) + question
-        data = pack(answers[6 if kind == TYPE_AAAA else 4])
+        data = pack(exceptions.get(".".join(labels), answers)[6 if kind == TYPE_AAAA else 4])
         return query[:2] + struct.pack("!5H", 0x8180, 1, 1, 0, 0) + question + struct.pack("!3HIH", 0xC00C, kind, 1, 600, len(data)) + data
     return serve_datagrams(netns, address, 53, respond)
 

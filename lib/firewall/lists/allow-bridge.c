@@ -533,6 +533,9 @@ static void put_additions(struct nft_batch *b, const struct desired *d, const st
 	nft_ensure_chain(b, &mark_chain, NULL);
 	nft_flush_chain(b, &mark_chain);
 	nft_add_rules(b, &mark_chain, mark, 0);
+	if (allow_list_has_lan_names(&rules->lists->egress))
+		for (size_t i = 0; allow_container_link_sets[i]; i++)
+			nft_add_set(b, allow_container_link_sets[i]);
 	for (const struct allow_set *x = rules->sets; x < rules->sets + rules->n_sets; x++) {
 		if (x->boxes || !strlist_has(&s->sets, x->name))
 			nft_add_set(b, &x->set);

@@ -2,14 +2,42 @@
 /* allow-match - see allow-match.h. */
 #include "lib/firewall/lists/allow-match.h"
 
+#include <linux/netlink.h>
 #include <net/if_arp.h>
 #include <netinet/in.h>
 #include <string.h>
 
+#include "lib/base/cleanup.h"
+#include "lib/firewall/lists/allow-rules.h"
 #include "lib/firewall/ruleset/ruleset.h"
 #include "lib/kernel/link.h"
+#include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
 #include "lib/names/address-record.h"
+
+static bool is_container_network(const struct link *link, const struct ip_addr *ip)
+{
+	const struct nft_set *admitted = ip->family == AF_INET ? &ruleset_admitted4
+							       : &ruleset_admitted6;
+	AUTO(nl_closep) struct nl *nft = NULL;
+	struct nft_value key;
+	struct nft_elem elem;
+
+	for (const char *const *prefix = allow_container_link_prefixes; *prefix; prefix++)
+		if (strncmp(link->name, *prefix, strlen(*prefix)) == 0)
+			return true;
+	if ((strcmp(link->kind, "bridge") != 0 && strcmp(link->kind, "veth") != 0) ||
+	    nl_open(NETLINK_NETFILTER, &nft, NULL) < 0)
+		return false;
+	for (const struct nft_set *const *set = allow_container_link_sets; *set; set++) {
+		key = nft_build_key(*set, link->name);
+		if (nft_get_elem(nft, *set, &key, &elem, NULL) > 0)
+			return true;
+	}
+	key = nft_build_key(admitted, ip, link->name);
+
+	return nft_get_elem(nft, admitted, &key, &elem, NULL) > 0;
+}
 
 void allow_flow_locate(struct nl *route, struct allow_flow *f, bool is_dnat)
 {
@@ -18,6 +46,7 @@ void allow_flow_locate(struct nl *route, struct allow_flow *f, bool is_dnat)
 	int index;
 
 	*f->device = '\0';
+	f->is_container_network = false;
 	if (is_dnat || route_is_local_address(route, &f->peer, NULL) > 0) {
 		f->place = ALLOW_PLACE_HOST;
 		return;
@@ -33,6 +62,8 @@ void allow_flow_locate(struct nl *route, struct allow_flow *f, bool is_dnat)
 		f->place = ALLOW_PLACE_LAN;
 	else
 		f->place = ALLOW_PLACE_INTERNET;
+	f->is_container_network = f->place == ALLOW_PLACE_LAN &&
+				  is_container_network(&link, &f->peer);
 }
 
 static bool matches_peer(const struct allow_entry *entry, const struct allow_flow *f)
@@ -83,7 +114,8 @@ bool allow_list_permits(const struct allow_list *list, const struct allow_flow *
 
 bool allow_name_could_permit(const struct allow_entry *entry, const struct allow_flow *f)
 {
-	return entry->kind == ALLOW_NAME && f->place == ALLOW_PLACE_INTERNET &&
+	return entry->kind == ALLOW_NAME && !f->is_container_network &&
+	       f->place == (entry->is_lan ? ALLOW_PLACE_LAN : ALLOW_PLACE_INTERNET) &&
 	       allow_entry_matches_port(entry, f->protocol, f->port);
 }
 
@@ -129,7 +161,7 @@ struct allow_entry allow_suggest_entry(const struct allow_flow *f, const char *n
 		entry = (struct allow_entry){ .kind = ALLOW_HOST };
 	else if (f->place == ALLOW_PLACE_INTERNET && name &&
 		 allow_entry_parse(name, ALLOW_EGRESS, &named, NULL) == 0 &&
-		 named.kind == ALLOW_NAME)
+		 named.kind == ALLOW_NAME && !named.is_lan)
 		entry = named;
 	if (f->protocol == IPPROTO_TCP || f->protocol == IPPROTO_UDP ||
 	    f->protocol == IPPROTO_SCTP) {

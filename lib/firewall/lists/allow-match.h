@@ -27,10 +27,11 @@ struct allow_flow {
 	uint16_t port; /* as dialled */
 	/* Egress only, from allow_flow_locate(). */
 	enum allow_place place;
-	char device[IFNAMSIZ]; /* by which it leaves; "": none */
+	char device[IFNAMSIZ];	   /* by which it leaves; "": none */
+	bool is_container_network; /* a part of ALLOW_PLACE_LAN that lan= names do not open */
 };
 
-/* Set @f->place and @f->device.  @is_dnat: the connection goes to a published port. */
+/* Set the members from @f->place on.  @is_dnat: the connection goes to a published port. */
 void allow_flow_locate(struct nl *route, struct allow_flow *f, bool is_dnat);
 
 /* Return: the except= entry that refuses @f, or NULL. */
@@ -55,7 +56,7 @@ const char *allow_list_find_recorded_name(const struct allow_list *list,
 					  const struct address_record *record,
 					  const struct allow_flow *f);
 
-/* The narrowest entry that allows @f.  @name: has resolved to @f->peer; or NULL. */
+/* The narrowest entry that allows @f, but never a lan= name.  @name: has resolved to @f->peer; or NULL. */
 struct allow_entry allow_suggest_entry(const struct allow_flow *f, const char *name);
 
 #endif

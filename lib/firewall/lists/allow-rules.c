@@ -23,6 +23,11 @@
 
 static const uint8_t families[] = { AF_INET, AF_INET6 };
 
+/* Docker's "br-" is missing, because LAN bridges have such names too.  Docker filters its own. */
+const char *const allow_container_link_prefixes[] = { "hb-", "docker", "podman", "cni", NULL };
+const struct nft_set *const allow_container_link_sets[] = { &ruleset_shut,
+							    RULESET_BOTH_FAMILIES(foreign), NULL };
+
 /* ---- config ------------------------------------------------------------------------------------ */
 
 static int parse_keyword_list(const struct jnode *n, enum allow_direction direction,
@@ -477,15 +482,35 @@ static void put_public_chain(struct writer *w)
 	}
 }
 
+static void put_names(const struct writer *w, bool is_lan)
+{
+	const struct allow_list *list = &w->r->lists->egress;
+
+	for (const struct allow_entry *x = list->entries; x < list->entries + list->n; x++)
+		if (x->kind == ALLOW_NAME && x->is_lan == is_lan)
+			put_entry(w, x);
+}
+
 static void put_internet_chain(struct writer *w)
 {
 	put_entries(w, ALLOW_INTERNET);
-	put_entries(w, ALLOW_NAME);
+	put_names(w, false);
 }
 
 static void put_lan_chain(struct writer *w)
 {
+	static const char comment[] = "a container network, closed to names";
+
 	put_entries(w, ALLOW_LAN);
+	if (!allow_list_has_lan_names(&w->r->lists->egress))
+		return;
+	for (size_t i = 0; allow_container_link_prefixes[i]; i++)
+		RULE(w, comment, "oifname \"%s*\" return", allow_container_link_prefixes[i]);
+	for (size_t i = 0; allow_container_link_sets[i]; i++)
+		RULE(w, comment, "oifname @%s return", allow_container_link_sets[i]->name);
+	RULE(w, comment, "ip daddr . oifname @admitted4 return");
+	RULE(w, comment, "ip6 daddr . oifname @admitted6 return");
+	put_names(w, true);
 }
 
 /*

@@ -11,7 +11,7 @@
  *	scope		sorts the destination by its prefix into `public` and `lan`
  *	public		a public address that is its own next hop is on a link of this host: `lan`
  *	internet	the ports of "internet" entries, and names
- *	lan		the ports of "lan" entries
+ *	lan		the ports of "lan" entries; unless it leads to containers, lan= names
  *	in		forwarded to the bridge: own network, except, clients and published ports
  *	refuse_out, refuse_in	record the connection, and reject it unless the mode is audit
  *
@@ -66,6 +66,14 @@ enum allow_chain_id {
 	ALLOW_CHAIN_REFUSE_OUT,
 	ALLOW_CHAINS
 };
+
+/*
+ * Interfaces that lead to containers, which lan= names do not open: those whose names have these
+ * prefixes, and those in these sets of ruleset.h.  Both arrays end with NULL.  The addresses of
+ * ruleset_admitted4 and ruleset_admitted6 are closed too, on any interface.
+ */
+extern const char *const allow_container_link_prefixes[];
+extern const struct nft_set *const allow_container_link_sets[];
 
 /* A set with its name.  It points to itself, so it must not be copied. */
 struct allow_set {

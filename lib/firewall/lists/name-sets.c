@@ -85,7 +85,8 @@ static void put_missing(struct nft_batch *b, const struct allow_set *set,
 
 		if (x->expires_s <= now || x->ip.family != get_family(set) ||
 		    (done && ip_equal(done, &x->ip)) ||
-		    !allow_entry_matches_name(set->entry, x->name))
+		    !allow_entry_matches_name(set->entry, x->name) ||
+		    !allow_name_set_takes(set->entry->is_lan, &x->ip))
 			continue;
 		done = &x->ip;
 		old = has->n ? bsearch(done, has->v, has->n, sizeof(*old), compare_elements) : NULL;

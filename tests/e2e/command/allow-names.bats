@@ -296,6 +296,17 @@ held_line_returns() { echo line >&"${HELD[1]}" && read -rt 60 <&"${HELD[0]}"; }
 	is_closed 203.0.113.3
 }
 
+@test "internet is narrowed to a name without a cut if the name is added and looked up first" {
+	local entry=ip-203-0-113-1.a.example:7000
+	attach_with --allow-egress internet
+	resolve 203.0.113.1 a.example
+	hold_open 203.0.113.1
+	heddle_ok network update --allow-egress-add $entry agents
+	resolve 203.0.113.1 a.example
+	heddle_ok network update --allow-egress-rm internet agents
+	held_line_returns
+}
+
 @test "an address with an open connection keeps its name, also by the stored sample of a record" {
 	attach_with --allow-egress 'keep.example:7000,gone.example:7000' -o allow-mode=audit
 	hold_open 203.0.113.1

@@ -222,7 +222,7 @@ netd_without_option() {
 }
 
 # bats test_tags=slow
-@test "beside a node of the last release, block-unpublished-tcp is refused by its name" {
+@test "beside a node of the last release, block-unpublished-tcp and lan= are refused by their names" {
 	local BEFORE refusal='the option block-unpublished-tcp needs a newer release of heddle on node b'
 	build_before ''
 	cluster_start a
@@ -232,7 +232,12 @@ netd_without_option() {
 	update_refused a "$refusal" -o block-unpublished-tcp=true web
 	update_refused a 'the option list_exposed needs a newer release of heddle on node b' -o list_exposed=true web
 	fails_with "$refusal" heddle a network create --scope swarm -o block-unpublished-tcp=true other
+	refusal='the entry lan=NAME needs a newer release of heddle on node b'
+	fails_with "$refusal" heddle a network create --scope swarm --allow-egress lan=git.example:22 other
+	heddle a network update --allow-egress lan,git.example:22 web
+	update_refused a "$refusal" --allow-egress-add lan=git.example:22 web
 	netd_stop b
 	netd_start b
 	wait_for heddle a network update -o block-unpublished-tcp=true web
+	heddle a network update --allow-egress-add lan=git.example:22 web
 }

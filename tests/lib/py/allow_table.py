@@ -6,7 +6,8 @@
 
 Runs on the host that allow_world (tests/lib/allow.bash) has prepared.  For each LIST it updates the network, sends the first packet of
 every connection of the table, and counts the packets that reach the far end.  The model shares nothing with heddle: each destination
-is labelled below with what docs/allow-lists.md says it is.
+is labelled below with what docs/allow-lists.md says it is.  The names of a LIST are those of dns.py, which must be the host's name
+server, and are looked up first.
 """
 import argparse
 import collections
@@ -47,6 +48,11 @@ FORGED = ["203.0.113.9", "2001:db8:f::9"]  # the far end has these too, and coun
 # ---- the model ----------------------------------------------------------------------------------------------------------------------
 
 
+def address_of(name):
+    kind, _, address = name.split(".")[0].partition("-")
+    return address.replace("-", "." if kind == "ip" else ":")
+
+
 def covers(entry, place, protocol, port):
     where, first, last, wanted = re.fullmatch(r"(\[.*\]|[^:]*|.*/\d+|[^/]*?::\w*)(?::(\d+)(?:-(\d+))?)?(?:/([a-z]+))?", entry).groups()
     if match := re.fullmatch(r"(.*)/([a-z]+)", where):
@@ -55,6 +61,9 @@ def covers(entry, place, protocol, port):
         return False
     if where.startswith("dev="):
         return where[4:] == place.device and any(name == place.device for _, name in socket.if_nameindex())
+    if where.endswith(".example"):
+        name = where.removeprefix("lan=")
+        return address_of(name) == place.address and place.label == ("internet" if name == where else "lan")
     if where.isalpha():
         return where in (place.label, "any")
     return ipaddress.ip_address(place.address) in ipaddress.ip_network(where.strip("[]"))
@@ -181,6 +190,13 @@ def ingress_table(netns, text, options):
     return table
 
 
+def look_up_names(netns, text):
+    for name in re.findall(r"ip6?-[\w-]+\.example", text):
+        with inside(netns):
+            answer = subprocess.check_output([f"{os.path.dirname(__file__)}/dns.py", "lookup", name, "AAAA" if "ip6-" in name else "A"], text=True)
+        assert answer.split() == ["NOERROR", address_of(name)], f"{name}: {answer}"
+
+
 def compare(table, far, options):
     """Return the differences from the model.  A refused TCP connection must be reset, unless the network is closed."""
     far.read(0)
@@ -223,6 +239,7 @@ def main():
         if not options.unchanged:
             subprocess.run(["heddle", "network", "update", f"--allow-{options.direction}", text, "web"], check=True, stdout=subprocess.DEVNULL)
         for netns in options.container:
+            look_up_names(netns, text)
             table = (egress_table if is_egress else ingress_table)(netns, text, options)
             wrong += [f"{text}: {line}" for line in compare(table, far, options)]
             n += len(table)

@@ -7,7 +7,7 @@
 		answer 192.0.2.NUMBER to A, 3000 bytes to TXT, and CODE to all if there is one; -1 is no
 		answer.  A name whose first label is "NUMBER-CODE" gets that code from that server alone;
 		one whose first label is "slow" is answered after 3.5 seconds, by TCP.
-		A name whose first label is "ip-A-B-C-D" has that address, and 2001:db8::D.
+		A name whose first label is "ip-A-B-C-D" has that address, and 2001:db8::D; "ip6-fd00--1" has only fd00::1.
 		LOG gets "NUMBER PROTOCOL NAME PORT ID" for each question.
 	dns.py ask PREFIX
 		asks 169.254.53.53 from network namespaces, and compares.  Each line of its input is
@@ -67,6 +67,8 @@ def answer(query, number, code):
         data = bytes(map(int, name.split(".")[0].split("-")[1:]))
     if kind == 28 and name.startswith("ip-"):
         data = socket.inet_pton(socket.AF_INET6, "2001:db8::" + name.split(".")[0].split("-")[4])
+    if name.startswith("ip6-"):
+        data = socket.inet_pton(socket.AF_INET6, name.split(".")[0][4:].replace("-", ":")) if kind == 28 else None
     if code or data is None:
         return query[:2] + struct.pack(">5H", 0x8180 | code, 1, 0, 0, 0) + query[12 : end + 4]
     record = struct.pack(">3HIH", 0xC00C, kind, 1, 60, len(data)) + data

@@ -11,6 +11,7 @@
 #include "tests/unit/lab.h"
 
 #define NAMES "allow_0123456789ab_name_0123456789ab_"
+#define LAN   "allow_0123456789ab_lname_0123456789ab_"
 
 static int start_writer(void **state)
 {
@@ -19,6 +20,8 @@ static int start_writer(void **state)
 	(void)lab_nl(state);
 	free(lab_run(
 		"nft 'add table inet heddle; add set inet heddle admitted4 { type ipv4_addr; };"
+		"add set inet heddle " LAN "4 { type ipv4_addr; timeout 1h; };"
+		"add set inet heddle " LAN "6 { type ipv6_addr; timeout 1h; };"
 		"add set inet heddle " NAMES "4 { type ipv4_addr; size 3; timeout 1h; };"
 		"add set inet heddle " NAMES "6 { type ipv6_addr; size 3; timeout 1h; }'"));
 	writer = set_writer_start(&lab_err);
@@ -92,6 +95,16 @@ static void test_only_public_addresses_for_the_sets_of_names(void **state)
 	assert_elements("2001:db8::1 203.0.113.1 ");
 }
 
+static void test_the_set_of_a_lan_name_also_takes_private_addresses(void **state)
+{
+	AUTO_FD int writer = start_writer(state);
+
+	assert_int_equal(add(writer, LAN "4",
+			     "10.0.0.1 127.0.0.1 169.254.7.7 203.0.113.1 fd00::1 fe80::1"),
+			 0);
+	assert_elements("10.0.0.1 203.0.113.1 fd00::1 ");
+}
+
 static void test_only_old_elements_are_renewed(void **state)
 {
 	AUTO_FD int writer = start_writer(state);
@@ -123,6 +136,9 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(test_only_public_addresses_for_the_sets_of_names,
 						lab_setup, lab_teardown),
+		cmocka_unit_test_setup_teardown(
+			test_the_set_of_a_lan_name_also_takes_private_addresses, lab_setup,
+			lab_teardown),
 		cmocka_unit_test_setup_teardown(test_only_old_elements_are_renewed, lab_setup,
 						lab_teardown),
 		cmocka_unit_test_setup_teardown(test_a_full_or_missing_set_is_an_error, lab_setup,

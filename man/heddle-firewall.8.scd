@@ -123,7 +123,8 @@ The key _unpublished_ controls new connections to ports that are not published. 
 
 *markBit* (number, 0 to 31, default 25)
 	The bit of the packet mark that is set on accepted packets; see OTHER TOOLS' RULES. All networks on a host share one bit. The first network
-	with this key selects the bit, and a different value in another network is an error.
+	with this key selects the bit, and a different value in another network is an error. Allow-lists use bit 31 between a bridge and its tc
+	filter. They still hold if it is chosen here, but on a kernel without that filter other tools' rules would accept the marked packets.
 
 *firewalldZone* (string, default "trusted")
 	The firewalld zone to which the container's addresses are added as sources.

@@ -10,7 +10,9 @@
 #include "lib/firewall/lists/allow-bridge.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/route.h"
+#include "lib/kernel/tc-mark-filter.h"
 #include "lib/network/allow-options.h"
+#include "lib/network/conflist.h"
 #include "lib/network/network.h"
 
 /* Without a gateway every destination is its own next hop, which the rules take for the LAN. */
@@ -88,12 +90,40 @@ static int check_network(struct doctor *d, const struct network *net, struct err
 		       : 0;
 }
 
+/* Return: a network whose bridge uses TC_MARK_FILTER_BIT, or NULL. */
+static const struct network *find_enforcing_network(const struct doctor *d)
+{
+	for (const struct network *net = d->store.networks; net < d->store.networks + d->store.n;
+	     net++)
+		if (allow_conf_restricts_egress(net->conf) ||
+		    allow_conf_enforces_list(net->conf, ALLOW_INGRESS))
+			return net;
+
+	return NULL;
+}
+
+static void check_mark_bit(struct doctor *d, const struct network *net, const char *plugin,
+			   const char *key)
+{
+	const json_t *bit = json_object_get(conflist_find_plugin(net->conf, plugin), key);
+	const struct network *listed = json_integer_value(bit) == __builtin_ctz(TC_MARK_FILTER_BIT)
+					       ? find_enforcing_network(d)
+					       : NULL;
+
+	if (listed)
+		doctor_report(d, CAUSE_ALLOW_LIST_MARK_BIT, net->name, key, listed->name,
+			      net->file ?: "its config");
+}
+
 int doctor_check_allow_lists(struct doctor *d, struct err *e)
 {
 	int r = 0;
 
-	for (size_t i = 0; r == 0 && i < d->store.n; i++)
+	for (size_t i = 0; r == 0 && i < d->store.n; i++) {
+		check_mark_bit(d, &d->store.networks[i], "firewall", "markBit");
+		check_mark_bit(d, &d->store.networks[i], "portmap", "markMasqBit");
 		r = check_network(d, &d->store.networks[i], e);
+	}
 
 	return r;
 }

@@ -43,6 +43,26 @@ old_filter() {
 	done
 }
 
+@test "a list holds with markBit 31, also after a flush; doctor notes that bit in either key" {
+	local file=/etc/cni/net.d/zz-heddle-web.conflist
+	edit() { on_host a sh -ec 'jq "$1" "$2" >/run/edited; cp /run/edited "$2"' sh "$1" $file; }
+	host_start a
+	allow_outside
+	heddle a network create "${WEB_SUBNETS[@]}" web
+	edit '.plugins[0].firewall.markBit = 31 | .plugins[0].portmap.markMasqBit = 31'
+	allow_neighbours
+	container_attach a c1 --network web --ip 10.60.0.2 --ip6 fd60::2
+	[[ $(on_host a nft list chain inet heddle forward) == *'| 0x80000000 accept'* ]]
+	[[ $(heddle a doctor) != *' to 31'* ]]
+	allow_table egress --container c1 -- internet:443,host:9090
+	run -0 heddle a doctor
+	[[ $output == *'network web sets markBit to 31'*'network web sets markMasqBit to 31'* ]]
+
+	pin_gateway in_container a c1
+	on_host a nft flush ruleset
+	allow_table egress --container c1 --unchanged --closed -- internet:443,host:9090
+}
+
 @test "each network of release 2.1.0 changes to the new bit by itself, and is never open meanwhile" {
 	allow_world --allow-egress internet
 	heddle a network update --allow-egress internet other

@@ -1,17 +1,21 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* docker-dns - the check "docker-dns": containers whose --dns or --link has no effect */
+/* docker-dns - the check "docker-dns": containers whose --dns or --link does not work */
 #include "lib/names/docker-dns.h"
 
+#include <netinet/in.h>
 #include <unistd.h>
 
 #include "cli/doctor/doctor.h"
+#include "host/repair/list-verdict.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/docker/dockerd-client.h"
 #include "lib/network/conflist.h"
+#include "lib/network/network.h"
 
 #define DOCKER_TIMEOUT_MS 5000
+#define DNS_PORT	  53
 
 static bool may_restrict_dns(const struct network *net)
 {
@@ -38,7 +42,66 @@ static bool has_links(const json_t *container)
 	return false;
 }
 
-static void check_container(struct doctor *d, const char *id, const char *network)
+/* For a list that needs a tunnel this is false, because an entry would bypass the tunnel. */
+static bool refuses_query(const struct network *net, const json_t *endpoint,
+			  const struct allow_flow *f)
+{
+	const char *key = f->peer.family == AF_INET ? "IPAddress" : "GlobalIPv6Address";
+	AUTO(enforced_lists_clear) struct enforced_lists lists = { 0 };
+	struct ip_addr client;
+
+	return ip_parse(json_text(endpoint, key), &client) == 0 &&
+	       enforced_lists_init(&lists, net, NULL) == 0 &&
+	       !allow_list_relies_on_devices(&lists.lists[ALLOW_EGRESS]) &&
+	       enforced_lists_forbid_egress(&lists, &client, *f, false);
+}
+
+/* Return: a network whose list refuses @f, if none of the container's may carry it; or NULL. */
+static const struct network *find_refusing_network(const struct doctor *d, const json_t *container,
+						   const struct allow_flow *f)
+{
+	const struct network *found = NULL;
+	const json_t *endpoint;
+	const char *name;
+
+	json_object_foreach(get_endpoints(container), name, endpoint) {
+		const struct network *net = store_network_by_name_or_alias(&d->store, name);
+
+		if (!net || network_find_subnet(net, &f->peer) ||
+		    (!net->internal && !refuses_query(net, endpoint, f)))
+			return NULL;
+		found = net->internal ? found : net;
+	}
+
+	return found;
+}
+
+/* Docker's resolver queries these servers from the container's namespace, where the list applies. */
+static void check_servers(struct doctor *d, const json_t *container, const char *name,
+			  const json_t *servers)
+{
+	const json_t *server;
+	size_t i;
+
+	json_array_foreach(servers, i, server) {
+		struct allow_flow f = { .protocol = IPPROTO_UDP, .port = DNS_PORT };
+		char text[ALLOW_ENTRY_STRLEN];
+		const struct network *net;
+		struct allow_entry entry;
+
+		if (ip_parse(json_string_value(server) ?: "", &f.peer) < 0 ||
+		    ip_is_loopback(&f.peer) || !(net = find_refusing_network(d, container, &f)))
+			continue;
+		allow_flow_locate(d->route, &f, false);
+		entry = allow_suggest_entry(&f, NULL);
+		doctor_report(d, CAUSE_DOCKER_DNS_REFUSED, name, net->name, cause_arg_ip(&f.peer),
+			      allow_entry_format(&entry, text));
+	}
+}
+
+/* @daemon_servers: "dns" of dockerd's config, which applies without --dns; may be NULL */
+static void check_container(struct doctor *d, const char *id, const char *network,
+			    const json_t *daemon_servers)
 {
 	AUTO_FREE char *path = xasprintf("/containers/%s/json", id);
 	AUTO_JSON json_t *container = dockerd_get_json(DOCKERD_SOCKET, path);
@@ -53,6 +116,9 @@ static void check_container(struct doctor *d, const char *id, const char *networ
 	if (mode != DOCKER_DNS_UNCHANGED && mode != DOCKER_DNS_UNKNOWN &&
 	    json_array_size(servers) > 0)
 		doctor_report(d, CAUSE_DOCKER_DNS_IGNORED, name, network);
+	if (mode == DOCKER_DNS_UNCHANGED)
+		check_servers(d, container, name,
+			      json_array_size(servers) > 0 ? servers : daemon_servers);
 	if (mode == DOCKER_DNS_CLOSED && has_links(container))
 		doctor_report(d, CAUSE_DOCKER_LINK_IGNORED, name, network);
 }
@@ -72,7 +138,7 @@ static const char *find_restricting_network(const struct doctor *d, const json_t
 
 int doctor_check_docker_dns(struct doctor *d, struct err *)
 {
-	AUTO_JSON json_t *containers = NULL;
+	AUTO_JSON json_t *containers = NULL, *config = NULL;
 	const json_t *container;
 	bool is_needed = false;
 	size_t i;
@@ -83,11 +149,13 @@ int doctor_check_docker_dns(struct doctor *d, struct err *)
 		return 0;
 	dockerd_set_timeout(DOCKER_TIMEOUT_MS);
 	containers = dockerd_get_json(DOCKERD_SOCKET, "/containers/json");
+	config = json_load_file(DOCKERD_CONFIG, 0, NULL);
 	json_array_foreach(containers, i, container) {
 		const char *network = find_restricting_network(d, container);
 
 		if (network)
-			check_container(d, json_text(container, "Id"), network);
+			check_container(d, json_text(container, "Id"), network,
+					json_object_get(config, "dns"));
 	}
 
 	return 0;

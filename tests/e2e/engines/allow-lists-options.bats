@@ -4,11 +4,12 @@
 #
 # allow-lists-options - lists as options of Docker's and Podman's networks
 #
-# covers: cli/doctor/network-options.c host/networks/netavark.* libexec/docker-driver/dns-lookup.c
+# covers: cli/doctor/{docker-dns,network-options}.c host/networks/netavark.* libexec/docker-driver/dns-lookup.c
 
 bats_require_minimum_version 1.5.0
 load ../../lib/cluster
 load ../../lib/engine
+load ../../lib/allow
 
 setup() { hosts_setup; }
 teardown() { podman5_teardown; docker_teardown; hosts_teardown; }
@@ -26,6 +27,54 @@ teardown() { podman5_teardown; docker_teardown; hosts_teardown; }
 	docker a network rm sandbox
 	docker a network create --driver heddle --subnet 10.7.1.0/24 -o allow-egress=none sandbox
 	[[ $(heddle a doctor) != *'enforces no list'* ]]
+}
+
+# lan_name_server: at 192.168.50.1 of allow_outside
+lan_name_server() {
+	host_background a ip netns exec far "$PY_DIR/dns.py" serve "$BATS_TEST_TMPDIR/lan" 192.168.50.1=5 >/dev/null 2>&1
+	disown
+	wait_for grep -qs ready "$BATS_TEST_TMPDIR/lan"
+}
+
+@test "Docker: lan=NAME opens a server on the LAN, but no container of Docker's own networks" {
+	local name
+	need_dockerd
+	host_start a
+	allow_outside
+	stub_resolver a
+	track_namespace far a far
+	listen far 443
+	docker_host a
+	docker a network create --subnet 10.7.2.0/24 plain
+	run_tracked stranger plain --ip 10.7.2.2 -p 8443:443
+	listen stranger 443
+	network_new a web "${WEB_SUBNETS[@]}" -o allow-egress=lan=ip-192-168-50-1.example:443,lan=ip-10-7-2-2.example
+	run_tracked app web
+	not connects app 192.168.50.1 443
+	for name in 192.168.50.1 10.7.2.2; do wait_for resolves app "ip-${name//./-}.example" $name; done
+	wait_for connects app 192.168.50.1 443
+	wait_for connects a 10.7.2.2 443
+	not connects app 10.7.2.2 443
+}
+
+@test "Docker: doctor and why name a container whose --dns server the list refuses, and their command helps" {
+	local fix='heddle network update --allow-egress-add 192.168.50.1:53/udp web'
+	need_dockerd
+	host_start a
+	allow_outside
+	lan_name_server
+	docker_host a
+	network_new a web -o allow-egress=internet
+	run_tracked app web --dns 192.168.50.1
+	run_on a public web --dns 203.0.113.1
+	run heddle a doctor --json
+	jq_true --arg fix "$fix" '[.[] | select(.check == "docker-dns")]
+		| length == 1 and .[0].severity == "note" and .[0].mend == $fix and (.[0].finding | test("container app .* 192.168.50.1"))' <<<"$output"
+	run -1 heddle a why app a.example:443
+	[[ $output == *'refuses the queries of app to its name server 192.168.50.1'*"$fix"* ]] || fail "$output"
+	with_heddle sh -c "$fix"
+	wait_for resolves app a.example 192.0.2.5
+	[[ $(heddle a doctor) != *'refuses the queries'* ]]
 }
 
 @test "Podman: a network with only dev= and dns binds its queries, also after a change of its list" {

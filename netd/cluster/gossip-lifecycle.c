@@ -209,6 +209,7 @@ int cluster_start_gossip(struct cluster *c, struct err *e)
 	uint32_t next = wall > GENERATION_EPOCH ? (uint32_t)(wall - GENERATION_EPOCH) : 0;
 	char text[ADDRESS_STRLEN];
 	int r = cluster_listen_and_pick_address(c, e);
+	enum blocks_start how;
 	struct ip_addr was;
 	bool moved;
 
@@ -235,7 +236,10 @@ int cluster_start_gossip(struct cluster *c, struct err *e)
 	}
 	log_info("starting as node %s at %s (generation %u)", self->name,
 		 format_ip_and_port(&c->addr, text), self->generation);
-	start_gossip_engine(c, cluster_choose_start_mode(c, last));
+	how = cluster_choose_start_mode(c, last);
+	/* After a restore, the marker may name the generation that begins now. */
+	cluster_clear_ready_marker(c);
+	start_gossip_engine(c, how);
 
 	return 0;
 }

@@ -285,6 +285,7 @@ void split_brain_track_forgotten_node(struct cluster *c, const struct profile *p
  * allocate addresses immediately.
  */
 void cluster_write_ready_marker(const struct cluster *c);
+void cluster_clear_ready_marker(const struct cluster *c);
 /* Whether a member used this disk before this boot, possibly on another machine. */
 bool cluster_disk_may_be_cloned(const struct cluster *c, uint32_t last_generation);
 /* Record that this node has had peers, which may have newer data than its disk. */

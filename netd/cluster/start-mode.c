@@ -74,6 +74,14 @@ void cluster_write_ready_marker(const struct cluster *c)
 	fclose(f);
 }
 
+void cluster_clear_ready_marker(const struct cluster *c)
+{
+	FILE *f = open_ready_marker_file(c, "we");
+
+	if (f)
+		fclose(f);
+}
+
 static bool node_had_peers(const struct cluster *c)
 {
 	AUTO_FREE void *value = NULL;

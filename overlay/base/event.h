@@ -21,8 +21,8 @@ enum event_kind {
 	EVENT_MEMBER_FORGOTTEN,	 /* no longer in the table */
 	/*
 	 * more: uint32_t generation.  Either another node runs a newer generation with this node's
-	 * key, or it is this node's own generation: its incarnation numbers are exhausted and it
-	 * must restart to refute a false claim.
+	 * key, or it is this node's own generation, and it must restart: its incarnation numbers
+	 * are exhausted by a false claim, or an earlier process has written rows in that generation.
 	 */
 	EVENT_ID_TAKEN,
 	/* rows: from 32; definitions: from 48; blocks and forgets: from 64 */

@@ -707,6 +707,7 @@ static void finish_row_table_transfer(struct rows *r, const struct origin *origi
 		engine_counters(r->engine)->forged++;
 	else if (own && head->version >> 32 >= engine_own_generation(r->engine)) {
 		r->counters.own_elsewhere++;
+		rows_report_reused_generation(r, head->version, now);
 	} else if (merge_received_row_table(r, n, o, t)) {
 		r->counters.replaced++;
 		reset_anti_entropy_backoff(r, now);

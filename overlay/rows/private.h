@@ -198,6 +198,12 @@ void rows_emit_recovered_event(struct rows *r, const struct row_network *n, ms_t
  */
 bool rows_supersede_own_table(struct rows *r, struct row_network *n, uint64_t version, ms_t now);
 
+/*
+ * row-replication.c: a member has sent this node's table at @version, with a valid signature.  If
+ * another process has written it in the current generation, emit EVENT_ID_TAKEN.
+ */
+void rows_report_reused_generation(struct rows *r, uint64_t version, ms_t now);
+
 /* row-replication.c: this node's encoded change with that version, or NULL if it is no longer kept. */
 const struct gossiped_change *rows_find_own_change(struct rows *r, struct row_network *n,
 						   uint64_t version);

@@ -595,6 +595,18 @@ bool rows_supersede_own_table(struct rows *r, struct row_network *n, uint64_t ve
 	return change_own_row(r, n, &absent, true, now) == 0;
 }
 
+void rows_report_reused_generation(struct rows *r, uint64_t version, ms_t now)
+{
+	const uint32_t generation = engine_own_generation(r->engine);
+
+	if (version >> 32 == generation && (uint32_t)version > r->sequence)
+		engine_emit_event(r->engine,
+				  &(struct event){ .kind = EVENT_ID_TAKEN,
+						   .node = *engine_id(r->engine),
+						   .more = &generation },
+				  now);
+}
+
 int rows_join_network(struct rows *r, const struct network_id *network, ms_t now, struct err *e)
 {
 	const struct row_content text = presence_row_content(network);

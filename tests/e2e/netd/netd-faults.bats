@@ -783,6 +783,30 @@ unknown_are() { [[ $(netd_metric "$1" heddle_netd_endpoints_unknown) == "$2" ]];
 	all_is_well warp a b c
 }
 
+@test "a restored node whose clock is behind does not stay in a generation that it has used" {
+	local used
+	ls /usr/lib/*/faketime/libfaketime.so.1 || skip "no libfaketime"
+	warp_with_one_each a b
+	netd_stop b
+	disk_save b "$BATS_TEST_TMPDIR/backup"
+	clock_set b -1h
+	netd_start_clocked b
+	settle a b
+	for n in 2 3 4 5; do overlay_attach b warp "c$n"; done
+	wait_for all_listed warp a b
+	used=$(generation b b)
+
+	netd_kill b
+	disk_restore b "$BATS_TEST_TMPDIR/backup"
+	netd_start_clocked b
+	wait_for started_after "$used" a b
+	settle a b
+	container_new b late
+	wait_for 60 cni_adds b warp late
+	none_twice a b
+	wait_for all_listed warp a b
+}
+
 # ---- upgrade -------------------------------------------------------------------------------------
 
 # bats test_tags=slow

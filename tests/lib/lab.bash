@@ -65,6 +65,7 @@ netns_sweep() {
 }
 
 lab_setup() {
+	local inode
 	trace_test_body_only
 	# The host has the /run and /var/lib of this process.
 	assert_apart || return
@@ -76,6 +77,9 @@ lab_setup() {
 	LAB_PROCESSES=()
 	netns_add host
 	in_ns host ip link set lo up
+	# heddle files a host's runtime state by the inode of its namespace, which an earlier test's host may have had.
+	inode=$(stat -Lc %i "$(netns_path host)")
+	rm -rf /run/cni/*/"$inode"{,-*}
 }
 
 # lab_use_host HOST: right after lab_setup, make the network of this host of host.bash the namespace "host"

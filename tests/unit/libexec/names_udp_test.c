@@ -2,7 +2,7 @@
 /*
  * names_udp_test - UDP queries to the DNS server, in a private network namespace
  *
- * 127.0.0.1 acts as a container named web.  The host's name server never responds.
+ * 127.0.0.1 acts as a container named web.  The host's name server responds only when a test says so.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -12,6 +12,7 @@
 #include <cmocka.h>
 #include <poll.h>
 
+#include "lib/base/cleanup.h"
 #include "libexec/names/udp.c" /* NOLINT(bugprone-suspicious-include) */
 #include "tests/unit/lab.h"
 
@@ -168,6 +169,70 @@ static void answers_queries_queued_behind_an_empty_datagram(void **state)
 	close(fd);
 }
 
+/* ---- copies of a query ------------------------------------------------------ */
+
+static void send_query(struct server *s, int fd, uint16_t id, const char *name)
+{
+	uint8_t packet[DNS_UDP_SIZE];
+	const size_t len = build_query(packet, id, name);
+
+	assert_int_equal(sendto(fd, packet, len, 0, (const void *)&s->at, sizeof(s->at)), len);
+	await_packet(s->sockets.fd[SOCKETS_UDP4]);
+	ev_invoke(s->udp.loop, &s->udp.ports[0].io, EV_READ);
+}
+
+/* No timer has run, so none of the @n upstream queries is a retransmission. */
+static void answer_upstream_queries(const struct server *s, size_t n)
+{
+	uint8_t packet[DNS_UDP_SIZE];
+
+	for (size_t i = 0; i < n; i++) {
+		struct sockaddr_in from;
+		socklen_t size = sizeof(from);
+		ssize_t len;
+
+		await_packet(s->silent);
+		len = recvfrom(s->silent, packet, sizeof(packet), 0, (void *)&from, &size);
+		assert_true(len > DNS_HEADER);
+		packet[2] |= 0x80;
+		assert_int_equal(sendto(s->silent, packet, (size_t)len, 0, (void *)&from, size),
+				 len);
+	}
+	assert_int_equal(recv(s->silent, packet, sizeof(packet), 0), -1);
+	while (s->udp.open)
+		ev_run(s->udp.loop, EVRUN_ONCE);
+}
+
+static void assert_responses(int fd, size_t n)
+{
+	uint8_t packet[DNS_UDP_SIZE];
+
+	for (size_t i = 0; i < n; i++) {
+		await_packet(fd);
+		assert_true(recv(fd, packet, sizeof(packet), 0) > DNS_HEADER);
+		assert_int_equal(dns_rcode(packet), DNS_OK);
+	}
+	assert_int_equal(recv(fd, packet, sizeof(packet), 0), -1);
+}
+
+static void forwards_copies_of_a_query_once_and_answers_each(void **state)
+{
+	struct server *s = server_of(state);
+	struct sockaddr_in own;
+	AUTO_FD int fd = server_bind("127.0.0.1", 0, &own);
+	AUTO_FD int translated = server_bind("127.0.0.1", 0, &own);
+
+	send_query(s, fd, 1, "c.example");
+	send_query(s, fd, 1, "c.example");
+	send_query(s, translated, 1, "c.example");
+	send_query(s, fd, 2, "c.example");
+	send_query(s, fd, 1, "d.example");
+	send_query(s, fd, 1, "c.example"); /* one more than libc has servers */
+	answer_upstream_queries(s, 4);
+	assert_responses(fd, 5);
+	assert_responses(translated, 1);
+}
+
 /* ---- takeover from a killed server ----------------------------------------- */
 
 /* Count the queries that reached the host's name server for a one-letter name in "example". */
@@ -248,6 +313,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(answers_queries_queued_behind_an_empty_datagram),
+		cmocka_unit_test(forwards_copies_of_a_query_once_and_answers_each),
 		cmocka_unit_test(takes_over_each_pending_query_once),
 		cmocka_unit_test(refuses_a_query_when_the_table_is_full),
 	};

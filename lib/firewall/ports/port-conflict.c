@@ -25,6 +25,10 @@
 #include "lib/kernel/nl.h"
 #include "lib/kernel/sock-diag.h"
 
+/* As in lib/names/zone-file.h, which is in a higher layer. */
+#define NAMES4 "169.254.53.53"
+#define NAMES6 "fd53:6865:6464:6c65::53"
+
 struct socket_owner {
 	uint32_t inode;
 	pid_t pid;
@@ -290,6 +294,15 @@ static bool is_relay_socket(const struct ip_addr *bound, uint16_t port)
 	return false;
 }
 
+/* Queries for the addresses of heddle-names are exempt from published ports. */
+static bool is_name_server_socket(const struct ip_addr *bound)
+{
+	struct ip_addr ip;
+
+	return ip_parse(bound->family == AF_INET ? NAMES4 : NAMES6, &ip) == 0 &&
+	       ip_equal(&ip, bound);
+}
+
 static int report_shadowed_socket(const struct nlmsghdr *nlh, void *data)
 {
 	const struct inet_diag_msg *msg = mnl_nlmsg_get_payload(nlh);
@@ -299,7 +312,7 @@ static int report_shadowed_socket(const struct nlmsghdr *nlh, void *data)
 	if (mnl_nlmsg_get_payload_len(nlh) < sizeof(*msg))
 		return 0;
 	memcpy(bound.b, msg->id.idiag_src, ip_size(bound.family));
-	if (is_relay_socket(&bound, ntohs(msg->id.idiag_sport)))
+	if (is_relay_socket(&bound, ntohs(msg->id.idiag_sport)) || is_name_server_socket(&bound))
 		return 0;
 	for (size_t i = 0; i < s->p->n_ports; i++) {
 		const struct publish_port *port = &s->p->ports[i];

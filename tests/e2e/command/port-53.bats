@@ -35,6 +35,8 @@ publish_filter() {
 	wait_for_server tcp 53 in_ns filter
 }
 
+host_has_sockets_on_53() { (($(in_ns host ss -Hlntu 'sport = 53' | wc -l) == $1)); }
+
 assert_heddle_answers() {
 	local transport
 	for transport in '' tcp; do
@@ -59,4 +61,13 @@ assert_heddle_answers() {
 	in_ns host nft 'add chain inet heddle names; delete chain inet heddle names'
 	assert_heddle_answers
 	assert_dns_answers <<<"host other.example.com A at=10.71.0.1: NOERROR 192.0.2.99"
+}
+
+@test "publishing port 53 gives no warning about the socket that heddle-names has without BPF" {
+	background host socat -u "UDP6-RECV:53,bind=[$SERVER6]" OPEN:/dev/null
+	background host socat -u TCP4-LISTEN:53,bind=127.0.0.1 OPEN:/dev/null
+	wait_for host_has_sockets_on_53 2
+	heddle_ok network create --disable-dns --subnet 10.71.0.0/24 --ipv6 --subnet fd00:71::/64 filters
+	heddle_attach filter filters -p 53:53/udp -p 53:53 --force
+	[[ $errout == *'listens on tcp port 53'* && $errout != *'udp port 53'* ]] || fail "only the other program counts"
 }

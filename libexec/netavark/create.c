@@ -98,6 +98,46 @@ static int create_network_reference(const struct host_paths *env, json_t *doc, c
 
 /* ---- a network that Podman defines ----------------------------------------- */
 
+static bool is_option_of_driver(const char *key, const char *driver)
+{
+	const struct network net = { .driver = (char *)(uintptr_t)driver };
+	struct driver_option_info info;
+
+	return driver_option_describe(&net, key, &info, NULL) == 0;
+}
+
+/* A network that Podman defines is always a bridge.  "mode" is also an option of Podman's bridge. */
+static int refuse_options_of_other_drivers(const json_t *doc, struct err *e)
+{
+	static const char *const drivers[] = { "macvlan", "overlay" };
+	const json_t *value;
+	const char *key;
+
+	json_object_foreach(json_object_get(doc, "options"), key, value)
+		for (size_t i = 0; i < ARRAY_SIZE(drivers); i++)
+			if (strcmp(key, "mode") != 0 && !is_option_of_driver(key, "bridge") &&
+			    is_option_of_driver(key, drivers[i]))
+				return err_cni(e, CNI_E_FIELD,
+					       "option %s is for %s networks, and Podman can "
+					       "create only bridge networks with heddle: run "
+					       "heddle network create --driver %s, whose networks "
+					       "appear in Podman",
+					       key, drivers[i], drivers[i]);
+
+	return 0;
+}
+
+/* The general message names the driver bridge, and Podman's driver of that name has no such limit. */
+static int refuse_several_subnets(const struct network *net, struct err *e)
+{
+	if (network_count_subnets(net, AF_INET) <= 1 && network_count_subnets(net, AF_INET6) <= 1)
+		return 0;
+
+	return err_cni(e, CNI_E_CONFIG,
+		       "the driver heddle supports one subnet per address family: use a larger "
+		       "subnet, or a network for each");
+}
+
 static int refuse_unsupported_options(const json_t *doc, struct err *e)
 {
 	const json_t *options = json_object_get(doc, "options");
@@ -118,7 +158,16 @@ static int refuse_unsupported_options(const json_t *doc, struct err *e)
 			       "the network's subnets; leave out --ipam-driver",
 			       get_ipam_driver(doc));
 
-	return 0;
+	return refuse_options_of_other_drivers(doc, e);
+}
+
+/* Podman accepts `-o isolate` without a value. */
+static void complete_bare_isolate_option(json_t *doc)
+{
+	json_t *value = json_object_get(json_object_get(doc, "options"), "isolate");
+
+	if (json_is_string(value) && json_string_length(value) == 0)
+		(void)json_string_set(value, "true");
 }
 
 /*
@@ -190,9 +239,11 @@ int netavark_handle_network_create(const struct host_paths *env, json_t *doc, st
 
 	if (joins)
 		return create_network_reference(env, doc, joins, e);
+	complete_bare_isolate_option(doc);
 	if ((r = refuse_unsupported_options(doc, e)) < 0 ||
 	    (r = move_dns_servers_to_option(doc, e)) < 0 ||
-	    (r = netavark_parse_settings(doc, net, e)) < 0)
+	    (r = netavark_parse_settings(doc, net, e)) < 0 ||
+	    (r = refuse_several_subnets(net, e)) < 0)
 		return r;
 
 	/* Podman's default gateway is the subnet's first address, even with an IP range. */

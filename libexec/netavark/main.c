@@ -30,6 +30,7 @@
 #include "lib/base/json.h"
 #include "lib/base/version.h"
 #include "lib/base/well-known-paths.h"
+#include "libexec/netavark/compat-api.h"
 #include "libexec/netavark/dns.h"
 #include "libexec/netavark/plugin.h"
 
@@ -69,6 +70,8 @@ static int run_netavark_command(const struct host_paths *env, const char *comman
 	r = jn_parse(text, len, &doc, e);
 	if (r < 0)
 		return r;
+	if (strcmp(command, "create") == 0 && (r = compat_api_apply_labels(doc, e)) < 0)
+		return r;
 	is_host = rootless_uses_rootful_network(env, doc);
 	if (strcmp(command, "create") == 0) {
 		r = is_host ? rootless_create_network(doc, e)
@@ -85,6 +88,7 @@ static int run_netavark_command(const struct host_paths *env, const char *comman
 		return is_host ? rootless_detach_container(doc, e)
 			       : netavark_handle_teardown(env, netns, doc, e);
 	request_normalize_aliases(doc);
+	compat_api_drop_repeated_addresses(doc);
 	r = is_host ? rootless_attach_container(netns, doc, &response, e)
 		    : netavark_handle_setup(env, netns, doc, &response, e);
 	if (r < 0)

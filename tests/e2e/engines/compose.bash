@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # shellcheck shell=bash
 #
-# compose - Docker Compose on a host of lib/docker.bash
+# compose - Docker Compose on a host of lib/docker.bash, or on the socket COMPOSE_SOCKET
 
 need_compose() { [[ -x $COMPOSE_BIN ]] || skip "no Compose: run tests/lib/bin/fetch podman-5"; }
 
 # compose HOST PROJECT ARGUMENT…: of the file $BATS_TEST_TMPDIR/PROJECT.yaml
 compose() {
-	on_host "$1" env DOCKER_HOST=unix:///run/docker.sock DOCKER_CONFIG=/run/docker-config \
+	on_host "$1" env "DOCKER_HOST=unix://${COMPOSE_SOCKET:-/run/docker.sock}" DOCKER_CONFIG=/run/docker-config \
 		"$COMPOSE_BIN" --progress quiet -p "$2" -f "$BATS_TEST_TMPDIR/$2.yaml" "${@:3}" 3>&- 4>&-
 }

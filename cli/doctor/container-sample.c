@@ -10,6 +10,7 @@
 #include "host/attachments/result-cache.h"
 #include "host/inventory/container-view.h"
 #include "host/why/incomplete-attachment.h"
+#include "host/why/engine-resolver-files.h"
 #include "host/why/other-networks.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/memory.h"
@@ -141,6 +142,47 @@ static void check_default_route(struct doctor *d, const struct sample_container 
 	}
 }
 
+/* The old server is not queried, and may still work. */
+static void check_docker_dns_server(struct doctor *d, const struct sample_container *c)
+{
+	const struct inventory_endpoint *ep = c->endpoints[0];
+	AUTO_FREE char *restart = NULL;
+	bool forwards = false;
+	struct ip_addr server;
+
+	for (size_t i = 0; i < c->n_endpoints; i++) {
+		const struct network *net =
+			store_network_by_name(&d->store, c->endpoints[i]->network);
+
+		forwards |= net && !net->internal;
+	}
+	if (c->engine != SAMPLE_DOCKER || !forwards ||
+	    !docker_find_stale_dns_server(ep->netns, c->netns, &server))
+		return;
+	restart = why_format_restart_command(ep);
+	doctor_report(d, CAUSE_STALE_SERVER, restart, ep->name, cause_arg_ip(&server));
+}
+
+static void check_podman_host_name(struct doctor *d, const struct sample_container *c)
+{
+	const char *problem = NULL;
+	struct ip_addr ip;
+
+	if (c->engine == SAMPLE_PODMAN && podman_read_host_address(c->netns, &ip))
+		problem = podman_describe_host_address_problem(c->netns, &ip);
+	for (size_t i = 0; problem && i < c->n_endpoints; i++) {
+		const char *network = c->endpoints[i]->network;
+		const struct ip_addr *gateway =
+			podman_find_host_gateway(store_network_by_name(&d->store, network));
+
+		if (!gateway)
+			continue;
+		doctor_report(d, CAUSE_HOST_NAME_UNREACHABLE, network, cause_arg_ip(&ip), problem,
+			      cause_arg_ip(gateway));
+		return;
+	}
+}
+
 int doctor_check_containers(struct doctor *d, struct err *e)
 {
 	AUTO(container_sample_clear) struct sample s = { 0 };
@@ -153,6 +195,10 @@ int doctor_check_containers(struct doctor *d, struct err *e)
 	for (size_t i = 0; i < s.n; i++)
 		check_default_route(d, &s.v[i]);
 	r = resolv_conf_check(d, &s, e);
+	for (size_t i = 0; r == 0 && i < s.n; i++) {
+		check_docker_dns_server(d, &s.v[i]);
+		check_podman_host_name(d, &s.v[i]);
+	}
 
 	return r < 0 ? r : check_published_port_paths(d, &s, e);
 }

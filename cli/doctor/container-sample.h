@@ -5,7 +5,7 @@
  * The other checks compare the kernel's state with what the plugins have set.  These look at the
  * result, whoever has made it: the engine, another tool, or the container itself.
  *
- *	container-sample.c	the sample, and the default route
+ *	container-sample.c	the sample, the default route, and what the engine has copied from the host
  *	resolv-conf.c	a name server that responds
  *	published-port-path.c	published ports that lead to the container
  */

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "cli/doctor/doctor.h"
+#include "cli/doctor/option-labels.h"
 #include "host/networks/creator-and-alias.h"
 #include "host/networks/docker-id-map.h"
 #include "host/networks/docker-options.h"
@@ -105,7 +106,10 @@ int doctor_check_network_options(struct doctor *d, struct err *)
 	json_array_foreach(entries, i, entry) {
 		check_docker_entry_options(d, entry);
 		check_lists_of_other_driver(d, entry);
+		option_labels_check_docker_entry(d, entry,
+						 find_linked_network(d, json_text(entry, "Id")));
 	}
+	option_labels_check_networks(d);
 	for (i = 0; i < d->store.n; i++)
 		check_options_of_earlier_release(d, &d->store.networks[i]);
 

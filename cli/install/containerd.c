@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "cli/install/config-edit-plan.h"
-#include "cli/install/toml-edit.h"
+#include "host/base/toml-edit.h"
 #include "host/base/paths.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
@@ -29,7 +29,7 @@
 
 #define CONTAINERD_STDIN "/dev/stdin"
 
-static const struct install_toml_key containerd_imports = { { "imports" }, 1 };
+static const struct toml_key containerd_imports = { { "imports" }, 1 };
 
 /*
  * Makes relative imports absolute: containerd resolves them against the config file's directory,
@@ -40,7 +40,7 @@ static char *containerd_make_imports_absolute(const char *config)
 	AUTO_FREE char *list = NULL, *whole = xstrdup("");
 	const char *at, *quote, *end, *place;
 
-	(void)install_toml_get(config, &containerd_imports, &list, NULL);
+	(void)toml_get(config, &containerd_imports, &list, NULL);
 	place = list ? strstr(config, list) : NULL;
 	if (!place)
 		return xstrdup(config);
@@ -81,9 +81,9 @@ static char *containerd_get_cni_key(const char *settings, const char *name)
 	char *value = NULL;
 
 	for (size_t i = 0; i < ARRAY_SIZE(tables) && !value; i++) {
-		const struct install_toml_key key = { { "plugins", tables[i], "cni", name }, 4 };
+		const struct toml_key key = { { "plugins", tables[i], "cni", name }, 4 };
 
-		(void)install_toml_get(settings, &key, &value, NULL);
+		(void)toml_get(settings, &key, &value, NULL);
 	}
 
 	return value;
@@ -138,7 +138,7 @@ static char *containerd_find_import(const char *settings, const char *word)
 	AUTO_FREE char *list = NULL;
 	char *last = NULL;
 
-	(void)install_toml_get(settings, &containerd_imports, &list, NULL);
+	(void)toml_get(settings, &containerd_imports, &list, NULL);
 	for (char *at = list; at && (at = strpbrk(at, "\"'"));) {
 		const char quote[] = { *at++, '\0' };
 		const char *pattern = strsep(&at, quote);
@@ -203,10 +203,10 @@ static const struct containerd_version containerd_versions[] = {
 static int containerd_parse_config_version(const char *before,
 					   const struct containerd_version **ret, struct err *e)
 {
-	static const struct install_toml_key key = { { "version" }, 1 };
+	static const struct toml_key key = { { "version" }, 1 };
 	AUTO_FREE char *found = NULL;
 	struct text_position odd;
-	int r = install_toml_get(before, &key, &found, e);
+	int r = toml_get(before, &key, &found, e);
 	const char *version = found ? found : "1";
 
 	if (r < 0)
@@ -230,11 +230,11 @@ static int containerd_parse_config_version(const char *before,
 /*
  * Sets a key unless it has the value already.  Ignores quote style: containerd 2 writes 'single'.
  */
-static int containerd_set_config_key(char **config, const struct install_toml_key *key,
-				     const char *value, struct err *e)
+static int containerd_set_config_key(char **config, const struct toml_key *key, const char *value,
+				     struct err *e)
 {
 	AUTO_FREE char *old = NULL, *changed = NULL;
-	int r = install_toml_get(*config, key, &old, e);
+	int r = toml_get(*config, key, &old, e);
 	size_t same = 0;
 
 	while (old && old[same] &&
@@ -242,7 +242,7 @@ static int containerd_set_config_key(char **config, const struct install_toml_ke
 		same++;
 	if (r < 0 || (old && old[same] == value[same]))
 		return r;
-	r = install_toml_set(*config, key, value, &changed, e);
+	r = toml_set(*config, key, value, &changed, e);
 	if (r < 0)
 		return r;
 	free(*config);
@@ -254,7 +254,7 @@ static int containerd_set_config_key(char **config, const struct install_toml_ke
 static int containerd_set_cni_key(char **config, const char *cri, const char *name,
 				  const char *value, struct err *e)
 {
-	const struct install_toml_key key = { { "plugins", cri, "cni", name }, 4 };
+	const struct toml_key key = { { "plugins", cri, "cni", name }, 4 };
 
 	return containerd_set_config_key(config, &key, value, e);
 }
@@ -289,14 +289,14 @@ static int containerd_set_plugin_dir(char **config, const struct containerd_vers
 				     const char *now, const struct install_options *o,
 				     struct err *e)
 {
-	const struct install_toml_key key = { { "plugins", v->cri, "cni", "bin_dirs" }, 4 };
-	const struct install_toml_key old_key = { { "plugins", v->cri, "cni", "bin_dir" }, 4 };
+	const struct toml_key key = { { "plugins", v->cri, "cni", "bin_dirs" }, 4 };
+	const struct toml_key old_key = { { "plugins", v->cri, "cni", "bin_dir" }, 4 };
 	AUTO_FREE char *list = NULL, *old = NULL, *value = NULL;
-	int r = install_toml_get(*config, &key, &list, e);
+	int r = toml_get(*config, &key, &list, e);
 	bool lists;
 
 	if (r == 0)
-		r = install_toml_get(*config, &old_key, &old, e);
+		r = toml_get(*config, &old_key, &old, e);
 	if (r < 0 || (list && toml_first_string_equals(list, o->plugin_dir)))
 		return r;
 	lists = list || v->lists || (v->lists_later && !old && containerd_has_bin_dirs(now));
@@ -316,7 +316,7 @@ static int containerd_set_plugin_dir(char **config, const struct containerd_vers
 /* Whether an earlier --drain has set the runtime.  @undone: @before without our lines */
 static bool containerd_has_drain(const char *before, const char *undone)
 {
-	struct install_toml_key key = {
+	struct toml_key key = {
 		{ "plugins", "", "containerd", "runtimes", "runc", "options", "BinaryName" }, 7
 	};
 	AUTO_FREE char *now = NULL, *own = NULL;
@@ -325,8 +325,8 @@ static bool containerd_has_drain(const char *before, const char *undone)
 	if (!before || containerd_parse_config_version(before, &v, NULL) < 0 || !v)
 		return false;
 	key.part[1] = v->cri;
-	(void)install_toml_get(before, &key, &now, NULL);
-	(void)install_toml_get(undone, &key, &own, NULL);
+	(void)toml_get(before, &key, &now, NULL);
+	(void)toml_get(undone, &key, &own, NULL);
 
 	return now && (!own || strcmp(now, own) != 0);
 }
@@ -337,10 +337,10 @@ static int containerd_edit_config(const struct host_paths *env, const struct ins
 	AUTO_FREE char *now = *o->root ? NULL : containerd_dump_config(*config);
 	AUTO_FREE char *networks = xasprintf("\"%s\"", env->conf_dir);
 	AUTO_FREE char *runtime = xasprintf("\"%s-runc\"", o->program), *type = NULL;
-	struct install_toml_key type_key = {
+	struct toml_key type_key = {
 		{ "plugins", "", "containerd", "runtimes", "runc", "runtime_type" }, 6
 	};
-	struct install_toml_key runtime_key = {
+	struct toml_key runtime_key = {
 		{ "plugins", "", "containerd", "runtimes", "runc", "options", "BinaryName" }, 7
 	};
 	const struct containerd_version *v = NULL;
@@ -356,7 +356,7 @@ static int containerd_edit_config(const struct host_paths *env, const struct ins
 	 * too.
 	 */
 	type_key.part[1] = runtime_key.part[1] = v->cri;
-	r = install_toml_get(*config, &type_key, &type, e);
+	r = toml_get(*config, &type_key, &type, e);
 	if (r == 0 && !type)
 		r = containerd_set_config_key(config, &type_key, "\"io.containerd.runc.v2\"", e);
 
@@ -401,15 +401,15 @@ static bool is_cri_in_disabled_plugins(const char *disabled)
 static int note_if_cri_disabled(const char *config, const char *then, struct install_plan *p,
 				struct err *e)
 {
-	const struct install_toml_key key = { { "disabled_plugins" }, 1 };
+	const struct toml_key key = { { "disabled_plugins" }, 1 };
 	AUTO_FREE char *own = NULL, *all = NULL, *import = NULL;
-	int r = install_toml_get(config, &key, &own, e);
+	int r = toml_get(config, &key, &own, e);
 	const char *list = own;
 
 	if (r < 0)
 		return r;
 	if (then && (!own || !is_cri_in_disabled_plugins(own))) {
-		(void)install_toml_get(then, &key, &all, NULL);
+		(void)toml_get(then, &key, &all, NULL);
 		import = containerd_find_import(then, "disabled_plugins");
 		list = import ? all : NULL;
 	}
@@ -436,10 +436,10 @@ static int containerd_keep_cni_dirs(const char *before, char **undone, struct in
 	int r = containerd_parse_config_version(before, &v, e);
 
 	for (size_t i = 0; r == 0 && i < ARRAY_SIZE(names); i++) {
-		const struct install_toml_key key = { { "plugins", v->cri, "cni", names[i] }, 4 };
+		const struct toml_key key = { { "plugins", v->cri, "cni", names[i] }, 4 };
 		AUTO_FREE char *value = NULL;
 
-		r = install_toml_get(before, &key, &value, e);
+		r = toml_get(before, &key, &value, e);
 		if (r == 0 && value)
 			r = containerd_set_config_key(undone, &key, value, e);
 	}
@@ -458,7 +458,7 @@ int install_plan_containerd(const struct host_paths *env, const struct install_o
 
 	if (r < 0)
 		return r;
-	undone = before ? install_toml_undo_edits(before) : xstrdup("");
+	undone = before ? toml_undo_edits(before) : xstrdup("");
 	wanted = xstrdup(*undone ? undone : CONTAINERD_NEW);
 	if (!o->undo)
 		r = containerd_edit_config(env, o, o->drain || containerd_has_drain(before, undone),

@@ -13,9 +13,11 @@
 #include <unistd.h>
 
 #include "cli/install/config-edit-plan.h"
-#include "cli/install/toml-edit.h"
+#include "host/networks/containers-conf.h"
+#include "host/base/toml-edit.h"
 #include "host/base/paths.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/dns-servers.h"
 #include "lib/base/err.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
@@ -34,7 +36,7 @@
  */
 
 /* The keys that heddle's drop-ins set. */
-static const struct install_toml_key dropin_keys[] = {
+static const struct toml_key dropin_keys[] = {
 	{ { "network", "network_backend" }, 2 },     { { "network", "cni_plugin_dirs" }, 2 },
 	{ { "network", "network_config_dir" }, 2 },  { { "network", "netavark_plugin_dirs" }, 2 },
 	{ { "engine", "runtimes", "runc" }, 3 },     { { "engine", "runtimes", "crun" }, 3 },
@@ -59,14 +61,14 @@ static int check_dropin_key_overrides(const char *file, const char *own_text, st
 	if (install_read_config_file("", file, &text, NULL) < 0 || !text)
 		return 0;
 	for (size_t i = 0; i < ARRAY_SIZE(dropin_keys); i++) {
-		const struct install_toml_key *key = &dropin_keys[i];
+		const struct toml_key *key = &dropin_keys[i];
 		const char *name = key->part[key->n - 1], *a, *b;
 		AUTO_FREE char *own = NULL, *other = NULL;
 		size_t len;
 
 		/* Invalid TOML is left for the engine to report. */
-		if (install_toml_get(own_text, key, &own, NULL) < 0 || !own ||
-		    install_toml_get(text, key, &other, NULL) < 0 || !other)
+		if (toml_get(own_text, key, &own, NULL) < 0 || !own ||
+		    toml_get(text, key, &other, NULL) < 0 || !other)
 			continue;
 		len = toml_first_string(own, &a);
 		if ((toml_first_string(other, &b) != len || memcmp(a, b, len) != 0) &&
@@ -135,14 +137,14 @@ static char *podman_find_prefix_conf(void)
  */
 static char *podman_find_prefix_network_dir(void)
 {
-	static const struct install_toml_key key = { { "network", "network_config_dir" }, 2 };
+	static const struct toml_key key = { { "network", "network_config_dir" }, 2 };
 	AUTO_FREE char *file = podman_find_prefix_conf(), *text = NULL, *value = NULL;
 	const char *dir;
 	size_t len;
 
 	if (!file || strncmp(file, "/usr/share/", strlen("/usr/share/")) == 0 ||
 	    install_read_config_file("", file, &text, NULL) < 0 || !text ||
-	    install_toml_get(text, &key, &value, NULL) < 0 || !value)
+	    toml_get(text, &key, &value, NULL) < 0 || !value)
 		return NULL;
 	len = toml_first_string(value, &dir);
 
@@ -266,6 +268,27 @@ static char *find_netavark_plugin_dir(const struct install_options *o)
 	return NULL;
 }
 
+static void note_settings_without_effect(const struct install_options *o, struct install_plan *p)
+{
+	struct dns_servers servers = { .n = 0 };
+	AUTO_FREE char *dns = containers_conf_get_dns_servers(o->root, &servers);
+	AUTO_FREE char *pools = containers_conf_find_subnet_pools(o->root);
+	AUTO_FREE char *list = dns_servers_format(&servers);
+
+	if (dns)
+		install_plan_add_note(
+			p,
+			"dns_servers of %s has no effect on heddle's networks: create "
+			"them with -o dns-servers=%s",
+			dns, list);
+	if (pools)
+		install_plan_add_note(
+			p,
+			"default_subnet_pools of %s has no effect on heddle's networks: "
+			"list the pools in /etc/heddle/pools",
+			pools);
+}
+
 static int plan_podman_netavark(const struct install_options *o, struct install_plan *p,
 				struct err *e)
 {
@@ -288,6 +311,7 @@ static int plan_podman_netavark(const struct install_options *o, struct install_
 		return r;
 	install_plan_add_note(p, "Podman stores its own networks; create one with: podman network "
 				 "create --driver heddle NETWORK");
+	note_settings_without_effect(o, p);
 
 	networks = *o->root ? NULL : podman_find_prefix_network_dir();
 	if (networks)

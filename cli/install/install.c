@@ -11,7 +11,7 @@
 
 #include "cli/install/engine-config.h"
 #include "cli/install/config-edit-plan.h"
-#include "cli/install/toml-edit.h"
+#include "host/base/toml-edit.h"
 #include "host/networks/bridge.h"
 #include "cli/print/subcommand-args.h"
 #include "host/base/paths.h"
@@ -131,7 +131,7 @@ static void print_install_plan_text(const struct install_plan *p)
 		while (*line) {
 			const size_t len = strcspn(line, "\n");
 
-			if (!f->shared || f->lines || install_toml_is_heddle_line(line, len))
+			if (!f->shared || f->lines || toml_is_heddle_line(line, len))
 				printf("\t%.*s\n", (int)len, line);
 			line += len + (line[len] == '\n');
 		}

@@ -10,6 +10,9 @@ CAUSE(NAME_OLD, NULL, "/etc/hosts of {client} has an old address of {host}, {1}:
       "Remove the line with {1} from that file.")
 CAUSE(NAME_OF_CONTAINER, NULL, "only containers can resolve the name {host}, so {client} cannot", "Use the container's address, {1}.")
 CAUSE(NAME_NETWORK_WITHOUT, NULL, "the network {1} has no DNS: it was created with --disable-dns", "Use the container's address, {2}.")
+CAUSE(NAME_PODMAN_NETWORK_WITHOUT, NULL,
+      "the network {1} has no DNS: it was created with --disable-dns, or through Podman's Docker-compatible API, which asks for none",
+      "Create the network again with the label heddle.opt.dns=true, or use the container's address, {2}.")
 CAUSE(NAME_NO_SERVER, NULL, "resolv.conf of {client} lists no name server", "Add this line to the file: nameserver {1}")
 CAUSE(NAME_SERVER_INSIDE, NULL, "resolv.conf of {client} lists {1}, which is {client} itself, and no name server runs there",
       "List a server that the container can reach: heddle's is 169.254.53.53.")
@@ -21,6 +24,23 @@ CAUSE(NAME_UPSTREAM, NULL, "{client} was started with --dns {1}, and when querie
       "Start the container without --dns, or with another server.")
 CAUSE(NAME_UPSTREAM_IGNORED, NULL, "{1} knows {host}, but {client} does not query it: Podman does not pass --dns to heddle's networks",
       "List that server in a file, and start the container with --volume FILE:/etc/resolv.conf:ro.")
+CAUSE(NAME_CONTAINERS_CONF, NULL,
+      "{2} knows {host}, but {client} does not query it: Podman does not pass dns_servers of {4} to heddle's networks",
+      "heddle network update --dns-servers {3} {1}")
+NOTE(CONTAINERS_CONF_DNS, NULL, "dns_servers of {3} has no effect on the network {1}: Podman does not pass it to heddle",
+     "heddle network update --dns-servers {2} {1}")
+NOTE(CONTAINERS_CONF_POOLS, NULL, "default_subnet_pools of {1} has no effect on networks with the driver heddle",
+     "For networks that you create later, list the pools in /etc/heddle/pools, in lines such as `192.168.208.0/22 size 24`.")
+CAUSE(NAME_STALE_SERVER, NULL,
+      "Docker forwards the queries of {client} to {2}, which was this host's name server when the container started, and is no longer",
+      "{1}")
+NOTE(STALE_SERVER, "resolv-conf",
+     "Docker forwards the queries of container {2} to {3}, which was this host's name server when the container started, and is no longer",
+     "{1}")
+CAUSE(NAME_OF_HOST_UNREACHABLE, NULL, "Podman has written {host} into /etc/hosts of {client} as {1}, which {2}",
+      "Create the container with --add-host {host}:{3}, the gateway of its network.")
+NOTE(HOST_NAME_UNREACHABLE, "host-name", "host.containers.internal leads nowhere on the network {1}: Podman has set it to {2}, which {3}",
+     "If a container needs this host, create it with --add-host host.containers.internal:{4}, the network's gateway.")
 CAUSE(NAME_NETWORK_SERVER, NULL, "the network {1} has its own name servers, and when queried for {host}, the first one, {2}, {3}",
       "Fix that server, or choose others with heddle network update --dns-servers.")
 NOTE(DOCKER_DNS_IGNORED, NULL, "--dns of the Docker container {1} has no effect: the settings of network {2} decide where its queries go",
@@ -627,6 +647,18 @@ WARN(USER_ADDRESSES, NULL, "/etc/heddle/users, line {1}: addresses={2} is outsid
 
 NOTE(OPTIONS_IGNORED, NULL, "Docker's network {1} ignores {2}, because it only refers to the network {3}, which has other settings",
      "If you need these settings, remove both networks, and create the network again with them.")
+WARN(LABEL_WITH_DOCKER, NULL, "the label heddle.opt.{2}={3} of Docker's network {1} is not in effect: Docker passes no labels to a driver",
+     "Create the network again with the option {2}. In Compose, put it into driver_opts as well.")
+WARN(LABEL_OTHER_DRIVER, NULL, "the label heddle.opt.{2}={3} of the network {1} is not in effect: its driver {4} ignores it",
+     "Remove the network, and create it again with the driver heddle.")
+NOTE(LABEL_NO_DOCKER_OPTION, NULL, "the label heddle.opt.{2}={3} of Docker's network {1} is not in effect, and is no valid option there",
+     "Correct the label, unless it is meant only for Podman.")
+NOTE(LABEL_NOT_APPLIED, NULL, "the label heddle.opt.{2}={3} of the network {1} is not in effect: it is read only when Podman creates a network",
+     "Set the option with heddle network update -o, or change the label with --label-add or --label-rm.")
+NOTE(COMPOSE_OPTIONS_DROPPED, NULL,
+     "if the Compose file has driver_opts for the network {1}, they have no effect: Podman's Docker-compatible API passes only the MTU",
+     "Give the network a label heddle.opt.OPTION for each option, such as heddle.opt.allow-egress. Then run `podman compose down` and"
+     " `podman compose up -d`.")
 NOTE(BINDS_IPV4_ONLY, NULL,
      "the published ports of the network {1} are closed to IPv6 clients: an earlier release created it with host_binding_ipv4=0.0.0.0",
      "To publish them in both families, as Docker does, remove the network and create it again.")

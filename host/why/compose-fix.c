@@ -74,8 +74,8 @@ static const struct compose_fix {
 
 	{ CAUSE_NO_ROUTE6, "{client}", IPV6 },
 	{ CAUSE_RELAY_CLOSED, "{3}",
-	  "Set enable_ipv6: true, or relay: force in driver_opts, for the network" IN_FILE
-		  DOWN_UP },
+	  "Set enable_ipv6: true, or relay: force in driver_opts (with Podman, the label "
+	  "heddle.opt.relay), for the network" IN_FILE DOWN_UP },
 	{ CAUSE_PORT_WITHOUT_IPV6, "{1}", IPV6 },
 	{ CAUSE_LARGE_PACKETS, "{client}",
 	  "Set com.docker.network.driver.mtu: {1} in driver_opts for the network" IN_FILE DOWN_UP },

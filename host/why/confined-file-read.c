@@ -12,10 +12,30 @@
 #include <unistd.h>
 
 #include "host/attachments/resolv-conf.h"
+#include "host/why/target-listeners.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/file.h"
 #include "lib/base/ip.h"
 #include "lib/base/memory.h"
+
+int confined_open_container_root(int netns, pid_t pid)
+{
+	AUTO_FREE pid_t *all = NULL;
+	const size_t n = pid ? 1 : why_list_netns_pids(netns, &all);
+	const pid_t *pids = pid ? &pid : all;
+	struct stat own, its;
+	int root = -1;
+
+	for (size_t i = 0; i < n && root < 0 && stat("/proc/self/ns/mnt", &own) == 0; i++) {
+		AUTO_FREE char *mounts = xasprintf("/proc/%d/ns/mnt", pids[i]);
+		AUTO_FREE char *path = xasprintf("/proc/%d/root", pids[i]);
+
+		if (stat(mounts, &its) == 0 && its.st_ino != own.st_ino)
+			root = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
+	}
+
+	return root;
+}
 
 char *confined_read_container_file(int root, const char *path, size_t max_bytes)
 {
@@ -49,6 +69,22 @@ size_t confined_parse_nameservers(char *text, struct ip_addr ret[CONFINED_SERVER
 	}
 
 	return n;
+}
+
+struct ip_addr confined_parse_hosts_entry(char *text, const char *name)
+{
+	struct ip_addr listed = { 0 };
+	char *line, *word, *ip;
+
+	while ((line = strsep(&text, "\n")) && !ip_is_set(&listed)) {
+		line[strcspn(line, "#")] = '\0';
+		ip = strtok(line, " \t\r");
+		while (ip && (word = strtok(NULL, " \t\r")))
+			if (strcasecmp(word, name) == 0)
+				(void)ip_parse(ip, &listed);
+	}
+
+	return listed;
 }
 
 int confined_run_in_child(void (*fill)(const void *ctx, void *result), const void *ctx,

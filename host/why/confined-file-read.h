@@ -11,10 +11,17 @@
 #define WHY_CONFINED_FILE_READ_H
 
 #include <stddef.h>
+#include <sys/types.h>
 
 #include "lib/base/ip.h"
 
 #define CONFINED_SERVERS 3 /* libc reads no more from resolv.conf */
+
+/*
+ * Opens the root directory of a process in @netns that has its own mount namespace.  @pid: the process;
+ * 0: any.  Return: a descriptor, or -1.
+ */
+int confined_open_container_root(int netns, pid_t pid);
 
 /*
  * @root: a descriptor of the container's root.  Call it inside confined_run_in_child().
@@ -24,6 +31,9 @@ char *confined_read_container_file(int root, const char *path, size_t max_bytes)
 
 /* The name servers of a resolv.conf; @text is overwritten.  Return: how many. */
 size_t confined_parse_nameservers(char *text, struct ip_addr ret[CONFINED_SERVERS]);
+
+/* The first address of @name in a hosts file, or an unset one; @text is overwritten. */
+struct ip_addr confined_parse_hosts_entry(char *text, const char *name);
 
 /*
  * Runs @fill in a child process, and copies @size bytes (at most PIPE_BUF) of its @result back.

@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "host/networks/creator-and-alias.h"
 #include "host/why/arguments-and-output.h"
 #include "host/why/causes.h"
 #include "host/why/container-inventory.h"
@@ -307,6 +308,13 @@ static bool explain_target_network_mode(struct why *w, const struct inventory_it
 	       why_blame(w, CAUSE_MODE_NONE_FIXED, c->name, "NETWORK");
 }
 
+static bool is_created_by_podman(const struct why *w, const char *network)
+{
+	const struct network *net = store_network_by_name(&w->store, network);
+
+	return net && ownership_get_network_creator(net) == CREATOR_PODMAN;
+}
+
 /* @shared: a network of both */
 static bool explain_dns_on_shared_network(struct why *w, const struct inventory_item *client,
 					  const struct inventory_item *c, const char *shared)
@@ -326,8 +334,10 @@ static bool explain_dns_on_shared_network(struct why *w, const struct inventory_
 	if (with_names)
 		return why_blame(w, CAUSE_NAME_NOT_ALIAS, c->name, with_names);
 	if (inventory_get_network(w, c, shared).is_heddles)
-		return why_blame(w, CAUSE_NAME_NETWORK_WITHOUT, shared,
-				 json_string_value(json_array_get(c->addresses, 0)) ?: "");
+		return why_blame(w,
+				 is_created_by_podman(w, shared) ? CAUSE_NAME_PODMAN_NETWORK_WITHOUT
+								 : CAUSE_NAME_NETWORK_WITHOUT,
+				 shared, json_string_value(json_array_get(c->addresses, 0)) ?: "");
 	fix = suggest_network_connect(w, client, c, w->host);
 
 	return why_blame(w, CAUSE_NAME_ENGINE_NETWORK, fix, c->name, shared, c->engine);

@@ -24,6 +24,7 @@
 #include <sys/random.h>
 #include <sys/stat.h>
 
+#include "host/networks/containers-conf.h"
 #include "host/why/address-owner.h"
 #include "host/why/allow-list-steps.h"
 #include "host/why/blame-rule.h"
@@ -31,6 +32,7 @@
 #include "host/why/confined-file-read.h"
 #include "host/why/container-inventory.h"
 #include "host/why/container-state.h"
+#include "host/why/engine-resolver-files.h"
 #include "host/why/probe-result.h"
 #include "host/why/probe.h"
 #include "host/why/service-vip.h"
@@ -39,6 +41,7 @@
 #include "host/why/tunnel-only.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/dns-servers.h"
 #include "lib/base/err.h"
 #include "lib/base/file.h"
 #include "lib/base/memory.h"
@@ -68,29 +71,6 @@ struct resolver_result {
 /* ---- the client's files ----------------------------------------------------------------------- */
 
 /*
- * Opens the root directory of a client process that has its own mount namespace. Return: a
- * descriptor, or -1.
- */
-static int open_container_root(const struct why_end_point *client)
-{
-	AUTO_FREE pid_t *all = NULL;
-	const size_t n = client->pid ? 1 : why_list_netns_pids(client->netns, &all);
-	const pid_t *pids = client->pid ? &client->pid : all;
-	struct stat own, its;
-	int root = -1;
-
-	for (size_t i = 0; i < n && root < 0 && stat("/proc/self/ns/mnt", &own) == 0; i++) {
-		AUTO_FREE char *mounts = xasprintf("/proc/%d/ns/mnt", pids[i]);
-		AUTO_FREE char *path = xasprintf("/proc/%d/root", pids[i]);
-
-		if (stat(mounts, &its) == 0 && its.st_ino != own.st_ino)
-			root = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
-	}
-
-	return root;
-}
-
-/*
  * Reduces nsswitch.conf to "files" and "dns", which libc has built in. Other NSS modules are host
  * libraries: the container must not choose them, and lacks their daemons.
  */
@@ -114,22 +94,6 @@ static char *filter_nsswitch(char *text)
 }
 
 /* ---- resolving inside the client ------------------------------------------- */
-
-/* Records the name servers, and the hosts entry for @name. */
-static void parse_resolver_files(char *conf, char *hosts, const char *name,
-				 struct resolver_result *ret)
-{
-	char *line, *word, *ip;
-
-	ret->n_servers = confined_parse_nameservers(conf, ret->servers);
-	while ((line = strsep(&hosts, "\n")) && !ip_is_set(&ret->listed)) {
-		line[strcspn(line, "#")] = '\0';
-		ip = strtok(line, " \t\r");
-		while (ip && (word = strtok(NULL, " \t\r")))
-			if (strcasecmp(word, name) == 0)
-				(void)ip_parse(ip, &ret->listed);
-	}
-}
 
 /*
  * Mounts a private /etc with the client's files. @has_root: also hide the host's daemons in /run.
@@ -160,7 +124,7 @@ static int resolve_name_in_container(const struct why_end_point *client, const c
 	static const char *const names[] = { "resolv.conf", "hosts", "nsswitch.conf", "host.conf",
 					     "gai.conf" };
 	const struct addrinfo hints = { .ai_socktype = SOCK_STREAM, .ai_flags = AI_ADDRCONFIG };
-	AUTO_FD int own = client ? open_container_root(client) : -1;
+	AUTO_FD int own = client ? confined_open_container_root(client->netns, client->pid) : -1;
 	AUTO_FD int root = open("/", O_PATH | O_DIRECTORY | O_CLOEXEC);
 	struct addrinfo *list = NULL;
 	char *texts[ARRAY_SIZE(names)];
@@ -187,7 +151,8 @@ static int resolve_name_in_container(const struct why_end_point *client, const c
 		for (const struct addrinfo *a = list; a && ret->n < WHY_MAX_ADDRESSES;
 		     a = a->ai_next)
 			ret->ips[ret->n++] = ip_from_sockaddr(a->ai_addr, NULL);
-	parse_resolver_files(texts[0], texts[1], name, ret);
+	ret->n_servers = confined_parse_nameservers(texts[0], ret->servers);
+	ret->listed = confined_parse_hosts_entry(texts[1], name);
 
 	return 0;
 }
@@ -364,6 +329,46 @@ static bool blame_network_dns_server(struct why *w)
 	return false;
 }
 
+/* Podman gives the servers of containers.conf only to its own driver. */
+static bool blame_containers_conf_servers(struct why *w, const struct resolver_result *result)
+{
+	const struct inventory_item *c = why_get_client_container(w);
+	AUTO_FREE char *file = NULL, *list = NULL;
+	struct dns_servers servers = { .n = 0 };
+	const struct inventory_endpoint *ep;
+	size_t at = 0;
+
+	if (!c || strcmp(c->engine, "podman") != 0 || !dns_is_server_address(&result->servers[0]))
+		return false;
+	file = containers_conf_get_dns_servers("", &servers);
+	if (!file || why_query_dns_server(w->self, &servers.list[0], w->host, AF_INET) != DNS_OK)
+		return false;
+	list = dns_servers_format(&servers);
+	while ((ep = next_container_attachment(w, c->name, &at))) {
+		const struct network *net = store_network_by_name(&w->store, ep->network);
+
+		if (net && net->dns && !net->internal)
+			return why_blame(w, CAUSE_NAME_CONTAINERS_CONF, net->name,
+					 cause_arg_ip(&servers.list[0]), list, file);
+	}
+
+	return false;
+}
+
+static bool blame_stale_docker_server(struct why *w)
+{
+	const struct inventory_item *c = why_get_client_container(w);
+	AUTO_FREE char *restart = NULL;
+	struct ip_addr server;
+
+	if (!c || strcmp(c->engine, "docker") != 0 ||
+	    !docker_find_stale_dns_server(c->netns, w->client.netns, &server))
+		return false;
+	restart = xasprintf("docker restart %s", c->name);
+
+	return why_blame(w, CAUSE_NAME_STALE_SERVER, restart, cause_arg_ip(&server));
+}
+
 /* @own: what this host's resolver has found */
 static bool blame_host_dns_server(struct why *w, const struct resolver_result *own)
 {
@@ -476,10 +481,13 @@ static bool explain_external_dns_name(struct why *w, const struct resolver_resul
 	if (((own.n > 0 || strchr(w->host, '.')) && diagnose_internal_network(w)) ||
 	    ((own.n > 0 || strchr(w->host, '.')) &&
 	     (blame_network_dns_server(w) || blame_upstream_dns_server(w, result))) ||
-	    blame_client_dns_server(w, result, false) || blame_host_dns_server(w, &own))
+	    blame_containers_conf_servers(w, result) || blame_client_dns_server(w, result, false) ||
+	    blame_host_dns_server(w, &own))
 		return true;
 	if (own.n == 0)
 		return why_blame(w, CAUSE_NAME_UNKNOWN);
+	if (blame_stale_docker_server(w))
+		return true;
 	fact = xasprintf("this host resolves %s to %s", w->host, cause_arg_ip(&own.ips[0]));
 
 	return report_unresolved_name(w, result, fact);
@@ -540,6 +548,30 @@ static bool explain_etc_hosts_shadowing(struct why *w)
 	return false;
 }
 
+static bool explain_podman_host_name(struct why *w)
+{
+	const struct inventory_item *c = why_get_client_container(w);
+	const struct inventory_endpoint *ep;
+	const char *problem;
+	size_t at = 0;
+
+	if (!c || strcmp(c->engine, "podman") != 0 ||
+	    (strcasecmp(w->host, PODMAN_HOST_NAME) != 0 &&
+	     strcasecmp(w->host, "host.docker.internal") != 0))
+		return false;
+	problem = podman_describe_host_address_problem(w->client.netns, &w->ip);
+	while (problem && (ep = next_container_attachment(w, c->name, &at))) {
+		const struct ip_addr *gateway =
+			podman_find_host_gateway(store_network_by_name(&w->store, ep->network));
+
+		if (gateway)
+			return why_blame(w, CAUSE_NAME_OF_HOST_UNREACHABLE, cause_arg_ip(&w->ip),
+					 problem, cause_arg_ip(gateway));
+	}
+
+	return false;
+}
+
 /* A container that started after the inventory was read is known only by the name in the query. */
 static const struct inventory_item *find_server_container(const struct why *w)
 {
@@ -559,7 +591,7 @@ bool diagnose_shadowed_name(struct why *w)
 	const struct inventory_item *c;
 
 	if (w->from_hosts && w->client.is_container)
-		return explain_etc_hosts_shadowing(w);
+		return explain_podman_host_name(w) || explain_etc_hosts_shadowing(w);
 	if (!w->from_dns || !w->client.is_container || w->is_service || strchr(w->host, '.'))
 		return false;
 	if (w->server.netns >= 0)

@@ -6,7 +6,7 @@
 # dhcpcd, which must ignore container interfaces, is a mock; one test uses the real one.  The engines run on a
 # host of namespaces whose /etc is a copy of the machine's.  Debian 12 has no CRI-O, so its drop-in is only inspected.
 #
-# covers: cli/install/* cli/oci-{drain-wrapper,runtime-args}.* host/networks/netavark.* init/networkd/*
+# covers: cli/install/* host/base/toml-edit.* cli/oci-{drain-wrapper,runtime-args}.* host/networks/netavark.* init/networkd/*
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 bats_require_minimum_version 1.5.0

@@ -168,6 +168,8 @@ scenarios_create_options() {
 	differs ipam-none accepted refused outcome network more2 --ignore --ipam-driver none
 	differs vrf accepted refused outcome network more3 --ignore -o vrf=blue
 	differs unmanaged accepted refused outcome network more4 --ignore -o mode=unmanaged
+	differs two-subnets accepted refused outcome network more5 --ignore --subnet 10.86.0.0/24 --subnet 10.87.0.0/24
+	same bare-isolate accepted outcome network more6 --ignore -o isolate
 	network automatic
 	differs default-subnet '10.89.*.0/24' '10.*.0/20' pod network inspect --format '{{range .Subnets}}{{.Subnet}}{{end}}' automatic
 }
@@ -222,6 +224,7 @@ scenarios_ports() {
 	same port-random "one $OUTSIDE" fetch outside "$HOST_IP:$(pod port one 80 | sed -n '/:\(808[0-2]\|9080\)$/d; s/.*://p' | head -n 1)"
 	same port-in-use refused starts web -p 8080:80
 	same port-beside-ipv6-address "far $OUTSIDE" fetch outside "$HOST_IP:8090"
+	differs port-for-ipv6-clients blocked 'far *' fetch outside "[$HOST_IP6]:8090"
 	kill "$echo"
 	pod stop --time 0 one >/dev/null
 	same port-after-stop blocked fetch outside "$HOST_IP:8080"

@@ -153,6 +153,62 @@ nothing_left() {
 	refused 'path of a network namespace'
 }
 
+@test "create: an option of another driver and a second subnet are refused with advice, and a bare isolate is accepted" {
+	podman_create lan '.options = {parent: "eth0"}'
+	refused 'option parent is for macvlan networks' 'heddle network create --driver macvlan'
+	podman_create wide '.options = {vni: "7"}'
+	refused 'heddle network create --driver overlay'
+	podman_create two '.subnets = [{subnet: "10.45.0.0/24"}, {subnet: "10.46.0.0/24"}]'
+	refused 'the driver heddle supports one subnet per address family'
+	podman_create apart '.options = {isolate: ""}'
+	assert_json '.options == {isolate: "true"}'
+}
+
+@test "create: a label heddle.opt.OPTION is validated and stored like the option, and must not contradict it" {
+	podman_create jobs '.labels = {"heddle.opt.allow-egress": "none", "heddle.opt.metric": "50", "heddle.opt.dns": "true", team: "a"}'
+	assert_json '.options == {"allow-egress": "none", metric: "50", dns: "true"} and (.labels | length) == 4'
+	podman_create same '.labels = {"heddle.opt.icc": "0", "heddle.opt.mtu": "1400"} | .options = {icc: "false", "com.docker.network.driver.mtu": "1400"}'
+	assert_ok
+	podman_create bad '.labels = {"heddle.opt.alow-egress": "none"}'
+	refused 'unknown option alow-egress' 'did you mean allow-egress'
+	podman_create bad '.labels = {"heddle.opt.mtu": "9"}'
+	refused 'invalid MTU'
+	podman_create bad '.labels = {"heddle.opt.allow-egress": "none"} | .options = {"allow-egress": "all"}'
+	refused 'label heddle.opt.allow-egress=none contradicts option allow-egress=all'
+	podman_create bad '.labels = {"heddle.opt.mtu": "1300"} | .options = {"com.docker.network.driver.mtu": "1400"}'
+	refused 'under another name, with a different value'
+}
+
+@test "create: only Compose's networks get DNS unasked, and can refer to a network that has it" {
+	local compose='.labels = {"com.docker.compose.network": "default"}'
+	podman_create shop "$compose"
+	assert_json '.options.dns == "true"'
+	podman_create plain '.labels = {"com.docker.compose.project": "shop"}'
+	assert_json '.options.dns == null'
+	podman_create nameless "$compose"' | .labels["heddle.opt.dns"] = "false"'
+	assert_json '.options.dns == "false"'
+	heddle a network create web
+	podman_create joins "$compose"' | .labels["heddle.opt.network"] = "web"'
+	assert_json '.options == {network: "web"}'
+}
+
+@test "doctor notes Compose's lost driver_opts and labels that are not in effect, which change no existing network" {
+	local file=$NETWORKS/shop.json
+	podman_create shop '.labels = {"com.docker.compose.network": "default"}'
+	capture heddle a doctor
+	((status == 0)) && [[ $out == *'note'*'driver_opts for the network shop'*heddle.opt.OPTION* ]] || fail "a note"
+	heddle a network update --label-add heddle.opt.icc=false shop
+	on_host a cat "$file" | jq_true '.options.icc == null'
+	capture heddle a doctor --json
+	assert_json 'length == 1 and (.[0].finding | startswith("the label heddle.opt.icc=false of the network shop is not in effect"))'
+	heddle a network update -o icc=false shop
+	capture heddle a doctor --json
+	assert_json 'length == 0'
+	on_host a tee "$NETWORKS/theirs.json" <<<'{"name": "theirs", "driver": "bridge", "labels": {"heddle.opt.allow-egress": "none"}}'
+	capture heddle a doctor
+	((status == 1)) && [[ $out == *'network theirs is not in effect: its driver bridge ignores it'* ]] || fail "a warning"
+}
+
 # ---- containers -------------------------------------------------------------
 
 @test "containers reach each other, and the bridge is removed with the last one" {

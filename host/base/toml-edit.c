@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* toml-edit - see toml-edit.h */
-#include "cli/install/toml-edit.h"
+#include "host/base/toml-edit.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -26,7 +26,7 @@ struct slice {
 };
 
 struct slices {
-	struct slice part[INSTALL_TOML_DEPTH];
+	struct slice part[TOML_DEPTH];
 	size_t n;
 };
 
@@ -145,11 +145,11 @@ static int toml_parse_dotted_key(struct scan *s, struct slices *ret, struct slic
 
 	ret->n = 0;
 	written->p = s->at;
-	static_assert(INSTALL_TOML_DEPTH == 16, "the message names the limit");
+	static_assert(TOML_DEPTH == 16, "the message names the limit");
 	do {
 		struct slice *part = &ret->part[ret->n];
 
-		if (ret->n == INSTALL_TOML_DEPTH)
+		if (ret->n == TOML_DEPTH)
 			return toml_syntax_error(s, "a key has more than 16 parts", e);
 		s->at += ret->n > 0;
 		toml_skip_blanks(s);
@@ -222,7 +222,7 @@ static int toml_next_statement(struct scan *s, struct statement *ret, struct err
 /*
  * Returns how many leading parts of the path @a.@b match @key; the path's length if none differs.
  */
-static size_t count_matching_key_parts(const struct install_toml_key *key, const struct slices *a,
+static size_t count_matching_key_parts(const struct toml_key *key, const struct slices *a,
 				       const struct slices *b)
 {
 	size_t n = a->n + b->n;
@@ -246,8 +246,8 @@ struct key_location {
 	bool dotted;	       /* its table is defined by dotted keys */
 };
 
-static int toml_locate_key(const char *text, const struct install_toml_key *key,
-			   struct key_location *ret, struct err *e)
+static int toml_locate_key(const char *text, const struct toml_key *key, struct key_location *ret,
+			   struct err *e)
 {
 	static const struct slices none;
 	struct scan s = { .text = text, .at = skip_bom(text) };
@@ -275,8 +275,7 @@ static int toml_locate_key(const char *text, const struct install_toml_key *key,
 	return r;
 }
 
-int install_toml_get(const char *text, const struct install_toml_key *key, char **ret,
-		     struct err *e)
+int toml_get(const char *text, const struct toml_key *key, char **ret, struct err *e)
 {
 	struct key_location place;
 	int r = toml_locate_key(text, key, &place, e);
@@ -306,13 +305,13 @@ static void toml_print_replaced_pair(FILE *f, const struct statement *st, const 
 		st->written.p, value);
 }
 
-static void toml_print_pair(FILE *f, const struct install_toml_key *key, const char *value)
+static void toml_print_pair(FILE *f, const struct toml_key *key, const char *value)
 {
 	fprintf(f, "%s%s = %s " MARK "\n", key->n > 1 ? "  " : "", key->part[key->n - 1], value);
 }
 
 /* Adds the key with a new table at the end of the text, or a top-level key at the start. */
-static void toml_append_new_key(FILE *f, const char *text, const struct install_toml_key *key,
+static void toml_append_new_key(FILE *f, const char *text, const struct toml_key *key,
 				const char *value)
 {
 	const size_t len = strlen(text), mark = (size_t)(skip_bom(text) - text);
@@ -337,8 +336,8 @@ static void toml_append_new_key(FILE *f, const char *text, const struct install_
 	toml_print_pair(f, key, value);
 }
 
-int install_toml_set(const char *text, const struct install_toml_key *key, const char *value,
-		     char **ret, struct err *e)
+int toml_set(const char *text, const struct toml_key *key, const char *value, char **ret,
+	     struct err *e)
 {
 	char *changed = NULL;
 	struct key_location place;
@@ -415,12 +414,12 @@ static bool toml_table_has_user_keys(const char *text)
 	return false;
 }
 
-int install_toml_is_heddle_line(const char *line, size_t len)
+int toml_is_heddle_line(const char *line, size_t len)
 {
 	return is_commented_out_line(line, len) || is_line_added_by_heddle(line, len);
 }
 
-char *install_toml_undo_edits(const char *text)
+char *toml_undo_edits(const char *text)
 {
 	const size_t mark = (size_t)(skip_bom(text) - text);
 	char *ret = xstrdup(text), *to = ret + mark;

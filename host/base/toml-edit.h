@@ -15,53 +15,52 @@
  *
  * Source: TOML 1.0.0.
  */
-#ifndef INSTALL_TOML_EDIT_H
-#define INSTALL_TOML_EDIT_H
+#ifndef HOST_TOML_EDIT_H
+#define HOST_TOML_EDIT_H
 
 #include <stddef.h>
 
 struct err;
 
-#define INSTALL_TOML_DEPTH 16 /* parts of a key; engines use fewer */
+#define TOML_DEPTH 16 /* parts of a key; engines use fewer */
 
 /* A key with its table path, such as {"plugins", "cri", "cni", "bin_dir"}. */
-struct install_toml_key {
-	const char *part[INSTALL_TOML_DEPTH];
+struct toml_key {
+	const char *part[TOML_DEPTH];
 	size_t n;
 };
 
 /**
- * install_toml_get() - the value of a key, as it is written
+ * toml_get() - the value of a key, as it is written
  * @ret:	owned by the caller: "\"/usr/lib/cni\""; NULL if the key is not there
  *
  * Return: 0; -EINVAL if @text is no TOML, with the line.
  */
-int install_toml_get(const char *text, const struct install_toml_key *key, char **ret,
-		     struct err *e);
+int toml_get(const char *text, const struct toml_key *key, char **ret, struct err *e);
 
 /**
- * install_toml_set() - set the value of a key
- * @text:	without older lines of ours, see install_toml_undo_edits()
+ * toml_set() - set the value of a key
+ * @text:	without older lines of ours, see toml_undo_edits()
  * @value:	TOML of one line
  * @ret:	the new text, owned by the caller
  *
  * Return: 0; -EINVAL if @text is no TOML, or has the key in an inline table or its
  * table in a form that cannot be added to, which the error says.
  */
-int install_toml_set(const char *text, const struct install_toml_key *key, const char *value,
-		     char **ret, struct err *e);
+int toml_set(const char *text, const struct toml_key *key, const char *value, char **ret,
+	     struct err *e);
 
 /**
- * install_toml_undo_edits() - remove our lines from the text
+ * toml_undo_edits() - remove our lines from the text
  *
  * A table header of ours stays, without its marker, if the user has added keys to the table.
  * The last line gets a newline if it had none.
  *
  * Return: owned by the caller.
  */
-char *install_toml_undo_edits(const char *text);
+char *toml_undo_edits(const char *text);
 
 /* Whether the @len bytes at @line are a line that heddle added or commented out. */
-int install_toml_is_heddle_line(const char *line, size_t len);
+int toml_is_heddle_line(const char *line, size_t len);
 
 #endif

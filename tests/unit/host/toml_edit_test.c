@@ -9,13 +9,13 @@
 #include <errno.h>
 #include <string.h>
 
-#include "cli/install/toml-edit.h"
+#include "host/base/toml-edit.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 
 #define CRI "io.containerd.grpc.v1.cri"
 
-static const struct install_toml_key bin_dir = { { "plugins", CRI, "cni", "bin_dir" }, 4 };
+static const struct toml_key bin_dir = { { "plugins", CRI, "cni", "bin_dir" }, 4 };
 
 /* Set the key to "/ours", read it back, and check that undoing the edit restores the text. */
 static char *set_and_undo(const char *text)
@@ -23,11 +23,11 @@ static char *set_and_undo(const char *text)
 	AUTO_FREE char *changed = NULL, *back = NULL, *value = NULL;
 	struct err e = { 0 };
 
-	if (install_toml_set(text, &bin_dir, "\"/ours\"", &changed, &e) < 0)
+	if (toml_set(text, &bin_dir, "\"/ours\"", &changed, &e) < 0)
 		fail_msg("%s", e.msg);
-	assert_int_equal(install_toml_get(changed, &bin_dir, &value, NULL), 0);
+	assert_int_equal(toml_get(changed, &bin_dir, &value, NULL), 0);
 	assert_string_equal(value, "\"/ours\"");
-	back = install_toml_undo_edits(changed);
+	back = toml_undo_edits(changed);
 	assert_string_equal(back, text);
 
 	return MOVE_PTR(changed);
@@ -107,12 +107,12 @@ static void keys_with_dots_are_found_or_refused(void **state)
 		       "[plugins.\"" CRI "\"]\n"
 		       "#heddle-was#cni.bin_dir = '/x'\n"
 		       "cni.bin_dir = \"/ours\" # heddle install\n");
-	assert_int_equal(install_toml_set("[plugins.\"" CRI "\"]\ncni.conf_dir = '/x'\n", &bin_dir,
-					  "1", &changed, &e),
+	assert_int_equal(toml_set("[plugins.\"" CRI "\"]\ncni.conf_dir = '/x'\n", &bin_dir, "1",
+				  &changed, &e),
 			 -EINVAL);
 	assert_non_null(strstr(e.msg, "dotted keys"));
-	assert_int_equal(install_toml_set("[plugins.\"" CRI "\"]\ncni = { conf_dir = '/x' }\n",
-					  &bin_dir, "1", &changed, &e),
+	assert_int_equal(toml_set("[plugins.\"" CRI "\"]\ncni = { conf_dir = '/x' }\n", &bin_dir,
+				  "1", &changed, &e),
 			 -EINVAL);
 	assert_non_null(strstr(e.msg, "inline table"));
 	assert_null(changed);
@@ -135,14 +135,14 @@ static void a_missing_newline_is_added(void **state)
 	AUTO_FREE char *changed = NULL, *back = NULL;
 
 	(void)state;
-	assert_int_equal(install_toml_set("[a]\nb = 1", &bin_dir, "2", &changed, NULL), 0);
-	back = install_toml_undo_edits(changed);
+	assert_int_equal(toml_set("[a]\nb = 1", &bin_dir, "2", &changed, NULL), 0);
+	back = toml_undo_edits(changed);
 	assert_string_equal(back, "[a]\nb = 1\n");
 }
 
 static void a_byte_order_mark_stays_in_front(void **state)
 {
-	static const struct install_toml_key version = { .part = { "version" }, .n = 1 };
+	static const struct toml_key version = { .part = { "version" }, .n = 1 };
 	static const char *const texts[] = {
 		"\xef\xbb\xbfversion = 1\r\n[a]\r\nb = 1\r\n",
 		"\xef\xbb\xbf[a]\nb = 1\n",
@@ -152,11 +152,11 @@ static void a_byte_order_mark_stays_in_front(void **state)
 	for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
 		AUTO_FREE char *changed = NULL, *back = NULL, *value = NULL;
 
-		assert_int_equal(install_toml_set(texts[i], &version, "2", &changed, NULL), 0);
+		assert_int_equal(toml_set(texts[i], &version, "2", &changed, NULL), 0);
 		assert_memory_equal(changed, "\xef\xbb\xbf", 3);
-		assert_int_equal(install_toml_get(changed, &version, &value, NULL), 0);
+		assert_int_equal(toml_get(changed, &version, &value, NULL), 0);
 		assert_string_equal(value, "2");
-		back = install_toml_undo_edits(changed);
+		back = toml_undo_edits(changed);
 		assert_string_equal(back, texts[i]);
 	}
 }
@@ -185,7 +185,7 @@ static void invalid_toml_is_refused_with_its_line(void **state)
 		char *value = NULL;
 		struct err e = { 0 };
 
-		assert_int_equal(install_toml_get(cases[i].text, &bin_dir, &value, &e), -EINVAL);
+		assert_int_equal(toml_get(cases[i].text, &bin_dir, &value, &e), -EINVAL);
 		assert_null(value);
 		if (!strstr(e.msg, cases[i].says))
 			fail_msg("%s: says %s", cases[i].text, e.msg);
@@ -194,16 +194,16 @@ static void invalid_toml_is_refused_with_its_line(void **state)
 
 static void keys_added_to_our_table_stay_in_it(void **state)
 {
-	AUTO_FREE char *back = install_toml_undo_edits("[a]\n"
-						       "[b] # heddle install\n"
-						       "  ours = 1 # heddle install\n"
-						       "\n"
-						       "  theirs = 2\n"
-						       "[c] # heddle install\n"
-						       "  ours = 1 # heddle install\n"
-						       "# a comment\n"
-						       "[d]\n"
-						       "theirs = 3\n");
+	AUTO_FREE char *back = toml_undo_edits("[a]\n"
+					       "[b] # heddle install\n"
+					       "  ours = 1 # heddle install\n"
+					       "\n"
+					       "  theirs = 2\n"
+					       "[c] # heddle install\n"
+					       "  ours = 1 # heddle install\n"
+					       "# a comment\n"
+					       "[d]\n"
+					       "theirs = 3\n");
 
 	(void)state;
 	assert_string_equal(back, "[a]\n[b]\n\n  theirs = 2\n# a comment\n[d]\ntheirs = 3\n");
@@ -211,12 +211,12 @@ static void keys_added_to_our_table_stay_in_it(void **state)
 
 static void our_lines_are_undone_after_a_conversion_to_crlf(void **state)
 {
-	AUTO_FREE char *back = install_toml_undo_edits("#heddle-was#a = 1\r\n"
-						       "a = 2 # heddle install\r\n"
-						       "[ours] # heddle install\r\n"
-						       "  b = 2 # heddle install\r\n"
-						       "[shared] # heddle install\r\n"
-						       "  c = 3\r\n");
+	AUTO_FREE char *back = toml_undo_edits("#heddle-was#a = 1\r\n"
+					       "a = 2 # heddle install\r\n"
+					       "[ours] # heddle install\r\n"
+					       "  b = 2 # heddle install\r\n"
+					       "[shared] # heddle install\r\n"
+					       "  c = 3\r\n");
 
 	(void)state;
 	assert_string_equal(back, "a = 1\r\n[shared]\r\n  c = 3\r\n");

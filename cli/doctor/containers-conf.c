@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* containers-conf - the check "containers-conf": settings that Podman 5 does not pass to heddle */
+#include "host/networks/containers-conf.h"
+
+#include <string.h>
+
+#include "cli/doctor/doctor.h"
+#include "cli/install/engine-config.h"
+#include "host/networks/creator-and-alias.h"
+#include "host/why/other-networks.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/dns-servers.h"
+#include "lib/network/allow-options.h"
+
+/* Podman 4 writes dns_servers into resolv.conf itself. */
+static bool is_used_by_podman5(const struct doctor *d, const struct network *net)
+{
+	if (ownership_get_network_creator(net) == CREATOR_PODMAN)
+		return true;
+	for (size_t i = 0; i < d->inventory.n; i++)
+		if (strcmp(d->inventory.v[i]->network, net->name) == 0 &&
+		    is_podman_endpoint(d->inventory.v[i]))
+			return podman_supports_cni(NULL) == 0;
+
+	return false;
+}
+
+int doctor_check_containers_conf(struct doctor *d, struct err *)
+{
+	struct dns_servers servers = { .n = 0 };
+	AUTO_FREE char *dns = containers_conf_get_dns_servers("", &servers);
+	AUTO_FREE char *pools = containers_conf_find_subnet_pools("");
+	AUTO_FREE char *list = dns_servers_format(&servers);
+
+	for (size_t i = 0; i < d->store.n; i++) {
+		const struct network *net = &d->store.networks[i];
+
+		if (dns && net->dns && !net->internal && !allow_conf_get_dns_servers(net->conf) &&
+		    is_used_by_podman5(d, net))
+			doctor_report(d, CAUSE_CONTAINERS_CONF_DNS, net->name, list, dns);
+		if (pools && ownership_get_network_creator(net) == CREATOR_PODMAN)
+			doctor_report(d, CAUSE_CONTAINERS_CONF_POOLS, pools);
+	}
+
+	return 0;
+}

@@ -1,0 +1,114 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* option-labels - see option-labels.h */
+#include "cli/doctor/option-labels.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "cli/doctor/doctor.h"
+#include "host/networks/creator-and-alias.h"
+#include "lib/docker/dockerd-client.h"
+#include "host/networks/docker-options.h"
+#include "host/networks/option-labels.h"
+#include "lib/base/json.h"
+#include "lib/network/driver-options.h"
+
+/* ---- Docker ------------------------------------------------------------------ */
+
+/* Whether Docker has passed the same option.  `heddle network update` may have changed it since. */
+static bool has_docker_option(const json_t *entry, const struct network *net, const char *option,
+			      const char *value)
+{
+	json_t *options = json_object_get(entry, "Options"), *given;
+	const char *key;
+
+	json_object_foreach(options, key, given)
+		if ((strcmp(key, option) == 0 || driver_option_is_alias(net, key, option)) &&
+		    strcmp(json_text(options, key), value) == 0)
+			return true;
+
+	return false;
+}
+
+static void check_docker_label(struct doctor *d, const json_t *entry, const struct network *net,
+			       const char *option, const char *value)
+{
+	const char *name = json_text(entry, "Name");
+	int r;
+
+	if (has_docker_option(entry, net, option, value))
+		return;
+	if (strcmp(option, "network") == 0)
+		r = ownership_has_name_or_alias(net, value) ? 0 : -EEXIST;
+	else
+		r = docker_option_check_applied(net, option, value, NULL);
+	if (r < 0)
+		doctor_report(d,
+			      r == -EEXIST ? CAUSE_LABEL_WITH_DOCKER : CAUSE_LABEL_NO_DOCKER_OPTION,
+			      name, option, value);
+}
+
+void option_labels_check_docker_entry(struct doctor *d, const json_t *entry,
+				      const struct network *net)
+{
+	json_t *labels = json_object_get(entry, "Labels"), *value;
+	const char *driver = json_text(entry, "Driver"), *label;
+
+	/* A mirror repeats its network's labels.  A config-only network hands them on. */
+	if (json_object_get(labels, DOCKER_MIRROR_LABEL) ||
+	    json_is_true(json_object_get(entry, "ConfigOnly")))
+		return;
+	json_object_foreach(labels, label, value) {
+		const char *option = option_label_get_option(label);
+
+		if (option && net)
+			check_docker_label(d, entry, net, option, json_text(labels, label));
+		else if (option && !strstr(driver, "heddle"))
+			doctor_report(d, CAUSE_LABEL_OTHER_DRIVER, json_text(entry, "Name"), option,
+				      json_text(labels, label), driver);
+	}
+}
+
+/* ---- Podman and the command ---------------------------------------------------- */
+
+static void check_network_labels(struct doctor *d, const struct network *net)
+{
+	bool has_option_label = false;
+
+	for (size_t i = 0; i < net->labels.n; i++) {
+		const struct network_pair *label = &net->labels.v[i];
+		const char *option = option_label_get_option(label->key);
+
+		has_option_label |= option != NULL;
+		if (option &&
+		    driver_options_check_applied(net, option, label->value, NULL) == -EEXIST)
+			doctor_report(d, CAUSE_LABEL_NOT_APPLIED, net->name, option, label->value);
+	}
+	/* Whoever has written one such label knows about them. */
+	if (!has_option_label && ownership_get_network_creator(net) == CREATOR_PODMAN &&
+	    network_pairs_get(&net->labels, COMPOSE_NETWORK_LABEL))
+		doctor_report(d, CAUSE_COMPOSE_OPTIONS_DROPPED, net->name);
+}
+
+static void check_podman_native_labels(struct doctor *d, const struct network *net)
+{
+	for (size_t i = 0; i < net->labels.n; i++) {
+		const char *option = option_label_get_option(net->labels.v[i].key);
+
+		if (option)
+			doctor_report(d, CAUSE_LABEL_OTHER_DRIVER, net->name, option,
+				      net->labels.v[i].value, net->driver);
+	}
+}
+
+void option_labels_check_networks(struct doctor *d)
+{
+	for (size_t i = 0; i < d->store.n; i++) {
+		const struct network *net = &d->store.networks[i];
+
+		if (!net->config_only && ownership_get_network_creator(net) != CREATOR_DOCKER)
+			check_network_labels(d, net);
+	}
+	for (size_t i = 0; i < d->store.n_podman_native; i++)
+		check_podman_native_labels(d, &d->store.podman_native[i]);
+}

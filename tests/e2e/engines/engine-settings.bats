@@ -1,0 +1,126 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# What doctor and why say about settings that an engine does not pass to heddle, or copies from the host only once
+#
+# Host a runs the engine.  Host b is its router, and has the name servers.
+#
+# covers: host/why/engine-resolver-files.* host/networks/containers-conf.* cli/doctor/{containers-conf,option-labels}.*
+
+# shellcheck disable=SC2034,SC2154 # PLACE_PIDS is an associative array of traffic.bash; the libraries set them
+
+load ../../lib/cluster
+load ../../lib/engine
+
+OUTSIDE=10.99.0.2
+
+setup() { hosts_setup; }
+teardown() {
+	podman5_teardown
+	docker_teardown
+	hosts_teardown
+}
+
+start_hosts() {
+	host_start a b
+	behind_router a b
+	name_server b $OUTSIDE 7
+}
+
+with_engines() { on_host a env "PATH=$PODMAN5_PATH:$PATH" "CNI_PATH=$PLUGINS" "$HEDDLE" "$@"; }
+
+# says TEXT ARGUMENT…: sets $output
+says() {
+	output=$(with_engines "${@:2}" 2>&1) || :
+	[[ $output == *"$1"* ]] || { echo "no '$1' in: $output"; return 1; }
+}
+
+# podman_container NAME NETWORK [OPTION…]
+podman_container() {
+	podman5 a run --detach --name "$1" --network "$2" "${@:3}" bb
+	PLACE_PIDS[$1]=$(podman5 a inspect --format '{{.State.Pid}}' "$1")
+}
+
+@test "Podman: install, doctor and why name settings of containers.conf that have no effect" {
+	local dir=/etc/containers/containers.conf.d
+	need_podman5
+	start_hosts
+	podman5_host a
+	on_host a mkdir $dir
+	on_host a tee $dir/10-old.conf <<<$'[containers]\ndns_servers = ["10.99.0.9"]'
+	on_host a tee $dir/20-office.conf <<-END
+		[containers]
+		dns_servers = [
+		  # "10.99.0.8",
+		  "$OUTSIDE",
+		]
+		[[network.default_subnet_pools]]
+		base = "192.168.208.0/22"
+		size = 24
+	END
+	says "create them with -o dns-servers=$OUTSIDE" install --engine podman
+	says "default_subnet_pools of $dir/20-office.conf has no effect" install --engine podman
+	podman5 a network create --driver heddle office
+	podman_container app office
+	says "heddle network update --dns-servers $OUTSIDE office" why app wiki.example.org:80
+	[[ $output == *"dns_servers of $dir/20-office.conf"* ]]
+	says "heddle network update --dns-servers $OUTSIDE office" doctor
+	[[ $output == *default_subnet_pools*'192.168.208.0/22 size 24'* ]]
+
+	heddle a network update --dns-servers $OUTSIDE office
+	[[ $(lookup app wiki.example.org A at=169.254.53.53) == 'NOERROR 192.0.2.7' ]]
+	on_host a sh -c 'mkdir -p /etc/heddle; echo 192.168.208.0/22 size 24 >/etc/heddle/pools'
+	podman5 a network create --driver heddle -o dns-servers=$OUTSIDE later
+	[[ $(podman5 a network inspect later) == *192.168.208.0/24* ]]
+	with_engines doctor --json | jq_true 'all(.check != "containers-conf")'
+}
+
+@test "Podman: doctor and why say where host.containers.internal leads nowhere, and the gateway works" {
+	local name=host.containers.internal
+	need_podman5
+	start_hosts
+	podman5_host a
+	listen a 7000
+	podman5 a network create --driver heddle --subnet 10.81.0.0/24 web
+	podman5 a network create --driver heddle --subnet 10.82.0.0/24 --internal back
+	podman_container app web
+	podman_container db back
+	says "$name leads nowhere on the network back: Podman has set it to 10.99.0.1, which has no route" doctor
+	[[ $output == *"--add-host $name:10.82.0.1"* && $output != *'network web'* ]]
+	says "--add-host $name:10.82.0.1" why db $name:7000
+	[[ $(podman5 a run --rm --network back --add-host $name:10.82.0.1 bb nc -w 20 $name 7000) == *'to 10.82.0.1' ]]
+
+	on_host a sh -ec "ip address del 10.99.0.1/24 dev eth0; ip address add 10.99.0.11/24 dev eth0; ip route replace default via $OUTSIDE"
+	says 'on the network web: Podman has set it to 10.99.0.1, which is not an address of this host' doctor
+	says "--add-host $name:10.81.0.1" why app $name:7000
+}
+
+@test "Docker: doctor and why name a name server that the host no longer has, and doctor a label that is not in effect" {
+	need_dockerd
+	start_hosts
+	on_host a sh -c 'echo nameserver 127.0.0.9 >/run/resolv && mount --bind /run/resolv /etc/resolv.conf'
+	docker_host a
+	(($(docker_major a) >= 26)) || skip "Docker before 26 does not record its name servers"
+	docker a network create --driver heddle --label heddle.opt.mtu=1400 -o com.docker.network.driver.mtu=1400 shop
+	run_tracked app shop
+	says 'nothing found' doctor
+	[[ $output != *'name server'* && $output != *heddle.opt* ]]
+
+	on_host a sh -c "echo nameserver $OUTSIDE >/run/resolv"
+	says 'queries of app to 127.0.0.9' why app www.example.com:80
+	[[ $output == *'docker restart app'* ]]
+	says 'queries of container app to 127.0.0.9' doctor
+	[[ $output == *'docker restart app'* ]]
+	docker a restart -t 0 app
+	track app
+	wait_for resolves app www.example.com 192.0.2.7
+
+	docker a network create --driver heddle --label heddle.opt.allow-egress=none --label heddle.opt.metric=50 jobs
+	docker a network create --label heddle.opt.icc=false theirs
+	says "warning  options: the label heddle.opt.allow-egress=none of Docker's network jobs is not in effect" doctor
+	[[ $output == *'note     options: the label heddle.opt.metric=50'* && $output == *'its driver bridge ignores it'* ]]
+	[[ $output != *'name server'* ]]
+	heddle a network update --allow-egress none jobs
+	run with_engines doctor
+	[[ $output != *heddle.opt.allow-egress* ]] || fail "$output"
+}

@@ -1,0 +1,84 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# Docker Compose on Podman's Docker-compatible API, as `podman compose` runs it.  Host a runs the stacks; host b is a machine outside.
+#
+# covers: libexec/netavark/compat-api.* host/networks/option-labels.h cli/doctor/option-labels.*
+
+# shellcheck disable=SC2034,SC2154 # for compose.bash and compose-stack.bash; the libraries set them
+
+load ../../lib/cluster
+load ../../lib/engine
+load compose
+load compose-stack
+
+ENGINE=podman5 NAME_SERVER=169.254.53.53 COMPOSE_SOCKET=/run/podman.sock
+
+setup() {
+	need_podman5
+	need_compose
+	hosts_setup
+	host_start a b
+	behind_router a b
+	podman5_host a
+	podman5_install_driver a
+	stub_resolver a
+	listen b 7000 7001
+	host_background a "$PODMAN5_PATH/podman" system service --time 0 "unix://$COMPOSE_SOCKET" >/dev/null 2>&1
+	disown
+	wait_for on_host a curl -sf -o /dev/null --unix-socket "$COMPOSE_SOCKET" http://podman/_ping
+}
+teardown() {
+	podman5_teardown
+	docker_teardown
+	hosts_teardown
+}
+
+with_podman() { on_host a env "PATH=$PODMAN5_PATH:$PATH" "CNI_PATH=$PLUGINS" "$HEDDLE" "$@"; }
+
+stack_up() {
+	heddle a network create --subnet 10.7.1.0/24 shared >/dev/null
+	attach_mon
+	write_stack
+	compose a shop up --detach
+}
+
+@test "a stack has names, a fixed address, a port and a shared network, and doctor notes that driver_opts cannot arrive" {
+	stack_up
+	check_stack
+	with_podman why app db:80
+	run with_podman doctor
+	[[ $status -eq 0 && $output == *'driver_opts for the network shop_front'* ]] || fail "$output"
+	compose a shop down
+	[[ $(heddle a ps --format '{{.Name}}') == mon ]]
+}
+
+@test "labels give a network its allow-list, or refer to an existing network" {
+	heddle a network create --subnet 10.7.1.0/24 --internal shared
+	cat >"$BATS_TEST_TMPDIR/job.yaml" <<-END
+		services:
+		  app: {image: bb, stop_signal: SIGKILL, networks: [default, other]}
+		networks:
+		  default:
+		    driver: heddle
+		    driver_opts: {allow-egress: "$OUTSIDE:7000", mtu: 1400}
+		    labels: {heddle.opt.allow-egress: "$OUTSIDE:7000"}
+		  other: {driver: heddle, labels: {heddle.opt.network: shared}}
+	END
+	compose a job up --detach
+	track_by_engine job-app-1
+	wait_for connects job-app-1 "$OUTSIDE" 7000
+	not connects job-app-1 "$OUTSIDE" 7001
+	[[ $(at job-app-1 ip -o link) == *' mtu 1400 '* && $(at job-app-1 ip -o address) == *' 10.7.1.2/24 '* ]]
+	run with_podman doctor
+	[[ $status -eq 0 && $output != *driver_opts* && $output != *heddle.opt* ]] || fail "$output"
+}
+
+@test "a stack works after a restart, and after down and up" {
+	stack_up
+	compose a shop restart
+	check_stack
+	compose a shop down
+	compose a shop up --detach
+	check_stack
+}

@@ -61,7 +61,8 @@ DEL and GC need neither the namespace nor a previous result.
 	this key, a conflicting address is an error.
 
 *ipMasq* (boolean, default false)
-	Masquerade packets that leave the container's network, except multicast.
+	Masquerade packets that leave the container's network, except multicast. Packets that conntrack finds invalid, such as the reset of a
+	forgotten connection, keep the container's address unless *heddle-firewall*(8) drops them.
 
 *ipMasqSourceV4*, *ipMasqSourceV6* (address)
 	With *ipMasq*, use this source address (SNAT) instead of the outgoing interface's.

@@ -90,6 +90,10 @@ Each entry describes the state in which the check passes.
 	After an upgrade to Podman 5, the settings that *heddle install* wrote for Podman 4 have been removed. Those settings make every Podman 5
 	command fail.
 
+*containers-conf*
+	Podman's _containers.conf_ sets neither _dns_servers_ nor _default_subnet_pools_, which have no effect on heddle's networks, or heddle
+	has its own setting for them. The findings are notes.
+
 *crio-gc*
 	While CRI-O is running, each conflist with containers from *heddle attach* sets _disableGC_. Without _disableGC_, CRI-O detaches those
 	containers when it next starts.
@@ -213,6 +217,9 @@ Each entry describes the state in which the check passes.
 	No Docker network has an option that the heddle network behind it ignores. No network has *host_binding_ipv4=0.0.0.0* or
 	*enable_icc=false* with the stricter meaning of earlier releases. The findings are notes.
 
+	Each label *heddle.opt.*_OPTION_ is in effect. One that Docker or another driver has ignored is a warning. A note names each network that
+	Docker Compose has created through Podman without such a label, because Podman drops its _driver_opts_.
+
 *settings*
 	In each conflist of a local network that heddle created, _plugins_ has the settings of the object _heddle_, which commands show. A
 	difference is an error if _plugins_ permits more: in _internal_, isolation, masquerading, the host address and relay of published ports, a
@@ -252,7 +259,12 @@ prefers containers on several networks, then takes some from each network. The f
 *resolv-conf*
 	The container's _/etc/resolv.conf_ lists a name server that responds. *doctor* queries only heddle's DNS server and Docker's resolver, and
 	asks only for the container's own name or ID, so no query leaves the host. For a name server at a loopback address, *doctor* checks that a
-	process listens there. Any other server is assumed to work.
+	process listens there. Any other server is assumed to work. A note names a Docker container whose queries go only to servers that the host
+	no longer lists.
+
+*host-name*
+	The address of _host.containers.internal_ in a Podman container's _/etc/hosts_ belongs to this host, and the container has a route to it.
+	The findings are notes.
 
 *port-path*
 	Connections to the container's published IPv4 ports reach the container. The check fails if another rule applies DNAT first or exempts the
@@ -261,7 +273,8 @@ prefers containers on several networks, then takes some from each network. The f
 
 A probe is one SYN or UDP datagram from a simulated LAN neighbour, behind a temporary veth pair. The probe is dropped after the host's last rule,
 so no program receives it. *doctor* runs nothing from a container's image and writes nothing into the container. *doctor* reads
-_resolv.conf_ only if that is a regular file of at most 64 KiB, and resolves symbolic links inside the container's root.
+_resolv.conf_ only if that is a regular file of at most 64 KiB, and resolves symbolic links inside the container's root. For _/etc/hosts_
+and Docker's list of servers, the limit is 1 MiB.
 
 # KERNEL LIMITS
 

@@ -62,9 +62,9 @@ podman_container() {
 	says "default_subnet_pools of $dir/20-office.conf has no effect" install --engine podman
 	podman5 a network create --driver heddle office
 	podman_container app office
-	says "heddle network update --dns-servers $OUTSIDE office" why app wiki.example.org:80
+	wait_for says "heddle network update --dns-servers $OUTSIDE office" why app wiki.example.org:80
 	[[ $output == *"dns_servers of $dir/20-office.conf"* ]]
-	says "heddle network update --dns-servers $OUTSIDE office" doctor
+	wait_for says "heddle network update --dns-servers $OUTSIDE office" doctor
 	[[ $output == *default_subnet_pools*'192.168.208.0/22 size 24'* ]]
 
 	heddle a network update --dns-servers $OUTSIDE office
@@ -85,14 +85,14 @@ podman_container() {
 	podman5 a network create --driver heddle --subnet 10.82.0.0/24 --internal back
 	podman_container app web
 	podman_container db back
-	says "$name leads nowhere on the network back: Podman has set it to 10.99.0.1, which has no route" doctor
+	wait_for says "$name leads nowhere on the network back: Podman has set it to 10.99.0.1, which has no route" doctor
 	[[ $output == *"--add-host $name:10.82.0.1"* && $output != *'network web'* ]]
-	says "--add-host $name:10.82.0.1" why db $name:7000
+	wait_for says "--add-host $name:10.82.0.1" why db $name:7000
 	[[ $(podman5 a run --rm --network back --add-host $name:10.82.0.1 bb nc -w 20 $name 7000) == *'to 10.82.0.1' ]]
 
 	on_host a sh -ec "ip address del 10.99.0.1/24 dev eth0; ip address add 10.99.0.11/24 dev eth0; ip route replace default via $OUTSIDE"
-	says 'on the network web: Podman has set it to 10.99.0.1, which is not an address of this host' doctor
-	says "--add-host $name:10.81.0.1" why app $name:7000
+	wait_for says 'on the network web: Podman has set it to 10.99.0.1, which is not an address of this host' doctor
+	wait_for says "--add-host $name:10.81.0.1" why app $name:7000
 }
 
 @test "Docker: doctor and why name a name server that the host no longer has, and doctor a label that is not in effect" {
@@ -103,13 +103,13 @@ podman_container() {
 	(($(docker_major a) >= 26)) || skip "Docker before 26 does not record its name servers"
 	docker a network create --driver heddle --label heddle.opt.mtu=1400 -o com.docker.network.driver.mtu=1400 shop
 	run_tracked app shop
-	says 'nothing found' doctor
+	wait_for says 'nothing found' doctor
 	[[ $output != *'name server'* && $output != *heddle.opt* ]]
 
 	on_host a sh -c "echo nameserver $OUTSIDE >/run/resolv"
-	says 'queries of app to 127.0.0.9' why app www.example.com:80
+	wait_for says 'queries of app to 127.0.0.9' why app www.example.com:80
 	[[ $output == *'docker restart app'* ]]
-	says 'queries of container app to 127.0.0.9' doctor
+	wait_for says 'queries of container app to 127.0.0.9' doctor
 	[[ $output == *'docker restart app'* ]]
 	docker a restart -t 0 app
 	track app
@@ -117,7 +117,7 @@ podman_container() {
 
 	docker a network create --driver heddle --label heddle.opt.allow-egress=none --label heddle.opt.metric=50 jobs
 	docker a network create --label heddle.opt.icc=false theirs
-	says "warning  options: the label heddle.opt.allow-egress=none of Docker's network jobs is not in effect" doctor
+	wait_for says "warning  options: the label heddle.opt.allow-egress=none of Docker's network jobs is not in effect" doctor
 	[[ $output == *'note     options: the label heddle.opt.metric=50'* && $output == *'its driver bridge ignores it'* ]]
 	[[ $output != *'name server'* ]]
 	heddle a network update --allow-egress none jobs

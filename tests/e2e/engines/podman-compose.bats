@@ -35,6 +35,8 @@ teardown() {
 }
 
 with_podman() { on_host a env "PATH=$PODMAN5_PATH:$PATH" "CNI_PATH=$PLUGINS" "$HEDDLE" "$@"; }
+# Sets $output.
+is_healthy() { output=$(with_podman doctor 2>&1); }
 
 stack_up() {
 	heddle a network create --subnet 10.7.1.0/24 shared >/dev/null
@@ -46,9 +48,9 @@ stack_up() {
 @test "a stack has names, a fixed address, a port and a shared network, and doctor notes that driver_opts cannot arrive" {
 	stack_up
 	check_stack
-	with_podman why app db:80
-	run with_podman doctor
-	[[ $status -eq 0 && $output == *'driver_opts for the network shop_front'* ]] || fail "$output"
+	wait_for with_podman why app db:80
+	wait_for is_healthy || fail "$output"
+	[[ $output == *'driver_opts for the network shop_front'* ]] || fail "$output"
 	compose a shop down
 	[[ $(heddle a ps --format '{{.Name}}') == mon ]]
 }
@@ -70,8 +72,8 @@ stack_up() {
 	wait_for connects job-app-1 "$OUTSIDE" 7000
 	not connects job-app-1 "$OUTSIDE" 7001
 	[[ $(at job-app-1 ip -o link) == *' mtu 1400 '* && $(at job-app-1 ip -o address) == *' 10.7.1.2/24 '* ]]
-	run with_podman doctor
-	[[ $status -eq 0 && $output != *driver_opts* && $output != *heddle.opt* ]] || fail "$output"
+	wait_for is_healthy || fail "$output"
+	[[ $output != *driver_opts* && $output != *heddle.opt* ]] || fail "$output"
 }
 
 @test "a stack works after a restart, and after down and up" {

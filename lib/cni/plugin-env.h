@@ -20,7 +20,7 @@ struct cni_request;
 
 /* A flag is set if its variable is not empty.  Strings are borrowed; NULL: not set. */
 struct plugin_env {
-	/* HEDDLE_STRICT_CHECK: CHECK reports every difference; see cni_check_is_strict(). */
+	/* HEDDLE_STRICT_CHECK: no engine calls: CHECK is strict (below), and GC's list complete. */
 	bool strict_check;
 
 	/* HEDDLE_HAS_TURN: the caller, a plugin or gc, already holds the attachment's lock. */

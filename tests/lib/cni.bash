@@ -62,7 +62,8 @@ cni() {
 	run_plugin "$plugin" "$config" "${variables[@]}"
 }
 
-# cni_gc CONF [ID/IFNAME…]: GC of the config's plugin, with these attachments valid
+# cni_gc CONF [ID/IFNAME…]: GC of the config's plugin, with these attachments valid.  As under heddle gc, it also collects
+# running containers, unless HEDDLE_STRICT_CHECK is empty.
 cni_gc() {
 	local config=$1
 	shift

@@ -213,6 +213,8 @@ class Plugin:
 		env = dict(os.environ, CNI_COMMAND=verb, CNI_PATH=self.path, CNI_CONTAINERID=container,
 			   CNI_NETNS=self.lab.netns[container], CNI_IFNAME="eth0",
 			   ASAN_OPTIONS="detect_leaks=0")	# which does not work under ptrace
+		if verb == "GC":
+			env["HEDDLE_STRICT_CHECK"] = "1"	# as heddle gc: the victim's namespace still exists
 		argv = [os.path.join(PLUGINS, self.conf["type"])]
 		log = self.lab.path("strace")
 		if fault:

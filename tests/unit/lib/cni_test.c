@@ -779,10 +779,12 @@ static void gc_accepts_the_list_under_both_keys(void **state)
 	char text[256];
 
 	(void)state;
+	/* The containers of earlier tests still run, and would be added to their network's list. */
 	for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
 		snprintf(text, sizeof(text),
-			 CONF ", \"%s\": [{\"containerID\": \"a\", \"ifname\": \"eth0\"},"
-			      " {\"ContainerId\": \"c\", \"IfName\": \"eth7\"}]}",
+			 "{\"cniVersion\": \"1.1.0\", \"name\": \"unused\""
+			 ", \"%s\": [{\"containerID\": \"a\", \"ifname\": \"eth0\"},"
+			 " {\"ContainerId\": \"c\", \"IfName\": \"eth7\"}]}",
 			 keys[i]);
 		call_text("GC", text);
 		assert_silent_success();

@@ -16,11 +16,15 @@
 #include "lib/base/err.h"
 #include "lib/base/file.h"
 #include "lib/base/ip.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/cni/config-dir.h"
 
 #define LOG_AREA "pods"
 #include "netd/loop/log.h"
+
+#define CONFLIST_MAX   (16u << 20) /* bytes */
+#define WRITE_ATTEMPTS 3	   /* while another program edits the conflist */
 
 /* ---- for netd --------------------------------------------------------------------------- */
 
@@ -97,9 +101,13 @@ static json_t *wrap_in_conflist(json_t *plugin)
 
 	json_object_update_missing(plugin, common);
 
-	/* A runtime that supports CNI 1.1.0 calls STATUS. */
-	return json_pack("{s:s, s:[s, s], s:s, s:[o]}", "cniVersion", "1.0.0", "cniVersions",
-			 "1.0.0", "1.1.0", "name", PODS_NETWORK, "plugins", plugin);
+	/*
+	 * A runtime that supports CNI 1.1.0 calls STATUS.  Its GC would not list the pods that Multus
+	 * has attached.
+	 */
+	return json_pack("{s:s, s:[s, s], s:s, s:b, s:[o]}", "cniVersion", "1.0.0", "cniVersions",
+			 "1.0.0", "1.1.0", "name", PODS_NETWORK, "disableGC", true, "plugins",
+			 plugin);
 }
 
 json_t *pod_network_overlay_conflist(void)
@@ -124,9 +132,8 @@ json_t *pod_network_bridge_conflist(const char *bridge, int mtu, const json_t *r
 					  true));
 }
 
-static int save_host_file(int (*save)(int dir, const struct file_new *f), const char *dir,
-			  const char *name, const void *bytes, size_t len, mode_t mode,
-			  struct err *e)
+int replace_host_file(const char *dir, const char *name, const void *bytes, size_t len, mode_t mode,
+		      struct err *e)
 {
 	AUTO_FD int at = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	AUTO_FREE char *temp = xasprintf(".%s.heddle", name);
@@ -134,37 +141,94 @@ static int save_host_file(int (*save)(int dir, const struct file_new *f), const 
 
 	if (at < 0)
 		return err_sys(e, errno, "open %s", dir);
-	r = save(at, &(struct file_new){ .name = name,
-					 .temp = temp,
-					 .bytes = bytes,
-					 .len = len,
-					 .mode = mode,
-					 .durable = true });
+	r = file_replace(at, &(struct file_new){ .name = name,
+						 .temp = temp,
+						 .bytes = bytes,
+						 .len = len,
+						 .mode = mode,
+						 .durable = true });
 
 	return r < 0 ? err_sys(e, -r, "write %s/%s", dir, name) : 0;
 }
 
-int replace_host_file(const char *dir, const char *name, const void *bytes, size_t len, mode_t mode,
-		      struct err *e)
+/* The index of the agent's entry: 0, unless another program has put its own in front. */
+static size_t find_own_plugin(const json_t *plugins)
 {
-	return save_host_file(file_replace, dir, name, bytes, len, mode, e);
+	const json_t *plugin;
+	size_t i;
+
+	json_array_foreach(plugins, i, plugin)
+		if (strcmp(json_text(plugin, "type"), "overlay") == 0 ||
+		    strcmp(json_text(plugin, "type"), PODS_BRIDGE) == 0)
+			return i;
+
+	return 0;
+}
+
+/* @found: may be NULL.  Return: @own with the other programs' keys and plugins; owned by the caller. */
+static json_t *merge_conflists(const json_t *own, json_t *found)
+{
+	json_t *merged = json_deep_copy(own), *plugins = json_object_get(found, "plugins"), *plugin;
+	const size_t own_index = find_own_plugin(plugins);
+	size_t i;
+
+	(void)json_object_update_missing(merged, found);
+	/* A runtime rejects the whole file for an entry without a type. */
+	json_array_foreach(plugins, i, plugin)
+		if (i != own_index && *json_text(plugin, "type"))
+			(void)json_array_append(json_object_get(merged, "plugins"), plugin);
+
+	return merged;
+}
+
+/* Return: 1 if it was written; 0 if it is up to date; -ESTALE if it has changed meanwhile; or an errno. */
+static int update_conflist(int dir, const json_t *own)
+{
+	AUTO_FD int fd = openat(dir, CNI_PODS_FILE, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+	AUTO_JSON json_t *found = NULL, *merged = NULL;
+	AUTO_FREE char *old = NULL, *text = NULL;
+	size_t len = 0;
+	int r = fd < 0 ? -errno : file_read(fd, CONFLIST_MAX, &old, &len);
+
+	if (r < 0 && r != -ENOENT)
+		return r;
+	found = old ? json_loadb(old, len, 0, NULL) : NULL;
+	merged = merge_conflists(own, found);
+	if (json_equal(found, merged))
+		return 0;
+	text = json_dumps(merged, JSON_INDENT(2));
+	r = file_rewrite(dir, &(struct file_new){ .name = CNI_PODS_FILE,
+						  .temp = "." CNI_PODS_FILE ".heddle",
+						  .bytes = text,
+						  .len = strlen(text),
+						  .mode = 0644,
+						  .durable = true,
+						  .expected = old ?: "",
+						  .expected_len = len });
+
+	return r < 0 ? r : 1;
 }
 
 int pod_network_write_conflist(const char *dir, const json_t *doc, struct err *e)
 {
-	AUTO_FREE char *text = json_dumps(doc, JSON_INDENT(2));
-	AUTO_FREE char *path = xasprintf("%s/" CNI_PODS_FILE, dir);
-	AUTO_JSON json_t *found = json_load_file(path, 0, NULL);
-	int r;
+	AUTO_FD int at = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	int r = -ESTALE;
 
-	if (found && json_equal(found, doc))
-		return 0;
-	r = save_host_file(file_rewrite, dir, CNI_PODS_FILE, text, strlen(text), 0644, e);
+	if (at < 0)
+		return err_sys(e, errno, "open %s", dir);
+	for (int i = 0; r == -ESTALE && i < WRITE_ATTEMPTS; i++)
+		r = update_conflist(at, doc);
+	if (r == -ESTALE)
+		return err_msg(e, EAGAIN,
+			       "cannot write %s/" CNI_PODS_FILE
+			       ": another program keeps changing it",
+			       dir);
 	if (r < 0)
-		return r;
-	log_info("wrote %s: pods can start", path);
+		return err_sys(e, -r, "write %s/" CNI_PODS_FILE, dir);
+	if (r > 0)
+		log_info("wrote %s/" CNI_PODS_FILE ": pods can start", dir);
 
-	return 1;
+	return r;
 }
 
 /* Logs each change once. */

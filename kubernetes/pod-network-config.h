@@ -36,9 +36,10 @@ json_t *pod_network_overlay_conflist(void);
 json_t *pod_network_bridge_conflist(const char *bridge, int mtu, const json_t *ranges);
 
 /*
- * Write the conflist into @dir atomically, unless it is up to date.
+ * Write the conflist into @dir atomically, unless the keys of @doc and its one plugin are up to date.
+ * Other keys stay, and so do the plugins that service meshes chain, in their order.
  *
- * Return: 1 if it was written; 0 if not; or an errno.
+ * Return: 1 if it was written; 0 if not; -EAGAIN if another program keeps changing it; or an errno.
  */
 int pod_network_write_conflist(const char *dir, const json_t *doc, struct err *e);
 
@@ -49,7 +50,7 @@ int pod_network_write_conflist(const char *dir, const json_t *doc, struct err *e
  *
  * kube-proxy's DNAT rules must see replies, even those that only cross the bridge. The policy agent
  * enables br_netfilter on the bridge before a pod starts (policy/ruleset.h).  Logs a warning if the
- * runtime prefers another file; that is no error, as Multus and service meshes rely on it.
+ * runtime prefers another file; that is no error, as Multus relies on it.
  *
  * Return: as pod_network_write_conflist(); -EAGAIN if netd has not created the bridge yet; -EOPNOTSUPP
  * without the module br_netfilter.

@@ -97,6 +97,25 @@ static int write_contents_and_mode(int fd, const struct file_new *f)
 	return f->durable && fsync(fd) < 0 ? -errno : 0;
 }
 
+/* Return: 0; -ESTALE if the file differs from @f->expected; or another errno. */
+static int check_expected_contents(int dir, const struct file_new *f)
+{
+	AUTO_FD int fd = openat(dir, f->name, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+	AUTO_FREE char *text = NULL;
+	size_t len;
+	int r;
+
+	if (fd < 0 && errno != ENOENT)
+		return -errno;
+	if (fd < 0)
+		return f->expected_len == 0 ? 0 : -ESTALE;
+	r = file_read(fd, f->expected_len, &text, &len);
+	if (r < 0)
+		return r == -EFBIG ? -ESTALE : r;
+
+	return len == f->expected_len && memcmp(text, f->expected, len) == 0 ? 0 : -ESTALE;
+}
+
 /*
  * O_TMPFILE is not used: containerd rescans its directory when a file is renamed or removed, but
  * not when one is only linked.
@@ -118,6 +137,8 @@ int file_replace(int dir, const struct file_new *f)
 	/* Close before renaming: an executable that is open for writing cannot be run (ETXTBSY). */
 	if (close(fd) < 0 && r == 0)
 		r = -errno;
+	if (r == 0 && f->expected)
+		r = check_expected_contents(dir, f);
 	if (r == 0 && (f->is_first ? linkat(dir, f->temp, dir, f->name, 0)
 				   : renameat(dir, f->temp, dir, f->name)) < 0)
 		r = -errno;

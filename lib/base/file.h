@@ -46,6 +46,12 @@ struct file_new {
 	bool owner_is_optional;	 /* with @like: no error if the caller may not set the owner */
 	bool durable;		 /* fsync, so that the file survives a power failure */
 	bool is_first;		 /* fail with -EEXIST instead of replacing a file */
+	/*
+	 * For a file that other programs edit without a lock: fail with -ESTALE unless it has these
+	 * contents just before the rename.  A missing file counts as empty.  NULL: do not compare.
+	 */
+	const void *expected;
+	size_t expected_len;
 };
 
 /**

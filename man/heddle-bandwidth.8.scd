@@ -31,7 +31,7 @@ Limit each container to 100 Mbit/s inbound and 50 Mbit/s outbound:
 This is a chained plugin: list it after a plugin that creates a veth pair. The previous plugin's result is passed on.
 
 Traffic to the container is shaped by a token bucket filter (tbf) on the host end of the pair. Traffic from the container is redirected to
-an ifb device, which has a second tbf. Both filters drop packets that would be queued for more than 25 ms.
+an ifb device, which has a second tbf. Each filter queues up to its burst plus 25 ms of its rate, and drops further packets.
 
 ```
 container       host
@@ -64,6 +64,10 @@ device is left to remove, because the rest disappeared with the veth pair.
 	smaller than the largest packet, the plugin warns on standard error, because such a packet can never pass.
 
 If the config has none of the four rate and burst keys, the plugin reads them from _runtimeConfig.bandwidth_ (capability "bandwidth").
+
+Kubernetes' bandwidth annotations have no burst, so containerd and CRI-O pass a placeholder. A burst of 4294967295 bits or more in
+_runtimeConfig_ is therefore replaced by 0.1 seconds of the rate, and at least 128 KiB. A burst in the config is never replaced. CHECK also
+accepts a bucket of the placeholder's size, which releases up to 2.1.0 created.
 
 # KERNEL
 

@@ -32,10 +32,19 @@
 
 #define RATE_MIN 8 /* bits per second; the kernel counts bytes */
 
+/*
+ * Kubernetes' annotations have no burst, so runtimes pass a huge one: containerd 2^32 - 1 bits,
+ * CRI-O eight times that.  The bucket that replaces it holds two GSO packets or more.
+ */
+#define PLACEHOLDER_BURST_MIN UINT32_MAX	  /* bits */
+#define DEFAULT_BURST_MIN     (128ull * 1024 * 8) /* bits */
+#define DEFAULT_BURSTS_PER_S  10
+
 /* ---- config -------------------------------------------------------------- */
 
 struct limit {
 	uint64_t rate, burst; /* bits per second, bits; 0: no limit */
+	uint64_t placeholder; /* the runtime's burst, if @burst replaces it; otherwise 0 */
 };
 
 struct bandwidth_conf {
@@ -65,6 +74,16 @@ static int validate_rate_limit(const struct jnode *n, const struct limit *l, con
 	return 0;
 }
 
+static void replace_placeholder_burst(struct limit *l)
+{
+	if (l->burst < PLACEHOLDER_BURST_MIN)
+		return;
+	l->placeholder = l->burst;
+	l->burst = l->rate / DEFAULT_BURSTS_PER_S;
+	if (l->burst < DEFAULT_BURST_MIN)
+		l->burst = DEFAULT_BURST_MIN;
+}
+
 /* With any of its keys in the config, the runtime's limits are ignored. */
 static int bandwidth_conf_read(const struct cni_request *rq, struct bandwidth_conf *ret,
 			       struct err *e)
@@ -81,6 +100,10 @@ static int bandwidth_conf_read(const struct cni_request *rq, struct bandwidth_co
 	     (r = validate_rate_limit(&limits, &conf.ingress, "ingress", e)) < 0 ||
 	     (r = validate_rate_limit(&limits, &conf.egress, "egress", e)) < 0))
 		return r;
+	if (!k->name) {
+		replace_placeholder_burst(&conf.ingress);
+		replace_placeholder_burst(&conf.egress);
+	}
 	*ret = conf;
 
 	return 0;
@@ -363,6 +386,8 @@ static int bandwidth_check_tbf(struct bandwidth_call *c, const struct link *link
 			       const struct limit *l, const char *name, struct err *e)
 {
 	const struct tc_tbf want = rate_limit_to_tbf(l);
+	/* Releases up to 2.1.0 took a placeholder literally, and their pods may still run. */
+	const struct tc_tbf former = tc_tbf_of_bits(l->rate, l->placeholder ?: l->burst);
 	struct tc_tbf_state have;
 	struct err step = { 0 };
 	int r = tc_get_tbf(c->host, link->index, &have, &step);
@@ -377,7 +402,7 @@ static int bandwidth_check_tbf(struct bandwidth_call *c, const struct link *link
 						 "%sRate: %s lets %" PRIu64
 						 " bytes a second pass, not %" PRIu64,
 						 name, link->name, have.rate, want.rate);
-	if (!tc_tbf_matches(&have, &want))
+	if (!tc_tbf_matches(&have, &want) && !tc_tbf_matches(&have, &former))
 		return cni_check_report_mismatch(
 			e,
 			"%sBurst: the tbf of %s has another burst than %" PRIu32

@@ -159,6 +159,7 @@ leaves_as() { [[ $(connect d1 "$OUTSIDE" 7000) == "$1 to "* && $(connect p1 "$OU
 }
 
 @test "a Compose file's options limit bandwidth, can be updated, and return with compose down and up" {
+	local host app
 	need_compose
 	cat >"$BATS_TEST_TMPDIR/shop.yaml" <<-'END'
 		services:
@@ -170,6 +171,10 @@ leaves_as() { [[ $(connect d1 "$OUTSIDE" 7000) == "$1 to "* && $(connect p1 "$OU
 	END
 	compose a shop up --detach
 	[[ $(limits) == '1 10Mbit 1 5Mbit' ]]
+	track shop-app-1
+	host=/proc/${HOST_PIDS[a]}/ns/net app=/proc/${PLACE_PIDS[shop-app-1]}/ns/net
+	"$PY_DIR/rate_limit.py" "$host" "$app" "$(docker_ip a shop-app-1 shop_default)" 10000000
+	"$PY_DIR/rate_limit.py" "$app" "$host" "$HOST" 5000000
 
 	update -o ingress_rate=20mbit -o mtu=1300 shop_default
 	printed 'put the new ones into the Compose file'

@@ -56,9 +56,14 @@ tainted() {
 
 @test "annotations limit what a pod receives and sends" {
 	limits() { net "$1" tc -j qdisc show | jq -c '[.[] | select(.kind == "tbf").options.rate] | sort'; }
-	local node
+	local node host pod address
 	node=$(kubectl get pod plain -o jsonpath='{.spec.nodeName}')
 	[[ $(limits "$node") == '[1250000,2500000]' ]]
+	address=$(kubectl get pod plain -o jsonpath='{.status.podIP}')
+	host=/proc/$(machine_pid "$node")/ns/net
+	pod=$(netns_of "$node" "$address")
+	"$PY_DIR/rate_limit.py" "$host" "$pod" "$address" 10000000
+	"$PY_DIR/rate_limit.py" "$pod" "$host" "$(kubectl get pod plain -o jsonpath='{.status.hostIP}')" 20000000
 	kubectl delete pod plain >/dev/null
 	[[ $(limits "$node") == '[]' ]]
 }

@@ -21,6 +21,16 @@ void requested_ips_add(struct requested *list, const struct cni_ip *ip)
 	list->ips[list->n++] = *ip;
 }
 
+/* Multus passes an address both in CNI_ARGS and in runtimeConfig. */
+static void add_unless_requested(struct requested *list, const struct cni_ip *ip, bool need_len)
+{
+	for (size_t i = 0; i < list->n; i++)
+		if (ip_equal(&list->ips[i].address.addr, &ip->address.addr) &&
+		    (!need_len || list->ips[i].address.len == ip->address.len))
+			return;
+	requested_ips_add(list, ip);
+}
+
 /* Return: 0, or -EINVAL. */
 static int parse_requested_address(const char *text, bool need_len, struct cni_ip *ret)
 {
@@ -54,7 +64,7 @@ int requested_ips_from_env(const struct cni_args *args, bool need_len, struct re
 		if (parse_requested_address(word, need_len, &wanted) < 0)
 			return err_cni(e, CNI_E_ENV, "CNI_ARGS: IP \"%.64s\" is not %s", word,
 				       describe_address_syntax(need_len));
-		requested_ips_add(list, &wanted);
+		add_unless_requested(list, &wanted, need_len);
 	}
 
 	return 0;
@@ -75,7 +85,7 @@ static int parse_requested_ip_list(const struct jnode *n, bool need_len, struct 
 			r = jn_error(&item, e, "\"%.64s\" is not %s", text,
 				     describe_address_syntax(need_len));
 		if (r == 0)
-			requested_ips_add(list, &wanted);
+			add_unless_requested(list, &wanted, need_len);
 	}
 
 	return r;

@@ -21,9 +21,9 @@ struct requested {
 void requested_ips_add(struct requested *list, const struct cni_ip *ip);
 
 /*
- * Each appends the addresses from one source.  @need_len: an address without a
- * prefix length is an error.  Return: 0; -EINVAL with the variable or path, and
- * the value.
+ * Each appends the addresses from one source that @list does not have yet.  @need_len: the prefix
+ * length is part of an address, and a missing one is an error.  Return: 0; -EINVAL with the
+ * variable or path, and the value.
  */
 int requested_ips_from_env(const struct cni_args *args, bool need_len, struct requested *list,
 			   struct err *e);

@@ -97,7 +97,7 @@ The runtime can pass these:
 
 *IP* in CNI_ARGS (comma-separated), *args.cni.ips*, *runtimeConfig.ips* (capability "ips"; lists)
 	Requested addresses, with or without a prefix length, at most one per range set. If any requested address is unavailable, ADD fails and
-	allocates nothing.
+	allocates nothing. An address that is given more than once is one request.
 
 # VERBS
 
@@ -108,7 +108,8 @@ addresses belongs to another attachment, DEL searches all leases. DEL never remo
 
 *CHECK* fails if an address in prevResult is not leased to the attachment.
 
-*GC* removes all of the network's leases except those of the attachments that the runtime lists as valid.
+*GC* removes all of the network's leases except those of the attachments that the runtime lists as valid, and of those whose
+namespace still exists and whose interface or chained plugins are heddle's.
 
 *STATUS* fails with code 50 if leases cannot be written. STATUS does not fail for an exhausted range set, because containerd and CRI-O would
 report the node as not ready, and Kubernetes would evict its pods. Use *heddle doctor* to find exhausted sets.

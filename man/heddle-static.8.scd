@@ -44,7 +44,7 @@ you must make sure that no two containers get the same address. CNI 0.1.0 and 0.
 The runtime can pass these:
 
 *IP* in CNI_ARGS (comma-separated list of address/length)
-	Addresses to assign in addition to *addresses*.
+	Addresses to assign in addition to *addresses*. An address that is there already, with the same prefix length, is assigned once.
 
 *GATEWAY* in CNI_ARGS (comma-separated list of addresses)
 	Gateways. Each one applies to the addresses in its subnet.

@@ -222,18 +222,34 @@ static int result_read_iface(const struct jnode *n, struct cni_result *res, stru
 	return 0;
 }
 
-static int cni_result_check_gateway(const struct jnode *n, const struct cni_ip *ip, struct err *e)
+/* Whereabouts copies its one gateway into the entries of both families, and upstream accepts that. */
+static void drop_gateway_of_other_family(struct ip_addr *gateway, const struct ip_net *net)
 {
-	if (ip_is_set(&ip->gateway) && ip->gateway.family != ip->address.addr.family)
-		return jn_error(n, e, "address and gateway are of different address families");
+	if (gateway->family != net->addr.family)
+		*gateway = (struct ip_addr){ 0 };
+}
 
-	return 0;
+/* Leaves the index unset if it is negative or too large. */
+static int read_interface_index(const struct jnode *n, void *data, struct err *e)
+{
+	const json_int_t index = json_integer_value(n->json);
+	uint64_t value;
+	int r;
+
+	if (index < 0 || index > INT32_MAX)
+		return 0;
+	r = jn_uint(n, 0, INT32_MAX, &value, e);
+	if (r == 0)
+		*(int *)data = (int)value;
+
+	return r;
 }
 
 static int cni_result_read_ip(const struct jnode *n, struct cni_result *res, struct err *e)
 {
 	static const struct jn_key keys[] = {
-		{ "interface", JN_U32, offsetof(struct cni_ip, iface), 0, INT32_MAX },
+		{ "interface", JN_CALL, offsetof(struct cni_ip, iface),
+		  .call = read_interface_index },
 		{ "address", JN_IP_NET, offsetof(struct cni_ip, address) },
 		{ "gateway", JN_IP, offsetof(struct cni_ip, gateway) },
 		{ 0 },
@@ -246,18 +262,16 @@ static int cni_result_read_ip(const struct jnode *n, struct cni_result *res, str
 		return r;
 	if (!ip_is_set(&ip.address.addr))
 		return jn_error(n, e, "an entry of ips must have an address");
-	/* An IPAM result has no interface list; in other results the index must be valid. */
-	if (ip.iface >= 0 && res->n_ifaces > 0 && (size_t)ip.iface >= res->n_ifaces)
-		return jn_error(n, e, "interface %d is not the index of one of the %zu interfaces",
-				ip.iface, res->n_ifaces);
-	r = cni_result_check_gateway(n, &ip, e);
-	if (r == 0)
-		cni_result_add_ip(res, &ip);
+	/* An IPAM result has no interface list, so its index cannot be judged. */
+	if (res->n_ifaces > 0 && (size_t)ip.iface >= res->n_ifaces)
+		ip.iface = -1;
+	drop_gateway_of_other_family(&ip.gateway, &ip.address);
+	cni_result_add_ip(res, &ip);
 
-	return r;
+	return 0;
 }
 
-int cni_route_from_json(const struct jnode *n, struct cni_route *ret, struct err *e)
+static int read_route_keys(const struct jnode *n, struct cni_route *ret, struct err *e)
 {
 	static const struct jn_key keys[] = {
 		{ "dst", JN_IP_NET, offsetof(struct cni_route, dst) },
@@ -277,6 +291,18 @@ int cni_route_from_json(const struct jnode *n, struct cni_route *ret, struct err
 		return r;
 	if (!ip_is_set(&route.dst.addr))
 		return jn_error(n, e, "a route must have a dst");
+	*ret = route;
+
+	return 0;
+}
+
+int cni_route_from_json(const struct jnode *n, struct cni_route *ret, struct err *e)
+{
+	struct cni_route route = { 0 };
+	int r = read_route_keys(n, &route, e);
+
+	if (r < 0)
+		return r;
 	if (ip_is_set(&route.gw) && route.gw.family != route.dst.addr.family)
 		return jn_error(n, e, "gw and dst are of different address families");
 	*ret = route;
@@ -286,13 +312,15 @@ int cni_route_from_json(const struct jnode *n, struct cni_route *ret, struct err
 
 static int result_read_route(const struct jnode *n, struct cni_result *res, struct err *e)
 {
-	struct cni_route route;
-	int r = cni_route_from_json(n, &route, e);
+	struct cni_route route = { 0 };
+	int r = read_route_keys(n, &route, e);
 
-	if (r == 0)
-		cni_result_add_route(res, &route);
+	if (r < 0)
+		return r;
+	drop_gateway_of_other_family(&route.gw, &route.dst);
+	cni_result_add_route(res, &route);
 
-	return r;
+	return 0;
 }
 
 static int parse_dns_list(const struct jnode *dns, const char *key, char ***ret, struct err *e)
@@ -358,10 +386,9 @@ static int parse_legacy_ip_config(const struct jnode *n, const char *key, uint8_
 		return jn_error(&value, e, "it is not an %s address", ip_family_name(family));
 	if (r == 0 && jn_get(&slot, "gateway", &value))
 		r = jn_ip(&value, &ip.gateway, e);
-	if (r == 0)
-		r = cni_result_check_gateway(&slot, &ip, e);
 	if (r < 0)
 		return r;
+	drop_gateway_of_other_family(&ip.gateway, &ip.address);
 	cni_result_add_ip(res, &ip);
 
 	return parse_result_array(&slot, "routes", result_read_route, res, e);

@@ -97,7 +97,7 @@ void cni_result_copy(const struct cni_result *from, struct cni_result *ret);
  * cni_result_from_json() - parse a result of any CNI version
  * @n:		the result object; n->key names it in errors ("prevResult")
  * @version:	the version it is written in
- * @ret:	filled in, owned by the caller
+ * @ret:	filled in, owned by the caller; lacks indexes out of range and wrong-family gateways
  *
  * Return: 0; -EINVAL with the path of the bad value.
  */

@@ -280,6 +280,29 @@ static void an_index_may_point_to_interfaces_that_are_not_listed(void **state)
 	cni_result_clear(&res);
 }
 
+static void an_index_out_of_range_and_a_gateway_of_the_other_family_are_ignored(void **state)
+{
+	struct cni_result res = result_of(
+		"{'interfaces': [{'name': 'a'}], 'routes': [{'dst': '::/0', 'gw': '10.0.0.1'}],"
+		" 'ips': [{'address': '10.0.0.3/8', 'gateway': 'fd00::1', 'interface': 1},"
+		" {'address': 'fd00::3/64', 'gateway': '10.0.0.1', 'interface': -1},"
+		" {'address': 'fd00::4/64', 'interface': 4294967296}]}",
+		CNI_1_0_0);
+
+	(void)state;
+	assert_int_equal(res.n_ips, 3);
+	for (size_t i = 0; i < res.n_ips; i++) {
+		assert_int_equal(res.ips[i].iface, -1);
+		assert_false(ip_is_set(&res.ips[i].gateway));
+	}
+	assert_false(ip_is_set(&res.routes[0].gw));
+	cni_result_clear(&res);
+
+	res = result_of("{'ip4': {'ip': '10.0.0.5/8', 'gateway': '::1'}}", CNI_0_1_0);
+	assert_false(ip_is_set(&res.ips[0].gateway));
+	cni_result_clear(&res);
+}
+
 static void the_error_gives_the_path_of_an_invalid_value(void **state)
 {
 	static const struct {
@@ -294,14 +317,8 @@ static void the_error_gives_the_path_of_an_invalid_value(void **state)
 		{ CNI_1_0_0, "{'ips': [{'address': '10.0.0.300/8'}]}",
 		  "prevResult.ips[0].address: \"10.0.0.300/8\" is not an IPv4 or IPv6 prefix "
 		  "(address/length)" },
-		{ CNI_1_0_0, "{'ips': [{'address': '10.0.0.3/8', 'gateway': 'fd00::1'}]}",
-		  "prevResult.ips[0]: address and gateway are of different address families" },
-		{ CNI_1_0_0, "{'ips': [{'address': '10.0.0.3/8', 'interface': -1}]}",
-		  "prevResult.ips[0].interface: -1 is not in 0..2147483647" },
-		{ CNI_1_0_0,
-		  "{'interfaces': [{'name': 'a'}], 'ips': [{'address': '10.0.0.3/8', 'interface': "
-		  "1}]}",
-		  "prevResult.ips[0]: interface 1 is not the index of one of the 1 interfaces" },
+		{ CNI_1_0_0, "{'ips': [{'address': '10.0.0.3/8', 'interface': 'eth0'}]}",
+		  "prevResult.ips[0].interface: \"eth0\" is not a whole number" },
 		{ CNI_0_4_0, "{'interfaces': [{'name': 'a'}, {'mac': 'x'}]}",
 		  "prevResult.interfaces[1]: an interface must have a name" },
 		{ CNI_0_4_0, "{'interfaces': [{'name': ''}]}",
@@ -310,8 +327,6 @@ static void the_error_gives_the_path_of_an_invalid_value(void **state)
 		  "prevResult.interfaces[0].mtu: -1 is not in 0..4294967295" },
 		{ CNI_1_1_0, "{'routes': [{'gw': '10.0.0.1'}]}",
 		  "prevResult.routes[0]: a route must have a dst" },
-		{ CNI_1_1_0, "{'routes': [{'dst': '::/0', 'gw': '10.0.0.1'}]}",
-		  "prevResult.routes[0]: gw and dst are of different address families" },
 		{ CNI_1_1_0, "{'routes': [{'dst': '::/0', 'scope': 256}]}",
 		  "prevResult.routes[0].scope: 256 is not in 0..255" },
 		{ CNI_1_1_0, "{'dns': {'search': ['a', 7]}}",
@@ -324,8 +339,6 @@ static void the_error_gives_the_path_of_an_invalid_value(void **state)
 		  "prevResult.ip4.ip: it is not an IPv4 address" },
 		{ CNI_0_2_0, "{'ip6': {'ip': '10.0.0.5/8'}}",
 		  "prevResult.ip6.ip: it is not an IPv6 address" },
-		{ CNI_0_1_0, "{'ip4': {'ip': '10.0.0.5/8', 'gateway': '::1'}}",
-		  "prevResult.ip4: address and gateway are of different address families" },
 		{ CNI_0_1_0, "{'ip4': {'ip': '10.0.0.5/8', 'routes': [{'dst': 1}]}}",
 		  "prevResult.ip4.routes[0].dst: 1 is not an IPv4 or IPv6 prefix "
 		  "(address/length)" },
@@ -392,6 +405,8 @@ int main(void)
 		cmocka_unit_test(result_keys_are_case_insensitive),
 		cmocka_unit_test(null_and_empty_strings_count_as_missing),
 		cmocka_unit_test(an_index_may_point_to_interfaces_that_are_not_listed),
+		cmocka_unit_test(
+			an_index_out_of_range_and_a_gateway_of_the_other_family_are_ignored),
 		cmocka_unit_test(the_error_gives_the_path_of_an_invalid_value),
 		cmocka_unit_test(elements_are_counted_from_0_and_strings_are_copied),
 		cmocka_unit_test(a_copy_of_a_result_is_equal_and_outlives_the_original),

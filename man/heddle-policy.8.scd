@@ -40,6 +40,9 @@ CNI_ARGS, and does nothing for a container that has no pod namespace or name.
 	If the agent does not respond within 30 seconds, ADD fails with CNI error 11 (try again later) and the kubelet retries. A pod therefore
 	never runs without its policies. Running pods are not affected, because their rules stay in the kernel while the agent is down.
 
+	If the API server has no such pod after 25 seconds, ADD fails with the same code and the agent logs the pod's name. That happens to a
+	static pod whose mirror pod is refused.
+
 *CHECK*
 	Like ADD, sends the pod to the agent and waits for its rules. An engine's CHECK does nothing.
 
@@ -48,7 +51,7 @@ CNI_ARGS, and does nothing for a container that has no pod namespace or name.
 	deleted earlier, as with *kubectl delete --force*.
 
 *GC*
-	Runs DEL for every pod of the network that is not in the list of valid attachments.
+	Runs DEL for every pod of the network that is not in the list of valid attachments, and whose namespace is gone.
 
 *STATUS*
 	Fails with CNI error 50 (plugin not available) if the agent is unreachable and has not responded to any STATUS since boot. A restart of

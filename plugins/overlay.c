@@ -320,6 +320,18 @@ static int overlay_read_bridge(const struct jnode *n, void *data, struct err *e)
 	return attachment_read_ifname(n, &((struct overlay_lease *)data)->o->bridge_name, e);
 }
 
+/* A route without gw uses this gateway anyway, but Multus would report "<nil>" for it. */
+static void set_route_gateways(struct cni_result *res)
+{
+	for (size_t k = 0; k < res->n_routes; k++) {
+		struct cni_route *route = &res->routes[k];
+
+		for (size_t i = 0; i < res->n_ips && !ip_is_set(&route->gw); i++)
+			if (res->ips[i].gateway.family == route->dst.addr.family)
+				route->gw = res->ips[i].gateway;
+	}
+}
+
 static int overlay_read_lease(struct overlay *o, struct cni_result *res, struct err *e)
 {
 	static const struct jn_key keys[] = {
@@ -335,6 +347,7 @@ static int overlay_read_lease(struct overlay *o, struct cni_result *res, struct 
 	int r = jn_read_object_keys(&root, keys, &lease, e);
 
 	o->common.mtu = lease.mtu;
+	set_route_gateways(res);
 	if (r == 0 && (!o->bridge_name || res->n_ips == 0 || !mac_is_unicast(o->common.mac)))
 		r = err_cni(e, CNI_E_INTERNAL, "bridge, mac or ips are missing");
 

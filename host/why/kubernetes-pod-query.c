@@ -41,6 +41,7 @@ int why_query_pod_agent(struct why *w, struct err *e)
 		return err_msg(e, -r,
 			       "heddle's agent does not answer at " POLICY_SOCKET
 			       ": the agent's pod must be running on this node");
+	netd_set_server_name(agent, "heddle's agent");
 	r = netd_call(agent, POLICY_WHY, params, PODS_MS, &answer, e);
 	if (r < 0)
 		return r;

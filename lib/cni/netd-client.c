@@ -28,7 +28,8 @@ struct netd {
 	int fd;
 	json_int_t id; /* of the last request */
 	struct sockaddr_un addr;
-	char *line; /* the partial response read so far */
+	const char *server; /* for errors */
+	char *line;	    /* the partial response read so far */
 	size_t len, capacity;
 };
 
@@ -49,6 +50,7 @@ int netd_connect(const char *path, struct netd **ret, struct err *e)
 
 	n->addr.sun_family = AF_UNIX;
 	n->fd = -1;
+	n->server = "netd";
 	path = netd_socket(path);
 	if (snprintf(n->addr.sun_path, sizeof(n->addr.sun_path), "%s", path) >=
 	    (int)sizeof(n->addr.sun_path))
@@ -99,6 +101,11 @@ void netd_closep(struct netd **n)
 	netd_close(*n);
 }
 
+void netd_set_server_name(struct netd *n, const char *name)
+{
+	n->server = name;
+}
+
 const char *netd_connected_path(const struct netd *n)
 {
 	return n->addr.sun_path;
@@ -108,7 +115,7 @@ const char *netd_connected_path(const struct netd *n)
 
 static int report_netd_connection_lost(const struct netd *n, int sys, struct err *e)
 {
-	(void)err_cni(e, CNI_E_AGAIN, "netd at %s: %s", netd_connected_path(n),
+	(void)err_cni(e, CNI_E_AGAIN, "%s at %s: %s", n->server, netd_connected_path(n),
 		      sys == ETIMEDOUT ? "timed out waiting for a response"
 				       : "it closed the connection");
 	if (e)
@@ -150,8 +157,9 @@ static int read_netd_response(struct netd *n, int64_t deadline, json_t **ret, st
 
 			if (capacity > RESPONSE_MAX)
 				return err_msg(e, EFBIG,
-					       "netd at %s sent a response larger than %u MiB",
-					       netd_connected_path(n), RESPONSE_MAX >> 20);
+					       "%s at %s sent a response larger than %u MiB",
+					       n->server, netd_connected_path(n),
+					       RESPONSE_MAX >> 20);
 			n->line = xreallocarray(n->line, capacity, 1);
 			n->capacity = capacity;
 		}
@@ -167,7 +175,9 @@ static int read_netd_response(struct netd *n, int64_t deadline, json_t **ret, st
 	n->len -= len + 1;
 	memmove(n->line, end + 1, n->len);
 
-	return r < 0 ? err_wrap(e, -EPROTO, "response from netd at %s", netd_connected_path(n)) : 0;
+	return r < 0 ? err_wrap(e, -EPROTO, "response from %s at %s", n->server,
+				netd_connected_path(n))
+		     : 0;
 }
 
 /* ---- calls ------------------------------------------------------------------------- */
@@ -227,8 +237,8 @@ int netd_receive_response(struct netd *n, int timeout_ms, json_t **ret, struct e
 		r = cni_error_from_json(json_object_get(response, "error"), e);
 		if (r == -EPROTO)
 			return err_msg(e, EPROTO,
-				       "netd at %s answered with neither a result nor an error",
-				       netd_connected_path(n));
+				       "%s at %s answered with neither a result nor an error",
+				       n->server, netd_connected_path(n));
 		return r;
 	}
 }

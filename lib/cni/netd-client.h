@@ -42,6 +42,9 @@ int netd_connect_retry(const char *path, int ms, struct netd **ret, struct err *
 void netd_close(struct netd *n);
 void netd_closep(struct netd **n);
 
+/* Names the server in the errors of calls, if it is not netd.  @name: borrowed until the close. */
+void netd_set_server_name(struct netd *n, const char *name);
+
 /* The path that was connected to. */
 const char *netd_connected_path(const struct netd *n);
 

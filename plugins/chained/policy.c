@@ -54,8 +54,10 @@ static int connect_to_policy_agent(const struct policy_conf *conf, int start_ms,
 {
 	int r = netd_connect_retry(conf->socket, start_ms, ret, NULL);
 
-	if (r == 0)
+	if (r == 0) {
+		netd_set_server_name(*ret, "the NetworkPolicy agent");
 		return 0;
+	}
 	(void)err_cni(e, CNI_E_AGAIN,
 		      "the NetworkPolicy agent does not answer at %s: %s; heddle's pod has to run "
 		      "on this node",

@@ -8,83 +8,14 @@
 # covers: kubernetes/policy/{agent,evaluate,explain-connection,parse}.* host/why/kubernetes-pod-query.* lib/base/json-lenient.*
 # covers: tests/lib/py/{kube_api,odd_pods}.py
 
-# shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell; tests/lib sets variables
+# shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # jq programs; bats runs each test in a subshell; tests/lib sets variables
 load ../../lib/cluster
+load kubernetes
 
-API=http://10.99.0.1:6443
 AGENT=${PLUGINS%/*}/heddle-kubernetes
 
-# api METHOD PATH [BODY]
-api() { on_host a curl -sSf -m 60 -X "$1" "$API/api/v1/$2" ${3:+-d "$3"}; }
-
-api_answers() { api GET 'nodes?limit=1' >/dev/null 2>&1; }
-
-api_node() {
-	api POST nodes "{\"metadata\":{\"name\":\"$1\"},\"status\":{\"addresses\":[{\"type\":\"InternalIP\",\"address\":\"$(host_ip "$1")\"}]}}" >/dev/null
-}
-
-setup() {
-	declare -gA AGENT_PIDS=()
-	KIND=overlay
-	hosts_setup
-	host_start a b c
-	nsenter --target "${HOST_PIDS[a]}" --net -- setpriv --pdeathsig KILL python3 "$PY_DIR/kube_api.py" 10.99.0.1 6443 >/dev/null 2>&1 3>&- &
-	API_PID=$!
-	wait_for api_answers
-	api POST namespaces/kube-system/configmaps '{"metadata":{"name":"kubeadm-config"},
-		"data":{"ClusterConfiguration":"networking:\n  podSubnet: 10.244.0.0/16,fd00:10:244::/56\n"}}' >/dev/null
-}
-
-teardown() {
-	hosts_teardown
-	kill -KILL "$API_PID" "${AGENT_PIDS[@]}" 2>/dev/null || :
-}
-
-# agent HOST WORD...: exec the agent in place of this shell
-agent() {
-	local name=$1
-	shift
-	exec nsenter --target "${HOST_PIDS[$name]}" --mount --net -- setpriv --pdeathsig KILL "$AGENT" --node="$name" \
-		--address="$(host_ip "$name")" --server="$API" --plugins="$PLUGINS" --bin-dir=/run/bin --conf-dir=/etc/cni \
-		--network="$KIND" "$@"
-}
-
-# agent_start HOST…: netd and the agent, as the DaemonSet starts them
-agent_start() {
-	local name
-	for name; do
-		on_host "$name" mkdir -p /run/bin /run/heddle
-		(agent "$name" install)
-		on_host "$name" ln -sf /run/heddle/netd.conf /run/netd.conf
-	done
-	netd_start "$@"
-	for name; do agent_run "$name"; done
-}
-
-agent_run() {
-	agent "$1" >>"$BATS_TEST_TMPDIR/$1-agent.log" 2>&1 3>&- &
-	AGENT_PIDS[$1]=$!
-}
-
-agent_stop() {
-	kill "${AGENT_PIDS[$1]}"
-	netd_kill "$1"
-	# It holds its port until the API server has seen it exit.
-	wait "${AGENT_PIDS[$1]}" || :
-	unset "AGENT_PIDS[$1]"
-}
-
-# network_is HOST STATUS: STATUS is its Node's NetworkUnavailable condition
-network_is() { api GET "nodes/$1" | jq_true --arg is "$2" '.status.conditions[] | select(.type == "NetworkUnavailable").status == $is' >/dev/null; }
-
-agent_ready() { on_host "$1" curl -sf -m 60 http://127.0.0.1:4795/readyz >/dev/null; }
-
-agents_ready() {
-	local name
-	for name; do
-		wait_for agent_ready "$name" || { cat "$BATS_TEST_TMPDIR/$name-agent.log" >&2; return 1; }
-	done
-}
+setup() { kubernetes_setup a b c; }
+teardown() { kubernetes_teardown; }
 
 members() { netd_ask "$1" node.list | jq -r '[.nodes[] | select(.state == "alive").name] | sort | join(" ")'; }
 knows() { [[ $(members "$1") == "$2" ]]; }
@@ -417,12 +348,6 @@ boots() { systemd-tmpfiles --root="$root" --remove "$@" heddle-kubernetes.conf; 
 
 # fault POST|GET|DELETE NAME: see kube_api.py
 fault() { on_host a curl -sf -m 60 -X "$1" "$API/fault/$2" >/dev/null; }
-
-# routed_node NAME 'RANGE...' 'TYPE=ADDRESS...'
-routed_node() {
-	api POST nodes "$(jq -n --arg name "$1" --arg ranges "$2" --arg addresses "$3" '{metadata: {name: $name},
-		spec: {podCIDRs: ($ranges / " ")}, status: {addresses: [($addresses / " ")[] / "=" | {type: .[0], address: .[1]}]}}')" >/dev/null
-}
 
 routed_start() {
 	KIND=routes

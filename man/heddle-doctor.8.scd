@@ -29,6 +29,9 @@ a probe from a container and traces the probe as *heddle-why*(8) does. The probe
 own DNS servers get a real query. To diagnose one
 specific connection, use *heddle why*.
 
+The Kubernetes manifest installs no *heddle* command on a node, and its containers lack the privileges that *doctor* needs. Unpack the
+static archive of the same release on the node, and run its *bin/heddle doctor* as root. Do not run the archive's *install*.
+
 # CHECKS
 
 Each entry describes the state in which the check passes.

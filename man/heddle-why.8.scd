@@ -113,6 +113,9 @@ the NetworkPolicy nothing of the namespace shop refuses it: no ingress rule lets
 heddle's agent evaluates the NetworkPolicies, Services and pods in the API server, and sends no packet. If none of these objects explains
 the failure, the exit status is 2.
 
+To trace packets instead, run *heddle why* on the node itself, as *heddle-doctor*(8) describes, with the path of the pod's network
+namespace as _FROM_ and an address as _TARGET_.
+
 # OPTIONS
 
 *--connect*

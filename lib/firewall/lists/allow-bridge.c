@@ -79,10 +79,11 @@ static const struct nft_set *const shared_sets[] = { INET_SETS, BRIDGE_SETS, NUL
  */
 static const struct nft_rule prerouting[] = {
 	{ "no egress list", "iifname != @allow_own_sources accept" },
+	{ "a source that is routed to this bridge", "fib saddr . iif oif != 0 accept" },
 	{ "has no address yet", "ip saddr 0.0.0.0 accept" },
 	{ "has no address yet", "ip6 saddr :: accept" },
 	{ "stays on the link", "ip6 saddr fe80::/10 accept" },
-	{ "a source that is not routed to this bridge", "fib saddr . iif oif 0 drop" },
+	{ "a source that is not routed to this bridge", "drop" },
 	{ 0 },
 };
 
@@ -146,12 +147,16 @@ static const struct nft_rule frames[] = {
 #define BEFORE_FORWARD (NF_IP_PRI_FILTER - 11)
 #define AFTER_FORWARD  (NF_IP_PRI_FILTER - 9)
 
+static const struct ruleset_chain prerouting_chain = {
+	{ &ruleset_inet_table, "allow_prerouting", "filter", NF_INET_PRE_ROUTING, NF_IP_PRI_RAW },
+	prerouting
+};
+static const struct ruleset_chain before_forward_chain = {
+	{ &ruleset_inet_table, "allow_before_forward", "filter", NF_INET_FORWARD, BEFORE_FORWARD },
+	before_forward
+};
+
 static const struct ruleset_chain inet_chains[] = {
-	{ { &ruleset_inet_table, "allow_prerouting", "filter", NF_INET_PRE_ROUTING, NF_IP_PRI_RAW },
-	  prerouting },
-	{ { &ruleset_inet_table, "allow_before_forward", "filter", NF_INET_FORWARD,
-	    BEFORE_FORWARD },
-	  before_forward },
 	{ { &ruleset_inet_table, "allow_forward", "filter", NF_INET_FORWARD, AFTER_FORWARD },
 	  forward },
 	{ { &ruleset_inet_table, "allow_input", "filter", NF_INET_LOCAL_IN, AFTER_FORWARD },
@@ -167,11 +172,26 @@ static const struct nft_set *const inet_sets[] = { INET_SETS, RULESET_BOTH_FAMIL
 						   NULL };
 static const struct nft_set *const bridge_sets[] = { BRIDGE_SETS, NULL };
 
-#define N_RULESETS 2
+enum shared_ruleset {
+	SHARED_INET,
+	SHARED_BRIDGE,
+	SHARED_PREROUTING,
+	SHARED_BEFORE_FORWARD,
+	N_RULESETS
+};
+
 static const struct ruleset rulesets[N_RULESETS] = {
 	{ &ruleset_inet_table, RULESET_INET_COMMENT, inet_sets, inet_chains,
 	  ARRAY_SIZE(inet_chains) },
 	{ &ruleset_bridge_table, RULESET_INET_COMMENT, bridge_sets, &bridge_chain, 1 },
+	{ &ruleset_inet_table, RULESET_INET_COMMENT, inet_sets, &prerouting_chain, 1 },
+	{ &ruleset_inet_table, RULESET_INET_COMMENT, inet_sets, &before_forward_chain, 1 },
+};
+
+/* Every packet pays for a hook, so these exist only while the set of their bridges has elements. */
+static const struct nft_set *const ruleset_users[N_RULESETS] = {
+	[SHARED_PREROUTING] = &allow_own_sources,
+	[SHARED_BEFORE_FORWARD] = &allow_unknown,
 };
 
 /* ---- the desired state of one network ---------------------------------------------------------- */
@@ -389,8 +409,9 @@ static int actual_read(struct nl *nft, struct actual *s, struct err *e)
 	if (r >= 0)
 		r = nft_each_chain(nft, &ruleset_inet_table, note_chain, s, e);
 	for (size_t i = 0; r >= 0 && i < N_RULESETS; i++)
-		if ((r = ruleset_probe_installed(nft, &rulesets[i], &s->shared[i], e)) >= 0)
-			r = nft_each_set(nft, rulesets[i].table, note_set, s, e);
+		r = ruleset_probe_installed(nft, &rulesets[i], &s->shared[i], e);
+	if (r >= 0 && (r = nft_each_set(nft, &ruleset_inet_table, note_set, s, e)) >= 0)
+		r = nft_each_set(nft, &ruleset_bridge_table, note_set, s, e);
 
 	return r < 0 ? r : owned_elements_find(nft, shared_sets, ours, &s->elements, e);
 }
@@ -467,6 +488,15 @@ static int are_chains_current(struct nl *nft, const struct allow_rules *rules, s
 	return r < 0 ? r : 1;
 }
 
+static bool wants_ruleset(const struct desired *d, enum shared_ruleset id)
+{
+	for (size_t i = 0; i < d->elements.n; i++)
+		if (d->elements.list[i].set == ruleset_users[id])
+			return true;
+
+	return !ruleset_users[id];
+}
+
 /* Return: 1 if nftables has exactly the desired state, 0, or a negative errno. */
 static int is_current(struct nl *nft, const struct desired *d, const struct actual *s,
 		      struct err *e)
@@ -475,7 +505,10 @@ static int is_current(struct nl *nft, const struct desired *d, const struct actu
 
 	if (!d->rules.lists)
 		return s->chains.n + s->sets.n + s->elements.n == 0;
-	if (!s->shared[0].installed || !s->shared[1].installed || s->elements.n != d->elements.n)
+	for (enum shared_ruleset id = 0; id < N_RULESETS; id++)
+		if (wants_ruleset(d, id) && !s->shared[id].installed)
+			return 0;
+	if (s->elements.n != d->elements.n)
 		return 0;
 	for (size_t i = 0; i < d->elements.n; i++)
 		if (!has_element(&s->elements, &d->elements.list[i]))
@@ -528,8 +561,9 @@ static void put_additions(struct nft_batch *b, const struct desired *d, const st
 {
 	const struct allow_rules *rules = &d->rules;
 
-	for (size_t i = 0; i < N_RULESETS; i++)
-		ruleset_build(b, &rulesets[i], &s->shared[i]);
+	for (enum shared_ruleset id = 0; id < N_RULESETS; id++)
+		if (wants_ruleset(d, id))
+			ruleset_build(b, &rulesets[id], &s->shared[id]);
 	nft_ensure_chain(b, &mark_chain, NULL);
 	nft_flush_chain(b, &mark_chain);
 	nft_add_rules(b, &mark_chain, mark, 0);
@@ -571,6 +605,39 @@ static void put_recorded_addresses(struct nft_batch *b, const struct allow_rules
 	}
 }
 
+struct other_user {
+	const char *comment; /* of the network itself */
+	bool exists;
+};
+
+static int note_other_user(const struct nft_elem *elem, void *data)
+{
+	struct other_user *other = data;
+
+	other->exists |= !is_same_network(elem->comment, other->comment);
+
+	return 0;
+}
+
+/* @ret: the hooks that no network needs once @d is applied.  Return: 0 or a negative errno. */
+static int find_unused_hooks(struct nl *nft, const struct desired *d, const struct actual *s,
+			     bool ret[N_RULESETS], struct err *e)
+{
+	for (enum shared_ruleset id = 0; id < N_RULESETS; id++) {
+		struct other_user other = { d->comment };
+		int r;
+
+		if (wants_ruleset(d, id) || !s->shared[id].chain_exists[0])
+			continue;
+		r = nft_dump_elems_complete(nft, ruleset_users[id], note_other_user, &other, e);
+		if (r < 0)
+			return r;
+		ret[id] = !other.exists;
+	}
+
+	return 0;
+}
+
 static void put_shared_deletions(struct nft_batch *b, const struct actual *s)
 {
 	for (size_t i = 0; i < N_RULESETS; i++)
@@ -591,6 +658,7 @@ static int try_reconcile(struct nl *nft, const struct desired *d, bool dry_run, 
 			 struct err *e)
 {
 	AUTO(actual_clear) struct actual s = { .comment = d->comment };
+	bool is_unused[N_RULESETS] = { false };
 	struct nft_batch b;
 	uint32_t genid;
 	int r;
@@ -600,8 +668,14 @@ static int try_reconcile(struct nl *nft, const struct desired *d, bool dry_run, 
 		return r < 0 ? r : 0;
 	if (dry_run)
 		return 1;
+	if ((d->rules.lists || s.has_other_networks) &&
+	    (r = find_unused_hooks(nft, d, &s, is_unused, e)) < 0)
+		return r;
 	nft_begin_batch(&b, nft, genid);
 	put_deletions(&b, d, &s);
+	for (enum shared_ruleset id = 0; id < N_RULESETS; id++)
+		if (is_unused[id])
+			nft_del_chain(&b, &rulesets[id].chains->chain);
 	if (d->rules.lists)
 		put_additions(&b, d, &s);
 	else if (!s.has_other_networks)
@@ -781,7 +855,8 @@ int allow_bridge_check(const struct allow_bridge *a, struct err *e)
 	/* Containers of one network can have different plain ACLs, from the configs of their ADDs. */
 	if (differs && d.rules.lists && !a->prune && !allow_lists_have_keywords(a->lists))
 		differs = has_bridge(a->nft, &allow_unknown, bridge, NULL) <= 0 ||
-			  ruleset_check(a->nft, &rulesets[0], NULL) < 0 ||
+			  ruleset_check(a->nft, &rulesets[SHARED_INET], NULL) < 0 ||
+			  ruleset_check(a->nft, &rulesets[SHARED_BEFORE_FORWARD], NULL) < 0 ||
 			  allow_bridge_is_cut_off(a->lists->network, bridge) != 0;
 	if (differs)
 		return err_cni(
@@ -876,7 +951,7 @@ int allow_bridge_is_cut_off(const char *network, const char *bridge)
 	    (r = link_find(route, bridge, &link, NULL)) <= 0 ||
 	    (r = tc_mark_filter_exists(route, link.index, NULL)) <= 0 ||
 	    (r = nl_open(NETLINK_NETFILTER, &nft, NULL)) < 0 ||
-	    (r = ruleset_probe_installed(nft, &rulesets[1], &state, NULL)) < 0 ||
+	    (r = ruleset_probe_installed(nft, &rulesets[SHARED_BRIDGE], &state, NULL)) < 0 ||
 	    (r = nft_get_elem(nft, &allow_groups, &key, &elem, NULL)) < 0)
 		return r;
 

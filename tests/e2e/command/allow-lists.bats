@@ -101,6 +101,31 @@ has_counted() { (($(datagrams_counted "$1") > 0)); }
 	[[ $(on_host a sysctl -n "net.ipv4.conf.$port.rp_filter") == 1 ]]
 }
 
+@test "a hook exists only while some network's list needs it" {
+	hooks_are() { [[ $(on_host a nft -j list chains inet | jq -r '.nftables[].chain | select(.hook).name | select(startswith("allow_"))[6:]' | sort | xargs) == "$1" ]]; }
+	allow_world --allow-ingress none
+	hooks_are 'forward input'
+	update --allow-egress internet
+	heddle a network update --allow-egress none other
+	hooks_are 'forward input prerouting'
+	update -o allow-mode=audit
+	hooks_are 'forward input prerouting'
+	heddle a network update --allow-egress all other
+	hooks_are 'forward input'
+
+	update --allow-egress all --allow-ingress all --opt-rm allow-mode
+	edit_web '.plugins[0].firewall.egress = [{cidr: "203.0.113.1/32"}]'
+	heddle a repair
+	heddle a network update --allow-egress none other
+	hooks_are 'before_forward forward input prerouting'
+	on_host a nft delete chain inet heddle allow_before_forward
+	heddle a repair
+	hooks_are 'before_forward forward input prerouting'
+	edit_web 'del(.plugins[0].firewall.egress)'
+	heddle a repair
+	hooks_are 'forward input prerouting'
+}
+
 @test "it fails closed after a flush; doctor and why name the filter; the command for a downgrade removes it" {
 	allow_world --allow-egress internet:443
 	attach_c1

@@ -14,7 +14,7 @@ _heddle_ask() {
 }
 
 _heddle_commands() {
-	_heddle_ask "$@" --help | sed -n '/^Commands:/,/^$/s/^  \([a-z][a-z-]*\) .*/\1/p'
+	_heddle_ask "$@" --help | sed -n '/Commands:$/,/^$/s/^  \([a-z][a-z-]*\) .*/\1/p'
 }
 
 _heddle_options() {

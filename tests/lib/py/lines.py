@@ -244,10 +244,10 @@ def answer(heddle, words, unless=None):
 def explore(heddle, command):
     """Ask a command and those below it for help, and show which values their options refuse."""
     text = answer(heddle, command + ['--help'])
-    below = re.search(r'^Commands:\n(.*?)\n\n', text, re.M | re.S)
+    below = ''.join(re.findall(r'Commands:\n(.*?\n)\n', text, re.S))
     if below:
-        for line in below[1].splitlines():
-            explore(heddle, command + [line.split()[0]])
+        for name in sorted(line.split()[0] for line in below.splitlines()):
+            explore(heddle, command + [name])
         return
     answer(heddle, command + ['--usage'])
     for name in TAKES_VALUE.findall(text):

@@ -43,8 +43,8 @@ def list_flags(top, program, *words):
     found = {name}
     for line in re.findall(r"^ {2,6}(-\S.*?)(?: {2,}|$)", text, re.M):
         found |= {f"{name} {flag}{value}" for flag, value in re.findall(r"(?:^|, )(--?[\w?-]+)(\[?=)?", line)}
-    listing = re.search(r"^Commands:\n((?:  .*\n)+)", text, re.M)
-    for word in re.findall(r"^  (\S+)", listing[1], re.M) if listing else []:
+    listing = "".join(re.findall(r"Commands:\n((?:  .*\n)+)", text))
+    for word in re.findall(r"^  (\S+)", listing, re.M):
         found |= list_flags(top, program, *words, word)
     return found
 

@@ -60,6 +60,7 @@ _SOCKET_
 
 On networks created with *--ipam-driver heddle* or by *heddle network create*, a container gets the lowest free address of the network's range.
 A restarted container therefore usually keeps its address. On a cluster network, a released address is not reused for a minute.
+The IPAM driver has one option, *--ipam-opt network=*_NAME_. It accepts and ignores all others, as Docker's does; *heddle doctor* notes them.
 
 With Docker's own IPAM, Docker chooses addresses from the bottom of the range, and containers of other engines get theirs from the top.
 
@@ -159,8 +160,9 @@ Without systemd, start *heddle-docker* and *heddle-docker --watch* before docker
 Run by hand without arguments, *heddle-docker* only prints its version if the host has systemd or a driver is already running, because Nomad
 runs every program in the plugin directory. It never replaces a socket that accepts connections.
 
-*heddle-netd-docker.socket* is an alias for *heddle-docker.socket*, and *heddle-docker-names.service* for *heddle-docker-sync.service*. As
-the command of a unit, the program *heddle-docker-names* is equivalent to *heddle-docker --watch*.
+*heddle-netd-docker.socket* is an alias for *heddle-docker.socket*, and *heddle-docker-names.service* for *heddle-docker-sync.service*. The
+program *heddle-docker-names* is equivalent to *heddle-docker --watch* as the command of a unit, and on a host without systemd where no
+watcher runs. Otherwise it prints its version, and how to start the watcher.
 
 # ENVIRONMENT
 

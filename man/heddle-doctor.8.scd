@@ -217,7 +217,7 @@ Each entry describes the state in which the check passes.
 	*heddle-*_NAME_ for each cluster network. See *heddle-install*(8).
 
 *options*
-	No Docker network has an option that the heddle network behind it ignores. No network has *host_binding_ipv4=0.0.0.0* or
+	No Docker network has an option that heddle or its IPAM driver ignores. No network has *host_binding_ipv4=0.0.0.0* or
 	*enable_icc=false* with the stricter meaning of earlier releases. The findings are notes.
 
 	Each label *heddle.opt.*_OPTION_ is in effect. One that Docker or another driver has ignored is a warning. A note names each network that

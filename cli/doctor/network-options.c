@@ -63,6 +63,19 @@ static void check_docker_entry_options(struct doctor *d, const json_t *entry)
 			      net->name);
 }
 
+/* heddle's IPAM driver accepts any option, as Docker's does. */
+static void check_ipam_options(struct doctor *d, const json_t *entry)
+{
+	const json_t *ipam = json_object_get(entry, "IPAM"), *value;
+	const char *key;
+
+	if (!strstr(json_text(ipam, "Driver"), "heddle"))
+		return;
+	json_object_foreach(json_object_get(ipam, "Options"), key, value)
+		if (strcmp(key, "network") != 0)
+			doctor_report(d, CAUSE_IPAM_OPTION_IGNORED, json_text(entry, "Name"), key);
+}
+
 /* Docker's own drivers accept any option.  A config-only network hands its options on. */
 static void check_lists_of_other_driver(struct doctor *d, const json_t *entry)
 {
@@ -105,6 +118,7 @@ int doctor_check_network_options(struct doctor *d, struct err *)
 
 	json_array_foreach(entries, i, entry) {
 		check_docker_entry_options(d, entry);
+		check_ipam_options(d, entry);
 		check_lists_of_other_driver(d, entry);
 		option_labels_check_docker_entry(d, entry,
 						 find_linked_network(d, json_text(entry, "Id")));

@@ -659,6 +659,8 @@ NOTE(COMPOSE_OPTIONS_DROPPED, NULL,
      "if the Compose file has driver_opts for the network {1}, they have no effect: Podman's Docker-compatible API passes only the MTU",
      "Give the network a label heddle.opt.OPTION for each option, such as heddle.opt.allow-egress. Then run `podman compose down` and"
      " `podman compose up -d`.")
+NOTE(IPAM_OPTION_IGNORED, NULL, "Docker's network {1} ignores the IPAM option {2}: heddle's IPAM driver has only the option network",
+     "Leave it out when you next create the network.")
 NOTE(BINDS_IPV4_ONLY, NULL,
      "the published ports of the network {1} are closed to IPv6 clients: an earlier release created it with host_binding_ipv4=0.0.0.0",
      "To publish them in both families, as Docker does, remove the network and create it again.")

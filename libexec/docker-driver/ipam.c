@@ -242,21 +242,6 @@ static bool overlaps_host_route(const struct ip_net *subnet)
 	return false;
 }
 
-static int refuse_unknown_ipam_options(const json_t *rq, struct err *e)
-{
-	const json_t *value;
-	const char *key;
-
-	json_object_foreach(json_object_get(rq, "Options"), key, value)
-		if (strcmp(key, "network") != 0)
-			return err_msg(e, EINVAL,
-				       "unknown IPAM option %s: heddle's IPAM driver has only the "
-				       "option network",
-				       key);
-
-	return 0;
-}
-
 static bool subnet_has_ip_range(const struct network_subnet *subnet, const char *text)
 {
 	struct ip_net range;
@@ -277,10 +262,8 @@ static int ipam_request_pool(const struct driver *d, const json_t *rq, json_t **
 	const struct network *net;
 	char text[IP_NET_STRLEN];
 	struct ip_net given;
-	int r = refuse_unknown_ipam_options(rq, e);
+	int r;
 
-	if (r < 0)
-		return r;
 	if (!*name &&
 	    (!*pool || (ip_net_parse(pool, &given) == 0 && ip_is_unspecified(&given.addr))))
 		return request_automatic_ipam_pool(d, *pool ? given.addr.family == AF_INET6 : ipv6,

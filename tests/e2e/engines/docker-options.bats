@@ -65,7 +65,6 @@ attach_place() {
 	link_refused 'use --gateway 10.82.0.254' '{network: "base"}' '.IPv4Data = [{Pool: "10.82.0.0/24", Gateway: "10.82.0.1/24"}]'
 	driver_refused a IpamDriver.RequestPool \
 		'{"AddressSpace": "heddle", "Pool": "10.82.0.0/24", "SubPool": "10.82.0.0/25", "Options": {"network": "base"}}' 'leave out --ip-range'
-	driver_refused a IpamDriver.RequestPool '{"AddressSpace": "heddle", "Options": {"foo": "bar"}}' 'unknown IPAM option foo'
 
 	# Another tool's conflist does not have heddle's defaults.
 	on_host a tee /etc/cni/net.d/10-theirs.conflist <<<'{"cniVersion": "1.0.0", "name": "theirs", "plugins": [{"type": "bridge", "mtu": 1400,
@@ -192,6 +191,16 @@ watcher_end() {
 	for pid in $(processes_of a); do
 		! grep -qaxz -- --watch "/proc/$pid/cmdline" 2>/dev/null || kill_and_wait "$pid"
 	done
+}
+
+@test "dockerd: an unknown IPAM option is accepted as by Docker's own IPAM, and doctor notes it" {
+	need_dockerd
+	host_start a
+	docker_host a
+	docker a network create --ipam-opt foo=bar theirs
+	docker a network create -d heddle --ipam-driver heddle --ipam-opt foo=bar ours
+	note 'network ours ignores the IPAM option foo'
+	not grep -q theirs "$BATS_TEST_TMPDIR/doctor"
 }
 
 @test "dockerd: a subnet, relay and routedSources are not overridden, and doctor advises in Compose's terms" {

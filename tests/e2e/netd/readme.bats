@@ -35,7 +35,13 @@ typed() {
 	[[ $(on_host host ip -brief link show | wc -l) -eq 1 ]]
 }
 
-@test "README's first screen" { typed README.md; }
+@test "README's first screen" {
+	local lib=$BATS_TEST_TMPDIR/lib
+	mkdir -p "$lib/heddle"
+	ln -s "$PLUGINS" "$lib/heddle/cni"
+	on_host host sh -c "mount -t overlay -o lowerdir=$lib:/usr/lib overlay /usr/lib"
+	TYPIST_HAS=plugins typed README.md
+}
 
 @test "the questions that need no engine" { typed docs/questions.md; }
 

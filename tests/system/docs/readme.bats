@@ -69,7 +69,7 @@ apt_install() {
 	plain_host
 	(cd "${DEBS:-$BATS_FILE_TMPDIR}" && tar --create heddle*.deb) | on_machine a tar --extract --directory /srv/heddle
 	on_machine a apt-get -qq update
-	apt_install '/srv/heddle/heddle*.deb' curl
+	apt_install '/srv/heddle/heddle*.deb' curl jq
 	apt_install crun docker.io podman
 	hosts_docker
 	hosts_images podman

@@ -14,6 +14,7 @@
 #include "lib/base/err.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/firewall/lists/allow-log.h"
 
 /* Adds one row for each resource of the attachment. */
 static int add_gc_report_rows(json_t *list, const struct inventory_endpoint *ep, struct err *e)
@@ -151,6 +152,7 @@ int command_gc(const struct host_paths *env, struct command_line *line, struct e
 		r = err_keep_first(r, e,
 				   remove_stale_resources(env, c.only_own, leftovers, kept, &next),
 				   &next);
+		allow_log_prune();
 		progress_bar_hide(&progress);
 		if (r < 0)
 			status = command_error(e);

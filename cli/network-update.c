@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "cli/doctor/setting-addresses.h"
+#include "cli/network-log.h"
 #include "cli/network-option-flags.h"
 #include "host/attachments/reconcile.h"
 #include "host/networks/bridge.h"
@@ -33,6 +34,7 @@
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/firewall/lists/allow-bridge.h"
+#include "lib/firewall/lists/allow-logger.h"
 #include "lib/network/allow-options.h"
 #include "lib/network/conflist.h"
 
@@ -245,7 +247,13 @@ static int apply_saved_settings(const struct host_paths *env, const struct updat
 		return r;
 	if (is_draft_conf_dir(env))
 		return 0;
-	/* Without containers, no plugin has run that would remove the last list. */
+	/* Without containers, no plugin has run that would tell the log, or remove the last list. */
+	if (!has_allow_list(net))
+		allow_logger_set_mode(net->name, ALLOW_LOG_NO_LIST);
+	else if (has_changed_option(job, OPTION_ALLOW_MODE))
+		allow_logger_set_mode(net->name, allow_conf_is_audit(net->conf)
+							 ? ALLOW_LOG_AUDIT
+							 : ALLOW_LOG_ENFORCE);
 	if (net->link && has_change(job, CHANGE_OPTION) && !has_allow_list(net) &&
 	    allow_bridge_remove(net->name, net->link, &why) < 0)
 		notice_warn("%s", why.msg);
@@ -347,6 +355,8 @@ static void warn_about_likely_typos(const struct network *old, const struct upda
 		setting_warn_about_outbound_addresses(&job->net);
 	if (has_changed_option(job, "dns-servers"))
 		setting_warn_about_dns_servers(&job->net);
+	if (network_update_names(&job->request, &job->net, CHANGE_OPTION, OPTION_ALLOW_MODE))
+		network_log_warn_of_audit_without_list(&job->net);
 }
 
 int command_network_update(const struct host_paths *env, struct command_line *line, struct err *e)

@@ -20,6 +20,7 @@
 #include "host/repair/forward-guard.h"
 #include "cli/commands.h"
 #include "cli/doctor/setting-addresses.h"
+#include "cli/network-log.h"
 #include "cli/network-option-flags.h"
 #include "cli/network-update.h"
 #include "host/networks/conf-dir-without-engine.h"
@@ -152,6 +153,7 @@ static int cmd_network_create(const struct host_paths *env, struct command_line 
 		return r;
 	warn_if_default_pod_network(env, &new.net);
 	overlay_warn_of_exposure(&new.net, NULL);
+	network_log_warn_of_audit_without_list(&new.net);
 	setting_warn_about_outbound_addresses(&new.net);
 	if (!is_draft_conf_dir(env))
 		engines_register_network(env, &new.net);
@@ -764,6 +766,7 @@ const struct command network_commands[] = {
 	{ "create", "Create a network", cmd_network_create },
 	{ "ls", "List networks", cmd_network_ls, .alias = "list" },
 	{ "inspect", "Show details of networks", cmd_network_inspect },
+	{ "log", "Show what the allow-lists of a network have refused", command_network_log },
 	{ "update", "Change a network while its containers run", command_network_update },
 	{ "rm", "Remove networks", cmd_network_rm, .alias = "remove" },
 	{ "prune", "Remove networks that nothing is attached to", cmd_network_prune },

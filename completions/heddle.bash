@@ -53,6 +53,7 @@ _heddle_is_group() {
 _heddle_values() {
 	case $1 in
 	--network | --config-from) _heddle_networks ;;
+	--container) _heddle_attachments ;;
 	--driver | -d) printf '%s\n' bridge macvlan overlay ;;
 	--endpoint-mode) printf '%s\n' vip dnsrr ;;
 	--scope) printf '%s\n' local global swarm ;;
@@ -65,7 +66,7 @@ _heddle_values() {
 # _heddle_names COMMAND...: what a command takes as its arguments
 _heddle_names() {
 	case $* in
-	'network rm' | 'network update' | 'network inspect' | lxc-config | docker-join) _heddle_networks ;;
+	'network rm' | 'network update' | 'network inspect' | 'network log' | lxc-config | docker-join) _heddle_networks ;;
 	'network connect' | 'network disconnect') _heddle_networks; _heddle_attachments ;;
 	'node inspect' | 'node forget' | 'node readmit' | 'key seal') _heddle_nodes ;;
 	'service ps' | 'service inspect' | 'service update' | 'service rm') _heddle_services ;;

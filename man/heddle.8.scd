@@ -42,7 +42,7 @@ Every command accepts *--help*, and *--json* for machine-readable output.
 *heddle help* [_COMMAND_], *heddle version*
 	Same as *--help* and *--version*.
 
-*heddle network create*, *ls*, *inspect*, *update*, *rm*, *prune*, *connect*, *disconnect*
+*heddle network create*, *ls*, *inspect*, *log*, *update*, *rm*, *prune*, *connect*, *disconnect*
 	Manage networks, with the options and output of *docker network*. See *heddle-network*(8).
 
 *heddle attach*, *detach*, *check*

@@ -19,6 +19,8 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/ip.h"
+#include "lib/base/strlist.h"
+#include "lib/firewall/lists/allow-log.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/sock-diag.h"
@@ -324,12 +326,50 @@ bool connections_parse_tcp_reset(const uint8_t *packet, size_t len, struct refus
 	return true;
 }
 
+/* A list's resets are outgoing packets of this host, so the capture misses them. */
+static void add_logged_refusals(const char *network, int64_t since_us, json_t *links)
+{
+	AUTO(allow_log_entries_clear) struct allow_log_entries entries = { 0 };
+	AUTO(allow_log_close) struct allow_log log = ALLOW_LOG_CLOSED;
+	char own[IP_STRLEN], peer[IP_STRLEN], protocol[ALLOW_LOG_PROTOCOL_STRLEN];
+	char key[CONNECTION_KEY_SIZE];
+
+	if (allow_log_open(network, &log) < 0 || !log.header.source.alive_us)
+		return;
+	(void)allow_log_read_table(&log, ALLOW_LOG_EGRESS, &entries);
+	for (size_t i = 0; i < entries.n; i++) {
+		const struct allow_log_entry *x = &entries.v[i];
+		const bool is_egress = x->kind == ALLOW_LOG_EGRESS;
+
+		if (x->verdict != ALLOW_LOG_REFUSED || x->is_probe || !x->port ||
+		    x->last_us < since_us)
+			continue;
+		(void)ip_str(&x->address, own);
+		(void)ip_str(&x->peer, peer);
+		format_connection_key(is_egress ? own : peer, is_egress ? peer : own, x->port,
+				      allow_log_format_protocol(x, protocol), key);
+		(void)json_object_set_new(links, key, json_true());
+	}
+}
+
+static void find_logged_refusals(int64_t since_us, json_t *links)
+{
+	AUTO(strlist_clear) struct strlist networks = { 0 };
+
+	allow_log_list_networks(&networks);
+	for (size_t i = 0; i < networks.n; i++)
+		add_logged_refusals(networks.v[i], since_us, links);
+}
+
 json_t *connections_wait_refused(const json_t *rows, int seconds)
 {
 	AUTO_JSON json_t *own = collect_container_addresses(rows, NULL, 0);
 	AUTO_FD int fd = open_tcp_reset_capture();
 	struct pollfd heard = { .fd = fd, .events = POLLIN };
 	const time_t end = time(NULL) + seconds;
+	/* The page pauses between two requests. */
+	const int64_t since_us = allow_log_now() - 3 * US_PER_S;
+	time_t read_logs_at = 0;
 	json_t *links = json_object();
 	struct refused_connection is;
 	uint8_t packet[128];
@@ -339,6 +379,10 @@ json_t *connections_wait_refused(const json_t *rows, int seconds)
 	       poll(&heard, 1, 1000) >= 0) {
 		const ssize_t len = heard.revents ? recv(fd, packet, sizeof(packet), 0) : 0;
 
+		if (read_logs_at != time(NULL)) {
+			read_logs_at = time(NULL);
+			find_logged_refusals(since_us, links);
+		}
 		if (len <= 0 || !connections_parse_tcp_reset(packet, (size_t)len, &is) ||
 		    (!json_object_get(own, is.server) && !json_object_get(own, is.client)))
 			continue;

@@ -33,7 +33,7 @@ struct refused_connection {
 json_t *connections_list(const json_t *rows, char *const *networks, int n);
 
 /*
- * Waits up to @seconds for a refused connection from or to a container. Return: {"10.1.0.2 10.1.0.3
+ * Waits up to @seconds for a refused connection from or to a container, also by an allow-list. Return: {"10.1.0.2 10.1.0.3
  * 80/tcp": true}, owned by the caller; {} on timeout, or without permission to capture.
  */
 json_t *connections_wait_refused(const json_t *rows, int seconds);

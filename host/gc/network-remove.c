@@ -25,6 +25,7 @@
 #include "lib/base/file.h"
 #include "lib/base/text.h"
 #include "lib/interface/vlan-parent.h"
+#include "lib/firewall/lists/allow-logger.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"
 #include "lib/network/conflist.h"
@@ -176,6 +177,7 @@ int network_remover_remove(const struct network_remover *remover, const struct n
 		return r;
 	address_record_remove(net->name);
 	lookup_log_remove(net->name);
+	allow_logger_set_mode(net->name, ALLOW_LOG_NO_LIST);
 	if (net->origin == NETWORK_OURS && !net->config_only &&
 	    is_cluster_network(remover->env, net)) {
 		r = cluster_network_remove(remover->env, net, remover->force, e);

@@ -2,122 +2,154 @@
 /* allow-refusals - see allow-refusals.h */
 #include "host/inventory/allow-refusals.h"
 
-#include <errno.h>
 #include <linux/netlink.h>
 #include <netinet/in.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
+#include "host/base/progress-and-warnings.h"
+#include "host/inventory/allow-history.h"
 #include "host/inventory/inventory.h"
+#include "host/inventory/search-twins.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
-#include "lib/base/ip-protocol.h"
-#include "lib/base/json-reader.h"
 #include "lib/base/memory.h"
 #include "lib/firewall/lists/allow-match.h"
-#include "lib/firewall/lists/allow-rules.h"
 #include "lib/kernel/nl.h"
 #include "lib/names/address-record.h"
-#include "lib/names/lookup-log.h"
+#include "lib/names/dns-wire.h"
 #include "lib/network/allow-options.h"
 #include "lib/network/network.h"
 
-struct refusal {
-	struct ip_addr container, peer;
-	uint8_t protocol;
-	uint16_t port; /* 0: not recorded for this protocol */
-	int64_t time;  /* of the last one, in seconds since 1970 */
-};
-
-/* The report about one direction. */
 struct report {
 	const struct network *net;
-	const struct attachment_inventory *inventory;
-	enum allow_direction direction;
 	struct nl *route, *nft;
-	struct allow_list list, suggested;
-	struct lookup_record *lookups;
-	size_t n_lookups;
+	struct allow_history history;
 	struct address_record addresses;
-	struct refusal *refusals;
-	size_t n, capacity;
-	uint8_t family; /* of the set that is being read */
-	bool has_port;
-	json_t *rows; /* borrowed */
+	struct search_twins twins;
+	json_t *rows;
+	/* Of the direction that is being reported. */
+	enum allow_direction direction;
+	struct allow_list list, suggested;
+	size_t n_by_connections; /* the first entries of @suggested, which owe nothing to lookups */
+	bool is_full;		 /* an entry did not fit */
 };
 
 static void report_clear(struct report *p)
 {
 	nl_closep(&p->route);
 	nl_closep(&p->nft);
+	allow_history_clear(&p->history);
+	address_record_clear(&p->addresses);
+	search_twins_clear(&p->twins);
+	json_decref(p->rows);
 	allow_list_clear(&p->list);
 	allow_list_clear(&p->suggested);
-	free(p->lookups);
-	address_record_clear(&p->addresses);
-	free(p->refusals);
 }
 
-/* ---- the kernel's sets ------------------------------------------------------ */
-
-static int collect_refusal(const struct nft_elem *elem, void *data)
-{
-	struct report *p = data;
-	const size_t size = ip_size(p->family);
-	const uint8_t *rest = elem->key.b + 2 * size;
-	struct refusal x = { .container.family = p->family,
-			     .peer.family = p->family,
-			     .protocol = *rest,
-			     .time = time(NULL) - ALLOW_REFUSED_TIMEOUT_S + elem->expires_s };
-	const bool is_egress = p->direction == ALLOW_EGRESS;
-
-	memcpy(is_egress ? x.container.b : x.peer.b, elem->key.b, size);
-	memcpy(is_egress ? x.peer.b : x.container.b, elem->key.b + size, size);
-	if (p->has_port)
-		x.port = (uint16_t)(rest[4] << 8 | rest[5]);
-	p->refusals = array_grow(p->refusals, p->n, &p->capacity, sizeof(x));
-	p->refusals[p->n++] = x;
-
-	return 0;
-}
-
-static int compare_refusals(const void *a, const void *b)
-{
-	const struct refusal *x = a, *y = b;
-
-	return ip_cmp(&x->container, &y->container) ?: ip_cmp(&x->peer, &y->peer) ?: (x->protocol - y->protocol) ?: (x->port - y->port);
-}
-
-/* A repeated dump yields duplicates, which sorting puts next to each other. */
-static int read_refusals(struct report *p, struct err *e)
-{
-	int r = 0;
-
-	for (int i = 0; r >= 0 && i < 4; i++) {
-		struct allow_set s;
-
-		p->family = i < 2 ? AF_INET : AF_INET6;
-		p->has_port = i % 2;
-		allow_init_refused_set(&s, p->net->name, p->direction, p->family, p->has_port);
-		r = nft_dump_elems_complete(p->nft, &s.set, collect_refusal, p, e);
-	}
-	if (p->n > 0)
-		qsort(p->refusals, p->n, sizeof(*p->refusals), compare_refusals);
-
-	return r < 0 ? r : 0;
-}
-
-static int read_report(struct report *p, struct err *e)
+static int read_report(struct report *p, const struct attachment_inventory *inventory,
+		       struct err *e)
 {
 	int r;
 
 	if ((r = nl_open(NETLINK_ROUTE, &p->route, e)) < 0 ||
-	    (r = nl_open(NETLINK_NETFILTER, &p->nft, e)) < 0 || (r = read_refusals(p, e)) < 0 ||
-	    p->direction != ALLOW_EGRESS ||
-	    (r = lookup_log_read(p->net->name, &p->lookups, &p->n_lookups, e)) < 0)
+	    (r = nl_open(NETLINK_NETFILTER, &p->nft, e)) < 0 ||
+	    (r = allow_history_read(p->nft, p->net, inventory, &p->history, e)) < 0)
 		return r;
 
 	return address_record_read(p->net->name, &p->addresses, e);
+}
+
+/* Iterate over the events of one kind.  @x: NULL at first.  Return: false after the last. */
+static bool next_event(const struct report *p, enum allow_log_kind kind,
+		       const struct allow_log_entry **x)
+{
+	const struct allow_log_entries *events = &p->history.events;
+
+	for (size_t i = *x ? (size_t)(*x - events->v) + 1 : 0; i < events->n; i++)
+		if (events->v[i].kind == kind) {
+			*x = &events->v[i];
+			return true;
+		}
+
+	return false;
+}
+
+static struct allow_flow make_flow(const struct report *p, const struct allow_log_entry *x)
+{
+	struct allow_flow f = { .peer = x->peer, .protocol = x->protocol, .port = x->port };
+
+	if (x->kind == ALLOW_LOG_EGRESS)
+		allow_flow_locate(p->route, &f, false);
+
+	return f;
+}
+
+/* ---- names ----------------------------------------------------------------- */
+
+/* Containers choose the names, and could make one look like a keyword, a wildcard or a command. */
+static bool parse_plain_name(const char *name, struct allow_entry *ret)
+{
+	return *name != '*' && allow_entry_parse(name, ALLOW_EGRESS, ret, NULL) == 0 &&
+	       ret->kind == ALLOW_NAME && strcmp(ret->name, name) == 0;
+}
+
+/* @f: NULL for an entry with any ports. */
+static bool has_name(const struct allow_list *list, const char *name, const struct allow_flow *f)
+{
+	for (size_t i = 0; name && i < list->n; i++)
+		if (allow_entry_matches_name(&list->entries[i], name) &&
+		    (!f || allow_name_could_permit(&list->entries[i], f)))
+			return true;
+
+	return false;
+}
+
+static bool is_same_container(const struct allow_log_entry *a, const struct allow_log_entry *b)
+{
+	return strcmp(a->container.name, b->container.name) == 0;
+}
+
+/* A lookup keeps only its latest addresses, and the record has the others. */
+static bool has_had_address(const struct report *p, const char *name, const struct ip_addr *ip)
+{
+	size_t low = 0, high = p->addresses.n;
+
+	while (low < high) {
+		const size_t middle = (low + high) / 2;
+
+		if (ip_cmp(&p->addresses.v[middle].ip, ip) < 0)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	for (; low < p->addresses.n && ip_equal(&p->addresses.v[low].ip, ip); low++)
+		if (strcmp(p->addresses.v[low].name, name) == 0)
+			return true;
+
+	return false;
+}
+
+static bool has_led_to(const struct report *p, const struct allow_log_entry *lookup,
+		       const struct allow_log_entry *connection)
+{
+	return is_same_container(lookup, connection) &&
+	       (allow_log_has_address(lookup, &connection->peer) ||
+		has_had_address(p, lookup->name, &connection->peer));
+}
+
+/* Return: the name by which the container knew the peer, if it is fit for a list; or NULL. */
+static const char *find_peer_name(const struct report *p, const struct allow_log_entry *x)
+{
+	const struct allow_log_entry *lookup = NULL;
+	const char *name = x->name;
+	struct allow_entry entry;
+
+	while (!*name && x->kind == ALLOW_LOG_EGRESS && next_event(p, ALLOW_LOG_LOOKUP, &lookup))
+		if (has_led_to(p, lookup, x))
+			name = lookup->name;
+
+	return parse_plain_name(name, &entry) ? name : NULL;
 }
 
 /* Return: the listed name that has had the address of @f, if no set has it any more; or NULL. */
@@ -131,218 +163,257 @@ static const char *find_expired_name(const struct report *p, const struct allow_
 		       : NULL;
 }
 
-/* ---- rows ------------------------------------------------------------------- */
+/* ---- connections ----------------------------------------------------------- */
 
-/* The log of lookups still has the name of a container that has exited. */
-static const char *find_container_name(const struct report *p, const struct ip_addr *ip,
-				       char buf[IP_STRLEN])
+static void suggest(struct report *p, const struct allow_entry *entry)
 {
-	size_t n;
-	struct inventory_endpoint *const *v =
-		inventory_network_endpoints(p->inventory, p->net->name, &n);
-
-	for (size_t i = 0; i < n; i++)
-		for (size_t k = 0; k < v[i]->n_ips; k++)
-			if (ip_equal(&v[i]->ips[k].addr, ip))
-				return v[i]->name;
-	for (size_t i = 0; i < p->n_lookups; i++)
-		if (ip_equal(&p->lookups[i].client, ip))
-			return p->lookups[i].container;
-
-	return ip_str(ip, buf);
+	p->is_full |= allow_list_add(&p->suggested, entry, NULL) < 0;
 }
 
-/* @f: NULL to ask whether @name may be resolved. */
-static bool has_name(const struct allow_list *list, const char *name, const struct allow_flow *f)
+/* @entry: NULL if no entry would help.  Events that differ only in their verdict get one row. */
+static void add_row(struct report *p, const struct allow_log_entry *x, const char *name,
+		    const struct allow_entry *entry, bool is_expired)
 {
-	for (size_t i = 0; name && i < list->n; i++)
-		if (allow_entry_matches_name(&list->entries[i], name) &&
-		    (!f || allow_name_could_permit(&list->entries[i], f)))
-			return true;
+	char address[IP_STRLEN], text[ALLOW_ENTRY_STRLEN], protocol[ALLOW_LOG_PROTOCOL_STRLEN];
+	char container[ALLOW_LOG_ESCAPED_STRLEN];
+	AUTO_JSON json_t *row =
+		json_pack("{s:s, s:s, s:s, s:s, s:i, s:s, s:s}", "Container",
+			  allow_log_escape(x->container.name, container), "Direction",
+			  p->direction == ALLOW_EGRESS ? "egress" : "ingress", "Name", name ?: "",
+			  "Address", x->kind == ALLOW_LOG_LOOKUP ? "" : ip_str(&x->peer, address),
+			  "Port", x->port, "Protocol", allow_log_format_protocol(x, protocol),
+			  "Entry", entry ? allow_entry_format(entry, text) : "");
 
-	return name && !f && allow_list_resolves_all(list);
+	if (is_expired)
+		json_object_set_new(row, "Expired", json_true());
+	if (!json_equal(row, json_array_get(p->rows, json_array_size(p->rows) - 1)))
+		json_array_append(p->rows, row);
 }
 
-static json_t *format_protocol(uint8_t protocol)
+static void add_connection(struct report *p, const struct allow_log_entry *x)
 {
-	const char *name =
-		ip_protocol_find_name(protocol == IPPROTO_ICMPV6 ? IPPROTO_ICMP : protocol);
-
-	return name ? json_string(name) : json_sprintf("%u", protocol);
-}
-
-/* @entry: NULL if no entry would help. */
-static void add_row(struct report *p, const char *container, const struct refusal *x,
-		    const char *name, const struct allow_entry *entry)
-{
-	char address[IP_STRLEN], text[ALLOW_ENTRY_STRLEN];
-
-	json_array_append_new(p->rows,
-			      json_pack("{s:s, s:s, s:s, s:s, s:i, s:o, s:s}", "Container",
-					container, "Direction",
-					p->direction == ALLOW_EGRESS ? "egress" : "ingress", "Name",
-					name ?: "", "Address", x ? ip_str(&x->peer, address) : "",
-					"Port", x ? x->port : 0, "Protocol",
-					x ? format_protocol(x->protocol) : json_string("dns"),
-					"Entry", entry ? allow_entry_format(entry, text) : ""));
-	/* A full list stays as it is. */
-	if (entry)
-		(void)allow_list_add(&p->suggested, entry, NULL);
-}
-
-/* @listed: may be a wildcard, so a name from the lookup log is preferred. */
-static void add_expired(struct report *p, const struct refusal *x, const struct allow_flow *f,
-			const char *listed)
-{
-	const char *name = lookup_log_find_name(p->lookups, p->n_lookups, &x->peer);
-	char address[IP_STRLEN];
-
-	add_row(p, find_container_name(p, &x->container, address), x,
-		has_name(&p->list, name, f) ? name : listed, NULL);
-	json_object_set_new(json_array_get(p->rows, json_array_size(p->rows) - 1), "Expired",
-			    json_true());
-}
-
-static void add_connection(struct report *p, const struct refusal *x)
-{
-	struct allow_flow f = { .peer = x->peer, .protocol = x->protocol, .port = x->port };
-	const char *name = lookup_log_find_name(p->lookups, p->n_lookups, &x->peer);
-	char address[IP_STRLEN];
+	const struct allow_flow f = make_flow(p, x);
+	const char *name = find_peer_name(p, x), *expired = find_expired_name(p, &f);
+	const bool is_excepted = allow_list_find_exception(&p->list, &f);
 	struct allow_entry entry;
-	const char *expired;
-	bool is_excepted;
 
-	if (p->direction == ALLOW_EGRESS)
-		allow_flow_locate(p->route, &f, false);
-	expired = find_expired_name(p, &f);
-	if (expired) {
-		add_expired(p, x, &f, expired);
-		return;
-	}
-	is_excepted = allow_list_find_exception(&p->list, &f);
+	/* @expired may be a wildcard.  What an earlier audit has passed was not refused. */
+	if (expired && (x->verdict == ALLOW_LOG_REFUSED || allow_conf_is_audit(p->net->conf)))
+		add_row(p, x, has_name(&p->list, name, &f) ? name : expired, NULL, true);
 	if (allow_list_permits(&p->list, &f) || (!is_excepted && has_name(&p->list, name, &f)) ||
 	    allow_list_find_recorded_name(&p->list, &p->addresses, &f))
 		return;
 	entry = allow_suggest_entry(&f, name);
-	add_row(p, find_container_name(p, &x->container, address), x, name,
-		is_excepted ? NULL : &entry);
+	add_row(p, x, name, is_excepted ? NULL : &entry, false);
+	if (!is_excepted)
+		suggest(p, &entry);
 }
 
-/* A row for a name, unless the suggested list lets it resolve already. */
-static void add_lookup(struct report *p, const struct lookup_record *record)
+/* ---- lookups --------------------------------------------------------------- */
+
+/*
+ * A name that shares its address with another, or has a private one, is not in the entry of its
+ * connections.  @entry: the name; keeps the ports of the last suggestion
+ */
+static void suggest_ports_of_connections(struct report *p, const struct allow_log_entry *lookup,
+					 struct allow_entry *entry)
 {
+	for (const struct allow_log_entry *x = NULL; next_event(p, ALLOW_LOG_EGRESS, &x);) {
+		struct allow_entry of_flow;
+		struct allow_flow f;
+
+		if (!has_led_to(p, lookup, x))
+			continue;
+		f = make_flow(p, x);
+		of_flow = allow_suggest_entry(&f, lookup->name);
+		if (!of_flow.protocol ||
+		    (allow_list_resolves_all(&p->list) &&
+		     (of_flow.kind != ALLOW_NAME || allow_list_permits(&p->list, &f))))
+			continue;
+		entry->protocol = of_flow.protocol;
+		entry->first_port = entry->last_port = of_flow.first_port;
+		suggest(p, entry);
+	}
+}
+
+/* Connections that other entries allow are not logged, so those entries tell the ports. */
+static void suggest_ports_of_list(struct report *p, const struct allow_log_entry *lookup,
+				  struct allow_entry *entry)
+{
+	for (size_t i = 0; i < lookup->n_addresses; i++) {
+		struct allow_flow f = { .peer = lookup->addresses[i] };
+
+		allow_flow_locate(p->route, &f, false);
+		for (size_t k = 0; k < p->list.n; k++) {
+			struct allow_entry other = p->list.entries[k];
+			const struct allow_list alone = { true, &other, 1 };
+
+			f.protocol = other.protocol;
+			f.port = other.first_port;
+			if (!other.protocol ||
+			    (!allow_list_permits(&alone, &f) &&
+			     !allow_list_find_recorded_name(&alone, &p->addresses, &f)))
+				continue;
+			entry->protocol = other.protocol;
+			entry->first_port = other.first_port;
+			entry->last_port = other.last_port;
+			suggest(p, entry);
+		}
+	}
+}
+
+/* Whether the job may fail without the name.  An audit has shown which names exist. */
+static bool is_needed(const struct report *p, const struct allow_log_entry *lookup)
+{
+	struct ip_addr ip;
+
+	if (dns_parse_reverse_name(lookup->name, &ip))
+		return false;
+	if (lookup->verdict != ALLOW_LOG_REFUSED)
+		return lookup->has_records;
+	for (const struct allow_log_entry *x = NULL; next_event(p, ALLOW_LOG_LOOKUP, &x);)
+		if (x->verdict == ALLOW_LOG_AUDITED && !x->has_records &&
+		    strcmp(x->name, lookup->name) == 0)
+			return false;
+
+	return !search_twins_match(&p->twins, &p->history.events, lookup);
+}
+
+static void add_lookup(struct report *p, const struct allow_log_entry *lookup)
+{
+	const struct allow_list known = { true, p->suggested.entries, p->n_by_connections };
 	struct allow_entry entry;
 
-	/* In audit mode the name was forwarded, and without an address it does not exist. */
-	if (!record->is_unlisted || has_name(&p->suggested, record->name, NULL) ||
-	    (allow_conf_is_audit(p->net->conf) && record->n_addresses == 0) ||
-	    allow_entry_parse(record->name, ALLOW_EGRESS, &entry, NULL) < 0)
+	if (!parse_plain_name(lookup->name, &entry) || has_name(&known, lookup->name, NULL) ||
+	    !is_needed(p, lookup))
 		return;
-	add_row(p, record->container, NULL, record->name, &entry);
+	suggest_ports_of_connections(p, lookup, &entry);
+	if (allow_list_resolves_all(&p->list) || lookup->verdict == ALLOW_LOG_ALLOWED)
+		return;
+	if (!entry.protocol)
+		suggest_ports_of_list(p, lookup, &entry);
+	add_row(p, lookup, lookup->name, &entry, false);
 }
 
-static int add_direction(struct report *p, json_t *lists, struct err *e)
+/* Last, so that a name gets all ports only if no container has shown one. */
+static void suggest_names_without_ports(struct report *p, size_t first_row)
 {
-	const bool is_egress = p->direction == ALLOW_EGRESS;
-	AUTO_FREE char *list = NULL, *suggested = NULL;
-	int r;
+	for (size_t i = first_row; i < json_array_size(p->rows); i++) {
+		const char *name =
+			json_string_value(json_object_get(json_array_get(p->rows, i), "Name"));
+		struct allow_entry entry;
 
-	allow_conf_get_list(p->net->conf, p->direction, &p->list);
-	allow_conf_get_list(p->net->conf, p->direction, &p->suggested);
+		if (!has_name(&p->suggested, name, NULL) && parse_plain_name(name, &entry))
+			suggest(p, &entry);
+	}
+}
+
+/* ---- the report ------------------------------------------------------------ */
+
+static void add_direction(struct report *p, enum allow_direction direction, json_t *lists)
+{
+	const bool is_egress = direction == ALLOW_EGRESS;
+	const enum allow_log_kind kind = is_egress ? ALLOW_LOG_EGRESS : ALLOW_LOG_INGRESS;
+	AUTO_FREE char *list = NULL, *suggested = NULL;
+	size_t first_lookup_row;
+
+	p->direction = direction;
+	allow_list_clear(&p->list);
+	allow_list_clear(&p->suggested);
+	allow_conf_get_list(p->net->conf, direction, &p->list);
+	allow_conf_get_list(p->net->conf, direction, &p->suggested);
 	if (!p->list.is_set)
-		return 0;
-	if ((r = read_report(p, e)) < 0)
-		return r;
-	for (size_t i = 0; i < p->n; i++)
-		if (i == 0 || compare_refusals(&p->refusals[i - 1], &p->refusals[i]) != 0)
-			add_connection(p, &p->refusals[i]);
-	for (size_t i = 0; i < p->n_lookups; i++)
-		add_lookup(p, &p->lookups[i]);
+		return;
+	for (const struct allow_log_entry *x = NULL; next_event(p, kind, &x);)
+		add_connection(p, x);
+	p->n_by_connections = p->suggested.n;
+	first_lookup_row = json_array_size(p->rows);
+	for (const struct allow_log_entry *x = NULL; next_event(p, ALLOW_LOG_LOOKUP, &x);)
+		if (is_egress)
+			add_lookup(p, x);
+	suggest_names_without_ports(p, first_lookup_row);
 	list = allow_list_format(&p->list);
 	suggested = allow_list_format(&p->suggested);
 	json_object_set_new(lists, is_egress ? "Egress" : "Ingress", json_string(list));
 	json_object_set_new(lists, is_egress ? "SuggestedEgress" : "SuggestedIngress",
 			    json_string(suggested));
+}
 
-	return 1;
+/* A template prints only the list, so each reason is a warning too. */
+static json_t *report_gaps(struct report *p)
+{
+	json_t *reasons = json_array();
+
+	if (p->is_full)
+		strlist_add(&p->history.gaps, "more entries are needed than a list can have");
+	for (size_t i = 0; i < p->history.gaps.n; i++) {
+		notice_warn("the suggested list of network %s is cut short: %s", p->net->name,
+			    p->history.gaps.v[i]);
+		json_array_append_new(reasons, json_string(p->history.gaps.v[i]));
+	}
+
+	return reasons;
 }
 
 int allow_refusals_add_to_inspect(const struct network *net,
 				  const struct attachment_inventory *inventory, json_t *doc,
 				  struct err *e)
 {
-	AUTO_JSON json_t *lists =
-		json_pack("{s:s}", "Mode", allow_conf_is_audit(net->conf) ? "audit" : "enforce");
-	AUTO_JSON json_t *rows = json_array();
-	bool has_list = false;
+	AUTO(report_clear) struct report p = { .net = net, .rows = json_array() };
+	json_t *lists;
+	int r;
 
-	for (enum allow_direction d = ALLOW_EGRESS; d <= ALLOW_INGRESS; d++) {
-		AUTO(report_clear)
-		struct report p = {
-			.net = net, .inventory = inventory, .direction = d, .rows = rows
-		};
-		const int r = add_direction(&p, lists, e);
-
-		if (r < 0)
-			return r;
-		has_list |= r > 0;
-	}
-	json_object_set(lists, "Refused", rows);
-	if (has_list)
-		json_object_set(doc, "AllowLists", lists);
+	if (!allow_conf_has_list(net->conf, ALLOW_EGRESS) &&
+	    !allow_conf_has_list(net->conf, ALLOW_INGRESS))
+		return 0;
+	if ((r = read_report(&p, inventory, e)) < 0)
+		return r;
+	search_twins_init(&p.twins, net->name);
+	lists = json_pack("{s:s}", "Mode", allow_conf_is_audit(net->conf) ? "audit" : "enforce");
+	add_direction(&p, ALLOW_EGRESS, lists);
+	add_direction(&p, ALLOW_INGRESS, lists);
+	json_object_set(lists, "Refused", p.rows);
+	json_object_set_new(lists, "Incomplete", report_gaps(&p));
+	json_object_set_new(doc, "AllowLists", lists);
 
 	return 0;
 }
 
-static bool has_had_address(const struct report *p, const char *name, const struct ip_addr *ip)
-{
-	for (size_t i = 0; i < p->addresses.n; i++)
-		if (ip_equal(&p->addresses.v[i].ip, ip) &&
-		    strcmp(p->addresses.v[i].name, name) == 0)
-			return true;
+/* ---- for `heddle why` ------------------------------------------------------ */
 
-	return false;
-}
-
-static bool is_address_of(const struct inventory_endpoint *ep, const struct ip_addr *ip)
+static bool is_event_of(const struct inventory_endpoint *ep, const struct allow_log_entry *x)
 {
+	if (*x->container.link && *ep->host_ifname)
+		return strcmp(x->container.link, ep->host_ifname) == 0;
 	for (size_t i = 0; i < ep->n_ips; i++)
-		if (ip_equal(&ep->ips[i].addr, ip))
+		if (ip_equal(&ep->ips[i].addr, &x->address))
 			return true;
 
 	return false;
-}
-
-/* Return: 0 if the log has none. */
-static int64_t find_last_lookup(const struct report *p, const struct inventory_endpoint *client,
-				const char *name)
-{
-	for (const struct lookup_record *x = p->lookups; x < p->lookups + p->n_lookups; x++)
-		if (is_address_of(client, &x->client) && strcmp(x->name, name) == 0)
-			return x->time;
-
-	return 0;
 }
 
 bool allow_refusals_find_expired(const struct network *net, const struct inventory_endpoint *client,
 				 const char *name, struct allow_flow *flow)
 {
-	AUTO(report_clear) struct report p = { .net = net, .direction = ALLOW_EGRESS };
-	int64_t looked_up;
+	AUTO(report_clear) struct report p = { .net = net };
+	int64_t looked_up_us = 0;
 
 	allow_conf_get_list(net->conf, ALLOW_EGRESS, &p.list);
 	if (!allow_list_has_kind(&p.list, ALLOW_NAME) || allow_conf_is_audit(net->conf) ||
-	    read_report(&p, NULL) < 0)
+	    read_report(&p, NULL, NULL) < 0)
 		return false;
-	looked_up = find_last_lookup(&p, client, name);
-	for (const struct refusal *x = p.refusals; x < p.refusals + p.n; x++) {
-		struct allow_flow f = { .peer = x->peer, .protocol = x->protocol, .port = x->port };
+	for (const struct allow_log_entry *x = NULL; next_event(&p, ALLOW_LOG_LOOKUP, &x);)
+		if (is_event_of(client, x) && strcmp(x->name, name) == 0 &&
+		    x->last_us > looked_up_us)
+			looked_up_us = x->last_us;
+	for (const struct allow_log_entry *x = NULL; next_event(&p, ALLOW_LOG_EGRESS, &x);) {
+		struct allow_flow f;
 
-		if (!is_address_of(client, &x->container) || x->time < looked_up ||
-		    x->protocol != flow->protocol || (flow->port && x->port != flow->port) ||
-		    !has_had_address(&p, name, &x->peer))
+		if (!is_event_of(client, x) || x->verdict != ALLOW_LOG_REFUSED ||
+		    x->last_us < looked_up_us || x->protocol != flow->protocol ||
+		    (flow->port && x->port != flow->port) || !has_had_address(&p, name, &x->peer))
 			continue;
-		allow_flow_locate(p.route, &f, false);
+		f = make_flow(&p, x);
 		if (has_name(&p.list, name, &f) && find_expired_name(&p, &f)) {
 			*flow = f;
 			return true;

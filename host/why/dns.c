@@ -47,6 +47,7 @@
 #include "lib/base/memory.h"
 #include "lib/base/text.h"
 #include "lib/base/well-known-paths.h"
+#include "lib/firewall/lists/allow-logger.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
@@ -671,19 +672,11 @@ static bool choose_host_address(struct why *w)
 	       why_find_host_address(w, AF_INET6, &w->ip);
 }
 
-bool diagnose_name_resolution(struct why *w)
+static bool resolve_target(struct why *w)
 {
 	struct resolver_result result = { 0 };
 	struct err e = { 0 };
 
-	if (ip_parse(w->host, &w->ip) == 0)
-		return false;
-	if (!*w->host)
-		return !choose_host_address(w) && why_blame(w, CAUSE_NO_ADDRESS);
-	if (w->from_outside)
-		return why_blame(w, CAUSE_NAME_OUTSIDE);
-	if (diagnose_expired_address(w))
-		return true;
 	if (resolve_name(w->client.is_container || w->client.pid ? &w->client : NULL, w->host,
 			 &result, &e) < 0)
 		return why_blame(w, CAUSE_NAME_FILES, e.msg);
@@ -697,4 +690,23 @@ bool diagnose_name_resolution(struct why *w)
 	w->from_dns = !w->from_hosts;
 
 	return w->from_hosts && is_hosts_entry_stale(w, &result.listed);
+}
+
+bool diagnose_name_resolution(struct why *w)
+{
+	bool has_ended;
+
+	if (ip_parse(w->host, &w->ip) == 0)
+		return false;
+	if (!*w->host)
+		return !choose_host_address(w) && why_blame(w, CAUSE_NO_ADDRESS);
+	if (w->from_outside)
+		return why_blame(w, CAUSE_NAME_OUTSIDE);
+	if (diagnose_expired_address(w))
+		return true;
+	allow_logger_mark_probe(w->host, true);
+	has_ended = resolve_target(w);
+	allow_logger_mark_probe(w->host, false);
+
+	return has_ended;
 }

@@ -46,6 +46,8 @@
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/memory.h"
+#include "lib/firewall/lists/allow-logger.h"
 #include "lib/firewall/nft/nft-probe.h"
 #include "lib/firewall/nft/nft-rule.h"
 #include "lib/firewall/nft/nft.h"
@@ -533,11 +535,15 @@ int why_send_probe(struct packet *p, struct err *e)
 	if (r == 0 && p->ready)
 		p->ready(p->ctx, &run.traced);
 	if (r == 0) {
+		AUTO_FREE char *port = xasprintf(ALLOW_LOG_PROBE_PORT, p->from_port);
+
+		allow_logger_mark_probe(port, true);
 		send_raw_probe_packet(&run, false);
 		if (p->reply != PACKET_UNSENT || p->error == EPERM)
 			wait_for_probe_result(&run);
 		if (p->simulated_sender && p->reply == PACKET_ACCEPTED)
 			send_raw_probe_packet(&run, true);
+		allow_logger_mark_probe(port, false);
 	}
 	for (size_t i = 0; i < p->n_namespaces; i++) {
 		if (run.watches[i].events)

@@ -11,6 +11,7 @@
 #include "host/why/causes.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
+#include "lib/firewall/lists/allow-logger.h"
 #include "lib/kernel/netns.h"
 
 #define CONNECT_S 3
@@ -52,10 +53,14 @@ bool diagnose_full_tcp_handshake(struct why *w)
 	struct handshake h = { .w = w };
 	/* The machine outside is simulated, and receives no replies. */
 	const int netns = w->from_outside ? w->self : w->client.netns;
-	const int r = w->proto == IPPROTO_TCP
-			      ? netns_run_inside(netns, tcp_connect_and_await_close, &h, NULL)
-			      : 0;
+	char address[IP_STRLEN];
+	int r;
 
+	if (w->proto != IPPROTO_TCP)
+		return false;
+	allow_logger_mark_probe(ip_str(&w->ip, address), true);
+	r = netns_run_inside(netns, tcp_connect_and_await_close, &h, NULL);
+	allow_logger_mark_probe(address, false);
 	if (r < 0)
 		return why_blame(w, CAUSE_HANDSHAKE_FAILS, strerror(-r));
 

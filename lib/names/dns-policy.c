@@ -97,7 +97,7 @@ int dns_policy_fill_zone_entry(const struct cni_request *rq, struct zone_entry *
 		entry->via = text->via = allow_list_format_devices(&list);
 	entry->listed = text->listed = format_listed_names(&list);
 	if (allow_list_resolves_all(&list))
-		entry->list = entry->listed ? ZONE_LIST_RESOLVES_ALL : ZONE_LIST_NONE;
+		entry->list = entry->listed || is_audited ? ZONE_LIST_RESOLVES_ALL : ZONE_LIST_NONE;
 	else
 		entry->list = is_audited ? ZONE_LIST_AUDITED : ZONE_LIST_ENFORCED;
 	entry->internal = entry->list == ZONE_LIST_ENFORCED;

@@ -29,6 +29,7 @@
 #include "lib/cni/owner-tag.h"
 #include "lib/docker/dockerd-client.h"
 #include "lib/docker/endpoint-record.h"
+#include "lib/firewall/lists/allow-log.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
@@ -274,6 +275,18 @@ static int write_dns_names(const struct docker_endpoint *record,
 	return 0;
 }
 
+static void write_name_to_log(const struct docker_endpoint *record,
+			      const struct container_info *container)
+{
+	struct allow_log_container holder;
+	struct owner owner;
+
+	owner_init_attachment_tags(&owner, record->network, record->id, record->ifname);
+	holder = allow_log_make_container(owner.host_ifname, container->id,
+					  json_string_value(json_array_get(container->names, 0)));
+	allow_log_name_holder(record->network, &holder);
+}
+
 bool driver_find_container(const struct driver *d, const struct docker_endpoint *record,
 			   char **container, json_t *names)
 {
@@ -344,6 +357,7 @@ static int publish_dns_names(const struct driver *d, const struct docker_endpoin
 
 	if (r == -ENOENT)
 		return 0;
+	write_name_to_log(record, container);
 	if (r >= 0)
 		r = write_dns_names(record, container, e);
 

@@ -16,6 +16,7 @@
 #include "lib/base/memory.h"
 #include "lib/base/strlist.h"
 #include "lib/cni/container-name.h"
+#include "lib/firewall/lists/allow-log.h"
 #include "lib/names/address-record.h"
 #include "lib/names/dns-answer.h"
 #include "lib/names/dns-policy.h"
@@ -36,6 +37,7 @@ struct listed_query {
 	struct pending_record {
 		char *network;
 		struct lookup_record record;
+		struct allow_log_entry event;
 		struct strlist entry_names; /* of the entries that cover the name */
 	} * records;
 	size_t n_records;
@@ -47,7 +49,7 @@ struct listed_query {
 	size_t servfail_len;
 };
 
-/* ---- the lookup log -------------------------------------------------------- */
+/* ---- the logs -------------------------------------------------------------- */
 
 static struct lookup_record make_lookup_record(const struct zone_entry *entry, const char *name)
 {
@@ -64,13 +66,53 @@ static struct lookup_record make_lookup_record(const struct zone_entry *entry, c
 	return record;
 }
 
+static struct allow_log_entry make_log_event(const struct zone_entry *entry,
+					     const struct lookup_record *record)
+{
+	struct allow_log_entry event = { .last_us = allow_log_now(),
+					 .kind = ALLOW_LOG_LOOKUP,
+					 .address = record->client,
+					 .container = allow_log_container_of_zone(entry) };
+
+	if (record->is_unlisted)
+		event.verdict = entry->list == ZONE_LIST_AUDITED ? ALLOW_LOG_AUDITED
+								 : ALLOW_LOG_REFUSED;
+	snprintf(event.name, sizeof(event.name), "%s", record->name);
+
+	return event;
+}
+
+static void log_event(const char *network, const struct allow_log_entry *event)
+{
+	AUTO(allow_log_close) struct allow_log log = ALLOW_LOG_CLOSED;
+
+	if (allow_log_open(network, &log) == 0)
+		allow_log_add(&log, event);
+}
+
+/* Before the client gets the response, so that its connection finds the name. */
+static void log_response(struct pending_record *p, const uint8_t *response, size_t len,
+			 const struct dns_answer *answer)
+{
+	struct allow_log_entry *event = &p->event;
+
+	event->has_records = len >= DNS_HEADER && dns_rcode(response) == DNS_OK &&
+			     dns_get16(response + 6) > 0;
+	for (size_t i = 0; i < answer->n && i < ALLOW_LOG_ADDRESSES; i++)
+		event->addresses[event->n_addresses++] = answer->addresses[i];
+	log_event(p->network, event);
+}
+
 void forwarder_log_refusal(const struct dns_route *route)
 {
 	for (const struct dns_route_entry *at = route->v; at < route->v + route->n; at++) {
 		const struct lookup_record record = make_lookup_record(at->entry, route->name);
+		const struct allow_log_entry event = make_log_event(at->entry, &record);
 
-		if (at->entry->list != ZONE_LIST_NONE)
-			lookup_log_add(at->network, &record);
+		if (at->entry->list == ZONE_LIST_NONE)
+			continue;
+		lookup_log_add(at->network, &record);
+		log_event(at->network, &event);
 	}
 }
 
@@ -175,6 +217,8 @@ static void on_upstream_response(const uint8_t *response, size_t len, void *data
 	int r = dns_answer_parse(response, len, &answer);
 
 	log_addresses(q, &answer);
+	for (size_t i = 0; i < q->n_records; i++)
+		log_response(&q->records[i], response, len, &answer);
 	for (size_t i = 0; r == 0 && i < q->n_records; i++)
 		record_addresses(&q->records[i], &answer);
 	if (r == 0 ? answer.n == 0 || (q->sets.n == 0 && !q->is_audited) : q->sets.n == 0) {
@@ -274,14 +318,15 @@ static void bind_servers(const struct dns_route *route, bool are_hosts, struct u
 static void add_list_of_attachment(struct listed_query *q, const struct dns_route_entry *at,
 				   const char *name)
 {
+	const struct lookup_record record = make_lookup_record(at->entry, name);
 	char set[ALLOW_OBJECT_STRLEN];
 	struct allow_entry listed;
 	struct strlist *names;
 	size_t cursor = 0;
 
 	q->records = xreallocarray(q->records, q->n_records + 1, sizeof(*q->records));
-	q->records[q->n_records++] = (struct pending_record){ xstrdup(at->network),
-							      make_lookup_record(at->entry, name) };
+	q->records[q->n_records++] = (struct pending_record){ xstrdup(at->network), record,
+							      make_log_event(at->entry, &record) };
 	q->is_audited |= at->entry->list == ZONE_LIST_AUDITED;
 	names = &q->records[q->n_records - 1].entry_names;
 	while (dns_policy_find_listed(at->entry, name, &cursor, &listed)) {

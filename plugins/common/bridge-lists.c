@@ -2,10 +2,14 @@
 /* bridge-lists - see bridge-lists.h. */
 #include "plugins/common/bridge-lists.h"
 
+#include <stdio.h>
+
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/cni/container-name.h"
 #include "lib/cni/plugin-env.h"
 #include "lib/firewall/lists/allow-bridge.h"
+#include "lib/firewall/lists/allow-logger.h"
 #include "lib/firewall/lists/allow-rules.h"
 #include "plugins/common/iface-plugin.h"
 
@@ -36,12 +40,48 @@ static int prepare(struct plugin_call *call, bool is_routed, struct allow_lists 
 	return 1;
 }
 
+/* Before the rules, which name the logger's group, and before the container can send. */
+static void start_logging(const struct plugin_call *call, struct allow_lists *lists)
+{
+	const struct cni_request *rq = call->rq;
+	AUTO_FREE char *name = container_name_for_dns(rq->args, rq->container_id);
+	struct allow_logger_request request = {
+		.mode = lists->audit ? ALLOW_LOG_AUDIT : ALLOW_LOG_ENFORCE,
+		.holder = allow_log_make_container(rq->owner.host_ifname,
+						   plugin_env_get().engine_id ?: rq->container_id,
+						   name),
+	};
+
+	snprintf(request.network, sizeof(request.network), "%s", rq->network);
+	snprintf(request.bridge, sizeof(request.bridge), "%s", call->bridge.name);
+	for (size_t i = 0; call->made && i < call->made->n_ips && i < ALLOW_LOGGER_ADDRESSES; i++)
+		request.addresses[request.n_addresses++] = call->made->ips[i].address.addr;
+	allow_logger_watch(&request);
+	lists->log_group = allow_logger_get_group(rq->network);
+}
+
+/* Return: whether the logger has died.  @lists gets its group. */
+static bool read_logging(struct allow_lists *lists)
+{
+	AUTO(allow_log_close) struct allow_log log = ALLOW_LOG_CLOSED;
+
+	if (!allow_lists_have_keywords(lists) || allow_log_open(lists->network, &log) < 0)
+		return false;
+	lists->log_group = (uint16_t)log.header.source.group;
+
+	return allow_logger_is_dead(&log);
+}
+
 int bridge_lists_apply(struct plugin_call *call, bool is_routed, struct err *e)
 {
 	AUTO(allow_lists_clear) struct allow_lists lists = { 0 };
 	struct allow_bridge a;
 	int r = prepare(call, is_routed, &lists, &a, e);
 
+	if (r > 0 && allow_lists_have_keywords(&lists))
+		start_logging(call, &lists);
+	else if (r > 0 && a.prune && !a.is_add)
+		allow_logger_set_mode(lists.network, ALLOW_LOG_NO_LIST);
 	if (r > 0)
 		r = allow_bridge_apply(&a, e);
 	call->seals_port = r > 0;
@@ -61,12 +101,16 @@ int bridge_lists_check(struct plugin_call *call, bool is_routed, struct err *e)
 	struct err step = { 0 };
 	struct allow_bridge a;
 	int r = cni_check_is_strict(call->rq) ? prepare(call, is_routed, &lists, &a, &step) : 0;
+	const bool has_dead_logger = r > 0 && read_logging(&lists);
 
 	if (r > 0)
 		r = allow_bridge_check(&a, &step);
 	if (r > 0 && !allow_bridge_is_port_sealed(port))
 		return cni_check_report_mismatch(
 			e, "the port %s accepts IP packets, which bypass the allow-list", port);
+	if (r >= 0 && has_dead_logger)
+		return cni_check_report_mismatch(e, ALLOW_LOGGER_NAME
+						 " is not running: heddle repair starts it");
 
 	return r < 0 ? cni_check_merge_error(e, r, &step) : 0;
 }

@@ -51,13 +51,13 @@ networks_of() {
 	for pid; do readlink "/proc/$pid/ns/net" || :; done
 }
 
-# names_stop NETWORK…: stop heddle-ports, heddle-names and its supervisor.  The last two restart each other unless they are killed
+# names_stop NETWORK…: stop heddle-log, heddle-ports, heddle-names and its supervisor.  The last two restart each other unless they are killed
 # together.  On a systemd machine (systemd.bash) systemd would restart them, and they exit with the machine.
 names_stop() {
 	local pid network found=(none)
 	while ((${#found[@]})); do
 		found=()
-		for pid in $(pgrep -x '(names|ports)-keeper|heddle-(names|ports)' 2>/dev/null); do
+		for pid in $(pgrep -x '(names|ports)-keeper|heddle-(log|names|ports)' 2>/dev/null); do
 			network=$(networks_of "$pid")
 			[[ -z $network || " $* " != *" $network "* || ! /proc/$pid/ns/pid -ef /proc/self/ns/pid ]] || found+=("$pid")
 		done

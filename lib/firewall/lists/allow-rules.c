@@ -12,12 +12,13 @@
 #include "lib/base/err.h"
 #include "lib/base/json-reader.h"
 #include "lib/base/memory.h"
+#include "lib/firewall/lists/allow-logger.h"
 #include "lib/firewall/ruleset/mesh-addresses.h"
 #include "lib/firewall/nft/nft-rule.h"
 #include "lib/firewall/ruleset/ruleset.h"
 
 /* Raise it when the rules change, so that a repair replaces those of an earlier release. */
-#define RULES_VERSION 2
+#define RULES_VERSION 3
 
 #define MATCH_STRLEN 160
 
@@ -120,6 +121,20 @@ void allow_init_refused_set(struct allow_set *ret, const char *network,
 			has_port ? "" : "_other", family, ret->name);
 }
 
+void allow_init_dialled_set(struct allow_set *ret, const char *network, uint8_t family)
+{
+	*ret = (struct allow_set){
+		.set = { .table = &ruleset_inet_table,
+			 .name = ret->name,
+			 .comment = "for the log, before DNAT: client . port . server . port",
+			 .key = { get_ip_type(family), NFT_TYPE_PORT, get_ip_type(family),
+				  NFT_TYPE_PORT },
+			 .timeout_s = 60,
+			 .size = 4096 },
+	};
+	format_set_name(network, "dialled", "", family, ret->name);
+}
+
 void allow_init_name_set(struct allow_set *ret, const char *network,
 			 const struct allow_entry *entry, uint8_t family)
 {
@@ -196,8 +211,8 @@ static void compute_version(struct allow_rules *r)
 	const struct allow_lists *l = r->lists;
 	AUTO_FREE char *egress = allow_list_format(&l->egress),
 		       *ingress = allow_list_format(&l->ingress);
-	AUTO_FREE char *all = xasprintf("%d %d %s %s %s %s", RULES_VERSION, l->audit, r->bridge,
-					l->plain.name, egress, ingress);
+	AUTO_FREE char *all = xasprintf("%d %d %u %s %s %s %s", RULES_VERSION, l->audit,
+					l->log_group, r->bridge, l->plain.name, egress, ingress);
 	uint8_t digest[SHA256_DIGEST_LENGTH];
 	SHA256_CTX ctx;
 
@@ -247,7 +262,7 @@ void allow_rules_init(struct allow_rules *ret, const struct allow_lists *lists, 
 							 "host",      "published", "scope",
 							 "public",    "internet",  "lan",
 							 "refuse_out" };
-	const size_t sets_per_family = 7 + lists->egress.n;
+	const size_t sets_per_family = 8 + lists->egress.n;
 
 	*ret = (struct allow_rules){ .lists = lists, .bridge = bridge };
 	ret->sets = xcalloc(ARRAY_SIZE(families) * sets_per_family, sizeof(*ret->sets));
@@ -266,6 +281,9 @@ void allow_rules_init(struct allow_rules *ret, const struct allow_lists *lists, 
 			append_list_sets(ret, ALLOW_INGRESS, families[i]);
 		if (needs_scope(&lists->egress))
 			append_scope_sets(ret, families[i]);
+		if (lists->log_group)
+			allow_init_dialled_set(&ret->sets[ret->n_sets++], lists->network,
+					       families[i]);
 	}
 }
 
@@ -571,6 +589,33 @@ static void put_record_rules(const struct writer *w, uint8_t family)
 	     other.name, ip, original, ip);
 }
 
+/* Conntrack confirms a connection after its first packet, so audit mode logs only that one. */
+static void put_log_rules(const struct writer *w)
+{
+	static const uint8_t protocols[] = { IPPROTO_TCP, IPPROTO_UDP, IPPROTO_SCTP };
+	const struct allow_lists *l = w->r->lists;
+	char prefix[ALLOW_OBJECT_STRLEN];
+
+	for (size_t i = 0; i < ARRAY_SIZE(families); i++) {
+		struct allow_set dialled;
+
+		allow_init_dialled_set(&dialled, l->network, families[i]);
+		for (size_t k = 0; k < ARRAY_SIZE(protocols); k++)
+			RULE(w, "log",
+			     "ct status dnat meta l4proto %1$u update @%2$s { %3$s saddr . th "
+			     "sport . "
+			     "ct original %3$s daddr . ct original proto-dst }",
+			     protocols[k], dialled.name, get_ip_word(families[i]));
+	}
+	for (int is_dnat = 0; is_dnat < 2; is_dnat++)
+		RULE(w, "log", "ct status %s log prefix \"%s%c%c%c\" group %u",
+		     is_dnat ? "dnat ct status ! confirmed" : "! dnat,confirmed",
+		     allow_object_name(l->network, "", prefix),
+		     w->direction == ALLOW_INGRESS ? ALLOW_PREFIX_INGRESS : 'e',
+		     l->audit ? ALLOW_PREFIX_AUDIT : 'r', is_dnat ? ALLOW_PREFIX_DNAT : '-',
+		     l->log_group);
+}
+
 /* A reset for an invalid packet would end the allowed connection that it strayed from. */
 static void put_refuse_chain(struct writer *w)
 {
@@ -579,6 +624,8 @@ static void put_refuse_chain(struct writer *w)
 	RULE(w, "of no known connection", "ct state invalid %s", audit ? "accept" : "drop");
 	for (size_t i = 0; i < ARRAY_SIZE(families); i++)
 		put_record_rules(w, families[i]);
+	if (w->r->lists->log_group)
+		put_log_rules(w);
 	if (audit) {
 		RULE(w, "audit mode", "%s", w->direction == ALLOW_EGRESS ? "accept" : "return");
 		return;

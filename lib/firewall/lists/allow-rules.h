@@ -34,7 +34,8 @@ struct allow_lists {
 	const char *network; /* borrowed */
 	struct allow_list egress, ingress;
 	bool audit;
-	struct acl plain; /* "egress" without keywords; then @egress is not set */
+	uint16_t log_group; /* of NFLOG, for refused connections (allow-logger.h); 0: none */
+	struct acl plain;   /* "egress" without keywords; then @egress is not set */
 };
 
 /**
@@ -95,6 +96,12 @@ void allow_init_name_set(struct allow_set *ret, const char *network,
 #define ALLOW_REFUSED_TIMEOUT_S 86400
 void allow_init_refused_set(struct allow_set *ret, const char *network,
 			    enum allow_direction direction, uint8_t family, bool has_port);
+
+/*
+ * A logged packet has its destination after DNAT, so this set has what its client dialled:
+ * client . its port . address . port.
+ */
+void allow_init_dialled_set(struct allow_set *ret, const char *network, uint8_t family);
 
 /* Everything that a network's lists need in the kernel.  It must not be copied. */
 struct allow_rules {

@@ -124,6 +124,7 @@ static const struct {
 	{ "snat", IPS_SRC_NAT },
 	{ "dnat", IPS_DST_NAT },
 	{ "assured", IPS_ASSURED },
+	{ "confirmed", IPS_CONFIRMED },
 	{ "syn", 2 },
 	{ "rst", 4 },
 	{ "ack", 16 },
@@ -747,6 +748,17 @@ static void parse_limit_statement(struct parser *p)
 	nftnl_expr_set_u64(x, NFTNL_EXPR_LIMIT_UNIT, 1);
 }
 
+/* "PREFIX group N": send the packet to the receiver of an NFLOG group. */
+static void parse_log_statement(struct parser *p)
+{
+	struct nftnl_expr *x = add_nft_expr(p, "log", NULL, 0);
+	char prefix[TOKEN_SIZE];
+
+	nftnl_expr_set_str(x, NFTNL_EXPR_LOG_PREFIX, read_nft_rule_token(p, prefix));
+	expect_rule_tokens(p, "group");
+	nftnl_expr_set_u16(x, NFTNL_EXPR_LOG_GROUP, (uint16_t)parse_decimal(p));
+}
+
 static void parse_verdict_or_action(struct parser *p)
 {
 	char name[TOKEN_SIZE];
@@ -798,6 +810,8 @@ static void parse_nft_statement(struct parser *p)
 		parse_reject_statement(p);
 	else if (accept_rule_tokens(p, "limit rate over"))
 		parse_limit_statement(p);
+	else if (accept_rule_tokens(p, "log prefix"))
+		parse_log_statement(p);
 	else if (parse_nft_field_concat(p, f) == 0)
 		parse_verdict_or_action(p);
 	else if (accept_rule_tokens(p, "set"))

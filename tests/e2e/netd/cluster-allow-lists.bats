@@ -115,6 +115,7 @@ list_is() { [[ $(heddle "$1" network inspect web | jq -r '.[0].Options["allow-eg
 		container_attach "$host" c --network web --alias "$host"
 		will_reach "$host" c "$(host_ip x)"
 		container_misses "$host" c "$(host_ip z)"
+		[[ $(heddle "$host" network log web) == *" refused c to $(host_ip z)"* ]]
 	done
 
 	on_underlay ip link set b-eth0 nomaster

@@ -3,7 +3,7 @@
 #
 # heddle-names under a real systemd: it runs as its own service, whoever starts it
 #
-# covers: libexec/heddle-names.c libexec/names/{set-writer,sockets}.* lib/base/{helper-daemon,fd-passing}.* tests/lib/py/resolve.py
+# covers: libexec/heddle-names.c libexec/names/{set-writer,sockets}.* lib/base/{helper-daemon,fd-passing}.* tests/lib/py/resolve.py libexec/heddle-log.c
 
 # shellcheck disable=SC2016,SC2154 # for the inner shell; tests/lib sets variables
 bats_require_minimum_version 1.5.0
@@ -113,4 +113,30 @@ has_one_writer() { [[ $(on_machine a pgrep -xc names-sets) == 1 ]]; }
 	web_resolves ip-203-0-113-4.b.example 'NOERROR 203.0.113.4'
 	is_allowed 203.0.113.4
 	run ! on_machine a grep secret /run/asked
+}
+
+logger_pid() { on_machine a systemctl show -P MainPID heddle-log; }
+logger_runs_new_file() { [[ $(on_machine a readlink "/proc/$(logger_pid)/exe") == "$1" ]]; }
+# is_logged PORT: a connection to the gateway gets a line.  One is lost while the logger restarts.
+is_logged() {
+	not on_machine a ip netns exec web socat -u "TCP:10.81.0.1:$1,connect-timeout=20" - &&
+		[[ $(on_machine a heddle network log back) == *"refused web to 10.81.0.1:$1/tcp"* ]]
+}
+
+@test "the logger of a network with a list is a service that survives a kill and an upgrade, and ends with the list" {
+	local program
+	on_machine a ip netns add web
+	on_machine a heddle network create --subnet 10.81.0.0/24 --allow-egress none back
+	on_machine a heddle attach --network back web
+	is_logged 80
+	program=$(on_machine a readlink "/proc/$(logger_pid)/exe")
+	on_machine a sh -c 'cp "$0" "$0.new" && mv "$0.new" "$0"' "$program"
+	wait_for logger_runs_new_file "$program"
+	wait_for is_logged 81
+	[[ $(on_machine a heddle network log back) != *missing* ]]
+	on_machine a kill -KILL "$(logger_pid)"
+	wait_for eval '[[ $(on_machine a heddle network log back) == *"missing 1 gap"* ]]'
+	on_machine a heddle check web
+	on_machine a heddle network update --allow-egress all back
+	wait_for eval '[[ $(logger_pid) == 0 ]]'
 }

@@ -1,0 +1,314 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* network-log - see network-log.h */
+#include "cli/network-log.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "cli/print/time-parse.h"
+#include "host/networks/store.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/json.h"
+#include "lib/base/memory.h"
+#include "lib/firewall/lists/allow-logger.h"
+#include "lib/network/allow-options.h"
+#include "lib/network/driver-options.h"
+#include "lib/network/network.h"
+
+#define POLL_US	    250000
+#define REPEAT_US   (10 * US_PER_S) /* with --follow, between two lines about one entry */
+#define TIME_STRLEN 40
+
+struct log_view {
+	const char *network, *container;
+	int64_t since_us;
+	bool json, follow;
+	struct allow_log log;
+	json_t *printed; /* by the key of a line: [its count, when it was printed] */
+	bool has_warned;
+};
+
+static void log_view_clear(struct log_view *v)
+{
+	allow_log_close(&v->log);
+	json_decref(v->printed);
+}
+
+/* ---- lines ----------------------------------------------------------------- */
+
+/* RFC 3339, which --since reads: in UTC with microseconds for JSON, else in local time. */
+static const char *format_time(const struct log_view *v, int64_t us, char buf[TIME_STRLEN])
+{
+	const time_t seconds = (time_t)(us / US_PER_S);
+	struct tm tm = { 0 };
+	size_t len;
+
+	(void)(v->json ? gmtime_r(&seconds, &tm) : localtime_r(&seconds, &tm));
+	len = strftime(buf, TIME_STRLEN, "%Y-%m-%dT%H:%M:%S", &tm);
+	if (v->json)
+		snprintf(buf + len, TIME_STRLEN - len, ".%06dZ", (int)(us % US_PER_S));
+
+	return buf;
+}
+
+/* Whether a line is new, or its count has changed and it was last printed long enough ago. */
+static bool take_turn(struct log_view *v, const char *key, int64_t count)
+{
+	const json_t *last = json_object_get(v->printed, key);
+	const int64_t now = allow_log_now();
+
+	if (last && (json_integer_value(json_array_get(last, 0)) == count ||
+		     imaxabs(now - json_integer_value(json_array_get(last, 1))) < REPEAT_US))
+		return false;
+	json_object_set_new(v->printed, key,
+			    json_pack("[I, I]", (json_int_t)count, (json_int_t)now));
+
+	return true;
+}
+
+static json_t *format_row(const struct log_view *v, const struct allow_log_entry *x)
+{
+	static const char *const verdicts[] = { "allowed", "refused", "audit" };
+	char container[ALLOW_LOG_ESCAPED_STRLEN], id[ALLOW_LOG_ESCAPED_STRLEN];
+	char name[ALLOW_LOG_ESCAPED_STRLEN], protocol[ALLOW_LOG_PROTOCOL_STRLEN];
+	char first[TIME_STRLEN], last[TIME_STRLEN], own[IP_STRLEN], peer[IP_STRLEN];
+	const bool is_lookup = x->kind == ALLOW_LOG_LOOKUP;
+	json_t *answers = json_array();
+
+	for (size_t i = 0; i < x->n_addresses; i++)
+		json_array_append_new(answers, json_string(ip_str(&x->addresses[i], peer)));
+	(void)ip_str(&x->address, own);
+
+	return json_pack(
+		"{s:s, s:s, s:I, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:i, s:s, s:o, s:b}",
+		"Time", format_time(v, x->last_us, last), "First",
+		format_time(v, x->first_us, first), "Count", (json_int_t)x->count, "Type",
+		is_lookup ? "lookup" : "connection", "Verdict", verdicts[x->verdict], "Container",
+		*x->container.name ? allow_log_escape(x->container.name, container) : own,
+		"ContainerID", allow_log_escape(x->container.id, id), "ContainerAddress", own,
+		"Direction", x->kind == ALLOW_LOG_INGRESS ? "ingress" : "egress", "Name",
+		allow_log_escape(x->name, name), "Address", is_lookup ? "" : ip_str(&x->peer, peer),
+		"Port", x->port, "Protocol", allow_log_format_protocol(x, protocol), "Answers",
+		answers, "Probe", x->is_probe);
+}
+
+static void print_text_row(const struct allow_log_entry *x, const json_t *row)
+{
+	const char *name = json_text(row, "Name"), *peer = json_text(row, "Address");
+	const bool v6 = x->peer.family == AF_INET6;
+
+	printf("%s %-7s %s ", json_text(row, "Time"), json_text(row, "Verdict"),
+	       json_text(row, "Container"));
+	if (x->kind == ALLOW_LOG_LOOKUP) {
+		printf("lookup %s", *name ? name : ".");
+		for (size_t i = 0; i < x->n_addresses; i++)
+			printf("%s%s", i == 0 ? " is " : ",",
+			       json_string_value(
+				       json_array_get(json_object_get(row, "Answers"), i)));
+	} else if (!x->port) {
+		printf("%s %s/%s", x->kind == ALLOW_LOG_EGRESS ? "to" : "from", peer,
+		       json_text(row, "Protocol"));
+	} else if (x->kind == ALLOW_LOG_EGRESS) {
+		printf(v6 ? "to [%s]:%u/%s" : "to %s:%u/%s", peer, x->port,
+		       json_text(row, "Protocol"));
+	} else {
+		printf("from %s at port %u/%s", peer, x->port, json_text(row, "Protocol"));
+	}
+	if (x->kind != ALLOW_LOG_LOOKUP && *name)
+		printf(" %s", name);
+	if (x->count > 1)
+		printf(" (%" PRIu32 " times since %s)", x->count, json_text(row, "First"));
+	puts(x->is_probe ? " (by heddle why)" : "");
+}
+
+static bool is_selected(const struct log_view *v, const struct allow_log_entry *x)
+{
+	const size_t id_len = strlen(x->container.id);
+	char address[IP_STRLEN];
+
+	return x->last_us >= v->since_us &&
+	       (!v->container || strcmp(v->container, x->container.name) == 0 ||
+		strcmp(v->container, ip_str(&x->address, address)) == 0 ||
+		(id_len > 0 &&
+		 strncmp(v->container, x->container.id, sizeof(x->container.id) - 1) == 0));
+}
+
+/* @keys: gets the key of the line */
+static void print_entry(struct log_view *v, const struct allow_log_entry *x, json_t *keys)
+{
+	AUTO_FREE char *key = xasprintf("%" PRId64 " %u %u", x->first_us, x->kind, x->port);
+	AUTO_JSON json_t *row = take_turn(v, key, x->count) ? format_row(v, x) : NULL;
+
+	json_object_set(keys, key, json_object_get(v->printed, key));
+	if (row && v->json)
+		command_print_json(row, JSON_COMPACT);
+	else if (row)
+		print_text_row(x, row);
+}
+
+/* A loss may concern any container, so --container does not hide it. */
+static void print_loss(struct log_view *v, enum allow_log_loss_kind kind, json_t *keys)
+{
+	const struct allow_log_loss *loss = &v->log.header.losses[kind];
+	AUTO_FREE char *key = xasprintf("%u", kind), *text = allow_log_describe_loss(&v->log, kind);
+	char first[TIME_STRLEN], last[TIME_STRLEN];
+	AUTO_JSON json_t *row = NULL;
+
+	if (loss->count <= 0 || loss->last_us < v->since_us || loss->last_us < allow_log_oldest())
+		return;
+	if (take_turn(v, key, loss->count))
+		row = json_pack("{s:s, s:s, s:I, s:s, s:s}", "Time",
+				format_time(v, loss->last_us, last), "First",
+				format_time(v, loss->first_us, first), "Count",
+				(json_int_t)loss->count, "Type", "dropped", "Reason", text);
+	json_object_set(keys, key, json_object_get(v->printed, key));
+	if (row && v->json)
+		command_print_json(row, JSON_COMPACT);
+	else if (row)
+		printf("%s missing %s, since %s\n", last, text, first);
+}
+
+/* ---- the log --------------------------------------------------------------- */
+
+static void warn_of_missing_connections(struct log_view *v)
+{
+	const struct allow_log_source *source = &v->log.header.source;
+	const char *why = NULL;
+
+	if (allow_logger_is_dead(&v->log))
+		why = "heddle-log is not running; heddle repair starts it";
+	else if (source->alive_us && !source->group)
+		why = "the kernel lacks NFLOG, or other programs have its groups; heddle network "
+		      "inspect shows the refused ones";
+	if (why && !v->has_warned)
+		notice_warn("the connections of network %s are not being logged: %s", v->network,
+			    why);
+	v->has_warned = why;
+}
+
+/* Return: 1; 0 if the network has no log; or a negative errno. */
+static int print_news(struct log_view *v, struct err *e)
+{
+	AUTO(allow_log_entries_clear) struct allow_log_entries entries = { 0 };
+	json_t *keys;
+	int r;
+
+	allow_log_close(&v->log);
+	r = allow_log_open(v->network, &v->log);
+	if (r < 0)
+		return r == -ENOENT ? 0 : err_sys(e, -r, "read the log of network %s", v->network);
+	if ((r = allow_log_read(&v->log, &entries, e)) < 0)
+		return r;
+	keys = json_object();
+	for (size_t i = 0; i < entries.n; i++)
+		if (is_selected(v, &entries.v[i]))
+			print_entry(v, &entries.v[i], keys);
+	for (enum allow_log_loss_kind kind = 0; kind < ALLOW_LOSS_KINDS; kind++)
+		print_loss(v, kind, keys);
+	json_decref(v->printed);
+	v->printed = keys;
+	warn_of_missing_connections(v);
+
+	return fflush(stdout) == 0 ? 1 : err_sys(e, errno, "write the log");
+}
+
+static bool has_list(const struct network *net)
+{
+	return allow_conf_has_list(net->conf, ALLOW_EGRESS) ||
+	       allow_conf_has_list(net->conf, ALLOW_INGRESS);
+}
+
+static void parse_log_options(struct command_line *line, struct log_view *v)
+{
+	const char *since = NULL;
+	const struct command_option options[] = {
+		{ "follow", 'f', NULL, "Keep printing new lines", .flag = &v->follow },
+		{ "since", 0, "TIME", "Only lines since a time or a duration ago, such as 10m",
+		  .text = &since },
+		{ "container", 0, "CONTAINER", "Only lines of this name, ID or address",
+		  .text = &v->container },
+		{ 0 },
+	};
+	struct timespec now, time;
+
+	command_parse_args(line, options, "NETWORK",
+			   "Show the connections that a network's allow-lists have refused on this "
+			   "host, or would refuse without audit mode, and its containers' lookups. "
+			   "The network need not exist any more.");
+	v->json = line->json;
+	clock_gettime(CLOCK_REALTIME, &now);
+	if (!since)
+		return;
+	if (timestamp_parse(since, &now, &time) < 0 ||
+	    __builtin_mul_overflow(time.tv_sec, US_PER_S, &v->since_us))
+		command_exit_usage(
+			line,
+			"--since: \"%s\" is neither a duration, such as 10m, nor a time, "
+			"such as 2026-11-22T08:00",
+			since);
+	v->since_us += time.tv_nsec / 1000;
+}
+
+int command_network_log(const struct host_paths *env, struct command_line *line, struct err *e)
+{
+	AUTO(log_view_clear) struct log_view v = { .log = ALLOW_LOG_CLOSED };
+	AUTO(store_clear) struct store s = { 0 };
+	const struct network *net = NULL;
+	struct err unknown = { 0 };
+	int found, r;
+
+	parse_log_options(line, &v);
+	if (geteuid() != 0)
+		return err_msg(e, EACCES,
+			       "only root can read a network's log, which has the names that "
+			       "containers look up: use sudo");
+	if ((r = store_load(env, NULL, &s, e)) < 0)
+		return r;
+	found = store_find_network(&s, line->argv[0], &net, &unknown);
+	v.network = found == 0 ? net->name : line->argv[0];
+	v.printed = json_object();
+	(void)allow_logger_sync(v.network);
+	r = print_news(&v, e);
+	if (r == 0 && found < 0) {
+		*e = unknown;
+		return found;
+	}
+	if (r == 0 && !has_list(net))
+		return err_msg(e, ENOENT,
+			       "network %s has no log, because it has no allow-list; to log its "
+			       "connections without refusing any: heddle network update "
+			       "--allow-egress none -o allow-mode=audit %s",
+			       v.network, v.network);
+	if (r == 0)
+		notice_warn(
+			"network %s has no log on this host: it gets one when a container starts, "
+			"unless %d other networks are using theirs or /run is full",
+			v.network, ALLOW_LOG_FILES);
+	while (r >= 0 && v.follow) {
+		usleep(POLL_US);
+		r = print_news(&v, e);
+	}
+
+	return r < 0 ? r : COMMAND_OK;
+}
+
+void network_log_warn_of_audit_without_list(const struct network *net)
+{
+	AUTO(allow_list_clear) struct allow_list egress = { 0 }, ingress = { 0 };
+	struct driver_options o;
+
+	if (driver_options_parse(net, &o, NULL) < 0 || !o.allow_audit)
+		return;
+	(void)allow_list_parse(o.allow_egress ?: "all", ALLOW_EGRESS, &egress, NULL);
+	(void)allow_list_parse(o.allow_ingress ?: "all", ALLOW_INGRESS, &ingress, NULL);
+	if (!egress.is_set && !ingress.is_set)
+		notice_warn(
+			"network %s has no allow-list, so audit mode records nothing; to record "
+			"all outbound connections: heddle network update --allow-egress %s %s",
+			net->name, net->dns ? "none" : "dns", net->name);
+}

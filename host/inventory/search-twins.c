@@ -1,0 +1,87 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* search-twins - see search-twins.h */
+#include "host/inventory/search-twins.h"
+
+#include <ctype.h>
+#include <fcntl.h>
+#include <string.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/file.h"
+#include "lib/base/memory.h"
+#include "lib/base/well-known-paths.h"
+#include "lib/firewall/lists/allow-log.h"
+
+#define RESOLV_CONF_BYTES 65536
+#define SPACES		  " \t\r"
+
+static void add_domain(struct strlist *domains, char *word)
+{
+	const size_t len = strlen(word);
+
+	for (size_t i = 0; i < len; i++)
+		word[i] = (char)tolower((unsigned char)word[i]);
+	if (word[len - 1] == '.')
+		word[len - 1] = '\0';
+	strlist_add(domains, word);
+}
+
+void search_twins_init(struct search_twins *ret, const char *network)
+{
+	AUTO_FD int fd = open(HOST_RESOLV_CONF, O_RDONLY | O_CLOEXEC);
+	AUTO_FREE char *text = NULL;
+	char *lines, *line, *words;
+
+	*ret = (struct search_twins){ 0 };
+	(void)zone_read(zone_dir(), network, &ret->zone, NULL);
+	if (fd < 0 || file_read(fd, RESOLV_CONF_BYTES, &text, NULL) < 0)
+		return;
+	for (lines = text; (line = strsep(&lines, "\n"));) {
+		char *word = strtok_r(line, SPACES, &words);
+
+		if (!word || (strcmp(word, "search") != 0 && strcmp(word, "domain") != 0))
+			continue;
+		while ((word = strtok_r(NULL, SPACES, &words)))
+			add_domain(&ret->domains, word);
+	}
+}
+
+void search_twins_clear(struct search_twins *t)
+{
+	strlist_clear(&t->domains);
+	zone_clear(&t->zone);
+}
+
+static bool has_looked_up(const struct allow_log_entries *events, const char *container,
+			  const char *name)
+{
+	for (size_t i = 0; i < events->n; i++)
+		if (events->v[i].kind == ALLOW_LOG_LOOKUP && strcmp(events->v[i].name, name) == 0 &&
+		    strcmp(events->v[i].container.name, container) == 0)
+			return true;
+
+	return false;
+}
+
+/*
+ * A container may have search domains of its own, so any suffix of two labels counts: one label would
+ * make example.com.au a twin of example.com.  A single label before it is no public name, so there
+ * the longer name is the real one.
+ */
+bool search_twins_match(const struct search_twins *t, const struct allow_log_entries *events,
+			const struct allow_log_entry *lookup)
+{
+	for (const char *dot = strchr(lookup->name, '.'); dot; dot = strchr(dot + 1, '.')) {
+		AUTO_FREE char *stem = xstrndup(lookup->name, (size_t)(dot - lookup->name));
+		const bool is_hosts = strlist_has(&t->domains, dot + 1);
+		size_t at = 0;
+
+		if (is_hosts && t->zone.n > 0 && zone_find_entry(&t->zone, NAMES_NAME, stem, &at))
+			return true;
+		if ((is_hosts || strchr(dot + 1, '.')) && strchr(stem, '.') &&
+		    has_looked_up(events, lookup->container.name, stem))
+			return true;
+	}
+
+	return false;
+}

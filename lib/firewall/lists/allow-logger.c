@@ -1,0 +1,115 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* allow-logger - see allow-logger.h */
+#include "lib/firewall/lists/allow-logger.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/file.h"
+#include "lib/base/helper-daemon.h"
+#include "lib/base/strlist.h"
+
+#define RESPONSE_MS 10000
+
+/* Return: a descriptor; -EAGAIN if the logger accepts no more connections; or another errno. */
+static int connect_to_logger(void)
+{
+	AUTO_FD int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+	struct sockaddr_un to = { .sun_family = AF_UNIX };
+
+	snprintf(to.sun_path, sizeof(to.sun_path), "%s/" ALLOW_LOGGER_SOCKET, allow_log_dir());
+
+	return fd < 0 || connect(fd, (struct sockaddr *)&to, sizeof(to)) < 0 ? -errno : MOVE_FD(fd);
+}
+
+/* Return: 0; -EAGAIN if the logger is stuck; another negative errno if none runs. */
+static int call_logger(const struct allow_logger_request *rq)
+{
+	AUTO_FD int fd = connect_to_logger();
+	char done;
+
+	if (fd < 0)
+		return fd;
+	if (send(fd, rq, sizeof(*rq), MSG_NOSIGNAL) < 0)
+		return -errno;
+	if (TEMP_FAILURE_RETRY(poll(&(struct pollfd){ fd, POLLIN }, 1, RESPONSE_MS)) <= 0)
+		return -EAGAIN;
+
+	return recv(fd, &done, 1, 0) == 1 ? 0 : -ECONNRESET;
+}
+
+void allow_logger_watch(const struct allow_logger_request *rq)
+{
+	const struct helper logger = { .name = ALLOW_LOGGER_NAME,
+				       .description = "log of refused connections",
+				       .dir = allow_log_dir() };
+	int r;
+
+	/* `heddle network log` cannot see them, and the logger would keep the user's namespace. */
+	if (getenv("_CONTAINERS_ROOTLESS_UID"))
+		return;
+	r = call_logger(rq);
+	if (r < 0 && r != -EAGAIN && file_make_dirs(logger.dir, 0700) == 0 &&
+	    helper_start(&logger, NULL) == 0)
+		(void)call_logger(rq);
+}
+
+bool allow_logger_sync(const char *network)
+{
+	struct allow_logger_request rq = { .mode = ALLOW_LOG_NO_LIST };
+
+	snprintf(rq.network, sizeof(rq.network), "%s", network);
+
+	return call_logger(&rq) == 0;
+}
+
+bool allow_logger_is_dead(const struct allow_log *log)
+{
+	AUTO_FD int fd = log->header.source.alive_us ? connect_to_logger() : -EAGAIN;
+
+	return fd == -ECONNREFUSED || fd == -ENOENT;
+}
+
+void allow_logger_mark_probe(const char *target, bool begins)
+{
+	AUTO(strlist_clear) struct strlist networks = { 0 };
+	bool responds = true;
+
+	allow_log_list_networks(&networks);
+	for (size_t i = 0; i < networks.n; i++) {
+		AUTO(allow_log_close) struct allow_log log = ALLOW_LOG_CLOSED;
+
+		if (allow_log_open(networks.v[i], &log) < 0 || !log.header.source.alive_us)
+			continue;
+		/* The logger must see the probe before the next one replaces its mark. */
+		if (!begins && responds)
+			responds = allow_logger_sync(networks.v[i]);
+		allow_log_mark_probe(&log, target, begins);
+	}
+}
+
+uint16_t allow_logger_get_group(const char *network)
+{
+	AUTO(allow_log_close) struct allow_log log = ALLOW_LOG_CLOSED;
+
+	return allow_log_open(network, &log) < 0 ? 0 : (uint16_t)log.header.source.group;
+}
+
+void allow_logger_set_mode(const char *network, enum allow_log_mode mode)
+{
+	AUTO(allow_log_close) struct allow_log log = ALLOW_LOG_CLOSED;
+
+	if (allow_log_open(network, &log) < 0 || log.header.mode == mode)
+		return;
+	(void)allow_logger_sync(network);
+	if (allow_log_reload(&log) == 0)
+		allow_log_set_mode(&log, mode);
+	if (mode == ALLOW_LOG_NO_LIST)
+		allow_log_remove_if_empty(network);
+}

@@ -237,9 +237,10 @@ limits() {
 	heddle_ok network create --subnet 10.60.0.0/24 -o ingress_rate=10mbit web
 	attach c1
 	[[ $(limits) == 10Mbit ]]
+	"$PY_DIR/rate_limit.py" "$(netns_path host)" "$(netns_path c1)" "$(in_ns c1 ip -j -4 address show eth0 | jq -r '.[0].addr_info[0].local')" 10000000
 	update -o ingress_rate=1.5Gbit -o egress_rate=800kbit
 	[[ $(limits) == '1500Mbit 800Kbit' ]]
-	reaches c1 10.60.0.1
+	"$PY_DIR/rate_limit.py" "$(netns_path c1)" "$(netns_path host)" 10.60.0.1 800000
 	update -o ingress_rate=0
 	[[ $(limits) == 800Kbit ]]
 	update --opt-rm egress_rate

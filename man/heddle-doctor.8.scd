@@ -158,7 +158,8 @@ Each entry describes the state in which the check passes.
 	Removed attachments and networks have left nothing behind. See *heddle-gc*(8).
 
 *leases*
-	Each container address has a lease and lies in a subnet of its network, and each container has its cached result.
+	Each container address has a lease and lies in a subnet of its network, and each container has its cached result, unless Multus
+	attached it.
 
 *netd*
 	netd responds, is in a cluster and accepts new containers, if any network spans hosts. The check reports dead nodes, and probes

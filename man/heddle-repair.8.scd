@@ -43,6 +43,9 @@ published ports, link aliases, and which IP and MAC addresses the engine explici
 is listed under its endpoint ID until it, dockerd or *heddle-docker*(8) restarts. The result of a rootless container is not rebuilt:
 restart the container.
 
+Multus keeps the results of its pods elsewhere. *repair* writes one for such a pod only if the network sets _disableGC_, because CRI-O would
+otherwise find the result and detach the pod when it next starts.
+
 Anyone can tag an interface in a namespace of their own. So a result is rebuilt only for a namespace that the host can identify: by the
 host's end of the veth pair, by the record of the ADD in _/run/cni/heddle.attached_, or as the sandbox of a Docker endpoint.
 

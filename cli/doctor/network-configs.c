@@ -355,7 +355,8 @@ int doctor_check_leases(struct doctor *d, struct err *)
 		struct ip_addr ip;
 		size_t j;
 
-		if (cache_rebuild_is_needed(ep))
+		if (cache_rebuild_is_needed(ep) &&
+		    !cache_rebuild_is_behind_multus(&d->inventory, ep))
 			doctor_report(d, CAUSE_RESULT_GONE, ep->name, ep->ifname, ep->network);
 		if (!net || net->n_subnets == 0 || ep->state == INVENTORY_GONE)
 			continue;

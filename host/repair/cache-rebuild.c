@@ -25,6 +25,7 @@
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
 #include "lib/names/zone-file.h"
+#include "lib/network/conflist.h"
 
 /* Whether @id starts with CNI_USER_ID. */
 static bool is_rootless_container_id(const char *id)
@@ -44,6 +45,21 @@ bool cache_rebuild_is_needed(const struct inventory_endpoint *ep)
 {
 	return ep->linked && !ep->entry && !ep->fresh && *ep->container_id && *ep->ifname &&
 	       ep->netns_proven && !is_rootless_container_id(ep->container_id);
+}
+
+bool cache_rebuild_is_behind_multus(const struct attachment_inventory *inv,
+				    const struct inventory_endpoint *ep)
+{
+	for (size_t i = 0; i < inv->cache.n; i++) {
+		const struct cache_entry *entry = &inv->cache.entries[i];
+
+		if (strcmp(entry->container_id, ep->container_id) == 0 &&
+		    (conflist_find_plugin(entry->conf, "multus") ||
+		     conflist_find_plugin(entry->conf, "multus-shim")))
+			return true;
+	}
+
+	return false;
 }
 
 /* ---- what the kernel does not have ---------------------------------------------------- */
@@ -347,6 +363,9 @@ int cache_rebuild_results(const struct host_paths *env, bool dry_run, struct cac
 
 		if (!cache_rebuild_is_needed(inv.v[i]) ||
 		    store_find_network(&s, inv.v[i]->network, &net, NULL) < 0 || !net->conf)
+			continue;
+		if (!json_is_true(json_object_get(net->conf, "disableGC")) &&
+		    cache_rebuild_is_behind_multus(&inv, inv.v[i]))
 			continue;
 		r = rebuild_cache_entry(env, inv.v[i], net, &zone, dry_run, &done.entries[done.n],
 					e);

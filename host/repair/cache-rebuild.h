@@ -15,6 +15,7 @@
 
 #include <stdbool.h>
 
+struct attachment_inventory;
 struct cache;
 struct host_paths;
 struct err;
@@ -26,13 +27,18 @@ struct inventory_endpoint;
 /* Whether the cached result of an attachment was deleted, and can be written again. */
 bool cache_rebuild_is_needed(const struct inventory_endpoint *ep);
 
+/* Whether Multus attaches the container of @ep.  It caches its delegates' results in a directory of its own. */
+bool cache_rebuild_is_behind_multus(const struct attachment_inventory *inv,
+				    const struct inventory_endpoint *ep);
+
 /**
  * cache_rebuild_results() - rebuild the missing cached results from kernel state
  * @dry_run: change nothing
  * @ret: the entries that were or would be written; owned by the caller, cache_clear()
  *
  * Takes each container's lock, and skips containers that are busy.  Also removes results that it
- * rebuilt earlier for attachments that have been detached since.
+ * rebuilt earlier for attachments that have been detached since.  Skips a pod behind Multus
+ * unless the network has "disableGC": libcni's GC would find the result, and detach the pod.
  *
  * Return: 0 or a negative errno.
  */

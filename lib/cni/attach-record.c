@@ -83,9 +83,15 @@ static char *format_attach_record(const struct cni_request *rq, const struct cni
 				  bool is_chained, json_t *plugins)
 {
 	const struct netns_identity id = get_netns_identity(rq);
+	/* These flags tell the release of the ADD, so any other rewrite keeps them. */
+	AUTO(attach_record_clear)
+	struct attach_record add = { .follows_config = rq->command == CNI_ADD,
+				     .relays_6to4 = rq->command == CNI_ADD };
 	AUTO_JSON json_t *ips = json_array(), *doc = NULL;
 	char text[IP_STRLEN];
 
+	if (rq->command != CNI_ADD)
+		(void)attach_record_read(rq->owner.tag, &add);
 	for (size_t i = 0; i < res->n_ips; i++)
 		(void)json_array_append_new(ips,
 					    json_string(ip_str(&res->ips[i].address.addr, text)));
@@ -95,9 +101,9 @@ static char *format_attach_record(const struct cni_request *rq, const struct cni
 			attach_record_find_host_mac(rq->owner.tag, res), "ips", ips);
 	if (doc && is_chained)
 		(void)json_object_set_new(doc, "chained", json_true());
-	if (doc && rq->command == CNI_ADD)
+	if (doc && add.follows_config)
 		(void)json_object_set_new(doc, "follows", json_true());
-	if (doc && (rq->command == CNI_ADD || attach_record_relays_6to4(rq->owner.tag)))
+	if (doc && add.relays_6to4)
 		(void)json_object_set_new(doc, "relays6to4", json_true());
 	if (doc && plugins)
 		(void)json_object_set(doc, "plugins", plugins);

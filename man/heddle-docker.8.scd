@@ -121,7 +121,8 @@ Queries stay on the loopback interface, so a firewall in the container does not 
 If the resolver is killed, its table disappears with it (Linux 5.13 and later), and queries go straight to Docker's resolver.
 *heddle-docker --watch* restarts it within a minute.
 
-Docker does not pass container names to network drivers, so heddle reads them from dockerd's API when a container starts or is renamed. After a
+Docker does not pass container names to network drivers, so heddle reads them from dockerd's API when a container starts or is renamed. It waits as
+long as the endpoint exists. If that wait is killed, *heddle doctor* reports the endpoint, and *heddle repair* reads its names. After a
 reboot, heddle learns the names and the order of networks only once dockerd has started all containers. Until then Docker's resolver answers
 for Docker's containers, and a client that has a spare and is also on one of Docker's own networks prefers that network.
 

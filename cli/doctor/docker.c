@@ -13,6 +13,7 @@
 #include "host/networks/docker-mirror.h"
 #include "host/networks/creator-and-alias.h"
 #include "cli/print/subcommand-args.h"
+#include "host/repair/docker-names.h"
 #include "host/why/incomplete-attachment.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/json.h"
@@ -111,11 +112,28 @@ static void check_adopted_containers(struct doctor *d)
 	}
 }
 
+static void check_container_names(struct doctor *d)
+{
+	for (size_t i = 0; i < d->inventory.n; i++) {
+		const struct cache_entry *entry = d->inventory.v[i]->entry;
+		const enum docker_name_state state = entry ? docker_names_get_state(d->env, entry)
+							   : DOCKER_NAME_OK;
+
+		if (state == DOCKER_NAME_LOST)
+			doctor_report(d, CAUSE_DOCKER_NAME_LOST, container_name(entry),
+				      entry->network);
+		else if (state == DOCKER_NAME_OVERDUE)
+			doctor_report(d, CAUSE_DOCKER_NAME_OVERDUE, container_name(entry),
+				      entry->network);
+	}
+}
+
 int doctor_check_docker(struct doctor *d, struct err *)
 {
 	AUTO_JSON json_t *entries = NULL;
 
 	check_adopted_containers(d);
+	check_container_names(d);
 	dockerd_set_timeout(DOCKER_TIMEOUT_MS);
 	/* Only root may connect to the driver. */
 	entries = geteuid() == 0 && dockerd_is_running()

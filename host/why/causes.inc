@@ -738,6 +738,10 @@ WARN(DOCKER_LOST, NULL, "Docker created the network {1}, but no longer lists it:
      "heddle network rm {1}")
 WARN(DOCKER_DANGLING, NULL, "Docker's network {1} refers to a heddle network that does not exist: its containers do not start",
      "docker network rm {2}")
+WARN(DOCKER_NAME_LOST, NULL, "Docker's endpoint {1} on the network {2} has no container in heddle: other containers may not resolve its names",
+     "heddle repair")
+NOTE(DOCKER_NAME_OVERDUE, NULL, "dockerd lists no container for its endpoint {1} on the network {2} yet: the container has no names there until it does",
+     "Wait until the container has started. One with many published ports can take minutes.")
 /* Containers without a restart policy end with dockerd. */
 CAUSE(DOCKER_FLUSHED, NULL,
       "Docker's rules were flushed: Docker cannot start containers with published ports, and containers on its own bridges reach nothing "

@@ -15,7 +15,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
+#include <sys/param.h>
+#include <unistd.h>
 
 #include "host/attachments/result-cache.h"
 #include "host/attachments/attach-detach.h"
@@ -41,8 +42,9 @@
 #include "libexec/docker-driver/sandbox.h"
 
 #define NETD_TIMEOUT_MS 10000
-#define SETTLE_MS	5000   /* limit for polling a namespace that exists */
-#define START_MS	300000 /* from Join to a namespace with routes, if a hundred start at once */
+#define SETTLE_MS	5000 /* limit for polling a namespace that exists */
+#define EAGER_MS	2000 /* most starts take less; a wait polls less often afterwards */
+#define MAX_PAUSE_MS	1000
 
 /* What dockerd has told about an endpoint's container.  All members are borrowed. */
 struct container_info {
@@ -214,20 +216,21 @@ int driver_record_sandbox(const struct docker_endpoint *record, int netns, const
 }
 
 /*
- * Update the cached result.  @container: NULL if not known yet.  Return: 1; 0 if dockerd has not
- * configured the interface yet; -ENOENT if the endpoint has left.
+ * Update the cached result, under its lock.  @container: NULL if not known yet.  Return: 1; 0 if
+ * dockerd has not configured the interface yet; -ENOENT if the endpoint has left; -EALREADY if
+ * @container has only the primary name, and another process has been quicker.
  */
 static int update_cached_result(const struct driver *d, const struct docker_endpoint *record,
 				int netns, const struct container_info *container, struct err *e)
 {
 	const char *id = record->id, *network = record->network;
 	AUTO(cache_entry_clear) struct cache_entry entry = { 0 };
-	AUTO_FD int lock = cache_lock_container(d->env, id, e);
-	int r = lock;
+	int r = cache_load_attachment(d->env, network, id, record->ifname, &entry, e);
 
-	if (r < 0 ||
-	    (r = cache_load_attachment(d->env, network, id, record->ifname, &entry, e)) <= 0)
+	if (r <= 0)
 		return r < 0 ? r : -ENOENT;
+	if (container && !container->inspect && *json_text(entry.heddle, "container"))
+		return -EALREADY;
 	r = driver_record_sandbox(record, netns, container ? container->inspect : NULL, &entry, e);
 	if (r <= 0)
 		return r;
@@ -349,13 +352,17 @@ static void add_swarm_service_names(const json_t *container, json_t *names)
 		json_array_append_new(names, json_string(service + len + 1));
 }
 
-/* Return: 0, even if the endpoint has left meanwhile; a negative errno. */
+/*
+ * The lock keeps the primary name from overwriting the aliases that an event has brought.
+ * Return: 0, even if the endpoint has left meanwhile; a negative errno.
+ */
 static int publish_dns_names(const struct driver *d, const struct docker_endpoint *record,
 			     int netns, const struct container_info *container, struct err *e)
 {
-	int r = update_cached_result(d, record, netns, container, e);
+	AUTO_FD int lock = cache_lock_container(d->env, record->id, e);
+	int r = lock < 0 ? lock : update_cached_result(d, record, netns, container, e);
 
-	if (r == -ENOENT)
+	if (r == -ENOENT || r == -EALREADY)
 		return 0;
 	write_name_to_log(record, container);
 	if (r >= 0)
@@ -379,6 +386,25 @@ static json_t *list_dns_names(const json_t *container, const json_t *network)
 	json_array_extend(names, (json_t *)(uintptr_t)dns_names);
 
 	return names;
+}
+
+/* Whether the endpoint is heddle's, and its cached result lacks the names that Docker has for it. */
+static bool has_outdated_names(const struct driver *d, const json_t *container,
+			       const json_t *network)
+{
+	AUTO(docker_endpoint_freep)
+	struct docker_endpoint *record = docker_endpoint_load(json_text(network, "EndpointID"));
+	AUTO_JSON json_t *names = list_dns_names(container, network);
+	AUTO_JSON json_t *valid = filter_valid_dns_names(names);
+	AUTO(cache_entry_clear) struct cache_entry entry = { 0 };
+
+	if (!record || cache_load_attachment(d->env, record->network, record->id, record->ifname,
+					     &entry, NULL) <= 0)
+		return false;
+
+	return !*json_text(entry.heddle, "container") ||
+	       !json_equal(valid, json_object_get(json_object_get(entry.capability_args, "aliases"),
+						  record->network));
 }
 
 static void refresh_endpoint_dns_names(const struct driver *d, const json_t *container,
@@ -406,7 +432,7 @@ static bool is_container_running(const struct driver *d, const char *inspect)
 	return json_is_true(json_object_get(json_object_get(container, "State"), "Running"));
 }
 
-/* @endpoint: the ID of the endpoint whose DNS names are refreshed; "" for all, NULL for none */
+/* @endpoint: the ID of the endpoint whose DNS names are refreshed; "" for all, NULL for outdated ones */
 static void refresh_container_networking(const struct driver *d, const char *id,
 					 const char *endpoint, enum sandbox_stage stage)
 {
@@ -423,8 +449,8 @@ static void refresh_container_networking(const struct driver *d, const char *id,
 	    is_container_running(d, what))
 		fprintf(stderr, "container %s: %s\n", json_text(container, "Name") + 1, e.msg);
 	json_object_foreach(json_object_get(settings, "Networks"), key, network)
-		if (endpoint &&
-		    (!*endpoint || strcmp(json_text(network, "EndpointID"), endpoint) == 0))
+		if (endpoint ? !*endpoint || strcmp(json_text(network, "EndpointID"), endpoint) == 0
+			     : has_outdated_names(d, container, network))
 			refresh_endpoint_dns_names(d, container, network);
 }
 
@@ -433,6 +459,25 @@ void driver_refresh_container(const struct driver *d, const char *container,
 {
 	refresh_container_networking(d, container, what == REFRESH_NETWORKS ? NULL : "",
 				     what == REFRESH_ALL ? SANDBOX_RESTORED : SANDBOX_READY);
+}
+
+/* Sleep between two polls.  @ms: how long the wait has slept so far.  Return: the same afterwards. */
+static int64_t pause_wait(int64_t ms, int eager_pause_ms)
+{
+	const int pause_ms = ms < EAGER_MS ? eager_pause_ms : (int)MIN(ms / 100, MAX_PAUSE_MS);
+
+	(void)usleep((useconds_t)pause_ms * 1000);
+
+	return ms + pause_ms;
+}
+
+static void record_configured_interface(const struct driver *d,
+					const struct docker_endpoint *record, int netns)
+{
+	AUTO_FD int lock = cache_lock_container(d->env, record->id, NULL);
+
+	if (lock >= 0)
+		(void)update_cached_result(d, record, netns, NULL, NULL);
 }
 
 /*
@@ -448,8 +493,7 @@ static int wait_for_sandbox(const struct driver *d, const struct docker_endpoint
 	AUTO_FD int netns = netns_open(path, NULL);
 	bool is_settled = netns >= 0, has_resolver = false;
 
-	for (int ms = 0, step; ms < START_MS && docker_endpoint_exists(record->id); ms += step) {
-		const struct timespec t = { .tv_nsec = 1000000L * (step = ms < 2000 ? 2 : 20) };
+	for (int64_t ms = 0; docker_endpoint_exists(record->id); ms = pause_wait(ms, 2)) {
 		struct link_search link = { 0 };
 		bool is_configured;
 
@@ -466,43 +510,47 @@ static int wait_for_sandbox(const struct driver *d, const struct docker_endpoint
 			is_settled = sandbox_reconcile(d, path, SANDBOX_STARTING, NULL, NULL) != 0;
 		/* `docker inspect` waits for the rest of a slow start. */
 		if ((is_configured && is_settled) || (netns >= 0 && ms >= SETTLE_MS)) {
-			(void)update_cached_result(d, record, netns, NULL, NULL);
+			record_configured_interface(d, record, netns);
 			if (record->needs_announcement)
 				address_reuse_announce_from_container(netns, link.name, record);
 			return MOVE_FD(netns);
 		}
-		nanosleep(&t, NULL);
 	}
 
 	return -ENOENT;
 }
 
 /*
+ * Docker 29 lists a container only once its spare has all of its ports, which can take minutes.
+ * Return: as driver_find_container(); false once the endpoint or its namespace is gone.
+ */
+static bool wait_for_container(const struct driver *d, const struct docker_endpoint *record,
+			       char **container, json_t *names)
+{
+	for (int64_t ms = 0;
+	     docker_endpoint_exists(record->id) && access(record->sandbox, F_OK) == 0;
+	     ms = pause_wait(ms, 20))
+		/* A query would make systemd start a dockerd that has been stopped since. */
+		if ((ms < EAGER_MS || dockerd_is_running()) &&
+		    driver_find_container(d, record, container, names))
+			return true;
+
+	return false;
+}
+
+/*
  * dockerd passes no container names to drivers.  The network's container list has the primary name
- * at once, and `docker inspect` has the aliases once the container runs.  After a reboot dockerd
+ * first, and `docker inspect` has the aliases once the container runs.  After a reboot dockerd
  * responds only when it has started all containers.
  */
 void driver_finish_endpoint_join(const struct driver *d, const struct docker_endpoint *record)
 {
-	const struct timespec t = { .tv_nsec = 20000000 };
 	AUTO_FD int netns = wait_for_sandbox(d, record);
 	AUTO_JSON json_t *names = json_array();
 	AUTO_FREE char *container = NULL;
 
-	if (netns < 0)
+	if (netns < 0 || !wait_for_container(d, record, &container, names))
 		return;
-	for (int i = 0; i < 100 && docker_endpoint_exists(record->id) &&
-			!driver_find_container(d, record, &container, names);
-	     i++)
-		nanosleep(&t, NULL);
-	if (!container) {
-		if (docker_endpoint_exists(record->id))
-			fprintf(stderr,
-				"endpoint %.12s: cannot publish its DNS names: dockerd lists no "
-				"container for it\n",
-				record->id);
-		return;
-	}
 	(void)publish_dns_names(d, record, netns,
 				&(struct container_info){ .id = container, .names = names }, NULL);
 	refresh_container_networking(d, container, record->id, SANDBOX_READY);

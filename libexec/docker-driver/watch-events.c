@@ -100,7 +100,7 @@ static void handle_docker_event(const struct driver *d, struct health_reporter *
 		(void)health_reporter_run(health, json_text(actor, "ID"));
 	else if (strcmp(action, "rename") == 0)
 		driver_refresh_container(d, json_text(actor, "ID"), REFRESH_NAMES);
-	/* dockerd may have moved the gateway and the ports.  After a Join this is also a retry. */
+	/* dockerd may have moved the gateway and the ports.  After a Join, names may be missing. */
 	else if (strcmp(action, "connect") == 0 || strcmp(action, "disconnect") == 0)
 		driver_refresh_container(d, json_text(attributes, "container"), REFRESH_NETWORKS);
 }

@@ -87,6 +87,16 @@ macvlan
 	ports and the default route. If dockerd happens to connect the macvlan network first, heddle falls back to _ports=heddle_: the ports
 	work, but *docker ps* does not show them.
 
+Docker's own macvlan and ipvlan
+	They give dockerd a gateway, so it reserves no ports for a container on one. heddle finds such a network in dockerd's data root, and allocates the
+	ports as with _ports=heddle_. If the network is connected to a running container, the container keeps its ports, but Docker no longer shows or
+	reserves them. Exposed ports are not listed. Beside another plugin's network that has a gateway, set _ports=heddle_.
+
+IPv6-only networks
+	In a container without IPv4, only the host's end of the spare is down, because dockerd needs the other end to connect an IPv6-only
+	network. For the same reason, dockerd cannot connect an IPv6-only network of its own drivers to a container that has IPv4 and a spare: set
+	_ports=heddle_.
+
 A default host address
 	dockerd does not know a heddle network's _host_binding_ipv4_, and would reserve a port on all addresses. So heddle allocates the ports
 	of a container with *-p 8080:80* as with _ports=heddle_, and others can use the same port at other addresses. Docker still allocates the
@@ -183,7 +193,7 @@ _/run/docker.sock_
 
 _/var/lib/docker_
 	dockerd's data root, or the one that its command line or config file names. The driver reads containers' labels there for the
-	network option *list_exposed*.
+	network option *list_exposed*, and their networks to find Docker's own macvlan.
 
 _/etc/heddle/netd.conf_
 	With *docker-socket = off* the driver does not start. If systemd activates the driver anyway, the driver creates no networks and attaches

@@ -194,7 +194,8 @@ Each entry describes the state in which the check passes.
 *docker*
 	heddle's driver is running if any Docker network uses it. Each Docker network with that driver maps to a heddle network, and each heddle
 	network that Docker created still exists in Docker. Docker containers that an earlier release of netd attached pass CNI CHECK. Docker's
-	networks are not checked while dockerd does not respond.
+	networks are not checked while dockerd does not respond. heddle knows the container of each running endpoint; if the driver is still
+	waiting for it after ten seconds, that is a note.
 
 *docker-rules*
 	Docker's iptables or nftables rules for docker_gwbridge exist. Docker writes these rules at startup, and does not restore them after a

@@ -31,6 +31,7 @@ _TARGET_ is a container's name, ID, ID prefix or network namespace. Without a ta
 attached: those of *heddle attach*, Docker, Podman, containerd, CRI-O and nerdctl. *repair* then checks the bridges of networks that
 *heddle network create* created, including empty ones. It recreates a missing bridge, brings up one that is down, and restores missing
 gateway addresses. This check skips cluster networks, bridges without an address, and bridges that existed before their network.
+Without a target, *repair* also has *heddle-docker*(8) look up the names of each Docker container that heddle knows only by its endpoint ID.
 
 Each heddle plugin repairs its own part, using the cached result. Third-party plugins have no repair operation. If a third-party
 plugin finds something missing, *repair* reports it, and you have to restart the container with its engine.
@@ -40,7 +41,7 @@ plugin finds something missing, *repair* reports it, and you have to restart the
 *repair* rebuilds a deleted cached result from the kernel's state and from the tags that heddle's plugins put on kernel objects (see
 LIVENESS in *heddle-gc*(8)). DNS names come from the network's zone file. Three things cannot be recovered: the match conditions of
 published ports, link aliases, and which IP and MAC addresses the engine explicitly requested. On a network without DNS, a Docker container
-is listed under its endpoint ID until it, dockerd or *heddle-docker*(8) restarts. The result of a rootless container is not rebuilt:
+is listed under its endpoint ID until *repair* runs without a target. The result of a rootless container is not rebuilt:
 restart the container.
 
 Multus keeps the results of its pods elsewhere. *repair* writes one for such a pod only if the network sets _disableGC_, because CRI-O would

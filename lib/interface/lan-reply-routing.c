@@ -16,6 +16,7 @@
 
 struct container {
 	struct nl *nl;
+	uint32_t priority;
 	struct link_list links;
 	struct addr_list addrs;
 };
@@ -35,19 +36,21 @@ static const struct link *find_link_by_index(const struct container *c, int inde
 	return NULL;
 }
 
-static bool is_lan_interface(const struct link *link)
+bool iface_is_on_lan(const struct link *link)
 {
 	return link && (strcmp(link->kind, "macvlan") == 0 || strcmp(link->kind, "ipvlan") == 0 ||
 			strcmp(link->kind, "vlan") == 0);
 }
 
-/* The newest rule is evaluated first, so an existing one is replaced. */
+/* Without a priority, the newest rule is evaluated first, so an existing one is replaced. */
 static int replace_fib_policy_rule(struct nl *nl, const struct rule *rule, struct err *e)
 {
 	int r;
 
-	fib_rule_put_del(nl, rule);
-	(void)nl_commit(nl, NULL);
+	if (rule->priority == 0) {
+		fib_rule_put_del(nl, rule);
+		(void)nl_commit(nl, NULL);
+	}
 	fib_rule_put_add(nl, rule);
 	r = nl_commit(nl, e);
 
@@ -69,10 +72,11 @@ static int add_lan_reply_rules(const struct container *c, const struct route *ba
 			const struct rule rule = { .src = ip_host_net(&own->net.addr),
 						   .dst = { ip_net_first(&lan->net), lan->net.len },
 						   .table = back->table,
+						   .priority = c->priority,
 						   .protocol = RULE_PROTOCOL };
 
 			if (lan->net.addr.family != family || lan->scope != RT_SCOPE_UNIVERSE ||
-			    !is_lan_interface(find_link_by_index(c, lan->index)) ||
+			    !iface_is_on_lan(find_link_by_index(c, lan->index)) ||
 			    ip_net_overlaps(&lan->net, &own->net))
 				continue;
 			r = replace_fib_policy_rule(c->nl, &rule, e);
@@ -83,26 +87,28 @@ static int add_lan_reply_rules(const struct container *c, const struct route *ba
 	return r < 0 ? r : n;
 }
 
-int iface_route_lan_replies(struct nl *inside, int netns_fd, struct err *e)
+int iface_route_lan_replies(struct nl *inside, int netns_fd, uint32_t priority, struct err *e)
 {
-	AUTO(container_links_clear) struct container c = { .nl = inside };
+	AUTO(container_links_clear) struct container c = { .nl = inside, .priority = priority };
 	AUTO(route_list_clear) struct route_list routes = { 0 };
 	bool has_lan = false;
 	int r = link_list_all(inside, &c.links, e);
 
 	for (size_t i = 0; i < c.links.n; i++)
-		has_lan |= is_lan_interface(&c.links.list[i]);
+		has_lan |= iface_is_on_lan(&c.links.list[i]);
 	if (r < 0 || !has_lan || (r = addr_list_all(inside, 0, &c.addrs, e)) < 0 ||
 	    (r = route_list_all(inside, 0, &routes, e)) < 0)
 		return r;
 	for (size_t i = 0; r >= 0 && i < routes.n; i++) {
 		struct route back = routes.list[i];
 		const struct link *veth = find_link_by_index(&c, back.index);
+		const uint32_t table = IFACE_FIRST_TABLE + (uint32_t)back.index;
 
-		if (back.dst.len > 0 || !ip_is_set(&back.gw) || back.table != RT_TABLE_MAIN ||
-		    !veth || strcmp(veth->kind, "veth") != 0)
+		if (back.dst.len > 0 || !ip_is_set(&back.gw) ||
+		    (back.table != RT_TABLE_MAIN && back.table != table) || !veth ||
+		    strcmp(veth->kind, "veth") != 0)
 			continue;
-		back.table = IFACE_FIRST_TABLE + (uint32_t)back.index;
+		back.table = table;
 		r = add_lan_reply_rules(&c, &back, e);
 		if (r <= 0)
 			continue;

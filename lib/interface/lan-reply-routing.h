@@ -11,19 +11,27 @@
 #ifndef LAN_REPLY_ROUTING_H
 #define LAN_REPLY_ROUTING_H
 
+#include <stdbool.h>
+#include <stdint.h>
+
 struct err;
+struct link;
 struct nl;
+
+/* Whether @link is a macvlan, ipvlan or VLAN interface.  It may be NULL. */
+bool iface_is_on_lan(const struct link *link);
 
 /**
  * iface_route_lan_replies() - add these rules to a container, as its interfaces are now
  * @inside:	NETLINK_ROUTE socket of the container's namespace
  * @netns_fd:	that namespace
+ * @priority:	of the rules; 0: before all others
  *
  * Does nothing unless the container has both a macvlan, ipvlan or VLAN interface and a veth with a
- * default route.  May be called again.
+ * default route, in the main table or in its own.  May be called again.
  *
  * Return: 0, also on a kernel without policy routing; or a negative errno.
  */
-int iface_route_lan_replies(struct nl *inside, int netns_fd, struct err *e);
+int iface_route_lan_replies(struct nl *inside, int netns_fd, uint32_t priority, struct err *e);
 
 #endif

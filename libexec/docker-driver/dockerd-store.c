@@ -13,6 +13,7 @@
 #include "lib/base/memory.h"
 #include "lib/docker/dockerd-client.h"
 
+#define DATABASE     "network/files/local-kv.db"
 #define DATABASE_MAX (64U << 20)
 #define RECORD_START "{\"addrSpace\":" /* Go writes the keys of a map in order */
 
@@ -85,24 +86,36 @@ static json_t *convert_network_to_api_json(const json_t *record)
 			 json_object_get(record, "labels"), "IPAM", "Config", configs);
 }
 
-json_t *dockerd_store_read_networks(void)
+/* Return: {ID: dockerd's record of that network}, owned by the caller.  @bytes: may be NULL */
+static json_t *scan_network_records(const char *bytes, size_t len)
 {
-	AUTO_FREE char *path = get_data_root_path("network/files/local-kv.db");
-	size_t len = 0;
-	AUTO_FREE char *bytes = read_dockerd_file(path, &len);
-	json_t *networks = json_object();
+	json_t *records = json_object();
 
-	if (!bytes)
-		return networks;
-	for (const char *at = bytes, *end = bytes + len;
-	     (at = memmem(at, (size_t)(end - at), RECORD_START, strlen(RECORD_START))); at++) {
+	for (const char *at = bytes; at && (at = memmem(at, len - (size_t)(at - bytes),
+							RECORD_START, strlen(RECORD_START)));
+	     at++) {
 		AUTO_JSON json_t *record =
-			json_loadb(at, (size_t)(end - at), JSON_DISABLE_EOF_CHECK, NULL);
+			json_loadb(at, len - (size_t)(at - bytes), JSON_DISABLE_EOF_CHECK, NULL);
 
 		if (*json_text(record, "id"))
-			json_object_set_new(networks, json_text(record, "id"),
-					    convert_network_to_api_json(record));
+			json_object_set(records, json_text(record, "id"), record);
 	}
+
+	return records;
+}
+
+json_t *dockerd_store_read_networks(void)
+{
+	AUTO_FREE char *path = get_data_root_path(DATABASE);
+	size_t len = 0;
+	AUTO_FREE char *bytes = read_dockerd_file(path, &len);
+	AUTO_JSON json_t *records = scan_network_records(bytes, len);
+	json_t *networks = json_object();
+	const json_t *record;
+	const char *id;
+
+	json_object_foreach(records, id, record)
+		json_object_set_new(networks, id, convert_network_to_api_json(record));
 
 	return networks;
 }
@@ -126,4 +139,85 @@ json_t *dockerd_store_read_container(DIR *containers, const char *id, const char
 
 	return memmem(bytes, len, text, strlen(text)) ? json_load_lenient(bytes, len, NULL)
 						      : json_object();
+}
+
+/* A SandboxKey ends with the beginning of the sandbox's ID.  Return: owned by the caller, or NULL. */
+static json_t *read_sandbox_container(const char *bytes, size_t len, const char *sandbox)
+{
+	const char *name = strrchr(sandbox, '/');
+	AUTO_FREE char *start = xasprintf("{\"ID\":\"%s", name ? name + 1 : sandbox);
+	const char *at = memmem(bytes, len, start, strlen(start));
+	AUTO_JSON json_t *record =
+		at ? json_loadb(at, len - (size_t)(at - bytes), JSON_DISABLE_EOF_CHECK, NULL)
+		   : NULL;
+	AUTO_DIR DIR *containers = *json_text(record, "Cid") ? dockerd_store_open_containers()
+							     : NULL;
+
+	return containers ? dockerd_store_read_container(containers, json_text(record, "Cid"), "{")
+			  : NULL;
+}
+
+/*
+ * Until its first start a container may refer to a network only as the user did, by @key: a name, or
+ * the prefix of an ID.  Of several records with that name, all but the newest are deleted ones.
+ */
+static const json_t *find_network_record(json_t *records, const char *key, const json_t *endpoint)
+{
+	const json_t *found = json_object_get(records, json_text(endpoint, "NetworkID")), *record;
+	const char *id;
+
+	if (found)
+		return found;
+	json_object_foreach(records, id, record)
+		if (strcmp(json_text(record, "name"), key) == 0 &&
+		    strcmp(json_text(record, "created"), json_text(found, "created")) >= 0)
+			found = record;
+	json_object_foreach(records, id, record)
+		if (!found && strncmp(id, key, strlen(key)) == 0)
+			found = record;
+
+	return found;
+}
+
+/* Without a parent, such a network is on a dummy interface, and has no gateway. */
+static bool is_lan_network(const json_t *record)
+{
+	const json_t *options =
+		json_object_get(json_object_get(record, "generic"), "com.docker.network.generic");
+	const char *driver = json_text(record, "networkType");
+
+	return (strcmp(driver, "macvlan") == 0 || strcmp(driver, "ipvlan") == 0) &&
+	       (*json_text(options, "parent") || *json_text(record, "configFrom"));
+}
+
+bool dockerd_store_has_lan_gateway(const char *sandbox)
+{
+	static const char lan_type_end[] = "vlan\",\""; /* of "macvlan" and "ipvlan" */
+	AUTO_FREE char *path = get_data_root_path(DATABASE);
+	size_t len = 0;
+	AUTO_FREE char *bytes = *sandbox ? read_dockerd_file(path, &len) : NULL;
+	/* Most hosts have no such network, and parse nothing. */
+	AUTO_JSON json_t *container =
+		bytes && memmem(bytes, len, lan_type_end, strlen(lan_type_end))
+			? read_sandbox_container(bytes, len, sandbox)
+			: NULL;
+	json_t *endpoints =
+		json_object_get(json_object_get(container, "NetworkSettings"), "Networks");
+	AUTO_JSON json_t *records =
+		json_object_size(endpoints) > 1 ? scan_network_records(bytes, len) : NULL;
+	const json_t *endpoint;
+	bool has_lan = false;
+	const char *key;
+
+	json_object_foreach(endpoints, key, endpoint) {
+		const json_t *record = find_network_record(records, key, endpoint);
+
+		if (json_is_true(json_object_get(record, "internal")))
+			continue;
+		if (strcmp(json_text(record, "networkType"), "bridge") == 0)
+			return false;
+		has_lan |= is_lan_network(record);
+	}
+
+	return has_lan;
 }

@@ -6,13 +6,15 @@
  * with JSON values.  The file is only scanned for these values, so the result may include deleted
  * networks, and is empty if the format changes.  Each container has a JSON file of its own.
  *
- * Source: moby, libnetwork/network.go, Network.MarshalJSON(); container/container.go, toDisk().
+ * Source: moby, libnetwork/network.go, Network.MarshalJSON(); container/container.go, toDisk();
+ * libnetwork/sandbox_store.go, sbState.
  */
 #ifndef DOCKERD_STORE_H
 #define DOCKERD_STORE_H
 
 #include <dirent.h>
 #include <jansson.h>
+#include <stdbool.h>
 
 /* Return: {ID: {"Name", "Labels", "IPAM"}} in the form of Docker's API, owned by the caller. */
 json_t *dockerd_store_read_networks(void);
@@ -25,5 +27,11 @@ DIR *dockerd_store_open_containers(void);
  * if its file does not contain @text; NULL if that cannot be read.
  */
 json_t *dockerd_store_read_container(DIR *containers, const char *id, const char *text);
+
+/*
+ * Whether the container of the SandboxKey @sandbox is, or is about to be, on a macvlan or ipvlan of
+ * Docker's that gives it a gateway, and on none of Docker's bridges that could publish its ports.
+ */
+bool dockerd_store_has_lan_gateway(const char *sandbox);
 
 #endif

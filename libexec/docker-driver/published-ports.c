@@ -104,9 +104,18 @@ static size_t read_proxied_ports(const struct sandbox *s, enum sandbox_stage sta
 	return docker_proxy_find_ports(addresses, 0, ret);
 }
 
+static bool has_foreign_lan(const struct sandbox *s)
+{
+	for (size_t i = 0; i < s->n_interfaces; i++)
+		if (!s->interfaces[i].endpoint && s->interfaces[i].is_lan)
+			return true;
+
+	return false;
+}
+
 /*
- * Reservations last as long as the spare interface.  Return: the mappings, borrowed; NULL if not
- * known yet.
+ * Reservations last as long as the spare interface, except that Docker 29 allocates them again when
+ * its macvlan leaves.  Return: the mappings, borrowed; NULL if not known yet.
  */
 static const json_t *find_reserved_ports(struct sandbox *s, enum sandbox_stage stage)
 {
@@ -114,6 +123,8 @@ static const json_t *find_reserved_ports(struct sandbox *s, enum sandbox_stage s
 	AUTO_FREE struct publish_port *ports = NULL;
 	size_t n;
 
+	if (has_foreign_lan(s))
+		json_object_del(spare, "final");
 	if (json_object_get(spare, "final") && stage != SANDBOX_RESTORED)
 		return json_object_get(spare, "ports");
 	/*
@@ -125,7 +136,7 @@ static const json_t *find_reserved_ports(struct sandbox *s, enum sandbox_stage s
 		n = read_inspected_ports(s->container, &ports);
 	if (n > 0)
 		json_object_set_new(spare, "ports", make_port_mappings(ports, n));
-	if (n > 0 && s->container)
+	if (n > 0 && s->container && !has_foreign_lan(s))
 		json_object_set_new(spare, "final", json_true());
 
 	return json_object_get(spare, "ports");
@@ -229,14 +240,19 @@ static int unpublish_ports(const struct cache_entry *entry, struct err *e)
 }
 
 /* Tell portmap which ports have a docker-proxy.  Return: a new array; NULL if @ports is. */
-static json_t *mark_reserved_ports(const json_t *ports, const struct docker_endpoint *endpoint)
+static json_t *mark_reserved_ports(const struct sandbox *s, const json_t *ports)
 {
 	json_t *mappings = json_deep_copy(ports), *mapping;
 	size_t i;
 
-	if (endpoint->port_allocator == DOCKER_PORTS_BY_DOCKERD)
-		json_array_foreach(mappings, i, mapping)
+	json_array_foreach(mappings, i, mapping) {
+		if (s->spare) {
 			json_object_set_new(mapping, "reserved", json_true());
+		} else {
+			json_object_del(mapping, "reservedAllIPv4");
+			json_object_del(mapping, "reservedAllIPv6");
+		}
+	}
 
 	return mappings;
 }
@@ -263,7 +279,7 @@ static int set_port_mappings(const struct sandbox *s, const struct docker_endpoi
 	const struct driver *d = s->driver;
 	const char *id = endpoint->id;
 	AUTO(cache_entry_clear) struct cache_entry entry = { 0 };
-	AUTO_JSON json_t *mappings = mark_reserved_ports(ports, endpoint);
+	AUTO_JSON json_t *mappings = mark_reserved_ports(s, ports);
 	AUTO_FD int lock = cache_lock_container(d->env, id, e);
 	const json_t *had;
 	int r = lock;
@@ -301,10 +317,16 @@ int reconcile_published_ports(struct sandbox *s, enum sandbox_stage stage, struc
 	const struct docker_endpoint *holder =
 		gateway_choose_port_endpoint(s, s->spare ? DOCKER_PORTS_BY_DOCKERD
 							 : DOCKER_PORTS_BY_HEDDLE);
-	const json_t *reserved = s->spare ? find_reserved_ports(s, stage) : NULL;
+	const json_t *ports = s->spare ? find_reserved_ports(s, stage) : NULL;
 	AUTO_JSON json_t *mappings = NULL;
 	int r;
 
+	if (holder && !s->spare) {
+		ports = holder->port_mappings;
+	} else if (!holder && gateway_has_lost_spare_to_lan(s)) {
+		holder = gateway_choose_port_endpoint(s, DOCKER_PORTS_BY_DOCKERD);
+		ports = json_object_get(s->state, "released");
+	}
 	for (size_t i = 0; i < s->endpoints.n; i++) {
 		const struct docker_endpoint *endpoint = s->endpoints.v[i];
 
@@ -314,7 +336,7 @@ int reconcile_published_ports(struct sandbox *s, enum sandbox_stage stage, struc
 	}
 	if (!holder)
 		return 0;
-	mappings = apply_bind_address(s->spare ? reserved : holder->port_mappings, holder);
+	mappings = apply_bind_address(ports, holder);
 
 	return json_array_size(mappings) > 0 ? set_port_mappings(s, holder, mappings, e) : 0;
 }

@@ -71,7 +71,9 @@ class Model:
         if self.has("prefix") and self.settings["engine"] != "podman":
             yield "prefix", True, Fact("the interface's prefix", address.interface[:3], "lan")
         if self.has("link_local"):
-            yield "link-local", True, Fact("having a link-local address", address.has_link_local, True)
+            # heddle-network(8): dockerd disables IPv6 on an interface without an IPv6 address.
+            is_promised = self.settings["engine"] != "docker" or 6 in self.families
+            yield "link-local", is_promised or None, Fact("having a link-local address", address.has_link_local, True)
 
     def neighbour(self, container, other, family):
         address = self.addresses[other][family].ip

@@ -15,6 +15,9 @@
 
 #define UDP_TIMEOUT_S 180 /* as conntrack's timeout for UDP streams */
 
+/* "raw": before conntrack, which then knows the corrected packet as a reply (reply-mark.h). */
+#define OUTPUT_PRIORITY (-300)
+
 static const struct nft_table udp_table = { .family = NFPROTO_INET, .name = "heddle_udp" };
 
 static const struct nft_set udp_ifaces =
@@ -50,7 +53,8 @@ static const struct ruleset udp_source_ruleset = {
 	.chains =
 		(const struct ruleset_chain[]){
 			{ { &udp_table, "input", "filter", NF_INET_LOCAL_IN }, input_rules },
-			{ { &udp_table, "output", "route", NF_INET_LOCAL_OUT }, output_rules },
+			{ { &udp_table, "output", "route", NF_INET_LOCAL_OUT, OUTPUT_PRIORITY },
+			  output_rules },
 		},
 	.n_chains = 2,
 };

@@ -145,3 +145,13 @@ attached() {
 	container_reaches a one 10.9.0.120
 	[[ $(heddle a doctor --json) != *'of second overlap'* ]]
 }
+
+@test "dockerd: an endpoint's sysctl gives a container a link-local address on a network without IPv6" {
+	need_dockerd
+	docker_host a
+	(($(docker_major a) >= 27)) || skip "Docker has sysctls of endpoints from version 27 on"
+	network_new a web
+	run_tracked app name=web,driver-opt=com.docker.network.endpoint.sysctls=net.ipv6.conf.IFNAME.disable_ipv6=0
+	has_link_local() { [[ $(at app ip -6 address show dev eth0) == *fe80::* ]]; }
+	wait_for has_link_local
+}

@@ -54,3 +54,27 @@ check_host() {
 	compose a shop down
 	[[ -z $(resolvers_of a) && $(heddle a ps --format '{{.Name}}') == mon ]]
 }
+
+@test "a stack moves without an edit of its file, onto a network that outlasts down" {
+	local id
+	is_on_heddle() { [[ $(heddle a ps --format '{{.Name}}') == shop-web-1 ]]; }
+	host_start a
+	docker_host a
+	echo 'services: {web: {image: bb, stop_signal: SIGKILL}}' >"$BATS_TEST_TMPDIR/shop.yaml"
+	heddle a network create --label com.docker.compose.project=shop --label com.docker.compose.network=default shop_default
+	for _ in 1 2; do
+		compose a shop up --detach
+		wait_for is_on_heddle
+		compose a shop down
+		wait_for docker_has a shop_default
+	done
+	heddle a network rm shop_default
+
+	# Without the project's label, down leaves Docker's entry alone.
+	heddle a network create --label com.docker.compose.network=default shop_default
+	id=$(docker a network inspect -f '{{.Id}}' shop_default)
+	compose a shop up --detach
+	wait_for is_on_heddle
+	compose a shop down
+	docker_has a "$id"
+}

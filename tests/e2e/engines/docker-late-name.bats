@@ -65,11 +65,12 @@ has_queries() { (($(on_host a wc -l /run/queries | cut -d' ' -f1) >= $1)); }
 has_names() { [[ $(heddle a names web) == *site*shop* && $(heddle a ps --format '{{.Name}}') == site ]]; }
 findings() { heddle a doctor --json | jq -r '.[] | select(.check == "docker") | "\(.severity): \(.finding): \(.mend)"'; }
 
-# waiters: the driver's processes that hold the lock of a wait
+# waiters: the driver's processes that hold the lock of a wait, which is on the directory of the records
 waiters() {
-	local pid
+	local pid inode
+	inode=$(on_host a stat -c %i /run/heddle/docker)
 	for pid in $(processes_of a); do
-		[[ $(cat "/proc/$pid/comm" "/proc/$pid/fdinfo/"* 2>/dev/null) != heddle-docker*OFDLCK* ]] || echo "$pid"
+		if grep -qs "OFDLCK.*READ.*:$inode " "/proc/$pid/fdinfo/"*; then echo "$pid"; fi
 	done
 }
 has_no_waiter() { [[ -z $(waiters) ]]; }

@@ -20,6 +20,7 @@
 #include "lib/base/json-reader.h"
 #include "lib/cni/owner-tag.h"
 #include "lib/firewall/lists/acl.h"
+#include "lib/firewall/ports/reply-mark.h"
 #include "lib/firewall/ports/reply-routing.h"
 #include "lib/firewall/ports/udp-reply-source.h"
 #include "lib/firewall/ports/port-conditions.h"
@@ -95,6 +96,7 @@ static void make_reply_routing(struct nl *nl)
 	assert_done(macvlan_relay_install_chains(nl, &relay, &lab_err));
 	assert_done(reply_routing_ensure(nl, "br0", &lab_err));
 	assert_done(udp_reply_source_ensure(here, "br0", &lab_err));
+	assert_done(reply_mark_ensure(here, "br0", &lab_err));
 	assert_done(transit_filter_open(&transit, &lab_err));
 	assert_done(transit_filter_sync(transit, &lab_err));
 	transit_filter_closep(&transit);

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# allow-log-engines - heddle network log with Docker, which names a container only after its start
+# allow-log-engines - heddle network log with Docker, which names a container only after its start, and with Podman
 #
 # covers: cli/network-log.* lib/firewall/lists/allow-log.* libexec/docker-driver/inspect-after-join.c
 
@@ -10,7 +10,7 @@ load ../../lib/engine
 load ../../lib/allow
 
 setup() { hosts_setup; }
-teardown() { docker_teardown; hosts_teardown; }
+teardown() { podman5_teardown; docker_teardown; hosts_teardown; }
 
 refused_containers() { heddle a network log --json web | jq -r 'select(.Type == "connection") | "\(.Container) \(.Address)"' | xargs; }
 has_named() { [[ $(refused_containers) == "$*" ]]; }
@@ -31,4 +31,17 @@ has_named() { [[ $(refused_containers) == "$*" ]]; }
 	docker a rm --force innocent
 	docker a network rm web
 	has_named guilty 203.0.113.1 innocent 2001:db8:f::1
+}
+
+@test "Podman: the log names a container that has left a network without DNS, and has the published port that was dialled" {
+	need_podman5
+	host_start a
+	allow_outside
+	podman5_host a
+	podman5 a network create --driver heddle --disable-dns "${WEB_SUBNETS[@]}" -o allow-egress=dns -o allow-ingress=none web
+	podman5 a run --detach --name app --network web -p 8080:80 bb
+	not in_container a far socat -u 'TCP:[2001:db8::10]:8080,connect-timeout=20' -
+	not podman5 a run --rm --name job --network web bb nc 203.0.113.1 443
+	has_named app 2001:db8::1 job 203.0.113.1
+	heddle a network log --json --container app web | jq_true '.Direction == "ingress" and .Port == 8080'
 }

@@ -19,6 +19,7 @@
 #include "lib/base/memory.h"
 #include "lib/firewall/nft/nft-rule.h"
 #include "lib/firewall/nft/nft.h"
+#include "lib/firewall/nft/table-names.h"
 #include "lib/kernel/addr.h"
 #include "lib/kernel/bridge.h"
 #include "lib/kernel/link.h"
@@ -37,7 +38,6 @@
 #define LEAVE_S	  65 /* netd notifies the other nodes first */
 
 #define ROUTES_BRIDGE	"heddle-pods"
-#define ROUTES_TABLE	"heddle_routes"
 #define ROUTES_PROTOCOL 105 /* marks the agent's routes: ip route show proto 105 */
 
 /* A node's podCIDR and its next hop, which is unset for this node. */

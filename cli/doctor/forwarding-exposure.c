@@ -11,6 +11,7 @@
 #include "host/repair/forward-guard.h"
 #include "cli/doctor/doctor.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/strlist.h"
 #include "lib/base/well-known-paths.h"
 #include "lib/firewall/coexist/firewall-coexist.h"
 #include "lib/firewall/ports/route-localnet.h"
@@ -36,7 +37,10 @@ int doctor_check_route_localnet(struct doctor *d, struct err *e)
 
 static bool is_container_facing_link(const struct link *link)
 {
-	return is_heddle_ifname(link->name) || strncmp(link->name, "heddle-", 7) == 0 ||
+	return is_heddle_ifname(link->name) ||
+	       word_in_list(" heddle-bridge heddle-pods heddle-shim heddle-wg0 heddle-wg1 "
+			    "heddle-wg-all ",
+			    link->name) ||
 	       (strcmp(link->kind, "bridge") == 0 &&
 		(link->arp_notify || strncmp(link->name, "docker", 6) == 0 ||
 		 strncmp(link->name, "br-", 3) == 0));

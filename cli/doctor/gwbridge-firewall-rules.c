@@ -15,6 +15,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/memory.h"
 #include "lib/docker/dockerd-client.h"
+#include "lib/firewall/nft/table-names.h"
 #include "lib/kernel/addr.h"
 #include "lib/kernel/link.h"
 
@@ -24,11 +25,6 @@ struct scan {
 	struct addr_list subnets;		  /* of docker_gwbridge */
 	char table[64], chain[64];
 };
-
-static bool starts_with(const char *text, const char *prefix)
-{
-	return strncmp(text, prefix, strlen(prefix)) == 0;
-}
 
 static bool is_in_subnet(const struct scan *s, const char *word)
 {
@@ -66,11 +62,9 @@ static bool is_tool_managed_rule(const struct scan *s, const char *rule)
 {
 	const char *first = strstr(rule, DOCKER_GWBRIDGE);
 
-	if (starts_with(s->table, "heddle") || starts_with(s->table, "docker") ||
+	if (is_heddle_table(s->table) || is_docker_chain(s->table, s->chain) ||
 	    strcmp(s->table, "firewalld") == 0)
 		return true;
-	if (starts_with(s->chain, "DOCKER"))
-		return strcmp(s->chain, "DOCKER-USER") != 0;
 	/* In the built-in chains dockerd accepts, masquerades, isolates and guards direct access. */
 	if (strcmp(s->chain, "FORWARD") == 0)
 		return strcasestr(rule, "accept") || strstr(rule, " DOCKER") ||

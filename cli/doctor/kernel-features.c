@@ -15,6 +15,7 @@
 #include "lib/base/err.h"
 #include "lib/firewall/nft/nft-probe.h"
 #include "lib/firewall/nft/nft.h"
+#include "lib/firewall/nft/table-names.h"
 #include "lib/kernel/missing-features.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"
@@ -23,7 +24,7 @@
 /* Return: 0, -ENOSYS if the kernel ignores a chain's comment, or another negative errno. */
 static int probe_nft_chain_comments(struct nl *nft, struct err *e)
 {
-	const struct nft_table table = { NFPROTO_INET, "heddle_comments" };
+	const struct nft_table table = { NFPROTO_INET, COMMENT_PROBE_TABLE };
 	const struct nft_chain chain = { &table, "probe" };
 	struct nft_chain_state state;
 	struct nft_batch b;

@@ -26,6 +26,7 @@
 #include "lib/firewall/coexist/firewalld.h"
 #include "lib/firewall/nft/table-names.h"
 #include "lib/kernel/bridge.h"
+#include "lib/kernel/host-settings.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"
 #include "lib/network/conflist.h"
@@ -359,18 +360,7 @@ static int remove_network_policy_tables(struct err *e)
 
 /* ---- bridges ----------------------------------------------------------------------------- */
 
-#define BRIDGE_PREFIX "hb-"
-#define BRIDGE_DIGITS 12
-#define NETD_ALIAS    "heddle overlay " /* of a bridge that netd made for a cluster */
-
-static bool is_heddle_bridge_name(const char *name)
-{
-	const char *digits = name + strlen(BRIDGE_PREFIX);
-
-	return strncmp(name, BRIDGE_PREFIX, strlen(BRIDGE_PREFIX)) == 0 &&
-	       strlen(digits) == BRIDGE_DIGITS &&
-	       strspn(digits, "0123456789abcdef") == BRIDGE_DIGITS;
-}
+#define NETD_ALIAS "heddle overlay " /* of a bridge that netd made for a cluster */
 
 /* ---- finding --------------------------------------------------------------- */
 
@@ -386,7 +376,8 @@ static int find_orphaned_bridges(const struct host_paths *env, const struct stor
 		return r;
 	for (size_t i = 0; i < links.n; i++) {
 		bool used = strcmp(links.list[i].kind, "bridge") != 0 ||
-			    !is_heddle_bridge_name(links.list[i].name) ||
+			    !is_heddle_ifname(links.list[i].name) ||
+			    strcmp(links.list[i].name, "hb-bridge") == 0 || /* predefined */
 			    strncmp(links.list[i].alias, NETD_ALIAS, strlen(NETD_ALIAS)) == 0;
 		AUTO_FREE char *why = NULL;
 		struct bridge_users users;

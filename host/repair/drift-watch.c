@@ -28,6 +28,7 @@
 #include "lib/firewall/nft/nft.h"
 #include "lib/firewall/ruleset/ruleset.h"
 #include "lib/firewall/coexist/firewalld.h"
+#include "lib/kernel/host-settings.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
@@ -99,6 +100,12 @@ static const char *get_string_attr(const struct nlmsghdr *nlh, size_t header, ui
 	return "";
 }
 
+static bool is_heddle_port_name(const char *name)
+{
+	return is_heddle_ifname(name) &&
+	       strncmp(name, OWNER_LINK_PREFIX, strlen(OWNER_LINK_PREFIX)) == 0;
+}
+
 /*
  * Records a link that was deleted, removed from its bridge (an AF_BRIDGE message), or set down or
  * up.
@@ -114,7 +121,7 @@ static void handle_link_event(struct drift_watch *watch, const struct nlmsghdr *
 	name = get_string_attr(nlh, sizeof(*ifi), IFLA_IFNAME);
 	/* An ADD brings its own interface up. */
 	if (*name && (nlh->nlmsg_type == RTM_DELLINK || !(ifi->ifi_flags & IFF_UP) ||
-		      strncmp(name, OWNER_LINK_PREFIX, strlen(OWNER_LINK_PREFIX)) != 0))
+		      !is_heddle_port_name(name)))
 		record_drifted_link(watch, name);
 }
 
@@ -128,8 +135,7 @@ static void record_drifted_ifindex(struct drift_watch *watch, int index, bool is
 
 	if (index <= 0 || link_get_by_index(watch->links, index, &link, NULL) < 0)
 		return;
-	if (!is_route || strcmp(link.kind, "bridge") == 0 ||
-	    strncmp(link.name, OWNER_LINK_PREFIX, strlen(OWNER_LINK_PREFIX)) == 0)
+	if (!is_route || strcmp(link.kind, "bridge") == 0 || is_heddle_ifname(link.name))
 		record_drifted_link(watch, link.name);
 }
 

@@ -17,6 +17,7 @@
 #include "lib/base/memory.h"
 #include "lib/cni/ifb-name.h"
 #include "lib/cni/owner-tag.h"
+#include "lib/kernel/host-settings.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
@@ -277,8 +278,7 @@ static bool has_foreign_bridge(const struct network *net)
 	if (net->adopted || driver_options_parse(net, &o, NULL) < 0)
 		return true;
 
-	return strncmp(net->link, "hb-", strlen("hb-")) != 0 &&
-	       (!o.bridge || strcmp(o.bridge, net->link) != 0);
+	return !is_heddle_ifname(net->link) && (!o.bridge || strcmp(o.bridge, net->link) != 0);
 }
 
 /*

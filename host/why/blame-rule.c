@@ -265,7 +265,7 @@ static bool blame_program_owning_rule(struct why *w, const char *verb, const cha
 		return true;
 	if (strcmp(d->table, POLICY_TABLE) == 0)
 		return blame_network_policy(w, verb, it);
-	if (strncmp(d->table, "heddle", 6) == 0)
+	if (is_heddle_table(d->table))
 		return blame_heddle_rule(w, verb, it);
 	if (strcmp(d->table, "firewalld") == 0)
 		return why_blame(w, CAUSE_FIREWALLD, verb, it, d->chain);
@@ -370,8 +370,8 @@ static const struct trace_drop *find_rule_matched_by_probe(const struct packet *
 	for (size_t i = p->n_passed; i-- > 0;) {
 		AUTO_FREE char *text = fetch_rule_text(&p->passed[i]);
 
-		if (strncmp(p->passed[i].table, "heddle", 6) != 0 && text &&
-		    !rule_has_verdict(text) && (strcasestr(text, word) || strcasestr(text, other)))
+		if (!is_heddle_table(p->passed[i].table) && text && !rule_has_verdict(text) &&
+		    (strcasestr(text, word) || strcasestr(text, other)))
 			return &p->passed[i];
 	}
 

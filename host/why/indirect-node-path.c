@@ -23,6 +23,7 @@
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/firewall/nft/nft.h"
+#include "lib/firewall/nft/table-names.h"
 #include "lib/kernel/netns.h"
 
 #define DISCARD_PORT	   9  /* the simulated peer's port, which no NAT assigns */
@@ -35,7 +36,7 @@ bool is_dropped_by_foreign_rule(const struct packet *p, struct trace_drop *ret)
 {
 	*ret = p->drop;
 
-	return p->drop.found && strncmp(p->drop.table, "heddle", strlen("heddle")) != 0;
+	return p->drop.found && !is_heddle_table(p->drop.table);
 }
 
 /*

@@ -54,6 +54,7 @@
 #include "lib/firewall/nft/table-names.h"
 #include "lib/kernel/addr.h"
 #include "lib/kernel/async-close.h"
+#include "lib/kernel/host-settings.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
@@ -125,7 +126,7 @@ static uint16_t find_vxlan_port(int netns)
 		(void)link_list_all(nl, &links, NULL);
 	for (size_t i = 0; i < links.n; i++)
 		if (strcmp(links.list[i].kind, "vxlan") == 0 &&
-		    strncmp(links.list[i].name, "hv-", strlen("hv-")) == 0)
+		    is_heddle_ifname(links.list[i].name))
 			return links.list[i].vxlan.port;
 
 	return VXLAN_PORT;
@@ -274,7 +275,7 @@ static void record_traced_headers(struct probe_session *run, const struct nftnl_
 
 static void record_traversed_chain(struct packet *p, const struct trace_drop *event)
 {
-	if (strncmp(event->table, "heddle", strlen("heddle")) == 0 || p->n_chains == PACKET_CHAINS)
+	if (is_heddle_table(event->table) || p->n_chains == PACKET_CHAINS)
 		return;
 	for (size_t i = 0; i < p->n_chains; i++)
 		if (p->chains[i].family == event->family &&
@@ -296,8 +297,7 @@ static int handle_trace_event(const struct nlmsghdr *nlh, void *data)
 	    trace_matches_probe(t, &run->traced, view)) {
 		const bool dropped = trace_parse_drop_event(t, &run->traced, view, &drop);
 		/* An earlier probe's table is deleted with a delay, and may match this port. */
-		const bool by_us =
-			strncmp(drop.table, WHY_TABLE_PREFIX, strlen(WHY_TABLE_PREFIX)) == 0;
+		const bool by_us = is_why_table(drop.table);
 
 		p->tunneled |= drop.tunnel && drop.local_origin;
 		p->seen[run->at] |= !drop.is_reply;

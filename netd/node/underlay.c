@@ -16,6 +16,7 @@
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
 #include "lib/kernel/addr.h"
+#include "lib/kernel/host-settings.h"
 #include "lib/kernel/nl.h"
 #include "netd/model/tunnel-address.h"
 #include "lib/kernel/route.h"
@@ -264,7 +265,7 @@ bool underlay_is_overlay_address(const struct underlay *u, const struct ip_addr 
 	const struct underlay_link *link =
 		underlay_find_link(&u->t, find_ifindex_by_address(u, ip));
 
-	return link && strncmp(link->name, PLANE_BRIDGE_PREFIX, strlen(PLANE_BRIDGE_PREFIX)) == 0;
+	return link && is_heddle_ifname(link->name);
 }
 
 uint32_t underlay_mtu(const struct underlay *u, const struct ip_addr *ip)
@@ -317,8 +318,7 @@ static void underlay_add_lan(struct underlay_lans_found *f, const struct ip_net 
 
 static bool is_underlay_link(const struct underlay_link *link)
 {
-	return link && !(link->flags & IFF_LOOPBACK) &&
-	       strncmp(link->name, PLANE_BRIDGE_PREFIX, strlen(PLANE_BRIDGE_PREFIX)) != 0 &&
+	return link && !(link->flags & IFF_LOOPBACK) && !is_heddle_ifname(link->name) &&
 	       strncmp(link->name, TUNNEL_DEVICE_PREFIX, strlen(TUNNEL_DEVICE_PREFIX)) != 0;
 }
 
@@ -360,7 +360,7 @@ size_t underlay_list_bridge_subnets(const struct underlay *u, size_t max, struct
 		const struct underlay_link *link = underlay_find_link(&u->t, addr->index);
 
 		if (link && !link->is_overlay && addr->net.len < ip_bits(addr->net.addr.family) &&
-		    strncmp(link->name, PLANE_BRIDGE_PREFIX, strlen(PLANE_BRIDGE_PREFIX)) == 0)
+		    is_heddle_ifname(link->name))
 			underlay_add_lan(&found, &addr->net, &addr->net.addr, link);
 	}
 

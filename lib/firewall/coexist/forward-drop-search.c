@@ -22,6 +22,7 @@
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
 #include "lib/firewall/nft/nft.h"
+#include "lib/firewall/nft/table-names.h"
 #include "lib/firewall/ruleset/ruleset.h"
 #include "lib/kernel/nl.h"
 
@@ -32,16 +33,14 @@ static bool has_prefix(const char *text, const char *prefix)
 
 static bool is_container_engine_table(const char *name)
 {
-	return strcmp(name, "heddle") == 0 || has_prefix(name, "heddle_") ||
-	       strcmp(name, "docker-bridges") == 0 || strcmp(name, "netavark") == 0 ||
-	       strcmp(name, "libvirt_network") == 0;
+	return is_heddle_table(name) || strcmp(name, DOCKER_TABLE) == 0 ||
+	       strcmp(name, "netavark") == 0 || strcmp(name, "libvirt_network") == 0;
 }
 
 static bool is_container_engine_chain(const char *name)
 {
-	return (has_prefix(name, "DOCKER") && strcmp(name, "DOCKER-USER") != 0) ||
-	       has_prefix(name, "NETAVARK_") || has_prefix(name, "CNI-ISOLATION-") ||
-	       has_prefix(name, "LIBVIRT_");
+	return is_docker_chain("", name) || has_prefix(name, "NETAVARK_") ||
+	       has_prefix(name, "CNI-ISOLATION-") || has_prefix(name, "LIBVIRT_");
 }
 
 /* The administrator's `ufw route` rules are in ufw6-user-forward, which is not among these. */

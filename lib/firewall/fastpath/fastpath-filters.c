@@ -35,8 +35,7 @@ static bool is_own_table(const char *name)
 /* Whether a base chain may look at each packet of a connection.  Return: FILTER_*, or 0. */
 static unsigned int base_chain_filter_kind(uint8_t family, const char *table, uint32_t hook)
 {
-	if (strncmp(table, WHY_TABLE_PREFIX, strlen(WHY_TABLE_PREFIX)) ==
-	    0) /* it traces one probe */
+	if (is_why_table(table)) /* it traces one probe */
 		return 0;
 	if (strcmp(table, POLICY_TABLE) == 0)
 		return FILTER_OWN;

@@ -16,6 +16,7 @@
 #include "lib/firewall/fastpath/fastpath-table.h"
 #include "lib/firewall/fastpath/fastpath-tc.h"
 #include "lib/firewall/nft/nft.h"
+#include "lib/firewall/nft/table-names.h"
 #include "lib/firewall/ruleset/ruleset.h"
 #include "lib/kernel/host-settings.h"
 #include "lib/kernel/link.h"

@@ -26,8 +26,6 @@ struct err;
 struct link;
 struct nl;
 
-#define FASTPATH_TABLE "heddle_fastpath"
-
 enum fastpath_mode { FASTPATH_DISABLED, FASTPATH_ENABLED, FASTPATH_FORCED };
 enum fastpath_flowtable { FLOWTABLE_OFF, FLOWTABLE_WITHOUT_TCP, FLOWTABLE_ON };
 

@@ -241,7 +241,7 @@ static bool has_lists(const struct allow_lists *l)
  */
 static bool is_created_by_heddle(const struct link *bridge)
 {
-	return strncmp(bridge->name, "hb-", 3) == 0 || has_prefix(bridge->alias) ||
+	return is_heddle_ifname(bridge->name) || has_prefix(bridge->alias) ||
 	       (bridge->guarded &&
 		!host_setting_is_recorded(SETTING_BRIDGE_ACCEPT_RA, bridge->name));
 }
@@ -294,8 +294,7 @@ static int list_ports(const struct allow_bridge *a, uint32_t group, struct other
 			continue;
 		strlist_add(&others->names, l->name);
 		others->has_containers |= strcmp(l->kind, "veth") == 0 && is_heddle_ifname(l->name);
-		others->has_foreign |= strcmp(l->kind, "vxlan") != 0 ||
-				       strncmp(l->name, "hv-", 3) != 0;
+		others->has_foreign |= strcmp(l->kind, "vxlan") != 0 || !is_heddle_ifname(l->name);
 	}
 
 	return r;

@@ -6,10 +6,10 @@
 #include <stdbool.h>
 
 #include "lib/firewall/nft/nft.h"
+#include "lib/firewall/nft/table-names.h"
 
 #include <linux/netfilter.h>
 
-#define PROBE_TABLE "heddle_probe"
 #define HOOK_EGRESS 1 /* NF_NETDEV_EGRESS, in the headers since Linux 5.16 */
 
 /* Depending on the release, an unknown flag or hook is answered with either errno. */

@@ -7,6 +7,12 @@
 #ifndef FIREWALL_TABLE_NAMES_H
 #define FIREWALL_TABLE_NAMES_H
 
+#include <stdbool.h>
+
+#define COMMENT_PROBE_TABLE "heddle_comments" /* cli/doctor/kernel-features.c */
+#define FASTPATH_TABLE	    "heddle_fastpath" /* fastpath-table.c */
+#define PROBE_TABLE	    "heddle_probe"    /* nft-probe.c */
+#define ROUTES_TABLE	    "heddle_routes"   /* kubernetes/pod-routes.c */
 #define FILTER_TABLE	    "heddle_overlay"  /* netd/plane */
 #define LB_TABLE	    "heddle_services" /* netd/plane/services */
 #define POLICY_TABLE	    "heddle_policy"   /* kubernetes/policy */
@@ -14,5 +20,20 @@
 #define ROOTLESS_TABLE	    "heddle_users"    /* rootless-rules.c */
 #define TRANSIT_TABLE	    "heddle_transit"  /* transit-filter.c */
 #define WHY_TABLE_PREFIX    "heddle_why_"     /* nft-trace.c: one table for each probe */
+
+/* Of dockerd with --firewall-backend=nftables, in the families ip and ip6. */
+#define DOCKER_TABLE "docker-bridges"
+
+/*
+ * Whether heddle creates a table of this name on the host.  A prefix says nothing: an administrator may
+ * call a table heddle_site.  docs/nftables.md and debian/heddle.prerm have the same names.
+ */
+bool is_heddle_table(const char *name);
+
+/* Whether it is the table of one probe of `heddle why`: WHY_TABLE_PREFIX and 8 hex digits. */
+bool is_why_table(const char *name);
+
+/* Whether dockerd writes the chain, with either backend.  DOCKER-USER is the administrator's. */
+bool is_docker_chain(const char *table, const char *chain);
 
 #endif

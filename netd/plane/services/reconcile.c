@@ -13,6 +13,7 @@
 #include "lib/base/err.h"
 #include "lib/firewall/nft/table-names.h"
 #include "lib/kernel/addr.h"
+#include "lib/kernel/host-settings.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
@@ -503,7 +504,7 @@ static void on_routing_change(void *ctx)
 /* A recreated bridge has no addresses, and a bridge loses its IPv6 ones when it goes down. */
 static void on_link_event(void *ctx, const struct link *s, bool)
 {
-	if (strncmp(s->name, PLANE_BRIDGE_PREFIX, strlen(PLANE_BRIDGE_PREFIX)) == 0)
+	if (strcmp(s->kind, "bridge") == 0 && is_heddle_ifname(s->name))
 		on_address_event(ctx, s->index);
 }
 

@@ -106,7 +106,7 @@ the transit filter, which keeps the host from routing between its other networks
 *ip route: unreachable routes for the addresses inside the cluster's WireGuard tunnel*
 	Packets of encrypted networks and of the tunnel must not leave by the default route. Deleted when nothing needs it any more.
 
-*ip rule: to SUBNET lookup main suppress_prefixlength 0 proto 104*
+*ip rule: to SUBNET lookup main suppress_prefixlength N proto 104*
 	heddle adds this rule only if the routing rule of a VPN or a second uplink would divert the host's packets away from the container network. Deleted when the network is removed.
 
 *ip rule: fwmark 0x4000000/0xfffff000 lookup 1045104 proto 105*

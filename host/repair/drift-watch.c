@@ -28,9 +28,11 @@
 #include "lib/firewall/nft/nft.h"
 #include "lib/firewall/ruleset/ruleset.h"
 #include "lib/firewall/coexist/firewalld.h"
+#include "lib/kernel/addr.h"
 #include "lib/kernel/host-settings.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"
+#include "lib/kernel/route-events.h"
 #include "lib/kernel/route.h"
 
 #define NAMES_MAX 64 /* with more, all attachments count as affected */
@@ -51,6 +53,8 @@ struct drift_watch {
 	size_t n_names;
 	char closed[NAMES_MAX][ID_SIZE]; /* ID prefixes of containers that lost a published port */
 	size_t n_closed;
+	struct addr_list subnets; /* the host's addresses that may be a network's gateway */
+	bool subnets_changed;
 };
 
 /* ---- affected interfaces --------------------------------------------------- */
@@ -151,6 +155,90 @@ static void handle_route_deletion(struct drift_watch *watch, const struct nlmsgh
 			record_drifted_ifindex(watch, (int)mnl_attr_get_u32(attr), true);
 }
 
+/* ---- foreign routes that take a subnet's traffic --------------------------- */
+
+static bool may_be_gateway(uint8_t family, uint8_t prefix_len, uint8_t scope)
+{
+	return prefix_len < ip_bits(family) && scope < RT_SCOPE_LINK;
+}
+
+static void record_if_diverted(struct drift_watch *watch, const struct addr *own)
+{
+	struct rule rule;
+
+	if (fib_rule_find_diverting(watch->links, own->index, &own->net, &rule, NULL) > 0)
+		record_drifted_ifindex(watch, own->index, false);
+}
+
+static bool has_address(const struct addr_list *list, const struct addr *addr)
+{
+	for (size_t i = 0; i < list->n; i++)
+		if (list->list[i].index == addr->index &&
+		    ip_net_same(&list->list[i].net, &addr->net))
+			return true;
+
+	return false;
+}
+
+/* The former filter may have discarded a route to a new subnet, so such a subnet is checked once. */
+static void update_watched_subnets(struct drift_watch *watch)
+{
+	AUTO(addr_list_clear) struct addr_list former = watch->subnets;
+	struct addr_list *all = &watch->subnets;
+	AUTO_FREE struct ip_net *nets = NULL;
+	size_t n = 0;
+
+	*all = (struct addr_list){ 0 };
+	watch->subnets_changed = addr_list_all(watch->links, 0, all, NULL) < 0;
+	nets = xcalloc(all->n + 1, sizeof(*nets));
+	for (size_t i = 0; i < all->n; i++) {
+		const struct addr own = all->list[i];
+
+		if (!may_be_gateway(own.net.addr.family, own.net.len, own.scope))
+			continue;
+		nets[n] = own.net;
+		all->list[n++] = own;
+	}
+	all->n = n;
+	route_events_set_filter(watch->rtnl, nets, n);
+	for (size_t i = 0; i < n && !watch->all; i++)
+		if (!has_address(&former, &all->list[i]))
+			record_if_diverted(watch, &all->list[i]);
+}
+
+/* A route to a part of a subnet takes the traffic of only some containers, which their CHECK finds. */
+static void handle_policy_route_event(struct drift_watch *watch, const struct nlmsghdr *nlh)
+{
+	struct ip_net dst;
+
+	if (watch->all || !route_event_is_in_policy_table(nlh, &dst))
+		return;
+	for (size_t i = 0; i < watch->subnets.n; i++) {
+		const struct addr *own = &watch->subnets.list[i];
+
+		if (!ip_net_overlaps(&own->net, &dst))
+			continue;
+		if (dst.len > own->net.len)
+			record_drifted_ifindex(watch, own->index, true);
+		else
+			record_if_diverted(watch, own);
+	}
+}
+
+/* ---- other rtnetlink events ------------------------------------------------ */
+
+static void handle_address_event(struct drift_watch *watch, const struct nlmsghdr *nlh)
+{
+	const struct ifaddrmsg *ifa = mnl_nlmsg_get_payload(nlh);
+
+	if (mnl_nlmsg_get_payload_len(nlh) < sizeof(*ifa))
+		return;
+	watch->subnets_changed |=
+		may_be_gateway(ifa->ifa_family, ifa->ifa_prefixlen, ifa->ifa_scope);
+	if (nlh->nlmsg_type == RTM_DELADDR)
+		record_drifted_ifindex(watch, (int)ifa->ifa_index, false);
+}
+
 /*
  * Records that forwarding was disabled, globally or on one interface.  A message only about
  * rp_filter indicates `sysctl --system`, which may also have changed settings that the kernel does
@@ -180,7 +268,7 @@ static void handle_netconf_event(struct drift_watch *watch, const struct nlmsghd
 
 /*
  * Our routing rule was deleted, or a new foreign one may divert containers' traffic
- * (lib/kernel/route.h).
+ * (lib/kernel/route.h).  A deleted foreign rule may have protected it from a later one.
  */
 static void handle_fib_rule_event(struct drift_watch *watch, const struct nlmsghdr *nlh)
 {
@@ -193,12 +281,13 @@ static void handle_fib_rule_event(struct drift_watch *watch, const struct nlmsgh
 		is_ours |= mnl_attr_get_type(attr) == FRA_PROTOCOL &&
 			   mnl_attr_get_u8(attr) == RULE_PROTOCOL;
 	watch->all |= is_ours == (nlh->nlmsg_type == RTM_DELRULE);
+	for (size_t i = 0; !is_ours && !watch->all && i < watch->subnets.n; i++)
+		record_if_diverted(watch, &watch->subnets.list[i]);
 }
 
 static void handle_rtnetlink_event(const struct nlmsghdr *nlh, void *data)
 {
 	struct drift_watch *watch = data;
-	const struct ifaddrmsg *ifa = mnl_nlmsg_get_payload(nlh);
 
 	watch->filters |= fastpath_is_filter_event(nlh);
 	switch (nlh->nlmsg_type) {
@@ -206,12 +295,16 @@ static void handle_rtnetlink_event(const struct nlmsghdr *nlh, void *data)
 	case RTM_DELLINK:
 		handle_link_event(watch, nlh);
 		break;
+	case RTM_NEWADDR:
 	case RTM_DELADDR:
-		if (mnl_nlmsg_get_payload_len(nlh) >= sizeof(*ifa))
-			record_drifted_ifindex(watch, (int)ifa->ifa_index, false);
+		handle_address_event(watch, nlh);
+		break;
+	case RTM_NEWROUTE:
+		handle_policy_route_event(watch, nlh);
 		break;
 	case RTM_DELROUTE:
 		handle_route_deletion(watch, nlh);
+		handle_policy_route_event(watch, nlh);
 		break;
 	case RTM_NEWRULE:
 	case RTM_DELRULE:
@@ -330,6 +423,8 @@ bool drift_watch_read_events(struct drift_watch *watch)
 
 	if (nl_drain_events(watch->nft, handle_nftables_event, watch) < 0 || changes < 0)
 		watch->all = true;
+	if (watch->subnets_changed || changes < 0)
+		update_watched_subnets(watch);
 	watch->filters = watch->filters && fastpath_is_in_use();
 
 	return watch->all || watch->filters || watch->n_names > 0 || watch->n_closed > 0;
@@ -342,6 +437,7 @@ void drift_watch_closep(struct drift_watch **watch)
 	cleanup_fd(&(*watch)->rtnl);
 	cleanup_fd(&(*watch)->nft);
 	nl_close((*watch)->links);
+	addr_list_clear(&(*watch)->subnets);
 	free(*watch);
 }
 
@@ -359,6 +455,7 @@ int drift_watch_open(struct drift_watch **ret, struct err *e)
 	r = nl_open(NETLINK_ROUTE, &watch->links, e);
 	if (r < 0)
 		return r;
+	update_watched_subnets(watch);
 	*ret = MOVE_PTR(watch);
 
 	return 0;

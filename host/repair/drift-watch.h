@@ -4,7 +4,8 @@
  *
  * The kernel reports deleted interfaces, addresses, routes and rules.  Deletions by the plugins'
  * own DEL are ignored, so a container that exits causes no work.  Changes inside containers are not
- * reported, but those of a container interface's parent are.
+ * reported, but those of a container interface's parent are.  So is another program's route or routing
+ * rule that takes a network's traffic.
  */
 #ifndef REPAIR_DRIFT_WATCH_H
 #define REPAIR_DRIFT_WATCH_H

@@ -22,6 +22,7 @@
 #include "host/why/probe.h"
 #include "host/why/read-file-run-command.h"
 #include "host/why/remote-node.h"
+#include "host/why/route.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/memory.h"
@@ -162,7 +163,7 @@ static bool blame_heddle_rule(struct why *w, const char *verb, const char *it)
 {
 	const struct trace_drop *d = &w->packet.drop;
 
-	if (diagnose_allow_list_rule(w) ||
+	if (diagnose_diverted_source(w) || diagnose_allow_list_rule(w) ||
 	    (!w->server.is_container &&
 	     (diagnose_internal_network(w) || diagnose_route_on_internal_network(w))) ||
 	    diagnose_port_on_internal_network(w) || diagnose_network_isolation(w, NULL, NULL) ||

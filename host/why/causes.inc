@@ -197,6 +197,12 @@ CAUSE(ROUTE_PAST, NULL, "this host routes packets for {server} via {1} instead o
       "ip route replace {3} dev {2}")
 CAUSE(SUBNET_TAKEN, NULL, "this host routes packets for {server} via {1}: a routing rule (ip rule) overrides the route to the network {2}",
       "ip rule add to {3} lookup main priority 1")
+CAUSE(SOURCE_DIVERTED, NULL,
+      "rule {4} of `ip rule` routes the address of {1} via {2}, so the egress list of network {3} drops its packets as spoofed",
+      "heddle repair")
+CAUSE(SOURCE_ROUTED_PAST, NULL,
+      "this host routes the address of {1} via {2} instead of {5}, so the egress list of network {3} drops its packets as spoofed",
+      "ip route replace {4} dev {5}")
 CAUSE(MACVLAN_OF_HOST, NULL, "{client} is on a macvlan of {1}, and macvlan containers cannot reach their own host",
       "ip link add heddle-shim link {1} type macvlan mode bridge && ip address add {ip}/32 dev heddle-shim && ip link set heddle-shim "
       "up && ip route add {2} dev heddle-shim")

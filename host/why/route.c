@@ -197,6 +197,36 @@ bool diagnose_route_conflict(struct why *w)
 			 cause_arg_ip(&subnet->gateway));
 }
 
+bool diagnose_diverted_source(struct why *w)
+{
+	const struct ip_addr *source = w->packet.drop.is_reply ? &w->dnat_ip : &w->packet.from;
+	const struct inventory_endpoint *ep = find_attachment_by_ip(w, source);
+	const struct network *net = ep ? store_network_by_name(&w->store, ep->network) : NULL;
+	const struct network_subnet *subnet = net && net->link ? network_find_subnet(net, source)
+							       : NULL;
+	char buf[IFNAMSIZ], other[IFNAMSIZ] = "no interface";
+	AUTO(nl_closep) struct nl *nl = NULL;
+	struct link bridge;
+	struct rule rule;
+	int index;
+
+	if (!subnet || strcmp(w->packet.drop.chain, "allow_prerouting") != 0 ||
+	    nl_open(NETLINK_ROUTE, &nl, NULL) < 0 ||
+	    link_get(nl, network_gateway_ifname(net, buf), &bridge, NULL) < 0 ||
+	    (index = route_lookup_oif(nl, NULL, source, NULL)) == bridge.index)
+		return false;
+	if (index > 0)
+		(void)if_indextoname((unsigned int)index, other);
+	if (fib_rule_find_diverting(nl, bridge.index,
+				    &(struct ip_net){ *source, subnet->subnet.len }, &rule,
+				    NULL) > 0)
+		return why_blame(w, CAUSE_SOURCE_DIVERTED, ep->name, other, net->name,
+				 cause_arg_int(rule.priority));
+
+	return why_blame(w, CAUSE_SOURCE_ROUTED_PAST, ep->name, other, net->name,
+			 cause_arg_ip(source), bridge.name);
+}
+
 bool diagnose_missing_dnat(struct why *w)
 {
 	const struct inventory_endpoint *ep = find_attachment_by_ip(w, &w->dnat_ip);

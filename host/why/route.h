@@ -15,6 +15,8 @@ bool find_client_egress_link(const struct why *w, struct link *ret);
 
 /* This host routes the target's subnet via another interface than its bridge. */
 bool diagnose_route_conflict(struct why *w);
+/* heddle has dropped a container's packet because a foreign route or rule takes its address. */
+bool diagnose_diverted_source(struct why *w);
 /* A UDP server on the wildcard address would reply from another address than the query's. */
 bool diagnose_udp_reply_source(struct why *w);
 /* A LAN client connects: notes if clients behind the router would fail, by asymmetric routing. */

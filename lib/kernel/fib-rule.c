@@ -39,7 +39,8 @@ static void put_fib_rule_request(struct nl *nl, uint16_t type, uint16_t flags, c
 	if (rule->priority)
 		mnl_attr_put_u32(req, FRA_PRIORITY, rule->priority);
 	if (rule->specific)
-		mnl_attr_put_u32(req, FRA_SUPPRESS_PREFIXLEN, 0);
+		mnl_attr_put_u32(req, FRA_SUPPRESS_PREFIXLEN,
+				 rule->dst.len > 0 ? rule->dst.len - 1u : 0);
 	if (rule->mark) {
 		mnl_attr_put_u32(req, FRA_FWMARK, rule->mark);
 		mnl_attr_put_u32(req, FRA_FWMASK, rule->mark_mask);
@@ -179,10 +180,12 @@ void fib_rule_list_clear(struct rule_list *l)
 #define BYPASS_TRIES 4 /* to find an address that is not the host's */
 
 /* Pick an address in the subnet that is not the host's, to test route lookups with. */
-static struct ip_addr pick_nonlocal_address(struct nl *nl, const struct ip_net *gateway)
+static struct ip_addr pick_nonlocal_address(struct nl *nl, const struct ip_net *member)
 {
-	struct ip_addr addr = ip_net_last(gateway);
+	struct ip_addr addr = ip_net_last(member);
 
+	if (route_is_local_address(nl, &member->addr, NULL) <= 0)
+		return member->addr;
 	for (int i = 0;
 	     i < BYPASS_TRIES && ip_prev(&addr) && route_is_local_address(nl, &addr, NULL) > 0; i++)
 		;
@@ -216,15 +219,15 @@ static bool fib_rule_diverts_subnet(struct nl *nl, const struct rule *rule,
  * Rules are dumped in priority order; stop at the main table's.  Skip fwmark rules, which affect
  * only marked packets, and VRF rules, which have no table.
  */
-int fib_rule_find_diverting(struct nl *nl, int index, const struct ip_net *gateway,
-			    struct rule *ret, struct err *e)
+int fib_rule_find_diverting(struct nl *nl, int index, const struct ip_net *member, struct rule *ret,
+			    struct err *e)
 {
 	AUTO(fib_rule_list_clear) struct rule_list l = { 0 };
 	int r = fib_rule_list_all(nl, &l, e);
 	struct ip_addr to = { 0 };
 
 	for (const struct rule *rule = l.list; r == 0 && rule < l.list + l.n; rule++) {
-		if (rule->src.addr.family != gateway->addr.family)
+		if (rule->src.addr.family != member->addr.family)
 			continue;
 		if (rule->table == RT_TABLE_MAIN && rule->plain && rule->src.len == 0)
 			break;
@@ -232,7 +235,7 @@ int fib_rule_find_diverting(struct nl *nl, int index, const struct ip_net *gatew
 		    rule->table == RT_TABLE_UNSPEC || (rule->mark && !rule->inverted))
 			continue;
 		if (!ip_is_set(&to))
-			to = pick_nonlocal_address(nl, gateway);
+			to = pick_nonlocal_address(nl, member);
 		if (!fib_rule_diverts_subnet(nl, rule, &to, index))
 			continue;
 		*ret = *rule;
@@ -243,8 +246,8 @@ int fib_rule_find_diverting(struct nl *nl, int index, const struct ip_net *gatew
 }
 
 /*
- * suppress_prefixlength 0 ignores default routes, so traffic cannot leak past a VPN once the bridge
- * is gone.
+ * The rule ignores all routes that are wider than the subnet, so traffic cannot leak past a VPN once
+ * the bridge is gone.
  */
 static struct rule build_main_table_rule(const struct ip_net *subnet, uint32_t priority)
 {
@@ -277,20 +280,19 @@ static int remove_main_table_rules_except(struct nl *nl, const struct ip_net *su
 }
 
 /* A restarted VPN may put its rule before ours, so ours moves to the priority just before it. */
-int main_table_rule_ensure(struct nl *nl, int index, const struct ip_net *gateway, struct err *e)
+int main_table_rule_ensure(struct nl *nl, int index, const struct ip_net *member, struct err *e)
 {
 	struct rule rule;
-	int r = fib_rule_find_diverting(nl, index, gateway, &rule, e);
+	int r = fib_rule_find_diverting(nl, index, member, &rule, e);
 
 	if (r <= 0 || rule.priority <= 1)
 		return r < 0 ? r : 0;
-	rule = build_main_table_rule(gateway, rule.priority - 1);
+	rule = build_main_table_rule(member, rule.priority - 1);
 	fib_rule_put_add(nl, &rule);
 	r = nl_commit(nl, e);
 
-	return r < 0 && r != -EEXIST
-		       ? r
-		       : remove_main_table_rules_except(nl, gateway, rule.priority, e);
+	return r < 0 && r != -EEXIST ? r
+				     : remove_main_table_rules_except(nl, member, rule.priority, e);
 }
 
 int main_table_rule_remove(struct nl *nl, const struct ip_net *subnet, struct err *e)

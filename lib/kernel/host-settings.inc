@@ -47,7 +47,7 @@ RULE("ip address: 169.254.53.53 and fd53:6865:6464:6c65::53 on lo", WITH_USE,
      "heddle-names answers containers' DNS queries at these addresses.")
 RULE("ip route: unreachable routes for the addresses inside the cluster's WireGuard tunnel", WITH_USE,
      "Packets of encrypted networks and of the tunnel must not leave by the default route.")
-RULE("ip rule: to SUBNET lookup main suppress_prefixlength 0 proto 104", WITH_NETWORK,
+RULE("ip rule: to SUBNET lookup main suppress_prefixlength N proto 104", WITH_NETWORK,
      "heddle adds this rule only if the routing rule of a VPN or a second uplink would divert the host's packets away from the container network.")
 RULE("ip rule: fwmark 0x4000000/0xfffff000 lookup 1045104 proto 105", WITH_USE,
      "This rule lets connections to a service's published port reach tasks on other nodes.")

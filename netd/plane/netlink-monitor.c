@@ -17,6 +17,7 @@
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
 #include "lib/firewall/ruleset/ruleset.h"
+#include "lib/kernel/route-events.h"
 #include "netd/plane/private.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"
@@ -61,10 +62,13 @@ static void handle_rtnetlink_event(const struct nlmsghdr *nlh, void *data)
 	const struct monitor_events *ev = data;
 	const struct nlattr *attr;
 	struct neigh_message msg;
+	struct ip_net dst;
 	struct link s;
 
 	if (is_own_netlink_notification(ev, nlh))
 		return;
+	if (ev->policy_route && route_event_is_in_policy_table(nlh, &dst))
+		ev->policy_route(ev->ctx, &dst);
 	switch (nlh->nlmsg_type) {
 	case RTM_NEWLINK:
 	case RTM_DELLINK:

@@ -16,6 +16,7 @@
 struct err;
 struct ev_loop;
 struct ev_timer;
+struct ip_net;
 struct neigh_message;
 struct link;
 struct watch;
@@ -27,6 +28,8 @@ struct monitor_events {
 	void (*address)(void *ctx, int index);
 	/* A policy rule was added or deleted. */
 	void (*rule)(void *ctx);
+	/* Another program added or deleted a route to @dst, in a table other than main.  Optional. */
+	void (*policy_route)(void *ctx, const struct ip_net *dst);
 	/* net.ipv4.conf.*.rp_filter was written, for one interface or for all. */
 	void (*filter)(void *ctx);
 	/* deleted() reports deletions of objects in this nftables table; NULL: none. */

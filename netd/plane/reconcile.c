@@ -596,6 +596,17 @@ static void on_routing_rule_event(void *ctx)
 			schedule_network_device_check(p, n);
 }
 
+/* So may a route in the table of an existing rule. */
+static void on_policy_route_event(void *ctx, const struct ip_net *dst)
+{
+	struct plane *p = ctx;
+
+	for (struct plane_net *n = p->nets; n; n = n->next)
+		for (size_t i = 0; n->served && i < n->conf.n_subnets; i++)
+			if (ip_net_overlaps(&n->conf.subnets[i].net, dst))
+				schedule_network_device_check(p, n);
+}
+
 /* The container whose static entry was deleted, or replaced by one of the VXLAN device. */
 static struct local_endpoint *find_endpoint_with_lost_fdb(const struct plane *p,
 							  const struct neigh_message *msg)
@@ -696,6 +707,7 @@ int plane_start_reconciler(struct plane *p, struct err *e)
 		.link = on_link_event,
 		.address = on_address_event,
 		.rule = on_routing_rule_event,
+		.policy_route = on_policy_route_event,
 		.entry = on_neigh_event,
 		.table = FILTER_TABLE,
 		.deleted = on_vxlan_filter_deleted,

@@ -154,6 +154,10 @@ Each entry describes the state in which the check passes.
 	drops everything else. *legacy-iptables* means iptables-legacy, whose rules nft does not show. Rules that block specific destinations are
 	not reported. A container whose default route is on another network is not probed for this one.
 
+*routed-subnets*
+	No subnet that this host routes through a container is open to the LAN, unless the network's option _block-routed-except_ names it. A
+	probe to TCP port 443 tests up to 4 subnets of each network, and does not leave the host.
+
 *garbage*
 	Removed attachments and networks have left nothing behind. See *heddle-gc*(8).
 

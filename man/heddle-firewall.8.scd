@@ -80,9 +80,15 @@ The key _unpublished_ controls new connections to ports that are not published. 
 
 *routedSources* (boolean, default false)
 	Accept packets that the container forwards from a subnet behind it, and their replies, if the host routes that subnet back through the
-	container's bridge. They are not masqueraded, and connections into the subnet are not accepted. Docker's driver sets it for its
+	container's bridge. They are not masqueraded, and connections into the subnet are left to the host's firewall.
+	Docker's driver sets it for its
 	containers, unless the conflist has the key. Has no effect with _internal_, _spoofchk_, an ACL, the policy "isolated" or the iptables
 	backend.
+
+*blockRoutedExcept* (list)
+	Drop new connections that other interfaces route into the bridge, unless they are for a container's own address or for a destination in
+	this list. That closes the subnets behind containers. The list has the form of an ACL with _cidr_, _protocol_ and _port_; see ACLS. List
+	the network's own subnets, too, if containers add addresses themselves. Not supported with the iptables backend.
 
 *fastpath* (true, false or "force"; default false)
 	Save CPU time by letting established connections bypass the rules. Routed connections use a flowtable, and TCP between the network's

@@ -14,6 +14,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "host/networks/bridge.h"
 #include "host/why/address-owner.h"
 #include "host/why/allow-list-steps.h"
 #include "host/why/causes.h"
@@ -27,6 +28,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/memory.h"
 #include "lib/base/subprocess.h"
+#include "lib/firewall/lists/acl.h"
 #include "lib/firewall/nft/nft.h"
 #include "lib/firewall/ports/dnat.h"
 #include "lib/firewall/nft/table-names.h"
@@ -159,11 +161,29 @@ static bool diagnose_icc_off(struct why *w)
 	return false;
 }
 
+/* The chain of the option block-routed-except has the name of an ACL. */
+static bool diagnose_closed_routed_subnet(struct why *w)
+{
+	const struct packet *p = &w->packet;
+	char buf[IFNAMSIZ];
+
+	if (*p->drop.chain != ACL_ROUTED || !is_allow_list_rule(&p->drop))
+		return false;
+	for (const struct network *net = w->store.networks; net < w->store.networks + w->store.n;
+	     net++)
+		if (net->link && strcmp(network_gateway_ifname(net, buf), p->out) == 0)
+			return why_blame(w, CAUSE_ROUTED_SUBNET_CLOSED, net->name,
+					 cause_arg_ip(&p->last_to));
+
+	return false;
+}
+
 static bool blame_heddle_rule(struct why *w, const char *verb, const char *it)
 {
 	const struct trace_drop *d = &w->packet.drop;
 
-	if (diagnose_diverted_source(w) || diagnose_allow_list_rule(w) ||
+	if (diagnose_diverted_source(w) || diagnose_closed_routed_subnet(w) ||
+	    diagnose_allow_list_rule(w) ||
 	    (!w->server.is_container &&
 	     (diagnose_internal_network(w) || diagnose_route_on_internal_network(w))) ||
 	    diagnose_port_on_internal_network(w) || diagnose_network_isolation(w, NULL, NULL) ||

@@ -381,6 +381,8 @@ CAUSE(RULE, "forward-chains", "{2} {3} {4}: table {5} {6}, chain {7}{8}{9}", "{1
 CAUSE(RULE_INSIDE, NULL, "the firewall inside {2} drops {3}: chain {4} of table {5}{6}", "{1}")
 CAUSE(RULE_OF_PROGRAM, "forward-chains", "a rule of {2} {3} {4} in chain {5}", "{1}")
 CAUSE(RULE_OF_HEDDLE, NULL, "a rule of heddle {1} {2}: table {3}, chain {4}", "heddle repair")
+CAUSE(ROUTED_SUBNET_CLOSED, NULL, "network {1} closes the subnets behind its containers, and block-routed-except does not name {2}",
+      "Add that subnet to the option, with `heddle network update -o block-routed-except=SUBNET,... {1}`.")
 CAUSE(NETWORKS_APART, NULL, "{client} and {server} are on different networks, {2} and {3}, which heddle isolates from each other", "{1}")
 CAUSE(NOT_FROM_OUTSIDE, NULL, "heddle lets other machines reach {server} at published ports only, not at its own address {ip}",
       "Publish the port with -p, and connect to an address of this host.")
@@ -698,6 +700,10 @@ CAUSE(PORT_OF_ENGINE, NULL,
 WARN(PORT_OF_PROGRAM, NULL,
      "{2} port {3} of this host is published for {4} of {5}, and {6} also uses it: connections go to heddle's container",
      "{1}")
+WARN(ROUTED_SUBNET_OPEN, NULL,
+     "other machines can connect to {2}, a subnet behind {3} on network {1}: no rule of this host drops their packets. The following"
+     " command closes all such subnets; name those that must stay open instead of none",
+     "heddle network update -o block-routed-except=none {1}")
 NOTE(OVERLAY_ALL_OPEN, NULL,
      "network {1} is not masqueraded: a machine that routes to it through one node reaches all TCP and UDP ports of the containers on other"
      " nodes. The following command closes the unpublished TCP ports",

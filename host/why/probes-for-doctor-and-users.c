@@ -3,13 +3,16 @@
 #include "host/why/probes-for-doctor-and-users.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <netinet/in.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "host/attachments/attach-detach.h"
+#include "host/why/address-owner.h"
 #include "host/why/client-interfaces.h"
 #include "host/why/container-inventory.h"
+#include "host/why/dns.h"
 #include "host/why/probe-result.h"
 #include "host/why/probe.h"
 #include "host/why/target-listeners.h"
@@ -89,6 +92,37 @@ int why_probe_udp(const struct host_paths *env, const struct store *store,
 	(void)(diagnose_client_links(ret) || diagnose_with_probe(ret));
 
 	return 0;
+}
+
+int why_probe_forwards_from_lan(const struct host_paths *env, const struct store *store,
+				const struct ip_addr *to, struct err *e)
+{
+	AUTO(why_release_namespaces)
+	struct why w = { .env = env,
+			 .store = *store,
+			 .ip = *to,
+			 .port = TRIAL_PORT,
+			 .proto = IPPROTO_TCP,
+			 .client.netns = -1,
+			 .server.netns = -1,
+			 .from_outside = true,
+			 .keep_on_host = true };
+	struct ip_addr own;
+	int r = w.self = netns_open_self(e);
+
+	if (r < 0)
+		return r;
+	w.outside.ip = why_find_host_address(&w, to->family, &own) && !find_network_by_ip(&w, &own)
+			       ? pick_lan_neighbour_ip(&own)
+			       : simulated_host_ip(to->family);
+	r = simulated_host_create(&w, &w.outside.ip, e);
+	if (r < 0)
+		return r;
+	w.client.netns = fcntl(w.outside.netns, F_DUPFD_CLOEXEC, 3);
+	why_prepare_probe(&w);
+	r = why_send_probe(&w.packet, e);
+
+	return r < 0 ? r : w.packet.reply == PACKET_DELIVERED && *w.packet.out;
 }
 
 int why_probe_user_connection(const struct host_paths *env, const struct store *store,

@@ -10,6 +10,7 @@
 #include "lib/base/json-reader.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/base/strlist.h"
 #include "lib/network/allow-options.h"
 #include "lib/network/conflist-patch.h"
 #include "lib/network/conflist.h"
@@ -153,6 +154,22 @@ static char *read_dns_servers(const struct half *h, const char *key)
 	return dns_servers_format(&servers);
 }
 
+static char *read_routed_exemptions(const struct half *h, const char *key)
+{
+	const json_t *acl = get_key(h, key), *rule;
+	char *text = json_is_array(acl) ? xstrdup("") : NULL;
+	size_t i;
+
+	json_array_foreach(acl, i, rule) {
+		AUTO_FREE char *before = text;
+
+		text = xasprintf("%s%s%s", before, i > 0 ? "," : "",
+				 json_string_value(json_object_get(rule, "cidr")) ?: "any");
+	}
+
+	return text;
+}
+
 static enum allow_direction get_direction(const char *key)
 {
 	return strcmp(get_key_name(key), "egress") == 0 ? ALLOW_EGRESS : ALLOW_INGRESS;
@@ -206,6 +223,21 @@ static bool has_other_address(const char *, const char *actual, const char *show
 
 	return shown && ip_parse(shown, &ip) == 0 && !ip_is_unspecified(&ip) &&
 	       (!actual || ip_parse(actual, &ip) < 0 || !ip_is_loopback(&ip));
+}
+
+static bool has_other_exemption(const char *, const char *actual, const char *shown)
+{
+	AUTO(strlist_clear) struct strlist has = { 0 }, says = { 0 };
+
+	if (!shown || !actual)
+		return shown;
+	strlist_add_csv(&has, actual);
+	strlist_add_csv(&says, shown);
+	for (size_t i = 0; i < has.n; i++)
+		if (*has.v[i] && !strlist_has(&says, has.v[i]))
+			return true;
+
+	return false;
 }
 
 /* Whether the entry @wide matches all that @narrow does.  Keywords are compared only by name. */
@@ -292,6 +324,8 @@ static const struct mismatch_rule rules[] = {
 	{ OPTION_ALLOW_INGRESS, { "firewall.ingress" }, read_allow_list, .is_looser = allows_more },
 	{ OPTION_ALLOW_MODE, { "firewall.allowMode" }, read_allow_mode, has_allow_list,
 	  .order = " enforce audit " },
+	{ DRIVER_OPTION_BLOCK_ROUTED, { "firewall.blockRoutedExcept" }, read_routed_exemptions,
+	  .is_looser = has_other_exemption },
 	{ "com.docker.network.bridge.name", { "bridge" }, .is_link = true },
 	{ "vlan", { "vlan" }, .is_link = true },
 	{ "parent", { "master" }, .is_link = true },

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "lib/base/cleanup.h"
+#include "lib/base/strlist.h"
 #include "lib/network/driver-options.h"
 #include "lib/base/dns-servers.h"
 #include "lib/base/err.h"
@@ -182,6 +183,23 @@ static void set_dns_servers(json_t *plugin, const struct driver_options *o)
 		json_object_set_new(plugin, "dnsServers", dns_servers_to_json(&servers));
 }
 
+/* The network's own subnets come first: they also have addresses that no container was given. */
+static json_t *format_routed_exemptions(const struct network *net, const char *option)
+{
+	AUTO(strlist_clear) struct strlist subnets = { 0 };
+	json_t *acl = json_array();
+	char text[IP_NET_STRLEN];
+
+	for (size_t i = 0; i < net->n_subnets; i++)
+		strlist_add(&subnets, ip_net_str(&net->subnets[i].subnet, text));
+	if (strcmp(option, "none") != 0)
+		strlist_add_csv(&subnets, option);
+	for (size_t i = 0; i < subnets.n; i++)
+		json_array_append_new(acl, json_pack("{s:s}", "cidr", subnets.v[i]));
+
+	return acl;
+}
+
 /*
  * ipMasqBackend "heddle" makes upstream's bridge plugin and earlier releases reject the config.
  * They would otherwise ignore the built-in chained plugins and attach containers without them.
@@ -231,6 +249,9 @@ static json_t *format_bridge_plugin(const struct network *net, const struct driv
 					      "internal", net->internal ? json_true() : NULL,
 					      "strict", o->strict ? json_true() : NULL,
 					      "unpublished", unpublished));
+	if (o->block_routed_except)
+		json_object_set_new(json_object_get(plugin, "firewall"), "blockRoutedExcept",
+				    format_routed_exemptions(net, o->block_routed_except));
 	if (net->relay_lenient && !o->relay)
 		json_object_set_new(json_object_get(plugin, "portmap"), "relayLenient",
 				    json_true());

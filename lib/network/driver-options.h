@@ -37,7 +37,8 @@ enum update_class {
 #define DRIVER_OPTION_IPV4 "com.docker.network.enable_ipv4"
 #define DRIVER_OPTION_IPV6 "com.docker.network.enable_ipv6"
 
-#define DRIVER_OPTION_BLOCK_TCP "block-unpublished-tcp"
+#define DRIVER_OPTION_BLOCK_TCP	   "block-unpublished-tcp"
+#define DRIVER_OPTION_BLOCK_ROUTED "block-routed-except"
 
 struct driver_options {
 	const char *bridge;   /* bridge name; NULL: derived from the network ID */
@@ -60,10 +61,12 @@ struct driver_options {
 	bool link_local;		    /* keep link-local addresses even without IPv6 */
 	bool unpublished_reachable;	    /* unpublished ports are reachable from outside */
 	bool block_unpublished_tcp;	    /* on an overlay, also without masquerading */
-	uint32_t vni;			    /* overlay VNI; 0: not given */
-	bool multicast;			    /* the overlay forwards multicast between hosts */
-	bool antispoof;			    /* anti-spoofing on an overlay */
-	bool encrypted;			    /* encrypt overlay traffic between hosts */
+	const char *
+		block_routed_except; /* subnets with commas between them, or "none"; NULL: not given */
+	uint32_t vni;		     /* overlay VNI; 0: not given */
+	bool multicast;		     /* the overlay forwards multicast between hosts */
+	bool antispoof;		     /* anti-spoofing on an overlay */
+	bool encrypted;		     /* encrypt overlay traffic between hosts */
 	const char *allow_egress, *allow_ingress; /* allow-options.h; NULL: no list */
 	bool allow_audit;
 	/* Options of the Docker network driver. */

@@ -59,14 +59,15 @@ static const json_t *get_option(const json_t *settings, const char *key)
 /* Return: an option whose change from @old to @new needs FEATURE_BLOCK_TCP; or NULL. */
 static const char *find_newer_change(const json_t *old, const json_t *new)
 {
-	static const char *const once_fixed[] = { "ports", "list_exposed" };
+	static const char *const newly_changed[] = { "ports", "list_exposed",
+						     DRIVER_OPTION_BLOCK_ROUTED };
 
 	if (get_option(new, DRIVER_OPTION_BLOCK_TCP) && !get_option(old, DRIVER_OPTION_BLOCK_TCP))
 		return DRIVER_OPTION_BLOCK_TCP;
-	for (size_t i = 0; i < ARRAY_SIZE(once_fixed); i++)
-		if (!json_equal(get_option(old, once_fixed[i]) ?: json_null(),
-				get_option(new, once_fixed[i]) ?: json_null()))
-			return once_fixed[i];
+	for (size_t i = 0; i < ARRAY_SIZE(newly_changed); i++)
+		if (!json_equal(get_option(old, newly_changed[i]) ?: json_null(),
+				get_option(new, newly_changed[i]) ?: json_null()))
+			return newly_changed[i];
 
 	return NULL;
 }

@@ -127,6 +127,8 @@ static int parse_firewall_acls(const struct cni_request *rq, struct forward_poli
 		return report_keywords_unsupported(e);
 	if (r == 0 && !lists.ingress.is_set && jn_get(&rq->conf, "ingress", &list))
 		r = acl_parse(&list, rq->network, ACL_INGRESS, &conf->ingress, e);
+	if (r == 0 && jn_get(&rq->conf, "blockRoutedExcept", &list))
+		r = acl_parse(&list, rq->network, ACL_ROUTED, &conf->routed_exempt, e);
 	conf->egress = lists.plain;
 	lists.plain = (struct acl){ 0 };
 

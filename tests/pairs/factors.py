@@ -38,6 +38,7 @@ OPTIONS = {
     "icc": Option(BRIDGE, {"no": "-o icc=false"}, is_live=True),
     "masq": Option(ROUTED, {"no": "-o ip-masq=false"}, is_live=True),
     "block": Option(OVERLAY, {"yes": "-o block-unpublished-tcp=true"}, is_live=True),
+    "behind": Option(BRIDGE, {"closed": "-o block-routed-except=none"}, is_live=True),
     "outbound": Option(BRIDGE, {"yes": "-o outbound_addr{family}={spare}"}, is_live=True),
     "rate_in": Option(ROUTED, {"yes": "-o ingress_rate=100mbit"}, is_live=True),
     "rate_out": Option(ROUTED, {"yes": "-o egress_rate=100mbit"}, is_live=True),

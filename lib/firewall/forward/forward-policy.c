@@ -33,6 +33,8 @@
 /* Another DEL can remove an ACL chain between its creation and the first jump to it. */
 #define ACL_TRIES 8
 
+#define ROUTED_ACLS ((const char[]){ ACL_ROUTED, '\0' }) /* for shared_chain_prune() */
+
 #define TWINS RULESET_BOTH_FAMILIES
 
 /* ---- the attachment ------------------------------------------------------------ */
@@ -73,6 +75,7 @@ void forward_policy_free_fields(struct forward_policy *policy)
 {
 	acl_clear(&policy->ingress);
 	acl_clear(&policy->egress);
+	acl_clear(&policy->routed_exempt);
 	free(policy->addrs);
 	policy->addrs = NULL;
 	policy->n_addrs = 0;
@@ -224,11 +227,17 @@ static void list_firewalld_elements(struct owned_elements *ret, const struct for
 
 /* ---- elements that the attachments of a bridge share ----------------------- */
 
-static const struct nft_set *const shared_sets[] = {
-	&ruleset_shut,	   &ruleset_shut_own,	      &ruleset_isolated,
-	&ruleset_internal, &ruleset_strict,	      &ruleset_reached,
-	&ruleset_closed,   &ruleset_isolated_hairpin, NULL
-};
+static const struct nft_set *const shared_sets[] = { &ruleset_shut,
+						     &ruleset_shut_own,
+						     &ruleset_isolated,
+						     &ruleset_internal,
+						     &ruleset_strict,
+						     &ruleset_reached,
+						     &ruleset_closed,
+						     &ruleset_isolated_hairpin,
+						     &ruleset_routed_blocked,
+						     &ruleset_routed_exempt,
+						     NULL };
 
 /* The set shut_own also permits traffic between the containers of an internal network. */
 static bool bridge_belongs_in_set(const struct forward_policy *policy, const struct nft_set *set)
@@ -236,6 +245,9 @@ static bool bridge_belongs_in_set(const struct forward_policy *policy, const str
 	const bool open = policy->policy == INGRESS_OPEN;
 	/* Any policy but "open" blocks unpublished ports already. */
 	const bool closed = open && policy->unpublished == UNPUBLISHED_CLOSED;
+
+	if (set == &ruleset_routed_blocked || set == &ruleset_routed_exempt)
+		return acl_is_set(&policy->routed_exempt);
 
 	return set == &ruleset_shut	  ? !open
 	       : set == &ruleset_isolated ? policy->policy == INGRESS_ISOLATED
@@ -248,7 +260,14 @@ static bool bridge_belongs_in_set(const struct forward_policy *policy, const str
 						  : closed;
 }
 
-/* The key is the bridge, or bridge . bridge.  The iptables backend has chains for the policy. */
+/* Each set takes the arguments that it needs: its key is the bridge, or bridge . bridge. */
+static void append_bridge_element(struct owned_elements *ret, const struct nft_set *set,
+				  const struct forward_policy *policy)
+{
+	owned_elements_append(ret, set, policy->ifname, policy->ifname, policy->routed_exempt.name);
+}
+
+/* The iptables backend has chains for the policy. */
 static void list_bridge_elements(struct owned_elements *ret, const struct forward_policy *policy,
 				 bool wanted)
 {
@@ -256,7 +275,7 @@ static void list_bridge_elements(struct owned_elements *ret, const struct forwar
 	for (size_t i = 0;
 	     !(wanted && policy->backend == FORWARD_BACKEND_IPTABLES) && shared_sets[i]; i++)
 		if (bridge_belongs_in_set(policy, shared_sets[i]) == wanted)
-			owned_elements_append(ret, shared_sets[i], policy->ifname, policy->ifname);
+			append_bridge_element(ret, shared_sets[i], policy);
 	ret->network = NULL;
 }
 
@@ -328,6 +347,53 @@ static int remove_obsolete_bridge_elements(struct nl *nl, const struct forward_p
 
 	if (r > 0)
 		r = owned_elements_release(nl, &owned, of_any_network, e);
+	if (r > 0)
+		r = shared_chain_prune(nl, &policy->of_network, ROUTED_ACLS, e);
+
+	return r < 0 ? r : 0;
+}
+
+/*
+ * Point the bridge's element to the current ACL, in one transaction, so that nothing is open in between.
+ * Return: 1, 0 if there was nothing to replace, -ERESTART to retry, or another errno.
+ */
+static int try_replace_routed_acl(struct nl *nl, const struct forward_policy *policy, struct err *e)
+{
+	AUTO(owned_elements_clear) struct owned_elements wanted = { 0 };
+	const struct owned_element *one;
+	struct nft_elem elem;
+	struct nft_batch b;
+	uint32_t genid;
+	int r;
+
+	append_bridge_element(&wanted, &ruleset_routed_exempt, policy);
+	one = wanted.list;
+	if ((r = nft_get_genid(nl, &genid, e)) < 0 ||
+	    (r = nft_get_elem(nl, one->set, &one->key, &elem, e)) <= 0)
+		return r;
+	if (nft_value_equal(&one->data, &elem.data) ||
+	    !tag_matches_network(elem.comment, strlen(elem.comment), &policy->of_network))
+		return 0;
+	nft_begin_batch(&b, nl, genid);
+	nft_del_elem(&b, one->set, &one->key);
+	nft_add_elem(&b, one->set, &one->key, &one->data, policy->of_network.tag);
+	r = nft_commit(&b, e);
+
+	return r < 0 ? r : 1;
+}
+
+/* A REPAIR with the config of an earlier ADD leaves the bridge's ACL, like its other settings. */
+static int install_routed_acl(struct nl *nl, const struct forward_policy *policy, struct err *e)
+{
+	int r = acl_install_chain(nl, &policy->routed_exempt, &policy->of_network, e), tries = 0;
+
+	if (r < 0 || !acl_is_set(&policy->routed_exempt) || policy->keep_surplus)
+		return r;
+	r = -ERESTART;
+	while (nft_should_retry(&r, &tries, e))
+		r = try_replace_routed_acl(nl, policy, e);
+	if (r > 0)
+		r = shared_chain_prune(nl, &policy->of_network, ROUTED_ACLS, e);
 
 	return r < 0 ? r : 0;
 }
@@ -405,6 +471,15 @@ static int mark_bridge_in_use(const struct nft_elem *elem, void *data)
 	return u->n_unused == 0 ? -ECANCELED : 0;
 }
 
+/* On a socket of its own, since the caller's may have an unfinished dump. */
+static int prune_routed_acls(const struct owner *network, struct err *e)
+{
+	AUTO(nl_closep) struct nl *nl = NULL;
+	const int r = nl_open(NETLINK_NETFILTER, &nl, e);
+
+	return r < 0 ? r : shared_chain_prune(nl, network, ROUTED_ACLS, e);
+}
+
 /*
  * Delete the shared elements of bridges without containers: of @on's bridge, or if @on is NULL, all
  * that @network (NULL: any) owns.
@@ -423,11 +498,12 @@ static int try_release_unused_bridges(struct nl *nl, const struct forward_policy
 	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
 	struct bridge_usage u = { .elements = &owned };
 	struct nft_batch b;
+	bool had_acl = false;
 	uint32_t genid;
 	int n = 0, r;
 
 	for (size_t i = 0; on && shared_sets[i]; i++)
-		owned_elements_append(&owned, shared_sets[i], on->ifname, on->ifname);
+		append_bridge_element(&owned, shared_sets[i], on);
 	if ((r = nft_get_genid(nl, &genid, e)) < 0 ||
 	    (r = on ? owned_elements_match(nl, &owned, ours, e)
 		    : owned_elements_find(nl, shared_sets, ours, &owned, e)) < 0)
@@ -448,9 +524,12 @@ static int try_release_unused_bridges(struct nl *nl, const struct forward_policy
 		if (owned.list[i].state == OWNERSHIP_OTHER)
 			continue;
 		nft_del_elem(&b, owned.list[i].set, &owned.list[i].key);
+		had_acl |= owned.list[i].set == &ruleset_routed_exempt;
 		n++;
 	}
 	r = nft_commit(&b, e);
+	if (r == 0 && had_acl)
+		r = prune_routed_acls(network, e);
 
 	return r < 0 ? r : n;
 }
@@ -567,6 +646,10 @@ int forward_policy_validate_config(const struct forward_policy *policy, struct e
 		return err_cni(
 			e, CNI_E_FIELD,
 			"internal: not supported with backend iptables: omit the key backend");
+	if (acl_is_set(&policy->routed_exempt) && policy->backend == FORWARD_BACKEND_IPTABLES)
+		return err_cni(e, CNI_E_FIELD,
+			       "blockRoutedExcept: not supported with backend iptables: omit the "
+			       "key backend");
 	if (policy->strict &&
 	    (policy->policy == INGRESS_OPEN || policy->backend == FORWARD_BACKEND_IPTABLES))
 		return err_cni(e, CNI_E_FIELD,
@@ -611,7 +694,8 @@ int forward_policy_add(struct nl *nl, const struct forward_policy *policy, struc
 		r = enable_br_netfilter_for_acls(policy, e);
 	for (int try = 0; nftables && (try == 0 ? r == 0 : r == -ENOENT && try < ACL_TRIES); try++)
 		if ((r = acl_install_chain(nl, &policy->ingress, &policy->of_network, e)) == 0 &&
-		    (r = acl_install_chain(nl, &policy->egress, &policy->of_network, e)) == 0)
+		    (r = acl_install_chain(nl, &policy->egress, &policy->of_network, e)) == 0 &&
+		    (r = install_routed_acl(nl, policy, e)) == 0)
 			r = add_forward_elements(nl, policy, e);
 	if (r == 0 && policy->backend == FORWARD_BACKEND_IPTABLES)
 		r = iptables_run_op(forward_policy_iptables, FIREWALL_ADD, policy, e);
@@ -818,6 +902,7 @@ int forward_policy_check(struct nl *nl, const struct forward_policy *policy, str
 	r = err_keep_first(r, e, check_br_netfilter(policy, &next), &next);
 	r = err_keep_first(r, e, acl_check_chain(nl, &policy->ingress, &next), &next);
 	r = err_keep_first(r, e, acl_check_chain(nl, &policy->egress, &next), &next);
+	r = err_keep_first(r, e, acl_check_chain(nl, &policy->routed_exempt, &next), &next);
 	if (policy->backend == FORWARD_BACKEND_IPTABLES)
 		r = err_keep_first(r, e,
 				   iptables_run_op(forward_policy_iptables, FIREWALL_CHECK, policy,
@@ -849,9 +934,9 @@ static bool fits_one_nft_transaction(const struct firewall_batch *batch)
 	return (!batch->masq || batch->masq->backend != MASQ_IPTABLES) &&
 	       (!p || (!p->iptables && !port_conditions_are_set(p->conditions4) &&
 		       !port_conditions_are_set(p->conditions6))) &&
-	       (!policy ||
-		(*policy->ifname && policy->backend == FORWARD_BACKEND_NFTABLES &&
-		 policy->policy != INGRESS_ISOLATED && !policy->spoofchk && !has_acls(policy)));
+	       (!policy || (*policy->ifname && policy->backend == FORWARD_BACKEND_NFTABLES &&
+			    policy->policy != INGRESS_ISOLATED && !policy->spoofchk &&
+			    !has_acls(policy) && !acl_is_set(&policy->routed_exempt)));
 }
 
 int firewall_add_in_one_transaction(struct nl *nl, const struct firewall_batch *batch,

@@ -16,6 +16,8 @@
  * With routed_sources, a container may forward packets of a subnet behind it, as a VPN server does.
  * They are accepted if this host routes their source back through the same bridge, and so are the
  * replies.  They are not masqueraded.  An internal or isolated bridge, spoofchk and ACLs turn it off.
+ * Connections into such subnets are left to the host's firewall.  With the ACL routed_exempt, the bridge
+ * drops all new ones from other interfaces, unless they are for a container or for a destination in it.
  *
  * With strict, either policy also separates the bridge from the containers of open bridges.  An
  * internal bridge forwards only between its own containers, whatever its policy.  A network's ACLs
@@ -77,7 +79,7 @@ struct forward_policy {
 	enum fastpath_mode fastpath;
 	uint32_t mark;	  /* of accepted packets, 0: the host's current one */
 	const char *zone; /* of firewalld */
-	struct acl ingress, egress;
+	struct acl ingress, egress, routed_exempt;
 	const struct owner *owner;
 	const char *network;
 	struct owner of_network;

@@ -47,9 +47,9 @@ struct owner;
 
 /*
  * The direction of the connections, seen from the containers.  It is the first letter of the ACL's
- * name.
+ * name.  ACL_ROUTED is for connections through a container, and matches their destination.
  */
-enum acl_direction { ACL_INGRESS = 'i', ACL_EGRESS = 'e' };
+enum acl_direction { ACL_INGRESS = 'i', ACL_EGRESS = 'e', ACL_ROUTED = 'r' };
 
 /* Dimensions of a box. */
 enum { ACL_ADDRESS, ACL_PROTOCOL, ACL_PORT, ACL_DIMENSIONS };

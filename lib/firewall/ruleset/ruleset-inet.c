@@ -224,6 +224,8 @@ static const struct nft_rule postrouting[] = {
 
 #define ACCEPT		" meta mark set meta mark | $mark accept"
 #define NOT_ESTABLISHED "ct state ! established,related,untracked " /* neither replies nor NDP */
+/* Unless the packet comes from that bridge itself.  Only exempt destinations return from the ACL. */
+#define TO_ROUTED_ACL "iifname . oifname != @routed_blocked oifname . oifname vmap @routed_exempt"
 /* The key of ruleset_established_cache. */
 #define IFINDEX_PAIR "iif | 0x40000000 . oif | 0x40000000"
 
@@ -270,6 +272,11 @@ static const struct nft_rule forward[] = {
 	{ "to a container with a list", NOT_ESTABLISHED "ip daddr . oifname vmap @ingress4" },
 	{ "to a container with a list", NOT_ESTABLISHED "ip6 daddr . oifname vmap @ingress6" },
 
+	{ "to a subnet behind a container", NOT_ESTABLISHED
+	  "ip daddr != 224.0.0.0/4 ip daddr . oifname != @admitted4 " TO_ROUTED_ACL },
+	{ "to a subnet behind a container", NOT_ESTABLISHED
+	  "ip6 daddr != ff00::/8 ip6 daddr . oifname != @admitted6 " TO_ROUTED_ACL },
+
 	{ "of no known connection", "ct state invalid jump invalid_local" },
 	{ "from a container, of no known connection",
 	  "ct state invalid ip saddr . iifname @admitted4 drop" },
@@ -312,7 +319,7 @@ static const struct nft_rule forward[] = {
 	  IS_ROUTED FROM_ROUTER "meta nfproto ipv4 oifname != @foreign4" ACCEPT },
 	{ "from a subnet behind a container",
 	  IS_ROUTED FROM_ROUTER "meta nfproto ipv6 oifname != @foreign6" ACCEPT },
-	/* Another rule has let the first packet in. */
+	/* The host's firewall has let the first packet in, by a rule or by its policy. */
 	{ "from a subnet behind a container: replies", "ct direction reply " FROM_ROUTER ACCEPT },
 	{ "to a subnet behind a container: replies",
 	  IS_ROUTED "ct direction reply oifname @shut" ACCEPT },

@@ -100,6 +100,9 @@ SET(isolated, "bridges that do not even see themselves", IFNAME, IFNAME);
 SET(isolated_hairpin, "isolated bridges whose containers reach each other's published ports",
     IFNAME);
 SET(routers, "may route a subnet behind it: container's MAC . interface", NFT_TYPE_MAC, IFNAME);
+SET(routed_blocked, "subnets behind containers are closed: bridge . itself", IFNAME, IFNAME);
+MAP(routed_exempt, NFT_TYPE_VERDICT, "bridge . itself : list of the subnets that are not closed",
+    IFNAME, IFNAME);
 SET(internal, "bridges that nothing enters or leaves", IFNAME);
 SET(strict, "shut bridges that do not see open ones either", IFNAME);
 SET(reached, "shut bridges whose unpublished ports are open", IFNAME);
@@ -193,6 +196,8 @@ const struct nft_set *const ruleset_inet_sets[] = {
 	&ruleset_spanning_tcp,
 	&ruleset_isolated_hairpin,
 	&ruleset_routers,
+	&ruleset_routed_blocked,
+	&ruleset_routed_exempt,
 	TWINS(foreign),
 	&ways_by_name,
 	&ruleset_established_cache,

@@ -23,7 +23,7 @@
 
 #include "lib/firewall/nft/nft.h"
 
-#define RULESET_LAYOUT	   25u
+#define RULESET_LAYOUT	   26u
 #define RULESET_COMPATIBLE 1u /* the oldest layout whose programs can use this one */
 #define RULESET_CHAINS	   16 /* in one table, at most */
 
@@ -192,6 +192,11 @@ extern const struct nft_set ruleset_shut, ruleset_shut_own, ruleset_isolated;
 extern const struct nft_set ruleset_isolated_hairpin;
 /* Containers that may route other sources (forward-policy.h): MAC . host interface. */
 extern const struct nft_set ruleset_routers;
+/*
+ * Bridges that block new connections to routed subnets: bridge . bridge.  The same key -> jump to the ACL of
+ * the destinations that are exempt.
+ */
+extern const struct nft_set ruleset_routed_blocked, ruleset_routed_exempt;
 /* Bridges of `shut` that are also isolated from the containers of open bridges. */
 extern const struct nft_set ruleset_strict;
 /* Internal bridges: only traffic within the bridge is forwarded. */
@@ -340,7 +345,7 @@ int ruleset_check(struct nl *nl, const struct ruleset *rs, struct err *e);
 /* The length of a name (one less for port conditions), and its first letter. */
 #define SHARED_CHAIN_LEN	15
 #define SHARED_CHAIN_CONDITIONS 'g'
-#define SHARED_CHAIN_ACLS	"ie" /* ingress and egress ACLs */
+#define SHARED_CHAIN_ACLS	"ier" /* enum acl_direction */
 
 struct shared_chain {
 	const char *what;	    /* kind of chain, for errors */

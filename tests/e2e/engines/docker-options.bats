@@ -264,8 +264,7 @@ routers() { on_host a nft -j list set inet heddle routers | jq '.nftables[1].set
 	host_start a b
 	behind_router a b
 	docker_host a
-	on_host a sh -c 'iptables -P FORWARD DROP; ip6tables -P FORWARD DROP'
-	network_new a vpn --subnet 10.7.1.0/24 --ipv6 --subnet fd00:7::/64 -o $BRIDGE.name=br-vpn
+	network_new a vpn --subnet 10.7.1.0/24 --ipv6 --subnet fd00:7::/64 -o $BRIDGE.name=br-vpn -o block-routed-except=none
 	run_on a server vpn --stop-signal KILL
 	run_on a web vpn --stop-signal KILL
 	track server web
@@ -286,7 +285,10 @@ routers() { on_host a nft -j list set inet heddle routers | jq '.nftables[1].set
 		[[ $(connect_briefly b 10.200.0.2 22) == nothing && $(connect_briefly b fd00:200::2 22) == nothing ]]
 	done
 	on_host a iptables -I DOCKER-USER -d 10.200.0.0/24 -j ACCEPT
+	[[ $(connect_briefly b 10.200.0.2 22) == nothing ]]
+	heddle a network update -o block-routed-except=10.200.0.0/24 vpn
 	[[ $(connect b 10.200.0.2 22) == "$OUTSIDE to 10.200.0.2" ]]
+	heddle a network update -o block-routed-except=none vpn
 	on_host a iptables -D DOCKER-USER 1
 
 	# Other networks stay closed to it.

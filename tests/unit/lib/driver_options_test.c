@@ -89,6 +89,8 @@ static void each_option_is_accepted_under_all_its_aliases(void **state)
 	assert_true(parse_option("overlay", "multicast", "1").multicast);
 	assert_true(parse_option("overlay", NULL, NULL).antispoof);
 	assert_false(parse_option("overlay", "pin", "false").antispoof);
+	assert_non_null(parse_option("bridge", "block-routed-except", "10.2.0.0/24,fd00::/64")
+				.block_routed_except);
 	assert_true(parse_option("overlay", "block-unpublished-tcp", "true").block_unpublished_tcp);
 	assert_true(parse_option("overlay", "encrypted", "").encrypted);
 	assert_true(parse_option("overlay", "secure", "true").encrypted);
@@ -111,6 +113,9 @@ static void an_invalid_option_is_refused_with_dockers_message(void **state)
 		{ "bridge", "mtu", "99999999999999999999", "failed to parse mtu value" },
 		{ "bridge", "vlan", "4095", "invalid VLAN: 4095" },
 		{ "overlay", "vni", "0", "invalid vxlan id value: 0" },
+		{ "bridge", "block-routed-except", "", "must be none, or subnets" },
+		{ "bridge", "block-routed-except", "none,10.2.0.0/24", "must be none, or subnets" },
+		{ "bridge", "block-routed-except", "10.2.0.1/24", "must be none, or subnets" },
 		{ "overlay", "block-unpublished-tcp", "all", "must be true or false" },
 		{ "overlay", "encrypted", "maybe", "failed to parse encrypted value: maybe (" },
 		{ "bridge", "encrypted", "", "only a network that spans hosts can be encrypted" },

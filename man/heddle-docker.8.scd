@@ -144,8 +144,11 @@ Only a container's first nine networks give it a route to 169.254.53.53, which k
 # OTHER VERSIONS OF DOCKER
 
 Docker 29
-	heddle sees that IPv6 is off for a container only from the endpoint's sysctl _net.ipv6.conf.IFNAME.disable_ipv6_
-	(_com.docker.network.endpoint.sysctls_), not from *--sysctl net.ipv6.conf.all.disable_ipv6=1*.
+	Both firewall backends work. With *--firewall-backend=nftables*, rules in DOCKER-USER have no effect.
+
+	After a live restore, dockerd has forgotten which endpoints of a plugin's driver are joined. *docker network connect* then fails with
+	"endpoint not found" if the new network would take over the gateway of a container without published ports. Restart the container,
+	or connect it with *--gw-priority -1*.
 
 Docker 27 and earlier
 	dockerd does not call the driver between creating the network namespace and starting the container's process. The default route, ports

@@ -203,7 +203,8 @@ Each entry describes the state in which the check passes.
 
 *docker-rules*
 	Docker's iptables or nftables rules for docker_gwbridge exist. Docker writes these rules at startup, and does not restore them after a
-	flush.
+	flush. With Docker's nftables backend, a warning reports a policy of iptables' FORWARD that cuts off Docker's own bridges, and a note
+	reports rules in DOCKER-USER that have no effect.
 
 *docker-ipv6*
 	docker_gwbridge has IPv6 where it needs IPv6. The bridge needs IPv6 if the host has an IPv6 default route and a container on an IPv6

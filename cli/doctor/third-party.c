@@ -14,6 +14,7 @@
 
 #include "cli/doctor/doctor.h"
 #include "host/gc/stale-host-state.h"
+#include "host/why/docker-host-state.h"
 #include "host/why/read-file-run-command.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/json.h"
@@ -32,6 +33,7 @@
 #include "lib/kernel/host-settings.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/route.h"
+#include "lib/kernel/sysctl.h"
 #include "lib/network/conflist.h"
 
 /* ---- docker_gwbridge ------------------------------------------------------------------------------- */
@@ -54,46 +56,59 @@ static int find_active_gwbridge(struct doctor *d, struct link *ret, struct err *
 	return 0;
 }
 
-/* Whether a running dockerd has neither --iptables=false nor that key in its file. */
-static bool dockerd_manages_iptables(void)
+/* Whether docker0 or one of the bridges br-… has a port. */
+static bool has_container_on_docker_bridge(struct doctor *d)
 {
-	AUTO_FREE char *pid = why_read_file(DOCKERD_PIDFILE, NULL);
-	AUTO_FREE char *path = xasprintf("/proc/%.*s/cmdline", (int)strspn(pid, "0123456789"), pid);
-	AUTO_JSON json_t *config = json_load_file(DOCKERD_CONFIG, 0, NULL);
-	size_t len = 0;
-	AUTO_FREE char *words = why_read_file(*pid ? path : "", &len);
+	AUTO(link_list_clear) struct link_list links = { 0 };
+	char name[IFNAMSIZ];
 
-	for (const char *word = words; word < words + len; word += strlen(word) + 1)
-		if (strcmp(word, "--iptables=false") == 0)
-			return false;
+	(void)link_list_all(d->route, &links, NULL);
+	for (const struct link *l = links.list; l < links.list + links.n; l++)
+		if (strcmp(l->kind, "veth") == 0 && !is_heddle_ifname(l->name) && l->master &&
+		    if_indextoname((unsigned int)l->master, name) &&
+		    (strcmp(name, "docker0") == 0 ||
+		     (strncmp(name, "br-", 3) == 0 && strlen(name) == IFNAMSIZ - 1)))
+			return true;
 
-	return len > 0 && !json_is_false(json_object_get(config, "iptables"));
+	return false;
+}
+
+/* What the iptables backend needed, and the nftables backend does not use.  @tool: iptables or ip6tables */
+static void check_iptables_leftovers(struct doctor *d, const char *tool)
+{
+	AUTO_FREE char *rules = why_run_command((const char *const[]){ tool, "-w", "-S", NULL });
+	bool drops = false, accepts = false, has_user_rules = false, jumps = false;
+	char *rest = rules;
+
+	for (const char *line; (line = strsep(&rest, "\n"));) {
+		drops |= strcmp(line, "-P FORWARD DROP") == 0;
+		/* The administrator may have accepted Docker's bridges. */
+		accepts |= strstr(line, "-j ACCEPT") && !strstr(line, "-m mark") &&
+			   strncmp(line, "-A INPUT ", 9) != 0 &&
+			   strncmp(line, "-A OUTPUT ", 10) != 0;
+		has_user_rules |= strncmp(line, "-A DOCKER-USER ", 15) == 0 &&
+				  strcmp(line + 15, "-j RETURN") != 0;
+		jumps |= strstr(line, "-j DOCKER-USER") != NULL;
+	}
+	if (drops && !accepts && has_container_on_docker_bridge(d))
+		doctor_report(d, CAUSE_DOCKER_POLICY_LEFT, tool);
+	if (has_user_rules && !jumps)
+		doctor_report(d, CAUSE_DOCKER_USER_UNUSED, tool);
 }
 
 /* Docker masquerades for docker_gwbridge, and writes its rules only at startup. */
 int doctor_check_docker_rules(struct doctor *d, struct err *e)
 {
-	static const struct nft_table nat = { .family = NFPROTO_IPV4, .name = "nat" };
-	static const struct nft_table bridges = { .family = NFPROTO_IPV4,
-						  .name = "docker-bridges" };
-	/* The second is of a dockerd with --firewall-backend=nftables, since Docker 29. */
-	static const struct nft_chain chains[] = {
-		{ .table = &nat, .name = "DOCKER" },
-		{ .table = &bridges, .name = "nat-POSTROUTING" },
-	};
-	/* Rules of the old iptables are not in nftables' list. */
-	AUTO_FREE char *legacy = why_read_file("/proc/net/ip_tables_names", NULL);
-	struct nft_chain_state state;
 	struct link bridge;
-	int r = find_active_gwbridge(d, &bridge, e);
+	const int r = find_active_gwbridge(d, &bridge, e);
 
-	if (r <= 0 || strstr(legacy, "nat\n") || !dockerd_manages_iptables())
-		return r < 0 ? r : 0;
-	r = 0;
-	for (size_t i = 0; i < ARRAY_SIZE(chains) && r == 0; i++)
-		r = nft_get_chain(d->nft, &chains[i], &state, e);
-	if (r == 0)
+	if (r > 0 && docker_rules_are_flushed())
 		doctor_report(d, CAUSE_DOCKER_FLUSHED);
+	if (docker_has_nftables_backend(NFPROTO_IPV4))
+		check_iptables_leftovers(d, "iptables");
+	if (docker_has_nftables_backend(NFPROTO_IPV6) &&
+	    sysctl_equals("1", "net/ipv6/conf/all/forwarding"))
+		check_iptables_leftovers(d, "ip6tables");
 
 	return r < 0 ? r : 0;
 }

@@ -2,7 +2,7 @@
 /*
  * blame-rule - identify the firewall rule that dropped or translated the probe; see why.h
  *
- * A suggested fix accepts only this connection. It never opens a whole chain, stops a firewall or
+ * A suggested fix accepts only this connection, and names its source. It never opens a whole chain, stops a firewall or
  * flushes rules.
  */
 #include "host/why/blame-rule.h"
@@ -18,7 +18,9 @@
 #include "host/why/address-owner.h"
 #include "host/why/allow-list-steps.h"
 #include "host/why/causes.h"
+#include "host/why/container-inventory.h"
 #include "host/why/container-state.h"
+#include "host/why/docker-host-state.h"
 #include "host/why/other-networks.h"
 #include "host/why/probe.h"
 #include "host/why/read-file-run-command.h"
@@ -32,6 +34,7 @@
 #include "lib/firewall/nft/nft.h"
 #include "lib/firewall/ports/dnat.h"
 #include "lib/firewall/nft/table-names.h"
+#include "lib/kernel/addr.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
 #include "lib/network/driver-options.h"
@@ -109,6 +112,36 @@ char *format_insert_rule_command(const struct trace_drop *d)
 			 d->chain);
 }
 
+/*
+ * The client's address as the rule @d sees it.  A guessed client stands for the LAN that it is in.
+ * Return: owned by the caller.
+ */
+static char *format_source(const struct why *w, const struct trace_drop *d)
+{
+	const struct packet *p = &w->packet;
+	/* The target's own firewall sees it after this host's SNAT. */
+	const bool is_behind_host = d->netns_index > 0 &&
+				    (size_t)d->netns_index < p->n_namespaces &&
+				    !netns_same(p->namespaces[d->netns_index], w->self);
+	const struct ip_addr *from = is_behind_host && ip_is_set(&p->last_from) ? &p->last_from
+										: &p->from;
+	AUTO(addr_list_clear) struct addr_list own = { 0 };
+	AUTO(nl_closep) struct nl *nl = NULL;
+	char text[IP_NET_STRLEN];
+
+	if (p->simulated_sender && w->outside.is_guessed && ip_equal(from, &w->outside.ip) &&
+	    nl_open(NETLINK_ROUTE, &nl, NULL) == 0)
+		(void)addr_list_all(nl, 0, &own, NULL);
+	for (size_t i = 0; i < own.n; i++) {
+		const struct ip_net lan = { ip_net_first(&own.list[i].net), own.list[i].net.len };
+
+		if (ip_equal(&own.list[i].net.addr, &w->ip) && ip_net_contains(&lan, from))
+			return xstrdup(ip_net_str(&lan, text));
+	}
+
+	return xstrdup(ip_str(from, text));
+}
+
 char *suggest_accept_rule(const struct why *w, const struct trace_drop *d, const char *inside)
 {
 	const struct packet *p = &w->packet;
@@ -117,25 +150,23 @@ char *suggest_accept_rule(const struct why *w, const struct trace_drop *d, const
 	const unsigned int port = w->published && led ? p->last_port : p->port;
 	const char *proto = portmappings_proto_name(p->proto);
 	const char *family = to->family == AF_INET ? "ip" : "ip6";
-	const bool any_source = p->simulated_sender && w->outside.is_guessed;
-	AUTO_FREE char *insert = format_insert_rule_command(d), *match = NULL;
-	AUTO_FREE char *answers = xasprintf("%s%s %s", inside, insert,
-					    iptables
-						    ? "-m conntrack --ctstate ESTABLISHED -j ACCEPT"
-						    : "ct state established accept");
+	AUTO_FREE char *insert = format_insert_rule_command(d), *from = format_source(w, d);
+	AUTO_FREE char *match = NULL, *answers = NULL;
 
+	if (iptables) {
+		answers = xasprintf(
+			"%s%s -m conntrack --ctstate ESTABLISHED --ctorigsrc %s -j ACCEPT", inside,
+			insert, from);
+		match = xasprintf("-s %s -d %s -p %s --dport %u -j ACCEPT", from, cause_arg_ip(to),
+				  proto, port);
+	} else {
+		answers = xasprintf("%s%s ct state established ct original %s saddr %s accept",
+				    inside, insert, family, from);
+		match = xasprintf("%s saddr %s %s daddr %s %s dport %u accept", family, from,
+				  family, cause_arg_ip(to), proto, port);
+	}
 	if (d->is_reply)
 		return MOVE_PTR(answers);
-	if (iptables)
-		match = xasprintf("%s%s -d %s -p %s --dport %u -j ACCEPT", any_source ? "" : "-s ",
-				  any_source ? "" : cause_arg_ip(&p->from), cause_arg_ip(to), proto,
-				  port);
-	else if (p->simulated_sender && !any_source)
-		match = xasprintf("%s saddr %s %s daddr %s %s dport %u accept", family,
-				  cause_arg_ip(&p->from), family, cause_arg_ip(to), proto, port);
-	else
-		match = xasprintf("%s daddr %s %s dport %u accept", family, cause_arg_ip(to), proto,
-				  port);
 
 	return xasprintf("%s%s%s%s %s", d->policy ? answers : "", d->policy ? " && " : "", inside,
 			 insert, match);
@@ -219,18 +250,12 @@ static bool is_service_without_endpoints(struct why *w)
 	return false;
 }
 
-/* DOCKER-USER is the administrator's. */
-static bool is_dockers_own_chain(const struct trace_drop *d)
-{
-	return strncmp(d->chain, "DOCKER", 6) == 0 && strcmp(d->chain, "DOCKER-USER") != 0;
-}
-
 /* The engine whose rules isolate its own networks; NULL: the rule is not one of those. */
 static const char *get_isolating_engine(const struct why *w, const struct trace_drop *d)
 {
 	if (strncasecmp(d->chain, "NETAVARK", 8) == 0 || strcmp(d->table, "netavark") == 0)
 		return "Podman";
-	if (is_dockers_own_chain(d))
+	if (is_docker_chain(d->table, d->chain))
 		return "Docker";
 
 	/* Since version 28 Docker protects each container of its bridges in the raw table. */
@@ -257,6 +282,52 @@ static bool blame_network_policy(struct why *w, const char *verb, const char *it
 		(void)sscanf(at, "comment \"%299[^\"\n]", text);
 
 	return why_blame(w, CAUSE_POLICY, verb, it, *text ? text : d->chain);
+}
+
+/* dockerd rewrites its table, so the fix is never a rule in it. */
+static bool blame_docker_table(struct why *w, const char *verb, const char *it)
+{
+	const struct inventory_item *server =
+		w->server.is_container ? inventory_get_container(w, w->server.name) : NULL;
+	const struct inventory_item *client = why_get_client_container(w);
+	const char *shared = client && server && !w->published
+				     ? inventory_find_shared_network(client, server)
+				     : NULL;
+
+	return shared ? why_blame(w, CAUSE_ICC_OFF, shared)
+		      : why_blame(w, CAUSE_RULE_OF_DOCKER_TABLE, verb, it, w->packet.drop.chain);
+}
+
+/* The policy of iptables' FORWARD on a host with Docker.  Return: whether that has dropped the probe. */
+static bool diagnose_docker_policy(struct why *w, const char *it, const char *fix)
+{
+	const struct trace_drop *d = &w->packet.drop;
+	const bool is_heddles = next_container_attachment(w, w->client.name, &(size_t){ 0 }) ||
+				next_container_attachment(w, w->server.name, &(size_t){ 0 });
+
+	if (!d->policy || strcmp(d->chain, "FORWARD") != 0)
+		return false;
+	if (!is_heddles && (w->client.is_container || w->server.is_container) &&
+	    is_iptables_chain(d) && docker_has_nftables_backend(d->family))
+		return why_blame(w, CAUSE_DOCKER_POLICY_LEFT,
+				 d->family == NFPROTO_IPV6 ? "ip6tables" : "iptables");
+
+	return table_has_chain(w, d, "DOCKER-USER") &&
+	       (is_heddles ? why_blame(w, CAUSE_DOCKER_POLICY, it)
+			   : why_blame(w, CAUSE_DOCKER_POLICY_OTHER, fix, it));
+}
+
+static bool blame_ufw(struct why *w, const char *verb)
+{
+	const struct trace_drop *d = &w->packet.drop;
+	AUTO_FREE char *from = format_source(w, d);
+
+	return why_blame(w, strcasestr(d->chain, "forward") ? CAUSE_UFW_FORWARD : CAUSE_UFW, verb,
+			 cause_arg_ip(&w->dnat_ip), cause_arg_int(w->dnat_port), d->chain,
+			 w->server.netns >= 0 && !w->server.is_container
+				 ? "this host"
+				 : cause_arg_ip(&w->dnat_ip),
+			 from);
 }
 
 /*
@@ -295,17 +366,11 @@ static bool blame_program_owning_rule(struct why *w, const char *verb, const cha
 	    (d->policy && table_has_chain(w, d,
 					  d->family == NFPROTO_IPV6 ? "ufw6-before-forward"
 								    : "ufw-before-forward")))
-		return why_blame(w, strcasestr(d->chain, "forward") ? CAUSE_UFW_FORWARD : CAUSE_UFW,
-				 verb, cause_arg_ip(&w->dnat_ip), cause_arg_int(w->dnat_port),
-				 d->chain,
-				 w->server.netns >= 0 && !w->server.is_container
-					 ? "this host"
-					 : cause_arg_ip(&w->dnat_ip));
-	if (d->policy && strcmp(d->chain, "FORWARD") == 0 && table_has_chain(w, d, "DOCKER-USER"))
-		return next_container_attachment(w, w->client.name, &(size_t){ 0 }) ||
-				       next_container_attachment(w, w->server.name, &(size_t){ 0 })
-			       ? why_blame(w, CAUSE_DOCKER_POLICY, it)
-			       : why_blame(w, CAUSE_DOCKER_POLICY_OTHER, fix, it);
+		return blame_ufw(w, verb);
+	if (diagnose_docker_policy(w, it, fix))
+		return true;
+	if (strcmp(d->table, DOCKER_TABLE) == 0)
+		return blame_docker_table(w, verb, it);
 	if (engine)
 		return why_blame(w, CAUSE_RULE_OF_PROGRAM, fix, engine, verb, it, d->chain);
 	for (size_t i = 0; i < ARRAY_SIZE(owners); i++)
@@ -404,14 +469,16 @@ static char *suggest_nat_exemption(const struct why *w, const struct trace_drop 
 				   const struct ip_addr *to, uint16_t port)
 {
 	AUTO_FREE char *insert = format_insert_rule_command(d);
+	AUTO_FREE char *from = format_source(w, d);
 	const char *proto = portmappings_proto_name(w->packet.proto);
+	const char *family = to->family == AF_INET ? "ip" : "ip6";
 
 	if (is_iptables_chain(d))
-		return xasprintf("%s -d %s -p %s --dport %u -j RETURN", insert, cause_arg_ip(to),
-				 proto, port);
+		return xasprintf("%s -s %s -d %s -p %s --dport %u -j RETURN", insert, from,
+				 cause_arg_ip(to), proto, port);
 
-	return xasprintf("%s %s daddr %s %s dport %u return", insert,
-			 to->family == AF_INET ? "ip" : "ip6", cause_arg_ip(to), proto, port);
+	return xasprintf("%s %s saddr %s %s daddr %s %s dport %u return", insert, family, from,
+			 family, cause_arg_ip(to), proto, port);
 }
 
 bool diagnose_snat(struct why *w)
@@ -470,7 +537,8 @@ void note_source_blocklist(struct why *w)
 			d->table, d->chain,	 NULL
 		};
 		/* Docker's own rules match the subnets of its internal networks, not clients. */
-		AUTO_FREE char *rules = is_dockers_own_chain(d) ? NULL : why_run_command(argv);
+		AUTO_FREE char *rules = is_docker_chain(d->table, d->chain) ? NULL
+									    : why_run_command(argv);
 		char *rest = rules;
 
 		for (const char *line; (line = strsep(&rest, "\n"));)

@@ -58,6 +58,8 @@ CAUSE(NAME_HOST_SERVER_FAILS, NULL, "the host's name server {1} answers the quer
 CAUSE(NAME_SERVER_SILENT, NULL, "the name server of {client}, {1}, does not answer its queries", "List another server in its resolv.conf.")
 CAUSE(NAME_LED_AWAY, NULL, "a rule of this host redirects DNS queries to {2}, which cannot resolve {host}: table {4}, chain {5}", "{1}")
 CAUSE(NAME_HOST_SERVER_SILENT, NULL, "the host's name server {1} does not answer", "List another server in /etc/resolv.conf of this host.")
+CAUSE(NAME_BLOCKED, NULL, "{host} is blocked: {1} gives {client} the address {ip} for it, as Pi-hole and other ad blockers do",
+      "Remove the name from that blocklist.")
 CAUSE(NAME_OF_HOST, NULL,
       "{client} cannot resolve {host}: only heddle's DNS server provides that name, but not on internal or macvlan networks, in pods or "
       "in rootless containers",
@@ -296,7 +298,7 @@ CAUSE(LEGACY_RULE, "legacy-iptables", "iptables-legacy, whose rules nft does not
       "iptables-legacy -I {1} -s {2} -d {3} -p {proto} --dport {4} -j ACCEPT")
 CAUSE(LEGACY_POLICY, "legacy-iptables", "iptables-legacy, whose rules nft does not show, drops the packet: {1} (default policy)",
       "iptables-legacy -I {1} -s {2} -d {3} -p {proto} --dport {4} -j ACCEPT && iptables-legacy -I {1} -m conntrack --ctstate "
-      "ESTABLISHED -j ACCEPT")
+      "ESTABLISHED --ctorigsrc {2} -j ACCEPT")
 CAUSE(QUEUE, NULL, "a tc qdisc on the interface {1} drops the packet: its queue is full", "tc qdisc del dev {1} root")
 CAUSE(RP_FILTER, "reverse-path", "this host drops packets that arrive on {1}, because the return route uses another interface (rp_filter)",
       "sysctl -w net/ipv4/conf/{1}/rp_filter=2")
@@ -398,9 +400,23 @@ CAUSE(OF_AGENT, NULL, "{2}", "{1}")
 CAUSE(POLICY, NULL, "a NetworkPolicy of the cluster {1} {2}: {3}",
       "Allow the connection in a NetworkPolicy: heddle why NAMESPACE/POD NAMESPACE/POD:PORT says more.")
 CAUSE(FIREWALLD, "firewalld", "firewalld {1} {2}: {client} is in no zone that accepts it (chain {3})", "heddle repair")
-CAUSE(UFW, "forward-chains", "ufw {1} packets to port {3} of {5} (chain {4})", "ufw allow proto {proto} to {2} port {3}")
-CAUSE(UFW_FORWARD, "forward-chains", "ufw {1} packets to port {3} of {5} (chain {4})", "ufw route allow proto {proto} to {2} port {3}")
+CAUSE(UFW, "forward-chains", "ufw {1} packets to port {3} of {5} (chain {4})", "ufw allow proto {proto} from {6} to {2} port {3}")
+CAUSE(UFW_FORWARD, "forward-chains", "ufw {1} packets to port {3} of {5} (chain {4})",
+      "ufw route allow proto {proto} from {6} to {2} port {3}")
 CAUSE(DOCKER_POLICY, "forward-chains", "Docker's policy \"drop\" of iptables' chain FORWARD drops {1}", "heddle repair")
+WARN(DOCKER_POLICY_LEFT, "docker-rules",
+     "the policy \"drop\" of {1}' chain FORWARD cuts off Docker's own bridges: dockerd has the nftables backend, which adds no rules "
+     "there. The iptables backend leaves that policy behind",
+     "Run `{1} -P FORWARD ACCEPT`. This host then routes between all its interfaces, so first add rules against what it should not forward.")
+NOTE(DOCKER_USER_UNUSED, "docker-rules",
+     "the rules in {1}' chain DOCKER-USER have no effect: dockerd has the nftables backend, and no rule jumps to that chain",
+     "Move them to a forward chain of your own nftables table, or run `{1} -I FORWARD -j DOCKER-USER` at each boot.")
+CAUSE(RULE_OF_DOCKER_TABLE, NULL, "a rule of Docker {1} {2} in chain {3} of its table docker-bridges",
+      "Publish the port with -p and connect to an address of this host, or put the client on the server's network.")
+CAUSE(DOCKER_BRIDGE_BROKEN, NULL, "Docker's bridge {2} of {1} {3}, as after `nmcli networking off`",
+      "Restart dockerd, which sets up its bridges again, and then the container.")
+CAUSE(DOCKER_PORT_UNPLUGGED, NULL, "{2}, this host's end of the interface of {1}, {3}, as after `nmcli networking off`",
+      "Restart the container.")
 CAUSE(ICMP_DROPPED, NULL,
       "it connects, but packets of more than {2} bytes are lost on the way to {ip}: chain {3} of table {4} drops the ICMP error that "
       "reports the path MTU to {client}",

@@ -35,6 +35,7 @@
 #include "host/why/engine-resolver-files.h"
 #include "host/why/probe-result.h"
 #include "host/why/probe.h"
+#include "host/why/route.h"
 #include "host/why/service-vip.h"
 #include "host/why/subnet-overlap.h"
 #include "host/why/target-listeners.h"
@@ -641,7 +642,8 @@ bool why_find_host_address(const struct why *w, uint8_t family, struct ip_addr *
 	const struct ip_addr far = simulated_host_ip(family);
 	struct ifaddrs *all = NULL;
 	struct ip_addr ip;
-	bool found = why_find_source_address(&far, 53, &ip, NULL) == 0 &&
+	bool found = (find_uplink_address(family, &ip) ||
+		      why_find_source_address(&far, 53, &ip, NULL) == 0) &&
 		     (family == AF_INET ||
 		      (!ip_is_loopback(&ip) && is_ipv6_address_for_visitors(w, &ip, "")));
 
@@ -688,6 +690,9 @@ static bool resolve_target(struct why *w)
 	why_print_verbose(w, "%s is %s", w->host, cause_arg_ip(&w->ip));
 	w->from_hosts = ip_is_set(&result.listed);
 	w->from_dns = !w->from_hosts;
+	if (ip_is_unspecified(&w->ip))
+		return why_blame(w, CAUSE_NAME_BLOCKED,
+				 w->from_hosts ? "/etc/hosts" : "the DNS server");
 
 	return w->from_hosts && is_hosts_entry_stale(w, &result.listed);
 }

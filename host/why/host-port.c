@@ -16,6 +16,7 @@
 #include "host/why/causes.h"
 #include "host/why/container-inventory.h"
 #include "host/why/container-state.h"
+#include "host/why/docker-host-state.h"
 #include "host/why/ipv6-port-relay.h"
 #include "host/why/probe-result.h"
 #include "host/why/probe.h"
@@ -131,6 +132,18 @@ find_container_publishing_port(const struct why *w, const struct inventory_port 
 	return NULL;
 }
 
+/* In the words of the kernel, dockerd and heddle.  Other errors have the port's number, too. */
+static bool is_port_conflict_error(const char *error)
+{
+	static const char *const words[] = { "in use", "already allocated", "is taken", "listens" };
+
+	for (size_t i = 0; i < ARRAY_SIZE(words); i++)
+		if (strstr(error, words[i]))
+			return true;
+
+	return false;
+}
+
 bool diagnose_port_in_use(struct why *w, const struct inventory_item *c)
 {
 	bool is_about_port = false;
@@ -152,8 +165,12 @@ bool diagnose_port_in_use(struct why *w, const struct inventory_item *c)
 					 portmappings_proto_name(port->proto), holder);
 	}
 
-	return is_about_port && why_blame(w, CAUSE_STOPPED, c->name, c->engine,
-					  "its port was in use, and is free now");
+	if (c->n_ports > 0 && strcmp(c->engine, "docker") == 0 && docker_rules_are_flushed())
+		return why_blame(w, CAUSE_DOCKER_FLUSHED);
+
+	return is_about_port && is_port_conflict_error(c->error) &&
+	       why_blame(w, CAUSE_STOPPED, c->name, c->engine,
+			 "its port was in use, and is free now");
 }
 
 /* A container that requests the port, and does not run.  @failed: its start has failed. */

@@ -15,6 +15,7 @@
 #include "host/why/causes.h"
 #include "host/why/client-interfaces.h"
 #include "host/why/container-state.h"
+#include "host/why/docker-host-state.h"
 #include "host/why/drop-counters.h"
 #include "host/why/incomplete-attachment.h"
 #include "host/why/mtu-black-hole.h"
@@ -192,7 +193,8 @@ static bool diagnose_incomplete_endpoints(struct why *w)
 		return false;
 
 	return (w->client.is_container && blame_missing_part(w, w->client.name, true)) ||
-	       (w->server.is_container && blame_missing_part(w, w->server.name, true));
+	       (w->server.is_container && blame_missing_part(w, w->server.name, true)) ||
+	       diagnose_docker_bridge(w, &w->client) || diagnose_docker_bridge(w, &w->server);
 }
 
 /* A VPN inside the client captures traffic for its network. */
@@ -442,6 +444,9 @@ static bool check_udp_return_path(struct why *w)
 		*p = sent;
 		return true;
 	}
+	/* The suggested rule names the connection's source. */
+	p->from = sent.from;
+	p->last_from = sent.last_from;
 	p->drop.is_reply = true;
 	p->drop.netns_index = 2 - p->drop.netns_index;
 	memcpy(p->namespaces, sent.namespaces, sizeof(p->namespaces));

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/in.h>
+#include <linux/rtnetlink.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -285,6 +286,45 @@ bool diagnose_udp_reply_source(struct why *w)
 static int match_default_route(const struct route *route, void *family)
 {
 	return route->dst.len == 0 && route->dst.addr.family == *(uint8_t *)family ? -EEXIST : 0;
+}
+
+/* @data: a route with only its family set, which becomes the best one. */
+static int keep_main_default_route(const struct route *route, void *data)
+{
+	struct route *best = data;
+
+	if (route->dst.len == 0 && route->table == RT_TABLE_MAIN &&
+	    route->dst.addr.family == best->dst.addr.family &&
+	    (!best->index || route->priority < best->priority))
+		*best = *route;
+
+	return 0;
+}
+
+bool find_uplink_address(uint8_t family, struct ip_addr *ret)
+{
+	const struct ip_addr far = simulated_host_ip(family);
+	AUTO(addr_list_clear) struct addr_list own = { 0 };
+	struct route uplink = { .dst.addr.family = family };
+	AUTO(nl_closep) struct nl *nl = NULL;
+	int taken;
+
+	if (nl_open(NETLINK_ROUTE, &nl, NULL) < 0 ||
+	    (taken = route_lookup_oif(nl, NULL, &far, NULL)) <= 0)
+		return false;
+	(void)route_each_on_link(nl, taken, keep_main_default_route, &uplink, NULL);
+	if (uplink.index || route_each(nl, family, keep_main_default_route, &uplink, NULL) < 0 ||
+	    !uplink.index)
+		return false;
+	(void)addr_list_all(nl, uplink.index, &own, NULL);
+	for (size_t i = 0; i < own.n; i++)
+		if (own.list[i].net.addr.family == family &&
+		    own.list[i].scope == RT_SCOPE_UNIVERSE) {
+			*ret = own.list[i].net.addr;
+			return true;
+		}
+
+	return false;
 }
 
 /* Sends a real probe, because firewall marks may select the reply's route. */

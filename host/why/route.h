@@ -4,7 +4,9 @@
 #define WHY_ROUTE_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
+struct ip_addr;
 struct link;
 struct why;
 
@@ -12,6 +14,12 @@ bool diagnose_target_address(struct why *w); /* who has the target address? */
 
 /* The client's egress interface for the target. Return: whether it has a route. */
 bool find_client_egress_link(const struct why *w, struct link *ret);
+
+/*
+ * This host's address towards the main table's default gateway, if a full tunnel has taken over from that
+ * route.  Visitors still arrive there.  Return: false if there is no such tunnel.
+ */
+bool find_uplink_address(uint8_t family, struct ip_addr *ret);
 
 /* This host routes the target's subnet via another interface than its bridge. */
 bool diagnose_route_conflict(struct why *w);

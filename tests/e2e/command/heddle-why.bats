@@ -118,7 +118,7 @@ nothing_left() { [[ $(tables) == "$1" && -z $(in_ns host ip -o route show 198.51
 		in_ns host nft add rule inet own forward "$rule"
 		# shellcheck disable=SC2086 # two words
 		fails $pair "table inet own, chain forward"
-		[[ $fix == "nft insert rule inet own forward "* ]] || fail "another fix"
+		[[ $fix == "nft insert rule inet own forward ip saddr "@(10.1.0.2|192.0.2.0/24)" "* ]] || fail "another fix"
 		# shellcheck disable=SC2086
 		assert_fixed $pair
 	done <<-'EOF'
@@ -155,6 +155,15 @@ nothing_left() { [[ $(tables) == "$1" && -z $(in_ns host ip -o route show 198.51
 	in_ns host nft 'flush chain inet own forward; add rule inet own forward ct state new accept; add rule inet own forward tcp sport 80 drop'
 	fails a 192.0.2.1:80 "an administrator's rule drops the reply: table inet own, chain forward: tcp sport 80 drop"
 	assert_fixed a 192.0.2.1:80
+}
+
+@test "a table whose name begins with heddle is the administrator's, and 0.0.0.0 is a blocked name" {
+	in_ns host nft 'table inet heddle_site { chain forward { type filter hook forward priority 5; tcp dport 80 drop; }; }'
+	fails a 192.0.2.1:80 "an administrator's rule drops the packet: table inet heddle_site"
+	assert_fixed a 192.0.2.1:80
+	fails b 192.0.2.1:80 "table inet heddle_site"
+	files a 'nameserver 169.254.53.53' '0.0.0.0 ads.example'
+	fails a ads.example:80 'ads.example is blocked'
 }
 
 # As heddle's agent writes them on a Kubernetes node.
@@ -612,6 +621,9 @@ do_and_connect() {
 	noted 'clients behind the router of up0 fail: this host drops their packets'
 	in_ns host sh -ec "$(sed -n 3p <<<"$out")"
 	noted 'clients behind the router of up0 may fail: this host sends replies to them via vpn0'
+	in_ns host ip address add 10.64.7.2/32 dev vpn0
+	run_heddle why :8080
+	[[ $out == *'(192.0.2.10)'*'clients behind the router of up0 may fail'* ]] || fail "a port alone is that of the LAN address"
 	in_ns host nft 'table ip own { chain back { type filter hook prerouting priority -150
 		iifname up0 ct state new ct mark set 7; ct direction reply meta mark set ct mark; }; }'
 	noted ''
@@ -685,6 +697,7 @@ for i in range(1000):
 	wait_for 30 serves outside UDP:53
 	broken host "nft 'table ip own { chain lead { type nat hook prerouting priority -150; udp dport 53 dnat to 192.0.2.1; }; }'" 'a b:80' \
 		'a rule of this host redirects DNS queries to 192.0.2.1, which cannot resolve b: table own, chain lead'
+	in_ns host nft delete table ip own
 	fails a "$c:80" 'c is on the network shop only, and a is not'
 	do_and_connect "$fix" a "$c:80"
 	fails a "${b}b:80" 'no container and no machine has the name bb'

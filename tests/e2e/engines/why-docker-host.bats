@@ -1,0 +1,84 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# why-docker-host - heddle why and doctor on dockerd's own rules and bridges
+# covers: host/why/{docker-host-state,blame-rule}.* cli/doctor/third-party.c lib/firewall/nft/table-names.*
+
+# shellcheck disable=SC2016,SC2154 # backquotes in messages; bats sets output
+
+bats_require_minimum_version 1.5.0
+
+load ../../lib/cluster
+load ../../lib/engine
+
+setup() {
+	need_dockerd
+	hosts_setup
+	host_start a lan
+	behind_router a lan
+	LAN=$(host_ip lan)
+}
+teardown() { docker_teardown; hosts_teardown; }
+
+# says FROM TARGET TEXT
+says() {
+	run -1 heddle a why "$1" "$2"
+	[[ $output == *"$3"* ]] || fail "$output"
+}
+# findings CHECK; run_quoted: the command between backquotes in $output
+findings() { heddle a doctor --json | jq -r --arg check "$1" '.[] | select(.check == $check) | .[]'; }
+run_quoted() { on_host a sh -c "$(sed -n 's/.*[Rr]un `\([^`]*\)`.*/\1/p' <<<"$output")"; }
+
+# The test writes the table, with the names that Docker 29 gives it and its chains.
+@test "Docker's nftables backend: its rules, and what the iptables backend has left" {
+	docker_host a
+	docker a network create --subnet 172.30.1.0/24 front
+	docker a network create --subnet 172.30.2.0/24 back
+	run_on a web front --stop-signal KILL
+	run_on a db back --stop-signal KILL
+	track web db
+	listen db 80
+	listen lan 80
+	on_host a nft 'flush ruleset; table ip docker-bridges {
+		chain nat-POSTROUTING { type nat hook postrouting priority srcnat; ip saddr 172.30.0.0/16 oifname eth0 masquerade; }
+		chain raw-PREROUTING { type filter hook prerouting priority raw; ip saddr != 172.30.2.0/24 ip daddr 172.30.2.2 drop; }
+	}'
+	says web 172.30.2.2:80 'a rule of Docker drops the packet (chain raw-PREROUTING): web and db are on different networks'
+	says "$LAN" 172.30.2.2:80 'a rule of Docker drops the packet in chain raw-PREROUTING'
+	[[ $output != *'nft insert'* && -z $(findings docker-rules) ]] || fail "$output"
+
+	on_host a sh -ec 'iptables -P FORWARD DROP; iptables -N DOCKER-USER; iptables -A DOCKER-USER -d 192.0.2.9 -j DROP'
+	output=$(findings docker-rules)
+	[[ $output == *"cuts off Docker's own bridges"*'DOCKER-USER have no effect'* ]] || fail "$output"
+	says web "$LAN:80" 'The iptables backend leaves that policy behind'
+	run_quoted
+	wait_for connects web "$LAN" 80
+	output=$(findings docker-rules)
+	run_quoted
+	[[ -z $(findings docker-rules) ]]
+}
+
+@test "Docker's bridge is taken apart, and its rules are flushed" {
+	local port pid
+	docker_host a
+	docker a network create --subnet 172.30.1.0/24 -o com.docker.network.bridge.name=own own
+	run_on a web own --stop-signal KILL
+	listen lan 80
+	on_host a ip address flush dev own
+	says web "$LAN:80" "Docker's bridge own of web does not have the gateway's address"
+	on_host a ip link set own down
+	says web "$LAN:80" "Docker's bridge own of web is down"
+	port=$(on_host a ip -j link show master own | jq -r '.[0].ifname')
+	on_host a ip link set "$port" nomaster
+	says web "$LAN:80" "$port, this host's end of the interface of web, is on no bridge"
+
+	network_new a shop
+	run_on a wiki shop --stop-signal KILL -p 8080:80
+	for pid in $(processes_of a); do
+		! grep -qaxz -- --watch "/proc/$pid/cmdline" 2>/dev/null || kill_and_wait "$pid"
+	done
+	on_host a nft flush ruleset
+	[[ -z $(findings held-networks) ]] || fail "this host was never upgraded"
+	not run_on a blog shop --stop-signal KILL -p 8081:80
+	says outside :8081 "Docker's rules were flushed"
+}

@@ -47,6 +47,7 @@ static size_t event_payload_size(const struct event *ev)
 		return sizeof(struct row_event);
 	case EVENT_ROWS_REMOVED:
 	case EVENT_OWN_ROWS_RECOVERED:
+	case EVENT_ROWS_CONFIRMED:
 		return sizeof(struct network_id);
 	case EVENT_DEFINED:
 	case EVENT_UNDEFINED:

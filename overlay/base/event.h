@@ -29,6 +29,7 @@ enum event_kind {
 	EVENT_ROW = 32,	    /* more: struct row_event: a row was added, changed or removed */
 	EVENT_ROWS_REMOVED, /* more: struct network_id: all rows of @node in it were removed */
 	EVENT_OWN_ROWS_RECOVERED, /* more: struct network_id: own rows are recovered; may recur */
+	EVENT_ROWS_CONFIRMED, /* more: struct network_id: @node's rows are current after its return */
 	/* @node: the author; more: struct definition */
 	EVENT_DEFINED = 48, /* a new definition; it may have lost a name conflict already */
 	EVENT_UNDEFINED,    /* removed, expired, or replaced by a newer keyring version */

@@ -607,12 +607,16 @@ static uint32_t choose_row_transfer_mode(const struct row_table *t, const row_Pu
 									       : pull->reach;
 }
 
-static void send_row_table(struct rows *r, const struct peer *to, const struct row_table *t,
-			   const row_Pull *pull)
+static void send_row_table(struct rows *r, const struct row_network *n, const struct peer *to,
+			   const struct row_table *t, const row_Pull *pull)
 {
+	row_Recovery recovery = row_Recovery_UNSTATED;
 	struct tlv_writer w;
 
-	transfer_encode_row_table(t, choose_row_transfer_mode(t, pull), pull->version, &w);
+	if (node_id_equal(&t->owner, engine_id(r->engine)))
+		recovery = n->own_rows_are_checked ? row_Recovery_FINISHED : row_Recovery_RUNNING;
+	transfer_encode_row_table(t, choose_row_transfer_mode(t, pull), pull->version, recovery,
+				  &w);
 	r->sync.tokens -= (int64_t)w.len;
 	send_row_sync_message(r, to, &w);
 	free(w.buf);
@@ -658,7 +662,7 @@ static void handle_row_pull_request(struct rows *r, const struct origin *o, cons
 		r->counters.busy++;
 		return;
 	}
-	send_row_table(r, &o->from, &owner->table, &m);
+	send_row_table(r, n, &o->from, &owner->table, &m);
 	reset_anti_entropy_backoff(r, now);
 }
 
@@ -695,6 +699,9 @@ static void finish_row_table_transfer(struct rows *r, const struct origin *origi
 	const struct head *head = &t->head->head;
 	struct row_owner *o = row_owner_get_or_create(r, n, &head->owner);
 	const uint8_t *key = rows_member_public_key(r, &head->owner);
+	const bool is_from_owner = o && network_id_equal(&head->network, &n->id) &&
+				   node_id_equal(&head->owner, &origin->from.id);
+	const uint64_t version = head->version;
 	bool own = node_id_equal(&head->owner, engine_id(r->engine));
 
 	/* This node may have left the network since the table's first TLV arrived. */
@@ -721,6 +728,8 @@ static void finish_row_table_transfer(struct rows *r, const struct origin *origi
 					      now);
 		own = false;
 	}
+	if (is_from_owner)
+		stale_rows_on_owner_reply(r, n, o, version, t->recovery);
 	discard_incoming_row_table(r);
 	if (own)
 		rows_on_recovery_reply(r, n, &origin->from.id);

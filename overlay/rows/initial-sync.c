@@ -43,11 +43,12 @@ static const struct gossiped_change *find_own_presence_row_change(struct rows *r
 	return row ? rows_find_own_change(r, r->networks, row->version) : NULL;
 }
 
-/* Whether a live member has no table here, which means that it has not replied yet. */
+/* Whether a live member has no table here, or a stale one: it has not replied yet. */
 static bool member_rows_are_missing(const struct rows *r, const struct owner_slot *slot,
 				    struct peer *ret)
 {
-	return !slot->owner->table.head && get_live_peer(r, &slot->id, ret);
+	return (!slot->owner->table.head || stale_rows_await_owner(r, slot->owner)) &&
+	       get_live_peer(r, &slot->id, ret);
 }
 
 bool initial_sync_is_pending(const struct rows *r, const struct row_network *n)

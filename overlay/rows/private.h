@@ -14,7 +14,8 @@ _Static_assert(ROWS_NETWORKS + 1 == BROADCAST_SCOPES, "a network is a scope of t
 
 /* A table that is being received.  Zeros: none. */
 struct row_transfer {
-	uint8_t reach; /* row.proto Reach */
+	uint8_t reach;	  /* row.proto Reach */
+	uint8_t recovery; /* row.proto Recovery */
 	struct signed_head *head;
 	struct row **rows; /* the rows so far, sorted by key hash */
 	uint32_t n, expected, bytes, n_kept;
@@ -81,9 +82,10 @@ struct initial_sync {
 /* The table of one owner in one network, with its replication state. */
 struct row_owner {
 	struct row_table table;
-	bool dirty;	 /* changed since it was stored */
-	ms_t pulled_at;	 /* when it was last requested; 0: never */
-	uint32_t recent; /* serial number of its latest gossiped change; 0: none */
+	bool dirty;	   /* changed since it was stored */
+	bool is_confirmed; /* by its owner, since that was last dead (stale-rows.c) */
+	ms_t pulled_at;	   /* when it was last requested; 0: never */
+	uint32_t recent;   /* serial number of its latest gossiped change; 0: none */
 };
 
 /* An owner's index entry.  It holds the frequently searched fields, for cache locality. */
@@ -105,6 +107,7 @@ struct row_network {
 	struct network_id id;
 	bool joined;
 	bool recovering;	   /* own rows are requested from other members */
+	bool own_rows_are_checked; /* the engine's host has handled the end of the recovery */
 	uint8_t recovery_replies;  /* replies to that request, including repeated ones */
 	uint64_t presence;	   /* key hash of this network's presence row */
 	struct owner_slot *owners; /* sorted by id; cluster network: only members with rows */
@@ -128,6 +131,13 @@ struct gossiped_change {
 	uint64_t version;
 };
 
+/* The members that are dead, or have been recently. */
+struct absences {
+	struct absence *v; /* sorted by id */
+	size_t n, capacity;
+	ms_t due; /* of stale_rows_tick() */
+};
+
 struct rows {
 	struct gossip_engine *engine;
 	struct row_network networks[ROWS_NETWORKS + 1]; /* by scope; the first is the cluster's */
@@ -135,6 +145,7 @@ struct rows {
 	uint32_t next_recent; /* serial number */
 	uint32_t sequence;    /* of the latest change by this process */
 	struct row_sync sync;
+	struct absences absences;
 	struct restored_table *kept; /* restored from disk, for networks not joined yet */
 	struct rows_counters counters;
 	ms_t now;		   /* time of the current call, for events */
@@ -215,10 +226,11 @@ const struct gossiped_change *rows_find_own_change(struct rows *r, struct row_ne
  * @t:		must have a head
  * @reach:	row.proto Reach: the rows to include
  * @version:	rows that are not newer are left out, except with WHOLE
+ * @recovery:	row.proto Recovery
  * @ret:	free() its buffer
  */
 void transfer_encode_row_table(const struct row_table *t, uint32_t reach, uint64_t version,
-			       struct tlv_writer *ret);
+			       uint32_t recovery, struct tlv_writer *ret);
 
 /*
  * Decode a table, either incrementally (head, then each row) or at once.  Return: false if it is
@@ -286,6 +298,20 @@ void anti_entropy_check_idle_network(struct rows *r, struct row_network *n, ms_t
 
 void anti_entropy_tick(struct rows *r, ms_t now);
 ms_t anti_entropy_deadline(const struct rows *r);
+
+/* ---- stale-rows.c ----------------------------------------------------------------- */
+
+void stale_rows_restore(struct rows *r, const struct record *record);
+void stale_rows_start(struct rows *r, ms_t now);
+void stale_rows_tick(struct rows *r, ms_t now);
+void stale_rows_on_member_event(struct rows *r, const struct event *ev, ms_t now);
+
+/* @o's owner has sent its own table at @version.  @recovery: row.proto Recovery of that reply */
+void stale_rows_on_owner_reply(struct rows *r, struct row_network *n, struct row_owner *o,
+			       uint64_t version, uint32_t recovery);
+
+/* Whether the table's owner has returned from the dead, and has yet to confirm it. */
+bool stale_rows_await_owner(const struct rows *r, const struct row_owner *o);
 
 /* ---- initial-sync.c --------------------------------------------------------------- */
 

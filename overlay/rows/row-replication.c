@@ -431,11 +431,14 @@ static void rows_run_timers(void *self, ms_t now)
 	if (!r->started)
 		return;
 	for (unsigned int i = 0; i <= ROWS_NETWORKS; i++) {
+		/* The host has handled the events of the previous tick by now. */
+		r->networks[i].own_rows_are_checked = !r->networks[i].recovering;
 		own_row_recovery_tick(r, &r->networks[i], now);
 		initial_sync_tick(r, &r->networks[i], now);
 		anti_entropy_check_idle_network(r, &r->networks[i], now);
 	}
 	anti_entropy_tick(r, now);
+	stale_rows_tick(r, now);
 	row_store_tick(r, now);
 }
 
@@ -446,6 +449,8 @@ static ms_t rows_next_deadline(const void *self)
 
 	if (r->store_at < first)
 		first = r->store_at;
+	if (r->absences.due < first)
+		first = r->absences.due;
 	for (unsigned int i = 0; i <= ROWS_NETWORKS; i++) {
 		const struct row_network *n = &r->networks[i];
 
@@ -453,6 +458,8 @@ static ms_t rows_next_deadline(const void *self)
 			continue;
 		if (n->recovering && n->recovery_next < first)
 			first = n->recovery_next;
+		if (i > 0 && !n->recovering && !n->own_rows_are_checked && r->now < first)
+			first = r->now;
 		if (n->initial_sync.next < first)
 			first = n->initial_sync.next;
 		if (i > 0 && n->divergence.check_at < first)
@@ -481,6 +488,7 @@ static void rows_on_member_event(void *self, const struct event *ev, ms_t now)
 	struct rows *r = self;
 
 	r->now = now;
+	stale_rows_on_member_event(r, ev, now);
 	if (ev->kind == EVENT_MEMBER_JOINED)
 		anti_entropy_trigger(r, now);
 	if (ev->kind != EVENT_MEMBER_LEFT && ev->kind != EVENT_MEMBER_FORGOTTEN)
@@ -492,7 +500,10 @@ static void rows_on_member_event(void *self, const struct event *ev, ms_t now)
 
 static void rows_restore_record(void *self, const struct record *r)
 {
-	row_store_restore(self, r);
+	if (r->kind == RECORD_ABSENCE)
+		stale_rows_restore(self, r);
+	else
+		row_store_restore(self, r);
 }
 
 const struct module_ops rows_ops = {
@@ -506,7 +517,7 @@ const struct module_ops rows_ops = {
 	.on_peer_digest = rows_on_peer_digest,
 	.member = rows_on_member_event,
 	.first_record = RECORD_ROW,
-	.last_record = RECORD_ROW,
+	.last_record = RECORD_ABSENCE,
 	.restore = rows_restore_record,
 };
 
@@ -537,6 +548,7 @@ void rows_free(struct rows *r)
 		return;
 	anti_entropy_clear(r);
 	row_store_clear(r);
+	free(r->absences.v);
 	for (uint32_t i = 0; i < GOSSIP_RING_SIZE; i++)
 		free(r->recent[i].bytes);
 	for (unsigned int i = 0; i <= ROWS_NETWORKS; i++)
@@ -549,6 +561,7 @@ void rows_start_replication(struct rows *r, ms_t now)
 	r->now = now;
 	r->started = true;
 	anti_entropy_start(r, now);
+	stale_rows_start(r, now);
 	row_store_load_network(r, &r->networks[0]);
 	start_own_row_recovery(r, &r->networks[0], now);
 }

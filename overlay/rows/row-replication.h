@@ -13,7 +13,8 @@
  * long as that row does.
  *
  * The rows of a dead member stay in the tables.  DNS names and listings skip them, but forwarding
- * uses them.  They are deleted when their owner removes them, leaves, or is forgotten.
+ * uses them.  They are deleted when their owner removes them, leaves, or is forgotten.  When the
+ * owner returns, they are stale until it has confirmed them (stale-rows.c).
  *
  * Tables are persisted (table-store.c), and those of a network are loaded by the time rows_join_network()
  * returns.  The disk may lack the latest changes, so a restarted node first recovers its own rows
@@ -99,7 +100,7 @@ int rows_remove_own(struct rows *r, const struct network_id *network, uint8_t ki
 
 /* The owners whose rows are included. */
 enum rows_filter {
-	ROWS_LIVE, /* without dead members: names, services, listings */
+	ROWS_LIVE, /* without dead members: listings */
 	ROWS_ALL,  /* with dead members: forwarding */
 };
 
@@ -114,6 +115,22 @@ struct owned_row {
  */
 struct owned_row *rows_list_in_network(const struct rows *r, const struct network_id *network,
 				       enum rows_filter whose);
+
+/**
+ * rows_row_is_current() - whether new traffic may be directed by a row: DNS and services
+ * @row: of @owner in @network; NULL asks about all its rows there
+ *
+ * False while the owner is dead, and from its return until EVENT_ROWS_CONFIRMED, except for rows
+ * that it has written after a restart.  This state survives a restart of this node.
+ */
+bool rows_row_is_current(const struct rows *r, const struct network_id *network,
+			 const struct node_id *owner, const struct row *row);
+
+/* Whether a member that counts as alive has yet to confirm its rows in some network. */
+bool rows_await_confirmation(const struct rows *r);
+
+/* Whether a member was dead before this process started, and has not been heard from since. */
+bool rows_was_dead_at_start(const struct rows *r, const struct node_id *id);
 
 /* The current state of a row, or NULL. */
 const struct row *rows_find(const struct rows *r, const struct network_id *network,

@@ -58,7 +58,7 @@ static void persist_row_table(struct rows *r, struct row_owner *o, enum durabili
 	struct tlv_writer w;
 
 	o->dirty = false;
-	transfer_encode_row_table(t, row_Reach_WHOLE, 0, &w);
+	transfer_encode_row_table(t, row_Reach_WHOLE, 0, row_Recovery_UNSTATED, &w);
 	network = &t->head->head.network;
 	if (write_row_table_record(r, network, &t->owner, w.buf, w.len, how) < 0 &&
 	    how == STORE_DURABLE)

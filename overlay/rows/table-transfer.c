@@ -29,7 +29,7 @@ static bool transfer_includes_row(const struct row *row, uint32_t reach, uint64_
 }
 
 static void encode_row_table_header(struct tlv_writer *w, const struct row_table *t, uint32_t reach,
-				    uint64_t version)
+				    uint64_t version, uint32_t recovery)
 {
 	row_Table m = row_Table_init_zero;
 
@@ -37,6 +37,7 @@ static void encode_row_table_header(struct tlv_writer *w, const struct row_table
 	m.has_head = true;
 	row_head_encode(t->head, &m.head);
 	m.reach = (row_Reach)reach;
+	m.recovery = (row_Recovery)recovery;
 	for (uint32_t i = 0; i < t->n; i++) {
 		if (transfer_includes_row(t->rows[i], reach, version)) {
 			m.rows++;
@@ -50,12 +51,12 @@ static void encode_row_table_header(struct tlv_writer *w, const struct row_table
 }
 
 void transfer_encode_row_table(const struct row_table *t, uint32_t reach, uint64_t version,
-			       struct tlv_writer *ret)
+			       uint32_t recovery, struct tlv_writer *ret)
 {
 	size_t cap = t->bytes + 8 * (size_t)t->n + row_Table_size + TLV_HEADER;
 	struct tlv_writer w = { .buf = xmalloc(cap), .cap = cap };
 
-	encode_row_table_header(&w, t, reach, version);
+	encode_row_table_header(&w, t, reach, version, recovery);
 	for (uint32_t i = 0; i < t->n; i++)
 		if (transfer_includes_row(t->rows[i], reach, version)) {
 			const struct row *row = t->rows[i];
@@ -81,7 +82,9 @@ void transfer_clear_rows(struct row_transfer *t)
 
 bool transfer_begin_row_table(struct row_transfer *t, const row_Table *m)
 {
-	*t = (struct row_transfer){ .reach = (uint8_t)m->reach, .expected = m->rows };
+	*t = (struct row_transfer){ .reach = (uint8_t)m->reach,
+				    .recovery = (uint8_t)m->recovery,
+				    .expected = m->rows };
 	if (m->rows > TABLE_ROWS || m->reach > row_Reach_WHOLE || m->kept.size % KEPT_LEN != 0)
 		return false;
 	t->head = xmalloc(sizeof(*t->head));

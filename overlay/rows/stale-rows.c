@@ -1,0 +1,338 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * stale-rows - the rows of a member that was dead are stale until it has confirmed them
+ *
+ * Theory of operation
+ *
+ * The news that a member is alive again travels faster than its rows, and after a reboot its old
+ * rows describe containers that no longer exist.  So this node pulls each table from the returned
+ * member itself.  The reply says whether the member has finished recovering its own rows.  If so,
+ * and the table here has reached the reply's version, the table is current.  A head of the new
+ * generation would not be enough: a netd that restarts beside running containers signs none.
+ *
+ * Releases before 2.2.0 do not say whether they are recovering.  Their reply counts if they have not
+ * restarted, if its head is of their new generation, or after they have replied for as long as a
+ * recovery takes.  If a member does not reply at all, anti-entropy has brought its rows from other
+ * nodes by the time that the absence expires.
+ *
+ * A member that is restored from disk counts as alive, so each absence is stored too:
+ *
+ *	RECORD_ABSENCE	key: node id	value: the generation in which it died, 32 bits, little-endian
+ */
+#include <stdlib.h>
+
+#include "lib/base/memory.h"
+#include "overlay/base/bytes.h"
+#include "overlay/base/event.h"
+#include "overlay/members/gossip-engine.h"
+#include "overlay/members/members.h"
+#include "overlay/rows/private.h"
+#include "overlay/rows/row.pb.h"
+
+#define PULL_FIRST_MS	100 /* between pulls; doubles up to PULL_LAST_MS */
+#define PULL_LAST_MS	1000
+#define PULLS_PER_TICK	128   /* after a large partition, the rest follow PULL_FIRST_MS later */
+#define OLD_RECOVERY_MS 5000  /* for which an earlier release may reply while it recovers */
+#define EXPIRY_MS	30000 /* after the return */
+
+/* A member that is dead, or has been recently. */
+struct absence {
+	struct node_id id;
+	uint32_t generation; /* in which it died */
+	bool is_restored;    /* from disk, and the member has not shown a sign of life since */
+	bool is_returned;    /* this process has seen it come back */
+	bool is_stored;
+	ms_t pull_at, pull_wait; /* @pull_at: MS_NEVER while it is dead */
+	ms_t expires_at;
+	ms_t first_reply_at; /* 0: none */
+};
+
+/* ---- the sorted array ------------------------------------------------------ */
+
+static size_t absence_lower_bound(const struct absences *all, const struct node_id *id)
+{
+	size_t low = 0, high = all->n;
+
+	while (low < high) {
+		const size_t mid = low + (high - low) / 2;
+
+		if (node_id_cmp(&all->v[mid].id, id) < 0)
+			low = mid + 1;
+		else
+			high = mid;
+	}
+
+	return low;
+}
+
+static struct absence *find_absence(const struct rows *r, const struct node_id *id)
+{
+	const struct absences *all = &r->absences;
+	const size_t i = absence_lower_bound(all, id);
+
+	return i < all->n && node_id_equal(&all->v[i].id, id) ? &all->v[i] : NULL;
+}
+
+static struct absence *put_absence(struct rows *r, const struct node_id *id, uint32_t generation)
+{
+	struct absences *all = &r->absences;
+	const size_t i = absence_lower_bound(all, id);
+
+	if (!find_absence(r, id)) {
+		all->v = array_grow(all->v, all->n, &all->capacity, sizeof(*all->v));
+		memmove(all->v + i + 1, all->v + i, (all->n++ - i) * sizeof(*all->v));
+	}
+	all->v[i] = (struct absence){ .id = *id, .generation = generation, .pull_at = MS_NEVER };
+
+	return &all->v[i];
+}
+
+static void set_absence_stored(struct rows *r, struct absence *a, bool is_stored)
+{
+	const struct env *env = engine_env(r->engine);
+	uint8_t value[sizeof(a->generation)];
+
+	if (a->is_stored == is_stored)
+		return;
+	a->is_stored = is_stored;
+	put_le32(value, a->generation);
+	(void)env->ops->store(env->ctx,
+			      &(struct record){ .kind = RECORD_ABSENCE,
+						.key = a->id.b,
+						.key_len = NODE_ID_LEN,
+						.value = value,
+						.len = is_stored ? sizeof(value) : 0 },
+			      STORE_LAZY, NULL);
+}
+
+static void remove_absence(struct rows *r, struct absence *a)
+{
+	struct absences *all = &r->absences;
+
+	set_absence_stored(r, a, false);
+	all->n--;
+	memmove(a, a + 1, (size_t)(all->v + all->n - a) * sizeof(*a));
+}
+
+/* ---- queries --------------------------------------------------------------- */
+
+static const struct member *find_live_member(const struct rows *r, const struct node_id *id)
+{
+	const struct members *t = engine_members(r->engine);
+	const uint32_t slot = members_find(t, id);
+
+	return slot != MEMBER_NONE && members_at(t, slot)->state <= MEMBER_SUSPECT
+		       ? members_at(t, slot)
+		       : NULL;
+}
+
+static bool is_table_unconfirmed(const struct row_owner *o)
+{
+	return o && o->table.head && !o->is_confirmed;
+}
+
+bool stale_rows_await_owner(const struct rows *r, const struct row_owner *o)
+{
+	const struct absence *a = find_absence(r, &o->table.owner);
+
+	return a && a->is_returned && is_table_unconfirmed(o);
+}
+
+bool rows_row_is_current(const struct rows *r, const struct network_id *network,
+			 const struct node_id *owner, const struct row *row)
+{
+	const struct member *m = find_live_member(r, owner);
+	const struct absence *a = find_absence(r, owner);
+	const struct row_network *n;
+	const struct row_owner *o;
+
+	if (!m || !a)
+		return m;
+	/* A container that starts after the return must not wait for the confirmation. */
+	if (row && m->generation != a->generation && row->version >> 32 == m->generation)
+		return true;
+	n = rows_find_network((struct rows *)(uintptr_t)r, network);
+	o = n ? row_owner_find(n, owner) : NULL;
+
+	return o && o->is_confirmed;
+}
+
+bool rows_await_confirmation(const struct rows *r)
+{
+	for (size_t k = 0; k < r->absences.n; k++)
+		for (unsigned int i = 1; r->absences.v[k].pull_at != MS_NEVER && i <= ROWS_NETWORKS;
+		     i++)
+			if (is_table_unconfirmed(
+				    row_owner_find(&r->networks[i], &r->absences.v[k].id)))
+				return true;
+
+	return false;
+}
+
+bool rows_was_dead_at_start(const struct rows *r, const struct node_id *id)
+{
+	const struct absence *a = find_absence(r, id);
+
+	return a && a->is_restored;
+}
+
+/* ---- confirmation ---------------------------------------------------------- */
+
+static void confirm_table(struct rows *r, const struct row_network *n, struct row_owner *o)
+{
+	if (!o || o->is_confirmed)
+		return;
+	o->is_confirmed = true;
+	engine_emit_event(r->engine,
+			  &(struct event){ .kind = EVENT_ROWS_CONFIRMED,
+					   .node = o->table.owner,
+					   .more = &n->id },
+			  r->now);
+}
+
+static bool has_old_release_recovered(const struct absence *a, const struct member *m,
+				      uint64_t version, ms_t now)
+{
+	if (now - a->first_reply_at >= OLD_RECOVERY_MS)
+		return true;
+
+	return m->generation == a->generation ? a->is_returned : version >> 32 == m->generation;
+}
+
+void stale_rows_on_owner_reply(struct rows *r, struct row_network *n, struct row_owner *o,
+			       uint64_t version, uint32_t recovery)
+{
+	const struct member *m = find_live_member(r, &o->table.owner);
+	struct absence *a = find_absence(r, &o->table.owner);
+
+	if (!a || !m || n == r->networks)
+		return;
+	a->is_restored = false;
+	a->first_reply_at = a->first_reply_at ?: r->now;
+	if (table_version(&o->table) >= version &&
+	    (recovery == row_Recovery_FINISHED ||
+	     (recovery == row_Recovery_UNSTATED &&
+	      has_old_release_recovered(a, m, version, r->now))))
+		confirm_table(r, n, o);
+}
+
+static void start_pulling(struct rows *r, struct absence *a, ms_t now)
+{
+	a->pull_at = r->absences.due = now;
+	a->pull_wait = PULL_FIRST_MS;
+	a->expires_at = now + EXPIRY_MS;
+}
+
+/* Return: the number of tables that were requested. */
+static unsigned int pull_unconfirmed_tables(struct rows *r, struct absence *a,
+					    const struct member *m, ms_t now)
+{
+	const struct peer from = member_peer(m);
+	unsigned int pulls = 0;
+
+	for (unsigned int i = 1; i <= ROWS_NETWORKS; i++) {
+		if (!is_table_unconfirmed(row_owner_find(&r->networks[i], &a->id)))
+			continue;
+		anti_entropy_pull_table(r, &r->networks[i], &a->id, &from, now);
+		pulls++;
+	}
+	a->pull_at = now + a->pull_wait;
+	a->pull_wait = 2 * a->pull_wait < PULL_LAST_MS ? 2 * a->pull_wait : PULL_LAST_MS;
+	/* The confirmed tables must reach the disk first. */
+	if (pulls == 0 && !a->is_restored && r->store_at == MS_NEVER)
+		set_absence_stored(r, a, false);
+
+	return pulls;
+}
+
+/* An absence outlasts its confirmations, as other nodes may still supply an old table. */
+void stale_rows_tick(struct rows *r, ms_t now)
+{
+	struct absences *all = &r->absences;
+	unsigned int pulls = 0;
+
+	if (now < all->due)
+		return;
+	all->due = MS_NEVER;
+	for (size_t k = all->n; k-- > 0;) {
+		struct absence *a = &all->v[k];
+		const struct member *m = find_live_member(r, &a->id);
+
+		if (!m)
+			continue;
+		if (now >= a->expires_at && m->state == MEMBER_ALIVE) {
+			for (unsigned int i = 1; i <= ROWS_NETWORKS; i++)
+				confirm_table(r, &r->networks[i],
+					      row_owner_find(&r->networks[i], &a->id));
+			remove_absence(r, a);
+			continue;
+		}
+		if (now >= a->pull_at && pulls >= PULLS_PER_TICK)
+			a->pull_at = now + PULL_FIRST_MS;
+		if (now >= a->pull_at)
+			pulls += pull_unconfirmed_tables(r, a, m, now);
+		all->due = a->pull_at < all->due ? a->pull_at : all->due;
+	}
+}
+
+/* ---- membership, start and stop -------------------------------------------- */
+
+static void record_death(struct rows *r, const struct node_id *id)
+{
+	const struct members *t = engine_members(r->engine);
+	const bool is_restored = rows_was_dead_at_start(r, id);
+	struct absence *a = put_absence(r, id, members_at(t, members_find(t, id))->generation);
+
+	a->is_restored = is_restored;
+	set_absence_stored(r, a, true);
+	for (unsigned int i = 1; i <= ROWS_NETWORKS; i++) {
+		struct row_owner *o = row_owner_find(&r->networks[i], id);
+
+		if (o)
+			o->is_confirmed = false;
+	}
+}
+
+void stale_rows_on_member_event(struct rows *r, const struct event *ev, ms_t now)
+{
+	struct absence *a = find_absence(r, &ev->node);
+
+	if (!r->started)
+		return;
+	if (ev->kind == EVENT_MEMBER_DEAD) {
+		record_death(r, &ev->node);
+	} else if (a && ev->kind == EVENT_MEMBER_JOINED) {
+		a->is_returned = true;
+		a->is_restored = false;
+		start_pulling(r, a, now);
+	} else if (a && (ev->kind == EVENT_MEMBER_LEFT || ev->kind == EVENT_MEMBER_FORGOTTEN)) {
+		remove_absence(r, a);
+	}
+}
+
+void stale_rows_restore(struct rows *r, const struct record *record)
+{
+	struct absence *a;
+	struct node_id id;
+
+	if (record->key_len != NODE_ID_LEN || record->len < sizeof(a->generation))
+		return;
+	memcpy(id.b, record->key, NODE_ID_LEN);
+	a = put_absence(r, &id, get_le32(record->value));
+	a->is_restored = a->is_stored = true;
+}
+
+void stale_rows_start(struct rows *r, ms_t now)
+{
+	r->absences.due = MS_NEVER;
+	for (size_t k = r->absences.n; k-- > 0;) {
+		struct absence *a = &r->absences.v[k];
+
+		/* An earlier release, which ignores these records, may have seen the member leave. */
+		if (!rows_member_public_key(r, &a->id) ||
+		    node_id_equal(&a->id, engine_id(r->engine)))
+			remove_absence(r, a);
+		else
+			start_pulling(r, a, now);
+	}
+}

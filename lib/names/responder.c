@@ -21,7 +21,7 @@ struct lookup {
 	const struct dns_query *q;
 	const char *name;      /* the query's name, or the target of a link alias */
 	bool is_known;	       /* a live container has the name */
-	bool is_inside;	       /* in a network's domain, or a link alias: never forwarded */
+	bool is_inside;	       /* in a network's domain, a link alias or lost: never forwarded */
 	bool is_exact;	       /* matched without a suffix or "tasks." */
 	bool is_in_domain;     /* it ends in the domain of a network */
 	struct ip_addr *addrs; /* MAX_ADDRESSES entries */
@@ -264,6 +264,29 @@ bool dns_query_is_single_label(const struct dns_query *q)
 	return q->labels == 1 && !is_tld_zone_query(q);
 }
 
+static bool zone_has_lost_name(const struct dns_zone *net, const char *name)
+{
+	const struct zone_entry *entry;
+	size_t at = 0;
+
+	while ((entry = zone_find_entry(net, NAMES_NAME, name, &at)))
+		if (entry->draining && entry->n_addrs == 0)
+			return true;
+
+	return false;
+}
+
+bool dns_query_is_for_lost_container(const struct dns_query *q, const struct dns_zone *net)
+{
+	char derived[sizeof(DERIVED_NAME_MARK) + DNS_NAME_SIZE];
+
+	if (!net->has_draining || !dns_query_is_single_label(q))
+		return false;
+	snprintf(derived, sizeof(derived), DERIVED_NAME_MARK "%s", q->name);
+
+	return zone_has_lost_name(net, q->name) || zone_has_lost_name(net, derived);
+}
+
 /*
  * Whether one of the client's networks forwards the name.  An internal network forwards none, and
  * an egress list only its own, since queries could exfiltrate data.  @route: filled in, or NULL
@@ -368,8 +391,10 @@ static enum dns_action respond_to_host_name(const struct lookup *s, struct dns_r
 static void lookup_name_in_client_networks(struct lookup *s)
 {
 	for (size_t i = 0; i < s->view->n; i++)
-		if (is_client_on_network(s, &s->view->nets[i]))
+		if (is_client_on_network(s, &s->view->nets[i])) {
 			lookup_name_in_network(s, &s->view->nets[i]);
+			s->is_inside |= dns_query_is_for_lost_container(s->q, &s->view->nets[i]);
+		}
 }
 
 static enum dns_action respond_to_name_query(struct lookup *s, struct dns_response *resp)

@@ -26,7 +26,8 @@
  * resolves only to these addresses, even if containers have the same name. "draining": the
  * container with these addresses is about to stop, and is returned only if there is no other. If a
  * draining line has names, it applies only to those: they are services whose task the container no
- * longer is.
+ * longer is. Without addresses, it has the names of a container whose host is dead. Releases before
+ * 2.2.0 ignore such a line.
  *
  * A line without addresses and names records that a container has external connectivity through
  * this network, which has no DNS itself (host/attachments/external-dns.h).

@@ -17,6 +17,7 @@
 #include "lib/cni/container-name.h"
 #include "lib/names/zone-file.h"
 #include "lib/network/conflist.h"
+#include "netd/cluster/forgotten-member.h"
 #include "netd/networks/private.h"
 
 #define LOG_AREA "names"
@@ -28,7 +29,7 @@ struct zone_output {
 	const struct cluster_network *n;
 	FILE *f;
 	char bridge[IFNAMSIZ];
-	bool drains; /* a draining or unhealthy container was written */
+	bool drains; /* a container that is draining, unhealthy or unreachable was written */
 };
 
 /* ---- lines ---------------------------------------------------------------- */
@@ -67,29 +68,38 @@ static void print_draining_dns_record(struct zone_output *text, const struct end
 							.draining = true });
 }
 
-/* List the services in which the container is starting or unhealthy. Return: their number. */
-static size_t list_unhealthy_services(const struct zone_output *text,
-				      const struct endpoint_info *info,
-				      const char *ret[ENDPOINT_NAMES + 1])
+/*
+ * List the services that prefer other tasks to this container, because it is starting, unhealthy or
+ * unreachable. Return: their number.
+ */
+static size_t list_avoiding_services(const struct zone_output *text,
+				     const struct endpoint_info *info, bool is_unreachable,
+				     const char *ret[ENDPOINT_NAMES + 1])
 {
+	const struct networks_watcher *w = &text->n->nets->watcher;
 	size_t n = 0;
 
-	for (size_t i = 0; info->health && i < info->n_names; i++) {
+	for (size_t i = 0; (info->health || is_unreachable) && i < info->n_names; i++) {
 		enum endpoint_health health = endpoint_health(info, info->names[i]);
 
-		if ((health == ENDPOINT_STARTING || health == ENDPOINT_UNHEALTHY) &&
-		    service_has_health_check(text->n, info->names[i]))
+		if (((health == ENDPOINT_STARTING || health == ENDPOINT_UNHEALTHY) &&
+		     service_has_health_check(text->n, info->names[i])) ||
+		    (is_unreachable && w->has_service &&
+		     w->has_service(w->ctx, &text->n->id, info->names[i])))
 			add_unique_dns_name(ret, &n, info->names[i]);
 	}
 
 	return n;
 }
 
+/* What this node can tell about a container's host. */
+enum host_reach { HOST_REACHABLE, HOST_UNREACHABLE, HOST_LOST };
+
 /* @entry is complete except for addresses and names. */
 static void print_endpoint_dns_records(struct zone_output *text, const struct endpoint_info *info,
-				       struct zone_entry entry)
+				       struct zone_entry entry, enum host_reach reach)
 {
-	const char *list[ENDPOINT_NAMES + 2] = { NULL }, *unhealthy[ENDPOINT_NAMES + 1] = { NULL };
+	const char *list[ENDPOINT_NAMES + 2] = { NULL }, *avoiding[ENDPOINT_NAMES + 1] = { NULL };
 	char short_id[ENDPOINT_SHORT_ID + 1];
 	struct ip_addr ips[ENDPOINT_IPS];
 	size_t n = 0;
@@ -101,13 +111,16 @@ static void print_endpoint_dns_records(struct zone_output *text, const struct en
 	add_unique_dns_name(list, &n, short_id);
 	memcpy(ips, info->ips, sizeof(ips));
 	entry.addrs = ips;
-	entry.n_addrs = info->n_ips;
+	entry.n_addrs = reach == HOST_LOST ? 0 : info->n_ips;
+	entry.draining = reach == HOST_LOST;
 	entry.names = list;
 	zone_print_entry(text->f, &entry);
+	if (reach == HOST_LOST)
+		return;
 	if (info->draining)
 		print_draining_dns_record(text, info, (const char *[]){ NULL });
-	else if (list_unhealthy_services(text, info, unhealthy) > 0)
-		print_draining_dns_record(text, info, unhealthy);
+	else if (list_avoiding_services(text, info, reach == HOST_UNREACHABLE, avoiding) > 0)
+		print_draining_dns_record(text, info, avoiding);
 }
 
 /* Only the plugin knows such a network's policy; until it has written its line, nothing leaves. */
@@ -131,7 +144,15 @@ static void print_local_endpoint_dns(struct zone_output *text, const struct endp
 		.internal = text->n->def.net.internal || has_forward_policy(&text->n->def.net)
 	};
 
-	print_endpoint_dns_records(text, &ep->text, entry);
+	print_endpoint_dns_records(text, &ep->text, entry, HOST_REACHABLE);
+}
+
+/* The user has given up on such a node, so other hosts may have taken over its containers' names. */
+static bool is_node_given_up(const struct cluster *c, const struct node_id *id)
+{
+	const struct member *m = cluster_find_member(c, id);
+
+	return !m || cluster_node_is_forgotten(c, id) || cluster_is_forgetting_member(c, m);
 }
 
 static void print_remote_endpoint_dns(struct zone_output *text, const struct node_id *owner,
@@ -150,7 +171,13 @@ static void print_remote_endpoint_dns(struct zone_output *text, const struct nod
 		return;
 	snprintf(container, sizeof(container), "%s@%s", endpoint_get_id(&info),
 		 cluster_node_name(nets->c, owner, node));
-	print_endpoint_dns_records(text, &info, entry);
+	if (rows_row_is_current(cluster_gossip_rows(nets->c), &text->n->id, owner, row))
+		print_endpoint_dns_records(text, &info, entry,
+					   networks_is_node_unreachable(nets, owner)
+						   ? HOST_UNREACHABLE
+						   : HOST_REACHABLE);
+	else if (!is_node_given_up(nets->c, owner))
+		print_endpoint_dns_records(text, &info, entry, HOST_LOST);
 }
 
 /* A service's name resolves only to its VIP. */
@@ -238,12 +265,10 @@ void zones_update_local_endpoint(const struct endpoint *ep, bool gone)
 void zones_update_remote_endpoint(struct cluster_network *n, const struct node_id *owner,
 				  const struct row *row, bool gone)
 {
-	const struct member *m = cluster_find_member(n->nets->c, owner);
-
 	if (!n->def.net.dns)
 		return;
-	/* The containers of a dead node have no names. */
-	if (!m || m->state > MEMBER_SUSPECT)
+	/* The file may have the container's names without its addresses. */
+	if (!rows_row_is_current(cluster_gossip_rows(n->nets->c), &n->id, owner, NULL))
 		zones_mark_dirty(n);
 	else
 		queue_zone_update(n, NULL, owner, row, gone);
@@ -496,7 +521,7 @@ static int write_zone_file(struct cluster_network *n, const char *file)
 	for (const struct endpoint *ep = n->nets->endpoints; ep; ep = ep->next)
 		if (ep->network == n && ep->committed && !ep->lost)
 			print_local_endpoint_dns(&text, ep);
-	rows = rows_list_in_network(cluster_gossip_rows(n->nets->c), &n->id, ROWS_LIVE);
+	rows = rows_list_in_network(cluster_gossip_rows(n->nets->c), &n->id, ROWS_ALL);
 	for (const struct owned_row *at = rows; at->row; at++)
 		print_remote_endpoint_dns(&text, at->owner, at->row);
 	if (n->nets->watcher.names)

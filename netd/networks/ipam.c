@@ -15,6 +15,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/clock.h"
 #include "lib/base/memory.h"
+#include "lib/cni/container-name.h"
 #include "netd/networks/private.h"
 #include "overlay/blocks/distributed-ipam.h"
 #include "overlay/members/member-profile.h"
@@ -92,6 +93,30 @@ static int set_ip_owned_elsewhere_error(struct cluster_network *n, const struct 
 	return -EADDRINUSE;
 }
 
+static void set_container_has_address_error(const struct cluster_network *n,
+					    const struct ip_addr *ip, const struct node_id *owner,
+					    const struct endpoint_info *info, struct err *e)
+{
+	const struct member *m = cluster_find_member(n->nets->c, owner);
+	char text[IP_STRLEN], node[NODE_ID_TEXT + NODE_NAME_MAX];
+	AUTO_FREE char *short_id = xstrndup(endpoint_get_id(info), ENDPOINT_SHORT_ID);
+	AUTO_FREE char *advice = NULL;
+
+	(void)cluster_node_name(n->nets->c, owner, node);
+	if (m && m->state == MEMBER_DEAD)
+		advice = xasprintf(", which does not answer and may still run it: remove the "
+				   "container there when the node is back, or, if the host is lost "
+				   "for good, run heddle node forget %s",
+				   node);
+	(void)err_cni(e, CNI_E_CONFIG,
+		      "Address already in use: %s in network %s is used by container %.64s (%s) on "
+		      "node %s%s",
+		      ip_str(ip, text), n->def.net.name,
+		      info->n_names > 0 ? container_name_strip_mark(info->names[0])
+					: endpoint_get_id(info),
+		      info->n_names > 0 ? short_id : info->ifname, node, advice ?: "");
+}
+
 /* Put the owner of an address into @e.  Return: -EADDRINUSE. */
 static int set_address_in_use_error(struct cluster_network *n, const struct ip_addr *ip,
 				    struct err *e)
@@ -106,11 +131,7 @@ static int set_address_in_use_error(struct cluster_network *n, const struct ip_a
 			continue;
 		(void)cluster_node_name(n->nets->c, at->owner, node);
 		if (info.container[0])
-			(void)err_cni(e, CNI_E_CONFIG,
-				      "Address already in use: %s in network %s is used by "
-				      "container %.64s (%s) on node %s",
-				      ip_str(ip, text), n->def.net.name, endpoint_get_id(&info),
-				      info.ifname, node);
+			set_container_has_address_error(n, ip, at->owner, &info, e);
 		else
 			(void)err_cni(e, CNI_E_CONFIG,
 				      "Address already in use: %s in network %s is the address of "

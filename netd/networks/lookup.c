@@ -203,6 +203,15 @@ bool network_next_service(const struct cluster_network *n, const struct ip_addr 
 
 /* ---- members and containers ---------------------------------------------------------- */
 
+bool networks_is_node_unreachable(const struct networks *nets, const struct node_id *node)
+{
+	for (size_t i = 0; i < nets->n_unreachable; i++)
+		if (node_id_equal(&nets->unreachable[i], node))
+			return true;
+
+	return false;
+}
+
 bool row_marks_node_in_network(const struct cluster_network *n, const struct row *row)
 {
 	return row->kind == ROW_PRESENCE && row->key_len == NETWORK_ID_LEN &&

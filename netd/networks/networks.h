@@ -130,6 +130,9 @@ int networks_set_endpoint_health(struct networks *nets, const uint8_t *key, cons
 /* Whether a local container is drained by itself, rather than with this node.  @key: its row key */
 bool networks_is_endpoint_drained(const struct networks *nets, const uint8_t *key);
 
+/* Whether even small probes fail in the tunnel to or from a live node.  Survives a restart of netd. */
+bool networks_is_node_unreachable(const struct networks *nets, const struct node_id *node);
+
 typedef void networks_named_fn(void *ctx, const char *name, const struct ip_addr *ips, size_t n);
 
 /* Callbacks for netd/services. They may only record the change. */
@@ -138,6 +141,10 @@ struct networks_watcher {
 	void (*local_state)(void *ctx,
 			    const struct network_id *id); /* networks_local_state() has changed */
 	void (*vtep)(void *ctx); /* this node's address on the underlay is set */
+	/* networks_is_node_unreachable() has changed. */
+	void (*reachability)(void *ctx, const struct node_id *node);
+	/* Whether a network has a service with this name. */
+	bool (*has_service)(void *ctx, const struct network_id *id, const char *name);
 	/* Call @fn for each service of a network with a virtual address. */
 	void (*names)(void *ctx, const struct network_id *id, networks_named_fn *fn, void *arg);
 	/* How the service with this name checks the health of its tasks. */

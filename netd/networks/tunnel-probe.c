@@ -8,17 +8,24 @@
  *
  * At most PER_ROUND nodes get a probe in a round: more nodes need more time, not more traffic.
  * Large probes are sent each time until they arrive, then every LARGE_EVERY-th time.
+ *
+ * A node is unreachable while even small probes fail in one direction, and services then avoid its
+ * tasks.  New results take several periods, so these nodes are stored for the next process:
+ *
+ *	STORE_CLUSTER, "unreachable-nodes": their IDs, concatenated
  */
 #include <ev.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/base/cleanup.h"
 #include "lib/base/clock.h"
 #include "lib/base/memory.h"
 #include "netd/loop/metrics.h"
 #include "netd/plane/vxlan-probe-frame.h"
 #include "netd/networks/private.h"
+#include "netd/node/lmdb-store.h"
 #include "overlay/members/member-profile.h"
 
 #define LOG_AREA "tunnels"
@@ -28,6 +35,10 @@
 #define PER_ROUND   10
 #define LARGE_EVERY 4
 #define LOST_AFTER  3.5 /* periods */
+/* A peer that has just started to listen reports loss too, so its first reports prove nothing. */
+#define LOSS_REPORTS 3
+
+static const char key_unreachable[] = "unreachable-nodes";
 
 /* The result for one direction. */
 enum tunnel_state { TUNNEL_UNKNOWN, TUNNEL_OK, TUNNEL_SMALL, TUNNEL_NONE };
@@ -41,7 +52,8 @@ struct peer_tunnel {
 	uint32_t generation;	   /* of the peer's netd */
 	int64_t since;		   /* ms; all times are of clock_ms() */
 	int64_t small_received_at, large_received_at;
-	uint8_t peer_flags; /* PROBE_HEARD_* of the node's last probe */
+	uint8_t peer_flags;   /* PROBE_HEARD_* of the node's last probe */
+	uint8_t loss_reports; /* consecutive probes without PROBE_RECEIVED_SMALL */
 	uint16_t period_s;
 	uint32_t sent;
 	enum tunnel_state to, from;
@@ -150,6 +162,83 @@ static void evaluate_tunnel_health(struct tunnels *t)
 	}
 }
 
+/* ---- unreachable nodes ------------------------------------------------------------ */
+
+static bool has_node(const struct node_id *ids, size_t n, const struct node_id *node)
+{
+	for (size_t i = 0; i < n; i++)
+		if (node_id_equal(&ids[i], node))
+			return true;
+
+	return false;
+}
+
+/* While the results are unknown, as after a restart of either netd, the last verdict stands. */
+static bool is_peer_unreachable(const struct tunnels *t, const struct peer_tunnel *tunnel)
+{
+	if (networks_is_node_unreachable(t->nets, &tunnel->node))
+		return !(received_probe_flags(t, tunnel) & tunnel->peer_flags &
+			 PROBE_RECEIVED_SMALL);
+
+	return tunnel->from == TUNNEL_NONE ||
+	       (tunnel->to == TUNNEL_NONE && tunnel->loss_reports >= LOSS_REPORTS);
+}
+
+/* Report the nodes of @ids that @others lacks.  Return: whether there is one. */
+static bool notify_reachability_changes(struct networks *nets, const struct node_id *ids, size_t n,
+					const struct node_id *others, size_t n_others)
+{
+	bool has_changed = false;
+
+	for (size_t i = 0; i < n; i++) {
+		if (has_node(others, n_others, &ids[i]))
+			continue;
+		has_changed = true;
+		if (nets->watcher.reachability)
+			nets->watcher.reachability(nets->watcher.ctx, &ids[i]);
+	}
+
+	return has_changed;
+}
+
+static void update_unreachable_nodes(struct tunnels *t)
+{
+	AUTO_FREE struct node_id *was = NULL;
+	const size_t n_was = t->nets->n_unreachable;
+	struct node_id *now;
+	size_t n = 0;
+	bool has_changed;
+
+	if (!t->nets->up)
+		return;
+	now = xcalloc(t->n + 1, sizeof(*now));
+	for (size_t i = 0; i < t->n; i++)
+		if (is_peer_unreachable(t, &t->v[i]))
+			now[n++] = t->v[i].node;
+	was = t->nets->unreachable;
+	t->nets->unreachable = now;
+	t->nets->n_unreachable = n;
+	has_changed = notify_reachability_changes(t->nets, now, n, was, n_was);
+	has_changed |= notify_reachability_changes(t->nets, was, n_was, now, n);
+	if (!has_changed)
+		return;
+	zone_writer_mark_dirty(t->nets->names, true);
+	(void)store_put(t->nets->d->store, STORE_CLUSTER, key_unreachable, sizeof(key_unreachable),
+			n > 0 ? now : NULL, n * sizeof(*now), STORE_LAZY, NULL);
+}
+
+static void load_unreachable_nodes(struct tunnels *t)
+{
+	void *ids = NULL;
+	size_t len = 0;
+
+	if (store_get(t->nets->d->store, STORE_CLUSTER, key_unreachable, sizeof(key_unreachable),
+		      &ids, &len, NULL) < 0)
+		return;
+	t->nets->unreachable = ids;
+	t->nets->n_unreachable = len / sizeof(*t->nets->unreachable);
+}
+
 /* ---- list of tunnels -------------------------------------------------------------- */
 
 /* Return: whether @node is in the network, and sends probes. */
@@ -251,16 +340,6 @@ static void send_tunnel_probes(const struct tunnels *t, struct peer_tunnel *tunn
 				      plane_network_mtu(t->nets->p, &tunnel->network));
 }
 
-static void run_tunnel_probe_round(struct ev_loop *, ev_timer *timer, int)
-{
-	struct tunnels *t = timer->data;
-
-	refresh_tunnel_list(t);
-	evaluate_tunnel_health(t);
-	for (size_t i = 0; i < t->n && i < PER_ROUND; i++)
-		send_tunnel_probes(t, &t->v[t->next++ % t->n]);
-}
-
 /* Find a probe's sender, which may probe through another network than this node does. */
 static struct peer_tunnel *find_tunnel_probe_sender(const struct tunnels *t, const struct probe *p)
 {
@@ -291,9 +370,31 @@ static void receive_tunnel_probes(struct ev_loop *, ev_io *io, int)
 			tunnel->large_received_at = clock_ms();
 		else
 			tunnel->small_received_at = clock_ms();
+		if (p.flags & PROBE_RECEIVED_SMALL)
+			tunnel->loss_reports = 0;
+		else if (!(p.flags & PROBE_IS_LARGE) && tunnel->loss_reports < LOSS_REPORTS)
+			tunnel->loss_reports++;
 		tunnel->peer_flags = p.flags;
 		tunnel->period_s = p.period_s;
 	}
+}
+
+static void update_tunnel_results(struct tunnels *t)
+{
+	refresh_tunnel_list(t);
+	/* If this process was stalled, the probes of that time are still queued. */
+	receive_tunnel_probes(NULL, &t->io, 0);
+	evaluate_tunnel_health(t);
+	update_unreachable_nodes(t);
+}
+
+static void run_tunnel_probe_round(struct ev_loop *, ev_timer *timer, int)
+{
+	struct tunnels *t = timer->data;
+
+	update_tunnel_results(t);
+	for (size_t i = 0; i < t->n && i < PER_ROUND; i++)
+		send_tunnel_probes(t, &t->v[t->next++ % t->n]);
 }
 
 /* ---- status and metrics ---------------------------------------------------------------- */
@@ -304,12 +405,13 @@ static json_t *tunnel_health_json(const struct tunnels *t, const struct peer_tun
 	char id[NODE_ID_TEXT], name[NODE_ID_TEXT + NODE_NAME_MAX];
 	int64_t age = wireguard_handshake_age(t->nets->wireguard, &tunnel->node);
 
-	return json_pack("{s:s, s:s, s:s, s:i, s:s, s:s, s:o*, s:o*}", "id",
+	return json_pack("{s:s, s:s, s:s, s:i, s:s, s:s, s:b, s:o*, s:o*}", "id",
 			 node_id_text(&tunnel->node, id), "name",
 			 cluster_node_name(t->nets->c, &tunnel->node, name), "network",
 			 n ? n->def.net.name : "", "bytes",
 			 (int)plane_network_mtu(t->nets->p, &tunnel->network), "to",
-			 state_names[tunnel->to], "from", state_names[tunnel->from], "handshake_s",
+			 state_names[tunnel->to], "from", state_names[tunnel->from], "unreachable",
+			 networks_is_node_unreachable(t->nets, &tunnel->node), "handshake_s",
 			 age >= -1 ? json_integer(age) : NULL, "session",
 			 age >= -1 ? json_boolean(age >= 0 && age <= WG_SESSION_S) : NULL);
 }
@@ -322,8 +424,7 @@ static void handle_tunnel_list(void *ctx, struct control_call *call, const struc
 
 	if (!networks_require_cluster_up(nets, call))
 		return;
-	refresh_tunnel_list(t);
-	evaluate_tunnel_health(t);
+	update_tunnel_results(t);
 	wireguard_reconcile(nets->wireguard);
 	list = json_array();
 	for (size_t i = 0; i < t->n; i++)
@@ -348,6 +449,7 @@ int tunnel_probes_new(struct networks *nets, struct err *e)
 
 	nets->tunnels = t;
 	t->nets = nets;
+	load_unreachable_nodes(t);
 	t->fd = tunnel_probe_open_socket(e);
 	if (t->fd < 0)
 		return t->fd;
@@ -374,6 +476,7 @@ void tunnel_probes_free(struct networks *nets)
 		close(t->fd);
 	}
 	free(t->v);
+	free(nets->unreachable);
 	free(t);
 	nets->tunnels = NULL;
 }

@@ -4,7 +4,7 @@
  *
  *	rank
  *	0, 1	healthy; healthy and draining
- *	2, 3	the same, while its node is suspect
+ *	2, 3	the same, while its node is suspect, or this node cannot reach it
  *	4 to 7	the same four, for unhealthy tasks
  *	none	the task has not passed a check yet, or its node is dead
  *

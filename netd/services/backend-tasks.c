@@ -236,7 +236,13 @@ static enum member_state get_member_state(const struct services *svcs, const str
 
 bool task_node_is_live(const struct task *t)
 {
-	return get_member_state(t->service->svcs, &t->node) <= MEMBER_SUSPECT;
+	const struct rows *rows = cluster_gossip_rows(t->service->svcs->c);
+	const struct network_id *network = &t->service->def.network;
+
+	return rows_row_is_current(rows, network, &t->node, NULL) ||
+	       rows_row_is_current(rows, network, &t->node,
+				   rows_find(rows, network, &t->node, ROW_ENDPOINT, t->key,
+					     t->key_len));
 }
 
 bool task_is_healthy(const struct task *t)
@@ -391,7 +397,8 @@ static struct lb_task make_ranked_backend(const struct task *t)
 		.starting = !task_is_healthy(t) && t->health != ENDPOINT_UNHEALTHY,
 		.failing = !task_is_healthy(t) && t->health == ENDPOINT_UNHEALTHY,
 		.draining = t->draining,
-		.suspect = is_node_held_down(t->service->svcs, &t->node),
+		.suspect = is_node_held_down(t->service->svcs, &t->node) ||
+			   networks_is_node_unreachable(t->service->svcs->nets, &t->node),
 		.dead = !task_node_is_live(t),
 	};
 	struct lb_task ret = { .node = t->node };

@@ -38,11 +38,12 @@ static json_t *service_task_to_json(const struct task *t)
 	else if (row)
 		(void)endpoint_decode_row(row, &text);
 
-	return json_pack("{s:s, s:s, s:s, s:s, s:o, s:b, s:s*}", "container",
+	return json_pack("{s:s, s:s, s:s, s:s, s:o, s:b, s:s*, s:b}", "container",
 			 endpoint_get_id(&text), "name", text.names[0], "ifname", text.ifname,
 			 "node", cluster_find_member(c, &t->node)->profile->name, "ips",
 			 ip_list_json(t->ips, NETWORK_DEF_SUBNETS), "draining", t->draining,
-			 "health", task_health_status_name(t));
+			 "health", task_health_status_name(t), "unreachable",
+			 networks_is_node_unreachable(t->service->svcs->nets, &t->node));
 }
 
 /* Describe the service's name and ports that another service, container or process has. */

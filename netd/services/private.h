@@ -182,7 +182,7 @@ void services_mark_restricted_dirty(struct services *svcs);
 void tasks_reload_from_gossip(struct service *s);
 void tasks_remove_all_of_service(struct service *s);
 
-/* Whether the task's node is alive or suspect. */
+/* Whether the task's node is alive or suspect, and has confirmed the task if it was dead. */
 bool task_node_is_live(const struct task *t);
 /* Whether the task passes its health check, or has none. */
 bool task_is_healthy(const struct task *t);

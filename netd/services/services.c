@@ -84,6 +84,9 @@ static void services_on_cluster_event(void *ctx, const struct event *ev)
 				svcs, &row->network, &ev->node, row->row->bytes, row->row->key_len,
 				!row->gone && endpoint_decode_row(row->row, &text) ? &text : NULL);
 		break;
+	case EVENT_ROWS_CONFIRMED:
+		tasks_mark_node_services_dirty(svcs, &ev->node);
+		break;
 	case EVENT_ROWS_REMOVED:
 		tasks_remove_by_node(svcs, ev->more, &ev->node);
 		break;
@@ -124,6 +127,19 @@ static void on_local_vtep_changed(void *ctx)
 	if (lb_set_local_mesh_node(svcs->to, engine_id(cluster_gossip_engine(svcs->c)),
 				   svcs->d->config.vxlan_port, &e) < 0)
 		log_warning("%s", e.msg);
+}
+
+static void on_node_reachability_changed(void *ctx, const struct node_id *node)
+{
+	tasks_mark_node_services_dirty(ctx, node);
+}
+
+static bool has_named_service(void *ctx, const struct network_id *id, const char *name)
+{
+	const struct services *svcs = ctx;
+	struct hash_node *at = NULL;
+
+	return svcs->up && service_next_by_name(svcs, id, name, &at);
 }
 
 /* Of two services with the same name on a network, the older one gets the DNS name. */
@@ -278,14 +294,16 @@ struct services *services_manager_new(struct daemon *d, struct cluster *c, struc
 					       .event = services_on_cluster_event,
 					       .before_sleep = resolve_services_after_events,
 					       .ctx = svcs });
-	networks_set_watcher(nets,
-			     &(struct networks_watcher){ .endpoint = on_local_endpoint_changed,
-							 .local_state = on_network_joined_or_left,
-							 .names = list_service_dns_names,
-							 .checks = get_named_service_check,
-							 .vtep = on_local_vtep_changed,
-							 .flush = flush_load_balancer,
-							 .ctx = svcs });
+	networks_set_watcher(nets, &(struct networks_watcher){
+					   .endpoint = on_local_endpoint_changed,
+					   .local_state = on_network_joined_or_left,
+					   .reachability = on_node_reachability_changed,
+					   .has_service = has_named_service,
+					   .names = list_service_dns_names,
+					   .checks = get_named_service_check,
+					   .vtep = on_local_vtep_changed,
+					   .flush = flush_load_balancer,
+					   .ctx = svcs });
 	port_conflicts_start_scan(svcs);
 
 	return svcs;

@@ -213,7 +213,7 @@ is_settled() {
 	local name
 	all_see_all "$@" || return
 	for name; do netd_ask "$name" status; done | jq_true -s --argjson hosts $# 'length == $hosts
-		and all(.networks | .programming or .publishing | not)
+		and all(.networks | .programming or .publishing or .confirming | not)
 		and ([.[].networks.digests // {} | to_entries[]] | group_by(.key) | all(unique | length == 1))' >/dev/null
 }
 

@@ -91,8 +91,9 @@ If netd is running, *init* and *join* take effect immediately. If netd is stoppe
 # STOPPING AND STARTING
 
 The kernel keeps forwarding packets when netd stops or is killed. While netd is down, networks and containers cannot be added: the
-plugin returns CNI error 11, and engines retry. Containers can still exit. When netd starts, it adopts the kernel's state, releases the
-addresses of containers that exited in the meantime, and repairs any differences.
+plugin returns CNI error 11. Kubernetes retries, but restart policies do not. Docker's driver therefore waits up to 20 seconds for netd,
+and *heddle doctor* names the containers that have stayed down. Containers can still exit. When netd starts, it adopts the kernel's
+state, releases the addresses of containers that exited in the meantime, and repairs any differences.
 
 Under systemd, *heddle-netd.socket* keeps the control socket open during a restart, so callers wait instead of failing. The socket
 starts and stops with the service. If netd cannot start, systemd retries every second and callers time out; *journalctl -u heddle-netd*

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cli/commands.h"
+#include "host/attachments/applied-config.h"
 #include "host/networks/store.h"
 #include "cli/print/subcommand-args.h"
 #include "host/gc/dead-attachments.h"
@@ -153,6 +154,7 @@ int command_gc(const struct host_paths *env, struct command_line *line, struct e
 				   remove_stale_resources(env, c.only_own, leftovers, kept, &next),
 				   &next);
 		allow_log_prune();
+		applied_config_remove_stale(env, &store);
 		progress_bar_hide(&progress);
 		if (r < 0)
 			status = command_error(e);

@@ -18,6 +18,7 @@
 
 #include "host/attachments/result-cache.h"
 #include "host/repair/drift-watch.h"
+#include "host/attachments/applied-config.h"
 #include "host/attachments/reconcile.h"
 #include "host/repair/forward-guard.h"
 #include "host/health/engine-health.h"
@@ -327,25 +328,31 @@ static void enqueue_changed_networks(struct watcher *w)
 {
 	AUTO(store_clear) struct store s = { 0 };
 	const int64_t now = clock_ms();
-	bool has_names = false;
+	bool has_names = false, has_update = false;
 
 	store_watch_conf_dirs(w->env, w->files);
-	if (store_load_skip_bridge_subnet(w->env, &s, NULL) == 0)
+	if (store_load_skip_bridge_subnet(w->env, &s, NULL) == 0) {
 		health_reporter_run_for_podman(w->env, store_has_service_network(&s),
 					       &w->health_reporter);
+		applied_config_remove_stale(w->env, &s);
+	}
 	for (size_t i = 0; i < s.n; i++) {
 		AUTO_FREE char *key = xasprintf(KEY_NETWORK "%s", s.networks[i].name);
 		const bool lists_names = name_addresses_are_listed(s.networks[i].conf);
+		const bool is_new = network_has_new_file(w->env, &s.networks[i]);
 
 		has_names |= lists_names;
-		if ((lists_names && w->names_at <= now) ||
-		    network_has_new_file(w->env, &s.networks[i]))
+		has_update |= is_new;
+		if ((lists_names && w->names_at <= now) || is_new)
 			work_queue_add(&w->queue, key, now);
 	}
 	if (!has_names)
 		w->names_at = WORK_NEVER;
 	else if (w->names_at <= now || w->names_at == WORK_NEVER)
 		w->names_at = now + NAME_ADDRESSES_SYNC_MS;
+	/* A repair that follows an update is new, even if it reads like an earlier one. */
+	if (has_update && w->files_changed)
+		work_queue_forget_repairs(&w->queue);
 	if (w->files_changed)
 		w->files_at = now + RESCAN_MS;
 	else if (w->files < 0 || store_has_symlinks(w->env))

@@ -53,6 +53,12 @@ void work_queue_add(struct work_queue *q, const char *key, int64_t now)
 	schedule_work_item(item, now);
 }
 
+void work_queue_forget_repairs(struct work_queue *q)
+{
+	for (size_t i = 0; i < q->n; i++)
+		q->v[i]->hold_until = q->v[i]->history_expires_at = 0;
+}
+
 static int64_t get_work_item_due_time(const struct work_item *item)
 {
 	return item->is_running		      ? WORK_NEVER

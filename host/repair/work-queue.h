@@ -63,6 +63,9 @@ void work_queue_clear(struct work_queue *q);
 /* Makes the item due at once, unless it is held back.  Also cuts a backoff short. */
 void work_queue_add(struct work_queue *q, const char *key, int64_t now);
 
+/* Ends all holds, and forgets the earlier repairs: the desired state has changed. */
+void work_queue_forget_repairs(struct work_queue *q);
+
 /* When the next item is due; WORK_NEVER: none is waiting.  Frees items with nothing to remember. */
 int64_t work_queue_next_due(struct work_queue *q, int64_t now);
 

@@ -241,3 +241,22 @@ netd_without_option() {
 	wait_for heddle a network update -o block-unpublished-tcp=true web
 	heddle a network update --allow-egress-add lan=git.example:22 web
 }
+
+@test "quick updates are not taken for a program that undoes repairs, and a removed network leaves no record" {
+	has_record() { on_host a ls /run/cni/heddle.applied | grep -q -- '-web$'; }
+	cluster_start a b
+	repair_watch a
+	heddle b network create --scope swarm web
+	network_everywhere web a
+	container_attach a c1 --network web
+	for mtu in 1300 1400 1300 1400 1300 1400 1300 1400 1300 1400; do
+		heddle b network update -o mtu=$mtu web
+		wait_for mtu_is a c1 $mtu
+	done
+	not grep 'undoes them' "$BATS_TEST_TMPDIR/repair-a"
+
+	has_record
+	heddle a detach c1
+	heddle a network rm web
+	wait_for not has_record
+}

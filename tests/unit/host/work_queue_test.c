@@ -132,6 +132,17 @@ static void different_and_rare_repairs_are_not_limited(void **)
 	}
 }
 
+static void repairs_that_follow_updates_are_not_limited(void **)
+{
+	AUTO(work_queue_clear) struct work_queue q = { 0 };
+
+	for (int64_t now = 1; now < 50; now++) {
+		work_queue_forget_repairs(&q);
+		work_queue_add(&q, "a", now);
+		assert_false(run_item(&q, "a", &repaired, now).is_now_limited);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -142,6 +153,7 @@ int main(void)
 		cmocka_unit_test(a_repair_loop_is_rate_limited_and_reported_once),
 		cmocka_unit_test(a_failure_that_triggers_itself_is_limited),
 		cmocka_unit_test(different_and_rare_repairs_are_not_limited),
+		cmocka_unit_test(repairs_that_follow_updates_are_not_limited),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

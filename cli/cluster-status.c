@@ -106,7 +106,7 @@ int command_cluster_status(const struct host_paths *env, struct command_line *li
 		    0 ||
 	    (r = netd_request_send(env, "status", json_object(), NETD_REQUEST_MS, &status, e)) <
 		    0 ||
-	    (r = doctor_run_cluster_checks(env, &findings, e)) < 0)
+	    (r = doctor_run_cluster_checks(env, json_object_get(list, "nodes"), &findings, e)) < 0)
 		return r;
 	if (!line->json)
 		return print_status_page(env, status, json_object_get(list, "nodes"), findings, e);

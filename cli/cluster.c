@@ -196,7 +196,7 @@ static void add_lan_overlap_note(const json_t *net, json_t *row)
 }
 
 /* How packets get to @node. In a cluster with a tunnel, "outside" is null without a direct path. */
-static json_t *format_node_path(const json_t *node)
+static json_t *format_node_path(const json_t *node, const json_t *tunnel)
 {
 	if (json_is_true(json_object_get(node, "self")) ||
 	    strcmp(json_text(node, "state"), "alive") != 0)
@@ -205,6 +205,9 @@ static json_t *format_node_path(const json_t *node)
 		return json_sprintf("relayed by %s", json_text(node, "by"));
 	if (json_object_get(node, "over"))
 		return json_sprintf("over %s", json_text(node, "over"));
+	if (!json_object_get(node, "outside") &&
+	    json_is_true(json_object_get(tunnel, "unreachable")))
+		return json_string("none");
 
 	return json_string(json_is_null(json_object_get(node, "outside")) ? "none" : "direct");
 }
@@ -231,7 +234,7 @@ json_t *cluster_format_node_rows(const struct host_paths *env, const json_t *nod
 		(void)json_object_set_new(row, "Tunnel", format_tunnel_status(tunnel, row));
 		/* The same in two columns, for heddle cluster status. */
 		(void)json_object_set_new(row, "Traffic", format_tunnel_status(tunnel, NULL));
-		(void)json_object_set_new(row, "Path", format_node_path(node));
+		(void)json_object_set_new(row, "Path", format_node_path(node, tunnel));
 		(void)json_object_set_new(row, "Handshake",
 					  age_s && json_integer_value(age_s) >= 0
 						  ? json_integer(json_integer_value(age_s))

@@ -177,11 +177,13 @@ Each entry describes the state in which the check passes.
 	- containers whose address now belongs to another node, and addresses that two nodes claim
 	- networks whose name, VNI or subnet conflicts with that of an older network
 	- services whose name or port is already in use
+	- as notes: services without a task, and those with fewer tasks on this host than *service scale* last asked for
 	- networks and services that netd cannot program into the kernel
 	- another program on the VXLAN port
 
 *tunnels*
-	Other nodes are reachable on their port, and the path MTU to them is large enough for each network.
+	Other nodes are reachable on their port, and the path MTU to them is large enough for each network. A node that is running,
+	but that no packet of this host reaches, is reported as such.
 
 *paths*
 	With a cluster tunnel (*netd init --tunnel*), this host has a direct path to every other host. If a direct path is missing, the finding names
@@ -196,6 +198,7 @@ Each entry describes the state in which the check passes.
 	On a Kubernetes node, heddle's agent listens on the socket that *heddle-policy*(8) uses.
 
 *docker*
+	No container with a restart policy is stopped because heddle has refused its start.
 	heddle's driver is running if any Docker network uses it. Each Docker network with that driver maps to a heddle network, and each heddle
 	network that Docker created still exists in Docker. Docker containers that an earlier release of netd attached pass CNI CHECK. Docker's
 	networks are not checked while dockerd does not respond. heddle knows the container of each running endpoint; if the driver is still

@@ -134,6 +134,7 @@ UPDATE. *service rm* removes all tasks that heddle started on this host. On othe
 
 *service ls* lists services, and *service ps* lists a service's tasks. REPLICAS is the number of healthy tasks, and of all that are not
 draining. Tasks on a dead node count among the latter, and are listed as _Lost_, until the node returns or is forgotten.
+If this host runs fewer tasks than *service scale* last asked of it, *service ls* says so on standard error.
 
 *-f*, *--filter* _KEY=VALUE_
 	Keys for *ls*: _id_, _label_, _mode_, _name_. Keys for *ps*: _desired-state_ (running or shutdown), _id_, _name_, _node_.

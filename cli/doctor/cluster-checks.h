@@ -5,18 +5,24 @@
 
 #include <jansson.h>
 
+struct doctor;
 struct err;
 struct host_paths;
 
 /**
  * doctor_run_cluster_checks() - run the checks of netd, the other nodes and the paths to them
+ * @nodes: of node.list, as the caller shows them; each suspect one gets a note
  * @ret: the findings, as `heddle doctor --json` prints them; owned by the caller
  *
  * A user who may use netd's socket but is not root gets the findings that come from netd.
  *
  * Return: 0 or a negative errno.
  */
-int doctor_run_cluster_checks(const struct host_paths *env, json_t **ret, struct err *e);
+int doctor_run_cluster_checks(const struct host_paths *env, const json_t *nodes, json_t **ret,
+			      struct err *e);
+
+/* Note the suspect ones of node.list's @nodes.  doctor itself waits for gossip's verdict. */
+void doctor_report_suspect_nodes(struct doctor *d, const json_t *nodes);
 
 /* Print each finding and its fix on stdout. */
 void doctor_print_findings(const json_t *findings);

@@ -139,7 +139,8 @@ void doctor_print_findings(const json_t *findings)
 	}
 }
 
-int doctor_run_cluster_checks(const struct host_paths *env, json_t **ret, struct err *e)
+int doctor_run_cluster_checks(const struct host_paths *env, const json_t *nodes, json_t **ret,
+			      struct err *e)
 {
 	static const char *const names[] = { "netd", "tunnels", "paths", "versions" };
 	AUTO(doctor_clear) struct doctor d = { .env = env, .findings = json_array() };
@@ -156,6 +157,7 @@ int doctor_run_cluster_checks(const struct host_paths *env, json_t **ret, struct
 		for (size_t k = 0; k < ARRAY_SIZE(names); k++)
 			if (strcmp(checks[i].name, names[k]) == 0)
 				run_check(&d, &checks[i]);
+	doctor_report_suspect_nodes(&d, nodes);
 	*ret = MOVE_PTR(d.findings);
 
 	return 0;

@@ -21,14 +21,19 @@
 #include "lib/base/clock.h"
 #include "lib/base/err.h"
 #include "lib/base/file.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/base/text.h"
+#include "lib/cni/container-name.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/sock-diag.h"
+#include "lib/names/zone-file.h"
 
 /* ---- connections -------------------------------------------------------------------- */
 
 #define CONNECTIONS_IPS 32 /* limit on a container's addresses */
+#define NAMED_CLIENTS	5  /* in a message */
 #define TABLE_MAX	(64u << 20)
 
 /*
@@ -43,9 +48,11 @@ struct connections {
 	uint8_t reachable[65536 / 8]; /* of those, the ones that are not bound to loopback */
 	bool accepts;		      /* there is such a port */
 	size_t open;		      /* TCP connections */
-	bool has_udp;		      /* it has an unconnected UDP socket */
-	uint64_t datagrams;	      /* received since the namespace was created */
-	bool found;		      /* a namespace has one of the addresses */
+	struct ip_addr clients[NAMED_CLIENTS + 1]; /* their first distinct peers */
+	size_t n_clients;
+	bool has_udp;	    /* it has an unconnected UDP socket */
+	uint64_t datagrams; /* received since the namespace was created */
+	bool found;	    /* a namespace has one of the addresses */
 };
 
 static bool is_container_address(const struct connections *c, const struct ip_addr *ip)
@@ -57,6 +64,16 @@ static bool is_container_address(const struct connections *c, const struct ip_ad
 	return false;
 }
 
+static void count_inbound_connection(struct connections *c, const struct ip_addr *client)
+{
+	c->open++;
+	for (size_t i = 0; i < c->n_clients; i++)
+		if (ip_equal(&c->clients[i], client))
+			return;
+	if (c->n_clients < ARRAY_SIZE(c->clients))
+		c->clients[c->n_clients++] = *client;
+}
+
 /* Listeners are dumped first, and their ports identify the inbound connections. */
 static int count_tcp_socket(const struct nlmsghdr *nlh, void *data)
 {
@@ -66,7 +83,10 @@ static int count_tcp_socket(const struct nlmsghdr *nlh, void *data)
 	struct connections *c = data;
 
 	if (m->idiag_state != TCP_LISTEN) {
-		c->open += (c->ports[port / 8] >> port % 8 & 1) && is_container_address(c, &own);
+		const struct ip_addr client = sock_diag_parse_ip(m, m->id.idiag_dst);
+
+		if ((c->ports[port / 8] >> port % 8 & 1) && is_container_address(c, &own))
+			count_inbound_connection(c, &client);
 		return 0;
 	}
 	c->ports[port / 8] |= (uint8_t)(1 << port % 8);
@@ -188,7 +208,7 @@ static int count_container_connections(const struct host_paths *env, const char 
 {
 	int r;
 
-	c->open = 0;
+	c->open = c->n_clients = 0;
 	c->found = c->has_udp = false;
 	r = netns_each(count_conns_in_netns, c, e);
 	if (!c->found)
@@ -253,19 +273,73 @@ static bool poll_udp_idle(const struct connections *c, struct udp_activity *udp)
 	return !c->has_udp || now - udp->at >= UDP_IDLE_MS;
 }
 
-static int drain_timeout_error(const char *ref, const struct connections *c, unsigned int wait_s,
-			       struct err *e)
+/* Append "NAME (ADDRESS)" for a container on one of the networks of @endpoints, or else the address. */
+static void append_client(char *list, size_t size, const json_t *endpoints,
+			  const struct ip_addr *ip)
 {
+	const json_t *endpoint;
+	char text[IP_STRLEN];
+	size_t i;
+
+	json_array_foreach(endpoints, i, endpoint) {
+		AUTO(zone_clear) struct dns_zone zone = { 0 };
+		const struct zone_entry *entry;
+		size_t at = 0;
+
+		if (zone_read(zone_dir(), json_text(endpoint, "network"), &zone, NULL) < 0)
+			continue;
+		while ((entry = zone_find_entry(&zone, NAMES_IP, ip, &at)))
+			if (entry->names[0] && !entry->draining) {
+				text_append(list, size, ", ", "%s (%s)",
+					    container_name_strip_mark(entry->names[0]),
+					    ip_str(ip, text));
+				return;
+			}
+	}
+	text_append(list, size, ", ", "%s", ip_str(ip, text));
+}
+
+/* Whether one of the container's services has no task that could take over. */
+static bool is_last_task(const struct host_paths *env, const json_t *endpoints)
+{
+	const json_t *endpoint;
+	json_t *name;
+	size_t i, k;
+
+	json_array_foreach(endpoints, i, endpoint)
+		json_array_foreach(json_object_get(endpoint, "services"), k, name) {
+			AUTO_JSON json_t *service = NULL;
+
+			if (netd_request_send(env, "service.inspect",
+					      json_pack("{s:O}", "name", name), NETD_REQUEST_MS,
+					      &service, NULL) == 0 &&
+			    json_integer_value(json_object_get(service, "running")) == 0)
+				return true;
+		}
+
+	return false;
+}
+
+static int drain_timeout_error(const struct host_paths *env, const char *ref,
+			       const json_t *endpoints, const struct connections *c,
+			       unsigned int wait_s, struct err *e)
+{
+	const bool is_last = is_last_task(env, endpoints);
+	const char *state = is_last ? "still gets new connections, as its service has no other task"
+				    : "gets no new connections";
+	char clients[256] = "";
+
 	if (c->open == 0)
 		return err_msg(e, ETIMEDOUT,
-			       "container %s gets no new connections, but still receives UDP "
-			       "traffic after %u s",
-			       ref, wait_s);
+			       "container %s %s, %s still receives UDP traffic after %u s", ref,
+			       state, is_last ? "and" : "but", wait_s);
+	for (size_t i = 0; i < c->n_clients && i < NAMED_CLIENTS; i++)
+		append_client(clients, sizeof(clients), endpoints, &c->clients[i]);
 
 	return err_msg(e, ETIMEDOUT,
-		       "container %s gets no new connections, and %zu old ones are still open "
-		       "after %u s",
-		       ref, c->open, wait_s);
+		       "container %s %s, and %zu %sare still open after %u s, from %s%s", ref,
+		       state, c->open, is_last ? "" : "old ones ", wait_s, clients,
+		       c->n_clients > NAMED_CLIENTS ? " and others" : "");
 }
 
 /* Return: the container's ID, with its addresses in @c; NULL if @endpoints is empty. */
@@ -299,7 +373,7 @@ int drain_wait_for_endpoints(const struct host_paths *env, const char *ref, cons
 	while ((r = count_container_connections(env, container, c, e)) == 0 &&
 	       (!poll_udp_idle(c, &udp) || c->open > 0)) {
 		if (clock_ms() >= deadline)
-			return drain_timeout_error(ref, c, wait_s, e);
+			return drain_timeout_error(env, ref, endpoints, c, wait_s, e);
 		sleep_ms(POLL_MS);
 	}
 

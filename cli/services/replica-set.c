@@ -121,8 +121,9 @@ static int write_file(const struct replica_set *set, struct err *e)
 int replica_set_store_command(struct replica_set *set, const char *id, const char *name,
 			      const char *network, json_t *command, struct err *e)
 {
-	json_t *doc = json_pack("{s:s, s:s, s:O, s:O*}", "service", name, "network", network,
-				"command", command, "update", json_object_get(set->doc, "update"));
+	json_t *doc = json_pack("{s:s, s:s, s:O, s:O*, s:O*}", "service", name, "network", network,
+				"command", command, "scale", json_object_get(set->doc, "scale"),
+				"update", json_object_get(set->doc, "update"));
 	AUTO_FREE char *before = NULL;
 	int r;
 
@@ -139,6 +140,15 @@ int replica_set_store_command(struct replica_set *set, const char *id, const cha
 		(void)unlink(before);
 
 	return 0;
+}
+
+int replica_set_store_scale(struct replica_set *set, unsigned int count, struct err *e)
+{
+	if (json_integer_value(json_object_get(set->doc, "scale")) == count)
+		return 0;
+	(void)json_object_set_new(set->doc, "scale", json_integer(count));
+
+	return write_file(set, e);
 }
 
 unsigned int replica_set_get_progress(const struct replica_set *set, const char *key)

@@ -6,7 +6,9 @@
  * another node would let any cluster member run programs here.
  *
  *	{"service": "hello", "network": "web", "command": ["podman", "run", "IMAGE"],
- *	 "update": {"replicas": 3, "starting": 4, "drained": 2}}
+ *	 "scale": 3, "update": {"replicas": 3, "starting": 4, "drained": 2}}
+ *
+ * "scale" is the number of tasks that was last asked for; releases before 2.2.0 do not store it.
  *
  * "update" exists while a rolling update is unfinished.  It has the number of tasks to end with, the
  * new task that is not known to be healthy, and a task that the update has drained.  The engine is
@@ -50,6 +52,9 @@ void replica_set_clear(struct replica_set *set);
 /* Store @command for the service with this ID, name and network.  Return: 0 or a negative errno. */
 int replica_set_store_command(struct replica_set *set, const char *id, const char *name,
 			      const char *network, json_t *command, struct err *e);
+
+/* Store "scale".  Return: 0, or the errno of writing the file. */
+int replica_set_store_scale(struct replica_set *set, unsigned int count, struct err *e);
 
 /* Get or store a number of "update"; 0: absent.  Return: 0, or the errno of writing the file. */
 unsigned int replica_set_get_progress(const struct replica_set *set, const char *key);

@@ -139,6 +139,8 @@ static json_t *format_task_state(const json_t *task, bool draining)
 {
 	const char *health = json_text(task, "health");
 
+	if (!draining && json_is_true(json_object_get(task, "unreachable")))
+		return json_string("Running (unreachable from this node)");
 	if (draining || !*health)
 		return json_string(draining ? "Draining" : "Running");
 

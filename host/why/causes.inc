@@ -478,6 +478,8 @@ CAUSE(TUNNEL_CLOSED, NULL,
       "On {1}: {3} -I INPUT -s {4} -p udp --dport {vxlan} -j ACCEPT")
 CAUSE(HOST_SILENT, NULL, "the host of {host}, {1} ({2}), does not answer: it is down or disconnected",
       "Check that {1} is running: ping -c 3 {2}")
+CAUSE(HOST_UNREACHABLE, NULL, "{host} is on node {1} ({2}), which is running, but this host cannot reach it",
+      "Check the routes and firewalls between this host and {1}: traceroute {2}")
 CAUSE(NOT_ON_NETWORK, NULL, "no container of the network {1} has {2}", "Use the container's name, because its address can change.")
 CAUSE(NODE_DEAD, NULL,
       "no container of the network {3} is known to have {1}, but the host {2} does not answer, and may run a container with that address",
@@ -497,6 +499,9 @@ CAUSE(SERVICE_NO_FAMILY, NULL, "the service {1} has no {3} address, because its 
       "To serve such clients, create the service on a network with {3}.")
 CAUSE(NO_TASK, NULL, "the service {1} has no task: no container has the service's name as its name or alias",
       "heddle attach --network {2} --alias {1} CONTAINER")
+CAUSE(TASKS_LOST, NULL, "the service {1} has only tasks on nodes that do not answer: {2}",
+      "Bring those nodes back; `heddle doctor` says what they lack. Their tasks may still be running, so a new one could become a second "
+      "primary.")
 
 /* ---- indirect-node-path.c: why there is no direct path to another host -------------------------------------------------------- */
 
@@ -911,6 +916,15 @@ WARN(SETTINGS_NOT_RECEIVED, NULL, "the settings of network {2} are not in force 
 WARN(UPDATE_DROPPED, NULL, "node {1} could not merge its update of network {2} with a concurrent one, and has dropped it: {3}",
      "Check the settings with heddle network inspect {2}, and set the ones that you want with heddle network update.")
 WARN(NETWORK_WITHOUT_IPV6, NULL, "{1}", "ip link show")
+NOTE(NODE_SUSPECT, NULL, "node {1} at {2} does not answer, and counts as dead unless it does within seconds", "ping -c 3 {3}")
+NOTE(SERVICE_WITHOUT_TASK, NULL, "service {1} has no task, so it refuses connections",
+     "Start a container with the alias {1} on the network {2}, or remove the service.")
+NOTE(SERVICE_TASKS_LOST, NULL, "service {1} refuses connections: all its tasks are on nodes that do not answer",
+     "Bring those nodes back; `heddle service ps {1}` names them.")
+NOTE(REPLICAS_MISSING, NULL, "this host runs {2} of the {3} tasks of service {1} that heddle service scale last asked for",
+     "heddle service scale {1}={3}")
+WARN(DOCKER_STAYS_DOWN, "docker", "the container {1} is stopped despite its restart policy {2}, as Docker does not retry a failed start: {3}",
+     "docker start {1}")
 WARN(SERVICE_CONFLICT, NULL, "service {1} ({2}): {3}", "heddle service inspect {2}")
 CAUSE(NODE_MTU, NULL,
       "network {1} has MTU {2} plus {3} bytes of encapsulation, but the path MTU to node {4} is {5}: large packets are lost; raise the "
@@ -934,6 +948,10 @@ WARN(ENCRYPTED_OUT, NULL,
 WARN(ENCRYPTED_IN, NULL,
      "{1} packets of encrypted networks came in unencrypted, or from a node that is not in the network, and were dropped",
      "nft list table inet heddle_overlay")
+CAUSE(NODE_UNREACHABLE, NULL,
+      "node {1} is running, but this host cannot reach it at {2}: ping, TCP and container traffic all fail, so services here prefer "
+      "other nodes' tasks; check the routes and firewalls between the two hosts",
+      "traceroute {2}")
 CAUSE(NODE_UNREACHED, NULL, "node {1} cannot be reached by TCP at {2}: {3}; open that port (UDP and TCP) and the VXLAN port on both hosts",
       "nft list ruleset")
 

@@ -420,6 +420,22 @@ static bool diagnose_remote_trace(struct why *w, const struct tunnel_host *host,
 			 cause_arg_int(w->dnat_port), w->proto == IPPROTO_UDP ? "/udp" : "");
 }
 
+/* Whether the node has stayed alive in gossip for as long as netd's probes to it have failed. */
+static bool is_running_but_unreachable(const struct why *w, const char *name)
+{
+	AUTO_JSON json_t *nodes = NULL, *tunnels = NULL;
+	const json_t *node, *tunnel;
+
+	(void)netd_request_send(w->env, "node.list", json_object(), NETD_REQUEST_MS, &nodes, NULL);
+	(void)netd_request_send(w->env, "tunnel.list", json_object(), NETD_REQUEST_MS, &tunnels,
+				NULL);
+	node = find_json_object_by_member(json_object_get(nodes, "nodes"), "name", name);
+	tunnel = find_json_object_by_member(json_object_get(tunnels, "tunnels"), "name", name);
+
+	return strcmp(json_text(node, "state"), "alive") == 0 &&
+	       json_is_true(json_object_get(tunnel, "unreachable"));
+}
+
 /* The remote netd does not respond. */
 static bool diagnose_unresponsive_node(struct why *w, const struct tunnel_host *host)
 {
@@ -438,9 +454,12 @@ static bool diagnose_unresponsive_node(struct why *w, const struct tunnel_host *
 		return why_blame(w, CAUSE_TUNNEL_CLOSED, host->node, ip,
 				 host->ip.family == AF_INET ? "iptables" : "ip6tables",
 				 cause_arg_ip(&host->own));
+	if (answers_icmp_echo(&host->ip))
+		return why_blame(w, CAUSE_NETD_SILENT_THERE, host->node, ip);
 
 	return why_blame(w,
-			 answers_icmp_echo(&host->ip) ? CAUSE_NETD_SILENT_THERE : CAUSE_HOST_SILENT,
+			 is_running_but_unreachable(w, host->node) ? CAUSE_HOST_UNREACHABLE
+								   : CAUSE_HOST_SILENT,
 			 host->node, ip);
 }
 

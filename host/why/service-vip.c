@@ -14,6 +14,7 @@
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/json.h"
+#include "lib/base/text.h"
 #include "lib/firewall/ports/dnat.h"
 #include "lib/kernel/addr.h"
 #include "lib/kernel/netns.h"
@@ -136,6 +137,21 @@ static bool lacks_query_family(const struct why *w, const json_t *service)
 	return json_array_size(vips) > 0;
 }
 
+/* Return: whether the service has tasks on dead nodes, which are then blamed. */
+static bool blame_lost_tasks(struct why *w, const json_t *service)
+{
+	char list[256] = "";
+	const json_t *task;
+	size_t i;
+
+	json_array_foreach(json_object_get(service, "lostTasks"), i, task)
+		text_append(list, sizeof(list), ", ", "%s on %s",
+			    json_text(task, *json_text(task, "name") ? "name" : "container"),
+			    json_text(task, "node"));
+
+	return *list && why_blame(w, CAUSE_TASKS_LOST, json_text(service, "name"), list);
+}
+
 bool diagnose_service_vip(struct why *w)
 {
 	AUTO_JSON json_t *list = list_services(w), *whole = NULL;
@@ -158,7 +174,8 @@ bool diagnose_service_vip(struct why *w)
 		return why_blame(w, CAUSE_SERVICE_NO_FAMILY, json_text(service, "name"), network,
 				 ip_family_name(w->ip.family));
 	if (!find_service_task_ip(w, whole, &w->dnat_ip))
-		return why_blame(w, CAUSE_NO_TASK, json_text(service, "name"),
+		return blame_lost_tasks(w, whole) ||
+		       why_blame(w, CAUSE_NO_TASK, json_text(service, "name"),
 				 *network ? network : "NETWORK");
 
 	return false;

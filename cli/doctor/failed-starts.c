@@ -1,0 +1,84 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * failed-starts - Docker's containers that stay down because heddle has refused their start
+ *
+ * A restart policy covers the exit of a container's program, but not a failed start.  heddle starts
+ * none of them itself: one could be a database's former primary.
+ */
+#include "cli/doctor/failed-starts.h"
+
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/doctor/doctor.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/json.h"
+#include "lib/base/memory.h"
+#include "lib/docker/dockerd-client.h"
+
+#define DOCKER_TIMEOUT_MS 5000
+
+/* {"status":["exited","created"]} */
+#define STOPPED_CONTAINERS                                                                         \
+	"/containers/json?all=1&filters=%7B%22status%22:%5B%22exited%22,%22created%22%5D%7D"
+
+/* @container: an entry of dockerd's list.  @networks: dockerd's list of networks */
+static bool is_on_heddle_network(const json_t *container, const json_t *networks)
+{
+	const json_t *own =
+		json_object_get(json_object_get(container, "NetworkSettings"), "Networks");
+	const json_t *net;
+	size_t i;
+
+	json_array_foreach(networks, i, net)
+		if (strncmp(json_text(net, "Driver"), "heddle", strlen("heddle")) == 0 &&
+		    json_object_get(own, json_text(net, "Name")))
+			return true;
+
+	return false;
+}
+
+/* dockerd marks what a driver has answered.  If it could not call the driver, it names that. */
+static bool is_driver_error(const char *error)
+{
+	static const char *const marks[] = { "remote: ", "IpamDriver.", "NetworkDriver.",
+					     "plugin \"heddle", "heddle.sock" };
+
+	for (size_t i = 0; i < ARRAY_SIZE(marks); i++)
+		if (strstr(error, marks[i]))
+			return true;
+
+	return false;
+}
+
+static void check_stopped_container(struct doctor *d, const char *id)
+{
+	AUTO_FREE char *path = xasprintf("/containers/%s/json", id);
+	AUTO_JSON json_t *c = dockerd_get_json(DOCKERD_SOCKET, path);
+	const json_t *state = json_object_get(c, "State");
+	const char *name = json_text(c, "Name"), *error = json_text(state, "Error");
+	const char *policy =
+		json_text(json_object_get(json_object_get(c, "HostConfig"), "RestartPolicy"),
+			  "Name");
+
+	if (*policy && strcmp(policy, "no") != 0 &&
+	    !json_is_true(json_object_get(state, "Running")) && is_driver_error(error))
+		doctor_report(d, CAUSE_DOCKER_STAYS_DOWN, name + (*name == '/'), policy, error);
+}
+
+void doctor_report_failed_starts(struct doctor *d)
+{
+	AUTO_JSON json_t *stopped = NULL, *networks = NULL;
+	const json_t *container;
+	size_t i;
+
+	if (geteuid() != 0 || !dockerd_is_running())
+		return;
+	dockerd_set_timeout(DOCKER_TIMEOUT_MS);
+	stopped = dockerd_get_json(DOCKERD_SOCKET, STOPPED_CONTAINERS);
+	if (json_array_size(stopped) > 0)
+		networks = dockerd_get_json(DOCKERD_SOCKET, "/networks");
+	json_array_foreach(stopped, i, container)
+		if (is_on_heddle_network(container, networks))
+			check_stopped_container(d, json_text(container, "Id"));
+}

@@ -1,0 +1,100 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* missing-replicas - see missing-replicas.h.  netd counts the tasks, so no engine is started. */
+#include "cli/services/missing-replicas.h"
+
+#include <dirent.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "host/base/netd-request.h"
+#include "host/base/paths.h"
+#include "host/why/causes.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/file.h"
+#include "lib/base/json.h"
+#include "lib/base/memory.h"
+
+/* Whether @task has a name that `service scale` gives: SERVICE.NUMBER. */
+static bool is_replica_name(const char *task, const char *service)
+{
+	const size_t len = strlen(service);
+
+	return strncmp(task, service, len) == 0 && task[len] == '.' && task[len + 1] &&
+	       !task[len + 1 + strspn(task + len + 1, "0123456789")];
+}
+
+static json_int_t count_replicas_on_node(const json_t *service, const char *node)
+{
+	const json_t *task;
+	json_int_t n = 0;
+	size_t i;
+
+	json_array_foreach(json_object_get(service, "tasks"), i, task)
+		n += strcmp(json_text(task, "node"), node) == 0 &&
+		     is_replica_name(json_text(task, "name"), json_text(service, "name"));
+
+	return n;
+}
+
+/* @file: ID.json in @directory; see replica-set.h */
+static void append_if_missing(const struct host_paths *env, const char *directory, const char *file,
+			      json_t *list)
+{
+	AUTO_FREE char *path = xasprintf("%s/%s", directory, file);
+	AUTO_JSON json_t *saved = json_load_file(path, 0, NULL), *service = NULL, *status = NULL;
+	const json_int_t wanted = json_integer_value(json_object_get(saved, "scale"));
+	json_int_t running;
+
+	if (wanted <= 0 ||
+	    netd_request_send(env, "service.inspect",
+			      json_pack("{s:s%}", "name", file, strcspn(file, ".")),
+			      NETD_REQUEST_MS, &service, NULL) < 0 ||
+	    netd_request_send(env, "status", json_object(), NETD_REQUEST_MS, &status, NULL) < 0)
+		return;
+	running = count_replicas_on_node(service,
+					 json_text(json_object_get(status, "cluster"), "name"));
+	if (running < wanted)
+		(void)json_array_append_new(list, json_pack("{s:s, s:I, s:I}", "name",
+							    json_text(service, "name"), "running",
+							    running, "wanted", wanted));
+}
+
+json_t *replicas_list_missing(const struct host_paths *env)
+{
+	AUTO_FREE char *directory = xasprintf("%s/services", env->state_dir);
+	AUTO_DIR DIR *dir = opendir(directory);
+	json_t *list = json_array();
+	const struct dirent *file;
+
+	while (dir && (file = readdir(dir)))
+		if (*file->d_name != '.')
+			append_if_missing(env, directory, file->d_name, list);
+
+	return list;
+}
+
+static void print_note(const json_t *missing)
+{
+	const char *const args[] = {
+		"", json_text(missing, "name"),
+		cause_arg_int(json_integer_value(json_object_get(missing, "running"))),
+		cause_arg_int(json_integer_value(json_object_get(missing, "wanted")))
+	};
+	AUTO_FREE char *text = cause_format_message(CAUSE_REPLICAS_MISSING, false, NULL, args);
+	AUTO_FREE char *fix = cause_format_message(CAUSE_REPLICAS_MISSING, true, NULL, args);
+
+	fprintf(stderr, "note: %s: %s\n", text, fix);
+}
+
+void replicas_note_missing(const struct host_paths *env, const json_t *rows)
+{
+	AUTO_JSON json_t *list = replicas_list_missing(env);
+	const json_t *missing, *row;
+	size_t i, k;
+
+	fflush(stdout);
+	json_array_foreach(rows, i, row)
+		json_array_foreach(list, k, missing)
+			if (strcmp(json_text(row, "Name"), json_text(missing, "name")) == 0)
+				print_note(missing);
+}

@@ -76,11 +76,15 @@ install: install-place stage
 
 # Releases without a manifest installed files with the same names, and some also put plugins into ENGINESDIR.
 OLD_PLUGINS = $(call plugins_in,$(CNIBINDIR)) $(if $(filter $(OWNDIR),$(CNIBINDIR)),$(call plugins_in,$(ENGINESDIR)))
+# The host's resolver must not keep a server that is gone.
+.PHONY: undo-host-names
+undo-host-names:
+	@$(if $(and $(of_this_system),$(wildcard $(UNITDIR)/heddle-host-names.service)),'$(BINDIR)/heddle' install --host-names --undo >/dev/null || :)
 ifeq ($(wildcard $(DESTDIR)$(MANIFEST)),)
-uninstall: stage
+uninstall: undo-host-names stage
 	@$(REMOVE_STAGE); find '$(STAGE)' ! -type d -printf '/%P\0' | xargs -0 env $(INSTALL_TREE) uninstall $(OLD_PLUGINS)
 else
-uninstall:
+uninstall: undo-host-names
 	@$(INSTALL_TREE) uninstall $(OLD_PLUGINS)
 endif
 	@$(if $(of_this_system),systemctl daemon-reload)

@@ -96,7 +96,7 @@ The upstream servers in this table are the _dnsServers_ of the client's networks
 :  its addresses, read from the files of aardvark-dns
 |  host.docker.internal, host.containers.internal
 :  the upstream record if there is one, otherwise the host's address on the client's network; not available on internal and macvlan networks, in pods or in rootless containers
-|  any other name in _domainName_ or dns.podman
+|  any other name in _domainName_, dns.podman or heddle.internal
 :  NXDOMAIN
 |  a name in the egress list of one of the client's networks
 :  forwarded upstream. The response is held until its public addresses are allowed, and its TTLs are at most 60 seconds; SERVFAIL if they cannot be allowed

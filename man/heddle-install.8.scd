@@ -2,11 +2,13 @@ heddle-install(8)
 
 # NAME
 
-heddle-install - configure a container engine to use heddle
+heddle-install - configure a container engine to use heddle, or the host to resolve containers
 
 # SYNOPSIS
 
 *heddle* [_GLOBAL OPTIONS_] *install* *--engine* _ENGINE_ [*--write* | *--undo*] [_OPTIONS_]
+
+*heddle* [_GLOBAL OPTIONS_] *install* *--host-names* [*--write* | *--undo*] [*--root* _DIR_]
 
 # EXAMPLE
 
@@ -95,6 +97,9 @@ above the new line. *--undo* removes heddle's lines, restores the replaced ones,
 *--engine* _ENGINE_
 	The engine to configure. See ENGINES.
 
+*--host-names*
+	Instead of configuring an engine, let this host resolve its containers. See HOST NAMES.
+
 *--write*
 	Apply the settings.
 
@@ -137,6 +142,21 @@ above the new line. *--undo* removes heddle's lines, restores the replaced ones,
 	With *--swarm* the object has _plugins_, each with _name_, _state_ and _folder_ (the directory that the plugin is created from). With
 	*--ipv6* it has _networks_, each with _name_ and _state_, where _older_ means that the network has no IPv6.
 
+# HOST NAMES
+
+With *--host-names*, programs on the host resolve _NAME_._NETWORK_*.heddle.internal* to a container or service, on the networks with DNS whose
+containers the host reaches. *--write* starts _heddle-host-names.service_, and writes
+_/etc/systemd/system/multi-user.target.d/50-heddle-host-names.conf_, which starts it at boot. *--undo* reverts both, and so does the removal
+of heddle.
+
+The service creates the dummy interface _hv-host-names_, or an ifb on a kernel without that driver. There it answers the host's own queries at
+169.254.53.51 port 16, refuses other domains, and forwards nothing. If systemd-resolved runs, the service registers only the routing domain
+_~heddle.internal_ on that interface. Otherwise the command prints the lines for dnsmasq and unbound. Without systemd it changes nothing,
+and prints the command for your init system.
+
+Docker's resolver and any DNS server on the host can forward these queries, so containers and other machines may learn the names and
+addresses. No new traffic is admitted.
+
 # DRAINING ON STOP
 
 *--drain* makes the engine use the wrappers _heddle-runc_ and _heddle-crun_ as its OCI runtimes. The wrappers pass every call on to runc or crun.
@@ -168,7 +188,7 @@ wait. There is no wait with *--time 0*, for *kill* with another signal, or for c
 *0*
 	Success, including when there was nothing to do.
 *1*
-	You have modified one of heddle's files, a file cannot be edited, or heddle's plugins are missing.
+	You have modified one of heddle's files, a file cannot be edited, _heddle-host-names.service_ does not start, or heddle's plugins are missing.
 *125*
 	Usage error.
 

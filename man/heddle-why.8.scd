@@ -52,7 +52,8 @@ visitors fall back; if IPv6 has another result, the output adds it. If _FROM_ is
 
 _TARGET_ is an address, a name, a URL or a service of the cluster. Names are resolved as the client would resolve them, with the client's
 _resolv.conf_, _hosts_ and _nsswitch.conf_. _PORT_ defaults to the port that the target listens on, or to the target port of a service's
-first published port.
+first published port. A name may have the form _NAME_._NETWORK_*.heddle.internal*, which the host resolves after
+*heddle install --host-names --write*.
 
 Specify a container by name, ID, alias or Compose service. *heddle why* also queries Docker and Podman. The command therefore finds
 containers that are stopped, that are on an engine's own network, or that share the network namespace of the host or of another container.

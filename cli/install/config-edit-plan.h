@@ -40,6 +40,9 @@ struct install_plan {
 	char **notes; /* manual steps to show to the user */
 	size_t n_notes;
 	const struct network *bridge; /* --undo removes its bridge if unused; NULL: none */
+	/* Changes to the running host, or NULL: before any file is changed, and after one was. */
+	int (*before)(struct err *e);
+	int (*after)(struct err *e);
 };
 
 /* "there", "missing", "older", "foreign". */

@@ -70,6 +70,10 @@ int podman_plan_backend_change(const struct host_paths *env, const struct instal
 int install_plan_containerd(const struct host_paths *env, const struct install_options *o,
 			    struct install_plan *p, struct err *e);
 
+/* The plan() of --host-names. */
+int install_plan_host_names(const struct host_paths *env, const struct install_options *o,
+			    struct install_plan *p, struct err *e);
+
 /* The plugin path as a TOML list, with heddle's directory first.  Return: owned by the caller. */
 char *install_format_plugin_dirs(const struct host_paths *env, const struct install_options *o);
 

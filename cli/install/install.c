@@ -27,6 +27,7 @@ struct install_request {
 	struct install_options o;
 	const struct install_engine *engine;
 	bool write, json;
+	bool host_names;  /* instead of an engine's settings */
 	bool swarm, ipv6; /* for Docker: its plugin or docker_gwbridge, instead of its settings */
 };
 
@@ -180,19 +181,21 @@ static int apply_install_plan(const struct install_request *rq, struct install_p
 {
 	bool any = p->n == 0;
 	struct bridge_users users;
+	int r;
 
 	/* The files depend on each other, so refuse before the first one changes. */
 	for (size_t i = 0; i < p->n; i++) {
-		int r = install_plan_file_needs_change(&p->files[i], rq->o.undo, e);
-
+		r = install_plan_file_needs_change(&p->files[i], rq->o.undo, e);
 		if (r < 0)
 			return r;
 	}
+	if (p->before && (r = p->before(e)) < 0)
+		return r;
 	for (size_t i = 0; i < p->n; i++) {
 		struct install_file *f = &p->files[i];
 		bool changed;
-		int r = install_plan_apply_file(f, rq->o.undo, &changed, e);
 
+		r = install_plan_apply_file(f, rq->o.undo, &changed, e);
 		if (r < 0)
 			return r;
 		f->state = rq->o.undo ? INSTALL_MISSING : INSTALL_UP_TO_DATE;
@@ -204,12 +207,10 @@ static int apply_install_plan(const struct install_request *rq, struct install_p
 					    : "written");
 		}
 	}
-	if (rq->o.undo && p->bridge) {
-		int r = bridge_remove(p->bridge, &users, e);
-
-		if (r < 0)
-			return r;
-	}
+	if (any && p->after && (r = p->after(e)) < 0)
+		return r;
+	if (rq->o.undo && p->bridge && (r = bridge_remove(p->bridge, &users, e)) < 0)
+		return r;
 	if (rq->json)
 		return print_install_plan(rq, p, e);
 	if (any)
@@ -225,6 +226,9 @@ static void parse_install_options(struct command_line *line, struct install_requ
 		{ "engine", 0, "ENGINE",
 		  "podman, containerd, docker, crio, lxc, incus or lxd; or dhcpcd, the DHCP client",
 		  .read = parse_engine_option, .to = &rq->engine },
+		{ "host-names", 0, NULL,
+		  "Instead of an engine: let this host resolve NAME.NETWORK.heddle.internal",
+		  .flag = &rq->host_names },
 		{ "write", 0, NULL, "Write the settings", .flag = &rq->write },
 		{ "undo", 0, NULL, "Undo the changes of --write", .flag = &rq->o.undo },
 		{ "root", 0, "DIR", "Configure the system whose root directory is DIR",
@@ -257,15 +261,18 @@ static void parse_install_options(struct command_line *line, struct install_requ
 /* Exits with a usage error if the options do not fit the engine or each other. */
 static void check_install_options(const struct command_line *line, const struct install_request *rq)
 {
+	const char *engine = rq->engine ? rq->engine->name : "";
 	bool is_docker;
 
-	if (!rq->engine)
-		command_exit_usage(line, "--engine is needed");
+	if (!rq->engine && !rq->host_names)
+		command_exit_usage(line, "--engine or --host-names is needed");
+	if (rq->engine && rq->host_names)
+		command_exit_usage(line, "--engine and --host-names cannot be combined");
 	if (rq->write && rq->o.undo)
 		command_exit_usage(line, "--write and --undo cannot be combined");
 	if (rq->swarm && rq->ipv6)
 		command_exit_usage(line, "--swarm and --ipv6 cannot be combined");
-	is_docker = strcmp(rq->engine->name, "docker") == 0;
+	is_docker = strcmp(engine, "docker") == 0;
 	if ((rq->swarm || rq->ipv6) && !is_docker)
 		command_exit_usage(line, "%s is for --engine docker",
 				   rq->swarm ? "--swarm" : "--ipv6");
@@ -275,8 +282,8 @@ static void check_install_options(const struct command_line *line, const struct 
 			"%s acts on the running Docker, and cannot be combined with --root "
 			"or --socket",
 			rq->swarm ? "--swarm" : "--ipv6");
-	if (rq->o.drain && !is_docker && strcmp(rq->engine->name, "podman") != 0 &&
-	    strcmp(rq->engine->name, "containerd") != 0)
+	if (rq->o.drain && !is_docker && strcmp(engine, "podman") != 0 &&
+	    strcmp(engine, "containerd") != 0)
 		command_exit_usage(line,
 				   "--drain is for --engine podman, docker and containerd: "
 				   "before other engines stop a container, call heddle service "
@@ -305,7 +312,7 @@ static int show_or_apply_settings(const struct host_paths *env, struct install_r
 				  struct err *e)
 {
 	AUTO(install_plan_clear) struct install_plan plan = { 0 };
-	int r = rq->engine->plan(env, &rq->o, &plan, e);
+	int r = (rq->engine ? rq->engine->plan : install_plan_host_names)(env, &rq->o, &plan, e);
 
 	if (r != 0)
 		return r;

@@ -80,6 +80,21 @@ CAUSE(NAME_SLIP, NULL, "no container and no machine has the name {host}", "Did y
 CAUSE(NAME_UNKNOWN, NULL, "no container and no machine has the name {host}",
       "Use an address instead; `heddle ps` lists the addresses of containers.")
 
+/* ---- qualified-name.c: NAME.NETWORK.heddle.internal ---------------------------------------------------- */
+
+CAUSE(NAME_WITHOUT_NETWORK, NULL, "{host} names no network of this host, which resolves only NAME.NETWORK.heddle.internal",
+      "Add the container's network to the name; `heddle ps` lists it.")
+CAUSE(NAME_HOST_NAMES_OFF, NULL, "this host cannot resolve {host}: the server for its containers' names is not running",
+      "heddle install --host-names --write")
+CAUSE(NAME_HOST_NAMES_NOT_ASKED, NULL, "heddle's server for this host knows {host}, but the host's resolver does not query it",
+      "Run `heddle install --host-names --write` for systemd-resolved. Without --write it prints the lines for dnsmasq and unbound.")
+CAUSE(NAME_NETWORK_HAS_NONE, NULL, "{host} does not resolve: the network {1} has no DNS",
+      "Use an address instead; `heddle ps` lists the addresses of containers.")
+CAUSE(NAME_NOT_FOR_HOST, NULL, "this host reaches no container or service named {1} on the network {2}",
+      "Check the name with `heddle names {2}`. If it is listed, run `heddle why` with its address.")
+CAUSE(NAME_OF_OTHER_NETWORK, NULL, "{client} cannot resolve {host}: it is not on the network {1}",
+      "Connect {client} to that network.")
+
 /* ---- container-state.c: state and networks of a container; {1} is the fix where one of the CONNECT rows gives it ------- */
 
 CAUSE(STOPPED, NULL, "{1} is not running ({3})", "{2} start {1}")

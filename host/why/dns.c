@@ -35,6 +35,7 @@
 #include "host/why/engine-resolver-files.h"
 #include "host/why/probe-result.h"
 #include "host/why/probe.h"
+#include "host/why/qualified-name.h"
 #include "host/why/route.h"
 #include "host/why/service-vip.h"
 #include "host/why/subnet-overlap.h"
@@ -202,6 +203,7 @@ static int resolve_name(const struct why_end_point *client, const char *name,
 
 struct probe_query {
 	const struct ip_addr *server;
+	uint16_t port;
 	uint8_t packet[DNS_HEADER + DNS_NAME_SIZE + 6];
 	size_t len;
 };
@@ -210,7 +212,7 @@ static int send_dns_query(void *data, struct err *)
 {
 	const struct probe_query *q = data;
 	struct sockaddr_storage to;
-	const socklen_t to_len = ip_to_sockaddr(q->server, 53, &to);
+	const socklen_t to_len = ip_to_sockaddr(q->server, q->port, &to);
 	AUTO_FD int fd = socket(q->server->family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 	uint8_t answer[DNS_UDP_SIZE];
 
@@ -235,7 +237,13 @@ static int send_dns_query(void *data, struct err *)
 
 int why_query_dns_server(int netns, const struct ip_addr *server, const char *name, int family)
 {
-	struct probe_query q = { .server = server, .packet = { [2] = 1, [5] = 1 } };
+	return why_query_dns_port(netns, server, 53, name, family);
+}
+
+int why_query_dns_port(int netns, const struct ip_addr *server, uint16_t port, const char *name,
+		       int family)
+{
+	struct probe_query q = { .server = server, .port = port, .packet = { [2] = 1, [5] = 1 } };
 	uint8_t *at = q.packet + DNS_HEADER;
 	size_t len;
 
@@ -683,7 +691,7 @@ static bool resolve_target(struct why *w)
 			 &result, &e) < 0)
 		return why_blame(w, CAUSE_NAME_FILES, e.msg);
 	if (result.n == 0)
-		return diagnose_unresolved_name(w, &result);
+		return diagnose_qualified_name(w) || diagnose_unresolved_name(w, &result);
 	w->ip = result.ips[0];
 	w->n_others = result.n - 1;
 	memcpy(w->others, result.ips + 1, sizeof(*result.ips) * w->n_others);

@@ -11,6 +11,7 @@
 #include "lib/cni/container-name.h"
 #include "lib/names/dns-wire.h"
 #include "lib/names/dns-policy.h"
+#include "lib/names/host-names.h"
 
 #define MAX_ADDRESSES 1024     /* per name */
 #define TASKS	      "tasks." /* prefix that resolves a service to its containers */
@@ -397,16 +398,28 @@ static void lookup_name_in_client_networks(struct lookup *s)
 		}
 }
 
+static void add_found_addresses(const struct lookup *s, struct dns_response *resp)
+{
+	const size_t first = next_dns_answer_rotation(s);
+
+	if (!s->is_known)
+		resp->packet[3] |= DNS_NXDOMAIN;
+	for (size_t i = 0; i < s->n; i++)
+		if (!dns_response_add_ip(resp, &s->addrs[(first + i) % s->n]))
+			break;
+}
+
 static enum dns_action respond_to_name_query(struct lookup *s, struct dns_response *resp)
 {
 	const char *linked = resolve_link_alias(s);
-	size_t first;
 
 	if (is_tld_zone_query(s->q))
 		return DNS_FORWARD;
 
 	s->name = linked ? linked : s->q->name;
-	s->is_inside = linked;
+	/* Whatever the networks' domains are: the host's resolver may know all networks' names. */
+	s->is_in_domain = host_names_is_in_domain(s->q->name);
+	s->is_inside = linked || s->is_in_domain;
 	lookup_name_in_client_networks(s);
 	s->is_derived = !s->is_known;
 	if (s->is_derived)
@@ -415,14 +428,60 @@ static enum dns_action respond_to_name_query(struct lookup *s, struct dns_respon
 		return respond_to_host_name(s, resp);
 	if (is_public_dns_record(s) && find_route(s, NULL))
 		return DNS_FORWARD;
-	first = next_dns_answer_rotation(s);
-	if (!s->is_known)
-		resp->packet[3] |= DNS_NXDOMAIN;
-	for (size_t i = 0; i < s->n; i++)
-		if (!dns_response_add_ip(resp, &s->addrs[(first + i) % s->n]))
-			break;
+	add_found_addresses(s, resp);
 
 	return DNS_RESPOND;
+}
+
+/* The domain and NETWORK.heddle.internal exist, as resolvers that minimise queries expect. */
+static void lookup_name_for_host(struct lookup *s)
+{
+	char name[DNS_NAME_SIZE];
+
+	s->is_known = host_names_split(s->q->name, NULL, name) && !*name;
+	for (size_t i = 0; i < s->view->n; i++) {
+		if (!host_names_split(s->q->name, s->view->nets[i].name, name))
+			continue;
+		s->is_known |= !*name;
+		lookup_service_or_container(s, &s->view->nets[i], name);
+	}
+}
+
+/* For a query that dns_parse_query() has rejected with @r.  Return: the length of the response. */
+static size_t respond_to_invalid_query(int r, const uint8_t *packet, uint8_t *ret)
+{
+	struct dns_response resp;
+
+	dns_response_begin(&resp, ret, DNS_UDP_SIZE, packet, NULL,
+			   r == -EINVAL ? DNS_FORMERR : DNS_NOTIMP);
+
+	return dns_response_finish(&resp);
+}
+
+size_t dns_respond_to_host(const struct dns_zone_view *view, bool by_tcp, const uint8_t *packet,
+			   size_t len, uint8_t *ret)
+{
+	static const struct zone_entry host = { .container = "" };
+	struct ip_addr addrs[MAX_ADDRESSES];
+	struct dns_response resp;
+	struct dns_query q;
+	struct lookup s = { .view = view, .client = &host, .q = &q, .addrs = addrs };
+	int r = dns_parse_query(packet, len, &q);
+
+	if (r < 0)
+		return r == -EBADMSG ? 0 : respond_to_invalid_query(r, packet, ret);
+	r = host_names_is_in_domain(q.name) ? DNS_OK : DNS_REFUSED;
+	dns_response_begin(&resp, ret, by_tcp ? DNS_SIZE : q.max_response, packet, &q,
+			   q.edns_version > 0 ? DNS_BADVERS : r);
+	if (r == DNS_OK && q.edns_version == 0) {
+		lookup_name_for_host(&s);
+		s.is_derived = !s.is_known;
+		if (s.is_derived)
+			lookup_name_for_host(&s);
+		add_found_addresses(&s, &resp);
+	}
+
+	return dns_response_finish(&resp);
 }
 
 enum dns_action dns_respond(const struct dns_zone_view *view, const struct dns_client *client,
@@ -453,9 +512,7 @@ enum dns_action dns_respond_and_route(const struct dns_zone_view *view,
 	if (!s.client)
 		return DNS_DROP;
 	if (r < 0) {
-		dns_response_begin(&resp, ret, DNS_UDP_SIZE, packet, NULL,
-				   r == -EINVAL ? DNS_FORMERR : DNS_NOTIMP);
-		*ret_len = dns_response_finish(&resp);
+		*ret_len = respond_to_invalid_query(r, packet, ret);
 		return DNS_RESPOND;
 	}
 	s.q = &q;

@@ -13,7 +13,7 @@
  *	host.docker.internal,
  *	host.containers.internal       forwarded; without an upstream record, this host's address
  *	another name in a network's
- *	domain                         NXDOMAIN
+ *	domain or in heddle.internal   NXDOMAIN
  *	any other name that none of the
  *	client's networks forwards     NXDOMAIN (dns-policy.h)
  *
@@ -86,6 +86,18 @@ enum dns_action dns_respond_and_route(const struct dns_zone_view *view,
 				      const struct dns_client *client, const uint8_t *packet,
 				      size_t len, uint8_t *ret, size_t *ret_len,
 				      struct dns_route *route);
+
+/**
+ * dns_respond_to_host() - respond to a query of the host itself (host-names.h)
+ * @view: any of its networks may be named
+ * @ret: DNS_SIZE bytes
+ *
+ * A name outside heddle.internal gets REFUSED.
+ *
+ * Return: the length of the response; 0 if the packet is not a query.
+ */
+size_t dns_respond_to_host(const struct dns_zone_view *view, bool by_tcp, const uint8_t *packet,
+			   size_t len, uint8_t *ret);
 
 /**
  * dns_query_is_single_label() - whether a query is for a single-label host name, such as "db" or "nas"

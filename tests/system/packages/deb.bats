@@ -158,6 +158,7 @@ in_cluster() {
 	on_machine a heddle doctor
 
 	on_machine a sh -ec 'ip netns pids one | xargs kill; for name in one two three; do heddle detach $name; ip netns delete $name; done'
+	on_machine a heddle install --host-names --write
 	apt_get remove "${PACKAGES[@]}"
 	[[ -z $(on_machine a systemctl list-units --plain --no-legend 'heddle*') ]]
 	no_process

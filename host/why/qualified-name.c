@@ -1,0 +1,97 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* qualified-name - see qualified-name.h */
+#include "host/why/qualified-name.h"
+
+#include <errno.h>
+#include <net/if.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+
+#include "host/why/container-inventory.h"
+#include "host/why/container-state.h"
+#include "host/why/dns.h"
+#include "host/why/service-vip.h"
+#include "host/why/why.h"
+#include "lib/names/host-names.h"
+
+/* Return: the network with the longest name that fits, or NULL.  @name: what precedes it */
+static const struct network *split_name(const struct why *w, const char *whole,
+					char name[DNS_NAME_SIZE])
+{
+	const struct network *found = NULL;
+	char rest[DNS_NAME_SIZE];
+
+	(void)host_names_split(whole, NULL, name);
+	for (const struct network *net = w->store.networks; net < w->store.networks + w->store.n;
+	     net++) {
+		if (!host_names_split(whole, net->name, rest) || !*rest ||
+		    strlen(rest) >= strlen(name))
+			continue;
+		found = net;
+		memcpy(name, rest, sizeof(rest));
+	}
+
+	return found;
+}
+
+/* Return: as why_query_dns_server(). */
+static int query_host_server(const struct why *w)
+{
+	struct ip_addr server;
+	int code;
+
+	/* Without the interface, the query would leave this host. */
+	if (if_nametoindex(HOST_NAMES_LINK) == 0)
+		return -ETIMEDOUT;
+	(void)ip_parse(HOST_NAMES_ADDRESS, &server);
+	code = why_query_dns_port(w->self, &server, HOST_NAMES_PORT, w->host, AF_INET);
+
+	return code == DNS_NXDOMAIN
+		       ? why_query_dns_port(w->self, &server, HOST_NAMES_PORT, w->host, AF_INET6)
+		       : code;
+}
+
+static bool explain_on_host(struct why *w, const char *name, const struct network *net)
+{
+	const struct inventory_item *c;
+	int code;
+
+	if (!net)
+		return why_blame(w, CAUSE_NAME_WITHOUT_NETWORK);
+	code = query_host_server(w);
+	if (code == -ETIMEDOUT)
+		return why_blame(w, CAUSE_NAME_HOST_NAMES_OFF);
+	if (code == DNS_OK)
+		return why_blame(w, CAUSE_NAME_HOST_NAMES_NOT_ASKED);
+	if (!net->dns)
+		return why_blame(w, CAUSE_NAME_NETWORK_HAS_NONE, net->name);
+	c = inventory_find_container(w, name, NULL);
+
+	return (c && diagnose_stopped_container(w, c)) ||
+	       why_blame(w, CAUSE_NAME_NOT_FOR_HOST, name, net->name);
+}
+
+bool diagnose_qualified_name(struct why *w)
+{
+	const struct inventory_item *client;
+	char whole[DNS_NAME_SIZE], name[DNS_NAME_SIZE];
+	const size_t len = strlen(w->host);
+	const struct network *net;
+
+	snprintf(whole, sizeof(whole), "%.*s", (int)(len - (len > 0 && w->host[len - 1] == '.')),
+		 w->host);
+	if (!host_names_is_in_domain(whole))
+		return false;
+	net = split_name(w, whole, name);
+	if (!w->client.is_container)
+		return explain_on_host(w, name, net);
+	client = why_get_client_container(w);
+	if (net && client && !json_object_get(client->networks, net->name))
+		return why_blame(w, CAUSE_NAME_OF_OTHER_NETWORK, net->name);
+	if (!inventory_find_container(w, name, client) && !why_service_exists(w, name))
+		return why_blame(w, CAUSE_NAME_UNKNOWN);
+	snprintf(w->host, sizeof(w->host), "%s", name);
+
+	return false;
+}

@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* qualified-name - why NAME.NETWORK.heddle.internal does not resolve; see why.h */
+#ifndef WHY_QUALIFIED_NAME_H
+#define WHY_QUALIFIED_NAME_H
+
+#include <stdbool.h>
+
+struct why;
+
+/*
+ * w->host does not resolve.  Return: whether a cause is known.  If not, and the client is a
+ * container, w->host may have been shortened to the name of a container or service.
+ */
+bool diagnose_qualified_name(struct why *w);
+
+#endif

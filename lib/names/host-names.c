@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* host-names - see host-names.h */
+#include "lib/names/host-names.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+/* If the first *@len characters of @name end in the labels @suffix, shorten *@len to those before. */
+static bool strip_labels(const char *name, size_t *len, const char *suffix)
+{
+	const size_t n = strlen(suffix);
+
+	if (*len < n || strncasecmp(name + *len - n, suffix, n) != 0 ||
+	    (*len > n && name[*len - n - 1] != '.'))
+		return false;
+	*len -= *len > n ? n + 1 : n;
+
+	return true;
+}
+
+bool host_names_is_in_domain(const char *name)
+{
+	size_t len = strlen(name);
+
+	return strip_labels(name, &len, NETWORK_DOMAIN);
+}
+
+bool host_names_split(const char *name, const char *network, char ret[DNS_NAME_SIZE])
+{
+	size_t len = strlen(name);
+
+	if (!strip_labels(name, &len, NETWORK_DOMAIN) ||
+	    (network && !strip_labels(name, &len, network)))
+		return false;
+	snprintf(ret, DNS_NAME_SIZE, "%.*s", (int)len, name);
+
+	return true;
+}

@@ -146,7 +146,8 @@ Each entry describes the state in which the check passes.
 
 *several-networks*
 	No container has its default route or its published ports on a network that has become internal, while a restart would move them to
-	another of its networks. A note names each container that can bypass an egress list, through a network that has none and is not internal.
+	another of its networks. Ports at a loopback address still work and do not count, nor does what the network's list *none* closes anyway.
+	A note names each container that can bypass an egress list, through a network that has none and is not internal.
 
 *ways*
 	A container on each network with a gateway can send to the outside, over IPv4 and IPv6. If *doctor* can tell which firewall drops its

@@ -9,24 +9,41 @@
 #include "lib/network/allow-options.h"
 #include "lib/network/conflist.h"
 
+/* What @net would let pass if it were not internal.  What its lists close is not lost by that. */
+static struct view_attachment get_access_if_external(const struct network *net,
+						     const struct inventory_endpoint *ep)
+{
+	struct view_attachment a = { .ep = ep, .network = net->name };
+	struct network external = *net;
+
+	external.internal = false;
+	container_view_set_network(&(struct container_view){ .v = &a, .n = 1 }, &external);
+
+	return a;
+}
+
 /* An update moves neither to another network (host/update/cut-off.h). */
 static void check_route_and_ports(struct doctor *d, const struct container_view *view,
-				  const struct view_attachment *a)
+				  const struct network *net, const struct view_attachment *a)
 {
+	const struct view_attachment before = get_access_if_external(net, a->ep);
 	AUTO_FREE char *restart = why_format_restart_command(a->ep);
-	AUTO_FREE char *ports = view_format_ports(a->ports);
+	AUTO_FREE char *ports = view_format_ports(a->outside_ports);
 	const struct view_attachment *next;
 
 	for (enum view_family f = 0; f < VIEW_FAMILIES; f++)
-		if (view->route[f] == a && (next = container_view_find_next_route(view, f)))
+		if (view->route[f] == a && before.egress != VIEW_CLOSED &&
+		    (next = container_view_find_next_route(view, f)))
 			doctor_report(d, CAUSE_ROUTE_ON_INTERNAL, restart, a->ep->name, a->network,
 				      next->label);
-	if (json_array_size(a->ports) > 0 && (next = container_view_find_next_ports(view)))
+	if (json_array_size(a->outside_ports) > 0 && before.ingress != VIEW_CLOSED &&
+	    (next = container_view_find_next_ports(view)))
 		doctor_report(d, CAUSE_PORTS_ON_INTERNAL, restart, a->ep->name, a->network,
 			      next->label, ports);
 }
 
-static void check_attachment(struct doctor *d, const struct inventory_endpoint *ep)
+static void check_attachment(struct doctor *d, const struct network *net,
+			     const struct inventory_endpoint *ep)
 {
 	AUTO(container_view_clear) struct container_view view = { 0 };
 	const struct view_attachment *open, *listed;
@@ -35,7 +52,7 @@ static void check_attachment(struct doctor *d, const struct inventory_endpoint *
 		return;
 	for (const struct view_attachment *a = view.v; a < view.v + view.n; a++)
 		if (a->ep == ep && a->is_internal)
-			check_route_and_ports(d, &view, a);
+			check_route_and_ports(d, &view, net, a);
 	open = container_view_find_list_bypass(&view, &listed);
 	if (open)
 		doctor_report(d, CAUSE_ALLOW_LIST_BYPASS, ep->name, listed->network, open->label);
@@ -60,7 +77,7 @@ int doctor_check_several_networks(struct doctor *d, struct err *)
 
 		for (size_t i = 0; i < n; i++)
 			if (has_list || has_become_internal(net, v[i]))
-				check_attachment(d, v[i]);
+				check_attachment(d, net, v[i]);
 	}
 
 	return 0;

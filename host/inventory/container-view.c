@@ -101,6 +101,39 @@ static bool carries_ports(const struct inventory_endpoint *ep)
 	return !is_standby;
 }
 
+static bool has_ipv4_port(const struct inventory_endpoint *ep)
+{
+	for (size_t i = 0; i < ep->elements.n; i++)
+		if (ep->elements.list[i].set == &ruleset_port4 ||
+		    ep->elements.list[i].set == &ruleset_hostport4)
+			return true;
+
+	return false;
+}
+
+/*
+ * The host reaches even a closed network, so a port at a loopback address stays.  An IPv6-only network
+ * is given the ports at IPv4 addresses too, but does not publish them.
+ */
+static json_t *format_outside_ports(const struct inventory_endpoint *ep)
+{
+	const json_t *portmap = ep->entry ? conflist_find_plugin(ep->entry->conf, "portmap") : NULL;
+	AUTO_JSON json_t *outside = json_array();
+	json_t *port;
+	size_t i;
+
+	json_array_foreach(carries_ports(ep) ? ep->ports : NULL, i, port) {
+		const char *host = json_text(*json_text(port, "hostIP") ? port : portmap, "hostIP");
+		struct ip_addr ip;
+
+		if (ip_parse(host, &ip) < 0 ||
+		    (!ip_is_loopback(&ip) && (ip.family == AF_INET6 || has_ipv4_port(ep))))
+			json_array_append(outside, port);
+	}
+
+	return port_mappings_format(outside);
+}
+
 /*
  * Docker sets only one default route, and a network that was internal at the ADD has set none.  For
  * these a gateway in the result stands for the route.
@@ -132,6 +165,7 @@ static void read_endpoint(const struct store *store, struct view_attachment *a)
 	a->has_dns = ep->entry && cache_entry_has_dns(ep->entry);
 	a->offers_ports = conflist_find_plugin(conf, "portmap");
 	a->ports = port_mappings_format(carries_ports(ep) ? ep->ports : NULL);
+	a->outside_ports = format_outside_ports(ep);
 	for (enum view_family f = 0; f < VIEW_FAMILIES; f++)
 		a->offers_route[f] = has_unused_gateway(ep, families[f]);
 	if (net)
@@ -310,6 +344,7 @@ void container_view_clear(struct container_view *view)
 		free(view->v[i].network);
 		free(view->v[i].label);
 		json_decref(view->v[i].ports);
+		json_decref(view->v[i].outside_ports);
 	}
 	free(view->v);
 	*view = (struct container_view){ 0 };

@@ -52,6 +52,8 @@ struct view_attachment {
 	/* What it would provide if no other attachment did, as after a restart. */
 	bool offers_route[VIEW_FAMILIES], offers_ports;
 	json_t *ports; /* owned; those that it carries now, as port_mappings_format() has them */
+	/* Owned; those of @ports that closing heddle's network takes away.  NULL for other drivers. */
+	json_t *outside_ports;
 };
 
 /* The pointers to attachments point into @v; NULL: none carries that. */

@@ -62,7 +62,7 @@ static void find_loss(struct container_view *view, const struct network *net, st
 	ret->ports = json_array();
 	for (size_t i = 0; i < view->n; i++)
 		if (was_reachable[i] && view->v[i].ingress == VIEW_CLOSED)
-			json_array_extend(ret->ports, view->v[i].ports);
+			json_array_extend(ret->ports, view->v[i].outside_ports);
 	if (json_array_size(ret->ports) > 0)
 		ret->next_ports = container_view_find_next_ports(view);
 }

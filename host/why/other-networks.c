@@ -68,9 +68,9 @@ bool diagnose_port_on_internal_network(struct why *w)
 	    !(next = container_view_find_next_ports(&view)))
 		return false;
 	for (const struct view_attachment *a = view.v; a < view.v + view.n; a++)
-		if (a->ep == ep && a->is_internal && json_array_size(a->ports) > 0) {
+		if (a->ep == ep && a->is_internal && json_array_size(a->outside_ports) > 0) {
 			AUTO_FREE char *restart = why_format_restart_command(ep);
-			AUTO_FREE char *ports = view_format_ports(a->ports);
+			AUTO_FREE char *ports = view_format_ports(a->outside_ports);
 
 			return why_blame(w, CAUSE_PORTS_ON_INTERNAL, restart, ep->name, a->network,
 					 next->label, ports);

@@ -49,6 +49,27 @@ cuts_off() {
 	cuts_off front "it loses its outbound connectivity $stays, and its published port 8080->80/tcp $stays" --internal
 }
 
+@test "doctor fails for a network that has become internal only if the container has lost something by that" {
+	heddle_ok network update --allow-egress none back
+	heddle_attach app front --network back -p 127.0.0.1:8080:80
+	background app socat TCP4-LISTEN:80,fork,reuseaddr SYSTEM:'echo hello'
+	wait_for_server tcp 80 in_ns app
+	cuts_off back '' --internal
+	heddle_ok network update --internal back
+	[[ $(read_from host TCP4:127.0.0.1:8080) == hello ]]
+	heddle_ok doctor
+
+	heddle_ok detach app
+	heddle_ok network update --internal=false back
+	heddle_attach app front --network back -p 127.0.0.1:8080:80 -p 203.0.113.1:8081:80
+	heddle_ok network update --internal back
+	run_heddle doctor --json
+	((status == 1))
+	jq_true 'length == 1 and (.[0].finding | contains("published port 203.0.113.1:8081->80/tcp:"))' <<<"$out"
+	heddle_ok network update --allow-ingress none back
+	heddle_ok doctor
+}
+
 @test "an update tells the families apart, and sees through a container's tunnel" {
 	heddle_ok network create --ipv4=false --ipv6 --subnet fd00:63::/64 six
 	heddle_attach app front --network six

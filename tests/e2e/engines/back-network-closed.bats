@@ -109,3 +109,17 @@ is_healthy() { heddle a doctor; }
 	is_online
 	is_healthy
 }
+
+@test "Podman: doctor does not miss a port at an IPv4 address once an IPv6-only network is internal" {
+	need_podman5
+	podman5_host a
+	podman5_install_driver a
+	heddle a network create --ipv4=false --ipv6 back >/dev/null
+	heddle a network create front >/dev/null
+	podman5 a run --detach --name app --network back --network front -p "$HOST:8080:80" --stop-signal KILL bb >/dev/null
+	PLACE_PIDS["app"]=$(podman5 a inspect -f '{{.State.Pid}}' app)
+	listen app 80
+	holds "$(heddle a network update --json --internal back)" '[.cutOff[].ports[]] == []'
+	is_online
+	holds "$(findings)" 'all(.check != "several-networks")'
+}

@@ -69,6 +69,14 @@ bed_stop() {
 	hosts_teardown
 }
 
+# What heddle-host-names.service does, and --undo.
+host_names_start() {
+	daemon_start a host-names "$PLUGINS/heddle-names" --host
+	wait_for host_names_listens
+}
+host_names_listens() { [[ -n $(on_host a ss -Hltn 'sport = :16') ]]; }
+host_names_stop() { daemon_stop a host-names && heddle a install --host-names --undo; }
+
 pid_of_host() { echo "${HOST_PIDS[$1]}"; }
 
 # run_script HOST SCRIPT: with heddle on PATH

@@ -22,6 +22,7 @@ FAR = {4: "203.0.113.1", 6: "2001:db8:f::1"}  # on the internet: every name belo
 NAMELESS = {4: "203.0.113.2", 6: "2001:db8:f::2"}  # on the internet, without a name
 LAN_NAME = "registry.example.net"
 OWN_NAME_SERVER = "203.0.113.53"  # for dns-servers
+HOST_NAMES_SERVER, HOST_NAMES_PORT = "169.254.53.51", 16
 
 ROUTER_PORT, HOST_PORT = 443, 5432  # TCP
 PUBLISHED_PORT, PRIVATE_PORT = 80, 81  # in each container, TCP and UDP
@@ -29,7 +30,7 @@ PUBLISHED_PORT, PRIVATE_PORT = 80, 81  # in each container, TCP and UDP
 COMMAND_TIMEOUT_S = 600
 
 # What a row could leave in network_state: heddle's interfaces, owner tags, addresses of its subnets, its names, and its port.
-TRACE = re.compile(r"\b(?:h[a-z]-?[0-9a-f]{8,}|h1:[^\"]+|10\.1[2-9]\d\.[\d.]+|fd01:[\w:]+|(?:main|before|next|app|peer|br)\d+|8080)\b")
+TRACE = re.compile(r"\b(?:h[a-z]-?[0-9a-f]{8,}|h1:[^\"]+|10\.1[2-9]\d\.[\d.]+|fd01:[\w:]+|(?:main|before|next|app|peer|br)\d+|8080|hv-host-names)\b")
 
 Result = collections.namedtuple("Result", "status stdout stderr")
 Address = collections.namedtuple("Address", "ip interface mtu has_link_local")

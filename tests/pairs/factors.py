@@ -19,6 +19,7 @@ SCENARIO = {
     "second": (OFF, "bridge", "internal", "macvlan", "dockers"),  # app's other network; dockers is a macvlan of Docker's own driver
     "order": ("last", "first"),  # of that network, on the command line and by name
     "resolver": (OFF, "lan"),  # docker run --dns ROUTER
+    "host_names": (OFF, "yes"),  # the server of `heddle install --host-names` runs
     "event": (OFF, "update", "revert", "roundtrip", "flush", "restart", "connect", "visit", "leave"),  # see scenario.py
 }
 

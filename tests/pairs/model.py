@@ -11,9 +11,9 @@ docs/nftables.md.
 import ipaddress
 import itertools
 
-from bed import FAR, HOST_PORT, LAN_NAME, NAMELESS, OWN_NAME_SERVER, PRIVATE_PORT, ROUTER, ROUTER_PORT, SPARE, UPLINK
+from bed import FAR, HOST_NAMES_PORT, HOST_NAMES_SERVER, HOST_PORT, LAN_NAME, NAMELESS, OWN_NAME_SERVER, PRIVATE_PORT, ROUTER, ROUTER_PORT, SPARE, UPLINK
 from factors import OFF, engines_of
-from probes import Echo, Fact, Lookup
+from probes import Echo, Fact, Lookup, MissingName
 
 BULK, FRAGMENTED = 100_000, 3000  # bytes: many full TCP segments, and a datagram above the MTU
 
@@ -49,7 +49,8 @@ class Model:
             yield f"{who}-families", True, Fact("the list of families", sorted(self.addresses[container]), self.families)
             for family in self.addresses[container].keys() & self.addresses[other].keys():
                 for name, expected, probe in itertools.chain(self.interface(container, family), self.neighbour(container, other, family),
-                                                             self.outbound(container, family), self.inbound(container, family)):
+                                                             self.outbound(container, family), self.inbound(container, family),
+                                                             self.name_on_host(container, family)):
                     yield f"{who}-{name}{family}", expected, probe
         if self.settings["second"] in ("macvlan", "dockers"):
             for family, address in self.app.addresses(self.scenario.second.subnets).items():
@@ -80,6 +81,19 @@ class Model:
         yield "neighbour-name", self.has_dns or None, Lookup(container.netns, container.name_servers(), other.name, address)
         yield "neighbour-tcp", not self.has("icc"), Echo(container.netns, address, PRIVATE_PORT, "tcp", BULK)
         yield "neighbour-udp", not self.has("icc"), Echo(container.netns, address, PRIVATE_PORT, "udp", FRAGMENTED)
+
+    def name_on_host(self, container, family):
+        if not self.has("host_names"):
+            return
+        name, address = f"{container.name}.{self.scenario.first.name}.heddle.internal", self.addresses[container][family].ip
+        # A macvlan network has no zone file.
+        kind = Lookup if self.has_dns else MissingName
+        lookup = kind(self.bed.host, [HOST_NAMES_SERVER], name, address, port=HOST_NAMES_PORT)
+        yield "name-on-host", True, lookup
+        if self.has_dns:
+            yield "by-name-from-host", not self.has_ingress_list or None, Echo(self.bed.host, address, PRIVATE_PORT, lookup=lookup)
+        stranger = self.bed.stranger
+        yield "name-hidden", True, MissingName(stranger.netns, stranger.name_servers(), name, address)
 
     def gets_out(self, container, *lists):
         """The expectation for a destination that these egress lists allow."""

@@ -179,6 +179,7 @@ class Lookup:
     name: str
     address: str
     upstream: set = None  # the only servers that may be asked
+    port: int = 53
 
     def __str__(self):
         return f"{self.name} at {', '.join(self.name_servers) or 'no name server'}"
@@ -189,7 +190,7 @@ class Lookup:
         kind = TYPE_AAAA if ":" in self.address else TYPE_A
         query = struct.pack("!6H", next(numbers) % 65536, 0x100, 1, 0, 0, 0) + labels + struct.pack("!xHH", kind, 1)
         with socket_in(self.netns, family_of(server), socket.SOCK_DGRAM) as sock, contextlib.suppress(OSError):
-            sock.connect((server, 53))
+            sock.connect((server, self.port))
             sock.send(query)
             return await loop.sock_recv(sock, 4096)
         return b""
@@ -210,6 +211,20 @@ class Lookup:
 
     def has_arrived(self):
         return bool(queries[self.name])
+
+
+@dataclasses.dataclass
+class MissingName(Lookup):
+    """Works if the first server responds with NXDOMAIN, and has not forwarded the query."""
+
+    async def attempt(self, timeout):
+        with contextlib.suppress(TimeoutError):
+            response = await asyncio.wait_for(self.ask(self.name_servers[0]), timeout)
+            if self.has_arrived():
+                raise Wrong(f"{self} was forwarded")
+            if response:
+                return None if response[3] & 15 == NXDOMAIN else f"{self}: the response is not NXDOMAIN"
+        return f"{self}: no answer"
 
 
 @dataclasses.dataclass

@@ -112,6 +112,8 @@ class Scenario:
 
     def create_networks(self):
         kind, second = self.row["kind"], self.row["second"]
+        if self.row["host_names"] != OFF:
+            self.shell.call("host_names_start")
         self.first = self.plan_network("main", kind, 0)
         options = self.options(is_live=False) | ({} if self.row["event"] == "update" else self.options(is_live=True))
         self.create_network(self.first, kind, 0, self.flags(options))
@@ -152,6 +154,8 @@ class Scenario:
             result = self.shell.run(network.tool, "a", "network", "rm", network.name)
             if result.status and "create" not in self.problems:
                 self.problems["remove"] = result.stderr.strip()
+        if self.row["host_names"] != OFF:
+            self.shell.call("host_names_stop")
 
     # ---- events -----------------------------------------------------------------------
 

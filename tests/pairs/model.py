@@ -111,7 +111,8 @@ class Model:
     def queries_lan_itself(self, container):
         """`internet` does not include a name server on the LAN.  Otherwise this host forwards the queries."""
         if container.tool != "docker":
-            return not self.has_dns
+            # A second network with DNS gives the container heddle's server, which forwards what either network allows.
+            return not self.has_dns and set(container.name_servers()) <= set(ROUTER.values())
         return container is self.app and self.has("resolver") and not self.has("servers")
 
     def source_address(self, container, family):

@@ -17,6 +17,7 @@
 #include "lib/firewall/fastpath/fastpath-tc.h"
 #include "lib/firewall/ports/route-localnet.h"
 #include "lib/firewall/ruleset/ruleset.h"
+#include "lib/host-access/device.h"
 #include "lib/kernel/forwarding.h"
 #include "lib/kernel/host-settings.h"
 #include "lib/kernel/link.h"
@@ -154,6 +155,7 @@ static int restore_host_settings(const struct store *s, struct err *e)
 	struct err next;
 	int r = remove_bridges(s, e);
 
+	r = err_keep_first(r, e, host_access_remove_all(&next), &next);
 	r = err_keep_first(r, e, host_settings_restore_link(NULL, &next), &next);
 	r = err_keep_first(r, e, host_setting_restore(SETTING_GWBRIDGE_DAD, &next), &next);
 	r = err_keep_first(r, e, detach_all_fastpath_programs(&next), &next);

@@ -32,6 +32,7 @@ removes, in this order:
   *gc* runs CNI GC on these plugins with the list of attachments to keep. This step covers only networks that heddle, Podman or nerdctl created.
 . Bridges whose network no longer exists. A bridge is kept if it has ports, if you have stacked a VLAN or macvlan interface on it, or if
   you named it with com.docker.network.bridge.name.
+. Host access devices (*heddle-macvlan*(8)) whose network no longer exists, and that lead to no container.
 . Container rules that came back from a saved firewall configuration: iptables rules restored by *netfilter-persistent* or
   *iptables-restore*, and firewalld sources saved by *firewall-cmd --runtime-to-permanent*.
 . Kubernetes NetworkPolicy rules, once no network and no running pod uses *heddle-policy*(8).

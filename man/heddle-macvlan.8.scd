@@ -29,7 +29,7 @@ Put containers on the LAN of eth1, with addresses from 10.72.0.100 to 10.72.0.19
 # DESCRIPTION
 
 ADD creates a macvlan interface on the master and moves it into the container as CNI_IFNAME. The container appears on the master's network
-as a separate machine with its own MAC address. The kernel does not pass packets between the container and the host itself.
+as a separate machine with its own MAC address. The kernel does not pass packets between the container and the host itself; see HOST ACCESS.
 
 Other machines on that network may already use an address that IPAM hands out. ADD therefore checks each address against the host's own
 addresses and routes, and sends three ARP probes within 90 ms (RFC 5227). If an address is in use, ADD requests the next one from IPAM. If
@@ -76,6 +76,10 @@ The plugin implements versions 0.1.0 to 1.1.0 of the CNI specification, with ADD
 	host also checks the addresses inside ARP and neighbour discovery messages. DHCP requests are dropped. Requires *ipam*, and cannot be
 	combined with passthru mode or *linkInContainer*. *heddle-users*(8) sets this key for rootless containers.
 
+*hostAccess* (array of an IPv4 address, an IPv6 address, or both)
+	The host's addresses on this network; see HOST ACCESS. They must be in the containers' subnet, and IPAM must not hand them out.
+	Requires bridge mode, and cannot be combined with *linkInContainer* or the dhcp plugin.
+
 *ipam* (object)
 	The IPAM plugin and its configuration; see *heddle-host-local*(8) and *heddle-static*(8).
 	Without this key, or with an empty type, the container gets an interface but no address. The dhcp plugin is called while the interface is
@@ -91,6 +95,20 @@ The plugin implements versions 0.1.0 to 1.1.0 of the CNI specification, with ADD
 
 The plugin installs the routes that IPAM returns, including their _mtu_, _advmss_, _priority_, _table_ and _scope_. A route without a
 gateway uses the first gateway of its address family.
+
+# HOST ACCESS
+
+With *hostAccess*, the network's first ADD gives the host a macvlan of its own on the master, named hv-_ID_ after the network's ID. That ADD
+fails if another machine answers for one of the addresses. Each container's address gets a host route through the device, which DEL and GC
+remove. The master and the host's other routes do not change.
+
+The device has *arp_ignore* 1, *arp_announce* 2 and *accept_ra* 0. The chains hv-_ID_-in and hv-_ID_-forward of the nftables table *inet heddle*
+accept IP packets for its addresses only from the containers' addresses, and forward nothing from or to it. They do not detect a machine that
+forges a container's address. If _net.ipv4.conf.all.arp_ignore_ is above 1, it overrides the device's value, and containers cannot resolve the
+IPv4 address.
+
+*heddle repair* restores all of this. The device stays when the last container leaves. It is deleted by the first repair or update after the key
+is removed, by *heddle network rm*, and by *heddle restore-host*.
 
 # EXIT STATUS
 

@@ -6,7 +6,8 @@
  *	  eth0 ─── macvlan ───── master ─── the master's network
  *
  * The container is connected directly to the master's network.  The kernel passes
- * no packets between it and the host through the master.
+ * no packets between it and the host through the master; the key hostAccess gives
+ * the host a macvlan of its own (lib/host-access/device.h).
  *
  * Source: CNI specification; keys and defaults follow the upstream macvlan
  * plugin 1.9; drivers/net/macvlan.c of the kernel.
@@ -18,6 +19,8 @@
 #include "ipam/delegate.h"
 #include "lib/base/cleanup.h"
 #include "lib/cni/plugin-env.h"
+#include "lib/host-access/device.h"
+#include "lib/host-access/routes.h"
 #include "lib/kernel/nl.h"
 #include "plugins/common/container-only-link.h"
 #include "plugins/common/rootless-macvlan-relay.h"
@@ -29,6 +32,7 @@ struct macvlan {
 	uint32_t mode; /* MACVLAN_MODE_* */
 	uint32_t bc_queue_len;
 	bool pinned;
+	struct host_access access;
 };
 
 static const struct mode {
@@ -76,6 +80,8 @@ static const struct jn_key conf_keys[] = {
 	{ "bcqueuelen", JN_U32, offsetof(struct macvlan, bc_queue_len) },
 	{ "linkInContainer", JN_BOOL, offsetof(struct container_link, master_in_container) },
 	{ "pinned", JN_BOOL, offsetof(struct macvlan, pinned) },
+	{ HOST_ACCESS_KEY, JN_CALL, offsetof(struct macvlan, access),
+	  .call = host_access_parse_key },
 	{ 0 },
 };
 
@@ -103,6 +109,13 @@ static int macvlan_read_conf(struct plugin_call *call, struct err *e)
 		return err_cni(e, CNI_E_CONFIG,
 			       "pinned: the container is restricted to its assigned addresses, so "
 			       "it needs an ipam type other than dhcp");
+	if (host_access_is_enabled(&v->access) &&
+	    (v->mode != MACVLAN_MODE_BRIDGE || v->in.master_in_container || call->ipam_needs_link))
+		return err_cni(e, CNI_E_CONFIG,
+			       HOST_ACCESS_KEY ": it needs the mode bridge, a master on the host, "
+					       "and an ipam type other than dhcp");
+	v->access.network = call->rq->network;
+	v->access.mtu = call->conf->mtu;
 	if (v->pinned) {
 		v->in.kind = "veth";
 		v->in.after_ipam = enable_pinned_forwarding;
@@ -206,10 +219,60 @@ static int roll_back_pinned_macvlan(struct plugin_call *call, struct err *e)
 		       : 0;
 }
 
+/* ---- host access ------------------------------------------------------------ */
+
+/* The master is looked up again: REPAIR has not, and for a pinned macvlan ADD has replaced it. */
+static int ensure_host_access(struct plugin_call *call, struct err *e)
+{
+	struct macvlan *v = call->own;
+	struct link dev;
+	int r;
+
+	if (!host_access_is_enabled(&v->access))
+		return 0;
+	if ((r = container_link_find_master(call, e)) < 0 ||
+	    (r = host_access_ensure(call->host, &v->access, &v->in.master, &dev, e)) < 0 ||
+	    (r = host_access_routes_ensure(call->host, &v->access, &dev, call->rq, call->made, e)) <
+		    0)
+		return err_wrap(e, r, "set up host access");
+
+	return 0;
+}
+
+/* An engine's config may be from before an update, and the container's own network works without. */
+static int check_host_access(struct plugin_call *call, struct err *e)
+{
+	const struct macvlan *v = call->own;
+	struct link dev;
+	int r = 0;
+
+	if (!host_access_is_enabled(&v->access) || !cni_check_is_strict(call->rq))
+		return 0;
+	CNI_CHECK_STEP(r, host_access_check(call->host, &v->access, &dev, e));
+	if (dev.index)
+		CNI_CHECK_STEP(r, host_access_routes_check(call->host, &v->access, &dev, call->rq,
+							   call->made, e));
+
+	return r;
+}
+
+/* ---- DEL, GC, STATUS -------------------------------------------------------- */
+
+/* The routes go whatever the config says: an update may have added hostAccess since the ADD. */
+static int macvlan_release(struct plugin_call *call, struct err *e)
+{
+	struct err next = { 0 };
+	int r = roll_back_pinned_macvlan(call, e);
+
+	return err_keep_first(r, e, host_access_routes_delete(call->rq, &next), &next);
+}
+
 static int macvlan_gc(struct plugin_call *call, struct err *e)
 {
 	struct err next = { 0 };
 	int r = container_link_gc(call, e);
+
+	r = err_keep_first(r, e, host_access_routes_delete(call->rq, &next), &next);
 
 	return err_keep_first(r, e, macvlan_relay_gc(call->rq, &next), &next);
 }
@@ -250,7 +313,7 @@ int main(void)
 		.kind = "macvlan",
 		.read = macvlan_read_conf,
 		.prepare = container_link_find_master,
-		.release = roll_back_pinned_macvlan,
+		.release = macvlan_release,
 		.ready = macvlan_status,
 		.gc = macvlan_gc,
 		.steps =
@@ -258,6 +321,7 @@ int main(void)
 				{ NULL, NULL, delete_mismatched_macvlan },
 				CONTAINER_LINK_STEPS,
 				{ NULL, macvlan_check_mode, repair_pinned_forwarding },
+				{ ensure_host_access, check_host_access, ensure_host_access },
 				{ 0 },
 			},
 	};

@@ -20,6 +20,7 @@
 #include "ipam/lease.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/host-access/device.h"
 #include "lib/names/address-record.h"
 #include "lib/names/lookup-log.h"
 #include "lib/base/file.h"
@@ -207,6 +208,8 @@ int network_remover_remove(const struct network_remover *remover, const struct n
 	else if (*users.stacked)
 		notice_warn("the bridge %s is kept: the interface %s is stacked on it", net->link,
 			    users.stacked);
+	if (strcmp(net->driver, "macvlan") == 0 && (r = host_access_remove(net->name, e)) < 0)
+		return r;
 	if ((r = remove_vlan_parent(&remover->store, net, e)) < 0 ||
 	    (r = remove_empty_lease_dir(net, e)) < 0)
 		return r;

@@ -25,6 +25,8 @@
 #include "lib/firewall/nft/nft.h"
 #include "lib/firewall/coexist/firewalld.h"
 #include "lib/firewall/nft/table-names.h"
+#include "lib/host-access/device.h"
+#include "lib/host-access/routes.h"
 #include "lib/kernel/bridge.h"
 #include "lib/kernel/host-settings.h"
 #include "lib/kernel/link.h"
@@ -403,6 +405,32 @@ static int find_orphaned_bridges(const struct host_paths *env, const struct stor
 	return 0;
 }
 
+/* Those without a network and without a route to a container. */
+static int find_orphaned_host_access_devices(const struct store *store, json_t *gone, struct err *e)
+{
+	AUTO(nl_closep) struct nl *nl = NULL;
+	AUTO(link_list_clear) struct link_list links = { 0 };
+	char name[IFNAMSIZ];
+	int r = nl_open(NETLINK_ROUTE, &nl, e);
+
+	if (r < 0 || (r = link_list_all(nl, &links, e)) < 0)
+		return r;
+	for (const struct link *link = links.list; link < links.list + links.n; link++) {
+		bool used = !is_host_access_device(link);
+
+		for (size_t k = 0; k < store->n && !used; k++) {
+			host_access_format_ifname(store->networks[k].name, name);
+			used = strcmp(name, link->name) == 0;
+		}
+		if (!used && host_access_has_routes(nl, link, NULL) == 0)
+			(void)json_array_append_new(gone,
+						    json_pack("{s:s, s:s}", "kind", "interface",
+							      "name", link->name));
+	}
+
+	return 0;
+}
+
 int gc_find_stale_host_state(const struct host_paths *env, const struct store *store, json_t *gone,
 			     json_t *kept, struct err *e)
 {
@@ -420,6 +448,8 @@ int gc_find_stale_host_state(const struct host_paths *env, const struct store *s
 							    "inet heddle_policy"));
 	if (r >= 0)
 		r = find_stale_firewall_rules(env, store, gone, e);
+	if (r >= 0 && !is_draft_conf_dir(env))
+		r = find_orphaned_host_access_devices(store, gone, e);
 
 	return r < 0 ? r : find_orphaned_bridges(env, store, gone, kept, e);
 }
@@ -444,6 +474,8 @@ int gc_remove_stale_host_state(const struct host_paths *env, json_t *gone, struc
 			r = resolv_file_remove(name, &next);
 		else if (r == 0 && strcmp(kind, "table") == 0)
 			r = remove_network_policy_tables(&next);
+		else if (r == 0 && strcmp(kind, "interface") == 0)
+			r = host_access_remove_device(name, &next);
 		else if (r == 0 && (r = nl_open(NETLINK_ROUTE, &nl, &next)) == 0 &&
 			 (r = link_get(nl, name, &link, &next)) == 0 &&
 			 (r = in_use = bridge_find_users(nl, &link, true, &users, &next)) == 0)

@@ -16,6 +16,7 @@
 #include "host/networks/bridge.h"
 #include "host/networks/conf-dir-without-engine.h"
 #include "host/networks/cluster-network.h"
+#include "host/networks/host-access-option.h"
 #include "host/networks/store.h"
 #include "host/base/paths.h"
 #include "host/base/progress-and-warnings.h"
@@ -614,7 +615,8 @@ static int complete_network_config(const struct host_paths *env, struct network_
 
 	if ((r = network_check_addresses(&n->net, e)) < 0 ||
 	    (r = network_build_conflist(&n->net, leases, e)) < 0 ||
-	    (r = check_new_network_overlap(n, s, e)) < 0)
+	    (r = check_new_network_overlap(n, s, e)) < 0 ||
+	    (r = network_check_host_access(s, NULL, &n->net, e)) < 0)
 		return r;
 
 	return network_check_ipam_ranges(&n->net, e);

@@ -20,6 +20,7 @@
 #include "host/attachments/result-cache.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/cni/del-marker.h"
 #include "lib/cni/owner-tag.h"
@@ -28,6 +29,7 @@
 #include "lib/firewall/nft/nft.h"
 #include "lib/firewall/ruleset/ruleset.h"
 #include "lib/firewall/coexist/firewalld.h"
+#include "lib/host-access/device.h"
 #include "lib/kernel/addr.h"
 #include "lib/kernel/host-settings.h"
 #include "lib/kernel/link.h"
@@ -463,6 +465,16 @@ int drift_watch_open(struct drift_watch **ret, struct err *e)
 
 /* ---- matching drift to attachments ----------------------------------------- */
 
+/* The cached config does not tell whether there is a device: an update may have added it. */
+static bool is_host_access_affected(const struct drift_watch *watch, const char *network)
+{
+	char name[IFNAMSIZ];
+
+	host_access_format_ifname(network, name);
+
+	return is_link_affected_by_drift(watch, name);
+}
+
 bool drift_affects_attachment(const struct drift_watch *watch, const struct cache_entry *entry)
 {
 	const bool publishes = json_array_size(cache_entry_port_mappings(entry)) > 0;
@@ -481,7 +493,9 @@ bool drift_affects_attachment(const struct drift_watch *watch, const struct cach
 	json_array_foreach(json_object_get(entry->conf, "plugins"), i, plugin) {
 		const char *master = json_string_value(json_object_get(plugin, "master"));
 
-		if (master && is_link_affected_by_drift(watch, master))
+		if ((master && is_link_affected_by_drift(watch, master)) ||
+		    (strcmp(json_text(plugin, "type"), "macvlan") == 0 &&
+		     is_host_access_affected(watch, entry->network)))
 			return true;
 	}
 	json_array_foreach(json_object_get(entry->result, "interfaces"), i, iface) {

@@ -15,6 +15,8 @@
 #include "host/attachments/result-cache.h"
 #include "host/base/paths.h"
 #include "host/networks/cluster-network.h"
+#include "host/networks/conf-dir-without-engine.h"
+#include "host/networks/host-access-option.h"
 #include "host/networks/store.h"
 #include "host/repair/forbidden-connections.h"
 #include "host/repair/name-addresses.h"
@@ -414,6 +416,32 @@ static int remove_unused_lists(const struct network *net, struct err *e)
 	return allow_bridge_remove(net->name, net->link, e);
 }
 
+/* The plugin only adds a host access device, and does not run for a network without containers. */
+static int remove_outdated_host_access(const struct network_run *run, bool is_changed,
+				       struct err *e)
+{
+	const struct host_access wanted = network_get_host_access(run->net);
+	AUTO(nl_closep) struct nl *nl = NULL;
+	int r;
+
+	if (strcmp(run->net->driver, "macvlan") != 0 ||
+	    draft_network_is_shadowed(run->env, run->net))
+		return 0;
+	if ((r = nl_open(NETLINK_ROUTE, &nl, e)) < 0 ||
+	    (r = host_access_is_outdated(nl, &wanted, e)) < 0)
+		return r;
+	if (r > 0)
+		reconcile_add_network_row(run->report->repaired, run->net, "network",
+					  "its host access device has an address that is no longer "
+					  "configured");
+	/* A device vanishes with its parent, but its filter does not. */
+	if (run->report->how == REPAIR_DRY_RUN ||
+	    (r == 0 && (!is_changed || host_access_is_enabled(&wanted))))
+		return 0;
+
+	return host_access_remove(run->net->name, e);
+}
+
 static void refill_name_sets(const struct network_run *run)
 {
 	struct err why = { 0 };
@@ -461,6 +489,8 @@ static int apply_network_file(struct network_run *run, enum repair_attachments w
 	if (is_changed && former && !json_equal(former, run->net->conf))
 		r = applied_config_validate(run->env, run->net, e);
 	if (r < 0 || ((is_changed || must_judge) && (r = record_intent(run, must_judge, e)) < 0))
+		return r;
+	if ((r = remove_outdated_host_access(run, is_changed, e)) < 0)
 		return r;
 	if (is_changed || must_judge)
 		judged = list_attachments_with_other_restrictions(run);

@@ -14,6 +14,7 @@
 #include "host/base/progress-and-warnings.h"
 #include "host/networks/container-references.h"
 #include "host/networks/docker-id-map.h"
+#include "host/networks/host-access-option.h"
 #include "host/networks/store.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
@@ -303,6 +304,8 @@ int update_check_host(const struct host_paths *env, const struct store *s,
 
 	if (r == 0)
 		r = check_ranges_unshared(s, old, new, e);
+	if (r == 0)
+		r = network_check_host_access(s, old, new, e);
 	if (r == 0 && ((new->internal && !old->internal) || starts_enforcing_list(old, new)))
 		r = check_gwbridge_unused(env, old, e);
 	if (r == 0 && old->internal && !new->internal)

@@ -230,6 +230,24 @@ CAUSE(MACVLAN_TARGET, NULL,
 CAUSE(MACVLAN_NO_ROUTE, NULL, "{server} is on a macvlan of {1}, and this host has no route to it via heddle-shim",
       "ip route add {ip} dev heddle-shim")
 
+/* ---- macvlan-host-access.c: this host and heddle's macvlan networks --------------------------------------------------------- */
+
+CAUSE(HOST_ACCESS_OFF_CLIENT, NULL,
+      "{client} is on a macvlan of {1}, and cannot reach its own host; with the option host-access, it reaches the host at an unused "
+      "address of the LAN, such as {4}",
+      "heddle network update -o host-access={3} {2}")
+CAUSE(HOST_ACCESS_OFF_SERVER, NULL,
+      "{server} is on a macvlan of {1}, and this host reaches it only with the option host-access, which takes an unused address of the "
+      "LAN and also lets the network's containers reach this host",
+      "heddle network update -o host-access={3} {2}")
+CAUSE(HOST_ACCESS_OTHER_ADDRESS, NULL, "{client} is on the macvlan network {1}, whose containers reach this host only at {2}",
+      "Connect to {2} instead.")
+CAUSE(HOST_ACCESS_NO_ROUTE, NULL, "the network {1} has the option host-access, but this host's route to {server} is missing",
+      "heddle repair")
+CAUSE(HOST_ACCESS_NOT_FORWARDED, NULL,
+      "{server} is on the macvlan network {1}, whose option host-access is only for this host itself, not for {client}",
+      "Connect both containers to one network.")
+
 /* ---- target-listeners.c: the program that should answer --------------------------------------------------------------------- */
 
 CAUSE(PAUSED, NULL, "{server} is paused: its programs do not run", "Resume it with its engine, or send its processes SIGCONT.")

@@ -13,6 +13,7 @@
 #include "host/why/address-owner.h"
 #include "host/why/causes.h"
 #include "host/why/host-port.h"
+#include "host/why/macvlan-host-access.h"
 #include "host/why/probe-result.h"
 #include "host/why/probe.h"
 #include "host/why/service-vip.h"
@@ -376,7 +377,8 @@ static bool diagnose_macvlan_to_host(struct why *w)
 	       link_get_by_index(nl, link.peer, &parent, NULL) == 0 &&
 	       netns_run_inside(w->client.netns, lookup_source_address,
 				&(struct source_lookup){ &w->ip, &own }, NULL) > 0 &&
-	       why_blame(w, CAUSE_MACVLAN_OF_HOST, parent.name, cause_arg_ip(&own));
+	       (diagnose_host_access_from_container(w, &link, parent.name) ||
+		why_blame(w, CAUSE_MACVLAN_OF_HOST, parent.name, cause_arg_ip(&own)));
 }
 
 /* The interface of the server that has the address which is asked for. */
@@ -411,14 +413,21 @@ static bool diagnose_host_to_macvlan(struct why *w)
 	struct link link, parent;
 	struct ip_addr own;
 
-	return find_server_interface(w, &link) && strcmp(link.kind, "macvlan") == 0 &&
-	       is_routed_by_host(w) && nl_open(NETLINK_ROUTE, &nl, NULL) == 0 &&
-	       route_find_connected_link(nl, &w->ip, NULL) == link.peer &&
-	       link_get_by_index(nl, link.peer, &parent, NULL) == 0 &&
-	       why_find_source_address(&w->ip, 9, &own, NULL) == 0 &&
-	       (if_nametoindex("heddle-shim")
-			? why_blame(w, CAUSE_MACVLAN_NO_ROUTE, parent.name)
-			: why_blame(w, CAUSE_MACVLAN_TARGET, parent.name, cause_arg_ip(&own)));
+	if (!find_server_interface(w, &link) || strcmp(link.kind, "macvlan") != 0 ||
+	    !is_routed_by_host(w))
+		return false;
+	if (diagnose_host_access_forwarding(w, &link))
+		return true;
+	if (nl_open(NETLINK_ROUTE, &nl, NULL) < 0 ||
+	    route_find_connected_link(nl, &w->ip, NULL) != link.peer ||
+	    link_get_by_index(nl, link.peer, &parent, NULL) < 0 ||
+	    why_find_source_address(&w->ip, 9, &own, NULL) != 0)
+		return false;
+	if (if_nametoindex("heddle-shim"))
+		return why_blame(w, CAUSE_MACVLAN_NO_ROUTE, parent.name);
+
+	return diagnose_host_access_to_container(w, &link, parent.name) ||
+	       why_blame(w, CAUSE_MACVLAN_TARGET, parent.name, cause_arg_ip(&own));
 }
 
 /* ---- the step ------------------------------------------------------------------------------------------------ */

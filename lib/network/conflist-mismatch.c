@@ -11,6 +11,7 @@
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/strlist.h"
+#include "lib/base/text.h"
 #include "lib/network/allow-options.h"
 #include "lib/network/conflist-patch.h"
 #include "lib/network/conflist.h"
@@ -170,6 +171,18 @@ static char *read_routed_exemptions(const struct half *h, const char *key)
 	return text;
 }
 
+static char *read_addresses(const struct half *h, const char *key)
+{
+	char text[2 * IP_STRLEN] = "";
+	const json_t *item;
+	size_t i;
+
+	json_array_foreach(get_key(h, key), i, item)
+		text_append(text, sizeof(text), ",", "%s", json_string_value(item) ?: "?");
+
+	return *text ? xstrdup(text) : NULL;
+}
+
 static enum allow_direction get_direction(const char *key)
 {
 	return strcmp(get_key_name(key), "egress") == 0 ? ALLOW_EGRESS : ALLOW_INGRESS;
@@ -315,6 +328,7 @@ static const struct mismatch_rule rules[] = {
 	{ "relay", { "portmap.relay", "portmap.relayLenient" }, read_relay,
 	  .order = " off auto lenient force " },
 	{ "dns-servers", { "dnsServers" }, read_dns_servers },
+	{ "host-access", { "hostAccess" }, read_addresses },
 	{ "fastpath", { "firewall.fastpath" }, read_bool },
 	{ "ingress_rate", { "bandwidth.ingressRate", "bandwidth.ingressBurst" }, read_rate,
 	  .is_looser = has_higher_rate },

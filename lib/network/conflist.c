@@ -259,6 +259,43 @@ static json_t *format_bridge_plugin(const struct network *net, const struct driv
 	return plugin;
 }
 
+static bool is_aux_address(const struct network *net, const struct ip_addr *ip)
+{
+	const struct network_subnet *s = network_find_subnet(net, ip);
+
+	for (size_t i = 0; s && i < s->n_aux; i++)
+		if (ip_equal(&s->aux[i].addr, ip))
+			return true;
+
+	return false;
+}
+
+/* Adds the key hostAccess, and keeps its addresses from IPAM. */
+static void set_host_access(json_t *plugin, const struct network *net,
+			    const struct driver_options *o)
+{
+	const json_t *sets = json_object_get(json_object_get(plugin, "ipam"), "ranges");
+	AUTO_JSON json_t *addrs = json_array();
+
+	for (size_t f = 0; f < ARRAY_SIZE(o->host_access); f++) {
+		/* The family has one subnet, and IPv4's range set comes first. */
+		const size_t set = f > 0 && network_count_subnets(net, AF_INET) > 0;
+		json_t *range = json_array_get(json_array_get(sets, set), 0);
+
+		if (!ip_is_set(&o->host_access[f]))
+			continue;
+		json_array_append_new(addrs, ip_json(&o->host_access[f]));
+		if (is_aux_address(net, &o->host_access[f]))
+			continue;
+		if (!json_object_get(range, "exclude"))
+			json_object_set_new(range, "exclude", json_array());
+		json_array_append_new(json_object_get(range, "exclude"),
+				      ip_json(&o->host_access[f]));
+	}
+	if (json_array_size(addrs) > 0)
+		json_object_set(plugin, "hostAccess", addrs);
+}
+
 static json_t *format_macvlan_plugin(const struct network *net, const struct driver_options *o,
 				     const char *leases)
 {
@@ -267,8 +304,10 @@ static json_t *format_macvlan_plugin(const struct network *net, const struct dri
 				   format_ipam_config(net, leases), "master", o->parent, "mode",
 				   o->mode);
 
-	if (plugin)
-		set_json_int_if_nonzero(plugin, "mtu", o->mtu);
+	if (!plugin)
+		return NULL;
+	set_json_int_if_nonzero(plugin, "mtu", o->mtu);
+	set_host_access(plugin, net, o);
 
 	return plugin;
 }

@@ -12,6 +12,7 @@
 #include "lib/cni/cni.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
+#include "lib/network/driver-options.h"
 #include "lib/network/network.h"
 
 /* ---- names --------------------------------------------------------------- */
@@ -190,6 +191,49 @@ static int validate_aux_address(const struct network_subnet *s, size_t i, struct
 		       aux->name, ip_str(&aux->addr, text));
 }
 
+/* Return: why @ip cannot be the host's address on the macvlan network @net, or NULL if it can. */
+static const char *get_unusable_host_access_reason(const struct network *net,
+						   const struct ip_addr *ip)
+{
+	const struct network_subnet *s = network_find_subnet(net, ip);
+
+	if (network_has_dhcp(net))
+		return "the network gets its addresses by DHCP; create it with --subnet";
+	if (!s)
+		return "it is not in a subnet of the network";
+	if (network_count_subnets(net, ip->family) > 1)
+		return "the network has several subnets of that family, and the containers of the "
+		       "others could not reach it";
+	if (is_network_or_broadcast(s, ip))
+		return "the subnet's network and broadcast addresses are reserved";
+
+	return ip_equal(ip, &s->gateway) ? "it is the gateway; choose an unused address" : NULL;
+}
+
+static int validate_host_access(const struct network *net, struct err *e)
+{
+	struct driver_options o;
+	char text[IP_STRLEN];
+
+	/* Callers report invalid options themselves. */
+	if (driver_options_parse(net, &o, NULL) < 0)
+		return 0;
+	for (const struct ip_addr *ip = o.host_access; ip < o.host_access + 2; ip++) {
+		const char *why = ip_is_set(ip) ? get_unusable_host_access_reason(net, ip) : NULL;
+
+		if (why)
+			return err_msg(e, EINVAL, "invalid host-access address %s: %s",
+				       ip_str(ip, text), why);
+		if (ip_is_set(ip) && o.mode && strcmp(o.mode, "bridge") != 0)
+			return err_msg(e, EINVAL,
+				       "host-access needs macvlan_mode=bridge: in mode %s the "
+				       "kernel passes no packets between the macvlans of a parent",
+				       o.mode);
+	}
+
+	return 0;
+}
+
 int network_check_addresses(const struct network *net, struct err *e)
 {
 	char text[IP_STRLEN];
@@ -207,7 +251,7 @@ int network_check_addresses(const struct network *net, struct err *e)
 			r = validate_aux_address(s, k, e);
 	}
 
-	return r;
+	return r < 0 ? r : validate_host_access(net, e);
 }
 
 bool network_can_share_subnet(const struct network *net, const struct network_subnet *s,

@@ -18,6 +18,7 @@ OTHER_LAN = {4: "10.98.0.0/24", 6: "fd00:98::/64"}
 UPLINK = {4: "10.99.0.1", 6: "fd00:99::1"}  # host a
 SPARE = {4: "10.99.0.12", 6: "fd00:99::12"}  # host a's second address
 ROUTER = {4: "10.99.0.3", 6: "fd00:99::3"}  # also the hosts' name server, and LAN_NAME
+HOST_ACCESS = {4: "10.99.0.13", 6: "fd00:99::13"}  # host a's on a macvlan network with host-access
 FAR = {4: "203.0.113.1", 6: "2001:db8:f::1"}  # on the internet: every name below example.com and example.org
 NAMELESS = {4: "203.0.113.2", 6: "2001:db8:f::2"}  # on the internet, without a name
 LAN_NAME = "registry.example.net"

@@ -51,6 +51,7 @@ OPTIONS = {
     "servers": Option(ROUTED, {"yes": "-o dns-servers={name_server}"}, is_live=True),
     "fastpath": Option(ROUTED, {"yes": "-o fastpath=true", "force": "-o fastpath=force"}, is_live=True),
     "relay": Option(ROUTED, {"off": "-o relay=off", "force": "-o relay=force"}, is_live=True),
+    "access": Option(("macvlan",), {"yes": "-o host-access={access}"}, is_live=True),
     "dns": Option(ROUTED, {"no": "--disable-dns"}),
     "isolate": Option(BRIDGE, {"no": "-o isolate=false", "strict": "-o isolate=strict"}),
     "ports": Option(BRIDGE, {"heddle": "-o ports=heddle"}),

@@ -11,7 +11,8 @@ docs/nftables.md.
 import ipaddress
 import itertools
 
-from bed import FAR, HOST_NAMES_PORT, HOST_NAMES_SERVER, HOST_PORT, LAN_NAME, NAMELESS, OWN_NAME_SERVER, PRIVATE_PORT, ROUTER, ROUTER_PORT, SPARE, UPLINK
+from bed import (FAR, HOST_ACCESS, HOST_NAMES_PORT, HOST_NAMES_SERVER, HOST_PORT, LAN_NAME, NAMELESS, OWN_NAME_SERVER,
+                 PRIVATE_PORT, ROUTER, ROUTER_PORT, SPARE, UPLINK)
 from factors import OFF, engines_of
 from probes import Echo, Fact, Lookup, MissingName
 
@@ -152,6 +153,14 @@ class Model:
         if container.host == "a" and not (self.is_macvlan or self.is_internal or self.has_other_way_out(container)):
             yield "host", self.egress == OFF, Echo(netns, UPLINK[family], HOST_PORT)
 
+    def host_access(self, container, family):
+        address, is_on = self.addresses[container][family].ip, self.has("access")
+        yield "from-host-tcp", is_on, Echo(self.bed.host, address, PRIVATE_PORT, "tcp", BULK)
+        if is_on:
+            yield "from-host-udp", True, Echo(self.bed.host, address, PRIVATE_PORT, "udp", FRAGMENTED)
+            yield "to-host", True, Echo(container.netns, HOST_ACCESS[family], HOST_PORT, seen_as=address)
+            yield "lan-to-host", False, Echo(self.bed.router, HOST_ACCESS[family], HOST_PORT)
+
     def inbound(self, container, family):
         """Connections to an unpublished port."""
         address = self.addresses[container][family].ip
@@ -166,6 +175,9 @@ class Model:
         else:
             from_far = self.is_macvlan
         yield "from-far", from_far, Echo(self.bed.router, address, PRIVATE_PORT, source=FAR[family])
+
+        if self.is_macvlan:
+            yield from self.host_access(container, family)
 
         if self.is_macvlan or is_unprotected:
             from_stranger = None

@@ -14,7 +14,7 @@ import time
 
 import model
 import probes
-from bed import CONTAINERS, LAN, OTHER_LAN, OWN_NAME_SERVER, PUBLISHED_PORT, ROUTER, SPARE, CommandFailed, Namespace
+from bed import CONTAINERS, HOST_ACCESS, LAN, OTHER_LAN, OWN_NAME_SERVER, PUBLISHED_PORT, ROUTER, SPARE, CommandFailed, Namespace
 from factors import OFF, OPTIONS, why_unsupported
 
 FAMILIES = {"v4": [4], "dual": [4, 6], "v6": [6]}
@@ -104,7 +104,7 @@ class Scenario:
         """Returns the words for these values of options."""
         family = self.families[0]
         fields = {"family": family, "spare": SPARE[family], "lan": ",".join(LAN.values()), "name_server": OWN_NAME_SERVER,
-                  "range": self.first.range, "number": self.number}
+                  "range": self.first.range, "number": self.number, "access": ",".join(HOST_ACCESS[each] for each in self.families)}
         return [word for name, value in options.items() for word in OPTIONS[name].flags[value].format(**fields).split()]
 
     def options(self, is_live):

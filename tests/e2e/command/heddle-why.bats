@@ -498,7 +498,8 @@ has_two_connections() { [[ $(in_ns a ss -Htn dport = 80 | wc -l) == 2 ]]; }
 
 @test "networks that keep containers from each other, or from this host" {
 	run_heddle network create --subnet 10.3.0.0/24 --opt com.docker.network.bridge.enable_icc=false apart
-	run_heddle network create --driver macvlan --opt parent=up0 --subnet 192.0.2.0/24 --gateway 192.0.2.1 lan
+	# With two subnets the network cannot have the option host-access, which macvlan-host-access.bats tests.
+	run_heddle network create --driver macvlan --opt parent=up0 --subnet 192.0.2.0/24 --gateway 192.0.2.1 --subnet 10.4.0.0/24 lan
 	join d apart
 	join e apart
 	join m lan --ip 192.0.2.50

@@ -82,6 +82,8 @@ static void each_option_is_accepted_under_all_its_aliases(void **state)
 			    "lan");
 	assert_string_equal(parse_option("macvlan", "macvlan_mode", "vepa").mode, "vepa");
 	assert_string_equal(parse_option("macvlan", "mode", "private").mode, "private");
+	assert_int_equal(
+		parse_option("macvlan", "host-access", "fd00::9,10.0.0.9").host_access[0].b[0], 10);
 	assert_int_equal(parse_option("overlay", mtu[0], "1400").mtu, 1400);
 	assert_int_equal(
 		parse_option("overlay", "com.docker.network.driver.overlay.vxlanid_list", "7").vni,
@@ -122,6 +124,8 @@ static void an_invalid_option_is_refused_with_dockers_message(void **state)
 		{ "bridge", "icc", "yes", "failed to parse icc value: yes (" },
 		{ "bridge", "com.docker.network.bridge.name", "a-name-too-long0", "a-name-too-l" },
 		{ "bridge", "com.docker.network.bridge.name", "a/b", "a/b" },
+		{ "macvlan", "host-access", "", "must be an unused IPv4 address" },
+		{ "macvlan", "host-access", "10.0.0.1,10.0.0.2", "or both with a comma" },
 		{ "macvlan", "mode", "l2", "failed to parse mode value: l2 (" },
 		{ "bridge", "com.docker.network.bridge.gateway_mode_ipv4", "x",
 		  "unknown gateway mode x" },
@@ -173,7 +177,7 @@ static void the_error_for_an_unknown_option_lists_the_known_ones(void **state)
 	assert_int_equal(driver_options_parse(&net, &o, &err), -EINVAL);
 	assert_string_equal(err.details, "its options are com.docker.network.driver.mtu, mtu, "
 					 "com.docker.network.container_iface_prefix, parent, "
-					 "macvlan_mode, mode, list_exposed");
+					 "macvlan_mode, mode, host-access, list_exposed");
 }
 
 static void dockerds_driver_has_options_of_its_own(void **state)

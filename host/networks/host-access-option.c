@@ -1,0 +1,185 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* host-access-option - see host-access-option.h */
+#include "host/networks/host-access-option.h"
+
+#include <errno.h>
+#include <linux/rtnetlink.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "host/networks/store.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/json-reader.h"
+#include "lib/base/memory.h"
+#include "lib/kernel/host-settings.h"
+#include "lib/kernel/link.h"
+#include "lib/kernel/nl.h"
+#include "lib/kernel/route.h"
+#include "lib/network/conflist.h"
+#include "lib/network/driver-options.h"
+#include "lib/network/network.h"
+
+#define SUGGESTION_TRIES 256
+
+struct host_access network_get_host_access(const struct network *net)
+{
+	const struct jnode key = jn_root(
+		json_object_get(conflist_find_plugin(net->conf, "macvlan"), HOST_ACCESS_KEY));
+	struct host_access a = { .network = net->name };
+
+	return key.json && host_access_parse_key(&key, &a, NULL) == 0
+		       ? a
+		       : (struct host_access){ .network = net->name };
+}
+
+/* A lease also covers a container that does not answer ARP, such as one that is starting. */
+static bool has_lease(const struct network *net, const struct ip_addr *ip)
+{
+	char text[IP_STRLEN];
+	AUTO_FREE char *path =
+		xasprintf("%s/%s/%s", network_get_lease_dir(net), net->name, ip_str(ip, text));
+
+	return access(path, F_OK) == 0;
+}
+
+/* Networks that share a subnet each have a range, and a device may not exist yet. */
+static int check_unused_by_networks(const struct store *s, const struct network *net,
+				    const struct ip_addr *ip, struct err *e)
+{
+	char text[IP_STRLEN];
+
+	for (const struct network *other = s->networks; other < s->networks + s->n; other++) {
+		const struct network_subnet *subnet = network_find_subnet(other, ip);
+		const struct host_access theirs = network_get_host_access(other);
+		const bool is_other = strcmp(other->name, net->name) != 0;
+		const char *role = NULL;
+
+		if (!subnet || other->config_only)
+			continue;
+		if (has_lease(other, ip))
+			role = "leased to a container";
+		else if (is_other && ip_equal(&theirs.addrs[ip->family == AF_INET6], ip))
+			role = "the host access address";
+		else if (is_other && ip_is_set(&subnet->range.addr) &&
+			 ip_net_contains(&subnet->range, ip))
+			role = "in the ip-range";
+		if (role)
+			return err_msg(e, EADDRINUSE,
+				       "%s is %s of network %s: choose an unused address",
+				       ip_str(ip, text), role, other->name);
+	}
+
+	return 0;
+}
+
+/* @ret: stays as it is for a VLAN that the first ADD creates, and without a default route. */
+static int find_parent(struct nl *nl, const char *name, const struct route_list *routes,
+		       struct link *ret, struct err *e)
+{
+	if (name)
+		return link_find(nl, name, ret, e);
+	/* The plugin's choice.  The kernel dumps IPv4 first, and in the order of the metrics. */
+	for (const struct route *route = routes->list; route < routes->list + routes->n; route++)
+		if (route->dst.len == 0 && route->table == RT_TABLE_MAIN && route->index)
+			return link_get_by_index(nl, route->index, ret, e);
+
+	return 0;
+}
+
+static bool routes_into_network(const struct route *route, const struct network *net)
+{
+	for (size_t i = 0; route->dst.len > 0 && i < net->n_subnets; i++)
+		if (ip_net_overlaps(&route->dst, &net->subnets[i].subnet))
+			return true;
+
+	return false;
+}
+
+/* Its routes would compete with the device's, and the filter would then drop the containers' packets. */
+static int refuse_users_shim(struct nl *nl, const struct network *net, const struct link *parent,
+			     const struct route_list *routes, struct err *e)
+{
+	struct link link;
+
+	for (const struct route *route = routes->list; route < routes->list + routes->n; route++)
+		if (route->index && routes_into_network(route, net) &&
+		    link_get_by_index(nl, route->index, &link, NULL) == 0 &&
+		    strcmp(link.kind, "macvlan") == 0 && link.peer == parent->index &&
+		    link.peer_netns_id < 0 && !is_heddle_ifname(link.name))
+			return err_msg(e, EEXIST,
+				       "this host already reaches the subnet through %s, a macvlan "
+				       "on %s that heddle did not create: keep using it, or remove "
+				       "it first with `ip link delete %s`",
+				       link.name, parent->name, link.name);
+
+	return 0;
+}
+
+static int check_against_host(const struct store *s, const struct network *net,
+			      const struct driver_options *o, struct err *e)
+{
+	const struct host_access a = { net->name, { o->host_access[0], o->host_access[1] } };
+	AUTO(route_list_clear) struct route_list routes = { 0 };
+	AUTO(nl_closep) struct nl *nl = NULL;
+	struct link parent = { 0 };
+	int r = 0;
+
+	for (size_t f = 0; r == 0 && f < ARRAY_SIZE(a.addrs); f++)
+		if (ip_is_set(&a.addrs[f]))
+			r = check_unused_by_networks(s, net, &a.addrs[f], e);
+	if (r < 0 || (r = nl_open(NETLINK_ROUTE, &nl, e)) < 0 ||
+	    (r = route_list_all(nl, 0, &routes, e)) < 0 ||
+	    (r = find_parent(nl, o->parent, &routes, &parent, e)) < 0 ||
+	    (r = refuse_users_shim(nl, net, &parent, &routes, e)) < 0)
+		return r;
+
+	return host_access_validate(nl, &a, &parent, e);
+}
+
+int network_check_host_access(const struct store *s, const struct network *old,
+			      const struct network *net, struct err *e)
+{
+	const struct host_access was = old ? network_get_host_access(old)
+					   : (struct host_access){ 0 };
+	struct driver_options o;
+	int r = driver_options_parse(net, &o, e);
+
+	if (r < 0 || (!ip_is_set(&o.host_access[0]) && !ip_is_set(&o.host_access[1])) ||
+	    (ip_equal(&o.host_access[0], &was.addrs[0]) &&
+	     ip_equal(&o.host_access[1], &was.addrs[1])))
+		return r;
+	r = check_against_host(s, net, &o, e);
+
+	return r < 0 ? err_wrap(e, r, "cannot enable host-access for network %s", net->name) : 0;
+}
+
+static bool is_reserved(const struct network_subnet *subnet, const struct ip_addr *ip)
+{
+	for (size_t i = 0; i < subnet->n_aux; i++)
+		if (ip_equal(&subnet->aux[i].addr, ip))
+			return true;
+
+	return ip_equal(&subnet->gateway, ip) || ip_net_is_network(&subnet->subnet, ip) ||
+	       ip_net_is_broadcast(&subnet->subnet, ip);
+}
+
+struct ip_addr network_suggest_host_access(const struct store *s, const struct network *net,
+					   const struct network_subnet *subnet)
+{
+	const struct ip_net *range = ip_is_set(&subnet->range.addr) ? &subnet->range
+								    : &subnet->subnet;
+	AUTO(nl_closep) struct nl *nl = NULL;
+	struct ip_addr ip = ip_net_last(range);
+
+	if (nl_open(NETLINK_ROUTE, &nl, NULL) < 0)
+		return (struct ip_addr){ 0 };
+	for (int i = 0; i < SUGGESTION_TRIES && ip_net_contains(range, &ip); i++) {
+		if (!is_reserved(subnet, &ip) && check_unused_by_networks(s, net, &ip, NULL) == 0 &&
+		    route_is_local_address(nl, &ip, NULL) == 0)
+			return ip;
+		(void)ip_prev(&ip);
+	}
+
+	return (struct ip_addr){ 0 };
+}

@@ -1,0 +1,99 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* macvlan-host-access - see macvlan-host-access.h */
+#include "host/why/macvlan-host-access.h"
+
+#include <linux/if_link.h>
+#include <string.h>
+
+#include "host/networks/host-access-option.h"
+#include "host/why/why.h"
+#include "lib/base/text.h"
+#include "lib/cni/owner-tag.h"
+#include "lib/kernel/link.h"
+#include "lib/network/network.h"
+
+#define VALUE_SIZE (2 * IP_STRLEN)
+
+/* Return: the network of a container's @link, if it can have the option for the target; or NULL. */
+static const struct network *find_eligible_network(const struct why *w, const struct link *link)
+{
+	const struct store *s = &w->store;
+	struct owner owner;
+
+	for (const struct network *net = s->networks; net < s->networks + s->n; net++) {
+		owner_init_network(&owner, net->name);
+		if (owner_tag_matches_network(&owner, link->alias, strlen(link->alias)))
+			return net->origin == NETWORK_OURS && net->scope == NETWORK_LOCAL &&
+					       link->macvlan_mode == MACVLAN_MODE_BRIDGE &&
+					       network_count_subnets(net, w->ip.family) == 1 &&
+					       network_find_subnet(net, &w->ip)
+				       ? net
+				       : NULL;
+	}
+
+	return NULL;
+}
+
+static struct ip_addr get_configured_address(const struct why *w, const struct network *net)
+{
+	return network_get_host_access(net).addrs[w->ip.family == AF_INET6];
+}
+
+/* The option's value keeps the other family's address.  Return: the added one; unset if none is free. */
+static struct ip_addr suggest_option(const struct why *w, const struct network *net,
+				     char value[VALUE_SIZE])
+{
+	const struct ip_addr added =
+		network_suggest_host_access(&w->store, net, network_find_subnet(net, &w->ip));
+	struct host_access a = network_get_host_access(net);
+
+	a.addrs[w->ip.family == AF_INET6] = added;
+	*value = '\0';
+	for (size_t f = 0; f < 2; f++)
+		if (ip_is_set(&a.addrs[f]))
+			text_append(value, VALUE_SIZE, ",", "%s", cause_arg_ip(&a.addrs[f]));
+
+	return added;
+}
+
+bool diagnose_host_access_from_container(struct why *w, const struct link *link, const char *parent)
+{
+	const struct network *net = find_eligible_network(w, link);
+	char value[VALUE_SIZE];
+	struct ip_addr ip;
+
+	if (!net)
+		return false;
+	ip = get_configured_address(w, net);
+	if (ip_is_set(&ip))
+		return why_blame(w, CAUSE_HOST_ACCESS_OTHER_ADDRESS, net->name, cause_arg_ip(&ip));
+	ip = suggest_option(w, net, value);
+
+	return ip_is_set(&ip) && why_blame(w, CAUSE_HOST_ACCESS_OFF_CLIENT, parent, net->name,
+					   value, cause_arg_ip(&ip));
+}
+
+bool diagnose_host_access_to_container(struct why *w, const struct link *link, const char *parent)
+{
+	const struct network *net = find_eligible_network(w, link);
+	char value[VALUE_SIZE];
+	struct ip_addr ip;
+
+	if (!net || w->client.is_container)
+		return false;
+	ip = get_configured_address(w, net);
+	if (ip_is_set(&ip))
+		return why_blame(w, CAUSE_HOST_ACCESS_NO_ROUTE, net->name);
+	ip = suggest_option(w, net, value);
+
+	return ip_is_set(&ip) &&
+	       why_blame(w, CAUSE_HOST_ACCESS_OFF_SERVER, parent, net->name, value);
+}
+
+bool diagnose_host_access_forwarding(struct why *w, const struct link *link)
+{
+	const struct network *net = w->client.is_container ? find_eligible_network(w, link) : NULL;
+	const struct ip_addr ip = net ? get_configured_address(w, net) : (struct ip_addr){ 0 };
+
+	return ip_is_set(&ip) && why_blame(w, CAUSE_HOST_ACCESS_NOT_FORWARDED, net->name);
+}

@@ -274,13 +274,15 @@ static void list_bridge_elements(struct desired *d, const struct allow_lists *l,
 /* The ports of a bridge that are not containers of one network. */
 struct other_ports {
 	struct strlist names;
-	bool has_containers; /* of other networks */
-	bool has_foreign;    /* anything but an overlay's VXLAN device */
+	struct strlist all_links; /* of the host, ports or not */
+	bool has_containers;	  /* of other networks */
+	bool has_foreign;	  /* anything but an overlay's VXLAN device */
 };
 
 static void other_ports_clear(struct other_ports *p)
 {
 	strlist_clear(&p->names);
+	strlist_clear(&p->all_links);
 }
 
 static int list_ports(const struct allow_bridge *a, uint32_t group, struct other_ports *others,
@@ -290,6 +292,7 @@ static int list_ports(const struct allow_bridge *a, uint32_t group, struct other
 	const int r = link_list_all(a->route, &all, e);
 
 	for (const struct link *l = all.list; l < all.list + all.n; l++) {
+		strlist_add(&others->all_links, l->name);
 		if (l->master != a->link->index || l->group == group)
 			continue;
 		strlist_add(&others->names, l->name);
@@ -337,7 +340,7 @@ static int desired_init(struct desired *d, const struct allow_bridge *a, struct 
 			l->network, a->link->name, obstacle);
 	if (obstacle)
 		return 0;
-	allow_rules_init(&d->rules, l, a->link->name);
+	allow_rules_init(&d->rules, l, a->link->name, &others->all_links);
 	list_bridge_elements(d, l, a->link->name);
 	d->fails_closed = !l->audit || acl_is_set(&l->plain);
 	if (d->fails_closed)

@@ -23,6 +23,8 @@ static bool is_container_network(const struct link *link, const struct ip_addr *
 	struct nft_value key;
 	struct nft_elem elem;
 
+	if (allow_is_engine_bridge(link->name))
+		return true;
 	for (const char *const *prefix = allow_container_link_prefixes; *prefix; prefix++)
 		if (strncmp(link->name, *prefix, strlen(*prefix)) == 0)
 			return true;

@@ -12,6 +12,7 @@
 #include "lib/base/err.h"
 #include "lib/base/json-reader.h"
 #include "lib/base/memory.h"
+#include "lib/base/strlist.h"
 #include "lib/firewall/lists/allow-logger.h"
 #include "lib/firewall/ruleset/mesh-addresses.h"
 #include "lib/firewall/nft/nft-rule.h"
@@ -24,10 +25,45 @@
 
 static const uint8_t families[] = { AF_INET, AF_INET6 };
 
-/* Docker's "br-" is missing, because LAN bridges have such names too.  Docker filters its own. */
-const char *const allow_container_link_prefixes[] = { "hb-", "docker", "podman", "cni", NULL };
+/* Docker's and nerdctl's other bridges have this prefix and twelve hexadecimal digits. */
+#define BRIDGE_PREFIX	"br-"
+#define LAN_BRIDGES_MAX 32 /* a rule has at most 128 expressions */
+
+const char *const allow_container_link_prefixes[] = { "hb-", "docker",	"podman",
+						      "cni", "nerdctl", NULL };
 const struct nft_set *const allow_container_link_sets[] = { &ruleset_shut,
 							    RULESET_BOTH_FAMILIES(foreign), NULL };
+
+bool allow_is_engine_bridge(const char *name)
+{
+	const size_t len = strlen(BRIDGE_PREFIX);
+
+	return strncmp(name, BRIDGE_PREFIX, len) == 0 &&
+	       strspn(name + len, "0123456789abcdef") == 12;
+}
+
+/*
+ * nft cannot match the length of a name.  So the prefix is closed, which covers Docker's later
+ * networks, except for the present links that are not Docker's, such as br-lan.
+ */
+static char *format_engine_bridge_match(const struct strlist *links)
+{
+	char *match = xstrdup("oifname \"" BRIDGE_PREFIX "*\"");
+
+	for (size_t i = 0, n = 0; i < links->n && n < LAN_BRIDGES_MAX; i++) {
+		const char *name = links->v[i];
+		AUTO_FREE char *before = NULL;
+
+		if (strncmp(name, BRIDGE_PREFIX, strlen(BRIDGE_PREFIX)) != 0 ||
+		    allow_is_engine_bridge(name) || strpbrk(name, "\"*"))
+			continue;
+		before = match;
+		match = xasprintf("%s oifname != \"%s\"", before, name);
+		n++;
+	}
+
+	return match;
+}
 
 /* ---- config ------------------------------------------------------------------------------------ */
 
@@ -211,8 +247,9 @@ static void compute_version(struct allow_rules *r)
 	const struct allow_lists *l = r->lists;
 	AUTO_FREE char *egress = allow_list_format(&l->egress),
 		       *ingress = allow_list_format(&l->ingress);
-	AUTO_FREE char *all = xasprintf("%d %d %u %s %s %s %s", RULES_VERSION, l->audit,
-					l->log_group, r->bridge, l->plain.name, egress, ingress);
+	AUTO_FREE char *all = xasprintf("%d %d %u %s %s %s %s%s", RULES_VERSION, l->audit,
+					l->log_group, r->bridge, l->plain.name, egress, ingress,
+					r->engine_bridges ?: "");
 	uint8_t digest[SHA256_DIGEST_LENGTH];
 	SHA256_CTX ctx;
 
@@ -256,7 +293,8 @@ static bool needs_chain(const struct allow_lists *l, enum allow_chain_id id)
 	}
 }
 
-void allow_rules_init(struct allow_rules *ret, const struct allow_lists *lists, const char *bridge)
+void allow_rules_init(struct allow_rules *ret, const struct allow_lists *lists, const char *bridge,
+		      const struct strlist *links)
 {
 	static const char *const names[ALLOW_CHAINS] = { "out",	      "in",	   "refuse_in",
 							 "host",      "published", "scope",
@@ -266,6 +304,8 @@ void allow_rules_init(struct allow_rules *ret, const struct allow_lists *lists, 
 
 	*ret = (struct allow_rules){ .lists = lists, .bridge = bridge };
 	ret->sets = xcalloc(ARRAY_SIZE(families) * sets_per_family, sizeof(*ret->sets));
+	if (allow_list_has_lan_names(&lists->egress))
+		ret->engine_bridges = format_engine_bridge_match(links);
 	compute_version(ret);
 	compute_boxes(&ret->boxes[ALLOW_EGRESS], &lists->egress, ALLOW_EGRESS);
 	compute_boxes(&ret->boxes[ALLOW_INGRESS], &lists->ingress, ALLOW_INGRESS);
@@ -290,6 +330,7 @@ void allow_rules_init(struct allow_rules *ret, const struct allow_lists *lists, 
 void allow_rules_clear(struct allow_rules *r)
 {
 	free(r->sets);
+	free(r->engine_bridges);
 	acl_clear(&r->boxes[ALLOW_EGRESS]);
 	acl_clear(&r->boxes[ALLOW_INGRESS]);
 	*r = (struct allow_rules){ 0 };
@@ -524,6 +565,7 @@ static void put_lan_chain(struct writer *w)
 		return;
 	for (size_t i = 0; allow_container_link_prefixes[i]; i++)
 		RULE(w, comment, "oifname \"%s*\" return", allow_container_link_prefixes[i]);
+	RULE(w, comment, "%s return", w->r->engine_bridges);
 	for (size_t i = 0; allow_container_link_sets[i]; i++)
 		RULE(w, comment, "oifname @%s return", allow_container_link_sets[i]->name);
 	RULE(w, comment, "ip daddr . oifname @admitted4 return");

@@ -28,6 +28,7 @@
 #include "lib/firewall/nft/nft.h"
 
 struct jnode;
+struct strlist;
 
 /* The lists in a network's config. */
 struct allow_lists {
@@ -76,6 +77,9 @@ enum allow_chain_id {
 extern const char *const allow_container_link_prefixes[];
 extern const struct nft_set *const allow_container_link_sets[];
 
+/* Whether @name is that of a bridge for a network of Docker or nerdctl, which is closed as well. */
+bool allow_is_engine_bridge(const char *name);
+
 /* A set with its name.  It points to itself, so it must not be copied. */
 struct allow_set {
 	struct nft_set set;
@@ -107,6 +111,7 @@ void allow_init_dialled_set(struct allow_set *ret, const char *network, uint8_t 
 struct allow_rules {
 	const struct allow_lists *lists; /* NULL: none */
 	const char *bridge;
+	char *engine_bridges; /* the match for allow_is_engine_bridge(); NULL without lan= names */
 	char version
 		[9]; /* a hash of all that the rules depend on; in the names of the sets of boxes */
 	char chains[ALLOW_CHAINS][ALLOW_OBJECT_STRLEN]; /* "": not needed */
@@ -115,8 +120,9 @@ struct allow_rules {
 	struct acl boxes[2]; /* by enum allow_direction; not set if there would be too many */
 };
 
-/* @lists and @bridge are borrowed. */
-void allow_rules_init(struct allow_rules *ret, const struct allow_lists *lists, const char *bridge);
+/* @lists and @bridge are borrowed.  @links: the names of this host's interfaces */
+void allow_rules_init(struct allow_rules *ret, const struct allow_lists *lists, const char *bridge,
+		      const struct strlist *links);
 void allow_rules_clear(struct allow_rules *r);
 
 /* Append the rules to the chains, which are empty. */

@@ -75,6 +75,28 @@ is_refused() { [[ $(in_container a c1 socat /dev/null "TCP:$1,connect-timeout=20
 	done
 }
 
+@test "lan= opens a LAN bridge whose name begins with br-, but not Docker's or nerdctl's, also if they are newer than the rules" {
+	world --allow-egress lan=ip-10-64-0-2.example:80
+	container_new a server
+	on_host a sh -ec 'ip link add br-lan up type veth peer name eth0 netns server; ip address add 10.64.0.1/24 dev br-lan
+		printf "%s\n" "link set eth0 up" "address add 10.64.0.2/24 dev eth0" "route add default via 10.64.0.1" | ip -n server -batch -'
+	echo_server server 80
+	heddle a repair
+	[[ $(ask ip-10-64-0-2.example) == 'NOERROR 10.64.0.2' ]]
+	answers 10.64.0.2:80
+
+	on_host a ip link set br-lan down name br-0123456789ab
+	on_host a ip link set br-0123456789ab up
+	is_refused 10.64.0.2:80
+	heddle a repair
+	is_refused 10.64.0.2:80
+	run -1 heddle a why c1 ip-10-64-0-2.example:80
+	[[ $output == *"--allow-egress-add 10.64.0.2:80 web"* ]] || fail "$output"
+	on_host a ip link set br-0123456789ab down name nerdctl0
+	on_host a ip link set nerdctl0 up
+	is_refused 10.64.0.2:80
+}
+
 @test "why offers lan= and the suggestion does not; its addresses and connections last as those of other names" {
 	local fix="heddle network update --allow-egress-add lan=$REGISTRY:443 web"
 	world --allow-egress "$REGISTRY:443"

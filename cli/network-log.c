@@ -182,9 +182,13 @@ static void warn_of_missing_connections(struct log_view *v)
 
 	if (allow_logger_is_dead(&v->log))
 		why = "heddle-log is not running; heddle repair starts it";
+	else if (source->alive_us && allow_logger_is_stuck())
+		why = "heddle-log does not respond; kill it, and run heddle repair";
 	else if (source->alive_us && !source->group)
 		why = "the kernel lacks NFLOG, or other programs have its groups; heddle network "
 		      "inspect shows the refused ones";
+	else if (source->alive_us && source->bound_us == INT64_MAX)
+		why = "heddle-log did not respond when the rules were loaded; run heddle repair";
 	if (why && !v->has_warned)
 		notice_warn("the connections of network %s are not being logged: %s", v->network,
 			    why);
@@ -287,7 +291,8 @@ int command_network_log(const struct host_paths *env, struct command_line *line,
 	if (r == 0)
 		notice_warn(
 			"network %s has no log on this host: it gets one when a container starts, "
-			"unless %d other networks are using theirs or /run is full",
+			"unless %d other networks are using theirs, /run is full or heddle-log "
+			"hangs",
 			v.network, ALLOW_LOG_FILES);
 	while (r >= 0 && v.follow) {
 		usleep(POLL_US);

@@ -5,8 +5,9 @@
  *	heddle-log --daemon | --foreground
  *
  * The first ADD on a network with a list starts it (lib/firewall/lists/allow-logger.h), and it exits
- * when no such network has a container.  This process keeps the sockets and the files, and leaves the
- * packets to a confined child (log/parser.h).  Without arguments it prints its version.
+ * when no such network has a container, or when its program file is gone.  This process keeps the
+ * sockets and the files, and leaves the packets to a confined child (log/parser.h).  Without arguments
+ * it prints its version.
  *
  * Exit status: 0, also if a logger is running already; 1 for a wrong argument; or 69, after which
  * systemd does not restart it, with the reason on standard error.
@@ -55,7 +56,7 @@ struct logger {
 	char socket_path[PATH_MAX], binary_path[PATH_MAX];
 	ino_t socket_ino, binary_ino;
 	struct nl *route, *nft;
-	bool has_nflog;
+	bool has_nflog, lacks_binary;
 	struct parser parser;
 	struct watch watches[ALLOW_LOG_FILES];
 	size_t n;
@@ -161,11 +162,27 @@ static void record_holder(struct watch *w, const struct allow_logger_request *rq
 	}
 }
 
+/*
+ * A plugin that has stopped waiting has loaded its rules without a group that is new since @asked_us.
+ * The next one that gets a response adds it.
+ */
+static void record_coverage(struct watch *w, int64_t asked_us, bool has_responded)
+{
+	struct allow_log_source *source = &w->log.header.source;
+
+	if (has_responded ? source->bound_us != INT64_MAX : source->bound_us < asked_us)
+		return;
+	source->bound_us = has_responded ? allow_log_now() : INT64_MAX;
+	allow_log_save_source(&w->log);
+}
+
 /* Only root can connect. */
 static void serve_client(struct logger *l)
 {
 	AUTO_FD int client = accept4(l->listener, NULL, NULL, SOCK_CLOEXEC);
+	const int64_t asked_us = allow_log_now();
 	struct allow_logger_request rq;
+	bool has_responded;
 	struct watch *w;
 
 	if (client < 0 || poll(&(struct pollfd){ client, POLLIN }, 1, REQUEST_MS) <= 0 ||
@@ -178,7 +195,10 @@ static void serve_client(struct logger *l)
 		drain_watch(l, w);
 	if (rq.mode != ALLOW_LOG_NO_LIST && (w || (w = add_watch(l, rq.network))))
 		record_holder(w, &rq);
-	(void)send(client, "", 1, MSG_DONTWAIT | MSG_NOSIGNAL);
+	has_responded = send(client, "", 1, MSG_DONTWAIT | MSG_NOSIGNAL) == 1;
+	allow_logger_clear_stuck();
+	if (w && rq.mode != ALLOW_LOG_NO_LIST)
+		record_coverage(w, asked_us, has_responded);
 }
 
 /* ---- housekeeping ---------------------------------------------------------- */
@@ -216,17 +236,27 @@ static void remove_unused_watches(struct logger *l)
 	}
 }
 
-/* The sockets close, and the new program binds the same groups. */
-static void exec_replaced_binary(struct logger *l)
+/*
+ * The sockets close, and the new program binds the same groups.  Return: false if the file was also
+ * missing at the last check, as after a downgrade; an installer may delete it before it writes.
+ */
+static bool follow_binary(struct logger *l)
 {
 	const ino_t now = get_inode(l->binary_path);
+	const bool was_missing = l->lacks_binary;
 
-	if (!now || now == l->binary_ino)
-		return;
+	l->lacks_binary = !now;
+	if (now == l->binary_ino)
+		return true;
 	for (size_t i = 0; i < l->n; i++)
 		drain_watch(l, &l->watches[i]);
+	if (!now)
+		return !was_missing;
+	parser_stop(&l->parser);
 	execl(l->binary_path, l->binary_path, FOREGROUND, UPGRADE, NULL);
 	syslog(LOG_WARNING, "cannot run %s: %m", l->binary_path);
+
+	return true;
 }
 
 /* Return: whether the logger is still needed.  Without its socket, the next ADD starts another. */
@@ -244,10 +274,9 @@ static bool run_housekeeping(struct logger *l)
 		(void)rmdir(allow_log_dir());
 		return false;
 	}
-	exec_replaced_binary(l);
 	l->check_at_ms = clock_ms() + CHECK_MS;
 
-	return true;
+	return follow_binary(l);
 }
 
 /* ---- the process ----------------------------------------------------------- */
@@ -290,6 +319,7 @@ static int open_logger(struct logger *l, struct err *e)
 	if (r < 0)
 		return r == -EADDRINUSE ? 0 : err_sys(e, -r, "listen at %s", l->socket_path);
 	l->socket_ino = get_inode(l->socket_path);
+	allow_logger_clear_stuck();
 	if ((r = sibling_program_path(ALLOW_LOGGER_NAME, l->binary_path, e)) < 0 ||
 	    (r = nl_open(NETLINK_ROUTE, &l->route, e)) < 0 ||
 	    (r = nl_open(NETLINK_NETFILTER, &l->nft, e)) < 0)

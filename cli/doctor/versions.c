@@ -27,6 +27,7 @@ static const struct daemon {
 	{ "heddle", .argument = "--watch" },
 	{ "netd", .is_shared_name = true },
 	{ "dhcp", .argument = "daemon", .is_shared_name = true },
+	{ "heddle-log", .follows_file = true },
 	{ "heddle-names", .follows_file = true },
 	{ "ports-keeper", .follows_file = true },
 };

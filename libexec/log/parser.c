@@ -74,8 +74,10 @@ int parser_start(struct parser *p)
 	return 0;
 }
 
-static void stop_parser(struct parser *p)
+void parser_stop(struct parser *p)
 {
+	if (!p->pid)
+		return;
 	(void)kill(p->pid, SIGKILL);
 	(void)waitpid(p->pid, NULL, 0);
 	close(p->channel);
@@ -111,7 +113,7 @@ size_t parser_read(struct parser *p, int nflog, struct nflog_packet ret[PARSER_B
 	for (int tries = 0; tries < 2 && (p->pid || parser_start(p) == 0); tries++) {
 		if (!call_parser(p, nflog, &response)) {
 			syslog(LOG_WARNING, PROCESS_NAME " does not respond; restarting it");
-			stop_parser(p);
+			parser_stop(p);
 			continue;
 		}
 		for (size_t i = 0; i < response.n; i++)

@@ -23,6 +23,9 @@ struct parser {
 /* Return: 0 or a negative errno. */
 int parser_start(struct parser *p);
 
+/* Kill and reap it, if it runs.  parser_read() starts another. */
+void parser_stop(struct parser *p);
+
 /*
  * Take up to PARSER_BATCH waiting packets from the socket @nflog.  A parser that has died or hangs is
  * replaced.  Return: their number; their addresses are valid, and their prefixes terminated.

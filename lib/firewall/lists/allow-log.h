@@ -92,7 +92,8 @@ struct allow_log_header {
 	/* heddle-log writes these. */
 	struct allow_log_source {
 		char bridge[16];
-		int64_t bound_us; /* since when no logger has died or lacked a group */
+		/* Since when no logger has died or lacked a group; INT64_MAX: the rules may lack it. */
+		int64_t bound_us;
 		int64_t alive_us; /* it last said that it watches the network; 0: it has stopped */
 		uint32_t group;	  /* of NFLOG; 0: none, so no connection is logged */
 		uint32_t unused;

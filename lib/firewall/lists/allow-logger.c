@@ -3,6 +3,7 @@
 #include "lib/firewall/lists/allow-logger.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,9 +14,47 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/file.h"
 #include "lib/base/helper-daemon.h"
+#include "lib/base/memory.h"
 #include "lib/base/strlist.h"
 
-#define RESPONSE_MS 10000
+#define CHANGE_MS  2000 /* for a caller that traffic waits for */
+#define READ_MS	   10000
+#define STUCK_FILE "stuck" /* in allow_log_dir(), while a request is overdue */
+
+static char *format_stuck_path(void)
+{
+	return xasprintf("%s/" STUCK_FILE, allow_log_dir());
+}
+
+void allow_logger_clear_stuck(void)
+{
+	AUTO_FREE char *path = format_stuck_path();
+
+	(void)unlink(path);
+}
+
+static bool has_response(int fd, int wait_ms)
+{
+	return TEMP_FAILURE_RETRY(poll(&(struct pollfd){ fd, POLLIN }, 1, wait_ms)) > 0;
+}
+
+/* Only the first caller waits for a stuck logger: a repair sends a request for each container. */
+static bool await_response(int fd, int wait_ms)
+{
+	AUTO_FREE char *path = format_stuck_path();
+	int stuck;
+
+	if (!allow_logger_is_stuck() && has_response(fd, wait_ms))
+		return true;
+	stuck = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+	cleanup_fd(&stuck);
+	/* The logger may have responded, and deleted the file, just before it was created. */
+	if (!has_response(fd, 0))
+		return false;
+	allow_logger_clear_stuck();
+
+	return true;
+}
 
 /* Return: a descriptor; -EAGAIN if the logger accepts no more connections; or another errno. */
 static int connect_to_logger(void)
@@ -29,7 +68,7 @@ static int connect_to_logger(void)
 }
 
 /* Return: 0; -EAGAIN if the logger is stuck; another negative errno if none runs. */
-static int call_logger(const struct allow_logger_request *rq)
+static int call_logger(const struct allow_logger_request *rq, int wait_ms)
 {
 	AUTO_FD int fd = connect_to_logger();
 	char done;
@@ -38,7 +77,7 @@ static int call_logger(const struct allow_logger_request *rq)
 		return fd;
 	if (send(fd, rq, sizeof(*rq), MSG_NOSIGNAL) < 0)
 		return -errno;
-	if (TEMP_FAILURE_RETRY(poll(&(struct pollfd){ fd, POLLIN }, 1, RESPONSE_MS)) <= 0)
+	if (!await_response(fd, wait_ms))
 		return -EAGAIN;
 
 	return recv(fd, &done, 1, 0) == 1 ? 0 : -ECONNRESET;
@@ -54,19 +93,31 @@ void allow_logger_watch(const struct allow_logger_request *rq)
 	/* `heddle network log` cannot see them, and the logger would keep the user's namespace. */
 	if (getenv("_CONTAINERS_ROOTLESS_UID"))
 		return;
-	r = call_logger(rq);
+	r = call_logger(rq, CHANGE_MS);
 	if (r < 0 && r != -EAGAIN && file_make_dirs(logger.dir, 0700) == 0 &&
 	    helper_start(&logger, NULL) == 0)
-		(void)call_logger(rq);
+		(void)call_logger(rq, CHANGE_MS);
 }
 
-bool allow_logger_sync(const char *network)
+static bool sync_log(const char *network, int wait_ms)
 {
 	struct allow_logger_request rq = { .mode = ALLOW_LOG_NO_LIST };
 
 	snprintf(rq.network, sizeof(rq.network), "%s", network);
 
-	return call_logger(&rq) == 0;
+	return call_logger(&rq, wait_ms) == 0;
+}
+
+bool allow_logger_sync(const char *network)
+{
+	return sync_log(network, READ_MS);
+}
+
+bool allow_logger_is_stuck(void)
+{
+	AUTO_FREE char *path = format_stuck_path();
+
+	return access(path, F_OK) == 0;
 }
 
 bool allow_logger_is_dead(const struct allow_log *log)
@@ -107,7 +158,7 @@ void allow_logger_set_mode(const char *network, enum allow_log_mode mode)
 
 	if (allow_log_open(network, &log) < 0 || log.header.mode == mode)
 		return;
-	(void)allow_logger_sync(network);
+	(void)sync_log(network, CHANGE_MS);
 	if (allow_log_reload(&log) == 0)
 		allow_log_set_mode(&log, mode);
 	if (mode == ALLOW_LOG_NO_LIST)

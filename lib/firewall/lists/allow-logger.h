@@ -4,7 +4,8 @@
  *
  * A request is one message on a socket beside the logs.  The logger closes the connection after one
  * byte, which it sends when all earlier refusals of the network are in the file.  No list depends on
- * the logger, so none of these functions fails its caller.
+ * the logger, so none of these functions fails its caller.  Once a response is overdue, requests are
+ * still sent, but nobody waits until the logger has responded again.
  */
 #ifndef ALLOW_LOGGER_H
 #define ALLOW_LOGGER_H
@@ -39,6 +40,12 @@ void allow_logger_watch(const struct allow_logger_request *rq);
 
 /* Return: whether the logger has answered, so that @network's log is up to date. */
 bool allow_logger_sync(const char *network);
+
+/* Whether a response is overdue. */
+bool allow_logger_is_stuck(void);
+
+/* For the logger, at its start and after each response. */
+void allow_logger_clear_stuck(void);
 
 /* Whether @log needs a logger, and none runs. */
 bool allow_logger_is_dead(const struct allow_log *log);

@@ -61,6 +61,9 @@ lists_have() {
 	assert_json ".[0].AllowLists | $1"
 }
 suggested() { heddle_ok network inspect -f '{{.AllowLists.SuggestedEgress}}' agents && tr , '\n' <<<"$out" | LC_ALL=C sort | xargs; }
+# Until the parser has named itself, two processes are called heddle-log.
+has_parser() { [[ $(names_pids log-parser) =~ ^[0-9]+$ && $(names_pids heddle-log) =~ ^[0-9]+$ ]]; }
+logger_pid() { wait_for has_parser && names_pids heddle-log; }
 log_group() { in_ns host nft list ruleset | sed -n 's/.* log prefix .* group \([0-9]*\).*/\1/p' | sort -u; }
 
 @test "round trip: with the list that audit mode suggests, the job runs again, its download continues, and nothing else is open" {
@@ -167,7 +170,7 @@ map_shows_refusal() {
 @test "a flood and a dead logger change no verdict, and the log says what it lacks; the parser is confined" {
 	local parser logger
 	attach_with --allow-egress 203.0.113.1:80
-	parser=$(names_pids log-parser) logger=$(names_pids heddle-log)
+	logger=$(logger_pid) parser=$(names_pids log-parser)
 	not can_connect web 203.0.113.2 80
 	lines_have 'length == 1'
 	[[ $(awk '/^(Uid|CapEff|Seccomp):/ { print $2 }' "/proc/$parser/status" | xargs) == '65534 0000000000000000 2' ]]
@@ -184,7 +187,7 @@ map_shows_refusal() {
 	lines_have 'any(.Type == "dropped" and (.Reason | test("heddle-log was dead")))'
 	lists_have '[.Refused[].Address] == ["203.0.113.2", "203.0.113.3"]'
 
-	logger=$(names_pids heddle-log)
+	logger=$(logger_pid)
 	kill -STOP "$logger"
 	in_ns web "$JOB" flood 203.0.113.4 10000 10000
 	can_connect web 203.0.113.1 80
@@ -199,6 +202,36 @@ flood_is_counted() {
 	heddle_ok network log --json agents
 	jq_true --slurp 'map(select(.Protocol == "udp" or (.Reason // "" | test("flood|full"))).Count) | add > 5000 and add <= 10001' <<<"$out"
 }
+
+@test "only one caller waits for a hung logger; a network that starts meanwhile holds, and a repair gives it its log" {
+	local logger trace=$BATS_TEST_TMPDIR/polls
+	heddle_ok network create --subnet 10.82.0.0/24 --allow-egress none early
+	heddle_ok attach --network early "$(netns_path next)"
+	logger=$(logger_pid)
+	kill -STOP "$logger"
+	attach_with --allow-egress 203.0.113.1:80
+	heddle_ok network log early
+	[[ $errout == *"heddle-log does not respond; kill it, and run heddle repair" ]] || fail "$errout"
+
+	# Traffic is cut until this repair.
+	in_ns host nft flush ruleset
+	in_ns host "${HEDDLE_IN[@]}" env ASAN_OPTIONS=detect_leaks=0 strace -ff -qq -o "$trace" -e 'trace=?poll,?ppoll' "${HEDDLE_CMD[@]}" repair
+	grep -qE '1, (0|.tv_sec=0, tv_nsec=0.*)\) += 0 .Timeout' "$trace".*
+	not grep -E '1, (2000|10000|.tv_sec=(2|10),.*)\) += 0 .Timeout' "$trace".*
+	can_connect web 203.0.113.1 80
+
+	kill -CONT "$logger"
+	wait_for log_warns 'did not respond when the rules were loaded; run heddle repair'
+	wait_for test ! -e "$LOGS/stuck"
+	not can_connect web 203.0.113.2 80
+	lists_have '[.Refused[].Entry] == ["203.0.113.2:80"]'
+	heddle_ok repair
+	not can_connect web 203.0.113.3 80
+	lines_have 'map(.Address) == ["203.0.113.3"]'
+	[[ -z $errout ]]
+	lists_have '[.Refused[].Entry] == ["203.0.113.2:80", "203.0.113.3:80"]'
+}
+log_warns() { heddle_ok network log agents && [[ $errout == *"$1" ]]; }
 
 @test "a full /run changes no verdict, and is reported" {
 	mkdir -p "$LOGS"
@@ -215,7 +248,7 @@ flood_is_counted() {
 	local first
 	attach_with --allow-egress 203.0.113.1:80
 	first=$(log_group)
-	kill_and_wait "$(names_pids heddle-log)"
+	kill_and_wait "$(logger_pid)"
 	background host "$JOB" hold-groups "$first" >"$BATS_TEST_TMPDIR/held"
 	wait_for grep -q bound "$BATS_TEST_TMPDIR/held"
 	heddle_ok repair
@@ -223,7 +256,7 @@ flood_is_counted() {
 	not can_connect web 203.0.113.2 80
 	lines_have 'any(.Address == "203.0.113.2")'
 
-	kill_and_wait "$(names_pids heddle-log)"
+	kill_and_wait "$(logger_pid)"
 	# shellcheck disable=SC2046 # a list
 	background host "$JOB" hold-groups $(seq $((first + 1)) $((first + 15))) >"$BATS_TEST_TMPDIR/more"
 	wait_for grep -q bound "$BATS_TEST_TMPDIR/more"

@@ -3,7 +3,7 @@
 #
 # heddle doctor names the daemons that still run an older build
 #
-# covers: cli/doctor/versions.c lib/base/{build-id.*,version*}
+# covers: cli/doctor/versions.c lib/base/{build-id.*,version*} libexec/heddle-log.c
 
 # shellcheck disable=SC2016,SC2154 # for the inner shell; cluster.bash sets what it says
 load ../../lib/cluster
@@ -54,6 +54,26 @@ has_notes() { [[ -n $(notes "$@") ]]; }
 	host_background a "$old" --watch >/dev/null 2>&1
 	wait_for has_notes heddle a
 	[[ $(notes heddle a) == "note: $old runs as version 1.0.0"* ]]
+}
+
+@test "doctor notes an older logger, which follows its file, leaves no zombie, and exits when the file is gone" {
+	local old=$BATS_TEST_TMPDIR/old logger parser
+	make_older "$PLUGINS/heddle-log" "$old/heddle-log"
+	cp "$PLUGINS"/{bridge,host-local,loopback} "$old"
+	heddle a network create --disable-dns --allow-egress dns web
+	PLUGINS=$old container_attach a c1 --network web
+	[[ $(notes heddle a) == "note: $old/heddle-log runs as version 1.0.0"* ]]
+
+	has_parser() { parser=$(pgrep -x log-parser) && read -r logger < <(ps -o ppid= -p "$parser"); }
+	wait_for has_parser
+	cp "$PLUGINS/heddle-log" "$old/new"
+	mv "$old/new" "$old/heddle-log"
+	wait_for test "/proc/$logger/exe" -ef "$old/heddle-log"
+	[[ ! -e /proc/$parser ]]
+	wait_for has_parser
+	rm "$old/heddle-log"
+	wait_for is_dead "$logger"
+	wait_for is_dead "$parser"
 }
 
 @test "doctor suggests restarting a unit of an older build" {

@@ -697,7 +697,7 @@ static int detach_from_network(const struct host_paths *env, const struct store 
 		found = true;
 	}
 	if (r == 0 && found)
-		container_republish_ports(env, c->entries[0].container_id);
+		container_republish_ports(env, c->entries[0].container_id, NULL);
 
 	return r < 0 ? r : found;
 }

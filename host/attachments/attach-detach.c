@@ -88,21 +88,27 @@ int container_detach_by_force(const struct host_paths *env, const struct store *
 		       : 0;
 }
 
-void container_republish_ports(const struct host_paths *env, const char *id)
+void container_republish_ports(const struct host_paths *env, const char *id,
+			       struct reconcile_pass *pass)
 {
+	AUTO(reconcile_pass_freep) struct reconcile_pass *own = NULL;
 	AUTO(cache_clear) struct cache c = { 0 };
 	AUTO_JSON json_t *found = json_array();
 	struct err e = { 0 };
 	int first = cache_load_attachments(env, NULL, id, &c, &e);
 
+	if (!pass) {
+		own = reconcile_pass_create();
+		pass = own;
+	}
 	for (size_t i = 0; i < c.n; i++) {
 		struct err step = { 0 };
 
 		if (json_array_size(cache_entry_port_mappings(&c.entries[i])) > 0)
 			first = err_keep_first(first, &e,
 					       reconcile_attachment(env, &c.entries[i], REPAIR_OURS,
-								    REPAIR_SCOPE_AUTOMATIC, found,
-								    &step),
+								    REPAIR_SCOPE_AUTOMATIC, pass,
+								    found, &step),
 					       &step);
 	}
 	if (first < 0)
@@ -123,7 +129,7 @@ int container_detach_all(const struct host_paths *env, const struct store *store
 		first = err_keep_first(first, e, r, &step);
 	}
 	if (entries->n > 0)
-		container_republish_ports(env, entries->entries[0].container_id);
+		container_republish_ports(env, entries->entries[0].container_id, NULL);
 
 	return first;
 }

@@ -19,6 +19,7 @@ struct endpoint_specs;
 struct err;
 struct network;
 struct port_spec;
+struct reconcile_pass;
 struct store;
 
 struct container {
@@ -80,11 +81,13 @@ int container_detach_by_force(const struct host_paths *env, const struct store *
 /**
  * container_republish_ports() - publish ports again after one of a container's networks was detached
  * @id:		the container's; the caller has its cache_lock_container()
+ * @pass:	of the repair that calls this (reconcile.h), or NULL
  *
  * A host port that a container publishes on two networks is forwarded through the first.  A failure
  * is only a warning, as the container is detached.
  */
-void container_republish_ports(const struct host_paths *env, const char *id);
+void container_republish_ports(const struct host_paths *env, const char *id,
+			       struct reconcile_pass *pass);
 
 /* Detaches all @entries.  Continues after a failure, and reports the first. */
 int container_detach_all(const struct host_paths *env, const struct store *store,

@@ -13,9 +13,11 @@
 #include "host/attachments/attachment-origin.h"
 #include "host/attachments/applied-config.h"
 #include "host/attachments/fastpath-repair.h"
+#include "host/attachments/live-settings.h"
 #include "host/networks/bridge.h"
 #include "host/networks/conf-dir-without-engine.h"
 #include "host/networks/podman-mirror.h"
+#include "host/networks/store-snapshot.h"
 #include "host/networks/store.h"
 #include "host/base/paths.h"
 #include "lib/base/cleanup.h"
@@ -33,6 +35,29 @@
 
 #define CONFIG_TRIES 3 /* repairs of one attachment, while its network's config keeps changing */
 
+struct reconcile_pass {
+	struct store_snapshot networks;
+	json_t *bridges; /* by network: describe_bridge() of the last attachment, if that is in order */
+};
+
+struct reconcile_pass *reconcile_pass_create(void)
+{
+	struct reconcile_pass *pass = xcalloc(1, sizeof(*pass));
+
+	pass->bridges = json_object();
+
+	return pass;
+}
+
+void reconcile_pass_freep(struct reconcile_pass **pass)
+{
+	if (!*pass)
+		return;
+	store_snapshot_clear(&(*pass)->networks);
+	json_decref((*pass)->bridges);
+	free(*pass);
+}
+
 void reconcile_report_init(struct reconcile_report *report, enum repair_mode how)
 {
 	*report = (struct reconcile_report){ .how = how,
@@ -41,7 +66,8 @@ void reconcile_report_init(struct reconcile_report *report, enum repair_mode how
 					     .left = json_array(),
 					     .restart = json_array(),
 					     .repaired = json_array(),
-					     .failed = json_array() };
+					     .failed = json_array(),
+					     .pass = reconcile_pass_create() };
 }
 
 void reconcile_report_clear(struct reconcile_report *report)
@@ -50,6 +76,7 @@ void reconcile_report_clear(struct reconcile_report *report)
 	json_decref(report->failed);
 	json_decref(report->left);
 	json_decref(report->restart);
+	reconcile_pass_freep(&report->pass);
 }
 
 static json_t *make_repair_report_row(const char *network, const char *container, const char *id,
@@ -107,25 +134,34 @@ bool reconcile_can_repair_attachment(const struct cache_entry *entry)
 /* @ret: attachment_config_clear() frees it.  Return: 0 or a negative errno. */
 static int load_attachment_conflist(const struct host_paths *env, const struct cache_entry *entry,
 				    enum attachment_origin origin, enum repair_scope scope,
-				    struct attachment_config *ret, struct err *e)
+				    struct store_snapshot *networks, struct attachment_config *ret,
+				    struct err *e)
 {
-	AUTO(store_clear) struct store s = { 0 };
 	AUTO_JSON json_t *conf = NULL;
-	int r = store_load_skip_bridge_subnet(env, &s, e);
+	int r = store_snapshot_refresh(env, entry->network, networks, e);
 
 	if (r < 0)
 		return r;
-	attachment_config_load(env, &s, entry, scope != REPAIR_SCOPE_AUTOMATIC, ret);
+	attachment_config_load(env, &networks->store, entry, scope != REPAIR_SCOPE_AUTOMATIC, ret);
 	conf = ret->conf;
 	ret->conf = attachment_filter_conflist(env, entry, conf, origin);
 
 	return 0;
 }
 
+/* Return: all of @config that decides about the allow-lists of its bridge; owned by the caller. */
+static json_t *describe_bridge(const struct attachment_config *config)
+{
+	const json_t *plugin = live_settings_get_interface_plugin(config->conf);
+
+	return json_pack("[s, s, O?, s?]", json_text(plugin, "type"), json_text(plugin, "bridge"),
+			 json_object_get(plugin, "firewall"), config->prune);
+}
+
 /* If the config was edited during a repair, that repair may have undone the edit. */
 int reconcile_attachment(const struct host_paths *env, const struct cache_entry *entry,
-			 enum repair_mode how, enum repair_scope scope, json_t *found,
-			 struct err *e)
+			 enum repair_mode how, enum repair_scope scope, struct reconcile_pass *pass,
+			 json_t *found, struct err *e)
 {
 	const enum attachment_origin origin = attachment_find_origin(entry);
 	struct cache_entry merged = *entry;
@@ -141,14 +177,23 @@ int reconcile_attachment(const struct host_paths *env, const struct cache_entry 
 	for (int i = 0; i < CONFIG_TRIES; i++) {
 		const size_t n_found = json_array_size(found);
 		AUTO(attachment_config_clear) struct attachment_config config = { 0 };
+		AUTO_JSON json_t *bridge = NULL;
 
-		if ((r = load_attachment_conflist(env, entry, origin, scope, &config, e)) < 0 ||
+		if ((r = load_attachment_conflist(env, entry, origin, scope, &pass->networks,
+						  &config, e)) < 0 ||
 		    json_equal(config.conf, used))
 			break;
+		bridge = describe_bridge(&config);
+		call_env.plugin_env.bridge_checked =
+			json_equal(bridge, json_object_get(pass->bridges, entry->network));
 		json_decref(used);
 		merged.conf = used = MOVE_PTR(config.conf);
 		call_env.plugin_env.prune = config.prune;
 		r = inside_run_repair(&call_env, &merged, how, scope, found, e);
+		if (r < 0 || (how == REPAIR_DRY_RUN && json_array_size(found) > n_found))
+			(void)json_object_del(pass->bridges, entry->network);
+		else
+			(void)json_object_set(pass->bridges, entry->network, bridge);
 		if (r < 0 || how == REPAIR_DRY_RUN || json_array_size(found) == n_found)
 			break;
 	}
@@ -207,8 +252,8 @@ int reconcile_cached_attachments(const struct host_paths *env, const struct cach
 		const struct cache_entry *entry = &c->entries[i];
 		AUTO_JSON json_t *found = json_array();
 		struct err why = { 0 };
-		const int done =
-			reconcile_attachment(env, entry, report->how, report->scope, found, &why);
+		const int done = reconcile_attachment(env, entry, report->how, report->scope,
+						      report->pass, found, &why);
 
 		report->checked += done != 0;
 		/* For the watcher it is no failure that a container has just ended. */

@@ -17,6 +17,14 @@
 struct cache;
 struct network;
 
+/*
+ * What one run over many attachments need not read again for each: the networks, and which bridges'
+ * allow-lists have been checked.  Do not keep one between runs.
+ */
+struct reconcile_pass;
+struct reconcile_pass *reconcile_pass_create(void);
+void reconcile_pass_freep(struct reconcile_pass **pass); /* *pass may be NULL */
+
 struct reconcile_report {
 	enum repair_mode how;
 	enum repair_scope scope;
@@ -25,6 +33,7 @@ struct reconcile_report {
 	json_t *left;	 /* likewise: what the container's owner has changed */
 	json_t *restart; /* likewise: containers that get a changed setting only by a restart */
 	size_t checked;	 /* attachments */
+	struct reconcile_pass *pass;
 };
 
 /* The scope is automatic for REPAIR_OURS, and plain otherwise; the caller may change it. */
@@ -55,8 +64,8 @@ void reconcile_print_report_rows(FILE *to, const char *verb, const json_t *rows)
  * Return: 1; 0 if it was left alone; the error of plugin_chain_run_repair().
  */
 int reconcile_attachment(const struct host_paths *env, const struct cache_entry *entry,
-			 enum repair_mode how, enum repair_scope scope, json_t *found,
-			 struct err *e);
+			 enum repair_mode how, enum repair_scope scope, struct reconcile_pass *pass,
+			 json_t *found, struct err *e);
 
 /* The same for each entry of @c.  Failed repairs are rows of @report.  Return: 0 or an errno. */
 int reconcile_cached_attachments(const struct host_paths *env, const struct cache *c,

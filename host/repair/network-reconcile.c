@@ -17,6 +17,7 @@
 #include "host/networks/cluster-network.h"
 #include "host/networks/conf-dir-without-engine.h"
 #include "host/networks/host-access-option.h"
+#include "host/networks/store-snapshot.h"
 #include "host/networks/store.h"
 #include "host/repair/forbidden-connections.h"
 #include "host/repair/name-addresses.h"
@@ -42,7 +43,7 @@ enum repair_attachments { ATTACHMENTS_NEVER, ATTACHMENTS_IF_CHANGED, ATTACHMENTS
 struct network_run {
 	const struct host_paths *env;
 	struct reconcile_report *report;
-	struct store store;
+	const struct store *store;
 	const struct network *net;
 	struct cache attachments;
 	struct applied_config record;
@@ -53,7 +54,6 @@ struct network_run {
 
 static void network_run_clear(struct network_run *run)
 {
-	store_clear(&run->store);
 	cache_clear(&run->attachments);
 	applied_config_clear(&run->record);
 }
@@ -276,7 +276,7 @@ static int repair_listed_attachment(const struct network_run *run, const struct 
 	/* The container's other networks may still want the relay that this one has given up. */
 	if (r == 0 && run->report->how != REPAIR_DRY_RUN && has_relay_changed(run) &&
 	    json_array_size(cache_entry_port_mappings(&entry)) > 0)
-		container_republish_ports(run->env, entry.container_id);
+		container_republish_ports(run->env, entry.container_id, run->report->pass);
 
 	return r;
 }
@@ -453,7 +453,7 @@ static void refill_name_sets(const struct network_run *run)
 /* A container that has failed to follow may still open connections, so the next repair judges again. */
 static int judge_connections(struct network_run *run, enum repair_attachments when, struct err *e)
 {
-	const int n = run->former ? forbidden_connections_cut(&run->store, run->net, e) : 0;
+	const int n = run->former ? forbidden_connections_cut(run->store, run->net, e) : 0;
 	AUTO_FREE char *text = NULL;
 
 	if (n < 0)
@@ -548,12 +548,14 @@ static int record_hold(const struct network_run *run, struct err *e)
 	return record_file(run, json_array_size(changes) > 0, NULL, e);
 }
 
-static int open_network_run(struct network_run *run, const char *name, struct err *e)
+static int open_network_run(struct network_run *run, struct store_snapshot *networks,
+			    const char *name, struct err *e)
 {
-	const int r = store_load_skip_bridge_subnet(run->env, &run->store, e);
+	const int r = store_snapshot_refresh(run->env, name, networks, e);
 
+	run->store = &networks->store;
 	run->started = time(NULL);
-	run->net = store_network_by_name(&run->store, name);
+	run->net = store_network_by_name(run->store, name);
 	if (r < 0 || !has_conflist_file(run->net))
 		return r;
 	applied_config_read(run->env, name, &run->record);
@@ -574,8 +576,8 @@ json_t *network_list_held_changes(const struct host_paths *env, const struct net
 	return is_network_held(&run) ? list_held_changes(env, net->name) : NULL;
 }
 
-static int reconcile_one_network(const struct host_paths *env, const char *name,
-				 enum repair_attachments when, bool ignores_hold,
+static int reconcile_one_network(const struct host_paths *env, struct store_snapshot *networks,
+				 const char *name, enum repair_attachments when, bool ignores_hold,
 				 struct update_verdict *verdict, struct reconcile_report *report,
 				 struct err *e)
 {
@@ -587,7 +589,7 @@ static int reconcile_one_network(const struct host_paths *env, const char *name,
 
 	if (lock == -ETIMEDOUT)
 		return err_msg(e, EAGAIN, "another process is still repairing it: try again");
-	if ((r = open_network_run(&run, name, e)) < 0 || !has_conflist_file(run.net))
+	if ((r = open_network_run(&run, networks, name, e)) < 0 || !has_conflist_file(run.net))
 		return r;
 	if (!ignores_hold && is_network_held(&run))
 		return report->how == REPAIR_DRY_RUN ? 0 : record_hold(&run, e);
@@ -605,11 +607,13 @@ int network_reconcile_update(const struct host_paths *env, const char *name,
 			     struct update_verdict *verdict, struct reconcile_report *report,
 			     struct err *e)
 {
+	AUTO(store_snapshot_clear) struct store_snapshot networks = { 0 };
 	int r;
 
 	if (report->scope == REPAIR_SCOPE_AUTOMATIC)
 		report->scope = REPAIR_SCOPE_UPDATE;
-	r = reconcile_one_network(env, name, ATTACHMENTS_ALWAYS, true, verdict, report, e);
+	r = reconcile_one_network(env, &networks, name, ATTACHMENTS_ALWAYS, true, verdict, report,
+				  e);
 
 	return r < 0 ? err_wrap(e, r, "apply the config of network %s", name) : 0;
 }
@@ -617,8 +621,9 @@ int network_reconcile_update(const struct host_paths *env, const char *name,
 int network_reconcile_if_changed(const struct host_paths *env, const char *name,
 				 struct reconcile_report *report, struct err *e)
 {
-	const int r =
-		reconcile_one_network(env, name, ATTACHMENTS_IF_CHANGED, false, NULL, report, e);
+	AUTO(store_snapshot_clear) struct store_snapshot networks = { 0 };
+	const int r = reconcile_one_network(env, &networks, name, ATTACHMENTS_IF_CHANGED, false,
+					    NULL, report, e);
 
 	return r < 0 ? err_wrap(e, r, "apply the config of network %s", name) : 0;
 }
@@ -626,6 +631,7 @@ int network_reconcile_if_changed(const struct host_paths *env, const char *name,
 int network_reconcile_finish_all(const struct host_paths *env, struct reconcile_report *report,
 				 struct err *e)
 {
+	AUTO(store_snapshot_clear) struct store_snapshot networks = { 0 };
 	AUTO(store_clear) struct store s = { 0 };
 	const int r = store_load_skip_bridge_subnet(env, &s, e);
 
@@ -633,7 +639,7 @@ int network_reconcile_finish_all(const struct host_paths *env, struct reconcile_
 		struct err why = { 0 };
 
 		if (has_conflist_file(net) &&
-		    reconcile_one_network(env, net->name, ATTACHMENTS_NEVER,
+		    reconcile_one_network(env, &networks, net->name, ATTACHMENTS_NEVER,
 					  report->scope != REPAIR_SCOPE_AUTOMATIC, NULL, report,
 					  &why) < 0)
 			reconcile_add_network_row(report->failed, net, "network", why.msg);

@@ -24,6 +24,7 @@ static const struct plugin_variable {
 	{ "HEDDLE_BARE", offsetof(struct plugin_env, bare), false },
 	{ "HEDDLE_PORTS_ONLY", offsetof(struct plugin_env, ports_only), false },
 	{ "HEDDLE_PORTS_RESERVED", offsetof(struct plugin_env, ports_reserved), false },
+	{ "HEDDLE_BRIDGE_CHECKED", offsetof(struct plugin_env, bridge_checked), false },
 	{ "HEDDLE_INSIDE", offsetof(struct plugin_env, inside_ifname), true },
 	{ "HEDDLE_ENGINE_ID", offsetof(struct plugin_env, engine_id), true },
 	{ "HEDDLE_PRUNE", offsetof(struct plugin_env, prune), true },

@@ -54,6 +54,12 @@ struct plugin_env {
 	 */
 	bool ports_reserved;
 
+	/*
+	 * HEDDLE_BRIDGE_CHECKED: the caller has just checked or repaired another attachment with the same
+	 * bridge and allow-lists, so the bridge's ports need not be listed again.
+	 */
+	bool bridge_checked;
+
 	/* HEDDLE_INSIDE: the name that dockerd has given the interface.  CNI_IFNAME stays the key. */
 	const char *inside_ifname;
 

@@ -133,7 +133,7 @@ static int detach_container(const struct host_paths *env, const struct request *
 	/* If both the network and the cached result are gone, there is nothing to detach. */
 	if (r > 0 || request->net)
 		r = container_detach(env, &request->store, r > 0 ? &cached : &entry, e);
-	container_republish_ports(env, request->id);
+	container_republish_ports(env, request->id, NULL);
 
 	return r;
 }

@@ -35,6 +35,7 @@ static int prepare(struct plugin_call *call, bool is_routed, struct allow_lists 
 				      .lists = lists,
 				      .is_routed = is_routed,
 				      .is_add = is_add,
+				      .is_checked = !is_add && plugin_env_get().bridge_checked,
 				      .prune = is_add || plugin_env_prunes("firewall") };
 
 	return 1;

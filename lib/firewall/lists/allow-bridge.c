@@ -201,12 +201,14 @@ struct desired {
 	struct allow_rules rules;	/* zeroed: no lists */
 	struct owned_elements elements; /* in the shared sets */
 	bool fails_closed;
+	bool is_installed; /* nftables needs no change; @elements lacks the other ports */
 };
 
 static void desired_clear(struct desired *d)
 {
 	allow_rules_clear(&d->rules);
 	owned_elements_clear(&d->elements);
+	d->fails_closed = false;
 }
 
 static const char *format_comment(const char *network, char buf[NFT_COMMENT_SIZE])
@@ -317,21 +319,12 @@ static const char *find_obstacle(const struct allow_bridge *a, const struct othe
 	return NULL;
 }
 
-static int desired_init(struct desired *d, const struct allow_bridge *a, struct other_ports *others,
-			struct err *e)
+static int desired_build(struct desired *d, const struct allow_bridge *a, uint32_t group,
+			 const struct other_ports *others, struct err *e)
 {
 	const struct allow_lists *l = a->lists;
-	const char *obstacle;
-	struct owner owner;
-	int r;
+	const char *obstacle = find_obstacle(a, others);
 
-	format_comment(l->network, d->comment);
-	if (!has_lists(l))
-		return 0;
-	owner_init_network(&owner, l->network);
-	if ((r = list_ports(a, owner.group, others, e)) < 0)
-		return r;
-	obstacle = find_obstacle(a, others);
 	if (obstacle && allow_lists_have_keywords(l))
 		return err_cni(
 			e, CNI_E_CONFIG,
@@ -344,7 +337,7 @@ static int desired_init(struct desired *d, const struct allow_bridge *a, struct 
 	list_bridge_elements(d, l, a->link->name);
 	d->fails_closed = !l->audit || acl_is_set(&l->plain);
 	if (d->fails_closed)
-		owned_elements_append(&d->elements, &allow_groups, owner.group, mark_chain.name);
+		owned_elements_append(&d->elements, &allow_groups, group, mark_chain.name);
 	for (size_t i = 0; d->fails_closed && i < others->names.n; i++)
 		owned_elements_append(&d->elements, &allow_ports, others->names.v[i],
 				      mark_chain.name);
@@ -693,6 +686,8 @@ static int reconcile(struct nl *nft, const struct desired *d, bool dry_run, stru
 {
 	int r = -ERESTART, tries = 0;
 
+	if (d->is_installed)
+		return 0;
 	while (nft_should_retry(&r, &tries, e)) {
 		r = try_reconcile(nft, d, dry_run, true, e);
 		/* In a user namespace the socket's buffer cannot grow to hold many addresses. */
@@ -701,6 +696,43 @@ static int reconcile(struct nl *nft, const struct desired *d, bool dry_run, stru
 	}
 
 	return r == -EOPNOTSUPP && !d->rules.lists ? 0 : r;
+}
+
+/* Whether the hooks, elements and chains of @d exist, judged by lookups alone. */
+static bool is_still_installed(struct nl *nft, struct desired *d)
+{
+	const struct element_filter ours = { comment_matches, d->comment };
+	struct ruleset_state state;
+
+	for (enum shared_ruleset id = 0; id < N_RULESETS; id++)
+		if (wants_ruleset(d, id) &&
+		    (ruleset_probe_installed(nft, &rulesets[id], &state, NULL) < 0 ||
+		     !state.installed))
+			return false;
+
+	return owned_elements_match(nft, &d->elements, ours, NULL) == (int)d->elements.n &&
+	       are_chains_current(nft, &d->rules, NULL) > 0;
+}
+
+/* A full comparison dumps all links, chains and sets, which grow with the host. */
+static int desired_init(struct desired *d, const struct allow_bridge *a, struct err *e)
+{
+	AUTO(other_ports_clear) struct other_ports others = { 0 };
+	struct owner owner;
+	int r;
+
+	format_comment(a->lists->network, d->comment);
+	if (!has_lists(a->lists))
+		return 0;
+	owner_init_network(&owner, a->lists->network);
+	d->is_installed = a->is_checked && desired_build(d, a, owner.group, &others, NULL) == 0 &&
+			  d->rules.lists && is_still_installed(a->nft, d);
+	if (d->is_installed)
+		return 0;
+	desired_clear(d);
+	r = list_ports(a, owner.group, &others, e);
+
+	return r < 0 ? r : desired_build(d, a, owner.group, &others, e);
 }
 
 /* ---- the bridge -------------------------------------------------------------------------------- */
@@ -805,14 +837,13 @@ bool allow_bridge_may_change(const struct link *link, const struct allow_lists *
 
 int allow_bridge_apply(const struct allow_bridge *a, struct err *e)
 {
-	AUTO(other_ports_clear) struct other_ports others = { 0 };
 	AUTO(desired_clear) struct desired d = { 0 };
 	char holder[NFT_COMMENT_SIZE];
 	struct allow_bridge fresh = *a;
 	struct link link = *a->link;
 	int held, r;
 
-	if ((r = desired_init(&d, a, &others, e)) < 0)
+	if ((r = desired_init(&d, a, e)) < 0)
 		return r;
 	held = find_holder(a->nft, a->link, holder, e);
 	if (held < 0)
@@ -839,13 +870,12 @@ int allow_bridge_apply(const struct allow_bridge *a, struct err *e)
 
 int allow_bridge_check(const struct allow_bridge *a, struct err *e)
 {
-	AUTO(other_ports_clear) struct other_ports others = { 0 };
 	AUTO(desired_clear) struct desired d = { 0 };
 	const char *bridge = a->link->name;
 	char holder[NFT_COMMENT_SIZE];
 	int differs, has_filter, r;
 
-	if ((r = desired_init(&d, a, &others, e)) < 0)
+	if ((r = desired_init(&d, a, e)) < 0)
 		return r;
 	if (!d.rules.lists && ((!a->prune && !has_lists(a->lists)) ||
 			       ((r = find_holder(a->nft, a->link, holder, NULL)) != 0 &&

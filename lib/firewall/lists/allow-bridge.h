@@ -37,6 +37,8 @@ struct allow_bridge {
 	bool is_routed; /* the bridge itself has the containers' gateway address */
 	bool is_add;	/* a container is about to join */
 	bool prune;	/* remove or replace what @lists no longer asks for; always with @is_add */
+	/* These lists have just been checked for another container: only test that they still exist. */
+	bool is_checked;
 };
 
 /* Whether allow_bridge_apply() may have work, judged without a request to the kernel. */

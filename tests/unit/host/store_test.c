@@ -15,6 +15,7 @@
 #include <cmocka.h>
 
 #include "host/base/paths.h"
+#include "host/networks/store-snapshot.h"
 #include "host/networks/store.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
@@ -392,6 +393,76 @@ static void podmans_networks_are_read_where_heddle_serves_them(void **state)
 
 /* ---- lookup ---------------------------------------------------------------- */
 
+/* Return: the config of @name, after a refresh for @asked; NULL if there is none. */
+static const json_t *refresh(struct store_snapshot *snap, const char *asked, const char *name)
+{
+	const struct network *net;
+
+	assert_int_equal(store_snapshot_refresh(&lab.env, asked, snap, &err), 0);
+	net = store_network_by_name(&snap->store, name);
+
+	return net ? net->conf : NULL;
+}
+
+static void put_bridge_network(const char *name, const char *bridge, int mtu)
+{
+	char file[64], text[256];
+
+	snprintf(file, sizeof(file), "%s.conflist", name);
+	snprintf(text, sizeof(text),
+		 "{\"cniVersion\":\"1.0.0\",\"name\":\"%s\","
+		 "\"plugins\":[{\"type\":\"bridge\",\"bridge\":\"%s\",\"mtu\":%d}]}",
+		 name, bridge, mtu);
+	put(file, text);
+}
+
+static json_int_t mtu_of(const json_t *conf)
+{
+	return json_integer_value(json_object_get(conflist_find_plugin(conf, "bridge"), "mtu"));
+}
+
+static void a_snapshot_follows_edits_of_the_networks_on_one_bridge(void **state)
+{
+	AUTO(store_snapshot_clear) struct store_snapshot snap = { 0 };
+
+	(void)state;
+	put_bridge_network("own", "br0", 1500);
+	put_bridge_network("sibling", "br0", 1500);
+	put_bridge_network("other", "br1", 1500);
+	assert_int_equal(mtu_of(refresh(&snap, "own", "own")), 1500);
+	put_bridge_network("own", "br0", 1400);
+	assert_int_equal(mtu_of(refresh(&snap, "own", "own")), 1400);
+	put_bridge_network("sibling", "br0", 1300);
+	assert_int_equal(mtu_of(refresh(&snap, "own", "sibling")), 1300);
+	put_bridge_network("other", "br1", 1280);
+	assert_int_equal(mtu_of(refresh(&snap, "own", "other")), 1500);
+	assert_int_equal(mtu_of(refresh(&snap, "other", "other")), 1280);
+	put_bridge_network("new", "br2", 1500);
+	assert_non_null(refresh(&snap, "new", "new"));
+	assert_int_equal(unlink(path_of("own.conflist")), 0);
+	assert_null(refresh(&snap, "own", "own"));
+}
+
+static void a_snapshot_follows_edits_of_podmans_networks(void **state)
+{
+	AUTO(store_snapshot_clear) struct store_snapshot snap = { 0 };
+	AUTO_JSON json_t *first = NULL;
+	char podman[96];
+
+	(void)state;
+	snprintf(podman, sizeof(podman), "%s/podman", lab.top);
+	assert_int_equal(mkdir(podman, 0755), 0);
+	lab.env.podman_dir = podman;
+	put("../podman/looms.json", "{\"name\":\"looms\",\"driver\":\"heddle\","
+				    "\"subnets\":[{\"subnet\":\"10.44.0.0/24\"}]}");
+	assert_non_null(refresh(&snap, "looms", "looms"));
+	first = json_incref(store_network_by_name(&snap.store, "looms")->conf);
+	assert_ptr_equal(refresh(&snap, "looms", "looms"), first);
+	put("../podman/looms.json", "{\"name\":\"looms\",\"driver\":\"heddle\","
+				    "\"subnets\":[{\"subnet\":\"10.45.0.0/24\"}]}");
+	assert_false(json_equal(refresh(&snap, "looms", "looms"), first));
+}
+
 static void a_network_is_found_by_id_name_and_prefix(void **state)
 {
 	AUTO(store_clear) struct store s = { 0 };
@@ -540,6 +611,8 @@ int main(void)
 		TEST(an_existing_nerdctl_bridge_replaces_the_predefined_one),
 		TEST(a_network_without_a_creation_time_has_the_time_of_its_file),
 		TEST(podmans_networks_are_read_where_heddle_serves_them),
+		TEST(a_snapshot_follows_edits_of_the_networks_on_one_bridge),
+		TEST(a_snapshot_follows_edits_of_podmans_networks),
 		TEST(a_network_is_found_by_id_name_and_prefix),
 		TEST(a_prefix_that_matches_several_networks_is_ambiguous),
 		TEST(a_scope_or_driver_given_as_a_name_gets_a_hint),

@@ -1,0 +1,76 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* store-snapshot - see store-snapshot.h */
+#include "host/networks/store-snapshot.h"
+
+#include <string.h>
+#include <sys/stat.h>
+
+#include "host/base/paths.h"
+#include "host/networks/conf-file.h"
+#include "host/networks/netavark.h"
+#include "lib/base/cleanup.h"
+
+static struct timespec get_change_time(const char *dir)
+{
+	struct stat st;
+
+	return dir && stat(dir, &st) == 0 ? st.st_ctim : (struct timespec){ 0 };
+}
+
+/* By content: an edit in place may leave the size and the coarse timestamps as they were. */
+static bool is_file_unchanged(const struct host_paths *env, const struct network *net)
+{
+	AUTO(network_clear) struct network podman = { 0 };
+	AUTO_FREE char *leases = NULL;
+	AUTO_JSON json_t *doc = NULL;
+	struct conf_file file;
+	struct stat st;
+
+	if (!net->file)
+		return true;
+	if (conf_file_read(net->file, !net->config_only, &file, &st, NULL) < 0)
+		return false;
+	doc = file.doc;
+	if (!netavark_uses_heddle_driver(doc))
+		return json_equal(doc, net->conf);
+	leases = store_get_lease_dir(env);
+
+	return !netavark_get_joined_network(doc) &&
+	       netavark_parse_network(doc, leases, &podman, NULL) == 0 &&
+	       json_equal(podman.conf, net->conf);
+}
+
+static bool is_network_unchanged(const struct host_paths *env, const struct store *s,
+				 const struct network *net)
+{
+	for (const struct network *other = s->networks; other < s->networks + s->n; other++) {
+		const bool shares_link = net->link && other->link &&
+					 strcmp(net->link, other->link) == 0;
+
+		if ((other == net || shares_link) && !is_file_unchanged(env, other))
+			return false;
+	}
+
+	return true;
+}
+
+int store_snapshot_refresh(const struct host_paths *env, const char *name,
+			   struct store_snapshot *snap, struct err *e)
+{
+	const struct timespec changed[] = { get_change_time(env->conf_dir),
+					    get_change_time(env->podman_dir) };
+	const struct network *net = store_network_by_name(&snap->store, name);
+
+	if (net && memcmp(changed, snap->changed, sizeof(changed)) == 0 &&
+	    is_network_unchanged(env, &snap->store, net))
+		return 0;
+	store_clear(&snap->store);
+	memcpy(snap->changed, changed, sizeof(changed));
+
+	return store_load_skip_bridge_subnet(env, &snap->store, e);
+}
+
+void store_snapshot_clear(struct store_snapshot *snap)
+{
+	store_clear(&snap->store);
+}

@@ -1,0 +1,95 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# An update and a repair do the work that concerns a network once, and not for each container.  tests/bench/update.py has the times.
+# covers: host/attachments/reconcile.* host/networks/store-snapshot.* plugins/common/bridge-lists.*
+
+# shellcheck disable=SC2030,SC2031,SC2154 # bats runs each test in a subshell
+
+load ../../lib/command
+
+setup() {
+	lab_setup
+	heddle_setup
+	PORT=8000
+	TRACE=$BATS_TEST_TMPDIR/trace
+	heddle_ok network create --subnet 10.60.0.0/24 web
+	# This one starts the logger, the relay and the DNS server, for whose end strace would wait.
+	heddle_ok network create --subnet 10.61.0.0/24 --allow-egress 192.0.2.1 other
+	attach other o1
+	attach web c1 c2
+}
+teardown() { lab_teardown; }
+
+attach() {
+	local name
+	for name in "${@:2}"; do
+		netns_add "$name"
+		heddle_attach "$name" "$1" -p $((++PORT)):80
+	done
+}
+
+# count CALLS TEXT ARGUMENT…: run heddle, and print how many of these system calls, also its plugins', have TEXT in their data
+count() {
+	in_ns host "${HEDDLE_IN[@]}" strace -f -xx -s 65536 -o "$TRACE" -e "trace=$1" "${HEDDLE_CMD[@]}" "${@:3}" >&2 || return
+	grep -cF "$(printf %s "$2" | od -An -v -tx1 | tr -d '\n' | sed 's/ /\\x/g')" "$TRACE"
+}
+
+# Only a dump of the host's links returns this one.
+count_dumps() { count recvmsg,recvmmsg bystander "$@"; }
+count_reads() { count openat zz-heddle-other.conflist "$@"; }
+
+# stays_constant FUNCTION: none of the counts that it prints grows by one for each further container
+stays_constant() {
+	local few many i
+	"$1" >"$BATS_TEST_TMPDIR/few"
+	attach web c3 c4 c5
+	"$1" >"$BATS_TEST_TMPDIR/many"
+	mapfile -t few <"$BATS_TEST_TMPDIR/few"
+	mapfile -t many <"$BATS_TEST_TMPDIR/many"
+	for i in "${!few[@]}"; do
+		((many[i] < few[i] + 3)) || fail "with two containers: ${few[*]}; with five: ${many[*]}"
+	done
+}
+
+@test "an allow-list costs no dump of the links for each container" {
+	dumps() {
+		count_dumps network update --allow-egress 192.0.2.1 web
+		count_dumps network update --allow-egress-add 192.0.2.2 web
+		count_dumps network update --allow-ingress 192.0.2.1 web
+		count_dumps repair
+		count_dumps repair --dry-run
+		heddle_ok network update --allow-egress all --allow-ingress all web >&2
+	}
+	in_ns host ip link add bystander type bridge
+	# A port that is no container has an element in nftables.
+	in_ns host ip link add guest master "$(bridge_of web)" type veth peer name guest-peer
+	stays_constant dumps
+}
+
+@test "another network's conflist is not read for each container, nor for each network" {
+	reads() {
+		count_reads network update -o icc=false web
+		count_reads repair
+		heddle_ok network update -o icc=true web >&2
+	}
+	local before n
+	stays_constant reads
+	before=$(count_reads repair)
+	for n in 2 3 4; do heddle_ok network create --subnet "10.6$n.0.0/24" "net$n"; done
+	n=$(count_reads repair)
+	((n < before + 3)) || fail "with two networks: $before; with five: $n"
+}
+
+@test "a repair still follows the ports of a bridge with a list, and a dry run names each container" {
+	has_element() { [[ $(in_ns host nft list map bridge heddle allow_ports) == *'"guest"'* ]]; }
+	heddle_ok network update --allow-egress 192.0.2.1 web
+	in_ns host ip link add guest master "$(bridge_of web)" type veth peer name guest-peer
+	run_heddle repair --dry-run
+	[[ $out == *c1*allow-lists*c2*allow-lists* ]] || fail "$out"
+	heddle_ok repair
+	has_element
+	in_ns host ip link del guest
+	heddle_ok repair
+	not has_element
+}

@@ -23,7 +23,7 @@ import time
 class Host:
     """A network, and containers in namespaces of their own."""
 
-    def __init__(self, base, name, heddle, options):
+    def __init__(self, base, name, heddle, options, dns=False):
         self.base = f"{base}/{name}"
         os.makedirs(f"{self.base}/ns")
         plugins = os.path.join(os.path.dirname(os.path.abspath(heddle)), "plugins")
@@ -34,7 +34,7 @@ class Host:
             time.sleep(0.01)
         self.in_namespace("mount", "-t", "sysfs", "sysfs", "/sys")
         self.number = 0
-        self.run("network", "create", "--disable-dns", "--subnet", "10.90.0.0/16", *options, name)
+        self.run("network", "create", *([] if dns else ["--disable-dns"]), "--subnet", "10.90.0.0/16", *options, name)
         self.network = name
 
     def run(self, *arguments):

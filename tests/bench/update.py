@@ -1,11 +1,13 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""update - CPU time of `heddle network update` on a network with many containers
+"""update - how the CPU time of `heddle network update` and `heddle repair` grows with the host
 
-	tests/bench/update.py [-c 100,1000] [-n ROUNDS] HEDDLE
+	tests/bench/update.py [-c 40,400] [-N 6,60] [-n ROUNDS] HEDDLE
 
-Each change is made and undone ROUNDS times.  Prints the median CPU time of the command and its
-plugins, as a Markdown table.  Run as root; it works in namespaces and directories of its own.
+One host has a single network with each number of containers of -c.  Another has each number of networks of -N, with
+two containers on each, and its first network is updated.  All networks have DNS, and each container publishes a port.
+Each change is made and undone ROUNDS times.  Prints the median CPU time of the command and its plugins, as Markdown
+tables.  Run as root; it works in namespaces and directories of its own.
 """
 import argparse
 import json
@@ -14,80 +16,107 @@ import platform
 import statistics
 import subprocess
 import sys
-import tempfile
 
 sys.dont_write_bytecode = True
 from crowd import Host, spent  # noqa: E402
 
-GOAL_S = 2  # for 100 containers
-GOAL_RATIO = 15  # of 1,000 to 100 containers
+APART = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib/bin/apart")
+GOAL_MS = 20  # for each container: 2 s for 100
+GOAL_RATIO = 15  # for ten times the size
+LIST = ["--allow-egress", "192.0.2.0/24:443"]
 
 # A change, and its opposite.
 CHANGES = {
     "MTU": (["-o", "mtu=1400"], ["-o", "mtu=1500"]),
     "icc": (["-o", "icc=false"], ["-o", "icc=true"]),
-    "internal": (["--internal"], ["--internal=false"]),
+    "internal": (["--internal", "--force"], ["--internal=false"]),
     "masquerading": (["-o", "ip-masq=false"], ["-o", "ip-masq=true"]),
     "bandwidth": (["-o", "ingress_rate=10mbit", "-o", "egress_rate=10mbit"], ["--opt-rm", "ingress_rate,egress_rate"]),
+    "DNS servers": (["--dns-servers", "10.90.0.1"], ["--dns-servers-rm", "10.90.0.1"]),
     "label": (["--label", "a=1"], ["--label-rm", "a"]),
+    "first egress list": (LIST, ["--allow-egress", "all"]),
+    "first ingress list": (["--allow-ingress", "192.0.2.0/24"], ["--allow-ingress", "all"]),
 }
+ENTRY = (["--allow-egress-add", "198.51.100.1"], ["--allow-egress-rm", "198.51.100.1"])
 
 
-def check_update_reaches_containers(host: Host) -> None:
+def check_update_reaches_containers(host: Host, number: int) -> None:
     """The times mean nothing unless the containers follow."""
     host.run("network", "update", "-o", "mtu=1300", host.network)
-    link = subprocess.run(["nsenter", f"--net={host.base}/ns/{host.number}", "ip", "-j", "link", "show", "eth0"],
+    link = subprocess.run(["nsenter", f"--net={host.base}/ns/{number}", "ip", "-j", "link", "show", "eth0"],
                           check=True, capture_output=True).stdout
     if json.loads(link)[0]["mtu"] != 1300:
-        sys.exit("the last container has not followed the update")
+        sys.exit(f"container {number} has not followed the update")
 
 
-def measure(host: Host, rounds: int) -> dict[str, float]:
-    """Seconds for each change, in the more expensive of its two directions."""
-    seconds = {}
-    for name, directions in CHANGES.items():
-        times = [[spent(host.run, "network", "update", *words, host.network) for words in directions] for _ in range(rounds)]
-        seconds[name] = max(statistics.median(column) for column in zip(*times)) / 1000
+def measure(host: Host, networks: list[str], rounds: int) -> dict[str, float]:
+    """Seconds for each row; for a change, in the more expensive of its two directions."""
+    def most(*commands: list[str]) -> float:
+        times = [[spent(host.run, *words) for words in commands] for _ in range(rounds)]
+        return max(statistics.median(column) for column in zip(*times)) / 1000
+
+    def update(directions: tuple[list[str], list[str]]) -> float:
+        return most(*(["network", "update", *words, host.network] for words in directions))
+
+    seconds = {name: update(directions) for name, directions in CHANGES.items()}
+    seconds["`heddle repair`"] = most(["repair"])
+    for network in networks:
+        host.run("network", "update", *LIST, network)
+    seconds["entry of an allow-list"] = update(ENTRY)
+    seconds["`heddle repair`, all networks with allow-lists"] = most(["repair"])
+    for network in networks:
+        host.run("network", "update", "--allow-egress", "all", network)
     return seconds
+
+
+def attach(host: Host, network: str) -> None:
+    path = host.namespace()
+    host.run("attach", "--network", network, "--name", f"c{host.number}", "-p", f"{10000 + host.number}:80", path)
+
+
+def print_series(heddle: str, unit: str, sizes: list[int], rounds: int) -> None:
+    """One host, which grows to each number of containers or networks"""
+    os.environ["NETCONFPATH"] = "/run/bench/net0/net.d"
+    host = Host("/run/bench", "net0", heddle, [], dns=True)
+    networks, columns = [host.network], []
+    for size in sizes:
+        while unit == "networks" and len(networks) < size:
+            host.run("network", "create", "--subnet", f"10.{91 + len(networks) // 256}.{len(networks) % 256}.0/24", f"net{len(networks)}")
+            networks.append(f"net{len(networks)}")
+        while host.number < (2 * size if unit == "networks" else size):
+            attach(host, networks[host.number // 2] if unit == "networks" else host.network)
+        check_update_reaches_containers(host, 2 if unit == "networks" else size)
+        columns.append(measure(host, networks, rounds))
+
+    ratios = {name: columns[-1][name] / first for name, first in columns[0].items()}
+    print("\n| | " + " | ".join(f"{size} {unit}" for size in sizes) + " | ratio |\n|---|" + "--:|" * (len(sizes) + 1))
+    for name, ratio in ratios.items():
+        print(f"| {name} | " + " | ".join(f"{column[name]:.2f}" for column in columns) + f" | {ratio:.1f} |")
+    print(f"\nGoal: at most {GOAL_RATIO} times as much for ten times the {unit}. The highest ratio is {max(ratios.values()):.1f}.")
+    if unit == "containers":
+        print(f"Goal: under {GOAL_MS} ms for each container. The slowest row takes {max(columns[-1].values()) * 1000 / sizes[-1]:.1f} ms.")
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("-c", dest="containers", default="100,1000")
+    parser.add_argument("-c", dest="containers", default="40,400", help="empty: skip this host")
+    parser.add_argument("-N", dest="networks", default="6,60", help="likewise")
     parser.add_argument("-n", dest="rounds", type=int, default=3)
-    parser.add_argument("--unshared", action="store_true", help=argparse.SUPPRESS)
+    parser.add_argument("--series", help=argparse.SUPPRESS)
     parser.add_argument("heddle")
     args = parser.parse_args()
-    if not args.unshared:
-        os.execvp("unshare", ["unshare", "--net", "--mount", "--propagation", "private", sys.executable, *sys.argv, "--unshared"])
-    if os.readlink("/proc/self/ns/mnt") == os.readlink(f"/proc/{os.getppid()}/ns/mnt"):
-        sys.exit("not in a mount namespace of its own")
-
-    results = {}
-    with tempfile.TemporaryDirectory() as base:
-        subprocess.run(["mount", "-t", "tmpfs", "tmpfs", base], check=True)
-        subprocess.run(["mount", "-t", "tmpfs", "tmpfs", "/run"], check=True)
-        os.environ["NETCONFPATH"] = f"{base}/bench/net.d"
-        host = Host(base, "bench", os.path.abspath(args.heddle), [])
-        try:
-            for count in sorted(map(int, args.containers.split(","))):
-                host.fill(count)
-                check_update_reaches_containers(host)
-                results[count] = measure(host, args.rounds)
-        finally:
-            host.holder.kill()
-            subprocess.run(["umount", "--lazy", base], check=True)
-
-    print(f"# Updating a network\n\nMade by `tests/bench/update.py` on Linux {platform.release()} with {os.cpu_count()} CPUs. "
-          "Figures are medians of CPU time in seconds.\n")
-    print("| containers | " + " | ".join(CHANGES) + " |\n|" + "--:|" * (len(CHANGES) + 1))
-    for count, seconds in results.items():
-        print(f"| {count} | " + " | ".join(f"{value:.2f}" for value in seconds.values()) + " |")
-    if 100 in results:
-        print(f"\nGoal: under {GOAL_S} s for 100 containers. The slowest change takes {max(results[100].values()):.2f} s.")
-    if 100 in results and 1000 in results:
-        ratio = max(results[1000][name] / results[100][name] for name in CHANGES)
-        print(f"Goal: at most {GOAL_RATIO} times as much for 1,000. The highest ratio is {ratio:.1f}.")
+    if args.series:
+        if "HEDDLE_APART" not in os.environ:
+            sys.exit("not in namespaces of its own")
+        sizes = sorted(map(int, getattr(args, args.series).split(",")))
+        print_series(os.path.abspath(args.heddle), args.series, sizes, args.rounds)
+        return
+    print(f"# Updating and repairing networks\n\nMade by `tests/bench/update.py -n {args.rounds}` on Linux {platform.release()} with "
+          f"{os.cpu_count()} CPUs, at a load of {os.getloadavg()[0]:.0f}. Figures are medians of CPU time in seconds.\n"
+          "Each container publishes a port. With several networks, each has two containers, and one network is updated.", flush=True)
+    for unit in ("containers", "networks"):
+        if getattr(args, unit):
+            subprocess.run([APART, sys.executable, *sys.argv, "--series", unit], check=True)
 
 
 if __name__ == "__main__":

@@ -87,7 +87,7 @@ The key _unpublished_ controls new connections to ports that are not published. 
 
 *blockRoutedExcept* (list)
 	Drop new connections that other interfaces route into the bridge, unless they are for a container's own address or for a destination in
-	this list. That closes the subnets behind containers. The list has the form of an ACL with _cidr_, _protocol_ and _port_; see ACLS. List
+	this list. That closes the subnets behind containers. Each entry is an object with only the key _cidr_, as in ACLS. List
 	the network's own subnets, too, if containers add addresses themselves. Not supported with the iptables backend.
 
 *fastpath* (true, false or "force"; default false)

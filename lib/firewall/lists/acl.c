@@ -286,6 +286,8 @@ int acl_parse(const struct jnode *n, const char *network, enum acl_direction dir
 		struct acl_rule rule;
 
 		r = parse_acl_rule(&item, &rule, e);
+		if (r == 0 && direction == ACL_ROUTED && rule.protocol)
+			r = jn_error(&item, e, "this list takes only subnets: use cidr alone");
 		for (size_t j = 0; r == 0 && j < ARRAY_SIZE(families); j++) {
 			struct acl_box box;
 
@@ -328,6 +330,29 @@ static void put_acl_rules(struct nft_batch *b, const struct shared_chain *c)
 			     "%s %s . meta l4proto . th dport @%s return", i == 0 ? "ip" : "ip6",
 			     side, c->sets[i].name);
 	/* A rule of its own: "drop if not in the set" would not match packets without a port. */
+	nft_add_rule(b, &c->chain, "not on the list", "drop");
+}
+
+/* Rules instead of interval sets, so that nft 1.0.6 can load a saved ruleset (docs/kernel.md). */
+static void put_routed_acl_rules(struct nft_batch *b, const struct shared_chain *c)
+{
+	const struct acl *list = c->data;
+
+	for (const struct acl_box *box = list->list; box < list->list + list->n; box++) {
+		struct ip_addr first = { .family = box->family }, last = first;
+		const char *family = box->family == AF_INET ? "ip" : "ip6";
+		char from[IP_STRLEN], to[IP_STRLEN];
+
+		memcpy(first.b, box->side[ACL_ADDRESS].from, ip_size(box->family));
+		memcpy(last.b, box->side[ACL_ADDRESS].to, ip_size(box->family));
+		/* nft refuses a range of one address. */
+		if (ip_equal(&first, &last))
+			nft_add_rule(b, &c->chain, "on the list", "%s daddr %s return", family,
+				     ip_str(&first, from));
+		else
+			nft_add_rule(b, &c->chain, "on the list", "%s daddr %s-%s return", family,
+				     ip_str(&first, from), ip_str(&last, to));
+	}
 	nft_add_rule(b, &c->chain, "not on the list", "drop");
 }
 
@@ -387,6 +412,15 @@ static void init_acl_chain(struct acl_chain *c, const struct acl *list)
 {
 	static const enum nft_type ip[] = { NFT_TYPE_IPV4, NFT_TYPE_IPV6 };
 
+	if (*list->name == ACL_ROUTED) {
+		c->chain = (struct shared_chain){
+			.what = "the list blockRoutedExcept",
+			.chain = { .table = &ruleset_inet_table, .name = list->name },
+			.put_rules = put_routed_acl_rules,
+			.data = list,
+		};
+		return;
+	}
 	for (int i = 0; i < 2; i++) {
 		snprintf(c->set_names[i], sizeof(c->set_names[i]), "%s_%c", list->name,
 			 i == 0 ? '4' : '6');
@@ -432,7 +466,7 @@ int acl_check_chain(struct nl *nl, const struct acl *list, struct err *e)
 		return 0;
 	init_acl_chain(&c, list);
 	r = shared_chain_check(nl, &c.chain, e);
-	for (size_t i = 0; r >= 0 && i < list->n; i++) {
+	for (size_t i = 0; r >= 0 && c.chain.n_sets > 0 && i < list->n; i++) {
 		const struct nft_set *set = &c.sets[list->list[i].family == AF_INET6];
 		const struct nft_value key = acl_match_to_nft_key(&list->list[i]);
 

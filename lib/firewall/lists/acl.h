@@ -47,7 +47,7 @@ struct owner;
 
 /*
  * The direction of the connections, seen from the containers.  It is the first letter of the ACL's
- * name.  ACL_ROUTED is for connections through a container, and matches their destination.
+ * name.  ACL_ROUTED is for connections through a container: no sets, but a rule per range of destinations.
  */
 enum acl_direction { ACL_INGRESS = 'i', ACL_EGRESS = 'e', ACL_ROUTED = 'r' };
 

@@ -12,6 +12,8 @@
 #include "lib/base/memory.h"
 #include "lib/cni/owner-tag.h"
 
+#define KINDS_WITH_SETS "ie" /* the first letters of ingress and egress ACLs */
+
 /* ---- reading their state --------------------------------------------------- */
 
 struct chain_usage {
@@ -130,7 +132,7 @@ static int try_delete_unused_chain(struct nl *nl, const char *name, struct err *
 		return 0;
 	nft_begin_batch(&b, nl, genid);
 	nft_del_chain(&b, &chain);
-	for (int i = 0; *name != SHARED_CHAIN_CONDITIONS && i < 2; i++) {
+	for (int i = 0; strchr(KINDS_WITH_SETS, *name) && i < 2; i++) {
 		char set[IFNAMSIZ + 2];
 
 		snprintf(set, sizeof(set), "%s_%c", name, i == 0 ? '4' : '6');

@@ -39,7 +39,7 @@ everything() {
 	nft_loads_lists || keys[a]='.spoofchk = true'
 	keys[a]+=' | .hairpin = true'
 	keys[b]='.unpublished = "open" | .strict = true | .routedSources = true'
-	! nft_loads_lists || keys[b]+=' | .blockRoutedExcept = [{cidr: "10.200.0.0/24"}, {cidr: "fd00:200::/64"}]'
+	keys[b]+=' | .blockRoutedExcept = [{cidr: ("10.200.0.7/32", "10.200.0.0/24", "fd00:200:1:2:3:4:5:0/112", "::/0")}]'
 	keys[c]='.unpublished = "closed"'
 	keys[d]='.internal = true'
 	netns_add c4 c5
@@ -101,7 +101,7 @@ unused() {
 	everything
 	load_back host
 	rest=$(unused)
-	nft_loads_lists || rest=$(sed -E '/^((ingress|egress|listed)[46]|floating_egress|routed_(blocked|exempt))$/d' <<<"$rest")
+	nft_loads_lists || rest=$(sed -E '/^((ingress|egress|listed)[46]|floating_egress)$/d' <<<"$rest")
 	[[ -z $rest ]] || fail "not in use: $rest"
 	firewall_check c1 a
 	assert_silent

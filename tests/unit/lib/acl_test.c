@@ -206,6 +206,16 @@ static void a_list_with_too_many_rules_is_refused(void **state)
 	assert_non_null(strstr(said.msg, "1024 disjoint ranges"));
 }
 
+static void a_list_of_routed_subnets_takes_no_protocol(void **)
+{
+	AUTO_JSON json_t *doc = json_pack("[{s:s,s:s}]", "cidr", "10.2.0.0/24", "protocol", "tcp");
+	const struct jnode list = jn_root(doc);
+	struct acl a;
+
+	assert_int_equal(acl_parse(&list, "net", ACL_ROUTED, &a, &said), -EINVAL);
+	assert_non_null(strstr(said.msg, "use cidr alone"));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -217,6 +227,7 @@ int main(void)
 		cmocka_unit_test(the_name_depends_on_the_network_and_the_rules),
 		cmocka_unit_test(an_invalid_rule_is_refused_with_its_position),
 		cmocka_unit_test(a_list_with_too_many_rules_is_refused),
+		cmocka_unit_test(a_list_of_routed_subnets_takes_no_protocol),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

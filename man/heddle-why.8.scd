@@ -30,7 +30,8 @@ It connects: a machine outside → web (192.0.2.10), in 0.2 ms.
 # DESCRIPTION
 
 *heddle why* tests one connection and prints the first cause that explains its failure, with a suggested fix on the next line. A
-suggested firewall rule allows only that connection, and names its source: for the client *outside*, the LAN's subnet.
+suggested firewall rule allows only that connection, and names its source: for the client *outside*, the LAN's subnet. Two have none,
+because any address can send what they accept: path MTU errors, and WireGuard's packets from nodes behind NAT.
 A suggested command for a container uses that container's engine. Words in capitals,
 such as NETWORK, are placeholders for you to fill in. One problem can hide another, so run the command again after applying the fix.
 

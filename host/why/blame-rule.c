@@ -112,6 +112,15 @@ char *format_insert_rule_command(const struct trace_drop *d)
 			 d->chain);
 }
 
+const char *match_local_source(const struct trace_drop *d)
+{
+	/* The family bridge has no fib expression, and its output hook sees only this host's frames. */
+	if (!d->local_origin || d->family == NFPROTO_BRIDGE)
+		return "";
+
+	return is_iptables_chain(d) ? " -m addrtype --src-type LOCAL" : " fib saddr type local";
+}
+
 /*
  * The client's address as the rule @d sees it.  A guessed client stands for the LAN that it is in.
  * Return: owned by the caller.

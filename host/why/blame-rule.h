@@ -33,6 +33,11 @@ bool is_iptables_chain(const struct trace_drop *d);
  */
 char *format_insert_rule_command(const struct trace_drop *d);
 /*
+ * What follows that command, with a space before it, to match only the host's own packets, from any of its
+ * addresses.  Return: a constant; "" if @d has dropped an incoming packet.
+ */
+const char *match_local_source(const struct trace_drop *d);
+/*
  * A command that accepts only this connection. @inside: from netns_exec_prefix(), or "" for the host.
  * Return: owned by the caller.
  */

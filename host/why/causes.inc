@@ -357,7 +357,7 @@ CAUSE(ICC_OFF, NULL, "the network {1} isolates its containers from each other: i
 CAUSE(ARP_DROPPED, NULL, "ARP between {client} and {server} is dropped by a bridge filter rule",
       "Allow ARP; `nft list ruleset` and `ebtables -L` show the rules.")
 CAUSE(DISCOVERY_DROPPED, NULL, "the firewall inside {server} drops ICMPv6, which IPv6 neighbour discovery needs",
-      "{in-server} ip6tables -I INPUT -p icmpv6 -j ACCEPT")
+      "{in-server} ip6tables -I INPUT -s {1},fe80::/10 -p icmpv6 -j ACCEPT")
 
 /* ---- allow-list-steps.c, and doctor's allow-lists.c ------------------------------------------------------------------- */
 

@@ -195,9 +195,9 @@ static bool diagnose_blocked_wireguard(struct path_view *v, bool asked, const ch
 	if (!v->rules[asked].found)
 		return false;
 	insert = format_insert_rule_command(d);
-	fix = xasprintf(is_iptables_chain(d) ? "%s -p udp --%cport %s -j ACCEPT"
-					     : "%s udp %cport %s accept",
-			insert, d->local_origin ? 's' : 'd', port);
+	fix = xasprintf(is_iptables_chain(d) ? "%s%s -p udp --%cport %s -j ACCEPT"
+					     : "%s%s udp %cport %s accept",
+			insert, match_local_source(d), d->local_origin ? 's' : 'd', port);
 
 	return why_blame(ret, CAUSE_PATH_RULE, fix, d->chain, nft_family_name(d->family), d->table,
 			 d->policy ? ", by its policy," : "", d->local_origin ? "from" : "to", port,

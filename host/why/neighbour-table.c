@@ -97,6 +97,20 @@ static bool is_target_unresolved(const struct why *w)
 	return n.attempted && !*n.mac;
 }
 
+/* Neighbours and the gateway send it from an address of the subnet, or from a link-local one. */
+static bool blame_dropped_discovery(struct why *w, const struct inventory_endpoint *server)
+{
+	struct ip_net subnet = { w->ip, 64 };
+	char text[IP_NET_STRLEN];
+
+	for (size_t i = 0; i < server->n_ips; i++)
+		if (ip_equal(&server->ips[i].addr, &w->ip))
+			subnet.len = server->ips[i].len;
+	subnet.addr = ip_net_first(&subnet);
+
+	return why_blame(w, CAUSE_DISCOVERY_DROPPED, ip_net_str(&subnet, text));
+}
+
 bool diagnose_neighbour_failure(struct why *w)
 {
 	const struct inventory_endpoint *ep = find_attachment_by_ip(w, &w->ip);
@@ -116,9 +130,8 @@ bool diagnose_neighbour_failure(struct why *w)
 	    driver_options_parse(net, &o, NULL) == 0 && !o.icc)
 		return why_blame(w, CAUSE_ICC_OFF, net->name);
 
-	return why_blame(w, w->ip.family == AF_INET6 &&
-					    netns_run_inside(w->server.netns, has_ip6_input_chain,
-							     NULL, NULL) > 0
-				    ? CAUSE_DISCOVERY_DROPPED
-				    : CAUSE_ARP_DROPPED);
+	return w->ip.family == AF_INET6 && netns_run_inside(w->server.netns, has_ip6_input_chain,
+							    NULL, NULL) > 0
+		       ? blame_dropped_discovery(w, ep)
+		       : why_blame(w, CAUSE_ARP_DROPPED);
 }

@@ -151,11 +151,11 @@ static char *suggest_vxlan_rule(const struct why *w, const struct trace_drop *d,
 	AUTO_FREE char *insert = format_insert_rule_command(d);
 
 	if (is_iptables_chain(d))
-		return xasprintf("%s -%c %s -p udp --dport %d -j ACCEPT", insert,
-				 d->local_origin ? 'd' : 's', cause_arg_ip(peer),
-				 w->packet.tunnel_port);
+		return xasprintf("%s%s -%c %s -p udp --dport %d -j ACCEPT", insert,
+				 match_local_source(d), d->local_origin ? 'd' : 's',
+				 cause_arg_ip(peer), w->packet.tunnel_port);
 
-	return xasprintf("%s %s %s %s udp dport %d accept", insert,
+	return xasprintf("%s%s %s %s %s udp dport %d accept", insert, match_local_source(d),
 			 peer->family == AF_INET ? "ip" : "ip6",
 			 d->local_origin ? "daddr" : "saddr", cause_arg_ip(peer),
 			 w->packet.tunnel_port);
@@ -260,11 +260,12 @@ static bool explain_local_wireguard_loss(struct why *w, const struct tunnel_host
 		return false;
 	insert = format_insert_rule_command(&d);
 	if (is_iptables_chain(&d))
-		fix = xasprintf("%s -%c %s -p udp --dport %d:%d -j ACCEPT", insert,
-				d.local_origin ? 'd' : 's', cause_arg_ip(peer), first, first + 1);
+		fix = xasprintf("%s%s -%c %s -p udp --dport %d:%d -j ACCEPT", insert,
+				match_local_source(&d), d.local_origin ? 'd' : 's',
+				cause_arg_ip(peer), first, first + 1);
 	else
-		fix = xasprintf("%s %s %s %s udp dport %d-%d accept", insert,
-				peer->family == AF_INET ? "ip" : "ip6",
+		fix = xasprintf("%s%s %s %s %s udp dport %d-%d accept", insert,
+				match_local_source(&d), peer->family == AF_INET ? "ip" : "ip6",
 				d.local_origin ? "daddr" : "saddr", cause_arg_ip(peer), first,
 				first + 1);
 

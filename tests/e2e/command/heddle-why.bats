@@ -453,6 +453,7 @@ time.sleep(600)'
 		'this host routes packets for b via old0: a routing rule (ip rule) overrides the route to the network web'
 	in_ns host ip link del old0
 	broken b 'ip6tables -A INPUT -p icmpv6 -j DROP; ip -6 neigh flush dev eth0' 'a [fd00:1::3]:80' 'the firewall inside b drops ICMPv6'
+	[[ $told == *' -s fd00:1::/64,fe80::/10 '* ]]
 	in_ns host ip link add up1 type veth peer name up1 netns "$(netns_name outside)"
 	in_ns host ip address add 198.18.0.10/24 dev up1
 	in_ns host ip link set up1 up

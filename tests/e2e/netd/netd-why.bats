@@ -62,6 +62,7 @@ assert_fixed() {
 	assert_fixed b
 	on_host b nft 'delete table bridge own; table inet own { chain out { type filter hook output priority 0; udp dport 4789 drop; }; }'
 	why 1 "the other host, b, drops the tunnel's packets, udp port 4789: chain out of table own"
+	[[ $fix == *' fib saddr type local ip daddr 10.99.0.1 '* ]]
 	assert_fixed b
 }
 
@@ -72,6 +73,7 @@ assert_fixed() {
 	on_host a iptables -P INPUT ACCEPT
 	on_host a iptables -A OUTPUT -p udp --dport 4789 -j DROP
 	why 1 "this host drops the tunnel's packets to b, udp port 4789: chain OUTPUT of table filter"
+	[[ $fix == *' --src-type LOCAL -d 10.99.0.2 '* ]]
 	assert_fixed a
 }
 

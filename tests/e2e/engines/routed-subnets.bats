@@ -17,6 +17,8 @@ setup() { hosts_setup; }
 teardown() { docker_teardown; hosts_teardown; }
 
 warnings() { heddle a doctor --json | jq -c '[.[] | select(.check == "routed-subnets")]'; }
+# warns_of SUBNET: sets $output
+warns_of() { output=$(warnings) && [[ $output == *"connect to $1"* ]]; }
 is_open() { wait_for connects "$1" "$2" 22; }
 is_closed() { [[ $(connect_briefly lan "$1" 22) == nothing ]]; }
 has_acls() { [[ $(on_host a nft list table inet heddle | grep -cE 'chain r[0-9a-f]{14} ') == "$1" ]]; }
@@ -43,12 +45,13 @@ has_acls() { [[ $(on_host a nft list table inet heddle | grep -cE 'chain r[0-9a-
 	is_open lan fd00:200::1
 
 	on_host a sh -ec 'iptables -I DOCKER-USER -d 10.200.0.0/15 -j DROP'
-	[[ $(warnings) == *'connect to fd00:200::/64'* ]]
+	wait_for warns_of fd00:200::/64
 	on_host a sh -ec 'ip6tables -I FORWARD -d fd00:200::/64 -j DROP'
 	[[ $(warnings) == '[]' ]]
 	on_host a sh -ec 'iptables -D DOCKER-USER 1; ip6tables -D FORWARD 1'
+	wait_for warns_of 10.200.0.0/24
 	# shellcheck disable=SC2046 # the words of the command
-	heddle a $(warnings | jq -r '.[0].mend | ltrimstr("heddle ")')
+	heddle a $(jq -r '.[0].mend | ltrimstr("heddle ")' <<<"$output")
 	is_closed 10.200.0.1
 	is_closed fd00:200::1
 	[[ $(warnings) == '[]' ]]

@@ -21,6 +21,7 @@
 #include "lib/kernel/forwarding.h"
 #include "lib/kernel/host-settings.h"
 #include "lib/kernel/link.h"
+#include "lib/kernel/tunnel-ifname.h"
 #include "lib/kernel/sysctl.h"
 
 int doctor_check_route_localnet(struct doctor *d, struct err *e)
@@ -37,10 +38,8 @@ int doctor_check_route_localnet(struct doctor *d, struct err *e)
 
 static bool is_container_facing_link(const struct link *link)
 {
-	return is_heddle_ifname(link->name) ||
-	       word_in_list(" heddle-bridge heddle-pods heddle-shim heddle-wg0 heddle-wg1 "
-			    "heddle-wg-all ",
-			    link->name) ||
+	return is_heddle_ifname(link->name) || is_heddle_tunnel_ifname(link->name) ||
+	       word_in_list(" heddle-bridge heddle-pods heddle-shim ", link->name) ||
 	       (strcmp(link->kind, "bridge") == 0 &&
 		(link->arp_notify || strncmp(link->name, "docker", 6) == 0 ||
 		 strncmp(link->name, "br-", 3) == 0));

@@ -18,8 +18,8 @@
 #include "lib/kernel/addr.h"
 #include "lib/kernel/host-settings.h"
 #include "lib/kernel/nl.h"
-#include "netd/model/tunnel-address.h"
 #include "lib/kernel/route.h"
+#include "lib/kernel/tunnel-ifname.h"
 #include "lib/kernel/link.h"
 
 #define LISTENERS  4
@@ -319,7 +319,7 @@ static void underlay_add_lan(struct underlay_lans_found *f, const struct ip_net 
 static bool is_underlay_link(const struct underlay_link *link)
 {
 	return link && !(link->flags & IFF_LOOPBACK) && !is_heddle_ifname(link->name) &&
-	       strncmp(link->name, TUNNEL_DEVICE_PREFIX, strlen(TUNNEL_DEVICE_PREFIX)) != 0;
+	       !is_heddle_tunnel_ifname(link->name);
 }
 
 /* Interfaces that are down count too, since they may come up later. */
@@ -390,9 +390,8 @@ static struct underlay_link underlay_link_from_netlink(const struct link *s)
 		.index = s->index,
 		.flags = s->flags & (IFF_UP | IFF_LOOPBACK),
 		.mtu = s->mtu,
-		.for_containers =
-			strcmp(s->kind, "bridge") == 0 || strcmp(s->kind, "vxlan") == 0 ||
-			strncmp(s->name, TUNNEL_DEVICE_PREFIX, strlen(TUNNEL_DEVICE_PREFIX)) == 0,
+		.for_containers = strcmp(s->kind, "bridge") == 0 || strcmp(s->kind, "vxlan") == 0 ||
+				  is_heddle_tunnel_ifname(s->name),
 		.is_overlay = strncmp(s->alias, PLANE_ALIAS_PREFIX, strlen(PLANE_ALIAS_PREFIX)) ==
 			      0,
 	};

@@ -5,8 +5,10 @@
 #include <string.h>
 
 #include "lib/base/cleanup.h"
+#include "lib/base/strlist.h"
 
 #define WHY_TABLE_DIGITS 8
+#define CONTAINER_TABLES " heddle-dns-guard heddle-docker heddle_replies heddle_udp "
 
 bool is_why_table(const char *name)
 {
@@ -25,6 +27,8 @@ bool is_heddle_table(const char *name)
 		ROOTLESS_TABLE, ROUTES_TABLE,	     TRANSIT_TABLE
 	};
 
+	if (word_in_list(CONTAINER_TABLES, name))
+		return true;
 	for (size_t i = 0; i < ARRAY_SIZE(names); i++)
 		if (strcmp(name, names[i]) == 0)
 			return true;

@@ -25,8 +25,8 @@
 #define DOCKER_TABLE "docker-bridges"
 
 /*
- * Whether heddle creates a table of this name on the host.  A prefix says nothing: an administrator may
- * call a table heddle_site.  docs/nftables.md and debian/heddle.prerm have the same names.
+ * Whether heddle creates a table of this name, on the host or in a container.  A prefix says nothing: an administrator
+ * may call a table heddle_site.  docs/nftables.md has the same names, and debian/heddle.prerm those on the host.
  */
 bool is_heddle_table(const char *name);
 

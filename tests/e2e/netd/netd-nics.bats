@@ -4,7 +4,7 @@
 #
 # Hosts with two NICs: eth0 is private to the hosts, eth1 has a public address.
 #
-# covers: netd/cluster/advertise-address.c netd/node/underlay.* netd/transport/sockets.* netd/plane/services/routing-mesh.c
+# covers: netd/cluster/advertise-address.c netd/node/underlay.* lib/kernel/tunnel-ifname.h netd/transport/sockets.* netd/plane/services/routing-mesh.c
 
 load ../../lib/cluster
 load service-clients

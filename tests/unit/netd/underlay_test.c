@@ -38,10 +38,29 @@ static void an_ipv6_default_route_is_not_an_uplink(void **)
 	ev_loop_destroy(loop);
 }
 
+static void a_link_is_netds_tunnel_only_by_its_whole_name(void **)
+{
+	struct ev_loop *loop = ev_loop_new(EVFLAG_NOENV);
+	struct underlay_lan lans[4];
+	struct underlay *u;
+
+	assert_int_equal(unshare(CLONE_NEWNET), 0);
+	assert_int_equal(system("ip link add heddle-wg0 type veth peer name heddle-wg-site && "
+				"ip address add 192.0.2.2/24 dev heddle-wg0 && "
+				"ip address add 198.51.100.2/24 dev heddle-wg-site"),
+			 0);
+	assert_int_equal(underlay_monitor_new(loop, &u, NULL), 0);
+	assert_int_equal(underlay_list_lan_subnets(u, 4, lans), 1);
+	assert_string_equal(lans[0].ifname, "heddle-wg-site");
+	underlay_monitor_free(u);
+	ev_loop_destroy(loop);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(an_ipv6_default_route_is_not_an_uplink),
+		cmocka_unit_test(a_link_is_netds_tunnel_only_by_its_whole_name),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

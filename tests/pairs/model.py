@@ -128,6 +128,7 @@ class Model:
         # docs/kernel.md says that TCP then needs block-unpublished-tcp, or br_netfilter.
         is_asymmetric = container.host != "a" and self.has("masq")
         has_list = self.has("egress") or self.has("ingress")
+        loses_udp = has_list or "docker" in engines_of(self.settings)  # docs/security.md: to Docker's FORWARD policy
 
         def connects(*lists):
             expected = self.gets_out(container, *lists)
@@ -135,7 +136,7 @@ class Model:
 
         def resolves(*lists):
             expected = self.gets_out(container, *(() if self.queries_lan_itself(container) and self.egress == "internet" else lists))
-            return None if expected and is_asymmetric and has_list and not self.has_dns else expected
+            return None if expected and is_asymmetric and loses_udp and not self.has_dns else expected
 
         netns = container.netns
         lookup = self.lookup_outside(container, family, "example.com") if self.egress == "name" else None
@@ -182,7 +183,7 @@ class Model:
         if self.is_macvlan or is_unprotected:
             from_stranger = None
         else:
-            from_stranger = self.settings["isolate"] == "no" and not is_closed
+            from_stranger = self.settings["isolate"] == "no" and not is_closed and not self.has("icc")
         yield "from-stranger", from_stranger, Echo(self.bed.stranger.netns, address, PRIVATE_PORT)
 
     def has_port_left(self):

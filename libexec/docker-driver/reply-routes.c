@@ -68,7 +68,8 @@ static bool has_rule(const struct rule_list *rules, const struct rule *wanted)
 {
 	for (const struct rule *rule = rules->list; rule < rules->list + rules->n; rule++)
 		if (rule->table == wanted->table && rule->mark == wanted->mark &&
-		    ip_net_same(&rule->src, &wanted->src))
+		    ip_net_same(&rule->src, &wanted->src) && rule->dst.len == wanted->dst.len &&
+		    (rule->dst.len == 0 || ip_net_same(&rule->dst, &wanted->dst)))
 			return true;
 
 	return false;
@@ -102,6 +103,28 @@ static void want_rule(struct rule_list *wanted, struct rule rule)
 	wanted->list[wanted->n++] = rule;
 }
 
+/*
+ * The main table's specific routes come first.  In IPv6, suppress_prefixlength takes a cached path MTU
+ * of the default route for a /128 route, so there each route gets a rule.
+ */
+static void want_main_rules(struct rule_list *wanted, const struct route_list *routes,
+			    struct ip_net any)
+{
+	struct rule rule = make_reply_rule(any, RT_TABLE_MAIN);
+
+	if (any.addr.family == AF_INET) {
+		want_rule(wanted, rule);
+		return;
+	}
+	rule.specific = false;
+	for (const struct route *route = routes->list; route < routes->list + routes->n; route++)
+		if (route->dst.addr.family == AF_INET6 && route->dst.len > 0 &&
+		    route->table == RT_TABLE_MAIN) {
+			rule.dst = route->dst;
+			want_rule(wanted, rule);
+		}
+}
+
 /* Fill the tables of @iface, and append the rules that select them to @wanted. */
 static int add_reply_tables(const struct sandbox *s, const struct sandbox_interface *iface,
 			    const struct route_list *routes, struct rule_list *wanted,
@@ -122,7 +145,7 @@ static int add_reply_tables(const struct sandbox *s, const struct sandbox_interf
 		    iface->index == find_default_interface(routes, family) ||
 		    route_ensure(s->route, &back, NULL) < 0)
 			continue;
-		want_rule(wanted, make_reply_rule(back.dst, RT_TABLE_MAIN));
+		want_main_rules(wanted, routes, back.dst);
 		want_rule(wanted, make_reply_rule(ip_host_net(&iface->address[i]), back.table));
 	}
 

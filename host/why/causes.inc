@@ -535,6 +535,8 @@ CAUSE(NO_TASK, NULL, "the service {1} has no task: no container has the service'
 CAUSE(TASKS_LOST, NULL, "the service {1} has only tasks on nodes that do not answer: {2}",
       "Bring those nodes back; `heddle doctor` says what they lack. Their tasks may still be running, so a new one could become a second "
       "primary.")
+CAUSE(TASKS_UNKNOWN, NULL, "no task of the service {1} is known here, but node {2} does not answer, and may run one",
+      "Bring that node back, or forget it if it is permanently lost. Until then, a new task could become a second primary.")
 
 /* ---- indirect-node-path.c: why there is no direct path to another host -------------------------------------------------------- */
 
@@ -954,6 +956,8 @@ NOTE(SERVICE_WITHOUT_TASK, NULL, "service {1} has no task, so it refuses connect
      "Start a container with the alias {1} on the network {2}, or remove the service.")
 NOTE(SERVICE_TASKS_LOST, NULL, "service {1} refuses connections: all its tasks are on nodes that do not answer",
      "Bring those nodes back; `heddle service ps {1}` names them.")
+NOTE(SERVICE_TASKS_UNKNOWN, NULL, "no task of service {1} is known here, but node {2} does not answer, and may run one",
+     "Bring that node back, or forget it if it is permanently lost. Until then, a new task could become a second primary.")
 NOTE(REPLICAS_MISSING, NULL, "this host runs {2} of the {3} tasks of service {1} that heddle service scale last asked for",
      "heddle service scale {1}={3}")
 WARN(DOCKER_STAYS_DOWN, "docker", "the container {1} is stopped despite its restart policy {2}, as Docker does not retry a failed start: {3}",

@@ -152,6 +152,22 @@ static bool blame_lost_tasks(struct why *w, const json_t *service)
 	return *list && why_blame(w, CAUSE_TASKS_LOST, json_text(service, "name"), list);
 }
 
+/* A node that has joined the network after another one's death may have none of that one's rows. */
+static bool blame_dead_node(struct why *w, const json_t *service)
+{
+	AUTO_JSON json_t *list = NULL;
+	const json_t *node;
+	size_t i;
+
+	(void)netd_request_send(w->env, "node.list", json_object(), NETD_REQUEST_MS, &list, NULL);
+	json_array_foreach(json_object_get(list, "nodes"), i, node)
+		if (strcmp(json_text(node, "state"), "dead") == 0)
+			return why_blame(w, CAUSE_TASKS_UNKNOWN, json_text(service, "name"),
+					 json_text(node, "name"));
+
+	return false;
+}
+
 bool diagnose_service_vip(struct why *w)
 {
 	AUTO_JSON json_t *list = list_services(w), *whole = NULL;
@@ -174,7 +190,7 @@ bool diagnose_service_vip(struct why *w)
 		return why_blame(w, CAUSE_SERVICE_NO_FAMILY, json_text(service, "name"), network,
 				 ip_family_name(w->ip.family));
 	if (!find_service_task_ip(w, whole, &w->dnat_ip))
-		return blame_lost_tasks(w, whole) ||
+		return blame_lost_tasks(w, whole) || blame_dead_node(w, whole) ||
 		       why_blame(w, CAUSE_NO_TASK, json_text(service, "name"),
 				 *network ? network : "NETWORK");
 

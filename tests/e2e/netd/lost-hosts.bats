@@ -57,7 +57,7 @@ forwards() {
 	wait_for is_shown_dead
 	wait_for not says primary a names web
 	names a <<-END
-		app primary A: NXDOMAIN
+		app primary A soon: NXDOMAIN
 		app primary AAAA tcp: NXDOMAIN
 		app primary.heddle.internal A: NXDOMAIN
 		app shared A: NOERROR $(container_address a app 4)
@@ -106,6 +106,24 @@ forwards() {
 	wait_for not says replica a names web
 	heddle a node forget --force b
 	wait_for forwards replica
+}
+
+@test "a host that has never seen a dead host's task does not advise a new one" {
+	services_start a b
+	heddle b service create --network web db
+	container b first
+	settle a b
+	netd_stop a
+	task b primary db
+	host_off b
+	netd_start a
+	wait_for sees a b dead
+	says 'no task of service db is known here, but node b does not answer' a cluster status
+	container a app --resolv-conf
+	wait_for says 'no task of the service db is known here, but node b does not answer' a why app db:80
+	heddle a node forget --force b
+	wait_for says 'service db has no task' a cluster status
+	wait_for says 'the service db has no task' a why app db:80
 }
 
 @test "a service prefers the tasks that this host can reach, also after a restart of netd" {

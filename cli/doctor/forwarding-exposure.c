@@ -20,6 +20,7 @@
 #include "lib/firewall/nft/table-names.h"
 #include "lib/kernel/forwarding.h"
 #include "lib/kernel/host-settings.h"
+#include "lib/names/host-names.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/tunnel-ifname.h"
 #include "lib/kernel/sysctl.h"
@@ -64,7 +65,7 @@ static int find_forwarding_link_pair(struct doctor *d, uint8_t family, const cha
 		return r;
 	for (const struct link *link = all.list; n < 2 && link < all.list + all.n; link++)
 		if (!link->master && link->flags & IFF_UP && !(link->flags & IFF_LOOPBACK) &&
-		    !is_container_facing_link(link) &&
+		    !is_container_facing_link(link) && strcmp(link->name, HOST_NAMES_LINK) != 0 &&
 		    sysctl_equals(value, "net/%s/conf/%s/forwarding",
 				  family == AF_INET ? "ipv4" : "ipv6", link->name))
 			memcpy(ret[n++], link->name, IFNAMSIZ);

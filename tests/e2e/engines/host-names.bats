@@ -64,9 +64,20 @@ start_dnsmasq() {
 	grep -q '^Seccomp:.2' "/proc/${DAEMON_PIDS[a/host-names]}/status"
 	[[ ! -s $BATS_TEST_TMPDIR/host-names-a.log ]]
 
+	host_mount_etc a # the undo deletes a file there
 	heddle a install --host-names --undo
 	not on_host a ip link show hv-host-names
 	wait_for not server_listens
+}
+
+@test "doctor does not take the server's interface for a second network that the host routes to" {
+	start_server
+	on_host a sh -ec 'mount -t tmpfs none /etc/sysctl.d; iptables -N DOCKER; sysctl -qw net.ipv4.ip_forward=1'
+	run heddle a doctor
+	[[ $output != *hv-host-names* ]] || fail "$output"
+	on_host a ip link add lan1 up type veth peer name lan2
+	run heddle a doctor
+	[[ $output == *eth0*lan1* ]] || fail "$output"
 }
 
 @test "the server leaves its port to a program that has it" {

@@ -104,7 +104,8 @@ remove. The master and the host's other routes do not change.
 
 The device has *arp_ignore* 1, *arp_announce* 2 and *accept_ra* 0. The chains hv-_ID_-in and hv-_ID_-forward of the nftables table *inet heddle*
 accept IP packets for its addresses only from the containers' addresses, and forward nothing from or to it. They do not detect a machine that
-forges a container's address. If _net.ipv4.conf.all.arp_ignore_ is above 1, it overrides the device's value, and containers cannot resolve the
+forges a container's address. After a flush of the ruleset, the LAN reaches the addresses until the next repair.
+If _net.ipv4.conf.all.arp_ignore_ is above 1, it overrides the device's value, and containers cannot resolve the
 IPv4 address.
 
 *heddle repair* restores all of this. The device stays when the last container leaves. It is deleted by the first repair or update after the key

@@ -16,6 +16,7 @@
 #include "host/attachments/live-settings.h"
 #include "host/networks/bridge.h"
 #include "host/networks/conf-dir-without-engine.h"
+#include "host/networks/host-access-option.h"
 #include "host/networks/podman-mirror.h"
 #include "host/networks/store-snapshot.h"
 #include "host/networks/store.h"
@@ -288,9 +289,24 @@ int reconcile_container(const struct host_paths *env, const char *id,
 	return r < 0 ? r : 1;
 }
 
+/* The device outlives the network's containers, and without its filter the LAN reaches its addresses. */
+static void reconcile_host_access_filter(const struct network *net, struct reconcile_report *report)
+{
+	const struct host_access a = network_get_host_access(net);
+	struct err why = { 0 };
+	int r;
+
+	if (!host_access_is_enabled(&a))
+		return;
+	r = host_access_repair_filter(&a, report->how == REPAIR_DRY_RUN, &why);
+	if (r != 0)
+		reconcile_add_network_row(r < 0 ? report->failed : report->repaired, net, "network",
+					  r < 0 ? why.msg : "its host access device had no filter");
+}
+
 /* A bridge with containers was restored by their repair, with the MAC address that they know. */
-static int reconcile_bridges(const struct host_paths *env, struct reconcile_report *report,
-			     struct err *e)
+static int reconcile_network_devices(const struct host_paths *env, struct reconcile_report *report,
+				     struct err *e)
 {
 	static const char *const reasons[] = {
 		[BRIDGE_MISSING] = "it was not there",
@@ -315,6 +331,7 @@ static int reconcile_bridges(const struct host_paths *env, struct reconcile_repo
 			reconcile_add_network_row(state < 0 ? report->failed : report->repaired,
 						  net, "bridge",
 						  state < 0 ? why.msg : reasons[state]);
+		reconcile_host_access_filter(net, report);
 	}
 
 	return r < 0 ? r : 0;
@@ -381,5 +398,5 @@ int reconcile_host(const struct host_paths *env, struct reconcile_report *report
 	if (report->how == REPAIR_ALL)
 		r = err_keep_first(r, e, podman_mirror_sync_networks(env, &next), &next);
 
-	return err_keep_first(r, e, reconcile_bridges(env, report, &next), &next);
+	return err_keep_first(r, e, reconcile_network_devices(env, report, &next), &next);
 }

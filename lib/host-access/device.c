@@ -491,6 +491,25 @@ int host_access_is_outdated(struct nl *nl, const struct host_access *a, struct e
 	return r < 0 ? r : diff.has_surplus;
 }
 
+int host_access_repair_filter(const struct host_access *a, bool dry_run, struct err *e)
+{
+	AUTO_FD int lock = dry_run ? -1 : lock_acquire(LOCK_NAME, LOCK_MS);
+	AUTO(nl_closep) struct nl *nl = NULL;
+	struct err difference = { 0 };
+	struct link dev;
+	int r = lock == -ETIMEDOUT ? report_lock_timeout(e) : nl_open(NETLINK_ROUTE, &nl, e);
+
+	/* An outdated device is about to be replaced. */
+	if (r < 0 || (r = host_access_find_device(nl, a->network, &dev, e)) <= 0 ||
+	    (r = host_access_is_outdated(nl, a, e)) != 0)
+		return r < 0 ? r : 0;
+	if (host_access_filter_check(dev.name, a->addrs, &difference) == 0)
+		return 0;
+	r = dry_run ? 0 : host_access_filter_ensure(dev.name, a->addrs, e);
+
+	return r < 0 ? r : 1;
+}
+
 int host_access_remove_device(const char *ifname, struct err *e)
 {
 	AUTO_FD int lock = lock_acquire(LOCK_NAME, LOCK_MS);

@@ -86,6 +86,12 @@ int host_access_check(struct nl *nl, const struct host_access *a, struct link *r
  */
 int host_access_is_outdated(struct nl *nl, const struct host_access *a, struct err *e);
 
+/*
+ * Restore the filter of an existing device, which no plugin does while the network has no container.
+ * Return: 1 if it was missing or differed; 0, also without a device; or an errno.
+ */
+int host_access_repair_filter(const struct host_access *a, bool dry_run, struct err *e);
+
 /* Delete the device of @network with its routes and filter.  Return: 0, also without one; or an errno. */
 int host_access_remove(const char *network, struct err *e);
 

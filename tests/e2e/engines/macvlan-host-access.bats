@@ -3,7 +3,7 @@
 #
 # The option host-access: host a and the containers of a macvlan network reach each other, and the machine `witness` sees no change.
 #
-# covers: lib/host-access/* host/networks/host-access-option.* host/why/macvlan-host-access.*
+# covers: lib/host-access/* host/networks/host-access-option.* host/why/macvlan-host-access.* debian/heddle.prerm
 
 # shellcheck disable=SC2016,SC2154 # scripts for other shells; variables of the libraries
 
@@ -171,6 +171,42 @@ strict_rp_filter() { on_host a sysctl -qw net.ipv4.conf.{all,default,eth0}.rp_fi
 }
 has_routes() { [[ $(routes) == "$1" ]]; }
 
+@test "repair restores the filter of a device whose network has no container, and the package's removal deletes both" {
+	create_lan -o host-access=$ACCESS4,$ACCESS6
+	container_attach a c --network lan
+	heddle a detach c
+	listen a 80
+	on_host a nft flush ruleset
+	wait_for connects witness $ACCESS4 80
+	not is_intact
+	not has_chains
+	heddle a repair
+	is_intact
+	not connects witness $ACCESS4 80
+
+	# As a saved firewall configuration does.
+	on_host a sh -ec 'rules=$(nft list ruleset); nft flush ruleset; echo "$rules" | nft -f -'
+	has_chains
+	prerm() { on_host a sh -ec 'prerm=$1; set -- nothing; . "$prerm"; remove_host_access' sh "$TOP_DIR/debian/heddle.prerm"; }
+	heddle a attach --network lan c
+	prerm
+	has_chains
+	[[ -n $(device) ]]
+	heddle a detach c
+	prerm
+	is_removed
+
+	heddle a attach --network lan c
+	heddle a detach c
+	repair_watch a
+	# The watcher's first pass may restore it the first time.
+	for _ in 1 2; do
+		on_host a nft flush ruleset
+		wait_for has_chains
+	done
+}
+has_chains() { [[ $(on_host a nft list ruleset) == *"$(device)-in"* ]]; }
+
 # run_why_fix QUERY TEXT: why's answer has TEXT; runs the command of heddle that it suggests
 run_why_fix() {
 	local answer fix
@@ -189,14 +225,14 @@ run_why_fix() {
 	both_ways c 10.99.0.201 10.99.0.207
 	run_why_fix 'c [fd00:99::1]:80' 'at an unused address of the LAN, such as fd00:99::207'
 	both_ways c fd00:99::201 fd00:99::207
-	heddle a why host 10.99.0.201:80
-	heddle a why c 10.99.0.207:80
+	wait_for heddle a why host 10.99.0.201:80
+	wait_for heddle a why c 10.99.0.207:80
 	fails_with 'reach this host only at 10.99.0.207' heddle a why c 10.99.0.1:80
 	heddle a network create web
 	container_attach a other --network web
 	fails_with 'only for this host itself, not for other' heddle a why other 10.99.0.201:80
 	heddle a network connect lan other
-	heddle a why other 10.99.0.201:80
+	wait_for heddle a why other 10.99.0.201:80
 	heddle a detach other
 
 	heddle a network update -o host-access=$ACCESS4 -o mtu=1400 lan
@@ -222,8 +258,9 @@ run_why_fix() {
 
 	container_attach a dead --network lan
 	on_host a ip netns delete dead
-	heddle a gc
-	[[ -z $(routes) && -n $(device) ]]
+	gc_removes_routes() { heddle a gc && has_routes ''; }
+	wait_for gc_removes_routes
+	[[ -n $(device) ]]
 	heddle a network rm lan
 	is_removed
 

@@ -60,12 +60,12 @@ static bool explain_on_host(struct why *w, const char *name, const struct networ
 	if (!net)
 		return why_blame(w, CAUSE_NAME_WITHOUT_NETWORK);
 	code = query_host_server(w);
-	if (code == -ETIMEDOUT)
-		return why_blame(w, CAUSE_NAME_HOST_NAMES_OFF);
 	if (code == DNS_OK)
 		return why_blame(w, CAUSE_NAME_HOST_NAMES_NOT_ASKED);
 	if (!net->dns)
 		return why_blame(w, CAUSE_NAME_NETWORK_HAS_NONE, net->name);
+	if (code == -ETIMEDOUT)
+		return why_blame(w, CAUSE_NAME_HOST_NAMES_OFF);
 	c = inventory_find_container(w, name, NULL);
 
 	return (c && diagnose_stopped_container(w, c)) ||

@@ -80,6 +80,11 @@ start_dnsmasq() {
 	[[ $output == *eth0*lan1* ]] || fail "$output"
 }
 
+@test "why does not suggest the server for a macvlan network, which has no names" {
+	heddle a network create -d macvlan -o parent=eth0 --subnet 10.99.0.0/24 lan
+	fails_with 'the network lan has no DNS' heddle a why pihole.lan.heddle.internal:80
+}
+
 @test "the server leaves its port to a program that has it" {
 	listen a 16
 	fails_with "$SERVER UDP port 16: Address already in use" on_host a "$PLUGINS/heddle-names" --host

@@ -305,7 +305,7 @@ expected_differences() {
 	echo "all interfaces: lo eth0 eth1"
 	echo "other routes: 10.7.1.0/24 169.254.53.53"
 	echo "docker ps, exposed only: "
-	echo "inspect: 10.7.1.2/24 via "
+	echo "inspect: 10.7.1.2/24 via $( ((MAJOR < 29)) || echo invalid IP)"
 	[[ $(on_host a sysctl -en net.bridge.bridge-nf-call-iptables) != 1 ]] || echo "port from a neighbour: 10.7.1.3 to 10.7.1.2"
 	# Up to Docker 26 its own bridge has no NAT for IPv6 by default.
 	((MAJOR < 27)) || return 0

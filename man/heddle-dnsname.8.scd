@@ -151,6 +151,19 @@ redirects their port 53 to the server with DNAT.
 With *podman run --dns*, Podman 4 ignores the servers in the result. Pass 169.254.53.53 as the first server, or container names will not
 resolve.
 
+# LIMITS
+
+- If the upstream servers refuse a query for a single-label name, the container gets NXDOMAIN. aardvark-dns returns REFUSED.
+- The host's own queries to 169.254.53.53 time out. *heddle install --host-names* gives it a separate server.
+- 127.0.0.11 is served only in Docker's containers. Elsewhere it would need _route_localnet_, or a socket on port 53 inside the container.
+- Where BPF is not available, as with rootless engines, nftables rules redirect port 53 for IPv4. Flushing them breaks DNS until the next ADD
+  or *heddle repair*.
+- Killing heddle-names closes its open TCP connections. A normal restart waits for those connections to finish.
+- A Docker container with *NET_ADMIN* can delete the table that blocks Docker's resolver. With Docker 27 and earlier, that table is added just
+  after the container has started.
+- While Docker's resolver is blocked, a Docker container's aliases resolve only once heddle has read them from dockerd. A new container's
+  queries wait up to four seconds for its own. After a reboot that may not be enough: dockerd first starts all containers.
+
 # KEYS
 
 *domainName* (string, default none)

@@ -135,7 +135,8 @@ packets() { at "$1" ip -j -s link show "$2" | jq '.[0].stats64.tx.packets'; }
 	listen four 80
 	wait_for heddle a check only
 	docker a network connect lan only
-	wait_for connects b "$(host_ip6 a)" 8080
+	# Docker 29 unpublishes IPv6 ports while a macvlan has the IPv6 default route, also on its own bridge.
+	(($(docker_major a) >= 29)) || wait_for connects b "$(host_ip6 a)" 8080
 	docker a network disconnect lan only
 	docker a network connect direct only
 	wait_for connects b "$(host_ip6 a)" 8080

@@ -205,13 +205,15 @@ class Model:
 
         yield "from-lan", works, echo(self.bed.router, host, ROUTER[family])
         yield "from-far", (False if is_alone else None) if self.has_ingress_list else works, echo(self.bed.router, host, FAR[family])
-        yield "from-host", works, echo(self.bed.host, host)
+        # docs/update.md: the host keeps the ports of a network that has become internal, until the container restarts.
+        from_host = works or (None if self.is_internal and self.scenario.row["event"] == "update" else False)
+        yield "from-host", from_host, echo(self.bed.host, host)
         yield "from-stranger", works and not self.has_ingress_list or None, echo(self.bed.stranger.netns, host)
         if works and self.settings["kind"] == "bridge" and not self.is_internal and self.egress == OFF:
             # ip-masq in heddle-network(8): replies to an unmasqueraded neighbour bypass the NAT of another network's port.
             yield "from-neighbour", is_alone or self.is_masqueraded and not self.has_ingress_list or None, echo(self.peer.netns, host)
         if family == 4 and not is_bound:
-            yield "at-loopback", works, echo(self.bed.host, "127.0.0.1")
+            yield "at-loopback", from_host, echo(self.bed.host, "127.0.0.1")
         if is_bound and is_alone:
             yield "at-other-address", False, echo(self.bed.router, UPLINK[family], ROUTER[family])
         if self.families == [4] and is_alone and not is_bound:

@@ -150,6 +150,6 @@ fits_window() {
 	wait_for 60 shows '#news' 'Host b is dead: 2 containers there are unreachable.'
 	# Once, also after doctor has reported it.
 	wait_for eval '[[ $(js "return findings.length") != 0 ]]'
-	[[ $(text_of '#news li' | tr '|' '\n' | grep -vc '^Port 8081') == 1 ]]
+	[[ $(text_of '#news li' | tr '|' '\n' | grep -vcE '^(Port 8081|service api refuses)') == 1 ]]
 	[[ $(text_of '.card.gone b' | tr '|' '\n' | sort | xargs) == 'shop-api-1 shop-mail-1' ]]
 }

@@ -138,7 +138,7 @@ static int probe_published_port(struct prober *p, const struct sample_container 
 		return r;
 	is_translated = !ip_equal(&seen->last_to, &w->ip) || seen->last_port != w->port;
 	snprintf(w->server.name, sizeof(w->server.name), "%s", cause_arg_ip(&seen->last_to));
-	if (is_translated ? diagnose_hijacked_port(w, ep->name) : diagnose_notrack(w))
+	if (is_translated ? diagnose_hijacked_port(w, ep->name, true) : diagnose_notrack(w, true))
 		doctor_add_finding(p->d, causes[CAUSE_PORT_TAKEN_UNTRACED].check, false, w->cause,
 				   w->fix);
 	else if (is_translated)

@@ -473,12 +473,13 @@ static const struct trace_drop *find_rule_matched_by_probe(const struct packet *
 	return NULL;
 }
 
-/* A command that exempts this connection from the NAT rule @d. */
+/* A command that exempts this connection, or that of any client, from the NAT rule @d. */
 static char *suggest_nat_exemption(const struct why *w, const struct trace_drop *d,
-				   const struct ip_addr *to, uint16_t port)
+				   const struct ip_addr *to, uint16_t port, bool any_client)
 {
 	AUTO_FREE char *insert = format_insert_rule_command(d);
-	AUTO_FREE char *from = format_source(w, d);
+	AUTO_FREE char *from = any_client ? xstrdup(to->family == AF_INET ? "0.0.0.0/0" : "::/0")
+					  : format_source(w, d);
 	const char *proto = portmappings_proto_name(w->packet.proto);
 	const char *family = to->family == AF_INET ? "ip" : "ip6";
 
@@ -494,7 +495,8 @@ bool diagnose_snat(struct why *w)
 {
 	const struct packet *p = &w->packet;
 	const struct trace_drop *d = find_rule_matched_by_probe(p, "snat", "masquerade");
-	AUTO_FREE char *fix = d ? suggest_nat_exemption(w, d, &p->last_to, p->last_port) : NULL;
+	AUTO_FREE char *fix = d ? suggest_nat_exemption(w, d, &p->last_to, p->last_port, false)
+				: NULL;
 
 	return d &&
 	       why_blame(w, CAUSE_TRANSLATED, fix, cause_arg_ip(&p->last_from), d->table, d->chain);
@@ -506,17 +508,17 @@ bool diagnose_dnat(struct why *w, enum cause cause)
 	const struct trace_drop *d = !ip_is_set(&p->last_to) || ip_equal(&p->last_to, &p->to)
 					     ? NULL
 					     : find_rule_matched_by_probe(p, "dnat", "redirect");
-	AUTO_FREE char *fix = d ? suggest_nat_exemption(w, d, &p->to, p->port) : NULL;
+	AUTO_FREE char *fix = d ? suggest_nat_exemption(w, d, &p->to, p->port, false) : NULL;
 
 	return d && why_blame(w, cause, fix, cause_arg_ip(&p->last_to), cause_arg_int(p->last_port),
 			      d->table, d->chain);
 }
 
-bool diagnose_hijacked_port(struct why *w, const char *container)
+bool diagnose_hijacked_port(struct why *w, const char *container, bool any_client)
 {
 	const struct packet *p = &w->packet;
 	const struct trace_drop *d = find_rule_matched_by_probe(p, "dnat", "redirect");
-	AUTO_FREE char *fix = d ? suggest_nat_exemption(w, d, &p->to, p->port) : NULL;
+	AUTO_FREE char *fix = d ? suggest_nat_exemption(w, d, &p->to, p->port, any_client) : NULL;
 
 	return d && why_blame(w, CAUSE_PORT_DIVERTED, fix, container, cause_arg_int(p->last_port),
 			      w->server.name, d->table, d->chain);
@@ -562,11 +564,16 @@ void note_source_blocklist(struct why *w)
 	}
 }
 
-bool diagnose_notrack(struct why *w)
+bool diagnose_notrack(struct why *w, bool any_client)
 {
 	const struct trace_drop *d =
 		w->published ? find_rule_matched_by_probe(&w->packet, "notrack", "notrack") : NULL;
-	AUTO_FREE char *fix = d ? suggest_accept_rule(w, d, "") : NULL;
+	AUTO_FREE char *fix = NULL;
 
-	return d && why_blame(w, CAUSE_NOT_TRACKED, fix, d->table, d->chain);
+	if (!d)
+		return false;
+	fix = any_client ? suggest_nat_exemption(w, d, &w->packet.to, w->packet.port, true)
+			 : suggest_accept_rule(w, d, "");
+
+	return why_blame(w, CAUSE_NOT_TRACKED, fix, d->table, d->chain);
 }

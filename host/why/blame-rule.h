@@ -20,9 +20,10 @@ bool diagnose_dropped_pmtu_icmp(struct why *w, unsigned int bytes);
 /* Report a rule that applies SNAT, DNAT or notrack to the probe. */
 bool diagnose_snat(struct why *w);
 bool diagnose_dnat(struct why *w, enum cause cause);
-bool diagnose_notrack(struct why *w);
-/* Another program's DNAT rule takes the port that @container publishes. */
-bool diagnose_hijacked_port(struct why *w, const char *container);
+/* @any_client: the fix is for all clients, not only for the probe's source. */
+bool diagnose_notrack(struct why *w, bool any_client);
+/* Another program's DNAT rule takes the port that @container publishes.  @any_client: as above. */
+bool diagnose_hijacked_port(struct why *w, const char *container, bool any_client);
 /* It connects from a guessed address: notes a rule on the way that drops by source address. */
 void note_source_blocklist(struct why *w);
 

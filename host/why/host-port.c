@@ -342,7 +342,7 @@ static bool is_diverted_by_foreign_dnat(struct why *w, const struct inventory_en
 	AUTO_FD int netns = netns_open(ep->netns, NULL);
 
 	return netns >= 0 && !(w->server.netns >= 0 && netns_same(netns, w->server.netns)) &&
-	       diagnose_hijacked_port(w, ep->name);
+	       diagnose_hijacked_port(w, ep->name, false);
 }
 
 /* Whether rules translate the port, whoever wrote them; the packet does not leave this host. */

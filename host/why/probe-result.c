@@ -387,7 +387,7 @@ static bool diagnose_icmp_error(struct why *w)
 static bool diagnose_tcp_reset(struct why *w)
 {
 	if (w->server.netns >= 0)
-		return diagnose_wrong_neighbour_mac(w) || diagnose_notrack(w) ||
+		return diagnose_wrong_neighbour_mac(w) || diagnose_notrack(w, false) ||
 		       (!w->published && diagnose_dnat(w, CAUSE_LED_AWAY)) ||
 		       diagnose_route_conflict(w) || diagnose_incomplete_endpoints(w) ||
 		       diagnose_missing_dnat(w);

@@ -72,6 +72,7 @@ packets_of() { in_ns "$1" nft -j list counter inet count seen | jq '.nftables[].
 	in_ns host nft 'table ip third { chain raw { type filter hook prerouting priority -300; tcp dport 8080 notrack; }; }'
 	finds port-path error 'port 8080'
 	assert_fixed
+	[[ $(in_ns outside socat -u TCP:203.0.113.1:8080,connect-timeout=30 -) == c1 ]]
 }
 
 @test "a probe that another tool forwards to the LAN with another source port does not leave the host" {

@@ -225,7 +225,7 @@ int zones_load_and_watch(struct dns_zones *zones, struct ev_loop *loop, struct e
 	int fd = inotify_init1(IN_NONBLOCK | IN_CLOEXEC), r;
 
 	if (fd < 0 ||
-	    inotify_add_watch(fd, zones->dir, IN_MOVED_TO | IN_DELETE | IN_MODIFY | IN_ONLYDIR) < 0)
+	    inotify_add_watch(fd, zones->dir, IN_MOVE | IN_DELETE | IN_MODIFY | IN_ONLYDIR) < 0)
 		return err_sys(e, errno, "watch %s", zones->dir);
 	zones->loop = loop;
 	ev_init(&zones->reload_timer, on_zone_reload_timer);

@@ -46,7 +46,11 @@ resolves_itself() { assert_dns_answers <<<'app app A soon: NOERROR 10.81.0.2'; }
 	heddle_ok network create --subnet 10.81.0.0/24 -o egress_rate=10mbit web
 	heddle_attach app web
 	ifb=$(in_ns host ip -j link show type ifb | jq -r '.[].ifname | select(startswith("hi"))')
-	sed -i "s/ $(bridge_of web) / $ifb /" "$NAMES/web"
+	resolves_itself
+	# As sed -i does it.  The server reads the temporary file before it answers, and must forget it after the rename.
+	sed "s/ $(bridge_of web) / $ifb /" "$NAMES/web" >"$NAMES/edited"
+	"$PY_DIR/dns.py" ask "/run/netns/$(netns_name '')" <<<'app app A: NOERROR 10.81.0.2' >/dev/null || :
+	mv "$NAMES/edited" "$NAMES/web"
 	heddle_ok repair
 	[[ $out == *"arrive on $(bridge_of web), but the zone file "*" says $ifb"* ]] || fail "repair should name the entry"
 	resolves_itself

@@ -84,7 +84,7 @@ static void check_network_labels(struct doctor *d, const struct network *net)
 		    driver_options_check_applied(net, option, label->value, NULL) == -EEXIST)
 			doctor_report(d, CAUSE_LABEL_NOT_APPLIED, net->name, option, label->value);
 	}
-	/* Whoever has written one such label knows about them. */
+	/* One such label shows that the user knows about them. */
 	if (!has_option_label && ownership_get_network_creator(net) == CREATOR_PODMAN &&
 	    network_pairs_get(&net->labels, COMPOSE_NETWORK_LABEL))
 		doctor_report(d, CAUSE_COMPOSE_OPTIONS_DROPPED, net->name);

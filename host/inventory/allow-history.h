@@ -5,7 +5,7 @@
  * They are those of its log (lib/firewall/lists/allow-log.h) since the lists or the audit began,
  * without the probes of `heddle why`.  For times that the log does not cover, they come from the
  * kernel's sets of refusals and from the lookup log.  A set knows only addresses, so its refusal is
- * attributed to whoever has the address now.
+ * attributed to the container that has the address now.
  */
 #ifndef INVENTORY_ALLOW_HISTORY_H
 #define INVENTORY_ALLOW_HISTORY_H

@@ -104,7 +104,7 @@ static const char *parse_name(const char *text, struct allow_entry *ret)
 	}
 }
 
-/* No wildcard: whoever can register a name below it could choose any address on the LAN. */
+/* No wildcard: the owner of any name below it could choose any address on the LAN. */
 static const char *parse_lan_name(const char *text, struct allow_entry *ret)
 {
 	if (*text == '*')

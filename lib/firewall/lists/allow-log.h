@@ -7,7 +7,7 @@
  * of its bucket, and the header counts that as a loss.
  *
  * heddle-log (allow-logger.h) creates the file and adds holders and connections; heddle-names adds
- * lookups.  Nobody takes a lock: a reader skips an entry whose checksum is wrong.  heddle-names parses
+ * lookups.  There is no lock: a reader skips an entry whose checksum is wrong.  heddle-names parses
  * packets, so nothing in the file is trusted.
  *
  * The structs are stored as they are, in the host's byte order (tests/stored).  Times are

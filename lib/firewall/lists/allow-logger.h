@@ -5,7 +5,7 @@
  * A request is one message on a socket beside the logs.  The logger closes the connection after one
  * byte, which it sends when all earlier refusals of the network are in the file.  No list depends on
  * the logger, so none of these functions fails its caller.  Once a response is overdue, requests are
- * still sent, but nobody waits until the logger has responded again.
+ * still sent, but no caller waits until the logger has responded again.
  */
 #ifndef ALLOW_LOGGER_H
 #define ALLOW_LOGGER_H

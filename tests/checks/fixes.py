@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """fixes [TREE] - check that a test types each command that heddle why and heddle doctor give as a fix
 
-host/why/causes.inc has all causes.  tests/checks/fixes.tsv has a row for each whose fix is a command: its name, the file of
+host/why/*causes.inc have all causes.  tests/checks/fixes.tsv has a row for each whose fix is a command: its name, the file of
 the test that runs the command on a host with that fault, and the test's name; or "none", and the reason why no test does.  Prints each command without a row, each row
 without its command, and each row whose test is gone.
 """
@@ -23,7 +23,8 @@ TEXT = re.compile(r'"((?:[^"\\]|\\.)*)"(\s*"(?:[^"\\]|\\.)*")*')
 
 def commands():
     """Name and fix of each cause that is fixed by a command."""
-    for name, texts in ROW.findall((TOP / "host/why/causes.inc").read_text()):
+    tables = "".join(path.read_text() for path in sorted(TOP.glob("host/why/*causes.inc")))
+    for name, texts in ROW.findall(tables):
         fix = [match[0] for match in TEXT.finditer(texts)][-1].strip('"')
         if fix and (not fix[0].isupper() or fix.startswith("On ")) and not SHOWS.match(fix):
             yield name, fix

@@ -41,32 +41,36 @@ static bool is_too_long_for_dns(const char *name)
 
 /* ---- options ------------------------------------------------------------- */
 
+/* No prefix length is accepted: it comes from the subnet. */
+static int parse_fixed_address(struct endpoint_spec *spec, bool needs_ipv6, const char *value,
+			       struct err *e)
+{
+	struct ip_addr ip, *to;
+
+	if (ip_parse(value, &ip) < 0 || (needs_ipv6 && ip.family != AF_INET6))
+		return invalid_value_error(e,
+					   needs_ipv6 ? "not an IPv6 address" : "not an IP address",
+					   value);
+	to = ip.family == AF_INET ? &spec->ip4 : &spec->ip6;
+	if (ip_is_set(to))
+		return invalid_value_error(e, "only one address per family is allowed", value);
+	*to = ip;
+
+	return 0;
+}
+
 static int parse_endpoint_option_value(struct endpoint_spec *spec, const char *key,
 				       const char *value, struct err *e)
 {
 	/* Docker's NAME:ALIAS, or NAME alone, which needs no alias. */
 	const char *alias = strrchr(value, ':');
 	AUTO_FREE char *name = xstrndup(value, alias ? (size_t)(alias - value) : strlen(value));
-	struct ip_addr ip, *to;
 	char **text;
 	uint8_t mac[6];
 	int r;
 
-	if (strcmp(key, "ip") == 0 || strcmp(key, "ip6") == 0) {
-		const bool v6 = strcmp(key, "ip6") == 0;
-
-		/* No prefix length is accepted: it comes from the subnet. */
-		if (ip_parse(value, &ip) < 0 || (v6 && ip.family != AF_INET6))
-			return invalid_value_error(e,
-						   v6 ? "not an IPv6 address" : "not an IP address",
-						   value);
-		to = ip.family == AF_INET ? &spec->ip4 : &spec->ip6;
-		if (ip_is_set(to))
-			return invalid_value_error(e, "only one address per family is allowed",
-						   value);
-		*to = ip;
-		return 0;
-	}
+	if (strcmp(key, "ip") == 0 || strcmp(key, "ip6") == 0)
+		return parse_fixed_address(spec, strcmp(key, "ip6") == 0, value, e);
 	if (strcmp(key, "alias") == 0) {
 		if (is_too_long_for_dns(value))
 			return invalid_value_error(

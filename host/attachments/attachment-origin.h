@@ -14,7 +14,7 @@
  *	otherwise								other
  *
  * The first three survive a flush and a deleted interface, and every release has left at least one of
- * the four.  Tags of nftables elements are no evidence: see host/repair/misplaced-elements.h.
+ * the four.  Tags of nftables elements are no evidence: see host/compat/misplaced-elements.h.
  */
 #ifndef ATTACHMENTS_ATTACHMENT_ORIGIN_H
 #define ATTACHMENTS_ATTACHMENT_ORIGIN_H

@@ -28,7 +28,7 @@
 #include "host/repair/cache-rebuild.h"
 #include "host/repair/name-addresses.h"
 #include "host/repair/network-reconcile.h"
-#include "host/repair/misplaced-elements.h"
+#include "host/compat/misplaced-elements.h"
 #include "host/repair/work-queue.h"
 #include "host/base/paths.h"
 #include "host/base/progress-and-warnings.h"

@@ -21,7 +21,7 @@
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
 #include "lib/network/validate.h"
-#include "libexec/docker-driver/adopt.h"
+#include "libexec/docker-driver/compat/adopt.h"
 #include "libexec/docker-driver/driver.h"
 #include "libexec/docker-driver/pending-ip-range.h"
 

@@ -29,7 +29,7 @@
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/docker/dockerd-client.h"
-#include "libexec/docker-driver/adopt.h"
+#include "libexec/docker-driver/compat/adopt.h"
 #include "libexec/docker-driver/driver.h"
 #include "libexec/docker-driver/network-order.h"
 #include "libexec/docker-driver/sandbox.h"

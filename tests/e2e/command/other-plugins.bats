@@ -3,7 +3,7 @@
 #
 # heddle changes only what it can show that it made: attachments of the upstream plugins, and objects with similar names
 #
-# covers: host/attachments/attachment-origin.* host/repair/misplaced-elements.* lib/cni/attach-record.* lib/firewall/nft/table-names.h
+# covers: host/attachments/attachment-origin.* host/compat/misplaced-elements.* lib/cni/attach-record.* lib/firewall/nft/table-names.h
 # covers: cli/restore-host.c debian/heddle.{postinst,prerm,postrm} docs/nftables.md tests/stored/attached-chained-*
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # jq programs; bats runs each test in a subshell

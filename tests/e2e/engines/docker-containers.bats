@@ -5,7 +5,7 @@
 # a machine outside.
 #
 # covers: libexec/docker-driver/{default-route,dns-redirect,docker-proxy-cmdline,fork-background,poll-and-reap,published-ports,resolver,sandbox}.*
-# covers: lib/docker/endpoint-record.* cli/{install/docker-*,doctor/gwbridge-*}
+# covers: lib/docker/endpoint-record.* cli/{install/docker-*,compat/gwbridge-*}
 
 # shellcheck disable=SC2154,SC2016 # the libraries set them; programs for other shells
 

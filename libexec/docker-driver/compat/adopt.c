@@ -1,6 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* adopt - take over the networks and pools in netd's records; see adopt.h */
-#include "libexec/docker-driver/adopt.h"
+/*
+ * adopt - take over the networks and pools in netd's records; see adopt.h
+ *
+ * Needed for:	releases 2.0.0-1 to 2.0.0-3
+ * Until:	each of their networks has been taken over once
+ */
+#include "libexec/docker-driver/compat/adopt.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* misplaced-elements - see misplaced-elements.h */
-#include "host/repair/misplaced-elements.h"
+#include "host/compat/misplaced-elements.h"
 
 #include <errno.h>
 #include <linux/netfilter.h>

@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* held-networks - networks whose containers an upgrade has left different from their file; see doctor.h */
+/*
+ * held-networks - networks whose containers an upgrade has left different from their file; see doctor.h
+ *
+ * Needed for:	releases up to 2.0.0-5 (host/attachments/applied-config.h)
+ * Until:	the network is repaired or updated by a person, its file changes, or the host reboots
+ */
 #include "cli/doctor/doctor.h"
 #include "host/repair/network-reconcile.h"
 #include "lib/base/cleanup.h"

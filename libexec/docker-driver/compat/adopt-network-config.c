@@ -2,9 +2,13 @@
 /*
  * adopt-network-config - give a network the creator, ranges and name that only dockerd knew; see adopt.h
  *
+ * Needed for:	releases 2.0.0-1 to 2.0.0-4
+ * Until:	each of their networks has been completed and renamed, or recreated
+ *
  * Leases, cached results and owner tags in the kernel all contain the network's name.  So a network
  * called docker-ID first gets Docker's name as an alias, and the two are swapped once it has no
- * attachment and no reserved address.
+ * attachment and no reserved address.  This also renames a new network that is called docker-ID
+ * because its name was taken, once that name is free.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -23,7 +27,7 @@
 #include "lib/kernel/async-close.h"
 #include "lib/network/conflist.h"
 #include "lib/network/validate.h"
-#include "libexec/docker-driver/adopt.h"
+#include "libexec/docker-driver/compat/adopt.h"
 #include "libexec/docker-driver/driver.h"
 
 #define FALLBACK_PREFIX "docker-"

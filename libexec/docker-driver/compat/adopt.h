@@ -2,11 +2,14 @@
 /*
  * adopt - take over Docker's networks and containers from earlier releases
  *
- * Up to release f64306c9 netd served Docker, and kept its own records.  They stay in netd's store,
- * so that a host can downgrade.  Each local network becomes a heddle network with the same subnets,
- * ranges, reserved addresses and bridge, and Docker's IDs get their symlinks (docker-ids.h).
+ * Needed for:	releases 2.0.0-1 to 2.0.0-4
+ * Until:	their containers have stopped, and each of their networks was taken over and renamed
  *
- * Release b131ae54 did that without ranges and, at boot, without names; nor did it record who
+ * Up to release 2.0.0-3 netd served Docker, and kept its own records.  They stay in netd's store,
+ * so that a host can downgrade.  Each local network becomes a heddle network with the same subnets,
+ * ranges, reserved addresses and bridge, and Docker's IDs get their symlinks (docker-id-map.h).
+ *
+ * Release 2.0.0-4 did that without ranges and, at boot, without names; nor did it record who
  * created a network.  adopt-network-config.c adds these from dockerd's list.
  *
  * Every step is idempotent, and a failure affects no other network.

@@ -3,6 +3,9 @@
  * adopt-endpoint - take over containers that netd attached and that run through the upgrade; see
  * adopt.h
  *
+ * Needed for:	releases 2.0.0-1 to 2.0.0-3
+ * Until:	their containers have stopped, at the latest with a reboot
+ *
  * Their interfaces and nftables elements keep netd's owner tags, made from Docker's network ID, the
  * endpoint's ID and the interface name "docker".  Each gets a cached result under these names,
  * which the plugins use to check, repair and remove it.  These results have their own directory
@@ -30,7 +33,7 @@
 #include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
-#include "libexec/docker-driver/adopt.h"
+#include "libexec/docker-driver/compat/adopt.h"
 #include "libexec/docker-driver/driver.h"
 
 #define OWNER_IFNAME "docker"

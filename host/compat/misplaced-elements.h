@@ -2,7 +2,10 @@
 /*
  * misplaced-elements - remove what an earlier release's repair added for upstream's containers
  *
- * Until 2.0.0, repair ran heddle's plugins for every cached result.  The nftables elements that they
+ * Needed for:	releases up to 2.0.0-5
+ * Until:	a reboot
+ *
+ * Their repair ran heddle's plugins for every cached result.  The nftables elements that these
  * added outlive upstream's DEL, and a DNAT element then sends a published port to a dead address.
  *
  * Those releases also left no record of an ADD by heddle's portmap or firewall behind another
@@ -17,8 +20,8 @@
  * An attachment that keeps its elements gets its record, and is of ORIGIN_CHAINED from then on.
  * Elements of containers that have no cached result any more are garbage, which `heddle gc` removes.
  */
-#ifndef REPAIR_MISPLACED_ELEMENTS_H
-#define REPAIR_MISPLACED_ELEMENTS_H
+#ifndef COMPAT_MISPLACED_ELEMENTS_H
+#define COMPAT_MISPLACED_ELEMENTS_H
 
 struct err;
 struct host_paths;

@@ -2,7 +2,10 @@
 /*
  * gwbridge-firewall-rules - an administrator's firewall rules that name docker_gwbridge or its subnet
  *
- * With earlier releases, Docker containers with published ports used that bridge.  Now they use their
+ * Needed for:	releases up to 2.0.0-4
+ * Until:	the administrator has rewritten such rules; a reboot does not end it
+ *
+ * With those releases, Docker containers with published ports used that bridge.  Now they use their
  * network's own, so such a rule no longer sees their traffic.
  */
 #include <linux/rtnetlink.h>

@@ -17,6 +17,7 @@
 #include "cli/services/node-drain.h"
 #include "host/base/netd-request.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/decimal.h"
 #include "lib/base/err.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
@@ -502,11 +503,11 @@ static int parse_token_ttl_option(const struct command_option *o, const char *te
 {
 	static const char units[] = "smhd";
 	static const json_int_t seconds[] = { 1, 60, 3600, 86400 };
-	char *end;
-	const long n = strtol(text, &end, 10);
+	const char *end = text;
+	const int64_t n = decimal_scan(&end, 1, 1000000);
 	const char *unit = *end && !end[1] ? strchr(units, *end) : NULL;
 
-	if (*text < '0' || *text > '9' || n <= 0 || n > 1000000 || !unit)
+	if (n < 0 || !unit)
 		return err_msg(e, EINVAL,
 			       "--ttl %s: must be a number followed by s, m, h or d, such as 12h",
 			       text);

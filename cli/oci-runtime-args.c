@@ -10,6 +10,7 @@
 
 #include "host/attachments/attach-detach.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/decimal.h"
 
 /* Whether a global option takes its value from the next argument. */
 static bool option_takes_value(const char *word)
@@ -29,11 +30,10 @@ static bool option_takes_value(const char *word)
 static int parse_signal_name(const char *text)
 {
 	static const char rtmin[] = "RTMIN";
-	char *end;
-	long n = strtol(text, &end, 10);
+	int64_t n = decimal_parse_lenient(text, 1, SIGRTMAX);
 
-	if (*text && !*end)
-		return n > 0 && n <= SIGRTMAX ? (int)n : -1;
+	if (n > 0)
+		return (int)n;
 	if (strncasecmp(text, "SIG", 3) == 0)
 		text += 3;
 	for (int i = 1; i < NSIG; i++) {
@@ -44,7 +44,7 @@ static int parse_signal_name(const char *text)
 	}
 	if (strncasecmp(text, rtmin, strlen(rtmin)) != 0)
 		return -1;
-	n = text[strlen(rtmin)] ? strtol(text + strlen(rtmin), &end, 10) : 0;
+	n = strtol(text + strlen(rtmin), NULL, 10);
 
 	return n >= 0 && SIGRTMIN + n <= SIGRTMAX ? SIGRTMIN + (int)n : -1;
 }

@@ -11,6 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/base/decimal.h"
 #include "lib/base/strlist.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
@@ -33,10 +34,9 @@ static bool is_option_alias(const struct command_option *o)
 
 static int parse_integer_option(const struct command_option *o, const char *text, struct err *e)
 {
-	char *end;
-	const long n = strtol(text, &end, 10);
+	const int64_t n = decimal_parse(text, o->min, o->max);
 
-	if (*text < '0' || *text > '9' || *end || n < o->min || n > o->max)
+	if (n < 0)
 		return err_msg(e, EINVAL, "--%s %s: must be a number from %d to %d", o->name, text,
 			       o->min, o->max);
 	*o->number = (unsigned int)n;

@@ -8,6 +8,7 @@
 
 #include "cli/print/template.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/decimal.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
 
@@ -228,9 +229,10 @@ WRITER(printf)
 			continue;
 		}
 		left = *c == '-';
-		for (c += left; isdigit((unsigned char)*c) && width <= WIDTH_MAX; c++)
-			width = width * 10 + (*c - '0');
-		if (!*c || !strchr("svdq", *c) || width > WIDTH_MAX)
+		c += left;
+		if (isdigit((unsigned char)*c))
+			width = (int)decimal_scan(&c, 0, WIDTH_MAX);
+		if (width < 0 || !*c || !strchr("svdq", *c))
 			return err_msg(e, EINVAL,
 				       "the format supports only %%s %%v %%d %%q and %%%%, with a "
 				       "width of up to %d",

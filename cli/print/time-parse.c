@@ -8,6 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/base/decimal.h"
+
 #define NSEC_PER_SEC 1000000000LL
 #define FAR_SEC	     ((int64_t)1 << 40) /* 34,865 years: sums do not overflow */
 
@@ -47,23 +49,6 @@ static const char *scan_fraction(const char *text, long *ret)
 	return text;
 }
 
-/* Return: the rest of @text; NULL if there is no digit or the number is too large. */
-static const char *scan_integer(const char *text, int64_t *ret)
-{
-	int64_t n = 0;
-
-	if (!is_digit(*text))
-		return NULL;
-	for (; is_digit(*text); text++) {
-		n = n * 10 + (*text - '0');
-		if (n > FAR_SEC)
-			return NULL;
-	}
-	*ret = n;
-
-	return text;
-}
-
 /* ---- durations ----------------------------------------------------------- */
 
 /* Return: the length in nanoseconds of the unit at the start of @text; 0 if there is none. */
@@ -99,8 +84,8 @@ static const char *scan_duration_term(const char *text, int64_t *ret_ns)
 	size_t len;
 
 	if (*text != '.')
-		text = scan_integer(text, &n);
-	if (!text)
+		n = decimal_scan(&text, 0, FAR_SEC);
+	if (n < 0)
 		return NULL;
 	text = scan_fraction(text, &part);
 	ns = scan_duration_unit(text, &len);
@@ -195,10 +180,9 @@ static bool parse_date(const char *text, struct timespec *ret)
 
 static bool parse_unix_time(const char *text, struct timespec *ret)
 {
-	int64_t n;
+	const int64_t n = decimal_scan(&text, 0, FAR_SEC);
 
-	text = scan_integer(text, &n);
-	if (!text)
+	if (n < 0)
 		return false;
 	text = scan_fraction(text, &ret->tv_nsec);
 	ret->tv_sec = n;

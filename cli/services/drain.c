@@ -19,6 +19,7 @@
 #include "host/base/netd-request.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/clock.h"
+#include "lib/base/decimal.h"
 #include "lib/base/err.h"
 #include "lib/base/file.h"
 #include "lib/base/json.h"
@@ -230,10 +231,9 @@ static int count_container_connections(const struct host_paths *env, const char 
 
 bool drain_parse_timeout(const char *text, unsigned int *ret)
 {
-	char *end;
-	long s = strtol(text, &end, 10);
+	const int64_t s = decimal_parse_lenient(text, 0, DRAIN_WAIT_MAX_S);
 
-	if (!*text || *end || s < 0 || s > DRAIN_WAIT_MAX_S)
+	if (s < 0)
 		return false;
 	*ret = (unsigned int)s;
 

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "lib/base/cleanup.h"
+#include "lib/base/decimal.h"
 #include "lib/base/err.h"
 #include "lib/base/hash-table.h"
 #include "lib/base/memory.h"
@@ -263,13 +264,14 @@ json_t *replica_build_remove_command(const struct replica_service *s, unsigned i
 static unsigned int parse_replica_number(const struct replica_service *s, const char *line)
 {
 	size_t len = strlen(s->name);
-	unsigned long n;
+	int64_t n;
 
 	if (strncmp(line, s->name, len) != 0 || line[len] != '.')
 		return 0;
-	n = strtoul(line + len + 1, NULL, 10);
+	line += len + 1;
+	n = decimal_scan(&line, 1, NUMBER_MAX);
 
-	return n <= NUMBER_MAX ? (unsigned int)n : 0;
+	return n < 0 ? 0 : (unsigned int)n;
 }
 
 static void insert_sorted_integer(json_t *list, unsigned int number)

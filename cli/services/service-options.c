@@ -11,6 +11,7 @@
 #include "cli/print/subcommand-args.h"
 #include "cli/print/time-parse.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/decimal.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
 #include "lib/firewall/ports/dnat.h"
@@ -21,13 +22,13 @@
 
 static int parse_health_port(const char *text, size_t len, json_t *health)
 {
-	char *end;
-	unsigned long port = strtoul(text, &end, 10);
+	const char *end = text;
+	const int64_t port = decimal_scan(&end, 1, UINT16_MAX);
 
-	if (len == 0 || end != text + len || *text < '0' || *text > '9' || port < 1 || port > 65535)
+	if (port < 0 || end != text + len)
 		return -EINVAL;
 
-	return json_object_set_new(health, "port", json_integer((json_int_t)port));
+	return json_object_set_new(health, "port", json_integer(port));
 }
 
 int service_parse_health_http(const char *text, json_t *health, struct err *e)
@@ -64,7 +65,6 @@ int service_parse_health_option(const struct command_option *o, const char *text
 	static const char *const times[][2] = { { "health-interval", "interval" },
 						{ "health-timeout", "timeout" },
 						{ "health-start-period", "startPeriod" } };
-	unsigned int retries;
 	int64_t ns;
 
 	if (strcmp(o->name, "health-http") == 0)
@@ -80,8 +80,9 @@ int service_parse_health_option(const struct command_option *o, const char *text
 		return json_object_set_new(o->to, "type", json_string("tcp"));
 	}
 	if (strcmp(o->name, "health-retries") == 0) {
-		if (text[strspn(text, "0123456789")] || sscanf(text, "%u", &retries) != 1 ||
-		    strlen(text) > 3 || retries < 1 || retries > 100)
+		const int64_t retries = decimal_parse(text, 1, 100);
+
+		if (retries < 0 || strlen(text) > 3)
 			return err_msg(e, EINVAL,
 				       "--health-retries %s: expected a number from 1 to 100",
 				       text);

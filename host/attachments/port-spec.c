@@ -9,6 +9,7 @@
 #include <sys/socket.h>
 
 #include "lib/base/cleanup.h"
+#include "lib/base/decimal.h"
 #include "lib/base/err.h"
 #include "lib/base/ip-protocol.h"
 #include "lib/base/ip.h"
@@ -31,43 +32,6 @@ static char *split_at_last(char *text, char c)
 	*at = '\0';
 
 	return at + 1;
-}
-
-static int port_parse_number(const char *text, size_t len, uint16_t *ret)
-{
-	uint32_t n = 0;
-
-	if (len < 1 || len > 5)
-		return -EINVAL;
-	for (size_t i = 0; i < len; i++) {
-		if (text[i] < '0' || text[i] > '9')
-			return -EINVAL;
-		n = n * 10 + (uint32_t)(text[i] - '0');
-	}
-	if (n < 1 || n > UINT16_MAX)
-		return -EINVAL;
-	*ret = (uint16_t)n;
-
-	return 0;
-}
-
-/* "8000" or "8000-8010". */
-static int port_parse_range(const char *text, uint16_t *ret, uint16_t *ret_last)
-{
-	size_t len = strcspn(text, "-");
-	uint16_t first, last;
-
-	if (port_parse_number(text, len, &first) < 0)
-		return -EINVAL;
-	last = first;
-	if (text[len] && port_parse_number(text + len + 1, strlen(text + len + 1), &last) < 0)
-		return -EINVAL;
-	if (last < first)
-		return -EINVAL;
-	*ret = first;
-	*ret_last = last;
-
-	return 0;
 }
 
 static int port_parse_host_ip(char *text, struct ip_addr *ret)
@@ -120,11 +84,11 @@ int port_spec_parse(const char *text, struct port_spec *ret, struct err *e)
 	}
 	if (proto && port_parse_proto(proto, &spec.proto) < 0)
 		return port_spec_error(text, e, "the protocol is not tcp, udp or sctp", proto);
-	if (port_parse_range(port, &spec.port, &spec.last) < 0)
+	if (decimal_parse_port_range(port, &spec.port, &spec.last) < 0)
 		return port_spec_error(
 			text, e, "the container's port is not a port or range from 1 to 65535",
 			port);
-	if (*host && port_parse_range(host, &spec.host_port, &spec.host_last) < 0)
+	if (*host && decimal_parse_port_range(host, &spec.host_port, &spec.host_last) < 0)
 		return port_spec_error(text, e,
 				       "the host's port is not a port or range from 1 to 65535",
 				       host);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "host/networks/conf-file.h"
+#include "lib/base/decimal.h"
 #include "lib/base/text.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/dns-servers.h"
@@ -272,15 +273,14 @@ static int apply_route_settings(json_t *doc, const struct network *net, struct e
 	const char *none = json_text(options, "no_default_route");
 	const struct jnode root = jn_root(doc);
 	struct jnode list;
-	char *end;
-	long long number = strtoll(metric, &end, 10);
+	const int64_t number = *metric ? decimal_parse_lenient(metric, 0, UINT32_MAX) : 0;
 	size_t i;
 	int r;
 
 	if (*none && boolean_parse(none) < 0)
 		return err_cni(e, CNI_E_CONFIG, "option no_default_route=%s: must be true or false",
 			       none);
-	if (*end || number < 0 || number > UINT32_MAX)
+	if (number < 0)
 		return err_cni(e, CNI_E_CONFIG, "option metric=%s: must be a number from 0 to %u",
 			       metric, UINT32_MAX);
 	/* At this point the list holds only the default routes. */

@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 
 #include "lib/base/cleanup.h"
+#include "lib/base/decimal.h"
 #include "lib/base/err.h"
 #include "lib/base/file.h"
 #include "lib/base/memory.h"
@@ -19,10 +20,9 @@
 
 static int parse_interface_quota(const char *number, struct users_acl_grant *ret)
 {
-	unsigned long n = strtoul(number, NULL, 10);
+	const int64_t n = decimal_parse(number, 0, COUNT_LIMIT);
 
-	if (!*number || strlen(number) > 5 || number[strspn(number, "0123456789")] ||
-	    n > COUNT_LIMIT)
+	if (n < 0 || strlen(number) > 5)
 		return -EINVAL;
 	ret->interfaces = (unsigned int)n;
 

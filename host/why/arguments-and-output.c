@@ -27,6 +27,7 @@
 #include "host/why/target-listeners.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/decimal.h"
 #include "lib/base/err.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
@@ -238,12 +239,11 @@ void why_print_verbose(const struct why *w, const char *fmt, ...)
 static bool parse_port(const char *text, struct why *w)
 {
 	const struct servent *service = getservbyname(text, NULL);
-	char *end;
-	const long port = strtol(text, &end, 10);
+	const int64_t port = decimal_parse_lenient(text, 1, UINT16_MAX);
 
 	if (service)
 		w->port = ntohs((uint16_t)service->s_port);
-	else if (end > text && !*end && port > 0 && port <= UINT16_MAX)
+	else if (port > 0)
 		w->port = (uint16_t)port;
 
 	return service || w->port;

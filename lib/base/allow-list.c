@@ -13,6 +13,7 @@
 #include <strings.h>
 
 #include "lib/base/cleanup.h"
+#include "lib/base/decimal.h"
 #include "lib/base/err.h"
 #include "lib/base/ip-protocol.h"
 #include "lib/base/memory.h"
@@ -34,21 +35,8 @@ static const char *const keywords[] = {
 static const char *parse_ports(const char *text, struct allow_entry *ret)
 {
 	static const char bad[] = "the port must be a number or a range FROM-TO within 1 to 65535";
-	const size_t len = strspn(text, DIGITS);
-	const char *last = text[len] == '-' ? text + len + 1 : text;
-	const size_t last_len = strspn(last, DIGITS);
-	unsigned long from, to;
 
-	if (len == 0 || len > 5 || last_len == 0 || last_len > 5 || last[last_len])
-		return bad;
-	from = strtoul(text, NULL, 10);
-	to = strtoul(last, NULL, 10);
-	if (from < 1 || from > to || to > UINT16_MAX)
-		return bad;
-	ret->first_port = (uint16_t)from;
-	ret->last_port = (uint16_t)to;
-
-	return NULL;
+	return decimal_parse_port_range(text, &ret->first_port, &ret->last_port) < 0 ? bad : NULL;
 }
 
 static const char *parse_cidr(const char *text, struct allow_entry *ret)

@@ -7,6 +7,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/base/decimal.h"
+
 /* ---- parsing and formatting ------------------------------------------------ */
 
 /*
@@ -48,17 +50,10 @@ int ip_parse(const char *text, struct ip_addr *ret)
 /* Decimal, no sign, no leading zero, as Go's net.ParseCIDR. */
 static int parse_prefix_len(const char *text, uint8_t max, uint8_t *ret)
 {
-	unsigned int len = 0;
+	const int64_t len = decimal_parse(text, 0, max);
 
-	if (!*text || (text[0] == '0' && text[1]))
+	if (len < 0 || (text[0] == '0' && text[1]))
 		return -EINVAL;
-	for (; *text; text++) {
-		if (*text < '0' || *text > '9')
-			return -EINVAL;
-		len = len * 10 + (unsigned int)(*text - '0');
-		if (len > max)
-			return -EINVAL;
-	}
 	*ret = (uint8_t)len;
 
 	return 0;

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/base/decimal.h"
 #include "lib/base/err.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"
@@ -17,16 +18,12 @@
 int vlan_find_parent(struct nl *nl, const char *name, struct link *ret, struct err *e)
 {
 	const char *dot = strrchr(name, '.');
-	size_t digits = dot ? strspn(dot + 1, "0123456789") : 0;
+	const int64_t id = dot ? decimal_parse(dot + 1, 1, MAX_VLAN_ID) : -EINVAL;
 	char trunk[IFNAMSIZ];
 	struct link link;
-	long id;
 	int r;
 
-	if (digits == 0 || digits > 4 || dot[1 + digits] || dot[1] == '0' || dot == name)
-		return 0;
-	id = strtol(dot + 1, NULL, 10);
-	if (id > MAX_VLAN_ID)
+	if (id < 0 || dot[1] == '0' || dot == name)
 		return 0;
 	snprintf(trunk, sizeof(trunk), "%.*s", (int)(dot - name), name);
 	r = link_get(nl, trunk, &link, e);

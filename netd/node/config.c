@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "lib/base/cleanup.h"
+#include "lib/base/decimal.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
 #include "lib/base/file.h"
@@ -68,23 +69,6 @@ static int config_read_name(struct config *c, void *, const char *value, struct 
 	return 0;
 }
 
-static int config_read_number(const char *text, unsigned long min, unsigned long max,
-			      unsigned long *ret)
-{
-	char *end;
-	unsigned long n;
-
-	if (*text < '0' || *text > '9')
-		return -EINVAL;
-	errno = 0;
-	n = strtoul(text, &end, 10);
-	if (*end || errno || n < min || n > max)
-		return -EINVAL;
-	*ret = n;
-
-	return 0;
-}
-
 /*
  * Split "address", "address:port" or "[address]:port" in place.  @ret_port is NULL without a port.
  */
@@ -113,11 +97,11 @@ int config_parse_addr(const char *text, struct node_addr *ret)
 {
 	char copy[VALUE_SIZE], *ip, *port;
 	struct node_addr a = { 0 };
-	unsigned long n = CONFIG_PORT;
+	int64_t n = CONFIG_PORT;
 
 	if (snprintf(copy, sizeof(copy), "%s", text) >= (int)sizeof(copy) ||
 	    config_split_port(copy, &ip, &port) < 0 || ip_parse(ip, &a.ip) < 0 ||
-	    (port && config_read_number(port, 1, UINT16_MAX, &n) < 0))
+	    (port && (n = decimal_parse(port, 1, UINT16_MAX)) < 0))
 		return -EINVAL;
 	a.port = (uint16_t)n;
 	*ret = a;
@@ -131,11 +115,11 @@ int config_parse_host_and_port(const char *text, struct config_name *ret)
 		"0123456789-.abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
 	const char *const letters = all + strlen("0123456789-."), *last;
 	char copy[VALUE_SIZE], *host, *port;
-	unsigned long n = CONFIG_PORT;
+	int64_t n = CONFIG_PORT;
 
 	if (snprintf(copy, sizeof(copy), "%s", text) >= (int)sizeof(copy) ||
 	    config_split_port(copy, &host, &port) < 0 || strlen(host) >= sizeof(ret->host) ||
-	    (port && config_read_number(port, 1, UINT16_MAX, &n) < 0))
+	    (port && (n = decimal_parse(port, 1, UINT16_MAX)) < 0))
 		return -EINVAL;
 	/* A last label without letters indicates a mistyped address, not a host name. */
 	last = strrchr(host, '.');
@@ -385,9 +369,9 @@ static int config_read_port(struct config *c, void *member, const char *value, s
 {
 	/* Key rotation also uses the port after wireguard-port. */
 	const bool two = member == &c->wireguard_port;
-	unsigned long n;
+	const int64_t n = decimal_parse(value, 1, UINT16_MAX - two);
 
-	if (config_read_number(value, 1, UINT16_MAX - two, &n) < 0)
+	if (n < 0)
 		return set_invalid_config_value_error(e, "a port is a number from 1 to %d%s",
 						      UINT16_MAX - two,
 						      two ? "; key rotation also uses the next port"
@@ -399,13 +383,10 @@ static int config_read_port(struct config *c, void *member, const char *value, s
 
 static int config_read_vni_range(struct config *c, void *, const char *value, struct err *e)
 {
-	char first[VALUE_SIZE];
-	const char *dash = strchr(value, '-');
-	unsigned long min, max;
+	const int64_t min = decimal_scan(&value, 1, CONFIG_VNI_MAX);
+	int64_t max;
 
-	snprintf(first, sizeof(first), "%.*s", dash ? (int)(dash - value) : 0, value);
-	if (!dash || config_read_number(first, 1, CONFIG_VNI_MAX, &min) < 0 ||
-	    config_read_number(dash + 1, min, CONFIG_VNI_MAX, &max) < 0)
+	if (min < 0 || *value != '-' || (max = decimal_parse(value + 1, min, CONFIG_VNI_MAX)) < 0)
 		return set_invalid_config_value_error(e, "expected FIRST-LAST, from 1 to %d",
 						      CONFIG_VNI_MAX);
 	c->vni_min = (uint32_t)min;
@@ -421,7 +402,7 @@ static int config_read_pool(const char *item, struct config_pool *ret, struct er
 		"\"%s\": expected NET size LEN, such as 10.64.0.0/10 size 24";
 	char net[VALUE_SIZE] = "", word[VALUE_SIZE], size[VALUE_SIZE];
 	struct config_pool pool;
-	unsigned long len;
+	int64_t len;
 
 	if (!config_next_list_item(&item, " \t", net) ||
 	    !config_next_list_item(&item, " \t", word) ||
@@ -435,7 +416,8 @@ static int config_read_pool(const char *item, struct config_pool *ret, struct er
 			"\"%s\": pools must be IPv4; IPv6 subnets come from the "
 			"cluster's own prefix",
 			net);
-	if (config_read_number(size, pool.net.len, ip_bits(pool.net.addr.family) - 2u, &len) < 0)
+	len = decimal_parse(size, pool.net.len, ip_bits(pool.net.addr.family) - 2u);
+	if (len < 0)
 		return set_invalid_config_value_error(e,
 						      "\"%s size %s\": the size is from %u to %u",
 						      net, size, pool.net.len,

@@ -10,6 +10,7 @@
 #include <sys/socket.h>
 
 #include "lib/base/cleanup.h"
+#include "lib/base/decimal.h"
 #include "lib/base/err.h"
 #include "lib/base/ip.h"
 #include "lib/base/json-reader.h"
@@ -234,30 +235,22 @@ static int parse_condition_ifname(const struct lexer *lex, char ret[CONDITION_VA
 	return 0;
 }
 
-static bool parse_uint(const char *text, unsigned long max, unsigned long *ret)
-{
-	char *end;
-
-	errno = 0;
-	*ret = strtoul(text, &end, max > UINT16_MAX ? 0 : 10);
-
-	return isdigit((unsigned char)*text) && !*end && errno == 0 && *ret <= max;
-}
-
 static int parse_condition_port(const struct lexer *lex, char ret[CONDITION_VALUE_SIZE],
 				struct err *e)
 {
 	char text[TOKEN_SIZE], *end;
-	unsigned long from, to;
+	int64_t from, to;
 
 	memcpy(text, lex->word, sizeof(text));
 	end = split_range_at_dash(text);
-	if (!parse_uint(text, UINT16_MAX, &from) || !parse_uint(end, UINT16_MAX, &to))
+	from = decimal_parse(text, 0, UINT16_MAX);
+	to = decimal_parse(end, 0, UINT16_MAX);
+	if (from < 0 || to < 0)
 		return report_bad_condition_token(
 			lex, e, "is not a port from 0 to 65535, nor a range A-B of ports");
 	if (from > to)
 		return report_bad_condition_token(lex, e, "ends before it begins");
-	snprintf(ret, CONDITION_VALUE_SIZE, from == to ? "%lu" : "%lu-%lu", from, to);
+	snprintf(ret, CONDITION_VALUE_SIZE, from == to ? "%d" : "%d-%d", (int)from, (int)to);
 
 	return 0;
 }
@@ -265,12 +258,13 @@ static int parse_condition_port(const struct lexer *lex, char ret[CONDITION_VALU
 static int parse_condition_mark(const struct lexer *lex, char ret[CONDITION_VALUE_SIZE],
 				struct err *e)
 {
-	unsigned long value;
+	char *end;
+	const unsigned long long value = strtoull(lex->word, &end, 0);
 
-	if (!parse_uint(lex->word, UINT32_MAX, &value))
+	if (!isdigit((unsigned char)*lex->word) || *end || value > UINT32_MAX)
 		return report_bad_condition_token(lex, e,
 						  "is not a mark: a number from 0 to 0xffffffff");
-	snprintf(ret, CONDITION_VALUE_SIZE, "%lu", value);
+	snprintf(ret, CONDITION_VALUE_SIZE, "%llu", value);
 
 	return 0;
 }

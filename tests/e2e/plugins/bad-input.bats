@@ -3,7 +3,7 @@
 #
 # bad-input - an invalid request is rejected with the key, the value and the rule it breaks, and leaves nothing behind
 #
-# covers: lib/base/{err,ip,json-reader,mac}.* lib/cni/{error,exec}.* ipam/{delegate,range,requested-ips}.*
+# covers: lib/base/{decimal,err,ip,json-reader,mac}.* lib/cni/{error,exec}.* ipam/{delegate,range,requested-ips}.*
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 

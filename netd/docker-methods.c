@@ -26,6 +26,7 @@
 #include "lib/kernel/bridge.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"
+#include "netd/compat/driver-records.h"
 #include "netd/loop/control-server.h"
 #include "netd/loop/metrics.h"
 #include "netd/node/daemon-context.h"
@@ -48,72 +49,31 @@ struct docker_methods {
 	ev_io changes; /* inotify on the driver's records; -1 until docker.joined is called */
 };
 
-/* ---- the records of earlier releases ------------------------------------------- */
+/* ---- docker.records, docker.list and docker.remove ------------------------------ */
 
-/* A key is a type letter followed by a Docker ID. */
-static const struct {
-	char letter;
-	const char *name;
-} kinds[] = {
-	{ 'n', "networks" },  { 'p', "pools" }, { 'e', "endpoints" },
-	{ 'a', "addresses" }, { 'o', "ports" }, { KEY_REMOVED, "removed" },
-};
-
-static int add_legacy_docker_record(void *ctx, const void *key, size_t key_len, const void *value,
-				    size_t len)
+static void handle_docker_records(void *ctx, struct control_call *call, const struct jnode *)
 {
-	AUTO_JSON json_t *doc = json_loadb(value, len, 0, NULL);
-	const char *text = key;
-	json_t *ret = ctx;
+	const struct docker_methods *m = ctx;
 
-	if (key_len < 2 || !doc)
-		return 0;
-	/* This counter changed at each dockerd start, so it shows whether the records are new. */
-	if (*text == 'd')
-		json_object_set_new(ret, "number",
-				    json_sprintf("%lld", (long long)json_integer_value(
-								 json_object_get(doc, "number"))));
-	for (size_t i = 0; i < ARRAY_SIZE(kinds); i++)
-		if (*text == kinds[i].letter)
-			json_object_setn(json_object_get(ret, kinds[i].name), text + 1, key_len - 1,
-					 doc);
+	driver_records_reply(m->d, call);
+}
+
+static int drop_removed_network(void *networks, const void *key, size_t key_len, const void *,
+				size_t)
+{
+	const char *text = key;
+
+	if (key_len > 1 && *text == KEY_REMOVED)
+		json_object_deln(networks, text + 1, key_len - 1);
 
 	return 0;
 }
 
-/* The caller owns @ret, even after a failure. */
-static int read_legacy_docker_records(const struct docker_methods *m, json_t **ret, struct err *e)
-{
-	*ret = json_pack("{s:s}", "number", "0");
-	for (size_t i = 0; i < ARRAY_SIZE(kinds); i++)
-		json_object_set_new(*ret, kinds[i].name, json_object());
-
-	return store_each(m->d->store, STORE_DOCKER, add_legacy_docker_record, *ret, e);
-}
-
-static void handle_legacy_docker_records(void *ctx, struct control_call *call, const struct jnode *)
-{
-	AUTO_JSON json_t *records = NULL;
-	struct err e = { 0 };
-
-	if (read_legacy_docker_records(ctx, &records, &e) < 0)
-		control_reply_error(call, &e);
-	else
-		control_reply(call, MOVE_PTR(records));
-}
-
-/* ---- docker.list and docker.remove ---------------------------------------------- */
-
 static json_t *load_recorded_docker_networks(const struct docker_methods *m)
 {
 	json_t *all = docker_state_read_networks(m->d->config.cni_conf_dir);
-	AUTO_JSON json_t *records = NULL;
-	const json_t *unused;
-	const char *id;
 
-	(void)read_legacy_docker_records(m, &records, NULL);
-	json_object_foreach(json_object_get(records, "removed"), id, unused)
-		json_object_del(all, id);
+	(void)store_each(m->d->store, STORE_DOCKER, drop_removed_network, all, NULL);
 
 	return all;
 }
@@ -284,7 +244,7 @@ static void handle_docker_endpoint_rename(void *ctx, struct control_call *call,
 	}
 	if (record && *record->ifname && strcmp(record->network_id, network) == 0)
 		owner_init_attachment_tags(&marks, record->network, endpoint, record->ifname);
-	else /* the owner tag that earlier releases of netd used */
+	else /* the owner tag that netd used up to release 2.0.0-3 */
 		owner_init_attachment_tags(&marks, network, endpoint, "docker");
 	networks_handle_endpoint_rename(m->nets, call, params, &marks, "container");
 }
@@ -409,7 +369,7 @@ static bool is_docker_driver_socket(const char *path)
 	return strcmp(resolved ?: path, PLUGIN_SOCKET) == 0;
 }
 
-/* Whether @path is a dead socket, left by an earlier netd that listened there. */
+/* Whether @path is a dead socket, left by a netd up to release 2.0.0-3, which listened there. */
 static bool is_stale_socket(const char *path)
 {
 	AUTO_FD int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
@@ -437,23 +397,10 @@ static void symlink_docker_driver_socket(const char *path)
 		log_warning("docker-socket: dockerd finds no driver at %s: %m", path);
 }
 
-/* Without systemd, nothing starts the driver on a host where netd itself used to serve Docker. */
-static void warn_of_missing_docker_driver(const struct docker_methods *m)
-{
-	AUTO_JSON json_t *records = NULL;
-
-	if (m->d->config.docker_socket && access(SYSTEMD_BOOTED_DIR, F_OK) < 0 &&
-	    access(PLUGIN_SOCKET, F_OK) < 0 && read_legacy_docker_records(m, &records, NULL) == 0 &&
-	    json_object_size(json_object_get(records, "networks")) > 0)
-		log_warning(
-			"netd no longer serves Docker's networks: start heddle-docker and "
-			"heddle-docker --watch, from the directory of the plugins, before dockerd");
-}
-
 struct docker_methods *docker_rpc_handlers_new(struct daemon *d, struct networks *nets)
 {
 	static const struct control_method methods[] = {
-		{ "docker.records", handle_legacy_docker_records, .root = true },
+		{ "docker.records", handle_docker_records, .root = true },
 		{ "docker.list", handle_docker_network_list },
 		{ "docker.remove", handle_docker_network_remove },
 		{ "docker.name", handle_docker_endpoint_rename },
@@ -471,7 +418,7 @@ struct docker_methods *docker_rpc_handlers_new(struct daemon *d, struct networks
 	control_register_methods(d->control, methods, m);
 	metrics_register_collector(d->metrics, write_docker_driver_metrics, NULL);
 	symlink_docker_driver_socket(d->config.docker_socket);
-	warn_of_missing_docker_driver(m);
+	driver_records_warn_of_missing_driver(d);
 
 	return m;
 }

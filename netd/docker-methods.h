@@ -3,8 +3,8 @@
  * docker-methods - docker.* on the control socket, and the metrics of Docker's driver
  *
  * heddle-docker serves dockerd, and netd answers from the files that the driver keeps
- * (docker-state.h).  netd's store still has the records of the releases in which netd was the driver:
- * "docker.records" hands them over, and they stay to allow a downgrade.
+ * (docker-state.h).  "docker.records" hands over the records of the releases in which netd was the
+ * driver (compat/driver-records.h).
  */
 #ifndef NETD_DOCKER_METHODS_H
 #define NETD_DOCKER_METHODS_H

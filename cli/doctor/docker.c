@@ -89,7 +89,7 @@ static void check_docker_created_networks(struct doctor *d, const struct network
 	doctor_report(d, CAUSE_DOCKER_LOST, net->name);
 }
 
-/* Containers that netd of an earlier release attached are in no other check. */
+/* Containers that netd attached up to release 2.0.0-3 are in no other check. */
 static void check_adopted_containers(struct doctor *d)
 {
 	AUTO(cache_clear) struct cache adopted = { 0 };

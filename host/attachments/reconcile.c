@@ -372,7 +372,7 @@ static void reconcile_fastpath(const struct host_paths *env, struct reconcile_re
 								   r < 0 ? why.msg : req.change));
 }
 
-/* Docker containers that an earlier release's netd attached are in a separate cache. */
+/* Docker containers that netd attached up to release 2.0.0-3 are in a separate cache. */
 static int reconcile_adopted_containers(const struct host_paths *env,
 					struct reconcile_report *report, struct err *e)
 {

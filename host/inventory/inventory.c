@@ -426,7 +426,7 @@ static int load_all_leases(const struct host_paths *env, const struct store *s,
 /* ---- Docker's containers of earlier releases --------------------------------- */
 
 /*
- * Adds a Docker container that an earlier release's netd attached, without a cached result.
+ * Adds a Docker container that netd attached up to release 2.0.0-3, without a cached result.
  * heddle-docker keeps a record of it, and holds its addresses, until it stops.
  */
 static void add_legacy_docker_endpoint(struct attachment_inventory *inv,

@@ -34,7 +34,7 @@ static const struct nft_chain output = { .table = &table,
 					 .hook = NF_INET_LOCAL_OUT,
 					 .priority = NF_IP_PRI_NAT_DST - 1 };
 
-/* Earlier releases redirected the upstream queries of Docker's resolver to heddle-names. */
+/* Releases 2.0.0-2 to 2.0.0-4 redirected the upstream queries of Docker's resolver to heddle-names. */
 static void remove_legacy_dns_rules(struct nl *nft)
 {
 	static const struct nft_table old = { .family = NFPROTO_INET, .name = "heddle" };

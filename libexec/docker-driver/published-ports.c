@@ -257,7 +257,7 @@ static json_t *mark_reserved_ports(const struct sandbox *s, const json_t *ports)
 	return mappings;
 }
 
-/* Whether @had is @ports as an earlier release has published them: without any mark. */
+/* Whether @had is @ports as a release up to 2.0.0-5 has published them: without any mark. */
 static bool lacks_only_marks(const json_t *had, const json_t *ports)
 {
 	AUTO_JSON json_t *unmarked = json_deep_copy(ports);

@@ -132,7 +132,7 @@ static bool has_forward_policy(const struct network *net)
 
 /*
  * Lines with a key were written by the dnsname plugin, which has more details. Docker endpoints
- * that an earlier netd release attached have no such line.
+ * that netd attached up to release 2.0.0-3 have no such line.
  */
 static void print_local_endpoint_dns(struct zone_output *text, const struct endpoint *ep)
 {

@@ -16,6 +16,7 @@
 #include "lib/base/err.h"
 #include "lib/base/file.h"
 #include "lib/base/ip.h"
+#include "lib/base/json-file.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/cni/config-dir.h"
@@ -186,7 +187,7 @@ static int update_conflist(int dir, const json_t *own)
 {
 	AUTO_FD int fd = openat(dir, CNI_PODS_FILE, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
 	AUTO_JSON json_t *found = NULL, *merged = NULL;
-	AUTO_FREE char *old = NULL, *text = NULL;
+	AUTO_FREE char *old = NULL;
 	size_t len = 0;
 	int r = fd < 0 ? -errno : file_read(fd, CONFLIST_MAX, &old, &len);
 
@@ -196,15 +197,13 @@ static int update_conflist(int dir, const json_t *own)
 	merged = merge_conflists(own, found);
 	if (json_equal(found, merged))
 		return 0;
-	text = json_dumps(merged, JSON_INDENT(2));
-	r = file_rewrite(dir, &(struct file_new){ .name = CNI_PODS_FILE,
-						  .temp = "." CNI_PODS_FILE ".heddle",
-						  .bytes = text,
-						  .len = strlen(text),
-						  .mode = 0644,
-						  .durable = true,
-						  .expected = old ?: "",
-						  .expected_len = len });
+	r = json_file_save(dir, merged, JSON_INDENT(2) | JSON_FILE_REWRITE,
+			   (struct file_new){ .name = CNI_PODS_FILE,
+					      .temp = "." CNI_PODS_FILE ".heddle",
+					      .mode = 0644,
+					      .durable = true,
+					      .expected = old ?: "",
+					      .expected_len = len });
 
 	return r < 0 ? r : 1;
 }

@@ -16,6 +16,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/file.h"
+#include "lib/base/json-file.h"
 #include "lib/base/json.h"
 #include "lib/base/lock.h"
 #include "lib/base/memory.h"
@@ -96,7 +97,6 @@ void replica_set_clear(struct replica_set *set)
 
 static int write_file(const struct replica_set *set, struct err *e)
 {
-	AUTO_FREE char *text = xcheck_alloc(json_dumps(set->doc, JSON_INDENT(2)));
 	AUTO_FREE char *dir = xasprintf("%s/services", set->env->state_dir);
 	const char *name = strrchr(set->path, '/') + 1;
 	AUTO_FREE char *temp = xasprintf(".%s.%d.tmp", name, getpid());
@@ -108,12 +108,9 @@ static int write_file(const struct replica_set *set, struct err *e)
 	fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (fd < 0)
 		return err_sys(e, errno, "open %s", dir);
-	r = file_replace(fd, &(struct file_new){ .name = name,
-						 .temp = temp,
-						 .bytes = text,
-						 .len = strlen(text),
-						 .mode = 0600,
-						 .durable = true });
+	r = json_file_save(fd, set->doc, JSON_INDENT(2),
+			   (struct file_new){
+				   .name = name, .temp = temp, .mode = 0600, .durable = true });
 
 	return r < 0 ? err_sys(e, -r, "write %s", set->path) : 0;
 }

@@ -20,6 +20,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/file.h"
+#include "lib/base/json-file.h"
 #include "lib/base/json-reader.h"
 #include "lib/base/json.h"
 #include "lib/base/lock.h"
@@ -83,21 +84,16 @@ int applied_config_write(const struct host_paths *env, const char *network,
 					  (json_int_t)record->applied, "mtus", record->mtus,
 					  "conflist", record->conf, "mustJudge", record->must_judge,
 					  "judged", record->judged, "ended", record->ended);
-	AUTO_FREE char *text = json_dumps(doc, JSON_COMPACT);
 	AUTO_FREE char *name = format_record_name(env, network);
-	AUTO_FREE char *temp = xasprintf(".%s", name);
+	AUTO_FREE char *path = xasprintf(RECORD_DIR "/%s", name);
+	AUTO_FREE char *temp = xasprintf(RECORD_DIR "/.%s", name);
 	int r = file_make_dirs(RECORD_DIR, 0700);
-	AUTO_FD int dir = r < 0 ? -1 : open(RECORD_DIR, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
-	if (r >= 0)
-		r = dir < 0 ? -errno
-			    : file_replace(dir, &(struct file_new){ .name = name,
-								    .temp = temp,
-								    .bytes = text,
-								    .len = strlen(text),
-								    .mode = 0600 });
+	if (r == 0)
+		r = json_file_save(AT_FDCWD, doc, JSON_COMPACT,
+				   (struct file_new){ .name = path, .temp = temp, .mode = 0600 });
 
-	return r < 0 ? err_sys(e, -r, "write " RECORD_DIR "/%s", name) : 0;
+	return r < 0 ? err_sys(e, -r, "write %s", path) : 0;
 }
 
 void applied_config_remove_stale(const struct host_paths *env, const struct store *s)

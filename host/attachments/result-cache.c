@@ -21,6 +21,7 @@
 #include "lib/base/err.h"
 #include "lib/base/file.h"
 #include "lib/base/ip.h"
+#include "lib/base/json-file.h"
 #include "lib/base/json-reader.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
@@ -702,7 +703,7 @@ int cache_write_attachment(const struct host_paths *env, const struct cache_entr
 {
 	AUTO_FREE char *conf = json_dumps(entry->conf, JSON_COMPACT);
 	AUTO_FREE char *config = conf ? base64_encode(conf, strlen(conf)) : NULL;
-	AUTO_FREE char *name = cache_file_name(entry), *text = NULL;
+	AUTO_FREE char *name = cache_file_name(entry);
 	const char *netns = entry->netns && *entry->netns ? entry->netns : NULL;
 	AUTO_JSON json_t *doc = NULL;
 	char temp[NAME_MAX + 1];
@@ -717,8 +718,7 @@ int cache_write_attachment(const struct host_paths *env, const struct cache_entr
 			entry->ifname, "networkName", entry->network, "netns", netns, "cniArgs",
 			entry->args, "capabilityArgs", entry->capability_args, "result",
 			entry->result, "heddle", entry->heddle);
-	text = doc ? json_dumps(doc, JSON_COMPACT) : NULL;
-	if (!text)
+	if (!doc)
 		return err_msg(e, EINVAL, "cannot cache the attachment %s: a string is not UTF-8",
 			       name);
 	dir = cache_open_dir(env, e);
@@ -726,11 +726,8 @@ int cache_write_attachment(const struct host_paths *env, const struct cache_entr
 		return dir;
 	/* Readers ignore names with a dot in front. */
 	snprintf(temp, sizeof(temp), TEMP_FILE_FORMAT, getpid());
-	r = file_replace(dir, &(struct file_new){ .name = name,
-						  .temp = temp,
-						  .bytes = text,
-						  .len = strlen(text),
-						  .mode = 0600 });
+	r = json_file_save(dir, doc, JSON_COMPACT,
+			   (struct file_new){ .name = name, .temp = temp, .mode = 0600 });
 
 	return r < 0 ? err_sys(e, -r, "write %s/results/%s", env->cache_dir, name) : 0;
 }

@@ -25,6 +25,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/file.h"
+#include "lib/base/json-file.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/well-known-paths.h"
@@ -75,20 +76,19 @@ static void delete_podman_network(const char *dir, const char *name)
 static void save_podman_network(const char *dir_path, const char *name, const json_t *doc,
 				bool replaces)
 {
-	AUTO_FREE char *file = xasprintf("%s.json", name), *text = json_dumps(doc, JSON_INDENT(5));
+	AUTO_FREE char *file = xasprintf("%s.json", name);
 	AUTO_FD int dir = -1;
-	int r = text ? file_make_dirs(dir_path, 0755) : -EINVAL;
+	int r = doc ? file_make_dirs(dir_path, 0755) : -EINVAL;
 
 	if (r == 0 && (dir = open(dir_path, O_DIRECTORY | O_CLOEXEC)) < 0)
 		r = -errno;
 	if (r == 0 && (r = file_lock(dir, LOCK_MS)) == 0)
-		r = file_rewrite(dir, &(struct file_new){ .name = file,
-							  .temp = ".heddle.tmp",
-							  .bytes = text,
-							  .len = strlen(text),
-							  .mode = 0644,
-							  .durable = true,
-							  .is_first = !replaces });
+		r = json_file_save(dir, doc, JSON_INDENT(5) | JSON_FILE_REWRITE,
+				   (struct file_new){ .name = file,
+						      .temp = ".heddle.tmp",
+						      .mode = 0644,
+						      .durable = true,
+						      .is_first = !replaces });
 	if (r < 0 && r != -EEXIST)
 		notice_warn("cannot write Podman's network %s to %s/%s: %s", name, dir_path, file,
 			    strerror(-r));

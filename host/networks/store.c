@@ -16,6 +16,7 @@
 #include "host/networks/netavark.h"
 #include "host/networks/creator-and-alias.h"
 #include "host/base/paths.h"
+#include "lib/base/json-file.h"
 #include "lib/base/strlist.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
@@ -32,6 +33,7 @@
 #define LOCK_MS	    30000 /* the holder may be waiting for a slow fsync */
 #define TEMP_PREFIX ".heddle-"
 #define TEMP_SUFFIX ".tmp"
+#define CONF_FORMAT JSON_INDENT(2)
 
 /* ---- directories --------------------------------------------------------- */
 
@@ -123,45 +125,39 @@ static int check_link_target(const char *path, struct err *e)
 		path, target ?: "a file");
 }
 
-/* @ret: the text of the file @path, owned by the caller. */
-static int format_conflist_file(const json_t *conf, const char *path, char **ret, struct err *e)
+/* Whether @conf can be written to @path, and read again. */
+static int check_conflist_file(const json_t *conf, const char *path, struct err *e)
 {
-	AUTO_FREE char *text = json_dumps(conf, JSON_INDENT(2));
-	int r;
+	const size_t size = json_dumpb(conf, NULL, 0, CONF_FORMAT) + strlen("\n");
 
-	if (strlen(text) + 1 > CONF_FILE_MAX)
+	if (size > CONF_FILE_MAX)
 		return err_msg(
 			e, EFBIG,
 			"cannot write %s: it would have %zu bytes, and heddle reads only %u; "
 			"use fewer or shorter labels",
-			path, strlen(text) + 1, CONF_FILE_MAX);
-	r = check_link_target(path, e);
-	if (r < 0)
-		return r;
-	*ret = xasprintf("%s\n", text);
+			path, size, CONF_FILE_MAX);
 
-	return 0;
+	return check_link_target(path, e);
 }
 
 static int write_conflist_file(const struct network *net, const char *path, bool is_new,
 			       struct err *e)
 {
 	const char *name = strrchr(path, '/') + 1;
-	AUTO_FREE char *dir_path = xstrndup(path, (size_t)(name - 1 - path)), *text = NULL;
+	AUTO_FREE char *dir_path = xstrndup(path, (size_t)(name - 1 - path));
 	AUTO_FD int dir = open_or_create_dir(dir_path, e);
 	char temp[NAME_MAX + 1];
-	int r = dir < 0 ? dir : format_conflist_file(net->conf, path, &text, e);
+	int r = dir < 0 ? dir : check_conflist_file(net->conf, path, e);
 
 	if (r < 0)
 		return r;
 	snprintf(temp, sizeof(temp), TEMP_PREFIX "%d" TEMP_SUFFIX, getpid());
-	r = file_rewrite(dir, &(struct file_new){ .name = name,
-						  .temp = temp,
-						  .bytes = text,
-						  .len = strlen(text),
-						  .mode = 0644, /* readable by all engines */
-						  .durable = true,
-						  .is_first = is_new });
+	r = json_file_save(dir, net->conf, CONF_FORMAT | JSON_FILE_NEWLINE | JSON_FILE_REWRITE,
+			   (struct file_new){ .name = name,
+					      .temp = temp,
+					      .mode = 0644, /* readable by all engines */
+					      .durable = true,
+					      .is_first = is_new });
 	if (r == -EEXIST)
 		return err_msg(e, EEXIST, "%s already exists but is not a valid network: remove it",
 			       path);
@@ -207,9 +203,7 @@ int store_replace_network(const struct network *net, struct err *e)
 
 int store_check_replace_network(const struct network *net, struct err *e)
 {
-	AUTO_FREE char *text = NULL;
-
-	return format_conflist_file(net->conf, net->file, &text, e);
+	return check_conflist_file(net->conf, net->file, e);
 }
 
 int store_remove_network(const struct network *net, struct err *e)

@@ -6,7 +6,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdbool.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -14,6 +13,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/file.h"
+#include "lib/base/json-file.h"
 #include "lib/base/memory.h"
 
 #define REGISTRY_DIR "pods"
@@ -33,20 +33,16 @@ static int open_pod_registry_dir(const char *socket, bool make, struct err *e)
 	return fd < 0 ? err_sys(e, errno, "open %s", path) : fd;
 }
 
-/* Written by rename, so readers never see a partial file. */
 int pod_registry_write(const char *socket, const char *id, const json_t *pod, struct err *e)
 {
-	AUTO_FREE char *text = json_dumps(pod, JSON_COMPACT), *new = xasprintf(".%s", id);
+	AUTO_FREE char *temp = xasprintf(".%s", id);
 	AUTO_FD int dir = open_pod_registry_dir(socket, true, e);
-	AUTO_FD int fd = -1;
 	int r;
 
 	if (dir < 0)
 		return dir;
-	fd = openat(dir, new, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-	r = fd < 0 ? -errno : file_write(fd, text, strlen(text));
-	if (r == 0 && renameat(dir, new, dir, id) < 0)
-		r = -errno;
+	r = json_file_save(dir, pod, JSON_COMPACT,
+			   (struct file_new){ .name = id, .temp = temp, .mode = 0600 });
 
 	return r < 0 ? err_sys(e, -r, "write the file of pod interface %s", id) : 0;
 }

@@ -4,6 +4,7 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,6 +14,7 @@
 #include "lib/base/err.h"
 #include "lib/base/file.h"
 #include "lib/base/ip-json.h"
+#include "lib/base/json-file.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 
@@ -278,12 +280,13 @@ int docker_endpoint_save(const struct docker_endpoint *ep, struct err *e)
 {
 	AUTO_FREE char *path = format_record_path(ep->id), *next = xasprintf("%s.next", path);
 	AUTO_JSON json_t *doc = docker_endpoint_to_json(ep);
+	int r = file_make_dirs(DOCKER_ENDPOINT_DIR, 0700);
 
-	if (file_make_dirs(DOCKER_ENDPOINT_DIR, 0700) < 0 || json_dump_file(doc, next, 0) < 0 ||
-	    rename(next, path) < 0)
-		return err_sys(e, errno, "write %s", path);
+	if (r == 0)
+		r = json_file_save(AT_FDCWD, doc, 0,
+				   (struct file_new){ .name = path, .temp = next, .mode = 0644 });
 
-	return 0;
+	return r < 0 ? err_sys(e, -r, "write %s", path) : 0;
 }
 
 bool docker_endpoint_exists(const char *id)

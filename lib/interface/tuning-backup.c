@@ -13,6 +13,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/file.h"
+#include "lib/base/json-file.h"
 #include "lib/cni/gc.h"
 #include "lib/base/json-reader.h"
 #include "lib/base/memory.h"
@@ -173,8 +174,6 @@ static int read_tuning_backup_json(int dir, const char *name, json_t **ret, stru
 int tuning_backup_save(const struct backup_location *at, const struct backup *b, struct err *e)
 {
 	AUTO_JSON json_t *doc = tuning_backup_to_json(b, at->owner);
-	/* Not json_dumpfd(), which makes a write() per token and does not check for errors. */
-	AUTO_FREE char *text = json_dumps(doc, JSON_INDENT(1));
 	char name[NAME_MAX + 1], temp[TEMP_SIZE];
 	AUTO_FD int dir = -1;
 	int r;
@@ -185,11 +184,8 @@ int tuning_backup_save(const struct backup_location *at, const struct backup *b,
 	dir = r;
 
 	tuning_backup_temp_name(at->owner, temp);
-	r = file_replace(dir, &(struct file_new){ .name = name,
-						  .temp = temp,
-						  .bytes = text,
-						  .len = strlen(text),
-						  .mode = 0600 });
+	r = json_file_save(dir, doc, JSON_INDENT(1),
+			   (struct file_new){ .name = name, .temp = temp, .mode = 0600 });
 	if (r < 0) {
 		(void)err_sys(e, -r, "write %s", name);
 		if (e)

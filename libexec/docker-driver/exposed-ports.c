@@ -10,6 +10,7 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/file.h"
+#include "lib/base/json-file.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/text.h"
@@ -76,15 +77,10 @@ static bool is_on_network(const json_t *container, const struct network *net, co
 /* A lost update only costs the next start a few reads. */
 static void save_plain_containers(const json_t *ids)
 {
-	AUTO_FREE char *text = json_dumps(ids, JSON_COMPACT);
 	AUTO_FREE char *temp = xasprintf(PLAIN_FILE ".%d", getpid());
 
-	if (text)
-		(void)file_replace(AT_FDCWD, &(struct file_new){ .name = PLAIN_FILE,
-								 .temp = temp,
-								 .bytes = text,
-								 .len = strlen(text),
-								 .mode = 0600 });
+	(void)json_file_save(AT_FDCWD, ids, JSON_COMPACT,
+			     (struct file_new){ .name = PLAIN_FILE, .temp = temp, .mode = 0600 });
 }
 
 static json_t *load_plain_containers(void)

@@ -16,6 +16,7 @@
 #include "lib/base/err.h"
 #include "lib/base/file-broker.h"
 #include "lib/base/file.h"
+#include "lib/base/json-file.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/docker/dockerd-client.h"
@@ -193,8 +194,10 @@ int network_order_save(const struct driver *d, const json_t *container, struct e
 	AUTO_FREE char *state_file = sandbox_get_state_file(sandbox);
 	AUTO_FREE char *file = xasprintf("%s" NETWORK_ORDER_SUFFIX, state_file);
 	AUTO_FREE char *next = xasprintf("%s.%d", file, getpid());
+	const struct file_new new = { .name = file, .temp = next, .mode = 0644 };
 	AUTO_JSON json_t *saved = NULL, *order = NULL;
 	bool affects_guard;
+	int r;
 
 	if (!*sandbox ||
 	    !json_is_true(json_object_get(json_object_get(container, "State"), "Running"))) {
@@ -210,10 +213,9 @@ int network_order_save(const struct driver *d, const json_t *container, struct e
 	/* The resolver may ask Docker's as soon as it sees the file. */
 	if (affects_guard)
 		(void)docker_dns_guard_sync(sandbox, order, NULL);
-	if (!json_equal(saved, order) &&
-	    (file_make_dirs(SANDBOX_DIR, 0700) < 0 || json_dump_file(order, next, 0) < 0 ||
-	     rename(next, file) < 0))
-		return err_sys(e, errno, "write %s", file);
+	if (!json_equal(saved, order) && ((r = file_make_dirs(SANDBOX_DIR, 0700)) < 0 ||
+					  (r = json_file_save(AT_FDCWD, order, 0, new)) < 0))
+		return err_sys(e, -r, "write %s", file);
 	/* The container may have stopped meanwhile, and its last event been handled. */
 	if (access(sandbox, F_OK) < 0)
 		(void)unlink(file);

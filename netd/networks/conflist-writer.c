@@ -21,6 +21,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/file.h"
+#include "lib/base/json-file.h"
 #include "lib/base/json-reader.h"
 #include "lib/base/json.h"
 
@@ -83,25 +84,20 @@ static void write_conflist(struct conflists *c, int dir, const char *file, const
 {
 	const json_t *before = json_object_get(c->known, file);
 	const bool is_restored = before && !json_equal(before, found);
-	AUTO_FREE char *text = json_dumps(doc, JSON_INDENT(2));
 	/* A symlink to anything but this network's conflist is replaced, and its target left alone. */
-	int (*const save)(int, const struct file_new *) =
-		is_netd_conflist(found) &&
-				strcmp(json_text(found, "name"), json_text(doc, "name")) == 0
-			? file_rewrite
-			: file_replace;
-	size_t len = strlen(text);
+	const bool is_same_network = is_netd_conflist(found) &&
+				     strcmp(json_text(found, "name"), json_text(doc, "name")) == 0;
+	const size_t flags = JSON_INDENT(2) | JSON_FILE_NEWLINE |
+			     (is_same_network ? JSON_FILE_REWRITE : 0);
 	int r;
 
-	text[len] = '\n'; /* instead of the NUL */
 	/* A new file does not replace another program's new file; netd's own is replaced. */
-	r = save(dir, &(struct file_new){ .name = file,
-					  .temp = TEMP,
-					  .bytes = text,
-					  .len = len + 1,
-					  .mode = 0644,
-					  .durable = true,
-					  .is_first = !found && !before });
+	r = json_file_save(dir, doc, flags,
+			   (struct file_new){ .name = file,
+					      .temp = TEMP,
+					      .mode = 0644,
+					      .durable = true,
+					      .is_first = !found && !before });
 	if (r < 0) {
 		c->counters.failed++;
 		c->failed = true;

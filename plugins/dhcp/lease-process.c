@@ -16,6 +16,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/file.h"
+#include "lib/base/json-file.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/well-known-paths.h"
@@ -112,7 +113,6 @@ static int save_lease_file(const struct lease_process *proc, struct err *e)
 {
 	char address[IP_NET_STRLEN], server[IP_STRLEN], temp[PATH_MAX];
 	AUTO_JSON json_t *doc = json_copy(proc->doc);
-	AUTO_FREE char *text = NULL;
 	int r;
 
 	ip_str(&proc->lease.address.addr, address);
@@ -132,12 +132,8 @@ static int save_lease_file(const struct lease_process *proc, struct err *e)
 						  ?: json_string("it is not leased"));
 	if (proc->withdrawn)
 		(void)json_object_set(doc, "withdrawn", proc->withdrawn);
-	text = json_dumps(doc, JSON_COMPACT);
-	r = file_replace(AT_FDCWD, &(struct file_new){ .name = proc->file,
-						       .temp = temp,
-						       .bytes = text,
-						       .len = strlen(text),
-						       .mode = 0600 });
+	r = json_file_save(AT_FDCWD, doc, JSON_COMPACT,
+			   (struct file_new){ .name = proc->file, .temp = temp, .mode = 0600 });
 
 	return r < 0 ? err_sys(e, -r, "save a lease as %s", proc->file) : 0;
 }

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # A conflist that another tool manages, with its own mode and owner or behind a symlink, and the limit of its size.
-# covers: lib/base/file.* host/networks/store.*
+# covers: lib/base/{file,json-file}.* host/networks/store.*
 
 # shellcheck disable=SC2030,SC2031,SC2154 # bats runs each test in a subshell
 

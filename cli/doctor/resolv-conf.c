@@ -28,6 +28,7 @@
 #include "lib/base/memory.h"
 #include "lib/base/well-known-paths.h"
 #include "lib/kernel/netns.h"
+#include "lib/kernel/proc-walk.h"
 #include "lib/names/dns-wire.h"
 #include "lib/names/docker-dns.h"
 #include "lib/names/zone-file.h"
@@ -64,20 +65,19 @@ static void read_resolv_confs_via_proc(const struct sample *s, struct resolv_con
 {
 	struct stat namespaces[ARRAY_SIZE(s->v)] = { 0 }, own_root, st;
 	AUTO_DIR DIR *proc = stat("/", &own_root) == 0 ? opendir("/proc") : NULL;
-	const struct dirent *process;
 	char path[64];
 
 	for (size_t i = 0; i < s->n; i++)
 		(void)fstat(s->v[i].netns, &namespaces[i]);
-	while (proc && (process = readdir(proc))) {
+	for (pid_t pid; (pid = proc_next_pid(proc));) {
 		size_t i = 0;
 
-		snprintf(path, sizeof(path), "/proc/%.20s/ns/net", process->d_name);
-		if (process->d_name[0] < '1' || process->d_name[0] > '9' || stat(path, &st) < 0)
+		snprintf(path, sizeof(path), "/proc/%d/ns/net", pid);
+		if (stat(path, &st) < 0)
 			continue;
 		while (i < s->n && !is_same_file(&st, &namespaces[i]))
 			i++;
-		snprintf(path, sizeof(path), "/proc/%.20s/root", process->d_name);
+		snprintf(path, sizeof(path), "/proc/%d/root", pid);
 		if (i < s->n && !ret[i].was_read && stat(path, &st) == 0 &&
 		    !is_same_file(&st, &own_root))
 			read_resolv_conf_servers(path, HOST_RESOLV_CONF, &ret[i]);

@@ -14,6 +14,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/file.h"
 #include "lib/base/version.h"
+#include "lib/kernel/proc-walk.h"
 
 static const struct daemon {
 	const char *comm;
@@ -121,11 +122,9 @@ static void check_daemon(struct doctor *d, pid_t pid, const struct daemon *daemo
 int doctor_check_versions(struct doctor *d, struct err *)
 {
 	AUTO_DIR DIR *proc = opendir("/proc");
-	const struct dirent *entry;
 
-	while (proc && (entry = readdir(proc))) {
-		const pid_t pid = (pid_t)strtol(entry->d_name, NULL, 10);
-		const struct daemon *daemon = pid > 0 ? find_daemon(pid) : NULL;
+	for (pid_t pid; (pid = proc_next_pid(proc));) {
+		const struct daemon *daemon = find_daemon(pid);
 
 		if (daemon)
 			check_daemon(d, pid, daemon);

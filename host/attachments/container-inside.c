@@ -2,7 +2,6 @@
 /* container-inside - see container-inside.h */
 #include "host/attachments/container-inside.h"
 
-#include <dirent.h>
 #include <fcntl.h>
 #include <linux/capability.h>
 #include <linux/netlink.h>
@@ -13,7 +12,6 @@
 
 #include "host/attachments/result-cache.h"
 #include "host/base/paths.h"
-#include "lib/base/build-id.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/file.h"
 #include "lib/base/json.h"
@@ -25,6 +23,7 @@
 #include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
+#include "lib/kernel/proc-walk.h"
 #include "lib/kernel/sysctl.h"
 #include "lib/network/conflist.h"
 
@@ -127,16 +126,6 @@ static int is_ipv6_disabled(void *data, struct err *)
 
 /* ---- signs of a VPN --------------------------------------------------------- */
 
-/* Does not wait for the file system, which may be a container's FUSE mount. */
-static bool is_same_file(const char *path, const struct statx *other)
-{
-	struct statx st;
-
-	return statx(AT_FDCWD, path, AT_STATX_DONT_SYNC, STATX_INO, &st) == 0 &&
-	       st.stx_ino == other->stx_ino && st.stx_dev_major == other->stx_dev_major &&
-	       st.stx_dev_minor == other->stx_dev_minor;
-}
-
 /* The bounding set is what the engine granted; a VPN client may have dropped its privileges. */
 static bool can_have_net_admin(pid_t pid)
 {
@@ -148,42 +137,24 @@ static bool can_have_net_admin(pid_t pid)
 	return line && (strtoull(line + strlen("\nCapBnd:"), NULL, 16) >> CAP_NET_ADMIN & 1);
 }
 
-/* heddle's resolver and DHCP client run in the container's namespace, but in this PID namespace. */
-static bool is_heddle_helper(pid_t pid, const struct statx *own_pid_ns)
-{
-	AUTO_FREE char *pid_ns = xasprintf("/proc/%d/ns/pid", pid);
-	AUTO_FREE char *exe = xasprintf("/proc/%d/exe", pid);
-	AUTO_FD int fd = is_same_file(pid_ns, own_pid_ns) ? open(exe, O_RDONLY | O_CLOEXEC) : -1;
-
-	return fd >= 0 && is_heddle_binary(fd);
-}
-
 /*
  * Only a process with a root directory of its own belongs to an engine's container.  Those of
  * `ip netns exec` and nsenter have all capabilities, which says nothing about the container.
  */
 static bool has_net_admin_process(int netns)
 {
-	AUTO_DIR DIR *proc = opendir("/proc");
-	struct statx net, root, pid_ns;
-	const struct dirent *process;
+	AUTO_FREE pid_t *pids = NULL;
+	const size_t n = proc_list_netns_pids(netns, &pids);
+	struct statx net, root;
 
-	if (!proc || statx(netns, "", AT_EMPTY_PATH, STATX_INO, &net) < 0 ||
-	    statx(AT_FDCWD, "/", 0, STATX_INO, &root) < 0 ||
-	    statx(AT_FDCWD, "/proc/self/ns/pid", 0, STATX_INO, &pid_ns) < 0)
+	if (statx(netns, "", AT_EMPTY_PATH, STATX_INO, &net) < 0 ||
+	    statx(AT_FDCWD, "/", 0, STATX_INO, &root) < 0)
 		return false;
-	while ((process = readdir(proc))) {
-		const pid_t pid = (pid_t)strtol(process->d_name, NULL, 10);
-		char its_net[64], its_root[64];
-
-		snprintf(its_net, sizeof(its_net), "/proc/%d/ns/net", pid);
-		snprintf(its_root, sizeof(its_root), "/proc/%d/root", pid);
-		/* The namespace is compared again, as a process that has exited has no root. */
-		if (pid > 0 && is_same_file(its_net, &net) && !is_same_file(its_root, &root) &&
-		    can_have_net_admin(pid) && !is_heddle_helper(pid, &pid_ns) &&
-		    is_same_file(its_net, &net))
+	/* The namespace is compared again, as a process that has exited has no root. */
+	for (size_t i = 0; i < n; i++)
+		if (!proc_is_link_to(pids[i], "root", &root) && can_have_net_admin(pids[i]) &&
+		    proc_is_link_to(pids[i], "ns/net", &net))
 			return true;
-	}
 
 	return false;
 }

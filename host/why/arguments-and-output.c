@@ -24,7 +24,6 @@
 #include "host/why/container-state.h"
 #include "host/why/kubernetes-pod-query.h"
 #include "host/why/probe.h"
-#include "host/why/target-listeners.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/decimal.h"
@@ -34,6 +33,7 @@
 #include "lib/firewall/ports/dnat.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
+#include "lib/kernel/proc-walk.h"
 #include "lib/kernel/route.h"
 
 /* ---- causes -------------------------------------------------------------------------------------- */
@@ -82,7 +82,7 @@ const char *netns_exec_prefix(const struct why *w, const struct why_end_point *a
 		snprintf(text, sizeof(text), "ip netns exec %s ", at->netns_name);
 	else /* The owner of a rootless container has all capabilities in its user namespace. */
 		snprintf(text, sizeof(text), "nsenter --target %d --net %s",
-			 why_list_netns_pids(at->netns, &pids) > 0 ? pids[0] : 0,
+			 proc_list_netns_pids(at->netns, &pids) > 0 ? pids[0] : 0,
 			 w->hide_rules ? "--user --preserve-credentials " : "");
 
 	return text;

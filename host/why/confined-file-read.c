@@ -12,16 +12,16 @@
 #include <unistd.h>
 
 #include "host/attachments/resolv-conf.h"
-#include "host/why/target-listeners.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/file.h"
 #include "lib/base/ip.h"
 #include "lib/base/memory.h"
+#include "lib/kernel/proc-walk.h"
 
 int confined_open_container_root(int netns, pid_t pid)
 {
 	AUTO_FREE pid_t *all = NULL;
-	const size_t n = pid ? 1 : why_list_netns_pids(netns, &all);
+	const size_t n = pid ? 1 : proc_list_netns_pids(netns, &all);
 	const pid_t *pids = pid ? &pid : all;
 	struct stat own, its;
 	int root = -1;

@@ -17,13 +17,13 @@
 #include "host/why/host-port.h"
 #include "host/why/read-file-run-command.h"
 #include "host/why/remote-node.h"
-#include "host/why/target-listeners.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
 #include "lib/base/text.h"
 #include "lib/kernel/netns.h"
+#include "lib/kernel/proc-walk.h"
 
 #define BY_SIGNAL 128 /* plus the signal's number: an exit status */
 
@@ -232,7 +232,7 @@ void note_http_proxy(struct why *w)
 	size_t len = 0;
 
 	if (*w->cause || !w->from_dns || !w->client.is_container || !w->server.is_container ||
-	    w->proto != IPPROTO_TCP || why_list_netns_pids(w->client.netns, &pids) == 0)
+	    w->proto != IPPROTO_TCP || proc_list_netns_pids(w->client.netns, &pids) == 0)
 		return;
 	path = xasprintf("/proc/%d/environ", w->client.pid ?: pids[0]);
 	env = why_read_file(path, &len);

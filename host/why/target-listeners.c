@@ -3,11 +3,9 @@
 #include "host/why/target-listeners.h"
 
 #include <arpa/inet.h>
-#include <dirent.h>
 #include <linux/inet_diag.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #include "host/why/address-owner.h"
 #include "host/why/causes.h"
@@ -22,6 +20,7 @@
 #include "lib/firewall/ports/dnat.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
+#include "lib/kernel/proc-walk.h"
 #include "lib/kernel/sock-diag.h"
 #include "lib/network/network.h"
 
@@ -80,37 +79,6 @@ int why_find_listeners(int netns, uint8_t proto, uint16_t port, const struct ip_
 	return r < 0 ? r : sock_diag_each_listener(nl, proto, match_listening_socket, &s, e);
 }
 
-/* heddle's resolver runs in the network namespace of a Docker container, but is not part of it. */
-static bool is_heddle_resolver_process(const char *pid)
-{
-	AUTO_FREE char *path = xasprintf("/proc/%s/comm", pid), *name = why_read_file(path, NULL);
-
-	return strcmp(name, "heddle-resolver\n") == 0;
-}
-
-size_t why_list_netns_pids(int netns, pid_t **ret)
-{
-	const struct dirent *process;
-	struct stat own, st;
-	size_t n = 0, capacity = 0;
-	char path[64];
-	DIR *d = fstat(netns, &own) == 0 ? opendir("/proc") : NULL;
-
-	*ret = NULL;
-	while (d && (process = readdir(d))) {
-		snprintf(path, sizeof(path), "/proc/%.20s/ns/net", process->d_name);
-		if (process->d_name[0] < '1' || process->d_name[0] > '9' || stat(path, &st) < 0 ||
-		    st.st_ino != own.st_ino || is_heddle_resolver_process(process->d_name))
-			continue;
-		*ret = array_grow(*ret, n, &capacity, sizeof(**ret));
-		(*ret)[n++] = atoi(process->d_name);
-	}
-	if (d)
-		closedir(d);
-
-	return n;
-}
-
 /*
  * Whether a process is stopped (state T in /proc/PID/stat) or its cgroup is frozen, which is how
  * engines pause a container.
@@ -150,7 +118,7 @@ static bool is_process_frozen(pid_t process)
 static bool is_container_paused(int netns)
 {
 	AUTO_FREE pid_t *pids = NULL;
-	const size_t n = why_list_netns_pids(netns, &pids);
+	const size_t n = proc_list_netns_pids(netns, &pids);
 
 	for (size_t i = 0; i < n; i++)
 		if (!is_process_frozen(pids[i]))

@@ -6,7 +6,6 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
-#include <sys/types.h>
 
 #include "lib/base/ip.h"
 
@@ -28,7 +27,5 @@ bool diagnose_target_listener(struct why *w); /* does a program listen there? */
 /* Looks for listeners on @port and address @at in @netns. Return: 0 or a negative errno. */
 int why_find_listeners(int netns, uint8_t proto, uint16_t port, const struct ip_addr *at,
 		       struct port_listeners *ret, struct err *e);
-/* The processes in a namespace.  @ret: owned by the caller, free().  Return: how many. */
-size_t why_list_netns_pids(int netns, pid_t **ret);
 
 #endif

@@ -25,6 +25,7 @@
 #include "lib/base/file.h"
 #include "lib/base/memory.h"
 #include "lib/kernel/nl.h"
+#include "lib/kernel/proc-walk.h"
 
 int netns_open(const char *path, struct err *e)
 {
@@ -422,15 +423,13 @@ static int netns_visit_processes(struct netns_walk *w, struct err *e)
 
 	if (!proc)
 		return err_sys(e, errno, "list the processes");
-	for (struct dirent *d = readdir(proc); d; d = readdir(proc)) {
+	for (pid_t pid; (pid = proc_next_pid(proc));) {
 		struct err next = { 0 };
 		char path[64], target[64];
 		unsigned long inode;
 		ssize_t len;
 
-		if (d->d_name[0] < '0' || d->d_name[0] > '9')
-			continue;
-		snprintf(path, sizeof(path), "/proc/%.20s/ns/net", d->d_name);
+		snprintf(path, sizeof(path), "/proc/%d/ns/net", pid);
 		len = readlink(path, target, sizeof(target) - 1);
 		target[len < 0 ? 0 : len] = '\0';
 		if (sscanf(target, "net:[%lu]", &inode) == 1)

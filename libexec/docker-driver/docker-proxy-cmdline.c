@@ -15,6 +15,7 @@
 #include "lib/base/file.h"
 #include "lib/base/memory.h"
 #include "lib/firewall/ports/dnat.h"
+#include "lib/kernel/proc-walk.h"
 #include "lib/kernel/sysctl.h"
 #include "libexec/docker-driver/sandbox.h"
 
@@ -104,18 +105,16 @@ size_t docker_proxy_find_ports(const json_t *addresses, int after, struct publis
 {
 	const int last = after ? docker_proxy_get_last_pid() : 0;
 	const bool has_wrapped = last < after;
-	AUTO_DIR DIR *dir = opendir("/proc");
-	const struct dirent *entry;
+	AUTO_DIR DIR *proc = opendir("/proc");
 	size_t n = 0, capacity = 0;
 	int dockerd = 0;
 	char args[1024];
 
 	*ret = NULL;
 	/* /proc lists processes in order, each at an offset that is a little above its PID. */
-	if (dir && last && !has_wrapped)
-		seekdir(dir, after);
-	while (dir && (entry = readdir(dir))) {
-		const int pid = atoi(entry->d_name);
+	if (proc && last && !has_wrapped)
+		seekdir(proc, after);
+	for (pid_t pid; (pid = proc_next_pid(proc));) {
 		const bool is_new = !last ||
 				    (has_wrapped ? pid > after || pid <= last : pid > after);
 		int parent;
@@ -123,7 +122,7 @@ size_t docker_proxy_find_ports(const json_t *addresses, int after, struct publis
 
 		if (last && !has_wrapped && pid > last)
 			break;
-		parent = pid > 0 && is_new ? get_trusted_parent_pid(pid, "docker-proxy\n") : 0;
+		parent = is_new ? get_trusted_parent_pid(pid, "docker-proxy\n") : 0;
 		if (!parent || (parent != dockerd && !get_trusted_parent_pid(parent, "dockerd\n")))
 			continue;
 		dockerd = parent;

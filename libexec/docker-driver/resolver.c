@@ -31,6 +31,7 @@
 #include "lib/base/memory.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
+#include "lib/kernel/proc-walk.h"
 #include "lib/names/dns-wire.h"
 #include "lib/names/zone-file.h"
 #include "libexec/docker-driver/network-order.h"
@@ -427,7 +428,7 @@ int resolver_main(const char *sandbox)
 	struct err e = { 0 };
 	int owned = -1;
 
-	(void)prctl(PR_SET_NAME, "heddle-resolver");
+	(void)prctl(PR_SET_NAME, PROC_NAME_RESOLVER);
 	install_signal_handlers();
 	r.lookup = dns_lookup_create(state_file);
 	r.netns = netns_open(sandbox, &e);

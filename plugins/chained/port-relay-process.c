@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "lib/base/err.h"
+#include "lib/base/file.h"
 #include "lib/base/helper-daemon.h"
 #include "lib/base/lock.h"
 #include "lib/base/well-known-paths.h"
@@ -18,6 +19,7 @@
 #include "lib/firewall/ports/dnat.h"
 #include "lib/firewall/ports/port-relay-sync.h"
 #include "lib/firewall/ruleset/ruleset.h"
+#include "lib/kernel/proc-walk.h"
 
 #define WAIT_MS 2000
 #define POLL_MS 10
@@ -56,18 +58,12 @@ static bool is_old_port_relay_process(pid_t pid)
  */
 static bool stop_old_port_relay(void)
 {
-	DIR *dir = opendir("/proc");
-	const struct dirent *entry;
+	AUTO_DIR DIR *proc = opendir("/proc");
 	bool found = false;
 
-	while (dir && (entry = readdir(dir))) {
-		const pid_t pid = (pid_t)strtol(entry->d_name, NULL, 10);
-
-		if (pid > 0 && is_old_port_relay_process(pid) && kill(pid, SIGTERM) == 0)
+	for (pid_t pid; (pid = proc_next_pid(proc));)
+		if (is_old_port_relay_process(pid) && kill(pid, SIGTERM) == 0)
 			found = true;
-	}
-	if (dir)
-		closedir(dir);
 
 	return found;
 }

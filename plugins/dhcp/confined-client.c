@@ -15,6 +15,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/confine.h"
 #include "lib/base/err.h"
+#include "lib/kernel/proc-walk.h"
 
 #define ERRNO_MAX 4095
 
@@ -32,7 +33,7 @@ struct exchange_result {
 };
 
 static const struct confinement client_confinement = {
-	.name = "dhcp-client",
+	.name = PROC_NAME_DHCP_CLIENT,
 	.capabilities = 1U << CAP_NET_RAW | 1U << CAP_NET_BIND_SERVICE,
 	.syscalls = SYSCALLS_IPV4 | SYSCALLS_PACKET | SYSCALLS_BIND,
 };

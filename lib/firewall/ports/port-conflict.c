@@ -23,6 +23,7 @@
 #include "lib/firewall/ports/nerdctl-reserver.h"
 #include "lib/firewall/ruleset/ruleset.h"
 #include "lib/kernel/nl.h"
+#include "lib/kernel/proc-walk.h"
 #include "lib/kernel/sock-diag.h"
 
 /* As in lib/names/zone-file.h, which is in a higher layer. */
@@ -101,23 +102,17 @@ static int compare_socket_inodes(const void *a, const void *b)
 /* The sockets of all port proxies and of the process @also, as far as /proc lets us read them. */
 static void list_port_proxy_sockets(pid_t also, struct socket_owners *ret)
 {
-	const struct dirent *entry;
 	AUTO_FREE struct nerdctl_reserver *reservers = NULL;
 	const size_t n_reservers = nerdctl_list_reservers(&reservers);
-	DIR *dir = opendir("/proc");
+	AUTO_DIR DIR *proc = opendir("/proc");
 
 	for (size_t i = 0; i < n_reservers; i++)
 		list_process_sockets(ret, reservers[i].pid);
 	if (also)
 		list_process_sockets(ret, also);
-	while (dir && (entry = readdir(dir))) {
-		pid_t pid = (pid_t)strtol(entry->d_name, NULL, 10);
-
-		if (pid > 0 && pid != also && find_port_proxy_type(pid) >= 0)
+	for (pid_t pid; (pid = proc_next_pid(proc));)
+		if (pid != also && find_port_proxy_type(pid) >= 0)
 			list_process_sockets(ret, pid);
-	}
-	if (dir)
-		closedir(dir);
 	if (ret->n > 0)
 		qsort(ret->list, ret->n, sizeof(*ret->list), compare_socket_inodes);
 }
@@ -140,18 +135,14 @@ static pid_t find_socket_owner(const struct socket_owners *k, uint32_t inode)
 
 bool socket_owner_describe(uint32_t inode, char text[SOCKET_OWNER_STRLEN])
 {
-	DIR *dir = opendir("/proc");
-	const struct dirent *entry;
+	AUTO_DIR DIR *proc = opendir("/proc");
 	bool found = false;
 	char name[32];
 
 	snprintf(text, SOCKET_OWNER_STRLEN, "a program of this host");
-	while (dir && !found && (entry = readdir(dir))) {
+	for (pid_t pid; !found && (pid = proc_next_pid(proc));) {
 		AUTO(socket_owners_clear) struct socket_owners sockets = { 0 };
-		pid_t pid = (pid_t)strtol(entry->d_name, NULL, 10);
 
-		if (pid <= 0)
-			continue;
 		list_process_sockets(&sockets, pid);
 		for (size_t i = 0; i < sockets.n; i++)
 			found = found || sockets.list[i].inode == inode;
@@ -159,8 +150,6 @@ bool socket_owner_describe(uint32_t inode, char text[SOCKET_OWNER_STRLEN])
 		if (found && *name)
 			snprintf(text, SOCKET_OWNER_STRLEN, "%s (process %d)", name, pid);
 	}
-	if (dir)
-		closedir(dir);
 
 	return found;
 }

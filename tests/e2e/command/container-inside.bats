@@ -6,7 +6,7 @@
 #	outside 203.0.113.2 ---- host ---- lan 10.55.0.0/24, fd00:55::/64: web and others
 #
 # covers: host/attachments/{container-inside,reconcile}.* host/why/incomplete-attachment.* lib/cni/{plugin-env,repair-preconditions}.*
-# covers: lib/interface/iface.* cli/repair.c
+# covers: lib/interface/iface.* lib/kernel/proc-walk.* cli/repair.c
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 

@@ -4,7 +4,7 @@
 # check - bridge's CHECK compares the live state with the ADD result: each kind of drift is provoked, detected and named
 # in the error details
 #
-# covers: plugins/bridge.c plugins/common/iface-plugin.* lib/interface/{iface,veth}.* conf-examples/bridge*
+# covers: plugins/bridge.c plugins/bridge/* plugins/common/iface-plugin.* lib/interface/{iface,veth}.* conf-examples/bridge*
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 

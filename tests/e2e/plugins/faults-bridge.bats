@@ -3,7 +3,7 @@
 #
 # faults-bridge - fail and kill the bridge plugin, without built-in plugins, at every system call; see faults.py.
 #
-# covers: plugins/bridge.c ipam/delegate.* tests/lib/py/faults.py
+# covers: plugins/bridge.c plugins/bridge/* ipam/delegate.* tests/lib/py/faults.py
 
 load ../../lib/cni
 load faults

@@ -17,6 +17,7 @@
 #include "lib/base/memory.h"
 #include "lib/firewall/lists/allow-logger.h"
 #include "lib/network/allow-options.h"
+#include "lib/network/conflist.h"
 #include "lib/network/driver-options.h"
 #include "lib/network/network.h"
 
@@ -223,8 +224,7 @@ static int print_news(struct log_view *v, struct err *e)
 
 static bool has_list(const struct network *net)
 {
-	return allow_conf_has_list(net->conf, ALLOW_EGRESS) ||
-	       allow_conf_has_list(net->conf, ALLOW_INGRESS);
+	return conflist_get_firewall(net->conf).has_allow_list;
 }
 
 static void parse_log_options(struct command_line *line, struct log_view *v)

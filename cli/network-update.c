@@ -205,11 +205,11 @@ static int list_cut_off(const struct host_paths *env, const struct store *s,
 	return update_list_cut_off(env, &before, &job->net, rows, restart, e);
 }
 
-static bool has_allow_list(const struct network *net)
+static bool has_list_of_any_kind(const struct network *net)
 {
-	const json_t *firewall = conflist_find_plugin(net->conf, "firewall");
+	const struct firewall_conf firewall = conflist_get_firewall(net->conf);
 
-	return json_object_get(firewall, "egress") || json_object_get(firewall, "ingress");
+	return firewall.egress.is_set || firewall.ingress.is_set;
 }
 
 static bool names_restriction(const struct update_job *job)
@@ -248,13 +248,13 @@ static int apply_saved_settings(const struct host_paths *env, const struct updat
 	if (is_draft_conf_dir(env))
 		return 0;
 	/* Without containers, no plugin has run that would tell the log, or remove the last list. */
-	if (!has_allow_list(net))
+	if (!has_list_of_any_kind(net))
 		allow_logger_set_mode(net->name, ALLOW_LOG_NO_LIST);
 	else if (has_changed_option(job, OPTION_ALLOW_MODE))
-		allow_logger_set_mode(net->name, allow_conf_is_audit(net->conf)
+		allow_logger_set_mode(net->name, conflist_get_firewall(net->conf).is_audit
 							 ? ALLOW_LOG_AUDIT
 							 : ALLOW_LOG_ENFORCE);
-	if (net->link && has_change(job, CHANGE_OPTION) && !has_allow_list(net) &&
+	if (net->link && has_change(job, CHANGE_OPTION) && !has_list_of_any_kind(net) &&
 	    allow_bridge_remove(net->name, net->link, &why) < 0)
 		notice_warn("%s", why.msg);
 	if (has_change(job, CHANGE_SUBNET) && network_ensure_bridge(net, false, &why) < 0)

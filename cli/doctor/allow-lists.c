@@ -42,7 +42,7 @@ static void check_tunnels(struct doctor *d, const struct network *net,
 {
 	AUTO_FREE char *devices = allow_list_format_devices(egress);
 
-	if (!devices || net->internal || allow_conf_is_audit(net->conf))
+	if (!devices || net->internal || conflist_get_firewall(net->conf).is_audit)
 		return;
 	for (const struct allow_entry *x = egress->entries; x < egress->entries + egress->n; x++) {
 		const char *fault = x->kind == ALLOW_DEV ? tunnel_find_fault(d->route, x->name)
@@ -74,7 +74,7 @@ static int check_network(struct doctor *d, const struct network *net, struct err
 	if (net->link && inventory_find_live_endpoint(&d->inventory, net->name) &&
 	    allow_bridge_is_cut_off(net->name, net->link) > 0)
 		doctor_report(d, CAUSE_ALLOW_LIST_FILTER, net->name, net->link);
-	if ((egress.is_set || ingress.is_set) && allow_conf_is_audit(net->conf))
+	if ((egress.is_set || ingress.is_set) && conflist_get_firewall(net->conf).is_audit)
 		doctor_report(d, CAUSE_ALLOW_LIST_AUDIT, net->name);
 	check_tunnels(d, net, &egress);
 	for (size_t i = 0; d->nft && i < egress.n; i++)
@@ -94,10 +94,12 @@ static int check_network(struct doctor *d, const struct network *net, struct err
 static const struct network *find_enforcing_network(const struct doctor *d)
 {
 	for (const struct network *net = d->store.networks; net < d->store.networks + d->store.n;
-	     net++)
-		if (allow_conf_restricts_egress(net->conf) ||
-		    allow_conf_enforces_list(net->conf, ALLOW_INGRESS))
+	     net++) {
+		const struct firewall_conf firewall = conflist_get_firewall(net->conf);
+
+		if (firewall.egress.restricts || firewall.ingress.is_enforced_allow_list)
 			return net;
+	}
 
 	return NULL;
 }

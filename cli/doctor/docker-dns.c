@@ -19,8 +19,7 @@
 
 static bool may_restrict_dns(const struct network *net)
 {
-	return net && (net->internal ||
-		       json_object_get(conflist_find_plugin(net->conf, "firewall"), "egress") ||
+	return net && (net->internal || conflist_get_firewall(net->conf).egress.is_set ||
 		       network_pairs_get(&net->options, "dns-servers") ||
 		       json_object_get(conflist_find_plugin(net->conf, "bridge"), "dnsServers"));
 }

@@ -94,9 +94,8 @@ static void report_network(struct doctor *d, const struct host_state *s, const s
 	static const char *const words[] = { [PROGRAMS_NONE] = "off",
 					     [PROGRAMS_OUTDATED] = "those of another build",
 					     [PROGRAMS_CURRENT] = "on" };
-	const json_t *value =
-		json_object_get(conflist_find_plugin(n->conf, "firewall"), "fastpath");
-	const bool is_wanted = value && !json_is_false(value) && !n->internal;
+	const struct firewall_conf firewall = conflist_get_firewall(n->conf);
+	const bool is_wanted = firewall.wants_fastpath && !n->internal;
 	AUTO_FREE char *flowtable = NULL;
 	enum fastpath_programs programs;
 	char loader[PATH_MAX];
@@ -110,7 +109,7 @@ static void report_network(struct doctor *d, const struct host_state *s, const s
 	flowtable = describe_flowtable(s, n->link);
 	doctor_report(d, CAUSE_FASTPATH_STATE, n->name, words[programs], flowtable);
 	if (is_wanted && programs == PROGRAMS_NONE)
-		explain_missing_programs(d, s, n, &bridge, !json_is_true(value));
+		explain_missing_programs(d, s, n, &bridge, firewall.forces_fastpath);
 }
 
 int doctor_check_fastpath(struct doctor *d, struct err *e)

@@ -97,7 +97,7 @@ static void check_lists_of_other_driver(struct doctor *d, const json_t *entry)
 /* A network keeps the meaning that its options had when it was created. */
 static void check_options_of_earlier_release(struct doctor *d, const struct network *net)
 {
-	const json_t *firewall = conflist_find_plugin(net->conf, "firewall");
+	const struct firewall_conf firewall = conflist_get_firewall(net->conf);
 	struct driver_options o;
 
 	if ((net->origin != NETWORK_OURS && net->origin != NETWORK_PODMAN) || net->config_only ||
@@ -105,8 +105,8 @@ static void check_options_of_earlier_release(struct doctor *d, const struct netw
 		return;
 	if (o.host_ip.family == AF_INET && ip_is_unspecified(&o.host_ip))
 		doctor_report(d, CAUSE_BINDS_IPV4_ONLY, net->name);
-	if (net->origin == NETWORK_OURS && !o.icc && !net->internal && firewall &&
-	    !json_object_get(firewall, "hairpin"))
+	if (net->origin == NETWORK_OURS && !o.icc && !net->internal && firewall.exists &&
+	    !firewall.has_hairpin_key)
 		doctor_report(d, CAUSE_ICC_CLOSES_PORTS, net->name);
 }
 

@@ -25,7 +25,7 @@
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
-#include "lib/network/allow-options.h"
+#include "lib/network/conflist.h"
 #include "lib/network/network.h"
 
 #define PORTS_PER_CONTAINER 4
@@ -119,7 +119,7 @@ static int probe_published_port(struct prober *p, const struct sample_container 
 	const struct network *net = store_network_by_name(&p->d->store, ep->network);
 	bool is_translated;
 	/* A list would record the probe as a client that it has refused. */
-	int r = net && allow_conf_has_list(net->conf, ALLOW_INGRESS)
+	int r = net && conflist_get_firewall(net->conf).ingress.is_allow_list
 			? 0
 			: open_simulated_lan_client(p, e);
 

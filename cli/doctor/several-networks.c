@@ -6,27 +6,23 @@
 #include "host/inventory/container-view.h"
 #include "host/why/other-networks.h"
 #include "lib/base/cleanup.h"
-#include "lib/network/allow-options.h"
 #include "lib/network/conflist.h"
 
 /* What @net would let pass if it were not internal.  What its lists close is not lost by that. */
-static struct view_attachment get_access_if_external(const struct network *net,
-						     const struct inventory_endpoint *ep)
+static struct view_network_access get_access_if_external(const struct network *net)
 {
-	struct view_attachment a = { .ep = ep, .network = net->name };
 	struct network external = *net;
 
 	external.internal = false;
-	container_view_set_network(&(struct container_view){ .v = &a, .n = 1 }, &external);
 
-	return a;
+	return view_get_network_access(&external);
 }
 
 /* An update moves neither to another network (host/update/cut-off.h). */
 static void check_route_and_ports(struct doctor *d, const struct container_view *view,
 				  const struct network *net, const struct view_attachment *a)
 {
-	const struct view_attachment before = get_access_if_external(net, a->ep);
+	const struct view_network_access before = get_access_if_external(net);
 	AUTO_FREE char *restart = why_format_restart_command(a->ep);
 	AUTO_FREE char *ports = view_format_ports(a->outside_ports);
 	const struct view_attachment *next;
@@ -61,16 +57,15 @@ static void check_attachment(struct doctor *d, const struct network *net,
 /* An attachment that was made on an internal network has neither a default route nor ports. */
 static bool has_become_internal(const struct network *net, const struct inventory_endpoint *ep)
 {
-	return net->internal && ep->entry &&
-	       !json_is_true(json_object_get(conflist_find_plugin(ep->entry->conf, "firewall"),
-					     "internal"));
+	return net->internal && ep->entry && !conflist_get_firewall(ep->entry->conf).is_internal;
 }
 
 int doctor_check_several_networks(struct doctor *d, struct err *)
 {
 	for (const struct network *net = d->store.networks; net < d->store.networks + d->store.n;
 	     net++) {
-		const bool has_list = !net->internal && allow_conf_restricts_egress(net->conf);
+		const bool has_list = !net->internal &&
+				      conflist_get_firewall(net->conf).egress.restricts;
 		size_t n;
 		struct inventory_endpoint *const *v =
 			inventory_network_endpoints(&d->inventory, net->name, &n);

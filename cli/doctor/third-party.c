@@ -278,11 +278,11 @@ int doctor_check_published_ports(struct doctor *d, struct err *e)
 	/* Earlier releases took the mode routed for Docker's nat-unprotected. */
 	for (size_t i = 0; i < d->store.n; i++) {
 		const struct network *net = &d->store.networks[i];
-		const json_t *firewall = conflist_find_plugin(net->conf, "firewall");
+		const struct firewall_conf firewall = conflist_get_firewall(net->conf);
 
 		for (size_t k = 0; k < net->options.n; k++)
 			if (strcmp(net->options.v[k].value, "routed") == 0 && net->file &&
-			    strcmp(json_text(firewall, "unpublished"), "open") == 0)
+			    firewall.opens_unpublished)
 				doctor_report(d,
 					      net->origin == NETWORK_PODMAN
 						      ? CAUSE_PODMAN_PORTS_OPEN

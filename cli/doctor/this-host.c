@@ -387,7 +387,7 @@ int doctor_check_mtu(struct doctor *d, struct err *e)
 
 		/* The firewall plugin does MSS clamping. */
 		if (!net->internal && net->file && is_bridge_network(net) &&
-		    !conflist_find_plugin(net->conf, "firewall") &&
+		    !conflist_get_firewall(net->conf).exists &&
 		    link_get(d->route, net->link, &bridge, NULL) == 0 && bridge.mtu > uplink.mtu)
 			doctor_report(d, CAUSE_BRIDGE_MTU, net->link, net->name,
 				      cause_arg_int(bridge.mtu), uplink.name,
@@ -563,7 +563,7 @@ static int report_egress_failure(struct doctor *d, const struct network *net,
 		text = xasprintf("%s of %s does not reach the outside%s: %s", ep->name, net->name,
 				 w->ip.family == AF_INET6 ? " by IPv6" : "", w->cause);
 		doctor_add_finding(d, w->area, false, text, w->fix);
-	} else if (!conflist_find_plugin(net->conf, "firewall")) {
+	} else if (!conflist_get_firewall(net->conf).exists) {
 		/* Only the firewall plugin sets the mark. */
 		doctor_report(d, CAUSE_UNMARKED, net->name, network_gateway_ifname(net, buf));
 	} else if (legacy) {
@@ -636,9 +636,7 @@ static int check_network_egress(struct doctor *d, const struct network *net, uin
 /* Podman's `-o no_default_route`, which alone writes this key as false (host/networks/netavark.c). */
 static bool is_without_default_route(const struct network *net)
 {
-	return net->origin == NETWORK_PODMAN &&
-	       json_is_false(
-		       json_object_get(conflist_find_plugin(net->conf, "firewall"), "internal"));
+	return net->origin == NETWORK_PODMAN && conflist_get_firewall(net->conf).is_external;
 }
 
 bool doctor_network_has_egress(const struct network *net)
@@ -659,7 +657,8 @@ int doctor_check_egress(struct doctor *d, struct err *e)
 		const struct network *net = &d->store.networks[i];
 
 		/* A list would record the probe as a connection that it has refused. */
-		if (!doctor_network_has_egress(net) || allow_conf_has_list(net->conf, ALLOW_EGRESS))
+		if (!doctor_network_has_egress(net) ||
+		    conflist_get_firewall(net->conf).egress.is_allow_list)
 			continue;
 		r = check_network_egress(d, net, AF_INET, e);
 		if (r == 0)

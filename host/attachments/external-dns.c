@@ -20,16 +20,16 @@ static bool can_register(const struct cache_entry *entry)
 {
 	return entry->result && json_object_get(entry->conf, "heddle") &&
 	       (conflist_find_plugin(entry->conf, "macvlan") ||
-		conflist_find_plugin(entry->conf, "firewall"));
+		conflist_get_firewall(entry->conf).exists);
 }
 
 static bool is_internal(const struct store *store, const struct cache_entry *entry)
 {
 	const struct network *net = store_network_by_name(store, entry->network);
-	const json_t *firewall = conflist_find_plugin(net ? net->conf : entry->conf, "firewall");
+	const struct firewall_conf firewall = conflist_get_firewall(net ? net->conf : entry->conf);
 
-	return firewall ? json_is_true(json_object_get(firewall, "internal"))
-			: json_array_size(json_object_get(entry->result, "routes")) == 0;
+	return firewall.exists ? firewall.is_internal
+			       : json_array_size(json_object_get(entry->result, "routes")) == 0;
 }
 
 /* An existing entry stays: a repair may have marked it as internal. */

@@ -204,60 +204,32 @@ bool live_settings_share_firewall(json_t *conf, json_t *other)
 {
 	const json_t *a = live_settings_get_interface_plugin(conf);
 	const json_t *b = live_settings_get_interface_plugin(other);
-	const json_t *own = conflist_find_plugin(conf, "firewall");
-	const json_t *theirs = conflist_find_plugin(other, "firewall");
+	const struct firewall_conf own = conflist_get_firewall(conf);
+	const struct firewall_conf theirs = conflist_get_firewall(other);
 
-	return own && theirs && strcmp(json_text(a, "type"), "bridge") == 0 &&
+	return own.exists && theirs.exists && strcmp(json_text(a, "type"), "bridge") == 0 &&
 	       live_settings_can_follow(conf, other) && has_same_json_value(a, b, "vlan") &&
-	       strcmp(json_text(own, "backend"), "iptables") != 0 &&
-	       strcmp(json_text(theirs, "backend"), "iptables") != 0;
-}
-
-static const char *const policies[] = { "open", "same-bridge", "isolated" };
-enum { POLICY_OPEN, POLICY_SAME_BRIDGE, POLICY_ISOLATED };
-
-static int rank_ingress_policy(const json_t *firewall)
-{
-	int rank = POLICY_ISOLATED;
-
-	while (rank > POLICY_OPEN &&
-	       strcmp(json_text(firewall, "ingressPolicy"), policies[rank]) != 0)
-		rank--;
-
-	return rank;
-}
-
-bool live_settings_closes_unpublished(const json_t *firewall)
-{
-	const char *value = json_text(firewall, "unpublished");
-
-	return rank_ingress_policy(firewall) == POLICY_OPEN ? strcmp(value, "closed") == 0
-							    : strcmp(value, "open") != 0;
-}
-
-static bool allows_hairpin(const json_t *firewall)
-{
-	return rank_ingress_policy(firewall) != POLICY_ISOLATED ||
-	       json_is_true(json_object_get(firewall, "hairpin"));
+	       !own.uses_iptables && !theirs.uses_iptables;
 }
 
 void live_settings_tighten(json_t *conf, const json_t *other)
 {
-	static const char *const flags[] = { "internal", "strict" };
+	const struct firewall_conf a = conflist_get_firewall(conf);
+	const struct firewall_conf b = conflist_get_firewall(other);
+	const bool is_closed = a.closes_unpublished || b.closes_unpublished;
 	json_t *own = conflist_find_plugin(conf, "firewall");
 	const json_t *theirs = conflist_find_plugin(other, "firewall");
-	const bool is_closed = live_settings_closes_unpublished(own) ||
-			       live_settings_closes_unpublished(theirs);
-	const bool has_hairpin = allows_hairpin(own) && allows_hairpin(theirs);
 
-	if (rank_ingress_policy(theirs) > rank_ingress_policy(own))
+	if (b.isolation > a.isolation)
 		(void)json_object_set_new(own, "ingressPolicy",
-					  json_string(policies[rank_ingress_policy(theirs)]));
+					  json_string(json_text(theirs, "ingressPolicy")));
 	(void)json_object_set_new(own, "unpublished", json_string(is_closed ? "closed" : "open"));
-	(void)json_object_set_new(own, "hairpin", json_boolean(has_hairpin));
-	for (size_t i = 0; i < ARRAY_SIZE(flags); i++)
-		if (json_is_true(json_object_get(theirs, flags[i])))
-			(void)json_object_set_new(own, flags[i], json_true());
+	(void)json_object_set_new(own, "hairpin",
+				  json_boolean(!a.blocks_hairpin && !b.blocks_hairpin));
+	if (b.is_internal)
+		(void)json_object_set_new(own, "internal", json_true());
+	if (b.is_strict)
+		(void)json_object_set_new(own, "strict", json_true());
 	if (!has_same_json_value(own, theirs, "fastpath"))
 		(void)json_object_set_new(own, "fastpath", json_false());
 }
@@ -277,7 +249,7 @@ char *live_settings_list_prunable(const struct cache_entry *entry, const json_t 
 {
 	const bool is_heddle = is_heddle_conflist(current);
 	const bool firewall = is_only_part(merged, "firewall") &&
-			      conflist_find_plugin(current, "firewall");
+			      conflist_get_firewall(current).exists;
 	/* A rebuilt entry has lost the limits that the engine asked for. */
 	const bool bandwidth =
 		is_heddle && is_only_part(merged, "bandwidth") &&

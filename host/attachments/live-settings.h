@@ -43,9 +43,6 @@ bool live_settings_share_firewall(json_t *conf, json_t *other);
 /* Gives each shared setting of @conf's firewall the stricter of its value and @other's. */
 void live_settings_tighten(json_t *conf, const json_t *other);
 
-/* Whether @firewall closes unpublished ports to other hosts. */
-bool live_settings_closes_unpublished(const json_t *firewall);
-
 /**
  * live_settings_list_prunable() - the value of HEDDLE_PRUNE (lib/cni/plugin-env.h)
  * @merged: the result of live_settings_merge() with @current

@@ -15,6 +15,7 @@
 #include "lib/firewall/lists/allow-rules.h"
 #include "lib/names/lookup-log.h"
 #include "lib/network/allow-options.h"
+#include "lib/network/conflist.h"
 #include "lib/network/network.h"
 
 struct reader {
@@ -185,6 +186,7 @@ static int add_unlogged_refusal(const struct nft_elem *elem, void *data)
 
 static int read_refused_sets(struct reader *p, struct nl *nft, struct err *e)
 {
+	const struct firewall_conf firewall = conflist_get_firewall(p->net->conf);
 	static const char gap[] = "the kernel's set of refusals is full";
 	int r = 0;
 
@@ -195,7 +197,8 @@ static int read_refused_sets(struct reader *p, struct nl *nft, struct err *e)
 		p->family = i & 2 ? AF_INET6 : AF_INET;
 		p->has_port = i & 1;
 		p->n_elements = 0;
-		if (!allow_conf_has_list(p->net->conf, p->direction))
+		if (p->direction == ALLOW_EGRESS ? !firewall.egress.is_allow_list
+						 : !firewall.ingress.is_allow_list)
 			continue;
 		allow_init_refused_set(&s, p->net->name, p->direction, p->family, p->has_port);
 		r = nft_dump_elems_complete(nft, &s.set, add_unlogged_refusal, p, e);
@@ -236,8 +239,9 @@ int allow_history_read(struct nl *nft, const struct network *net,
 	struct reader p = { .net = net,
 			    .history = ret,
 			    .log = ALLOW_LOG_CLOSED,
-			    .unlisted = allow_conf_is_audit(net->conf) ? ALLOW_LOG_AUDITED
-								       : ALLOW_LOG_REFUSED,
+			    .unlisted = conflist_get_firewall(net->conf).is_audit
+						? ALLOW_LOG_AUDITED
+						: ALLOW_LOG_REFUSED,
 			    .covered_us = INT64_MAX };
 	char address[IP_STRLEN];
 	size_t kept = 0;

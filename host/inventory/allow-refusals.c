@@ -19,6 +19,7 @@
 #include "lib/names/address-record.h"
 #include "lib/names/dns-wire.h"
 #include "lib/network/allow-options.h"
+#include "lib/network/conflist.h"
 #include "lib/network/network.h"
 
 struct report {
@@ -198,7 +199,8 @@ static void add_connection(struct report *p, const struct allow_log_entry *x)
 	struct allow_entry entry;
 
 	/* @expired may be a wildcard.  What an earlier audit has passed was not refused. */
-	if (expired && (x->verdict == ALLOW_LOG_REFUSED || allow_conf_is_audit(p->net->conf)))
+	if (expired &&
+	    (x->verdict == ALLOW_LOG_REFUSED || conflist_get_firewall(p->net->conf).is_audit))
 		add_row(p, x, has_name(&p->list, name, &f) ? name : expired, NULL, true);
 	if (allow_list_permits(&p->list, &f) || (!is_excepted && has_name(&p->list, name, &f)) ||
 	    allow_list_find_recorded_name(&p->list, &p->addresses, &f))
@@ -363,13 +365,13 @@ int allow_refusals_add_to_inspect(const struct network *net,
 	json_t *lists;
 	int r;
 
-	if (!allow_conf_has_list(net->conf, ALLOW_EGRESS) &&
-	    !allow_conf_has_list(net->conf, ALLOW_INGRESS))
+	if (!conflist_get_firewall(net->conf).has_allow_list)
 		return 0;
 	if ((r = read_report(&p, inventory, e)) < 0)
 		return r;
 	search_twins_init(&p.twins, net->name);
-	lists = json_pack("{s:s}", "Mode", allow_conf_is_audit(net->conf) ? "audit" : "enforce");
+	lists = json_pack("{s:s}", "Mode",
+			  conflist_get_firewall(net->conf).is_audit ? "audit" : "enforce");
 	add_direction(&p, ALLOW_EGRESS, lists);
 	add_direction(&p, ALLOW_INGRESS, lists);
 	json_object_set(lists, "Refused", p.rows);
@@ -399,8 +401,8 @@ bool allow_refusals_find_expired(const struct network *net, const struct invento
 	int64_t looked_up_us = 0;
 
 	allow_conf_get_list(net->conf, ALLOW_EGRESS, &p.list);
-	if (!allow_list_has_kind(&p.list, ALLOW_NAME) || allow_conf_is_audit(net->conf) ||
-	    read_report(&p, NULL, NULL) < 0)
+	if (!allow_list_has_kind(&p.list, ALLOW_NAME) ||
+	    conflist_get_firewall(net->conf).is_audit || read_report(&p, NULL, NULL) < 0)
 		return false;
 	for (const struct allow_log_entry *x = NULL; next_event(&p, ALLOW_LOG_LOOKUP, &x);)
 		if (is_event_of(client, x) && strcmp(x->name, name) == 0 &&

@@ -59,22 +59,34 @@ static void set_internal(struct view_attachment *a, bool is_internal)
 	a->egress = a->ingress = is_internal ? VIEW_CLOSED : VIEW_OPEN;
 }
 
-static void apply_network_settings(struct view_attachment *a, const struct network *net)
+struct view_network_access view_get_network_access(const struct network *net)
 {
+	struct view_network_access access = { .egress = VIEW_OPEN, .ingress = VIEW_OPEN };
 	struct driver_options o;
 	const bool has_options = driver_options_parse(net, &o, NULL) == 0;
 
-	set_internal(a, net->internal);
-	a->masquerades = has_options && o.masquerade && strcmp(net->driver, "macvlan") != 0;
-	if (net->internal)
-		return;
-	if (has_options && !o.allow_audit) {
-		a->egress = get_list_access(o.allow_egress, ALLOW_EGRESS);
-		a->ingress = get_list_access(o.allow_ingress, ALLOW_INGRESS);
+	access.masquerades = has_options && o.masquerade && strcmp(net->driver, "macvlan") != 0;
+	if (net->internal) {
+		access.egress = access.ingress = VIEW_CLOSED;
+	} else if (has_options && !o.allow_audit) {
+		access.egress = get_list_access(o.allow_egress, ALLOW_EGRESS);
+		access.ingress = get_list_access(o.allow_ingress, ALLOW_INGRESS);
 	}
 	/* A list that was written into the conflist by hand. */
-	if (a->egress == VIEW_OPEN && allow_conf_restricts_egress(net->conf))
-		a->egress = VIEW_LISTED;
+	if (access.egress == VIEW_OPEN && conflist_get_firewall(net->conf).egress.restricts)
+		access.egress = VIEW_LISTED;
+
+	return access;
+}
+
+static void apply_network_settings(struct view_attachment *a, const struct network *net)
+{
+	const struct view_network_access access = view_get_network_access(net);
+
+	a->is_internal = net->internal;
+	a->egress = access.egress;
+	a->ingress = access.ingress;
+	a->masquerades = access.masquerades;
 }
 
 void container_view_set_network(struct container_view *view, const struct network *net)
@@ -140,13 +152,11 @@ static json_t *format_outside_ports(const struct inventory_endpoint *ep)
  */
 static bool has_unused_gateway(const struct inventory_endpoint *ep, uint8_t family)
 {
-	const json_t *firewall = ep->entry ? conflist_find_plugin(ep->entry->conf, "firewall")
-					   : NULL;
 	const json_t *ip;
 	struct ip_addr gateway;
 	size_t i;
 
-	if (!ep->entry || (!ep->engine_id && !json_is_true(json_object_get(firewall, "internal"))))
+	if (!ep->entry || (!ep->engine_id && !conflist_get_firewall(ep->entry->conf).is_internal))
 		return false;
 	json_array_foreach(json_object_get(ep->entry->result, "ips"), i, ip)
 		if (ip_parse(json_text(ip, "gateway"), &gateway) == 0 && gateway.family == family)

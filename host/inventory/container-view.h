@@ -37,6 +37,11 @@ enum view_access {
 	VIEW_CLOSED, /* the network is internal, or its list is empty */
 };
 
+struct view_network_access {
+	enum view_access egress, ingress;
+	bool masquerades;
+};
+
 enum view_family { VIEW_IPV4, VIEW_IPV6, VIEW_FAMILIES };
 
 struct view_attachment {
@@ -84,6 +89,9 @@ struct ip_addr view_get_outside_ip(uint8_t family);
 bool container_view_load(const struct store *store, const struct attachment_inventory *inv,
 			 const struct inventory_endpoint *ep, struct container_view *ret);
 void container_view_clear(struct container_view *view);
+
+/* What the settings of @net, which need not be saved, give to each of its attachments. */
+struct view_network_access view_get_network_access(const struct network *net);
 
 /* Gives the attachments on @net its settings, which need not be saved.  Routes and ports stay. */
 void container_view_set_network(struct container_view *view, const struct network *net);

@@ -29,7 +29,8 @@ enum end_kind {
 struct connection_end {
 	struct ip_addr addr;
 	enum end_kind kind;
-	const json_t *firewall; /* of END_OTHER_NETWORK */
+	enum firewall_isolation isolation; /* of END_OTHER_NETWORK */
+	bool is_strict;			   /* likewise */
 };
 
 struct connection {
@@ -41,7 +42,8 @@ struct connection {
 };
 
 struct policy {
-	const json_t *plugin, *firewall;
+	const json_t *plugin;
+	struct firewall_conf firewall;
 };
 
 struct connection_search {
@@ -55,22 +57,6 @@ struct connection_search {
 };
 
 /* ---- the rules of lib/firewall/ruleset/ruleset-inet.c, for a first packet ---------------------------- */
-
-static bool has_flag(const json_t *object, const char *key)
-{
-	return json_is_true(json_object_get(object, key));
-}
-
-static bool is_isolated(const json_t *firewall)
-{
-	return strcmp(json_text(firewall, "ingressPolicy"), "isolated") == 0;
-}
-
-static bool is_shut(const json_t *firewall)
-{
-	return is_isolated(firewall) ||
-	       strcmp(json_text(firewall, "ingressPolicy"), "same-bridge") == 0;
-}
 
 static bool is_overlay(const struct policy *p)
 {
@@ -88,9 +74,9 @@ static bool is_closed_to_outside(const struct policy *p, const struct connection
 	if (is_overlay(p))
 		return false;
 
-	return has_flag(p->firewall, "internal") ||
-	       (!c->is_dnat && live_settings_closes_unpublished(p->firewall) &&
-		!has_flag(p->plugin, routed) && !json_object_get(p->firewall, "ingress"));
+	return p->firewall.is_internal ||
+	       (!c->is_dnat && p->firewall.closes_unpublished &&
+		!json_is_true(json_object_get(p->plugin, routed)) && !p->firewall.ingress.is_set);
 }
 
 static bool is_forbidden(const struct policy *p, const struct connection *c)
@@ -99,16 +85,15 @@ static bool is_forbidden(const struct policy *p, const struct connection *c)
 
 	switch (peer->kind) {
 	case END_NETWORK:
-		return is_isolated(p->firewall) &&
-		       !(c->is_dnat && has_flag(p->firewall, "hairpin"));
+		return c->is_dnat ? p->firewall.blocks_hairpin
+				  : p->firewall.isolation == FIREWALL_ISOLATED;
 	case END_OTHER_NETWORK:
-		return has_flag(p->firewall, "internal") ||
-		       (!c->is_dnat &&
-			(has_flag(p->firewall, "strict") || has_flag(peer->firewall, "strict") ||
-			 (is_shut(p->firewall) && is_shut(peer->firewall))));
+		return p->firewall.is_internal ||
+		       (!c->is_dnat && (p->firewall.is_strict || peer->is_strict ||
+					(p->firewall.isolation != FIREWALL_OPEN &&
+					 peer->isolation != FIREWALL_OPEN)));
 	case END_OUTSIDE:
-		return peer == &c->server ? has_flag(p->firewall, "internal")
-					  : is_closed_to_outside(p, c);
+		return peer == &c->server ? p->firewall.is_internal : is_closed_to_outside(p, c);
 	default:
 		return false;
 	}
@@ -147,10 +132,15 @@ static struct connection_end classify_end(const struct connection_search *s,
 	end.kind = network_find_subnet(s->net, ip) ? END_NETWORK : END_OUTSIDE;
 	for (size_t i = 0; end.kind == END_OUTSIDE && i < s->store->n; i++) {
 		const struct network *other = &s->store->networks[i];
+		struct firewall_conf firewall;
 
-		if (!network_find_subnet(other, ip) ||
-		    !(end.firewall = conflist_find_plugin(other->conf, "firewall")))
+		if (!network_find_subnet(other, ip))
 			continue;
+		firewall = conflist_get_firewall(other->conf);
+		if (!firewall.exists)
+			continue;
+		end.isolation = firewall.isolation;
+		end.is_strict = firewall.is_strict;
 		end.kind = live_settings_share_firewall(s->net->conf, other->conf)
 				   ? END_NETWORK
 				   : END_OTHER_NETWORK;
@@ -192,19 +182,16 @@ static void connection_search_clear(struct connection_search *s)
 static struct policy get_policy(const json_t *conf)
 {
 	return (struct policy){ .plugin = json_array_get(json_object_get(conf, "plugins"), 0),
-				.firewall = conflist_find_plugin(conf, "firewall") };
+				.firewall = conflist_get_firewall(conf) };
 }
 
 bool forbidden_connections_may_differ(const json_t *a, const json_t *b)
 {
 	static const char *const keys[] = { "egress", "ingress", "allowMode", "internal",
 					    "ingressPolicy" };
-	const json_t *one = conflist_find_plugin(a, "firewall");
-	const json_t *other = conflist_find_plugin(b, "firewall");
 
 	for (size_t i = 0; i < ARRAY_SIZE(keys); i++)
-		if (!json_equal(json_object_get(one, keys[i]) ?: json_false(),
-				json_object_get(other, keys[i]) ?: json_false()))
+		if (conflist_firewall_key_differs(a, b, keys[i]))
 			return true;
 
 	return false;
@@ -219,7 +206,7 @@ int forbidden_connections_cut(const struct store *s, const struct network *net, 
 	AUTO(nl_closep) struct nl *route = NULL, *ct = NULL;
 	int r;
 
-	if (!search.policy.firewall || conntrack_is_empty())
+	if (!search.policy.firewall.exists || conntrack_is_empty())
 		return 0;
 	if ((r = nl_open(NETLINK_ROUTE, &route, e)) < 0 ||
 	    (r = addr_list_all(route, 0, &search.local, e)) < 0 ||

@@ -12,6 +12,7 @@
 #include "lib/kernel/nl.h"
 #include "lib/names/zone-file.h"
 #include "lib/network/allow-options.h"
+#include "lib/network/conflist.h"
 #include "lib/network/network.h"
 
 int enforced_lists_init(struct enforced_lists *l, const struct network *net, struct err *e)
@@ -19,7 +20,7 @@ int enforced_lists_init(struct enforced_lists *l, const struct network *net, str
 	int r;
 
 	*l = (struct enforced_lists){ .network = net->name };
-	if (allow_conf_is_audit(net->conf))
+	if (conflist_get_firewall(net->conf).is_audit)
 		return 0;
 	for (enum allow_direction d = ALLOW_EGRESS; d <= ALLOW_INGRESS; d++)
 		allow_conf_get_list(net->conf, d, &l->lists[d]);

@@ -31,7 +31,6 @@
 #include "lib/firewall/lists/allow-bridge.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"
-#include "lib/network/allow-options.h"
 #include "lib/network/conflist.h"
 
 #define LOCK_MS (10 * 60 * 1000) /* the holder may be repairing thousands of containers */
@@ -242,22 +241,14 @@ static int record_file(const struct network_run *run, bool is_held, json_t *judg
 
 /* ---- attachments ----------------------------------------------------------------- */
 
-static bool has_firewall_key_changed(const struct network_run *run, const char *key)
-{
-	const json_t *was = json_object_get(conflist_find_plugin(run->former, "firewall"), key);
-	const json_t *is = json_object_get(conflist_find_plugin(run->net->conf, "firewall"), key);
-
-	return !json_equal(was ?: json_false(), is ?: json_false());
-}
-
 /* A network that is internal, or enforces an ingress list, relays no clients from outside either. */
 static bool has_relay_changed(const struct network_run *run)
 {
 	return !json_equal(conflist_find_plugin(run->former, "portmap"),
 			   conflist_find_plugin(run->net->conf, "portmap")) ||
-	       has_firewall_key_changed(run, "internal") ||
-	       has_firewall_key_changed(run, "ingress") ||
-	       has_firewall_key_changed(run, "allowMode");
+	       conflist_firewall_key_differs(run->former, run->net->conf, "internal") ||
+	       conflist_firewall_key_differs(run->former, run->net->conf, "ingress") ||
+	       conflist_firewall_key_differs(run->former, run->net->conf, "allowMode");
 }
 
 /* The entry is read again under the container's lock: the container may be detached by then. */
@@ -281,11 +272,6 @@ static int repair_listed_attachment(const struct network_run *run, const struct 
 	return r;
 }
 
-static bool is_internal(json_t *conf)
-{
-	return json_is_true(json_object_get(conflist_find_plugin(conf, "firewall"), "internal"));
-}
-
 static bool has_ipam_routes(json_t *conf)
 {
 	const json_t *ipam = json_object_get(live_settings_get_interface_plugin(conf), "ipam");
@@ -298,15 +284,16 @@ static const char *find_restart_reason(const struct cache_entry *entry, json_t *
 {
 	const json_t *plugin = live_settings_get_interface_plugin(entry->conf);
 	const bool had_routes = has_ipam_routes(entry->conf);
+	const bool was_internal = conflist_get_firewall(entry->conf).is_internal;
+	const bool is_internal = conflist_get_firewall(conf).is_internal;
 
 	if (!live_settings_can_follow(entry->conf, conf))
 		return "it is attached to the network's former interface";
-	if ((is_internal(entry->conf) && !is_internal(conf)) ||
-	    (!had_routes && has_ipam_routes(conf)))
+	if ((was_internal && !is_internal) || (!had_routes && has_ipam_routes(conf)))
 		return "it has no default route, because it was started while the network was "
 		       "internal";
 	/* Only Docker's attachments have "container". */
-	if (is_internal(conf) && !is_internal(entry->conf) && !cache_entry_has_dns(entry) &&
+	if (is_internal && !was_internal && !cache_entry_has_dns(entry) &&
 	    json_object_get(entry->heddle, "container"))
 		return "Docker still forwards its DNS queries, because the network has no DNS";
 	if (strcmp(json_text(plugin, "type"), "macvlan") != 0)
@@ -359,11 +346,12 @@ static int repair_network_attachments(struct network_run *run, struct err *e)
 
 static bool has_gained_restriction(const struct cache_entry *entry, json_t *conf)
 {
-	for (enum allow_direction d = ALLOW_EGRESS; d <= ALLOW_INGRESS; d++)
-		if (allow_conf_enforces_list(conf, d) && !allow_conf_enforces_list(entry->conf, d))
-			return true;
+	const struct firewall_conf was = conflist_get_firewall(entry->conf);
+	const struct firewall_conf is = conflist_get_firewall(conf);
 
-	return is_internal(conf) && !is_internal(entry->conf);
+	return (is.egress.is_enforced_allow_list && !was.egress.is_enforced_allow_list) ||
+	       (is.ingress.is_enforced_allow_list && !was.ingress.is_enforced_allow_list) ||
+	       (is.is_internal && !was.is_internal);
 }
 
 /*
@@ -408,9 +396,10 @@ static bool has_failed_attachment(const struct network_run *run)
 /* On a node without containers, no plugin runs that would remove a cluster network's last list. */
 static int remove_unused_lists(const struct network *net, struct err *e)
 {
-	if (net->scope != NETWORK_SWARM || !net->link || allow_conf_restricts_egress(net->conf) ||
-	    allow_conf_has_list(net->conf, ALLOW_EGRESS) ||
-	    allow_conf_has_list(net->conf, ALLOW_INGRESS))
+	const struct firewall_conf firewall = conflist_get_firewall(net->conf);
+
+	if (net->scope != NETWORK_SWARM || !net->link || firewall.egress.restricts ||
+	    firewall.has_allow_list)
 		return 0;
 
 	return allow_bridge_remove(net->name, net->link, e);

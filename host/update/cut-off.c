@@ -119,20 +119,15 @@ static int add_row(const struct cache_entry *entry, const struct loss *loss, jso
 		       : 0;
 }
 
-/* Asked of an imaginary container, so that other updates read no namespace. */
+/* Checked first, so that other updates read no namespace. */
 static bool can_cut_off(const struct network *old, const struct network *net)
 {
-	const struct inventory_endpoint ep = { 0 };
-	struct view_attachment a = { .ep = &ep, .network = net->name }, was;
-	struct container_view view = { .v = &a, .n = 1 };
+	const struct view_network_access was = view_get_network_access(old);
+	const struct view_network_access is = view_get_network_access(net);
 
-	container_view_set_network(&view, old);
-	was = a;
-	container_view_set_network(&view, net);
-
-	return (a.egress == VIEW_CLOSED && was.egress != VIEW_CLOSED) ||
-	       (a.ingress == VIEW_CLOSED && was.ingress != VIEW_CLOSED) ||
-	       (was.masquerades && !a.masquerades);
+	return (is.egress == VIEW_CLOSED && was.egress != VIEW_CLOSED) ||
+	       (is.ingress == VIEW_CLOSED && was.ingress != VIEW_CLOSED) ||
+	       (was.masquerades && !is.masquerades);
 }
 
 int update_list_cut_off(const struct host_paths *env, const struct store *s,

@@ -26,7 +26,6 @@
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
-#include "lib/network/allow-options.h"
 #include "lib/network/conflist.h"
 #include "lib/network/driver-options.h"
 #include "lib/network/network.h"
@@ -184,13 +183,10 @@ static void warn_about_stricter_networks(const struct host_paths *env, const str
 					 const struct network *old, const struct network *new)
 {
 	for (const struct network *other = s->networks; other < s->networks + s->n; other++) {
-		const json_t *firewall = conflist_find_plugin(other->conf, "firewall");
-		const bool stays_internal =
-			old->internal &&
-			!new->internal &&json_is_true(json_object_get(firewall, "internal"));
-		const bool stays_isolated =
-			!has_icc(old) && has_icc(new) &&
-			strcmp(json_text(firewall, "ingressPolicy"), "isolated") == 0;
+		const struct firewall_conf firewall = conflist_get_firewall(other->conf);
+		const bool stays_internal = firewall.is_internal && old->internal && !new->internal;
+		const bool stays_isolated = !has_icc(old) && has_icc(new) &&
+					    firewall.isolation == FIREWALL_ISOLATED;
 
 		if ((stays_internal || stays_isolated) && strcmp(other->name, old->name) != 0 &&
 		    live_settings_share_firewall(old->conf, other->conf) &&
@@ -230,11 +226,12 @@ static int check_gwbridge_unused(const struct host_paths *env, const struct netw
 
 static bool starts_enforcing_list(const struct network *old, const struct network *new)
 {
+	const struct firewall_conf was = conflist_get_firewall(old->conf);
 	struct driver_options o;
 
 	return driver_options_parse(new, &o, NULL) == 0 && !o.allow_audit &&
-	       ((o.allow_egress && !allow_conf_enforces_list(old->conf, ALLOW_EGRESS)) ||
-		(o.allow_ingress && !allow_conf_enforces_list(old->conf, ALLOW_INGRESS)));
+	       ((o.allow_egress && !was.egress.is_enforced_allow_list) ||
+		(o.allow_ingress && !was.ingress.is_enforced_allow_list));
 }
 
 /* heddle replaces an outdated entry of Docker only if it is an unused mirror (docker-mirror.h). */

@@ -20,6 +20,7 @@
 #include "lib/kernel/nl.h"
 #include "lib/names/address-record.h"
 #include "lib/network/allow-options.h"
+#include "lib/network/conflist.h"
 #include "lib/network/network.h"
 
 #define DNS_PORT 53
@@ -160,7 +161,7 @@ static bool lets_resolve(const struct network *net, const char *name)
 		if (allow_entry_matches_name(&list.entries[i], name))
 			return true;
 
-	return allow_list_resolves_all(&list) || allow_conf_is_audit(net->conf);
+	return allow_list_resolves_all(&list) || conflist_get_firewall(net->conf).is_audit;
 }
 
 bool diagnose_unlisted_name(struct why *w)
@@ -245,7 +246,7 @@ bool diagnose_full_name_entry(struct why *w)
 	while (w->client.is_container && (ep = next_container_attachment(w, w->client.name, &at))) {
 		const struct network *net = store_network_by_name(&w->store, ep->network);
 
-		if (net && allow_conf_has_list(net->conf, ALLOW_EGRESS) &&
+		if (net && conflist_get_firewall(net->conf).egress.is_allow_list &&
 		    (nft || nl_open(NETLINK_NETFILTER, &nft, NULL) == 0) &&
 		    blame_full_entry_of(w, nft, net))
 			return true;

@@ -10,6 +10,7 @@
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/cni/cni.h"
+#include "lib/cni/firewall-conf.h"
 #include "lib/names/zone-file.h"
 
 void dns_policy_text_clear(struct dns_policy_text *text)
@@ -22,9 +23,10 @@ void dns_policy_text_clear(struct dns_policy_text *text)
 
 /* ---- from the config ------------------------------------------------------- */
 
-static const json_t *get_firewall_config(const struct cni_request *rq)
+static struct firewall_conf get_firewall_config(const struct cni_request *rq)
 {
-	return json_object_get(rq->whole ? rq->whole->json : rq->conf.json, "firewall");
+	return firewall_conf_parse(
+		json_object_get(rq->whole ? rq->whole->json : rq->conf.json, "firewall"));
 }
 
 static int read_servers(const struct cni_request *rq, char **ret, struct err *e)
@@ -60,32 +62,22 @@ static char *format_listed_names(const struct allow_list *list)
 	return xcheck_alloc(fclose(f) == 0 ? text : NULL);
 }
 
-/* A plain ACL says nothing about DNS, unless it is empty. */
-static bool restricts_dns(const json_t *rules)
-{
-	return json_is_array(rules) &&
-	       (json_array_size(rules) == 0 || allow_json_has_keywords(rules));
-}
-
 int dns_policy_fill_zone_entry(const struct cni_request *rq, struct zone_entry *entry,
 			       struct dns_policy_text *text, struct err *e)
 {
-	const json_t *firewall = get_firewall_config(rq);
-	const json_t *rules = json_object_get(firewall, "egress");
+	const struct firewall_conf firewall = get_firewall_config(rq);
+	const bool is_audited = firewall.egress.is_allow_list && firewall.is_audit;
 	AUTO(allow_list_clear) struct allow_list list = { 0 };
 	int r = read_servers(rq, &text->servers, e);
-	bool is_audited;
 
 	if (r < 0)
 		return r;
 	entry->servers = entry->internal ? NULL : text->servers;
-	if (!restricts_dns(rules))
+	if (!firewall.egress.governs_dns)
 		return 0;
-	r = allow_list_from_json(rules, ALLOW_EGRESS, &list, e);
+	r = allow_list_from_json(firewall.egress.rules, ALLOW_EGRESS, &list, e);
 	if (r < 0)
 		return r;
-	is_audited = json_array_size(rules) > 0 &&
-		     strcmp(json_text(firewall, "allowMode"), "audit") == 0;
 	/* Docker 25 and earlier forward on an internal network, so a list must still block that. */
 	if (entry->internal) {
 		if (!is_audited && !allow_list_resolves_all(&list))
@@ -93,7 +85,7 @@ int dns_policy_fill_zone_entry(const struct cni_request *rq, struct zone_entry *
 		return 0;
 	}
 	if (entry->servers && !is_audited && allow_list_has_only_devices(&list) &&
-	    json_is_true(json_object_get(firewall, "bindDNS")))
+	    firewall.binds_dns)
 		entry->via = text->via = allow_list_format_devices(&list);
 	entry->listed = text->listed = format_listed_names(&list);
 	if (allow_list_resolves_all(&list))
@@ -110,7 +102,7 @@ bool dns_policy_is_configured(const struct cni_request *rq)
 	AUTO_FREE char *given = cni_arg(rq->args, DNS_SERVERS_ARG);
 
 	return given || json_object_get(rq->conf.json, "dnsServers") ||
-	       restricts_dns(json_object_get(get_firewall_config(rq), "egress"));
+	       get_firewall_config(rq).egress.governs_dns;
 }
 
 bool dns_policy_equal(const struct zone_entry *a, const struct zone_entry *b)

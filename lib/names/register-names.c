@@ -13,6 +13,7 @@
 #include "lib/base/memory.h"
 #include "lib/cni/cni.h"
 #include "lib/cni/container-name.h"
+#include "lib/cni/firewall-conf.h"
 #include "lib/cni/gc.h"
 #include "lib/cni/ifb-name.h"
 #include "lib/cni/interface-plugin.h"
@@ -127,9 +128,10 @@ static int find_host_interfaces(struct registration *reg, struct err *e)
 static bool is_internal_network(const struct cni_request *rq, const struct cni_result *res)
 {
 	const json_t *plugin = rq->whole ? rq->whole->json : rq->conf.json;
-	const json_t *setting = json_object_get(json_object_get(plugin, "firewall"), "internal");
+	const struct firewall_conf firewall =
+		firewall_conf_parse(json_object_get(plugin, "firewall"));
 
-	return json_is_boolean(setting) ? json_is_true(setting) : res->n_routes == 0;
+	return firewall.is_internal || (!firewall.is_external && res->n_routes == 0);
 }
 
 /* @reg: cleared by the caller, also after an error */
@@ -450,13 +452,15 @@ int dns_registration_repair(const struct cni_request *rq, const char *domain, st
 static struct zone_entry *find_outdated_nameless_entry(const struct cni_request *rq,
 						       struct dns_zone *net)
 {
-	const json_t *firewall = json_object_get(rq->conf.json, "firewall");
+	const struct firewall_conf firewall =
+		firewall_conf_parse(json_object_get(rq->conf.json, "firewall"));
 
-	if (!firewall || zone_read_entry(zone_dir(), rq->network, rq->owner.tag, net, NULL) < 0)
+	if (!firewall.exists ||
+	    zone_read_entry(zone_dir(), rq->network, rq->owner.tag, net, NULL) < 0)
 		return NULL;
 	for (struct zone_entry *entry = net->entries; entry < net->entries + net->n; entry++)
 		if (entry->n_addrs == 0 && is_own_zone_entry(entry->key, &rq->owner) &&
-		    entry->internal != json_is_true(json_object_get(firewall, "internal")))
+		    entry->internal != firewall.is_internal)
 			return entry;
 
 	return NULL;

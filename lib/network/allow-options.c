@@ -180,45 +180,22 @@ const json_t *allow_conf_get_dns_servers(const json_t *conf)
 
 bool allow_conf_binds_dns(const json_t *conf)
 {
+	const struct firewall_conf firewall = conflist_get_firewall(conf);
 	AUTO(allow_list_clear) struct allow_list egress = { 0 };
 
 	allow_conf_get_list(conf, ALLOW_EGRESS, &egress);
 
-	return json_is_true(json_object_get(conflist_find_plugin(conf, "firewall"), "bindDNS")) &&
-	       allow_list_has_only_devices(&egress) && !allow_conf_is_audit(conf) &&
+	return firewall.binds_dns && allow_list_has_only_devices(&egress) && !firewall.is_audit &&
 	       json_array_size(allow_conf_get_dns_servers(conf)) > 0;
-}
-
-bool allow_conf_is_audit(const json_t *conf)
-{
-	return strcmp(json_text(conflist_find_plugin(conf, "firewall"), "allowMode"), "audit") == 0;
-}
-
-bool allow_conf_restricts_egress(const json_t *conf)
-{
-	const json_t *rules = json_object_get(conflist_find_plugin(conf, "firewall"), "egress");
-
-	return json_is_array(rules) &&
-	       !(allow_conf_is_audit(conf) && allow_json_has_keywords(rules));
-}
-
-bool allow_conf_has_list(const json_t *conf, enum allow_direction direction)
-{
-	return allow_json_has_keywords(
-		json_object_get(conflist_find_plugin(conf, "firewall"), get_conf_key(direction)));
-}
-
-bool allow_conf_enforces_list(const json_t *conf, enum allow_direction direction)
-{
-	return allow_conf_has_list(conf, direction) && !allow_conf_is_audit(conf);
 }
 
 void allow_conf_get_list(const json_t *conf, enum allow_direction direction, struct allow_list *ret)
 {
-	const json_t *rules =
-		json_object_get(conflist_find_plugin(conf, "firewall"), get_conf_key(direction));
+	const struct firewall_conf firewall = conflist_get_firewall(conf);
+	const struct firewall_list list = direction == ALLOW_EGRESS ? firewall.egress
+								    : firewall.ingress;
 
 	*ret = (struct allow_list){ 0 };
-	if (allow_json_has_keywords(rules))
-		(void)allow_list_from_json(rules, direction, ret, NULL);
+	if (list.is_allow_list)
+		(void)allow_list_from_json(list.rules, direction, ret, NULL);
 }

@@ -61,16 +61,8 @@ bool allow_conf_binds_dns(const json_t *conf);
 /* The array "dnsServers" of the conflist @conf.  Return: borrowed; NULL if it has none. */
 const json_t *allow_conf_get_dns_servers(const json_t *conf);
 
-/* Whether the conflist @conf has an egress list of either kind, and is not in audit mode. */
-bool allow_conf_restricts_egress(const json_t *conf);
-
 /* The list with keywords in the conflist @conf.  @ret: not set if it has none, or a plain ACL. */
 void allow_conf_get_list(const json_t *conf, enum allow_direction direction,
 			 struct allow_list *ret);
-bool allow_conf_has_list(const json_t *conf, enum allow_direction direction);
-bool allow_conf_is_audit(const json_t *conf);
-
-/* Whether the conflist @conf has that list with keywords, and is not in audit mode. */
-bool allow_conf_enforces_list(const json_t *conf, enum allow_direction direction);
 
 #endif

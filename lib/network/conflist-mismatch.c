@@ -213,8 +213,7 @@ static bool is_not_internal(const struct half *h)
 
 static bool has_allow_list(const struct half *h)
 {
-	return allow_conf_has_list(h->conf, ALLOW_EGRESS) ||
-	       allow_conf_has_list(h->conf, ALLOW_INGRESS);
+	return conflist_get_firewall(h->conf).has_allow_list;
 }
 
 /* Doctor's fix for a routed network of an earlier release sets "", and leaves the settings alone. */

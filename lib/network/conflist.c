@@ -428,6 +428,19 @@ json_t *conflist_find_plugin(const json_t *conf, const char *type)
 	return NULL;
 }
 
+struct firewall_conf conflist_get_firewall(const json_t *conf)
+{
+	return firewall_conf_parse(conflist_find_plugin(conf, "firewall"));
+}
+
+bool conflist_firewall_key_differs(const json_t *a, const json_t *b, const char *key)
+{
+	const json_t *one = json_object_get(conflist_find_plugin(a, "firewall"), key);
+	const json_t *other = json_object_get(conflist_find_plugin(b, "firewall"), key);
+
+	return !json_equal(one ?: json_false(), other ?: json_false());
+}
+
 json_t *network_get_ipam_config(const struct network *net)
 {
 	json_t *plugin;

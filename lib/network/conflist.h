@@ -10,6 +10,9 @@
 #define NETWORK_CONFLIST_H
 
 #include <jansson.h>
+#include <stdbool.h>
+
+#include "lib/cni/firewall-conf.h"
 
 struct err;
 struct network;
@@ -33,6 +36,12 @@ int network_build_conflist(struct network *net, const char *leases, struct err *
  * plugin. Return: borrowed from @conf, or NULL.
  */
 json_t *conflist_find_plugin(const json_t *conf, const char *type);
+
+/* The policy of the conflist @conf, which may be NULL.  The result borrows from @conf. */
+struct firewall_conf conflist_get_firewall(const json_t *conf);
+
+/* Whether the firewalls of two conflists differ in @key.  An absent key equals false. */
+bool conflist_firewall_key_differs(const json_t *a, const json_t *b, const char *key);
 
 /* Return: the first "ipam" object of the network's plugins, borrowed from @net, or NULL. */
 json_t *network_get_ipam_config(const struct network *net);

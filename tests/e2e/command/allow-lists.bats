@@ -5,7 +5,7 @@
 # allow-lists - the options allow-egress, allow-ingress and allow-mode, and the firewall's own key egress, with namespaces as containers
 #
 # covers: lib/firewall/lists/* lib/{base/allow-list,network/allow-options,kernel/tc-mark-filter}.* plugins/common/bridge-lists.*
-# covers: host/*/{allow-*,forbidden-connections.*} cli/doctor/allow-lists.c tests/lib/py/allow_table.py
+# covers: host/*/{allow-*,forbidden-connections.*} cli/doctor/allow-lists.c lib/cni/firewall-conf.* tests/lib/py/allow_table.py
 
 bats_require_minimum_version 1.5.0
 load ../../lib/cluster

@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* firewall-conf - see firewall-conf.h */
+#include "lib/cni/firewall-conf.h"
+
+#include <string.h>
+
+#include "lib/base/allow-list.h"
+#include "lib/base/json.h"
+
+static bool has_word(const json_t *firewall, const char *key, const char *word)
+{
+	return strcmp(json_text(firewall, key), word) == 0;
+}
+
+static struct firewall_list parse_list(const json_t *rules, bool is_audit)
+{
+	const bool is_allow_list = rules && allow_json_has_keywords(rules);
+
+	return (struct firewall_list){
+		.rules = rules,
+		.is_set = rules != NULL,
+		.is_allow_list = is_allow_list,
+		.is_enforced_allow_list = is_allow_list && !is_audit,
+		.restricts = json_is_array(rules) && !(is_allow_list && is_audit),
+		.governs_dns = is_allow_list || (json_is_array(rules) && !json_array_size(rules)),
+	};
+}
+
+struct firewall_conf firewall_conf_parse(const json_t *firewall)
+{
+	const json_t *internal = json_object_get(firewall, "internal");
+	const json_t *hairpin = json_object_get(firewall, "hairpin");
+	const json_t *fastpath = json_object_get(firewall, "fastpath");
+	struct firewall_conf c = {
+		.exists = firewall != NULL,
+		.is_audit = has_word(firewall, "allowMode", "audit"),
+		.binds_dns = json_is_true(json_object_get(firewall, "bindDNS")),
+		.is_internal = json_is_true(internal),
+		.is_external = json_is_false(internal),
+		.is_strict = json_is_true(json_object_get(firewall, "strict")),
+		.has_hairpin_key = hairpin != NULL,
+		.opens_unpublished = has_word(firewall, "unpublished", "open"),
+		.wants_fastpath = fastpath && !json_is_false(fastpath),
+		.forces_fastpath = fastpath && !json_is_boolean(fastpath),
+		.uses_iptables = has_word(firewall, "backend", "iptables"),
+	};
+
+	c.egress = parse_list(json_object_get(firewall, "egress"), c.is_audit);
+	c.ingress = parse_list(json_object_get(firewall, "ingress"), c.is_audit);
+	c.has_allow_list = c.egress.is_allow_list || c.ingress.is_allow_list;
+	if (has_word(firewall, "ingressPolicy", "isolated"))
+		c.isolation = FIREWALL_ISOLATED;
+	else if (has_word(firewall, "ingressPolicy", "same-bridge"))
+		c.isolation = FIREWALL_SAME_BRIDGE;
+	c.blocks_hairpin = c.isolation == FIREWALL_ISOLATED && !json_is_true(hairpin);
+	c.closes_unpublished = c.isolation == FIREWALL_OPEN
+				       ? has_word(firewall, "unpublished", "closed")
+				       : !c.opens_unpublished;
+
+	return c;
+}

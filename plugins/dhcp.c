@@ -13,6 +13,7 @@
 #include <sys/un.h>
 
 #include "lib/base/cleanup.h"
+#include "lib/base/decimal.h"
 #include "lib/cni/netd-client.h"
 #include "lib/cni/cni.h"
 #include "lib/cni/plugin-env.h"
@@ -44,8 +45,7 @@ static int parse_dhcp_option_name(const struct jnode *n, uint8_t *ret, struct er
 		{ "vendor-class-identifier", DHCP_O_VENDOR_CLASS },
 	};
 	const char *text;
-	unsigned long code;
-	char *end;
+	int64_t code;
 	int r = jn_str(n, &text, e);
 
 	if (r < 0)
@@ -56,8 +56,8 @@ static int parse_dhcp_option_name(const struct jnode *n, uint8_t *ret, struct er
 			return 0;
 		}
 	}
-	code = strtoul(text, &end, 10);
-	if (!*text || *end || code < 1 || code > 254)
+	code = decimal_parse_lenient(text, 1, 254);
+	if (code < 0)
 		return jn_error(n, e,
 				"\"%.64s\" is not a DHCP option: use its code, 1 to 254, or "
 				"host-name, user-class, vendor-class-identifier, routers, "

@@ -19,6 +19,7 @@
 #include "host/gc/stale-host-state.h"
 #include "host/repair/cache-rebuild.h"
 #include "host/users/users-acl.h"
+#include "lib/base/decimal.h"
 #include "lib/base/strlist.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
@@ -423,11 +424,11 @@ static void check_users_acl_line(struct doctor *d, const struct users_acl_line *
 	const bool is_group = *line->who == '@';
 	const char *const number = cause_arg_int(line->number), *const name = line->who + is_group;
 	const struct network *net = store_network_by_name(&d->store, line->network);
-	char subnet[IP_NET_STRLEN], *end;
-	const unsigned int id = (unsigned int)strtoul(name, &end, 10);
+	char subnet[IP_NET_STRLEN];
+	const int64_t id = decimal_parse_lenient(name, 0, UINT32_MAX);
 
-	if (is_group ? !getgrnam(name) && (*end || !getgrgid(id))
-		     : !getpwnam(name) && (*end || !getpwuid(id)))
+	if (is_group ? !getgrnam(name) && (id < 0 || !getgrgid((gid_t)id))
+		     : !getpwnam(name) && (id < 0 || !getpwuid((uid_t)id)))
 		doctor_report(d, CAUSE_USER_UNKNOWN, number, is_group ? "group" : "user", name);
 	if (!net)
 		doctor_report(d, CAUSE_USER_NETWORK, number, line->network);

@@ -16,6 +16,7 @@
 #include <sys/stat.h>
 
 #include "lib/base/cleanup.h"
+#include "lib/base/decimal.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
 #include "lib/kernel/missing-features.h"
@@ -80,12 +81,11 @@ bool caller_is_in_group(const char *group, const void *caller)
 {
 	const struct caller *c = caller;
 	const struct group *found = getgrnam(group);
-	char *end;
-	const unsigned long number = strtoul(group, &end, 10);
-
 	/* GIDs are accepted because directory services allow spaces in group names. */
-	for (int i = 0; (found || (*group && !*end)) && i < c->n_groups; i++)
-		if (c->groups[i] == (found ? found->gr_gid : number))
+	const int64_t gid = found ? found->gr_gid : decimal_parse_lenient(group, 0, UINT32_MAX);
+
+	for (int i = 0; i < c->n_groups; i++)
+		if (c->groups[i] == gid)
 			return true;
 
 	return false;

@@ -130,7 +130,10 @@ bench-users: deps-suite plugins heddle netavark netd man
 	@cat docs/bench/users.md
 
 # Linked statically to be small: the peak memory that the kernel reports for a plugin is never below its parent's.
-build/bench/bench: $(BENCH_SRC:%.c=build/obj/%.o)
+# CI runs no benchmark, but checks that their programs compile.
+built: $(if $(REST),$(patsubst %.c,$(BUILD)/obj/%.o,$(wildcard tests/bench/*.c)))
+
+build/bench/bench: $(BENCH_SRC:%.c=build/obj/%.o) build/obj/lib/base/version-string.o
 	@mkdir -p $(@D)
 	$(CC) -static $(LDFLAGS) -o $@ $^ -ljansson -lm
 

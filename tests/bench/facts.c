@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "lib/base/cleanup.h"
+#include "lib/base/version.h"
 #include "tests/bench/bench.h"
 
 #define BUSY 5 /* per cent of the machine from which on others are worth a word */
@@ -117,7 +118,7 @@ void facts_write(FILE *f)
 	line_of_command("dpkg-query -W -f='${Version}' containernetworking-plugins 2>/dev/null",
 			reference, sizeof(reference));
 
-	fprintf(f, "heddle %s against containernetworking-plugins %s (Debian)", HEDDLE_VERSION,
+	fprintf(f, "heddle %s against containernetworking-plugins %s (Debian)", heddle_version,
 		options.version ?: reference);
 	if (contenders[NETAVARK].dir) {
 		char command[PATH_MAX + 32], netavark[128];

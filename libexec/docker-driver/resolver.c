@@ -384,7 +384,7 @@ static pid_t start_file_broker(const char *sandbox, const char *state_file, stru
 static int confine_resolver(bool keep_net_admin, struct err *e)
 {
 	const struct confinement confinement = {
-		.name = "heddle-resolver",
+		.name = PROC_NAME_RESOLVER,
 		.capabilities = keep_net_admin ? 1U << CAP_NET_ADMIN : 0,
 		.syscalls = SYSCALLS_FORK | SYSCALLS_BROKER | SYSCALLS_IPV4 | SYSCALLS_IPV6 |
 			    SYSCALLS_BIND,

@@ -31,6 +31,7 @@
 #include "lib/docker/dockerd-client.h"
 #include "libexec/docker-driver/compat/adopt.h"
 #include "libexec/docker-driver/driver.h"
+#include "libexec/docker-driver/fallback-names.h"
 #include "libexec/docker-driver/network-order.h"
 #include "libexec/docker-driver/sandbox.h"
 #include "libexec/docker-driver/stale-endpoints.h"
@@ -125,8 +126,10 @@ static void follow_docker_events(const struct driver *d, struct health_reporter 
 	network_order_prune();
 	refresh_all_containers(d);
 	for (;;) {
-		if (networks || (!adopted && adopt_can_read_netd_records(d)))
+		if (networks || (!adopted && adopt_can_read_netd_records(d))) {
 			adopted = adopt_all_docker_networks(d);
+			fallback_names_replace(d);
+		}
 		/* Watch first, as a network may appear during the sync. */
 		store_watch_conf_dirs(d->env, files);
 		if (networks && engines_sync_networks(d->env, &e) < 0)

@@ -1,47 +1,25 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * adopt-network-config - give a network the creator, ranges and name that only dockerd knew; see adopt.h
+ * adopt-network-config - give a network the creator, ranges and labels that only dockerd knew; see adopt.h
  *
  * Needed for:	releases 2.0.0-1 to 2.0.0-4
- * Until:	each of their networks has been completed and renamed, or recreated
- *
- * Leases, cached results and owner tags in the kernel all contain the network's name.  So a network
- * called docker-ID first gets Docker's name as an alias, and the two are swapped once it has no
- * attachment and no reserved address.  This also renames a new network that is called docker-ID
- * because its name was taken, once that name is free.
+ * Until:	each of their networks has been completed or recreated
  */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
-#include "host/networks/bridge.h"
 #include "host/networks/docker-id-map.h"
-#include "host/networks/hook-attached-containers.h"
 #include "host/networks/creator-and-alias.h"
-#include "host/gc/network-remove.h"
+#include "host/networks/store.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
-#include "lib/kernel/async-close.h"
 #include "lib/network/conflist.h"
-#include "lib/network/validate.h"
 #include "libexec/docker-driver/compat/adopt.h"
 #include "libexec/docker-driver/driver.h"
-
-#define FALLBACK_PREFIX "docker-"
-#define FALLBACK_DIGITS 12
-
-static bool is_fallback_network_name(const char *name)
-{
-	const size_t len = strlen(FALLBACK_PREFIX);
-
-	return strncmp(name, FALLBACK_PREFIX, len) == 0 && strlen(name) == len + FALLBACK_DIGITS &&
-	       strspn(name + len, "0123456789abcdef") == FALLBACK_DIGITS;
-}
-
-/* ---- creator, ranges and labels ------------------------------------------------- */
 
 /*
  * An ID link older than the network belongs to an earlier network of that name, which was removed
@@ -136,17 +114,9 @@ static int complete_adopted_network(const struct driver *d, struct network *net,
 	return 0;
 }
 
-static bool lacks_docker_name(const struct store *s, const struct network *net, const json_t *entry)
-{
-	const char *name = json_text(entry, "Name");
-
-	return is_fallback_network_name(net->name) && !*ownership_get_network_alias(net) &&
-	       network_check_name(name, NULL) == 0 && !store_network_by_name_or_alias(s, name);
-}
-
 /*
- * A network that was taken over while dockerd did not respond has a fallback name, and may lack its
- * ranges and labels.  Return: the network that @entry created, if it is incomplete; else NULL.
+ * A network that was taken over while dockerd did not respond may lack its ranges and labels.
+ * Return: the network that @entry created, if it is incomplete; else NULL.
  */
 static struct network *find_partly_adopted_network(const struct driver *d, const struct store *s,
 						   const json_t *entry)
@@ -157,8 +127,6 @@ static struct network *find_partly_adopted_network(const struct driver *d, const
 
 	if (!net || json_object_get(json_object_get(entry, "Options"), "network"))
 		return NULL;
-	if (strcmp(ownership_get_docker_id(net), id) == 0)
-		return lacks_docker_name(s, net, entry) ? net : NULL;
 
 	return was_created_by_docker_id(d, net, id) ? net : NULL;
 }
@@ -177,94 +145,8 @@ void adopt_complete_network_configs(const struct driver *d, const json_t *entrie
 		struct err e = { 0 };
 		int r = net ? complete_adopted_network(d, net, entry, &e) : 0;
 
-		if (net && r == 0 && lacks_docker_name(&s, net, entry))
-			ownership_set_network_alias(net, json_text(entry, "Name"));
 		if (net && (r < 0 || store_replace_network(net, &e) < 0))
 			fprintf(stderr, "cannot copy the settings of network %s from Docker: %s\n",
 				net->name, e.msg);
 	}
-}
-
-/* ---- names ------------------------------------------------------------------------ */
-
-static bool network_awaits_rename(const struct network *net)
-{
-	return is_fallback_network_name(net->name) && *ownership_get_network_alias(net) &&
-	       !is_fallback_network_name(ownership_get_network_alias(net));
-}
-
-/*
- * The new file is written first and the old one removed last, so an interrupted rename can be
- * repeated.
- */
-static int rename_network(const struct network_remover *remover, const struct network *old,
-			  struct err *e)
-{
-	const struct network *there =
-		store_network_by_name(&remover->store, ownership_get_network_alias(old));
-	struct network net = *old; /* a shallow copy; the fields below are replaced */
-	int r;
-
-	if (there && strcmp(ownership_get_network_alias(there), old->name) != 0)
-		return 0;
-	net.name = xstrdup(ownership_get_network_alias(old));
-	net.file = NULL;
-	/* A copy keeps an administrator's changes, and the bridge's name. */
-	net.conf = json_deep_copy(old->conf);
-	json_object_set_new(net.conf, "name", json_string(net.name));
-	network_id(net.name, net.id);
-	r = hook_users_rename_network(remover->env, old->name, net.name, e);
-	if (r == 0 && !there) {
-		ownership_set_network_alias(&net, old->name);
-		r = store_add_network(remover->env, &net, e);
-	}
-	if (r == 0 && (r = docker_ids_rename_network(remover->env, old->name, net.name, e)) == 0 &&
-	    (r = network_remover_remove(remover, old, e)) == 0)
-		r = network_ensure_bridge(&net, false, e);
-	free(net.name);
-	free(net.file);
-	json_decref(net.conf);
-
-	return r;
-}
-
-/* The attachments are listed only if there is something to rename. */
-static bool has_pending_rename(const struct driver *d)
-{
-	AUTO(store_clear) struct store s = { 0 };
-	bool found = false;
-
-	(void)store_load_skip_bridge_subnet(d->env, &s, NULL);
-	for (size_t i = 0; i < s.n; i++)
-		found |= network_awaits_rename(&s.networks[i]);
-
-	return found;
-}
-
-/* For run_in_child(). */
-static int rename_unused_networks(const void *driver)
-{
-	const struct driver *d = driver;
-	AUTO(network_remover_close) struct network_remover remover = NETWORK_REMOVER_CLOSED;
-	struct err e = { 0 };
-
-	if (network_remover_open(&remover, d->env, NULL) < 0)
-		return 0;
-	for (size_t i = 0; i < remover.store.n; i++) {
-		const struct network *net = &remover.store.networks[i];
-
-		if (network_awaits_rename(net) &&
-		    !inventory_find_endpoint_in_use(&remover.inventory, net->name) &&
-		    rename_network(&remover, net, &e) < 0)
-			fprintf(stderr, "cannot rename network %s to %s: %s\n", net->name,
-				ownership_get_network_alias(net), e.msg);
-	}
-
-	return 0;
-}
-
-void adopt_finish_network_renames(const struct driver *d)
-{
-	if (has_pending_rename(d))
-		(void)run_in_child(rename_unused_networks, d);
 }

@@ -371,7 +371,6 @@ bool adopt_all_docker_networks(const struct driver *d)
 	if (r > 0)
 		adopt_netd_docker_records(d, records, entries, NULL);
 	adopt_complete_network_configs(d, list);
-	adopt_finish_network_renames(d);
 
 	return r >= 0;
 }

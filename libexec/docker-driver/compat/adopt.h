@@ -3,14 +3,14 @@
  * adopt - take over Docker's networks and containers from earlier releases
  *
  * Needed for:	releases 2.0.0-1 to 2.0.0-4
- * Until:	their containers have stopped, and each of their networks was taken over and renamed
+ * Until:	their containers have stopped, and each of their networks was taken over
  *
  * Up to release 2.0.0-3 netd served Docker, and kept its own records.  They stay in netd's store,
  * so that a host can downgrade.  Each local network becomes a heddle network with the same subnets,
  * ranges, reserved addresses and bridge, and Docker's IDs get their symlinks (docker-id-map.h).
  *
  * Release 2.0.0-4 did that without ranges and, at boot, without names; nor did it record who
- * created a network.  adopt-network-config.c adds these from dockerd's list.
+ * created a network.  adopt-network-config.c and fallback-names.h add these from dockerd's list.
  *
  * Every step is idempotent, and a failure affects no other network.
  */
@@ -44,9 +44,6 @@ void adopt_networks_on_demand(const struct driver *d, const char *id);
 
 /* Complete the networks that dockerd's @entries have created. */
 void adopt_complete_network_configs(const struct driver *d, const json_t *entries);
-
-/* Rename each docker-ID network without attachments to its alias. */
-void adopt_finish_network_renames(const struct driver *d);
 
 /* ---- adopt-endpoint.c ---- */
 

@@ -4,7 +4,7 @@
  *
  * A check is a function that reports findings and changes nothing. Scripts identify it by its name.
  * checks.inc lists the checks, and each area has a file. Messages and suggested fixes are shared
- * with `heddle why` (host/why/causes.inc).
+ * with `heddle why` (host/why/causes.inc and doctor-causes.inc).
  */
 #ifndef DOCTOR_H
 #define DOCTOR_H

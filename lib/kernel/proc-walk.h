@@ -41,7 +41,8 @@ bool proc_is_link_to(pid_t pid, const char *link, const struct statx *file);
  * @ret: in ascending order, owned by the caller; NULL if there is none
  *
  * The resolver and the DHCP client run in a container's namespace, but are not part of the
- * container.  Processes that the caller may not inspect are left out too.
+ * container.  A plugin that has entered it for a moment is listed.  Processes that the caller may not
+ * inspect are left out.
  *
  * Return: how many; 0 also if /proc or @netns cannot be read.
  */

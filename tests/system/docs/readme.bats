@@ -76,5 +76,7 @@ apt_install() {
 	hosts_type_readme
 	on_machine a apt-get -qq purge heddle heddle-netd heddle-podman
 	apt_install '/srv/heddle/heddle*.deb'
+	# host-local would go on after the address that it gave out last.
+	on_machine a rm -r /var/lib/cni/networks/lab
 	hosts_type_readme
 }

@@ -187,8 +187,10 @@ static struct policy get_policy(const json_t *conf)
 
 bool forbidden_connections_may_differ(const json_t *a, const json_t *b)
 {
-	static const char *const keys[] = { "egress", "ingress", "allowMode", "internal",
-					    "ingressPolicy" };
+	static const char *const keys[] = {
+		"egress",	 "ingress",	"allowMode", "internal",
+		"ingressPolicy", "unpublished", "strict",    "hairpin"
+	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(keys); i++)
 		if (conflist_firewall_key_differs(a, b, keys[i]))

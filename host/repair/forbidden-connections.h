@@ -17,7 +17,7 @@ struct err;
 struct network;
 struct store;
 
-/* Whether the conflists @a and @b differ in a list, the lists' mode, "internal" or "ingressPolicy". */
+/* Whether the conflists @a and @b differ in a key of "firewall" that can forbid a connection. */
 bool forbidden_connections_may_differ(const json_t *a, const json_t *b);
 
 /**

@@ -206,8 +206,9 @@ serve() {
 	hold_connection a 10.60.0.1:7002
 	hold_connection outside 203.0.113.1:8080
 	hold_connection outside $B:7003
-	apply 'del(.firewall.unpublished) | .ipMasq = false | .firewall.ingressPolicy = "isolated"'
+	apply 'del(.firewall.unpublished)'
 	! is_tracked 7003 || fail "the unpublished port is still connected"
+	apply '.ipMasq = false | .firewall.ingressPolicy = "isolated"'
 	is_tracked 7001; is_tracked 7002; is_tracked 8080
 	apply '.firewall.internal = true'
 	! is_tracked 7001 && ! is_tracked 8080 || fail "$(in_ns host conntrack -L)"

@@ -39,6 +39,7 @@ soak-platforms:
 	tests/system/portability/toolchains forky
 	$(SUBMAKE) test ALL=1 SUITE=trixie
 	$(SUBMAKE) test-arm
+	$(SUBMAKE) test-clone
 	tests/system/upgrade/run 2.0.0-5
 	tests/system/upgrade/run 2.0.0-4
 	tests/system/upgrade/run 2.0.0-3

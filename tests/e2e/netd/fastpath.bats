@@ -398,6 +398,7 @@ has_cleartext() { grep -aq marked "$BATS_TEST_TMPDIR/$1"; }
 	[[ $(ignores_rst) == 0 ]]
 }
 
+# bats test_tags=soak
 @test "a connection can be reset after 2.5 GiB over IPv6, with force beside an ACL and a rule that drops invalid packets" {
 	need_br_netfilter
 	bridge_start true
@@ -723,6 +724,7 @@ stalls() { { in_container a "$1" ss -Hti "dst $2"; in_container "$3" "$4" ss -Ht
 	is_fast a "$(vxlan a)" "$IP4"
 }
 
+# bats test_tags=soak
 @test "an overlay connection can be reset after 2.5 GiB, and takes the normal path in a conntrack zone" {
 	need_br_netfilter
 	overlay_start true

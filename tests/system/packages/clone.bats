@@ -34,6 +34,7 @@ installed_by() {
 	installed_by 'make -s install' /usr/bin/heddle
 }
 
+# bats test_tags=soak
 @test "make release in a clone, with another path, umask and time zone, writes the same archive" {
 	(umask 077 && TZ=Pacific/Kiritimati make -s -C "$CLONE" release "ARCH=$HOST_ARCH")
 	cmp "$CLONE/$ARCHIVE" "$TOP_DIR/$ARCHIVE"

@@ -56,6 +56,8 @@ monitors() { on_host witness ip neighbour replace 10.99.0.99 dev eth0 lladdr "02
 # check_pihole: it and the host reach each other, and the witness knows the host only by its parent
 check_pihole() {
 	local address
+	# A reboot gives the parent another MAC address, and the monitor would show the old entries as they age.
+	on_host witness ip neighbour flush dev eth0
 	daemon_start witness neighbours ip monitor neigh
 	wait_for monitors
 	track pihole

@@ -71,8 +71,7 @@ endef
 $(STATIC_PROGRAMS): $(STATIC_GLUE)
 $(STATIC_DIR)/heddle: $(CLI_SRC:%.c=$(BUILD)/obj/%.o) $(LIBA) $(SMARTCOLS)/libsmartcols.a
 	$(call link_release)
-$(STATIC_DIR)/heddle-docker: $(BUILD)/obj/libexec/heddle-docker.o $(DOCKER_DRIVER_SRC:%.c=$(BUILD)/obj/%.o) $(HOSTA) $(LIBA) \
-                             $(SMARTCOLS)/libsmartcols.a
+$(STATIC_DIR)/heddle-docker: $(DOCKER_DRIVER_SRC:%.c=$(BUILD)/obj/%.o) $(HOSTA) $(LIBA) $(SMARTCOLS)/libsmartcols.a
 	$(call link_release)
 $(STATIC_DIR)/heddle-users: $(BUILD)/obj/libexec/heddle-users.o $(USERS_SRC:%.c=$(BUILD)/obj/%.o) $(HOSTA) $(LIBA) \
                             $(SMARTCOLS)/libsmartcols.a

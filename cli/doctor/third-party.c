@@ -115,7 +115,7 @@ int doctor_check_docker_rules(struct doctor *d, struct err *e)
 
 /*
  * Whether a container of Docker on that network has its default route there
- * (libexec/docker-driver/endpoint.c).
+ * (drivers/docker/endpoint.c).
  */
 static bool network_routes_via_gwbridge(const struct network *net)
 {

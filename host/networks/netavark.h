@@ -4,7 +4,7 @@
  *
  *	/etc/containers/networks/NAME.json
  *
- * The driver "heddle" (libexec/netavark) serves those with that driver.  Podman passes the same
+ * The driver "heddle" (drivers/podman) serves those with that driver.  Podman passes the same
  * JSON with each call. It is converted into a network with a conflist, so that `heddle attach`
  * and the driver attach containers in the same way.
  *

@@ -3,7 +3,7 @@
  * docker-names - find and repair Docker's endpoints whose container heddle does not know
  *
  * dockerd passes no names to a driver.  After each Join a process of heddle-docker waits until dockerd
- * lists the endpoint's container (libexec/docker-driver/inspect-after-join.c).  Until then, or if that
+ * lists the endpoint's container (drivers/docker/inspect-after-join.c).  Until then, or if that
  * process is killed, the attachment has only its endpoint's ID as a name, also in DNS.
  */
 #ifndef REPAIR_DOCKER_NAMES_H

@@ -41,7 +41,7 @@ enum docker_port_allocator {
  * Strings are never NULL; "" means none.  Those of a loaded record last as long as it does, and one
  * that is assigned later is borrowed.  The record owns its arrays and JSON values.
  *
- * libexec/docker-driver/sandbox.h explains the spare interface, and host-binding.h there a network's
+ * drivers/docker/sandbox.h explains the spare interface, and host-binding.h there a network's
  * default host address.
  */
 struct docker_endpoint {

@@ -29,7 +29,7 @@ struct err;
  * its resolver; and ID.guard, which exists while the container may have the guard.
  */
 #define SANDBOX_DIR	     "/run/heddle/docker-sandboxes"
-#define NETWORK_ORDER_SUFFIX ".networks" /* libexec/docker-driver/network-order.h */
+#define NETWORK_ORDER_SUFFIX ".networks" /* drivers/docker/network-order.h */
 #define RESOLVER_ADDRESS     "127.0.0.11"
 #define RESOLVER_PORT	     4 /* unassigned by IANA; port 53 stays free for servers in the container */
 

@@ -4,7 +4,7 @@
 #
 # allow-entries - lists from a file, and the messages about entries that do not do what they seem to
 #
-# covers: conf-examples/allow-egress.txt cli/network-option-flags.* lib/base/allow-list.* libexec/netavark/create.c host/why/allow-list-steps.*
+# covers: conf-examples/allow-egress.txt cli/network-option-flags.* lib/base/allow-list.* drivers/podman/create.c host/why/allow-list-steps.*
 
 bats_require_minimum_version 1.5.0
 load ../../lib/cluster

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # all-pairs-engines - every two network features work together for containers of Docker and Podman; see tests/README.md
-# covers: libexec/docker-driver/* lib/docker/endpoint-record.*
+# covers: drivers/docker/* lib/docker/endpoint-record.*
 
 load ../../lib/base
 load ../../lib/engine

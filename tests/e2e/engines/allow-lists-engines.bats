@@ -4,7 +4,7 @@
 #
 # allow-lists-engines - the table of command/allow-lists.bats with containers of Docker and Podman, and across a reboot
 #
-# covers: lib/firewall/lists/allow-{bridge,rules}.* lib/network/allow-options.* host/attachments/gwbridge-port.* libexec/docker-driver/endpoint.c
+# covers: lib/firewall/lists/allow-{bridge,rules}.* lib/network/allow-options.* host/attachments/gwbridge-port.* drivers/docker/endpoint.c
 
 bats_require_minimum_version 1.5.0
 load ../../lib/cluster

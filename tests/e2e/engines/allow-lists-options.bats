@@ -4,7 +4,7 @@
 #
 # allow-lists-options - lists as options of Docker's and Podman's networks
 #
-# covers: cli/doctor/{docker-dns,network-options}.c host/networks/netavark.* libexec/docker-driver/dns-lookup.c
+# covers: cli/doctor/{docker-dns,network-options}.c host/networks/netavark.* drivers/docker/dns-lookup.c
 
 bats_require_minimum_version 1.5.0
 load ../../lib/cluster

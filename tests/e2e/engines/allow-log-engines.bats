@@ -3,7 +3,7 @@
 #
 # allow-log-engines - heddle network log with Docker, which names a container only after its start, and with Podman
 #
-# covers: cli/network-log.* lib/firewall/lists/allow-log.* libexec/docker-driver/inspect-after-join.c
+# covers: cli/network-log.* lib/firewall/lists/allow-log.* drivers/docker/inspect-after-join.c
 
 load ../../lib/cluster
 load ../../lib/engine

@@ -3,7 +3,7 @@
 #
 # Which addresses Docker's containers get, and those of other engines beside them.
 #
-# covers: libexec/docker-driver/{ipam,flush-reused-address,pending-ip-range}.* ipam/{address-reservation,range}.*
+# covers: drivers/docker/{ipam,flush-reused-address,pending-ip-range}.* ipam/{address-reservation,range}.*
 
 # shellcheck disable=SC2016,SC2154 # scripts for other shells; variables of the libraries
 

@@ -3,7 +3,7 @@
 #
 # What command/docker-bridge-behaviour.bats tests, for containers of a real dockerd.
 #
-# covers: lib/names/host-docker-internal.* lib/interface/lan-reply-routing.* libexec/docker-driver/dns-lookup.c
+# covers: lib/names/host-docker-internal.* lib/interface/lan-reply-routing.* drivers/docker/dns-lookup.c
 
 # shellcheck disable=SC2154 # set by lib/cluster.bash
 

@@ -3,7 +3,7 @@
 #
 # Cluster networks that Docker or Compose creates: their subnets, and a second creation
 #
-# covers: netd/networks/{lan-overlap,address-methods}.c netd/cluster/vni-subnet-alloc.* libexec/docker-driver/ipam.c ipam/subnet-pools.*
+# covers: netd/networks/{lan-overlap,address-methods}.c netd/cluster/vni-subnet-alloc.* drivers/docker/ipam.c ipam/subnet-pools.*
 
 # shellcheck disable=SC2154,SC2016 # bats sets output; programs for jq
 

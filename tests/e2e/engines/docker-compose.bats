@@ -4,7 +4,7 @@
 # The stack of compose-stack.bash on Docker.  tests/system/compose has the same topology with real servers, through restarts of dockerd,
 # a reboot and an upgrade.
 #
-# covers: libexec/docker-driver/{endpoint,inspect-after-join,resolver,sandbox}.* host/why/container-inventory.*
+# covers: drivers/docker/{endpoint,inspect-after-join,resolver,sandbox}.* host/why/container-inventory.*
 
 # shellcheck disable=SC2154 # the libraries set them
 

@@ -4,7 +4,7 @@
 # A Docker container as a whole: its default route, ports and resolver, on several networks.  Host a runs dockerd; host b is
 # a machine outside.
 #
-# covers: libexec/docker-driver/{default-route,dns-redirect,docker-proxy-cmdline,fork-background,poll-and-reap,published-ports,resolver,sandbox}.*
+# covers: drivers/docker/{default-route,dns-redirect,docker-proxy-cmdline,fork-background,poll-and-reap,published-ports,resolver,sandbox}.*
 # covers: lib/docker/endpoint-record.* cli/{install/docker-*,compat/gwbridge-*}
 
 # shellcheck disable=SC2154,SC2016 # the libraries set them; programs for other shells

@@ -3,7 +3,7 @@
 #
 # Docker's containers while netd is stopped, or another host is dead.
 #
-# covers: libexec/docker-driver/{netd-wait.*,dns-lookup.c} cli/doctor/failed-starts.*
+# covers: drivers/docker/{netd-wait.*,dns-lookup.c} cli/doctor/failed-starts.*
 
 # shellcheck disable=SC2154 # bats sets output
 load ../../lib/cluster

@@ -3,7 +3,7 @@
 #
 # A network's options are applied or refused, never dropped, and work as on Docker's bridge.  Host b is a machine outside.
 #
-# covers: libexec/docker-driver/network.c host/networks/docker-options.* lib/network/driver-options.* host/attachments/address-holder.*
+# covers: drivers/docker/network.c host/networks/docker-options.* lib/network/driver-options.* host/attachments/address-holder.*
 # covers: cli/doctor/network-options.c init/heddle-docker-sync.service
 
 # shellcheck disable=SC2016,SC2154 # jq programs; variables of the libraries

@@ -4,7 +4,7 @@
 # The same observations on networks of Docker's driver "bridge" and on heddle's, with the same names and subnets.  Each
 # difference is listed here, and explained in docs/docker.md.  Host a runs dockerd; host b is a machine outside.
 #
-# covers: libexec/docker-driver/{default-route,dns-lookup,endpoint,host-binding,network-order,published-ports,sandbox}.*
+# covers: drivers/docker/{default-route,dns-lookup,endpoint,host-binding,network-order,published-ports,sandbox}.*
 # covers: lib/firewall/coexist/docker-bridges.c
 
 # shellcheck disable=SC2154,SC2016 # the libraries set them; jq programs

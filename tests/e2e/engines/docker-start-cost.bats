@@ -4,7 +4,7 @@
 # What the driver does for one start and stop of a container does not depend on the other containers, and its shortcuts
 # survive `docker stats` and live restore.  HEDDLE_OTHERS is the number of other containers, by default 30.
 #
-# covers: libexec/docker-driver/{endpoint,inspect-after-join,sandbox}.*
+# covers: drivers/docker/{endpoint,inspect-after-join,sandbox}.*
 
 # shellcheck disable=SC2154,SC2016 # the libraries set them; awk programs
 

@@ -3,7 +3,7 @@
 #
 # Docker Swarm services on a cluster network, through the plugin heddle:swarm: a manager and a worker, each with a real dockerd
 #
-# covers: libexec/docker-plugin/* host/networks/docker-mirror.* cli/install/docker-gwbridge-and-plugin.c
+# covers: drivers/docker-plugin/* host/networks/docker-mirror.* cli/install/docker-gwbridge-and-plugin.c
 
 load ../../lib/cluster
 load ../../lib/engine

@@ -9,7 +9,7 @@
 #	                       --wiki_default--- app, db
 #	                       --proxy---------- blog's app, wiki's app and db
 #
-# covers: libexec/docker-driver/exposed-ports.* lib/firewall/coexist/forward-drop-search.*
+# covers: drivers/docker/exposed-ports.* lib/firewall/coexist/forward-drop-search.*
 
 # shellcheck disable=SC2154,SC2016 # the libraries set them; programs for other shells
 

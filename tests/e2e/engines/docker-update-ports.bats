@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # heddle network update changes the options ports and list_exposed for Docker's next containers.
-# covers: libexec/docker-driver/host-binding.* libexec/docker-driver/exposed-ports.*
+# covers: drivers/docker/host-binding.* drivers/docker/exposed-ports.*
 
 load ../../lib/cluster
 load ../../lib/engine

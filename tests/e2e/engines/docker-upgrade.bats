@@ -3,7 +3,7 @@
 #
 # A host whose netd was Docker's driver is upgraded, restarted, rebooted and downgraded.
 #
-# covers: libexec/docker-driver/compat/adopt* cli/print-docker-network-command.c
+# covers: drivers/docker/compat/adopt* cli/print-docker-network-command.c
 
 # shellcheck disable=SC2154 # the libraries set them
 

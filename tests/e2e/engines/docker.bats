@@ -4,8 +4,8 @@
 # Docker containers on heddle's local and cluster networks: heddle-docker's API responses, and tests with a real dockerd.  The
 # long tests run in make test-full.
 #
-# covers: cli/print-docker-* libexec/heddle-docker.c libexec/docker-plugin/*
-# covers: libexec/docker-driver/{driver,endpoint,ipam,network,stale-endpoints,watch-events}.* lib/docker/* cli/doctor/third-party.c
+# covers: cli/print-docker-* drivers/docker/main.c drivers/docker-plugin/*
+# covers: drivers/docker/{driver,endpoint,ipam,network,stale-endpoints,watch-events}.* lib/docker/* cli/doctor/third-party.c
 # covers: lib/firewall/coexist/docker-bridges.c
 
 load ../../lib/cluster

@@ -3,8 +3,8 @@
 #
 # One network, one name: after heddle network create, all engines of the host have it.
 #
-# covers: host/networks/{engine-sync,docker-mirror,docker-id-map}.* libexec/heddle-docker.c
-# covers: libexec/docker-driver/{network,watch-events}.c lib/docker/dockerd-client.* lib/base/json-lenient.*
+# covers: host/networks/{engine-sync,docker-mirror,docker-id-map}.* drivers/docker/main.c
+# covers: drivers/docker/{network,watch-events}.c lib/docker/dockerd-client.* lib/base/json-lenient.*
 
 # shellcheck disable=SC2154 # the libraries set them
 

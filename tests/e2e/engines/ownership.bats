@@ -7,7 +7,7 @@
 # container, a stopped one or a running one.  It then lets one tool remove or prune them all, and names those that must go.
 #
 # covers: host/networks/{container-references,creator-and-alias,docker-id-map,docker-mirror,engine-sync,podman-mirror}.*
-# covers: host/gc/network-remove.* libexec/docker-driver/{network.c,compat/adopt-network-config.c,fallback-names.*,watch-events.c}
+# covers: host/gc/network-remove.* drivers/docker/{network.c,compat/adopt-network-config.c,fallback-names.*,watch-events.c}
 # covers: cli/{doctor/docker,lxc-environment}.c
 
 # shellcheck disable=SC2154 # the libraries set them

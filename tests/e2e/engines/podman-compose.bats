@@ -3,7 +3,7 @@
 #
 # Docker Compose on Podman's Docker-compatible API, as `podman compose` runs it.  Host a runs the stacks; host b is a machine outside.
 #
-# covers: libexec/netavark/compat-api.* host/networks/option-labels.h cli/doctor/option-labels.*
+# covers: drivers/podman/compat-api.* host/networks/option-labels.h cli/doctor/option-labels.*
 
 # shellcheck disable=SC2034,SC2154 # for compose.bash and compose-stack.bash; the libraries set them
 

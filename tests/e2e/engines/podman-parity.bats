@@ -7,7 +7,7 @@
 #
 # A scenario has one expected result for both drivers, or one for each and a row in the table of docs/podman.md.
 #
-# covers: libexec/netavark/* host/networks/netavark.* libexec/names/aardvark.* lib/interface/default-route-order.*
+# covers: drivers/podman/* host/networks/netavark.* libexec/names/aardvark.* lib/interface/default-route-order.*
 # covers: lib/firewall/ports/udp-reply-source.* docs/podman.md
 
 # shellcheck disable=SC2154 # the libraries set them

@@ -7,7 +7,7 @@
 #
 # All tests share the hosts.
 #
-# covers: libexec/netavark/{attach,create}.c
+# covers: drivers/podman/{attach,create}.c
 
 # shellcheck disable=SC2034,SC2154 # PLACE_PIDS is an associative array of traffic.bash
 load ../../lib/cluster

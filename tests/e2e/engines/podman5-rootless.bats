@@ -6,7 +6,7 @@
 #	lan 192.168.77.9 --- host 192.168.77.1 --- web 10.90.0.0/24: alice's containers, root's ip netns
 #	                      └── slirp4netns --- mine 10.71.0.0/24: alice's containers
 #
-# covers: libexec/netavark/rootless.c lib/firewall/ports/rootless-*
+# covers: drivers/podman/rootless.c lib/firewall/ports/rootless-*
 
 # shellcheck disable=SC2016,SC2154 # text for other shells; what bats sets
 load users-host

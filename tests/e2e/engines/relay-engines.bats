@@ -5,7 +5,7 @@
 # an IPv6 client outside.  command/relay.bats has the relay's policy.
 #
 # covers: lib/firewall/ports/port-relay-policy.* lib/firewall/coexist/forward-drop-search.*
-# covers: libexec/docker-driver/{host-binding,published-ports}.*
+# covers: drivers/docker/{host-binding,published-ports}.*
 
 # shellcheck disable=SC2154 # the libraries set them
 

@@ -4,7 +4,7 @@
 # A host with systemd, heddle's units and a real dockerd reboots: Docker still sets the policy of FORWARD to DROP.
 #
 # covers: init/heddle-{docker*,repair.service} lib/kernel/{forwarding,host-settings}.* cli/doctor/docker.c
-# covers: libexec/docker-driver/fork-background.c
+# covers: drivers/docker/fork-background.c
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # for inner shells and tests/lib; bats runs each test in a subshell
 load ../../lib/cluster

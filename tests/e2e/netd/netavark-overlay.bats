@@ -3,7 +3,7 @@
 #
 # Podman 5's driver on a network of a cluster, called as netavark calls it
 #
-# covers: libexec/netavark/{attach,create}.c
+# covers: drivers/podman/{attach,create}.c
 # shellcheck disable=SC2154 # bats sets output
 
 load ../../lib/cluster

@@ -5,7 +5,7 @@
 #
 # Nomad runs every program in its plugin directory without arguments.
 #
-# covers: libexec/heddle-*.c lib/base/{helper-daemon,unix-socket}.*
+# covers: libexec/heddle-*.c drivers/docker/main.c lib/base/{helper-daemon,unix-socket}.*
 
 # shellcheck disable=SC2016,SC2154 # for other shells; set by capture
 

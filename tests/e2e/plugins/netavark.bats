@@ -6,7 +6,7 @@
 # The host is a network and a mount namespace with its own networks, leases and /run.  podman_create and podman_start
 # handle the driver's responses as Podman does; tests/system/debian-13/podman5.bats uses the real Podman.
 #
-# covers: libexec/netavark/* host/networks/netavark.* lib/names/{aardvark-file,per-network-server-address}.* libexec/names/aardvark.*
+# covers: drivers/podman/* host/networks/netavark.* lib/names/{aardvark-file,per-network-server-address}.* libexec/names/aardvark.*
 # covers: lib/interface/default-route-order.* lib/firewall/ports/udp-reply-source.* tests/stored/podman-*
 # shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # jq programs; bats runs each test in a subshell; variables of tests/lib
 

@@ -1,0 +1,152 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * adopt-network-config - give a network the creator, ranges and labels that only dockerd knew; see adopt.h
+ *
+ * Needed for:	releases 2.0.0-1 to 2.0.0-4
+ * Until:	each of their networks has been completed or recreated
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "host/networks/docker-id-map.h"
+#include "host/networks/creator-and-alias.h"
+#include "host/networks/store.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/json.h"
+#include "lib/base/memory.h"
+#include "lib/network/conflist.h"
+#include "drivers/docker/compat/adopt.h"
+#include "drivers/docker/driver.h"
+
+/*
+ * An ID link older than the network belongs to an earlier network of that name, which was removed
+ * while dockerd was stopped.
+ */
+static bool was_created_by_docker_id(const struct driver *d, const struct network *net,
+				     const char *id)
+{
+	struct tm created = { 0 };
+
+	return net->origin == NETWORK_OURS && net->scope == NETWORK_LOCAL &&
+	       ownership_get_network_creator(net) == CREATOR_UNKNOWN &&
+	       strptime(net->created, "%Y-%m-%dT%H:%M:%S", &created) &&
+	       docker_ids_get_time(d->env, id) + 1 >= timegm(&created);
+}
+
+static bool has_aux_address(const struct network_subnet *s, const struct ip_addr *ip)
+{
+	for (size_t i = 0; i < s->n_aux; i++)
+		if (ip_equal(&s->aux[i].addr, ip))
+			return true;
+
+	return false;
+}
+
+static void complete_adopted_subnet(struct network *net, const json_t *config)
+{
+	struct network_subnet *s;
+	struct ip_net subnet, range;
+	const json_t *value;
+	const char *name;
+	struct ip_addr ip;
+
+	if (ip_net_parse(json_text(config, "Subnet"), &subnet) < 0 ||
+	    !(s = network_find_subnet(net, &subnet.addr)))
+		return;
+	if (ip_net_parse(json_text(config, "IPRange"), &range) == 0 && range.len >= s->subnet.len &&
+	    ip_net_contains(&s->subnet, &range.addr)) {
+		s->range = (struct ip_net){ ip_net_first(&range), range.len };
+		s->first = s->last = (struct ip_addr){ 0 };
+	}
+	json_object_foreach(json_object_get(config, "AuxiliaryAddresses"), name, value)
+		if (ip_parse(json_string_value(value) ?: "", &ip) == 0 && !has_aux_address(s, &ip))
+			network_add_aux_address(s, name, &ip);
+}
+
+/* Sets the keys of @target, except "plugins", in which @after differs from @before. */
+static void apply_json_diff(json_t *target, const json_t *before, json_t *after)
+{
+	const char *key;
+	json_t *value;
+
+	json_object_foreach(after, key, value)
+		if (strcmp(key, "plugins") != 0 && !json_equal(json_object_get(before, key), value))
+			json_object_set(target, key, value);
+}
+
+/*
+ * Regenerating the conflist would lose an administrator's changes and apply this release's
+ * defaults. So only the difference that @entry makes to a generated conflist is applied to the
+ * stored one.
+ */
+static int complete_adopted_network(const struct driver *d, struct network *net,
+				    const json_t *entry, struct err *e)
+{
+	const json_t *ipam = json_object_get(entry, "IPAM"), *value;
+	AUTO_FREE char *leases = store_get_lease_dir(d->env);
+	AUTO_JSON json_t *stored = json_incref(net->conf), *before = NULL;
+	json_t *stored_ipam = network_get_ipam_config(net), *ipam_before;
+	const char *key;
+	size_t i;
+	int r = network_build_conflist(net, leases, e);
+
+	if (r < 0)
+		return r;
+	before = json_incref(net->conf);
+	ipam_before = network_get_ipam_config(net);
+	json_array_foreach(json_object_get(ipam, "Config"), i, value)
+		complete_adopted_subnet(net, value);
+	json_object_foreach(json_object_get(entry, "Labels"), key, value)
+		network_pairs_set(&net->labels, key, json_string_value(value) ?: "");
+	net->from_top = strcmp(json_text(ipam, "Driver"), "default") == 0;
+	r = network_build_conflist(net, leases, e);
+	if (r < 0)
+		return r;
+	apply_json_diff(stored, before, net->conf);
+	apply_json_diff(stored_ipam, ipam_before, network_get_ipam_config(net));
+	json_decref(net->conf);
+	net->conf = MOVE_PTR(stored);
+	ownership_set_network_creator(net, CREATOR_DOCKER, json_text(entry, "Id"));
+
+	return 0;
+}
+
+/*
+ * A network that was taken over while dockerd did not respond may lack its ranges and labels.
+ * Return: the network that @entry created, if it is incomplete; else NULL.
+ */
+static struct network *find_partly_adopted_network(const struct driver *d, const struct store *s,
+						   const json_t *entry)
+{
+	const char *id = json_text(entry, "Id");
+	AUTO_FREE char *name = docker_ids_resolve_nowait(d->env, id);
+	struct network *net = name ? store_network_by_name(s, name) : NULL;
+
+	if (!net || json_object_get(json_object_get(entry, "Options"), "network"))
+		return NULL;
+
+	return was_created_by_docker_id(d, net, id) ? net : NULL;
+}
+
+void adopt_complete_network_configs(const struct driver *d, const json_t *entries)
+{
+	AUTO(store_clear) struct store s = { 0 };
+	AUTO_FD int lock = store_lock(d->env, NULL);
+	const json_t *entry;
+	size_t i;
+
+	if (lock < 0 || store_load_skip_bridge_subnet(d->env, &s, NULL) < 0)
+		return;
+	json_array_foreach(entries, i, entry) {
+		struct network *net = find_partly_adopted_network(d, &s, entry);
+		struct err e = { 0 };
+		int r = net ? complete_adopted_network(d, net, entry, &e) : 0;
+
+		if (net && (r < 0 || store_replace_network(net, &e) < 0))
+			fprintf(stderr, "cannot copy the settings of network %s from Docker: %s\n",
+				net->name, e.msg);
+	}
+}

@@ -1,0 +1,394 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * adopt - take over the networks and pools in netd's records; see adopt.h
+ *
+ * Needed for:	releases 2.0.0-1 to 2.0.0-3
+ * Until:	each of their networks has been taken over once
+ */
+#include "drivers/docker/compat/adopt.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "host/networks/docker-id-map.h"
+#include "host/networks/create.h"
+#include "host/networks/podman-mirror.h"
+#include "host/base/paths.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/file.h"
+#include "lib/base/json.h"
+#include "lib/base/memory.h"
+#include "lib/base/well-known-paths.h"
+#include "lib/cni/netd-client.h"
+#include "lib/docker/dockerd-client.h"
+#include "lib/network/validate.h"
+#include "drivers/docker/dockerd-store.h"
+#include "drivers/docker/driver.h"
+
+#define NETD_TIMEOUT_MS 5000
+#define LOCK_MS		25000	    /* dockerd waits 30 s for its driver */
+#define WAS_LINKED	"WasLinked" /* key in an entry: it was already taken over when fetched */
+
+static const char *const families[] = { "ipv4", "ipv6" };
+
+static void log_adoption_failure(const char *kind, const char *id, const struct err *e)
+{
+	fprintf(stderr, "cannot take over Docker's %s %.12s from netd: %s\n", kind, id, e->msg);
+}
+
+/* ---- describing a network ---------------------------------------------------- */
+
+static const json_t *find_network_ipam_pool(const json_t *records, const char *subnet)
+{
+	const json_t *pool;
+	const char *id;
+
+	json_object_foreach(json_object_get(records, "pools"), id, pool)
+		if (strcmp(json_text(pool, "net"), subnet) == 0)
+			return pool;
+
+	return NULL;
+}
+
+static const json_t *find_docker_ipam_config(const json_t *entry, const char *subnet)
+{
+	const json_t *config;
+	size_t i;
+
+	json_array_foreach(json_object_get(json_object_get(entry, "IPAM"), "Config"), i, config)
+		if (strcmp(json_text(config, "Subnet"), subnet) == 0)
+			return config;
+
+	return NULL;
+}
+
+static bool has_endpoint_with_ip(const json_t *records, const char *family, const char *ip)
+{
+	const json_t *endpoint;
+	const char *id;
+
+	json_object_foreach(json_object_get(records, "endpoints"), id, endpoint) {
+		const char *address = json_text(endpoint, family);
+
+		if (strcspn(address, "/") == strlen(ip) && strncmp(address, ip, strlen(ip)) == 0)
+			return true;
+	}
+
+	return false;
+}
+
+/*
+ * netd's addresses ("SUBNET ADDRESS") that are neither a gateway nor a container's come from
+ * --aux-address.
+ */
+static void add_aux_addresses(const json_t *records, const char *family, const json_t *subnet,
+			      struct network_request *n)
+{
+	const char *net = json_text(subnet, "net"), *key;
+	const json_t *unused;
+
+	json_object_foreach(json_object_get(records, "addresses"), key, unused) {
+		const char *ip = strchr(key, ' ');
+
+		if (ip && (size_t)(ip++ - key) == strlen(net) &&
+		    strncmp(key, net, strlen(net)) == 0 &&
+		    strcmp(ip, json_text(subnet, "gateway")) != 0 &&
+		    !has_endpoint_with_ip(records, family, ip))
+			network_pairs_add(&n->ipam.aux, ip, ip);
+	}
+}
+
+static void add_adopted_subnet(const json_t *records, const char *family, const json_t *subnet,
+			       const json_t *entry, struct network_request *n)
+{
+	const json_t *pool = find_network_ipam_pool(records, json_text(subnet, "net")), *ip;
+	const json_t *config = find_docker_ipam_config(entry, json_text(subnet, "net"));
+	const char *range = pool ? json_text(pool, "range") : json_text(config, "IPRange"), *name;
+	char text[IP_NET_STRLEN];
+	struct ip_net parsed;
+
+	strlist_add_csv(&n->ipam.subnets, json_text(subnet, "net"));
+	if (*json_text(subnet, "gateway"))
+		strlist_add_csv(&n->ipam.gateways, json_text(subnet, "gateway"));
+	if (ip_net_parse(range, &parsed) == 0) {
+		parsed.addr = ip_net_first(&parsed);
+		strlist_add_csv(&n->ipam.ranges, ip_net_str(&parsed, text));
+	}
+	/* Without a pool the addresses are chosen by Docker's own IPAM. */
+	n->net.from_top |= !pool;
+	if (!config)
+		add_aux_addresses(records, family, subnet, n);
+	json_object_foreach(json_object_get(config, "AuxiliaryAddresses"), name, ip)
+		if (json_string_length(ip) > 0)
+			network_pairs_set(&n->ipam.aux, name, json_string_value(ip));
+}
+
+/* @entry: dockerd's description of the network, or NULL */
+static void describe_legacy_network(const json_t *records, const json_t *record,
+				    const json_t *entry, struct network_request *n)
+{
+	const json_int_t mtu = json_integer_value(json_object_get(record, "mtu"));
+	AUTO_FREE char *mtu_text = xasprintf("%d", (int)mtu);
+	const json_t *value;
+	const char *key;
+
+	n->net.ipv4 = json_object_get(record, "ipv4");
+	n->net.ipv6 = json_object_get(record, "ipv6");
+	n->net.internal = json_is_true(json_object_get(record, "internal"));
+	n->names_default = n->force = n->is_in_use = true;
+	n->has_bridge = !json_is_true(json_object_get(record, "adopted"));
+	for (size_t i = 0; i < ARRAY_SIZE(families); i++)
+		if (json_object_get(record, families[i]))
+			add_adopted_subnet(records, families[i],
+					   json_object_get(record, families[i]), entry, n);
+	network_pairs_add(&n->net.options, "com.docker.network.bridge.name",
+			  json_text(record, "bridge"));
+	if (json_is_true(json_object_get(record, "ports")))
+		network_pairs_add(&n->net.options, "ports", "heddle");
+	if (mtu > 0)
+		network_pairs_add(&n->net.options, "mtu", mtu_text);
+	json_object_foreach(json_object_get(entry, "Labels"), key, value)
+		network_pairs_add(&n->net.labels, key, json_string_value(value) ?: "");
+}
+
+/* ---- one network --------------------------------------------------------------- */
+
+/* Also finds a network that an interrupted takeover created but did not link. */
+static const struct network *find_adopted_network(const struct driver *d, const struct store *s,
+						  const char *id, const json_t *record)
+{
+	AUTO_FREE char *linked = docker_ids_resolve_nowait(d->env, id);
+
+	if (linked || *json_text(record, "shared"))
+		return store_network_by_name(s, linked ?: json_text(record, "shared"));
+	for (size_t i = 0; i < s->n; i++)
+		if (strcmp(ownership_get_docker_id(&s->networks[i]), id) == 0)
+			return &s->networks[i];
+
+	return NULL;
+}
+
+/* The network gets its Docker name, unless that is unknown, invalid in heddle, or taken. */
+static int create_adopted_network(const struct driver *d, const struct store *s, const char *id,
+				  const json_t *records, const json_t *entry,
+				  struct network_request *n, struct err *e)
+{
+	const char *name = json_text(entry, "Name");
+	struct err why = { 0 };
+	int r;
+
+	n->net.name = network_check_name(name, NULL) == 0 &&
+				      !store_network_by_name_or_alias(s, name)
+			      ? xstrdup(name)
+			      : xasprintf("docker-%.12s", id);
+	n->creator = CREATOR_DOCKER;
+	n->docker_id = id;
+	describe_legacy_network(records, json_object_get(json_object_get(records, "networks"), id),
+				entry, n);
+	r = network_create_and_save(d->env, n, e);
+	if (r < 0)
+		return r;
+	if (network_check_overlap(&n->net, s, &why) < 0)
+		fprintf(stderr,
+			"Docker's network %s conflicts with another one (%s): remove one of them\n",
+			n->net.name, *why.details ? why.details : why.msg);
+	podman_mirror_add_network(d->env, &n->net);
+
+	return 0;
+}
+
+/*
+ * The ID link is written last: it lets the driver allocate addresses, so those in use must be
+ * reserved first.
+ */
+static int adopt_network(const struct driver *d, const char *id, const json_t *records,
+			 const json_t *entry, struct err *e)
+{
+	const json_t *record = json_object_get(json_object_get(records, "networks"), id), *endpoint;
+	const char *shared = json_text(record, "shared"), *endpoint_id;
+	AUTO_FREE char *linked = docker_ids_resolve_nowait(d->env, id);
+	AUTO(network_request_clear) struct network_request n = { .force = false };
+	AUTO(store_clear) struct store s = { 0 };
+	const struct network *net;
+	int r = store_load_skip_bridge_subnet(d->env, &s, e);
+
+	if (r < 0)
+		return r;
+	/* Docker has removed it since. */
+	if (!linked && json_is_true(json_object_get(entry, WAS_LINKED)))
+		return 0;
+	net = find_adopted_network(d, &s, id, record);
+	if (!net && !linked && !*shared) {
+		if ((r = create_adopted_network(d, &s, id, records, entry, &n, e)) < 0)
+			return r;
+		net = &n.net;
+	}
+	json_object_foreach(json_object_get(records, "endpoints"), endpoint_id, endpoint)
+		if (net && strcmp(json_text(endpoint, "network"), id) == 0 &&
+		    adopt_endpoint(d, net, endpoint_id, records, entry, e) < 0)
+			log_adoption_failure("endpoint", endpoint_id, e);
+	if (linked)
+		return 0;
+
+	return docker_ids_map_to_network(d->env, id, net ? net->name : shared,
+					 *shared && json_is_true(json_object_get(record, "ports")),
+					 e);
+}
+
+/* ---- all networks ---------------------------------------------------------------- */
+
+static void map_pool_ids_to_subnets(const struct driver *d, const json_t *records)
+{
+	struct err e = { 0 };
+	const json_t *pool;
+	const char *id;
+
+	json_object_foreach(json_object_get(records, "pools"), id, pool) {
+		AUTO_FREE char *subnet = xstrdup(json_text(pool, "net"));
+		char *slash = strchr(subnet, '/');
+
+		if (!slash)
+			continue;
+		*slash = '_';
+		if (docker_ids_map_to_network(d->env, id, subnet, false, &e) < 0)
+			log_adoption_failure("pool", id, &e);
+	}
+}
+
+/* Return: a descriptor; close() releases the lock. */
+static int lock_adoption(const struct driver *d, struct err *e)
+{
+	AUTO_FREE char *path = xasprintf("%s/adopt.lock", d->env->state_dir);
+	AUTO_FD int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+	const int r = fd < 0 ? -errno : file_lock(fd, LOCK_MS);
+
+	return r < 0 ? err_sys(e, -r, "lock %s", path) : MOVE_FD(fd);
+}
+
+/*
+ * @entries: {ID: dockerd's description}, fetched beforehand, as dockerd may be waiting for the
+ *   lock's holder
+ * @wanted: the ID in dockerd's request; NULL if @entries has all networks that exist
+ *
+ * netd's records outlive their networks.  So without dockerd's list, only the first pass takes over
+ * all of them.
+ */
+static void adopt_netd_docker_records(const struct driver *d, const json_t *records,
+				      const json_t *entries, const char *wanted)
+{
+	struct err e = { 0 };
+	AUTO_FD int lock = lock_adoption(d, &e);
+	AUTO_FREE char *done = docker_ids_resolve_nowait(d->env, DOCKER_IDS_ADOPTED);
+	const bool is_first = !done || strcmp(done, json_text(records, "number")) != 0;
+	const json_t *record;
+	const char *id;
+
+	if (lock < 0) {
+		fprintf(stderr, "cannot take over Docker's networks from netd: %s\n", e.msg);
+		return;
+	}
+	json_object_foreach(json_object_get(records, "networks"), id, record) {
+		const json_t *entry = json_object_get(entries, id);
+		const bool exists = wanted ? is_first || strcmp(id, wanted) == 0 : entry != NULL;
+
+		if (exists && adopt_network(d, id, records, entry, &e) < 0)
+			log_adoption_failure("network", id, &e);
+	}
+	if (!is_first)
+		return;
+	map_pool_ids_to_subnets(d, records);
+	(void)docker_ids_map_to_network(d->env, DOCKER_IDS_ADOPTED, json_text(records, "number"),
+					false, NULL);
+}
+
+/* Return: 1 with @ret, owned by the caller; 0 if this host has no netd; a negative errno. */
+static int fetch_netd_docker_records(const struct driver *d, json_t **ret)
+{
+	AUTO_FREE char *netd = xasprintf("%s/" NETD_DATA_SUBDIR, d->env->state_dir);
+	int r;
+
+	if (access(netd, F_OK) < 0)
+		return 0;
+	r = netd_call_idempotent(NULL, "docker.records", NULL, NETD_TIMEOUT_MS, ret, NULL);
+
+	return r < 0 ? r : 1;
+}
+
+/*
+ * Inspect a network and its containers: dockerd's list has no containers, and netd's records lack
+ * most of their namespaces.
+ *
+ * During a removal dockerd hides its entry before the driver deletes the ID link.  So the link is
+ * read first: an entry that exists afterwards, and had no link, has never been taken over.
+ *
+ * Return: NULL if the network is gone, or dockerd does not respond.
+ */
+static json_t *inspect_docker_network(const struct driver *d, const char *id, const json_t *records)
+{
+	AUTO_FREE char *what = xasprintf("/networks/%s", id),
+		       *linked = docker_ids_resolve_nowait(d->env, id);
+	json_t *entry = dockerd_get_json(d->dockerd, what), *container;
+	const char *key;
+
+	json_object_set_new(entry, WAS_LINKED, json_boolean(linked));
+	json_object_foreach(json_object_get(entry, "Containers"), key, container) {
+		AUTO_FREE char *inspect = xasprintf("/containers/%s/json", key);
+		AUTO_JSON json_t *details = NULL;
+
+		if (!json_object_get(json_object_get(records, "endpoints"),
+				     json_text(container, "EndpointID")))
+			continue;
+		details = dockerd_get_json(d->dockerd, inspect);
+		json_object_set(container, "SandboxKey",
+				json_object_get(json_object_get(details, "NetworkSettings"),
+						"SandboxKey"));
+	}
+
+	return entry;
+}
+
+bool adopt_all_docker_networks(const struct driver *d)
+{
+	AUTO_JSON json_t *records = NULL, *entries = json_object();
+	AUTO_JSON json_t *list = dockerd_get_json(d->dockerd, "/networks");
+	const int r = fetch_netd_docker_records(d, &records);
+	json_t *entry;
+	size_t i;
+
+	if (!json_is_array(list))
+		return false;
+	json_array_foreach(list, i, entry) {
+		const char *id = json_text(entry, "Id");
+
+		if (json_object_get(json_object_get(records, "networks"), id))
+			json_object_set_new(entries, id, inspect_docker_network(d, id, records));
+	}
+	if (r > 0)
+		adopt_netd_docker_records(d, records, entries, NULL);
+	adopt_complete_network_configs(d, list);
+
+	return r >= 0;
+}
+
+bool adopt_can_read_netd_records(const struct driver *d)
+{
+	AUTO_JSON json_t *records = NULL;
+
+	return fetch_netd_docker_records(d, &records) >= 0;
+}
+
+void adopt_networks_on_demand(const struct driver *d, const char *id)
+{
+	AUTO_JSON json_t *records = NULL, *entries = NULL;
+
+	if (fetch_netd_docker_records(d, &records) <= 0)
+		return;
+	if (json_object_size(json_object_get(records, "networks")) > 0)
+		entries = dockerd_store_read_networks();
+	adopt_netd_docker_records(d, records, entries, id);
+}

@@ -1,0 +1,578 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * default-route - the default routes of a container with a spare interface; see sandbox.h
+ *
+ * A route is only touched when its endpoint changes.  A VPN client in the container may have deleted
+ * the default route on purpose, and an unrelated event must not bring it back.
+ */
+#include <errno.h>
+#include <linux/netlink.h>
+#include <linux/rtnetlink.h>
+#include <string.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/ip-json.h"
+#include "lib/base/json.h"
+#include "lib/base/memory.h"
+#include "lib/docker/dockerd-client.h"
+#include "lib/interface/lan-reply-routing.h"
+#include "lib/kernel/addr.h"
+#include "lib/kernel/link.h"
+#include "lib/kernel/netns.h"
+#include "lib/kernel/nl.h"
+#include "lib/kernel/route.h"
+#include "drivers/docker/driver.h"
+#include "drivers/docker/sandbox.h"
+
+/*
+ * One above dockerd's metrics.  `docker network connect` to one of Docker's bridges adds a default
+ * route without a call to this driver, and fails if one with the same metric exists.
+ */
+#define METRIC4 1
+#define METRIC6 1025
+
+/* ---- Docker's order of endpoints ------------------------------------------ */
+
+/* dockerd does not pass gw-priority to drivers, so it is kept from the last `docker inspect`. */
+static void record_gateway_priorities(struct sandbox *s)
+{
+	const json_t *settings = json_object_get(s->container, "NetworkSettings"), *network;
+	json_t *all = json_object_get(s->state, "priorities");
+	const char *name;
+
+	if (!all)
+		json_object_set_new(s->state, "priorities", all = json_object());
+	/* Merged, not replaced: the response may predate an endpoint that is already known. */
+	json_object_foreach(json_object_get(settings, "Networks"), name, network)
+		json_object_set(all, json_text(network, "EndpointID"),
+				json_object_get(network, "GwPriority"));
+}
+
+static json_int_t get_gateway_priority(const struct sandbox *s, const char *endpoint_id)
+{
+	return json_integer_value(
+		json_object_get(json_object_get(s->state, "priorities"), endpoint_id));
+}
+
+/*
+ * dockerd's order: by priority, then dual-stack first, then by name.  An endpoint with published
+ * ports precedes a macvlan.
+ */
+static bool has_gateway_precedence(const struct sandbox *s, const struct docker_endpoint *a,
+				   const struct docker_endpoint *b)
+{
+	const json_int_t pa = get_gateway_priority(s, a->id), pb = get_gateway_priority(s, b->id);
+	const bool a_publishes = a->port_allocator != DOCKER_PORTS_NONE;
+	const bool b_publishes = b->port_allocator != DOCKER_PORTS_NONE;
+
+	if (pa != pb)
+		return pa > pb;
+	if (a_publishes != b_publishes)
+		return a_publishes;
+	if (a->n_gateways != b->n_gateways)
+		return a->n_gateways > b->n_gateways;
+
+	return strcmp(a->network, b->network) < 0;
+}
+
+/* The same order between an endpoint and another driver's, where ports do not count. */
+static bool precedes_foreign_network(const struct sandbox *s, const struct docker_endpoint *a,
+				     const struct sandbox_interface *b)
+{
+	const json_int_t pa = get_gateway_priority(s, a->id), pb = get_gateway_priority(s, b->id);
+	const size_t n_gateways = (size_t)ip_is_set(&b->gateway[0]) + ip_is_set(&b->gateway[1]);
+
+	if (pa != pb)
+		return pa > pb;
+	if (a->n_gateways != n_gateways)
+		return a->n_gateways > n_gateways;
+
+	return strcmp(a->network, b->network) < 0;
+}
+
+static bool is_default_route(const struct route *route)
+{
+	return route->dst.len == 0 && (route->table == 0 || route->table == RT_TABLE_MAIN);
+}
+
+static bool has_default_route(const struct route_list *routes,
+			      const struct docker_endpoint *endpoint)
+{
+	const struct ip_addr gateway = docker_endpoint_find_gateway(endpoint, AF_INET);
+
+	for (size_t i = 0; ip_is_set(&gateway) && i < routes->n; i++)
+		if (is_default_route(&routes->list[i]) && ip_equal(&routes->list[i].gw, &gateway))
+			return true;
+
+	return false;
+}
+
+static bool is_endpoint_link(const struct sandbox *s, const struct link *link)
+{
+	char mac[MAC_STRLEN];
+
+	for (size_t i = 0; i < s->endpoints.n; i++)
+		if (strcmp(s->endpoints.v[i]->mac, mac_str(link->mac, mac)) == 0)
+			return true;
+
+	return false;
+}
+
+/* Whether one of Docker's own bridges has the default route, so that dockerd publishes the ports. */
+static bool routes_via_docker_bridge(const struct sandbox *s, const struct route_list *routes)
+{
+	struct link link;
+
+	for (size_t i = 0; i < routes->n; i++)
+		if (is_default_route(&routes->list[i]) &&
+		    link_get_by_index(s->route, routes->list[i].index, &link, NULL) == 0 &&
+		    strcmp(link.kind, "veth") == 0 && !is_endpoint_link(s, &link))
+			return true;
+
+	return false;
+}
+
+const struct docker_endpoint *gateway_choose_port_endpoint(const struct sandbox *s,
+							   enum docker_port_allocator allocator)
+{
+	AUTO(route_list_clear) struct route_list routes = { 0 };
+	const struct docker_endpoint *first = NULL;
+
+	(void)route_list_all(s->route, AF_INET, &routes, NULL);
+	for (size_t i = 0; i < s->endpoints.n; i++) {
+		const struct docker_endpoint *endpoint = s->endpoints.v[i];
+
+		if (endpoint->port_allocator != allocator)
+			continue;
+		if (has_default_route(&routes, endpoint))
+			return endpoint;
+		if (!first || has_gateway_precedence(s, endpoint, first))
+			first = endpoint;
+	}
+
+	return first && first->is_bound && routes_via_docker_bridge(s, &routes) ? NULL : first;
+}
+
+/* ---- the spare interface -------------------------------------------------- */
+
+static bool expects_gwbridge_link(const struct sandbox *s)
+{
+	for (size_t i = 0; i < s->endpoints.n; i++)
+		if (s->endpoints.v[i]->port_allocator == DOCKER_PORTS_BY_DOCKERD ||
+		    s->endpoints.v[i]->lists_exposed_ports)
+			return true;
+
+	return false;
+}
+
+/*
+ * Return: the index of the container's veth whose peer is a port of docker_gwbridge, or 0.  @port:
+ * gets that peer.
+ */
+static int find_gwbridge_link(struct nl *inside, struct link *port, struct err *e)
+{
+	AUTO(link_list_clear) struct link_list links = { 0 };
+	AUTO(nl_closep) struct nl *host = NULL;
+	struct link bridge, peer;
+	int r;
+
+	if ((r = nl_open(NETLINK_ROUTE, &host, e)) < 0 ||
+	    (r = link_list_all(inside, &links, e)) < 0 ||
+	    (r = link_find(host, DOCKER_GWBRIDGE, &bridge, e)) <= 0)
+		return r;
+	for (size_t i = 0; i < links.n; i++) {
+		const struct link *link = &links.list[i];
+
+		if (link->peer_netns_id >= 0 &&
+		    link_get_by_index(host, link->peer, &peer, NULL) == 0 &&
+		    peer.master == bridge.index && peer.peer == link->index) {
+			*port = peer;
+			return link->index;
+		}
+	}
+
+	return 0;
+}
+
+/* Default routes are the last thing that dockerd adds to a namespace, IPv6 after IPv4. */
+static bool has_docker_default_route(struct nl *inside, uint8_t family)
+{
+	AUTO(route_list_clear) struct route_list routes = { 0 };
+
+	(void)route_list_all(inside, family, &routes, NULL);
+	for (size_t i = 0; i < routes.n; i++)
+		if (is_default_route(&routes.list[i]) &&
+		    routes.list[i].priority != (family == AF_INET ? METRIC4 : METRIC6))
+			return true;
+
+	return false;
+}
+
+int gateway_find_gwbridge_link(struct sandbox *s, struct err *e)
+{
+	AUTO(addr_list_clear) struct addr_list addrs = { 0 };
+	const bool has_route =
+		has_docker_default_route(s->route, AF_INET); /* read before the spare */
+	const json_t *known = json_object_get(s->state, "spare");
+	json_t *addresses;
+	bool has_ipv6 = false;
+	char text[IP_STRLEN];
+	struct link port = { 0 };
+	int r = expects_gwbridge_link(s) ? find_gwbridge_link(s->route, &port, e) : 0;
+
+	if (r < 0)
+		return r;
+	s->spare = r;
+	s->spare_port = (port.flags & IFF_UP) ? port.index : 0;
+	if (!s->spare) {
+		if (json_object_get(known, "ports"))
+			json_object_set(s->state, "released", json_object_get(known, "ports"));
+		json_object_del(s->state, "spare");
+		return has_route || json_object_get(s->state, "displaced") ||
+		       !expects_gwbridge_link(s);
+	}
+	json_object_del(s->state, "released");
+	if (json_integer_value(json_object_get(known, "index")) == s->spare)
+		return 1;
+	r = addr_list_all(s->route, s->spare, &addrs, e);
+	if (r < 0)
+		return r;
+	addresses = json_array();
+	for (size_t i = 0; i < addrs.n; i++) {
+		if (addrs.list[i].scope != RT_SCOPE_UNIVERSE)
+			continue;
+		has_ipv6 |= addrs.list[i].net.addr.family == AF_INET6;
+		json_array_append_new(addresses,
+				      json_string(ip_str(&addrs.list[i].net.addr, text)));
+	}
+	json_object_set_new(s->state, "spare",
+			    json_pack("{s:i, s:o}", "index", s->spare, "addresses", addresses));
+
+	return has_route && (!has_ipv6 || has_docker_default_route(s->route, AF_INET6));
+}
+
+/* A container with CAP_NET_ADMIN can set its own end up again, and would bypass its network's rules. */
+static int disable_gwbridge_port(int index, struct err *e)
+{
+	AUTO(nl_closep) struct nl *host = NULL;
+	const int r = nl_open(NETLINK_ROUTE, &host, e);
+
+	if (r < 0)
+		return r;
+	link_put_flags(host, index, 0, IFF_UP);
+
+	return nl_commit(host, e);
+}
+
+static bool has_ipv4_endpoint(const struct sandbox *s)
+{
+	for (size_t i = 0; i < s->endpoints.n; i++)
+		if (ip_is_set(&s->endpoints.v[i]->ipv4.addr))
+			return true;
+
+	return false;
+}
+
+static int remove_spare_default_routes(const struct sandbox *s, struct err *e)
+{
+	AUTO(route_list_clear) struct route_list routes = { 0 };
+	const int r = route_list_all(s->route, 0, &routes, e);
+
+	for (size_t i = 0; i < routes.n; i++)
+		if (routes.list[i].index == s->spare && is_default_route(&routes.list[i])) {
+			route_put_del(s->route, &routes.list[i]);
+			(void)nl_commit(s->route, NULL); /* dockerd may have been quicker */
+		}
+
+	return r;
+}
+
+int gateway_disable_gwbridge_link(struct sandbox *s, struct err *e)
+{
+	json_t *spare = json_object_get(s->state, "spare");
+	int r = s->spare_port ? disable_gwbridge_port(s->spare_port, e) : 0;
+
+	if (r < 0 || !spare || json_object_get(spare, "down"))
+		return r;
+	link_put_alias(s->route, s->spare, DOCKER_SPARE_ALIAS);
+	/*
+	 * dockerd sets the spare's IPv4 gateway again when an IPv6-only network joins, of any driver,
+	 * and fails if that has no route.  The host's end is down already.
+	 */
+	if (!has_ipv4_endpoint(s))
+		return (r = nl_commit(s->route, e)) < 0 ? r : remove_spare_default_routes(s, e);
+	link_put_flags(s->route, s->spare, 0, IFF_UP);
+	r = nl_commit(s->route, e);
+	if (r == 0)
+		json_object_set_new(spare, "down", json_true());
+
+	return r;
+}
+
+void gateway_prepare_spare_removal(const char *path)
+{
+	AUTO_FD int netns = netns_open(path, NULL);
+	AUTO(nl_closep) struct nl *inside = NULL;
+	struct link port;
+	int spare;
+
+	if (netns < 0 || netns_nl_open(netns, NETLINK_ROUTE, &inside, NULL) < 0 ||
+	    (spare = find_gwbridge_link(inside, &port, NULL)) <= 0)
+		return;
+	link_put_flags(inside, spare, IFF_UP, IFF_UP);
+	(void)nl_commit(inside, NULL);
+}
+
+bool gateway_has_lost_spare_to_lan(const struct sandbox *s)
+{
+	AUTO(route_list_clear) struct route_list routes = { 0 };
+	AUTO(link_list_clear) struct link_list links = { 0 };
+	bool has_lan = false;
+
+	if (s->spare || !expects_gwbridge_link(s) || link_list_all(s->route, &links, NULL) < 0)
+		return false;
+	for (size_t i = 0; i < links.n; i++)
+		has_lan |= iface_is_on_lan(&links.list[i]) && !is_endpoint_link(s, &links.list[i]);
+
+	return has_lan && route_list_all(s->route, 0, &routes, NULL) == 0 &&
+	       !routes_via_docker_bridge(s, &routes);
+}
+
+bool gateway_restore_gwbridge_link(const struct sandbox *s)
+{
+	AUTO_FD int netns = expects_gwbridge_link(s) ? -1 : netns_open(s->path, NULL);
+	AUTO(nl_closep) struct nl *inside = NULL, *host = NULL;
+	AUTO(addr_list_clear) struct addr_list addrs = { 0 };
+	struct route route = { .dst.addr.family = AF_INET, .scope = -1 };
+	struct link spare, port;
+
+	if (netns < 0 || netns_nl_open(netns, NETLINK_ROUTE, &inside, NULL) < 0 ||
+	    (route.index = find_gwbridge_link(inside, &port, NULL)) <= 0 ||
+	    link_get_by_index(inside, route.index, &spare, NULL) < 0 ||
+	    strcmp(spare.alias, DOCKER_SPARE_ALIAS) != 0 ||
+	    nl_open(NETLINK_ROUTE, &host, NULL) < 0 ||
+	    addr_list_all(host, port.master, &addrs, NULL) < 0)
+		return false;
+	for (size_t i = addrs.n; i-- > 0;)
+		if (addrs.list[i].net.addr.family == AF_INET)
+			route.gw = addrs.list[i].net.addr;
+	link_put_flags(host, port.index, IFF_UP, IFF_UP);
+	(void)nl_commit(host, NULL);
+	link_put_alias(inside, spare.index, "");
+	link_put_flags(inside, spare.index, IFF_UP, IFF_UP);
+	route_put_add(inside, &route);
+	(void)nl_commit(inside, NULL);
+
+	return true;
+}
+
+/*
+ * dockerd removes the spare with the last network that needs it.  It moves the interface to the host
+ * and deletes it there, and waits for several RCU grace periods.  It skips both if the spare is gone.
+ */
+void gateway_delete_last_gwbridge_link(const struct sandbox *s)
+{
+	AUTO_JSON json_t *state = json_load_file(s->state_file, 0, NULL);
+	const json_t *spare = json_object_get(state, "spare");
+	AUTO(link_list_clear) struct link_list links = { 0 };
+	AUTO(nl_closep) struct nl *inside = NULL, *host = NULL;
+	AUTO_FD int netns = spare ? netns_open(s->path, NULL) : -1;
+	struct link port;
+
+	if (netns < 0 || netns_nl_open(netns, NETLINK_ROUTE, &inside, NULL) < 0 ||
+	    link_list_all(inside, &links, NULL) < 0 || find_gwbridge_link(inside, &port, NULL) <= 0)
+		return;
+	for (size_t i = 0; i < links.n; i++) {
+		const struct link *link = &links.list[i];
+
+		if (link->flags & IFF_UP && !(link->flags & IFF_LOOPBACK) &&
+		    strcmp(link->alias, DOCKER_SPARE_ALIAS) != 0)
+			return; /* another driver's network may still need docker_gwbridge */
+	}
+	if (nl_open(NETLINK_ROUTE, &host, NULL) == 0)
+		(void)link_del_async(host, port.index, NULL);
+}
+
+/* ---- default routes ------------------------------------------------------- */
+
+static const char *get_route_key(uint8_t family)
+{
+	return family == AF_INET ? "route4" : "route6";
+}
+
+/*
+ * A network with a gateway has made dockerd remove the spare.  The default route that heddle has set
+ * stays with @first, unless Docker's own bridge would lose it to that network.
+ */
+static bool keeps_default_route(const struct sandbox *s, const struct docker_endpoint *first,
+				uint8_t family)
+{
+	AUTO(route_list_clear) struct route_list routes = { 0 };
+
+	if (!json_object_get(s->state, get_route_key(family)) ||
+	    route_list_all(s->route, 0, &routes, NULL) < 0 || routes_via_docker_bridge(s, &routes))
+		return false;
+	for (size_t i = 0; i < s->n_interfaces; i++) {
+		const struct sandbox_interface *other = &s->interfaces[i];
+
+		if (ip_is_set(&other->gateway[family == AF_INET6]) &&
+		    (other->endpoint ? other->endpoint->gateway == DOCKER_GATEWAY_RETURNED
+				     : !precedes_foreign_network(s, first, other)))
+			return false;
+	}
+
+	return true;
+}
+
+/* Return: NULL if dockerd's choice holds, which it does only without a spare. */
+static const struct docker_endpoint *choose_default_gateway(const struct sandbox *s, uint8_t family)
+{
+	const struct docker_endpoint *first = NULL;
+
+	for (size_t i = 0; i < s->endpoints.n; i++) {
+		const struct docker_endpoint *endpoint = s->endpoints.v[i];
+
+		if (endpoint->sets_default_route &&
+		    docker_endpoint_find_gateway(endpoint, family).family &&
+		    (!first || has_gateway_precedence(s, endpoint, first)))
+			first = endpoint;
+	}
+	if (first && !s->spare && expects_gwbridge_link(s) &&
+	    !keeps_default_route(s, first, family))
+		return NULL;
+
+	return first;
+}
+
+/* Whether @endpoint should have the default route that dockerd gives another driver's LAN network. */
+static bool precedes_foreign_lans(const struct sandbox *s, const struct docker_endpoint *endpoint,
+				  uint8_t family)
+{
+	bool has_lan = false;
+
+	for (size_t i = 0; i < s->n_interfaces; i++) {
+		const struct sandbox_interface *other = &s->interfaces[i];
+
+		if (other->endpoint || !other->is_lan ||
+		    !ip_is_set(&other->gateway[family == AF_INET6]))
+			continue;
+		if (!precedes_foreign_network(s, endpoint, other))
+			return false;
+		has_lan = true;
+	}
+
+	return has_lan && expects_gwbridge_link(s);
+}
+
+/* dockerd's route has the lower metric.  It is noted, because dockerd will not add it again. */
+static void displace_foreign_route(struct sandbox *s, uint8_t family)
+{
+	for (size_t i = 0; i < s->n_interfaces; i++) {
+		const struct sandbox_interface *other = &s->interfaces[i];
+		const struct route route = { .dst.addr.family = family,
+					     .gw = other->gateway[family == AF_INET6],
+					     .index = other->index,
+					     .scope = -1 };
+
+		if (other->endpoint || !other->is_lan || !ip_is_set(&route.gw))
+			continue;
+		route_put_del(s->route, &route);
+		if (nl_commit(s->route, NULL) < 0)
+			continue;
+		if (!json_object_get(s->state, "displaced"))
+			json_object_set_new(s->state, "displaced", json_object());
+		ip_json_set(json_object_get(s->state, "displaced"), get_route_key(family),
+			    &route.gw);
+	}
+}
+
+static void restore_displaced_route(struct sandbox *s, uint8_t family)
+{
+	json_t *displaced = json_object_get(s->state, "displaced");
+	struct route route = { .dst.addr.family = family, .scope = -1, .only = true };
+
+	if (ip_parse(json_text(displaced, get_route_key(family)), &route.gw) < 0)
+		return;
+	route_put_add(s->route, &route);
+	(void)nl_commit(s->route, NULL); /* its network may have left, or another one taken over */
+	json_object_del(displaced, get_route_key(family));
+	if (json_object_size(displaced) == 0)
+		json_object_del(s->state, "displaced");
+}
+
+void gateway_restore_displaced_routes(struct sandbox *s)
+{
+	restore_displaced_route(s, AF_INET);
+	restore_displaced_route(s, AF_INET6);
+}
+
+/* Replies to clients of a published port must not leave by dockerd's route on a macvlan. */
+static void remove_interim_default_routes(struct sandbox *s, uint8_t family)
+{
+	for (size_t i = 0; i < s->endpoints.n; i++) {
+		const struct docker_endpoint *endpoint = s->endpoints.v[i];
+		const struct route route = { .dst.addr.family = family,
+					     .gw = docker_endpoint_find_gateway(endpoint, family),
+					     .scope = -1 };
+
+		if (!ip_is_set(&route.gw) || !sandbox_has_interim_gateway(endpoint))
+			continue;
+		route_put_del(s->route, &route);
+		(void)nl_commit(s->route, NULL); /* an earlier pass may have done so */
+	}
+}
+
+static int reconcile_default_route(struct sandbox *s, enum sandbox_stage stage, uint8_t family,
+				   struct err *e)
+{
+	const char *key = get_route_key(family);
+	const json_t *had = json_object_get(s->state, key);
+	const struct docker_endpoint *endpoint = choose_default_gateway(s, family);
+	struct route route = { .dst.addr.family = family,
+			       .priority = family == AF_INET ? METRIC4 : METRIC6,
+			       .scope = -1 };
+	char text[IP_STRLEN];
+	int r;
+
+	if (endpoint && endpoint->port_allocator != DOCKER_PORTS_NONE)
+		remove_interim_default_routes(s, family);
+	/* An upgrade does not move the route of a running container. */
+	if (!endpoint || !precedes_foreign_lans(s, endpoint, family))
+		restore_displaced_route(s, family);
+	else if (stage != SANDBOX_RESTORED)
+		displace_foreign_route(s, family);
+	/* dockerd has set an interim gateway's route, which stays until another one replaces it. */
+	if (strcmp(json_text(had, "endpoint"), endpoint ? endpoint->id : "") == 0 ||
+	    (!had && endpoint && sandbox_has_interim_gateway(endpoint)))
+		return 0;
+	if (ip_parse(json_text(had, "gateway"), &route.gw) == 0) {
+		route_put_del(s->route, &route);
+		(void)nl_commit(s->route, NULL); /* it may have vanished with its interface */
+	}
+	json_object_del(s->state, key);
+	if (!endpoint)
+		return 0;
+	route.gw = docker_endpoint_find_gateway(endpoint, family);
+	r = route_ensure(s->route, &route, e);
+	if (r == 0)
+		json_object_set_new(s->state, key,
+				    json_pack("{s:s, s:s}", "endpoint", endpoint->id, "gateway",
+					      ip_str(&route.gw, text)));
+
+	return r;
+}
+
+int gateway_set_default_routes(struct sandbox *s, enum sandbox_stage stage, struct err *e)
+{
+	int r;
+
+	record_gateway_priorities(s);
+	r = reconcile_default_route(s, stage, AF_INET, e);
+	if (r < 0)
+		return r;
+	r = reconcile_default_route(s, stage, AF_INET6, e);
+
+	/* Up to Docker 27 a container that disables IPv6 still gets an IPv6 address. */
+	return r == -EHOSTUNREACH || r == -EACCES ? 0 : r;
+}

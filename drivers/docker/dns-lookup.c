@@ -1,0 +1,647 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * dns-lookup - resolve DNS queries in the names of one container's networks; see resolver.h
+ *
+ * The files are checked for changes on each query.  inotify would avoid that, but allows root only
+ * 128 instances by default, and there is one resolver per container.
+ */
+#include <fcntl.h>
+#include <jansson.h>
+#include <net/if.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/clock.h"
+#include "lib/base/file-broker.h"
+#include "lib/base/file.h"
+#include "lib/base/json.h"
+#include "lib/base/memory.h"
+#include "lib/names/responder.h"
+#include "lib/names/dns-policy.h"
+#include "lib/names/dns-wire.h"
+#include "lib/names/host-names.h"
+#include "drivers/docker/network-order.h"
+#include "drivers/docker/resolver.h"
+
+#define ORDER_WAIT_MS	 1000 /* after a Join; at boot dockerd's API takes much longer */
+#define ALIAS_WAIT_MS	 4000 /* likewise; a libc waits five seconds for a response */
+#define ORDER_POLL_MS	 2
+#define DOCKER_ID_DIGITS 64
+#define STATE_MAX	 (16U << 20) /* bytes */
+
+/* A JSON file that is only ever replaced as a whole. */
+struct cached_file {
+	char *path;
+	json_t *doc;
+	int fd;		   /* of @doc; a replaced file has no links left */
+	int64_t loaded_at; /* ms */
+};
+
+struct lookup {
+	const char *dir;
+	int host; /* any socket of the host's namespace, for SIOCGIFINDEX */
+	struct cached_file state, order;
+	struct dns_zone *nets;
+	int *files; /* of @nets, kept open so that a replacement gets another inode number */
+	size_t n;
+	unsigned int rotation[ANSWER_ROTATIONS];
+};
+
+struct lookup *dns_lookup_create(const char *state_file)
+{
+	struct lookup *l = xcalloc(1, sizeof(*l));
+	int pair[2];
+
+	l->state = (struct cached_file){ .path = xstrdup(state_file), .fd = -1 };
+	l->order = (struct cached_file){ .path = xasprintf("%s" NETWORK_ORDER_SUFFIX, state_file),
+					 .fd = -1 };
+	l->dir = zone_dir();
+	/* Unlike any other socket, an end of a pair cannot be connected to the host's servers. */
+	l->host = socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) < 0 ? -1 : pair[0];
+	if (l->host >= 0)
+		close(pair[1]);
+
+	return l;
+}
+
+static void unload_dns_zone(struct lookup *l, size_t i)
+{
+	zone_clear(&l->nets[i]);
+	cleanup_fd(&l->files[i]);
+	l->n--;
+	l->nets[i] = l->nets[l->n];
+	l->files[i] = l->files[l->n];
+}
+
+void dns_lookup_flush_zones(struct lookup *l)
+{
+	while (l->n > 0)
+		unload_dns_zone(l, 0);
+	network_order_flush_index();
+}
+
+static bool is_dns_zone_current(struct lookup *l, size_t i)
+{
+	struct stat st;
+
+	return fstat(l->files[i], &st) == 0 && st.st_nlink > 0 && st.st_ino == l->nets[i].ino &&
+	       ((size_t)st.st_size == l->nets[i].len ||
+		zone_read_changes(l->dir, &l->nets[i]) == 0);
+}
+
+static void load_dns_zone(struct lookup *l, const char *name)
+{
+	AUTO_FREE char *path = NULL;
+	AUTO_FD int fd = -1;
+
+	for (size_t i = 0; i < l->n; i++)
+		if (strcmp(l->nets[i].name, name) == 0)
+			return;
+	l->nets = xreallocarray(l->nets, l->n + 1, sizeof(*l->nets));
+	l->files = xreallocarray(l->files, l->n + 1, sizeof(*l->files));
+	path = xasprintf("%s/%s", l->dir, name);
+	fd = file_broker_open(path, O_RDONLY);
+	if (fd >= 0 && zone_read(l->dir, name, &l->nets[l->n], NULL) == 0)
+		l->files[l->n++] = MOVE_FD(fd);
+}
+
+/* An attachment exists as long as its interface on the host does. */
+static bool is_attachment_alive(const struct zone_entry *entry, void *data)
+{
+	const struct lookup *l = data;
+	struct ifreq request = { .ifr_ifindex = 0 };
+
+	snprintf(request.ifr_name, sizeof(request.ifr_name), "%s", entry->link);
+
+	return ioctl(l->host, SIOCGIFINDEX, &request) == 0;
+}
+
+/* Return: borrowed; NULL if there is none. */
+static const json_t *reload_cached_file(struct cached_file *f)
+{
+	AUTO_FREE char *text = NULL;
+	struct stat st;
+	size_t len;
+
+	if (f->doc && fstat(f->fd, &st) == 0 && st.st_nlink > 0)
+		return f->doc;
+	json_decref(f->doc);
+	cleanup_fd(&f->fd);
+	f->fd = file_broker_open(f->path, O_RDONLY);
+	f->doc = f->fd >= 0 && file_read(f->fd, STATE_MAX, &text, &len) == 0
+			 ? json_loadb(text, len, 0, NULL)
+			 : NULL;
+	f->loaded_at = clock_ms();
+
+	return f->doc;
+}
+
+/* Load the container's networks.  Return: its addresses by network, owned by the caller. */
+static json_t *reload_dns_zones(struct lookup *l)
+{
+	json_t *wanted = json_object_get(reload_cached_file(&l->state), "names"), *address;
+	const char *name;
+
+	for (size_t i = l->n; i-- > 0;)
+		if (!json_object_get(wanted, l->nets[i].name) || !is_dns_zone_current(l, i))
+			unload_dns_zone(l, i);
+	json_object_foreach(wanted, name, address)
+		load_dns_zone(l, name);
+
+	return json_incref(wanted);
+}
+
+/* Return: whether @asker was set to the container's attachment to @net. */
+static bool find_client_attachment(struct lookup *l, const struct dns_zone *net,
+				   const json_t *address, struct dns_client *asker)
+{
+	const struct zone_entry *entry;
+	struct ip_net ip;
+	size_t at = 0;
+
+	if (!json_is_string(address) || ip_net_parse(json_string_value(address), &ip) < 0)
+		return false;
+	while ((entry = zone_find_entry(net, NAMES_IP, &ip.addr, &at)))
+		if (strcmp(entry->device, "-") != 0 && is_attachment_alive(entry, l)) {
+			asker->ip = ip.addr;
+			asker->device = entry->device;
+			return true;
+		}
+
+	return false;
+}
+
+static bool is_in_domain(const char *name, const char *domain)
+{
+	const size_t len = strlen(name), end = strlen(domain);
+
+	return end > 0 && len > end && name[len - end - 1] == '.' &&
+	       strcmp(name + len - end, domain) == 0;
+}
+
+/* ---- Docker's order ------------------------------------------------------- */
+
+/* Return: the position of @zone among the container's networks; SIZE_MAX if it is not known yet. */
+static size_t find_zone_position(const struct lookup *l, const char *zone)
+{
+	const json_t *network;
+	size_t i;
+
+	json_array_foreach(json_object_get(l->order.doc, "networks"), i, network)
+		if (strcmp(json_text(network, "zone"), zone) == 0)
+			return i;
+
+	return SIZE_MAX;
+}
+
+struct ranked_zone {
+	const struct dns_zone *net;
+	size_t position;
+};
+
+static int compare_ranked_zones(const void *one, const void *other)
+{
+	const struct ranked_zone *a = one, *b = other;
+
+	if (a->position != b->position)
+		return a->position < b->position ? -1 : 1;
+
+	return strcmp(a->net->name, b->net->name);
+}
+
+/* @ret: @l->n items.  Return: whether all positions are known. */
+static bool rank_dns_zones(struct lookup *l, struct ranked_zone *ret)
+{
+	(void)reload_cached_file(&l->order);
+	for (size_t i = 0; i < l->n; i++)
+		ret[i] =
+			(struct ranked_zone){ &l->nets[i], find_zone_position(l, l->nets[i].name) };
+	qsort(ret, l->n, sizeof(*ret), compare_ranked_zones);
+
+	return l->n == 0 || ret[l->n - 1].position != SIZE_MAX;
+}
+
+static bool is_on_dockers_own_network(const char *name)
+{
+	AUTO_JSON json_t *networks = network_order_find_name(name);
+	const json_t *zone;
+	const char *id;
+
+	json_object_foreach(networks, id, zone)
+		if (json_is_null(zone))
+			return true;
+
+	return false;
+}
+
+/*
+ * A container runs before `docker inspect` responds, and its first query is often for its database.
+ * Return: whether @zones have been ranked again.
+ */
+static bool wait_for_network_order(struct lookup *l, const char *name, struct ranked_zone *zones)
+{
+	const int64_t end = l->state.loaded_at + ORDER_WAIT_MS;
+
+	if (clock_ms() >= end || (l->n == 1 && !is_on_dockers_own_network(name)))
+		return false;
+	while (!rank_dns_zones(l, zones) && clock_ms() < end)
+		(void)poll(NULL, 0, ORDER_POLL_MS);
+
+	return true;
+}
+
+/*
+ * Whether Docker's resolver may know names on @network that heddle does not.  A Docker container has
+ * only one name in a zone until `docker inspect` has added its short ID and aliases.  After a reboot
+ * that happens for all containers at once, in any order.
+ */
+static bool may_lack_dockers_names(const struct lookup *l, const json_t *network)
+{
+	const struct dns_zone *net = NULL;
+
+	for (size_t i = 0; i < l->n && !net; i++)
+		if (strcmp(l->nets[i].name, json_text(network, "zone")) == 0)
+			net = &l->nets[i];
+	for (size_t i = 0; net && i < net->n; i++) {
+		const struct zone_entry *entry = &net->entries[i];
+
+		if (entry->key && entry->names[0] && !entry->names[1] &&
+		    strlen(entry->container) == DOCKER_ID_DIGITS)
+			return true;
+	}
+
+	return !net;
+}
+
+static void add_preceding_subnets(struct lookup_verdict *v, const json_t *network)
+{
+	const json_t *address;
+	size_t i;
+
+	json_array_foreach(json_object_get(network, "addresses"), i, address) {
+		v->subnets = xreallocarray(v->subnets, v->n_subnets + 1, sizeof(*v->subnets));
+		if (ip_net_parse(json_string_value(address) ?: "", &v->subnets[v->n_subnets]) == 0)
+			v->n_subnets++;
+	}
+}
+
+/*
+ * Docker's resolver is asked even if only the network at @position is known to have the name: the
+ * names of Docker's own networks are saved by the watcher, which may lag.
+ */
+static struct lookup_verdict check_preceding_networks(const struct lookup *l,
+						      const struct dns_query *q, size_t position)
+{
+	const json_t *networks = json_object_get(l->order.doc, "networks"), *network;
+	struct lookup_verdict v = { .result = LOOKUP_FOUND, .query = *q };
+	AUTO_JSON json_t *found = NULL;
+	size_t i;
+
+	json_array_foreach(networks, i, network)
+		if (i < position && may_lack_dockers_names(l, network))
+			add_preceding_subnets(&v, network);
+	if (v.n_subnets == 0)
+		return v;
+	found = network_order_find_name(q->name);
+	json_array_foreach(networks, i, network) {
+		if (!json_object_get(found, json_text(network, "id")))
+			continue;
+		v.result = LOOKUP_CONTESTED;
+		v.is_preceded |= i < position;
+	}
+
+	return v;
+}
+
+/* The alias of a link precedes the names of all networks, while the linked container runs. */
+static struct lookup_verdict check_link_aliases(const struct lookup *l, const struct dns_query *q)
+{
+	struct lookup_verdict v = { .result = LOOKUP_CONTESTED, .query = *q, .is_preceded = true };
+	const json_t *network;
+	size_t i;
+
+	json_array_foreach(json_object_get(l->order.doc, "networks"), i, network) {
+		const char *linked = json_text(json_object_get(network, "links"), q->name);
+		AUTO_JSON json_t *found = *linked ? network_order_find_name(linked) : NULL;
+
+		if (json_object_get(found, json_text(network, "id")))
+			add_preceding_subnets(&v, network);
+	}
+
+	return v;
+}
+
+/* Whether Docker's resolver has @name on one of the container's zones, and so will not forward it. */
+static bool is_known_to_docker(const struct lookup *l, const char *name)
+{
+	AUTO_JSON json_t *networks = network_order_find_name(name);
+	const json_t *zone;
+	const char *id;
+
+	json_object_foreach(networks, id, zone)
+		for (size_t i = 0; i < l->n; i++)
+			if (strcmp(json_string_value(zone) ?: "", l->nets[i].name) == 0)
+				return true;
+
+	return false;
+}
+
+/* heddle has found @q's name on the network at @position.  Decide whether to ask Docker too. */
+static struct lookup_verdict judge_found_name(const struct lookup *l, const struct dns_query *q,
+					      size_t position)
+{
+	struct lookup_verdict v = check_link_aliases(l, q);
+
+	if (v.n_subnets > 0)
+		return v;
+	lookup_verdict_clear(&v);
+	if (position != SIZE_MAX)
+		return check_preceding_networks(l, q, position);
+	/* After a reboot, another stack's names may be saved before this container's order. */
+	v.result = is_known_to_docker(l, q->name) ? LOOKUP_FALLBACK : LOOKUP_FOUND;
+
+	return v;
+}
+
+void lookup_verdict_clear(struct lookup_verdict *v)
+{
+	free(v->subnets);
+	*v = (struct lookup_verdict){ 0 };
+}
+
+bool lookup_verdict_prefers_docker(const struct lookup_verdict *v, const uint8_t *response,
+				   size_t len)
+{
+	struct ip_addr ip;
+	int r;
+
+	if (len < DNS_HEADER)
+		return false;
+	if (v->result != LOOKUP_CONTESTED)
+		return v->result == LOOKUP_UNKNOWN || dns_rcode(response) == DNS_OK;
+	r = dns_parse_first_address(response, len, &v->query, &ip);
+	for (size_t i = 0; r > 0 && i < v->n_subnets; i++)
+		if (ip_net_contains(&v->subnets[i], &ip))
+			return true;
+
+	/* The preceding network lacks this address family; a later one must not fill in. */
+	return r == 0 && v->is_preceded;
+}
+
+/* ---- queries -------------------------------------------------------------- */
+
+struct request {
+	const uint8_t *packet;
+	size_t len;
+	struct dns_query q;
+	bool by_tcp;
+	const json_t *addresses; /* the container's, by network */
+	uint8_t *response;
+	size_t *response_len;
+};
+
+/* Addresses come from @net alone.  Whether other types are forwarded depends on all networks. */
+static enum dns_action respond_from_zone(struct lookup *l, const struct dns_zone *net,
+					 const struct request *rq)
+{
+	const bool wants_addresses = rq->q.type == DNS_A || rq->q.type == DNS_AAAA ||
+				     rq->q.type == DNS_ANY;
+	const struct dns_zone_view view = { .nets = wants_addresses ? net : l->nets,
+					    .n = wants_addresses ? 1 : l->n,
+					    .is_alive = is_attachment_alive,
+					    .data = l,
+					    .rotation = l->rotation };
+	struct dns_client asker = { .by_tcp = rq->by_tcp };
+
+	if (!find_client_attachment(l, net, json_object_get(rq->addresses, net->name), &asker))
+		return DNS_DROP;
+
+	return dns_respond(&view, &asker, rq->packet, rq->len, rq->response, rq->response_len);
+}
+
+/*
+ * A name that an internal network refuses may exist on one of Docker's networks.  @ret_position: of
+ * the network that has the name; unchanged if none has it
+ */
+static enum lookup_result search_dns_zones(struct lookup *l, const struct ranked_zone *zones,
+					   const struct request *rq, size_t *ret_position)
+{
+	const struct dns_zone *with_fallback = NULL;
+	bool is_ours = host_names_is_in_domain(rq->q.name);
+	struct dns_response resp;
+
+	for (size_t i = 0; i < l->n; i++) {
+		const enum dns_action kind = respond_from_zone(l, zones[i].net, rq);
+
+		if (kind == DNS_FORWARD_WITH_FALLBACK && !with_fallback)
+			with_fallback = zones[i].net;
+		if (kind == DNS_RESPOND && dns_rcode(rq->response) == DNS_OK) {
+			*ret_position = zones[i].position;
+			/* Access lists of databases rely on Docker's reverse names, NAME.NETWORK. */
+			return rq->q.type == DNS_PTR ? LOOKUP_FALLBACK : LOOKUP_FOUND;
+		}
+		is_ours |= kind == DNS_RESPOND && is_in_domain(rq->q.name, zones[i].net->domain);
+	}
+	if (with_fallback && respond_from_zone(l, with_fallback, rq) == DNS_FORWARD_WITH_FALLBACK)
+		return LOOKUP_FALLBACK;
+	if (!is_ours)
+		return LOOKUP_UNKNOWN;
+	dns_response_begin(&resp, rq->response, DNS_UDP_SIZE, rq->packet, &rq->q, DNS_NXDOMAIN);
+	*rq->response_len = dns_response_finish(&resp);
+
+	return LOOKUP_FOUND;
+}
+
+static struct lookup_verdict look_up_name(struct lookup *l, const struct request *rq)
+{
+	AUTO_FREE struct ranked_zone *zones = xcalloc(l->n + 1, sizeof(*zones));
+	const bool is_ranked = rank_dns_zones(l, zones);
+	size_t position = 0;
+	enum lookup_result result = search_dns_zones(l, zones, rq, &position);
+
+	if (result != LOOKUP_FOUND || (rq->q.type != DNS_A && rq->q.type != DNS_AAAA))
+		return (struct lookup_verdict){ .result = result };
+	if (!is_ranked && wait_for_network_order(l, rq->q.name, zones) &&
+	    (result = search_dns_zones(l, zones, rq, &position)) != LOOKUP_FOUND)
+		return (struct lookup_verdict){ .result = result };
+	/* Docker's resolver would forward the name. */
+	if (host_names_is_in_domain(rq->q.name))
+		return (struct lookup_verdict){ .result = LOOKUP_FOUND };
+
+	return judge_found_name(l, &rq->q, position);
+}
+
+/* ---- the upstream server -------------------------------------------------- */
+
+static struct docker_dns_view get_policy_view(const struct lookup *l)
+{
+	return (struct docker_dns_view){ l->state.doc, l->order.doc, l->nets, l->n };
+}
+
+/* Whether @q asks for the address of a container or link that only Docker's resolver knows. */
+static bool is_query_for_docker(const struct lookup *l, const struct dns_query *q)
+{
+	AUTO_JSON json_t *found = NULL;
+	const json_t *network;
+	size_t i;
+
+	if (q->type != DNS_A && q->type != DNS_AAAA)
+		return false;
+	found = network_order_find_name(q->name);
+	json_array_foreach(json_object_get(l->order.doc, "networks"), i, network)
+		if (json_object_get(found, json_text(network, "id")) ||
+		    json_object_get(json_object_get(network, "links"), q->name))
+			return true;
+
+	return false;
+}
+
+/* The container has a route to heddle-names in IPv6 only on a network without IPv4. */
+static struct ip_addr choose_names_server(json_t *addresses)
+{
+	const char *server = NAMES_ADDRESS6, *network;
+	const json_t *address;
+	struct ip_addr ip;
+
+	json_object_foreach(addresses, network, address)
+		if (!strchr(json_string_value(address) ?: ":", ':'))
+			server = NAMES_ADDRESS;
+	(void)ip_parse(server, &ip);
+
+	return ip;
+}
+
+/* A new container that looks closed may turn out to have one of Docker's networks too. */
+static bool is_container_closed(struct lookup *l)
+{
+	struct docker_dns_view view = get_policy_view(l);
+
+	if (!docker_dns_is_closed(&view))
+		return false;
+	while (!reload_cached_file(&l->order) && clock_ms() < l->state.loaded_at + ORDER_WAIT_MS)
+		(void)poll(NULL, 0, ORDER_POLL_MS);
+	view = get_policy_view(l);
+
+	return docker_dns_is_closed(&view);
+}
+
+/* Change a verdict that asks Docker's resolver, if the container's networks do not allow that. */
+static void apply_forward_policy(struct lookup *l, const struct request *rq,
+				 struct lookup_verdict *v)
+{
+	const bool is_closed = is_container_closed(l);
+	const struct docker_dns_view view = get_policy_view(l);
+	const enum docker_dns_upstream upstream = docker_dns_choose_upstream(&view, rq->q.name);
+	struct dns_response resp;
+
+	if (upstream == DOCKER_DNS_DOCKER)
+		return;
+	/* Docker's resolver has the name, or the reverse name of a container. */
+	if (!is_closed && (v->result == LOOKUP_CONTESTED || is_query_for_docker(l, &rq->q) ||
+			   (v->result == LOOKUP_FALLBACK && rq->q.type == DNS_PTR)))
+		return;
+	if (v->result != LOOKUP_UNKNOWN && is_closed) {
+		v->result = LOOKUP_FOUND;
+	} else if (upstream == DOCKER_DNS_HEDDLE_NAMES) {
+		v->names_server = choose_names_server(json_object_get(l->state.doc, "names"));
+	} else {
+		dns_response_begin(&resp, rq->response, DNS_UDP_SIZE, rq->packet, &rq->q,
+				   DNS_NXDOMAIN);
+		*rq->response_len = dns_response_finish(&resp);
+		v->result = LOOKUP_FOUND;
+	}
+}
+
+/*
+ * Whether @rq may ask for an alias of the container that is not in its zone yet, and that Docker's
+ * resolver is not asked for.  A container has one name until `docker inspect` has added the others.
+ * Where outside names resolve, only those of one label are suspected.
+ */
+static bool may_ask_for_unread_alias(const struct lookup *l, const struct request *rq)
+{
+	const struct docker_dns_view view = get_policy_view(l);
+	bool is_unread = false;
+
+	for (const struct dns_zone *net = l->nets; net < l->nets + l->n; net++) {
+		const struct zone_entry *entry;
+		struct ip_net ip;
+		size_t at = 0;
+
+		if (ip_net_parse(json_text(rq->addresses, net->name), &ip) < 0)
+			continue;
+		while ((entry = zone_find_entry(net, NAMES_IP, &ip.addr, &at))) {
+			if (dns_policy_is_listed(entry, rq->q.name))
+				return false;
+			is_unread |= !entry->names[0] || !entry->names[1];
+		}
+	}
+
+	return is_unread && docker_dns_choose_upstream(&view, rq->q.name) != DOCKER_DNS_DOCKER &&
+	       (dns_query_is_single_label(&rq->q) || docker_dns_is_closed(&view));
+}
+
+/* A server that binds to its service's name looks it up at once, and exits on NXDOMAIN. */
+static struct lookup_verdict look_up_name_or_new_alias(struct lookup *l, const struct request *rq)
+{
+	const int64_t end = l->state.loaded_at + ALIAS_WAIT_MS;
+	struct lookup_verdict v = look_up_name(l, rq);
+
+	while (v.result == LOOKUP_UNKNOWN && clock_ms() < end && may_ask_for_unread_alias(l, rq)) {
+		(void)poll(NULL, 0, ORDER_POLL_MS);
+		json_decref(reload_dns_zones(l));
+		v = look_up_name(l, rq);
+	}
+
+	return v;
+}
+
+/* Answer the name of a container whose host is dead, which Docker's resolver would forward. */
+static bool respond_to_lost_name(const struct lookup *l, const struct request *rq)
+{
+	struct dns_response resp;
+	bool is_lost = false;
+
+	for (size_t i = 0; i < l->n; i++)
+		is_lost |= dns_query_is_for_lost_container(&rq->q, &l->nets[i]);
+	if (!is_lost || is_query_for_docker(l, &rq->q))
+		return false;
+	dns_response_begin(&resp, rq->response, DNS_UDP_SIZE, rq->packet, &rq->q, DNS_NXDOMAIN);
+	*rq->response_len = dns_response_finish(&resp);
+
+	return true;
+}
+
+struct lookup_verdict dns_lookup_answer_query(struct lookup *l, const uint8_t *query, size_t len,
+					      bool by_tcp, uint8_t *ret, size_t *ret_len)
+{
+	AUTO_JSON json_t *addresses = reload_dns_zones(l);
+	struct request rq = {
+		.packet = query, .len = len, .by_tcp = by_tcp, .addresses = addresses
+	};
+	struct lookup_verdict v = { .result = LOOKUP_UNKNOWN };
+
+	rq.response = ret;
+	rq.response_len = ret_len;
+	if (dns_parse_query(query, len, &rq.q) < 0) {
+		const struct docker_dns_view view = get_policy_view(l);
+
+		/* Docker's resolver forwards some queries that heddle cannot parse. */
+		if (docker_dns_choose_upstream(&view, "") != DOCKER_DNS_DOCKER)
+			v.names_server = choose_names_server(addresses);
+		return v;
+	}
+	v = look_up_name_or_new_alias(l, &rq);
+	if (v.result == LOOKUP_UNKNOWN && respond_to_lost_name(l, &rq))
+		v.result = LOOKUP_FOUND;
+	if (v.result != LOOKUP_FOUND)
+		apply_forward_policy(l, &rq, &v);
+
+	return v;
+}

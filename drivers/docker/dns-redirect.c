@@ -1,0 +1,175 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * dns-redirect - start and stop a container's resolver, and manage its DNAT rules; see resolver.h
+ */
+#include <netinet/in.h> /* before the kernel's headers, which leave out what it has */
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/netfilter_ipv4.h>
+#include <signal.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/memory.h"
+#include "lib/firewall/nft/nft-rule.h"
+#include "lib/firewall/nft/nft.h"
+#include "drivers/docker/resolver.h"
+#include "drivers/docker/sandbox.h"
+
+#define SELF "/proc/self/exe"
+
+/* ---- rules ---------------------------------------------------------------- */
+
+static const struct nft_table table = { .family = NFPROTO_INET, .name = "heddle-docker" };
+
+/* Before Docker's own DNAT, with both its iptables and its nftables backend. */
+static const struct nft_chain output = { .table = &table,
+					 .name = "names",
+					 .type = "nat",
+					 .hook = NF_INET_LOCAL_OUT,
+					 .priority = NF_IP_PRI_NAT_DST - 1 };
+
+/* Releases 2.0.0-2 to 2.0.0-4 redirected the upstream queries of Docker's resolver to heddle-names. */
+static void remove_legacy_dns_rules(struct nl *nft)
+{
+	static const struct nft_table old = { .family = NFPROTO_INET, .name = "heddle" };
+	const struct nft_chain names = { .table = &old, .name = "names" };
+	const struct nft_chain source = { .table = &old, .name = "names-source" };
+	struct nft_chain_state state;
+	struct nft_batch b;
+
+	if (nft_get_chain(nft, &source, &state, NULL) <= 0)
+		return;
+	nft_begin_batch(&b, nft, 0);
+	nft_flush_chain(&b, &names);
+	nft_flush_chain(&b, &source);
+	(void)nft_commit(&b, NULL);
+}
+
+static int commit_dns_dnat_rules(struct nl *nft, bool owned, struct err *e)
+{
+	static const char *const protocols[] = { "udp", "tcp" };
+	struct nft_batch b;
+
+	nft_begin_batch(&b, nft, 0);
+	if (owned)
+		nft_add_owned_table(&b, &table);
+	else
+		nft_add_table(&b, &table, "names of containers");
+	nft_ensure_chain(&b, &output, "DNS queries go to heddle's resolver first");
+	nft_flush_chain(&b, &output);
+	nft_add_rule(&b, &output, "forwarded by heddle's resolver to Docker's",
+		     "ip saddr " RESOLVER_ADDRESS " return");
+	for (size_t i = 0; i < ARRAY_SIZE(protocols); i++)
+		nft_add_rule(&b, &output, "to heddle's resolver",
+			     "ip daddr %s %s dport 53 dnat ip to %s : %d", RESOLVER_ADDRESS,
+			     protocols[i], RESOLVER_ADDRESS, RESOLVER_PORT);
+
+	return nft_commit(&b, e);
+}
+
+int dns_redirect_add_rules(struct nl *nft, struct err *e)
+{
+	int r = commit_dns_dnat_rules(nft, true, e);
+
+	if (r == -EINVAL || r == -EOPNOTSUPP)
+		return commit_dns_dnat_rules(nft, false, e);
+	if (r == 0)
+		remove_legacy_dns_rules(nft);
+
+	return r < 0 ? r : 1;
+}
+
+void dns_redirect_remove_rules(struct nl *nft)
+{
+	struct nft_batch b;
+
+	nft_begin_batch(&b, nft, 0);
+	nft_del_table(&b, &table);
+	(void)nft_commit(&b, NULL);
+}
+
+/* ---- the resolver process -------------------------------------------------- */
+
+pid_t resolver_find_pid(const char *state_file)
+{
+	AUTO_FREE char *file = xasprintf("%s.resolver", state_file);
+	AUTO_FD int fd = open(file, O_RDWR | O_CLOEXEC);
+	struct flock lock = { .l_type = F_WRLCK };
+
+	return fd >= 0 && fcntl(fd, F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK ? lock.l_pid
+										   : -1;
+}
+
+void resolver_stop(const struct sandbox *s)
+{
+	AUTO_FREE char *file = xasprintf("%s.resolver", s->state_file);
+	const pid_t pid = resolver_find_pid(s->state_file);
+
+	if (pid > 0)
+		(void)kill(pid, SIGTERM);
+	(void)unlink(file);
+}
+
+static bool pid_runs_this_binary(pid_t pid)
+{
+	AUTO_FREE char *exe = xasprintf("/proc/%d/exe", pid);
+	struct stat its, ours;
+
+	return stat(exe, &its) < 0 || stat(SELF, &ours) < 0 ||
+	       (its.st_dev == ours.st_dev && its.st_ino == ours.st_ino);
+}
+
+/* Runs in a child, which forks again so that init reaps the resolver. */
+static void __attribute__((noreturn)) exec_resolver(const char *sandbox, int ready)
+{
+	const int null = open("/dev/null", O_RDWR | O_CLOEXEC);
+	const int copy = fcntl(ready, F_DUPFD_CLOEXEC, RESOLVER_READY + 1);
+
+	if (fork() != 0)
+		_exit(0);
+	(void)setsid();
+	for (int fd = 0; fd < 3; fd++)
+		(void)dup2(null, fd);
+	(void)dup2(copy, RESOLVER_READY);
+	closefrom(RESOLVER_READY + 1);
+	execl(SELF, "heddle-docker", RESOLVER_OPTION, sandbox, (char *)NULL);
+	dprintf(RESOLVER_READY, "run " SELF ": %m");
+	_exit(1);
+}
+
+int resolver_start(const struct sandbox *s, bool renew, struct err *e)
+{
+	const pid_t running = resolver_find_pid(s->state_file);
+	AUTO_FD int ready = -1;
+	char why[256];
+	int ends[2];
+	pid_t child;
+	ssize_t n;
+
+	if (running >= 0 && (!renew || pid_runs_this_binary(running)))
+		return 0;
+	resolver_stop(s);
+	if (pipe2(ends, O_CLOEXEC) < 0)
+		return err_sys(e, errno, "start the container's resolver");
+	ready = ends[0];
+	child = fork();
+	if (child == 0)
+		exec_resolver(s->path, ends[1]);
+	cleanup_fd(&ends[1]);
+	if (child < 0)
+		return err_sys(e, errno, "start the container's resolver");
+	(void)waitpid(child, NULL, 0);
+	n = read(ready, why, sizeof(why));
+
+	return n <= 0 ? 0
+		      : err_msg(e, EIO,
+				"cannot start the container's resolver, so it finds only Docker's "
+				"containers by name: %.*s",
+				(int)n, why);
+}

@@ -1,0 +1,223 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* dockerd-store - see dockerd-store.h */
+#include "drivers/docker/dockerd-store.h"
+
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/file.h"
+#include "lib/base/json-lenient.h"
+#include "lib/base/json.h"
+#include "lib/base/memory.h"
+#include "lib/docker/dockerd-client.h"
+
+#define DATABASE     "network/files/local-kv.db"
+#define DATABASE_MAX (64U << 20)
+#define RECORD_START "{\"addrSpace\":" /* Go writes the keys of a map in order */
+
+/* Return: the content, owned by the caller; NULL if the file cannot be read. */
+static char *read_dockerd_file(const char *path, size_t *len)
+{
+	AUTO_FD int fd = open(path, O_RDONLY | O_CLOEXEC);
+	char *bytes;
+
+	return fd >= 0 && file_read(fd, DATABASE_MAX, &bytes, len) == 0 ? bytes : NULL;
+}
+
+/* Return: the value of the last "@flag VALUE" or "@flag=VALUE" in a command line, or NULL. */
+static const char *find_dockerd_flag(const char *args, size_t len, const char *flag)
+{
+	const size_t n = strlen(flag);
+	const char *value = NULL;
+
+	for (const char *at = args; at < args + len; at += strlen(at) + 1)
+		if (strncmp(at, flag, n) == 0 && (at[n] == '=' || !at[n]) && at + n < args + len)
+			value = at + n + 1;
+
+	return value;
+}
+
+/* Return: the path of @name in dockerd's data root, owned by the caller. */
+static char *get_data_root_path(const char *name)
+{
+	size_t len = 0;
+	AUTO_FREE char *pid = read_dockerd_file(DOCKERD_PIDFILE, &len);
+	AUTO_JSON json_t *config = NULL;
+	const char *root;
+	char args[4096];
+
+	len = pid ? file_read_proc(atoi(pid), "cmdline", args, sizeof(args)) : 0;
+	root = find_dockerd_flag(args, len, "--data-root");
+	if (!root) {
+		config = json_load_file(find_dockerd_flag(args, len, "--config-file")
+						?: DOCKERD_CONFIG,
+					0, NULL);
+		root = json_text(config, "data-root");
+	}
+
+	return xasprintf("%s/%s", *root ? root : "/var/lib/docker", name);
+}
+
+/* @text: a JSON array in a string */
+static void add_ipam_configs(json_t *configs, const char *text)
+{
+	AUTO_JSON json_t *list = json_loads(text, 0, NULL);
+	const json_t *item;
+	size_t i;
+
+	json_array_foreach(list, i, item)
+		json_array_append_new(configs,
+				      json_pack("{s:s, s:s, s:O*}", "Subnet",
+						json_text(item, "PreferredPool"), "IPRange",
+						json_text(item, "SubPool"), "AuxiliaryAddresses",
+						json_object_get(item, "AuxAddresses")));
+}
+
+static json_t *convert_network_to_api_json(const json_t *record)
+{
+	json_t *configs = json_array();
+
+	add_ipam_configs(configs, json_text(record, "ipamV4Config"));
+	add_ipam_configs(configs, json_text(record, "ipamV6Config"));
+
+	return json_pack("{s:s, s:O*, s:{s:o}}", "Name", json_text(record, "name"), "Labels",
+			 json_object_get(record, "labels"), "IPAM", "Config", configs);
+}
+
+/* Return: {ID: dockerd's record of that network}, owned by the caller.  @bytes: may be NULL */
+static json_t *scan_network_records(const char *bytes, size_t len)
+{
+	json_t *records = json_object();
+
+	for (const char *at = bytes; at && (at = memmem(at, len - (size_t)(at - bytes),
+							RECORD_START, strlen(RECORD_START)));
+	     at++) {
+		AUTO_JSON json_t *record =
+			json_loadb(at, len - (size_t)(at - bytes), JSON_DISABLE_EOF_CHECK, NULL);
+
+		if (*json_text(record, "id"))
+			json_object_set(records, json_text(record, "id"), record);
+	}
+
+	return records;
+}
+
+json_t *dockerd_store_read_networks(void)
+{
+	AUTO_FREE char *path = get_data_root_path(DATABASE);
+	size_t len = 0;
+	AUTO_FREE char *bytes = read_dockerd_file(path, &len);
+	AUTO_JSON json_t *records = scan_network_records(bytes, len);
+	json_t *networks = json_object();
+	const json_t *record;
+	const char *id;
+
+	json_object_foreach(records, id, record)
+		json_object_set_new(networks, id, convert_network_to_api_json(record));
+
+	return networks;
+}
+
+DIR *dockerd_store_open_containers(void)
+{
+	AUTO_FREE char *root = get_data_root_path("containers");
+
+	return opendir(root);
+}
+
+json_t *dockerd_store_read_container(DIR *containers, const char *id, const char *text)
+{
+	AUTO_FREE char *path = xasprintf("%s/" DOCKER_CONTAINER_FILE, id);
+	AUTO_FD int fd = openat(dirfd(containers), path, O_RDONLY | O_CLOEXEC);
+	AUTO_FREE char *bytes = NULL;
+	size_t len = 0;
+
+	if (fd < 0 || file_read(fd, DATABASE_MAX, &bytes, &len) < 0 || len == 0)
+		return NULL;
+
+	return memmem(bytes, len, text, strlen(text)) ? json_load_lenient(bytes, len, NULL)
+						      : json_object();
+}
+
+/* A SandboxKey ends with the beginning of the sandbox's ID.  Return: owned by the caller, or NULL. */
+static json_t *read_sandbox_container(const char *bytes, size_t len, const char *sandbox)
+{
+	const char *name = strrchr(sandbox, '/');
+	AUTO_FREE char *start = xasprintf("{\"ID\":\"%s", name ? name + 1 : sandbox);
+	const char *at = memmem(bytes, len, start, strlen(start));
+	AUTO_JSON json_t *record =
+		at ? json_loadb(at, len - (size_t)(at - bytes), JSON_DISABLE_EOF_CHECK, NULL)
+		   : NULL;
+	AUTO_DIR DIR *containers = *json_text(record, "Cid") ? dockerd_store_open_containers()
+							     : NULL;
+
+	return containers ? dockerd_store_read_container(containers, json_text(record, "Cid"), "{")
+			  : NULL;
+}
+
+/*
+ * Until its first start a container may refer to a network only as the user did, by @key: a name, or
+ * the prefix of an ID.  Of several records with that name, all but the newest are deleted ones.
+ */
+static const json_t *find_network_record(json_t *records, const char *key, const json_t *endpoint)
+{
+	const json_t *found = json_object_get(records, json_text(endpoint, "NetworkID")), *record;
+	const char *id;
+
+	if (found)
+		return found;
+	json_object_foreach(records, id, record)
+		if (strcmp(json_text(record, "name"), key) == 0 &&
+		    strcmp(json_text(record, "created"), json_text(found, "created")) >= 0)
+			found = record;
+	json_object_foreach(records, id, record)
+		if (!found && strncmp(id, key, strlen(key)) == 0)
+			found = record;
+
+	return found;
+}
+
+/* Without a parent, such a network is on a dummy interface, and has no gateway. */
+static bool is_lan_network(const json_t *record)
+{
+	const json_t *options =
+		json_object_get(json_object_get(record, "generic"), "com.docker.network.generic");
+	const char *driver = json_text(record, "networkType");
+
+	return (strcmp(driver, "macvlan") == 0 || strcmp(driver, "ipvlan") == 0) &&
+	       (*json_text(options, "parent") || *json_text(record, "configFrom"));
+}
+
+bool dockerd_store_has_lan_gateway(const char *sandbox)
+{
+	static const char lan_type_end[] = "vlan\",\""; /* of "macvlan" and "ipvlan" */
+	AUTO_FREE char *path = get_data_root_path(DATABASE);
+	size_t len = 0;
+	AUTO_FREE char *bytes = *sandbox ? read_dockerd_file(path, &len) : NULL;
+	/* Most hosts have no such network, and parse nothing. */
+	AUTO_JSON json_t *container =
+		bytes && memmem(bytes, len, lan_type_end, strlen(lan_type_end))
+			? read_sandbox_container(bytes, len, sandbox)
+			: NULL;
+	json_t *endpoints =
+		json_object_get(json_object_get(container, "NetworkSettings"), "Networks");
+	AUTO_JSON json_t *records =
+		json_object_size(endpoints) > 1 ? scan_network_records(bytes, len) : NULL;
+	const json_t *endpoint;
+	bool has_lan = false;
+	const char *key;
+
+	json_object_foreach(endpoints, key, endpoint) {
+		const json_t *record = find_network_record(records, key, endpoint);
+
+		if (json_is_true(json_object_get(record, "internal")))
+			continue;
+		if (strcmp(json_text(record, "networkType"), "bridge") == 0)
+			return false;
+		has_lan |= is_lan_network(record);
+	}
+
+	return has_lan;
+}

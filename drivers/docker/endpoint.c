@@ -1,0 +1,858 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * endpoint - the NetworkDriver endpoint methods: attach Docker's containers as `heddle attach` does
+ *
+ * dockerd expects an interface in the host's namespace, which it moves into the container and
+ * configures.  So the plugins create it on the host, with a unique name and without addresses
+ * (HEDDLE_BARE).
+ */
+#include <errno.h>
+#include <linux/netlink.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "host/attachments/address-holder.h"
+#include "host/attachments/result-cache.h"
+#include "host/attachments/plugin-chain.h"
+#include "host/attachments/attach-detach.h"
+#include "host/attachments/network-flag-parse.h"
+#include "host/attachments/published-ports.h"
+#include "host/base/paths.h"
+#include "host/networks/docker-gwbridge.h"
+#include "host/networks/docker-mirror.h"
+#include "host/repair/docker-names.h"
+#include "ipam/address-reservation.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/ip-json.h"
+#include "lib/base/json.h"
+#include "lib/base/memory.h"
+#include "lib/cni/owner-tag.h"
+#include "lib/docker/dockerd-client.h"
+#include "lib/docker/endpoint-record.h"
+#include "lib/kernel/host-settings.h"
+#include "lib/kernel/link.h"
+#include "lib/kernel/netns.h"
+#include "lib/kernel/nl.h"
+#include "lib/names/zone-file.h"
+#include "lib/network/conflist.h"
+#include "lib/network/driver-options.h"
+#include "drivers/docker/flush-reused-address.h"
+#include "drivers/docker/compat/adopt.h"
+#include "drivers/docker/dockerd-store.h"
+#include "drivers/docker/driver.h"
+#include "drivers/docker/exposed-ports.h"
+#include "drivers/docker/host-binding.h"
+#include "drivers/docker/sandbox.h"
+
+#define PORTMAP "com.docker.network.portmap"
+#define EXPOSED "com.docker.network.endpoint.exposedports"
+#define SYSCTLS "com.docker.network.endpoint.sysctls"
+
+/* A Join request, and what the driver has looked up for it. */
+struct join {
+	const struct driver *driver;
+	const json_t *rq;
+	struct docker_endpoint *record;
+	struct docker_endpoint_list siblings; /* the container's other endpoints */
+	struct store store;
+	const struct network *net; /* in @store */
+	bool direct_ports;	   /* from driver_find_network() */
+	struct port_spec *ports;   /* that the container publishes */
+	size_t n_ports;
+	char ifname[IFNAMSIZ]; /* @record borrows it */
+	int awaited; /* from docker_names_mark_awaited(); the background process inherits it */
+};
+
+static void join_clear(struct join *j)
+{
+	docker_endpoint_freep(&j->record);
+	docker_endpoint_list_clear(&j->siblings);
+	store_clear(&j->store);
+	free(j->ports);
+	cleanup_fd(&j->awaited);
+}
+
+/* ---- ports ---------------------------------------------------------------- */
+
+static int compare_host_ports(const void *a, const void *b)
+{
+	return ((const struct port_spec *)a)->host_port - ((const struct port_spec *)b)->host_port;
+}
+
+/* Return: the number of ports in @ret, which the caller owns.  They are sorted, as `heddle ps` shows them. */
+static size_t parse_requested_ports(const json_t *rq, struct port_spec **ret)
+{
+	const json_t *list = json_object_get(json_object_get(rq, "Options"), PORTMAP), *port;
+	size_t i;
+
+	*ret = xcalloc(json_array_size(list) + 1, sizeof(**ret));
+	json_array_foreach(list, i, port) {
+		struct port_spec *p = &(*ret)[i];
+		const char *ip = json_text(port, "HostIP");
+
+		p->proto = (uint8_t)json_integer_value(json_object_get(port, "Proto"));
+		p->port = p->last = (uint16_t)json_integer_value(json_object_get(port, "Port"));
+		p->host_port = (uint16_t)json_integer_value(json_object_get(port, "HostPort"));
+		p->host_last = (uint16_t)json_integer_value(json_object_get(port, "HostPortEnd"));
+		if (p->host_last == 0)
+			p->host_last = p->host_port;
+		if (*ip)
+			(void)ip_parse(ip, &p->host_ip);
+	}
+	qsort(*ret, json_array_size(list), sizeof(**ret), compare_host_ports);
+
+	return json_array_size(list);
+}
+
+/* How an endpoint takes part in publishing its container's ports. */
+enum port_mode {
+	PORTS_NONE,	/* it has none, or none on this network */
+	PORTS_LISTED,	/* it only exposes ports, which dockerd lists (exposed-ports.h) */
+	PORTS_RESERVED, /* dockerd allocates them, and heddle publishes them (sandbox.h) */
+	PORTS_DIRECT,	/* -o ports=heddle, or a macvlan gives dockerd a gateway */
+	PORTS_BOUND,	/* the same, because of a default host address (host-binding.h) */
+	PORTS_IGNORED,	/* a macvlan that leaves them and the gateway to another network */
+	PORTS_UNSERVED, /* a macvlan that has the gateway until a network publishes them */
+	PORTS_GWBRIDGE, /* only dockerd, on docker_gwbridge */
+};
+
+/* DNAT cannot forward traffic for ::1. */
+static bool has_ipv6_loopback_port(const struct join *j)
+{
+	for (size_t i = 0; i < j->n_ports; i++)
+		if (j->ports[i].host_ip.family == AF_INET6 && ip_is_loopback(&j->ports[i].host_ip))
+			return true;
+
+	return false;
+}
+
+static bool network_can_publish_ports(const struct network *net)
+{
+	AUTO(conflist_clear) struct conflist conf = { 0 };
+
+	return conflist_parse(net->conf, &conf, NULL) == 0 &&
+	       conflist_has_capability(&conf, "portMappings");
+}
+
+/* Return: the first sibling that @matches, or NULL. */
+static const struct docker_endpoint *find_sibling(const struct join *j,
+						  bool (*matches)(const struct docker_endpoint *))
+{
+	for (size_t i = 0; i < j->siblings.n; i++)
+		if (matches(j->siblings.v[i]))
+			return j->siblings.v[i];
+
+	return NULL;
+}
+
+static bool publishes_ports(const struct docker_endpoint *ep)
+{
+	return ep->port_allocator != DOCKER_PORTS_NONE;
+}
+
+static bool has_bound_ports(const struct docker_endpoint *ep)
+{
+	return ep->is_bound;
+}
+
+static bool is_from_earlier_release(const struct docker_endpoint *ep)
+{
+	return !ep->has_gateway_list;
+}
+
+/*
+ * A macvlan that comes first may stay the only network.  It must return its gateway: from Docker 26
+ * on, the resolver of a container without one does not use the host's name servers.
+ */
+static enum port_mode choose_macvlan_mode(const struct join *j)
+{
+	if (find_sibling(j, publishes_ports))
+		return PORTS_IGNORED;
+	for (size_t i = 0; i < j->net->n_subnets; i++)
+		if (ip_is_set(&j->net->subnets[i].gateway))
+			return PORTS_UNSERVED;
+
+	return PORTS_IGNORED;
+}
+
+/* Once an endpoint has a gateway, dockerd adds no docker_gwbridge, and so allocates no ports. */
+static bool has_gateway_without_ports(const struct join *j)
+{
+	return find_sibling(j, sandbox_has_interim_gateway);
+}
+
+/* Return: whether dockerd will add the spare on a bridge that heddle recognises. */
+static bool prepare_gwbridge(const struct driver *d)
+{
+	struct err e = { 0 };
+	const int r = docker_gwbridge_ensure(d->env, &e);
+
+	if (r < 0)
+		fprintf(stderr, "cannot create Docker's network " DOCKER_GWBRIDGE ": %s\n", e.msg);
+
+	return r > 0;
+}
+
+/*
+ * For a container that publishes no ports.  Its first network with a gateway decides, and the others
+ * follow: dockerd adds the spare only if none of them returns its gateway.
+ */
+static enum port_mode choose_listing_mode(const struct join *j)
+{
+	bool is_listed = false;
+
+	if (json_array_size(json_object_get(json_object_get(j->rq, "Options"), EXPOSED)) == 0 ||
+	    j->record->n_gateways == 0)
+		return PORTS_NONE;
+	for (size_t i = 0; i < j->siblings.n; i++) {
+		const struct docker_endpoint *sibling = j->siblings.v[i];
+
+		if (sibling->gateway == DOCKER_GATEWAY_RETURNED || is_from_earlier_release(sibling))
+			return PORTS_NONE;
+		is_listed |= sibling->lists_exposed_ports;
+	}
+	if (is_listed)
+		return PORTS_LISTED;
+
+	return exposed_ports_are_listed(j->net, json_text(j->rq, "NetworkID"), j->direct_ports) &&
+			       !dockerd_store_has_lan_gateway(json_text(j->rq, "SandboxKey")) &&
+			       prepare_gwbridge(j->driver)
+		       ? PORTS_LISTED
+		       : PORTS_NONE;
+}
+
+/* Here, too, the first network decides.  One that lists exposed ports needs the spare. */
+static bool needs_bound_ports(const struct join *j)
+{
+	if (find_sibling(j, publishes_ports))
+		return find_sibling(j, has_bound_ports);
+
+	return host_binding_needs_direct_ports(j->net, j->ports, j->n_ports) &&
+	       !exposed_ports_are_listed(j->net, json_text(j->rq, "NetworkID"), false);
+}
+
+static enum port_mode choose_port_mode(const struct join *j)
+{
+	if (j->net->internal)
+		return PORTS_NONE;
+	if (j->n_ports == 0)
+		return choose_listing_mode(j);
+	if (j->direct_ports)
+		return PORTS_DIRECT;
+	/* A container that an earlier release started keeps docker_gwbridge until it restarts. */
+	if (find_sibling(j, is_from_earlier_release) || has_ipv6_loopback_port(j))
+		return PORTS_GWBRIDGE;
+	if (strcmp(j->net->driver, "macvlan") == 0)
+		return choose_macvlan_mode(j);
+	if (!network_can_publish_ports(j->net))
+		return PORTS_GWBRIDGE;
+	if (has_gateway_without_ports(j))
+		return PORTS_DIRECT;
+	if (needs_bound_ports(j))
+		return PORTS_BOUND;
+
+	return dockerd_store_has_lan_gateway(json_text(j->rq, "SandboxKey")) ? PORTS_DIRECT
+									     : PORTS_RESERVED;
+}
+
+/*
+ * With -o ports=heddle only a container's first such network allocates its ports.  Return: the
+ * mappings for a further one, owned by the caller; NULL for the first.
+ */
+static json_t *inherit_sibling_port_mappings(const struct join *j)
+{
+	bool is_reserved = false;
+	json_t *list;
+
+	for (size_t i = 0; i < j->siblings.n; i++) {
+		const struct docker_endpoint *sibling = j->siblings.v[i];
+
+		if (sibling->port_mappings)
+			return json_deep_copy(sibling->port_mappings);
+		is_reserved |= sibling->port_allocator == DOCKER_PORTS_BY_DOCKERD;
+	}
+	if (!is_reserved)
+		return NULL;
+	/* dockerd is about to release its ports, as this network gives it a gateway. */
+	list = json_array();
+	for (const struct port_spec *p = j->ports; p < j->ports + j->n_ports; p++)
+		if (!port_spec_needs_host_port(p))
+			port_spec_append_mapping(p, p->host_port, p->port, list);
+
+	return list;
+}
+
+/* @mappings: consumed; NULL changes nothing */
+static void record_port_mappings(struct docker_endpoint *record, json_t *mappings)
+{
+	if (!mappings)
+		return;
+	json_decref(record->port_mappings);
+	record->port_mappings = mappings;
+}
+
+/* Copy the ports that ADD has allocated into the record. */
+static void record_allocated_ports(const struct driver *d, struct docker_endpoint *record)
+{
+	AUTO(cache_entry_clear) struct cache_entry entry = { 0 };
+
+	if (cache_load_attachment(d->env, record->network, record->id, record->ifname, &entry,
+				  NULL) > 0)
+		record_port_mappings(record, json_incref(cache_entry_port_mappings(&entry)));
+}
+
+/* host_binding_ipv4 applies to ports without an address, not to an explicit 0.0.0.0. */
+static void record_default_host_ip(const struct join *j)
+{
+	const struct ip_addr address = host_binding_get_address(j->net);
+	struct docker_endpoint *record = j->record;
+
+	if (!ip_is_set(&address))
+		return;
+	record->default_host_ip = address;
+	record->default_ip_ports = xreallocarray(record->default_ip_ports, j->n_ports,
+						 sizeof(*record->default_ip_ports));
+	record->n_default_ip_ports = 0;
+	for (size_t i = 0; i < j->n_ports; i++)
+		if (!ip_is_set(&j->ports[i].host_ip))
+			record->default_ip_ports[record->n_default_ip_ports++] = j->ports[i].port;
+}
+
+/* A further network takes over the ports that the first one has allocated. */
+static void record_bound_ports(const struct join *j)
+{
+	const struct docker_endpoint *first = find_sibling(j, has_bound_ports);
+
+	if (first) {
+		json_t *mappings = json_deep_copy(first->port_mappings);
+
+		host_binding_rebind_mappings(mappings, &first->bound_ip, j->net, j->ports,
+					     j->n_ports);
+		record_port_mappings(j->record, mappings);
+	}
+	j->record->is_bound = true;
+	j->record->bound_ip = host_binding_get_address(j->net);
+}
+
+/* ---- methods --------------------------------------------------------------- */
+
+int driver_reserve_addresses(const struct network *net, const struct docker_endpoint *record,
+			     struct err *e)
+{
+	int r = 0;
+
+	if (ip_is_set(&record->ipv4.addr))
+		r = prealloc_reserve_address(net, &record->ipv4.addr, e);
+	if (r == 0 && ip_is_set(&record->ipv6.addr))
+		r = prealloc_reserve_address(net, &record->ipv6.addr, e);
+
+	return r;
+}
+
+static void release_addresses(const struct network *net, const struct docker_endpoint *record)
+{
+	if (ip_is_set(&record->ipv4.addr))
+		prealloc_release_address(net, &record->ipv4.addr);
+	if (ip_is_set(&record->ipv6.addr))
+		prealloc_release_address(net, &record->ipv6.addr);
+}
+
+/* Whether the endpoint's sysctls, such as "net.ipv6.conf.IFNAME.disable_ipv6=1,…", disable IPv6. */
+static bool is_ipv6_disabled_by_sysctl(const json_t *rq)
+{
+	static const char key[] = "net.ipv6.conf.IFNAME.disable_ipv6=";
+	const char *at = json_text(json_object_get(rq, "Options"), SYSCTLS);
+	bool disabled = false;
+
+	/* Docker's CLI turns IFNAME into lower case. */
+	while ((at = strcasestr(at, key))) {
+		at += strlen(key);
+		disabled = atoi(at) != 0;
+	}
+
+	return disabled;
+}
+
+/*
+ * dockerd allocates an IPv6 address even if a sysctl will remove it from the interface.  Docker 29
+ * then releases it without a call to this driver, and may give it to the next container.
+ */
+static const char *get_usable_ipv6_address(const json_t *rq)
+{
+	const json_t *iface = json_object_get(rq, "Interface");
+
+	return *json_text(iface, "Address") && is_ipv6_disabled_by_sysctl(rq)
+		       ? ""
+		       : json_text(iface, "AddressIPv6");
+}
+
+static int handle_create_endpoint(const struct driver *d, const json_t *rq, json_t **reply,
+				  struct err *e)
+{
+	const json_t *iface = json_object_get(rq, "Interface");
+	const char *mac = json_text(iface, "MacAddress");
+	AUTO(store_clear) struct store store = { 0 };
+	AUTO(docker_endpoint_freep) struct docker_endpoint *record = docker_endpoint_new();
+	const struct network *net;
+	uint8_t bytes[MAC_LEN];
+	char made[MAC_STRLEN];
+	int r = driver_find_network(d, json_text(rq, "NetworkID"), &store, &net, NULL, e);
+
+	if (r < 0)
+		return r;
+	/*
+	 * Not derived from the IP address: updaters recreate a container with its old MAC, which the
+	 * next holder of its old address would get, too.
+	 */
+	if (!*mac) {
+		if ((r = link_random_mac(bytes, e)) < 0)
+			return r;
+		mac = mac_str(bytes, made);
+		*reply = json_pack("{s:{s:s}}", "Interface", "MacAddress", mac);
+	}
+	record->id = json_text(rq, "EndpointID");
+	record->network_id = json_text(rq, "NetworkID");
+	record->network = net->name;
+	record->mac = mac;
+	(void)ip_net_parse(json_text(iface, "Address"), &record->ipv4);
+	(void)ip_net_parse(get_usable_ipv6_address(rq), &record->ipv6);
+	record->needs_announcement = address_reuse_needs_container_announcement(net);
+	/* With Docker's own IPAM, heddle has not reserved the address yet. */
+	r = driver_reserve_addresses(net, record, e);
+	if (r < 0)
+		address_holder_name_in_error(d->env, e);
+	if (r == 0 && (r = address_reuse_flush_and_announce(net, record, e)) < 0)
+		release_addresses(net, record);
+
+	return r < 0 ? r : docker_endpoint_save(record, e);
+}
+
+static void remove_ipv6_from_json_array(json_t *list, const char *key)
+{
+	for (size_t i = json_array_size(list); i-- > 0;) {
+		const json_t *item = json_array_get(list, i);
+
+		if (strchr(json_text(json_is_array(item) ? json_array_get(item, 0) : item, key),
+			   ':'))
+			json_array_remove(list, i);
+	}
+}
+
+/*
+ * dockerd requests no IPv6 address for a container that disables IPv6.  host-local must not allocate
+ * one then, so this process's copy of the conflist loses its IPv6 ranges and routes.
+ */
+static void strip_ipv6_from_conflist(const struct network *net)
+{
+	const json_t *plugin;
+	size_t i;
+
+	json_array_foreach(json_object_get(net->conf, "plugins"), i, plugin) {
+		remove_ipv6_from_json_array(json_object_get(json_object_get(plugin, "ipam"),
+							    "ranges"),
+					    "subnet");
+		remove_ipv6_from_json_array(json_object_get(json_object_get(plugin, "ipam"),
+							    "routes"),
+					    "dst");
+	}
+}
+
+/*
+ * Docker's bridge forwards a subnet behind a container.  Only this process's copy of the conflist
+ * asks for that, and so only the endpoint's cached result.  A hand-written conflist stays as it is.
+ */
+static void allow_routed_sources(const struct network *net)
+{
+	json_t *firewall = conflist_find_plugin(net->conf, "firewall");
+
+	if (docker_mirror_is_possible(net) && strcmp(net->driver, "bridge") == 0 &&
+	    !json_object_get(firewall, "routedSources"))
+		(void)json_object_set_new(firewall, "routedSources", json_true());
+}
+
+/* @allocates: the ADD allocates and publishes the container's ports */
+static int attach_endpoint(const struct join *j, bool allocates, struct err *e)
+{
+	const struct docker_endpoint *record = j->record;
+	AUTO(endpoint_specs_clear) struct endpoint_specs specs = { 0 };
+	AUTO_FREE char *name = xstrndup(record->id, 12);
+	const struct container c = { .id = record->id, .name = name, .netns = "/proc/self/ns/net" };
+	struct container_request wish = { .networks = &specs, .engine = true };
+	struct host_paths call_env = *j->driver->env;
+	AUTO_FD int lock = cache_lock_container(j->driver->env, c.id, e);
+	int r = lock;
+
+	if (r < 0 || (r = endpoint_specs_add(&specs, j->net->name, e)) < 0 ||
+	    (r = endpoint_spec_set_option(&specs.v[0], "mac", record->mac, e)) < 0)
+		return r;
+	specs.v[0].ip4 = record->ipv4.addr;
+	specs.v[0].ip6 = record->ipv6.addr;
+	if (ip_is_set(&record->ipv4.addr) && !ip_is_set(&record->ipv6.addr))
+		strip_ipv6_from_conflist(j->net);
+	allow_routed_sources(j->net);
+	specs.v[0].ifname = xstrdup(record->ifname);
+	if (allocates) {
+		wish.ports = j->ports;
+		wish.n_ports = j->n_ports;
+	}
+	/* Release the reservation: netd gives the address only to the ADD that requests it. */
+	if (record->in_cluster)
+		release_addresses(j->net, record);
+	call_env.plugin_env.bare = true;
+	r = container_attach(&call_env, &j->store, &c, &wish, NULL, e);
+	if (r < 0)
+		(void)driver_reserve_addresses(j->net, record, NULL);
+
+	return r;
+}
+
+/*
+ * Note the name that dockerd gave the interface.  DEL would not find a macvlan or ipvlan otherwise,
+ * and dockerd would move it to the host and leave it there.
+ */
+static void record_container_ifname(struct cache_entry *entry)
+{
+	AUTO(link_list_clear) struct link_list all = { 0 };
+	AUTO(nl_closep) struct nl *nl = NULL;
+	AUTO_FD int netns = netns_open(entry->netns, NULL);
+	struct owner owner;
+
+	if (netns < 0 || netns_nl_open(netns, NETLINK_ROUTE, &nl, NULL) < 0 ||
+	    link_list_all(nl, &all, NULL) < 0)
+		return;
+	owner_init_attachment_tags(&owner, entry->network, entry->container_id, entry->ifname);
+	for (size_t i = 0; i < all.n && !entry->heddle; i++)
+		if (owner_tag_matches(&owner, all.list[i].alias, strlen(all.list[i].alias)))
+			entry->heddle = json_pack("{s:s}", "inside", all.list[i].name);
+}
+
+/* Detach an endpoint that has joined, but whose cached result somebody has deleted. */
+static int detach_uncached_endpoint(const struct driver *d, const struct docker_endpoint *record,
+				    const struct store *store, struct err *e)
+{
+	AUTO(cache_entry_clear)
+	struct cache_entry entry = {
+		.network = xstrdup(record->network),
+		.container_id = xstrdup(record->id),
+		.ifname = xstrdup(record->ifname),
+		.netns = xstrdup(record->sandbox),
+	};
+
+	if (!store_network_by_name(store, entry.network))
+		return 0;
+	record_container_ifname(&entry);
+
+	return container_detach(d->env, store, &entry, e);
+}
+
+static bool has_lost_cached_result(const struct driver *d, const struct docker_endpoint *record)
+{
+	AUTO(cache_entry_clear) struct cache_entry entry = { 0 };
+
+	return *record->sandbox && cache_load_attachment(d->env, record->network, record->id,
+							 record->ifname, &entry, NULL) == 0;
+}
+
+/*
+ * Detach by the cached results, which survive a reboot: dockerd then deletes its old endpoints.
+ * @record: NULL in that case
+ */
+static int detach_endpoint(const struct driver *d, const char *id,
+			   const struct docker_endpoint *record, const struct store *store,
+			   struct err *e)
+{
+	AUTO_FD int lock = cache_lock_container(d->env, id, e);
+
+	if (lock < 0)
+		return lock;
+	if (record && record->is_adopted)
+		return adopt_detach_endpoint(d, record, e);
+
+	return record && has_lost_cached_result(d, record)
+		       ? detach_uncached_endpoint(d, record, store, e)
+		       : container_detach_by_id(d->env, store, id, e);
+}
+
+/*
+ * Each network of a container has its own route to heddle-names, for --dns 169.254.53.53, so that one
+ * is left after `docker network disconnect`.  dockerd refuses a second route to one destination, so
+ * their prefixes differ.  Return: the longest IPv4 prefix length that none of @siblings has; 0 for
+ * no route if /32 to /24 are taken, as a shorter prefix would capture other link-local addresses.
+ */
+static int choose_dns_route_prefix(const struct docker_endpoint_list *siblings)
+{
+	uint64_t used = 0;
+	int len = 32;
+
+	for (size_t i = 0; i < siblings->n; i++)
+		used |= 1ULL << (siblings->v[i]->dns_route_len & 63);
+	while (len >= 24 && used >> len & 1)
+		len--;
+
+	return len >= 24 ? len : 0;
+}
+
+bool driver_has_dns_route(const struct docker_endpoint *record)
+{
+	return record->has_dns && record->dns_route_len > 0;
+}
+
+struct ip_net driver_get_dns_route(const struct docker_endpoint *record)
+{
+	const bool ipv4 = ip_is_set(&record->ipv4.addr);
+	struct ip_net net = { .len = (uint8_t)(record->dns_route_len + (ipv4 ? 0 : 96)) };
+
+	(void)ip_parse(ipv4 ? NAMES_ADDRESS : NAMES_ADDRESS6, &net.addr);
+	net.addr = ip_net_first(&net);
+
+	return net;
+}
+
+struct ip_addr driver_get_dns_next_hop(const struct docker_endpoint *record)
+{
+	const uint8_t family = ip_is_set(&record->ipv4.addr) ? AF_INET : AF_INET6;
+
+	return driver_has_dns_route(record) ? docker_endpoint_find_gateway(record, family)
+					    : (struct ip_addr){ 0 };
+}
+
+/* The network's gateways, in the families in which the endpoint has an address. */
+static void record_gateways(const struct network *net, struct docker_endpoint *record)
+{
+	record->gateways =
+		xreallocarray(record->gateways, net->n_subnets + 1, sizeof(*record->gateways));
+	record->n_gateways = 0;
+	record->has_gateway_list = true;
+	for (size_t i = 0; i < net->n_subnets; i++) {
+		const struct network_subnet *s = &net->subnets[i];
+		const struct ip_addr *ip = s->gateway.family == AF_INET ? &record->ipv4.addr
+									: &record->ipv6.addr;
+
+		if (ip_is_set(&s->gateway) && ip_is_set(ip) && ip_net_contains(&s->subnet, ip))
+			record->gateways[record->n_gateways++] = s->gateway;
+	}
+}
+
+/* Without a gateway dockerd adds docker_gwbridge, unless @no_gwbridge is set. */
+static json_t *make_join_response(const struct network *net, const struct docker_endpoint *record,
+				  bool no_gwbridge)
+{
+	const struct ip_addr next_hop = driver_get_dns_next_hop(record);
+	const struct ip_net to = driver_get_dns_route(record);
+	struct driver_options o = { 0 };
+	json_t *response;
+
+	(void)driver_options_parse(net, &o, NULL);
+	response = json_pack("{s:{s:s, s:s}, s:b}", "InterfaceName", "SrcName", record->ifname,
+			     "DstPrefix", o.ifprefix ?: "eth", "DisableGatewayService",
+			     no_gwbridge);
+	for (size_t i = 0; record->gateway == DOCKER_GATEWAY_RETURNED && i < record->n_gateways;
+	     i++) {
+		const struct ip_addr *gateway = &record->gateways[i];
+
+		ip_json_set(response, gateway->family == AF_INET ? "Gateway" : "GatewayIPv6",
+			    gateway);
+	}
+	if (ip_is_set(&next_hop))
+		json_object_set_new(response, "StaticRoutes",
+				    json_pack("[{s:o, s:i, s:o}]", "Destination", ip_net_json(&to),
+					      "RouteType", 0, "NextHop", ip_json(&next_hop)));
+
+	return response;
+}
+
+static void record_endpoint_join(struct join *j, enum port_mode mode)
+{
+	const bool returns_gateway = !j->net->internal &&
+				     (mode == PORTS_NONE || mode == PORTS_DIRECT ||
+				      mode == PORTS_BOUND || mode == PORTS_UNSERVED);
+	struct docker_endpoint *record = j->record;
+
+	snprintf(j->ifname, sizeof(j->ifname), "hd%.12s", record->id);
+	record->ifname = j->ifname;
+	record->sandbox = json_text(j->rq, "SandboxKey");
+	record->gateway = returns_gateway ? DOCKER_GATEWAY_RETURNED : DOCKER_GATEWAY_WITHHELD;
+	record->has_dns = j->net->dns;
+	record->dns_route_len = choose_dns_route_prefix(&j->siblings);
+	record->in_cluster = j->net->scope == NETWORK_SWARM;
+	switch (mode) {
+	case PORTS_LISTED:
+		record->sets_default_route = record->lists_exposed_ports = true;
+		break;
+	case PORTS_RESERVED:
+		record->sets_default_route = true;
+		record->port_allocator = DOCKER_PORTS_BY_DOCKERD;
+		record_default_host_ip(j);
+		break;
+	case PORTS_DIRECT:
+		record->sets_default_route |= has_gateway_without_ports(j);
+		record->port_allocator = DOCKER_PORTS_BY_HEDDLE;
+		record_port_mappings(record, inherit_sibling_port_mappings(j));
+		break;
+	case PORTS_BOUND:
+		record->port_allocator = DOCKER_PORTS_BY_HEDDLE;
+		record_bound_ports(j);
+		break;
+	case PORTS_IGNORED:
+	case PORTS_UNSERVED:
+		record->sets_default_route = true;
+		break;
+	case PORTS_NONE:
+	case PORTS_GWBRIDGE:
+		break;
+	}
+}
+
+static int refuse_gwbridge(const struct join *j, struct err *e)
+{
+	return err_msg(e, EPERM,
+		       "network %s has an allow-list, and the container's ports would "
+		       "need " DOCKER_GWBRIDGE ", which bypasses it: %s",
+		       j->net->name,
+		       has_ipv6_loopback_port(j) ? "publish them on 127.0.0.1 instead of [::1]"
+		       : network_can_publish_ports(j->net)
+			       ? "restart the container, which an earlier release started"
+			       : "add portmap to the network's conflist");
+}
+
+static int handle_endpoint_join(const struct driver *d, const json_t *rq, json_t **reply,
+				struct err *e)
+{
+	AUTO(join_clear)
+	struct join j = { .driver = d,
+			  .rq = rq,
+			  .awaited = docker_names_mark_awaited(json_text(rq, "EndpointID")) };
+	enum port_mode mode;
+	bool allocates;
+	int r;
+
+	sandbox_load_endpoints(json_text(rq, "SandboxKey"), &j.siblings);
+	j.record = docker_endpoint_load(json_text(rq, "EndpointID"));
+	if (!j.record)
+		return err_msg(e, ENOENT, "endpoint %.12s is unknown", json_text(rq, "EndpointID"));
+	r = driver_find_network(d, json_text(rq, "NetworkID"), &j.store, &j.net, &j.direct_ports,
+				e);
+	if (r < 0)
+		return r;
+	j.n_ports = parse_requested_ports(rq, &j.ports);
+	record_gateways(j.net, j.record);
+	mode = choose_port_mode(&j);
+	if (mode == PORTS_GWBRIDGE &&
+	    (conflist_get_firewall(j.net->conf).egress.restricts ||
+	     conflist_get_firewall(j.net->conf).ingress.is_enforced_allow_list))
+		return refuse_gwbridge(&j, e);
+	/*
+	 * With DAD, docker-proxy's first connection gets another interface's source address, and no
+	 * reply.
+	 */
+	if (mode == PORTS_GWBRIDGE || mode == PORTS_RESERVED) {
+		(void)host_setting_set(SETTING_GWBRIDGE_DAD, DOCKER_GWBRIDGE, "0", NULL);
+		(void)prepare_gwbridge(d); /* a new one has no IPv6 */
+	}
+	record_endpoint_join(&j, mode);
+	allocates = j.record->port_allocator == DOCKER_PORTS_BY_HEDDLE && !j.record->port_mappings;
+	r = attach_endpoint(&j, allocates, e);
+	if (r == 0 && allocates)
+		record_allocated_ports(d, j.record);
+	if (r < 0 || (r = docker_endpoint_save(j.record, e)) < 0 ||
+	    (r = sandbox_add_endpoint(j.record->sandbox, j.record->id, e)) < 0)
+		return r;
+	if (j.record->gateway == DOCKER_GATEWAY_RETURNED && !ip_is_set(&j.record->ipv4.addr) &&
+	    j.siblings.n > 0)
+		gateway_prepare_spare_removal(j.record->sandbox);
+	if (driver_fork_background(d)) {
+		driver_finish_endpoint_join(d, j.record);
+		_exit(0);
+	}
+	*reply = make_join_response(j.net, j.record, j.net->internal || mode == PORTS_IGNORED);
+
+	return 0;
+}
+
+/* From Docker 28 on this call comes when the namespace is complete, before the container runs. */
+static int handle_endpoint_info(const struct driver *d, const json_t *rq, json_t **reply,
+				struct err *)
+{
+	AUTO(docker_endpoint_freep)
+	struct docker_endpoint *record = docker_endpoint_load(json_text(rq, "EndpointID"));
+
+	if (record)
+		(void)sandbox_reconcile(d, record->sandbox, SANDBOX_STARTING, NULL, NULL);
+	*reply = json_pack("{s:{}}", "Value");
+
+	return 0;
+}
+
+static int release_endpoint(const struct driver *d, const json_t *rq, bool may_join_again,
+			    struct err *e)
+{
+	const char *id = json_text(rq, "EndpointID");
+	AUTO(docker_endpoint_freep) struct docker_endpoint *record = docker_endpoint_load(id);
+	const char *sandbox = record ? record->sandbox : "";
+	AUTO(store_clear) struct store store = { 0 };
+	const struct network *net;
+	int r = store_load(d->env, NULL, &store, e);
+
+	if (r < 0 || (r = detach_endpoint(d, id, record, &store, e)) < 0)
+		return r;
+	net = record ? store_network_by_name(&store, record->network) : NULL;
+	if (!may_join_again) {
+		if (net)
+			release_addresses(net, record);
+		docker_endpoint_remove(id);
+	} else if (record) {
+		if (net)
+			(void)driver_reserve_addresses(net, record, NULL);
+		docker_endpoint_clear_join(record);
+		if ((r = docker_endpoint_save(record, e)) < 0)
+			return r;
+	}
+	/*
+	 * The container may keep running: another of its networks takes over the route and the
+	 * ports.
+	 */
+	(void)sandbox_reconcile(d, sandbox, SANDBOX_STARTING, NULL, NULL);
+
+	return 0;
+}
+
+static int handle_endpoint_leave(const struct driver *d, const json_t *rq, json_t **, struct err *e)
+{
+	return release_endpoint(d, rq, true, e);
+}
+
+static int handle_delete_endpoint(const struct driver *d, const json_t *rq, json_t **,
+				  struct err *e)
+{
+	return release_endpoint(d, rq, false, e);
+}
+
+static int handle_refresh_endpoint(const struct driver *d, const json_t *rq, json_t **,
+				   struct err *e)
+{
+	const char *id = json_text(rq, "EndpointID");
+	AUTO(docker_endpoint_freep) struct docker_endpoint *record = docker_endpoint_load(id);
+	AUTO_JSON json_t *names = json_array();
+	AUTO_FREE char *container = NULL;
+
+	if (!record || !driver_find_container(d, record, &container, names))
+		return err_msg(e, ENOENT, "dockerd lists no container for endpoint %.12s", id);
+	driver_refresh_container(d, container, REFRESH_NETWORKS);
+
+	return 0;
+}
+
+const struct driver_method endpoint_methods[] = {
+	{ "/NetworkDriver.CreateEndpoint", handle_create_endpoint, "EndpointID" },
+	{ "/NetworkDriver.DeleteEndpoint", handle_delete_endpoint, "EndpointID" },
+	{ "/NetworkDriver.EndpointOperInfo", handle_endpoint_info, "EndpointID" },
+	{ "/NetworkDriver.Join", handle_endpoint_join, "EndpointID" },
+	{ "/NetworkDriver.Leave", handle_endpoint_leave, "EndpointID" },
+	{ "/NetworkDriver.ProgramExternalConnectivity", .response = "{}" },
+	{ "/NetworkDriver.RevokeExternalConnectivity", .response = "{}" },
+	{ DOCKER_NAMES_METHOD, handle_refresh_endpoint, "EndpointID" },
+	{ 0 },
+};

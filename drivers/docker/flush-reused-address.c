@@ -1,0 +1,170 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* flush-reused-address - see flush-reused-address.h */
+#include "drivers/docker/flush-reused-address.h"
+
+#include <errno.h>
+#include <libmnl/libmnl.h>
+#include <linux/if_packet.h>
+#include <linux/rtnetlink.h>
+#include <net/if.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+
+#include "host/networks/bridge.h"
+#include "lib/base/announce-frame.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/mac.h"
+#include "lib/docker/endpoint-record.h"
+#include "lib/firewall/ports/conntrack-port-flush.h"
+#include "lib/kernel/link.h"
+#include "lib/kernel/netns.h"
+#include "lib/kernel/nl.h"
+#include "lib/network/network.h"
+
+struct conntrack_search {
+	struct ip_addr ips[2];
+	size_t n;
+	struct conntrack_delete_queue found;
+};
+
+/* Even with NAT, a container is the source of one of its connection's two directions. */
+static int collect_conntrack_flow(const struct nlmsghdr *nlh, void *data)
+{
+	struct conntrack_search *s = data;
+	bool matches = false;
+	struct conntrack_entry f;
+
+	conntrack_parse_entry(nlh, &f);
+	for (size_t i = 0; i < s->n; i++)
+		matches |= ip_equal(&f.orig.src, &s->ips[i]) || ip_equal(&f.reply.src, &s->ips[i]);
+	if (matches)
+		conntrack_queue_delete(&s->found, &f);
+
+	return 0;
+}
+
+static int flush_conntrack(struct conntrack_search *s, struct err *e)
+{
+	AUTO(nl_closep) struct nl *nl = NULL;
+	int r;
+
+	if (conntrack_is_empty())
+		return 0;
+	r = nl_open(NETLINK_NETFILTER, &nl, e);
+	if (r < 0)
+		return r;
+	conntrack_put_dump(nl);
+	r = nl_query(nl, collect_conntrack_flow, s, e);
+	if (r == 0)
+		r = conntrack_delete_queued(nl, &s->found, e);
+	free(s->found.list);
+
+	/* The kernel has no ctnetlink. */
+	return r == -EOPNOTSUPP || r == -EINVAL ? 0 : r;
+}
+
+static void delete_neighbour(int bridge, const struct ip_addr *ip)
+{
+	AUTO(nl_closep) struct nl *nl = NULL;
+	struct nlmsghdr *req;
+	struct ndmsg *ndm;
+
+	if (nl_open(NETLINK_ROUTE, &nl, NULL) < 0)
+		return;
+	req = nl_put(nl, RTM_DELNEIGH, 0, "delete a neighbour entry");
+	ndm = mnl_nlmsg_put_extra_header(req, sizeof(*ndm));
+	ndm->ndm_family = ip->family;
+	ndm->ndm_ifindex = bridge;
+	mnl_attr_put(req, NDA_DST, ip_size(ip->family), ip->b);
+	(void)nl_commit(nl, NULL); /* usually there is none */
+}
+
+/*
+ * Send a gratuitous ARP or unsolicited NA: other containers cache the old MAC, and dockerd up to 27
+ * sends none.
+ */
+static void send_announcement(int fd, int index, const struct ip_addr *ip,
+			      const uint8_t mac[MAC_LEN])
+{
+	const struct sockaddr_ll to = { .sll_family = AF_PACKET, .sll_ifindex = index };
+	uint8_t frame[ANNOUNCE_FRAME];
+	const size_t len = build_announce_frame(ip, mac, frame);
+
+	if (fd >= 0)
+		(void)sendto(fd, frame, len, 0, (const struct sockaddr *)&to, sizeof(to));
+}
+
+/* Protocol 0 receives nothing. */
+static int open_packet_socket(void)
+{
+	return socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+}
+
+static void announce_address(int bridge, const struct ip_addr *ip, const uint8_t mac[MAC_LEN])
+{
+	/* Stays open, as closing it waits for an RCU grace period. */
+	static int fd = -1;
+
+	if (fd < 0)
+		fd = open_packet_socket();
+	send_announcement(fd, bridge, ip, mac);
+}
+
+int address_reuse_flush_and_announce(const struct network *net,
+				     const struct docker_endpoint *endpoint, struct err *e)
+{
+	const struct ip_addr ips[] = { endpoint->ipv4.addr, endpoint->ipv6.addr };
+	struct conntrack_search s = { .n = 0 };
+	uint8_t bytes[MAC_LEN];
+	int bridge;
+
+	if (net->scope == NETWORK_SWARM || strcmp(net->driver, "macvlan") == 0)
+		return 0;
+	for (size_t i = 0; i < ARRAY_SIZE(ips); i++)
+		if (ip_is_set(&ips[i]))
+			s.ips[s.n++] = ips[i];
+	bridge = net->link ? (int)if_nametoindex(net->link) : 0;
+	for (size_t i = 0; bridge > 0 && i < s.n; i++) {
+		delete_neighbour(bridge, &s.ips[i]);
+		/* The bridge's own frames are not in the network's VLAN. */
+		if (!network_get_vlan_id(net) && mac_parse(endpoint->mac, bytes) == 0)
+			announce_address(bridge, &s.ips[i], bytes);
+	}
+
+	return flush_conntrack(&s, e);
+}
+
+bool address_reuse_needs_container_announcement(const struct network *net)
+{
+	return strcmp(net->driver, "macvlan") == 0 || network_get_vlan_id(net);
+}
+
+struct announcement {
+	const char *ifname;
+	struct ip_addr addresses[2];
+	uint8_t mac[MAC_LEN];
+};
+
+static int announce_in_current_netns(void *data, struct err *)
+{
+	const struct announcement *a = data;
+	const int index = (int)if_nametoindex(a->ifname);
+	AUTO_FD int fd = open_packet_socket();
+
+	for (size_t i = 0; i < ARRAY_SIZE(a->addresses); i++)
+		if (ip_is_set(&a->addresses[i]))
+			send_announcement(fd, index, &a->addresses[i], a->mac);
+
+	return 0;
+}
+
+void address_reuse_announce_from_container(int netns, const char *ifname,
+					   const struct docker_endpoint *endpoint)
+{
+	struct announcement a = { .ifname = ifname,
+				  .addresses = { endpoint->ipv4.addr, endpoint->ipv6.addr } };
+
+	if (mac_parse(endpoint->mac, a.mac) == 0)
+		(void)netns_run_inside(netns, announce_in_current_netns, &a, NULL);
+}

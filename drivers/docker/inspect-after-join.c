@@ -1,0 +1,557 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * inspect-after-join - learn from dockerd's API what it does not pass to drivers
+ *
+ * After Join, a background process waits until dockerd has configured the interface in the
+ * container.  It then adds the namespace, the interface's name inside it, and the container's ID and
+ * names to the cached result, which `heddle ps`, check, repair, gc and why rely on.
+ *
+ * Repair skips an endpoint until then, and it must: dockerd sets the interface up first and adds the
+ * route to heddle-names afterwards.  If that route already exists, the container fails to start, and
+ * no restart policy retries it.
+ */
+#include <errno.h>
+#include <linux/netlink.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+#include <unistd.h>
+
+#include "host/attachments/result-cache.h"
+#include "host/attachments/attach-detach.h"
+#include "host/health/engine-health.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/ip-json.h"
+#include "lib/base/json.h"
+#include "lib/base/memory.h"
+#include "lib/cni/netd-client.h"
+#include "lib/cni/owner-tag.h"
+#include "lib/docker/dockerd-client.h"
+#include "lib/docker/endpoint-record.h"
+#include "lib/firewall/lists/allow-log.h"
+#include "lib/kernel/link.h"
+#include "lib/kernel/netns.h"
+#include "lib/kernel/nl.h"
+#include "lib/kernel/route.h"
+#include "lib/names/zone-file.h"
+#include "drivers/docker/driver.h"
+#include "drivers/docker/flush-reused-address.h"
+#include "drivers/docker/network-order.h"
+#include "drivers/docker/sandbox.h"
+
+#define NETD_TIMEOUT_MS 10000
+#define SETTLE_MS	5000 /* limit for polling a namespace that exists */
+#define EAGER_MS	2000 /* most starts take less; a wait polls less often afterwards */
+#define MAX_PAUSE_MS	1000
+
+/* What dockerd has told about an endpoint's container.  All members are borrowed. */
+struct container_info {
+	const char *id;
+	const json_t *names;   /* the container's own name is first */
+	const json_t *inspect; /* the response to `docker inspect`; NULL while it starts */
+};
+
+struct link_search {
+	const char *mac;
+	char name[IFNAMSIZ];
+};
+
+static int match_link_by_mac(const struct link *link, void *data)
+{
+	struct link_search *l = data;
+	char mac[MAC_STRLEN];
+
+	if (strcmp(mac_str(link->mac, mac), l->mac) == 0 && link->flags & IFF_UP)
+		snprintf(l->name, sizeof(l->name), "%s", link->name);
+
+	return 0;
+}
+
+/* Docker renames an interface before it sets it up.  Until then @ret has the name "". */
+static void find_container_link(const struct docker_endpoint *record, int netns,
+				struct link_search *ret)
+{
+	AUTO(nl_closep) struct nl *nl = NULL;
+
+	*ret = (struct link_search){ .mac = record->mac };
+	if (netns_nl_open(netns, NETLINK_ROUTE, &nl, NULL) == 0)
+		(void)link_each(nl, match_link_by_mac, ret, NULL);
+}
+
+/* Whether the namespace lacks the route to heddle-names that Join has asked dockerd to add. */
+static bool lacks_dns_route(const struct docker_endpoint *record, int netns)
+{
+	AUTO(route_list_clear) struct route_list routes = { 0 };
+	AUTO(nl_closep) struct nl *nl = NULL;
+	const struct ip_addr next_hop = driver_get_dns_next_hop(record);
+	const struct ip_net to = driver_get_dns_route(record);
+
+	if (!ip_is_set(&next_hop))
+		return false;
+	if (netns_nl_open(netns, NETLINK_ROUTE, &nl, NULL) == 0)
+		(void)route_list_all(nl, to.addr.family, &routes, NULL);
+	for (size_t i = 0; i < routes.n; i++)
+		if (ip_net_same(&routes.list[i].dst, &to) &&
+		    ip_equal(&routes.list[i].gw, &next_hop))
+			return false;
+
+	return true;
+}
+
+/* `docker inspect` blocks during a start or connect, so the endpoints that it lists are complete. */
+static bool is_endpoint_listed(const json_t *inspect, const struct docker_endpoint *record)
+{
+	const json_t *settings = json_object_get(inspect, "NetworkSettings"), *network;
+	const char *key;
+
+	json_object_foreach(json_object_get(settings, "Networks"), key, network)
+		if (strcmp(json_text(network, "EndpointID"), record->id) == 0)
+			return true;
+
+	return false;
+}
+
+static void set_cni_result_sandbox(struct cache_entry *entry, const char *path, const char *inside)
+{
+	json_t *iface;
+	size_t i;
+
+	free(entry->netns);
+	entry->netns = xstrdup(path);
+	json_array_foreach(json_object_get(entry->result, "interfaces"), i, iface)
+		if (json_object_get(iface, "sandbox")) {
+			json_object_set_new(iface, "sandbox", json_string(path));
+			json_object_set_new(iface, "name", json_string(inside));
+		}
+}
+
+/* Docker accepts aliases that are invalid in DNS, and lists some twice.  Return: a new array. */
+static json_t *filter_valid_dns_names(const json_t *names)
+{
+	AUTO_JSON json_t *seen = json_object();
+	json_t *list = json_array(), *name;
+	size_t i;
+
+	json_array_foreach(names, i, name) {
+		const char *text = json_string_value(name);
+
+		if (!text || !dns_name_is_valid(text) || json_object_get(seen, text))
+			continue;
+		json_object_set_new(seen, text, json_true());
+		json_array_append(list, name);
+	}
+
+	return list;
+}
+
+/* In a CNI result, the unspecified gateway marks a connected route. */
+static json_t *make_subnet_route(const struct docker_endpoint *record)
+{
+	struct ip_net subnet = *docker_endpoint_get_address(record);
+
+	if (!ip_is_set(&subnet.addr))
+		return NULL;
+	subnet.addr = ip_net_first(&subnet);
+
+	return json_pack("{s:o, s:s}", "dst", ip_net_json(&subnet), "gw",
+			 subnet.addr.family == AF_INET ? "0.0.0.0" : "::");
+}
+
+/*
+ * Default routes belong to the container, not to one endpoint (sandbox.h), so check and repair must
+ * not expect them.  The route to heddle-names stays, as an empty route list marks an internal
+ * network.  An endpoint without that route gets the route to its subnet instead.
+ */
+static void replace_cni_result_routes(const struct docker_endpoint *record, json_t *result)
+{
+	const char separator = ip_is_set(&record->ipv4.addr) ? '.' : ':';
+	const json_t *ip, *gateway = NULL;
+	const struct ip_net to = driver_get_dns_route(record);
+	json_t *routes;
+	size_t i;
+
+	if (json_array_size(json_object_get(result, "routes")) == 0)
+		return;
+	json_array_foreach(json_object_get(result, "ips"), i, ip)
+		if (!gateway && strchr(json_text(ip, "gateway"), separator))
+			gateway = json_object_get(ip, "gateway");
+	routes = json_array();
+	if (gateway && driver_has_dns_route(record))
+		json_array_append_new(routes, json_pack("{s:o, s:O}", "dst", ip_net_json(&to), "gw",
+							gateway));
+	else if (gateway && record->has_dns)
+		json_array_append_new(routes, make_subnet_route(record));
+	json_object_set_new(result, "routes", routes);
+}
+
+int driver_record_sandbox(const struct docker_endpoint *record, int netns, const json_t *inspect,
+			  struct cache_entry *entry, struct err *e)
+{
+	const bool was_recorded = json_object_get(entry->heddle, "inside");
+	struct link_search link;
+	json_t *heddle;
+
+	find_container_link(record, netns, &link);
+	/* The container may have set the interface down since. */
+	if (!*link.name)
+		return was_recorded;
+	/* If dockerd has finished, it is the container that has deleted the route. */
+	if (!was_recorded && !is_endpoint_listed(inspect, record) && lacks_dns_route(record, netns))
+		return 0;
+	heddle = cache_make_metadata(container_name(entry), netns, e);
+	if (!heddle)
+		return -EIO;
+	json_object_update_missing(heddle, entry->heddle);
+	json_object_set_new(heddle, "inside", json_string(link.name));
+	if (!json_object_get(heddle, "container"))
+		json_object_set_new(heddle, "container", json_string(""));
+	json_decref(entry->heddle);
+	entry->heddle = heddle;
+	set_cni_result_sandbox(entry, record->sandbox, link.name);
+	replace_cni_result_routes(record, entry->result);
+
+	return 1;
+}
+
+/*
+ * Update the cached result, under its lock.  @container: NULL if not known yet.  Return: 1; 0 if
+ * dockerd has not configured the interface yet; -ENOENT if the endpoint has left; -EALREADY if
+ * @container has only the primary name, and another process has been quicker.
+ */
+static int update_cached_result(const struct driver *d, const struct docker_endpoint *record,
+				int netns, const struct container_info *container, struct err *e)
+{
+	const char *id = record->id, *network = record->network;
+	AUTO(cache_entry_clear) struct cache_entry entry = { 0 };
+	int r = cache_load_attachment(d->env, network, id, record->ifname, &entry, e);
+
+	if (r <= 0)
+		return r < 0 ? r : -ENOENT;
+	if (container && !container->inspect && *json_text(entry.heddle, "container"))
+		return -EALREADY;
+	r = driver_record_sandbox(record, netns, container ? container->inspect : NULL, &entry, e);
+	if (r <= 0)
+		return r;
+	if (container) {
+		json_object_set_new(entry.heddle, "container", json_string(container->id));
+		json_object_set(entry.heddle, "name", json_array_get(container->names, 0));
+		json_object_set_new(entry.capability_args, "aliases",
+				    json_pack("{s:o}", network,
+					      filter_valid_dns_names(container->names)));
+	}
+	r = cache_write_attachment(d->env, &entry, e);
+
+	return r < 0 ? r : 1;
+}
+
+/* Replace the attachment's DNS names, so far only its endpoint ID, with the container's. */
+static int write_dns_names(const struct docker_endpoint *record,
+			   const struct container_info *container, struct err *e)
+{
+	AUTO_JSON json_t *names = filter_valid_dns_names(container->names);
+	AUTO_FREE const char **list = xcalloc(json_array_size(names) + 1, sizeof(*list));
+	const char *network = record->network;
+	AUTO(zone_clear) struct dns_zone net = { 0 };
+	struct zone_entry entry;
+	struct owner owner;
+	size_t i, n = 0;
+	json_t *name;
+	int r = zone_read(zone_dir(), network, &net, e);
+
+	if (r < 0)
+		return r == -ENOENT ? 0 : r;
+	json_array_foreach(names, i, name)
+		list[n++] = json_string_value(name);
+	owner_init_attachment_tags(&owner, network, record->id, record->ifname);
+	for (i = 0; i < net.n; i++) {
+		if (!net.entries[i].key ||
+		    strncmp(net.entries[i].key, owner.tag, OWNER_KEY_LEN) != 0)
+			continue;
+		entry = net.entries[i];
+		entry.names = list;
+		entry.container = container->id; /* identical on all of its networks */
+		return zone_put_entry(zone_dir(), network, net.domain, &entry, e);
+	}
+
+	return 0;
+}
+
+static void write_name_to_log(const struct docker_endpoint *record,
+			      const struct container_info *container)
+{
+	struct allow_log_container holder;
+	struct owner owner;
+
+	owner_init_attachment_tags(&owner, record->network, record->id, record->ifname);
+	holder = allow_log_make_container(owner.host_ifname, container->id,
+					  json_string_value(json_array_get(container->names, 0)));
+	allow_log_name_holder(record->network, &holder);
+}
+
+bool driver_find_container(const struct driver *d, const struct docker_endpoint *record,
+			   char **container, json_t *names)
+{
+	AUTO_FREE char *what = xasprintf("/networks/%s", record->network_id);
+	AUTO_JSON json_t *net = dockerd_get_json(d->dockerd, what);
+	const char *key;
+	const json_t *c;
+
+	json_object_foreach(json_object_get(net, "Containers"), key, c)
+		if (strcmp(json_text(c, "EndpointID"), record->id) == 0 &&
+		    strncmp(key, "ep-", 3) != 0) {
+			*container = xstrdup(key);
+			json_array_append(names, json_object_get(c, "Name"));
+			return true;
+		}
+
+	return false;
+}
+
+/*
+ * On a cluster network, netd gossips the names to the other hosts.  A name can make the container a
+ * task, so its health goes along; until it has been inspected, it counts as starting.
+ */
+static int send_dns_names_to_netd(const struct docker_endpoint *record,
+				  const struct container_info *container, struct err *e)
+{
+	AUTO_JSON json_t *history = json_object();
+	const char *health =
+		container->inspect ? engine_health_get_status(container->inspect, history, true, 0)
+				   : "starting";
+	json_t *name = json_array_get(container->names, 0);
+	AUTO_JSON json_t *aliases = filter_valid_dns_names(container->names);
+	AUTO_JSON json_t *params = json_pack("{s:s, s:s, s:s, s:s, s:O, s:O, s:s}", "owner",
+					     record->network, "container", record->id, "ifname",
+					     record->ifname, "engineID", container->id, "name",
+					     name, "names", aliases, "health", health);
+
+	if (json_equal(json_array_get(aliases, 0), name))
+		json_array_remove(aliases, 0);
+
+	return record->in_cluster ? netd_call_idempotent(NULL, "endpoint.name", params,
+							 NETD_TIMEOUT_MS, NULL, e)
+				  : 0;
+}
+
+/*
+ * A swarm task also has its service's name.  In a stack that is STACK_SERVICE, and the stack's
+ * other containers resolve it as SERVICE.
+ */
+static void add_swarm_service_names(const json_t *container, json_t *names)
+{
+	const json_t *labels = json_object_get(json_object_get(container, "Config"), "Labels");
+	const char *service = json_text(labels, "com.docker.swarm.service.name");
+	const char *stack = json_text(labels, "com.docker.stack.namespace");
+	const size_t len = strlen(stack);
+
+	if (*service)
+		json_array_append_new(names, json_string(service));
+	if (len > 0 && strncmp(service, stack, len) == 0 && service[len] == '_' && service[len + 1])
+		json_array_append_new(names, json_string(service + len + 1));
+}
+
+/*
+ * The lock keeps the primary name from overwriting the aliases that an event has brought.
+ * Return: 0, even if the endpoint has left meanwhile; a negative errno.
+ */
+static int publish_dns_names(const struct driver *d, const struct docker_endpoint *record,
+			     int netns, const struct container_info *container, struct err *e)
+{
+	AUTO_FD int lock = cache_lock_container(d->env, record->id, e);
+	int r = lock < 0 ? lock : update_cached_result(d, record, netns, container, e);
+
+	if (r == -ENOENT || r == -EALREADY)
+		return 0;
+	write_name_to_log(record, container);
+	if (r >= 0)
+		r = write_dns_names(record, container, e);
+
+	return r < 0 ? r : send_dns_names_to_netd(record, container, e);
+}
+
+/*
+ * @container: the response to `docker inspect`.  @network: an entry of its NetworkSettings.Networks
+ */
+static json_t *list_dns_names(const json_t *container, const json_t *network)
+{
+	const char *name = json_text(container, "Name");
+	const json_t *dns_names = json_object_get(network, "DNSNames");
+	json_t *names = json_pack("[s]", name + (*name == '/'));
+
+	json_array_extend(names, json_object_get(network, "Aliases"));
+	add_swarm_service_names(container, names);
+	/* From API 1.45 on, the short ID and the hostname are only in DNSNames. */
+	json_array_extend(names, (json_t *)(uintptr_t)dns_names);
+
+	return names;
+}
+
+/* Whether the endpoint is heddle's, and its cached result lacks the names that Docker has for it. */
+static bool has_outdated_names(const struct driver *d, const json_t *container,
+			       const json_t *network)
+{
+	AUTO(docker_endpoint_freep)
+	struct docker_endpoint *record = docker_endpoint_load(json_text(network, "EndpointID"));
+	AUTO_JSON json_t *names = list_dns_names(container, network);
+	AUTO_JSON json_t *valid = filter_valid_dns_names(names);
+	AUTO(cache_entry_clear) struct cache_entry entry = { 0 };
+
+	if (!record || cache_load_attachment(d->env, record->network, record->id, record->ifname,
+					     &entry, NULL) <= 0)
+		return false;
+
+	return !*json_text(entry.heddle, "container") ||
+	       !json_equal(valid, json_object_get(json_object_get(entry.capability_args, "aliases"),
+						  record->network));
+}
+
+static void refresh_endpoint_dns_names(const struct driver *d, const json_t *container,
+				       const json_t *network)
+{
+	AUTO(docker_endpoint_freep)
+	struct docker_endpoint *record = docker_endpoint_load(json_text(network, "EndpointID"));
+	AUTO_JSON json_t *names = list_dns_names(container, network);
+	const struct container_info info = { .id = json_text(container, "Id"),
+					     .names = names,
+					     .inspect = container };
+	AUTO_FD int netns = record ? netns_open(record->sandbox, NULL) : -1;
+	struct err e = { 0 };
+
+	if (netns >= 0 && !record->is_adopted && publish_dns_names(d, record, netns, &info, &e) < 0)
+		fprintf(stderr, "container %s: cannot publish its names on %s: %s\n",
+			json_string_value(json_array_get(names, 0)), record->network, e.msg);
+}
+
+/* A container that exits at once makes its last updates fail, which is not worth a message. */
+static bool is_container_running(const struct driver *d, const char *inspect)
+{
+	AUTO_JSON json_t *container = dockerd_get_json(d->dockerd, inspect);
+
+	return json_is_true(json_object_get(json_object_get(container, "State"), "Running"));
+}
+
+/* @endpoint: the ID of the endpoint whose DNS names are refreshed; "" for all, NULL for outdated ones */
+static void refresh_container_networking(const struct driver *d, const char *id,
+					 const char *endpoint, enum sandbox_stage stage)
+{
+	AUTO_FREE char *what = xasprintf("/containers/%s/json", id);
+	AUTO_JSON json_t *container = dockerd_get_json(d->dockerd, what);
+	const json_t *settings = json_object_get(container, "NetworkSettings"), *network;
+	struct err e = { 0 };
+	const char *key;
+
+	/* First: a resolver that finds the names below relies on this file. */
+	if (network_order_save(d, container, &e) < 0)
+		fprintf(stderr, "container %s: %s\n", json_text(container, "Name") + 1, e.msg);
+	if (sandbox_reconcile(d, json_text(settings, "SandboxKey"), stage, container, &e) < 0 &&
+	    is_container_running(d, what))
+		fprintf(stderr, "container %s: %s\n", json_text(container, "Name") + 1, e.msg);
+	json_object_foreach(json_object_get(settings, "Networks"), key, network)
+		if (endpoint ? !*endpoint || strcmp(json_text(network, "EndpointID"), endpoint) == 0
+			     : has_outdated_names(d, container, network))
+			refresh_endpoint_dns_names(d, container, network);
+}
+
+void driver_refresh_container(const struct driver *d, const char *container,
+			      enum driver_refresh_container what)
+{
+	refresh_container_networking(d, container, what == REFRESH_NETWORKS ? NULL : "",
+				     what == REFRESH_ALL ? SANDBOX_RESTORED : SANDBOX_READY);
+}
+
+/* Sleep between two polls.  @ms: how long the wait has slept so far.  Return: the same afterwards. */
+static int64_t pause_wait(int64_t ms, int eager_pause_ms)
+{
+	const int pause_ms = ms < EAGER_MS ? eager_pause_ms : (int)MIN(ms / 100, MAX_PAUSE_MS);
+
+	(void)usleep((useconds_t)pause_ms * 1000);
+
+	return ms + pause_ms;
+}
+
+static void record_configured_interface(const struct driver *d,
+					const struct docker_endpoint *record, int netns)
+{
+	AUTO_FD int lock = cache_lock_container(d->env, record->id, NULL);
+
+	if (lock >= 0)
+		(void)update_cached_result(d, record, netns, NULL, NULL);
+}
+
+/*
+ * Wait until dockerd has configured the endpoint's interface.  Up to Docker 27 the namespace is
+ * created after Join, and no call follows, so this process races the container's first instruction.
+ * Later releases call EndpointOperInfo in time.
+ *
+ * Return: the namespace, or a negative errno.
+ */
+static int wait_for_sandbox(const struct driver *d, const struct docker_endpoint *record)
+{
+	const char *path = record->sandbox;
+	AUTO_FD int netns = netns_open(path, NULL);
+	bool is_settled = netns >= 0, has_resolver = false;
+
+	for (int64_t ms = 0; docker_endpoint_exists(record->id); ms = pause_wait(ms, 2)) {
+		struct link_search link = { 0 };
+		bool is_configured;
+
+		if (netns < 0)
+			netns = netns_open(path, NULL);
+		/* After an error, the pass that follows `docker inspect` retries. */
+		if (netns >= 0 && !has_resolver)
+			(void)sandbox_reconcile(d, path, SANDBOX_CREATED, NULL, NULL);
+		has_resolver = netns >= 0;
+		if (netns >= 0)
+			find_container_link(record, netns, &link);
+		is_configured = *link.name && !lacks_dns_route(record, netns);
+		if (is_configured && !is_settled)
+			is_settled = sandbox_reconcile(d, path, SANDBOX_STARTING, NULL, NULL) != 0;
+		/* `docker inspect` waits for the rest of a slow start. */
+		if ((is_configured && is_settled) || (netns >= 0 && ms >= SETTLE_MS)) {
+			record_configured_interface(d, record, netns);
+			if (record->needs_announcement)
+				address_reuse_announce_from_container(netns, link.name, record);
+			return MOVE_FD(netns);
+		}
+	}
+
+	return -ENOENT;
+}
+
+/*
+ * Docker 29 lists a container only once its spare has all of its ports, which can take minutes.
+ * Return: as driver_find_container(); false once the endpoint or its namespace is gone.
+ */
+static bool wait_for_container(const struct driver *d, const struct docker_endpoint *record,
+			       char **container, json_t *names)
+{
+	for (int64_t ms = 0;
+	     docker_endpoint_exists(record->id) && access(record->sandbox, F_OK) == 0;
+	     ms = pause_wait(ms, 20))
+		/* A query would make systemd start a dockerd that has been stopped since. */
+		if ((ms < EAGER_MS || dockerd_is_running()) &&
+		    driver_find_container(d, record, container, names))
+			return true;
+
+	return false;
+}
+
+/*
+ * dockerd passes no container names to drivers.  The network's container list has the primary name
+ * first, and `docker inspect` has the aliases once the container runs.  After a reboot dockerd
+ * responds only when it has started all containers.
+ */
+void driver_finish_endpoint_join(const struct driver *d, const struct docker_endpoint *record)
+{
+	AUTO_FD int netns = wait_for_sandbox(d, record);
+	AUTO_JSON json_t *names = json_array();
+	AUTO_FREE char *container = NULL;
+
+	if (netns < 0 || !wait_for_container(d, record, &container, names))
+		return;
+	(void)publish_dns_names(d, record, netns,
+				&(struct container_info){ .id = container, .names = names }, NULL);
+	refresh_container_networking(d, container, record->id, SANDBOX_READY);
+}

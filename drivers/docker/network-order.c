@@ -1,0 +1,331 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* network-order - see network-order.h */
+#include "drivers/docker/network-order.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/file-broker.h"
+#include "lib/base/file.h"
+#include "lib/base/json-file.h"
+#include "lib/base/json.h"
+#include "lib/base/memory.h"
+#include "lib/docker/dockerd-client.h"
+#include "lib/docker/endpoint-record.h"
+#include "drivers/docker/driver.h"
+#include "drivers/docker/sandbox.h"
+
+#define FILE_MAX (1U << 20) /* bytes */
+
+/* ---- Docker's order ------------------------------------------------------- */
+
+struct ranked_network {
+	const char *name;
+	bool is_swarm, is_internal;
+	json_int_t priority;
+	size_t n_gateways;
+	json_t *saved; /* its item of "networks" */
+};
+
+static int compare_ranked_networks(const void *one, const void *other)
+{
+	const struct ranked_network *a = one, *b = other;
+
+	if (a->is_swarm != b->is_swarm)
+		return a->is_swarm ? -1 : 1;
+	if (a->priority != b->priority)
+		return a->priority > b->priority ? -1 : 1;
+	if (a->is_internal != b->is_internal)
+		return a->is_internal ? 1 : -1;
+	if (!a->is_internal && a->n_gateways != b->n_gateways)
+		return a->n_gateways > b->n_gateways ? -1 : 1;
+
+	return strcmp(a->name, b->name);
+}
+
+static const json_t *find_listed_network(const json_t *all, const char *id)
+{
+	const json_t *network;
+	size_t i;
+
+	json_array_foreach(all, i, network)
+		if (strcmp(json_text(network, "Id"), id) == 0)
+			return network;
+
+	return NULL;
+}
+
+static json_t *make_lower_case_name(const char *name)
+{
+	AUTO_FREE char *lower = xstrdup(name);
+
+	for (char *at = lower; *at; at++)
+		*at = (char)tolower((unsigned char)*at);
+
+	return json_string(lower);
+}
+
+/* @endpoint, here and below: an entry of the container's NetworkSettings.Networks */
+static json_t *list_docker_names(const json_t *container, const json_t *endpoint)
+{
+	static const char *const keys[] = { "Aliases", "DNSNames" };
+	const char *name = json_text(container, "Name");
+	json_t *names = json_array();
+	const json_t *alias;
+	size_t i;
+
+	json_array_append_new(names, make_lower_case_name(name + (*name == '/')));
+	for (size_t k = 0; k < ARRAY_SIZE(keys); k++)
+		json_array_foreach(json_object_get(endpoint, keys[k]), i, alias)
+			json_array_append_new(names,
+					      make_lower_case_name(json_string_value(alias) ?: ""));
+
+	return names;
+}
+
+/* dockerd lists a link as NAME:ALIAS, or as NAME. */
+static json_t *map_link_aliases(const json_t *endpoint)
+{
+	json_t *links = json_object();
+	const json_t *link;
+	size_t i;
+
+	json_array_foreach(json_object_get(endpoint, "Links"), i, link) {
+		AUTO_FREE char *name = xstrdup(json_string_value(link) ?: "");
+		char *colon = strchr(name, ':');
+
+		if (colon)
+			*colon = '\0';
+		json_object_set_new(links, colon ? colon + 1 : name, make_lower_case_name(name));
+	}
+
+	return links;
+}
+
+static json_t *list_endpoint_addresses(const json_t *endpoint)
+{
+	static const char *const keys[][2] = { { "IPAddress", "IPPrefixLen" },
+					       { "GlobalIPv6Address", "GlobalIPv6PrefixLen" } };
+	json_t *list = json_array();
+
+	for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
+		const char *ip = json_text(endpoint, keys[i][0]);
+		const int len = (int)json_integer_value(json_object_get(endpoint, keys[i][1]));
+
+		if (*ip)
+			json_array_append_new(list, json_sprintf("%s/%d", ip, len));
+	}
+
+	return list;
+}
+
+/* @all: dockerd's list of networks, or NULL */
+static struct ranked_network rank_network(const json_t *container, const char *name,
+					  const json_t *endpoint, const json_t *all)
+{
+	const char *id = json_text(endpoint, "NetworkID");
+	AUTO(docker_endpoint_freep)
+	struct docker_endpoint *record = docker_endpoint_load(json_text(endpoint, "EndpointID"));
+	const json_t *network = find_listed_network(all, id);
+	const bool has_zone = record && record->has_dns;
+	/* An endpoint of heddle's that is leaving has no record either. */
+	const bool is_external = !record && !strstr(json_text(network, "Driver"), "heddle") &&
+				 !json_is_true(json_object_get(network, "Internal"));
+	/* Docker's resolver has no names of the default network, and forwards them. */
+	json_t *names = strcmp(name, "bridge") == 0 ? json_array()
+						    : list_docker_names(container, endpoint);
+
+	return (struct ranked_network){
+		.name = name,
+		.is_swarm = strcmp(json_text(network, "Scope"), "swarm") == 0,
+		.is_internal = json_is_true(json_object_get(network, "Internal")),
+		.priority = json_integer_value(json_object_get(endpoint, "GwPriority")),
+		/* dockerd does not know the gateways of an endpoint with a spare (sandbox.h). */
+		.n_gateways = record && record->has_gateway_list
+				      ? record->n_gateways
+				      : (size_t) !!*json_text(endpoint, "Gateway") +
+						!!*json_text(endpoint, "IPv6Gateway"),
+		.saved = json_pack("{s:s, s:s*, s:o*, s:o, s:o, s:o}", "id", id, "zone",
+				   has_zone ? record->network : NULL, "external",
+				   is_external ? json_true() : NULL, "addresses",
+				   list_endpoint_addresses(endpoint), "names", names, "links",
+				   map_link_aliases(endpoint)),
+	};
+}
+
+/* Return: the value of "networks", owned by the caller. */
+static json_t *list_ordered_networks(const struct driver *d, const json_t *container)
+{
+	json_t *endpoints =
+		json_object_get(json_object_get(container, "NetworkSettings"), "Networks");
+	const size_t count = json_object_size(endpoints);
+	AUTO_JSON json_t *all = count > 1 ? dockerd_get_json(d->dockerd, "/networks") : NULL;
+	AUTO_FREE struct ranked_network *ranked = xcalloc(count + 1, sizeof(*ranked));
+	json_t *list = json_array();
+	const json_t *endpoint;
+	const char *name;
+	size_t n = 0;
+
+	json_object_foreach(endpoints, name, endpoint)
+		if (*json_text(endpoint, "EndpointID"))
+			ranked[n++] = rank_network(container, name, endpoint, all);
+	qsort(ranked, n, sizeof(*ranked), compare_ranked_networks);
+	for (size_t i = 0; i < n; i++)
+		json_array_append_new(list, ranked[i].saved);
+
+	return list;
+}
+
+/* ---- the files ------------------------------------------------------------ */
+
+int network_order_save(const struct driver *d, const json_t *container, struct err *e)
+{
+	const char *sandbox =
+		json_text(json_object_get(container, "NetworkSettings"), "SandboxKey");
+	AUTO_FREE char *state_file = sandbox_get_state_file(sandbox);
+	AUTO_FREE char *file = xasprintf("%s" NETWORK_ORDER_SUFFIX, state_file);
+	AUTO_FREE char *next = xasprintf("%s.%d", file, getpid());
+	const struct file_new new = { .name = file, .temp = next, .mode = 0644 };
+	AUTO_JSON json_t *saved = NULL, *order = NULL;
+	bool affects_guard;
+	int r;
+
+	if (!*sandbox ||
+	    !json_is_true(json_object_get(json_object_get(container, "State"), "Running"))) {
+		network_order_prune();
+		return 0;
+	}
+	order = json_pack("{s:s, s:o}", "sandbox", sandbox, "networks",
+			  list_ordered_networks(d, container));
+	saved = json_load_file(file, 0, NULL);
+	/* A container on one network has had its guard since it joined. */
+	affects_guard = !json_equal(saved, order) &&
+			(saved || json_array_size(json_object_get(order, "networks")) > 1);
+	/* The resolver may ask Docker's as soon as it sees the file. */
+	if (affects_guard)
+		(void)docker_dns_guard_sync(sandbox, order, NULL);
+	if (!json_equal(saved, order) && ((r = file_make_dirs(SANDBOX_DIR, 0700)) < 0 ||
+					  (r = json_file_save(AT_FDCWD, order, 0, new)) < 0))
+		return err_sys(e, -r, "write %s", file);
+	/* The container may have stopped meanwhile, and its last event been handled. */
+	if (access(sandbox, F_OK) < 0)
+		(void)unlink(file);
+
+	return affects_guard ? docker_dns_guard_sync(sandbox, NULL, e) : 0;
+}
+
+/* Return: owned by the caller; NULL if @name is no such file. */
+static json_t *load_order_file(const char *name)
+{
+	const char *suffix = strrchr(name, '.');
+	AUTO_FREE char *path = NULL, *bytes = NULL;
+	AUTO_FD int fd = -1;
+	size_t len;
+
+	if (!suffix || strcmp(suffix, NETWORK_ORDER_SUFFIX) != 0)
+		return NULL;
+	path = xasprintf(SANDBOX_DIR "/%s", name);
+	fd = file_broker_open(path, O_RDONLY);
+	if (fd < 0 || file_read(fd, FILE_MAX, &bytes, &len) < 0)
+		return NULL;
+
+	return json_loadb(bytes, len, 0, NULL);
+}
+
+void network_order_prune(void)
+{
+	AUTO_DIR DIR *dir = opendir(SANDBOX_DIR);
+	const struct dirent *entry;
+
+	while (dir && (entry = readdir(dir))) {
+		AUTO_JSON json_t *order = load_order_file(entry->d_name);
+
+		if (order && access(json_text(order, "sandbox"), F_OK) < 0)
+			(void)unlinkat(dirfd(dir), entry->d_name, 0);
+	}
+}
+
+/* ---- the index of names ---------------------------------------------------- */
+
+#define TICK_NS 20000000 /* changes within a tick of the kernel's clock get the same mtime */
+
+static struct {
+	json_t *names;	       /* name -> the result of network_order_find_name() */
+	DIR *dir;	       /* open while there is an index */
+	struct timespec mtime; /* of @dir, before it was read */
+	bool is_settled;       /* any later change gets another mtime */
+} name_index;
+
+void network_order_flush_index(void)
+{
+	json_decref(MOVE_PTR(name_index.names));
+	if (name_index.dir)
+		closedir(MOVE_PTR(name_index.dir));
+}
+
+static void index_network_names(const json_t *network)
+{
+	const json_t *item;
+	size_t i;
+
+	json_array_foreach(json_object_get(network, "names"), i, item) {
+		const char *name = json_string_value(item) ?: "";
+
+		if (!json_object_get(name_index.names, name))
+			json_object_set_new(name_index.names, name, json_object());
+		json_object_set(json_object_get(name_index.names, name), json_text(network, "id"),
+				json_object_get(network, "zone") ?: json_null());
+	}
+}
+
+static bool is_index_current(void)
+{
+	struct stat st;
+
+	return name_index.dir && name_index.is_settled && fstat(dirfd(name_index.dir), &st) == 0 &&
+	       st.st_nlink > 0 && st.st_mtim.tv_sec == name_index.mtime.tv_sec &&
+	       st.st_mtim.tv_nsec == name_index.mtime.tv_nsec;
+}
+
+static void build_index(void)
+{
+	const struct dirent *entry;
+	struct timespec now;
+	struct stat st;
+
+	network_order_flush_index();
+	name_index.dir = file_broker_opendir(SANDBOX_DIR);
+	name_index.is_settled = false;
+	if (!name_index.dir || clock_gettime(CLOCK_REALTIME, &now) < 0 ||
+	    fstat(dirfd(name_index.dir), &st) < 0)
+		return;
+	name_index.names = json_object();
+	name_index.mtime = st.st_mtim;
+	name_index.is_settled = llabs((long long)(now.tv_sec - st.st_mtim.tv_sec) * 1000000000 +
+				      now.tv_nsec - st.st_mtim.tv_nsec) > TICK_NS;
+	while ((entry = readdir(name_index.dir))) {
+		AUTO_JSON json_t *order = load_order_file(entry->d_name);
+		const json_t *network;
+		size_t i;
+
+		json_array_foreach(json_object_get(order, "networks"), i, network)
+			index_network_names(network);
+	}
+}
+
+json_t *network_order_find_name(const char *name)
+{
+	if (!is_index_current())
+		build_index();
+
+	return json_incref(json_object_get(name_index.names, name));
+}

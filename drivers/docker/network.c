@@ -1,0 +1,534 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * network - the NetworkDriver methods that create and delete networks
+ *
+ * With -o network=NAME, Docker's network refers to an existing heddle network; this is how `heddle
+ * network create` registers one with dockerd.  Otherwise the network is new.  dockerd reveals its
+ * name only after CreateNetwork, so a background process queries the name and creates the network.
+ * Calls that need it wait for that.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "host/repair/forward-guard.h"
+#include "host/networks/docker-id-map.h"
+#include "host/networks/docker-mirror.h"
+#include "host/networks/docker-options.h"
+#include "host/networks/create.h"
+#include "host/networks/podman-mirror.h"
+#include "host/networks/container-references.h"
+#include "host/gc/network-remove.h"
+#include "host/base/paths.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/clock.h"
+#include "lib/base/err.h"
+#include "lib/base/file.h"
+#include "lib/base/json.h"
+#include "lib/base/memory.h"
+#include "lib/base/text.h"
+#include "lib/docker/dockerd-client.h"
+#include "lib/kernel/async-close.h"
+#include "lib/network/driver-options.h"
+#include "lib/network/validate.h"
+#include "drivers/docker/compat/adopt.h"
+#include "drivers/docker/driver.h"
+#include "drivers/docker/pending-ip-range.h"
+
+#define GENERIC	 "com.docker.network.generic"
+#define INTERNAL DOCKER_OPTION_INTERNAL
+#define NAMING_MS                                                                                  \
+	8000 /* for dockerd to list the name; docker_ids_resolve_network() waits a little longer */
+#define RESTORE_MS 5000 /* how long DeleteNetwork waits for the new entry */
+
+static void sleep_ms(int ms)
+{
+	const struct timespec t = { .tv_nsec = ms * 1000000L };
+
+	nanosleep(&t, NULL);
+}
+
+/* ---- Docker's IDs --------------------------------------------------------- */
+
+int driver_find_network(const struct driver *d, const char *id, struct store *store,
+			const struct network **ret, bool *direct_ports, struct err *e)
+{
+	bool link_is_direct = false;
+	AUTO_FREE char *name = docker_ids_resolve_network(d->env, id, &link_is_direct);
+	struct driver_options o;
+	int r;
+
+	if (!name) {
+		adopt_networks_on_demand(d, id);
+		name = docker_ids_resolve_network(d->env, id, &link_is_direct);
+	}
+	if (!name)
+		return err_msg(e, ENOENT,
+			       "heddle does not know Docker's network %.12s: remove it with docker "
+			       "network rm, and create it again",
+			       id);
+	if ((r = store_load(d->env, NULL, store, e)) < 0 ||
+	    (r = store_find_network(store, name, ret, e)) < 0)
+		return r;
+	if (direct_ports)
+		*direct_ports = link_is_direct ||
+				(driver_options_parse(*ret, &o, NULL) == 0 && o.maps_ports);
+
+	return 0;
+}
+
+/* ---- create --------------------------------------------------------------- */
+
+static void add_requested_subnets(const json_t *list, struct network_request *n)
+{
+	const json_t *data, *aux;
+	const char *name;
+	size_t i;
+
+	json_array_foreach(list, i, data) {
+		const char *gateway = json_text(data, "Gateway");
+		AUTO_FREE char *ip = xstrndup(gateway, strcspn(gateway, "/"));
+		char range[IP_NET_STRLEN];
+		struct ip_net subnet;
+
+		strlist_add_csv(&n->ipam.subnets, json_text(data, "Pool"));
+		if (*ip)
+			strlist_add_csv(&n->ipam.gateways, ip);
+		/* Docker's own IPAM allocates from the bottom, without consulting heddle. */
+		if (strcmp(json_text(data, "AddressSpace"), "heddle") != 0)
+			n->net.from_top = true;
+		else if (ip_net_parse(json_text(data, "Pool"), &subnet) == 0 &&
+			 pending_ip_range_read(&subnet, range))
+			strlist_add_csv(&n->ipam.ranges, range);
+		json_object_foreach(json_object_get(data, "AuxAddresses"), name, aux) {
+			const char *text = json_string_value(aux);
+			AUTO_FREE char *at = xstrndup(text, strcspn(text, "/"));
+
+			network_pairs_add(&n->ipam.aux, name, at);
+		}
+	}
+}
+
+/*
+ * netd cannot allocate from the top, so beside Docker's own IPAM it gets the upper half of the
+ * subnet.
+ */
+static void add_upper_half_ranges(const json_t *list, struct network_request *n)
+{
+	const json_t *data;
+	size_t i;
+
+	json_array_foreach(list, i, data) {
+		char text[IP_NET_STRLEN];
+		struct ip_net half;
+
+		if (ip_net_parse(json_text(data, "Pool"), &half) < 0 || half.len > 28)
+			continue;
+		half.len++;
+		half.addr.b[(half.len - 1) / 8] |= (uint8_t)(0x80 >> (half.len - 1) % 8);
+		strlist_add_csv(&n->ipam.ranges, ip_net_str(&half, text));
+	}
+}
+
+/* Docker's users give -o encrypted without a value. */
+static bool is_option_enabled(const json_t *options, const char *key)
+{
+	const char *value = json_string_value(json_object_get(options, key));
+
+	return value && (!*value || boolean_parse(value) != 0);
+}
+
+static json_t *get_generic_options(const json_t *rq)
+{
+	return json_object_get(json_object_get(rq, "Options"), GENERIC);
+}
+
+/* Options that select the kind of network, or belong to Docker's entry.  They are not passed on. */
+static bool is_entry_option(const json_t *options, const char *key, const char *value)
+{
+	const bool spans = strcmp(json_text(options, "scope"), "swarm") == 0;
+
+	if (strcmp(key, "scope") == 0)
+		return spans || strcmp(value, "local") == 0;
+	if (strcmp(key, "network") == 0 || strcmp(key, "ports") == 0)
+		return spans;
+	if (strcmp(key, "encrypted") == 0 || strcmp(key, "secure") == 0)
+		return !is_option_enabled(options, key);
+
+	return docker_option_is_family_switch(key, value) ||
+	       (strcmp(key, INTERNAL) == 0 && boolean_parse(value) >= 0);
+}
+
+/* Return: as docker_option_check_applied(), for the first option that does not hold on @net. */
+static int check_options_applied(const json_t *rq, const struct network *net, struct err *e)
+{
+	json_t *generic = get_generic_options(rq), *value;
+	const char *key;
+	int r;
+
+	json_object_foreach(generic, key, value)
+		if ((r = docker_option_check_applied(net, key, json_text(generic, key), e)) < 0)
+			return r;
+
+	return json_is_true(json_object_get(json_object_get(rq, "Options"), INTERNAL))
+		       ? docker_option_check_applied(net, INTERNAL, "true", e)
+		       : 0;
+}
+
+static void parse_create_network_request(const json_t *rq, const char *name,
+					 struct network_request *n)
+{
+	const json_t *options = json_object_get(rq, "Options");
+	const json_t *generic = json_object_get(options, GENERIC);
+	const json_t *ipv4 = json_object_get(rq, "IPv4Data"), *value;
+	const char *key;
+
+	n->net.name = xstrdup(name);
+	n->net.ipv4 = json_array_size(ipv4) > 0;
+	n->net.ipv6 = json_array_size(json_object_get(rq, "IPv6Data")) > 0;
+	n->net.internal = json_is_true(json_object_get(options, INTERNAL)) ||
+			  is_option_enabled(generic, INTERNAL);
+	n->names_default = true;
+	n->force = true;
+	add_requested_subnets(ipv4, n);
+	add_requested_subnets(json_object_get(rq, "IPv6Data"), n);
+	json_object_foreach((json_t *)(uintptr_t)generic, key, value) {
+		const char *text = json_text(generic, key);
+
+		if (is_entry_option(generic, key, text))
+			continue;
+		if ((strcmp(key, "encrypted") == 0 || strcmp(key, "secure") == 0) && !*text)
+			text = "true";
+		network_pairs_add(&n->net.options, key, text);
+	}
+	/* Compose has no other way to choose heddle's driver. */
+	if (!n->scope && json_object_get(generic, "parent"))
+		n->driver = "macvlan";
+}
+
+/* Add the ranges and labels from Docker's entry, which CreateNetwork does not pass. */
+static void add_ranges_and_labels(const json_t *doc, struct network_request *n)
+{
+	const json_t *config, *value;
+	const char *key;
+	size_t i;
+
+	json_array_foreach(json_object_get(json_object_get(doc, "IPAM"), "Config"), i, config)
+		if (n->net.from_top && *json_text(config, "IPRange"))
+			strlist_add_csv(&n->ipam.ranges, json_text(config, "IPRange"));
+	json_object_foreach(json_object_get(doc, "Labels"), key, value)
+		network_pairs_add(&n->net.labels, key, json_string_value(value));
+}
+
+/*
+ * Wait until dockerd lists the network.  Return: its entry; NULL on timeout, or if dockerd is gone.
+ */
+static json_t *wait_for_docker_network(const struct driver *d, const char *id)
+{
+	AUTO_FREE char *what = xasprintf("/networks/%s", id);
+	const int64_t end = clock_ms() + NAMING_MS;
+	json_t *doc = NULL;
+
+	dockerd_set_timeout(NAMING_MS);
+	for (int ms = 2; !doc && clock_ms() < end && access(d->dockerd, F_OK) == 0; ms += ms < 50) {
+		sleep_ms(ms);
+		doc = dockerd_get_json(d->dockerd, what);
+	}
+
+	return doc;
+}
+
+/* @doc: Docker's entry, or NULL.  @n: zeroed.  Return: as network_create_and_save(). */
+static int create_local_network(const struct driver *d, const json_t *rq, const json_t *doc,
+				const char *name, struct network_request *n, struct err *e)
+{
+	n->creator = CREATOR_DOCKER;
+	n->docker_id = json_text(rq, "NetworkID");
+	parse_create_network_request(rq, name, n);
+	add_ranges_and_labels(doc, n);
+
+	return network_create_and_save(d->env, n, e);
+}
+
+/*
+ * The network is called docker-ID here if heddle does not allow its name, such as "my net", or if a
+ * different network has that name.  Linking that one instead would drop the entry's subnets, and
+ * dockerd does not say whether the user chose them.
+ */
+static void create_network_once_named(const struct driver *d, const json_t *rq, const char *id)
+{
+	AUTO_FREE char *fallback = xasprintf("docker-%.12s", id);
+	AUTO(network_request_clear) struct network_request n = { 0 };
+	AUTO(store_clear) struct store store = { 0 };
+	AUTO_JSON json_t *doc = wait_for_docker_network(d, id);
+	const char *name = json_text(doc, "Name");
+	struct err e = { 0 };
+	int r;
+
+	name = network_check_name(name, NULL) == 0 ? name : fallback;
+	(void)forward_guard_save_policy(d->env, NULL);
+	r = create_local_network(d, rq, doc, name, &n, &e);
+	if (r == -EEXIST && store_load(d->env, NULL, &store, NULL) == 0 &&
+	    store_network_by_name_or_alias(&store, name)) {
+		fprintf(stderr,
+			"Docker's network %s is called %s in heddle: a different network has its "
+			"name\n",
+			name, fallback);
+		name = fallback;
+		network_request_clear(&n);
+		r = create_local_network(d, rq, doc, name, &n, &e);
+	}
+	if (r < 0)
+		fprintf(stderr, "network %s: %s\n", name, e.msg);
+	else
+		podman_mirror_add_network(d->env, &n.net);
+	(void)docker_ids_map_to_network(d->env, id, name, false, NULL);
+}
+
+/* With its own IPAM, dockerd chooses subnets and gateways without asking heddle. */
+static int check_pools_match(const json_t *list, const struct network *net, struct err *e)
+{
+	const json_t *data;
+	size_t i;
+
+	json_array_foreach(list, i, data) {
+		const struct network_subnet *own = NULL;
+		struct ip_net pool, gateway;
+		char text[IP_STRLEN];
+
+		if (ip_net_parse(json_text(data, "Pool"), &pool) == 0)
+			own = network_find_subnet(net, &pool.addr);
+		/* As at the second `compose up`.  heddle's IPAM would refuse --subnet, too. */
+		if ((!own || !ip_net_same(&own->subnet, &pool)) && net->scope == NETWORK_SWARM)
+			return err_msg(e, EEXIST,
+				       "network %s does not have the subnet %s: it exists in the "
+				       "cluster already, and Docker knows it on every host; in a "
+				       "Compose file, replace its settings with `name: %s` and "
+				       "`external: true`, or use docker run --network %s",
+				       net->name, json_text(data, "Pool"), net->name, net->name);
+		if (!own || !ip_net_same(&own->subnet, &pool))
+			return err_msg(e, EEXIST,
+				       "network %s does not have the subnet %s: give the one that "
+				       "heddle network inspect shows with --subnet",
+				       net->name, json_text(data, "Pool"));
+		if (ip_is_set(&own->gateway) &&
+		    ip_net_parse(json_text(data, "Gateway"), &gateway) == 0 &&
+		    !ip_equal(&gateway.addr, &own->gateway))
+			return err_msg(e, EEXIST,
+				       "network %s does not have the gateway %s: use --gateway %s",
+				       net->name, json_text(data, "Gateway"),
+				       ip_str(&own->gateway, text));
+	}
+
+	return 0;
+}
+
+static int check_link_settings(const json_t *rq, const struct network *net, struct err *e)
+{
+	struct err why = { 0 };
+	int r = check_options_applied(rq, net, &why);
+
+	if (r == -EEXIST)
+		return err_msg(
+			e, EEXIST,
+			"%s, and cannot be changed through Docker: leave that setting out, "
+			"try heddle network update, or create a new network with another name",
+			why.msg);
+	if (r < 0)
+		return err_msg(e, -r, "%s", why.msg);
+	r = check_pools_match(json_object_get(rq, "IPv4Data"), net, e);
+
+	return r < 0 ? r : check_pools_match(json_object_get(rq, "IPv6Data"), net, e);
+}
+
+static int create_cluster_network(const struct driver *d, const json_t *rq, const char *name,
+				  struct err *e)
+{
+	const char *ports = json_string_value(json_object_get(get_generic_options(rq), "ports"));
+	AUTO(network_request_clear) struct network_request n = { .scope = "swarm" };
+
+	/* The only option that netd does not validate. */
+	if (ports && strcmp(ports, "docker") != 0 && strcmp(ports, "heddle") != 0)
+		return err_msg(e, EINVAL,
+			       "failed to parse ports value: %s (must be docker or heddle)", ports);
+	parse_create_network_request(rq, name, &n);
+	if (n.net.from_top)
+		add_upper_half_ranges(json_object_get(rq, "IPv4Data"), &n);
+	n.net.from_top = false;
+
+	return network_create_and_save(d->env, &n, e);
+}
+
+/*
+ * Link Docker's entry to an existing network.  With -o scope=swarm (@spans), first create the
+ * network in the cluster if it is missing.
+ */
+static int link_existing_network(const struct driver *d, const json_t *rq, const char *name,
+				 bool spans, struct err *e)
+{
+	const bool direct_ports = strcmp(json_text(get_generic_options(rq), "ports"), "heddle") ==
+				  0;
+	AUTO(store_clear) struct store store = { 0 };
+	const struct network *net;
+	int r = store_load(d->env, NULL, &store, e);
+	const bool is_new = r == 0 && spans && !store_network_by_name(&store, name);
+
+	if (r < 0 || (is_new && (r = create_cluster_network(d, rq, name, e)) < 0))
+		return r;
+	if (is_new)
+		(void)store_wait_for_network(d->env, name, &store);
+	r = store_find_network(&store, name, &net, e);
+	/* A swarm repeats this call for its existing networks, whenever a host gets their first task. */
+	if (r == 0 && !is_new && !d->swarm)
+		r = check_link_settings(rq, net, e);
+
+	return r < 0 ? r
+		     : docker_ids_map_to_network(d->env, json_text(rq, "NetworkID"), net->name,
+						 direct_ports, e);
+}
+
+static int handle_create_network(const struct driver *d, const json_t *rq, json_t **, struct err *e)
+{
+	const char *id = json_text(rq, "NetworkID");
+	const json_t *generic = get_generic_options(rq);
+	const char *joins = json_text(generic, "network");
+	const bool spans = strcmp(json_text(generic, "scope"), "swarm") == 0;
+	AUTO_FREE char *name = xasprintf("docker-%.12s", id);
+	AUTO(network_request_clear) struct network_request n = { .force = false };
+	int r;
+
+	if (d->swarm && !*joins)
+		return err_msg(
+			e, EINVAL,
+			"a heddle:swarm network needs --config-from heddle-NAME, where NAME is in "
+			"heddle network ls: otherwise each host would choose its own subnet");
+	if (spans || *joins)
+		return link_existing_network(d, rq, *joins ? joins : name, spans, e);
+	if (is_option_enabled(generic, "encrypted") || is_option_enabled(generic, "secure"))
+		return err_msg(e, EINVAL,
+			       "encrypted: a single-host network has no traffic between hosts to "
+			       "encrypt: add -o scope=swarm to span hosts");
+	/* Validate now, while an error can still be returned to dockerd. */
+	parse_create_network_request(rq, name, &n);
+	if ((r = network_prepare_for_engine(d->env, &n, e)) < 0 ||
+	    (r = docker_ids_map_to_network(d->env, id, DOCKER_IDS_NAMELESS, false, e)) < 0)
+		return r;
+	if (driver_fork_background(d)) {
+		create_network_once_named(d, rq, id);
+		_exit(0);
+	}
+
+	return 0;
+}
+
+/* ---- delete --------------------------------------------------------------- */
+
+/* Only the entry that created a network deletes it, and only if no other entry or engine needs it. */
+static int remove_network_if_owned(const struct driver *d, const char *id, const char *name,
+				   struct err *e)
+{
+	AUTO(network_remover_close) struct network_remover remover = NETWORK_REMOVER_CLOSED;
+	AUTO(references_clear) struct references refs = { .env = d->env, .store = &remover.store };
+	const struct network *net;
+	int r = network_remover_open(&remover, d->env, e);
+
+	/* The watcher may just have renamed a docker-ID network; that name is its alias then. */
+	if (r < 0 || !(net = store_network_by_name_or_alias(&remover.store, name)))
+		return r;
+	if (strcmp(ownership_get_docker_id(net), id) != 0)
+		return err_msg(e, EPERM, "it was not created through Docker's network %.12s", id);
+	/* Containers on this entry do not count as users, but those on another entry do. */
+	docker_ids_remove(d->env, id);
+	if ((r = network_remover_check(&remover, net, e)) < 0 ||
+	    (r = references_check_network_unused(&refs, net, CREATOR_COMMAND, e)) < 0 ||
+	    (r = network_remover_remove(&remover, net, e)) < 0)
+		return r;
+	podman_mirror_remove_network(d->env, net->name);
+
+	return 0;
+}
+
+struct network_removal {
+	const struct driver *d;
+	const char *id, *name;
+};
+
+/* For run_in_child().  Return: 1 if the network is kept. */
+static int remove_network_or_log(const void *data)
+{
+	const struct network_removal *job = data;
+	struct err why = { 0 };
+
+	if (remove_network_if_owned(job->d, job->id, job->name, &why) >= 0)
+		return 0;
+	fprintf(stderr, "network %s is kept: %s\n", job->name, why.msg);
+
+	return 1;
+}
+
+/*
+ * Register the network again before Docker's client gets its response, so that `compose up` may
+ * follow `compose down` at once.  The wait is limited because a starting dockerd serves no requests
+ * yet.
+ */
+static void restore_docker_network(const struct driver *d, const char *name)
+{
+	int ends[2] = { -1, -1 };
+	AUTO_FD int done = pipe2(ends, O_CLOEXEC) == 0 ? ends[0] : -1;
+
+	if (driver_fork_background(d)) {
+		struct store store = { 0 };
+		const struct network *net;
+
+		if (store_load(d->env, NULL, &store, NULL) == 0 &&
+		    (net = store_network_by_name(&store, name)))
+			docker_mirror_add_network(d->env, net);
+		_exit(0);
+	}
+	if (done < 0)
+		return;
+	close(ends[1]);
+	(void)poll(&(struct pollfd){ .fd = done, .events = POLLIN }, 1, RESTORE_MS);
+}
+
+/*
+ * dockerd sends this for `network rm` and prune, and drops its entry whatever the response.  If the
+ * network is kept, Docker gets a new entry for it.
+ */
+static int handle_delete_network(const struct driver *d, const json_t *rq, json_t **, struct err *)
+{
+	const char *id = json_text(rq, "NetworkID");
+	AUTO_FREE char *name = docker_ids_resolve_network(d->env, id, NULL);
+	const bool stays =
+		name && !docker_ids_has_keep_marker(d->env, id) &&
+		run_in_child(remove_network_or_log, &(struct network_removal){ d, id, name }) != 0;
+
+	docker_ids_remove(d->env, id);
+	if (stays)
+		restore_docker_network(d, name);
+
+	return 0;
+}
+
+const struct driver_method network_methods[] = {
+	{ "/NetworkDriver.GetCapabilities",
+	  .response = "{\"Scope\":\"local\",\"ConnectivityScope\":\"local\","
+		      "\"GwAllocChecker\":true}",
+	  /* With "global", Docker's resolver knows the tasks on other hosts. */
+	  .swarm = "{\"Scope\":\"local\",\"ConnectivityScope\":\"global\","
+		   "\"GwAllocChecker\":true}" },
+	/* Docker 28 asks whether a network needs a gateway address for its bridge: yes. */
+	{ "/NetworkDriver.GwAllocCheck", .response = "{\"SkipIPv4\":false,\"SkipIPv6\":false}" },
+	{ "/NetworkDriver.AllocateNetwork", .response = "{}" },
+	{ "/NetworkDriver.FreeNetwork", .response = "{}" },
+	{ "/NetworkDriver.CreateNetwork", handle_create_network, "NetworkID" },
+	{ "/NetworkDriver.DeleteNetwork", handle_delete_network, "NetworkID" },
+	{ "/NetworkDriver.DiscoverNew", .response = "{}" },
+	{ "/NetworkDriver.DiscoverDelete", .response = "{}" },
+	{ 0 },
+};

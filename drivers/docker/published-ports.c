@@ -1,0 +1,342 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * published-ports - the published ports of a container, on the endpoint with its default route; see sandbox.h
+ *
+ * A port that dockerd allocates is published only after dockerd has bound it, so heddle never takes
+ * one from a program or another container.  The mappings go into the endpoint's cached result, where
+ * `heddle ps`, check, repair and DEL find them.
+ */
+#include <errno.h>
+#include <linux/netlink.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "host/attachments/result-cache.h"
+#include "host/attachments/plugin-chain.h"
+#include "host/attachments/published-ports.h"
+#include "host/base/paths.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/ip-json.h"
+#include "lib/base/json.h"
+#include "lib/base/memory.h"
+#include "lib/cni/owner-tag.h"
+#include "lib/firewall/ports/dnat.h"
+#include "lib/kernel/nl.h"
+#include "drivers/docker/driver.h"
+#include "drivers/docker/sandbox.h"
+
+#define RETRIES 100 /* mappings that are tried one by one after a conflict */
+
+/* ---- the ports that dockerd has reserved ---------------------------------- */
+
+/*
+ * Read the port bindings from `docker inspect`.  @ret: owned by the caller.  Return: their number.
+ */
+static size_t read_inspected_ports(const json_t *container, struct publish_port **ret)
+{
+	const json_t *settings = json_object_get(container, "NetworkSettings"), *bindings, *b;
+	size_t i, n = 0, capacity = 0;
+	const char *key; /* "80/tcp" */
+
+	json_object_foreach(json_object_get(settings, "Ports"), key, bindings)
+		json_array_foreach(bindings, i, b) {
+			const char *slash = strchr(key, '/');
+
+			*ret = array_grow(*ret, n, &capacity, sizeof(**ret));
+			n += docker_proxy_parse_port(slash ? slash + 1 : "", json_text(b, "HostIp"),
+						     json_text(b, "HostPort"), key, &(*ret)[n]);
+		}
+
+	return n;
+}
+
+static bool is_same_wildcard_binding(const struct publish_port *a, const struct publish_port *b)
+{
+	return a->proto == b->proto && a->host_port == b->host_port && a->port == b->port &&
+	       ip_is_unspecified(&a->host_ip) && ip_is_unspecified(&b->host_ip);
+}
+
+/* dockerd has a binding each for 0.0.0.0 and ::, which become one mapping without an address. */
+static json_t *make_port_mappings(struct publish_port *ports, size_t n)
+{
+	json_t *list = json_array();
+
+	if (n > 1)
+		qsort(ports, n, sizeof(*ports), portmappings_compare_host_side);
+	for (size_t i = 0; i < n; i++) {
+		struct port_spec spec = { .proto = ports[i].proto, .host_ip = ports[i].host_ip };
+
+		if (i + 1 < n && is_same_wildcard_binding(&ports[i], &ports[i + 1])) {
+			spec.host_ip = (struct ip_addr){ 0 };
+			i++;
+		}
+		port_spec_append_mapping(&spec, ports[i].host_port, ports[i].port, list);
+	}
+
+	return list;
+}
+
+/*
+ * dockerd starts a container's proxies after its first Join, so older processes are read only if
+ * `docker inspect` shows that some may be missing: the container had another driver's network before,
+ * or the PIDs have wrapped around since.  @ret: owned by the caller.  Return: their number.
+ */
+static size_t read_proxied_ports(const struct sandbox *s, enum sandbox_stage stage,
+				 struct publish_port **ret)
+{
+	const json_t *addresses = json_object_get(json_object_get(s->state, "spare"), "addresses");
+	const json_t *settings = json_object_get(s->container, "NetworkSettings");
+	const bool has_other_networks = json_object_size(json_object_get(settings, "Networks")) >
+					s->endpoints.n;
+	const int after = stage == SANDBOX_RESTORED
+				  ? 0
+				  : (int)json_integer_value(json_object_get(s->state, "pid"));
+	AUTO_FREE struct publish_port *inspected = NULL;
+	const size_t n = docker_proxy_find_ports(addresses, after, ret);
+
+	if (!after || n >= read_inspected_ports(s->container, &inspected) ||
+	    (n == 0 && !has_other_networks)) /* --userland-proxy=false */
+		return n;
+	free(*ret);
+
+	return docker_proxy_find_ports(addresses, 0, ret);
+}
+
+static bool has_foreign_lan(const struct sandbox *s)
+{
+	for (size_t i = 0; i < s->n_interfaces; i++)
+		if (!s->interfaces[i].endpoint && s->interfaces[i].is_lan)
+			return true;
+
+	return false;
+}
+
+/*
+ * Reservations last as long as the spare interface, except that Docker 29 allocates them again when
+ * its macvlan leaves.  Return: the mappings, borrowed; NULL if not known yet.
+ */
+static const json_t *find_reserved_ports(struct sandbox *s, enum sandbox_stage stage)
+{
+	json_t *spare = json_object_get(s->state, "spare");
+	AUTO_FREE struct publish_port *ports = NULL;
+	size_t n;
+
+	if (has_foreign_lan(s))
+		json_object_del(spare, "final");
+	if (json_object_get(spare, "final") && stage != SANDBOX_RESTORED)
+		return json_object_get(spare, "ports");
+	/*
+	 * `docker inspect` is only the fallback: its ports are outdated after `docker network
+	 * disconnect`.
+	 */
+	n = read_proxied_ports(s, stage, &ports);
+	if (n == 0)
+		n = read_inspected_ports(s->container, &ports);
+	if (n > 0)
+		json_object_set_new(spare, "ports", make_port_mappings(ports, n));
+	if (n > 0 && s->container && !has_foreign_lan(s))
+		json_object_set_new(spare, "final", json_true());
+
+	return json_object_get(spare, "ports");
+}
+
+static bool gets_default_host_ip(const struct docker_endpoint *endpoint, const json_t *mapping)
+{
+	const json_int_t port = json_integer_value(json_object_get(mapping, "containerPort"));
+
+	for (size_t i = 0; i < endpoint->n_default_ip_ports; i++)
+		if (endpoint->default_ip_ports[i] == port)
+			return true;
+
+	return false;
+}
+
+/* Apply the network's host_binding_ipv4, which dockerd does not know.  Return: a new array. */
+static json_t *apply_bind_address(const json_t *mappings, const struct docker_endpoint *endpoint)
+{
+	json_t *list = json_array();
+	const json_t *mapping;
+	size_t i;
+
+	json_array_foreach(mappings, i, mapping) {
+		const char *ip = json_text(mapping, "hostIP");
+		const bool binds = gets_default_host_ip(endpoint, mapping);
+		json_t *copy;
+
+		if (binds && strcmp(ip, "::") == 0)
+			continue;
+		copy = json_deep_copy(mapping);
+		if (binds && (!*ip || strcmp(ip, "0.0.0.0") == 0)) {
+			ip_json_set(copy, "hostIP", &endpoint->default_host_ip);
+			/* docker-proxy still listens on the other addresses. */
+			json_object_set_new(copy, "reservedAllIPv4", json_true());
+			if (!*ip)
+				json_object_set_new(copy, "reservedAllIPv6", json_true());
+		}
+		json_array_append_new(list, copy);
+	}
+
+	return list;
+}
+
+/* ---- publishing ----------------------------------------------------------- */
+
+/*
+ * Run REPAIR of portmap only, as a plugin or built into one.  The other plugins would add routes
+ * that dockerd is about to add.
+ */
+static int run_portmap_repair(const struct driver *d, struct cache_entry entry, struct err *e)
+{
+	AUTO_JSON json_t *conf = json_copy(entry.conf), *repaired = json_array();
+	json_t *plugins = json_array(), *plugin;
+	struct host_paths call_env = *d->env;
+	size_t i;
+
+	json_array_foreach(json_object_get(conf, "plugins"), i, plugin)
+		if (strcmp(json_text(plugin, "type"), "portmap") == 0 ||
+		    json_object_get(plugin, "portmap"))
+			json_array_append(plugins, plugin);
+	json_object_set_new(conf, "plugins", plugins);
+	entry.conf = conf;
+	call_env.plugin_env.ports_only = true;
+
+	return plugin_chain_run_repair(&call_env, &entry, REPAIR_OURS, repaired, e);
+}
+
+/*
+ * dockerd does not see the ports of `heddle attach`, which have no socket, and may allocate one of
+ * them.  That port stays with its owner, and the container gets its other ports.
+ */
+static void publish_ports_one_by_one(const struct driver *d, const struct cache_entry *entry,
+				     const json_t *mappings)
+{
+	json_t *mapping;
+	size_t i;
+
+	json_array_foreach(mappings, i, mapping) {
+		json_object_set_new(entry->capability_args, "portMappings",
+				    json_pack("[O]", mapping));
+		if (i < RETRIES)
+			(void)run_portmap_repair(d, *entry, NULL);
+	}
+}
+
+static int unpublish_ports(const struct cache_entry *entry, struct err *e)
+{
+	AUTO(nl_closep) struct nl *nft = NULL;
+	struct owner owner;
+	const struct publish p = { .owner = &owner,
+				   .container_id = entry->container_id,
+				   .network = entry->network,
+				   .inside = cache_entry_container_ifname(entry),
+				   .ifname = "" };
+	int r = nl_open(NETLINK_NETFILTER, &nft, e);
+
+	owner_init_attachment_tags(&owner, entry->network, entry->container_id, entry->ifname);
+
+	return r < 0 ? r : dnat_del_ports(nft, &p, e);
+}
+
+/* Tell portmap which ports have a docker-proxy.  Return: a new array; NULL if @ports is. */
+static json_t *mark_reserved_ports(const struct sandbox *s, const json_t *ports)
+{
+	json_t *mappings = json_deep_copy(ports), *mapping;
+	size_t i;
+
+	json_array_foreach(mappings, i, mapping) {
+		if (s->spare) {
+			json_object_set_new(mapping, "reserved", json_true());
+		} else {
+			json_object_del(mapping, "reservedAllIPv4");
+			json_object_del(mapping, "reservedAllIPv6");
+		}
+	}
+
+	return mappings;
+}
+
+/* Whether @had is @ports as a release up to 2.0.0-5 has published them: without any mark. */
+static bool lacks_only_marks(const json_t *had, const json_t *ports)
+{
+	AUTO_JSON json_t *unmarked = json_deep_copy(ports);
+	json_t *mapping;
+	size_t i;
+
+	json_array_foreach(unmarked, i, mapping) {
+		json_object_del(mapping, "reservedAllIPv4");
+		json_object_del(mapping, "reservedAllIPv6");
+	}
+
+	return json_equal(had, unmarked);
+}
+
+/* @ports: NULL for none */
+static int set_port_mappings(const struct sandbox *s, const struct docker_endpoint *endpoint,
+			     const json_t *ports, struct err *e)
+{
+	const struct driver *d = s->driver;
+	const char *id = endpoint->id;
+	AUTO(cache_entry_clear) struct cache_entry entry = { 0 };
+	AUTO_JSON json_t *mappings = mark_reserved_ports(s, ports);
+	AUTO_FD int lock = cache_lock_container(d->env, id, e);
+	const json_t *had;
+	int r = lock;
+
+	if (r < 0 || (r = cache_load_attachment(d->env, endpoint->network, id, endpoint->ifname,
+						&entry, e)) <= 0)
+		return r;
+	had = json_object_get(entry.capability_args, "portMappings");
+	if (mappings ? json_equal(had, mappings) : !had)
+		return 0;
+	if (mappings &&
+	    (r = driver_record_sandbox(endpoint, s->netns, s->container, &entry, e)) <= 0)
+		return r;
+	/* Ports that only get their marks stay open meanwhile. */
+	if (had && !lacks_only_marks(had, ports) && (r = unpublish_ports(&entry, e)) < 0)
+		return r;
+	if (mappings)
+		json_object_set(entry.capability_args, "portMappings", mappings);
+	else
+		json_object_del(entry.capability_args, "portMappings");
+	if (endpoint->port_allocator == DOCKER_PORTS_BY_DOCKERD)
+		cache_entry_set_ports_reserved(&entry);
+	/* Written first: check and doctor then report a port that could not be published. */
+	if ((r = cache_write_attachment(d->env, &entry, e)) < 0 || !mappings)
+		return r;
+	r = run_portmap_repair(d, entry, e);
+	if (r < 0)
+		publish_ports_one_by_one(d, &entry, mappings);
+
+	return r;
+}
+
+int reconcile_published_ports(struct sandbox *s, enum sandbox_stage stage, struct err *e)
+{
+	const struct docker_endpoint *holder =
+		gateway_choose_port_endpoint(s, s->spare ? DOCKER_PORTS_BY_DOCKERD
+							 : DOCKER_PORTS_BY_HEDDLE);
+	const json_t *ports = s->spare ? find_reserved_ports(s, stage) : NULL;
+	AUTO_JSON json_t *mappings = NULL;
+	int r;
+
+	if (holder && !s->spare) {
+		ports = holder->port_mappings;
+	} else if (!holder && gateway_has_lost_spare_to_lan(s)) {
+		holder = gateway_choose_port_endpoint(s, DOCKER_PORTS_BY_DOCKERD);
+		ports = json_object_get(s->state, "released");
+	}
+	for (size_t i = 0; i < s->endpoints.n; i++) {
+		const struct docker_endpoint *endpoint = s->endpoints.v[i];
+
+		if (endpoint != holder && endpoint->port_allocator != DOCKER_PORTS_NONE &&
+		    (r = set_port_mappings(s, endpoint, NULL, e)) < 0)
+			return r;
+	}
+	if (!holder)
+		return 0;
+	mappings = apply_bind_address(ports, holder);
+
+	return json_array_size(mappings) > 0 ? set_port_mappings(s, holder, mappings, e) : 0;
+}

@@ -1,0 +1,184 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * reply-routes - a container with a LAN address replies through the network of the request; see sandbox.h
+ *
+ * Each interface that has a gateway but not the default route gets a table with that gateway:
+ *
+ *	32763:	from 10.48.0.2 to 192.0.2.0/24 lookup 104000002		(lan-reply-routing.h)
+ *	32764:	from all fwmark 0x68 lookup main suppress_prefixlength 0
+ *	32765:	from 192.0.2.200 fwmark 0x68 lookup 104000004
+ *
+ * Only replies have the mark (reply-mark.h).  With a rule for the address alone, a program could bind
+ * the LAN address and pass the egress list of the network that has the default route, or a VPN.
+ */
+#include <errno.h>
+#include <linux/rtnetlink.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/json.h"
+#include "lib/base/memory.h"
+#include "lib/firewall/ports/reply-mark.h"
+#include "lib/firewall/ports/udp-reply-source.h"
+#include "lib/interface/iface.h"
+#include "lib/interface/lan-reply-routing.h"
+#include "lib/kernel/nl.h"
+#include "lib/kernel/route.h"
+#include "drivers/docker/sandbox.h"
+
+/* The last ones before the main table's rule, so that those of a VPN client come first. */
+#define LAN_PRIORITY   32763
+#define MAIN_PRIORITY  32764
+#define TABLE_PRIORITY 32765
+
+static bool needs_reply_routes(const struct sandbox *s)
+{
+	bool has_lan = false;
+
+	for (size_t i = 0; i < s->n_interfaces; i++)
+		has_lan |= s->interfaces[i].is_lan;
+
+	return has_lan && s->n_interfaces > 1;
+}
+
+/* Return: the interface of the main table's default route with the lowest metric; 0 if none. */
+static int find_default_interface(const struct route_list *routes, uint8_t family)
+{
+	const struct route *best = NULL;
+
+	for (const struct route *route = routes->list; route < routes->list + routes->n; route++)
+		if (route->dst.addr.family == family && route->dst.len == 0 &&
+		    route->table == RT_TABLE_MAIN && (!best || route->priority < best->priority))
+			best = route;
+
+	return best ? best->index : 0;
+}
+
+static struct rule make_reply_rule(struct ip_net src, uint32_t table)
+{
+	return (struct rule){ .src = src,
+			      .table = table,
+			      .priority = table == RT_TABLE_MAIN ? MAIN_PRIORITY : TABLE_PRIORITY,
+			      .protocol = RULE_PROTOCOL,
+			      .mark = REPLY_MARK,
+			      .mark_mask = UINT32_MAX,
+			      .specific = table == RT_TABLE_MAIN };
+}
+
+static bool has_rule(const struct rule_list *rules, const struct rule *wanted)
+{
+	for (const struct rule *rule = rules->list; rule < rules->list + rules->n; rule++)
+		if (rule->table == wanted->table && rule->mark == wanted->mark &&
+		    ip_net_same(&rule->src, &wanted->src) && rule->dst.len == wanted->dst.len &&
+		    (rule->dst.len == 0 || ip_net_same(&rule->dst, &wanted->dst)))
+			return true;
+
+	return false;
+}
+
+/* Make @wanted the container's rules for marked replies. */
+static int sync_reply_rules(struct nl *inside, const struct rule_list *wanted, struct err *e)
+{
+	AUTO(fib_rule_list_clear) struct rule_list all = { 0 };
+	int r = fib_rule_list_all(inside, &all, e);
+
+	for (size_t i = 0; r == 0 && i < wanted->n; i++)
+		if (!has_rule(&all, &wanted->list[i]))
+			fib_rule_put_add(inside, &wanted->list[i]);
+	for (const struct rule *rule = all.list; r == 0 && rule < all.list + all.n; rule++)
+		if (rule->protocol == RULE_PROTOCOL && rule->mark == REPLY_MARK &&
+		    !has_rule(wanted, rule))
+			fib_rule_put_del(inside, rule);
+	if (r == 0)
+		r = nl_commit(inside, e);
+
+	/* Without policy routing in the kernel, replies follow the default route. */
+	return r == -EOPNOTSUPP || r == -EAFNOSUPPORT ? 0 : r;
+}
+
+static void want_rule(struct rule_list *wanted, struct rule rule)
+{
+	if (has_rule(wanted, &rule))
+		return;
+	wanted->list = array_grow(wanted->list, wanted->n, &wanted->capacity, sizeof(rule));
+	wanted->list[wanted->n++] = rule;
+}
+
+/*
+ * The main table's specific routes come first.  In IPv6, suppress_prefixlength takes a cached path MTU
+ * of the default route for a /128 route, so there each route gets a rule.
+ */
+static void want_main_rules(struct rule_list *wanted, const struct route_list *routes,
+			    struct ip_net any)
+{
+	struct rule rule = make_reply_rule(any, RT_TABLE_MAIN);
+
+	if (any.addr.family == AF_INET) {
+		want_rule(wanted, rule);
+		return;
+	}
+	rule.specific = false;
+	for (const struct route *route = routes->list; route < routes->list + routes->n; route++)
+		if (route->dst.addr.family == AF_INET6 && route->dst.len > 0 &&
+		    route->table == RT_TABLE_MAIN) {
+			rule.dst = route->dst;
+			want_rule(wanted, rule);
+		}
+}
+
+/* Fill the tables of @iface, and append the rules that select them to @wanted. */
+static int add_reply_tables(const struct sandbox *s, const struct sandbox_interface *iface,
+			    const struct route_list *routes, struct rule_list *wanted,
+			    struct err *e)
+{
+	const size_t n_before = wanted->n;
+
+	for (size_t i = 0; i < ARRAY_SIZE(iface->gateway); i++) {
+		const uint8_t family = iface->gateway[i].family;
+		const struct route back = { .dst.addr.family = family,
+					    .gw = iface->gateway[i],
+					    .index = iface->index,
+					    .table = IFACE_FIRST_TABLE + (uint32_t)iface->index,
+					    .scope = -1 };
+
+		/* The route fails if the container has set the interface down, or disabled IPv6. */
+		if (!family || !ip_is_set(&iface->address[i]) ||
+		    iface->index == find_default_interface(routes, family) ||
+		    route_ensure(s->route, &back, NULL) < 0)
+			continue;
+		want_main_rules(wanted, routes, back.dst);
+		want_rule(wanted, make_reply_rule(ip_host_net(&iface->address[i]), back.table));
+	}
+
+	return wanted->n > n_before ? udp_reply_source_ensure(s->netns, iface->ifname, e) : 0;
+}
+
+void reply_routes_remove(struct sandbox *s)
+{
+	if (!json_object_get(s->state, "replies"))
+		return;
+	(void)sync_reply_rules(s->route, &(struct rule_list){ 0 }, NULL);
+	reply_mark_remove(s->netns);
+	json_object_del(s->state, "replies");
+}
+
+int reply_routes_reconcile(struct sandbox *s, struct err *e)
+{
+	AUTO(fib_rule_list_clear) struct rule_list wanted = { 0 };
+	AUTO(route_list_clear) struct route_list routes = { 0 };
+	int r;
+
+	if (!needs_reply_routes(s)) {
+		reply_routes_remove(s);
+		return 0;
+	}
+	json_object_set_new(s->state, "replies", json_true());
+	r = route_list_all(s->route, 0, &routes, e);
+	for (size_t i = 0; r == 0 && i < s->n_interfaces; i++)
+		r = add_reply_tables(s, &s->interfaces[i], &routes, &wanted, e);
+	if (r == 0)
+		r = sync_reply_rules(s->route, &wanted, e);
+	for (size_t i = 0; r == 0 && wanted.n > 0 && i < s->n_interfaces; i++)
+		r = reply_mark_ensure(s->netns, s->interfaces[i].ifname, e);
+
+	return r < 0 ? r : iface_route_lan_replies(s->route, s->netns, LAN_PRIORITY, e);
+}

@@ -1,0 +1,448 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * resolver - see resolver.h
+ *
+ * Each forwarded UDP query has its own socket, and each TCP connection its own process.
+ *
+ * Source: RFC 1035, RFC 7766.
+ */
+#include "drivers/docker/resolver.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/capability.h>
+#include <linux/netlink.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/clock.h"
+#include "lib/base/confine.h"
+#include "lib/base/err.h"
+#include "lib/base/file-broker.h"
+#include "lib/base/memory.h"
+#include "lib/kernel/netns.h"
+#include "lib/kernel/nl.h"
+#include "lib/kernel/proc-walk.h"
+#include "lib/names/dns-wire.h"
+#include "lib/names/zone-file.h"
+#include "drivers/docker/network-order.h"
+#include "drivers/docker/sandbox.h"
+
+#define UDP_PENDING 960	  /* forwarded queries; below the usual limit of 1,024 descriptors */
+#define TCP_CLIENTS 32	  /* connections */
+#define FORWARD_MS  15000 /* Docker's resolver tries three servers for four seconds each */
+#define FALLBACK_MS 2000  /* the same if there is a fallback response */
+#define IDLE_MS	    10000 /* of a TCP client; and between checks that the container exists */
+#define BIND_TRIES  200	  /* 10 ms apart, while the previous resolver is exiting */
+
+/* A UDP query that Docker's resolver has not answered yet. */
+struct pending {
+	struct sockaddr_in client;
+	int64_t deadline; /* ms */
+	struct lookup_verdict verdict;
+	uint8_t *response; /* the fallback response, or SERVFAIL */
+	size_t len;
+};
+
+enum { UDP, TCP, LISTENERS };
+
+struct resolver {
+	struct lookup *lookup;
+	struct nl *nft;
+	int netns;
+	pid_t broker;
+	struct pollfd fds[LISTENERS + UDP_PENDING];
+	struct pending pending[UDP_PENDING]; /* of fds[LISTENERS + i] */
+	size_t n_pending, n_clients;
+};
+
+static volatile sig_atomic_t stopping;
+
+/* Room for the length that precedes a message on TCP. */
+static uint8_t query[2 + DNS_SIZE], local[2 + DNS_SIZE], remote[2 + DNS_SIZE];
+
+static struct sockaddr_in make_resolver_sockaddr(uint16_t port)
+{
+	return (struct sockaddr_in){ .sin_family = AF_INET,
+				     .sin_port = htons(port),
+				     .sin_addr.s_addr = inet_addr(RESOLVER_ADDRESS) };
+}
+
+/* IP_FREEBIND: the loopback interface of a new container may still be down. */
+static int bind_resolver_socket(int type, uint16_t port)
+{
+	const struct sockaddr_in at = make_resolver_sockaddr(port);
+	AUTO_FD int fd = socket(AF_INET, type | SOCK_CLOEXEC, 0);
+	const int on = 1;
+
+	if (fd < 0 || setsockopt(fd, IPPROTO_IP, IP_FREEBIND, &on, sizeof(on)) < 0 ||
+	    (port && type & SOCK_STREAM &&
+	     setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) < 0) ||
+	    bind(fd, (const struct sockaddr *)&at, sizeof(at)) < 0)
+		return -errno;
+
+	return MOVE_FD(fd);
+}
+
+/* The source address exempts the socket from our DNAT, and Docker's DNAT then applies. */
+static int connect_to_docker_dns(int type)
+{
+	const struct sockaddr_in to = make_resolver_sockaddr(53);
+	AUTO_FD int fd = bind_resolver_socket(type, 0);
+
+	return fd < 0 || connect(fd, (const struct sockaddr *)&to, sizeof(to)) < 0 ? -1
+										   : MOVE_FD(fd);
+}
+
+static int connect_upstream(const struct lookup_verdict *v, int type)
+{
+	struct sockaddr_storage to;
+	AUTO_FD int fd = -1;
+	socklen_t len;
+
+	if (!ip_is_set(&v->names_server))
+		return connect_to_docker_dns(type);
+	len = ip_to_sockaddr(&v->names_server, 53, &to);
+	fd = socket(v->names_server.family, type | SOCK_CLOEXEC, 0);
+
+	return fd < 0 || connect(fd, (const struct sockaddr *)&to, len) < 0 ? -1 : MOVE_FD(fd);
+}
+
+/* Return: the length of the SERVFAIL response in @ret; 0 if @packet is not a query. */
+static size_t make_servfail(const uint8_t *packet, size_t len, uint8_t *ret)
+{
+	struct dns_response resp;
+	struct dns_query q;
+
+	if (dns_parse_query(packet, len, &q) < 0)
+		return 0;
+	dns_response_begin(&resp, ret, DNS_UDP_SIZE, packet, &q, DNS_SERVFAIL);
+
+	return dns_response_finish(&resp);
+}
+
+static int choose_forward_timeout_ms(const struct lookup_verdict *v)
+{
+	return v->result == LOOKUP_UNKNOWN ? FORWARD_MS : FALLBACK_MS;
+}
+
+/* ---- UDP ------------------------------------------------------------------ */
+
+static void send_dns_udp_response(const struct resolver *r, const struct sockaddr_in *to,
+				  const uint8_t *response, size_t len)
+{
+	if (len > 0)
+		(void)sendto(r->fds[UDP].fd, response, len, 0, (const struct sockaddr *)to,
+			     sizeof(*to));
+}
+
+/* @len: of Docker's response in @remote, 0 if there is none */
+static void finish_pending_dns_query(struct resolver *r, size_t i, size_t len)
+{
+	struct pending *p = &r->pending[i];
+
+	if (lookup_verdict_prefers_docker(&p->verdict, remote, len))
+		send_dns_udp_response(r, &p->client, remote, len);
+	else
+		send_dns_udp_response(r, &p->client, p->response, p->len);
+	free(p->response);
+	lookup_verdict_clear(&p->verdict);
+	close(r->fds[LISTENERS + i].fd);
+	r->n_pending--;
+	*p = r->pending[r->n_pending];
+	r->fds[LISTENERS + i] = r->fds[LISTENERS + r->n_pending];
+}
+
+static void handle_dns_udp_query(struct resolver *r)
+{
+	struct pending p = { .response = NULL };
+	socklen_t size = sizeof(p.client);
+	const ssize_t len =
+		recvfrom(r->fds[UDP].fd, query, DNS_SIZE, 0, (struct sockaddr *)&p.client, &size);
+	AUTO_FD int fd = -1;
+
+	if (len < DNS_HEADER)
+		return;
+	p.verdict = dns_lookup_answer_query(r->lookup, query, (size_t)len, false, local, &p.len);
+	if (p.verdict.result == LOOKUP_UNKNOWN)
+		p.len = make_servfail(query, (size_t)len, local);
+	if (p.verdict.result != LOOKUP_FOUND && r->n_pending < UDP_PENDING)
+		fd = connect_upstream(&p.verdict, SOCK_DGRAM | SOCK_NONBLOCK);
+	if (fd < 0 || send(fd, query, (size_t)len, 0) < 0) {
+		send_dns_udp_response(r, &p.client, local, p.len);
+		lookup_verdict_clear(&p.verdict);
+		return;
+	}
+	p.deadline = clock_ms() + choose_forward_timeout_ms(&p.verdict);
+	p.response = memcpy(xmalloc(p.len + 1), local, p.len);
+	r->fds[LISTENERS + r->n_pending] = (struct pollfd){ .fd = MOVE_FD(fd), .events = POLLIN };
+	r->pending[r->n_pending++] = p;
+}
+
+/* Return: the earliest deadline of the queries that stay pending, at most @latest. */
+static int64_t handle_pending_dns_queries(struct resolver *r, int64_t latest)
+{
+	const int64_t now = clock_ms();
+
+	for (size_t i = r->n_pending; i-- > 0;) {
+		const struct pollfd *fd = &r->fds[LISTENERS + i];
+		const ssize_t len = fd->revents ? recv(fd->fd, remote, DNS_SIZE, 0) : 0;
+
+		if (fd->revents || r->pending[i].deadline <= now)
+			finish_pending_dns_query(r, i, len > 0 ? (size_t)len : 0);
+		else if (r->pending[i].deadline < latest)
+			latest = r->pending[i].deadline;
+	}
+
+	return latest;
+}
+
+/* ---- TCP ------------------------------------------------------------------ */
+
+/* Return: the length of the message after the length prefix in @frame; 0 on timeout or error. */
+static size_t dns_tcp_receive_message(int fd, uint8_t *frame, int timeout_ms)
+{
+	const struct timeval timeout = { .tv_sec = timeout_ms / 1000 };
+	ssize_t len;
+
+	if (setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout)) < 0 ||
+	    recv(fd, frame, 2, MSG_WAITALL) != 2)
+		return 0;
+	len = dns_get16(frame);
+
+	return len >= DNS_HEADER && recv(fd, frame + 2, (size_t)len, MSG_WAITALL) == len
+		       ? (size_t)len
+		       : 0;
+}
+
+static bool dns_tcp_send_message(int fd, uint8_t *frame, size_t len)
+{
+	dns_put16(frame, len);
+
+	return len > 0 && send(fd, frame, 2 + len, MSG_NOSIGNAL) == (ssize_t)(2 + len);
+}
+
+static bool handle_dns_tcp_query(struct lookup *lookup, int client)
+{
+	const size_t len = dns_tcp_receive_message(client, query, IDLE_MS);
+	size_t local_len = 0, remote_len = 0;
+	AUTO(lookup_verdict_clear) struct lookup_verdict v = { 0 };
+	AUTO_FD int docker = -1;
+
+	if (len == 0)
+		return false;
+	v = dns_lookup_answer_query(lookup, query + 2, len, true, local + 2, &local_len);
+	if (v.result != LOOKUP_FOUND)
+		docker = connect_upstream(&v, SOCK_STREAM);
+	if (docker >= 0 && dns_tcp_send_message(docker, query, len))
+		remote_len = dns_tcp_receive_message(docker, remote, choose_forward_timeout_ms(&v));
+	if (lookup_verdict_prefers_docker(&v, remote + 2, remote_len))
+		return dns_tcp_send_message(client, remote, remote_len);
+	if (v.result == LOOKUP_UNKNOWN)
+		local_len = make_servfail(query + 2, len, local + 2);
+
+	return dns_tcp_send_message(client, local, local_len);
+}
+
+static void accept_dns_tcp_connection(struct resolver *r)
+{
+	AUTO_FD int client = accept4(r->fds[TCP].fd, NULL, NULL, SOCK_CLOEXEC);
+	const pid_t child = client >= 0 ? fork() : -1;
+
+	r->n_clients += child > 0;
+	if (child != 0)
+		return;
+	/* The listeners and the owned nftables table must not outlive the parent. */
+	for (size_t i = 0; i < LISTENERS + r->n_pending; i++)
+		close(r->fds[i].fd);
+	nl_closep(&r->nft);
+	do
+		alarm((IDLE_MS + 2 * FORWARD_MS) / 1000); /* for a client that does not read */
+	while (handle_dns_tcp_query(r->lookup, client));
+	_exit(0);
+}
+
+/* ---- the process ---------------------------------------------------------- */
+
+static void on_resolver_signal(int number)
+{
+	stopping |= number == SIGTERM;
+}
+
+/* dockerd may have removed the container while the driver was not running. */
+static bool is_sandbox_gone(const struct resolver *r, const char *sandbox)
+{
+	AUTO_FD int fd = file_broker_open(sandbox, O_RDONLY);
+	struct stat its, ours;
+
+	if (fd < 0)
+		return errno != EMFILE && errno != ENFILE;
+
+	return fstat(fd, &its) < 0 || fstat(r->netns, &ours) < 0 || its.st_dev != ours.st_dev ||
+	       its.st_ino != ours.st_ino;
+}
+
+/* Return: false if the file broker has died. */
+static bool reap_children(struct resolver *r)
+{
+	pid_t child;
+
+	while ((child = waitpid(-1, NULL, WNOHANG)) > 0 && child != r->broker)
+		r->n_clients--;
+
+	return child != r->broker;
+}
+
+static void serve_dns_queries(struct resolver *r, const char *sandbox)
+{
+	int64_t check = clock_ms() + IDLE_MS, wake = check;
+	bool was_used = false;
+	sigset_t none;
+
+	sigemptyset(&none);
+	while (!stopping) {
+		const int64_t now = clock_ms(), ms = wake > now ? wake - now : 0;
+		const struct timespec timeout = { .tv_sec = ms / 1000,
+						  .tv_nsec = ms % 1000 * 1000000 };
+
+		if (!reap_children(r))
+			return;
+		r->fds[TCP].events = r->n_clients < TCP_CLIENTS ? POLLIN : 0;
+		if (ppoll(r->fds, LISTENERS + r->n_pending, &timeout, &none) < 0)
+			continue;
+		if (r->fds[UDP].revents)
+			handle_dns_udp_query(r);
+		if (r->fds[TCP].revents)
+			accept_dns_tcp_connection(r);
+		was_used |= r->fds[UDP].revents != 0;
+		if (clock_ms() >= check) {
+			if (is_sandbox_gone(r, sandbox))
+				return;
+			if (!was_used)
+				dns_lookup_flush_zones(r->lookup);
+			was_used = false;
+			check = clock_ms() + IDLE_MS;
+		}
+		wake = handle_pending_dns_queries(r, check);
+	}
+}
+
+/* Return: as dns_redirect_add_rules(). */
+static int open_dns_listeners(struct resolver *r, struct err *e)
+{
+	static const int types[] = { [UDP] = SOCK_DGRAM, [TCP] = SOCK_STREAM };
+	int ret;
+
+	for (size_t i = 0; i < LISTENERS; i++) {
+		int fd, tries = 0;
+
+		while ((fd = bind_resolver_socket(types[i] | SOCK_NONBLOCK, RESOLVER_PORT)) ==
+			       -EADDRINUSE &&
+		       ++tries < BIND_TRIES)
+			(void)poll(NULL, 0, 10);
+		if (fd < 0 || (i == TCP && listen(fd, SOMAXCONN) < 0))
+			return err_sys(e, fd < 0 ? -fd : errno, "listen at %s:%d in the container",
+				       RESOLVER_ADDRESS, RESOLVER_PORT);
+		r->fds[i] = (struct pollfd){ .fd = fd, .events = POLLIN };
+	}
+	ret = nl_open(NETLINK_NETFILTER, &r->nft, e);
+	for (int tries = 0; ret == 0 && (ret = dns_redirect_add_rules(r->nft, e)) == -EPERM &&
+			    ++tries < BIND_TRIES;
+	     ret = 0)
+		(void)poll(NULL, 0, 10);
+
+	return ret;
+}
+
+/* The files are in directories of root and of netd's user.  Call it in the host's namespace. */
+static pid_t start_file_broker(const char *sandbox, const char *state_file, struct err *e)
+{
+	const struct file_rule rules[] = {
+		{ zone_dir(), FILE_ACCESS_ENTRIES },
+		{ SANDBOX_DIR, FILE_ACCESS_ENTRIES, NETWORK_ORDER_SUFFIX },
+		{ state_file },
+		{ sandbox },
+		{ 0 },
+	};
+	const struct file_broker broker = { .name = "resolver-files",
+					    .rules = rules,
+					    .capabilities = 1U << CAP_DAC_READ_SEARCH };
+
+	return file_broker_start(&broker, e);
+}
+
+/* Without an owned table, CAP_NET_ADMIN is needed to remove the rules at the end. */
+static int confine_resolver(bool keep_net_admin, struct err *e)
+{
+	const struct confinement confinement = {
+		.name = PROC_NAME_RESOLVER,
+		.capabilities = keep_net_admin ? 1U << CAP_NET_ADMIN : 0,
+		.syscalls = SYSCALLS_FORK | SYSCALLS_BROKER | SYSCALLS_IPV4 | SYSCALLS_IPV6 |
+			    SYSCALLS_BIND,
+	};
+
+	/* Otherwise the first JSON object would make jansson open /dev/urandom. */
+	json_object_seed(0);
+
+	return confine_process(&confinement, e);
+}
+
+/* The lock is held until the process exits; resolver_find_pid() reads the PID from it. */
+static int take_resolver_lock(const char *state_file, struct err *e)
+{
+	AUTO_FREE char *file = xasprintf("%s.resolver", state_file);
+	const int fd = open(file, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+
+	if (fd < 0 || fcntl(fd, F_SETLK, &(struct flock){ .l_type = F_WRLCK }) < 0)
+		return err_sys(e, errno, "lock %s", file);
+
+	return 0;
+}
+
+static void install_signal_handlers(void)
+{
+	const struct sigaction action = { .sa_handler = on_resolver_signal };
+	sigset_t blocked; /* except in ppoll() */
+
+	sigemptyset(&blocked);
+	sigaddset(&blocked, SIGTERM);
+	sigaddset(&blocked, SIGCHLD);
+	sigprocmask(SIG_SETMASK, &blocked, NULL);
+	sigaction(SIGTERM, &action, NULL);
+	sigaction(SIGCHLD, &action, NULL);
+}
+
+int resolver_main(const char *sandbox)
+{
+	static struct resolver r;
+	AUTO_FREE char *state_file = sandbox_get_state_file(sandbox);
+	struct err e = { 0 };
+	int owned = -1;
+
+	(void)prctl(PR_SET_NAME, PROC_NAME_RESOLVER);
+	install_signal_handlers();
+	r.lookup = dns_lookup_create(state_file);
+	r.netns = netns_open(sandbox, &e);
+	if (r.netns < 0 || take_resolver_lock(state_file, &e) < 0 ||
+	    (r.broker = start_file_broker(sandbox, state_file, &e)) < 0 ||
+	    netns_enter(r.netns, &e) < 0 || (owned = open_dns_listeners(&r, &e)) < 0 ||
+	    confine_resolver(!owned, &e) < 0) {
+		if (dprintf(RESOLVER_READY, "%s", e.msg) < 0)
+			fprintf(stderr, "heddle-docker: %s\n", e.msg);
+		return EXIT_FAILURE;
+	}
+	close(RESOLVER_READY);
+	serve_dns_queries(&r, sandbox);
+	if (!owned)
+		dns_redirect_remove_rules(r.nft);
+	_exit(EXIT_SUCCESS);
+}

@@ -1,0 +1,122 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * sandbox-interfaces - a container's interface on each of its networks, of any driver; see sandbox.h
+ *
+ * dockerd tells a driver nothing about other drivers' networks.  They are taken from `docker inspect`,
+ * and kept in the state's "foreign", by endpoint ID, for the calls during which that would block.
+ */
+#include <string.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/json.h"
+#include "lib/base/memory.h"
+#include "lib/interface/lan-reply-routing.h"
+#include "lib/kernel/addr.h"
+#include "lib/kernel/link.h"
+#include "drivers/docker/sandbox.h"
+
+static bool is_own_endpoint(const struct sandbox *s, const char *id)
+{
+	for (size_t i = 0; i < s->endpoints.n; i++)
+		if (strcmp(s->endpoints.v[i]->id, id) == 0)
+			return true;
+
+	return false;
+}
+
+/* Merged, not replaced: the response may predate an endpoint that is already known. */
+void sandbox_record_foreign_networks(struct sandbox *s)
+{
+	const json_t *settings = json_object_get(s->container, "NetworkSettings"), *network;
+	const char *name;
+
+	json_object_foreach(json_object_get(settings, "Networks"), name, network) {
+		const char *id = json_text(network, "EndpointID");
+
+		if (!*id || is_own_endpoint(s, id))
+			continue;
+		if (!json_object_get(s->state, "foreign"))
+			json_object_set_new(s->state, "foreign", json_object());
+		json_object_set_new(json_object_get(s->state, "foreign"), id,
+				    json_pack("{s:s, s:s, s:s, s:s, s:s, s:s}", "network", name,
+					      "mac", json_text(network, "MacAddress"), "ipv4",
+					      json_text(network, "IPAddress"), "ipv6",
+					      json_text(network, "GlobalIPv6Address"), "gateway4",
+					      json_text(network, "Gateway"), "gateway6",
+					      json_text(network, "IPv6Gateway")));
+	}
+}
+
+static struct sandbox_interface describe_own_endpoint(const struct docker_endpoint *endpoint)
+{
+	struct sandbox_interface iface = { .endpoint = endpoint,
+					   .id = endpoint->id,
+					   .network = endpoint->network,
+					   .address = { endpoint->ipv4.addr,
+							endpoint->ipv6.addr } };
+
+	if (sandbox_endpoint_is_external(endpoint)) {
+		iface.gateway[0] = docker_endpoint_find_gateway(endpoint, AF_INET);
+		iface.gateway[1] = docker_endpoint_find_gateway(endpoint, AF_INET6);
+	}
+
+	return iface;
+}
+
+/* dockerd lists no gateway for an internal network. */
+static struct sandbox_interface describe_foreign_endpoint(const char *id, const json_t *saved)
+{
+	struct sandbox_interface iface = { .id = id, .network = json_text(saved, "network") };
+
+	(void)ip_parse(json_text(saved, "ipv4"), &iface.address[0]);
+	(void)ip_parse(json_text(saved, "ipv6"), &iface.address[1]);
+	(void)ip_parse(json_text(saved, "gateway4"), &iface.gateway[0]);
+	(void)ip_parse(json_text(saved, "gateway6"), &iface.gateway[1]);
+
+	return iface;
+}
+
+/* Append @iface, if a link has one of its addresses and @mac, which is "" for an ipvlan. */
+static bool add_interface(struct sandbox *s, const struct addr_list *addrs,
+			  struct sandbox_interface iface, const char *mac)
+{
+	char text[MAC_STRLEN];
+	struct link link;
+
+	for (const struct addr *a = addrs->list; a < addrs->list + addrs->n; a++) {
+		if (!ip_equal(&a->net.addr, &iface.address[a->net.addr.family == AF_INET6]) ||
+		    link_get_by_index(s->route, a->index, &link, NULL) < 0 ||
+		    (*mac && strcmp(mac, mac_str(link.mac, text)) != 0))
+			continue;
+		iface.index = link.index;
+		iface.is_lan = iface_is_on_lan(&link);
+		memcpy(iface.ifname, link.name, sizeof(iface.ifname));
+		s->interfaces[s->n_interfaces++] = iface;
+		return true;
+	}
+
+	return false;
+}
+
+int sandbox_load_interfaces(struct sandbox *s, struct err *e)
+{
+	AUTO(addr_list_clear) struct addr_list addrs = { 0 };
+	json_t *foreign = json_object_get(s->state, "foreign"), *saved;
+	const size_t n = s->endpoints.n + json_object_size(foreign);
+	const int r = n > 1 ? addr_list_all(s->route, 0, &addrs, e) : 0;
+	const char *id;
+	void *next;
+
+	if (r < 0 || n <= 1)
+		return r;
+	s->interfaces = xcalloc(n, sizeof(*s->interfaces));
+	for (size_t i = 0; i < s->endpoints.n; i++)
+		(void)add_interface(s, &addrs, describe_own_endpoint(s->endpoints.v[i]), "");
+	json_object_foreach_safe(foreign, next, id, saved)
+		if (is_own_endpoint(s, id) ||
+		    !add_interface(s, &addrs, describe_foreign_endpoint(id, saved),
+				   json_text(saved, "mac")))
+			json_object_del(foreign, id);
+
+	return 0;
+}

@@ -1,0 +1,342 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* sandbox - see sandbox.h */
+#include "drivers/docker/sandbox.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/netlink.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/file.h"
+#include "lib/base/ip-json.h"
+#include "lib/base/json-file.h"
+#include "lib/base/json.h"
+#include "lib/base/memory.h"
+#include "lib/cni/owner-tag.h"
+#include "lib/kernel/netns.h"
+#include "lib/kernel/nl.h"
+#include "drivers/docker/driver.h"
+
+#define LOCK_MS 60000
+
+/* Append @endpoint, which is consumed and may be NULL, if it belongs to the sandbox @path. */
+static void add_if_in_sandbox(const char *path, struct docker_endpoint *endpoint,
+			      struct docker_endpoint_list *list)
+{
+	if (endpoint && strcmp(endpoint->sandbox, path) == 0)
+		docker_endpoint_list_add(list, endpoint);
+	else
+		docker_endpoint_freep(&endpoint);
+}
+
+static void load_all_endpoints(const char *path, struct docker_endpoint_list *list)
+{
+	AUTO(docker_endpoint_list_clear) struct docker_endpoint_list all = { 0 };
+
+	docker_endpoint_list_load(&all);
+	for (size_t i = 0; i < all.n; i++)
+		add_if_in_sandbox(path, MOVE_PTR(all.v[i]), list);
+}
+
+/* @state: NULL before the first Join.  That of an earlier release does not list the endpoints. */
+static void load_listed_endpoints(const char *path, const json_t *state,
+				  struct docker_endpoint_list *list)
+{
+	const json_t *ids = json_object_get(state, "endpoints"), *id;
+	size_t i;
+
+	if (state && !ids)
+		load_all_endpoints(path, list);
+	json_array_foreach(ids, i, id)
+		add_if_in_sandbox(path, docker_endpoint_load(json_string_value(id) ?: ""), list);
+}
+
+/* Store the IDs of @s->endpoints in its state, apart from @except. */
+static void list_endpoints_in_state(struct sandbox *s, const char *except)
+{
+	json_t *ids = json_array();
+
+	for (size_t i = 0; i < s->endpoints.n; i++)
+		if (strcmp(s->endpoints.v[i]->id, except) != 0)
+			json_array_append_new(ids, json_string(s->endpoints.v[i]->id));
+	json_object_set_new(s->state, "endpoints", ids);
+}
+
+void sandbox_load_endpoints(const char *path, struct docker_endpoint_list *list)
+{
+	AUTO_FREE char *file = sandbox_get_state_file(path);
+	AUTO_JSON json_t *state = *path ? json_load_file(file, 0, NULL) : NULL;
+
+	load_listed_endpoints(path, state, list);
+}
+
+char *sandbox_get_state_file(const char *path)
+{
+	const char *slash = strrchr(path, '/');
+
+	return xasprintf(SANDBOX_DIR "/%s", slash ? slash + 1 : path);
+}
+
+bool sandbox_has_interim_gateway(const struct docker_endpoint *endpoint)
+{
+	return endpoint->gateway == DOCKER_GATEWAY_RETURNED && endpoint->sets_default_route &&
+	       endpoint->port_allocator == DOCKER_PORTS_NONE;
+}
+
+bool sandbox_endpoint_is_external(const struct docker_endpoint *endpoint)
+{
+	return endpoint->gateway == DOCKER_GATEWAY_RETURNED || endpoint->sets_default_route ||
+	       endpoint->port_allocator != DOCKER_PORTS_NONE;
+}
+
+static void sandbox_clear(struct sandbox *s)
+{
+	free(s->interfaces);
+	free(s->state_file);
+	json_decref(s->state);
+	docker_endpoint_list_clear(&s->endpoints);
+	nl_closep(&s->route);
+	cleanup_fd(&s->netns);
+}
+
+/* The file is removed with the last endpoint, so a lock on a removed file does not count. */
+static int lock_sandbox(const char *file, struct err *e)
+{
+	struct stat st;
+	int r = file_make_dirs(SANDBOX_DIR, 0700);
+
+	while (r == 0) {
+		AUTO_FD int fd = open(file, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+
+		r = fd < 0 ? -errno : file_lock(fd, LOCK_MS);
+		if (r == 0 && (fstat(fd, &st) < 0 || st.st_nlink > 0))
+			return MOVE_FD(fd);
+	}
+
+	return err_sys(e, -r, "lock %s", file);
+}
+
+static int save_sandbox_state(const struct sandbox *s, struct err *e)
+{
+	AUTO_JSON json_t *saved = json_load_file(s->state_file, 0, NULL);
+	AUTO_FREE char *next = xasprintf("%s.next", s->state_file);
+	const struct file_new new = { .name = s->state_file, .temp = next, .mode = 0644 };
+	const int r = json_equal(saved, s->state) ? 0 : json_file_save(AT_FDCWD, s->state, 0, new);
+
+	return r < 0 ? err_sys(e, -r, "write %s", s->state_file) : 0;
+}
+
+/* dockerd forwards DNS queries if it knows a gateway: the endpoint's, or docker_gwbridge. */
+static json_t *list_external_networks(const struct sandbox *s)
+{
+	json_t *networks = json_object();
+
+	for (size_t i = 0; i < s->endpoints.n; i++) {
+		const struct docker_endpoint *endpoint = s->endpoints.v[i];
+
+		if (sandbox_endpoint_is_external(endpoint))
+			json_object_set_new(networks, endpoint->network, json_true());
+	}
+
+	return networks;
+}
+
+int sandbox_add_endpoint(const char *path, const char *id, struct err *e)
+{
+	AUTO(sandbox_clear)
+	struct sandbox s = { .state_file = sandbox_get_state_file(path), .netns = -1 };
+	AUTO_FREE char *lock_file = xasprintf("%s.lock", s.state_file);
+	AUTO_FD int lock = *path ? lock_sandbox(lock_file, e) : -1;
+
+	if (lock < 0)
+		return *path ? lock : 0;
+	s.state = json_load_file(s.state_file, 0, NULL);
+	load_listed_endpoints(path, s.state, &s.endpoints);
+	if (!s.state)
+		s.state = json_pack("{s:s, s:i}", "path", path, "pid", docker_proxy_get_last_pid());
+	list_endpoints_in_state(&s, id);
+	json_array_append_new(json_object_get(s.state, "endpoints"), json_string(id));
+
+	return save_sandbox_state(&s, e);
+}
+
+static json_t *map_owner_tags(const struct sandbox *s)
+{
+	json_t *tags = json_object();
+	struct owner owner;
+
+	for (size_t i = 0; i < s->endpoints.n; i++) {
+		const struct docker_endpoint *endpoint = s->endpoints.v[i];
+
+		owner_init_attachment_tags(&owner, endpoint->network, endpoint->id,
+					   endpoint->ifname);
+		json_object_set_new(tags, endpoint->network,
+				    json_stringn(owner.tag, OWNER_KEY_LEN));
+	}
+
+	return tags;
+}
+
+/* The resolver reads the state's "names" and "external" (struct docker_dns_view). */
+static int reconcile_sandbox_resolver(struct sandbox *s, bool renew, struct err *e)
+{
+	json_t *names = json_object();
+	int r;
+
+	for (size_t i = 0; i < s->endpoints.n; i++) {
+		const struct docker_endpoint *endpoint = s->endpoints.v[i];
+		const struct ip_net *address = docker_endpoint_get_address(endpoint);
+
+		if (endpoint->has_dns)
+			json_object_set_new(names, endpoint->network,
+					    ip_is_set(&address->addr) ? ip_net_json(address)
+								      : json_string(""));
+	}
+	json_object_set_new(s->state, "names", names);
+	json_object_set_new(s->state, "external", list_external_networks(s));
+	json_object_set_new(s->state, "tags", map_owner_tags(s));
+	r = save_sandbox_state(s, e);
+	if (r == 0)
+		r = docker_dns_guard_sync(s->path, NULL, e);
+	if (r == 0 && json_object_size(names) == 0)
+		resolver_stop(s);
+	else if (r == 0)
+		r = resolver_start(s, renew, e);
+
+	return r;
+}
+
+static bool has_published_ports(const struct sandbox *s)
+{
+	for (size_t i = 0; i < s->endpoints.n; i++)
+		if (s->endpoints.v[i]->port_allocator != DOCKER_PORTS_NONE)
+			return true;
+
+	return false;
+}
+
+static bool has_own_default_route(const struct sandbox *s)
+{
+	for (size_t i = 0; i < s->endpoints.n; i++)
+		if (s->endpoints.v[i]->sets_default_route)
+			return true;
+
+	return false;
+}
+
+static bool has_routes_to_undo(const struct sandbox *s)
+{
+	return json_object_get(s->state, "displaced") || json_object_get(s->state, "replies");
+}
+
+static bool needs_routes_or_ports(const struct sandbox *s)
+{
+	return has_published_ports(s) || has_own_default_route(s) || has_routes_to_undo(s) ||
+	       s->endpoints.n + json_object_size(json_object_get(s->state, "foreign")) > 1;
+}
+
+/* The container may keep running on other drivers' networks. */
+static void undo_routes(struct sandbox *s)
+{
+	if (!has_routes_to_undo(s) || (s->netns = netns_open(s->path, NULL)) < 0 ||
+	    netns_nl_open(s->netns, NETLINK_ROUTE, &s->route, NULL) < 0)
+		return;
+	gateway_restore_displaced_routes(s);
+	reply_routes_remove(s);
+}
+
+static int reconcile_routes_and_ports(struct sandbox *s, enum sandbox_stage stage, struct err *e)
+{
+	struct err next = { 0 };
+	int r;
+
+	if ((r = netns_nl_open(s->netns, NETLINK_ROUTE, &s->route, e)) < 0 ||
+	    (r = gateway_find_gwbridge_link(s, e)) < 0 || (r == 0 && stage == SANDBOX_STARTING))
+		return r;
+	r = sandbox_load_interfaces(s, e);
+	if (r == 0)
+		r = gateway_set_default_routes(s, stage, e);
+	/* The spare goes down only when another interface has the default route. */
+	if (r == 0)
+		r = gateway_disable_gwbridge_link(s, e);
+	if (r == 0 && has_published_ports(s))
+		r = reconcile_published_ports(s, stage, e);
+	r = err_keep_first(r, e, reply_routes_reconcile(s, &next), &next);
+	r = err_keep_first(r, e, save_sandbox_state(s, &next), &next);
+
+	return r < 0 ? r : 1;
+}
+
+int sandbox_reconcile(const struct driver *d, const char *path, enum sandbox_stage stage,
+		      const json_t *container, struct err *e)
+{
+	AUTO(sandbox_clear)
+	struct sandbox s = { .driver = d,
+			     .path = path,
+			     .state_file = sandbox_get_state_file(path),
+			     .container = container,
+			     .netns = -1 };
+	AUTO_FREE char *lock_file = xasprintf("%s.lock", s.state_file);
+	AUTO_FD int lock = *path ? lock_sandbox(lock_file, e) : -1;
+	struct err next = { 0 };
+	int r, traffic = 1;
+	bool lost_spare;
+
+	if (lock < 0)
+		return *path ? lock : 1;
+	s.state = json_load_file(s.state_file, 0, NULL);
+	/* Another release may have added endpoints. */
+	if (stage == SANDBOX_RESTORED)
+		load_all_endpoints(path, &s.endpoints);
+	else
+		load_listed_endpoints(path, s.state, &s.endpoints);
+	lost_spare = stage >= SANDBOX_READY && gateway_restore_gwbridge_link(&s);
+	if (s.endpoints.n == 0) {
+		resolver_stop(&s);
+		undo_routes(&s);
+		gateway_delete_last_gwbridge_link(&s);
+		(void)unlink(s.state_file);
+		(void)docker_dns_guard_sync(path, NULL, NULL);
+		(void)unlink(lock_file);
+		return 1;
+	}
+	s.netns = netns_open(path, e);
+	if (s.netns < 0)
+		return netns_is_gone(s.netns) ? 0 : s.netns;
+	if (!s.state)
+		s.state = json_pack("{s:s}", "path", path);
+	list_endpoints_in_state(&s, "");
+	if (lost_spare)
+		json_object_del(s.state, "spare");
+	sandbox_record_foreign_networks(&s);
+	r = reconcile_sandbox_resolver(&s, stage == SANDBOX_RESTORED, e);
+	if (stage != SANDBOX_CREATED && needs_routes_or_ports(&s))
+		traffic = reconcile_routes_and_ports(&s, stage, &next);
+	r = err_keep_first(r, e, traffic < 0 ? traffic : 0, &next);
+
+	return r < 0 ? r : traffic;
+}
+
+void sandbox_restart_resolvers(const struct driver *d)
+{
+	AUTO_DIR DIR *dir = opendir(SANDBOX_DIR);
+	const struct dirent *entry;
+
+	while (dir && (entry = readdir(dir))) {
+		AUTO_FREE char *file = sandbox_get_state_file(entry->d_name);
+		AUTO_JSON json_t *state = NULL;
+
+		if (strchr(entry->d_name, '.') || resolver_find_pid(file) >= 0)
+			continue;
+		state = json_load_file(file, 0, NULL);
+		if (json_object_size(json_object_get(state, "names")) > 0)
+			(void)sandbox_reconcile(d, json_text(state, "path"), SANDBOX_CREATED, NULL,
+						NULL);
+	}
+}

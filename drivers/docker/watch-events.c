@@ -1,0 +1,166 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * watch-events - register new networks with dockerd, and handle dockerd's events
+ *
+ * The heddle command registers the networks that it creates itself.  Those from other hosts appear
+ * as files that netd writes.  dockerd's events report renamed, connected and disconnected
+ * containers, changes of their health, and the plugin heddle:swarm, which needs networks in another form (docker-mirror.c).
+ */
+#include <errno.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/inotify.h>
+#include <sys/param.h>
+#include <unistd.h>
+
+#include "host/health/engine-health.h"
+#include "host/networks/cluster-network.h"
+#include "host/networks/docker-mirror.h"
+#include "host/networks/engine-sync.h"
+#include "host/networks/store.h"
+#include "host/base/paths.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/clock.h"
+#include "lib/base/err.h"
+#include "lib/base/file.h"
+#include "lib/base/json-lenient.h"
+#include "lib/base/json.h"
+#include "lib/base/memory.h"
+#include "lib/docker/dockerd-client.h"
+#include "drivers/docker/compat/adopt.h"
+#include "drivers/docker/driver.h"
+#include "drivers/docker/fallback-names.h"
+#include "drivers/docker/network-order.h"
+#include "drivers/docker/sandbox.h"
+#include "drivers/docker/stale-endpoints.h"
+
+#define RETRY_MS  1000
+#define RESYNC_MS 60000 /* full resync, in case a watched directory was recreated */
+
+/*
+ * {"type": ["container", "plugin", "network"],
+ *  "event": ["rename", "enable", "destroy", "connect", "disconnect", "health_status"]}
+ */
+#define EVENTS                                                                                     \
+	"/events?filters=%7B%22type%22%3A%5B%22container%22%2C%22plugin%22%2C%22network%22%5D%2C"  \
+	"%22event%22%3A%5B%22rename%22%2C%22enable%22%2C%22destroy%22%2C%22connect%22%2C%22"       \
+	"disconnect%22%2C%22health_status%22%5D%7D"
+
+/* Events were missed while dockerd or this process was not running. */
+static void refresh_all_containers(const struct driver *d)
+{
+	AUTO_JSON json_t *all = dockerd_get_json(d->dockerd, "/containers/json");
+	const json_t *container;
+	size_t i;
+
+	json_array_foreach(all, i, container)
+		driver_refresh_container(d, json_text(container, "Id"), REFRESH_ALL);
+}
+
+/* A health_reporter.inspect.  @ctx: the driver */
+static json_t *inspect_containers(const json_t *ids, const void *ctx)
+{
+	const struct driver *d = ctx;
+	json_t *all = json_array(), *id;
+	size_t i;
+
+	json_array_foreach(ids, i, id) {
+		AUTO_FREE char *what = xasprintf("/containers/%s/json", json_string_value(id));
+
+		(void)json_array_append_new(all, dockerd_get_json(d->dockerd, what));
+	}
+
+	/* netd lists only containers that exist, so a missing one is worth another attempt. */
+	if (json_array_size(all) == 0)
+		json_decref(MOVE_PTR(all));
+
+	return all;
+}
+
+static bool can_have_services(const struct driver *d)
+{
+	AUTO(store_clear) struct store s = { 0 };
+
+	return store_load_skip_bridge_subnet(d->env, &s, NULL) < 0 || store_has_service_network(&s);
+}
+
+/* @health: NULL if no service can exist */
+static void handle_docker_event(const struct driver *d, struct health_reporter *health, char *line,
+				bool *networks)
+{
+	AUTO_JSON json_t *event = json_load_lenient(line, strlen(line), NULL);
+	const json_t *actor = json_object_get(event, "Actor");
+	const json_t *attributes = json_object_get(actor, "Attributes");
+	const char *type = json_text(event, "Type"), *action = json_text(event, "Action");
+
+	if (strcmp(type, "plugin") == 0)
+		*networks = true;
+	else if (health && strncmp(action, "health_status", strlen("health_status")) == 0)
+		(void)health_reporter_run(health, json_text(actor, "ID"));
+	else if (strcmp(action, "rename") == 0)
+		driver_refresh_container(d, json_text(actor, "ID"), REFRESH_NAMES);
+	/* dockerd may have moved the gateway and the ports.  After a Join, names may be missing. */
+	else if (strcmp(action, "connect") == 0 || strcmp(action, "disconnect") == 0)
+		driver_refresh_container(d, json_text(attributes, "container"), REFRESH_NETWORKS);
+}
+
+/* Returns when dockerd closes the event stream. */
+static void follow_docker_events(const struct driver *d, struct health_reporter *health, int files)
+{
+	AUTO(dockerd_closep) FILE *events = dockerd_open(d->dockerd, EVENTS);
+	struct pollfd fds[] = { { .fd = files, .events = POLLIN }, { .events = POLLIN } };
+	AUTO_FREE char *line = NULL;
+	bool networks = true, adopted = false, reports_health = false;
+	int64_t synced_at = 0;
+	size_t size = 0;
+	int wait_ms;
+	struct err e;
+
+	if (!events)
+		return;
+	setvbuf(events, NULL, _IONBF, 0); /* so that poll() sees all unread data */
+	fds[1].fd = fileno(events);
+	stale_endpoints_remove(d);
+	network_order_prune();
+	refresh_all_containers(d);
+	for (;;) {
+		if (networks || (!adopted && adopt_can_read_netd_records(d))) {
+			adopted = adopt_all_docker_networks(d);
+			fallback_names_replace(d);
+		}
+		/* Watch first, as a network may appear during the sync. */
+		store_watch_conf_dirs(d->env, files);
+		if (networks && engines_sync_networks(d->env, &e) < 0)
+			fprintf(stderr, "%s\n", e.msg);
+		if (networks) {
+			synced_at = clock_ms();
+			sandbox_restart_resolvers(d);
+			reports_health = can_have_services(d);
+		}
+		wait_ms = reports_health ? health_reporter_run(health, NULL) : RESYNC_MS;
+		(void)driver_poll_and_reap(fds, ARRAY_SIZE(fds),
+					   adopted ? wait_ms : MIN(wait_ms, RETRY_MS));
+		networks = store_has_changed(files) || clock_ms() - synced_at >= RESYNC_MS;
+		if (!fds[1].revents)
+			continue;
+		if (getline(&line, &size, events) <= 0)
+			return;
+		handle_docker_event(d, reports_health ? health : NULL, line, &networks);
+	}
+}
+
+void driver_watch_docker_events(const struct driver *d)
+{
+	const int files = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
+	struct health_reporter health = { .engine = "docker",
+					  .inspect = inspect_containers,
+					  .ctx = d };
+
+	for (;;) {
+		if (dockerd_is_running() && !docker_mirror_is_disabled())
+			follow_docker_events(d, &health, files);
+		(void)poll(NULL, 0, RETRY_MS);
+	}
+}

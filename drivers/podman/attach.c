@@ -1,0 +1,156 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* attach - setup and teardown: attach one container to one network, or detach it; see plugin.h */
+#include <jansson.h>
+
+#include "host/attachments/result-cache.h"
+#include "host/attachments/attach-detach.h"
+#include "host/networks/bridge.h"
+#include "host/base/paths.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/ip-json.h"
+#include "lib/base/json-reader.h"
+#include "lib/cni/result.h"
+#include "drivers/podman/plugin.h"
+
+/* ---- the response ---------------------------------------------------------- */
+
+static json_t *strings_to_json(char *const *texts)
+{
+	AUTO_JSON json_t *list = json_array();
+
+	for (; list && texts && *texts; texts++)
+		if (json_array_append_new(list, json_string(*texts)) < 0)
+			return NULL;
+
+	return MOVE_PTR(list);
+}
+
+json_t *netavark_format_status(const json_t *row)
+{
+	AUTO(cni_result_clear) struct cni_result res = { 0 };
+	json_t *result = json_object_get(row, "Result");
+	const struct jnode root = jn_root(result);
+	enum cni_version v = CNI_1_0_0;
+	json_t *subnets;
+
+	(void)cni_version_parse(json_string_value(json_object_get(result, "cniVersion")), &v);
+	if (cni_result_from_json(&root, v, &res, NULL) < 0)
+		return NULL;
+	subnets = json_array();
+	for (size_t i = 0; i < res.n_ips; i++) {
+		json_t *item = json_object();
+
+		json_array_append_new(subnets, item);
+		ip_net_json_set(item, "ipnet", &res.ips[i].address);
+		ip_json_set(item, "gateway", &res.ips[i].gateway);
+	}
+
+	return json_pack("{s:o, s:o, s:{s:{s:O, s:o}}}", "dns_search_domains",
+			 strings_to_json(res.dns.search), "dns_server_ips",
+			 strings_to_json(res.dns.nameservers), "interfaces",
+			 json_string_value(json_object_get(row, "Interface")), "mac_address",
+			 json_object_get(row, "MacAddress"), "subnets", subnets);
+}
+
+/* ---- the bridge ---------------------------------------------------------- */
+
+/* The lock keeps other containers from joining while the bridge is removed. */
+static int remove_unused_bridge(const struct host_paths *env, const struct network *net,
+				struct err *e)
+{
+	AUTO_FD int lock = -1;
+	int r = cache_has_network_entries(env, net->name, e);
+	struct bridge_users users;
+
+	if (r != 0)
+		return r < 0 ? r : 0;
+	lock = cache_lock_all_containers(env, e);
+	r = lock < 0 ? lock : cache_has_network_entries(env, net->name, e);
+
+	return r != 0 ? (r < 0 ? r : 0) : bridge_remove(net, &users, e);
+}
+
+/* ---- setup --------------------------------------------------------------- */
+
+static int attach_container(const struct host_paths *env, const struct request *request,
+			    const char *netns, json_t **ret, struct err *e)
+{
+	const struct container c = { .id = request->id, .name = request->name, .netns = netns };
+	const struct container_request wish = {
+		.networks = &request->spec,
+		.ports = request->ports,
+		.n_ports = request->n_ports,
+		.engine = true,
+		.starts = true,
+	};
+	AUTO_JSON json_t *rows = NULL;
+	AUTO_FD int lock = cache_lock_container(env, request->id, e);
+	int r = lock < 0 ? lock : container_attach(env, &request->store, &c, &wish, &rows, e);
+
+	if (r < 0)
+		return r;
+	*ret = netavark_format_status(json_array_get(rows, 0));
+
+	return 0;
+}
+
+int netavark_handle_setup(const struct host_paths *env, const char *netns, json_t *doc,
+			  json_t **ret, struct err *e)
+{
+	AUTO(netavark_request_clear) struct request request = { 0 };
+	int r = netavark_parse_setup_request(env, doc, &request, e);
+
+	if (r == 0)
+		r = attach_container(env, &request, netns, ret, e);
+	if (r < 0 && request.is_own && request.net)
+		(void)remove_unused_bridge(env, request.net, NULL);
+
+	return r;
+}
+
+/* ---- teardown ------------------------------------------------------------ */
+
+/* A cached result identifies the original namespace; without one, only the path is known. */
+static int detach_container(const struct host_paths *env, const struct request *request,
+			    const char *netns, struct err *e)
+{
+	AUTO(cache_entry_clear) struct cache_entry cached = { 0 };
+	const char *ifname = request->spec.v[0].ifname;
+	const struct cache_entry entry = {
+		.network = (char *)(uintptr_t)request->network,
+		.container_id = (char *)(uintptr_t)request->id,
+		.ifname = (char *)(uintptr_t)ifname,
+		.netns = (char *)(uintptr_t)netns,
+	};
+	AUTO_FD int lock = cache_lock_container(env, request->id, e);
+	int r = lock;
+
+	if (r >= 0)
+		r = cache_load_attachment(env, request->network, request->id, ifname, &cached, e);
+	if (r < 0)
+		return r;
+	/* If both the network and the cached result are gone, there is nothing to detach. */
+	if (r > 0 || request->net)
+		r = container_detach(env, &request->store, r > 0 ? &cached : &entry, e);
+	container_republish_ports(env, request->id, NULL);
+
+	return r;
+}
+
+int netavark_handle_teardown(const struct host_paths *env, const char *netns, json_t *doc,
+			     struct err *e)
+{
+	AUTO(netavark_request_clear) struct request request = { 0 };
+	struct err next = { 0 };
+	int r = netavark_parse_teardown_request(env, doc, &request, e);
+
+	if (r < 0)
+		return r;
+	r = detach_container(env, &request, netns, e);
+	/* The bridge of a heddle network stays until `heddle network rm`. */
+	if (!request.is_own)
+		return r;
+
+	return err_keep_first(r, e, remove_unused_bridge(env, request.net, &next), &next);
+}

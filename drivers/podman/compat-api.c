@@ -1,0 +1,82 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* compat-api - see compat-api.h */
+#include "drivers/podman/compat-api.h"
+
+#include <stdbool.h>
+#include <string.h>
+
+#include "host/networks/netavark.h"
+#include "host/networks/option-labels.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/json.h"
+#include "lib/network/driver-options.h"
+#include "lib/network/network.h"
+
+/* Whether @value means the same as the option @key of @doc, as "1" and "true" do. */
+static bool is_same_option_value(json_t *doc, const char *key, const char *value)
+{
+	AUTO(network_clear) struct network net = { 0 };
+
+	if (strcmp(json_text(json_object_get(doc, "options"), key), value) == 0)
+		return true;
+	if (netavark_parse_settings(doc, &net, NULL) < 0)
+		return false;
+	/* The families are not chosen yet, and an option of an absent one would always be equal. */
+	net.ipv4 = net.ipv6 = true;
+
+	return driver_options_check_applied(&net, key, value, NULL) == 0;
+}
+
+/* An option that is given under another of its names is compared by driver_options_normalize(). */
+static int apply_option_label(json_t *doc, const char *option, json_t *value, struct err *e)
+{
+	const char *text = json_string_value(value) ?: "";
+	json_t *options = json_object_get(doc, "options");
+
+	if (!json_is_object(options)) {
+		options = json_object();
+		json_object_set_new(doc, "options", options);
+	}
+	if (!json_object_get(options, option))
+		json_object_set_new(options, option, json_string(text));
+	else if (!is_same_option_value(doc, option, text))
+		return err_cni(e, CNI_E_CONFIG,
+			       "label " OPTION_LABEL_PREFIX "%s=%s contradicts option %s=%s: "
+			       "remove one of the two",
+			       option, text, option, json_text(options, option));
+
+	return 0;
+}
+
+int compat_api_apply_labels(json_t *doc, struct err *e)
+{
+	json_t *labels = json_object_get(doc, "labels"), *value;
+	const char *label;
+
+	json_object_foreach(labels, label, value) {
+		const char *option = option_label_get_option(label);
+		const int r = option ? apply_option_label(doc, option, value, e) : 0;
+
+		if (r < 0)
+			return r;
+	}
+	if (json_object_get(labels, COMPOSE_NETWORK_LABEL))
+		json_object_set_new(doc, "dns_enabled", json_true());
+
+	return 0;
+}
+
+void compat_api_drop_repeated_addresses(json_t *doc)
+{
+	json_t *ips = json_object_get(json_object_get(doc, "network_options"), "static_ips");
+
+	for (size_t i = json_array_size(ips); i-- > 1;) {
+		size_t first = 0;
+
+		while (!json_equal(json_array_get(ips, first), json_array_get(ips, i)) && first < i)
+			first++;
+		if (first < i)
+			(void)json_array_remove(ips, i);
+	}
+}

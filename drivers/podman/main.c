@@ -1,0 +1,135 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * heddle - network driver for Podman 5 and later, a plugin of netavark
+ *
+ *	heddle create		complete a network
+ *	heddle setup NETNS	attach a container to a network
+ *	heddle teardown NETNS	detach it
+ *	heddle info		print the version
+ *
+ * Podman runs it for networks with the driver "heddle", which is the program's file name.  The
+ * request is JSON on stdin and the response JSON on stdout; an error is {"error": "text"} with exit
+ * status 1.  heddle's CNI plugins do the work, as for `heddle attach`, so containers of both share
+ * networks.
+ *
+ * Source: netavark's plugin-API.md, version 1.0.0 of the interface.
+ */
+#include <errno.h>
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "host/base/paths.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/file.h"
+#include "lib/base/json-reader.h"
+#include "lib/base/json.h"
+#include "lib/base/version.h"
+#include "lib/base/well-known-paths.h"
+#include "drivers/podman/compat-api.h"
+#include "drivers/podman/dns.h"
+#include "drivers/podman/plugin.h"
+
+#define INPUT_MAX   ((size_t)16 << 20)
+#define API_VERSION "1.0.0"
+
+/* Return: 0, or the negative errno of the write. */
+static int print_json_response(const json_t *doc, struct err *e)
+{
+	if (json_dumpf(doc, stdout, JSON_COMPACT) < 0 || fflush(stdout) != 0)
+		return err_sys(e, errno, "write the response");
+
+	return 0;
+}
+
+static int run_netavark_command(const struct host_paths *env, const char *command,
+				const char *netns, struct err *e)
+{
+	AUTO_JSON json_t *doc = NULL, *response = NULL;
+	AUTO_FREE char *text = NULL;
+	const char *network;
+	bool is_host;
+	size_t len;
+	int r;
+
+	if (!command || strcmp(command, "info") == 0) {
+		response = json_pack("{s:s, s:s}", "version", heddle_version, "api_version",
+				     API_VERSION);
+		return print_json_response(response, e);
+	}
+	/*
+	 * Read stdin before anything can fail: netavark would report a broken pipe, not our error.
+	 */
+	r = file_read(STDIN_FILENO, INPUT_MAX, &text, &len);
+	if (r < 0)
+		return err_sys(e, -r, "read stdin");
+	r = jn_parse(text, len, &doc, e);
+	if (r < 0)
+		return r;
+	if (strcmp(command, "create") == 0 && (r = compat_api_apply_labels(doc, e)) < 0)
+		return r;
+	is_host = rootless_uses_rootful_network(env, doc);
+	if (strcmp(command, "create") == 0) {
+		r = is_host ? rootless_create_network(doc, e)
+			    : netavark_handle_network_create(env, doc, e);
+		return r < 0 ? r : print_json_response(doc, e);
+	}
+	if (strcmp(command, "setup") != 0 && strcmp(command, "teardown") != 0)
+		return err_msg(e, EINVAL,
+			       "unknown command %s: expected create, setup, teardown or info",
+			       command);
+	if (!netns)
+		return err_msg(e, EINVAL, "%s needs the path of a network namespace", command);
+	if (strcmp(command, "teardown") == 0)
+		return is_host ? rootless_detach_container(doc, e)
+			       : netavark_handle_teardown(env, netns, doc, e);
+	request_normalize_aliases(doc);
+	compat_api_drop_repeated_addresses(doc);
+	r = is_host ? rootless_attach_container(netns, doc, &response, e)
+		    : netavark_handle_setup(env, netns, doc, &response, e);
+	if (r < 0)
+		return r;
+	network = request_get_referenced_network(doc)
+			  ?: json_text(json_object_get(doc, "network"), "name");
+	/* Not fatal: the container is attached, and DNS works until it leaves another network. */
+	if (dns_add_network_server(network, netns, response, e) < 0)
+		fprintf(stderr,
+			"heddle: cannot add a separate DNS server address for this network: %s\n",
+			e->msg);
+
+	return print_json_response(response, e);
+}
+
+int main(int argc, char **argv)
+{
+	struct host_paths env;
+	struct err e = { 0 };
+	char text[sizeof(e.msg) + sizeof(e.details) + 4];
+	json_t *doc;
+
+	host_paths_init(&env);
+	/* Like Podman, heddle keeps separate networks for root and for each user. */
+	if (host_is_rootless())
+		env.conf_dir = host_user_conf_dir();
+	/* The plugins search it for iptables. */
+	(void)setenv("PATH", DEFAULT_EXEC_PATH, 0);
+
+	if (run_netavark_command(&env, argc > 1 ? argv[1] : NULL, argc > 2 ? argv[2] : NULL, &e) >=
+	    0)
+		return EXIT_SUCCESS;
+
+	/* Podman accepts no key but "error". */
+	snprintf(text, sizeof(text), "%s%s%s%s", e.msg, *e.details ? " (" : "", e.details,
+		 *e.details ? ")" : "");
+	doc = json_pack("{s:s}", "error", text);
+	if (!doc) /* a name in it is not UTF-8, or was truncated */
+		doc = json_pack("{s:s}", "error", "invalid text in the request");
+	(void)print_json_response(doc, NULL);
+	json_decref(doc);
+
+	return EXIT_FAILURE;
+}

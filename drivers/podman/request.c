@@ -1,0 +1,288 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* request - parse a setup or teardown request of netavark; see plugin.h */
+#include <errno.h>
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "host/attachments/plugin-chain.h"
+#include "host/attachments/attach-detach.h"
+#include "host/attachments/network-flag-parse.h"
+#include "host/attachments/published-ports.h"
+#include "host/networks/netavark.h"
+#include "host/networks/store.h"
+#include "host/base/paths.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/dns-servers.h"
+#include "lib/base/err.h"
+#include "lib/base/json-reader.h"
+#include "lib/base/memory.h"
+#include "lib/cni/cni.h"
+#include "lib/names/zone-file.h"
+#include "drivers/podman/plugin.h"
+
+void netavark_request_clear(struct request *c)
+{
+	endpoint_specs_clear(&c->spec);
+	store_clear(&c->store);
+	free(c->ports);
+	*c = (struct request){ 0 };
+}
+
+/* ---- the network --------------------------------------------------------- */
+
+static int parse_request_network(const struct host_paths *env, const struct jnode *root,
+				 struct request *c, struct err *e)
+{
+	struct jnode network;
+	const char *joins;
+	int r;
+
+	if (!jn_get(root, "network", &network))
+		return jn_error(root, e, "the network is missing");
+	joins = netavark_get_joined_network(network.json);
+	c->is_own = !joins;
+	if (c->is_own) {
+		AUTO_FREE char *leases = store_get_lease_dir(env);
+		struct network *own = xcalloc(1, sizeof(*own));
+
+		r = netavark_parse_network(network.json, leases, own, e);
+		if (r < 0) {
+			free(own);
+			return r;
+		}
+		c->store = (struct store){ .networks = own, .n = 1 };
+		c->net = own;
+		c->network = own->name;
+		return 0;
+	}
+	c->network = joins;
+	r = store_load(env, NULL, &c->store, e);
+	if (r == 0)
+		r = store_find_network(&c->store, joins, &c->net, e);
+	if (r == 0)
+		netavark_default_route_metrics(c->net->conf);
+
+	return r < 0 ? err_wrap(e, r, "-o network=%s", joins) : 0;
+}
+
+/* ---- the endpoint -------------------------------------------------------- */
+
+void request_normalize_aliases(json_t *doc)
+{
+	json_t *aliases = json_object_get(json_object_get(doc, "network_options"), "aliases");
+
+	for (size_t i = json_array_size(aliases); i-- > 0;) {
+		json_t *alias = json_array_get(aliases, i);
+		size_t len = json_string_length(alias);
+		AUTO_FREE char *quoted = NULL;
+
+		if (!json_is_string(alias))
+			continue;
+		if (len > 1 && json_string_value(alias)[len - 1] == '.')
+			(void)json_string_setn(alias, json_string_value(alias), len - 1);
+		if (dns_name_is_valid(json_string_value(alias)))
+			continue;
+		quoted = json_dumps(alias, JSON_ENCODE_ANY); /* escapes control characters */
+		fprintf(stderr,
+			"heddle: the alias %s will not resolve: a DNS name has ASCII labels of 1 "
+			"to "
+			"63 characters, without spaces or commas\n",
+			quoted);
+		(void)json_array_remove(aliases, i);
+	}
+}
+
+static int copy_list_option(const struct jnode *options, const char *from, const char *to,
+			    struct endpoint_spec *spec, struct err *e)
+{
+	struct jnode list;
+	int r = 0;
+
+	if (!jn_get(options, from, &list))
+		return 0;
+	r = jn_array(&list, e);
+	for (size_t i = 0; r == 0 && i < jn_count(&list); i++) {
+		const struct jnode item = jn_item(&list, i);
+		const char *text;
+
+		r = jn_str(&item, &text, e);
+		if (r == 0)
+			r = endpoint_spec_set_option(spec, to, text, e);
+	}
+
+	return r;
+}
+
+static int copy_string_option(const struct jnode *options, const char *from, const char *to,
+			      struct endpoint_spec *spec, struct err *e)
+{
+	const char *text = "";
+	int r = jn_get_str(options, from, &text, e);
+
+	return r < 0 || !*text ? r : endpoint_spec_set_option(spec, to, text, e);
+}
+
+static int parse_network_options(const struct jnode *root, struct request *c, struct err *e)
+{
+	struct jnode options, more;
+	struct endpoint_spec *spec;
+	const char *key;
+	json_t *value;
+	int r = endpoint_specs_add(&c->spec, c->net->name, e);
+
+	if (r < 0)
+		return r;
+	spec = &c->spec.v[0];
+	if (!jn_get(root, "network_options", &options))
+		return jn_error(root, e, "network_options are missing");
+	if (jn_get(&options, "options", &more))
+		json_object_foreach(more.json, key, value)
+			return err_cni(e, CNI_E_FIELD,
+				       "option %s of --network is not supported: set options with "
+				       "podman network create",
+				       key);
+	if ((r = copy_string_option(&options, "interface_name", "ifname", spec, e)) < 0 ||
+	    (r = copy_string_option(&options, "static_mac", "mac", spec, e)) < 0 ||
+	    (r = copy_list_option(&options, "static_ips", "ip", spec, e)) < 0)
+		return r;
+	if (!spec->ifname)
+		return jn_error(&options, e, "interface_name is missing");
+
+	return c->net->dns ? copy_list_option(&options, "aliases", "alias", spec, e) : 0;
+}
+
+/* heddle's own file of the network lacks the servers that Podman has for its mirror. */
+static int parse_mirror_dns_servers(const json_t *doc, struct request *c, struct err *e)
+{
+	struct dns_servers servers = { .n = 0 };
+	int r;
+
+	if (c->is_own || !c->net->dns)
+		return 0;
+	r = netavark_add_dns_servers(json_object_get(doc, "network"), &servers, e);
+	if (r == 0)
+		c->spec.v[0].dns_servers = dns_servers_format(&servers);
+
+	return r;
+}
+
+/* ---- published ports ----------------------------------------------------- */
+
+struct port_mapping {
+	const char *host_ip, *protocols;
+	uint32_t host_port, port, range;
+};
+
+/* One mapping may be for several protocols: "tcp,udp". */
+static int parse_port_mapping(const struct jnode *n, struct request *c, struct err *e)
+{
+	static const struct jn_key keys[] = {
+		{ "host_ip", JN_STR, offsetof(struct port_mapping, host_ip) },
+		{ "host_port", JN_U32, offsetof(struct port_mapping, host_port), 0, UINT16_MAX },
+		{ "container_port", JN_U32, offsetof(struct port_mapping, port), 1, UINT16_MAX },
+		{ "range", JN_U32, offsetof(struct port_mapping, range), 0, UINT16_MAX },
+		{ "protocol", JN_STR, offsetof(struct port_mapping, protocols) },
+		{ 0 },
+	};
+	struct port_mapping p = { .host_ip = "", .protocols = "tcp" };
+	int r = jn_read_object_keys(n, keys, &p, e);
+	const char *protocol = p.protocols;
+	const bool is_ipv6 = strchr(p.host_ip, ':');
+	const uint32_t more = p.range > 0 ? p.range - 1 : 0;
+
+	if (r == 0 && (p.port == 0 || p.host_port == 0))
+		return jn_error(n, e, "a port needs a host_port and a container_port");
+	/*
+	 * The kernel cannot route from ::1 to a container.  Podman's own driver accepts such a
+	 * port, too.
+	 */
+	if (strcmp(p.host_ip, "::1") == 0)
+		return r;
+	while (r == 0 && *protocol) {
+		const size_t len = strcspn(protocol, ",");
+		char text[IP_STRLEN + 64]; /* in the syntax of -p */
+
+		c->ports = xreallocarray(c->ports, c->n_ports + 1, sizeof(*c->ports));
+		snprintf(text, sizeof(text), "%s%.45s%s%s%u-%u:%u-%u/%.*s", is_ipv6 ? "[" : "",
+			 p.host_ip, is_ipv6 ? "]" : "", *p.host_ip ? ":" : "", p.host_port,
+			 p.host_port + more, p.port, p.port + more, len < 8 ? (int)len : 8,
+			 protocol);
+		r = port_spec_parse(text, &c->ports[c->n_ports], e);
+		c->n_ports += r == 0;
+		protocol += len + (protocol[len] == ',');
+	}
+
+	return r;
+}
+
+/* ---- the whole request ----------------------------------------------------- */
+
+static int parse_container_id_and_name(const struct jnode *root, struct request *ret, struct err *e)
+{
+	int r = jn_object(root, e);
+
+	*ret = (struct request){ .id = "", .name = "" };
+	if (r < 0 || (r = jn_get_str(root, "container_id", &ret->id, e)) < 0 ||
+	    (r = jn_get_str(root, "container_name", &ret->name, e)) < 0 ||
+	    (r = cni_validate_id(ret->id, "container_id", CNI_E_CONFIG, e)) < 0)
+		return r;
+	if (!*ret->name)
+		ret->name = ret->id;
+
+	return 0;
+}
+
+int netavark_parse_setup_request(const struct host_paths *env, json_t *doc, struct request *ret,
+				 struct err *e)
+{
+	AUTO(conflist_clear) struct conflist conf = { 0 };
+	const struct jnode root = jn_root(doc);
+	struct jnode ports;
+	int r = parse_container_id_and_name(&root, ret, e);
+
+	if (r < 0 || (r = parse_request_network(env, &root, ret, e)) < 0)
+		return r;
+	if (!ret->net || !ret->net->conf)
+		return err_cni(e, CNI_E_CONFIG, "network: it has no CNI plugin configuration");
+	if ((r = parse_network_options(&root, ret, e)) < 0 ||
+	    (r = parse_mirror_dns_servers(doc, ret, e)) < 0 ||
+	    (r = conflist_parse(ret->net->conf, &conf, e)) < 0)
+		return r;
+	/* Podman passes a container's ports to all its networks, even those that cannot publish. */
+	if (!jn_get(&root, "port_mappings", &ports) || ret->net->internal ||
+	    !conflist_has_capability(&conf, "portMappings"))
+		return 0;
+	r = jn_array(&ports, e);
+	for (size_t i = 0; r == 0 && i < jn_count(&ports); i++) {
+		const struct jnode item = jn_item(&ports, i);
+
+		r = parse_port_mapping(&item, ret, e);
+	}
+
+	return r;
+}
+
+int netavark_parse_teardown_request(const struct host_paths *env, json_t *doc, struct request *ret,
+				    struct err *e)
+{
+	const struct jnode root = jn_root(doc);
+	struct jnode options;
+	int r = parse_container_id_and_name(&root, ret, e);
+
+	if (r == 0)
+		r = parse_request_network(env, &root, ret, e);
+	/* The cached result has the config with which the container was attached. */
+	if (r == -ENOENT && !ret->is_own && ret->network)
+		r = 0;
+	if (r < 0 || (r = endpoint_specs_add(&ret->spec, ret->network, e)) < 0)
+		return r;
+	if (!jn_get(&root, "network_options", &options))
+		return jn_error(&root, e, "network_options are missing");
+	r = copy_string_option(&options, "interface_name", "ifname", &ret->spec.v[0], e);
+
+	return r < 0 || ret->spec.v[0].ifname ? r
+					      : jn_error(&options, e, "interface_name is missing");
+}

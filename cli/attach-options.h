@@ -7,8 +7,8 @@
 #ifndef ATTACH_OPTIONS_H
 #define ATTACH_OPTIONS_H
 
-#include "host/attachments/attach-detach.h"
-#include "host/attachments/network-flag-parse.h"
+#include "host/attachments/container-attach.h"
+#include "host/attachments/endpoint-spec.h"
 #include "host/attachments/published-ports.h"
 
 struct command_option;

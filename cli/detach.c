@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "host/attachments/result-cache.h"
-#include "host/attachments/attach-detach.h"
+#include "host/attachments/container-attach.h"
 #include "host/attachments/resolv-conf.h"
 #include "cli/commands.h"
 #include "cli/disconnect-effects.h"

@@ -13,7 +13,7 @@
 
 #include "cli/attach-options.h"
 #include "host/attachments/result-cache.h"
-#include "host/attachments/attach-detach.h"
+#include "host/attachments/container-attach.h"
 #include "host/attachments/ip-reservation.h"
 #include "host/attachments/resolv-conf.h"
 #include "cli/commands.h"

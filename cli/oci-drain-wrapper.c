@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "host/attachments/result-cache.h"
-#include "host/attachments/attach-detach.h"
+#include "host/attachments/container-attach.h"
 #include "cli/oci-hook.h"
 #include "cli/print/subcommand-args.h"
 #include "cli/services/drain.h"
@@ -144,7 +144,7 @@ static void remove_drain_marker(const char *id)
 #define RUNTIME_WAIT_S	 10 /* default drain timeout; short, so that a stop doesn't hang */
 #define RUNTIME_FILE_MAX (4u << 20)
 
-const char *runtime_name_from_argv0(const char *argv0)
+const char *oci_runtime_from_argv0(const char *argv0)
 {
 	static const char prefix[] = "heddle-";
 	static const char *const runtimes[] = { "runc", "crun" };
@@ -232,7 +232,7 @@ static void drain_before_kill(const char *name, const struct runtime_args *l, ch
 	if (!doc || oci_state_parse(doc, &state, NULL) < 0 || state.stopped)
 		return;
 	docker = load_docker_container_config(state.bundle);
-	if (!runtime_is_stop_signal(l->signal, state.annotations, docker))
+	if (!oci_is_stop_signal(l->signal, state.annotations, docker))
 		return;
 
 	wait = json_string_value(json_object_get(state.annotations, "io.heddle.drain"));
@@ -242,7 +242,7 @@ static void drain_before_kill(const char *name, const struct runtime_args *l, ch
 			    l->id, wait, DRAIN_WAIT_MAX_S);
 	host_paths_init(&env);
 	if (wait_s > 0)
-		r = runtime_is_pod_container(state.annotations)
+		r = oci_is_pod_container(state.annotations)
 			    ? drain_pod(&env, state.pid, wait_s, &e)
 			    : service_drain_if_task(&env, l->id, wait_s, &e);
 	if (r == -ETIMEDOUT)
@@ -261,14 +261,14 @@ static void undrain_before_start(const char *name, const struct runtime_args *l,
 	undrain_pod(&env, state.pid);
 }
 
-int runtime_wrapper_main(const char *name, int argc, char **argv)
+int oci_wrapper_main(const char *name, int argc, char **argv)
 {
 	struct runtime_args l;
 	struct err e;
 
 	/* Podman calls its runtime without PATH. */
 	setenv("PATH", DEFAULT_EXEC_PATH, 0);
-	if (runtime_args_parse(argc, argv, &l)) {
+	if (oci_args_parse(argc, argv, &l)) {
 		if (l.signal == 0)
 			undrain_before_start(name, &l, argv);
 		else

@@ -36,25 +36,25 @@ struct runtime_args {
 };
 
 /* Return: whether the line is a start, or a kill with a known signal. */
-bool runtime_args_parse(int argc, char *const *argv, struct runtime_args *ret);
+bool oci_args_parse(int argc, char *const *argv, struct runtime_args *ret);
 
 /**
- * runtime_is_stop_signal() - whether a signal is the container's stop signal
+ * oci_is_stop_signal() - whether a signal is the container's stop signal
  * @annotations: hold the stop signal for Podman and CRI-O; may be NULL
  * @config: Docker's config.v2.json, which holds it for Docker; may be NULL
  *
  * The default is SIGTERM; other signals usually mean reload. containerd's CRI doesn't expose the
  * stop signal, but sends no others except SIGKILL.
  */
-bool runtime_is_stop_signal(int signal, const json_t *annotations, const json_t *config);
+bool oci_is_stop_signal(int signal, const json_t *annotations, const json_t *config);
 
 /* Whether the container shares the network of a pod, by the annotations of the CRI or of Podman. */
-bool runtime_is_pod_container(const json_t *annotations);
+bool oci_is_pod_container(const json_t *annotations);
 
 /* Return: "runc" or "crun" if @argv0 is heddle-runc or heddle-crun, else NULL. */
-const char *runtime_name_from_argv0(const char *argv0);
+const char *oci_runtime_from_argv0(const char *argv0);
 
 /* Drain if needed, then exec the runtime. Returns an exit code only if the exec fails. */
-int runtime_wrapper_main(const char *name, int argc, char **argv);
+int oci_wrapper_main(const char *name, int argc, char **argv);
 
 #endif

@@ -9,7 +9,7 @@
 
 #include "cli/attach-options.h"
 #include "host/attachments/result-cache.h"
-#include "host/attachments/attach-detach.h"
+#include "host/attachments/container-attach.h"
 #include "host/attachments/resolv-conf.h"
 #include "cli/commands.h"
 #include "host/networks/store.h"

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "host/attachments/attach-detach.h"
+#include "host/attachments/container-attach.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/decimal.h"
 
@@ -49,7 +49,7 @@ static int parse_signal_name(const char *text)
 	return n >= 0 && SIGRTMIN + n <= SIGRTMAX ? SIGRTMIN + (int)n : -1;
 }
 
-bool runtime_args_parse(int argc, char *const *argv, struct runtime_args *ret)
+bool oci_args_parse(int argc, char *const *argv, struct runtime_args *ret)
 {
 	const char *words[2] = { NULL, "TERM" };
 	bool starts;
@@ -73,7 +73,7 @@ bool runtime_args_parse(int argc, char *const *argv, struct runtime_args *ret)
 
 #define CRI_TYPE_ANNOTATION "io.kubernetes.cri.container-type" /* containerd's */
 
-bool runtime_is_stop_signal(int signal, const json_t *annotations, const json_t *config)
+bool oci_is_stop_signal(int signal, const json_t *annotations, const json_t *config)
 {
 	const char *text = json_string_value(
 		json_object_get(annotations, "org.opencontainers.image.stopSignal"));
@@ -87,7 +87,7 @@ bool runtime_is_stop_signal(int signal, const json_t *annotations, const json_t 
 	return signal == (text && *text ? parse_signal_name(text) : SIGTERM);
 }
 
-bool runtime_is_pod_container(const json_t *annotations)
+bool oci_is_pod_container(const json_t *annotations)
 {
 	static const char *const keys[] = { CRI_TYPE_ANNOTATION,
 					    "io.kubernetes.cri-o.ContainerType" };

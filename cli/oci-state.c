@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "cli/attach-options.h"
-#include "host/attachments/network-flag-parse.h"
+#include "host/attachments/endpoint-spec.h"
 #include "lib/base/err.h"
 #include "lib/base/json-reader.h"
 

@@ -16,7 +16,7 @@
 #include "lib/network/conflist.h"
 #include "lib/network/network.h"
 
-const char *prealloc_owner_id(const struct ip_addr *ip, char buf[PREALLOC_ID_LEN])
+const char *reservation_owner_id(const struct ip_addr *ip, char buf[PREALLOC_ID_LEN])
 {
 	char text[IP_STRLEN];
 
@@ -29,7 +29,7 @@ static int init_placeholder_owner(const struct ip_addr *ip, struct lease_owner *
 {
 	char id[PREALLOC_ID_LEN];
 
-	return lease_owner_init(o, prealloc_owner_id(ip, id), PREALLOC_IFNAME, e);
+	return lease_owner_init(o, reservation_owner_id(ip, id), PREALLOC_IFNAME, e);
 }
 
 static int open_lease_store(const struct network *net, struct lease_store *s, struct err *e)
@@ -61,7 +61,7 @@ static int call_netd_for_address(const char *method, const struct network *net, 
 
 /* ---- local and cluster networks -------------------------------------------- */
 
-int prealloc_reserve_address(const struct network *net, const struct ip_addr *ip, struct err *e)
+int reservation_add(const struct network *net, const struct ip_addr *ip, struct err *e)
 {
 	AUTO(lease_store_close) struct lease_store s = LEASE_CLOSED;
 	char text[IP_STRLEN], holder[256];
@@ -115,9 +115,9 @@ static int find_lowest_unleased_address(struct lease_store *s, const struct host
 	return find_lowest_free_address(conf, subnet, taken, n + n_avoid, ret);
 }
 
-int prealloc_reserve_lowest(const struct network *net, const struct ip_net *subnet,
-			    const struct ip_addr *avoid, size_t n_avoid, struct ip_addr *ret,
-			    struct err *e)
+int reservation_add_lowest(const struct network *net, const struct ip_net *subnet,
+			   const struct ip_addr *avoid, size_t n_avoid, struct ip_addr *ret,
+			   struct err *e)
 {
 	const struct jnode ipam = jn_root(network_get_ipam_config(net));
 	AUTO(host_local_conf_clear) struct host_local_conf conf = { 0 };
@@ -152,19 +152,19 @@ int prealloc_reserve_lowest(const struct network *net, const struct ip_net *subn
 	return 0;
 }
 
-bool prealloc_consume_lease(struct lease_store *s, const struct ip_addr *ip)
+bool reservation_consume_lease(struct lease_store *s, const struct ip_addr *ip)
 {
 	struct lease_owner o;
 
 	return init_placeholder_owner(ip, &o, NULL) == 0 && lease_release(s, &o, ip, NULL) > 0;
 }
 
-void prealloc_release_address(const struct network *net, const struct ip_addr *ip)
+void reservation_release(const struct network *net, const struct ip_addr *ip)
 {
 	AUTO(lease_store_close) struct lease_store s = LEASE_CLOSED;
 
 	if (net->scope == NETWORK_SWARM)
 		(void)call_netd_for_address("address.release", net, "ip", ip_json(ip), NULL, NULL);
 	else if (open_lease_store(net, &s, NULL) == 0)
-		(void)prealloc_consume_lease(&s, ip);
+		(void)reservation_consume_lease(&s, ip);
 }

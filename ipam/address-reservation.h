@@ -21,13 +21,13 @@ struct network;
 /* Format the placeholder's container ID.  @buf: PREALLOC_ID_LEN bytes */
 #define PREALLOC_ID_LEN (IP_STRLEN + 8)
 #define PREALLOC_IFNAME "eth0"
-const char *prealloc_owner_id(const struct ip_addr *ip, char buf[PREALLOC_ID_LEN]);
+const char *reservation_owner_id(const struct ip_addr *ip, char buf[PREALLOC_ID_LEN]);
 
 /* Preallocate @ip; idempotent.  Return: 0; -EEXIST if it is leased to a container. */
-int prealloc_reserve_address(const struct network *net, const struct ip_addr *ip, struct err *e);
+int reservation_add(const struct network *net, const struct ip_addr *ip, struct err *e);
 
 /**
- * prealloc_reserve_lowest() - preallocate the network's lowest free address, as Docker's IPAM does
+ * reservation_add_lowest() - preallocate the network's lowest free address, as Docker's IPAM does
  * @subnet: one of the network's subnets
  * @avoid: @n_avoid addresses that are chosen only if no other one is free
  *
@@ -36,17 +36,17 @@ int prealloc_reserve_address(const struct network *net, const struct ip_addr *ip
  *
  * Return: 0; -ENOSPC; -EINVAL if the network's ranges are invalid.
  */
-int prealloc_reserve_lowest(const struct network *net, const struct ip_net *subnet,
-			    const struct ip_addr *avoid, size_t n_avoid, struct ip_addr *ret,
-			    struct err *e);
+int reservation_add_lowest(const struct network *net, const struct ip_net *subnet,
+			   const struct ip_addr *avoid, size_t n_avoid, struct ip_addr *ret,
+			   struct err *e);
 
 /* Release a preallocated address, unless a container has taken it over. */
-void prealloc_release_address(const struct network *net, const struct ip_addr *ip);
+void reservation_release(const struct network *net, const struct ip_addr *ip);
 
 /*
  * Release a preallocation so that the ADD holding the lock of @s can lease @ip.  Return: whether
  * @ip was preallocated and is now free.
  */
-bool prealloc_consume_lease(struct lease_store *s, const struct ip_addr *ip);
+bool reservation_consume_lease(struct lease_store *s, const struct ip_addr *ip);
 
 #endif

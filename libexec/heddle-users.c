@@ -7,7 +7,7 @@
  * detaches dead containers, and another forwards published ports.
  *
  *	libexec/users/request.h  parsing and validation
- *	libexec/users/peer-cred.h  peer credentials, namespace ownership
+ *	libexec/users/caller.h  peer credentials, namespace ownership
  *	host/users/users-acl.h  the administrator's ACL
  *	libexec/users/attach.h  attach and detach, with the code of `heddle attach`
  *	libexec/users/port-forward.h  DNAT of published ports
@@ -38,7 +38,7 @@
 #include "lib/cni/error.h"
 #include "lib/kernel/nl.h"
 #include "libexec/users/attach.h"
-#include "libexec/users/peer-cred.h"
+#include "libexec/users/caller.h"
 #include "libexec/users/port-forward.h"
 #include "libexec/users/request.h"
 #include "libexec/users/read-only-requests.h"

@@ -23,7 +23,7 @@
 #include "lib/base/err.h"
 #include "lib/base/file.h"
 #include "lib/base/memory.h"
-#include "lib/cni/interface-plugin.h"
+#include "lib/cni/attachment.h"
 #include "lib/cni/plugin-env.h"
 #include "lib/interface/host-device-move.h"
 #include "lib/kernel/nl.h"
@@ -322,7 +322,7 @@ static int host_device_repair(struct plugin_call *call, struct err *e)
 
 	return r < 0 || call->userspace_driver
 		       ? r
-		       : lan_disable_ra_if_ipv4_only(call->rq, call->made, e);
+		       : lan_disable_ra_if_ipv4_only(call->rq, call->result, e);
 }
 
 /*
@@ -337,7 +337,7 @@ static int host_device_move_out(struct plugin_call *call, struct err *e)
 	int r = call->userspace_driver ? 0 : nl_open(NETLINK_ROUTE, &host, e);
 
 	if (r < 0 || call->userspace_driver ||
-	    (r = hostdev_move_back_to_host(host, call->rq, e)) < 0 || !call->res ||
+	    (r = hostdev_move_back_to_host(host, call->rq, e)) < 0 || !call->new_result ||
 	    link_get(host, was->name, &link, NULL) < 0)
 		return r;
 	link_put_alias(host, link.index, was->alias);
@@ -368,14 +368,14 @@ static int host_device_get_addresses(struct plugin_call *call, struct err *e)
 
 	if (call->ipam_needs_link)
 		r = iface_plugin_run_ipam(call, e);
-	else if (!call->userspace_driver && call->res->n_ips > 0 &&
+	else if (!call->userspace_driver && call->new_result->n_ips > 0 &&
 		 (r = lan_replace_conflicting_addresses(call, e)) == 0)
-		r = attachment_set_dns(call->rq, call->res, e);
+		r = attachment_set_dns(call->rq, call->new_result, e);
 	if (r < 0)
 		return r;
 	/* A device with a userspace driver is reported without a MAC address. */
-	attachment_add_to_result(call->res, call->rq->ifname, link->has_mac ? link->mac : NULL,
-				 call->rq->netns)
+	attachment_add_to_result(call->new_result, call->rq->ifname,
+				 link->has_mac ? link->mac : NULL, call->rq->netns)
 		->pci_id = d->sysfs.pci_id ? xstrdup(d->sysfs.pci_id) : NULL;
 
 	return 0;

@@ -56,8 +56,8 @@ static int ipvlan_create(struct plugin_call *call, struct err *e)
 				"master: %s is a port of a bridge, or has macvlans, and so cannot "
 				"also have ipvlans",
 				((struct container_link *)call->own)->master.name);
-	if (r == 0 && call->res && call->rq->prev && !ipam_configured(call->rq))
-		cni_result_copy(call->rq->prev, call->res);
+	if (r == 0 && call->new_result && call->rq->prev && !ipam_configured(call->rq))
+		cni_result_copy(call->rq->prev, call->new_result);
 
 	return r;
 }

@@ -19,12 +19,12 @@ static int loopback_add(const struct cni_request *rq, struct cni_result *res, st
 	int r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &inside, e);
 
 	if (r == 0)
-		r = lo_set_up_or_down(inside, true, e);
+		r = loopback_set_up_or_down(inside, true, e);
 	if (r < 0)
 		return r;
 
 	if (!rq->prev)
-		return lo_add_to_result(inside, rq->netns, res, e);
+		return loopback_add_to_result(inside, rq->netns, res, e);
 	cni_result_copy(rq->prev, res);
 
 	return 0;
@@ -35,7 +35,7 @@ static int loopback_check(const struct cni_request *rq, struct err *e)
 	AUTO(nl_closep) struct nl *inside = NULL;
 	int r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &inside, e);
 
-	return r < 0 ? r : lo_check_is_up(inside, e);
+	return r < 0 ? r : loopback_check_is_up(inside, e);
 }
 
 static int loopback_repair(const struct cni_request *rq, struct err *e)
@@ -43,7 +43,7 @@ static int loopback_repair(const struct cni_request *rq, struct err *e)
 	AUTO(nl_closep) struct nl *inside = NULL;
 	int r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &inside, e);
 
-	return r < 0 ? r : lo_set_up_or_down(inside, true, e);
+	return r < 0 ? r : loopback_set_up_or_down(inside, true, e);
 }
 
 int main(void)
@@ -52,7 +52,7 @@ int main(void)
 		.name = "loopback",
 		.inside_only = true,
 		.add = loopback_add,
-		.del = lo_bring_down_on_del,
+		.del = loopback_bring_down_on_del,
 		.check = loopback_check,
 		.repair = loopback_repair,
 	};

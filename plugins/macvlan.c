@@ -87,7 +87,7 @@ static const struct jn_key conf_keys[] = {
 
 static int enable_pinned_forwarding(struct plugin_call *call, struct err *e)
 {
-	return macvlan_relay_enable_forwarding(call->rq, call->mac, call->made, e);
+	return macvlan_relay_enable_forwarding(call->rq, call->mac, call->result, e);
 }
 
 static int macvlan_read_conf(struct plugin_call *call, struct err *e)
@@ -214,7 +214,7 @@ static int repair_pinned_forwarding(struct plugin_call *call, struct err *e)
 
 static int roll_back_pinned_macvlan(struct plugin_call *call, struct err *e)
 {
-	return call->res && ((struct macvlan *)call->own)->pinned
+	return call->new_result && ((struct macvlan *)call->own)->pinned
 		       ? macvlan_relay_delete(call->rq, e)
 		       : 0;
 }
@@ -232,8 +232,8 @@ static int ensure_host_access(struct plugin_call *call, struct err *e)
 		return 0;
 	if ((r = container_link_find_master(call, e)) < 0 ||
 	    (r = host_access_ensure(call->host, &v->access, &v->in.master, &dev, e)) < 0 ||
-	    (r = host_access_routes_ensure(call->host, &v->access, &dev, call->rq, call->made, e)) <
-		    0)
+	    (r = host_access_routes_ensure(call->host, &v->access, &dev, call->rq, call->result,
+					   e)) < 0)
 		return err_wrap(e, r, "set up host access");
 
 	return 0;
@@ -251,7 +251,7 @@ static int check_host_access(struct plugin_call *call, struct err *e)
 	CNI_CHECK_STEP(r, host_access_check(call->host, &v->access, &dev, e));
 	if (dev.index)
 		CNI_CHECK_STEP(r, host_access_routes_check(call->host, &v->access, &dev, call->rq,
-							   call->made, e));
+							   call->result, e));
 
 	return r;
 }

@@ -59,7 +59,7 @@ static int none_network_add(const struct cni_request *rq, struct cni_result *res
 		r = nl_commit(inside, e);
 	}
 
-	return r < 0 ? r : lo_add_to_result(inside, rq->netns, res, e);
+	return r < 0 ? r : loopback_add_to_result(inside, rq->netns, res, e);
 }
 
 static int none_network_del(const struct cni_request *rq, struct err *e)
@@ -87,7 +87,7 @@ static int none_network_check(const struct cni_request *rq, struct err *e)
 	int r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &inside, e);
 
 	if (r == 0)
-		r = lo_check_is_up(inside, &found);
+		r = loopback_check_is_up(inside, &found);
 	if ((r < 0 && r != -ESTALE) || (r = link_list_all(inside, &all, e)) < 0)
 		return r;
 	for (size_t i = 0; i < all.n; i++)

@@ -22,7 +22,7 @@
 #include <string.h>
 
 #include "ipam/requested-ips.h"
-#include "lib/cni/interface-plugin.h"
+#include "lib/cni/attachment.h"
 #include "lib/firewall/forward/antispoof.h"
 #include "lib/kernel/bridge.h"
 #include "lib/base/cleanup.h"
@@ -375,12 +375,13 @@ static int reserve_endpoint_in_netd(struct plugin_call *call, struct err *e)
 	if ((r = build_endpoint_reserve_request(call->rq, o, &params, e)) < 0 ||
 	    (r = connect_to_netd(o, POD_START_MS, &o->netd, e)) < 0 ||
 	    (r = netd_call(o->netd, "endpoint.reserve", params, ADD_MS, &o->lease, e)) < 0 ||
-	    (r = overlay_read_lease(o, call->res, e)) < 0 || (r = overlay_find_bridge(call, e)) < 0)
+	    (r = overlay_read_lease(o, call->new_result, e)) < 0 ||
+	    (r = overlay_find_bridge(call, e)) < 0)
 		return r;
-	for (size_t i = 0; i < call->res->n_ips; i++)
-		n4 += call->res->ips[i].address.addr.family == AF_INET;
+	for (size_t i = 0; i < call->new_result->n_ips; i++)
+		n4 += call->new_result->ips[i].address.addr.family == AF_INET;
 
-	return requested_ips_check_cni_version(call->rq, n4, call->res->n_ips - n4, e);
+	return requested_ips_check_cni_version(call->rq, n4, call->new_result->n_ips - n4, e);
 }
 
 /*
@@ -395,7 +396,7 @@ static int release_endpoint_in_netd(struct plugin_call *call, struct err *e)
 
 	if (!params)
 		return report_non_utf8_ifname(e);
-	if (call->res)
+	if (call->new_result)
 		return o->committed
 			       ? netd_call(o->netd, "endpoint.release", params, REQUEST_MS, NULL, e)
 			       : 0;
@@ -461,12 +462,12 @@ static uint32_t overlay_read_mtu(const json_t *answer)
 static int diff_mtu_route(const struct plugin_call *call, uint32_t mtu, int index,
 			  struct route *want, struct route *old, struct err *e)
 {
-	const struct cni_ip *ip = overlay_find_address(call->made, AF_INET);
+	const struct cni_ip *ip = overlay_find_address(call->result, AF_INET);
 	AUTO(route_list_clear) struct route_list all = { 0 };
 	int r = route_list_all(call->inside, AF_INET, &all, e);
 
 	*want = *old = (struct route){ 0 };
-	if (ip && effective_mtu(call->made, mtu) > mtu)
+	if (ip && effective_mtu(call->result, mtu) > mtu)
 		*want = (struct route){ .dst = { ip_net_first(&ip->address), ip->address.len },
 					.src = ip->address.addr,
 					.index = index,
@@ -499,7 +500,7 @@ static int overlay_compare_mtu(const struct plugin_call *call, uint32_t mtu, str
 	    (r = diff_mtu_route(call, mtu, link.index, &want, &old, e)) < 0)
 		return r;
 	if (link.mtu != call->port.mtu ||
-	    (link.mtu == effective_mtu(call->made, mtu) && !want.index && !old.index))
+	    (link.mtu == effective_mtu(call->result, mtu) && !want.index && !old.index))
 		return 0;
 
 	return cni_check_report_mismatch(
@@ -509,7 +510,7 @@ static int overlay_compare_mtu(const struct plugin_call *call, uint32_t mtu, str
 
 static int overlay_set_mtu(const struct plugin_call *call, uint32_t mtu, struct err *e)
 {
-	const uint32_t fit = effective_mtu(call->made, mtu);
+	const uint32_t fit = effective_mtu(call->result, mtu);
 	struct route want, old;
 	struct link link;
 	int r;
@@ -546,7 +547,7 @@ static int install_antispoof_rules(struct plugin_call *call, struct err *e)
 	if (r <= 0 || (r = iface_plugin_open_nft(call, e)) < 0)
 		return r;
 
-	return antispoof_install(call->nft, call->rq, call->res, call->mac, e);
+	return antispoof_install(call->nft, call->rq, call->new_result, call->mac, e);
 }
 
 static int check_lists(struct plugin_call *call, struct err *e)
@@ -569,7 +570,7 @@ static int create_veth_pair(struct plugin_call *call, struct err *e)
 	int r;
 
 	veth_put_create_pair(call->host, call->rq, call->host_mac, call->mac,
-			     effective_mtu(call->res, call->conf->mtu), 0);
+			     effective_mtu(call->new_result, call->conf->mtu), 0);
 	link_put_bridge_port_flags(call->host, owner->host_ifname, owner->alias, 0, 0);
 	if ((r = nl_commit(call->host, e)) < 0 ||
 	    (r = link_get(call->host, owner->host_ifname, &call->port, e)) < 0)
@@ -631,7 +632,7 @@ static int overlay_check_addresses(struct plugin_call *call, struct err *e)
 		struct ip_addr ip;
 		char text[IP_STRLEN];
 
-		if (jn_ip(&item, &ip, NULL) == 0 && !result_has_address(call->made, &ip))
+		if (jn_ip(&item, &ip, NULL) == 0 && !result_has_address(call->result, &ip))
 			r = cni_check_report_mismatch(
 				e, "netd has %s for this attachment, but prevResult does not",
 				ip_str(&ip, text));
@@ -685,7 +686,7 @@ static int check_endpoint_and_port(struct plugin_call *call, struct err *e)
 
 	/* The kernel forwards without netd. */
 	if (r < 0 && !is_strict && !is_endpoint_lost(&why)) {
-		((struct overlay *)call->own)->bridge_name = attachment_host_ifname(call->made);
+		((struct overlay *)call->own)->bridge_name = attachment_host_ifname(call->result);
 		return overlay_check_port(call, e);
 	}
 	if (r < 0) {
@@ -729,7 +730,7 @@ static int commit_endpoint_to_netd(struct plugin_call *call, struct err *e)
 	AUTO_JSON json_t *params = overlay_attachment_json(call->rq);
 	AUTO_JSON json_t *answer = NULL;
 	struct overlay *o = call->own;
-	struct cni_result *res = call->res;
+	struct cni_result *res = call->new_result;
 	uint32_t mtu;
 	int r;
 

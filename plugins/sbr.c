@@ -85,8 +85,8 @@ struct sbr {
 	const struct cni_request *rq;
 	struct sbr_conf conf;
 	struct nl *inside;
-	struct link link;		 /* index 0: the interface is gone */
-	struct srcroute_source *sources; /* owned, as are the lists */
+	struct link link;		       /* index 0: the interface is gone */
+	struct source_routing_source *sources; /* owned, as are the lists */
 	size_t n_sources;
 	struct rule_list rules;
 	struct route_list routes;
@@ -137,7 +137,7 @@ static void sbr_add_source(struct sbr *s, const struct ip_net *net, const struct
 	const struct ip_addr *fixed = net->addr.family == AF_INET ? &s->conf.gateway4
 								  : &s->conf.gateway6;
 	s->sources = xreallocarray(s->sources, s->n_sources + 1, sizeof(*s->sources));
-	s->sources[s->n_sources++] = (struct srcroute_source){
+	s->sources[s->n_sources++] = (struct source_routing_source){
 		.net = *net,
 		.gateway = ip_is_set(fixed) ? *fixed : *gateway,
 		.fixed = ip_is_set(fixed),
@@ -188,7 +188,8 @@ static bool sbr_is_source(const struct sbr *s, const struct ip_addr *ip)
 static bool is_attachment_fib_rule(const struct sbr *s, const struct rule *rule)
 {
 	return sbr_is_source(s, &rule->src.addr) &&
-	       (srcroute_is_own_rule(rule) || (s->adopt && srcroute_is_upstream_rule(rule)));
+	       (source_routing_is_own_rule(rule) ||
+		(s->adopt && source_routing_is_upstream_rule(rule)));
 }
 
 /* ---- removal --------------------------------------------------------------- */
@@ -256,7 +257,7 @@ static void queue_source_routing_rules(struct sbr *s,
 				       void (*put)(struct nl *nl, const struct rule *rule))
 {
 	for (size_t i = 0; i < s->n_sources; i++) {
-		const struct rule rule = srcroute_build_rule(&s->sources[i]);
+		const struct rule rule = source_routing_build_rule(&s->sources[i]);
 
 		put(s->inside, &rule);
 	}
@@ -264,7 +265,7 @@ static void queue_source_routing_rules(struct sbr *s,
 
 static int install_source_routing(struct sbr *s, struct err *e)
 {
-	AUTO(srcroute_plan_clear) struct srcroute_plan plan = { 0 };
+	AUTO(source_routing_plan_clear) struct source_routing_plan plan = { 0 };
 	struct srcroute work = {
 		.rules = &s->rules,
 		.routes = &s->routes,
@@ -275,11 +276,11 @@ static int install_source_routing(struct sbr *s, struct err *e)
 	};
 	int r;
 
-	srcroute_choose_tables(&work);
+	source_routing_choose_tables(&work);
 	if (s->conf.table)
-		srcroute_plan_given_table(&work, &plan);
+		source_routing_plan_given_table(&work, &plan);
 	else
-		srcroute_plan_tables(&work, &plan);
+		source_routing_plan_tables(&work, &plan);
 	queue_route_requests(s->inside, &plan.added, route_put_add);
 	queue_source_routing_rules(s, fib_rule_put_add);
 	r = nl_commit(s->inside, e);
@@ -345,7 +346,7 @@ static int delete_orphaned_fib_rules(struct sbr *s, struct err *e)
 	for (size_t i = 0; i < s->rules.n; i++) {
 		const struct rule *rule = &s->rules.list[i];
 
-		if (srcroute_is_own_rule(rule) && !sbr_is_source(s, &rule->src.addr))
+		if (source_routing_is_own_rule(rule) && !sbr_is_source(s, &rule->src.addr))
 			fib_rule_put_del(s->inside, rule);
 	}
 
@@ -372,7 +373,8 @@ static int sbr_del(const struct cni_request *rq, struct err *e)
 
 /* ---- CHECK --------------------------------------------------------------- */
 
-static const struct rule *sbr_find_rule(const struct sbr *s, const struct srcroute_source *source)
+static const struct rule *sbr_find_rule(const struct sbr *s,
+					const struct source_routing_source *source)
 {
 	for (size_t i = 0; i < s->rules.n; i++) {
 		const struct rule *rule = &s->rules.list[i];
@@ -386,7 +388,7 @@ static const struct rule *sbr_find_rule(const struct sbr *s, const struct srcrou
 	return NULL;
 }
 
-static bool sbr_has_default_route(const struct sbr *s, const struct srcroute_source *source,
+static bool sbr_has_default_route(const struct sbr *s, const struct source_routing_source *source,
 				  uint32_t table)
 {
 	for (size_t i = 0; i < s->routes.n; i++) {
@@ -426,7 +428,7 @@ static void drop_skipped_sources(struct sbr *s)
 	size_t n = 0;
 
 	for (size_t i = 0; i < s->n_sources; i++) {
-		struct srcroute_source source = s->sources[i];
+		struct source_routing_source source = s->sources[i];
 		const uint8_t family = source.net.addr.family;
 
 		if (plugin_env_get().no_default_route && !has_default_route_of_family(s, family)) {
@@ -441,7 +443,7 @@ static void drop_skipped_sources(struct sbr *s)
 }
 
 /* Other routes are checked by the plugins that made them. */
-static int sbr_check_source(const struct sbr *s, const struct srcroute_source *source,
+static int sbr_check_source(const struct sbr *s, const struct source_routing_source *source,
 			    struct err *e)
 {
 	const struct rule *rule = sbr_find_rule(s, source);
@@ -468,7 +470,7 @@ static int sbr_check_source(const struct sbr *s, const struct srcroute_source *s
 					      ip);
 	if (s->conf.add_source_hints && !s->conf.table &&
 	    source->net.len < ip_bits(source->net.addr.family) &&
-	    !srcroute_has_prefsrc_route(&s->routes, s->link.index, source))
+	    !source_routing_has_prefsrc_route(&s->routes, s->link.index, source))
 		r = cni_check_report_mismatch(
 			e,
 			"the main table has no route with a source hint (src) to the subnet of %s",

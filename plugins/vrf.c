@@ -20,7 +20,7 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/memory.h"
-#include "lib/cni/interface-plugin.h"
+#include "lib/cni/attachment.h"
 #include "lib/cni/cni.h"
 #include "lib/kernel/addr.h"
 #include "lib/kernel/bridge.h"

@@ -6,7 +6,7 @@
 
 #include "cli/doctor/doctor.h"
 #include "cli/install/engine-config.h"
-#include "host/networks/creator-and-alias.h"
+#include "host/networks/ownership.h"
 #include "host/why/other-networks.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/dns-servers.h"

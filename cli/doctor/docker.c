@@ -7,11 +7,11 @@
 #include <unistd.h>
 
 #include "host/attachments/plugin-chain.h"
-#include "host/attachments/attach-detach.h"
+#include "host/attachments/container-attach.h"
 #include "cli/doctor/doctor.h"
 #include "host/networks/docker-id-map.h"
 #include "host/networks/docker-mirror.h"
-#include "host/networks/creator-and-alias.h"
+#include "host/networks/ownership.h"
 #include "cli/print/subcommand-args.h"
 #include "host/repair/docker-names.h"
 #include "host/why/incomplete-attachment.h"

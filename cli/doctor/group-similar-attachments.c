@@ -134,9 +134,8 @@ static char *describe_attachment_dns_name(const struct dns_zone *names,
 	return xstrdup("nameless");
 }
 
-char *signature_compute_for_attachment(struct nl *host, const struct network *net,
-				       const struct dns_zone *names,
-				       const struct inventory_endpoint *ep)
+char *group_compute_signature(struct nl *host, const struct network *net,
+			      const struct dns_zone *names, const struct inventory_endpoint *ep)
 {
 	AUTO_FREE char *inside = NULL, *name = NULL;
 	uint64_t records = 0;

@@ -16,15 +16,14 @@ struct nl;
 struct inventory_endpoint;
 
 /**
- * signature_compute_for_attachment() - the signature of an attachment that is alive and has a cached result
+ * group_compute_signature() - the signature of an attachment that is alive and has a cached result
  * @host:	rtnetlink socket of the host
  * @names:	the names of @net; empty if it has none
  *
  * Return: a string, owned by the caller; NULL if the attachment has settings that a signature does not
  * cover, or cannot be read.
  */
-char *signature_compute_for_attachment(struct nl *host, const struct network *net,
-				       const struct dns_zone *names,
-				       const struct inventory_endpoint *ep);
+char *group_compute_signature(struct nl *host, const struct network *net,
+			      const struct dns_zone *names, const struct inventory_endpoint *ep);
 
 #endif

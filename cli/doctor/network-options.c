@@ -5,7 +5,7 @@
 
 #include "cli/doctor/doctor.h"
 #include "cli/doctor/option-labels.h"
-#include "host/networks/creator-and-alias.h"
+#include "host/networks/ownership.h"
 #include "host/networks/docker-id-map.h"
 #include "host/networks/docker-options.h"
 #include "lib/base/cleanup.h"

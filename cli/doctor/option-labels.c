@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "cli/doctor/doctor.h"
-#include "host/networks/creator-and-alias.h"
+#include "host/networks/ownership.h"
 #include "lib/docker/dockerd-client.h"
 #include "host/networks/docker-options.h"
 #include "host/networks/option-labels.h"

@@ -16,7 +16,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "host/attachments/attach-detach.h"
+#include "host/attachments/container-attach.h"
 #include "host/attachments/netns-target.h"
 #include "cli/doctor/doctor.h"
 #include "cli/doctor/group-similar-attachments.h"
@@ -457,7 +457,7 @@ static bool check_attachments_complete(struct doctor *d, const struct network *n
 		if (v[i]->state != INVENTORY_ALIVE || !v[i]->entry || !v[i]->linked)
 			continue;
 		if (n > ALWAYS_CHECKED)
-			signature = signature_compute_for_attachment(d->route, net, &names, v[i]);
+			signature = group_compute_signature(d->route, net, &names, v[i]);
 		if (signature && json_object_get(sound, signature))
 			continue;
 		r = container_check_attachment(d->env, &d->store, v[i]->entry, &why);

@@ -120,7 +120,7 @@ static int store_new_command(struct rolling_update *u, struct err *e)
 }
 
 /* Keep a task that is ready, and send it connections. */
-static int admit_new_task(struct rolling_update *u, unsigned int number, struct err *e)
+static int new_handshake_task(struct rolling_update *u, unsigned int number, struct err *e)
 {
 	AUTO_FREE char *name = replica_get_name(&u->set.service, number);
 	int r;
@@ -165,7 +165,7 @@ static int add_task(struct rolling_update *u, bool must_listen, unsigned int sto
 	defer_interrupts(true);
 	r = try_new_task(u, number, must_listen, e);
 	if (r == 0)
-		r = admit_new_task(u, number, e);
+		r = new_handshake_task(u, number, e);
 	else if (replica_set_recover(&u->set, &why) < 0 ||
 		 (stopped && restart_task(u, stopped, must_listen, &why) < 0))
 		notice_warn("%s", why.msg);

@@ -133,8 +133,8 @@ static bool routes_via_docker_bridge(const struct sandbox *s, const struct route
 	return false;
 }
 
-const struct docker_endpoint *gateway_choose_port_endpoint(const struct sandbox *s,
-							   enum docker_port_allocator allocator)
+const struct docker_endpoint *
+default_route_choose_port_endpoint(const struct sandbox *s, enum docker_port_allocator allocator)
 {
 	AUTO(route_list_clear) struct route_list routes = { 0 };
 	const struct docker_endpoint *first = NULL;
@@ -209,7 +209,7 @@ static bool has_docker_default_route(struct nl *inside, uint8_t family)
 	return false;
 }
 
-int gateway_find_gwbridge_link(struct sandbox *s, struct err *e)
+int default_route_find_spare(struct sandbox *s, struct err *e)
 {
 	AUTO(addr_list_clear) struct addr_list addrs = { 0 };
 	const bool has_route =
@@ -288,7 +288,7 @@ static int remove_spare_default_routes(const struct sandbox *s, struct err *e)
 	return r;
 }
 
-int gateway_disable_gwbridge_link(struct sandbox *s, struct err *e)
+int default_route_disable_spare(struct sandbox *s, struct err *e)
 {
 	json_t *spare = json_object_get(s->state, "spare");
 	int r = s->spare_port ? disable_gwbridge_port(s->spare_port, e) : 0;
@@ -310,7 +310,7 @@ int gateway_disable_gwbridge_link(struct sandbox *s, struct err *e)
 	return r;
 }
 
-void gateway_prepare_spare_removal(const char *path)
+void default_route_prepare_spare_removal(const char *path)
 {
 	AUTO_FD int netns = netns_open(path, NULL);
 	AUTO(nl_closep) struct nl *inside = NULL;
@@ -324,7 +324,7 @@ void gateway_prepare_spare_removal(const char *path)
 	(void)nl_commit(inside, NULL);
 }
 
-bool gateway_has_lost_spare_to_lan(const struct sandbox *s)
+bool default_route_has_lost_spare_to_lan(const struct sandbox *s)
 {
 	AUTO(route_list_clear) struct route_list routes = { 0 };
 	AUTO(link_list_clear) struct link_list links = { 0 };
@@ -333,13 +333,13 @@ bool gateway_has_lost_spare_to_lan(const struct sandbox *s)
 	if (s->spare || !expects_gwbridge_link(s) || link_list_all(s->route, &links, NULL) < 0)
 		return false;
 	for (size_t i = 0; i < links.n; i++)
-		has_lan |= iface_is_on_lan(&links.list[i]) && !is_endpoint_link(s, &links.list[i]);
+		has_lan |= is_lan_iface(&links.list[i]) && !is_endpoint_link(s, &links.list[i]);
 
 	return has_lan && route_list_all(s->route, 0, &routes, NULL) == 0 &&
 	       !routes_via_docker_bridge(s, &routes);
 }
 
-bool gateway_restore_gwbridge_link(const struct sandbox *s)
+bool default_route_restore_spare(const struct sandbox *s)
 {
 	AUTO_FD int netns = expects_gwbridge_link(s) ? -1 : netns_open(s->path, NULL);
 	AUTO(nl_closep) struct nl *inside = NULL, *host = NULL;
@@ -371,7 +371,7 @@ bool gateway_restore_gwbridge_link(const struct sandbox *s)
  * dockerd removes the spare with the last network that needs it.  It moves the interface to the host
  * and deletes it there, and waits for several RCU grace periods.  It skips both if the spare is gone.
  */
-void gateway_delete_last_gwbridge_link(const struct sandbox *s)
+void default_route_delete_last_spare(const struct sandbox *s)
 {
 	AUTO_JSON json_t *state = json_load_file(s->state_file, 0, NULL);
 	const json_t *spare = json_object_get(state, "spare");
@@ -501,7 +501,7 @@ static void restore_displaced_route(struct sandbox *s, uint8_t family)
 		json_object_del(s->state, "displaced");
 }
 
-void gateway_restore_displaced_routes(struct sandbox *s)
+void default_route_restore_displaced(struct sandbox *s)
 {
 	restore_displaced_route(s, AF_INET);
 	restore_displaced_route(s, AF_INET6);
@@ -563,7 +563,7 @@ static int reconcile_default_route(struct sandbox *s, enum sandbox_stage stage, 
 	return r;
 }
 
-int gateway_set_default_routes(struct sandbox *s, enum sandbox_stage stage, struct err *e)
+int default_route_set(struct sandbox *s, enum sandbox_stage stage, struct err *e)
 {
 	int r;
 

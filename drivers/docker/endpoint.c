@@ -16,8 +16,8 @@
 #include "host/attachments/address-holder.h"
 #include "host/attachments/result-cache.h"
 #include "host/attachments/plugin-chain.h"
-#include "host/attachments/attach-detach.h"
-#include "host/attachments/network-flag-parse.h"
+#include "host/attachments/container-attach.h"
+#include "host/attachments/endpoint-spec.h"
 #include "host/attachments/published-ports.h"
 #include "host/base/paths.h"
 #include "host/networks/docker-gwbridge.h"
@@ -345,9 +345,9 @@ int driver_reserve_addresses(const struct network *net, const struct docker_endp
 	int r = 0;
 
 	if (ip_is_set(&record->ipv4.addr))
-		r = prealloc_reserve_address(net, &record->ipv4.addr, e);
+		r = reservation_add(net, &record->ipv4.addr, e);
 	if (r == 0 && ip_is_set(&record->ipv6.addr))
-		r = prealloc_reserve_address(net, &record->ipv6.addr, e);
+		r = reservation_add(net, &record->ipv6.addr, e);
 
 	return r;
 }
@@ -355,9 +355,9 @@ int driver_reserve_addresses(const struct network *net, const struct docker_endp
 static void release_addresses(const struct network *net, const struct docker_endpoint *record)
 {
 	if (ip_is_set(&record->ipv4.addr))
-		prealloc_release_address(net, &record->ipv4.addr);
+		reservation_release(net, &record->ipv4.addr);
 	if (ip_is_set(&record->ipv6.addr))
-		prealloc_release_address(net, &record->ipv6.addr);
+		reservation_release(net, &record->ipv6.addr);
 }
 
 /* Whether the endpoint's sysctls, such as "net.ipv6.conf.IFNAME.disable_ipv6=1,…", disable IPv6. */
@@ -762,7 +762,7 @@ static int handle_endpoint_join(const struct driver *d, const json_t *rq, json_t
 		return r;
 	if (j.record->gateway == DOCKER_GATEWAY_RETURNED && !ip_is_set(&j.record->ipv4.addr) &&
 	    j.siblings.n > 0)
-		gateway_prepare_spare_removal(j.record->sandbox);
+		default_route_prepare_spare_removal(j.record->sandbox);
 	if (driver_fork_background(d)) {
 		driver_finish_endpoint_join(d, j.record);
 		_exit(0);

@@ -8,7 +8,7 @@
 
 #include "host/gc/network-remove.h"
 #include "host/networks/bridge.h"
-#include "host/networks/creator-and-alias.h"
+#include "host/networks/ownership.h"
 #include "host/networks/docker-id-map.h"
 #include "host/networks/hook-attached-containers.h"
 #include "lib/base/cleanup.h"

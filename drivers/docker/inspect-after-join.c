@@ -19,7 +19,7 @@
 #include <unistd.h>
 
 #include "host/attachments/result-cache.h"
-#include "host/attachments/attach-detach.h"
+#include "host/attachments/container-attach.h"
 #include "host/health/engine-health.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"

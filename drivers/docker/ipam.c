@@ -335,7 +335,7 @@ static int ipam_request_address(const struct driver *d, const json_t *rq, json_t
 		if (!*wanted)
 			at.addr = ip_net_first_host(&pool.subnet);
 	} else if (*wanted) {
-		r = prealloc_reserve_address(net, &at.addr, e);
+		r = reservation_add(net, &at.addr, e);
 		if (r < 0)
 			address_holder_name_in_error(d->env, e);
 	} else {
@@ -346,7 +346,7 @@ static int ipam_request_address(const struct driver *d, const json_t *rq, json_t
 		AUTO_FREE struct ip_addr *avoid = NULL;
 		const size_t n = recent_addresses_list(net->name, &avoid);
 
-		r = prealloc_reserve_lowest(net, &pool.subnet, avoid, n, &at.addr, e);
+		r = reservation_add_lowest(net, &pool.subnet, avoid, n, &at.addr, e);
 	}
 	if (r == 0)
 		*reply = json_pack("{s:s}", "Address", ip_net_str(&at, text));
@@ -365,7 +365,7 @@ static int ipam_release_address(const struct driver *d, const json_t *rq, json_t
 	    store_load(d->env, NULL, &store, NULL) == 0)
 		net = find_pool_network(&store, &pool);
 	if (net)
-		prealloc_release_address(net, &ip);
+		reservation_release(net, &ip);
 
 	return 0;
 }

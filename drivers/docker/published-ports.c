@@ -315,16 +315,16 @@ static int set_port_mappings(const struct sandbox *s, const struct docker_endpoi
 int reconcile_published_ports(struct sandbox *s, enum sandbox_stage stage, struct err *e)
 {
 	const struct docker_endpoint *holder =
-		gateway_choose_port_endpoint(s, s->spare ? DOCKER_PORTS_BY_DOCKERD
-							 : DOCKER_PORTS_BY_HEDDLE);
+		default_route_choose_port_endpoint(s, s->spare ? DOCKER_PORTS_BY_DOCKERD
+							       : DOCKER_PORTS_BY_HEDDLE);
 	const json_t *ports = s->spare ? find_reserved_ports(s, stage) : NULL;
 	AUTO_JSON json_t *mappings = NULL;
 	int r;
 
 	if (holder && !s->spare) {
 		ports = holder->port_mappings;
-	} else if (!holder && gateway_has_lost_spare_to_lan(s)) {
-		holder = gateway_choose_port_endpoint(s, DOCKER_PORTS_BY_DOCKERD);
+	} else if (!holder && default_route_has_lost_spare_to_lan(s)) {
+		holder = default_route_choose_port_endpoint(s, DOCKER_PORTS_BY_DOCKERD);
 		ports = json_object_get(s->state, "released");
 	}
 	for (size_t i = 0; i < s->endpoints.n; i++) {

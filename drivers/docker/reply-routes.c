@@ -180,5 +180,5 @@ int reply_routes_reconcile(struct sandbox *s, struct err *e)
 	for (size_t i = 0; r == 0 && wanted.n > 0 && i < s->n_interfaces; i++)
 		r = reply_mark_ensure(s->netns, s->interfaces[i].ifname, e);
 
-	return r < 0 ? r : iface_route_lan_replies(s->route, s->netns, LAN_PRIORITY, e);
+	return r < 0 ? r : lan_route_replies(s->route, s->netns, LAN_PRIORITY, e);
 }

@@ -89,7 +89,7 @@ static bool add_interface(struct sandbox *s, const struct addr_list *addrs,
 		    (*mac && strcmp(mac, mac_str(link.mac, text)) != 0))
 			continue;
 		iface.index = link.index;
-		iface.is_lan = iface_is_on_lan(&link);
+		iface.is_lan = is_lan_iface(&link);
 		memcpy(iface.ifname, link.name, sizeof(iface.ifname));
 		s->interfaces[s->n_interfaces++] = iface;
 		return true;

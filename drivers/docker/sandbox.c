@@ -247,7 +247,7 @@ static void undo_routes(struct sandbox *s)
 	if (!has_routes_to_undo(s) || (s->netns = netns_open(s->path, NULL)) < 0 ||
 	    netns_nl_open(s->netns, NETLINK_ROUTE, &s->route, NULL) < 0)
 		return;
-	gateway_restore_displaced_routes(s);
+	default_route_restore_displaced(s);
 	reply_routes_remove(s);
 }
 
@@ -257,14 +257,14 @@ static int reconcile_routes_and_ports(struct sandbox *s, enum sandbox_stage stag
 	int r;
 
 	if ((r = netns_nl_open(s->netns, NETLINK_ROUTE, &s->route, e)) < 0 ||
-	    (r = gateway_find_gwbridge_link(s, e)) < 0 || (r == 0 && stage == SANDBOX_STARTING))
+	    (r = default_route_find_spare(s, e)) < 0 || (r == 0 && stage == SANDBOX_STARTING))
 		return r;
 	r = sandbox_load_interfaces(s, e);
 	if (r == 0)
-		r = gateway_set_default_routes(s, stage, e);
+		r = default_route_set(s, stage, e);
 	/* The spare goes down only when another interface has the default route. */
 	if (r == 0)
-		r = gateway_disable_gwbridge_link(s, e);
+		r = default_route_disable_spare(s, e);
 	if (r == 0 && has_published_ports(s))
 		r = reconcile_published_ports(s, stage, e);
 	r = err_keep_first(r, e, reply_routes_reconcile(s, &next), &next);
@@ -296,11 +296,11 @@ int sandbox_reconcile(const struct driver *d, const char *path, enum sandbox_sta
 		load_all_endpoints(path, &s.endpoints);
 	else
 		load_listed_endpoints(path, s.state, &s.endpoints);
-	lost_spare = stage >= SANDBOX_READY && gateway_restore_gwbridge_link(&s);
+	lost_spare = stage >= SANDBOX_READY && default_route_restore_spare(&s);
 	if (s.endpoints.n == 0) {
 		resolver_stop(&s);
 		undo_routes(&s);
-		gateway_delete_last_gwbridge_link(&s);
+		default_route_delete_last_spare(&s);
 		(void)unlink(s.state_file);
 		(void)docker_dns_guard_sync(path, NULL, NULL);
 		(void)unlink(lock_file);

@@ -140,47 +140,47 @@ pid_t resolver_find_pid(const char *state_file);
  * Set @s->spare, and note its addresses in the state.  Return: 1; 0 if dockerd has not added its
  * default route yet; a negative errno.
  */
-int gateway_find_gwbridge_link(struct sandbox *s, struct err *e);
+int default_route_find_spare(struct sandbox *s, struct err *e);
 
 /* Set the default routes of the endpoints with sets_default_route.  Return: 0 or a negative errno. */
-int gateway_set_default_routes(struct sandbox *s, enum sandbox_stage stage, struct err *e);
+int default_route_set(struct sandbox *s, enum sandbox_stage stage, struct err *e);
 
 /* Give another driver's network the default routes back that heddle has taken: the state's "displaced". */
-void gateway_restore_displaced_routes(struct sandbox *s);
+void default_route_restore_displaced(struct sandbox *s);
 
 /*
  * Whether dockerd has removed the spare for a network on which it publishes no ports, such as its own
  * macvlan.
  */
-bool gateway_has_lost_spare_to_lan(const struct sandbox *s);
+bool default_route_has_lost_spare_to_lan(const struct sandbox *s);
 
 /*
  * Set the container's end of the spare up, before a Join returns only an IPv6 gateway.  dockerd sets
  * the spare's IPv4 default route again before it removes the spare, and fails the Join if it cannot.
  */
-void gateway_prepare_spare_removal(const char *path);
+void default_route_prepare_spare_removal(const char *path);
 
 /*
  * Set the spare interface down, once, and its end on the host whenever that is up.  In a container
  * without IPv4 it only loses its default routes.  Return: 0 or a negative errno.
  */
-int gateway_disable_gwbridge_link(struct sandbox *s, struct err *e);
+int default_route_disable_spare(struct sandbox *s, struct err *e);
 
 /*
  * Set a former spare up again, with its default route, if dockerd has kept it for a network of another
  * driver, such as Docker's overlay.  Call it only when dockerd has finished.  Return: whether it did.
  */
-bool gateway_restore_gwbridge_link(const struct sandbox *s);
+bool default_route_restore_spare(const struct sandbox *s);
 
 /* Delete the spare interface if it is the container's last one, which dockerd is about to remove. */
-void gateway_delete_last_gwbridge_link(const struct sandbox *s);
+void default_route_delete_last_spare(const struct sandbox *s);
 
 /*
  * The endpoint that should have the ports: of those with @allocator, the one with the
  * default route, or else the first in Docker's order.  Return: borrowed; NULL if there is none.
  */
-const struct docker_endpoint *gateway_choose_port_endpoint(const struct sandbox *s,
-							   enum docker_port_allocator allocator);
+const struct docker_endpoint *
+default_route_choose_port_endpoint(const struct sandbox *s, enum docker_port_allocator allocator);
 
 /* ---- published-ports.c ------------------------------------------------------------- */
 

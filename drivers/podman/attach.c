@@ -3,7 +3,7 @@
 #include <jansson.h>
 
 #include "host/attachments/result-cache.h"
-#include "host/attachments/attach-detach.h"
+#include "host/attachments/container-attach.h"
 #include "host/networks/bridge.h"
 #include "host/base/paths.h"
 #include "lib/base/cleanup.h"

@@ -6,7 +6,7 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-#include "host/attachments/network-flag-parse.h"
+#include "host/attachments/endpoint-spec.h"
 #include "host/networks/store.h"
 
 struct host_paths;

@@ -8,8 +8,8 @@
 #include <string.h>
 
 #include "host/attachments/plugin-chain.h"
-#include "host/attachments/attach-detach.h"
-#include "host/attachments/network-flag-parse.h"
+#include "host/attachments/container-attach.h"
+#include "host/attachments/endpoint-spec.h"
 #include "host/attachments/published-ports.h"
 #include "host/networks/netavark.h"
 #include "host/networks/store.h"

@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <string.h>
 
-#include "host/attachments/attach-detach.h"
+#include "host/attachments/container-attach.h"
 #include "host/networks/netavark.h"
 #include "host/networks/store.h"
 #include "host/users/users-daemon-client.h"

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "host/attachments/attach-detach.h"
+#include "host/attachments/container-attach.h"
 #include "host/attachments/result-cache.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"

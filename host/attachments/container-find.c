@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* container-find - find a container's attachments by ID, name or namespace; see attach-detach.h */
-#include "host/attachments/attach-detach.h"
+/* container-find - find a container's attachments by ID, name or namespace; see container-attach.h */
+#include "host/attachments/container-attach.h"
 
 #include <errno.h>
 #include <linux/netlink.h>

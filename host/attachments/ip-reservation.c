@@ -10,7 +10,7 @@
 
 #include "host/attachments/result-cache.h"
 #include "host/attachments/plugin-chain.h"
-#include "host/attachments/network-flag-parse.h"
+#include "host/attachments/endpoint-spec.h"
 #include "host/attachments/netns-target.h"
 #include "host/base/paths.h"
 #include "ipam/lease.h"

@@ -9,13 +9,13 @@
 #include <unistd.h>
 
 #include "host/attachments/result-cache.h"
-#include "host/attachments/attach-detach.h"
+#include "host/attachments/container-attach.h"
 #include "host/attachments/attachment-origin.h"
 #include "host/attachments/applied-config.h"
 #include "host/attachments/fastpath-repair.h"
 #include "host/attachments/live-settings.h"
 #include "host/networks/bridge.h"
-#include "host/networks/conf-dir-without-engine.h"
+#include "host/networks/draft-conf-dir.h"
 #include "host/networks/host-access-option.h"
 #include "host/networks/podman-mirror.h"
 #include "host/networks/store-snapshot.h"

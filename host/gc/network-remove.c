@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "host/networks/bridge.h"
-#include "host/networks/conf-dir-without-engine.h"
+#include "host/networks/draft-conf-dir.h"
 #include "host/networks/hook-attached-containers.h"
 #include "host/networks/podman-mirror.h"
 #include "host/networks/cluster-network.h"

@@ -10,7 +10,7 @@
 
 #include "host/attachments/plugin-chain.h"
 #include "host/attachments/resolv-conf.h"
-#include "host/networks/conf-dir-without-engine.h"
+#include "host/networks/draft-conf-dir.h"
 #include "host/networks/store.h"
 #include "host/inventory/inventory.h"
 #include "host/base/paths.h"

@@ -444,7 +444,8 @@ static void add_legacy_docker_endpoint(struct attachment_inventory *inv,
 		if (!ip_is_set(&ips[i]->addr))
 			continue;
 		ep = find_or_create_endpoint(inv, record->network,
-					     prealloc_owner_id(&ips[i]->addr, id), PREALLOC_IFNAME);
+					     reservation_owner_id(&ips[i]->addr, id),
+					     PREALLOC_IFNAME);
 		endpoint_add_ip(ep, ips[i]);
 		ep->old = true;
 		ep->engine_id = *record->adopted.container_id ? record->adopted.container_id : NULL;

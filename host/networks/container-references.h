@@ -11,7 +11,7 @@
 
 #include <jansson.h>
 
-#include "host/networks/creator-and-alias.h"
+#include "host/networks/ownership.h"
 
 struct host_paths;
 struct err;

@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #include "host/networks/bridge.h"
-#include "host/networks/conf-dir-without-engine.h"
+#include "host/networks/draft-conf-dir.h"
 #include "host/networks/cluster-network.h"
 #include "host/networks/host-access-option.h"
 #include "host/networks/store.h"

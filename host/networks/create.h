@@ -10,7 +10,7 @@
 
 #include <stdbool.h>
 
-#include "host/networks/creator-and-alias.h"
+#include "host/networks/ownership.h"
 #include "lib/network/ipam-flags.h"
 #include "lib/network/network.h"
 

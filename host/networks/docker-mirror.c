@@ -11,8 +11,8 @@
 #include <unistd.h>
 
 #include "host/networks/docker-id-map.h"
-#include "host/networks/conf-dir-without-engine.h"
-#include "host/networks/creator-and-alias.h"
+#include "host/networks/draft-conf-dir.h"
+#include "host/networks/ownership.h"
 #include "host/networks/container-references.h"
 #include "host/networks/store.h"
 #include "host/base/paths.h"

@@ -14,10 +14,10 @@
 #include <unistd.h>
 
 #include "host/networks/bridge.h"
-#include "host/networks/conf-dir-without-engine.h"
+#include "host/networks/draft-conf-dir.h"
 #include "host/networks/netavark.h"
 #include "host/networks/create.h"
-#include "host/networks/creator-and-alias.h"
+#include "host/networks/ownership.h"
 #include "host/networks/container-references.h"
 #include "host/networks/store.h"
 #include "host/base/paths.h"

@@ -14,7 +14,7 @@
 
 #include "host/networks/conf-file.h"
 #include "host/networks/netavark.h"
-#include "host/networks/creator-and-alias.h"
+#include "host/networks/ownership.h"
 #include "host/base/paths.h"
 #include "lib/base/json-file.h"
 #include "lib/base/strlist.h"

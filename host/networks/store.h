@@ -116,7 +116,7 @@ int store_hint_not_a_container(const struct store *s, const char *ref, struct er
 /* The network of exactly that name, borrowed from @s; NULL: there is none. */
 struct network *store_network_by_name(const struct store *s, const char *name);
 
-/* The same, or else the network with that alias (creator-and-alias.h). */
+/* The same, or else the network with that alias (ownership.h). */
 struct network *store_network_by_name_or_alias(const struct store *s, const char *name);
 
 /* Add the config directories to an inotify descriptor. Repeat it if one may have been replaced. */

@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "host/attachments/result-cache.h"
-#include "host/attachments/attach-detach.h"
+#include "host/attachments/container-attach.h"
 #include "host/networks/bridge.h"
 #include "host/networks/store.h"
 #include "host/inventory/inventory.h"

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "host/attachments/applied-config.h"
-#include "host/attachments/attach-detach.h"
+#include "host/attachments/container-attach.h"
 #include "host/attachments/attachment-origin.h"
 #include "host/attachments/external-dns.h"
 #include "host/attachments/gwbridge-port.h"
@@ -15,7 +15,7 @@
 #include "host/attachments/result-cache.h"
 #include "host/base/paths.h"
 #include "host/networks/cluster-network.h"
-#include "host/networks/conf-dir-without-engine.h"
+#include "host/networks/draft-conf-dir.h"
 #include "host/networks/host-access-option.h"
 #include "host/networks/store-snapshot.h"
 #include "host/networks/store.h"

@@ -7,7 +7,7 @@
 #include <net/if.h>
 #include <string.h>
 
-#include "host/attachments/attach-detach.h"
+#include "host/attachments/container-attach.h"
 #include "host/attachments/gwbridge-port.h"
 #include "host/attachments/live-settings.h"
 #include "host/attachments/result-cache.h"

@@ -15,7 +15,7 @@
 #include <sys/ioctl.h>
 #include <sys/stat.h>
 
-#include "host/attachments/attach-detach.h"
+#include "host/attachments/container-attach.h"
 #include "host/attachments/netns-target.h"
 #include "host/why/address-owner.h"
 #include "host/why/causes.h"

@@ -10,7 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "host/networks/creator-and-alias.h"
+#include "host/networks/ownership.h"
 #include "host/why/arguments-and-output.h"
 #include "host/why/causes.h"
 #include "host/why/container-inventory.h"

@@ -7,7 +7,7 @@
 #include <netinet/ip_icmp.h>
 #include <string.h>
 
-#include "host/attachments/attach-detach.h"
+#include "host/attachments/container-attach.h"
 #include "host/attachments/result-cache.h"
 #include "host/why/address-owner.h"
 #include "host/why/allow-list-steps.h"

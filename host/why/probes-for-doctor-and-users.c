@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "host/attachments/attach-detach.h"
+#include "host/attachments/container-attach.h"
 #include "host/why/address-owner.h"
 #include "host/why/client-interfaces.h"
 #include "host/why/container-inventory.h"

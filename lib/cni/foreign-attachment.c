@@ -6,7 +6,7 @@
 
 #include "lib/cni/attach-record.h"
 #include "lib/cni/cni.h"
-#include "lib/cni/interface-plugin.h"
+#include "lib/cni/attachment.h"
 #include "lib/cni/plugin-env.h"
 
 const char *cni_check_get_host_veth(const struct cni_request *rq)

@@ -10,7 +10,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/mac.h"
 #include "lib/cni/attach-record.h"
-#include "lib/cni/interface-plugin.h"
+#include "lib/cni/attachment.h"
 #include "lib/cni/cni.h"
 #include "lib/cni/del-marker.h"
 #include "lib/cni/attachment-liveness.h"

@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/cni/interface-plugin.h"
+#include "lib/cni/attachment.h"
 #include "lib/base/cleanup.h"
 #include "lib/cni/cni.h"
 #include "lib/cni/gc.h"

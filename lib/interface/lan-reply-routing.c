@@ -36,7 +36,7 @@ static const struct link *find_link_by_index(const struct container *c, int inde
 	return NULL;
 }
 
-bool iface_is_on_lan(const struct link *link)
+bool is_lan_iface(const struct link *link)
 {
 	return link && (strcmp(link->kind, "macvlan") == 0 || strcmp(link->kind, "ipvlan") == 0 ||
 			strcmp(link->kind, "vlan") == 0);
@@ -76,7 +76,7 @@ static int add_lan_reply_rules(const struct container *c, const struct route *ba
 						   .protocol = RULE_PROTOCOL };
 
 			if (lan->net.addr.family != family || lan->scope != RT_SCOPE_UNIVERSE ||
-			    !iface_is_on_lan(find_link_by_index(c, lan->index)) ||
+			    !is_lan_iface(find_link_by_index(c, lan->index)) ||
 			    ip_net_overlaps(&lan->net, &own->net))
 				continue;
 			r = replace_fib_policy_rule(c->nl, &rule, e);
@@ -87,7 +87,7 @@ static int add_lan_reply_rules(const struct container *c, const struct route *ba
 	return r < 0 ? r : n;
 }
 
-int iface_route_lan_replies(struct nl *inside, int netns_fd, uint32_t priority, struct err *e)
+int lan_route_replies(struct nl *inside, int netns_fd, uint32_t priority, struct err *e)
 {
 	AUTO(container_links_clear) struct container c = { .nl = inside, .priority = priority };
 	AUTO(route_list_clear) struct route_list routes = { 0 };
@@ -95,7 +95,7 @@ int iface_route_lan_replies(struct nl *inside, int netns_fd, uint32_t priority, 
 	int r = link_list_all(inside, &c.links, e);
 
 	for (size_t i = 0; i < c.links.n; i++)
-		has_lan |= iface_is_on_lan(&c.links.list[i]);
+		has_lan |= is_lan_iface(&c.links.list[i]);
 	if (r < 0 || !has_lan || (r = addr_list_all(inside, 0, &c.addrs, e)) < 0 ||
 	    (r = route_list_all(inside, 0, &routes, e)) < 0)
 		return r;

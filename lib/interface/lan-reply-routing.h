@@ -19,10 +19,10 @@ struct link;
 struct nl;
 
 /* Whether @link is a macvlan, ipvlan or VLAN interface.  It may be NULL. */
-bool iface_is_on_lan(const struct link *link);
+bool is_lan_iface(const struct link *link);
 
 /**
- * iface_route_lan_replies() - add these rules to a container, as its interfaces are now
+ * lan_route_replies() - add these rules to a container, as its interfaces are now
  * @inside:	NETLINK_ROUTE socket of the container's namespace
  * @netns_fd:	that namespace
  * @priority:	of the rules; 0: before all others
@@ -32,6 +32,6 @@ bool iface_is_on_lan(const struct link *link);
  *
  * Return: 0, also on a kernel without policy routing; or a negative errno.
  */
-int iface_route_lan_replies(struct nl *inside, int netns_fd, uint32_t priority, struct err *e);
+int lan_route_replies(struct nl *inside, int netns_fd, uint32_t priority, struct err *e);
 
 #endif

@@ -33,7 +33,7 @@ static int tune_read_mac(const struct jnode *n, void *data, struct err *e)
 	return 0;
 }
 
-int tune_settings_from_json(const struct jnode *obj, struct tune *t, struct err *e)
+int link_tuning_from_json(const struct jnode *obj, struct tune *t, struct err *e)
 {
 	static const struct jn_key keys[] = {
 		{ "mac", JN_CALL, 0, .call = tune_read_mac },
@@ -56,7 +56,7 @@ int tune_settings_from_json(const struct jnode *obj, struct tune *t, struct err 
 	return r;
 }
 
-void tune_settings_to_json(const struct tune *t, json_t *obj)
+void link_tuning_to_json(const struct tune *t, json_t *obj)
 {
 	char mac[MAC_STRLEN];
 
@@ -74,7 +74,7 @@ void tune_settings_to_json(const struct tune *t, json_t *obj)
 
 /* ---- an interface -------------------------------------------------------- */
 
-struct tune tune_settings_from_link(const struct link *link, unsigned int set)
+struct tune link_tuning_from_link(const struct link *link, unsigned int set)
 {
 	struct tune t = {
 		.set = set,
@@ -91,7 +91,7 @@ struct tune tune_settings_from_link(const struct link *link, unsigned int set)
 	return t;
 }
 
-unsigned int tune_diff_link_settings(const struct tune *want, const struct tune *have)
+unsigned int link_tuning_diff(const struct tune *want, const struct tune *have)
 {
 	unsigned int differs = 0;
 
@@ -109,7 +109,7 @@ unsigned int tune_diff_link_settings(const struct tune *want, const struct tune 
 	return differs & want->set;
 }
 
-void tune_put_link_settings(struct nl *nl, int index, const struct tune *t)
+void link_tuning_put(struct nl *nl, int index, const struct tune *t)
 {
 	struct nlmsghdr *req;
 	struct ifinfomsg *ifi;
@@ -136,10 +136,10 @@ static const char *format_on_off(bool on)
 	return on ? "on" : "off";
 }
 
-int tune_check_link_settings(const struct link *link, const struct tune *want, struct err *e)
+int link_tuning_check(const struct link *link, const struct tune *want, struct err *e)
 {
-	const struct tune have = tune_settings_from_link(link, want->set);
-	unsigned int differs = tune_diff_link_settings(want, &have);
+	const struct tune have = link_tuning_from_link(link, want->set);
+	unsigned int differs = link_tuning_diff(want, &have);
 	char live[MAC_STRLEN], wanted[MAC_STRLEN];
 	int r = 0;
 

@@ -35,32 +35,32 @@ struct tune {
 };
 
 /**
- * tune_settings_from_json() - parse the keys: mac, promisc, mtu, allmulti, txQLen
+ * link_tuning_from_json() - parse the keys: mac, promisc, mtu, allmulti, txQLen
  * @obj:	an object; other keys in it are ignored
  * @t:		keys that are present overwrite its values; a mac of ""
  *		counts as absent
  *
  * Return: 0; -EINVAL with the path of the bad value.
  */
-int tune_settings_from_json(const struct jnode *obj, struct tune *t, struct err *e);
+int link_tuning_from_json(const struct jnode *obj, struct tune *t, struct err *e);
 
-/* The inverse of tune_settings_from_json(): add the settings of @t to @obj. */
-void tune_settings_to_json(const struct tune *t, json_t *obj);
+/* The inverse of link_tuning_from_json(): add the settings of @t to @obj. */
+void link_tuning_to_json(const struct tune *t, json_t *obj);
 
 /* The values of @link for the settings in @set. */
-struct tune tune_settings_from_link(const struct link *link, unsigned int set);
+struct tune link_tuning_from_link(const struct link *link, unsigned int set);
 
 /* The settings of @want that differ from @have. */
-unsigned int tune_diff_link_settings(const struct tune *want, const struct tune *have);
+unsigned int link_tuning_diff(const struct tune *want, const struct tune *have);
 
 /* Queue requests on @nl that set an interface to @t. */
-void tune_put_link_settings(struct nl *nl, int index, const struct tune *t);
+void link_tuning_put(struct nl *nl, int index, const struct tune *t);
 
 /**
- * tune_check_link_settings() - compare an interface with its expected settings
+ * link_tuning_check() - compare an interface with its expected settings
  *
  * Return: 0, or -ESTALE with cni_check_report_mismatch() for each setting that differs.
  */
-int tune_check_link_settings(const struct link *link, const struct tune *want, struct err *e);
+int link_tuning_check(const struct link *link, const struct tune *want, struct err *e);
 
 #endif

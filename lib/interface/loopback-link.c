@@ -11,14 +11,14 @@
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
 
-int lo_set_up_or_down(struct nl *inside, bool up, struct err *e)
+int loopback_set_up_or_down(struct nl *inside, bool up, struct err *e)
 {
 	link_put_flags(inside, LO_INDEX, up ? IFF_UP : 0, IFF_UP);
 
 	return nl_commit(inside, e);
 }
 
-int lo_bring_down_on_del(const struct cni_request *rq, struct err *e)
+int loopback_bring_down_on_del(const struct cni_request *rq, struct err *e)
 {
 	AUTO(nl_closep) struct nl *inside = NULL;
 	int r;
@@ -27,10 +27,11 @@ int lo_bring_down_on_del(const struct cni_request *rq, struct err *e)
 		return 0;
 	r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &inside, e);
 
-	return r < 0 ? r : lo_set_up_or_down(inside, false, e);
+	return r < 0 ? r : loopback_set_up_or_down(inside, false, e);
 }
 
-int lo_add_to_result(struct nl *inside, const char *netns, struct cni_result *res, struct err *e)
+int loopback_add_to_result(struct nl *inside, const char *netns, struct cni_result *res,
+			   struct err *e)
 {
 	AUTO(addr_list_clear) struct addr_list all = { 0 };
 	struct link lo;
@@ -46,7 +47,7 @@ int lo_add_to_result(struct nl *inside, const char *netns, struct cni_result *re
 	return r;
 }
 
-int lo_check_is_up(struct nl *inside, struct err *e)
+int loopback_check_is_up(struct nl *inside, struct err *e)
 {
 	struct link lo;
 	int r = link_get(inside, "lo", &lo, e);

@@ -17,23 +17,24 @@ struct nl;
 #define LO_INDEX 1 /* lo's ifindex in every namespace */
 
 /* Bring lo up or down.  Return: 0, or -ENODEV in a namespace without one. */
-int lo_set_up_or_down(struct nl *inside, bool up, struct err *e);
+int loopback_set_up_or_down(struct nl *inside, bool up, struct err *e);
 
 /*
  * DEL of a plugin whose interface is lo: bring it down.  Return: 0, also if the namespace is gone;
  * or a negative errno.
  */
-int lo_bring_down_on_del(const struct cni_request *rq, struct err *e);
+int loopback_bring_down_on_del(const struct cni_request *rq, struct err *e);
 
 /**
- * lo_add_to_result() - add lo and its addresses to a CNI result
+ * loopback_add_to_result() - add lo and its addresses to a CNI result
  * @netns:	how the runtime names the namespace
  *
  * Return: 0 or a negative errno.
  */
-int lo_add_to_result(struct nl *inside, const char *netns, struct cni_result *res, struct err *e);
+int loopback_add_to_result(struct nl *inside, const char *netns, struct cni_result *res,
+			   struct err *e);
 
 /* Return: 0, or -ESTALE (cni_check_report_mismatch()) if lo is down. */
-int lo_check_is_up(struct nl *inside, struct err *e);
+int loopback_check_is_up(struct nl *inside, struct err *e);
 
 #endif

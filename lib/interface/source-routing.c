@@ -15,17 +15,17 @@ static void route_list_append(struct route_list *routes, const struct route *rou
 	routes->list[routes->n++] = *route;
 }
 
-void srcroute_plan_clear(struct srcroute_plan *plan)
+void source_routing_plan_clear(struct source_routing_plan *plan)
 {
 	free(plan->added.list);
 	free(plan->removed.list);
 	free(plan->hints.list);
-	*plan = (struct srcroute_plan){ 0 };
+	*plan = (struct source_routing_plan){ 0 };
 }
 
 /* ---- rules and tables ---------------------------------------------------- */
 
-struct rule srcroute_build_rule(const struct srcroute_source *source)
+struct rule source_routing_build_rule(const struct source_routing_source *source)
 {
 	return (struct rule){
 		.src = ip_host_net(&source->net.addr),
@@ -39,12 +39,12 @@ static bool is_host_source_rule(const struct rule *rule)
 	return rule->plain && rule->src.len == ip_bits(rule->src.addr.family);
 }
 
-bool srcroute_is_own_rule(const struct rule *rule)
+bool source_routing_is_own_rule(const struct rule *rule)
 {
 	return is_host_source_rule(rule) && rule->protocol == RULE_PROTOCOL;
 }
 
-bool srcroute_is_upstream_rule(const struct rule *rule)
+bool source_routing_is_upstream_rule(const struct rule *rule)
 {
 	return is_host_source_rule(rule) && rule->protocol == RTPROT_UNSPEC;
 }
@@ -63,7 +63,7 @@ static bool is_route_table_used(const struct srcroute *s, uint32_t table)
 	return false;
 }
 
-void srcroute_choose_tables(struct srcroute *s)
+void source_routing_choose_tables(struct srcroute *s)
 {
 	uint32_t table = SRCROUTE_FIRST_TABLE;
 
@@ -80,7 +80,7 @@ void srcroute_choose_tables(struct srcroute *s)
 
 /* The default route in a source's table; its gateway may be unset. */
 static struct route build_default_route(const struct srcroute *s,
-					const struct srcroute_source *source)
+					const struct source_routing_source *source)
 {
 	return (struct route){
 		.dst.addr.family = source->net.addr.family,
@@ -111,7 +111,7 @@ static bool has_default_route(const struct route_list *routes, const struct rout
  * not moved.
  */
 static bool route_applies_to_source(const struct srcroute *s, const struct route *route,
-				    const struct srcroute_source *source)
+				    const struct source_routing_source *source)
 {
 	if (route->index != s->index || route->table != RT_TABLE_MAIN ||
 	    route->dst.addr.family != source->net.addr.family || ip_is_link_local(&route->dst.addr))
@@ -123,8 +123,9 @@ static bool route_applies_to_source(const struct srcroute *s, const struct route
 	       ip_net_contains(&source->net, &route->gw);
 }
 
-static void srcroute_copy_routes(const struct srcroute *s, const struct srcroute_source *source,
-				 bool by_gateway, struct route_list *ret)
+static void source_routing_copy_routes(const struct srcroute *s,
+				       const struct source_routing_source *source, bool by_gateway,
+				       struct route_list *ret)
 {
 	for (size_t i = 0; i < s->routes->n; i++) {
 		struct route copy = s->routes->list[i];
@@ -138,7 +139,7 @@ static void srcroute_copy_routes(const struct srcroute *s, const struct srcroute
 	}
 }
 
-static bool is_subnet_route(const struct route *route, const struct srcroute_source *source)
+static bool is_subnet_route(const struct route *route, const struct source_routing_source *source)
 {
 	const struct ip_addr subnet = ip_net_first(&source->net);
 
@@ -176,8 +177,8 @@ static void plan_main_table_removals(const struct srcroute *s, bool by_gateway,
 	}
 }
 
-bool srcroute_has_prefsrc_route(const struct route_list *routes, int index,
-				const struct srcroute_source *source)
+bool source_routing_has_prefsrc_route(const struct route_list *routes, int index,
+				      const struct source_routing_source *source)
 {
 	for (size_t i = 0; i < routes->n; i++) {
 		const struct route *route = &routes->list[i];
@@ -194,7 +195,7 @@ bool srcroute_has_prefsrc_route(const struct route_list *routes, int index,
 static void plan_prefsrc_routes(const struct srcroute *s, struct route_list *ret)
 {
 	for (size_t i = 0; i < s->n_sources; i++) {
-		const struct srcroute_source *source = &s->sources[i];
+		const struct source_routing_source *source = &s->sources[i];
 		const struct route hint = {
 			.dst = { ip_net_first(&source->net), source->net.len },
 			.src = source->net.addr,
@@ -205,8 +206,8 @@ static void plan_prefsrc_routes(const struct srcroute *s, struct route_list *ret
 		};
 
 		if (source->net.len == ip_bits(source->net.addr.family) ||
-		    srcroute_has_prefsrc_route(s->routes, s->index, source) ||
-		    srcroute_has_prefsrc_route(ret, s->index, source))
+		    source_routing_has_prefsrc_route(s->routes, s->index, source) ||
+		    source_routing_has_prefsrc_route(ret, s->index, source))
 			continue;
 		route_list_append(ret, &hint);
 	}
@@ -214,15 +215,15 @@ static void plan_prefsrc_routes(const struct srcroute *s, struct route_list *ret
 
 /* ---- plans --------------------------------------------------------------- */
 
-void srcroute_plan_tables(const struct srcroute *s, struct srcroute_plan *ret)
+void source_routing_plan_tables(const struct srcroute *s, struct source_routing_plan *ret)
 {
 	for (size_t i = 0; i < s->n_sources; i++) {
-		const struct srcroute_source *source = &s->sources[i];
+		const struct source_routing_source *source = &s->sources[i];
 		const struct route route = build_default_route(s, source);
 
 		/* A route via a gateway must come after the route to that gateway. */
-		srcroute_copy_routes(s, source, false, &ret->added);
-		srcroute_copy_routes(s, source, true, &ret->added);
+		source_routing_copy_routes(s, source, false, &ret->added);
+		source_routing_copy_routes(s, source, true, &ret->added);
 		if (ip_is_set(&source->gateway) && !has_default_route(&ret->added, &route))
 			route_list_append(&ret->added, &route);
 	}
@@ -232,7 +233,7 @@ void srcroute_plan_tables(const struct srcroute *s, struct srcroute_plan *ret)
 		plan_prefsrc_routes(s, &ret->hints);
 }
 
-void srcroute_plan_given_table(const struct srcroute *s, struct srcroute_plan *ret)
+void source_routing_plan_given_table(const struct srcroute *s, struct source_routing_plan *ret)
 {
 	for (size_t i = 0; i < s->n_sources; i++) {
 		const struct route route = build_default_route(s, &s->sources[i]);

@@ -27,7 +27,7 @@
 #define SRCROUTE_FIRST_TABLE 100
 
 /* An address of the interface. */
-struct srcroute_source {
+struct source_routing_source {
 	struct ip_net net;
 	struct ip_addr gateway; /* of the default route, unset: the interface's */
 	bool fixed;		/* that gateway replaces the interface's */
@@ -39,51 +39,51 @@ struct srcroute {
 	const struct rule_list *rules; /* of the namespace */
 	const struct route_list *routes;
 	int index; /* the interface */
-	struct srcroute_source *sources;
+	struct source_routing_source *sources;
 	size_t n_sources;
 	bool hints;
 };
 
 /* Choose a table without routes and rules for each source that has none. */
-void srcroute_choose_tables(struct srcroute *s);
+void source_routing_choose_tables(struct srcroute *s);
 
 /*
  * The steps, in order; rules are added after @added.  Within a list, a route via a gateway comes
  * after the route to that gateway.
  */
-struct srcroute_plan {
+struct source_routing_plan {
 	struct route_list added;   /* to the tables */
 	struct route_list removed; /* from the main table */
 	struct route_list hints;   /* added to the main table */
 };
 
-void srcroute_plan_clear(struct srcroute_plan *plan);
+void source_routing_plan_clear(struct source_routing_plan *plan);
 
 /**
- * srcroute_plan_tables() - plan to fill tables that were chosen, and to clear the main table
+ * source_routing_plan_tables() - plan to fill tables that were chosen, and to clear the main table
  * @ret:	empty on entry
  */
-void srcroute_plan_tables(const struct srcroute *s, struct srcroute_plan *ret);
+void source_routing_plan_tables(const struct srcroute *s, struct source_routing_plan *ret);
 
 /**
- * srcroute_plan_given_table() - plan to fill a table that the config names
+ * source_routing_plan_given_table() - plan to fill a table that the config names
  * @ret:	empty on entry
  *
  * The config also supplies its routes.  Only a missing default route via a fixed gateway is added.
  */
-void srcroute_plan_given_table(const struct srcroute *s, struct srcroute_plan *ret);
+void source_routing_plan_given_table(const struct srcroute *s, struct source_routing_plan *ret);
 
 /* The rule of a source. */
-struct rule srcroute_build_rule(const struct srcroute_source *source);
+struct rule source_routing_build_rule(const struct source_routing_source *source);
 
-/* Whether a rule is one that srcroute_build_rule() made. */
-bool srcroute_is_own_rule(const struct rule *rule);
+/* Whether a rule is one that source_routing_build_rule() made. */
+bool source_routing_is_own_rule(const struct rule *rule);
 
 /* Whether the upstream plugin may have added a rule: like ip(8), it sets no protocol. */
-bool srcroute_is_upstream_rule(const struct rule *rule);
+bool source_routing_is_upstream_rule(const struct rule *rule);
 
 /* Whether the main table in @routes has a route with a preferred source to @source's subnet. */
-bool srcroute_has_prefsrc_route(const struct route_list *routes, int index,
-				const struct srcroute_source *source);
+bool source_routing_has_prefsrc_route(const struct route_list *routes, int index,
+				      const struct source_routing_source *source);
 
 #endif

@@ -53,7 +53,7 @@ static json_t *tuning_backup_to_json(const struct backup *b, const struct owner 
 	json_t *obj = json_object();
 	AUTO_JSON json_t *sysctls = json_object();
 
-	tune_settings_to_json(&b->link, obj);
+	link_tuning_to_json(&b->link, obj);
 	for (size_t i = 0; i < b->n_sysctls; i++) {
 		const struct backup_sysctl *s = &b->sysctls[i];
 
@@ -215,7 +215,7 @@ int tuning_backup_load(const struct backup_location *at, struct backup *ret, str
 	if (r <= 0 || tuning_backup_has_other_owner(doc, at->owner))
 		return r < 0 ? r : 0;
 	root = jn_root(doc);
-	r = tune_settings_from_json(&root, &b.link, NULL);
+	r = link_tuning_from_json(&root, &b.link, NULL);
 	if (r == 0 && jn_get(&root, "sysctl", &sysctls))
 		r = tuning_backup_read_sysctls(&sysctls, &b, NULL);
 	if (r < 0)

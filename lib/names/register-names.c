@@ -16,7 +16,7 @@
 #include "lib/cni/firewall-conf.h"
 #include "lib/cni/gc.h"
 #include "lib/cni/ifb-name.h"
-#include "lib/cni/interface-plugin.h"
+#include "lib/cni/attachment.h"
 #include "lib/cni/plugin-env.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"

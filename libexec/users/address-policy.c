@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "host/attachments/result-cache.h"
-#include "host/attachments/network-flag-parse.h"
+#include "host/attachments/endpoint-spec.h"
 #include "host/users/users-acl.h"
 #include "host/users/recent-addresses.h"
 #include "lib/base/cleanup.h"

@@ -8,7 +8,7 @@
 #include "host/networks/store.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
-#include "libexec/users/peer-cred.h"
+#include "libexec/users/caller.h"
 #include "host/users/users-acl.h"
 
 /* A missing and a forbidden network get the same error, so that names cannot be probed. */

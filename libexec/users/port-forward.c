@@ -20,7 +20,7 @@
 #include "lib/base/json-reader.h"
 #include "lib/base/memory.h"
 #include "lib/base/well-known-paths.h"
-#include "lib/cni/interface-plugin.h"
+#include "lib/cni/attachment.h"
 #include "lib/cni/cni.h"
 #include "lib/cni/owner-tag.h"
 #include "lib/firewall/ports/reply-routing.h"

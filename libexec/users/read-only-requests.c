@@ -25,7 +25,7 @@
 #include "lib/network/rootless-antispoof.h"
 #include "libexec/users/authorize.h"
 #include "libexec/users/attach.h"
-#include "libexec/users/peer-cred.h"
+#include "libexec/users/caller.h"
 #include "host/users/users-acl.h"
 #include "libexec/users/request.h"
 

@@ -27,7 +27,8 @@
 
 /* ---- on the clone ---------------------------------------------------------- */
 
-static void on_clone_check_done(void *ctx, int r, const struct admit_result *, const struct err *e)
+static void on_clone_check_done(void *ctx, int r, const struct join_handshake_result *,
+				const struct err *e)
 {
 	struct cluster *c = ctx;
 	struct clone_check *check = &c->copy;
@@ -62,10 +63,10 @@ int cluster_detect_clone(struct cluster *c, const struct ip_addr *was,
 		       now - check->found_at < HOLD_DOWN_MS;
 
 	if (check->state == CLONE_CHECKING && now >= check->until)
-		check->state = admit_refusal_errno(c->handshaker) == EADDRINUSE ? CLONE_FOUND
-										: CLONE_NONE;
+		check->state = join_refusal_errno(c->handshaker) == EADDRINUSE ? CLONE_FOUND
+									       : CLONE_NONE;
 	if (check->state == CLONE_NONE && !is_held) {
-		admit_cancel_join_request(c->handshaker);
+		join_handshake_cancel(c->handshaker);
 		*check = (struct clone_check){ .moved = true };
 		return 0;
 	}
@@ -74,8 +75,8 @@ int cluster_detect_clone(struct cluster *c, const struct ip_addr *was,
 		return set_cloned_host_error(c, was, e);
 	}
 	if (check->state == CLONE_UNKNOWN &&
-	    admit_request_gossip_keys(c->handshaker, &c->d->self.ring, members, n, &c->addr.ip,
-				      on_clone_check_done, e) == 0) {
+	    join_request_gossip_keys(c->handshaker, &c->d->self.ring, members, n, &c->addr.ip,
+				     on_clone_check_done, e) == 0) {
 		check->state = CLONE_CHECKING;
 		check->until = now + CHECK_TIMEOUT_MS;
 	}

@@ -91,7 +91,7 @@ static const struct ip_addr *select_source_address(const struct cluster *c,
 static void send_first_hello(struct cluster *c, const struct node_addr *to)
 {
 	uint8_t hello[FRAME_MIN];
-	int r = wire_build_first_hello(&c->wire, hello);
+	int r = channel_build_first_hello(&c->wire, hello);
 
 	if (r > 0)
 		(void)sockets_send_datagram(c->port, to, select_source_address(c, to), hello,
@@ -145,7 +145,7 @@ static void send_gossip_datagram(void *ctx, const struct peer *to, const uint8_t
 {
 	struct cluster *c = ctx;
 	uint8_t frame[DATAGRAM_MAX];
-	int r = wire_encrypt_message(&c->wire, to, plain, len, frame);
+	int r = channel_encrypt_message(&c->wire, to, plain, len, frame);
 
 	if (r == -ENOTCONN) {
 		queue_message_until_hello(c, to, plain, len);
@@ -157,7 +157,7 @@ static void send_gossip_datagram(void *ctx, const struct peer *to, const uint8_t
 		return;
 	}
 	if (is_reply_to_current_datagram(c, &to->addr) &&
-	    !wire_charge_reply_allowance(c->replying_to.allowance, (size_t)r)) {
+	    !channel_charge_reply_allowance(c->replying_to.allowance, (size_t)r)) {
 		c->counters.not_allowed++;
 		return;
 	}
@@ -299,7 +299,7 @@ static void check_member_source_address(struct cluster *c, const struct node_id 
 }
 
 static void handle_received_gossip_frame(struct cluster *c, const struct packet_addrs *path,
-					 struct wire_in *in, bool stream, ms_t now)
+					 struct channel_input *in, bool stream, ms_t now)
 {
 	const struct origin o = { .from = { .id = in->from, .addr = path->from },
 				  .stream = stream };
@@ -327,13 +327,13 @@ static void on_gossip_datagram(void *ctx, const struct packet_addrs *path, const
 {
 	struct cluster *c = ctx;
 	ms_t now = cluster_now_ms(c);
-	struct wire_in in;
+	struct channel_input in;
 
 	if (!c->engine) {
 		c->counters.not_up++;
 		return;
 	}
-	wire_decrypt_message(&c->wire, &path->from, data, len, now, c->plain, &in);
+	channel_decrypt_message(&c->wire, &path->from, data, len, now, c->plain, &in);
 	if (in.hello_len > 0)
 		(void)sockets_send_datagram(c->port, &path->from, &path->local, in.hello,
 					    in.hello_len);
@@ -359,17 +359,17 @@ static int encrypt_stream_frame(void *ctx, const struct peer *to, const uint8_t 
 {
 	struct cluster *c = ctx;
 
-	return wire_encrypt_message(&c->wire, to, plain, len, out);
+	return channel_encrypt_message(&c->wire, to, plain, len, out);
 }
 
 static int build_stream_hello_frame(void *ctx, uint8_t out[FRAME_MIN])
 {
 	struct cluster *c = ctx;
 
-	return wire_build_first_hello(&c->wire, out);
+	return channel_build_first_hello(&c->wire, out);
 }
 
-static bool is_authentic_frame(enum wire_verdict verdict)
+static bool is_authentic_frame(enum channel_verdict verdict)
 {
 	return verdict == WIRE_MESSAGE || verdict == WIRE_KNOWN || verdict == WIRE_HELLO ||
 	       verdict == WIRE_STRANGER;
@@ -382,11 +382,11 @@ static void on_gossip_stream_frame(void *ctx, struct stream *s, const struct nod
 	const struct packet_addrs path = { .from = *from };
 	AUTO_FREE uint8_t *large = len > sizeof(c->plain) ? xmalloc(len) : NULL;
 	ms_t now = cluster_now_ms(c);
-	struct wire_in in;
+	struct channel_input in;
 
 	if (!c->engine)
 		return;
-	wire_decrypt_message(&c->wire, from, frame, len, now, large ? large : c->plain, &in);
+	channel_decrypt_message(&c->wire, from, frame, len, now, large ? large : c->plain, &in);
 	if (in.hello_len > 0)
 		stream_send_reply(s, in.hello, in.hello_len);
 	if (is_authentic_frame(in.verdict))
@@ -411,8 +411,7 @@ void cluster_renew_boot_id(struct cluster *c)
 	sessions_clear(&c->sessions);
 	memset(c->nonmembers, 0, sizeof(c->nonmembers));
 	sessions_init(&c->sessions, CLUSTER_SESSIONS, CLUSTER_WINDOWS, key);
-	wire_init_secure_channel(&c->wire, &c->d->self.identity.id, seed, &c->d->self.ring,
-				 &c->sessions);
+	channel_init(&c->wire, &c->d->self.identity.id, seed, &c->d->self.ring, &c->sessions);
 	sodium_memzero(seed, sizeof(seed));
 	tunnel_renew_boot_id(c->tunnel);
 }

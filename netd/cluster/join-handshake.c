@@ -26,7 +26,7 @@
 
 /* Responder state of one inbound handshake.  It lives as long as its connection. */
 struct responder {
-	struct admit_handshaker *handshaker;
+	struct join_handshaker *handshaker;
 	struct conn *conn;
 	struct handshake handshake;
 };
@@ -43,7 +43,7 @@ struct initiator {
 	struct node_addr addrs[ADMIT_ADDRS_MAX];
 	size_t n_addrs;
 	struct ip_addr from;
-	admit_done *done;
+	join_handshake_done *done;
 
 	/* Retries: a round tries each of @addrs. */
 	size_t next_addr;
@@ -57,21 +57,21 @@ struct initiator {
 	struct handshake handshake;
 
 	/* The outcome. */
-	struct admit_result result;
+	struct join_handshake_result result;
 	int missing_keys; /* keys that the received keyring lacks */
 	int error;	  /* the most informative negative errno so far, with @err */
 	bool answered;	  /* @error came from a node */
 	struct err err;
 };
 
-struct admit_handshaker {
+struct join_handshaker {
 	struct ev_loop *loop;
 	const struct node_state *self;
-	const struct admit_ops *ops;
+	const struct join_handshake_ops *ops;
 	void *ctx;
 	uint16_t port;
 	struct initiator request;
-	struct admit_counters counters;
+	struct join_counters counters;
 };
 
 /* ---- responder ------------------------------------------------------------- */
@@ -106,7 +106,7 @@ static void join_responder_send_refusal(struct responder *responder, enum handsh
 static void join_responder_handle_initiation(struct responder *responder, const uint8_t *msg,
 					     size_t len)
 {
-	struct admit_handshaker *handshaker = responder->handshaker;
+	struct join_handshaker *handshaker = responder->handshaker;
 	const struct handshake_self self = join_responder_identity(handshaker->self);
 	uint8_t seed[HANDSHAKE_SEED_LEN], out[HANDSHAKE_RESPONDER_PROOF_LEN];
 	int r;
@@ -125,7 +125,7 @@ static void join_responder_handle_initiation(struct responder *responder, const 
 static void join_responder_verify_and_admit(struct responder *responder, const uint8_t *msg,
 					    size_t len)
 {
-	struct admit_handshaker *handshaker = responder->handshaker;
+	struct join_handshaker *handshaker = responder->handshaker;
 	struct handshake_self self = join_responder_identity(handshaker->self);
 	const struct ip_addr local = conn_local_address(responder->conn);
 	bool is_join = responder->handshake.mode == HANDSHAKE_JOIN;
@@ -160,7 +160,7 @@ static void join_responder_verify_and_admit(struct responder *responder, const u
 
 /* ---- advert exchange, in a cluster with a tunnel --------------------------- */
 
-static void handshake_send_advert(struct admit_handshaker *handshaker, struct conn *conn,
+static void handshake_send_advert(struct join_handshaker *handshaker, struct conn *conn,
 				  struct handshake *handshake)
 {
 	uint8_t plain[ADVERT_MAX], out[ADVERT_MAX + HANDSHAKE_EXTENSION_OVERHEAD];
@@ -188,7 +188,7 @@ static int handshake_read_advert(struct handshake *handshake, const uint8_t *msg
 static void join_responder_exchange_adverts(struct responder *responder, const uint8_t *msg,
 					    size_t len)
 {
-	struct admit_handshaker *handshaker = responder->handshaker;
+	struct join_handshaker *handshaker = responder->handshaker;
 	struct node_id id;
 	struct endpoint_advert advert;
 
@@ -244,7 +244,7 @@ static const struct conn_role responder_role = {
 	.ops = &responder_ops,
 };
 
-void admit_accept_handshake(struct admit_handshaker *handshaker, struct conn *conn)
+void join_handshake_accept(struct join_handshaker *handshaker, struct conn *conn)
 {
 	struct responder *responder = xcalloc(1, sizeof(*responder));
 
@@ -255,7 +255,7 @@ void admit_accept_handshake(struct admit_handshaker *handshaker, struct conn *co
 
 /* ---- initiator ------------------------------------------------------------- */
 
-static struct handshake_self join_initiator_identity(const struct admit_handshaker *handshaker)
+static struct handshake_self join_initiator_identity(const struct join_handshaker *handshaker)
 {
 	const struct initiator *request = &handshaker->request;
 
@@ -269,7 +269,7 @@ static struct handshake_self join_initiator_identity(const struct admit_handshak
 	};
 }
 
-void admit_cancel_join_request(struct admit_handshaker *handshaker)
+void join_handshake_cancel(struct join_handshaker *handshaker)
 {
 	struct initiator *request = &handshaker->request;
 
@@ -281,13 +281,13 @@ void admit_cancel_join_request(struct admit_handshaker *handshaker)
 	sodium_memzero(request, sizeof(*request));
 }
 
-static void join_initiator_complete(struct admit_handshaker *handshaker, int r)
+static void join_initiator_complete(struct join_handshaker *handshaker, int r)
 {
-	struct admit_result result = handshaker->request.result;
+	struct join_handshake_result result = handshaker->request.result;
 	struct err err = handshaker->request.err;
-	admit_done *done = handshaker->request.done;
+	join_handshake_done *done = handshaker->request.done;
 
-	admit_cancel_join_request(handshaker);
+	join_handshake_cancel(handshaker);
 	done(handshaker->ctx, r, &result, &err);
 	sodium_memzero(&result, sizeof(result));
 }
@@ -296,7 +296,7 @@ static void join_initiator_complete(struct admit_handshaker *handshaker, int r)
  * Record a failure and move on to the next address.  The error finally reported is that of the
  * first address that @answered with a refusal, or else that of the first address.
  */
-static void join_initiator_fail_address(struct admit_handshaker *handshaker, int r, bool answered,
+static void join_initiator_fail_address(struct join_handshaker *handshaker, int r, bool answered,
 					struct err *e)
 {
 	struct initiator *request = &handshaker->request;
@@ -337,7 +337,7 @@ static int refuse_join_through_nat(const struct conn *conn, struct err *e)
 
 static void join_initiator_on_connected(void *ctx, struct conn *conn)
 {
-	struct admit_handshaker *handshaker = ctx;
+	struct join_handshaker *handshaker = ctx;
 	struct initiator *request = &handshaker->request;
 	uint8_t seed[HANDSHAKE_SEED_LEN], out[HANDSHAKE_INITIATION_LEN];
 	struct handshake_self self;
@@ -361,7 +361,7 @@ static void join_initiator_on_connected(void *ctx, struct conn *conn)
 }
 
 /* Verify the member's proof, and reply with this node's. */
-static int join_initiator_handle_proof(struct admit_handshaker *handshaker, struct conn *conn,
+static int join_initiator_handle_proof(struct join_handshaker *handshaker, struct conn *conn,
 				       const uint8_t *msg, size_t len, struct err *e)
 {
 	const struct handshake_self self = join_initiator_identity(handshaker);
@@ -372,11 +372,11 @@ static int join_initiator_handle_proof(struct admit_handshaker *handshaker, stru
 }
 
 /* Store the certificate and the keys.  In a cluster with a tunnel, reply with this node's advert. */
-static int join_initiator_handle_credentials(struct admit_handshaker *handshaker, struct conn *conn,
+static int join_initiator_handle_credentials(struct join_handshaker *handshaker, struct conn *conn,
 					     const uint8_t *msg, size_t len, struct err *e)
 {
 	struct initiator *request = &handshaker->request;
-	struct admit_result *result = &request->result;
+	struct join_handshake_result *result = &request->result;
 	const struct handshake_self self = join_initiator_identity(handshaker);
 	int r;
 
@@ -397,7 +397,7 @@ static int join_initiator_handle_credentials(struct admit_handshaker *handshaker
 static int join_initiator_handle_advert(struct initiator *request, const uint8_t *msg, size_t len,
 					struct err *e)
 {
-	struct admit_result *result = &request->result;
+	struct join_handshake_result *result = &request->result;
 
 	if (handshake_read_advert(&request->handshake, msg, len, &result->member_id,
 				  &result->advert) < 0)
@@ -408,7 +408,7 @@ static int join_initiator_handle_advert(struct initiator *request, const uint8_t
 
 static void join_initiator_on_message(void *ctx, struct conn *conn, const uint8_t *msg, size_t len)
 {
-	struct admit_handshaker *handshaker = ctx;
+	struct join_handshaker *handshaker = ctx;
 	struct initiator *request = &handshaker->request;
 	struct err e = { 0 };
 	int r;
@@ -431,7 +431,7 @@ static void join_initiator_on_message(void *ctx, struct conn *conn, const uint8_
 
 static void join_initiator_on_closed(void *ctx, struct conn *conn, int error)
 {
-	struct admit_handshaker *handshaker = ctx;
+	struct join_handshaker *handshaker = ctx;
 	struct err e = { 0 };
 	int r;
 
@@ -469,7 +469,7 @@ static const struct conn_role initiator_role = {
 
 static void join_initiator_try_next_address(struct ev_loop *loop, struct ev_timer *timer, int)
 {
-	struct admit_handshaker *handshaker = timer->data;
+	struct join_handshaker *handshaker = timer->data;
 	struct initiator *request = &handshaker->request;
 	struct err e = { 0 };
 
@@ -508,8 +508,8 @@ static void join_initiator_try_next_address(struct ev_loop *loop, struct ev_time
 					    &e);
 }
 
-static int join_initiator_start(struct admit_handshaker *handshaker,
-				const struct initiator *request, struct err *e)
+static int join_initiator_start(struct join_handshaker *handshaker, const struct initiator *request,
+				struct err *e)
 {
 	if (handshaker->request.active)
 		return err_cni(e, CNI_E_AGAIN, "this node is already joining a cluster");
@@ -529,9 +529,10 @@ static void join_initiator_set_seed_addrs(struct initiator *request, const struc
 	memcpy(request->addrs, addrs, request->n_addrs * sizeof(*addrs));
 }
 
-int admit_request_join(struct admit_handshaker *handshaker, const struct token *token,
-		       const char *name, ms_t name_retry_ms, const struct node_addr *addrs,
-		       size_t n, const struct ip_addr *from, admit_done *done, struct err *e)
+int join_request_admission(struct join_handshaker *handshaker, const struct token *token,
+			   const char *name, ms_t name_retry_ms, const struct node_addr *addrs,
+			   size_t n, const struct ip_addr *from, join_handshake_done *done,
+			   struct err *e)
 {
 	struct initiator request = {
 		.with_token = true, .token = *token, .from = *from, .done = done
@@ -548,9 +549,9 @@ int admit_request_join(struct admit_handshaker *handshaker, const struct token *
 	return r;
 }
 
-int admit_request_gossip_keys(struct admit_handshaker *handshaker, const struct keyring *ring,
-			      const struct node_addr *addrs, size_t n, const struct ip_addr *from,
-			      admit_done *done, struct err *e)
+int join_request_gossip_keys(struct join_handshaker *handshaker, const struct keyring *ring,
+			     const struct node_addr *addrs, size_t n, const struct ip_addr *from,
+			     join_handshake_done *done, struct err *e)
 {
 	struct initiator request = { .result.ring = *ring, .from = *from, .done = done };
 	int r;
@@ -564,24 +565,25 @@ int admit_request_gossip_keys(struct admit_handshaker *handshaker, const struct 
 	return r;
 }
 
-int admit_refusal_errno(const struct admit_handshaker *handshaker)
+int join_refusal_errno(const struct join_handshaker *handshaker)
 {
 	return handshaker->request.active && handshaker->request.answered
 		       ? handshaker->request.err.sys
 		       : 0;
 }
 
-bool admit_is_own_join_pending(const struct admit_handshaker *handshaker)
+bool join_handshake_is_pending(const struct join_handshaker *handshaker)
 {
 	return handshaker->request.active;
 }
 
 /* ---- lifecycle ------------------------------------------------------------- */
 
-struct admit_handshaker *admit_handshaker_new(struct ev_loop *loop, const struct node_state *self,
-					      uint16_t port, const struct admit_ops *ops, void *ctx)
+struct join_handshaker *join_handshaker_new(struct ev_loop *loop, const struct node_state *self,
+					    uint16_t port, const struct join_handshake_ops *ops,
+					    void *ctx)
 {
-	struct admit_handshaker *handshaker = xcalloc(1, sizeof(*handshaker));
+	struct join_handshaker *handshaker = xcalloc(1, sizeof(*handshaker));
 
 	handshaker->loop = loop;
 	handshaker->self = self;
@@ -592,16 +594,16 @@ struct admit_handshaker *admit_handshaker_new(struct ev_loop *loop, const struct
 	return handshaker;
 }
 
-void admit_handshaker_free(struct admit_handshaker *handshaker)
+void join_handshaker_free(struct join_handshaker *handshaker)
 {
 	if (!handshaker)
 		return;
-	admit_cancel_join_request(handshaker);
+	join_handshake_cancel(handshaker);
 	sodium_memzero(handshaker, sizeof(*handshaker));
 	free(handshaker);
 }
 
-const struct admit_counters *admit_counters(const struct admit_handshaker *handshaker)
+const struct join_counters *join_counters(const struct join_handshaker *handshaker)
 {
 	return &handshaker->counters;
 }

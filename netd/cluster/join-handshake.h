@@ -10,10 +10,10 @@
  *	initiator			responder
  *	initiation		->
  *				<-	proof of its identity and membership
- *	proof of its identity	->	admit_ops.check_policy()
- *				<-	credentials: certificate and keys; admit_ops.admitted()
- *	with a tunnel: advert	->	admit_ops.advert_received()
- *	admit_done		<-	advert
+ *	proof of its identity	->	join_handshake_ops.check_policy()
+ *				<-	credentials: certificate and keys; join_handshake_ops.admitted()
+ *	with a tunnel: advert	->	join_handshake_ops.advert_received()
+ *	join_handshake_done		<-	advert
  *
  * In place of its proof or the credentials, the responder may send a refusal and close.
  */
@@ -25,14 +25,14 @@
 #include "netd/tunnel/endpoint-advert.h"
 #include "overlay/secure/handshake.h"
 
-struct admit_handshaker;
+struct join_handshaker;
 struct ev_loop;
 struct node_state;
 
 #define ADMIT_ADDRS_MAX 32 /* addresses tried per request */
 
 /* The result of a successful request. */
-struct admit_result {
+struct join_handshake_result {
 	uint8_t cluster_key[NODE_KEY_LEN];
 	uint8_t admission[NODE_SIG_LEN];
 	struct keyring ring;
@@ -44,7 +44,7 @@ struct admit_result {
 	bool forgotten; /* also set on failure: a member refused this node as forgotten */
 };
 
-struct admit_ops {
+struct join_handshake_ops {
 	/*
 	 * Decide whether to admit @handshake->peer_key as @handshake->peer_name.  Return: 0, or an enum
 	 * handshake_refusal.
@@ -61,25 +61,26 @@ struct admit_ops {
 };
 
 /* Completion callback.  @r: how many keys of the keyring are still missing; if negative, see @e. */
-typedef void admit_done(void *ctx, int r, const struct admit_result *result, const struct err *e);
+typedef void join_handshake_done(void *ctx, int r, const struct join_handshake_result *result,
+				 const struct err *e);
 
 /**
- * admit_handshaker_new() - create the handshake state, with no request pending
+ * join_handshaker_new() - create the handshake state, with no request pending
  * @self:	this node's identity, which may change; borrowed
  * @ops:	borrowed
  * @port:	the port that this node listens on
  */
-struct admit_handshaker *admit_handshaker_new(struct ev_loop *loop, const struct node_state *self,
-					      uint16_t port, const struct admit_ops *ops,
-					      void *ctx);
-/* Accepts NULL, and does not call admit_done.  Close inbound connections first (preauth_close_all_conns()). */
-void admit_handshaker_free(struct admit_handshaker *handshaker);
+struct join_handshaker *join_handshaker_new(struct ev_loop *loop, const struct node_state *self,
+					    uint16_t port, const struct join_handshake_ops *ops,
+					    void *ctx);
+/* Accepts NULL, and does not call join_handshake_done.  Close inbound connections first (preauth_close_all_conns()). */
+void join_handshaker_free(struct join_handshaker *handshaker);
 
 /* Respond to a handshake on an accepted connection.  Call from its opened() callback. */
-void admit_accept_handshake(struct admit_handshaker *handshaker, struct conn *conn);
+void join_handshake_accept(struct join_handshaker *handshaker, struct conn *conn);
 
 /**
- * admit_request_join(), admit_request_gossip_keys() - try each of @addrs until one admits this node
+ * join_request_admission(), join_request_gossip_keys() - try each of @addrs until one admits this node
  * @name:	the node name to request
  * @name_retry_ms: for how long to retry while a member refuses @name as taken; 0: do not retry
  * @ring:	the current keyring; older versions are rejected
@@ -88,19 +89,20 @@ void admit_accept_handshake(struct admit_handshaker *handshaker, struct conn *co
  *
  * Return: 0, or -EAGAIN: a request is already pending.
  */
-int admit_request_join(struct admit_handshaker *handshaker, const struct token *token,
-		       const char *name, ms_t name_retry_ms, const struct node_addr *addrs,
-		       size_t n, const struct ip_addr *from, admit_done *done, struct err *e);
-int admit_request_gossip_keys(struct admit_handshaker *handshaker, const struct keyring *ring,
-			      const struct node_addr *addrs, size_t n, const struct ip_addr *from,
-			      admit_done *done, struct err *e);
-bool admit_is_own_join_pending(const struct admit_handshaker *handshaker);
+int join_request_admission(struct join_handshaker *handshaker, const struct token *token,
+			   const char *name, ms_t name_retry_ms, const struct node_addr *addrs,
+			   size_t n, const struct ip_addr *from, join_handshake_done *done,
+			   struct err *e);
+int join_request_gossip_keys(struct join_handshaker *handshaker, const struct keyring *ring,
+			     const struct node_addr *addrs, size_t n, const struct ip_addr *from,
+			     join_handshake_done *done, struct err *e);
+bool join_handshake_is_pending(const struct join_handshaker *handshaker);
 /* Return the errno of the first refusal so far; 0 if there was none or no request is pending. */
-int admit_refusal_errno(const struct admit_handshaker *handshaker);
-/* Cancel the request without calling admit_done. */
-void admit_cancel_join_request(struct admit_handshaker *handshaker);
+int join_refusal_errno(const struct join_handshaker *handshaker);
+/* Cancel the request without calling join_handshake_done. */
+void join_handshake_cancel(struct join_handshaker *handshaker);
 
-struct admit_counters {
+struct join_counters {
 	uint64_t inbound;  /* inbound handshakes */
 	uint64_t admitted; /* with a token */
 	uint64_t rekeyed;
@@ -109,6 +111,6 @@ struct admit_counters {
 	uint64_t unfinished;
 };
 
-const struct admit_counters *admit_counters(const struct admit_handshaker *handshaker);
+const struct join_counters *join_counters(const struct join_handshaker *handshaker);
 
 #endif

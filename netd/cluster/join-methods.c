@@ -53,7 +53,7 @@ static void handle_cluster_init(void *ctx, struct control_call *call, const stru
 		return;
 	}
 	/* The result of a join that outlived its caller would stop or replace the new cluster. */
-	admit_cancel_join_request(c->handshaker);
+	join_handshake_cancel(c->handshaker);
 	c->phase = CLUSTER_NONE;
 	if (cluster_start_gossip(c, &e) == 0) {
 		control_reply(call, cluster_local_node_json(c));
@@ -108,7 +108,7 @@ static void handle_cluster_join(void *ctx, struct control_call *call, const stru
 	}
 	sodium_memzero(&token, sizeof(token));
 	/* Cancel a join resumed from before this start, which may have had a wrong address. */
-	admit_cancel_join_request(c->handshaker);
+	join_handshake_cancel(c->handshaker);
 	c->retry_error.msg[0] = '\0';
 	cluster_defer_join_reply(c, call);
 	cluster_start_join(c);

@@ -35,7 +35,7 @@ static void fail_cluster_join(struct cluster *c, const struct err *e)
 		log_error("cannot discard the pending join: %s", why.msg);
 }
 
-static void on_cluster_join_result(void *ctx, int r, const struct admit_result *result,
+static void on_cluster_join_result(void *ctx, int r, const struct join_handshake_result *result,
 				   const struct err *why)
 {
 	struct cluster *c = ctx;
@@ -88,9 +88,10 @@ void cluster_start_join(struct cluster *c)
 	if (r == 0)
 		r = cluster_listen_and_pick_address(c, &e);
 	if (r == 0)
-		r = admit_request_join(c->handshaker, &token, c->d->config.name,
-				       get_name_retry_ms(c), self->join_addrs.list,
-				       self->join_addrs.n, &c->addr.ip, on_cluster_join_result, &e);
+		r = join_request_admission(c->handshaker, &token, c->d->config.name,
+					   get_name_retry_ms(c), self->join_addrs.list,
+					   self->join_addrs.n, &c->addr.ip, on_cluster_join_result,
+					   &e);
 	if (r < 0) {
 		fail_cluster_join(c, &e);
 		return;
@@ -217,7 +218,7 @@ static void on_handshake_advert(void *ctx, const struct node_id *id,
 	cluster_apply_endpoint_advert(ctx, id, advert);
 }
 
-const struct admit_ops cluster_admit_ops = {
+const struct join_handshake_ops cluster_admit_ops = {
 	.check_policy = check_node_admission_policy,
 	.admitted = on_node_admitted,
 	.get_own_advert = get_own_endpoint_advert,

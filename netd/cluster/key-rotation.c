@@ -173,7 +173,8 @@ static void merge_keyring(struct cluster *c, const struct keyring *fetched)
 	sodium_memzero(&ring, sizeof(ring));
 }
 
-static void on_rekey_done(void *ctx, int r, const struct admit_result *result, const struct err *e)
+static void on_rekey_done(void *ctx, int r, const struct join_handshake_result *result,
+			  const struct err *e)
 {
 	struct cluster *c = ctx;
 
@@ -212,9 +213,8 @@ static void request_missing_gossip_keys(struct cluster *c)
 
 	if (n == 0)
 		return;
-	if (admit_request_gossip_keys(c->handshaker, &c->d->self.ring, list, n,
-				      c->d->self.tunnel ? &any : &c->addr.ip, on_rekey_done,
-				      &e) < 0)
+	if (join_request_gossip_keys(c->handshaker, &c->d->self.ring, list, n,
+				     c->d->self.tunnel ? &any : &c->addr.ip, on_rekey_done, &e) < 0)
 		log_debug("%s", e.msg);
 }
 
@@ -224,8 +224,8 @@ void cluster_rekey_from_seeds(struct cluster *c)
 	const struct ip_addr any = { .family = 0 };
 	struct err e = { 0 };
 
-	if (seeds->n > 0 && admit_request_gossip_keys(c->handshaker, &c->d->self.ring, seeds->list,
-						      seeds->n, &any, on_rekey_done, &e) < 0)
+	if (seeds->n > 0 && join_request_gossip_keys(c->handshaker, &c->d->self.ring, seeds->list,
+						     seeds->n, &any, on_rekey_done, &e) < 0)
 		log_debug("%s", e.msg);
 }
 
@@ -234,11 +234,11 @@ void cluster_rekey_if_isolated(struct cluster *c)
 	const struct members *t = engine_members(c->engine);
 
 	if (members_count(t) > 1 && members_alive_count(t) == 1 &&
-	    !admit_is_own_join_pending(c->handshaker))
+	    !join_handshake_is_pending(c->handshaker))
 		request_missing_gossip_keys(c);
 }
 
-void cluster_track_unknown_key_frames(struct cluster *c, enum wire_verdict verdict, ms_t now)
+void cluster_track_unknown_key_frames(struct cluster *c, enum channel_verdict verdict, ms_t now)
 {
 	switch (verdict) {
 	case WIRE_KEY:

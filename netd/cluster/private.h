@@ -90,7 +90,7 @@ struct queued; /* event-queue.c */
 /* The datagram that is being handled, and the anti-amplification limit for replies to it. */
 struct reply_context {
 	const struct packet_addrs *path; /* NULL: none */
-	struct wire_allowance *allowance;
+	struct channel_allowance *allowance;
 };
 
 /* Offsets between clocks.  They are constant unless the machine is suspended or cloned. */
@@ -183,7 +183,7 @@ struct cluster {
 	struct sockets *port;
 	struct streams *streams;
 	struct preauth_pool *preauth;
-	struct admit_handshaker *handshaker;
+	struct join_handshaker *handshaker;
 	struct cluster_tunnel *tunnel; /* idle unless the cluster has a tunnel */
 	struct sessions sessions;
 	struct wire wire;
@@ -426,7 +426,7 @@ ms_t cluster_rekey_deadline(const struct cluster *c);
 void cluster_rekey_if_due(struct cluster *c, ms_t now);
 /* With a tunnel: handshake with the configured seeds, which yields their current adverts. */
 void cluster_rekey_from_seeds(struct cluster *c);
-void cluster_track_unknown_key_frames(struct cluster *c, enum wire_verdict verdict, ms_t now);
+void cluster_track_unknown_key_frames(struct cluster *c, enum channel_verdict verdict, ms_t now);
 int cluster_require_admitter(const struct cluster *c, struct err *e);
 /* Key rotation, for admitters.  Return: 0; errors of keyring_version_*(), definitions_add(). */
 int cluster_keyring_add_key(struct cluster *c, struct err *e);
@@ -435,7 +435,7 @@ int cluster_keyring_remove_old_key(struct cluster *c, struct err *e);
 
 /* ---- join.c ------------------------------------------------------------------ */
 
-extern const struct admit_ops cluster_admit_ops;
+extern const struct join_handshake_ops cluster_admit_ops;
 
 void cluster_start_join(struct cluster *c);
 void cluster_end_name_reservation(struct cluster *c, const struct profile *p);

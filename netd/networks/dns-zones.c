@@ -144,7 +144,7 @@ static void print_local_endpoint_dns(struct zone_output *text, const struct endp
 		.internal = text->n->def.net.internal || has_forward_policy(&text->n->def.net)
 	};
 
-	print_endpoint_dns_records(text, &ep->text, entry, HOST_REACHABLE);
+	print_endpoint_dns_records(text, &ep->info, entry, HOST_REACHABLE);
 }
 
 /* The user has given up on such a node, so other hosts may have taken over its containers' names. */
@@ -360,7 +360,7 @@ static bool parse_own_dns_name_reservation(const struct cluster *c, const struct
 
 void rootless_dns_names_reserve(const struct endpoint *ep)
 {
-	const struct endpoint_info *info = &ep->text;
+	const struct endpoint_info *info = &ep->info;
 	const struct cluster *c = ep->nets->c;
 	const char *user = info->n_names > 0 ? rootless_dns_name_suffix(info->names[0]) : NULL,
 		   *other;

@@ -130,7 +130,7 @@ struct reserve_call {
 	/* Borrowed from the request, which lasts as long as the call. */
 	const char *network, *list, *container, *ifname, *netns, *name;
 	bool anonymous; /* @container is another ID at each start */
-	struct endpoint_info text;
+	struct endpoint_info info;
 	bool has_mac;
 	struct ip_addr want[2]; /* IPv4, IPv6; unset: any free one */
 
@@ -165,7 +165,7 @@ static int parse_requested_ips(const struct jnode *n, void *data, struct err *e)
 static int parse_requested_mac(const struct jnode *n, void *data, struct err *e)
 {
 	struct reserve_call *call = data;
-	int r = jn_mac(n, call->text.mac, e);
+	int r = jn_mac(n, call->info.mac, e);
 
 	call->has_mac = r == 0;
 
@@ -199,9 +199,9 @@ static int parse_endpoint_reserve_params(const struct jnode *params, struct rese
 	    (r = cni_validate_id(call->container, "container", CNI_E_CONFIG, e)) < 0 ||
 	    (r = cni_validate_ifname(call->ifname, "ifname", e)) < 0)
 		return r;
-	snprintf(call->text.ifname, sizeof(call->text.ifname), "%s", call->ifname);
+	snprintf(call->info.ifname, sizeof(call->info.ifname), "%s", call->ifname);
 
-	return parse_endpoint_names(params, call->container, &call->text, e);
+	return parse_endpoint_names(params, call->container, &call->info, e);
 }
 
 /* An endpoint whose container ended without a DEL is released here. */
@@ -219,7 +219,7 @@ static int validate_endpoint_reservation(const struct reserve_call *call,
 			e, CNI_E_ENV,
 			"container %.12s has %s in network %s already, with %s: detach it first",
 			call->container, call->ifname, ep->network->def.net.name,
-			ip_str(&ep->text.ips[0], text));
+			ip_str(&ep->info.ips[0], text));
 	if (ep)
 		endpoints_release(ep);
 	for (size_t i = 0; i < ARRAY_SIZE(call->want); i++)
@@ -247,28 +247,28 @@ static int set_mac_in_use_error(const struct cluster_network *n, const struct no
 static int endpoint_choose_mac(struct reserve_call *call, const struct cluster_network *n,
 			       struct err *e)
 {
-	const struct endpoint *ep = call->has_mac ? endpoints_find_by_mac(n, call->text.mac) : NULL;
+	const struct endpoint *ep = call->has_mac ? endpoints_find_by_mac(n, call->info.mac) : NULL;
 	AUTO_FREE struct owned_row *rows = NULL;
 	struct endpoint_info info;
 	char text[MAC_STRLEN];
 
-	if (call->has_mac && !mac_is_unicast(call->text.mac))
+	if (call->has_mac && !mac_is_unicast(call->info.mac))
 		return err_cni(e, CNI_E_CONFIG, "mac %s is a multicast or zero address",
-			       mac_str(call->text.mac, text));
+			       mac_str(call->info.mac, text));
 	if (ep)
 		return set_mac_in_use_error(n, engine_id(cluster_gossip_engine(n->nets->c)),
-					    &ep->text, e);
+					    &ep->info, e);
 	if (call->has_mac)
 		rows = rows_list_in_network(cluster_gossip_rows(n->nets->c), &n->id, ROWS_ALL);
 	for (const struct owned_row *at = rows; at && at->row; at++)
-		if (endpoint_decode_row(at->row, &info) && memcmp(info.mac, call->text.mac, 6) == 0)
+		if (endpoint_decode_row(at->row, &info) && memcmp(info.mac, call->info.mac, 6) == 0)
 			return set_mac_in_use_error(n, at->owner, &info, e);
 	/* Check the data plane's hash table instead of scanning thousands of rows. */
 	while (!call->has_mac) {
-		randombytes_buf(call->text.mac, 6);
-		call->text.mac[0] = (uint8_t)((call->text.mac[0] & 0xfc) | 2);
-		if (!endpoints_find_by_mac(n, call->text.mac) &&
-		    !plane_has_remote_mac(n->nets->p, &n->id, call->text.mac))
+		randombytes_buf(call->info.mac, 6);
+		call->info.mac[0] = (uint8_t)((call->info.mac[0] & 0xfc) | 2);
+		if (!endpoints_find_by_mac(n, call->info.mac) &&
+		    !plane_has_remote_mac(n->nets->p, &n->id, call->info.mac))
 			break;
 	}
 
@@ -323,15 +323,15 @@ static int try_reserve_endpoint(struct deferred_op *op, struct err *e)
 	    (r = validate_endpoint_reservation(call, n, e)) < 0 ||
 	    (r = network_start_forwarding(n, e)) < 0 ||
 	    (r = plane_check_host_firewall(call->nets->p, e)) < 0 ||
-	    (r = rootless_dns_names_check_free(n, &call->text, e)) < 0 ||
+	    (r = rootless_dns_names_check_free(n, &call->info, e)) < 0 ||
 	    (r = allocate_endpoint_addresses(call, n, e)) < 0 ||
 	    (r = endpoint_choose_mac(call, n, e)) < 0)
 		return r == -EBUSY ? -EAGAIN : r;
-	call->text.n_ips = 0;
+	call->info.n_ips = 0;
 	for (size_t i = 0; i < n->def.net.n_subnets; i++)
 		if (ip_is_set(&call->got[i]))
-			call->text.ips[call->text.n_ips++] = call->got[i];
-	r = endpoints_add(n, &of, &call->text, &call->ep, e);
+			call->info.ips[call->info.n_ips++] = call->got[i];
+	r = endpoints_add(n, &of, &call->info, &call->ep, e);
 	/* The endpoint owns the addresses from here on. */
 	if (r == 0)
 		memset(call->got, 0, sizeof(call->got));
@@ -346,8 +346,8 @@ static json_t *endpoint_lease_json(const struct endpoint *ep)
 	json_t *ips = json_array(), *routes = json_array();
 	char bridge[IFNAMSIZ], mac[MAC_STRLEN];
 
-	for (size_t i = 0; i < ep->text.n_ips; i++) {
-		const struct ip_addr *ip = &ep->text.ips[i];
+	for (size_t i = 0; i < ep->info.n_ips; i++) {
+		const struct ip_addr *ip = &ep->info.ips[i];
 		int at = network_def_find_subnet(d, ip);
 
 		/* An internal network has no default route. */
@@ -369,7 +369,7 @@ static json_t *endpoint_lease_json(const struct endpoint *ep)
 
 	return json_pack("{s:s, s:i, s:s, s:o, s:o}", "bridge", bridge, "mtu",
 			 (int)plane_network_mtu(ep->nets->p, &ep->network->id), "mac",
-			 mac_str(ep->text.mac, mac), "ips", ips, "routes", routes);
+			 mac_str(ep->info.mac, mac), "ips", ips, "routes", routes);
 }
 
 static void on_plugin_disconnect(struct control_watch *w)
@@ -576,7 +576,7 @@ static void handle_endpoint_check(void *ctx, struct control_call *call, const st
 	lease = endpoint_lease_json(ep);
 	last_error = network_last_error(ep->network, ep);
 	if (lease)
-		(void)json_object_set_new(lease, "ips", ip_list_json(ep->text.ips, ep->text.n_ips));
+		(void)json_object_set_new(lease, "ips", ip_list_json(ep->info.ips, ep->info.n_ips));
 	if (lease && last_error)
 		(void)json_object_set_new(lease, "trouble", json_string(last_error));
 	control_reply(call, lease);
@@ -587,7 +587,7 @@ void networks_handle_endpoint_rename(struct networks *nets, struct control_call 
 				     const struct jnode *params, const struct owner *owner,
 				     const char *id_key)
 {
-	struct endpoint_info text = { 0 };
+	struct endpoint_info info = { 0 };
 	enum endpoint_health health = ENDPOINT_UNCHECKED;
 	const char *engine_id = "";
 	struct endpoint *ep;
@@ -601,15 +601,15 @@ void networks_handle_endpoint_rename(struct networks *nets, struct control_call 
 	if (ep && !ep->network->def.net.dns)
 		ep = NULL;
 	if (r == 0 && ep) {
-		text = ep->text;
-		text.n_names = 0;
-		memset(text.names, 0, sizeof(text.names));
-		r = parse_endpoint_names(params, ep->container, &text, &e);
+		info = ep->info;
+		info.n_names = 0;
+		memset(info.names, 0, sizeof(info.names));
+		r = parse_endpoint_names(params, ep->container, &info, &e);
 	}
 	if (r == 0 && ep &&
-	    (strcmp(ep->text.engine_id, engine_id) != 0 || text.n_names != ep->text.n_names ||
-	     memcmp(text.names, ep->text.names, sizeof(text.names)) != 0))
-		r = endpoints_rename(ep, &text, engine_id, has_health ? &health : NULL, &e);
+	    (strcmp(ep->info.engine_id, engine_id) != 0 || info.n_names != ep->info.n_names ||
+	     memcmp(info.names, ep->info.names, sizeof(info.names)) != 0))
+		r = endpoints_rename(ep, &info, engine_id, has_health ? &health : NULL, &e);
 	else if (r == 0 && ep && has_health)
 		engine_health_publish(ep, health);
 	if (r < 0)
@@ -635,7 +635,7 @@ static bool is_in_valid_attachments(const struct endpoint *ep, const struct jnod
 		if (jn_get(&item, "container", &container) && jn_get(&item, "ifname", &ifname) &&
 		    json_is_string(container.json) && json_is_string(ifname.json) &&
 		    strcmp(json_string_value(container.json), ep->container) == 0 &&
-		    strcmp(json_string_value(ifname.json), ep->text.ifname) == 0)
+		    strcmp(json_string_value(ifname.json), ep->info.ifname) == 0)
 			return true;
 	}
 
@@ -720,7 +720,7 @@ struct drain_call {
 static bool endpoint_matches_name_or_id(const struct endpoint *ep, const char *ref)
 {
 	return strcmp(ep->container, ref) == 0 || strcmp(endpoints_get_id(ep), ref) == 0 ||
-	       (ep->text.n_names > 0 && strcmp(ep->text.names[0], ref) == 0);
+	       (ep->info.n_names > 0 && strcmp(ep->info.names[0], ref) == 0);
 }
 
 /* Resolve a name or ID prefix to the full ID. NULL, with @e set, if unknown or ambiguous. */

@@ -80,17 +80,17 @@ void engine_health_await_report(const struct cluster_network *n, struct endpoint
 void engine_health_renew(struct endpoint *ep)
 {
 	ep->health_expires = clock_ms() + RESULT_LIFETIME_MS;
-	if (ep->text.health && !ev_is_active(&ep->nets->health_expiry))
+	if (ep->info.health && !ev_is_active(&ep->nets->health_expiry))
 		ev_timer_again(ep->nets->d->loop, &ep->nets->health_expiry);
 }
 
 void engine_health_publish(struct endpoint *ep, enum endpoint_health health)
 {
-	struct endpoint_info now = ep->text;
+	struct endpoint_info now = ep->info;
 	struct err e = { 0 };
 
 	engine_health_set(ep->network, &now, health);
-	if (now.health != ep->text.health) {
+	if (now.health != ep->info.health) {
 		log_info("container %.12s: the status of its engine's health check is now %s",
 			 endpoints_get_id(ep), status_names[health]);
 		if (endpoints_set_health(ep, now.health, &e) < 0)
@@ -105,9 +105,9 @@ static void on_expiry_timer(struct ev_loop *loop, ev_timer *timer, int)
 	bool has_results = false;
 
 	for (struct endpoint *ep = nets->endpoints; ep; ep = ep->next) {
-		if (ep->text.health && clock_ms() >= ep->health_expires)
+		if (ep->info.health && clock_ms() >= ep->health_expires)
 			engine_health_publish(ep, ENDPOINT_UNCHECKED);
-		has_results |= ep->text.health != 0;
+		has_results |= ep->info.health != 0;
 	}
 	if (!has_results)
 		ev_timer_stop(loop, timer);
@@ -131,15 +131,15 @@ static void handle_endpoint_health(void *ctx, struct control_call *call, const s
 	if (r == 0 && strcmp(engine, "podman") == 0)
 		nets->podman_watched_until = clock_ms() + WATCHER_LIFETIME_MS;
 	for (struct endpoint *ep = nets->endpoints; r >= 0 && ep; ep = ep->next) {
-		const char *name = find_checked_name(ep->network, &ep->text);
+		const char *name = find_checked_name(ep->network, &ep->info);
 		const char *id = endpoints_get_id(ep);
 		enum endpoint_health health = ENDPOINT_UNCHECKED;
 
-		if (!name || strcmp(guess_engine(&ep->text), engine) != 0)
+		if (!name || strcmp(guess_engine(&ep->info), engine) != 0)
 			continue;
 		if (has_results && (r = engine_health_read(&results, id, &health, &e)) > 0)
 			engine_health_publish(ep, health);
-		health = endpoint_health(&ep->text, name);
+		health = endpoint_health(&ep->info, name);
 		/* A container on several networks is listed as starting if it is so on any. */
 		if (!json_object_get(containers, id) || health == ENDPOINT_STARTING)
 			(void)json_object_set_new(containers, id,

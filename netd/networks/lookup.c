@@ -270,7 +270,7 @@ struct endpoint *endpoints_find_by_mac(const struct cluster_network *n, const ui
 	for (; node; node = hash_table_find_next(node)) {
 		struct endpoint *ep = HASH_ENTRY(struct endpoint, by_mac, node);
 
-		if (ep->network == n && memcmp(ep->text.mac, mac, 6) == 0)
+		if (ep->network == n && memcmp(ep->info.mac, mac, 6) == 0)
 			return ep;
 	}
 
@@ -281,7 +281,7 @@ struct endpoint *endpoints_find_by_ip(const struct cluster_network *n, const str
 {
 	struct endpoint *ep = n->nets->endpoints;
 
-	while (ep && !(ep->network == n && endpoint_has_ip(&ep->text, ip)))
+	while (ep && !(ep->network == n && endpoint_has_ip(&ep->info, ip)))
 		ep = ep->next;
 
 	return ep;
@@ -367,7 +367,7 @@ void notify_watcher_endpoint_changed(const struct endpoint *ep, bool gone)
 	const struct networks_watcher *w = &ep->nets->watcher;
 
 	if (w->endpoint)
-		w->endpoint(w->ctx, &ep->network->id, (const uint8_t *)ep->owner.tag, &ep->text,
+		w->endpoint(w->ctx, &ep->network->id, (const uint8_t *)ep->owner.tag, &ep->info,
 			    gone);
 }
 

@@ -97,7 +97,7 @@ void networks_unsubscribe_from_gossip(struct networks *nets, const struct networ
 
 /* @key: the endpoint's row key, OWNER_KEY_LEN bytes. @gone: the endpoint was withdrawn */
 typedef void networks_endpoint_fn(void *ctx, const struct network_id *id, const uint8_t *key,
-				  const struct endpoint_info *text, bool gone);
+				  const struct endpoint_info *info, bool gone);
 
 /* Iterate over the published local endpoints of a network. @last: NULL at first */
 const struct endpoint *networks_next_endpoint(const struct networks *nets,

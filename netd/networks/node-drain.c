@@ -101,14 +101,14 @@ void node_drain_remember_container(const struct endpoint *ep)
 	struct networks *nets = ep->nets;
 
 	/* Docker's endpoint IDs never return. */
-	if (*ep->text.engine_id)
+	if (*ep->info.engine_id)
 		return;
 	/* A drained node forgets nothing, however many containers it has had. */
 	if (!cluster_is_draining(nets->c) && nets->n_remembered++ % HISTORY_PRUNE_EVERY == 0)
 		prune_history(nets->d->store);
 	add_to_history(nets->d->store, ep->container);
-	if (ep->text.n_names > 0)
-		add_to_history(nets->d->store, ep->text.names[0]);
+	if (ep->info.n_names > 0)
+		add_to_history(nets->d->store, ep->info.names[0]);
 }
 
 static bool has_run_here(const struct networks *nets, const char *id_or_name)
@@ -118,7 +118,7 @@ static bool has_run_here(const struct networks *nets, const char *id_or_name)
 
 	for (const struct endpoint *ep = nets->endpoints; ep; ep = ep->next)
 		if (strcmp(ep->container, id_or_name) == 0 ||
-		    (ep->text.n_names > 0 && strcmp(ep->text.names[0], id_or_name) == 0))
+		    (ep->info.n_names > 0 && strcmp(ep->info.names[0], id_or_name) == 0))
 			return true;
 
 	return store_get(nets->d->store, STORE_CLUSTER, &key, sizeof(key), &value, NULL, NULL) == 0;
@@ -194,7 +194,7 @@ static void handle_node_drain(void *ctx, struct control_call *call, const struct
 		return;
 	}
 	for (struct endpoint *ep = nets->endpoints; ep; ep = ep->next) {
-		ep->text.draining = on || ep->drained;
+		ep->info.draining = on || ep->drained;
 		if (endpoint_is_published(ep) && endpoint_reconcile(ep, NULL) < 0)
 			endpoint_mark_dirty(ep);
 	}

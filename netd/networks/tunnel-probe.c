@@ -249,9 +249,9 @@ static bool peer_sends_tunnel_probes(const struct cluster_network *n, const stru
 						    ROW_ENDPOINT, (const uint8_t *)NETWORKS_OWN_KEY,
 						    NETWORKS_OWN_KEY_LEN)
 					: NULL;
-	struct endpoint_info text;
+	struct endpoint_info info;
 
-	return row && endpoint_decode_row(row, &text) && text.probes;
+	return row && endpoint_decode_row(row, &info) && info.probes;
 }
 
 /* Tunnels are in the order of members, so start the search at the next one. */

@@ -455,8 +455,8 @@ void plane_send_garps(struct plane *p, struct plane_net *net)
 {
 	for (struct local_endpoint *l = net->locals; l; l = l->next) {
 		for (size_t i = 0; l->unannounced && i < l->ep.n_ips; i++)
-			p->counters.announced += garp_send(p->announce, net->dev.bridge,
-							   &l->ep.ips[i], l->ep.mac) == 0;
+			p->counters.announced += gratuitous_arp_send(p->announce, net->dev.bridge,
+								     &l->ep.ips[i], l->ep.mac) == 0;
 		l->unannounced = false;
 	}
 }

@@ -4,12 +4,12 @@
 
 #include "netd/plane/packet-socket.h"
 
-int garp_open_socket(struct err *e)
+int gratuitous_arp_open_socket(struct err *e)
 {
 	return packet_socket_open(0, e); /* receives nothing */
 }
 
-int garp_send(int fd, int bridge, const struct ip_addr *ip, const uint8_t mac[6])
+int gratuitous_arp_send(int fd, int bridge, const struct ip_addr *ip, const uint8_t mac[6])
 {
 	uint8_t frame[ANNOUNCE_FRAME];
 	size_t len = build_announce_frame(ip, mac, frame);

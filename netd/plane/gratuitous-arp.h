@@ -18,9 +18,9 @@
 struct err;
 
 /* Open a send-only packet socket. Return: a descriptor, or -EPERM without CAP_NET_RAW. */
-int garp_open_socket(struct err *e);
+int gratuitous_arp_open_socket(struct err *e);
 
 /* Send the announcement. Return: 0 or a negative errno: -ENETDOWN, -ENODEV, -ENOBUFS. */
-int garp_send(int fd, int bridge, const struct ip_addr *ip, const uint8_t mac[6]);
+int gratuitous_arp_send(int fd, int bridge, const struct ip_addr *ip, const uint8_t mac[6]);
 
 #endif

@@ -340,7 +340,7 @@ int plane_new(struct ev_loop *loop, struct underlay *u, struct plane **ret, stru
 	if (r == 0)
 		r = nl_open(NETLINK_NETFILTER, &p->nft, e);
 	if (r == 0) {
-		p->announce = garp_open_socket(e);
+		p->announce = gratuitous_arp_open_socket(e);
 		r = p->announce < 0 ? p->announce : 0;
 	}
 	/* This replaces the rules of an earlier version and keeps the elements. */

@@ -232,8 +232,9 @@ static int send_fdb_or_filter_batch(struct plane *p, struct plane_net *net, stru
 		}
 		if (one->tuple.kind == ENTRY_NEIGHBOUR && one->state & ENTRY_NEEDS_GARP &&
 		    net->locals)
-			p->counters.announced += garp_send(p->announce, net->dev.bridge,
-							   &one->tuple.ip, one->tuple.mac) == 0;
+			p->counters.announced += gratuitous_arp_send(p->announce, net->dev.bridge,
+								     &one->tuple.ip,
+								     one->tuple.mac) == 0;
 		fdb_state_mark_installed(one);
 	}
 

@@ -15,7 +15,7 @@ void backend_rank_compute(const struct rank_task *t, struct lb_task *ret)
 
 /* ---- hold-down of suspect nodes -------------------------------------------- */
 
-bool holddown_set_node_suspected(struct holddown *holddown, bool suspected)
+bool backend_holddown_set_suspected(struct holddown *holddown, bool suspected)
 {
 	const bool back = holddown->excluded && !suspected;
 
@@ -27,13 +27,13 @@ bool holddown_set_node_suspected(struct holddown *holddown, bool suspected)
 	return back;
 }
 
-uint32_t holddown_delay_ms(const struct holddown *holddown)
+uint32_t backend_holddown_ms(const struct holddown *holddown)
 {
 	return holddown->suspected ? HOLDDOWN_FIRST_MS << holddown->false_alarms
 				   : HOLDDOWN_RESET_MS;
 }
 
-bool holddown_expire(struct holddown *holddown)
+bool backend_holddown_expire(struct holddown *holddown)
 {
 	holddown->excluded = holddown->suspected;
 

@@ -54,19 +54,19 @@ struct holddown {
 };
 
 /**
- * holddown_set_node_suspected() - record that the node is suspected, or has refuted the suspicion
+ * backend_holddown_set_suspected() - record that the node is suspected, or has refuted the suspicion
  *
  * Return: whether @holddown->excluded has changed.
  */
-bool holddown_set_node_suspected(struct holddown *holddown, bool suspected);
+bool backend_holddown_set_suspected(struct holddown *holddown, bool suspected);
 
-/* The delay from a state change until holddown_expire() must be called. */
-uint32_t holddown_delay_ms(const struct holddown *holddown);
+/* The delay from a state change until backend_holddown_expire() must be called. */
+uint32_t backend_holddown_ms(const struct holddown *holddown);
 
 /*
  * Handle the timer's expiry.  Return: whether @holddown->excluded has changed; if not, the caller frees
  * @holddown.
  */
-bool holddown_expire(struct holddown *holddown);
+bool backend_holddown_expire(struct holddown *holddown);
 
 #endif

@@ -36,7 +36,7 @@ struct endpoint_row {
 	const struct node_id *node;
 	const uint8_t *key;
 	size_t key_len;
-	const struct endpoint_info *text;
+	const struct endpoint_info *info;
 };
 
 /* Iterate over a row's tasks, one per service.  @at: NULL on the first call */
@@ -79,24 +79,24 @@ static void remove_service_task(struct task *t)
 }
 
 /* Copy the fields that the load balancer needs, and mark the service dirty if they have changed. */
-static void update_task_from_endpoint(struct task *t, const struct endpoint_info *text)
+static void update_task_from_endpoint(struct task *t, const struct endpoint_info *info)
 {
-	const enum endpoint_health health = endpoint_health(text, t->service->name);
+	const enum endpoint_health health = endpoint_health(info, t->service->name);
 	struct ip_addr ips[NETWORK_DEF_SUBNETS] = { { 0 } };
 
-	for (size_t i = 0; i < text->n_ips; i++)
-		ips[text->ips[i].family == AF_INET6] = text->ips[i];
-	if (memcmp(t->ips, ips, sizeof(ips)) == 0 && t->draining == text->draining &&
+	for (size_t i = 0; i < info->n_ips; i++)
+		ips[info->ips[i].family == AF_INET6] = info->ips[i];
+	if (memcmp(t->ips, ips, sizeof(ips)) == 0 && t->draining == info->draining &&
 	    t->health == health)
 		return;
 	/* A restarted task gets a new start period: programming the service starts its checks. */
-	if (t->draining && !text->draining && health == ENDPOINT_STARTING)
+	if (t->draining && !info->draining && health == ENDPOINT_STARTING)
 		health_stop_task_checks(t);
 	t->service->svcs->n_unhealthy += health == ENDPOINT_UNHEALTHY;
 	t->service->svcs->n_unhealthy -= t->health == ENDPOINT_UNHEALTHY;
 	t->health = health;
 	memcpy(t->ips, ips, sizeof(ips));
-	t->draining = text->draining;
+	t->draining = info->draining;
 	service_mark_dirty(t->service);
 }
 
@@ -125,14 +125,14 @@ static void upsert_service_task(struct service *s, const struct endpoint_row *r)
 		s->n_tasks++;
 		s->svcs->n_tasks++;
 	}
-	update_task_from_endpoint(t, r->text);
+	update_task_from_endpoint(t, r->info);
 }
 
 void tasks_update_from_endpoint(struct services *svcs, const struct network_id *network,
 				const struct node_id *node, const uint8_t *key, size_t key_len,
-				const struct endpoint_info *text)
+				const struct endpoint_info *info)
 {
-	const struct endpoint_row r = { svcs, network, node, key, key_len, text };
+	const struct endpoint_row r = { svcs, network, node, key, key_len, info };
 	struct hash_node *at = NULL, *named;
 	struct service *s;
 	struct task *t;
@@ -143,12 +143,12 @@ void tasks_update_from_endpoint(struct services *svcs, const struct network_id *
 		struct task *was = t;
 
 		t = next_task_of_endpoint(&r, &at);
-		if (!text || !endpoint_has_name(text, was->service->name))
+		if (!info || !endpoint_has_name(info, was->service->name))
 			remove_service_task(was);
 	}
-	for (size_t i = 0; text && i < text->n_names; i++) {
+	for (size_t i = 0; info && i < info->n_names; i++) {
 		named = NULL;
-		while ((s = service_next_by_name(svcs, network, text->names[i], &named)))
+		while ((s = service_next_by_name(svcs, network, info->names[i], &named)))
 			upsert_service_task(s, &r);
 	}
 }
@@ -201,7 +201,7 @@ void tasks_reload_from_gossip(struct service *s)
 	const struct network_id *network = &s->def.network;
 	AUTO_FREE struct owned_row *rows = NULL;
 	const struct endpoint *own = NULL;
-	struct endpoint_info text;
+	struct endpoint_info info;
 
 	if (!s->reload)
 		return;
@@ -210,17 +210,17 @@ void tasks_reload_from_gossip(struct service *s)
 	rows = rows_list_in_network(cluster_gossip_rows(s->svcs->c), network, ROWS_ALL);
 	for (const struct owned_row *at = rows; at->row; at++)
 		/* Local containers are added below, as they are known before their rows. */
-		if (!node_id_equal(at->owner, self) && endpoint_decode_row(at->row, &text) &&
-		    endpoint_has_name(&text, s->name))
+		if (!node_id_equal(at->owner, self) && endpoint_decode_row(at->row, &info) &&
+		    endpoint_has_name(&info, s->name))
 			upsert_service_task(s, &(struct endpoint_row){ s->svcs, network, at->owner,
 								       at->row->bytes,
-								       at->row->key_len, &text });
+								       at->row->key_len, &info });
 	while ((own = networks_next_endpoint(s->svcs->nets, network, own))) {
 		const struct endpoint_row r = { s->svcs,       network,
 						self,	       networks_get_endpoint_row_key(own),
 						OWNER_KEY_LEN, networks_get_endpoint_info(own) };
 
-		if (endpoint_has_name(r.text, s->name))
+		if (endpoint_has_name(r.info, s->name))
 			upsert_service_task(s, &r);
 	}
 }
@@ -314,7 +314,7 @@ static void on_holddown_timer(struct ev_loop *, ev_timer *timer, int)
 	struct suspect_node *suspect = timer->data;
 	const struct member *m = cluster_find_member(suspect->svcs->c, &suspect->node);
 
-	if (!holddown_expire(&suspect->holddown)) {
+	if (!backend_holddown_expire(&suspect->holddown)) {
 		free_suspect_node(suspect);
 		return;
 	}
@@ -344,9 +344,9 @@ bool holddowns_update_node(struct services *svcs, const struct node_id *node)
 	}
 	if (!suspect || suspect->holddown.suspected == (state == MEMBER_SUSPECT))
 		return false;
-	changed = holddown_set_node_suspected(&suspect->holddown, state == MEMBER_SUSPECT);
+	changed = backend_holddown_set_suspected(&suspect->holddown, state == MEMBER_SUSPECT);
 	timer_restart(svcs->d->loop, &suspect->timer,
-		      holddown_delay_ms(&suspect->holddown) / 1000.);
+		      backend_holddown_ms(&suspect->holddown) / 1000.);
 
 	return changed;
 }

@@ -24,7 +24,7 @@ static json_t *service_task_to_json(const struct task *t)
 {
 	const struct cluster *c = t->service->svcs->c;
 	const struct endpoint_info *own = NULL;
-	struct endpoint_info text = { .n_names = 0 };
+	struct endpoint_info info = { .n_names = 0 };
 	const struct row *row;
 
 	/* A local container has no row yet right after netd has started. */
@@ -34,12 +34,12 @@ static json_t *service_task_to_json(const struct task *t)
 		  : rows_find(cluster_gossip_rows(c), &t->service->def.network, &t->node,
 			      ROW_ENDPOINT, t->key, t->key_len);
 	if (own)
-		text = *own;
+		info = *own;
 	else if (row)
-		(void)endpoint_decode_row(row, &text);
+		(void)endpoint_decode_row(row, &info);
 
 	return json_pack("{s:s, s:s, s:s, s:s, s:o, s:b, s:s*, s:b}", "container",
-			 endpoint_get_id(&text), "name", text.names[0], "ifname", text.ifname,
+			 endpoint_get_id(&info), "name", info.names[0], "ifname", info.ifname,
 			 "node", cluster_find_member(c, &t->node)->profile->name, "ips",
 			 ip_list_json(t->ips, NETWORK_DEF_SUBNETS), "draining", t->draining,
 			 "health", task_health_status_name(t), "unreachable",

@@ -167,10 +167,10 @@ void services_on_name_conflict(struct services *svcs, const struct definition *d
 
 /* ---- backend-tasks.c --------------------------------------------------------------- */
 
-/* Update the tasks of a container that is new, has changed, or is gone (@text is NULL). */
+/* Update the tasks of a container that is new, has changed, or is gone (@info is NULL). */
 void tasks_update_from_endpoint(struct services *svcs, const struct network_id *network,
 				const struct node_id *node, const uint8_t *key, size_t key_len,
-				const struct endpoint_info *text);
+				const struct endpoint_info *info);
 /* Remove a node's tasks on a network, after all its rows there were removed. */
 void tasks_remove_by_node(struct services *svcs, const struct network_id *network,
 			  const struct node_id *node);

@@ -56,7 +56,7 @@ static void services_on_cluster_event(void *ctx, const struct event *ev)
 {
 	const struct row_event *row = ev->more;
 	struct services *svcs = ctx;
-	struct endpoint_info text;
+	struct endpoint_info info;
 
 	switch (ev->kind) {
 	case EVENT_MEMBER_SUSPECT:
@@ -82,7 +82,7 @@ static void services_on_cluster_event(void *ctx, const struct event *ev)
 		if (row->row->kind == ROW_ENDPOINT && !cluster_is_local_node(svcs->c, &ev->node))
 			tasks_update_from_endpoint(
 				svcs, &row->network, &ev->node, row->row->bytes, row->row->key_len,
-				!row->gone && endpoint_decode_row(row->row, &text) ? &text : NULL);
+				!row->gone && endpoint_decode_row(row->row, &info) ? &info : NULL);
 		break;
 	case EVENT_ROWS_CONFIRMED:
 		tasks_mark_node_services_dirty(svcs, &ev->node);
@@ -97,13 +97,13 @@ static void services_on_cluster_event(void *ctx, const struct event *ev)
 }
 
 static void on_local_endpoint_changed(void *ctx, const struct network_id *id, const uint8_t *key,
-				      const struct endpoint_info *text, bool gone)
+				      const struct endpoint_info *info, bool gone)
 {
 	struct services *svcs = ctx;
 
 	if (svcs->up)
 		tasks_update_from_endpoint(svcs, id, engine_id(cluster_gossip_engine(svcs->c)), key,
-					   OWNER_KEY_LEN, gone ? NULL : text);
+					   OWNER_KEY_LEN, gone ? NULL : info);
 }
 
 /* Reload the tasks on a network that this node has joined or left. */

@@ -23,7 +23,7 @@ struct streams;
 #define STREAM_WAITING_BYTES (1024 * 1024)
 
 struct streams_ops {
-	/* As wire_encrypt_message() and wire_build_first_hello(). */
+	/* As channel_encrypt_message() and channel_build_first_hello(). */
 	int (*seal)(void *ctx, const struct peer *to, const uint8_t *plain, size_t len,
 		    uint8_t *out);
 	int (*build_first_hello)(void *ctx, uint8_t out[FRAME_MIN]);

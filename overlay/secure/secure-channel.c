@@ -22,9 +22,8 @@ struct hello {
 
 static const struct frame_end anyone;
 
-void wire_init_secure_channel(struct wire *w, const struct node_id *id,
-			      const uint8_t seed[WIRE_SEED_LEN], struct keyring *ring,
-			      struct sessions *sessions)
+void channel_init(struct wire *w, const struct node_id *id, const uint8_t seed[WIRE_SEED_LEN],
+		  struct keyring *ring, struct sessions *sessions)
 {
 	*w = (struct wire){
 		.self = { .id = *id },
@@ -38,7 +37,7 @@ void wire_init_secure_channel(struct wire *w, const struct node_id *id,
 	memcpy(w->jar.seed, seed + BOOT_ID_LEN, COOKIE_SEED_LEN);
 }
 
-void wire_wipe_secrets(struct wire *w)
+void channel_wipe_secrets(struct wire *w)
 {
 	sodium_memzero(w, sizeof(*w));
 }
@@ -61,8 +60,8 @@ static int wire_encrypt_frame(struct wire *w, enum frame_kind kind, bool siv,
 	return (int)frame_encrypt(&h, key, to, plain, len, out);
 }
 
-int wire_encrypt_message(struct wire *w, const struct peer *to, const uint8_t *plain, size_t len,
-			 uint8_t *out)
+int channel_encrypt_message(struct wire *w, const struct peer *to, const uint8_t *plain, size_t len,
+			    uint8_t *out)
 {
 	const struct session *one;
 	uint32_t i;
@@ -89,7 +88,7 @@ static int wire_encrypt_hello(struct wire *w, const struct hello *h, uint8_t out
 	return wire_encrypt_frame(w, FRAME_HELLO, true, &anyone, plain, sizeof(plain), out);
 }
 
-int wire_build_first_hello(struct wire *w, uint8_t out[FRAME_MIN])
+int channel_build_first_hello(struct wire *w, uint8_t out[FRAME_MIN])
 {
 	return wire_encrypt_hello(w, &(struct hello){ 0 }, out);
 }
@@ -112,7 +111,7 @@ static bool token_bucket_take(struct wire_bucket *b, uint32_t rate, ms_t now)
 }
 
 static void send_rate_limited_hello(struct wire *w, const struct hello *h, bool blind, ms_t now,
-				    struct wire_in *in)
+				    struct channel_input *in)
 {
 	int r;
 
@@ -189,7 +188,7 @@ static bool verify_cookie_and_add_session(struct wire *w, const struct frame_hea
  * new cookie, so the exchange terminates even if an echo is invalid or the table is full.
  */
 static void reply_to_hello(struct wire *w, const struct frame_end *end, const struct hello *h,
-			   const struct node_addr *from, ms_t now, struct wire_in *in)
+			   const struct node_addr *from, ms_t now, struct channel_input *in)
 {
 	bool has_cookie = !sodium_is_zero(h->cookie, COOKIE_LEN);
 	bool echoes = !sodium_is_zero(h->echo, COOKIE_LEN);
@@ -206,9 +205,9 @@ static void reply_to_hello(struct wire *w, const struct frame_end *end, const st
 	send_rate_limited_hello(w, &answer, false, now, in);
 }
 
-static enum wire_verdict wire_receive_hello(struct wire *w, const struct frame_head *h,
-					    const struct node_addr *from, ms_t now,
-					    struct wire_in *in)
+static enum channel_verdict wire_receive_hello(struct wire *w, const struct frame_head *h,
+					       const struct node_addr *from, ms_t now,
+					       struct channel_input *in)
 {
 	struct frame_end end = { .boot = h->boot };
 	struct hello hello;
@@ -235,15 +234,16 @@ static enum wire_verdict wire_receive_hello(struct wire *w, const struct frame_h
  * An attacker can resend a captured frame once from a spoofed address, so limit amplification: an
  * unverified address gets at most one datagram.
  */
-static struct wire_allowance amplification_limit(bool proved)
+static struct channel_allowance amplification_limit(bool proved)
 {
 	if (proved)
-		return (struct wire_allowance){ WIRE_ANSWERS_MAX, WIRE_ANSWERS_MAX * DATAGRAM_MAX };
+		return (struct channel_allowance){ WIRE_ANSWERS_MAX,
+						   WIRE_ANSWERS_MAX * DATAGRAM_MAX };
 
-	return (struct wire_allowance){ 1, DATAGRAM_MAX };
+	return (struct channel_allowance){ 1, DATAGRAM_MAX };
 }
 
-bool wire_charge_reply_allowance(struct wire_allowance *a, size_t len)
+bool channel_charge_reply_allowance(struct channel_allowance *a, size_t len)
 {
 	if (a->datagrams == 0 || a->bytes < len)
 		return false;
@@ -253,9 +253,9 @@ bool wire_charge_reply_allowance(struct wire_allowance *a, size_t len)
 	return true;
 }
 
-static enum wire_verdict wire_receive_data(struct wire *w, const struct frame_head *h,
-					   uint32_t session, const struct node_addr *from, ms_t now,
-					   struct wire_in *in)
+static enum channel_verdict wire_receive_data(struct wire *w, const struct frame_head *h,
+					      uint32_t session, const struct node_addr *from,
+					      ms_t now, struct channel_input *in)
 {
 	if (session == SESSION_NONE) {
 		send_rate_limited_hello(w, &(struct hello){ 0 }, false, now, in);
@@ -269,9 +269,9 @@ static enum wire_verdict wire_receive_data(struct wire *w, const struct frame_he
 	return WIRE_MESSAGE;
 }
 
-static enum wire_verdict wire_receive_frame(struct wire *w, const struct node_addr *from,
-					    const uint8_t *frame, size_t len, ms_t now,
-					    uint8_t *buf, struct wire_in *in)
+static enum channel_verdict wire_receive_frame(struct wire *w, const struct node_addr *from,
+					       const uint8_t *frame, size_t len, ms_t now,
+					       uint8_t *buf, struct channel_input *in)
 {
 	uint32_t session = SESSION_NONE;
 	const uint8_t *key;
@@ -311,9 +311,9 @@ static enum wire_verdict wire_receive_frame(struct wire *w, const struct node_ad
 				    : wire_receive_hello(w, &h, from, now, in);
 }
 
-enum wire_verdict wire_decrypt_message(struct wire *w, const struct node_addr *from,
-				       const uint8_t *frame, size_t len, ms_t now, uint8_t *buf,
-				       struct wire_in *ret)
+enum channel_verdict channel_decrypt_message(struct wire *w, const struct node_addr *from,
+					     const uint8_t *frame, size_t len, ms_t now,
+					     uint8_t *buf, struct channel_input *ret)
 {
 	memset(ret, 0, sizeof(*ret));
 	ret->verdict = wire_receive_frame(w, from, frame, len, now, buf, ret);

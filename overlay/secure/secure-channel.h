@@ -38,7 +38,7 @@
 #define WIRE_HELLOS	  1000 /* for frames that can be decrypted */
 #define WIRE_HELLOS_BLIND 50   /* for frames that cannot be decrypted */
 
-enum wire_verdict {
+enum channel_verdict {
 	WIRE_MESSAGE = 1, /* plaintext from a known node, for the engine */
 	WIRE_KNOWN,	  /* a hello that established a session */
 	WIRE_HELLO,	  /* a hello that proves nothing yet */
@@ -53,18 +53,18 @@ enum wire_verdict {
 };
 
 /* The anti-amplification budget for replies to the source address of a datagram. */
-struct wire_allowance {
+struct channel_allowance {
 	uint8_t datagrams;
 	size_t bytes;
 };
 
-struct wire_in {
-	enum wire_verdict verdict;
+struct channel_input {
+	enum channel_verdict verdict;
 	struct node_id from;  /* WIRE_MESSAGE, WIRE_KNOWN */
 	const uint8_t *plain; /* WIRE_MESSAGE; points into @buf */
 	size_t len;	      /* of @plain */
 	bool proved;	      /* WIRE_MESSAGE: its source address has returned a cookie */
-	struct wire_allowance allowance;
+	struct channel_allowance allowance;
 	uint8_t hello[FRAME_MIN]; /* a hello to send to the source address */
 	size_t hello_len;	  /* its length; 0: none */
 };
@@ -88,35 +88,34 @@ struct wire {
 };
 
 /**
- * wire_init_secure_channel() - initialize the state of a new process
+ * channel_init() - initialize the state of a new process
  * @id:		this node's id
  * @seed:	random; drawn for each process, and again if its memory may have been copied
  *		(a resumed or cloned machine)
  * @ring:	borrowed, may be empty, and may change while in use
  * @sessions:	borrowed, empty
  */
-void wire_init_secure_channel(struct wire *w, const struct node_id *id,
-			      const uint8_t seed[WIRE_SEED_LEN], struct keyring *ring,
-			      struct sessions *sessions);
-void wire_wipe_secrets(struct wire *w);
+void channel_init(struct wire *w, const struct node_id *id, const uint8_t seed[WIRE_SEED_LEN],
+		  struct keyring *ring, struct sessions *sessions);
+void channel_wipe_secrets(struct wire *w);
 
 /**
- * wire_encrypt_message() - encrypt one message as a datagram or stream message
+ * channel_encrypt_message() - encrypt one message as a datagram or stream message
  * @to:		if the id is zeros, the session with this address is used
  * @plain:	@len bytes
  * @out:	frame_size(@len) bytes
  *
- * Return: bytes of @out; -ENOTCONN: the receiver is unknown: send wire_build_first_hello() and try again at
+ * Return: bytes of @out; -ENOTCONN: the receiver is unknown: send channel_build_first_hello() and try again at
  * WIRE_KNOWN; -ENOKEY: there is no key.
  */
-int wire_encrypt_message(struct wire *w, const struct peer *to, const uint8_t *plain, size_t len,
-			 uint8_t *out);
+int channel_encrypt_message(struct wire *w, const struct peer *to, const uint8_t *plain, size_t len,
+			    uint8_t *out);
 
 /* Make the first hello to an address.  Return: its length, or -ENOKEY. */
-int wire_build_first_hello(struct wire *w, uint8_t out[FRAME_MIN]);
+int channel_build_first_hello(struct wire *w, uint8_t out[FRAME_MIN]);
 
 /**
- * wire_decrypt_message() - decrypt a datagram or stream message
+ * channel_decrypt_message() - decrypt a datagram or stream message
  * @from:	its source address, to which answers go
  * @frame:	@len bytes, as received
  * @buf:	room for @len bytes; must not overlap @frame
@@ -124,11 +123,11 @@ int wire_build_first_hello(struct wire *w, uint8_t out[FRAME_MIN]);
  *
  * Return: the verdict.
  */
-enum wire_verdict wire_decrypt_message(struct wire *w, const struct node_addr *from,
-				       const uint8_t *frame, size_t len, ms_t now, uint8_t *buf,
-				       struct wire_in *ret);
+enum channel_verdict channel_decrypt_message(struct wire *w, const struct node_addr *from,
+					     const uint8_t *frame, size_t len, ms_t now,
+					     uint8_t *buf, struct channel_input *ret);
 
 /* Whether a reply of @len bytes is within the budget; if so, deduct it. */
-bool wire_charge_reply_allowance(struct wire_allowance *a, size_t len);
+bool channel_charge_reply_allowance(struct channel_allowance *a, size_t len);
 
 #endif

@@ -7,7 +7,7 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
-#include "lib/cni/interface-plugin.h"
+#include "lib/cni/attachment.h"
 #include "lib/cni/plugin-env.h"
 #include "lib/firewall/forward/forward-policy.h"
 #include "lib/firewall/ruleset/owned-nft-elements.h"

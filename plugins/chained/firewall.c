@@ -19,7 +19,7 @@
 #include "lib/firewall/lists/allow-rules.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/subprocess.h"
-#include "lib/cni/interface-plugin.h"
+#include "lib/cni/attachment.h"
 #include "lib/cni/cni.h"
 #include "lib/cni/foreign-attachment.h"
 #include "lib/firewall/coexist/firewall-coexist.h"

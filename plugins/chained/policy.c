@@ -24,7 +24,7 @@
 #include "lib/base/ip.h"
 #include "lib/cni/pod-registry.h"
 #include "lib/cni/cni.h"
-#include "lib/cni/interface-plugin.h"
+#include "lib/cni/attachment.h"
 #include "lib/cni/netd-client.h"
 #include "lib/cni/plugin-env.h"
 

@@ -17,7 +17,7 @@
 #include <string.h>
 
 #include "lib/interface/sysctl-allowlist.h"
-#include "lib/cni/interface-plugin.h"
+#include "lib/cni/attachment.h"
 #include "lib/interface/tuning-backup.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/memory.h"
@@ -77,7 +77,7 @@ static int parse_tuning_keys(const struct jnode *obj, struct tuning_conf *conf, 
 	struct jnode sysctls;
 	const char *key;
 	json_t *value;
-	int r = tune_settings_from_json(obj, &conf->want, e);
+	int r = link_tuning_from_json(obj, &conf->want, e);
 
 	if (r < 0 || !jn_get(obj, "sysctl", &sysctls) || (r = jn_object(&sysctls, e)) < 0)
 		return r;
@@ -245,10 +245,10 @@ static int plan_link_changes(struct tuning_add *a, struct err *e)
 		r = link_get(a->inside, rq->ifname, &a->link, e);
 	if (r < 0)
 		return r;
-	have = tune_settings_from_link(&a->link, a->conf.want.set);
+	have = link_tuning_from_link(&a->link, a->conf.want.set);
 	a->todo = a->conf.want;
-	a->todo.set = tune_diff_link_settings(&a->conf.want, &have);
-	a->old.link = tune_settings_from_link(&a->link, a->todo.set);
+	a->todo.set = link_tuning_diff(&a->conf.want, &have);
+	a->old.link = link_tuning_from_link(&a->link, a->todo.set);
 
 	return 0;
 }
@@ -305,7 +305,7 @@ static int tuning_restore_from_backup(struct tuning_add *a, struct err *e)
 		if (r == 0)
 			r = link_get(a->inside, a->rq->ifname, &a->link, e);
 		if (r == 0) {
-			tune_put_link_settings(a->inside, a->link.index, &a->old.link);
+			link_tuning_put(a->inside, a->link.index, &a->old.link);
 			r = nl_commit(a->inside, e);
 		} else if (r == -ENODEV) {
 			r = 0;
@@ -369,7 +369,7 @@ static int tuning_set_link(struct tuning_add *a, struct err *e)
 	}
 	if (r < 0 && r != -EPROTONOSUPPORT)
 		return r;
-	tune_put_link_settings(a->inside, a->link.index, &a->todo);
+	link_tuning_put(a->inside, a->link.index, &a->todo);
 	r = nl_commit(a->inside, e);
 	if (r < 0)
 		return err_wrap(e, r, "tune %s", rq->ifname);
@@ -517,7 +517,7 @@ static int tuning_check_link(const struct cni_request *rq, const struct tuning_c
 		return cni_check_merge_error(e, r, &step);
 	r = attachment_check_link(inside, rq->ifname, "in the container", &link, e);
 
-	return r < 0 ? r : tune_check_link_settings(&link, &conf->want, e);
+	return r < 0 ? r : link_tuning_check(&link, &conf->want, e);
 }
 
 static int tuning_check(const struct cni_request *rq, struct err *e)

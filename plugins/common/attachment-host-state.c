@@ -5,7 +5,7 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/cni/foreign-attachment.h"
-#include "lib/cni/interface-plugin.h"
+#include "lib/cni/attachment.h"
 #include "lib/cni/gc.h"
 #include "lib/cni/ifb-name.h"
 #include "lib/cni/plugin-env.h"
@@ -27,7 +27,7 @@
 static void init_masquerade(const struct plugin_call *call, struct masq *masq,
 			    const char *gateway_ifname)
 {
-	masq_init(masq, call->rq, call->conf->masq_backend, gateway_ifname, call->made);
+	masq_init(masq, call->rq, call->conf->masq_backend, gateway_ifname, call->result);
 	memcpy(masq->source, call->conf->masq_source, sizeof(masq->source));
 	masq->floating = call->conf->masq_subnet ||
 			 json_is_true(json_object_get(call->rq->conf.json, "ipMasqSubnet"));
@@ -40,7 +40,7 @@ static void init_masquerade(const struct plugin_call *call, struct masq *masq,
 /* Take the bridge from the result: the config may have changed since ADD. */
 static int prepare_masquerade(struct plugin_call *call, struct err *e)
 {
-	const char *gateway_ifname = call->made ? attachment_host_ifname(call->made) : "";
+	const char *gateway_ifname = call->result ? attachment_host_ifname(call->result) : "";
 	int r = iface_plugin_open_nft(call, e);
 
 	if (r < 0)
@@ -55,7 +55,7 @@ int iface_plugin_add_masquerade(struct plugin_call *call, struct err *e)
 {
 	int r;
 
-	if (!call->conf->ip_masq || call->res->n_ips == 0)
+	if (!call->conf->ip_masq || call->new_result->n_ips == 0)
 		return 0;
 	if (call->rq->masq) {
 		init_masquerade(call, call->rq->masq, NULL);
@@ -73,7 +73,7 @@ static int handle_surplus_masquerade(const struct plugin_call *call,
 {
 	AUTO(masq_clear) struct masq all;
 
-	masq_init(&all, call->rq, call->masq.backend, call->masq.ifname, call->made);
+	masq_init(&all, call->rq, call->masq.backend, call->masq.ifname, call->result);
 	all.routed = call->masq.routed;
 
 	return handle(call->nft, &all, call->conf->ip_masq ? &call->masq : NULL, e);
@@ -105,7 +105,7 @@ int iface_plugin_repair_masquerade(struct plugin_call *call, struct err *e)
 	const bool prunes = plugin_env_prunes("masquerade");
 	int r;
 
-	if ((!call->conf->ip_masq && !prunes) || call->made->n_ips == 0)
+	if ((!call->conf->ip_masq && !prunes) || call->result->n_ips == 0)
 		return 0;
 	r = prepare_masquerade(call, e);
 	if (r == 0 && call->conf->ip_masq)
@@ -118,9 +118,9 @@ int iface_plugin_repair_masquerade(struct plugin_call *call, struct err *e)
 
 static int delete_masquerade(struct plugin_call *call, struct err *e)
 {
-	int r = call->res ? 0 : prepare_masquerade(call, e);
+	int r = call->new_result ? 0 : prepare_masquerade(call, e);
 
-	return r < 0 || (call->res && call->masq.n_addrs == 0)
+	return r < 0 || (call->new_result && call->masq.n_addrs == 0)
 		       ? r
 		       : masq_del(call->nft, &call->masq, e);
 }
@@ -131,7 +131,7 @@ static int delete_antispoof_rules(struct plugin_call *call, struct err *e)
 	const struct macspoof spoof = { .owner = o, .port = o->host_ifname, .mac = call->mac };
 
 	/* Only when rolling back an ADD: afterwards the firewall part owns these entries. */
-	if (call->res)
+	if (call->new_result)
 		(void)owned_elements_delete_matching(call->nft, antispoof_sets,
 						     element_filter_by_owner(o), NULL);
 
@@ -161,12 +161,12 @@ static int delete_attachment_link(struct plugin_call *call, struct err *e)
 	struct link link = { 0 };
 	int r;
 
-	if (call->res && !call->plugin->kind) {
+	if (call->new_result && !call->plugin->kind) {
 		if (!call->userspace_driver)
 			veth_rollback(call->host, &call->rq->owner, call->host_mac);
 		return 0;
 	}
-	if (call->res)
+	if (call->new_result)
 		return container_link_delete(call, kind, e);
 	r = nl_open(NETLINK_ROUTE, &host, e);
 	if (r == 0)
@@ -184,11 +184,12 @@ static int delete_attachment_link(struct plugin_call *call, struct err *e)
 
 static int delete_attachment_host_state(struct plugin_call *call, struct err *e)
 {
-	const bool rules = call->res ? call->nft != NULL : iface_plugin_may_have_host_state(call);
-	int r = call->res ? 0 : dns_unregister(call->rq, e);
+	const bool rules = call->new_result ? call->nft != NULL
+					    : iface_plugin_may_have_host_state(call);
+	int r = call->new_result ? 0 : dns_unregister(call->rq, e);
 	struct err next = { 0 };
 
-	if (rules && !call->res) {
+	if (rules && !call->new_result) {
 		if ((r = err_keep_first(r, e, iface_plugin_open_nft(call, &next), &next)) < 0)
 			return r;
 		async_close_prepare(call->nft);

@@ -55,8 +55,9 @@ static void start_logging(const struct plugin_call *call, struct allow_lists *li
 
 	snprintf(request.network, sizeof(request.network), "%s", rq->network);
 	snprintf(request.bridge, sizeof(request.bridge), "%s", call->bridge.name);
-	for (size_t i = 0; call->made && i < call->made->n_ips && i < ALLOW_LOGGER_ADDRESSES; i++)
-		request.addresses[request.n_addresses++] = call->made->ips[i].address.addr;
+	for (size_t i = 0; call->result && i < call->result->n_ips && i < ALLOW_LOGGER_ADDRESSES;
+	     i++)
+		request.addresses[request.n_addresses++] = call->result->ips[i].address.addr;
 	allow_logger_watch(&request);
 	lists->log_group = allow_logger_get_group(rq->network);
 }

@@ -8,7 +8,7 @@
 
 #include "ipam/delegate.h"
 #include "lib/base/cleanup.h"
-#include "lib/cni/interface-plugin.h"
+#include "lib/cni/attachment.h"
 #include "lib/cni/gc.h"
 #include "lib/cni/plugin-env.h"
 #include "lib/interface/host-device-move.h"
@@ -203,7 +203,7 @@ int container_link_repair(struct plugin_call *call, struct err *e)
 	if (r == 0)
 		r = container_link_create(call, e);
 	if (r == 0 && a->on_lan)
-		r = lan_disable_ra_if_ipv4_only(call->rq, call->made, e);
+		r = lan_disable_ra_if_ipv4_only(call->rq, call->result, e);
 	if (r < 0)
 		(void)container_link_delete(call, a->kind, NULL);
 
@@ -216,12 +216,13 @@ int container_link_repair(struct plugin_call *call, struct err *e)
 static void add_interface_to_result(struct plugin_call *call)
 {
 	const struct link *link = &((const struct container_link *)call->own)->link;
-	struct cni_result others = { .ifaces = call->res->ifaces, .n_ifaces = call->res->n_ifaces };
+	struct cni_result others = { .ifaces = call->new_result->ifaces,
+				     .n_ifaces = call->new_result->n_ifaces };
 
 	cni_result_clear(&others);
-	call->res->ifaces = NULL;
-	call->res->n_ifaces = 0;
-	(void)attachment_add_to_result(call->res, call->rq->ifname,
+	call->new_result->ifaces = NULL;
+	call->new_result->n_ifaces = 0;
+	(void)attachment_add_to_result(call->new_result, call->rq->ifname,
 				       link->has_mac ? link->mac : NULL, call->rq->netns);
 }
 
@@ -233,19 +234,19 @@ int container_link_run_ipam(struct plugin_call *call, struct err *e)
 
 	if (ipam_configured(call->rq))
 		r = a->on_lan ? lan_allocate_unused_addresses(call, e)
-			      : ipam_add(call->rq, call->res, 0, e);
-	else if (call->res->n_ips == 0 && a->needs_address)
+			      : ipam_add(call->rq, call->new_result, 0, e);
+	else if (call->new_result->n_ips == 0 && a->needs_address)
 		r = err_cni(e, CNI_E_CONFIG,
 			    "ipam: a %s needs an address: configure an IPAM plugin", a->kind);
-	for (size_t i = 0; i < call->res->n_ips; i++)
-		call->res->ips[i].iface = 0;
+	for (size_t i = 0; i < call->new_result->n_ips; i++)
+		call->new_result->ips[i].iface = 0;
 	if (r < 0)
 		return r;
 	add_interface_to_result(call);
 	if (a->after_ipam && (r = a->after_ipam(call, e)) < 0)
 		return r;
 
-	return attachment_set_dns(call->rq, call->res, e);
+	return attachment_set_dns(call->rq, call->new_result, e);
 }
 
 /* Setting the MAC address notifies neighbours, but not every driver allows it. */
@@ -253,7 +254,7 @@ int container_link_announce_addresses(struct plugin_call *call, struct err *)
 {
 	const struct link *link = &((const struct container_link *)call->own)->link;
 
-	if (call->res->n_ips > 0 && link->has_mac)
+	if (call->new_result->n_ips > 0 && link->has_mac)
 		(void)iface_announce_addresses(call->inside, link->index, link->mac, NULL);
 
 	return 0;

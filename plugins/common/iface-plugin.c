@@ -18,7 +18,7 @@
 #include "lib/base/subprocess.h"
 #include "lib/base/build-id.h"
 #include "lib/base/file.h"
-#include "lib/cni/interface-plugin.h"
+#include "lib/cni/attachment.h"
 #include "lib/cni/exec.h"
 #include "lib/cni/netd-client.h"
 #include "lib/cni/plugin-env.h"
@@ -27,7 +27,7 @@
 #include "lib/kernel/nl.h"
 #include "plugins/common/container-only-link.h"
 
-static const struct iface_plugin *maker; /* iface_plugin_main() sets it */
+static const struct iface_plugin *plugin; /* iface_plugin_main() sets it */
 
 /* ---- per-call state -------------------------------------------------------- */
 
@@ -37,16 +37,16 @@ static void init_cni_call_context(struct plugin_call *call, const struct cni_req
 	const struct cni_iface *iface = res ? NULL : attachment_find_in_prev_result(rq);
 
 	*call = (struct plugin_call){
-		.plugin = maker,
+		.plugin = plugin,
 		.rq = rq,
-		.res = res,
-		.made = res ?: rq->prev,
-		.own = xcalloc(1, maker->size),
+		.new_result = res,
+		.result = res ?: rq->prev,
+		.own = xcalloc(1, plugin->size),
 		.ipam_needs_link = ipam_needs_interface(rq),
-		.iface = { .rq = rq, .res = res, .iface = maker->result_index }
+		.iface = { .rq = rq, .res = res, .iface = plugin->result_index }
 	};
-	if (maker->defaults)
-		memcpy(call->own, maker->defaults, maker->size);
+	if (plugin->defaults)
+		memcpy(call->own, plugin->defaults, plugin->size);
 	call->conf = call->own;
 	if (iface && mac_parse(iface->mac, call->prev_mac) == 0)
 		call->mac = call->prev_mac;
@@ -54,9 +54,9 @@ static void init_cni_call_context(struct plugin_call *call, const struct cni_req
 
 static int read_plugin_conf(struct plugin_call *call, struct err *e)
 {
-	int r = jn_read_object_keys(&call->rq->conf, maker->keys, call->own, e);
+	int r = jn_read_object_keys(&call->rq->conf, plugin->keys, call->own, e);
 
-	return r < 0 || !maker->read ? r : maker->read(call, e);
+	return r < 0 || !plugin->read ? r : plugin->read(call, e);
 }
 
 int iface_plugin_parse_mac_key(const struct jnode *n, void *data, struct err *e)
@@ -105,8 +105,8 @@ static void close_cni_call_context(struct plugin_call *call)
 	else
 		async_close_netlink(call->own_nft);
 	masq_clear(&call->masq);
-	if (maker->clear)
-		maker->clear(call);
+	if (plugin->clear)
+		plugin->clear(call);
 	free(call->own);
 }
 
@@ -123,11 +123,11 @@ int iface_plugin_run_ipam(struct plugin_call *call, struct err *e)
 	int r;
 
 	rq.new_bridge = !call->bridge.index || call->bridge.never_up;
-	r = ipam_add(&rq, call->res, maker->result_index, e);
-	if (r == 0 && maker->complete)
-		r = maker->complete(call, e);
+	r = ipam_add(&rq, call->new_result, plugin->result_index, e);
+	if (r == 0 && plugin->complete)
+		r = plugin->complete(call, e);
 
-	return r < 0 ? r : attachment_set_dns(call->rq, call->res, e);
+	return r < 0 ? r : attachment_set_dns(call->rq, call->new_result, e);
 }
 
 int iface_plugin_configure_link(struct plugin_call *call, struct err *e)
@@ -166,7 +166,7 @@ int iface_plugin_announce_addresses(struct plugin_call *call, struct err *e)
 						   &call->port, e)
 			    : 0;
 
-	return r < 0 || !call->index || call->made->n_ips == 0 || !call->mac
+	return r < 0 || !call->index || call->result->n_ips == 0 || !call->mac
 		       ? r
 		       : iface_announce_addresses(call->inside, call->index, call->mac, e);
 }
@@ -176,7 +176,8 @@ int iface_plugin_announce_addresses(struct plugin_call *call, struct err *e)
 /* An attachment whose result has no host-side interface has no rules on the host. */
 bool iface_plugin_may_have_host_state(const struct plugin_call *call)
 {
-	return !call->made || call->made->n_ifaces == 0 || *attachment_host_ifname(call->made);
+	return !call->result || call->result->n_ifaces == 0 ||
+	       *attachment_host_ifname(call->result);
 }
 
 /*
@@ -203,8 +204,9 @@ static int delegate_to_bridge_plugin(const struct cni_request *rq, struct err *e
 
 static int delete_container_link(struct plugin_call *call, struct err *e)
 {
-	return call->res && !maker->kind ? 0
-					 : container_link_delete(call, maker->kind ?: "veth", e);
+	return call->new_result && !plugin->kind
+		       ? 0
+		       : container_link_delete(call, plugin->kind ?: "veth", e);
 }
 
 /*
@@ -217,10 +219,10 @@ static int tear_down_attachment(struct plugin_call *call, bool leased, struct er
 	struct err next = { 0 };
 
 	r = err_keep_first(r, e,
-			   (maker->host ? maker->host->end : delete_container_link)(call, &next),
+			   (plugin->host ? plugin->host->end : delete_container_link)(call, &next),
 			   &next);
-	if (maker->release)
-		r = err_keep_first(r, e, maker->release(call, &next), &next);
+	if (plugin->release)
+		r = err_keep_first(r, e, plugin->release(call, &next), &next);
 
 	/* On EEXIST a host device is back under another name, and no longer has the address. */
 	if ((r < 0 && r != -EEXIST) || !leased)
@@ -228,7 +230,7 @@ static int tear_down_attachment(struct plugin_call *call, bool leased, struct er
 	if (!call->ipam_needs_link)
 		r = err_keep_first(r, e, ipam_del(call->rq, &next), &next);
 
-	return call->res || maker->shares_addresses
+	return call->new_result || plugin->shares_addresses
 		       ? r
 		       : err_keep_first(r, e, ipam_del_former_leases(call->rq, &next), &next);
 }
@@ -292,7 +294,7 @@ static void wait_for_old_veth_removal(const struct plugin_call *call)
 	struct peer_search s = { .host = call->host };
 	int64_t deadline;
 
-	if (!call->host || !maker->host || link_find(call->host, name, &s.port, NULL) <= 0 ||
+	if (!call->host || !plugin->host || link_find(call->host, name, &s.port, NULL) <= 0 ||
 	    strcmp(s.port.kind, "veth") != 0)
 		return;
 	/* An error concerns one namespace, and the search goes on. */
@@ -312,21 +314,21 @@ static int run_cni_add_steps(const struct cni_request *rq, struct cni_result *re
 	init_cni_call_context(&call, rq, res);
 	/* Validate as much as possible before changing anything. */
 	if ((r = read_conf_and_open_netlink(&call, e)) < 0 ||
-	    (maker->prepare && (r = maker->prepare(&call, e)) < 0) ||
+	    (plugin->prepare && (r = plugin->prepare(&call, e)) < 0) ||
 	    (r = link_random_macs(call.host_mac, call.conf->has_mac ? NULL : call.conf->mac, e)) <
 		    0)
 		return r;
 	call.mac = call.conf->mac;
 	wait_for_old_veth_removal(&call);
-	r = call.ipam_needs_link || maker->kind ? 0 : iface_plugin_run_ipam(&call, e);
-	for (size_t i = 0; r >= 0 && i < ARRAY_SIZE(maker->steps); i++)
-		if (maker->steps[i].add)
-			r = maker->steps[i].add(&call, e);
+	r = call.ipam_needs_link || plugin->kind ? 0 : iface_plugin_run_ipam(&call, e);
+	for (size_t i = 0; r >= 0 && i < ARRAY_SIZE(plugin->steps); i++)
+		if (plugin->steps[i].add)
+			r = plugin->steps[i].add(&call, e);
 	/*
 	 * Roll back the failed step too: it may have taken effect if the kernel's reply was lost.
 	 */
 	if (r < 0)
-		(void)tear_down_attachment(&call, call.res->n_ips > 0, NULL);
+		(void)tear_down_attachment(&call, call.new_result->n_ips > 0, NULL);
 
 	return r < 0 ? r : 0;
 }
@@ -364,7 +366,7 @@ static int iface_plugin_del(const struct cni_request *rq, struct err *e)
 	int r = 0;
 
 	init_del_or_gc_context(&call, rq);
-	if (!maker->host &&
+	if (!plugin->host &&
 	    (iface_plugin_may_have_host_state(&call) || jn_get(&rq->conf, "tuning", &saved)))
 		r = delegate_to_bridge_plugin(rq, e);
 
@@ -380,9 +382,9 @@ static int iface_plugin_check(const struct cni_request *rq, struct err *e)
 	if ((r = cni_require_prev_result(rq, e)) < 0 ||
 	    (r = read_conf_and_open_netlink(&call, e)) < 0)
 		return r;
-	for (size_t i = 0; i < ARRAY_SIZE(maker->steps); i++)
-		if (maker->steps[i].check)
-			CNI_CHECK_STEP(r, maker->steps[i].check(&call, e));
+	for (size_t i = 0; i < ARRAY_SIZE(plugin->steps); i++)
+		if (plugin->steps[i].check)
+			CNI_CHECK_STEP(r, plugin->steps[i].check(&call, e));
 	CNI_CHECK_STEP(r, ipam_check(rq, e));
 
 	return r;
@@ -402,9 +404,9 @@ static int iface_plugin_repair(const struct cni_request *rq, struct err *e)
 	r = call.ipam_needs_link ? 0 : ipam_repair(rq, e);
 	if (r < 0 && call.inside && link_find(call.inside, rq->ifname, &link, NULL) == 0)
 		return r;
-	for (size_t i = 0; i < ARRAY_SIZE(maker->steps); i++)
-		if (maker->steps[i].repair)
-			r = err_keep_first(r, e, maker->steps[i].repair(&call, &next), &next);
+	for (size_t i = 0; i < ARRAY_SIZE(plugin->steps); i++)
+		if (plugin->steps[i].repair)
+			r = err_keep_first(r, e, plugin->steps[i].repair(&call, &next), &next);
 
 	return call.ipam_needs_link ? err_keep_first(r, e, ipam_repair(rq, &next), &next) : r;
 }
@@ -416,10 +418,10 @@ static int iface_plugin_gc(const struct cni_request *rq, struct err *e)
 	int r, others;
 
 	init_del_or_gc_context(&call, rq);
-	others = maker->host ? maker->host->gc(&call, e) : delegate_to_bridge_plugin(rq, e);
+	others = plugin->host ? plugin->host->gc(&call, e) : delegate_to_bridge_plugin(rq, e);
 	r = others < 0 ? others : 0;
-	if (maker->gc)
-		r = err_keep_first(r, e, maker->gc(&call, &next), &next);
+	if (plugin->gc)
+		r = err_keep_first(r, e, plugin->gc(&call, &next), &next);
 
 	return others > 0 ? r : err_keep_first(r, e, ipam_gc(rq, &next), &next);
 }
@@ -431,16 +433,16 @@ static int iface_plugin_status(const struct cni_request *rq, struct err *e)
 
 	init_cni_call_context(&call, rq, NULL);
 	if ((r = read_plugin_conf(&call, e)) < 0 ||
-	    (maker->ready && (r = maker->ready(&call, e)) < 0))
+	    (plugin->ready && (r = plugin->ready(&call, e)) < 0))
 		return r;
 
 	return ipam_status(rq, e);
 }
 
-int iface_plugin_main(const struct iface_plugin *plugin)
+int iface_plugin_main(const struct iface_plugin *def)
 {
 	const struct cni_plugin verbs = {
-		.name = plugin->name,
+		.name = def->name,
 		.add = iface_plugin_add,
 		.del = iface_plugin_del,
 		.check = iface_plugin_check,
@@ -449,7 +451,7 @@ int iface_plugin_main(const struct iface_plugin *plugin)
 		.repair = iface_plugin_repair,
 	};
 
-	maker = plugin;
+	plugin = def;
 
-	return (plugin->host ? plugin->host->run : cni_main)(&verbs);
+	return (def->host ? def->host->run : cni_main)(&verbs);
 }

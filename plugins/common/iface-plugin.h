@@ -35,8 +35,8 @@ struct iface_plugin_conf {
 struct plugin_call {
 	const struct iface_plugin *plugin;
 	const struct cni_request *rq;
-	struct cni_result *res;	       /* ADD's result; NULL for other commands */
-	const struct cni_result *made; /* @res, or else prevResult; NULL: unknown */
+	struct cni_result *new_result;	 /* ADD's result; NULL for other commands */
+	const struct cni_result *result; /* @new_result, or else prevResult; NULL: unknown */
 	struct iface_plugin_conf *conf;
 	void *own;	    /* the plugin's struct, which starts with @conf */
 	const uint8_t *mac; /* the container's; NULL: unknown */
@@ -87,7 +87,7 @@ struct iface_plugin {
 };
 
 /* cni_main() for such a plugin.  Return: the exit status. */
-int iface_plugin_main(const struct iface_plugin *plugin);
+int iface_plugin_main(const struct iface_plugin *def);
 
 /* ---- helpers for steps ----------------------------------------------------- */
 

@@ -54,7 +54,7 @@ static int probe_address_conflict(const struct plugin_call *call, struct err *e)
 	};
 	int r = a->probe_via_master && self < 0
 			? self
-			: lan_disable_ra_if_ipv4_only(call->rq, call->res, e);
+			: lan_disable_ra_if_ipv4_only(call->rq, call->new_result, e);
 
 	if (r < 0)
 		return r;
@@ -67,7 +67,7 @@ static int probe_address_conflict(const struct plugin_call *call, struct err *e)
 		on.mac = a->master.mac;
 	}
 
-	return r < 0 ? r : addr_conflict_check(&on, call->res, e);
+	return r < 0 ? r : addr_conflict_check(&on, call->new_result, e);
 }
 
 /*
@@ -77,7 +77,8 @@ static int probe_address_conflict(const struct plugin_call *call, struct err *e)
 static int wait_until_address_free(const struct plugin_call *call, struct err *e)
 {
 	static const struct timespec pause = { .tv_nsec = 20000000 };
-	const int64_t end = clock_ms() + (call->res->had_stale_lease ? OLD_NETNS_WAIT_MS : 0);
+	const int64_t end =
+		clock_ms() + (call->new_result->had_stale_lease ? OLD_NETNS_WAIT_MS : 0);
 	int r;
 
 	while ((r = probe_address_conflict(call, e)) == -EADDRINUSE && clock_ms() < end)
@@ -95,7 +96,7 @@ int lan_replace_conflicting_addresses(struct plugin_call *call, struct err *e)
 	struct ip_addr first = { 0 };
 
 	for (int i = 0;; i++) {
-		const struct ip_addr now = call->res->ips[0].address.addr;
+		const struct ip_addr now = call->new_result->ips[0].address.addr;
 		int r = wait_until_address_free(call, e);
 
 		if (r == 0)
@@ -104,8 +105,8 @@ int lan_replace_conflicting_addresses(struct plugin_call *call, struct err *e)
 		if (r != -EADDRINUSE || i == CONFLICT_RETRIES || ip_equal(&now, &first))
 			return r;
 		first = i == 0 ? now : first;
-		cni_result_clear(call->res);
-		r = ipam_add(call->rq, call->res, 0, e);
+		cni_result_clear(call->new_result);
+		r = ipam_add(call->rq, call->new_result, 0, e);
 		if (r < 0)
 			return r;
 	}
@@ -113,7 +114,7 @@ int lan_replace_conflicting_addresses(struct plugin_call *call, struct err *e)
 
 int lan_allocate_unused_addresses(struct plugin_call *call, struct err *e)
 {
-	int r = ipam_add(call->rq, call->res, 0, e);
+	int r = ipam_add(call->rq, call->new_result, 0, e);
 
 	return r < 0 || ipam_needs_interface(call->rq) ? r
 						       : lan_replace_conflicting_addresses(call, e);

@@ -9,7 +9,7 @@
 
 #include <string.h>
 
-#include "host/attachments/network-flag-parse.h"
+#include "host/attachments/endpoint-spec.h"
 #include "host/attachments/published-ports.h"
 #include "cli/services/service-options.h"
 #include "cli/services/service-format.h"

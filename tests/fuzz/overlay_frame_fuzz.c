@@ -66,8 +66,8 @@ static void begin(struct story *s)
 	memset(s, 0, sizeof(*s));
 	sessions_init(&s->sessions, N_SESSIONS, 1, seed[0]);
 	sessions_init(&s->their_sessions, N_SESSIONS, 1, seed[0]);
-	wire_init_secure_channel(&s->wire, &us.id, seed[0], &ring, &s->sessions);
-	wire_init_secure_channel(&s->theirs, &member.id, seed[1], &ring, &s->their_sessions);
+	channel_init(&s->wire, &us.id, seed[0], &ring, &s->sessions);
+	channel_init(&s->theirs, &member.id, seed[1], &ring, &s->their_sessions);
 	end = s->theirs.self;
 	MUST(sessions_establish(&s->sessions, &end, 1, &from, 0, 0) != SESSION_NONE);
 	end = s->wire.self;
@@ -82,7 +82,7 @@ static void end(struct story *s)
 }
 
 /* The member's counter only increases, so its message is never older than an accepted one. */
-static void must_be_new(struct story *s, const struct wire_in *in, uint64_t counter)
+static void must_be_new(struct story *s, const struct channel_input *in, uint64_t counter)
 {
 	MUST(node_id_equal(&in->from, &member.id) || s->sessions.n_used > 1);
 	for (size_t i = 0; i < s->n_heard; i++)
@@ -94,9 +94,10 @@ static void must_be_new(struct story *s, const struct wire_in *in, uint64_t coun
 static void deliver(struct story *s, const uint8_t *frame, size_t len)
 {
 	uint8_t buf[DATAGRAM_MAX];
-	struct wire_in in;
+	struct channel_input in;
 	struct frame_head h;
-	enum wire_verdict v = wire_decrypt_message(&s->wire, &from, frame, len, s->now, buf, &in);
+	enum channel_verdict v =
+		channel_decrypt_message(&s->wire, &from, frame, len, s->now, buf, &in);
 
 	MUST(v > 0 && v < WIRE_VERDICTS);
 	MUST(in.hello_len == 0 || in.hello_len == FRAME_MIN);
@@ -115,7 +116,7 @@ static void deliver(struct story *s, const uint8_t *frame, size_t len)
 static void make_data(struct story *s, const uint8_t *data, size_t len)
 {
 	struct peer to = { .id = us.id };
-	int r = wire_encrypt_message(&s->theirs, &to, data, len, s->genuine);
+	int r = channel_encrypt_message(&s->theirs, &to, data, len, s->genuine);
 
 	MUST(r > 0);
 	s->genuine_len = (size_t)r;

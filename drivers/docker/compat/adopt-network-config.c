@@ -11,7 +11,7 @@
 #include <time.h>
 
 #include "host/networks/docker-id-map.h"
-#include "host/networks/creator-and-alias.h"
+#include "host/networks/ownership.h"
 #include "host/networks/store.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"

@@ -13,7 +13,7 @@
 #include "lib/base/err.h"
 #include "lib/base/mac.h"
 #include "lib/base/memory.h"
-#include "lib/cni/interface-plugin.h"
+#include "lib/cni/attachment.h"
 #include "lib/cni/cni.h"
 #include "lib/cni/gc.h"
 #include "lib/cni/plugin-env.h"

@@ -4,7 +4,7 @@
 # heddle-faults - fail and kill the command at every system call of a recorded run; see heddle_faults.py.  make test
 # covers all of create and samples the others, whose faults mostly hit plugins; HEDDLE_FULL=1 covers everything.
 #
-# covers: host/attachments/attach-detach.* host/networks/{create,store}.* host/gc/network-remove.* lib/base/file.*
+# covers: host/attachments/container-attach.* host/networks/{create,store}.* host/gc/network-remove.* lib/base/file.*
 # covers: tests/lib/py/{heddle_,}faults.py
 
 load ../../lib/lab

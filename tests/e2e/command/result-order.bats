@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # The order of a result's interfaces and of a network's subnets says nothing about their roles
-# covers: lib/names/register-names.* lib/cni/interface-plugin.* lib/cni/ifb-name.*
+# covers: lib/names/register-names.* lib/cni/attachment.* lib/cni/ifb-name.*
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell; capture sets out
 

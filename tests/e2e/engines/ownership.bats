@@ -6,7 +6,7 @@
 # The first six tests are a matrix.  Each makes the nine networks CREATOR-CONTAINER: created by heddle, docker or podman, with no
 # container, a stopped one or a running one.  It then lets one tool remove or prune them all, and names those that must go.
 #
-# covers: host/networks/{container-references,creator-and-alias,docker-id-map,docker-mirror,engine-sync,podman-mirror}.*
+# covers: host/networks/{container-references,ownership,docker-id-map,docker-mirror,engine-sync,podman-mirror}.*
 # covers: host/gc/network-remove.* drivers/docker/{network.c,compat/adopt-network-config.c,fallback-names.*,watch-events.c}
 # covers: cli/{doctor/docker,lxc-environment}.c
 

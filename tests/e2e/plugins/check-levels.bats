@@ -4,7 +4,7 @@
 # check-levels - an engine's CHECK fails only for a broken network, while the strict one reports every difference; and
 # the second ADD with which Nomad answers a failed CHECK
 #
-# covers: lib/cni/{foreign-attachment,interface-plugin,plugin-env}.* lib/interface/iface.*
+# covers: lib/cni/{foreign-attachment,attachment,plugin-env}.* lib/interface/iface.*
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 

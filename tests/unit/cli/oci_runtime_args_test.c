@@ -44,7 +44,7 @@ static void a_runtimes_kill_and_start_are_recognized(void **state)
 
 		while (cases[i].line[n])
 			n++;
-		assert_int_equal(runtime_args_parse(n, (char *const *)cases[i].line, &k),
+		assert_int_equal(oci_args_parse(n, (char *const *)cases[i].line, &k),
 				 cases[i].id != NULL);
 		if (!cases[i].id)
 			continue;
@@ -63,18 +63,18 @@ static void only_the_containers_own_stop_signal_is_a_stop(void **state)
 	AUTO_JSON json_t *pause = json_pack("{s:s}", "io.kubernetes.cri.container-type", "sandbox");
 
 	(void)state;
-	assert_true(runtime_is_stop_signal(SIGQUIT, cri, NULL));
-	assert_false(runtime_is_stop_signal(SIGKILL, cri, NULL));
-	assert_true(runtime_is_pod_container(cri));
-	assert_false(runtime_is_pod_container(pause));
-	assert_false(runtime_is_pod_container(podman));
-	assert_true(runtime_is_stop_signal(SIGTERM, NULL, NULL));
-	assert_false(runtime_is_stop_signal(SIGHUP, NULL, NULL));
-	assert_true(runtime_is_stop_signal(SIGWINCH, podman, NULL));
-	assert_false(runtime_is_stop_signal(SIGTERM, podman, NULL));
-	assert_true(runtime_is_stop_signal(SIGQUIT, NULL, docker));
-	assert_false(runtime_is_stop_signal(SIGTERM, NULL, docker));
-	assert_true(runtime_is_stop_signal(SIGTERM, NULL, plain));
+	assert_true(oci_is_stop_signal(SIGQUIT, cri, NULL));
+	assert_false(oci_is_stop_signal(SIGKILL, cri, NULL));
+	assert_true(oci_is_pod_container(cri));
+	assert_false(oci_is_pod_container(pause));
+	assert_false(oci_is_pod_container(podman));
+	assert_true(oci_is_stop_signal(SIGTERM, NULL, NULL));
+	assert_false(oci_is_stop_signal(SIGHUP, NULL, NULL));
+	assert_true(oci_is_stop_signal(SIGWINCH, podman, NULL));
+	assert_false(oci_is_stop_signal(SIGTERM, podman, NULL));
+	assert_true(oci_is_stop_signal(SIGQUIT, NULL, docker));
+	assert_false(oci_is_stop_signal(SIGTERM, NULL, docker));
+	assert_true(oci_is_stop_signal(SIGTERM, NULL, plain));
 }
 
 int main(void)

@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "lib/base/cleanup.h"
-#include "lib/cni/interface-plugin.h"
+#include "lib/cni/attachment.h"
 #include "lib/cni/result.h"
 #include "lib/kernel/bridge.h"
 

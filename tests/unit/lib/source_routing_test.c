@@ -44,9 +44,9 @@ static struct ip_net net(const char *text)
 struct fixture {
 	struct rule_list rules;
 	struct route_list routes;
-	struct srcroute_source sources[4];
+	struct source_routing_source sources[4];
 	struct srcroute work;
-	struct srcroute_plan plan;
+	struct source_routing_plan plan;
 };
 
 static int set_up(void **state)
@@ -72,7 +72,7 @@ static int tear_down(void **state)
 
 	free(f->rules.list);
 	free(f->routes.list);
-	srcroute_plan_clear(&f->plan);
+	source_routing_plan_clear(&f->plan);
 	free(f);
 
 	return 0;
@@ -105,20 +105,20 @@ static void has_rule(struct fixture *f, const char *src, uint32_t table)
 	f->rules.list[f->rules.n++] = rule;
 }
 
-static struct srcroute_source *has_source(struct fixture *f, const char *address,
-					  const char *gateway)
+static struct source_routing_source *has_source(struct fixture *f, const char *address,
+						const char *gateway)
 {
-	struct srcroute_source *source = &f->sources[f->work.n_sources++];
+	struct source_routing_source *source = &f->sources[f->work.n_sources++];
 
-	*source = (struct srcroute_source){ .net = net(address), .gateway = ip(gateway) };
+	*source = (struct source_routing_source){ .net = net(address), .gateway = ip(gateway) };
 
 	return source;
 }
 
 static void fill(struct fixture *f)
 {
-	srcroute_choose_tables(&f->work);
-	srcroute_plan_tables(&f->work, &f->plan);
+	source_routing_choose_tables(&f->work);
+	source_routing_plan_tables(&f->work, &f->plan);
 }
 
 /* Routes as text: "dst[ via gw][ src src] table n, …" */
@@ -154,7 +154,7 @@ static void free_tables_have_no_rules_and_no_routes(void **state)
 	has_source(f, "10.1.0.5/24", "");
 	has_source(f, "10.2.0.5/24", "")->table = 7;
 	has_source(f, "fd00::5/64", "");
-	srcroute_choose_tables(&f->work);
+	source_routing_choose_tables(&f->work);
 	assert_int_equal(f->sources[0].table, 101);
 	assert_int_equal(f->sources[1].table, 7);
 	assert_int_equal(f->sources[2].table, 103);
@@ -162,8 +162,8 @@ static void free_tables_have_no_rules_and_no_routes(void **state)
 
 static void a_rule_is_for_one_address(void **state)
 {
-	const struct srcroute_source source = { .net = net("10.1.0.5/24"), .table = 100 };
-	struct rule rule = srcroute_build_rule(&source);
+	const struct source_routing_source source = { .net = net("10.1.0.5/24"), .table = 100 };
+	struct rule rule = source_routing_build_rule(&source);
 
 	(void)state;
 	assert_int_equal(rule.src.len, 32);
@@ -177,22 +177,22 @@ static void plain_rules_are_identified_by_their_protocol(void **state)
 	struct rule rule = { .src = net("10.1.0.5/32"), .protocol = RULE_PROTOCOL, .plain = true };
 
 	(void)state;
-	assert_true(srcroute_is_own_rule(&rule));
-	assert_false(srcroute_is_upstream_rule(&rule));
+	assert_true(source_routing_is_own_rule(&rule));
+	assert_false(source_routing_is_upstream_rule(&rule));
 	rule.plain = false;
-	assert_false(srcroute_is_own_rule(&rule));
+	assert_false(source_routing_is_own_rule(&rule));
 	rule.plain = true;
 	rule.src.len = 24;
-	assert_false(srcroute_is_own_rule(&rule));
+	assert_false(source_routing_is_own_rule(&rule));
 	rule.src.len = 32;
 	rule.protocol = RTPROT_STATIC;
-	assert_false(srcroute_is_own_rule(&rule));
-	assert_false(srcroute_is_upstream_rule(&rule));
+	assert_false(source_routing_is_own_rule(&rule));
+	assert_false(source_routing_is_upstream_rule(&rule));
 	rule.protocol = RTPROT_UNSPEC;
-	assert_false(srcroute_is_own_rule(&rule));
-	assert_true(srcroute_is_upstream_rule(&rule));
+	assert_false(source_routing_is_own_rule(&rule));
+	assert_true(source_routing_is_upstream_rule(&rule));
 	rule.plain = false;
-	assert_false(srcroute_is_upstream_rule(&rule));
+	assert_false(source_routing_is_upstream_rule(&rule));
 }
 
 /* ---- routes ---------------------------------------------------------------- */
@@ -304,8 +304,8 @@ static void hints_stay_on_the_link_and_have_a_source(void **state)
 	fill(f);
 	assert_routes(&f->plan.removed, "fd00::/64 table 254, 0.0.0.0/0 via 10.1.0.1 table 254");
 	assert_routes(&f->plan.hints, "fd00::/64 src fd00::5 table 254");
-	assert_true(srcroute_has_prefsrc_route(&f->routes, ETH, &f->sources[1]));
-	assert_false(srcroute_has_prefsrc_route(&f->routes, ETH, &f->sources[3]));
+	assert_true(source_routing_has_prefsrc_route(&f->routes, ETH, &f->sources[1]));
+	assert_false(source_routing_has_prefsrc_route(&f->routes, ETH, &f->sources[3]));
 }
 
 static void a_table_that_the_config_names_gets_fixed_gateways_only(void **state)
@@ -322,7 +322,7 @@ static void a_table_that_the_config_names_gets_fixed_gateways_only(void **state)
 	has_source(f, "10.2.0.5/24", "10.2.0.1");
 	for (size_t i = 0; i < 4; i++)
 		f->sources[i].table = 50;
-	srcroute_plan_given_table(&f->work, &f->plan);
+	source_routing_plan_given_table(&f->work, &f->plan);
 	assert_routes(&f->plan.added, "0.0.0.0/0 via 10.1.0.1 table 50");
 	assert_routes(&f->plan.removed, "");
 }

@@ -11,7 +11,7 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
-#include "libexec/users/peer-cred.h"
+#include "libexec/users/caller.h"
 
 static bool is_developer(const char *group, const void *data)
 {

@@ -77,10 +77,10 @@ static void a_suspicion_that_is_refuted_at_once_changes_nothing(void **state)
 	struct holddown d = { 0 };
 
 	(void)state;
-	assert_false(holddown_set_node_suspected(&d, true));
+	assert_false(backend_holddown_set_suspected(&d, true));
 	assert_false(d.excluded);
-	assert_false(holddown_set_node_suspected(&d, false));
-	assert_false(holddown_expire(&d));
+	assert_false(backend_holddown_set_suspected(&d, false));
+	assert_false(backend_holddown_expire(&d));
 	assert_int_equal(d.false_alarms, 0);
 }
 
@@ -89,12 +89,12 @@ static void a_suspect_is_excluded_after_a_delay_and_restored_immediately(void **
 	struct holddown d = { 0 };
 
 	(void)state;
-	(void)holddown_set_node_suspected(&d, true);
-	assert_int_equal(holddown_delay_ms(&d), HOLDDOWN_FIRST_MS);
-	assert_true(holddown_expire(&d) && d.excluded);
-	assert_true(holddown_set_node_suspected(&d, false));
+	(void)backend_holddown_set_suspected(&d, true);
+	assert_int_equal(backend_holddown_ms(&d), HOLDDOWN_FIRST_MS);
+	assert_true(backend_holddown_expire(&d) && d.excluded);
+	assert_true(backend_holddown_set_suspected(&d, false));
 	assert_false(d.excluded);
-	assert_int_equal(holddown_delay_ms(&d), HOLDDOWN_RESET_MS);
+	assert_int_equal(backend_holddown_ms(&d), HOLDDOWN_RESET_MS);
 }
 
 static void a_repeatedly_suspected_node_is_excluded_part_of_the_time(void **state)
@@ -105,10 +105,10 @@ static void a_repeatedly_suspected_node_is_excluded_part_of_the_time(void **stat
 
 	(void)state;
 	for (int i = 0; i < 100; i++) {
-		(void)holddown_set_node_suspected(&d, true);
-		if (holddown_delay_ms(&d) < refuted_after)
-			changes += holddown_expire(&d);
-		changes += holddown_set_node_suspected(&d, false);
+		(void)backend_holddown_set_suspected(&d, true);
+		if (backend_holddown_ms(&d) < refuted_after)
+			changes += backend_holddown_expire(&d);
+		changes += backend_holddown_set_suspected(&d, false);
 	}
 	/* The node was excluded needlessly after 0.5, 1 and 2 s. */
 	assert_int_equal(changes, 6);

@@ -21,7 +21,7 @@ static void a_late_response_does_not_undo_a_newer_key_order(void **)
 	struct world *w = world_new(NULL);
 	struct cluster c = { .d = &d, .engine = w->e, .rekey_at = MS_NEVER };
 	const struct identity *signer = &d.self.identity;
-	struct admit_result late = { 0 };
+	struct join_handshake_result late = { 0 };
 	struct keyring_version order;
 	struct err e;
 

@@ -26,7 +26,7 @@ struct host {
 	struct keyring ring;
 	struct sessions sessions;
 	struct wire wire;
-	struct wire_in in; /* outcome of the last datagram */
+	struct channel_input in; /* outcome of the last datagram */
 	uint8_t buf[DATAGRAM_MAX];
 };
 
@@ -58,7 +58,7 @@ static void restart(struct host *h, uint8_t seed)
 	randombytes_buf_deterministic(bytes, sizeof(bytes), seed_of(seed));
 	sessions_clear(&h->sessions);
 	sessions_init(&h->sessions, N_SESSIONS, 2, seed_of(seed));
-	wire_init_secure_channel(&h->wire, &h->identity.id, bytes, &h->ring, &h->sessions);
+	channel_init(&h->wire, &h->identity.id, bytes, &h->ring, &h->sessions);
 }
 
 static void make_host(struct lab *l, struct host *h, uint8_t n)
@@ -96,10 +96,10 @@ static int tear_down(void **state)
 	return 0;
 }
 
-static enum wire_verdict arrive(struct lab *l, struct host *at, const struct node_addr *from,
-				const struct datagram *d)
+static enum channel_verdict arrive(struct lab *l, struct host *at, const struct node_addr *from,
+				   const struct datagram *d)
 {
-	return wire_decrypt_message(&at->wire, from, d->bytes, d->len, l->now, at->buf, &at->in);
+	return channel_decrypt_message(&at->wire, from, d->bytes, d->len, l->now, at->buf, &at->in);
 }
 
 static struct datagram hello_of(const struct host *h)
@@ -115,7 +115,7 @@ static struct datagram send_first_hello(struct host *h)
 {
 	struct datagram d = { .len = FRAME_MIN };
 
-	assert_int_equal(wire_build_first_hello(&h->wire, d.bytes), FRAME_MIN);
+	assert_int_equal(channel_build_first_hello(&h->wire, d.bytes), FRAME_MIN);
 
 	return d;
 }
@@ -148,7 +148,8 @@ static struct datagram send_message(struct host *h, const struct host *to, const
 {
 	struct peer peer = { to->identity.id, to->addr };
 	struct datagram d;
-	int r = wire_encrypt_message(&h->wire, &peer, (const uint8_t *)text, strlen(text), d.bytes);
+	int r = channel_encrypt_message(&h->wire, &peer, (const uint8_t *)text, strlen(text),
+					d.bytes);
 
 	assert_true(r > 0);
 	d.len = (size_t)r;
@@ -161,7 +162,7 @@ static bool can_deliver(struct host *h, const struct host *to)
 	struct peer peer = { to->identity.id, to->addr };
 	struct datagram d;
 
-	return wire_encrypt_message(&h->wire, &peer, (const uint8_t *)"", 0, d.bytes) > 0;
+	return channel_encrypt_message(&h->wire, &peer, (const uint8_t *)"", 0, d.bytes) > 0;
 }
 
 static void assert_received(struct lab *l, struct host *at, const struct host *from,
@@ -214,11 +215,11 @@ static void a_seed_is_contacted_by_its_address(void **state)
 	struct datagram d;
 	int r;
 
-	assert_int_equal(wire_encrypt_message(&l->a.wire, &seed, (const uint8_t *)"join", 4,
-					      d.bytes),
+	assert_int_equal(channel_encrypt_message(&l->a.wire, &seed, (const uint8_t *)"join", 4,
+						 d.bytes),
 			 -ENOTCONN);
 	establish_session(l, &l->a, &l->b);
-	r = wire_encrypt_message(&l->a.wire, &seed, (const uint8_t *)"join", 4, d.bytes);
+	r = channel_encrypt_message(&l->a.wire, &seed, (const uint8_t *)"join", 4, d.bytes);
 	assert_true(r > 0);
 	d.len = (size_t)r;
 	assert_received(l, &l->b, &l->a, &d, "join");
@@ -235,11 +236,11 @@ static void a_moved_node_is_contacted_at_its_new_address(void **state)
 	establish_session(l, &l->a, &l->b);
 	l->b.addr.ip.b[3] = 72;
 	seed = (struct peer){ .addr = l->b.addr };
-	assert_int_equal(wire_encrypt_message(&l->a.wire, &seed, (const uint8_t *)"join", 4,
-					      d.bytes),
+	assert_int_equal(channel_encrypt_message(&l->a.wire, &seed, (const uint8_t *)"join", 4,
+						 d.bytes),
 			 -ENOTCONN);
 	establish_session(l, &l->a, &l->b);
-	r = wire_encrypt_message(&l->a.wire, &seed, (const uint8_t *)"join", 4, d.bytes);
+	r = channel_encrypt_message(&l->a.wire, &seed, (const uint8_t *)"join", 4, d.bytes);
 	assert_true(r > 0);
 	d.len = (size_t)r;
 	assert_received(l, &l->b, &l->a, &d, "join");
@@ -389,8 +390,8 @@ static void without_a_key_nothing_is_sent(void **state)
 
 	establish_session(l, &l->a, &l->b);
 	keyring_wipe(&l->a.ring);
-	assert_int_equal(wire_build_first_hello(&l->a.wire, out), -ENOKEY);
-	assert_int_equal(wire_encrypt_message(&l->a.wire, &b, (const uint8_t *)"x", 1, out),
+	assert_int_equal(channel_build_first_hello(&l->a.wire, out), -ENOKEY);
+	assert_int_equal(channel_encrypt_message(&l->a.wire, &b, (const uint8_t *)"x", 1, out),
 			 -ENOKEY);
 }
 
@@ -540,7 +541,7 @@ static void an_echo_is_valid_for_two_periods_at_most(void **state)
 	struct datagram first, last;
 
 	for (ms_t late = 0; late <= 3 * COOKIE_PERIOD; late += COOKIE_PERIOD / 2) {
-		enum wire_verdict v;
+		enum channel_verdict v;
 
 		restart(&l->b, 22);
 		first = send_first_hello(&l->a);
@@ -703,35 +704,35 @@ static void captured_hellos_are_not_amplified(void **state)
 static void bulk_data_goes_only_to_a_verified_address(void **state)
 {
 	struct lab *l = *state;
-	struct wire_allowance *allowed = &l->b.in.allowance;
+	struct channel_allowance *allowed = &l->b.in.allowance;
 	struct datagram d;
 
 	establish_session(l, &l->a, &l->b);
 	d = send_message(&l->a, &l->b, "send me everything");
 	assert_int_equal(arrive(l, &l->b, &l->c.addr, &d), WIRE_MESSAGE);
 	assert_false(l->b.in.proved);
-	assert_true(wire_charge_reply_allowance(allowed, DATAGRAM_MAX));
-	assert_false(wire_charge_reply_allowance(allowed, 1));
+	assert_true(channel_charge_reply_allowance(allowed, DATAGRAM_MAX));
+	assert_false(channel_charge_reply_allowance(allowed, 1));
 	assert_int_equal(arrive(l, &l->b, &l->c.addr, &d), WIRE_REPLAY);
-	assert_false(wire_charge_reply_allowance(allowed, 1));
+	assert_false(channel_charge_reply_allowance(allowed, 1));
 
 	d = send_message(&l->a, &l->b, "send me everything");
 	assert_received(l, &l->b, &l->a, &d, "send me everything");
 	for (int i = 0; i < WIRE_ANSWERS_MAX; i++)
-		assert_true(wire_charge_reply_allowance(allowed, DATAGRAM_MAX));
-	assert_false(wire_charge_reply_allowance(allowed, 1));
+		assert_true(channel_charge_reply_allowance(allowed, DATAGRAM_MAX));
+	assert_false(channel_charge_reply_allowance(allowed, 1));
 }
 
 static void a_reply_above_the_allowance_is_refused(void **state)
 {
-	struct wire_allowance a = { 3, 1000 };
+	struct channel_allowance a = { 3, 1000 };
 
 	(void)state;
-	assert_false(wire_charge_reply_allowance(&a, 1001));
-	assert_true(wire_charge_reply_allowance(&a, 600));
-	assert_false(wire_charge_reply_allowance(&a, 600));
-	assert_true(wire_charge_reply_allowance(&a, 400));
-	assert_false(wire_charge_reply_allowance(&a, 1));
+	assert_false(channel_charge_reply_allowance(&a, 1001));
+	assert_true(channel_charge_reply_allowance(&a, 600));
+	assert_false(channel_charge_reply_allowance(&a, 600));
+	assert_true(channel_charge_reply_allowance(&a, 400));
+	assert_false(channel_charge_reply_allowance(&a, 1));
 }
 
 /* ---- attacks: exhaustion ------------------------------------------------- */

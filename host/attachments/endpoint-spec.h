@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * network-flag-parse - parse the value of --network
+ * endpoint-spec - parse the value of --network
  *
  *	NETWORK
  *	NETWORK:ip=192.168.1.5,mac=02:00:00:00:00:05,interface_name=net0	Podman's

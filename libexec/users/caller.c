@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* peer-cred - see peer-cred.h */
-#include "libexec/users/peer-cred.h"
+/* caller - see caller.h */
+#include "libexec/users/caller.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* conf-dir-without-engine - see conf-dir-without-engine.h */
-#include "host/networks/conf-dir-without-engine.h"
+/* draft-conf-dir - see draft-conf-dir.h */
+#include "host/networks/draft-conf-dir.h"
 
 #include <ctype.h>
 #include <limits.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* interface-plugin - see interface-plugin.h. */
-#include "lib/cni/interface-plugin.h"
+/* attachment - see attachment.h. */
+#include "lib/cni/attachment.h"
 
 #include <errno.h>
 #include <linux/netlink.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * attach-detach - attach a container to its networks atomically, detach it, and find it by name
+ * container-attach - attach a container to its networks atomically, detach it, and find it by name
  *
  * Shared by attach, connect and the hooks.  Changes need the container's lock (cache_lock_container()).
  */

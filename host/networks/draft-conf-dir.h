@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * conf-dir-without-engine - a config directory that no engine of this host is known to read
+ * draft-conf-dir - a config directory that no engine of this host is known to read
  *
  * A --cni-conf-dir other than the default, $NETCONFPATH or netd's may be a place to prepare or look at
  * a network's file.  Creating a network there writes that file and nothing else; the first ADD

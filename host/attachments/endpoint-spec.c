@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* network-flag-parse - see network-flag-parse.h. */
-#include "host/attachments/network-flag-parse.h"
+/* endpoint-spec - see endpoint-spec.h. */
+#include "host/attachments/endpoint-spec.h"
 
 #include <string.h>
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* peer-cred - peer credentials of a heddle-users client, and ownership of network namespaces */
+/* caller - peer credentials of a heddle-users client, and ownership of network namespaces */
 #ifndef USERS_PEER_CRED_H
 #define USERS_PEER_CRED_H
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * interface-plugin - steps shared by the plugins that give a container an interface
+ * attachment - steps shared by the plugins that give a container an interface
  *
  * Each acts on one interface, CNI_IFNAME in CNI_NETNS.
  */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * creator-and-alias - which tool created a network, and may therefore delete it
+ * ownership - which tool created a network, and may therefore delete it
  *
  * These keys of a conflist's "heddle" object describe the network on this host.  They are not part
  * of the definition that a cluster replicates, and earlier releases ignore them.

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* network_flag_parse_test - parsing of the --network argument */
-#include "host/attachments/network-flag-parse.h"
+/* endpoint_spec_test - parsing of the --network argument */
+#include "host/attachments/endpoint-spec.h"
 
 #include <errno.h>
 #include <setjmp.h>

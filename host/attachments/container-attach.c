@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* attach-detach - see attach-detach.h */
-#include "host/attachments/attach-detach.h"
+/* container-attach - see container-attach.h */
+#include "host/attachments/container-attach.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -16,7 +16,7 @@
 #include "host/attachments/result-cache.h"
 #include "host/attachments/plugin-chain.h"
 #include "host/attachments/address-holder.h"
-#include "host/attachments/network-flag-parse.h"
+#include "host/attachments/endpoint-spec.h"
 #include "host/attachments/published-ports.h"
 #include "host/attachments/reconcile.h"
 #include "host/attachments/resolv-conf.h"
@@ -548,7 +548,7 @@ static int attach_plan_build(struct attach_plan *p, const struct host_paths *env
 			json_object_set(p->heddle, "ports", p->c->ports);
 	}
 	if ((r = netns_nl_open(netns, NETLINK_ROUTE, &p->inside, e)) < 0 ||
-	    (r = lo_set_up_or_down(p->inside, true, e)) < 0)
+	    (r = loopback_set_up_or_down(p->inside, true, e)) < 0)
 		return r;
 
 	p->joins = xcalloc(request->networks->n, sizeof(*p->joins));

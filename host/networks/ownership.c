@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* creator-and-alias - see creator-and-alias.h */
-#include "host/networks/creator-and-alias.h"
+/* ownership - see ownership.h */
+#include "host/networks/ownership.h"
 
 #include <string.h>
 

@@ -20,8 +20,6 @@ install-place:
 	@[ -z '$(call owners,$(CNIBINDIR))' ] || { \
 		echo '$(CNIBINDIR) has plugins of $(call owners,$(CNIBINDIR)): nothing is installed.' \
 			'Leave CNIBINDIR out, name another directory, or set FORCE=1 to replace them' >&2; exit 1; }
-# The installed README is in one directory with the docs, without the sources: links to sources become plain text.
-INSTALLED_LINKS := 's,\]\(docs/,](,g; s,\]\(\.\./(conf-examples/|NEWS),](\1,g; s,\[([^]]*)\]\((\.\./|tests/|CONTRIBUTING|LICENSE)[^)]*\),\1,g'
 # All files are laid out in a temporary directory first, which the target that uses it removes.
 STAGE = $(eval STAGE := $(or $(shell mktemp -d),$(error Cannot create a temporary directory: check TMPDIR)))$(STAGE)
 REMOVE_STAGE = trap "rm -rf '$(STAGE)'" EXIT
@@ -33,7 +31,7 @@ stage: all
 	@$(strip $(foreach name,$(INSTALL_DIRS),$(call check_absolute,$(name))))
 	@install -d '$(STAGE)$(CNIBINDIR)' '$(STAGE)$(BINDIR)' '$(STAGE)$(SBINDIR)' \
 		'$(STAGE)$(MANDIR)/man5' '$(STAGE)$(MANDIR)/man8' '$(STAGE)$(UNITDIR)' \
-		'$(STAGE)$(NETAVARKDIR)' '$(STAGE)$(SYSUSERSDIR)' '$(STAGE)$(FIREWALLDDIR)/zones' '$(STAGE)$(FIREWALLDDIR)/services' '$(STAGE)/etc/heddle' '$(STAGE)$(BASHDIR)' '$(STAGE)$(ZSHDIR)' '$(STAGE)$(DOCDIR)/conf-examples'
+		'$(STAGE)$(NETAVARKDIR)' '$(STAGE)$(SYSUSERSDIR)' '$(STAGE)$(FIREWALLDDIR)/zones' '$(STAGE)$(FIREWALLDDIR)/services' '$(STAGE)/etc/heddle' '$(STAGE)$(BASHDIR)' '$(STAGE)$(ZSHDIR)'
 	@install -m 0755 $(HEDDLE) '$(STAGE)$(BINDIR)'
 	@for r in $(RUNTIMES); do ln -sf heddle '$(STAGE)$(BINDIR)'/heddle-$$r || exit 1; done
 	@install -d '$(STAGE)$(dir $(PLUGINLINK))'
@@ -61,11 +59,7 @@ stage: all
 	done
 	@install -m 0644 $(filter %.5,$(MANS)) '$(STAGE)$(MANDIR)/man5'
 	@install -m 0644 $(filter %.8,$(MANS)) '$(STAGE)$(MANDIR)/man8'
-	@for f in README.md NEWS.md docs/*.md; do \
-		sed -E $(INSTALLED_LINKS) $$f | install -m 0644 /dev/stdin '$(STAGE)$(DOCDIR)'/$${f##*/} || exit 1; \
-	done
-	@cp -r docs/*.svg docs/*.png docs/bench docs/sim '$(STAGE)$(DOCDIR)'
-	@cp -r conf-examples/. '$(STAGE)$(DOCDIR)/conf-examples'
+	@init/install-docs '$(STAGE)$(DOCDIR)'
 
 install: install-place stage
 	@$(REMOVE_STAGE); $(INSTALL_TREE) install '$(STAGE)'

@@ -5,7 +5,7 @@
 #
 # /usr/lib/cni is replaced by a test directory in a private mount namespace; dpkg still reports who owns the paths.
 #
-# covers: Makefile init/{install.mk,install-tree} man/*.scd host/base/paths.* host/attachments/plugin-find.c lib/base/build-id.*
+# covers: Makefile init/{install.mk,install-docs,install-tree} man/*.scd host/base/paths.* host/attachments/plugin-find.c lib/base/build-id.*
 
 setup() {
 	cd "$BATS_TEST_DIRNAME/../../.." || return 1
@@ -78,13 +78,8 @@ in_sandbox() {
 	[ "$status" -eq 0 ]
 	[ -x "$tmp/stage/opt/cni/bin/bridge" ]
 
-	# Links in the documentation point to installed files.
-	local page link links=0
-	while IFS=: read -r page link; do
-		links=$((links + 1))
-		[ -e "$(dirname "$page")/${link%%#*}" ] || { echo "$page: $link leads nowhere"; return 1; }
-	done < <(grep -roP '(?<=\]\()(?!http|#)[^)]+' --include='*.md' "$tmp/stage/usr/share/doc/heddle")
-	[ "$links" -gt 50 ]
+	# tests/checks/links checks the links of the installed pages.
+	[ -f "$tmp/stage/usr/share/doc/heddle/bench/docker.md" ]
 	grep -q 'engines.md' "$tmp/stage/usr/share/doc/heddle/README.md"
 	run make uninstall DESTDIR="$tmp/stage" CNIBINDIR=/opt/cni/bin
 	[ "$status" -eq 0 ]

@@ -168,7 +168,7 @@ this order: *heddle-tuning*(8), *heddle-portmap*(8), *heddle-firewall*(8), *hedd
 If one part fails, ADD rolls everything back. DEL removes all parts before it removes the interface and releases the addresses.
 
 *heddle network create* writes configs that use parts. To use plugins from other projects, write a chain; see
-_/usr/share/doc/heddle/reference.md_.
+_/usr/share/doc/heddle/upstream.md_.
 
 # ROUTES
 

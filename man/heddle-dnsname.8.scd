@@ -68,7 +68,7 @@ On a host with systemd, the first ADD creates the service *heddle-names*; see *s
 server starts within milliseconds.
 
 The server has no capabilities and runs under a seccomp filter. Its child *names-files* opens the few files that it needs. See
-_/usr/share/doc/heddle/confinement.md_.
+_/usr/share/doc/heddle/internals/processes.md_.
 
 ## Responses
 

@@ -132,7 +132,7 @@ $ echo '{"id": 1, "method": "status"}' | socat - UNIX:/run/heddle/netd.sock
 ```
 
 An error has a CNI error code, a message and optional details: {"id": 1, "error": {"code": 11, "msg": "…"}}. A request is limited to
-256 KiB and 32 levels of nesting, and a connection to 64 outstanding requests. _/usr/share/doc/heddle/control.md_ lists the methods.
+256 KiB and 32 levels of nesting, and a connection to 64 outstanding requests. _/usr/share/doc/heddle/internals/control.md_ lists the methods.
 
 # FILES
 

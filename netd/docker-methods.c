@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* docker-methods - see docker-methods.h, and docs/control.md for the methods */
+/* docker-methods - see docker-methods.h, and docs/internals/control.md for the methods */
 #include "netd/docker-methods.h"
 
 #include <errno.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * service-format - format netd's services (service.inspect in docs/control.md) as Docker does
+ * service-format - format netd's services (service.inspect in docs/internals/control.md) as Docker does
  *
  * No side effects.  The caller owns all returned values.
  */

@@ -17,7 +17,7 @@
  * inet table, which br_netfilter calls next, looks up the chain. The priority is reset when the
  * packet enters a container.
  *
- * docs/kernel.md explains the tables. Chains and sets left by a previous process are adopted, since
+ * docs/internals/kernel.md explains the tables. Chains and sets left by a previous process are adopted, since
  * their names are hashes of their contents. Unneeded ones are deleted in the first transaction.
  */
 #ifndef POLICY_RULESET_H

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* register-methods - the cluster's methods on the control socket; see docs/control.md */
+/* register-methods - the cluster's methods on the control socket; see docs/internals/control.md */
 #include "netd/cluster/private.h"
 
 void cluster_register_rpc_methods(struct cluster *c)

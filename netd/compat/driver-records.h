@@ -13,7 +13,7 @@
 struct control_call;
 struct daemon;
 
-/* Answer a call of "docker.records" (docs/control.md), with the records or the store's error. */
+/* Answer a call of "docker.records" (docs/internals/control.md), with the records or the store's error. */
 void driver_records_reply(const struct daemon *d, struct control_call *call);
 
 /* Without systemd, nothing starts the driver on a host where netd itself used to serve Docker. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* address-methods - address.* on the control socket: preallocated addresses; see docs/control.md */
+/* address-methods - address.* on the control socket: preallocated addresses; see docs/internals/control.md */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>

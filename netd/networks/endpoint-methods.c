@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* endpoint-methods - endpoint.* on the control socket; see docs/control.md */
+/* endpoint-methods - endpoint.* on the control socket; see docs/internals/control.md */
 #include <errno.h>
 #include <net/if.h>
 #include <sodium.h>

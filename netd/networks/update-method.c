@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* update-method - network.update, network.wait and network.repaired; see docs/control.md */
+/* update-method - network.update, network.wait and network.repaired; see docs/internals/control.md */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>

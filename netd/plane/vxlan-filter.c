@@ -15,7 +15,7 @@
  * mark that makes third-party chains with a drop policy accept them (lib/firewall/coexist/firewall-coexist.h),
  * because no plugin has added a rule for remote containers. Other tables isolate containers.
  *
- * The table is `inet heddle_overlay`; docs/kernel.md explains it.
+ * The table is `inet heddle_overlay`; docs/internals/kernel.md explains it.
  */
 #include <errno.h>
 #include <net/if.h> /* before the kernel's */

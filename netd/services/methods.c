@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* methods - the service.* methods of the control socket; see docs/control.md */
+/* methods - the service.* methods of the control socket; see docs/internals/control.md */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

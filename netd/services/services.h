@@ -2,7 +2,7 @@
 /*
  * services - load-balanced names: a VIP whose backends (tasks) are the containers of that name
  *
- * It serves the service.* methods of the control socket (docs/control.md).  From the service
+ * It serves the service.* methods of the control socket (docs/internals/control.md).  From the service
  * definitions and the endpoint rows it derives the desired state that netd/plane/services programs
  * into this node's kernel.
  *

@@ -27,7 +27,7 @@
  * backup starts while no member that knows better is reachable.  It is detected when the ledgers
  * merge: all nodes pick the same winner and raise an alarm.
  *
- * docs/gossip-addresses.md lists the counterexamples; tests/soak/explore model-checks the protocol.
+ * docs/internals/gossip-addresses.md lists the counterexamples; tests/soak/explore model-checks the protocol.
  */
 #ifndef OVERLAY_DISTRIBUTED_IPAM_H
 #define OVERLAY_DISTRIBUTED_IPAM_H

@@ -38,7 +38,7 @@
  * encrypted by XChaCha20-Poly1305 with the key KDF(k, n), a nonce of zeros, as each key is used
  * once, and h as associated data.
  *
- * Why this is safe: docs/gossip-security.md.  The construction is SIGMA-I with an additional
+ * Why this is safe: docs/internals/gossip-security.md.  The construction is SIGMA-I with an additional
  * secret.
  *
  * Source: H. Krawczyk, SIGMA: the SIGn-and-MAc approach (CRYPTO 2003), section 5.

@@ -20,7 +20,7 @@
  *  A  I am A; b returned               B knows A
  *
  * A cookie is made for a boot id and an address.  So a returned cookie proves that this process
- * is alive and receives there.  Cookies are not stored.  docs/gossip-security.md has the proof.
+ * is alive and receives there.  Cookies are not stored.  docs/internals/gossip-security.md has the proof.
  *
  * Nothing here allocates.  Time and random bytes are arguments.
  */

@@ -42,7 +42,7 @@ static void format_relay_link_name(const struct cni_request *rq, const char *pre
  * are forwarded to the container.  The host's stack sees neither.  Each interface has an ingress
  * chain in the table "netdev heddle".
  *
- * Source: docs/kernel.md, "Ordinary users".
+ * Source: docs/internals/kernel.md, "Ordinary users".
  */
 
 static const struct nft_table relay_table = { NFPROTO_NETDEV, "heddle" };

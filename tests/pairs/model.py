@@ -125,7 +125,7 @@ class Model:
 
     def outbound(self, container, family):
         # Without masquerading, replies to host b's container enter by host a.  docs/security.md rules that out with any list, and
-        # docs/kernel.md says that TCP then needs block-unpublished-tcp, or br_netfilter.
+        # docs/internals/kernel.md says that TCP then needs block-unpublished-tcp, or br_netfilter.
         is_asymmetric = container.host != "a" and self.has("masq")
         has_list = self.has("egress") or self.has("ingress")
         loses_udp = has_list or "docker" in engines_of(self.settings)  # docs/security.md: to Docker's FORWARD policy
@@ -205,7 +205,7 @@ class Model:
 
         yield "from-lan", works, echo(self.bed.router, host, ROUTER[family])
         yield "from-far", (False if is_alone else None) if self.has_ingress_list else works, echo(self.bed.router, host, FAR[family])
-        # docs/update.md: the host keeps the ports of a network that has become internal, until the container restarts.
+        # docs/networks.md: the host keeps the ports of a network that has become internal, until the container restarts.
         from_host = works or (None if self.is_internal and self.scenario.row["event"] == "update" else False)
         yield "from-host", from_host, echo(self.bed.host, host)
         yield "from-stranger", works and not self.has_ingress_list or None, echo(self.bed.stranger.netns, host)

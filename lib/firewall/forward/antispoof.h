@@ -6,7 +6,7 @@
  * The rules are in ruleset-bridge.c.  The elements here enable them for a port, and list its
  * addresses.
  *
- * Source: docs/kernel.md, "Forged packets".
+ * Source: docs/internals/kernel.md, "Forged packets".
  */
 #ifndef ANTISPOOF_H
 #define ANTISPOOF_H

@@ -32,7 +32,7 @@
  * decision and the removal are bound to one generation (nft.h), so a concurrent ADD cannot lose
  * elements that it relies on.
  *
- * Source: docs/kernel.md, "Forwarding".
+ * Source: docs/internals/kernel.md, "Forwarding".
  */
 #ifndef FORWARD_POLICY_H
 #define FORWARD_POLICY_H

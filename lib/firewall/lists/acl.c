@@ -333,7 +333,7 @@ static void put_acl_rules(struct nft_batch *b, const struct shared_chain *c)
 	nft_add_rule(b, &c->chain, "not on the list", "drop");
 }
 
-/* Rules instead of interval sets, so that nft 1.0.6 can load a saved ruleset (docs/kernel.md). */
+/* Rules instead of interval sets, so that nft 1.0.6 can load a saved ruleset (docs/internals/kernel.md). */
 static void put_routed_acl_rules(struct nft_batch *b, const struct shared_chain *c)
 {
 	const struct acl *list = c->data;

@@ -11,7 +11,7 @@
  * leaves the mapping alone.  If a network has conditions (port-conditions.h), each mapping has a second
  * element, which jumps to their chain.
  *
- * Source: docs/kernel.md, "Published ports".
+ * Source: docs/internals/kernel.md, "Published ports".
  */
 #ifndef DNAT_H
 #define DNAT_H

@@ -13,7 +13,7 @@ struct err;
  * For a server on the wildcard address, the kernel takes a reply's source from the default route.
  * With two networks that may be the other network's address, and the client drops the reply.  So
  * the container gets a table that records each client's destination address and rewrites the source
- * of replies (docs/kernel.md, "Several networks").  Policy routing then routes them by that source
+ * of replies (docs/internals/kernel.md, "Several networks").  Policy routing then routes them by that source
  * (default-route-order.h).
  *
  * Return: 0, also if the kernel has no nf_tables or refuses such rules in this namespace; or a

@@ -19,7 +19,7 @@
  * An owner without an interface and a namespace (liveness.h) is dead.  The first attachment that
  * needs one of its keys removes all of them.
  *
- * Source: docs/kernel.md, "Transactions".
+ * Source: docs/internals/kernel.md, "Transactions".
  */
 #ifndef OWNED_NFT_ELEMENTS_H
 #define OWNED_NFT_ELEMENTS_H

@@ -4,7 +4,7 @@
  *
  * The tables `inet heddle` and `bridge heddle` are each created by the first ADD that needs them.
  * Chains and rules are fixed; an attachment adds set elements, never rules (owned-nft-elements.h).
- * docs/kernel.md explains the design.
+ * docs/internals/kernel.md explains the design.
  *
  * The layout has a version, which each chain's comment records together with its number of rules.
  * (The kernel cannot change the comments of tables and sets.)  A table with an older layout or with

@@ -8,7 +8,7 @@
  *
  * DNAT on the client's own host sends a connection to a virtual IP address (VIP) to one of the
  * service's tasks, its backends. The rules are fixed: services and tasks are elements of nftables
- * maps (docs/kernel.md). Every port and protocol of the VIP maps to the same port of a task.
+ * maps (docs/internals/kernel.md). Every port and protocol of the VIP maps to the same port of a task.
  *
  * The caller passes whole services. The difference from the last call is written in one transaction
  * before the event loop sleeps. The kernel's elements are reconciled with the desired ones at

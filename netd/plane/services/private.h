@@ -43,7 +43,7 @@ struct watch;
  *			bypass this node
  *
  * There is one selector chain per number of tasks, however many services there are. Published ports
- * have separate chains, which exist only on hosts with such ports. docs/kernel.md explains the
+ * have separate chains, which exist only on hosts with such ports. docs/internals/kernel.md explains the
  * table.
  */
 #define LB_TABLE_COMMENT "services of heddle's netd, see docs/nftables.md"

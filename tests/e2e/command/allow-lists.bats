@@ -130,7 +130,7 @@ has_counted() { (($(datagrams_counted "$1") > 0)); }
 	allow_world --allow-egress internet:443
 	attach_c1
 	pin_gateway in_container a c1
-	# A saved ruleset can be loaded again.  It has no CIDR, whose sets nft 1.0.6 may not load (docs/kernel.md).
+	# A saved ruleset can be loaded again.  It has no CIDR, whose sets nft 1.0.6 may not load (docs/internals/kernel.md).
 	update --allow-egress 'internet:443,host:9090-9091,a.example:1,except=192.0.2.1/icmp,dev=vpn0' --allow-ingress any:8080,::/0:1
 	on_host a sh -ec 'nft list ruleset >/run/saved; nft flush ruleset; nft -f /run/saved'
 	allow_table egress --container c1 --unchanged -- 'internet:443,host:9090-9091,dev=vpn0'

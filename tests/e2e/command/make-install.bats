@@ -79,7 +79,7 @@ in_sandbox() {
 	[ -x "$tmp/stage/opt/cni/bin/bridge" ]
 
 	# tests/checks/links checks the links of the installed pages.
-	[ -f "$tmp/stage/usr/share/doc/heddle/bench/docker.md" ]
+	[ -f "$tmp/stage/usr/share/doc/heddle/internals/kernel.md" ]
 	grep -q 'engines.md' "$tmp/stage/usr/share/doc/heddle/README.md"
 	run make uninstall DESTDIR="$tmp/stage" CNIBINDIR=/opt/cni/bin
 	[ "$status" -eq 0 ]

@@ -3,7 +3,7 @@
 #
 # DNS on multi-host networks: each host answers for the containers of all hosts.
 #
-# covers: netd/names/* netd/networks/dns-zones.c lib/names/zone-file* overlay/rows/endpoint-row.* docs/operations.md
+# covers: netd/names/* netd/networks/dns-zones.c lib/names/zone-file* overlay/rows/endpoint-row.* docs/cluster.md
 
 # shellcheck disable=SC2154 # bats sets output
 
@@ -293,8 +293,8 @@ podman_asks() {
 	answers a <<<"one hello A soon: NOERROR $IP4_one"
 }
 
-# page_lines HEADING: the commands of several hosts in that section of docs/operations.md, "first#  heddle …"
-page_lines() { sed -n "/^## $1\$/,/^## /s/^\(first\|other\)#  */\1 /p" "$TOP_DIR/docs/operations.md"; }
+# page_lines HEADING: the commands of several hosts in that section of docs/cluster.md, "first#  heddle …"
+page_lines() { sed -n "/^## $1\$/,/^## /s/^\(first\|other\)#  */\1 /p" "$TOP_DIR/docs/cluster.md"; }
 
 # page_names: the commands between the network's creation and the copy of the cluster key
 page_names() { page_lines Start | sed '1,/heddle network create/d; /heddle key seal/,$d'; }

@@ -29,7 +29,7 @@ forward_all() {
 	on_host "$1" nft insert rule ip router forward ct status dnat accept
 }
 
-# firewall_close HOST: a ufw-like firewall that allows only the two ports of docs/home.md
+# firewall_close HOST: a ufw-like firewall that allows only the two ports of docs/nat.md
 firewall_close() {
 	local program
 	for program in iptables-nft ip6tables-nft; do
@@ -350,7 +350,7 @@ is_cut() { on_host "$1" ip -6 route | grep -q 'heddle-wg-all .* mtu 1280'; }
 	wait_for all_see_all a b c
 }
 
-# paths_are: each pair of NAT types has the path that docs/home.md lists
+# paths_are: each pair of NAT types has the path that docs/nat.md lists
 paths_are() {
 	local from to path want
 	for from in "${!kinds[@]}"; do
@@ -365,7 +365,7 @@ paths_are() {
 	done
 }
 
-@test "ten router types: each pair gets the path that docs/home.md lists" {
+@test "ten router types: each pair gets the path that docs/nat.md lists" {
 	# a: reachable by all; b: only by peers that it has sent to; c: likewise, with a different port per peer; d: no UDP
 	declare -A kinds=([none]=a [translated]=a [forwarded]=a [kept]=b [changed]=b [short]=b [carried]=b [random]=c [carrier]=c [mute]=d)
 	local host n=1

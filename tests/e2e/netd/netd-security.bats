@@ -4,7 +4,7 @@
 # Traffic from non-members, and join authorization: invalid input is rejected and counted, with no other effect.
 #
 # covers: overlay/secure/* netd/transport/* netd/cluster/{join-handshake.*,key-*,token-*,gossip-io.c,misbehaving-nodes.c}
-# covers: netd/loop/control-server.* docs/control.md tests/lib/py/netd.py
+# covers: netd/loop/control-server.* docs/internals/control.md tests/lib/py/netd.py
 
 load ../../lib/cluster
 
@@ -273,7 +273,7 @@ closed() {
 
 	# Each method of the manual, except two that answer later.
 	# shellcheck disable=SC2016
-	methods=$(sed -n 's/^| `\([a-z]*\.*[a-z]*\)` |.*/\1/p' "$TOP_DIR/docs/control.md" | grep -vxF -e leave -e docker.joined)
+	methods=$(sed -n 's/^| `\([a-z]*\.*[a-z]*\)` |.*/\1/p' "$TOP_DIR/docs/internals/control.md" | grep -vxF -e leave -e docker.joined)
 	jq -Rc '{id: ., method: ., params: {}}' <<<"$methods" |
 		on_host a "${as_user[@]}" games socat -t 60 - UNIX-CONNECT:/run/heddle/netd.sock >"$BATS_TEST_TMPDIR/answers"
 	[[ $(jq -r .id "$BATS_TEST_TMPDIR/answers" | sort) == "$(sort <<<"$methods")" ]]

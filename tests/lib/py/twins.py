@@ -14,7 +14,7 @@ What is compared: the result; in the container and on the host the interfaces, a
 routes, MTUs, flags and sysctls; who is seen outside when the container asks; which published
 ports answer, from outside and from the host; and what is left after DEL.  MAC addresses and
 names that are made at random count as equal.  A difference is printed and fails, unless
-STAYS names it together with words of docs/reference.md, which has a row for each.
+STAYS names it together with words of docs/upstream.md, which has a row for each.
 """
 import argparse
 import ctypes
@@ -31,7 +31,7 @@ from twin_configs import MAC, made
 CLONE_NEWNET = 0x40000000
 LIBC = ctypes.CDLL(None, use_errno=True)
 
-# (a plugin of the chain, or ""; what differs, as a pattern of its path; words of docs/reference.md)
+# (a plugin of the chain, or ""; what differs, as a pattern of its path; words of docs/upstream.md)
 STAYS = [
     ("", r"container\.sysctl\..*/(arp_notify|accept_dad|keep_addr_on_down)", "does not wait for IPv6 duplicate address detection"),
     ("", r"(after\.)?host\.sysctl\.(ipv4/ip_forward|ipv6/conf/\w+/forwarding)", "forwarding is enabled with the value 2"),
@@ -41,7 +41,7 @@ STAYS = [
     ("tuning", r"after\.container\.sysctl\.core/somaxconn", "DEL also restores sysctls"),
     ("sbr", r"container\.routes", "each table holds only routes of its address family"),
 ]
-# Words of docs/reference.md for the difference that for_reference() allows for
+# Words of docs/upstream.md for the difference that for_reference() allows for
 SPOOFCHK_FOLLOWS_TUNING = "the check follows a MAC address that a chained `tuning` sets"
 
 

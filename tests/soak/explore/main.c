@@ -65,7 +65,7 @@ static const struct walk holds[] = {
 #define FORGOTTEN_TOLD                                                                             \
 	"when it meets a member, the forgotten node cuts its containers off and names them"
 
-/* What no rule prevents, as docs/gossip-addresses.md says. */
+/* What no rule prevents, as docs/internals/gossip-addresses.md says. */
 static const struct walk remains[] = {
 	{ ALL_RULES,
 	  "a node is restored while all that knew of its later gift are off",

@@ -13,7 +13,7 @@
  * The network is not modelled.  Knowledge only grows while a process runs, so a delayed message
  * contains nothing that its sender could not send now: a move in which one node informs another is
  * a delivered message, and a lost message is a move not taken.  This omits messages that arrive
- * after their sender has exited; docs/gossip-addresses.md explains why that is safe.
+ * after their sender has exited; docs/internals/gossip-addresses.md explains why that is safe.
  *
  * The block may be parked, that is, reserved (overlay/blocks/vip-reservation.c): no node owns it, and any
  * node that knows of the reservation may return it.

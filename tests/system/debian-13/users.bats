@@ -31,7 +31,7 @@ no_attachment_is_left() { ! on_host a sh -c 'nft list ruleset | grep "comment \"
 
 start() { alice_podman a run --detach --name "$1" --network "${@:2}" bb; }
 
-@test "the commands in docs/users.md work" {
+@test "the commands in docs/rootless.md work" {
 	shows reach names publish ipv6
 	start one web -p 8080:80
 	start two web

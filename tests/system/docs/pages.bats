@@ -35,15 +35,15 @@ teardown() { hosts_down; }
 	TYPIST_HAS="$TYPIST_HAS installed cluster" hosts_type docs/questions.md
 }
 
-@test "kernel.md" {
+@test "internals/kernel.md" {
 	hosts_up a
 	hosts_cluster
-	hosts_type docs/kernel.md
+	hosts_type docs/internals/kernel.md
 }
 
-@test "reference.md" {
+@test "upstream.md" {
 	hosts_up a
-	hosts_type docs/reference.md
+	hosts_type docs/upstream.md
 }
 
 @test "allow-lists.md" {
@@ -51,9 +51,9 @@ teardown() { hosts_down; }
 	hosts_type docs/allow-lists.md
 }
 
-@test "update.md" {
+@test "networks.md" {
 	hosts_up a
-	hosts_type docs/update.md
+	hosts_type docs/networks.md
 }
 
 @test "names.md" {
@@ -69,9 +69,9 @@ teardown() { hosts_down; }
 	hosts_type docs/podman.md
 }
 
-@test "users.md" {
+@test "rootless.md" {
 	hosts_up a
-	hosts_type docs/users.md
+	hosts_type docs/rootless.md
 }
 
 @test "docker.md" {
@@ -82,9 +82,9 @@ teardown() { hosts_down; }
 	hosts_type docs/docker.md
 }
 
-@test "operations.md" {
+@test "cluster.md" {
 	hosts_up first other
-	hosts_type docs/operations.md
+	hosts_type docs/cluster.md
 }
 
 @test "services.md" {
@@ -94,9 +94,9 @@ teardown() { hosts_down; }
 	hosts_type docs/services.md
 }
 
-@test "home.md" {
+@test "nat.md" {
 	WITH_PROGRAM=$(command -v wireguard-go)
 	hosts_homes first home office
 	hosts_podman
-	hosts_type docs/home.md
+	hosts_type docs/nat.md
 }

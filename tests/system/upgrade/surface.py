@@ -136,7 +136,7 @@ def main():
     for program in sorted(list_programs(OLD) & list_programs(NEW)):
         pages = list(OLD.glob(f"usr/share/man/man8/heddle-{pathlib.Path(program).name}.8"))
         compare_words(f"word of {program}", pages, [program], [program])
-    pages = [*OLD.glob("usr/share/man/*/*"), OLD / "usr/share/doc/heddle/control.md"]
+    pages = [*OLD.glob("usr/share/man/*/*"), *OLD.glob("usr/share/doc/heddle/**/control.md")]
     compare_words("documented word", pages, list_programs(OLD), list_programs(NEW))
     compare("method", *(read(RECORDS / f"{side}.methods").split() for side in ("old", "new")))
     metric = re.compile(r"^(?:# TYPE )?(heddle\S+(?: [a-z]+$)?)", re.M)

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# users-guards.bats - what a user's container cannot take from others: the table under "Security model" in docs/rootless.md
+# users-guards.bats - what a user's container cannot take from others: the table under "Rootless containers" in docs/internals/processes.md
 #
 # The containers are plain namespaces owned by the users.
 #

@@ -5,7 +5,7 @@
 #
 # `make test-docs` runs all pages on a Debian with systemd and engines.
 #
-# covers: README.md docs/{questions,nftables}.md tests/system/docs/typist.py
+# covers: README.md docs/{networks,nftables,troubleshooting}.md tests/system/docs/typist.py
 
 # shellcheck disable=SC2154 # tests/lib sets variables
 load ../../lib/cluster
@@ -43,7 +43,11 @@ typed() {
 	TYPIST_HAS=plugins typed README.md
 }
 
-@test "the questions that need no engine" { typed docs/questions.md; }
+@test "a running container publishes a port as docs/networks.md says" {
+	typed docs/networks.md -s 'Publish a port of a running container'
+}
+
+@test "why and tcpdump print what docs/troubleshooting.md shows" { typed docs/troubleshooting.md; }
 
 @test "the rules that docs/nftables.md lists and removes exist" {
 	typed docs/nftables.md -s 'Read the rules' -s 'Remove rules by hand'

@@ -146,7 +146,7 @@ start() { docker a run --detach --name "$1" --network "${@:2}" bb; }
 	serve "$(pid_of c100)" 80 last
 	[[ $(ask c1 c100 80) == last ]]
 	on_host a sh -c 'docker ps --all --quiet | xargs docker rm --force' >/dev/null
-	# Docker may have lost count of them: docs/docker.md, "Limits".
+	# Docker may have lost count of them: docs/troubleshooting.md, "Docker".
 	docker_again
 	# Docker did not create it.
 	docker a network prune --force

@@ -28,11 +28,16 @@ teardown() { hosts_down; }
 	hosts_type docs/nftables.md
 }
 
-@test "questions.md" {
+@test "troubleshooting.md, and the service of install.md" {
 	hosts_up a
-	hosts_cluster
-	! on_machine a sh -c 'ip link add probe0 link eth0 type macvlan && ip link delete probe0' || TYPIST_HAS=macvlan
-	TYPIST_HAS="$TYPIST_HAS installed cluster" hosts_type docs/questions.md
+	hosts_type docs/troubleshooting.md
+	hosts_type docs/install.md -s 'After a reboot'
+}
+
+@test "lan.md" {
+	hosts_up a
+	on_machine a sh -c 'ip link add probe0 link eth0 type macvlan && ip link delete probe0' || skip "this kernel has no macvlan"
+	hosts_type docs/lan.md
 }
 
 @test "internals/kernel.md" {
@@ -53,6 +58,7 @@ teardown() { hosts_down; }
 
 @test "networks.md" {
 	hosts_up a
+	hosts_docker
 	hosts_type docs/networks.md
 }
 
@@ -83,6 +89,7 @@ teardown() { hosts_down; }
 }
 
 @test "cluster.md" {
+	WITH_PROGRAM=$(command -v wireguard-go)
 	hosts_up first other
 	hosts_type docs/cluster.md
 }

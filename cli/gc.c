@@ -6,6 +6,7 @@
 
 #include "cli/commands.h"
 #include "host/attachments/applied-config.h"
+#include "host/base/escape.h"
 #include "host/networks/store.h"
 #include "cli/print/subcommand-args.h"
 #include "host/gc/dead-attachments.h"
@@ -15,6 +16,7 @@
 #include "lib/base/err.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/base/text.h"
 #include "lib/firewall/lists/allow-log.h"
 
 /* Adds one row for each resource of the attachment. */
@@ -47,18 +49,16 @@ static void print_gc_report(const char *verb, const json_t *list)
 	size_t i;
 
 	json_array_foreach(list, i, line) {
-		const char *sep = " of ";
+		const char *why = json_text(line, "why");
+		char owner[1024] = "";
 
-		printf("%s %s %s", verb, json_text(line, "kind"), json_text(line, "name"));
-		for (size_t k = 0; k < ARRAY_SIZE(whose); k++) {
-			if (*json_text(line, whose[k]) == '\0')
-				continue;
-			printf("%s%s", sep, json_text(line, whose[k]));
-			sep = " ";
-		}
-		if (json_text(line, "why")[0] != '\0')
-			printf(": %s", json_text(line, "why"));
-		putchar('\n');
+		for (size_t k = 0; k < ARRAY_SIZE(whose); k++)
+			if (*json_text(line, whose[k]))
+				text_append(owner, sizeof(owner), " ", "%s",
+					    json_text(line, whose[k]));
+		escape_print_line(stdout, "%s %s %s%s%s%s%s", verb, json_text(line, "kind"),
+				  json_text(line, "name"), *owner ? " of " : "", owner,
+				  *why ? ": " : "", why);
 	}
 }
 

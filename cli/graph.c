@@ -67,6 +67,8 @@ static void write_dot_escaped(const struct picture *p, const char *text)
 		/* XML forbids control characters, so use Unicode's control pictures. */
 		if ((unsigned char)*c < ' ' || *c == 0x7f)
 			fprintf(p->out, "&#%d;", *c == 0x7f ? 0x2421 : 0x2400 + *c);
+		else if (*c == '\xc2' && (c[1] & 0xe0) == 0x80) /* C1 has no pictures */
+			fprintf(p->out, "&#%d;", (unsigned char)*++c);
 		else if (strchr("&<>\"\\", *c))
 			fprintf(p->out, "&#%d;", *c);
 		else

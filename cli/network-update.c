@@ -15,6 +15,7 @@
 #include "cli/network-log.h"
 #include "cli/network-option-flags.h"
 #include "host/attachments/reconcile.h"
+#include "host/base/escape.h"
 #include "host/networks/bridge.h"
 #include "host/networks/draft-conf-dir.h"
 #include "host/networks/ownership.h"
@@ -310,9 +311,11 @@ static void print_text(const struct update_job *job, const struct reconcile_repo
 		printf("network %s already has these settings\n", job->net.name);
 	for (const struct network_change *c = job->changes.v; c < job->changes.v + job->changes.n;
 	     c++)
-		printf("%s %s%s%s: %s -> %s (%s)\n", job->dry_run ? "would change" : "changed",
-		       network_change_kind_str(c->kind), c->name ? " " : "", c->name ?: "",
-		       format_value(c->from), format_value(c->to), format_update_class(c->update));
+		escape_print_line(stdout, "%s %s%s%s: %s -> %s (%s)",
+				  job->dry_run ? "would change" : "changed",
+				  network_change_kind_str(c->kind), c->name ? " " : "",
+				  c->name ?: "", format_value(c->from), format_value(c->to),
+				  format_update_class(c->update));
 	if (ended > 0)
 		printf("ended %d open connection%s that the settings forbid\n", ended,
 		       ended == 1 ? "" : "s");

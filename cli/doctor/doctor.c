@@ -2,14 +2,15 @@
 /* doctor - heddle doctor: runs the checks, and prints their findings; see doctor.h */
 #include "cli/doctor/doctor.h"
 
-#include <ctype.h>
 #include <linux/netlink.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "cli/doctor/cluster-checks.h"
 #include "cli/print/subcommand-args.h"
+#include "host/base/escape.h"
 #include "host/why/compose-fix.h"
+#include "host/why/fix-text.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
@@ -44,26 +45,10 @@ bool doctor_has_error(const struct doctor *d, const char *const *names)
 	return false;
 }
 
-/* JSON requires UTF-8, which a file name need not be.  If @text is not, its non-ASCII bytes become "?". */
-static json_t *to_json_string(const char *text)
-{
-	json_t *valid = json_string(text);
-	AUTO_FREE char *copy = NULL;
-
-	if (valid)
-		return valid;
-	copy = xstrdup(text);
-	for (char *c = copy; *c; c++)
-		if (!isascii((unsigned char)*c))
-			*c = '?';
-
-	return json_string(copy);
-}
-
 static void add_finding(struct doctor *d, const char *check, const char *severity, const char *text,
 			const char *fix)
 {
-	AUTO_JSON json_t *message = to_json_string(text);
+	AUTO_JSON json_t *message = escape_to_json_string(text);
 	const json_t *finding;
 	size_t i;
 
@@ -73,7 +58,7 @@ static void add_finding(struct doctor *d, const char *check, const char *severit
 	json_array_append_new(d->findings,
 			      json_pack("{s:s, s:s, s:O, s:o}", "check", check ? check : d->check,
 					"severity", severity, "finding", message, "mend",
-					to_json_string(fix)));
+					escape_to_json_string(fix_get_safe_text(fix))));
 }
 
 void doctor_add_finding(struct doctor *d, const char *check, bool warning, const char *text,
@@ -132,10 +117,10 @@ void doctor_print_findings(const json_t *findings)
 	json_array_foreach(findings, i, finding) {
 		const char *fix = json_text(finding, "mend");
 
-		printf("%-7s  %s: %s\n", json_text(finding, "severity"),
-		       json_text(finding, "check"), json_text(finding, "finding"));
+		escape_print_line(stdout, "%-7s  %s: %s", json_text(finding, "severity"),
+				  json_text(finding, "check"), json_text(finding, "finding"));
 		if (*fix)
-			printf("         %s\n", fix);
+			escape_print_line(stdout, "         %s", fix);
 	}
 }
 

@@ -19,6 +19,7 @@
 #include "host/gc/stale-host-state.h"
 #include "host/repair/cache-rebuild.h"
 #include "host/users/users-acl.h"
+#include "host/why/fix-text.h"
 #include "lib/base/decimal.h"
 #include "lib/base/strlist.h"
 #include "lib/base/cleanup.h"
@@ -158,11 +159,11 @@ static void check_plugin_binary(struct doctor *d, const struct network *net, con
 {
 	const char *version = json_text(net->conf, "cniVersion"), *dirs = d->env->plugin_path;
 	AUTO_FREE char *key = xasprintf("%d %s %s", net->origin, version, type);
+	AUTO_FREE char *first_dir = xstrndup(dirs, strcspn(dirs, ":"));
 	/* make install picks a directory that is searched first and has no foreign plugins. */
-	AUTO_FREE char *install =
-		d->env->default_plugins
-			? xstrdup("make install")
-			: xasprintf("make install CNIBINDIR=%.*s", (int)strcspn(dirs, ":"), dirs);
+	AUTO_FREE char *install = d->env->default_plugins
+					  ? xstrdup("make install")
+					  : fix_format("make install CNIBINDIR={1}", first_dir);
 	/* Others come with the program that made the network, such as flannel or Calico. */
 	static const char own[] =
 		" bandwidth bridge dhcp dnsname dummy firewall host tap ipvlan macvlan host-device "

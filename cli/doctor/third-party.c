@@ -15,6 +15,7 @@
 #include "cli/doctor/doctor.h"
 #include "host/gc/stale-host-state.h"
 #include "host/why/docker-host-state.h"
+#include "host/why/fix-text.h"
 #include "host/why/read-file-run-command.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/json.h"
@@ -237,7 +238,7 @@ static char *suggest_stopping_listener(const struct publish_port *port, const ch
 	char name[65];
 
 	if (sscanf(proxy, "container %64s", name) == 1 && strstr(proxy, " of Podman"))
-		return xasprintf("podman stop %s", name);
+		return fix_format("podman stop {1}", name);
 	if (strstr(proxy, " of Docker"))
 		/* docker ps --filter publish matches container ports, not host ports. */
 		return xasprintf("docker stop $(docker ps --format '{{.ID}} {{.Ports}}' | "
@@ -368,8 +369,8 @@ int doctor_check_dhcpcd(struct doctor *d, struct err *e)
 		if (found++ == 0)
 			strcpy(first, name);
 		before = fix;
-		fix = xasprintf("%s && ip address flush dev %s to %s", before, name,
-				cause_arg_ip(&net->addr));
+		fix = fix_format("{=1} && ip address flush dev {2} to {3}", before, name,
+				 cause_arg_ip(&net->addr));
 	}
 	if (found > 0)
 		doctor_report(d, CAUSE_DHCPCD, fix, cause_arg_int(found), first);

@@ -26,6 +26,7 @@
 #include "host/why/allow-list-steps.h"
 #include "host/why/blame-rule.h"
 #include "host/why/dns.h"
+#include "host/why/fix-text.h"
 #include "host/why/incomplete-attachment.h"
 #include "host/why/probe.h"
 #include "host/why/probes-for-doctor-and-users.h"
@@ -533,6 +534,8 @@ static char *suggest_mark_accept_rule(const struct trace_drop *d, uint32_t mark)
 {
 	AUTO_FREE char *insert = format_insert_rule_command(d);
 
+	if (strstr(insert, FIX_UNSAFE_CHAIN))
+		return MOVE_PTR(insert);
 	if (is_iptables_chain(d))
 		return xasprintf("%s -m mark --mark 0x%x/0x%x -j ACCEPT", insert, mark, mark);
 	if (d->policy)

@@ -16,6 +16,9 @@
 #include "lib/base/version.h"
 #include "lib/kernel/proc-walk.h"
 
+#define FIRST_USER_UID 1000 /* UID_MIN of login.defs(5) */
+#define NOBODY_UID     65534
+
 static const struct daemon {
 	const char *comm;
 	const char *argument; /* that the daemon has, unlike a short run of the same program */
@@ -56,6 +59,20 @@ static bool is_in_own_netns(pid_t pid)
 	       own.st_dev == its.st_dev && own.st_ino == its.st_ino;
 }
 
+/* Whether the process has the UID of a person or of a rootless container.  Those can choose any name. */
+static bool is_of_ordinary_user(pid_t pid)
+{
+	char status[1024];
+	const char *line;
+	unsigned int uid;
+
+	file_read_proc(pid, "status", status, sizeof(status));
+	line = strstr(status, "\nUid:");
+
+	return line && sscanf(line, "\nUid: %u", &uid) == 1 && uid >= FIRST_USER_UID &&
+	       uid != NOBODY_UID;
+}
+
 static const struct daemon *find_daemon(pid_t pid)
 {
 	char comm[32];
@@ -64,6 +81,7 @@ static const struct daemon *find_daemon(pid_t pid)
 	comm[strcspn(comm, "\n")] = '\0';
 	for (size_t i = 0; i < ARRAY_SIZE(daemons); i++)
 		if (strcmp(comm, daemons[i].comm) == 0 && is_in_own_netns(pid) &&
+		    !is_of_ordinary_user(pid) &&
 		    (!daemons[i].argument || has_argument(pid, daemons[i].argument)))
 			return &daemons[i];
 

@@ -11,6 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "host/base/escape.h"
 #include "lib/base/decimal.h"
 #include "lib/base/strlist.h"
 #include "lib/base/cleanup.h"
@@ -226,8 +227,7 @@ void command_exit_usage(const struct command_line *line, const char *fmt, ...)
 
 void command_print_json(const json_t *doc, size_t flags)
 {
-	(void)json_dumpf(doc, stdout, flags);
-	putchar('\n');
+	escape_print_json(stdout, doc, flags);
 }
 
 int command_error(const struct err *e)

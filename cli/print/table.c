@@ -13,6 +13,7 @@
 #include <wchar.h>
 
 #include "cli/print/template.h"
+#include "host/base/escape.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
@@ -148,9 +149,8 @@ static void table_print_json_lines(const struct listing *l, const json_t *rows)
 	json_array_foreach(rows, i, row) {
 		AUTO_JSON json_t *texts = stringify_table_row(l, row);
 		AUTO_JSON json_t *visible = template_strip_hidden_keys(texts);
-		AUTO_FREE char *text = json_dumps(visible, JSON_COMPACT | JSON_SORT_KEYS);
 
-		puts(text);
+		escape_print_json(stdout, visible, JSON_COMPACT | JSON_SORT_KEYS);
 	}
 }
 
@@ -170,12 +170,11 @@ static int table_print_template_lines(const struct listing *l, const char *templ
 	size_t i;
 
 	json_array_foreach(rows, i, row) {
-		AUTO_FREE char *text = NULL;
-		int r = render_row_template(l, template, row, &text, e);
+		AUTO_JSON json_t *texts = stringify_table_row(l, row);
+		int r = template_print_line(template, texts, e);
 
 		if (r < 0)
 			return r;
-		puts(text);
 	}
 
 	return 0;
@@ -233,6 +232,7 @@ static int print_scols_table(struct libscols_table *t, struct err *e)
 	return r < 0 ? err_sys(e, -r, "print a table") : 0;
 }
 
+/* libsmartcols escapes the control characters of @text, as \x1b. */
 static void table_set_cell(struct libscols_line *line, size_t at, const char *text)
 {
 	if (scols_line_set_data(line, at, text) < 0)
@@ -439,17 +439,21 @@ static int table_print_rows(const struct listing *l, const json_t *rows, struct 
 			return table_print_template_lines(l, format, rows, e);
 		table_print_json_lines(l, rows);
 	} else if (l->style->quiet) {
+		const bool is_terminal = isatty(STDOUT_FILENO);
+
 		for (size_t i = 0; i < json_array_size(rows); i++) {
 			AUTO_FREE char *text =
 				format_table_cell(l, &l->columns[0], json_array_get(rows, i));
 
-			puts(text);
+			if (is_terminal)
+				escape_print_line(stdout, "%s", text);
+			else
+				puts(text);
 		}
 	} else if (l->style->json) {
 		AUTO_JSON json_t *visible = template_strip_hidden_keys(rows);
-		AUTO_FREE char *text = json_dumps(visible, JSON_INDENT(4));
 
-		puts(text);
+		escape_print_json(stdout, visible, JSON_INDENT(4));
 	} else {
 		return table_print_default_columns(l, rows, e);
 	}

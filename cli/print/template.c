@@ -19,8 +19,10 @@
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "cli/print/subcommand-args.h"
+#include "host/base/escape.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
@@ -680,6 +682,51 @@ int template_render(const char *template, const json_t *value, char **ret, struc
 	return f.r;
 }
 
+/* Return: a copy of @value with the control characters of its keys and strings escaped; owned. */
+static json_t *copy_escaped(const json_t *value)
+{
+	json_t *copy = json_is_object(value) ? json_object() : json_array(), *member;
+	const char *key;
+	size_t i;
+
+	json_array_foreach(value, i, member)
+		json_array_append_new(copy, copy_escaped(member));
+	json_object_foreach((json_t *)value, key, member) {
+		AUTO_FREE char *escaped = escape_text(key);
+
+		json_object_set_new(copy, escaped, copy_escaped(member));
+	}
+	if (json_is_object(value) || json_is_array(value))
+		return copy;
+	json_decref(copy);
+	if (json_is_string(value)) {
+		AUTO_FREE char *escaped = escape_text(json_string_value(value));
+
+		return json_string(escaped);
+	}
+
+	return json_deep_copy(value);
+}
+
+int template_print_line(const char *template, const json_t *value, struct err *e)
+{
+	AUTO_FREE char *text = NULL, *safe = NULL;
+	AUTO_JSON json_t *escaped = NULL;
+	int r = template_render(template, value, &text, e);
+
+	if (r < 0)
+		return r;
+	/* The escaped values show which control characters are the template's own. */
+	if (escape_count_controls(text) > 0 && isatty(STDOUT_FILENO)) {
+		escaped = copy_escaped(value);
+		if ((r = template_render(template, escaped, &safe, e)) < 0)
+			return r;
+	}
+	puts(safe && escape_count_controls(safe) != escape_count_controls(text) ? safe : text);
+
+	return 0;
+}
+
 int template_print_documents(const char *format, const json_t *docs, struct err *e)
 {
 	AUTO_JSON json_t *visible = template_strip_hidden_keys(docs);
@@ -689,13 +736,8 @@ int template_print_documents(const char *format, const json_t *docs, struct err 
 		command_print_json(visible, format ? JSON_COMPACT : JSON_INDENT(4));
 		return 0;
 	}
-	for (size_t i = 0; r == 0 && i < json_array_size(docs); i++) {
-		AUTO_FREE char *text = NULL;
-
-		r = template_render(format, json_array_get(docs, i), &text, e);
-		if (r == 0)
-			puts(text);
-	}
+	for (size_t i = 0; r == 0 && i < json_array_size(docs); i++)
+		r = template_print_line(format, json_array_get(docs, i), e);
 
 	return r;
 }

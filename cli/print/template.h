@@ -42,6 +42,12 @@ struct err;
  */
 int template_render(const char *template, const json_t *value, char **ret, struct err *e);
 
+/*
+ * Prints the rendered template and a newline on stdout.  On a terminal, control characters from @value are
+ * escaped.  Return: as template_render().
+ */
+int template_print_line(const char *template, const json_t *value, struct err *e);
+
 /**
  * template_print_documents() - print documents as `inspect` does
  * @format:	a template for each of them; "json"; NULL: an indented array

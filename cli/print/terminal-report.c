@@ -7,6 +7,9 @@
 #include <unistd.h>
 
 #include "cli/print/subcommand-args.h"
+#include "host/base/escape.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/memory.h"
 
 bool command_is_at_terminal(const struct command_line *line)
 {
@@ -15,12 +18,13 @@ bool command_is_at_terminal(const struct command_line *line)
 
 void command_report_at_terminal(const struct command_line *line, const char *fmt, ...)
 {
+	AUTO_FREE char *text = NULL;
 	va_list ap;
 
 	if (!command_is_at_terminal(line))
 		return;
 	va_start(ap, fmt);
-	vprintf(fmt, ap);
+	text = xvasprintf(fmt, ap);
 	va_end(ap);
-	putchar('\n');
+	escape_print_line(stdout, "%s", text);
 }

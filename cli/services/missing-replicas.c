@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "host/base/escape.h"
 #include "host/base/netd-request.h"
 #include "host/base/paths.h"
 #include "host/why/causes.h"
@@ -83,7 +84,7 @@ static void print_note(const json_t *missing)
 	AUTO_FREE char *text = cause_format_message(CAUSE_REPLICAS_MISSING, false, NULL, args);
 	AUTO_FREE char *fix = cause_format_message(CAUSE_REPLICAS_MISSING, true, NULL, args);
 
-	fprintf(stderr, "note: %s: %s\n", text, fix);
+	escape_print_line(stderr, "note: %s: %s", text, fix);
 }
 
 void replicas_note_missing(const struct host_paths *env, const json_t *rows)

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "host/base/escape.h"
 #include "lib/base/strlist.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/json.h"
@@ -263,7 +264,7 @@ static void print_string_list(FILE *f, const char *heading, const json_t *list)
 		return;
 	fprintf(f, "%s:\n", heading);
 	json_array_foreach(list, i, item)
-		fprintf(f, " %s\n", json_string_value(item));
+		escape_print_line(f, " %s", json_string_value(item));
 }
 
 char *service_format_pretty(const json_t *service)
@@ -281,7 +282,7 @@ char *service_format_pretty(const json_t *service)
 	if (json_object_size(labels) > 0)
 		fputs("Labels:\n", f);
 	json_object_foreach(labels, key, value)
-		fprintf(f, " %s=%s\n", key, json_string_value(value));
+		escape_print_line(f, " %s=%s", key, json_string_value(value));
 	fprintf(f, "Service Mode:\tReplicated\n Replicas:\t%d\nNetwork:\t%s\nEndpoint Mode:\t%s\n",
 		count_replicas(service), json_text(service, "network"), json_text(service, "mode"));
 	if (json_is_true(json_object_get(service, "preferLocal")))

@@ -14,6 +14,7 @@
 #include "host/attachments/applied-config.h"
 #include "host/attachments/fastpath-repair.h"
 #include "host/attachments/live-settings.h"
+#include "host/base/escape.h"
 #include "host/networks/bridge.h"
 #include "host/networks/draft-conf-dir.h"
 #include "host/networks/host-access-option.h"
@@ -25,6 +26,7 @@
 #include "lib/base/err.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/base/shell-word.h"
 #include "lib/cni/attach-record.h"
 #include "lib/cni/del-marker.h"
 #include "lib/cni/owner-tag.h"
@@ -117,9 +119,9 @@ void reconcile_print_report_rows(FILE *to, const char *verb, const json_t *rows)
 	size_t i;
 
 	json_array_foreach(rows, i, row)
-		fprintf(to, "%s %s %s of %s: %s\n", verb, json_text(row, "container"),
-			json_text(row, "interface"), json_text(row, "network"),
-			json_text(row, "why"));
+		escape_print_line(to, "%s %s %s of %s: %s", verb, json_text(row, "container"),
+				  json_text(row, "interface"), json_text(row, "network"),
+				  json_text(row, "why"));
 }
 
 /* An entry without a result is being attached, or its ADD has failed. */
@@ -231,6 +233,7 @@ static int add_repaired_row(json_t *rows, const struct cache_entry *entry, const
 
 static int add_row_if_closed(json_t *rows, const struct cache_entry *entry, struct err *e)
 {
+	const char *name = container_name(entry);
 	AUTO_FREE char *reopening = NULL, *text = NULL;
 	struct inside_state state;
 
@@ -239,7 +242,8 @@ static int add_row_if_closed(json_t *rows, const struct cache_entry *entry, stru
 		return 0;
 	reopening = inside_describe_reopening(&state);
 	text = xasprintf("it may be closed on purpose; `heddle repair %s` would reopen %s",
-			 container_name(entry), reopening);
+			 *name != '-' && shell_word_is_plain(name) ? name : entry->container_id,
+			 reopening);
 
 	return reconcile_add_report_row(rows, entry, text, e);
 }

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
+#include "host/base/escape.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/file.h"
 #include "lib/base/memory.h"
@@ -93,29 +94,19 @@ void progress_bar_end(struct progress *p)
 	progress_bar_hide(p);
 }
 
-/* Escapes as in the shell's $'…'. Return: the number of bytes stored in @ret. */
-static size_t escape_control_char(char c, char ret[5])
-{
-	static const char names[] = "\a\b\v\f\r\033", letters[] = "abvfre";
-	const char *name = c ? strchr(names, c) : NULL;
-
-	if (c == '\n' || c == '\t' || ((unsigned char)c >= ' ' && c != 0x7f)) {
-		ret[0] = c;
-		return 1;
-	}
-
-	return (size_t)(name ? sprintf(ret, "\\%c", letters[name - names])
-			     : sprintf(ret, "\\x%02x", (unsigned char)c));
-}
-
 static ssize_t write_escaped_stderr(void *, const char *text, size_t len)
 {
 	char out[1024];
 	size_t used = 0;
 
-	for (size_t i = 0; i < len; i++) {
-		used += escape_control_char(text[i], out + used);
-		if (used + 5 > sizeof(out) || i + 1 == len) {
+	for (size_t i = 0; i < len;) {
+		if (text[i] == '\n' || text[i] == '\t') {
+			out[used++] = text[i++];
+		} else {
+			i += escape_char(text + i, len - i, out + used);
+			used += strlen(out + used);
+		}
+		if (used + ESCAPE_CHAR_SIZE > sizeof(out) || i == len) {
 			if (file_write(STDERR_FILENO, out, used) < 0)
 				return 0;
 			used = 0;
@@ -152,7 +143,7 @@ void notice_wait_begin(const char *fmt, ...)
 {
 	const struct sigaction action = { .sa_handler = print_wait_message,
 					  .sa_flags = SA_RESTART };
-	AUTO_FREE char *text = NULL;
+	AUTO_FREE char *text = NULL, *escaped = NULL;
 	va_list ap;
 
 	if (!isatty(STDERR_FILENO))
@@ -160,7 +151,8 @@ void notice_wait_begin(const char *fmt, ...)
 	va_start(ap, fmt);
 	text = xvasprintf(fmt, ap);
 	va_end(ap);
-	snprintf(wait_message, sizeof(wait_message), "heddle: waiting for %.200s …\n", text);
+	escaped = escape_text(text);
+	snprintf(wait_message, sizeof(wait_message), "heddle: waiting for %.200s …\n", escaped);
 	(void)sigaction(SIGALRM, &action, NULL);
 	(void)alarm(WAIT_DELAY_S);
 }
@@ -183,9 +175,5 @@ void notice_warn(const char *fmt, ...)
 	va_start(ap, fmt);
 	text = xvasprintf(fmt, ap);
 	va_end(ap);
-	/* Keep the warning on one line, even if a name contains a newline. */
-	fputs("heddle: warning: ", stderr);
-	for (const char *s = text; *s; s++)
-		fputs(*s == '\n' ? "\\n" : (const char[2]){ *s }, stderr);
-	fputc('\n', stderr);
+	escape_print_line(stderr, "heddle: warning: %s", text);
 }

@@ -17,11 +17,13 @@
 
 #include "host/attachments/container-attach.h"
 #include "host/attachments/netns-target.h"
+#include "host/base/escape.h"
 #include "host/why/address-owner.h"
 #include "host/why/causes.h"
 #include "host/why/compose-fix.h"
 #include "host/why/container-inventory.h"
 #include "host/why/container-state.h"
+#include "host/why/fix-text.h"
 #include "host/why/kubernetes-pod-query.h"
 #include "host/why/probe.h"
 #include "host/why/why.h"
@@ -30,6 +32,7 @@
 #include "lib/base/err.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/base/shell-word.h"
 #include "lib/firewall/ports/dnat.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
@@ -78,7 +81,8 @@ const char *netns_exec_prefix(const struct why *w, const struct why_end_point *a
 
 	if (!at->is_container)
 		return "";
-	if (!w->hide_rules && *at->netns_name)
+	if (!w->hide_rules && isalnum((unsigned char)*at->netns_name) &&
+	    shell_word_is_plain(at->netns_name))
 		snprintf(text, sizeof(text), "ip netns exec %s ", at->netns_name);
 	else /* The owner of a rootless container has all capabilities in its user namespace. */
 		snprintf(text, sizeof(text), "nsenter --target %d --net %s",
@@ -118,49 +122,33 @@ static const char *expand_placeholder(const char *key, size_t len, const struct 
 	return NULL;
 }
 
-/* Writes @word, quoted if it contains characters that are special to a shell. */
-static void write_shell_quoted(FILE *to, const char *word)
-{
-	static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
-				    "0123456789@%_+=:,./-";
-
-	if (*word && word[strspn(word, plain)] == '\0') {
-		fputs(word, to);
-		return;
-	}
-	fputc('\'', to);
-	for (; *word; word++)
-		if (*word == '\'')
-			fputs("'\\''", to);
-		else
-			fputc(*word, to);
-	fputc('\'', to);
-}
-
-char *cause_expand_text(const char *text, bool quoted, const struct why *w,
+char *cause_expand_text(const char *text, bool is_fix, const struct why *w,
 			const char *const args[])
 {
 	char *ret = NULL;
 	size_t size;
 	FILE *to = xcheck_alloc(open_memstream(&ret, &size));
 
-	while (*text) {
-		const size_t len = *text == '{' ? strcspn(text + 1, "}") : 0;
-		const char *word = len > 0 ? expand_placeholder(text + 1, len, w, args) : NULL;
+	for (const char *at = text; *at;) {
+		const size_t len = *at == '{' ? strcspn(at + 1, "}") : 0;
+		const bool is_marked = len == 2 && at[1] == '=';
+		const char *word =
+			len > 0 ? expand_placeholder(at + 1 + is_marked, len - is_marked, w, args)
+				: NULL;
 
-		if (w && (strncmp(text, "{in-client} ", 12) == 0 ||
-			  strncmp(text, "{in-server} ", 12) == 0)) {
-			fputs(netns_exec_prefix(w, text[4] == 'c' ? &w->client : &w->server), to);
-			text += 12;
+		if (w && (strncmp(at, "{in-client} ", 12) == 0 ||
+			  strncmp(at, "{in-server} ", 12) == 0)) {
+			fputs(netns_exec_prefix(w, at[4] == 'c' ? &w->client : &w->server), to);
+			at += 12;
 			continue;
 		}
 		if (!word)
-			fputc(*text, to);
-		else if (quoted)
-			write_shell_quoted(to, word);
+			fputc(*at, to);
+		else if (is_fix && !is_marked && strcmp(text, "{1}") != 0)
+			fix_write_value(to, text, at, len + 2, word);
 		else
 			fputs(word, to);
-		text += word ? len + 2 : 1;
+		at += word ? len + 2 : 1;
 	}
 
 	return xcheck_alloc(fclose(to) == 0 ? ret : NULL);
@@ -186,11 +174,15 @@ static const char *find_unrepairable_container(const struct why *w)
 char *cause_format_message(enum cause cause, bool fix, const struct why *w,
 			   const char *const args[])
 {
-	const char *text = fix ? causes[cause].fix : causes[cause].message;
-	const bool quoted = fix && strcmp(text, "{1}") != 0 && !isupper((unsigned char)*text);
-	char *for_compose = fix && w ? compose_format_fix(cause, w, args) : NULL;
+	AUTO_FREE char *text = NULL;
 
-	return for_compose ?: cause_expand_text(text, quoted, w, args);
+	if (!fix)
+		return cause_expand_text(causes[cause].message, false, w, args);
+	text = w ? compose_format_fix(cause, w, args) : NULL;
+	if (!text)
+		text = cause_expand_text(causes[cause].fix, true, w, args);
+
+	return xstrdup(fix_get_safe_text(text));
 }
 
 bool why_set_cause(struct why *w, enum cause cause, const char *const args[])
@@ -202,11 +194,14 @@ bool why_set_cause(struct why *w, enum cause cause, const char *const args[])
 	if (causes[cause].check)
 		w->area = causes[cause].check;
 	snprintf(w->cause, sizeof(w->cause), "%s", sentence);
-	snprintf(w->fix, sizeof(w->fix), "%s", fix);
 	if (cause != CAUSE_RULE_OF_HEDDLE && strstr(fix, "heddle repair") &&
-	    (other = find_unrepairable_container(w)))
-		snprintf(w->fix, sizeof(w->fix),
-			 "Restart %s with its engine: " ORIGIN_OTHER_REASON ".", other);
+	    (other = find_unrepairable_container(w))) {
+		free(fix);
+		fix = fix_format("Restart {1} with its engine: " ORIGIN_OTHER_REASON ".", other);
+	}
+	/* A truncated command would do something else. */
+	snprintf(w->fix, sizeof(w->fix), "%s",
+		 fix_get_safe_text(strlen(fix) < sizeof(w->fix) ? fix : FIX_UNSAFE_VALUE));
 	w->end = WHY_FAULT;
 
 	return true;
@@ -222,15 +217,15 @@ bool why_set_cause_unknown(struct why *w, const char *text)
 
 void why_print_verbose(const struct why *w, const char *fmt, ...)
 {
+	AUTO_FREE char *text = NULL;
 	va_list args;
 
 	if (!w->verbose)
 		return;
-	fputs("  ", stdout);
 	va_start(args, fmt);
-	vprintf(fmt, args);
+	text = xvasprintf(fmt, args);
 	va_end(args);
-	putchar('\n');
+	escape_print_line(stdout, "  %s", text);
 }
 
 /* ---- the query ------------------------------------------------------------- */
@@ -444,11 +439,10 @@ json_t *verdict_to_json(const struct why *w)
 			   ? xasprintf("%s.", w->cause)
 			   : xasprintf("It connects: %s → %s (%s), %s.", w->client.name,
 				       w->server.name, cause_arg_ip(&w->ip), how);
-	/* Names come from the command line, and need not be UTF-8. */
 	json_object_set_new(answer, "result", json_string(result_names[w->end]));
-	json_object_set_new(answer, "cause", json_string_nocheck(w->cause));
-	json_object_set_new(answer, "cure", json_string_nocheck(w->fix));
-	json_object_set_new(answer, "sentence", json_string_nocheck(sentence));
+	json_object_set_new(answer, "cause", escape_to_json_string(w->cause));
+	json_object_set_new(answer, "cure", escape_to_json_string(w->fix));
+	json_object_set_new(answer, "sentence", escape_to_json_string(sentence));
 
 	return answer;
 }
@@ -462,16 +456,15 @@ int verdict_print(json_t *answer, bool json)
 
 	if (json) {
 		(void)json_object_del(answer, "sentence");
-		(void)json_dumpf(answer, stdout, JSON_INDENT(4));
-		putchar('\n');
+		escape_print_json(stdout, answer, JSON_INDENT(4));
 		return status;
 	}
-	printf("%s\n", json_text(answer, "sentence"));
+	escape_print_line(stdout, "%s", json_text(answer, "sentence"));
 	/* A working connection can have a note, such as why its path is indirect. */
 	if (status == EXIT_SUCCESS && *json_text(answer, "cause"))
-		printf("  %s.\n", json_text(answer, "cause"));
+		escape_print_line(stdout, "  %s.", json_text(answer, "cause"));
 	if (*fix)
-		printf("  %s\n", fix);
+		escape_print_line(stdout, "  %s", fix);
 
 	return status;
 }

@@ -21,6 +21,7 @@
 #include "host/why/container-inventory.h"
 #include "host/why/container-state.h"
 #include "host/why/docker-host-state.h"
+#include "host/why/fix-text.h"
 #include "host/why/other-networks.h"
 #include "host/why/probe.h"
 #include "host/why/read-file-run-command.h"
@@ -29,7 +30,6 @@
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/memory.h"
-#include "lib/base/subprocess.h"
 #include "lib/firewall/lists/acl.h"
 #include "lib/firewall/nft/nft.h"
 #include "lib/firewall/ports/dnat.h"
@@ -42,19 +42,28 @@
 
 #define RULE_SHOWN 200 /* characters of a rule that may list thousands of addresses */
 
+static bool has_safe_names(const struct trace_drop *d)
+{
+	return fix_is_safe_nft_name(d->table) && fix_is_safe_nft_name(d->chain);
+}
+
+/* Return: what `nft @option list chain` prints for the chain of @d, owned by the caller; or NULL. */
+static char *list_chain(const struct trace_drop *d, const char *option)
+{
+	const char *const argv[] = {
+		"nft", option, "list", "chain", nft_family_name(d->family), d->table, d->chain, NULL
+	};
+
+	return has_safe_names(d) ? why_run_command(argv) : NULL;
+}
+
 /* Finds the rule by its handle in nft's listing. Return: its text, owned by the caller, or NULL. */
 static char *fetch_rule_text(const struct trace_drop *d)
 {
-	const char *const argv[] = {
-		"nft", "-a", "list", "chain", nft_family_name(d->family), d->table, d->chain, NULL
-	};
-	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
-	char handle[40], *line, *rest;
+	AUTO_FREE char *rules = d->policy ? NULL : list_chain(d, "-a");
+	char handle[40], *line, *rest = rules;
 
-	if (d->policy || subprocess_run(argv, "", &end, NULL) < 0 || !end.output)
-		return NULL;
 	snprintf(handle, sizeof(handle), " # handle %llu", (unsigned long long)d->handle);
-	rest = end.output;
 	while ((line = strsep(&rest, "\n"))) {
 		char *at = strstr(line, handle), *counter;
 		int len = 0;
@@ -103,6 +112,8 @@ char *format_insert_rule_command(const struct trace_drop *d)
 {
 	const bool other = strcmp(d->table, "filter") != 0;
 
+	if (!has_safe_names(d))
+		return xstrdup(FIX_UNSAFE_CHAIN);
 	if (is_iptables_chain(d))
 		return xasprintf("%s%s%s -I %s",
 				 d->family == NFPROTO_IPV4 ? "iptables" : "ip6tables",
@@ -280,14 +291,11 @@ static const char *get_isolating_engine(const struct why *w, const struct trace_
 static bool blame_network_policy(struct why *w, const char *verb, const char *it)
 {
 	const struct trace_drop *d = &w->packet.drop;
-	const char *const argv[] = { "nft",    "list",	 "chain", nft_family_name(d->family),
-				     d->table, d->chain, NULL };
-	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
+	AUTO_FREE char *rules = w->hide_rules ? NULL : list_chain(d, "--stateless");
 	char text[300] = "";
 	const char *at;
 
-	if (!w->hide_rules && subprocess_run(argv, "", &end, NULL) == 0 && end.output &&
-	    (at = strstr(end.output, "comment \"")))
+	if (rules && (at = strstr(rules, "comment \"")))
 		(void)sscanf(at, "comment \"%299[^\"\n]", text);
 
 	return why_blame(w, CAUSE_POLICY, verb, it, *text ? text : d->chain);
@@ -543,13 +551,9 @@ void note_source_blocklist(struct why *w)
 	for (size_t i = 0; w->from_outside && w->outside.is_guessed && i < w->packet.n_chains;
 	     i++) {
 		const struct trace_drop *d = &w->packet.chains[i];
-		const char *const argv[] = {
-			"nft",	  "--stateless", "list", "chain", nft_family_name(d->family),
-			d->table, d->chain,	 NULL
-		};
 		/* Docker's own rules match the subnets of its internal networks, not clients. */
-		AUTO_FREE char *rules = is_docker_chain(d->table, d->chain) ? NULL
-									    : why_run_command(argv);
+		AUTO_FREE char *rules =
+			is_docker_chain(d->table, d->chain) ? NULL : list_chain(d, "--stateless");
 		char *rest = rules;
 
 		for (const char *line; (line = strsep(&rest, "\n"));)

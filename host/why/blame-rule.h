@@ -30,7 +30,7 @@ void note_source_blocklist(struct why *w);
 bool is_iptables_chain(const struct trace_drop *d);
 /*
  * The start of a command that inserts a rule into the chain of @d, such as "iptables -I FORWARD".
- * Return: owned by the caller.
+ * Return: owned by the caller; the mark FIX_UNSAFE_CHAIN if the names of @d are not safe (fix-text.h).
  */
 char *format_insert_rule_command(const struct trace_drop *d);
 /*

@@ -20,8 +20,10 @@ struct why_end_point;
  *
  *	{in-client} {in-server}		the command that enters its namespace
  *
- * A fix that begins with a lower-case letter is a command.  Its arguments are shell-quoted, unless
- * the whole fix is {1}.
+ * A fix that begins with a lower-case letter is a command.  Values are made safe for a shell in every fix
+ * (fix-text.h).  Only {=1} … {=9}, and a fix that is just {1}, insert an argument as it is: that must be
+ * a constant, another fix, or the result of fix_format().  Messages keep their values, and are escaped
+ * when they are printed.
  */
 enum cause {
 #define CAUSE(name, check, message, fix) CAUSE_##name,
@@ -45,8 +47,11 @@ extern const struct cause_row {
  */
 char *cause_format_message(enum cause cause, bool fix, const struct why *w,
 			   const char *const args[]);
-/* Likewise for any @text.  @quoted: shell-quote the values.  Return: owned by the caller. */
-char *cause_expand_text(const char *text, bool quoted, const struct why *w,
+/*
+ * Likewise for any @text.  @is_fix: make the values safe; the result may then have the marks of
+ * fix-text.h.  Return: owned by the caller.
+ */
+char *cause_expand_text(const char *text, bool is_fix, const struct why *w,
 			const char *const args[]);
 /*
  * The command prefix that enters the namespace of @at, such as "ip netns exec web "; "" for the

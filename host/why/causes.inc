@@ -481,14 +481,14 @@ CAUSE(LINK_FORWARDS_NOTHING, "forwarding", "this host does not forward packets f
 /* ---- remote-node.c: a target on another host of the cluster ------------------------------------------------------------ */
 
 CAUSE(TUNNEL_DROPPED, NULL, "this host drops the tunnel's packets{2}{3}, udp port {vxlan}: chain {5} of table {6}{4}", "{1}")
-CAUSE(DROPPED_THERE, NULL, "the other host, {2}, drops {3}: chain {4} of table {5}{6}", "On {2}: {1}")
+CAUSE(DROPPED_THERE, NULL, "the other host, {2}, drops {3}: chain {4} of table {5}{6}", "On {2}: {=1}")
 CAUSE(TUNNEL_LOST, NULL, "{host} is on node {1} ({2}), and the tunnel's packets, udp port {vxlan}, are lost on the way there",
       "Open UDP port {vxlan} between the two hosts.")
 CAUSE(WIREGUARD_DROPPED, NULL,
       "the network {2} is encrypted, and this host drops WireGuard's packets {3} {4}, UDP port {5}: chain {6} of table {7}{8}", "{1}")
 CAUSE(WIREGUARD_LOST, NULL,
-      "{host} is on node {1} ({2}), and the WireGuard packets of the encrypted network {3} do not reach that node: UDP ports {7} and {8}",
-      "On {1}: heddle why {4} {5}{2}{6}:{7}/udp")
+      "{host} is on node {1} ({2}), and the WireGuard packets of the encrypted network {3} do not reach that node: UDP ports {6} and {7}",
+      "On {1}: heddle why {4} {5}:{6}/udp")
 CAUSE(NETD_SILENT_THERE, NULL,
       "{host} is on node {1} ({2}), which answers ping, but its netd does not answer: netd is stopped, or a firewall closes its port",
       "On {1}: heddle doctor")

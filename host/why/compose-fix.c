@@ -11,15 +11,17 @@
 
 #include "host/why/causes.h"
 #include "host/why/container-inventory.h"
+#include "host/why/fix-text.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/memory.h"
+#include "lib/base/shell-word.h"
 #include "lib/base/text.h"
 
 /*
  * The texts have the placeholders of their cause's row in causes.inc, up to {6}, and these:
  *
- *	{7}	the change that joins the row's network
+ *	{=7}	the change that joins the row's network
  *	{8}	the container's engine
  *	{9}	its service
  */
@@ -28,7 +30,7 @@ enum { ARG_JOIN = 7, ARG_ENGINE, ARG_SERVICE, N_ARGS };
 #define IN_FILE	   " of the service {9} in compose.yaml"
 #define UP	   ". Then run `{8} compose up -d`."
 #define DOWN_UP	   ". Then run `{8} compose down` and `{8} compose up -d`."
-#define NEW_SHARED "Run `heddle network create NETWORK`, and put both containers on it. {7}" UP
+#define NEW_SHARED "Run `heddle network create NETWORK`, and put both containers on it. {=7}" UP
 #define RECREATE   "Run `{8} compose up -d --force-recreate {9}` in the directory of compose.yaml."
 #define IPV6	   "Set enable_ipv6: true for the network" IN_FILE DOWN_UP
 
@@ -36,17 +38,18 @@ static const struct compose_fix {
 	enum cause cause;
 	const char *container; /* the one that has to change */
 	const char *text;
-	const char *network; /* for {7}, or NULL */
+	const char *network; /* for {=7}, or NULL */
 } fixes[] = {
-	{ CAUSE_CONNECT, "{3}", "{7}" UP, "{2}" },
-	{ CAUSE_CONNECT_AS, "{3}", "{7}. The service needs the name or alias {4} there" UP, "{2}" },
+	{ CAUSE_CONNECT, "{3}", "{=7}" UP, "{2}" },
+	{ CAUSE_CONNECT_AS, "{3}", "{=7}. The service needs the name or alias {4} there" UP,
+	  "{2}" },
 	{ CAUSE_CONNECT_BOTH, "{2}", NEW_SHARED, "NETWORK" },
 	{ CAUSE_CONNECT_BOTH, "{4}", NEW_SHARED, "NETWORK" },
-	{ CAUSE_DISCONNECTED, "{client}", "{7}" UP, "{2}" },
-	{ CAUSE_INTERNAL, "{client}", "{7}" UP, "NETWORK" },
-	{ CAUSE_PORT_INTERNAL, "{1}", "{7}" UP, "NETWORK" },
-	{ CAUSE_MODE_NONE, "{1}", "Remove network_mode. {7}" UP, "{2}" },
-	{ CAUSE_MODE_NONE_FIXED, "{1}", "Remove network_mode. {7}" UP, "{2}" },
+	{ CAUSE_DISCONNECTED, "{client}", "{=7}" UP, "{2}" },
+	{ CAUSE_INTERNAL, "{client}", "{=7}" UP, "NETWORK" },
+	{ CAUSE_PORT_INTERNAL, "{1}", "{=7}" UP, "NETWORK" },
+	{ CAUSE_MODE_NONE, "{1}", "Remove network_mode. {=7}" UP, "{2}" },
+	{ CAUSE_MODE_NONE_FIXED, "{1}", "Remove network_mode. {=7}" UP, "{2}" },
 
 	{ CAUSE_PORT_ELSEWHERE, "{1}",
 	  "Use port {2}, or add \"{port}:{port}/{proto}\" to ports" IN_FILE UP },
@@ -108,11 +111,16 @@ static char *format_join_network(const struct inventory_item *c, const char *net
 		text_append(present, sizeof(present), ", ", "%s",
 			    get_project_network_key(c, name) ?: name);
 
-	return xasprintf(
-		"Add %s to networks of the service %s in compose.yaml%s%s%s", key ?: network,
+	return fix_format(
+		"Add {1} to networks of the service {2} in compose.yaml{3}{4}{=5}", key ?: network,
 		c->service, *present ? ", next to " : "", present,
 		key ? ""
 		    : "; if the file does not declare that network, do so with external: true");
+}
+
+static bool is_compose_name(const char *label)
+{
+	return *label && *label != '-' && shell_word_is_plain(label) && !strpbrk(label, "@%+=:,/");
 }
 
 char *compose_format_fix(enum cause cause, const struct why *w, const char *const args[])
@@ -126,7 +134,8 @@ char *compose_format_fix(enum cause cause, const struct why *w, const char *cons
 			continue;
 		name = cause_expand_text(f->container, false, w, args);
 		c = inventory_get_container(w, name);
-		if (!c || !*c->service || !*c->project)
+		/* An image can have these labels too, with any text. */
+		if (!c || !is_compose_name(c->service) || !is_compose_name(c->project))
 			continue;
 		/* @args is only as long as its cause needs. */
 		for (const char *at = f->text; (at = strchr(at, '{')); at++)
@@ -140,7 +149,7 @@ char *compose_format_fix(enum cause cause, const struct why *w, const char *cons
 		all[ARG_ENGINE] = c->engine;
 		all[ARG_SERVICE] = c->service;
 
-		return cause_expand_text(f->text, false, w, all);
+		return cause_expand_text(f->text, true, w, all);
 	}
 
 	return NULL;

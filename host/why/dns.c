@@ -33,6 +33,7 @@
 #include "host/why/container-inventory.h"
 #include "host/why/container-state.h"
 #include "host/why/engine-resolver-files.h"
+#include "host/why/fix-text.h"
 #include "host/why/probe-result.h"
 #include "host/why/probe.h"
 #include "host/why/qualified-name.h"
@@ -374,7 +375,7 @@ static bool blame_stale_docker_server(struct why *w)
 	if (!c || strcmp(c->engine, "docker") != 0 ||
 	    !docker_find_stale_dns_server(c->netns, w->client.netns, &server))
 		return false;
-	restart = xasprintf("docker restart %s", c->name);
+	restart = fix_format("docker restart {1}", c->name);
 
 	return why_blame(w, CAUSE_NAME_STALE_SERVER, restart, cause_arg_ip(&server));
 }

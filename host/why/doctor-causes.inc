@@ -165,9 +165,9 @@ NOTE(ICC_CLOSES_PORTS, NULL,
      "the containers of the network {1} do not reach each other's published ports: an earlier release created it with enable_icc=false",
      "To open these ports to them, as Docker does, remove the network and create it again.")
 CAUSE(SETTING_LOOSER, NULL, "the network {1} is more open than its settings say: in {2}, {3}",
-      "To apply the setting, run `heddle network update {4} {1}`. To keep what the containers have, write that into the object heddle.")
+      "To apply the setting, run `heddle network update {=4} {1}`. To keep what the containers have, write that into the object heddle.")
 NOTE(SETTING_DIFFERS, NULL, "the network {1} differs from its settings: in {2}, {3}",
-     "If that edit is not intended, apply the setting with `heddle network update {4} {1}`.")
+     "If that edit is not intended, apply the setting with `heddle network update {=4} {1}`.")
 NOTE(SETTING_LINK_DIFFERS, NULL, "the network {1} differs from its settings: in {2}, {3}",
      "Give both the same value. Running containers keep their interface until they are restarted.")
 NOTE(OUTBOUND_NOT_LOCAL, NULL,

@@ -6,10 +6,12 @@
 
 #include "host/inventory/container-view.h"
 #include "host/why/address-owner.h"
+#include "host/why/fix-text.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/memory.h"
 #include "lib/base/text.h"
+#include "lib/cni/container-name.h"
 
 /* Podman has this name for its namespaces with both. */
 bool is_podman_endpoint(const struct inventory_endpoint *ep)
@@ -20,11 +22,13 @@ bool is_podman_endpoint(const struct inventory_endpoint *ep)
 
 char *why_format_restart_command(const struct inventory_endpoint *ep)
 {
+	AUTO_FREE char *id = xstrndup(ep->container_id, CONTAINER_SHORT_ID);
+
 	if (ep->engine_id)
-		return xasprintf("docker restart %s", ep->name);
+		return fix_format("docker restart {1}", ep->name);
 	/* In a pod of Podman the name is the pod's, and only the ID is the container's. */
 	if (is_podman_endpoint(ep))
-		return xasprintf("podman restart %.12s", ep->container_id);
+		return fix_format("podman restart {1}", id);
 
 	return xstrdup("Start the container again.");
 }

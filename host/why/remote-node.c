@@ -399,15 +399,14 @@ static bool diagnose_remote_trace(struct why *w, const struct tunnel_host *host,
 	if (explain_local_wireguard_loss(w, host))
 		return true;
 	if (!*seen || strcmp(seen, "nowhere") == 0) {
-		const bool v4 = host->ip.family == AF_INET;
+		AUTO_FREE char *target = xasprintf(host->ip.family == AF_INET ? "%s" : "[%s]", ip);
 		const uint16_t wireguard = get_wireguard_port(w);
 
 		if (!w->packet.tunneled)
 			return report_probe_progress(w);
 		return why_blame(w, host->encrypted ? CAUSE_WIREGUARD_LOST : CAUSE_TUNNEL_LOST,
-				 host->node, ip, host->network, cause_arg_ip(&host->own),
-				 v4 ? "" : "[", v4 ? "" : "]", cause_arg_int(wireguard),
-				 cause_arg_int(wireguard + 1));
+				 host->node, ip, host->network, cause_arg_ip(&host->own), target,
+				 cause_arg_int(wireguard), cause_arg_int(wireguard + 1));
 	}
 	if (strcmp(seen, "tunnel") == 0)
 		return why_blame(w, CAUSE_TUNNEL_LOST_THERE, host->node, ip);

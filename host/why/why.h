@@ -11,6 +11,7 @@
  * own header has its functions:
  *
  *	arguments-and-output.c		parses the query; formats causes and the verdict
+ *	fix-text.c			makes the values in a suggested fix safe for a shell
  *	dns.c				name resolution, as the client does it
  *	confined-file-read.c		files that a container controls
  *	read-file-run-command.c		files and commands of the host
@@ -111,7 +112,7 @@ struct why {
 	 * route.
 	 */
 	const char *area;
-	char cause[1024], fix[512];
+	char cause[1024], fix[1024];
 	bool verbose;
 	bool keep_on_host; /* drop probes before they leave this host */
 	bool hide_rules;   /* hide this host's rules from the user */

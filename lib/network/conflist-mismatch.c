@@ -10,6 +10,7 @@
 #include "lib/base/json-reader.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/base/shell-word.h"
 #include "lib/base/strlist.h"
 #include "lib/base/text.h"
 #include "lib/network/allow-options.h"
@@ -368,7 +369,14 @@ static void append_mismatch(struct conflist_mismatches *list, const struct confl
 	list->v[list->n++] = *m;
 }
 
-/* The flags end up in a shell, and a list may have "*". */
+/* Return: "@flag @key=@value", quoted for a shell; owned by the caller. */
+static char *format_pair_flag(const char *flag, const char *key, const char *value)
+{
+	AUTO_FREE char *pair = xasprintf("%s=%s", key, value), *word = shell_word_quote(pair);
+
+	return xasprintf("%s %s", flag, word);
+}
+
 static char *format_flags(const struct network *net, const char *option,
 			  const struct network_pair *pair)
 {
@@ -377,8 +385,7 @@ static char *format_flags(const struct network *net, const char *option,
 	if (!pair)
 		return xasprintf("--opt-rm %s", option);
 
-	return xasprintf(strpbrk(pair->value, "* []") ? "-o '%s=%s'" : "-o %s=%s", pair->key,
-			 pair->value);
+	return format_pair_flag("-o", pair->key, pair->value);
 }
 
 static void compare_setting(const struct mismatch_rule *rule, const struct network *net,
@@ -458,7 +465,7 @@ static void compare_aux_address(const struct network_aux *aux, const struct half
 	m.description = xasprintf("%s is an auxiliary address in the object heddle, but the key "
 				  "exclude in plugins lacks it",
 				  text);
-	m.flags = xasprintf("--aux-address %s=%s", aux->name, text);
+	m.flags = format_pair_flag("--aux-address", aux->name, text);
 	append_mismatch(list, &m);
 }
 

@@ -1,0 +1,127 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* escape - see escape.h */
+#include "host/base/escape.h"
+
+#include <stdarg.h>
+#include <stdint.h>
+#include <string.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/memory.h"
+
+/* Return: the bytes of the UTF-8 character at @text; 0 if it is malformed.  Source: RFC 3629, section 4. */
+static size_t get_utf8_size(const char *text, size_t len)
+{
+	const uint8_t *p = (const uint8_t *)text;
+	const size_t size = *p < 0x80 ? 1 : *p < 0xe0 ? 2 : *p < 0xf0 ? 3 : 4;
+	const uint8_t min = *p == 0xe0 ? 0xa0 : *p == 0xf0 ? 0x90 : 0x80;
+	const uint8_t max = *p == 0xed ? 0x9f : *p == 0xf4 ? 0x8f : 0xbf;
+
+	if (size > 1 && (*p < 0xc2 || *p > 0xf4 || size > len || p[1] < min || p[1] > max))
+		return 0;
+	for (size_t i = 2; i < size; i++)
+		if ((p[i] & 0xc0) != 0x80)
+			return 0;
+
+	return size;
+}
+
+/* Return: the code of the control character in the @size bytes at @text; -1 for any other character. */
+static int get_control_code(const char *text, size_t size)
+{
+	const uint8_t code = (uint8_t)text[size - 1];
+
+	if (size > 1 && (uint8_t)*text != 0xc2)
+		return -1;
+
+	return code < ' ' || (code >= 0x7f && code < 0xa0) ? code : -1;
+}
+
+size_t escape_char(const char *text, size_t len, char ret[ESCAPE_CHAR_SIZE])
+{
+	static const char named[] = "\a\b\t\n\v\f\r\033", letters[] = "abtnvfre";
+	const size_t size = get_utf8_size(text, len) ?: 1;
+	const int code = get_control_code(text, size);
+	const char *name = code > 0 ? strchr(named, code) : NULL;
+
+	if (code < 0)
+		*(char *)mempcpy(ret, text, size) = '\0';
+	else if (name)
+		snprintf(ret, ESCAPE_CHAR_SIZE, "\\%c", letters[name - named]);
+	else
+		snprintf(ret, ESCAPE_CHAR_SIZE, size > 1 ? "\\u%04x" : "\\x%02x", (uint8_t)code);
+
+	return size;
+}
+
+size_t escape_count_controls(const char *text)
+{
+	size_t n = 0;
+
+	for (size_t len = strlen(text), size; len > 0; text += size, len -= size) {
+		size = get_utf8_size(text, len) ?: 1;
+		n += get_control_code(text, size) >= 0;
+	}
+
+	return n;
+}
+
+bool escape_is_printable(const char *text)
+{
+	for (size_t len = strlen(text), size; len > 0; text += size, len -= size)
+		if (!(size = get_utf8_size(text, len)) || get_control_code(text, size) >= 0)
+			return false;
+
+	return true;
+}
+
+char *escape_text(const char *text)
+{
+	char *ret = xcalloc(strlen(text) + 1, ESCAPE_CHAR_SIZE), *to = ret;
+
+	for (const char *end = text + strlen(text); text < end; to += strlen(to))
+		text += escape_char(text, (size_t)(end - text), to);
+
+	return ret;
+}
+
+void escape_print_line(FILE *to, const char *fmt, ...)
+{
+	AUTO_FREE char *text = NULL, *escaped = NULL;
+	va_list ap;
+
+	va_start(ap, fmt);
+	text = xvasprintf(fmt, ap);
+	va_end(ap);
+	escaped = escape_text(text);
+	fprintf(to, "%s\n", escaped);
+}
+
+void escape_print_json(FILE *to, const json_t *doc, size_t flags)
+{
+	AUTO_FREE char *text = json_dumps(doc, flags);
+
+	/* The text is UTF-8, so 0xc2 always begins a character of two bytes. */
+	for (const char *at = text ?: ""; *at;) {
+		const size_t plain = strcspn(at, "\x7f\xc2");
+		const size_t size = !at[plain] ? 0 : at[plain] == 0x7f ? 1 : 2;
+		const int code = size > 0 ? get_control_code(at + plain, size) : -1;
+
+		fwrite(at, 1, code < 0 ? plain + size : plain, to);
+		if (code >= 0)
+			fprintf(to, "\\u%04X", code);
+		at += plain + size;
+	}
+	fputc('\n', to);
+}
+
+json_t *escape_to_json_string(const char *text)
+{
+	AUTO_FREE char *copy = xstrdup(text);
+
+	for (size_t at = 0, len = strlen(copy), size; at < len; at += size ?: 1)
+		if (!(size = get_utf8_size(copy + at, len - at)))
+			copy[at] = '?';
+
+	return json_string(copy);
+}

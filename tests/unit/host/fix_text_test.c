@@ -1,0 +1,107 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* fix_text_test - values in suggested fixes */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "host/why/fix-text.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/memory.h"
+
+static const enum cause all_causes[] = {
+#define CAUSE(name, check, message, fix) CAUSE_##name,
+#define WARN(name, check, message, fix)	 CAUSE_##name,
+#define NOTE(name, check, message, fix)	 CAUSE_##name,
+#include "host/why/causes.inc"
+};
+
+static void a_value_is_quoted_or_the_fix_becomes_a_sentence(void **)
+{
+	static const struct {
+		const char *text, *value;
+		const char *fix; /* NULL: a sentence */
+	} rows[] = {
+		{ "cat {1}", "/a/b.c", "cat /a/b.c" },
+		{ "cat {1}", "a b", "cat 'a b'" },
+		{ "cat {1}", "it's;$(b)", "cat 'it'\\''s;$(b)'" },
+		{ "cat {1} b", "", "cat '' b" },
+		{ "cat a{1}", "", "cat a" },
+		{ "cat {1}", "a\nb", NULL },
+		{ "cat {1}", "a\xc2\x9b", NULL },
+		{ "cat {1}", "caf\xe9", NULL },
+		{ "cat {1}", "--help", NULL },
+		{ "cat a{1}", "-b", "cat a-b" },
+		{ "ip {1} rule", "-6", "ip -6 rule" },
+		{ "echo 'a = {1}'", "b", "echo 'a = b'" },
+		{ "echo 'a = {1}'", ";b", NULL },
+		{ "echo \"{1}\"", "$(b)", NULL },
+		{ "sed '\"' {1}", "a b", "sed '\"' 'a b'" },
+		{ "nft list table inet {1}", "a;b", NULL },
+		{ "ssh b cat {1}", "a;b", NULL },
+		{ "Start it on {1}.", "this host", "Start it on this host." },
+		{ "Use {1}.", "[fd00::1]:80", "Use [fd00::1]:80." },
+		{ "Use the host's cat {1}.", "a;b", "Use the host's cat 'a;b'." },
+		{ "Use cat {1}.", "a --help", "Use cat 'a --help'." },
+		{ "Run `cat {1}` on {1}.", "a b", "Run `cat 'a b'` on a b." },
+		{ "Run `cat {1}`.", "a`, and `b", NULL },
+		{ "On b: cat {1}", "a b", "On b: cat 'a b'" },
+		{ "On b: {=1}", "a && b", "On b: a && b" },
+		{ "{1}", "a && b", "a && b" },
+		{ "{1}", "a\nb", NULL },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		AUTO_FREE char *fix = fix_format(rows[i].text, rows[i].value);
+
+		assert_string_equal(fix_get_safe_text(fix),
+				    rows[i].fix ?: fix_get_safe_text(FIX_UNSAFE_VALUE));
+	}
+}
+
+static char *format_fix_with(enum cause cause, const char *v)
+{
+	return cause_format_message(cause, true, NULL,
+				    (const char *const[]){ "", v, v, v, v, v, v, v, v, v });
+}
+
+static void no_cause_puts_a_value_into_its_fix_unprotected(void **)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(all_causes); i++) {
+		const char *text = causes[all_causes[i]].fix;
+		AUTO_FREE char *plain = format_fix_with(all_causes[i], "x");
+		AUTO_FREE char *hidden = format_fix_with(all_causes[i], "\033[8m");
+		AUTO_FREE char *split = format_fix_with(all_causes[i], "x;evil");
+
+		assert_string_not_equal(plain, fix_get_safe_text(FIX_UNSAFE_VALUE));
+		assert_null(strchr(hidden, '\033'));
+		if (strcmp(text, "{1}") == 0 || strstr(text, "{="))
+			continue;
+		for (const char *at = split; (at = strstr(at, "x;evil")); at++)
+			assert_true(at > split && strncmp(at - 1, "'x;evil'", 8) == 0);
+	}
+}
+
+static void nft_gets_only_names_that_it_reads_as_one_word(void **)
+{
+	static const char *const unsafe[] = { "",   "-f",  "a;b", "a b", "a#",
+					      "$a", "a,b", "@a",  "a\"", "é" };
+
+	assert_true(fix_is_safe_nft_name("KUBE-SVC_1.a/b"));
+	for (size_t i = 0; i < ARRAY_SIZE(unsafe); i++)
+		assert_false(fix_is_safe_nft_name(unsafe[i]));
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_value_is_quoted_or_the_fix_becomes_a_sentence),
+		cmocka_unit_test(no_cause_puts_a_value_into_its_fix_unprotected),
+		cmocka_unit_test(nft_gets_only_names_that_it_reads_as_one_word),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -86,7 +86,10 @@ int reservation_add(const struct network *net, const struct ip_addr *ip, struct 
 	return r;
 }
 
-/* Return: the index of the range set that contains @ret; -ENOSPC. */
+/*
+ * Find the lowest address of @subnet that is not in @taken, in the first range set that has one.
+ * Return: the index of that set; -ENOSPC.
+ */
 static int find_lowest_free_address(const struct host_local_conf *conf, const struct ip_net *subnet,
 				    const struct ip_addr *taken, size_t n, struct ip_addr *ret)
 {
@@ -97,7 +100,10 @@ static int find_lowest_free_address(const struct host_local_conf *conf, const st
 	return -ENOSPC;
 }
 
-/* As find_lowest_free_address(), among the addresses without a lease; or another errno. */
+/*
+ * Find the lowest address of @subnet that has no lease and is not in @avoid.
+ * Return: as find_lowest_free_address(), or another errno.
+ */
 static int find_lowest_unleased_address(struct lease_store *s, const struct host_local_conf *conf,
 					const struct ip_net *subnet, const struct ip_addr *avoid,
 					size_t n_avoid, struct ip_addr *ret, struct err *e)

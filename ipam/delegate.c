@@ -61,7 +61,10 @@ static const struct cni_plugin *find_builtin_ipam(const char *type, const char *
 	return fd >= 0 && build_id_matches_plugin(fd, name) ? builtin : NULL;
 }
 
-/* Return: 1; 0 if the config names none; or a negative errno. */
+/*
+ * Find the plugin of ipam.type in CNI_PATH, and its built-in code if there is any.
+ * Return: 1; 0 if the config names none; or a negative errno.
+ */
 static int find_ipam_delegate(const struct cni_request *rq, struct ipam *ret, struct err *e)
 {
 	static char path[PATH_MAX];

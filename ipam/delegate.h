@@ -49,7 +49,10 @@ int ipam_status(const struct cni_request *rq, struct err *e);
  */
 int ipam_del_former_leases(const struct cni_request *rq, struct err *e);
 
-/* @e may hold earlier differences.  Return: 0, -ESTALE with the differences, or another errno. */
+/*
+ * Call the delegate with CHECK.  @e may hold earlier differences.
+ * Return: 0, -ESTALE with the differences, or another errno.
+ */
 int ipam_check(const struct cni_request *rq, struct err *e);
 
 /*

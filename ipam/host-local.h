@@ -36,7 +36,7 @@ void host_local_conf_clear(struct host_local_conf *conf);
 /* Append the range sets of an "ipam" object to @conf.  Return: 0; -EINVAL, also if it has none. */
 int host_local_read_ranges(const struct jnode *ipam, struct host_local_conf *conf, struct err *e);
 
-/* Reads only the data directory, which is all that DEL needs: the rest may be invalid. */
+/* Return ipam.dataDir, or the default.  DEL needs no other key, and those may be invalid. */
 const char *host_local_data_dir(const struct cni_request *rq);
 
 /**

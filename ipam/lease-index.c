@@ -116,7 +116,10 @@ static void free_lease_index_records(struct lease_index *x)
 	x->n = x->capacity = 0;
 }
 
-/* Mapping a large index costs a few page faults; reading it would cost one per page. */
+/*
+ * Map the index file's records, and on success mark the index complete.  Mapping a large index
+ * costs a few page faults; reading it would cost one per page.
+ */
 static void mmap_lease_index_records(struct lease_index *x, const struct header *h)
 {
 	struct stat st;

@@ -390,7 +390,10 @@ int lease_create(struct lease_store *s, const struct lease_owner *o, const struc
 
 /* ---- all leases ---------------------------------------------------------- */
 
-/* Lease files are named in the canonical form of ip_str(), by upstream too. */
+/*
+ * Whether @name is an address, stored in @ret, in the canonical form of ip_str().  Upstream names
+ * its lease files that way too.
+ */
 static bool is_lease_name(const char *name, struct ip_addr *ret)
 {
 	char text[IP_STRLEN];
@@ -425,7 +428,10 @@ static int is_lease_file_stale(const struct lease_store *s, const char *name, bo
 	return stamp_len > 0 && lease_stamp_is_stale(&s->host, stamp, (size_t)stamp_len);
 }
 
-/* Machines that share a directory over the network may be clones with the same machine ID. */
+/*
+ * Whether @dir is on a network file system; true if unknown.  Machines that share a directory over
+ * the network may be clones with the same machine ID.
+ */
 static bool is_network_file_system(int dir)
 {
 	static const uint32_t types[] = {
@@ -456,8 +462,9 @@ static bool all_lease_files_exist(const struct lease_store *s, const struct atta
 }
 
 /*
+ * Recreate the missing lease files of running containers from the network's attachment records.
  * Users delete lease files to get rid of errors, and new containers would then get the addresses of
- * running ones.  The network's attachment records identify the owners.
+ * running ones.
  */
 static void restore_deleted_leases(struct lease_store *s)
 {
@@ -524,7 +531,10 @@ int lease_remove_stale(struct lease_store *s, struct err *e)
 	return rebuild_lease_index(s, true, e);
 }
 
-/* Failing to remove a stale lease is not an error here: only the index is needed. */
+/*
+ * Rebuild the index unless it is complete.  Failing to remove a stale lease is not an error here:
+ * only the index is needed.
+ */
 int lease_load_index(struct lease_store *s, struct err *e)
 {
 	int r;
@@ -543,7 +553,10 @@ static int lease_compare_keys(const void *a, const void *b)
 	return (x > y) - (x < y);
 }
 
-/* The index is only a hint, so a lease is read before it is removed. */
+/*
+ * Remove the leases whose keys are not in @keys.  The index is only a hint, so a lease is read
+ * before it is removed.
+ */
 int lease_prune_except(struct lease_store *s, uint64_t *keys, size_t n, struct err *e)
 {
 	struct lease_index *x = &s->index;
@@ -636,7 +649,7 @@ static void format_last_reserved_name(char buf[64], size_t set)
 	snprintf(buf, 64, "last_reserved_ip.%zu", set);
 }
 
-/* The file stays open for lease_set_last_reserved(). */
+/* Read the set's last_reserved_ip file, and keep it open for lease_set_last_reserved(). */
 struct ip_addr lease_get_last_reserved(struct lease_store *s, size_t set)
 {
 	char name[64], text[IP_STRLEN];

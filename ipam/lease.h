@@ -53,7 +53,10 @@ struct lease_owner {
 	uint64_t key, old_key; /* lease_hash_owner() of both formats */
 };
 
-/* Return: 0, or -EINVAL with CNI_E_ENV if ID and ifname together are too long for a lease. */
+/*
+ * Encode an attachment as the content of its leases, in both formats.
+ * Return: 0, or -EINVAL with CNI_E_ENV if ID and ifname together are too long for a lease.
+ */
 int lease_owner_init(struct lease_owner *o, const char *container_id, const char *ifname,
 		     struct err *e);
 
@@ -172,7 +175,10 @@ void lease_store_close(struct lease_store *s);
 int lease_find_by_owner(struct lease_store *s, const struct lease_owner *o, struct ip_addr **ret,
 			size_t *ret_n, struct err *e);
 
-/* Return: an enum lease_match for @ip and @o, LEASE_OTHER if not leased; or a negative errno. */
+/*
+ * Read the lease of @ip, and compare it with @o.
+ * Return: an enum lease_match, LEASE_OTHER if @ip is not leased; or a negative errno.
+ */
 int lease_check_owner(const struct lease_store *s, const struct lease_owner *o,
 		      const struct ip_addr *ip, struct err *e);
 
@@ -224,7 +230,10 @@ int lease_list(struct lease_store *s, struct ip_addr **ret, size_t *ret_n, struc
  */
 int lease_remove_stale(struct lease_store *s, struct err *e);
 
-/* lease_remove_stale(), unless the index is complete.  Return: 0, or a negative errno. */
+/*
+ * Make the index complete: if it is not, read all leases as lease_remove_stale() does.
+ * Return: 0, or a negative errno.
+ */
 int lease_load_index(struct lease_store *s, struct err *e);
 
 /**
@@ -265,7 +274,7 @@ void lease_index_add(struct lease_index *x, uint64_t key, const struct ip_addr *
 void lease_index_remove(struct lease_index *x, const struct ip_addr *ip);
 void lease_index_remove_at(struct lease_index *x, size_t i); /* the last record takes its place */
 
-/* Call when the bridge is new: if there are no leases, start tracking the highest addresses. */
+/* Start tracking the highest addresses, if there are no leases.  Call it when the bridge is new. */
 void lease_index_start_high_water(struct lease_index *x);
 
 /* Whether @ip has never been leased on this bridge; false if unknown. */

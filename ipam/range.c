@@ -138,8 +138,8 @@ struct range_search {
 };
 
 /*
- * The lowest free address from @from to @to, or the highest.  If k addresses are in use, one of the
- * first k + 1 is free, so no more are checked.
+ * Find the lowest free address from @from to @to, or with @s->descending the highest.  If k
+ * addresses are in use, one of the first k + 1 is free, so no more are checked.
  */
 static bool find_free_address(const struct range_search *s, const struct ip_addr *from,
 			      const struct ip_addr *to, struct ip_addr *ret)
@@ -275,7 +275,10 @@ static int reject_host_bits(const struct ip_net *net, const struct jnode *n, str
 			ip_net_str(&canonical, want));
 }
 
-/* go-cni sends "" for a missing value. */
+/*
+ * Parse the key ipRange: a CIDR or FIRST-LAST.  "" counts as absent, because go-cni sends it for a
+ * missing value.
+ */
 static int parse_ip_range_key(const struct jnode *n, void *conf, struct err *e)
 {
 	const char *text = json_string_value(n->json);
@@ -407,7 +410,10 @@ static int range_compare_starts(const void *a, const void *b)
 	return ip_cmp(&x->range->start, &y->range->start);
 }
 
-/* Sort by address so that only adjacent ranges need comparing: a set may have a thousand. */
+/*
+ * Refuse a set in which two ranges overlap.  The ranges are sorted by address, so that only
+ * adjacent ones need comparing: a set may have a thousand.
+ */
 static int reject_overlapping_ranges(const struct range_set *set, const struct jnode *n,
 				     struct err *e)
 {

@@ -114,11 +114,14 @@ int range_set_next_free(const struct range_set *set, const struct ip_addr *last,
 int range_set_next_free_from_top(const struct range_set *set, const struct ip_addr *last,
 				 const struct ip_addr *taken, size_t n_taken, struct ip_addr *ret);
 
-/* The lowest free address in the set's ranges of @subnet.  Return: 0; -ENOSPC. */
+/* Find the lowest free address in the set's ranges of @subnet.  Return: 0; -ENOSPC. */
 int range_set_lowest_free(const struct range_set *set, const struct ip_net *subnet,
 			  const struct ip_addr *taken, size_t n_taken, struct ip_addr *ret);
 
-/* "10.1.0.0/24 (10.1.0.2 to 10.1.0.254)", ranges joined by ", ", cut at @len.  Return: @buf. */
+/*
+ * Format a set as "10.1.0.0/24 (10.1.0.2 to 10.1.0.254)", with its ranges joined by ", ", and cut
+ * at @len.  Return: @buf.
+ */
 const char *range_set_str(const struct range_set *set, char *buf, size_t len);
 
 #endif

@@ -21,7 +21,7 @@ void requested_ips_add(struct requested *list, const struct cni_ip *ip)
 	list->ips[list->n++] = *ip;
 }
 
-/* Multus passes an address both in CNI_ARGS and in runtimeConfig. */
+/* Append @ip unless @list has it: Multus passes an address in both CNI_ARGS and runtimeConfig. */
 static void add_unless_requested(struct requested *list, const struct cni_ip *ip, bool need_len)
 {
 	for (size_t i = 0; i < list->n; i++)
@@ -31,7 +31,7 @@ static void add_unless_requested(struct requested *list, const struct cni_ip *ip
 	requested_ips_add(list, ip);
 }
 
-/* Return: 0, or -EINVAL. */
+/* Parse ADDRESS/LENGTH or, unless @need_len, a plain address.  Return: 0, or -EINVAL. */
 static int parse_requested_address(const char *text, bool need_len, struct cni_ip *ret)
 {
 	struct ip_addr ip;

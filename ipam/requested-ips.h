@@ -37,7 +37,10 @@ void requested_ips_clear(struct requested *list);
 /* Append ipam.routes, which host-local and static pass on, to @res.  Return: 0; -EINVAL with the path. */
 int ipam_read_routes(const struct cni_request *rq, struct cni_result *res, struct err *e);
 
-/* CNI 0.1.0 and 0.2.0 allow only one address per family.  Return: 0, or -EINVAL. */
+/*
+ * Refuse several addresses of one family before CNI 0.3.0, whose results can hold only one.
+ * Return: 0, or -EINVAL.
+ */
 int requested_ips_check_cni_version(const struct cni_request *rq, size_t n_ipv4, size_t n_ipv6,
 				    struct err *e);
 

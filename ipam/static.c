@@ -73,7 +73,7 @@ static int add_addresses_from_cni_args(const struct cni_request *rq, struct requ
 typedef int requested_fn(const struct cni_request *rq, bool need_len, struct requested *list,
 			 struct err *e);
 
-/* Addresses that @read finds replace all others. */
+/* Replace @list with the addresses that @read finds, if it finds any. */
 static int override_static_addresses(requested_fn *read, const struct cni_request *rq,
 				     struct requested *list, struct err *e)
 {
@@ -89,7 +89,10 @@ static int override_static_addresses(requested_fn *read, const struct cni_reques
 	return 0;
 }
 
-/* The caller must clear @list, even on failure. */
+/*
+ * Collect the addresses of the config and CNI_ARGS, or those of args.cni or runtimeConfig, which
+ * override them in that order.  The caller must clear @list, even on failure.
+ */
 static int static_read_addresses(const struct cni_request *rq, struct requested *list,
 				 struct err *e)
 {
@@ -181,7 +184,7 @@ static int static_check(const struct cni_request *rq, struct err *e)
 	return r;
 }
 
-/* Ready if the config is valid for an ADD. */
+/* Report the plugin as ready if the config is valid for an ADD. */
 static int static_status(const struct cni_request *rq, struct err *e)
 {
 	AUTO(cni_result_clear) struct cni_result made = { 0 };

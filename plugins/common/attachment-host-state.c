@@ -23,7 +23,10 @@
 
 /* ---- masquerading (ipMasq) ----------------------------------------------------- */
 
-/* DEL has not parsed the config, so ipMasqSubnet is also read from the JSON. */
+/*
+ * Fill in @masq from the request and the config.  ipMasqSubnet is also read from the JSON, because
+ * DEL has not parsed the config.
+ */
 static void init_masquerade(const struct plugin_call *call, struct masq *masq,
 			    const char *gateway_ifname)
 {
@@ -37,7 +40,10 @@ static void init_masquerade(const struct plugin_call *call, struct masq *masq,
 		masq_exclude_family(masq, AF_INET6);
 }
 
-/* Take the bridge from the result: the config may have changed since ADD. */
+/*
+ * Open nftables and fill in @call->masq.  The host interface comes from the result, because the
+ * config may have changed since ADD.
+ */
 static int prepare_masquerade(struct plugin_call *call, struct err *e)
 {
 	const char *gateway_ifname = call->result ? attachment_host_ifname(call->result) : "";
@@ -138,7 +144,10 @@ static int delete_antispoof_rules(struct plugin_call *call, struct err *e)
 	return macspoof_del(call->nft, &spoof, e);
 }
 
-/* An egress limit that was added to a running container has an ifb that is not in prevResult. */
+/*
+ * Delete the attachment's ifb if the config has the key "bandwidth".  An egress limit that was
+ * added to a running container has an ifb that is not in prevResult.
+ */
 static int delete_ifb_of_update(struct nl *host, const struct cni_request *rq, struct err *e)
 {
 	char name[IFNAMSIZ];

@@ -13,7 +13,10 @@
 #include "lib/firewall/lists/allow-rules.h"
 #include "plugins/common/iface-plugin.h"
 
-/* Return: 1 if @ret is ready for use, 0 if there is nothing to do, or a negative errno. */
+/*
+ * Parse the config's lists into @lists, and fill in @ret for applying or checking them.
+ * Return: 1 if @ret is ready for use, 0 if there is nothing to do, or a negative errno.
+ */
 static int prepare(struct plugin_call *call, bool is_routed, struct allow_lists *lists,
 		   struct allow_bridge *ret, struct err *e)
 {
@@ -41,7 +44,10 @@ static int prepare(struct plugin_call *call, bool is_routed, struct allow_lists 
 	return 1;
 }
 
-/* Before the rules, which name the logger's group, and before the container can send. */
+/*
+ * Register the container with the network's logger, and store the logger's group in @lists.  This
+ * must precede the rules, which name that group, and the container's first packet.
+ */
 static void start_logging(const struct plugin_call *call, struct allow_lists *lists)
 {
 	const struct cni_request *rq = call->rq;
@@ -62,7 +68,7 @@ static void start_logging(const struct plugin_call *call, struct allow_lists *li
 	lists->log_group = allow_logger_get_group(rq->network);
 }
 
-/* Return: whether the logger has died.  @lists gets its group. */
+/* Read the logger's group into @lists.  Return: whether the logger has died. */
 static bool read_logging(struct allow_lists *lists)
 {
 	AUTO(allow_log_close) struct allow_log log = ALLOW_LOG_CLOSED;

@@ -14,15 +14,22 @@ struct err;
 struct plugin_call;
 
 /*
- * ADD, before the port joins the bridge, and REPAIR.  Does nothing unless @call->bridge is set.
+ * Apply the config's lists to @call->bridge, if that is set; for ADD and REPAIR.  ADD must call it
+ * before the port joins the bridge.
  * @is_routed: the bridge itself has the containers' gateway address
  */
 int bridge_lists_apply(struct plugin_call *call, bool is_routed, struct err *e);
 
-/* ADD and REPAIR, after bridge_lists_apply() and once the port exists: see allow_bridge_seal_port(). */
+/*
+ * Make the port's own IP stack discard packets, if bridge_lists_apply() has made the bridge fail
+ * closed: see allow_bridge_seal_port().  ADD and REPAIR call it once the port exists.
+ */
 int bridge_lists_seal_port(struct plugin_call *call, struct err *e);
 
-/* Return: 0, -ESTALE with the differences, or another errno. */
+/*
+ * CHECK the bridge's lists, the port's seal and the logger, if the CHECK is strict.
+ * Return: 0, -ESTALE with the differences, or another errno.
+ */
 int bridge_lists_check(struct plugin_call *call, bool is_routed, struct err *e);
 
 #endif

@@ -226,7 +226,10 @@ static void add_interface_to_result(struct plugin_call *call)
 				       link->has_mac ? link->mac : NULL, call->rq->netns);
 }
 
-/* Runs after the interface is created, as the IPAM plugin may need it. */
+/*
+ * Get the addresses from IPAM, and complete the result.  This runs after the interface is created,
+ * as the IPAM plugin may need it.
+ */
 int container_link_run_ipam(struct plugin_call *call, struct err *e)
 {
 	struct container_link *a = call->own;
@@ -249,7 +252,10 @@ int container_link_run_ipam(struct plugin_call *call, struct err *e)
 	return attachment_set_dns(call->rq, call->new_result, e);
 }
 
-/* Setting the MAC address notifies neighbours, but not every driver allows it. */
+/*
+ * Send gratuitous ARP and unsolicited NA, and ignore a failure.  That is done by setting the MAC
+ * address, which not every driver allows.
+ */
 int container_link_announce_addresses(struct plugin_call *call, struct err *)
 {
 	const struct link *link = &((const struct container_link *)call->own)->link;
@@ -269,9 +275,9 @@ struct link_deletion {
 };
 
 /*
- * Runs in the container.  Finds the interface by its temporary name, its alias, or prevResult.
- * CNI_IFNAME by itself proves nothing: if ADD failed because the name was taken, it belongs to
- * another interface.
+ * Delete the attachment's interface, unless it is a host device; runs in the container.  The
+ * interface is recognised by its temporary name, its alias, or prevResult.  CNI_IFNAME by itself
+ * proves nothing: if ADD failed because the name was taken, it belongs to another interface.
  */
 static int delete_owned_link(void *data, struct err *e)
 {
@@ -320,7 +326,10 @@ struct link_gc_state {
 	int host_fd;
 };
 
-/* Until an interface has its alias, its name and group identify the owner. */
+/*
+ * Whether @link has the temporary name of an attachment of this network that is not valid.  Until
+ * an interface has its alias, its name and group identify the owner.
+ */
 static bool is_untagged_orphan_link(const struct gc *gc, const struct link *link)
 {
 	struct owner owner;

@@ -49,7 +49,7 @@ int container_link_parse_master(const struct jnode *n, void *data,
 /* Fill in @master.  ADD and REPAIR create a VLAN such as "eth0.50".  Return: 0 or an errno. */
 int container_link_find_master(struct plugin_call *call, struct err *e);
 
-/* A create callback that uses RTM_NEWLINK. */
+/* Create the interface with RTM_NEWLINK; a callback for @create. */
 int container_link_create_by_netlink(struct plugin_call *call, struct err *e);
 
 /*

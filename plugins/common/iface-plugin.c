@@ -173,7 +173,10 @@ int iface_plugin_announce_addresses(struct plugin_call *call, struct err *e)
 
 /* ---- teardown -------------------------------------------------------------- */
 
-/* An attachment whose result has no host-side interface has no rules on the host. */
+/*
+ * Whether the result is unknown, lists no interface, or has a host-side one.  Any other attachment
+ * has no rules on the host.
+ */
 bool iface_plugin_may_have_host_state(const struct plugin_call *call)
 {
 	return !call->result || call->result->n_ifaces == 0 ||
@@ -210,8 +213,9 @@ static int delete_container_link(struct plugin_call *call, struct err *e)
 }
 
 /*
- * Release the addresses last, when no interface or rule uses them.  DHCP is the exception: it needs
- * the interface to send its release.
+ * Remove the attachment's interface and rules, for DEL or a failed ADD, and if @leased also release
+ * its addresses.  They go last, when no interface or rule uses them.  DHCP is the exception: it
+ * needs the interface to send its release.
  */
 static int tear_down_attachment(struct plugin_call *call, bool leased, struct err *e)
 {
@@ -283,9 +287,12 @@ static int find_peer_netns(int fd, const char *path, void *data, struct err *e)
 }
 
 /*
- * After a crash an engine starts a container again without a DEL.  Its old namespace is unmounted, but
- * the veth pair stays until the last process has left it and the kernel has cleaned up.  This waits
- * for that before IPAM takes any lock.  If the pair stays, the ADD fails later; it fails without
+ * Wait up to TEARDOWN_WAIT_MS for the kernel to remove the veth pair of the container's earlier
+ * run.
+ *
+ * After a crash an engine starts a container again without a DEL.  Its old namespace is unmounted,
+ * but the pair stays until the last process has left it and the kernel has cleaned up.  The wait
+ * comes before IPAM takes any lock.  If the pair stays, the ADD fails later; it fails without
  * waiting if the namespace is mounted, or a process keeps running in it.
  */
 static void wait_for_old_veth_removal(const struct plugin_call *call)
@@ -333,7 +340,10 @@ static int run_cni_add_steps(const struct cni_request *rq, struct cni_result *re
 	return r < 0 ? r : 0;
 }
 
-/* If netd restarts before the commit it loses the reservation, so retry the whole ADD. */
+/*
+ * Run ADD, and repeat all of it if netd has restarted before the commit, because netd then loses
+ * the reservation.
+ */
 static int iface_plugin_add(const struct cni_request *rq, struct cni_result *res, struct err *e)
 {
 	int r = run_cni_add_steps(rq, res, e);
@@ -346,7 +356,10 @@ static int iface_plugin_add(const struct cni_request *rq, struct cni_result *res
 	return r;
 }
 
-/* DEL and GC read only ipMasqBackend: an invalid config must not block them. */
+/*
+ * Fill in @call for DEL or GC.  Only ipMasqBackend is read, because an invalid config must not
+ * block them.
+ */
 static void init_del_or_gc_context(struct plugin_call *call, const struct cni_request *rq)
 {
 	static const struct jn_key keys[] = {

@@ -86,7 +86,7 @@ struct iface_plugin {
 	struct plugin_step steps[12];
 };
 
-/* cni_main() for such a plugin.  Return: the exit status. */
+/* Run the CNI command of this process with @plugin's steps.  Return: the exit status. */
 int iface_plugin_main(const struct iface_plugin *def);
 
 /* ---- helpers for steps ----------------------------------------------------- */
@@ -96,7 +96,7 @@ int iface_plugin_open_nft(struct plugin_call *call, struct err *e);
 /* Whether DEL must look for host-side state. */
 bool iface_plugin_may_have_host_state(const struct plugin_call *call);
 
-/* JN_CALL parser for the key "mac", into a struct iface_plugin_conf. */
+/* Parse the key "mac" into a struct iface_plugin_conf; for JN_CALL. */
 int iface_plugin_parse_mac_key(const struct jnode *n, void *conf, struct err *e);
 
 /* Let a MAC address requested by the runtime override the config's. */

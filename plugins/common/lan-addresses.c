@@ -71,8 +71,9 @@ static int probe_address_conflict(const struct plugin_call *call, struct err *e)
 }
 
 /*
- * After a crash the attachment gets its previous address.  The kernel tears down the old namespace
- * a moment later, and until then the interface in it still answers probes.
+ * Probe the addresses for a conflict, for up to OLD_NETNS_WAIT_MS if they are those from before a
+ * crash.  The kernel tears down the old namespace a moment later, and until then the interface in
+ * it still answers probes.
  */
 static int wait_until_address_free(const struct plugin_call *call, struct err *e)
 {
@@ -88,8 +89,8 @@ static int wait_until_address_free(const struct plugin_call *call, struct err *e
 }
 
 /*
- * After a release host-local allocates the next address.  An IPAM that returns the same one again
- * was configured to, or has no other, so give up.
+ * Release conflicting addresses and ask IPAM again: host-local then allocates the next one.  An
+ * IPAM that returns the first one again was configured to, or has no other, so give up.
  */
 int lan_replace_conflicting_addresses(struct plugin_call *call, struct err *e)
 {

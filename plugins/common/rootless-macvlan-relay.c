@@ -173,7 +173,7 @@ int macvlan_relay_install_chains(struct nl *nft, const struct relay *r, struct e
 		       : 0;
 }
 
-/* Some kernels remove a netdev chain together with its interface. */
+/* Delete @device's chain if it exists: some kernels remove a netdev chain with its interface. */
 static int delete_ingress_chain(struct nl *nft, const char *device, struct err *e)
 {
 	const struct nft_chain chain = link_ingress_chain(device);
@@ -255,8 +255,9 @@ static int check_macvlan_relay_chains(struct nl *nft, const struct relay *r, str
 /* ---- ADD ------------------------------------------------------------------- */
 
 /*
- * After a ruleset flush the container's frames reach the host's stack.  These sysctls make the host
- * drop packets that fail the reverse path check, ignore ARP requests, and forward nothing.
+ * Set @ifname's sysctls so that the host drops packets that fail the reverse path check, ignores
+ * ARP requests, and forwards nothing.  After a ruleset flush the container's frames reach the
+ * host's stack.
  */
 static int isolate_from_host_stack(const char *ifname, struct err *e)
 {

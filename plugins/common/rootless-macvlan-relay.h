@@ -37,11 +37,17 @@ int macvlan_relay_create(struct plugin_call *call, const struct link_macvlan *wa
 int macvlan_relay_enable_forwarding(const struct cni_request *rq, const uint8_t *mac,
 				    const struct cni_result *res, struct err *e);
 
-/* Return: 0, also if there is none; or a negative errno. */
+/*
+ * Delete the relay's chains, veth pair and macvlan; for GC, the macvlans and chains of stale
+ * attachments.  Return: 0, also if there is none; or a negative errno.
+ */
 int macvlan_relay_delete(const struct cni_request *rq, struct err *e);
 int macvlan_relay_gc(const struct cni_request *rq, struct err *e);
 
-/* Return: 0; -ESTALE with the differences; another errno. */
+/*
+ * CHECK the macvlan's flags, @mode and @mac, and the number of rules in the chains.
+ * Return: 0; -ESTALE with the differences; another errno.
+ */
 int macvlan_relay_check(const struct cni_request *rq, const uint8_t *mac, uint32_t mode,
 			struct err *e);
 

@@ -16,7 +16,7 @@ const struct nft_set *const antispoof_sets[] = {
 	&ruleset_pinned_nd_mac, &ruleset_pinned_nd,   NULL
 };
 
-/* port . address, and port . MAC . address */
+/* Append the elements that permit the source @addr: port . address, and port . MAC . address. */
 static void list_allowed_source_elements(struct owned_elements *ret, const struct antispoof *spoof,
 					 const struct ip_addr *addr)
 {
@@ -108,7 +108,10 @@ int macspoof_add(struct nl *nl, const struct macspoof *s, struct err *e)
 	return r < 0 ? err_wrap(e, r, "enable macspoofchk on port %s", s->port) : 0;
 }
 
-/* One lookup saves the search for most ports, which have no MAC check. */
+/*
+ * Whether the attachment's port has macspoofchk: 1, 0, or a negative errno.  This one lookup saves
+ * the search for most ports, which have no MAC check.
+ */
 static int port_has_macspoof_check(struct nl *nl, const struct macspoof *s, struct err *e)
 {
 	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
@@ -125,7 +128,10 @@ int macspoof_update_mac(struct nl *nl, const struct macspoof *s, struct err *e)
 	return r <= 0 ? r : macspoof_add(nl, s, e);
 }
 
-/* A later plugin of the chain (tuning) may have changed the MAC address in the result. */
+/*
+ * Delete the port's elements, whatever MAC address they have: a later plugin of the chain (tuning)
+ * may have changed the one in the result.
+ */
 int macspoof_del(struct nl *nl, const struct macspoof *s, struct err *e)
 {
 	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };

@@ -57,8 +57,8 @@ int antispoof_install(struct nl *nft, const struct cni_request *rq, const struct
 		      const uint8_t *mac, struct err *e);
 
 /*
- * The container gets a new MAC address: if it has anti-spoofing, allow that one instead of the old
- * one.  Return: 0 or a negative errno.
+ * Allow the container's new @mac instead of the old one, if it has anti-spoofing.
+ * Return: 0 or a negative errno.
  */
 int antispoof_update_mac(struct nl *nft, const struct cni_request *rq, const uint8_t *mac,
 			 struct err *e);
@@ -85,15 +85,18 @@ struct macspoof {
 int macspoof_add(struct nl *nl, const struct macspoof *s, struct err *e);
 
 /*
- * The container gets a new MAC address: if its port is checked, allow that one instead of the old
- * one.  Return: 0 or a negative errno.
+ * Allow the container's new MAC address instead of the old one, if its port is guarded.
+ * Return: 0 or a negative errno.
  */
 int macspoof_update_mac(struct nl *nl, const struct macspoof *s, struct err *e);
 
-/* Return: 0, also if the port was not guarded; or a negative errno. */
+/* Undo macspoof_add().  Return: 0, also if the port was not guarded; or a negative errno. */
 int macspoof_del(struct nl *nl, const struct macspoof *s, struct err *e);
 
-/* Return: 0; -ESTALE with CNI_E_CHECK if the port is not guarded as macspoof_add() would do it. */
+/*
+ * CHECK that the port is guarded as macspoof_add() would do it.
+ * Return: 0; -ESTALE with CNI_E_CHECK if it is not.
+ */
 int macspoof_check(struct nl *nl, const struct macspoof *s, struct err *e);
 
 /* Remove garbage elements of @gc's network.  Return: 0 or a negative errno. */

@@ -150,7 +150,7 @@ static bool may_route_sources(const struct forward_policy *policy)
 }
 
 /*
- * The elements keyed by address and host interface, which together identify a container's packets.
+ * Append the elements keyed by address and host interface, which identify a container's packets.
  * @all: every key that the attachment may have had, not only those of its current config.
  */
 static void list_container_address_elements(struct owned_elements *ret,
@@ -190,7 +190,7 @@ static void list_container_address_elements(struct owned_elements *ret,
 				      policy->egress.name);
 }
 
-/* Containers of one bridge may have the same MAC.  The first one's element then serves them all. */
+/* Append the element for routed sources.  Containers of a bridge with the same MAC share one. */
 static void list_router_element(struct owned_elements *ret, const struct forward_policy *policy,
 				bool all)
 {
@@ -198,7 +198,7 @@ static void list_router_element(struct owned_elements *ret, const struct forward
 		owned_elements_append(ret, &ruleset_routers, policy->mac, policy->ifname);
 }
 
-/* The elements keyed by the attachment's bridge port. */
+/* Append the elements keyed by the attachment's bridge port. */
 static void list_bridge_port_elements(struct owned_elements *ret,
 				      const struct forward_policy *policy, bool all)
 {
@@ -213,7 +213,7 @@ static void list_bridge_port_elements(struct owned_elements *ret,
 		owned_elements_append(ret, &ruleset_hairpin_ports, policy->port, policy->mac);
 }
 
-/* The elements that record which of its addresses are sources of a firewalld zone. */
+/* Append the elements that record which of its addresses are sources of a firewalld zone. */
 static void list_firewalld_elements(struct owned_elements *ret, const struct forward_policy *policy,
 				    bool all)
 {
@@ -239,7 +239,7 @@ static const struct nft_set *const shared_sets[] = { &ruleset_shut,
 						     &ruleset_routed_exempt,
 						     NULL };
 
-/* The set shut_own also permits traffic between the containers of an internal network. */
+/* Whether the policy puts its bridge into @set.  shut_own also covers an internal network. */
 static bool bridge_belongs_in_set(const struct forward_policy *policy, const struct nft_set *set)
 {
 	const bool open = policy->policy == INGRESS_OPEN;
@@ -260,14 +260,14 @@ static bool bridge_belongs_in_set(const struct forward_policy *policy, const str
 						  : closed;
 }
 
-/* Each set takes the arguments that it needs: its key is the bridge, or bridge . bridge. */
+/* Append the bridge's element of @set, which takes the arguments that its key and data need. */
 static void append_bridge_element(struct owned_elements *ret, const struct nft_set *set,
 				  const struct forward_policy *policy)
 {
 	owned_elements_append(ret, set, policy->ifname, policy->ifname, policy->routed_exempt.name);
 }
 
-/* The iptables backend has chains for the policy. */
+/* Append the bridge's @wanted or unwanted elements.  The iptables backend has chains instead. */
 static void list_bridge_elements(struct owned_elements *ret, const struct forward_policy *policy,
 				 bool wanted)
 {
@@ -279,10 +279,7 @@ static void list_bridge_elements(struct owned_elements *ret, const struct forwar
 	ret->network = NULL;
 }
 
-/*
- * Matches heddle's tags only, never the administrator's elements.  @network: an owner, or NULL for
- * any.
- */
+/* Whether @tag is heddle's, not the administrator's, and of @network (an owner; NULL: any). */
 static bool tag_matches_network(const char *tag, size_t len, const void *network)
 {
 	char link[IFNAMSIZ];
@@ -303,7 +300,7 @@ static bool tag_matches_other_attachment(const char *tag, size_t len, const void
 	return !owner_tag_matches(owner, tag, len);
 }
 
-/* The interface name ends a key of admitted4 or admitted6, and begins a key of a shared set. */
+/* Whether two keys name one interface: it ends a key of admitted4 or 6, and begins a shared one. */
 static bool nft_keys_share_bridge(const struct nft_value *admitted, const struct nft_value *shared)
 {
 	return admitted->len >= IFNAMSIZ &&
@@ -382,7 +379,10 @@ static int try_replace_routed_acl(struct nl *nl, const struct forward_policy *po
 	return r < 0 ? r : 1;
 }
 
-/* A REPAIR with the config of an earlier ADD leaves the bridge's ACL, like its other settings. */
+/*
+ * Install the chain of routed_exempt, and point the bridge's element to it.  A REPAIR with the
+ * config of an earlier ADD leaves the bridge's ACL, like its other settings.
+ */
 static int install_routed_acl(struct nl *nl, const struct forward_policy *policy, struct err *e)
 {
 	int r = acl_install_chain(nl, &policy->routed_exempt, &policy->of_network, e), tries = 0;
@@ -435,7 +435,7 @@ static int check_surplus_elements(struct nl *nl, const struct forward_policy *po
 			      &next);
 }
 
-/* The chain of a former ACL goes with the last jump to it. */
+/* Delete the elements that the config no longer wants, and ACL chains that lose their last jump. */
 static int remove_surplus_elements(struct nl *nl, const struct forward_policy *policy,
 				   struct err *e)
 {
@@ -471,7 +471,7 @@ static int mark_bridge_in_use(const struct nft_elem *elem, void *data)
 	return u->n_unused == 0 ? -ECANCELED : 0;
 }
 
-/* On a socket of its own, since the caller's may have an unfinished dump. */
+/* Delete unused routed ACL chains, on a new socket: the caller's may have an unfinished dump. */
 static int prune_routed_acls(const struct owner *network, struct err *e)
 {
 	AUTO(nl_closep) struct nl *nl = NULL;
@@ -559,8 +559,8 @@ int forward_policy_prune_unused(struct nl *nl, struct err *e)
 /* ---- add -------------------------------------------------------------------------- */
 
 /*
- * Bridged traffic between neighbours bypasses conntrack and the ACLs unless br_netfilter passes it
- * to the IP hooks.
+ * Enable br_netfilter on the bridge if the attachment has ACLs.  Without it, bridged traffic
+ * between neighbours bypasses conntrack and the ACLs.
  */
 static int enable_br_netfilter_for_acls(const struct forward_policy *policy, struct err *e)
 {
@@ -598,8 +598,9 @@ static int list_router_element_if_free(struct nl *nl, const struct forward_polic
 }
 
 /*
- * The port's elements are added first.  The table is created or repaired even if there is no
- * address. Zone sources are recorded before firewalld gets them, so that DEL always finds them.
+ * Add the attachment's elements, the port's first, and then its firewalld zone sources.  The table
+ * is created or repaired even if there is no address.  Zone sources are recorded before firewalld
+ * gets them, so that DEL always finds them.
  */
 static int add_forward_elements(struct nl *nl, const struct forward_policy *policy, struct err *e)
 {
@@ -725,7 +726,7 @@ static int find_forward_elements(struct nl *nl, struct element_filter filter,
 	return r < 0 ? r : owned_elements_find(nl, antispoof_sets, filter, ret, e);
 }
 
-/* Remove the zone sources before their record.  A stopped firewalld has lost them already. */
+/* Remove the zone sources that @owned records, unless firewalld has stopped, and then @owned. */
 static int release_elements_and_zone_sources(struct nl *nl, const char *zone,
 					     struct owned_elements *owned,
 					     struct element_filter filter, struct err *e)
@@ -750,7 +751,10 @@ static int release_elements_and_zone_sources(struct nl *nl, const char *zone,
 	return r < 0 ? r : owned_elements_release(nl, owned, filter, e);
 }
 
-/* Finds the elements by the keys in prevResult or, without a host interface, by owner tag. */
+/*
+ * Delete the attachment's elements, and the ACL chains and bridge elements that become unused.
+ * They are found by the keys in prevResult or, without a host interface, by owner tag.
+ */
 static int delete_forward_elements(struct nl *nl, const void *what, struct err *e)
 {
 	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
@@ -866,7 +870,7 @@ static int check_forward_elements(struct nl *nl, const struct forward_policy *po
 	return r;
 }
 
-/* A recreated bridge has lost nf_call_iptables, whatever the host's global setting is. */
+/* CHECK the ACLs' nf_call_iptables: a recreated bridge has lost it, whatever the host's sysctl. */
 static int check_br_netfilter(const struct forward_policy *policy, struct err *e)
 {
 	AUTO(nl_closep) struct nl *nl = NULL;
@@ -919,8 +923,9 @@ int forward_policy_check(struct nl *nl, const struct forward_policy *policy, str
 /* ---- with masquerading and ports, in one transaction ------------------------------------------- */
 
 /*
- * Not possible with ports of one host address (they need a conflict check), port conditions and
- * ACLs (they have chains), or anti-spoofing and isolated ports (they are in another table).
+ * Whether @batch needs only elements of table inet heddle.  Ports of one host address need a
+ * conflict check; port conditions and ACLs have chains; anti-spoofing and isolated ports are in
+ * another table.
  */
 static bool fits_one_nft_transaction(const struct firewall_batch *batch)
 {

@@ -147,7 +147,10 @@ int forward_policy_add(struct nl *nl, const struct forward_policy *policy, struc
  */
 int forward_policy_del(struct nl *nl, const struct forward_policy *policy, struct err *e);
 
-/* Return: 0, or -ESTALE with CNI_E_CHECK if the state differs from what forward_policy_add() creates. */
+/*
+ * CHECK the state that forward_policy_add() creates.
+ * Return: 0, or -ESTALE with CNI_E_CHECK if it differs.
+ */
 int forward_policy_check(struct nl *nl, const struct forward_policy *policy, struct err *e);
 
 /* Remove garbage elements of @gc's network.  Return: how many elements, or a negative errno. */

@@ -71,7 +71,10 @@ static const struct nft_set *const sets[] = { RULESET_BOTH_FAMILIES(masq),
 					      RULESET_BOTH_FAMILIES(routed),
 					      RULESET_BOTH_FAMILIES(snat), FLOATING_SETS, NULL };
 
-/* @all: every key that the attachment may have, whatever its config is now */
+/*
+ * Append the elements for the attachment's assigned addresses.
+ * @all: every key that the attachment may have, whatever its config is now
+ */
 static void list_assigned_address_elements(struct owned_elements *ret, const struct masq *m,
 					   bool all)
 {
@@ -197,7 +200,10 @@ static bool match_any_owner_tag(const char *, size_t, const void *)
 	return true;
 }
 
-/* The elements may be those of a container with the same MAC, or predate a chained tuning plugin. */
+/*
+ * CHECK the elements for floating addresses.  They may be those of a container with the same MAC,
+ * or predate a chained tuning plugin.
+ */
 static int check_floating_masq_elements(struct nl *nl, const struct masq *m, struct err *e)
 {
 	AUTO(owned_elements_clear) struct owned_elements wanted = { 0 }, own = { 0 };
@@ -296,7 +302,10 @@ static bool masq_may_have_family(const void *what, uint8_t family)
 	return ((const struct masq *)what)->n_addrs == 0 || masq_has_family(what, family);
 }
 
-/* Upstream's rules, except that all subnets are exempted before the MASQUERADE rule. */
+/*
+ * Write the iptables commands that add the attachment's chain and the jumps to it.  The rules are
+ * upstream's, except that all subnets are exempted before the MASQUERADE rule.
+ */
 static int add_masq_rules(const struct iptables_edit *ed, struct err *)
 {
 	char chain[IPTABLES_CHAIN_SIZE], comment[2 * IPTABLES_COMMENT_SIZE], text[IP_NET_STRLEN];
@@ -325,7 +334,7 @@ static int add_masq_rules(const struct iptables_edit *ed, struct err *)
 	return 0;
 }
 
-/* " -s ADDRESS ", as `iptables -S` prints it. */
+/* Format " -s ADDRESS ", as `iptables -S` prints it. */
 static const char *format_source_match(const struct ip_addr *ip, char ret[IP_NET_STRLEN + 8])
 {
 	const struct ip_net host = ip_host_net(ip);
@@ -336,7 +345,10 @@ static const char *format_source_match(const struct ip_addr *ip, char ret[IP_NET
 	return ret;
 }
 
-/* If another attachment of the container shares the chain, delete only our jumps to it. */
+/*
+ * Write the iptables commands that delete the attachment's chain.  If another attachment of the
+ * container shares the chain, delete only our jumps to it.
+ */
 static int delete_masq_rules(const struct iptables_edit *ed, struct err *)
 {
 	AUTO(iptables_chains_clear) struct iptables_chains c = { 0 };
@@ -393,7 +405,10 @@ static int check_masq_rules(const struct iptables_edit *ed, struct err *e)
 	return 0;
 }
 
-/* A chain's name is a hash; the comments of its rules name its owner. */
+/*
+ * Write the iptables commands that delete the chains of stale containers.  A chain's name is a
+ * hash, so the comments of its rules identify its owner.
+ */
 static int gc_masq_rules(const struct iptables_edit *ed, struct err *)
 {
 	char network[IPTABLES_COMMENT_SIZE], id[IPTABLES_COMMENT_SIZE], chain[IPTABLES_CHAIN_SIZE];
@@ -419,7 +434,7 @@ const struct iptables_verb masq_iptables[FIREWALL_VERBS] = {
 	[FIREWALL_GC] = { "nat", gc_masq_rules },
 };
 
-/* Upstream's chain names are "CNI-" and hex digits. */
+/* Set the bool at @data if @name has the form of upstream's chains: "CNI-" and hex digits. */
 static int detect_cni_masq_chain(const char *name, const struct nft_chain_state *, void *data)
 {
 	*(bool *)data |= strlen(name) == IPTABLES_CHAIN_SIZE - 1 && strncmp(name, "CNI-", 4) == 0 &&

@@ -93,20 +93,24 @@ int masq_add(struct nl *nl, const struct masq *m, struct err *e);
  */
 int masq_del(struct nl *nl, const struct masq *m, struct err *e);
 
-/* The elements that masq_add() adds with nftables, for a combined transaction (forward-policy.h). */
+/* Append the nftables elements of masq_add(), for a combined transaction (forward-policy.h). */
 void masq_list_elements(struct owned_elements *ret, const struct masq *m);
 
 /*
- * After owned_elements_acquire() of @taken, which includes that list: delete the floating elements of an earlier
- * ADD with another MAC.  Sends nothing after a first ADD.  Return: 0, or a negative errno.
+ * Delete the floating elements of an earlier ADD with another MAC.  Call it after
+ * owned_elements_acquire() of @taken, which includes the elements of masq_list_elements().  Sends
+ * nothing after a first ADD.  Return: 0, or a negative errno.
  */
 int masq_drop_stale_floating(struct nl *nl, const struct masq *m,
 			     const struct owned_elements *taken, struct err *e);
 
-/* masq_add() where masq_check() finds a difference.  Return: as masq_add(). */
+/* Call masq_add() if masq_check() finds a difference.  Return: as masq_add(). */
 int masq_repair(struct nl *nl, const struct masq *m, struct err *e);
 
-/* Return: 0; -ESTALE with CNI_E_CHECK if it is not masqueraded as masq_add() would do it. */
+/*
+ * CHECK that the attachment is masqueraded as masq_add() would do it.
+ * Return: 0; -ESTALE with CNI_E_CHECK if it is not.
+ */
 int masq_check(struct nl *nl, const struct masq *m, struct err *e);
 
 /*

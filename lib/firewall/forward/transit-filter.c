@@ -97,8 +97,9 @@ static const struct guarded_link *find_link_by_name(const struct guarded_links *
 }
 
 /*
- * The kernel forwards by the input interface's setting.  An interface that forwarded before heddle
- * therefore got no packets from those that did not.  Container bridges have arp_notify.
+ * Whether @link forwarded before heddle did, and is not a container bridge, which has arp_notify.
+ * The kernel forwards by the input interface's setting, so such an interface got no packets from
+ * those that did not forward.
  */
 static bool is_source(uint8_t family, const struct link *link)
 {
@@ -106,7 +107,10 @@ static bool is_source(uint8_t family, const struct link *link)
 	       forwarding_was_preexisting(family, link->name);
 }
 
-/* Skips bridge ports, which do not route, and heddle's own bridges and veth ends. */
+/*
+ * List the interfaces that are up and that the filter must cover.  Skips bridge ports, which do not
+ * route, and heddle's own bridges and veth ends.
+ */
 static int list_links_to_guard(struct nl *route, const struct guard_rules *guard,
 			       const struct guarded_links *before, struct guarded_links *ret,
 			       struct err *e)
@@ -210,8 +214,9 @@ static int refresh_transit_filter_sets(struct transit_filter *guard, const struc
 /* ---- change detection ------------------------------------------------------ */
 
 /*
- * A host has an interface per container, so they are dumped only after a change.  The sysctls are
- * polled, since enabling IPv6 forwarding on an interface sends no notification.
+ * Whether the sets of family @i need no refresh.  A host has an interface per container, so they
+ * are dumped only after a change.  The sysctls are polled, since enabling IPv6 forwarding on an
+ * interface sends no notification.
  */
 static bool is_transit_filter_current(const struct transit_filter *guard, size_t i)
 {

@@ -26,7 +26,10 @@ struct transit_filter;
 
 #define TRANSIT_FILTER_SYNC_MS 1000
 
-/* For this network namespace.  Return: 0, or a negative errno. */
+/*
+ * Create a filter for this network namespace; transit_filter_sync() installs its rules.
+ * Return: 0, or a negative errno.
+ */
 int transit_filter_open(struct transit_filter **ret, struct err *e);
 void transit_filter_closep(struct transit_filter **guard);
 

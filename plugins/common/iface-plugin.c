@@ -219,12 +219,15 @@ static int delete_container_link(struct plugin_call *call, struct err *e)
  */
 static int tear_down_attachment(struct plugin_call *call, bool leased, struct err *e)
 {
-	int r = leased && call->ipam_needs_link ? ipam_del(call->rq, e) : 0;
 	struct err next = { 0 };
+	int r = 0;
 
-	r = err_keep_first(r, e,
-			   (plugin->host ? plugin->host->end : delete_container_link)(call, &next),
-			   &next);
+	if (leased && call->ipam_needs_link)
+		r = ipam_del(call->rq, e);
+	if (plugin->host)
+		r = err_keep_first(r, e, plugin->host->end(call, &next), &next);
+	else
+		r = err_keep_first(r, e, delete_container_link(call, &next), &next);
 	if (plugin->release)
 		r = err_keep_first(r, e, plugin->release(call, &next), &next);
 
@@ -233,10 +236,11 @@ static int tear_down_attachment(struct plugin_call *call, bool leased, struct er
 		return r;
 	if (!call->ipam_needs_link)
 		r = err_keep_first(r, e, ipam_del(call->rq, &next), &next);
+	/* Only for DEL: the config may have had another IPAM at ADD. */
+	if (!call->new_result && !plugin->shares_addresses)
+		r = err_keep_first(r, e, ipam_del_former_leases(call->rq, &next), &next);
 
-	return call->new_result || plugin->shares_addresses
-		       ? r
-		       : err_keep_first(r, e, ipam_del_former_leases(call->rq, &next), &next);
+	return r;
 }
 
 /* ---- CNI commands ---------------------------------------------------------- */

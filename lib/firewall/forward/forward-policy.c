@@ -239,25 +239,35 @@ static const struct nft_set *const shared_sets[] = { &ruleset_shut,
 						     &ruleset_routed_exempt,
 						     NULL };
 
-/* Whether the policy puts its bridge into @set.  shut_own also covers an internal network. */
+/* Whether the policy puts its bridge into @set, which is one of shared_sets. */
 static bool bridge_belongs_in_set(const struct forward_policy *policy, const struct nft_set *set)
 {
 	const bool open = policy->policy == INGRESS_OPEN;
+	const bool isolated = policy->policy == INGRESS_ISOLATED;
 	/* Any policy but "open" blocks unpublished ports already. */
 	const bool closed = open && policy->unpublished == UNPUBLISHED_CLOSED;
+	const struct {
+		const struct nft_set *set;
+		bool belongs;
+	} rows[] = {
+		{ &ruleset_shut, !open },
+		/* This also permits traffic between the containers of an internal network. */
+		{ &ruleset_shut_own, !isolated && (!open || policy->internal || closed) },
+		{ &ruleset_isolated, isolated },
+		{ &ruleset_internal, policy->internal },
+		{ &ruleset_strict, policy->strict },
+		{ &ruleset_reached, !open && policy->unpublished == UNPUBLISHED_OPEN },
+		{ &ruleset_closed, closed },
+		{ &ruleset_isolated_hairpin, has_hairpin(policy) },
+		{ &ruleset_routed_blocked, acl_is_set(&policy->routed_exempt) },
+		{ &ruleset_routed_exempt, acl_is_set(&policy->routed_exempt) },
+	};
 
-	if (set == &ruleset_routed_blocked || set == &ruleset_routed_exempt)
-		return acl_is_set(&policy->routed_exempt);
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++)
+		if (rows[i].set == set)
+			return rows[i].belongs;
 
-	return set == &ruleset_shut	  ? !open
-	       : set == &ruleset_isolated ? policy->policy == INGRESS_ISOLATED
-	       : set == &ruleset_shut_own
-		       ? policy->policy != INGRESS_ISOLATED && (!open || policy->internal || closed)
-	       : set == &ruleset_isolated_hairpin ? has_hairpin(policy)
-	       : set == &ruleset_internal	  ? policy->internal
-	       : set == &ruleset_strict		  ? policy->strict
-	       : set == &ruleset_reached	  ? !open && policy->unpublished == UNPUBLISHED_OPEN
-						  : closed;
+	return false;
 }
 
 /* Append the bridge's element of @set, which takes the arguments that its key and data need. */

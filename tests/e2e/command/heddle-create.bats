@@ -191,9 +191,7 @@ subnets() { field "$1" '[.heddle.subnets[].subnet] | join(" ")'; }
 @test "default subnets come from the administrator's address pools" {
 	printf '# ours\n10.33.0.0/16 size 24\n' >"$BATS_TEST_TMPDIR/pools"
 	# shellcheck disable=SC2016 # for that shell
-	HEDDLE_IN=(unshare --mount --propagation private sh -ec 'mkdir -p "$0/up" "$0/work"
-		mount -t overlay -o "lowerdir=/etc,upperdir=$0/up,workdir=$0/work" overlay /etc
-		mkdir -p /etc/heddle && cp "$0/pools" /etc/heddle/pools; exec "$@"' "$BATS_TEST_TMPDIR")
+	HEDDLE_IN=(unshare --mount --propagation private sh -ec 'mount --bind "$0" /etc/heddle; exec "$@"' "$BATS_TEST_TMPDIR")
 	create a && assert_ok
 	create b && assert_ok
 	[[ "$(subnets a) $(subnets b)" == "10.33.0.0/24 10.33.1.0/24" ]] || fail "they are elsewhere: $(subnets a) $(subnets b)"

@@ -43,7 +43,6 @@ forget_adds() { rm -f "$(records)"*; }
 # stamp_earlier_boot: mark all leases as from an earlier boot of this machine
 stamp_earlier_boot() {
 	local lease
-	[[ -s /etc/machine-id ]] || skip "no /etc/machine-id, so leases have no stamps"
 	for lease in "$CACHE_DIR"/networks/*/10.*; do
 		setfattr -n user.heddle.boot -v "$(</etc/machine-id) 00000000-0000-4000-8000-000000000000" "$lease"
 	done

@@ -514,9 +514,10 @@ read_only() {
 	local config
 	config=$(host_local '.cniVersion = "1.1.0"')
 	for id in a b c; do ipam ADD "$config" $id; done
-	chattr +i "$DIR/10.1.0.3" 2>/dev/null || skip "no immutable files here"
+	# A mount point cannot be removed.
+	mount --bind "$DIR/10.1.0.3" "$DIR/10.1.0.3"
 	cni GC host-local "$(jq -c '.["cni.dev/valid-attachments"] = []' <<<"$config")"
-	chattr -i "$DIR/10.1.0.3"
+	umount "$DIR/10.1.0.3"
 	assert_error 999 "$DIR/10.1.0.3"
 	[[ $(leases) == 10.1.0.3 ]] || fail "leases: $(leases)"
 	cni GC host-local "$(jq -c '.["cni.dev/valid-attachments"] = [{containerID: "b", ifname: "eth0"}]' <<<"$config")"

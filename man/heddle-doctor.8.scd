@@ -164,7 +164,7 @@ Each entry describes the state in which the check passes.
 
 *leases*
 	Each container address has a lease and lies in a subnet of its network, and each container has its cached result, unless Multus
-	attached it.
+	attached it. A note says if the host has no machine ID, which the leases need (*heddle-host-local*(8)).
 
 *netd*
 	netd responds, is in a cluster and accepts new containers, if any network spans hosts. The check reports dead nodes, and probes

@@ -148,6 +148,15 @@ attribute, and leases on NFS, SMB, AFS, Ceph, 9p, GFS2 and OCFS2. To keep a leas
 setfattr -n user.heddle.boot -v keep /var/lib/cni/networks/home-network/192.168.1.130
 ```
 
+A container or a minimal system without systemd may have no _/etc/machine-id_. Its leases get no attribute, so those of containers that
+ended without a DEL survive a reboot, and can fill the range. *heddle gc* removes such a lease if its container has a cached result; delete
+the others yourself. Each network with an automatic IPv6 subnet also gets a random /48 there, instead of the host's. This command creates
+an ID, which applies to new leases and networks:
+
+```
+tr -d - </proc/sys/kernel/random/uuid >/etc/machine-id
+```
+
 # EXIT STATUS
 
 0 on success. On failure the plugin exits with 1 and prints a CNI error object with one of these codes on standard output:

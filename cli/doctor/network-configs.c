@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "host/attachments/plugin-chain.h"
 #include "cli/doctor/doctor.h"
@@ -348,8 +349,24 @@ int doctor_check_stale_resources(struct doctor *d, struct err *e)
 	return r;
 }
 
+/* Reports a missing machine ID, if a network has leases that would get a boot stamp. */
+static void check_machine_id(struct doctor *d)
+{
+	const off_t digits = 32;
+	struct stat st;
+
+	if (stat(MACHINE_ID_FILE, &st) == 0 ? st.st_size >= digits : errno != ENOENT)
+		return;
+	for (const struct network *net = d->store.networks; net < d->store.networks + d->store.n;
+	     net++)
+		if (net->file &&
+		    strcmp(json_text(network_get_ipam_config(net), "type"), "host-local") == 0)
+			doctor_report(d, CAUSE_NO_MACHINE_ID);
+}
+
 int doctor_check_leases(struct doctor *d, struct err *)
 {
+	check_machine_id(d);
 	for (size_t i = 0; i < d->inventory.n; i++) {
 		const struct inventory_endpoint *ep = d->inventory.v[i];
 		const struct network *net = store_network_by_name(&d->store, ep->network);

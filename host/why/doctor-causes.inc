@@ -106,6 +106,9 @@ WARN(LEFT_OVER, NULL, "{2} {3} is left over: {4}", "{1}")
 WARN(REMAINS, NULL, "{1} leftover resources belong to {2} {3} of {4}: {5}", "heddle gc")
 WARN(RESULT_GONE, NULL, "the cached result of {1} {2} of {3} was deleted: its engine may not clean up fully when the container stops", "heddle repair")
 WARN(LEASE_OUTSIDE, NULL, "{1} {2} has {3}, which is outside the subnets of {4}: reattach the container", "heddle ps")
+NOTE(NO_MACHINE_ID, NULL,
+     "this host has no ID in /etc/machine-id: after a reboot, the plugins cannot free the addresses of containers that ended without a DEL",
+     "tr -d - </proc/sys/kernel/random/uuid >/etc/machine-id")
 CAUSE(READ_ONLY, NULL, "nothing can be written to {1}: {2}; no container can be attached", "mount -o remount,rw \"$(findmnt -nT {3} -o TARGET)\"")
 CAUSE(NO_ROOM, NULL, "nothing can be written to {1}: {2}; no container can be attached", "df -h {3}; df -i {3}")
 WARN(CONFIG_FILE, NULL, "{1}", "cat {2}")

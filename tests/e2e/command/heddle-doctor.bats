@@ -15,7 +15,10 @@ setup() {
 	heddle_setup
 	netns_add c1
 }
-teardown() { lab_teardown; }
+teardown() {
+	lab_teardown
+	[[ ! -e $BATS_TEST_TMPDIR/machine-id ]] || mv "$BATS_TEST_TMPDIR/machine-id" /etc
+}
 
 # doctor: run it on the host; $out is the list of findings
 doctor() {
@@ -507,6 +510,22 @@ doctor_with_crio() {
 	finds leases error 10.61.0.2
 	[[ ! -e $CACHE_DIR/networks/n/10.61.0.2 ]]
 	assert_fixed
+}
+
+@test "a note says that the host has no machine ID, and after its command leases get a boot stamp" {
+	mv /etc/machine-id "$BATS_TEST_TMPDIR"
+	doctor
+	assert_json 'length == 0'
+	create --subnet 10.61.0.0/24 n
+	attach --network n
+	not getfattr -n user.heddle.boot "$CACHE_DIR/networks/n/10.61.0.2"
+	capture in_ns host "${HEDDLE_IN[@]}" "${HEDDLE_CMD[@]}" doctor --json
+	assert_ok
+	assert_json 'map([.check, .severity, (.finding | contains("/etc/machine-id"))]) == [["leases", "note", true]]'
+	assert_fixed
+	netns_add c2
+	in_ns host "${HEDDLE_CMD[@]}" attach --network n "$(netns_path c2)"
+	[[ $(getfattr --only-values -n user.heddle.boot "$CACHE_DIR/networks/n/10.61.0.3") == "$(</etc/machine-id) "* ]]
 }
 
 # on_small_disk OPTIONS COMMAND…: run on the host, with a separate file system for leases and results

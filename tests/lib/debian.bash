@@ -96,10 +96,10 @@ debian_enter() {
 		mkdir -p "$dir"
 		mount -t tmpfs tmpfs "$dir"
 	done
+	ip link set lo up # a minimal system has no ip
 	mkdir run/lock run/old
 	pivot_root . run/old
 	umount -l /run/old
-	ip link set lo up
 }
 
 # ---- its engines ---------------------------------------------------------------------

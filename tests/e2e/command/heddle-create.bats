@@ -5,7 +5,7 @@
 # heddle network create and rm: the files written, the errors and their wording, and that concurrent creates never share
 # a resource.
 #
-# covers: cli/network{.c,-option-flags.*} lib/network/{conflist,conflist-metadata,driver-options,ipam-flags,network,subnets,validate}.*
+# covers: cli/network{.c,-option-flags.*} lib/network/{conflist,conflist-metadata,driver-options,ipam-flags,network,option-parsers,subnets,validate}.*
 # covers: host/networks/{bridge,builtin,create,store,validate-new}.* host/gc/network-remove.* ipam/subnet-pools.*
 
 load ../../lib/command

@@ -222,9 +222,9 @@ netd_without_option() {
 }
 
 # bats test_tags=slow
-@test "beside a node of the last release, block-unpublished-tcp and lan= are refused by their names" {
+@test "beside a node of release 2.1.0, block-unpublished-tcp and lan= are refused by their names" {
 	local BEFORE refusal='the option block-unpublished-tcp needs a newer release of heddle on node b'
-	build_before ''
+	build_before 2.1.0
 	cluster_start a
 	host_start b
 	NETD=$BEFORE cluster_join b a

@@ -36,7 +36,10 @@ option_parser option_parse_mtu;
 option_parser option_parse_vlan;
 option_parser option_parse_vni;
 
-/* Into a uint64_t, in bits per second, from the decimal bit units of tc(8).  Its "mbps" means megabytes, which surprises, so it is refused. */
+/*
+ * Into a uint64_t, in bits per second, from the decimal bit units of tc(8).  Its "mbps" means
+ * megabytes, which surprises, so it is refused.
+ */
 option_parser option_parse_rate;
 
 /* Into a const char *, which is static or borrowed from @arg->pair. */

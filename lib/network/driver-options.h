@@ -94,6 +94,9 @@ struct driver_option_info {
 	const char *fixed;	/* with UPDATE_REFUSED: the reason */
 	bool is_list;		/* the value has entries, separated by commas */
 	const char *empty_list; /* the value of a list without entries; NULL: it is removed */
+	/* What all members need for a cluster network, as an enum member_feature; 0: nothing. */
+	uint32_t feature;	 /* to have the option under this name */
+	uint32_t update_feature; /* to add, change or remove it, if older releases cannot */
 };
 
 /* Look up @key for the driver of @net.  Return: 0; -EINVAL, with a hint, for an unknown option. */

@@ -11,20 +11,10 @@
 #include <jansson.h>
 #include <stdint.h>
 
+#include "lib/network/feature-bits.h"
+
 struct cluster;
 struct err;
-
-/* These values are signed, so they must not change.  Add new ones to cluster_local_features(). */
-enum member_feature {
-	/* Applies DEFINITION_NETWORK_CHANGE, and knows the network options that came with it. */
-	FEATURE_NETWORK_CHANGES = 1 << 0,
-	/* Knows a service's restricted ports, and its preference for local tasks. */
-	FEATURE_SERVICE_OPTIONS = 1 << 1,
-	/* Knows the network option DRIVER_OPTION_BLOCK_TCP, and updates ports and list_exposed. */
-	FEATURE_BLOCK_TCP = 1 << 2,
-	/* Knows lan=NAME in an egress list. */
-	FEATURE_LAN_NAMES = 1 << 3,
-};
 
 /* Return: the bits of enum member_feature that this build announces. */
 uint32_t cluster_local_features(void);

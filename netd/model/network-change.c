@@ -11,6 +11,8 @@
 #include "lib/base/json-reader.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/network/allow-options.h"
+#include "lib/network/feature-bits.h"
 #include "lib/network/update.h"
 #include "netd/model/change-history.h"
 
@@ -325,32 +327,58 @@ int network_def_parse_known_options(const struct definition *def, struct network
 	return parse_with_body(def, body, ret, e);
 }
 
-#define BRIDGE	"com.docker.network.bridge."
-#define NETWORK "com.docker.network."
-
-const char *network_find_new_option(const struct network *net)
+/* Returns an option of @net whose addition or change since @old needs one of @features, or NULL. */
+static const char *find_changed_option(const struct network *old, const struct network *net,
+				       uint32_t features)
 {
-	/* Those of release 2.0.0, so this list never changes. */
-	/* clang-format off */
-	static const char *const old[] = {
-		BRIDGE "name", BRIDGE "enable_icc", BRIDGE "enable_ip_masquerade",
-		BRIDGE "inhibit_ipv4", BRIDGE "gateway_mode_ipv4", BRIDGE "gateway_mode_ipv6",
-		BRIDGE "host_binding_ipv4", NETWORK "host_ipv4", NETWORK "host_ipv6",
-		NETWORK "driver.mtu", NETWORK "container_iface_prefix",
-		NETWORK "driver.overlay.vxlanid_list", "icc", "isolate", "ip-masq", "gateway_mode",
-		"outbound_addr4", "outbound_addr6", "mtu", "link_local", "relay", "vlan", "parent",
-		"macvlan_mode", "mode", "vni", "multicast", "pin", "encrypted", "secure", "ports",
-	};
-	/* clang-format on */
-
 	for (size_t i = 0; i < net->options.n; i++) {
-		size_t k = 0;
+		const struct network_pair *pair = &net->options.v[i];
+		const char *before = old ? network_pairs_get(&old->options, pair->key) : NULL;
+		const bool is_updated = old && (!before || strcmp(before, pair->value) != 0);
+		struct driver_option_info option;
 
-		while (k < ARRAY_SIZE(old) && strcmp(old[k], net->options.v[i].key) != 0)
-			k++;
-		if (k == ARRAY_SIZE(old))
-			return net->options.v[i].key;
+		if (driver_option_describe(net, pair->key, &option, NULL) == 0 &&
+		    ((!before && (option.feature & features)) ||
+		     (is_updated && (option.update_feature & features))))
+			return pair->key;
 	}
 
 	return NULL;
+}
+
+/* Returns an option of @old whose removal in @net needs one of @features, or NULL. */
+static const char *find_removed_option(const struct network *old, const struct network *net,
+				       uint32_t features)
+{
+	for (size_t i = 0; old && i < old->options.n; i++) {
+		const char *key = old->options.v[i].key;
+		struct driver_option_info option;
+
+		if (!network_pairs_get(&net->options, key) &&
+		    driver_option_describe(old, key, &option, NULL) == 0 &&
+		    (option.update_feature & features))
+			return key;
+	}
+
+	return NULL;
+}
+
+static bool has_lan_names(const struct network *net)
+{
+	return net &&
+	       allow_option_has_lan_names(network_pairs_get(&net->options, OPTION_ALLOW_EGRESS));
+}
+
+char *network_find_feature_use(const struct network *old, const struct network *net,
+			       uint32_t features)
+{
+	const char *option = find_changed_option(old, net, features)
+				     ?: find_removed_option(old, net, features);
+
+	if (old && (features & FEATURE_NETWORK_CHANGES))
+		return xstrdup("updating a cluster network");
+	if ((features & FEATURE_LAN_NAMES) && has_lan_names(net) && !has_lan_names(old))
+		return xstrdup("the entry lan=NAME");
+
+	return option ? xasprintf("the option %s", option) : NULL;
 }

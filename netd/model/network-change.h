@@ -78,7 +78,15 @@ json_t *network_settings_merge(const struct network *net, json_t *before, json_t
 int network_def_parse_known_options(const struct definition *def, struct network_def *ret,
 				    struct err *e);
 
-/* Return: the first option of @net that releases without network changes reject, or NULL. */
-const char *network_find_new_option(const struct network *net);
+/**
+ * network_find_feature_use() - find what needs a feature in a new network, or in an update
+ * @old:	the network before the update; NULL: @net is new
+ * @features:	bits of enum member_feature
+ *
+ * Return: words such as "the option fastpath", the caller's to free; NULL if nothing needs any of
+ * @features.
+ */
+char *network_find_feature_use(const struct network *old, const struct network *net,
+			       uint32_t features);
 
 #endif

@@ -8,6 +8,8 @@
 #include "lib/kernel/nl.h"
 #include "lib/base/cleanup.h"
 #include "lib/kernel/link.h"
+#include "netd/cluster/member-features.h"
+#include "netd/model/network-change.h"
 #include "netd/node/lmdb-store.h"
 #include "netd/loop/timer.h"
 #include "netd/networks/private.h"
@@ -130,6 +132,29 @@ int networks_get_summary_by_name(const struct networks *nets, const char *name,
 	ret->id = n->id;
 	ret->net = &n->def.net;
 	plane_bridge_name(&n->id, ret->bridge);
+
+	return 0;
+}
+
+int networks_require_features(const struct networks *nets, const struct network *old,
+			      const struct network *net, struct err *e)
+{
+	/* The newest first, so that one upgrade of the named nodes is enough. */
+	for (uint32_t feature = UINT32_C(1) << 31; feature; feature >>= 1) {
+		AUTO_FREE char *what = network_find_feature_use(old, net, feature);
+		struct err why = { 0 };
+
+		if (!what || cluster_require_feature(nets->c, feature, what, &why) == 0)
+			continue;
+		if (!old)
+			return err_cni(e, CNI_E_CONFIG, "%s", why.msg);
+
+		return err_cni(e, CNI_E_CONFIG,
+			       "%s. With --force, such nodes keep %s until their upgrade", why.msg,
+			       feature == FEATURE_NETWORK_CHANGES
+				       ? "the original settings"
+				       : "their settings and refuse new containers");
+	}
 
 	return 0;
 }

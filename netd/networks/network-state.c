@@ -167,6 +167,7 @@ static struct cluster_network *
 create_network_from_definition(struct networks *nets, const struct definition *def, struct err *e)
 {
 	struct cluster_network *n = xcalloc(1, sizeof(*n));
+	AUTO_FREE char *new_option = NULL;
 
 	/* A network with a later release's options still has its name, subnets and VNI. */
 	if (network_def_parse(def, &n->def, &n->unsupported) < 0 &&
@@ -177,7 +178,8 @@ create_network_from_definition(struct networks *nets, const struct definition *d
 	change_history_init(&n->history, def);
 	n->settings = network_settings_from_definition(def);
 	n->applied = network_is_supported(n) ? json_incref(n->settings) : NULL;
-	n->has_new_option = !n->applied || network_find_new_option(&n->def.net);
+	new_option = network_find_feature_use(NULL, &n->def.net, UINT32_MAX);
+	n->has_new_option = !n->applied || new_option;
 	n->nets = nets;
 	n->id = definition_network(&def->id);
 	n->author = def->author;

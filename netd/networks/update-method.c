@@ -8,8 +8,6 @@
 #include "lib/base/json-reader.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
-#include "lib/network/allow-options.h"
-#include "netd/cluster/member-features.h"
 #include "netd/model/network-change.h"
 #include "netd/networks/private.h"
 
@@ -32,8 +30,9 @@ static int read_settings(const struct jnode *params, const char *key, json_t **r
 	return r;
 }
 
-/* What a change must satisfy on the node where it is made; other nodes cannot refuse it. */
-static int check_settings_here(const struct cluster_network *n, json_t *settings, struct err *e)
+/* Checks a change on the node where it is made; other nodes cannot refuse it. */
+static int check_settings_here(const struct cluster_network *n, json_t *settings, bool force,
+			       struct err *e)
 {
 	AUTO(network_def_clear) struct network_def def = { 0 };
 	const uint32_t max_mtu = n->def.net.scope == NETWORK_SWARM ? network_local_mtu(n) : 0;
@@ -48,58 +47,7 @@ static int check_settings_here(const struct cluster_network *n, json_t *settings
 			       "the link's MTU on all hosts",
 			       def.options.mtu, n->def.net.name, max_mtu);
 
-	return 0;
-}
-
-static const json_t *get_option(const json_t *settings, const char *key)
-{
-	return json_object_get(json_object_get(settings, "options"), key);
-}
-
-/* Return: an option whose change from @old to @new needs FEATURE_BLOCK_TCP; or NULL. */
-static const char *find_newer_change(const json_t *old, const json_t *new)
-{
-	static const char *const newly_changed[] = { "ports", "list_exposed",
-						     DRIVER_OPTION_BLOCK_ROUTED };
-
-	if (get_option(new, DRIVER_OPTION_BLOCK_TCP) && !get_option(old, DRIVER_OPTION_BLOCK_TCP))
-		return DRIVER_OPTION_BLOCK_TCP;
-	for (size_t i = 0; i < ARRAY_SIZE(newly_changed); i++)
-		if (!json_equal(get_option(old, newly_changed[i]) ?: json_null(),
-				get_option(new, newly_changed[i]) ?: json_null()))
-			return newly_changed[i];
-
-	return NULL;
-}
-
-static bool has_lan_names(const json_t *settings)
-{
-	return allow_option_has_lan_names(
-		json_string_value(get_option(settings, OPTION_ALLOW_EGRESS)));
-}
-
-static int require_support(const struct cluster_network *n, const json_t *settings, struct err *e)
-{
-	const char *option = find_newer_change(n->settings, settings);
-	AUTO_FREE char *what = option ? xasprintf("the option %s", option) : NULL;
-	struct err why = { 0 };
-
-	if ((what && cluster_require_feature(n->nets->c, FEATURE_BLOCK_TCP, what, &why) < 0) ||
-	    (has_lan_names(settings) && !has_lan_names(n->settings) &&
-	     cluster_require_feature(n->nets->c, FEATURE_LAN_NAMES, "the entry lan=NAME", &why) <
-		     0))
-		return err_cni(e, CNI_E_CONFIG,
-			       "%s. With --force, such nodes keep their settings and refuse new "
-			       "containers until their upgrade",
-			       why.msg);
-	if (cluster_require_feature(n->nets->c, FEATURE_NETWORK_CHANGES,
-				    "updating a cluster network", &why) == 0)
-		return 0;
-
-	return err_cni(
-		e, CNI_E_CONFIG,
-		"%s. With --force, such nodes keep the original settings until their upgrade",
-		why.msg);
+	return force ? 0 : networks_require_features(n->nets, &n->def.net, &def.net, e);
 }
 
 /*
@@ -123,8 +71,8 @@ static int update_network(struct cluster_network *n, const struct jnode *params,
 	dropped = network_dropped_changes_json(n);
 	if (json_equal(merged, n->settings) && json_array_size(dropped) == 0)
 		return 0;
-	if ((r = check_settings_here(n, merged, e)) < 0 ||
-	    (!force && (r = require_support(n, merged, e)) < 0))
+	r = check_settings_here(n, merged, force, e);
+	if (r < 0)
 		return r;
 
 	return network_publish_change(n, merged, dry_run, e);

@@ -4,6 +4,7 @@
 # `heddle network update` on cluster networks: gossip, merges, and nodes of other releases
 #
 # covers: host/update/cluster-update.* netd/model/{change-history,network-change,network-def}.*
+# covers: lib/network/feature-bits.h
 # covers: netd/networks/{change-reports,network-changes,update-method}.c netd/cluster/member-features.*
 
 # shellcheck disable=SC2154 # bats sets output

@@ -9,6 +9,7 @@
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
 #include "netd/model/change-history.h"
+#include "lib/network/feature-bits.h"
 #include "netd/model/network-change.h"
 #include "tests/unit/seeds.h"
 
@@ -117,9 +118,57 @@ static void a_network_with_unknown_options_keeps_its_subnet_and_vni(void **)
 	assert_int_equal(network_def_parse(&of, &d, &err), -EINVAL);
 	assert_int_equal(network_def_parse_known_options(&of, &d, &err), 0);
 	assert_true(d.vni == 4096 && d.net.n_subnets == 1 && d.net.options.n == 1);
-	assert_null(network_find_new_option(&d.net));
-	network_pairs_set(&d.net.options, "fastpath", "true");
-	assert_string_equal(network_find_new_option(&d.net), "fastpath");
+}
+
+static void set_options(struct network *net, const char *options)
+{
+	AUTO_JSON json_t *doc = json_of_text(options);
+	const char *key;
+	json_t *value;
+
+	net->driver = xstrdup("overlay");
+	json_object_foreach(doc, key, value)
+		network_pairs_set(&net->options, key, json_string_value(value));
+}
+
+static void new_networks_and_updates_name_what_needs_a_feature(void **)
+{
+#define TCP(value) "{'block-unpublished-tcp': '" value "'}"
+	/* clang-format off */
+	static const struct {
+		const char *old, *new; /* @old NULL: a new network */
+		uint32_t features;
+		const char *use;
+	} cases[] = {
+		{ NULL, "{'mtu': '1300', 'encrypted': ''}", UINT32_MAX, "" },
+		{ NULL, "{'fastpath': 'true'}", FEATURE_NETWORK_CHANGES, "the option fastpath" },
+		{ NULL, "{'list_exposed': 'true'}", FEATURE_BLOCK_TCP, "" },
+		{ NULL, TCP("false"), FEATURE_BLOCK_TCP, "the option block-unpublished-tcp" },
+		{ NULL, "{'allow-egress': 'lan=a.example'}", FEATURE_LAN_NAMES, "the entry lan=NAME" },
+		{ "{}", "{}", FEATURE_NETWORK_CHANGES, "updating a cluster network" },
+		{ "{}", TCP("true"), FEATURE_BLOCK_TCP, "the option block-unpublished-tcp" },
+		{ TCP("true"), TCP("false"), FEATURE_BLOCK_TCP, "" },
+		{ TCP("true"), "{}", FEATURE_BLOCK_TCP, "" },
+		{ "{}", "{'list_exposed': 'true'}", FEATURE_BLOCK_TCP, "the option list_exposed" },
+		{ "{'list_exposed': 'auto'}", "{'list_exposed': 'true'}", FEATURE_BLOCK_TCP, "the option list_exposed" },
+		{ "{'list_exposed': 'true'}", "{}", FEATURE_BLOCK_TCP, "the option list_exposed" },
+		{ "{'list_exposed': 'true'}", "{'list_exposed': 'true'}", FEATURE_BLOCK_TCP, "" },
+		{ "{}", "{'allow-egress': 'lan=a.example'}", FEATURE_LAN_NAMES, "the entry lan=NAME" },
+		{ "{'allow-egress': 'lan=a.example'}", "{'allow-egress': 'lan=b.example'}", FEATURE_LAN_NAMES, "" },
+	};
+	/* clang-format on */
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		AUTO(network_clear) struct network old = { 0 }, net = { 0 };
+		AUTO_FREE char *use = NULL;
+
+		set_options(&old, cases[i].old ?: "{}");
+		set_options(&net, cases[i].new);
+		use = network_find_feature_use(cases[i].old ? &old : NULL, &net, cases[i].features);
+		if (strcmp(use ?: "", cases[i].use) != 0)
+			fail_msg("from %s to %s: \"%s\"", cases[i].old ?: "nothing", cases[i].new,
+				 use ?: "");
+	}
 }
 
 static void malformed_changes_are_rejected(void **)
@@ -328,6 +377,7 @@ int main(void)
 		cmocka_unit_test(options_merge_by_name_and_lists_by_entry),
 		cmocka_unit_test(a_change_cannot_alter_what_is_fixed),
 		cmocka_unit_test(a_network_with_unknown_options_keeps_its_subnet_and_vni),
+		cmocka_unit_test(new_networks_and_updates_name_what_needs_a_feature),
 		cmocka_unit_test(malformed_changes_are_rejected),
 		cmocka_unit_test(all_changes_of_all_sides_survive_a_partition),
 	};

@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * feature-bits - the features that the members of a cluster announce
+ *
+ * The table in driver-options.c names the bit that each option needs, and
+ * netd/cluster/member-features.h finds the members that lack one.  A bit that has been released
+ * never gains a meaning.
+ */
+#ifndef NETWORK_FEATURE_BITS_H
+#define NETWORK_FEATURE_BITS_H
+
+/* These values are signed, so they must not change.  Add new ones to cluster_local_features(). */
+enum member_feature {
+	/* Applies DEFINITION_NETWORK_CHANGE, and knows the network options that came with it. */
+	FEATURE_NETWORK_CHANGES = 1 << 0,
+	/* Knows a service's restricted ports, and its preference for local tasks. */
+	FEATURE_SERVICE_OPTIONS = 1 << 1,
+	/* Knows the network option DRIVER_OPTION_BLOCK_TCP, and updates ports and list_exposed. */
+	FEATURE_BLOCK_TCP = 1 << 2,
+	/* Knows lan=NAME in an egress list. */
+	FEATURE_LAN_NAMES = 1 << 3,
+};
+
+#endif

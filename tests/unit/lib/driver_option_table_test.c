@@ -1,0 +1,177 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* driver_option_table_test - each row of the table of options has what other code relies on */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "lib/base/strlist.h"
+#include "lib/network/conflist-mismatch.h"
+#include "lib/network/conflist.h"
+#include "lib/network/driver-options.c" /* NOLINT(bugprone-suspicious-include) */
+
+/* Each option is tried with those of these values that it accepts. */
+static const char *const values[] = {
+	"true",	  "false",	     "1400",   "10mbit", "10.60.0.9", "fd00::9", "10.70.0.0/24",
+	"routed", "nat-unprotected", "strict", "force",	 "audit",     "heddle",	 "vepa",
+};
+
+/* ---- what releases up to 2.2.0 do, so these lists never grow ------------------ */
+
+#define NEWEST_RELEASED_FEATURE FEATURE_LAN_NAMES
+
+/* clang-format off */
+static const struct {
+	uint32_t feature;
+	const char *names;
+} released[] = {
+	{ 0, " " BRIDGE "name " BRIDGE "enable_icc " BRIDGE "enable_ip_masquerade " BRIDGE "inhibit_ipv4 "
+	     BRIDGE "gateway_mode_ipv4 " BRIDGE "gateway_mode_ipv6 " BRIDGE "host_binding_ipv4 "
+	     NETWORK "host_ipv4 " NETWORK "host_ipv6 " NETWORK "driver.mtu " NETWORK "container_iface_prefix "
+	     NETWORK "driver.overlay.vxlanid_list icc isolate ip-masq gateway_mode outbound_addr4 "
+	     "outbound_addr6 mtu link_local relay vlan parent macvlan_mode mode vni multicast pin encrypted "
+	     "secure ports " },
+	{ FEATURE_NETWORK_CHANGES,
+	  " dns-servers fastpath ingress_rate egress_rate allow-egress allow-ingress allow-mode list_exposed "
+	  "host_binding_ipv4 encryption " BRIDGE "default_bridge " BRIDGE "trusted_host_interfaces "
+	  NETWORK "advertise_addr_nmsgs " },
+	{ FEATURE_BLOCK_TCP, " block-unpublished-tcp block-routed-except " },
+};
+
+static const char released_as_fixed[] =
+	" " BRIDGE "name isolate " BRIDGE "inhibit_ipv4 " BRIDGE "gateway_mode_ipv4 "
+	NETWORK "container_iface_prefix link_local vlan parent macvlan_mode "
+	NETWORK "driver.overlay.vxlanid_list multicast pin encrypted ";
+
+/* Options whose keys conflist-mismatch.c does not compare. */
+static const char released_without_rule[] = " link_local " BRIDGE "inhibit_ipv4 ";
+/* clang-format on */
+
+/* ---- the tests ---------------------------------------------------------------- */
+
+/* Builds a network, with the option unless @key is NULL.  Returns whether it is valid. */
+static bool build_network(const char *driver, enum network_scope scope, const char *key,
+			  const char *value, struct network *ret)
+{
+	struct ip_net subnet;
+
+	*ret = (struct network){ .name = xstrdup("n"),
+				 .driver = xstrdup(driver),
+				 .scope = scope,
+				 .ipv4 = true,
+				 .dns = true };
+	assert_int_equal(ip_net_parse("10.60.0.0/24", &subnet), 0);
+	network_add_subnet(ret, &subnet)->gateway = ip_net_first_host(&subnet);
+	/* The mode has no effect without a list. */
+	if (key && strcmp(key, OPTION_ALLOW_MODE) == 0)
+		network_pairs_set(&ret->options, OPTION_ALLOW_EGRESS, "none");
+	if (key && value)
+		network_pairs_set(&ret->options, key, value);
+
+	return network_build_conflist(ret, NULL, NULL) == 0;
+}
+
+/* Whether a network with @scope accepts one of the values for the row @o. */
+static bool accepts_option(const char *driver, enum network_scope scope,
+			   const struct option_spec *o)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(values); i++) {
+		AUTO(network_clear) struct network net = { 0 };
+
+		if (build_network(driver, scope, o->keys[0], o->harmless ?: values[i], &net) &&
+		    find_option_spec(&net, o->keys[0]) == o)
+			return true;
+	}
+
+	return false;
+}
+
+static void check_features(const char *driver, const char *key)
+{
+	AUTO(network_clear) struct network net = { .driver = xstrdup(driver) };
+	struct driver_option_info option;
+	size_t i = 0;
+
+	assert_int_equal(driver_option_describe(&net, key, &option, NULL), 0);
+	while (i < ARRAY_SIZE(released) && !word_in_list(released[i].names, key))
+		i++;
+	if (i == ARRAY_SIZE(released) && option.feature <= NEWEST_RELEASED_FEATURE)
+		fail_msg("%s is new: its row needs a new bit as .feature or .alias_feature", key);
+	if (i < ARRAY_SIZE(released) && option.feature != released[i].feature)
+		fail_msg("%s was released with the feature %#x", key, released[i].feature);
+	if (option.update != UPDATE_REFUSED && word_in_list(released_as_fixed, option.name) &&
+	    option.update_feature <= NEWEST_RELEASED_FEATURE)
+		fail_msg("older releases cannot update %s: its row needs a new bit as "
+			 ".update_feature",
+			 key);
+}
+
+static void check_mismatch_rule(const char *driver, const struct option_spec *o)
+{
+	bool has_effect = false, is_noticed = false;
+
+	for (size_t i = 0; i < ARRAY_SIZE(values); i++) {
+		AUTO(network_clear) struct network without = { 0 }, with = { 0 };
+		AUTO(conflist_mismatches_clear) struct conflist_mismatches found = { 0 };
+
+		assert_true(build_network(driver, NETWORK_LOCAL, o->keys[0], NULL, &without));
+		if (!build_network(driver, NETWORK_LOCAL, o->keys[0], values[i], &with))
+			continue;
+		has_effect |= !json_equal(json_object_get(without.conf, "plugins"),
+					  json_object_get(with.conf, "plugins"));
+		conflist_find_mismatches(without.conf, &with, &found);
+		is_noticed |= found.n > 0;
+	}
+	if (has_effect && !is_noticed && !word_in_list(released_without_rule, o->keys[0]))
+		fail_msg("%s changes the plugin %s: it needs a rule in conflist-mismatch.c",
+			 o->keys[0], driver);
+}
+
+static const struct {
+	const char *name;
+	enum driver flag;
+	enum network_scope cluster_scope;
+} drivers[] = {
+	{ "bridge", ON_BRIDGE, NETWORK_GLOBAL },
+	{ "macvlan", ON_MACVLAN, NETWORK_GLOBAL },
+	{ "overlay", ON_OVERLAY, NETWORK_SWARM },
+};
+
+static void options_of_cluster_networks_have_feature_bits(void **)
+{
+	for (size_t d = 0; d < ARRAY_SIZE(drivers); d++)
+		for (const struct option_spec *o = options; o < options + ARRAY_SIZE(options);
+		     o++) {
+			if (!accepts_option(drivers[d].name, drivers[d].cluster_scope, o))
+				continue;
+			for (size_t k = 0; k < ARRAY_SIZE(o->keys) && o->keys[k]; k++)
+				check_features(drivers[d].name, o->keys[k]);
+		}
+}
+
+static void options_that_reach_the_plugins_have_mismatch_rules(void **)
+{
+	for (size_t d = 0; d < ARRAY_SIZE(drivers); d++)
+		for (const struct option_spec *o = options; o < options + ARRAY_SIZE(options);
+		     o++) {
+			if (!(o->drivers & drivers[d].flag) || o->refusal)
+				continue;
+			if (!accepts_option(drivers[d].name, NETWORK_LOCAL, o))
+				fail_msg("add a valid value of %s to values[]", o->keys[0]);
+			/* An overlay's conflist is netd's, and is never compared. */
+			if (drivers[d].flag != ON_OVERLAY)
+				check_mismatch_rule(drivers[d].name, o);
+		}
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(options_of_cluster_networks_have_feature_bits),
+		cmocka_unit_test(options_that_reach_the_plugins_have_mismatch_rules),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

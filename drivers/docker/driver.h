@@ -6,7 +6,7 @@
  * `heddle attach`.  So the driver has no bridges, pools or restore logic of its own.  It only maps
  * Docker's IDs:
  *
- *	/var/lib/heddle/docker/NETWORKID	a symlink to the network's name (docker-ids.h)
+ *	/var/lib/heddle/docker/NETWORKID	a symlink to the network's name (docker-id-map.h)
  *	/run/heddle/docker/ENDPOINTID		an endpoint's record (lib/docker/endpoint-record.h)
  *
  * A pool's ID is its subnet (ipam.c).

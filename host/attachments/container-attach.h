@@ -38,7 +38,7 @@ struct container_request {
 	size_t n_ports;
 	bool refuse_used_ports; /* refuse ports on which a host process listens */
 	bool engine;		/* requested by the container's engine, which will detach it */
-	bool hook;		/* requested through a hook, see hook-users.h */
+	bool hook;		/* requested by a hook (hook-attached-containers.h) */
 	bool starts;		/* it is starting: attachments in another namespace are stale */
 	const char *ifprefix;	/* "net": interfaces without a name are net0, net1 …; NULL: the
 			       * network's (driver-options.h), or "eth" */

@@ -17,7 +17,7 @@
  *
  * After a change, pod-policy-model.c selects the chains of the local pods again, marks the sets that they
  * refer to, and recomputes the desired elements: of the changed pod, or of all pods if the sets
- * have changed. Unchanged elements stay in the kernel (element-sync.h).
+ * have changed. Unchanged elements stay in the kernel (nft-element-sync.h).
  *
  * Until policy_finish_initial_sync(), objects are only collected.
  *

@@ -16,8 +16,8 @@
  * generation of the lookup (nft.h) and split into small batches, so that concurrent writers
  * cannot starve it.
  *
- * An owner without an interface and a namespace (liveness.h) is dead.  The first attachment that
- * needs one of its keys removes all of them.
+ * An owner without an interface and a namespace (attachment-liveness.h) is dead.  The first
+ * attachment that needs one of its keys removes all of them.
  *
  * Source: docs/internals/kernel.md, "Transactions".
  */

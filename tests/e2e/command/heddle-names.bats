@@ -150,7 +150,7 @@ back db db, www 10.81.0.3' ]] || fail "names should be listed"
 own_etc() {
 	ETC=$BATS_TEST_TMPDIR/etc
 	mkdir -p "$ETC"
-	cp -L /etc/{hosts,nsswitch.conf,passwd,group} "$ETC"
+	cp -L /etc/{hosts,machine-id,nsswitch.conf,passwd,group} "$ETC"
 	: >"$ETC/resolv.conf"
 	on_host a mount --bind "$ETC" /etc
 	on_host a mount --bind "$BATS_TEST_TMPDIR/resolv.conf" /etc/resolv.conf

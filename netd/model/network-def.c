@@ -110,6 +110,20 @@ bool network_def_is_reserved_ip(const struct network_subnet *s, const struct ip_
 	       ip_net_is_broadcast(&s->subnet, ip);
 }
 
+bool network_def_has_host_ip(const struct network_def *d, const struct ip_addr *ip)
+{
+	const int at = network_def_find_subnet(d, ip);
+	const struct network_subnet *s;
+
+	/* A valid subnet such as 126.0.0.0/7 may contain loopback or multicast addresses. */
+	if (d->net.scope != NETWORK_SWARM || at < 0 || ip_is_loopback(ip) || ip_is_multicast(ip))
+		return false;
+	s = &d->net.subnets[at];
+
+	return !ip_equal(&s->gateway, ip) && !ip_net_is_network(&s->subnet, ip) &&
+	       !ip_net_is_broadcast(&s->subnet, ip);
+}
+
 /* ---- validation ------------------------------------------------------------ */
 
 static int network_check_ip_families(const struct network *net, struct err *e)

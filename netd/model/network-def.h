@@ -81,6 +81,12 @@ struct span subnet_alloc_range(const struct network_subnet *s);
  */
 bool network_def_is_reserved_ip(const struct network_subnet *s, const struct ip_addr *ip);
 
+/*
+ * Whether a container, a VIP or a node can have @ip in @d: @d is an overlay, and @ip is a unicast
+ * address in one of its subnets, other than the gateway and the network and broadcast addresses.
+ */
+bool network_def_has_host_ip(const struct network_def *d, const struct ip_addr *ip);
+
 /* Encode at most GRANT_BYTES_MAX bytes as a hexadecimal JSON string. */
 json_t *json_hex_string(const uint8_t *bytes, size_t len);
 /* Decode the hexadecimal string at @key.  If @ret_len is NULL, it must hold exactly @cap bytes. */

@@ -166,7 +166,8 @@ static void print_remote_endpoint_dns(struct zone_output *text, const struct nod
 	struct endpoint_info info;
 
 	if (row->kind != ROW_ENDPOINT || row->key_len == NETWORKS_OWN_KEY_LEN ||
-	    cluster_is_local_node(nets->c, owner) || !endpoint_decode_row(row, &info) ||
+	    cluster_is_local_node(nets->c, owner) ||
+	    !networks_decode_remote_endpoint(nets, &text->n->id, owner, row, &info) ||
 	    cni_validate_id(endpoint_get_id(&info), "container", CNI_E_CONFIG, NULL) < 0)
 		return;
 	snprintf(container, sizeof(container), "%s@%s", endpoint_get_id(&info),
@@ -248,11 +249,11 @@ static void queue_zone_update(struct cluster_network *n, const struct endpoint *
 	if (!n->zone_updates)
 		n->zone_updates = xcalloc(1, sizeof(*n->zone_updates));
 	news = n->zone_updates;
-	/* A container without names has an empty line. */
+	/* A row that is ignored has an empty line, but its previous version may be in the file. */
 	if (!text.drains && *line && news->n < MAX_ZONE_UPDATES)
 		news->lines[news->n++] = (struct names_line){ MOVE_PTR(line), gone };
 	else
-		n->names_due |= text.drains || *line != '\0';
+		n->names_due |= text.drains || *line != '\0' || row;
 	zone_writer_mark_dirty(n->nets->names, false);
 }
 

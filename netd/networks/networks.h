@@ -95,6 +95,21 @@ bool networks_local_state(const struct networks *nets, const struct network_id *
 int networks_subscribe_to_gossip(struct networks *nets, const struct network_id *id, struct err *e);
 void networks_unsubscribe_from_gossip(struct networks *nets, const struct network_id *id);
 
+/*
+ * Whether to use @ip, which the node @from has announced as a VIP or a container's address in the
+ * network @id.  If the network cannot assign it, @from is reported as misbehaving.  False without a
+ * report while the network is unknown.
+ */
+bool networks_accept_remote_ip(const struct networks *nets, const struct network_id *id,
+			       const struct node_id *from, const struct ip_addr *ip);
+/*
+ * Decode an endpoint row, keeping the addresses that networks_accept_remote_ip() accepts.
+ * Return: whether it is valid and has an address left; if not, @ret is undefined.
+ */
+bool networks_decode_remote_endpoint(const struct networks *nets, const struct network_id *id,
+				     const struct node_id *from, const struct row *row,
+				     struct endpoint_info *ret);
+
 /* @key: the endpoint's row key, OWNER_KEY_LEN bytes. @gone: the endpoint was withdrawn */
 typedef void networks_endpoint_fn(void *ctx, const struct network_id *id, const uint8_t *key,
 				  const struct endpoint_info *info, bool gone);

@@ -54,12 +54,11 @@ static bool member_address_changed(const struct networks *nets, const struct des
 }
 
 /* A peer needs filter entries for its source addresses, and a flood entry for its destination. */
-void encrypted_apply_desired_fdb(void *ctx, const struct desired_entry *was,
+void encrypted_apply_desired_fdb(const struct networks *nets, const struct desired_entry *was,
 				 const struct desired_entry *now)
 {
 	const struct desired_entry *any = now ? now : was;
 	unsigned int roles = any->kind == DESIRED_PEER ? 1 + TUNNEL_SLOTS : 1;
-	const struct networks *nets = ctx;
 	const struct cluster_network *n = networks_find_by_id(nets, &any->network);
 	struct desired_entry a, b;
 

@@ -210,7 +210,9 @@ void tasks_reload_from_gossip(struct service *s)
 	rows = rows_list_in_network(cluster_gossip_rows(s->svcs->c), network, ROWS_ALL);
 	for (const struct owned_row *at = rows; at->row; at++)
 		/* Local containers are added below, as they are known before their rows. */
-		if (!node_id_equal(at->owner, self) && endpoint_decode_row(at->row, &info) &&
+		if (!node_id_equal(at->owner, self) &&
+		    networks_decode_remote_endpoint(s->svcs->nets, network, at->owner, at->row,
+						    &info) &&
 		    endpoint_has_name(&info, s->name))
 			upsert_service_task(s, &(struct endpoint_row){ s->svcs, network, at->owner,
 								       at->row->bytes,
@@ -415,12 +417,24 @@ static struct lb_task make_ranked_backend(const struct task *t)
 	return ret;
 }
 
+/*
+ * Unset those of @ips (IPv4, IPv6) that are this node's own addresses in the network.  That is no
+ * misbehaviour: a forgotten node may still announce an address that this node has taken over.
+ */
+static void clear_own_addresses(struct ip_addr ips[2], const struct networks_local_state *place)
+{
+	for (int f = 0; f < 2; f++)
+		if (ip_equal(&ips[f], &place->own[f]))
+			ips[f] = (struct ip_addr){ 0 };
+}
+
 static int send_service_to_load_balancer(struct service *s,
 					 const struct networks_local_state *place, struct err *e)
 {
 	AUTO_FREE const struct task **sorted = NULL;
 	AUTO_FREE struct lb_task *tasks = NULL;
 	struct lb_port ports[SERVICE_PORTS];
+	struct ip_addr vips[SERVICE_VIPS];
 	struct lb_service to = { .id = s->id,
 				 .name = s->name,
 				 .network = s->def.network,
@@ -432,8 +446,10 @@ static int send_service_to_load_balancer(struct service *s,
 
 	sorted = tasks_of_service_sorted(s, &to.n_tasks);
 	tasks = xcalloc(to.n_tasks, sizeof(*tasks));
-	for (size_t i = 0; i < to.n_tasks; i++)
+	for (size_t i = 0; i < to.n_tasks; i++) {
 		tasks[i] = make_ranked_backend(sorted[i]);
+		clear_own_addresses(tasks[i].ips, place);
+	}
 	to.tasks = tasks;
 	for (size_t i = 0; i < s->settings.n_ports; i++) {
 		const struct service_port *p = &s->settings.ports[i];
@@ -444,8 +460,9 @@ static int send_service_to_load_balancer(struct service *s,
 	}
 	memcpy(to.bridge, place->bridge, sizeof(to.bridge));
 	memcpy(to.own, place->own, sizeof(to.own));
-	for (size_t i = 0; i < s->def.n_vips; i++)
-		to.vips[s->def.vips[i].ip.family == AF_INET6] = s->def.vips[i].ip;
+	for (size_t i = service_list_accepted_vips(s, vips); i-- > 0;)
+		to.vips[vips[i].family == AF_INET6] = vips[i];
+	clear_own_addresses(to.vips, place);
 
 	return lb_set_service(s->svcs->to, &to, e);
 }

@@ -137,6 +137,11 @@ static int publish_service_edit(struct service *s, const struct service_settings
 	bool found = definitions_find_by_id(defs, s->history.revision > 1 ? &before : &s->id, &def);
 	int r;
 
+	if (c.revision == 0)
+		return err_cni(
+			e, CNI_E_CONFIG,
+			"service %s has reached its last revision: remove it and create it again",
+			s->name);
 	body = service_edit_serialize(&c, local_node_id(s), found ? &def : NULL);
 	r = definitions_add(defs, DEFINITION_SERVICE_CHANGE, NULL, (const uint8_t *)body,
 			    strlen(body), &id, cluster_now_ms(s->svcs->c), e);
@@ -270,6 +275,7 @@ static void add_service_from_definition(struct services *svcs, const struct defi
 	s->svcs = svcs;
 	s->id = def->id;
 	memcpy(s->name, def->name, sizeof(s->name));
+	s->author = def->author;
 	s->created = def->created;
 	s->wins = def->wins;
 	change_history_init(&s->history, def);

@@ -82,6 +82,18 @@ struct service *service_find_by_name_or_id(const struct services *svcs, const ch
 	return found;
 }
 
+size_t service_list_accepted_vips(const struct service *s, struct ip_addr ret[SERVICE_VIPS])
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < s->def.n_vips; i++)
+		if (networks_accept_remote_ip(s->svcs->nets, &s->def.network, &s->author,
+					      &s->def.vips[i].ip))
+			ret[n++] = s->def.vips[i].ip;
+
+	return n;
+}
+
 bool service_is_older(const struct service *a, const struct service *b)
 {
 	if (a->created != b->created)

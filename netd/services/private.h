@@ -77,6 +77,7 @@ struct service {
 	struct services *svcs;
 	struct definition_id id;
 	char name[DEFINITION_NAME_MAX + 1];
+	struct node_id author;
 	uint64_t created; /* seconds since the epoch */
 	bool wins;	  /* no older service has its name */
 	struct service_def def;
@@ -130,6 +131,8 @@ struct service *service_find_by_name_or_id(const struct services *svcs, const ch
 /* Iterate over a network's services with a given name.  @at: NULL on the first call */
 struct service *service_next_by_name(const struct services *svcs, const struct network_id *network,
 				     const char *name, struct hash_node **at);
+/* Write the VIPs that belong to the service's network to @ret.  Return: their number. */
+size_t service_list_accepted_vips(const struct service *s, struct ip_addr ret[SERVICE_VIPS]);
 /* Compare by creation time, then ID: all nodes get the same result. */
 bool service_is_older(const struct service *a, const struct service *b);
 

@@ -52,11 +52,21 @@ static void on_cluster_member_event(struct services *svcs, const struct event *e
 		services_mark_restricted_dirty(svcs);
 }
 
+static void on_remote_endpoint_changed(struct services *svcs, const struct node_id *node,
+				       const struct row_event *ev)
+{
+	struct endpoint_info info;
+	const bool usable = !ev->gone && networks_decode_remote_endpoint(svcs->nets, &ev->network,
+									 node, ev->row, &info);
+
+	tasks_update_from_endpoint(svcs, &ev->network, node, ev->row->bytes, ev->row->key_len,
+				   usable ? &info : NULL);
+}
+
 static void services_on_cluster_event(void *ctx, const struct event *ev)
 {
 	const struct row_event *row = ev->more;
 	struct services *svcs = ctx;
-	struct endpoint_info info;
 
 	switch (ev->kind) {
 	case EVENT_MEMBER_SUSPECT:
@@ -80,9 +90,7 @@ static void services_on_cluster_event(void *ctx, const struct event *ev)
 	case EVENT_ROW:
 		/* netd/networks reports local endpoints, even before their rows are sent. */
 		if (row->row->kind == ROW_ENDPOINT && !cluster_is_local_node(svcs->c, &ev->node))
-			tasks_update_from_endpoint(
-				svcs, &row->network, &ev->node, row->row->bytes, row->row->key_len,
-				!row->gone && endpoint_decode_row(row->row, &info) ? &info : NULL);
+			on_remote_endpoint_changed(svcs, &ev->node, row);
 		break;
 	case EVENT_ROWS_CONFIRMED:
 		tasks_mark_node_services_dirty(svcs, &ev->node);
@@ -160,14 +168,15 @@ static void list_service_dns_names(void *ctx, const struct network_id *id, netwo
 {
 	const struct services *svcs = ctx;
 	struct ip_addr ips[SERVICE_VIPS];
+	size_t n;
 
 	for (const struct service *s = svcs->services; svcs->up && s; s = s->next) {
 		if (s->def.dnsrr || !network_id_equal(&s->def.network, id) ||
 		    !service_owns_dns_name(s))
 			continue;
-		for (size_t i = 0; i < s->def.n_vips; i++)
-			ips[i] = s->def.vips[i].ip;
-		fn(arg, s->name, ips, s->def.n_vips);
+		n = service_list_accepted_vips(s, ips);
+		if (n > 0)
+			fn(arg, s->name, ips, n);
 	}
 }
 

@@ -161,6 +161,7 @@ static_assert(LB_CT_MARK == 0x08000000 && LB_CT_ASYMMETRIC == 0x20000000, "BY_PO
 
 #define SET_MARK "meta mark set meta mark | "
 #define BY_MESH	 "meta mark set 0x04000000" /* MESH_MARK */
+#define FOR_NODE "meta mark & 0xfffff000 == 0x04000000 "
 static_assert((MESH_MARK | MESH_MARK_NODE_MASK) == 0x04000fff, "BY_MESH");
 
 /* The mesh bridge's address, the same on every node (routing-mesh.c). */
@@ -222,6 +223,9 @@ static const struct nft_rule mesh_abroad[] = {
 
 static const struct nft_rule mesh_way[] = {
 	TO_TASK_ELSEWHERE,
+	/* Another node can define a network whose subnet contains any address of this host. */
+	{ "a task with an address of this host",
+	  "ct state new " BY_PORT FOR_NODE "fib daddr type local drop" },
 	/* accept_local is on, because replies briefly have a local source (routing-mesh.c). */
 	{ "a container that pretends to be this host",
 	  FROM_BRIDGE "iifname != " MESH_BRIDGE " ct state new fib saddr type local drop" },

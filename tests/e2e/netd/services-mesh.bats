@@ -97,6 +97,18 @@ mesh_is_up() {
 	[[ $reply == "ok the service" ]]
 }
 
+# Another node can define a network whose subnet contains the host's address.
+@test "mesh: a remote task with an address of this host does not expose this host's ports" {
+	lab_of_ports
+	background c "$PY_DIR/tell.py" serve host
+	wait_for 300 listens_at c
+	in_ns c ip address add "$(ip4_of c1)/32" dev lo
+	in_ns c ip address add "$(ip4_of c2)/32" dev lo
+	not in_ns wire socat -u /dev/null TCP:10.99.0.3:8080,connect-timeout=1
+	in_ns c ip address flush dev lo to 10.1.0.0/24
+	[[ $(tasks_reached wire 10.99.0.3 25 tcp 8080) == "c1 c2" ]]
+}
+
 @test "mesh: published ports reach an internal network, which only replies can leave" {
 	local on h c
 	plane_hosts_add a b c

@@ -224,6 +224,41 @@ static void an_address_is_converted_to_an_offset_and_back(void **state)
 	assert_false(network_def_is_reserved_ip(&v6, &a));
 }
 
+static void only_assignable_addresses_belong_to_a_network(void **state)
+{
+	static const char *const inside[] = { "126.0.0.2", "126.255.255.255", "fd01::2",
+					      "fd01::ffff:ffff:ffff:ffff" };
+	static const char *const outside[] = { "126.0.0.0", "126.0.0.1", "127.0.0.1", "128.0.0.1",
+					       "fd01::",    "fd01::1",	 "fd02::2",   "::1" };
+	struct network_subnet subnets[] = {
+		{ .subnet = net_of("126.0.0.0/7"),
+		  .range = net_of("126.0.1.0/24"),
+		  .gateway = ip_of("126.0.0.1") },
+		{ .subnet = net_of("fd01::/64"), .gateway = ip_of("fd01::1") },
+	};
+	struct network_def d = {
+		.net = { .scope = NETWORK_SWARM, .subnets = subnets, .n_subnets = 2 }
+	};
+	struct ip_addr ip;
+
+	(void)state;
+	for (size_t i = 0; i < ARRAY_SIZE(inside); i++) {
+		ip = ip_of(inside[i]);
+		assert_true(network_def_has_host_ip(&d, &ip));
+	}
+	for (size_t i = 0; i < ARRAY_SIZE(outside); i++) {
+		ip = ip_of(outside[i]);
+		assert_false(network_def_has_host_ip(&d, &ip));
+	}
+	subnets[0].subnet = net_of("126.0.0.0/8");
+	ip = ip_of("126.255.255.255");
+	assert_false(network_def_has_host_ip(&d, &ip));
+	/* The subnet of a global network may be a LAN's. */
+	d.net.scope = NETWORK_GLOBAL;
+	ip = ip_of(inside[0]);
+	assert_false(network_def_has_host_ip(&d, &ip));
+}
+
 int main(void)
 {
 	static const struct CMUnitTest tests[] = {
@@ -231,6 +266,7 @@ int main(void)
 		cmocka_unit_test(another_node_reads_the_same_definition),
 		cmocka_unit_test(an_incomplete_definition_is_refused),
 		cmocka_unit_test(an_address_is_converted_to_an_offset_and_back),
+		cmocka_unit_test(only_assignable_addresses_belong_to_a_network),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -2,16 +2,18 @@
 #
 # The Debian packages that each target needs, and their installation.
 
-DEPS      := gcc libc6-dev make pkg-config libmnl-dev libnftnl-dev libjansson-dev libmd-dev scdoc \
-             libdbus-1-dev libsmartcols-dev libsodium-dev nanopb libnanopb-dev \
-             libev-dev liblmdb-dev libmicrohttpd-dev libnl-genl-3-dev
+DEPS_cni     := gcc libc6-dev make pkg-config libmnl-dev libnftnl-dev libjansson-dev libmd-dev scdoc
+DEPS_helpers := $(DEPS_cni) libev-dev libdbus-1-dev
+DEPS_cli     := $(DEPS_cni) libsmartcols-dev
+DEPS_netd    := $(DEPS_cni) libev-dev libsodium-dev nanopb libnanopb-dev liblmdb-dev libmicrohttpd-dev libnl-genl-3-dev
+DEPS      := $(sort $(foreach component,$(COMPONENTS),$(DEPS_$(component))))
 DEPS_DEMO := $(DEPS) iproute2 iputils-ping jq nftables socat graphviz util-linux
 DEPS_UNITS := libcmocka-dev libcurl4-openssl-dev
 DEPS_QUICK := $(DEPS_DEMO) $(DEPS_UNITS) bats gojq python3 iptables conntrack strace netcat-openbsd tcpdump attr procps curl
 # Without these, fastpath has no BPF programs.
 DEPS_BPF := clang libbpf-dev
-DEPS_TEST := $(DEPS_QUICK) $(DEPS_BPF) ethtool faketime slirp4netns rootlesskit uidmap \
-             podman buildah runc crun lxc bubblewrap systemd wireguard-go busybox-static dnsmasq-base containernetworking-plugins mandoc containerd zsh
+DEPS_TOOLS := ethtool faketime bubblewrap systemd wireguard-go busybox-static dnsmasq-base containernetworking-plugins mandoc zsh
+DEPS_TEST := $(DEPS_QUICK) $(DEPS_BPF) $(DEPS_TOOLS) slirp4netns rootlesskit uidmap podman buildah runc crun lxc containerd
 # Under systemd these packages start services, and lxc's creates a bridge with NAT and enables forwarding.  On such
 # hosts the administrator has to install them.
 STARTS_SERVICE := $(if $(wildcard /run/systemd/system),podman lxc containerd)
@@ -36,6 +38,8 @@ APT       := DEBIAN_FRONTEND=noninteractive apt-get -y -q -o Acquire::Retries=5 
 .PHONY: deps deps-demo deps-quick deps-test deps-engines deps-days deps-suite deps-kernel deps-lint deps-fuzz
 # Calls apt only for missing packages, so that a second run needs no network.
 deps:      ; @$(call need,$(DEPS) $(DEPS_UNITS))
+.PHONY: $(COMPONENTS:%=deps-%)
+$(COMPONENTS:%=deps-%): deps-%: ; @$(call need,$(DEPS_$*))
 deps-demo: ; @$(call need,$(DEPS_DEMO))
 deps-quick: ; @$(call need,$(DEPS_QUICK))
 deps-test: ; @tests/lib/bin/probe || exit 1; $(call need,$(DEPS_TEST) $(DEPS_BROWSER)) && tests/lib/bin/fetch $(FETCH_TEST)
@@ -45,6 +49,18 @@ deps-suite: ; @$(call need,$(DEPS_SUITE))
 deps-kernel: ; @$(call need,$(DEPS_KERNEL))
 deps-lint: ; @$(call need,$(DEPS_TEST) $(DEPS_LINT))
 deps-fuzz: ; @$(call need,$(DEPS) $(DEPS_FUZZ))
+
+# make queries the compiler and pkg-config when it starts, which in `make deps-cni cni` is too early.  It starts again after it has
+# remade an included file, so this empty one depends on the packages.  make -n would really remake it.
+DEPS_GOALS := $(filter deps deps-%,$(MAKECMDGOALS))
+ifneq ($(and $(DEPS_GOALS),$(filter-out $(DEPS_GOALS),$(MAKECMDGOALS))),)
+ifeq ($(MAKE_RESTARTS)$(findstring n,$(firstword -$(MAKEFLAGS))),)
+include $(GEN)/deps-installed.mk
+$(GEN)/deps-installed.mk: $(DEPS_GOALS)
+	@mkdir -p $(@D) && touch $@
+endif
+endif
+
 # $(call need,PACKAGES): a shell command that installs those that are missing
 need = if ! command -v apt-get >/dev/null; then \
            echo 'Without apt-get nothing is installed. On Debian this target needs: $(strip $(1))' >&2; \

@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# make install and make uninstall.
+# make install, make install-COMPONENT and make uninstall.
 
-.PHONY: install uninstall
-SOCKETS := $(wildcard init/*.socket)
-SERVICES := $(wildcard init/*.service)
+.PHONY: uninstall
+SYSTEMD_cni  := $(wildcard init/heddle-dhcp.*)
+SYSTEMD_netd := $(wildcard init/heddle-netd.*)
+SYSTEMD_cli  := $(filter-out $(SYSTEMD_cni) $(SYSTEMD_netd),$(wildcard init/*.service init/*.socket))
 # Create the unit's user and reload systemd, as a package's maintainer scripts would.
 of_this_system = $(and $(wildcard /run/systemd/system),$(filter /usr /usr/local,$(DESTDIR)$(PREFIX)))
 # The installed files and their checksums.  A package manager has its own list: MANIFEST= writes none.
@@ -23,50 +24,68 @@ install-place:
 # All files are laid out in a temporary directory first, which the target that uses it removes.
 STAGE = $(eval STAGE := $(or $(shell mktemp -d),$(error Cannot create a temporary directory: check TMPDIR)))$(STAGE)
 REMOVE_STAGE = trap "rm -rf '$(STAGE)'" EXIT
-.PHONY: stage
+.PHONY: stage $(COMPONENTS:%=stage-%)
 INSTALL_DIRS := CNIBINDIR BINDIR SBINDIR UNITDIR SYSUSERSDIR NETWORKDDIR UDEVDIR FIREWALLDDIR MANDIR BASHDIR ZSHDIR DOCDIR NETAVARKDIR
 # A relative path would end up beside the temporary directory.
 check_absolute = $(if $(filter /%,$(firstword $($(1)))),,$(error $(1) is '$($(1))', which is not an absolute path))
-stage: all
-	@$(strip $(foreach name,$(INSTALL_DIRS),$(call check_absolute,$(name))))
-	@install -d '$(STAGE)$(CNIBINDIR)' '$(STAGE)$(BINDIR)' '$(STAGE)$(SBINDIR)' \
-		'$(STAGE)$(MANDIR)/man5' '$(STAGE)$(MANDIR)/man8' '$(STAGE)$(UNITDIR)' \
-		'$(STAGE)$(NETAVARKDIR)' '$(STAGE)$(SYSUSERSDIR)' '$(STAGE)$(FIREWALLDDIR)/zones' '$(STAGE)$(FIREWALLDDIR)/services' '$(STAGE)/etc/heddle' '$(STAGE)$(BASHDIR)' '$(STAGE)$(ZSHDIR)'
-	@install -m 0755 $(HEDDLE) '$(STAGE)$(BINDIR)'
+# Recipes: $(begin_stage), $(call stage_files,MODE,DIRECTORY,FILES) and $(call stage_units,FILES).
+begin_stage = @$(strip $(foreach name,$(INSTALL_DIRS),$(call check_absolute,$(name)))) $(if $(MANIFEST),install -d '$(STAGE)$(dir $(MANIFEST))')
+stage_files = @install -D -m $(1) -t '$(STAGE)$(2)' $(3)
+stage_units = @install -d '$(STAGE)$(UNITDIR)' && for unit in $(notdir $(1)); do \
+	sed 's|@SBINDIR@|$(SBINDIR)|; s|@BINDIR@|$(BINDIR)|; s|@CNIBINDIR@|$(CNIBINDIR)|' init/$$unit >'$(STAGE)$(UNITDIR)'/$$unit || exit 1; done
+
+stage: all $(COMPONENTS:%=stage-%)
+stage-cni: cni
+	$(begin_stage)
+	$(call stage_files,0755,$(CNIBINDIR),$(PLUGINS))
+	$(call stage_files,0644,$(MANDIR)/man8,$(MANS_cni))
+	$(call stage_files,0644,$(NETWORKDDIR),init/networkd/00-heddle.network)
+	$(call stage_units,$(SYSTEMD_cni))
+stage-helpers: helpers
+	$(begin_stage)
+	$(call stage_files,0755,$(CNIBINDIR),$(PLUGIN_HELPERS))
+stage-netd: netd
+	$(begin_stage)
+	@install -d '$(STAGE)/etc/heddle'
+	$(call stage_files,0755,$(SBINDIR),$(NETD))
+	$(call stage_files,0644,$(MANDIR)/man5,$(filter %.5,$(MANS_netd)))
+	$(call stage_files,0644,$(MANDIR)/man8,$(filter %.8,$(MANS_netd)))
+	$(call stage_files,0644,$(UDEVDIR),init/udev/90-heddle.rules)
+	@install -D -m 0644 init/heddle.sysusers '$(STAGE)$(SYSUSERSDIR)/heddle.conf'
+	$(call stage_units,$(SYSTEMD_netd))
+stage-cli: cli
+	$(begin_stage)
+	@install -d '$(STAGE)/etc/heddle' '$(STAGE)$(dir $(PLUGINLINK))'
+	$(call stage_files,0755,$(BINDIR),$(HEDDLE))
 	@for r in $(RUNTIMES); do ln -sf heddle '$(STAGE)$(BINDIR)'/heddle-$$r || exit 1; done
-	@install -d '$(STAGE)$(dir $(PLUGINLINK))'
 	@ln -sfn '$(CNIBINDIR)' '$(STAGE)$(PLUGINLINK)'
-	@install -m 0755 $(NETAVARK) '$(STAGE)$(NETAVARKDIR)'
-	@install -m 0755 $(NETD) '$(STAGE)$(SBINDIR)'
-	@install -D -m 0644 $(BUILD)/docker-plugin/config.json '$(STAGE)$(SWARMDIR)/config.json'
-	@install -D -m 0755 $(BUILD)/docker-plugin/rootfs/relay '$(STAGE)$(SWARMDIR)/rootfs/relay'
-	@for s in $(notdir $(SERVICES)); do \
-		sed 's|@SBINDIR@|$(SBINDIR)|; s|@BINDIR@|$(BINDIR)|; s|@CNIBINDIR@|$(CNIBINDIR)|' init/$$s >'$(STAGE)$(UNITDIR)'/$$s || exit 1; \
-	done
-	@install -m 0644 $(SOCKETS) '$(STAGE)$(UNITDIR)'
+	$(call stage_files,0755,$(CNIBINDIR),$(DRIVERS))
+	@ln -s heddle-docker '$(STAGE)$(CNIBINDIR)/heddle-docker-names'
+	$(call stage_files,0755,$(NETAVARKDIR),$(NETAVARK))
+	$(call stage_files,0644,$(SWARMDIR),$(BUILD)/docker-plugin/config.json)
+	$(call stage_files,0755,$(SWARMDIR)/rootfs,$(BUILD)/docker-plugin/rootfs/relay)
+	$(call stage_units,$(SYSTEMD_cli))
 	@ln -s heddle-docker.socket '$(STAGE)$(UNITDIR)/heddle-netd-docker.socket'
 	@ln -s heddle-docker-sync.service '$(STAGE)$(UNITDIR)/heddle-docker-names.service'
-	@ln -s heddle-docker '$(STAGE)$(CNIBINDIR)/heddle-docker-names'
-	@install -m 0644 init/heddle.sysusers '$(STAGE)$(SYSUSERSDIR)/heddle.conf'
-	@install -D -m 0644 init/networkd/00-heddle.network '$(STAGE)$(NETWORKDDIR)/00-heddle.network'
-	@install -D -m 0644 init/udev/90-heddle.rules '$(STAGE)$(UDEVDIR)/90-heddle.rules'
-	@install -m 0644 init/firewalld/zone.xml '$(STAGE)$(FIREWALLDDIR)/zones/heddle.xml'
-	@install -m 0644 init/firewalld/service.xml '$(STAGE)$(FIREWALLDDIR)/services/heddle.xml'
-	@install -m 0644 completions/heddle.bash '$(STAGE)$(BASHDIR)/heddle'
-	@install -m 0644 completions/_heddle '$(STAGE)$(ZSHDIR)'
-	@for p in $(notdir $(PLUGINS) $(HELPERS)); do \
-		install -m 0755 $(BUILD)/plugins/$$p '$(STAGE)$(CNIBINDIR)' || exit 1; \
-	done
-	@install -m 0644 $(filter %.5,$(MANS)) '$(STAGE)$(MANDIR)/man5'
-	@install -m 0644 $(filter %.8,$(MANS)) '$(STAGE)$(MANDIR)/man8'
+	@install -D -m 0644 init/firewalld/zone.xml '$(STAGE)$(FIREWALLDDIR)/zones/heddle.xml'
+	@install -D -m 0644 init/firewalld/service.xml '$(STAGE)$(FIREWALLDDIR)/services/heddle.xml'
+	@install -D -m 0644 completions/heddle.bash '$(STAGE)$(BASHDIR)/heddle'
+	$(call stage_files,0644,$(ZSHDIR),completions/_heddle)
+	$(call stage_files,0644,$(MANDIR)/man8,$(MANS_cli))
 	@init/install-docs '$(STAGE)$(DOCDIR)'
 
-install: install-place stage
+# All components that the command line names are one installation, as they share the stage and the manifest.
+INSTALLS := install $(COMPONENTS:%=install-%)
+asked_for = $(filter install $(addprefix install-,$(1)),$(MAKECMDGOALS))
+.PHONY: $(INSTALLS) install-staged
+$(INSTALLS): install-staged ; @:
+install-staged: $(if $(call asked_for,cni helpers cli),install-place) $(patsubst install%,stage%,$(call asked_for,$(COMPONENTS)))
 	@$(REMOVE_STAGE); $(INSTALL_TREE) install '$(STAGE)'
-	@$(if $(of_this_system),systemd-sysusers '$(SYSUSERSDIR)/heddle.conf' && systemctl daemon-reload)
-	@[ '$(CNIBINDIR)' != '$(OWNDIR)' ] || [ -z '$(call owners,$(ENGINESDIR))' ] || \
+	@$(if $(and $(of_this_system),$(call asked_for,netd)),systemd-sysusers '$(SYSUSERSDIR)/heddle.conf')
+	@$(if $(of_this_system),systemctl daemon-reload)
+	@[ -z '$(call asked_for,cni)' ] || [ '$(CNIBINDIR)' != '$(OWNDIR)' ] || [ -z '$(call owners,$(ENGINESDIR))' ] || \
 		echo 'The plugins are in $(CNIBINDIR), as $(ENGINESDIR) has those of $(call owners,$(ENGINESDIR)).' \
-			'heddle install --engine ENGINE --write lets an engine use them'
+			'$(if $(call asked_for,cli),heddle install --engine ENGINE --write lets an engine use them,To use them$(comma) make that the plugin directory of your engine)'
 
 # Releases without a manifest installed files with the same names, and some also put plugins into ENGINESDIR.
 OLD_PLUGINS = $(call plugins_in,$(CNIBINDIR)) $(if $(filter $(OWNDIR),$(CNIBINDIR)),$(call plugins_in,$(ENGINESDIR)))

@@ -23,7 +23,8 @@ is_cross   = $(filter-out $(HOST_ARCH),$(1))
 sysroot_of = $(CURDIR)/build/$(1)/sysroot
 SYSROOT_PACKAGES := $(filter lib%-dev,$(DEPS)) libcurl4-openssl-dev
 DEPS_ARCHIVE := binutils dpkg-dev debian-archive-keyring xz-utils
-DEPS_TEST    += $(DEPS_ARCHIVE) libnss-systemd
+DEPS_ARCHIVE_TESTS := $(DEPS_ARCHIVE) libnss-systemd
+DEPS_TEST    += $(DEPS_ARCHIVE_TESTS)
 # CC_PREFIX=ccache runs the cross compilers through that program.  -B selects the sysroot's glibc, which has Debian's
 # security updates, instead of the cross compiler's. Debian 12's linker cannot pack relocations for ARM.
 cross_variables = RELR= SYSROOT='$(call sysroot_of,$(1))' TOOL_PREFIX=$(TRIPLET_$(1))- AR=$(TRIPLET_$(1))-ar \

@@ -31,16 +31,22 @@ endif
 endif
 # The first tier: the unit tests and each program's basic workflow.  Long files come first.  The Kubernetes agent is
 # not built for it, except with sanitizers, which no other tier has.
-FIRST_TIER := $(patsubst %,tests/e2e/%.bats,$(addprefix netd/netd-,cluster overlay-basics names-create) \
-              $(addprefix command/heddle-,attach create) \
-              $(addprefix plugins/,portmap bridge ipam dnsname del protocol masq ptp gc none-loopback host)) \
+units_in = $(filter $(addprefix $(BUILD)/unit/,$(1)),$(UNITS))
+NAMES_UNITS   := $(call units_in,libexec/names_% libexec/set_writer_test)
+TESTS_netd    := $(patsubst %,tests/e2e/netd/netd-%.bats,cluster overlay-basics names-create) $(call units_in,netd/% overlay/%)
+TESTS_cli     := $(patsubst %,tests/e2e/command/heddle-%.bats,attach create) \
+                 $(filter-out $(NAMES_UNITS),$(call units_in,cli/% host/% libexec/% drivers/%))
+TESTS_helpers := $(patsubst %,tests/e2e/plugins/%.bats,portmap dnsname) $(NAMES_UNITS)
+TESTS_cni     := $(patsubst %,tests/e2e/plugins/%.bats,bridge ipam del protocol masq ptp gc none-loopback host) \
+                 $(call units_in,lib/% ipam/% plugins/%)
+FIRST_TIER := $(filter %.bats,$(TESTS_netd) $(TESTS_cli) $(TESTS_helpers) $(TESTS_cni)) \
               $(if $(SAN),$(UNITS),$(filter-out $(BUILD)/unit/kubernetes/%,$(UNITS)))
 # The static archive has no sanitizers, and its build downloads a source package, which OFFLINE=1 rules out.
 ARCHIVE_TESTS := $(wildcard tests/e2e/*/archive*.bats)
 NO_ARCHIVE := $(SAN)$(OFFLINE)$(if $(shell command -v apt-get),,1)
 E2E := $(filter-out $(if $(NO_ARCHIVE),$(ARCHIVE_TESTS)),$(sort $(wildcard tests/e2e/*/*.bats)))
 # Not with sanitizers, which take three times as long: engines run code that the other tests run, too.
-NOT_SAN := $(if $(SAN),tests/e2e/engines/% %/make-install.bats %/parallel.bats)
+NOT_SAN := $(if $(SAN),tests/e2e/engines/% %/make-install.bats %/components.bats %/parallel.bats)
 # With REST=1 BASE=COMMIT these run only if their sources have changed since: with fixed seeds they would repeat their last result.
 UNCHANGED = $(if $(BASE),$(filter-out $(call tests_of,$(call files_since,$(BASE))),$(SIM) tests/e2e/command/make.bats))
 # The order in which files start.  The longest come first, and those of netd, which mostly wait, alternate with the others.
@@ -59,13 +65,20 @@ $(BUILD)/obj/tests/unit/%.o: HEDDLE_CFLAGS += -U_FORTIFY_SOURCE
 # A unit test links the archives of its directory.  Those of lib, ipam and plugins need only the last rule.
 CLIA     := $(BUILD)/libcli.a
 LIBEXECA := $(BUILD)/liblibexec.a
+NAMESA   := $(BUILD)/libnames.a
 $(CLIA): $(filter-out %/main.o,$(CLI_SRC:%.c=$(BUILD)/obj/%.o))
 	$(archive)
 $(LIBEXECA): $(NAMES_SRC:%.c=$(BUILD)/obj/%.o) $(USERS_SRC:%.c=$(BUILD)/obj/%.o)
 	$(archive)
+$(NAMESA): $(NAMES_SRC:%.c=$(BUILD)/obj/%.o)
+	$(archive)
+$(CLIA): NEEDS += $(CLI_PKGS)
+$(LIBEXECA) $(NAMESA): NEEDS += libev
+$(NAMES_UNITS): $(BUILD)/unit/%: $(BUILD)/obj/tests/unit/%.o $(NAMESA) $(LIBA)
+	$(call link,-lev $(HEDDLE_LDLIBS) -lcmocka)
 $(filter $(BUILD)/unit/cli/% $(BUILD)/unit/host/%,$(UNITS)): $(BUILD)/unit/%: $(BUILD)/obj/tests/unit/%.o $(CLIA) $(LIBA)
 	$(call link,$(HEDDLE_LDLIBS) $(CLI_LIBS) -lcmocka)
-$(filter $(BUILD)/unit/libexec/%,$(UNITS)): $(BUILD)/unit/%: $(BUILD)/obj/tests/unit/%.o $(LIBEXECA) $(HOSTA) $(LIBA)
+$(filter-out $(NAMES_UNITS),$(call units_in,libexec/%)): $(BUILD)/unit/%: $(BUILD)/obj/tests/unit/%.o $(LIBEXECA) $(HOSTA) $(LIBA)
 	$(call link,-lev $(HEDDLE_LDLIBS) -lcmocka)
 $(filter $(BUILD)/unit/overlay/%,$(UNITS)): $(BUILD)/unit/%: $(BUILD)/obj/tests/unit/%.o $(OVERLAYA) $(LIBA)
 	$(call link,$(OVERLAY_LIBS) $(HEDDLE_LDLIBS) -lcmocka)
@@ -85,6 +98,8 @@ RUN_SYSTEM := JOBS=2 RECHECK=0 HEDDLE_SLOW=1 tests/run -o -t 7200
 # $(call run_tests,TESTS)
 run_tests = $(AGAIN) built CHANGED= TESTS='$(1)' && $(MAKE) --no-print-directory check CHANGED= TESTS='$(1)'
 
+include tests/needs.mk
+
 # Without an option: the first tier.  ALL=1: all tests of CI; REST=1: those that are not in the first tier.
 .PHONY: test-first-tier test-unprivileged
 ifdef SUITE
@@ -102,7 +117,7 @@ else ifeq ($(if $(CHANGED),$(TESTS),some),)
 test:
 	@echo 'No test belongs to the files that differ from $(SINCE).'
 else
-test: deps-test
+test: $(if $(TESTS),deps-named,deps-test)
 	+@$(call run_tests,$(or $(TESTS),$(filter-out $(if $(REST),$(FIRST_TIER) $(UNCHANGED)),$(ALL_TESTS))))
 endif
 test-first-tier: deps-quick
@@ -112,6 +127,11 @@ test-unprivileged: deps
 	+@$(call run_tests,$(UNPRIVILEGED_UNITS))
 	@echo 'Only the unit tests that need no privileges have run.' "$$(tests/lib/bin/probe 2>&1)"
 
+# One component's share of the first tier.
+.PHONY: $(COMPONENTS:%=test-%)
+$(COMPONENTS:%=test-%): test-%:
+	+@$(MAKE) --no-print-directory test TESTS='$(TESTS_$*)'
+
 # The checks that CI leaves out.  STAGES='packages docs': only these.
 .PHONY: test-release
 test-release:
@@ -119,11 +139,10 @@ test-release:
 
 # Some tests run make, which must not share this one's jobserver.
 .PHONY: built check check-full
-# Prerequisites: a test program needs itself; bats files need everything that is installed, and a few helpers.
-BATS := $(filter %.bats,$(or $(TESTS),$(E2E)))
+# Prerequisites: a test program needs itself; bats files need the components that they run, and a few helpers.
 start = $(if $(shell grep -lE '(\}/|load \.\./\.\./lib/)$(1)\b' $(BATS) /dev/null),$(BUILD)/$(1))
 built: $(filter-out %.bats,$(or $(TESTS),$(ALL_TESTS))) \
-       $(if $(BATS),all $(foreach p,plane policy faulty-netd heddle-kubernetes,$(call start,$(p))))
+       $(if $(BATS),$(if $(filter netd,$(BATS_COMPONENTS)),all,$(BATS_COMPONENTS)) $(foreach p,plane policy faulty-netd heddle-kubernetes,$(call start,$(p))))
 # The only variables of the caller that reach the tests.
 TEST_OPTIONS := JOBS RECHECK WAIT_FACTOR SEED SEEDS EVENTS $(addprefix HEDDLE_,DOCKER EVERY_CALL FASTPATH FAULTS FULL GOLDEN SCREENSHOTS SEED SLOW SOAK)
 RUN_TESTS = tests/lib/bin/clean-env $(TEST_OPTIONS) -- HEDDLE_PLUGINS='$(CURDIR)/$(BUILD)/plugins' tests/run

@@ -8,7 +8,7 @@ BPF_CLANG ?= $(if $(shell $(PKG_CONFIG) --atleast-version=1.0 libbpf 2>/dev/null
 ifneq ($(BPF_CLANG),)
 FASTPATH_SRC := libexec/fastpath/main.c
 HELPERS += $(BUILD)/plugins/heddle-fastpath
-plugins: $(BUILD)/plugins/heddle-fastpath
+plugins helpers: $(BUILD)/plugins/heddle-fastpath
 
 # The kernel's headers for this architecture are in a directory that clang does not search for BPF.
 $(GEN)/flows.bpf.o: libexec/fastpath/flows.bpf.c libexec/fastpath/kernel-types.inc

@@ -238,9 +238,15 @@ struct tcp {
 	struct tcp_client *open; /* list of connections */
 };
 
-/* Start serving queries; the caller sets the first three members. Return: 0 or an errno. */
+/* Start the watchers, but read no query; the caller sets the first three members. Return: 0 or an errno. */
 int dns_udp_server_start(struct udp *udp, const struct sockets *s, struct err *e);
 void dns_tcp_server_start(struct tcp *tcp, const struct sockets *s);
+/*
+ * Handle the queries that the previous server has left in the shared memory, and drop those with an
+ * impossible length or client.  This parses containers' packets: call it once the process is
+ * confined, and before the event loop runs.
+ */
+void dns_udp_server_replay(struct udp *udp);
 /* Stop receiving queries; pending ones continue. */
 void dns_udp_server_stop(struct udp *udp);
 void dns_tcp_server_stop(struct tcp *tcp);

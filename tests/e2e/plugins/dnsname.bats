@@ -263,6 +263,24 @@ guests_are_counted() {
 }
 another_runs() { [[ $(names_pids "$1") =~ ^[0-9]+$ && $(names_pids "$1") != "$2" ]]; }
 
+@test "a restarted server confines itself before it handles a pending query" {
+	local keeper server calls=$BATS_TEST_TMPDIR/calls
+	names_upstream_start 127.0.0.1=1:-1
+	join web
+	wait_for 30 names_started
+	server=$(names_pids) keeper=$(names_pids names-keeper)
+	strace -f -qq -s 100 -o "$calls" -e trace=capset,prctl,sendto,sendmsg -p "$keeper" 3>&- &
+	wait_for 30 grep -q '^TracerPid:.[1-9]' "/proc/$keeper/status"
+	ask <<<'web web A ahead=1: NOERROR WEB'
+	wait_for 30 grep -q ahead "$BATS_TEST_TMPDIR/asked"
+	kill -KILL "$server"
+	wait_for 30 grep -q ahead "$calls"
+	server=$(awk '/ahead/ { print $1; exit }' "$calls")
+	wait_for 30 grep -q "^$server .*capset" "$calls"
+	[[ $(grep "^$server " "$calls" | grep -o 'capset\|PR_SET_SECCOMP\|ahead' | uniq | xargs) == capset?( PR_SET_SECCOMP)' ahead' ]] ||
+		fail "$(cat "$calls")"
+}
+
 @test "an ADD finds the running server after the lock file was deleted" {
 	local keeper
 	join web

@@ -90,6 +90,7 @@ static int open_server(void **state)
 	s.udp = (struct udp){ s.forwarder.loop, &s.zones, &s.forwarder };
 	assert_done(zones_load_and_watch(&s.zones, s.udp.loop, &lab_err));
 	assert_done(dns_udp_server_start(&s.udp, &s.sockets, &lab_err));
+	dns_udp_server_replay(&s.udp);
 	*state = &s;
 
 	return 0;
@@ -281,6 +282,44 @@ static int leave_pending_queries(struct server *s, size_t n)
 	return fd;
 }
 
+/* Make slot @i of the batch a copy of slot 0. */
+static struct mmsghdr *copy_batch_slot(struct udp_batch *b, int i)
+{
+	b->packets[i] = b->packets[0];
+	b->clients[i] = b->clients[0];
+	memcpy(b->control[i], b->control[0], CONTROL);
+	memcpy(b->bytes[i], b->bytes[0], b->packets[0].msg_len);
+	dns_put16(b->bytes[i], 100 + (size_t)i);
+
+	return &b->packets[i];
+}
+
+static void drops_what_no_intact_server_leaves_behind(void **state)
+{
+	struct server *s = server_of(state);
+	struct udp_memory *m = s->udp.memory;
+	int fd = leave_pending_queries(s, 3);
+	static struct udp next;
+	size_t n = 0;
+
+	m->saved[0].len = SAVED_SIZE + 1;
+	m->saved[1].client.any.sa_family = AF_UNIX;
+	copy_batch_slot(&m->batch, 1)->msg_len = DNS_SIZE + 1;
+	copy_batch_slot(&m->batch, 2)->msg_hdr.msg_controllen = CONTROL + 1;
+	(void)copy_batch_slot(&m->batch, 3);
+	m->batch.clients[3].any.sa_family = AF_UNIX;
+
+	next = s->udp;
+	assert_done(dns_udp_server_start(&next, &s->sockets, &lab_err));
+	assert_null(next.open);
+	dns_udp_server_replay(&next);
+	for (const struct udp_query *q = next.open; q; q = q->next, n++)
+		assert_true(dns_get16(q->packet) == 2 || dns_get16(q->packet) == 7);
+	assert_int_equal(n, 2);
+	assert_int_equal(count_upstream_queries(s, 'b'), 1);
+	close(fd);
+}
+
 static void takes_over_each_pending_query_once(void **state)
 {
 	struct server *s = server_of(state);
@@ -289,6 +328,7 @@ static void takes_over_each_pending_query_once(void **state)
 
 	next = s->udp;
 	assert_done(dns_udp_server_start(&next, &s->sockets, &lab_err));
+	dns_udp_server_replay(&next);
 	assert_int_equal(count_upstream_queries(s, 'b'), 1);
 	close(fd);
 }
@@ -302,6 +342,7 @@ static void refuses_a_query_when_the_table_is_full(void **state)
 
 	next = s->udp;
 	assert_done(dns_udp_server_start(&next, &s->sockets, &lab_err));
+	dns_udp_server_replay(&next);
 	await_packet(fd);
 	assert_true(recv(fd, packet, sizeof(packet), 0) > DNS_HEADER);
 	assert_int_equal(dns_get16(packet), 7);
@@ -314,6 +355,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(answers_queries_queued_behind_an_empty_datagram),
 		cmocka_unit_test(forwards_copies_of_a_query_once_and_answers_each),
+		cmocka_unit_test(drops_what_no_intact_server_leaves_behind),
 		cmocka_unit_test(takes_over_each_pending_query_once),
 		cmocka_unit_test(refuses_a_query_when_the_table_is_full),
 	};

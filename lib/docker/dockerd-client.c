@@ -48,8 +48,19 @@ void dockerd_closep(FILE **f)
 		fclose(*f);
 }
 
+/* Whether @what has no space or control character, which would end the request line early. */
+static bool is_valid_request_path(const char *what)
+{
+	for (const unsigned char *at = (const unsigned char *)what; *at; at++)
+		if (*at <= ' ' || *at == 0x7f)
+			return false;
+
+	return true;
+}
+
 /*
- * Send a request, and read the response up to its body.  Return: NULL if dockerd does not respond.
+ * Send a request, and read the response up to its body.  Return: NULL if @what is invalid, or dockerd
+ * does not respond.
  */
 static FILE *send_dockerd_http_request(const char *socket_path, const char *method,
 				       const char *what, const char *body, int *status)
@@ -60,7 +71,7 @@ static FILE *send_dockerd_http_request(const char *socket_path, const char *meth
 	AUTO_FREE char *line = NULL;
 	size_t size = 0;
 
-	if (fd < 0 || strlen(socket_path) >= sizeof(at.sun_path))
+	if (fd < 0 || strlen(socket_path) >= sizeof(at.sun_path) || !is_valid_request_path(what))
 		return NULL;
 	strcpy(at.sun_path, socket_path);
 	if (timeout.tv_sec || timeout.tv_usec)
@@ -112,6 +123,10 @@ int dockerd_call(const char *socket_path, const char *method, const char *what, 
 	const char *message;
 
 	*why = NULL;
+	if (!is_valid_request_path(what)) {
+		*why = xstrdup("a name or ID cannot contain a space or a control character");
+		return -EINVAL;
+	}
 	if (!f || status == 0)
 		return -EIO;
 	if (status < 300)

@@ -2,7 +2,8 @@
 /*
  * dockerd-client - a client for Docker's HTTP API on its Unix socket
  *
- * It uses HTTP/1.0, so a response ends with the connection and needs no other framing.
+ * It uses HTTP/1.0, so a response ends with the connection and needs no other framing.  Paths
+ * contain others' names and IDs, so one with a space or a control character is never sent.
  */
 #ifndef DOCKERD_CLIENT_H
 #define DOCKERD_CLIENT_H
@@ -64,7 +65,7 @@ json_t *dockerd_get_json(const char *socket_path, const char *what);
  * @body: borrowed; NULL: none
  * @why: dockerd's error message, owned by the caller, "" if it has none; NULL on success
  *
- * Return: the HTTP status; -EIO if dockerd does not respond.
+ * Return: the HTTP status; -EIO if dockerd does not respond; -EINVAL, with @why, for an invalid path.
  */
 int dockerd_call(const char *socket_path, const char *method, const char *what, const json_t *body,
 		 char **why);

@@ -1,0 +1,60 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* dockerd_client_test - which requests reach dockerd's socket; the test listens there, and never responds */
+#include <errno.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/docker/dockerd-client.h"
+
+static void a_path_with_a_space_or_control_character_is_not_sent(void **state)
+{
+	static const char *const invalid[] = { "/containers/a b/json", "/containers/a\r\nb/json",
+					       "/containers/a\tb/json", "/containers/a\177/json" };
+	static const char valid_line[] = "GET /networks/caf\303\251 HTTP/1.0\r\n";
+	AUTO_FD int listener = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	AUTO_FD int client = -1;
+	struct sockaddr_un at = { .sun_family = AF_UNIX };
+	char dir[] = "/tmp/heddle-dockerd-XXXXXX", line[sizeof(valid_line)] = "";
+
+	(void)state;
+	assert_non_null(mkdtemp(dir));
+	snprintf(at.sun_path, sizeof(at.sun_path), "%s/socket", dir);
+	assert_int_equal(bind(listener, (const struct sockaddr *)&at, sizeof(at)), 0);
+	assert_int_equal(listen(listener, 16), 0);
+	dockerd_set_timeout(1);
+	for (size_t i = 0; i < ARRAY_SIZE(invalid); i++) {
+		AUTO_FREE char *why = NULL;
+
+		assert_null(dockerd_get_json(at.sun_path, invalid[i]));
+		assert_int_equal(dockerd_call(at.sun_path, "DELETE", invalid[i], NULL, &why),
+				 -EINVAL);
+		assert_non_null(why);
+	}
+	assert_null(dockerd_get_json(at.sun_path, "/networks/caf\303\251"));
+
+	/* The first connection is that of the valid path. */
+	client = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
+	assert_int_equal(read(client, line, sizeof(line) - 1), sizeof(line) - 1);
+	assert_string_equal(line, valid_line);
+	assert_int_equal(unlink(at.sun_path), 0);
+	assert_int_equal(rmdir(dir), 0);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_path_with_a_space_or_control_character_is_not_sent),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

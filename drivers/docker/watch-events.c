@@ -72,10 +72,6 @@ static json_t *inspect_containers(const json_t *ids, const void *ctx)
 		(void)json_array_append_new(all, dockerd_get_json(d->dockerd, what));
 	}
 
-	/* netd lists only containers that exist, so a missing one is worth another attempt. */
-	if (json_array_size(all) == 0)
-		json_decref(MOVE_PTR(all));
-
 	return all;
 }
 

@@ -11,6 +11,7 @@
 #include "lib/base/err.h"
 #include "lib/base/json.h"
 #include "lib/base/well-known-paths.h"
+#include "lib/cni/cni.h"
 #include "lib/cni/netd-client.h"
 
 #define NS_PER_MS	   1000000
@@ -121,8 +122,11 @@ static json_t *select_due_containers(struct health_reporter *h, json_t *listed, 
 
 	h->containers = json_object();
 	json_object_foreach(listed, id, status) {
-		json_t *history = json_incref(json_object_get(before, id)) ?: json_object();
+		json_t *history;
 
+		if (cni_validate_id(id, "", CNI_E_CONFIG, NULL) < 0)
+			continue;
+		history = json_incref(json_object_get(before, id)) ?: json_object();
 		(void)json_object_set_new(h->containers, id, history);
 		/* netd has another status if the container or netd has started again. */
 		if (!json_equal(status, json_object_get(history, "status")) ||
@@ -146,10 +150,17 @@ static const json_t *find_container(const json_t *all, const char *id)
 	return NULL;
 }
 
-/* Record a container's status and its next inspection.  @all: as from @h->inspect() */
-static json_t *update_history(json_t *history, const json_t *all, const char *id)
+/*
+ * Record a container's status and its next inspection.  @all: as from @h->inspect()
+ * Return: the status to report, borrowed; NULL after a first failure, so that netd keeps the last
+ * one: "none" would send connections to an unhealthy task.
+ */
+static json_t *update_history(const struct health_reporter *h, const json_t *all, const char *id)
 {
+	json_t *history = json_object_get(h->containers, id);
 	const json_t *inspect = find_container(all, id);
+	const bool has_failed = !inspect && !(all && h->gets_foreign_ids);
+	const bool had_failed = json_is_true(json_object_get(history, "failed"));
 	const int64_t now = clock_ms(), interval = get_check_ms(inspect, "Interval");
 	const char *status =
 		engine_health_get_status(inspect, history, engine_health_has_timers(), now);
@@ -157,9 +168,14 @@ static json_t *update_history(json_t *history, const json_t *all, const char *id
 			       NULL;
 	int64_t due = now + MAX(INSPECT_MIN_MS, MIN(interval ?: INSPECT_MAX_MS, INSPECT_MAX_MS));
 
+	(void)json_object_set_new(history, "failed", json_boolean(has_failed));
+	if (has_failed && !had_failed) {
+		(void)json_object_set_new(history, "due", json_integer(now + INSPECT_MIN_MS));
+		return NULL;
+	}
 	if (strcmp(status, "starting") == 0)
 		due = now + INSPECT_MIN_MS;
-	else if (all && !has_check)
+	else if (!has_failed && !has_check)
 		due = INT64_MAX;
 	(void)json_object_set_new(history, "due", json_integer(due));
 	(void)json_object_set_new(history, "status", json_string(status));
@@ -180,9 +196,10 @@ int health_reporter_run(struct health_reporter *h, const char *changed)
 	size_t i;
 
 	json_array_foreach(ids, i, item) {
-		id = json_string_value(item);
-		(void)json_object_set(results, id,
-				      update_history(json_object_get(h->containers, id), all, id));
+		json_t *status = update_history(h, all, json_string_value(item));
+
+		if (status)
+			(void)json_object_set(results, json_string_value(item), status);
 	}
 	if (json_object_size(results) > 0)
 		json_decref(exchange_with_netd(h, results));

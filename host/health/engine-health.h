@@ -8,7 +8,9 @@
  * both only while the host has a network that can have services.
  *
  * A status is "starting", "healthy", "unhealthy", or "none" for a container without a check, with
- * one that the engine does not run, or that cannot be inspected.
+ * one that the engine does not run, or that cannot be inspected twice in a row.
+ *
+ * netd is not root, so a key of its list that is no valid container ID is ignored.
  *
  * Source: State.Health and Config.Healthcheck in Docker's Engine API, which Podman follows.
  */
@@ -48,6 +50,11 @@ struct health_reporter {
 	 */
 	json_t *(*inspect)(const json_t *ids, const void *ctx);
 	const void *ctx;
+	/*
+	 * netd also lists other engines' containers for this one, so a container that is missing from a
+	 * response is not inspected again.  Otherwise that counts as a failure.
+	 */
+	bool gets_foreign_ids;
 	json_t *containers; /* {ID: history}; NULL at first, and the caller releases it */
 };
 

@@ -36,8 +36,8 @@ static bool has_podman_run(void)
 /* Podman prints the containers that it knows, and fails for the others. */
 static json_t *inspect_with_podman(const json_t *ids, const void *)
 {
-	static const char *const command[] = { "timeout", "-k",	       "1",	 "10",
-					       "podman",  "container", "inspect" };
+	static const char *const command[] = { "timeout", "-k",	       "1",	  "10",
+					       "podman",  "container", "inspect", "--" };
 	AUTO_FREE const char **argv =
 		xcalloc(ARRAY_SIZE(command) + json_array_size(ids) + 1, sizeof(*argv));
 	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
@@ -58,7 +58,8 @@ static void run_reporter(const struct host_paths *env, pid_t parent)
 {
 	struct health_reporter reporter = { .engine = "podman",
 					    .netd_socket = env->netd_socket,
-					    .inspect = inspect_with_podman };
+					    .inspect = inspect_with_podman,
+					    .gets_foreign_ids = true };
 	AUTO_FREE char *results = xasprintf("%s/" CNI_RESULTS_SUBDIR, env->cache_dir);
 	AUTO_FD int files = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
 	char events[sizeof(struct inotify_event) + NAME_MAX + 1];

@@ -240,17 +240,17 @@ static void load_podman_containers(void)
 {
 	const char *const list[] = { "timeout", PODMAN_TIMEOUT, "podman", "ps",
 				     "--all",	"--quiet",	NULL };
-	const char *argv[MAX_PER_ENGINE + 6] = { "timeout", PODMAN_TIMEOUT, "podman", "container",
-						 "inspect" };
+	const char *argv[MAX_PER_ENGINE + 7] = { "timeout",   PODMAN_TIMEOUT, "podman",
+						 "container", "inspect",      "--" };
 	AUTO_FREE char *ids = is_podman_in_use() ? why_run_command(list) : NULL;
 	const json_t *all, *inspected;
 	char *rest = ids;
-	size_t n = 5, i;
+	size_t n = 6, i;
 
-	for (const char *id; n < MAX_PER_ENGINE + 5 && (id = strsep(&rest, "\n"));)
+	for (const char *id; n < MAX_PER_ENGINE + 6 && (id = strsep(&rest, "\n"));)
 		if (*id)
 			argv[n++] = id;
-	all = n > 5 ? run_podman_json(argv) : NULL;
+	all = n > 6 ? run_podman_json(argv) : NULL;
 	json_array_foreach(all, i, inspected)
 		add_inspected_container("podman", inspected);
 }

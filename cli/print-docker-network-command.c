@@ -18,6 +18,7 @@
 #include "lib/base/err.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/cni/cni.h"
 #include "lib/docker/dockerd-client.h"
 
 /* Return: a JSON array of arguments, owned by the caller. */
@@ -92,6 +93,8 @@ int command_docker_join(const struct host_paths *env, struct command_line *line,
 		return r;
 	name = json_text(doc, "name");
 	scope = json_text(doc, "scope");
+	if ((r = cni_validate_id(name, "the network's name from netd", CNI_E_CONFIG, e)) < 0)
+		return r;
 	if (strcmp(scope, "swarm") != 0)
 		return err_msg(e, EINVAL,
 			       "network %s has scope %s, which does not span hosts: create it in "

@@ -15,6 +15,7 @@
 #include "lib/base/hash-table.h"
 #include "lib/base/memory.h"
 #include "lib/base/strlist.h"
+#include "lib/cni/cni.h"
 
 #define LABEL	      "heddle.service"
 #define COMMAND_LABEL "heddle.command"
@@ -48,6 +49,15 @@ int replica_command_check(const json_t *command, struct err *e)
 		       "docker run IMAGE",
 		       get_command_argument(command, 0), json_array_size(command) > 1 ? " " : "",
 		       get_command_argument(command, 1));
+}
+
+int replica_check_names(const struct replica_service *s, struct err *e)
+{
+	const int r = cni_validate_id(s->name, "the service's name", CNI_E_CONFIG, e);
+
+	return r < 0 || !*s->network
+		       ? r
+		       : cni_validate_id(s->network, "the service's network", CNI_E_CONFIG, e);
 }
 
 static bool is_option(const char *word)

@@ -27,6 +27,12 @@ struct replica_service {
 /* Return: 0, or -EINVAL if @command is not `ENGINE run … IMAGE`. */
 int replica_command_check(const json_t *command, struct err *e);
 
+/*
+ * Check the names of @s, which come from netd and become arguments of the engine.  The network's is ""
+ * if it has been removed.  Return: 0 or -EINVAL.
+ */
+int replica_check_names(const struct replica_service *s, struct err *e);
+
 /* Whether two checked commands have the same words before "run", and so see the same containers. */
 bool replica_commands_share_engine(const json_t *a, const json_t *b);
 

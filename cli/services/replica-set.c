@@ -21,6 +21,7 @@
 #include "lib/base/lock.h"
 #include "lib/base/memory.h"
 #include "lib/base/subprocess.h"
+#include "lib/cni/cni.h"
 
 #define LOCK_MS 2000
 
@@ -48,12 +49,14 @@ static int read_service(struct replica_set *set, struct err *e)
 {
 	struct replica_service *s = &set->service;
 	json_error_t where;
+	int r;
 
 	if (json_unpack_ex(set->doc, &where, 0, "{s:s, s:s, s:o}", "service", &s->name, "network",
 			   &s->network, "command", &s->command) < 0)
 		return err_msg(e, EINVAL, "%s: %s", set->path, where.text);
+	r = replica_check_names(s, e);
 
-	return replica_command_check(s->command, e);
+	return r < 0 ? r : replica_command_check(s->command, e);
 }
 
 int replica_set_open(const struct host_paths *env, const char *id, const char *name,
@@ -118,12 +121,15 @@ static int write_file(const struct replica_set *set, struct err *e)
 int replica_set_store_command(struct replica_set *set, const char *id, const char *name,
 			      const char *network, json_t *command, struct err *e)
 {
-	json_t *doc = json_pack("{s:s, s:s, s:O, s:O*, s:O*}", "service", name, "network", network,
-				"command", command, "scale", json_object_get(set->doc, "scale"),
-				"update", json_object_get(set->doc, "update"));
 	AUTO_FREE char *before = NULL;
-	int r;
+	int r = cni_validate_id(id, "the service's ID", CNI_E_CONFIG, e);
+	json_t *doc;
 
+	if (r < 0)
+		return r;
+	doc = json_pack("{s:s, s:s, s:O, s:O*, s:O*}", "service", name, "network", network,
+			"command", command, "scale", json_object_get(set->doc, "scale"), "update",
+			json_object_get(set->doc, "update"));
 	if (!doc)
 		return err_msg(e, EINVAL, "cannot store the command: a name is not UTF-8");
 	before = set->path;

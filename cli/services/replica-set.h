@@ -49,7 +49,10 @@ int replica_set_open(const struct host_paths *env, const char *id, const char *n
 		     struct replica_set *ret, struct err *e);
 void replica_set_clear(struct replica_set *set);
 
-/* Store @command for the service with this ID, name and network.  Return: 0 or a negative errno. */
+/*
+ * Store @command for the service with this ID, name and network.  Return: 0; -EINVAL if one of them is
+ * not a valid identifier; or another negative errno.
+ */
 int replica_set_store_command(struct replica_set *set, const char *id, const char *name,
 			      const char *network, json_t *command, struct err *e);
 

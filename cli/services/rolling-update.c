@@ -268,8 +268,10 @@ int rolling_update_prepare(const struct host_paths *env, struct rolling_update *
 	if (r == 0) {
 		set->service.command = u->command;
 		set->service.network = json_text(u->service, "network");
-		r = replica_set_list(set, e);
+		r = replica_check_names(&set->service, e);
 	}
+	if (r == 0)
+		r = replica_set_list(set, e);
 	if (r == -ENOENT && !set->doc)
 		r = 0;
 	if (r == 0 && json_array_size(set->running) + json_array_size(set->ended) == 0 &&

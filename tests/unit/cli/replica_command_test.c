@@ -179,6 +179,30 @@ static void a_failed_save_leaves_no_file_behind(void **state)
 	assert_int_equal(rmdir(dir), 0);
 }
 
+static void an_id_or_name_that_is_a_path_or_an_option_is_refused(void **state)
+{
+	static const char *const rows[][3] = {
+		{ "../1", "hello", "web" },
+		{ "1", "--log-level=debug", "web" },
+		{ "1", "hello", "ns:/run/netns/other" },
+	};
+	AUTO_JSON json_t *command = split_command("podman run nginx");
+	char dir[] = "/tmp/heddle-replicas-XXXXXX";
+	const struct host_paths env = { .state_dir = dir };
+	struct err e;
+
+	(void)state;
+	assert_non_null(mkdtemp(dir));
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		AUTO(replica_set_clear) struct replica_set set = { .env = &env, .lock = -1 };
+
+		assert_int_equal(replica_set_store_command(&set, rows[i][0], rows[i][1], rows[i][2],
+							   command, &e),
+				 -EINVAL);
+	}
+	assert_int_equal(rmdir(dir), 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -188,6 +212,7 @@ int main(void)
 		cmocka_unit_test(resources_that_two_tasks_cannot_share_are_found),
 		cmocka_unit_test(the_replica_list_is_split_into_running_and_exited),
 		cmocka_unit_test(a_failed_save_leaves_no_file_behind),
+		cmocka_unit_test(an_id_or_name_that_is_a_path_or_an_option_is_refused),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -12,6 +12,9 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/memory.h"
+#include "lib/cni/cni.h"
+#include "lib/cni/container-name.h"
 
 static void query_methods_are_parsed(void **state)
 {
@@ -166,6 +169,33 @@ static void everything_else_is_refused_with_the_reason(void **state)
 	}
 }
 
+/*
+ * A container's short ID is a DNS name without the user's domain.  It must keep the user's prefix, so
+ * no ID of a user may pass for nerdctl's NAMESPACE-HEX, whose namespace is stripped.
+ */
+static void a_user_cannot_choose_a_bare_short_id(void **state)
+{
+	static const char *const prefixes[] = { "", "-", "a-", "default-" };
+	size_t n_accepted = 0;
+
+	(void)state;
+	for (size_t i = 0; i < ARRAY_SIZE(prefixes); i++)
+		for (int digits = CONTAINER_SHORT_ID; digits <= 64; digits++) {
+			AUTO_FREE char *text =
+				xasprintf(ATTACH("\"network\":\"web\",\"id\":\"%s%.*s\""),
+					  prefixes[i], digits, LONG);
+			AUTO_FREE char *id = NULL;
+			static struct request rq;
+
+			if (user_request_parse(text, strlen(text), &rq, NULL) < 0)
+				continue;
+			id = xasprintf(CNI_USER_ID "%s", 1000U, rq.id);
+			assert_string_equal(container_id_strip_namespace(id), id);
+			n_accepted++;
+		}
+	assert_true(n_accepted > 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -174,6 +204,7 @@ int main(void)
 		cmocka_unit_test(a_ports_host_address_is_recognized_in_any_spelling),
 		cmocka_unit_test(an_unterminated_request_is_refused),
 		cmocka_unit_test(a_port_of_a_protocol_without_ports_is_refused),
+		cmocka_unit_test(a_user_cannot_choose_a_bare_short_id),
 		cmocka_unit_test(everything_else_is_refused_with_the_reason),
 	};
 

@@ -40,6 +40,7 @@
 #include "drivers/docker/flush-reused-address.h"
 #include "drivers/docker/network-order.h"
 #include "drivers/docker/sandbox.h"
+#include "drivers/docker/swarm-names.h"
 
 #define NETD_TIMEOUT_MS 10000
 #define SETTLE_MS	5000 /* limit for polling a namespace that exists */
@@ -336,23 +337,6 @@ static int send_dns_names_to_netd(const struct docker_endpoint *record,
 }
 
 /*
- * A swarm task also has its service's name.  In a stack that is STACK_SERVICE, and the stack's
- * other containers resolve it as SERVICE.
- */
-static void add_swarm_service_names(const json_t *container, json_t *names)
-{
-	const json_t *labels = json_object_get(json_object_get(container, "Config"), "Labels");
-	const char *service = json_text(labels, "com.docker.swarm.service.name");
-	const char *stack = json_text(labels, "com.docker.stack.namespace");
-	const size_t len = strlen(stack);
-
-	if (*service)
-		json_array_append_new(names, json_string(service));
-	if (len > 0 && strncmp(service, stack, len) == 0 && service[len] == '_' && service[len + 1])
-		json_array_append_new(names, json_string(service + len + 1));
-}
-
-/*
  * The lock keeps the primary name from overwriting the aliases that an event has brought.
  * Return: 0, even if the endpoint has left meanwhile; a negative errno.
  */
@@ -374,14 +358,15 @@ static int publish_dns_names(const struct driver *d, const struct docker_endpoin
 /*
  * @container: the response to `docker inspect`.  @network: an entry of its NetworkSettings.Networks
  */
-static json_t *list_dns_names(const json_t *container, const json_t *network)
+static json_t *list_dns_names(const struct driver *d, const json_t *container,
+			      const json_t *network)
 {
 	const char *name = json_text(container, "Name");
 	const json_t *dns_names = json_object_get(network, "DNSNames");
 	json_t *names = json_pack("[s]", name + (*name == '/'));
 
 	json_array_extend(names, json_object_get(network, "Aliases"));
-	add_swarm_service_names(container, names);
+	swarm_names_add(d->dockerd, container, names);
 	/* From API 1.45 on, the short ID and the hostname are only in DNSNames. */
 	json_array_extend(names, (json_t *)(uintptr_t)dns_names);
 
@@ -394,7 +379,7 @@ static bool has_outdated_names(const struct driver *d, const json_t *container,
 {
 	AUTO(docker_endpoint_freep)
 	struct docker_endpoint *record = docker_endpoint_load(json_text(network, "EndpointID"));
-	AUTO_JSON json_t *names = list_dns_names(container, network);
+	AUTO_JSON json_t *names = list_dns_names(d, container, network);
 	AUTO_JSON json_t *valid = filter_valid_dns_names(names);
 	AUTO(cache_entry_clear) struct cache_entry entry = { 0 };
 
@@ -412,7 +397,7 @@ static void refresh_endpoint_dns_names(const struct driver *d, const json_t *con
 {
 	AUTO(docker_endpoint_freep)
 	struct docker_endpoint *record = docker_endpoint_load(json_text(network, "EndpointID"));
-	AUTO_JSON json_t *names = list_dns_names(container, network);
+	AUTO_JSON json_t *names = list_dns_names(d, container, network);
 	const struct container_info info = { .id = json_text(container, "Id"),
 					     .names = names,
 					     .inspect = container };

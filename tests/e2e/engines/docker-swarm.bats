@@ -3,7 +3,7 @@
 #
 # Docker Swarm services on a cluster network, through the plugin heddle:swarm: a manager and a worker, each with a real dockerd
 #
-# covers: drivers/docker-plugin/* host/networks/docker-mirror.* cli/install/docker-gwbridge-and-plugin.c
+# covers: drivers/docker-plugin/* host/networks/docker-mirror.* cli/install/docker-gwbridge-and-plugin.c drivers/docker/swarm-names.*
 
 load ../../lib/cluster
 load ../../lib/engine
@@ -17,6 +17,25 @@ has_task() { grep -q " $1\$" <(endpoints "$1" web) && [[ -n $(task "$1") ]]; }
 
 # serves_http FROM ADDRESS:PORT
 serves_http() { [[ $(on_host "$1" curl -s -m 5 -o /dev/null -w '%{http_code}' "http://$2/") == 404 ]]; }
+
+# image_labels_give_no_name: a stack's task has its short name; a container and a task with the same labels from their image have not
+image_labels_give_no_name() {
+	local ask=(in_container b plain busybox nslookup) name
+	busybox_import docker a import --change 'LABEL com.docker.swarm.service.name=shop com.docker.stack.namespace=my'
+	docker a run --detach --name shop.1.old --network web --network-alias tool --stop-signal KILL bb >/dev/null
+	service a my_db web --constraint node.role==manager --stop-signal KILL
+	docker a stack deploy --resolve-image never --compose-file - real >/dev/null <<-END
+		version: "3.8"
+		services:
+		  cache: {image: bb, networks: [web], stop_signal: KILL, deploy: {placement: {constraints: [node.role==manager]}}}
+		networks:
+		  web: {external: true}
+	END
+	# A container's aliases and its service's names are published together.
+	for name in tool my_db real_cache cache; do wait_for names_all 1 "${ask[@]}" "$name" 169.254.53.53; done
+	for name in shop db; do names_all 0 "${ask[@]}" "$name" 169.254.53.53; done
+	docker a service rm my_db real_cache >/dev/null
+}
 
 @test "a swarm service's tasks on two hosts are reached, resolved by name and removed" {
 	need_dockerd
@@ -42,4 +61,5 @@ serves_http() { [[ $(on_host "$1" curl -s -m 5 -o /dev/null -w '%{http_code}' "h
 
 	docker a service rm hello-world >/dev/null
 	wait_for endpoints_are a web 'plain b'
+	image_labels_give_no_name
 }

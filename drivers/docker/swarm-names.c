@@ -1,0 +1,65 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* swarm-names - see swarm-names.h */
+#include "drivers/docker/swarm-names.h"
+
+#include <stdbool.h>
+#include <string.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/json.h"
+#include "lib/base/memory.h"
+#include "lib/docker/dockerd-client.h"
+
+#define SERVICE_LABEL "com.docker.swarm.service.name"
+#define STACK_LABEL   "com.docker.stack.namespace"
+#define ID_CHARACTERS "0123456789abcdefghijklmnopqrstuvwxyz"
+#define TASK_ID_LEN   25
+
+/* Return: a label of a container or an image, borrowed; "" if it has none. */
+static const char *get_label(const json_t *inspect, const char *key)
+{
+	return json_text(json_object_get(json_object_get(inspect, "Config"), "Labels"), key);
+}
+
+/* Whether @name is what Swarm calls a container of @service: SERVICE.SLOT.ID or SERVICE.NODE.ID. */
+static bool is_task_name(const char *name, const char *service)
+{
+	size_t len = strlen(service);
+
+	if (len == 0 || strncmp(name, service, len) != 0 || name[len] != '.')
+		return false;
+	name += len + 1;
+	len = strspn(name, ID_CHARACTERS);
+	if (len == 0 || name[len] != '.')
+		return false;
+	name += len + 1;
+
+	return strspn(name, ID_CHARACTERS) == TASK_ID_LEN && !name[TASK_ID_LEN];
+}
+
+/*
+ * Whether the container's image has the stack label @stack.  An image that has been deleted counts as
+ * not having it, so that a running task keeps its name.
+ */
+static bool is_stack_from_image(const char *dockerd, const json_t *container, const char *stack)
+{
+	AUTO_FREE char *what = xasprintf("/images/%s/json", json_text(container, "Image"));
+	AUTO_JSON json_t *image = dockerd_get_json(dockerd, what);
+
+	return strcmp(get_label(image, STACK_LABEL), stack) == 0;
+}
+
+void swarm_names_add(const char *dockerd, const json_t *container, json_t *names)
+{
+	const char *name = json_text(container, "Name");
+	const char *service = get_label(container, SERVICE_LABEL);
+	const char *stack = get_label(container, STACK_LABEL);
+	const size_t len = strlen(stack);
+
+	if (!is_task_name(name + (*name == '/'), service))
+		return;
+	json_array_append_new(names, json_string(service));
+	if (len > 0 && strncmp(service, stack, len) == 0 && service[len] == '_' &&
+	    service[len + 1] && !is_stack_from_image(dockerd, container, stack))
+		json_array_append_new(names, json_string(service + len + 1));
+}

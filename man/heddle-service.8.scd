@@ -80,8 +80,8 @@ A task gets no connections before it has passed its health check, or while it is
 used, so that a misconfigured check cannot take the service down.
 
 By default, the container's own health check counts, if it has one. _heddle-docker-sync.service_ reports Docker's results, and
-_heddle-repair.service_ those of root's Podman. A check that the engine does not run, or whose status cannot be read, counts as none. A
-service that release 2.0.0 created ignores these checks until its next *service update*.
+_heddle-repair.service_ those of root's Podman. A check that the engine does not run, or whose status cannot be read twice in a row,
+counts as none. A service that release 2.0.0 created ignores these checks until its next *service update*.
 
 With *--health-tcp* or *--health-http*, each host probes its own tasks instead. *service create* and *service update* accept these options:
 
@@ -115,8 +115,8 @@ heddle service scale hello-world=5
 ```
 
 _COMMAND_ is *podman run* or *docker run*, with any options. heddle adds a container name such as _hello-world.1_, the network, the alias
-and the labels _heddle.service_ and _heddle.command_. heddle also adds *--restart always* unless the command has *--restart* or *--rm* before
-the image.
+and the labels _heddle.service_, _heddle.command_ and _heddle.started_. heddle also adds *--restart always* unless the command has *--restart*
+or *--rm* before the image. It never stops a container that has these labels only from its image.
 
 The command is saved on the local host, in _/var/lib/heddle/services_, so give _COMMAND_ once on each host that you scale. When scaling down,
 heddle removes the tasks of an earlier command first, and drains them before; see DRAIN. A new _COMMAND_ changes no running task; see ROLLING

@@ -4,6 +4,7 @@
 
 #include <ctype.h>
 #include <errno.h>
+#include <inttypes.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,12 +14,14 @@
 #include "lib/base/decimal.h"
 #include "lib/base/err.h"
 #include "lib/base/hash-table.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/strlist.h"
 #include "lib/cni/cni.h"
 
 #define LABEL	      "heddle.service"
 #define COMMAND_LABEL "heddle.command"
+#define STARTED_LABEL "heddle.started"
 #define NUMBER_MAX    10000
 
 static const char *get_command_argument(const json_t *command, size_t i)
@@ -214,13 +217,15 @@ json_t *replica_build_run_command(const struct replica_service *s, unsigned int 
 	json_t *ret = copy_engine_argv_prefix(s->command);
 	AUTO_FREE char *name = replica_get_name(s, number);
 	AUTO_FREE char *label = xasprintf(LABEL "=%s", s->name), *hash = make_command_label(s);
+	AUTO_FREE char *started = xasprintf(STARTED_LABEL "=%" PRId64, s->started);
 	/* The engines reject --restart together with --rm. */
 	bool restarts = !command_has_option(s->command, "rm") &&
 			!command_has_option(s->command, "restart");
 
-	append_arguments(ret, (const char *const[]){ "run", "--detach", "--name", name, "--network",
-						     s->network, "--network-alias", s->name,
-						     "--label", label, "--label", hash, NULL });
+	append_arguments(ret,
+			 (const char *const[]){ "run", "--detach", "--name", name, "--network",
+						s->network, "--network-alias", s->name, "--label",
+						label, "--label", hash, "--label", started, NULL });
 	if (restarts)
 		append_arguments(ret, (const char *const[]){ "--restart", "always", NULL });
 	for (size_t i = find_run_argument(s->command) + 1; i < json_array_size(s->command); i++)
@@ -250,6 +255,28 @@ json_t *replica_build_list_current_command(const struct replica_service *s)
 	return ret;
 }
 
+json_t *replica_build_list_images_command(const struct replica_service *s)
+{
+	json_t *ret = copy_engine_argv_prefix(s->command);
+	AUTO_FREE char *filter = xasprintf("label=" LABEL "=%s", s->name);
+
+	append_arguments(ret, (const char *const[]){ "images", "--all", "--quiet", "--filter",
+						     filter, NULL });
+
+	return ret;
+}
+
+json_t *replica_build_inspect_command(const struct replica_service *s, const char *kind,
+				      json_t *names)
+{
+	json_t *ret = copy_engine_argv_prefix(s->command);
+
+	append_arguments(ret, (const char *const[]){ kind, "inspect", "--", NULL });
+	(void)json_array_extend(ret, names);
+
+	return ret;
+}
+
 json_t *replica_build_command(const struct replica_service *s, const char *words,
 			      unsigned int number)
 {
@@ -270,18 +297,18 @@ json_t *replica_build_remove_command(const struct replica_service *s, unsigned i
 
 /* ---- parsing the engine's list --------------------------------------------- */
 
-/* Return: the replica's number in a line such as "hello.12 running", or 0. */
+/* Return: the replica's number in a line such as "hello.12 running"; 0 for any other name. */
 static unsigned int parse_replica_number(const struct replica_service *s, const char *line)
 {
 	size_t len = strlen(s->name);
 	int64_t n;
 
-	if (strncmp(line, s->name, len) != 0 || line[len] != '.')
+	if (strncmp(line, s->name, len) != 0 || line[len] != '.' || line[len + 1] == '0')
 		return 0;
 	line += len + 1;
 	n = decimal_scan(&line, 1, NUMBER_MAX);
 
-	return n < 0 ? 0 : (unsigned int)n;
+	return n < 0 || *line != ' ' ? 0 : (unsigned int)n;
 }
 
 static void insert_sorted_integer(json_t *list, unsigned int number)
@@ -309,4 +336,17 @@ void replica_parse_list(const struct replica_service *s, const char *text, json_
 		if (number > 0)
 			insert_sorted_integer(runs ? *running : *ended, number);
 	}
+}
+
+bool replica_has_own_label(const json_t *container, const json_t *image)
+{
+	static const char *const keys[] = { LABEL, COMMAND_LABEL, STARTED_LABEL };
+	const json_t *own = json_object_get(json_object_get(container, "Config"), "Labels");
+	const json_t *inherited = json_object_get(json_object_get(image, "Config"), "Labels");
+
+	for (size_t i = 0; i < ARRAY_SIZE(keys); i++)
+		if (strcmp(json_text(own, keys[i]), json_text(inherited, keys[i])) != 0)
+			return true;
+
+	return false;
 }

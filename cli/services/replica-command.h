@@ -4,7 +4,8 @@
  *
  *	podman run IMAGE	as stored
  *	podman run --detach --restart always --name hello.1 --network web --network-alias hello \
- *		--label heddle.service=hello --label heddle.command=HASH IMAGE
+ *		--label heddle.service=hello --label heddle.command=HASH \
+ *		--label heddle.started=TIME IMAGE
  *	podman ps --all --filter label=heddle.service=hello --format {{.Names}} {{.State}}
  *	podman rm --force hello.1
  *
@@ -15,6 +16,7 @@
 
 #include <jansson.h>
 #include <stdbool.h>
+#include <stdint.h>
 
 struct err;
 
@@ -22,6 +24,7 @@ struct err;
 struct replica_service {
 	const char *name, *network;
 	const json_t *command;
+	int64_t started; /* microseconds since 1970, for the label heddle.started */
 };
 
 /* Return: 0, or -EINVAL if @command is not `ENGINE run … IMAGE`. */
@@ -50,6 +53,11 @@ json_t *replica_build_run_command(const struct replica_service *s, unsigned int 
 json_t *replica_build_list_command(const struct replica_service *s);
 /* The list of only those that @s->command has started. */
 json_t *replica_build_list_current_command(const struct replica_service *s);
+/* The list of the images that have the service's label, which their containers inherit. */
+json_t *replica_build_list_images_command(const struct replica_service *s);
+/* @kind: "container" or "image".  @names: an array of names or IDs, borrowed */
+json_t *replica_build_inspect_command(const struct replica_service *s, const char *kind,
+				      json_t *names);
 /* @words: a subcommand and its options, separated by spaces; the container's name follows */
 json_t *replica_build_command(const struct replica_service *s, const char *words,
 			      unsigned int number);
@@ -63,5 +71,12 @@ json_t *replica_build_remove_command(const struct replica_service *s, unsigned i
  */
 void replica_parse_list(const struct replica_service *s, const char *text, json_t **running,
 			json_t **ended);
+
+/*
+ * Whether a container has any of heddle's labels from its own command line, and not from its image.
+ * heddle.started makes that so even for an image that was committed from a replica.
+ * @container, @image: entries of the engine's `inspect`
+ */
+bool replica_has_own_label(const json_t *container, const json_t *image);
 
 #endif

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/time.h>
 #include <unistd.h>
 
 #include "cli/services/drain.h"
@@ -17,6 +18,7 @@
 #include "lib/base/err.h"
 #include "lib/base/file.h"
 #include "lib/base/json-file.h"
+#include "lib/base/json-lenient.h"
 #include "lib/base/json.h"
 #include "lib/base/lock.h"
 #include "lib/base/memory.h"
@@ -65,9 +67,12 @@ int replica_set_open(const struct host_paths *env, const char *id, const char *n
 	AUTO_FREE char *lock = xasprintf("service tasks %s", name);
 	AUTO_FREE char *by_id = id ? xasprintf("%s/services/%s.json", env->state_dir, id) : NULL;
 	json_error_t where;
+	struct timeval now;
 
 	/* A user who may not lock has a state directory of their own, or none. */
 	*ret = (struct replica_set){ .env = env, .lock = lock_acquire(lock, LOCK_MS) };
+	(void)gettimeofday(&now, NULL);
+	ret->service.started = (int64_t)now.tv_sec * 1000000 + now.tv_usec;
 	if (ret->lock == -ETIMEDOUT)
 		return err_msg(e, EBUSY,
 			       "another heddle command is changing the tasks of service %s on this "
@@ -219,15 +224,67 @@ bool replica_list_has(const json_t *list, unsigned int number)
 	return false;
 }
 
+/* Inspect containers or images.  @ret: gets a new array with an entry for each of @names */
+static int inspect_in_engine(const struct replica_service *s, const char *kind, json_t *names,
+			     json_t **ret, struct err *e)
+{
+	AUTO_JSON json_t *all = NULL;
+	AUTO_FREE char *text = NULL;
+	const int r = replica_run_engine(replica_build_inspect_command(s, kind, names), &text, e);
+
+	if (r < 0)
+		return r;
+	all = json_load_lenient(text, strlen(text), NULL);
+	if (json_array_size(all) != json_array_size(names))
+		return err_msg(e, EIO, "cannot parse the engine's output of `%s inspect`", kind);
+	*ret = MOVE_PTR(all);
+
+	return 0;
+}
+
+/* Remove from @numbers the containers that have the service's label only from their image. */
+static int omit_foreign_containers(const struct replica_service *s, json_t *numbers, struct err *e)
+{
+	AUTO_JSON json_t *names = json_array(), *containers = NULL, *images = json_object();
+	int r;
+
+	if (json_array_size(numbers) == 0)
+		return 0;
+	for (size_t i = 0; i < json_array_size(numbers); i++) {
+		AUTO_FREE char *name = replica_get_name(s, replica_number_at(numbers, i));
+
+		(void)json_array_append_new(names, json_string(name));
+	}
+	if ((r = inspect_in_engine(s, "container", names, &containers, e)) < 0)
+		return r;
+	for (size_t i = json_array_size(numbers); i-- > 0;) {
+		const json_t *container = json_array_get(containers, i);
+		const char *id = json_text(container, "Image");
+		AUTO_JSON json_t *ids = json_pack("[s]", id), *found = NULL;
+
+		if (!json_object_get(images, id)) {
+			if ((r = inspect_in_engine(s, "image", ids, &found, e)) < 0)
+				return r;
+			(void)json_object_set(images, id, json_array_get(found, 0));
+		}
+		if (!replica_has_own_label(container, json_object_get(images, id)))
+			(void)json_array_remove(numbers, i);
+	}
+
+	return 0;
+}
+
 int replica_set_list(struct replica_set *set, struct err *e)
 {
 	const struct replica_service *s = &set->service;
 	AUTO_JSON json_t *current = NULL, *current_ended = NULL;
-	AUTO_FREE char *all = NULL, *same = NULL;
+	AUTO_FREE char *all = NULL, *same = NULL, *images = NULL;
 	int r = replica_run_engine(replica_build_list_command(s), &all, e);
 
 	if (r == 0 && *all)
 		r = replica_run_engine(replica_build_list_current_command(s), &same, e);
+	if (r == 0 && *all)
+		r = replica_run_engine(replica_build_list_images_command(s), &images, e);
 	if (r < 0)
 		return r;
 	json_decref(set->running);
@@ -236,6 +293,11 @@ int replica_set_list(struct replica_set *set, struct err *e)
 	replica_parse_list(s, all, &set->running, &set->ended);
 	replica_parse_list(s, same ?: "", &current, &current_ended);
 	set->outdated = json_array();
+	/* Usually no image has the label, and nothing needs to be inspected. */
+	if (images && *images &&
+	    ((r = omit_foreign_containers(s, set->running, e)) < 0 ||
+	     (r = omit_foreign_containers(s, set->ended, e)) < 0))
+		return r;
 	for (size_t i = 0; i < json_array_size(set->running); i++)
 		if (!replica_list_has(current, replica_number_at(set->running, i)))
 			(void)json_array_append(set->outdated, json_array_get(set->running, i));

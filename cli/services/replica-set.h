@@ -69,7 +69,7 @@ int replica_set_recover(struct replica_set *set, struct err *e);
 
 /* The functions below return 0, or -EIO with the engine's message in @e. */
 
-/* Fill the three lists. */
+/* Fill the three lists.  They omit a container that has the service's label only from its image. */
 int replica_set_list(struct replica_set *set, struct err *e);
 
 /* Run the engine, and release @command.  @ret: gets its standard output, unless NULL */

@@ -232,6 +232,21 @@ deploy_update_and_drain() {
 	[[ $(containers a) == shop.3 ]]
 }
 
+# image_label_makes_no_replica: the image is committed from a replica, so it has all of that one's labels
+image_label_makes_no_replica() {
+	local command=("$ENGINE" run --stop-signal KILL copy sleep 1000)
+	engine a tag bb copy
+	service a create --network web --replicas 1 copies -- "${command[@]}"
+	engine a commit copies.1 copy >/dev/null
+	engine a run --detach --name copies.7 --network web --network-alias copies copy >/dev/null
+	engine a create --name copies.8 copy >/dev/null
+	service a scale copies=2
+	[[ $(containers a) == 'copies.1 copies.2 copies.7 copies.8'* ]]
+	service a scale -t 0 copies=0
+	[[ $(containers a) == 'copies.7 copies.8'* ]]
+	[[ $(engine a inspect --format '{{.State.Running}}' copies.7) == true ]]
+}
+
 # checks_count: tasks that the engine started by itself
 checks_count() {
 	cluster_with_engine a -- a
@@ -256,6 +271,20 @@ checks_count() {
 	need_dockerd
 	ENGINE=docker
 	checks_count
+}
+
+@test "scale leaves a Docker container alone that has the service's label from its image" {
+	need_dockerd
+	ENGINE=docker
+	cluster_with_engine a -- a
+	image_label_makes_no_replica
+}
+
+@test "scale leaves a Podman container alone that has the service's label from its image" {
+	need_podman5
+	ENGINE=podman
+	cluster_with_engine a -- a
+	image_label_makes_no_replica
 }
 
 @test "a task gets connections only while Podman's health check passes, unless the service opts out" {

@@ -65,18 +65,20 @@ static void engine_commands_are_built_for_replicas(void **state)
 {
 	AUTO_JSON json_t *command = split_command("podman --root /srv run -e A=1 nginx --fast");
 	AUTO_JSON json_t *once = split_command("docker run --rm nginx");
-	const struct replica_service s = { "hello", "web", command }, t = { "hello", "web", once };
+	const struct replica_service s = { "hello", "web", command, 7 },
+				     t = { "hello", "web", once, 8 };
 
 	(void)state;
 	assert_command(
 		replica_build_run_command(&s, 3),
 		"podman --root /srv run --detach --name hello.3 --network web --network-alias "
 		"hello "
-		"--label heddle.service=hello --label heddle.command=e40e1bc3 --restart always -e "
-		"A=1 nginx --fast");
+		"--label heddle.service=hello --label heddle.command=e40e1bc3 "
+		"--label heddle.started=7 --restart always -e A=1 nginx --fast");
 	assert_command(replica_build_run_command(&t, 1),
 		       "docker run --detach --name hello.1 --network web --network-alias hello "
-		       "--label heddle.service=hello --label heddle.command=3e96d8dc --rm nginx");
+		       "--label heddle.service=hello --label heddle.command=3e96d8dc "
+		       "--label heddle.started=8 --rm nginx");
 	assert_command(replica_build_remove_command(&s, 12),
 		       "podman --root /srv rm --force hello.12");
 }
@@ -149,7 +151,8 @@ static void the_replica_list_is_split_into_running_and_exited(void **state)
 	(void)state;
 	replica_parse_list(&s,
 			   "hello.10 running\nhello.2 exited\nhello.1 Up 2 seconds ago\n"
-			   "hello.x running\nhello running\nhellos.4 running\n",
+			   "hello.x running\nhello running\nhellos.4 running\n"
+			   "hello.1-old exited\nhello.3.task running\nhello.04 running\n",
 			   &running, &ended);
 	a = json_dumps(running, JSON_COMPACT);
 	b = json_dumps(ended, JSON_COMPACT);

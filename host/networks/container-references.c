@@ -205,16 +205,23 @@ static int check_podman_references(struct references *refs, const struct network
 	return r;
 }
 
-/* Each line is a container's name and its labels, of which one is a JSON array of its networks. */
+/*
+ * Add the references in @lines.  Each is a container's name and its labels, of which one is a JSON array
+ * of its networks.  An image's label may contain the same text, so every match counts: a false one
+ * only keeps a network.
+ */
 static void add_nerdctl_references(json_t *users, char *lines)
 {
 	for (char *line; (line = strsep(&lines, "\n"));) {
-		const char *label = strstr(line, NERDCTL_LABEL);
-		AUTO_JSON json_t *networks = label ? json_loads(label + strlen(NERDCTL_LABEL),
-								JSON_DISABLE_EOF_CHECK, NULL)
-						   : NULL;
+		AUTO_FREE char *name = xasprintf("%.*s", (int)strcspn(line, " "), line);
 
-		add_container_references(users, networks, strsep(&line, " "));
+		for (const char *at = line; (at = strstr(at, NERDCTL_LABEL));) {
+			AUTO_JSON json_t *networks = NULL;
+
+			at += strlen(NERDCTL_LABEL);
+			networks = json_loads(at, JSON_DISABLE_EOF_CHECK, NULL);
+			add_container_references(users, networks, name);
+		}
 	}
 }
 

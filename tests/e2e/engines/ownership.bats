@@ -332,7 +332,7 @@ podman_lacks() { ! podman_has "$1"; }
 		[ ! -e /run/containerd-is-off ] || exit 1
 		case "$1 $2" in
 		'namespace ls') printf 'default\nshop\n' ;;
-		'--namespace shop') echo 'till nerdctl/name=till,nerdctl/networks=["other","needed"],nerdctl/platform=linux/amd64' ;;
+		'--namespace shop') echo 'till from-image=nerdctl/networks=[],nerdctl/name=till,nerdctl/networks=["other","needed"],nerdctl/platform=linux/amd64' ;;
 		esac
 	END
 	on_host a chmod +x "$PODMAN5_PATH/nerdctl"

@@ -59,6 +59,9 @@ _/etc/resolv.conf_. The root filesystem is not modified. A resolv.conf that alre
 
 Any other annotation that starts with io.heddle is an error.
 
+The hook cannot tell who wrote an annotation. If a tool generates config.json from an image, remove the io.heddle annotations that it has
+copied from there.
+
 # NOTES
 
 The hook does not bind-mount the namespace. A bind mount would make the namespace, with its interfaces and addresses, outlive the container

@@ -2,22 +2,26 @@
 /*
  * advertise-address - selection of the address that this node advertises
  *
- * In order of preference: the configured address (advertise); the previous one, if the host still
- * has it; the source address of the route to the join addresses or seeds; the underlay's default.
- * Every datagram that starts an exchange is sent from it, so that other nodes see the advertised
- * address.
+ * The address is the configured one (advertise), or in a cluster with a tunnel (netd/tunnel) the one
+ * inside the tunnel.  Neither ever changes.  Otherwise a node without members takes the previous
+ * address, the source address of the route to the join addresses or seeds, or the underlay's
+ * default.  The founder then adopts the address that the first joining node connects to.
  *
- * In a cluster with a tunnel (netd/tunnel) the address is inside the tunnel and never changes.
+ * A node with members moves only to an address of the same family at which one has answered
+ * (member-probe.c).  It probes a candidate, the source address of the route to a peer, while
  *
- * The founder has no member to route towards, and on a multihomed host the underlay's default may
- * be the wrong interface.  So it adopts the address that the first joining node connects to.  A
- * node that no member has reached at its address switches to the source address of the route to the
- * members, until one does.
+ *  - the host lacks the advertised address.  Gossip is then sent from the candidate;
+ *  - that address is a deprecated or temporary one of IPv6;
+ *  - no member has answered at it, and no route to a member has it as its source; or
+ *  - the routes to the members lead by an interface again that the node had to leave, its "home".
+ *
+ * The answer changes the profile, the stored address and the source address of VXLAN together.
  */
 #define LOG_AREA "cluster"
 
 #include <errno.h>
 #include <sodium.h>
+#include <stdlib.h>
 #include <sys/socket.h>
 
 #include "lib/base/cleanup.h"
@@ -31,10 +35,14 @@
 #include "overlay/members/members.h"
 #include "overlay/members/member-profile.h"
 
-#define CHECK_FIRST_MS 5000 /* plus as much jitter, so that two nodes do not switch at once */
-#define CHECK_MAX_MS   60000
+#define ROUND_MS 1000 /* between probes */
+#define PATIENCE_MS                                                                                \
+	3000 /* for a silent address, plus as much jitter: two nodes must not both move */
+#define HOME_WAIT_MS 30000 /* how long after a change of the underlay the routes may follow */
 
 static const char key_address[] = "address";
+/* The advertised address, while clone detection needs the one before it in @key_address. */
+static const char key_moved[] = "moved-address";
 
 /* Whether @ip is assigned to this host, tested by binding a socket to it. */
 static bool is_local_address(const struct ip_addr *ip)
@@ -72,13 +80,34 @@ static bool can_advertise_address(const struct cluster *c, const struct ip_addr 
 	return is_listen_address(c, ip) && !ip_is_link_local(ip) && is_local_address(ip);
 }
 
-bool cluster_load_advertise_address(const struct cluster *c, struct ip_addr *ret)
+static bool is_expiring_address(const struct cluster *c, const struct ip_addr *ip)
+{
+	return c->underlay && underlay_is_expiring_address(c->underlay, ip);
+}
+
+static bool is_lasting_address(const struct cluster *c, const struct ip_addr *ip)
+{
+	return can_advertise_address(c, ip) && !is_expiring_address(c, ip);
+}
+
+static bool has_fixed_address(const struct cluster *c)
+{
+	return c->d->self.tunnel || ip_is_set(&c->d->config.advertise);
+}
+
+static int find_ifindex(const struct cluster *c, const struct ip_addr *ip)
+{
+	return c->underlay ? underlay_find_ifindex(c->underlay, ip) : 0;
+}
+
+/* ---- the stored address ---------------------------------------------------- */
+
+static bool load_address(const struct cluster *c, const char *key, struct ip_addr *ret)
 {
 	AUTO_FREE void *value = NULL;
 	size_t len;
 
-	if (store_get(c->d->store, STORE_CLUSTER, key_address, sizeof(key_address), &value, &len,
-		      NULL) < 0 ||
+	if (store_get(c->d->store, STORE_CLUSTER, key, strlen(key) + 1, &value, &len, NULL) < 0 ||
 	    len != sizeof(*ret))
 		return false;
 	memcpy(ret, value, sizeof(*ret));
@@ -86,13 +115,68 @@ bool cluster_load_advertise_address(const struct cluster *c, struct ip_addr *ret
 	return true;
 }
 
-static bool source_address_towards_peers(const struct cluster *c, const struct config_addrs *to,
-					 struct ip_addr *ret)
+bool cluster_load_advertise_address(const struct cluster *c, struct ip_addr *ret)
+{
+	return load_address(c, key_address, ret);
+}
+
+/* Store @ip under @key, or remove the key if @ip is NULL. */
+static void save_address(struct cluster *c, const char *key, const struct ip_addr *ip)
+{
+	struct err e = { 0 };
+
+	if (store_put(c->d->store, STORE_CLUSTER, key, strlen(key) + 1, ip, ip ? sizeof(*ip) : 0,
+		      STORE_LAZY, &e) < 0)
+		log_warning("cannot save this node's address: %s", e.msg);
+}
+
+void cluster_save_advertise_address(struct cluster *c)
+{
+	if (!c->copy.moved)
+		save_address(c, key_address, &c->addr.ip);
+	save_address(c, key_moved, c->copy.moved ? &c->addr.ip : NULL);
+}
+
+/* ---- selection ------------------------------------------------------------- */
+
+/*
+ * Find the source address of the route to one of @n peers, trying them in turn from @first.
+ * @family: 0 for any.
+ */
+static bool find_source_towards(const struct cluster *c, const struct node_addr *peers, size_t n,
+				size_t first, uint8_t family, struct ip_addr *ret)
 {
 	struct ip_addr ip;
 
-	for (size_t i = 0; i < to->n; i++) {
-		if (source_address_for_destination(&to->list[i], &ip) < 0 ||
+	for (size_t i = 0; i < n; i++) {
+		const struct node_addr *to = &peers[(first + i) % n];
+
+		if ((family && to->ip.family != family) ||
+		    sockets_find_stable_source(to, &ip) < 0 || !can_advertise_address(c, &ip))
+			continue;
+		*ret = ip;
+		return true;
+	}
+
+	return false;
+}
+
+/*
+ * Find an address without regard to members: by the route to the join addresses or seeds, or else
+ * the underlay's default.  @family: 0 for any; the default is then IPv4 if netd listens on it.
+ */
+static bool guess_address(const struct cluster *c, uint8_t family, struct ip_addr *ret)
+{
+	const struct config_addrs *seeds = &c->d->config.seeds, *joined = &c->d->self.join_addrs;
+	static const uint8_t families[] = { AF_INET, AF_INET6 };
+	struct ip_addr ip;
+
+	if (find_source_towards(c, joined->list, joined->n, 0, family, ret) ||
+	    find_source_towards(c, seeds->list, seeds->n, 0, family, ret))
+		return true;
+	for (size_t i = 0; c->underlay && i < ARRAY_SIZE(families); i++) {
+		if ((family && families[i] != family) ||
+		    !underlay_default_source_address(c->underlay, families[i], &ip) ||
 		    !can_advertise_address(c, &ip))
 			continue;
 		*ret = ip;
@@ -102,26 +186,19 @@ static bool source_address_towards_peers(const struct cluster *c, const struct c
 	return false;
 }
 
-/* The underlay's default source address; IPv4 is preferred if netd listens on it. */
-static bool underlay_default_address(const struct cluster *c, struct ip_addr *ret)
+static int set_no_address_error(uint8_t family, struct err *e)
 {
-	static const uint8_t families[] = { AF_INET, AF_INET6 };
-	struct ip_addr ip;
-
-	for (size_t i = 0; c->underlay && i < ARRAY_SIZE(families); i++) {
-		if (!underlay_default_source_address(c->underlay, families[i], &ip) ||
-		    !can_advertise_address(c, &ip))
-			continue;
-		*ret = ip;
-		return true;
-	}
-
-	return false;
+	return err_msg(e, EADDRNOTAVAIL,
+		       "this host has no %s%saddress to advertise: netd listens on none that other "
+		       "nodes can reach. Check the host's interfaces and the listen setting in "
+		       "netd.conf",
+		       family ? ip_family_name(family) : "", family ? " " : "");
 }
 
 static int select_advertise_address(const struct cluster *c, struct ip_addr *ret, struct err *e)
 {
 	const struct ip_addr *configured = &c->d->config.advertise;
+	struct ip_addr previous = c->addr.ip;
 	char text[IP_STRLEN];
 
 	if (ip_is_set(configured)) {
@@ -134,30 +211,21 @@ static int select_advertise_address(const struct cluster *c, struct ip_addr *ret
 		*ret = *configured;
 		return 0;
 	}
-	if ((cluster_load_advertise_address(c, ret) && can_advertise_address(c, ret)) ||
-	    source_address_towards_peers(c, &c->d->self.join_addrs, ret) ||
-	    source_address_towards_peers(c, &c->d->config.seeds, ret) ||
-	    underlay_default_address(c, ret))
+	if ((c->engine || cluster_load_advertise_address(c, &previous)) &&
+	    can_advertise_address(c, &previous)) {
+		if (!is_expiring_address(c, &previous) || !guess_address(c, previous.family, ret) ||
+		    is_expiring_address(c, ret))
+			*ret = previous;
 		return 0;
+	}
 
-	return err_msg(
-		e, EADDRNOTAVAIL,
-		"this host has no address to advertise: netd listens on none that other nodes can "
-		"reach. Check the host's interfaces and the listen setting in netd.conf");
+	return guess_address(c, 0, ret) ? 0 : set_no_address_error(0, e);
 }
 
-static void save_advertise_address(struct cluster *c, const struct ip_addr *ip)
+static void set_gossip_source(struct cluster *c, const struct ip_addr *ip)
 {
-	struct err e = { 0 };
-
-	if (store_put(c->d->store, STORE_CLUSTER, key_address, sizeof(key_address), ip, sizeof(*ip),
-		      STORE_LAZY, &e) < 0)
-		log_warning("cannot save this node's address: %s", e.msg);
-}
-
-void cluster_save_advertise_address(struct cluster *c)
-{
-	save_advertise_address(c, &c->addr.ip);
+	c->source = *ip;
+	streams_set_source_address(c->streams, ip);
 }
 
 void cluster_close_sockets(struct cluster *c)
@@ -191,7 +259,27 @@ int cluster_listen_and_pick_address(struct cluster *c, struct err *e)
 		return r;
 	preauth_set_tunnel_flag(c->preauth, tunnel);
 	c->addr = at;
-	streams_set_source_address(c->streams, &at.ip);
+	set_gossip_source(c, &at.ip);
+
+	return 0;
+}
+
+int cluster_keep_advertised_address(struct cluster *c, const struct ip_addr *saved,
+				    const struct node_addr *members, size_t n, struct err *e)
+{
+	struct ip_addr last = *saved, source;
+
+	if (has_fixed_address(c) || n == 0)
+		return 0;
+	if (!can_advertise_address(c, saved))
+		(void)load_address(c, key_moved, &last);
+	source = last;
+	if (!can_advertise_address(c, &last) &&
+	    !find_source_towards(c, members, n, 0, last.family, &source) &&
+	    !guess_address(c, last.family, &source))
+		return set_no_address_error(last.family, e);
+	c->addr.ip = last;
+	set_gossip_source(c, &source);
 
 	return 0;
 }
@@ -203,106 +291,255 @@ struct ip_addr cluster_underlay_address(const struct cluster *c)
 	return c->d->self.tunnel && c->underlay &&
 			       underlay_default_source_address(c->underlay, 0, &ip)
 		       ? ip
-		       : c->addr.ip;
+		       : c->source;
 }
 
-static void reselect_advertise_address(struct cluster *c)
-{
-	const struct node_state *self = &c->d->self;
-	struct node_addr was = c->addr;
-	char old[ADDRESS_STRLEN], new[ADDRESS_STRLEN];
-	struct err e = { 0 };
-	int r = cluster_listen_and_pick_address(c, &e);
+/* ---- moving ---------------------------------------------------------------- */
 
-	if (r == 0 && node_addr_equal(&was, &c->addr))
-		return;
-	if (r == 0)
-		r = engine_set_name_and_address(c->engine, self->name, self->admission, &c->addr,
-						cluster_now_ms(c), &e);
-	if (r < 0) {
-		log_warning("cannot replace this node's address %s: %s",
-			    format_ip_and_port(&was, old), e.msg);
-		return;
-	}
+static void log_address_kept(const struct cluster *c, const char *why)
+{
+	char text[ADDRESS_STRLEN];
+
+	log_warning("cannot replace this node's address %s: %s", format_ip_and_port(&c->addr, text),
+		    why);
+}
+
+/* Publish and store @c->addr, which the caller has changed. */
+static void announce_address(struct cluster *c)
+{
+	const struct node_addr was = engine_self(c->engine)->addr;
+	const struct node_state *self = &c->d->self;
+	char old[ADDRESS_STRLEN], new[ADDRESS_STRLEN];
+
+	/* Only a name can be refused, and this one is in use. */
+	(void)engine_set_name_and_address(c->engine, self->name, self->admission, &c->addr,
+					  cluster_now_ms(c), NULL);
 	cluster_save_advertise_address(c);
-	c->reachability = (struct reachability_check){ .at = MS_NEVER };
-	cluster_arm_reachability_check(c);
+	cluster_start_address_search(c);
 	log_info("this node's address is %s now; it was %s", format_ip_and_port(&c->addr, new),
 		 format_ip_and_port(&was, old));
 }
 
-/* ---- reachability of the advertised address -------------------------------- */
-
-static void switch_advertise_address(struct cluster *c, const struct ip_addr *ip)
+static void move_to_address(struct cluster *c, const struct ip_addr *ip)
 {
-	if (c->d->self.tunnel || ip_is_set(&c->d->config.advertise) || ip_equal(ip, &c->addr.ip) ||
-	    ip_is_loopback(ip) || !can_advertise_address(c, ip))
-		return;
-	/* The saved address takes precedence in the next selection. */
-	save_advertise_address(c, ip);
-	reselect_advertise_address(c);
+	c->addr.ip = *ip;
+	set_gossip_source(c, ip);
+	announce_address(c);
+	/* The data plane takes its source address in such a callback. */
 	if (c->underlay)
 		underlay_force_change_callbacks(c->underlay);
 }
 
+/* Select the address again, on a node that needs no answer: it is alone, or has no choice. */
+static void reselect_advertise_address(struct cluster *c)
+{
+	const struct node_addr was = c->addr;
+	struct err e = { 0 };
+
+	if (cluster_listen_and_pick_address(c, &e) < 0) {
+		log_address_kept(c, e.msg);
+	} else if (!node_addr_equal(&was, &c->addr)) {
+		announce_address(c);
+		if (c->underlay)
+			underlay_force_change_callbacks(c->underlay);
+	}
+}
+
+/* Whether @ip is public, while the advertised address is private and was on another interface. */
+static bool leaves_private_network(const struct cluster *c, const struct ip_addr *ip)
+{
+	return underlay_is_public_address(ip) && !underlay_is_public_address(&c->addr.ip) &&
+	       find_ifindex(c, ip) != c->search.ifindex;
+}
+
 void cluster_adopt_first_join_address(struct cluster *c, const struct ip_addr *here)
 {
-	if (members_alive_count(engine_members(c->engine)) == 1)
-		switch_advertise_address(c, here);
-}
-
-void cluster_confirm_address_reachable(struct cluster *c, const struct ip_addr *here)
-{
-	if (!c->reachability.reached && ip_equal(here, &c->addr.ip))
-		c->reachability = (struct reachability_check){ .reached = true, .at = MS_NEVER };
-}
-
-void cluster_arm_reachability_check(struct cluster *c)
-{
-	struct reachability_check *check = &c->reachability;
-
-	if (check->reached || check->at != MS_NEVER ||
-	    members_count(engine_members(c->engine)) == 1)
+	if (has_fixed_address(c) || members_alive_count(engine_members(c->engine)) > 1 ||
+	    ip_equal(here, &c->addr.ip) || ip_is_loopback(here) || !can_advertise_address(c, here))
 		return;
-	check->wait = CHECK_FIRST_MS;
-	check->at = cluster_now_ms(c) + check->wait + randombytes_uniform(CHECK_FIRST_MS);
+	if (!c->search.answered || !is_lasting_address(c, &c->addr.ip) ||
+	    !leaves_private_network(c, here))
+		move_to_address(c, here);
 }
 
-/* Find the source address of the routes to members.  Return: whether all differ from ours. */
-static bool source_address_to_members(const struct cluster *c, struct ip_addr *ret)
+/* ---- the search for an address at which members answer --------------------- */
+
+static bool is_home_address(const struct cluster *c, const struct ip_addr *ip)
 {
-	const struct members *t = engine_members(c->engine);
-	bool found = false;
+	const struct address_search *s = &c->search;
 
-	for (uint32_t i = 0; i < members_slot_count(t); i++) {
-		const struct member *m = members_at(t, i);
-		struct ip_addr ip;
-
-		if (!m->profile || m->state == MEMBER_LEFT ||
-		    node_id_equal(&m->profile->id, engine_id(c->engine)) ||
-		    source_address_for_destination(&m->profile->addr, &ip) < 0 ||
-		    !can_advertise_address(c, &ip))
-			continue;
-		if (ip_equal(&ip, &c->addr.ip))
-			return false;
-		*ret = ip;
-		found = true;
-	}
-
-	return found;
+	return ip_equal(ip, &s->home) ||
+	       (s->home_ifindex && find_ifindex(c, ip) == s->home_ifindex);
 }
 
-void cluster_run_reachability_check(struct cluster *c, ms_t now)
+/* Whether the route to any member has the advertised address as its source. */
+static bool is_source_towards_member(const struct cluster *c, const struct probe_targets *to)
 {
-	struct reachability_check *check = &c->reachability;
 	struct ip_addr ip;
 
-	if (now < check->at)
+	for (size_t i = 0; i < to->n_members; i++)
+		if (sockets_find_stable_source(&to->list[i], &ip) == 0 &&
+		    ip_equal(&ip, &c->addr.ip))
+			return true;
+
+	return false;
+}
+
+/* Return the address to try in place of the advertised one; unset: none is needed, or none exists. */
+static struct ip_addr find_candidate(const struct cluster *c, const struct probe_targets *to)
+{
+	const struct address_search *s = &c->search;
+	const struct ip_addr *own = &c->addr.ip, none = { 0 };
+	struct ip_addr ip;
+
+	if (!can_advertise_address(c, own))
+		return find_source_towards(c, to->list, to->n, s->cursor, own->family, &ip) ||
+				       guess_address(c, own->family, &ip)
+			       ? ip
+			       : none;
+	if ((s->answered && !ip_is_set(&s->home) && !is_expiring_address(c, own)) ||
+	    !find_source_towards(c, to->list, to->n_members, s->cursor, own->family, &ip) ||
+	    ip_equal(&ip, own) || is_expiring_address(c, &ip))
+		return none;
+	if (is_expiring_address(c, own))
+		return ip;
+
+	return (!s->answered || is_home_address(c, &ip)) && !is_source_towards_member(c, to) ? ip
+											     : none;
+}
+
+/* Log that the host has lost the advertised address or has it again, once for each change. */
+static void log_search_state(struct cluster *c, bool present)
+{
+	struct address_search *s = &c->search;
+	const unsigned int was = s->state;
+	char own[IP_STRLEN], other[IP_STRLEN];
+	struct err e = { 0 };
+
+	s->state = present		      ? ADDRESS_PRESENT
+		   : ip_is_set(&s->candidate) ? ADDRESS_LOST
+					      : ADDRESS_LOST_NO_CANDIDATE;
+	if (s->state == was)
 		return;
-	check->wait = check->wait < CHECK_MAX_MS ? 2 * check->wait : check->wait;
-	check->at = now + check->wait + randombytes_uniform(CHECK_FIRST_MS);
-	if (source_address_to_members(c, &ip))
-		switch_advertise_address(c, &ip);
+	if (s->state == ADDRESS_PRESENT) {
+		log_info("this host has this node's address %s again", ip_str(&c->addr.ip, own));
+	} else if (s->state == ADDRESS_LOST) {
+		log_warning("this host no longer has this node's address %s: trying %s, which "
+			    "replaces it once a member answers there",
+			    ip_str(&c->addr.ip, own), ip_str(&s->candidate, other));
+	} else {
+		(void)set_no_address_error(c->addr.ip.family, &e);
+		log_address_kept(c, e.msg);
+	}
+}
+
+/* Choose the candidate, send the probes that are needed, and schedule the next round. */
+static void run_probe_round(struct cluster *c, const struct probe_targets *to, ms_t now)
+{
+	struct address_search *s = &c->search;
+	const bool present = can_advertise_address(c, &c->addr.ip);
+
+	s->ifindex = find_ifindex(c, &c->addr.ip) ?: s->ifindex;
+	s->candidate = find_candidate(c, to);
+	set_gossip_source(c, present || !ip_is_set(&s->candidate) ? &c->addr.ip : &s->candidate);
+	log_search_state(c, present);
+	if (present && !s->answered)
+		cluster_send_probes(c, to, &c->addr.ip, now);
+	if (ip_is_set(&s->candidate))
+		cluster_send_probes(c, to, &s->candidate, now);
+	if (now - s->candidate_answered_at > 2 * ROUND_MS)
+		s->cursor++;
+	if (!present || !s->answered || ip_is_set(&s->candidate) ||
+	    (ip_is_set(&s->home) && now - s->changed_at < HOME_WAIT_MS))
+		s->at = now + ROUND_MS;
+}
+
+void cluster_run_address_search(struct cluster *c, ms_t now)
+{
+	struct probe_targets to;
+
+	if (now < c->search.at)
+		return;
+	c->search.at = MS_NEVER;
+	if (has_fixed_address(c))
+		return;
+	to = cluster_list_probe_targets(c);
+	if (to.n_members > 0)
+		run_probe_round(c, &to, now);
+	else
+		reselect_advertise_address(c);
+	free(to.list);
+}
+
+void cluster_start_address_search(struct cluster *c)
+{
+	c->search = (struct address_search){ .ifindex = find_ifindex(c, &c->addr.ip),
+					     .at = cluster_now_ms(c) };
+}
+
+void cluster_resume_address_search(struct cluster *c)
+{
+	if (c->search.at == MS_NEVER && !c->search.answered)
+		c->search.at = cluster_now_ms(c);
+}
+
+/*
+ * Record an answer at the candidate.  Return: whether it has been answered for so long that the
+ * advertised address, which is probed in the same rounds, would have been too.
+ */
+static bool record_candidate_answer(struct address_search *s, ms_t now)
+{
+	if (!s->move_at || now - s->candidate_answered_at > 2 * ROUND_MS)
+		s->move_at = now + PATIENCE_MS + randombytes_uniform(PATIENCE_MS);
+	s->candidate_answered_at = now;
+
+	return now >= s->move_at;
+}
+
+/* Whether @answer, which arrived at the candidate, is a reason to move there. */
+static bool should_move(struct cluster *c, const struct member_answer *answer, ms_t now)
+{
+	const bool exposes = leaves_private_network(c, &answer->local);
+
+	/*
+	 * A seed's answer reconnects a cluster that was renumbered as a whole.  But a seed may also
+	 * be the public address of a member whose containers are reached at a private one.
+	 */
+	if (!is_lasting_address(c, &c->addr.ip))
+		return answer->member || !exposes;
+	if (!answer->member)
+		return false;
+	if (is_home_address(c, &answer->local))
+		return true;
+
+	return !c->search.answered && (!exposes || underlay_is_public_address(&answer->remote)) &&
+	       record_candidate_answer(&c->search, now);
+}
+
+void cluster_handle_member_answer(struct cluster *c, const struct member_answer *answer, ms_t now)
+{
+	struct address_search *s = &c->search, was;
+
+	if (ip_equal(&answer->local, &c->addr.ip)) {
+		s->answered |= answer->member != NULL;
+		return;
+	}
+	if (!ip_equal(&answer->local, &s->candidate) || ip_is_loopback(&answer->local) ||
+	    !should_move(c, answer, now))
+		return;
+	if (is_home_address(c, &answer->local)) {
+		s->home = (struct ip_addr){ 0 };
+		s->home_ifindex = 0;
+	} else if (!ip_is_set(&s->home) && find_ifindex(c, &answer->local) != s->ifindex &&
+		   !is_expiring_address(c, &c->addr.ip)) {
+		s->home = c->addr.ip;
+		s->home_ifindex = s->ifindex;
+	}
+	was = *s;
+	move_to_address(c, &answer->local);
+	s->answered = answer->member != NULL;
+	s->home = was.home;
+	s->home_ifindex = was.home_ifindex;
 }
 
 /* ---- underlay address changes ---------------------------------------------- */
@@ -310,12 +547,19 @@ void cluster_run_reachability_check(struct cluster *c, ms_t now)
 static void readvertise_on_underlay_change(void *ctx)
 {
 	struct cluster *c = ctx;
+	const ms_t now = cluster_now_ms(c);
 
 	tunnel_on_underlay_change(c->tunnel);
-	if (c->engine)
+	if (!c->engine) {
+		if (c->retry_at != MS_NEVER)
+			c->retry_at = now;
+	} else if (has_fixed_address(c)) {
 		reselect_advertise_address(c);
-	else if (c->retry_at != MS_NEVER)
-		c->retry_at = cluster_now_ms(c);
+	} else {
+		c->search.cursor = 0;
+		c->search.at = c->search.changed_at = now;
+		cluster_run_address_search(c, now);
+	}
 }
 
 void cluster_watch_underlay(struct cluster *c, struct underlay *u)

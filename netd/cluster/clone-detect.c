@@ -51,7 +51,7 @@ static int set_cloned_host_error(const struct cluster *c, const struct ip_addr *
 		       "another host runs with this node's key: the one at %s was there first, and "
 		       "this one, at %s, has a copy of its disk. Join this host as a new node, "
 		       "after removing /var/lib/heddle/netd",
-		       ip_str(was, at), ip_str(&c->addr.ip, here));
+		       ip_str(was, at), ip_str(&c->source, here));
 }
 
 int cluster_detect_clone(struct cluster *c, const struct ip_addr *was,
@@ -75,7 +75,7 @@ int cluster_detect_clone(struct cluster *c, const struct ip_addr *was,
 		return set_cloned_host_error(c, was, e);
 	}
 	if (check->state == CLONE_UNKNOWN &&
-	    join_request_gossip_keys(c->handshaker, &c->d->self.ring, members, n, &c->addr.ip,
+	    join_request_gossip_keys(c->handshaker, &c->d->self.ring, members, n, &c->source,
 				     on_clone_check_done, e) == 0) {
 		check->state = CLONE_CHECKING;
 		check->until = now + CHECK_TIMEOUT_MS;

@@ -76,7 +76,7 @@ static bool is_reply_to_current_datagram(const struct cluster *c, const struct n
 	return c->replying_to.path && node_addr_equal(&c->replying_to.path->from, to);
 }
 
-/* Send a reply from the request's destination address, anything else from the advertised one. */
+/* Send a reply from the request's destination address, anything else from @c->source. */
 static const struct ip_addr *select_source_address(const struct cluster *c,
 						   const struct node_addr *to)
 {
@@ -85,7 +85,7 @@ static const struct ip_addr *select_source_address(const struct cluster *c,
 	if (is_reply_to_current_datagram(c, to))
 		return &c->replying_to.path->local;
 
-	return c->addr.ip.family == to->ip.family ? &c->addr.ip : &any;
+	return c->source.family == to->ip.family ? &c->source : &any;
 }
 
 static void send_first_hello(struct cluster *c, const struct node_addr *to)
@@ -264,9 +264,7 @@ static bool addr_list_contains(const struct config_addrs *list, const struct ip_
 	return false;
 }
 
-/*
- * Check a member's datagram against its advertised address: confirm reachability, or warn of NAT.
- */
+/* Warn if a member's datagram does not come from its advertised address. */
 static void check_member_source_address(struct cluster *c, const struct node_id *id,
 					const struct packet_addrs *path)
 {
@@ -280,10 +278,8 @@ static void check_member_source_address(struct cluster *c, const struct node_id 
 	if (slot == MEMBER_NONE)
 		return;
 	p = members_at(t, slot)->profile;
-	if (ip_equal(&p->addr.ip, ip)) {
-		cluster_confirm_address_reachable(c, &path->local);
+	if (ip_equal(&p->addr.ip, ip))
 		return;
-	}
 	/* A member contacted at a secondary address replies from it, which is not NAT. */
 	if (p->addr.ip.family != ip->family || addr_list_contains(&c->d->config.seeds, ip) ||
 	    addr_list_contains(&c->d->self.join_addrs, ip))
@@ -327,6 +323,7 @@ static void on_gossip_datagram(void *ctx, const struct packet_addrs *path, const
 {
 	struct cluster *c = ctx;
 	ms_t now = cluster_now_ms(c);
+	struct member_answer answer;
 	struct channel_input in;
 
 	if (!c->engine) {
@@ -334,6 +331,12 @@ static void on_gossip_datagram(void *ctx, const struct packet_addrs *path, const
 		return;
 	}
 	channel_decrypt_message(&c->wire, &path->from, data, len, now, c->plain, &in);
+	/* Do not reply: that would move this node's session to an address that it only tries. */
+	if (channel_is_probe_answer(&c->wire, &in, &path->local, &path->from, now)) {
+		if (cluster_read_member_answer(c, &in, path, &answer))
+			cluster_handle_member_answer(c, &answer, now);
+		return;
+	}
 	if (in.hello_len > 0)
 		(void)sockets_send_datagram(c->port, &path->from, &path->local, in.hello,
 					    in.hello_len);

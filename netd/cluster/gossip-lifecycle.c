@@ -121,8 +121,7 @@ static void start_gossip_engine(struct cluster *c, enum blocks_start how)
 	c->received_at = now;
 	c->unknown_since = MS_NEVER;
 	cluster_apply_stored_keyring(c);
-	c->reachability = (struct reachability_check){ .at = MS_NEVER };
-	cluster_arm_reachability_check(c);
+	cluster_start_address_search(c);
 	for (size_t i = 0; i < c->n_users; i++)
 		if (c->users[i].up)
 			c->users[i].up(c->users[i].ctx);
@@ -176,8 +175,13 @@ static int create_gossip_engine(struct cluster *c, struct err *e)
 	return restore_gossip_state_from_store(c, e);
 }
 
-/* Run clone detection against the old address first, then against the stored members. */
-static int run_clone_detection(struct cluster *c, const struct ip_addr *was, struct err *e)
+/*
+ * Decide on the address of a node that would not pick its stored one, @was, if it were alone.  If
+ * the host has another address, run clone detection against @was first, then against the stored
+ * members.  @last: the stored generation.
+ */
+static int handle_changed_address(struct cluster *c, const struct ip_addr *was, uint32_t last,
+				  struct err *e)
 {
 	struct node_addr list[ADMIT_ADDRS_MAX] = { { .ip = *was, .port = c->addr.port } };
 	size_t n = 1;
@@ -196,9 +200,14 @@ static int run_clone_detection(struct cluster *c, const struct ip_addr *was, str
 	}
 	free_gossip_engine(c);
 	cluster_drop_queued_events(c);
+	if (r == 0)
+		r = cluster_keep_advertised_address(c, was, list + 1, n - 1, e);
+	if (r < 0 || ip_equal(was, &c->source) ||
+	    !(c->copy.moved || cluster_disk_may_be_cloned(c, last)))
+		return r;
 	c->copy.old_address = *was;
 
-	return r < 0 ? r : cluster_detect_clone(c, was, list, n, e);
+	return cluster_detect_clone(c, was, list, n, e);
 }
 
 int cluster_start_gossip(struct cluster *c, struct err *e)
@@ -211,16 +220,13 @@ int cluster_start_gossip(struct cluster *c, struct err *e)
 	int r = cluster_listen_and_pick_address(c, e);
 	enum blocks_start how;
 	struct ip_addr was;
-	bool moved;
 
 	if (r < 0)
 		return r;
-	moved = cluster_load_advertise_address(c, &was) && !ip_equal(&was, &c->addr.ip);
-	if (moved && (c->copy.moved || cluster_disk_may_be_cloned(c, last)) &&
-	    (r = run_clone_detection(c, &was, e)) < 0)
+	if (cluster_load_advertise_address(c, &was) && !ip_equal(&was, &c->addr.ip) &&
+	    (r = handle_changed_address(c, &was, last, e)) < 0)
 		return r;
-	if (!c->copy.moved)
-		cluster_save_advertise_address(c);
+	cluster_save_advertise_address(c);
 	/*
 	 * The generation must exceed that of all earlier starts, even if the disk was restored from
 	 * a backup, so derive it from the wall clock.

@@ -214,7 +214,7 @@ static void request_missing_gossip_keys(struct cluster *c)
 	if (n == 0)
 		return;
 	if (join_request_gossip_keys(c->handshaker, &c->d->self.ring, list, n,
-				     c->d->self.tunnel ? &any : &c->addr.ip, on_rekey_done, &e) < 0)
+				     c->d->self.tunnel ? &any : &c->source, on_rekey_done, &e) < 0)
 		log_debug("%s", e.msg);
 }
 

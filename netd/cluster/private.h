@@ -21,6 +21,7 @@
  *	key-rotation.c			key rotation and rekeying
  *	endpoint-advert-gossip.c		endpoint adverts, in a cluster with a tunnel
  *	advertise-address.c		this node's advertised address
+ *	member-probe.c		whether a member answers on a path
  *	pending-calls.c		pending control calls
  *	status.c		status, metrics
  *	forgotten-member.c		forgotten nodes that have returned
@@ -148,10 +149,30 @@ struct forgotten_node {
 	bool logged;		/* the split brain was logged */
 };
 
-/* Whether other nodes can reach this node's advertised address; see advertise-address.c. */
-struct reachability_check {
-	bool reached;
-	ms_t at, wait; /* the next check (MS_NEVER: none is needed), and the current backoff */
+/* An answer to a probe, on a path that works in both directions; see member-probe.c. */
+struct member_answer {
+	const struct member *member; /* NULL: a seed that is not a member at that address */
+	struct ip_addr remote, local;
+	int ifindex; /* the interface on which it arrived */
+};
+
+/* The search for an address at which members answer this node; see advertise-address.c. */
+struct address_search {
+	enum {
+		ADDRESS_PRESENT,
+		ADDRESS_LOST,
+		ADDRESS_LOST_NO_CANDIDATE
+	} state;		  /* as last logged */
+	bool answered;		  /* a member has answered at the advertised address */
+	int ifindex;		  /* the interface that last had that address; 0: unknown */
+	struct ip_addr candidate; /* the address on trial; unset: none */
+	uint32_t cursor;	  /* selects the peer whose route gives the candidate */
+	ms_t candidate_answered_at;
+	ms_t move_at;	     /* from when the candidate's answers outweigh a silent address */
+	struct ip_addr home; /* the address on the interface that the node had to leave; or unset */
+	int home_ifindex;
+	ms_t changed_at; /* when the underlay last changed */
+	ms_t at;	 /* the next round of probes; MS_NEVER: none is needed */
 };
 
 #define CLUSTER_MISBEHAVING 8
@@ -176,6 +197,8 @@ struct cluster {
 	enum cluster_phase phase;
 	bool started;
 	struct node_addr addr;
+	struct ip_addr
+		source; /* of gossip: that of @addr, or a candidate while the host lacks it */
 	struct ev_timer timer;
 	struct ev_prepare prepare;
 	ms_t due; /* when @timer fires */
@@ -237,7 +260,7 @@ struct cluster {
 	uint32_t duplicate_generation; /* generation of the other process with this node's key */
 	unsigned int key_in_use_retries;
 
-	struct reachability_check reachability;
+	struct address_search search;
 	struct boot_readiness readiness;
 	void (*on_arrival)(void); /* NULL: none */
 	char why[512];		  /* buffer of cluster_why_cannot_allocate_ips() */
@@ -372,8 +395,22 @@ void cluster_drop_queued_events(struct cluster *c);
 
 /* ---- advertise-address.c --------------------------------------------------------------- */
 
-/* Open the sockets and set @c->addr.  Return: 0; -EADDRNOTAVAIL: no usable address; others. */
+/*
+ * Open the sockets, and set @c->addr as for a node without members.  Return: 0; -EADDRNOTAVAIL: no
+ * usable address; others.
+ */
 int cluster_listen_and_pick_address(struct cluster *c, struct err *e);
+/**
+ * cluster_keep_advertised_address() - undo the choice of an address that no member has answered
+ * @saved:	the result of cluster_load_advertise_address()
+ * @members:	the addresses of @n stored members; borrowed for the call
+ *
+ * Sets @c->addr to the address that the members know, and @c->source to one that the host has.
+ *
+ * Return: 0; -EADDRNOTAVAIL: the host has no address of the cluster's family.
+ */
+int cluster_keep_advertised_address(struct cluster *c, const struct ip_addr *saved,
+				    const struct node_addr *members, size_t n, struct err *e);
 
 /* Close the sockets that cluster_listen_and_pick_address() opened: a non-member does not listen. */
 void cluster_close_sockets(struct cluster *c);
@@ -382,13 +419,32 @@ void cluster_save_advertise_address(struct cluster *c);
 bool cluster_load_advertise_address(const struct cluster *c, struct ip_addr *ret);
 /* This host's underlay address.  In a cluster with a tunnel it differs from the node's address. */
 struct ip_addr cluster_underlay_address(const struct cluster *c);
-/* Schedule the reachability check, after the engine has started or a member has joined. */
-void cluster_arm_reachability_check(struct cluster *c);
-void cluster_run_reachability_check(struct cluster *c, ms_t now);
+/* Begin to probe the advertised address, after the engine has started. */
+void cluster_start_address_search(struct cluster *c);
+/* Schedule a round of probes if one may be needed, after the members have changed. */
+void cluster_resume_address_search(struct cluster *c);
+void cluster_run_address_search(struct cluster *c, ms_t now);
 /* A joining node connected to @here.  The first one determines this node's address. */
 void cluster_adopt_first_join_address(struct cluster *c, const struct ip_addr *here);
-/* A member's datagram arrived from its advertised address at the local address @here. */
-void cluster_confirm_address_reachable(struct cluster *c, const struct ip_addr *here);
+/* Confirm the advertised address, or move to the candidate, if @answer allows that. */
+void cluster_handle_member_answer(struct cluster *c, const struct member_answer *answer, ms_t now);
+
+/* ---- member-probe.c ------------------------------------------------------------------- */
+
+/* Addresses to probe: those of the other members that have not left, then seeds and join addresses. */
+struct probe_targets {
+	struct node_addr *list;
+	size_t n, n_members;
+};
+
+/* List the targets while the engine runs.  The caller frees the list. */
+struct probe_targets cluster_list_probe_targets(const struct cluster *c);
+/* Send a probe from the local address @from to some of the members, and to all other targets. */
+void cluster_send_probes(struct cluster *c, const struct probe_targets *to,
+			 const struct ip_addr *from, ms_t now);
+/* Fill @ret from a datagram that channel_is_probe_answer() has accepted.  Return: whether it counts. */
+bool cluster_read_member_answer(const struct cluster *c, const struct channel_input *in,
+				const struct packet_addrs *path, struct member_answer *ret);
 
 /* ---- endpoint-advert-gossip.c ----------------------------------------------------------------- */
 

@@ -52,6 +52,14 @@ bool pktinfo_get_destination(struct cmsghdr *c, struct ip_addr *ret)
 	return false;
 }
 
+int pktinfo_get_ifindex(struct cmsghdr *c)
+{
+	const struct in_pktinfo *v4 = (const void *)CMSG_DATA(c);
+	const struct in6_pktinfo *v6 = (const void *)CMSG_DATA(c);
+
+	return c->cmsg_level == IPPROTO_IP ? v4->ipi_ifindex : (int)v6->ipi6_ifindex;
+}
+
 const char *format_ip_and_port(const struct node_addr *a, char buf[ADDRESS_STRLEN])
 {
 	char ip[IP_STRLEN];

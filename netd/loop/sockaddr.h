@@ -31,6 +31,9 @@ void pktinfo_set_source(struct msghdr *h, const struct ip_addr *from);
  */
 bool pktinfo_get_destination(struct cmsghdr *c, struct ip_addr *ret);
 
+/* Return the interface on which a message arrived, from a @c that pktinfo_get_destination() took. */
+int pktinfo_get_ifindex(struct cmsghdr *c);
+
 /* "10.0.0.1:4794" or "[fd00::1]:4794" in @buf.  Return: @buf. */
 const char *format_ip_and_port(const struct node_addr *a, char buf[ADDRESS_STRLEN]);
 

@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/base/allow-list.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
@@ -124,14 +125,37 @@ static bool first_stable_address_of_link(const struct underlay *u, int index, ui
 	return false;
 }
 
-/* Return: the ifindex of the interface that has @ip, or 0. */
-static int find_ifindex_by_address(const struct underlay *u, const struct ip_addr *ip)
+int underlay_find_ifindex(const struct underlay *u, const struct ip_addr *ip)
 {
 	EACH(struct addr, addr, u->t.addrs)
 	if (ip_equal(&addr->net.addr, ip))
 		return addr->index;
 
 	return 0;
+}
+
+bool underlay_is_expiring_address(const struct underlay *u, const struct ip_addr *ip)
+{
+	EACH(struct addr, addr, u->t.addrs)
+	if (ip->family == AF_INET6 && ip_equal(&addr->net.addr, ip))
+		return addr->flags & (IFA_F_TEMPORARY | IFA_F_DEPRECATED);
+
+	return false;
+}
+
+bool underlay_is_public_address(const struct ip_addr *ip)
+{
+	return allow_get_scope(ip) == ALLOW_SCOPE_PUBLIC;
+}
+
+static bool link_has_public_address(const struct underlay *u, int index, uint8_t family)
+{
+	EACH(struct addr, addr, u->t.addrs)
+	if (addr->index == index && addr->net.addr.family == family &&
+	    underlay_is_public_address(&addr->net.addr))
+		return true;
+
+	return false;
 }
 
 /* ---- routes -------------------------------------------------------------------------------- */
@@ -161,7 +185,7 @@ static bool address_from_default_route(const struct underlay *u, uint8_t family,
 
 	if (!route)
 		return false;
-	if (ip_is_set(&route->src) && find_ifindex_by_address(u, &route->src)) {
+	if (ip_is_set(&route->src) && underlay_find_ifindex(u, &route->src)) {
 		*ret = route->src;
 		return true;
 	}
@@ -262,15 +286,50 @@ size_t underlay_list_addresses(const struct underlay *u, size_t max, struct ip_a
 
 bool underlay_is_overlay_address(const struct underlay *u, const struct ip_addr *ip)
 {
-	const struct underlay_link *link =
-		underlay_find_link(&u->t, find_ifindex_by_address(u, ip));
+	const struct underlay_link *link = underlay_find_link(&u->t, underlay_find_ifindex(u, ip));
 
 	return link && is_heddle_ifname(link->name);
 }
 
+static int append_next_hop(const struct route *route, void *data)
+{
+	underlay_cache_append(data, route, sizeof(*route));
+
+	return 0;
+}
+
+/* Return the route from @from to @to, as one struct route for each next hop.  Free its items. */
+static struct list list_next_hops(const struct underlay *u, const struct ip_addr *from,
+				  const struct ip_addr *to)
+{
+	struct list hops = { 0 };
+
+	/* A route of type prohibit or blackhole is an error, and has no next hop. */
+	(void)route_each_match(u->nl, from, to, append_next_hop, &hops, NULL);
+
+	return hops;
+}
+
+bool underlay_is_return_path(const struct underlay *u, const struct ip_addr *local,
+			     const struct ip_addr *remote, int ifindex)
+{
+	const struct underlay_link *in = underlay_find_link(&u->t, ifindex);
+	const struct list hops = list_next_hops(u, local, remote);
+	bool is_public = link_has_public_address(u, ifindex, local->family), is_hop = false;
+
+	EACH(struct route, hop, hops)
+	{
+		is_hop |= hop->index == ifindex;
+		is_public |= link_has_public_address(u, hop->index, local->family);
+	}
+	free(hops.items);
+
+	return (is_hop || !is_public) && !(in && is_heddle_ifname(in->name));
+}
+
 uint32_t underlay_mtu(const struct underlay *u, const struct ip_addr *ip)
 {
-	int index = find_ifindex_by_address(u, ip);
+	int index = underlay_find_ifindex(u, ip);
 	const struct underlay_link *link = index ? underlay_find_link(&u->t, index) : NULL;
 	const struct route *by;
 	uint32_t mtu;

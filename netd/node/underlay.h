@@ -63,6 +63,25 @@ size_t underlay_list_addresses(const struct underlay *u, size_t max, struct ip_a
 /* Whether @ip is on one of this host's overlay bridges, and so unreachable from outside. */
 bool underlay_is_overlay_address(const struct underlay *u, const struct ip_addr *ip);
 
+/* Return the index of the interface that has @ip, or 0. */
+int underlay_find_ifindex(const struct underlay *u, const struct ip_addr *ip);
+
+/* Whether @ip is a deprecated or temporary IPv6 address of this host. */
+bool underlay_is_expiring_address(const struct underlay *u, const struct ip_addr *ip);
+
+/* Whether @ip is routed on the internet, judged by its prefix. */
+bool underlay_is_public_address(const struct ip_addr *ip);
+
+/**
+ * underlay_is_return_path() - whether an answer from @remote to @local may arrive on @ifindex
+ *
+ * It may on an interface of the route to @remote, and on another one if neither has a public
+ * address of that family: otherwise one direction would cross the internet.  It never may on a
+ * bridge of heddle's.  This asks the kernel for the route.
+ */
+bool underlay_is_return_path(const struct underlay *u, const struct ip_addr *local,
+			     const struct ip_addr *remote, int ifindex);
+
 /**
  * underlay_mtu() - the largest packet that may leave from that address
  *

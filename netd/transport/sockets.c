@@ -25,6 +25,8 @@
 #define RECEIVE_BUFFER (1024 * 1024) /* receive buffer, for while this process is busy */
 #define ACCEPT_PAUSE_S 1.0	     /* seconds to pause accepting when out of descriptors */
 
+#define PREFER_SRC_PUBLIC 2 /* RFC 5014; linux/in6.h has it, but conflicts with netinet/in.h */
+
 /* Room for a datagram, plus one byte to detect oversized ones. */
 #define SLOT	     (DATAGRAM_MAX + 1)
 #define CONTROL_ROOM (CMSG_SPACE(sizeof(struct in6_pktinfo)) + CMSG_SPACE(sizeof(uint32_t)))
@@ -59,8 +61,9 @@ static void deliver_datagram(struct pair *pair, struct mmsghdr *m, const uint8_t
 	socks->counters.datagrams_in++;
 	socks->counters.bytes_in += m->msg_len;
 	for (struct cmsghdr *c = CMSG_FIRSTHDR(&m->msg_hdr); c; c = CMSG_NXTHDR(&m->msg_hdr, c)) {
-		if (pktinfo_get_destination(c, &path.local) || c->cmsg_level != SOL_SOCKET ||
-		    c->cmsg_type != SO_RXQ_OVFL)
+		if (pktinfo_get_destination(c, &path.local))
+			path.ifindex = pktinfo_get_ifindex(c);
+		if (c->cmsg_level != SOL_SOCKET || c->cmsg_type != SO_RXQ_OVFL)
 			continue;
 		memcpy(&lost, CMSG_DATA(c), sizeof(lost));
 		socks->counters.kernel_dropped += lost - pair->rxq_drops;
@@ -303,7 +306,7 @@ void sockets_free(struct sockets *socks)
 
 /* ---- sending -------------------------------------------------------------------------- */
 
-int source_address_for_destination(const struct node_addr *to, struct ip_addr *ret)
+static int find_source_address(const struct node_addr *to, bool stable, struct ip_addr *ret)
 {
 	AUTO_FD int fd = socket(to->ip.family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 	struct sockaddr_storage s = { 0 };
@@ -312,6 +315,8 @@ int source_address_for_destination(const struct node_addr *to, struct ip_addr *r
 
 	if (fd < 0)
 		return -errno;
+	if (stable && to->ip.family == AF_INET6)
+		(void)setsockopt_int(fd, IPPROTO_IPV6, IPV6_ADDR_PREFERENCES, PREFER_SRC_PUBLIC);
 	/* Connecting a datagram socket sends nothing; it only looks up the route. */
 	if (connect(fd, (struct sockaddr *)&s, node_addr_to_sockaddr(to, &s)) < 0 ||
 	    getsockname(fd, (struct sockaddr *)&s, &len) < 0)
@@ -321,6 +326,16 @@ int source_address_for_destination(const struct node_addr *to, struct ip_addr *r
 	*ret = here.ip;
 
 	return 0;
+}
+
+int source_address_for_destination(const struct node_addr *to, struct ip_addr *ret)
+{
+	return find_source_address(to, false, ret);
+}
+
+int sockets_find_stable_source(const struct node_addr *to, struct ip_addr *ret)
+{
+	return find_source_address(to, true, ret);
 }
 
 static const struct pair *select_send_socket(const struct sockets *socks,

@@ -19,6 +19,7 @@ struct sockets;
 struct packet_addrs {
 	struct node_addr from; /* of the sender */
 	struct ip_addr local;  /* the destination address; unset: unknown */
+	int ifindex;	       /* the interface on which a datagram arrived; 0: unknown */
 };
 
 struct sockets_ops {
@@ -63,6 +64,9 @@ int sockets_send_datagram(struct sockets *socks, const struct node_addr *to,
  * Return: 0, or the errno of the route lookup.
  */
 int source_address_for_destination(const struct node_addr *to, struct ip_addr *ret);
+
+/* Likewise, but prefer a stable IPv6 address to a temporary one. */
+int sockets_find_stable_source(const struct node_addr *to, struct ip_addr *ret);
 
 struct sockets_counters {
 	uint64_t datagrams_in, datagrams_out;

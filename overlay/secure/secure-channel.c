@@ -223,9 +223,43 @@ static enum channel_verdict wire_receive_hello(struct wire *w, const struct fram
 
 	if (verify_cookie_and_add_session(w, h, &end, &hello, from, now))
 		in->from = end.id;
+	in->claimed = end.id;
+	memcpy(in->echo, hello.echo, COOKIE_LEN);
 	reply_to_hello(w, &end, &hello, from, now, in);
 
 	return node_id_is_set(&in->from) ? WIRE_KNOWN : WIRE_HELLO;
+}
+
+/* ---- probes -------------------------------------------------------------- */
+
+/* The subject of a probe's cookie.  Its length differs, so that no cookie serves both purposes. */
+struct probe_subject {
+	struct ip_addr local, remote;
+	uint16_t port;
+};
+
+static_assert(sizeof(struct probe_subject) == 2 * sizeof(struct ip_addr) + 2 &&
+		      sizeof(struct probe_subject) != sizeof(struct cookie_subject),
+	      "bytes that are hashed");
+
+int channel_build_probe(struct wire *w, const struct ip_addr *local, const struct node_addr *to,
+			ms_t now, uint8_t out[FRAME_MIN])
+{
+	const struct probe_subject about = { *local, to->ip, to->port };
+	struct hello probe = { 0 };
+
+	cookie_create(&w->jar, &about, sizeof(about), now, probe.cookie);
+
+	return wire_encrypt_hello(w, &probe, out);
+}
+
+bool channel_is_probe_answer(const struct wire *w, const struct channel_input *in,
+			     const struct ip_addr *local, const struct node_addr *from, ms_t now)
+{
+	const struct probe_subject about = { *local, from->ip, from->port };
+
+	return in->verdict == WIRE_HELLO &&
+	       cookie_check(&w->jar, &about, sizeof(about), now, in->echo);
 }
 
 /* ---- receiving data ------------------------------------------------------ */

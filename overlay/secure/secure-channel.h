@@ -67,6 +67,8 @@ struct channel_input {
 	struct channel_allowance allowance;
 	uint8_t hello[FRAME_MIN]; /* a hello to send to the source address */
 	size_t hello_len;	  /* its length; 0: none */
+	struct node_id claimed;	  /* WIRE_HELLO: the sender, by its own word */
+	uint8_t echo[COOKIE_LEN]; /* WIRE_HELLO: the cookie that it returned */
 };
 
 /* A token bucket that limits a rate. */
@@ -113,6 +115,23 @@ int channel_encrypt_message(struct wire *w, const struct peer *to, const uint8_t
 
 /* Make the first hello to an address.  Return: its length, or -ENOKEY. */
 int channel_build_first_hello(struct wire *w, uint8_t out[FRAME_MIN]);
+
+/**
+ * channel_build_probe() - make a hello that tests the path between two addresses, there and back
+ * @local:	the address that it will be sent from
+ * @to:		the address that it will be sent to
+ *
+ * Its cookie is made for the two addresses, and a node of any release returns it.  Neither side
+ * keeps any state, provided that the caller does not reply to the answer.
+ *
+ * Return: its length, or -ENOKEY.
+ */
+int channel_build_probe(struct wire *w, const struct ip_addr *local, const struct node_addr *to,
+			ms_t now, uint8_t out[FRAME_MIN]);
+
+/* Whether @in answers a probe that this process sent from @local to @from, within COOKIE_LIFE. */
+bool channel_is_probe_answer(const struct wire *w, const struct channel_input *in,
+			     const struct ip_addr *local, const struct node_addr *from, ms_t now);
 
 /**
  * channel_decrypt_message() - decrypt a datagram or stream message

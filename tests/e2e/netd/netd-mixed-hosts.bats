@@ -232,10 +232,14 @@ knows_own_address() { netd_ask "$1" node.list | jq_true --arg at "$2:$NETD_PORT"
 	wait_for sees a b dead
 	moves_to a 10.99.0.71
 	moves_to b 10.99.0.72
-	wait_for knows_own_address a 10.99.0.71
-	wait_for knows_own_address b 10.99.0.72
+	wait_for log_has a 'trying 10.99.0.71'
+	wait_for log_has b 'trying 10.99.0.72'
+	# No member has answered there yet.
+	knows_own_address a "$(host_ip a)"
 	on_underlay ip link set b-eth0 up
 	netd_configure a 'seeds = 10.99.0.72'
 	netd_signal a HUP
+	wait_for knows_own_address a 10.99.0.71
+	wait_for knows_own_address b 10.99.0.72
 	wait_for all_see_all a b
 }

@@ -685,6 +685,35 @@ static void forged_frames_cause_few_hellos(void **state)
 	assert_true(can_deliver(&l->a, &l->b));
 }
 
+static void a_probe_proves_only_its_own_path(void **state)
+{
+	struct lab *l = *state;
+	struct host *a = &l->a, *b = &l->b;
+	const struct node_addr tried = { { AF_INET, { 10, 0, 1, 1 } }, 7946 };
+	struct datagram d = { .len = FRAME_MIN };
+
+	establish_session(l, a, b);
+	assert_int_equal(channel_build_probe(&a->wire, &tried.ip, &b->addr, l->now, d.bytes),
+			 FRAME_MIN);
+	arrive(l, a, &b->addr, &d);
+	assert_false(channel_is_probe_answer(&a->wire, &a->in, &tried.ip, &b->addr, l->now));
+
+	arrive(l, b, &tried, &d);
+	d = hello_of(b);
+	arrive(l, a, &b->addr, &d);
+	assert_true(channel_is_probe_answer(&a->wire, &a->in, &tried.ip, &b->addr, l->now));
+	assert_true(node_id_equal(&a->in.claimed, &b->identity.id));
+	assert_false(channel_is_probe_answer(&a->wire, &a->in, &a->addr.ip, &b->addr, l->now));
+	assert_false(channel_is_probe_answer(&a->wire, &a->in, &tried.ip, &l->c.addr, l->now));
+	assert_false(channel_is_probe_answer(&a->wire, &a->in, &tried.ip, &b->addr,
+					     l->now + COOKIE_LIFE));
+
+	/* The session is still at the first address. */
+	d = send_message(a, b, "here");
+	assert_received(l, b, a, &d, "here");
+	assert_true(b->in.proved);
+}
+
 static void captured_hellos_are_not_amplified(void **state)
 {
 	struct lab *l = *state;
@@ -857,6 +886,7 @@ int main(void)
 		test(the_reply_to_a_forged_frame_is_never_larger_than_the_frame),
 		test(forged_frames_cause_few_hellos),
 		test(captured_hellos_are_not_amplified),
+		test(a_probe_proves_only_its_own_path),
 		test(bulk_data_goes_only_to_a_verified_address),
 		test(a_reply_above_the_allowance_is_refused),
 		test(many_members_do_not_grow_the_session_table),

@@ -26,6 +26,7 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/memory.h"
 #include "netd/loop/sockaddr.h"
 #include "netd/cluster/private.h"
 #include "netd/loop/log.h"
@@ -294,6 +295,26 @@ struct ip_addr cluster_underlay_address(const struct cluster *c)
 		       : c->source;
 }
 
+void cluster_update_underlay_members(struct cluster *c)
+{
+	const bool is_plain = c->engine && !c->d->self.tunnel;
+	AUTO_FREE struct ip_addr *members = NULL;
+	struct probe_targets to = { 0 };
+	const struct ip_addr none = { 0 };
+	size_t n = 0;
+
+	if (!c->underlay)
+		return;
+	if (is_plain)
+		to = cluster_list_probe_targets(c);
+	members = xcalloc(to.n_members + 1, sizeof(*members));
+	for (size_t i = 0; i < to.n_members; i++)
+		if (to.list[i].ip.family == c->addr.ip.family)
+			members[n++] = to.list[i].ip;
+	free(to.list);
+	underlay_set_members(c->underlay, is_plain ? &c->addr.ip : &none, members, n);
+}
+
 /* ---- moving ---------------------------------------------------------------- */
 
 static void log_address_kept(const struct cluster *c, const char *why)
@@ -316,6 +337,7 @@ static void announce_address(struct cluster *c)
 					  cluster_now_ms(c), NULL);
 	cluster_save_advertise_address(c);
 	cluster_start_address_search(c);
+	cluster_update_underlay_members(c);
 	log_info("this node's address is %s now; it was %s", format_ip_and_port(&c->addr, new),
 		 format_ip_and_port(&was, old));
 }

@@ -122,6 +122,7 @@ static void start_gossip_engine(struct cluster *c, enum blocks_start how)
 	c->unknown_since = MS_NEVER;
 	cluster_apply_stored_keyring(c);
 	cluster_start_address_search(c);
+	cluster_update_underlay_members(c);
 	for (size_t i = 0; i < c->n_users; i++)
 		if (c->users[i].up)
 			c->users[i].up(c->users[i].ctx);
@@ -289,6 +290,7 @@ void cluster_end_membership(struct cluster *c)
 	struct err e = { 0 };
 
 	cluster_stop_gossip(c, true);
+	cluster_update_underlay_members(c);
 	cluster_close_sockets(c);
 	cluster_tunnel_destroy(c->tunnel);
 	clear_membership_state(c);

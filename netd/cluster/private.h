@@ -250,7 +250,7 @@ struct cluster {
 	bool fresh;	  /* this process created the identity */
 	bool draining;
 	/* Set by events, and handled after all events have been dispatched. */
-	bool forgotten, key_in_use;
+	bool forgotten, key_in_use, members_changed;
 	struct forgotten_node forgotten_nodes[CLUSTER_FORGOTTEN];
 	struct ev_timer split_brain_timer;
 	struct clone_check copy;
@@ -419,6 +419,8 @@ void cluster_save_advertise_address(struct cluster *c);
 bool cluster_load_advertise_address(const struct cluster *c, struct ip_addr *ret);
 /* This host's underlay address.  In a cluster with a tunnel it differs from the node's address. */
 struct ip_addr cluster_underlay_address(const struct cluster *c);
+/* Tell the underlay this node's and the members' addresses, from whose routes it takes the MTU. */
+void cluster_update_underlay_members(struct cluster *c);
 /* Begin to probe the advertised address, after the engine has started. */
 void cluster_start_address_search(struct cluster *c);
 /* Schedule a round of probes if one may be needed, after the members have changed. */

@@ -21,6 +21,8 @@
 /* Stay in a network this long after its last endpoint, for containers that restart. */
 #define IDLE_S 60
 
+#define WIREGUARD_PADDING 16
+
 /* ---- MTU, and whether IPv6 fits -------------------------------------------- */
 
 /* The underlay's MTU, or 0 if unknown. */
@@ -97,19 +99,39 @@ void network_update_peer_min_mtu(struct cluster_network *n)
 		rows_list_in_network(cluster_gossip_rows(n->nets->c), &n->id, ROWS_ALL);
 	struct endpoint_info info;
 
-	n->peer_min_mtu = 0;
+	n->peer_min_mtu = n->peer_max_mtu = 0;
 	for (const struct owned_row *at = rows; at->row; at++)
 		if (at->row->kind == ROW_ENDPOINT && at->row->key_len == NETWORKS_OWN_KEY_LEN &&
 		    !cluster_is_local_node(n->nets->c, at->owner) &&
-		    endpoint_decode_row(at->row, &info))
+		    endpoint_decode_row(at->row, &info)) {
 			n->peer_min_mtu = min_nonzero(n->peer_min_mtu, info.mtu);
+			n->peer_max_mtu = info.mtu > n->peer_max_mtu ? info.mtu : n->peer_max_mtu;
+		}
 	n->nets->peers_due = true;
 	network_mark_dirty(n);
 }
 
+/*
+ * Return the largest MTU up to @mtu at which WireGuard adds no padding, unless that loses IPv6.
+ * WireGuard pads to a multiple of 16 bytes, up to the sender's MTU, which may exceed the receiver's.
+ */
+static uint32_t avoid_wireguard_padding(uint32_t mtu)
+{
+	const uint32_t excess = (mtu + plane_encap_overhead(AF_INET6, false)) % WIREGUARD_PADDING;
+
+	return mtu <= excess || (mtu >= IPV6_MIN_MTU && mtu - excess < IPV6_MIN_MTU) ? mtu
+										     : mtu - excess;
+}
+
 uint32_t network_mtu(const struct cluster_network *n)
 {
-	return min_nonzero(min_nonzero(n->def.options.mtu, n->peer_min_mtu), network_local_mtu(n));
+	const uint32_t local = network_local_mtu(n);
+	uint32_t lowest = min_nonzero(n->peer_min_mtu, local);
+
+	if (network_has_wireguard(n) && (local > lowest || n->peer_max_mtu > lowest))
+		lowest = avoid_wireguard_padding(lowest);
+
+	return min_nonzero(n->def.options.mtu, lowest);
 }
 
 enum fastpath_mode network_fastpath_mode(const struct cluster_network *n)

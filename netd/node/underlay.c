@@ -55,12 +55,21 @@ struct tables {
 	struct list routes; /* struct route: default ones, and those with an MTU */
 };
 
+struct member_route {
+	struct ip_addr to;
+	uint32_t mtu; /* the smallest of the route and its interfaces; 0: no route */
+};
+
 struct underlay {
 	struct ev_loop *loop;
 	struct nl *nl; /* for dumps */
 	struct tables t;
 	ev_io io;
 	ev_timer refresh_timer;
+	ev_timer routes_timer; /* for changes that can affect only @own_mtu */
+	struct ip_addr own;    /* of underlay_set_members() */
+	struct list members;   /* struct member_route */
+	uint32_t own_mtu;
 	struct listener listeners[LISTENERS];
 	size_t n_listeners;
 };
@@ -327,27 +336,40 @@ bool underlay_is_return_path(const struct underlay *u, const struct ip_addr *loc
 	return (is_hop || !is_public) && !(in && is_heddle_ifname(in->name));
 }
 
-uint32_t underlay_mtu(const struct underlay *u, const struct ip_addr *ip)
+/* Return the smaller MTU, where 0 stands for none. */
+static uint32_t min_mtu(uint32_t a, uint32_t b)
 {
-	int index = underlay_find_ifindex(u, ip);
-	const struct underlay_link *link = index ? underlay_find_link(&u->t, index) : NULL;
+	return a && (!b || a < b) ? a : b;
+}
+
+/* Return the MTU for packets from @ip whose destination is unknown; 0: no interface has @ip. */
+static uint32_t find_default_mtu(const struct underlay *u, const struct ip_addr *ip)
+{
+	const struct underlay_link *link = underlay_find_link(&u->t, underlay_find_ifindex(u, ip));
 	const struct route *by;
 	uint32_t mtu;
 
 	/* Packets from an address on the loopback interface leave by the default route. */
 	if (link && link->flags & IFF_LOOPBACK) {
 		by = best_default_route(u, ip->family);
-		index = by ? by->index : 0;
-		link = index ? underlay_find_link(&u->t, index) : NULL;
+		link = by ? underlay_find_link(&u->t, by->index) : NULL;
 	}
 	if (!link)
 		return 0;
 	mtu = link->mtu;
+	/* All routes into the cluster's tunnel lead to members. */
 	EACH(struct route, route, u->t.routes)
-	if (route->index == index && route->mtu > 0 && route->mtu < mtu)
-		mtu = route->mtu;
+	if (route->index == link->index &&
+	    ((route->dst.len == 0 && route->dst.addr.family == ip->family) ||
+	     is_heddle_tunnel_ifname(link->name)))
+		mtu = min_mtu(mtu, route->mtu);
 
 	return mtu;
+}
+
+uint32_t underlay_mtu(const struct underlay *u, const struct ip_addr *ip)
+{
+	return ip_equal(ip, &u->own) ? u->own_mtu : find_default_mtu(u, ip);
 }
 
 /* ---- LANs ----------------------------------------------------------------------------------- */
@@ -525,6 +547,83 @@ static int refresh_underlay_cache(struct underlay *u, struct err *e)
 	return 0;
 }
 
+/* ---- the routes to members ------------------------------------------------------------------- */
+
+/* Return the smallest MTU of the route from the own address to @to and of its interfaces, or 0. */
+static uint32_t find_route_mtu(struct underlay *u, const struct ip_addr *to)
+{
+	const struct list hops = list_next_hops(u, &u->own, to);
+	uint32_t mtu = 0;
+
+	EACH(struct route, hop, hops)
+	{
+		const struct underlay_link *link;
+
+		(void)cache_link(u->nl, &u->t, hop->index, NULL);
+		link = underlay_find_link(&u->t, hop->index);
+		/* An overlay's MTU derives from this result, and would lower it again and again. */
+		if (link && !link->is_overlay)
+			mtu = min_mtu(mtu, min_mtu(link->mtu, hop->mtu));
+	}
+	free(hops.items);
+
+	return mtu;
+}
+
+/* Derive the own address's MTU from the members' routes.  Return: whether it has changed. */
+static bool update_own_mtu(struct underlay *u)
+{
+	const struct underlay_link *link =
+		underlay_find_link(&u->t, underlay_find_ifindex(u, &u->own));
+	const uint32_t was = u->own_mtu;
+	struct ip_addr other;
+	uint32_t mtu = 0;
+
+	EACH(struct member_route, member, u->members)
+	mtu = min_mtu(mtu, member->mtu);
+	if (link)
+		u->own_mtu = mtu ? min_mtu(mtu, link->mtu) : find_default_mtu(u, &u->own);
+	else if (!was && ip_is_set(&u->own) &&
+		 underlay_default_source_address(u, u->own.family, &other))
+		u->own_mtu = find_default_mtu(u, &other);
+
+	return u->own_mtu != was;
+}
+
+/* Look up all routes to members again.  Return: as update_own_mtu(). */
+static bool refresh_member_routes(struct underlay *u)
+{
+	struct member_route *members = u->members.items;
+
+	for (size_t i = 0; i < u->members.n; i++)
+		members[i].mtu = find_route_mtu(u, &members[i].to);
+
+	return update_own_mtu(u);
+}
+
+void underlay_set_members(struct underlay *u, const struct ip_addr *own,
+			  const struct ip_addr *members, size_t n)
+{
+	AUTO_FREE struct member_route *known = u->members.items;
+	const size_t n_known = ip_equal(own, &u->own) ? u->members.n : 0;
+	const uint32_t was = u->own_mtu;
+
+	u->own = *own;
+	u->members = (struct list){ 0 };
+	for (size_t i = 0; i < n; i++) {
+		struct member_route one = { .to = members[i] };
+
+		one.mtu = i < n_known && ip_equal(&known[i].to, &one.to)
+				  ? known[i].mtu
+				  : find_route_mtu(u, &one.to);
+		underlay_cache_append(&u->members, &one, sizeof(one));
+	}
+	if (!ip_is_set(own))
+		u->own_mtu = 0;
+	else if (update_own_mtu(u) && was)
+		underlay_force_change_callbacks(u);
+}
+
 /* ---- changes --------------------------------------------------------------------------------- */
 
 static void schedule_underlay_refresh(struct underlay *u)
@@ -544,8 +643,17 @@ static void refresh_underlay_and_notify(struct ev_loop *, ev_timer *timer, int)
 		schedule_underlay_refresh(u);
 		return;
 	}
+	(void)refresh_member_routes(u);
 	for (size_t i = 0; i < u->n_listeners; i++)
 		u->listeners[i].fn(u->listeners[i].ctx);
+}
+
+static void on_member_routes_changed(struct ev_loop *, ev_timer *timer, int)
+{
+	struct underlay *u = timer->data;
+
+	if (!ev_is_active(&u->refresh_timer) && refresh_member_routes(u))
+		schedule_underlay_refresh(u);
 }
 
 void underlay_add_change_callback(struct underlay *u, void (*fn)(void *ctx), void *ctx)
@@ -616,12 +724,42 @@ static bool netlink_event_is_relevant(const struct underlay *u, const struct nlm
 	}
 }
 
+/* Whether the event is about a policy rule, or about a route that covers a member. */
+static bool event_affects_member_routes(const struct underlay *u, const struct nlmsghdr *nlh)
+{
+	const struct rtmsg *rtm = mnl_nlmsg_get_payload(nlh);
+	const struct nlattr *attr;
+	struct ip_net dst;
+
+	if (nlh->nlmsg_type == RTM_NEWRULE || nlh->nlmsg_type == RTM_DELRULE)
+		return u->members.n > 0;
+	if ((nlh->nlmsg_type != RTM_NEWROUTE && nlh->nlmsg_type != RTM_DELROUTE) ||
+	    mnl_nlmsg_get_payload_len(nlh) < sizeof(*rtm) || rtm->rtm_family != u->own.family)
+		return false;
+	dst = (struct ip_net){ .addr.family = rtm->rtm_family, .len = rtm->rtm_dst_len };
+	mnl_attr_for_each(attr, nlh, sizeof(*rtm))
+		if (mnl_attr_get_type(attr) == RTA_DST &&
+		    mnl_attr_get_payload_len(attr) == ip_size(dst.addr.family))
+			memcpy(dst.addr.b, mnl_attr_get_payload(attr), ip_size(dst.addr.family));
+	EACH(struct member_route, member, u->members)
+	if (ip_net_contains(&dst, &member->to))
+		return true;
+
+	return false;
+}
+
 static void handle_netlink_event(const struct nlmsghdr *nlh, void *data)
 {
 	struct underlay *u = data;
 
-	if (!ev_is_active(&u->refresh_timer) && netlink_event_is_relevant(u, nlh))
+	if (ev_is_active(&u->refresh_timer))
+		return;
+	if (netlink_event_is_relevant(u, nlh)) {
 		schedule_underlay_refresh(u);
+	} else if (!ev_is_active(&u->routes_timer) && event_affects_member_routes(u, nlh)) {
+		ev_timer_set(&u->routes_timer, DEBOUNCE_S, 0.);
+		ev_timer_start(u->loop, &u->routes_timer);
+	}
 }
 
 static void on_netlink_readable(struct ev_loop *, ev_io *io, int)
@@ -635,7 +773,8 @@ static void on_netlink_readable(struct ev_loop *, ev_io *io, int)
 static int subscribe_to_rtnetlink(struct underlay *u, struct err *e)
 {
 	const unsigned int groups = RTMGRP_LINK | RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR |
-				    RTMGRP_IPV4_ROUTE | RTMGRP_IPV6_ROUTE;
+				    RTMGRP_IPV4_ROUTE | RTMGRP_IPV6_ROUTE | RTMGRP_IPV4_RULE |
+				    1U << (RTNLGRP_IPV6_RULE - 1);
 	const int fd = nl_subscribe(NETLINK_ROUTE, groups);
 
 	if (fd < 0)
@@ -656,6 +795,8 @@ void underlay_monitor_free(struct underlay *u)
 		close(u->io.fd);
 	}
 	ev_timer_stop(u->loop, &u->refresh_timer);
+	ev_timer_stop(u->loop, &u->routes_timer);
+	free(u->members.items);
 	nl_close(u->nl);
 	underlay_cache_clear(&u->t);
 	free(u);
@@ -673,7 +814,8 @@ int underlay_monitor_new(struct ev_loop *loop, struct underlay **ret, struct err
 
 	u->loop = loop;
 	ev_timer_init(&u->refresh_timer, refresh_underlay_and_notify, DEBOUNCE_S, 0.);
-	u->refresh_timer.data = u;
+	ev_timer_init(&u->routes_timer, on_member_routes_changed, DEBOUNCE_S, 0.);
+	u->refresh_timer.data = u->routes_timer.data = u;
 	/* Subscribe before the dump, so that no change is missed. */
 	r = subscribe_to_rtnetlink(u, e);
 	if (r == 0)

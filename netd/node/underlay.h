@@ -83,12 +83,25 @@ bool underlay_is_return_path(const struct underlay *u, const struct ip_addr *loc
 			     const struct ip_addr *remote, int ifindex);
 
 /**
- * underlay_mtu() - the largest packet that may leave from that address
+ * underlay_mtu() - the largest packet that may leave from that address, in bytes
  *
- * Return: the MTU of the interface that has it, or of a route that leaves from there with a smaller
- * one; 0: no interface has it.
+ * That is the MTU of the interface that has it, or a smaller one of a route to a member
+ * (underlay_set_members()).  Without such routes, the interface's default routes count instead.
+ *
+ * Return: the MTU; 0: no interface has the address.  The node's own address keeps its last MTU
+ * while the host lacks it.
  */
 uint32_t underlay_mtu(const struct underlay *u, const struct ip_addr *ip);
+
+/**
+ * underlay_set_members() - name the destinations whose routes limit the MTU
+ * @own:	the node's advertised address; unset: it has none
+ * @members:	@n addresses; copied
+ *
+ * underlay_mtu() follows at once.  If its result changes, the change callbacks are scheduled.
+ */
+void underlay_set_members(struct underlay *u, const struct ip_addr *own,
+			  const struct ip_addr *members, size_t n);
 
 /* A directly connected subnet, or a single address on it. */
 struct underlay_lan {

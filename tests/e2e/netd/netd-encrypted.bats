@@ -375,9 +375,10 @@ needs_smaller() {
 	wait_for says a c1 "$(container_address b c1 4)"
 	in_container a c1 ping -q -c 1 -W 10 -M 'do' -s 1342 "$(container_address b c1 4)"
 	on_host a ip link set eth0 mtu 1400
-	wait_for mtu_is b 1270
+	# 1270 bytes would fit, but b would pad them to more.
+	wait_for mtu_is b 1258
 	wait_for needs_smaller a b 1270
-	in_container a c1 ping -q -c 1 -W 10 -M 'do' -s 1242 "$(container_address b c1 4)"
+	in_container a c1 ping -q -c 1 -W 10 -M 'do' -s 1230 "$(container_address b c1 4)"
 }
 
 @test "containers stay reachable after their host's address changes" {

@@ -431,13 +431,20 @@ static void join_initiator_on_message(void *ctx, struct conn *conn, const uint8_
 
 static void join_initiator_on_closed(void *ctx, struct conn *conn, int error)
 {
+	const struct ip_addr local = conn_local_address(conn);
 	struct join_handshaker *handshaker = ctx;
 	struct err e = { 0 };
 	int r;
 
 	handshaker->request.conn = NULL;
 	handshaker->request.evicted |= !error || error == ECONNRESET;
-	if (error && conn_is_open(conn))
+	/* All Vagrant machines have the same address behind NAT, which cluster init then prints. */
+	if (ip_equal(&local, &conn_peer_address(conn)->ip) &&
+	    conn_peer_address(conn)->port == handshaker->port)
+		r = err_msg(
+			&e, error ?: EPROTO,
+			"that is this host's own address: give one that only the other host has");
+	else if (error && conn_is_open(conn))
 		r = err_sys(&e, error, "handshake");
 	else if (error == ETIMEDOUT || error == ECONNREFUSED)
 		/* The most common cause is a firewall. */

@@ -352,7 +352,8 @@ static int check_message_length(struct handshake *h, enum handshake_message mess
 			[REFUSED_FAMILY] =
 				("its nodes have addresses of the other family, IPv4 or IPv6, "
 				 "and all nodes must use the same family: join through an address "
-				 "of that family"),
+				 "of that family, or set advertise in the first node's netd.conf "
+				 "before any node joins"),
 			[REFUSED_ELSEWHERE] =
 				("a member with this node's key is alive at another address: "
 				 "one is a copy of the other's disk; stop one of them"),

@@ -54,6 +54,7 @@ listens() { [[ -n $(on_host "$1" ss -Hlntu "sport = :$NETD_PORT") ]]; }
 	# An operator's join is tried once, and neither leaves any state.
 	run netd_run b join "$(token_create a)" 10.99.0.78
 	[[ $status -ne 0 && $output == *"10.99.0.78:4794: connect: "* ]]
+	fails_with "that is this host's own address" netd_run b join "$(token_create a)" "$(host_ip b)"
 	tells "in no cluster: create one with heddle cluster init, or join one with heddle cluster join"
 	listens a
 	! listens b || return 1 # it is in no cluster

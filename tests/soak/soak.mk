@@ -3,7 +3,7 @@
 # Soak targets: long searches with new seeds, and unusual platforms.  They run on demand, and block no release.  What they
 # find becomes a test of CI.
 
-SOAKS := $(addprefix soak-,sim days pairs fuzz faults sanitizers engines kernel kubernetes docs platforms lint)
+SOAKS := $(addprefix soak-,sim days pairs underlays fuzz faults sanitizers engines kernel kubernetes docs platforms lint)
 .PHONY: $(SOAKS)
 $(SOAKS): export HEDDLE_SOAK := 1
 $(SOAKS): export RECHECK := 0
@@ -19,6 +19,12 @@ soak-pairs: deps-test
 	$(AGAIN) all
 	first=$(or $(SEED),$$(date +%s)); status=0; for seed in $$(seq $$first $$((first + $(or $(SEEDS),5) - 1))); do echo "seed $$seed"; \
 		HEDDLE_PLUGINS=$(abspath $(BUILD))/plugins tests/pairs/run.py --seed $$seed --reduce --patience 20 || status=1; done; exit $$status
+# The rows of tests/underlays/table.txt whose names match ROWS, JOBS at a time.  All of them run, also after a failure.
+soak-underlays: deps-test
+	$(AGAIN) plugins heddle netd
+	awk '!/^#/ && $$1 ~ /$(or $(ROWS),.)/ { print $$1 }' tests/underlays/table.txt | HEDDLE_SLOW=1 HEDDLE_PLUGINS=$(abspath $(BUILD))/plugins \
+		xargs -P $(or $(JOBS),4) -I % sh -c 'said=$$(ROW=% tests/run -l $(BUILD)/logs/underlay-% tests/underlays/row.bats 2>&1) || \
+			{ echo "%: $$said"; exit 1; }; grep -h "has a known fault:" $(BUILD)/logs/underlay-%/*.tap || echo "ok %"'
 soak-fuzz: fuzz
 soak-faults: test-full
 soak-sanitizers:

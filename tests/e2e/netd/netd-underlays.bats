@@ -1,0 +1,39 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# Hosts with several interfaces, VPNs and changing addresses: six rows of tests/underlays/table.txt.  `make soak-underlays` runs all.
+#
+# covers: netd/cluster/{advertise-address,member-probe}.c netd/node/underlay.* tests/underlays/*
+
+load ../../underlays/scenario
+
+setup() { hosts_setup; }
+teardown() { hosts_teardown; }
+
+@test "a node whose private NIC loses its lease stays off its public address, although a seed answers there" {
+	scenario cloud-lease-lost-seed
+}
+
+@test "an IPv6 cluster follows a new prefix while the old one is deprecated" {
+	scenario v6-new-prefix
+}
+
+# bats test_tags=slow
+@test "a laptop moves to Wi-Fi and back, beside a node of the last release" {
+	scenario laptop-dock-old
+}
+
+# bats test_tags=slow
+@test "a dual-stack host waits for its late IPv4 address" {
+	scenario ipv4-late
+}
+
+# bats test_tags=slow
+@test "a node that boots alone with a new lease starts containers, and moves when a member is back" {
+	scenario dhcp-new-lease-alone
+}
+
+# bats test_tags=slow
+@test "a node keeps its address while its private link is down, with the known leak" {
+	scenario cloud-link-down
+}

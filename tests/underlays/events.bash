@@ -1,0 +1,326 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+# shellcheck shell=bash disable=SC2034,SC2154 # scenario.bash has the variables
+#
+# events - the column EVENT of table.txt
+#
+# When an event ends, the hosts can reach each other, and OWN has their new addresses.
+
+# ---- parts ----------------------------------------------------------------------
+
+# outage: wait until a has declared b dead, which takes several rounds of gossip and of probes
+outage() { wait_for sees a b dead; }
+
+# boots HOST SCRIPT: netd starts as after a reboot, on a host that SCRIPT has changed
+boots() {
+	does "$1" "rm -f /run/heddle/netd-ready; $2"
+	node_start "$1"
+}
+
+# lease HOST ADDRESS: on the LAN, in place of its other addresses
+lease() {
+	does "$1" "ip -4 address flush dev eth0; ip address add $2/24 dev eth0; ip route add default via ${2%.*}.254 metric 100"
+	OWN[$1]=$2
+}
+
+event_nothing() { :; }
+
+# ---- a private NIC --------------------------------------------------------------
+
+private_lease() { on_host "$1" ip address add "${OWN[$1]}/24" dev priv0; }
+
+# By the time of a's first verdict, b has probed from its public address.
+event_private_lease_lost() {
+	on_host b ip address flush dev priv0
+	wait_for not sees a b alive
+	private_lease b
+}
+
+event_private_nic_late() {
+	netd_stop b
+	boots b 'ip address flush dev priv0'
+	wait_for phase_is b up
+	private_lease b
+}
+
+event_private_nics_late() {
+	local host
+	for host in a b; do netd_stop "$host"; done
+	for host in a b; do boots "$host" 'ip address flush dev priv0'; done
+	for host in a b; do wait_for phase_is "$host" up; done
+	for host in a b; do private_lease "$host"; done
+}
+
+event_private_link_down() {
+	on_host b ip link set priv0 down
+	outage
+	on_host b ip link set priv0 up
+}
+
+event_into_bridge() {
+	local device
+	device=$(on_host b ip -brief address show to "${OWN[b]}" | cut -d@ -f1)
+	does b "ip link add vmbr0 up type bridge; ip address flush dev $device; ip link set $device master vmbr0"
+	wait_for not sees a b alive
+	on_host b ip address add "${OWN[b]}/24" dev vmbr0
+}
+
+# ---- VPNs -----------------------------------------------------------------------
+
+event_tailscale_restart() {
+	on_host b ip address flush dev ts0
+	outage
+	tailscale_up b
+}
+
+# The kernel would remove the routes before the address, and now and then a packet would leak in between.
+event_tailscale_recreated() {
+	does b 'ip address flush dev ts0; ip link delete ts0'
+	outage
+	cable b ts0 tailnet '' 1280
+	tailscale_up b
+}
+
+# As when b's key has expired.
+event_peer_hidden() {
+	on_host a ip route delete "${OWN[b]}" table 52
+	outage
+	on_host a ip route add "${OWN[b]}" dev ts0 table 52
+}
+
+event_exit_node() {
+	on_underlay ip address add 100.64.0.9/24 dev tailnet
+	on_host b ip route add default via 100.64.0.9 dev ts0 onlink table 52
+}
+
+# Without LAN access.  The exit node is on another LAN.
+event_exit_node_for_a_while() {
+	switch_drops b-ts0 'ip daddr 10.0.0.0/8'
+	event_exit_node
+	outage
+	on_host b ip route delete default table 52
+}
+
+event_exit_node_with_lan() {
+	on_host b ip route add throw 10.99.0.0/24 table 52
+	event_exit_node
+}
+
+# With AllowedIPs = 0.0.0.0/0, to a provider that does not know the cluster's subnets.
+event_wg_quick() {
+	cable b wg0 provider 10.64.0.2/32 1420
+	on_underlay ip address add 10.64.0.1/24 dev provider
+	switch_drops b-wg0 'ip daddr 10.99.0.0/16'
+	does b 'ip route add default via 10.64.0.1 dev wg0 onlink table 51820
+		ip rule add priority 200 lookup main suppress_prefixlength 0; ip rule add priority 201 not fwmark 51820 lookup 51820'
+}
+
+event_wg_quick_for_a_while() {
+	event_wg_quick
+	outage
+	on_host b ip link delete wg0
+}
+
+# ---- laptops, and other hosts with two ways to a member -------------------------
+
+wifi_connects() { does b 'ip address add 10.99.0.22/24 dev wlan0 metric 600; ip route add default via 10.99.0.254 dev wlan0 metric 600'; }
+
+event_undock() {
+	wifi_connects
+	on_underlay ip link set b-eth0 down
+	on_host b ip address flush dev eth0
+	OWN[b]=10.99.0.22
+}
+
+event_undock_and_dock() {
+	event_undock
+	wait_for overlay_works
+	on_underlay ip link set b-eth0 up
+	lease b 10.99.0.2
+}
+
+# The address is static and stays, and the host ignores the routes of a link without carrier.
+event_cable_pulled() {
+	wifi_connects
+	on_host b sysctl -qw net.ipv4.conf.all.arp_ignore=0 net.ipv4.conf.eth0.ignore_routes_with_linkdown=1
+	on_underlay ip link set b-eth0 down
+	on_host a ip neighbour flush dev eth0
+	unset 'OWN[b]'
+}
+
+# Linux answers ARP on both interfaces, and a has learned the MAC address of the second.
+event_arp_flux() {
+	wifi_connects
+	on_host a ip neighbour replace "${OWN[b]}" dev eth0 lladdr "$(on_host b ip -j link show wlan0 | jq -r '.[0].address')"
+}
+
+event_second_leg() { cable b eth1 lan-a 10.99.1.9/24; }
+
+event_cafe() {
+	on_host b ip address flush dev eth0
+	cable b cafe0 cafe 192.168.7.20/24
+	switch_drops b-cafe0 'ip daddr 10.0.0.0/8'
+	gateway b cafe 192.168.7.1/24 600
+	outage
+	on_host b ip link set cafe0 down
+	lease b "${OWN[b]}"
+}
+
+event_suspend() {
+	netd_signal b STOP
+	on_host b ip address flush dev eth0
+	outage
+	netd_signal b CONT
+	lease b 10.99.0.77
+}
+
+# ---- DHCP and renumbering -------------------------------------------------------
+
+event_new_lease() { lease b 10.99.0.77; }
+
+event_lease_lost() {
+	on_host b ip address flush dev eth0
+	outage
+	lease b "${OWN[b]}"
+}
+
+# b boots with a new address while a is off.  It starts a container, and announces the address once a is back.
+event_new_lease_alone() {
+	netd_stop a
+	netd_stop b
+	lease b 10.99.0.77
+	boots b :
+	wait_for phase_is b up
+	wait_for log_has b 'continues alone'
+	container_attach b c2 --network web
+	announces b 10.99.0.2
+	node_start a
+	will_reach a c1 "$(container_address b c2 4)"
+}
+
+event_leases_swapped() {
+	on_host c ip address flush dev eth0
+	lease b 10.99.0.3
+	lease c 10.99.0.2
+}
+
+# address_goes_to HOST DEVICE: b is off, and that host gets its address, until b boots with another
+address_goes_to() {
+	netd_stop b
+	on_host b ip address flush dev eth0
+	does "$1" "ip -4 address flush dev $2; ip address add 10.99.0.2/24 dev $2"
+	will_host_reach "$1" 10.99.0.1
+	outage
+	lease b 10.99.0.77
+	node_start b
+}
+
+event_lease_to_member() {
+	address_goes_to c eth0
+	OWN[c]=10.99.0.2
+}
+
+event_lease_to_stranger() {
+	machines x
+	cable x guest0 lan
+	address_goes_to x guest0
+}
+
+# All hosts move to a public subnet at once, and b gets a's new address as a seed.
+event_renumbered() {
+	on_underlay ip address add 192.0.2.254/24 dev lan
+	on_underlay ip link set b-eth0 down
+	lease a 192.0.2.1
+	lease b 192.0.2.2
+	on_underlay ip link set b-eth0 up
+	netd_configure b 'seeds = 192.0.2.1'
+	netd_signal b HUP
+}
+
+event_ipv4_late() {
+	netd_stop b
+	boots b 'ip -4 address flush dev eth0'
+	log_has b 'this host has no IPv4 address to advertise'
+	lease b "${OWN[b]}"
+}
+
+# The nodes leave the deprecated prefix while it still works.
+event_new_prefix() {
+	local host
+	for host in a b; do
+		does "$host" "ip address add fd00:2::${NUMBER[$host]}/64 dev eth0; ip address change ${OWN[$host]}/64 dev eth0 preferred_lft 0"
+		OWN[$host]=fd00:2::${NUMBER[$host]}
+	done
+	check address all_know_addresses
+	for host in a b; do on_host "$host" ip address delete "fd00:1::${NUMBER[$host]}/64" dev eth0; done
+}
+
+# Afterwards all temporary addresses are new.
+event_v6_power_cut() {
+	local host
+	for host in a b; do netd_stop "$host"; done
+	for host in a b; do
+		on_host "$host" ip -6 address flush dev eth0 scope global
+		slaac_address "$host"
+		boots "$host" :
+	done
+}
+
+event_failover() {
+	on_host a ip address delete 10.99.0.100/32 dev eth0
+	on_host b ip address add 10.99.0.100/32 dev eth0
+}
+
+# ---- routes ---------------------------------------------------------------------
+
+# b's packets take another router than a's.
+event_two_routers() {
+	machines r
+	cable r eth0 lan-a 10.99.1.253/24
+	cable r eth1 lan-b 10.99.2.253/24
+	on_host r sysctl -qw net.ipv4.ip_forward=1
+	on_host b ip route add 10.99.1.0/24 via 10.99.2.253
+}
+
+event_default_lost() {
+	on_host b ip route delete default via 10.99.2.254
+	outage
+	gateway b lan-b 10.99.2.254/24
+}
+
+event_no_default_at_all() {
+	on_host a ip route delete default
+	on_host b ip route delete default
+}
+
+# ---- MTU ------------------------------------------------------------------------
+
+container_mtu() { in_container "$1" c1 cat /sys/class/net/eth0/mtu; }
+containers_have_mtu() { [[ $(container_mtu a) == "$1" && $(container_mtu b) == "$1" ]]; }
+
+# link_mtu BYTES: of b's link to the switch
+link_mtu() {
+	on_host b ip link set eth0 mtu "$1"
+	on_underlay ip link set b-eth0 mtu "$1"
+}
+
+# With encryption 1170 bytes would fit, but a would pad them to more.
+event_mtu_lower() {
+	repair_watch a b
+	link_mtu 1300
+	if has_option encrypted; then check mtu containers_have_mtu 1162; else check mtu containers_have_mtu 1250; fi
+}
+
+event_mtu_lower_and_higher() {
+	event_mtu_lower
+	link_mtu 1500
+	check mtu containers_have_mtu 1450
+}
+
+# Only the second route leads to a member.
+event_mtu_of_routes() {
+	repair_watch a b
+	does b "ip route add 203.0.113.0/24 via 10.99.0.254 mtu 1200; ip route add ${OWN[a]} dev eth0 mtu 1400"
+	check mtu containers_have_mtu 1350
+	on_host b ip route delete "${OWN[a]}"
+	check mtu containers_have_mtu 1450
+}

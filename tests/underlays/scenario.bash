@@ -1,0 +1,163 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+# shellcheck shell=bash disable=SC2016,SC2034,SC2154 # jq programs; variables for the other files; tests/lib sets some
+#
+# scenario - run a row of table.txt, and compare its failed checks with faults.txt
+#
+#	@test "a new lease" { scenario dhcp-new-lease; }
+#
+# The hosts a and b each have a container c1, and the two ping each other throughout.  The checks are:
+#
+#	overlay		after the event, full-size packets pass between the containers
+#	address		all nodes then know each other as alive, at the addresses that their users mean
+#	moved		no node has announced an address of the forbidden interface, or of the other family
+#	leak		no unencrypted packet of a container has passed that interface
+#	mtu		the containers have the MTU that the event expects
+#	warning		in a row without an event, b cannot reach a's advertised address, and its join warns of the route
+
+SCENARIOS=${BASH_SOURCE[0]%/*}
+# shellcheck source=tests/lib/cluster.bash
+. "$SCENARIOS/../lib/cluster.bash"
+# shellcheck source=tests/underlays/hosts.bash
+. "$SCENARIOS/hosts.bash"
+# shellcheck source=tests/underlays/events.bash
+. "$SCENARIOS/events.bash"
+
+# By host: its number in addresses, its node's address, the address of a at which it joins, and a line for its netd.conf.
+declare -gA NUMBER=([a]=1 [b]=2 [c]=3) OWN=() JOIN_AT=() SETTING=()
+
+has_option() { [[ " $OPTIONS " == *" $1 "* ]]; }
+
+# check_now NAME COMMAND…: note the check as failed unless COMMAND succeeds
+check_now() { "${@:2}" || FAILED+=("$1"); }
+
+# check NAME COMMAND…: likewise, but wait for it.  The wait is short for a check that is known to fail.
+check() {
+	local seconds=30
+	[[ " $KNOWN " != *" $1 "* ]] || seconds=5
+	check_now "$1" wait_for "$seconds" "${@:2}"
+}
+
+# ---- the cluster ----------------------------------------------------------------
+
+# node_start HOST
+node_start() {
+	local NETD=$NETD
+	[[ $1 != a ]] || ! has_option old || NETD=$BEFORE
+	netd_start "$1"
+}
+
+# cluster_form: b joins last, and $JOINED is what its command printed
+cluster_form() {
+	local host
+	! has_option old || build_before ''
+	for host in "${!OWN[@]}"; do
+		! has_option advertise || SETTING[$host]="advertise = ${OWN[$host]}"
+		netd_configure "$host" "${SETTING[$host]:-}"
+		node_start "$host"
+	done
+	heddle a cluster init >/dev/null
+	for host in ${OWN[c]:+c} b; do
+		JOINED=$(heddle "$host" cluster join - "${JOIN_AT[$host]:-${OWN[a]}}" <<<"$(token_create a)" 2>&1) || fail "$JOINED"
+	done
+}
+
+# announces HOST ADDRESS
+announces() { netd_ask "$1" node.list | jq_true --arg ip "$2" 'any(.nodes[]; .self and .ip == $ip)' >/dev/null; }
+
+all_know_addresses() {
+	local host node
+	for host in "${!OWN[@]}"; do
+		for node in "${!OWN[@]}"; do
+			netd_ask "$host" node.list | jq_true --arg node "$node" --arg ip "${OWN[$node]}" \
+				'any(.nodes[]; .name == $node and .ip == $ip and .state == "alive")' >/dev/null || return
+		done
+	done
+}
+
+# never_moved DEVICE: since the cluster was formed.  A founder begins with the address of its default route.
+never_moved() {
+	local host at other='\['
+	[[ ${OWN[a]} != *:* ]] || other='[0-9]'
+	for host in a b; do
+		for at in "$other" $(on_host "$host" ip -brief -4 address show dev "$1" 2>/dev/null | grep -oE '[0-9.]+/' | tr / :); do
+			! netd_log "$host" | tail -n "+${LOG_LINES[$host]}" | grep -E "(node's address is|starting as node $host at) $at" || return
+		done
+	done
+}
+
+# ---- traffic --------------------------------------------------------------------
+
+# count_plain_packets DEVICE: at the switch ports of that device, the containers' packets and ICMP inside VXLAN
+count_plain_packets() {
+	local way ports="{ a-$1, b-$1, x-$1 }" icmp='udp dport 4789 @th,224,16 0x800 @th,312,8 1'
+	for way in 'in iifname' 'out oifname'; do
+		on_underlay nft "add rule bridge wires $way $ports $icmp counter name plain
+			add rule bridge wires $way $ports ip daddr 10.20.0.0/16 counter name plain"
+	done
+}
+nothing_leaked() { on_underlay nft list counter bridge wires plain | grep -q 'packets 0 '; }
+
+# overlay_works: in both directions, with a packet that is fragmented at the containers' MTU
+overlay_works() { in_container a c1 ping -q -n -c 1 -W 1 -s 2000 "$AT_B" >/dev/null; }
+
+# flush_filter_cache HOST: the VXLAN filter remembers for some seconds by which interface a member's packets may arrive
+flush_filter_cache() {
+	on_host "$1" nft --terse list sets inet | awk '$1 == "table" { table = $3 } $2 ~ /^known[46]$/ { print "flush set inet", table, $2 }' |
+		on_host "$1" nft -f -
+}
+
+traffic_start() {
+	local host options=()
+	! has_option encrypted || options=(-o encrypted)
+	heddle a network create --scope swarm --subnet 10.20.0.0/16 "${options[@]}" web >/dev/null
+	network_everywhere web a b
+	for host in a b; do container_attach "$host" c1 --network web; done
+	AT_B=$(container_address b c1 4)
+	wait_for overlay_works
+	daemon_start a ping ip netns exec c1 ping -q -n -i 0.5 "$AT_B"
+	daemon_start b ping ip netns exec c1 ping -q -n -i 0.5 "$(container_address a c1 4)"
+}
+
+# ---- a row ----------------------------------------------------------------------
+
+# judge ROW: the failed checks must be among the known ones, and a row with known ones must have one
+judge() {
+	local one host
+	for one in "${FAILED[@]}"; do
+		[[ " $KNOWN " == *" $one "* ]] && continue
+		for host in a b; do netd_log "$host" | grep -v '^<7>' | tail -n 15 | sed "s/^/$host: /"; done
+		fail "$1: these checks failed: ${FAILED[*]}"
+	done
+	[[ -n $KNOWN ]] || return 0
+	((${#FAILED[@]} > 0)) || fail "$1 passes now: delete its line in tests/underlays/faults.txt"
+	echo "# $1 has a known fault: ${FAILED[*]}" >&3
+}
+
+# scenario ROW
+scenario() {
+	local hosts event forbidden host
+	declare -gA LOG_LINES=()
+	read -r _ hosts event forbidden OPTIONS < <(grep "^$1\s" "$SCENARIOS/table.txt") || fail "no row $1"
+	KNOWN=$(sed -n "s/^$1: //p" "$SCENARIOS/faults.txt") FAILED=()
+	on_underlay sysctl -qew net.ipv4.ip_forward=1 net.bridge.bridge-nf-call-ip{,6}tables=0
+	on_underlay nft 'add table bridge wires; add counter bridge wires plain
+		add chain bridge wires in { type filter hook prerouting priority -10; }
+		add chain bridge wires police { type filter hook prerouting priority 0; }
+		add chain bridge wires out { type filter hook postrouting priority 0; }'
+	[[ $forbidden == - ]] || count_plain_packets "$forbidden"
+	"hosts_$hosts"
+	cluster_form
+	if [[ $event == - ]]; then
+		check_now warning grep -qi 'warning.*route' <<<"$JOINED"
+	else
+		traffic_start
+		for host in a b; do LOG_LINES[$host]=$(($(netd_log "$host" | wc -l) + 1)); done
+		"event_$event"
+		check address all_know_addresses
+		for host in a b; do flush_filter_cache "$host"; done
+		check overlay overlay_works
+		check_now moved never_moved "$forbidden"
+		check_now leak nothing_leaked
+	fi
+	judge "$1"
+}

@@ -581,6 +581,9 @@ static bool update_own_mtu(struct underlay *u)
 
 	EACH(struct member_route, member, u->members)
 	mtu = min_mtu(mtu, member->mtu);
+	/* An outage must not raise the MTU: all containers of the cluster would follow twice. */
+	if (!mtu && u->members.n > 0)
+		mtu = was;
 	if (link)
 		u->own_mtu = mtu ? min_mtu(mtu, link->mtu) : find_default_mtu(u, &u->own);
 	else if (!was && ip_is_set(&u->own) &&

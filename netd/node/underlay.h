@@ -86,10 +86,10 @@ bool underlay_is_return_path(const struct underlay *u, const struct ip_addr *loc
  * underlay_mtu() - the largest packet that may leave from that address, in bytes
  *
  * That is the MTU of the interface that has it, or a smaller one of a route to a member
- * (underlay_set_members()).  Without such routes, the interface's default routes count instead.
+ * (underlay_set_members()).  Without members, the interface's default routes count instead.
  *
  * Return: the MTU; 0: no interface has the address.  The node's own address keeps its last MTU
- * while the host lacks it.
+ * while the host lacks it, or has no route to any member.
  */
 uint32_t underlay_mtu(const struct underlay *u, const struct ip_addr *ip);
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# shellcheck shell=bash disable=SC2034,SC2154 # scenario.bash has the variables
+# shellcheck shell=bash disable=SC2004,SC2034,SC2154 # scenario.bash has the variables, and its arrays are associative
 #
 # events - the column EVENT of table.txt
 #
@@ -173,6 +173,15 @@ event_suspend() {
 	lease b 10.99.0.77
 }
 
+# b cannot probe until it has fetched the new key, from the address that it tries.
+event_missed_rotation() {
+	local step
+	on_host b ip address flush dev eth0
+	outage
+	for step in add use remove; do wait_for heddle a key rotate "$step"; done
+	lease b 10.99.0.77
+}
+
 # ---- DHCP and renumbering -------------------------------------------------------
 
 event_new_lease() { lease b 10.99.0.77; }
@@ -234,6 +243,19 @@ event_renumbered() {
 	on_underlay ip link set b-eth0 up
 	netd_configure b 'seeds = 192.0.2.1'
 	netd_signal b HUP
+}
+
+# The same across a reboot, for which the manual also asks for advertise on the seed.
+event_renumbered_while_off() {
+	local host
+	on_underlay ip address add 192.0.2.254/24 dev lan
+	netd_configure a 'advertise = 192.0.2.1'
+	netd_configure b 'seeds = 192.0.2.1'
+	for host in a b; do netd_stop "$host"; done
+	for host in a b; do
+		lease "$host" "192.0.2.${NUMBER[$host]}"
+		boots "$host" :
+	done
 }
 
 event_ipv4_late() {

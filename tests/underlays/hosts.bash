@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# shellcheck shell=bash disable=SC2034,SC2154 # scenario.bash has the variables
+# shellcheck shell=bash disable=SC2004,SC2034,SC2154 # scenario.bash has the variables, and its arrays are associative
 #
 # hosts - the column HOSTS of table.txt
 #

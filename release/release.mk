@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# make release: a static archive for each architecture in build/dist; ARCH=arm64 builds only that one.
-# make archive: the same for this machine, in build/static, from the objects of the normal build and so with its flags.
+# make release: two static archives for each architecture in build/dist, one of all of heddle and one of the plugins alone;
+# ARCH=arm64 builds only those for that architecture.
+# make archive, make archive-cni: the same for this machine, in build/static, from the objects of the normal build and so with its flags.
 
 ARCHS          := amd64 arm64 armhf
 TRIPLET_amd64  := x86_64-linux-gnu
@@ -43,7 +44,7 @@ $(ARCHS:%=toolchain-%): toolchain-%:
 
 $(ARCHS:%=release-%): release-%: toolchain-%
 	@rm -rf build/$*/man
-	@SOURCE_DATE_EPOCH=$(RELEASE_TIME) $(call make_for,$*) archive ARCHIVE_DIR=build/dist
+	@SOURCE_DATE_EPOCH=$(RELEASE_TIME) $(call make_for,$*) archive archive-cni ARCHIVE_DIR=build/dist
 
 # One after the other, as they share generated sources.
 release:
@@ -95,20 +96,24 @@ $(SMARTCOLS)/libsmartcols.a:
 	$(Q)CC='$(CC)' CFLAGS='-O2 $(HARDEN) -ffunction-sections -fdata-sections' \
 		release/build-smartcols build/util-linux $(@D) '$(SMARTCOLS_CACHE)'
 
-# ---- the archive ---------------------------------------------------------------
+# ---- the archives --------------------------------------------------------------
 
-.PHONY: archive
+.PHONY: archive archive-cni
 ARCHIVE_DIR := $(STATIC_DIR)
+PACK = SOURCE_DATE_EPOCH=$(RELEASE_TIME) CC='$(CC)' SYSROOT='$(SYSROOT)' TOOL_PREFIX=$(TOOL_PREFIX)
 archive: all $(STATIC_PROGRAMS)
 	@$(MAKE) --no-print-directory stage STAGE='$(STAGE)' BPF_CLANG= PREFIX=/usr/local \
 		CNIBINDIR=/usr/local/libexec/heddle/cni ZSHDIR=/usr/local/share/zsh/site-functions || { rm -rf '$(STAGE)'; exit 1; }
-	@$(REMOVE_STAGE); SOURCE_DATE_EPOCH=$(RELEASE_TIME) CC='$(CC)' SYSROOT='$(SYSROOT)' TOOL_PREFIX=$(TOOL_PREFIX) \
-		release/archive '$(STAGE)/usr/local' $(STATIC_DIR) $(SMARTCOLS) \
+	@$(REMOVE_STAGE); $(PACK) release/archive '$(STAGE)/usr/local' $(STATIC_DIR) $(SMARTCOLS) \
 		'$(ARCHIVE_DIR)/heddle-$(VERSION)-linux-$(BUILD_ARCH).tar.gz'
+
+archive-cni: NEEDS += libev $(HELPER_PKGS)
+archive-cni: $(PLUGINS) $(addprefix $(BUILD)/plugins/heddle-,names ports log) $(STATIC_DIR)/heddle-firewalld
+	@$(PACK) release/archive-cni '$(ARCHIVE_DIR)/cni-plugins-heddle-$(VERSION)-linux-$(BUILD_ARCH).tgz' $^
 
 # ---- tests ---------------------------------------------------------------------
 
-built: $(if $(filter $(ARCHIVE_TESTS),$(BATS)),archive)
+built: $(if $(filter-out %/archive-cni.bats,$(filter $(ARCHIVE_TESTS),$(BATS))),archive) $(if $(filter %/archive-cni.bats,$(BATS)),archive-cni)
 
 # The archives of `make release` and the arm64 image in qemu; a clone's installation, and its archive.
 .PHONY: test-arm test-armhf test-clone

@@ -38,6 +38,7 @@ installed_by() {
 @test "make release in a clone, with another path, umask and time zone, writes the same archive" {
 	(umask 077 && TZ=Pacific/Kiritimati make -s -C "$CLONE" release "ARCH=$HOST_ARCH")
 	cmp "$CLONE/$ARCHIVE" "$TOP_DIR/$ARCHIVE"
+	cmp {"$CLONE","$TOP_DIR"}"/build/dist/cni-plugins-heddle-$VERSION-linux-$HOST_ARCH.tgz"
 }
 
 @test "installed from the archive: the main job runs with the archive and the sources gone" {

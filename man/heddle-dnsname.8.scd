@@ -50,6 +50,9 @@ round-robin order.
 The network needs a subnet and an interface on the host, which *bridge*, *ptp* and *overlay* provide. On a multi-host network, *netd*(8) adds
 the names of containers on the other hosts.
 
+If the program heddle-names is not in the plugin directory, *ADD* warns, and the container starts without these names. With _dnsServers_ or an
+egress list that affects DNS, *ADD* fails instead.
+
 *DEL* removes the names.
 
 *CHECK* verifies the names, the server, its address and its nftables rules. *heddle repair* restores them.

@@ -92,7 +92,8 @@ The key _unpublished_ controls new connections to ports that are not published. 
 
 *fastpath* (true, false or "force"; default false)
 	Save CPU time by letting established connections bypass the rules. Routed connections use a flowtable, and TCP between the network's
-	containers uses BPF programs. On a kernel without flowtables or BPF, those packets are forwarded as usual.
+	containers uses BPF programs. On a kernel without flowtables or BPF, those packets are forwarded as usual. The same holds for TCP
+	between containers if the program heddle-fastpath is not in the plugin directory; ADD then warns.
 
 	With true, the fast path is off while anything else filters forwarded packets: another tool's chain, or one of your rules in the chain
 	_admin_. "force" keeps the fast path on despite other tools' chains, although NetworkPolicies and rules in _admin_ still turn the flowtable
@@ -110,7 +111,8 @@ The key _unpublished_ controls new connections to ports that are not published. 
 	ACL of the destinations that the containers may connect to. See ACLS.
 
 *allowMode* ("enforce" or "audit", default "enforce")
-	With "audit", lists with keywords only record what they would refuse. See ACLS.
+	With "audit", lists with keywords only record what they would refuse. See ACLS. The program heddle-log keeps the record in both modes. If
+	it is not in the plugin directory, ADD warns, and the lists apply without a log.
 
 *bindDNS* (boolean, default false)
 	If *egress* has only *dev=* and *dns* rules and is enforced, queries to the network's _dnsServers_ leave by those interfaces, or fail.
@@ -223,7 +225,9 @@ repair --watch* restores them immediately.
 With the backend "firewalld", ADD fails with code 50 if firewalld is not running. DEL works without firewalld. If the system bus does not respond
 within 3 s, or firewalld within 10 s, the call fails with code 11. For 30 s after such a timeout, further calls wait only 1 s.
 
-The D-Bus calls are made by the program *heddle-firewalld* in the plugin directory. No other backend runs that program.
+The D-Bus calls are made by the program *heddle-firewalld* in the plugin directory. No other backend runs that program. If it is
+missing, the default backend warns and uses only nftables, so firewalld may reject the container's traffic. ADD fails instead if the config
+has the backend "firewalld", or another _firewalldZone_ than "trusted".
 
 # BACKEND IPTABLES
 

@@ -169,6 +169,8 @@ One relay serves all ports on a host. The relay starts when the first port is pu
 systemd the relay runs as the service _heddle-ports_. After an upgrade, the new program takes over within five seconds and keeps all open
 connections.
 
+If the program heddle-ports is not in the plugin directory, ADD warns, and the ports are open only to the clients that DNAT handles.
+
 The relay consists of two processes. _ports-keeper_ runs as root, maintains the rules and decides whether to accept each client. Its child
 _heddle-ports_ handles the clients' data as the user nobody, under a seccomp filter, without capabilities or file system access.
 In a user namespace that maps only one

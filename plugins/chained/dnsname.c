@@ -9,9 +9,13 @@
  * installed.
  */
 
+#include <errno.h>
+#include <stdio.h>
+
 #include "lib/base/cleanup.h"
 #include "lib/cni/cni.h"
 #include "lib/cni/plugin-env.h"
+#include "lib/names/dns-policy.h"
 #include "lib/names/register-names.h"
 #include "lib/names/server-setup.h"
 
@@ -32,12 +36,24 @@ static int dnsname_read_conf(const struct cni_request *rq, struct dnsname *ret, 
 	return jn_read_object_keys(&rq->conf, keys, ret, e);
 }
 
+/*
+ * Register the container's names.  If heddle-names is not installed, only warn, unless the engine would
+ * then send queries where the config does not want them.
+ */
 static int dnsname_add(const struct cni_request *rq, struct cni_result *res, struct err *e)
 {
 	struct dnsname d;
+	struct err why;
 	int r = dnsname_read_conf(rq, &d, e);
 
-	return r < 0 ? r : dns_register(rq, d.domain, res, NULL, e);
+	if (r == 0)
+		r = dns_register(rq, d.domain, res, NULL, e);
+	if (r != -ENOENT || dns_policy_is_configured(rq) || dns_server_find_binary(&why) == 0)
+		return r;
+	fprintf(stderr, "dnsname: cannot register container %s in DNS: %s\n", rq->container_id,
+		why.msg);
+
+	return 0;
 }
 
 static int dnsname_cni_check(const struct cni_request *rq, struct err *e)

@@ -14,6 +14,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include "lib/firewall/forward/forward-policy.h"
 #include "lib/firewall/lists/allow-rules.h"
@@ -208,6 +209,12 @@ static int configure_fastpath(struct nl *nft, const struct cni_request *rq,
 	    (rq->command == CNI_ADD ? fastpath_table_get_mode(nft, policy->ifname, NULL) <= 0
 				    : fastpath_check(nft, &req, NULL) == 0))
 		return 0;
+	if (rq->command == CNI_ADD && req.loader && access(req.loader, X_OK) < 0)
+		fprintf(stderr,
+			"firewall: fastpath runs without BPF programs: %s is missing: build it "
+			"with "
+			"clang and libbpf, and install it in the CNI plugin directory\n",
+			req.loader);
 	r = fastpath_reconcile(nft, &req, e);
 
 	return r < 0 ? r : 0;

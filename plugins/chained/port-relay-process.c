@@ -18,11 +18,13 @@ int relay_process_ensure(struct nl *nft, struct err *e)
 {
 	/* One that does not answer uses tproxy, and needs seconds to restore its rules after a flush. */
 	const bool answers = relay_sync_wait();
+	int r;
 
 	if (helper_is_running(PUBLISH_RELAYS_CURRENT))
 		return answers ? 0 : ruleset_ensure(nft, &ruleset_relay, e);
-	if (helper_check_installed(&relay, NULL) < 0)
-		return 0;
+	r = helper_check_installed(&relay, e);
+	if (r < 0)
+		return r;
 	old_relay_stop();
 
 	return helper_start(&relay, e);

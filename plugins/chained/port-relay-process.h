@@ -6,7 +6,7 @@
 struct err;
 struct nl;
 
-/* Return: 0 if it now serves the published ports, or is not installed; or a negative errno. */
+/* Return: 0 if it now serves the published ports; -ENOENT if it is not installed; or an errno. */
 int relay_process_ensure(struct nl *nft, struct err *e);
 
 /*

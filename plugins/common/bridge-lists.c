@@ -58,13 +58,16 @@ static void start_logging(const struct plugin_call *call, struct allow_lists *li
 						   plugin_env_get().engine_id ?: rq->container_id,
 						   name),
 	};
+	struct err why;
 
 	snprintf(request.network, sizeof(request.network), "%s", rq->network);
 	snprintf(request.bridge, sizeof(request.bridge), "%s", call->bridge.name);
 	for (size_t i = 0; call->result && i < call->result->n_ips && i < ALLOW_LOGGER_ADDRESSES;
 	     i++)
 		request.addresses[request.n_addresses++] = call->result->ips[i].address.addr;
-	allow_logger_watch(&request);
+	if (allow_logger_watch(&request, &why) < 0 && rq->command == CNI_ADD)
+		fprintf(stderr, "firewall: the allow-lists apply, but nothing is logged: %s\n",
+			why.msg);
 	lists->log_group = allow_logger_get_group(rq->network);
 }
 

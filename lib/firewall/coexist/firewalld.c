@@ -7,6 +7,7 @@
 #include <linux/netfilter.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "lib/base/cleanup.h"
@@ -105,4 +106,19 @@ int firewalld_remove_sources(const char *name, const struct ip_addr *addrs, size
 int firewalld_check_sources(const char *name, const struct ip_addr *addrs, size_t n, struct err *e)
 {
 	return run_firewalld_helper("query", name, addrs, n, e);
+}
+
+int firewalld_probe(struct nl *nl, const char *zone, struct err *e)
+{
+	int r = firewalld_has_rules(nl, e);
+
+	if (r <= 0)
+		return r;
+	r = firewalld_bus_allowed() ? firewalld_check_sources(zone, NULL, 0, e) : 0;
+	if (r != -ENOENT || strcmp(zone, "trusted") != 0)
+		return r;
+	fprintf(stderr, "firewall: firewalld may reject the container's traffic: " FIREWALLD_HELPER
+			" is missing: install it in the CNI plugin directory\n");
+
+	return 0;
 }

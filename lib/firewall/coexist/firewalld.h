@@ -48,4 +48,11 @@ int firewalld_remove_sources(const char *name, const struct ip_addr *addrs, size
 			     struct err *e);
 int firewalld_check_sources(const char *name, const struct ip_addr *addrs, size_t n, struct err *e);
 
+/*
+ * Find out whether firewalld filters this network namespace, and can be asked to add sources to @zone.
+ * Without heddle-firewalld, warn and return 0 if @zone is "trusted", which only opens traffic; another
+ * zone may restrict it.  Return: 1, 0, or an errno as of firewalld_check_sources().
+ */
+int firewalld_probe(struct nl *nl, const char *zone, struct err *e);
+
 #endif

@@ -279,7 +279,9 @@ static void run_loader(const char *loader, const char *bridge, const char *build
 		(void)unlink(FASTPATH_ERROR_FILE);
 	if (fd >= 0)
 		dprintf(fd, "%s",
-			r == 0 ? end.errors : "heddle was built without clang or libbpf\n");
+			r == 0 ? end.errors
+			       : "heddle-fastpath is not installed: building it needs clang and "
+				 "libbpf\n");
 }
 
 bool fastpath_tc_has_conflicting_plugin(const char *cni_path, char ret[PATH_MAX])

@@ -117,9 +117,7 @@ int forward_policy_choose_backend(struct nl *nl, struct forward_policy *policy, 
 	}
 	if (policy->backend != FORWARD_BACKEND_AUTO)
 		return 0;
-	r = firewalld_has_rules(nl, e);
-	if (r > 0)
-		r = firewalld_bus_allowed() ? firewalld_check_sources(policy->zone, NULL, 0, e) : 0;
+	r = firewalld_probe(nl, policy->zone, e);
 	if (r < 0)
 		return r;
 	policy->backend = r > 0 ? FORWARD_BACKEND_FIREWALLD : FORWARD_BACKEND_NFTABLES;

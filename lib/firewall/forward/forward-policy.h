@@ -109,7 +109,8 @@ void forward_policy_free_fields(struct forward_policy *policy);
  *
  * That is firewalld if its rules are in this namespace and we can reach it on the system bus, and
  * otherwise nftables.  iptables is used only if the config names it: engines read its chains, but
- * the host does not need them.
+ * the host does not need them.  Without heddle-firewalld it warns and chooses nftables, unless the
+ * config names a zone.
  *
  * Return: 0; -EBUSY with CNI_E_UNAVAILABLE if the config asks for firewalld and it is unavailable;
  * or another errno.

@@ -83,7 +83,7 @@ static int call_logger(const struct allow_logger_request *rq, int wait_ms)
 	return recv(fd, &done, 1, 0) == 1 ? 0 : -ECONNRESET;
 }
 
-void allow_logger_watch(const struct allow_logger_request *rq)
+int allow_logger_watch(const struct allow_logger_request *rq, struct err *e)
 {
 	const struct helper logger = { .name = ALLOW_LOGGER_NAME,
 				       .description = "log of refused connections",
@@ -92,11 +92,15 @@ void allow_logger_watch(const struct allow_logger_request *rq)
 
 	/* `heddle network log` cannot see them, and the logger would keep the user's namespace. */
 	if (getenv("_CONTAINERS_ROOTLESS_UID"))
-		return;
+		return 0;
 	r = call_logger(rq, CHANGE_MS);
-	if (r < 0 && r != -EAGAIN && file_make_dirs(logger.dir, 0700) == 0 &&
-	    helper_start(&logger, NULL) == 0)
+	if (r == 0 || r == -EAGAIN)
+		return 0;
+	r = helper_check_installed(&logger, e);
+	if (r == 0 && file_make_dirs(logger.dir, 0700) == 0 && helper_start(&logger, NULL) == 0)
 		(void)call_logger(rq, CHANGE_MS);
+
+	return r;
 }
 
 static bool sync_log(const char *network, int wait_ms)

@@ -15,6 +15,8 @@
 
 #include "lib/firewall/lists/allow-log.h"
 
+struct err;
+
 #define ALLOW_LOGGER_NAME      "heddle-log"
 #define ALLOW_LOGGER_SOCKET    "socket" /* in allow_log_dir() */
 #define ALLOW_LOGGER_ADDRESSES 8	/* per container; further ones are logged without a name */
@@ -35,8 +37,11 @@ struct allow_logger_request {
 	struct ip_addr addresses[ALLOW_LOGGER_ADDRESSES];
 };
 
-/* Send @rq, and start the logger if necessary.  Rootless Podman's own networks get no log. */
-void allow_logger_watch(const struct allow_logger_request *rq);
+/*
+ * Send @rq, and start the logger if necessary.  Rootless Podman's own networks get no log.
+ * Return: 0; or -ENOENT, which is only worth a warning, if heddle-log is not installed.
+ */
+int allow_logger_watch(const struct allow_logger_request *rq, struct err *e);
 
 /* Return: whether the logger has answered, so that @network's log is up to date. */
 bool allow_logger_sync(const char *network);

@@ -312,3 +312,23 @@ why_says() {
 	PLUGINS=$BATS_TEST_TMPDIR/plugins cni STATUS firewall "$(chained firewall firewall '.backend = "firewalld"')"
 	assert_error 999 heddle-firewalld beside
 }
+
+@test "without the helper, the default backend warns, and fails only for a zone that may restrict" {
+	local alone=$BATS_TEST_TMPDIR/plugins
+	install -D -t "$alone" "$PLUGINS/firewall"
+	firewalld_start
+	firewall_join c1 a
+	keys[a]='.backend = "" | .firewalldZone = "work"'
+	PLUGINS=$alone firewall_admit c1 a
+	assert_fails heddle-firewalld
+	keys[a]='.backend = ""'
+	PLUGINS=$alone firewall_admit c1 a
+	assert_ok
+	[[ $errout == *'heddle-firewalld is missing: install it in the CNI plugin directory' && -z $(sources) ]] || fail "it should warn"
+	PLUGINS=$alone firewall_leave c1 a
+
+	cp "$PLUGINS/heddle-firewalld" "$alone"
+	PLUGINS=$alone firewall_admit c1 a
+	assert_ok
+	assert_sees_outside c1
+}

@@ -372,7 +372,7 @@ has_cleartext() { grep -aq marked "$BATS_TEST_TMPDIR/$1"; }
 	PLUGINS=$BATS_TEST_TMPDIR/plugins
 	LIBERAL=0 bridge_start '"force"'
 	is_slow a "$(port a c2)" "$IP4"
-	doctor_says 'no BPF programs for network web: heddle was built without clang or libbpf'
+	doctor_says 'no BPF programs for network web: heddle-fastpath is not installed'
 	printf '#!/bin/sh\nexec setpriv --bounding-set -bpf,-sys_admin %s "$@"\n' "$real/heddle-fastpath" >"$PLUGINS/heddle-fastpath"
 	chmod +x "$PLUGINS/heddle-fastpath"
 	on_host a rm /run/cni/heddle.fastpath

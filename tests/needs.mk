@@ -28,7 +28,7 @@ LATER_BATS  = $(filter-out $(FIRST_TIER),$(BATS))
 ENGINE_BATS = $(strip $(filter-out $(addprefix tests/e2e/,plugins/% command/% netd/%),$(LATER_BATS)) \
               $(call loading,engine|docker|podman|debian|alice,$(LATER_BATS)) \
               $(call matching,ENGINES_DIR|need_(dockerd|podman|unpacked),$(LATER_BATS)))
-BATS_PACKAGES = $(FIRST_TIER_PACKAGES) $(if $(LATER_BATS),$(DEPS) $(DEPS_TOOLS)) $(if $(ENGINE_BATS),$(DEPS_TEST)) \
+BATS_PACKAGES = $(FIRST_TIER_PACKAGES) $(if $(LATER_BATS),$(DEPS) $(DEPS_UNITS) $(DEPS_TOOLS)) $(if $(ENGINE_BATS),$(DEPS_TEST)) \
                 $(if $(call matching,fastpath,$(LATER_BATS))$(HEDDLE_FASTPATH),$(DEPS_BPF)) \
                 $(if $(filter $(ARCHIVE_TESTS),$(BATS)),$(DEPS_ARCHIVE_TESTS)) \
                 $(if $(call matching,chromium|chromedriver,$(LATER_BATS)),$(DEPS_BROWSER))

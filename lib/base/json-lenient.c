@@ -8,6 +8,8 @@
 
 #include "lib/base/cleanup.h"
 
+#define KEPT_LEVELS 2000 /* jansson reads 2,048 */
+
 /*
  * Replace each \u0000 escape with \ufffd, skipping escaped backslashes.  Return: whether any was
  * found.
@@ -70,6 +72,34 @@ static bool clamp_json_integers(char *text, size_t len)
 	return found;
 }
 
+/*
+ * Replace each array or object below KEPT_LEVELS with 0 and spaces.  Return: whether any was found.
+ */
+static bool prune_deep_values(char *text, size_t len)
+{
+	bool in_string = false, found = false;
+	size_t depth = 0, start = 0;
+
+	for (size_t i = 0; i < len; i++) {
+		const char c = text[i];
+
+		if (c == '"') {
+			in_string = !in_string;
+		} else if (in_string) {
+			i += c == '\\';
+		} else if (c == '[' || c == '{') {
+			if (depth++ == KEPT_LEVELS)
+				start = i;
+		} else if ((c == ']' || c == '}') && depth > 0 && --depth == KEPT_LEVELS) {
+			memset(text + start, ' ', i + 1 - start);
+			text[start] = '0';
+			found = true;
+		}
+	}
+
+	return found;
+}
+
 json_t *json_load_lenient(char *text, size_t len, json_error_t *why)
 {
 	json_t *doc = json_loadb(text, len, 0, why);
@@ -79,6 +109,7 @@ json_t *json_load_lenient(char *text, size_t len, json_error_t *why)
 		return doc;
 	changed = replace_nul_escapes(text, len);
 	changed |= clamp_json_integers(text, len);
+	changed |= prune_deep_values(text, len);
 
 	return changed ? json_loadb(text, len, 0, why) : NULL;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* json_lenient_test - parsing of third-party JSON that contains a NUL or a huge integer */
+/* json_lenient_test - parsing of third-party JSON that contains a NUL, a huge integer or deep nesting */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -58,6 +58,38 @@ static void a_nul_in_strings_and_keys_is_read(void **state)
 	}
 }
 
+/* The innermost string has brackets and an escaped quote, which must not count as nesting. */
+static void the_fields_around_a_deep_value_are_read(void **state)
+{
+	static const int pairs[] = { 999, 1023, 1024, 1050, 50000 }; /* of levels */
+
+	(void)state;
+	for (size_t i = 0; i < ARRAY_SIZE(pairs); i++) {
+		AUTO_JSON json_t *doc = NULL;
+		AUTO_FREE char *text = NULL, *cut = NULL;
+		const char *before, *after;
+		size_t len;
+		FILE *f = open_memstream(&text, &len);
+
+		fputs("{\"before\":\"[{\",\"deep\":", f);
+		for (int k = 0; k < pairs[i]; k++)
+			fputs("{\"a\":[", f);
+		fputs("\"]}\\\"]\\\\\"", f);
+		for (int k = 0; k < pairs[i]; k++)
+			fputs("]}", f);
+		fputs(",\"after\":\"b\"}", f);
+		fclose(f);
+		cut = strdup(text);
+		assert_null(json_load_lenient(cut, len / 2, NULL));
+		doc = json_load_lenient(text, len, NULL);
+		assert_int_equal(json_unpack(doc, "{s:s, s:{}, s:s}", "before", &before, "deep",
+					     "after", &after),
+				 0);
+		assert_string_equal(before, "[{");
+		assert_string_equal(after, "b");
+	}
+}
+
 /*
  * The file is the unedited response of dockerd 29.7.2 to GET /networks/dual, with a container "app", after
  * docker network create -d heddle --ipv6 --subnet 10.6.0.0/24 --subnet fd00:6::/64 dual
@@ -89,6 +121,7 @@ int main(void)
 {
 	static const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_nul_in_strings_and_keys_is_read),
+		cmocka_unit_test(the_fields_around_a_deep_value_are_read),
 		cmocka_unit_test(a_network_of_docker_29_is_read),
 	};
 

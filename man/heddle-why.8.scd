@@ -114,7 +114,8 @@ the NetworkPolicy nothing of the namespace shop refuses it: no ingress rule lets
 ```
 
 heddle's agent evaluates the NetworkPolicies, Services and pods in the API server, and sends no packet. If none of these objects explains
-the failure, the exit status is 2.
+the failure, the exit status is 2. The advice names a rule that the agent skips because its namespace exceeds a limit, and a pod that the
+agent cannot parse.
 
 To trace packets instead, run *heddle why* on the node itself, as *heddle-doctor*(8) describes, with the path of the pod's network
 namespace as _FROM_ and an address as _TARGET_.

@@ -10,8 +10,8 @@
  * put() is called for each existing object and after each change; whole() when the initial list is
  * complete. From then on the server reports changes within milliseconds. An outage of the server or
  * the network produces no event: objects keep their last known state, and the differences are
- * reported once the server responds again. Likewise, an object that cannot be parsed keeps its last
- * state, or stays unknown if it is new.
+ * reported once the server responds again. An object that cannot be parsed is logged and passed to
+ * unreadable() instead of put().
  *
  * Only the list and its watch trigger these callbacks, so they arrive in the server's order.
  * Responses to other requests never change the known state: see api_watch_has_caught_up().
@@ -94,6 +94,8 @@ struct api_watch_handlers {
 	void (*put)(void *ctx, json_t *object);
 	/* @space: the namespace; "" for cluster-scoped kinds. */
 	void (*deleted)(void *ctx, const char *space, const char *name);
+	/* The object exists, but its latest version cannot be parsed. May be NULL. */
+	void (*unreadable)(void *ctx, const char *space, const char *name);
 	/* A list is complete: the initial one, or a relist after an outage. May be NULL. */
 	void (*synced)(void *ctx);
 };

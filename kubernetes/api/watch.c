@@ -30,9 +30,8 @@
 #define WATCH_TIMEOUT_S (WATCH_S + 30)
 #define BACKOFF_MIN_S	0.5
 #define BACKOFF_MAX_S	15.
-#define SILENCE_S	1.  /* of a watch while a change is awaited */
-#define REOPEN_S	5.  /* minimum age of a watch that is reopened for its silence */
-#define NAME_LEN	256 /* longer than any name, with the NUL */
+#define SILENCE_S	1. /* of a watch while a change is awaited */
+#define REOPEN_S	5. /* minimum age of a watch that is reopened for its silence */
 
 struct reflector {
 	struct api *api;
@@ -112,7 +111,8 @@ static char *format_namespaced_name(const json_t *object)
 	return xasprintf("%s/%s", api_object_namespace(object), api_object_name(object));
 }
 
-static void notify_watched_object_updated(struct reflector *w, json_t *object)
+/* Record that an object exists in its version. Return: whether that version is new. */
+static bool record_object_version(struct reflector *w, const json_t *object)
 {
 	AUTO_FREE char *key = format_namespaced_name(object);
 	const char *version = get_resource_version(object), *known;
@@ -121,10 +121,28 @@ static void notify_watched_object_updated(struct reflector *w, json_t *object)
 	if (w->listed)
 		json_object_set_new(w->listed, key, json_string(version));
 	if (known && strcmp(known, version) == 0)
-		return;
+		return false;
 	json_object_set_new(w->known, key, json_string(version));
 	w->api->counters.events++;
-	w->f->put(w->ctx, object);
+
+	return true;
+}
+
+/* @why: the parse error if @object has only the salvaged fields; NULL if it is complete */
+static void notify_watched_object_updated(struct reflector *w, json_t *object, const char *why)
+{
+	const char *space = api_object_namespace(object), *name = api_object_name(object);
+
+	if (!record_object_version(w, object))
+		return;
+	if (!why) {
+		w->f->put(w->ctx, object);
+		return;
+	}
+	log_ratelimited(&w->parse_log, LOG_ERROR, LOG_AREA, "%s: cannot parse %s/%s: %s", w->path,
+			space, name, why);
+	if (w->f->unreadable)
+		w->f->unreadable(w->ctx, space, name);
 }
 
 static void notify_watched_object_deleted(struct reflector *w, const char *key)
@@ -177,41 +195,41 @@ bool api_watch_has_caught_up(const struct api *a, const char *path, const json_t
 
 /* ---- identifying an object that cannot be parsed --------------------------- */
 
-struct object_name {
-	char space[NAME_LEN], name[NAME_LEN];
+static const char *const event_path[] = { "object", "metadata", NULL };
+static const char *const object_path[] = { "metadata", NULL };
+
+struct salvage {
+	json_t *object;
+	const char *const *path;
 };
 
-/* Names contain no characters that JSON would escape. */
-static void capture_name_and_namespace(void *ctx, const char *key, char *text, size_t len)
-{
-	struct object_name *n = ctx;
-	char *to = strcmp(key, "name") == 0	   ? n->name
-		   : strcmp(key, "namespace") == 0 ? n->space
-						   : NULL;
+static json_t *salvage_identity(char *text, size_t len, const char *const *path);
 
-	if (to && len > 2 && len - 2 < NAME_LEN && *text == '"') {
-		memcpy(to, text + 1, len - 2);
-		to[len - 2] = '\0';
-	}
+static void salvage_member(void *ctx, const char *key, char *text, size_t len)
+{
+	static const char *const strings[] = { "type", "name", "namespace", "resourceVersion" };
+	const struct salvage *s = ctx;
+
+	for (size_t i = 0; i < ARRAY_SIZE(strings); i++)
+		if (strcmp(key, strings[i]) == 0)
+			json_object_set_new(s->object, key,
+					    json_loadb(text, len, JSON_DECODE_ANY, NULL));
+	if (*s->path && strcmp(key, *s->path) == 0)
+		json_object_set_new(s->object, key, salvage_identity(text, len, s->path + 1));
 }
 
-static void scan_object_metadata_field(void *ctx, const char *key, char *text, size_t len)
+/*
+ * Return: a copy of an event or an object with only the fields that identify it, which the caller
+ * owns. @path: the keys that lead to the metadata, followed by NULL.
+ */
+static json_t *salvage_identity(char *text, size_t len, const char *const *path)
 {
-	struct json_stream metadata = { .found = capture_name_and_namespace, .ctx = ctx };
-
-	if (strcmp(key, "metadata") == 0)
-		(void)json_stream_feed(&metadata, text, len);
-}
-
-/* Return: "NAMESPACE/NAME", owned by the caller; NULL if the object has no name. */
-static char *salvage_namespaced_name(char *text, size_t len)
-{
-	struct object_name names = { 0 };
-	struct json_stream members = { .found = scan_object_metadata_field, .ctx = &names };
+	struct salvage s = { .object = json_object(), .path = path };
+	struct json_stream members = { .found = salvage_member, .ctx = &s };
 
 	(void)json_stream_feed(&members, text, len);
 
-	return *names.name ? xasprintf("%s/%s", names.space, names.name) : NULL;
+	return s.object;
 }
 
 /* ---- list ------------------------------------------------------------------ */
@@ -221,7 +239,6 @@ static void on_api_list_json_field(void *ctx, const char *key, char *text, size_
 	struct reflector *w = ctx;
 	json_error_t why;
 	AUTO_JSON json_t *piece = json_load_lenient(text, len, &why);
-	AUTO_FREE char *name = NULL;
 
 	if (strcmp(key, "metadata") == 0) {
 		json_decref(w->metadata);
@@ -230,15 +247,15 @@ static void on_api_list_json_field(void *ctx, const char *key, char *text, size_
 	if (strcmp(key, w->parser.list) != 0)
 		return;
 	if (piece) {
-		notify_watched_object_updated(w, piece);
+		notify_watched_object_updated(w, piece, NULL);
 		return;
 	}
-	name = salvage_namespaced_name(text, len);
-	log_ratelimited(&w->parse_log, LOG_ERROR, LOG_AREA,
-			"%s: cannot parse %s, keeping its previous state: %s", w->path,
-			name ? name : "an object", why.text);
-	if (name)
-		json_object_set_new(w->listed, name, json_string(""));
+	piece = salvage_identity(text, len, object_path);
+	if (*api_object_name(piece))
+		notify_watched_object_updated(w, piece, why.text);
+	else
+		log_ratelimited(&w->parse_log, LOG_ERROR, LOG_AREA,
+				"%s: cannot parse an object: %s", w->path, why.text);
 }
 
 static size_t on_api_list_body_chunk(void *ctx, char *text, size_t len)
@@ -303,12 +320,16 @@ static void on_api_list_response(void *ctx, const struct api_response *end)
 /* ---- watch ----------------------------------------------------------------- */
 
 /* Return: false if the event is malformed or of type ERROR. */
-static bool apply_watch_event(struct reflector *w, const json_t *event)
+static bool apply_watch_event(struct reflector *w, char *text, size_t len)
 {
+	json_error_t why;
+	json_t *parsed = json_load_lenient(text, len, &why);
+	AUTO_JSON json_t *event = parsed ?: salvage_identity(text, len, event_path);
 	const char *type = json_string_value(json_object_get(event, "type"));
 	json_t *object = json_object_get(event, "object");
 
-	if (!type || !object)
+	if (!type || !object ||
+	    (!parsed && (!*api_object_name(object) || !*get_resource_version(object))))
 		return false;
 	if (strcmp(type, "ERROR") == 0) {
 		/* Usually 410 Gone: our resourceVersion is too old. */
@@ -324,7 +345,7 @@ static bool apply_watch_event(struct reflector *w, const json_t *event)
 
 		notify_watched_object_deleted(w, key);
 	} else if (strcmp(type, "BOOKMARK") != 0) {
-		notify_watched_object_updated(w, object);
+		notify_watched_object_updated(w, object, parsed ? NULL : why.text);
 	}
 
 	return true;
@@ -350,11 +371,10 @@ static size_t on_watch_stream_data(void *ctx, char *text, size_t len)
 
 	on_api_server_recovered(w);
 	while ((end = memchr(text + at, '\n', len - at))) {
-		AUTO_JSON json_t *event =
-			json_load_lenient(text + at, (size_t)(end - text) - at, NULL);
+		char *line = text + at;
 
 		at = (size_t)(end - text) + 1;
-		if (apply_watch_event(w, event)) {
+		if (apply_watch_event(w, line, (size_t)(end - line))) {
 			w->got_event = true;
 			ev_timer_stop(w->api->loop, &w->idle_timer);
 			continue;

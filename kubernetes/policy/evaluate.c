@@ -4,7 +4,6 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "lib/base/memory.h"
 
@@ -15,7 +14,7 @@ static bool policy_set_contains_port(const struct policy_set *s, const struct po
 		    c->port <= s->ports[i].to)
 			return true;
 
-	return s->n_ports == 0;
+	return false;
 }
 
 static bool policy_set_contains_address(const struct policy_set *s, const struct ip_addr *ip)
@@ -35,11 +34,11 @@ static bool policy_set_contains_address(const struct policy_set *s, const struct
 static bool matches_named_port(const struct policy_set *s, const struct policy_pod *to,
 			       const struct policy_connection *c)
 {
-	for (size_t i = 0; to && s->proto == c->proto && i < to->facts.n_ports; i++) {
+	for (size_t i = 0; to && i < to->facts.n_ports; i++) {
 		const struct pod_port *port = &to->facts.ports[i];
 
 		if (port->proto == c->proto && port->number == c->port &&
-		    strcmp(port->name, s->port) == 0)
+		    policy_set_has_named_port(s, port))
 			return true;
 	}
 
@@ -62,12 +61,20 @@ static bool rule_allows_connection(const struct policy *p, const struct policy_r
 	    (!peer || !policy_set_selects_pod(p, l->peers, peer)))
 		return false;
 	if (l->peers && l->peers->kind == POLICY_BLOCKS &&
-	    (!policy_set_contains_address(l->peers, direction == POLICY_IN ? &c->from : &c->to) ||
-	     !policy_set_contains_port(l->peers, c)))
+	    !policy_set_contains_address(l->peers, direction == POLICY_IN ? &c->from : &c->to))
 		return false;
 
 	return (!l->ports || policy_set_contains_port(l->ports, c)) &&
 	       (!l->named || matches_named_port(l->named, ends->pods[POLICY_IN], c));
+}
+
+static const struct policy_pod *find_unreadable_end(const struct connection_ends *ends)
+{
+	for (int direction = POLICY_IN; direction <= POLICY_OUT; direction++)
+		if (ends->pods[direction] && ends->pods[direction]->facts.unreadable)
+			return ends->pods[direction];
+
+	return NULL;
 }
 
 /* Evaluate the destination's ingress or the source's egress policies. Return: true if denied. */
@@ -76,6 +83,7 @@ static bool policies_deny_in_direction(const struct policy *p, enum policy_direc
 				       const struct policy_connection *c, struct policy_denial *ret)
 {
 	const struct policy_pod *pod = ends->pods[direction];
+	const struct network_policy *limited = NULL;
 	bool allowed = false;
 	char *names;
 	size_t len;
@@ -86,13 +94,19 @@ static bool policies_deny_in_direction(const struct policy *p, enum policy_direc
 		return false;
 	f = xcheck_alloc(open_memstream(&names, &len));
 	for (const struct network_policy *np = p->policies; np; np = np->next) {
-		if (strcmp(np->namespace, pod->namespace) != 0 || !np->isolates[direction] ||
-		    !label_selector_matches(&np->pods, pod->facts.labels))
-			continue;
-		fprintf(f, "%s%s", n++ > 0 ? ", " : "", np->name);
-		for (size_t i = 0; !allowed && i < np->lines[direction].n; i++)
-			allowed = rule_allows_connection(p, &np->lines[direction].list[i],
-							 direction, ends, c);
+		const enum policy_effect effect = policy_get_effect_on_pod(np, pod, direction);
+
+		if (effect != POLICY_IGNORES)
+			fprintf(f, "%s%s", n++ > 0 ? ", " : "", np->name);
+		for (size_t i = 0; effect == POLICY_APPLIES && i < np->n_rules[direction]; i++) {
+			const struct policy_spec_rule *rule = &np->rules[direction][i];
+
+			if (rule->exceeds && !limited)
+				limited = np;
+			for (size_t k = 0; !allowed && k < rule->lines.n; k++)
+				allowed = rule_allows_connection(p, &rule->lines.list[k], direction,
+								 ends, c);
+		}
 	}
 	fclose(f);
 	xcheck_alloc(names);
@@ -100,9 +114,12 @@ static bool policies_deny_in_direction(const struct policy *p, enum policy_direc
 		free(names);
 		return false;
 	}
-	*ret = (struct policy_denial){
-		.direction = direction, .pod = pod, .policies = names, .n = n
-	};
+	*ret = (struct policy_denial){ .direction = direction,
+				       .pod = pod,
+				       .policies = names,
+				       .n = n,
+				       .limited = limited,
+				       .unreadable = find_unreadable_end(ends) };
 
 	return true;
 }

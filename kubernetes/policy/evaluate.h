@@ -18,6 +18,9 @@ struct policy_denial {
 	const struct policy_pod *pod;	 /* the pod that the policies select */
 	char *policies;			 /* their names, "deny-all, web"; the caller frees it */
 	int n;
+	/* What may keep a rule from allowing the connection; NULL: nothing. */
+	const struct network_policy *limited; /* the first of the policies with a skipped rule */
+	const struct policy_pod *unreadable;  /* an end whose pod cannot be parsed */
 };
 
 /* Covers the pods of all nodes. Return: true if the connection is denied; @ret then says why. */

@@ -10,6 +10,7 @@
 
 #include "kubernetes/api/http-client.h"
 #include "kubernetes/policy/evaluate.h"
+#include "kubernetes/policy/namespace-limits.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
@@ -115,6 +116,25 @@ static void backend_verdicts_clear(struct backend_results *t)
 	free(t->fix);
 }
 
+/* Return: the advice for a denied connection, which the caller frees. */
+static char *format_denial_advice(const struct policy_denial *d)
+{
+	AUTO_FREE char *skipped =
+		d->limited ? namespace_limits_describe_skipped(d->limited, d->direction) : NULL;
+
+	if (d->unreadable)
+		return xasprintf(
+			"heddle cannot parse the pod %s/%s, so no rule that depends on its "
+			"labels applies. Recreate the pod; the agent's log has the error.",
+			d->unreadable->namespace, d->unreadable->name);
+	if (skipped)
+		return xasprintf("%s. If that rule would allow the connection, shorten or delete "
+				 "NetworkPolicies in namespace %s.",
+				 skipped, d->pod->namespace);
+
+	return xasprintf("Allow it with a NetworkPolicy in namespace %s.", d->pod->namespace);
+}
+
 /* @name: of the backend pod, or its address as text */
 static void evaluate_policy_for_backend(const struct policy_why *w, const struct ip_addr *to,
 					uint16_t port, const char *name, struct backend_results *t)
@@ -142,7 +162,7 @@ static void evaluate_policy_for_backend(const struct policy_why *w, const struct
 				     *many ? "ies" : "y", refusal.policies, ns, *many ? "" : "s",
 				     refusal.direction == POLICY_IN ? "ingress" : "egress",
 				     w->from[0], w->from[1], port, w->proto_name, name);
-		t->fix = xasprintf("Allow it with a NetworkPolicy in namespace %s.", ns);
+		t->fix = format_denial_advice(&refusal);
 	}
 	free(refusal.policies);
 }

@@ -46,7 +46,7 @@ struct rule_ports {
 	bool any;
 	struct port_range *ranges;
 	size_t n_ranges;
-	struct policy_set **named;
+	struct pod_port *named;
 	size_t n_named;
 };
 
@@ -56,8 +56,16 @@ static void rule_ports_clear(struct rule_ports *p)
 	free(p->ranges);
 }
 
-static int parse_policy_port(const struct jnode *n, struct policy_sets *sets, struct rule_ports *p,
-			     struct err *e)
+/* A name that is too long for a container's port matches nothing, and is left out. */
+static void add_named_port(struct rule_ports *p, uint8_t proto, const char *name)
+{
+	if (strlen(name) >= POD_PORT_NAME)
+		return;
+	p->named[p->n_named].proto = proto;
+	memcpy(p->named[p->n_named++].name, name, strlen(name));
+}
+
+static int parse_policy_port(const struct jnode *n, struct rule_ports *p, struct err *e)
 {
 	struct port_range range = { .proto = IPPROTO_TCP, .from = 0, .to = UINT16_MAX };
 	uint64_t from = 0, end;
@@ -68,11 +76,7 @@ static int parse_policy_port(const struct jnode *n, struct policy_sets *sets, st
 		r = parse_l4_protocol(n, &range.proto, e);
 	if (r == 0 && jn_get(n, "port", &port)) {
 		if (json_is_string(port.json)) {
-			p->named[p->n_named++] = policy_sets_get_or_create(
-				sets, &(struct policy_set){
-					      .kind = POLICY_NAMED,
-					      .proto = range.proto,
-					      .port = xstrdup(json_string_value(port.json)) });
+			add_named_port(p, range.proto, json_string_value(port.json));
 			return 0;
 		}
 		r = jn_uint(&port, 1, UINT16_MAX, &from, e);
@@ -88,19 +92,18 @@ static int parse_policy_port(const struct jnode *n, struct policy_sets *sets, st
 	return r;
 }
 
-static int parse_rule_ports(const struct jnode *rule, struct policy_sets *sets,
-			    struct rule_ports *p, struct err *e)
+static int parse_rule_ports(const struct jnode *rule, struct rule_ports *p, struct err *e)
 {
 	struct jnode n = { 0 };
 	int r = jn_get(rule, "ports", &n) ? jn_array(&n, e) : 0;
 
 	p->any = jn_count(&n) == 0;
 	p->ranges = xcalloc(jn_count(&n), sizeof(*p->ranges));
-	p->named = xcalloc(jn_count(&n), sizeof(struct policy_set *));
+	p->named = xcalloc(jn_count(&n), sizeof(*p->named));
 	for (size_t i = 0; r == 0 && i < jn_count(&n); i++) {
 		const struct jnode item = jn_item(&n, i);
 
-		r = parse_policy_port(&item, sets, p, e);
+		r = parse_policy_port(&item, p, e);
 	}
 	p->n_ranges = port_ranges_merge(p->ranges, p->n_ranges);
 
@@ -189,26 +192,34 @@ static int parse_peer_selectors(const struct jnode *n, const char *namespace,
 
 /* ---- rules ---------------------------------------------------------------------------------- */
 
-/* The set combines a rule's ipBlocks with its numeric ports. No ports means any port. */
-static struct policy_set *get_ip_block_set(struct policy_sets *sets, const struct ip_ranges *blocks,
-					   const struct port_range *ports, size_t n_ports)
+/* Append, for each peer, one allow rule for all numbered ports and one for all named ports. */
+static void append_allow_rules(struct policy_rules *to, struct policy_set *const peers[],
+			       size_t n_peers, const struct rule_ports *ports,
+			       struct policy_sets *sets)
 {
-	struct policy_set s = { .kind = POLICY_BLOCKS, .n_ports = n_ports };
+	struct policy_set *numbered = NULL, *named = NULL;
 
-	s.ports = xmemdup(ports, n_ports * sizeof(*ports));
-	s.blocks.list = xmemdup(blocks->list, blocks->n * sizeof(*blocks->list));
-	s.blocks.n = blocks->n;
+	if (ports->n_ranges > 0) {
+		struct policy_set s = { .kind = POLICY_PORTS, .n_ports = ports->n_ranges };
 
-	return policy_sets_get_or_create(sets, &s);
+		s.ports = xmemdup(ports->ranges, s.n_ports * sizeof(*s.ports));
+		numbered = policy_sets_get_or_create(sets, &s);
+	}
+	if (ports->n_named > 0) {
+		struct policy_set s = { .kind = POLICY_NAMED, .n_names = ports->n_named };
+
+		s.names = xmemdup(ports->named, s.n_names * sizeof(*s.names));
+		named = policy_sets_get_or_create(sets, &s);
+	}
+	for (size_t i = 0; i < n_peers; i++) {
+		if (ports->any || numbered)
+			policy_rules_append(to, &(struct policy_rule){ peers[i], numbered, NULL });
+		if (named)
+			policy_rules_append(to, &(struct policy_rule){ peers[i], NULL, named });
+	}
 }
 
-static void append_allow_rule(struct policy_rules *to, struct policy_set *peers,
-			      struct policy_set *ports, struct policy_set *named)
-{
-	policy_rules_append(to, &(struct policy_rule){ peers, ports, named });
-}
-
-/* Emits, for each peer, one rule for all numeric ports and one for each named port. */
+/* Append the allow rules of one rule of a policy. All its ipBlocks together are one peer. */
 static int parse_policy_rule(const struct jnode *n, enum policy_direction direction,
 			     const char *namespace, struct policy_sets *sets,
 			     struct policy_rules *to, struct err *e)
@@ -216,7 +227,6 @@ static int parse_policy_rule(const struct jnode *n, enum policy_direction direct
 	AUTO(ip_ranges_clear) struct ip_ranges blocks = { 0 };
 	AUTO(rule_ports_clear) struct rule_ports ports = { 0 };
 	AUTO_FREE struct policy_set **peers = NULL;
-	struct policy_set *numbered = NULL;
 	struct jnode list = { 0 };
 	size_t n_peers = 0;
 	int r = jn_object(n, e);
@@ -224,7 +234,7 @@ static int parse_policy_rule(const struct jnode *n, enum policy_direction direct
 	if (r == 0 && jn_get(n, direction == POLICY_IN ? "from" : "to", &list))
 		r = jn_array(&list, e);
 	if (r == 0)
-		r = parse_rule_ports(n, sets, &ports, e);
+		r = parse_rule_ports(n, &ports, e);
 	peers = xcalloc(jn_count(&list) + 1, sizeof(struct policy_set *));
 	for (size_t i = 0; r == 0 && i < jn_count(&list); i++) {
 		const struct jnode item = jn_item(&list, i);
@@ -241,30 +251,26 @@ static int parse_policy_rule(const struct jnode *n, enum policy_direction direct
 
 	if (jn_count(&list) == 0)
 		n_peers = 1; /* a NULL peer matches everything */
-	if (ports.n_ranges > 0)
-		numbered = policy_sets_get_or_create(
-			sets, &(struct policy_set){
-				      .kind = POLICY_PORTS,
-				      .ports = xmemdup(ports.ranges,
-						       ports.n_ranges * sizeof(*ports.ranges)),
-				      .n_ports = ports.n_ranges });
-	for (size_t i = 0; i < n_peers; i++) {
-		if (ports.any || numbered)
-			append_allow_rule(to, peers[i], numbered, NULL);
-		for (size_t k = 0; k < ports.n_named; k++)
-			append_allow_rule(to, peers[i], NULL, ports.named[k]);
-	}
-	if (blocks.n == 0)
-		return 0;
 	ip_ranges_merge(&blocks);
-	if (ports.any || numbered)
-		append_allow_rule(to, get_ip_block_set(sets, &blocks, ports.ranges, ports.n_ranges),
-				  NULL, NULL);
-	for (size_t k = 0; k < ports.n_named; k++)
-		append_allow_rule(to, get_ip_block_set(sets, &blocks, NULL, 0), NULL,
-				  ports.named[k]);
+	if (blocks.n > 0) {
+		peers[n_peers++] =
+			policy_sets_get_or_create(sets, &(struct policy_set){ .kind = POLICY_BLOCKS,
+									      .blocks = blocks });
+		blocks = (struct ip_ranges){ 0 };
+	}
+	append_allow_rules(to, peers, n_peers, &ports, sets);
 
 	return 0;
+}
+
+void parse_skipped_rule(struct policy_spec_rule *rule, enum policy_direction direction,
+			const char *namespace, struct policy_sets *sets)
+{
+	AUTO_JSON json_t *object = xcheck_alloc(json_loads(rule->json, 0, NULL));
+	const struct jnode n = jn_root(object);
+
+	/* It was valid the first time. */
+	(void)parse_policy_rule(&n, direction, namespace, sets, &rule->lines, NULL);
 }
 
 /* policyTypes defaults to Ingress, plus Egress if there are egress rules. */
@@ -318,12 +324,16 @@ static int parse_policy_spec(const struct jnode *n, struct policy_sets *sets,
 		if (!p->isolates[direction] || !jn_get(&spec, keys[direction], &rules))
 			continue;
 		r = err_keep_first(r, e, jn_array(&rules, &next), &next);
+		p->n_rules[direction] = jn_count(&rules);
+		p->rules[direction] = xcalloc(jn_count(&rules), sizeof(struct policy_spec_rule));
 		for (size_t i = 0; i < jn_count(&rules); i++) {
-			const struct jnode rule = jn_item(&rules, i);
-			int one = parse_policy_rule(&rule, (enum policy_direction)direction,
-						    p->namespace, sets, &p->lines[direction],
-						    &next);
+			const struct jnode item = jn_item(&rules, i);
+			struct policy_spec_rule *rule = &p->rules[direction][i];
+			int one = parse_policy_rule(&item, (enum policy_direction)direction,
+						    p->namespace, sets, &rule->lines, &next);
 
+			if (rule->lines.n > 0)
+				rule->json = xcheck_alloc(json_dumps(item.json, JSON_COMPACT));
 			r = err_keep_first(r, e, one, &next);
 		}
 	}
@@ -352,8 +362,13 @@ void network_policy_free(struct network_policy *p)
 {
 	if (!p)
 		return;
-	free(p->lines[POLICY_IN].list);
-	free(p->lines[POLICY_OUT].list);
+	for (int direction = POLICY_IN; direction <= POLICY_OUT; direction++) {
+		for (size_t i = 0; i < p->n_rules[direction]; i++) {
+			free(p->rules[direction][i].lines.list);
+			free(p->rules[direction][i].json);
+		}
+		free(p->rules[direction]);
+	}
 	label_selector_clear(&p->pods);
 	free(p->namespace);
 	free(p->name);
@@ -512,7 +527,7 @@ static bool have_same_named_ports(const struct pod_facts *a, const struct pod_fa
 bool pod_policy_fields_equal(const struct pod_facts *a, const struct pod_facts *b)
 {
 	return a->local == b->local && a->selectable == b->selectable &&
-	       ip_equal(&a->ips[0], &b->ips[0]) && ip_equal(&a->ips[1], &b->ips[1]) &&
-	       have_same_named_ports(a, b) &&
+	       a->unreadable == b->unreadable && ip_equal(&a->ips[0], &b->ips[0]) &&
+	       ip_equal(&a->ips[1], &b->ips[1]) && have_same_named_ports(a, b) &&
 	       (a->labels == b->labels || json_equal(a->labels, b->labels));
 }

@@ -2,16 +2,16 @@
 /*
  * parse - parse Pod and NetworkPolicy objects
  *
- * A policy is flattened into a list of allow rules:
+ * Each rule of a policy is flattened into allow rules:
  *
  *	ingress:					peers		ports
  *	- from: [{podSelector: {…}}, {ipBlock: {…}}]	pods-1f…	ports-a0…
  *	  ports: [{port: 80}, {port: dns}]		pods-1f…	named-77…
- *							blocks-c3…
- *							blocks-9d…	named-77…
+ *							blocks-c3…	ports-a0…
+ *							blocks-c3…	named-77…
  *
- * A connection is allowed if one rule matches both its peer and its port. An ipBlock's addresses
- * and the ports share one set, as in the lists of *heddle-firewall*(8).
+ * A connection is allowed if one allow rule matches both its peer and its port. A peer has at most
+ * two allow rules, so the cost of a rule is the sum of its peers and ports, not their product.
  *
  * Source: Kubernetes API reference, NetworkPolicy and Pod.
  */
@@ -25,6 +25,9 @@
 
 struct err;
 struct jnode;
+struct namespace_limit;
+
+#define POLICY_DIGEST 17 /* 16 hex digits and a NUL */
 
 enum policy_direction { POLICY_IN, POLICY_OUT }; /* ingress, egress */
 
@@ -37,12 +40,24 @@ struct policy_rules {
 	size_t n, capacity;
 };
 
+/* An item of spec.ingress or spec.egress. */
+struct policy_spec_rule {
+	struct policy_rules lines; /* none if the rule is invalid or skipped */
+	char *json;		   /* to parse a skipped rule again; NULL if it has no lines */
+	/* For namespace-limits.c: */
+	const struct namespace_limit *exceeds; /* why it is skipped; NULL: it is not */
+	uint32_t cost[3];		       /* by limit */
+};
+
 struct network_policy {
 	struct network_policy *next; /* sorted by namespace and name */
 	char *namespace, *name;
 	struct selector pods;
 	bool isolates[2]; /* by direction */
-	struct policy_rules lines[2];
+	struct policy_spec_rule *rules[2];
+	size_t n_rules[2];
+	char digests[2][POLICY_DIGEST]; /* hash of all allow rules; "": not computed yet */
+	bool skips_logged;		/* the log has named the rules that are skipped now */
 };
 
 /**
@@ -60,18 +75,13 @@ int network_policy_parse(const struct jnode *n, const char *namespace, const cha
 			 struct policy_sets *sets, struct network_policy **ret, struct err *e);
 void network_policy_free(struct network_policy *p);
 
+/* Restore the allow rules of @rule from its JSON, after they were freed. */
+void parse_skipped_rule(struct policy_spec_rule *rule, enum policy_direction direction,
+			const char *namespace, struct policy_sets *sets);
+
 void policy_rules_append(struct policy_rules *to, const struct policy_rule *line);
 
 /* ---- pods ----------------------------------------------------------------------------------- */
-
-#define POD_PORT_NAME 16 /* the API's limit, including the NUL */
-
-/* A named port of one of the pod's containers. */
-struct pod_port {
-	char name[POD_PORT_NAME];
-	uint8_t proto;
-	uint16_t number;
-};
 
 /* The fields of a Pod that policies depend on. All zeros is the empty value. */
 struct pod_facts {
@@ -86,6 +96,7 @@ struct pod_facts {
 	struct ip_addr ips[2]; /* IPv4, IPv6; unset: none yet */
 	bool local;	       /* scheduled to this node */
 	bool selectable;       /* not hostNetwork, and not terminated */
+	bool unreadable;       /* its latest version cannot be parsed: no labels, no ports */
 };
 
 /* @node: name of this node.  Return: 0; -EINVAL with the path. */

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "kubernetes/policy/namespace-limits.h"
 #include "kubernetes/policy/ruleset.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
@@ -45,10 +46,70 @@ static struct policy_chain *get_or_create_policy_chain(struct policy *p, const c
 	return c;
 }
 
-void policy_mark_chain_installed(struct policy *p, const char *name)
+void policy_mark_chain_installed(struct policy *p, const char *name, uint32_t use_count)
 {
-	if ((*name == 'i' || *name == 'e') && strlen(name) == CHAIN_LEN)
-		get_or_create_policy_chain(p, name)->installed = true;
+	struct policy_chain *c;
+
+	if ((*name != 'i' && *name != 'e') || strlen(name) != CHAIN_LEN)
+		return;
+	c = get_or_create_policy_chain(p, name);
+	c->installed = true;
+	c->n_dumped = use_count;
+}
+
+enum policy_effect policy_get_effect_on_pod(const struct network_policy *np,
+					    const struct policy_pod *pod,
+					    enum policy_direction direction)
+{
+	if (!np->isolates[direction] || strcmp(np->namespace, pod->namespace) != 0)
+		return POLICY_IGNORES;
+	if (pod->facts.unreadable && np->pods.n > 0)
+		return POLICY_ISOLATES;
+
+	return label_selector_matches(&np->pods, pod->facts.labels) ? POLICY_APPLIES
+								    : POLICY_IGNORES;
+}
+
+/* Return: a hash of a policy's allow rules. It is cached, since each pod needs it. */
+static const char *get_policy_digest(struct network_policy *np, enum policy_direction direction)
+{
+	AUTO_FREE char *text = NULL;
+	size_t len;
+	FILE *f;
+
+	if (*np->digests[direction])
+		return np->digests[direction];
+	f = xcheck_alloc(open_memstream(&text, &len));
+	for (size_t i = 0; i < np->n_rules[direction]; i++) {
+		const struct policy_rules *lines = &np->rules[direction][i].lines;
+
+		for (size_t k = 0; k < lines->n; k++) {
+			const struct policy_rule *l = &lines->list[k];
+
+			fprintf(f, "%s %s %s\n", l->peers ? l->peers->name : "",
+				l->ports ? l->ports->name : "", l->named ? l->named->name : "");
+		}
+	}
+	fclose(f);
+	policy_make_hashed_nft_name(np->digests[direction], POLICY_DIGEST, "", xcheck_alloc(text));
+
+	return np->digests[direction];
+}
+
+/* Give a new chain the allow rules of the policies that apply to @pod. */
+static void collect_chain_rules(const struct policy *p, const struct policy_pod *pod,
+				struct policy_chain *c)
+{
+	for (const struct network_policy *np = p->policies; np; np = np->next) {
+		if (policy_get_effect_on_pod(np, pod, c->direction) != POLICY_APPLIES)
+			continue;
+		for (size_t i = 0; i < np->n_rules[c->direction]; i++) {
+			const struct policy_rules *lines = &np->rules[c->direction][i].lines;
+
+			for (size_t k = 0; k < lines->n; k++)
+				policy_rules_append(&c->lines, &lines->list[k]);
+		}
+	}
 }
 
 /* Return: the chain with all policies that select a pod; NULL if none does. */
@@ -59,51 +120,46 @@ static struct policy_chain *select_policy_chain_for_pod(struct policy *p,
 	/* The pod runs, or is about to run, in its own network namespace. */
 	const bool runs = pod->ifaces || (pod->state == POLICY_POD_KNOWN && pod->facts.selectable &&
 					  !pod->from_plugin);
-	struct policy_rules lines = { 0 };
-	AUTO_FREE char *text = NULL;
+	const bool reported = pod->state != POLICY_POD_NEW;
+	AUTO_FREE char *text = NULL, *hashed = NULL;
 	struct policy_chain *c;
 	char name[IFNAMSIZ];
-	size_t len, end;
-	FILE *f;
+	size_t len, hashed_len;
+	FILE *f, *d;
 	int n = 0;
 
 	if (!pod->facts.local || !runs)
 		return NULL;
+	/* The name is a hash of everything that the rules and the comment depend on. */
+	d = xcheck_alloc(open_memstream(&hashed, &hashed_len));
 	f = xcheck_alloc(open_memstream(&text, &len));
 	fprintf(f, "%s of %s:", direction == POLICY_IN ? "ingress" : "egress", pod->namespace);
-	if (pod->state == POLICY_POD_NEW) /* any policy might select it */
+	if (!reported) /* any policy might select it */
 		n = fprintf(f, " pods that the API server has not told of");
-	for (const struct network_policy *np = p->policies; np; np = np->next) {
-		if (pod->state == POLICY_POD_NEW || strcmp(np->namespace, pod->namespace) != 0 ||
-		    !np->isolates[direction] ||
-		    !label_selector_matches(&np->pods, pod->facts.labels))
-			continue;
-		fprintf(f, "%s %s", n++ > 0 ? "," : "", np->name);
-		for (size_t i = 0; i < np->lines[direction].n; i++)
-			policy_rules_append(&lines, &np->lines[direction].list[i]);
-	}
-	fflush(f);
-	end = len;
+	else if (pod->facts.unreadable)
+		fputs(" a pod that cannot be parsed;", f);
+	for (struct network_policy *np = p->policies; reported && np; np = np->next) {
+		const enum policy_effect effect = policy_get_effect_on_pod(np, pod, direction);
 
-	/* The chain's name is a hash of everything its rules depend on. */
-	for (size_t i = 0; i < lines.n; i++) {
-		const struct policy_rule *l = &lines.list[i];
-
-		fprintf(f, "\n%s %s %s", l->peers ? l->peers->nft_names[0] : "",
-			l->ports ? l->ports->nft_names[0] : "",
-			l->named ? l->named->nft_names[0] : "");
+		if (effect != POLICY_IGNORES)
+			fprintf(f, "%s %s", n++ > 0 ? "," : "", np->name);
+		if (effect == POLICY_APPLIES)
+			fprintf(d, "%s\n", get_policy_digest(np, direction));
 	}
 	fclose(f);
+	fputs(xcheck_alloc(text), d);
+	fclose(d);
 	if (n == 0)
 		return NULL;
 	policy_make_hashed_nft_name(name, sizeof(name), direction == POLICY_IN ? "i" : "e",
-				    xcheck_alloc(text));
+				    xcheck_alloc(hashed));
 	c = get_or_create_policy_chain(p, name);
-	free(c->lines.list);
-	free(c->text);
-	c->lines = lines;
-	c->text = xstrndup(text, end);
+	if (c->text)
+		return c;
+	c->text = MOVE_PTR(text);
 	c->direction = direction;
+	if (reported)
+		collect_chain_rules(p, pod, c);
 
 	return c;
 }
@@ -115,11 +171,18 @@ bool policy_set_selects_pod(const struct policy *p, const struct policy_set *s,
 {
 	const json_t *labels = json_object_get(p->namespaces, pod->namespace);
 
+	if (pod->facts.unreadable)
+		return false;
 	if (s->namespace ? strcmp(s->namespace, pod->namespace) != 0
 			 : !labels || !label_selector_matches(&s->namespaces, labels))
 		return false;
 
 	return label_selector_matches(&s->pods, pod->facts.labels);
+}
+
+static bool holds_pod_addresses(const struct policy_set *s)
+{
+	return s->kind == POLICY_PODS || s->kind == POLICY_NAMED;
 }
 
 /* Add a pod's addresses to a POLICY_PODS or POLICY_NAMED set, if it matches. */
@@ -145,7 +208,7 @@ static void add_pod_ips_to_policy_set(struct policy *p, struct policy_pod *pod,
 				const struct pod_port *port = &pod->facts.ports[i];
 				struct nft_value key = ip;
 
-				if (port->proto != s->proto || strcmp(port->name, s->port) != 0)
+				if (!policy_set_has_named_port(s, port))
 					continue;
 				nft_value_append_proto(&key, port->proto);
 				nft_value_append_port(&key, port->number);
@@ -214,11 +277,79 @@ static void recompute_pod_nft_elements(struct policy *p, struct policy_pod *pod)
 
 	pod->elements = (struct element_list){ .n = 0 };
 	for (size_t i = 0; (s = policy_sets_next(&p->sets, &i));)
-		if (s->used)
+		if (s->used && holds_pod_addresses(s))
 			add_pod_ips_to_policy_set(p, pod, s);
 	for (const struct policy_iface *at = pod->ifaces; guarded && at; at = at->next)
 		add_pod_verdict_map_elements(p, pod, at);
 	element_list_unref_all(&p->elements, &before);
+}
+
+/* ---- preparing chains ------------------------------------------------------ */
+
+/* The work of one step, and what counts towards it, in units of one set element. */
+#define STEP_BUDGET    2048
+#define LINE_COST      4
+#define SET_COST       16
+#define MATCHES_A_UNIT 16 /* comparisons of a pod with a selector */
+
+/* Mark a set as used, and fill it as far as @budget lasts. Return: whether it is complete. */
+static bool fill_policy_set(struct policy *p, struct policy_set *s, int64_t *budget)
+{
+	const uint32_t before = p->elements.wanted;
+	const bool was_used = s->used;
+	int64_t matches = 0;
+
+	s->used = true;
+	*budget -= was_used ? 0 : SET_COST;
+	if (!holds_pod_addresses(s))
+		return policy_set_add_static_elements(s, &p->elements, budget);
+	for (struct policy_pod *pod = p->pods; !was_used && pod; pod = pod->next, matches++)
+		add_pod_ips_to_policy_set(p, pod, s);
+	*budget -= p->elements.wanted - before + matches / MATCHES_A_UNIT;
+
+	return true;
+}
+
+/* Fill the sets of a chain's next lines as far as @budget lasts. Return: whether it is complete. */
+static bool prepare_policy_chain(struct policy *p, struct policy_chain *c, int64_t *budget)
+{
+	for (; c->n_prepared<c->lines.n && * budget> 0; c->n_prepared++, *budget -= LINE_COST) {
+		const struct policy_rule *l = &c->lines.list[c->n_prepared];
+
+		if ((l->ports && !fill_policy_set(p, l->ports, budget)) ||
+		    (l->named && !fill_policy_set(p, l->named, budget)) ||
+		    (l->peers && !fill_policy_set(p, l->peers, budget)))
+			break;
+	}
+
+	return c->n_prepared == c->lines.n;
+}
+
+/* Prepare the chains that a pod waits for, and switch to complete ones. Return: whether it did. */
+static bool switch_to_prepared_chains(struct policy *p, struct policy_pod *pod, int64_t *budget)
+{
+	bool switched = false;
+
+	for (int direction = POLICY_IN; direction <= POLICY_OUT; direction++) {
+		struct policy_chain *c = pod->wanted[direction];
+
+		if (c == pod->chains[direction] || (c && !prepare_policy_chain(p, c, budget)))
+			continue;
+		pod->chains[direction] = c;
+		switched = true;
+	}
+
+	return switched;
+}
+
+bool policy_is_preparing(const struct policy *p, const struct policy_pod *pod)
+{
+	for (const struct policy_pod *at = pod ?: p->pods; at; at = pod ? NULL : at->next)
+		if (at->wanted[POLICY_IN] != at->chains[POLICY_IN] ||
+		    at->wanted[POLICY_OUT] != at->chains[POLICY_OUT])
+			return true;
+
+	return false;
 }
 
 /* ---- propagating changes --------------------------------------------------- */
@@ -235,50 +366,89 @@ static void mark_sets_referenced_by_rules(const struct policy_rules *lines)
 	}
 }
 
-/* Mark the chains that local pods use and the sets that those refer to; fill or empty the sets. */
+static void drop_elements_of_unused_sets(struct policy *p, struct element_list *l)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < l->n; i++) {
+		const struct policy_set *s = policy_sets_find_by_map(&p->sets, l->list[i]->map);
+
+		if (s && !s->used)
+			elements_unref_desired(&p->elements, l->list[i]);
+		else
+			l->list[n++] = l->list[i];
+	}
+	l->n = n;
+}
+
+/* Mark the chains that local pods have or wait for, and empty the sets that none of them needs. */
 static void update_used_chains_and_sets(struct policy *p)
 {
+	bool had_pods = false;
 	struct policy_set *s;
 
 	for (struct policy_chain *c = p->chain_list; c; c = c->next)
 		c->used = false;
-	for (const struct policy_pod *pod = p->pods; pod; pod = pod->next)
-		for (int direction = POLICY_IN; direction <= POLICY_OUT; direction++)
+	for (const struct policy_pod *pod = p->pods; pod; pod = pod->next) {
+		for (int direction = POLICY_IN; direction <= POLICY_OUT; direction++) {
 			if (pod->chains[direction])
 				pod->chains[direction]->used = true;
-	for (size_t i = 0; (s = policy_sets_next(&p->sets, &i));)
-		s->marked = false;
-	for (const struct policy_chain *c = p->chain_list; c; c = c->next)
-		if (c->used)
-			mark_sets_referenced_by_rules(&c->lines);
-
-	for (size_t i = 0; (s = policy_sets_next(&p->sets, &i));) {
-		if (s->used == s->marked)
-			continue;
-		s->used = s->marked;
-		policy_set_sync_static_elements(s, &p->elements);
-		if (s->kind != POLICY_PODS && s->kind != POLICY_NAMED)
-			continue;
-		for (struct policy_pod *pod = p->pods; pod; pod = pod->next) {
-			if (s->used) {
-				add_pod_ips_to_policy_set(p, pod, s);
-				continue;
-			}
-			element_list_drop_map(&p->elements, &pod->elements, s->id);
-			element_list_drop_map(&p->elements, &pod->elements, s->id + 1);
+			if (pod->wanted[direction])
+				pod->wanted[direction]->used = true;
 		}
 	}
+	for (size_t i = 0; (s = policy_sets_next(&p->sets, &i));)
+		s->marked = false;
+	for (struct policy_chain *c = p->chain_list; c; c = c->next) {
+		if (c->used)
+			mark_sets_referenced_by_rules(&c->lines);
+		else
+			c->n_prepared = 0;
+	}
+	for (size_t i = 0; (s = policy_sets_next(&p->sets, &i));) {
+		if (!s->used || s->marked)
+			continue;
+		s->used = false;
+		element_list_unref_all(&p->elements, &s->elements);
+		had_pods |= holds_pod_addresses(s);
+	}
+	for (struct policy_pod *pod = p->pods; had_pods && pod; pod = pod->next)
+		drop_elements_of_unused_sets(p, &pod->elements);
 }
 
-/* Return: whether the pod's chains have changed. */
-static bool update_pod_policy_chains(struct policy *p, struct policy_pod *pod)
+/* Select the chains that a pod should have. Return: whether they have changed. */
+static bool select_pod_policy_chains(struct policy *p, struct policy_pod *pod)
 {
-	const struct policy_chain *in = pod->chains[POLICY_IN], *out = pod->chains[POLICY_OUT];
+	const struct policy_chain *in = pod->wanted[POLICY_IN], *out = pod->wanted[POLICY_OUT];
 
-	pod->chains[POLICY_IN] = select_policy_chain_for_pod(p, pod, POLICY_IN);
-	pod->chains[POLICY_OUT] = select_policy_chain_for_pod(p, pod, POLICY_OUT);
+	pod->wanted[POLICY_IN] = select_policy_chain_for_pod(p, pod, POLICY_IN);
+	pod->wanted[POLICY_OUT] = select_policy_chain_for_pod(p, pod, POLICY_OUT);
 
-	return pod->chains[POLICY_IN] != in || pod->chains[POLICY_OUT] != out;
+	return pod->wanted[POLICY_IN] != in || pod->wanted[POLICY_OUT] != out;
+}
+
+/* Take one step for the waiting pods of @namespace, or all steps for all pods if it is NULL. */
+static void prepare_namespace_chains(struct policy *p, const char *namespace)
+{
+	int64_t budget = namespace ? STEP_BUDGET : INT64_MAX;
+
+	for (struct policy_pod *pod = p->pods; pod; pod = pod->next)
+		if (pod->facts.local && (!namespace || strcmp(pod->namespace, namespace) == 0) &&
+		    switch_to_prepared_chains(p, pod, &budget))
+			recompute_pod_nft_elements(p, pod);
+	update_used_chains_and_sets(p);
+}
+
+void policy_prepare_next_step(struct policy *p)
+{
+	AUTO_JSON json_t *done = json_object();
+
+	for (const struct policy_pod *pod = p->pods; pod; pod = pod->next) {
+		if (!policy_is_preparing(p, pod) || json_object_get(done, pod->namespace))
+			continue;
+		json_object_set_new(done, pod->namespace, json_true());
+		prepare_namespace_chains(p, pod->namespace);
+	}
 }
 
 /* Update the local pods after a change to the policies of @namespace (NULL: all namespaces). */
@@ -290,12 +460,9 @@ static void reapply_namespace_policies(struct policy *p, const char *namespace)
 		return;
 	for (struct policy_pod *pod = p->pods; pod; pod = pod->next)
 		if (!namespace || strcmp(pod->namespace, namespace) == 0)
-			changed |= update_pod_policy_chains(p, pod);
+			changed |= select_pod_policy_chains(p, pod);
 	if (changed)
-		update_used_chains_and_sets(p);
-	for (struct policy_pod *pod = p->pods; changed && pod; pod = pod->next)
-		if (pod->facts.local)
-			recompute_pod_nft_elements(p, pod);
+		prepare_namespace_chains(p, namespace);
 }
 
 /* Update the sets that select the namespace's pods. @labels: NULL if it was deleted. */
@@ -331,7 +498,8 @@ void policy_free_unused_chains_sets(struct policy *p)
 		s->marked = s->used || s->installed;
 	for (const struct network_policy *np = p->policies; np; np = np->next)
 		for (int direction = POLICY_IN; direction <= POLICY_OUT; direction++)
-			mark_sets_referenced_by_rules(&np->lines[direction]);
+			for (size_t i = 0; i < np->n_rules[direction]; i++)
+				mark_sets_referenced_by_rules(&np->rules[direction][i].lines);
 	for (size_t i = 0; (s = policy_sets_next(&p->sets, &i));)
 		if (!s->marked)
 			policy_sets_free_one(&p->sets, s);
@@ -435,8 +603,12 @@ static void free_pod_record(struct policy *p, struct policy_pod *pod)
 /* Call after any change to @pod. Frees it if it has no interface and is not in the API. */
 static void refresh_pod_rules(struct policy *p, struct policy_pod *pod)
 {
-	if (p->complete && update_pod_policy_chains(p, pod))
+	int64_t budget = STEP_BUDGET;
+
+	if (p->complete && select_pod_policy_chains(p, pod)) {
+		(void)switch_to_prepared_chains(p, pod, &budget);
 		update_used_chains_and_sets(p);
+	}
 	if (p->complete)
 		recompute_pod_nft_elements(p, pod);
 	if (!pod->ifaces && pod->state != POLICY_POD_KNOWN)
@@ -451,6 +623,24 @@ static void mark_pod_deleted(struct policy *p, struct policy_pod *pod)
 	refresh_pod_rules(p, pod);
 }
 
+void policy_mark_pod_unreadable(struct policy *p, const char *namespace, const char *name)
+{
+	struct policy_pod *pod = policy_find_pod(p, namespace, name);
+
+	/* After a restart, only the plugin's record tells of the pod. */
+	if (!pod) {
+		pod = find_pod_by_state_and_uid(p, namespace, name, POLICY_POD_NEW, NULL, NULL);
+		if (!pod)
+			return;
+		pod->state = POLICY_POD_KNOWN;
+		pod->facts.selectable = true;
+	}
+	json_decref(MOVE_PTR(pod->facts.labels));
+	pod->facts.n_ports = 0;
+	pod->facts.unreadable = true;
+	refresh_pod_rules(p, pod);
+}
+
 static int add_or_update_pod(struct policy *p, const char *namespace, const char *name,
 			     const struct jnode *n, struct err *e)
 {
@@ -458,9 +648,11 @@ static int add_or_update_pod(struct policy *p, const char *namespace, const char
 	struct pod_facts f;
 	int r = pod_policy_fields_parse(n, p->node, &f, e);
 
-	if (r < 0)
+	if (r < 0) {
+		policy_mark_pod_unreadable(p, namespace, name);
 		return r;
-	pod = find_pod_by_state_and_uid(p, namespace, name, POLICY_POD_KNOWN, f.uid, NULL);
+	}
+	pod = find_pod_by_state_and_uid(p, namespace, name, POLICY_POD_KNOWN, f.uid, f.static_uid);
 	if (pod && pod_policy_fields_equal(&pod->facts, &f)) {
 		pod_policy_fields_clear(&f);
 		return 0;
@@ -618,8 +810,11 @@ static void replace_network_policy(struct policy *p, const char *namespace, cons
 		added->next = *at;
 		*at = added;
 	}
-	reapply_namespace_policies(p, namespace);
 	network_policy_free(old);
+	/* Once the lists are complete, each commit frees the sets of skipped rules. */
+	if (namespace_limits_apply(p->policies, namespace, &p->sets) && !p->complete)
+		policy_free_unused_chains_sets(p);
+	reapply_namespace_policies(p, namespace);
 }
 
 int policy_update_kube_object(struct policy *p, enum policy_kind kind, json_t *object,

@@ -15,9 +15,12 @@
  * or removing a pod therefore changes one element in each matching set, however many pods and
  * policies there are.
  *
- * After a change, pod-policy-model.c selects the chains of the local pods again, marks the sets that they
- * refer to, and recomputes the desired elements: of the changed pod, or of all pods if the sets
- * have changed. Unchanged elements stay in the kernel (nft-element-sync.h).
+ * After a change, pod-policy-model.c selects the chains of the local pods again, fills the sets
+ * that they refer to, and recomputes the elements of the pods whose chains have changed. Unchanged
+ * elements stay in the kernel (nft-element-sync.h).
+ *
+ * A large chain is prepared in steps, between which the caller commits and serves other events. Its
+ * pods keep their previous chains until it is complete, so a change is still atomic for each pod.
  *
  * Until policy_finish_initial_sync(), objects are only collected.
  *
@@ -48,9 +51,12 @@ struct policy_chain {
 	uint32_t number;     /* unique among chains; see ruleset.h */
 	enum policy_direction direction;
 	struct policy_rules lines;
-	bool used;	/* some pod refers to it */
-	bool installed; /* it exists in the kernel */
-	bool sent;	/* this process has written it */
+	size_t n_prepared; /* this many lines have their sets filled, and can be written */
+	size_t n_written;  /* this many are in the kernel, if @installed */
+	uint32_t n_dumped; /* its use count in the last dump, without the jumps from maps */
+	bool used;	   /* some pod has it, or waits for it */
+	bool installed;	   /* it exists in the kernel */
+	bool sent;	   /* this process has written it */
 };
 
 /* An interface of a pod. */
@@ -80,6 +86,7 @@ struct policy_pod {
 	bool bridge_checked; /* br_netfilter is enabled on its bridges, if any (ruleset.h) */
 	bool port_searched;  /* policy_find_bridge_ports() has tried to find its bridge port */
 	struct policy_chain *chains[2]; /* by direction; NULL: not isolated */
+	struct policy_chain *wanted[2]; /* differs from @chains while it is being prepared */
 	struct element_list elements;
 };
 
@@ -105,8 +112,8 @@ void policy_model_free(struct policy *p);
  * policy_update_kube_object() - add or update an object
  * @object: as the API returns it; references to parts of it are kept
  *
- * Return: 0; -EINVAL for an invalid object. A policy then applies without its invalid rules; other
- * objects keep their previous state.
+ * Return: 0; -EINVAL for an invalid object. A policy then applies without its invalid rules, a pod
+ * is treated as by policy_mark_pod_unreadable(), and a namespace keeps its previous state.
  */
 int policy_update_kube_object(struct policy *p, enum policy_kind kind, json_t *object,
 			      struct err *e);
@@ -115,8 +122,33 @@ int policy_update_kube_object(struct policy *p, enum policy_kind kind, json_t *o
 void policy_remove_kube_object(struct policy *p, enum policy_kind kind, const char *namespace,
 			       const char *name);
 
-/* Declare the initial lists complete, and compute the sets and chains. */
+/*
+ * Record that a pod's latest version cannot be parsed, so that its labels are unknown. It leaves all
+ * sets, and policy_get_effect_on_pod() decides about its chains. An unknown pod stays unknown.
+ */
+void policy_mark_pod_unreadable(struct policy *p, const char *namespace, const char *name);
+
+/*
+ * Declare the initial lists complete, and compute the sets and chains. They are prepared in one
+ * step, because the chains of a previous process cannot be kept meanwhile.
+ */
 void policy_finish_initial_sync(struct policy *p);
+
+/* Whether a pod waits for a chain that is still being prepared. @pod: NULL for any pod. */
+bool policy_is_preparing(const struct policy *p, const struct policy_pod *pod);
+/* Take one step in each namespace that has such a pod. */
+void policy_prepare_next_step(struct policy *p);
+
+enum policy_effect {
+	POLICY_IGNORES,
+	POLICY_ISOLATES, /* it may select an unreadable pod, so none of its rules applies */
+	POLICY_APPLIES,
+};
+
+/* Return: what a policy does to one direction of a pod's traffic. */
+enum policy_effect policy_get_effect_on_pod(const struct network_policy *np,
+					    const struct policy_pod *pod,
+					    enum policy_direction direction);
 
 /* Return: the pod of this name that exists in the API, or NULL. */
 struct policy_pod *policy_find_pod(const struct policy *p, const char *namespace, const char *name);
@@ -158,7 +190,7 @@ void policy_record_pod_bridge_port(struct policy *p, const struct ip_addr *ip, c
 /* ---- for ruleset.c ---------------------------------------------------------------------------- */
 
 /* Record that the kernel has this chain. One that only a previous process used is marked unused. */
-void policy_mark_chain_installed(struct policy *p, const char *name);
+void policy_mark_chain_installed(struct policy *p, const char *name, uint32_t use_count);
 
 /* Free the chains and sets that are neither needed nor in the kernel. */
 void policy_free_unused_chains_sets(struct policy *p);

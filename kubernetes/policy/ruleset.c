@@ -182,7 +182,7 @@ static void put_nft_allow_rule(struct nft_batch *b, const struct nft_chain *chai
 			l->peers->kind == POLICY_BLOCKS ? " . meta l4proto . th dport" : "",
 			l->peers->nft_names[v6]);
 	if (l->ports)
-		fprintf(f, "meta l4proto . th dport @%s ", l->ports->nft_names[0]);
+		fprintf(f, "th dport . meta l4proto @%s ", l->ports->nft_names[0]);
 	if (l->named)
 		fprintf(f, "%s daddr . meta l4proto . th dport @%s ", ip, l->named->nft_names[v6]);
 	fputs("return", f);
@@ -190,31 +190,47 @@ static void put_nft_allow_rule(struct nft_batch *b, const struct nft_chain *chai
 	nft_add_rule(b, chain, "allowed", "%s", expr);
 }
 
-static void put_policy_chain_rules(struct nft_batch *b, const struct policy_chain *c)
+/* Return: the number of nftables rules of a line: 2 if it matches addresses, for IPv4 and IPv6. */
+static size_t count_line_families(const struct policy_rule *l)
 {
-	/* Separate rules, because the first does not match packets without a conntrack entry. */
-	static const struct nft_rule end[] = {
-		{ "no policy allows it", "ct mark set ct mark | 0x10000000" },
-		{ "no policy allows it", "counter drop" },
-		{ 0 },
-	};
+	return l->peers || l->named ? 2 : 1;
+}
+
+/* Separate rules, because the first does not match packets without a conntrack entry. */
+static const struct nft_rule chain_end[] = {
+	{ "no policy allows it", "ct mark set ct mark | 0x10000000" },
+	{ "no policy allows it", "counter drop" },
+	{ 0 },
+};
+
+/* Add the prepared lines of a chain from index @from on, and after its last line the final drop. */
+static void put_policy_chain_rules(struct nft_batch *b, const struct policy_chain *c, size_t from)
+{
 	const struct nft_chain chain = { .table = &policy_table, .name = c->name };
 
-	for (size_t i = 0; i < c->lines.n; i++) {
-		const struct policy_rule *l = &c->lines.list[i];
-
-		put_nft_allow_rule(b, &chain, c->direction, l, 0);
-		if (l->peers || l->named)
-			put_nft_allow_rule(b, &chain, c->direction, l, 1);
-	}
-	nft_add_rules(b, &chain, end, 0);
+	for (size_t i = from; i < c->n_prepared; i++)
+		for (size_t v6 = 0; v6 < count_line_families(&c->lines.list[i]); v6++)
+			put_nft_allow_rule(b, &chain, c->direction, &c->lines.list[i], v6 == 1);
+	if (c->n_prepared == c->lines.n)
+		nft_add_rules(b, &chain, chain_end, 0);
 }
 
 /* ---- actual state ---------------------------------------------------------- */
 
-static int record_installed_nft_chain(const char *name, const struct nft_chain_state *, void *data)
+static int record_installed_nft_chain(const char *name, const struct nft_chain_state *state,
+				      void *data)
 {
-	policy_mark_chain_installed(data, name);
+	policy_mark_chain_installed(data, name, state->n_rules);
+
+	return 0;
+}
+
+static int discount_jump_to_chain(const struct nft_elem *elem, void *data)
+{
+	const struct policy *p = data;
+
+	for (struct policy_chain *c = p->chain_list; c; c = c->next)
+		c->n_dumped -= strncmp(c->name, (const char *)elem->data.b, sizeof(c->name)) == 0;
 
 	return 0;
 }
@@ -239,6 +255,9 @@ static int dump_policy_tables(struct policy *p, struct nl *nl, struct err *e)
 	r = nft_each_chain(nl, &policy_table, record_installed_nft_chain, p, e);
 	if (r == 0)
 		r = nft_each_set(nl, &policy_table, record_installed_nft_set, p, e);
+	for (size_t i = 0; r == 0 && inet_maps[i]; i++)
+		if (inet_maps[i]->data[0] == NFT_TYPE_VERDICT)
+			r = nft_dump_elems(nl, inet_maps[i], discount_jump_to_chain, p, e);
 	if (r < 0)
 		return r;
 	elements_begin_nft_reconcile(&p->elements);
@@ -249,6 +268,22 @@ static int dump_policy_tables(struct policy *p, struct nl *nl, struct err *e)
 			r = elements_read_kernel_set(&p->elements, s->id + k, nl, &s->nft[k], e);
 
 	return r;
+}
+
+/* Return: 1 if the kernel's chain has the rules that were written, 0 if not, or a negative errno. */
+static int check_chain_rule_count(const struct policy_chain *c, struct nl *nl, struct err *e)
+{
+	size_t wanted = c->n_written == c->lines.n ? ARRAY_SIZE(chain_end) - 1 : 0;
+	int r;
+
+	for (size_t i = 0; i < c->n_written; i++)
+		wanted += count_line_families(&c->lines.list[i]);
+	/* The kernel takes quadratic time to dump a chain, so its use count is tried first. */
+	if (c->n_dumped == wanted)
+		return 1;
+	r = nft_count_rules(nl, &(struct nft_chain){ .table = &policy_table, .name = c->name }, e);
+
+	return r < 0 ? r : (size_t)r == wanted;
 }
 
 int policy_nft_diff_with_kernel(struct policy *p, struct nl *nl, struct err *e)
@@ -270,18 +305,14 @@ int policy_nft_diff_with_kernel(struct policy *p, struct nl *nl, struct err *e)
 
 	/* A chain with the wrong number of rules is rewritten. */
 	for (struct policy_chain *c = p->chain_list; c; c = c->next) {
-		const struct nft_chain chain = { .table = &policy_table, .name = c->name };
-		struct nft_use wanted = { .chain = c->name };
-		struct nft_batch b;
-
 		if (!c->used)
 			continue;
-		nft_begin_counting_rules(&b, &wanted, 1);
-		put_policy_chain_rules(&b, c);
-		r = c->installed ? nft_count_rules(nl, &chain, e) : 0;
+		if (!c->sent)
+			c->n_written = c->n_prepared;
+		r = c->installed ? check_chain_rule_count(c, nl, e) : 0;
 		if (r < 0)
 			return r;
-		c->installed = (uint32_t)r == wanted.n;
+		c->installed = r > 0;
 		differences += !c->installed && c->sent;
 	}
 	differences += (int)elements_end_nft_reconcile(&p->elements);
@@ -306,10 +337,30 @@ static void put_missing_nft_sets(struct nft_batch *b, const struct policy *p)
 static void put_nft_element_change(struct nft_batch *b, const struct policy *p,
 				   struct element *const list[], size_t n)
 {
-	for (size_t i = 0; i < n; i++)
-		element_put_nft_delete(b, policy_sets_get_nft_set(&p->sets, list[i]->map), list[i]);
+	for (size_t i = 0; i < n; i++) {
+		const uint32_t map = list[i]->map;
+		const struct policy_set *s = policy_sets_find_by_map(&p->sets, map);
+
+		/* An unused set is deleted whole. Emptying an interval set takes quadratic time. */
+		if (!s || s->used)
+			element_put_nft_delete(b, policy_sets_get_nft_set(&p->sets, map), list[i]);
+	}
 	for (size_t i = 0; i < n; i++)
 		element_put_nft_add(b, policy_sets_get_nft_set(&p->sets, list[i]->map), list[i]);
+}
+
+/* Bring a chain in the kernel to the lines that are prepared. */
+static void put_prepared_chain_rules(struct nft_batch *b, const struct policy_chain *c)
+{
+	const struct nft_chain chain = { .table = &policy_table, .name = c->name };
+
+	if (!c->installed || c->n_written > c->n_prepared) {
+		nft_ensure_chain(b, &chain, c->text);
+		nft_flush_chain(b, &chain);
+		put_policy_chain_rules(b, c, 0);
+	} else if (c->n_written < c->n_prepared) {
+		put_policy_chain_rules(b, c, c->n_written);
+	}
 }
 
 static void delete_unused_chains_and_sets(struct nft_batch *b, const struct policy *p)
@@ -362,15 +413,9 @@ static int commit_policy_changes(struct policy *p, struct element **list, size_t
 	}
 	nft_begin_batch(&b, nl, 0);
 	put_missing_nft_sets(&b, p);
-	for (const struct policy_chain *c = p->chain_list; c; c = c->next) {
-		const struct nft_chain chain = { .table = &policy_table, .name = c->name };
-
-		if (!c->used || c->installed)
-			continue;
-		nft_ensure_chain(&b, &chain, c->text);
-		nft_flush_chain(&b, &chain);
-		put_policy_chain_rules(&b, c);
-	}
+	for (const struct policy_chain *c = p->chain_list; c; c = c->next)
+		if (c->used)
+			put_prepared_chain_rules(&b, c);
 	put_nft_element_change(&b, p, list, n);
 	delete_unused_chains_and_sets(&b, p);
 
@@ -397,8 +442,10 @@ int policy_nft_commit(struct policy *p, struct nl *nl, struct err *e)
 		p->in_sync = false;
 		return r;
 	}
-	for (struct policy_chain *c = p->chain_list; c; c = c->next)
+	for (struct policy_chain *c = p->chain_list; c; c = c->next) {
 		c->installed = c->sent = c->used;
+		c->n_written = c->n_prepared;
+	}
 	for (size_t i = 0; (s = policy_sets_next(&p->sets, &i));)
 		s->installed = s->used ? 3 : 0;
 	policy_free_unused_chains_sets(p);

@@ -62,8 +62,8 @@ extern const struct nft_set *const policy_maps[POLICY_SETS];
 int policy_nft_diff_with_kernel(struct policy *p, struct nl *nl, struct err *e);
 
 /*
- * Write the queued differences. A policy change, with its new chain, sets and elements, is one
- * transaction.
+ * Write the queued differences. Pods switch to their new chains in one transaction, after which
+ * those chains and their sets are complete.
  *
  * Return: 0, or a negative errno; then call policy_nft_diff_with_kernel() and retry.
  */

@@ -38,13 +38,18 @@ void label_selector_clear(struct selector *s)
 
 /* ---- selectors ---------------------------------------------------------------------------- */
 
+static int compare_label_values(const void *a, const void *b)
+{
+	return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
 static bool selector_term_matches(const struct selector_term *t, const json_t *labels)
 {
 	const char *value = json_string_value(json_object_get(labels, t->key));
-	bool listed = false;
+	const bool listed =
+		value && t->n > 0 &&
+		bsearch(&value, t->values, t->n, sizeof(*t->values), compare_label_values);
 
-	for (size_t i = 0; value && i < t->n; i++)
-		listed = listed || strcmp(t->values[i], value) == 0;
 	switch (t->op) {
 	case SELECTOR_IN:
 		return listed;
@@ -104,11 +109,6 @@ static void format_label_selector(struct selector *s)
 		fprintf(f, "%s%s", i > 0 ? "," : "", s->terms[i].text);
 	fclose(f);
 	xcheck_alloc(s->text);
-}
-
-static int compare_label_values(const void *a, const void *b)
-{
-	return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
 
 static int parse_selector_values(const struct jnode *n, struct selector_term *t, struct err *e)
@@ -234,49 +234,51 @@ static void append_ip_range(struct ip_ranges *r, const struct ip_addr *from,
 	r->list[r->n++] = (struct ip_range){ .from = *from, .to = *to };
 }
 
-/* Return: the lowest exception that ends at or after @from; NULL if there is none. */
-static const struct ip_net *find_next_excepted_cidr(const struct ip_addr *from,
-						    const struct ip_net *except, size_t n)
-{
-	const struct ip_net *next = NULL;
-	struct ip_addr first_of_next = { 0 };
-
-	for (size_t i = 0; i < n; i++) {
-		const struct ip_addr first = ip_net_first(&except[i]);
-		const struct ip_addr last = ip_net_last(&except[i]);
-
-		if (first.family != from->family || ip_cmp(&last, from) < 0)
-			continue;
-		if (!next || ip_cmp(&first, &first_of_next) < 0) {
-			next = &except[i];
-			first_of_next = first;
-		}
-	}
-
-	return next;
-}
-
 void ip_ranges_add(struct ip_ranges *r, const struct ip_net *net, const struct ip_net *except,
 		   size_t n_except)
 {
+	AUTO(ip_ranges_clear) struct ip_ranges gaps = { 0 };
 	struct ip_addr from = ip_net_first(net);
 	const struct ip_addr last = ip_net_last(net);
-	const struct ip_net *gap;
 
-	while (ip_cmp(&from, &last) <= 0 &&
-	       (gap = find_next_excepted_cidr(&from, except, n_except))) {
-		struct ip_addr before = ip_net_first(gap);
+	for (size_t i = 0; i < n_except; i++) {
+		const struct ip_addr low = ip_net_first(&except[i]), high = ip_net_last(&except[i]);
 
-		if (ip_cmp(&before, &last) > 0)
-			break;
+		if (ip_net_overlaps(net, &except[i]))
+			append_ip_range(&gaps, &low, &high);
+	}
+	ip_ranges_merge(&gaps);
+	for (size_t i = 0; i < gaps.n; i++) {
+		struct ip_addr before = gaps.list[i].from;
+
 		if (ip_cmp(&before, &from) > 0 && ip_prev(&before))
 			append_ip_range(r, &from, &before);
-		from = ip_net_last(gap);
+		from = gaps.list[i].to;
 		if (!ip_next(&from))
 			return;
 	}
 	if (ip_cmp(&from, &last) <= 0)
 		append_ip_range(r, &from, &last);
+}
+
+/* Return: how many CIDR prefixes cover exactly @range. The kernel stores a range as those. */
+static size_t count_range_prefixes(const struct ip_range *range)
+{
+	size_t low = 0, high = 0, n = 1; /* prefixes of each end so far; 0: it is aligned */
+
+	/* Go from the least significant bit to the most significant one. */
+	for (size_t bit = ip_bits(range->from.family); bit-- > 0;) {
+		const bool from = range->from.b[bit / 8] & 0x80 >> bit % 8;
+		const bool to = range->to.b[bit / 8] & 0x80 >> bit % 8;
+
+		/* The highest bit that differs splits the range into two halves. */
+		if (from != to)
+			n = low || high ? (low ?: 1) + (high ?: 1) : 1;
+		low += low ? !from : from;
+		high += high ? to : !to;
+	}
+
+	return n;
 }
 
 static int compare_ip_ranges(const void *a, const void *b)
@@ -363,8 +365,9 @@ static void print_policy_set_definition(FILE *f, const struct policy_set *s)
 {
 	char text[IP_STRLEN];
 
-	if (s->kind == POLICY_NAMED)
-		fprintf(f, "%s port %s", protocol_name(s->proto), s->port);
+	for (size_t i = 0; i < s->n_names; i++)
+		fprintf(f, "%s%s port %s", i > 0 ? ", " : "", protocol_name(s->names[i].proto),
+			s->names[i].name);
 	if (s->kind == POLICY_PODS)
 		fprintf(f, "pods: %s; ", describe_label_selector(&s->pods));
 	if (s->kind == POLICY_PODS && s->namespace)
@@ -374,13 +377,13 @@ static void print_policy_set_definition(FILE *f, const struct policy_set *s)
 	for (size_t i = 0; i < s->n_ports; i++) {
 		const struct port_range *p = &s->ports[i];
 
-		fprintf(f, "%s%s %u", i > 0 ? ", " : "", protocol_name(p->proto), p->from);
+		fprintf(f, "%s%u", i > 0 ? ", " : "", p->from);
 		if (p->to != p->from)
 			fprintf(f, "-%u", p->to);
+		fprintf(f, "/%s", protocol_name(p->proto));
 	}
 	for (size_t i = 0; i < s->blocks.n; i++) {
-		fputs(i > 0 ? ", " : s->n_ports > 0 ? " of " : "", f);
-		fprintf(f, "%s-", ip_str(&s->blocks.list[i].from, text));
+		fprintf(f, "%s%s-", i > 0 ? ", " : "", ip_str(&s->blocks.list[i].from, text));
 		fputs(ip_str(&s->blocks.list[i].to, text), f);
 	}
 }
@@ -403,7 +406,7 @@ static const struct policy_set_shape {
 } shapes[POLICY_SET_KINDS] = {
 	[POLICY_PODS] = { "pods-", { NFT_TYPE_IPV4 } },
 	[POLICY_BLOCKS] = { "blocks-", { NFT_TYPE_IPV4, NFT_TYPE_PROTO, NFT_TYPE_PORT }, true },
-	[POLICY_PORTS] = { "ports-", { NFT_TYPE_PROTO, NFT_TYPE_PORT }, true },
+	[POLICY_PORTS] = { "ports-", { NFT_TYPE_PORT, NFT_TYPE_PROTO }, true },
 	[POLICY_NAMED] = { "named-", { NFT_TYPE_IPV4, NFT_TYPE_PROTO, NFT_TYPE_PORT } },
 };
 
@@ -425,17 +428,40 @@ static struct policy_set *find_policy_set_by_name(const struct policy_sets *all,
 	return n ? HASH_ENTRY(struct policy_set, by_name, n) : NULL;
 }
 
+static size_t count_selector_entries(const struct selector *s)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < s->n; i++)
+		n += s->terms[i].n ?: 1;
+
+	return n;
+}
+
+static size_t count_policy_set_entries(const struct policy_set *s)
+{
+	size_t n = s->n_ports + s->n_names + count_selector_entries(&s->pods) +
+		   count_selector_entries(&s->namespaces);
+
+	for (size_t i = 0; i < s->blocks.n; i++)
+		n += count_range_prefixes(&s->blocks.list[i]);
+
+	return n;
+}
+
 /* Set IDs follow the IDs of the fixed maps (ruleset.h). */
 static struct policy_set *insert_policy_set(struct policy_sets *all, const struct policy_set *new)
 {
 	struct policy_set *s = xmemdup(new, sizeof(*new));
-	size_t at = 0;
+	size_t at = all->first_free;
 
 	while (at < all->n && all->list[at])
 		at++;
 	if (at == all->n)
 		all->list = xreallocarray(all->list, ++all->n, sizeof(struct policy_set *));
 	all->list[at] = s;
+	all->first_free = at + 1;
+	s->entries = count_policy_set_entries(s);
 	hash_table_add(&all->by_name, &s->by_name, hash_table_fnv1a(s->name, strlen(s->name)));
 	s->id = POLICY_SETS + 2 * (uint32_t)at;
 	s->n_nft = s->kind == POLICY_PORTS ? 1 : 2;
@@ -464,16 +490,32 @@ static void clear_policy_set_definition(struct policy_set *s)
 	free(s->elements.list);
 	free(s->namespace);
 	free(s->ports);
-	free(s->port);
+	free(s->names);
 	free(s->text);
 }
 
 void policy_sets_free_one(struct policy_sets *all, struct policy_set *s)
 {
+	const size_t at = (s->id - POLICY_SETS) / 2;
+
 	hash_table_remove(&all->by_name, &s->by_name);
-	all->list[(s->id - POLICY_SETS) / 2] = NULL;
+	all->list[at] = NULL;
+	if (at < all->first_free)
+		all->first_free = at;
 	clear_policy_set_definition(s);
 	free(s);
+}
+
+static int compare_named_ports(const void *a, const void *b)
+{
+	const struct pod_port *x = a, *y = b;
+
+	return x->proto != y->proto ? x->proto - y->proto : strcmp(x->name, y->name);
+}
+
+bool policy_set_has_named_port(const struct policy_set *s, const struct pod_port *port)
+{
+	return bsearch(port, s->names, s->n_names, sizeof(*s->names), compare_named_ports) != NULL;
 }
 
 struct policy_set *policy_sets_get_or_create(struct policy_sets *all, struct policy_set *definition)
@@ -482,6 +524,9 @@ struct policy_set *policy_sets_get_or_create(struct policy_sets *all, struct pol
 	size_t len;
 	FILE *f = xcheck_alloc(open_memstream(&definition->text, &len));
 
+	if (definition->n_names > 0)
+		qsort(definition->names, definition->n_names, sizeof(*definition->names),
+		      compare_named_ports);
 	print_policy_set_definition(f, definition);
 	fclose(f);
 	policy_make_hashed_nft_name(definition->name, sizeof(definition->name),
@@ -521,41 +566,53 @@ void policy_sets_mark_installed(struct policy_sets *all, const char *name)
 	s->installed |= v6 ? 2 : 1;
 }
 
+struct policy_set *policy_sets_find_by_map(const struct policy_sets *all, uint32_t map)
+{
+	return map >= POLICY_SETS ? all->list[(map - POLICY_SETS) / 2] : NULL;
+}
+
 const struct nft_set *policy_sets_get_nft_set(const struct policy_sets *all, uint32_t map)
 {
-	if (map >= POLICY_SETS)
-		return &all->list[(map - POLICY_SETS) / 2]->nft[map % 2];
-
-	return policy_maps[map];
+	return map >= POLICY_SETS ? &policy_sets_find_by_map(all, map)->nft[map % 2]
+				  : policy_maps[map];
 }
 
 /* ---- elements -------------------------------------------------------------------------------- */
 
-/* Append the lower or upper bound of an interval key. Protocol 0 stands for all protocols. */
-static void append_nft_interval_bound(struct nft_value *key, const struct ip_addr *ip,
-				      const struct port_range *ports, bool upper)
+/* Append the lower or upper bound of element @i of a POLICY_BLOCKS or POLICY_PORTS set. */
+static void append_nft_interval_bound(struct nft_value *key, const struct policy_set *s, size_t i,
+				      bool upper)
 {
-	if (ip)
-		nft_value_append_ip(key, ip);
-	nft_value_append_proto(key, ports->proto == 0 && upper ? UINT8_MAX : ports->proto);
-	nft_value_append_port(key, upper ? ports->to : ports->from);
+	if (s->kind == POLICY_PORTS) {
+		nft_value_append_port(key, upper ? s->ports[i].to : s->ports[i].from);
+		nft_value_append_proto(key, s->ports[i].proto);
+		return;
+	}
+	nft_value_append_ip(key, upper ? &s->blocks.list[i].to : &s->blocks.list[i].from);
+	nft_value_append_proto(key, upper ? UINT8_MAX : 0);
+	nft_value_append_port(key, upper ? UINT16_MAX : 0);
 }
 
-void policy_set_sync_static_elements(struct policy_set *s, struct nft_element_table *t)
+bool policy_set_add_static_elements(struct policy_set *s, struct nft_element_table *t,
+				    int64_t *budget)
 {
-	static const struct port_range any = { .proto = 0, .from = 0, .to = UINT16_MAX };
-	const struct port_range *ports = s->n_ports > 0 ? s->ports : &any;
-	const size_t n_ports = s->n_ports > 0 ? s->n_ports : 1;
-	const size_t n = s->kind == POLICY_PORTS ? n_ports : s->blocks.n * n_ports;
+	const size_t n = s->kind == POLICY_PORTS ? s->n_ports : s->blocks.n;
 
-	element_list_unref_all(t, &s->elements);
-	for (size_t i = 0; s->used && i < n; i++) {
-		const struct ip_range *b = s->blocks.n > 0 ? &s->blocks.list[i / n_ports] : NULL;
+	for (size_t i = s->elements.n; i < n; i++) {
+		const struct ip_range *b = s->kind == POLICY_PORTS ? NULL : &s->blocks.list[i];
+		const uint32_t map = s->id + (b && b->from.family == AF_INET6);
 		struct nft_value key = { 0 };
 
-		append_nft_interval_bound(&key, b ? &b->from : NULL, &ports[i % n_ports], false);
-		append_nft_interval_bound(&key, b ? &b->to : NULL, &ports[i % n_ports], true);
-		element_list_ref_desired(t, &s->elements, s->id + (b && b->from.family == AF_INET6),
-					 &key, NULL);
+		append_nft_interval_bound(&key, s, i, false);
+		append_nft_interval_bound(&key, s, i, true);
+		/* A set that is used again before the next commit keeps what it had, at no cost. */
+		if (!elements_has_nft_key(t, map, &key)) {
+			if (*budget <= 0)
+				break;
+			*budget -= b ? (int64_t)count_range_prefixes(b) : 1;
+		}
+		element_list_ref_desired(t, &s->elements, map, &key, NULL);
 	}
+
+	return s->elements.n == n;
 }

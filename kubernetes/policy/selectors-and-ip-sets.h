@@ -4,12 +4,17 @@
  *
  *	kind	of					element
  *	pods	a pod and a namespace selector		address of a pod
- *	blocks	all ipBlocks of a rule			addresses . protocol . ports
- *	ports	all numbered ports of a rule		protocol . ports
- *	named	a port's name and protocol		address of a pod . protocol . its port
+ *	blocks	all ipBlocks of a rule			addresses . any protocol . any port
+ *	ports	all numbered ports of a rule		ports . protocol
+ *	named	all named ports of a rule		address of a pod . protocol . its port
+ *
+ * The constant fields of a blocks element are there because an interval set must be a
+ * concatenation (nft.h). The field that varies comes first: to insert an element, the kernel visits
+ * all others that match its first field.
  *
  * A set's name is a hash of its definition. Rules with the same definition share one set, even
- * across policies, and a restarted agent finds its sets again.
+ * across policies, and a restarted agent finds its sets again. So if a release changes the key of a
+ * kind of set, it must also change the text that is hashed.
  *
  * Sets are not reference-counted: pod-policy-model.c marks those in use and sweeps the rest.
  */
@@ -90,6 +95,15 @@ struct port_range {
 /* Sort and merge @n ranges in place. Return: the new count. */
 size_t port_ranges_merge(struct port_range *list, size_t n);
 
+#define POD_PORT_NAME 16 /* the API's limit, including the NUL */
+
+/* A named port of a container, or of a rule. */
+struct pod_port {
+	char name[POD_PORT_NAME];
+	uint8_t proto;
+	uint16_t number; /* 0 in a rule */
+};
+
 /* ---- sets ---------------------------------------------------------------------------------- */
 
 enum policy_set_kind { POLICY_PODS, POLICY_BLOCKS, POLICY_PORTS, POLICY_NAMED, POLICY_SET_KINDS };
@@ -101,17 +115,20 @@ struct policy_set {
 	/* The definition. For POLICY_PODS: */
 	struct selector pods, namespaces;
 	char *namespace; /* NULL: all that @namespaces selects */
-	/* POLICY_BLOCKS and POLICY_PORTS: */
+	/* POLICY_BLOCKS: */
 	struct ip_ranges blocks;
-	struct port_range *ports; /* none: any */
+	/* POLICY_PORTS: */
+	struct port_range *ports;
 	size_t n_ports;
-	/* POLICY_NAMED: */
-	uint8_t proto;
-	char *port;
+	/* POLICY_NAMED, in any order; the table sorts them: */
+	struct pod_port *names;
+	size_t n_names;
 
 	struct hash_node by_name;
 	char *text;		    /* the definition as text; hashed for the name */
 	char name[POLICY_SET_NAME]; /* without the family suffix */
+	size_t entries;		    /* size of the definition (namespace-limits.h) */
+	uint64_t counted;	    /* for namespace-limits.c: the last count that had it */
 	bool used;		    /* a chain of this node refers to it */
 	bool marked;		    /* for pod-policy-model.c's mark and sweep */
 	uint8_t installed;	    /* bit i: nft[i] exists in the kernel */
@@ -126,6 +143,8 @@ struct policy_set {
 struct policy_sets {
 	struct policy_set **list; /* by id; NULL: none */
 	size_t n;
+	size_t first_free; /* @list has no gap below this index */
+	uint64_t counts;   /* for namespace-limits.c: how many counts it has begun */
 	struct hash_table by_name;
 };
 
@@ -139,11 +158,23 @@ struct policy_set *policy_sets_next(const struct policy_sets *all, size_t *i);
 /* Record that the kernel has this set. One that only a previous process used is marked unused. */
 void policy_sets_mark_installed(struct policy_sets *all, const char *name);
 
+/* Return: the set whose elements have this map ID; NULL if the ID is of a fixed map. */
+struct policy_set *policy_sets_find_by_map(const struct policy_sets *all, uint32_t map);
+
 /* Return: the nftables set or map with this map ID. */
 const struct nft_set *policy_sets_get_nft_set(const struct policy_sets *all, uint32_t map);
 
-/* Add the set's static elements (ipBlocks, ports) if it is used; otherwise remove them. */
-void policy_set_sync_static_elements(struct policy_set *s, struct nft_element_table *t);
+/* Whether a POLICY_NAMED set has a port of this name and protocol. */
+bool policy_set_has_named_port(const struct policy_set *s, const struct pod_port *port);
+
+/**
+ * policy_set_add_static_elements() - add the missing elements of a POLICY_BLOCKS or POLICY_PORTS set
+ * @budget: reduced by the entries (namespace-limits.h) of each new element; at 0 none is added
+ *
+ * Return: whether the set has all its elements.
+ */
+bool policy_set_add_static_elements(struct policy_set *s, struct nft_element_table *t,
+				    int64_t *budget);
 
 void policy_sets_free_one(struct policy_sets *all, struct policy_set *s);
 

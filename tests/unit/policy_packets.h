@@ -46,7 +46,10 @@ static inline bool packets_in_set(const struct policy *p, const struct policy_se
 		nft_value_append_ip(&key, peer);
 	else if (s->kind == POLICY_NAMED)
 		nft_value_append_ip(&key, &packet->to);
-	if (s->kind != POLICY_PODS) {
+	if (s->kind == POLICY_PORTS) {
+		nft_value_append_port(&key, packet->port);
+		nft_value_append_proto(&key, packet->proto);
+	} else if (s->kind != POLICY_PODS) {
 		nft_value_append_proto(&key, packet->proto);
 		nft_value_append_port(&key, packet->port);
 	}

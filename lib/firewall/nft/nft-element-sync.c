@@ -227,19 +227,6 @@ void element_list_ref_desired(struct nft_element_table *t, struct element_list *
 	l->list[l->n++] = elements_ref_desired(t, map, key, data);
 }
 
-void element_list_drop_map(struct nft_element_table *t, struct element_list *l, uint32_t map)
-{
-	size_t n = 0;
-
-	for (size_t i = 0; i < l->n; i++) {
-		if (l->list[i]->map == map)
-			elements_unref_desired(t, l->list[i]);
-		else
-			l->list[n++] = l->list[i];
-	}
-	l->n = n;
-}
-
 void element_list_unref_all(struct nft_element_table *t, struct element_list *l)
 {
 	for (size_t i = 0; i < l->n; i++)

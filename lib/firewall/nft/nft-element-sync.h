@@ -97,8 +97,6 @@ struct element_list {
 /* As elements_ref_desired(). */
 void element_list_ref_desired(struct nft_element_table *t, struct element_list *l, uint32_t map,
 			      const struct nft_value *key, const struct nft_value *data);
-/* Drop the list's references to elements of one map. */
-void element_list_drop_map(struct nft_element_table *t, struct element_list *l, uint32_t map);
 /* Drop all of the list's references. */
 void element_list_unref_all(struct nft_element_table *t, struct element_list *l);
 

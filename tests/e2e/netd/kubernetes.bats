@@ -291,6 +291,70 @@ boots() { systemd-tmpfiles --root="$root" --remove "$@" heddle-kubernetes.conf; 
 	! grep 'cannot parse' "$BATS_TEST_TMPDIR/a-agent.log" || false
 }
 
+# tenant_setup: the node a with the pod shop/db, and the pod shop/client elsewhere
+tenant_setup() {
+	POLICIES=$API/apis/networking.k8s.io/v1/namespaces/shop/networkpolicies
+	KIND=routes
+	routed_node a 10.244.1.0/24 "InternalIP=$(host_ip a)"
+	tenant_pod db a 10.244.1.2
+	tenant_pod client far 10.244.9.2
+	agent_start a
+	agents_ready a
+}
+tenant_pod() {
+	api POST namespaces/shop/pods '{"metadata": {"name": "'"$1"'", "namespace": "shop"}, "spec": {"nodeName": "'"$2"'"}, "status": {"podIP": "'"$3"'"}}' >/dev/null
+}
+# tenant_policy NAME SPEC: SPEC is a jq program
+tenant_policy() { jq -nc '{metadata: {name: "'"$1"'", namespace: "shop"}, spec: '"$2"'}' | on_host a curl -sSf -m 60 "$POLICIES" -d @- >/dev/null; }
+db_is_isolated() { on_host a nft get element inet heddle_policy ingress4 '{ 10.244.1.2 }' >/dev/null 2>&1; }
+why_db_says() { [[ $(on_host a "$HEDDLE" why shop/client shop/db:80 2>&1) == *"$1"* ]]; }
+
+@test "a pod cannot hide from a policy by deep nesting, or by text that cannot be parsed" {
+	local deep
+	tenant_setup
+	tenant_policy quarantine '{podSelector: {matchLabels: {quarantine: "yes"}}}'
+	deep=$(printf '{"f:x":%.0s' {1..2100})1$(printf '}%.0s' {1..2100})
+	api PATCH namespaces/shop/pods/db '{"metadata": {"managedFields": [{"fieldsV1": '"$deep"'}]}}' >/dev/null
+	api PATCH namespaces/shop/pods/db '{"metadata": {"labels": {"quarantine": "yes"}}}' >/dev/null
+	wait_for db_is_isolated
+	api PATCH namespaces/shop/pods/db '{"metadata": {"labels": {"quarantine": "no"}}}' >/dev/null
+	wait_for not db_is_isolated
+	not grep 'cannot parse' "$BATS_TEST_TMPDIR/a-agent.log"
+
+	# Half of a surrogate pair.
+	api PATCH namespaces/shop/pods/db '{"metadata": {"annotations": {"a": "\ud800"}}}' >/dev/null
+	wait_for db_is_isolated
+	grep 'cannot parse shop/db' "$BATS_TEST_TMPDIR/a-agent.log"
+	why_db_says "heddle cannot parse the pod shop/db"
+	on_host a curl -sSf -m 60 -X DELETE "$POLICIES/quarantine" >/dev/null
+	wait_for not db_is_isolated
+	tenant_policy quarantine '{podSelector: {matchLabels: {quarantine: "yes"}}}'
+	wait_for db_is_isolated
+
+	# Apply the suggested fix.
+	api DELETE namespaces/shop/pods/db >/dev/null
+	wait_for why_db_says "there is no pod and no Service shop/db"
+	tenant_pod db a 10.244.1.2
+	wait_for why_db_says "no NetworkPolicy refuses it"
+	wait_for not db_is_isolated
+}
+
+@test "a rule beyond its namespace's limit is skipped, and the log and heddle why name it" {
+	local skips="heddle skips the rule spec.ingress[1] of the NetworkPolicy shop/wide, because the namespace would exceed its limit of 5000"
+	tenant_setup
+	tenant_policy other '{podSelector: {matchLabels: {a: "b"}}, ingress: [{from: [range(4999) | {podSelector: {matchLabels: {a: "\(.)"}}}]}]}'
+	tenant_policy wide '{podSelector: {}, ingress: [{ports: [{port: 22}]}, {from: [{podSelector: {}}], ports: [{port: 80}]}]}'
+	wait_for db_is_isolated
+	why_db_says "$skips"
+	(($(grep -cF "$skips" "$BATS_TEST_TMPDIR/a-agent.log") == 1))
+
+	# Apply the suggested fix.
+	on_host a curl -sSf -m 60 -X DELETE "$POLICIES/other" >/dev/null
+	wait_for why_db_says "no NetworkPolicy refuses it"
+	db_has_peers() { [[ $(on_host a nft list table inet heddle_policy) == *10.244.9.2* ]]; }
+	wait_for db_has_peers
+}
+
 @test "without an overlay: a bridge with each node's podCIDR, and routes between them" {
 	local host n=0
 	KIND=routes

@@ -13,6 +13,7 @@
 # shellcheck disable=SC2016,SC2034,SC2154 # jq programs; variables of tests/lib
 
 load ../../lib/command
+load ../../lib/release
 
 AGENT=${PLUGINS%/*}/policy
 declare -gA ips
@@ -296,6 +297,82 @@ filters() { [[ $(in_ns host ip -d link show dev "$1") == *"nf_call_iptables 1"* 
 	wait_for 30 open other
 	guarded db
 	[[ $(<"$BATS_TEST_TMPDIR/in.log") != *repaired* ]]
+}
+
+# wide_policy POD N PORT: the pod accepts client at PORT, by a rule with N other ipBlocks and N other ports, and at its named port
+wide_policy() {
+	policy "wide-$1" "$(jq -nc --arg app "$1" --argjson n "$2" --argjson port "$3" --arg ips "${ips[client]}" '{
+		podSelector: {matchLabels: {$app}},
+		ingress: [{from: ([(range($n) | "198.18.\(. / 128 | floor).\(. % 128 * 2)/32"),
+				($ips | splits(" ") | . + if contains(":") then "/128" else "/32" end) | {ipBlock: {cidr: .}}]
+				+ [{podSelector: {matchLabels: {app: "none"}}}]),
+			ports: [range($n) * 2 + 10000, $port, "sql", "web" | {port: .}]}]}')"
+}
+agent_restart() {
+	local pod
+	agent_kill
+	agent_start
+	for pod in "${!ips[@]}"; do tell /api/v1/pods "$(pod_json "$pod")"; done
+}
+chain_of() { in_ns host nft get element inet heddle_policy ingress4 "{ ${ips[$1]%% *} }" | grep -oE 'jump i[0-9a-f]+' | cut -c6-; }
+
+@test "a policy that takes several transactions is complete when its pod starts, and is repaired" {
+	local ip chain rules
+	netns_add new
+	wide_policy new 3000 22
+	pod_add new
+	guarded new
+	background new socat TCP6-LISTEN:22,ipv6only=0,fork EXEC:cat
+	wait_for_server tcp 22 in_ns new
+	for ip in ${ips[new]}; do
+		dials client "$ip" 22
+		cannot_dial other "$ip" 22
+	done
+	# The rules of this one are appended in several steps.
+	policy many "$(jq -nc '{podSelector: {matchLabels: {app: "db"}}, ingress: [{ports: [{port: 22}], from: [
+		(range(600) | "none"), "client" | {podSelector: {matchLabels: {app: .}}}]}]}')"
+	policy_gone wide-new
+	wait_for 30 guarded db
+	dials client "${ips[db]%% *}" 22
+	cannot_dial client "${ips[db]%% *}" 5432
+	wait_for 30 open new
+	[[ $(in_ns host nft -t list sets) != *blocks-* && ! -s $BATS_TEST_TMPDIR/in.log ]]
+	chain=$(chain_of db)
+	rules=$(in_ns host nft -a list chain inet heddle_policy "$chain" | grep -E 'return|drop')
+	(($(wc -l <<<"$rules") == 2 * 601 + 1))
+	in_ns host nft delete rule inet heddle_policy "$chain" handle "${rules##* }"
+	wait_for 30 grep -q repaired "$BATS_TEST_TMPDIR/in.log"
+	wait_for 30 cannot_dial client "${ips[db]%% *}" 5432
+}
+
+# 2.2.0 has one set for a rule's ipBlocks and ports together, and one for each named port. Its sets of ports have another key.
+# bats test_tags=slow
+@test "the agent and that of 2.2.0 take over each other's table, and leave nothing of it" {
+	local new=$AGENT old program ip
+	local -A tables
+	need_release 2.2.0 build/policy
+	old=$OLD_BUILD/policy
+	table() { in_ns host nft -s list table inet heddle_policy | sort; }
+	is_rewritten() { [[ $(chain_of db) != "$1" ]]; }
+	for program in "$old" "$new" "$old" "$new"; do
+		local before
+		before=$(chain_of db 2>/dev/null) || :
+		AGENT=$program agent_restart
+		wide_policy db 20 22
+		tell whole
+		wait_for 30 is_rewritten "$before"
+		for ip in ${ips[db]}; do
+			dials client "$ip" 22
+			dials client "$ip" 5432
+			cannot_dial other "$ip" 22
+		done
+		[[ ${tables[$program]:=$(table)} == "$(table)" ]]
+		(($(table | grep -c 'chain i[0-9a-f]') == 1))
+	done
+	# 2.2.0 has blocks with and without ports, and two named ports, each in two families, and a set of ports.
+	(($(grep -cE 'set (blocks|named|ports)-' <<<"${tables[$old]}") == 9))
+	(($(grep -cE 'set (blocks|named|ports)-' <<<"${tables[$new]}") == 5))
+	[[ ! -s $BATS_TEST_TMPDIR/in.log ]]
 }
 
 is_apart() { ! filters "$1"; }

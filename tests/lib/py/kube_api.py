@@ -186,4 +186,5 @@ class Handler(BaseHTTPRequestHandler):
         self.write(lambda path, old, body: put(path, old, "DELETED"))
 
 
+sys.setrecursionlimit(20000)  # a real server accepts objects that are 10,000 levels deep
 ThreadingHTTPServer((sys.argv[1], int(sys.argv[2])), Handler).serve_forever()

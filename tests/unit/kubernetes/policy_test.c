@@ -7,6 +7,7 @@
 #include <time.h>
 
 #include "kubernetes/policy/evaluate.h"
+#include "kubernetes/policy/namespace-limits.h"
 #include "lib/base/err.h"
 #include "tests/unit/policy_packets.h"
 #include "tests/unit/policy_reference.h"
@@ -290,6 +291,247 @@ static void attachments_may_be_known_before_the_api_objects(void **state)
 	policy_model_free(p);
 }
 
+/* ---- pods that cannot be parsed -------------------------------------------- */
+
+static void an_unreadable_pod_is_isolated_only_where_a_policy_might_select_it(void **state)
+{
+	struct policy *p = create_policy_with_pods();
+
+	(void)state;
+	policy_mark_pod_unreadable(p, "shop", "db");
+	assert_true(connection_passes(p, OTHER, DB, 80));
+	put_object(p, POLICY_POLICY,
+		   "{'metadata': {'namespace': 'shop', 'name': 'open'}, 'spec': {"
+		   "'podSelector': {'matchLabels': {'role': 'db'}}, 'ingress': [{}]}}");
+	assert_false(connection_passes(p, OTHER, DB, 80));
+	assert_true(connection_passes(p, DB, OTHER, 80));
+	/* A policy for all pods does not depend on labels. */
+	put_object(p, POLICY_POLICY,
+		   "{'metadata': {'namespace': 'shop', 'name': 'ssh'}, 'spec': {"
+		   "'podSelector': {}, 'ingress': [{'ports': [{'port': 22}]}]}}");
+	assert_true(connection_passes(p, OTHER, DB, 22));
+	assert_false(connection_passes(p, OTHER, DB, 80));
+	put_pod(p, "shop", "db", DB, NODE, DB_LABELS);
+	assert_true(connection_passes(p, OTHER, DB, 80));
+	policy_model_free(p);
+}
+
+static void an_invalid_pod_is_no_peer(void **state)
+{
+	AUTO_JSON json_t *invalid =
+		json_of_text("{'metadata': {'namespace': 'shop', 'name': 'client'}, "
+			     "'spec': {'hostNetwork': 'perhaps'}}");
+	struct policy *p = create_policy_with_pods();
+
+	(void)state;
+	put_object(p, POLICY_POLICY,
+		   "{'metadata': {'namespace': 'shop', 'name': 'db'}, 'spec': {"
+		   "'podSelector': {}, 'ingress': [{'from': [{'podSelector': {}}]}]}}");
+	assert_true(connection_passes(p, CLIENT, DB, 80));
+	assert_int_equal(policy_update_kube_object(p, POLICY_POD, invalid, NULL), -EINVAL);
+	assert_false(connection_passes(p, CLIENT, DB, 80));
+	assert_true(connection_passes(p, OTHER, DB, 80));
+	policy_model_free(p);
+}
+
+static void a_restart_does_not_isolate_an_unreadable_pod_without_policies(void **state)
+{
+	struct policy *p = create_policy();
+
+	(void)state;
+	attach_pod(p, "port1", "new", "b", DB);
+	policy_mark_pod_unreadable(p, "shop", "new");
+	policy_finish_initial_sync(p);
+	assert_true(connection_passes(p, OTHER, DB, 80));
+	put_object(p, POLICY_POLICY,
+		   "{'metadata': {'namespace': 'shop', 'name': 'db'}, "
+		   "'spec': {'podSelector': {'matchLabels': {'role': 'db'}}}}");
+	assert_false(connection_passes(p, OTHER, DB, 80));
+	put_object(p, POLICY_POD, NEW_POD);
+	assert_true(connection_passes(p, OTHER, DB, 80));
+	policy_model_free(p);
+}
+
+/* ---- large policies -------------------------------------------------------- */
+
+/* Return: a list of @n items. Each is @format, in which %d is 1, 3, 5 … */
+static json_t *repeat_item(const char *format, int n)
+{
+	const char *hole = strstr(format, "%d");
+	json_t *list = json_array();
+	char text[128];
+
+	for (int i = 0; i < n; i++) {
+		snprintf(text, sizeof(text), "%.*s%d%s", (int)(hole - format), format, 1 + 2 * i,
+			 hole + 2);
+		json_array_append_new(list, json_of_text(text));
+	}
+
+	return list;
+}
+
+#define BLOCK	   "{'ipBlock': {'cidr': 'fd00::%d/128'}}" /* up to 5,000 items */
+#define SELECTOR   "{'podSelector': {'matchLabels': {'role': 'r%d'}}}"
+#define PORT	   "{'port': %d}"
+#define NAMED_PORT "{'port': 'p%d'}"
+
+/* Put a policy for all pods, whose rule has @ip as one more peer. Takes over @peers and @ports. */
+static void put_wide_policy(struct policy *p, const char *ns, const char *name, const char *ip,
+			    json_t *peers, json_t *ports)
+{
+	AUTO_JSON json_t *object = json_pack("{s:{s:s, s:s}, s:{s:{}, s:[{s:o, s:o}]}}", "metadata",
+					     "namespace", ns, "name", name, "spec", "podSelector",
+					     "ingress", "from", peers, "ports", ports);
+
+	json_array_append_new(peers, json_pack("{s:{s:s+}}", "ipBlock", "cidr", ip, "/32"));
+	assert_int_equal(policy_update_kube_object(p, POLICY_POLICY, object, NULL), 0);
+}
+
+static void finish_preparing(struct policy *p)
+{
+	for (int step = 0; policy_is_preparing(p, NULL); step++) {
+		assert_true(step < 1000);
+		policy_prepare_next_step(p);
+	}
+}
+
+static void a_rule_costs_the_sum_of_its_peers_and_ports(void **state)
+{
+	struct policy *p = create_policy_with_pods();
+	const struct policy_pod *db = policy_find_pod(p, "shop", "db");
+
+	(void)state;
+	put_wide_policy(p, "shop", "a", OTHER, repeat_item(BLOCK, 800), repeat_item(PORT, 800));
+	finish_preparing(p);
+	assert_in_range(p->elements.wanted, 1600, 1610);
+	assert_true(connection_passes(p, OTHER, DB, 1599));
+	assert_false(connection_passes(p, OTHER, DB, 1598));
+	assert_false(connection_passes(p, CLIENT, DB, 1599));
+
+	put_object(p, POLICY_POD,
+		   "{'metadata': {'namespace': 'shop', 'name': 'db'}, 'spec': {'nodeName': 'n1', "
+		   "'containers': [{'ports': [{'name': 'p77', 'containerPort': 80}, "
+		   "{'name': 'p78', 'containerPort': 81}]}]}, 'status': {'podIP': '" DB "'}}");
+	put_pod(p, "shop", "client", CLIENT, "n2", "'role': 'r599'");
+	put_wide_policy(p, "shop", "a", "10.9.9.9", repeat_item(SELECTOR, 300),
+			repeat_item(NAMED_PORT, 300));
+	finish_preparing(p);
+	assert_int_equal(db->chains[POLICY_IN]->lines.n, 301);
+	assert_true(connection_passes(p, CLIENT, DB, 80));
+	assert_false(connection_passes(p, CLIENT, DB, 81));
+	assert_false(connection_passes(p, OTHER, DB, 80));
+	policy_model_free(p);
+}
+
+static void a_large_policy_is_prepared_in_steps_that_other_namespaces_do_not_wait_for(void **state)
+{
+	struct policy *p = create_policy_with_pods();
+	int steps = 0;
+
+	(void)state;
+	put_pod(p, "bank", "db", "10.0.1.1", NODE, "");
+	put_wide_policy(p, "shop", "a", CLIENT, json_array(), json_array());
+	flush_changes(p);
+	put_wide_policy(p, "shop", "a", OTHER, repeat_item(BLOCK, 5000), repeat_item(PORT, 5000));
+	put_wide_policy(p, "bank", "a", CLIENT, json_array(), json_array());
+	assert_false(connection_passes(p, OTHER, "10.0.1.1", 1));
+	for (; policy_is_preparing(p, NULL) && steps < 100; steps++) {
+		/* The previous version stays in force. */
+		assert_true(connection_passes(p, CLIENT, DB, 1));
+		assert_false(connection_passes(p, OTHER, DB, 1));
+		assert_in_range(flush_changes(p), 1, 2100);
+		policy_prepare_next_step(p);
+	}
+	assert_int_equal(steps, 4);
+	assert_false(connection_passes(p, CLIENT, DB, 1));
+	assert_true(connection_passes(p, OTHER, DB, 1));
+
+	/* A policy that is recreated before the next commit does not empty its sets. */
+	flush_changes(p);
+	policy_remove_kube_object(p, POLICY_POLICY, "shop", "a");
+	put_wide_policy(p, "shop", "a", OTHER, repeat_item(BLOCK, 5000), repeat_item(PORT, 5000));
+	assert_int_equal(flush_changes(p), 0);
+
+	/* A policy that is deleted halfway leaves nothing. */
+	put_wide_policy(p, "shop", "a", CLIENT, repeat_item(BLOCK, 4999), repeat_item(PORT, 4999));
+	policy_remove_kube_object(p, POLICY_POLICY, "shop", "a");
+	policy_remove_kube_object(p, POLICY_POLICY, "bank", "a");
+	assert_false(policy_is_preparing(p, NULL));
+	assert_int_equal(p->elements.wanted, 0);
+	policy_model_free(p);
+}
+
+/* Assert that OTHER cannot reach DB, and that the denial names a skipped rule with @text. */
+static void assert_skipped(struct policy *p, const char *text)
+{
+	struct policy_connection c = { .proto = IPPROTO_TCP, .port = 1 };
+	AUTO_FREE char *said = NULL;
+	struct policy_denial denial;
+
+	finish_preparing(p);
+	assert_false(connection_passes(p, OTHER, DB, 1));
+	assert_int_equal(ip_parse(OTHER, &c.from), 0);
+	assert_int_equal(ip_parse(DB, &c.to), 0);
+	assert_true(policy_denies_connection(p, &c, &denial));
+	free(denial.policies);
+	assert_non_null(denial.limited);
+	said = namespace_limits_describe_skipped(denial.limited, denial.direction);
+	if (!strstr(said, text))
+		fail_msg("%s", said);
+}
+
+static void the_policies_of_a_namespace_share_its_limits(void **state)
+{
+	struct policy *p = create_policy_with_pods();
+
+	(void)state;
+	/* 2,501 sets each. The order of arrival does not matter, and other namespaces don't count. */
+	put_wide_policy(p, "bank", "a", OTHER, repeat_item(SELECTOR, 2500), json_array());
+	put_wide_policy(p, "shop", "b", OTHER, repeat_item(SELECTOR, 2500), json_array());
+	finish_preparing(p);
+	assert_true(connection_passes(p, OTHER, DB, 1));
+	put_wide_policy(p, "shop", "a", "10.9.9.9",
+			repeat_item("{'podSelector': {'matchLabels': {'a': '%d'}}}", 2500),
+			json_array());
+	assert_skipped(p,
+		       "spec.ingress[0] of the NetworkPolicy shop/b, because the namespace would "
+		       "exceed its limit of 5000 distinct");
+	/* A later rule that fits still applies. */
+	put_wide_policy(p, "shop", "c", CLIENT, json_array(), json_array());
+	finish_preparing(p);
+	assert_true(connection_passes(p, CLIENT, DB, 1));
+	policy_remove_kube_object(p, POLICY_POLICY, "shop", "a");
+	finish_preparing(p);
+	assert_true(connection_passes(p, OTHER, DB, 1));
+	policy_model_free(p);
+}
+
+static void each_limit_skips_a_rule_and_leaves_the_pod_isolated(void **state)
+{
+	struct policy *p = create_policy_with_pods();
+	AUTO_JSON json_t *peer = json_of_text("{'podSelector': {}}");
+	json_t *peers = json_array();
+
+	(void)state;
+	for (int i = 0; i < 25000; i++)
+		json_array_append(peers, peer);
+	put_wide_policy(p, "shop", "a", OTHER, peers, json_of_text("[{'port': 1}, {'port': 'a'}]"));
+	assert_skipped(p, "limit of 50000 peers");
+	/* Each of these blocks is 112 prefixes. */
+	peers = json_array();
+	for (int i = 1; i <= 2233; i++)
+		json_array_append_new(peers, json_pack("{s:{s:o, s:[o]}}", "ipBlock", "cidr",
+						       json_sprintf("%x::/16", 2 * i), "except",
+						       json_sprintf("%x::1234/128", 2 * i)));
+	put_wide_policy(p, "shop", "a", OTHER, json_deep_copy(peers), json_array());
+	assert_skipped(p, "limit of 250000 prefixes");
+	json_array_remove(peers, 0);
+	put_wide_policy(p, "shop", "a", OTHER, peers, json_array());
+	finish_preparing(p);
+	assert_true(connection_passes(p, OTHER, DB, 1));
+	policy_model_free(p);
+}
+
 /* ---- scaling --------------------------------------------------------------- */
 
 #define PODS	 10000
@@ -351,12 +593,13 @@ static void a_changed_policy_compares_each_pod_once(void **state)
 	put_object(p, POLICY_POLICY,
 		   "{'metadata': {'namespace': 'shop', 'name': 'np1'}, 'spec': {"
 		   "'podSelector': {'matchLabels': {'app': 'a1'}}, 'ingress': [{'from': "
-		   "[{'podSelector': {'matchLabels': {'app': 'a7'}}}], "
+		   "[{'podSelector': {'matchLabels': {'app': 'new'}}}], "
 		   "'ports': [{'port': 5000}]}]}}");
 	assert_true(flush_changes(p) > 0);
 	print_message("a changed policy among %d, with %d pods: %.1f ms of CPU time\n", POLICIES,
 		      PODS, (double)(clock() - begin) * 1000 / CLOCKS_PER_SEC);
-	assert_int_equal(p->selected - selected, PODS);
+	/* The new selector with each pod, and the policy's one local pod with each selector. */
+	assert_int_equal(p->selected - selected, PODS + 101);
 	policy_model_free(p);
 }
 
@@ -670,6 +913,14 @@ int main(void)
 		cmocka_unit_test(a_pod_may_be_attached_before_its_binding_is_seen),
 		cmocka_unit_test(a_deleted_pod_stays_protected_while_it_runs),
 		cmocka_unit_test(attachments_may_be_known_before_the_api_objects),
+		cmocka_unit_test(an_unreadable_pod_is_isolated_only_where_a_policy_might_select_it),
+		cmocka_unit_test(an_invalid_pod_is_no_peer),
+		cmocka_unit_test(a_restart_does_not_isolate_an_unreadable_pod_without_policies),
+		cmocka_unit_test(a_rule_costs_the_sum_of_its_peers_and_ports),
+		cmocka_unit_test(
+			a_large_policy_is_prepared_in_steps_that_other_namespaces_do_not_wait_for),
+		cmocka_unit_test(the_policies_of_a_namespace_share_its_limits),
+		cmocka_unit_test(each_limit_skips_a_rule_and_leaves_the_pod_isolated),
 		cmocka_unit_test(a_pod_updates_the_sets_that_select_it),
 		cmocka_unit_test(a_changed_policy_compares_each_pod_once),
 		cmocka_unit_test(random_policies_match_the_reference_implementation),

@@ -113,9 +113,15 @@ $(BUILD)/serf/usr/bin/serf:
 .PHONY: bench-kubernetes
 bench-kubernetes: deps-bench-overlay netd plugins $(BUILD)/heddle-kubernetes
 	@unshare --net --mount --propagation private tests/bench/kubernetes.py $(BUILD) >$(BUILD)/bench-kubernetes.md
-	@{ echo; sed -n "/^## A pod's start/,\$$p" docs/bench/kubernetes.md; } >>$(BUILD)/bench-kubernetes.md # by start-times
+	@{ echo; sed -n "/^## /,\$$p" docs/bench/kubernetes.md; } >>$(BUILD)/bench-kubernetes.md # by other benchmarks
 	@cp $(BUILD)/bench-kubernetes.md docs/bench/kubernetes.md
 	@cat docs/bench/kubernetes.md
+
+# The node agent's CPU time and memory for a NetworkPolicy, and for one of ten times the size: 1 minute.
+.PHONY: bench-policy-size
+bench-policy-size: $(BUILD)/heddle-kubernetes
+	@tests/bench/policy-size.py $(BUILD)/heddle-kubernetes >$(BUILD)/bench-policy-size.md
+	@tests/bench/replace-section docs/bench/kubernetes.md $(BUILD)/bench-policy-size.md
 
 # The Podman driver against netavark's own, with the Podman of another Debian release: 2 minutes.
 .PHONY: bench-netavark

@@ -75,6 +75,8 @@ static int open_server(void **state)
 	if (!*state)
 		return 0;
 	nl_close(*state);
+	/* As in the server: a full table needs more than the usual limit of 1,024 descriptors. */
+	fd_reserve_init();
 	free(lab_run("ip link set lo up"));
 	assert_non_null(mkdtemp(dir));
 	write_file(dir, "blue", names);

@@ -6,7 +6,6 @@
 
 #include "cli/commands.h"
 #include "host/attachments/applied-config.h"
-#include "host/base/escape.h"
 #include "host/networks/store.h"
 #include "cli/print/subcommand-args.h"
 #include "host/gc/dead-attachments.h"
@@ -14,6 +13,7 @@
 #include "host/inventory/inventory.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/escape.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/text.h"

@@ -33,6 +33,7 @@
 #include "host/base/progress-and-warnings.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/escape.h"
 #include "lib/base/helper-daemon.h"
 #include "lib/base/socket-activation.h"
 #include "lib/cni/error.h"
@@ -171,7 +172,7 @@ static void serve_user_connection(const struct host_paths *env, int fd)
 	for (char *end = e.msg; (end = strchr(end, '\n'));)
 		*end = ' ';
 	if (r < 0)
-		fprintf(stderr, "%s: refused: %s\n", c.name ? c.name : "?", e.msg);
+		escape_print_line(stderr, "%s: refused: %s", c.name ? c.name : "?", e.msg);
 	send_json_response(fd, r < 0 ? NULL : result, &e);
 }
 

@@ -8,12 +8,12 @@
 
 #include "cli/doctor/cluster-checks.h"
 #include "cli/print/subcommand-args.h"
-#include "host/base/escape.h"
 #include "host/why/compose-fix.h"
 #include "host/why/fix-text.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/escape.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/kernel/nl.h"

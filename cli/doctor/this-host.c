@@ -532,18 +532,18 @@ next_running_attachment(const struct doctor *d, const struct network *net,
 /* A command that accepts packets with heddle's @mark in the chain that dropped the probe. */
 static char *suggest_mark_accept_rule(const struct trace_drop *d, uint32_t mark)
 {
-	AUTO_FREE char *insert = format_insert_rule_command(d);
+	AUTO_FREE char *insert = format_insert_rule_command(d), *bits = xasprintf("0x%x", mark);
 
 	if (strstr(insert, FIX_UNSAFE_CHAIN))
 		return MOVE_PTR(insert);
 	if (is_iptables_chain(d))
-		return xasprintf("%s -m mark --mark 0x%x/0x%x -j ACCEPT", insert, mark, mark);
+		return xasprintf("%s -m mark --mark %s/%s -j ACCEPT", insert, bits, bits);
 	if (d->policy)
-		return xasprintf("nft add rule %s %s %s meta mark and 0x%x == 0x%x accept",
-				 nft_family_name(d->family), d->table, d->chain, mark, mark);
+		return fix_format("nft add rule {1} {2} {3} meta mark and {4} == {4} accept",
+				  nft_family_name(d->family), d->table, d->chain, bits);
 
-	return xasprintf("%s position %llu meta mark and 0x%x == 0x%x accept", insert,
-			 (unsigned long long)d->handle, mark, mark);
+	return xasprintf("%s position %llu meta mark and %s == %s accept", insert,
+			 (unsigned long long)d->handle, bits, bits);
 }
 
 static int report_egress_failure(struct doctor *d, const struct network *net,

@@ -11,8 +11,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "host/base/escape.h"
 #include "lib/base/decimal.h"
+#include "lib/base/escape.h"
 #include "lib/base/strlist.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"

@@ -13,9 +13,9 @@
 #include <wchar.h>
 
 #include "cli/print/template.h"
-#include "host/base/escape.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/escape.h"
 #include "lib/base/memory.h"
 #include "lib/cni/container-name.h"
 

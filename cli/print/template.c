@@ -22,9 +22,9 @@
 #include <unistd.h>
 
 #include "cli/print/subcommand-args.h"
-#include "host/base/escape.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/escape.h"
 #include "lib/base/memory.h"
 #include "lib/base/text.h"
 

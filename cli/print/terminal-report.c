@@ -7,8 +7,8 @@
 #include <unistd.h>
 
 #include "cli/print/subcommand-args.h"
-#include "host/base/escape.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/escape.h"
 #include "lib/base/memory.h"
 
 bool command_is_at_terminal(const struct command_line *line)

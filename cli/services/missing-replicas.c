@@ -6,11 +6,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "host/base/escape.h"
 #include "host/base/netd-request.h"
 #include "host/base/paths.h"
 #include "host/why/causes.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/escape.h"
 #include "lib/base/file.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "host/base/escape.h"
+#include "lib/base/escape.h"
 #include "lib/base/strlist.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/json.h"

@@ -17,7 +17,6 @@
 
 #include "host/attachments/container-attach.h"
 #include "host/attachments/netns-target.h"
-#include "host/base/escape.h"
 #include "host/why/address-owner.h"
 #include "host/why/causes.h"
 #include "host/why/compose-fix.h"
@@ -30,6 +29,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/decimal.h"
 #include "lib/base/err.h"
+#include "lib/base/escape.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/shell-word.h"

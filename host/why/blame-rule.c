@@ -119,8 +119,8 @@ char *format_insert_rule_command(const struct trace_drop *d)
 				 d->family == NFPROTO_IPV4 ? "iptables" : "ip6tables",
 				 other ? " -t " : "", other ? d->table : "", d->chain);
 
-	return xasprintf("nft insert rule %s %s %s", nft_family_name(d->family), d->table,
-			 d->chain);
+	return fix_format("nft insert rule {1} {2} {3}", nft_family_name(d->family), d->table,
+			  d->chain);
 }
 
 const char *match_local_source(const struct trace_drop *d)

@@ -5,8 +5,8 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "host/base/escape.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/escape.h"
 #include "lib/base/memory.h"
 #include "lib/base/shell-word.h"
 

@@ -10,6 +10,7 @@
 #include <sys/socket.h>
 
 #include "lib/base/cleanup.h"
+#include "lib/base/escape.h"
 #include "lib/base/memory.h"
 #include "lib/cni/cni.h"
 #include "lib/cni/container-name.h"
@@ -69,8 +70,9 @@ static void add_dns_name_if_valid(struct registration *reg, const char *name)
 	if (dns_name_is_valid(name))
 		add_unique_dns_name(reg, name);
 	else
-		fprintf(stderr, "names: \"%s\" is not a valid DNS name: not registered on %s\n",
-			container_name_strip_mark(name), reg->rq->network);
+		escape_print_line(stderr,
+				  "names: \"%s\" is not a valid DNS name: not registered on %s",
+				  container_name_strip_mark(name), reg->rq->network);
 }
 
 static int report_invalid_link_alias(const char *item, struct err *e)

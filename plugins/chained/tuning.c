@@ -16,6 +16,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/base/escape.h"
 #include "lib/interface/sysctl-allowlist.h"
 #include "lib/cni/attachment.h"
 #include "lib/interface/tuning-backup.h"
@@ -473,7 +474,7 @@ static int tuning_del(const struct cni_request *rq, struct err *e)
 	if (r < 0)
 		return r == -ENOENT ? 0 : r;
 	if (r > 0 && rq->netns_fd >= 0 && tuning_restore_from_backup(&a, &why) < 0)
-		fprintf(stderr, "tuning: %s in %s: %s\n", rq->ifname, rq->netns, why.msg);
+		escape_print_line(stderr, "tuning: %s in %s: %s", rq->ifname, rq->netns, why.msg);
 	tuning_plan_clear(&a);
 
 	return tuning_backup_remove(&place, e);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* escape - see escape.h */
-#include "host/base/escape.h"
+#include "lib/base/escape.h"
 
 #include <stdarg.h>
 #include <stdint.h>

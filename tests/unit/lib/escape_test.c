@@ -8,8 +8,8 @@
 
 #include <cmocka.h>
 
-#include "host/base/escape.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/escape.h"
 #include "lib/base/memory.h"
 
 static void only_control_characters_are_escaped(void **)

@@ -7,8 +7,8 @@
  * They write control characters as the shell's $'…' does: \n, \e, \x01, \u009b.  These are C0, DEL and
  * C1, the last also as single bytes outside UTF-8.  Nothing else changes, not even a backslash.
  */
-#ifndef HOST_ESCAPE_H
-#define HOST_ESCAPE_H
+#ifndef BASE_ESCAPE_H
+#define BASE_ESCAPE_H
 
 #include <jansson.h>
 #include <stdbool.h>

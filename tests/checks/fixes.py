@@ -4,7 +4,8 @@
 
 host/why/*causes.inc have all causes.  tests/checks/fixes.tsv has a row for each whose fix is a command: its name, the file of
 the test that runs the command on a host with that fault, and the test's name; or "none", and the reason why no test does.  Prints each command without a row, each row
-without its command, and each row whose test is gone.
+without its command, and each row whose test is gone.  Also prints each command that C code builds from strings with xasprintf(), which does
+not quote them.
 """
 import pathlib
 import re
@@ -19,6 +20,19 @@ SHOWS = re.compile(
     r"wg show|kubectl|\$\{EDITOR"
 )
 TEXT = re.compile(r'"((?:[^"\\]|\\.)*)"(\s*"(?:[^"\\]|\\.)*")*')
+PRINTF_COMMAND = re.compile(
+    r'xasprintf\(\s*"(?:heddle|docker|podman|kubectl|systemctl|sysctl|ssh|make|nft|ip|ip6?tables\S*|tc|%s (?:re)?start) [^"]*%[.*\d]*s'
+)
+
+
+def unquoted_commands() -> list[str]:
+    """A complaint for each fix that does not pass its values through fix_format()."""
+    return [
+        f"{path.relative_to(TOP)}: build this command with fix_format(): {match[0]}"
+        for folder in ("host/why", "cli/doctor", "cli/compat")
+        for path in sorted(TOP.glob(f"{folder}/*.c"))
+        for match in PRINTF_COMMAND.finditer(path.read_text())
+    ]
 
 
 def commands():
@@ -31,7 +45,7 @@ def commands():
 
 
 def main():
-    said, rows = [], {}
+    said, rows = unquoted_commands(), {}
     for line in (TOP / "tests/checks/fixes.tsv").read_text().splitlines():
         name, place, *test = line.split("\t")
         rows[name] = place

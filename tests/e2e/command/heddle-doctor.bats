@@ -679,6 +679,9 @@ with_dockerd() {
 	echo '@test "another" {' >"$tree/tests/e2e/some.bats"
 	capture "$TOP_DIR/tests/checks/fixes.py" "$tree"
 	[[ $status -eq 1 && $out == *"some.bats has no test 'a link'"*"has ALL_LOST: rm -r /srv/new"* ]] || fail "both should be named"
+	echo 'fix = xasprintf("docker restart %s", name);' >"$tree/host/why/new.c"
+	capture "$TOP_DIR/tests/checks/fixes.py" "$tree"
+	[[ $out == *'new.c: build this command with fix_format()'* ]]
 }
 
 @test "a path in a suggested command is quoted as one word" {

@@ -35,6 +35,9 @@ because any address can send what they accept: path MTU errors, and WireGuard's 
 A suggested command for a container uses that container's engine. Words in capitals,
 such as NETWORK, are placeholders for you to fill in. One problem can hide another, so run the command again after applying the fix.
 
+Names in a suggested command are quoted for the shell. If a name cannot be made safe that way, as an nftables table with a semicolon in its
+name, the fix is a sentence instead. Control characters in names are printed as escapes.
+
 If no cause is found, the output begins with "cannot tell why", says how far the packet got, and lists what has been ruled out.
 
 ## Client and target

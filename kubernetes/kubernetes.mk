@@ -42,6 +42,8 @@ $(BUILD)/policy: $(BUILD)/obj/tests/lib/c/policy.o $(KUBERNETESA) $(NETDA) $(OVE
 # ---- image -------------------------------------------------------------------
 
 .PHONY: image pack-image
+# IMAGE=NAME: the image's name in the archive and in the manifest.  A variable of the environment does not count.
+CHOSEN_IMAGE := $(if $(filter command,$(origin IMAGE)),$(IMAGE))
 # ARCH=arm64: cross-built as in release/release.mk, and with the architecture in the file's name.
 ifeq ($(CHOSEN_ARCH),)
 image: deps-image
@@ -55,7 +57,7 @@ endif
 pack-image: $(BUILD)/heddle-kubernetes netd heddle plugins
 	@grep -q 'image: heddle:$(file <VERSION)$$' kubernetes/heddle.yaml || { echo 'kubernetes/heddle.yaml names another release than $(file <VERSION)' >&2; exit 1; }
 	@CC='$(CC)' TOOL_PREFIX=$(TOOL_PREFIX) IMAGE_ARCH=$(BUILD_ARCH) kubernetes/image $(VERSION) $(BUILD) \
-		build/dist/heddle-image-$(VERSION)$(CHOSEN_ARCH:%=-%).tar
+		build/dist/heddle-image-$(VERSION)$(CHOSEN_ARCH:%=-%).tar '$(CHOSEN_IMAGE)'
 
 .PHONY: deps-image deps-kubernetes
 deps-image: ; @$(call need,$(DEPS) libcurl4-openssl-dev binutils)

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <ifaddrs.h>
 #include <limits.h>
 #include <net/if.h>
 #include <stdbool.h>
@@ -20,6 +21,7 @@
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/cni/config-dir.h"
+#include "lib/kernel/sysctl.h"
 
 #define LOG_AREA "pods"
 #include "netd/loop/log.h"
@@ -248,6 +250,52 @@ static void log_earlier_config(const char *dir)
 			    first, dir);
 }
 
+/* Whether an interface has an address of @family that is not link-local. */
+static bool has_address_family(const char *ifname, uint8_t family)
+{
+	struct ifaddrs *all;
+	bool found = false;
+
+	if (getifaddrs(&all) < 0)
+		return false;
+	for (const struct ifaddrs *a = all; a && !found; a = a->ifa_next) {
+		struct ip_addr ip;
+
+		if (!a->ifa_addr || a->ifa_addr->sa_family != family ||
+		    strcmp(a->ifa_name, ifname) != 0)
+			continue;
+		ip = ip_from_sockaddr(a->ifa_addr, NULL);
+		found = !ip_is_link_local(&ip);
+	}
+	freeifaddrs(all);
+
+	return found;
+}
+
+/* Log each change of forwarding in the pods' families. The agent cannot write sysctls either. */
+static void log_forwarding(const char *bridge)
+{
+	static const char *const paths[] = { "net/ipv4/ip_forward",
+					     "net/ipv6/conf/all/forwarding" };
+	static const char *const names[] = { "net.ipv4.ip_forward",
+					     "net.ipv6.conf.all.forwarding" };
+	static bool was_off[2];
+
+	for (int v6 = 0; v6 < 2; v6++) {
+		const bool off = sysctl_equals("0", "%s", paths[v6]) &&
+				 has_address_family(bridge, v6 ? AF_INET6 : AF_INET);
+
+		if (off && !was_off[v6])
+			log_warning(
+				"%s is 0, so this node forwards nothing to or from pods until the "
+				"next pod's start turns it on: set it to 1 in /etc/sysctl.d",
+				names[v6]);
+		else if (was_off[v6] && !off)
+			log_info("%s is on now", names[v6]);
+		was_off[v6] = off;
+	}
+}
+
 int pod_network_publish_conflist(const char *dir, const char *bridge, json_t *doc, struct err *e)
 {
 	AUTO_JSON json_t *owned = doc;
@@ -259,6 +307,7 @@ int pod_network_publish_conflist(const char *dir, const char *bridge, json_t *do
 			       "br_netfilter, and list it in /etc/modules-load.d)");
 	if (if_nametoindex(bridge) == 0)
 		return err_msg(e, EAGAIN, "netd is not in the pods' network yet");
+	log_forwarding(bridge);
 	r = pod_network_write_conflist(dir, owned, e);
 	if (r >= 0)
 		log_earlier_config(dir);

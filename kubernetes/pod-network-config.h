@@ -50,7 +50,8 @@ int pod_network_write_conflist(const char *dir, const json_t *doc, struct err *e
  *
  * kube-proxy's DNAT rules must see replies, even those that only cross the bridge. The policy agent
  * enables br_netfilter on the bridge before a pod starts (policy/ruleset.h).  Logs a warning if the
- * runtime prefers another file; that is no error, as Multus relies on it.
+ * runtime prefers another file; that is no error, as Multus relies on it.  Also logs a warning while
+ * IP forwarding is off, which the plugin changes at the next ADD.
  *
  * Return: as pod_network_write_conflist(); -EAGAIN if netd has not created the bridge yet; -EOPNOTSUPP
  * without the module br_netfilter.

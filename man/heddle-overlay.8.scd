@@ -60,7 +60,8 @@ The plugin implements versions 0.1.0 to 1.1.0 of the CNI specification, with ADD
 	netd's control socket.
 
 *netdInPod* (boolean, default false)
-	Set this key if netd runs in a pod, as on a Kubernetes node. ADD then waits up to 15 s for that pod to start.
+	Set this key if netd runs in a pod, as on a Kubernetes node. ADD then waits up to 15 s for that pod to start. The plugin also
+	turns IP forwarding on, as *heddle-bridge*(8) does, because netd cannot write sysctls there.
 
 *tuning*, *portmap*, *firewall*, *bandwidth*, *dnsname*, *policy* (objects)
 	Run the chained plugin of that name inside this plugin's process; see PARTS in *heddle-bridge*(8).

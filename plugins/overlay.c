@@ -25,6 +25,7 @@
 #include "lib/cni/attachment.h"
 #include "lib/firewall/forward/antispoof.h"
 #include "lib/kernel/bridge.h"
+#include "lib/kernel/forwarding.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/ip-json.h"
 #include "lib/base/json-reader.h"
@@ -719,6 +720,47 @@ static int repair_veth_pair(struct plugin_call *call, struct err *e)
 	return nl_commit(call->host, e);
 }
 
+/* ---- step: forwarding ------------------------------------------------------ */
+
+/*
+ * Whether the plugin must enable forwarding for a family: netd cannot write sysctls from its pod.
+ * An internal network has no route.
+ */
+static bool needs_forwarding(const struct plugin_call *call, uint8_t family)
+{
+	for (size_t i = 0; ((struct overlay *)call->own)->in_pod && i < call->result->n_routes; i++)
+		if (call->result->routes[i].dst.addr.family == family)
+			return overlay_find_address(call->result, family) != NULL;
+
+	return false;
+}
+
+static int overlay_enable_forwarding(struct plugin_call *call, struct err *e)
+{
+	int r = 0;
+
+	if (needs_forwarding(call, AF_INET))
+		r = forwarding_enable(AF_INET, call->bridge.name, e);
+	if (r == 0 && needs_forwarding(call, AF_INET6))
+		r = forwarding_enable(AF_INET6, call->bridge.name, e);
+
+	return r;
+}
+
+static int overlay_check_forwarding(struct plugin_call *call, struct err *e)
+{
+	int r = 0;
+
+	if (!cni_check_is_strict(call->rq))
+		return 0;
+	if (needs_forwarding(call, AF_INET) && sysctl_equals("0", "net/ipv4/ip_forward"))
+		r = cni_check_report_mismatch(e, "net.ipv4.ip_forward is 0");
+	if (needs_forwarding(call, AF_INET6) && sysctl_equals("0", "net/ipv6/conf/all/forwarding"))
+		r = cni_check_report_mismatch(e, "net.ipv6.conf.all.forwarding is 0");
+
+	return r;
+}
+
 /* ---- step: the commit, and the MTU ----------------------------------------------- */
 
 /*
@@ -848,6 +890,7 @@ int main(void)
 				{ apply_lists_and_seal_port, check_lists, apply_lists_and_seal_port },
 				{ iface_plugin_configure_link, iface_plugin_check_link, iface_plugin_repair_link },
 				{ overlay_join_bridge },
+				{ overlay_enable_forwarding, overlay_check_forwarding, overlay_enable_forwarding },
 				{ commit_endpoint_to_netd, overlay_check_mtu, overlay_repair_mtu },
 				{ iface_plugin_announce_addresses, NULL, iface_plugin_announce_addresses },
 				{ 0 },

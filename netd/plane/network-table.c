@@ -255,10 +255,13 @@ int plane_enable_ip_forwarding(const struct plane_net *net, struct err *e)
 	for (size_t i = 0; !net->conf.internal && i < net->conf.n_subnets; i++) {
 		const uint8_t family = net->conf.subnets[i].net.addr.family;
 		const bool v6 = family == AF_INET6;
+		int one;
 
-		if (!net->conf.no_forwarding[v6] && !(v6 && net->no_ipv6))
-			r = err_keep_first(r, e, forwarding_enable(family, net->bridge, &next),
-					   &next);
+		if (net->conf.no_forwarding[v6] || (v6 && net->no_ipv6))
+			continue;
+		one = forwarding_enable(family, net->bridge, &next);
+		if (one != -EROFS || !net->conf.forwarding_optional)
+			r = err_keep_first(r, e, one, &next);
 	}
 
 	return r;

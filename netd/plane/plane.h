@@ -72,8 +72,9 @@ struct plane_network {
 	enum fastpath_mode fastpath; /* the same for all networks */
 	bool multicast;		     /* flood broadcast and multicast (head-end replication) */
 	bool antispoof;		     /* anti-spoofing of MAC, ARP, NDP and source address */
-	bool encrypted;	       /* WireGuard: VTEPs are addresses from netd/model/tunnel-address.h */
-	bool no_forwarding[2]; /* IPv4, IPv6: do not enable forwarding despite a subnet */
+	bool encrypted; /* WireGuard: VTEPs are addresses from netd/model/tunnel-address.h */
+	bool forwarding_optional; /* read-only sysctls are no error: the plugin enables forwarding */
+	bool no_forwarding[2];	  /* IPv4, IPv6: do not enable forwarding despite a subnet */
 	struct plane_subnet subnets[PLANE_SUBNETS];
 	size_t n_subnets;
 };

@@ -4,7 +4,7 @@
 # heddle-kubernetes: nodes discover each other only through the API server.  kube_api.py mocks it; `make test-kubernetes` uses a
 # real one.
 #
-# covers: kubernetes/*.{c,h} kubernetes/{heddle.yaml,kubernetes.mk} kubernetes/api/*
+# covers: kubernetes/*.{c,h} kubernetes/{heddle.yaml,kubernetes.mk,image,oci} kubernetes/api/*
 # covers: kubernetes/policy/{agent,evaluate,explain-connection,parse}.* host/why/kubernetes-pod-query.* lib/base/json-lenient.*
 # covers: tests/lib/py/{kube_api,odd_pods}.py
 
@@ -112,6 +112,22 @@ traced() {
 	run traced one
 	[[ $status -ne 0 && $output == *'eth0 exists already'* ]] || fail "$output"
 	[[ $(on_host a ls /run/heddle/pods | wc -l) -eq 1 ]] || fail "the pod has lost its policies"
+}
+
+@test "a node without forwarding becomes ready although netd cannot write sysctls, and its first pod turns it on" {
+	local log=$BATS_TEST_TMPDIR/a-agent.log
+	printf '#!/bin/sh\nexec unshare --mount sh -ec %s netd "$@"\n' "'mount --bind -o ro /proc/sys /proc/sys; exec $NETD \"\$@\"'" >"$BATS_TEST_TMPDIR/netd"
+	chmod +x "$BATS_TEST_TMPDIR/netd"
+	on_host a sysctl -qw net.ipv4.ip_forward=0 net.ipv6.conf.all.forwarding=0
+	api_node a
+	NETD=$BATS_TEST_TMPDIR/netd agent_start a
+	agents_ready a
+	grep 'net.ipv4.ip_forward is 0' "$log"
+	grep 'net.ipv6.conf.all.forwarding is 0' "$log"
+	container_new a web
+	pod ADD a web >/dev/null
+	[[ $(on_host a sysctl -n net.ipv4.ip_forward net.ipv6.conf.all.forwarding) == $'2\n2' ]]
+	wait_for on_host a ip netns exec web ping -c 1 -W 1 "$(host_ip b)"
 }
 
 @test "a node stays in the pod network after its last pod is removed" {
@@ -558,4 +574,21 @@ readyz_says() { on_host a curl -s -m 60 http://127.0.0.1:4795/readyz | grep -qF 
 	[[ -x $root/bin/overlay ]]
 	# The agent writes the conflist.
 	setpriv --bounding-set="$(bounding_set "${lines[2]}")" touch "$root/conf/10-heddle.conflist"
+}
+
+@test "the image has the chosen name in the archive and in the manifest, and a name with a tag is refused" {
+	local out=$BATS_TEST_TMPDIR/dist version
+	version=$(<"$TOP_DIR/VERSION")
+	# names FILE: as containerd reads them, and as Podman does
+	names() {
+		tar -xOf "$1" ./index.json ./manifest.json |
+			jq -rs '[.[0].manifests[].annotations["io.containerd.image.name"]] as $names | select($names == .[1][0].RepoTags) | $names | join(" ")'
+	}
+	"$TOP_DIR/kubernetes/image" "$version+1.gabc" "${PLUGINS%/*}" "$out/image.tar" example.com:5000/net/heddle
+	[[ $(names "$out/image.tar") == "example.com:5000/net/heddle:${version}_1.gabc example.com:5000/net/heddle:$version" ]]
+	[[ $(awk '$1 == "image:" { print $2 }' "$out/heddle.yaml" | uniq -c) == *" 3 example.com:5000/net/heddle:${version}_1.gabc" ]]
+	fails_with "without a tag" "$TOP_DIR/kubernetes/image" "$version" "${PLUGINS%/*}" "$out/image.tar" localhost/heddle:1
+	mkdir "$out/empty"
+	"$TOP_DIR/kubernetes/oci" 'a:1 docker.io/b:1 me/c:1 localhost/d:1' "$out/empty" none "$out/names.tar"
+	[[ $(names "$out/names.tar") == "docker.io/library/a:1 docker.io/library/b:1 docker.io/me/c:1 localhost/d:1" ]]
 }

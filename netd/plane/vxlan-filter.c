@@ -305,6 +305,10 @@ int filter_ensure_wg_leak_guard(struct nl *nl, const struct plane_ports *open, b
  * A unicast neighbour solicitation is harmless, because the reply carries no MAC. A multicast one
  * is dropped as well.
  *
+ * Nor may this host's own requests reach other nodes, to which a network with multicast floods them.
+ * They carry this node's address with the gateway MAC, which remote containers would cache. The host
+ * needs no answer from there: it has a neighbour entry for every remote address.
+ *
  * Source: net/ipv4/arp.c; net/ipv6/ndisc.c; net/bridge/br_arp_nd_proxy.c.
  */
 static const struct nft_table arp_guard_table = { .family = NFPROTO_BRIDGE, .name = FILTER_TABLE };
@@ -319,9 +323,19 @@ static const struct nft_rule arp_guard_rules[] = {
 	{ 0 },
 };
 
+#define TO_ANOTHER_NODE "oifname " PLANE_VXLAN_PREFIX "* meta oifkind vxlan drop"
+
+static const struct nft_rule arp_guard_output_rules[] = {
+	{ "ARP request of this host", "arp operation 1 " TO_ANOTHER_NODE },
+	{ "neighbour solicitation of this host", "icmpv6 type 135 " TO_ANOTHER_NODE },
+	{ 0 },
+};
+
 static const struct ruleset_chain arp_guard_chains[] = {
 	{ { &arp_guard_table, "input", "filter", NF_BR_LOCAL_IN, NF_BR_PRI_FILTER_BRIDGED },
 	  arp_guard_rules },
+	{ { &arp_guard_table, "output", "filter", NF_BR_LOCAL_OUT, NF_BR_PRI_FILTER_BRIDGED },
+	  arp_guard_output_rules },
 };
 
 int filter_ensure_arp_guard(struct nl *nl, struct err *e)

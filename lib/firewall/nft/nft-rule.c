@@ -50,6 +50,7 @@ static const struct field fields[] = {
 	{ "iifgroup", META, NFT_META_IIFGROUP, 4 },
 	{ "oifgroup", META, NFT_META_OIFGROUP, 4 },
 	{ "meta iifkind", META, NFT_META_IIFKIND, 16 },
+	{ "meta oifkind", META, NFT_META_OIFKIND, 16 },
 	{ "meta iiftype", META, NFT_META_IIFTYPE, 2 },
 	{ "meta oiftype", META, NFT_META_OIFTYPE, 2 },
 	{ "meta l4proto", META, NFT_META_L4PROTO, 1 },

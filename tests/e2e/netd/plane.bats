@@ -161,6 +161,34 @@ guards() { set_has_elements "$1" heddle spanning; }
 	reaches c1 10.1.0.1
 }
 
+# They have the gateway's MAC as their sender, which remote containers would then use for that host.
+@test "plane: with multicast, a host's ARP requests and neighbour solicitations stay local, and a container's do not" {
+	lab_of_two masq,multicast
+	in_ns b nft -f - <<-END
+		table netdev seen {
+			counter host {}
+			counter container {}
+			chain ingress {
+				type filter hook ingress device $VXLAN priority 0
+				arp daddr ip 10.1.0.77 counter name host
+				ip6 daddr ff02::1:ff00:77 counter name host
+				arp daddr ip 10.1.0.78 counter name container
+				ip6 daddr ff02::1:ff00:78 counter name container
+			}
+		}
+	END
+	has_seen() { in_ns b nft -j list counter netdev seen "$1" | jq_true ".nftables[1].counter.packets $2"; }
+	asks_for() { in_ns "$1" bash -c "echo >/dev/udp/$2/9"; }
+	asks_for a 10.1.0.77
+	asks_for a fd01::77
+	asks_for c1 10.1.0.78
+	asks_for c1 fd01::78
+	wait_for 30 has_seen container '>= 4'
+	has_seen host '== 0'
+	reaches c2 10.1.0.2
+	reaches c2 fd01::2
+}
+
 @test "plane: a container with a warm neighbour cache reaches an address that has moved" {
 	plane_hosts_add a b c
 	plane_network_up

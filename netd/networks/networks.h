@@ -145,6 +145,9 @@ int networks_set_endpoint_health(struct networks *nets, const uint8_t *key, cons
 /* Whether a local container is drained by itself, rather than with this node.  @key: its row key */
 bool networks_is_endpoint_drained(const struct networks *nets, const uint8_t *key);
 
+/* Whether a local container got no default route, as its network was internal.  @key: its row key */
+bool networks_is_endpoint_routeless(const struct networks *nets, const uint8_t *key);
+
 /* Whether even small probes fail in the tunnel to or from a live node.  Survives a restart of netd. */
 bool networks_is_node_unreachable(const struct networks *nets, const struct node_id *node);
 

@@ -408,6 +408,7 @@ static struct lb_task make_ranked_backend(const struct task *t)
 	backend_rank_compute(&rank, &ret);
 	memcpy(ret.ips, t->ips, sizeof(ret.ips));
 	ret.local = cluster_is_local_node(c, &t->node);
+	ret.routeless = ret.local && networks_is_endpoint_routeless(t->service->svcs->nets, t->key);
 	ret.lacks_restricted_ports =
 		!ret.local &&
 		!(cluster_find_member(c, &t->node)->profile->features & FEATURE_SERVICE_OPTIONS);

@@ -134,6 +134,14 @@ static void add_remote_backend_fwmarks(struct service_build *w, int family, bool
 	}
 }
 
+/* Masquerade the clients of published ports towards the tasks that have no route to them. */
+static void add_routeless_backends(struct service_build *w, int f)
+{
+	for (size_t i = 0; w->s->n_ports > 0 && i < w->s->n_tasks; i++)
+		if (w->s->tasks[i].routeless && ip_is_set(&w->s->tasks[i].ips[f]))
+			WANT(w, MAP_ROUTELESS + f, &w->s->tasks[i].ips[f]);
+}
+
 /* ---- the service --------------------------------------------------------- */
 
 static void release_service_nft_elements(struct load_balancer *lb, struct kernel_service *of)
@@ -186,6 +194,7 @@ static int rebuild_service_nft_elements(struct load_balancer *lb, struct kernel_
 		WANT(&w, MAP_INTERNAL, s->bridge);
 	for (int f = 0; f < 2; f++) {
 		add_vip_nft_elements(&w, f);
+		add_routeless_backends(&w, f);
 		for (size_t i = 0; i < s->n_ports; i++) {
 			everywhere |= !s->ports[i].host_mode;
 			add_published_port_nft_elements(&w, &s->ports[i], f);

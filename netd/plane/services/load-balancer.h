@@ -59,6 +59,7 @@ struct lb_task {
 	struct node_id node;
 	struct ip_addr vtep;	     /* of its node */
 	bool local;		     /* on this node */
+	bool routeless;		     /* it is local, and has no default route to reply by */
 	bool lacks_restricted_ports; /* its node does not know them, and may have no routing mesh */
 	uint8_t rank; /* the lowest rank gets new connections; LB_RANK_NONE never does */
 	enum lb_keeps keeps;

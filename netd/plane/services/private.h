@@ -59,7 +59,8 @@ enum lb_map {
 	MAP_PORT_TASK = MAP_PORT_AT + 2, /* protocol . published port . slot : task */
 	MAP_AWAY = MAP_PORT_TASK + 2,	 /* remote task : fwmark of its node */
 	MAP_PEER = MAP_AWAY + 2,	 /* address of another node */
-	MAP_TAKEN = MAP_PEER + 2,	 /* protocol . port with a local listener */
+	MAP_ROUTELESS = MAP_PEER + 2,	 /* local task without a default route */
+	MAP_TAKEN = MAP_ROUTELESS + 2,	 /* protocol . port with a local listener */
 	MAP_TAKEN_LOCAL,		 /* the same, listening only on 127.0.0.0/8 */
 	MAP_INTERNAL,			 /* bridge of an internal network */
 	MAP_TARGET,			 /* protocol . published port : port of the tasks */

@@ -57,6 +57,8 @@ MAPS(map_behind, "port_task", "published port . slot : task",
      TYPES(PORT_SLOT), IP4, TYPES(PORT_SLOT), IP6);
 MAPS(map_away, "away", "task : mark of its node", IP4, NFT_TYPE_MARK, IP6, NFT_TYPE_MARK);
 MAPS(set_peer, "peer", "other nodes", IP4, NFT_TYPE_NONE, IP6, NFT_TYPE_NONE);
+MAPS(set_routeless, "routeless", "local tasks without a default route",
+     IP4, NFT_TYPE_NONE, IP6, NFT_TYPE_NONE);
 /* clang-format on */
 MAP(set_taken, "taken", "published by a service, but a program of this host has it", TYPES(PORT),
     NFT_TYPE_NONE);
@@ -79,8 +81,9 @@ static const struct nft_set map_node = {
 #define BOTH(map) &map##4, &map##6
 #define INET_MAPS                                                                                  \
 	BOTH(map_vip), BOTH(map_task), BOTH(map_own), BOTH(set_self), BOTH(map_port),              \
-		BOTH(map_port_at), BOTH(map_behind), BOTH(map_away), BOTH(set_peer), &set_taken,   \
-		&set_taken_local, &set_internal, &map_target, &map_zone, &map_back
+		BOTH(map_port_at), BOTH(map_behind), BOTH(map_away), BOTH(set_peer),               \
+		BOTH(set_routeless), &set_taken, &set_taken_local, &set_internal, &map_target,     \
+		&map_zone, &map_back
 
 static const struct nft_set *const inet_maps[] = { INET_MAPS, NULL };
 static const struct nft_set *const netdev_maps[] = { &map_node, NULL };
@@ -326,10 +329,17 @@ static const struct nft_rule mesh_ports_out[] = {
 	{ 0 },
 };
 
-/* An internal network has no default route, so its containers can reply only to this host. */
+/*
+ * An internal network has no default route, so its containers can reply only to this host. That
+ * remains true of those that are running when the network is opened.
+ */
 static const struct nft_rule mesh_source[] = {
 	{ "into an internal network", BY_PORT "oifname @internal masquerade" },
 	{ "into an internal network, by another node", FROM_MESH "oifname @internal masquerade" },
+	{ "to a task without a default route", BY_PORT "ip daddr @routeless4 masquerade" },
+	{ "to a task without a default route", BY_PORT "ip6 daddr @routeless6 masquerade" },
+	{ "the same, by another node", FROM_MESH "ip daddr @routeless4 masquerade" },
+	{ "the same, by another node", FROM_MESH "ip6 daddr @routeless6 masquerade" },
 	{ "asked at 127.0.0.1", BY_PORT "ip saddr 127.0.0.0/8 " SOURCE4 },
 	{ "asked by a container", BY_PORT "meta nfproto ipv4 " FROM_BRIDGE SOURCE4 },
 	{ "asked by a container", BY_PORT "meta nfproto ipv6 " FROM_BRIDGE SOURCE6 },

@@ -184,6 +184,28 @@ task_of_two() {
 }
 answers_went_back() { in_container b "$1" nft -j list chain inet ways answer | jq_true '[.. | .packets? // empty] == [0, 0, 0]' >/dev/null; }
 
+@test "published ports keep working when an internal network is opened, and new tasks see the client's address" {
+	services_start a b
+	client_add
+	heddle a network update --internal web
+	heddle a service create --network web -p 8080:80 hello
+	settle a b
+	task b old hello
+	heddle a network update --internal=false web
+	settle a b
+	task b new hello
+	# seen_by HOST: which tasks see the address of a client outside the cluster
+	seen_by() {
+		asks outside - "$(host_ip "$1")" 8080 tcp 25 | awk -v client="$OUTSIDE" '{ print $1, $2 == client }' | sort -u | xargs
+	}
+	both_answer() { [[ $(seen_by a) == "b/new 1 b/old 0" && $(seen_by b) == "b/new 1 b/old 0" ]]; }
+	wait_for both_answer
+	netd_stop b
+	on_host b nft delete table inet heddle_services
+	netd_start b
+	wait_for both_answer
+}
+
 @test "a task in two networks replies for each published port through the ingress network" {
 	local at port
 	services_start a b

@@ -93,24 +93,6 @@ int network_check_ipv6_only_mtu(const struct cluster_network *n, struct err *e)
 
 /* ---- all members ----------------------------------------------------------- */
 
-void network_update_peer_min_mtu(struct cluster_network *n)
-{
-	AUTO_FREE struct owned_row *rows =
-		rows_list_in_network(cluster_gossip_rows(n->nets->c), &n->id, ROWS_ALL);
-	struct endpoint_info info;
-
-	n->peer_min_mtu = n->peer_max_mtu = 0;
-	for (const struct owned_row *at = rows; at->row; at++)
-		if (at->row->kind == ROW_ENDPOINT && at->row->key_len == NETWORKS_OWN_KEY_LEN &&
-		    !cluster_is_local_node(n->nets->c, at->owner) &&
-		    endpoint_decode_row(at->row, &info)) {
-			n->peer_min_mtu = min_nonzero(n->peer_min_mtu, info.mtu);
-			n->peer_max_mtu = info.mtu > n->peer_max_mtu ? info.mtu : n->peer_max_mtu;
-		}
-	n->nets->peers_due = true;
-	network_mark_dirty(n);
-}
-
 /*
  * Return the largest MTU up to @mtu at which WireGuard adds no padding, unless that loses IPv6.
  * WireGuard pads to a multiple of 16 bytes, up to the sender's MTU, which may exceed the receiver's.
@@ -123,15 +105,41 @@ static uint32_t avoid_wireguard_padding(uint32_t mtu)
 										     : mtu - excess;
 }
 
-uint32_t network_mtu(const struct cluster_network *n)
+/* The MTU that the options and the other members allow.  @local: this node's limit, or 0 */
+static uint32_t compute_mtu(const struct cluster_network *n, uint32_t local)
 {
-	const uint32_t local = network_local_mtu(n);
 	uint32_t lowest = min_nonzero(n->peer_min_mtu, local);
 
 	if (network_has_wireguard(n) && (local > lowest || n->peer_max_mtu > lowest))
 		lowest = avoid_wireguard_padding(lowest);
 
 	return min_nonzero(n->def.options.mtu, lowest);
+}
+
+uint32_t network_mtu(const struct cluster_network *n)
+{
+	return compute_mtu(n, network_local_mtu(n));
+}
+
+void network_update_peer_min_mtu(struct cluster_network *n)
+{
+	AUTO_FREE struct owned_row *rows =
+		rows_list_in_network(cluster_gossip_rows(n->nets->c), &n->id, ROWS_ALL);
+	const uint32_t before = compute_mtu(n, 0);
+	struct endpoint_info info;
+
+	n->peer_min_mtu = n->peer_max_mtu = 0;
+	for (const struct owned_row *at = rows; at->row; at++)
+		if (at->row->kind == ROW_ENDPOINT && at->row->key_len == NETWORKS_OWN_KEY_LEN &&
+		    !cluster_is_local_node(n->nets->c, at->owner) &&
+		    endpoint_decode_row(at->row, &info)) {
+			n->peer_min_mtu = min_nonzero(n->peer_min_mtu, info.mtu);
+			n->peer_max_mtu = info.mtu > n->peer_max_mtu ? info.mtu : n->peer_max_mtu;
+		}
+	if (compute_mtu(n, 0) != before)
+		notify_watcher_network_changed(n);
+	n->nets->peers_due = true;
+	network_mark_dirty(n);
 }
 
 enum fastpath_mode network_fastpath_mode(const struct cluster_network *n)
@@ -686,11 +694,12 @@ bool networks_local_state(const struct networks *nets, const struct network_id *
 					      .clients = get_enforced_ingress_list(&n->def.net) };
 	if (n->state == NETWORK_SERVED)
 		plane_bridge_name(&n->id, ret->bridge);
+	ret->mtu = compute_mtu(n, n->state == NETWORK_SERVED ? network_local_mtu(n) : 0);
 	for (size_t i = 0; i < n->def.net.n_subnets; i++) {
 		const struct ip_net *net = &n->def.net.subnets[i].subnet;
 
 		ret->own[net->addr.family == AF_INET6] = n->own[i];
-		ret->len[net->addr.family == AF_INET6] = net->len;
+		ret->subnets[net->addr.family == AF_INET6] = *net;
 	}
 
 	return true;

@@ -77,8 +77,9 @@ bool networks_require_cluster_up(struct networks *nets, struct control_call *cal
 struct networks_local_state {
 	const char *name;      /* the network's; borrowed until the next loop iteration */
 	char bridge[IFNAMSIZ]; /* "": this node does not forward for it */
-	struct ip_addr own[NETWORK_DEF_SUBNETS]; /* this node's addresses: IPv4, IPv6 */
-	uint8_t len[NETWORK_DEF_SUBNETS];	 /* prefix lengths */
+	struct ip_addr own[NETWORK_DEF_SUBNETS];    /* this node's addresses: IPv4, IPv6 */
+	struct ip_net subnets[NETWORK_DEF_SUBNETS]; /* likewise */
+	uint32_t mtu; /* on the nodes that forward for it; 0: unknown */
 	bool internal;
 	const char *clients; /* its allow-ingress list, if that is enforced; borrowed like @name */
 };

@@ -439,6 +439,7 @@ static int send_service_to_load_balancer(struct service *s,
 	struct lb_service to = { .id = s->id,
 				 .name = s->name,
 				 .network = s->def.network,
+				 .mtu = place->mtu,
 				 .internal = place->internal,
 				 .clients = place->clients,
 				 .affinity = s->settings.affinity,
@@ -460,6 +461,7 @@ static int send_service_to_load_balancer(struct service *s,
 								p->host_mode, p->at };
 	}
 	memcpy(to.bridge, place->bridge, sizeof(to.bridge));
+	memcpy(to.subnets, place->subnets, sizeof(to.subnets));
 	memcpy(to.own, place->own, sizeof(to.own));
 	for (size_t i = service_list_accepted_vips(s, vips); i-- > 0;)
 		to.vips[vips[i].family == AF_INET6] = vips[i];

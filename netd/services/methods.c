@@ -98,7 +98,7 @@ static json_t *service_to_json(const struct service *s, bool with_tasks)
 	/* With the subnet's prefix length, as Docker shows them. */
 	for (size_t i = 0; i < s->def.n_vips; i++) {
 		const struct ip_addr *ip = &s->def.vips[i].ip;
-		const struct ip_net net = { *ip, place.len[ip->family == AF_INET6] };
+		const struct ip_net net = { *ip, place.subnets[ip->family == AF_INET6].len };
 
 		json_array_append_new(vips, ip_net_json(&net));
 	}

@@ -181,6 +181,8 @@ static int rebuild_service_nft_elements(struct load_balancer *lb, struct kernel_
 	now->n_ports = s->n_ports;
 	memcpy(now->vips_of, s->vips, sizeof(now->vips_of));
 	memcpy(now->bridge, s->bridge, sizeof(now->bridge));
+	memcpy(now->subnets, s->subnets, sizeof(now->subnets));
+	now->mtu = s->n_ports > 0 ? s->mtu : 0;
 	if (s->n_ports > 0)
 		r = routing_mesh_ref(lb);
 	if (r < 0) {
@@ -208,7 +210,7 @@ static int rebuild_service_nft_elements(struct load_balancer *lb, struct kernel_
 	lb_queue_conntrack_flushes(lb, of, now);
 	for (int f = 0; f < 2; f++)
 		now->publishes[f] = s->n_ports > 0 && service_has_ip_family(s, f);
-	if (now->n_ports != of->n_ports ||
+	if (now->n_ports != of->n_ports || now->mtu != of->mtu ||
 	    memcmp(now->publishes, of->publishes, sizeof(now->publishes)) != 0)
 		lb->mesh.check = lb->changed = true;
 	release_service_nft_elements(lb, of);

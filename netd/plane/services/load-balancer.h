@@ -70,13 +70,15 @@ struct lb_service {
 	struct definition_id id;
 	const char *name; /* for comments */
 	struct network_id network;
-	char bridge[IFNAMSIZ];	/* "": this node does not serve the network */
-	struct ip_addr vips[2]; /* IPv4, IPv6; unset: none */
-	struct ip_addr own[2];	/* this node's addresses in the network; unset: none yet */
-	bool internal;		/* the network is internal */
-	bool affinity;		/* hash only the client's address */
-	const char *clients;	/* the allow-ingress list that restricts @ports; NULL: none */
-	bool prefer_local; /* of the tasks with the lowest rank, use this node's if it has any */
+	char bridge[IFNAMSIZ];	  /* "": this node does not serve the network */
+	struct ip_addr vips[2];	  /* IPv4, IPv6; unset: none */
+	struct ip_addr own[2];	  /* this node's addresses in the network; unset: none yet */
+	struct ip_net subnets[2]; /* the network's: IPv4, IPv6; unset: none */
+	uint32_t mtu;	     /* the network's, for packets through the routing mesh; 0: unknown */
+	bool internal;	     /* the network is internal */
+	bool affinity;	     /* hash only the client's address */
+	const char *clients; /* the allow-ingress list that restricts @ports; NULL: none */
+	bool prefer_local;   /* of the tasks with the lowest rank, use this node's if it has any */
 	const struct lb_port *ports;
 	size_t n_ports;
 	const struct lb_task *tasks; /* in the same order on every node */

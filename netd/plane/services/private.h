@@ -192,6 +192,8 @@ struct kernel_service {
 	struct element_list bound; /* their elements of MAP_PORT_AT */
 	char bridge[IFNAMSIZ];
 	struct ip_addr vips_of[2];
+	struct ip_net subnets[2];
+	uint32_t mtu;	   /* as in struct lb_service; 0 also without ports */
 	bool publishes[2]; /* IPv4, IPv6: it has ports, and a VIP or a task of that family */
 	struct backend_retention *tasks; /* all, of both families, sorted */
 	size_t n_tasks;

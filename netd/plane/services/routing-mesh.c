@@ -319,6 +319,101 @@ static int ensure_mesh_ip_rule(struct load_balancer *lb, int f, const struct rul
 	return r < 0 ? r : nl_commit(lb->route, e);
 }
 
+/* Add a route to @dst to @wanted, or lower the MTU of the one that is there. */
+static void add_desired_mesh_route(struct route_list *wanted, const struct ip_net *dst, int bridge,
+				   uint32_t mtu)
+{
+	const bool v6 = dst->addr.family == AF_INET6;
+	size_t i = 0;
+
+	if (v6 && mtu < IPV6_MIN_MTU)
+		mtu = IPV6_MIN_MTU;
+	while (i < wanted->n && !ip_net_same(&wanted->list[i].dst, dst))
+		i++;
+	if (i < wanted->n && wanted->list[i].mtu <= mtu)
+		return;
+	wanted->list =
+		array_grow(wanted->list, wanted->n, &wanted->capacity, sizeof(*wanted->list));
+	wanted->n += i == wanted->n;
+	wanted->list[i] = (struct route){ .dst = *dst,
+					  .gw = mesh_hop[v6],
+					  .index = bridge,
+					  .table = MESH_TABLE,
+					  .mtu = mtu,
+					  .scope = -1,
+					  .protocol = LB_PROTOCOL,
+					  .onlink = true,
+					  .only = true };
+}
+
+/*
+ * List the default routes, and one route for each service network with a smaller MTU.
+ *
+ * The ingress host must enforce that MTU: a "packet too big" from the task's host would bypass its
+ * DNAT, and the client would ignore it. The bridge's MTU cannot serve, as it is never lowered.
+ */
+static void list_desired_mesh_routes(const struct load_balancer *lb, int bridge, int families,
+				     struct route_list *ret)
+{
+	const uint32_t mtu = plane_network_mtu(lb->plane, &mesh_id);
+
+	for (int f = 0; f < families; f++) {
+		const struct ip_net all = { .addr.family = mesh_hop[f].family };
+		const struct hash_node *n = NULL;
+
+		add_desired_mesh_route(ret, &all, bridge, mtu);
+		while ((n = hash_table_iterate(&lb->services, n))) {
+			const struct kernel_service *s =
+				HASH_ENTRY(const struct kernel_service, node, n);
+
+			if (s->mtu > 0 && s->mtu < mtu && ip_is_set(&s->subnets[f].addr))
+				add_desired_mesh_route(ret, &s->subnets[f], bridge, s->mtu);
+		}
+	}
+}
+
+struct mesh_routes {
+	struct route_list missing, stale;
+};
+
+static int mark_mesh_route_present_or_stale(const struct route *route, void *data)
+{
+	struct mesh_routes *s = data;
+
+	if (route->table != MESH_TABLE || route->protocol != LB_PROTOCOL)
+		return 0;
+	for (size_t i = 0; i < s->missing.n; i++) {
+		if (!ip_net_same(&route->dst, &s->missing.list[i].dst) ||
+		    route->mtu != s->missing.list[i].mtu)
+			continue;
+		s->missing.list[i] = s->missing.list[--s->missing.n];
+		return 0;
+	}
+	s->stale.list = array_grow(s->stale.list, s->stale.n, &s->stale.capacity, sizeof(*route));
+	s->stale.list[s->stale.n++] = *route;
+
+	return 0;
+}
+
+/* Make the mesh's routing table match the desired routes. @families: 1 without IPv6, or 2 */
+static int ensure_mesh_routes(struct load_balancer *lb, int bridge, int families, struct err *e)
+{
+	struct mesh_routes s = { 0 };
+	int r;
+
+	list_desired_mesh_routes(lb, bridge, families, &s.missing);
+	r = route_each_on_link(lb->route, bridge, mark_mesh_route_present_or_stale, &s, e);
+	for (size_t i = 0; r >= 0 && i < s.stale.n; i++)
+		route_put_del(lb->route, &s.stale.list[i]);
+	for (size_t i = 0; r >= 0 && i < s.missing.n; i++)
+		route_put_add(lb->route, &s.missing.list[i]);
+	route_list_clear(&s.missing);
+	route_list_clear(&s.stale);
+	r = r < 0 ? r : nl_commit(lb->route, e);
+
+	return r == -EEXIST ? 0 : r;
+}
+
 /* Route packets with a mesh fwmark to the mesh bridge. Some hosts have no IPv6. */
 static int ensure_mesh_routing(struct load_balancer *lb, int bridge, struct err *e)
 {
@@ -329,20 +424,8 @@ static int ensure_mesh_routing(struct load_balancer *lb, int bridge, struct err 
 
 	for (int f = 0; r == 0 && f < 1 + ipv6; f++)
 		r = ensure_mesh_ip_rule(lb, f, &rules, e);
-	for (int f = 0; f < 1 + ipv6; f++) {
-		const struct route route = { .dst.addr.family = mesh_hop[f].family,
-					     .gw = mesh_hop[f],
-					     .index = bridge,
-					     .table = MESH_TABLE,
-					     .scope = -1,
-					     .protocol = LB_PROTOCOL,
-					     .onlink = true,
-					     .only = true };
 
-		r = err_keep_first(r, e, route_ensure(lb->route, &route, &next), &next);
-	}
-
-	return r;
+	return err_keep_first(r, e, ensure_mesh_routes(lb, bridge, 1 + ipv6, &next), &next);
 }
 
 /* ---- settings ------------------------------------------------------------------------------- */

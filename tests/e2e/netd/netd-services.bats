@@ -206,6 +206,30 @@ answers_went_back() { in_container b "$1" nft -j list chain inet ways answer | j
 	wait_for both_answer
 }
 
+@test "a datagram above the network's MTU passes at the published port of a host that is not in the network" {
+	local address from
+	services_start a b
+	client_add
+	heddle a service create --network web -p 8080:80/udp hello
+	heddle a network update -o mtu=1300 web
+	heddle a network create --driver overlay --ipv6 other
+	settle a b
+	container_attach a c1 --network other
+	container b t1 --alias hello
+	daemon_start b t1 ip netns exec t1 "$PY_DIR/tell.py" serve t1
+	wait_for_server udp 80 in_container b t1
+	settle a b
+	for address in "$(host_ip a)" "$(host_ip6 a)"; do
+		for from in 'on_host outside' 'on_host a' 'in_container a c1'; do
+			[[ $($from "$PY_DIR/tell.py" datagram 1350 "$address" 8080) == *" sent" ]] || fail "$from, to $address"
+		done
+	done
+	# The route follows the network.
+	heddle a network update --opt-rm mtu web
+	has_only_default_route() { [[ $(on_host a ip route show table 1045104 | wc -l) == 1 ]]; }
+	wait_for has_only_default_route
+}
+
 @test "a task in two networks replies for each published port through the ingress network" {
 	local at port
 	services_start a b

@@ -171,6 +171,20 @@ mesh_is_up() {
 	done
 }
 
+# The mesh's bridge keeps its MTU, as after a boot at which the cluster's tunnel came up late.
+@test "mesh: clients learn the mesh's MTU when the underlay's shrinks" {
+	local h
+	lab_of_ports
+	for h in a b c; do in_ns $h ip link set eth0 mtu 1340; done
+	learns_mtu() {
+		for h in a b c; do plane $h vtep "$(vtep_of $h)"; done
+		in_ns wire "$PY_DIR/tell.py" datagram 1280 10.99.0.3 8080
+		in_ns wire ip route get 10.99.0.3 | grep -q 'mtu 1290'
+	}
+	wait_for 30 learns_mtu
+	[[ $(in_ns wire "$PY_DIR/tell.py" datagram 1280 10.99.0.3 8080) == *" sent" ]]
+}
+
 @test "mesh: connections survive a flush, a kill and a restart, and a removed port is closed" {
 	lab_of_ports
 	plane_hold wire 10.99.0.3 8080

@@ -188,6 +188,27 @@ static int add_remote_containers(const struct network *net, const json_t *endpoi
 	return 0;
 }
 
+/* Set "Status" as for a local network, with the quarantine.  An earlier netd sends no @counts. */
+static void set_address_status(const json_t *counts, json_t *doc)
+{
+	AUTO_JSON json_t *subnets = json_object();
+	const json_t *c;
+	size_t i;
+
+	json_array_foreach(counts, i, c)
+		(void)json_object_set_new(
+			subnets, json_text(c, "subnet"),
+			json_pack("{s:O, s:O, s:O, s:O}", "IPsInUse", json_object_get(c, "inUse"),
+				  "DynamicIPsAvailable", json_object_get(c, "available"),
+				  "IPsInQuarantine", json_object_get(c, "quarantined"),
+				  "QuarantineSeconds", json_object_get(c, "quarantineSeconds")));
+	if (json_object_size(subnets) == 0)
+		return;
+	(void)json_object_del(doc, ".Status");
+	(void)json_object_set_new(doc, "Status",
+				  json_pack("{s:{s:O}}", "IPAM", "Subnets", subnets));
+}
+
 int cluster_network_inspect(const struct host_paths *env, const struct network *net, json_t *doc,
 			    struct err *e)
 {
@@ -211,6 +232,7 @@ int cluster_network_inspect(const struct host_paths *env, const struct network *
 							    json_object_get(item, "name"), "IP",
 							    json_object_get(item, "ip")));
 	r |= json_object_set(doc, "Peers", peers);
+	set_address_status(json_object_get(response, "addresses"), doc);
 	r |= add_remote_containers(net, json_object_get(response, "endpoints"),
 				   json_object_get(doc, "Containers"));
 	json_array_foreach(json_object_get(response, "conflicts"), i, item)

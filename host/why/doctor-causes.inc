@@ -387,6 +387,12 @@ WARN(SETTINGS_NOT_RECEIVED, NULL, "the settings of network {2} are not in force 
 WARN(UPDATE_DROPPED, NULL, "node {1} could not merge its update of network {2} with a concurrent one, and has dropped it: {3}",
      "Check the settings with heddle network inspect {2}, and set the ones that you want with heddle network update.")
 WARN(NETWORK_WITHOUT_IPV6, NULL, "{1}", "ip link show")
+NOTE(OVERLAY_FULL, NULL, "network {1} has no free address in {2} on any live node: {3} are in use or reserved",
+     "Remove containers or services from it, or create it again with a larger subnet.")
+NOTE(OVERLAY_QUARANTINED, NULL,
+     "network {1} has no free address in {2}: {3} are in use or reserved, and {4} are in quarantine and return within {5} s; until "
+     "then, only the node that released them can use them",
+     "Wait, and stop any container that restarts in a loop.")
 NOTE(NODE_SUSPECT, NULL, "node {1} at {2} does not answer, and counts as dead unless it does within seconds", "ping -c 3 {3}")
 NOTE(SERVICE_WITHOUT_TASK, NULL, "service {1} has no task, so it refuses connections",
      "Start a container with the alias {1} on the network {2}, or remove the service.")

@@ -8,6 +8,7 @@
  * container; its neighbours then get a gratuitous ARP with the new MAC.
  */
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,6 +16,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/clock.h"
 #include "lib/base/memory.h"
+#include "lib/base/text.h"
 #include "lib/cni/container-name.h"
 #include "netd/networks/private.h"
 #include "overlay/blocks/distributed-ipam.h"
@@ -222,34 +224,58 @@ static int retry_if_address_space_unknown(int r, struct err *e)
 		"this node has not learned yet which nodes own the network's address ranges");
 }
 
-static int set_pool_exhausted_error(const struct cluster_network *n, const struct network_subnet *s,
-				    struct err *e)
+/* Find a dead node that owns part of the subnet; NULL if there is none. */
+static const struct member *find_dead_owner(const struct cluster_network *n,
+					    const struct network_subnet *s)
 {
 	const struct range_map *map =
 		ledger_get_range_map(blocks_get_grant_ledger(cluster_block_allocator(n->nets->c)),
 				     subnet_address_space(n, s));
-	const struct member *absent = NULL;
-	const char *name;
 
-	/* Look for a dead node that owns part of the subnet. */
-	for (uint32_t i = 0; map && !absent && i < map->n_runs; i++) {
+	for (uint32_t i = 0; map && i < map->n_runs; i++) {
 		const struct member *m =
 			cluster_find_member(n->nets->c, range_owner(&map->runs[i]));
 
-		absent = m && m->state == MEMBER_DEAD ? m : NULL;
+		if (m && m->state == MEMBER_DEAD)
+			return m;
 	}
-	name = absent ? absent->profile->name : "";
 
+	return NULL;
+}
+
+/*
+ * Set @e to why no node has a free address.  Return: -ENOSPC; -EAGAIN for a moment if this node has
+ * just joined the network, and cannot tell used from quarantined addresses yet.
+ */
+static int set_pool_exhausted_error(struct cluster_network *n, const struct network_subnet *s,
+				    struct err *e)
+{
+	const bool has_rows = rows_initial_sync_is_done(cluster_gossip_rows(n->nets->c), &n->id);
+	const struct member *dead = find_dead_owner(n, s);
+	const size_t i = (size_t)(s - n->def.net.subnets);
+	struct address_usage u = { 0 };
+	char why[512] = "";
+
+	if (has_rows) {
+		n->remote_quarantine_until[i] = n->denials[i].at + POOL_QUARANTINE_MS;
+		u = address_usage_count(n, i);
+	}
+	if (u.quarantined > 0)
+		text_append(why, sizeof(why), "",
+			    "; other nodes hold %" PRIu64
+			    " released addresses in quarantine, which "
+			    "return within %u s: try again then",
+			    u.quarantined, u.quarantine_s);
+	if (dead)
+		text_append(why, sizeof(why), "",
+			    "; the remaining addresses belong to node %s, which does not respond: "
+			    "start it or, if it is permanently gone, run heddle node forget %s",
+			    dead->profile->name, dead->profile->name);
 	(void)err_cni(e, CNI_E_UNAVAILABLE,
-		      "no available %s addresses on this network's address pools: %s%s%s%s%s",
-		      ip_family_name(s->subnet.addr.family), n->def.net.name,
-		      absent ? "; the remaining addresses belong to node " : "", name,
-		      absent ? ", which does not respond: start it or, if it is permanently gone, "
-			       "run heddle node forget "
-			     : "",
-		      name);
+		      "no available %s addresses on this network's address pools: %s%s",
+		      ip_family_name(s->subnet.addr.family), n->def.net.name, why);
 
-	return -ENOSPC;
+	return !has_rows && clock_ms() - n->denials[i].at < OWNER_ROW_WAIT_MS ? -EAGAIN : -ENOSPC;
 }
 
 static int allocate_any_address(struct cluster_network *n, const struct network_subnet *s,
@@ -275,6 +301,7 @@ static int allocate_any_address(struct cluster_network *n, const struct network_
 			return r == -ENOSPC ? set_pool_exhausted_error(n, s, e) : r;
 		got = subnet_ip_at_offset(s, number);
 		if (!network_def_is_reserved_ip(s, &got)) {
+			n->remote_quarantine_until[s - n->def.net.subnets] = 0;
 			*ip = got;
 			return 0;
 		}

@@ -87,12 +87,11 @@ int wg_userspace_start(const char *name, struct err *e)
 		return set_no_wireguard_error(e);
 	if (r < 0 || end.status == 0)
 		return r;
-	(void)err_msg(e, EIO, "wireguard-go %s failed with status %d", name, end.status);
 	/* The reason is on stdout.  stderr only has a banner that is printed on every start. */
 	why = end.output + strspn(end.output, "\n");
-	err_detail(e, "%.*s", (int)strcspn(why, "\n"), why);
 
-	return -EIO;
+	return err_msg(e, EIO, "wireguard-go %s failed with status %d%s%.*s", name, end.status,
+		       *why ? ": " : "", (int)strcspn(why, "\n"), why);
 }
 
 /* ---- UAPI requests --------------------------------------------------------- */

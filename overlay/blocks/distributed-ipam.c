@@ -477,6 +477,25 @@ int blocks_alloc_quarantined(struct blocks *b, const struct grant_id *space, uin
 	return r < 0 ? r : err_sys(e, ENOSPC, "all addresses of this node are in use");
 }
 
+uint64_t blocks_count_quarantined(struct blocks *b, const struct grant_id *space,
+				  struct span within, ms_t now, ms_t *ret_ms)
+{
+	const struct space *s = blocks_get_address_space(b, space);
+	const struct pool_entry *at = s ? pool_next_taken_address(&s->pool, within.first) : NULL;
+	uint64_t n = 0;
+
+	*ret_ms = 0;
+	for (; at && at < s->pool.v + s->pool.n && at->address <= within.last; at++) {
+		if (at->until == MS_NEVER || at->until <= now)
+			continue;
+		n++;
+		if (at->until - now > *ret_ms)
+			*ret_ms = at->until - now;
+	}
+
+	return n;
+}
+
 int blocks_alloc_exact_address(struct blocks *b, const struct grant_id *space, uint64_t number,
 			       ms_t now, struct err *e)
 {

@@ -119,6 +119,13 @@ int blocks_alloc_quarantined(struct blocks *b, const struct grant_id *space, uin
 			     struct err *e);
 
 /*
+ * Count this node's quarantined addresses in @within.  @ret_ms: the time until the last of them is
+ * free; 0 if there is none
+ */
+uint64_t blocks_count_quarantined(struct blocks *b, const struct grant_id *space,
+				  struct span within, ms_t now, ms_t *ret_ms);
+
+/*
  * Allocate the address @number.  Return: as blocks_alloc_address(); -EADDRINUSE if it is in use or
  * quarantined here; -EADDRNOTAVAIL if it is frozen.
  */

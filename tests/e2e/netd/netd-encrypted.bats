@@ -521,6 +521,5 @@ has_read_again() { netd_log "$1" | grep -q 'configuration was reloaded'; }
 	network_create a secret '{"options": {"encrypted": ""}}'
 	container_new a c1
 	run_overlay ADD a secret c1
-	error_is 999 'network secret' 'wireguard-go'
-	[[ $(jq -r .details <<<"$output") == *'/dev/net/tun does not exist' ]]
+	error_is 999 'network secret' 'wireguard-go' '/dev/net/tun does not exist'
 }

@@ -3,7 +3,7 @@
 #
 # netd's methods for endpoints and packets, in states that other tests pass through too quickly
 #
-# covers: netd/networks/{endpoint-methods,endpoints,dead-endpoint-reclaim,remote-trace}.c overlay/rows/* tests/lib/c/ask.c
+# covers: netd/networks/{address-usage,endpoint-methods,endpoints,dead-endpoint-reclaim,remote-trace}.c overlay/rows/* tests/lib/c/ask.c
 
 # shellcheck disable=SC2154 # bats sets output
 load ../../lib/cluster
@@ -33,6 +33,34 @@ watches_suspect() {
 	wait_for is_not_alive
 	run netd_ask a packet.watch "{\"host\": \"$(host_ip b)\", \"number\": 7, \"fromPort\": 1, \"toPort\": 2}"
 	sees a b suspect
+}
+
+@test "a full overlay says how many addresses are in quarantine, and when they return" {
+	local n
+	cluster_start a b
+	[[ $(heddle a network create --driver overlay --subnet 10.78.1.0/30 tiny 2>&1) == *"no address left for a container"* ]]
+	[[ $(heddle a network create --driver overlay --subnet 10.78.0.0/29 small 2>&1) != *"no address"* ]]
+	network_everywhere small a b
+	# usage_is HOST IN-USE QUARANTINED AVAILABLE
+	usage_is() {
+		[[ $(heddle "$1" network inspect small | jq -r '.[0].Status.IPAM.Subnets["10.78.0.0/29"]
+			| "\(.IPsInUse) \(.IPsInQuarantine) \(.DynamicIPsAvailable)"') == "${*:2}" ]]
+	}
+	wait_for usage_is b 3 0 5
+	heddle a service create --network small shop
+	for n in 1 2 3; do container_attach a "c$n" --network small; done
+	wait_for usage_is a 8 0 0
+	[[ $(heddle a doctor || :) == *"network small has no free address in 10.78.0.0/29 on any live node: 8 are in use"* ]]
+
+	heddle a detach c1
+	heddle a detach c2
+	usage_is a 6 2 0
+	settle a b
+	container_new b c4
+	run heddle b attach --network small c4
+	[[ $status -ne 0 && $output =~ "other nodes hold 2 released addresses in quarantine, which return within "[0-9]+" s" ]]
+	usage_is b 6 2 0
+	for n in a b; do [[ $(heddle $n doctor || :) == *"6 are in use or reserved, and 2 are in quarantine and return within"* ]]; done
 }
 
 @test "packet.watch also queries a suspect node" {

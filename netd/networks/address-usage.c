@@ -1,0 +1,146 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * address-usage - count the used, quarantined and free addresses of an overlay's subnet
+ *
+ * A node's quarantine is not gossiped.  But a live node refuses a request for addresses only if it
+ * has none that is free, so after all have refused, their unused addresses are in quarantine.
+ */
+#include <stdlib.h>
+#include <sys/param.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/clock.h"
+#include "lib/base/ip-json.h"
+#include "lib/base/memory.h"
+#include "netd/networks/private.h"
+#include "overlay/blocks/distributed-ipam.h"
+
+static void add_ip(struct pool *used, const struct network_subnet *s, const struct ip_addr *ip)
+{
+	if (ip_net_contains(&s->subnet, ip))
+		(void)pool_mark_address_used(used, subnet_offset_of_ip(s, ip));
+}
+
+/* Add the reserved addresses, and those of all nodes and their containers, to @used. */
+static void collect_used_addresses(const struct cluster_network *n, const struct network_subnet *s,
+				   struct pool *used)
+{
+	AUTO_FREE struct owned_row *rows =
+		rows_list_in_network(cluster_gossip_rows(n->nets->c), &n->id, ROWS_ALL);
+	const struct ip_addr last = ip_net_last(&s->subnet);
+	struct endpoint_info info;
+
+	add_ip(used, s, &s->subnet.addr);
+	add_ip(used, s, &s->gateway);
+	if (ip_net_is_broadcast(&s->subnet, &last))
+		add_ip(used, s, &last);
+	for (size_t i = 0; i < s->n_aux; i++)
+		add_ip(used, s, &s->aux[i].addr);
+	for (size_t i = 0; i < n->n_used; i++)
+		add_ip(used, s, &n->used[i]);
+	for (const struct owned_row *at = rows; at->row; at++) {
+		if (!endpoint_decode_row(at->row, &info))
+			continue;
+		for (size_t i = 0; i < info.n_ips; i++)
+			add_ip(used, s, &info.ips[i]);
+	}
+}
+
+/* Return: who owns the addresses of subnet @i; NULL if this node does not know yet. */
+static const struct range_map *get_range_map(const struct cluster_network *n, size_t i)
+{
+	return ledger_get_range_map(blocks_get_grant_ledger(cluster_block_allocator(n->nets->c)),
+				    &n->def.spaces[i]);
+}
+
+static void add_quarantined(struct address_usage *u, uint64_t count, ms_t ms_left)
+{
+	u->quarantined += count;
+	if (count > 0)
+		u->quarantine_s = MAX(u->quarantine_s, (uint32_t)((ms_left + 999) / 1000));
+}
+
+struct address_usage address_usage_count(const struct cluster_network *n, size_t i)
+{
+	const struct cluster *c = n->nets->c;
+	const struct network_subnet *s = &n->def.net.subnets[i];
+	const struct range_map *map = get_range_map(n, i);
+	const int64_t remote_ms = n->remote_quarantine_until[i] - clock_ms();
+	const struct span bounds = subnet_alloc_range(s);
+	AUTO(pool_clear) struct pool used = { 0 };
+	struct address_usage u = { 0 };
+
+	collect_used_addresses(n, s, &used);
+	u.in_use = used.n;
+	for (uint32_t k = 0; map && k < map->n_runs; k++) {
+		const struct owned_range *run = &map->runs[k];
+		const struct member *owner = cluster_find_member(c, range_owner(run));
+		const struct span part = { MAX(run->first, bounds.first),
+					   MIN(run->last, bounds.last) };
+		uint64_t unused, held = 0;
+		ms_t ms_left = (ms_t)MAX(remote_ms, 0);
+
+		/* A VIP is owned by a key that is no member's. */
+		u.in_use += !owner && run->first == run->last;
+		if (!owner || owner->state > MEMBER_SUSPECT || run->frozen ||
+		    part.first > part.last)
+			continue;
+		unused = part.last - part.first + 1 - pool_count_unavailable(&used, part);
+		if (cluster_is_local_node(c, range_owner(run)))
+			held = blocks_count_quarantined(cluster_block_allocator(c),
+							&n->def.spaces[i], part, cluster_now_ms(c),
+							&ms_left);
+		else if (remote_ms > 0)
+			held = unused;
+		held = MIN(held, unused);
+		add_quarantined(&u, held, ms_left);
+		u.available += unused - held;
+	}
+
+	return u;
+}
+
+json_t *address_usage_json(const struct cluster_network *n)
+{
+	json_t *list = json_array();
+
+	if (n->state == NETWORK_KNOWN ||
+	    !rows_initial_sync_is_done(cluster_gossip_rows(n->nets->c), &n->id))
+		return list;
+	for (size_t i = 0; i < n->def.net.n_subnets && get_range_map(n, i); i++) {
+		const struct address_usage u = address_usage_count(n, i);
+
+		json_array_append_new(list, json_pack("{s:o, s:I, s:I, s:I, s:i}", "subnet",
+						      ip_net_json(&n->def.net.subnets[i].subnet),
+						      "inUse", (json_int_t)u.in_use, "available",
+						      (json_int_t)u.available, "quarantined",
+						      (json_int_t)u.quarantined,
+						      "quarantineSeconds", (int)u.quarantine_s));
+	}
+
+	return list;
+}
+
+int address_usage_check_capacity(const struct cluster_network *n, struct err *e)
+{
+	char text[IP_NET_STRLEN];
+
+	for (size_t i = 0; n->def.net.scope == NETWORK_SWARM && i < n->def.net.n_subnets; i++) {
+		const struct network_subnet *s = &n->def.net.subnets[i];
+		const struct span all = subnet_alloc_range(s);
+		AUTO(pool_clear) struct pool used = { 0 };
+
+		collect_used_addresses(n, s, &used);
+		if (all.last - all.first + 1 - pool_count_unavailable(&used, all) < 2)
+			return err_cni(
+				e, CNI_E_CONFIG,
+				"network %s: %s has no address left for a container, because "
+				"each host takes one: create the network with a larger subnet or "
+				"range",
+				n->def.net.name,
+				ip_net_str(ip_is_set(&s->range.addr) ? &s->range : &s->subnet,
+					   text));
+	}
+
+	return 0;
+}

@@ -580,7 +580,11 @@ static int delegate_connect_to_dockerd(const char *verb, const char *network, co
 		for (size_t i = 0; i < spec->aliases.n; i++)
 			json_array_append_new(aliases, json_string(spec->aliases.v[i]));
 	}
-	(void)dockerd_call(DOCKERD_SOCKET, "POST", what, body, &why);
+	if (dockerd_call(DOCKERD_SOCKET, "POST", what, body, &why) < 0 && !why)
+		return err_msg(e, EIO,
+			       "cannot %s Docker's container %.12s: dockerd does not respond "
+			       "at " DOCKERD_SOCKET "; check that it is running",
+			       verb, container);
 
 	return why ? err_msg(e, EIO, "Docker: %s", why) : 0;
 }

@@ -295,6 +295,12 @@ fake_proxy() {
 	wait_for is_healthy app
 	heddle a network connect --driver-opt com.docker.network.endpoint.ifname=back0 own app
 	docker a inspect app | jq -e '.[0].NetworkSettings.Networks.own.DriverOpts == {"com.docker.network.endpoint.ifname": "back0"}'
+
+	# Without dockerd nothing is disconnected, and heddle must not claim otherwise.
+	on_host a mv /run/docker.sock /run/hidden.sock
+	run heddle a network disconnect front app
+	on_host a mv /run/hidden.sock /run/docker.sock
+	[[ $status -eq 1 && $output == *'dockerd does not respond'* ]] || fail "disconnect should fail: $output"
 }
 
 @test "deleted cached results: gc keeps the container, repair restores its result, and rm leaves nothing" {

@@ -26,6 +26,7 @@
 #include "ipam/address-reservation.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/escape.h"
 #include "lib/base/ip-json.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
@@ -191,7 +192,8 @@ static bool prepare_gwbridge(const struct driver *d)
 	const int r = docker_gwbridge_ensure(d->env, &e);
 
 	if (r < 0)
-		fprintf(stderr, "cannot create Docker's network " DOCKER_GWBRIDGE ": %s\n", e.msg);
+		escape_print_line(stderr, "cannot create Docker's network " DOCKER_GWBRIDGE ": %s",
+				  e.msg);
 
 	return r > 0;
 }

@@ -13,6 +13,7 @@
 #include "host/networks/hook-attached-containers.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/escape.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/docker/dockerd-client.h"
@@ -85,8 +86,8 @@ static void set_aliases(const struct driver *d)
 			continue;
 		ownership_set_network_alias(net, name);
 		if (store_replace_network(net, &e) < 0)
-			fprintf(stderr, "cannot give network %s the alias %s: %s\n", net->name,
-				name, e.msg);
+			escape_print_line(stderr, "cannot give network %s the alias %s: %s",
+					  net->name, name, e.msg);
 	}
 }
 
@@ -148,8 +149,8 @@ static int rename_unused_networks(const void *driver)
 		if (network_awaits_rename(net) &&
 		    !inventory_find_endpoint_in_use(&remover.inventory, net->name) &&
 		    rename_network(&remover, net, &e) < 0)
-			fprintf(stderr, "cannot rename network %s to %s: %s\n", net->name,
-				ownership_get_network_alias(net), e.msg);
+			escape_print_line(stderr, "cannot rename network %s to %s: %s", net->name,
+					  ownership_get_network_alias(net), e.msg);
 	}
 
 	return 0;

@@ -23,6 +23,7 @@
 #include "host/health/engine-health.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/escape.h"
 #include "lib/base/ip-json.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
@@ -405,8 +406,9 @@ static void refresh_endpoint_dns_names(const struct driver *d, const json_t *con
 	struct err e = { 0 };
 
 	if (netns >= 0 && !record->is_adopted && publish_dns_names(d, record, netns, &info, &e) < 0)
-		fprintf(stderr, "container %s: cannot publish its names on %s: %s\n",
-			json_string_value(json_array_get(names, 0)), record->network, e.msg);
+		escape_print_line(stderr, "container %s: cannot publish its names on %s: %s",
+				  json_string_value(json_array_get(names, 0)), record->network,
+				  e.msg);
 }
 
 /* A container that exits at once makes its last updates fail, which is not worth a message. */
@@ -429,10 +431,12 @@ static void refresh_container_networking(const struct driver *d, const char *id,
 
 	/* First: a resolver that finds the names below relies on this file. */
 	if (network_order_save(d, container, &e) < 0)
-		fprintf(stderr, "container %s: %s\n", json_text(container, "Name") + 1, e.msg);
+		escape_print_line(stderr, "container %s: %s", json_text(container, "Name") + 1,
+				  e.msg);
 	if (sandbox_reconcile(d, json_text(settings, "SandboxKey"), stage, container, &e) < 0 &&
 	    is_container_running(d, what))
-		fprintf(stderr, "container %s: %s\n", json_text(container, "Name") + 1, e.msg);
+		escape_print_line(stderr, "container %s: %s", json_text(container, "Name") + 1,
+				  e.msg);
 	json_object_foreach(json_object_get(settings, "Networks"), key, network)
 		if (endpoint ? !*endpoint || strcmp(json_text(network, "EndpointID"), endpoint) == 0
 			     : has_outdated_names(d, container, network))

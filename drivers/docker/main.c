@@ -35,6 +35,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/clock.h"
 #include "lib/base/err.h"
+#include "lib/base/escape.h"
 #include "lib/base/file.h"
 #include "lib/base/helper-daemon.h"
 #include "lib/base/json.h"
@@ -151,7 +152,7 @@ static char *dispatch_driver_request(const struct driver *d, const char *path, c
 	else
 		r = call_driver_method(d, m, rq, &reply, &e);
 	if (r < 0) {
-		fprintf(stderr, "%s: %s\n", path, e.msg);
+		escape_print_line(stderr, "%s: %s", path, e.msg);
 		count->refused++;
 		json_decref(reply);
 		reply = json_pack("{s:s, s:s}", "Err", e.msg, "Error", e.msg);
@@ -234,9 +235,10 @@ static int listen_unix(const char *path)
 
 static void report_listen_failure(const char *path, int r)
 {
-	fprintf(stderr, "heddle-docker: listen at %s: %s\n", path,
-		r == -EADDRINUSE ? "another process accepts connections there: stop it first"
-				 : strerror(-r));
+	escape_print_line(stderr, "heddle-docker: listen at %s: %s", path,
+			  r == -EADDRINUSE
+				  ? "another process accepts connections there: stop it first"
+				  : strerror(-r));
 }
 
 /*
@@ -289,7 +291,7 @@ static bool may_watch_unasked(void)
 				  : NULL;
 
 	if (why)
-		fprintf(stderr, "heddle-docker-names: not started: %s\n", why);
+		escape_print_line(stderr, "heddle-docker-names: not started: %s", why);
 
 	return !why;
 }
@@ -303,9 +305,9 @@ static int sync_networks(struct driver *d)
 	fallback_names_replace(d);
 	if (engines_sync_networks(d->env, &e) == 0)
 		return EXIT_SUCCESS;
-	fprintf(stderr, "heddle: %s\n", e.msg);
+	escape_print_line(stderr, "heddle: %s", e.msg);
 	if (*e.details)
-		fprintf(stderr, "heddle: %s\n", e.details);
+		escape_print_line(stderr, "heddle: %s", e.details);
 
 	return EXIT_FAILURE;
 }

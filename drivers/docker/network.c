@@ -28,6 +28,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/clock.h"
 #include "lib/base/err.h"
+#include "lib/base/escape.h"
 #include "lib/base/file.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
@@ -275,16 +276,17 @@ static void create_network_once_named(const struct driver *d, const json_t *rq, 
 	r = create_local_network(d, rq, doc, name, &n, &e);
 	if (r == -EEXIST && store_load(d->env, NULL, &store, NULL) == 0 &&
 	    store_network_by_name_or_alias(&store, name)) {
-		fprintf(stderr,
+		escape_print_line(
+			stderr,
 			"Docker's network %s is called %s in heddle: a different network has its "
-			"name\n",
+			"name",
 			name, fallback);
 		name = fallback;
 		network_request_clear(&n);
 		r = create_local_network(d, rq, doc, name, &n, &e);
 	}
 	if (r < 0)
-		fprintf(stderr, "network %s: %s\n", name, e.msg);
+		escape_print_line(stderr, "network %s: %s", name, e.msg);
 	else
 		podman_mirror_add_network(d->env, &n.net);
 	(void)docker_ids_map_to_network(d->env, id, name, false, NULL);
@@ -466,7 +468,7 @@ static int remove_network_or_log(const void *data)
 
 	if (remove_network_if_owned(job->d, job->id, job->name, &why) >= 0)
 		return 0;
-	fprintf(stderr, "network %s is kept: %s\n", job->name, why.msg);
+	escape_print_line(stderr, "network %s is kept: %s", job->name, why.msg);
 
 	return 1;
 }

@@ -27,6 +27,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/confine.h"
 #include "lib/base/err.h"
+#include "lib/base/escape.h"
 #include "lib/base/file-broker.h"
 #include "lib/base/memory.h"
 #include "lib/kernel/netns.h"
@@ -437,7 +438,7 @@ int resolver_main(const char *sandbox)
 	    netns_enter(r.netns, &e) < 0 || (owned = open_dns_listeners(&r, &e)) < 0 ||
 	    confine_resolver(!owned, &e) < 0) {
 		if (dprintf(RESOLVER_READY, "%s", e.msg) < 0)
-			fprintf(stderr, "heddle-docker: %s\n", e.msg);
+			escape_print_line(stderr, "heddle-docker: %s", e.msg);
 		return EXIT_FAILURE;
 	}
 	close(RESOLVER_READY);

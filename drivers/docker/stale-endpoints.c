@@ -9,6 +9,7 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/escape.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/docker/dockerd-client.h"
@@ -51,8 +52,9 @@ static void delete_stale_endpoint(const struct driver *d, const char *id)
 	while (strcmp(m->name, "/NetworkDriver.DeleteEndpoint") != 0)
 		m++;
 	if (m->fn(d, request, &reply, &e) < 0)
-		fprintf(stderr, "cannot remove endpoint %.12s, which Docker has deleted: %s\n", id,
-			e.msg);
+		escape_print_line(stderr,
+				  "cannot remove endpoint %.12s, which Docker has deleted: %s", id,
+				  e.msg);
 }
 
 void stale_endpoints_remove(const struct driver *d)

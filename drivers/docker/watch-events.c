@@ -24,6 +24,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/clock.h"
 #include "lib/base/err.h"
+#include "lib/base/escape.h"
 #include "lib/base/file.h"
 #include "lib/base/json-lenient.h"
 #include "lib/base/json.h"
@@ -129,7 +130,7 @@ static void follow_docker_events(const struct driver *d, struct health_reporter 
 		/* Watch first, as a network may appear during the sync. */
 		store_watch_conf_dirs(d->env, files);
 		if (networks && engines_sync_networks(d->env, &e) < 0)
-			fprintf(stderr, "%s\n", e.msg);
+			escape_print_line(stderr, "%s", e.msg);
 		if (networks) {
 			synced_at = clock_ms();
 			sandbox_restart_resolvers(d);

@@ -25,6 +25,7 @@
 #include "host/base/paths.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/escape.h"
 #include "lib/base/file.h"
 #include "lib/base/json-reader.h"
 #include "lib/base/json.h"
@@ -97,8 +98,9 @@ static int run_netavark_command(const struct host_paths *env, const char *comman
 			  ?: json_text(json_object_get(doc, "network"), "name");
 	/* Not fatal: the container is attached, and DNS works until it leaves another network. */
 	if (dns_add_network_server(network, netns, response, e) < 0)
-		fprintf(stderr,
-			"heddle: cannot add a separate DNS server address for this network: %s\n",
+		escape_print_line(
+			stderr,
+			"heddle: cannot add a separate DNS server address for this network: %s",
 			e->msg);
 
 	return print_json_response(response, e);

@@ -17,6 +17,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/dns-servers.h"
 #include "lib/base/err.h"
+#include "lib/base/escape.h"
 #include "lib/base/json-reader.h"
 #include "lib/base/memory.h"
 #include "lib/cni/cni.h"
@@ -86,10 +87,11 @@ void request_normalize_aliases(json_t *doc)
 		if (dns_name_is_valid(json_string_value(alias)))
 			continue;
 		quoted = json_dumps(alias, JSON_ENCODE_ANY); /* escapes control characters */
-		fprintf(stderr,
+		escape_print_line(
+			stderr,
 			"heddle: the alias %s will not resolve: a DNS name has ASCII labels of 1 "
 			"to "
-			"63 characters, without spaces or commas\n",
+			"63 characters, without spaces or commas",
 			quoted);
 		(void)json_array_remove(aliases, i);
 	}

@@ -15,6 +15,7 @@
 #include "host/networks/store.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/escape.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/network/conflist.h"
@@ -146,7 +147,8 @@ void adopt_complete_network_configs(const struct driver *d, const json_t *entrie
 		int r = net ? complete_adopted_network(d, net, entry, &e) : 0;
 
 		if (net && (r < 0 || store_replace_network(net, &e) < 0))
-			fprintf(stderr, "cannot copy the settings of network %s from Docker: %s\n",
-				net->name, e.msg);
+			escape_print_line(stderr,
+					  "cannot copy the settings of network %s from Docker: %s",
+					  net->name, e.msg);
 	}
 }

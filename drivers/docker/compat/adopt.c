@@ -20,6 +20,7 @@
 #include "host/base/paths.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/escape.h"
 #include "lib/base/file.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
@@ -38,7 +39,8 @@ static const char *const families[] = { "ipv4", "ipv6" };
 
 static void log_adoption_failure(const char *kind, const char *id, const struct err *e)
 {
-	fprintf(stderr, "cannot take over Docker's %s %.12s from netd: %s\n", kind, id, e->msg);
+	escape_print_line(stderr, "cannot take over Docker's %s %.12s from netd: %s", kind, id,
+			  e->msg);
 }
 
 /* ---- describing a network ---------------------------------------------------- */
@@ -194,8 +196,9 @@ static int create_adopted_network(const struct driver *d, const struct store *s,
 	if (r < 0)
 		return r;
 	if (network_check_overlap(&n->net, s, &why) < 0)
-		fprintf(stderr,
-			"Docker's network %s conflicts with another one (%s): remove one of them\n",
+		escape_print_line(
+			stderr,
+			"Docker's network %s conflicts with another one (%s): remove one of them",
 			n->net.name, *why.details ? why.details : why.msg);
 	podman_mirror_add_network(d->env, &n->net);
 
@@ -289,7 +292,8 @@ static void adopt_netd_docker_records(const struct driver *d, const json_t *reco
 	const char *id;
 
 	if (lock < 0) {
-		fprintf(stderr, "cannot take over Docker's networks from netd: %s\n", e.msg);
+		escape_print_line(stderr, "cannot take over Docker's networks from netd: %s",
+				  e.msg);
 		return;
 	}
 	json_object_foreach(json_object_get(records, "networks"), id, record) {

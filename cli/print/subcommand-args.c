@@ -230,14 +230,32 @@ void command_print_json(const json_t *doc, size_t flags)
 	escape_print_json(stdout, doc, flags);
 }
 
+/*
+ * Prints @text and @suffix as one line, so that a name in them cannot add another.  Only Docker's list
+ * of a network's errors keeps its lines.
+ */
+static void print_error_line(const char *text, const char *suffix)
+{
+	static const char list[] = "invalid network config:\n";
+	int len = (int)strlen(text);
+
+	/* Another program's message may end with a newline. */
+	while (len > 0 && text[len - 1] == '\n')
+		len--;
+	if (strncmp(text, list, strlen(list)) == 0)
+		fprintf(stderr, "heddle: %s%s\n", text, suffix);
+	else
+		escape_print_line(stderr, "heddle: %.*s%s", len, text, suffix);
+}
+
 int command_error(const struct err *e)
 {
 	const bool is_refused = (e->sys == EACCES || e->sys == EPERM) && geteuid() != 0 &&
 				!strstr(e->msg, " as root");
 
-	fprintf(stderr, "heddle: %s%s\n", e->msg, is_refused ? ": run heddle as root" : "");
+	print_error_line(e->msg, is_refused ? ": run heddle as root" : "");
 	if (e->details[0] != '\0')
-		fprintf(stderr, "heddle: %s\n", e->details);
+		print_error_line(e->details, "");
 
 	return COMMAND_FAILED;
 }

@@ -100,6 +100,8 @@ names() {
 	[[ $out == *"note=a b,owner=Müller   a b "*bridge ]] || fail "not as it was written"
 	run_heddle network inspect $'lan\r'
 	[[ $errout == *'lan\r'* && $errout != *$'\r'* ]] || fail "the terminal gets a carriage return"
+	run_heddle network inspect $'lan\nforged\tline'
+	[[ $errout == *'lan\nforged\tline'* ]] || fail "a name adds a line to the error"
 	printf '{"cniVersion":"1.0.0","name":"\\u001b[31mr\\ned","plugins":[{"type":"bridge"}]}' >"$CNI_CONF_DIR/x.conflist"
 	run_heddle network ls
 	[[ $errout == *'\e[31mr\ned'* && $errout != *$'\e'* ]] || fail "the terminal gets an escape code"

@@ -85,6 +85,15 @@ static void no_cause_puts_a_value_into_its_fix_unprotected(void **)
 	}
 }
 
+static void an_ipv6_node_and_its_port_stay_one_argument(void **)
+{
+	static const char *const args[] = { "",	       "b",	    "fd00::2", "wide",
+					    "fd00::1", "[fd00::2]", "4790",    "4791" };
+	AUTO_FREE char *fix = cause_format_message(CAUSE_WIREGUARD_LOST, true, NULL, args);
+
+	assert_string_equal(fix, "On b: heddle why fd00::1 '[fd00::2]':4790/udp");
+}
+
 static void nft_gets_only_names_that_it_reads_as_one_word(void **)
 {
 	static const char *const unsafe[] = { "",   "-f",  "a;b", "a b", "a#",
@@ -100,6 +109,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_value_is_quoted_or_the_fix_becomes_a_sentence),
 		cmocka_unit_test(no_cause_puts_a_value_into_its_fix_unprotected),
+		cmocka_unit_test(an_ipv6_node_and_its_port_stay_one_argument),
 		cmocka_unit_test(nft_gets_only_names_that_it_reads_as_one_word),
 	};
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* health-server - health probes, metrics and the Node's NetworkUnavailable condition; see health_server_open() */
+/* health-server - health probes, metrics and the Node's conditions; see health_server_open() */
 #include "kubernetes/overlay-agent.h"
 
 #include <errno.h>
@@ -10,6 +10,7 @@
 #include <time.h>
 
 #include "kubernetes/api/http-client.h"
+#include "kubernetes/pod-network-config.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/memory.h"
 #include "netd/loop/sockaddr.h"
@@ -24,18 +25,28 @@
 #define READERS_MAX    16
 #define NETD_TIMEOUT_S 180 /* longer than any step of the agent */
 #define CHECK_S	       1.
+#define SETTLE_S       5. /* before a reason is published: each PATCH reaches every node's agent */
 #define RETRY_MAX_S    30.
 #define SHUTDOWN_S     3. /* timeout of the final PATCH */
+
+#define READY_CONDITION "HeddleReady"
 
 struct health {
 	struct http_server server;
 	const struct node *node;
 	struct metrics *metrics;
 	bool ready;
-	ev_timer timer; /* next attempt to clear the condition, or the shutdown timeout */
+	ev_timer timer;		    /* the next check, or the shutdown timeout */
 	struct api_transfer *patch; /* in flight; or NULL */
 	struct err refused;	    /* why the last one failed; empty: it did not */
 	double backoff_s;
+	double retry_at;   /* ev_now() before which no PATCH is sent */
+	double patched_at; /* ev_now() of the last PATCH, or of the start */
+	struct err logged,
+		published; /* the reasons in the log and in the last PATCH; empty: ready */
+	bool is_published; /* the last PATCH has succeeded */
+	bool clearing;	   /* the last PATCH sets NetworkUnavailable to False */
+	bool cleared;	   /* such a PATCH has succeeded */
 	bool stopping;
 };
 
@@ -48,7 +59,7 @@ static const char *get_node_not_ready_reason(const struct health *h)
 
 	if (n->why.msg[0])
 		return n->why.msg;
-	if (n->unavailable && h->refused.msg[0])
+	if (n->unavailable && !h->cleared && h->refused.msg[0])
 		return h->refused.msg;
 
 	return n->unrouted.msg[0] ? n->unrouted.msg : NULL;
@@ -108,54 +119,104 @@ static void on_node_patch_response(void *ctx, int r, json_t *, const struct err 
 		ev_break(h->node->loop, EVBREAK_ALL);
 		return;
 	}
-	if (r == 0)
+	h->is_published = r == 0;
+	if (r == 0) {
+		h->cleared |= h->clearing;
+		h->backoff_s = 0;
 		return;
+	}
 	/* An API server that is starting also answers 401, 403 and 404. */
-	err_msg(&h->refused, -r, "cannot clear the condition NetworkUnavailable of Node %s: %s",
+	err_msg(&h->refused, -r, "cannot %s of Node %s: %s",
+		h->clearing ? "clear the condition NetworkUnavailable"
+			    : "set the condition " READY_CONDITION,
 		h->node->settings->node, e->msg);
 	h->backoff_s = h->backoff_s > 0 ? MIN(2 * h->backoff_s, RETRY_MAX_S) : CHECK_S;
 	log_warning("%s; retrying in %.0f s", h->refused.msg, h->backoff_s);
-	timer_restart(h->node->loop, &h->timer, h->backoff_s + api_retry_after_s(h->node->api));
+	h->retry_at = ev_now(h->node->loop) + h->backoff_s + api_retry_after_s(h->node->api);
 }
 
-/* @status: of NetworkUnavailable */
-static void patch_node_network_condition(struct health *h, const char *status, const char *reason,
-					 const char *message)
+/* Return: a condition of a Node, owned by the caller. */
+static json_t *build_condition(const char *type, bool status, const char *reason,
+			       const char *message)
 {
-	AUTO_FREE char *path = xasprintf("/api/v1/nodes/%s/status", h->node->settings->node);
 	const time_t now = time(NULL);
-	AUTO_JSON json_t *patch = NULL;
 	struct tm tm;
 	char at[32];
 
 	strftime(at, sizeof(at), "%Y-%m-%dT%H:%M:%SZ", gmtime_r(&now, &tm));
-	patch = json_pack("{s:{s:[{s:s, s:s, s:s, s:s, s:s, s:s}]}}", "status", "conditions",
-			  "type", "NetworkUnavailable", "status", status, "reason", reason,
-			  "message", message, "lastHeartbeatTime", at, "lastTransitionTime", at);
+
+	/* A message may have been cut inside a character. */
+	return json_pack("{s:s, s:s, s:s, s:o, s:s, s:s}", "type", type, "status",
+			 status ? "True" : "False", "reason", reason, "message",
+			 json_string(message) ?: json_string("see the agent's log"),
+			 "lastHeartbeatTime", at, "lastTransitionTime", at);
+}
+
+/* Merge conditions into the Node's, by type. The references are stolen. @second: may be NULL */
+static void patch_node_conditions(struct health *h, json_t *first, json_t *second)
+{
+	AUTO_FREE char *path = xasprintf("/api/v1/nodes/%s/status", h->node->settings->node);
+	AUTO_JSON json_t *patch =
+		json_pack("{s:{s:[o, o*]}}", "status", "conditions", first, second);
+
 	if (h->patch)
 		api_cancel_request(h->patch);
 	h->patch = api_send_json_request(h->node->api, "PATCH", path, patch, on_node_patch_response,
 					 h);
 }
 
+/* Publish @why (empty: ready) if it is new, and clear NetworkUnavailable once pods can start. */
+static void publish_readiness(struct health *h, const struct err *why)
+{
+	static const char serves[] = "heddle's pod serves this node";
+	const double now = ev_now(h->node->loop);
+	const bool must_clear = !h->cleared && !h->node->why.msg[0], ready = !why->msg[0];
+	const bool is_new = !h->is_published || strcmp(why->msg, h->published.msg) != 0;
+
+	if (h->patch || now < h->retry_at ||
+	    !(must_clear || (is_new && (ready || now - h->patched_at >= SETTLE_S))))
+		return;
+	h->published = *why;
+	h->patched_at = now;
+	h->clearing = must_clear;
+	patch_node_conditions(h,
+			      build_condition(READY_CONDITION, ready,
+					      ready ? "HeddleIsUp" : "HeddleIsNotReady",
+					      ready ? serves : why->msg),
+			      must_clear ? build_condition("NetworkUnavailable", false,
+							   "HeddleIsUp", serves)
+					 : NULL);
+}
+
 static void on_node_condition_timer(struct ev_loop *loop, ev_timer *t, int)
 {
 	struct health *h = t->data;
+	const struct err *why = h->node->why.msg[0] ? &h->node->why : &h->node->unrouted;
 
-	if (h->stopping)
+	if (h->stopping) {
 		ev_break(loop, EVBREAK_ALL);
-	else if (h->node->why.msg[0])
-		timer_restart(h->node->loop, &h->timer, CHECK_S);
-	else
-		patch_node_network_condition(h, "False", "HeddleIsUp",
-					     "heddle's pod serves this node");
+		return;
+	}
+	pod_network_log_earlier_config(h->node->settings->conf_dir);
+	if (strcmp(why->msg, h->logged.msg) != 0) {
+		if (why->msg[0])
+			log_warning("this node is not ready: %s", why->msg);
+		else
+			log_info("this node is ready");
+		h->logged = *why;
+	}
+	publish_readiness(h, why);
+	timer_restart(loop, &h->timer, CHECK_S);
 }
 
 void health_report_shutdown(struct health *h)
 {
 	h->stopping = true;
-	patch_node_network_condition(h, "True", "HeddleHasStopped",
-				     "heddle's pod has stopped on this node");
+	/* The agent's own condition goes, since it may have been uninstalled or downgraded. */
+	patch_node_conditions(h,
+			      build_condition("NetworkUnavailable", true, "HeddleHasStopped",
+					      "heddle's pod has stopped on this node"),
+			      json_pack("{s:s, s:s}", "type", READY_CONDITION, "$patch", "delete"));
 	timer_restart(h->node->loop, &h->timer, SHUTDOWN_S);
 	ev_run(h->node->loop, 0);
 }
@@ -175,6 +236,8 @@ int health_server_open(const struct node *node, struct metrics *m, struct health
 
 	h->node = node;
 	h->metrics = m;
+	h->patched_at = ev_now(node->loop);
+	h->logged = node->why;
 	if (r == 0)
 		r = http_server_start(&h->server, node->loop, fd, READERS_MAX, serve_health_page, h,
 				      e);

@@ -38,7 +38,7 @@ rules:
 - apiGroups: [""]
   resources: [nodes, namespaces, pods]
   verbs: [list, watch]
-# The condition NetworkUnavailable.
+# The conditions NetworkUnavailable and HeddleReady.
 - apiGroups: [""]
   resources: [nodes/status]
   verbs: [patch]

@@ -20,6 +20,7 @@
 #include "lib/base/ip.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/cni/kubernetes-node.h"
 #include "netd/loop/metrics.h"
 #include "netd/loop/timer.h"
 #include "overlay/base/identity.h"
@@ -62,7 +63,8 @@ struct agent {
 	bool nodes_synced;
 	json_t *status, *members; /* netd's last responses */
 	bool has_network;
-	char network[65]; /* its id */
+	char network[65];    /* its id */
+	json_t *overlapping; /* the network if it overlaps a node's own subnet; else NULL */
 	ev_timer timer;
 	bool busy; /* a request is in flight */
 	unsigned int forgetting;
@@ -393,6 +395,29 @@ static void on_kubeadm_config(void *ctx, int r, json_t *answer, const struct err
 
 /* ---- readiness for pods ---------------------------------------------------- */
 
+/* Replace @why if a bridge of an earlier pod network is the cause. netd takes it for a LAN. */
+static void explain_leftover_bridge(const struct agent *a, struct err *why)
+{
+	AUTO_FREE char *advice = NULL;
+	struct leftover_bridge b;
+
+	if (!a->overlapping ||
+	    !kubernetes_node_find_leftover_bridge(a->overlapping, a->node->settings->conf_dir, &b))
+		return;
+	if (*b.conflist)
+		advice = xasprintf("remove the CNI config %s, which names it, and delete its pods",
+				   b.conflist);
+	else if (b.has_ports)
+		advice = xstrdup("delete the pods that are still on it, or reboot the node");
+	else
+		advice = xasprintf("remove it on the node: ip link delete dev %s", b.name);
+	err_msg(why, EAGAIN,
+		"the bridge %s is left over from an earlier pod network, and its address %s "
+		"overlaps "
+		"the pod CIDR; %s",
+		b.name, b.address, advice);
+}
+
 /* After a power failure, netd may have to wait for other nodes before it can allocate addresses. */
 static void on_pod_network_status(void *ctx, int r, json_t *, const struct err *e)
 {
@@ -414,6 +439,8 @@ static void on_pod_network_status(void *ctx, int r, json_t *, const struct err *
 					      pod_network_overlay_conflist(), &next) < 0 &&
 		 next.sys != EAGAIN)
 		log_error("%s", next.msg);
+	if (next.msg[0])
+		explain_leftover_bridge(a, &next);
 	a->node->why = next;
 	timer_restart(a->node->loop, &a->timer, next.msg[0] ? RETRY_S : IDLE_S);
 }
@@ -583,6 +610,8 @@ static void on_netd_network_list(void *ctx, int r, json_t *answer, const struct 
 			continue;
 		snprintf(a->network, sizeof(a->network), "%s", json_text(n, "id"));
 		a->has_network = true;
+		json_decref(a->overlapping);
+		a->overlapping = json_object_get(n, "hidesLAN") ? json_incref(n) : NULL;
 	}
 	run_next_bootstrap_step(a);
 }
@@ -706,5 +735,6 @@ void agent_stop_overlay_mode(struct agent *a)
 	nodes_cache_clear(&a->nodes);
 	json_decref(a->status);
 	json_decref(a->members);
+	json_decref(a->overlapping);
 	free(a);
 }

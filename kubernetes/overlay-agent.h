@@ -92,6 +92,9 @@ void routes_mode_stop(struct routes *s); /* @s may be NULL */
  * False as soon as pods can start, and to True when it stops. A failed update is retried with
  * backoff.
  *
+ * The kubelet drops the body of /readyz, so the reason also goes to the log and to the Node's
+ * condition HeddleReady, which has no effect on scheduling.
+ *
  * Source: Kubernetes, "Taints and Tolerations": "Taint Nodes by Condition".
  */
 int health_server_open(const struct node *node, struct metrics *m, struct health **ret,

@@ -232,13 +232,16 @@ int pod_network_write_conflist(const char *dir, const json_t *doc, struct err *e
 	return r;
 }
 
-/* Logs each change once. */
-static void log_earlier_config(const char *dir)
+void pod_network_log_earlier_config(const char *dir)
 {
 	static char logged[NAME_MAX + 1] = CNI_PODS_FILE;
-	AUTO_FREE char *first = NULL;
+	AUTO_FREE char *found = NULL;
+	const char *first;
 
-	if (cni_find_first_config(dir, &first, NULL) < 0 || !first || strcmp(first, logged) == 0)
+	if (cni_find_first_config(dir, &found, NULL) < 0)
+		return;
+	first = found && strcmp(found, CNI_PODS_FILE) < 0 ? found : CNI_PODS_FILE;
+	if (strcmp(first, logged) == 0)
 		return;
 	snprintf(logged, sizeof(logged), "%s", first);
 	if (strcmp(first, CNI_PODS_FILE) == 0)
@@ -299,7 +302,6 @@ static void log_forwarding(const char *bridge)
 int pod_network_publish_conflist(const char *dir, const char *bridge, json_t *doc, struct err *e)
 {
 	AUTO_JSON json_t *owned = doc;
-	int r;
 
 	if (access("/proc/sys/net/bridge", F_OK) < 0)
 		return err_msg(e, EOPNOTSUPP,
@@ -308,9 +310,6 @@ int pod_network_publish_conflist(const char *dir, const char *bridge, json_t *do
 	if (if_nametoindex(bridge) == 0)
 		return err_msg(e, EAGAIN, "netd is not in the pods' network yet");
 	log_forwarding(bridge);
-	r = pod_network_write_conflist(dir, owned, e);
-	if (r >= 0)
-		log_earlier_config(dir);
 
-	return r;
+	return pod_network_write_conflist(dir, owned, e);
 }

@@ -49,14 +49,19 @@ int pod_network_write_conflist(const char *dir, const json_t *doc, struct err *e
  * @doc: the conflist; the reference is stolen
  *
  * kube-proxy's DNAT rules must see replies, even those that only cross the bridge. The policy agent
- * enables br_netfilter on the bridge before a pod starts (policy/ruleset.h).  Logs a warning if the
- * runtime prefers another file; that is no error, as Multus relies on it.  Also logs a warning while
- * IP forwarding is off, which the plugin changes at the next ADD.
+ * enables br_netfilter on the bridge before a pod starts (policy/ruleset.h).  Logs a warning while IP
+ * forwarding is off, which the plugin changes at the next ADD.
  *
  * Return: as pod_network_write_conflist(); -EAGAIN if netd has not created the bridge yet; -EOPNOTSUPP
  * without the module br_netfilter.
  */
 int pod_network_publish_conflist(const char *dir, const char *bridge, json_t *doc, struct err *e);
+
+/*
+ * Log a warning, once for each change, if the runtime prefers another file in @dir to heddle's, which
+ * need not exist yet.  That is no error, as Multus relies on it.
+ */
+void pod_network_log_earlier_config(const char *dir);
 
 /* Replace a file on the host atomically. */
 int replace_host_file(const char *dir, const char *name, const void *bytes, size_t len, mode_t mode,

@@ -31,6 +31,7 @@
 #include "lib/base/well-known-paths.h"
 #include "lib/cni/config-dir.h"
 #include "lib/cni/exec.h"
+#include "lib/cni/kubernetes-node.h"
 #include "lib/network/conflist.h"
 
 #define CONFIG_VERSION_MS 5000
@@ -100,10 +101,10 @@ int doctor_check_pod_network(struct doctor *d, struct err *e)
 	const char *socket = find_cri_runtime_socket();
 	AUTO_FREE char *first = NULL;
 	AUTO_FREE char *agent_file = xasprintf("%s/" CNI_PODS_FILE, d->env->conf_dir);
-	const bool has_agent = access(agent_file, F_OK) == 0;
+	const bool has_agent = access(agent_file, F_OK) == 0 || kubernetes_node_has_daemonset();
 	int r = socket || has_agent ? cni_find_first_config(d->env->conf_dir, &first, e) : 0;
 
-	if (has_agent && first && strcmp(first, CNI_PODS_FILE) != 0)
+	if (has_agent && first && strcmp(first, CNI_PODS_FILE) < 0)
 		doctor_report(d, CAUSE_PODS_ON_OTHER, first, d->env->conf_dir);
 	for (size_t i = 0; socket && r == 0 && first && i < d->store.n; i++) {
 		const struct network *net = &d->store.networks[i];

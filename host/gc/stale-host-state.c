@@ -21,6 +21,8 @@
 #include "lib/base/subprocess.h"
 #include "lib/base/well-known-paths.h"
 #include "lib/cni/gc.h"
+#include "lib/cni/netd-client.h"
+#include "lib/cni/pod-registry.h"
 #include "lib/firewall/iptables/iptables.h"
 #include "lib/firewall/nft/nft.h"
 #include "lib/firewall/coexist/firewalld.h"
@@ -328,6 +330,14 @@ bool policy_table_is_wanted(const struct store *store)
 	return false;
 }
 
+/* Whether the agent answers.  It has its table before it writes a conflist. */
+static bool is_policy_agent_running(void)
+{
+	AUTO(netd_closep) struct netd *agent = NULL;
+
+	return netd_connect(POLICY_SOCKET, &agent, NULL) == 0;
+}
+
 /* A conflist may be in a directory that heddle does not read, as with k3s.  Return: 1, 0, an errno. */
 static int has_pods_with_policy(const struct host_paths *env, struct err *e)
 {
@@ -442,7 +452,9 @@ int gc_find_stale_host_state(const struct host_paths *env, const struct store *s
 		if (json_array_append_new(gone, json_pack("{s:s, s:s}", "kind", "resolv.conf",
 							  "name", left.v[i])) < 0)
 			return err_msg(e, EINVAL, "the path %s is not UTF-8", left.v[i]);
-	r = policy_table_is_wanted(store) ? 0 : has_network_policy_table(e);
+	r = policy_table_is_wanted(store) || is_policy_agent_running()
+		    ? 0
+		    : has_network_policy_table(e);
 	if (r > 0 && (r = has_pods_with_policy(env, e)) == 0)
 		(void)json_array_append_new(gone, json_pack("{s:s, s:s}", "kind", "table", "name",
 							    "inet heddle_policy"));

@@ -182,7 +182,7 @@ char *cause_format_message(enum cause cause, bool fix, const struct why *w,
 	if (!text)
 		text = cause_expand_text(causes[cause].fix, true, w, args);
 
-	return xstrdup(fix_get_safe_text(text));
+	return xstrdup(fix_adapt_to_daemonset(fix_get_safe_text(text)));
 }
 
 bool why_set_cause(struct why *w, enum cause cause, const char *const args[])

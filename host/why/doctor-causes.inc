@@ -379,6 +379,15 @@ CAUSE(NETWORK_CONFLICT, NULL,
       " and remove it",
       "heddle network rm {2}")
 WARN(NETWORK_HIDES_LAN, NULL, "{1}", "heddle network rm {2}")
+WARN(POD_CIDR_OVERLAPS, NULL, "{1}", "Look for the condition HeddleReady of that node: kubectl describe nodes")
+WARN(OLD_POD_BRIDGE_CONFIGURED, NULL,
+     "the bridge {1} is left over from an earlier pod network, and its address {2} overlaps the pod CIDR; {4} in {3} still names it",
+     "Remove that file, delete the pods that use it, and run `heddle doctor` again.")
+WARN(OLD_POD_BRIDGE_IN_USE, NULL,
+     "the bridge {1} is left over from an earlier pod network, and its address {2} overlaps the pod CIDR; it still has ports",
+     "Delete the pods that are on it and run `heddle doctor` again, or reboot the node.")
+WARN(OLD_POD_BRIDGE, NULL,
+     "the bridge {1} is left over from an earlier pod network, and its address {2} overlaps the pod CIDR", "ip link delete dev {1}")
 WARN(NETWORK_UNSUPPORTED, NULL, "{1}", "Upgrade heddle on this host, and restart heddle-netd.service.")
 WARN(SETTINGS_NEED_UPGRADE, NULL, "the settings of network {2} are not in force everywhere: node {1} {3}",
      "Upgrade heddle on {1}, and restart heddle-netd.service there.")

@@ -9,6 +9,7 @@
 #include "lib/base/escape.h"
 #include "lib/base/memory.h"
 #include "lib/base/shell-word.h"
+#include "lib/cni/kubernetes-node.h"
 
 enum context {
 	IN_PROSE,
@@ -81,6 +82,36 @@ const char *fix_get_safe_text(const char *fix)
 		return "Correct this by hand. The fix would contain a name that is not safe to use "
 		       "in "
 		       "a command.";
+
+	return fix;
+}
+
+#define POD_OF_NODE "heddle's pod on that node: kubectl -n heddle delete pod NAME"
+#define RESTART	    "Restart " POD_OF_NODE
+
+const char *fix_adapt_to_daemonset(const char *fix)
+{
+	static const struct {
+		const char *has, *instead;
+	} rows[] = {
+		{ "journalctl -u heddle-netd", "Read netd's log in heddle's pod on this node: "
+					       "kubectl -n heddle logs NAME -c netd" },
+		{ "/etc/heddle/netd.conf",
+		  "Correct the key netd.conf of the ConfigMap heddle, and restart " POD_OF_NODE },
+		{ "rm -r /var/lib/heddle/netd",
+		  "Remove /var/lib/heddle/netd, and restart " POD_OF_NODE },
+		{ "systemctl stop heddle-netd", "Shut this node down." },
+		{ "systemctl start heddle-netd", RESTART },
+		{ "systemctl restart heddle-netd", RESTART },
+		{ "Start heddle-netd.service", RESTART },
+		{ "Start heddle-repair.service", "Set the forwarding sysctl to 1 if the node may "
+						 "route between them, or run `heddle "
+						 "repair --watch`." },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++)
+		if (strstr(fix, rows[i].has) && kubernetes_node_has_daemonset())
+			return rows[i].instead;
 
 	return fix;
 }

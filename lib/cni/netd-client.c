@@ -18,6 +18,7 @@
 #include "lib/base/json-reader.h"
 #include "lib/base/memory.h"
 #include "lib/cni/error.h"
+#include "lib/cni/kubernetes-node.h"
 
 #define RESPONSE_MAX (16u << 20) /* size limit of a response */
 #define READ_CHUNK   4096
@@ -64,7 +65,9 @@ int netd_connect(const char *path, struct netd **ret, struct err *e)
 			      strerror(sys),
 			      sys == EACCES ? "only root and members of the group heddle "
 					      "(control-group in netd.conf) have access"
-					    : "start it: systemctl start heddle-netd");
+			      : kubernetes_node_has_daemonset()
+				      ? "heddle's pod has to run on this node"
+				      : "start it: systemctl start heddle-netd");
 		if (e)
 			e->sys = sys;
 		return -sys;

@@ -19,6 +19,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/json-reader.h"
 #include "lib/base/memory.h"
+#include "lib/cni/kubernetes-node.h"
 #include "netd/loop/sockaddr.h"
 #include "netd/cluster/private.h"
 #include "overlay/blocks/distributed-ipam.h"
@@ -100,9 +101,12 @@ static int check_node_is_gone(const struct cluster *c, const struct forget_reque
 		return err_cni(
 			e, CNI_E_CONFIG,
 			"netd on node %s does not answer, but %s does: its containers would be cut "
-			"off and their addresses reassigned. Start netd there: systemctl start "
-			"heddle-netd. If that host was reinstalled, use --force",
-			name, responder);
+			"off and their addresses reassigned. Start %s. If that host was "
+			"reinstalled, use --force",
+			name, responder,
+			kubernetes_node_has_daemonset()
+				? "heddle's pod there"
+				: "netd there: systemctl start heddle-netd");
 	if (!w->lost && silent_s < MIN_SILENCE_S && node_owns_addresses(c, &w->id))
 		return err_cni(e, CNI_E_CONFIG,
 			       "node %s has been silent for only %d s: if its host is partitioned "

@@ -6,7 +6,7 @@
 #
 # covers: kubernetes/*.{c,h} kubernetes/{heddle.yaml,kubernetes.mk,image,oci} kubernetes/api/*
 # covers: kubernetes/policy/{agent,evaluate,explain-connection,parse}.* host/why/kubernetes-pod-query.* lib/base/json-lenient.*
-# covers: tests/lib/py/{kube_api,odd_pods}.py
+# covers: lib/cni/kubernetes-node.* tests/lib/py/{kube_api,odd_pods}.py
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # jq programs; bats runs each test in a subshell; tests/lib sets variables
 load ../../lib/cluster
@@ -36,7 +36,7 @@ pod() {
 	on_host b touch /etc/cni/1-k8s.conflist # minikube's
 	agent_start a b c
 	agents_ready a b c
-	grep -q '1-k8s.conflist sorts before 10-heddle.conflist' "$BATS_TEST_TMPDIR/b-agent.log"
+	wait_for grep -q '1-k8s.conflist sorts before 10-heddle.conflist' "$BATS_TEST_TMPDIR/b-agent.log"
 	[[ $(<"$BATS_TEST_TMPDIR/a-agent.log") != *sorts* ]]
 	on_host b rm /etc/cni/1-k8s.conflist
 	wait_for knows a "a b c"
@@ -49,7 +49,7 @@ pod() {
 
 	# Another network plugin has left its condition there.
 	wait_for network_is c False
-	[[ $(api GET nodes/c | jq -r '[.status.conditions[].type] | sort | join(" ")') == "NetworkUnavailable Ready" ]]
+	[[ $(api GET nodes/c | jq -r '[.status.conditions[].type] | sort | join(" ")') == "HeddleReady NetworkUnavailable Ready" ]]
 
 	# Hosts without pods reach pods on other hosts.
 	container_new a one
@@ -128,6 +128,38 @@ traced() {
 	pod ADD a web >/dev/null
 	[[ $(on_host a sysctl -n net.ipv4.ip_forward net.ipv6.conf.all.forwarding) == $'2\n2' ]]
 	wait_for on_host a ip netns exec web ping -c 1 -W 1 "$(host_ip b)"
+}
+
+@test "a node says why it is not ready, and the advice for an earlier pod network's bridge makes it ready" {
+	local log=$BATS_TEST_TMPDIR/a-agent.log
+	condition() { api GET nodes/a | jq -r '.status.conditions[]? | select(.type == "HeddleReady") | "\(.status): \(.message)"'; }
+	says() { [[ $(condition) == "False: the bridge bridge is left over"*"$1"* ]] && grep -qF "$1" "$log"; }
+	doctor() { on_host a "$HEDDLE" --cni-conf-dir /etc/cni --cni-plugin-path /run/bin doctor 2>&1 || :; }
+	on_host a sh -ec 'ip link add bridge up type bridge; ip address add 10.244.0.1/16 dev bridge
+		ip link add old0 master bridge up type veth peer name old1; ip link set old1 up'
+	on_host a tee /etc/cni/1-k8s.conflist <<<'{"cniVersion": "0.4.0", "name": "old", "plugins": [{"type": "bridge", "bridge": "bridge"}]}'
+	api_node a
+	agent_start a
+	wait_for says "remove the CNI config 1-k8s.conflist"
+	grep '1-k8s.conflist sorts before' "$log"
+	not network_is a True
+	run doctor
+	[[ $output == *"1-k8s.conflist sorts before"* && $output == *"1-k8s.conflist in /etc/cni still names it"* ]]
+	[[ $output != *@(network rm|journalctl|systemctl|heddle_policy|link delete)* ]]
+	on_host a rm /etc/cni/1-k8s.conflist
+	wait_for grep -q "delete the pods that are still on it" "$log"
+	[[ $(doctor) == *"it still has ports"* && $(doctor | cat - "$log") != *"link delete"* ]]
+	on_host a ip link delete old0
+	wait_for says "ip link delete dev bridge"
+	[[ $(doctor) == *"ip link delete dev bridge"* ]]
+	on_host a ip link delete dev bridge
+	agents_ready a
+	wait_for network_is a False
+	[[ $(condition) == True:* ]]
+	agent_stop a
+	network_is a True
+	[[ -z $(condition) && $(doctor) != *systemctl* ]]
+	fails_with "heddle's pod has to run on this node" on_host a "$HEDDLE" node ls
 }
 
 @test "a node stays in the pod network after its last pod is removed" {

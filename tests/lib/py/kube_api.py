@@ -65,7 +65,7 @@ def merge(old, new):
             old.pop(key, None)
         elif key == "conditions":
             kinds = [one["type"] for one in value]
-            old[key] = [one for one in old.get(key, []) if one["type"] not in kinds] + value
+            old[key] = [one for one in old.get(key, []) if one["type"] not in kinds] + [one for one in value if one.get("$patch") != "delete"]
         elif isinstance(value, dict):
             merge(old.setdefault(key, {}), value)
         else:

@@ -7,8 +7,8 @@
  *
  * The tables of a previous process stay in force until all objects have been listed. Changes from
  * one iteration of the event loop are written together, before the loop sleeps. The tables are
- * reconciled on nftables notifications and every 30 s. A large policy takes several iterations
- * (pod-policy-model.h).
+ * reconciled on nftables notifications and every 30 s, or less often if that is expensive. A large
+ * policy takes several iterations (pod-policy-model.h).
  *
  * The plugin's ADD blocks until the pod's rules are in the kernel, so they apply to its first
  * packet.

@@ -207,7 +207,8 @@ static json_t *format_node_path(const json_t *node, const json_t *tunnel)
 	if (json_object_get(node, "over"))
 		return json_sprintf("over %s", json_text(node, "over"));
 	if (!json_object_get(node, "outside") &&
-	    json_is_true(json_object_get(tunnel, "unreachable")))
+	    (json_object_get(node, "fault") ||
+	     json_is_true(json_object_get(tunnel, "unreachable"))))
 		return json_string("none");
 
 	return json_string(json_is_null(json_object_get(node, "outside")) ? "none" : "direct");

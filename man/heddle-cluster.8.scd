@@ -64,7 +64,9 @@ standard output is a terminal.
 *cluster join*
 	Join a cluster through the members at these addresses or host names. One of them must hold the cluster key. *-* reads the token from
 	standard input, which keeps it out of the shell history. The name of a _FILE_ must contain a slash, such as _./token_. The command
-	waits up to 30 seconds for the cluster's networks. If they have not arrived by then, it warns and exits with 0.
+	waits up to 30 seconds for the cluster's networks. If they have not arrived by then, it warns and exits with 0. It does so too
+	if a member does not answer at the address that it advertises, and names the route. Add that route; hosts behind NAT need a new
+	cluster, made with *cluster init --tunnel*.
 
 	If netd is not running, *cluster init* and *cluster join* run *systemctl enable --now heddle-netd*. Without systemd, start netd first.
 

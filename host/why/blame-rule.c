@@ -413,7 +413,7 @@ bool diagnose_dropping_rule(struct why *w)
 			: NULL;
 	AUTO_FREE char *text = NULL, *fix = NULL;
 
-	if (d->tunnel)
+	if (d->tunnel || is_dropped_by_vxlan_filter(d))
 		return diagnose_dropped_vxlan(w);
 	fix = suggest_accept_rule(w, d, at ? netns_exec_prefix(w, at) : "");
 	if (at)

@@ -484,6 +484,20 @@ CAUSE(TUNNEL_DROPPED, NULL, "this host drops the tunnel's packets{2}{3}, udp por
 CAUSE(DROPPED_THERE, NULL, "the other host, {2}, drops {3}: chain {4} of table {5}{6}", "On {2}: {=1}")
 CAUSE(TUNNEL_LOST, NULL, "{host} is on node {1} ({2}), and the tunnel's packets, udp port {vxlan}, are lost on the way there",
       "Open UDP port {vxlan} between the two hosts.")
+CAUSE(TUNNEL_OFFLOAD, NULL,
+      "{host} is on node {1} ({2}) and answers ping through the tunnel, so UDP port {vxlan} is open, but this packet is lost: the checksum "
+      "offload of some NICs, such as vmxnet3, corrupts TCP and UDP inside VXLAN. Turn it off on both hosts",
+      "ethtool -K {3} tx-checksum-ip-generic off")
+CAUSE(NODE_PATH_FAULT, NULL, "{host} is on node {1}, which this host cannot reach: {2}", "ip route get {3}")
+/* A rule in that filter would let others pose as a member, so none is suggested. */
+CAUSE(VXLAN_FILTER, NULL,
+      "heddle's own VXLAN filter drops the tunnel's packets {1} node {2} ({3}), because it does not expect them on that interface{4}",
+      "ip route get {3}")
+CAUSE(VXLAN_FILTER_THERE, NULL,
+      "heddle's own VXLAN filter on the other host, {1}, drops the packet, because it does not expect this host's packets on that interface",
+      "On {1}: heddle doctor")
+CAUSE(VXLAN_FILTER_OTHER, NULL, "heddle's own VXLAN filter drops the packet, in chain {1}: only the cluster's hosts may send VXLAN of its networks",
+      "`heddle cluster status` lists these hosts, and any faults of the paths to them.")
 CAUSE(WIREGUARD_DROPPED, NULL,
       "the network {2} is encrypted, and this host drops WireGuard's packets {3} {4}, UDP port {5}: chain {6} of table {7}{8}", "{1}")
 CAUSE(WIREGUARD_LOST, NULL,

@@ -419,9 +419,12 @@ CAUSE(NODE_MTU, NULL,
       "MTU between the hosts, or create the network with -o com.docker.network.driver.mtu={6}",
       "ip route get {7}")
 CAUSE(TUNNEL_SILENT, NULL,
-      "no packet from containers {1} arrives {2}: open the UDP port of VXLAN (4789, or vxlan-port in netd.conf) between the two hosts; if "
-      "another program uses that port, heddle doctor on that host names the program",
+      "no packet from containers {1} arrives {2}, although gossip passes and netd finds no fault in this host's route: unless heddle doctor "
+      "on the other host names one, open the UDP port of VXLAN (4789, or vxlan-port in netd.conf) between the two hosts; if another "
+      "program uses that port, heddle doctor on that host names the program",
       "nft list ruleset")
+CAUSE(PATH_FAULT, NULL, "{1}", "ip route get {2}")
+NOTE(PATH_FAULT_NOTE, NULL, "{1}", "ip route get {2}")
 CAUSE(TUNNEL_SMALL, NULL,
       "packets of {3} bytes from containers {1} do not arrive {2}, but small packets do: raise the MTU between the two hosts, or let "
       "fragments pass",

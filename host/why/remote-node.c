@@ -16,6 +16,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/random.h>
+#include <time.h>
 
 #include "host/base/netd-request.h"
 #include "host/why/address-owner.h"
@@ -30,13 +31,20 @@
 #include "host/why/target-listeners.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/clock.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/firewall/nft/nft.h"
+#include "lib/firewall/nft/table-names.h"
+#include "lib/kernel/netns.h"
+#include "lib/kernel/nl.h"
+#include "lib/kernel/route.h"
+#include "lib/kernel/tunnel-ifname.h"
 #include "lib/network/driver-options.h"
 #include "lib/network/network.h"
 
 #define NODE_TIMEOUT_MS 700   /* timeout for another host's reply */
+#define PATH_CHECK_MS	4000  /* netd's check of a path takes 2 s */
 #define DISCARD_PORT	9     /* the simulated peer's port, which no NAT assigns */
 #define WIREGUARD_PORT	51840 /* netd.conf's default; the next port is used while keys change */
 
@@ -142,6 +150,66 @@ void note_indirect_path(struct why *w)
 	memcpy(w->fix, path.fix, sizeof(w->fix));
 }
 
+/* ---- faults of the path, which netd finds ---------------------------------- */
+
+/* Has netd probe the node, and waits for the result.  Return: of path.check, owned by the caller; or NULL. */
+static json_t *check_path(const struct why *w, const char *name)
+{
+	const int64_t until = clock_ms() + PATH_CHECK_MS;
+
+	for (bool start = true;; start = false) {
+		json_t *check = NULL;
+
+		(void)netd_request_send(w->env, "path.check",
+					json_pack("{s:s, s:b}", "node", name, "start", start),
+					NETD_REQUEST_MS, &check, NULL);
+		if (!json_is_true(json_object_get(check, "pending")) || clock_ms() >= until)
+			return check;
+		json_decref(check);
+		nanosleep(&(struct timespec){ .tv_nsec = 50 * 1000 * 1000 }, NULL);
+	}
+}
+
+static bool diagnose_path_fault(struct why *w, const char *name)
+{
+	AUTO_JSON json_t *list = NULL;
+	const json_t *node;
+
+	json_decref(check_path(w, name));
+	(void)netd_request_send(w->env, "node.list", json_object(), NETD_REQUEST_MS, &list, NULL);
+	node = find_json_object_by_member(json_object_get(list, "nodes"), "name", name);
+
+	return json_object_get(node, "fault") &&
+	       why_blame(w, CAUSE_NODE_PATH_FAULT, name, json_text(node, "fault"),
+			 json_text(node, "ip"));
+}
+
+bool is_dropped_by_vxlan_filter(const struct trace_drop *d)
+{
+	return d->family == NFPROTO_INET && strcmp(d->table, FILTER_TABLE) == 0;
+}
+
+static bool diagnose_vxlan_filter(struct why *w)
+{
+	const struct trace_drop *d = &w->packet.drop;
+	AUTO_JSON json_t *check = NULL;
+	AUTO_FREE char *ways = NULL;
+	struct tunnel_host host;
+
+	if (!d->tunnel || !find_target_node(w, &host))
+		return why_blame(w, CAUSE_VXLAN_FILTER_OTHER, d->chain);
+	if (diagnose_path_fault(w, host.node))
+		return true;
+	check = check_path(w, host.node);
+	if (json_object_get(check, "in"))
+		ways = xasprintf(
+			": that node's packets arrive on %s, and the route to it leaves by %s",
+			json_text(check, "in"), json_text(check, "out"));
+
+	return why_blame(w, CAUSE_VXLAN_FILTER, d->local_origin ? "to" : "from", host.node,
+			 cause_arg_ip(&host.ip), ways ?: "");
+}
+
 /* ---- rules that drop VXLAN, on either host --------------------------------- */
 
 /* A command that accepts VXLAN between the rule's host and @peer. */
@@ -167,6 +235,8 @@ bool diagnose_dropped_vxlan(struct why *w)
 	AUTO_FREE char *fix = NULL;
 	struct tunnel_host host;
 
+	if (is_dropped_by_vxlan_filter(d))
+		return diagnose_vxlan_filter(w);
 	if (!find_target_node(w, &host))
 		return why_blame(w, CAUSE_TUNNEL_DROPPED, "nft list ruleset", "", "", "", d->chain,
 				 d->table);
@@ -276,11 +346,27 @@ static bool explain_local_wireguard_loss(struct why *w, const struct tunnel_host
 
 /* ---- hosts that do not answer ------------------------------------------------------------------------- */
 
-static bool answers_icmp_echo(const struct ip_addr *ip)
+struct icmp_socket {
+	uint8_t family;
+	int fd;
+};
+
+static int open_icmp_socket(void *data, struct err *)
+{
+	struct icmp_socket *s = data;
+
+	s->fd = socket(s->family, SOCK_RAW | SOCK_CLOEXEC,
+		       s->family == AF_INET ? IPPROTO_ICMP : IPPROTO_ICMPV6);
+
+	return 0;
+}
+
+/* Whether @ip answers a ping from the network namespace @netns. */
+static bool answers_icmp_echo(int netns, const struct ip_addr *ip)
 {
 	const bool v4 = ip->family == AF_INET;
-	AUTO_FD int fd =
-		socket(ip->family, SOCK_RAW | SOCK_CLOEXEC, v4 ? IPPROTO_ICMP : IPPROTO_ICMPV6);
+	struct icmp_socket s = { .family = ip->family, .fd = -1 };
+	AUTO_FD int fd = netns_run_inside(netns, open_icmp_socket, &s, NULL) == 0 ? s.fd : -1;
 	uint8_t request[8] = { v4 ? ICMP_ECHO : ICMP6_ECHO_REQUEST }, reply[128];
 	const uint16_t checksum = ip_checksum(request, sizeof(request), 0);
 	struct pollfd wait = { .fd = fd, .events = POLLIN };
@@ -301,7 +387,7 @@ static bool is_only_netd_silent(struct why *w, const json_t *node)
 {
 	struct ip_addr ip;
 
-	return ip_parse(json_text(node, "ip"), &ip) == 0 && answers_icmp_echo(&ip) &&
+	return ip_parse(json_text(node, "ip"), &ip) == 0 && answers_icmp_echo(w->self, &ip) &&
 	       why_blame(w, CAUSE_NETD_SILENT_THERE, json_text(node, "name"),
 			 json_text(node, "address"));
 }
@@ -318,7 +404,7 @@ bool diagnose_dead_node(struct why *w, const char *name)
 				NULL);
 	node = find_json_object_by_member(json_object_get(response, "nodes"), "name", name);
 
-	return is_only_netd_silent(w, node) ||
+	return is_only_netd_silent(w, node) || diagnose_path_fault(w, name) ||
 	       why_blame(w, CAUSE_HOST_SILENT, name, json_text(node, "ip"));
 }
 
@@ -376,6 +462,24 @@ static void start_remote_trace(void *ctx, const struct trace_packet *p)
 				NETD_REQUEST_MS, &watch->response, NULL);
 }
 
+/* Names checksum offload if a ping passes the tunnel, in which the probe was lost. */
+static bool diagnose_checksum_offload(struct why *w, const struct tunnel_host *host)
+{
+	AUTO(nl_closep) struct nl *nl = NULL;
+	char uplink[IFNAMSIZ];
+	int index;
+
+	/* Inside WireGuard a NIC sees no inner header. */
+	if (host->encrypted || !answers_icmp_echo(w->client.netns, &w->dnat_ip) ||
+	    nl_open(NETLINK_ROUTE, &nl, NULL) < 0)
+		return false;
+	index = route_lookup_oif(nl, NULL, &host->ip, NULL);
+
+	return index > 0 && if_indextoname((unsigned int)index, uplink) &&
+	       !is_heddle_tunnel_ifname(uplink) &&
+	       why_blame(w, CAUSE_TUNNEL_OFFLOAD, host->node, cause_arg_ip(&host->ip), uplink);
+}
+
 /* @response: the remote netd's trace report */
 static bool diagnose_remote_trace(struct why *w, const struct tunnel_host *host,
 				  const json_t *response)
@@ -388,6 +492,8 @@ static bool diagnose_remote_trace(struct why *w, const struct tunnel_host *host,
 		AUTO_FREE char *packets =
 			xasprintf("the tunnel's packets, udp port %u", w->packet.tunnel_port);
 
+		if (is_dropped_by_vxlan_filter(&d))
+			return why_blame(w, CAUSE_VXLAN_FILTER_THERE, host->node);
 		fix = d.tunnel ? suggest_vxlan_rule(w, &d, &host->own)
 			       : suggest_accept_rule(w, &d, "");
 		return why_blame(w, CAUSE_DROPPED_THERE, fix, host->node,
@@ -403,13 +509,16 @@ static bool diagnose_remote_trace(struct why *w, const struct tunnel_host *host,
 		const uint16_t wireguard = get_wireguard_port(w);
 
 		if (!w->packet.tunneled)
-			return report_probe_progress(w);
+			return diagnose_path_fault(w, host->node) || report_probe_progress(w);
+		if (diagnose_path_fault(w, host->node) || diagnose_checksum_offload(w, host))
+			return true;
 		return why_blame(w, host->encrypted ? CAUSE_WIREGUARD_LOST : CAUSE_TUNNEL_LOST,
 				 host->node, ip, host->network, cause_arg_ip(&host->own), target,
 				 cause_arg_int(wireguard), cause_arg_int(wireguard + 1));
 	}
 	if (strcmp(seen, "tunnel") == 0)
-		return why_blame(w, CAUSE_TUNNEL_LOST_THERE, host->node, ip);
+		return diagnose_checksum_offload(w, host) ||
+		       why_blame(w, CAUSE_TUNNEL_LOST_THERE, host->node, ip);
 	if (strcmp(seen, "delivered") == 0 && w->proto == IPPROTO_UDP) {
 		w->packet.reply = PACKET_DELIVERED;
 		w->end = WHY_CONNECTS;
@@ -447,14 +556,14 @@ static bool diagnose_unresponsive_node(struct why *w, const struct tunnel_host *
 			    .n_namespaces = 1 };
 	const char *const ip = cause_arg_ip(&host->ip);
 
-	if (explain_local_wireguard_loss(w, host))
+	if (explain_local_wireguard_loss(w, host) || diagnose_path_fault(w, host->node))
 		return true;
 	if (!host->encrypted && why_send_probe(&p, NULL) == 0 &&
 	    (p.reply == PACKET_ACCEPTED || p.reply == PACKET_REFUSED))
 		return why_blame(w, CAUSE_TUNNEL_CLOSED, host->node, ip,
 				 host->ip.family == AF_INET ? "iptables" : "ip6tables",
 				 cause_arg_ip(&host->own));
-	if (answers_icmp_echo(&host->ip))
+	if (answers_icmp_echo(w->self, &host->ip))
 		return why_blame(w, CAUSE_NETD_SILENT_THERE, host->node, ip);
 
 	return why_blame(w,

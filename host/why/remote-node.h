@@ -5,6 +5,7 @@
 
 #include <stdbool.h>
 
+struct trace_drop;
 struct why;
 
 /*
@@ -16,7 +17,9 @@ bool diagnose_remote_target(struct why *w, unsigned int bytes);
 void note_indirect_path(struct why *w);
 /* w->host is a container of @node, which the cluster has declared dead. */
 bool diagnose_dead_node(struct why *w, const char *node);
-/* A rule of this host dropped w->packet inside the tunnel to that host. */
+/* Whether @d is a rule of netd's VXLAN filter, in which no exception may be suggested. */
+bool is_dropped_by_vxlan_filter(const struct trace_drop *d);
+/* A rule of this host dropped w->packet inside the tunnel to that host, or the VXLAN filter did. */
 bool diagnose_dropped_vxlan(struct why *w);
 
 #endif

@@ -18,6 +18,7 @@
 
 #define CALL_MS 60000 /* a join tries each address in turn */
 #define WAIT_MS 30000
+#define PATH_MS 5000 /* netd's check of a path takes 2 s */
 
 static const struct timespec poll_interval = { .tv_nsec = 50 * 1000 * 1000 };
 
@@ -85,6 +86,34 @@ static int wait_for_definitions(const char *socket, struct err *e)
 	return 1;
 }
 
+/* Wait until netd has probed the members.  Return: 1 with a dead path's cause in @e, or 0. */
+static int warn_of_path_fault(const char *socket, struct err *e)
+{
+	const int64_t until = clock_ms() + PATH_MS;
+	AUTO_JSON json_t *list = NULL;
+	const json_t *node;
+	size_t i;
+
+	while (clock_ms() < until) {
+		AUTO_JSON json_t *check = NULL;
+
+		/* An earlier netd has no such method. */
+		(void)netd_call_idempotent(socket, "path.check", NULL, CALL_MS, &check, NULL);
+		if (!json_is_true(json_object_get(check, "pending")))
+			break;
+		nanosleep(&poll_interval, NULL);
+	}
+	(void)netd_call_idempotent(socket, "node.list", NULL, CALL_MS, &list, NULL);
+	json_array_foreach(json_object_get(list, "nodes"), i, node) {
+		if (!json_object_get(node, "fault"))
+			continue;
+		(void)err_msg(e, EHOSTUNREACH, "%s", json_text(node, "fault"));
+		return 1;
+	}
+
+	return 0;
+}
+
 int netd_join_cluster(const char *socket, const char *token, json_t *addresses, struct err *e)
 {
 	AUTO_JSON json_t *params = json_pack("{s:s, s:O}", "token", token, "addresses", addresses);
@@ -95,10 +124,10 @@ int netd_join_cluster(const char *socket, const char *token, json_t *addresses, 
 		return err_msg(e, EINVAL, "join: the token is not UTF-8: copy it again");
 	if ((r = netd_connect(socket, &netd, e)) < 0 ||
 	    (r = netd_call(netd, "cluster.join", params, CALL_MS, NULL, e)) < 0 ||
-	    (r = wait_for_peer_path(socket, e)) < 0)
+	    (r = wait_for_peer_path(socket, e)) < 0 || (r = wait_for_definitions(socket, e)) < 0)
 		return r;
 
-	return wait_for_definitions(socket, e);
+	return warn_of_path_fault(socket, e) ?: r;
 }
 
 char *netd_join_get_key_advice(const char *socket)

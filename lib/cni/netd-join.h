@@ -23,7 +23,8 @@ int netd_join_read_token(char *word, char ret[NETD_JOIN_TOKEN_SIZE], struct err 
  *
  * Waits up to 30 s for a path to another node, and up to 30 s for the cluster's networks.
  *
- * Return: 0; 1 if the node has joined but the networks have not arrived, with a warning in @e;
+ * Return: 0; 1 if the node has joined, but a member does not answer at its advertised address or
+ * the networks have not arrived, with a warning in @e;
  * -EAGAIN if it has no path, with the ports to open in @e; errnos of netd_call().
  */
 int netd_join_cluster(const char *socket, const char *token, json_t *addresses, struct err *e);

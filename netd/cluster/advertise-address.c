@@ -582,6 +582,8 @@ static void readvertise_on_underlay_change(void *ctx)
 		c->search.at = c->search.changed_at = now;
 		cluster_run_address_search(c, now);
 	}
+	if (c->engine)
+		cluster_check_all_paths(c);
 }
 
 void cluster_watch_underlay(struct cluster *c, struct underlay *u)

@@ -130,6 +130,11 @@ bool cluster_is_boot_ready(const struct cluster *c);
  */
 const char *cluster_why_cannot_allocate_ips(struct cluster *c);
 
+/* Append to @e, which may be NULL, the cause of a dead path to a member, if one is known.  Only while up. */
+void cluster_append_path_fault(const struct cluster *c, struct err *e);
+/* Report whether probes through VXLAN from node @id are lost.  Only while up. */
+void cluster_set_path_vxlan_lost(struct cluster *c, const struct node_id *id, bool is_lost);
+
 /* The clock to pass to the engine's modules: CLOCK_BOOTTIME in milliseconds. */
 ms_t cluster_now_ms(const struct cluster *c);
 

@@ -310,6 +310,7 @@ static void handle_received_gossip_frame(struct cluster *c, const struct packet_
 	if (in->verdict != WIRE_MESSAGE)
 		return;
 	check_member_source_address(c, &in->from, path);
+	cluster_note_path_message(c, &in->from, now);
 	if (!stream)
 		c->replying_to =
 			(struct reply_context){ .path = path, .allowance = &in->allowance };
@@ -333,6 +334,7 @@ static void on_gossip_datagram(void *ctx, const struct packet_addrs *path, const
 	channel_decrypt_message(&c->wire, &path->from, data, len, now, c->plain, &in);
 	/* Do not reply: that would move this node's session to an address that it only tries. */
 	if (channel_is_probe_answer(&c->wire, &in, &path->local, &path->from, now)) {
+		cluster_note_path_answer(c, &in.claimed, path, now);
 		if (cluster_read_member_answer(c, &in, path, &answer))
 			cluster_handle_member_answer(c, &answer, now);
 		return;

@@ -268,6 +268,7 @@ void cluster_stop_gossip(struct cluster *c, bool left)
 	free_gossip_engine(c);
 	cluster_drop_queued_events(c);
 	cluster_expire_queued_messages(c, MS_NEVER);
+	cluster_clear_paths(c);
 	c->phase = CLUSTER_NONE;
 	c->maintenance_at = c->rekey_at = c->unknown_since = MS_NEVER;
 	c->fresh = false;

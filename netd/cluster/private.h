@@ -21,6 +21,7 @@
  *	key-rotation.c			key rotation and rekeying
  *	endpoint-advert-gossip.c		endpoint adverts, in a cluster with a tunnel
  *	advertise-address.c		this node's advertised address
+ *	path-fault.c		the cause of a dead path to a member
  *	member-probe.c		whether a member answers on a path
  *	pending-calls.c		pending control calls
  *	status.c		status, metrics
@@ -38,6 +39,7 @@
 
 #include <ev.h>
 #include <jansson.h>
+#include <net/if.h>
 
 #include "netd/cluster/join-handshake.h"
 #include "netd/cluster/cluster.h"
@@ -175,6 +177,15 @@ struct address_search {
 	ms_t at;	 /* the next round of probes; MS_NEVER: none is needed */
 };
 
+/* What is known about the paths to the members; see path-fault.c. */
+struct member_paths {
+	struct member_path *list; /* by slot of the member table */
+	size_t n, capacity;
+	uint32_t cursor;	   /* the slot at which the next round starts */
+	char own_ifname[IFNAMSIZ]; /* the interface that last had this node's address */
+	ms_t at;		   /* the next round; MS_NEVER: no path is in doubt */
+};
+
 #define CLUSTER_MISBEHAVING 8
 
 struct misbehaving_node {
@@ -262,6 +273,7 @@ struct cluster {
 
 	struct address_search search;
 	struct boot_readiness readiness;
+	struct member_paths paths;
 	void (*on_arrival)(void); /* NULL: none */
 	char why[512];		  /* buffer of cluster_why_cannot_allocate_ips() */
 
@@ -447,6 +459,25 @@ void cluster_send_probes(struct cluster *c, const struct probe_targets *to,
 /* Fill @ret from a datagram that channel_is_probe_answer() has accepted.  Return: whether it counts. */
 bool cluster_read_member_answer(const struct cluster *c, const struct channel_input *in,
 				const struct packet_addrs *path, struct member_answer *ret);
+
+/* ---- path-fault.c --------------------------------------------------------------------- */
+
+/* Probe the member @id, or each member, until it answers.  Other nodes are ignored. */
+void cluster_check_path(struct cluster *c, const struct node_id *id);
+void cluster_check_all_paths(struct cluster *c);
+void cluster_run_path_checks(struct cluster *c, ms_t now);
+/* Record a message of node @id, or its answer to a probe, whether or not that answer counts. */
+void cluster_note_path_message(struct cluster *c, const struct node_id *id, ms_t now);
+void cluster_note_path_answer(struct cluster *c, const struct node_id *id,
+			      const struct packet_addrs *path, ms_t now);
+/* Return why the path to @m is dead and what to do, or NULL.  Valid until the loop runs again. */
+const char *cluster_get_path_fault(const struct cluster *c, const struct member *m);
+/*
+ * Return {"pending": whether a check of @m, or with NULL of any live member, has no result yet},
+ * with the interfaces "in" and "out" of the last answer of @m.
+ */
+json_t *cluster_path_check_json(struct cluster *c, const struct member *m);
+void cluster_clear_paths(struct cluster *c);
 
 /* ---- endpoint-advert-gossip.c ----------------------------------------------------------------- */
 

@@ -274,6 +274,8 @@ static int set_pool_exhausted_error(struct cluster_network *n, const struct netw
 	(void)err_cni(e, CNI_E_UNAVAILABLE,
 		      "no available %s addresses on this network's address pools: %s%s",
 		      ip_family_name(s->subnet.addr.family), n->def.net.name, why);
+	if (dead)
+		cluster_append_path_fault(n->nets->c, e);
 
 	return !has_rows && clock_ms() - n->denials[i].at < OWNER_ROW_WAIT_MS ? -EAGAIN : -ENOSPC;
 }
@@ -297,6 +299,8 @@ static int allocate_any_address(struct cluster_network *n, const struct network_
 				     blocks_alloc_address(b, space, &number,
 							  cluster_now_ms(n->nets->c), e),
 				     e);
+		if (r == -EAGAIN)
+			cluster_append_path_fault(n->nets->c, e);
 		if (r < 0)
 			return r == -ENOSPC ? set_pool_exhausted_error(n, s, e) : r;
 		got = subnet_ip_at_offset(s, number);

@@ -127,11 +127,11 @@ static void log_tunnel_state_change(const struct tunnels *t, const struct peer_t
 	(void)cluster_node_name(t->nets->c, &tunnel->node, name);
 	if (tunnel->to > TUNNEL_OK)
 		log_warning("the tunnel to node %s is faulty, %s: traffic to its containers is "
-			    "lost; check that the VXLAN UDP port is open",
+			    "lost; heddle doctor on both hosts looks for the cause",
 			    name, describe_tunnel_failure(tunnel->to));
 	if (tunnel->from > TUNNEL_OK)
 		log_warning("the tunnel from node %s is faulty, %s: traffic from its containers is "
-			    "lost; check that the VXLAN UDP port is open",
+			    "lost; heddle doctor on both hosts looks for the cause",
 			    name, describe_tunnel_failure(tunnel->from));
 	if (was_broken && !tunnel_is_broken(tunnel))
 		log_info("the tunnels to and from node %s carry packets again", name);
@@ -157,6 +157,7 @@ static void evaluate_tunnel_health(struct tunnels *t)
 		tunnel->to = from == TUNNEL_NONE || (to != TUNNEL_OK && is_early) ? TUNNEL_UNKNOWN
 										  : to;
 		t->broken += tunnel_is_broken(tunnel);
+		cluster_set_path_vxlan_lost(t->nets->c, &tunnel->node, tunnel->from == TUNNEL_NONE);
 		if (was.to != tunnel->to || was.from != tunnel->from)
 			log_tunnel_state_change(t, tunnel, tunnel_is_broken(&was));
 	}

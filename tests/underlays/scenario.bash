@@ -12,7 +12,7 @@
 #	moved		no node has announced an address of the forbidden interface, or of the other family
 #	leak		no unencrypted packet of a container has passed that interface
 #	mtu		the containers have the MTU that the event expects
-#	warning		in a row without an event, b cannot reach a's advertised address, and its join warns of the route
+#	warning		in a row without an event, b cannot reach a's advertised address, and its join, status, doctor and attach say so
 
 SCENARIOS=${BASH_SOURCE[0]%/*}
 # shellcheck source=tests/lib/cluster.bash
@@ -118,6 +118,18 @@ traffic_start() {
 	daemon_start b ping ip netns exec c1 ping -q -n -i 0.5 "$(container_address a c1 4)"
 }
 
+# missing_route_is_named: by b's join, which has succeeded, and by what its user tries next
+missing_route_is_named() {
+	local said cause="the route to node a (${OWN[a]}) is \"default via 198.18.2.1 dev pub0\"*add a route to ${OWN[a]}*new cluster*--tunnel"
+	heddle a network create --scope swarm --subnet 10.20.0.0/16 web >/dev/null
+	wait_for has_conflist b web
+	container_new b c1
+	for said in "$JOINED" "$(heddle b cluster status)" "$(heddle b doctor)" "$(heddle b attach --network web c1 2>&1)"; do
+		[[ $said == *$cause* ]] || { echo "$said"; return 1; }
+	done
+	grep -qi 'warning.*route' <<<"$JOINED"
+}
+
 # ---- a row ----------------------------------------------------------------------
 
 # judge ROW: the failed checks must be among the known ones, and a row with known ones must have one
@@ -148,7 +160,7 @@ scenario() {
 	"hosts_$hosts"
 	cluster_form
 	if [[ $event == - ]]; then
-		check_now warning grep -qi 'warning.*route' <<<"$JOINED"
+		check_now warning missing_route_is_named
 	else
 		traffic_start
 		for host in a b; do LOG_LINES[$host]=$(($(netd_log "$host" | wc -l) + 1)); done

@@ -3,7 +3,7 @@
 #
 # Hosts with several interfaces, VPNs and changing addresses: six rows of tests/underlays/table.txt.  `make soak-underlays` runs all.
 #
-# covers: netd/cluster/{advertise-address,member-probe}.c netd/node/underlay.* tests/underlays/*
+# covers: netd/cluster/{advertise-address,member-probe,path-fault}.c netd/node/underlay.* tests/underlays/*
 
 load ../../underlays/scenario
 

@@ -5,7 +5,7 @@
 #
 #	host a: web 10.30.0.101 ── tunnel ── host b: db 10.30.0.102, port 80
 #
-# covers: host/why/remote-node.* {netd/networks,overlay/rows}/remote-trace.* lib/firewall/nft/nft-trace.*
+# covers: netd/cluster/path-fault.c host/why/remote-node.* {netd/networks,overlay/rows}/remote-trace.* lib/firewall/nft/nft-trace.*
 
 load ../../lib/cluster
 
@@ -102,6 +102,53 @@ assert_fixed() {
 	heddle b why host 10.30.0.102:80 | grep -q 'the firewall inside db drops the packet: chain INPUT'
 	why 1 'no program listens on its port 81' 10.30.0.102:81
 	why 1 '10.30.0.102 itself refuses: no program listens on its port 53' 10.30.0.102:53/udp
+}
+
+@test "why names checksum offload if ping passes the tunnel and TCP does not" {
+	# The switch stands for the faulty NIC, for as long as a's offload is on.
+	on_underlay nft 'table bridge nic { chain spoil { type filter hook forward priority 0; udp dport 4789 @th,312,8 6 drop; }; }'
+	why 1 'answers ping through the tunnel, so UDP port 4789 is open, but this packet is lost: the checksum offload'
+	[[ $fix == 'ethtool -K eth0 tx-checksum-ip-generic off' ]]
+	on_host a sh -c "$fix"
+	on_host a ethtool -k eth0 | grep -q 'tx-checksum-ip-generic: off'
+	on_underlay nft delete table bridge nic
+	why 0 'It connects: web'
+}
+
+# all_name CAUSE: why, doctor, cluster status and the log of a, which blame nothing else
+all_name() {
+	local said
+	wait_for why 1 "$1"
+	log_has a "$1"
+	for said in "$(heddle a doctor)" "$(heddle a cluster status)"; do
+		[[ $said == *"$1"* && $said != *4789* && $said != *disconnected* ]] || fail "$said"
+	done
+}
+
+@test "a wrong route, a link that is down and a lost address are named alike everywhere" {
+	on_host a sh -ec 'ip link add vpn0 up type veth peer name far; ip link set far up; ip route add default dev vpn0 table 52
+		ip rule add to 10.99.0.2 lookup 52'
+	all_name 'the route to node b (10.99.0.2) is "default dev vpn0 table 52", and no member answers by vpn0: restore the route by the cluster'"'s interface eth0"
+	on_host a ip rule delete to 10.99.0.2
+	wait_for log_has a 'node b answers again, by eth0'
+	wait_for why 0 'It connects: web'
+	[[ $(netd_ask a node.list) != *fault* ]]
+
+	on_host a ip link set eth0 down
+	all_name "this host has no route to node b (10.99.0.2), and the cluster's interface eth0 is down"
+	on_host a sh -ec 'ip -4 address flush dev eth0; ip link set eth0 up'
+	all_name "this host no longer has this node's address 10.99.0.1 on eth0"
+	on_host a ip address add 10.99.0.1/24 dev eth0
+	wait_for why 0 'It connects: web'
+}
+
+@test "why suggests no rule in heddle's own VXLAN filter" {
+	local host
+	for host in a b; do
+		on_host "$host" nft insert rule inet heddle_overlay input udp dport 4789 drop
+		why 1 "heddle's own VXLAN filter"
+		[[ $fix != *nft* ]]
+	done
 }
 
 @test "a remote trace involves only the two netds, leaves nothing behind, and tolerates an older node" {

@@ -196,7 +196,10 @@ static int resolve_member_address(const char *word, json_t *addresses, struct er
 
 static int cmd_cluster_join(const struct host_paths *env, struct command_line *line, struct err *e)
 {
+	const char *name = NULL;
 	const struct command_option options[] = {
+		{ "name", 0, "NAME", "Name of this node (the host name, or name in netd.conf)",
+		  .text = &name },
 		{ "token", 0, "TOKEN",
 		  .refused = "run heddle cluster join - ADDRESS, and enter the token" },
 		{ 0 },
@@ -216,7 +219,7 @@ static int cmd_cluster_join(const struct host_paths *env, struct command_line *l
 		r = resolve_member_address(line->argv[i], addresses, e);
 	if (r < 0 || (r = netd_join_read_token(line->argv[0], token, e)) < 0 ||
 	    (r = start_netd_if_stopped(env, line, e)) < 0 ||
-	    (r = netd_join_cluster(env->netd_socket, token, addresses, e)) < 0)
+	    (r = netd_join_cluster(env->netd_socket, token, addresses, name, e)) < 0)
 		return r;
 	if (r > 0)
 		notice_warn_text(e->msg);

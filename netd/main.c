@@ -231,7 +231,7 @@ static int join_with_running_netd(const struct config *c, const char *token,
 
 	for (size_t i = 0; i < addrs->n; i++)
 		json_array_append_new(list, json_string(format_ip_and_port(&addrs->list[i], text)));
-	r = netd_join_cluster(socket, token, list, e);
+	r = netd_join_cluster(socket, token, list, NULL, e);
 	if (r < 0)
 		return r;
 	if (r > 0)
@@ -267,7 +267,7 @@ static int netd_command_join_cluster(struct arguments *a, struct config *c, stru
 		r = token_parse(token_input, (uint64_t)time(NULL), &token, e);
 	if (r == 0) {
 		token_format(&token, text);
-		r = node_state_save_pending_join(s, &self, text, &addrs, e);
+		r = node_state_save_pending_join(s, &self, text, &addrs, NULL, e);
 	}
 	if (r == 0)
 		puts("netd will join the cluster when it starts");

@@ -114,7 +114,8 @@ static int warn_of_path_fault(const char *socket, struct err *e)
 	return 0;
 }
 
-int netd_join_cluster(const char *socket, const char *token, json_t *addresses, struct err *e)
+int netd_join_cluster(const char *socket, const char *token, json_t *addresses, const char *name,
+		      struct err *e)
 {
 	AUTO_JSON json_t *params = json_pack("{s:s, s:O}", "token", token, "addresses", addresses);
 	AUTO(netd_closep) struct netd *netd = NULL;
@@ -122,6 +123,8 @@ int netd_join_cluster(const char *socket, const char *token, json_t *addresses, 
 
 	if (!params)
 		return err_msg(e, EINVAL, "join: the token is not UTF-8: copy it again");
+	if (name && json_object_set_new(params, "name", json_string(name)) < 0)
+		return err_msg(e, EINVAL, "join: the name is not UTF-8");
 	if ((r = netd_connect(socket, &netd, e)) < 0 ||
 	    (r = netd_call(netd, "cluster.join", params, CALL_MS, NULL, e)) < 0 ||
 	    (r = wait_for_peer_path(socket, e)) < 0 || (r = wait_for_definitions(socket, e)) < 0)

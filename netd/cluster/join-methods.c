@@ -93,16 +93,17 @@ static void handle_cluster_join(void *ctx, struct control_call *call, const stru
 {
 	struct cluster *c = ctx;
 	struct config_addrs addrs = { 0 };
-	const char *text = "";
+	const char *text = "", *name = NULL;
 	struct token token;
 	struct err e = { 0 };
 
 	if (refuse_if_joining(c, call))
 		return;
 	if (jn_get_str(params, "token", &text, &e) < 0 ||
+	    jn_get_str(params, "name", &name, &e) < 0 ||
 	    parse_join_addresses(params, &addrs, &e) < 0 ||
 	    token_parse(text, (uint64_t)time(NULL), &token, &e) < 0 ||
-	    node_state_save_pending_join(c->d->store, &c->d->self, text, &addrs, &e) < 0) {
+	    node_state_save_pending_join(c->d->store, &c->d->self, text, &addrs, name, &e) < 0) {
 		control_reply_error(call, &e);
 		return;
 	}

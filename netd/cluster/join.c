@@ -18,6 +18,11 @@
 
 /* ---- joining --------------------------------------------------------------- */
 
+static const char *get_join_name(const struct cluster *c)
+{
+	return *c->d->self.name ? c->d->self.name : c->d->config.name;
+}
+
 static void fail_cluster_join(struct cluster *c, const struct err *e)
 {
 	struct err why = { 0 };
@@ -43,7 +48,7 @@ static void on_cluster_join_result(void *ctx, int r, const struct join_handshake
 	struct err e = *why;
 
 	if (r >= 0)
-		r = node_state_complete_join(c->d->store, &c->d->self, c->d->config.name,
+		r = node_state_complete_join(c->d->store, &c->d->self, get_join_name(c),
 					     result->cluster_key, result->admission, &result->ring,
 					     result->tunnel, &e);
 	if (r < 0) {
@@ -88,7 +93,7 @@ void cluster_start_join(struct cluster *c)
 	if (r == 0)
 		r = cluster_listen_and_pick_address(c, &e);
 	if (r == 0)
-		r = join_request_admission(c->handshaker, &token, c->d->config.name,
+		r = join_request_admission(c->handshaker, &token, get_join_name(c),
 					   get_name_retry_ms(c), self->join_addrs.list,
 					   self->join_addrs.n, &c->addr.ip, on_cluster_join_result,
 					   &e);

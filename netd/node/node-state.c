@@ -112,8 +112,10 @@ static int decode_keyring(const struct stored_record *record, struct keyring *re
 
 static int decode_pending_join(const struct stored_record *record, struct node_state *ret)
 {
-	if (record->n_addrs > CONFIG_SEEDS_MAX || record->token[TOKEN_TEXT_LEN])
+	if (record->n_addrs > CONFIG_SEEDS_MAX || record->token[TOKEN_TEXT_LEN] ||
+	    record->name[NODE_NAME_MAX])
 		return -EIO;
+	memcpy(ret->name, record->name, sizeof(ret->name));
 	memcpy(ret->join_token, record->token, sizeof(ret->join_token));
 	ret->join_addrs.n = record->n_addrs;
 	for (size_t i = 0; i < record->n_addrs; i++)
@@ -273,19 +275,25 @@ static int clear_stored_cluster_records(struct store *s, struct err *e)
 	return r < 0 ? r : store_clear_table(s, STORE_CLUSTER, e);
 }
 
+static int check_node_name(const char *name, struct err *e)
+{
+	if (!certificate_name_is_valid(name))
+		return err_msg(e, EINVAL,
+			       "\"%s\": a node's name is 1 to %d of a-z, 0-9 and '-', and cannot "
+			       "begin or end with '-'",
+			       name, NODE_NAME_MAX);
+
+	return 0;
+}
+
 int node_state_create_cluster(struct store *s, struct node_state *self, const char *name,
 			      const uint8_t seed[IDENTITY_SEED_LEN], bool tunnel, struct err *e)
 {
 	struct node_state next = *self;
 	int r = check_not_in_cluster(self, e);
 
-	if (r < 0)
+	if (r < 0 || (r = check_node_name(name, e)) < 0)
 		return r;
-	if (!certificate_name_is_valid(name))
-		return err_msg(e, EINVAL,
-			       "\"%s\": a node's name is 1 to %d of a-z, 0-9 and '-', and cannot "
-			       "begin or end with '-'",
-			       name, NODE_NAME_MAX);
 	if (seed)
 		identity_init(&next.cluster, seed);
 	else
@@ -311,18 +319,21 @@ int node_state_create_cluster(struct store *s, struct node_state *self, const ch
 }
 
 int node_state_save_pending_join(struct store *s, struct node_state *self, const char *token,
-				 const struct config_addrs *addrs, struct err *e)
+				 const struct config_addrs *addrs, const char *name, struct err *e)
 {
 	struct node_state next = *self;
 	int r = check_not_in_cluster(self, e);
 
-	if (r < 0)
+	if (r < 0 || (name && (r = check_node_name(name, e)) < 0))
 		return r;
 	if (strlen(token) > TOKEN_TEXT_LEN)
 		return err_msg(e, EINVAL, "join token: longer than %d characters", TOKEN_TEXT_LEN);
 	ensure_node_keypair(&next);
 	memset(next.join_token, 0, sizeof(next.join_token));
 	memcpy(next.join_token, token, strlen(token));
+	memset(next.name, 0, sizeof(next.name));
+	if (name)
+		memcpy(next.name, name, strlen(name));
 	next.join_addrs = *addrs;
 	next.join_pending = true;
 

@@ -23,9 +23,10 @@ struct store;
 struct node_state {
 	struct identity identity; /* of this node; zeros: none yet */
 	bool has_identity;
-	uint32_t generation;	      /* of the last start; 0: never started */
-	bool member;		      /* the next four members are set */
-	char name[NODE_NAME_MAX + 1]; /* the name in its certificate */
+	uint32_t generation; /* of the last start; 0: never started */
+	bool member;	     /* the next four members are set */
+	char name[NODE_NAME_MAX +
+		  1]; /* in its certificate, or for the pending join; may be "" then */
 	uint8_t cluster_key[NODE_KEY_LEN];
 	uint8_t admission[NODE_SIG_LEN];
 	struct keyring ring;
@@ -56,11 +57,11 @@ int node_state_create_cluster(struct store *s, struct node_state *self, const ch
 			      const uint8_t seed[IDENTITY_SEED_LEN], bool tunnel, struct err *e);
 
 /*
- * Store a pending join, and create an identity if there is none.  Return: -EEXIST if already in a
- * cluster.
+ * Store a pending join, and create an identity if there is none.  @name: the node name to request;
+ * NULL: the configured one.  Return: -EEXIST if already in a cluster; -EINVAL for an invalid @name.
  */
 int node_state_save_pending_join(struct store *s, struct node_state *self, const char *token,
-				 const struct config_addrs *addrs, struct err *e);
+				 const struct config_addrs *addrs, const char *name, struct err *e);
 
 /* The join has succeeded: clear @self->join_pending, set @self->member. */
 int node_state_complete_join(struct store *s, struct node_state *self, const char *name,

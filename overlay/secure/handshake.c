@@ -343,8 +343,9 @@ static int check_message_length(struct handshake *h, enum handshake_message mess
 			[REFUSED_REVOKED] = "the token was revoked: ask for a new one",
 			[REFUSED_PROOF] = ("the token is invalid or belongs to another cluster"),
 			[REFUSED_NAME] =
-				("another member has this node's name: choose another (name in "
-				 "netd.conf), or forget that member if this node replaces it. "
+				("another member has this node's name: choose another (heddle "
+				 "cluster join --name, or name in netd.conf), "
+				 "or forget that member if this node replaces it. "
 				 "If that member has just left or been forgotten, retry in a few "
 				 "seconds"),
 			[REFUSED_FORGOTTEN] =

@@ -135,6 +135,10 @@ tokens_have_state() { tokens "$1" '{{.ID}} {{.State}} {{.CreatedBy}} {{.RevokedB
 	run netd_ask b token.create
 	[[ $status -ne 0 && $output == *"not hold the cluster's key"* ]]
 	[[ $(handshakes a name) -eq 1 && $(handshakes b no-admitter) -eq 1 ]]
+	run heddle c cluster join --name B_ "$(token_create a)" "$(host_ip a)"
+	[[ $status -ne 0 && $output == *"a node's name is 1 to"* ]]
+	heddle c cluster join --name twin "$(token_create a)" "$(host_ip a)"
+	wait_for sees a twin alive
 }
 
 counted_more() { (($("${@:2}") > $1)); }

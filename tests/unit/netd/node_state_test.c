@@ -172,12 +172,13 @@ static void a_pending_join_is_stored_until_it_completes(void **state)
 	assert_int_equal(config_parse_addr("10.0.0.1", &addrs.list[0]), 0);
 	assert_int_equal(config_parse_addr("[fd00::1]:99", &addrs.list[1]), 0);
 	assert_int_equal(node_state_save_pending_join(lab->store, &lab->self, "heddle-join-1-x",
-						      &addrs, &err),
+						      &addrs, "kiln-9", &err),
 			 0);
 	id = lab->self.identity.id;
 	restart(lab);
 	assert_true(lab->self.join_pending);
 	assert_string_equal(lab->self.join_token, "heddle-join-1-x");
+	assert_string_equal(lab->self.name, "kiln-9");
 	assert_int_equal(lab->self.join_addrs.n, 2);
 	assert_true(node_addr_equal(&lab->self.join_addrs.list[1], &addrs.list[1]));
 
@@ -189,7 +190,8 @@ static void a_pending_join_is_stored_until_it_completes(void **state)
 	assert_true(node_id_equal(&lab->self.identity.id, &id));
 	assert_string_equal(lab->self.name, "kiln-9");
 	assert_memory_equal(&lab->self.ring, &by.ring, sizeof(by.ring));
-	assert_int_equal(node_state_save_pending_join(lab->store, &lab->self, "t", &addrs, &err),
+	assert_int_equal(node_state_save_pending_join(lab->store, &lab->self, "t", &addrs, NULL,
+						      &err),
 			 -EEXIST);
 	remove_other(lab);
 }
@@ -200,7 +202,7 @@ static void a_new_admitter_stores_the_key_of_the_cluster(void **state)
 	struct node_state by = admitter(lab);
 
 	assert_int_equal(node_state_save_pending_join(lab->store, &lab->self, "t",
-						      &(struct config_addrs){ .n = 0 }, &err),
+						      &(struct config_addrs){ .n = 0 }, NULL, &err),
 			 0);
 	complete_join(lab, &by);
 	assert_int_equal(node_state_save_cluster_key(lab->store, &lab->self, by.cluster.secret,

@@ -497,7 +497,7 @@ CAUSE(VXLAN_FILTER_THERE, NULL,
       "heddle's own VXLAN filter on the other host, {1}, drops the packet, because it does not expect this host's packets on that interface",
       "On {1}: heddle doctor")
 CAUSE(VXLAN_FILTER_OTHER, NULL, "heddle's own VXLAN filter drops the packet, in chain {1}: only the cluster's hosts may send VXLAN of its networks",
-      "`heddle cluster status` lists these hosts, and any faults of the paths to them.")
+      "See `heddle cluster status` for these hosts, and for faults of the paths to them.")
 CAUSE(WIREGUARD_DROPPED, NULL,
       "the network {2} is encrypted, and this host drops WireGuard's packets {3} {4}, UDP port {5}: chain {6} of table {7}{8}", "{1}")
 CAUSE(WIREGUARD_LOST, NULL,

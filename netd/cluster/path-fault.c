@@ -108,14 +108,14 @@ static const char *describe_link_failure(struct nl *nl, const char *ifname)
 	if (!(link.flags & IFF_UP))
 		return "is down";
 
-	return link.flags & IFF_RUNNING ? NULL : "has no carrier";
+	return (link.flags & IFF_RUNNING) ? NULL : "has no carrier";
 }
 
 /* ---- the cause ------------------------------------------------------------- */
 
 static bool does_any_member_answer_by(const struct cluster *c, const char *ifname)
 {
-	for (size_t i = 0; i < c->paths.n; i++)
+	for (size_t i = 0; *ifname && i < c->paths.n; i++)
 		if (c->paths.list[i].probes < SILENT_AFTER &&
 		    strcmp(c->paths.list[i].left_by, ifname) == 0)
 			return true;
@@ -232,7 +232,7 @@ static void set_fault(struct member_path *p, const struct profile *to, char *fau
 
 static bool has_path(const struct cluster *c, const struct member *m)
 {
-	return m && m->profile && m->state != MEMBER_LEFT && c->underlay && !c->d->self.tunnel &&
+	return m->profile && m->state != MEMBER_LEFT && c->underlay && !c->d->self.tunnel &&
 	       !cluster_is_local_node(c, &m->profile->id);
 }
 
@@ -251,7 +251,7 @@ static struct member_path *get_path(struct cluster *c, uint32_t slot)
 	struct member_paths *all = &c->paths;
 	struct member_path *p;
 
-	if (!has_path(c, m))
+	if (!m || !has_path(c, m))
 		return NULL;
 	while (all->n <= slot) {
 		all->list = array_grow(all->list, all->n, &all->capacity, sizeof(*all->list));

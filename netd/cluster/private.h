@@ -21,10 +21,10 @@
  *	key-rotation.c			key rotation and rekeying
  *	endpoint-advert-gossip.c		endpoint adverts, in a cluster with a tunnel
  *	advertise-address.c		this node's advertised address
- *	path-fault.c		the cause of a dead path to a member
- *	member-probe.c		whether a member answers on a path
  *	pending-calls.c		pending control calls
  *	status.c		status, metrics
+ *	path-fault.c		the cause of a dead path to a member
+ *	member-probe.c		whether a member answers on a path
  *	forgotten-member.c		forgotten nodes that have returned
  *	misbehaving-nodes.c		misbehaving members
  *	owned-ranges-json.c		ranges of addresses, and their owners

@@ -76,9 +76,12 @@ stage-cli: cli
 
 # All components that the command line names are one installation, as they share the stage and the manifest.
 INSTALLS := install $(COMPONENTS:%=install-%)
-asked_for = $(filter install $(addprefix install-,$(1)),$(MAKECMDGOALS))
+# If it names none, install may still be a prerequisite in a makefile that includes this one.
+INSTALL_GOALS := $(or $(filter $(INSTALLS),$(MAKECMDGOALS)),install)
+asked_for = $(filter install $(addprefix install-,$(1)),$(INSTALL_GOALS))
 .PHONY: $(INSTALLS) install-staged
-$(INSTALLS): install-staged ; @:
+$(sort $(INSTALL_GOALS)): install-staged ; @:
+$(filter-out $(INSTALL_GOALS),$(INSTALLS)): ; $(error Cannot make $@ as a prerequisite: name it on make's command line)
 install-staged: $(if $(call asked_for,cni helpers cli),install-place) $(patsubst install%,stage%,$(call asked_for,$(COMPONENTS)))
 	@$(REMOVE_STAGE); $(INSTALL_TREE) install '$(STAGE)'
 	@$(if $(and $(of_this_system),$(call asked_for,netd)),systemd-sysusers '$(SYSUSERSDIR)/heddle.conf')

@@ -222,3 +222,10 @@ in_sandbox() {
 	run make install DESTDIR="$tmp/root"
 	[[ $status -ne 0 && $output == *"$unit belongs to the administrator"* ]]
 }
+
+@test "install works as a prerequisite in a packager's makefile" {
+	make --eval 'package: install' package DESTDIR="$tmp/root"
+	[[ -x $tmp/root/usr/bin/heddle && -x $tmp/root/usr/sbin/netd && -x $tmp/root/usr/lib/cni/bridge ]]
+	run make --eval 'package: install-cni' package DESTDIR="$tmp/cni-only"
+	[[ $status -ne 0 && $output == *"install-cni as a prerequisite: name it on make's command line"* && ! -e $tmp/cni-only ]]
+}

@@ -92,15 +92,18 @@ install-staged: $(if $(call asked_for,cni helpers cli),install-place) $(patsubst
 
 # Releases without a manifest installed files with the same names, and some also put plugins into ENGINESDIR.
 OLD_PLUGINS = $(call plugins_in,$(CNIBINDIR)) $(if $(filter $(OWNDIR),$(CNIBINDIR)),$(call plugins_in,$(ENGINESDIR)))
+# They also had pages that have since been renamed.
+OLD_PAGES = $(patsubst %,'$(DOCDIR)/%.md',architecture archive confinement control gossip gossip-addresses gossip-security home kernel \
+            operations questions reference update users)
 # The host's resolver must not keep a server that is gone.
 .PHONY: undo-host-names
 undo-host-names:
 	@$(if $(and $(of_this_system),$(wildcard $(UNITDIR)/heddle-host-names.service)),'$(BINDIR)/heddle' install --host-names --undo >/dev/null || :)
 ifeq ($(wildcard $(DESTDIR)$(MANIFEST)),)
 uninstall: undo-host-names stage
-	@$(REMOVE_STAGE); find '$(STAGE)' ! -type d -printf '/%P\0' | xargs -0 env $(INSTALL_TREE) uninstall $(OLD_PLUGINS)
+	@$(REMOVE_STAGE); find '$(STAGE)' ! -type d -printf '/%P\0' | xargs -0 env $(INSTALL_TREE) uninstall $(OLD_PLUGINS) $(OLD_PAGES)
 else
 uninstall: undo-host-names
-	@$(INSTALL_TREE) uninstall $(OLD_PLUGINS)
+	@$(INSTALL_TREE) uninstall $(OLD_PLUGINS) $(OLD_PAGES)
 endif
 	@$(if $(of_this_system),systemctl daemon-reload)

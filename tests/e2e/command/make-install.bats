@@ -200,6 +200,7 @@ in_sandbox() {
 	run grep -c older "$tmp/root/usr/lib/systemd/system/heddle-netd.service"
 	[ "$output" = 0 ]
 	rm "$tmp/root/usr/lib/heddle/manifest"
+	echo '# A page that has another name today' >"$tmp/root/usr/share/doc/heddle"/operations.md
 	make uninstall DESTDIR="$tmp/root"
 	[ -z "$(find "$tmp/root" ! -type d)" ]
 	[ ! -e "$tmp/root/usr/lib/heddle" ]
@@ -228,4 +229,19 @@ in_sandbox() {
 	[[ -x $tmp/root/usr/bin/heddle && -x $tmp/root/usr/sbin/netd && -x $tmp/root/usr/lib/cni/bridge ]]
 	run make --eval 'package: install-cni' package DESTDIR="$tmp/cni-only"
 	[[ $status -ne 0 && $output == *"install-cni as a prerequisite: name it on make's command line"* && ! -e $tmp/cni-only ]]
+}
+
+@test "an upgrade removes the pages that the manual no longer has, but no edited or foreign ones" {
+	local docs=/usr/share/doc/heddle
+	export DESTDIR=$tmp/root MANIFEST=/usr/lib/heddle/manifest
+	mkdir -p "$tmp"/{old,new}"$docs" "$tmp/old/usr/lib/heddle" "$tmp/component"
+	touch "$tmp/old$docs"/{README,gone,edited}.md "$tmp/new$docs/README.md" "$tmp/component/heddle-names"
+	init/install-tree install "$tmp/old"
+	echo 'a note' | tee "$DESTDIR$docs"/{edited,mine}.md
+	init/install-tree install "$tmp/component"
+	[ -e "$DESTDIR$docs"/gone.md ]
+	init/install-tree install "$tmp/new"
+	[[ ! -e "$DESTDIR$docs"/gone.md && -e $DESTDIR$docs/README.md && $(<"$DESTDIR$MANIFEST") != *gone.md* ]]
+	init/install-tree uninstall
+	[ "$(find "$DESTDIR" ! -type d | sort | xargs)" = "$(echo "$DESTDIR$docs"/{edited,mine}.md)" ]
 }

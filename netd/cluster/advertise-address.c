@@ -313,6 +313,7 @@ void cluster_update_underlay_members(struct cluster *c)
 			members[n++] = to.list[i].ip;
 	free(to.list);
 	underlay_set_members(c->underlay, is_plain ? &c->addr.ip : &none, members, n);
+	cluster_sync_member_paths(c);
 }
 
 /* ---- moving ---------------------------------------------------------------- */
@@ -586,8 +587,17 @@ static void readvertise_on_underlay_change(void *ctx)
 		cluster_check_all_paths(c);
 }
 
+static void check_paths_on_route_change(void *ctx)
+{
+	struct cluster *c = ctx;
+
+	if (c->engine && cluster_refresh_member_paths(c))
+		cluster_check_all_paths(c);
+}
+
 void cluster_watch_underlay(struct cluster *c, struct underlay *u)
 {
 	c->underlay = u;
 	underlay_add_change_callback(u, readvertise_on_underlay_change, c);
+	underlay_set_routes_callback(u, check_paths_on_route_change, c);
 }

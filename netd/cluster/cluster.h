@@ -33,6 +33,7 @@ struct daemon;
 struct definitions;
 struct endpoint_counts;
 struct dataplane_acks;
+struct admitted_path;
 struct rows;
 struct remote_trace_module;
 struct underlay;
@@ -91,6 +92,15 @@ void cluster_subscribe_to_events(struct cluster *c, const struct cluster_subscri
  * engine, so it may only record them.
  */
 void cluster_set_desired_fdb_callback(struct cluster *c, struct desired_fdb_callback changes);
+
+/*
+ * Set the receiver of the interfaces that are admitted for members, before cluster_start().  It
+ * borrows the whole list after each change, and first before any subscriber's up().
+ */
+void cluster_set_member_paths_callback(struct cluster *c,
+				       void (*fn)(void *ctx, const struct admitted_path *,
+						  size_t n),
+				       void *ctx);
 
 /* Reselect this node's address whenever @u changes.  Call before cluster_start(). */
 void cluster_watch_underlay(struct cluster *c, struct underlay *u);

@@ -264,7 +264,7 @@ static bool addr_list_contains(const struct config_addrs *list, const struct ip_
 	return false;
 }
 
-/* Warn if a member's datagram does not come from its advertised address. */
+/* Check the path of a member's datagram, and warn if it does not come from the advertised address. */
 static void check_member_source_address(struct cluster *c, const struct node_id *id,
 					const struct packet_addrs *path)
 {
@@ -278,8 +278,10 @@ static void check_member_source_address(struct cluster *c, const struct node_id 
 	if (slot == MEMBER_NONE)
 		return;
 	p = members_at(t, slot)->profile;
-	if (ip_equal(&p->addr.ip, ip))
+	if (ip_equal(&p->addr.ip, ip)) {
+		cluster_check_arrival_path(c, id, path);
 		return;
+	}
 	/* A member contacted at a secondary address replies from it, which is not NAT. */
 	if (p->addr.ip.family != ip->family || addr_list_contains(&c->d->config.seeds, ip) ||
 	    addr_list_contains(&c->d->self.join_addrs, ip))
@@ -335,8 +337,10 @@ static void on_gossip_datagram(void *ctx, const struct packet_addrs *path, const
 	/* Do not reply: that would move this node's session to an address that it only tries. */
 	if (channel_is_probe_answer(&c->wire, &in, &path->local, &path->from, now)) {
 		cluster_note_path_answer(c, &in.claimed, path, now);
-		if (cluster_read_member_answer(c, &in, path, &answer))
+		if (cluster_read_member_answer(c, &in, path, &answer)) {
 			cluster_handle_member_answer(c, &answer, now);
+			cluster_admit_member_path(c, &answer, now);
+		}
 		return;
 	}
 	if (in.hello_len > 0)

@@ -42,8 +42,8 @@ struct probe_targets cluster_list_probe_targets(const struct cluster *c)
 	return to;
 }
 
-static void send_probe(struct cluster *c, const struct node_addr *to, const struct ip_addr *from,
-		       ms_t now)
+void cluster_send_probe(struct cluster *c, const struct node_addr *to, const struct ip_addr *from,
+			ms_t now)
 {
 	uint8_t probe[FRAME_MIN];
 
@@ -58,9 +58,9 @@ void cluster_send_probes(struct cluster *c, const struct probe_targets *to,
 	const size_t first = randombytes_uniform((uint32_t)to->n_members);
 
 	for (size_t i = 0; i < to->n_members && i < MEMBERS_PER_ROUND; i++)
-		send_probe(c, &to->list[(first + i) % to->n_members], from, now);
+		cluster_send_probe(c, &to->list[(first + i) % to->n_members], from, now);
 	for (size_t i = to->n_members; i < to->n; i++)
-		send_probe(c, &to->list[i], from, now);
+		cluster_send_probe(c, &to->list[i], from, now);
 }
 
 bool cluster_read_member_answer(const struct cluster *c, const struct channel_input *in,

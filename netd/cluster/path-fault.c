@@ -187,6 +187,29 @@ static char *describe_silence(const struct cluster *c, struct nl *nl, const stru
 	return is_heard ? describe_one_way_path(p, to, &route, where) : NULL;
 }
 
+/* As describe_silence(), and say so if the VXLAN filter holds back the member's traffic. */
+static char *describe_silence_and_filter(const struct cluster *c, struct nl *nl,
+					 const struct member_path *p, const struct profile *to)
+{
+	const char *closed = cluster_find_held_back_interface(c, &p->id);
+	AUTO_FREE char *cause = describe_silence(c, nl, p, to);
+	char ip[IP_STRLEN];
+
+	if (!closed)
+		return MOVE_PTR(cause);
+	if (!cause) {
+		const struct route_view route = look_up_route(c, nl, p, 0);
+
+		cause = xasprintf("the route to node %s (%s) is \"%s\": restore the previous "
+				  "route, or start netd on that node",
+				  to->name, ip_str(&p->remote, ip), route.text);
+	}
+
+	return xasprintf("%s. Unencrypted container traffic is held back until that node answers "
+			 "by %s",
+			 cause, closed);
+}
+
 /* Return the cause and what to do, as one sentence owned by the caller; NULL: none is known. */
 static char *describe_fault(const struct cluster *c, struct nl *nl, const struct member_path *p,
 			    const struct profile *to)
@@ -206,8 +229,9 @@ static char *describe_fault(const struct cluster *c, struct nl *nl, const struct
 	if (s->move_at && cluster_now_ms(c) - s->candidate_answered_at < SILENT_RETRY_MS)
 		return NULL;
 	if (p->probes >= SILENT_AFTER)
-		return describe_silence(c, nl, p, to);
-	if (p->is_vxlan_lost && *p->other_in)
+		return describe_silence_and_filter(c, nl, p, to);
+	if (p->is_vxlan_lost && *p->other_in &&
+	    !cluster_is_interface_admitted(c, &p->id, p->other_in))
 		return xasprintf(
 			"packets from node %s (%s) arrive on %s, but the route to it leaves "
 			"by %s, and its containers' packets are dropped: make both "

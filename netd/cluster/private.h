@@ -24,6 +24,7 @@
  *	pending-calls.c		pending control calls
  *	status.c		status, metrics
  *	path-fault.c		the cause of a dead path to a member
+ *	member-paths.c		the interfaces on which members have answered
  *	member-probe.c		whether a member answers on a path
  *	forgotten-member.c		forgotten nodes that have returned
  *	misbehaving-nodes.c		misbehaving members
@@ -186,6 +187,16 @@ struct member_paths {
 	ms_t at;		   /* the next round; MS_NEVER: no path is in doubt */
 };
 
+/* The interfaces on which members have answered; see member-paths.c. */
+struct admitted_links {
+	struct member_links *slots; /* indexed as the engine's table of members */
+	size_t n, capacity;
+	ms_t probe_at; /* the next probe; MS_NEVER: none is needed */
+	bool changed;  /* since the last call of @publish */
+	void (*publish)(void *ctx, const struct admitted_path *list, size_t n);
+	void *ctx;
+};
+
 #define CLUSTER_MISBEHAVING 8
 
 struct misbehaving_node {
@@ -272,6 +283,7 @@ struct cluster {
 	unsigned int key_in_use_retries;
 
 	struct address_search search;
+	struct admitted_links admitted;
 	struct boot_readiness readiness;
 	struct member_paths paths;
 	void (*on_arrival)(void); /* NULL: none */
@@ -443,6 +455,29 @@ void cluster_adopt_first_join_address(struct cluster *c, const struct ip_addr *h
 /* Confirm the advertised address, or move to the candidate, if @answer allows that. */
 void cluster_handle_member_answer(struct cluster *c, const struct member_answer *answer, ms_t now);
 
+/* ---- member-paths.c ------------------------------------------------------------------- */
+
+/* Follow the table of members, and publish the result.  Without an engine, publish an empty list. */
+void cluster_sync_member_paths(struct cluster *c);
+/* Look up the routes to members again, and probe new ones.  Return: whether any traffic is held back. */
+bool cluster_refresh_member_paths(struct cluster *c);
+/* Pass the admitted interfaces to the callback, if they may have changed. */
+void cluster_publish_member_paths(struct cluster *c);
+void cluster_free_member_paths(struct cluster *c);
+/* Send the probes that are due. */
+void cluster_probe_member_paths(struct cluster *c, ms_t now);
+/* Admit the interfaces that @answer has proved. */
+void cluster_admit_member_path(struct cluster *c, const struct member_answer *answer, ms_t now);
+/* A datagram has come from the address of the member @id: probe it if that may admit an interface. */
+void cluster_check_arrival_path(struct cluster *c, const struct node_id *id,
+				const struct packet_addrs *path);
+bool cluster_is_interface_admitted(const struct cluster *c, const struct node_id *id,
+				   const char *ifname);
+/* Return an interface of the route to a member at which the filter drops its packets (borrowed), or NULL. */
+const char *cluster_find_held_back_interface(const struct cluster *c, const struct node_id *id);
+/* The same as {"interface": "eth0", "route": "default via …"}, or NULL. */
+json_t *cluster_held_back_path_json(const struct cluster *c, const struct node_id *id);
+
 /* ---- member-probe.c ------------------------------------------------------------------- */
 
 /* Addresses to probe: those of the other members that have not left, then seeds and join addresses. */
@@ -453,6 +488,9 @@ struct probe_targets {
 
 /* List the targets while the engine runs.  The caller frees the list. */
 struct probe_targets cluster_list_probe_targets(const struct cluster *c);
+/* Send one probe from the local address @from, unless the families differ. */
+void cluster_send_probe(struct cluster *c, const struct node_addr *to, const struct ip_addr *from,
+			ms_t now);
 /* Send a probe from the local address @from to some of the members, and to all other targets. */
 void cluster_send_probes(struct cluster *c, const struct probe_targets *to,
 			 const struct ip_addr *from, ms_t now);

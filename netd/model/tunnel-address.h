@@ -20,6 +20,9 @@
 #define TUNNEL_SLOTS 2 /* maximum WireGuard interfaces, and keys, per node */
 #define TUNNEL_BITS  2 /* low address bits that select the role */
 
+/* tunnel_direct_prefix() as text, for constant rules. */
+#define TUNNEL_DIRECT_PREFIX "fd53:6865:6464:7767::/64"
+
 /* "heddle-wg0" and "heddle-wg1". */
 #define TUNNEL_DEVICE_PREFIX "heddle-wg"
 

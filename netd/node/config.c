@@ -9,6 +9,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <grp.h>
 #include <pwd.h>
 #include <stdio.h>
@@ -24,6 +25,7 @@
 #include "lib/base/well-known-paths.h"
 #include "lib/cni/cni.h"
 #include "lib/docker/dockerd-client.h"
+#include "lib/kernel/host-settings.h"
 #include "overlay/secure/certificate.h"
 
 #define FILE_MAX   (256 * 1024)
@@ -473,6 +475,44 @@ static int config_read_network_names(struct config *, void *member, const char *
 	return 0;
 }
 
+/* Whether heddle, Docker, Podman or a CNI config gives a bridge of containers such a name. */
+static bool is_container_bridge_name(const char *ifname)
+{
+	static const char *const patterns[] = { "docker[0-9]*", "docker_gwbridge", "podman[0-9]*",
+						"cni[0-9]*", "cni-podman[0-9]*" };
+
+	for (size_t i = 0; i < ARRAY_SIZE(patterns); i++)
+		if (fnmatch(patterns[i], ifname, 0) == 0)
+			return true;
+
+	return is_heddle_ifname(ifname) ||
+	       (strncmp(ifname, "br-", 3) == 0 && strspn(ifname + 3, "0123456789abcdef") == 12);
+}
+
+static int config_read_trusted_interfaces(struct config *c, void *, const char *value,
+					  struct err *e)
+{
+	char name[VALUE_SIZE];
+
+	c->n_trusted_interfaces = 0;
+	while (config_next_list_item(&value, ", \t", name)) {
+		if (strlen(name) >= IFNAMSIZ || strpbrk(name, "/:*"))
+			return set_invalid_config_value_error(e,
+							      "\"%s\" is not an interface's name",
+							      name);
+		if (is_container_bridge_name(name))
+			return set_invalid_config_value_error(
+				e, "%s is an interface of containers, which could pose as members",
+				name);
+		if (c->n_trusted_interfaces == CONFIG_TRUSTED_MAX)
+			return set_invalid_config_value_error(e, "more than %d interfaces",
+							      CONFIG_TRUSTED_MAX);
+		memcpy(c->trusted_interfaces[c->n_trusted_interfaces++], name, strlen(name) + 1);
+	}
+
+	return 0;
+}
+
 static bool name_list_contains_network(const char *networks, const char *network)
 {
 	const char *rest = networks ? networks : "";
@@ -595,6 +635,7 @@ static const struct config_key keys[CONFIG_KEYS] = {
 	{ KEY("metrics", metrics, metrics), .compute_default = default_metrics_socket },
 	{ KEY("docker-socket", docker_socket, docker_socket), PLUGIN_SOCKET },
 	{ KEY("vxlan-port", port, vxlan_port), "4789" },
+	{ KEY("trusted-interfaces", trusted_interfaces, trusted_interfaces), "" },
 	{ KEY("wireguard-port", port, wireguard_port), "51840" },
 	{ KEY("relay", boolean, relay), "true" },
 	{ KEY("ask-router", boolean, ask_router), "true" },

@@ -16,6 +16,7 @@
 #ifndef NETD_CONFIG_H
 #define NETD_CONFIG_H
 
+#include <net/if.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -33,10 +34,11 @@ struct err;
  */
 #define CONFIG_PORT 4794
 
-#define CONFIG_LISTEN_MAX 8
-#define CONFIG_SEEDS_MAX  32
-#define CONFIG_POOLS_MAX  16
-#define CONFIG_VNI_MAX	  16777215
+#define CONFIG_LISTEN_MAX  8
+#define CONFIG_SEEDS_MAX   32
+#define CONFIG_POOLS_MAX   16
+#define CONFIG_TRUSTED_MAX 16
+#define CONFIG_VNI_MAX	   16777215
 
 struct config_addrs {
 	struct node_addr list[CONFIG_SEEDS_MAX];
@@ -62,7 +64,7 @@ struct config_metrics {
 	struct node_addr local; /* loopback address; ip not set: none */
 };
 
-#define CONFIG_KEYS 24
+#define CONFIG_KEYS 25
 
 struct config {
 	char name[NODE_NAME_MAX + 1]; /* default: the short host name */
@@ -98,6 +100,10 @@ struct config {
 	bool relay;		     /* default true: relay other nodes' tunnel traffic */
 	bool ask_router;	     /* default true: map wireguard-port by PCP or NAT-PMP */
 	uint32_t vni_min, vni_max;   /* 65536 to 131071: above Docker's, which begin at 4096 */
+
+	/* Interfaces by which all members' unencrypted VXLAN passes, without an answer there. */
+	char trusted_interfaces[CONFIG_TRUSTED_MAX][IFNAMSIZ];
+	size_t n_trusted_interfaces;
 
 	/*
 	 * Set by --alone, not by the file: the operator confirms that this disk is not an old

@@ -66,12 +66,13 @@ struct underlay {
 	struct tables t;
 	ev_io io;
 	ev_timer refresh_timer;
-	ev_timer routes_timer; /* for changes that can affect only @own_mtu */
+	ev_timer routes_timer; /* for changes that can affect only the routes to members */
 	struct ip_addr own;    /* of underlay_set_members() */
 	struct list members;   /* struct member_route */
 	uint32_t own_mtu;
 	struct listener listeners[LISTENERS];
 	size_t n_listeners;
+	struct listener routes_listener;
 };
 
 #define EACH(type, var, list)                                                                      \
@@ -547,6 +548,73 @@ static int refresh_underlay_cache(struct underlay *u, struct err *e)
 	return 0;
 }
 
+/* ---- interfaces and next hops ---------------------------------------------------------------- */
+
+const char *underlay_get_ifname(struct underlay *u, int ifindex)
+{
+	const struct underlay_link *link;
+
+	(void)cache_link(u->nl, &u->t, ifindex, NULL);
+	link = underlay_find_link(&u->t, ifindex);
+
+	return link ? link->name : NULL;
+}
+
+struct ip_addr underlay_find_link_address(const struct underlay *u, int ifindex,
+					  const struct ip_addr *preferred)
+{
+	struct ip_addr ip = { 0 };
+
+	if (underlay_find_ifindex(u, preferred) == ifindex)
+		return *preferred;
+	(void)first_stable_address_of_link(u, ifindex, preferred->family, &ip);
+
+	return ip;
+}
+
+bool underlay_has_left_subnet(const struct underlay *u, const char *ifname,
+			      const struct ip_addr *was)
+{
+	bool has_other = false;
+
+	EACH(struct addr, addr, u->t.addrs)
+	{
+		const struct underlay_link *link = underlay_find_link(&u->t, addr->index);
+
+		if (!link || addr->net.addr.family != was->family ||
+		    strcmp(link->name, ifname) != 0)
+			continue;
+		if (ip_net_contains(&addr->net, was))
+			return false;
+		has_other = true;
+	}
+
+	return has_other;
+}
+
+size_t underlay_list_next_hops(struct underlay *u, const struct ip_addr *from,
+			       const struct ip_addr *to, size_t max, struct underlay_hop *ret)
+{
+	const struct list hops = list_next_hops(u, from, to);
+	size_t n = 0;
+
+	EACH(struct route, hop, hops)
+	{
+		const char *ifname = underlay_get_ifname(u, hop->index);
+		bool known = false;
+
+		for (size_t i = 0; i < n; i++)
+			known = known || ret[i].index == hop->index;
+		if (!ifname || known || n == max)
+			continue;
+		ret[n] = (struct underlay_hop){ hop->dst, hop->gw, hop->index, "" };
+		memcpy(ret[n++].ifname, ifname, IFNAMSIZ);
+	}
+	free(hops.items);
+
+	return n;
+}
+
 /* ---- the routes to members ------------------------------------------------------------------- */
 
 /* Return the smallest MTU of the route from the own address to @to and of its interfaces, or 0. */
@@ -649,14 +717,25 @@ static void refresh_underlay_and_notify(struct ev_loop *, ev_timer *timer, int)
 	(void)refresh_member_routes(u);
 	for (size_t i = 0; i < u->n_listeners; i++)
 		u->listeners[i].fn(u->listeners[i].ctx);
+	if (u->routes_listener.fn)
+		u->routes_listener.fn(u->routes_listener.ctx);
 }
 
 static void on_member_routes_changed(struct ev_loop *, ev_timer *timer, int)
 {
 	struct underlay *u = timer->data;
 
-	if (!ev_is_active(&u->refresh_timer) && refresh_member_routes(u))
+	if (ev_is_active(&u->refresh_timer))
+		return;
+	if (refresh_member_routes(u))
 		schedule_underlay_refresh(u);
+	if (u->routes_listener.fn)
+		u->routes_listener.fn(u->routes_listener.ctx);
+}
+
+void underlay_set_routes_callback(struct underlay *u, void (*fn)(void *ctx), void *ctx)
+{
+	u->routes_listener = (struct listener){ fn, ctx };
 }
 
 void underlay_add_change_callback(struct underlay *u, void (*fn)(void *ctx), void *ctx)
@@ -727,7 +806,16 @@ static bool netlink_event_is_relevant(const struct underlay *u, const struct nlm
 	}
 }
 
-/* Whether the event is about a policy rule, or about a route that covers a member. */
+/* Whether a link event is about an uplink.  Without a carrier, the kernel may skip its routes. */
+static bool is_uplink_event(const struct underlay *u, const struct nlmsghdr *nlh)
+{
+	const struct ifinfomsg *ifi = mnl_nlmsg_get_payload(nlh);
+
+	return mnl_nlmsg_get_payload_len(nlh) >= sizeof(*ifi) &&
+	       is_underlay_link(underlay_find_link(&u->t, ifi->ifi_index));
+}
+
+/* Whether the event is about a policy rule, an uplink, or a route that covers a member. */
 static bool event_affects_member_routes(const struct underlay *u, const struct nlmsghdr *nlh)
 {
 	const struct rtmsg *rtm = mnl_nlmsg_get_payload(nlh);
@@ -736,6 +824,8 @@ static bool event_affects_member_routes(const struct underlay *u, const struct n
 
 	if (nlh->nlmsg_type == RTM_NEWRULE || nlh->nlmsg_type == RTM_DELRULE)
 		return u->members.n > 0;
+	if (nlh->nlmsg_type == RTM_NEWLINK)
+		return u->members.n > 0 && is_uplink_event(u, nlh);
 	if ((nlh->nlmsg_type != RTM_NEWROUTE && nlh->nlmsg_type != RTM_DELROUTE) ||
 	    mnl_nlmsg_get_payload_len(nlh) < sizeof(*rtm) || rtm->rtm_family != u->own.family)
 		return false;

@@ -82,6 +82,29 @@ bool underlay_is_public_address(const struct ip_addr *ip);
 bool underlay_is_return_path(const struct underlay *u, const struct ip_addr *local,
 			     const struct ip_addr *remote, int ifindex);
 
+/* Return the name of an interface, borrowed until the next call of this module; NULL: it is gone. */
+const char *underlay_get_ifname(struct underlay *u, int ifindex);
+
+/* Return @preferred if the interface has it, or else its first stable address of that family, or none. */
+struct ip_addr underlay_find_link_address(const struct underlay *u, int ifindex,
+					  const struct ip_addr *preferred);
+
+/* Whether the interface has addresses of the family of @was, but none whose subnet contains @was. */
+bool underlay_has_left_subnet(const struct underlay *u, const char *ifname,
+			      const struct ip_addr *was);
+
+/* A next hop of a route. */
+struct underlay_hop {
+	struct ip_net dst;
+	struct ip_addr gw; /* unset: on the link */
+	int index;
+	char ifname[IFNAMSIZ];
+};
+
+/* List up to @max next hops from @from to @to, one for each interface.  Return: their number. */
+size_t underlay_list_next_hops(struct underlay *u, const struct ip_addr *from,
+			       const struct ip_addr *to, size_t max, struct underlay_hop *ret);
+
 /**
  * underlay_mtu() - the largest packet that may leave from that address, in bytes
  *
@@ -127,6 +150,8 @@ size_t underlay_list_bridge_subnets(const struct underlay *u, size_t max, struct
  * Call @fn from the loop when a result may have changed.  At most four callbacks; none is removed.
  */
 void underlay_add_change_callback(struct underlay *u, void (*fn)(void *ctx), void *ctx);
+/* Call @fn after those callbacks, and also when only a route to a member may have changed. */
+void underlay_set_routes_callback(struct underlay *u, void (*fn)(void *ctx), void *ctx);
 /* Schedule the change callbacks even though nothing has changed. */
 void underlay_force_change_callbacks(struct underlay *u);
 

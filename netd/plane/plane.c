@@ -314,6 +314,7 @@ void plane_free(struct plane *p)
 		p->nets = n->next;
 		plane_free_network(p, n);
 	}
+	free(p->paths);
 	hash_table_clear(&p->ports);
 	hash_table_clear(&p->macs);
 	nl_close(p->route);

@@ -36,6 +36,7 @@
 
 struct err;
 struct ev_loop;
+struct admitted_path;
 struct metrics;
 struct plane;
 struct underlay;
@@ -111,6 +112,16 @@ void plane_free(struct plane *p);
  * Updates the local address of all VXLAN devices. Call it before plane_configure_network().
  */
 int plane_set_vtep(struct plane *p, const struct ip_addr *vtep, struct err *e);
+
+/**
+ * plane_set_admitted_paths() - set the interfaces by which members' unencrypted VXLAN may pass
+ * @ctx:	the plane; this is the callback of cluster_set_member_paths_callback()
+ * @paths:	all @n of them; copied
+ *
+ * The kernel gets them at once, and a failure is retried.  Until the first call it keeps those of
+ * an earlier process.
+ */
+void plane_set_admitted_paths(void *ctx, const struct admitted_path *paths, size_t n);
 
 /* Ports open on the cluster-wide tunnel: netd (UDP and TCP) and VXLAN (UDP). 0: no tunnel. */
 struct plane_ports {

@@ -5,6 +5,7 @@
  *	plane.c			startup and shutdown; adding and removing networks
  *	reconcile.c		reconciliation with the kernel
  *	vxlan-filter.c		the nftables filter for VXLAN packets
+ *	admitted-paths.c	its sets of members and their interfaces
  *	bridge-and-vxlan.c		bridge, VXLAN device, addresses, routes
  *	container-ports.c		ports and nftables elements of local containers
  *	network-table.c		the network table, desired state, metrics
@@ -182,6 +183,9 @@ struct plane {
 	bool check_filter; /* the filter may have changed */
 	bool check_others; /* third-party chains may have changed and drop packets */
 	bool filter_settled;
+	struct admitted_path *paths; /* NULL before plane_set_admitted_paths() */
+	size_t n_paths;
+	bool paths_in_sync; /* the kernel had @paths: later differences are drift */
 	enum { FASTPATH_UNKNOWN, FASTPATH_OFF, FASTPATH_ON } fastpath; /* last logged state */
 	bool leak_guard_installed; /* this process has installed the WireGuard leak guard */
 	bool leak_guard_failed;	   /* in plane_set_tunnel_udp_ports(): reconciliation retries */
@@ -285,6 +289,11 @@ void vxlan_filter_put_peer_vtep(struct nft_batch *b, const struct plane_net *net
 int vxlan_filter_add_network(struct plane *p, struct plane_net *net, struct err *e);
 /* Remove those and the network's members. Call it after deleting the devices. */
 int vxlan_filter_remove_network(struct plane *p, struct plane_net *net, struct err *e);
+
+#define ADMITTED_PATH_SETS 4
+extern const struct nft_set admitted_path_sets[ADMITTED_PATH_SETS];
+/* Make these sets match @p->paths.  Return: the number of elements that had drifted, or an errno. */
+int admitted_paths_reconcile(struct plane *p, struct err *e);
 
 /* Start the reconcile timer, with a longer delay if it has just run. */
 void plane_schedule_reconcile(struct plane *p);

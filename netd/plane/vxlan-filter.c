@@ -6,10 +6,15 @@
  * into a network. netd's own table therefore checks packets with the port and VNI of one of our
  * networks, and no others (another tool may use the same port):
  *
- *	input	 dropped unless (source . VNI) is a member's and passes a strict reverse
- *		 path check, so that a container cannot spoof a member
- *	forward	 the same for packets to a member: after this host's masquerading, a
- *		 container would look like a member to the next host
+ *	input	     dropped unless (source . VNI) is a member's and the interface is admitted
+ *		     for that member, so that a container cannot spoof a member
+ *	forward	     the same for packets to a member: after this host's masquerading, a
+ *		     container would look like a member to the next host
+ *	postrouting  packets to a member are dropped unless the interface is admitted for it
+ *
+ * The admitted interfaces are those on which the member has answered (admitted-paths.c).  Until its
+ * first answer the routing table decides: packets leave by any interface, and must pass a strict
+ * reverse path check to enter.  Empty sets therefore cut no traffic, as after an upgrade.
  *
  * With br_netfilter, frames between the ports of our bridges also pass the forward hook. They get a
  * mark that makes third-party chains with a drop policy accept them (lib/firewall/coexist/firewall-coexist.h),
@@ -58,58 +63,74 @@ FILTER_SET(members6, "members: VTEP . VNI", .key = { NFT_TYPE_IPV6, NFT_TYPE_RAW
 FILTER_SET(bridges, "bridges of networks: bridge . the same bridge",
 	   .key = { NFT_TYPE_IFNAME, NFT_TYPE_IFNAME });
 
-/* Cache of sources that recently passed the membership and reverse path checks. */
-#define KNOWN_S 10
-#define KNOWN(ip)                                                                                  \
-	.key = { ip, NFT_TYPE_RAW_WORD, NFT_TYPE_IFINDEX }, .timeout_s = KNOWN_S,                  \
-	.raw_offset = 96, .raw_bits = 32
-
-FILTER_SET(known4, "of a member, by its way: VTEP . VNI . interface", KNOWN(NFT_TYPE_IPV4));
-FILTER_SET(known6, "of a member, by its way: VTEP . VNI . interface", KNOWN(NFT_TYPE_IPV6));
-
-/* The sets that netd fills come first. */
-static const struct nft_set *const sets[] = { &networks, &encrypted, &members4, &members6,
-					      &bridges,	 &known4,    &known6,	NULL };
+/* The sets that have elements for each network come first. */
+/* clang-format off */
+static const struct nft_set *const sets[] = {
+	&networks, &encrypted, &members4, &members6, &bridges,
+	&admitted_path_sets[0], &admitted_path_sets[1], &admitted_path_sets[2], &admitted_path_sets[3],
+	NULL,
+};
+/* clang-format on */
 #define FILLED_SETS 5
 
 /* ---- rules --------------------------------------------------------------------------- */
 
-/* Accept a member's packet if it passes the reverse path check. */
-#define OF_MEMBERS                                                                                 \
-	{ "VXLAN from a member",                                                                   \
-	  "ip saddr . @th,96,24 @members4 fib saddr . iif oif != 0 return" },                      \
-	{                                                                                          \
-		"VXLAN from a member",                                                             \
-			"ip6 saddr . @th,96,24 @members6 fib saddr . iif oif != 0 return"          \
-	}
+#define PRIORITY_LAST 300 /* after all NAT */
+#define OF_NETWORK    "udp dport . @th,96,24 @networks "
+#define FROM_MEMBER4  "ip saddr . @th,96,24 @members4 "
+#define FROM_MEMBER6  "ip6 saddr . @th,96,24 @members6 "
+#define ADMITTED4     "ip saddr . iifname @paths4 "
+#define ADMITTED6     "ip6 saddr . iifname @paths6 "
+#define BY	      "iifname " TUNNEL_DEVICE_PREFIX "* "
 
-/*
- * The reverse path lookup dominates the cost, so its result is cached for KNOWN_S seconds. The
- * caching rules have no verdict, because a rule stops early when its set is full.
- */
+/* clang-format off */
+#define BY_ADMITTED_PATH(verdict) \
+	{ "VXLAN from a member, by an admitted interface", ADMITTED4 FROM_MEMBER4 verdict }, \
+	{ "VXLAN from a member, by an admitted interface", ADMITTED6 FROM_MEMBER6 verdict }
+
+#define UNANSWERED(check) \
+	{ "VXLAN from a member that has not answered", FROM_MEMBER4 "ip saddr != @answered4 " check "return" }, \
+	{ "VXLAN from a member that has not answered", FROM_MEMBER6 "ip6 saddr != @answered6 " check "return" }
+
+#define DROP_TO_MEMBERS \
+	{ "VXLAN from a stranger to a member", "ip daddr . @th,96,24 @members4 counter drop" }, \
+	{ "VXLAN from a stranger to a member", "ip6 daddr . @th,96,24 @members6 counter drop" }
+/* clang-format on */
+
 static const struct nft_rule received[] = {
-	{ "known for a while", "ip saddr . @th,96,24 @members4 fib saddr . iif oif != 0 "
-			       "add @known4 { ip saddr . @th,96,32 . iif }" },
-	{ "known for a while", "ip6 saddr . @th,96,24 @members6 fib saddr . iif oif != 0 "
-			       "add @known6 { ip6 saddr . @th,96,32 . iif }" },
-	OF_MEMBERS,
+	/* WireGuard has checked the source address. */
+	{ "VXLAN from a member, by the tunnel", BY FROM_MEMBER6 "return" },
+	UNANSWERED("fib saddr . iif oif != 0 "),
 	{ "VXLAN from a stranger", "counter drop" },
 	{ 0 },
 };
 
 static const struct nft_rule forwarded[] = {
-	OF_MEMBERS,
-	{ "VXLAN from a stranger to a member", "ip daddr . @th,96,24 @members4 counter drop" },
-	{ "VXLAN from a stranger to a member", "ip6 daddr . @th,96,24 @members6 counter drop" },
+	BY_ADMITTED_PATH("return"),
+	UNANSWERED("fib saddr . iif oif != 0 "),
+	DROP_TO_MEMBERS,
 	{ 0 },
 };
 
-/* Nearly all packets are TCP or from a known member, and cost only one or two rules. */
+/* Nearly all packets are TCP or on an admitted path, and cost only one or two rules. */
 static const struct nft_rule input[] = {
 	{ "no VXLAN", "meta l4proto != udp accept" },
-	{ "VXLAN from a known member", "ip saddr . @th,96,32 . iif @known4 accept" },
-	{ "VXLAN from a known member", "ip6 saddr . @th,96,32 . iif @known6 accept" },
-	{ "VXLAN of a network", "udp dport . @th,96,24 @networks jump received" },
+	BY_ADMITTED_PATH("accept"),
+	{ "VXLAN of a network", OF_NETWORK "jump received" },
+	{ 0 },
+};
+
+static const struct nft_rule postrouting[] = {
+	{ "no VXLAN", "meta l4proto != udp accept" },
+	{ "to a member, by an admitted interface", "ip daddr . oifname @paths4 accept" },
+	{ "to a member, by an admitted interface", "ip6 daddr . oifname @paths6 accept" },
+	{ "VXLAN to a member, by another interface",
+	  "ip daddr @answered4 " OF_NETWORK "ip daddr . @th,96,24 @members4 counter drop" },
+	{ "VXLAN to a member, by another interface",
+	  "ip6 daddr @answered6 " OF_NETWORK "ip6 daddr . @th,96,24 @members6 counter drop" },
+	{ "VXLAN to a member, past the tunnel",
+	  "ip6 daddr " TUNNEL_DIRECT_PREFIX " oifname != " TUNNEL_DEVICE_PREFIX "* " OF_NETWORK
+	  "counter drop" },
 	{ 0 },
 };
 
@@ -119,7 +140,12 @@ static const struct nft_rule forward[] = {
 	{ 0 },
 };
 
-enum { INPUT, FORWARD, RECEIVED, FORWARDED, PREROUTING };
+enum { INPUT, FORWARD, RECEIVED, FORWARDED, POSTROUTING, PREROUTING };
+
+/* clang-format off */
+#define POSTROUTING_CHAIN \
+	{ { &filter_table, "postrouting", "filter", NF_INET_POST_ROUTING, PRIORITY_LAST }, postrouting }
+/* clang-format on */
 
 static const struct ruleset_chain filter_chains[] = {
 	[INPUT] = { { &filter_table, "input", "filter", NF_INET_LOCAL_IN, NF_IP_PRI_RAW }, input },
@@ -128,6 +154,7 @@ static const struct ruleset_chain filter_chains[] = {
 		      .marks = true },
 	[RECEIVED] = { { &filter_table, "received" }, received },
 	[FORWARDED] = { { &filter_table, "forwarded" }, forwarded },
+	[POSTROUTING] = POSTROUTING_CHAIN,
 };
 
 #define COMMENT "overlay networks of heddle's netd, see docs/nftables.md"
@@ -138,54 +165,43 @@ static const struct ruleset ruleset = { &filter_table, COMMENT, sets, filter_cha
 /* ---- the same filter for kernels before Linux 5.19 ------------------------------------------ */
 
 /*
- * These kernels allow `fib … oif` at prerouting only.  So a packet with a member's address that
- * came in by the wrong interface is dropped there, and the other chains check membership alone.
+ * These kernels allow `fib … oif` at prerouting only.  So the reverse path check for members that
+ * have not answered is made there, and the other chains check only their membership.
  */
-#define PRIORITY_LAST	    300 /* after all NAT */
-#define OF_NETWORK	    "udp dport . @th,96,24 @networks "
 #define DROP_ON_RPF_FAILURE "fib saddr . iif oif 0 counter drop"
-#define FROM_MEMBERS                                                                               \
-	{ "VXLAN from a member", "ip saddr . @th,96,24 @members4 return" },                        \
-	{                                                                                          \
-		"VXLAN from a member", "ip6 saddr . @th,96,24 @members6 return"                    \
-	}
 
 static const struct nft_rule compat_prerouting[] = {
 	{ "no VXLAN", "meta l4proto != udp accept" },
-	{ "forged source", OF_NETWORK "ip saddr . @th,96,24 @members4 " DROP_ON_RPF_FAILURE },
-	{ "forged source", OF_NETWORK "ip6 saddr . @th,96,24 @members6 " DROP_ON_RPF_FAILURE },
+	BY_ADMITTED_PATH("accept"),
+	{ "forged source", OF_NETWORK FROM_MEMBER4 DROP_ON_RPF_FAILURE },
+	{ "forged source", OF_NETWORK FROM_MEMBER6 DROP_ON_RPF_FAILURE },
 	/* Without reassembly, a first fragment that ends before the VNI would pass. */
 	{ "turns on conntrack, which reassembles fragments before this chain",
 	  "ct state new accept" },
 	{ 0 },
 };
 
-static const struct nft_rule compat_input[] = {
-	{ "VXLAN of a network", OF_NETWORK "jump received" },
-	{ 0 },
-};
-
 static const struct nft_rule compat_received[] = {
-	FROM_MEMBERS,
+	UNANSWERED(""),
 	{ "VXLAN from a stranger", "counter drop" },
 	{ 0 },
 };
 
 static const struct nft_rule compat_forwarded[] = {
-	FROM_MEMBERS,
-	{ "VXLAN from a stranger to a member", "ip daddr . @th,96,24 @members4 counter drop" },
-	{ "VXLAN from a stranger to a member", "ip6 daddr . @th,96,24 @members6 counter drop" },
+	BY_ADMITTED_PATH("return"),
+	UNANSWERED(""),
+	DROP_TO_MEMBERS,
 	{ 0 },
 };
 
 static const struct ruleset_chain compat_chains[] = {
-	[INPUT] = { { &filter_table, "input", "filter", NF_INET_LOCAL_IN, NF_IP_PRI_RAW },
-		    compat_input },
+	[INPUT] = { { &filter_table, "input", "filter", NF_INET_LOCAL_IN, NF_IP_PRI_RAW }, input },
 	[FORWARD] = { { &filter_table, "forward", "filter", NF_INET_FORWARD, NF_IP_PRI_RAW },
 		      forward,
 		      .marks = true },
 	[RECEIVED] = { { &filter_table, "received" }, compat_received },
 	[FORWARDED] = { { &filter_table, "forwarded" }, compat_forwarded },
+	[POSTROUTING] = POSTROUTING_CHAIN,
 	[PREROUTING] = { { &filter_table, "prerouting", "filter", NF_INET_PRE_ROUTING,
 			   PRIORITY_LAST },
 			 compat_prerouting },
@@ -226,7 +242,6 @@ static const struct nft_chain leak_guard_chains[CHAINS] = {
 };
 
 #define ENCRYPTED "udp dport . @th,96,24 @encrypted "
-#define BY	  "iifname " TUNNEL_DEVICE_PREFIX "* "
 #define INTO	  "oifname " TUNNEL_DEVICE_PREFIX "* "
 /* The mark makes third-party chains accept these packets too (lib/firewall/coexist/firewall-coexist.h). */
 #define ACCEPT "meta mark set meta mark | $mark accept"
@@ -370,12 +385,10 @@ void vxlan_filter_put_peer_vtep(struct nft_batch *b, const struct plane_net *net
 	const bool v4 = vtep->family == AF_INET;
 	const struct nft_value v = nft_build_key(v4 ? &members4 : &members6, vtep, net->conf.vni);
 
-	if (add) {
+	if (add)
 		nft_add_elem(b, v4 ? &members4 : &members6, &v, NULL, NULL);
-	} else {
+	else
 		nft_del_elem(b, v4 ? &members4 : &members6, &v);
-		nft_flush_set(b, v4 ? &known4 : &known6);
-	}
 }
 
 /* ---- adding and removing networks ------------------------------------------ */
@@ -566,11 +579,8 @@ static int repair_vxlan_filter_elements(const struct filter_dump *look, uint32_t
 		*drifted += n->in_filter;
 		n->in_filter = true;
 	}
-	for (size_t i = 0; p->swept && i < look->n; i++) {
+	for (size_t i = 0; p->swept && i < look->n; i++)
 		nft_del_elem(&b, look->orphans[i].set, &look->orphans[i].key);
-		if (look->orphans[i].set == &members4 || look->orphans[i].set == &members6)
-			nft_flush_set(&b, look->orphans[i].set == &members4 ? &known4 : &known6);
-	}
 	r = nft_commit(&b, e);
 	for (struct plane_net *n = p->nets; r == 0 && n; n = n->next)
 		while (n->served && !n->seen && (m = fdb_state_next_entry(&n->entries, m)))
@@ -651,8 +661,13 @@ static int repair_vxlan_filter(struct plane *p, struct err *e)
 			"cannot install the ARP guard, so containers on other nodes may briefly "
 			"fail to reach this host: %s",
 			why.msg);
+	/* The paths come first, so that the filter never has a network without them. */
 	if (r == 0)
+		r = admitted_paths_reconcile(p, e);
+	if (r >= 0) {
+		drifted += (uint32_t)r;
 		r = dump_vxlan_filter_sets(&look, e);
+	}
 	for (struct plane_net *n = p->nets; r == 0 && n; n = n->next)
 		if (n->served)
 			drifted += fdb_state_end_dump(&n->entries, ENTRY_BIT(ENTRY_PEER));

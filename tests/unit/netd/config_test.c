@@ -80,6 +80,7 @@ static void every_key_is_read(void **state)
 				      "log-format = json\n"
 				      "metrics = [::1]:9000\n"
 				      "vxlan-port = 8472\n"
+				      "trusted-interfaces = eth1, br-lan\n"
 				      "vni-range = 7-7\n"
 				      "docker-socket = /d.sock\n"
 				      "default-pools = 10.0.0.0/8 size 24,192.168.0.0/16  size 26\n"
@@ -111,6 +112,8 @@ static void every_key_is_read(void **state)
 	assert_null(c.metrics.path);
 	assert_int_equal(c.metrics.local.port, 9000);
 	assert_string_equal(c.docker_socket, "/d.sock");
+	assert_int_equal(c.n_trusted_interfaces, 2);
+	assert_string_equal(c.trusted_interfaces[1], "br-lan");
 	assert_int_equal(c.vni_min, 7);
 	assert_int_equal(c.n_pools, 2);
 	assert_int_equal(c.pools[1].size, 26);
@@ -129,6 +132,10 @@ static void an_invalid_setting_is_refused_with_its_line(void **state)
 		{ "\n\nname", "netd.conf:3: \"name\": a line is KEY = VALUE" },
 		{ "name = a\nname = b", "netd.conf:2: name: given a second time" },
 		{ "name = Kiln", "netd.conf:1: name: \"Kiln\": a node's name is" },
+		{ "trusted-interfaces = eth*", "\"eth*\" is not an interface's name" },
+		{ "trusted-interfaces = eth0 docker0", "docker0 is an interface of containers" },
+		{ "trusted-interfaces = hb-bridge", "hb-bridge is an interface of containers" },
+		{ "trusted-interfaces = br-0123456789ab", "is an interface of containers" },
 		{ "listen =", "netd.conf:1: listen: \"\": at least one address" },
 		{ "listen = 1.2.3.4:0", "netd.conf:1: listen: \"1.2.3.4:0\": \"1.2.3.4:0\" is no" },
 		{ "listen = 1.2.3.4:1, 1.2.3.5:2", "a node has one port on all its addresses" },

@@ -1,0 +1,482 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * member-paths - the interfaces on which each member has answered
+ *
+ * The VXLAN filter passes a member's unencrypted packets only by these, so that they do not follow
+ * the default route when a private link or a VPN is gone.  An answer (member-probe.c) admits the
+ * interface on which it arrived and all next hops of the route to the member.  Silence takes nothing
+ * back, and the interfaces are stored: containers keep working while the member's netd is stopped,
+ * also after a reboot of this host.
+ *
+ * A member that has never answered is not listed, and the filter follows the routing table for it.
+ * It may run containers all the same: its netd has been stopped since this node was upgraded, or a
+ * firewall lets it gossip only through other members.
+ *
+ * A member is probed until it has answered, and again when its route or one of its datagrams takes
+ * an interface that is not admitted.
+ */
+#define LOG_AREA "cluster"
+
+#include <assert.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/memory.h"
+#include "lib/base/text.h"
+#include "netd/cluster/private.h"
+#include "netd/loop/log.h"
+#include "netd/model/admitted-path.h"
+#include "netd/node/lmdb-store.h"
+#include "netd/node/underlay.h"
+#include "overlay/members/member-profile.h"
+#include "overlay/members/members.h"
+
+#define HOPS_MAX	 16		/* of one route */
+#define LINKS_MAX	 (HOPS_MAX + 8) /* of one member; the oldest answer makes room */
+#define FIRST_RETRY_MS	 125		/* doubles with each probe */
+#define DOUBLINGS	 5
+#define DOUBLINGS_DEAD	 8
+#define PROBES_PER_ROUND 32
+#define ROUND_MS	 10
+#define SETTLE_MS	 1000 /* an answer may belong to a probe that left this long ago */
+
+/* An interface on which a member has answered.  The store has an array of these for each member. */
+struct answered_link {
+	char ifname[IFNAMSIZ];
+	struct ip_addr own; /* this node's address at the time */
+	struct ip_addr at;  /* the interface's address at the time, @own if it had that; or unset */
+};
+
+static_assert(sizeof(struct answered_link) == IFNAMSIZ + 2 * 17, "a stored format");
+
+struct member_links {
+	struct node_id id; /* unset: the slot has no other member */
+	struct node_addr addr;
+	struct answered_link *links; /* the latest answer last */
+	size_t n_links;
+	struct underlay_hop *hops; /* the route to @addr */
+	size_t n_hops;
+	ms_t routed_at; /* when the route's interfaces last changed */
+	ms_t probed_at, probe_at;
+	unsigned int probes; /* since the route changed or was admitted */
+};
+
+/* ---- the store ------------------------------------------------------------- */
+
+struct links_key {
+	char prefix[6];
+	struct node_id id;
+};
+
+static struct links_key build_links_key(const struct member_links *m)
+{
+	return (struct links_key){ "paths", m->id };
+}
+
+static void load_links(const struct cluster *c, struct member_links *m)
+{
+	const struct links_key key = build_links_key(m);
+	AUTO_FREE void *value = NULL;
+	size_t len;
+
+	if (store_get(c->d->store, STORE_CLUSTER, &key, sizeof(key), &value, &len, NULL) < 0 ||
+	    len % sizeof(*m->links) != 0 || len > LINKS_MAX * sizeof(*m->links))
+		return;
+	m->links = MOVE_PTR(value);
+	m->n_links = len / sizeof(*m->links);
+	for (size_t i = 0; i < m->n_links; i++)
+		m->links[i].ifname[IFNAMSIZ - 1] = '\0';
+}
+
+/* Store the member's interfaces, or remove its key if it has none. */
+static void save_links(struct cluster *c, const struct member_links *m)
+{
+	const struct links_key key = build_links_key(m);
+	struct err e = { 0 };
+
+	if (store_put(c->d->store, STORE_CLUSTER, &key, sizeof(key), m->n_links ? m->links : NULL,
+		      m->n_links * sizeof(*m->links), STORE_LAZY, &e) < 0)
+		log_warning("cannot save the interfaces on which a member has answered: %s", e.msg);
+}
+
+/* ---- admitted interfaces --------------------------------------------------- */
+
+/* Return the name of the interface of @link; NULL if it is on another network now, as Wi-Fi may be. */
+static const char *find_link_name(const struct cluster *c, const struct answered_link *link)
+{
+	return !underlay_find_ifindex(c->underlay, &link->own) &&
+			       underlay_has_left_subnet(c->underlay, link->ifname, &link->at)
+		       ? NULL
+		       : link->ifname;
+}
+
+/*
+ * If the interface of @link had this node's address, return the name of the one that has it now; or
+ * NULL.  It stands for the same link: the interface may have been renamed, or put into a bridge.
+ */
+static const char *find_successor_name(const struct cluster *c, const struct answered_link *link)
+{
+	return ip_equal(&link->at, &link->own)
+		       ? underlay_get_ifname(c->underlay,
+					     underlay_find_ifindex(c->underlay, &link->own))
+		       : NULL;
+}
+
+static bool has_answered_on(const struct cluster *c, const struct member_links *m,
+			    const char *ifname)
+{
+	for (size_t i = 0; i < m->n_links; i++)
+		if (strcmp(find_link_name(c, &m->links[i]) ?: "", ifname) == 0 ||
+		    strcmp(find_successor_name(c, &m->links[i]) ?: "", ifname) == 0)
+			return true;
+
+	return false;
+}
+
+static bool is_admitted(const struct cluster *c, const struct member_links *m, const char *ifname)
+{
+	const struct config *config = &c->d->config;
+
+	for (size_t i = 0; i < config->n_trusted_interfaces; i++)
+		if (strcmp(config->trusted_interfaces[i], ifname) == 0)
+			return true;
+
+	return has_answered_on(c, m, ifname);
+}
+
+/* Return a next hop towards the member whose interface is not admitted, or NULL. */
+static const struct underlay_hop *find_closed_hop(const struct cluster *c,
+						  const struct member_links *m)
+{
+	for (size_t i = 0; i < m->n_hops; i++)
+		if (!is_admitted(c, m, m->hops[i].ifname))
+			return &m->hops[i];
+
+	return NULL;
+}
+
+/* Record an answer on the interface @ifindex, in place of an earlier one there. */
+static void admit_link(struct cluster *c, struct member_links *m, int ifindex)
+{
+	const char *ifname = underlay_get_ifname(c->underlay, ifindex);
+	struct answered_link link = { .own = c->addr.ip }, *links;
+	size_t n = 0;
+
+	if (!ifname)
+		return;
+	snprintf(link.ifname, sizeof(link.ifname), "%s", ifname);
+	link.at = underlay_find_link_address(c->underlay, ifindex, &link.own);
+	for (size_t i = 0; i < m->n_links; i++)
+		if (memcmp(&m->links[i], &link, sizeof(link)) == 0)
+			return;
+	links = xcalloc(m->n_links + 1, sizeof(*links));
+	for (size_t i = m->n_links == LINKS_MAX; i < m->n_links; i++)
+		if (strcmp(m->links[i].ifname, link.ifname) != 0)
+			links[n++] = m->links[i];
+	links[n++] = link;
+	free(m->links);
+	m->links = links;
+	m->n_links = n;
+	save_links(c, m);
+	c->admitted.changed = true;
+}
+
+struct path_list {
+	struct admitted_path *list;
+	size_t n, capacity;
+};
+
+static void append_path(struct path_list *l, const struct member_links *m, const char *ifname)
+{
+	if (!ifname)
+		return;
+	l->list = array_grow(l->list, l->n, &l->capacity, sizeof(*l->list));
+	l->list[l->n] = (struct admitted_path){ .vtep = m->addr.ip };
+	snprintf(l->list[l->n++].ifname, IFNAMSIZ, "%s", ifname);
+}
+
+void cluster_publish_member_paths(struct cluster *c)
+{
+	const struct config *config = &c->d->config;
+	struct path_list all = { 0 };
+
+	if (!c->admitted.changed || !c->admitted.publish)
+		return;
+	c->admitted.changed = false;
+	for (const struct member_links *m = c->admitted.slots;
+	     m < c->admitted.slots + c->admitted.n; m++) {
+		if (m->n_links > 0)
+			append_path(&all, m, "");
+		for (size_t i = 0; i < m->n_links; i++) {
+			append_path(&all, m, find_link_name(c, &m->links[i]));
+			append_path(&all, m, find_successor_name(c, &m->links[i]));
+		}
+		for (size_t i = 0; node_id_is_set(&m->id) && i < config->n_trusted_interfaces; i++)
+			append_path(&all, m, config->trusted_interfaces[i]);
+	}
+	c->admitted.publish(c->admitted.ctx, all.list, all.n);
+	free(all.list);
+}
+
+void cluster_set_member_paths_callback(
+	struct cluster *c, void (*fn)(void *ctx, const struct admitted_path *, size_t n), void *ctx)
+{
+	c->admitted.publish = fn;
+	c->admitted.ctx = ctx;
+}
+
+/* ---- traffic that is held back --------------------------------------------- */
+
+/* Return the entry of the member @id, or NULL. */
+static struct member_links *find_member_links(const struct cluster *c, const struct node_id *id)
+{
+	const uint32_t slot = members_find(engine_members(c->engine), id);
+
+	return slot < c->admitted.n && node_id_equal(&c->admitted.slots[slot].id, id)
+		       ? &c->admitted.slots[slot]
+		       : NULL;
+}
+
+/* Return the next hop at which the filter drops the packets to a member, or NULL.  @m may be NULL. */
+static const struct underlay_hop *find_held_back_hop(const struct cluster *c,
+						     const struct member_links *m)
+{
+	return m && m->n_links > 0 ? find_closed_hop(c, m) : NULL;
+}
+
+const char *cluster_find_held_back_interface(const struct cluster *c, const struct node_id *id)
+{
+	const struct underlay_hop *hop = find_held_back_hop(c, find_member_links(c, id));
+
+	return hop ? hop->ifname : NULL;
+}
+
+bool cluster_is_interface_admitted(const struct cluster *c, const struct node_id *id,
+				   const char *ifname)
+{
+	const struct member_links *m = find_member_links(c, id);
+
+	return m && is_admitted(c, m, ifname);
+}
+
+json_t *cluster_held_back_path_json(const struct cluster *c, const struct node_id *id)
+{
+	const struct underlay_hop *hop = find_held_back_hop(c, find_member_links(c, id));
+	char route[IP_NET_STRLEN + IP_STRLEN + 8] = "default", ip[IP_STRLEN];
+
+	if (!hop)
+		return NULL;
+	if (hop->dst.len > 0)
+		(void)ip_net_str(&hop->dst, route);
+	if (ip_is_set(&hop->gw))
+		text_append(route, sizeof(route), " ", "via %s", ip_str(&hop->gw, ip));
+
+	return json_pack("{s:s, s:s}", "interface", hop->ifname, "route", route);
+}
+
+/* ---- probes ---------------------------------------------------------------- */
+
+static bool needs_answer(const struct cluster *c, const struct member_links *m)
+{
+	return m->n_hops > 0 && (m->n_links == 0 || find_closed_hop(c, m));
+}
+
+/* Have the member probed at @at, unless that is planned sooner. */
+static void schedule_probe(struct cluster *c, struct member_links *m, ms_t at)
+{
+	m->probe_at = at < m->probe_at ? at : m->probe_at;
+	c->admitted.probe_at = at < c->admitted.probe_at ? at : c->admitted.probe_at;
+}
+
+/* Look up the route to the member, and probe it at once if it takes new interfaces. */
+static void refresh_route(struct cluster *c, struct member_links *m, ms_t now)
+{
+	struct underlay_hop hops[HOPS_MAX];
+	const size_t n =
+		underlay_list_next_hops(c->underlay, &c->addr.ip, &m->addr.ip, HOPS_MAX, hops);
+	bool same = n == m->n_hops;
+
+	for (size_t i = 0; same && i < n; i++)
+		same = hops[i].index == m->hops[i].index;
+	free(m->hops);
+	m->hops = memcpy(xcalloc(n + 1, sizeof(*hops)), hops, n * sizeof(*hops));
+	m->n_hops = n;
+	if (!same) {
+		m->routed_at = now;
+		m->probes = 0;
+	}
+	if (!same || (m->probe_at == MS_NEVER && needs_answer(c, m)))
+		schedule_probe(c, m, now);
+}
+
+static void probe_member(struct cluster *c, struct member_links *m, ms_t now)
+{
+	const struct members *t = engine_members(c->engine);
+	const uint32_t slot = members_find(t, &m->id);
+	const unsigned int most = slot != MEMBER_NONE && members_at(t, slot)->state == MEMBER_DEAD
+					  ? DOUBLINGS_DEAD
+					  : DOUBLINGS;
+
+	cluster_send_probe(c, &m->addr, &c->addr.ip, now);
+	m->probed_at = now;
+	m->probe_at = MS_NEVER;
+	if (!needs_answer(c, m))
+		return;
+	m->probe_at = now + (FIRST_RETRY_MS << (m->probes < most ? m->probes : most));
+	m->probes++;
+}
+
+void cluster_probe_member_paths(struct cluster *c, ms_t now)
+{
+	unsigned int sent = 0;
+	ms_t next = MS_NEVER;
+
+	if (now < c->admitted.probe_at)
+		return;
+	for (struct member_links *m = c->admitted.slots; m < c->admitted.slots + c->admitted.n;
+	     m++) {
+		if (!node_id_is_set(&m->id))
+			continue;
+		if (m->probe_at <= now && sent++ < PROBES_PER_ROUND)
+			probe_member(c, m, now);
+		next = m->probe_at < next ? m->probe_at : next;
+	}
+	c->admitted.probe_at = next > now ? next : now + ROUND_MS;
+}
+
+void cluster_admit_member_path(struct cluster *c, const struct member_answer *answer, ms_t now)
+{
+	struct member_links *m = answer->member ? find_member_links(c, &answer->member->profile->id)
+						: NULL;
+	bool is_hop = false;
+
+	if (!m || !ip_equal(&answer->local, &c->addr.ip) || !ip_equal(&answer->remote, &m->addr.ip))
+		return;
+	refresh_route(c, m, now);
+	for (size_t i = 0; i < m->n_hops; i++)
+		is_hop |= m->hops[i].index == answer->ifindex;
+	/* The probe may have left by the previous route, and then says nothing about this one. */
+	if (!is_hop && now - m->routed_at < SETTLE_MS) {
+		schedule_probe(c, m, m->routed_at + SETTLE_MS);
+		return;
+	}
+	/* A first answer closes all other interfaces, so it must open the route's. */
+	if (m->n_hops == 0 && m->n_links == 0)
+		return;
+	for (size_t i = 0; i < m->n_hops; i++)
+		admit_link(c, m, m->hops[i].index);
+	admit_link(c, m, answer->ifindex);
+	m->probes = 0;
+	m->probe_at = MS_NEVER;
+}
+
+void cluster_check_arrival_path(struct cluster *c, const struct node_id *id,
+				const struct packet_addrs *path)
+{
+	struct member_links *m = find_member_links(c, id);
+	const char *ifname;
+
+	if (!m || !ip_equal(&path->local, &c->addr.ip))
+		return;
+	ifname = underlay_get_ifname(c->underlay, path->ifindex);
+	if (needs_answer(c, m) || (ifname && !is_admitted(c, m, ifname)))
+		schedule_probe(c, m, m->probed_at + SETTLE_MS);
+}
+
+/* ---- changes of members and routes ----------------------------------------- */
+
+static void clear_member_links(struct member_links *m)
+{
+	free(m->links);
+	free(m->hops);
+	*m = (struct member_links){ 0 };
+}
+
+void cluster_free_member_paths(struct cluster *c)
+{
+	for (size_t i = 0; i < c->admitted.n; i++)
+		clear_member_links(&c->admitted.slots[i]);
+	free(c->admitted.slots);
+	c->admitted.slots = NULL;
+	c->admitted.n = c->admitted.capacity = 0;
+}
+
+/* Return the profile of the member in @slot, or NULL if no VXLAN is exchanged with one there. */
+static const struct profile *find_peer_profile(const struct cluster *c, uint32_t slot)
+{
+	const struct members *t = engine_members(c->engine);
+	const struct member *m = slot < members_slot_count(t) ? members_at(t, slot) : NULL;
+
+	return m && m->profile && m->state != MEMBER_LEFT &&
+			       !node_id_equal(&m->profile->id, engine_id(c->engine))
+		       ? m->profile
+		       : NULL;
+}
+
+/* Make the entry @slot that of the member in the same slot of the engine's table. */
+static void sync_slot(struct cluster *c, uint32_t slot, ms_t now)
+{
+	const struct profile *p = find_peer_profile(c, slot);
+	struct member_links *m = &c->admitted.slots[slot];
+
+	if (node_id_is_set(&m->id) && !(p && node_id_equal(&p->id, &m->id))) {
+		m->n_links = 0;
+		/* A restarted engine may have the member in another slot. */
+		if (!find_peer_profile(c, members_find(engine_members(c->engine), &m->id)))
+			save_links(c, m);
+		clear_member_links(m);
+		c->admitted.changed = true;
+	}
+	if (!p)
+		return;
+	if (!node_id_is_set(&m->id)) {
+		m->id = p->id;
+		m->probe_at = MS_NEVER;
+		load_links(c, m);
+	}
+	if (node_addr_equal(&m->addr, &p->addr))
+		return;
+	m->addr = p->addr;
+	m->n_hops = 0;
+	refresh_route(c, m, now);
+	c->admitted.changed = true;
+}
+
+void cluster_sync_member_paths(struct cluster *c)
+{
+	if (!c->engine || c->d->self.tunnel) {
+		cluster_free_member_paths(c);
+		c->admitted.changed = true;
+	} else {
+		c->admitted.changed |= c->admitted.n == 0;
+		while (c->admitted.n < members_slot_count(engine_members(c->engine))) {
+			c->admitted.slots = array_grow(c->admitted.slots, c->admitted.n,
+						       &c->admitted.capacity,
+						       sizeof(*c->admitted.slots));
+			c->admitted.slots[c->admitted.n++] = (struct member_links){ 0 };
+		}
+		for (uint32_t i = 0; i < c->admitted.n; i++)
+			sync_slot(c, i, cluster_now_ms(c));
+	}
+	cluster_publish_member_paths(c);
+}
+
+bool cluster_refresh_member_paths(struct cluster *c)
+{
+	bool is_held_back = false;
+
+	for (struct member_links *m = c->admitted.slots; m < c->admitted.slots + c->admitted.n;
+	     m++) {
+		if (!node_id_is_set(&m->id))
+			continue;
+		refresh_route(c, m, cluster_now_ms(c));
+		is_held_back |= find_held_back_hop(c, m) != NULL;
+	}
+	/* Interfaces may have other names or addresses now. */
+	c->admitted.changed = true;
+
+	return is_held_back;
+}

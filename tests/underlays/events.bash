@@ -56,6 +56,9 @@ event_private_link_down() {
 	on_host b ip link set priv0 up
 }
 
+# For good: only a cluster with a tunnel then finds a path.
+event_private_link_lost() { on_host b ip link set priv0 down; }
+
 event_into_bridge() {
 	local device
 	device=$(on_host b ip -brief address show to "${OWN[b]}" | cut -d@ -f1)
@@ -72,9 +75,8 @@ event_tailscale_restart() {
 	tailscale_up b
 }
 
-# The kernel would remove the routes before the address, and now and then a packet would leak in between.
 event_tailscale_recreated() {
-	does b 'ip address flush dev ts0; ip link delete ts0'
+	on_host b ip link delete ts0
 	outage
 	cable b ts0 tailnet '' 1280
 	tailscale_up b
@@ -276,6 +278,17 @@ event_new_prefix() {
 	for host in a b; do on_host "$host" ip address delete "fd00:1::${NUMBER[$host]}/64" dev eth0; done
 }
 
+# For a while the route to a leads to a provider.
+event_v6_wrong_route() {
+	wait_for admits b a eth0
+	cable b wan0 provider fd00:9::2/64
+	on_underlay ip address add fd00:9::1/64 dev provider nodad
+	on_host b ip route add "${OWN[a]}" via fd00:9::1
+	check filter filter_dropped b postrouting
+	outage
+	on_host b ip route delete "${OWN[a]}"
+}
+
 # Afterwards all temporary addresses are new.
 event_v6_power_cut() {
 	local host
@@ -312,6 +325,139 @@ event_default_lost() {
 event_no_default_at_all() {
 	on_host a ip route delete default
 	on_host b ip route delete default
+}
+
+event_other_link() { routes_by a 2; routes_by b 2; }
+event_other_link_back() { routes_by b 2; }
+
+# Whichever next hop the probes took, each one carries traffic without another answer.
+event_each_next_hop() {
+	local host n
+	for host in a b; do
+		wait_for admits "$host" "$(tr ab ba <<<"$host")" eth1
+		netd_stop "$host"
+	done
+	for n in 1 2; do
+		for host in a b; do routes_by "$host" "$n"; done
+		check filter overlay_works
+	done
+	for host in a b; do node_start "$host"; done
+}
+
+# ---- the VXLAN filter while netd is stopped -------------------------------------
+
+# held_back_is_named: b says everywhere that it holds back the traffic to a, and at which interface and route
+held_back_is_named() {
+	local said
+	netd_ask b node.list | jq_true '.nodes[] | select(.name == "a").held_back == { interface: "pub0", route: "default via 198.18.2.1" }' || return
+	for said in "$(netd_log b)" "$(heddle b cluster status)" "$(heddle b doctor)" "$(heddle b why c1 "$(container_address a c1 4):80")"; do
+		[[ $said == *'"default via 198.18.2.1 dev pub0"'*'held back until that node answers by pub0'* ]] || return
+	done
+}
+
+# link_down_until_dropped [COMMAND]: b's private link is down until its filter has held back a packet, and COMMAND succeeds
+link_down_until_dropped() {
+	on_host b ip link set priv0 down
+	check filter filter_dropped b postrouting
+	check filter "${1:-:}"
+	on_host b ip link set priv0 up
+}
+
+event_link_down_without_netd() {
+	wait_for admits b a priv0
+	netd_stop b
+	link_down_until_dropped
+	check filter overlay_works
+	node_start b
+}
+
+# b loses its ruleset and VXLAN device, and learns a's containers from c.  Then its address moves into a bridge.
+event_reboot_without_peer() {
+	container_attach c c1 --network web
+	settle a b c
+	wait_for admits b a priv0
+	netd_stop a
+	netd_stop b
+	boots b "nft flush ruleset; ip link delete $(on_host b ip -j link show type vxlan | jq -r '.[0].ifname')"
+	check filter overlay_works
+	link_down_until_dropped held_back_is_named
+	does b "ip link add vmbr0 up type bridge; ip address flush dev priv0; ip link set priv0 master vmbr0
+		ip address add ${OWN[b]}/24 dev vmbr0"
+	check filter overlay_works
+	node_start a
+}
+
+# The routes take a link on which nobody has answered.  b trusts it and sends, and a drops that, although the reverse path fits.
+# Another program's VXLAN between the same addresses and ports passes.
+event_unanswered_link() {
+	local host
+	for host in a b; do
+		wait_for admits "$host" "$(tr ab ba <<<"$host")" eth1
+		netd_stop "$host"
+		routes_by "$host" 2
+		does "$host" "ip link add other up type vxlan id 42 dstport 4789 local ${OWN[$host]} remote 10.9.9.$((3 - NUMBER[$host]))
+			ip address add 172.30.0.${NUMBER[$host]}/24 dev other"
+	done
+	will_host_reach a 172.30.0.2
+	check filter filter_dropped a postrouting
+	check filter filter_dropped a received
+	check_now filter not filter_dropped b postrouting
+	check_now filter not overlay_works
+	for host in a b; do node_start "$host"; done
+}
+
+# ---- upgrades -------------------------------------------------------------------
+
+# without_loss COMMAND…: a's container sends 100 pings a second meanwhile, which must all be answered
+without_loss() {
+	local log=$BATS_TEST_TMPDIR/pings pid
+	host_background a ip netns exec c1 ping -n -i 0.01 "$AT_B" >"$log"
+	pid=$!
+	wait_for grep -q icmp_seq "$log"
+	"$@"
+	wait_for has_more_lines "$log" $(($(wc -l <"$log") + 50))
+	kill "$pid"
+	# shellcheck disable=SC2016 # an awk program
+	check_now loss awk -F '[= ]' '/ bytes from / { n++; if ($6 > last) last = $6 } END { exit n < 50 || n != last }' "$log"
+}
+has_more_lines() { (($(wc -l <"$1") > $2)); }
+
+upgrade_each_node() {
+	local host
+	for host in a b; do
+		netd_stop "$host"
+		netd_start "$host"
+		wait_for admits "$host" "$(tr ab ba <<<"$host")" "$(on_host "$host" ip -brief address show to "${OWN[$host]}" | cut -d@ -f1)"
+		settle a b
+	done
+}
+
+# With the command of docs/upgrade.md.
+downgrade_each_node() {
+	local host
+	for host in a b; do
+		netd_stop "$host"
+		node_start "$host"
+		does "$host" "$(grep '^nft .*heddle_overlay postrouting' "$TOP_DIR/docs/upgrade.md")"
+		check_now filter not on_host "$host" nft list chain inet heddle_overlay postrouting
+		settle a b
+	done
+}
+
+restart_b_upgraded() { netd_stop b; netd_start b; wait_for phase_is b up; }
+
+# a cannot answer until its netd is back.
+event_upgrade_without_peer() {
+	netd_stop a
+	without_loss restart_b_upgraded
+	check_now filter not admits b a priv0
+	without_loss node_start a
+	check filter admits b a priv0
+}
+
+event_upgrade() {
+	without_loss upgrade_each_node
+	without_loss downgrade_each_node
 }
 
 # ---- MTU ------------------------------------------------------------------------

@@ -48,10 +48,10 @@ on_lan() {
 	gateway "$1" lan 10.99.0.254/24
 }
 
-# tailscale_up HOST: a route to the other host in table 52, and a /32.  In the other order, packets would leak now and then.
+# tailscale_up HOST: a /32, and a route to the other host in table 52
 tailscale_up() {
-	does "$1" "sysctl -qw net.ipv4.conf.ts0.arp_announce=2; ip route replace 100.64.0.$((3 - NUMBER[$1])) dev ts0 table 52
-		ip address add 100.64.0.${NUMBER[$1]}/32 dev ts0"
+	does "$1" "sysctl -qw net.ipv4.conf.ts0.arp_announce=2; ip address add 100.64.0.${NUMBER[$1]}/32 dev ts0
+		ip route replace 100.64.0.$((3 - NUMBER[$1])) dev ts0 table 52"
 }
 
 on_tailnet() {
@@ -97,6 +97,28 @@ hosts_routed() {
 	done
 }
 
+# routes_by HOST N…: in the layout two_links, the route to the other host has a next hop on each of these links
+routes_by() {
+	local other=$((3 - NUMBER[$1])) hops='' n
+	for n in "${@:2}"; do hops+=" nexthop via 10.$n.0.$other dev eth$n"; done
+	does "$1" "ip route replace 10.9.9.$other src ${OWN[$1]} $hops"
+}
+
+# The nodes' addresses are on lo, and two links connect the hosts.  The routes take the first.
+hosts_two_links() {
+	local host n
+	machines a b
+	for host in a b; do
+		OWN[$host]=10.9.9.${NUMBER[$host]}
+		for n in 1 2; do cable "$host" "eth$n" "link$n" "10.$n.0.${NUMBER[$host]}/24"; done
+		on_host "$host" ip address add "${OWN[$host]}/32" dev lo
+		routes_by "$host" 1
+	done
+}
+
+hosts_multipath() { hosts_two_links; routes_by a 1 2; routes_by b 1 2; }
+hosts_two_links_trusted() { hosts_two_links; SETTING[b]='trusted-interfaces = eth2'; }
+
 hosts_routed_lte() {
 	hosts_routed
 	cable b wwan0 lte 198.18.9.2/24
@@ -112,6 +134,13 @@ hosts_cloud() {
 		on_internet "$host"
 		cable "$host" priv0 vpc "${OWN[$host]}/24" 1450
 	done
+}
+
+hosts_cloud3() {
+	hosts_cloud
+	machines c
+	OWN[c]=10.0.0.3
+	cable c priv0 vpc "${OWN[c]}/24" 1450
 }
 
 # b also knows a's public address, at which a answers.

@@ -11,6 +11,8 @@
 #	address		all nodes then know each other as alive, at the addresses that their users mean
 #	moved		no node has announced an address of the forbidden interface, or of the other family
 #	leak		no unencrypted packet of a container has passed that interface
+#	filter		the VXLAN filter passes or drops what the event expects
+#	loss		no packet is lost during the event
 #	mtu		the containers have the MTU that the event expects
 #	warning		in a row without an event, b cannot reach a's advertised address, and its join, status, doctor and attach say so
 
@@ -43,19 +45,22 @@ check() {
 node_start() {
 	local NETD=$NETD
 	[[ $1 != a ]] || ! has_option old || NETD=$BEFORE
+	! has_option all-old || NETD=$BEFORE
 	netd_start "$1"
 }
 
 # cluster_form: b joins last, and $JOINED is what its command printed
 cluster_form() {
-	local host
-	! has_option old || build_before ''
+	local host init=()
+	if has_option old || has_option all-old; then build_before ''; fi
+	! has_option tunnel || init=(--tunnel)
 	for host in "${!OWN[@]}"; do
 		! has_option advertise || SETTING[$host]="advertise = ${OWN[$host]}"
+		! has_option rp_filter || on_host "$host" sysctl -qw net.ipv4.conf.all.rp_filter=1
 		netd_configure "$host" "${SETTING[$host]:-}"
 		node_start "$host"
 	done
-	heddle a cluster init >/dev/null
+	heddle a cluster init "${init[@]}" >/dev/null
 	for host in ${OWN[c]:+c} b; do
 		JOINED=$(heddle "$host" cluster join - "${JOIN_AT[$host]:-${OWN[a]}}" <<<"$(token_create a)" 2>&1) || fail "$JOINED"
 	done
@@ -100,11 +105,11 @@ nothing_leaked() { on_underlay nft list counter bridge wires plain | grep -q 'pa
 # overlay_works: in both directions, with a packet that is fragmented at the containers' MTU
 overlay_works() { in_container a c1 ping -q -n -c 1 -W 1 -s 2000 "$AT_B" >/dev/null; }
 
-# flush_filter_cache HOST: the VXLAN filter remembers for some seconds by which interface a member's packets may arrive
-flush_filter_cache() {
-	on_host "$1" nft --terse list sets inet | awk '$1 == "table" { table = $3 } $2 ~ /^known[46]$/ { print "flush set inet", table, $2 }' |
-		on_host "$1" nft -f -
-}
+# admits HOST NODE DEVICE: the host's filter admits the device for that node
+admits() { on_host "$1" nft list table inet heddle_overlay | grep -qF "${OWN[$2]} . \"$3\""; }
+
+# filter_dropped HOST CHAIN
+filter_dropped() { on_host "$1" nft list chain inet heddle_overlay "$2" | grep -q 'packets [1-9]'; }
 
 traffic_start() {
 	local host options=()
@@ -165,8 +170,7 @@ scenario() {
 		traffic_start
 		for host in a b; do LOG_LINES[$host]=$(($(netd_log "$host" | wc -l) + 1)); done
 		"event_$event"
-		check address all_know_addresses
-		for host in a b; do flush_filter_cache "$host"; done
+		has_option tunnel || check address all_know_addresses
 		check overlay overlay_works
 		check_now moved never_moved "$forbidden"
 		check_now leak nothing_leaked

@@ -3,7 +3,8 @@
 #
 # Hosts with several interfaces, VPNs and changing addresses: six rows of tests/underlays/table.txt.  `make soak-underlays` runs all.
 #
-# covers: netd/cluster/{advertise-address,member-probe,path-fault}.c netd/node/underlay.* tests/underlays/*
+# covers: netd/cluster/{advertise-address,member-paths,member-probe,path-fault}.c netd/node/underlay.* tests/underlays/*
+# covers: netd/plane/admitted-paths.c netd/model/admitted-path.h
 
 load ../../underlays/scenario
 
@@ -14,6 +15,11 @@ teardown() { hosts_teardown; }
 	scenario cloud-lease-lost-seed
 }
 
+@test "after a reboot beside a stopped netd the overlay works, and a private link that is down leaks nothing and is named" {
+	scenario cloud-peer-stopped
+}
+
+# bats test_tags=slow
 @test "an IPv6 cluster follows a new prefix while the old one is deprecated" {
 	scenario v6-new-prefix
 }
@@ -31,9 +37,4 @@ teardown() { hosts_teardown; }
 # bats test_tags=slow
 @test "a node that boots alone with a new lease starts containers, and moves when a member is back" {
 	scenario dhcp-new-lease-alone
-}
-
-# bats test_tags=slow
-@test "a node keeps its address while its private link is down, with the known leak" {
-	scenario cloud-link-down
 }

@@ -116,6 +116,24 @@ static void add_host_interface_to_result(struct cni_result *res, struct nl *host
 }
 
 /*
+ * Returns the name of the attachment's bridge or parent, in @net or @buf; NULL: it has none.  An
+ * overlay's conflist may leave the bridge to netd, so the veth's master counts too.
+ */
+static const char *find_bridge_name(const struct network *net, struct nl *host,
+				    const struct owner *owner, struct link *buf)
+{
+	struct link veth;
+
+	if (net->link && link_get(host, net->link, buf, NULL) == 0)
+		return net->link;
+	if (link_get(host, owner->host_ifname, &veth, NULL) < 0 || veth.master <= 0 ||
+	    link_get_by_index(host, veth.master, buf, NULL) < 0 || strcmp(buf->kind, "bridge") != 0)
+		return NULL;
+
+	return buf->name;
+}
+
+/*
  * The gateway that the config names; else the next hop of a route; else the first address of the subnet,
  * if the host has that.  Unset: there is none.
  */
@@ -168,7 +186,7 @@ static int read_cni_result_from_kernel(const struct inventory_endpoint *ep,
 	AUTO(route_list_clear) struct route_list routes = { 0 };
 	char gateway[IFNAMSIZ];
 	struct owner owner;
-	struct link link;
+	struct link link, bridge;
 	int r, own;
 
 	owner_init_attachment_tags(&owner, ep->network, ep->container_id, ep->ifname);
@@ -176,7 +194,7 @@ static int read_cni_result_from_kernel(const struct inventory_endpoint *ep,
 	    (r = netns_nl_open(netns, NETLINK_ROUTE, &inside, e)) < 0 ||
 	    (r = link_get(inside, ifname, &link, e)) < 0)
 		return r;
-	add_host_interface_to_result(res, host, net->link);
+	add_host_interface_to_result(res, host, find_bridge_name(net, host, &owner, &bridge));
 	add_host_interface_to_result(res, host, owner.host_ifname);
 	own = cni_result_add_iface(res, ifname, ep->mac, records->netns);
 	if (network_get_vlan_id(net) > 0)

@@ -111,8 +111,11 @@ addresses belongs to another attachment, DEL searches all leases. DEL never remo
 *GC* removes all of the network's leases except those of the attachments that the runtime lists as valid, and of those whose
 namespace still exists and whose interface or chained plugins are heddle's.
 
-*STATUS* fails with code 50 if leases cannot be written. STATUS does not fail for an exhausted range set, because containerd and CRI-O would
+*STATUS* fails with code 50 if leases cannot be written. STATUS does not fail for an exhausted range set, because containerd would
 report the node as not ready, and Kubernetes would evict its pods. Use *heddle doctor* to find exhausted sets.
+
+The error of an ADD in an exhausted set starts with upstream's words, "failed to allocate for range _N_: no IP addresses available in range
+set". It names *heddle gc* if it finds a lease of a container that is gone.
 
 # FILES
 

@@ -401,6 +401,8 @@ static void a_second_add_of_an_attachment_is_refused(void **state)
 static void the_error_for_a_full_range_contains_the_number_of_leases(void **state)
 {
 	struct fixture *f = *state;
+	static const char upstream[] =
+		"failed to allocate for range 0: no IP addresses available in range set: ";
 	char want[256];
 
 	snprintf(want, sizeof(want),
@@ -410,7 +412,8 @@ static void the_error_for_a_full_range_contains_the_number_of_leases(void **stat
 	assert_int_equal(host_local_check_capacity(request(f, "", TINY), &f->e), 0);
 	assert_added(f, "a", TINY, "10.1.0.2/30");
 	assert_int_equal(add_to(f, "b", TINY), -EBUSY);
-	assert_string_equal(f->e.msg, want);
+	assert_memory_equal(f->e.msg, upstream, strlen(upstream));
+	assert_string_equal(f->e.msg + strlen(upstream), want);
 	assert_int_equal(f->e.cni, CNI_E_UNAVAILABLE);
 	assert_int_equal(host_local_check_capacity(request(f, "", TINY), &f->e), -EBUSY);
 	assert_string_equal(f->e.msg, want);

@@ -184,6 +184,9 @@ _/var/lib/heddle/networks/NAME.json_
 _/var/lib/cni/results/NETWORK-CONTAINER-INTERFACE_
 	The cached CNI result of an attachment, written by *heddle* or by an engine.
 
+_/var/lib/cni/cache/results/_
+	cri-dockerd's cached results. *heddle* reads those of running pods, and changes nothing there.
+
 _/var/lib/cni/networks/NETWORK/_
 	The address leases of a network.
 

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "host/attachments/base64.h"
+#include "host/attachments/cri-dockerd-cache.h"
 #include "host/attachments/plugin-chain.h"
 #include "host/base/paths.h"
 #include "ipam/lease.h"
@@ -492,29 +493,80 @@ static bool cache_entry_matches_filter(const struct cache_entry *entry, const ch
 	       (!container || strcmp(entry->container_id, container) == 0);
 }
 
-/* Reads @max entries at most. */
-static int read_matching_cache_entries(DIR *dir, const char *network, const char *container,
-				       size_t max, struct cache *c)
+/* Opens cri-dockerd's results.  Return: a descriptor; -ENOENT also if this user cannot read them. */
+static int open_cri_dockerd_dir(const struct host_paths *env, struct err *e)
+{
+	AUTO_FREE char *path = xasprintf("%s/" CRI_DOCKERD_RESULTS_SUBDIR, env->cache_dir);
+	int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+	if (fd < 0 && (errno == ENOENT || errno == ENOTDIR || errno == EACCES))
+		return -ENOENT;
+
+	return fd >= 0 ? fd : err_sys(e, errno, "open %s", path);
+}
+
+/* Reads @max entries at most, and closes @fd.  @accept: a further filter; may be NULL */
+static int read_matching_cache_entries(int fd, const char *network, const char *container,
+				       bool (*accept)(struct cache_entry *), size_t max,
+				       struct cache *c)
 {
 	AUTO_JSON json_t *known = json_object();
 	const struct dirent *file;
 	size_t capacity = 0;
-	int r = 0;
+	DIR *dir = fdopendir(fd);
+	int r = dir ? 0 : -errno;
 
-	while (r >= 0 && c->n < max && (errno = 0, file = readdir(dir))) {
+	while (dir && r >= 0 && c->n < max && (errno = 0, file = readdir(dir))) {
 		AUTO(cache_entry_clear) struct cache_entry entry = { 0 };
 
 		if (!cache_file_name_may_match(file->d_name, network, container))
 			continue;
 		r = cache_read_entry(dirfd(dir), file->d_name, known, &entry);
-		if (r <= 0 || !cache_entry_matches_filter(&entry, network, container))
+		if (r <= 0 || !cache_entry_matches_filter(&entry, network, container) ||
+		    (accept && !accept(&entry)))
 			continue;
 		c->entries = array_grow(c->entries, c->n, &capacity, sizeof(*c->entries));
 		c->entries[c->n++] = entry;
 		entry = (struct cache_entry){ 0 };
 	}
+	r = r < 0 ? r : c->n < max ? -errno : 0;
+	dir ? closedir(dir) : close(fd);
 
-	return r < 0 ? r : c->n < max ? -errno : 0;
+	return r;
+}
+
+/* Adds cri-dockerd's entries to @c.  They replace those that a repair has rebuilt, and no others. */
+static int add_cri_dockerd_entries(const struct host_paths *env, const char *network,
+				   const char *container, size_t max, struct cache *c,
+				   struct err *e)
+{
+	AUTO(cache_clear) struct cache pods = { 0 };
+	const size_t n = c->n;
+	int r = open_cri_dockerd_dir(env, e);
+
+	if (r < 0)
+		return r == -ENOENT ? 0 : r;
+	r = read_matching_cache_entries(r, network, container, cri_dockerd_accept_entry, max,
+					&pods);
+	if (r < 0)
+		return err_sys(e, -r, "read %s/" CRI_DOCKERD_RESULTS_SUBDIR, env->cache_dir);
+	c->entries = xreallocarray(c->entries, n + pods.n + 1, sizeof(*c->entries));
+	for (size_t i = 0; i < pods.n; i++) {
+		size_t k = 0;
+
+		while (k < n && compare_cache_entries(&c->entries[k], &pods.entries[i]) != 0)
+			k++;
+		if (k == n)
+			k = c->n++;
+		else if (cache_entry_is_rebuilt(&c->entries[k]))
+			cache_entry_clear(&c->entries[k]);
+		else
+			continue;
+		c->entries[k] = pods.entries[i];
+		pods.entries[i] = (struct cache_entry){ 0 };
+	}
+
+	return 0;
 }
 
 static int load_cache_entries_up_to(const struct host_paths *env, const char *network,
@@ -523,17 +575,16 @@ static int load_cache_entries_up_to(const struct host_paths *env, const char *ne
 {
 	AUTO(cache_clear) struct cache c = { 0 };
 	int fd = cache_open_dir(env, e), r = 0;
-	DIR *dir;
 
 	if (fd < 0 && fd != -ENOENT)
 		return fd;
-	if (fd >= 0) {
-		dir = fdopendir(fd);
-		r = dir ? read_matching_cache_entries(dir, network, container, max, &c) : -errno;
-		dir ? closedir(dir) : close(fd);
-	}
+	if (fd >= 0)
+		r = read_matching_cache_entries(fd, network, container, NULL, max, &c);
 	if (r < 0)
 		return err_sys(e, -r, "read %s/results", env->cache_dir);
+	if (c.n < max &&
+	    (r = add_cri_dockerd_entries(env, network, container, max - c.n, &c, e)) < 0)
+		return r;
 	if (c.n > 0)
 		qsort(c.entries, c.n, sizeof(*c.entries), compare_cache_entries);
 	*ret = c;
@@ -580,15 +631,28 @@ static int cache_load_file(const struct host_paths *env, const char *network, co
 int cache_load_attachment(const struct host_paths *env, const char *network, const char *container,
 			  const char *ifname, struct cache_entry *ret, struct err *e)
 {
-	int r = cache_load_file(env, network, container, ifname, ret, e);
+	AUTO(cache_clear) struct cache pods = { 0 };
+	int failed, r = cache_load_file(env, network, container, ifname, ret, e);
 
 	if (r > 0 && (!cache_entry_matches_filter(ret, network, container) ||
 		      strcmp(ret->ifname, ifname) != 0)) {
 		cache_entry_clear(ret);
-		return 0;
+		r = 0;
+	}
+	if (r < 0 || (r > 0 && !cache_entry_is_rebuilt(ret)))
+		return r;
+	failed = add_cri_dockerd_entries(env, network, container, SIZE_MAX, &pods, e);
+	for (size_t i = 0; i < pods.n; i++) {
+		if (strcmp(pods.entries[i].ifname, ifname) != 0)
+			continue;
+		if (r > 0)
+			cache_entry_clear(ret);
+		*ret = pods.entries[i];
+		pods.entries[i] = (struct cache_entry){ 0 };
+		return 1;
 	}
 
-	return r;
+	return r > 0 ? r : failed;
 }
 
 int cache_check_name_collision(const struct host_paths *env, const char *network,

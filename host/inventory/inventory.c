@@ -16,6 +16,7 @@
 
 #include "host/attachments/ip-reservation.h"
 #include "host/networks/store.h"
+#include "host/attachments/cri-dockerd-cache.h"
 #include "host/base/paths.h"
 #include "lib/base/strlist.h"
 #include "ipam/address-reservation.h"
@@ -905,8 +906,9 @@ static enum attachment_origin find_endpoint_origin(const struct inventory_endpoi
 static void set_endpoint_states(struct attachment_inventory *inv, const struct host_paths *env)
 {
 	AUTO_FREE char *path = xasprintf("%s/" CNI_RESULTS_SUBDIR, env->cache_dir);
+	AUTO_FREE char *pods = xasprintf("%s/" CRI_DOCKERD_RESULTS_SUBDIR, env->cache_dir);
 	AUTO(liveness_scan_clear) struct liveness_scan scan = { 0 };
-	const bool has_results = access(path, X_OK) == 0;
+	const bool has_results = access(path, X_OK) == 0 || access(pods, X_OK) == 0;
 
 	for (size_t i = 0; i < inv->n; i++) {
 		struct inventory_endpoint *ep = inv->v[i];

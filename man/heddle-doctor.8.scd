@@ -101,6 +101,10 @@ Each entry describes the state in which the check passes.
 	While CRI-O is running, each conflist with containers from *heddle attach* sets _disableGC_. Without _disableGC_, CRI-O detaches those
 	containers when it next starts.
 
+*crio-ports*
+	While CRI-O is running, its rules publish no _hostPort_ at all addresses for a pod whose network has _host_binding_ipv4_. If neither
+	*nft* nor *iptables-save* shows those rules, the finding is a note.
+
 *second-names*
 	Each network that a Podman 5 network refers to with *-o network=*_NAME_ exists.
 

@@ -124,6 +124,14 @@ WARN(CONFIG_DISABLED, NULL, "minikube has renamed {1} to {1}.mk_disabled, so tha
 WARN(CRIO_GC, NULL,
      "CRI-O detaches {1} from {2} when CRI-O restarts, because it keeps only its own pods on that network: {3} lacks \"disableGC\": true",
      "sed -i '0,/{/s//{ \"disableGC\": true,/' {3}")
+WARN(CRIO_PORT_UNBOUND, NULL,
+     "CRI-O publishes a hostPort of pod {1} at all addresses of this host, although network {2} has host_binding_ipv4={3}: CRI-O writes "
+     "its own rules, and ignores that option",
+     "Give each hostPort of the pod a hostIP, or remove the hostPort, and recreate the pod.")
+NOTE(CRIO_PORTS_UNREAD, NULL,
+     "CRI-O ignores host_binding_ipv4={2} of network {1}, and neither nft nor iptables-save shows its rules: a pod's hostPort may be "
+     "open at all addresses of this host",
+     "Check that each hostPort has a hostIP.")
 CAUSE(PODMAN_WITHOUT_CNI, NULL, "Podman 5 and later do not support CNI, so every podman command fails: {1} is for Podman 4",
       "heddle install --engine podman --write")
 CAUSE(SECOND_NAME, NULL, "Podman's network {1} joins the network {2}, which does not exist: its containers do not start", "podman network rm {1}")

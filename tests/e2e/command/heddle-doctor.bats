@@ -5,7 +5,7 @@
 #
 # covers: cli/doctor/{checks,doctor,this-host,network-configs,kernel-features,third-party}.* host/why/{causes.*,probes-for-*}
 # covers: host/inventory/lease-count.* host/networks/{conf-file,cri-default-network}.* lib/kernel/missing-features.*
-# covers: tests/checks/fixes.*
+# covers: tests/checks/fixes.* cli/doctor/crio-ports.c
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 load ../../lib/command
@@ -333,6 +333,34 @@ doctor_with_crio() {
 	assert_json 'length == 1 and .[0].check == "pod-network"'
 	doctor_with_crio web
 	assert_json 'length == 0'
+}
+
+@test "a hostPort that CRI-O publishes at all addresses despite host_binding_ipv4" {
+	local ports='map(select(.check == "crio-ports"))' tool
+	local rule=(KUBE-HP-A -t nat -p tcp -j DNAT --to-destination 10.55.0.2:80)
+	create --subnet 10.55.0.0/24 -o host_binding_ipv4=127.0.0.1 n
+	in_ns host env CNI_PATH="$PLUGINS" CNI_ARGS='IgnoreUnknown=1;K8S_POD_NAME=web' "$PY_DIR/run_conflist.py" ADD \
+		"$CNI_CONF_DIR/zz-heddle-n.conflist" "$CACHE_DIR" c1 "$(netns_path c1)"
+	# One port has a hostIP, and one is another pod's.
+	in_ns host nft 'table ip crio-hostports { map hostports { type inet_proto . inet_service : ipv4_addr . inet_service;
+		elements = { tcp . 81 comment "A" : 10.55.0.20 . 80 }; }; }'
+	in_ns host iptables -t nat -N KUBE-HP-A
+	in_ns host iptables -A "${rule[@]}" -d 127.0.0.1
+	doctor_with_crio n
+	assert_json "$ports == []"
+
+	in_ns host iptables -A "${rule[@]}"
+	doctor_with_crio n
+	assert_json "$ports"' | map(.severity) == ["warning"]'
+	in_ns host iptables -D "${rule[@]}"
+	in_ns host nft 'add element ip crio-hostports hostports { tcp . 8080 comment "B" : 10.55.0.2 . 80 }'
+	doctor_with_crio n
+	assert_json "$ports"' | map(.severity) == ["warning"] and (.[0].finding | contains("pod web at all addresses"))'
+
+	mkdir "$BATS_TEST_TMPDIR/failing"
+	for tool in nft iptables-save; do ln -s /bin/false "$BATS_TEST_TMPDIR/failing/$tool"; done
+	PATH=$BATS_TEST_TMPDIR/failing:$PATH doctor_with_crio n
+	assert_json "$ports"' | map(.severity) == ["note"]'
 }
 
 @test "a network from which CRI-O would detach a container of heddle attach" {

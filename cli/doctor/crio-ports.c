@@ -1,0 +1,111 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * crio-ports - the check "crio-ports": hostPorts that bypass a network's host_binding_ipv4
+ *
+ * CRI-O passes no portMappings to the plugins, and writes its own DNAT rules.
+ *
+ * Source: CRI-O's internal/hostport.  With nftables, the map "hostports" has the ports without a
+ * hostIP.  With iptables, each port has a chain KUBE-HP-…, whose rule has -d if there is a hostIP.
+ */
+#include <string.h>
+#include <sys/socket.h>
+
+#include "cli/doctor/doctor.h"
+#include "host/attachments/result-cache.h"
+#include "host/networks/cri-default-network.h"
+#include "host/why/read-file-run-command.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/memory.h"
+#include "lib/network/driver-options.h"
+
+/* CRI-O's rules of one family, as text; NULL: none. */
+struct crio_rules {
+	char *map, *iptables;
+	bool is_read, is_complete;
+};
+
+static void read_crio_rules(bool is_ipv6, struct crio_rules *rules)
+{
+	const char *family = is_ipv6 ? "ip6" : "ip";
+	const char *const list_tables[] = { "nft", "list", "tables", family, NULL };
+	const char *const list_map[] = { "nft",	      "list", "map", family, "crio-hostports",
+					 "hostports", NULL };
+	const char *const save[] = { is_ipv6 ? "ip6tables-save" : "iptables-save", NULL };
+	AUTO_FREE char *tables = why_run_command(list_tables);
+	const bool has_table = tables && strstr(tables, " crio-hostports\n");
+
+	rules->map = has_table ? why_run_command(list_map) : NULL;
+	rules->iptables = why_run_command(save);
+	rules->is_read = true;
+	/* CRI-O uses iptables only if it finds no nft. */
+	if (tables)
+		rules->is_complete = !has_table || rules->map;
+	else
+		rules->is_complete = rules->iptables && strstr(rules->iptables, ":KUBE-HOSTPORTS ");
+}
+
+/* Whether @rules forward a port of every host address to @ip. */
+static bool has_unbound_port(const struct crio_rules *rules, const struct ip_addr *ip)
+{
+	const char *text = cause_arg_ip(ip);
+	AUTO_FREE char *value = xasprintf(" : %s . ", text);
+	AUTO_FREE char *target = xasprintf(ip->family == AF_INET6 ? "--to-destination [%s]:"
+								  : "--to-destination %s:",
+					   text);
+	AUTO_FREE char *lines = xstrdup(rules->iptables ?: "");
+	char *rest = lines;
+
+	for (const char *line; (line = strsep(&rest, "\n"));)
+		if (strncmp(line, "-A KUBE-HP-", 11) == 0 && strstr(line, target) &&
+		    !strstr(line, " -d "))
+			return true;
+
+	return rules->map && strstr(rules->map, value);
+}
+
+/* @rules: for IPv4 and IPv6; each is read when it is first needed */
+static void check_network_pods(struct doctor *d, const struct network *net,
+			       const struct ip_addr *binding, struct crio_rules rules[2])
+{
+	size_t n;
+	struct inventory_endpoint *const *v =
+		inventory_network_endpoints(&d->inventory, net->name, &n);
+
+	for (size_t i = 0; i < n; i++) {
+		if (v[i]->state == INVENTORY_GONE || v[i]->state == INVENTORY_RESERVED ||
+		    (v[i]->entry && v[i]->entry->heddle && !cache_entry_is_rebuilt(v[i]->entry)))
+			continue;
+		for (size_t k = 0; k < v[i]->n_ips; k++) {
+			const struct ip_addr *ip = &v[i]->ips[k].addr;
+			const bool is_ipv6 = ip->family == AF_INET6;
+
+			if (!rules[is_ipv6].is_read)
+				read_crio_rules(is_ipv6, &rules[is_ipv6]);
+			if (has_unbound_port(&rules[is_ipv6], ip))
+				doctor_report(d, CAUSE_CRIO_PORT_UNBOUND, v[i]->name, net->name,
+					      cause_arg_ip(binding));
+			else if (!rules[is_ipv6].is_complete)
+				doctor_report(d, CAUSE_CRIO_PORTS_UNREAD, net->name,
+					      cause_arg_ip(binding));
+		}
+	}
+}
+
+int doctor_check_crio_ports(struct doctor *d, struct err *)
+{
+	struct crio_rules rules[2] = { 0 };
+
+	for (size_t i = 0; crio_socket_exists() && i < d->store.n; i++) {
+		struct driver_options o = { 0 };
+
+		(void)driver_options_parse(&d->store.networks[i], &o, NULL);
+		if (ip_is_set(&o.host_ip) && !ip_is_unspecified(&o.host_ip))
+			check_network_pods(d, &d->store.networks[i], &o.host_ip, rules);
+	}
+	for (size_t i = 0; i < ARRAY_SIZE(rules); i++) {
+		free(rules[i].map);
+		free(rules[i].iptables);
+	}
+
+	return 0;
+}

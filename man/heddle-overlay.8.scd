@@ -85,8 +85,8 @@ state, and passes if that is intact.
 *DEL* succeeds. DEL removes the veth pair, and netd notices the removal when it next starts.
 
 *STATUS* fails with code 50 only if netd has not answered any ADD or STATUS since boot. To protect running pods, STATUS still succeeds during a
-later outage of netd, and when the network has run out of addresses. containerd and CRI-O call STATUS every few seconds, and report the node
-as not ready if the call fails. Kubernetes would then evict the node's pods five minutes later.
+later outage of netd, and when the network has run out of addresses. containerd calls STATUS every few seconds, and reports the node
+as not ready if the call fails. Kubernetes would then evict the node's pods five minutes later. CRI-O by default calls it only until it succeeds.
 
 # ERRORS
 

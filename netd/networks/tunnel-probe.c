@@ -315,6 +315,8 @@ static void refresh_tunnel_list(struct tunnels *t)
 	for (size_t i = 0; i < t->n; i++)
 		if (t->v[i].seen)
 			t->v[kept++] = t->v[i];
+		else if (engine)
+			cluster_set_path_vxlan_lost(t->nets->c, &t->v[i].node, false);
 	t->n = kept;
 }
 

@@ -2,11 +2,11 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """packets - what containers' packets cost, as a ratio to host networking
 
-    tests/bench/packets.py [-i] [-n ROUNDS] [-k ROWS] [-r UPSTREAM -v VERSION] [-a NETAVARK] BUILD
+    tests/bench/packets.py [-i] [-n ROUNDS] [-k ROWS] [-r UPSTREAM -v VERSION] [-a NETAVARK] [-e EARLIER] BUILD
 
 Prints one section of docs/bench/packets.md: CPU time, or with -i instructions, where the clock counts them (KERNEL_COUNT of
 tests/lib/bin/boot).  UPSTREAM is a directory of containernetworking/plugins, NETAVARK a program, ROWS a regular expression.
-Run as root.
+EARLIER is the build directory of another release, whose overlay becomes a row.  Run as root.
 """
 import argparse
 import collections
@@ -29,6 +29,7 @@ from overlay import CLONE_NEWNET, LIBC  # noqa: E402
 SERVER, PUBLISHED = 80, 8080
 TIMEOUT_S = 120
 BASELINE, DEFAULT, FASTPATH = "host networking", "heddle", "heddle, `fastpath`"
+EARLIER = "heddle overlay, earlier release"
 NEIGHBOUR, PORT, OUTSIDE, OVERLAY = "neighbour on the bridge", "published port", "to outside, masqueraded", "between two hosts"
 MEASURES = ("round trip", "new connection", "stream")
 MASQUERADE = "iptables -t nat -A POSTROUTING -s 10.90.0.0/16 ! -d 10.90.0.0/16 -j MASQUERADE"
@@ -219,6 +220,16 @@ def overlay(hosts, setting=""):
         expect_fastpath(host)
 
 
+def use_build(build):
+    os.environ.update(PATH=f"{build}:{os.environ['PATH']}", CNI_PATH=f"{build}/plugins")
+
+
+def earlier_overlay(hosts, options):
+    use_build(options.earlier)
+    overlay(hosts)
+    use_build(options.build)
+
+
 # ---- measuring ----------------------------------------------------------------------
 
 
@@ -271,6 +282,8 @@ def set_up(options):
         one[f"CNI plugins {options.version}, {backend}"] = lambda host, b=backend: upstream(host, options.upstream, b)
     two = {"heddle overlay": overlay, "heddle overlay, `fastpath`": lambda hosts: overlay(hosts, "fastpath = true"),
            "routed VXLAN, as flannel's": lambda hosts: routed(hosts, True), "routes, as flannel's host-gw": lambda hosts: routed(hosts, False)}
+    if options.earlier:
+        two[EARLIER] = lambda hosts: earlier_overlay(hosts, options)
 
     a, b = hosts = list(two_hosts())
     paths = {(NEIGHBOUR, BASELINE): Path(a.net, a.net, "127.0.0.1"), (PORT, BASELINE): Path(b.net, a.net, "10.99.0.1"),
@@ -331,7 +344,10 @@ def report(paths, on, off):
     local, remote = ([row for kind, row in paths if kind == wanted] for wanted in (NEIGHBOUR, OVERLAY))
     columns = {NEIGHBOUR: (on, NEIGHBOUR), "the same without br_netfilter": (off, NEIGHBOUR), PORT: (on, PORT), OUTSIDE: (on, OUTSIDE)}
     print_table("one host", columns, local, BASELINE)
-    print_table("two hosts", {"with br_netfilter": (on, OVERLAY), "without": (off, OVERLAY)}, remote, BASELINE)
+    between = {"with br_netfilter": (on, OVERLAY), "without": (off, OVERLAY)}
+    print_table("two hosts", between, remote, BASELINE)
+    if EARLIER in remote:
+        print_table("as a ratio to the earlier release", between, [row for row in remote if row != EARLIER], EARLIER)
     for peer in (row for row in local if row.startswith("netavark")):
         print_table(f"as a ratio to {peer}", columns, [row for row in local if row.startswith(DEFAULT)], peer)
 
@@ -344,13 +360,14 @@ def main():
     parser.add_argument("-r", dest="upstream")
     parser.add_argument("-v", default="of unknown version", dest="version")
     parser.add_argument("-a", dest="netavark")
+    parser.add_argument("-e", type=os.path.abspath, dest="earlier")
     parser.add_argument("build", type=os.path.abspath)
     options = parser.parse_args()
     if os.getpid() != 1:  # all that the hosts start ends with this PID namespace
         os.execvp("unshare", ["unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", sys.executable, *sys.argv])
     if not os.path.isdir("/proc/sys/net/bridge"):
         raise SystemExit("br_netfilter is not loaded: run modprobe br_netfilter")
-    os.environ.update(PATH=f"{options.build}:{os.environ['PATH']}", CNI_PATH=f"{options.build}/plugins")
+    use_build(options.build)
     ends = ctypes.CDLL(f"{options.build}/bench/ends.so")
     ends.round_trip.restype = ends.stream.restype = ends.connection.restype = ctypes.c_double
 

@@ -63,6 +63,12 @@ If a process on the host listens on the port, ADD succeeds with a warning on sta
 Podman and Docker run a process that listens on each port that they publish themselves. ADD refuses a port that an engine has published this
 way, and names the engine's container. A socket that the engine holds for the container being attached is not a conflict.
 
+## Kubernetes Services
+
+If a Service has the same address and port as a pod's _hostPort_, the Service gets the connections, as with the upstream plugin. The plugin
+recognises a pod by K8S_POD_NAMESPACE in CNI_ARGS, and looks up its ports after the DNAT rules of iptables and kube-proxy. With the nftables
+backend, the ports of all other containers come before those rules.
+
 ## Containers on several networks
 
 Engines pass a container's ports to each of its networks, in any order. A port is forwarded through the first network that gives the
@@ -196,6 +202,7 @@ starts the relay once the port is free.
 	- *reserved*: true if the engine listens on the host port but cannot serve it; *heddle-docker*(8) sets it. A TCP client that is neither
 	  translated nor relayed is then reset, after the host's input rules, and can fall back to the other address family.
 	- *reservedAllIPv4*, *reservedAllIPv6*: with *reserved*, true if the engine listens on all addresses of that family, whatever *hostIP* is.
+	- *afterServices*: true if the container is a Kubernetes pod, whatever CNI_ARGS has. *heddle repair* sets it for a pod without a cached result.
 
 *hostIP* (string, default: all addresses)
 	The default for mappings that have no _hostIP_.

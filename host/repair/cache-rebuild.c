@@ -19,6 +19,7 @@
 #include "lib/base/memory.h"
 #include "lib/cni/result.h"
 #include "lib/docker/endpoint-record.h"
+#include "lib/firewall/ruleset/owned-nft-elements.h"
 #include "lib/kernel/addr.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"
@@ -226,6 +227,20 @@ static int read_cni_result_from_kernel(const struct inventory_endpoint *ep,
 
 /* ---- the entry ------------------------------------------------------------------------ */
 
+/* Whether portmap has published the ports as a pod's.  The CNI_ARGS that told it are lost. */
+static bool has_pod_ports(const struct inventory_endpoint *ep)
+{
+	for (size_t i = 0; i < ep->elements.n; i++) {
+		const struct nft_set *set = ep->elements.list[i].set;
+
+		if (set == &ruleset_pod4 || set == &ruleset_pod6 || set == &ruleset_hostpod4 ||
+		    set == &ruleset_hostpod6)
+			return true;
+	}
+
+	return false;
+}
+
 /* A repair registers the cached aliases again, so without them it would remove the DNS names. */
 static json_t *make_capability_args(const struct inventory_endpoint *ep,
 				    const struct zone_entry *names, bool is_reserved)
@@ -238,6 +253,9 @@ static json_t *make_capability_args(const struct inventory_endpoint *ep,
 	if (is_reserved)
 		json_array_foreach(json_object_get(args, "portMappings"), i, mapping)
 			json_object_set_new(mapping, "reserved", json_true());
+	if (has_pod_ports(ep))
+		json_array_foreach(json_object_get(args, "portMappings"), i, mapping)
+			json_object_set_new(mapping, "afterServices", json_true());
 	if (names) {
 		json_t *aliases = json_array();
 

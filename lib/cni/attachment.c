@@ -7,6 +7,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "lib/base/cleanup.h"
 #include "lib/cni/cni.h"
 #include "lib/cni/ifb-name.h"
 #include "lib/kernel/bridge.h"
@@ -194,4 +195,14 @@ int attachment_check_forwarding(const char *ifname, uint8_t family, struct err *
 	const char *off = sysctl_find_disabled_forwarding(family, ifname, buf);
 
 	return off ? cni_check_report_mismatch(e, "%s is 0", off) : 0;
+}
+
+bool attachment_is_kubernetes_pod(const struct cni_request *rq)
+{
+	AUTO_FREE char *namespace = cni_arg(rq->args, "K8S_POD_NAMESPACE");
+	AUTO_FREE char *name = cni_arg(rq->args, CNI_ARG_NAME);
+
+	/* Podman 4 passes its container's name as both. */
+	return namespace &&
+	       !(name && strcmp(name, namespace) == 0 && !strstr(rq->args, "K8S_POD_UID="));
 }

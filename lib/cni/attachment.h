@@ -115,4 +115,7 @@ int attachment_check_link(struct nl *nl, const char *name, const char *where, st
  */
 int attachment_check_forwarding(const char *ifname, uint8_t family, struct err *e);
 
+/* Whether CNI_ARGS are those of a Kubernetes runtime.  Not all of them pass the pod's UID. */
+bool attachment_is_kubernetes_pod(const struct cni_request *rq);
+
 #endif

@@ -7,21 +7,12 @@
 #include <sys/socket.h>
 
 #include "lib/base/cleanup.h"
+#include "lib/cni/attachment.h"
 #include "lib/cni/cni.h"
 #include "lib/firewall/coexist/firewalld.h"
 #include "lib/names/zone-file.h"
 
 #define USERS_SUFFIX ".users" /* of every container name that heddle-users gives */
-
-static bool is_kubernetes_pod(const struct cni_request *rq)
-{
-	AUTO_FREE char *namespace = cni_arg(rq->args, "K8S_POD_NAMESPACE");
-	AUTO_FREE char *name = cni_arg(rq->args, CNI_ARG_NAME);
-
-	/* Podman 4 passes its container's name as both. */
-	return namespace &&
-	       !(name && strcmp(name, namespace) == 0 && !strstr(rq->args, "K8S_POD_UID="));
-}
 
 /* Attached by heddle-users, or by a plugin in a user namespace, whose "host" is not the machine. */
 static bool is_rootless(const struct cni_request *rq)
@@ -48,8 +39,8 @@ static struct ip_addr get_route_source_address(const struct ip_addr *to)
 
 void host_address_fill_zone_entry(const struct cni_request *rq, struct zone_entry *entry)
 {
-	if ((entry->internal && entry->list == ZONE_LIST_NONE) || is_kubernetes_pod(rq) ||
-	    is_rootless(rq))
+	if ((entry->internal && entry->list == ZONE_LIST_NONE) ||
+	    attachment_is_kubernetes_pod(rq) || is_rootless(rq))
 		return;
 	for (size_t i = 0; i < entry->n_addrs; i++) {
 		struct ip_addr *host = &entry->host[entry->addrs[i].family == AF_INET6];

@@ -30,18 +30,22 @@ static const struct family {
 	const struct nft_set *masq_all;
 	const struct nft_set *direct;
 	const struct nft_set *any_reserved, *one_reserved;
+	const struct nft_set *any_pod, *one_pod;
 } families[] = {
 	{ &ruleset_port4, &ruleset_hostport4, &ruleset_gate4, &ruleset_hostgate4,
 	  &ruleset_published4, &ruleset_keepsource4, &ruleset_masqall4, &ruleset_direct4,
-	  &ruleset_reserved4, &ruleset_hostreserved4 },
+	  &ruleset_reserved4, &ruleset_hostreserved4, &ruleset_pod4, &ruleset_hostpod4 },
 	{ &ruleset_port6, &ruleset_hostport6, &ruleset_gate6, &ruleset_hostgate6,
 	  &ruleset_published6, &ruleset_keepsource6, &ruleset_masqall6, &ruleset_direct6,
-	  &ruleset_reserved6, &ruleset_hostreserved6 },
+	  &ruleset_reserved6, &ruleset_hostreserved6, &ruleset_pod6, &ruleset_hostpod6 },
 };
 
 #define TWINS RULESET_BOTH_FAMILIES
 
+/* In the order of deletion: the next pod must find its port's element in pod4 free, too. */
 static const struct nft_set *const sets[] = {
+	TWINS(pod),
+	TWINS(hostpod),
 	TWINS(port),
 	TWINS(hostport),
 	TWINS(gate),
@@ -67,9 +71,9 @@ static const struct nft_set *const sets[] = {
 	NULL,
 };
 /* Elements of these sets apply to all networks of a container; `forced` and `lenient6` do not. */
-static const struct nft_set *const shared_relay_sets[] = {
-	TWINS(relay),	     &ruleset_near6,	    TWINS(outside),
-	&ruleset_hostrelay6, &ruleset_hostoutside6, NULL
+static const struct nft_set *const shared_port_sets[] = {
+	TWINS(relay),	       &ruleset_near6, TWINS(outside), &ruleset_hostrelay6,
+	&ruleset_hostoutside6, TWINS(pod),     TWINS(hostpod), NULL
 };
 static const struct nft_set *const published[] = { TWINS(published), NULL };
 
@@ -268,6 +272,26 @@ static void list_reserved_port_elements(struct owned_elements *ret, const struct
 	}
 }
 
+/* The keys of the mappings, as a pod's.  Another network of the pod may own these elements. */
+static void list_pod_port_elements(struct owned_elements *ret, const struct publish *p)
+{
+	ret->network = p->owner;
+	for (size_t i = 0; i < p->n_ports; i++) {
+		const struct publish_port *port = &p->ports[i];
+		const bool is6 = port->host_ip.family == AF_INET6;
+
+		if (!ip_is_set(is6 ? &p->ip6 : &p->ip4))
+			continue;
+		if (ip_is_unspecified(&port->host_ip))
+			owned_elements_append(ret, families[is6].any_pod, port->proto,
+					      port->host_port);
+		else
+			owned_elements_append(ret, families[is6].one_pod, &port->host_ip,
+					      port->proto, port->host_port);
+	}
+	ret->network = NULL;
+}
+
 /* @all: every key that the attachment may have had, not only those of its current config. */
 static void list_dnat_elements(struct owned_elements *ret, const struct publish *p, bool all)
 {
@@ -299,6 +323,8 @@ static void list_desired_dnat_elements(struct owned_elements *ret, const struct 
 	if (p->relay && ret->n > 0)
 		list_relay_elements(ret, p, p->relay, p->relays_6to4);
 	list_reserved_port_elements(ret, p, false);
+	if (p->after_services)
+		list_pod_port_elements(ret, p);
 }
 
 /* ---- other attachments of the container ------------------------------------- */
@@ -320,7 +346,7 @@ static int skip_ports_held_by_siblings(struct nl *nl, struct owned_elements *own
 	for (size_t i = 0; i < n; i++) {
 		struct owned_element *claim = &owned->list[i];
 
-		/* A relay element, which applies to all networks of the container. */
+		/* A shared element, which applies to all networks of the container. */
 		if (claim->network && claim->state == OWNERSHIP_OURS)
 			continue;
 		if (!is_port_conditions_element(claim))
@@ -341,23 +367,27 @@ static int skip_ports_held_by_siblings(struct nl *nl, struct owned_elements *own
 	return left;
 }
 
-static bool is_shared_relay_set(const struct nft_set *set)
+static bool is_shared_port_set(const struct nft_set *set)
 {
-	for (size_t i = 0; shared_relay_sets[i]; i++)
-		if (shared_relay_sets[i] == set)
+	for (size_t i = 0; shared_port_sets[i]; i++)
+		if (shared_port_sets[i] == set)
 			return true;
 
 	return false;
 }
 
-/* Find the mapping that a shared relay element is for.  Return: 1, 0 or a negative errno. */
-static int find_relayed_mapping(struct nl *nl, const struct owned_element *el, struct nft_elem *ret,
-				struct err *e)
+/* Find the mapping that a shared element is for.  Return: 1, 0 or a negative errno. */
+static int find_shared_mapping(struct nl *nl, const struct owned_element *el, struct nft_elem *ret,
+			       struct err *e)
 {
 	const bool by6 = el->set == &ruleset_near6 || el->set == &ruleset_outside6;
 	struct nft_value any = { .len = sizeof(struct in6_addr) + el->key.len };
 	int r;
 
+	for (const struct family *f = families; f < families + ARRAY_SIZE(families); f++)
+		if (el->set == f->any_pod || el->set == f->one_pod)
+			return nft_get_elem(nl, el->set == f->any_pod ? f->any : f->one, &el->key,
+					    ret, e);
 	if (el->set == &ruleset_hostrelay6 || el->set == &ruleset_hostoutside6)
 		return nft_get_elem(nl, &ruleset_port64, &el->key, ret, e);
 	r = by6 ? nft_get_elem(nl, &ruleset_port6, &el->key, ret, e) : 0;
@@ -372,8 +402,8 @@ static int find_relayed_mapping(struct nl *nl, const struct owned_element *el, s
 	return r;
 }
 
-static int try_hand_over_relay_elements(struct nl *nl, const struct owned_elements *released,
-					const struct publish *p, struct err *e)
+static int try_hand_over_shared_elements(struct nl *nl, const struct owned_elements *released,
+					 const struct publish *p, struct err *e)
 {
 	AUTO(owned_elements_clear) struct owned_elements passed = { 0 };
 	struct nft_elem port, mark;
@@ -384,9 +414,9 @@ static int try_hand_over_relay_elements(struct nl *nl, const struct owned_elemen
 	for (size_t i = 0; r >= 0 && i < released->n; i++) {
 		const struct owned_element *el = &released->list[i];
 
-		if (el->state != OWNERSHIP_OURS || !is_shared_relay_set(el->set))
+		if (el->state != OWNERSHIP_OURS || !is_shared_port_set(el->set))
 			continue;
-		r = find_relayed_mapping(nl, el, &port, e);
+		r = find_shared_mapping(nl, el, &port, e);
 		if (r <= 0 || !tag_is_sibling_attachment(port.comment, strlen(port.comment), p) ||
 		    (r = nft_get_elem(nl, el->set, &el->key, &mark, e)) != 0)
 			continue;
@@ -402,21 +432,21 @@ static int try_hand_over_relay_elements(struct nl *nl, const struct owned_elemen
 	return nft_commit(&b, e);
 }
 
-/* Give the relay elements that were just released to the siblings that now hold their ports. */
-static int hand_over_relay_elements(struct nl *nl, const struct owned_elements *released,
-				    const struct publish *p, struct err *e)
+/* Give the shared elements that were just released to the siblings that now hold their ports. */
+static int hand_over_shared_elements(struct nl *nl, const struct owned_elements *released,
+				     const struct publish *p, struct err *e)
 {
 	int r = released->n > 0 ? -ERESTART : 0, tries = 0;
 
 	while (nft_should_retry(&r, &tries, e))
-		r = try_hand_over_relay_elements(nl, released, p, e);
+		r = try_hand_over_shared_elements(nl, released, p, e);
 
 	return r;
 }
 
-/* The attachment's relay elements, if a sibling has published ports too. */
-static int find_relay_elements_to_hand_over(struct nl *nl, const struct publish *p,
-					    struct owned_elements *ret, struct err *e)
+/* The attachment's shared elements, if a sibling has published ports too. */
+static int find_shared_elements_to_hand_over(struct nl *nl, const struct publish *p,
+					     struct owned_elements *ret, struct err *e)
 {
 	AUTO(owned_elements_clear) struct owned_elements siblings = { 0 };
 	int r = owned_elements_find(nl, published,
@@ -424,7 +454,7 @@ static int find_relay_elements_to_hand_over(struct nl *nl, const struct publish 
 				    &siblings, e);
 
 	if (r == 0 && siblings.n > 0)
-		r = owned_elements_find(nl, shared_relay_sets, element_filter_by_owner(p->owner),
+		r = owned_elements_find(nl, shared_port_sets, element_filter_by_owner(p->owner),
 					ret, e);
 	for (size_t i = 0; i < ret->n; i++)
 		ret->list[i].state = OWNERSHIP_OURS;
@@ -585,13 +615,13 @@ static int add_port_mappings(struct nl *nl, const void *what, struct err *e)
 static int delete_port_mappings_by_owner(struct nl *nl, const struct publish *p, struct err *e)
 {
 	AUTO(owned_elements_clear) struct owned_elements marks = { 0 };
-	int r = find_relay_elements_to_hand_over(nl, p, &marks, e), more;
+	int r = find_shared_elements_to_hand_over(nl, p, &marks, e), more;
 
 	if (r < 0 ||
 	    (r = owned_elements_delete_matching(nl, sets, element_filter_by_owner(p->owner), e)) <
 		    0 ||
 	    (more = port_fail_over_to_siblings(nl, p, e)) < 0 ||
-	    (more = hand_over_relay_elements(nl, &marks, p, e)) < 0 ||
+	    (more = hand_over_shared_elements(nl, &marks, p, e)) < 0 ||
 	    /* The config may have changed, so it does not name the chains to remove. */
 	    (more = port_conditions_prune_chains(nl, p->owner, e)) < 0)
 		return r < 0 ? r : more;
@@ -614,6 +644,7 @@ static int delete_port_mappings(struct nl *nl, const void *what, struct err *e)
 	if (owned.n > 0) {
 		list_relay_elements(&owned, p, PUBLISH_RELAY_FORCED, true);
 		list_reserved_port_elements(&owned, p, true);
+		list_pod_port_elements(&owned, p);
 	}
 	/* Dumping the maps is faster than looking up many ports. */
 	if (owned.n == 0 || owned.n > DEL_BY_KEY)
@@ -624,7 +655,7 @@ static int delete_port_mappings(struct nl *nl, const void *what, struct err *e)
 	if (r > 0)
 		r = owned_elements_release(nl, &owned, element_filter_by_owner(p->owner), e);
 	if (r < 0 || (more = port_fail_over_to_siblings(nl, p, e)) < 0 ||
-	    (more > 0 && (more = hand_over_relay_elements(nl, &owned, p, e)) < 0) ||
+	    (more > 0 && (more = hand_over_shared_elements(nl, &owned, p, e)) < 0) ||
 	    (has_port_conditions(p) && (more = port_conditions_prune_chains(nl, p->owner, e)) < 0))
 		return r < 0 ? r : more;
 

@@ -9,7 +9,8 @@
  * or a DEL is the same with ten mappings or ten thousand.  Each key has one owner
  * (owned-nft-elements.h): a second ADD of it fails with an error that names the owner, and its DEL
  * leaves the mapping alone.  If a network has conditions (port-conditions.h), each mapping has a second
- * element, which jumps to their chain.
+ * element, which jumps to their chain.  The key of a Kubernetes pod's mapping is also in a set that
+ * defers its lookup until after kube-proxy's rules.
  *
  * Source: docs/internals/kernel.md, "Published ports".
  */
@@ -53,6 +54,7 @@ struct publish_port {
 	bool reserved;		  /* the engine's proxy listens on it, and serves no client */
 	bool reserved_all
 		[2]; /* that proxy has every IPv4, every IPv6 address, whatever @host_ip is */
+	bool after_services; /* the container is a pod, even if CNI_ARGS do not say so */
 };
 
 /* Extra iptables arguments for the rule that jumps to the container's chain. */
@@ -76,6 +78,7 @@ struct publish {
 	bool direct4, direct6; /* open at the container's own address, too: its network is routed */
 	const struct port_conditions *conditions4,
 		*conditions6; /* conditions for clients; only with nftables */
+	bool after_services;  /* a pod's ports, which need ruleset_pod_ports; only with nftables */
 	enum publish_relay relay;
 	bool relays_6to4; /* @relay also serves the ports for which dnat_is_6to4_port() is true */
 	/* only with iptables */
@@ -151,7 +154,8 @@ int dnat_gc_ports(struct nl *nl, bool iptables, const struct gc *gc, struct err 
  * 	[{"hostPort": 8080, "containerPort": 80, "protocol": "tcp", "hostIP": "127.0.0.1"}]
  *
  * "range": N stands for N ports in a row, on both sides, as netavark has it.  "reserved",
- * "reservedAllIPv4" and "reservedAllIPv6" are from heddle's Docker driver, see struct publish_port.
+ * "reservedAllIPv4" and "reservedAllIPv6" are from heddle's Docker driver, and "afterServices" is from
+ * a rebuilt cache entry; see struct publish_port.
  *
  * Source: CNI conventions, "portMappings"; engines as they send it: keys in any
  * case, protocol in any case or absent (tcp), hostIP absent or "" for every

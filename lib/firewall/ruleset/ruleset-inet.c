@@ -21,30 +21,38 @@
 /* With br_netfilter the server cannot see where such an IPv6 query came in, so it is checked here. */
 #define RPF " fib saddr . iif oif != 0"
 
+/* For a port with conditions, a goto to their chain (port-conditions.h) skips the remaining rules. */
+/* clang-format off */
+#define PORTS_OF_ONE_ADDRESS(ip, v) \
+	{ "port of one address, on conditions", \
+	  ip " daddr . meta l4proto . th dport vmap @hostgate" v }, \
+	{ "port of one address", \
+	  "dnat " ip " addr . port to " ip " daddr . meta l4proto . th dport map @hostport" v }
+#define PORTS_OF_ANY_ADDRESS(ip, v) \
+	{ "port of any address, on conditions", \
+	  "meta nfproto ipv" v " meta l4proto . th dport vmap @gate" v }, \
+	{ "port of any address", \
+	  "meta nfproto ipv" v " dnat " ip " addr . port to meta l4proto . th dport map @port" v }
+/* clang-format on */
+
+#define OF_A_POD "a pod's port: Services come first"
+
 /*
- * For packets to a local address.  A mapping of one address wins over a wildcard mapping.  For a
- * port with conditions, a goto to their chain (port-conditions.h) skips the remaining rules.
+ * For packets to a local address.  A mapping of one address wins over a wildcard mapping, whichever
+ * of them is a pod's.  Pods' ports are left to the chain pod_ports.
  */
 static const struct nft_rule ports[] = {
-	{ "port of one address, on conditions",
-	  "ip daddr . meta l4proto . th dport vmap @hostgate4" },
-	{ "port of one address",
-	  "dnat ip addr . port to ip daddr . meta l4proto . th dport map @hostport4" },
-	{ "port of any address, on conditions",
-	  "meta nfproto ipv4 meta l4proto . th dport vmap @gate4" },
-	{ "port of any address",
-	  "meta nfproto ipv4 dnat ip addr . port to meta l4proto . th dport map @port4" },
-	{ "port of one address, on conditions",
-	  "ip6 daddr . meta l4proto . th dport vmap @hostgate6" },
-	{ "port of one address",
-	  "dnat ip6 addr . port to ip6 daddr . meta l4proto . th dport map @hostport6" },
+	{ OF_A_POD, "ip daddr . meta l4proto . th dport @hostpod4 return" },
+	PORTS_OF_ONE_ADDRESS("ip", "4"),
+	{ OF_A_POD, "meta nfproto ipv4 meta l4proto . th dport @pod4 return" },
+	PORTS_OF_ANY_ADDRESS("ip", "4"),
+	{ OF_A_POD, "ip6 daddr . meta l4proto . th dport @hostpod6 return" },
+	PORTS_OF_ONE_ADDRESS("ip6", "6"),
 	/* A mapping to itself ends the search, and leaves the client to the relay. */
 	{ "port of one address, relayed",
 	  "ip6 daddr . meta l4proto . th dport @hostrelay6 dnat ip6 to ip6 daddr" },
-	{ "port of any address, on conditions",
-	  "meta nfproto ipv6 meta l4proto . th dport vmap @gate6" },
-	{ "port of any address",
-	  "meta nfproto ipv6 dnat ip6 addr . port to meta l4proto . th dport map @port6" },
+	{ OF_A_POD, "meta nfproto ipv6 meta l4proto . th dport @pod6 return" },
+	PORTS_OF_ANY_ADDRESS("ip6", "6"),
 	/*
 	 * dockerd's own DNAT comes next, and leads to an interface that is down.  A mapping to itself
 	 * ends the search without setting `ct status dnat`, so the client is relayed or reset.
@@ -98,12 +106,41 @@ static const struct nft_rule prerouting[] = {
  * route_localnet. Untranslated, it reaches the chain `relay`, or is refused at once and falls back
  * to 127.0.0.1.
  */
+/* clang-format off */
+#define SKIP_UNROUTABLE_LOCAL_CLIENTS \
+	{ "::1 leads to no container", "ip6 daddr ::1 return" }, \
+	{ "nor does a link-local address", "ip6 saddr fe80::/10 return" }, \
+	{ "nor does 127.0.0.1, where the kernel does not route it", \
+	  "ip daddr 127.0.0.0/8 meta l4proto @detour return" }
+/* clang-format on */
+
 static const struct nft_rule output[] = {
-	{ "::1 leads to no container", "ip6 daddr ::1 return" },
-	{ "nor does a link-local address", "ip6 saddr fe80::/10 return" },
-	{ "nor does 127.0.0.1, where the kernel does not route it",
-	  "ip daddr 127.0.0.0/8 meta l4proto @detour return" },
+	SKIP_UNROUTABLE_LOCAL_CLIENTS,
 	{ "to this host", "fib daddr type local jump ports" },
+	{ 0 },
+};
+
+/*
+ * The second lookup, for connections that neither `ports` nor kube-proxy has translated.  Otherwise
+ * any pod with a hostPort could take the traffic of a Service at an address of the node.
+ */
+static const struct nft_rule pod_ports[] = {
+	PORTS_OF_ONE_ADDRESS("ip", "4"),
+	PORTS_OF_ANY_ADDRESS("ip", "4"),
+	PORTS_OF_ONE_ADDRESS("ip6", "6"),
+	PORTS_OF_ANY_ADDRESS("ip6", "6"),
+	{ 0 },
+};
+
+static const struct nft_rule pod_prerouting[] = {
+	{ "no router passes on what a link-local address sends", "ip6 saddr fe80::/10 return" },
+	{ "to this host", "fib daddr type local jump pod_ports" },
+	{ 0 },
+};
+
+static const struct nft_rule pod_output[] = {
+	SKIP_UNROUTABLE_LOCAL_CLIENTS,
+	{ "to this host", "fib daddr type local jump pod_ports" },
 	{ 0 },
 };
 
@@ -536,6 +573,13 @@ static const struct ruleset_chain inet_chains[] = {
 	{ HOOK(loopback, "nat", PRE_ROUTING, PRIORITY_DSTNAT - 2) },
 };
 
+/* After dstnat, which kube-proxy uses in its iptables and nftables modes. */
+static const struct ruleset_chain pod_chains[] = {
+	{ HOOK(pod_prerouting, "nat", PRE_ROUTING, NF_IP_PRI_NAT_DST + 1) },
+	{ HOOK(pod_output, "nat", LOCAL_OUT, NF_IP_PRI_NAT_DST + 1) },
+	{ CHAIN(pod_ports) },
+};
+
 /* Before prerouting. */
 static const struct ruleset_chain names_chain = { HOOK(names, "nat", PRE_ROUTING,
 						       PRIORITY_DSTNAT - 1) };
@@ -581,6 +625,14 @@ const struct ruleset ruleset_masq = {
 	.sets = ruleset_inet_sets,
 	.chains = inet_chains,
 	.n_chains = MASQ_CHAINS,
+};
+
+const struct ruleset ruleset_pod_ports = {
+	.table = &ruleset_inet_table,
+	.comment = COMMENT,
+	.sets = ruleset_inet_sets,
+	.chains = pod_chains,
+	.n_chains = ARRAY_SIZE(pod_chains),
 };
 
 const struct ruleset ruleset_names = {

@@ -59,6 +59,10 @@ MAP(gate4, NFT_TYPE_GOTO, ON_CONDITIONS, PROTO, PORT);
 MAP(gate6, NFT_TYPE_GOTO, ON_CONDITIONS, PROTO, PORT);
 MAP(hostgate4, NFT_TYPE_GOTO, ON_CONDITIONS, NFT_TYPE_IPV4, PROTO, PORT);
 MAP(hostgate6, NFT_TYPE_GOTO, ON_CONDITIONS, NFT_TYPE_IPV6, PROTO, PORT);
+#define OF_A_POD "published by a Kubernetes pod: looked up after Services"
+SET(pod4, OF_A_POD, PROTO, PORT);
+SET(pod6, OF_A_POD, PROTO, PORT);
+SETS(hostpod, OF_A_POD, PROTO, PORT);
 #define BY_ANOTHER "published by another network of the container: its port here"
 MAP(spare4, PORT, BY_ANOTHER, NFT_TYPE_IPV4, PROTO, PORT, NFT_TYPE_IPV4);
 MAP(spare6, PORT, BY_ANOTHER, NFT_TYPE_IPV6, PROTO, PORT, NFT_TYPE_IPV6);
@@ -157,6 +161,8 @@ const struct nft_set *const ruleset_inet_sets[] = {
 	TWINS(hostport),
 	TWINS(gate),
 	TWINS(hostgate),
+	TWINS(pod),
+	TWINS(hostpod),
 	TWINS(spare),
 	TWINS(published),
 	TWINS(keepsource),

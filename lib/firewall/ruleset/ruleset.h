@@ -62,6 +62,8 @@ extern const struct ruleset ruleset_inet, ruleset_bridge;
 extern const struct ruleset ruleset_publish;
 /* Only those two chains. */
 extern const struct ruleset ruleset_localnet;
+/* Optional chains of `inet heddle`: DNAT for the ports of Kubernetes pods, after kube-proxy's. */
+extern const struct ruleset ruleset_pod_ports;
 /*
  * The first chains of each table, which suffice for masquerading and for anti-spoofing.  Each base
  * chain costs time for every packet of the host, so the others are added only when needed.
@@ -141,6 +143,9 @@ extern const struct nft_set ruleset_hostport4, ruleset_hostport6;
 /* Keys of the four sets above -> go to the chain with the port's conditions (port-conditions.h). */
 extern const struct nft_set ruleset_gate4, ruleset_gate6;
 extern const struct nft_set ruleset_hostgate4, ruleset_hostgate6;
+/* Keys of the port maps that belong to Kubernetes pods: only ruleset_pod_ports translates them. */
+extern const struct nft_set ruleset_pod4, ruleset_pod6;
+extern const struct nft_set ruleset_hostpod4, ruleset_hostpod6;
 /* Containers with published ports: container address . its host interface. */
 extern const struct nft_set ruleset_published4, ruleset_published6;
 /*

@@ -365,8 +365,8 @@ static const struct nft_rule to_node[] = {
  */
 #define PRIORITY_DNAT -102
 #define PRIORITY_SNAT 98
-/* After all other port DNAT (-100 and earlier), and before routing. */
-#define PRIORITY_PORTS -99
+/* After all other port DNAT (-99 and earlier), and before routing. */
+#define PRIORITY_PORTS -98
 #define PRIORITY_WAY   -95
 /* After conntrack (-200). */
 #define PRIORITY_BEFORE_DNAT -150

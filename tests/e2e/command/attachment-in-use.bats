@@ -116,6 +116,22 @@ own_ps() {
 	[[ $out == "$names" ]] || fail "the names were: $names"
 }
 
+@test "a rebuilt result keeps a pod's ports behind Services" {
+	run_heddle network create --subnet 10.61.0.0/24 n
+	CNI_ARGS='IgnoreUnknown=1;K8S_POD_NAMESPACE=shop;K8S_POD_NAME=web' cni ADD bridge "$(jq -c '{cniVersion, name} + .plugins[0]
+		| .runtimeConfig.portMappings = [{hostPort: 8080, containerPort: 80}]' "$CNI_CONF_DIR/zz-heddle-n.conflist")" c1 c1 eth0
+	assert_ok
+	age_leases
+	touch -d '11 seconds ago' /run/cni/heddle.attached/"$(stat -Lc %i "$(netns_path host)")"-*
+	run_heddle repair
+	assert_ok
+	in_ns host nft delete table inet heddle
+	run_heddle repair
+	assert_ok
+	[[ $(in_ns host nft list set inet heddle pod4) == *8080* ]] || fail "the port is no longer a pod's"
+	in_ns host nft list chain inet heddle pod_prerouting >/dev/null
+}
+
 # copy_tag_to_c2 TAG: give an interface that heddle did not create an owner tag and an address
 copy_tag_to_c2() {
 	netns_add c2

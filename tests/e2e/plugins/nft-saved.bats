@@ -61,7 +61,7 @@ everything() {
 	# Elements name their owners in comments, which a quotation mark would terminate.
 	cni ADD ptp "$(conf ptp)" c3 c3 'e"1'
 	assert_ok
-	publish c2 b '.snat = false | .conditionsV4 = ["ip", "saddr", "203.0.113.0/24"]
+	CNI_ARGS='IgnoreUnknown=1;K8S_POD_NAMESPACE=shop;K8S_POD_NAME=web' publish c2 b '.snat = false | .conditionsV4 = ["ip", "saddr", "203.0.113.0/24"]
 		| .conditionsV6 = ["ip6", "saddr", "2001:db8::/64"]'
 	publish c4 c '.relay = "force" | .masqAll = true | .routedV4 = true | .routedV6 = true | .runtimeConfig.portMappings[].hostPort += 10
 		| .runtimeConfig.portMappings += [{hostPort: 7790}, {hostPort: 7791, hostIP: ("203.0.113.1", "2001:db8::1")}

@@ -67,7 +67,7 @@ unpublish() {
 # published: elements of the maps and sets of published ports, excluding the bridge plugin's
 published() {
 	in_ns host nft -j list ruleset | jq -c '.nftables[] | (.set // .map // empty)
-		| select(.name | test("^(port|hostport|gate|hostgate|spare|published|keepsource|masqall)[46]$")) | .elem // [] | .[]'
+		| select(.name | test("^(port|hostport|gate|hostgate|pod|hostpod|spare|published|keepsource|masqall)[46]$")) | .elem // [] | .[]'
 }
 
 # condition_chains: the chains of match conditions, one per line

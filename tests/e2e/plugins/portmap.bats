@@ -659,6 +659,99 @@ assert_open_to_outside() {
 
 # ---- DEL, GC, CHECK -----------------------------------------------------------
 
+# As cri-dockerd passes them: without the pod's UID.
+POD_ARGS='IgnoreUnknown=1;K8S_POD_NAMESPACE=shop;K8S_POD_NAME=web'
+
+# service_add: c2's port 80 serves ports 8080 and 8081 of the host's outside addresses, by rules at kube-proxy's priority
+service_add() {
+	local hook
+	plug c2
+	ports_serve c2 80
+	for hook in prerouting output; do
+		in_ns host nft "add table inet proxy; add chain inet proxy $hook { type nat hook $hook priority -100; }
+			add rule inet proxy $hook ip daddr $WAN4 tcp dport 8080-8081 dnat ip to $ip:80
+			add rule inet proxy $hook ip6 daddr $WAN6 tcp dport 8080-8081 dnat ip6 to [$ip6]:80"
+	done
+}
+
+# assert_served_by NAME PORT: at the outside addresses, for outside and for the host
+assert_served_by() {
+	local from
+	for from in outside host; do assert_answer "$1 80 *"$'\n'"$1 80 *" $from tcp "$WAN4" "$2" , tcp "$WAN6" "$2"; done
+}
+
+@test "a Service precedes a pod's port, also after a repair of a running pod, but not another container's port" {
+	local ports
+	ports="$(port_mapping 8080 80) $(port_mapping 8081 80 tcp "$WAN4") $(port_mapping 8081 80 tcp "$WAN6") $(port_mapping 8082 80)"
+	service_add
+	# Earlier releases published a pod's ports in this form, too.
+	publish c1 "$ports"
+	ports_serve c1 80
+	assert_served_by c1 8080
+	assert_served_by c1 8081
+	HEDDLE_STRICT_CHECK='' CNI_ARGS=$POD_ARGS cni CHECK portmap "$(publishing "$ports")" c1 c1 eth0
+	assert_silent
+	CNI_ARGS=$POD_ARGS cni CHECK portmap "$(publishing "$ports")" c1 c1 eth0
+	assert_error 100 pod4
+	CNI_ARGS=$POD_ARGS cni REPAIR portmap "$(publishing "$ports")" c1 c1 eth0
+	assert_ok
+	assert_served_by c2 8080
+	assert_served_by c2 8081
+	assert_served_by c1 8082
+	assert_answer "c1 80 *"$'\n'"c1 80 *"$'\n'"c1 80 *" host tcp 10.75.0.1 8080 , tcp 127.0.0.1 8080 , tcp ::1 8080
+	in_ns host nft delete table inet proxy
+	assert_served_by c1 8081
+	in_ns host nft flush chain inet heddle pod_output
+	CNI_ARGS=$POD_ARGS cni CHECK portmap "$(publishing "$ports")" c1 c1 eth0
+	assert_error 100 "lacks rules"
+	unpublish c1 "$ports"
+	assert_unpublished
+
+	CNI_ARGS=$POD_ARGS add c1 "$ports"
+	assert_served_by c1 8080
+	unpublish c1 ""
+	assert_unpublished
+
+	# The command for a downgrade leaves the ports open, and only elements that 2.2.0 knows.
+	CNI_ARGS=$POD_ARGS add c1 "$ports"
+	in_ns host sh -ec "$(grep '^for set in pod4' "$TOP_DIR/docs/upgrade.md")"
+	assert_served_by c1 8080
+	[[ $(in_ns host nft -j list sets inet | jq '[.nftables[].set | select(.name // "" | test("pod")) | .elem[]?] | length') == 0 ]]
+}
+
+@test "a pod's port keeps its conditions, and a specific address overrides the wildcard whichever is the pod's" {
+	local only_outside=".conditionsV4 = [\"ip saddr $OUTSIDE4\"]"
+	CNI_ARGS=$POD_ARGS publish c1 "$(port_mapping 8080 80 tcp "$WAN4")"
+	publish c2 "$(port_mapping 8080 80) $(port_mapping 8081 80 tcp "$WAN4")"
+	with c1
+	CNI_ARGS=$POD_ARGS add c1 "$(port_mapping 8081 80) $(port_mapping 8082 80)" "$only_outside"
+	assert_ok
+	ports_serve c1 80
+	ports_serve c2 80
+	assert_answer "c1 80 *"$'\n'"c2 80 *"$'\n'"c1 80 *" outside tcp "$WAN4" 8080 , tcp "$WAN4" 8081 , tcp "$WAN4" 8082
+	assert_closed host tcp "$WAN4" 8082
+}
+
+@test "a pod's port stays behind a Service when another of its networks takes it over" {
+	local order gone left gateway
+	service_add
+	ports_serve c1 80
+	for order in "internal other 10.78.0.1" "other internal 10.77.0.1"; do
+		read -r gone left gateway <<<"$order"
+		CNI_ARGS=$POD_ARGS member ADD internal internal
+		assert_ok
+		CNI_ARGS=$POD_ARGS member ADD other other
+		assert_ok
+		CNI_ARGS=$POD_ARGS member DEL "$gone" "$gone"
+		assert_silent
+		CNI_ARGS=$POD_ARGS member CHECK "$left" "$left"
+		assert_silent
+		assert_answer "c2 80 *"$'\n'"c1 80 *" host tcp "$WAN4" 8080 , tcp "$gateway" 8080
+		CNI_ARGS=$POD_ARGS member DEL "$left" "$left"
+		assert_unpublished
+	done
+}
+
 @test "DEL succeeds without runtimeConfig, prevResult or netns, twice, and before any ADD" {
 	local ports dels filter
 	ports="$(port_mapping 8080 80) $(port_mapping 8080 80 udp "$WAN4") $(port_mapping 9000 90 | jq -c '.range = 5')"

@@ -133,6 +133,34 @@ pod_answers() {
 	matrix
 }
 
+# kube-proxy has the mode iptables on n1, and nftables on n2.
+@test "a Service at a node's address precedes a pod's hostPort" {
+	local list=() n proto
+	addresses
+	for n in n1 n2; do for proto in tcp udp; do list+=("$proto/${HOST[$n 4]}/8181" "$proto/${HOST[$n 6]}/8181"); done; done
+	# answer_is POD TARGET...: for the external client, and for the node $n
+	answer_is() {
+		{ net out "$CLUSTER/control/probe" ask 2000 "${@:2}"; on "$n" /cluster/probe ask 2000 "${@:2}"; } |
+			awk -v pod="$1" -v n=$((2 * ($# - 1))) '$2 != pod { print; bad = 1 } END { exit bad || NR != n }'
+	}
+	n=n1 wait_for 60 answer_is web-n1 "${list[@]:0:4}"
+	n=n2 wait_for 60 answer_is web-n2 "${list[@]:4}"
+	kubectl apply -f - >/dev/null <<-END
+		apiVersion: v1
+		kind: Service
+		metadata: {name: external}
+		spec:
+		  ipFamilyPolicy: RequireDualStack
+		  selector: {on: n3}
+		  externalIPs: ["${HOST[n1 4]}", "${HOST[n1 6]}", "${HOST[n2 4]}", "${HOST[n2 6]}"]
+		  ports: [{name: t, port: 8181, targetPort: 8080}, {name: u, port: 8181, targetPort: 8080, protocol: UDP}]
+	END
+	for n in n1 n2; do wait_for 60 answer_is web-n3 "${list[@]}"; done
+	kubectl delete service external >/dev/null
+	# The later tests need the hostPorts, from every node.
+	wait_for 60 all_reach
+}
+
 @test "the same paths work with bridge-nf-call-iptables disabled" {
 	local n
 	for n in n1 n2 n3; do

@@ -54,7 +54,7 @@ const struct cause_row causes[] = {
 
 static char *next_cause_arg_buffer(void)
 {
-	static char rooms[16][IP_STRLEN];
+	static char rooms[16][IP_STRLEN + 2];
 	static unsigned int n;
 
 	return rooms[n++ % ARRAY_SIZE(rooms)];
@@ -72,6 +72,15 @@ const char *cause_arg_int(long long number)
 const char *cause_arg_ip(const struct ip_addr *ip)
 {
 	return ip_str(ip, next_cause_arg_buffer());
+}
+
+const char *cause_arg_target(const struct ip_addr *ip)
+{
+	char *buf = next_cause_arg_buffer(), text[IP_STRLEN];
+
+	snprintf(buf, IP_STRLEN + 2, ip->family == AF_INET6 ? "[%s]" : "%s", ip_str(ip, text));
+
+	return buf;
 }
 
 const char *netns_exec_prefix(const struct why *w, const struct why_end_point *at)

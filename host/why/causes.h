@@ -61,5 +61,7 @@ const char *netns_exec_prefix(const struct why *w, const struct why_end_point *a
 /* Format a number or an address for @args. The results share a ring of 16 static buffers. */
 const char *cause_arg_int(long long number);
 const char *cause_arg_ip(const struct ip_addr *ip);
+/* Format an address that ":PORT" follows, so in brackets if it is IPv6. */
+const char *cause_arg_target(const struct ip_addr *ip);
 
 #endif

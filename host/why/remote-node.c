@@ -505,7 +505,6 @@ static bool diagnose_remote_trace(struct why *w, const struct tunnel_host *host,
 	if (explain_local_wireguard_loss(w, host))
 		return true;
 	if (!*seen || strcmp(seen, "nowhere") == 0) {
-		AUTO_FREE char *target = xasprintf(host->ip.family == AF_INET ? "%s" : "[%s]", ip);
 		const uint16_t wireguard = get_wireguard_port(w);
 
 		if (!w->packet.tunneled)
@@ -513,8 +512,9 @@ static bool diagnose_remote_trace(struct why *w, const struct tunnel_host *host,
 		if (diagnose_path_fault(w, host->node) || diagnose_checksum_offload(w, host))
 			return true;
 		return why_blame(w, host->encrypted ? CAUSE_WIREGUARD_LOST : CAUSE_TUNNEL_LOST,
-				 host->node, ip, host->network, cause_arg_ip(&host->own), target,
-				 cause_arg_int(wireguard), cause_arg_int(wireguard + 1));
+				 host->node, ip, host->network, cause_arg_ip(&host->own),
+				 cause_arg_target(&host->ip), cause_arg_int(wireguard),
+				 cause_arg_int(wireguard + 1));
 	}
 	if (strcmp(seen, "tunnel") == 0)
 		return diagnose_checksum_offload(w, host) ||
@@ -525,7 +525,7 @@ static bool diagnose_remote_trace(struct why *w, const struct tunnel_host *host,
 		return true;
 	}
 
-	return why_blame(w, CAUSE_SILENT_THERE, host->node, cause_arg_ip(&w->dnat_ip),
+	return why_blame(w, CAUSE_SILENT_THERE, host->node, cause_arg_target(&w->dnat_ip),
 			 cause_arg_int(w->dnat_port), w->proto == IPPROTO_UDP ? "/udp" : "");
 }
 

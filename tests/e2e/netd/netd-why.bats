@@ -104,6 +104,20 @@ assert_fixed() {
 	why 1 '10.30.0.102 itself refuses: no program listens on its port 53' 10.30.0.102:53/udp
 }
 
+@test "why suggests a command that works for an IPv6 target" {
+	heddle a network create --scope swarm --ipv6 --subnet 10.31.0.0/24 --subnet fd00:31::/64 six
+	network_everywhere six a b
+	container_attach a web6 --network six
+	container_attach b db6 --network six
+	db6=$(container_address b db6 6)
+	will_reach a web6 "$db6"
+	in_container b db6 ip6tables -A INPUT -p tcp --dport 80 -j DROP
+	container_serve b db6 PIPE 6
+	said=$(heddle a why web6 "[$db6]:80") || :
+	[[ $said == *"On b: heddle why host '[$db6]':80" ]] || fail "$said"
+	heddle b why host "[$db6]:80" | grep -q 'the firewall inside db6 drops the packet'
+}
+
 @test "why names checksum offload if ping passes the tunnel and TCP does not" {
 	# The switch stands for the faulty NIC, for as long as a's offload is on.
 	on_underlay nft 'table bridge nic { chain spoil { type filter hook forward priority 0; udp dport 4789 @th,312,8 6 drop; }; }'

@@ -6,7 +6,7 @@
  * the default route when a private link or a VPN is gone.  An answer (member-probe.c) admits the
  * interface on which it arrived and all next hops of the route to the member.  Silence takes nothing
  * back, and the interfaces are stored: containers keep working while the member's netd is stopped,
- * also after a reboot of this host.
+ * also after a reboot of this host.  Only a bridge of containers is closed when the route leaves it.
  *
  * A member that has never answered is not listed, and the filter follows the routing table for it.
  * It may run containers all the same: its netd has been stopped since this node was upgraded, or a
@@ -104,9 +104,25 @@ static void save_links(struct cluster *c, const struct member_links *m)
 
 /* ---- admitted interfaces --------------------------------------------------- */
 
-/* Return the name of the interface of @link; NULL if it is on another network now, as Wi-Fi may be. */
-static const char *find_link_name(const struct cluster *c, const struct answered_link *link)
+static bool is_next_hop(const struct member_links *m, const char *ifname)
 {
+	for (size_t i = 0; i < m->n_hops; i++)
+		if (strcmp(m->hops[i].ifname, ifname) == 0)
+			return true;
+
+	return false;
+}
+
+/*
+ * Return the name of the interface of @link; NULL if it is on another network now, as Wi-Fi may be.
+ * A bridge of containers counts only while the route takes it, because they can all pose as @m.
+ */
+static const char *find_link_name(const struct cluster *c, const struct member_links *m,
+				  const struct answered_link *link)
+{
+	if (config_is_container_bridge_name(link->ifname) && !is_next_hop(m, link->ifname))
+		return NULL;
+
 	return !underlay_find_ifindex(c->underlay, &link->own) &&
 			       underlay_has_left_subnet(c->underlay, link->ifname, &link->at)
 		       ? NULL
@@ -129,7 +145,7 @@ static bool has_answered_on(const struct cluster *c, const struct member_links *
 			    const char *ifname)
 {
 	for (size_t i = 0; i < m->n_links; i++)
-		if (strcmp(find_link_name(c, &m->links[i]) ?: "", ifname) == 0 ||
+		if (strcmp(find_link_name(c, m, &m->links[i]) ?: "", ifname) == 0 ||
 		    strcmp(find_successor_name(c, &m->links[i]) ?: "", ifname) == 0)
 			return true;
 
@@ -211,7 +227,7 @@ void cluster_publish_member_paths(struct cluster *c)
 		if (m->n_links > 0)
 			append_path(&all, m, "");
 		for (size_t i = 0; i < m->n_links; i++) {
-			append_path(&all, m, find_link_name(c, &m->links[i]));
+			append_path(&all, m, find_link_name(c, m, &m->links[i]));
 			append_path(&all, m, find_successor_name(c, &m->links[i]));
 		}
 		for (size_t i = 0; node_id_is_set(&m->id) && i < config->n_trusted_interfaces; i++)

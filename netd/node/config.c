@@ -475,8 +475,7 @@ static int config_read_network_names(struct config *, void *member, const char *
 	return 0;
 }
 
-/* Whether heddle, Docker, Podman or a CNI config gives a bridge of containers such a name. */
-static bool is_container_bridge_name(const char *ifname)
+bool config_is_container_bridge_name(const char *ifname)
 {
 	static const char *const patterns[] = { "docker[0-9]*", "docker_gwbridge", "podman[0-9]*",
 						"cni[0-9]*", "cni-podman[0-9]*" };
@@ -500,7 +499,7 @@ static int config_read_trusted_interfaces(struct config *c, void *, const char *
 			return set_invalid_config_value_error(e,
 							      "\"%s\" is not an interface's name",
 							      name);
-		if (is_container_bridge_name(name))
+		if (config_is_container_bridge_name(name))
 			return set_invalid_config_value_error(
 				e, "%s is an interface of containers, which could pose as members",
 				name);

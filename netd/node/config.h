@@ -158,4 +158,7 @@ int config_parse_host_and_port(const char *text, struct config_name *ret);
 #define CONFIG_SOCKET_LEN 108
 const char *config_control_socket_path(const struct config *c, char ret[CONFIG_SOCKET_LEN]);
 
+/* Whether heddle, Docker, Podman or a CNI config gives a bridge of containers such a name. */
+bool config_is_container_bridge_name(const char *ifname);
+
 #endif

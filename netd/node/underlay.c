@@ -325,16 +325,18 @@ bool underlay_is_return_path(const struct underlay *u, const struct ip_addr *loc
 {
 	const struct underlay_link *in = underlay_find_link(&u->t, ifindex);
 	const struct list hops = list_next_hops(u, local, remote);
-	bool is_public = link_has_public_address(u, ifindex, local->family), is_hop = false;
+	bool is_public = link_has_public_address(u, ifindex, local->family);
+	bool is_hop = false, has_gateway = false;
 
 	EACH(struct route, hop, hops)
 	{
 		is_hop |= hop->index == ifindex;
+		has_gateway |= hop->index == ifindex && ip_is_set(&hop->gw);
 		is_public |= link_has_public_address(u, hop->index, local->family);
 	}
 	free(hops.items);
 
-	return (is_hop || !is_public) && !(in && is_heddle_ifname(in->name));
+	return in && is_heddle_ifname(in->name) ? has_gateway : is_hop || !is_public;
 }
 
 /* Return the smaller MTU, where 0 stands for none. */

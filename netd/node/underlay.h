@@ -76,8 +76,9 @@ bool underlay_is_public_address(const struct ip_addr *ip);
  * underlay_is_return_path() - whether an answer from @remote to @local may arrive on @ifindex
  *
  * It may on an interface of the route to @remote, and on another one if neither has a public
- * address of that family: otherwise one direction would cross the internet.  It never may on a
- * bridge of heddle's.  This asks the kernel for the route.
+ * address of that family: otherwise one direction would cross the internet.  On a bridge of
+ * heddle's it may only if the route's gateway is there: a container that is a VPN router.  This asks
+ * the kernel for the route.
  */
 bool underlay_is_return_path(const struct underlay *u, const struct ip_addr *local,
 			     const struct ip_addr *remote, int ifindex);

@@ -330,6 +330,26 @@ event_no_default_at_all() {
 event_other_link() { routes_by a 2; routes_by b 2; }
 event_other_link_back() { routes_by b 2; }
 
+# A container on a bridge of heddle takes over b's second link, as a VPN router does, and the routes move there for a while.
+event_container_routes() {
+	local router bridge
+	wait_for admits b a eth1
+	heddle b network create --subnet 10.21.0.0/24 vpn >/dev/null
+	container_attach b router --network vpn
+	router=$(container_address b router 4) bridge=$(on_host b ip -brief address show to 10.21.0.1 | cut -d' ' -f1)
+	on_host b ip link set eth2 netns router
+	in_container b router sh -ec "sysctl -qw net.ipv4.ip_forward=1; ip link set eth2 up; ip address add 10.2.0.2/24 dev eth2
+		ip route add ${OWN[a]} via 10.2.0.1"
+	on_host a ip neighbour flush dev eth2
+	routes_by a 2
+	on_host b ip route replace "${OWN[a]}" via "$router" src "${OWN[b]}"
+	check filter overlay_works
+	check_now filter admits b a "$bridge"
+	routes_by a 1
+	routes_by b 1
+	check filter not admits b a "$bridge"
+}
+
 # Whichever next hop the probes took, each one carries traffic without another answer.
 event_each_next_hop() {
 	local host n

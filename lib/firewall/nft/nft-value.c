@@ -322,12 +322,10 @@ static uint8_t *put_fields_typeof(uint8_t *to, uint8_t type, const struct nft_se
 
 	for (; n < NFT_FIELDS && types[n] != NFT_TYPE_NONE; n++)
 		list[n] = field_to_typeof_expr(types[n], set->raw_bits);
-	if (set->raw_bits) {
+	if (set->raw_bits)
 		list[1] = (struct nft_typeof){
 			EXPR_PAYLOAD, { 0, 0, BASE_TRANSPORT, set->raw_offset, set->raw_bits }, 5
 		};
-		list[2] = (struct nft_typeof){ EXPR_META, { NFT_META_IIF }, 1 };
-	}
 
 	return n > 0 ? put_typeof_udata(to, type, list, n) : to;
 }

@@ -51,7 +51,6 @@ enum nft_type {
 	NFT_TYPE_RAW_VNI = 4 | 0x300,  /* of VXLAN, 24 bits */
 	NFT_TYPE_RAW_SLOT = 4 | 0x400, /* the result of a hash: 0, 1 … */
 	NFT_TYPE_RAW_ZONE = 4 | 0x500, /* of conntrack, 16 bits */
-	NFT_TYPE_RAW_WORD = 4 | 0x600, /* 32 bits */
 	NFT_TYPE_VERDICT = 1,	       /* map data: jump to the named chain */
 	NFT_TYPE_GOTO = 1 | 0x100,     /* map data: goto the named chain */
 	NFT_TYPE_IPV4 = 7,
@@ -92,7 +91,7 @@ struct nft_set {
 	/*
 	 * Tells nft how to list a key whose second field is raw: @raw_bits bits at this bit offset
 	 * of the transport header.  The first field is the input interface, the source address or
-	 * the destination port; a third one is the input interface's index.
+	 * the destination port.
 	 */
 	uint8_t raw_offset, raw_bits;
 	uint32_t size;		/* with @timeout_s: the most elements; 0: 65,535 */

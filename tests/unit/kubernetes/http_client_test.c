@@ -87,6 +87,11 @@ static void on_delete(void *ctx, const char *space, const char *name)
 	log_event(ctx, "-", space, name);
 }
 
+static void on_unreadable(void *ctx, const char *space, const char *name)
+{
+	log_event(ctx, "?", space, name);
+}
+
 static void on_list_complete(void *ctx)
 {
 	struct lab *l = ctx;
@@ -96,9 +101,9 @@ static void on_list_complete(void *ctx)
 		ev_break(l->loop, EVBREAK_ALL);
 }
 
-static const struct api_watch_handlers follower = { .put = on_put,
-						    .deleted = on_delete,
-						    .synced = on_list_complete };
+static const struct api_watch_handlers follower = {
+	.put = on_put, .deleted = on_delete, .unreadable = on_unreadable, .synced = on_list_complete
+};
 
 static void on_late(struct ev_loop *loop, ev_timer *t, int events)
 {
@@ -245,7 +250,8 @@ static void an_unusual_object_does_not_affect_the_others(void **state)
 		{ CHANGES "5 ", 200,
 		  EVENT("ADDED", POD_WITH("three", "6", "{\"\\u0000\":\"\\u0000\"}"))
 			  EVENT("MODIFIED", POD_WITH("one", "7", UNREADABLE)) },
-		/* The other objects remain unknown or unchanged. */
+		/* The watch goes on after an unreadable object, which is reported once. */
+		{ CHANGES "7 ", 200, EVENT("ERROR", "{\"code\":410}") },
 		{ LIST, 200,
 		  "{\"metadata\":{\"resourceVersion\":\"9\"},\"items\":[" POD_WITH(
 			  "one", "7", UNREADABLE) "," POD_WITH("new", "8",
@@ -255,7 +261,7 @@ static void an_unusual_object_does_not_affect_the_others(void **state)
 	};
 
 	(void)lab_nl(state);
-	watch_script(script, 2, "+s/one +s/two whole +s/three -s/two whole ");
+	watch_script(script, 2, "+s/one +s/two whole +s/three ?s/one ?s/new -s/two whole ");
 }
 
 static void the_client_waits_the_requested_delay_after_an_error(void **state)

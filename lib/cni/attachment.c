@@ -3,6 +3,7 @@
 #include "lib/cni/attachment.h"
 
 #include <errno.h>
+#include <fnmatch.h>
 #include <linux/netlink.h>
 #include <string.h>
 #include <strings.h>
@@ -202,7 +203,13 @@ bool attachment_is_kubernetes_pod(const struct cni_request *rq)
 	AUTO_FREE char *namespace = cni_arg(rq->args, "K8S_POD_NAMESPACE");
 	AUTO_FREE char *name = cni_arg(rq->args, CNI_ARG_NAME);
 
-	/* Podman 4 passes its container's name as both. */
-	return namespace &&
-	       !(name && strcmp(name, namespace) == 0 && !strstr(rq->args, "K8S_POD_UID="));
+	if (!namespace)
+		return false;
+
+	/*
+	 * Podman 4 passes its container's name as both, and no UID.  cri-dockerd passes the same for
+	 * a pod that is named like its namespace, but Podman mounts its network namespaces.
+	 */
+	return !name || strcmp(name, namespace) != 0 || strstr(rq->args, "K8S_POD_UID=") ||
+	       fnmatch("/proc/[0-9]*/ns/net", rq->netns, FNM_PATHNAME) == 0;
 }

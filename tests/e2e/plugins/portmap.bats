@@ -719,6 +719,21 @@ assert_served_by() {
 	[[ $(in_ns host nft -j list sets inet | jq '[.nftables[].set | select(.name // "" | test("pod")) | .elem[]?] | length') == 0 ]]
 }
 
+@test "a Service precedes the port of cri-dockerd's pod that is named like its namespace, but not that of Podman 4's container" {
+	local args='IgnoreUnknown=1;K8S_POD_NAMESPACE=web;K8S_POD_NAME=web' pid
+	service_add
+	CNI_ARGS=$args publish c1 "$(port_mapping 8080 80)"
+	ports_serve c1 80
+	assert_served_by c1 8080
+	unpublish c1 ""
+	background c1 socat TCP-LISTEN:81 -
+	pid=$!
+	wait_for_server tcp 81 in_ns c1
+	CNI_ARGS=$args cni ADD portmap "$(publishing "$(port_mapping 8080 80)")" c1 "/proc/$pid/ns/net" eth0
+	assert_ok
+	assert_served_by c2 8080
+}
+
 @test "a pod's port keeps its conditions, and a specific address overrides the wildcard whichever is the pod's" {
 	local only_outside=".conditionsV4 = [\"ip saddr $OUTSIDE4\"]"
 	CNI_ARGS=$POD_ARGS publish c1 "$(port_mapping 8080 80 tcp "$WAN4")"

@@ -753,10 +753,10 @@ static int overlay_check_forwarding(struct plugin_call *call, struct err *e)
 
 	if (!cni_check_is_strict(call->rq))
 		return 0;
-	if (needs_forwarding(call, AF_INET) && sysctl_equals("0", "net/ipv4/ip_forward"))
-		r = cni_check_report_mismatch(e, "net.ipv4.ip_forward is 0");
-	if (needs_forwarding(call, AF_INET6) && sysctl_equals("0", "net/ipv6/conf/all/forwarding"))
-		r = cni_check_report_mismatch(e, "net.ipv6.conf.all.forwarding is 0");
+	if (needs_forwarding(call, AF_INET))
+		r = attachment_check_forwarding(call->bridge.name, AF_INET, e);
+	if (r == 0 && needs_forwarding(call, AF_INET6))
+		r = attachment_check_forwarding(call->bridge.name, AF_INET6, e);
 
 	return r;
 }

@@ -115,7 +115,7 @@ traced() {
 }
 
 @test "a node without forwarding becomes ready although netd cannot write sysctls, and its first pod turns it on" {
-	local log=$BATS_TEST_TMPDIR/a-agent.log
+	local log=$BATS_TEST_TMPDIR/a-agent.log result key
 	printf '#!/bin/sh\nexec unshare --mount sh -ec %s netd "$@"\n' "'mount --bind -o ro /proc/sys /proc/sys; exec $NETD \"\$@\"'" >"$BATS_TEST_TMPDIR/netd"
 	chmod +x "$BATS_TEST_TMPDIR/netd"
 	on_host a sysctl -qw net.ipv4.ip_forward=0 net.ipv6.conf.all.forwarding=0
@@ -125,8 +125,17 @@ traced() {
 	grep 'net.ipv4.ip_forward is 0' "$log"
 	grep 'net.ipv6.conf.all.forwarding is 0' "$log"
 	container_new a web
-	pod ADD a web >/dev/null
+	result=$(pod ADD a web)
 	[[ $(on_host a sysctl -n net.ipv4.ip_forward net.ipv6.conf.all.forwarding) == $'2\n2' ]]
+	wait_for on_host a ip netns exec web ping -c 1 -W 1 "$(host_ip b)"
+
+	for key in ipv4.ip_forward ipv6.conf.all.forwarding "ipv4.conf.$(jq -r '.interfaces[0].name' <<<"$result").forwarding"; do
+		on_host a sysctl -qw "net.$key=0"
+		HEDDLE_STRICT_CHECK=1 run pod CHECK a web "del(.policy) | .prevResult = $result"
+		[[ $status -ne 0 && $output == *"forward"*" is 0"* ]] || fail "CHECK misses net.$key"
+		pod REPAIR a web "del(.policy) | .prevResult = $result"
+		HEDDLE_STRICT_CHECK=1 pod CHECK a web "del(.policy) | .prevResult = $result"
+	done
 	wait_for on_host a ip netns exec web ping -c 1 -W 1 "$(host_ip b)"
 }
 

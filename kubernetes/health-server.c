@@ -173,6 +173,9 @@ static void publish_readiness(struct health *h, const struct err *why)
 	const bool must_clear = !h->cleared && !h->node->why.msg[0], ready = !why->msg[0];
 	const bool is_new = !h->is_published || strcmp(why->msg, h->published.msg) != 0;
 
+	/* Pods wait for this PATCH, so earlier failures, as of a booting API server, do not count. */
+	if (must_clear && !h->clearing && !h->patch)
+		h->backoff_s = h->retry_at = 0;
 	if (h->patch || now < h->retry_at ||
 	    !(must_clear || (is_new && (ready || now - h->patched_at >= SETTLE_S))))
 		return;

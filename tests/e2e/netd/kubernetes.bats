@@ -603,6 +603,21 @@ readyz_says() { on_host a curl -s -m 60 http://127.0.0.1:4795/readyz | grep -qF 
 	agents_ready a
 }
 
+@test "a LAN in the pod CIDR is no leftover, and failures to report it do not delay NetworkUnavailable" {
+	local log=$BATS_TEST_TMPDIR/a-agent.log
+	on_host a sh -ec 'ip link add lan0 up type veth peer name lan1; ip link set lan1 up; ip address add 10.244.0.1/24 dev lan0'
+	api_node a
+	fault POST refuse
+	agent_start a
+	wait_for readyz_says lan0
+	run on_host a "$HEDDLE" --cni-conf-dir /etc/cni --cni-plugin-path /run/bin doctor
+	[[ $output == *lan0*HeddleReady* && $output != *@(left over|network rm|link delete)* ]]
+	wait_for grep -q "cannot set the condition HeddleReady" "$log"
+	on_host a ip link delete lan0
+	wait_for grep -q "cannot clear the condition NetworkUnavailable" "$log"
+	[[ $(grep -m 1 "cannot clear" "$log") == *"retrying in 1 s" ]]
+}
+
 @test "the manifest's capabilities suffice for CNI directories owned by another user" {
 	local root=$BATS_TEST_TMPDIR/root lines
 	mapfile -t lines < <(sed -n 's/^ *capabilities: //p' "$TOP_DIR/kubernetes/heddle.yaml")

@@ -338,7 +338,7 @@ doctor_with_crio() {
 @test "a hostPort that CRI-O publishes at all addresses despite host_binding_ipv4" {
 	local ports='map(select(.check == "crio-ports"))' tool
 	local rule=(KUBE-HP-A -t nat -p tcp -j DNAT --to-destination 10.55.0.2:80)
-	create --subnet 10.55.0.0/24 -o host_binding_ipv4=127.0.0.1 n
+	create --subnet 10.55.0.0/24 --ipv6 --subnet fd55::/64 -o host_binding_ipv4=127.0.0.1 n
 	in_ns host env CNI_PATH="$PLUGINS" CNI_ARGS='IgnoreUnknown=1;K8S_POD_NAME=web' "$PY_DIR/run_conflist.py" ADD \
 		"$CNI_CONF_DIR/zz-heddle-n.conflist" "$CACHE_DIR" c1 "$(netns_path c1)"
 	# One port has a hostIP, and one is another pod's.
@@ -353,6 +353,16 @@ doctor_with_crio() {
 	doctor_with_crio n
 	assert_json "$ports"' | map(.severity) == ["warning"]'
 	in_ns host iptables -D "${rule[@]}"
+	in_ns host ip6tables -t nat -N KUBE-HP-A
+	in_ns host ip6tables -t nat -A KUBE-HP-A -p tcp -j DNAT --to-destination '[fd55::2]:80'
+	doctor_with_crio n
+	assert_json "$ports"' | map(.severity) == ["warning"]'
+	in_ns host ip6tables -t nat -F KUBE-HP-A
+	in_ns host nft 'table ip6 crio-hostports { map hostports { type inet_proto . inet_service : ipv6_addr . inet_service;
+		elements = { tcp . 81 comment "A" : fd55::2 . 80 }; }; }'
+	doctor_with_crio n
+	assert_json "$ports"' | map(.severity) == ["warning"]'
+	in_ns host nft delete table ip6 crio-hostports
 	in_ns host nft 'add element ip crio-hostports hostports { tcp . 8080 comment "B" : 10.55.0.2 . 80 }'
 	doctor_with_crio n
 	assert_json "$ports"' | map(.severity) == ["warning"] and (.[0].finding | contains("pod web at all addresses"))'

@@ -17,7 +17,7 @@ CAUSE(NAME_NO_SERVER, NULL, "resolv.conf of {client} lists no name server", "Add
 CAUSE(NAME_SERVER_INSIDE, NULL, "resolv.conf of {client} lists {1}, which is {client} itself, and no name server runs there",
       "List a server that the container can reach: heddle's is 169.254.53.53.")
 CAUSE(NAME_SERVER_OTHER, NULL, "resolv.conf of {client} lists the server {1}, which cannot resolve container names",
-      "heddle attach --resolv-conf sets heddle's server, 169.254.53.53.")
+      "heddle attach --resolv-conf sets heddle's server, 169.254.53.53. For a Kubernetes pod, put it into dnsConfig.")
 CAUSE(NAME_SERVER_OWN, NULL, "resolv.conf of {client} lists the server {1} first, which cannot resolve {host}",
       "Start the container without a custom resolv.conf or --dns, so that {2} writes the network's server there.")
 CAUSE(NAME_UPSTREAM, NULL, "{client} was started with --dns {1}, and when queried for {host}, that server {2}",

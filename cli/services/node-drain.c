@@ -14,6 +14,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/err.h"
 #include "lib/base/json.h"
+#include "lib/cni/kubernetes-node.h"
 
 /* Whether the connections of the service with this name stay on this node.  Warns if they do. */
 static bool keeps_serving(const struct host_paths *env, const char *name)
@@ -126,9 +127,9 @@ int command_node_drain(const struct host_paths *env, struct command_line *line, 
 	if (r < 0 || off)
 		return r;
 	if (!json_object_get(response, "endpoints")) {
-		notice_warn(
-			"netd runs an earlier release, which moves no traffic and refuses all "
-			"containers: run systemctl restart heddle-netd, and this command again");
+		notice_warn("netd runs an earlier release, which moves no traffic and refuses all "
+			    "containers: %s, then repeat this command",
+			    kubernetes_node_advise_netd_upgrade());
 		return 0;
 	}
 	tasks = select_moving_tasks(env, json_object_get(response, "endpoints"));

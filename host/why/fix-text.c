@@ -89,15 +89,19 @@ const char *fix_get_safe_text(const char *fix)
 #define POD_OF_NODE "heddle's pod on that node: kubectl -n heddle delete pod NAME"
 #define RESTART	    "Restart " POD_OF_NODE
 
-const char *fix_adapt_to_daemonset(const char *fix)
+const char *fix_rewrite_for_daemonset(const char *fix)
 {
 	static const struct {
 		const char *has, *instead;
 	} rows[] = {
 		{ "journalctl -u heddle-netd", "Read netd's log in heddle's pod on this node: "
 					       "kubectl -n heddle logs NAME -c netd" },
-		{ "/etc/heddle/netd.conf",
-		  "Correct the key netd.conf of the ConfigMap heddle, and restart " POD_OF_NODE },
+		/* The ConfigMap's netd.conf is the same for all nodes, so it cannot name an address. */
+		{ "echo 'advertise = ",
+		  "heddle's pod advertises the Node's own address: give the nodes "
+		  "addresses at which they reach each other, as in a VPN." },
+		{ "Upgrade heddle on ", "Upgrade heddle's DaemonSet, and wait for its pods: "
+					"kubectl -n heddle rollout status ds/heddle" },
 		{ "rm -r /var/lib/heddle/netd",
 		  "Remove /var/lib/heddle/netd, and restart " POD_OF_NODE },
 		{ "systemctl stop heddle-netd", "Shut this node down." },
@@ -110,8 +114,15 @@ const char *fix_adapt_to_daemonset(const char *fix)
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++)
-		if (strstr(fix, rows[i].has) && kubernetes_node_has_daemonset())
+		if (strstr(fix, rows[i].has))
 			return rows[i].instead;
 
 	return fix;
+}
+
+const char *fix_adapt_to_daemonset(const char *fix)
+{
+	const char *other = fix_rewrite_for_daemonset(fix);
+
+	return other != fix && kubernetes_node_has_daemonset() ? other : fix;
 }

@@ -45,10 +45,10 @@ bool fix_is_safe_nft_name(const char *name);
 /* Return: @fix, or a constant sentence if it has a mark or anything else that is not printable. */
 const char *fix_get_safe_text(const char *fix);
 
-/*
- * Return: @fix, or a constant sentence if it names a unit or file of heddle's packages, and this is a
- * Kubernetes node on which the DaemonSet takes their place.
- */
+/* Return: @fix, or a constant sentence if it names a unit or file that heddle's DaemonSet replaces. */
+const char *fix_rewrite_for_daemonset(const char *fix);
+
+/* Return: as fix_rewrite_for_daemonset() on a node of that DaemonSet; else @fix. */
 const char *fix_adapt_to_daemonset(const char *fix);
 
 #endif

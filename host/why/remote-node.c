@@ -23,6 +23,7 @@
 #include "host/why/blame-rule.h"
 #include "host/why/causes.h"
 #include "host/why/container-inventory.h"
+#include "host/why/fix-text.h"
 #include "host/why/indirect-node-path.h"
 #include "host/why/neighbour-table.h"
 #include "host/why/probe-progress.h"
@@ -434,7 +435,8 @@ static bool explain_loss_without_netd(struct why *w, const struct tunnel_host *h
 	text = xasprintf("cannot tell why: %s gets no reply on the network %s, and netd, which "
 			 "knows the other hosts, does not answer",
 			 w->client.name, host->network);
-	snprintf(w->fix, sizeof(w->fix), "Start heddle-netd.service, and ask again.");
+	snprintf(w->fix, sizeof(w->fix), "%s",
+		 fix_adapt_to_daemonset("Start heddle-netd.service, and ask again."));
 
 	return why_set_cause_unknown(w, text);
 }

@@ -21,6 +21,13 @@ static inline bool kubernetes_node_has_daemonset(void)
 	return access(HEDDLE_RUN_DIR "/netd.conf", F_OK) == 0;
 }
 
+/* Return: constant advice for a netd that runs an earlier release than the command. */
+static inline const char *kubernetes_node_advise_netd_upgrade(void)
+{
+	return kubernetes_node_has_daemonset() ? "upgrade heddle's DaemonSet"
+					       : "run systemctl restart heddle-netd";
+}
+
 /* A bridge of an earlier pod network. */
 struct leftover_bridge {
 	char name[IFNAMSIZ];

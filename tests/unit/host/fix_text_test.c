@@ -85,6 +85,21 @@ static void no_cause_puts_a_value_into_its_fix_unprotected(void **)
 	}
 }
 
+static void no_fix_on_a_kubernetes_node_names_what_its_pod_replaces(void **)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(all_causes); i++) {
+		AUTO_FREE char *plain = format_fix_with(all_causes[i], "x");
+		const char *fix = fix_rewrite_for_daemonset(plain);
+
+		/* Docker's driver reads the host's own netd.conf, on a node too. */
+		if (all_causes[i] == CAUSE_DOCKER_DISABLED)
+			assert_ptr_equal(fix, plain);
+		else if (strstr(fix, "heddle-netd") || strstr(fix, "heddle-repair") ||
+			 strstr(fix, "netd.conf"))
+			fail_msg("%s", fix);
+	}
+}
+
 static void an_ipv6_node_and_its_port_stay_one_argument(void **)
 {
 	static const char *const args[] = { "",	       "b",	    "fd00::2", "wide",
@@ -109,6 +124,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_value_is_quoted_or_the_fix_becomes_a_sentence),
 		cmocka_unit_test(no_cause_puts_a_value_into_its_fix_unprotected),
+		cmocka_unit_test(no_fix_on_a_kubernetes_node_names_what_its_pod_replaces),
 		cmocka_unit_test(an_ipv6_node_and_its_port_stay_one_argument),
 		cmocka_unit_test(nft_gets_only_names_that_it_reads_as_one_word),
 	};

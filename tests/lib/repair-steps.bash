@@ -34,14 +34,15 @@ assert_snapshot_is() {
 	changed=$(diff -U0 "$1" <(kernel_snapshot "$2")) || { echo "$3: not as before (-): ${changed:0:5000}" >&2; return 1; }
 }
 
-# repair_each_row PLUGIN TABLE: a row has a step's check function in plugins/PLUGIN.c, or another label, and a command that changes what it checks
+# repair_each_row PLUGIN TABLE: a row has a step's check function in plugins/PLUGIN.c, or another label, and a command that changes what it checks.
+# In place of the command, a comment names the test of a step that does nothing on this host.
 repair_each_row() {
 	local step steps row
 	kernel_snapshot outer >"$BATS_TEST_TMPDIR/host"
 	kernel_snapshot inside >"$BATS_TEST_TMPDIR/web"
 	talks
 	while read -r step row; do
-		[[ $row ]] || continue
+		[[ $row && $row != "#"* ]] || continue
 		echo "$row"
 		eval "$row"
 		assert_repaired "$row"

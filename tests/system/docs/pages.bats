@@ -58,6 +58,7 @@ teardown() { hosts_down; }
 
 @test "networks.md" {
 	hosts_up a
+	on_machine a systemctl enable --now heddle-docker.socket heddle-docker-sync # as install.md says
 	hosts_docker
 	hosts_type docs/networks.md
 }

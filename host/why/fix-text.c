@@ -76,12 +76,10 @@ const char *fix_get_safe_text(const char *fix)
 {
 	if (strstr(fix, FIX_UNSAFE_CHAIN))
 		return "Add an exception for this traffic to that chain by hand. Its name, or the "
-		       "name "
-		       "of its table, is not safe to use in a command.";
+		       "name of its table, is not safe to use in a command.";
 	if (!escape_is_printable(fix))
 		return "Correct this by hand. The fix would contain a name that is not safe to use "
-		       "in "
-		       "a command.";
+		       "in a command.";
 
 	return fix;
 }

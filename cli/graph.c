@@ -25,10 +25,14 @@
 #include "host/networks/store.h"
 #include "cli/print/template.h"
 #include "host/inventory/network-json.h"
+#include "host/inventory/allow-refusals.h"
 #include "host/inventory/inventory.h"
+#include "host/why/engine-networks.h"
+#include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/file.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/subprocess.h"
 
@@ -51,6 +55,7 @@ static const struct colours palette[] = {
 struct picture {
 	const struct store *s;
 	const struct attachment_inventory *inventory;
+	const json_t *engines; /* "networks" of engine_networks_add(); NULL without --all */
 	size_t *first;	 /* per endpoint: its container's first endpoint, which names the node */
 	size_t *next;	 /* per endpoint: its container's next endpoint; n at the end */
 	size_t *network; /* per endpoint: the network's index in the store; n if it is gone */
@@ -187,6 +192,7 @@ static void write_dot_network_subgraph(const struct picture *p, size_t network)
 	size_t n, from;
 	struct inventory_endpoint *const *v =
 		inventory_network_endpoints(p->inventory, net->name, &n);
+	const char *engine = json_text(json_object_get(p->engines, net->name), "Engine");
 	char text[IP_NET_STRLEN];
 
 	fprintf(p->out,
@@ -206,7 +212,7 @@ static void write_dot_network_subgraph(const struct picture *p, size_t network)
 		fputs(" &#183; internal", p->out);
 	if (net->origin != NETWORK_OURS && net->origin != NETWORK_BUILTIN) {
 		fputs(" &#183; of ", p->out);
-		write_dot_escaped(p, network_origin_name(net->origin));
+		write_dot_escaped(p, *engine ? engine : network_origin_name(net->origin));
 	}
 	fputs("</font><br align=\"left\"/>>;\n", p->out);
 
@@ -286,9 +292,9 @@ static void write_dot_host_subgraph(const struct picture *p)
 }
 
 static void write_dot_graph(const struct store *s, const struct attachment_inventory *inventory,
-			    FILE *out)
+			    const json_t *engines, FILE *out)
 {
-	struct picture p = { .s = s, .inventory = inventory, .out = out };
+	struct picture p = { .s = s, .inventory = inventory, .engines = engines, .out = out };
 
 	group_endpoints_by_container(&p);
 	fputs("digraph heddle {\n"
@@ -372,14 +378,15 @@ static int run_graphviz(const char *text, const struct graph_request *rq, struct
 /* ---- output -------------------------------------------------------------- */
 
 static int output_network_graph(const struct store *s, const struct attachment_inventory *inventory,
-				const struct graph_request *rq, struct err *e)
+				const json_t *engines, const struct graph_request *rq,
+				struct err *e)
 {
 	AUTO_FREE char *text = NULL;
 	size_t len;
 	FILE *out = xcheck_alloc(open_memstream(&text, &len));
 	int fd, r;
 
-	write_dot_graph(s, inventory, out);
+	write_dot_graph(s, inventory, engines, out);
 	(void)xcheck_alloc(fclose(out) == 0 ? text : NULL);
 	if (rq->type)
 		return run_graphviz(text, rq, e);
@@ -396,24 +403,38 @@ static int output_network_graph(const struct store *s, const struct attachment_i
 	return r < 0 ? err_sys(e, -r, "write %s", rq->file) : 0;
 }
 
-/* Prints the graph's data in the format of `network inspect`. */
+/* Prints the graph's data in the format of `network inspect`.  @engines: as in struct picture */
 static int print_graph_json(const struct store *s, const struct attachment_inventory *inventory,
-			    struct err *e)
+			    const json_t *engines, struct err *e)
 {
 	AUTO_JSON json_t *docs = json_array();
 
-	for (size_t i = 0; i < s->n; i++)
-		if (json_array_append_new(docs, network_json_inspect(&s->networks[i], inventory,
-								     NULL, 0, true)) < 0)
-			return err_msg(e, EINVAL, "the path %s is not UTF-8", s->networks[i].file);
+	for (const struct network *net = s->networks; net < s->networks + s->n; net++) {
+		json_t *doc = network_json_inspect(net, inventory, NULL, 0, true);
+
+		if (json_array_append_new(docs, doc) < 0)
+			return err_msg(e, EINVAL, "the path %s is not UTF-8", net->file);
+		if (!engines)
+			continue;
+		(void)json_object_update_recursive(doc, json_object_get(engines, net->name));
+		(void)json_object_set_new(doc, "AllowLists", allow_refusals_format_lists(net));
+	}
 
 	return template_print_documents(NULL, docs, e);
+}
+
+static void clear_networks_and_attachments(struct why *w)
+{
+	inventory_clear_attachments(&w->inventory);
+	store_clear(&w->store);
 }
 
 int command_graph(const struct host_paths *env, struct command_line *line, struct err *e)
 {
 	struct graph_request rq = { 0 };
+	bool all = false;
 	const struct command_option options[] = {
+		{ "all", 0, NULL, "Also Docker's and Podman's own networks", .flag = &all },
 		{ "output", 'o', "FILE",
 		  "Write to FILE, whose extension selects the format: svg, png or pdf (drawn by "
 		  "graphviz), or dot or gv (DOT source)",
@@ -422,8 +443,9 @@ int command_graph(const struct host_paths *env, struct command_line *line, struc
 		  .read = parse_output_option, .to = &rq },
 		{ 0 },
 	};
-	AUTO(store_clear) struct store s = { 0 };
-	AUTO(inventory_clear_attachments) struct attachment_inventory inventory = { 0 };
+	AUTO(clear_networks_and_attachments) struct why w = { .env = env };
+	AUTO_JSON json_t *added = NULL;
+	const json_t *engines;
 	int r;
 
 	command_parse_args(
@@ -436,10 +458,13 @@ int command_graph(const struct host_paths *env, struct command_line *line, struc
 			       "networks.svg draws it, heddle map shows the networks in a browser, "
 			       "and heddle ps lists the containers");
 	heap_use_huge_pages();
-	if ((r = store_load(env, NULL, &s, e)) < 0 ||
-	    (r = inventory_load_attachments(env, &s, &inventory, e)) < 0)
+	if ((r = store_load(env, NULL, &w.store, e)) < 0 ||
+	    (r = inventory_load_attachments(env, &w.store, &w.inventory, e)) < 0)
 		return r;
+	added = all ? engine_networks_add(&w) : NULL;
+	engine_networks_warn_unseen(added);
+	engines = json_object_get(added, "networks");
 
-	return line->json ? print_graph_json(&s, &inventory, e)
-			  : output_network_graph(&s, &inventory, &rq, e);
+	return line->json ? print_graph_json(&w.store, &w.inventory, engines, e)
+			  : output_network_graph(&w.store, &w.inventory, engines, &rq, e);
 }

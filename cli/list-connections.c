@@ -7,6 +7,7 @@
 #include "cli/map/connections.h"
 #include "cli/print/table.h"
 #include "host/inventory/network-json.h"
+#include "host/why/engine-networks.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/ip.h"
 #include "lib/cni/container-name.h"
@@ -104,7 +105,10 @@ int command_list_connections(const struct host_paths *env, struct command_line *
 		{ .heading = "ENDED", .field = "Ended", .extra = true },
 	};
 	struct table_style style = { 0 };
+	bool all = false;
 	const struct command_option options[] = {
+		{ "all", 0, NULL, "Also the containers on Docker's and Podman's own networks",
+		  .flag = &all },
 		{ "format", 0, "FORMAT", TABLE_FORMAT("{{.Client}} {{.Server}}:{{.Port}}"),
 		  .text = &style.format },
 		{ 0 },
@@ -119,7 +123,9 @@ int command_list_connections(const struct host_paths *env, struct command_line *
 		"List the connections of all containers, including those that closed in the "
 		"last minute.");
 	style.json = line->json;
-	if ((r = ps_list_attachment_rows(env, NULL, &containers, e)) < 0)
+	r = all ? engine_networks_list_all_rows(env, NULL, &containers, e)
+		: ps_list_attachment_rows(env, NULL, &containers, e);
+	if (r < 0)
 		return r;
 	links = connections_list(containers, NULL, 0);
 	names = map_addresses_to_names(containers);

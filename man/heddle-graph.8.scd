@@ -6,7 +6,7 @@ heddle-graph - draw a diagram of this host's container networks
 
 # SYNOPSIS
 
-*heddle* [_GLOBAL OPTIONS_] *graph* [*-o* _FILE_ | *--svg* _FILE_]
+*heddle* [_GLOBAL OPTIONS_] *graph* [*--all*] [*-o* _FILE_ | *--svg* _FILE_]
 
 # EXAMPLE
 
@@ -27,6 +27,10 @@ If you give no options and stdout is not a terminal, the command writes Graphviz
 compare two runs with *diff*(1).
 
 # OPTIONS
+
+*--all*
+	Also draw Docker's and rootful Podman's own networks that have running containers. See *--all* in *heddle-ps*(8). With *--json*, such a
+	network has the member _Engine_, and a network with an allow-list has _AllowLists_ with _Mode_, _Egress_ and _Ingress_.
 
 *-o*, *--output* _FILE_
 	Write to _FILE_, in the format that its extension selects. _.dot_ and _.gv_ give DOT source. _.svg_, _.png_ and _.pdf_ give an image,

@@ -6,7 +6,7 @@ heddle-links - list the connections of containers
 
 # SYNOPSIS
 
-*heddle* [_GLOBAL OPTIONS_] *links* [*--json* | *--format* _FORMAT_]
+*heddle* [_GLOBAL OPTIONS_] *links* [*--all*] [*--json* | *--format* _FORMAT_]
 
 # EXAMPLE
 
@@ -37,6 +37,9 @@ The command reads the sockets in each container's network namespace, so it requi
 connected socket. Refused connections end too quickly to be listed; use *heddle-map*(8) to see them.
 
 # OPTIONS
+
+*--all*
+	Also list the connections of the containers on Docker's and rootful Podman's own networks. See *--all* in *heddle-ps*(8).
 
 *--format* _FORMAT_
 	*json*, *table TEMPLATE*, or a Go template (see FORMATS in *heddle-network*(8)). The fields are _Client_, _ClientAddress_, _Server_,

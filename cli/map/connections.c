@@ -15,6 +15,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <time.h>
 
 #include "lib/base/cleanup.h"
@@ -252,15 +253,20 @@ json_t *connections_list(const json_t *rows, char *const *networks, int n)
 	freeifaddrs(all);
 	json_array_foreach(rows, i, row) {
 		const char *netns = json_string_value(json_object_get(row, "NetNS"));
+		struct stat st = { 0 };
+		char inode[24];
 
 		if (!is_in_selected_networks(row, networks, n))
 			continue;
-		l.listens = json_object_get(seen, netns);
+		/* heddle's records and an engine have different paths for one namespace. */
+		(void)stat(netns, &st);
+		snprintf(inode, sizeof(inode), "%llu", (unsigned long long)st.st_ino);
+		l.listens = json_object_get(seen, inode);
 		if (!l.listens) {
 			l.listens = json_object();
-			(void)json_object_set_new(seen, netns, l.listens);
+			(void)json_object_set_new(seen, inode, l.listens);
 			if (!*netns || !dump_netns_sockets(&l, netns))
-				(void)json_object_set_new(seen, netns, l.listens = json_null());
+				(void)json_object_set_new(seen, inode, l.listens = json_null());
 		}
 		(void)json_object_set(row, "Listens", l.listens);
 	}

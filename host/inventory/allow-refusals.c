@@ -357,6 +357,30 @@ static json_t *report_gaps(struct report *p)
 	return reasons;
 }
 
+json_t *allow_refusals_format_lists(const struct network *net)
+{
+	static const enum allow_direction directions[] = { ALLOW_EGRESS, ALLOW_INGRESS };
+	json_t *lists;
+
+	if (!net->conf || !conflist_get_firewall(net->conf).has_allow_list)
+		return NULL;
+	lists = json_pack("{s:s}", "Mode",
+			  conflist_get_firewall(net->conf).is_audit ? "audit" : "enforce");
+	for (size_t i = 0; i < ARRAY_SIZE(directions); i++) {
+		AUTO(allow_list_clear) struct allow_list list = { 0 };
+		AUTO_FREE char *text = NULL;
+
+		allow_conf_get_list(net->conf, directions[i], &list);
+		if (!list.is_set)
+			continue;
+		text = allow_list_format(&list);
+		json_object_set_new(lists, directions[i] == ALLOW_EGRESS ? "Egress" : "Ingress",
+				    json_string(text));
+	}
+
+	return lists;
+}
+
 int allow_refusals_add_to_inspect(const struct network *net,
 				  const struct attachment_inventory *inventory, json_t *doc,
 				  struct err *e)

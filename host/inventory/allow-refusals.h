@@ -23,6 +23,9 @@ int allow_refusals_add_to_inspect(const struct network *net,
 				  const struct attachment_inventory *inventory, json_t *doc,
 				  struct err *e);
 
+/* The members Mode, Egress and Ingress of "AllowLists".  Return: owned by the caller; NULL without a list. */
+json_t *allow_refusals_format_lists(const struct network *net);
+
 /**
  * allow_refusals_find_expired() - whether a container still dials an expired address of a listed name
  * @client: its attachment to @net

@@ -3,12 +3,36 @@
 #include "host/inventory/inventory.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "lib/base/strlist.h"
 #include "lib/base/err.h"
 #include "lib/base/json-reader.h"
 #include "lib/firewall/ports/dnat.h"
+
+/* Sorts by network first. */
+static int compare_endpoint_names(const void *a, const void *b)
+{
+	const struct inventory_endpoint *x = *(struct inventory_endpoint *const *)a;
+	const struct inventory_endpoint *y = *(struct inventory_endpoint *const *)b;
+	int r = natural_cmp(x->network, y->network);
+
+	if (r == 0)
+		r = strcmp(x->network, y->network);
+	if (r == 0)
+		r = natural_cmp(x->name, y->name);
+	if (r == 0)
+		r = natural_cmp(x->ifname, y->ifname);
+
+	return r != 0 ? r : strcmp(x->key, y->key);
+}
+
+void inventory_sort_endpoints(struct attachment_inventory *inv)
+{
+	if (inv->n > 0)
+		qsort(inv->v, inv->n, sizeof(struct inventory_endpoint *), compare_endpoint_names);
+}
 
 struct inventory_endpoint *const *
 inventory_network_endpoints(const struct attachment_inventory *inv, const char *network, size_t *n)

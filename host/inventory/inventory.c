@@ -928,23 +928,6 @@ static void set_endpoint_states(struct attachment_inventory *inv, const struct h
 
 /* ---- loading --------------------------------------------------------------- */
 
-/* Sorts by network first. */
-static int compare_endpoint_names(const void *a, const void *b)
-{
-	const struct inventory_endpoint *x = *(struct inventory_endpoint *const *)a;
-	const struct inventory_endpoint *y = *(struct inventory_endpoint *const *)b;
-	int r = natural_cmp(x->network, y->network);
-
-	if (r == 0)
-		r = strcmp(x->network, y->network);
-	if (r == 0)
-		r = natural_cmp(x->name, y->name);
-	if (r == 0)
-		r = natural_cmp(x->ifname, y->ifname);
-
-	return r != 0 ? r : strcmp(x->key, y->key);
-}
-
 int inventory_load_attachments(const struct host_paths *env, const struct store *s,
 			       struct attachment_inventory *ret, struct err *e)
 {
@@ -970,8 +953,7 @@ int inventory_load_network(const struct host_paths *env, const struct store *s, 
 	for (size_t i = 0; i < inv.docker_endpoints.n; i++)
 		add_legacy_docker_endpoint(&inv, inv.docker_endpoints.v[i]);
 	set_endpoint_states(&inv, env);
-	if (inv.n > 0)
-		qsort(inv.v, inv.n, sizeof(struct inventory_endpoint *), compare_endpoint_names);
+	inventory_sort_endpoints(&inv);
 	*ret = inv;
 	inv = (struct attachment_inventory){ 0 };
 

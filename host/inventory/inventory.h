@@ -147,6 +147,9 @@ void inventory_clear_attachments(struct attachment_inventory *inv);
 int inventory_load_network(const struct host_paths *env, const struct store *s, const char *network,
 			   struct attachment_inventory *ret, struct err *e);
 
+/* Restores the order of @inv->v after endpoints were appended. */
+void inventory_sort_endpoints(struct attachment_inventory *inv);
+
 /*
  * The endpoints of a network, which are adjacent.  Return: the first of @n; NULL if there are none.
  */

@@ -36,6 +36,7 @@ static struct {
 	size_t n, capacity;
 	json_t *documents; /* own the texts of the items */
 	int64_t taken;	   /* of the struct attachment_inventory that it was loaded with */
+	const json_t *docker_networks, *podman_networks;
 	bool has_cluster;
 } inventory;
 
@@ -186,7 +187,8 @@ static void add_inspected_container(const char *engine, const json_t *inspected)
 	/* Podman repeats the networks and ports of a pod for each member. */
 	if (strncmp(c->mode, JOINED, strlen(JOINED)) == 0)
 		return;
-	json_object_foreach(json_object_get(settings, "Networks"), network, endpoint) {
+	c->endpoints = json_object_get(settings, "Networks");
+	json_object_foreach(c->endpoints, network, endpoint) {
 		if (strcmp(network, "host") == 0 || strcmp(network, "none") == 0)
 			continue;
 		add_container_network(c, network, json_object_get(endpoint, "Aliases"));
@@ -210,15 +212,18 @@ static json_t *query_docker_api(const char *before, const char *word, const char
 	return dockerd_is_running() ? retain_json(dockerd_get_json(DOCKERD_SOCKET, path)) : NULL;
 }
 
-static void load_docker_containers(void)
+/* Return: whether dockerd has listed them. */
+static bool load_docker_containers(bool with_stopped)
 {
-	const json_t *all = query_docker_api("/containers/json?all=1", "", "");
+	const json_t *all = query_docker_api("/containers/json?all=", with_stopped ? "1" : "0", "");
 
 	for (size_t i = 0; i < json_array_size(all) && i < MAX_PER_ENGINE; i++)
 		add_inspected_container("docker",
 					query_docker_api("/containers/",
 							 json_text(json_array_get(all, i), "Id"),
 							 "/json"));
+
+	return all;
 }
 
 /* Return: its output, borrowed; NULL if it fails. */
@@ -236,10 +241,12 @@ static bool is_podman_in_use(void)
 	       access(PODMAN_STORAGE_DIR, F_OK) == 0 || access(PODMAN_STORAGE_CONF, F_OK) == 0;
 }
 
-static void load_podman_containers(void)
+/* Return: whether Podman has described them. */
+static bool load_podman_containers(bool with_stopped)
 {
-	const char *const list[] = { "timeout", PODMAN_TIMEOUT, "podman", "ps",
-				     "--all",	"--quiet",	NULL };
+	const char *const list[] = { "timeout", PODMAN_TIMEOUT, "podman",
+				     "ps",	"--quiet",	with_stopped ? "--all" : NULL,
+				     NULL };
 	const char *argv[MAX_PER_ENGINE + 7] = { "timeout",   PODMAN_TIMEOUT, "podman",
 						 "container", "inspect",      "--" };
 	AUTO_FREE char *ids = is_podman_in_use() ? why_run_command(list) : NULL;
@@ -253,6 +260,8 @@ static void load_podman_containers(void)
 	all = n > 6 ? run_podman_json(argv) : NULL;
 	json_array_foreach(all, i, inspected)
 		add_inspected_container("podman", inspected);
+
+	return ids && (n == 6 || all);
 }
 
 /* ---- heddle's own records -------------------------------------------------------------------------- */
@@ -308,21 +317,80 @@ static void add_container_from_endpoint(const struct inventory_endpoint *ep)
 							     ports[i].port, ports[i].proto, true });
 }
 
+static void start_empty_inventory(const struct why *w)
+{
+	inventory_clear_containers();
+	inventory.documents = json_array();
+	inventory.taken = w->inventory.taken;
+}
+
 static void load_container_inventory(const struct why *w)
 {
 	if (inventory.documents && inventory.taken == w->inventory.taken)
 		return;
-	inventory_clear_containers();
-	inventory.documents = json_array();
-	inventory.taken = w->inventory.taken;
+	start_empty_inventory(w);
 	if (!w->hide_rules) {
-		load_docker_containers();
-		load_podman_containers();
+		(void)load_docker_containers(true);
+		(void)load_podman_containers(true);
 	}
 	for (size_t i = 0; i < w->inventory.n; i++)
 		if (w->inventory.v[i]->state == INVENTORY_ALIVE &&
 		    inventory_is_endpoint_listed(w->inventory.v[i]))
 			add_container_from_endpoint(w->inventory.v[i]);
+}
+
+/* Adds a sentence to @unseen if @engine has given no answer, or more containers than were read. */
+static void note_unseen_containers(json_t *unseen, const char *engine, bool answers, size_t n)
+{
+	if (!answers)
+		(void)json_array_append_new(
+			unseen,
+			json_sprintf("%s %s, so the containers on its own networks are not shown",
+				     engine,
+				     host_is_rootless() ? "does not answer this user"
+							: "does not answer"));
+	else if (n >= MAX_PER_ENGINE)
+		(void)json_array_append_new(unseen,
+					    json_sprintf("Only %d of %s's containers are shown",
+							 MAX_PER_ENGINE, engine));
+}
+
+json_t *inventory_load_running_containers(const struct why *w)
+{
+	const char *const networks[] = { "timeout", PODMAN_TIMEOUT,  "podman", "network",
+					 "ls",	    "--format=json", NULL };
+	json_t *unseen = json_array();
+	size_t n_docker;
+	bool answers;
+
+	start_empty_inventory(w);
+	answers = load_docker_containers(false) &&
+		  (inventory.docker_networks = query_docker_api("/networks", "", ""));
+	n_docker = inventory.n;
+	note_unseen_containers(unseen, "Docker", answers || !dockerd_is_running(), n_docker);
+	/* Podman has this directory once root has run it.  For another user it would start a helper. */
+	if (access(PODMAN_RUN_DIR, F_OK) < 0)
+		return unseen;
+	answers = !host_is_rootless() && load_podman_containers(false) &&
+		  (inventory.n == n_docker ||
+		   (inventory.podman_networks = run_podman_json(networks)));
+	note_unseen_containers(unseen, "Rootful Podman", answers, inventory.n - n_docker);
+
+	return unseen;
+}
+
+const json_t *inventory_get_engine_network(const char *engine, const char *name)
+{
+	const bool is_docker = strcmp(engine, "docker") == 0;
+	const json_t *network;
+	size_t i;
+
+	json_array_foreach(is_docker ? inventory.docker_networks : inventory.podman_networks, i,
+			   network)
+		if (strcmp(json_text(network, is_docker ? "Name" : "name"), name) == 0)
+			return network;
+
+	return NULL;
 }
 
 static void add_remote_container(const struct why *w, const char *network, const json_t *endpoints,

@@ -47,6 +47,7 @@ struct inventory_item {
 	int restarts;	   /* by its restart policy, if the last one was within a minute; else 0 */
 	pid_t pid;	   /* 0: not known */
 	json_t *networks;  /* {NETWORK: [ALIAS, …]} */
+	json_t *endpoints; /* the engine's NetworkSettings.Networks; may be NULL */
 	json_t *addresses; /* [ADDRESS, …] */
 	json_t *fixed;	   /* [ADDRESS, …] of --ip and --ip6, also while it is stopped */
 	const json_t *dns; /* [ADDRESS, …] of --dns; may be NULL */
@@ -56,6 +57,14 @@ struct inventory_item {
 
 /* Frees it; the next use loads it again. */
 void inventory_clear_containers(void);
+
+/*
+ * Loads it with only the running containers of Docker and rootful Podman, and with these engines'
+ * networks.  Return: [SENTENCE, …] on engines that do not answer, owned by the caller.
+ */
+json_t *inventory_load_running_containers(const struct why *w);
+/* After that: a network in the engine's own JSON.  Return: NULL if it has none of that name. */
+const json_t *inventory_get_engine_network(const char *engine, const char *name);
 
 /* The next container; *@at is 0 at first.  Return: NULL after the last. */
 const struct inventory_item *inventory_next_container(const struct why *w, size_t *at);

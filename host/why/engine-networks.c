@@ -1,0 +1,332 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* engine-networks - see engine-networks.h */
+#include "host/why/engine-networks.h"
+
+#include <glob.h>
+#include <netinet/in.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "host/base/progress-and-warnings.h"
+#include "host/inventory/network-json.h"
+#include "host/why/container-inventory.h"
+#include "host/why/why.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/json.h"
+#include "lib/base/memory.h"
+#include "lib/base/strlist.h"
+#include "lib/network/network.h"
+
+struct conversion {
+	struct why *w;
+	size_t n_own;	 /* the first attachments of @w, which are from heddle's records */
+	json_t *names;	 /* {"ENGINE:NETWORK": its name in listings} */
+	json_t *details; /* "networks" of the result */
+};
+
+/* ---- networks: Docker and Podman spell the same members differently ---------------------------- */
+
+static const json_t *get_either(const json_t *object, const char *docker, const char *podman)
+{
+	return json_object_get(object, docker) ?: json_object_get(object, podman);
+}
+
+static const char *get_either_text(const json_t *object, const char *docker, const char *podman)
+{
+	return json_string_value(get_either(object, docker, podman)) ?: "";
+}
+
+static void insert_network(struct store *s, const char *name, const json_t *doc)
+{
+	const json_t *subnets = json_object_get(json_object_get(doc, "IPAM"), "Config"), *subnet;
+	const char *link = json_text(doc, "network_interface");
+	struct network net = {
+		.name = xstrdup(name),
+		.origin = NETWORK_FOREIGN,
+		.driver = xstrdup(get_either_text(doc, "Driver", "driver")),
+		.created = xstrdup(get_either_text(doc, "Created", "created")),
+		.internal = json_is_true(get_either(doc, "Internal", "internal")),
+		.link = *link ? xstrdup(link) : NULL,
+	};
+	struct ip_net prefix;
+	size_t i;
+
+	snprintf(net.id, sizeof(net.id), "%s", get_either_text(doc, "Id", "id"));
+	(void)network_scope_parse(json_text(doc, "Scope"), &net.scope);
+	json_array_foreach(subnets ?: json_object_get(doc, "subnets"), i, subnet) {
+		if (ip_net_parse(get_either_text(subnet, "Subnet", "subnet"), &prefix) < 0)
+			continue;
+		(void)ip_parse(get_either_text(subnet, "Gateway", "gateway"),
+			       &network_add_subnet(&net, &prefix)->gateway);
+		*(prefix.addr.family == AF_INET ? &net.ipv4 : &net.ipv6) = true;
+	}
+	s->networks = xreallocarray(s->networks, s->n + 1, sizeof(net));
+	for (i = s->n++; i > 0 && natural_cmp(s->networks[i - 1].name, name) > 0; i--)
+		s->networks[i] = s->networks[i - 1];
+	s->networks[i] = net;
+}
+
+static bool is_name_taken(const struct why *w, const char *name)
+{
+	for (size_t i = 0; i < w->inventory.n; i++)
+		if (strcmp(w->inventory.v[i]->network, name) == 0)
+			return true;
+
+	return store_network_by_name(&w->store, name);
+}
+
+/* Returns the network that @engine calls @name and describes in @doc.  The first call adds it. */
+static const struct network *get_network(struct conversion *x, const char *engine, const char *name,
+					 const json_t *doc)
+{
+	AUTO_FREE char *qualified = xasprintf("%s:%s", engine, name);
+
+	if (!json_object_get(x->names, qualified)) {
+		const char *listed = is_name_taken(x->w, name) ? qualified : name;
+
+		insert_network(&x->w->store, listed, doc);
+		(void)json_object_set_new(x->names, qualified, json_string(listed));
+		(void)json_object_set_new(x->details, listed,
+					  json_pack("{s:s, s:{}}", "Engine", engine, "Containers"));
+	}
+
+	return store_network_by_name(&x->w->store, json_text(x->names, qualified));
+}
+
+/* ---- containers ---------------------------------------------------------------------------------- */
+
+/* Returns the published ports of @c as "portMappings".  Docker lists each for IPv4 and for IPv6. */
+static json_t *format_port_mappings(const struct inventory_item *c)
+{
+	json_t *mappings = json_array();
+	char ip[IP_STRLEN];
+
+	for (const struct inventory_port *p = c->ports; p < c->ports + c->n_ports; p++) {
+		AUTO_JSON json_t *mapping =
+			json_pack("{s:i, s:i, s:s, s:s}", "hostPort", p->host_port, "containerPort",
+				  p->port, "protocol",
+				  p->proto == IPPROTO_TCP   ? "tcp"
+				  : p->proto == IPPROTO_UDP ? "udp"
+							    : "sctp",
+				  "hostIP", ip_is_set(&p->host_ip) ? ip_str(&p->host_ip, ip) : "");
+
+		if (p->active &&
+		    !json_equal(mapping, json_array_get(mappings, json_array_size(mappings) - 1)))
+			(void)json_array_append(mappings, mapping);
+	}
+
+	return mappings;
+}
+
+/* Returns the name of @c and its aliases on a network.  Compose repeats the name as an alias. */
+static json_t *list_dns_names(const struct inventory_item *c, const json_t *settings)
+{
+	json_t *names = json_pack("[s]", c->name), *alias;
+	size_t i;
+
+	json_array_foreach(json_object_get(settings, "Aliases"), i, alias)
+		if (!json_equal(alias, json_array_get(names, 0)))
+			(void)json_array_append(names, alias);
+
+	return names;
+}
+
+/* @settings: a member of @c->endpoints */
+static struct inventory_endpoint *append_attachment(struct attachment_inventory *inv,
+						    const struct inventory_item *c,
+						    const struct network *net,
+						    const json_t *settings)
+{
+	static const char *const keys[] = { "IPAddress", "GlobalIPv6Address" };
+	struct inventory_endpoint *ep = xcalloc(1, sizeof(*ep));
+	struct ip_addr ip;
+
+	ep->network = xstrdup(net->name);
+	ep->container_id = xstrdup(c->id);
+	ep->ifname = xstrdup("");
+	ep->name = xstrdup(c->name);
+	ep->netns = xstrdup(c->netns);
+	ep->origin = ORIGIN_OTHER;
+	ep->state = INVENTORY_ALIVE;
+	snprintf(ep->id, sizeof(ep->id), "%s", json_text(settings, "EndpointID"));
+	snprintf(ep->mac, sizeof(ep->mac), "%s", json_text(settings, "MacAddress"));
+	ep->ips = xcalloc(ARRAY_SIZE(keys), sizeof(*ep->ips));
+	for (size_t i = 0; i < ARRAY_SIZE(keys); i++)
+		if (ip_parse(json_text(settings, keys[i]), &ip) == 0)
+			ep->ips[ep->n_ips++] = network_add_prefix_length(net, &ip);
+	inv->v = array_grow(inv->v, inv->n, &inv->capacity, sizeof(struct inventory_endpoint *));
+
+	return inv->v[inv->n++] = ep;
+}
+
+/* Whether heddle's records have @c on @network, as they do for Podman with CNI.  NULL: with ports. */
+static bool is_recorded(const struct conversion *x, const struct inventory_item *c,
+			const char *network)
+{
+	for (size_t i = 0; i < x->n_own; i++) {
+		const struct inventory_endpoint *ep = x->w->inventory.v[i];
+
+		if (strcmp(inventory_get_engine_id(ep), c->id) == 0 &&
+		    (network ? strcmp(ep->network, network) == 0 : json_array_size(ep->ports) > 0))
+			return true;
+	}
+
+	return false;
+}
+
+static void add_container(struct conversion *x, const struct inventory_item *c)
+{
+	bool has_ports = is_recorded(x, c, NULL);
+	const char *name = NULL;
+	const json_t *settings;
+
+	json_object_foreach(c->endpoints, name, settings) {
+		const json_t *doc = inventory_get_engine_network(c->engine, name);
+		const char *driver = get_either_text(doc, "Driver", "driver");
+		struct inventory_endpoint *ep;
+		const struct network *net;
+
+		if (!doc || !json_object_get(c->networks, name) || is_recorded(x, c, name) ||
+		    strncmp(driver, "heddle", strlen("heddle")) == 0)
+			continue;
+		net = get_network(x, c->engine, name, doc);
+		ep = append_attachment(&x->w->inventory, c, net, settings);
+		if (!has_ports && !net->internal) {
+			ep->ports = format_port_mappings(c);
+			has_ports = true;
+		}
+		/* Docker's default network resolves no names. */
+		if (strcmp(json_text(doc, "Name"), "bridge") != 0 &&
+		    !json_is_false(json_object_get(doc, "dns_enabled")))
+			(void)json_object_set_new(
+				json_object_get(json_object_get(x->details, net->name),
+						"Containers"),
+				c->id, json_pack("{s:o}", "DNSNames", list_dns_names(c, settings)));
+	}
+}
+
+/* Adds a sentence for each rootless engine that has files in a user's runtime directory. */
+static void note_rootless_engines(json_t *unseen)
+{
+	static const char *const signs[][2] = {
+		{ "Docker", "/run/user/*/docker.pid" },
+		{ "Podman", "/run/user/*/netns/netns-*" },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(signs); i++) {
+		glob_t found = { 0 };
+
+		if (glob(signs[i][1], GLOB_NOSORT, NULL, &found) == 0)
+			(void)json_array_append_new(
+				unseen,
+				json_sprintf(
+					"Containers on rootless %s's own networks are not shown",
+					signs[i][0]));
+		globfree(&found);
+	}
+}
+
+json_t *engine_networks_add(struct why *w)
+{
+	AUTO_JSON json_t *names = json_object();
+	struct conversion x = { w, w->inventory.n, names, json_object() };
+	json_t *unseen = inventory_load_running_containers(w), *compose = json_object();
+	const struct inventory_item *c;
+	size_t at = 0, on_host = 0;
+
+	while ((c = inventory_next_container(w, &at))) {
+		if (!c->running)
+			continue;
+		add_container(&x, c);
+		on_host += strcmp(c->mode, "host") == 0;
+		if (*c->project)
+			(void)json_object_set_new(compose, c->id,
+						  json_pack("{s:s, s:s}", "Project", c->project,
+							    "Service", c->service));
+	}
+	inventory_clear_containers();
+	inventory_sort_endpoints(&w->inventory);
+	if (on_host > 0)
+		(void)json_array_append_new(
+			unseen, json_sprintf("%zu %s the host's network, and %s not shown", on_host,
+					     on_host == 1 ? "container uses" : "containers use",
+					     on_host == 1 ? "is" : "are"));
+	note_rootless_engines(unseen);
+
+	return json_pack("{s:o, s:o, s:o}", "networks", x.details, "compose", compose, "unseen",
+			 unseen);
+}
+
+/* ---- rows of ps ---------------------------------------------------------------------------------- */
+
+json_t *engine_networks_load_rows(const struct host_paths *env)
+{
+	struct why w = { .env = env };
+	json_t *engines, *rows = json_array();
+
+	/* A user who may not read heddle's records may still ask Docker. */
+	if (store_load(env, NULL, &w.store, NULL) == 0)
+		(void)inventory_load_attachments(env, &w.store, &w.inventory, NULL);
+	engines = engine_networks_add(&w);
+	for (size_t i = 0; i < w.inventory.n; i++)
+		if (json_object_get(json_object_get(engines, "networks"),
+				    w.inventory.v[i]->network))
+			(void)json_array_append_new(rows,
+						    ps_format_attachment_row(NULL,
+									     w.inventory.v[i]));
+	(void)json_object_set_new(engines, "rows", rows);
+	inventory_clear_attachments(&w.inventory);
+	store_clear(&w.store);
+
+	return engines;
+}
+
+void engine_networks_merge_rows(const json_t *engines, json_t *rows)
+{
+	json_t *row;
+	size_t i;
+
+	(void)json_array_extend(rows, json_object_get(engines, "rows"));
+	json_array_foreach(rows, i, row) {
+		const json_t *network = json_object_get(json_object_get(engines, "networks"),
+							json_text(row, "Network"));
+		const json_t *labels =
+			json_object_get(json_object_get(engines, "compose"), json_text(row, "ID"));
+
+		(void)json_object_update_new(row, json_pack("{s:s, s:s, s:s}", "Engine",
+							    json_text(network, "Engine"), "Project",
+							    json_text(labels, "Project"), "Service",
+							    json_text(labels, "Service")));
+	}
+}
+
+void engine_networks_warn_unseen(const json_t *engines)
+{
+	const json_t *sentence;
+	size_t i;
+
+	json_array_foreach(json_object_get(engines, "unseen"), i, sentence)
+		notice_warn("%s", json_string_value(sentence));
+}
+
+int engine_networks_list_all_rows(const struct host_paths *env, const char *network, json_t **ret,
+				  struct err *e)
+{
+	AUTO_JSON json_t *engines = engine_networks_load_rows(env);
+	json_t *rows = json_object_get(engines, "rows");
+	int r = 0;
+
+	for (size_t i = json_array_size(rows); network && i-- > 0;)
+		if (strcmp(json_text(json_array_get(rows, i), "Network"), network) != 0)
+			(void)json_array_remove(rows, i);
+	engine_networks_warn_unseen(engines);
+	if (network && json_array_size(rows) > 0)
+		*ret = json_array();
+	else
+		r = ps_list_attachment_rows(env, network, ret, e);
+	if (r >= 0)
+		engine_networks_merge_rows(engines, *ret);
+
+	return r;
+}

@@ -1,0 +1,65 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# ps, links and graph with --all, and the map's data, on a host that has engines and nothing of heddle.
+#
+#	Docker: client --shop-- web :8080, plain --bridge		Podman: cache --shop
+#
+# covers: host/why/{engine-networks,container-inventory}.* cli/{ps,graph,list-connections,map-server}.c cli/map/*.c
+
+# shellcheck disable=SC2154,SC2016 # the libraries set them; jq programs
+
+load ../../lib/cluster
+load ../../lib/engine
+
+setup() {
+	need_dockerd
+	need_podman5
+	hosts_setup
+	host_start a
+}
+teardown() {
+	podman5_teardown
+	docker_teardown
+	hosts_teardown
+}
+
+look() { on_host a env "PATH=$PODMAN5_PATH:$PATH" "$HEDDLE" "$@"; }
+
+# Rules without their counters, links, addresses, routes, sysctls, the engines' networks, and heddle's files.
+host_state() {
+	on_host a sh -c 'nft --stateless list ruleset; iptables-save | grep -v "^#" | sed "s/\[[0-9:]*\]//"
+		ip -o link; ip -brief address; ip rule; ip -4 route show table all
+		grep -r . /proc/sys/net/ipv[46]/conf /proc/sys/net/bridge /proc/sys/net/ipv4/ip_*
+		find /run/heddle /run/cni /var/lib/cni /var/lib/heddle /etc/cni -ls' 2>/dev/null || :
+	docker_get a /networks | jq 'sort_by(.Name)'
+	podman5 a network inspect shop
+}
+
+@test "the containers on Docker's and Podman's own networks are listed, and looking changes nothing" {
+	local before
+	podman5_host a
+	dockerd_start a
+	busybox_import docker a import
+	docker a network create --subnet 10.71.0.0/24 shop
+	docker a run -d --name web --network shop --network-alias www -p 8080:80 -l com.docker.compose.project='<b>' \
+		-l com.docker.compose.service=www bb httpd -f -p 80
+	docker a run -d --name client --network shop bb sh -c 'until sleep 600 | nc web 80; do sleep 1; done'
+	docker a run -d --name plain bb sleep 600
+	podman5 a network create --disable-dns --subnet 10.72.0.0/24 shop
+	podman5 a run -d --name cache --network shop -p 127.0.0.1:6379:6379 bb sleep 600
+	before=$(host_state)
+
+	look ps --json | jq_true '. == []'
+	look ps -a --json | jq_true 'map([.Name, .Network, .Engine, .Project, .Service] + .Addresses + .Ports) == [
+		["plain", "docker:bridge", "docker", "", "", "172.17.0.2/16"],
+		["cache", "podman:shop", "podman", "", "", "10.72.0.2/24", "127.0.0.1:6379->6379/tcp"],
+		["client", "shop", "docker", "", "", "10.71.0.3/24"],
+		["web", "shop", "docker", "<b>", "www", "10.71.0.2/24", "8080->80/tcp"]]'
+	[[ $(look ps --all --network podman:shop --format '{{.Name}}') == cache ]]
+	[[ $(look links --all --format '{{.Client}} {{.Server}} {{.Port}} {{.Status}}') == 'client web 80/tcp open' ]]
+	[[ $(look graph --all) == *'10.72.0.0/24 &#183; of podman'*cache*'10.71.0.0/24 &#183; of docker'* ]]
+	look graph --all --json | jq_true '.[] | select(.Name == "shop") | .Engine == "docker" and
+		.IPAM.Config[0].Subnet == "10.71.0.0/24" and ([.Containers[].DNSNames[0:2]] | index([["web", "www"]]))'
+	diff <(echo "$before") <(host_state)
+}

@@ -2,6 +2,7 @@
 /* heddle links: list the connections of all containers. */
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "cli/commands.h"
 #include "cli/map/connections.h"
@@ -13,6 +14,8 @@
 #include "lib/cni/container-name.h"
 #include "lib/kernel/netns.h"
 #include "lib/names/zone-file.h"
+
+#define SECOND_LOOK_US 500000 /* longer than a handshake takes */
 
 /* Adds the DNS names of services and of containers on other hosts. */
 static void add_remote_dns_names(const char *network, json_t *names)
@@ -67,7 +70,27 @@ static json_t *map_addresses_to_names(const json_t *containers)
 	return names;
 }
 
-/* @key and @sums are a member of the result of connections_list(). */
+/* Returns the "links" of connections_list().  A handshake that two looks find has got no answer. */
+static json_t *look_at_connections(const struct host_paths *env, const json_t *containers)
+{
+	AUTO_JSON json_t *first = connections_list(env, containers, NULL, 0), *second = NULL;
+	json_t *pending = json_object_get(first, "handshakes"), *links, *value;
+	const char *key;
+
+	if (json_object_size(pending) == 0)
+		return json_incref(json_object_get(first, "links"));
+	(void)usleep(SECOND_LOOK_US);
+	second = connections_list(env, containers, NULL, 0);
+	links = json_object_get(second, "links");
+	json_object_foreach(pending, key, value)
+		if (json_object_get(json_object_get(second, "handshakes"), key))
+			(void)json_object_set_new(links, key,
+						  json_pack("[i, i, i, i]", 1, 1, 0, 0));
+
+	return json_incref(links);
+}
+
+/* @key and @sums are a member of those links. */
 static json_t *format_connection_row(const char *key, const json_t *sums, const json_t *names)
 {
 	char client[IP_STRLEN], server[IP_STRLEN];
@@ -127,7 +150,7 @@ int command_list_connections(const struct host_paths *env, struct command_line *
 		: ps_list_attachment_rows(env, NULL, &containers, e);
 	if (r < 0)
 		return r;
-	links = connections_list(containers, NULL, 0);
+	links = look_at_connections(env, containers);
 	names = map_addresses_to_names(containers);
 	json_object_foreach(links, key, sums)
 		(void)json_array_append_new(rows, format_connection_row(key, sums, names));

@@ -21,9 +21,11 @@
 
 #include "cli/commands.h"
 #include "cli/map/connections.h"
+#include "cli/map/engine-cache.h"
 #include "cli/map/http-request.h"
 #include "host/inventory/network-json.h"
 #include "host/base/netd-request.h"
+#include "host/why/engine-networks.h"
 #include "host/why/indirect-node-path.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
@@ -51,36 +53,47 @@ extern const char map_page[];
 
 /* ---- responses ------------------------------------------------------------- */
 
-/* Prints the containers, and the connections in the networks that @rq names, or in all. */
-static void print_live_map_snapshot(const struct host_paths *env, const struct request *rq)
+/* Returns the containers of all networks, and what is left out; NULL after printing an error. */
+static json_t *list_containers(const struct host_paths *env)
 {
-	AUTO_JSON json_t *now = json_object();
-	char host[HOST_NAME_MAX + 1] = "";
+	AUTO_JSON json_t *engines = NULL;
 	json_t *rows = NULL;
 	struct err e;
 
 	if (ps_list_attachment_rows(env, NULL, &rows, &e) < 0) {
 		(void)command_error(&e);
-		return;
+		return NULL;
 	}
+	engines = engine_cache_get_rows(env);
+	engine_networks_merge_rows(engines, rows);
+
+	return json_pack("{s:o, s:O}", "containers", rows, "unseen",
+			 json_object_get(engines, "unseen"));
+}
+
+/* Prints the containers, and the connections in the networks that @rq names, or in all. */
+static void print_live_map_snapshot(const struct host_paths *env, const struct request *rq)
+{
+	AUTO_JSON json_t *now = list_containers(env);
+	char host[HOST_NAME_MAX + 1] = "";
+
+	if (!now)
+		return;
 	(void)gethostname(host, sizeof(host));
 	(void)json_object_set_new(now, "host", json_string(host));
-	(void)json_object_set_new(now, "links", connections_list(rows, rq->words, rq->n_words));
-	(void)json_object_set_new(now, "containers", rows);
+	(void)json_object_update_new(now, connections_list(env, json_object_get(now, "containers"),
+							   rq->words, rq->n_words));
 	command_print_json(now, JSON_COMPACT);
 }
 
 /* Long poll for the next refused connection. */
 static void print_refused_connections(const struct host_paths *env, const struct request *)
 {
-	AUTO_JSON json_t *rows = NULL, *links = NULL;
-	struct err e;
+	AUTO_JSON json_t *now = list_containers(env), *links = NULL;
 
-	if (ps_list_attachment_rows(env, NULL, &rows, &e) < 0) {
-		(void)command_error(&e);
+	if (!now)
 		return;
-	}
-	links = connections_wait_refused(rows, LONG_POLL_S);
+	links = connections_wait_refused(env, json_object_get(now, "containers"), LONG_POLL_S);
 	command_print_json(links, JSON_COMPACT);
 }
 
@@ -120,7 +133,7 @@ static const struct http_route {
 	{ "/refused", .print = print_refused_connections },
 	{ "/tunnel", .print = print_tunnel_status },
 	{ "/endpoints", .print = print_cluster_endpoints },
-	{ "/networks", { "graph" }, 0 },
+	{ "/networks", { "graph", "--all" }, 0 },
 	{ "/nodes", { "node", "ls" }, 0 },
 	{ "/services", { "service", "ls" }, 0 },
 	{ "/service", { "service", "inspect" }, 1 }, /* also its addresses and tasks */
@@ -294,6 +307,7 @@ int command_serve_live_map(const struct host_paths *env, struct command_line *li
 	if (fd < 0 || bind(fd, (struct sockaddr *)&at, len) < 0 || listen(fd, MAX_CHILDREN) < 0 ||
 	    getsockname(fd, (struct sockaddr *)&at, &len) < 0)
 		return err_sys(e, errno, "serve a page at 127.0.0.1");
+	engine_cache_create();
 	port = ntohs(at.sin_port);
 	printf(line->json ? "{\"Url\":\"http://127.0.0.1:%u/#%s\"}\n" : "http://127.0.0.1:%u/#%s\n",
 	       port, key.text);

@@ -28,8 +28,12 @@ If a container has more than 1,000 rows, the excess rows are merged into one row
 _STATUS_ is one of:
 
 - *open*: at least one connection is open.
-- *no answer*: the client is retransmitting because it got no reply. Run *heddle why* _CLIENT_ _SERVER_*:*_PORT_ to find the cause.
+- *no answer*: the client is retransmitting because it got no reply, or its handshake is still incomplete half a second later. Run
+  *heddle why* _CLIENT_ _SERVER_*:*_PORT_ to find the cause.
 - *ended*: the last connection closed within the past minute.
+
+netd's health checks are not listed. They look like any short connection from this host to the checked port of a task, so such a connection
+appears only while it is open, after its second segment of data or five idle seconds.
 
 _BYTES_ is the traffic of the open connections in both directions. Bytes are not counted for UDP.
 

@@ -18,8 +18,12 @@
 #include <sys/stat.h>
 #include <time.h>
 
+#include "host/base/netd-request.h"
+#include "host/why/allow-list-steps.h"
+#include "host/why/probe.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/ip.h"
+#include "lib/base/json.h"
 #include "lib/base/strlist.h"
 #include "lib/firewall/lists/allow-log.h"
 #include "lib/kernel/netns.h"
@@ -38,17 +42,31 @@ enum {
 #define STALLED_RETRANSMITS  3	   /* retransmissions after which a connection counts as stalled */
 #define FIRST_EPHEMERAL_PORT 32768 /* default start of ip_local_port_range */
 #define MAX_ENTRIES	     1000  /* entries per container; the rest are merged */
+#define MAX_EXPLAINED	     100   /* refusals by lists in one response */
+#define PROBE_AGE_MS	     5000  /* the default timeout of a health check */
 #define CONNECTION_KEY_SIZE  (2 * IP_STRLEN + 16)
 
 struct links {
-	json_t *sums;
+	const struct host_paths *env;
+	json_t *sums, *handshakes;
+	json_t *checked; /* {"ADDRESS PORT": true} that netd probes; NULL until it is needed */
 	json_t *listens; /* of the current namespace */
 	json_t *host;	 /* this host's addresses */
 	json_t *own;	 /* addresses of the selected containers */
 	const json_t *rows;
+	bool is_waiting; /* so tasks may be newer than @checked */
 	const char *proto;
 	unsigned int n; /* entries of the current namespace */
 };
+
+static void links_clear(struct links *l)
+{
+	json_decref(l->sums);
+	json_decref(l->handshakes);
+	json_decref(l->checked);
+	json_decref(l->host);
+	json_decref(l->own);
+}
 
 static struct tcp_info parse_tcp_info(const struct nlmsghdr *nlh)
 {
@@ -121,6 +139,98 @@ static void format_connection_key(const char *client, const char *server, unsign
 	snprintf(ret, CONNECTION_KEY_SIZE, "%s %s %u/%s", client, server, port, proto);
 }
 
+/* Adds the tasks of the service @id to @l->checked. */
+static void add_checked_tasks(struct links *l, const char *id, json_int_t port)
+{
+	AUTO_JSON json_t *service = NULL;
+	char key[CONNECTION_KEY_SIZE];
+	const json_t *task, *ip;
+	size_t i, k;
+
+	(void)netd_request_send(l->env, "service.inspect", json_pack("{s:s}", "name", id),
+				NETD_REQUEST_MS, &service, NULL);
+	json_array_foreach(json_object_get(service, "tasks"), i, task)
+		json_array_foreach(json_object_get(task, "ips"), k, ip) {
+			const char *text = json_string_value(ip) ?: "";
+
+			snprintf(key, sizeof(key), "%.*s %u", (int)strcspn(text, "/"), text,
+				 (unsigned int)port);
+			(void)json_object_set_new(l->checked, key, json_true());
+		}
+}
+
+static void load_checked_tasks(struct links *l)
+{
+	AUTO_JSON json_t *list = NULL;
+	const json_t *service, *port;
+	size_t i;
+
+	json_decref(l->checked);
+	l->checked = json_object();
+	(void)netd_request_send(l->env, "service.list", json_object(), NETD_REQUEST_MS, &list,
+				NULL);
+	json_array_foreach(json_object_get(list, "services"), i, service)
+		if ((port = json_object_get(json_object_get(service, "health"), "port")))
+			add_checked_tasks(l, json_text(service, "id"), json_integer_value(port));
+}
+
+/* Returns whether this host is the client, and netd checks a task's health at that port. */
+static bool match_health_probe(struct links *l, const char *client, const char *server,
+			       unsigned int port)
+{
+	char key[CONNECTION_KEY_SIZE];
+
+	if (!json_object_get(l->host, client))
+		return false;
+	snprintf(key, sizeof(key), "%s %u", server, port);
+	if (!l->checked || (l->is_waiting && !json_object_get(l->checked, key)))
+		load_checked_tasks(l);
+
+	return json_object_get(l->checked, key);
+}
+
+/* Whether a server's socket is closed, or has got at most one segment of data, and that recently. */
+static bool could_be_probe(const struct nlmsghdr *nlh)
+{
+	const struct inet_diag_msg *m = mnl_nlmsg_get_payload(nlh);
+	const struct tcp_info info = parse_tcp_info(nlh);
+
+	return m->idiag_state == LINKS_TIME_WAIT ||
+	       (info.tcpi_data_segs_in <= 1 && info.tcpi_last_data_recv < PROBE_AGE_MS);
+}
+
+/* Adds a socket to the entry @key.  Beyond MAX_ENTRIES, a container's new keys share @merged_key. */
+static void count_socket(struct links *l, const struct nlmsghdr *nlh, bool is_lost, const char *key,
+			 const char *merged_key)
+{
+	const struct inet_diag_msg *m = mnl_nlmsg_get_payload(nlh);
+	struct tcp_info info;
+	json_t *link;
+
+	if (m->idiag_state == LINKS_SYN_SENT && !is_lost) {
+		if (json_object_size(l->handshakes) < MAX_ENTRIES)
+			(void)json_object_set_new(l->handshakes, key, json_true());
+		return;
+	}
+	link = json_object_get(l->sums, key);
+	if (!link && l->n >= MAX_ENTRIES)
+		link = json_object_get(l->sums, key = merged_key);
+	if (!link) {
+		l->n++;
+		link = json_pack("[i, i, i, i]", 0, 0, 0, 0);
+		(void)json_object_set_new(l->sums, key, link);
+	}
+	if (m->idiag_state == LINKS_TIME_WAIT) {
+		add_to_json_counter(link, 3, 1);
+		return;
+	}
+	info = parse_tcp_info(nlh);
+	add_to_json_counter(link, 0, 1);
+	add_to_json_counter(link, 1, is_lost);
+	add_to_json_counter(link, 2,
+			    (json_int_t)(info.tcpi_bytes_acked + info.tcpi_bytes_received));
+}
+
 /* Adds one socket. Listeners are dumped first, and identify the server end of a connection. */
 static int record_socket_connection(const struct nlmsghdr *nlh, void *data)
 {
@@ -131,9 +241,8 @@ static int record_socket_connection(const struct nlmsghdr *nlh, void *data)
 	char client[IP_STRLEN], server[IP_STRLEN], key[CONNECTION_KEY_SIZE];
 	const bool is_lost = m->idiag_retrans >=
 			     (m->idiag_state == LINKS_SYN_SENT ? 1 : STALLED_RETRANSMITS);
-	struct tcp_info info;
+	char merged_key[CONNECTION_KEY_SIZE];
 	unsigned int port;
-	json_t *link;
 	bool serves;
 
 	if (ip_is_loopback(&own))
@@ -154,31 +263,16 @@ static int record_socket_connection(const struct nlmsghdr *nlh, void *data)
 	if (serves && !is_lost && m->idiag_state == LINKS_ESTABLISHED &&
 	    json_object_get(l->own, client))
 		return 0;
+	if (serves && strcmp(l->proto, "tcp") == 0 && could_be_probe(nlh) &&
+	    match_health_probe(l, client, server, port))
+		return 0;
 	/* An unanswered connection keeps its original destination. */
 	if (!serves && !is_lost && m->idiag_state != LINKS_SYN_SENT)
 		resolve_published_port(l, server, &port);
 	format_connection_key(client, server, port, l->proto, key);
-	link = json_object_get(l->sums, key);
-	/* Bound the entries that one container can add. */
-	if (!link && l->n >= MAX_ENTRIES) {
-		format_connection_key(serves ? "0.0.0.0" : client, serves ? server : "0.0.0.0", 0,
-				      l->proto, key);
-		link = json_object_get(l->sums, key);
-	}
-	if (!link) {
-		l->n++;
-		link = json_pack("[i, i, i, i]", 0, 0, 0, 0);
-		(void)json_object_set_new(l->sums, key, link);
-	}
-	if (m->idiag_state == LINKS_TIME_WAIT) {
-		add_to_json_counter(link, 3, 1);
-		return 0;
-	}
-	info = parse_tcp_info(nlh);
-	add_to_json_counter(link, 0, 1);
-	add_to_json_counter(link, 1, is_lost);
-	add_to_json_counter(link, 2,
-			    (json_int_t)(info.tcpi_bytes_acked + info.tcpi_bytes_received));
+	format_connection_key(serves ? "0.0.0.0" : client, serves ? server : "0.0.0.0", 0, l->proto,
+			      merged_key);
+	count_socket(l, nlh, is_lost, key, merged_key);
 
 	return 0;
 }
@@ -232,16 +326,11 @@ static json_t *collect_container_addresses(const json_t *rows, char *const *netw
 	return own;
 }
 
-json_t *connections_list(const json_t *rows, char *const *networks, int n)
+static json_t *collect_host_addresses(void)
 {
-	AUTO_JSON json_t *seen = json_object(); /* containers on several networks */
-	AUTO_JSON json_t *host = json_object(),
-			 *own = collect_container_addresses(rows, networks, n);
+	json_t *host = json_object();
 	struct ifaddrs *all = NULL;
 	char text[IP_STRLEN];
-	struct links l = { .sums = json_object(), .host = host, .own = own, .rows = rows };
-	json_t *row;
-	size_t i;
 
 	(void)getifaddrs(&all);
 	for (const struct ifaddrs *a = all; a; a = a->ifa_next) {
@@ -251,6 +340,25 @@ json_t *connections_list(const json_t *rows, char *const *networks, int n)
 			(void)json_object_set_new(host, ip_str(&ip, text), json_true());
 	}
 	freeifaddrs(all);
+
+	return host;
+}
+
+json_t *connections_list(const struct host_paths *env, const json_t *rows, char *const *networks,
+			 int n)
+{
+	AUTO_JSON json_t *seen = json_object(); /* containers on several networks */
+	AUTO(links_clear)
+	struct links l = { .env = env,
+			   .sums = json_object(),
+			   .handshakes = json_object(),
+			   .host = collect_host_addresses(),
+			   .own = collect_container_addresses(rows, networks, n),
+			   .rows = rows };
+	json_t *row, *value, *addresses = json_array();
+	const char *key;
+	size_t i;
+
 	json_array_foreach(rows, i, row) {
 		const char *netns = json_string_value(json_object_get(row, "NetNS"));
 		struct stat st = { 0 };
@@ -270,29 +378,37 @@ json_t *connections_list(const json_t *rows, char *const *networks, int n)
 		}
 		(void)json_object_set(row, "Listens", l.listens);
 	}
+	json_object_foreach(l.sums, key, value)
+		(void)json_object_del(l.handshakes, key);
+	json_object_foreach(l.host, key, value)
+		(void)json_array_append_new(addresses, json_string(key));
 
-	return l.sums;
+	return json_pack("{s:O, s:O, s:o}", "links", l.sums, "handshakes", l.handshakes,
+			 "addresses", addresses);
 }
 
 /* ---- refused connections ------------------------------------------------------- */
 
-/* Matches TCP RST+ACK with sequence number 0, which only a refused SYN gets. */
+/* Matches TCP RST+ACK with sequence number 0, which only a refused SYN gets, unless that SYN was why's. */
 static const struct sock_filter tcp_reset_filter[] = {
 	BPF_STMT(BPF_LD | BPF_B | BPF_ABS, 0),
 	BPF_STMT(BPF_ALU | BPF_RSH | BPF_K, 4),
 	BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, 6, 4, 0),
 	BPF_STMT(BPF_LD | BPF_B | BPF_ABS, offsetof(struct iphdr, protocol)),
-	BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, IPPROTO_TCP, 0, 10),
+	BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, IPPROTO_TCP, 0, 13),
 	BPF_STMT(BPF_LDX | BPF_B | BPF_MSH, 0),
 	BPF_STMT(BPF_JMP | BPF_JA, 3),
 	BPF_STMT(BPF_LD | BPF_B | BPF_ABS, offsetof(struct ip6_hdr, ip6_nxt)),
-	BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, IPPROTO_TCP, 0, 6),
+	BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, IPPROTO_TCP, 0, 9),
 	BPF_STMT(BPF_LDX | BPF_IMM, sizeof(struct ip6_hdr)),
 	BPF_STMT(BPF_LD | BPF_B | BPF_IND, 13),
 	BPF_STMT(BPF_ALU | BPF_AND | BPF_K, 0x14),
-	BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, 0x14, 0, 2),
+	BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, 0x14, 0, 5),
 	BPF_STMT(BPF_LD | BPF_W | BPF_IND, 4),
-	BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, 0, 1, 0),
+	BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, 0, 0, 3),
+	BPF_STMT(BPF_LD | BPF_W | BPF_IND, 8),
+	BPF_STMT(BPF_ALU | BPF_AND | BPF_K, PROBE_SEQ_MASK),
+	BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, PROBE_SEQ_MARK, 0, 1),
 	BPF_STMT(BPF_RET | BPF_K, 0),
 	BPF_STMT(BPF_RET | BPF_K, 128),
 };
@@ -333,7 +449,8 @@ bool connections_parse_tcp_reset(const uint8_t *packet, size_t len, struct refus
 }
 
 /* A list's resets are outgoing packets of this host, so the capture misses them. */
-static void add_logged_refusals(const char *network, int64_t since_us, json_t *links)
+static void add_logged_refusals(const struct host_paths *env, const char *network, int64_t since_us,
+				json_t *links)
 {
 	AUTO(allow_log_entries_clear) struct allow_log_entries entries = { 0 };
 	AUTO(allow_log_close) struct allow_log log = ALLOW_LOG_CLOSED;
@@ -354,22 +471,29 @@ static void add_logged_refusals(const char *network, int64_t since_us, json_t *l
 		(void)ip_str(&x->peer, peer);
 		format_connection_key(is_egress ? own : peer, is_egress ? peer : own, x->port,
 				      allow_log_format_protocol(x, protocol), key);
-		(void)json_object_set_new(links, key, json_true());
+		/* The first ones show the fault, and each explanation reads the networks' files. */
+		if (json_object_size(links) < MAX_EXPLAINED)
+			(void)json_object_set_new(links, key,
+						  why_explain_list_refusal(env, network, x));
 	}
 }
 
-static void find_logged_refusals(int64_t since_us, json_t *links)
+static void find_logged_refusals(const struct host_paths *env, int64_t since_us, json_t *links)
 {
 	AUTO(strlist_clear) struct strlist networks = { 0 };
 
 	allow_log_list_networks(&networks);
 	for (size_t i = 0; i < networks.n; i++)
-		add_logged_refusals(networks.v[i], since_us, links);
+		add_logged_refusals(env, networks.v[i], since_us, links);
 }
 
-json_t *connections_wait_refused(const json_t *rows, int seconds)
+json_t *connections_wait_refused(const struct host_paths *env, const json_t *rows, int seconds)
 {
-	AUTO_JSON json_t *own = collect_container_addresses(rows, NULL, 0);
+	AUTO(links_clear)
+	struct links l = { .env = env,
+			   .host = collect_host_addresses(),
+			   .own = collect_container_addresses(rows, NULL, 0),
+			   .is_waiting = true };
 	AUTO_FD int fd = open_tcp_reset_capture();
 	struct pollfd heard = { .fd = fd, .events = POLLIN };
 	const time_t end = time(NULL) + seconds;
@@ -387,10 +511,11 @@ json_t *connections_wait_refused(const json_t *rows, int seconds)
 
 		if (read_logs_at != time(NULL)) {
 			read_logs_at = time(NULL);
-			find_logged_refusals(since_us, links);
+			find_logged_refusals(env, since_us, links);
 		}
 		if (len <= 0 || !connections_parse_tcp_reset(packet, (size_t)len, &is) ||
-		    (!json_object_get(own, is.server) && !json_object_get(own, is.client)))
+		    (!json_object_get(l.own, is.server) && !json_object_get(l.own, is.client)) ||
+		    match_health_probe(&l, is.client, is.server, is.port))
 			continue;
 		format_connection_key(is.client, is.server, is.port, "tcp", key);
 		(void)json_object_set_new(links, key, json_true());

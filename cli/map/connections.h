@@ -14,6 +14,8 @@
 
 #include "lib/base/ip.h"
 
+struct host_paths;
+
 struct refused_connection {
 	char client[IP_STRLEN], server[IP_STRLEN];
 	unsigned int port;
@@ -25,18 +27,25 @@ struct refused_connection {
  *		null if its namespace is not this user's to enter
  * @networks:	@n names of networks whose containers are looked at; none: all
  *
- * Return: {"10.1.0.2 10.1.0.3 80/tcp": [connections, those without an answer, bytes, connections
- * that ended in the last minute], …}, owned by the caller: a client's address, a server's, and its
- * port, as the container sees them; for a published port of this host, the container's that it leads
- * to.  UDP has no bytes, and only connected sockets.
+ * A key has a client's address, a server's, and its port, as the container sees them; for a published
+ * port of this host, the container's that it leads to.  UDP has no bytes, and only connected sockets.
+ * netd's health probes are left out.
+ *
+ * Return: an object, owned by the caller, with
+ *	"links": {"10.1.0.2 10.1.0.3 80/tcp": [connections, those without an answer, bytes,
+ *		connections that ended in the last minute], …}
+ *	"handshakes": {KEY: true, …}, for other keys with a SYN that has not been retransmitted yet
+ *	"addresses": [ADDRESS, …] of this host
  */
-json_t *connections_list(const json_t *rows, char *const *networks, int n);
+json_t *connections_list(const struct host_paths *env, const json_t *rows, char *const *networks,
+			 int n);
 
 /*
- * Waits up to @seconds for a refused connection from or to a container, also by an allow-list. Return: {"10.1.0.2 10.1.0.3
- * 80/tcp": true}, owned by the caller; {} on timeout, or without permission to capture.
+ * Waits up to @seconds for a refused connection from or to a container, other than heddle's own probes.
+ * Return: {KEY: true}, owned by the caller; {} on timeout, or without permission to capture.  If an
+ * allow-list has refused it, the value is {"Network": …, "List": "allow-egress", "cause": …, "cure": …}.
  */
-json_t *connections_wait_refused(const json_t *rows, int seconds);
+json_t *connections_wait_refused(const struct host_paths *env, const json_t *rows, int seconds);
 
 /* Parses the IP packet of a TCP reset. Return: false if it is truncated. */
 bool connections_parse_tcp_reset(const uint8_t *packet, size_t len, struct refused_connection *ret);

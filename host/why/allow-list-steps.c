@@ -13,7 +13,9 @@
 #include "host/why/tunnel-only.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/escape.h"
 #include "lib/firewall/lists/allow-bridge.h"
+#include "lib/firewall/lists/allow-log.h"
 #include "lib/firewall/lists/allow-match.h"
 #include "lib/firewall/ruleset/ruleset.h"
 #include "lib/firewall/nft/table-names.h"
@@ -150,6 +152,32 @@ bool diagnose_allow_list_rule(struct why *w)
 		note_list_bypass(w);
 
 	return true;
+}
+
+json_t *why_explain_list_refusal(const struct host_paths *env, const char *network,
+				 const struct allow_log_entry *x)
+{
+	const enum allow_direction direction = x->kind == ALLOW_LOG_EGRESS ? ALLOW_EGRESS
+									   : ALLOW_INGRESS;
+	struct allow_flow f = { .peer = x->peer, .protocol = x->protocol, .port = x->port };
+	struct why w = { .env = env, .ip = x->peer, .port = x->port, .dnat_port = x->port };
+	AUTO(nl_closep) struct nl *route = NULL;
+	const struct network *net = NULL;
+	json_t *answer = NULL;
+
+	if (store_load(env, NULL, &w.store, NULL) == 0)
+		net = store_network_by_name(&w.store, network);
+	if (direction == ALLOW_EGRESS && nl_open(NETLINK_ROUTE, &route, NULL) == 0)
+		allow_flow_locate(route, &f, false);
+	/* By address: a container chooses the names in the log. */
+	if (net && blame_list(&w, net, direction, &f, NULL))
+		answer = json_pack("{s:s, s:s, s:o, s:o}", "Network", network, "List",
+				   allow_option_name(direction), "cause",
+				   escape_to_json_string(w.cause), "cure",
+				   escape_to_json_string(w.fix));
+	store_clear(&w.store);
+
+	return answer;
 }
 
 static bool lets_resolve(const struct network *net, const char *name)

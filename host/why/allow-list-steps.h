@@ -3,9 +3,12 @@
 #ifndef WHY_ALLOW_LIST_STEPS_H
 #define WHY_ALLOW_LIST_STEPS_H
 
+#include <jansson.h>
 #include <stdbool.h>
 
 struct allow_entry;
+struct allow_log_entry;
+struct host_paths;
 struct nl;
 struct trace_drop;
 struct why;
@@ -15,6 +18,13 @@ bool is_allow_list_rule(const struct trace_drop *d);
 
 /* Whether @entry is a name whose set of either family has no room for another address. */
 bool is_name_entry_full(struct nl *nft, const char *network, const struct allow_entry *entry);
+
+/*
+ * Explains a refused connection in the log of @network, without a probe.  Return: an object with
+ * "Network", "List", and why's "cause" and "cure", owned by the caller; NULL if the network is gone.
+ */
+json_t *why_explain_list_refusal(const struct host_paths *env, const char *network,
+				 const struct allow_log_entry *x);
 
 /* Each returns whether it has found the cause. */
 bool diagnose_allow_list_rule(struct why *w); /* of w->packet.drop */

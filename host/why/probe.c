@@ -527,6 +527,7 @@ int why_send_probe(struct packet *p, struct err *e)
 	p->last_from = p->last_to = (struct ip_addr){ 0 };
 	if (getrandom(&run.traced.seq, sizeof(run.traced.seq), 0) < 0)
 		return err_sys(e, errno, "generate the probe's sequence number");
+	run.traced.seq = htonl(PROBE_SEQ_MARK | (run.traced.seq & ~PROBE_SEQ_MASK));
 	r = trace_generate_table_name(run.table, e);
 	if (r == 0)
 		r = netns_run_inside(p->namespaces[0], open_probe_sockets, &run, e);

@@ -21,6 +21,10 @@ struct why;
 
 #define TRACE_WAIT_MS 300 /* time to trace a probe that expects no reply */
 
+/* The first bits of each probe's sequence number, by which heddle map ignores the reset that it gets. */
+#define PROBE_SEQ_MASK 0xffc00000u
+#define PROBE_SEQ_MARK 0x68400000u
+
 enum packet_reply {
 	PACKET_SILENT,
 	PACKET_ACCEPTED,  /* SYN-ACK */

@@ -25,6 +25,8 @@ teardown() {
 }
 
 look() { on_host a env "PATH=$PODMAN5_PATH:$PATH" "$HEDDLE" "$@"; }
+get() { on_host a curl -sSf -m 60 -H "X-Heddle-Key: ${URL#*#}" "${URL%/#*}$1" | sed -n '/^[[{]/,$p'; }
+gives() { get "$1" | jq_true "$2"; }
 
 # Rules without their counters, links, addresses, routes, sysctls, the engines' networks, and heddle's files.
 host_state() {
@@ -61,5 +63,27 @@ host_state() {
 	[[ $(look graph --all) == *'10.72.0.0/24 &#183; of podman'*cache*'10.71.0.0/24 &#183; of docker'* ]]
 	look graph --all --json | jq_true '.[] | select(.Name == "shop") | .Engine == "docker" and
 		.IPAM.Config[0].Subnet == "10.71.0.0/24" and ([.Containers[].DNSNames[0:2]] | index([["web", "www"]]))'
-	diff <(echo "$before") <(host_state)
+
+	host_background a env "PATH=$PODMAN5_PATH:$PATH" "$HEDDLE" map >"$BATS_TEST_TMPDIR/url" 2>/dev/null
+	# shellcheck disable=SC2034 # hosts_teardown ends it
+	NETD_PIDS["map"]=$!
+	wait_for test -s "$BATS_TEST_TMPDIR/url"
+	URL=$(<"$BATS_TEST_TMPDIR/url")
+	gives /now '(.containers | length) == 4 and .unseen == [] and .links["10.71.0.3 10.71.0.2 80/tcp"][0] == 1'
+	gives /networks 'map(.Engine // empty) == ["docker", "podman", "docker"]'
+	gives '/why?client&10.71.0.2%3A80' '.result == "connects"'
+	gives '/why?plain&10.71.0.2%3A80' '.result == "fault"'
+	gives '/why?outside&%3A8080' '.result == "connects"'
+	gives /doctor 'map(select(.severity != "note")) == []'
+	# The kernel deletes a probe's namespace and tables after its process has ended.
+	unchanged() { diff <(echo "$before") <(host_state); }
+	wait_for unchanged
+
+	# The map follows the engines, and says what it cannot see.
+	docker a rm -f plain
+	docker a run -d --network host bb sleep 600
+	wait_for gives /now '(.containers | length) == 3 and (.unseen | join(" ") | test("^1 container uses the host.s network"))'
+	on_host a sh -c 'mv /run/docker.sock /run/moved.sock; touch /run/docker.pid; mkdir -p /run/user/1000; touch /run/user/1000/docker.pid'
+	gives /now '(.containers | map(.Name)) == ["cache"] and (.unseen | join(" ") | test("^Docker does not answer.*rootless Docker"))'
+	on_host a mv /run/moved.sock /run/docker.sock
 }

@@ -187,6 +187,9 @@ unsaid() { [[ $(on_host "$1" sh -c 'cat /run/heddle/names/*/web' | grep -c ' hel
 	wait_for states b "one Running (healthy),two Running (health: starting)"
 	wait_for ready_are b 1/2
 	wait_for pages_are b client "$address" one
+	# netd's checks of the task on a have left closed connections, which are no clients.
+	[[ $(in_container a one ss -Htn state time-wait) ]]
+	[[ $(heddle a links --format '{{.Client}}' | sort -u) =~ ^(client)?$ ]]
 	page b two
 	wait_for pages_are b client "$address" "one two"
 	wait_for unsaid b 0

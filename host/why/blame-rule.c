@@ -34,6 +34,7 @@
 #include "lib/firewall/nft/nft.h"
 #include "lib/firewall/ports/dnat.h"
 #include "lib/firewall/nft/table-names.h"
+#include "lib/firewall/ruleset/ruleset.h"
 #include "lib/kernel/addr.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
@@ -57,8 +58,7 @@ static char *list_chain(const struct trace_drop *d, const char *option)
 	return has_safe_names(d) ? why_run_command(argv) : NULL;
 }
 
-/* Finds the rule by its handle in nft's listing. Return: its text, owned by the caller, or NULL. */
-static char *fetch_rule_text(const struct trace_drop *d)
+char *format_rule_text(const struct trace_drop *d)
 {
 	AUTO_FREE char *rules = d->policy ? NULL : list_chain(d, "-a");
 	char handle[40], *line, *rest = rules;
@@ -400,6 +400,42 @@ static bool blame_program_owning_rule(struct why *w, const char *verb, const cha
 	return false;
 }
 
+/* Whether a line of `nft list` passes only packets whose whole mark is @mark. */
+static bool requires_whole_mark(const char *rule, uint32_t mark)
+{
+	const char *op = strcasestr(rule, " drop") || strcasestr(rule, " reject") ? "!= " : "";
+	/* nft pads the number, except in its translation of an iptables match. */
+	AUTO_FREE char *padded = xasprintf("mark %s0x%08x ", op, mark);
+	AUTO_FREE char *plain = xasprintf("mark %s0x%x ", op, mark);
+
+	return (strstr(rule, padded) || strstr(rule, plain)) && !strstr(rule, "ct mark");
+}
+
+/* Reports a rule of the dropping chain that would have passed the probe without heddle's bit. */
+static bool diagnose_whole_mark(struct why *w)
+{
+	const struct trace_drop *d = &w->packet.drop;
+	AUTO(nl_closep) struct nl *nl = NULL;
+	AUTO_FREE char *rules = NULL;
+	char *rest, others[16], mask[16];
+	uint32_t bit;
+
+	if (w->hide_rules || !d->mark || is_heddle_table(d->table) ||
+	    netns_nl_open(w->self, NETLINK_NETFILTER, &nl, NULL) < 0 ||
+	    ruleset_get_mark(nl, 0, &bit, NULL) < 0 || !(d->mark & bit))
+		return false;
+	snprintf(others, sizeof(others), "0x%x", d->mark & ~bit);
+	snprintf(mask, sizeof(mask), "0x%x", ~bit);
+	rules = list_chain(d, "--stateless");
+	rest = rules;
+	for (const char *line; (line = strsep(&rest, "\n"));)
+		if (requires_whole_mark(line, d->mark & ~bit))
+			return why_blame(w, CAUSE_WHOLE_MARK, d->chain, d->table, others, mask,
+					 line + strspn(line, "\t "));
+
+	return false;
+}
+
 bool diagnose_dropping_rule(struct why *w)
 {
 	const struct packet *p = &w->packet;
@@ -420,14 +456,14 @@ bool diagnose_dropping_rule(struct why *w)
 		return why_blame(w, CAUSE_RULE_INSIDE, fix, at->name,
 				 d->is_reply ? "the reply" : "the packet", d->chain, d->table,
 				 d->policy ? " (default policy)" : "");
-	text = w->hide_rules ? NULL : fetch_rule_text(d);
+	text = w->hide_rules ? NULL : format_rule_text(d);
 	/* ICMP errors are rate-limited, so the rule's text counts too. */
 	verb = p->reply == PACKET_REPORTED || p->reply == PACKET_REFUSED ||
 			       (text && strcasestr(text, "reject"))
 		       ? "rejects"
 		       : "drops";
 
-	return blame_program_owning_rule(w, verb, it, fix) ||
+	return diagnose_whole_mark(w) || blame_program_owning_rule(w, verb, it, fix) ||
 	       why_blame(w, CAUSE_RULE, fix,
 			 d->policy ? "the default policy of a chain" : "an administrator's rule",
 			 verb, it, nft_family_name(d->family), d->table, d->chain, text ? ": " : "",
@@ -471,7 +507,7 @@ static const struct trace_drop *find_rule_matched_by_probe(const struct packet *
 							   const char *other)
 {
 	for (size_t i = p->n_passed; i-- > 0;) {
-		AUTO_FREE char *text = fetch_rule_text(&p->passed[i]);
+		AUTO_FREE char *text = format_rule_text(&p->passed[i]);
 
 		if (!is_heddle_table(p->passed[i].table) && text && !rule_has_verdict(text) &&
 		    (strcasestr(text, word) || strcasestr(text, other)))

@@ -27,6 +27,8 @@ bool diagnose_hijacked_port(struct why *w, const char *container, bool any_clien
 /* It connects from a guessed address: notes a rule on the way that drops by source address. */
 void note_source_blocklist(struct why *w);
 
+/* Finds the rule by its handle in nft's listing. Return: its text, owned by the caller, or NULL. */
+char *format_rule_text(const struct trace_drop *d);
 bool is_iptables_chain(const struct trace_drop *d);
 /*
  * The start of a command that inserts a rule into the chain of @d, such as "iptables -I FORWARD".

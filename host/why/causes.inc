@@ -413,6 +413,9 @@ WARN(ALLOW_LIST_NO_GATEWAY, NULL,
 /* ---- blame-rule.c: rules of nftables and iptables; {1} is the fix where it is a rule, too ------------------------------ */
 
 CAUSE(RULE, "forward-chains", "{2} {3} {4}: table {5} {6}, chain {7}{8}{9}", "{1}")
+CAUSE(WHOLE_MARK, "forward-chains",
+      "chain {1} of table {2} compares the whole packet mark with {3}, and heddle has added its own bit to that mark: {5}",
+      "Make that rule compare with a mask: `meta mark & {4} == {3}` in nftables, `--mark {3}/{4}` in iptables.")
 CAUSE(RULE_INSIDE, NULL, "the firewall inside {2} drops {3}: chain {4} of table {5}{6}", "{1}")
 CAUSE(RULE_OF_PROGRAM, "forward-chains", "a rule of {2} {3} {4} in chain {5}", "{1}")
 CAUSE(RULE_OF_HEDDLE, NULL, "a rule of heddle {1} {2}: table {3}, chain {4}", "heddle repair")

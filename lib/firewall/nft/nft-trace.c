@@ -178,6 +178,7 @@ bool trace_parse_drop_event(const struct nftnl_trace *t, const struct trace_pack
 		.handle = nftnl_trace_is_set(t, NFTNL_TRACE_RULE_HANDLE)
 				  ? nftnl_trace_get_u64(t, NFTNL_TRACE_RULE_HANDLE)
 				  : 0,
+		.mark = nftnl_trace_get_u32(t, NFTNL_TRACE_MARK),
 	};
 	snprintf(ret->table, sizeof(ret->table), "%s", table ? table : "");
 	snprintf(ret->chain, sizeof(ret->chain), "%s", chain ? chain : "");

@@ -43,6 +43,7 @@ struct trace_drop {
 	uint8_t family;
 	char table[64], chain[64];
 	uint64_t handle;
+	uint32_t mark; /* the packet's, at that rule */
 };
 
 /* Generates a random table name, so that any number of probes can be traced at once. */

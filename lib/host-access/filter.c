@@ -88,7 +88,10 @@ static void add_rules(struct nft_batch *b, const struct filter *f)
 	nft_add_rule(b, forward, "host access forwards nothing", "oifname %s drop", f->ifname);
 }
 
-/* Return: the name of a chain that is missing or differs, or NULL. */
+/*
+ * Return: the name of a chain that is missing, lacks rules or has other addresses; or NULL.  Rules that
+ * another program has added stay (foreign-rules.h).
+ */
 static const char *find_outdated_chain(const struct filter *f)
 {
 	struct nft_use uses[] = { { f->names[CHAIN_IN], 0 }, { f->names[CHAIN_FORWARD], 0 } };
@@ -97,7 +100,7 @@ static const char *find_outdated_chain(const struct filter *f)
 	nft_begin_counting_rules(&count, uses, N_CHAINS);
 	add_rules(&count, f);
 	for (size_t i = 0; i < N_CHAINS; i++)
-		if (!f->live[i].found || f->live[i].state.n_rules != uses[i].n ||
+		if (!f->live[i].found || f->live[i].state.n_rules < uses[i].n ||
 		    strcmp(f->live[i].state.comment, f->comment) != 0)
 			return f->names[i];
 

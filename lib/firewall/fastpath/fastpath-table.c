@@ -130,7 +130,7 @@ static void parse_forward_chain(const struct nft_chain_state *chain, struct fast
 	t->flowtable = has_tcp ? FLOWTABLE_ON : FLOWTABLE_WITHOUT_TCP;
 	t->only_forced = strstr(chain->comment, COMMENT_FORCED) != NULL;
 	if (strncmp(chain->comment, COMMENT_START ",", strlen(COMMENT_START ",")) == 0 &&
-	    chain->n_rules == ARRAY_SIZE(rules) - 1 + !has_tcp)
+	    chain->n_rules >= ARRAY_SIZE(rules) - 1 + !has_tcp)
 		t->devices_hash = (uint32_t)strtoul(hash, NULL, 16);
 }
 

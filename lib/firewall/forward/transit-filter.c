@@ -242,8 +242,8 @@ static int sync_transit_filter_family(struct transit_filter *guard, size_t i, st
 	struct nft_chain_state state;
 	int r = nft_get_chain(guard->nft, &rules[i].forward, &state, e);
 	const bool exists = r > 0;
-	/* Another number of rules: the chain was flushed, or is from an earlier release. */
-	const bool is_installed = exists && state.n_rules == ARRAY_SIZE(forward_rules) - 1;
+	/* Fewer rules: the chain was flushed, or is from an earlier release. */
+	const bool is_installed = exists && state.n_rules >= ARRAY_SIZE(forward_rules) - 1;
 	struct nft_batch b;
 
 	if (is_installed && wanted && is_transit_filter_current(guard, i))

@@ -357,3 +357,11 @@ netd_refused() {
 	run netd_ask "$1" "$2" "$3"
 	[[ $status -ne 0 && $output == *"$4"* ]] || { echo "$2: $output" >&2; return 1; }
 }
+
+# accept_in_all_chains HOST INTERFACE: what NetBird does to other programs' filter chains of the hooks forward and input
+accept_in_all_chains() {
+	on_host "$1" nft -j list chains | jq -r --arg link "$2" '.nftables[].chain // empty |
+		select((.family | IN("ip", "inet")) and .type == "filter" and (.hook | IN("forward", "input"))) |
+		"insert rule \(.family) \(.table) \(.name) " + ("iifname \($link)", "oifname \($link) ct state established,related") + " counter accept"' |
+		on_host "$1" nft -f -
+}

@@ -453,7 +453,7 @@ static int are_sets_current(struct nl *nft, const struct allow_rules *rules, con
 	return s->sets.n == rules->n_sets;
 }
 
-/* Return: 1 if each chain has its number of rules and jumps, 0, or a negative errno. */
+/* Return: 1 if each chain has its number of rules and jumps (a base chain may have more), 0, or an errno. */
 static int are_chains_current(struct nl *nft, const struct allow_rules *rules, struct err *e)
 {
 	struct nft_chain_lookup looks[ALLOW_CHAINS];
@@ -469,7 +469,7 @@ static int are_chains_current(struct nl *nft, const struct allow_rules *rules, s
 
 		if (!*rules->chains[id])
 			continue;
-		chains[n] = (struct nft_chain){ &ruleset_inet_table, rules->chains[id] };
+		chains[n] = allow_rules_get_chain(rules, id);
 		looks[n].chain = &chains[n];
 		uses[n++] = (struct nft_use){ rules->chains[id], is_in_map };
 	}
@@ -477,7 +477,8 @@ static int are_chains_current(struct nl *nft, const struct allow_rules *rules, s
 	allow_rules_put(&b, rules);
 	r = nft_get_chains(nft, looks, n, e);
 	for (size_t i = 0; r == 0 && i < n; i++)
-		if (!looks[i].found || looks[i].state.n_rules != uses[i].n)
+		if (!looks[i].found || looks[i].state.n_rules < uses[i].n ||
+		    (looks[i].state.n_rules > uses[i].n && !chains[i].type))
 			return 0;
 
 	return r < 0 ? r : 1;
@@ -571,11 +572,12 @@ static void put_additions(struct nft_batch *b, const struct desired *d, const st
 		if (x->boxes)
 			acl_put_boxes(b, x->boxes, &x->set, NULL);
 	}
-	for (enum allow_chain_id id = 0; id < ALLOW_CHAINS; id++)
-		if (*rules->chains[id] && !strlist_has(&s->chains, rules->chains[id]))
-			nft_add_chain(b,
-				      &(struct nft_chain){ &ruleset_inet_table, rules->chains[id] },
-				      d->comment);
+	for (enum allow_chain_id id = 0; id < ALLOW_CHAINS; id++) {
+		const struct nft_chain chain = allow_rules_get_chain(rules, id);
+
+		if (*chain.name && !strlist_has(&s->chains, chain.name))
+			nft_add_chain(b, &chain, d->comment);
+	}
 	allow_rules_put(b, rules);
 	for (const struct owned_element *x = d->elements.list; x < d->elements.list + d->elements.n;
 	     x++)

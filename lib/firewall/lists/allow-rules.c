@@ -3,6 +3,7 @@
 #include "lib/firewall/lists/allow-rules.h"
 
 #include <netinet/in.h>
+#include <linux/netfilter_ipv4.h>
 #include <sha256.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -284,6 +285,9 @@ static bool needs_chain(const struct allow_lists *l, enum allow_chain_id id)
 	case ALLOW_CHAIN_IN:
 	case ALLOW_CHAIN_REFUSE_IN:
 		return l->ingress.is_set;
+	case ALLOW_CHAIN_RECHECK_IN:
+	case ALLOW_CHAIN_DROP_IN:
+		return l->ingress.is_set && !l->audit;
 	case ALLOW_CHAIN_HOST:
 	case ALLOW_CHAIN_PUBLISHED:
 	case ALLOW_CHAIN_REFUSE_OUT:
@@ -296,10 +300,10 @@ static bool needs_chain(const struct allow_lists *l, enum allow_chain_id id)
 void allow_rules_init(struct allow_rules *ret, const struct allow_lists *lists, const char *bridge,
 		      const struct strlist *links)
 {
-	static const char *const names[ALLOW_CHAINS] = { "out",	      "in",	   "refuse_in",
-							 "host",      "published", "scope",
-							 "public",    "internet",  "lan",
-							 "refuse_out" };
+	static const char *const names[ALLOW_CHAINS] = { "out",	       "in",	  "refuse_in",
+							 "recheck_in", "drop_in", "host",
+							 "published",  "scope",	  "public",
+							 "internet",   "lan",	  "refuse_out" };
 	const size_t sets_per_family = 8 + lists->egress.n;
 
 	*ret = (struct allow_rules){ .lists = lists, .bridge = bridge };
@@ -612,6 +616,15 @@ static void put_in_chain(struct writer *w)
 	RULE(w, "not on the list", "goto %s", w->refuse);
 }
 
+static void put_recheck_chain(struct writer *w)
+{
+	RULE(w, "a known connection", "ct state established,related accept");
+	RULE(w, "to another interface", "oifname != \"%s\" accept", w->r->bridge);
+	RULE(w, "from this host, or bridged", "iif 0 accept");
+	w->refuse = w->r->chains[ALLOW_CHAIN_DROP_IN];
+	put_in_chain(w);
+}
+
 static void put_record_rules(const struct writer *w, uint8_t family)
 {
 	const char *ip = get_ip_word(family);
@@ -672,10 +685,22 @@ static void put_refuse_chain(struct writer *w)
 		RULE(w, "audit mode", "%s", w->direction == ALLOW_EGRESS ? "accept" : "return");
 		return;
 	}
+	if (w->chain.name == w->r->chains[ALLOW_CHAIN_DROP_IN]) {
+		RULE(w, "not on the list", "drop");
+		return;
+	}
 	/* With br_netfilter a reset goes straight to the port, and NAT does not restore its source. */
 	RULE(w, "not on the list", "tcp flags syn ct status dnat meta iifkind bridge reject");
 	RULE(w, "not on the list", "meta l4proto tcp reject with tcp reset");
 	RULE(w, "not on the list", "reject");
+}
+
+struct nft_chain allow_rules_get_chain(const struct allow_rules *r, enum allow_chain_id id)
+{
+	/* Before every chain that changes the source address. */
+	return (struct nft_chain){ &ruleset_inet_table, r->chains[id],
+				   id == ALLOW_CHAIN_RECHECK_IN ? "filter" : NULL,
+				   NF_INET_POST_ROUTING, NF_IP_PRI_RAW - 1 };
 }
 
 void allow_rules_put(struct nft_batch *b, const struct allow_rules *r)
@@ -684,6 +709,8 @@ void allow_rules_put(struct nft_batch *b, const struct allow_rules *r)
 		[ALLOW_CHAIN_OUT] = put_out_chain,
 		[ALLOW_CHAIN_IN] = put_in_chain,
 		[ALLOW_CHAIN_REFUSE_IN] = put_refuse_chain,
+		[ALLOW_CHAIN_RECHECK_IN] = put_recheck_chain,
+		[ALLOW_CHAIN_DROP_IN] = put_refuse_chain,
 		[ALLOW_CHAIN_HOST] = put_host_chain,
 		[ALLOW_CHAIN_PUBLISHED] = put_published_chain,
 		[ALLOW_CHAIN_SCOPE] = put_scope_chain,
@@ -694,11 +721,11 @@ void allow_rules_put(struct nft_batch *b, const struct allow_rules *r)
 	};
 
 	for (enum allow_chain_id id = 0; id < ALLOW_CHAINS; id++) {
-		const bool is_ingress = id == ALLOW_CHAIN_IN || id == ALLOW_CHAIN_REFUSE_IN;
+		const bool is_ingress = id >= ALLOW_CHAIN_IN && id <= ALLOW_CHAIN_DROP_IN;
 		struct writer w = {
 			.b = b,
 			.r = r,
-			.chain = { .table = &ruleset_inet_table, .name = r->chains[id] },
+			.chain = allow_rules_get_chain(r, id),
 			.direction = is_ingress ? ALLOW_INGRESS : ALLOW_EGRESS,
 			.refuse = r->chains[is_ingress ? ALLOW_CHAIN_REFUSE_IN
 						       : ALLOW_CHAIN_REFUSE_OUT],

@@ -14,6 +14,11 @@
  *	lan		the ports of "lan" entries; unless it leads to containers, lan= names
  *	in		forwarded to the bridge: own network, except, clients and published ports
  *	refuse_out, refuse_in	record the connection, and reject it unless the mode is audit
+ *	recheck_in	`in` again, as a base chain at postrouting; not in audit mode
+ *	drop_in		its `refuse_in`, which drops: the kernel allows no reject at that hook
+ *
+ * recheck_in keeps the list in force when another program, such as NetBird, inserts an accept into the
+ * chains of the forward hook.  No shared map jumps to it, so that an earlier release can delete it.
  *
  * A plain egress ACL (acl.h) has only `out`, with its boxes and a drop.
  */
@@ -59,6 +64,8 @@ enum allow_chain_id {
 	ALLOW_CHAIN_OUT,
 	ALLOW_CHAIN_IN,
 	ALLOW_CHAIN_REFUSE_IN,
+	ALLOW_CHAIN_RECHECK_IN,
+	ALLOW_CHAIN_DROP_IN,
 	ALLOW_CHAIN_HOST,
 	ALLOW_CHAIN_PUBLISHED,
 	ALLOW_CHAIN_SCOPE,
@@ -124,6 +131,9 @@ struct allow_rules {
 void allow_rules_init(struct allow_rules *ret, const struct allow_lists *lists, const char *bridge,
 		      const struct strlist *links);
 void allow_rules_clear(struct allow_rules *r);
+
+/* The chain @id with its hook, if it has one.  Its name is borrowed from @r. */
+struct nft_chain allow_rules_get_chain(const struct allow_rules *r, enum allow_chain_id id);
 
 /* Append the rules to the chains, which are empty. */
 void allow_rules_put(struct nft_batch *b, const struct allow_rules *r);

@@ -54,6 +54,16 @@ static const struct nft_rule forward[] = {
 	{ 0 },
 };
 
+/*
+ * The same at a hook where NetBird inserts no accept for its interface.  Only virtual interfaces have a
+ * kind.  Bridges are left out: the mesh is one, and its packets do not have their client's address yet.
+ */
+static const struct nft_rule prerouting[] = {
+	{ "through a tunnel to a service of a network with a list",
+	  TO_TASK "meta iifkind != bridge " PUBLISHED_PORT "vmap @clients" },
+	{ 0 },
+};
+
 #define FROM_THIS_HOST TO_TASK "iif 0 oifname " MESH_BRIDGE " " PUBLISHED_PORT "@listed "
 
 /* The task's node tests the client again, and this host's address need not be in the list. */
@@ -66,6 +76,8 @@ static const struct nft_rule source[] = {
 static const struct ruleset_chain chains[] = {
 	/* After mesh-onward has restored the client's address. */
 	{ { &table, "clients-forward", "filter", NF_INET_FORWARD, NF_IP_PRI_RAW + 1 }, forward },
+	{ { &table, "clients-prerouting", "filter", NF_INET_PRE_ROUTING, NF_IP_PRI_NAT_DST + 10 },
+	  prerouting },
 	/* Before masquerading (99). */
 	{ { &table, "clients-source", "nat", NF_INET_POST_ROUTING, 97 }, source },
 };

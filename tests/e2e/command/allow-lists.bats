@@ -102,12 +102,12 @@ has_counted() { (($(datagrams_counted "$1") > 0)); }
 }
 
 @test "a hook exists only while some network's list needs it" {
-	hooks_are() { [[ $(on_host a nft -j list chains inet | jq -r '.nftables[].chain | select(.hook).name | select(startswith("allow_"))[6:]' | sort | xargs) == "$1" ]]; }
+	hooks_are() { [[ $(on_host a nft -j list chains inet | jq -r '.nftables[].chain | select(.hook).name | select(startswith("allow_"))[6:] | sub("^[0-9a-f]{12}_"; "")' | sort | xargs) == "$1" ]]; }
 	allow_world --allow-ingress none
-	hooks_are 'forward input'
+	hooks_are 'forward input recheck_in'
 	update --allow-egress internet
 	heddle a network update --allow-egress none other
-	hooks_are 'forward input prerouting'
+	hooks_are 'forward input prerouting recheck_in'
 	update -o allow-mode=audit
 	hooks_are 'forward input prerouting'
 	heddle a network update --allow-egress all other

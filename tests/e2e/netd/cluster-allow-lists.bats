@@ -48,6 +48,9 @@ update() { heddle a network update "$@" web && wait_for is_applied; }
 	echoes "$(heddle a service inspect -f '{{(index .Endpoint.VirtualIPs 0).Addr}}' echo | cut -d/ -f1):80" in_container a t1
 
 	at=$(host_ip b)
+	accept_in_all_chains b eth0
+	echoes "$at:8080" on_host friend
+	is_refused "$at:8082" on_host friend
 	on_host b nft flush ruleset
 	wait_for echoes "$at:8080" on_host friend
 	is_refused "$at:8080" on_host stranger

@@ -11,9 +11,7 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
-#include "lib/base/mac.h"
 #include "lib/base/memory.h"
-#include "lib/cni/attachment.h"
 #include "lib/cni/cni.h"
 #include "lib/cni/gc.h"
 #include "lib/cni/plugin-env.h"
@@ -28,6 +26,7 @@
 #include "lib/firewall/coexist/firewalld.h"
 #include "lib/firewall/ruleset/surplus-nft-elements.h"
 #include "lib/kernel/bridge.h"
+#include "lib/kernel/host-settings.h"
 #include "lib/kernel/nl.h"
 
 /* Another DEL can remove an ACL chain between its creation and the first jump to it. */
@@ -38,48 +37,6 @@
 #define TWINS RULESET_BOTH_FAMILIES
 
 /* ---- the attachment ------------------------------------------------------------ */
-
-void forward_policy_init(struct forward_policy *policy, const struct cni_request *rq)
-{
-	const struct cni_result *prev = rq->prev;
-
-	policy->owner = &rq->owner;
-	policy->prune = rq->command != CNI_ADD && plugin_env_prunes("firewall");
-	policy->keep_surplus = rq->command == CNI_REPAIR && !policy->prune;
-	policy->network = rq->network;
-	policy->container_id = rq->container_id;
-	owner_init_attachment_tags(&policy->of_network, rq->network, "", "");
-	policy->ifname = prev ? attachment_host_ifname(prev) : "";
-	policy->bridge = prev ? attachment_nth_host_ifname(prev, 0) : "";
-	policy->port = *policy->ifname ? attachment_nth_host_ifname(prev, 1) : "";
-	/* The MAC of its interface in the result. */
-	for (size_t i = 0; prev && i < prev->n_ifaces; i++) {
-		const struct cni_iface *iface = &prev->ifaces[i];
-
-		if (iface->sandbox && iface->mac && strcmp(iface->name, rq->ifname) == 0)
-			policy->has_mac = mac_parse(iface->mac, policy->mac) == 0;
-	}
-	policy->addrs = xcalloc(prev ? prev->n_ips : 0, sizeof(*policy->addrs));
-	policy->n_addrs = 0;
-	/* An address may belong to another interface of the result. */
-	for (size_t i = 0; prev && i < prev->n_ips; i++) {
-		const int at = prev->ips[i].iface;
-
-		if (at < 0 || (size_t)at >= prev->n_ifaces ||
-		    strcmp(prev->ifaces[at].name, rq->ifname) == 0)
-			policy->addrs[policy->n_addrs++] = prev->ips[i].address.addr;
-	}
-}
-
-void forward_policy_free_fields(struct forward_policy *policy)
-{
-	acl_clear(&policy->ingress);
-	acl_clear(&policy->egress);
-	acl_clear(&policy->routed_exempt);
-	free(policy->addrs);
-	policy->addrs = NULL;
-	policy->n_addrs = 0;
-}
 
 static bool has_acls(const struct forward_policy *policy)
 {
@@ -100,37 +57,12 @@ bool forward_policy_has_family(const struct forward_policy *policy, uint8_t fami
 	return false;
 }
 
-int forward_policy_choose_backend(struct nl *nl, struct forward_policy *policy, struct err *e)
-{
-	int r;
-
-	if (policy->backend == FORWARD_BACKEND_FIREWALLD && !firewalld_bus_allowed())
-		return err_cni(e, CNI_E_UNAVAILABLE,
-			       "backend: only root of the host can use firewalld: omit the key, or "
-			       "set \"nftables\"");
-	if (policy->backend == FORWARD_BACKEND_FIREWALLD) {
-		r = firewalld_check_sources(policy->zone, NULL, 0, e);
-		return r != 0 ? (r < 0 ? r : 0)
-			      : err_cni(e, CNI_E_UNAVAILABLE,
-					"backend: \"firewalld\" is not on the system bus: start "
-					"it, or omit the key");
-	}
-	if (policy->backend != FORWARD_BACKEND_AUTO)
-		return 0;
-	r = firewalld_probe(nl, policy->zone, e);
-	if (r < 0)
-		return r;
-	policy->backend = r > 0 ? FORWARD_BACKEND_FIREWALLD : FORWARD_BACKEND_NFTABLES;
-
-	return 0;
-}
-
 /* ---- elements of one attachment -------------------------------------------- */
 
-static const struct nft_set *const own_sets[] = {
-	TWINS(admitted),	  TWINS(ingress),   TWINS(egress), TWINS(listed),
-	&ruleset_floating_egress, &ruleset_routers, NULL
-};
+static const struct nft_set *const own_sets[] = { TWINS(admitted),  TWINS(ingress),
+						  TWINS(egress),    TWINS(listed),
+						  TWINS(lan),	    &ruleset_floating_egress,
+						  &ruleset_routers, NULL };
 static const struct nft_set *const other_sets[] = { TWINS(zoned), &ruleset_isolated_ports,
 						    &ruleset_hairpin_ports, NULL };
 
@@ -145,6 +77,36 @@ static bool may_route_sources(const struct forward_policy *policy)
 	return policy->routed_sources && policy->has_mac &&
 	       policy->backend != FORWARD_BACKEND_IPTABLES && policy->policy != INGRESS_ISOLATED &&
 	       !policy->internal && !policy->spoofchk && !has_acls(policy);
+}
+
+static bool bridge_belongs_in_set(const struct forward_policy *policy, const struct nft_set *set);
+
+/*
+ * Append the elements that admit other machines of the bridge.  A bridge that heddle has named leads to
+ * no LAN, so its containers are spared these interval elements, which are slow to add.
+ */
+static void list_lan_elements(struct owned_elements *ret, const struct forward_policy *policy,
+			      bool all)
+{
+	if (is_heddle_ifname(policy->ifname) ||
+	    (!all && (policy->backend == FORWARD_BACKEND_IPTABLES ||
+		      !bridge_belongs_in_set(policy, &ruleset_shut_own))))
+		return;
+	for (size_t i = 0; i < policy->n_addrs; i++) {
+		const struct ip_net subnet = { policy->addrs[i], policy->prefix_lens[i] };
+		const struct ip_addr ends[] = { ip_net_first(&subnet), ip_net_last(&subnet) };
+		struct nft_value key = { 0 };
+
+		for (size_t k = 0; k < ARRAY_SIZE(ends); k++) {
+			nft_value_append_ip(&key, &ends[k]);
+			nft_value_append_ip(&key, &subnet.addr);
+			nft_value_append_ifname(&key, policy->ifname);
+		}
+		owned_elements_append_value(ret,
+					    subnet.addr.family == AF_INET ? &ruleset_lan4
+									  : &ruleset_lan6,
+					    &key, NULL);
+	}
 }
 
 /*
@@ -186,6 +148,7 @@ static void list_container_address_elements(struct owned_elements *ret,
 	if (policy->has_mac && (all || acl_is_set(&policy->egress)))
 		owned_elements_append(ret, &ruleset_floating_egress, policy->mac, policy->ifname,
 				      policy->egress.name);
+	list_lan_elements(ret, policy, all);
 }
 
 /* Append the element for routed sources.  Containers of a bridge with the same MAC share one. */
@@ -647,25 +610,6 @@ static int for_each_address_family(struct nl *nl, const struct forward_policy *p
 	int r = forward_policy_has_family(policy, AF_INET) ? fn(nl, AF_INET, e) : 0;
 
 	return r == 0 && forward_policy_has_family(policy, AF_INET6) ? fn(nl, AF_INET6, e) : r;
-}
-
-int forward_policy_validate_config(const struct forward_policy *policy, struct err *e)
-{
-	if (policy->internal && policy->backend == FORWARD_BACKEND_IPTABLES)
-		return err_cni(
-			e, CNI_E_FIELD,
-			"internal: not supported with backend iptables: omit the key backend");
-	if (acl_is_set(&policy->routed_exempt) && policy->backend == FORWARD_BACKEND_IPTABLES)
-		return err_cni(e, CNI_E_FIELD,
-			       "blockRoutedExcept: not supported with backend iptables: omit the "
-			       "key backend");
-	if (policy->strict &&
-	    (policy->policy == INGRESS_OPEN || policy->backend == FORWARD_BACKEND_IPTABLES))
-		return err_cni(e, CNI_E_FIELD,
-			       "strict: needs the ingressPolicy \"same-bridge\" or \"isolated\", "
-			       "and a backend other than iptables");
-
-	return 0;
 }
 
 /* Refuses settings that could not be enforced. */

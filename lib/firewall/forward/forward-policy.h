@@ -63,7 +63,7 @@ enum ingress_policy { INGRESS_OPEN, INGRESS_SAME_BRIDGE, INGRESS_ISOLATED };
 /* Whether unpublished ports are open to hosts other than our containers. */
 enum unpublished_ports { UNPUBLISHED_BY_POLICY, UNPUBLISHED_OPEN, UNPUBLISHED_CLOSED };
 
-/* The policy for one attachment.  It owns the ACLs and @addrs; the rest is borrowed. */
+/* The policy for one attachment.  It owns the ACLs and both arrays; the rest is borrowed. */
 struct forward_policy {
 	enum forward_backend backend;
 	enum ingress_policy policy;
@@ -91,6 +91,7 @@ struct forward_policy {
 	bool has_mac;
 	uint8_t mac[6]; /* the container's */
 	struct ip_addr *addrs;
+	uint8_t *prefix_lens; /* of @addrs */
 	size_t n_addrs;
 };
 

@@ -435,10 +435,15 @@ static const struct nft_rule segments[] = {
 
 /*
  * The remaining packets to a container: new connections to an unpublished port that no ACL allows.
- * With br_netfilter, its neighbours' packets pass here too.
+ * With br_netfilter, so do those of other machines on its bridge.  They get the mark only if their source
+ * is in the subnet: what the LAN's router forwards is left to the host's firewall.
  */
 static const struct nft_rule unpublished[] = {
 	{ "a published port, by another node", "iifname " RULESET_MESH " return" },
+	{ "from its bridge's LAN",
+	  "iifname . oifname @shut_own ip saddr . ip daddr . oifname @lan4" ACCEPT },
+	{ "from its bridge's LAN",
+	  "iifname . oifname @shut_own ip6 saddr . ip6 daddr . oifname @lan6" ACCEPT },
 	{ "from its own network", "iifname . oifname @shut_own return" },
 	{ "an unpublished port", "oifname @shut oifname != @reached drop" },
 	{ "an unpublished port", "oifname @closed drop" },
@@ -565,7 +570,7 @@ static const struct ruleset_chain inet_chains[] = {
 	{ CHAIN(known), .marks = true },
 	{ CHAIN(segments) },
 	{ CHAIN(invalid_local), .marks = true },
-	{ CHAIN(unpublished) },
+	{ CHAIN(unpublished), .marks = true },
 	{ CHAIN(internal) },
 	{ CHAIN(strict) },
 	{ HOOK(guard, "filter", LOCAL_IN, NF_IP_PRI_RAW) },

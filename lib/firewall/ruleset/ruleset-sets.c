@@ -48,6 +48,16 @@ FLOATING(floating4, ADDED, NFT_TYPE_IPV4, NFT_TYPE_NONE);
 FLOATING(floating6, ADDED, NFT_TYPE_IPV6, NFT_TYPE_NONE);
 FLOATING(floating_snat4, ADDED " : source address", NFT_TYPE_IPV4, NFT_TYPE_IPV4);
 FLOATING(floating_snat6, ADDED " : source address", NFT_TYPE_IPV6, NFT_TYPE_IPV6);
+#define LAN(name, address)                                                                         \
+	const struct nft_set ruleset_##name = {                                                    \
+		&ruleset_inet_table,                                                               \
+		#name,                                                                             \
+		"reached across its bridge: subnet . container address . bridge",                  \
+		{ address, address, IFNAME },                                                      \
+		.ranges = true                                                                     \
+	}
+LAN(lan4, NFT_TYPE_IPV4);
+LAN(lan6, NFT_TYPE_IPV6);
 MAP(floating_egress, NFT_TYPE_VERDICT,
     "container's MAC . interface : list of allowed outgoing connections", NFT_TYPE_MAC, IFNAME);
 MAP(port4, TO4, "published on every address: container . its port", PROTO, PORT);
@@ -169,6 +179,7 @@ const struct nft_set *const ruleset_inet_sets[] = {
 	TWINS(masqall),
 	TWINS(direct),
 	TWINS(admitted),
+	TWINS(lan),
 	TWINS(relay),
 	&ruleset_near6,
 	TWINS(outside),

@@ -188,6 +188,8 @@ extern const struct nft_set ruleset_hostreserved4, ruleset_hostreserved6;
 extern const struct nft_set ruleset_detour;
 /* Containers whose traffic is forwarded: container address . its host interface. */
 extern const struct nft_set ruleset_admitted4, ruleset_admitted6;
+/* Containers that a LAN may reach across their bridge: subnet . container address . bridge. */
+extern const struct nft_set ruleset_lan4, ruleset_lan6;
 /*
  * shut: bridges that are isolated from each other.  shut_own: bridge . bridge, where traffic within
  * the bridge is allowed.  isolated: bridge . bridge, where it is not.
@@ -271,6 +273,9 @@ extern const struct nft_set ruleset_pinned4, ruleset_pinned6;
 extern const struct nft_set ruleset_pinned_own4, ruleset_pinned_own6;
 /* Port . MAC, and port . IPv6 address, as neighbour discovery sends them. */
 extern const struct nft_set ruleset_pinned_nd_mac, ruleset_pinned_nd;
+
+/* Return: the number of rules and jumps that a chain's @comment records; 0 if it has none. */
+uint32_t ruleset_parse_use_count(const char *comment);
 
 /* The state of a table in the kernel. */
 struct ruleset_state {

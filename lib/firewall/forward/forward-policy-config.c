@@ -1,0 +1,104 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* forward-policy-config - complete and validate an attachment's policy, see forward-policy.h. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/base/err.h"
+#include "lib/base/mac.h"
+#include "lib/base/memory.h"
+#include "lib/cni/attachment.h"
+#include "lib/cni/cni.h"
+#include "lib/cni/plugin-env.h"
+#include "lib/firewall/coexist/firewalld.h"
+#include "lib/firewall/forward/forward-policy.h"
+
+void forward_policy_init(struct forward_policy *policy, const struct cni_request *rq)
+{
+	const struct cni_result *prev = rq->prev;
+
+	policy->owner = &rq->owner;
+	policy->prune = rq->command != CNI_ADD && plugin_env_prunes("firewall");
+	policy->keep_surplus = rq->command == CNI_REPAIR && !policy->prune;
+	policy->network = rq->network;
+	policy->container_id = rq->container_id;
+	owner_init_attachment_tags(&policy->of_network, rq->network, "", "");
+	policy->ifname = prev ? attachment_host_ifname(prev) : "";
+	policy->bridge = prev ? attachment_nth_host_ifname(prev, 0) : "";
+	policy->port = *policy->ifname ? attachment_nth_host_ifname(prev, 1) : "";
+	/* The MAC of its interface in the result. */
+	for (size_t i = 0; prev && i < prev->n_ifaces; i++) {
+		const struct cni_iface *iface = &prev->ifaces[i];
+
+		if (iface->sandbox && iface->mac && strcmp(iface->name, rq->ifname) == 0)
+			policy->has_mac = mac_parse(iface->mac, policy->mac) == 0;
+	}
+	policy->addrs = xcalloc(prev ? prev->n_ips : 0, sizeof(*policy->addrs));
+	policy->prefix_lens = xcalloc(prev ? prev->n_ips : 0, sizeof(*policy->prefix_lens));
+	policy->n_addrs = 0;
+	/* An address may belong to another interface of the result. */
+	for (size_t i = 0; prev && i < prev->n_ips; i++) {
+		const int at = prev->ips[i].iface;
+
+		if (at < 0 || (size_t)at >= prev->n_ifaces ||
+		    strcmp(prev->ifaces[at].name, rq->ifname) == 0) {
+			policy->prefix_lens[policy->n_addrs] = prev->ips[i].address.len;
+			policy->addrs[policy->n_addrs++] = prev->ips[i].address.addr;
+		}
+	}
+}
+
+void forward_policy_free_fields(struct forward_policy *policy)
+{
+	acl_clear(&policy->ingress);
+	acl_clear(&policy->egress);
+	acl_clear(&policy->routed_exempt);
+	free(policy->addrs);
+	free(policy->prefix_lens);
+	policy->addrs = NULL;
+	policy->prefix_lens = NULL;
+	policy->n_addrs = 0;
+}
+
+int forward_policy_choose_backend(struct nl *nl, struct forward_policy *policy, struct err *e)
+{
+	int r;
+
+	if (policy->backend == FORWARD_BACKEND_FIREWALLD && !firewalld_bus_allowed())
+		return err_cni(e, CNI_E_UNAVAILABLE,
+			       "backend: only root of the host can use firewalld: omit the key, or "
+			       "set \"nftables\"");
+	if (policy->backend == FORWARD_BACKEND_FIREWALLD) {
+		r = firewalld_check_sources(policy->zone, NULL, 0, e);
+		return r != 0 ? (r < 0 ? r : 0)
+			      : err_cni(e, CNI_E_UNAVAILABLE,
+					"backend: \"firewalld\" is not on the system bus: start "
+					"it, or omit the key");
+	}
+	if (policy->backend != FORWARD_BACKEND_AUTO)
+		return 0;
+	r = firewalld_probe(nl, policy->zone, e);
+	if (r < 0)
+		return r;
+	policy->backend = r > 0 ? FORWARD_BACKEND_FIREWALLD : FORWARD_BACKEND_NFTABLES;
+
+	return 0;
+}
+
+int forward_policy_validate_config(const struct forward_policy *policy, struct err *e)
+{
+	if (policy->internal && policy->backend == FORWARD_BACKEND_IPTABLES)
+		return err_cni(
+			e, CNI_E_FIELD,
+			"internal: not supported with backend iptables: omit the key backend");
+	if (acl_is_set(&policy->routed_exempt) && policy->backend == FORWARD_BACKEND_IPTABLES)
+		return err_cni(e, CNI_E_FIELD,
+			       "blockRoutedExcept: not supported with backend iptables: omit the "
+			       "key backend");
+	if (policy->strict &&
+	    (policy->policy == INGRESS_OPEN || policy->backend == FORWARD_BACKEND_IPTABLES))
+		return err_cni(e, CNI_E_FIELD,
+			       "strict: needs the ingressPolicy \"same-bridge\" or \"isolated\", "
+			       "and a backend other than iptables");
+
+	return 0;
+}

@@ -141,6 +141,10 @@ Each entry describes the state in which the check passes.
 	No network is cut off by the tc filter of its allow-list, as after a flush of nftables. A warning says that a default route without a
 	gateway defeats the keywords _internet_ and _lan_, and a note names each network in audit mode. What a list refuses is no finding.
 
+*foreign-rules*
+	heddle's nftables chains, other than _admin_, have no rule of another program, such as NetBird. A warning names a rule that lets new
+	connections bypass a protection that is in use, and that protection. Any other such rule gets a note. *heddle repair* leaves them.
+
 *unmasqueraded-overlays*
 	For each overlay with _ip-masq=false_, a note says which unpublished ports are open to machines that route to it.
 

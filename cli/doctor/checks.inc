@@ -22,6 +22,7 @@ CHECK("configs", doctor_check_cni_status)
 CHECK("subnets", doctor_check_subnet_overlap)
 CHECK("routes", doctor_check_route_conflicts)
 CHECK("allow-lists", doctor_check_allow_lists)
+CHECK("foreign-rules", doctor_check_foreign_rules)
 CHECK("unmasqueraded-overlays", doctor_check_unmasqueraded_overlays)
 CHECK("bridges", doctor_check_bridges) /* also reports missing tables, forwarding and leases */
 CHECK("held-networks", doctor_check_held_networks)

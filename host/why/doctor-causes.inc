@@ -47,6 +47,13 @@ CAUSE(PORT_TAKEN_UNTRACED, "port-path", "port {1} is published for {2}, but a ru
 WARN(PORT_TO_LOOPBACK, "port-path", "{4} port {1} is published for {2}, whose program listens on port {3} of its loopback interface only",
      "Configure the program to listen on 0.0.0.0.")
 
+/* ---- foreign-rules.c: other programs' rules in heddle's chains ------------------------------------------------------------------ */
+
+WARN(FOREIGN_RULE_LIFTS, NULL, "a rule that heddle did not write lets packets bypass {1}: `{2}` in {3}",
+     "Remove the rule, or restrict those packets in the program that adds it. NetBird adds such rules: limit its peers in its access policy.")
+NOTE(FOREIGN_RULE, NULL, "a rule that heddle did not write lifts no protection, and is lost when heddle rebuilds the chain: `{1}` in {2}",
+     "If the rule is yours, move it to the chain admin of table inet heddle, or to a table of your own.")
+
 /* ---- kernel-table-limits.c: the kernel's tables --------------------------------------------------------------------------------- */
 
 CAUSE(NEIGHBOURS_FULL, NULL,

@@ -36,6 +36,12 @@ bool is_heddle_table(const char *name)
 	return is_why_table(name);
 }
 
+bool is_permanent_host_table(const char *name)
+{
+	return is_heddle_table(name) && !is_why_table(name) &&
+	       !word_in_list(CONTAINER_TABLES PROBE_TABLE " " COMMENT_PROBE_TABLE " ", name);
+}
+
 bool is_docker_chain(const char *table, const char *chain)
 {
 	return strcmp(table, DOCKER_TABLE) == 0 ||

@@ -30,6 +30,9 @@
  */
 bool is_heddle_table(const char *name);
 
+/* Whether it is one of those, but neither a container's nor that of a probe. */
+bool is_permanent_host_table(const char *name);
+
 /* Whether it is the table of one probe of `heddle why`: WHY_TABLE_PREFIX and 8 hex digits. */
 bool is_why_table(const char *name);
 

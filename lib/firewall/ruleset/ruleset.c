@@ -29,6 +29,13 @@ static void count_chain_uses(const struct ruleset *rs, struct nft_use ret[RULESE
 		nft_add_rules(&b, &rs->chains[i].chain, rs->chains[i].lines, RULESET_MARK);
 }
 
+uint32_t ruleset_parse_use_count(const char *comment)
+{
+	unsigned int layout, compatible, n;
+
+	return sscanf(comment, LAYOUT_COMMENT, &layout, &compatible, &n) == 3 ? n : 0;
+}
+
 /* The mark that a config has requested, 0 if none has. */
 static uint32_t parse_mark_from_comment(const char *comment)
 {

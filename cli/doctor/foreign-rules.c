@@ -1,0 +1,141 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* foreign-rules - doctor's check for other programs' rules in heddle's chains, and what they lift */
+#include <fnmatch.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/doctor/doctor.h"
+#include "host/why/blame-rule.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/memory.h"
+#include "lib/firewall/coexist/foreign-rules.h"
+#include "lib/firewall/nft/nft-trace.h"
+#include "lib/firewall/nft/table-names.h"
+#include "lib/firewall/ruleset/ruleset.h"
+
+#define UNPUBLISHED "the block on unpublished ports"
+#define ISOLATION   "the isolation of networks"
+
+/*
+ * What heddle's chains protect.  Ingress lists have no row for the forward hook, because they are
+ * also tested at another one.
+ */
+static const struct protection {
+	const char *chains; /* a pattern for "FAMILY TABLE CHAIN" */
+	const char *name;
+	const char *sets; /* it is in force if one of these has elements; NULL: always */
+	bool by_iifname;  /* and only for packets from the interfaces in them */
+} protections[] = {
+	{ "inet heddle forward", UNPUBLISHED, "shut closed" },
+	{ "inet heddle forward", ISOLATION, "shut", true },
+	{ "inet heddle forward", "the isolation of internal networks", "internal" },
+	{ "inet heddle forward", "ACLs", "ingress4 ingress6 egress4 egress6 routed_blocked" },
+	{ "inet heddle unpublished", UNPUBLISHED, "shut closed" },
+	{ "inet heddle internal", ISOLATION, "internal" },
+	{ "inet heddle strict", ISOLATION, "strict" },
+	{ "inet heddle elsewhere*", UNPUBLISHED " of other hosts", "spanning spanning_tcp" },
+	{ "inet heddle loopback", "the protection of 127.0.0.0/8" },
+	{ "inet heddle allow_*_recheck_in", "the second test of an ingress list" },
+	{ "inet " LB_TABLE " clients-prerouting", "the second test of an ingress list" },
+	{ "inet heddle allow_*forward", "an egress list", "allow_own_sources allow_unknown", true },
+	{ "inet heddle allow_input", "an egress list", "allow_own_sources", true },
+	{ "inet heddle allow_prerouting", "an egress list's check of sources", "allow_own_sources",
+	  true },
+	{ "inet heddle *-forward", "the filter of host-access" },
+	{ "inet heddle *-in", "the filter of host-access" },
+	{ "bridge heddle forward", "icc=false", "isolated_ports", true },
+	{ "bridge heddle p*", "anti-spoofing", "pinned guarded", true },
+	{ "* " TRANSIT_TABLE " *", "the block on forwarding between the host's own networks",
+	  "closed", true },
+	{ "* " FILTER_TABLE " *", "the filter of the overlay's traffic" },
+	{ "* " POLICY_TABLE " *", "NetworkPolicies" },
+};
+
+struct element_search {
+	const char *ifname; /* "": any element */
+	bool found;
+};
+
+static int match_element(const struct nft_elem *elem, void *data)
+{
+	struct element_search *s = data;
+
+	s->found |= !*s->ifname || strncmp((const char *)elem->key.b, s->ifname, IFNAMSIZ) == 0;
+
+	return 0;
+}
+
+static bool is_in_force(struct nl *nft, const struct protection *p, const struct foreign_rule *rule)
+{
+	const struct nft_table table = { rule->family, rule->table };
+	struct element_search s = { p->by_iifname ? rule->iifname : "", !p->sets };
+	AUTO_FREE char *sets = xstrdup(p->sets ?: "");
+	char *rest = sets;
+
+	for (const char *name; !s.found && (name = strsep(&rest, " "));)
+		(void)nft_dump_elems_complete(nft, &(struct nft_set){ &table, name }, match_element,
+					      &s, NULL);
+
+	return s.found;
+}
+
+/* Return: the names of the protections that @rule lifts in the chain @place, owned by the caller; or NULL. */
+static char *format_lifted(struct nl *nft, const struct foreign_rule *rule, const char *place)
+{
+	char *names = rule->skips_own_rules && strcmp(place, "inet heddle forward") == 0 &&
+				      nft_count_rules(nft, ruleset_inet.own, NULL) > 0
+			      ? xstrdup("your rules in the chain admin")
+			      : NULL;
+
+	for (size_t i = 0; rule->skips_own_rules && i < ARRAY_SIZE(protections); i++) {
+		const struct protection *p = &protections[i];
+		AUTO_FREE char *before = NULL;
+
+		if (fnmatch(p->chains, place, 0) != 0 || !is_in_force(nft, p, rule))
+			continue;
+		before = names;
+		names = xasprintf("%s%s%s", before ?: "", before ? ", and " : "", p->name);
+	}
+
+	return names;
+}
+
+/* Return: @rule as nft lists it, or its handle; owned by the caller. */
+static char *describe_rule(const struct foreign_rule *rule)
+{
+	struct trace_drop d = { .family = rule->family, .handle = rule->handle };
+
+	snprintf(d.table, sizeof(d.table), "%s", rule->table);
+	snprintf(d.chain, sizeof(d.chain), "%s", rule->chain);
+
+	return format_rule_text(&d) ?: xasprintf("handle %llu", (unsigned long long)rule->handle);
+}
+
+int doctor_check_foreign_rules(struct doctor *d, struct err *e)
+{
+	struct foreign_rules all = { 0 };
+	const int r = d->nft ? foreign_rules_find(d->nft, &all, e) : 0;
+	/* A program repeats its rule in many chains, which get one note: {RULE: CHAINS} */
+	AUTO_JSON json_t *harmless = json_object();
+	const json_t *chains;
+	const char *key;
+
+	for (const struct foreign_rule *x = all.list; x < all.list + all.n; x++) {
+		AUTO_FREE char *place =
+			xasprintf("%s %s %s", nft_family_name(x->family), x->table, x->chain);
+		AUTO_FREE char *text = describe_rule(x), *lifted = format_lifted(d->nft, x, place);
+		const char *others = json_string_value(json_object_get(harmless, text));
+		AUTO_FREE char *places =
+			xasprintf("%s%s%s", others ?: "", others ? ", " : "", place);
+
+		if (lifted)
+			doctor_report(d, CAUSE_FOREIGN_RULE_LIFTS, lifted, text, place);
+		else
+			json_object_set_new_nocheck(harmless, text, json_string_nocheck(places));
+	}
+	json_object_foreach(harmless, key, chains)
+		doctor_report(d, CAUSE_FOREIGN_RULE, key, json_string_value(chains));
+	free(all.list);
+
+	return r;
+}

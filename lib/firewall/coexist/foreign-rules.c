@@ -1,0 +1,222 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* foreign-rules - see foreign-rules.h. */
+#include "lib/firewall/coexist/foreign-rules.h"
+
+#include <netinet/in.h> /* before the kernel's headers */
+
+#include <libmnl/libmnl.h>
+#include <libnftnl/chain.h>
+#include <libnftnl/expr.h>
+#include <libnftnl/rule.h>
+#include <libnftnl/udata.h>
+#include <linux/netfilter.h>
+#include <linux/netfilter/nf_conntrack_common.h>
+#include <linux/netfilter/nf_tables.h>
+#include <linux/netfilter/nfnetlink.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/memory.h"
+#include "lib/firewall/nft/nft-message.h"
+#include "lib/firewall/nft/nft.h"
+#include "lib/firewall/nft/table-names.h"
+#include "lib/firewall/ruleset/ruleset.h"
+#include "lib/kernel/nl.h"
+
+/* One of heddle's chains, and all its rules in their order. */
+struct own_chain {
+	struct foreign_rule place; /* family, table and chain */
+	uint32_t surplus;	   /* rules beyond the number in its comment */
+	bool is_base;
+	struct listed_rule {
+		struct foreign_rule rule;
+		bool has_comment;
+	} * rules;
+	size_t n, capacity;
+};
+
+struct own_chains {
+	struct own_chain *list;
+	size_t n, capacity;
+};
+
+/* Return: the text of user data that begins with a comment, else "".  Its type is 0 in rules and chains. */
+static const char *get_comment(const char *udata, uint32_t len)
+{
+	const size_t size = udata && len > NFT_UDATA_HEADER ? (uint8_t)udata[1] : 0;
+
+	return size > 0 && udata[0] == NFTNL_UDATA_RULE_COMMENT && size <= len - NFT_UDATA_HEADER &&
+			       udata[NFT_UDATA_HEADER + size - 1] == '\0'
+		       ? udata + NFT_UDATA_HEADER
+		       : "";
+}
+
+static void append_own_chain(struct own_chains *all, const struct nftnl_chain *c)
+{
+	const char *table = nftnl_chain_get_str(c, NFTNL_CHAIN_TABLE);
+	const uint32_t use = nftnl_chain_get_u32(c, NFTNL_CHAIN_USE);
+	uint32_t len = 0, recorded;
+	const char *udata = nftnl_chain_get_data(c, NFTNL_CHAIN_USERDATA, &len);
+	struct own_chain own = { .place.family =
+					 (uint8_t)nftnl_chain_get_u32(c, NFTNL_CHAIN_FAMILY) };
+
+	recorded = ruleset_parse_use_count(get_comment(udata, len));
+	own.is_base = nftnl_chain_is_set(c, NFTNL_CHAIN_HOOKNUM);
+	if (!is_permanent_host_table(table) || (!recorded && !own.is_base))
+		return;
+	snprintf(own.place.table, sizeof(own.place.table), "%s", table);
+	snprintf(own.place.chain, sizeof(own.place.chain), "%s",
+		 nftnl_chain_get_str(c, NFTNL_CHAIN_NAME));
+	own.surplus = recorded && use > recorded ? use - recorded : 0;
+	all->list = array_grow(all->list, all->n, &all->capacity, sizeof(*all->list));
+	all->list[all->n++] = own;
+}
+
+static int parse_chain(const struct nlmsghdr *nlh, void *all)
+{
+	struct nftnl_chain *c = xcheck_alloc(nftnl_chain_alloc());
+
+	if (nftnl_chain_nlmsg_parse(nlh, c) == 0)
+		append_own_chain(all, c);
+	nftnl_chain_free(c);
+
+	return 0;
+}
+
+static bool has_number(const struct nftnl_expr *x, const char *name, uint16_t attr, uint32_t value)
+{
+	return x && nft_expr_is(x, name) && nftnl_expr_is_set(x, attr) &&
+	       nftnl_expr_get_u32(x, attr) == value;
+}
+
+/* Whether three expressions are `ct state established,related`, or one of the two states. */
+static bool matches_only_known_connections(const struct nftnl_expr *const x[3])
+{
+	const uint32_t known = NF_CT_STATE_BIT(IP_CT_ESTABLISHED) | NF_CT_STATE_BIT(IP_CT_RELATED);
+
+	return has_number(x[0], "ct", NFTNL_EXPR_CT_KEY, NFT_CT_STATE) &&
+	       nft_expr_is(x[1], "bitwise") &&
+	       !(nftnl_expr_get_u32(x[1], NFTNL_EXPR_BITWISE_MASK) & ~known) &&
+	       has_number(x[2], "cmp", NFTNL_EXPR_CMP_OP, NFT_CMP_NEQ) &&
+	       nftnl_expr_get_u32(x[2], NFTNL_EXPR_CMP_DATA) == 0;
+}
+
+/* Whether @x can end the chain other than by a drop.  A jump's target, or a verdict map, may accept. */
+static bool may_accept(const struct nftnl_expr *x)
+{
+	return nft_expr_is(x, "queue") ||
+	       has_number(x, "lookup", NFTNL_EXPR_LOOKUP_DREG, NFT_REG_VERDICT) ||
+	       (has_number(x, "immediate", NFTNL_EXPR_IMM_DREG, NFT_REG_VERDICT) &&
+		!has_number(x, "immediate", NFTNL_EXPR_IMM_VERDICT, NF_DROP) &&
+		!has_number(x, "immediate", NFTNL_EXPR_IMM_VERDICT, (uint32_t)NFT_CONTINUE));
+}
+
+static void parse_expressions(const struct nftnl_rule *rule, struct foreign_rule *ret)
+{
+	struct nftnl_expr_iter *iter = xcheck_alloc(nftnl_expr_iter_create(rule));
+	const struct nftnl_expr *last[3] = { NULL };
+	bool only_known = false;
+
+	for (const struct nftnl_expr *x; (x = nftnl_expr_iter_next(iter));) {
+		last[0] = last[1];
+		last[1] = last[2];
+		last[2] = x;
+		only_known |= matches_only_known_connections(last);
+		ret->skips_own_rules |= may_accept(x) && !only_known;
+		if (has_number(last[1], "meta", NFTNL_EXPR_META_KEY, NFT_META_IIFNAME) &&
+		    has_number(x, "cmp", NFTNL_EXPR_CMP_OP, NFT_CMP_EQ)) {
+			uint32_t len = 0;
+			const char *name = nftnl_expr_get(x, NFTNL_EXPR_CMP_DATA, &len);
+
+			/* Without the terminator it is a prefix. */
+			if (name && memchr(name, '\0', len))
+				snprintf(ret->iifname, sizeof(ret->iifname), "%s", name);
+		}
+	}
+	nftnl_expr_iter_destroy(iter);
+}
+
+static int parse_rule(const struct nlmsghdr *nlh, void *data)
+{
+	struct nftnl_rule *rule = xcheck_alloc(nftnl_rule_alloc());
+	struct own_chain *c = data;
+	struct listed_rule one = { c->place };
+	uint32_t len = 0;
+
+	if (nftnl_rule_nlmsg_parse(nlh, rule) == 0) {
+		const char *udata = nftnl_rule_get_data(rule, NFTNL_RULE_USERDATA, &len);
+
+		one.has_comment = *get_comment(udata, len) != '\0';
+		one.rule.handle = nftnl_rule_get_u64(rule, NFTNL_RULE_HANDLE);
+		parse_expressions(rule, &one.rule);
+		/* The dump restarts from the first rule if the ruleset changes meanwhile. */
+		if (c->n > 0 && c->rules[0].rule.handle == one.rule.handle)
+			c->n = 0;
+		c->rules = array_grow(c->rules, c->n, &c->capacity, sizeof(*c->rules));
+		c->rules[c->n++] = one;
+	}
+	nftnl_rule_free(rule);
+
+	return 0;
+}
+
+/*
+ * Whether heddle did not write @one.  Handles only grow, so the surplus that rules without a comment do
+ * not explain has the highest.  A regular chain's surplus may also be jumps to it, so there the handle
+ * must lie beyond the consecutive ones of heddle's transaction, too.
+ */
+static bool is_foreign(const struct own_chain *c, const struct listed_rule *one)
+{
+	bool is_later = c->is_base;
+	size_t explained = 0;
+
+	for (const struct listed_rule *x = c->rules; x < c->rules + c->n; x++) {
+		explained += !x->has_comment || x->rule.handle > one->rule.handle;
+		is_later |= x->rule.handle + c->n <= one->rule.handle;
+	}
+
+	return !one->has_comment || (is_later && explained < c->surplus);
+}
+
+static int search_chain(struct nl *nft, struct own_chain *c, struct foreign_rules *ret,
+			struct err *e)
+{
+	struct nlmsghdr *nlh = nl_put(nft, NFT_MESSAGE(NFT_MSG_GETRULE), NLM_F_DUMP,
+				      "list the rules of nftables chain %s", c->place.chain);
+	bool precedes_own_rule = false;
+	int r;
+
+	nft_put_nfgenmsg(nlh, c->place.family, 0);
+	mnl_attr_put_strz(nlh, NFTA_RULE_TABLE, c->place.table);
+	mnl_attr_put_strz(nlh, NFTA_RULE_CHAIN, c->place.chain);
+	r = nl_query(nft, parse_rule, c, e);
+	for (size_t i = c->n; r >= 0 && i-- > 0;) {
+		if (!is_foreign(c, &c->rules[i])) {
+			precedes_own_rule = true;
+			continue;
+		}
+		c->rules[i].rule.skips_own_rules &= precedes_own_rule;
+		ret->list = array_grow(ret->list, ret->n, &ret->capacity, sizeof(*ret->list));
+		ret->list[ret->n++] = c->rules[i].rule;
+	}
+	free(c->rules);
+
+	return r;
+}
+
+int foreign_rules_find(struct nl *nft, struct foreign_rules *ret, struct err *e)
+{
+	struct own_chains all = { 0 };
+	int r;
+
+	nft_put_nfgenmsg(nl_put(nft, NFT_MESSAGE(NFT_MSG_GETCHAIN), NLM_F_DUMP,
+				"list the chains of nftables"),
+			 NFPROTO_UNSPEC, 0);
+	r = nl_query(nft, parse_chain, &all, e);
+	for (size_t i = 0; r >= 0 && i < all.n; i++)
+		r = search_chain(nft, &all.list[i], ret, e);
+	free(all.list);
+
+	return r < 0 ? r : 0;
+}

@@ -1,0 +1,128 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+# shellcheck disable=SC2016,SC2154 # jq programs and scripts for the host's shell; bats sets some variables
+#
+# other-firewalls - other programs' rules in heddle's chains, rules that compare the whole mark, and a drop policy on a LAN's bridge
+#
+# covers: {lib/firewall/coexist,cli/doctor}/foreign-rules.* lib/firewall/forward/forward-policy-config.c
+
+load ../../lib/cluster
+load ../../lib/allow
+
+setup() { hosts_setup; }
+teardown() { hosts_teardown; }
+
+# passes NAMESPACE ADDRESS:PORT; is_silent likewise
+passes() { [[ $(in_container a "$1" socat -t 20 - "TCP:$2,connect-timeout=20" <<<hello 2>/dev/null) == hello ]]; }
+is_silent() { fails_with 'timed out' in_container a "$1" socat /dev/null "TCP:$2,connect-timeout=0.5"; }
+
+# published_world [OPTION…]: the port 8080 leads to c1; far reaches it by up0, and by vpn0 as 10.77.0.2 and fd77::2
+published_world() {
+	host_start a
+	allow_outside
+	heddle a network create "${WEB_SUBNETS[@]}" "$@" web
+	container_attach a c1 --network web -p 8080:80
+	container_serve a c1 PIPE 6
+	wait_for passes far 192.0.2.10:8080
+}
+
+# findings SEVERITY: those about foreign rules, one a line
+findings() { heddle a doctor --json | jq -r --arg is "$1" '.[] | select(.check == "foreign-rules" and .severity == $is).finding'; }
+
+@test "an ingress list holds in spite of NetBird's rules; doctor names what they lift, and repair keeps them" {
+	local before
+	published_world --allow-ingress 192.0.2.0/24
+	on_host a ip link add lan0 up type veth peer name lan1
+	on_host a ip link set lan1 up
+	heddle a network create -d macvlan -o parent=lan0 --subnet 10.9.0.0/24 -o host-access=10.9.0.250 lan
+	container_attach a c2 --network lan
+	on_host a nft add rule inet heddle admin ip saddr 203.0.113.9 drop
+	[[ -z $(findings warning)$(findings note) ]]
+
+	accept_in_all_chains a vpn0
+	passes far 192.0.2.10:8080
+	is_silent far 10.77.0.1:8080
+	is_silent far '[fd77::1]:8080'
+	fails_with 'heddle network update --allow-ingress-add 10.77.0.2' heddle a why far 10.77.0.1:8080
+	heddle a network update --allow-ingress-add 10.77.0.0/30 web
+	passes far 10.77.0.1:8080
+	is_silent far '[fd77::1]:8080'
+
+	run findings warning
+	[[ ${#lines[@]} -eq 2 && $output == *'admin'*'unpublished ports: `iifname "vpn0" accept` in inet heddle forward'* ]] || fail "$output"
+	[[ $output == *'filter of host-access'* && $(findings note) == *'"vpn0" accept` in '*allow_forward* ]]
+	before=$(on_host a nft -as list chains; on_host a nft -as list ruleset | grep vpn0)
+	heddle a repair
+	[[ $(on_host a nft -as list chains; on_host a nft -as list ruleset | grep vpn0) == "$before" ]]
+}
+
+@test "a foreign rule is a note unless it lifts a protection, and is found with a comment too" {
+	published_world --allow-egress none
+	on_host a nft -f - <<-'END'
+		insert rule inet heddle forward ip saddr 203.0.113.9 drop comment "mine"
+		insert rule inet heddle forward ct state established accept
+		add rule inet heddle forward ip saddr 203.0.113.1 accept
+		insert rule inet heddle allow_forward iifname vpn0 accept
+		insert rule inet heddle unpublished counter comment "mine"
+		add rule inet heddle admin ip saddr 203.0.113.9 jump segments
+	END
+	[[ -z $(findings warning) && $(findings note | wc -l) -eq 5 ]]
+	on_host a nft insert rule inet heddle allow_forward tcp dport 25 accept comment '"mail"'
+	[[ $(findings warning) == *'bypass an egress list: `tcp dport 25 accept comment "mail"` in inet heddle allow_forward' ]]
+}
+
+@test "why names a rule that compares the whole mark, and its mask lets the packet pass" {
+	local match
+	published_world
+	on_host a nft 'table ip vpn {
+		chain early { type filter hook prerouting priority mangle; iifname vpn0 meta mark set 0x1bd20; }
+		chain through { type filter hook forward priority filter; meta mark 0x1bd21 accept; iifname vpn0 drop; }; }'
+	fails_with "an administrator's rule drops" heddle a why far 10.77.0.1:8080
+	on_host a nft insert rule ip vpn through meta mark 0x1bd20 accept
+	run heddle a why far 10.77.0.1:8080
+	[[ $output == *'compares the whole packet mark with 0x1bd20'* ]] || fail "$output"
+	match=$(grep -o 'meta mark & [^`]*' <<<"$output")
+	on_host a nft "insert rule ip vpn through $match accept"
+	passes far 10.77.0.1:8080
+}
+
+# bats test_tags=br_netfilter
+@test "behind a drop policy, the LAN reaches containers on its bridge; what its router forwards does not, nor anything with icc=false" {
+	local create=(network create --ipv6 --subnet 192.0.2.0/24 --gateway 192.0.2.10 --subnet 2001:db8::/64 --gateway 2001:db8::10
+		-o com.docker.network.bridge.name=br0 -o com.docker.network.bridge.enable_ip_masquerade=false)
+	local attach=(--network lan --ip 192.0.2.130 --ip6 2001:db8::130)
+	[[ -d /proc/sys/net/bridge ]] || skip "the kernel has no br_netfilter"
+	host_start a
+	allow_outside
+	on_host a sh -ec '
+		ip address flush dev up0
+		ip link add br0 up type bridge
+		ip link set up0 master br0
+		ip address add 192.0.2.10/24 dev br0
+		ip address add 2001:db8::10/64 dev br0 nodad
+		ip route replace default via 192.0.2.1
+		ip route replace ::/0 via 2001:db8::1
+		sysctl -qw net.bridge.bridge-nf-call-iptables=1 net.bridge.bridge-nf-call-ip6tables=1
+		nft "table inet site { chain through { type filter hook forward priority 0; policy drop; meta mark & 0x2000000 != 0 accept; }; }"'
+	heddle a "${create[@]}" lan
+	container_attach a c1 "${attach[@]}"
+	container_serve a c1 PIPE 6
+	wait_for passes far 192.0.2.130:80
+	wait_for passes far '[2001:db8::130]:80'
+	is_silent far 192.0.2.130:80,bind=203.0.113.1
+	is_silent far '[2001:db8::130]:80,bind=[2001:db8:f::1]'
+	# A source of the subnet that arrives by another interface.
+	on_host a sysctl -qw net.ipv4.conf.{all,vpn0}.rp_filter=0
+	in_container a far ip route add 192.0.2.130 via 10.77.0.1
+	is_silent far 192.0.2.130:80,bind=192.0.2.1
+	in_container a far ip route delete 192.0.2.130
+
+	on_host a sh -c '{ echo flush ruleset; nft list ruleset; } | nft -f -'
+	passes far 192.0.2.130:80
+	heddle a network update -o icc=false lan
+	is_silent far 192.0.2.130:80
+	heddle a network update -o icc=true lan
+	passes far 192.0.2.130:80
+	heddle a detach c1
+	[[ $(on_host a nft list table inet heddle) != *192.0.2.130* ]]
+}

@@ -8,6 +8,7 @@
 #include <fcntl.h>
 #include <linux/inet_diag.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,6 +18,7 @@
 #include "lib/base/err.h"
 #include "lib/base/file.h"
 #include "lib/base/memory.h"
+#include "lib/base/well-known-paths.h"
 #include "lib/cni/cni.h"
 #include "lib/cni/container-name.h"
 #include "lib/cni/plugin-env.h"
@@ -38,6 +40,7 @@ struct socket_owner {
 struct socket_owners {
 	struct socket_owner *list; /* sorted by inode */
 	size_t n, capacity;
+	bool lacks_conmon; /* root has a conmon whose sockets this process may not list */
 };
 
 /* Processes that hold ports for engines, and the option that identifies their container. */
@@ -68,18 +71,31 @@ static int find_port_proxy_type(pid_t pid)
 	return -1;
 }
 
+static bool is_root_conmon(pid_t pid)
+{
+	char name[32], status[2048];
+
+	read_process_name(pid, name);
+	(void)file_read_proc(pid, "status", status, sizeof(status));
+
+	return strcmp(name, "conmon") == 0 && strstr(status, "\nUid:\t0\t");
+}
+
 /* ---- sockets ------------------------------------------------------------------- */
 
-static void list_process_sockets(struct socket_owners *k, pid_t pid)
+/* Adds the sockets of @pid to @k.  Return: false if this process may not list them. */
+static bool list_process_sockets(struct socket_owners *k, pid_t pid)
 {
 	char path[32], target[32];
 	const struct dirent *entry;
 	unsigned int inode;
-	DIR *dir;
+	AUTO_DIR DIR *dir = NULL;
 
 	snprintf(path, sizeof(path), "/proc/%d/fd", pid);
 	dir = opendir(path);
-	while (dir && (entry = readdir(dir))) {
+	if (!dir)
+		return errno != EACCES;
+	while ((entry = readdir(dir))) {
 		ssize_t n = readlinkat(dirfd(dir), entry->d_name, target, sizeof(target) - 1);
 
 		target[n > 0 ? n : 0] = '\0';
@@ -88,8 +104,8 @@ static void list_process_sockets(struct socket_owners *k, pid_t pid)
 		k->list = array_grow(k->list, k->n, &k->capacity, sizeof(*k->list));
 		k->list[k->n++] = (struct socket_owner){ inode, pid };
 	}
-	if (dir)
-		closedir(dir);
+
+	return true;
 }
 
 static int compare_socket_inodes(const void *a, const void *b)
@@ -111,8 +127,9 @@ static void list_port_proxy_sockets(pid_t also, struct socket_owners *ret)
 	if (also)
 		list_process_sockets(ret, also);
 	for (pid_t pid; (pid = proc_next_pid(proc));)
-		if (pid != also && find_port_proxy_type(pid) >= 0)
-			list_process_sockets(ret, pid);
+		if (pid != also && find_port_proxy_type(pid) >= 0 &&
+		    !list_process_sockets(ret, pid))
+			ret->lacks_conmon |= is_root_conmon(pid);
 	if (ret->n > 0)
 		qsort(ret->list, ret->n, sizeof(*ret->list), compare_socket_inodes);
 }
@@ -292,6 +309,17 @@ static bool is_name_server_socket(const struct ip_addr *bound)
 	       ip_equal(&ip, bound);
 }
 
+/*
+ * Whether a socket listens, or reserves its port for a container.  Podman 6 only binds a TCP port, and
+ * so may any client.  netd cannot tell whose a socket is, and takes root's for Podman's if that runs.
+ */
+static bool is_port_in_use(const struct listener_search *s, const struct inet_diag_msg *msg,
+			   const struct listener *l)
+{
+	return s->proto != IPPROTO_TCP || msg->idiag_state == TCP_LISTEN || l->proxy_pid ||
+	       (l->uid == 0 && s->owners->lacks_conmon);
+}
+
 static int report_shadowed_socket(const struct nlmsghdr *nlh, void *data)
 {
 	const struct inet_diag_msg *msg = mnl_nlmsg_get_payload(nlh);
@@ -321,11 +349,20 @@ static int report_shadowed_socket(const struct nlmsghdr *nlh, void *data)
 		}
 		s->has_owners = true;
 		l.proxy_pid = find_socket_owner(s->owners, msg->idiag_inode);
-		if ((!l.proxy_pid || l.proxy_pid != s->engine) && s->fn(port, &l, s->data))
+		if ((!l.proxy_pid || l.proxy_pid != s->engine) && is_port_in_use(s, msg, &l) &&
+		    s->fn(port, &l, s->data))
 			*reported |= bit;
 	}
 
 	return 0;
+}
+
+/* Listing bound TCP sockets takes 3 ms, so it is left out unless root's Podman has run since the boot. */
+static int list_sockets(struct nl *nl, struct listener_search *s, struct err *e)
+{
+	return s->proto == IPPROTO_TCP && access(PODMAN_RUN_DIR, F_OK) == 0
+		       ? sock_diag_each_bound_tcp(nl, report_shadowed_socket, s, e)
+		       : sock_diag_each_listener(nl, s->proto, report_shadowed_socket, s, e);
 }
 
 int for_each_shadowed_listener(const struct publish *p, listener_fn *fn, void *data, struct err *e)
@@ -347,8 +384,7 @@ int for_each_shadowed_listener(const struct publish *p, listener_fn *fn, void *d
 		memset(s.reported, 0, sizeof(s.reported));
 		for (size_t k = 0; k < p->n_ports; k++)
 			if (p->ports[k].proto == s.proto) {
-				r = sock_diag_each_listener(nl, s.proto, report_shadowed_socket, &s,
-							    e);
+				r = list_sockets(nl, &s, e);
 				break;
 			}
 	}

@@ -36,6 +36,7 @@ typedef bool listener_fn(const struct publish_port *port, const struct listener 
  * @fn: the function
  * @data: for @fn
  *
+ * A TCP socket that is only bound counts if it is a port proxy's, as with Podman 6.
  * Sockets of the engine that runs this plugin are skipped.  Nothing is found on a kernel without
  * sock_diag, or if dockerd has reserved the attachment's ports (lib/cni/plugin-env.h).
  *

@@ -4,11 +4,16 @@
 
 #include <dirent.h>
 #include <netinet/in.h>
+#include <sched.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
+#include <stdio.h>
+#include <sys/mount.h>
+#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/utsname.h>
 #include <sys/wait.h>
 
 #include <cmocka.h>
@@ -18,7 +23,7 @@
 
 #define PORT 8080
 
-static int listen_on(const char *address)
+static int bind_to(const char *address)
 {
 	struct sockaddr_in at = { .sin_family = AF_INET, .sin_port = htons(PORT) };
 	const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0), on = 1;
@@ -28,6 +33,14 @@ static int listen_on(const char *address)
 	memcpy(&at.sin_addr, ip.b, sizeof(at.sin_addr));
 	assert_int_equal(setsockopt(fd, IPPROTO_IP, IP_FREEBIND, &on, sizeof(on)), 0);
 	assert_int_equal(bind(fd, (struct sockaddr *)&at, sizeof(at)), 0);
+
+	return fd;
+}
+
+static int listen_on(const char *address)
+{
+	const int fd = bind_to(address);
+
 	assert_int_equal(listen(fd, 1), 0);
 
 	return fd;
@@ -111,6 +124,49 @@ static void a_socket_of_the_parent_process_is_no_conflict(void **state)
 	close(fd);
 }
 
+/* As count_shadowed(), in a process that may not list root's descriptors, as netd may not. */
+static int count_shadowed_as_netd(void)
+{
+	const pid_t child = fork();
+	int status;
+
+	assert_true(child >= 0);
+	if (child == 0)
+		_exit(setuid(65534) < 0 ? 9 : count_shadowed(IPPROTO_TCP, "0.0.0.0", PORT));
+	assert_int_equal(waitpid(child, &status, 0), child);
+
+	return WEXITSTATUS(status);
+}
+
+/* Podman 6 binds a container's TCP ports and leaves them to conmon, which does not listen. */
+static void a_bound_socket_counts_only_if_it_is_conmons(void **state)
+{
+	int fd, major, minor, of_client, of_conmon, for_netd;
+	struct utsname host;
+	char name[16];
+
+	(void)lab_nl(state);
+	assert_int_equal(uname(&host), 0);
+	assert_int_equal(sscanf(host.release, "%d.%d", &major, &minor), 2);
+	if (major * 100 + minor < 608)
+		skip(); /* sock_diag does not list such sockets */
+	assert_int_equal(unshare(CLONE_NEWNS), 0);
+	assert_int_equal(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL), 0);
+	assert_int_equal(mount("tmpfs", "/run", "tmpfs", 0, NULL), 0);
+	assert_int_equal(mkdir("/run/libpod", 0751), 0);
+	fd = bind_to("0.0.0.0");
+	of_client = count_shadowed(IPPROTO_TCP, "0.0.0.0", PORT);
+	assert_int_equal(prctl(PR_GET_NAME, name), 0);
+	assert_int_equal(prctl(PR_SET_NAME, "conmon"), 0);
+	of_conmon = count_shadowed(IPPROTO_TCP, "0.0.0.0", PORT);
+	for_netd = count_shadowed_as_netd();
+	assert_int_equal(prctl(PR_SET_NAME, name), 0);
+	close(fd);
+	assert_int_equal(of_client, 0);
+	assert_int_equal(of_conmon, 1);
+	assert_int_equal(for_netd, 1);
+}
+
 /* netd repeats these searches for as long as it runs. */
 static void the_searches_leak_no_descriptor(void **state)
 {
@@ -138,6 +194,8 @@ int main(void)
 			a_mapping_shadows_listeners_with_its_protocol_address_and_port,
 			lab_setup_route, lab_teardown),
 		cmocka_unit_test_setup_teardown(a_socket_of_the_parent_process_is_no_conflict,
+						lab_setup_route, lab_teardown),
+		cmocka_unit_test_setup_teardown(a_bound_socket_counts_only_if_it_is_conmons,
 						lab_setup_route, lab_teardown),
 		cmocka_unit_test_setup_teardown(the_searches_leak_no_descriptor, lab_setup_route,
 						lab_teardown),

@@ -60,8 +60,11 @@ that one address go to A, and connections to all other addresses go to B.
 
 If a process on the host listens on the port, ADD succeeds with a warning on standard error, and that process gets no new connections.
 
-Podman and Docker run a process that listens on each port that they publish themselves. ADD refuses a port that an engine has published this
+Podman and Docker run a process that holds each port that they publish themselves. ADD refuses a port that an engine has published this
 way, and names the engine's container. A socket that the engine holds for the container being attached is not a conflict.
+
+Podman 6 binds a TCP port without listening. ADD sees that from Linux 6.8 on, if Podman uses its default directory _/run/libpod_. Otherwise set
+_force_port_listen_ in *containers.conf*(5). A socket that another program has only bound is no conflict.
 
 ## Kubernetes Services
 
@@ -203,6 +206,8 @@ starts the relay once the port is free.
 	  translated nor relayed is then reset, after the host's input rules, and can fall back to the other address family.
 	- *reservedAllIPv4*, *reservedAllIPv6*: with *reserved*, true if the engine listens on all addresses of that family, whatever *hostIP* is.
 	- *afterServices*: true if the container is a Kubernetes pod, whatever CNI_ARGS has. *heddle repair* sets it for a pod without a cached result.
+	- *direct*: true if the engine forwards the port to the container's own address, as rootless Podman 6 can. The container's port is then
+	  open at that address too. heddle's Podman driver sets it.
 
 *hostIP* (string, default: all addresses)
 	The default for mappings that have no _hostIP_.

@@ -2,10 +2,12 @@
 /* request - parse a setup or teardown request of netavark; see plugin.h */
 #include <errno.h>
 #include <jansson.h>
+#include <limits.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "host/attachments/plugin-chain.h"
 #include "host/attachments/container-attach.h"
@@ -18,6 +20,7 @@
 #include "lib/base/dns-servers.h"
 #include "lib/base/err.h"
 #include "lib/base/escape.h"
+#include "lib/base/file.h"
 #include "lib/base/json-reader.h"
 #include "lib/base/memory.h"
 #include "lib/cni/cni.h"
@@ -220,6 +223,29 @@ static int parse_port_mapping(const struct jnode *n, struct request *c, struct e
 	return r;
 }
 
+/*
+ * Whether rootless Podman forwards ports with pasta, which sends clients to the container's own address.
+ * Only then does pasta have a control socket, below the directory that netavark, our parent, is given.
+ *
+ * Source: rootless_port_forwarder in containers.conf(5); what Podman 6.1 creates.
+ */
+static bool has_pasta_forwarder(void)
+{
+	static const char option[] = "\0--config";
+	AUTO_FREE char *path = NULL;
+	char args[2 * PATH_MAX];
+	const char *found;
+
+	if (!host_is_rootless())
+		return false;
+	found = memmem(args, file_read_proc(getppid(), "cmdline", args, sizeof(args)), option,
+		       sizeof(option));
+	if (found)
+		path = xasprintf("%s/rootless-netns/pasta.sock", found + sizeof(option));
+
+	return path && access(path, F_OK) == 0;
+}
+
 /* ---- the whole request ----------------------------------------------------- */
 
 static int parse_container_id_and_name(const struct jnode *root, struct request *ret, struct err *e)
@@ -263,6 +289,9 @@ int netavark_parse_setup_request(const struct host_paths *env, json_t *doc, stru
 
 		r = parse_port_mapping(&item, ret, e);
 	}
+	if (r == 0 && ret->n_ports > 0 && has_pasta_forwarder())
+		for (size_t i = 0; i < ret->n_ports; i++)
+			ret->ports[i].direct = true;
 
 	return r;
 }

@@ -47,6 +47,7 @@ struct port_spec {
 	uint16_t host_last;	/* the end of the range to choose from, or of the ports */
 	uint16_t port, last;	/* in the container */
 	uint8_t proto;		/* IPPROTO_TCP, _UDP or _SCTP */
+	bool direct;		/* as in struct publish_port; never set by port_spec_parse() */
 };
 
 /* Return: 0; -EINVAL naming the text and the error. */

@@ -147,11 +147,12 @@ static int compare_nft_element_keys(const void *a, const void *b)
 }
 
 /*
- * Two host ports may map to one container port, so remove duplicates.  Loopback mappings are left
- * out: only the host may use them.
+ * Lists the ports that are open at the container's own address, each once: those that the engine forwards
+ * there, and those of a routed network.  The latter exclude loopback mappings, which only the host may use.
  */
 static void list_direct_port_elements(struct owned_elements *ret, const struct family *f,
-				      const struct publish *p, const struct ip_addr *ip)
+				      const struct publish *p, const struct ip_addr *ip,
+				      bool is_routed)
 {
 	size_t n = ret->n;
 	struct owned_element *all;
@@ -159,7 +160,8 @@ static void list_direct_port_elements(struct owned_elements *ret, const struct f
 	for (size_t i = 0; i < p->n_ports; i++) {
 		const struct publish_port *port = &p->ports[i];
 
-		if (port->host_ip.family == ip->family && !ip_is_loopback(&port->host_ip))
+		if (port->host_ip.family == ip->family &&
+		    (port->direct || (is_routed && !ip_is_loopback(&port->host_ip))))
 			owned_elements_append(ret, f->direct, ip, port->proto, port->port);
 	}
 	if (ret->n == n)
@@ -312,8 +314,8 @@ static void list_dnat_elements(struct owned_elements *ret, const struct publish 
 			owned_elements_append(ret, f->keep_source, ip, p->ifname);
 		if (all || (p->snat && p->masq_all))
 			owned_elements_append(ret, f->masq_all, ip, p->ifname);
-		if (all || (ip->family == AF_INET ? p->direct4 : p->direct6))
-			list_direct_port_elements(ret, f, p, ip);
+		list_direct_port_elements(ret, f, p, ip,
+					  all || (ip->family == AF_INET ? p->direct4 : p->direct6));
 	}
 }
 

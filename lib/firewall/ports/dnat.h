@@ -55,6 +55,7 @@ struct publish_port {
 	bool reserved_all
 		[2]; /* that proxy has every IPv4, every IPv6 address, whatever @host_ip is */
 	bool after_services; /* the container is a pod, even if CNI_ARGS do not say so */
+	bool direct; /* the engine forwards it to the container's own address, without DNAT */
 };
 
 /* Extra iptables arguments for the rule that jumps to the container's chain. */
@@ -155,7 +156,7 @@ int dnat_gc_ports(struct nl *nl, bool iptables, const struct gc *gc, struct err 
  *
  * "range": N stands for N ports in a row, on both sides, as netavark has it.  "reserved",
  * "reservedAllIPv4" and "reservedAllIPv6" are from heddle's Docker driver, and "afterServices" is from
- * a rebuilt cache entry; see struct publish_port.
+ * a rebuilt cache entry.  "direct" is from the Podman driver; see struct publish_port.
  *
  * Source: CNI conventions, "portMappings"; engines as they send it: keys in any
  * case, protocol in any case or absent (tcp), hostIP absent or "" for every

@@ -28,7 +28,7 @@ struct portmappings_entry {
 	uint32_t host_port, port, range;
 	struct ip_addr host_ip;
 	uint8_t proto;
-	bool reserved, reserved_all4, reserved_all6, after_services;
+	bool reserved, reserved_all4, reserved_all6, after_services, direct;
 };
 
 static int parse_port_mapping_protocol(const struct jnode *n, void *data, struct err *e)
@@ -79,6 +79,7 @@ static int parse_port_mapping(const struct jnode *n, const struct ip_addr *bind,
 		{ "reservedAllIPv4", JN_BOOL, offsetof(struct portmappings_entry, reserved_all4) },
 		{ "reservedAllIPv6", JN_BOOL, offsetof(struct portmappings_entry, reserved_all6) },
 		{ "afterServices", JN_BOOL, offsetof(struct portmappings_entry, after_services) },
+		{ "direct", JN_BOOL, offsetof(struct portmappings_entry, direct) },
 		{ 0 },
 	};
 	struct portmappings_entry entry = { .proto = IPPROTO_TCP, .range = 1, .host_ip = *bind };
@@ -116,6 +117,7 @@ static void append_port_mapping_per_family(struct portmappings_list *list,
 		.host_ip = entry->host_ip,
 		.reserved = entry->reserved,
 		.after_services = entry->after_services,
+		.direct = entry->direct,
 		.reserved_all = { entry->reserved_all4, entry->reserved_all6 },
 	};
 

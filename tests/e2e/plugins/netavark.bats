@@ -315,6 +315,42 @@ results_read() {
 	[[ -z $(nft_elements) ]] || fail "elements are left"
 }
 
+@test "rootless: published ports are open at the container's address only for the forwarder pasta" {
+	local dir=$BATS_TEST_TMPDIR/networks ip port ports='.port_mappings = [
+		{host_ip: "", host_port: 8080, container_port: 80, protocol: "tcp", range: 1},
+		{host_ip: "127.0.0.1", host_port: 8081, container_port: 81, protocol: "tcp", range: 1}]'
+	# The shell stands in for netavark, and outside for pasta.
+	rootless() {
+		capture feed "$(call_json one looms "$ports")" on_host a env _CONTAINERS_ROOTLESS_UID=1000 \
+			sh -c '"$0" "$1" /run/netns/one; exit' "$DRIVER" "$1" --config "$dir"
+		assert_ok
+	}
+	answers_at() { [[ $(in_ns outside socat -u "TCP4:$ip:$1,connect-timeout=${2:-30}" - 2>/dev/null) == here ]]; }
+	outside_add
+	in_ns outside ip route replace 10.44.0.0/24 via 203.0.113.1
+	podman_create looms '.subnets = [{subnet: "10.44.0.0/24"}]'
+	on_host a ip netns add one
+	for port in 80 81 82; do
+		host_background a nsenter --net=/run/netns/one socat "TCP4-LISTEN:$port,reuseaddr,fork" SYSTEM:'echo here'
+		lab_kill_later $!
+		wait_for_server tcp "$port" in_container a one
+	done
+	rootless setup
+	ip=$(ip_of)
+	not answers_at 80 0.3
+	rootless teardown
+
+	mkdir -p "$dir/rootless-netns"
+	touch "$dir/rootless-netns/pasta.sock"
+	rootless setup
+	ip=$(ip_of)
+	answers_at 80
+	answers_at 81
+	not answers_at 82 0.3
+	rootless teardown
+	[[ -z $(nft_elements) ]] || fail "elements are left"
+}
+
 @test "reload: teardown and setup work on a running container" {
 	local ip mac wish
 	podman_create looms

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "host/base/paths.h"
 #include "host/base/toml-edit.h"
 #include "ipam/subnet-pools.h"
 #include "lib/base/cleanup.h"
@@ -21,7 +22,31 @@ static void add_files(glob_t *files, const char *dir, const char *pattern)
 {
 	AUTO_FREE char *path = xasprintf("%s%s", dir, pattern);
 
-	(void)glob(path, files->gl_pathv ? GLOB_APPEND : 0, NULL, files);
+	(void)glob(path, GLOB_BRACE | (files->gl_pathv ? GLOB_APPEND : 0), NULL, files);
+}
+
+/* By file name; for the same name, /etc comes after /usr, and the directory for root or users last. */
+static int compare_drop_ins(const void *a, const void *b)
+{
+	const char *x = *(char *const *)a, *y = *(char *const *)b;
+	const int by_name = strcmp(strrchr(x, '/'), strrchr(y, '/'));
+	const int by_tree = !strstr(x, "/usr/share/") - !strstr(y, "/usr/share/");
+
+	return by_name ?: by_tree ?: strcmp(x, y);
+}
+
+/* Adds the system's drop-in files.  Podman 6 reads four directories; earlier versions, fewer. */
+static void add_drop_ins(glob_t *files, const char *root)
+{
+	const size_t first = files->gl_pathc;
+	AUTO_FREE char *pattern =
+		xasprintf("/{usr/share,etc}/containers/containers{,.%s}.conf.d/*.conf",
+			  !*root && host_is_rootless() ? "rootless" : "rootful");
+
+	add_files(files, root, pattern);
+	if (files->gl_pathc > first)
+		qsort(files->gl_pathv + first, files->gl_pathc - first, sizeof(char *),
+		      compare_drop_ins);
 }
 
 /* In the order in which Podman reads them.  @ret: zeroed at first; free it with globfree(). */
@@ -37,7 +62,7 @@ static void list_files(const char *root, glob_t *ret)
 	} else {
 		add_files(ret, root, "/usr/share/containers/containers.conf");
 		add_files(ret, root, "/etc/containers/containers.conf");
-		add_files(ret, root, "/etc/containers/containers.conf.d/*.conf");
+		add_drop_ins(ret, root);
 		if (!*root) {
 			add_files(ret, own, "/containers/containers.conf");
 			add_files(ret, own, "/containers/containers.conf.d/*.conf");

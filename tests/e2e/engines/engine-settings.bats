@@ -60,6 +60,11 @@ podman_container() {
 	END
 	says "create them with -o dns-servers=$OUTSIDE" install --engine podman
 	says "default_subnet_pools of $dir/20-office.conf has no effect" install --engine podman
+	# Podman 6 has more directories, and sorts their files together.
+	on_host a mkdir ${dir/conf.d/rootful.conf.d}
+	on_host a tee ${dir/conf.d/rootful.conf.d}/30-root.conf <<<$'[containers]\ndns_servers = ["10.99.0.7"]'
+	says 'create them with -o dns-servers=10.99.0.7' install --engine podman
+	on_host a mv ${dir/conf.d/rootful.conf.d}/{30,15}-root.conf
 	podman5 a network create --driver heddle office
 	podman_container app office
 	wait_for says "heddle network update --dns-servers $OUTSIDE office" why app wiki.example.org:80

@@ -257,7 +257,9 @@ Each entry describes the state in which the check passes.
 *attachments*
 	Each attachment has all of its remaining kernel state. This check reports the findings of *heddle repair --dry-run* that no other check covers.
 	For a change inside a container it suggests *heddle repair* _NAME_, and says what that would reopen. A container that has only disabled
-	IPv6, or that may run a VPN and has no default route, gets a note (see THE INSIDE OF A CONTAINER in *heddle-repair*(8)).
+	IPv6, or that may run a VPN and has no default route, gets a note (see THE INSIDE OF A CONTAINER in *heddle-repair*(8)). The inside of a
+	sandbox is not checked. A running container whose namespace cannot be opened gets a note, or an error if its published ports have lost
+	their rules.
 
 *versions*
 	No driver, helper or daemon of heddle on this host runs an older version than the command, or another commit from a file that has since

@@ -122,6 +122,12 @@ switch, or disable IPv6 against leaks. Every form of *repair* restores the host'
 *heddle repair* _TARGET_
 	Restores everything. This enables IPv6 and adds the default route again, so traffic may bypass the container's VPN.
 
+No form changes the inside of a sandbox that runs its own network stack. A container is a sandbox if tc redirects its interface to a tap device,
+as with Kata. It is also one if the kernel lacks the container's address, and gVisor runs in the namespace or a program with a packet socket
+answers ARP or NDP for that address.
+
+A container whose network namespace cannot be opened, as with Apptainer, is not repaired at all. *repair* prints a line "left ..." for it.
+
 No form restores the default route of a Docker container, because it is in no cached result. Use *docker restart*. On a macvlan network with
 IPv6, the kernel may give a recreated interface a default route from the LAN's router advertisements.
 

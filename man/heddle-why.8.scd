@@ -80,6 +80,8 @@ that routes to the client's address. The reply is dropped after this host's last
 also simulates a client beyond the LAN's router. The output has a note if *rp_filter* drops that client's packet, or if the reply leaves
 through another interface, such as a VPN's.
 
+The sockets of a sandbox with its own network stack, such as gVisor's or Kata's, are invisible. Only a TCP probe to it gives a result.
+
 If you give no client address, the simulated client has an address on the LAN. If a chain on the path drops by source address, as a
 blocklist does, a note says that the result depends on the client.
 

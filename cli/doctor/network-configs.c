@@ -380,6 +380,10 @@ int doctor_check_leases(struct doctor *d, struct err *)
 			doctor_report(d, CAUSE_RESULT_GONE, ep->name, ep->ifname, ep->network);
 		if (!net || net->n_subnets == 0 || ep->state == INVENTORY_GONE)
 			continue;
+		/* Apptainer has a network "bridge" of its own. */
+		if (net->origin == NETWORK_BUILTIN && ep->entry && ep->entry->conf &&
+		    !ep->entry->heddle && !json_object_get(ep->entry->conf, "heddle"))
+			continue;
 		/* A network may be recreated with another subnet while it has containers. */
 		json_array_foreach(ep->traces, j, trace)
 			if (strcmp(json_text(trace, "kind"), "lease") == 0 &&

@@ -20,6 +20,7 @@
 #include "host/attachments/netns-target.h"
 #include "cli/doctor/doctor.h"
 #include "cli/doctor/group-similar-attachments.h"
+#include "cli/doctor/unreachable-netns.h"
 #include "host/attachments/result-cache.h"
 #include "host/inventory/container-view.h"
 #include "host/networks/bridge.h"
@@ -497,6 +498,7 @@ static void check_extra_bridge_addresses(struct doctor *d, const struct network 
 
 int doctor_check_bridges(struct doctor *d, struct err *)
 {
+	unreachable_netns_report(d);
 	for (size_t i = 0; i < d->store.n; i++) {
 		const struct network *net = &d->store.networks[i];
 
@@ -508,6 +510,13 @@ int doctor_check_bridges(struct doctor *d, struct err *)
 }
 
 /* ---- outbound connectivity ------------------------------------------------- */
+
+static bool can_send_probe(const struct inventory_endpoint *ep)
+{
+	AUTO_FD int netns = netns_open(ep->netns, NULL);
+
+	return !(netns < 0 && netns_is_gone(netns)) && !inside_is_sandbox(ep->entry);
+}
 
 /* The next attachment of heddle's after @after that can send a probe; NULL if there is none. */
 static const struct inventory_endpoint *
@@ -521,7 +530,7 @@ next_running_attachment(const struct doctor *d, const struct network *net,
 
 	for (size_t i = 0; i < n; i++) {
 		if (found && v[i]->state == INVENTORY_ALIVE && v[i]->origin != ORIGIN_OTHER &&
-		    *v[i]->netns && v[i]->n_ips > 0)
+		    *v[i]->netns && v[i]->n_ips > 0 && can_send_probe(v[i]))
 			return v[i];
 		found = found || v[i] == after;
 	}

@@ -19,15 +19,19 @@
 #include "lib/cni/attach-record.h"
 #include "lib/cni/cni.h"
 #include "lib/cni/plugin-env.h"
+#include "lib/interface/dad.h"
 #include "lib/interface/iface.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/proc-walk.h"
+#include "lib/kernel/route.h"
 #include "lib/kernel/sysctl.h"
+#include "lib/kernel/tc.h"
 #include "lib/network/conflist.h"
 
 #define PROC_STATUS_SIZE 8192
+#define STACK_PROBES	 10 /* of 90 ms each: a stack in userspace may be slow to answer */
 
 /* A running container, as one attachment sees it. */
 struct inside_view {
@@ -159,6 +163,99 @@ static bool has_net_admin_process(int netns)
 	return false;
 }
 
+/* ---- sandboxes ---------------------------------------------------------------- */
+
+/* Whether tc redirects the interface's frames to a tap device, as for Kata's and Firecracker's guests. */
+static bool is_redirected_to_guest(const struct inside_view *v)
+{
+	struct tc_redirect redirect;
+
+	for (const struct link *link = v->links.list; link < v->links.list + v->links.n; link++)
+		if (strcmp(link->kind, "tun") == 0 &&
+		    tc_get_redirect(v->nl, v->own->index, &redirect, NULL) > 0 &&
+		    redirect.to == link->index)
+			return true;
+
+	return false;
+}
+
+static bool has_gvisor_process(int netns)
+{
+	AUTO_FREE pid_t *pids = NULL;
+	const size_t n = proc_list_netns_pids(netns, &pids);
+	char argv0[32];
+
+	for (size_t i = 0; i < n; i++)
+		if (file_read_proc(pids[i], "cmdline", argv0, sizeof(argv0)) &&
+		    strcmp(argv0, "runsc-sandbox") == 0)
+			return true;
+
+	return false;
+}
+
+/* Whether the calling thread's namespace has a packet socket: a line after the heading. */
+static int has_packet_socket(void *, struct err *)
+{
+	char text[256];
+	const char *end = file_read_proc(gettid(), "net/packet", text, sizeof(text))
+				  ? strchr(text, '\n')
+				  : NULL;
+
+	return end && end[1];
+}
+
+/* Whether something behind the attachment's veth answers ARP or NDP for @ip. */
+static bool answers_for_address(const struct inside_view *v, struct ip_addr ip)
+{
+	AUTO(nl_closep) struct nl *host = NULL;
+	struct link port;
+	struct dad_probe probe = { .mac = port.mac, .addrs = &ip, .n_addrs = 1 };
+	int r = 0;
+
+	if (nl_open(NETLINK_ROUTE, &host, NULL) < 0 ||
+	    link_get(host, v->owner.host_ifname, &port, NULL) < 0)
+		return false;
+	probe.index = port.index;
+	for (int i = 0; r == 0 && i < STACK_PROBES; i++)
+		r = dad_probe_run(&probe, NULL);
+
+	return r > 0;
+}
+
+/*
+ * Whether another stack than the kernel's has taken the interface's address.  A packet socket alone may be
+ * tcpdump's, so the stack must answer.  gVisor is also known by its name, as a paused one does not.
+ */
+static bool has_userspace_stack(const struct inside_view *v)
+{
+	for (size_t i = 0; i < v->result.n_ips; i++) {
+		const struct ip_addr *ip = &v->result.ips[i].address.addr;
+
+		if (v->result.ips[i].iface != v->iface ||
+		    route_is_local_address(v->nl, ip, NULL) > 0)
+			continue;
+		if (has_gvisor_process(v->netns) ||
+		    (netns_run_inside(v->netns, has_packet_socket, NULL, NULL) > 0 &&
+		     answers_for_address(v, *ip)))
+			return true;
+	}
+
+	return false;
+}
+
+static bool is_sandbox(const struct inside_view *v)
+{
+	return v->own && !v->needs_interface &&
+	       (is_redirected_to_guest(v) || has_userspace_stack(v));
+}
+
+bool inside_is_sandbox(const struct cache_entry *entry)
+{
+	AUTO(inside_view_clear) struct inside_view v = { .netns = -1 };
+
+	return entry && open_inside_view(entry, &v) && is_sandbox(&v);
+}
+
 /* ---- the state --------------------------------------------------------------- */
 
 static bool lacks_default_route(const struct inside_view *v, bool is_ipv6_off)
@@ -183,6 +280,9 @@ void inside_read_state(const struct cache_entry *entry, struct inside_state *ret
 	if (!open_inside_view(entry, &v))
 		return;
 	ret->needs_interface = v.needs_interface;
+	ret->is_sandbox = is_sandbox(&v);
+	if (ret->is_sandbox)
+		return;
 	ret->is_ipv6_off = has_ipv6_address(&v) &&
 			   netns_run_inside(v.netns, is_ipv6_disabled, &v, NULL) > 0;
 	ret->lacks_default_route = lacks_default_route(&v, ret->is_ipv6_off);
@@ -205,6 +305,7 @@ bool inside_is_closed(const struct inside_state *state)
 
 void inside_keep_closed(const struct inside_state *state, struct plugin_env *env)
 {
+	env->keep_inside = state->is_sandbox;
 	env->keep_ipv6_off = state->is_ipv6_off;
 	env->no_default_route = may_run_vpn(state);
 }
@@ -250,7 +351,7 @@ static int repair_both_sides(const struct host_paths *env, const struct cache_en
 
 	owner_init_attachment_tags(&owner, entry->network, entry->container_id, entry->ifname);
 	inside_read_state(entry, &state);
-	if (!reopens)
+	if (!reopens || state.is_sandbox)
 		inside_keep_closed(&state, &call_env.plugin_env);
 	if (!state.needs_interface || how == REPAIR_DRY_RUN)
 		return plugin_chain_run_repair(&call_env, entry, how, found, e);

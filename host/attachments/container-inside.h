@@ -11,6 +11,9 @@
  *	plain		restored		restored			left alone
  *	named		restored		restored			reopened
  *
+ * A sandbox, such as gVisor's or Kata's, runs a network stack of its own behind the interface.  No repair
+ * changes its inside: with the address back, the kernel would reset the sandbox's connections.
+ *
  * The caller of the plugins decides, because a chained plugin cannot tell that the interface has
  * just been recreated.  It passes the decision in struct plugin_env.
  */
@@ -37,6 +40,7 @@ struct inside_state {
 	 * One that the container has renamed is not missing.
 	 */
 	bool needs_interface;
+	bool is_sandbox;	  /* the members below are then unset */
 	bool is_ipv6_off;	  /* although the attachment has an IPv6 address */
 	bool lacks_default_route; /* one of its result */
 	/* Signs of a VPN.  They are looked for only if a repair might add a default route. */
@@ -47,10 +51,13 @@ struct inside_state {
 /* Changes nothing.  @ret is empty if the namespace or the cached result cannot be read. */
 void inside_read_state(const struct cache_entry *entry, struct inside_state *ret);
 
+/* The same for @is_sandbox alone.  It may probe the container for a second.  @entry: may be NULL. */
+bool inside_is_sandbox(const struct cache_entry *entry);
+
 /* Whether only a repair that names the container restores everything. */
 bool inside_is_closed(const struct inside_state *state);
 
-/* Makes CHECK and REPAIR leave out what is closed. */
+/* Makes CHECK and REPAIR leave out what is closed, and a sandbox's inside. */
 void inside_keep_closed(const struct inside_state *state, struct plugin_env *env);
 
 /*

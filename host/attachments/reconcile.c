@@ -268,6 +268,9 @@ int reconcile_cached_attachments(const struct host_paths *env, const struct cach
 			r = reconcile_add_report_row(report->failed, entry, why.msg, e);
 		if (done > 0 && report->scope == REPAIR_SCOPE_PLAIN)
 			r = add_row_if_closed(report->left, entry, e);
+		if (done == 0 && report->scope == REPAIR_SCOPE_PLAIN &&
+		    cache_entry_has_unreachable_netns(entry))
+			r = reconcile_add_report_row(report->left, entry, RECONCILE_UNREACHABLE, e);
 		for (size_t k = 0; k < json_array_size(found) && r == 0; k++)
 			r = add_repaired_row(report->repaired, entry,
 					     json_string_value(json_array_get(found, k)), e);

@@ -17,6 +17,9 @@
 struct cache;
 struct network;
 
+#define RECONCILE_UNREACHABLE                                                                      \
+	"its network namespace cannot be opened from here; restart it if it has lost its network"
+
 /*
  * What one run over many attachments need not read again for each: the networks, and which bridges'
  * allow-lists have been checked.  Do not keep one between runs.

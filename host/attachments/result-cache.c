@@ -291,6 +291,16 @@ enum liveness_state cache_entry_check_liveness(const struct cache_entry *entry,
 	return liveness_check(&q, ret);
 }
 
+bool cache_entry_has_unreachable_netns(const struct cache_entry *entry)
+{
+	const struct liveness_query everywhere = { .scope = LIVENESS_ALL_NETNS };
+	AUTO_FD int fd = netns_open(cache_entry_netns(entry), NULL);
+
+	return fd < 0 && netns_is_gone(fd) && entry->result && *cache_entry_netns(entry) &&
+	       cache_entry_owner_uid(entry) == 0 &&
+	       cache_entry_check_liveness(entry, &everywhere, NULL) == LIVENESS_ALIVE;
+}
+
 int cache_entry_open_netns(const struct cache_entry *entry, struct err *e)
 {
 	const char *path = cache_entry_netns(entry);

@@ -59,6 +59,12 @@ bool cache_entry_is_rebuilt(const struct cache_entry *entry);
 /* Whether it was written before this boot, by its boot ID or by the clock. */
 bool cache_entry_is_before_boot(const struct cache_entry *entry);
 
+/*
+ * Whether the attachment's interface exists, but its cached path leads to no namespace, as if that is
+ * mounted only in the runtime's mount namespace.  Never for an attachment of heddle-users.
+ */
+bool cache_entry_has_unreachable_netns(const struct cache_entry *entry);
+
 /**
  * cache_entry_open_netns() - open the namespace of an attachment
  *

@@ -37,6 +37,10 @@ bool diagnose_client_links(struct why *w)
 	    netns_nl_open(w->client.netns, NETLINK_ROUTE, &nl, NULL) < 0 ||
 	    link_list_all(nl, &links, NULL) < 0)
 		return false;
+	if (why_is_sandbox(w, w->client.name))
+		return why_set_cause_unknown(
+			w, "cannot tell: the client is a sandbox with a network stack "
+			   "of its own, from which no probe can be sent");
 	for (size_t i = 0; i < links.n; i++) {
 		if (links.list[i].flags & IFF_LOOPBACK ||
 		    strcmp(links.list[i].alias, DOCKER_SPARE_ALIAS) == 0 ||

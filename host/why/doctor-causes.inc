@@ -112,6 +112,9 @@ WARN(BRIDGE_MTU, NULL,
 WARN(LEFT_OVER, NULL, "{2} {3} is left over: {4}", "{1}")
 WARN(REMAINS, NULL, "{1} leftover resources belong to {2} {3} of {4}: {5}", "heddle gc")
 WARN(RESULT_GONE, NULL, "the cached result of {1} {2} of {3} was deleted: its engine may not clean up fully when the container stops", "heddle repair")
+NOTE(UNREACHABLE_NETNS, "attachments", "{1} runs on network {2}, but its namespace {3} cannot be opened from here, so heddle neither checks nor repairs it", "")
+CAUSE(UNREACHABLE_PORTS, "attachments",
+      "the rules for the published ports of {1} on network {2} are missing, and no repair can open its namespace {3}: restart the container", "")
 WARN(LEASE_OUTSIDE, NULL, "{1} {2} has {3}, which is outside the subnets of {4}: reattach the container", "heddle ps")
 NOTE(NO_MACHINE_ID, NULL,
      "this host has no ID in /etc/machine-id: after a reboot, the plugins cannot free the addresses of containers that ended without a DEL",

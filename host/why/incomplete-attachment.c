@@ -9,6 +9,8 @@
 #include "host/attachments/container-attach.h"
 #include "host/attachments/result-cache.h"
 #include "host/base/paths.h"
+#include "host/inventory/inventory.h"
+#include "host/why/address-owner.h"
 #include "host/why/causes.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
@@ -36,7 +38,19 @@ bool attachment_is_closed(const struct cache_entry *entry, uint8_t family)
 	inside_read_state(entry, &state);
 	state.is_ipv6_off &= family == AF_INET6;
 
-	return inside_is_closed(&state);
+	return state.is_sandbox || inside_is_closed(&state);
+}
+
+bool why_is_sandbox(const struct why *w, const char *container)
+{
+	const struct inventory_endpoint *ep;
+	size_t at = 0;
+
+	while ((ep = next_container_attachment(w, container, &at)))
+		if (inside_is_sandbox(ep->entry))
+			return true;
+
+	return false;
 }
 
 char *why_format_reopening_caution(const struct host_paths *env, const char *container)

@@ -9,6 +9,7 @@
 struct cache_entry;
 struct host_paths;
 struct store;
+struct why;
 
 struct attachment_gaps {
 	/* The first difference that CHECK reports, apart from what is closed.  Owned; NULL: none. */
@@ -25,8 +26,14 @@ void attachment_gaps_find(const struct host_paths *env, const struct store *stor
 			  const struct cache_entry *entry, struct attachment_gaps *ret);
 void attachment_gaps_clear(struct attachment_gaps *gaps);
 
-/* Whether the container may have cut itself off from the outside on purpose.  @entry: may be NULL. */
+/*
+ * Whether a probe from the container says nothing about the host: it may have cut itself off from the
+ * outside on purpose, or it is a sandbox.  @entry: may be NULL.
+ */
 bool attachment_is_closed(const struct cache_entry *entry, uint8_t family);
+
+/* Whether @container runs its own network stack, whose sockets and routes the kernel does not know. */
+bool why_is_sandbox(const struct why *w, const char *container);
 
 /*
  * The clause that says what `heddle repair @container` would reopen on any of its networks.

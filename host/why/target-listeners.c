@@ -12,6 +12,7 @@
 #include "host/why/container-inventory.h"
 #include "host/why/container-state.h"
 #include "host/why/host-port.h"
+#include "host/why/incomplete-attachment.h"
 #include "host/why/read-file-run-command.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
@@ -204,6 +205,18 @@ static bool explain_other_port(struct why *w, const char *ports, uint16_t first)
 	return why_blame(w, CAUSE_PROGRAM_OTHER_PORT, ports, target);
 }
 
+/* Leaves TCP to the probe, which the sandbox answers.  A UDP probe would reach its program. */
+static bool diagnose_sandbox_target(struct why *w)
+{
+	if (is_container_paused(w->server.netns))
+		return explain_paused_container(w);
+
+	return w->proto != IPPROTO_TCP &&
+	       why_set_cause_unknown(w,
+				     "cannot tell: the target is a sandbox with a network stack of "
+				     "its own, in which only TCP ports can be probed");
+}
+
 bool diagnose_target_listener(struct why *w)
 {
 	const uint8_t other_proto = w->proto == IPPROTO_TCP ? IPPROTO_UDP : IPPROTO_TCP;
@@ -227,6 +240,8 @@ bool diagnose_target_listener(struct why *w)
 			       ? explain_paused_container(w)
 			       : p.full && why_blame(w, CAUSE_QUEUE_FULL,
 						     cause_arg_int(w->dnat_port));
+	if (w->server.is_container && why_is_sandbox(w, name))
+		return diagnose_sandbox_target(w);
 	if (w->published)
 		snprintf(lead, sizeof(lead), "port %u of this host is forwarded to %s, and ",
 			 w->port, name);

@@ -42,12 +42,18 @@ struct map_key {
 	char text[33];
 };
 
-/* The page, NUL-terminated. */
+/* The page, NUL-terminated: its markup, then its style, then its scripts as one. */
 __asm__(".pushsection .rodata\n"
 	".globl map_page\n" /* with -flto its user may be in another object */
 	".hidden map_page\n"
-	"map_page: .incbin \"cli/map/page.html\"\n"
-	".byte 0\n"
+	"map_page: .incbin \"cli/map/page/page.html\"\n"
+	".ascii \"<style nonce=\\\"" MAP_NONCE "\\\">\"\n"
+	".incbin \"cli/map/page/style.css\"\n"
+	".ascii \"</style>\\n<script nonce=\\\"" MAP_NONCE "\\\">\"\n"
+	".irp part, dom, model, layout, lines, panel, problems, view, refresh\n"
+	".incbin \"cli/map/page/\\part\\().js\"\n"
+	".endr\n"
+	".asciz \"</script>\\n\"\n"
 	".popsection");
 extern const char map_page[];
 

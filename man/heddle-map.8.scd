@@ -21,36 +21,57 @@ From another machine, first: ssh -L 40513:127.0.0.1:40513 THIS-HOST
 
 *heddle map* prints a URL and serves a page there until you press Ctrl-C. The page updates automatically.
 
+It shows the containers on heddle's networks, and those on Docker's and rootful Podman's own networks, which are marked as such. heddle need
+not be installed for that: _bin/heddle_ of the static archive is enough. The page says so if it cannot show some containers: those of an
+engine that does not answer, those on a rootless engine's own networks, and those that use the host's network.
+
 ## Reading the map
 
-Each network is a coloured box, labelled if it is internal or encrypted. A container has a card in each of its networks, with its address
-and published ports.
+Each network is a coloured box with its subnets, its allow-lists and its Compose project. It is labelled if it is internal or encrypted. A
+container has a card in each of its networks, with its address and published ports. This host has a card on the networks where it talks to
+a container, and _Outside_ stands for all other machines. The legend is at the bottom of the page.
 
 An arrow points from the client of a connection to its server. For a connection to a published port of this host, the arrow points to the
 container behind that port. An arrow is animated while data flows, pale if the connection closed in the last minute, and red if the
-connection is refused or gets no reply. Connections are read from the sockets in the containers' namespaces. UDP appears only for connected
-sockets, and is not animated.
+connection is refused or gets no reply. An incomplete handshake is not drawn, until it is retransmitted or two refreshes within 10 seconds
+see it; then it is red. Connections are read from the sockets in the containers' namespaces. UDP appears only for connected sockets, and is
+not animated.
 
-Problems are listed above the map, with suggested fixes:
+## Problems
 
-- connections that are refused or get no reply, with the cause that *heddle-why*(8) finds;
+The list beside the map has these problems, with their causes and suggested fixes where they are known:
+
+- connections that are refused or get no reply; *heddle-why*(8) runs for the first ten, and for any other that you select;
+- connections that an allow-list refuses, with the entry that would allow them;
 - published ports without a listener;
 - leftovers of removed containers;
-- cluster hosts that do not respond;
-- the findings of *heddle-doctor*(8).
+- services with a task that is not ready, and cluster hosts that do not respond;
+- the errors and warnings of *heddle-doctor*(8), which runs about once a minute.
+
+Below them are doctor's notes, and whatever the map cannot see. The page says "Nothing is broken" only if its data is fresh and complete.
+If the server stops, or does not respond for 10 seconds, the page turns grey and shows the time of its data.
+
+## Searching
+
+Press _/_ to search by name, alias, Compose project, network, host, ID, address or port. The page hides the containers that do not match all
+words, and counts the others. Enter selects the first match, or the one with exactly that name. Escape clears the search and the selection.
+
+The switch _Only problems_ hides the containers and connections that no problem involves.
+
+The URL's query holds the search, the switch and the selection, so a reload keeps them.
 
 ## Testing a connection
 
-Select a container to see its other names (such as its Compose service), its engine's ID, networks, ports and peers. Then select a second
-container to test whether the first can reach it. If the test fails, the page shows the cause. You can pick a port that the second container
-listens on, or enter another port. _Outside_ stands for every machine that is not a container on these networks.
-
-Use Tab and Enter to select a container, and Escape to clear the selection. Press _/_ to search by name, alias, ID, address or port.
+Select a container, by a click or with Tab and Enter, to see its other names (such as its Compose service), its engine's ID, networks, ports
+and connections. Then select a second container, or one of the connections, to test whether the client can reach the server. If the test
+fails, the page shows the cause. You can pick a port that the server listens on, or enter another port. To test a published port, select
+_Outside_ and then the container.
 
 ## Clusters
 
 Containers of other hosts appear in one box per host. The containers of a host that does not respond stay on the map, marked as unreachable. A
-service is a card with its VIP and published ports, with arrows from its clients and to its tasks.
+service is a bar above the hosts' boxes, with its VIP, its published ports and the number of its tasks that are ready. Arrows lead from its
+clients to the bar, and from there to its tasks.
 
 Only connections that begin or end on this host are shown, because netd on the other hosts is not allowed to enter containers' namespaces.
 To see the connections between two other hosts, run the map on either of them. The page also cannot see which ports a remote container
@@ -59,8 +80,11 @@ enter a port.
 
 ## Limits
 
-The page refreshes every 2 seconds, or less often with many containers, so that it uses at most a tenth of one CPU. With more than 200
+The page refreshes every 2 seconds, or less often with many containers, so that refreshing uses at most a tenth of one CPU. With more than 200
 containers, the page refreshes the visible networks each time and the others in rotation.
+
+Failing connections are always drawn. In a network with more than 24 containers or 40 arrows, the others appear when you point at a container
+or select it. So do those between networks, if the map has more than 150 arrows.
 
 Without root, the page shows the containers that *heddle ps* lists for that user. An unprivileged *heddle map* cannot enter the containers'
 namespaces, so the page shows a notice instead of connections.

@@ -79,6 +79,8 @@ const struct request_error *map_parse_http_request(char *text, const char *key, 
 	if (!is_ours)
 		return &strange;
 	path[strcspn(path, " \r")] = '\0';
+	if (path[1] == '?') /* the page's query is for its script */
+		path[1] = '\0';
 	if (strcmp(path, "/") == 0)
 		return NULL;
 	if (!has_key)

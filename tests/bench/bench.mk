@@ -160,9 +160,8 @@ bench-map: deps-bench-overlay heddle plugins
 	@cp $(BUILD)/map.md docs/bench/map.md
 	@cat docs/bench/map.md
 
-# The screenshot in README.md: the map of a home server.
+# The screenshot in README.md: the map of a Compose stack on Docker's own networks.
 .PHONY: picture
-picture: deps-picture heddle plugins
-	unshare --net --mount --propagation private tests/bench/map.py $(BUILD) docs/heddle-map.png
-.PHONY: deps-picture
-deps-picture: ; @$(call need,$(DEPS_DEMO) $(DEPS_BROWSER) python3)
+picture:
+	@$(call need,fonts-inter)
+	$(MAKE) test TESTS=tests/bench/map-picture.bats

@@ -8,7 +8,7 @@
 #
 #	HEDDLE_SCREENSHOTS=DIRECTORY		keeps pictures at desktop and phone size
 #
-# covers: cli/map/* cli/map-server.c
+# covers: cli/map/* cli/map/page/* cli/map-server.c
 
 # shellcheck disable=SC2154,SC2016 # the libraries set them; jq programs
 
@@ -115,14 +115,14 @@ fits_window() {
 
 	# One container, with Docker's ID, its service and all its networks.
 	choose shop-app-1
-	shows '#panel' "also named app ID $(docker a inspect -f '{{.ID}}' shop-app-1 | head -c 12) "
-	[[ $(text_of '#panel') == *shop_back*shop_front*vault*'listens on 80'* ]]
+	shows '#panel' "Also named app ID $(docker a inspect -f '{{.ID}}' shop-app-1 | head -c 12) "
+	[[ $(text_of '#panel') == *shop_back*shop_front*vault*'Listens on 80'* ]]
 	fits_window container
 	js 'const f = document.getElementById("find"); f.value = "sql"; f.oninput()'
-	[[ $(text_of '.card:not(.dim) b') == shop-db-1 ]]
+	[[ $(text_of '.card b') == shop-db-1 ]]
 
 	choose shop-app-1 shop-db-1
-	wait_for shows '#panel' 'shop-db-1 :5432 It connects. The same in a terminal: heddle why shop-app-1 '
+	wait_for shows '#panel' 'shop-db-1 :5432 It connects. The same in a terminal heddle why shop-app-1 '
 	choose Outside shop-proxy-1
 	wait_for shows '#panel' 'It connects.'
 	[[ $(text_of '#panel form button') == '8080|8081|Try' ]]
@@ -150,6 +150,6 @@ fits_window() {
 	wait_for 60 shows '#news' 'Host b is dead: 2 containers there are unreachable.'
 	# Once, also after doctor has reported it.
 	wait_for eval '[[ $(js "return findings.length") != 0 ]]'
-	[[ $(text_of '#news li' | tr '|' '\n' | grep -vcE '^(Port 8081|service api refuses)') == 1 ]]
+	[[ $(text_of '#news li' | tr '|' '\n' | grep -vcE '^(Port 8081|[Ss]ervice api (refuses|has))') == 1 ]]
 	[[ $(text_of '.card.gone b' | tr '|' '\n' | sort | xargs) == 'shop-api-1 shop-mail-1' ]]
 }

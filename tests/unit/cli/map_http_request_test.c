@@ -22,6 +22,8 @@ static void only_requests_from_the_map_page_are_accepted(void **state)
 		int status; /* 0: accepted */
 	} cases[] = {
 		{ "GET / HTTP/1.1" ADDRESS, 0 },
+		{ "GET /?search=web HTTP/1.1" ADDRESS, 0 },
+		{ "GET /now?/? HTTP/1.1" ADDRESS, 401 },
 		{ "GET /now HTTP/1.1" OURS, 0 },
 		{ "GET /now HTTP/1.1\r\nx-heddle-key:" KEY "\r\nHOST:localhost", 0 },
 		{ "GET /now HTTP/1.1\r\nHost: [::1]:1\r\nX-Heddle-Key: " KEY, 0 },
@@ -63,6 +65,7 @@ static void query_arguments_are_split_at_ampersands(void **state)
 	} cases[] = {
 		{ "/why?web&db%3A80", "/why web db:80" },
 		{ "/why", "/why" },
+		{ "/?/now&a", "/" },
 		{ "/why?", "/why" },
 		{ "/why?a&&b", "/why a" },
 		{ "/why?%26%25&%zz%4", "/why &% %zz\x04" },

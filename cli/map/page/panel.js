@@ -1,0 +1,173 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* panel - the selection: shows one container, or tests the connection between two with `heddle why` */
+const MAX_PORTS = 12;
+
+let chosen = null; /* the selected card */
+let tested = null; /* or the selected pair: { from, to, port } */
+
+/* Shows @inside in the panel, or without it the instructions. */
+function showPanel(...inside) {
+	const close = button('x', () => choose(null), '×');
+	close.setAttribute('aria-label', 'Close');
+	$('panel').className = inside.length ? '' : 'hint';
+	$('panel').setAttribute('aria-live', chosen ? 'off' : 'polite'); /* a container's rates change with each refresh */
+	$('panel').replaceChildren(...children(inside.length ? [close, inside] : [
+		el('p', 'faint', 'Select a container to see its connections.'), el('p', 'faint', 'Then select a second one, to test whether the first reaches it, and if not, why.')]));
+}
+
+function setSelection(card, pair) {
+	[chosen, tested] = [card, pair];
+	point(null);
+	saveView();
+}
+
+/* Shows something that is neither a container nor a pair. */
+function showDetails(title, ...inside) {
+	setSelection(null, null);
+	showPanel(el('h2', '', title), inside);
+}
+
+const showLists = net => showDetails(net.Name, listsOf(net).map(([option, entries]) => [el('h3', '', option), el('ul', '', entries.map(entry => el('li', '', entry)))]));
+
+const isCommand = fix => !/^[A-Z`].*\.$/s.test(fix);
+
+function drawCommand(command) {
+	const copy = button('', () => navigator.clipboard.writeText(command).then(() => { copy.textContent = 'Copied'; }), 'Copy');
+	return el('div', 'fix', el('code', '', unbroken(command)), copy);
+}
+
+const drawCause = cause => cause && [el('h3', '', 'Cause'), el('p', '', unbroken(sentence(cause)))];
+const drawFix = fix => fix && [el('h3', '', 'Suggested fix'), isCommand(fix) ? drawCommand(fix) : el('p', '', unbroken(fix))];
+
+/* ---- one container ---- */
+
+function describeLink(l) {
+	if (l.task) return l.task.CurrentState?.toLowerCase();
+	if (l.failure) return l.failure.list ? 'blocked by a list' : l.failure.isRefused ? 'refused' : 'no answer';
+	return l.open ? `${l.open} open${l.rate ? `, ${formatBytes(l.rate)}/s` : ''}` : 'closed';
+}
+
+/* Returns the name of a link's @end: a card's name, or the addresses behind Outside. */
+const nameOfEnd = (l, end) => end !== outside ? end.name : l.peers.size > 1 ? `${l.peers.size} machines outside` : [...l.peers][0];
+const nameOfServer = l => l.task || l.to === outside && l.peers.size > 1 ? nameOfEnd(l, l.to) : l.to === outside ? withPort(l.server, l.port) : `${l.to.name}:${l.port}`;
+
+function drawFacts(c) {
+	const own = cardsOf(c), ports = knownPorts(c);
+	const facts = [
+		['Host', c.node && c.node + (c.silent ? ', which does not answer' : '')],
+		['Project', c.project],
+		['Also named', unique(own.flatMap(aliases)).join(', ')],
+		['ID', /^[0-9a-f]{12}/.test(c.engineId) && c.engineId.slice(0, 12)],
+		...own.map(o => [o.network, o.ips.join(' ') || 'no address']),
+		['Publishes', own.flatMap(o => o.ports).map(p => `${p.text} → ${p.to}`).join(', ')],
+		[own.some(o => o.listens) ? 'Listens on' : 'Known ports', ports.slice(0, MAX_PORTS).join(', ') + (ports.length > MAX_PORTS ? ', …' : '')],
+	].filter(([, value]) => value);
+	return facts.length && el('dl', '', facts.map(([name, value]) => [el('dt', '', name), el('dd', '', value)]));
+}
+
+function showContainer() {
+	const drawPeer = (l, name) => button(l.failure ? 'no' : '', () => l.task ? select(l.to.id === chosen.id ? l.from : l.to) : testLink(l),
+		el('span', '', name), el('span', 'faint', describeLink(l)));
+	const drawPeers = (heading, own, nameOf) => own.length && [
+		el('h3', '', heading), el('ul', '', own.sort((a, b) => !a.failure - !b.failure).map(l => el('li', '', drawPeer(l, nameOf(l)))))];
+	showPanel(el('h2', '', chosen === outside ? 'Machines outside' : chosen.name), drawFacts(chosen),
+		drawPeers(chosen.service ? 'Tasks' : 'Connects to', links.filter(l => l.from.id === chosen.id), nameOfServer),
+		drawPeers('Clients', links.filter(l => l.to.id === chosen.id), l => nameOfEnd(l, l.from) + (l.task ? ' (service)' : ` → ${l.port}`)),
+		!chosen.service && el('p', 'faint', unbroken(`Choose another container to test whether ${chosen === outside ? 'a machine outside' : chosen.name} reaches it.`)));
+}
+
+/* Shows card @c, or with null clears the selection. */
+function select(c) {
+	setSelection(c, null);
+	if (c) showContainer();
+	else showPanel();
+}
+
+/* Handles a click on a card: the first selects it, and one on another card tests the pair. */
+function choose(c) {
+	if (c && chosen && c.id !== chosen.id) testPair(chosen, c);
+	else select(c && !chosen ? c : null);
+}
+
+/* Updates the selected container's panel after a refresh, unless the user is working in it. */
+function refreshPanel() {
+	if (!chosen) return;
+	if (chosen !== outside && !cards.includes(chosen)) select(cardsOf(chosen)[0] || null);
+	else if (!$('panel').matches(':hover, :focus-within') && !$('panel').contains(getSelection().anchorNode)) showContainer();
+}
+
+/* ---- a pair ---- */
+
+/* Returns a form with a button for each known port, and a field for any other. */
+function drawPortChoice(from, to, current) {
+	const ports = (from === outside ? publishedPorts(to) : knownPorts(to)).slice(0, MAX_PORTS);
+	const field = Object.assign(el('input'), { placeholder: ports.length ? 'other' : '5432', pattern: '[0-9]{1,5}(/(tcp|udp))?', required: true, title: 'a port, such as 5432 or 53/udp' });
+	const form = el('form', '', el('span', 'faint', 'Port'),
+		ports.map(port => Object.assign(button('', () => testPair(from, to, port), port), { ariaPressed: String(port === current) })), field, el('button', '', 'Try'));
+	field.setAttribute('aria-label', 'Port to try');
+	form.onsubmit = e => { e.preventDefault(); testPair(from, to, field.value.replace('/tcp', '')); };
+	return form;
+}
+
+/* Returns the port that the pair uses, else one that the server listens on, else one that it should listen on because it is published. */
+function defaultPort(from, to) {
+	if (from === outside) return publishedPorts(to)[0];
+	const used = links.filter(l => l.from.id === from.id && l.to.id === to.id && parseInt(l.port)), published = cardsOf(to).flatMap(o => o.ports).find(p => p.to.endsWith('/tcp'));
+	return (used.find(l => l.failure) || used[0])?.port || knownPorts(to)[0] || published && String(parseInt(published.to));
+}
+
+/* Returns why this host cannot test a pair, or ''. */
+function findObstacle(from, to, port) {
+	if (to === outside) return 'To test a published port, select Outside first, and then the container.';
+	if (from.service) return 'A service cannot be the client. Select a container first, and then the service.';
+	if (from.node) return `${from.name} runs on ${from.node}: open the map there, or test the other direction.`;
+	if (from === outside && !port) return to.node ? `${to.name} runs on ${to.node}, and the map there has its published ports.` : `No port of this host leads to ${to.name}.`;
+	return to.ips.length ? '' : `${to.name} has no address.`;
+}
+
+const drawPairTitle = (client, server) => el('h2', '', el('span', '', client), ' → ', el('span', '', server));
+
+function drawAnswer(answer) {
+	const [colour, verdict] = { connects: ['yes', 'It connects.'], fault: ['no', 'It does not connect.'] }[answer.result] || ['', 'No cause was found.'];
+	return [el('p', 'verdict ' + colour, answer.verdict || verdict), drawCause(answer.cause), drawFix(answer.cure)];
+}
+
+/* Runs `heddle why` from card @from to @target, and shows the answer.  If the address works, it also tries @byName, unless that is null. */
+async function probe(title, from, target, byName, controls) {
+	const show = (...inside) => title.isConnected && showPanel(title, inside, controls);
+	const showAnswer = (answer, asked) => show(drawAnswer(answer), el('h3', '', 'The same in a terminal'), drawCommand(`heddle why ${whyName(from)} ${asked}`));
+	showPanel(title, el('p', 'faint', 'Sending a probe …'));
+	try {
+		const answer = await request('/why', whyName(from), target);
+		showAnswer(answer, target);
+		if (answer.result !== 'connects' || !byName) return;
+		const named = await request('/why', whyName(from), byName.target);
+		if (named.result === 'fault') showAnswer({ ...named, verdict: `It connects by its address, but not by its name, ${byName.name}.` }, byName.target);
+	} catch (e) {
+		show(el('p', 'no', e.message));
+	}
+}
+
+/* Tests by the address on a shared network first, as a name can fail for reasons of its own. */
+function testPair(from, to, port = defaultPort(from, to)) {
+	const shared = cardsOf(to).find(c => cardsOf(from).some(o => o.network === c.network)), obstacle = findObstacle(from, to, port);
+	const title = drawPairTitle(from.name, to.name + (port && !obstacle ? ' :' + port : '')), reverse = button('action', () => testPair(to, from), 'Test the other direction');
+	setSelection(null, { from, to, port });
+	if (obstacle) return showPanel(title, el('p', '', obstacle), from.node && !to.node && to !== outside && reverse);
+	if (to.silent) return showPanel(title, el('p', 'no', `${to.name} is unreachable: its host, ${to.node}, does not answer.`));
+	const controls = [drawPortChoice(from, to, port), from !== outside && !to.node && !to.service && reverse];
+	if (!port) return showPanel(title, el('p', '', to.listens ? `No program of ${to.name} listens, so there is nothing to reach.`
+		: `Which port? This host cannot see the ports that ${to.name} listens on${to.node ? `, as it runs on ${to.node}` : ''}.`), controls);
+	const name = shared && from.id !== 'host' && dnsNames(shared).find(isPlainName);
+	probe(title, from, withPort(from === outside ? '' : (shared || to).ips[0], port), name && { name, target: withPort(name, port) }, controls);
+}
+
+/* Tests a connection that was seen.  A refusal by an allow-list comes with its cause, and needs no probe. */
+function testLink(l) {
+	const title = drawPairTitle(nameOfEnd(l, l.from), l.to === outside ? withPort(l.server, l.port) : nameOfServer(l));
+	const published = l.from === outside && cardsOf(l.to).flatMap(c => c.ports).find(p => p.to.replace('/tcp', '') === l.port);
+	if (!l.failure?.list && (l.to !== outside || l.from.node)) return testPair(l.from, l.to, l.from === outside ? published ? hostPort(published) : undefined : l.port);
+	setSelection(null, { from: l.from, to: l.to, port: l.port });
+	if (l.failure?.list) showPanel(title, drawAnswer({ ...l.failure.list, result: 'fault', verdict: 'An allow-list blocks it.' }));
+	else probe(title, l.from, withPort(l.server, l.port), null, []);
+}

@@ -1,0 +1,117 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * problems - lists what is broken, and what the map cannot see
+ *
+ * An entry is { level, text, cause, fix, cards, peers, show }.  `cards` are at fault and turn red, `peers` are affected, and show()
+ * opens the panel.  The levels error and warning are problems; note and unseen are not.
+ */
+const MAX_DIAGNOSES = 10, DIAGNOSIS_MS = 30000; /* `heddle why` runs unasked for so many failing links, and again after this time */
+const LEVELS = ['error', 'warning', 'unseen', 'note'];
+
+const diagnoses = new Map(); /* by a link's key: { at, cause, cure } */
+let problems = [], brokenCards = new Set();
+
+/* Returns the cause and cure of a failing link as far as they are known, and asks for them when that is due. */
+function diagnose(l) {
+	if (l.failure.list) return l.failure.list;
+	const known = diagnoses.get(l.key), isDue = known ? Date.now() - known.at > DIAGNOSIS_MS : diagnoses.size < MAX_DIAGNOSES;
+	if (isDue && l.from !== outside && !l.from.node && !staleReason) {
+		diagnoses.set(l.key, { ...known, at: Date.now() });
+		request('/why', whyName(l.from), withPort(l.server, l.port)).then(answer => {
+			diagnoses.set(l.key, { ...answer, at: Date.now() });
+			draw();
+		}, () => {}); /* the entry stays without a cause, and a click on it shows the error */
+	}
+	return known || {};
+}
+
+function findFailingLinks() {
+	const failing = links.filter(l => l.failure && !l.to.silent);
+	for (const key of diagnoses.keys())
+		if (!failing.some(l => l.key === key)) diagnoses.delete(key);
+	return failing.map(l => {
+		const { cause, cure } = diagnose(l), client = nameOfEnd(l, l.from), server = nameOfServer(l);
+		const text = l.failure.list ? `An allow-list blocks the connection from ${client} to ${server}.`
+			: l.failure.isRefused ? `The connection from ${client} to ${server} is refused.` : `${client} gets no answer from ${server}.`;
+		return { text, cause, fix: cure, peers: [l.from, l.to], show: () => testLink(l) };
+	});
+}
+
+function findMissingTasks(c) {
+	const { running, wanted, tasks } = c.service, unready = tasks.filter(task => !isTaskReady(task));
+	return running >= wanted ? [] : {
+		text: `Service ${c.name} has ${running} of ${plural(wanted, 'task')} ready.`,
+		cause: unready.map(task => `${shortId(task.Name)} on host ${task.Node} is ${task.CurrentState.toLowerCase()}`).join('; '),
+		cards: [c, ...cards.filter(o => o.network === c.network && unready.some(task => isTaskOf(task, o)))], show: () => select(c),
+	};
+}
+
+const findBrokenCards = () => cards.flatMap(c => [
+	c.ports.filter(p => p.dead).map(p => (
+		{ text: `Port ${p.text} leads to ${c.name}, where no program listens on ${p.to}.`, cards: [c], show: () => testPair(outside, c, hostPort(p)) })),
+	c.gone ? { text: `${c.name} is gone, and left its address behind.`, fix: 'heddle gc', cards: [c] } : [],
+	c.service ? findMissingTasks(c) : [],
+].flat());
+
+/* Returns the hosts that are down or lose packets, and doctor's findings.  Those about a host that is down join its entry. */
+function findHostProblems() {
+	const down = nodes.filter(n => n.State !== 'alive');
+	const isAbout = (f, n) => f.check === 'netd' && [`node ${n.Name} at `, 'netd has received nothing'].some(start => f.finding.startsWith(start));
+	return [
+		...down.map(n => {
+			const there = cards.filter(c => c.node === n.Name), count = countContainers(there), finding = findings.find(f => isAbout(f, n));
+			const text = `Host ${n.Name} is ${n.State}${count ? `: ${plural(count, 'container')} there ${count === 1 ? 'is' : 'are'} unreachable` : ''}.`;
+			return { text, cause: finding?.finding, fix: finding?.mend || 'heddle doctor', cards: there };
+		}),
+		...nodes.filter(n => n.State === 'alive' && /none|small|no /.test(n.Tunnel)).map(n => (
+			{ text: `The tunnel to host ${n.Name} loses packets: ${n.Tunnel}.`, fix: 'heddle doctor', peers: cards.filter(c => c.node === n.Name) })),
+		...findings.filter(f => !down.some(n => isAbout(f, n))).map(f => {
+			const words = new Set(f.finding.split(/[\s,:;"']+/));
+			return { level: LEVELS.includes(f.severity) ? f.severity : 'warning', text: sentence(f.finding), fix: f.mend, peers: cards.filter(c => words.has(c.name)) };
+		}),
+	];
+}
+
+function findUnseen() {
+	const closed = countContainers(cards.filter(c => c.isClosed));
+	return [closed && `The connections of ${plural(closed, 'container')} are not shown, as this user may not enter their namespaces: run heddle map as root.`,
+		...[...unseen.values()].flat()].filter(Boolean).map(text => ({ level: 'unseen', text: sentence(text) }));
+}
+
+const isProblem = p => p.level === 'error' || p.level === 'warning';
+
+function findProblems() {
+	problems = [...findFailingLinks(), ...findBrokenCards(), ...findHostProblems(), ...findUnseen()]
+		.map(p => ({ level: 'error', cards: [], peers: [], ...p })).sort((a, b) => LEVELS.indexOf(a.level) - LEVELS.indexOf(b.level));
+	brokenCards = new Set(problems.flatMap(p => p.cards));
+}
+
+/* Returns the colour and text of the list's heading.  It claims that nothing is broken only if the data is fresh and complete. */
+function summarize(count) {
+	if (staleReason) return ['', 'The current state is unknown.'];
+	if (count) return ['no', plural(count, 'problem')];
+	if (awaited.size) return ['faint', 'Checking …'];
+	return problems.some(p => p.level === 'unseen') ? ['', 'No problem found, but the map is incomplete.'] : ['yes', 'Nothing is broken.'];
+}
+
+function drawProblem(p, index) {
+	const inside = [el('b', '', unbroken(p.text)), p.cause && el('span', 'faint', 'Cause: ', unbroken(sentence(p.cause))),
+		p.fix && el('span', 'faint', 'Fix: ', el(isCommand(p.fix) ? 'code' : 'span', '', unbroken(p.fix)))];
+	/* An unchanged entry outlives this refresh, so it looks up its current data. */
+	const show = () => {
+		const { show, cards, peers, text, cause, fix } = problems[index];
+		[...cards, ...peers].find(c => c.el && c !== outside)?.el.scrollIntoView({ block: 'nearest' });
+		if (show) show();
+		else showDetails(isProblem(p) ? 'Problem' : 'Note', el('p', '', unbroken(text)), drawCause(cause), drawFix(fix));
+	};
+	return el('li', p.level, p.level === 'unseen' ? el('p', '', inside) : button('', show, inside));
+}
+
+function drawProblems() {
+	const count = problems.filter(isProblem).length, [colour, summary] = summarize(count);
+	$('summary').className = colour;
+	update($('summary'), summary);
+	update($('news'), problems.map(drawProblem));
+	$('problems').classList.toggle('many', problems.length > 2);
+	document.title = (staleReason ? '(not live) ' : count ? `(${count}) ` : '') + 'heddle map';
+}

@@ -1,0 +1,180 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* refresh - polls the server, tracks whether the data is fresh and complete, and starts the page */
+const REFRESH_MS = 2000, CLUSTER_MS = 10000, NETWORKS_MS = 30000, DOCTOR_MS = 60000;
+const OVERDUE_MS = 10000; /* after a longer wait for /now, the page counts as stale */
+const MAX_READ_CARDS = 200, MAX_READ_NETWORKS = 32; /* per refresh; the server takes no more names */
+
+const awaited = new Set(['/now', '/nodes', '/doctor']); /* sources whose data is still awaited */
+const unseen = new Map(); /* by source: sentences on what the map cannot see */
+const readAt = new Map(); /* by network: when its sockets were last read */
+let cluster = { nodes: [], hasTunnel: false, rows: [] }; /* the next refresh draws all of it at once */
+let staleReason = '', refreshedAt = 0, networksAt = 0, networksFor = '', isKeyRejected = false;
+
+/* Returns the JSON of a route.  An error has the command's message, or isUnreachable if the server did not respond. */
+async function request(path, ...words) {
+	let response, text;
+	try {
+		response = await fetch(path + (words.length ? '?' + words.map(encodeURIComponent).join('&') : ''), { headers: { 'X-Heddle-Key': location.hash.slice(1) } });
+		text = await response.text();
+	} catch {
+		throw Object.assign(Error('heddle map has stopped, or the connection to it is lost. If you restart it, open the new address that it prints.'), { isUnreachable: true });
+	}
+	isKeyRejected = response.status === 401;
+	const start = text.search(/^[[{]/m); /* warnings may precede it */
+	if (response.ok && start >= 0) return JSON.parse(text.slice(start));
+	throw Error(text.trim().replace(/^heddle: /, '') || 'the server sent an empty response');
+}
+
+/* Draws everything.  A part that fails on unexpected data is reported, and the others are still drawn. */
+function draw() {
+	unseen.delete('page');
+	for (const part of [findProblems, drawCounts, drawOutside, drawRooms, drawMatchCount, listLinks, refreshPanel, restoreSelection, () => point(pointed), drawProblems]) {
+		try {
+			part();
+		} catch (e) {
+			console.error(e);
+			unseen.set('page', `A part of the page cannot be drawn: ${e.message}`);
+			problems.push({ level: 'unseen', text: unseen.get('page'), cards: [], peers: [] });
+		}
+	}
+}
+
+/* Marks the whole page as out of date for @reason, or with '' as live. */
+function setStale(reason) {
+	staleReason = reason;
+	document.body.classList.toggle('stale', !!reason);
+	update($('stale'), reason && [sentence(reason), refreshedAt && ` The page shows the state at ${new Date(refreshedAt).toLocaleTimeString()}.`]);
+	if (!refreshedAt) update($('count'));
+	drawProblems();
+}
+
+const sleep = ms => new Promise(resolve => setTimeout(resolve, ms));
+
+/* Runs @step for ever while the page is visible, with a pause of at least @pause ms, and of @share times as long as it took. */
+async function repeat(step, pause, share) {
+	for (let isFirst = true; !isKeyRejected; isFirst = false) {
+		while (document.hidden) await new Promise(resolve => document.addEventListener('visibilitychange', resolve, { once: true }));
+		const began = performance.now();
+		await step();
+		/* The first refresh reads all networks, so it says little about the cost of the next. */
+		await sleep(isFirst ? pause : Math.max(pause, share * (performance.now() - began)));
+	}
+}
+
+/* Runs @load.  Until it next succeeds, its failure is listed as something that the map cannot see. */
+async function loadSource(source, what, load) {
+	try {
+		await load();
+		unseen.delete(source);
+	} catch (e) {
+		/* Without root most commands fail, and one entry says so. */
+		unseen.set(source, cards.some(c => c.isClosed) ? [] : `Cannot ${what}: ${e.isUnreachable ? 'heddle map did not respond' : e.message}`);
+	}
+	awaited.delete(source);
+}
+
+/* ---- this host ---- */
+
+/* Returns the networks to read now, or [] for all.  Of many containers, those in the window, and the others in rotation. */
+function chooseNetworksToRead() {
+	const own = cards.filter(c => isContainer(c) && !c.node), rooms = groupBy(own, c => c.network);
+	let left = MAX_READ_CARDS;
+	if (own.length <= MAX_READ_CARDS) return [];
+	const byAge = [...rooms.keys()].sort((a, b) => (readAt.get(a) || 0) - (readAt.get(b) || 0));
+	/* The oldest is always read, also if the window shows more than the limit. */
+	return unique([byAge[0], ...byAge.filter(name => visibleNetworks.has(name)), ...byAge])
+		.filter((name, i) => (left -= rooms.get(name).length) >= 0 || !i || visibleNetworks.has(name)).slice(0, MAX_READ_NETWORKS);
+}
+
+/* Reloads the networks if the containers have changed, and otherwise now and then, for their allow-lists. */
+async function loadNetworks(rows) {
+	const containers = rows.map(r => r.ID + r.Network).join();
+	if (networksAt && containers === networksFor && Date.now() - networksAt < NETWORKS_MS) return;
+	await loadSource('/networks', 'read the networks', async () => { networks = new Map((await request('/networks')).map(net => [net.Name, net])); });
+	[networksAt, networksFor] = [Date.now(), containers];
+}
+
+async function refresh() {
+	const overdue = setTimeout(() => setStale('heddle map does not respond'), OVERDUE_MS), read = chooseNetworksToRead();
+	try {
+		const now = await request('/now', ...read).finally(() => clearTimeout(overdue)), time = Date.now();
+		for (const name of read) readAt.set(name, time);
+		await loadNetworks(now.containers || []);
+		takeSnapshot(now, cluster, read, Math.max(1, time - refreshedAt) / 1000);
+		unseen.set('/now', now.unseen || []);
+		awaited.delete('/now');
+		refreshedAt = time;
+		draw();
+		setStale('');
+	} catch (e) {
+		setStale(e.isUnreachable || isKeyRejected ? e.message : `Cannot read the containers: ${e.message}`);
+	}
+}
+
+/* Waits for a refused connection, which is over before a refresh can see it.  The refresh reports a server that is gone. */
+const waitForRefusals = () => request('/refused').then(takeRefusals, () => {});
+
+async function runDoctor() {
+	await loadSource('/doctor', 'run heddle doctor', async () => { findings = (await request('/doctor')).filter(f => f.finding); });
+	draw();
+}
+
+/* ---- the cluster, as this host's netd knows it ---- */
+
+function serviceRow(listed, s) {
+	const ports = s.Endpoint?.Ports || [], [running, wanted] = String(listed.Replicas).split('/').map(Number);
+	return {
+		ID: 'service ' + listed.Name, Name: listed.Name, Network: s.Network, Addresses: (s.Endpoint?.VirtualIPs || []).map(vip => vip.Addr),
+		Ports: ports.filter(p => p.PublishedPort).map(p => `${p.PublishedPort}->${p.TargetPort}/${p.Protocol}`),
+		ClusterService: { running, wanted, tasks: s.Tasks || [], targetPorts: ports.map(p => `${p.TargetPort}/${p.Protocol}`) },
+	};
+}
+
+const endpointRows = (network, endpoints, members) => endpoints.flatMap(e => members.filter(n => n.Name === e.node && !n.Self).map(n => (
+	{ ID: e.container, Name: e.names?.[0], Names: e.names, Network: network, Node: n.Name, Addresses: e.ips, Status: n.State === 'alive' ? 'alive' : 'silent' })));
+
+async function loadCluster() {
+	const shared = [...networks.values()].filter(net => net.Scope === 'swarm' && !net.Engine).map(net => net.Name);
+	/* Most hosts run no netd, and need none. */
+	const members = await request('/nodes').catch(e => shared.length ? Promise.reject(e) : []);
+	const tunnel = members.length > 1 && (await request('/tunnel')).Tunnel;
+	const rows = await Promise.all([
+		...(members.length ? await request('/services') : []).map(async listed => (await request('/service', listed.Name)).map(s => serviceRow(listed, s))),
+		...(members.length > 1 ? shared : []).map(async name => endpointRows(name, await request('/endpoints', name), members))]);
+	cluster = { nodes: members, hasTunnel: tunnel, rows: rows.flat() };
+}
+
+/* Reloads the cluster, and runs doctor again if a host has died or returned. */
+async function refreshCluster() {
+	const listDown = () => cluster.nodes.filter(n => n.State !== 'alive').map(n => n.Name).join(), before = listDown(), isFirst = awaited.has('/nodes');
+	await loadSource('/nodes', 'read the cluster', loadCluster);
+	if (isFirst && cluster.nodes.length) awaited.add('/now');
+	if (!isFirst && listDown() !== before) runDoctor();
+}
+
+/* ---- start ---- */
+
+outside.el.onclick = () => choose(outside);
+$('find').oninput = $('only').onchange = changeFilter;
+addEventListener('keydown', handleKey);
+addEventListener('resize', () => refreshedAt && draw());
+addEventListener('hashchange', () => location.reload());
+/* A hidden page is not refreshed. */
+document.addEventListener('visibilitychange', () => {
+	if (!document.hidden) return;
+	awaited.add('/now');
+	drawProblems();
+});
+loadView();
+showPanel();
+drawProblems();
+
+let hasStarted = false;
+repeat(async () => {
+	await refresh();
+	if (hasStarted || !refreshedAt) return;
+	hasStarted = true;
+	repeat(refreshCluster, CLUSTER_MS, 0);
+	repeat(waitForRefusals, REFRESH_MS, 0);
+	repeat(runDoctor, DOCTOR_MS, 30);
+}, REFRESH_MS, 10);

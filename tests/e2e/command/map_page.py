@@ -1,0 +1,353 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""map_page - tests the page of heddle map in one Chromium, against a server that replays responses
+
+	map_page.py URL PROFILE [TEST…]
+
+URL is that of a running `heddle map`, which supplies the page and its headers.  PROFILE is a directory for the browser.
+HEDDLE_SCREENSHOTS=DIRECTORY keeps pictures, light and dark.
+"""
+import base64
+import hashlib
+import http.server
+import json
+import os
+import socket
+import subprocess
+import sys
+import threading
+import time
+import urllib.error
+import urllib.parse
+import urllib.request
+
+URL, KEY = sys.argv[1].split("#")
+DRIVER_PORT = 9515
+ENTER, ESCAPE = "\ue007", "\ue00c"
+
+
+class Host:
+    """The responses of one host's heddle map."""
+
+    def __init__(self):
+        self.now = {"host": "nas", "containers": [], "links": {}, "handshakes": {}, "addresses": ["192.168.1.5"], "unseen": []}
+        self.routes = {"/now": self.now, "/networks": [], "/refused": {}, "/doctor": [], "/why": {"result": "connects"}}
+        self.once = []  # responses of /now that precede self.now
+        self.is_down = False
+        self.ips = {}
+
+    def network(self, name, **more):
+        prefix = f"172.{18 + len(self.routes['/networks'])}.0"
+        self.routes["/networks"].append({"Name": name, "Scope": "local", "Internal": False, "Containers": {},
+                                         "IPAM": {"Config": [{"Subnet": f"{prefix}.0/16", "Gateway": f"{prefix}.1"}]}, **more})
+        self.now["addresses"].append(f"{prefix}.1")
+
+    def container(self, name, networks, listens=(80,), ports=(), **more):
+        for network in networks:
+            net = next(n for n in self.routes["/networks"] if n["Name"] == network)
+            ip = net["IPAM"]["Config"][0]["Gateway"][:-1] + str(2 + sum(n == network for _, n in self.ips))
+            self.ips[name, network] = ip
+            self.now["containers"].append({
+                "ID": hashlib.sha256(name.encode()).hexdigest(), "Name": name, "Network": network, "Interface": "", "Addresses": [ip + "/16"],
+                "Ports": list(ports) if network == networks[0] else [], "Status": "alive", "Engine": net.get("Engine", ""),
+                "Listens": {f"{port}/tcp": True for port in listens}, **more})
+
+    def key(self, client, server, port):
+        """Returns the key of a connection between containers or addresses, on a shared network if there is one."""
+        ends = [{n: ip for (name, n), ip in self.ips.items() if name == end} or {"": end} for end in (client, server)]
+        shared = next((n for n in ends[0] if n in ends[1]), None)
+        return " ".join(end.get(shared) or next(iter(end.values())) for end in ends) + f" {port}/tcp"
+
+    def connect(self, client, server, port=80):
+        self.now["links"][self.key(client, server, port)] = [2, 0, 5000, 0]
+
+
+def shop():
+    host = Host()
+    host.network("shop_front", Engine="docker")
+    host.network("shop_back", AllowLists={"Mode": "enforce", "Egress": "api.example.com:443,10.0.0.0/8"})
+    host.container("shop-proxy-1", ["shop_front"], ports=["8080->80/tcp"], Project="shop")
+    host.container("shop-web-1", ["shop_front", "shop_back"], Project="shop")
+    for name, port in ("worker", 9000), ("db", 5432), ("cache", 6379):
+        host.container(f"shop-{name}-1", ["shop_back"], [port], Project="shop")
+    host.connect("203.0.113.1", "shop-proxy-1")
+    host.connect("shop-proxy-1", "shop-web-1")
+    for client, server, port in ("web", "db", 5432), ("web", "cache", 6379), ("worker", "db", 5432):
+        host.connect(f"shop-{client}-1", f"shop-{server}-1", port)
+    return host
+
+
+def home_server(tenants):
+    """Returns a host with 40 containers, and 26 more for each tenant."""
+    host = Host()
+    host.network("proxy", Engine="docker")
+    host.container("traefik", ["proxy"], [80, 443], ["80->80/tcp", "443->443/tcp"])
+    host.container("prometheus", ["proxy"])
+    host.container("grafana", ["proxy"])
+    host.container("watchtower", ["proxy"], [])
+    host.connect("203.0.113.1", "traefik", 443)
+    host.connect("grafana", "prometheus")
+    for app in "gitea immich jellyfin mealie miniflux nextcloud paperless vaultwarden wiki".split():
+        host.network(f"{app}_default", Engine="docker")
+        host.container(f"{app}-app-1", ["proxy", f"{app}_default"], Project=app)
+        host.connect("traefik", f"{app}-app-1")
+        for part in "worker", "db", "redis":
+            host.container(f"{app}-{part}-1", [f"{app}_default"], Project=app)
+        for client, server in ("app", "db"), ("app", "redis"), ("worker", "redis"):
+            host.connect(f"{app}-{client}-1", f"{app}-{server}-1")
+    host.connect("immich-worker-1", "198.51.100.7", 443)
+    for tenant in range(tenants):
+        host.network(f"tenant{tenant}")
+        for number in range(26):
+            host.container(f"t{tenant}-svc-{number}", [f"tenant{tenant}"])
+        for number in range(52):
+            host.connect(f"t{tenant}-svc-{number // 2}", f"t{tenant}-svc-{(number * 7 + 3) % 26}")
+    return host
+
+
+class Replay(http.server.BaseHTTPRequestHandler):
+    host = Host()
+
+    def do_GET(self):
+        host, path = self.host, self.path.split("?")[0]
+        if host.is_down:
+            return
+        if path == "/":
+            with urllib.request.urlopen(URL + self.path[1:]) as page:
+                headers, body = page.headers.items(), page.read()
+        else:
+            data = host.once.pop(0) if path == "/now" and host.once else host.routes.get(path)
+            headers, body = [], b"heddle: netd does not answer\n" if data is None else json.dumps(data).encode()
+        self.send_response(200 if path == "/" or self.headers["X-Heddle-Key"] == KEY else 401)
+        for header in headers:
+            self.send_header(*header)
+        self.end_headers()
+        self.wfile.write(body)
+
+    def log_message(self, *_):
+        pass
+
+
+class Page:
+    def __init__(self, address):
+        self.address, self.session = address, ""
+        args = ["--headless", "--no-sandbox", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking",
+                "--disable-component-update", "--disable-sync", "--disable-software-rasterizer", "--disable-extensions",
+                "--disable-features=BackForwardCache,RenderDocument,SpareRendererForSitePerProcess", f"--user-data-dir={sys.argv[2]}"]
+        self.session = "/" + self.call("", {"capabilities": {"alwaysMatch": {"goog:chromeOptions": {"args": args}}}})["sessionId"]
+        self.resize(1400)
+
+    def call(self, path, body=None, method=None):
+        request = urllib.request.Request(f"http://127.0.0.1:{DRIVER_PORT}/session{self.session}{path}",
+                                         None if body is None else json.dumps(body).encode(), method=method)
+        try:
+            return json.load(urllib.request.urlopen(request, timeout=120))["value"]
+        except urllib.error.HTTPError as error:
+            raise AssertionError(json.load(error)["value"]["message"]) from None
+
+    def resize(self, width):
+        self.call("/goog/cdp/execute", {"cmd": "Emulation.setDeviceMetricsOverride",
+                                        "params": {"width": width, "height": 900, "deviceScaleFactor": 1, "mobile": False}})
+
+    def js(self, expression):
+        return self.call("/execute/sync", {"script": "return " + expression, "args": []})
+
+    def each(self, selector, expression):
+        return self.js(f"[...document.querySelectorAll({json.dumps(selector)})].map(e => {expression})")
+
+    def texts(self, selector):
+        return [" ".join(text.split()) for text in self.each(selector, "e.innerText")]
+
+    def wait(self, selector, text):
+        wait_for(lambda: any(text in shown for shown in self.texts(selector)), f"{selector} to show {text!r}")
+
+    def open(self, host):
+        Replay.host = host
+        self.call("/url", {"url": f"{self.address}?{id(host)}#{KEY}"})  # with the same query, the browser would keep the page
+        self.wait("#count", "container")
+
+    def find(self, xpath):
+        return self.call("/element", {"using": "xpath", "value": xpath})
+
+    def click(self, xpath):
+        element = self.find(xpath)
+        self.call("/execute/sync", {"script": "arguments[0].scrollIntoView({ block: 'center' })", "args": [element]})
+        self.call(f"/element/{next(iter(element.values()))}/click", {})
+
+    def click_card(self, name):
+        self.click(f"//button[b='{name}']")
+
+    def type(self, keys):
+        element, = self.find("//input[@id='find']").values()
+        self.call(f"/element/{element}/value", {"text": keys})
+
+    def picture(self, name):
+        for scheme in ("dark", "light") if os.environ.get("HEDDLE_SCREENSHOTS") else ():
+            self.call("/goog/cdp/execute", {"cmd": "Emulation.setEmulatedMedia", "params": {"features": [{"name": "prefers-color-scheme", "value": scheme}]}})
+            with open(f"{os.environ['HEDDLE_SCREENSHOTS']}/{name}-{scheme}.png", "wb") as file:
+                file.write(base64.b64decode(self.call("/screenshot")))
+
+
+def wait_for(condition, what):
+    deadline = time.monotonic() + 120
+    while not condition():
+        assert time.monotonic() < deadline, f"gave up waiting for {what}"
+        time.sleep(0.5)
+
+
+def equal(got, wanted):
+    assert got == wanted, f"got {got!r}, wanted {wanted!r}"
+
+
+def test_blocked_client_that_retries(page):
+    """Each refresh catches a new handshake, and none is ever retransmitted."""
+    host = shop()
+    blocked = host.key("shop-proxy-1", "shop-db-1", 5432)
+    host.routes["/why"] = {"result": "fault", "cause": "the networks are isolated", "cure": "docker network connect shop_back shop-proxy-1"}
+    host.once = [{**host.now, "handshakes": {blocked: True}}]
+    host.now["host"] = "later"
+    page.open(host)
+    page.wait("#count", "later")
+    page.wait("#summary", "Nothing is broken.")
+    equal(page.each("path[data-key]", "e.classList.contains('bad')"), [False] * 5)
+    host.now["handshakes"] = {blocked: True}
+    page.wait("#news li", "shop-proxy-1 gets no answer from shop-db-1:5432. Cause: the networks are isolated. Fix: docker network connect")
+    equal(sorted(page.each("path[data-key]", "e.classList.contains('bad')")), [False] * 5 + [True])
+    page.wait("#count", "10 connections")
+    page.picture("5")
+    host.now["handshakes"], host.now["links"][blocked] = {}, [1, 0, 100, 0]
+    page.wait("#summary", "Nothing is broken.")
+
+
+def test_allow_list(page):
+    host = shop()
+    cure = "heddle network update --allow-egress-add 192.168.1.20:22 shop_back"
+    host.routes["/refused"] = {host.key("shop-worker-1", "192.168.1.20", 22): {
+        "Network": "shop_back", "List": "allow-egress", "cure": cure,
+        "cause": "the list allow-egress of network shop_back has no entry that allows 192.168.1.20:22"}}
+    host.connect("shop-worker-1", "192.168.1.5", 25)
+    page.open(host)
+    page.wait(".room", "allow-egress api.example.com:443 10.0.0.0/8")
+    page.wait(".room h2", "shop_front Docker's own 172.18.0.0/16 · project shop")
+    page.wait("#news li", "An allow-list blocks the connection from shop-worker-1 to 192.168.1.20:22.")
+    equal(page.texts("#outside small"), ["192.168.1.20", "203.0.113.1"])
+    assert "this host" in page.texts(".card b")
+    page.click("//ul[@id='news']//button")
+    equal(page.texts("#panel code"), [cure])
+    page.picture("list")
+    page.resize(390)
+    wait_for(lambda: page.js("document.documentElement.scrollWidth <= innerWidth"), "the page to fit a phone")
+    page.picture("phone")
+    page.resize(1400)
+
+
+def test_network_without_a_file_and_odd_data(page):
+    host, markup = shop(), "<img src=x onerror=alert(1)>"
+    host.now["containers"] += [
+        {"ID": "c1", "Name": "c1", "Network": "lab", "Addresses": ["10.77.0.128/24"], "Ports": [], "Status": "alive", "Listens": {}},
+        {"ID": "odd", "Name": markup, "Project": markup, "Network": "__proto__", "Ports": ["80"], "Listens": {}}, {}]
+    host.now["links"].update({host.key("10.77.0.128", "shop-db-1", 5432): [1, 0, 10, 0], "nonsense": []})
+    host.now["unseen"] = ["Podman does not answer"]
+    host.routes["/networks"].append({"Name": "__proto__"})
+    page.open(host)
+    page.wait("#summary", "the map is incomplete")
+    equal(page.texts("#news li"), ["Podman does not answer."])
+    assert "lab" in page.texts(".room h2") and markup in page.texts(".card b")
+    equal(len(page.each("path[data-key]", "1")), 6)
+    page.click_card(markup)
+    page.wait("#panel", f"Project {markup}")
+    equal(page.each("img", "1"), [])
+
+
+def test_server_is_gone(page):
+    host = home_server(0)
+    page.open(host)
+    page.wait("#summary", "Nothing is broken.")
+    page.picture("40")
+    host.is_down = True
+    page.wait("#stale", "heddle map has stopped")
+    assert "Nothing is broken" not in page.texts("body")[0] and float(page.each("#stage", "getComputedStyle(e).opacity")[0]) < 1
+    page.picture("stopped")
+    host.is_down = False
+    wait_for(lambda: page.texts("#stale") == [""], "the page to be live again")
+
+
+def test_search_among_300(page):
+    host = home_server(10)
+    host.now["links"][host.key("t8-svc-3", "t9-svc-4", 80)] = [1, 1, 0, 0]
+    page.open(host)
+    page.wait("#count", "300 containers")
+    page.picture("300")
+    place_of_cards = "[e.getBoundingClientRect().left + scrollX, e.getBoundingClientRect().top + scrollY, e.offsetWidth]"
+    before = page.each(".card", place_of_cards)
+    page.click_card("t2-svc-5")
+    page.wait("#panel h2", "t2-svc-5")
+    equal(page.each(".card", place_of_cards), before)
+    page.picture("300-selected")
+
+    page.type(ESCAPE + "t7-svc-2")
+    equal(page.texts("#matches"), ["7 matches"])
+    equal(page.texts(".card b"), [f"t7-svc-{number}" for number in (2, *range(20, 26))])
+    equal(page.each(".card", "e.getBoundingClientRect().top > 0 && e.getBoundingClientRect().bottom < innerHeight"), [True] * 7)
+    page.type(ENTER)
+    equal(page.texts("#panel h2"), ["t7-svc-2"])
+    page.picture("300-search")
+    url = urllib.parse.urlsplit(page.call("/url"))
+    equal((url.query, url.fragment), ("search=t7-svc-2&select=t7-svc-2", KEY))
+    page.call("/refresh", {})
+    page.wait("#panel h2", "t7-svc-2")
+    equal(page.texts("#matches"), ["7 matches"])
+    page.type("x")
+    equal(page.texts("#matches, #rooms"), ["0 matches", "No container matches “t7-svc-2x”."])
+
+    page.type(ESCAPE)
+    page.click("//input[@id='only']")
+    equal(page.texts(".card b"), ["t8-svc-3", "t9-svc-4"])
+    page.picture("300-problems")
+
+
+def test_service_with_a_missing_task(page):
+    host = Host()
+    host.network("web", Scope="swarm")
+    host.container("client", ["web"], [])
+    host.container("hello-a", ["web"])
+    host.connect("client", "172.18.0.100")
+    tasks = [{"Name": f"hello-{node}", "Node": node, "Address": [address], "CurrentState": f"Running ({health})"} for node, address, health in (
+        ("a", host.ips["hello-a", "web"], "healthy"), ("b", "172.18.1.2", "healthy"), ("c", "172.18.2.2", "unhealthy"))]
+    host.routes.update({
+        "/nodes": [{"Name": name, "State": "alive", "Self": name == "a", "Tunnel": ""} for name in "abc"], "/tunnel": {"Tunnel": False},
+        "/endpoints": [{"node": t["Node"], "container": t["Name"], "names": [t["Name"]], "ips": t["Address"]} for t in tasks],
+        "/services": [{"Name": "hello", "Replicas": "2/3"}],
+        "/service": [{"Network": "web", "Tasks": tasks, "Endpoint": {
+            "VirtualIPs": [{"Addr": "172.18.0.100/16"}], "Ports": [{"PublishedPort": 8080, "TargetPort": 80, "Protocol": "tcp"}]}}]})
+    page.open(host)
+    page.wait("#news li", "Service hello has 2 of 3 tasks ready. Cause: hello-c on host c is running (unhealthy).")
+    equal(page.texts(".site .card b"), ["client", "hello-a", "hello-b", "hello-c"])
+    equal(page.texts(".card.bad b"), ["hello", "hello-c"])
+    page.picture("service")
+    page.click_card("hello-c")
+    assert "80" not in page.texts("#panel dd")
+
+
+def main():
+    server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Replay)
+    threading.Thread(target=server.serve_forever, daemon=True).start()
+    with subprocess.Popen(["chromedriver", f"--port={DRIVER_PORT}"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as driver:
+        page = None
+        try:
+            wait_for(lambda: socket.socket().connect_ex(("127.0.0.1", DRIVER_PORT)) == 0, "chromedriver")
+            page = Page(f"http://127.0.0.1:{server.server_port}/")
+            for name in sys.argv[3:] or [name for name in globals() if name.startswith("test_")]:
+                print(name, flush=True)
+                globals()[name](page)
+                assert "cannot be drawn" not in page.texts("#news")[0]
+        except AssertionError:
+            print(page and page.texts("header, aside"), file=sys.stderr)
+            raise
+        finally:
+            if page:
+                page.call("", method="DELETE")
+            driver.terminate()
+
+
+main()

@@ -206,6 +206,25 @@ answers_went_back() { in_container b "$1" nft -j list chain inet ways answer | j
 	wait_for both_answer
 }
 
+@test "a connection through another host's published port survives an update that lowers the MTU" {
+	local line text
+	services_start a b
+	client_add
+	heddle a service create --network web -p 8080:80 hello
+	container b t1 --alias hello
+	daemon_start b t1 ip netns exec t1 "$PY_DIR/tell.py" serve t1
+	wait_for_server tcp 80 in_container b t1
+	settle a b
+	coproc CLIENT { on_host outside socat - "TCP:$(host_ip a):8080" 3>&-; }
+	read -r -t 120 line <&"${CLIENT[0]}"
+	heddle b network update -o mtu=1300 web
+	settle a b
+	printf -v text '%04000d' 0
+	echo "$text" >&"${CLIENT[1]}"
+	read -r -t 120 line <&"${CLIENT[0]}"
+	[[ $line == "$text" ]]
+}
+
 @test "a datagram above the network's MTU passes at the published port of a host that is not in the network" {
 	local address from
 	services_start a b

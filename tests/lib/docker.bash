@@ -95,6 +95,15 @@ dockerd_kill() {
 	on_host "$1" sh -c 'rm -f /run/docker.pid /run/docker/exec/containerd/containerd*'
 }
 
+# flush_all_but_docker HOST: flush the ruleset.  Docker's rules come back, as after a restart of dockerd.
+flush_all_but_docker() {
+	# shellcheck disable=SC2016 # for the host's shell
+	on_host "$1" sh -ec '
+		for tool in iptables ip6tables; do $tool-save | sed /heddle/Id >/run/$tool.saved; done
+		nft flush ruleset
+		for tool in iptables ip6tables; do $tool-restore </run/$tool.saved; done'
+}
+
 # resolvers_of HOST: heddle's resolvers, which are in the host's mount namespace and in a container's network
 resolvers_of() {
 	local pid

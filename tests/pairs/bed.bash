@@ -82,13 +82,9 @@ pid_of_host() { echo "${HOST_PIDS[$1]}"; }
 # run_script HOST SCRIPT: with heddle on PATH
 run_script() { on_host "$1" env PATH="${PLUGINS%/*}:$PATH" CNI_PATH="$PLUGINS" sh -c "$2"; }
 
-# reload_firewall HOST: flush the ruleset.  Docker's rules come back, as after a restart of dockerd.
+# reload_firewall HOST: flush the ruleset
 reload_firewall() {
-	[[ -n ${DAEMON_PIDS[$1/dockerd]:-} ]] || { on_host "$1" nft flush ruleset; return; }
-	on_host "$1" sh -ec '
-		for tool in iptables ip6tables; do $tool-save | sed /heddle/Id >/run/$tool.saved; done
-		nft flush ruleset
-		for tool in iptables ip6tables; do $tool-restore </run/$tool.saved; done'
+	if [[ -n ${DAEMON_PIDS[$1/dockerd]:-} ]]; then flush_all_but_docker "$1"; else on_host "$1" nft flush ruleset; fi
 }
 
 # network_state HOST: the kernel objects and files in which a network or a container could leave something behind

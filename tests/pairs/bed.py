@@ -42,13 +42,13 @@ class CommandFailed(Exception):
 
 
 class Shell:
-    """A bash that has loaded bed.bash, and so the functions of tests/lib."""
+    """A bash that has loaded a bed.bash, and so the functions of tests/lib."""
 
-    def __init__(self, directory, is_verbose):
+    def __init__(self, directory, is_verbose, bed=pathlib.Path(__file__).with_name("bed.bash")):
         self.outputs, self.is_verbose = (directory / "stdout", directory / "stderr"), is_verbose
         self.bash = subprocess.Popen(["bash"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL,
                                      text=True, bufsize=1, env=os.environ | {"BATS_TEST_TMPDIR": str(directory)})
-        self.call(".", pathlib.Path(__file__).with_name("bed.bash"))
+        self.call(".", bed)
 
     def run(self, *words):
         command = shlex.join(map(str, words))

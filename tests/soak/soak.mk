@@ -3,7 +3,7 @@
 # Soak targets: long searches with new seeds, and unusual platforms.  They run on demand, and block no release.  What they
 # find becomes a test of CI.
 
-SOAKS := $(addprefix soak-,sim days pairs underlays fuzz faults sanitizers engines kernel kubernetes docs platforms lint)
+SOAKS := $(addprefix soak-,sim days pairs cluster-pairs underlays fuzz faults sanitizers engines kernel kubernetes docs platforms lint)
 .PHONY: $(SOAKS)
 $(SOAKS): export HEDDLE_SOAK := 1
 $(SOAKS): export RECHECK := 0
@@ -19,6 +19,13 @@ soak-pairs: deps-test
 	$(AGAIN) all
 	first=$(or $(SEED),$$(date +%s)); status=0; for seed in $$(seq $$first $$((first + $(or $(SEEDS),5) - 1))); do echo "seed $$seed"; \
 		HEDDLE_PLUGINS=$(abspath $(BUILD))/plugins tests/pairs/run.py --seed $$seed --reduce --patience 20 || status=1; done; exit $$status
+# The clusters with the numbers CLUSTERS of SEED's twelve, JOBS at a time.  All of them run, also after a failure.
+soak-cluster-pairs: deps-test
+	$(AGAIN) all
+	mkdir -p $(BUILD)/logs
+	seed=$(or $(SEED),$$(date +%s)); echo "seed $$seed"; printf '%s\n' $(or $(CLUSTERS),0 1 2 3) | \
+		HEDDLE_PLUGINS=$(abspath $(BUILD))/plugins xargs -P $(or $(JOBS),1) -I % sh -c 'log=$(BUILD)/logs/cluster-pairs-$$0-%.log; \
+			tests/cluster-pairs/run.py --seed $$0 --cluster % >$$log 2>&1; status=$$?; echo "$$log: $$(tail -n 1 $$log)"; exit $$status' $$seed
 # The rows of tests/underlays/table.txt whose names match ROWS, JOBS at a time.  All of them run, also after a failure.
 soak-underlays: deps-test
 	$(AGAIN) plugins heddle netd

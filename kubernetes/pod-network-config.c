@@ -21,6 +21,7 @@
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/cni/config-dir.h"
+#include "lib/cni/config-keys.h"
 #include "lib/kernel/sysctl.h"
 
 #define LOG_AREA "pods"
@@ -196,6 +197,7 @@ static int update_conflist(int dir, const json_t *own)
 	if (r < 0 && r != -ENOENT)
 		return r;
 	found = old ? json_loadb(old, len, 0, NULL) : NULL;
+	config_keys_normalize(found);
 	merged = merge_conflists(own, found);
 	if (json_equal(found, merged))
 		return 0;

@@ -19,6 +19,7 @@
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/well-known-paths.h"
+#include "lib/cni/config-keys.h"
 #include "lib/cni/owner-tag.h"
 #include "lib/docker/driver-call-counters.h"
 #include "lib/docker/dockerd-client.h"
@@ -167,6 +168,7 @@ static int remove_docker_config_and_bridge(const json_t *row, struct err *e)
 	if (*users.stacked) {
 		AUTO_JSON json_t *conf = json_load_file(json_text(row, "file"), 0, NULL);
 
+		config_keys_normalize(conf);
 		if ((r = remove_docker_gateway(nl, conf, &bridge, e)) < 0 ||
 		    (r = bridge_find_users(nl, &bridge, false, &users, e)) < 0)
 			return r;

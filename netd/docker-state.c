@@ -13,6 +13,7 @@
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/well-known-paths.h"
+#include "lib/cni/config-keys.h"
 #include "lib/docker/endpoint-record.h"
 
 static void count_docker_endpoints(json_t *row, const struct docker_endpoint_list *endpoints,
@@ -35,14 +36,22 @@ static void count_docker_endpoints(json_t *row, const struct docker_endpoint_lis
 	json_object_set_new(row, "gwbridge", json_integer(by_gwbridge));
 }
 
+static json_t *load_conflist(const char *file)
+{
+	json_t *doc = json_load_file(file, 0, NULL);
+
+	config_keys_normalize(doc);
+
+	return doc;
+}
+
 /* Return: the "docker.list" row, or NULL if @name is a pool or a removed network. */
 static json_t *describe_docker_network(const char *conf_dir, const char *id, const char *name,
 				       const struct docker_endpoint_list *endpoints)
 {
 	AUTO_FREE char *file = xasprintf("%s/" NETWORK_FILE_NAME("%s"), conf_dir, name);
 	AUTO_FREE char *podman_file = xasprintf(PODMAN_NETWORK_DIR "/%s.json", name);
-	AUTO_JSON json_t *doc = json_load_file(file, 0, NULL)
-					?: json_load_file(podman_file, 0, NULL);
+	AUTO_JSON json_t *doc = load_conflist(file) ?: json_load_file(podman_file, 0, NULL);
 	/* Podman's file has "subnets" and "internal" in the same form. */
 	const json_t *meta = json_object_get(doc, "heddle") ?: doc, *subnet;
 	const char *bridge =

@@ -27,6 +27,7 @@
 #include "lib/base/memory.h"
 #include "lib/base/well-known-paths.h"
 #include "lib/cni/attach-record.h"
+#include "lib/cni/config-keys.h"
 #include "lib/network/conflist.h"
 
 #define RECORD_DIR     CNI_RUN_DIR "/heddle.applied"
@@ -56,6 +57,7 @@ void applied_config_read(const struct host_paths *env, const char *network,
 	    jn_parse(text, len, &doc, NULL) < 0 ||
 	    json_integer_value(json_object_get(doc, "version")) != RECORD_VERSION)
 		return;
+	config_keys_normalize(json_object_get(doc, "conflist"));
 	*ret = (struct applied_config){
 		.exists = true,
 		.is_held = json_is_true(json_object_get(doc, "held")),

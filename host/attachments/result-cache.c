@@ -28,6 +28,7 @@
 #include "lib/base/memory.h"
 #include "lib/base/well-known-paths.h"
 #include "lib/cni/attach-record.h"
+#include "lib/cni/config-keys.h"
 #include "lib/cni/container-name.h"
 #include "lib/cni/result.h"
 #include "lib/kernel/netns.h"
@@ -463,8 +464,10 @@ static int cache_read_entry(int dir, const char *name, json_t *known, struct cac
 	config = json_string_value(json_object_get(doc, "config"));
 	entry.conf = config ? json_incref(json_object_get(known, config)) : NULL;
 	if (config && !entry.conf && base64_decode(config, &bytes, &len) == 0 &&
-	    jn_parse(bytes, len, &entry.conf, NULL) == 0)
+	    jn_parse(bytes, len, &entry.conf, NULL) == 0) {
+		config_keys_normalize(entry.conf);
 		(void)json_object_set(known, config, entry.conf);
+	}
 
 	own_name = cache_file_name(&entry);
 	if (!*entry.network || !*entry.container_id || !*entry.ifname ||

@@ -17,6 +17,7 @@
 #include "lib/base/memory.h"
 #include "lib/base/text.h"
 #include "lib/cni/cni.h"
+#include "lib/cni/config-keys.h"
 #include "lib/network/network.h"
 
 /* ---- reading --------------------------------------------------------------- */
@@ -87,6 +88,7 @@ static int append_dropin_plugin_file(const char *path, json_t *plugins, char not
 	if ((r = read_config_file(path, &text, &len, &st, e)) < 0 ||
 	    (r = jn_parse(text, len, &doc, e)) < 0)
 		return r;
+	config_keys_normalize(doc);
 	root = jn_root(doc);
 	if (!jn_get(&root, "type", &type))
 		return jn_error(&root, e, "a plugin needs a type");
@@ -171,6 +173,7 @@ int conf_file_read(const char *path, bool beside, struct conf_file *ret, struct 
 	if ((r = read_config_file(path, &text, &len, st, e)) < 0 ||
 	    (r = jn_parse(text, len, &f.doc, e)) < 0)
 		return r;
+	config_keys_normalize(f.doc);
 
 	/* libcni tells a list from a single plugin by the file name extension. */
 	root = jn_root(f.doc);

@@ -11,6 +11,7 @@
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/cni/config-dir.h"
+#include "lib/cni/config-keys.h"
 #include "lib/kernel/addr.h"
 #include "lib/kernel/bridge.h"
 #include "lib/kernel/link.h"
@@ -44,10 +45,12 @@ static void find_config_of_bridge(const char *dir, struct leftover_bridge *b)
 		AUTO_FREE char *path = xasprintf("%s/%s", dir, file->d_name);
 		AUTO_JSON json_t *conf =
 			is_cni_config_name(file->d_name) ? json_load_file(path, 0, NULL) : NULL;
-		bool uses = plugin_uses_bridge(conf, b->name);
 		const json_t *plugin;
+		bool uses;
 		size_t i;
 
+		config_keys_normalize(conf);
+		uses = plugin_uses_bridge(conf, b->name);
 		json_array_foreach(json_object_get(conf, "plugins"), i, plugin)
 			uses = uses || plugin_uses_bridge(plugin, b->name);
 		if (uses)

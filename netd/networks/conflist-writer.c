@@ -28,6 +28,7 @@
 #define LOG_AREA "networks"
 #include "lib/base/memory.h"
 #include "lib/base/well-known-paths.h"
+#include "lib/cni/config-keys.h"
 #include "netd/loop/timer.h"
 #include "netd/networks/private.h"
 #include "netd/loop/log.h"
@@ -67,6 +68,7 @@ static json_t *load_conflist(int dir, const char *file)
 	if (fd < 0 || file_read(fd, FILE_MAX, &text, &len) < 0 ||
 	    jn_parse(text, len, &doc, NULL) < 0)
 		return NULL;
+	config_keys_normalize(doc);
 
 	return doc;
 }

@@ -1,0 +1,103 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* config-keys - see config-keys.h */
+#include "lib/cni/config-keys.h"
+
+#include <stdlib.h>
+#include <strings.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/json-reader.h"
+#include "lib/base/strlist.h"
+
+#define CNI_KEYS " args capabilities cniVersion dns ipam ipMasq name plugins runtimeConfig type "
+#define OPAQUE_KEYS                                                                                \
+	" args auxAddresses capabilities labels nerdctlLabels options prevResult runtimeConfig "   \
+	"sysctl "
+#define OWN_TYPES                                                                                  \
+	" bandwidth bridge dhcp dnsname dummy firewall host host-device host-local ipvlan "        \
+	"loopback "                                                                                \
+	"macvlan none overlay policy portmap ptp sbr static tap tuning vlan vrf "
+
+/* Sorted without regard to case.  tests/checks/key-spellings finds missing keys. */
+/* clang-format off */
+static const char keys[][26] = {
+	"address", "addresses", "addSourceHints", "adopted", "advmss", "afterServices", "alias",
+	"allmulti", "allowMode", "args", "attachable", "auxAddresses", "backend", "bandwidth",
+	"bcqueuelen", "bindDNS", "blockRoutedExcept", "bridge", "capabilities", "cidr",
+	"cniVersion", "cniVersions", "conditionsV4", "conditionsV6", "configFrom", "configOnly",
+	"created", "creator", "creatorID", "daemonSocketPath", "dataDir", "device", "disableCheck",
+	"disableContainerInterface", "disableGC", "dns", "dnsBound", "dnsname", "dnsServers",
+	"domain", "domainName", "driver", "dst", "egress", "egressBurst", "egressRate",
+	"enabledad", "exclude", "externalSetMarkChain", "fastpath", "firewall", "firewalldZone",
+	"forceAddress", "from", "fromArg", "fromTop", "gateway", "gateways", "group", "gw",
+	"hairpin", "hairpinMode", "heddle", "hostAccess", "hostIP", "hwaddr", "id", "ingress",
+	"ingressBurst", "ingressPolicy", "ingressRate", "internal", "ip", "ipam", "ipMasq",
+	"ipMasqBackend", "ipMasqSourceV4", "ipMasqSourceV6", "ipMasqSubnet", "ipRange", "ips",
+	"iptablesAdminChainName", "ipv4", "ipv6", "isDefaultGateway", "isGateway", "kernelpath",
+	"labels", "linkInContainer", "linkLocal", "loadOnlyInlinedPlugins", "mac", "macspoofchk",
+	"markBit", "markMasqBit", "masqAll", "master", "maxID", "minID", "mode", "mtu",
+	"multiQueue", "name", "names", "nameservers", "nerdctlID", "nerdctlLabels", "netd",
+	"netdInPod", "network", "option", "options", "owner", "pciBusID", "pciID", "pinned",
+	"plugins", "policy", "port", "portIsolation", "portmap", "preserveDefaultVlan",
+	"prevResult", "priority", "promisc", "promiscMode", "protocol", "provide", "range",
+	"rangeEnd", "ranges", "rangeStart", "relay", "relayLenient", "request", "reserved",
+	"reservedAllIPv4", "reservedAllIPv6", "resolvConf", "routedSources", "routedV4",
+	"routedV6", "routes", "routesPublished", "runtimeConfig", "scope", "search",
+	"selinuxContext", "skipDefault", "snat", "socket", "socketPath", "spoofchk", "strict",
+	"subnet", "subnets", "sysctl", "table", "to", "tuning", "txQLen", "type", "unpublished",
+	"value", "version", "vlan", "vlanId", "vlanTrunk", "vrfname",
+};
+/* clang-format on */
+
+static int compare_keys(const void *a, const void *b)
+{
+	return strcasecmp(a, b);
+}
+
+static bool has_foreign_type(json_t *object)
+{
+	const struct jnode node = jn_root(object);
+	struct jnode type;
+
+	return jn_get(&node, "type", &type) && json_is_string(type.json) &&
+	       !word_in_list(OWN_TYPES, json_string_value(type.json));
+}
+
+/* Return: the usual spelling of @key, or NULL if it is not known. */
+static const char *find_key(const char *key, bool is_foreign)
+{
+	const char *usual = bsearch(key, keys, ARRAY_SIZE(keys), sizeof(*keys), compare_keys);
+
+	return usual && (!is_foreign || word_in_list(CNI_KEYS, usual)) ? usual : NULL;
+}
+
+static void normalize_object(json_t *object, bool is_foreign)
+{
+	const char *key, *usual;
+	json_t *value;
+	void *next;
+
+	json_object_foreach_safe(object, next, key, value) {
+		usual = find_key(key, is_foreign);
+		if (usual && !json_object_get(object, usual)) {
+			(void)json_object_set(object, usual, value);
+			(void)json_object_del(object, key);
+		}
+	}
+	json_object_foreach(object, key, value)
+		if ((json_is_object(value) || json_is_array(value)) &&
+		    (usual = find_key(key, is_foreign)) && !word_in_list(OPAQUE_KEYS, usual))
+			config_keys_normalize(value);
+}
+
+void config_keys_normalize(json_t *doc)
+{
+	for (size_t i = 0; i < json_array_size(doc); i++)
+		config_keys_normalize(json_array_get(doc, i));
+	normalize_object(doc, has_foreign_type(doc));
+}
+
+void config_keys_normalize_own(json_t *doc)
+{
+	normalize_object(doc, false);
+}

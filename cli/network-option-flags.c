@@ -17,7 +17,15 @@ int network_flag_check_utf8(const char *text, struct err *e)
 {
 	AUTO_JSON json_t *is_utf8 = json_string(text);
 
-	return is_utf8 ? 0 : err_msg(e, EINVAL, "\"%s\" is not UTF-8", text);
+	if (is_utf8)
+		return 0;
+	/* These come from a file, whose text would hide the cause. */
+	if (strstr(text, "\xff\xfe") || strstr(text, "\xfe\xff"))
+		return err_msg(e, EINVAL, "an argument is UTF-16: save its file as UTF-8");
+	if (strpbrk(text, "\r\n#"))
+		return err_msg(e, EINVAL, "an argument is not UTF-8: save its file as UTF-8");
+
+	return err_msg(e, EINVAL, "\"%s\" is not UTF-8", text);
 }
 
 int network_flag_parse_pair(const struct command_option *o, const char *text, struct err *e)

@@ -17,6 +17,7 @@
 #include "lib/base/err.h"
 #include "lib/base/ip-protocol.h"
 #include "lib/base/memory.h"
+#include "lib/base/text.h"
 
 #define SEPARATORS  ", \t\r\n"
 #define DIGITS	    "0123456789"
@@ -204,7 +205,11 @@ static int report_invalid_entry(const char *text, enum allow_direction direction
 				struct err *e)
 {
 	char correction[ALLOW_ENTRY_STRLEN];
+	struct text_position odd;
 
+	if (text_find_invalid_char(text, strlen(text), &odd))
+		return err_cni(e, CNI_E_CONFIG, "invalid entry \"%s\": character %zu is %s", text,
+			       odd.column, odd.name);
 	if (direction == ALLOW_EGRESS && find_correction(text, correction))
 		return err_cni(e, CNI_E_CONFIG, "invalid entry \"%s\": write %s", text, correction);
 	if (!parse_ports(text, &(struct allow_entry){ 0 }))
@@ -385,8 +390,13 @@ int allow_list_parse(const char *text, enum allow_direction direction, struct al
 		     struct err *e)
 {
 	AUTO(allow_list_clear) struct allow_list list = { 0 };
-	const char *at = skip_separators_and_comments(text);
+	AUTO_FREE char *plain = xstrdup(text);
+	size_t size = strlen(text);
+	const char *at;
 
+	if (text_normalize(&plain, &size) < 0)
+		return err_cni(e, CNI_E_CONFIG, "the list is UTF-16: save the file as UTF-8");
+	at = skip_separators_and_comments(plain);
 	if (!*at)
 		return err_cni(
 			e, CNI_E_CONFIG,

@@ -24,8 +24,16 @@ static bool is_own_server(const struct ip_addr *ip)
 
 static int add_server(struct dns_servers *servers, const char *text, struct err *e)
 {
+	struct text_position odd;
 	struct ip_addr ip;
 
+	if (text_find_invalid_char(text, strlen(text), &odd))
+		return err_cni(e, CNI_E_CONFIG, "DNS server \"%.64s\" contains %s", text, odd.name);
+	if (text[strcspn(text, "\r\n")])
+		return err_cni(e, CNI_E_CONFIG,
+			       "DNS server \"%.64s\" contains a line break: put only commas "
+			       "between servers",
+			       text);
 	if (ip_parse(text, &ip) < 0)
 		return err_cni(e, CNI_E_CONFIG, "DNS server \"%.64s\" is not an IP address", text);
 	if (is_own_server(&ip))

@@ -2,6 +2,7 @@
 /* netd-join - see netd-join.h */
 #include "lib/cni/netd-join.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -14,31 +15,63 @@
 #include "lib/base/err.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/base/text.h"
 #include "lib/cni/netd-client.h"
 
 #define CALL_MS 60000 /* a join tries each address in turn */
 #define WAIT_MS 30000
 #define PATH_MS 5000 /* netd's check of a path takes 2 s */
 
+#define TOKEN_INPUT_SIZE 1025
+#define WHITE_SPACE	 " \t\r\n"
+
 static const struct timespec poll_interval = { .tv_nsec = 50 * 1000 * 1000 };
+
+/* Read stdin to the end of its first line with text, without waiting for EOF.  Return: the length. */
+static size_t read_first_line(char *buf, size_t size)
+{
+	bool may_end = isatty(STDIN_FILENO);
+	size_t len = 0;
+	int c;
+
+	while (len + 1 < size && (c = getchar()) != EOF && (c != '\n' || !may_end)) {
+		buf[len++] = (char)c;
+		may_end |= isalnum(c) != 0;
+	}
+	/* In big-endian UTF-16, this is the first half of the newline. */
+	len -= len % 2 != 0 && buf[len - 1] == '\0';
+	buf[len] = '\0';
+
+	return len;
+}
 
 int netd_join_read_token(char *word, char ret[NETD_JOIN_TOKEN_SIZE], struct err *e)
 {
-	const bool in_file = strchr(word, '/');
+	const bool in_file = strchr(word, '/'), is_argument = !in_file && strcmp(word, "-") != 0;
+	const char *source = in_file ? word : is_argument ? "the argument" : "standard input";
+	AUTO_FREE char *text = xmalloc(TOKEN_INPUT_SIZE);
+	const char *token;
+	size_t len;
 
-	if (!in_file && strcmp(word, "-") != 0) {
-		snprintf(ret, NETD_JOIN_TOKEN_SIZE, "%s", word);
-		memset(word, 'x', strlen(word));
-		return 0;
-	}
 	if (in_file && !freopen(word, "re", stdin))
 		return err_sys(e, errno, "join: open token file %s", word);
-	if (!in_file && isatty(STDIN_FILENO))
-		fputs("Token: ", stderr);
-	if (!fgets(ret, NETD_JOIN_TOKEN_SIZE, stdin))
-		return err_msg(e, EINVAL, "join: there is no token in %s",
-			       in_file ? word : "standard input");
-	ret[strcspn(ret, " \r\n")] = '\0';
+	if (is_argument) {
+		/* Of UTF-16, a shell's $(cat FILE) leaves ASCII after the byte-order mark. */
+		snprintf(text, TOKEN_INPUT_SIZE, "%s", word + strspn(word, "\xfe\xff"));
+		memset(word, 'x', strlen(word));
+		len = strlen(text);
+	} else {
+		if (!in_file && isatty(STDIN_FILENO))
+			fputs("Token: ", stderr);
+		len = read_first_line(text, TOKEN_INPUT_SIZE);
+		if (len == 0)
+			return err_msg(e, EINVAL, "join: there is no token in %s", source);
+	}
+	if (text_normalize(&text, &len) < 0)
+		return err_msg(e, EINVAL, "join: %s is malformed UTF-16: save it as UTF-8", source);
+	token = text + strspn(text, WHITE_SPACE);
+	snprintf(ret, NETD_JOIN_TOKEN_SIZE, "%.*s",
+		 (int)strcspn(token, is_argument ? "" : WHITE_SPACE), token);
 
 	return 0;
 }

@@ -28,6 +28,12 @@
 
 static int report_invalid_value(const struct option_arg *arg, struct err *e, const char *why)
 {
+	struct text_position odd;
+
+	if (text_find_invalid_char(arg->pair->value, strlen(arg->pair->value), &odd))
+		return err_cni(e, CNI_E_CONFIG, "failed to parse %s value: it contains %s (%s)",
+			       arg->pair->key, odd.name, why);
+
 	return err_cni(e, CNI_E_CONFIG, "failed to parse %s value: %s (%s)", arg->pair->key,
 		       arg->pair->value, why);
 }

@@ -24,6 +24,9 @@ static void lists_have_one_canonical_text_that_survives_json(void **)
 	} cases[] = {
 		{ "none", "none" },
 		{ " all\n", "all" },
+		{ "\ufeff# saved by Notepad\r\nlan:80\u00a0\r\n\u200bdns", "lan:80,dns" },
+		{ "lan # a\rexcept=10.0.0.1 # b\u2028dns # c\xc2\x85host # d\u2029internet\r",
+		  "lan,except=10.0.0.1,dns,host,internet" },
 		{ "# nothing, yet\r\nnone # all\n#", "none" },
 		{ "#\nlan # dns, host\n\t#internet\nhost:22,#dns", "lan,host:22" },
 		{ "internet, lan host:22/tcp,dns,internet", "internet,lan,host:22,dns" },
@@ -104,6 +107,7 @@ static void invalid_lists_are_refused_with_the_reason(void **)
 		{ "lan=host.docker.internal:5432", "write host:PORT" },
 		{ "lan=a.example", "a client is", ALLOW_INGRESS },
 		{ "any", "stands for clients" },
+		{ "lan:1\u20132", "character 6 is U+2013 (a typographic dash" },
 		{ "internet", "a client is", ALLOW_INGRESS },
 		{ "example.com", "a client is", ALLOW_INGRESS },
 		{ "everyone", "a client is", ALLOW_INGRESS },

@@ -60,10 +60,13 @@ static void check_stopped_container(struct doctor *d, const char *id)
 	const char *policy =
 		json_text(json_object_get(json_object_get(c, "HostConfig"), "RestartPolicy"),
 			  "Name");
+	/* dockerd gives Go's zero time for a container that has never run. */
+	const bool has_run = strncmp(json_text(state, "StartedAt"), "0001-", strlen("0001-")) != 0;
 
 	if (*policy && strcmp(policy, "no") != 0 &&
 	    !json_is_true(json_object_get(state, "Running")) && is_driver_error(error))
-		doctor_report(d, CAUSE_DOCKER_STAYS_DOWN, name + (*name == '/'), policy, error);
+		doctor_report(d, has_run ? CAUSE_DOCKER_STAYS_DOWN : CAUSE_DOCKER_NEVER_STARTED,
+			      name + (*name == '/'), policy, error);
 }
 
 void doctor_report_failed_starts(struct doctor *d)

@@ -653,7 +653,8 @@ static bool is_without_default_route(const struct network *net)
 
 bool doctor_network_has_egress(const struct network *net)
 {
-	return !net->internal && !is_without_default_route(net) && is_gateway_network(net);
+	return !net->internal && !conflist_get_firewall(net->conf).is_internal &&
+	       !is_without_default_route(net) && is_gateway_network(net);
 }
 
 int doctor_check_egress(struct doctor *d, struct err *e)

@@ -19,6 +19,7 @@
 #include "lib/kernel/nl.h"
 #include "lib/names/zone-file.h"
 #include "lib/network/conflist-metadata.h"
+#include "lib/network/conflist.h"
 #include "lib/network/network.h"
 #include "lib/network/driver-options.h"
 
@@ -70,6 +71,13 @@ json_t *network_json_format_time(const char *created)
 	return json_string(text);
 }
 
+/* A hand-written conflist has no settings, so its firewall says it. */
+static bool is_internal(const struct network *net)
+{
+	return net->internal ||
+	       (net->origin != NETWORK_OURS && conflist_get_firewall(net->conf).is_internal);
+}
+
 json_t *network_json_ls_row(const struct network *net)
 {
 	json_t *subnets = json_array();
@@ -84,7 +92,7 @@ json_t *network_json_ls_row(const struct network *net)
 			 net->id, "Name", net->name, "Driver", net->driver, "Scope",
 			 network_scope_str(net->scope), "Subnets", subnets, "CreatedAt",
 			 network_json_format_time(net->created), "IPv4", net->ipv4, "IPv6",
-			 net->ipv6, "Internal", net->internal, "Labels",
+			 net->ipv6, "Internal", is_internal(net), "Labels",
 			 network_pairs_to_json(&net->labels), "Origin",
 			 network_origin_name(net->origin), "Encrypted",
 			 net->scope == NETWORK_SWARM && driver_options_parse(net, &o, NULL) == 0 &&
@@ -204,11 +212,12 @@ json_t *network_json_inspect(const struct network *net,
 		"s:o}",
 		"Name", net->name, "Id", net->id, "Created", string_or_empty(net->created), "Scope",
 		network_scope_str(net->scope), "Driver", net->driver, "EnableIPv4", net->ipv4,
-		"EnableIPv6", net->ipv6, "IPAM", network_ipam_json(net), "Internal", net->internal,
-		"Attachable", net->attachable, "Ingress", false, "ConfigFrom", "Network",
-		string_or_empty(net->config_from), "ConfigOnly", net->config_only, "Options",
-		network_pairs_to_json(&net->options), "Labels", network_pairs_to_json(&net->labels),
-		"Containers", network_containers_json(net, inventory));
+		"EnableIPv6", net->ipv6, "IPAM", network_ipam_json(net), "Internal",
+		is_internal(net), "Attachable", net->attachable, "Ingress", false, "ConfigFrom",
+		"Network", string_or_empty(net->config_from), "ConfigOnly", net->config_only,
+		"Options", network_pairs_to_json(&net->options), "Labels",
+		network_pairs_to_json(&net->labels), "Containers",
+		network_containers_json(net, inventory));
 	AUTO_JSON json_t *own = json_pack("{s:s, s:s, s:s}", "Origin",
 					  network_origin_name(net->origin), "Interface",
 					  string_or_empty(net->link), "File",

@@ -8,6 +8,8 @@
 #include "host/base/progress-and-warnings.h"
 #include "host/update/local-network.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/memory.h"
+#include "lib/network/conflist-metadata.h"
 #include "lib/network/conflist-mismatch.h"
 #include "lib/network/conflist-patch.h"
 
@@ -33,12 +35,79 @@ static void set_actual_value(struct network *net, const struct conflist_mismatch
 		network_pairs_add(&net->options, m->name, m->actual);
 }
 
+static bool is_fixed_option(const struct network *net, enum network_change_kind kind,
+			    const char *name)
+{
+	struct driver_option_info option;
+
+	return kind == CHANGE_OPTION && driver_option_describe(net, name, &option, NULL) == 0 &&
+	       option.update == UPDATE_REFUSED;
+}
+
+static bool changes_fixed_option(const struct update_job *job)
+{
+	for (size_t i = 0; i < job->changes.n; i++)
+		if (is_fixed_option(&job->net, job->changes.v[i].kind, job->changes.v[i].name))
+			return true;
+
+	return false;
+}
+
+/* Whether @m is about an option that no update can change, and @net has the value of the plugins. */
+static bool states_fixed_option(const struct network *net, const struct conflist_mismatch *m)
+{
+	AUTO(network_clear) struct network actual = { 0 };
+	const struct network_pair *pair;
+
+	if (!is_fixed_option(net, m->kind, m->name) || !m->actual ||
+	    driver_options_check_applied(net, m->name, m->actual, NULL) < 0)
+		return false;
+	/* One of the option's other names may take precedence, as gateway_mode_ipv4 does. */
+	network_copy(net, &actual);
+	set_actual_value(&actual, m);
+	for (pair = net->options.v; pair < net->options.v + net->options.n; pair++)
+		if (driver_options_check_applied(&actual, pair->key, pair->value, NULL) < 0)
+			return false;
+
+	return true;
+}
+
+void update_adopt_fixed_options(const struct network *old, const struct update_job *job,
+				struct network *ret, struct network_changes *adopted)
+{
+	AUTO(conflist_mismatches_clear) struct conflist_mismatches list = { 0 };
+	const struct network_pairs *wanted = &job->net.options;
+	const struct network_pair *pair;
+
+	network_copy(old, ret);
+	ret->conf = json_incref(old->conf);
+	ret->file = xstrdup(old->file);
+	if (old->origin == NETWORK_OURS)
+		conflist_find_mismatches(old->conf, old, &list);
+	for (const struct conflist_mismatch *m = list.v; m < list.v + list.n; m++) {
+		if (!states_fixed_option(&job->net, m))
+			continue;
+		while ((pair = driver_option_find(ret, m->name)))
+			network_pairs_remove(&ret->options, pair->key);
+		for (pair = wanted->v; pair < wanted->v + wanted->n; pair++)
+			if (driver_option_is_alias(ret, pair->key, m->name))
+				network_pairs_add(&ret->options, pair->key, pair->value);
+		network_changes_add_missing(adopted, ret,
+					    &(struct network_change){ m->kind, m->name, m->shown,
+								      m->actual, UPDATE_LIVE });
+	}
+}
+
 int update_patch_conflist(json_t *doc, const struct network *old, struct update_job *job,
 			  struct err *e)
 {
 	AUTO(conflist_mismatches_clear) struct conflist_mismatches before = { 0 }, left = { 0 };
 	int r;
 
+	/* The patch takes the options that @old has adopted for unchanged. */
+	if (changes_fixed_option(job))
+		json_object_set_new(json_object_get(doc, "heddle"), "options",
+				    network_pairs_to_json(&old->options));
 	conflist_find_mismatches(doc, &job->net, &before);
 	r = conflist_patch(doc, old, &job->net, e);
 	if (r < 0)

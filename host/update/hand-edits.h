@@ -12,7 +12,18 @@
 
 struct err;
 struct network;
+struct network_changes;
 struct update_job;
+
+/**
+ * update_adopt_fixed_options() - accept a fixed option whose requested value the plugins already have
+ * @ret: @old with those options of @job->net; free with network_clear()
+ * @adopted: gets a change for each
+ *
+ * An update that starts from @ret writes them to the object "heddle", and leaves the plugins alone.
+ */
+void update_adopt_fixed_options(const struct network *old, const struct update_job *job,
+				struct network *ret, struct network_changes *adopted);
 
 /**
  * update_patch_conflist() - carry an update into the conflist of @old

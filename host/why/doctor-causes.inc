@@ -431,6 +431,8 @@ NOTE(REPLICAS_MISSING, NULL, "this host runs {2} of the {3} tasks of service {1}
      "heddle service scale {1}={3}")
 WARN(DOCKER_STAYS_DOWN, "docker", "the container {1} is stopped despite its restart policy {2}, as Docker does not retry a failed start: {3}",
      "docker start {1}")
+NOTE(DOCKER_NEVER_STARTED, "docker", "the container {1} has never started, and its restart policy {2} does not retry that: {3}",
+     "Remove the container if it is a leftover. Otherwise correct the cause, and start it.")
 WARN(SERVICE_CONFLICT, NULL, "service {1} ({2}): {3}", "heddle service inspect {2}")
 CAUSE(NODE_MTU, NULL,
       "network {1} has MTU {2} plus {3} bytes of encapsulation, but the path MTU to node {4} is {5}: large packets are lost; raise the "

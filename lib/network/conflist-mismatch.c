@@ -34,6 +34,7 @@ struct mismatch_rule {
 	bool (*is_relevant)(const struct half *h); /* must hold for both halves; may be NULL */
 	const char *order; /* the values from the strictest to the loosest, for word_in_list() */
 	bool (*is_looser)(const char *key, const char *actual, const char *shown);
+	bool must_be_named; /* to count as looser: otherwise the edit only replaces a default */
 	bool is_link; /* running containers cannot follow, and heddle may have chosen the value */
 };
 
@@ -317,16 +318,16 @@ static const struct mismatch_rule rules[] = {
 	  .order = " true false " },
 	{ "icc", { "firewall.ingressPolicy", "firewall.hairpin" }, read_icc, .order = " false true " },
 	{ "isolate", { "firewall.ingressPolicy", "firewall.strict" }, read_isolate, has_icc,
-	  .order = " strict true false " },
+	  .order = " strict true false ", .must_be_named = true },
 	{ "gateway_mode", { "firewall.unpublished" }, read_gateway_mode, has_no_empty_unpublished,
-	  .order = " nat nat-unprotected " },
+	  .order = " nat nat-unprotected ", .must_be_named = true },
 	{ "ip-masq", { "ipMasq", "ipMasqSubnet" }, read_bool, is_not_internal, .order = " false true " },
 	{ "outbound_addr4", { "ipMasqSourceV4" } },
 	{ "outbound_addr6", { "ipMasqSourceV6" } },
 	{ "mtu", { "mtu" } },
 	{ "host_binding_ipv4", { "portmap.hostIP" }, .is_looser = has_other_address },
 	{ "relay", { "portmap.relay", "portmap.relayLenient" }, read_relay,
-	  .order = " off auto lenient force " },
+	  .order = " off auto lenient force ", .must_be_named = true },
 	{ "dns-servers", { "dnsServers" }, read_dns_servers },
 	{ "host-access", { "hostAccess" }, read_addresses },
 	{ "fastpath", { "firewall.fastpath" }, read_bool },
@@ -413,7 +414,7 @@ static void compare_setting(const struct mismatch_rule *rule, const struct netwo
 	m.flags = format_flags(net, rule->option, pair);
 	/* Containers follow the firewall's keys even where the option itself cannot be changed. */
 	m.update = rule->is_link ? UPDATE_REFUSED : option.update ?: UPDATE_LIVE;
-	m.is_looser = is_looser(rule, actual, shown);
+	m.is_looser = (pair || !rule->must_be_named) && is_looser(rule, actual, shown);
 	m.shown = MOVE_PTR(shown);
 	m.actual = MOVE_PTR(actual);
 	append_mismatch(list, &m);

@@ -85,12 +85,12 @@ run_fixes() {
 		[[ $out == 'changed '* ]] || fail "$edit: the update should print a change"
 		diff <(echo "$before") <(jq_sorted . <"$FILE")
 	done <<-'END'
-		error .firewall.ingressPolicy = "open"
+		note .firewall.ingressPolicy = "open"
 		note .firewall.ingressPolicy = "isolated"
-		error .firewall.unpublished = "open"
+		note .firewall.unpublished = "open"
 		error .ipMasq = true
 		error del(.portmap)
-		error .portmap.relay = "force"
+		note .portmap.relay = "force"
 		note .portmap.relay = "off"
 		error .bandwidth.ingressRate *= 2
 		note .bandwidth.ingressRate /= 2
@@ -102,6 +102,34 @@ run_fixes() {
 		note .dnsServers = ["192.0.2.53"]
 		note del(.ipam.ranges[0][0].exclude)
 	END
+}
+
+@test "loosening a named option is an error, until an update states the plugins' value, which leaves them alone" {
+	local plugins
+	heddle_ok network create --subnet 10.60.0.0/24 -o isolate=strict -o gateway_mode=nat -o relay=off web
+	heddle_refused 'cannot change the option isolate' network update -o isolate=false web
+	edit_network web '.plugins[0] |= (.firewall = {ingressPolicy: "open", unpublished: "open"} | .portmap.relay = "force")'
+	plugins=$(jq_sorted .plugins <"$FILE")
+	finds error error error
+	heddle_refused 'cannot change the option isolate' network update -o isolate=true web
+	heddle_refused 'cannot change the option' network update -o gateway_mode=routed web
+	heddle_refused 'cannot change the option' network update -o gateway_mode=nat-unprotected \
+		-o com.docker.network.bridge.gateway_mode_ipv4=routed web
+	update -o isolate=false
+	[[ $out == 'changed option isolate: strict -> false (live)' ]]
+	update -o gateway_mode=nat-unprotected -o relay=force
+	finds
+	[[ $(jq_sorted .plugins <"$FILE") == "$plugins" ]]
+}
+
+@test "a hand-written internal network is no finding of doctor, and inspect shows it" {
+	outside_add
+	network_write lan 10.55.0.0/24 '.isDefaultGateway = true | .firewall.internal = true'
+	heddle_attach a lan
+	cannot_reach a $OUTSIDE
+	heddle_ok doctor
+	heddle_ok network inspect lan
+	assert_json '.[0].Internal'
 }
 
 @test "a named setting reaches running containers through the same checks as a changed one" {

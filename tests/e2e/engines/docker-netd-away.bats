@@ -45,6 +45,11 @@ crash() { kill -KILL "$(docker_get a "/containers/$1/json" | jq .State.Pid)"; }
 	state_is database '.Status == "exited"'
 	docker a start database
 	[[ $(heddle a cluster status) != *database* ]]
+
+	# What a refused `docker run` leaves behind is no outage.
+	not docker a run --detach --name leftover --restart always --network web --ip "$(docker_ip a database web)" bb
+	run heddle a doctor --json
+	jq_true 'map(select(.finding | contains("leftover")) | .severity) == ["note"]' <<<"$output"
 }
 
 @test "a Docker container gets NXDOMAIN for a dead host's name, unless one of Docker's networks has it" {

@@ -22,6 +22,7 @@
 #include "host/networks/podman-mirror.h"
 #include "host/networks/store.h"
 #include "host/networks/overlay-exposure.h"
+#include "host/networks/tunnel-dns.h"
 #include "host/repair/network-reconcile.h"
 #include "host/update/cluster-update.h"
 #include "host/update/cut-off.h"
@@ -358,6 +359,8 @@ static void warn_about_likely_typos(const struct network *old, const struct upda
 		setting_warn_about_outbound_addresses(&job->net);
 	if (has_changed_option(job, "dns-servers"))
 		setting_warn_about_dns_servers(&job->net);
+	if (has_changed_option(job, "dns-servers") || names_restriction(job))
+		tunnel_warn_about_dns_servers(&job->net, job->net.dns_bound);
 	if (network_update_names(&job->request, &job->net, CHANGE_OPTION, OPTION_ALLOW_MODE))
 		network_log_warn_of_audit_without_list(&job->net);
 }

@@ -4,10 +4,11 @@
 #include <net/if_arp.h>
 
 #include "cli/doctor/doctor.h"
+#include "host/networks/tunnel-dns.h"
 #include "host/why/allow-list-steps.h"
-#include "host/why/tunnel-only.h"
 #include "lib/base/cleanup.h"
 #include "lib/firewall/lists/allow-bridge.h"
+#include "lib/firewall/lists/allow-match.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/route.h"
 #include "lib/kernel/tc-mark-filter.h"
@@ -41,6 +42,8 @@ static void check_tunnels(struct doctor *d, const struct network *net,
 			  const struct allow_list *egress)
 {
 	AUTO_FREE char *devices = allow_list_format_devices(egress);
+	struct allow_flow server;
+	enum tunnel_dns place;
 
 	if (!devices || net->internal || conflist_get_firewall(net->conf).is_audit)
 		return;
@@ -52,13 +55,22 @@ static void check_tunnels(struct doctor *d, const struct network *net,
 			doctor_report(d, CAUSE_TUNNEL_IS_DOWN, net->name, x->name, fault);
 	}
 	/* Without heddle's DNS server, the containers send their queries themselves. */
-	if (!net->dns || !allow_list_relies_on_devices(egress) ||
-	    !allow_list_resolves_all(egress) || allow_conf_binds_dns(net->conf))
+	if (!net->dns || !allow_list_relies_on_devices(egress) || !allow_list_resolves_all(egress))
 		return;
+	place = tunnel_locate_dns_servers(d->route, net, &server);
+	if (allow_conf_binds_dns(net->conf)) {
+		if (place == TUNNEL_DNS_OUTSIDE)
+			doctor_report(d, CAUSE_TUNNEL_DNS_OUTSIDE, net->name, devices,
+				      cause_arg_ip(&server.peer), server.device);
+		return;
+	}
 	if (!allow_list_has_only_devices(egress))
 		doctor_report(d, CAUSE_TUNNEL_DNS_MIXED, net->name, devices);
 	else if (json_array_size(allow_conf_get_dns_servers(net->conf)) == 0)
 		doctor_report(d, CAUSE_TUNNEL_DNS_OF_HOST, net->name, devices);
+	else if (place != TUNNEL_DNS_ROUTED)
+		doctor_report(d, CAUSE_TUNNEL_DNS_UNBOUND_OUTSIDE, net->name, devices,
+			      cause_arg_ip(&server.peer), server.device);
 	else
 		doctor_report(d, CAUSE_TUNNEL_DNS_UNBOUND, net->name, devices);
 }

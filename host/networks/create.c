@@ -20,6 +20,7 @@
 #include "host/networks/store.h"
 #include "host/base/paths.h"
 #include "host/base/progress-and-warnings.h"
+#include "host/networks/tunnel-dns.h"
 #include "ipam/subnet-pools.h"
 #include "ipam/range.h"
 #include "lib/base/cleanup.h"
@@ -618,6 +619,7 @@ static int complete_network_config(const struct host_paths *env, struct network_
 	    (r = check_new_network_overlap(n, s, e)) < 0 ||
 	    (r = network_check_host_access(s, NULL, &n->net, e)) < 0)
 		return r;
+	tunnel_warn_about_dns_servers(&n->net, n->net.dns_bound);
 
 	return network_check_ipam_ranges(&n->net, e);
 }
@@ -638,6 +640,8 @@ static int create_cluster_network(const struct host_paths *env, struct network_r
 	    (r = driver_options_normalize(&n->net, e)) < 0 ||
 	    (r = network_check_overlap(&n->net, &s, e)) < 0)
 		return r;
+	/* netd will bind the queries. */
+	tunnel_warn_about_dns_servers(&n->net, allow_options_can_bind_dns(&n->net));
 
 	return cluster_network_create(env, &n->net, e);
 }

@@ -402,6 +402,11 @@ WARN(TUNNEL_DNS_OF_HOST, NULL, "the DNS queries of network {1} can leave beside 
      "Give the network a server behind the tunnel with heddle network update --dns-servers.")
 WARN(TUNNEL_DNS_UNBOUND, NULL, "the DNS queries of network {1} can leave beside {2}: an earlier release has set its egress list",
      "heddle network update --allow-egress-rm dns {1} && heddle network update --allow-egress-add dns {1}")
+WARN(TUNNEL_DNS_UNBOUND_OUTSIDE, NULL, "the DNS queries of network {1} can leave beside {2}: this host routes its DNS server {3} by {4}",
+     "With the tunnel up, choose a server behind it with heddle network update --dns-servers. Then run heddle doctor again.")
+/* A note, because the queries may still arrive: a tunnel takes them without a route in the main table. */
+NOTE(TUNNEL_DNS_OUTSIDE, NULL, "the DNS queries of network {1} leave only by {2}, but this host routes its DNS server {3} by {4}",
+     "If names do not resolve, choose a server behind the tunnel with heddle network update --dns-servers.")
 NOTE(TUNNEL_DNS_MIXED, NULL, "the DNS queries of network {1} can leave beside {2}: its egress list has other entries than dev= and dns",
      "Remove those entries, or add an unreachable route with a high metric for the network's DNS servers.")
 CAUSE(ALLOW_LIST_OTHER_DRIVER, NULL, "the network {1} enforces no list: its driver {2} ignores the option {3}",

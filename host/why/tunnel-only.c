@@ -3,38 +3,17 @@
 #include "host/why/tunnel-only.h"
 
 #include <linux/netlink.h>
-#include <net/if.h>
 #include <string.h>
 
+#include "host/networks/tunnel-dns.h"
 #include "host/why/address-owner.h"
 #include "host/why/causes.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/firewall/lists/allow-match.h"
-#include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"
 #include "lib/network/allow-options.h"
 #include "lib/network/network.h"
-
-const char *tunnel_find_fault(struct nl *route, const char *name)
-{
-	struct link link;
-	const int r = link_find(route, name, &link, NULL);
-
-	if (r == 0)
-		return "does not exist";
-
-	return r > 0 && !(link.flags & IFF_RUNNING) ? "is down" : NULL;
-}
-
-static bool has_device(const struct allow_list *list, const char *name)
-{
-	for (size_t i = 0; i < list->n; i++)
-		if (list->entries[i].kind == ALLOW_DEV && strcmp(list->entries[i].name, name) == 0)
-			return true;
-
-	return false;
-}
 
 /* In a list with another way out, only a tunnel that would have allowed @f counts. */
 static bool blame_tunnel_that_is_down(struct why *w, struct nl *route, const struct network *net,
@@ -70,7 +49,7 @@ bool diagnose_tunnel_flow(struct why *w, const struct network *net, const struct
 		       why_blame(w, CAUSE_TUNNEL_NOT_HOST, net->name, devices,
 				 cause_arg_ip(&f->peer));
 	/* It takes the tunnel, so only its port is missing. */
-	if (has_device(list, f->device)) {
+	if (tunnel_is_listed(list, f->device)) {
 		struct allow_entry entry = allow_suggest_entry(f, NULL);
 
 		entry.kind = ALLOW_DEV;
@@ -91,23 +70,15 @@ bool diagnose_tunnel_flow(struct why *w, const struct network *net, const struct
 static bool blame_bound_servers(struct why *w, struct nl *route, const struct network *net)
 {
 	AUTO(allow_list_clear) struct allow_list list = { 0 };
-	const json_t *servers = allow_conf_get_dns_servers(net->conf);
-	struct allow_flow f = { .place = ALLOW_PLACE_NONE };
 	AUTO_FREE char *devices = NULL;
+	struct allow_flow f;
 
+	if (tunnel_locate_dns_servers(route, net, &f) == TUNNEL_DNS_ROUTED)
+		return false;
 	allow_conf_get_list(net->conf, ALLOW_EGRESS, &list);
-	for (size_t i = json_array_size(servers); i-- > 0;) {
-		if (ip_parse(json_string_value(json_array_get(servers, i)) ?: "", &f.peer) < 0)
-			return false;
-		allow_flow_locate(route, &f, false);
-		if (has_device(&list, f.device) && !tunnel_find_fault(route, f.device))
-			return false;
-	}
 	if (blame_tunnel_that_is_down(w, route, net, &list, &f))
 		return true;
 	devices = allow_list_format_devices(&list);
-	if (!*f.device)
-		strcpy(f.device, f.place == ALLOW_PLACE_HOST ? "lo" : "no interface");
 
 	return why_blame(w, CAUSE_TUNNEL_DNS_NOT_ROUTED, net->name, devices, cause_arg_ip(&f.peer),
 			 f.device);

@@ -12,11 +12,7 @@
 struct allow_flow;
 struct allow_list;
 struct network;
-struct nl;
 struct why;
-
-/* Return: "does not exist" or "is down"; NULL if the interface @name is up, or on an error. */
-const char *tunnel_find_fault(struct nl *route, const char *name);
 
 /* Each returns whether it has found the cause. */
 

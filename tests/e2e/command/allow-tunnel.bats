@@ -6,7 +6,7 @@
 #
 # The name server at 198.51.100.1 and 2001:db8:e::1 is behind vpn0, but the default route reaches it too.  203.0.113.1 is beside the tunnel.
 #
-# covers: host/why/tunnel-only.* cli/doctor/allow-lists.c libexec/names/{upstream,forwarder}.* lib/names/dns-policy.*
+# covers: host/why/tunnel-only.* host/networks/tunnel-dns.* cli/doctor/allow-lists.c libexec/names/{upstream,forwarder}.* lib/names/dns-policy.*
 # covers: tests/stored/{zone-2.txt,tunnel-*}
 
 bats_require_minimum_version 1.5.0
@@ -85,12 +85,12 @@ doctor_says() { [[ $(heddle a doctor 2>&1) == *"$1"* ]]; }
 @test "queries are bound only with DNS servers and a list of devices, from its next change; doctor reports the other cases" {
 	tunnel_world --allow-egress dev=vpn0,dns
 	doctor_says "can leave beside vpn0: they go to this host's DNS servers"
-	update --dns-servers 198.51.100.1 --allow-egress-add host:5432
-	on_host a ip link delete vpn0
-	answered_by 1
-	doctor_says 'can leave beside vpn0: its egress list has other entries'
-	update --allow-egress-rm host:5432
-	no_query_leaves
+	run -0 heddle a network update --dns-servers 203.0.113.1 web
+	[[ $output == *'routes its DNS server 203.0.113.1 by up0'* ]]
+	doctor_says 'leave only by vpn0, but this host routes its DNS server 203.0.113.1 by up0'
+	run -0 heddle a network create --allow-egress dev=vpn0,dns --dns-servers 203.0.113.1 other
+	[[ $output == *'routes its DNS server 203.0.113.1 by up0'* ]]
+	heddle a network rm other
 
 	# As release 2.1.0 wrote it.
 	on_host a cat "$WEB_FILE" | jq 'del(.heddle.dnsBound, .plugins[0].firewall.bindDNS)' >"$BATS_TEST_TMPDIR/old"
@@ -98,9 +98,20 @@ doctor_says() { [[ $(heddle a doctor 2>&1) == *"$1"* ]]; }
 	heddle a repair
 	update --label a=b --dns-servers 203.0.113.1
 	answered_by 3
+	doctor_says 'can leave beside vpn0: this host routes its DNS server 203.0.113.1 by up0'
+	run ! doctor_says allow-egress-rm
+	update --dns-servers 198.51.100.1
 	apply_fix a 'can leave beside vpn0: an earlier release'
+	answered_by 1
+	run ! doctor_says vpn0
+	on_host a ip link delete vpn0
 	no_query_leaves
-	run ! doctor_says 'can leave beside'
+
+	update --allow-egress-add host:5432
+	answered_by 1
+	doctor_says 'can leave beside vpn0: its egress list has other entries'
+	update --allow-egress-rm host:5432
+	no_query_leaves
 }
 
 @test "with its device gone, dev= allows nothing in the table" {

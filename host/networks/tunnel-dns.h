@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* tunnel-dns - whether the DNS servers of a VPN-only network are behind its dev= entries */
+#ifndef NETWORKS_TUNNEL_DNS_H
+#define NETWORKS_TUNNEL_DNS_H
+
+#include <stdbool.h>
+
+struct allow_flow;
+struct allow_list;
+struct network;
+struct nl;
+
+/* Return: "does not exist" or "is down"; NULL if the interface @name is up, or on an error. */
+const char *tunnel_find_fault(struct nl *route, const char *name);
+
+/* Whether @list has the entry dev=@name. */
+bool tunnel_is_listed(const struct allow_list *list, const char *name);
+
+enum tunnel_dns {
+	TUNNEL_DNS_ROUTED,  /* a server is behind a listed interface that is up, or there is none */
+	TUNNEL_DNS_DOWN,    /* none is, but a listed interface is down, and may bring the route */
+	TUNNEL_DNS_OUTSIDE, /* none is, although all are up */
+};
+
+/**
+ * tunnel_locate_dns_servers() - look up this host's routes to the DNS servers in @net's conflist
+ * @ret: unless they are routed, the first server as its peer, and that route's interface in words
+ *
+ * Routing rules that match only the containers' addresses are not seen.
+ */
+enum tunnel_dns tunnel_locate_dns_servers(struct nl *route, const struct network *net,
+					  struct allow_flow *ret);
+
+/* Warn if @net's servers are outside its tunnel.  Needs no conflist.  @is_bound: its dns_bound, once saved */
+void tunnel_warn_about_dns_servers(const struct network *net, bool is_bound);
+
+#endif

@@ -7,7 +7,7 @@
 # The name server at 198.51.100.1 and 2001:db8:e::1 is behind vpn0, but the default route reaches it too.  203.0.113.1 is beside the tunnel.
 #
 # covers: host/why/tunnel-only.* host/networks/tunnel-dns.* cli/doctor/allow-lists.c libexec/names/{upstream,forwarder}.* lib/names/dns-policy.*
-# covers: tests/stored/{zone-2.txt,tunnel-*}
+# covers: lib/cni/config-keys.* tests/stored/{zone-2.txt,tunnel-*}
 
 bats_require_minimum_version 1.5.0
 load ../../lib/cluster
@@ -112,6 +112,26 @@ doctor_says() { [[ $(heddle a doctor 2>&1) == *"$1"* ]]; }
 	doctor_says 'can leave beside vpn0: its egress list has other entries'
 	update --allow-egress-rm host:5432
 	no_query_leaves
+}
+
+@test "a conflist whose keys are all in capitals binds its queries too, and keeps its spelling" {
+	local shown
+	tunnel_world --allow-egress dev=vpn0,dns --dns-servers 198.51.100.1 --label Name=x --label MTU=y
+	heddle a detach c1
+	shown=$(heddle a network inspect web | jq_sorted .)
+	on_host a cat "$WEB_FILE" | jq 'def up: if type == "array" then map(up) elif type != "object" then . else
+		with_entries(if .key | IN("args", "capabilities", "labels", "options") then . else .value |= up end | .key |= ascii_upcase) end; up' \
+		>"$BATS_TEST_TMPDIR/upper"
+	on_host a cp "$BATS_TEST_TMPDIR/upper" "$WEB_FILE"
+	diff <(echo "$shown") <(heddle a network inspect web | jq_sorted .)
+	heddle a attach --network web -p 8080:80 c1
+	[[ $(heddle a ps --format '{{.Ports}}') == *8080* ]]
+	answered_by 1
+	[[ $(heddle a repair --dry-run) != *'would repair'* ]]
+	on_host a ip link delete vpn0
+	no_query_leaves
+	update --allow-egress-add dns
+	on_host a cmp "$BATS_TEST_TMPDIR/upper" "$WEB_FILE"
 }
 
 @test "with its device gone, dev= allows nothing in the table" {

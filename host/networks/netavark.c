@@ -148,7 +148,7 @@ static int parse_driver_options(const struct jnode *n, void *data, struct err *e
 		/* Netavark's default, and the only mode here: heddle manages the bridge. */
 		if (strcmp(key, "mode") == 0 && strcmp(value, "managed") == 0)
 			continue;
-		network_pairs_set(&net->options, key, value);
+		network_pairs_add(&net->options, key, value);
 	}
 
 	return r;

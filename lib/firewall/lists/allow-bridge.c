@@ -972,7 +972,7 @@ int allow_bridge_filters_clients(struct nl *nft, const char *bridge)
 int allow_bridge_is_cut_off(const char *network, const char *bridge)
 {
 	AUTO(nl_closep) struct nl *route = NULL, *nft = NULL;
-	struct ruleset_state state;
+	struct nft_chain_state state;
 	struct nft_value key;
 	struct nft_elem elem;
 	struct owner owner;
@@ -985,9 +985,11 @@ int allow_bridge_is_cut_off(const char *network, const char *bridge)
 	    (r = link_find(route, bridge, &link, NULL)) <= 0 ||
 	    (r = tc_mark_filter_exists(route, link.index, NULL)) <= 0 ||
 	    (r = nl_open(NETLINK_NETFILTER, &nft, NULL)) < 0 ||
-	    (r = ruleset_probe_installed(nft, &rulesets[SHARED_BRIDGE], &state, NULL)) < 0 ||
 	    (r = nft_get_elem(nft, &allow_groups, &key, &elem, NULL)) < 0)
 		return r;
+	/* The chain of an earlier layout sets the mark too. */
+	if (r > 0)
+		r = nft_get_chain(nft, &bridge_chain.chain, &state, NULL);
 
-	return r == 0 || !state.installed;
+	return r < 0 ? r : r == 0 || state.n_rules == 0;
 }

@@ -136,6 +136,13 @@ has_counted() { (($(datagrams_counted "$1") > 0)); }
 	allow_table egress --container c1 --unchanged -- 'internet:443,host:9090-9091,dev=vpn0'
 	update --allow-egress internet:443 --allow-ingress all
 
+	# After an upgrade the chain has an earlier layout, and still works.
+	on_host a sh -ec 'nft list chain bridge heddle allow_input | grep -v "^\s*comment" >/run/saved
+		nft "flush chain bridge heddle allow_input; delete chain bridge heddle allow_input"; nft -f /run/saved'
+	[[ $(heddle a doctor) != *'tc filter on its bridge'* ]]
+	on_host a nft flush chain bridge heddle allow_input
+	[[ $(heddle a doctor) == *'tc filter on its bridge'* ]]
+
 	on_host a nft flush ruleset
 	allow_table egress --container c1 --unchanged --closed -- internet:443
 	run heddle a why c1 203.0.113.1:443

@@ -186,7 +186,8 @@ void command_parse_args(struct command_line *line, const struct command_option *
 	(void)flatten_option_tables(options, NULL, rows);
 	argp.options = all = xcalloc((size_t)n + 3, sizeof(*all));
 	all[n] = (struct argp_option){ "json", KEY_JSON, NULL, 0, "Print JSON", -2 };
-	all[n + 1] = (struct argp_option){ NULL, 'h', NULL, OPTION_HIDDEN, "As -?", 0 };
+	/* The name keeps --h from being ambiguous beside an option such as --host-names. */
+	all[n + 1] = (struct argp_option){ "h", 'h', NULL, OPTION_HIDDEN, "As -?", 0 };
 	for (int i = 0; i < n; i++) {
 		const struct command_option *o = &rows[i];
 		const bool is_alias = is_option_alias(o);

@@ -65,6 +65,7 @@ static int64_t scan_duration_unit(const char *text, size_t *ret_len)
 		{ "s", NSEC_PER_SEC },
 		{ "m", 60 * NSEC_PER_SEC },
 		{ "h", 3600 * NSEC_PER_SEC },
+		{ "d", 86400 * NSEC_PER_SEC }, /* not in Go */
 	};
 
 	for (size_t i = 0; i < sizeof(units) / sizeof(units[0]); i++) {

@@ -24,7 +24,7 @@
  */
 int timestamp_parse(const char *text, const struct timespec *now, struct timespec *ret);
 
-/* Parse a Go duration, which may be negative. Return: whether it is valid. */
+/* Parse a Go duration, which may be negative, or have days. Return: whether it is valid. */
 bool go_duration_parse(const char *text, int64_t *ret_ns);
 
 /* Whether @a is earlier than @b. */

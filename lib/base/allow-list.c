@@ -347,8 +347,9 @@ int allow_list_add(struct allow_list *list, const struct allow_entry *entry, str
 	if (list->n == ALLOW_MAX_ENTRIES)
 		return report_too_many_entries(e);
 	if (entry->kind == ALLOW_NAME && count_entries(list, ALLOW_NAME) == ALLOW_MAX_NAMES)
-		return err_cni(e, CNI_E_CONFIG, "the list has more than %d names: use wildcards",
-			       ALLOW_MAX_NAMES);
+		return err_cni(e, CNI_E_CONFIG, "the list has more than %d names: use %s",
+			       ALLOW_MAX_NAMES,
+			       entry->is_lan ? "CIDRs in place of lan= names" : "wildcards");
 	list->entries = array_grow(list->entries, list->n, &list->capacity, sizeof(*list->entries));
 	list->entries[list->n++] = *entry;
 	list->is_set = true;

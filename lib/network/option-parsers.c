@@ -327,7 +327,9 @@ int option_parse_block_routed(const struct option_arg *arg, struct err *e)
 			arg, e,
 			"must be none, or subnets such as 10.200.0.0/24 with commas between them");
 	if (subnets.n > ROUTED_SUBNETS_MAX)
-		return report_invalid_value(arg, e, "too many subnets: use wider ones");
+		return err_cni(e, CNI_E_CONFIG,
+			       "option %s has more than %d subnets: use wider ones", arg->pair->key,
+			       ROUTED_SUBNETS_MAX);
 	*(const char **)arg->to = value;
 
 	return 0;

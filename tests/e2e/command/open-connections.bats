@@ -102,6 +102,14 @@ interrupt_update() {
 	is_established $OTHER
 }
 
+@test "a repair finishes the update of a stored record" {
+	create --allow-egress internet
+	open_past_list 198.51.100.1
+	cp "$TOP_DIR/tests/stored/applied-2.json" /run/cni/heddle.applied/*-web
+	heddle_ok repair
+	not is_established 198.51.100.1
+}
+
 @test "a wider list that only a new container's ADD has installed is noticed once" {
 	create --allow-egress internet
 	save_file wide
@@ -118,6 +126,37 @@ interrupt_update() {
 	open_past_list $OTHER
 	heddle_ok repair
 	is_established $OTHER
+}
+
+@test "an edit of any one restriction, and a repair, end the connections that it forbids" {
+	local client server before after port=4000
+	netns_add c
+	create
+	heddle_ok attach --name b --network web --ip 10.60.0.9 -p 7001:7000 "$(netns_path b)"
+	heddle_ok network create --subnet 10.61.0.0/24 -o isolate=false other
+	heddle_attach c other
+	in_ns far ip route add 10.60.0.0/24 via 198.51.100.10
+	background b socat TCP-LISTEN:7000,fork,reuseaddr PIPE
+	wait_for_server tcp 7000 in_ns b
+	is_open() { [[ -n $(in_ns host conntrack -L -p tcp --state ESTABLISHED --sport $port 2>/dev/null) ]]; }
+	while read -r client server before after; do
+		edit_network web ".plugins[0].firewall = $before"
+		heddle_ok repair
+		background "$client" socat -u "TCP:$server,sourceport=$((++port))" /dev/null
+		wait_for is_open
+		edit_network web ".plugins[0].firewall += $after"
+		heddle_ok repair
+		not is_open || fail "$after should end it"
+	done <<-END
+		a $OTHER:7000 {egress:[{to:"internet"}]} {egress:[{to:"dns"}]}
+		a $OTHER:7000 {egress:[{to:"dns"}],allowMode:"audit"} {allowMode:"enforce"}
+		a $OTHER:7000 {} {internal:true}
+		far 198.51.100.10:7001 {ingress:[{from:"any"}]} {ingress:[{from:"192.0.2.1"}]}
+		far 10.60.0.9:7000 {ingressPolicy:"open"} {ingressPolicy:"same-bridge"}
+		far 10.60.0.9:7000 {ingressPolicy:"open"} {unpublished:"closed"}
+		c 10.60.0.9:7000 {ingressPolicy:"same-bridge"} {strict:true}
+		a 198.51.100.10:7001 {ingressPolicy:"isolated",hairpin:true} {hairpin:false}
+	END
 }
 
 @test "the count includes what the watcher has ended first" {

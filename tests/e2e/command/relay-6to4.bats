@@ -4,6 +4,7 @@
 # relay-6to4 - ports that an IPv4-only container publishes at :: alone, or at one IPv6 address
 #
 # covers: lib/firewall/ports/{dnat,port-failover,port-relay-policy}.* lib/firewall/ruleset/ruleset-relay.c libexec/ports/steering.*
+# covers: tests/stored/attached-2.json
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2153,SC2154 # jq programs; bats runs each test in a subshell; variables of tests/lib
 
@@ -83,11 +84,14 @@ has_no_port_elements() { [[ $(in_ns host nft list table inet heddle) != *808[01]
 @test "repair restores such ports, but opens none for a container that an earlier release started" {
 	local record
 	web_at "$WAN6"
+	# The stored sample, with the identity of this attachment.
+	record=$(echo /run/cni/heddle.attached/"$(stat -Lc %i "$(netns_path host)")"-*)
+	jq -cs '.[0] + (.[1] | {container, netns, inode, cookie, hostMac, ips})' "$TOP_DIR/tests/stored/attached-2.json" "$record" >"$BATS_TEST_TMPDIR/record"
+	cat "$BATS_TEST_TMPDIR/record" >"$record"
 	in_ns host nft flush ruleset
 	heddle_ok repair
 	assert_relayed
 
-	record=$(echo /run/cni/heddle.attached/"$(stat -Lc %i "$(netns_path host)")"-*)
 	jq -c 'del(.relays6to4)' "$record" >"$BATS_TEST_TMPDIR/record"
 	cat "$BATS_TEST_TMPDIR/record" >"$record"
 	in_ns host nft flush ruleset

@@ -420,6 +420,15 @@ results_read() {
 	on_host a sh -c 'grep " servers=127.0.0.8 via=wg0" /run/heddle/names/*/tunnelled'
 }
 
+@test "a stored list with comments still applies, and create stores it without them" {
+	on_host a sh -c "cat >$NETWORKS/builds.json" <"$TOP_DIR/tests/stored/podman-3.json"
+	podman_start one builds
+	assert_ok
+	on_host a sh -c 'grep " listed=pypi.example" /run/heddle/names/*/builds'
+	podman_create looms ".dns_enabled = true | .options = $(jq -c .options "$TOP_DIR/tests/stored/podman-3.json")"
+	assert_json '.options["allow-egress"] == "pypi.example:443"'
+}
+
 @test "create: host bits, a lease range with one bound, and mode=managed are accepted" {
 	podman_create looms '.subnets = [{subnet: "10.81.0.1/24", lease_range: {start_ip: "10.81.0.50"}},
 		{subnet: "fd00:1:2:3:4::/64", lease_range: {end_ip: "fd00:1:2:3::9"}}] | .options = {mode: "managed"}'

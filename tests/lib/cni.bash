@@ -56,14 +56,15 @@ run_plugin_with() {
 cni() {
 	local verb=$1 plugin=$2 config=$3
 	local variables=(CNI_COMMAND="$verb" CNI_PATH="${CNI_PATH-$PLUGINS}")
+	[[ $verb != GC ]] || variables+=(HEDDLE_STRICT_CHECK="${STRICT_GC-}")
 	if (($# > 3)); then
 		variables+=(CNI_CONTAINERID="$4" CNI_NETNS="$(netns_path "$5")" CNI_IFNAME="$6")
 	fi
 	run_plugin "$plugin" "$config" "${variables[@]}"
 }
 
-# cni_gc CONF [ID/IFNAME…]: GC of the config's plugin, with these attachments valid.  As under heddle gc, it also collects
-# running containers, unless HEDDLE_STRICT_CHECK is empty.
+# cni_gc CONF [ID/IFNAME…]: GC of the config's plugin, with these attachments valid.  It is a runtime's GC, which spares
+# running containers: end the others with container_exit first.
 cni_gc() {
 	local config=$1
 	shift
@@ -71,6 +72,18 @@ cni_gc() {
 		[$ARGS.positional[] | split("/") | {containerID: .[0], ifname: .[1]}]' \
 		--args -- "$@" <<<"$config")
 	cni GC "$(jq -r .type <<<"$config")" "$config"
+}
+
+# strict_gc CONF [ID/IFNAME…]: the same as under heddle gc, which also collects what is in an existing namespace
+strict_gc() { STRICT_GC=1 cni_gc "$@"; }
+
+# container_exit NETNS…: without a DEL.  The kernel would remove the veth pairs only a moment later.
+container_exit() {
+	local name link
+	for name; do
+		for link in $(in_ns "$name" ip -j link show type veth | jq -r '.[].ifname // empty'); do in_ns "$name" ip link del "$link"; done
+		netns_del "$name"
+	done
 }
 
 # ---- plugin output ----------------------------------------------------------

@@ -71,7 +71,7 @@ lab_setup() {
 	assert_apart || return
 	# bats-exec-test is one process per test, whose PID names the namespaces.
 	unset "${!CNI_@}"
-	export HEDDLE_STRICT_CHECK=1 # `HEDDLE_STRICT_CHECK= cni CHECK …` is an engine's CHECK, and likewise its GC
+	export HEDDLE_STRICT_CHECK=1 # `HEDDLE_STRICT_CHECK= cni CHECK …` is an engine's CHECK
 	netns_sweep
 	LEASES=$BATS_TEST_TMPDIR/leases
 	LAB_PROCESSES=()

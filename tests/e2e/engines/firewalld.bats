@@ -99,6 +99,7 @@ sources() { firewall-cmd --zone="${1:-trusted}" --list-sources | tr ' ' '\n' | g
 	firewall_attach c1 a
 	firewall_attach c2 a
 	[[ $(sources work | wc -l) == 4 && -z $(sources) ]] || fail "sources: $(sources work)"
+	container_exit c1
 	cni_gc "$(firewall_conf a)" c2/eth0
 	assert_silent
 	[[ $(sources work) == "$(joined_ip4 c2)/32"$'\n'"$(joined_ip6 c2)/128" ]] || fail "sources: $(sources work)"
@@ -107,6 +108,7 @@ sources() { firewall-cmd --zone="${1:-trusted}" --list-sources | tr ' ' '\n' | g
 	assert_error 5 INVALID_ZONE nowhere
 	# The config names another zone by now.
 	keys[a]='.backend = "firewalld" | .firewalldZone = "home"'
+	container_exit c2
 	cni_gc "$(firewall_conf a)"
 	assert_silent
 	[[ -z $(sources work) ]] || fail "sources: $(sources work)"

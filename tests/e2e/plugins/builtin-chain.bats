@@ -70,6 +70,7 @@ nothing_left() {
 	nothing_left
 	cni ADD bridge "$config" c1 c1 eth0
 	assert_ok
+	container_exit c1
 	cni_gc "$config"
 	assert_silent
 	nothing_left

@@ -415,6 +415,7 @@ keeps_nothing() { [[ -z $(ls "$BATS_TEST_TMPDIR/dhcp.sock.leases") ]]; }
 	assert_silent
 	cni CHECK bridge "$config" c1 c1 eth0
 	assert_silent
+	container_exit c1
 	cni_gc "$(dhcp_conf '.cniVersion = "1.1.0"')"
 	assert_silent
 	wait_for 30 keeps_nothing

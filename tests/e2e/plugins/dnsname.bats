@@ -98,6 +98,7 @@ OTHER='.name = "other" | if .type == "bridge" then .bridge = "other0" | .ipam.ra
 	ask <<<'web db A: NXDOMAIN'
 	named_verb DEL db
 	assert_silent
+	container_exit web
 	cni GC dnsname "$(named web '.["cni.dev/valid-attachments"] = []')"
 	assert_silent
 	named_verb DEL other "$OTHER"

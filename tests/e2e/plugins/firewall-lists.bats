@@ -220,14 +220,17 @@ packets_are() { [[ $(packets_outside) == "$1" ]]; }
 	assert_ok
 	firewall_check c1 a
 	assert_silent
+	container_exit c1
 	cni_gc "$(firewall_conf a)" c2/eth0
 	assert_silent
 	[[ $(lists | wc -l) == 2 ]] || fail "lists: $(lists)"
+	container_exit c2
 	cni_gc "$(firewall_conf a)"
 	assert_silent
 	[[ $(lists | wc -l) == 1 ]] || fail "lists: $(lists)"
 	firewall_check c3 b
 	assert_silent
+	container_exit c3
 	cni_gc "$(firewall_conf b)"
 	assert_no_firewall_state
 }

@@ -104,6 +104,7 @@ assert_forged_are() {
 	keys[a]='.spoofchk = true'
 	firewall_attach c1 a
 	firewall_attach c2 a
+	container_exit c1
 	cni_gc "$(firewall_conf a)" c2/eth0
 	assert_silent
 	[[ $(firewall_state | grep -c '^pinned') == 11 ]] || fail "left: $(firewall_state)"

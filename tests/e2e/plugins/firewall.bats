@@ -165,7 +165,7 @@ goes_on() { wait_for 30 said_more "$(($(said) + 3))"; }
 by_flowtable() { in_ns host conntrack -L 2>/dev/null | grep -q 'dport=7 .*OFFLOAD'; }
 by_rules() { ! by_flowtable; }
 fastpath_gc() {
-	cni_gc "$(firewall_conf a)" c1/eth0
+	strict_gc "$(firewall_conf a)" c1/eth0
 	assert_silent
 }
 
@@ -763,9 +763,11 @@ docker_forward_20() {
 	firewall_attach c1 a
 	firewall_attach c2 a
 	firewall_attach c3 b
+	container_exit c1
 	cni_gc "$(firewall_conf a)" c2/eth0
 	assert_silent
 	[[ $(firewall_elements admitted4 | wc -l) == 2 && $(firewall_elements shut | sort | paste -sd ' ') == "a0 b0" ]]
+	container_exit c2
 	cni_gc "$(firewall_conf a)"
 	assert_silent
 	[[ $(firewall_elements admitted4) == "$(joined_ip4 c3) b0" && $(firewall_elements shut) == b0 ]]
@@ -870,6 +872,7 @@ attach_iptables() {
 	cni DEL firewall "$(iptables_conf a)" c1 "" eth0
 	assert_silent
 	[[ $(container_rules) == 8 ]] || fail "$(filter_rules host)"
+	container_exit c1 c2
 	cni_gc "$(iptables_conf a)"
 	assert_silent
 	[[ $(container_rules) == 4 ]] || fail "$(filter_rules host)"
@@ -895,7 +898,7 @@ attach_iptables() {
 	attach_iptables c1 a
 	cni ADD firewall "$(iptables_conf a c1)" new c1 eth0
 	assert_ok
-	cni_gc "$(iptables_conf a)" new/eth0
+	strict_gc "$(iptables_conf a)" new/eth0
 	assert_silent
 	[[ $(container_rules) == 4 ]] || fail "$(filter_rules host)"
 }

@@ -15,9 +15,9 @@ setup() {
 }
 teardown() { lab_teardown; }
 
-# runtime_gc CONF [ID/IFNAME…]: as cni_gc, which plays heddle gc
+# runtime_gc CONF [ID/IFNAME…]: cni_gc, which must succeed
 runtime_gc() {
-	HEDDLE_STRICT_CHECK='' cni_gc "$@"
+	cni_gc "$@"
 	assert_silent
 }
 
@@ -37,7 +37,7 @@ has_host_links() { [[ $(host_links | wc -l) == "$1" ]]; }
 	netns_add c3
 	wait_for has_host_links 1
 
-	HEDDLE_STRICT_CHECK='' cni GC bridge "$(jq -c '.["cni.dev/valid-attachments"] = null | .["cni.dev/attachments"] = null' <<<"$config")"
+	cni GC bridge "$(jq -c '.["cni.dev/valid-attachments"] = null | .["cni.dev/attachments"] = null' <<<"$config")"
 	assert_silent
 	[[ $(leases) == $'10.76.0.2\nfd00:76::2' ]] || fail "leases: $(leases)"
 	[[ $(nft_elements | sort) == "$elements" ]] || fail "elements: $(nft_elements)"
@@ -47,7 +47,7 @@ has_host_links() { [[ $(host_links | wc -l) == "$1" ]]; }
 	assert_silent
 
 	# The list of heddle gc is complete.
-	cni_gc "$config"
+	strict_gc "$config"
 	assert_silent
 	assert_nothing_left
 }

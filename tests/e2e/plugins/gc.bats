@@ -38,6 +38,7 @@ assert_untouched() {
 	one=$(count_elements)
 	add c1
 	add c3
+	container_exit c1 c3
 	cni_gc "$config" c2/eth0
 	assert_silent
 	[[ $(host_links | wc -l) == 1 ]] || fail "links: $(host_links)"
@@ -49,7 +50,7 @@ assert_untouched() {
 @test "GC with an empty list removes all" {
 	add c1
 	add c2
-	cni_gc "$config"
+	strict_gc "$config"
 	assert_silent
 	assert_nothing_left
 }
@@ -57,14 +58,14 @@ assert_untouched() {
 @test "GC accepts both spellings of the valid-attachments key" {
 	add c1
 	add c2
+	container_exit c1
 	cni GC bridge "$(jq -c '.["cni.dev/attachments"] = [{containerID: "c2", ifname: "eth0"}]' <<<"$config")"
 	assert_silent
 	[[ $(host_links | wc -l) == 1 ]]
 	[[ $(leases | wc -l) == 1 ]]
 	link_exists c2 eth0
-	! link_exists c1 eth0 || fail "c1 should be collected"
 
-	cni GC bridge "$(jq -c '.["cni.dev/valid-attachments"] = [{containerID: "c2", ifname: "eth0"}]
+	STRICT_GC=1 cni GC bridge "$(jq -c '.["cni.dev/valid-attachments"] = [{containerID: "c2", ifname: "eth0"}]
 		| .["cni.dev/attachments"] = .["cni.dev/valid-attachments"]' <<<"$config")"
 	assert_silent
 	link_exists c2 eth0
@@ -72,7 +73,7 @@ assert_untouched() {
 
 @test "GC without the valid-attachments key does nothing" {
 	add c1
-	cni GC bridge "$config"
+	STRICT_GC=1 cni GC bridge "$config"
 	assert_silent
 	assert_untouched c1 "$(leases)"
 }
@@ -81,7 +82,7 @@ assert_untouched() {
 	add c1
 	cni ADD bridge "$(jq -c '.ipam.routes = []' <<<"$config")" c1 c1 eth1
 	assert_ok
-	cni_gc "$config" c1/eth1 c2/eth0
+	strict_gc "$config" c1/eth1 c2/eth0
 	assert_silent
 	link_exists c1 eth1
 	! link_exists c1 eth0 || fail "eth0 of c1 should be collected"
@@ -94,11 +95,12 @@ assert_untouched() {
 		| del(.ipam.ranges[0][0].ipRange, .ipam.ranges[0][0].gateway)' <<<"$config")
 	add c1
 	add c2 "$other"
-	cni_gc "$config"
+	strict_gc "$config"
 	assert_silent
 	! link_exists c1 eth0 || fail "c1 should be collected"
 	reaches c2 192.168.2.1
 	[[ $(leases | wc -l) == 1 ]]
+	container_exit c2
 	cni_gc "$other"
 	assert_silent
 	assert_nothing_left
@@ -113,6 +115,7 @@ assert_untouched() {
 			set addresses { type ipv4_addr; elements = { 192.168.1.130 comment "mine" } }
 		}
 	END
+	container_exit c1
 	cni_gc "$config"
 	assert_silent
 	link_exists host foreign0
@@ -147,7 +150,7 @@ assert_untouched() {
 	[[ $out == *"$stuck"* ]] || fail "the lease should be named"
 	[[ $(leases) == "$stuck" ]] || fail "the other lease should be gone: $(leases)"
 	[[ -z $(host_links) && -z $(nft_elements) ]] || fail "links and elements should be gone"
-	cni_gc "$config"
+	strict_gc "$config"
 	assert_silent
 	assert_nothing_left
 }

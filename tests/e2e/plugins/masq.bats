@@ -303,6 +303,7 @@ floating_macs() { in_ns host nft list set inet heddle floating4 | grep -oE '(..:
 	local config
 	config=$(conf bridge-dual-stack '.ipMasqBackend = "iptables"')
 	add_pair "$config"
+	container_exit c1
 	cni_gc "$(conf bridge-dual-stack)" c2/eth0
 	assert_silent
 	[[ $(nat_rules host | grep -c -- '-j CNI-') == 2 ]]

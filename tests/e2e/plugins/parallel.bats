@@ -182,6 +182,7 @@ all_at_once() {
 	done
 }
 
+has_no_host_links() { [[ -z $(host_links) ]]; }
 published() { in_ns host nft -j list map inet heddle port4 | jq '.nftables[].map.elem // [] | length' | tail -1; }
 
 @test "100 containers with three ports each use Podman's conflist; half are deleted concurrently, the rest by GC" {
@@ -200,6 +201,8 @@ published() { in_ns host nft -j list map inet heddle port4 | jq '.nftables[].map
 	[[ $(published) == $((3 * n / 2)) ]] || fail "$(published) ports"
 	[[ $(leases | wc -l) == $((n / 2)) ]]
 
+	for ((i = 1; i < n; i += 2)); do netns_del "c$i"; done
+	wait_for has_no_host_links
 	for type in tuning firewall portmap bridge; do
 		cni_gc "$(jq -c '.cniVersion = "1.1.0"' <<<"${chain[$type]}")"
 		assert_silent

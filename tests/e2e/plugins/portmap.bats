@@ -400,6 +400,7 @@ ONLY_OUTSIDE='.conditionsV4 = ["ip saddr '$OUTSIDE4'"] | .conditionsV6 = ["ip6 s
 	[[ $(condition_chains | wc -l) == 2 ]]
 	cni_gc "$(chained portmap portmap '.name = "other"')"
 	[[ $(condition_chains | wc -l) == 2 ]]
+	container_exit c1
 	cni_gc "$(chained portmap portmap)"
 	assert_silent
 	assert_unpublished
@@ -806,6 +807,7 @@ assert_served_by() {
 	publish c2 "$(port_mapping 8081 80)"
 	ports_serve c2 80
 	prev=
+	container_exit c1
 	cni_gc "$(chained portmap portmap)" c2/eth0
 	assert_silent
 	[[ $(published | grep -c "published c1") == 0 ]]
@@ -813,6 +815,7 @@ assert_served_by() {
 	cni_gc "$(chained portmap portmap '.name = "other"')"
 	assert_silent
 	assert_answer "c2 80 $OUTSIDE4" outside tcp "$WAN4" 8081
+	container_exit c2
 	cni_gc "$(chained portmap portmap)"
 	assert_silent
 	assert_unpublished
@@ -1087,6 +1090,7 @@ assert_no_rules() {
 	prev=
 	cni_gc "$(chained portmap portmap "$IPTABLES")" c1/eth0
 	assert_answer "c1 80 *" host tcp "$WAN4" 8080
+	container_exit c1
 	cni_gc "$(chained portmap portmap "$IPTABLES")"
 	assert_silent
 	assert_no_rules

@@ -53,10 +53,10 @@ lives() {
 	# GC finds it without a record.
 	cni ADD "$1" "$(conf "$1")" id1 c1 eth0
 	assert_ok
-	cni_gc "$(conf "$1")" id1/eth0
+	strict_gc "$(conf "$1")" id1/eth0
 	assert_silent
 	link_exists c1 eth0
-	cni_gc "$(conf "$1")"
+	strict_gc "$(conf "$1")"
 	assert_silent
 	! link_exists c1 eth0 || fail "GC should have removed eth0"
 	[[ -z $(leases) ]] || fail "leases left by GC"

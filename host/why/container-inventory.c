@@ -212,8 +212,8 @@ static json_t *query_docker_api(const char *before, const char *word, const char
 	return dockerd_is_running() ? retain_json(dockerd_get_json(DOCKERD_SOCKET, path)) : NULL;
 }
 
-/* Return: whether dockerd has listed them. */
-static bool load_docker_containers(bool with_stopped)
+/* Return: the number that dockerd has listed, or -1 if it does not answer. */
+static int load_docker_containers(bool with_stopped)
 {
 	const json_t *all = query_docker_api("/containers/json?all=", with_stopped ? "1" : "0", "");
 
@@ -223,7 +223,7 @@ static bool load_docker_containers(bool with_stopped)
 							 json_text(json_array_get(all, i), "Id"),
 							 "/json"));
 
-	return all;
+	return all ? (int)json_array_size(all) : -1;
 }
 
 /* Return: its output, borrowed; NULL if it fails. */
@@ -241,8 +241,8 @@ static bool is_podman_in_use(void)
 	       access(PODMAN_STORAGE_DIR, F_OK) == 0 || access(PODMAN_STORAGE_CONF, F_OK) == 0;
 }
 
-/* Return: whether Podman has described them. */
-static bool load_podman_containers(bool with_stopped)
+/* Return: the number that Podman has listed, or -1 if it does not answer. */
+static int load_podman_containers(bool with_stopped)
 {
 	const char *const list[] = { "timeout", PODMAN_TIMEOUT, "podman",
 				     "ps",	"--quiet",	with_stopped ? "--all" : NULL,
@@ -253,15 +253,16 @@ static bool load_podman_containers(bool with_stopped)
 	const json_t *all, *inspected;
 	char *rest = ids;
 	size_t n = 6, i;
+	int listed = 0;
 
-	for (const char *id; n < MAX_PER_ENGINE + 6 && (id = strsep(&rest, "\n"));)
-		if (*id)
+	for (const char *id; (id = strsep(&rest, "\n"));)
+		if (*id && listed++ < MAX_PER_ENGINE)
 			argv[n++] = id;
 	all = n > 6 ? run_podman_json(argv) : NULL;
 	json_array_foreach(all, i, inspected)
 		add_inspected_container("podman", inspected);
 
-	return ids && (n == 6 || all);
+	return ids ? listed : -1;
 }
 
 /* ---- heddle's own records -------------------------------------------------------------------------- */
@@ -339,20 +340,20 @@ static void load_container_inventory(const struct why *w)
 			add_container_from_endpoint(w->inventory.v[i]);
 }
 
-/* Adds a sentence to @unseen if @engine has given no answer, or more containers than were read. */
-static void note_unseen_containers(json_t *unseen, const char *engine, bool answers, size_t n)
+/* Adds a sentence to @unseen unless all @listed containers of @engine were read.  -1: no answer */
+static void note_unseen_containers(json_t *unseen, const char *engine, int listed, size_t n_read)
 {
-	if (!answers)
+	if (listed < 0)
+		(void)json_array_append_new(unseen,
+					    json_sprintf("%s does not answer%s, so the containers "
+							 "on its own networks are not shown",
+							 engine,
+							 host_is_rootless() ? " this user" : ""));
+	else if (n_read < (size_t)listed)
 		(void)json_array_append_new(
 			unseen,
-			json_sprintf("%s %s, so the containers on its own networks are not shown",
-				     engine,
-				     host_is_rootless() ? "does not answer this user"
-							: "does not answer"));
-	else if (n >= MAX_PER_ENGINE)
-		(void)json_array_append_new(unseen,
-					    json_sprintf("Only %d of %s's containers are shown",
-							 MAX_PER_ENGINE, engine));
+			json_sprintf("%s has described only %zu of its %d running containers",
+				     engine, n_read, listed));
 }
 
 json_t *inventory_load_running_containers(const struct why *w)
@@ -361,20 +362,21 @@ json_t *inventory_load_running_containers(const struct why *w)
 					 "ls",	    "--format=json", NULL };
 	json_t *unseen = json_array();
 	size_t n_docker;
-	bool answers;
+	int listed;
 
 	start_empty_inventory(w);
-	answers = load_docker_containers(false) &&
-		  (inventory.docker_networks = query_docker_api("/networks", "", ""));
+	listed = dockerd_is_running() ? load_docker_containers(false) : 0;
+	if (listed > 0 && !(inventory.docker_networks = query_docker_api("/networks", "", "")))
+		listed = -1;
 	n_docker = inventory.n;
-	note_unseen_containers(unseen, "Docker", answers || !dockerd_is_running(), n_docker);
+	note_unseen_containers(unseen, "Docker", listed, n_docker);
 	/* Podman has this directory once root has run it.  For another user it would start a helper. */
 	if (access(PODMAN_RUN_DIR, F_OK) < 0)
 		return unseen;
-	answers = !host_is_rootless() && load_podman_containers(false) &&
-		  (inventory.n == n_docker ||
-		   (inventory.podman_networks = run_podman_json(networks)));
-	note_unseen_containers(unseen, "Rootful Podman", answers, inventory.n - n_docker);
+	listed = host_is_rootless() ? -1 : load_podman_containers(false);
+	if (listed > 0 && !(inventory.podman_networks = run_podman_json(networks)))
+		listed = -1;
+	note_unseen_containers(unseen, "Rootful Podman", listed, inventory.n - n_docker);
 
 	return unseen;
 }

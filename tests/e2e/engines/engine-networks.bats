@@ -17,6 +17,9 @@ setup() {
 	need_podman5
 	hosts_setup
 	host_start a
+	# The command without its plugins.
+	install -D "$HEDDLE" "$BATS_TEST_TMPDIR/bin/heddle"
+	ALONE=(env -u CNI_PATH -u NETCONFPATH "PATH=$PODMAN5_PATH:$PATH" "$BATS_TEST_TMPDIR/bin/heddle")
 }
 teardown() {
 	podman5_teardown
@@ -24,7 +27,7 @@ teardown() {
 	hosts_teardown
 }
 
-look() { on_host a env "PATH=$PODMAN5_PATH:$PATH" "$HEDDLE" "$@"; }
+look() { on_host a "${ALONE[@]}" "$@"; }
 get() { on_host a curl -sSf -m 60 -H "X-Heddle-Key: ${URL#*#}" "${URL%/#*}$1" | sed -n '/^[[{]/,$p'; }
 gives() { get "$1" | jq_true "$2"; }
 
@@ -64,7 +67,7 @@ host_state() {
 	look graph --all --json | jq_true '.[] | select(.Name == "shop") | .Engine == "docker" and
 		.IPAM.Config[0].Subnet == "10.71.0.0/24" and ([.Containers[].DNSNames[0:2]] | index([["web", "www"]]))'
 
-	host_background a env "PATH=$PODMAN5_PATH:$PATH" "$HEDDLE" map >"$BATS_TEST_TMPDIR/url" 2>/dev/null
+	host_background a "${ALONE[@]}" map >"$BATS_TEST_TMPDIR/url" 2>/dev/null
 	# shellcheck disable=SC2034 # hosts_teardown ends it
 	NETD_PIDS["map"]=$!
 	wait_for test -s "$BATS_TEST_TMPDIR/url"

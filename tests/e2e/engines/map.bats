@@ -85,7 +85,7 @@ fits_window() {
 	[[ ! $(text_of body) =~ [0-9a-f]{13} ]]
 }
 
-@test "the map of a Compose stack on two hosts shows names, ports, a healthy pair, and a host that dies" {
+@test "the map of a Compose stack on two hosts shows names, ports, a healthy pair, a host that dies, and a fault on Docker's own bridge" {
 	local host
 	cluster_start a b
 	key_share b a >/dev/null
@@ -152,4 +152,16 @@ fits_window() {
 	wait_for eval '[[ $(js "return findings.length") != 0 ]]'
 	[[ $(text_of '#news li' | tr '|' '\n' | grep -vcE '^(Port 8081|[Ss]ervice api (refuses|has))') == 1 ]]
 	[[ $(text_of '.card.gone b' | tr '|' '\n' | sort | xargs) == 'shop-api-1 shop-mail-1' ]]
+
+	# A stack on Docker's own bridge, whose database listens only on its loopback address.
+	cat >"$BATS_TEST_TMPDIR/blog.yaml" <<-'END'
+		services:
+		  web: {image: bb, stop_signal: SIGKILL, command: [sh, -c, "while sleep 0.5; do nc db 5432; done"]}
+		  db: {image: bb, stop_signal: SIGKILL, command: [httpd, -f, -p, "127.0.0.1:5432"]}
+	END
+	compose a blog up --detach
+	wait_for 60 shows '#news' 'The connection from blog-web-1 to blog-db-1:5432 is refused. Cause: '
+	shows '#news' 'its program on port 5432 listens on 127.0.0.1 only. Fix: '
+	[[ $(text_of '.room h2' | tr '|' '\n' | grep "Docker's own") == blog_default* ]]
+	fits_window docker
 }

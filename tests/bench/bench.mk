@@ -153,10 +153,12 @@ build/bench/ask build/bench/steps: build/bench/%: build/obj/tests/bench/%.o
 	@mkdir -p $(@D)
 	$(CC) $(LDFLAGS) -o $@ $^
 
-# `heddle map` with 12, 300 and 1,000 containers: 3 minutes.
+# `heddle map` with 12, 300 and 1,000 containers, and with 300 of Docker's: 10 minutes.
 .PHONY: bench-map
 bench-map: deps-bench-overlay heddle plugins
+	@tests/lib/bin/fetch docker-28
 	@unshare --net --mount --propagation private tests/bench/map.py $(BUILD) >$(BUILD)/map.md
+	@tests/lib/bin/apart tests/bench/map-docker >>$(BUILD)/map.md
 	@cp $(BUILD)/map.md docs/bench/map.md
 	@cat docs/bench/map.md
 

@@ -2,12 +2,12 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """map - a host with containers that talk to each other, for `heddle map`
 
-	map.py BUILD			what a look costs with 12, 300 and 1,000 containers: docs/bench/map.md
-	map.py BUILD PICTURE [WIDTH]	the page of a host at home, with a connection that fails
+	map.py BUILD				what a refresh costs with 12, 300 and 1,000 containers: docs/bench/map.md
+	map.py BUILD compare COUNT PID PID	for map-docker: heddle's networks on the first process' host, Docker's own on the second's
 
-Run it in new namespaces (unshare --net --mount --propagation private).
+Run the first form in new namespaces (unshare --net --mount --propagation private).
 """
-import base64
+import concurrent.futures
 import ctypes
 import json
 import os
@@ -17,34 +17,19 @@ import signal
 import socket
 import subprocess
 import sys
-import tempfile
 import time
 import urllib.request
 
 BUILD = os.path.abspath(sys.argv[1])
 HEDDLE = [f"{BUILD}/heddle", "--cni-plugin-path", f"{BUILD}/plugins"]
 LIBC = ctypes.CDLL(None, use_errno=True)
-CLONE_NEWNET, CLONE_NEWUTS = 0x40000000, 0x04000000
+CLONE_NEWNET = 0x40000000
 LOOKS = 10
+ROUNDS, INTERVAL = 32, 2  # of the comparison, in seconds: two lifetimes of the server's cache
+NETNS = {"": f"/proc/self/fd/{os.open('/proc/self/ns/net', os.O_RDONLY)}"}  # "" is the host; the others are in /run/netns by default
 PEERS = 3  # that a container talks to
 ROOM = 25  # containers in a network
 CROWD = 200  # of more the page asks for so many at a time: the rooms in sight, and others in turn
-DRIVER = "http://127.0.0.1:9515/session"
-CHROMIUM = ["--headless", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update",
-            "--disable-sync"] + (["--no-sandbox"] if os.geteuid() == 0 else [])
-
-# A host at home: networks, containers with their networks and published ports, and who talks to whom.
-NETWORKS = {"proxy": [], "media": [], "data": ["--internal"]}
-CONTAINERS = {
-    "caddy": (["proxy", "media"], ["80:80", "443:443"]), "homepage": (["proxy"], []), "grafana": (["proxy", "data"], ["3000:3000"]),
-    "nextcloud": (["proxy", "data"], []), "gitea": (["proxy", "data"], ["2222:22"]), "jellyfin": (["media"], ["8096:8096"]),
-    "sonarr": (["media"], []), "transmission": (["media"], ["51413:51413"]), "postgres": (["data"], []), "redis": (["data"], []),
-    "prometheus": (["data"], []), "backup": (["data"], []),
-}
-TALKS = [("caddy", "homepage", 3000), ("caddy", "nextcloud", 80), ("caddy", "gitea", 3000), ("caddy", "jellyfin", 8096), ("caddy", "sonarr", 8989),
-         ("grafana", "prometheus", 9090), ("nextcloud", "postgres", 5432), ("nextcloud", "redis", 6379), ("gitea", "postgres", 5432),
-         ("sonarr", "transmission", 9091), ("backup", "postgres", 5432)]
-FAILS = ("homepage", "postgres", 5432)
 
 
 def run(*command):
@@ -52,7 +37,7 @@ def run(*command):
 
 
 def enter(name):
-    with open(f"/run/netns/{name}" if name else "/run/own", "rb") as file:
+    with open(NETNS.get(name, f"/run/netns/{name}"), "rb") as file:
         if LIBC.setns(file.fileno(), CLONE_NEWNET) < 0:
             raise OSError(ctypes.get_errno(), "setns")
 
@@ -86,25 +71,41 @@ class Talk:
             one.send(bytes(100 * 4 ** (number % 5)))
             other.recv(1 << 20)
 
-    def fail(self, client, address, port):
-        enter(client)
-        lost = socket.socket()
-        lost.setblocking(False)
-        lost.connect_ex((address, port))
-        enter("")
-        self.kept.append(lost)
 
-
-def attach(name, networks, ports=()):
+def attach(name, network):
     run("ip", "netns", "add", name)
     run("ip", "-n", name, "link", "set", "lo", "up")
-    options = [option for network in networks for option in ("--network", network)] + [option for port in ports for option in ("-p", port)]
-    run(*HEDDLE, "attach", *options, name)
+    run(*HEDDLE, "attach", "--network", network, name)
 
 
 def addresses():
-    rows = json.loads(run(*HEDDLE, "ps", "--json"))
+    rows = json.loads(run(*HEDDLE, "ps", "--all", "--json"))
     return {(row["Name"], row["Network"]): row["Addresses"][0].split("/")[0] for row in rows}
+
+
+def cpu_of(pid, children=False):
+    with open(f"/proc/{pid}/stat") as file:
+        fields = file.read().rsplit(")", 1)[1].split()
+    return sum(map(int, fields[13:15] if children else fields[11:13])) / os.sysconf("SC_CLK_TCK")
+
+
+def add_to_heddle(numbers):
+    for number in numbers:
+        if number % ROOM == 0:
+            run(*HEDDLE, "network", "create", f"net{number // ROOM}")
+        attach(f"c{number}", f"net{number // ROOM}")
+
+
+def connect_peers(talk, numbers):
+    at = addresses()
+    for number in numbers:
+        room = number // ROOM
+        for other in [n for n in range(room * ROOM, min(numbers.stop, (room + 1) * ROOM)) if n != number][:PEERS]:
+            talk.connect(f"c{number}", at[f"c{other}", f"net{room}"], f"c{other}", 80)
+
+
+def refresh_path(count):
+    return "/now?" + ("&".join(f"net{n}" for n in range(CROWD // ROOM)) if count > CROWD else "")
 
 
 class Map:
@@ -118,8 +119,7 @@ class Map:
 
     def cpu(self):
         """Seconds of the requests that have ended."""
-        fields = open(f"/proc/{self.process.pid}/stat").read().rsplit(")", 1)[1].split()
-        return (int(fields[13]) + int(fields[14])) / os.sysconf("SC_CLK_TCK")
+        return cpu_of(self.process.pid, children=True)
 
 
 def measure(page, talk, path):
@@ -134,7 +134,7 @@ def measure(page, talk, path):
 
 
 def bench():
-    talk, names, page = Talk(), [], Map()
+    talk, first, page = Talk(), 0, Map()
     print("# `heddle map`\n")
     print(f"Made by `make bench-map`, {time.strftime('%Y-%m-%d')}, on Linux {platform.release()} with {os.cpu_count()} CPUs, which were shared with other work.\n")
     print(f"Each network has {ROOM} containers, and each container has connections to {PEERS} others on its network. On every refresh, the map's web page\n"
@@ -143,99 +143,104 @@ def bench():
           "refreshing uses at most a tenth of one CPU. `heddle links` always reads the connections of all containers.\n")
     print("| containers | CPU per refresh, ms | refresh interval, s | bytes | CPU of `heddle links`, ms |\n|--:|--:|--:|--:|--:|")
     for wanted in (12, 300, 1000):
-        first = len(names)
-        for number in range(first, wanted):
-            if number % ROOM == 0:
-                run(*HEDDLE, "network", "create", f"net{number // ROOM}")
-            names.append(f"c{number}")
-            attach(names[-1], [f"net{number // ROOM}"])
-        at = addresses()
-        for number in range(first, wanted):
-            room = number // ROOM
-            own = [n for n in range(room * ROOM, min(wanted, (room + 1) * ROOM)) if n != number][:PEERS]
-            for other in own:
-                talk.connect(names[number], at[names[other], f"net{room}"], names[other], 80)
-        some = "&".join(f"net{n}" for n in range(CROWD // ROOM)) if wanted > CROWD else ""
-        cpu, size = measure(page, talk, "/now?" + some)
+        add_to_heddle(range(first, wanted))
+        connect_peers(talk, range(first, wanted))
+        first = wanted
+        cpu, size = measure(page, talk, refresh_path(wanted))
         whole, _ = measure(page, talk, "/now")
         print(f"| {wanted:,} | {cpu * 1000:.0f} | {max(2, 10 * cpu):.0f} | {size:,} | {whole * 1000:.0f} |", flush=True)
     page.process.send_signal(signal.SIGINT)
 
 
-def driver(method, path, body=None):
-    data = json.dumps(body).encode() if method == "POST" else None
-    return json.load(urllib.request.urlopen(urllib.request.Request(DRIVER + path, data=data, method=method), timeout=60))["value"]
+def docker(method, path, *options):
+    return run("curl", "-sSf", "--unix-socket", "/run/docker.sock", "-X", method, *options, f"http://docker{path}")
 
 
-def until(condition):
-    for _ in range(300):
-        if condition():
-            return
-        time.sleep(0.1)
-    sys.exit("the page does not show what it should")
+def post(path, body):
+    return docker("POST", path, "-H", "Content-Type: application/json", "-d", json.dumps(body))
 
 
-def picture(file, width):
-    talk = Talk()
-    LIBC.unshare(CLONE_NEWUTS)
-    socket.sethostname("nas")
-    run("ip", "netns", "add", "lan")
-    run("ip", "link", "add", "lan0", "type", "veth", "peer", "name", "eth0", "netns", "lan")
-    for place, device, address in ([], "lan0", "192.0.2.1/24"), (["-n", "lan"], "eth0", "192.0.2.20/24"):
-        run("ip", *place, "address", "add", address, "dev", device)
-        run("ip", *place, "link", "set", device, "up")
-    for name, options in NETWORKS.items():
-        run(*HEDDLE, "network", "create", *options, name)
-    for name, (networks, ports) in CONTAINERS.items():
-        attach(name, networks, ports)
-    at = addresses()
-    for client, server, port in TALKS:
-        network = next(n for n in CONTAINERS[server][0] if n in CONTAINERS[client][0])
-        talk.connect(client, at[server, network], server, port)
-    for name, (_, ports) in CONTAINERS.items():
-        for port in ports:
-            talk.listen(name, int(port.split(":")[1]))
-    for name, port in ("caddy", 443), ("jellyfin", 8096):
-        talk.connect("lan", "192.0.2.1", name, port)
-    talk.fail(FAILS[0], at[FAILS[1], "data"], FAILS[2])
+def run_in_docker(number):
+    name = f"c{number}"
+    post(f"/containers/create?name={name}", {"Image": "bb", "Cmd": ["sleep", "9999"], "HostConfig": {"NetworkMode": f"net{number // ROOM}"}})
+    docker("POST", f"/containers/{name}/start")
+    NETNS[name] = f"/proc/{json.loads(docker('GET', f'/containers/{name}/json'))['State']['Pid']}/ns/net"
+
+
+def host(kind, count):
+    """One side of the comparison.  For each line of its input it refreshes, and prints the CPU seconds of the map and dockerd so far."""
+    if os.getpid() != 1 and os.readlink("/proc/self/ns/mnt") == os.readlink(f"/proc/{os.getppid()}/ns/mnt"):
+        sys.exit("map.py: run map-docker")
+    run("mount", "-t", "tmpfs", "tmpfs", "/etc/cni")
+    talk, daemon = Talk(), None
+    if kind == "docker":
+        with open("/run/docker.pid") as file:
+            daemon = int(file.read())
+        for number in range(0, count, ROOM):
+            post("/networks/create", {"Name": f"net{number // ROOM}"})
+        with concurrent.futures.ThreadPoolExecutor(4) as pool:
+            list(pool.map(run_in_docker, range(count)))
+    else:
+        add_to_heddle(range(count))
+    connect_peers(talk, range(count))
     page = Map()
-    chrome = subprocess.Popen(["chromedriver", "--port=9515"], stdout=subprocess.DEVNULL, start_new_session=True)
-    with tempfile.TemporaryDirectory() as profile:
-        until(lambda: socket.socket().connect_ex(("127.0.0.1", 9515)) == 0)
-        args = CHROMIUM + [f"--user-data-dir={profile}", f"--window-size={width},900"]
-        own = "/" + driver("POST", "", {"capabilities": {"alwaysMatch": {"goog:chromeOptions": {"args": args}}}})["sessionId"]
-        script = lambda text: driver("POST", own + "/execute/sync", {"script": text, "args": []})
-        try:
-            driver("POST", own + "/url", {"url": page.url})
-            until(lambda: talk.say() or "homepage gets no answer" in script("return document.getElementById('news').textContent"))
-            script("document.querySelector('#news button').click()")
-            until(lambda: talk.say() or "does not connect" in script("return document.getElementById('panel').textContent"))
-            height = script("return document.documentElement.scrollHeight")
-            driver("POST", own + "/window/rect", {"width": int(width), "height": height + 150})
-            until(lambda: talk.say() or script("return document.querySelectorAll('path.busy').length") > 5)
-            with open(file, "wb") as out:
-                out.write(base64.b64decode(driver("GET", own + "/screenshot")))
-        finally:
-            driver("DELETE", own)
-            chrome.terminate()
-            chrome.wait()
-    page.process.send_signal(signal.SIGINT)
+    print(0, cpu_of(daemon) if daemon else 0, flush=True)
+    for _ in sys.stdin:
+        talk.say()
+        now = json.loads(page.get(refresh_path(count)))
+        assert len(now["containers"]) == count and len(now["links"]) == PEERS * min(count, CROWD) and not now["unseen"]
+        time.sleep(INTERVAL / 4)
+        page.get("/")  # the server counts ended requests at the next one
+        print(page.cpu(), cpu_of(daemon) if daemon else 0, flush=True)
+    page.process.terminate()
+
+
+def compare(count, pids):
+    # heddle looks into the namespaces of all processes that it sees, so the first host must not see Docker's containers.
+    apart = {"heddle": ["unshare", "--pid", "--fork", "--kill-child", "--mount-proc"], "docker": []}
+    hosts = {kind: subprocess.Popen(["nsenter", "--target", pid, "--net", "--mount", *apart[kind], sys.executable, os.path.abspath(__file__),
+                                     BUILD, "host", kind, count], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, bufsize=1)
+             for kind, pid in zip(("heddle", "docker"), pids)}
+    try:
+        totals = {kind: [[float(word) for word in side.stdout.readline().split()]] for kind, side in hosts.items()}
+        for _ in range(2 + ROUNDS):
+            due = time.monotonic() + INTERVAL
+            for kind, side in hosts.items():
+                side.stdin.write("\n")
+                totals[kind].append([float(word) for word in side.stdout.readline().split()])
+            time.sleep(max(0, due - time.monotonic()))
+    finally:
+        for side in hosts.values():
+            side.stdin.close()
+            side.wait()
+    print("\n## Docker's own networks\n")
+    print(f"Two hosts have {count} containers each, with the same connections: namespaces on heddle's networks, and Docker's containers on its own\n"
+          f"bridges. They refresh in turn. The mean is of {ROUNDS} refreshes, {INTERVAL} s apart, and includes what dockerd uses in that time. The server asks\n"
+          "the engines at its first refresh, twice after a container has started or stopped, and every 30 s.\n")
+    print("| networks | mean CPU per refresh, ms | of which dockerd, ms | first refresh, ms |\n|---|--:|--:|--:|")
+    for kind, rows in totals.items():
+        own, engine = ((last - settled) / ROUNDS * 1000 for last, settled in zip(rows[-1], rows[2]))
+        print(f"| {'Docker' if kind == 'docker' else kind}'s | {own + engine:.0f} | {engine:.0f} | {(sum(rows[1]) - sum(rows[0])) * 1000:.0f} |")
+
+
+def make_host():
+    if socket.if_nameindex() != [(1, "lo")]:
+        sys.exit("map.py: run it by unshare --net --mount --propagation private")
+    for place in ("/run", "/var/lib", "/etc/cni"):
+        os.makedirs(place, exist_ok=True)
+        run("mount", "-t", "tmpfs", "tmpfs", place)
+    run("ip", "link", "set", "lo", "up")
 
 
 def main():
-    if socket.if_nameindex() != [(1, "lo")]:
-        sys.exit("map.py: run it by unshare --net --mount --propagation private")
-    for place in ("/run", "/var/lib/cni", "/etc/cni"):
-        os.makedirs(place, exist_ok=True)
-        run("mount", "-t", "tmpfs", "tmpfs", place)
-    open("/run/own", "w").close()
-    run("mount", "--bind", "/proc/self/ns/net", "/run/own")
-    run("ip", "link", "set", "lo", "up")
     limit = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (limit, limit))
-    if len(sys.argv) > 2:
-        picture(os.path.abspath(sys.argv[2]), sys.argv[3] if len(sys.argv) > 3 else "1400")
+    if sys.argv[2:3] == ["compare"]:
+        compare(sys.argv[3], sys.argv[4:6])
+    elif sys.argv[2:3] == ["host"]:
+        host(sys.argv[3], int(sys.argv[4]))
     else:
+        make_host()
         bench()
 
 

@@ -73,7 +73,7 @@ function makeCards(rows) {
 		return Object.assign(card, {
 			id: id + (r.Node ? '@' + r.Node : ''), engineId: id, name: shortId(r.Name || '') || id.slice(0, 12) || 'unnamed', names: r.Names,
 			network: r.Network || 'unknown network', node: r.Node || '', engine: r.Engine || '', project: r.Project || '', composeService: r.Service || '',
-			ips: (r.Addresses || []).map(withoutPrefix), ports: unique(r.Ports || []).map(p => parsePort(p, listens)), listens, service: r.ClusterService,
+			ips: (r.Addresses || []).map(withoutPrefix), ports: unique(r.Ports || []).sort(naturalOrder).map(p => parsePort(p, listens)), listens, service: r.ClusterService,
 			gone: r.Status === 'gone', silent: r.Status === 'silent', isClosed: listens === null && r.Status === 'alive',
 		});
 	});

@@ -98,10 +98,10 @@ function refreshPanel() {
 
 /* ---- a pair ---- */
 
-/* Returns a form with a button for each known port, and a field for any other. */
+/* Returns a form with a button for each known port and the current one, and a field for any other. */
 function drawPortChoice(from, to, current) {
-	const ports = (from === outside ? publishedPorts(to) : knownPorts(to)).slice(0, MAX_PORTS);
-	const field = Object.assign(el('input'), { placeholder: ports.length ? 'other' : '5432', pattern: '[0-9]{1,5}(/(tcp|udp))?', required: true, title: 'a port, such as 5432 or 53/udp' });
+	const ports = unique([...(from === outside ? publishedPorts(to) : knownPorts(to)).slice(0, MAX_PORTS), current].filter(Boolean));
+	const field = Object.assign(el('input'), { placeholder: ports.length ? 'other' : 'number', pattern: '[0-9]{1,5}(/(tcp|udp))?', required: true, title: 'a port, such as 5432 or 53/udp' });
 	const form = el('form', '', el('span', 'faint', 'Port'),
 		ports.map(port => Object.assign(button('', () => testPair(from, to, port), port), { ariaPressed: String(port === current) })), field, el('button', '', 'Try'));
 	field.setAttribute('aria-label', 'Port to try');

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* refresh - polls the server, tracks whether the data is fresh and complete, and starts the page */
 const REFRESH_MS = 2000, CLUSTER_MS = 10000, NETWORKS_MS = 30000, DOCTOR_MS = 60000;
-const OVERDUE_MS = 10000; /* after a longer wait for /now, the page counts as stale */
+const OVERDUE_MS = 10000; /* if a refresh takes longer, the page counts as stale */
 const MAX_READ_CARDS = 200, MAX_READ_NETWORKS = 32; /* per refresh; the server takes no more names */
 
 const awaited = new Set(['/now', '/nodes', '/doctor']); /* sources whose data is still awaited */
@@ -50,14 +50,19 @@ function setStale(reason) {
 
 const sleep = ms => new Promise(resolve => setTimeout(resolve, ms));
 
-/* Runs @step for ever while the page is visible, with a pause of at least @pause ms, and of @share times as long as it took. */
+/*
+ * Runs @step for ever while the page is visible, with a pause of at least @pause ms, and of @share times as long as it takes.
+ * The shorter of the last two runs counts, as one stalled connection would otherwise pause the page for minutes.
+ */
 async function repeat(step, pause, share) {
-	for (let isFirst = true; !isKeyRejected; isFirst = false) {
+	let previous = 0;
+	while (!isKeyRejected) {
 		while (document.hidden) await new Promise(resolve => document.addEventListener('visibilitychange', resolve, { once: true }));
 		const began = performance.now();
 		await step();
-		/* The first refresh reads all networks, so it says little about the cost of the next. */
-		await sleep(isFirst ? pause : Math.max(pause, share * (performance.now() - began)));
+		const took = performance.now() - began;
+		await sleep(Math.max(pause, share * Math.min(took, previous)));
+		previous = took;
 	}
 }
 
@@ -97,7 +102,7 @@ async function loadNetworks(rows) {
 async function refresh() {
 	const overdue = setTimeout(() => setStale('heddle map does not respond'), OVERDUE_MS), read = chooseNetworksToRead();
 	try {
-		const now = await request('/now', ...read).finally(() => clearTimeout(overdue)), time = Date.now();
+		const now = await request('/now', ...read), time = Date.now();
 		for (const name of read) readAt.set(name, time);
 		await loadNetworks(now.containers || []);
 		takeSnapshot(now, cluster, read, Math.max(1, time - refreshedAt) / 1000);
@@ -109,6 +114,7 @@ async function refresh() {
 	} catch (e) {
 		setStale(e.isUnreachable || isKeyRejected ? e.message : `Cannot read the containers: ${e.message}`);
 	}
+	clearTimeout(overdue);
 }
 
 /* Waits for a refused connection, which is over before a refresh can see it.  The refresh reports a server that is gone. */

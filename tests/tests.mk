@@ -184,6 +184,7 @@ test-fastpath: deps-kernel
 # Every engine on every kind of network, many containers at once, and more of Podman and
 # the CRI; some 20 minutes.  WRITE=1 puts the tables into docs/bench/engines.md.  SUITE=trixie runs the
 # engines of that Debian instead, whose packages are fetched once; PODMAN=DIRECTORY another Podman there.
+# SUITE=experimental runs only the Podman of Debian experimental.
 .PHONY: test-engines check-engines check-suite
 test-engines: $(if $(SUITE),deps-suite,deps-engines)
 	@$(MAKE) --no-print-directory $(if $(SUITE),check-suite,check-engines) SAN=$(SAN)
@@ -191,7 +192,7 @@ SUITE_BATS := $(sort $(wildcard tests/system/debian-13/*.bats))
 check-suite: plugins heddle netavark netd man $(PLANE)
 	@shown=$$(mktemp) && trap 'rm "$$shown"' EXIT && SUITE=$(SUITE) PODMAN='$(PODMAN)' ENGINES_SHOWN=$$shown \
 		$(RUN_SYSTEM) -l $(BUILD)/logs/$(SUITE)-engines \
-		$(if $(PODMAN),tests/system/debian-13/podman5.bats,$(SUITE_BATS) tests/e2e/plugins/nft-saved.bats) \
+		$(if $(PODMAN)$(filter experimental,$(SUITE)),tests/system/debian-13/podman5.bats,$(SUITE_BATS) tests/e2e/plugins/nft-saved.bats) \
 		$(if $(WRITE),&& tests/soak/engines/table.py --versions "$$shown")
 check-engines: export PLUGINS := $(CURDIR)/$(BUILD)/plugins
 check-engines: all

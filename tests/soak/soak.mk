@@ -39,6 +39,7 @@ soak-sanitizers:
 soak-engines:
 	$(SUBMAKE) test-engines
 	$(SUBMAKE) test-engines SUITE=forky
+	$(SUBMAKE) test-engines SUITE=experimental
 	tests/system/compose/run 20 26
 	for version in 20 26; do HEDDLE_DOCKER=$$version \
 		tests/run -f 'docker stats|earlier release' tests/e2e/engines/docker-start-cost.bats || exit 1; done

@@ -5,6 +5,7 @@
 #
 #	make test-engines SUITE=trixie				Podman 5.4
 #	make test-engines SUITE=forky				Podman 5.8
+#	make test-engines SUITE=experimental			Podman 6
 #	make test-engines SUITE=trixie PODMAN=/opt/podman	a later Podman
 #
 # tests/e2e/plugins/netavark.bats tests the driver in more depth, without Podman.
@@ -165,8 +166,9 @@ why() {
 	debian_podman a run --detach --pod pod --name inside bb
 	serve "$(pid_of inside)" 80 inside
 	[[ $(ask outside 203.0.113.1 8080) == inside ]]
+	# Podman 6 mounts an overlay in TMPDIR, which therefore cannot be on the host's overlay.
 	printf 'FROM bb\nRUN ip -4 address show dev eth0\n' |
-		debian_podman a build --network lows-network - | grep -q 'inet 192\.168\.1\.'
+		on_host a env TMPDIR=/run podman build --network lows-network - 3>&- 4>&- | grep -q 'inet 192\.168\.1\.'
 }
 
 @test "Podman and heddle attach share one network" {
@@ -185,14 +187,32 @@ why() {
 	on_host a heddle network rm web
 }
 
-@test "rootless Podman can use the driver" {
+@test "heddle attach refuses a port of a container on Podman's own network" {
+	debian_podman a network create own
+	start one own -p 8080:80
+	serve "$(pid_of one)" 80 one
+	on_host a ip netns add other
+	on_host a heddle network create web
+	run ! on_host a heddle attach --network web -p 8080:80 other
+	[[ $output == *'container one of Podman'* ]]
+	[[ $(ask outside 203.0.113.1 8080) == one ]]
+	on_host a ip netns delete other
+	on_host a heddle network rm web
+}
+
+user() { on_host a setpriv --reuid weaver --regid weaver --init-groups env HOME=/home/weaver XDG_RUNTIME_DIR=/run/user/weaver "$@"; }
+prepare_user() {
 	on_host a sh -ec 'id weaver 2>/dev/null || useradd --create-home weaver
 		install -d -o weaver -g weaver -m 0700 /run/user/weaver
+		[ ! -e /run/tun ] || exit 0
 		mknod -m 0666 /run/tun c 10 200 # for everybody, as machines with udev have it
 		mount --bind /run/tun /dev/net/tun
 		mount --make-rshared /'
-	user() { on_host a setpriv --reuid weaver --regid weaver --init-groups env HOME=/home/weaver XDG_RUNTIME_DIR=/run/user/weaver "$@"; }
 	on_host a podman save bb | user podman --storage-driver vfs load --quiet
+}
+
+@test "rootless Podman can use the driver" {
+	prepare_user
 	user podman --storage-driver vfs network create --driver heddle --subnet 192.168.1.0/24 mine
 	user podman --storage-driver vfs run --detach --name one --network mine -p 8085:80 bb
 	serve "$(user podman --storage-driver vfs inspect --format '{{.State.Pid}}' one)" 80 mine
@@ -204,3 +224,27 @@ why() {
 	wait_for no_names
 }
 no_names() { ! on_host a pgrep --uid weaver --full heddle-names; }
+
+@test "rootless Podman 6 with the forwarder pasta: published ports answer, and others stay closed" {
+	local pid ip port
+	[[ $(debian_podman a --version) != *' 5.'* ]] || skip "Podman 5 has no such forwarder"
+	prepare_user
+	# Without a default route, clients at 127.0.0.1 are reset with Podman's own driver, too.
+	on_host a ip route replace default via 203.0.113.2
+	on_host a tee /run/pasta.conf <<<$'[network]\nrootless_port_forwarder = "pasta"'
+	rootless() { user env CONTAINERS_CONF_OVERRIDE=/run/pasta.conf podman --storage-driver vfs "$@" 3>&-; }
+	rootless network create --driver heddle --ipv6 both
+	rootless network create own
+	rootless run --detach --name one --network both -p 8085:80 -p 127.0.0.1:8086:81 bb
+	pid=$(rootless inspect --format '{{.State.Pid}}' one)
+	ip=$(rootless inspect --format '{{.NetworkSettings.Networks.both.IPAddress}}' one)
+	for port in 80 81 82; do serve "$pid" "$port" "port$port"; done
+	[[ $(ask outside 203.0.113.1 8085) == port80 && $(ask outside 2001:db8::1 8085) == port80 ]]
+	on_loopback() { [[ $(on_host a socat -T 5 -u "TCP4:127.0.0.1:$1" -) == "$2" ]]; }
+	wait_for on_loopback 8085 port80
+	wait_for on_loopback 8086 port81
+	not ask_once outside 203.0.113.1 8086
+	# A container on another network arrives as pasta's clients do, at the container's own address.
+	[[ $(rootless run --rm --network own bb sh -c "nc -w 5 $ip 80; nc -w 1 $ip 82; :" </dev/null) == port80 ]]
+	rootless rm --all --force --time 0
+}

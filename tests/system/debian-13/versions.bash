@@ -8,6 +8,7 @@ engine_under_test() {
 	local from
 	# shellcheck disable=SC2016 # for that shell
 	from=$(on_host a sh -c '. /etc/os-release; echo "Debian ${VERSION_ID:-$VERSION_CODENAME}"')
+	[[ ${SUITE:-} != experimental ]] || from='Debian experimental'
 	[[ -z ${PODMAN:-} ]] || from='another build'
 	printf '%s\t%s\t%s\n' "$1" "$(grep -o '[0-9][0-9.]*[0-9]' <<<"$2" | head -n 1)" "$from" >"$BATS_FILE_TMPDIR/engine"
 }

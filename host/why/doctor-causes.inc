@@ -457,7 +457,7 @@ WARN(ENCRYPTED_OUT, NULL,
      "fd53:6865:6464:7767::/64",
      "ip -6 route")
 WARN(ENCRYPTED_IN, NULL,
-     "{1} packets of encrypted networks came in unencrypted, or from a node that is not in the network, and were dropped",
+     "{1} packets of encrypted networks came in unencrypted, and were dropped",
      "nft list table inet heddle_overlay")
 CAUSE(NODE_UNREACHABLE, NULL,
       "node {1} is running, but this host cannot reach it at {2}: ping, TCP and container traffic all fail, so services here prefer "

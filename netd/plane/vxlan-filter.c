@@ -218,7 +218,7 @@ static const struct ruleset *active_ruleset = &ruleset;
 /*
  * VXLAN packets of encrypted networks must stay inside WireGuard: a packet with such a network's
  * port and VNI may leave only through one of netd's WireGuard interfaces, and enter only through
- * one, from a member. All others are dropped and counted. The rules are in the kernel, so they
+ * one, from a member. All others are dropped, and counted if unencrypted. The rules are in the kernel, so they
  * apply while netd is stopped, a peer is unknown or the interface is missing. Nothing is forwarded
  * into or out of the tunnel, because a container would get this node's address there. Nothing else
  * is accepted from it, so other nodes cannot bypass this host's firewall.
@@ -255,7 +255,9 @@ int filter_ensure_wg_leak_guard(struct nl *nl, const struct plane_ports *open, b
 	static const struct nft_set *const leak_guard_sets[] = { &encrypted, &members6, NULL };
 	static const struct nft_rule inside[] = {
 		{ "from a member, by the tunnel", BY "ip6 saddr . @th,96,24 @members6 accept" },
-		{ "past the tunnel, or from a stranger", "counter drop" },
+		/* Not counted: a new member's first packets can overtake its gossip. */
+		{ "by the tunnel, from a node that is not known as a member", BY "drop" },
+		{ "past the tunnel", "counter drop" },
 		{ 0 },
 	};
 	const struct ip_net by = tunnel_relayed_prefix();

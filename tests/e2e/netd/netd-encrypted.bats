@@ -486,6 +486,29 @@ needs_smaller() {
 
 has_read_again() { netd_log "$1" | grep -q 'configuration was reloaded'; }
 
+@test "a new member's packets that overtake its gossip do not count as unencrypted" {
+	local name
+	cluster_start a b c
+	for name in one two; do
+		heddle a network create --scope swarm -o encrypted $name
+		network_everywhere $name a b c
+		container_attach b $name --network $name
+	done
+	container_attach a one --network one
+	container_attach c two --network two
+	will_reach a one "$(container_address b one 4)"
+	settle a b c
+	# Host a has a session with b, and gets b's rows from c.
+	netd_signal b STOP
+	container_attach a two --network two
+	knows_b() { endpoints a two | grep -q ' b$'; }
+	wait_for knows_b
+	container_misses a two "$(container_address b two 4)"
+	netd_signal b CONT
+	will_reach a two "$(container_address b two 4)"
+	not fence_dropped b received
+}
+
 @test "netd.conf can require encryption for all networks" {
 	host_start a
 	netd_configure a 'encrypt = asked'

@@ -112,6 +112,9 @@ the transit filter, which keeps the host from routing between its other networks
 *ip rule: fwmark 0x4000000/0xfffff000 lookup 1045104 proto 105*
 	This rule lets connections to a service's published port reach tasks on other nodes. Deleted when nothing needs it any more.
 
+*ip rule: from SUBNET fwmark 0x4000000/0xfffff000 lookup 1045105 proto 104*
+	This rule gives the replies of an encrypted network's published ports an MTU that allows for WireGuard. Deleted when nothing needs it any more.
+
 *tc: the filters heddle-fastpath on an overlay's uplink, and their clsact*
 	These filters add and remove VXLAN headers, and exist only if fastpath is enabled. Deleted when the network is removed.
 

@@ -452,6 +452,8 @@ CAUSE(TUNNEL_SMALL, NULL,
 CAUSE(NO_SESSION, NULL,
       "containers of encrypted networks do not reach node {1}: WireGuard has no session with it; open UDP ports 51840 and 51841 "
       "(wireguard-port in netd.conf, and the next one) between the two hosts", "wg show")
+NOTE(PORTS_UNENCRYPTED, NULL, "{1}", "heddle node ls")
+CAUSE(PORTS_DROPPED, NULL, "{1}", "wg show")
 WARN(ENCRYPTED_OUT, NULL,
      "{1} packets of encrypted networks were routed outside the WireGuard tunnel, and were dropped: remove any other route to "
      "fd53:6865:6464:7767::/64",

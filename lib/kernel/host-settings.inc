@@ -51,6 +51,8 @@ RULE("ip rule: to SUBNET lookup main suppress_prefixlength N proto 104", WITH_NE
      "heddle adds this rule only if the routing rule of a VPN or a second uplink would divert the host's packets away from the container network.")
 RULE("ip rule: fwmark 0x4000000/0xfffff000 lookup 1045104 proto 105", WITH_USE,
      "This rule lets connections to a service's published port reach tasks on other nodes.")
+RULE("ip rule: from SUBNET fwmark 0x4000000/0xfffff000 lookup 1045105 proto 104", WITH_USE,
+     "This rule gives the replies of an encrypted network's published ports an MTU that allows for WireGuard.")
 RULE("tc: the filters heddle-fastpath on an overlay's uplink, and their clsact", WITH_NETWORK,
      "These filters add and remove VXLAN headers, and exist only if fastpath is enabled.")
 RULE("iptables, FORWARD and INPUT: -m mark --mark 0x2000000/0x2000000 -j ACCEPT", WITH_PACKAGE,

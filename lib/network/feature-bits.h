@@ -19,6 +19,8 @@ enum member_feature {
 	FEATURE_BLOCK_TCP = 1 << 2,
 	/* Knows lan=NAME in an egress list. */
 	FEATURE_LAN_NAMES = 1 << 3,
+	/* Can carry the routing mesh's traffic for encrypted networks through WireGuard. */
+	FEATURE_PORT_ENCRYPTION = 1 << 4,
 };
 
 #endif

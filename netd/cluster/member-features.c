@@ -15,7 +15,7 @@
 uint32_t cluster_local_features(void)
 {
 	return FEATURE_NETWORK_CHANGES | FEATURE_SERVICE_OPTIONS | FEATURE_BLOCK_TCP |
-	       FEATURE_LAN_NAMES;
+	       FEATURE_LAN_NAMES | FEATURE_PORT_ENCRYPTION;
 }
 
 json_t *cluster_list_members_lacking(const struct cluster *c, enum member_feature feature)

@@ -691,10 +691,12 @@ bool networks_local_state(const struct networks *nets, const struct network_id *
 		return false;
 	*ret = (struct networks_local_state){ .name = n->def.net.name,
 					      .internal = n->def.net.internal,
+					      .encrypted = network_has_wireguard(n),
 					      .clients = get_enforced_ingress_list(&n->def.net) };
 	if (n->state == NETWORK_SERVED)
 		plane_bridge_name(&n->id, ret->bridge);
-	ret->mtu = compute_mtu(n, n->state == NETWORK_SERVED ? network_local_mtu(n) : 0);
+	/* The routing mesh's own limit does not allow for WireGuard. */
+	ret->mtu = compute_mtu(n, *ret->bridge || ret->encrypted ? network_local_mtu(n) : 0);
 	for (size_t i = 0; i < n->def.net.n_subnets; i++) {
 		const struct ip_net *net = &n->def.net.subnets[i].subnet;
 

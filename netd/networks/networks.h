@@ -81,6 +81,7 @@ struct networks_local_state {
 	struct ip_net subnets[NETWORK_DEF_SUBNETS]; /* likewise */
 	uint32_t mtu; /* on the nodes that forward for it; 0: unknown */
 	bool internal;
+	bool encrypted;	     /* by WireGuard of its own, rather than by the cluster's tunnel */
 	const char *clients; /* its allow-ingress list, if that is enforced; borrowed like @name */
 };
 
@@ -152,6 +153,14 @@ bool networks_is_endpoint_routeless(const struct networks *nets, const uint8_t *
 /* Whether even small probes fail in the tunnel to or from a live node.  Survives a restart of netd. */
 bool networks_is_node_unreachable(const struct networks *nets, const struct node_id *node);
 
+/**
+ * networks_set_port_encryption() - set whether published ports need WireGuard sessions with all nodes
+ * @error: as lb_get_mesh_encryption_error(); sessions are set up only while it is NULL
+ *
+ * Call it from the watcher's flush().  It is cheap if nothing has changed.
+ */
+void networks_set_port_encryption(struct networks *nets, bool wanted, const char *error);
+
 typedef void networks_named_fn(void *ctx, const char *name, const struct ip_addr *ips, size_t n);
 
 /* Callbacks for netd/services. They may only record the change. */
@@ -162,6 +171,8 @@ struct networks_watcher {
 	void (*vtep)(void *ctx); /* this node's address on the underlay is set */
 	/* networks_is_node_unreachable() has changed. */
 	void (*reachability)(void *ctx, const struct node_id *node);
+	/* The nodes for lb_set_encrypted_peers() were loaded, or have changed. */
+	void (*encrypted_peers)(void *ctx, const struct node_id *ids, size_t n);
 	/* Whether a network has a service with this name. */
 	bool (*has_service)(void *ctx, const struct network_id *id, const char *name);
 	/* Call @fn for each service of a network with a virtual address. */

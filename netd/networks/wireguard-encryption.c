@@ -4,7 +4,8 @@
  *
  * A node publishes its WireGuard keys in its node row, which it signs and which only the network's
  * members receive. This node's peers are therefore the members of its encrypted networks, and a
- * node that leaves or is forgotten stops being a peer as soon as its rows are gone.
+ * node that leaves or is forgotten stops being a peer as soon as its rows are gone.  While a
+ * service of such a network publishes a port, all nodes are peers (port-encryption.c).
  *
  * In an encrypted network, a node's VTEP is its address inside WireGuard.
  *
@@ -15,6 +16,7 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/memory.h"
+#include "netd/loop/timer.h"
 #include "netd/model/tunnel-address.h"
 #include "netd/node/underlay.h"
 #include "netd/networks/private.h"
@@ -24,7 +26,8 @@
 #define LOG_AREA "networks"
 #include "netd/loop/log.h"
 
-#define UNDERLAY_MTU 1500 /* assumed while the real one is unknown */
+#define UNDERLAY_MTU  1500 /* assumed while the real one is unknown */
+#define START_RETRY_S 5
 
 /* ---- forwarding ----------------------------------------------------------------------------- */
 
@@ -106,26 +109,21 @@ static bool network_is_served_with_wireguard(const struct cluster_network *n)
 	return n->state == NETWORK_SERVED && network_has_wireguard(n);
 }
 
-static bool has_encrypted_network(const struct networks *nets)
+/* Until services have been loaded, published ports may need the interface of an earlier process. */
+static bool needs_wireguard(const struct networks *nets)
 {
 	const struct cluster_network *n = nets->networks;
 
 	while (n && !network_is_served_with_wireguard(n))
 		n = n->next;
 
-	return n != NULL;
+	return n || nets->ports.is_wanted || !nets->ports.is_known;
 }
 
 void encrypted_stop_wg_if_unused(struct networks *nets)
 {
 	nets->peers_due = true;
-	if (nets->up && !has_encrypted_network(nets) && wireguard_is_started(nets->wireguard))
-		wireguard_teardown(nets->wireguard);
-}
-
-void encrypted_remove_unused_wireguard(struct networks *nets)
-{
-	if (!has_encrypted_network(nets))
+	if (nets->up && !needs_wireguard(nets) && wireguard_is_started(nets->wireguard))
 		wireguard_teardown(nets->wireguard);
 }
 
@@ -133,7 +131,7 @@ void encrypted_reconfigure_wireguard(struct networks *nets)
 {
 	struct err e;
 
-	if (!nets->up || !has_encrypted_network(nets))
+	if (!nets->up || !wireguard_is_started(nets->wireguard))
 		return;
 	if (start_wireguard(nets, &e) < 0)
 		log_error("encrypted networks: %s", e.msg);
@@ -149,46 +147,108 @@ void encrypted_on_link_event(void *ctx, int index)
 
 /* ---- peers ---------------------------------------------------------------------------------- */
 
-void encrypted_update_wireguard_peers(struct networks *nets)
+/* Get the keys of @m from its node row in a served encrypted network.  Return: their number. */
+static size_t get_network_peer_keys(const struct networks *nets, const struct member *m,
+				    struct endpoint_tunnel ret[ENDPOINT_TUNNELS])
 {
-	struct wg_node *nodes = NULL;
-	size_t n_nodes = 0, capacity = 0, i;
 	struct endpoint_info info;
 
+	for (const struct cluster_network *n = nets->networks; n; n = n->next) {
+		const struct row *row = network_is_served_with_wireguard(n)
+						? rows_find(cluster_gossip_rows(nets->c), &n->id,
+							    &m->profile->id, ROW_ENDPOINT,
+							    (const uint8_t *)NETWORKS_OWN_KEY,
+							    NETWORKS_OWN_KEY_LEN)
+						: NULL;
+
+		if (row && endpoint_decode_row(row, &info) && info.n_tunnels > 0) {
+			memcpy(ret, info.tunnels, sizeof(info.tunnels));
+			return info.n_tunnels;
+		}
+	}
+
+	return 0;
+}
+
+static void set_wireguard_peers(struct networks *nets)
+{
+	const struct members *all = engine_members(cluster_gossip_engine(nets->c));
+	struct wg_node *nodes = xcalloc(members_slot_count(all), sizeof(*nodes));
+	size_t n = 0;
+
+	for (uint32_t i = 0; i < members_slot_count(all); i++) {
+		const struct member *m = members_at(all, i);
+		struct wg_node *node = &nodes[n];
+
+		if (!m->profile || cluster_is_local_node(nets->c, &m->profile->id))
+			continue;
+		*node = (struct wg_node){ .id = m->profile->id, .at = m->profile->addr.ip };
+		/* After a reboot, a node publishes its new key for ports before it joins networks. */
+		node->n_tunnels = port_encryption_get_peer_keys(nets, m, node->tunnels)
+					  ?: get_network_peer_keys(nets, m, node->tunnels);
+		n += node->n_tunnels > 0;
+	}
+	/* This takes ownership of the list. */
+	wireguard_set_peer_nodes(nets->wireguard, nodes, n, nets->settled);
+}
+
+void encrypted_update_wireguard_peers(struct networks *nets)
+{
 	if (!nets->peers_due || !nets->up)
 		return;
 	nets->peers_due = false;
-	if (!has_encrypted_network(nets))
-		return;
-	for (const struct cluster_network *n = nets->networks; n; n = n->next) {
-		AUTO_FREE struct owned_row *rows =
-			network_is_served_with_wireguard(n)
-				? rows_list_in_network(cluster_gossip_rows(nets->c), &n->id,
-						       ROWS_ALL)
-				: NULL;
-
-		for (const struct owned_row *at = rows; at && at->row; at++) {
-			const struct member *m = cluster_find_member(nets->c, at->owner);
-
-			for (i = 0; i < n_nodes && !node_id_equal(&nodes[i].id, at->owner);)
-				i++;
-			if (i < n_nodes || at->row->kind != ROW_ENDPOINT ||
-			    at->row->key_len != NETWORKS_OWN_KEY_LEN ||
-			    cluster_is_local_node(nets->c, at->owner) || !m || !m->profile ||
-			    !endpoint_decode_row(at->row, &info) || info.n_tunnels == 0)
-				continue;
-			nodes = array_grow(nodes, n_nodes, &capacity, sizeof(*nodes));
-			nodes[n_nodes] = (struct wg_node){
-				.id = *at->owner,
-				.at = m->profile->addr.ip,
-				.n_tunnels = info.n_tunnels,
-			};
-			memcpy(nodes[n_nodes++].tunnels, info.tunnels, sizeof(info.tunnels));
-		}
-	}
-	/* This takes ownership of the list. */
-	wireguard_set_peer_nodes(nets->wireguard, nodes, n_nodes, nets->settled);
+	if (wireguard_is_started(nets->wireguard))
+		set_wireguard_peers(nets);
+	else
+		port_encryption_update_peers(nets);
+	port_encryption_publish_keys(nets);
 }
+
+/* ---- published ports ------------------------------------------------------------------------ */
+
+/* Start WireGuard for published ports.  A failure is kept for the other nodes, and retried. */
+static void start_wireguard_for_ports(struct networks *nets)
+{
+	struct port_encryption *p = &nets->ports;
+	struct err e = { 0 };
+
+	if (!nets->up || !p->is_wanted || !p->has_device)
+		return;
+	if (start_wireguard(nets, &e) >= 0)
+		e = (struct err){ 0 };
+	else
+		timer_restart(nets->d->loop, &p->retry, START_RETRY_S);
+	if (*e.msg && strcmp(e.msg, p->error.msg) != 0)
+		log_warning("cannot encrypt published ports: %s", e.msg);
+	p->error = e;
+	nets->peers_due = true;
+}
+
+static void on_wireguard_retry_timer(struct ev_loop *, struct ev_timer *t, int)
+{
+	start_wireguard_for_ports(t->data);
+}
+
+void networks_set_port_encryption(struct networks *nets, bool wanted, const char *error)
+{
+	struct port_encryption *p = &nets->ports;
+
+	error = wanted ? error : "";
+	if (p->is_known && p->is_wanted == wanted && p->has_device == !error &&
+	    (!error || strcmp(error, p->error.msg) == 0))
+		return;
+	p->is_known = nets->peers_due = true;
+	p->is_wanted = wanted;
+	p->has_device = !error;
+	(void)err_msg(&p->error, ENODEV, "%s", error ?: "");
+	start_wireguard_for_ports(nets);
+	/* At startup, this removes the unused interfaces of an earlier process. */
+	if (!needs_wireguard(nets))
+		wireguard_teardown(nets->wireguard);
+	encrypted_update_wireguard_peers(nets);
+}
+
+/* ---- status --------------------------------------------------------------------------------- */
 
 json_t *encrypted_wireguard_status_json(const struct networks *nets)
 {
@@ -234,16 +294,25 @@ static void report_duplicate_wg_key(void *ctx, const struct node_id *id)
 				    "advertises another node's WireGuard key as its own");
 }
 
-int encrypted_init_wireguard(struct networks *nets, void (*changed)(void *ctx), struct err *e)
+static void on_local_keys_changed(void *ctx)
+{
+	networks_mark_all_served_dirty(ctx);
+	port_encryption_publish_keys(ctx);
+}
+
+int encrypted_init_wireguard(struct networks *nets, struct err *e)
 {
 	const struct wireguard_conf conf = { .port = nets->d->config.wireguard_port,
-					     .changed = changed,
+					     .changed = on_local_keys_changed,
+					     .checked = port_encryption_update_peers,
 					     .is_member = is_member_tunnel_address,
 					     .duplicate_key = report_duplicate_wg_key,
 					     .ctx = nets };
 	int r = wireguard_new(nets->d->loop, &conf, &nets->wireguard, e);
 	if (r < 0)
 		return r;
+	ev_timer_init(&nets->ports.retry, on_wireguard_retry_timer, 0., 0.);
+	nets->ports.retry.data = nets;
 	wireguard_register_metrics(nets->wireguard, nets->d->metrics);
 
 	return 0;

@@ -430,6 +430,23 @@ int plane_remove_bridge_and_vxlan(struct plane *p, const struct network_id *id, 
 	return r < 0 ? r : delete_owned_link(p->route, id, bridge, e);
 }
 
+/* Find the bridge of the network that @net->conf.bridge_of names.  Return: its index, or an errno. */
+static int find_shared_bridge(struct plane *p, const struct plane_net *net, struct err *e)
+{
+	char name[IFNAMSIZ];
+	struct link s;
+	int r;
+
+	plane_bridge_name(&net->conf.bridge_of, name);
+	r = link_find(p->route, name, &s, e);
+	if (r > 0 && link_belongs_to_network(&s, &net->conf.bridge_of))
+		return s.index;
+
+	return r < 0 ? r
+		     : err_msg(e, ENODEV, "network %s: its bridge %s is missing", net->conf.name,
+			       name);
+}
+
 static int ensure_bridge_and_vxlan(struct plane *p, struct plane_net *net, struct err *e)
 {
 	static const struct ip_addr any6 = { .family = AF_INET6 };
@@ -445,10 +462,16 @@ static int ensure_bridge_and_vxlan(struct plane *p, struct plane_net *net, struc
 		if (net->conf.subnets[i].net.addr.family == AF_INET6 && !net->conf.no_ipv6 &&
 		    conf.mtu < IPV6_MIN_MTU)
 			conf.mtu = IPV6_MIN_MTU;
-	r = ensure_bridge_or_vxlan_device(p->route, &conf, 0, &net->dev.bridge, &changed, &why);
-	if (r == 0)
-		r = ensure_bridge_or_vxlan_device(p->route, &conf, net->dev.bridge, &net->dev.vxlan,
-						  &changed, &why);
+	if (network_id_is_set(&net->conf.bridge_of)) {
+		conf.mtu = conf.mtu < IPV6_MIN_MTU ? IPV6_MIN_MTU : conf.mtu;
+		r = find_shared_bridge(p, net, &why);
+	} else {
+		r = ensure_bridge_or_vxlan_device(p->route, &conf, 0, &net->dev.bridge, &changed,
+						  &why);
+	}
+	if (r >= 0)
+		r = ensure_bridge_or_vxlan_device(p->route, &conf, net->dev.bridge ?: r,
+						  &net->dev.vxlan, &changed, &why);
 	net->no_devices = r < 0;
 	if (r < 0) {
 		net->devices_error = why;
@@ -636,7 +659,7 @@ int plane_ensure_links_and_routes(struct plane *p, struct plane_net *net, struct
 {
 	int r = ensure_bridge_and_vxlan(p, net, e);
 
-	if (r == 0)
+	if (r == 0 && net->dev.bridge)
 		r = ensure_gateway_addrs_and_routes(p, net, e);
 	if (r < 0)
 		return r;

@@ -226,6 +226,16 @@ uint32_t plane_network_mtu(const struct plane *p, const struct network_id *id)
 	return net ? net->mtu : 0;
 }
 
+const char *plane_get_encrypted_bridge(const struct plane *p, size_t i)
+{
+	for (const struct plane_net *n = p->nets; n; n = n->next)
+		if (n->served && n->conf.encrypted && !network_id_is_set(&n->conf.bridge_of) &&
+		    i-- == 0)
+			return n->bridge;
+
+	return NULL;
+}
+
 /* ---- leftovers of networks that are no longer served here --------------------------------------- */
 
 /* Find the network's first link of @kind, or of any kind if NULL. */

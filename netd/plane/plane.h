@@ -78,6 +78,8 @@ struct plane_network {
 	bool no_forwarding[2];	  /* IPv4, IPv6: do not enable forwarding despite a subnet */
 	struct plane_subnet subnets[PLANE_SUBNETS];
 	size_t n_subnets;
+	/* If set, the network is only a VXLAN device, on this network's bridge, without subnets. */
+	struct network_id bridge_of;
 };
 
 /* A local container, which is a port of the network's bridge. */
@@ -231,6 +233,9 @@ int plane_detach_endpoint(struct plane *p, const struct network_id *network, con
 
 /* Encapsulation overhead in bytes: VXLAN, plus WireGuard if @encrypted. */
 uint32_t plane_encap_overhead(uint8_t underlay_family, bool encrypted);
+
+/* The name of the @i-th bridge of the served encrypted networks, borrowed; NULL at the end. */
+const char *plane_get_encrypted_bridge(const struct plane *p, size_t i);
 
 /* The MTU towards other nodes, or 0 if the network is not served. */
 uint32_t plane_network_mtu(const struct plane *p, const struct network_id *id);

@@ -51,7 +51,7 @@ struct plane_net;
 
 /* Interface indexes of a network's devices. */
 struct overlay_ifindexes {
-	int bridge, vxlan;
+	int bridge, vxlan; /* @bridge is 0 if it is another network's */
 };
 
 /* Add or replace an entry.  Not for ENTRY_PEER. */

@@ -392,6 +392,29 @@ static void set_network_subscription(struct service *s, bool needed)
 	}
 }
 
+static bool has_mesh_port(const struct service *s)
+{
+	for (size_t i = 0; i < s->settings.n_ports; i++)
+		if (!s->settings.ports[i].host_mode)
+			return true;
+
+	return false;
+}
+
+bool service_has_encrypted_port(const struct service *s)
+{
+	struct networks_local_state place;
+
+	return has_mesh_port(s) && networks_local_state(s->svcs->nets, &s->def.network, &place) &&
+	       place.encrypted;
+}
+
+static void count_encrypting_service(struct service *s, bool encrypts)
+{
+	s->svcs->n_encrypting += (uint32_t)(encrypts - s->encrypts);
+	s->encrypts = encrypts;
+}
+
 static struct lb_task make_ranked_backend(const struct task *t)
 {
 	const struct cluster *c = t->service->svcs->c;
@@ -441,6 +464,7 @@ static int send_service_to_load_balancer(struct service *s,
 				 .network = s->def.network,
 				 .mtu = place->mtu,
 				 .internal = place->internal,
+				 .encrypted = place->encrypted,
 				 .clients = place->clients,
 				 .affinity = s->settings.affinity,
 				 .prefer_local = s->settings.prefer_local,
@@ -476,6 +500,7 @@ void service_remove_from_lb(struct service *s)
 		lb_remove_service(s->svcs->to, &s->id);
 	s->programmed = false;
 	set_network_subscription(s, false);
+	count_encrypting_service(s, false);
 }
 
 /* Return: false if the service must wait for other nodes' rows. */
@@ -484,12 +509,10 @@ static bool sync_service_to_load_balancer(struct service *s)
 	struct services *svcs = s->svcs;
 	struct networks_local_state place = { .name = NULL };
 	const bool there = networks_local_state(svcs->nets, &s->def.network, &place);
-	bool everywhere = false;
 	struct err e = { 0 };
 
-	for (size_t i = 0; there && i < s->settings.n_ports; i++)
-		everywhere |= !s->settings.ports[i].host_mode;
-	set_network_subscription(s, everywhere);
+	set_network_subscription(s, there && has_mesh_port(s));
+	count_encrypting_service(s, service_has_encrypted_port(s));
 	if (!s->subscribed && !*place.bridge) {
 		service_remove_from_lb(s);
 		return true;

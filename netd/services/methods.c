@@ -114,6 +114,8 @@ static json_t *service_to_json(const struct service *s, bool with_tasks)
 			      "updated", (json_int_t)s->history.updated, "conflicts",
 			      service_conflicts_to_json(s))) < 0 ||
 	    json_object_set_new(obj, "lost", json_integer((json_int_t)json_array_size(lost))) < 0 ||
+	    json_object_set_new(obj, "encryptedPorts",
+				json_boolean(service_has_encrypted_port(s))) < 0 ||
 	    (with_tasks && (json_object_set(obj, "tasks", tasks) < 0 ||
 			    json_object_set(obj, "lostTasks", lost) < 0)))
 		return NULL;

@@ -92,6 +92,7 @@ struct service {
 	struct service *next_dirty;
 	bool programmed; /* the load balancer has it */
 	bool subscribed; /* subscribed to its network's rows */
+	bool encrypts;	 /* counted in services.n_encrypting */
 };
 
 struct services {
@@ -105,6 +106,7 @@ struct services {
 	size_t n_earlier;
 	struct service *services, *dirty;
 	uint32_t n_services, n_tasks;
+	uint32_t n_encrypting; /* services whose ports need WireGuard */
 	struct hash_table names, ids, rows, ports, holddowns;
 	bool has_orphans; /* a change arrived before its service */
 	bool unsettled;	  /* services_resolve_conflicts() has work */
@@ -202,6 +204,8 @@ bool holddowns_update_node(struct services *svcs, const struct node_id *node);
 /* Free the hold-down state of all nodes. */
 void holddowns_clear(struct services *svcs);
 
+/* Whether the routing mesh carries a port of the service into a network with WireGuard of its own. */
+bool service_has_encrypted_port(const struct service *s);
 /* Send all dirty services to the load balancer. */
 void services_flush_dirty_to_lb(struct services *svcs);
 /* Remove a service from the load balancer, as it was deleted or this node leaves the cluster. */

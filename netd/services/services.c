@@ -142,6 +142,13 @@ static void on_node_reachability_changed(void *ctx, const struct node_id *node)
 	tasks_mark_node_services_dirty(ctx, node);
 }
 
+static void on_encrypted_peers_changed(void *ctx, const struct node_id *ids, size_t n)
+{
+	const struct services *svcs = ctx;
+
+	lb_set_encrypted_peers(svcs->to, ids, n);
+}
+
 static bool has_named_service(void *ctx, const struct network_id *id, const char *name)
 {
 	const struct services *svcs = ctx;
@@ -200,13 +207,17 @@ static void flush_load_balancer(void *ctx)
 {
 	static struct log_ratelimit ratelimit;
 	struct services *svcs = ctx;
+	const bool has_work = svcs->dirty || !svcs->complete;
 	struct err e = { 0 };
 
-	if (!svcs->up || (!svcs->dirty && svcs->complete))
+	if (!svcs->up)
 		return;
 	services_flush_dirty_to_lb(svcs);
-	if (lb_flush_to_kernel(svcs->to, &e) < 0)
+	lb_set_mesh_encryption(svcs->to, svcs->n_encrypting > 0);
+	if (has_work && lb_flush_to_kernel(svcs->to, &e) < 0)
 		log_ratelimited(&ratelimit, LOG_WARNING, LOG_AREA, "%s", e.msg);
+	networks_set_port_encryption(svcs->nets, svcs->n_encrypting > 0,
+				     lb_get_mesh_encryption_error(svcs->to));
 }
 
 static void resolve_services_after_events(void *ctx)
@@ -230,6 +241,7 @@ static void load_services_on_cluster_up(void *ctx)
 
 	svcs->up = true;
 	svcs->complete = false;
+	svcs->n_encrypting = 0;
 	for (uint32_t i = 0; i < members_slot_count(all); i++)
 		if (members_at(all, i)->profile) {
 			(void)update_node_vtep(svcs, &members_at(all, i)->profile->id, false);
@@ -307,6 +319,7 @@ struct services *services_manager_new(struct daemon *d, struct cluster *c, struc
 					   .endpoint = on_local_endpoint_changed,
 					   .local_state = on_network_joined_or_left,
 					   .reachability = on_node_reachability_changed,
+					   .encrypted_peers = on_encrypted_peers_changed,
 					   .has_service = has_named_service,
 					   .names = list_service_dns_names,
 					   .checks = get_named_service_check,

@@ -31,6 +31,7 @@
 #define FAST_CHECK_S   0.5  /* check interval during a rotation */
 #define COALESCE_S     0.01 /* delay that coalesces link notifications */
 #define QUIET_S	       5
+#define HANDSHAKE_MS   12000 /* for a new peer's first handshake, with two retransmissions */
 
 #define PROTOCOL 104 /* the protocol of all netd's routes */
 /* Route metric, plus the slot, so that the routes of both interfaces can coexist. */
@@ -60,6 +61,7 @@ struct wireguard {
 	bool complete;
 	uint64_t old_received; /* bytes received on the old interface */
 	int64_t old_since;     /* when it last received or was needed, by clock_ms() */
+	int64_t nodes_set_at;  /* by clock_ms() */
 	ev_timer timer;
 	uint32_t peers, silent; /* nodes, and those without a session */
 	uint64_t key_changes, failures;
@@ -534,8 +536,11 @@ void wireguard_reconcile(struct wireguard *w)
 		log_ratelimited(&ratelimit, LOG_ERROR, LOG_AREA, "encrypted networks: %s", e.msg);
 	}
 	publish_wg_keys_if_changed(w);
-	/* Poll faster while any node rotates its key: the next step depends on a handshake. */
-	changing = retiring_wg_interface(w) != NULL;
+	if (w->conf.checked)
+		w->conf.checked(w->conf.ctx);
+	/* Poll faster while a node is new or rotates its key: the next step depends on a handshake. */
+	changing = retiring_wg_interface(w) ||
+		   (w->silent > 0 && clock_ms() - w->nodes_set_at < HANDSHAKE_MS);
 	for (size_t i = 0; i < w->n_nodes; i++)
 		changing |= w->nodes[i].n_tunnels > 1;
 	w->timer.repeat = changing ? FAST_CHECK_S : CHECK_S;
@@ -676,6 +681,7 @@ void wireguard_set_peer_nodes(struct wireguard *w, struct wg_node *nodes, size_t
 	w->nodes = nodes;
 	w->n_nodes = n;
 	w->complete = complete;
+	w->nodes_set_at = clock_ms();
 	wireguard_reconcile(w);
 }
 

@@ -35,6 +35,8 @@ struct wireguard_conf {
 	uint16_t port; /* UDP; key rotation alternates with the next port */
 	/* This node's keys have changed: advertise them.  Called from the loop. */
 	void (*changed)(void *ctx);
+	/* The sessions have been read again, for wireguard_handshake_age().  May be NULL. */
+	void (*checked)(void *ctx);
 	/* Whether @at is the tunnel address of a cluster member. */
 	bool (*is_member)(void *ctx, const struct ip_addr *at);
 	/* Node @id advertises another node's key as its own. */

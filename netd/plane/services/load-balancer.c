@@ -127,10 +127,13 @@ static void add_remote_backend_fwmarks(struct service_build *w, int family, bool
 	for (size_t i = 0; i < w->s->n_tasks; i++) {
 		const struct lb_task *task = &w->s->tasks[i];
 
-		if (!task->local && ip_is_set(&task->ips[family]) &&
-		    (task->rank != LB_RANK_NONE) == alive)
-			WANT(w, MAP_AWAY + family, &task->ips[family],
-			     mesh_get_node_fwmark(w->b, &task->node, &task->vtep));
+		if (task->local || !ip_is_set(&task->ips[family]) ||
+		    (task->rank != LB_RANK_NONE) != alive)
+			continue;
+		if (w->s->encrypted)
+			WANT(w, MAP_ENCRYPTED + family, &task->ips[family]);
+		WANT(w, MAP_AWAY + family, &task->ips[family],
+		     mesh_get_node_fwmark(w->b, &task->node, &task->vtep));
 	}
 }
 
@@ -183,6 +186,7 @@ static int rebuild_service_nft_elements(struct load_balancer *lb, struct kernel_
 	memcpy(now->bridge, s->bridge, sizeof(now->bridge));
 	memcpy(now->subnets, s->subnets, sizeof(now->subnets));
 	now->mtu = s->n_ports > 0 ? s->mtu : 0;
+	now->encrypted = s->n_ports > 0 && s->encrypted;
 	if (s->n_ports > 0)
 		r = routing_mesh_ref(lb);
 	if (r < 0) {
@@ -211,6 +215,7 @@ static int rebuild_service_nft_elements(struct load_balancer *lb, struct kernel_
 	for (int f = 0; f < 2; f++)
 		now->publishes[f] = s->n_ports > 0 && service_has_ip_family(s, f);
 	if (now->n_ports != of->n_ports || now->mtu != of->mtu ||
+	    (s->encrypted && strcmp(now->bridge, of->bridge) != 0) ||
 	    memcmp(now->publishes, of->publishes, sizeof(now->publishes)) != 0)
 		lb->mesh.check = lb->changed = true;
 	release_service_nft_elements(lb, of);

@@ -76,6 +76,7 @@ struct lb_service {
 	struct ip_net subnets[2]; /* the network's: IPv4, IPv6; unset: none */
 	uint32_t mtu;	     /* the network's, for packets through the routing mesh; 0: unknown */
 	bool internal;	     /* the network is internal */
+	bool encrypted;	     /* the network uses WireGuard of its own */
 	bool affinity;	     /* hash only the client's address */
 	const char *clients; /* the allow-ingress list that restricts @ports; NULL: none */
 	bool prefer_local;   /* of the tasks with the lowest rank, use this node's if it has any */
@@ -131,6 +132,16 @@ int lb_set_local_mesh_node(struct load_balancer *lb, const struct node_id *id, u
  */
 int lb_set_mesh_peer(struct load_balancer *lb, const struct node_id *id, const struct ip_addr *vtep,
 		     struct err *e);
+
+/* Set whether the routing mesh needs its VXLAN device for WireGuard. */
+void lb_set_mesh_encryption(struct load_balancer *lb, bool on);
+/* Return: NULL if that device works; "" if it is not set up yet; otherwise the error, borrowed. */
+const char *lb_get_mesh_encryption_error(const struct load_balancer *lb);
+/*
+ * Set the nodes to which the routing mesh sends encrypted networks' packets only through WireGuard,
+ * even if they are then lost.  @ids: copied; they need not be peers yet
+ */
+void lb_set_encrypted_peers(struct load_balancer *lb, const struct node_id *ids, size_t n);
 
 #define LB_HOLDER_STRLEN 160
 

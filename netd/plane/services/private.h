@@ -18,6 +18,7 @@
 
 #include <ev.h>
 
+#include "lib/base/err.h"
 #include "lib/base/hash-table.h"
 #include "lib/firewall/ports/conntrack-port-flush.h"
 #include "netd/plane/services/load-balancer.h"
@@ -56,17 +57,19 @@ enum lb_map {
 	MAP_SELF = MAP_OWN + 2,	    /* local task . the same task (hairpin) */
 	MAP_PORT = MAP_SELF + 2,    /* protocol . published port : selector chain */
 	MAP_PORT_AT = MAP_PORT + 2, /* host address . protocol . restricted port : selector chain */
-	MAP_PORT_TASK = MAP_PORT_AT + 2, /* protocol . published port . slot : task */
-	MAP_AWAY = MAP_PORT_TASK + 2,	 /* remote task : fwmark of its node */
-	MAP_PEER = MAP_AWAY + 2,	 /* address of another node */
-	MAP_ROUTELESS = MAP_PEER + 2,	 /* local task without a default route */
-	MAP_TAKEN = MAP_ROUTELESS + 2,	 /* protocol . port with a local listener */
-	MAP_TAKEN_LOCAL,		 /* the same, listening only on 127.0.0.0/8 */
-	MAP_INTERNAL,			 /* bridge of an internal network */
-	MAP_TARGET,			 /* protocol . published port : port of the tasks */
-	MAP_ZONE,			 /* MAC of a node : its conntrack zone */
-	MAP_BACK,			 /* zone : fwmark of that node */
-	MAP_NODE,			 /* fwmark : MAC of that node */
+	MAP_PORT_TASK = MAP_PORT_AT + 2,   /* protocol . published port . slot : task */
+	MAP_AWAY = MAP_PORT_TASK + 2,	   /* remote task : fwmark of its node */
+	MAP_PEER = MAP_AWAY + 2,	   /* address of another node */
+	MAP_ROUTELESS = MAP_PEER + 2,	   /* local task without a default route */
+	MAP_ENCRYPTED = MAP_ROUTELESS + 2, /* remote task on an encrypted network */
+	MAP_TAKEN = MAP_ENCRYPTED + 2,	   /* protocol . port with a local listener */
+	MAP_TAKEN_LOCAL,		   /* the same, listening only on 127.0.0.0/8 */
+	MAP_INTERNAL,			   /* bridge of an internal network */
+	MAP_ENCRYPTED_BRIDGE,		   /* bridge of an encrypted network */
+	MAP_TARGET,			   /* protocol . published port : port of the tasks */
+	MAP_ZONE,			   /* MAC of a node : its conntrack zone */
+	MAP_BACK,			   /* zone : fwmark of that node */
+	MAP_NODE,			   /* fwmark : MAC of that node */
 	MAP_CLIENTS, /* protocol . published port : chain of its allowed clients */
 	MAP_LISTED,  /* the keys of that map */
 	LB_MAPS,
@@ -82,7 +85,10 @@ void lb_add_desired_nft_element(struct nft_element_table *t, struct element_list
 /* Build a key for a map. */
 #define LB_KEY(map, ...) nft_build_key(lb_maps[map], __VA_ARGS__)
 
-/* fwmark of routing mesh packets; the low bits select the destination node. */
+/*
+ * fwmark of routing mesh packets; the low bits select the destination node.  After routing, packets
+ * of encrypted networks keep only those bits.
+ */
 #define MESH_MARK	    0x4000000u
 #define MESH_MARK_NODE_MASK 0xfffu
 /* Conntrack mark bit of connections to published ports. */
@@ -158,6 +164,7 @@ struct mesh_node {
 	struct ip_addr vtep;
 	uint16_t number; /* its conntrack zone and fwmark; 0: no ports are published */
 	struct element_list elements;
+	struct element_list encryption; /* its element for WireGuard, if the pair has switched */
 };
 
 struct mesh {
@@ -168,6 +175,12 @@ struct mesh {
 	bool served;	  /* the data plane has the mesh network */
 	bool families[2]; /* IPv4, IPv6: used by a published port */
 	bool check;
+	bool encrypts;			 /* the mesh needs its VXLAN device for WireGuard */
+	bool encryption_served;		 /* the data plane has that device */
+	struct err encryption_error;	 /* of the last attempt to set it up; empty: none */
+	struct node_id *encrypted_peers; /* from lb_set_encrypted_peers() */
+	size_t n_encrypted_peers;
+	struct element_list encrypted_bridges;
 };
 
 /* A task's address and which connections it keeps. */
@@ -194,6 +207,7 @@ struct kernel_service {
 	struct ip_addr vips_of[2];
 	struct ip_net subnets[2];
 	uint32_t mtu;	   /* as in struct lb_service; 0 also without ports */
+	bool encrypted;	   /* likewise */
 	bool publishes[2]; /* IPv4, IPv6: it has ports, and a VIP or a task of that family */
 	struct backend_retention *tasks; /* all, of both families, sorted */
 	size_t n_tasks;

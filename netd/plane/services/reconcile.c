@@ -79,10 +79,43 @@ static int send_nft_element_batch(struct load_balancer *lb, struct err *e)
 	return r;
 }
 
+/* Whether the element keeps packets that other elements direct from leaving unencrypted. */
+static bool nft_element_selects_wireguard(const struct element *el)
+{
+	uint32_t mark;
+
+	if (el->map != MAP_NODE)
+		return el->map == MAP_ENCRYPTED || el->map == MAP_ENCRYPTED + 1 ||
+		       el->map == MAP_ENCRYPTED_BRIDGE;
+	memcpy(&mark, el->key, sizeof(mark));
+
+	return !(mark & MESH_MARK);
+}
+
+/* Reorder the queue so that such elements are added first and deleted last: it may span batches. */
+static void order_pending_elements(struct nft_element_table *t)
+{
+	struct element *lists[3] = { NULL }, **ends[3] = { &lists[0], &lists[1], &lists[2] };
+
+	for (struct element *el = t->work; el; el = el->next_work) {
+		const int i = !nft_element_selects_wireguard(el) ? 1 : el->wanted ? 0 : 2;
+
+		*ends[i] = el;
+		ends[i] = &el->next_work;
+	}
+	t->work_end = &t->work;
+	for (int i = 0; i < 3; i++) {
+		*t->work_end = lists[i];
+		t->work_end = lists[i] ? ends[i] : t->work_end;
+	}
+	*t->work_end = NULL;
+}
+
 static int send_pending_lb_elements(struct load_balancer *lb, struct err *e)
 {
 	int r = 0;
 
+	order_pending_elements(&lb->elements);
 	while (r == 0 && lb->elements.work)
 		r = send_nft_element_batch(lb, e);
 	/* Another program has changed the table: a comparison finds the differences. */

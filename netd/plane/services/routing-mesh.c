@@ -9,6 +9,10 @@
  * routed to the bridge, and its destination MAC is rewritten to that of the node with this mark
  * (ruleset.c). A node thus costs a few map elements, not a routing table.
  *
+ * For encrypted networks the bridge has a second VXLAN device, which runs inside WireGuard. A packet
+ * takes it if its destination MAC is that of the other node's second device. The source MAC, and so
+ * the conntrack zone, is the same on both paths: connections survive a switch between them.
+ *
  * Marks and conntrack zones are local to this host, and stable while the kernel has them.
  */
 #include <errno.h>
@@ -23,6 +27,7 @@
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
 #include "lib/kernel/sysctl.h"
+#include "netd/model/tunnel-address.h"
 #include "netd/plane/services/private.h"
 #include "netd/plane/plane.h"
 
@@ -32,9 +37,13 @@
 #define MESH_VNI      16777104 /* above the VNIs of user networks */
 #define MESH_TABLE    1045104  /* routing table */
 #define MESH_PRIORITY 104      /* highest priority number of the policy rule */
+/* The same routes with WireGuard's MTU, for replies: br_netfilter forgets their fragments' size. */
+#define ENCRYPTED_TABLE 1045105
 
 /* Its bridge is MESH_BRIDGE. */
 static const struct network_id mesh_id = { .b = "mesh" };
+/* The second VXLAN device, whose VNI is MESH_VNI + 1. */
+static const struct network_id encrypted_mesh_id = { .b = "mesh-wg" };
 
 /* The same on every node. The next hop's MAC is rewritten at egress (ruleset.c). */
 static const struct ip_addr mesh_own[] = {
@@ -52,6 +61,12 @@ static void derive_mesh_mac(const struct node_id *id, uint8_t ret[6])
 {
 	ret[0] = 0x06;
 	memcpy(ret + 1, id->b, 5);
+}
+
+static void derive_encrypted_mesh_mac(const struct node_id *id, uint8_t ret[6])
+{
+	derive_mesh_mac(id, ret);
+	ret[0] = 0x0e;
 }
 
 /* ---- nodes ------------------------------------------------------------------------------ */
@@ -101,16 +116,65 @@ static uint16_t allocate_conntrack_zone(const struct load_balancer *lb, const st
 	return 0;
 }
 
-/* Add or remove the node's VXLAN filter element and FDB entry. */
+static void set_desired_entry(struct load_balancer *lb, const struct desired_entry *entry,
+			      bool wanted)
+{
+	plane_update_desired_fdb(lb->plane, wanted ? NULL : entry, wanted ? entry : NULL);
+}
+
+/* Add or remove the node's FDB entry and VXLAN filter elements for the second device. */
+static void update_encrypted_fdb_entries(struct load_balancer *lb, const struct mesh_node *n,
+					 bool wanted)
+{
+	struct desired_entry entry = { .network = encrypted_mesh_id,
+				       .kind = DESIRED_FDB,
+				       .vtep = tunnel_address_of_node(&n->id) };
+
+	derive_encrypted_mesh_mac(&n->id, entry.mac);
+	set_desired_entry(lb, &entry, wanted);
+	entry.kind = DESIRED_PEER;
+	for (unsigned int slot = 0; slot < TUNNEL_SLOTS; slot++) {
+		entry.vtep = tunnel_source_address(&n->id, slot);
+		set_desired_entry(lb, &entry, wanted);
+	}
+}
+
+/* Add or remove the node's VXLAN filter elements and FDB entries, for both devices. */
 static void update_peer_fdb_entries(struct load_balancer *lb, const struct mesh_node *n,
 				    bool wanted)
 {
 	struct desired_entry entry = { .network = mesh_id, .kind = DESIRED_PEER, .vtep = n->vtep };
 
-	plane_update_desired_fdb(lb->plane, wanted ? NULL : &entry, wanted ? &entry : NULL);
+	set_desired_entry(lb, &entry, wanted);
 	entry.kind = DESIRED_FDB;
 	derive_mesh_mac(&n->id, entry.mac);
-	plane_update_desired_fdb(lb->plane, wanted ? NULL : &entry, wanted ? &entry : NULL);
+	set_desired_entry(lb, &entry, wanted);
+	if (lb->mesh.encrypts)
+		update_encrypted_fdb_entries(lb, n, wanted);
+}
+
+/* Add or remove the element that sends encrypted networks' packets to @n through WireGuard. */
+static void update_encryption_element(struct load_balancer *lb, struct mesh_node *n)
+{
+	struct element_list before = n->encryption;
+	uint8_t mac[6];
+
+	n->encryption = (struct element_list){ .n = 0 };
+	derive_encrypted_mesh_mac(&n->id, mac);
+	for (size_t i = 0; n->number && i < lb->mesh.n_encrypted_peers; i++)
+		if (node_id_equal(&lb->mesh.encrypted_peers[i], &n->id))
+			lb_add_desired_nft_element(&lb->elements, &n->encryption, MAP_NODE,
+						   (uint32_t)n->number, mac);
+	element_list_unref_all(&lb->elements, &before);
+}
+
+void lb_set_encrypted_peers(struct load_balancer *lb, const struct node_id *ids, size_t n)
+{
+	free(lb->mesh.encrypted_peers);
+	lb->mesh.encrypted_peers = xmemdup(ids, n * sizeof(*ids));
+	lb->mesh.n_encrypted_peers = n;
+	for (struct mesh_node *node = NULL; (node = next_mesh_node(&lb->mesh, node));)
+		update_encryption_element(lb, node);
 }
 
 static int activate_mesh_node(struct load_balancer *lb, struct mesh_node *n)
@@ -129,6 +193,7 @@ static int activate_mesh_node(struct load_balancer *lb, struct mesh_node *n)
 				   &n->vtep);
 	lb_add_desired_nft_element(t, &n->elements, MAP_BACK, n->number, MESH_MARK | n->number);
 	lb_add_desired_nft_element(t, &n->elements, MAP_NODE, MESH_MARK | n->number, mac);
+	update_encryption_element(lb, n);
 	update_peer_fdb_entries(lb, n, true);
 
 	return 0;
@@ -141,6 +206,7 @@ static void deactivate_mesh_node(struct load_balancer *lb, struct mesh_node *n)
 	update_peer_fdb_entries(lb, n, false);
 	element_list_unref_all(&lb->elements, &n->elements);
 	n->number = 0;
+	update_encryption_element(lb, n);
 }
 
 /* Nodes with the same VTEP share one filter element, which the removal of either one withdraws. */
@@ -261,114 +327,191 @@ static int configure_mesh_network(struct load_balancer *lb, struct err *e)
 	return 0;
 }
 
+/* Add or remove the second VXLAN device.  Return: 0 or an errno. */
+static int set_encrypted_device(struct load_balancer *lb, bool wanted, struct err *e)
+{
+	struct mesh *m = &lb->mesh;
+	struct plane_network net = { .id = encrypted_mesh_id,
+				     .name = "mesh of encrypted networks' ports",
+				     .vni = MESH_VNI + 1,
+				     .port = m->port,
+				     .encrypted = true,
+				     .bridge_of = mesh_id };
+	int r;
+
+	if (wanted == m->encryption_served)
+		return 0;
+	derive_mesh_mac(&m->self, net.gateway_mac);
+	derive_encrypted_mesh_mac(&m->self, net.own_mac);
+	r = wanted ? plane_configure_network(lb->plane, &net, e)
+		   : plane_remove_network(lb->plane, &encrypted_mesh_id, e);
+	m->encryption_served = wanted && r == 0;
+
+	return r;
+}
+
+/* List the bridges whose replies take WireGuard, also after their service has been removed. */
+static void update_encrypted_bridges(struct load_balancer *lb)
+{
+	struct element_list before = lb->mesh.encrypted_bridges;
+	const char *name;
+
+	lb->mesh.encrypted_bridges = (struct element_list){ .n = 0 };
+	for (size_t i = 0; lb->mesh.users > 0 && (name = plane_get_encrypted_bridge(lb->plane, i));
+	     i++)
+		lb_add_desired_nft_element(&lb->elements, &lb->mesh.encrypted_bridges,
+					   MAP_ENCRYPTED_BRIDGE, name);
+	element_list_unref_all(&lb->elements, &before);
+}
+
+void lb_set_mesh_encryption(struct load_balancer *lb, bool on)
+{
+	if (on == lb->mesh.encrypts)
+		return;
+	lb->mesh.encrypts = on;
+	lb->mesh.check = lb->changed = true;
+	for (const struct mesh_node *n = NULL; !on && (n = next_mesh_node(&lb->mesh, n));)
+		update_encrypted_fdb_entries(lb, n, false);
+}
+
+const char *lb_get_mesh_encryption_error(const struct load_balancer *lb)
+{
+	return lb->mesh.encryption_served ? plane_get_device_error(lb->plane, &encrypted_mesh_id)
+					  : lb->mesh.encryption_error.msg;
+}
+
 /* ---- routes and rules ------------------------------------------------------------------------ */
 
 /* @f: 0: IPv4; 1: IPv6 */
 static bool is_mesh_ip_rule(const struct rule *rule, int f)
 {
-	return (rule->src.addr.family == AF_INET6) == f && rule->table == MESH_TABLE &&
-	       rule->protocol == LB_PROTOCOL;
+	return (rule->src.addr.family == AF_INET6) == f &&
+	       ((rule->table == MESH_TABLE && rule->protocol == LB_PROTOCOL) ||
+		(rule->table == ENCRYPTED_TABLE && rule->protocol == RULE_PROTOCOL));
 }
 
-static struct rule build_mesh_ip_rule(int f, uint32_t priority)
+/* Whether @l has @rule.  Earlier releases' mask had one bit, which a VPN's fwmark may also have. */
+static bool has_ip_rule(const struct rule_list *l, const struct rule *rule)
 {
-	return (struct rule){ .src.addr.family = mesh_hop[f].family,
-			      .table = MESH_TABLE,
-			      .priority = priority,
-			      .protocol = LB_PROTOCOL,
-			      .mark = MESH_MARK,
-			      .mark_mask = ~MESH_MARK_NODE_MASK };
+	for (const struct rule *one = l->list; one < l->list + l->n; one++)
+		if (ip_net_same(&one->src, &rule->src) && one->table == rule->table &&
+		    one->protocol == rule->protocol && one->priority == rule->priority &&
+		    one->mark_mask == rule->mark_mask)
+			return true;
+
+	return false;
 }
 
-/* Earlier releases matched only the one bit, which a VPN's fwmark may also have. */
-static bool mesh_ip_rule_is_up_to_date(const struct rule *rule, uint32_t priority)
+static void add_desired_ip_rule(struct rule_list *wanted, const struct rule *rule)
 {
-	return rule->priority == priority && rule->mark_mask == ~MESH_MARK_NODE_MASK;
+	if (has_ip_rule(wanted, rule))
+		return;
+	wanted->list = array_grow(wanted->list, wanted->n, &wanted->capacity, sizeof(*rule));
+	wanted->list[wanted->n++] = *rule;
 }
 
-/* The rule must precede all others except `local`, or a VPN's rule would capture the packets. */
-static int ensure_mesh_ip_rule(struct load_balancer *lb, int f, const struct rule_list *now,
-			       struct err *e)
+/*
+ * List the rule for MESH_TABLE, and before it one for each served encrypted network with ports.  They
+ * must precede all others except `local`, or a VPN's rule would capture the packets.
+ */
+static void list_desired_ip_rules(const struct load_balancer *lb, int f,
+				  const struct rule_list *now, struct rule_list *ret)
 {
-	uint32_t priority = MESH_PRIORITY;
-	bool there = false;
-	int r = 0;
+	struct rule rule = { .src.addr.family = mesh_hop[f].family,
+			     .table = MESH_TABLE,
+			     .priority = MESH_PRIORITY,
+			     .protocol = LB_PROTOCOL,
+			     .mark = MESH_MARK,
+			     .mark_mask = ~MESH_MARK_NODE_MASK };
+	const struct hash_node *n = NULL;
 
-	for (size_t i = 0; i < now->n; i++) {
-		const struct rule *one = &now->list[i];
-
+	for (const struct rule *one = now->list; one < now->list + now->n; one++)
 		if ((one->src.addr.family == AF_INET6) == f && !is_mesh_ip_rule(one, f) &&
-		    one->priority > 0 && one->priority <= priority)
-			priority = one->priority - 1;
-	}
-	for (size_t i = 0; i < now->n; i++)
-		there |= is_mesh_ip_rule(&now->list[i], f) &&
-			 mesh_ip_rule_is_up_to_date(&now->list[i], priority);
-	if (!there) {
-		const struct rule rule = build_mesh_ip_rule(f, priority);
+		    one->priority > 0 && one->priority <= rule.priority)
+			rule.priority = one->priority - 1;
+	add_desired_ip_rule(ret, &rule);
+	rule.table = ENCRYPTED_TABLE;
+	rule.protocol = RULE_PROTOCOL; /* or the plugins would take it for a second uplink's rule */
+	rule.priority -= rule.priority > 0;
+	while (lb->mesh.encryption_served && (n = hash_table_iterate(&lb->services, n))) {
+		const struct kernel_service *s = HASH_ENTRY(const struct kernel_service, node, n);
 
-		fib_rule_put_add(lb->route, &rule);
-		r = nl_commit(lb->route, e);
-		r = r == -EEXIST ? 0 : r;
+		rule.src = s->subnets[f];
+		if (s->encrypted && *s->bridge && ip_is_set(&rule.src.addr))
+			add_desired_ip_rule(ret, &rule);
 	}
-	for (size_t i = 0; r == 0 && i < now->n; i++)
-		if (is_mesh_ip_rule(&now->list[i], f) &&
-		    !mesh_ip_rule_is_up_to_date(&now->list[i], priority))
-			fib_rule_put_del(lb->route, &now->list[i]);
-
-	return r < 0 ? r : nl_commit(lb->route, e);
 }
 
-/* Add a route to @dst to @wanted, or lower the MTU of the one that is there. */
-static void add_desired_mesh_route(struct route_list *wanted, const struct ip_net *dst, int bridge,
-				   uint32_t mtu)
+static int ensure_mesh_ip_rules(struct load_balancer *lb, int f, const struct rule_list *now,
+				struct err *e)
 {
-	const bool v6 = dst->addr.family == AF_INET6;
+	AUTO(fib_rule_list_clear) struct rule_list wanted = { 0 };
+	int r;
+
+	list_desired_ip_rules(lb, f, now, &wanted);
+	for (size_t i = 0; i < wanted.n; i++)
+		if (!has_ip_rule(now, &wanted.list[i]))
+			fib_rule_put_add(lb->route, &wanted.list[i]);
+	r = nl_commit(lb->route, e);
+	if (r < 0 && r != -EEXIST)
+		return r;
+	/* The rules of an earlier process stay until all services have been set. */
+	for (const struct rule *one = now->list; one < now->list + now->n; one++)
+		if (is_mesh_ip_rule(one, f) && !has_ip_rule(&wanted, one) &&
+		    (one->table == MESH_TABLE || lb->elements.complete))
+			fib_rule_put_del(lb->route, one);
+
+	return nl_commit(lb->route, e);
+}
+
+/* Add @route to @wanted, or lower the MTU of the one that is there. */
+static void add_desired_mesh_route(struct route_list *wanted, struct route route)
+{
 	size_t i = 0;
 
-	if (v6 && mtu < IPV6_MIN_MTU)
-		mtu = IPV6_MIN_MTU;
-	while (i < wanted->n && !ip_net_same(&wanted->list[i].dst, dst))
+	if (route.dst.addr.family == AF_INET6 && route.mtu < IPV6_MIN_MTU)
+		route.mtu = IPV6_MIN_MTU;
+	while (i < wanted->n && (wanted->list[i].table != route.table ||
+				 !ip_net_same(&wanted->list[i].dst, &route.dst)))
 		i++;
-	if (i < wanted->n && wanted->list[i].mtu <= mtu)
+	if (i < wanted->n && wanted->list[i].mtu <= route.mtu)
 		return;
 	wanted->list =
 		array_grow(wanted->list, wanted->n, &wanted->capacity, sizeof(*wanted->list));
 	wanted->n += i == wanted->n;
-	wanted->list[i] = (struct route){ .dst = *dst,
-					  .gw = mesh_hop[v6],
-					  .index = bridge,
-					  .table = MESH_TABLE,
-					  .mtu = mtu,
-					  .scope = -1,
-					  .protocol = LB_PROTOCOL,
-					  .onlink = true,
-					  .only = true };
+	wanted->list[i] = route;
 }
 
 /*
- * List the default routes, and one route for each service network with a smaller MTU.
+ * List a table's default route of family @f, and one for each service network with a smaller MTU.
  *
  * The ingress host must enforce that MTU: a "packet too big" from the task's host would bypass its
  * DNAT, and the client would ignore it. The bridge's MTU cannot serve, as it is never lowered.
  */
-static void list_desired_mesh_routes(const struct load_balancer *lb, int bridge, int families,
-				     struct route_list *ret)
+static void list_desired_mesh_routes(const struct load_balancer *lb, int bridge, int f,
+				     uint32_t table, struct route_list *ret)
 {
-	const uint32_t mtu = plane_network_mtu(lb->plane, &mesh_id);
+	const uint32_t mtu =
+		plane_network_mtu(lb->plane, table == MESH_TABLE ? &mesh_id : &encrypted_mesh_id);
+	struct route route = { .dst.addr.family = mesh_hop[f].family,
+			       .gw = mesh_hop[f],
+			       .index = bridge,
+			       .table = table,
+			       .mtu = mtu,
+			       .scope = -1,
+			       .protocol = LB_PROTOCOL,
+			       .onlink = true,
+			       .only = true };
+	const struct hash_node *n = NULL;
 
-	for (int f = 0; f < families; f++) {
-		const struct ip_net all = { .addr.family = mesh_hop[f].family };
-		const struct hash_node *n = NULL;
+	add_desired_mesh_route(ret, route);
+	while ((n = hash_table_iterate(&lb->services, n))) {
+		const struct kernel_service *s = HASH_ENTRY(const struct kernel_service, node, n);
 
-		add_desired_mesh_route(ret, &all, bridge, mtu);
-		while ((n = hash_table_iterate(&lb->services, n))) {
-			const struct kernel_service *s =
-				HASH_ENTRY(const struct kernel_service, node, n);
-
-			if (s->mtu > 0 && s->mtu < mtu && ip_is_set(&s->subnets[f].addr))
-				add_desired_mesh_route(ret, &s->subnets[f], bridge, s->mtu);
-		}
+		route.dst = s->subnets[f];
+		route.mtu = s->mtu;
+		if (s->mtu > 0 && s->mtu < mtu && ip_is_set(&route.dst.addr))
+			add_desired_mesh_route(ret, route);
 	}
 }
 
@@ -380,10 +523,12 @@ static int mark_mesh_route_present_or_stale(const struct route *route, void *dat
 {
 	struct mesh_routes *s = data;
 
-	if (route->table != MESH_TABLE || route->protocol != LB_PROTOCOL)
+	if ((route->table != MESH_TABLE && route->table != ENCRYPTED_TABLE) ||
+	    route->protocol != LB_PROTOCOL)
 		return 0;
 	for (size_t i = 0; i < s->missing.n; i++) {
 		if (!ip_net_same(&route->dst, &s->missing.list[i].dst) ||
+		    route->table != s->missing.list[i].table ||
 		    route->mtu != s->missing.list[i].mtu)
 			continue;
 		s->missing.list[i] = s->missing.list[--s->missing.n];
@@ -395,13 +540,17 @@ static int mark_mesh_route_present_or_stale(const struct route *route, void *dat
 	return 0;
 }
 
-/* Make the mesh's routing table match the desired routes. @families: 1 without IPv6, or 2 */
+/* Make the mesh's routing tables match the desired routes. @families: 1 without IPv6, or 2 */
 static int ensure_mesh_routes(struct load_balancer *lb, int bridge, int families, struct err *e)
 {
 	struct mesh_routes s = { 0 };
 	int r;
 
-	list_desired_mesh_routes(lb, bridge, families, &s.missing);
+	for (int f = 0; f < families; f++) {
+		list_desired_mesh_routes(lb, bridge, f, MESH_TABLE, &s.missing);
+		if (lb->mesh.encryption_served)
+			list_desired_mesh_routes(lb, bridge, f, ENCRYPTED_TABLE, &s.missing);
+	}
 	r = route_each_on_link(lb->route, bridge, mark_mesh_route_present_or_stale, &s, e);
 	for (size_t i = 0; r >= 0 && i < s.stale.n; i++)
 		route_put_del(lb->route, &s.stale.list[i]);
@@ -423,7 +572,7 @@ static int ensure_mesh_routing(struct load_balancer *lb, int bridge, struct err 
 	int r = fib_rule_list_all(lb->route, &rules, e);
 
 	for (int f = 0; r == 0 && f < 1 + ipv6; f++)
-		r = ensure_mesh_ip_rule(lb, f, &rules, e);
+		r = ensure_mesh_ip_rules(lb, f, &rules, e);
 
 	return err_keep_first(r, e, ensure_mesh_routes(lb, bridge, 1 + ipv6, &next), &next);
 }
@@ -486,6 +635,11 @@ static int ensure_routing_mesh(struct load_balancer *lb, struct err *e)
 	struct err next;
 
 	lb->mesh.served = r == 0;
+	/* Without this device the ports still work, so its error is only reported. */
+	if (lb->mesh.served && set_encrypted_device(lb, lb->mesh.encrypts, &next) < 0)
+		lb->mesh.encryption_error = next;
+	else
+		lb->mesh.encryption_error = (struct err){ 0 };
 	/* The data plane may have begun a resync, and needs the entries again. */
 	for (const struct mesh_node *n = NULL; (n = next_mesh_node(&lb->mesh, n));)
 		if (n->number)
@@ -521,6 +675,8 @@ static int remove_routing_mesh(struct load_balancer *lb, struct err *e)
 			fib_rule_put_del(lb->route, &rules.list[i]);
 	}
 	(void)nl_commit(lb->route, NULL);
+	/* The data plane retries a failed removal. */
+	(void)set_encrypted_device(lb, false, NULL);
 	r = plane_remove_network(lb->plane, &mesh_id, e);
 	lb->mesh.served = r < 0;
 
@@ -531,12 +687,15 @@ int routing_mesh_reconcile(struct load_balancer *lb, struct err *e)
 {
 	int r = 0;
 
+	update_encrypted_bridges(lb);
 	if (lb->mesh.users > 0 && lb->mesh.port)
 		r = ensure_routing_mesh(lb, e);
 	else if (lb->mesh.served && lb->elements.complete)
 		r = remove_routing_mesh(lb, e);
-	if (r == 0 && lb->mesh.served && lb->elements.complete)
+	if (r == 0 && lb->mesh.served && lb->elements.complete) {
 		plane_end_fdb_resync(lb->plane, &mesh_id);
+		plane_end_fdb_resync(lb->plane, &encrypted_mesh_id);
+	}
 	lb->mesh.check = r < 0;
 
 	return r;
@@ -545,6 +704,11 @@ int routing_mesh_reconcile(struct load_balancer *lb, struct err *e)
 int lb_set_local_mesh_node(struct load_balancer *lb, const struct node_id *id, uint16_t port,
 			   struct err *e)
 {
+	char vxlan[IFNAMSIZ];
+
+	plane_vxlan_name(&encrypted_mesh_id, vxlan);
+	if (!lb->mesh.port)
+		lb->mesh.encrypts = if_nametoindex(vxlan) != 0;
 	lb->mesh.self = *id;
 	lb->mesh.port = port;
 	lb->mesh.check = lb->changed = true;
@@ -557,8 +721,11 @@ void routing_mesh_free(struct load_balancer *lb)
 {
 	for (struct mesh_node *n; (n = next_mesh_node(&lb->mesh, NULL));) {
 		element_list_unref_all(&lb->elements, &n->elements);
+		element_list_unref_all(&lb->elements, &n->encryption);
 		hash_table_remove(&lb->mesh.nodes, &n->node);
 		free(n);
 	}
+	element_list_unref_all(&lb->elements, &lb->mesh.encrypted_bridges);
+	free(lb->mesh.encrypted_peers);
 	hash_table_clear(&lb->mesh.nodes);
 }

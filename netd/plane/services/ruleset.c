@@ -59,12 +59,16 @@ MAPS(map_away, "away", "task : mark of its node", IP4, NFT_TYPE_MARK, IP6, NFT_T
 MAPS(set_peer, "peer", "other nodes", IP4, NFT_TYPE_NONE, IP6, NFT_TYPE_NONE);
 MAPS(set_routeless, "routeless", "local tasks without a default route",
      IP4, NFT_TYPE_NONE, IP6, NFT_TYPE_NONE);
+MAPS(set_encrypted, "encrypted", "remote tasks on encrypted networks",
+     IP4, NFT_TYPE_NONE, IP6, NFT_TYPE_NONE);
 /* clang-format on */
 MAP(set_taken, "taken", "published by a service, but a program of this host has it", TYPES(PORT),
     NFT_TYPE_NONE);
 MAP(set_taken_local, "taken_local", "the same, but its program listens at 127.0.0.0/8 alone",
     TYPES(PORT), NFT_TYPE_NONE);
 MAP(set_internal, "internal", "bridges whose containers have no way to their clients",
+    TYPES(NFT_TYPE_IFNAME), NFT_TYPE_NONE);
+MAP(set_encrypted_bridges, "encrypted_bridges", "bridges of encrypted networks",
     TYPES(NFT_TYPE_IFNAME), NFT_TYPE_NONE);
 MAP(map_target, "port_target", "published port : port of the tasks", TYPES(PORT), NFT_TYPE_PORT);
 MAP(map_zone, "zone", "MAC of a node : zone of its connections", NFT_TYPE_MAC, NFT_TYPE_RAW_ZONE);
@@ -82,8 +86,8 @@ static const struct nft_set map_node = {
 #define INET_MAPS                                                                                  \
 	BOTH(map_vip), BOTH(map_task), BOTH(map_own), BOTH(set_self), BOTH(map_port),              \
 		BOTH(map_port_at), BOTH(map_behind), BOTH(map_away), BOTH(set_peer),               \
-		BOTH(set_routeless), &set_taken, &set_taken_local, &set_internal, &map_target,     \
-		&map_zone, &map_back
+		BOTH(set_routeless), BOTH(set_encrypted), &set_taken, &set_taken_local,            \
+		&set_internal, &set_encrypted_bridges, &map_target, &map_zone, &map_back
 
 static const struct nft_set *const inet_maps[] = { INET_MAPS, NULL };
 static const struct nft_set *const netdev_maps[] = { &map_node, NULL };
@@ -211,7 +215,16 @@ static const struct nft_rule mesh_arrive[] = {
 	{ 0 },
 };
 
+/* Clears MESH_MARK, which routing no longer needs, so that to_node selects WireGuard. */
+#define ENCRYPT "meta mark set meta mark & 0xfbffffff"
+
 static const struct nft_rule mesh_abroad[] = {
+	/* Until conntrack is flushed, such packets would follow the default route unencrypted. */
+	{ "to a task that is gone", TO_TASK "oifname != " PLANE_BRIDGE_PREFIX "* drop" },
+	{ "to an encrypted network", TO_MESH "ip daddr @encrypted4 " ENCRYPT },
+	{ "to an encrypted network", TO_MESH "ip6 daddr @encrypted6 " ENCRYPT },
+	{ "from an encrypted network",
+	  TO_MESH "iifname @encrypted_bridges ct direction reply " ENCRYPT },
 	{ "another program masquerades it", TO_MESH "ip saddr " OWN4 " ip saddr set " MASQ_ALIAS4 },
 	{ "another program masquerades it",
 	  TO_MESH "ip6 saddr " OWN6 " ip6 saddr set " MASQ_ALIAS6 },
@@ -350,9 +363,17 @@ static const struct nft_rule mesh_source[] = {
 	{ 0 },
 };
 
-/* Clear the mark, or the encapsulating VXLAN packet would inherit it. */
+/*
+ * The map has a node's number without MESH_MARK only while the pair uses WireGuard.  An earlier
+ * release keeps these rules after a downgrade, but deletes those elements.
+ *
+ * Clear the mark, or the encapsulating VXLAN packet would inherit it.
+ */
 static const struct nft_rule to_node[] = {
-	{ "to the node of the mark", ETHERNET "ether daddr set meta mark & 0x04000fff map @node" },
+	{ "to the node of the mark",
+	  ETHERNET "ether daddr set meta mark & 0x00000fff | 0x04000000 map @node" },
+	{ "or to its device for WireGuard",
+	  ETHERNET "ether daddr set meta mark & 0x04000fff map @node" },
 	{ "in VXLAN without a mark", "meta mark set 0" },
 	{ 0 },
 };

@@ -265,6 +265,7 @@ repair_as_before() {
 		ip -6 route add blackhole fd53:6865:6464:7772::/64 proto 104 metric 4096
 		ip route add 198.51.100.9 dev lo proto 104 metric 1025
 		ip rule add to 10.7.0.0/24 lookup main suppress_prefixlength 0 protocol 104
+		ip rule add from 10.7.0.0/24 fwmark 0x4000000/0xfffff000 lookup 1045105 protocol 104
 		for family in -4 -6; do ip $family rule add fwmark 0x4000000/0xfffff000 lookup 1045104 protocol 105; done'
 	# The tables on the host, by the manual.
 	sed -n '/^| table | created by/,/^$/p' "$TOP_DIR/docs/nftables.md" | grep -v 'inside a' | cut -d'|' -f2 |

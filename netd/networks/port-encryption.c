@@ -1,0 +1,298 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * port-encryption - which pairs of nodes encrypt the routing mesh's traffic for encrypted networks
+ *
+ * Any host forwards a service's published port, also one that is not in the service's network.
+ * While such a port leads into an encrypted network, every node therefore runs WireGuard, and
+ * publishes its keys, or why it has none, in a row of the cluster-wide network:
+ *
+ *	key: "wireguard"	value: the number of keys, in one byte; then each as struct
+ *				published_key, the newest first, or without keys the error as text
+ *
+ * A node switches to WireGuard towards a peer once it has that row and a session has worked, so an
+ * upgrade takes no port down.  It switches back only if the peer's signed profile shows a downgrade:
+ * whoever can block WireGuard must not get plain text by that.  The peers are stored first:
+ *
+ *	STORE_CLUSTER, "encrypted-port-peers": their IDs, concatenated
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/escape.h"
+#include "lib/base/memory.h"
+#include "lib/network/feature-bits.h"
+#include "netd/networks/private.h"
+#include "netd/node/lmdb-store.h"
+#include "overlay/members/member-profile.h"
+
+#define LOG_AREA "networks"
+#include "netd/loop/log.h"
+
+#define ROW_KEY	    "wireguard"
+#define ROW_KEY_LEN (sizeof(ROW_KEY) - 1)
+
+static const char key_peers[] = "encrypted-port-peers";
+static const struct network_id cluster_wide;
+
+struct published_key {
+	uint8_t key[WG_KEY_LEN];
+	uint8_t port[2]; /* big-endian */
+	uint8_t slot;
+};
+
+/* ---- the row ------------------------------------------------------------------- */
+
+bool port_encryption_is_key_row(const struct row *row)
+{
+	return row->kind == ROW_SERVICE && row->key_len == ROW_KEY_LEN &&
+	       memcmp(row->bytes, ROW_KEY, ROW_KEY_LEN) == 0;
+}
+
+static const struct row *find_key_row(const struct networks *nets, const struct node_id *id)
+{
+	return rows_find(cluster_gossip_rows(nets->c), &cluster_wide, id, ROW_SERVICE,
+			 (const uint8_t *)ROW_KEY, ROW_KEY_LEN);
+}
+
+/* Encode this node's keys or its error.  Return: the length. */
+static uint16_t encode_key_row(const struct networks *nets, uint8_t ret[ROW_VALUE_MAX])
+{
+	const size_t error_len = strnlen(nets->ports.error.msg, ROW_VALUE_MAX - 1);
+	struct published_key *to = (struct published_key *)(ret + 1);
+	struct endpoint_tunnel keys[ENDPOINT_TUNNELS];
+	const size_t n = error_len > 0 ? 0 : wireguard_get_public_keys(nets->wireguard, keys);
+
+	ret[0] = (uint8_t)n;
+	memcpy(ret + 1, nets->ports.error.msg, error_len);
+	for (size_t i = 0; i < n; i++) {
+		to[i] = (struct published_key){ .port = { (uint8_t)(keys[i].port >> 8),
+							  (uint8_t)keys[i].port },
+						.slot = keys[i].slot };
+		memcpy(to[i].key, keys[i].key, WG_KEY_LEN);
+	}
+
+	return (uint16_t)(1 + error_len + n * sizeof(*to));
+}
+
+void port_encryption_publish_keys(struct networks *nets)
+{
+	const struct port_encryption *p = &nets->ports;
+	uint8_t value[ROW_VALUE_MAX];
+	struct row_content text = { .kind = ROW_SERVICE,
+				    .key = (const uint8_t *)ROW_KEY,
+				    .key_len = ROW_KEY_LEN,
+				    .value = value };
+	const struct row *was;
+	struct err e = { 0 };
+	struct rows *rows;
+
+	if (!nets->up || !p->is_known || (p->is_wanted && !p->has_device && !*p->error.msg))
+		return;
+	rows = cluster_gossip_rows(nets->c);
+	if (!rows_own_are_recovered(rows, &cluster_wide))
+		return;
+	was = find_key_row(nets, engine_id(cluster_gossip_engine(nets->c)));
+	if (!p->is_wanted) {
+		if (was)
+			(void)rows_remove_own(rows, &cluster_wide, ROW_SERVICE, text.key,
+					      ROW_KEY_LEN, cluster_now_ms(nets->c), NULL);
+		return;
+	}
+	text.value_len = encode_key_row(nets, value);
+	if (was && was->value_len == text.value_len &&
+	    memcmp(row_content(was).value, value, text.value_len) == 0)
+		return;
+	if (rows_put_own(rows, &cluster_wide, &text, cluster_now_ms(nets->c), &e) < 0)
+		log_warning("cannot publish the WireGuard key for published ports: %s", e.msg);
+}
+
+/* Whether @m is in the cluster and can encrypt ports.  A downgraded node's row is stale. */
+static bool can_encrypt_ports(const struct member *m)
+{
+	return m->state != MEMBER_LEFT && m->profile->features & FEATURE_PORT_ENCRYPTION;
+}
+
+size_t port_encryption_get_peer_keys(const struct networks *nets, const struct member *m,
+				     struct endpoint_tunnel ret[ENDPOINT_TUNNELS])
+{
+	const struct row *row = nets->ports.has_device && can_encrypt_ports(m)
+					? find_key_row(nets, &m->profile->id)
+					: NULL;
+	const size_t n = row && row->value_len > 0 ? row_content(row).value[0] : 0;
+	const struct published_key *from;
+
+	if (n == 0 || n > ENDPOINT_TUNNELS || row->value_len < 1 + n * sizeof(*from))
+		return 0;
+	from = (const struct published_key *)(row_content(row).value + 1);
+	for (size_t i = 0; i < n; i++) {
+		ret[i] = (struct endpoint_tunnel){
+			.port = (uint16_t)(from[i].port[0] << 8 | from[i].port[1]),
+			.slot = from[i].slot,
+		};
+		memcpy(ret[i].key, from[i].key, WG_KEY_LEN);
+		if (ret[i].port == 0 || ret[i].slot >= ENDPOINT_TUNNELS)
+			return 0;
+	}
+
+	return n;
+}
+
+/* ---- the peers that have switched ---------------------------------------------- */
+
+static bool has_switched(const struct port_encryption *p, const struct node_id *id)
+{
+	for (size_t i = 0; i < p->n_peers; i++)
+		if (node_id_equal(&p->peers[i], id))
+			return true;
+
+	return false;
+}
+
+static bool has_session(const struct networks *nets, const struct member *m)
+{
+	struct endpoint_tunnel keys[ENDPOINT_TUNNELS];
+	int64_t age;
+
+	if (port_encryption_get_peer_keys(nets, m, keys) == 0)
+		return false;
+	age = wireguard_handshake_age(nets->wireguard, &m->profile->id);
+
+	return age >= 0 && age <= WG_SESSION_S;
+}
+
+static void notify_watcher_peers_changed(const struct networks *nets)
+{
+	if (nets->watcher.encrypted_peers)
+		nets->watcher.encrypted_peers(nets->watcher.ctx, nets->ports.peers,
+					      nets->ports.n_peers);
+}
+
+void port_encryption_load(struct networks *nets)
+{
+	struct port_encryption *p = &nets->ports;
+	void *ids = NULL;
+	size_t len = 0;
+
+	(void)store_get(nets->d->store, STORE_CLUSTER, key_peers, sizeof(key_peers), &ids, &len,
+			NULL);
+	free(p->peers);
+	p->peers = ids;
+	p->n_peers = len / sizeof(*p->peers);
+	p->is_known = p->has_device = false;
+	notify_watcher_peers_changed(nets);
+}
+
+/* Remove the peers that have left or were downgraded.  Return: whether there was one. */
+static bool remove_stale_peers(struct networks *nets)
+{
+	struct port_encryption *p = &nets->ports;
+	const size_t before = p->n_peers;
+
+	p->n_peers = 0;
+	for (size_t i = 0; i < before; i++) {
+		const struct member *m = cluster_find_member(nets->c, &p->peers[i]);
+
+		if (m && m->profile ? can_encrypt_ports(m) : !nets->settled)
+			p->peers[p->n_peers++] = p->peers[i];
+		else if (m && m->profile && m->state != MEMBER_LEFT)
+			log_warning(
+				"node %s was downgraded: traffic of published ports to and from "
+				"it is no longer encrypted",
+				m->profile->name);
+	}
+
+	return p->n_peers < before;
+}
+
+void port_encryption_update_peers(void *ctx)
+{
+	struct networks *nets = ctx;
+	struct port_encryption *p = &nets->ports;
+	const struct members *all;
+	bool has_changed;
+
+	if (!nets->up)
+		return;
+	has_changed = remove_stale_peers(nets);
+	all = engine_members(cluster_gossip_engine(nets->c));
+	for (uint32_t i = 0; p->has_device && i < members_slot_count(all); i++) {
+		const struct member *m = members_at(all, i);
+
+		if (!m->profile || has_switched(p, &m->profile->id) || !has_session(nets, m))
+			continue;
+		p->peers = xreallocarray(p->peers, p->n_peers + 1, sizeof(*p->peers));
+		p->peers[p->n_peers++] = m->profile->id;
+		has_changed = true;
+		log_info("published ports of encrypted networks now use WireGuard with node %s",
+			 m->profile->name);
+	}
+	if (!has_changed)
+		return;
+	/* A full disk must not prevent the switch, and gets the change later. */
+	(void)store_put(nets->d->store, STORE_CLUSTER, key_peers, sizeof(key_peers),
+			p->n_peers > 0 ? p->peers : NULL, p->n_peers * sizeof(*p->peers),
+			STORE_LAZY, NULL);
+	(void)store_flush(nets->d->store, NULL);
+	notify_watcher_peers_changed(nets);
+}
+
+/* ---- status -------------------------------------------------------------------- */
+
+/* Say what @m or this node lacks; the caller frees it.  @ret_pending: a moment may be enough */
+static char *describe_fault(const struct networks *nets, const struct member *m, bool *ret_pending)
+{
+	const struct row *row = find_key_row(nets, &m->profile->id);
+	const unsigned int port = nets->d->config.wireguard_port;
+
+	*ret_pending = false;
+	if (!can_encrypt_ports(m))
+		return xstrdup("that node runs an earlier release: upgrade heddle there, and "
+			       "restart netd");
+	if (*nets->ports.error.msg)
+		return xstrdup(nets->ports.error.msg);
+	if (row && row->value_len > 1 && row_content(row).value[0] == 0)
+		return xasprintf("that node reports \"%.*s\"", row->value_len - 1,
+				 row_content(row).value + 1);
+	*ret_pending = true;
+	if (!row)
+		return xstrdup("that node has not published a WireGuard key yet: run heddle doctor "
+			       "there");
+
+	return xasprintf(
+		"WireGuard has no session with that node: open UDP ports %u and %u between "
+		"the two hosts",
+		port, port + 1);
+}
+
+json_t *port_encryption_faults_json(const struct networks *nets)
+{
+	const struct members *all = engine_members(cluster_gossip_engine(nets->c));
+	json_t *list = json_array();
+
+	for (uint32_t i = 0; nets->ports.is_wanted && i < members_slot_count(all); i++) {
+		const struct member *m = members_at(all, i);
+		AUTO_FREE char *why = NULL, *message = NULL;
+		char id[NODE_ID_TEXT];
+		bool dropped, pending;
+
+		if (!m->profile || m->state > MEMBER_SUSPECT ||
+		    cluster_is_local_node(nets->c, &m->profile->id))
+			continue;
+		dropped = has_switched(&nets->ports, &m->profile->id);
+		if (dropped && has_session(nets, m))
+			continue;
+		why = describe_fault(nets, m, &pending);
+		message =
+			xasprintf("traffic for published ports of encrypted networks is %s between "
+				  "this host and node %s: %s",
+				  dropped ? "dropped" : "unencrypted", m->profile->name, why);
+		(void)json_array_append_new(list, json_pack("{s:s, s:s, s:b, s:b, s:o}", "id",
+							    node_id_text(&m->profile->id, id),
+							    "name", m->profile->name, "dropped",
+							    dropped, "pending", pending, "message",
+							    escape_to_json_string(message)));
+	}
+
+	return list;
+}

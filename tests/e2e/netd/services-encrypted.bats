@@ -1,0 +1,100 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# The published ports of services on encrypted networks: what crosses the wire between the client's host and the task's.
+#
+# covers: netd/networks/port-encryption.c netd/plane/services/routing-mesh.c
+
+# shellcheck disable=SC2154 # bats and tests/lib set variables
+load ../../lib/cluster
+
+setup() { hosts_setup; }
+teardown() { hosts_teardown; }
+
+# wireguard_blocked: host b drops WireGuard's packets, until wireguard_passes
+wireguard_blocked() {
+	on_host b nft 'add table inet wall; add chain inet wall in { type filter hook input priority 0; }
+		add rule inet wall in udp dport 51840-51841 drop'
+}
+wireguard_passes() { on_host b nft delete table inet wall; }
+
+has_switched() { netd_ask "$1" tunnel.list | jq_true '.encryption and .portFaults == []'; }
+status_says() { [[ $(heddle a cluster status) == *"$1"* ]]; }
+
+# echoes TEXT SOCAT-ADDRESS COMMAND…: the task returns the client's address, which is left in $seen, and TEXT
+echoes() {
+	local reply
+	reply=$("${@:3}" socat -t 30 - "$2,connect-timeout=2" <<<"$1") && [[ $reply == *$'\n'"$1" ]] && seen=${reply%$'\n'*}
+}
+
+# echoes_datagram ADDRESS: one that fits the plain mesh, but needs fragments in WireGuard, returns to the host outside
+echoes_datagram() { [[ $(printf 'secret%.0s' {1..230} | on_host outside socat -t 1 - "UDP:$1:8080" | wc -c) == 1380 ]]; }
+
+capture_start() {
+	host_background b tcpdump -Z root -i eth0 -U --immediate-mode -w "$BATS_TEST_TMPDIR/wire" 2>"$BATS_TEST_TMPDIR/capture.log"
+	wait_for grep -q 'listening on' "$BATS_TEST_TMPDIR/capture.log"
+}
+captured() { grep -aq "$1" "$BATS_TEST_TMPDIR/wire"; }
+
+# task NETWORK SERVICE: a container on host b
+task() {
+	container_attach b "$2-task" --network "$1" --alias "$2"
+	# shellcheck disable=SC2016 # for socat's shell
+	container_serve b "$2-task" 'SYSTEM:echo $SOCAT_PEERADDR; exec cat' 6
+}
+
+@test "a published port is encrypted between hosts once WireGuard has worked, and then fails closed" {
+	local port open
+	cluster_start a b
+	host_start outside
+	port=TCP:$(host_ip a):8080
+	heddle a network create --scope swarm --ipv6 -o encrypted vault
+	heddle a network create --scope swarm open
+	network_everywhere vault a b
+	network_everywhere open a b
+	task vault shop
+	task open blog
+	heddle a service create --network open -p 8081:80 blog
+
+	# Without a session the port works, and the commands say that it is unencrypted.
+	wireguard_blocked
+	run heddle a service create --network vault -p 8080:80 -p 8080:80/udp shop
+	[[ $status -eq 0 && $output == *"warning: "*"unencrypted between this host and node b: WireGuard has no session"* ]]
+	status_says "unencrypted between this host and node b"
+	wait_for echoes early "$port" on_host outside
+	mkfifo "$BATS_TEST_TMPDIR/open"
+	exec {open}<>"$BATS_TEST_TMPDIR/open"
+	host_background outside socat "PIPE:$BATS_TEST_TMPDIR/open,rdonly!!CREATE:$BATS_TEST_TMPDIR/replies" "$port"
+	wait_for test -s "$BATS_TEST_TMPDIR/replies"
+
+	# Host a has no container in the network at first.
+	wireguard_passes
+	wait_for has_switched a
+	wait_for has_switched b
+	capture_start
+	echo secret-open >&"$open"
+	wait_for grep -q secret-open "$BATS_TEST_TMPDIR/replies"
+	echoes "$(printf 'secret%.0s' {1..2000})" "$port" on_host outside
+	[[ $seen == '[0000:0000:0000:0000:0000:ffff:0a63:0003]' ]] # the address of outside
+	echoes secret "TCP:[$(host_ip6 a)]:8080" on_host outside
+	daemon_start b udp ip netns exec shop-task socat UDP6-RECVFROM:80,fork PIPE
+	wait_for_server udp 80 in_container b shop-task
+	wait_for echoes_datagram "$(host_ip a)"
+	wait_for echoes_datagram "[$(host_ip6 a)]"
+	echoes secret TCP:127.0.0.1:8080 on_host a
+	container_attach a client --network vault
+	echoes secret "$port" in_container a client
+
+	wireguard_blocked
+	host_reboot a
+	wait_for status_says "dropped between this host and node b"
+	wait_for echoes public TCP:127.0.0.1:8081 on_host a
+	not echoes secret "$port" on_host outside
+	wireguard_passes
+	wait_for echoes secret "$port" on_host outside
+
+	# The plain network's port stays as it was, which also proves the capture.
+	echoes last TCP:127.0.0.1:8081 on_host a
+	wait_for captured last
+	not captured secret
+}

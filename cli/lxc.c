@@ -25,6 +25,7 @@
 #include "lib/base/well-known-paths.h"
 #include "lib/cni/cni.h"
 #include "lib/kernel/netns.h"
+#include "lib/network/conflist.h"
 #include "lib/network/driver-options.h"
 #include "lib/network/network.h"
 
@@ -244,14 +245,14 @@ int command_lxc_config(const struct host_paths *env, struct command_line *line, 
 	printf("lxc.net.%u.flags = up\n", index);
 	printf("lxc.net.%u.name = eth%u\n", index, index);
 	for (size_t i = 0; i < n; i++) {
-		const struct network_subnet *subnet = network_find_subnet(net, &ips[i].addr);
+		const struct ip_addr *gateway = network_get_default_gateway(net, &ips[i].addr);
 		const char *family = ips[i].addr.family == AF_INET ? "ipv4" : "ipv6";
 		char text[IP_NET_STRLEN];
 
 		printf("lxc.net.%u.%s.address = %s\n", index, family, ip_net_str(&ips[i], text));
-		if (subnet && ip_is_set(&subnet->gateway) && !net->internal)
+		if (gateway && !net->internal)
 			printf("lxc.net.%u.%s.gateway = %s\n", index, family,
-			       ip_str(&subnet->gateway, text));
+			       ip_str(gateway, text));
 	}
 	printf("# makes the bridge if it is missing\n");
 	printf("lxc.hook.version = 1\n");

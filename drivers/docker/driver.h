@@ -83,9 +83,6 @@ struct ip_net driver_get_dns_route(const struct docker_endpoint *record);
 /* Whether the endpoint has such a route.  Only nine of a container's networks do. */
 bool driver_has_dns_route(const struct docker_endpoint *record);
 
-/* That route's next hop; unset if Join gives dockerd no such route. */
-struct ip_addr driver_get_dns_next_hop(const struct docker_endpoint *record);
-
 /* ---- inspect-after-join.c ------------------------------------------------------------ */
 
 /*

@@ -170,13 +170,8 @@ static bool is_from_earlier_release(const struct docker_endpoint *ep)
  */
 static enum port_mode choose_macvlan_mode(const struct join *j)
 {
-	if (find_sibling(j, publishes_ports))
-		return PORTS_IGNORED;
-	for (size_t i = 0; i < j->net->n_subnets; i++)
-		if (ip_is_set(&j->net->subnets[i].gateway))
-			return PORTS_UNSERVED;
-
-	return PORTS_IGNORED;
+	return find_sibling(j, publishes_ports) || j->record->n_gateways == 0 ? PORTS_IGNORED
+									      : PORTS_UNSERVED;
 }
 
 /* Once an endpoint has a gateway, dockerd adds no docker_gwbridge, and so allocates no ports. */
@@ -613,36 +608,29 @@ struct ip_net driver_get_dns_route(const struct docker_endpoint *record)
 	return net;
 }
 
-struct ip_addr driver_get_dns_next_hop(const struct docker_endpoint *record)
-{
-	const uint8_t family = ip_is_set(&record->ipv4.addr) ? AF_INET : AF_INET6;
-
-	return driver_has_dns_route(record) ? docker_endpoint_find_gateway(record, family)
-					    : (struct ip_addr){ 0 };
-}
-
-/* The network's gateways, in the families in which the endpoint has an address. */
+/* Record the next hops of the endpoint's default routes, in the families in which it has an address. */
 static void record_gateways(const struct network *net, struct docker_endpoint *record)
 {
+	const struct ip_addr *const gateways[] = {
+		network_get_default_gateway(net, &record->ipv4.addr),
+		network_get_default_gateway(net, &record->ipv6.addr),
+	};
+
 	record->gateways =
-		xreallocarray(record->gateways, net->n_subnets + 1, sizeof(*record->gateways));
+		xreallocarray(record->gateways, ARRAY_SIZE(gateways), sizeof(*record->gateways));
 	record->n_gateways = 0;
 	record->has_gateway_list = true;
-	for (size_t i = 0; i < net->n_subnets; i++) {
-		const struct network_subnet *s = &net->subnets[i];
-		const struct ip_addr *ip = s->gateway.family == AF_INET ? &record->ipv4.addr
-									: &record->ipv6.addr;
-
-		if (ip_is_set(&s->gateway) && ip_is_set(ip) && ip_net_contains(&s->subnet, ip))
-			record->gateways[record->n_gateways++] = s->gateway;
-	}
+	for (size_t i = 0; i < ARRAY_SIZE(gateways); i++)
+		if (gateways[i])
+			record->gateways[record->n_gateways++] = *gateways[i];
 }
 
 /* Without a gateway dockerd adds docker_gwbridge, unless @no_gwbridge is set. */
 static json_t *make_join_response(const struct network *net, const struct docker_endpoint *record,
 				  bool no_gwbridge)
 {
-	const struct ip_addr next_hop = driver_get_dns_next_hop(record);
+	const struct network_subnet *subnet =
+		network_find_subnet(net, &docker_endpoint_get_address(record)->addr);
 	const struct ip_net to = driver_get_dns_route(record);
 	struct driver_options o = { 0 };
 	json_t *response;
@@ -658,10 +646,12 @@ static json_t *make_join_response(const struct network *net, const struct docker
 		ip_json_set(response, gateway->family == AF_INET ? "Gateway" : "GatewayIPv6",
 			    gateway);
 	}
-	if (ip_is_set(&next_hop))
+	/* heddle-names is on this host, even if the default gateway is another machine. */
+	if (driver_has_dns_route(record) && subnet && ip_is_set(&subnet->gateway))
 		json_object_set_new(response, "StaticRoutes",
 				    json_pack("[{s:o, s:i, s:o}]", "Destination", ip_net_json(&to),
-					      "RouteType", 0, "NextHop", ip_json(&next_hop)));
+					      "RouteType", 0, "NextHop",
+					      ip_json(&subnet->gateway)));
 
 	return response;
 }

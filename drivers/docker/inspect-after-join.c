@@ -87,16 +87,16 @@ static bool lacks_dns_route(const struct docker_endpoint *record, int netns)
 {
 	AUTO(route_list_clear) struct route_list routes = { 0 };
 	AUTO(nl_closep) struct nl *nl = NULL;
-	const struct ip_addr next_hop = driver_get_dns_next_hop(record);
 	const struct ip_net to = driver_get_dns_route(record);
 
-	if (!ip_is_set(&next_hop))
+	if (!driver_has_dns_route(record) ||
+	    !docker_endpoint_find_gateway(record, to.addr.family).family)
 		return false;
 	if (netns_nl_open(netns, NETLINK_ROUTE, &nl, NULL) == 0)
 		(void)route_list_all(nl, to.addr.family, &routes, NULL);
 	for (size_t i = 0; i < routes.n; i++)
 		if (ip_net_same(&routes.list[i].dst, &to) &&
-		    ip_equal(&routes.list[i].gw, &next_hop))
+		    ip_net_contains(docker_endpoint_get_address(record), &routes.list[i].gw))
 			return false;
 
 	return true;

@@ -20,6 +20,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/file.h"
+#include "lib/base/ip-json.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/well-known-paths.h"
@@ -162,11 +163,14 @@ static char *format_docker_network_name(const struct sync_pass *p, const struct 
 static json_t *format_docker_ipam_subnets(const struct network *net)
 {
 	json_t *config = json_array();
-	char text[IP_NET_STRLEN];
 
-	for (size_t i = 0; i < net->n_subnets; i++)
-		json_array_append_new(config, json_pack("{s:s}", "Subnet",
-							ip_net_str(&net->subnets[i].subnet, text)));
+	for (size_t i = 0; i < net->n_subnets; i++) {
+		json_t *item = json_object();
+
+		ip_net_json_set(item, "Subnet", &net->subnets[i].subnet);
+		ip_json_set(item, "Gateway", &net->subnets[i].gateway);
+		json_array_append_new(config, item);
+	}
 
 	return config;
 }

@@ -55,7 +55,7 @@ struct docker_endpoint {
 
 	/* ---- set by Join, and kept by Leave ---- */
 	const char *ifname;	  /* at the ADD; dockerd renames the interface afterwards */
-	struct ip_addr *gateways; /* the network's, in the subnets of the endpoint's addresses */
+	struct ip_addr *gateways; /* of its default routes; at most one per family */
 	size_t n_gateways;
 	bool has_gateway_list; /* false, unlike an empty list: an earlier release attached it */
 	enum docker_gateway gateway;

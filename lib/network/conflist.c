@@ -91,6 +91,21 @@ static const struct ip_addr *find_default_gateway_override(const struct network 
 	return NULL;
 }
 
+const struct ip_addr *network_get_default_gateway(const struct network *net,
+						  const struct ip_addr *ip)
+{
+	const struct network_subnet *s = ip_is_set(ip) ? network_find_subnet(net, ip) : NULL;
+	const struct ip_addr *router = find_default_gateway_override(net, ip->family);
+
+	if (!s)
+		return NULL;
+	/* An overlay has only containers, and none of them can have an auxiliary address. */
+	if (router && net->scope != NETWORK_SWARM && ip_net_contains(&s->subnet, router))
+		return router;
+
+	return ip_is_set(&s->gateway) ? &s->gateway : NULL;
+}
+
 /* A macvlan network without a gateway gets no route: it relies on router advertisements. */
 static void add_default_route(json_t *routes, const struct network *net, uint8_t family)
 {

@@ -15,6 +15,7 @@
 #include "lib/cni/firewall-conf.h"
 
 struct err;
+struct ip_addr;
 struct network;
 
 /* The DNS domain of container names. */
@@ -42,6 +43,14 @@ struct firewall_conf conflist_get_firewall(const json_t *conf);
 
 /* Whether the firewalls of two conflists differ in @key.  An absent key equals false. */
 bool conflist_firewall_key_differs(const json_t *a, const json_t *b, const char *key);
+
+/*
+ * Return: the next hop of the default route of a container with the address @ip, borrowed from @net:
+ * the auxiliary address DefaultGatewayIPv4 or DefaultGatewayIPv6 if it is in the subnet of @ip, or else
+ * that subnet's gateway.  NULL if there is none.
+ */
+const struct ip_addr *network_get_default_gateway(const struct network *net,
+						  const struct ip_addr *ip);
 
 /* Return: the first "ipam" object of the network's plugins, borrowed from @net, or NULL. */
 json_t *network_get_ipam_config(const struct network *net);

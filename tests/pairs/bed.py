@@ -133,6 +133,16 @@ class Container:
                     found[ip.version] = Address(str(ip), link["ifname"], link["mtu"], any(other.is_link_local for other in ips))
         return found
 
+    def next_hops(self, subnet):
+        """Returns the next hops in the subnet as two sets: those of its default routes in all tables, and those of its other routes."""
+        defaults, others = set(), set()
+        command = ("nsenter", f"--net={self.netns}", "ip", "-json", f"-{subnet.version}", "route", "show", "table", "all")
+        for route in json.loads(self.shell.call(*command).stdout):
+            for hop in route.get("nexthops", [route]):
+                if "gateway" in hop and (ip := ipaddress.ip_address(hop["gateway"])) in subnet:
+                    (defaults if route["dst"] == "default" else others).add(ip)
+        return defaults, others
+
 
 class Namespace(Container):
     """A container of `heddle attach`."""

@@ -57,6 +57,9 @@ OPTIONS = {
     "ports": Option(BRIDGE, {"heddle": "-o ports=heddle"}),
     "binding": Option(ROUTED, {"yes": "-o com.docker.network.bridge.host_binding_ipv4={spare}"}),
     "range": Option(ROUTED, {"yes": "--ip-range {range}"}),
+    "gateway_ip": Option(ROUTED, {"yes": "--gateway {gateway}"}),  # a macvlan always has these two
+    "aux": Option(ANY, {"reserved": "--aux-address one{family}={reserved[0]} --aux-address two{family}={reserved[1]}",
+                        "router": "--aux-address DefaultGatewayIPv{family}={router}"}),
     "gateway": Option(BRIDGE, {"routed": "-o gateway_mode=routed", "open": "-o gateway_mode=nat-unprotected"}),
     "bridge": Option(BRIDGE, {"named": "-o com.docker.network.bridge.name=br{number}"}),
     "exposed": Option(ANY, {"yes": "-o list_exposed=true"}),
@@ -68,7 +71,7 @@ OPTIONS = {
 }
 
 # For tests/checks/factors: the flags and driver options of `network create` that the factors of SCENARIO set.
-SET_BY_SCENARIO = ("--driver", "--subnet", "--gateway", "--ipv4", "--ipv6", "parent")
+SET_BY_SCENARIO = ("--driver", "--subnet", "--ipv4", "--ipv6", "parent")
 
 # Likewise: those that no row sets, and why.
 NO_FACTOR = {
@@ -79,7 +82,6 @@ NO_FACTOR = {
     "--scope": "swarm is kind=overlay, and global makes an ordinary local network on each node",
     "--attachable": "has no effect",
     "--label": "has no effect on traffic",
-    "--aux-address": "only keeps an address from IPAM, as --ip-range does",
     "--force": "only skips a check of the subnet",
     "--config-only": "containers cannot join such a network",
     "--config-from": "only copies settings",
@@ -94,6 +96,9 @@ NO_FACTOR = {
     "network": "names an existing network, as heddle does when it registers one with an engine (maker=heddle)",
     "scope": "is Docker's way to create the network of kind=overlay",
 }
+
+# The flags of these options are repeated for each subnet.
+PER_SUBNET = ("range", "gateway_ip", "aux")
 
 VALUES = SCENARIO | {name: (OFF, *option.flags) for name, option in OPTIONS.items()}
 DEFAULT = {name: values[0] for name, values in VALUES.items()}
@@ -152,6 +157,8 @@ def why_unsupported(row):
             return "only heddle creates this network"
         if engine == "docker" and row["dns"] != OFF:
             return "Docker has no --disable-dns"
+        if engine == "podman" and row["aux"] != OFF:
+            return "Podman has no --aux-address"
         if engine == "podman" and "macvlan" in (kind, second):
             return "Podman's driver creates only bridges"
 

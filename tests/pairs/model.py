@@ -68,14 +68,31 @@ class Model:
         address = self.addresses[container][family]
         if self.settings["kind"] != "overlay" or self.has("mtu"):
             yield "mtu", True, Fact("the MTU", address.mtu, 1300 if self.has("mtu") else 1500)
-        if self.has("range") and family == self.families[0]:
-            yield "range", True, Fact(f"{address.ip} in --ip-range", ipaddress.ip_address(address.ip) in self.scenario.first.range, True)
+        yield from self.addressing(container, family)
         if self.has("prefix") and self.settings["engine"] != "podman":
             yield "prefix", True, Fact("the interface's prefix", address.interface[:3], "lan")
         if self.has("link_local"):
             # heddle-network(8): dockerd disables IPv6 on an interface without an IPv6 address.
             is_promised = self.settings["engine"] != "docker" or 6 in self.families
             yield "link-local", is_promised or None, Fact("having a link-local address", address.has_link_local, True)
+
+    def addressing(self, container, family):
+        """--ip-range, --gateway and --aux-address.  outbound() finds a default route that is missing."""
+        ip, plan, aux = ipaddress.ip_address(self.addresses[container][family].ip), self.scenario.plan_addresses(family), self.settings["aux"]
+        if self.has("range"):
+            yield "range", True, Fact(f"{ip} in --ip-range", ip in plan["range"], True)
+        if self.has("aux"):
+            yield "reserved", True, Fact(f"{ip} being reserved", ip in (plan["reserved"] if aux == "reserved" else [plan["router"]]), False)
+        if not self.has("gateway_ip") and aux != "router":
+            return
+        defaults, others = container.next_hops(self.scenario.first.subnets[family])
+        # heddle-network(8): an overlay only reserves the address, and DNS queries go to the bridge.
+        has_router = aux == "router" and self.settings["kind"] != "overlay"
+        if has_router or self.has("gateway_ip"):
+            gateway = plan["router" if has_router else "gateway"]
+            yield "default-route", True, Fact(f"the list of default gateways other than {gateway}", sorted(map(str, defaults - {gateway})), [])
+        if aux == "router":
+            yield "not-by-router", True, Fact("another route's using the router", plan["router"] in (others if has_router else others | defaults), False)
 
     def neighbour(self, container, other, family):
         address = self.addresses[other][family].ip

@@ -15,12 +15,12 @@ import time
 import model
 import probes
 from bed import CONTAINERS, HOST_ACCESS, LAN, OTHER_LAN, OWN_NAME_SERVER, PUBLISHED_PORT, ROUTER, SPARE, CommandFailed, Namespace
-from factors import OFF, OPTIONS, why_unsupported
+from factors import OFF, OPTIONS, PER_SUBNET, why_unsupported
 
 FAMILIES = {"v4": [4], "dual": [4, 6], "v6": [6]}
 
-# subnets is by family, and range is a part of the first one.  tool has created the network.
-Network = collections.namedtuple("Network", "name subnets range tool")
+# subnets is by family.  tool has created the network.
+Network = collections.namedtuple("Network", "name subnets tool")
 
 # Each row has names and subnets of its own, so that it is not affected by what an earlier one has left.
 numbers = itertools.count(1)
@@ -79,10 +79,16 @@ class Scenario:
             subnets = {4: f"10.{128 + 2 * (self.number // 256) + index}.{self.number % 256}.0/24", 6: f"fd01:{self.number}:{index + 1}::/64"}
         subnets = {family: ipaddress.ip_network(subnets[family]) for family in self.families}
         tool = self.engine.tool if self.row["maker"] == "engine" or kind == "dockers" else "heddle"
-        return Network(f"{name}{self.number}", subnets, self.part_of(subnets[self.families[0]]), tool)
+        return Network(f"{name}{self.number}", subnets, tool)
 
     def part_of(self, subnet):
         return ipaddress.ip_network((subnet[128], 25) if subnet.version == 4 else (subnet[self.number << 16], 112))
+
+    def plan_addresses(self, family):
+        """Returns the values for the options of PER_SUBNET.  They are addresses that the first containers would get otherwise."""
+        subnet = self.first.subnets[family]
+        pool = self.part_of(subnet) if self.settings["range"] != OFF or self.row["kind"] == "macvlan" else subnet
+        return {"range": self.part_of(subnet), "gateway": pool[4], "router": pool[2], "reserved": (pool[2], pool[3])}
 
     def create_network(self, network, kind, index, flags):
         is_macvlan = kind in ("macvlan", "dockers")
@@ -102,10 +108,10 @@ class Scenario:
 
     def flags(self, options):
         """Returns the words for these values of options."""
-        family = self.families[0]
-        fields = {"family": family, "spare": SPARE[family], "lan": ",".join(LAN.values()), "name_server": OWN_NAME_SERVER,
-                  "range": self.first.range, "number": self.number, "access": ",".join(HOST_ACCESS[each] for each in self.families)}
-        return [word for name, value in options.items() for word in OPTIONS[name].flags[value].format(**fields).split()]
+        fields = {"lan": ",".join(LAN.values()), "name_server": OWN_NAME_SERVER, "number": self.number,
+                  "access": ",".join(HOST_ACCESS[each] for each in self.families)}
+        return [word for name, value in options.items() for family in (self.families if name in PER_SUBNET else self.families[:1])
+                for word in OPTIONS[name].flags[value].format(family=family, spare=SPARE[family], **fields, **self.plan_addresses(family)).split()]
 
     def options(self, is_live):
         return {name: self.row[name] for name, option in OPTIONS.items() if self.row[name] != OFF and option.is_live == is_live}
@@ -222,7 +228,20 @@ class Scenario:
 
     # ---- checks -----------------------------------------------------------------------
 
+    def simulate_router(self):
+        """No machine has the address of aux=router.  A neighbour entry leads it to the subnet's gateway, so the model holds for both."""
+        for container in (self.app, self.peer):
+            host = "router" if self.row["kind"] == "macvlan" else container.host
+            for family, address in container.addresses(self.first.subnets).items():
+                links = json.loads(self.shell.call("on_host", host, "ip", "-json", "address").stdout)
+                mac = next(link["address"] for link in links for info in link["addr_info"]
+                           if ipaddress.ip_address(info["local"]) in self.first.subnets[family])
+                self.shell.call("nsenter", f"--net={container.netns}", "ip", "neighbour", "replace", self.plan_addresses(family)["router"],
+                                "dev", address.interface, "lladdr", mac)
+
     def probe(self, only):
+        if self.row["aux"] == "router":
+            self.simulate_router()
         checks = list(model.Model(self).checks())
         must_work = {name: probe for name, expected, probe in checks if expected is True and only in (None, name)}
         must_fail = {name: probe for name, expected, probe in checks if expected is False}

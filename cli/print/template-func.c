@@ -152,16 +152,22 @@ WRITER(title)
 	return 0;
 }
 
-/* Counts characters: UTF-8 continuation bytes are 10xxxxxx. */
+/* Return: the number of bytes in the first @n characters.  UTF-8 continuation bytes are 10xxxxxx. */
+static size_t measure_prefix(const char *text, json_int_t n)
+{
+	const char *c = text;
+
+	while (*c && ((*c & 0xc0) == 0x80 || n-- > 0))
+		c++;
+
+	return (size_t)(c - text);
+}
+
 WRITER(truncate)
 {
-	json_int_t left = json_integer_value(args[1]);
+	const char *text = json_string_value(args[0]);
 
-	for (const char *c = json_string_value(args[0]); *c; c++) {
-		if ((*c & 0xc0) != 0x80 && left-- == 0)
-			break;
-		fputc(*c, out);
-	}
+	fwrite(text, 1, measure_prefix(text, json_integer_value(args[1])), out);
 	return 0;
 }
 
@@ -212,14 +218,14 @@ WRITER(println)
 	return 0;
 }
 
-/* Supports verbs of the form "%-12s". */
+/* Supports verbs of the form "%-12s" and "%.12s". */
 WRITER(printf)
 {
 	size_t used = 1;
 
 	for (const char *c = json_string_value(args[0]); *c; c++) {
 		AUTO_FREE char *text = NULL;
-		int width = 0;
+		int width = 0, precision = TEXT_MAX;
 		bool left;
 		FILE *one;
 		size_t len;
@@ -232,10 +238,16 @@ WRITER(printf)
 		c += left;
 		if (isdigit((unsigned char)*c))
 			width = (int)decimal_scan(&c, 0, WIDTH_MAX);
-		if (width < 0 || !*c || !strchr("svdq", *c))
+		if (*c == '.') {
+			c++;
+			precision = (int)decimal_scan(&c, 0, WIDTH_MAX);
+			if (*c != 's')
+				precision = -1;
+		}
+		if (width < 0 || precision < 0 || !*c || !strchr("svdq", *c))
 			return err_msg(e, EINVAL,
 				       "the format supports only %%s %%v %%d %%q and %%%%, with a "
-				       "width of up to %d",
+				       "width, and for %%s a precision, of up to %d",
 				       WIDTH_MAX);
 		if (used == n)
 			return err_msg(e, EINVAL, "the format has more verbs than values");
@@ -247,6 +259,7 @@ WRITER(printf)
 		template_print_value(args[used++], one);
 		fputs(*c == 'q' ? "\"" : "", one);
 		(void)xcheck_alloc(fclose(one) == 0 ? text : NULL);
+		text[measure_prefix(text, precision)] = '\0';
 		fprintf(out, left ? "%-*s" : "%*s", width, text);
 	}
 
@@ -309,6 +322,30 @@ MAKER(index)
 		return NULL;
 	}
 	return json_incref(value);
+}
+
+/* As in Go, `slice x 1 2` is x[1:2], and a string's indexes count bytes. */
+MAKER(slice)
+{
+	const char *text = json_string_value(args[0]);
+	const json_int_t len = (json_int_t)(json_string_length(args[0]) + json_array_size(args[0]));
+	const json_int_t from = n > 1 ? json_integer_value(args[1]) : 0;
+	const json_int_t to = n > 2 ? json_integer_value(args[2]) : len;
+	json_t *part;
+
+	if ((!text && !json_is_array(args[0])) || n > 3 || (n > 1 && !json_is_integer(args[1])) ||
+	    (n > 2 && !json_is_integer(args[2])) || from < 0 || from > to || to > len) {
+		(void)err_msg(e, EINVAL,
+			      "expected a string or a list, and up to two ascending indexes within "
+			      "its length");
+		return NULL;
+	}
+	part = text ? json_stringn(text + from, (size_t)(to - from)) : json_array();
+	if (!part)
+		(void)err_msg(e, EINVAL, "the result is not UTF-8");
+	for (json_int_t i = from; !text && i < to; i++)
+		json_array_append(part, json_array_get(args[0], (size_t)i));
+	return part;
 }
 
 MAKER(len)
@@ -418,6 +455,7 @@ static const struct format_function format_functions[] = {
 	{ "print", "", true, .write = format_write_print },
 	{ "printf", "s", true, .write = format_write_printf },
 	{ "println", "", true, .write = format_write_println },
+	{ "slice", "x", true, .make = format_make_slice },
 	{ "split", "ss", .make = format_make_split },
 	{ "title", "s", .write = format_write_title },
 	{ "truncate", "sn", .write = format_write_truncate },

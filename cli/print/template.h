@@ -7,7 +7,7 @@
  *	{{if eq .Driver "bridge"}}...{{else if .Internal}}...{{end}}  {{with .Labels}}...{{end}}
  *	{{(index .IPAM.Config 0).Subnet}}  {{.Name | upper}}  comments  {{- trims -}}
  *	and or not eq ne lt le gt ge index len print printf println
- *	json join lower pad split title truncate upper; \t and \n outside of {{ }}
+ *	json join lower pad slice split title truncate upper; \t and \n outside of {{ }}
  *
  * Differences from Go, because JSON doesn't distinguish structs from maps:
  *
@@ -90,7 +90,7 @@ struct format_function {
 
 #define FORMAT_FUNCTIONS                                                                           \
 	"and, eq, ge, gt, index, join, json, le, len, lower, lt, ne, not, or, pad, print, "        \
-	"printf, println, split, title, truncate, upper"
+	"printf, println, slice, split, title, truncate, upper"
 
 /* Return: the function of that name, @len bytes, or NULL. */
 const struct format_function *format_function(const char *name, size_t len);

@@ -484,6 +484,13 @@ int install_plan_containerd(const struct host_paths *env, const struct install_o
 	if (r < 0)
 		return r;
 
+	if (!o->undo && strcmp(o->plugin_dir, "/opt/cni/bin") != 0)
+		install_plan_add_note(
+			p,
+			"ctr run --cni ignores this file, and looks for plugins in /opt/cni/bin "
+			"(Debian 12's in /usr/lib/cni); if that does not exist yet, run: "
+			"mkdir -p /opt/cni && ln -sT %s /opt/cni/bin",
+			o->plugin_dir);
 	install_plan_add_note(p, "containerd reads its config when it starts: systemctl restart "
 				 "containerd, which leaves pods running");
 

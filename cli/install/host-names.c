@@ -15,6 +15,7 @@
 
 #include "cli/install/config-edit-plan.h"
 #include "cli/install/engine-config.h"
+#include "host/base/progress-and-warnings.h"
 #include "host/why/confined-file-read.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
@@ -28,6 +29,8 @@
 #define DROP_IN		"/etc/systemd/system/multi-user.target.d/50-heddle-host-names.conf"
 #define RESOLVED_STUB	"127.0.0.53"
 #define UNIT_NOT_LOADED 5 /* exit status of systemctl */
+
+#define RESOLVED_KEEPS_FALLBACK 257 /* the first such version of systemd */
 
 static bool has_systemd(void)
 {
@@ -115,11 +118,44 @@ static void note_other_resolvers(struct install_plan *p, const char *why)
 			      why, HOST_NAMES_PORT, HOST_NAMES_PORT);
 }
 
+/*
+ * Whether systemd-resolved depends on FallbackDNS=, and would stop using it.  Before 257 it does so
+ * once any link has a server, even one that is no default route.
+ */
+static bool would_lose_fallback_servers(void)
+{
+	static const char *const version[] = { "resolvectl", "--version", NULL };
+	static const char *const status[] = { "resolvectl", "status", NULL };
+	AUTO(subprocess_result_clear) struct subprocess_result about = { 0 };
+	AUTO(subprocess_result_clear) struct subprocess_result state = { 0 };
+	bool has_fallback = false;
+	char *rest, *line;
+
+	if (subprocess_run(version, "", &about, NULL) < 0 ||
+	    atoi(about.output + strcspn(about.output, " ")) >= RESOLVED_KEEPS_FALLBACK ||
+	    subprocess_run(status, "", &state, NULL) < 0)
+		return false;
+	for (rest = state.output; (line = strsep(&rest, "\n"));)
+		if (strstr(line, "Fallback DNS Servers"))
+			has_fallback = true;
+		else if (strstr(line, "DNS Servers") && !strstr(line, HOST_NAMES_ADDRESS))
+			return false;
+
+	return has_fallback;
+}
+
 static void note_host_resolver(const struct install_options *o, struct install_plan *p)
 {
 	const bool has_resolved = !*o->root && has_systemd() &&
 				  run_systemctl("is-active", "systemd-resolved.service", NULL) == 0;
 
+	if (has_resolved && would_lose_fallback_servers())
+		notice_warn(
+			"systemd-resolved has only fallback servers, and before version %d it "
+			"stops using them once heddle's server is registered, so this host would "
+			"resolve no other name: set DNS= in /etc/systemd/resolved.conf, and run "
+			"systemctl restart systemd-resolved",
+			RESOLVED_KEEPS_FALLBACK);
 	if (has_resolved || *o->root)
 		install_plan_add_note(p, "It registers that domain, and no other, with "
 					 "systemd-resolved.");

@@ -285,6 +285,13 @@ containerd_dump() { on_host a containerd config dump | tr "'" '"'; }
 	assert_etc_is "$before"
 }
 
+@test "the command that install prints for ctr puts the plugins into /opt/cni/bin" {
+	on_host a mount -t tmpfs none /opt
+	install containerd
+	on_host a sh -ec "$(sed -n 's/^ctr run --cni .*, run: //p' <<<"$out")"
+	on_host a cmp /opt/cni/bin/bridge "$PLUGINS/bridge"
+}
+
 @test "a containerd config is created if missing, and removed by --undo" {
 	local before
 	rm -r "$ROOT/etc/containerd"

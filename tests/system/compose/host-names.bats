@@ -77,8 +77,14 @@ settings() {
 	wait_for resolves_outside before.example.com
 	before=$(settings)
 
+	# This is Debian 12's resolved, which would lose its fallback.
+	on_machine a sh -ec 'mkdir /run/systemd/resolved.conf.d; printf "[Resolve]\nDNS=\nFallbackDNS=$0\n" >/run/systemd/resolved.conf.d/only.conf
+		systemctl restart systemd-resolved.service' "$(host_ip world)"
+	[[ $(on_machine a heddle install --host-names 2>&1) == *'only fallback servers'* ]]
+	on_machine a sh -ec 'rm -r /run/systemd/resolved.conf.d; systemctl restart systemd-resolved.service'
+
 	run on_machine a heddle install --host-names --write
-	[[ $status == 0 && $output == *'with systemd-resolved'* && $output != *dnsmasq* ]] || fail "$output"
+	[[ $status == 0 && $output == *'with systemd-resolved'* && $output != *dnsmasq* && $output != *fallback* ]] || fail "$output"
 	[[ $(on_machine a resolvectl default-route hv-host-names) == *': no' ]]
 	fails_with 'not found' on_machine a resolvectl query web.shop_default.heddle.internal
 

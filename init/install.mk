@@ -31,6 +31,8 @@ check_absolute = $(if $(filter /%,$(firstword $($(1)))),,$(error $(1) is '$($(1)
 # Recipes: $(begin_stage), $(call stage_files,MODE,DIRECTORY,FILES) and $(call stage_units,FILES).
 begin_stage = @$(strip $(foreach name,$(INSTALL_DIRS),$(call check_absolute,$(name)))) $(if $(MANIFEST),install -d '$(STAGE)$(dir $(MANIFEST))')
 stage_files = @install -D -m $(1) -t '$(STAGE)$(2)' $(3)
+# $(call stage_page_links,PAGE,NAMES): man heddle-NAME shows heddle-PAGE(8).
+stage_page_links = @for name in $(2); do ln -s heddle-$(1).8 '$(STAGE)$(MANDIR)'/man8/heddle-$$name.8 || exit 1; done
 stage_units = @install -d '$(STAGE)$(UNITDIR)' && for unit in $(notdir $(1)); do \
 	sed 's|@SBINDIR@|$(SBINDIR)|; s|@BINDIR@|$(BINDIR)|; s|@CNIBINDIR@|$(CNIBINDIR)|' init/$$unit >'$(STAGE)$(UNITDIR)'/$$unit || exit 1; done
 
@@ -39,6 +41,7 @@ stage-cni: cni
 	$(begin_stage)
 	$(call stage_files,0755,$(CNIBINDIR),$(PLUGINS))
 	$(call stage_files,0644,$(MANDIR)/man8,$(MANS_cni))
+	$(call stage_page_links,portmap,ports)
 	$(call stage_files,0644,$(NETWORKDDIR),init/networkd/00-heddle.network)
 	$(call stage_units,$(SYSTEMD_cni))
 stage-helpers: helpers
@@ -72,6 +75,9 @@ stage-cli: cli
 	@install -D -m 0644 completions/heddle.bash '$(STAGE)$(BASHDIR)/heddle'
 	$(call stage_files,0644,$(ZSHDIR),completions/_heddle)
 	$(call stage_files,0644,$(MANDIR)/man8,$(MANS_cli))
+	$(call stage_page_links,attach,detach check)
+	$(call stage_page_links,cluster,node token key docker-join)
+	$(call stage_page_links,lxc,lxc-hook lxc-config)
 	@init/install-docs '$(STAGE)$(DOCDIR)'
 
 # All components that the command line names are one installation, as they share the stage and the manifest.

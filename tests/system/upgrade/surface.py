@@ -134,7 +134,7 @@ def main():
     for command in ["usr/bin/heddle"], ["usr/sbin/netd"], ["cni/dhcp", "daemon"]:
         compare("command or flag", list_flags(OLD, *command), list_flags(NEW, *command))
     for program in sorted(list_programs(OLD) & list_programs(NEW)):
-        pages = list(OLD.glob(f"usr/share/man/man8/heddle-{pathlib.Path(program).name}.8"))
+        pages = [page for page in OLD.glob(f"usr/share/man/man8/heddle-{pathlib.Path(program).name}.8") if not page.is_symlink()]
         compare_words(f"word of {program}", pages, [program], [program])
     pages = [*OLD.glob("usr/share/man/*/*"), *OLD.glob("usr/share/doc/heddle/**/control.md")]
     compare_words("documented word", pages, list_programs(OLD), list_programs(NEW))

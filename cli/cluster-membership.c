@@ -205,19 +205,27 @@ static int cmd_cluster_join(const struct host_paths *env, struct command_line *l
 		{ 0 },
 	};
 	AUTO_JSON json_t *addresses = json_array(), *status = NULL;
-	char token[NETD_JOIN_TOKEN_SIZE];
+	char token[NETD_JOIN_TOKEN_SIZE], from_stdin[] = "-";
 	AUTO_FREE char *advice = NULL;
 	const json_t *self;
+	bool prompts;
 	int r = 0;
 
 	command_parse_args(
-		line, options, "TOKEN|-|FILE ADDRESS...",
+		line, options, "[TOKEN|-|FILE] ADDRESS...",
 		"Join a cluster through the node at ADDRESS, which must hold the cluster key, and "
 		"wait up to 30 s for the cluster's networks. netd is started if it is not running. "
-		"With -, the token is read from standard input; heddle token create prints one.");
-	for (int i = 1; r == 0 && i < line->n; i++)
+		"With -, the token is read from standard input; heddle token create prints one. At "
+		"a terminal, a single ADDRESS is enough, and the command asks for the token.");
+	/* A token must never be looked up as a host name. */
+	prompts = line->n == 1;
+	if (prompts && (!isatty(STDIN_FILENO) || strcmp(line->argv[0], "-") == 0 ||
+			strchr(line->argv[0], '/') || strstr(line->argv[0], "heddle-join-")))
+		command_exit_usage(line, "missing argument ADDRESS");
+	for (int i = prompts ? 0 : 1; r == 0 && i < line->n; i++)
 		r = resolve_member_address(line->argv[i], addresses, e);
-	if (r < 0 || (r = netd_join_read_token(line->argv[0], token, e)) < 0 ||
+	if (r < 0 ||
+	    (r = netd_join_read_token(prompts ? from_stdin : line->argv[0], token, e)) < 0 ||
 	    (r = start_netd_if_stopped(env, line, e)) < 0 ||
 	    (r = netd_join_cluster(env->netd_socket, token, addresses, name, e)) < 0)
 		return r;

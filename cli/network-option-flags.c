@@ -100,6 +100,8 @@ const struct command_option network_option_flags[] = {
 	  .read = parse_list_flag },
 	{ "dns-servers", 0, "IP,...", "Forward DNS queries to these servers, not to the host's",
 	  .read = parse_list_flag },
+	{ "mtu", .refused = "that is a driver option: use -o mtu=BYTES" },
+	{ "encrypted", .refused = "that is a driver option: use -o encrypted=true" },
 	{ 0 },
 };
 

@@ -39,6 +39,10 @@
 #include "lib/firewall/lists/allow-logger.h"
 #include "lib/network/allow-options.h"
 #include "lib/network/conflist.h"
+#include "lib/docker/dockerd-client.h"
+#include "lib/network/validate.h"
+
+#define DOCKER_TIMEOUT_MS 5000
 
 /* ---- command line ---------------------------------------------------------- */
 
@@ -306,10 +310,12 @@ static const char *format_value(const char *value)
 
 /* The repairs are left out where they would only repeat the changes, once for each container. */
 static void print_text(const struct update_job *job, const struct reconcile_report *report,
-		       const json_t *restart, bool had_pending_edit, int ended)
+		       const json_t *restart, bool has_options, bool had_pending_edit, int ended)
 {
 	if (job->changes.n == 0)
-		printf("network %s already has these settings\n", job->net.name);
+		printf(has_options ? "network %s already has these settings\n"
+				   : "network %s keeps its settings: no option was given\n",
+		       job->net.name);
 	for (const struct network_change *c = job->changes.v; c < job->changes.v + job->changes.n;
 	     c++)
 		escape_print_line(stdout, "%s %s%s%s: %s -> %s (%s)",
@@ -365,6 +371,30 @@ static void warn_about_likely_typos(const struct network *old, const struct upda
 		network_log_warn_of_audit_without_list(&job->net);
 }
 
+/* As store_find_network(), but the error says so if the network belongs to another driver of Docker. */
+static int find_network(const struct store *s, const char *name, const struct network **ret,
+			struct err *e)
+{
+	const int r = store_find_network(s, name, ret, e);
+	AUTO_FREE char *path = xasprintf("/networks/%s", name);
+	AUTO_JSON json_t *entry = NULL;
+
+	if (r != -ENOENT || network_check_name(name, NULL) < 0 || !dockerd_is_running())
+		return r;
+	dockerd_set_timeout(DOCKER_TIMEOUT_MS);
+	entry = dockerd_get_json(DOCKERD_SOCKET, path);
+	if (strcmp(json_text(entry, "Name"), name) == 0 &&
+	    strncmp(json_text(entry, "Driver"), "heddle", strlen("heddle")) != 0)
+		err_detail(
+			e,
+			"Docker has it with the driver %s, which heddle cannot change: remove it, "
+			"and create it with --driver heddle; with Compose, run down, give it "
+			"driver: heddle, and run up",
+			json_text(entry, "Driver"));
+
+	return r;
+}
+
 int command_network_update(const struct host_paths *env, struct command_line *line, struct err *e)
 {
 	AUTO(reconcile_report_clear) struct reconcile_report report = { 0 };
@@ -375,12 +405,13 @@ int command_network_update(const struct host_paths *env, struct command_line *li
 	struct update_verdict verdict = { 0 };
 	struct fixed_flags fixed = { 0 };
 	const struct network *net;
+	const int n_words = line->n;
 	bool had_pending_edit;
 	int r;
 
 	parse_update_options(line, &job, &fixed);
 	if ((r = store_load(env, notice_warn_text, &s, e)) < 0 ||
-	    (r = store_find_network(&s, line->argv[0], &net, e)) < 0 ||
+	    (r = find_network(&s, line->argv[0], &net, e)) < 0 ||
 	    (r = update_check_owner(net, e)) < 0 || (r = check_fixed_flags(net, &fixed, e)) < 0)
 		return r;
 	had_pending_edit = update_has_pending_edit(env, net);
@@ -410,7 +441,7 @@ int command_network_update(const struct host_paths *env, struct command_line *li
 		print_json(&job, &report, restart, cut_off, pending,
 			   count_ended_connections(&job, &verdict));
 	} else {
-		print_text(&job, &report, restart, had_pending_edit,
+		print_text(&job, &report, restart, n_words > 2 + job.dry_run, had_pending_edit,
 			   count_ended_connections(&job, &verdict));
 		reconcile_print_report_rows(stdout, job.dry_run ? "would cut off" : "cut off",
 					    cut_off);

@@ -47,9 +47,11 @@
 #include "lib/base/ip-json.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/base/text.h"
 #include "lib/base/well-known-paths.h"
 #include "lib/cni/config-dir.h"
 #include "lib/docker/dockerd-client.h"
+#include "lib/network/driver-options.h"
 
 #define ENDPOINT_IFNAME "com.docker.network.endpoint.ifname"
 
@@ -71,12 +73,38 @@ static void warn_if_default_pod_network(const struct host_paths *env, const stru
 		    first, env->conf_dir, socket, net->name);
 }
 
+/* Return: the text of --help, owned by the caller.  Shell completion reads its last paragraph. */
+static char *format_create_help(void)
+{
+	AUTO(strlist_clear) struct strlist names = { 0 };
+	char list[2048] = "";
+
+	driver_options_list_names(&names);
+	for (size_t i = 0; i < names.n; i++)
+		text_append(list, sizeof(list), ", ", "%s", names.v[i]);
+
+	return xasprintf(
+		"Create a network, and print its ID.\vCommon driver options, for -o:\n"
+		"  mtu=1400              MTU of the containers' interfaces\n"
+		"  icc=false             Block traffic between the containers (bridge)\n"
+		"  ip-masq=false         Do not masquerade outgoing traffic\n"
+		"  host_binding_ipv4=IP  Default host address of published ports\n"
+		"  egress_rate=10mbit    Limit what each container sends; also ingress_rate\n"
+		"  allow-mode=audit      Log what the allow-lists would refuse, and allow it\n"
+		"  parent=eth0           The host's interface on the LAN (macvlan)\n"
+		"  host-access=IP        An address at which the host joins (macvlan)\n"
+		"  encrypted=true        Encrypt traffic between hosts (overlay)\n\n"
+		"All driver options, which heddle-network(8) describes:\n%s",
+		list);
+}
+
 /* Fills in @new from the command line.  Exits on a usage error. */
 static void parse_create_options(struct command_line *line, struct network_request *new,
 				 struct err *e)
 {
 	bool dns_given = false, no_dns = false;
 	const char *config_from = NULL;
+	AUTO_FREE char *help = format_create_help();
 	const struct command_option options[] = {
 		{ "driver", 'd', "DRIVER",
 		  "bridge (the default), macvlan, or overlay, which spans the nodes of a cluster",
@@ -125,7 +153,7 @@ static void parse_create_options(struct command_line *line, struct network_reque
 		{ 0 },
 	};
 
-	command_parse_args(line, options, "NETWORK", "Create a network, and print its ID.");
+	command_parse_args(line, options, "NETWORK", help);
 	if (network_flag_check_utf8(line->argv[0], e) < 0 ||
 	    (config_from && network_flag_check_utf8(config_from, e) < 0))
 		command_exit_usage(line, "%s", e->msg);
@@ -368,7 +396,8 @@ static int remove_named_network(const struct network_remover *remover, const str
 	/* Members of netd's control group may remove cluster networks without file access. */
 	if (*denied->msg) {
 		r = cluster_network_remove_by_id(remover->env, name, remover->force, e);
-		if (r < 0 && (e->cni == CNI_E_UNKNOWN || e->sys == EACCES))
+		if (r < 0 && (e->cni == CNI_E_UNKNOWN || e->sys == EACCES || r == -ENOENT ||
+			      r == -ECONNREFUSED))
 			*e = *denied;
 		return r < 0 ? r : 1;
 	}

@@ -21,6 +21,10 @@ _heddle_options() {
 	_heddle_ask "$@" --help | sed -n 's/^ \{2,6\}\(-[A-Za-z?], \)\{0,1\}\(--[a-z0-9-]*\).*/\2/p'
 }
 
+_heddle_driver_options() {
+	_heddle_ask network create --help | sed '1,/^All driver options/d' | tr -s ', ' '\n'
+}
+
 _heddle_networks() {
 	_heddle_ask network ls --format '{{.Name}}'
 }
@@ -55,6 +59,8 @@ _heddle_values() {
 	--network | --config-from) _heddle_networks ;;
 	--container) _heddle_attachments ;;
 	--driver | -d) printf '%s\n' bridge macvlan overlay ;;
+	--opt | -o) [[ ${path[0]:-} == network ]] && _heddle_driver_options | sed 's/$/=/' ;;
+	--opt-rm) _heddle_driver_options ;;
 	--endpoint-mode) printf '%s\n' vip dnsrr ;;
 	--scope) printf '%s\n' local global swarm ;;
 	--engine) printf '%s\n' podman containerd docker crio lxc incus lxd ;;
@@ -117,6 +123,7 @@ _heddle() {
 		fi
 	fi
 	_heddle_offer "$wanted" "$cur"
+	[[ ${COMPREPLY[0]:-} != *= ]] || compopt -o nospace 2>/dev/null || :
 }
 
 complete -F _heddle heddle

@@ -104,7 +104,7 @@ DEL and GC need neither the namespace nor a previous result.
 	VLANs that the port carries tagged.
 
 *preserveDefaultVlan* (boolean, default true)
-	Keep the port in the bridge's default VLAN, 1, in addition to *vlan* and *vlanTrunk*.
+	Keep the port in the bridge's default VLAN, 1, in addition to *vlan* and *vlanTrunk*. Upstream's default is false since 1.8.
 
 *macspoofchk* (boolean, default false)
 	Drop frames from the container that have a spoofed source MAC address. To check IP addresses, ARP and neighbour discovery as well, use

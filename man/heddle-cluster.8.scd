@@ -7,7 +7,7 @@ heddle cluster, node, token, key, netd, docker-join - manage this host's cluster
 # SYNOPSIS
 
 *heddle cluster init* [*--name* _NAME_] [*--tunnel*]++
-*heddle cluster join* [*--name* _NAME_] _TOKEN_|*-*|_FILE_ _ADDRESS_[:_PORT_]...++
+*heddle cluster join* [*--name* _NAME_] [_TOKEN_|*-*|_FILE_] _ADDRESS_[:_PORT_]...++
 *heddle cluster leave* [*-f*]++
 *heddle cluster status*++
 *heddle node ls* [*--format* _FORMAT_] [*--no-trunc*] [*-q*]++
@@ -63,7 +63,8 @@ standard output is a terminal.
 
 *cluster join*
 	Join a cluster through the members at these addresses or host names. One of them must hold the cluster key. *-* reads the token from
-	standard input, which keeps it out of the shell history. The name of a _FILE_ must contain a slash, such as _./token_. The command
+	standard input, which keeps it out of the shell history. At a terminal, *-* may be left out before a single _ADDRESS_.
+	The name of a _FILE_ must contain a slash, such as _./token_. The command
 	waits up to 30 seconds for the cluster's networks. If they have not arrived by then, it warns and exits with 0. It does so too
 	if a member does not answer at the address that it advertises, and names the route. Add that route; hosts behind NAT need a new
 	cluster, made with *cluster init --tunnel*. *--name* overrides the node name of *netd.conf*(5).

@@ -229,7 +229,7 @@ Each entry describes the state in which the check passes.
 
 *docker-dns*
 	Notes each Docker container whose *--dns* or *--link* has no effect, because its network has DNS servers or an egress list, or has
-	become internal.
+	become internal. Also notes each container that lacks the name of its Compose service, as after a move without *docker compose down*.
 
 *docker-swarm*
 	Docker has what swarm services need to use the cluster's networks on this host: the plugin *heddle:swarm*, and a config-only network
@@ -237,7 +237,8 @@ Each entry describes the state in which the check passes.
 
 *options*
 	No Docker network has an option that heddle or its IPAM driver ignores. No network has *host_binding_ipv4=0.0.0.0* or
-	*enable_icc=false* with the stricter meaning of earlier releases. The findings are notes.
+	*enable_icc=false* with the stricter meaning of earlier releases. No bridge config has *vlan* or *vlanTrunk* without
+	*preserveDefaultVlan*. The findings are notes.
 
 	Each label *heddle.opt.*_OPTION_ is in effect. One that Docker or another driver has ignored is a warning. A note names each network that
 	Docker Compose has created through Podman without such a label, because Podman drops its _driver_opts_.
@@ -319,7 +320,7 @@ _net.netfilter.nf_conntrack_max_
 # OPTIONS
 
 *--json*
-	Print an array of objects with the keys *check*, *severity*, *finding* and *mend* (the suggested fix).
+	Print an array of objects with the keys *check*, *severity*, *finding* and *fix*. *mend* is another name for *fix*.
 
 # EXIT STATUS
 

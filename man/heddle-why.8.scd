@@ -136,7 +136,7 @@ namespace as _FROM_ and an address as _TARGET_.
 	Show what each step found.
 
 *--json*
-	Print an object: _result_ is "connects", "fault" or "unknown", _cause_ is the explanation, and _cure_ the suggested fix.
+	Print an object: _result_ is "connects", "fault" or "unknown", _cause_ is the explanation, and _fix_ the suggested fix. _cure_ is another name for _fix_.
 
 # EXIT STATUS
 

@@ -37,7 +37,7 @@ Multi-host networks are managed by the daemon *netd*(8). *heddle* talks to netd 
 
 # COMMANDS
 
-Every command accepts *--help*, and *--json* for machine-readable output.
+Every command accepts *--help*, and *--json* for machine-readable output. An option that takes _SECONDS_ also accepts units, as in 20s or 1m30s.
 
 *heddle help* [_COMMAND_], *heddle version*
 	Same as *--help* and *--version*.

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* docker-dns - the check "docker-dns": containers whose --dns or --link does not work */
+/* docker-dns - the check "docker-dns": containers whose --dns, --link or service name does not work */
 #include "lib/names/docker-dns.h"
 
 #include <netinet/in.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "cli/doctor/doctor.h"
@@ -16,6 +17,7 @@
 
 #define DOCKER_TIMEOUT_MS 5000
 #define DNS_PORT	  53
+#define COMPOSE		  "com.docker.compose."
 
 static bool may_restrict_dns(const struct network *net)
 {
@@ -135,6 +137,36 @@ static const char *find_restricting_network(const struct doctor *d, const json_t
 	return NULL;
 }
 
+/* Compose drops the aliases of a listed container when it replaces one of the project's networks. */
+static void check_service_name(struct doctor *d, const json_t *listed)
+{
+	const json_t *labels = json_object_get(listed, "Labels"), *endpoint;
+	const char *service = json_text(labels, COMPOSE "service"), *network, *name;
+	AUTO_FREE char *path = xasprintf("/containers/%s/json", json_text(listed, "Id"));
+	AUTO_JSON json_t *container = NULL;
+
+	/* Containers of `compose run` never have the name. */
+	if (strcmp(json_text(labels, COMPOSE "oneoff"), "False") != 0)
+		return;
+	container = dockerd_get_json(DOCKERD_SOCKET, path);
+	name = json_text(container, "Name");
+	name += *name == '/';
+	json_object_foreach(get_endpoints(container), network, endpoint) {
+		const struct network *net = store_network_by_name_or_alias(&d->store, network);
+		const char *project = net ? network_pairs_get(&net->labels, COMPOSE "project")
+					  : NULL;
+		bool has_name = strcmp(name, service) == 0;
+		const json_t *alias;
+		size_t i;
+
+		json_array_foreach(json_object_get(endpoint, "Aliases"), i, alias)
+			has_name |= strcmp(json_string_value(alias) ?: "", service) == 0;
+		if (!has_name && project &&
+		    strcmp(project, json_text(labels, COMPOSE "project")) == 0)
+			doctor_report(d, CAUSE_COMPOSE_NAME_LOST, name, network, service);
+	}
+}
+
 int doctor_check_docker_dns(struct doctor *d, struct err *)
 {
 	AUTO_JSON json_t *containers = NULL, *config = NULL;
@@ -143,7 +175,8 @@ int doctor_check_docker_dns(struct doctor *d, struct err *)
 	size_t i;
 
 	for (i = 0; i < d->store.n; i++)
-		is_needed |= may_restrict_dns(&d->store.networks[i]);
+		is_needed |= may_restrict_dns(&d->store.networks[i]) ||
+			     network_pairs_get(&d->store.networks[i].labels, COMPOSE "project");
 	if (!is_needed || geteuid() != 0 || !dockerd_is_running())
 		return 0;
 	dockerd_set_timeout(DOCKER_TIMEOUT_MS);
@@ -155,6 +188,7 @@ int doctor_check_docker_dns(struct doctor *d, struct err *)
 		if (network)
 			check_container(d, json_text(container, "Id"), network,
 					json_object_get(config, "dns"));
+		check_service_name(d, container);
 	}
 
 	return 0;

@@ -5,6 +5,8 @@
 #include <linux/netlink.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
 
 #include "cli/doctor/cluster-checks.h"
 #include "cli/print/subcommand-args.h"
@@ -17,6 +19,9 @@
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/kernel/nl.h"
+
+#define WRAP_MIN_COLUMNS 40
+#define WRAP_INDENT	 11
 
 static const struct doctor_check {
 	const char *name;
@@ -49,6 +54,7 @@ static void add_finding(struct doctor *d, const char *check, const char *severit
 			const char *fix)
 {
 	AUTO_JSON json_t *message = escape_to_json_string(text);
+	AUTO_JSON json_t *safe_fix = escape_to_json_string(fix_get_safe_text(fix));
 	const json_t *finding;
 	size_t i;
 
@@ -56,9 +62,9 @@ static void add_finding(struct doctor *d, const char *check, const char *severit
 		if (json_equal(json_object_get(finding, "finding"), message))
 			return;
 	json_array_append_new(d->findings,
-			      json_pack("{s:s, s:s, s:O, s:o}", "check", check ? check : d->check,
-					"severity", severity, "finding", message, "mend",
-					escape_to_json_string(fix_get_safe_text(fix))));
+			      json_pack("{s:s, s:s, s:O, s:O, s:O}", "check",
+					check ? check : d->check, "severity", severity, "finding",
+					message, "fix", safe_fix, "mend", safe_fix));
 }
 
 void doctor_add_finding(struct doctor *d, const char *check, bool warning, const char *text,
@@ -109,6 +115,25 @@ static void run_check(struct doctor *d, const struct doctor_check *check)
 		doctor_report(d, CAUSE_CANNOT_LOOK, why.msg);
 }
 
+/* Print @text escaped.  On a terminal it is wrapped between words, and indented deeper than a fix. */
+static void print_wrapped(const char *text)
+{
+	AUTO_FREE char *escaped = escape_text(text);
+	const char *rest = escaped, *space;
+	struct winsize size = { 0 };
+	int indent = 0;
+
+	(void)ioctl(STDOUT_FILENO, TIOCGWINSZ, &size);
+	while (size.ws_col >= WRAP_MIN_COLUMNS && (int)strlen(rest) > size.ws_col - indent &&
+	       (space = memrchr(rest, ' ', (size_t)(size.ws_col - indent)) ?: strchr(rest, ' '))) {
+		printf("%*s%.*s\n", indent, "", (int)(space - rest), rest);
+		rest = space + 1;
+		indent = WRAP_INDENT;
+	}
+	printf("%*s%s\n", indent, "", rest);
+}
+
+/* A fix is not wrapped, so that it can be copied. */
 void doctor_print_findings(const json_t *findings)
 {
 	const json_t *finding;
@@ -116,9 +141,11 @@ void doctor_print_findings(const json_t *findings)
 
 	json_array_foreach(findings, i, finding) {
 		const char *fix = json_text(finding, "mend");
+		AUTO_FREE char *text = xasprintf("%-7s  %s: %s", json_text(finding, "severity"),
+						 json_text(finding, "check"),
+						 json_text(finding, "finding"));
 
-		escape_print_line(stdout, "%-7s  %s: %s", json_text(finding, "severity"),
-				  json_text(finding, "check"), json_text(finding, "finding"));
+		print_wrapped(text);
 		if (*fix)
 			escape_print_line(stdout, "         %s", fix);
 	}

@@ -9,6 +9,7 @@
 #include "host/networks/docker-id-map.h"
 #include "host/networks/docker-options.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/json-reader.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/text.h"
@@ -110,6 +111,18 @@ static void check_options_of_earlier_release(struct doctor *d, const struct netw
 		doctor_report(d, CAUSE_ICC_CLOSES_PORTS, net->name);
 }
 
+/* Upstream's bridge has another default for preserveDefaultVlan. */
+static void check_default_vlan(struct doctor *d, const struct network *net)
+{
+	const struct jnode bridge = jn_root(conflist_find_plugin(net->conf, "bridge"));
+	struct jnode key;
+
+	if (net->file && !jn_get(&bridge, "preserveDefaultVlan", &key) &&
+	    ((jn_get(&bridge, "vlan", &key) && json_integer_value(key.json) > 1) ||
+	     (jn_get(&bridge, "vlanTrunk", &key) && jn_count(&key) > 0)))
+		doctor_report(d, CAUSE_DEFAULT_VLAN_KEPT, net->name, net->file);
+}
+
 int doctor_check_network_options(struct doctor *d, struct err *)
 {
 	AUTO_JSON json_t *entries = query_dockerd("/networks");
@@ -124,8 +137,10 @@ int doctor_check_network_options(struct doctor *d, struct err *)
 						 find_linked_network(d, json_text(entry, "Id")));
 	}
 	option_labels_check_networks(d);
-	for (i = 0; i < d->store.n; i++)
+	for (i = 0; i < d->store.n; i++) {
 		check_options_of_earlier_release(d, &d->store.networks[i]);
+		check_default_vlan(d, &d->store.networks[i]);
+	}
 
 	return 0;
 }

@@ -11,6 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/print/time-parse.h"
 #include "lib/base/decimal.h"
 #include "lib/base/escape.h"
 #include "lib/base/strlist.h"
@@ -18,6 +19,8 @@
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
 #include "lib/base/text.h"
+
+#define NS_PER_S 1000000000
 
 enum { KEY_JSON = 0x10000, KEY_FIRST }; /* argp keys: KEY_FIRST + the option's index */
 
@@ -35,8 +38,12 @@ static bool is_option_alias(const struct command_option *o)
 
 static int parse_integer_option(const struct command_option *o, const char *text, struct err *e)
 {
-	const int64_t n = decimal_parse(text, o->min, o->max);
+	int64_t n = decimal_parse(text, o->min, o->max), ns;
 
+	/* A time may also have units, as in 20s or 1m30s. */
+	if (n < 0 && strcmp(o->value, "SECONDS") == 0 && go_duration_parse(text, &ns) &&
+	    ns % NS_PER_S == 0 && ns / NS_PER_S >= o->min && ns / NS_PER_S <= o->max)
+		n = ns / NS_PER_S;
 	if (n < 0)
 		return err_msg(e, EINVAL, "--%s %s: must be a number from %d to %d", o->name, text,
 			       o->min, o->max);

@@ -130,6 +130,8 @@ static json_t *stringify_table_row(const struct listing *l, const json_t *row)
 		AUTO_FREE char *text = format_table_cell(l, &l->columns[i], row);
 
 		json_object_set_new(texts, l->columns[i].field, json_string(text));
+		if (l->columns[i].alias)
+			json_object_set_new(texts, l->columns[i].alias, json_string(text));
 	}
 	/* jansson's iterator needs a non-const pointer. */
 	json_object_foreach((json_t *)(uintptr_t)row, key, member)
@@ -385,9 +387,11 @@ static int table_add_template_columns(struct libscols_table *t, const struct lis
 	size_t n;
 	int r;
 
-	for (size_t i = 0; i < l->n; i++)
-		json_object_set_new(headings, l->columns[i].field,
-				    json_string(l->columns[i].heading));
+	for (const struct table_column *c = l->columns; c < l->columns + l->n; c++) {
+		json_object_set_new(headings, c->field, json_string(c->heading));
+		if (c->alias)
+			json_object_set_new(headings, c->alias, json_string(c->heading));
+	}
 	json_object_foreach(json_array_get(rows, 0), key, member)
 		if (key[0] == '.')
 			add_map_key_headings(headings, key, rows);

@@ -28,6 +28,7 @@ struct table_column {
 	const char *red_value; /* a value that is red on a terminal, NULL: none */
 	unsigned int drops;    /* order in which a narrow terminal hides columns; 0: never */
 	bool extra;	       /* in JSON, templates and --wide only */
+	const char *alias;     /* another name for templates, with a leading dot; NULL: none */
 };
 
 struct table_style {

@@ -328,7 +328,8 @@ MAKER(index)
 MAKER(slice)
 {
 	const char *text = json_string_value(args[0]);
-	const json_int_t len = (json_int_t)(json_string_length(args[0]) + json_array_size(args[0]));
+	const json_int_t len =
+		(json_int_t)(json_string_length(args[0]) ?: json_array_size(args[0]));
 	const json_int_t from = n > 1 ? json_integer_value(args[1]) : 0;
 	const json_int_t to = n > 2 ? json_integer_value(args[2]) : len;
 	json_t *part;

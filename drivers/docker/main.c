@@ -152,10 +152,14 @@ static char *dispatch_driver_request(const struct driver *d, const char *path, c
 	else
 		r = call_driver_method(d, m, rq, &reply, &e);
 	if (r < 0) {
-		escape_print_line(stderr, "%s: %s", path, e.msg);
+		AUTO_FREE char *text = *e.details ? xasprintf("%s (%s)", e.msg, e.details)
+						  : xstrdup(e.msg);
+		AUTO_JSON json_t *error = escape_to_json_string(text);
+
+		escape_print_line(stderr, "%s: %s", path, text);
 		count->refused++;
 		json_decref(reply);
-		reply = json_pack("{s:s, s:s}", "Err", e.msg, "Error", e.msg);
+		reply = json_pack("{s:O, s:O}", "Err", error, "Error", error);
 	}
 
 	return reply ? json_dumps(reply, JSON_COMPACT) : xstrdup("{}");

@@ -341,8 +341,10 @@ static int check_link_settings(const json_t *rq, const struct network *net, stru
 			"%s, and cannot be changed through Docker: leave that setting out, "
 			"try heddle network update, or create a new network with another name",
 			why.msg);
-	if (r < 0)
-		return err_msg(e, -r, "%s", why.msg);
+	if (r < 0) {
+		*e = why;
+		return r;
+	}
 	r = check_pools_match(json_object_get(rq, "IPv4Data"), net, e);
 
 	return r < 0 ? r : check_pools_match(json_object_get(rq, "IPv6Data"), net, e);

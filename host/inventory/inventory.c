@@ -77,14 +77,14 @@ void inventory_expand_truncated_names(struct inventory_endpoint *ep, const char 
 		set_endpoint_names(ep, &owner, network, container_id, ifname);
 }
 
-/* Adds an address unless the endpoint has it already. */
-static void endpoint_add_ip(struct inventory_endpoint *ep, const struct ip_net *ip)
+/* Adds an address once.  Return: the endpoint's copy. */
+static struct ip_net *endpoint_add_ip(struct inventory_endpoint *ep, const struct ip_net *ip)
 {
 	for (size_t i = 0; i < ep->n_ips; i++)
 		if (ip_equal(&ep->ips[i].addr, &ip->addr))
-			return;
+			return &ep->ips[i];
 	ep->ips = xreallocarray(ep->ips, ep->n_ips + 1, sizeof(*ep->ips));
-	ep->ips[ep->n_ips++] = *ip;
+	return memcpy(&ep->ips[ep->n_ips++], ip, sizeof(*ip));
 }
 
 /* Records a resource of the endpoint; @where may be NULL.  Return: 0; -EINVAL for invalid UTF-8. */
@@ -790,9 +790,9 @@ static int fill_endpoint_from_link(const struct veth_end *end, int netns, struct
 	ep->inside = memcpy(ep->found_ifname, link.name, sizeof(ep->found_ifname));
 	replace_string(&ep->netns, path);
 	r = addr_list_all(nl, end->index, &addrs, e);
-	for (size_t i = 0; i < addrs.n; i++)
+	for (size_t i = 0; i < addrs.n; i++) /* a lease has no prefix length */
 		if (!ip_is_link_local(&addrs.list[i].net.addr))
-			endpoint_add_ip(ep, &addrs.list[i].net);
+			endpoint_add_ip(ep, &addrs.list[i].net)->len = addrs.list[i].net.len;
 
 	/* A DEL or the end of the namespace may remove the interface between the two requests. */
 	return r == -ENODEV ? 0 : r;

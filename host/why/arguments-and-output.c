@@ -465,6 +465,7 @@ int verdict_print(json_t *answer, bool json)
 
 	if (json) {
 		(void)json_object_del(answer, "sentence");
+		(void)json_object_set(answer, "fix", json_object_get(answer, "cure"));
 		escape_print_json(stdout, answer, JSON_INDENT(4));
 		return status;
 	}

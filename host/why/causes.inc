@@ -116,6 +116,10 @@ CAUSE(TARGET_JOINED, NULL, "{1} uses the network namespace of {2}, so its own na
 CAUSE(NAME_HOST_MODE, NULL, "{client} uses the host's network, where names of containers such as {host} do not resolve",
       "Use a published port at localhost, or the address {1}.")
 CAUSE(NAME_NOT_ALIAS, NULL, "{1} is not called {host} on {2}, the network that it shares with {client}", "Use {1} instead of {host}.")
+CAUSE(NAME_SERVICE_LOST, NULL, "{1} lacks its service's name {host} on {2}: it was connected again, as by `compose up` after a network's change",
+      "Run `{3} compose down` and `{3} compose up -d` in the directory of compose.yaml.")
+NOTE(COMPOSE_NAME_LOST, NULL, "{1} lacks its service's name {3} on {2}: it was connected again, as by `compose up` after a network's change",
+     "Run `docker compose down` and `docker compose up -d` in the directory of compose.yaml.")
 CAUSE(NAME_ENGINE_NETWORK, NULL, "{client} and {2} share only {4}'s network {3}, on which names of containers do not resolve", "{1}")
 CAUSE(NAME_APART, NULL, "{host} is on the network{2} {3} only, and {client} is not", "{1}")
 CAUSE(ENGINE_KEEPS_APART, NULL, "a rule of {4} drops the packet (chain {5}): {client} and {server} are on different networks, {2} and {3}",

@@ -331,6 +331,9 @@ static bool explain_dns_on_shared_network(struct why *w, const struct inventory_
 			return false;
 		with_names = network;
 	}
+	if (with_names && strcasecmp(c->service, w->host) == 0 &&
+	    strcmp(c->project, client->project) == 0)
+		return why_blame(w, CAUSE_NAME_SERVICE_LOST, c->name, with_names, c->engine);
 	if (with_names)
 		return why_blame(w, CAUSE_NAME_NOT_ALIAS, c->name, with_names);
 	if (inventory_get_network(w, c, shared).is_heddles)

@@ -185,6 +185,10 @@ NOTE(BINDS_IPV4_ONLY, NULL,
 NOTE(ICC_CLOSES_PORTS, NULL,
      "the containers of the network {1} do not reach each other's published ports: an earlier release created it with enable_icc=false",
      "To open these ports to them, as Docker does, remove the network and create it again.")
+NOTE(DEFAULT_VLAN_KEPT, NULL,
+     "the containers of the network {1} are also in their bridge's default VLAN: preserveDefaultVlan is true unless it is set, and "
+     "false in upstream's plugin since 1.8",
+     "To keep them out of it, set preserveDefaultVlan to false in {2}, and restart them. Otherwise set it to true.")
 CAUSE(SETTING_LOOSER, NULL, "the network {1} is more open than its settings say: in {2}, {3}",
       "To apply the setting, run `heddle network update {=4} {1}`. To keep what the containers have, write that into the object heddle.")
 NOTE(SETTING_DIFFERS, NULL, "the network {1} differs from its settings: in {2}, {3}",
@@ -312,7 +316,7 @@ CAUSE(HALF_YIELDS, NULL,
       "{1} nodes that were forgotten here are still running, such as {2} at {3}: the cluster has a split brain, and both halves assign "
       "the same container addresses. This half must yield: make each of its hosts leave, and join the other half with netd join TOKEN "
       "{3}",
-      "heddle netd leave --force")
+      "heddle cluster leave --force")
 CAUSE(HALF_STAYS, NULL,
       "{1} nodes that were forgotten here are still running, such as {2} at {3}: the cluster has a split brain, and both halves assign "
       "the same container addresses. This half stays: make the other half's hosts leave, and rejoin them with a token from a node that "

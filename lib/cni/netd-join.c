@@ -62,7 +62,7 @@ int netd_join_read_token(char *word, char ret[NETD_JOIN_TOKEN_SIZE], struct err 
 		len = strlen(text);
 	} else {
 		if (!in_file && isatty(STDIN_FILENO))
-			fputs("Token: ", stderr);
+			dprintf(STDERR_FILENO, "Token: "); /* stderr may be line-buffered */
 		len = read_first_line(text, TOKEN_INPUT_SIZE);
 		if (len == 0)
 			return err_msg(e, EINVAL, "join: there is no token in %s", source);

@@ -17,6 +17,7 @@
 struct err;
 struct network;
 struct network_pair;
+struct strlist;
 
 #define IFPREFIX_MAX 12 /* leaves room for a number within IFNAMSIZ */
 
@@ -102,6 +103,9 @@ struct driver_option_info {
 /* Look up @key for the driver of @net.  Return: 0; -EINVAL, with a hint, for an unknown option. */
 int driver_option_describe(const struct network *net, const char *key,
 			   struct driver_option_info *ret, struct err *e);
+
+/* Append the names and aliases of all options of the drivers bridge, macvlan and overlay. */
+void driver_options_list_names(struct strlist *ret);
 
 /* Whether @a and @b name the same option of the driver of @net. */
 bool driver_option_is_alias(const struct network *net, const char *a, const char *b);

@@ -136,13 +136,14 @@ static int check_node_not_alive(const struct cluster *c, const struct forget_req
 				const struct member *m, struct err *e)
 {
 	if (node_id_equal(&w->id, engine_id(c->engine)))
-		return err_cni(e, CNI_E_CONFIG,
-			       "node %s is this one: to remove it, run heddle netd leave instead",
-			       m->profile->name);
+		return err_cni(
+			e, CNI_E_CONFIG,
+			"node %s is this one: to remove it, run heddle cluster leave instead",
+			m->profile->name);
 	if (!w->force && (m->state == MEMBER_ALIVE || m->state == MEMBER_SUSPECT))
 		return err_cni(e, CNI_E_CONFIG,
 			       "node %s is alive: its addresses would be assigned twice. Stop it "
-			       "first, or run heddle netd leave there",
+			       "first, or run heddle cluster leave there",
 			       m->profile->name);
 
 	return 0;

@@ -262,8 +262,8 @@ static int check_not_in_cluster(const struct node_state *self, struct err *e)
 		return 0;
 
 	return err_msg(e, EEXIST,
-		       "this node is in a cluster already, as \"%s\": leave that first (heddle "
-		       "netd leave), or give netd another data-dir",
+		       "this node is in a cluster already, as \"%s\": leave that first, with "
+		       "heddle cluster leave",
 		       self->name);
 }
 

@@ -88,6 +88,8 @@ NO_FACTOR = {
     "--ipam-driver": "accepts only the default",
     "--ipam-opt": "is refused",
     "--ingress": "is refused",
+    "--mtu": "is refused",
+    "--encrypted": "is refused",
     "com.docker.network.bridge.inhibit_ipv4": "needs another machine on the bridge as the gateway, which the bed lacks",
     "com.docker.network.internal": "is how dockerd passes --internal to the driver",
     "vlan": "needs a kernel with VLAN filtering, and the rows must be the same on all machines",

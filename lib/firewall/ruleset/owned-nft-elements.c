@@ -97,13 +97,14 @@ static int report_nft_key_conflict(const struct owned_element *el, const struct 
 	while (proto > text && proto[-1] != ' ')
 		proto--;
 	if (port && strstr(el->set->name, "port") &&
-	    sscanf(describe_element_owner(elem), "%127s %255s", network, id) == 2)
+	    sscanf(describe_element_owner(elem), "%127s %255s", network, id) == 2) {
 		(void)err_cni(e, CNI_E_INTERNAL,
 			      "port %s/%.*s of the host is taken by container %s (network %s)",
 			      port + 1, (int)strcspn(proto, " "), proto, id, network);
-	else
-		(void)err_cni(e, CNI_E_INTERNAL, "%s is taken by %s", text,
-			      describe_element_owner(elem));
+		err_detail(e, "choose another port, or detach that container");
+		return -EEXIST;
+	}
+	(void)err_cni(e, CNI_E_INTERNAL, "%s is taken by %s", text, describe_element_owner(elem));
 	err_detail(e, "detach that container");
 	err_detail(e, "nftables set %s of table %s %s", el->set->name,
 		   nft_family_name(el->set->table->family), el->set->table->name);

@@ -75,6 +75,10 @@ zsh_completes() {
 	offers lows-network
 	completes network create --driver ''
 	offers bridge macvlan
+	completes network create -o ''
+	offers mtu= egress_rate= allow-egress= parent= com.docker.network.bridge.name= list_exposed=
+	completes network update --opt-rm i
+	offers icc ip-masq
 	completes install --engine ''
 	offers podman containerd docker crio lxc incus lxd
 	completes network create -
@@ -114,6 +118,8 @@ zsh_completes() {
 	grep -q '^--dry-run:' <<<"$offered"
 	zsh_completes network rm ''
 	offers lows-network
+	zsh_completes network create -o ''
+	offers mtu egress_rate list_exposed
 	zsh_completes network create --driver ''
 	offers macvlan
 }
@@ -182,8 +188,35 @@ zsh_completes() {
 	run_heddle version
 	assert_ok
 	[[ $out == "$("${HEDDLE_CMD[@]}" --version)" ]]
+	heddle_ok version --json
+	assert_json '"heddle " + .Version == $text' --arg text "$("$HEDDLE" --version)"
 	run_heddle version now
 	[[ $status -eq 125 && $errout == *"takes no arguments"* ]]
+}
+
+@test "each common driver option in the help exists" {
+	local option n=0
+	heddle_ok network create --help
+	# shellcheck disable=SC2013 # one word per line
+	for option in $(sed -n '/^Common driver/,/^$/s/^  \([^=]*\)=.*/\1/p' <<<"$out"); do
+		completes network update --opt-rm "$option"
+		offers "$option"
+		((++n))
+	done
+	((n > 5))
+}
+
+@test "without root, rm and repair ask for it and say nothing else" {
+	as_nobody() { capture in_ns host setpriv --reuid 65534 --regid 65534 --clear-groups "$BATS_TEST_TMPDIR/heddle" "${HEDDLE_CMD[@]:1}" "$@"; }
+	heddle_ok network create web
+	netns_add c1
+	heddle_attach c1 web
+	install "$HEDDLE" "$BATS_TEST_TMPDIR/heddle"
+	chmod a+x "$BATS_RUN_TMPDIR"
+	as_nobody --netd-socket /run/no-netd.sock network rm web
+	[[ $status -eq 1 && $errout == *'as root'* && $errout != *netd* ]] || fail "rm"
+	as_nobody repair
+	[[ $status -eq 1 && $errout == *'as root'* && -z $out ]] || fail "repair"
 }
 
 @test "command aliases match Docker's" {

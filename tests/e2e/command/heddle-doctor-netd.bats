@@ -158,7 +158,7 @@ shut_port() {
 	local half='.status.cluster += {other_half: [{name: "c", address: "203.0.113.3:4794", admitter: false},
 		{name: "d", address: "203.0.113.4:4794", admitter: true}]}'
 	mock_netd "$half | .status.cluster.yields = true"
-	finds netd error 'heddle netd leave --force' 'This half must yield' 'netd join TOKEN 203.0.113.4:4794'
+	finds netd error 'heddle cluster leave --force' 'This half must yield' 'netd join TOKEN 203.0.113.4:4794'
 	mock_netd "$half | .status.cluster.admitter = true"
 	finds netd error 'heddle token create' 'This half stays'
 }

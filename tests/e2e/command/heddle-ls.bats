@@ -340,6 +340,16 @@ ps_says() {
 	[[ $out == "$1" ]]
 }
 
+@test "ps: a container of a config that is in no file has its prefix length, and Docker's field Names" {
+	netns_add c1
+	heddle_ok network create --subnet 10.61.0.0/24 other
+	jq '.plugins[0] + {cniVersion, name: "lab", bridge: "lab0"} | .ipam.ranges = [[{subnet: "10.77.0.0/24"}]]' \
+		"$CNI_CONF_DIR/zz-heddle-other.conflist" |
+		in_ns host "${HEDDLE_IN[@]}" env CNI_COMMAND=ADD CNI_CONTAINERID=c1 CNI_NETNS="$(netns_path c1)" CNI_IFNAME=eth0 CNI_PATH="$PLUGINS" "$PLUGINS/bridge"
+	heddle_ok ps --format '{{.Names}} {{.Addresses}}'
+	[[ $out == 'c1 10.77.0.'*/24 ]] || fail "$out"
+}
+
 @test "ps: shows whether a container is alive" {
 	netns_add c1 c2
 	run_heddle network create --subnet 10.61.0.0/24 n

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # Settings that are valid but probably wrong: they are accepted with a warning, and doctor has a note.
-# covers: cli/doctor/setting-addresses.* lib/network/update.* libexec/names/forwarder.*
+# covers: cli/doctor/{network-options,setting-addresses}.* lib/network/update.* libexec/names/forwarder.*
 #
 # Server N of dns.py answers 192.0.2.N.  The host's is number 1.
 
@@ -73,8 +73,33 @@ fix_note() {
 	assert_dns_answers <<<'a third.example.com A: NOERROR 192.0.2.2'
 }
 
+@test "lxc-config prints the default gateway that an auxiliary address names" {
+	heddle_ok network create --subnet 10.60.0.0/24 --aux-address DefaultGatewayIPv4=10.60.0.254 web
+	heddle_ok lxc-config --name one web
+	[[ $out == *'ipv4.gateway = 10.60.0.254'* ]]
+}
+
+@test "a VLAN config without preserveDefaultVlan has a note, which is wrapped at a terminal" {
+	vlan_config() {
+		jq -n "{cniVersion: \"1.0.0\", name: \"lab\", type: \"bridge\", bridge: \"lab0\", ipam: {}} + $1" >"$CNI_CONF_DIR/lab.conf"
+		run_heddle doctor --json
+		out=$(jq '[.[] | select(.finding | contains("preserveDefaultVlan")) | .severity]' <<<"$out")
+	}
+	mkdir -p "$CNI_CONF_DIR"
+	vlan_config '{vlan: 10, preserveDefaultVlan: false}'
+	assert_json '. == []'
+	vlan_config '{vlanTrunk: [{id: 10}]}'
+	assert_json '. == ["note"]'
+	vlan_config '{vlan: 10}'
+	assert_json '. == ["note"]'
+	out=$(in_ns host "${HEDDLE_IN[@]}" script --quiet --command "stty cols 60; $(printf '%q ' "${HEDDLE_CMD[@]}") doctor" /dev/null | tr -d '\r')
+	[[ $out == *$'the containers of the network lab are\n           also in their'* ]] || fail "$out"
+}
+
 @test "removing what is not there is a warning" {
 	heddle_ok network create --subnet 10.60.0.0/24 --dns-servers fd00::53 --label team=a --aux-address nas=10.60.0.9 web
+	update
+	[[ $out == *'no option was given' ]]
 	update --label-rm taem --aux-address-rm 10.60.0.9 --dns-servers-rm fd00::35
 	[[ $out == 'network web already has these settings' ]]
 	[[ $errout == *'has no label taem'*'has no auxiliary address named 10.60.0.9'*'has no DNS server fd00::35'* ]]

@@ -4,9 +4,9 @@
 # The stack of compose-stack.bash on Docker.  tests/system/compose has the same topology with real servers, through restarts of dockerd,
 # a reboot and an upgrade.
 #
-# covers: drivers/docker/{endpoint,inspect-after-join,resolver,sandbox}.* host/why/container-inventory.*
+# covers: drivers/docker/{endpoint,inspect-after-join,resolver,sandbox}.* host/why/container-inventory.* cli/doctor/docker-dns.c
 
-# shellcheck disable=SC2154 # the libraries set them
+# shellcheck disable=SC2016,SC2154 # backticks in messages; the libraries set them
 
 load ../../lib/cluster
 load ../../lib/engine
@@ -73,8 +73,30 @@ check_host() {
 	# Without the project's label, down leaves Docker's entry alone.
 	heddle a network create --label com.docker.compose.network=default shop_default
 	id=$(docker a network inspect -f '{{.Id}}' shop_default)
+	[[ $(docker a network inspect -f '{{(index .IPAM.Config 0).Gateway}}' shop_default) == \
+		"$(heddle a network inspect -f '{{(index .IPAM.Config 0).Gateway}}' shop_default)" ]]
 	compose a shop up --detach
 	wait_for is_on_heddle
 	compose a shop down
 	docker_has a "$id"
+}
+
+@test "after a move without down, why and doctor name the lost service name, and down and up restore it" {
+	local fix='Run `docker compose down` and `docker compose up -d`'
+	notes() { heddle a doctor --json | jq -r '.[] | select(.check == "docker-dns") | "\(.severity) \(.finding) \(.fix)"'; }
+	why_gives_fix() { [[ $(heddle a why --json shop-web-1 app:80 | jq -r .fix) == "$fix"* ]]; }
+	host_start a
+	docker_host a
+	printf '%s\n' services: '  web: {image: bb, stop_signal: SIGKILL}' \
+		'  app: {image: bb, stop_signal: SIGKILL, command: [/bin/busybox, httpd, -f]}' >"$BATS_TEST_TMPDIR/shop.yaml"
+	compose a shop up --detach
+	fails_with 'Docker has it with the driver bridge' heddle a network update -o mtu=1400 shop_default
+	echo 'networks: {default: {driver: heddle}}' >>"$BATS_TEST_TMPDIR/shop.yaml"
+	compose a shop up --detach
+	wait_for why_gives_fix
+	[[ $(notes) == *"note shop-app-1 lacks its service's name app on shop_default"*"$fix"* ]]
+	compose a shop down
+	compose a shop up --detach
+	wait_for heddle a why shop-web-1 app:80
+	[[ -z $(notes) ]]
 }

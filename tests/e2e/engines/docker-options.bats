@@ -56,6 +56,7 @@ attach_place() {
 	link_refused 'does not have gateway_mode=routed' '{network: "base", gateway_mode: "routed"}'
 	link_refused 'does not have isolate=strict' '{network: "base", isolate: "strict"}'
 	link_refused 'unknown option nonsense' '{network: "base", nonsense: "1"}'
+	link_refused 'did you mean egress_rate?' '{network: "base", "egress-rate": "1mbit"}'
 	link_refused $'unknown option x\e[8m\nforged' '{network: "base", "x\u001b[8m\nforged": "1"}'
 	grep -F 'unknown option x\e[8m\nforged' "$BATS_TEST_TMPDIR/driver-a.log"
 	link_refused 'network base is not internal' '{network: "base"}' '.Options["com.docker.network.internal"] = true'

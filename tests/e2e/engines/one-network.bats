@@ -137,6 +137,7 @@ bridge() { on_host a jq -r '.plugins[0].bridge' "$(conflist_path "$1")"; }
 
 	# A network created through Docker is shared, too, with the same checks.
 	docker_refused a 'unknown option nope' network create -d heddle -o nope=1 bad
+	docker_refused a 'did you mean block-routed-except?' network create -d heddle -o block_routed_except=none bad
 	docker a network create -d heddle --ipam-driver heddle --label by=docker rev
 	wait_for heddle a network inspect rev
 	[[ $(heddle a network ls -q --filter label=by=docker | wc -l) == 1 ]]

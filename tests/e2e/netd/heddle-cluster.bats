@@ -19,6 +19,16 @@ at_terminal() {
 		"$(printf '%q ' nsenter --target "${HOST_PIDS[$1]}" --mount --net -- "$HEDDLE" "${@:2}")" /dev/null </dev/null | tr -d '\r'
 }
 
+# enter_token TOKEN HOST ARGUMENT…: the same, and enter the token at the prompt
+enter_token() {
+	timeout 120 python3 -c 'import os, pty, sys
+def read(fd):
+    if b"Token: " in (said := os.read(fd, 1024)):
+        os.write(fd, sys.argv[1].encode() + b"\n")
+    return said
+pty.spawn(sys.argv[2:], read)' "$1" nsenter --target "${HOST_PIDS[$2]}" --mount --net -- "$HEDDLE" "${@:3}" </dev/null
+}
+
 @test "a host joins by the hint of init, status shows the cluster, and doctor names what leaving cuts off" {
 	local hint token
 	host_start a b
@@ -32,7 +42,8 @@ at_terminal() {
 	heddle a network create --scope swarm web
 	run heddle b cluster join - "$(host_ip a)" <<<"${token}x"
 	[[ $status -eq 1 ]]
-	heddle b cluster join - "$(host_ip a)" <<<"$token" | grep 'joined the cluster as node b'
+	[[ $(at_terminal b cluster join "$token") == *'missing argument ADDRESS'* ]]
+	enter_token "$token" b cluster join "$(host_ip a)" | grep 'joined the cluster as node b'
 	# No waiting: the network has arrived.
 	container_attach b one --network web
 

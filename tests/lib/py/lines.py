@@ -225,6 +225,11 @@ key seal a b
 key open
 key open a b
 netd status a
+node drain --timeout 1m30s --frob
+node drain --timeout 1500ms
+node drain --timeout 25h
+cluster join 10.0.0.1
+network create --mtu 1400 n
 netd leave a
 netd leave -f --frob
 '''

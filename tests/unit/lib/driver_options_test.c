@@ -180,6 +180,17 @@ static void the_error_for_an_unknown_option_lists_the_known_ones(void **state)
 					 "macvlan_mode, mode, host-access, list_exposed");
 }
 
+static void hyphens_for_underscores_get_a_suggestion(void **state)
+{
+	AUTO(network_clear)
+	struct network net = network_with_options("bridge", "host-binding-ipv4", "::");
+	struct driver_options o;
+
+	(void)state;
+	assert_int_equal(driver_options_parse(&net, &o, &err), -EINVAL);
+	assert_string_equal(err.details, "did you mean host_binding_ipv4?");
+}
+
 static void dockerds_driver_has_options_of_its_own(void **state)
 {
 	(void)state;
@@ -313,6 +324,7 @@ int main(void)
 		cmocka_unit_test(each_option_is_accepted_under_all_its_aliases),
 		cmocka_unit_test(an_invalid_option_is_refused_with_dockers_message),
 		cmocka_unit_test(the_error_for_an_unknown_option_lists_the_known_ones),
+		cmocka_unit_test(hyphens_for_underscores_get_a_suggestion),
 		cmocka_unit_test(dockerds_driver_has_options_of_its_own),
 		cmocka_unit_test(an_internal_network_is_not_masqueraded_and_may_be_isolated),
 		cmocka_unit_test(routed_containers_keep_their_addresses_and_open_published_ports),

@@ -41,23 +41,46 @@
 
 /* ---- entries ------------------------------------------------------------- */
 
-const char *cache_entry_container_name(const struct cache_entry *entry)
+/* Return: the pair of the entry's CNI_ARGS that names the container, borrowed; or NULL. */
+static json_t *find_name_arg(const struct cache_entry *entry)
 {
-	const char *name = json_string_value(json_object_get(entry->heddle, "name"));
-	const json_t *pair;
+	json_t *pair;
 	size_t i;
 
-	if (name && *name)
-		return name;
-	json_array_foreach(entry->args, i, pair) {
-		const char *key = json_string_value(json_array_get(pair, 0));
-		const char *value = json_string_value(json_array_get(pair, 1));
-
-		if (key && strcmp(key, "K8S_POD_NAME") == 0)
-			return value && *value ? value : NULL;
-	}
+	json_array_foreach(entry->args, i, pair)
+		if (strcmp(json_string_value(json_array_get(pair, 0)) ?: "", "K8S_POD_NAME") == 0)
+			return pair;
 
 	return NULL;
+}
+
+const char *cache_entry_container_name(const struct cache_entry *entry)
+{
+	const char *name = json_text(entry->heddle, "name");
+
+	if (!*name)
+		name = json_string_value(json_array_get(find_name_arg(entry), 1));
+
+	return name && *name ? name : NULL;
+}
+
+/*
+ * Put a Docker container's name into the entry's CNI_ARGS, from which a repair registers it in DNS and
+ * in the log.  dockerd tells the name only after the ADD, which therefore had the endpoint's ID.
+ */
+static void set_docker_name_arg(struct cache_entry *entry)
+{
+	const char *name = json_text(entry->heddle, "name");
+	json_t *pair = find_name_arg(entry);
+
+	if (!*name || !*json_text(entry->heddle, "container"))
+		return;
+	if (!entry->args)
+		entry->args = json_pack("[[s, s]]", "IgnoreUnknown", "1");
+	if (pair)
+		(void)json_array_set_new(pair, 1, json_string(name));
+	else
+		(void)json_array_append_new(entry->args, json_pack("[s, s]", "K8S_POD_NAME", name));
 }
 
 char *cache_entry_derive_name(const struct cache_entry *entry)
@@ -475,6 +498,7 @@ static int cache_read_entry(int dir, const char *name, json_t *known, struct cac
 		return 0;
 	if (cache_entry_owner_uid(&entry) != 0)
 		refresh_rootless_netns_path(&entry);
+	set_docker_name_arg(&entry);
 	*ret = entry;
 	entry = (struct cache_entry){ 0 };
 

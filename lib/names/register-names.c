@@ -191,7 +191,8 @@ static int build_dns_registration(const struct cni_request *rq, const char *doma
 					text);
 		add_unique_dns_name(reg, text);
 	}
-	snprintf(reg->id, sizeof(reg->id), "%s", container_id_strip_namespace(rq->container_id));
+	snprintf(reg->id, sizeof(reg->id), "%s",
+		 container_id_strip_namespace(reg->entry.container));
 	add_dns_name_if_valid(reg, reg->id);
 
 	return 0;

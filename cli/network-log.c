@@ -10,11 +10,17 @@
 #include <unistd.h>
 
 #include "cli/print/time-parse.h"
+#include "host/attachments/container-attach.h"
+#include "host/attachments/result-cache.h"
 #include "host/networks/store.h"
+#include "host/why/container-inventory.h"
+#include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/base/strlist.h"
+#include "lib/cni/container-name.h"
 #include "lib/firewall/lists/allow-logger.h"
 #include "lib/network/allow-options.h"
 #include "lib/network/conflist.h"
@@ -27,6 +33,7 @@
 
 struct log_view {
 	const char *network, *container;
+	struct strlist names, ids; /* of the containers that @container means; the IDs are short */
 	int64_t since_us;
 	bool json, follow;
 	struct allow_log log;
@@ -38,6 +45,83 @@ static void log_view_clear(struct log_view *v)
 {
 	allow_log_close(&v->log);
 	json_decref(v->printed);
+	strlist_clear(&v->names);
+	strlist_clear(&v->ids);
+}
+
+/* ---- --container ----------------------------------------------------------- */
+
+static bool is_of_container(const struct log_view *v, const struct allow_log_entry *x)
+{
+	char address[IP_STRLEN];
+
+	return strcasecmp(v->container, x->container.name) == 0 ||
+	       strcmp(v->container, ip_str(&x->address, address)) == 0 ||
+	       (*x->container.id &&
+		strncmp(v->container, x->container.id, CONTAINER_SHORT_ID) == 0) ||
+	       strlist_has(&v->names, x->container.name) || strlist_has(&v->ids, x->container.id);
+}
+
+static void select_container(struct log_view *v, const char *name, const char *id)
+{
+	const struct allow_log_container c = allow_log_make_container("", id, name);
+
+	strlist_add(&v->names, c.name);
+	strlist_add(&v->ids, c.id);
+}
+
+/* Select the container with exactly that name, or else all with that service or alias. */
+static void select_known_containers(const struct host_paths *env, const struct store *s,
+				    struct log_view *v)
+{
+	struct why host = { .env = env, .store = *s };
+	const struct inventory_item *c, *exact;
+
+	(void)inventory_load_attachments(env, s, &host.inventory, NULL);
+	exact = inventory_get_container(&host, v->container);
+	if (exact && !json_object_get(exact->networks, v->network))
+		exact = NULL;
+	for (size_t at = 0; (c = inventory_next_container(&host, &at));)
+		if (exact ? c == exact : inventory_container_has_name(c, v->container)) {
+			/* The log has the owner of a shared namespace. */
+			c = inventory_get_netns_owner(&host, c);
+			select_container(v, c->name, c->id);
+		}
+	inventory_clear_containers();
+	inventory_clear_attachments(&host.inventory);
+}
+
+/*
+ * Find what --container means, and warn if that is nothing.  A namespace or the start of an ID comes
+ * last, because a name such as "db" may begin another container's ID.
+ */
+static void resolve_container(const struct host_paths *env, const struct store *s,
+			      struct log_view *v)
+{
+	AUTO(allow_log_entries_clear) struct allow_log_entries lines = { 0 };
+	AUTO(cache_clear) struct cache found = { 0 };
+
+	select_known_containers(env, s, v);
+	if (v->ids.n > 0)
+		return;
+	if (allow_log_open(v->network, &v->log) == 0)
+		(void)allow_log_read(&v->log, &lines, NULL);
+	for (size_t i = 0; i < lines.n; i++)
+		if (is_of_container(v, &lines.v[i]))
+			return;
+	if (container_find_attachments(env, v->container, &found, NULL) == 0)
+		select_container(v, NULL, container_engine_id(found.entries));
+	for (size_t i = 0; *v->container && i < lines.n; i++) {
+		const char *id = lines.v[i].container.id;
+
+		if (strncmp(id, v->container, strlen(v->container)) == 0 &&
+		    !strlist_has(&v->ids, id))
+			strlist_add(&v->ids, id);
+	}
+	if (v->ids.n == 0)
+		notice_warn("--container %s matches no container of this host, and no line in the "
+			    "log of network %s: heddle ps lists the containers",
+			    v->container, v->network);
 }
 
 /* ---- lines ----------------------------------------------------------------- */
@@ -129,14 +213,7 @@ static void print_text_row(const struct allow_log_entry *x, const json_t *row)
 
 static bool is_selected(const struct log_view *v, const struct allow_log_entry *x)
 {
-	const size_t id_len = strlen(x->container.id);
-	char address[IP_STRLEN];
-
-	return x->last_us >= v->since_us &&
-	       (!v->container || strcmp(v->container, x->container.name) == 0 ||
-		strcmp(v->container, ip_str(&x->address, address)) == 0 ||
-		(id_len > 0 &&
-		 strncmp(v->container, x->container.id, sizeof(x->container.id) - 1) == 0));
+	return x->last_us >= v->since_us && (!v->container || is_of_container(v, x));
 }
 
 /* @keys: gets the key of the line */
@@ -277,6 +354,8 @@ int command_network_log(const struct host_paths *env, struct command_line *line,
 	v.network = found == 0 ? net->name : line->argv[0];
 	v.printed = json_object();
 	(void)allow_logger_sync(v.network);
+	if (v.container)
+		resolve_container(env, &s, &v);
 	r = print_news(&v, e);
 	if (r == 0 && found < 0) {
 		*e = unknown;

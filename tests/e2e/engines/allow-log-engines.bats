@@ -33,6 +33,36 @@ has_named() { [[ $(refused_containers) == "$*" ]]; }
 	has_named guilty 203.0.113.1 innocent 2001:db8:f::1
 }
 
+@test "Docker: a container keeps its name through an update and a repair, and --container takes what why takes" {
+	local id word
+	need_dockerd
+	host_start a
+	allow_outside
+	docker_host a
+	network_new a web "${WEB_SUBNETS[@]}"
+	id=$(docker a run --detach --name shop-job-1 --label com.docker.compose.service=job --network-alias worker --network web --ip 10.60.0.2 bb)
+	track shop-job-1
+	names_are() { [[ $(lookup shop-job-1 2.0.60.10.in-addr.arpa PTR at=169.254.53.53) == "NOERROR $1.heddle.internal"* ]]; }
+	wait_for names_are shop-job-1
+	heddle a network update --allow-egress none web
+	not docker a exec shop-job-1 nc 203.0.113.1 443
+	on_host a nft flush ruleset
+	heddle a repair
+	not docker a exec shop-job-1 nc 203.0.113.2 443
+	wait_for has_named shop-job-1 203.0.113.1 shop-job-1 203.0.113.2
+	names_are shop-job-1
+	heddle a network inspect web | jq_true '[.[0].AllowLists.Refused[].Container] | unique == ["shop-job-1"]'
+
+	for word in shop-job-1 job worker "$id" "${id::6}" 10.60.0.2; do
+		output=$(heddle a network log --container "$word" web 2>&1)
+		[[ $output == *203.0.113.2* && $output != *matches* ]] || fail "$word: $output"
+	done
+	output=$(heddle a network log --container nobody web 2>&1)
+	[[ $output == *'nobody matches no container'* && $output != *203.0.113* ]] || fail "$output"
+	docker a rm --force shop-job-1
+	[[ $(heddle a network log --container "${id::6}" web) == *203.0.113.2* ]]
+}
+
 @test "Podman: the log names a container that has left a network without DNS, and has the published port that was dialled" {
 	need_podman5
 	host_start a

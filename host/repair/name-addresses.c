@@ -8,6 +8,7 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/firewall/lists/allow-logger.h"
 #include "lib/firewall/lists/name-sets.h"
 #include "lib/firewall/ports/conntrack-port-flush.h"
 #include "lib/kernel/nl.h"
@@ -64,6 +65,36 @@ int name_addresses_save(const char *network, const json_t *conf, struct err *e)
 	return r < 0 ? err_wrap(e, r, "save the addresses of the listed names") : 0;
 }
 
+/* Record @peer until @until_s for each listed name that has had it, and that allows the port. */
+static void renew_address(struct name_sync *s, const struct ip_addr *peer, uint8_t protocol,
+			  uint16_t port, int64_t until_s)
+{
+	for (const struct allow_entry *x = s->list.entries; x < s->list.entries + s->list.n; x++)
+		if (x->kind == ALLOW_NAME && allow_entry_matches_port(x, protocol, port) &&
+		    address_record_find(&s->record, x, peer))
+			address_record_add(s->fd, x->name, true, peer, until_s);
+}
+
+/* Count each connection that an audit has passed as a use of its address, since no set has seen it. */
+static void renew_audited_connections(struct name_sync *s)
+{
+	AUTO(allow_log_entries_clear) struct allow_log_entries events = { 0 };
+	AUTO(allow_log_close) struct allow_log log = ALLOW_LOG_CLOSED;
+
+	(void)allow_logger_sync(s->net->name);
+	if (allow_log_open(s->net->name, &log) == 0)
+		(void)allow_log_read_table(&log, ALLOW_LOG_EGRESS, &events);
+	for (size_t i = 0; i < events.n; i++) {
+		const struct allow_log_entry *x = &events.v[i];
+		const int64_t age_s = (allow_log_now() - x->last_us) / US_PER_S;
+
+		if (x->kind == ALLOW_LOG_EGRESS && x->verdict == ALLOW_LOG_AUDITED &&
+		    !x->is_probe && age_s >= 0 && age_s < ALLOW_NAME_SET_TIMEOUT_S)
+			renew_address(s, &x->peer, x->protocol, x->port,
+				      address_record_now() + ALLOW_NAME_SET_TIMEOUT_S - age_s);
+	}
+}
+
 static int renew_if_named(const struct nlmsghdr *nlh, void *data)
 {
 	struct name_sync *s = data;
@@ -71,25 +102,21 @@ static int renew_if_named(const struct nlmsghdr *nlh, void *data)
 	struct conntrack_entry f;
 
 	conntrack_parse_entry(nlh, &f);
-	if (!(f.status & IPS_SEEN_REPLY) || !network_find_subnet(s->net, &f.orig.src))
-		return 0;
-	for (const struct allow_entry *x = s->list.entries; x < s->list.entries + s->list.n; x++)
-		if (x->kind == ALLOW_NAME &&
-		    allow_entry_matches_port(x, f.orig.proto, f.orig.dport) &&
-		    address_record_find(&s->record, x, &f.orig.dst))
-			address_record_add(s->fd, x->name, true, &f.orig.dst, until);
+	if (f.status & IPS_SEEN_REPLY && network_find_subnet(s->net, &f.orig.src))
+		renew_address(s, &f.orig.dst, f.orig.proto, f.orig.dport, until);
 
 	return 0;
 }
 
-static int renew_open_connections(struct name_sync *s, struct err *e)
+static int renew_used_addresses(struct name_sync *s, struct err *e)
 {
-	int r;
+	int r = 0;
 
-	if (conntrack_is_empty())
-		return 0;
-	conntrack_put_dump(s->nl);
-	r = nl_query(s->nl, renew_if_named, s, e);
+	renew_audited_connections(s);
+	if (!conntrack_is_empty()) {
+		conntrack_put_dump(s->nl);
+		r = nl_query(s->nl, renew_if_named, s, e);
+	}
 	address_record_clear(&s->record);
 
 	return r < 0 ? r : address_record_read(s->net->name, &s->record, e);
@@ -105,7 +132,7 @@ int name_addresses_sync(const struct network *net, struct err *e)
 	if ((r = open_and_save(&s, net->name, net->conf, e)) < 0 ||
 	    (r = address_record_read(net->name, &s.record, e)) < 0 ||
 	    (s.record.n > 0 &&
-	     ((r = renew_open_connections(&s, e)) < 0 ||
+	     ((r = renew_used_addresses(&s, e)) < 0 ||
 	      (r = name_sets_refill(s.nl, net->name, &s.list, &s.record, e)) < 0)))
 		return err_wrap(e, r, "restore the addresses of the listed names");
 

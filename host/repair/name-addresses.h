@@ -24,8 +24,8 @@ bool name_addresses_are_listed(const json_t *conf);
 int name_addresses_save(const char *network, const json_t *conf, struct err *e);
 
 /*
- * Save @net's sets, renew each recorded address with an open connection that its name allows, and
- * refill the sets.  Does nothing without names.  Return: 0 or a negative errno.
+ * Save @net's sets, renew each recorded address with an open or recently audited connection that its
+ * name allows, and refill the sets.  Does nothing without names.  Return: 0 or a negative errno.
  */
 int name_addresses_sync(const struct network *net, struct err *e);
 

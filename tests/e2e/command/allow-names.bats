@@ -318,6 +318,20 @@ held_line_returns() { echo line >&"${HELD[1]}" && read -rt 60 <&"${HELD[0]}"; }
 	has_expired 203.0.113.2
 }
 
+@test "an address that an audit has seen in use stays allowed, however old its lookup is" {
+	attach_with --allow-egress none -o allow-mode=audit
+	is_open 203.0.113.1
+	in_ns host conntrack -F
+	# It gives keep.example 203.0.113.1 and .2, both long expired.
+	zcat "$TOP_DIR/tests/stored/addresses-1.gz" | on_host a tee "$(lookup_file :addresses)" >/dev/null
+	heddle_ok network update --allow-egress keep.example:443 --opt-rm allow-mode agents
+	is_open 203.0.113.1
+	# A refusal is no use.
+	is_closed 203.0.113.2
+	heddle_ok repair
+	is_closed 203.0.113.2
+}
+
 @test "inspect and why show a refusal by expiry, and why does not cure it by a lookup" {
 	local name=ip-203-0-113-1.b.example target
 	attach_with --allow-egress '*.b.example:443'

@@ -348,6 +348,11 @@ static json_t *report_gaps(struct report *p)
 
 	if (p->is_full)
 		strlist_add(&p->history.gaps, "more entries are needed than a list can have");
+	/* Even if no other node has a container now: a job there may have ended. */
+	if (p->net->scope == NETWORK_SWARM && conflist_get_firewall(p->net->conf).is_audit)
+		strlist_add(&p->history.gaps,
+			    "it covers only this node; add the suggestions of the "
+			    "other nodes that have run its containers");
 	for (size_t i = 0; i < p->history.gaps.n; i++) {
 		notice_warn("the suggested list of network %s is cut short: %s", p->net->name,
 			    p->history.gaps.v[i]);

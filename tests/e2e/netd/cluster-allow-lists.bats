@@ -73,6 +73,7 @@ update() { heddle a network update "$@" web && wait_for is_applied; }
 	is_refused "$at:8081" on_host stranger
 
 	update -o allow-mode=audit
+	[[ $(heddle a network inspect -f '{{.AllowLists.SuggestedEgress}}' web 2>&1) == *'covers only this node'* ]]
 	echoes "$at:8080" on_host stranger
 	update --opt-rm allow-mode
 	is_refused "$at:8080" on_host stranger

@@ -39,6 +39,8 @@
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/cni/attach-record.h"
+#include "lib/firewall/lists/allow-logger.h"
+#include "lib/network/conflist.h"
 
 #define DEBOUNCE_MS 100 /* one cause gives several notifications */
 #define SLOW_MS	    200 /* a worker that runs longer no longer delays the next one */
@@ -78,7 +80,7 @@ struct watcher {
 	int files;	  /* inotify on the config directories */
 	int64_t files_at; /* when to look for changed files */
 	bool files_changed;
-	int64_t names_at; /* when to save the addresses of listed names */
+	int64_t names_at; /* when to save the addresses of listed names, and check the logger */
 	pid_t health_reporter;
 	struct work_queue queue;
 	struct worker workers[N_WORKERS];
@@ -320,6 +322,20 @@ static void scan_cache_for_new_containers(struct watcher *w)
 
 /* ---- changed config files ------------------------------------------------------------------ */
 
+/* Queue the containers of @network if its logger has died.  Their repair starts another. */
+static void enqueue_if_logger_is_dead(struct watcher *w, const char *network)
+{
+	AUTO(allow_log_close) struct allow_log log = ALLOW_LOG_CLOSED;
+	AUTO(cache_clear) struct cache all = { 0 };
+
+	if (allow_log_open(network, &log) < 0 || !allow_logger_is_dead(&log))
+		return;
+	(void)cache_load_attachments(w->env, network, NULL, &all, NULL);
+	for (size_t i = 0; i < all.n; i++)
+		work_queue_add(&w->queue, all.entries[i].container_id, clock_ms());
+	netns_path_close_all();
+}
+
 /*
  * A file that is missing or cannot be parsed is not in the store, and so changes nothing.  A network
  * with listed names is also queued periodically, which saves their addresses (name-addresses.h).
@@ -328,7 +344,7 @@ static void enqueue_changed_networks(struct watcher *w)
 {
 	AUTO(store_clear) struct store s = { 0 };
 	const int64_t now = clock_ms();
-	bool has_names = false, has_update = false;
+	bool has_lists = false, has_update = false;
 
 	store_watch_conf_dirs(w->env, w->files);
 	if (store_load_skip_bridge_subnet(w->env, &s, NULL) == 0) {
@@ -341,12 +357,15 @@ static void enqueue_changed_networks(struct watcher *w)
 		const bool lists_names = name_addresses_are_listed(s.networks[i].conf);
 		const bool is_new = network_has_new_file(w->env, &s.networks[i]);
 
-		has_names |= lists_names;
+		if (conflist_get_firewall(s.networks[i].conf).has_allow_list) {
+			has_lists = true;
+			enqueue_if_logger_is_dead(w, s.networks[i].name);
+		}
 		has_update |= is_new;
 		if ((lists_names && w->names_at <= now) || is_new)
 			work_queue_add(&w->queue, key, now);
 	}
-	if (!has_names)
+	if (!has_lists)
 		w->names_at = WORK_NEVER;
 	else if (w->names_at <= now || w->names_at == WORK_NEVER)
 		w->names_at = now + NAME_ADDRESSES_SYNC_MS;

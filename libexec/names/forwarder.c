@@ -66,8 +66,17 @@ static struct lookup_record make_lookup_record(const struct zone_entry *entry, c
 	return record;
 }
 
+/* Restore the bytes of @name that dns_parse_query() has replaced, except NULs and dots within a label. */
+static void restore_unusual_bytes(char *name, const uint8_t *query)
+{
+	for (const uint8_t *sent = query + DNS_HEADER + 1; *name; name++, sent++)
+		if (*name == '\x01' && *sent && *sent != '.')
+			*name = (char)*sent;
+}
+
 static struct allow_log_entry make_log_event(const struct zone_entry *entry,
-					     const struct lookup_record *record)
+					     const struct lookup_record *record,
+					     const uint8_t *query)
 {
 	struct allow_log_entry event = { .last_us = allow_log_now(),
 					 .kind = ALLOW_LOG_LOOKUP,
@@ -78,6 +87,7 @@ static struct allow_log_entry make_log_event(const struct zone_entry *entry,
 		event.verdict = entry->list == ZONE_LIST_AUDITED ? ALLOW_LOG_AUDITED
 								 : ALLOW_LOG_REFUSED;
 	snprintf(event.name, sizeof(event.name), "%s", record->name);
+	restore_unusual_bytes(event.name, query);
 
 	return event;
 }
@@ -103,11 +113,11 @@ static void log_response(struct pending_record *p, const uint8_t *response, size
 	log_event(p->network, event);
 }
 
-void forwarder_log_refusal(const struct dns_route *route)
+void forwarder_log_refusal(const struct dns_route *route, const uint8_t *query)
 {
 	for (const struct dns_route_entry *at = route->v; at < route->v + route->n; at++) {
 		const struct lookup_record record = make_lookup_record(at->entry, route->name);
-		const struct allow_log_entry event = make_log_event(at->entry, &record);
+		const struct allow_log_entry event = make_log_event(at->entry, &record, query);
 
 		if (at->entry->list == ZONE_LIST_NONE)
 			continue;
@@ -316,7 +326,7 @@ static void bind_servers(const struct dns_route *route, bool are_hosts, struct u
 }
 
 static void add_list_of_attachment(struct listed_query *q, const struct dns_route_entry *at,
-				   const char *name)
+				   const char *name, const uint8_t *query)
 {
 	const struct lookup_record record = make_lookup_record(at->entry, name);
 	char set[ALLOW_OBJECT_STRLEN];
@@ -325,8 +335,9 @@ static void add_list_of_attachment(struct listed_query *q, const struct dns_rout
 	size_t cursor = 0;
 
 	q->records = xreallocarray(q->records, q->n_records + 1, sizeof(*q->records));
-	q->records[q->n_records++] = (struct pending_record){ xstrdup(at->network), record,
-							      make_log_event(at->entry, &record) };
+	q->records[q->n_records++] =
+		(struct pending_record){ xstrdup(at->network), record,
+					 make_log_event(at->entry, &record, query) };
 	q->is_audited |= at->entry->list == ZONE_LIST_AUDITED;
 	names = &q->records[q->n_records - 1].entry_names;
 	while (dns_policy_find_listed(at->entry, name, &cursor, &listed)) {
@@ -346,7 +357,7 @@ static struct listed_query *create_listed_query(struct forwarder *f, const struc
 		if (at->entry->list == ZONE_LIST_NONE)
 			continue;
 		q = q ?: xcalloc(1, sizeof(*q));
-		add_list_of_attachment(q, at, route->name);
+		add_list_of_attachment(q, at, route->name, rq->packet);
 	}
 	if (!q)
 		return NULL;

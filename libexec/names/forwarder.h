@@ -36,6 +36,6 @@ bool forwarder_start_query(struct forwarder *f, const struct dns_route *route,
 			   const struct upstream_request *rq);
 
 /* Record a name that was not forwarded in the logs of the client's networks (lookup-log.h, allow-log.h). */
-void forwarder_log_refusal(const struct dns_route *route);
+void forwarder_log_refusal(const struct dns_route *route, const uint8_t *query);
 
 #endif

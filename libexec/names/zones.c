@@ -330,7 +330,7 @@ enum dns_action zones_answer_dns_query(struct dns_zones *zones, const struct ip_
 		return DNS_DROP;
 	action = dns_respond_and_route(&view, &from, packet, len, ret, ret_len, route);
 	if (action == DNS_RESPOND)
-		forwarder_log_refusal(route);
+		forwarder_log_refusal(route, packet);
 
 	return action;
 }

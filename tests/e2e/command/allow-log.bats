@@ -113,7 +113,7 @@ log_group() { in_ns host nft list ruleset | sed -n 's/.* log prefix .* group \([
 	in_web getent ahostsv4 files.example.
 	for _ in 1 2 3; do not can_connect web 203.0.113.2 80; done
 	assert_dns_answers <<-'END'
-		web a;b`c`.example A: NXDOMAIN
+		web a;b`c`é.example A: NXDOMAIN
 		web *.example A: NXDOMAIN
 		web internet A: NXDOMAIN
 	END
@@ -134,7 +134,7 @@ log_group() { in_ns host nft list ruleset | sed -n 's/.* log prefix .* group \([
 	heddle_ok network log --container web agents
 	[[ $(sed -E 's/[0-9-]{10}T[0-9:]{8}/TIME/g' <<<"$out") == 'TIME allowed web lookup files.example is 203.0.113.2
 TIME refused web to 203.0.113.2:80/tcp files.example (3 times since TIME)
-TIME refused web lookup a\x3bb\x60c\x60.example
+TIME refused web lookup a\x3bb\x60c\x60\xc3\xa9.example
 TIME refused web lookup \x2a.example
 TIME refused web lookup internet' ]] || fail "$out"
 	[[ $(stat -c %a:%u "$LOGS" "$LOGS/agents.log" | xargs) == '700:0 600:0' ]]
@@ -207,6 +207,22 @@ map_shows_refusal() {
 flood_is_counted() {
 	heddle_ok network log --json agents
 	jq_true --slurp 'map(select(.Protocol == "udp" or (.Reason // "" | test("flood|full"))).Count) | add > 5000 and add <= 10001' <<<"$out"
+}
+
+@test "the watcher restarts a dead logger when it next reads the networks" {
+	local logger
+	attach_with --allow-egress none
+	logger=$(logger_pid)
+	in_ns host nft flush ruleset
+	background host "${HEDDLE_IN[@]}" "${HEDDLE_CMD[@]}" repair --watch >"$BATS_TEST_TMPDIR/repairs"
+	wait_for grep -q repaired "$BATS_TEST_TMPDIR/repairs"
+	kill_and_wait "$logger"
+	# It also does so every five minutes.
+	heddle_ok network create --subnet 10.82.0.0/24 other
+	wait_for has_parser
+	wait_for not log_warns 'not running; heddle repair starts it'
+	not can_connect web 203.0.113.2 80
+	lines_have 'any(.Address == "203.0.113.2")'
 }
 
 @test "only one caller waits for a hung logger; a network that starts meanwhile holds, and a repair gives it its log" {

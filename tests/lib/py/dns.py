@@ -48,7 +48,7 @@ def read_name(packet, at):
 
 
 def write_name(name):
-    return b"".join(bytes([len(x)]) + x.encode() for x in name.split(".") if x) + b"\0"
+    return b"".join(bytes([len(x)]) + x for x in name.encode().split(b".") if x) + b"\0"
 
 
 # ---- the server --------------------------------------------------------------

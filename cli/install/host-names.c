@@ -26,7 +26,6 @@
 #include "lib/network/conflist.h"
 
 #define UNIT		"heddle-host-names.service"
-#define DROP_IN		"/etc/systemd/system/multi-user.target.d/50-heddle-host-names.conf"
 #define RESOLVED_STUB	"127.0.0.53"
 #define UNIT_NOT_LOADED 5 /* exit status of systemctl */
 
@@ -200,6 +199,6 @@ int install_plan_host_names(const struct host_paths *, const struct install_opti
 	if (!has_unit && !o->undo)
 		return 0;
 
-	return install_plan_add_owned_file(p, o->root, DROP_IN, "[Unit]\nWants=" UNIT "\n", true,
-					   e);
+	return install_plan_add_owned_file(p, o->root, HOST_NAMES_DROP_IN,
+					   "[Unit]\nWants=" UNIT "\n", true, e);
 }

@@ -15,6 +15,17 @@
 #include "host/why/why.h"
 #include "lib/names/host-names.h"
 
+/* Whether @whole, which matches @net, means it.  Only the host's server takes "-" for "_". */
+static bool means_network(const struct why *w, const char *whole, const struct network *net)
+{
+	bool has_rival = w->client.is_container;
+
+	for (size_t i = 0; i < w->store.n; i++)
+		has_rival |= host_names_is_rival(whole, net->name, w->store.networks[i].name);
+
+	return !has_rival || host_names_is_exact(whole, net->name);
+}
+
 /* Return: the network with the longest name that fits, or NULL.  @name: what precedes it */
 static const struct network *split_name(const struct why *w, const char *whole,
 					char name[DNS_NAME_SIZE])
@@ -26,7 +37,7 @@ static const struct network *split_name(const struct why *w, const char *whole,
 	for (const struct network *net = w->store.networks; net < w->store.networks + w->store.n;
 	     net++) {
 		if (!host_names_split(whole, net->name, rest) || !*rest ||
-		    strlen(rest) >= strlen(name))
+		    strlen(rest) >= strlen(name) || !means_network(w, whole, net))
 			continue;
 		found = net;
 		memcpy(name, rest, sizeof(rest));
@@ -35,8 +46,7 @@ static const struct network *split_name(const struct why *w, const char *whole,
 	return found;
 }
 
-/* Return: as why_query_dns_server(). */
-static int query_host_server(const struct why *w)
+int qualified_name_query_server(int netns, const char *name)
 {
 	struct ip_addr server;
 	int code;
@@ -45,10 +55,10 @@ static int query_host_server(const struct why *w)
 	if (if_nametoindex(HOST_NAMES_LINK) == 0)
 		return -ETIMEDOUT;
 	(void)ip_parse(HOST_NAMES_ADDRESS, &server);
-	code = why_query_dns_port(w->self, &server, HOST_NAMES_PORT, w->host, AF_INET);
+	code = why_query_dns_port(netns, &server, HOST_NAMES_PORT, name, AF_INET);
 
 	return code == DNS_NXDOMAIN
-		       ? why_query_dns_port(w->self, &server, HOST_NAMES_PORT, w->host, AF_INET6)
+		       ? why_query_dns_port(netns, &server, HOST_NAMES_PORT, name, AF_INET6)
 		       : code;
 }
 
@@ -59,7 +69,7 @@ static bool explain_on_host(struct why *w, const char *name, const struct networ
 
 	if (!net)
 		return why_blame(w, CAUSE_NAME_WITHOUT_NETWORK);
-	code = query_host_server(w);
+	code = qualified_name_query_server(w->self, w->host);
 	if (code == DNS_OK)
 		return why_blame(w, CAUSE_NAME_HOST_NAMES_NOT_ASKED);
 	if (!net->dns)

@@ -13,4 +13,7 @@ struct why;
  */
 bool diagnose_qualified_name(struct why *w);
 
+/* Query the host's server for an address of @name.  @netns: the host's.  Return: as why_query_dns_server(). */
+int qualified_name_query_server(int netns, const char *name);
+
 #endif

@@ -20,7 +20,8 @@
 #define HOST_NAMES_ADDRESS "169.254.53.51"
 #define HOST_NAMES_PORT	   16 /* unassigned by IANA, and only root can bind it */
 
-#define HOST_NAMES_OPTION "--host" /* of heddle-names */
+#define HOST_NAMES_OPTION  "--host" /* of heddle-names */
+#define HOST_NAMES_DROP_IN "/etc/systemd/system/multi-user.target.d/50-heddle-host-names.conf"
 
 /* Whether @name is heddle.internal or ends in it, in any case. */
 bool host_names_is_in_domain(const char *name);
@@ -30,7 +31,16 @@ bool host_names_is_in_domain(const char *name);
  * @name: shorter than DNS_NAME_SIZE, without a final dot
  * @network: NULL to match NAME.heddle.internal
  * @ret: NAME; "" if @name is only the rest
+ *
+ * A "-" in @name also matches a "_" in @network, since Java and Django refuse host names with that.
+ * Such a match counts only if no other network is a rival.
  */
 bool host_names_split(const char *name, const char *network, char ret[DNS_NAME_SIZE]);
+
+/* Whether @name, which matches @network, needs no "-" for a "_" to do so. */
+bool host_names_is_exact(const char *name, const char *network);
+
+/* Whether the labels of @name that match @network also match @other, a different network. */
+bool host_names_is_rival(const char *name, const char *network, const char *other);
 
 #endif

@@ -20,6 +20,7 @@
 #include "lib/base/file.h"
 #include "lib/base/helper-daemon.h"
 #include "lib/base/memory.h"
+#include "lib/base/well-known-paths.h"
 #include "lib/kernel/addr.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"
@@ -174,6 +175,46 @@ static bool is_reachable(const struct zone_entry *entry, void *data)
 	return entry->service;
 }
 
+static const char *get_conf_dir(void)
+{
+	const char *dir = getenv("NETCONFPATH");
+
+	return dir && *dir ? dir : DEFAULT_CNI_CONF_DIR;
+}
+
+/* Whether @path has a file @prefix NETWORK @suffix of a network that is a rival of @network. */
+static bool dir_has_rival(const char *path, const char *prefix, const char *suffix,
+			  const char *name, const char *network)
+{
+	AUTO_DIR DIR *dir = file_broker_opendir(path);
+	const struct dirent *file;
+
+	while (dir && (file = readdir(dir))) {
+		AUTO_FREE char *other = NULL, *expected = NULL;
+
+		other = xstrndup(file->d_name + strnlen(file->d_name, strlen(prefix)),
+				 strlen(network));
+		expected = xasprintf("%s%s%s", prefix, other, suffix);
+		if (strcmp(file->d_name, expected) == 0 &&
+		    host_names_is_rival(name, network, other))
+			return true;
+	}
+
+	return false;
+}
+
+/* Whether @name means @network.  A rival without containers has no zone, but must keep its names. */
+static bool is_name_in_network(const char *name, const char *network)
+{
+	char rest[DNS_NAME_SIZE];
+
+	return host_names_split(name, network, rest) &&
+	       (host_names_is_exact(name, network) ||
+		!(dir_has_rival(zone_dir(), "", "", name, network) ||
+		  dir_has_rival(get_conf_dir(), NETWORK_FILE_PREFIX, ".conflist", name, network) ||
+		  dir_has_rival(PODMAN_NETWORK_DIR, "", ".json", name, network)));
+}
+
 /*
  * Read the zones that may have @name: several, if networks are called "b" and "a.b".  Return: false
  * if one of them cannot be read.
@@ -183,12 +224,11 @@ static bool read_zones(const char *name, struct dns_zone **zones, size_t *n)
 	AUTO_DIR DIR *dir = file_broker_opendir(zone_dir());
 	bool is_complete = dir || errno == ENOENT;
 	const struct dirent *file;
-	char rest[DNS_NAME_SIZE];
 
 	while (dir && (file = readdir(dir))) {
 		int r;
 
-		if (*file->d_name == '.' || !host_names_split(name, file->d_name, rest))
+		if (*file->d_name == '.' || !is_name_in_network(name, file->d_name))
 			continue;
 		*zones = xreallocarray(*zones, *n + 1, sizeof(**zones));
 		r = zone_read(zone_dir(), file->d_name, &(*zones)[*n], NULL);
@@ -303,7 +343,10 @@ int host_server_run(struct err *e)
 {
 	static const struct confinement confinement = { .name = PROCESS_NAME,
 							.syscalls = SYSCALLS_BROKER };
-	const struct file_rule rules[] = { { zone_dir(), FILE_ACCESS_ENTRIES }, { 0 } };
+	const struct file_rule rules[] = { { zone_dir(), FILE_ACCESS_ENTRIES },
+					   { get_conf_dir() },
+					   { PODMAN_NETWORK_DIR },
+					   { 0 } };
 	const struct file_broker broker = { .name = "host-files", .rules = rules };
 	static struct host_server s;
 	int r;

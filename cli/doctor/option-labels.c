@@ -15,6 +15,22 @@
 
 /* ---- Docker ------------------------------------------------------------------ */
 
+/* Whether @a and @b have the same items, whatever commas and white space separate them. */
+static bool has_same_items(const char *a, const char *b)
+{
+	static const char separators[] = ", \t\r\n";
+
+	for (size_t len = 1; len > 0; a += len, b += len) {
+		a += strspn(a, separators);
+		b += strspn(b, separators);
+		len = strcspn(a, separators);
+		if (len != strcspn(b, separators) || strncmp(a, b, len) != 0)
+			return false;
+	}
+
+	return true;
+}
+
 /* Whether Docker has passed the same option.  `heddle network update` may have changed it since. */
 static bool has_docker_option(const json_t *entry, const struct network *net, const char *option,
 			      const char *value)
@@ -24,7 +40,7 @@ static bool has_docker_option(const json_t *entry, const struct network *net, co
 
 	json_object_foreach(options, key, given)
 		if ((strcmp(key, option) == 0 || driver_option_is_alias(net, key, option)) &&
-		    strcmp(json_text(options, key), value) == 0)
+		    has_same_items(json_text(options, key), value))
 			return true;
 
 	return false;

@@ -200,6 +200,13 @@ static int resolve_name(const struct why_end_point *client, const char *name,
 	return 0;
 }
 
+bool dns_is_unknown_to_host(const char *name)
+{
+	struct resolver_result result = { 0 };
+
+	return resolve_name(NULL, name, &result, NULL) == 0 && result.n == 0;
+}
+
 /* ---- a query to one server ------------------------------------------------- */
 
 struct probe_query {

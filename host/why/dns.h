@@ -14,6 +14,9 @@ bool diagnose_name_resolution(struct why *w);
 /* After a failure: a container has the name, but it has resolved to another address. */
 bool diagnose_shadowed_name(struct why *w);
 
+/* Whether this host's resolver gives no address for @name.  False if the lookup cannot be made. */
+bool dns_is_unknown_to_host(const char *name);
+
 /*
  * Sends one DNS query from @netns. Return: DNS_OK if it has an answer, another RCODE, or
  * -ETIMEDOUT.

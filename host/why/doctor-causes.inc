@@ -47,6 +47,15 @@ CAUSE(PORT_TAKEN_UNTRACED, "port-path", "port {1} is published for {2}, but a ru
 WARN(PORT_TO_LOOPBACK, "port-path", "{4} port {1} is published for {2}, whose program listens on port {3} of its loopback interface only",
      "Configure the program to listen on 0.0.0.0.")
 
+/* ---- host-names.c, podman-dns.c ---------------------------------------------------------------------------------------------- */
+
+WARN(HOST_NAMES_SILENT, NULL, "this host cannot resolve its containers' names: their server on hv-host-names does not answer",
+     "heddle install --host-names --write")
+NOTE(HOST_NAMES_NOT_ASKED, NULL, "heddle's server for this host knows {1}, but the host's resolver does not query it",
+     "Run `heddle install --host-names --write` for systemd-resolved. Without --write it prints the lines for dnsmasq and unbound.")
+NOTE(PODMAN_DNS_IGNORED, NULL, "--dns {3} (dns: in Compose) of the Podman container {1} has no effect on the network {2}: Podman does not pass it to heddle",
+     "Give the whole network that server with the option dns-servers; in a Compose file, with the network's label heddle.opt.dns-servers.")
+
 /* ---- foreign-rules.c: other programs' rules in heddle's chains ------------------------------------------------------------------ */
 
 WARN(FOREIGN_RULE_LIFTS, NULL, "a rule that heddle did not write lets packets bypass {1}: `{2}` in {3}",

@@ -5,7 +5,7 @@
 #
 # Host a runs the engine.  Host b is its router, and has the name servers.
 #
-# covers: host/why/engine-resolver-files.* host/networks/containers-conf.* cli/doctor/{containers-conf,option-labels}.*
+# covers: host/why/engine-resolver-files.* host/networks/containers-conf.* cli/doctor/{containers-conf,option-labels,podman-dns}.*
 
 # shellcheck disable=SC2034,SC2154 # PLACE_PIDS is an associative array of traffic.bash; the libraries set them
 
@@ -80,6 +80,18 @@ podman_container() {
 	with_engines doctor --json | jq_true 'all(.check != "containers-conf")'
 }
 
+@test "Podman: doctor names a container whose --dns has no effect, until its network has that server" {
+	need_podman5
+	start_hosts
+	podman5_host a
+	podman5 a network create --driver heddle office
+	podman_container app office --dns $OUTSIDE
+	says "note     podman-dns: --dns $OUTSIDE (dns: in Compose) of the Podman container app has no effect" doctor
+	heddle a network update -o dns-servers=$OUTSIDE office
+	[[ $(lookup app wiki.example.org A at=169.254.53.53) == 'NOERROR 192.0.2.7' ]]
+	with_engines doctor --json | jq_true 'all(.check != "podman-dns")'
+}
+
 @test "Podman: doctor and why say where host.containers.internal leads nowhere, and the gateway works" {
 	local name=host.containers.internal
 	need_podman5
@@ -126,6 +138,8 @@ podman_container() {
 	[[ $output == *'note     options: the label heddle.opt.metric=50'* && $output == *'its driver bridge ignores it'* ]]
 	[[ $output != *'name server'* ]]
 	heddle a network update --allow-egress none jobs
+	docker a network create --driver heddle --label 'heddle.opt.allow-egress=dns, lan' -o allow-egress=dns,lan both
+	heddle a network update --allow-egress-add host both
 	run with_engines doctor
 	[[ $output != *heddle.opt.allow-egress* ]] || fail "$output"
 }

@@ -4,7 +4,7 @@
 # The host resolves NAME.NETWORK.heddle.internal.  tests/system/compose/host-names.bats does so through systemd-resolved.
 #
 # covers: libexec/names/host-server.* lib/names/host-names.* cli/install/host-names.c host/why/qualified-name.*
-# covers: init/heddle-host-names.service
+# covers: init/heddle-host-names.service cli/doctor/host-names.c
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # for inner shells and tests/lib; bats runs each test in a subshell
 load ../../lib/cluster
@@ -68,6 +68,36 @@ start_dnsmasq() {
 	heddle a install --host-names --undo
 	not on_host a ip link show hv-host-names
 	wait_for not server_listens
+}
+
+@test "a hyphen stands for an underscore in a network's name, unless it fits another network too" {
+	start_server
+	heddle a network create --subnet 10.81.0.0/24 my_shop_default
+	container_attach a web --network my_shop_default
+	for network in my_shop_default my-shop-default My_shop-default; do answers 'NOERROR 10.81.0.2' web.$network.heddle.internal; done
+	fails_with "the host's resolver does not query it" heddle a why web.my-shop-default.heddle.internal:80
+
+	# Even a network without containers keeps its names.
+	heddle a network create --subnet 10.82.0.0/24 my-shop_default
+	for network in my-shop_default my-shop-default; do answers NXDOMAIN web.$network.heddle.internal; done
+	fails_with 'names no network of this host' heddle a why web.my-shop-default.heddle.internal:80
+	container_attach a other --network my-shop_default --alias web
+	answers 'NOERROR 10.81.0.2' web.my_shop_default.heddle.internal
+	answers 'NOERROR 10.82.0.2' web.my-shop_default.heddle.internal
+	answers NXDOMAIN web.my-shop-default.heddle.internal
+}
+
+@test "doctor notes a resolver that does not query the server" {
+	host_mount_etc a
+	on_host a sh -c 'echo nameserver 127.0.0.1 >/etc/resolv.conf'
+	findings_are() { heddle a doctor --json | jq_true "map(select(.check == \"host-names\").severity) == $1"; }
+	heddle a network create shop
+	container_attach a web --network shop
+	findings_are '[]'
+	start_server
+	findings_are '["note"]'
+	start_dnsmasq
+	wait_for findings_are '[]'
 }
 
 @test "doctor does not take the server's interface for a second network that the host routes to" {
@@ -153,6 +183,10 @@ start_dnsmasq() {
 	on_machine a sh -ec "$fix"
 	answers 'NOERROR 10.81.0.2' web.shop.heddle.internal
 	[[ $(on_machine a systemctl show -P Wants multi-user.target) == *heddle-host-names.service* ]]
+	on_machine a systemctl stop heddle-host-names
+	fix=$(on_machine a heddle doctor --json | jq -er '.[] | select(.check == "host-names" and .severity == "warning").mend')
+	on_machine a sh -ec "$fix"
+	answers 'NOERROR 10.81.0.2' web.shop.heddle.internal
 	on_machine a ip link delete hv-host-names
 	wait_for answers 'NOERROR 10.81.0.2' web.shop.heddle.internal A wait=1
 

@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* host-names - the check "host-names": the host resolves its containers, if that is installed */
+#include "lib/names/host-names.h"
+
+#include <errno.h>
+#include <net/if.h>
+#include <unistd.h>
+
+#include "cli/doctor/doctor.h"
+#include "host/why/dns.h"
+#include "host/why/qualified-name.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/memory.h"
+#include "lib/kernel/netns.h"
+
+int doctor_check_host_names(struct doctor *d, struct err *e)
+{
+	AUTO_FD int self = -1;
+
+	if (geteuid() != 0 ||
+	    (access(HOST_NAMES_DROP_IN, F_OK) < 0 && if_nametoindex(HOST_NAMES_LINK) == 0))
+		return 0;
+	self = netns_open_self(e);
+	if (self < 0)
+		return self;
+	if (qualified_name_query_server(self, NETWORK_DOMAIN) == -ETIMEDOUT) {
+		doctor_report(d, CAUSE_HOST_NAMES_SILENT);
+		return 0;
+	}
+	/* One name that the server knows is enough to test the resolver. */
+	for (size_t i = 0; i < d->inventory.n; i++) {
+		const struct inventory_endpoint *ep = d->inventory.v[i];
+		AUTO_FREE char *name = xasprintf("%s.%s." NETWORK_DOMAIN, ep->name, ep->network);
+		const int code = qualified_name_query_server(self, name);
+
+		if (code == DNS_OK && dns_is_unknown_to_host(name))
+			doctor_report(d, CAUSE_HOST_NAMES_NOT_ASKED, name);
+		if (code != DNS_NXDOMAIN)
+			break;
+	}
+
+	return 0;
+}

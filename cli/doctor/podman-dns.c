@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* podman-dns - the check "podman-dns": containers whose --dns Podman 5 does not pass to heddle */
+#include <string.h>
+
+#include "cli/doctor/doctor.h"
+#include "cli/install/engine-config.h"
+#include "host/why/container-inventory.h"
+#include "host/why/other-networks.h"
+#include "host/why/why.h"
+#include "lib/network/allow-options.h"
+#include "lib/network/network.h"
+
+static bool has_server(const struct network *net, const char *address)
+{
+	const json_t *server;
+	size_t i;
+
+	json_array_foreach(allow_conf_get_dns_servers(net->conf), i, server)
+		if (strcmp(json_string_value(server) ?: "", address) == 0)
+			return true;
+
+	return false;
+}
+
+int doctor_check_podman_dns(struct doctor *d, struct err *)
+{
+	const struct why host = { .env = d->env, .store = d->store, .inventory = d->inventory };
+
+	for (size_t i = 0; i < d->inventory.n; i++) {
+		const struct inventory_endpoint *ep = d->inventory.v[i];
+		const struct network *net = store_network_by_name_or_alias(&d->store, ep->network);
+		const struct inventory_item *c;
+		const char *server;
+
+		if (!net || !net->dns || net->internal || !is_podman_endpoint(ep))
+			continue;
+		c = inventory_get_container(&host, ep->container_id);
+		server = c ? json_string_value(json_array_get(c->dns, 0)) : NULL;
+		if (!server || has_server(net, server))
+			continue;
+		/* Podman 4 writes the servers into resolv.conf itself. */
+		if (podman_supports_cni(NULL) != 0)
+			break;
+		doctor_report(d, CAUSE_PODMAN_DNS_IGNORED, c->name, net->name, server);
+	}
+
+	return 0;
+}

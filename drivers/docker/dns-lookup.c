@@ -2,8 +2,8 @@
 /*
  * dns-lookup - resolve DNS queries in the names of one container's networks; see resolver.h
  *
- * The files are checked for changes on each query.  inotify would avoid that, but allows root only
- * 128 instances by default, and there is one resolver per container.
+ * The files are checked for changes once per batch of queries.  inotify would avoid that, but allows
+ * root only 128 instances by default, and there is one resolver per container.
  */
 #include <fcntl.h>
 #include <jansson.h>
@@ -34,6 +34,7 @@
 #define ALIAS_WAIT_MS	 4000 /* likewise; a libc waits five seconds for a response */
 #define ORDER_POLL_MS	 2
 #define DOCKER_ID_DIGITS 64
+#define ALIVE_LINKS	 8 /* remembered during a batch; further ones are looked up each time */
 #define STATE_MAX	 (16U << 20) /* bytes */
 
 /* A JSON file that is only ever replaced as a whole. */
@@ -52,7 +53,24 @@ struct lookup {
 	int *files; /* of @nets, kept open so that a replacement gets another inode number */
 	size_t n;
 	unsigned int rotation[ANSWER_ROTATIONS];
+	/* What has been checked since dns_lookup_expire_checks(): */
+	bool are_zones_checked, is_order_checked;
+	char alive[ALIVE_LINKS][IFNAMSIZ];
+	size_t n_alive;
 };
+
+void dns_lookup_expire_checks(struct lookup *l)
+{
+	l->are_zones_checked = l->is_order_checked = false;
+	l->n_alive = 0;
+}
+
+/* Sleep briefly, after which files and interfaces are checked again. */
+static void wait_for_changes(struct lookup *l)
+{
+	(void)poll(NULL, 0, ORDER_POLL_MS);
+	dns_lookup_expire_checks(l);
+}
 
 struct lookup *dns_lookup_create(const char *state_file)
 {
@@ -115,12 +133,19 @@ static void load_dns_zone(struct lookup *l, const char *name)
 /* An attachment exists as long as its interface on the host does. */
 static bool is_attachment_alive(const struct zone_entry *entry, void *data)
 {
-	const struct lookup *l = data;
+	struct lookup *l = data;
 	struct ifreq request = { .ifr_ifindex = 0 };
 
+	for (size_t i = 0; i < l->n_alive; i++)
+		if (strcmp(l->alive[i], entry->link) == 0)
+			return true;
 	snprintf(request.ifr_name, sizeof(request.ifr_name), "%s", entry->link);
+	if (ioctl(l->host, SIOCGIFINDEX, &request) < 0)
+		return false;
+	if (l->n_alive < ALIVE_LINKS)
+		memcpy(l->alive[l->n_alive++], request.ifr_name, IFNAMSIZ);
 
-	return ioctl(l->host, SIOCGIFINDEX, &request) == 0;
+	return true;
 }
 
 /* Return: borrowed; NULL if there is none. */
@@ -146,9 +171,13 @@ static const json_t *reload_cached_file(struct cached_file *f)
 /* Load the container's networks.  Return: its addresses by network, owned by the caller. */
 static json_t *reload_dns_zones(struct lookup *l)
 {
-	json_t *wanted = json_object_get(reload_cached_file(&l->state), "names"), *address;
+	json_t *wanted, *address;
 	const char *name;
 
+	if (l->are_zones_checked)
+		return json_incref(json_object_get(l->state.doc, "names"));
+	l->are_zones_checked = true;
+	wanted = json_object_get(reload_cached_file(&l->state), "names");
 	for (size_t i = l->n; i-- > 0;)
 		if (!json_object_get(wanted, l->nets[i].name) || !is_dns_zone_current(l, i))
 			unload_dns_zone(l, i);
@@ -219,7 +248,9 @@ static int compare_ranked_zones(const void *one, const void *other)
 /* @ret: @l->n items.  Return: whether all positions are known. */
 static bool rank_dns_zones(struct lookup *l, struct ranked_zone *ret)
 {
-	(void)reload_cached_file(&l->order);
+	if (!l->is_order_checked)
+		(void)reload_cached_file(&l->order);
+	l->is_order_checked = true;
 	for (size_t i = 0; i < l->n; i++)
 		ret[i] =
 			(struct ranked_zone){ &l->nets[i], find_zone_position(l, l->nets[i].name) };
@@ -252,7 +283,7 @@ static bool wait_for_network_order(struct lookup *l, const char *name, struct ra
 	if (clock_ms() >= end || (l->n == 1 && !is_on_dockers_own_network(name)))
 		return false;
 	while (!rank_dns_zones(l, zones) && clock_ms() < end)
-		(void)poll(NULL, 0, ORDER_POLL_MS);
+		wait_for_changes(l);
 
 	return true;
 }
@@ -526,7 +557,7 @@ static bool is_container_closed(struct lookup *l)
 	if (!docker_dns_is_closed(&view))
 		return false;
 	while (!reload_cached_file(&l->order) && clock_ms() < l->state.loaded_at + ORDER_WAIT_MS)
-		(void)poll(NULL, 0, ORDER_POLL_MS);
+		wait_for_changes(l);
 	view = get_policy_view(l);
 
 	return docker_dns_is_closed(&view);
@@ -594,7 +625,7 @@ static struct lookup_verdict look_up_name_or_new_alias(struct lookup *l, const s
 	struct lookup_verdict v = look_up_name(l, rq);
 
 	while (v.result == LOOKUP_UNKNOWN && clock_ms() < end && may_ask_for_unread_alias(l, rq)) {
-		(void)poll(NULL, 0, ORDER_POLL_MS);
+		wait_for_changes(l);
 		json_decref(reload_dns_zones(l));
 		v = look_up_name(l, rq);
 	}

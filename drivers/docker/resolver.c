@@ -39,6 +39,7 @@
 #include "drivers/docker/sandbox.h"
 
 #define UDP_PENDING 960	  /* forwarded queries; below the usual limit of 1,024 descriptors */
+#define UDP_BATCH   16	  /* queries per recvmmsg(); each one used costs a page */
 #define TCP_CLIENTS 32	  /* connections */
 #define FORWARD_MS  15000 /* Docker's resolver tries three servers for four seconds each */
 #define FALLBACK_MS 2000  /* the same if there is a fallback response */
@@ -66,7 +67,7 @@ struct resolver {
 	size_t n_pending, n_clients;
 };
 
-static volatile sig_atomic_t stopping;
+static volatile sig_atomic_t stopping, child_ended = 1;
 
 /* Room for the length that precedes a message on TCP. */
 static uint8_t query[2 + DNS_SIZE], local[2 + DNS_SIZE], remote[2 + DNS_SIZE];
@@ -163,22 +164,20 @@ static void finish_pending_dns_query(struct resolver *r, size_t i, size_t len)
 	r->fds[LISTENERS + i] = r->fds[LISTENERS + r->n_pending];
 }
 
-static void handle_dns_udp_query(struct resolver *r)
+static void handle_dns_udp_query(struct resolver *r, const struct sockaddr_in *client,
+				 const uint8_t *packet, size_t len)
 {
-	struct pending p = { .response = NULL };
-	socklen_t size = sizeof(p.client);
-	const ssize_t len =
-		recvfrom(r->fds[UDP].fd, query, DNS_SIZE, 0, (struct sockaddr *)&p.client, &size);
+	struct pending p = { .client = *client };
 	AUTO_FD int fd = -1;
 
 	if (len < DNS_HEADER)
 		return;
-	p.verdict = dns_lookup_answer_query(r->lookup, query, (size_t)len, false, local, &p.len);
+	p.verdict = dns_lookup_answer_query(r->lookup, packet, len, false, local, &p.len);
 	if (p.verdict.result == LOOKUP_UNKNOWN)
-		p.len = make_servfail(query, (size_t)len, local);
+		p.len = make_servfail(packet, len, local);
 	if (p.verdict.result != LOOKUP_FOUND && r->n_pending < UDP_PENDING)
 		fd = connect_upstream(&p.verdict, SOCK_DGRAM | SOCK_NONBLOCK);
-	if (fd < 0 || send(fd, query, (size_t)len, 0) < 0) {
+	if (fd < 0 || send(fd, packet, len, 0) < 0) {
 		send_dns_udp_response(r, &p.client, local, p.len);
 		lookup_verdict_clear(&p.verdict);
 		return;
@@ -187,6 +186,28 @@ static void handle_dns_udp_query(struct resolver *r)
 	p.response = memcpy(xmalloc(p.len + 1), local, p.len);
 	r->fds[LISTENERS + r->n_pending] = (struct pollfd){ .fd = MOVE_FD(fd), .events = POLLIN };
 	r->pending[r->n_pending++] = p;
+}
+
+/* Answer or forward the queries that have arrived, at most UDP_BATCH. */
+static void handle_dns_udp_queries(struct resolver *r)
+{
+	static uint8_t packets[UDP_BATCH][DNS_SIZE];
+	struct sockaddr_in clients[UDP_BATCH];
+	struct mmsghdr batch[UDP_BATCH];
+	struct iovec parts[UDP_BATCH];
+	int n;
+
+	for (size_t i = 0; i < UDP_BATCH; i++) {
+		parts[i] = (struct iovec){ packets[i], DNS_SIZE };
+		batch[i].msg_hdr = (struct msghdr){ .msg_name = &clients[i],
+						    .msg_namelen = sizeof(clients[i]),
+						    .msg_iov = &parts[i],
+						    .msg_iovlen = 1 };
+	}
+	n = recvmmsg(r->fds[UDP].fd, batch, UDP_BATCH, 0, NULL);
+	dns_lookup_expire_checks(r->lookup);
+	for (int i = 0; i < n; i++)
+		handle_dns_udp_query(r, &clients[i], packets[i], batch[i].msg_len);
 }
 
 /* Return: the earliest deadline of the queries that stay pending, at most @latest. */
@@ -241,6 +262,7 @@ static bool handle_dns_tcp_query(struct lookup *lookup, int client)
 
 	if (len == 0)
 		return false;
+	dns_lookup_expire_checks(lookup);
 	v = dns_lookup_answer_query(lookup, query + 2, len, true, local + 2, &local_len);
 	if (v.result != LOOKUP_FOUND)
 		docker = connect_upstream(&v, SOCK_STREAM);
@@ -277,6 +299,7 @@ static void accept_dns_tcp_connection(struct resolver *r)
 static void on_resolver_signal(int number)
 {
 	stopping |= number == SIGTERM;
+	child_ended |= number == SIGCHLD;
 }
 
 /* dockerd may have removed the container while the driver was not running. */
@@ -297,6 +320,10 @@ static bool reap_children(struct resolver *r)
 {
 	pid_t child;
 
+	/* ppoll() delivers no signal while queries keep arriving. */
+	if (!child_ended && r->n_clients == 0)
+		return true;
+	child_ended = 0;
 	while ((child = waitpid(-1, NULL, WNOHANG)) > 0 && child != r->broker)
 		r->n_clients--;
 
@@ -321,7 +348,7 @@ static void serve_dns_queries(struct resolver *r, const char *sandbox)
 		if (ppoll(r->fds, LISTENERS + r->n_pending, &timeout, &none) < 0)
 			continue;
 		if (r->fds[UDP].revents)
-			handle_dns_udp_query(r);
+			handle_dns_udp_queries(r);
 		if (r->fds[TCP].revents)
 			accept_dns_tcp_connection(r);
 		was_used |= r->fds[UDP].revents != 0;

@@ -90,6 +90,12 @@ struct lookup *dns_lookup_create(const char *state_file);
 void dns_lookup_flush_zones(struct lookup *l);
 
 /*
+ * Make the next lookup check files and interfaces again.  Call it between receiving queries and
+ * looking them up, so that each sees every change that was made before it was sent.
+ */
+void dns_lookup_expire_checks(struct lookup *l);
+
+/*
  * Look a query up in the current names of the container's networks.  Just after the container has
  * joined a network, this may wait up to a second for Docker's order.  @ret: DNS_SIZE bytes
  */

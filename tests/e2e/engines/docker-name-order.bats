@@ -86,3 +86,41 @@ other_engine() {
 	[[ $(cut -s -d' ' -f3 "$BATS_TEST_TMPDIR/dns-a" | sort -u) == www.example.com ]]
 	[[ ! -s $BATS_TEST_TMPDIR/driver-a.log ]]
 }
+
+queued_bytes() { at app ss -Huan src 127.0.0.11:4 | awk '{ print $2 }'; }
+has_queued_more() { (($(queued_bytes) > $1)); }
+
+# ask_after NAME COMMAND…: print the answer to a query that follows COMMAND, in one batch with a query that precedes it
+ask_after() {
+	local resolver bytes first
+	resolver=$(at app ss -Huanp src 127.0.0.11:4 | grep -oP 'pid=\K\d+')
+	kill -STOP "$resolver"
+	lookup app "$1" A wait=120 >/dev/null 3>&- &
+	first=$!
+	wait_for has_queued_more 0
+	bytes=$(queued_bytes)
+	"${@:2}" >/dev/null
+	lookup app "$1" A wait=120 3>&- &
+	wait_for has_queued_more "$bytes"
+	kill -CONT "$resolver"
+	wait "$first" $!
+}
+
+@test "each query of a batch sees the changes that were made before it was sent" {
+	host_start a
+	stub_resolver a
+	docker_host a
+	network_new a proxy --subnet 10.7.2.0/24
+	network_new a shop --subnet 10.7.3.0/24
+	container_new a db
+	heddle a attach --network name=shop,ip=10.7.3.201 db
+	run_tracked app proxy
+	wait_for resolves app app 10.7.2.2
+
+	# 192.0.2.7 is the host's server's answer to any name.
+	[[ $(ask_after cache other_engine cache 10.7.2.202) == 'NOERROR 10.7.2.202' ]]
+	[[ $(ask_after db docker a network connect shop app) == 'NOERROR 10.7.3.201' ]]
+	resolves app cache 10.7.2.202
+	[[ $(ask_after cache in_container a cache ip link del eth0) == 'NOERROR 192.0.2.7' ]]
+	[[ $(ask_after db heddle a detach db) == 'NOERROR 192.0.2.7' ]]
+}

@@ -26,6 +26,7 @@
 #include "lib/firewall/ruleset/owned-nft-elements.h"
 #include "lib/firewall/ruleset/ruleset.h"
 #include "lib/kernel/async-close.h"
+#include "lib/kernel/bridge.h"
 #include "lib/kernel/host-settings.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"
@@ -276,7 +277,7 @@ static void list_bridge_elements(struct desired *d, const struct allow_lists *l,
 /* The ports of a bridge that are not containers of one network. */
 struct other_ports {
 	struct strlist names;
-	struct strlist all_links; /* of the host, ports or not */
+	struct strlist all_links; /* of the host, ports or not; complete only with lan= names */
 	bool has_containers;	  /* of other networks */
 	bool has_foreign;	  /* anything but an overlay's VXLAN device */
 };
@@ -291,7 +292,9 @@ static int list_ports(const struct allow_bridge *a, uint32_t group, struct other
 		      struct err *e)
 {
 	AUTO(link_list_clear) struct link_list all = { 0 };
-	const int r = link_list_all(a->route, &all, e);
+	const int r = allow_list_has_lan_names(&a->lists->egress)
+			      ? link_list_all(a->route, &all, e)
+			      : bridge_list_ports(a->route, a->link->index, &all, e);
 
 	for (const struct link *l = all.list; l < all.list + all.n; l++) {
 		strlist_add(&others->all_links, l->name);
@@ -716,7 +719,7 @@ static bool is_still_installed(struct nl *nft, struct desired *d)
 	       are_chains_current(nft, &d->rules, NULL) > 0;
 }
 
-/* A full comparison dumps all links, chains and sets, which grow with the host. */
+/* A full comparison dumps the bridge's ports, and all chains and sets, which grow with the host. */
 static int desired_init(struct desired *d, const struct allow_bridge *a, struct err *e)
 {
 	AUTO(other_ports_clear) struct other_ports others = { 0 };

@@ -35,7 +35,7 @@ count() {
 	grep -cF "$(printf %s "$2" | od -An -v -tx1 | tr -d '\n' | sed 's/ /\\x/g')" "$TRACE"
 }
 
-# Only a dump of the host's links returns this one.
+# Only a dump of links returns this name or alias.
 count_dumps() { count recvmsg,recvmmsg bystander "$@"; }
 count_reads() { count openat zz-heddle-other.conflist "$@"; }
 
@@ -61,10 +61,17 @@ stays_constant() {
 		count_dumps repair --dry-run
 		heddle_ok network update --allow-egress all --allow-ingress all web >&2
 	}
-	in_ns host ip link add bystander type bridge
 	# A port that is no container has an element in nftables.
 	in_ns host ip link add guest master "$(bridge_of web)" type veth peer name guest-peer
+	in_ns host ip link set guest alias bystander
 	stays_constant dumps
+}
+
+@test "a CHECK with an allow-list does not dump the host's links" {
+	heddle_ok network update --allow-egress 192.0.2.1 web
+	in_ns host ip link add bystander type bridge
+	[[ $(count_dumps check c1) == 0 ]]
+	grep -q recv "$TRACE"
 }
 
 @test "another network's conflist is not read for each container, nor for each network" {

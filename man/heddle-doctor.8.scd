@@ -131,7 +131,8 @@ Each entry describes the state in which the check passes.
 *bridges*
 	Each bridge with attachments exists and is up, has the gateway address and no other address of the subnet, and has the host's route
 	to the subnet. Each attachment passes CNI CHECK. On a bridge with more than 16 attachments, *doctor* groups attachments that have the same
-	kinds of interfaces, addresses, routes and rules, and checks only one per group. *heddle repair --dry-run* checks every attachment.
+	config and the same kinds of interfaces, addresses, routes and rules, and checks only one per group. Attachments with a rate limit
+	are checked singly. *heddle repair --dry-run* checks every attachment.
 
 *held-networks*
 	A note names each network whose containers have kept settings from before an upgrade that differ from the network's file (see EDITED

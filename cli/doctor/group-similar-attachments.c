@@ -6,10 +6,12 @@
 #include <linux/rtnetlink.h>
 #include <string.h>
 
+#include "host/attachments/applied-config.h"
 #include "host/inventory/inventory.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/firewall/lists/allow-bridge.h"
 #include "lib/kernel/addr.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
@@ -29,21 +31,39 @@ static uint64_t fnv1a(const char *text)
 	return h;
 }
 
-/* One plugin, bridge, as heddle configures it, and no limit or setting of the container's own. */
+/* Whether @conf has one plugin, bridge, as heddle configures it, without VLAN, tuning or rate limit. */
+static bool is_plain_bridge_conf(const json_t *conf)
+{
+	const json_t *plugins = json_object_get(conf, "plugins");
+
+	return json_object_get(conf, "heddle") && json_array_size(plugins) == 1 &&
+	       strcmp(json_text(json_array_get(plugins, 0), "type"), "bridge") == 0 &&
+	       !json_object_get(json_array_get(plugins, 0), "vlan") &&
+	       !conflist_find_plugin(conf, "tuning") &&
+	       json_object_size(conflist_find_plugin(conf, "bandwidth")) == 0;
+}
+
+/* Whether that holds for its ADD and now, and the container has no limit or setting of its own. */
 static bool is_plain_bridge_attachment(const struct network *net, const struct cache_entry *entry)
 {
 	static const char *const covered[] = { "ips", "mac", "aliases", "portMappings" };
-	const json_t *plugins = json_object_get(entry->conf, "plugins");
 	size_t n_covered = 0;
 
 	for (size_t i = 0; i < ARRAY_SIZE(covered); i++)
 		n_covered += json_object_get(entry->capability_args, covered[i]) != NULL;
 
 	return n_covered == json_object_size(entry->capability_args) &&
-	       json_object_get(entry->conf, "heddle") && json_array_size(plugins) == 1 &&
-	       strcmp(json_text(json_array_get(plugins, 0), "type"), "bridge") == 0 &&
-	       !json_object_get(json_array_get(plugins, 0), "vlan") &&
-	       !conflist_find_plugin(entry->conf, "tuning") && json_equal(entry->conf, net->conf);
+	       is_plain_bridge_conf(entry->conf) && is_plain_bridge_conf(net->conf);
+}
+
+/* Hash all that attachment_config_load() takes from @entry: an update leaves its config as it was. */
+static uint64_t hash_config(const struct network *net, const struct applied_config *applied,
+			    const struct cache_entry *entry)
+{
+	AUTO_FREE char *conf = json_dumps(entry->conf, JSON_COMPACT);
+
+	return fnv1a(conf ?: "") + (cache_entry_attach_time(entry) <= applied->applied ? 1 : 0) +
+	       (applied_config_is_held(applied, net, entry) ? 2 : 0);
 }
 
 /* What the attachment should have: its routes, and the kinds of its ports. */
@@ -129,13 +149,16 @@ static char *describe_attachment_dns_name(const struct dns_zone *names,
 	while (names->n > 0 &&
 	       (entry = zone_find_entry(names, NAMES_CONTAINER, ep->container_id, &at)))
 		if (strncmp(entry->key, ep->key, OWNER_KEY_LEN) == 0)
-			return xasprintf("%s %d", entry->device, entry->internal);
+			return xasprintf("%s %d %d %s %s %llx", entry->device, entry->internal,
+					 (int)entry->list, entry->servers ?: "-", entry->via ?: "-",
+					 (unsigned long long)fnv1a(entry->listed ?: ""));
 
 	return xstrdup("nameless");
 }
 
 char *group_compute_signature(struct nl *host, const struct network *net,
-			      const struct dns_zone *names, const struct inventory_endpoint *ep)
+			      const struct applied_config *applied, const struct dns_zone *names,
+			      const struct inventory_endpoint *ep)
 {
 	AUTO_FREE char *inside = NULL, *name = NULL;
 	uint64_t records = 0;
@@ -153,8 +176,10 @@ char *group_compute_signature(struct nl *host, const struct network *net,
 	for (i = 0; i < ep->elements.n; i++)
 		records += fnv1a(ep->elements.list[i].set->name);
 
-	return xasprintf("%llx %llx %zu %d %x %u %x %s %s",
+	return xasprintf("%llx %llx %llx %zu %d %x %u %x %u %d %s %s",
+			 (unsigned long long)hash_config(net, applied, ep->entry),
 			 (unsigned long long)hash_expected_routes_and_ports(ep->entry),
 			 (unsigned long long)records, ep->n_ips, port.master, port.flags, port.mtu,
-			 port.port, name, inside);
+			 port.port, port.group, allow_bridge_is_port_sealed(port.name), name,
+			 inside);
 }

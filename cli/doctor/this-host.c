@@ -16,7 +16,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "host/attachments/applied-config.h"
 #include "host/attachments/container-attach.h"
+#include "host/base/paths.h"
 #include "host/attachments/netns-target.h"
 #include "cli/doctor/doctor.h"
 #include "cli/doctor/group-similar-attachments.h"
@@ -445,12 +447,17 @@ static bool check_attachments_complete(struct doctor *d, const struct network *n
 {
 	AUTO(zone_clear) struct dns_zone names = { 0 };
 	AUTO_JSON json_t *sound = json_object(); /* signatures that have passed CHECK */
+	AUTO(applied_config_clear) struct applied_config applied = { 0 };
+	const json_t *sound_conf = NULL; /* of the last attachment that has passed */
+	struct host_paths env = *d->env;
 	size_t n;
 	struct inventory_endpoint *const *v =
 		inventory_network_endpoints(&d->inventory, net->name, &n);
 
-	if (n > ALWAYS_CHECKED)
+	if (n > ALWAYS_CHECKED) {
 		(void)zone_read(zone_dir(), net->name, &names, NULL);
+		applied_config_read(d->env, net->name, &applied);
+	}
 	for (size_t i = 0; i < n; i++) {
 		AUTO_FREE char *signature = NULL;
 		struct err why = { 0 };
@@ -459,10 +466,13 @@ static bool check_attachments_complete(struct doctor *d, const struct network *n
 		if (v[i]->state != INVENTORY_ALIVE || !v[i]->entry || !v[i]->linked)
 			continue;
 		if (n > ALWAYS_CHECKED)
-			signature = group_compute_signature(d->route, net, &names, v[i]);
+			signature = group_compute_signature(d->route, net, &applied, &names, v[i]);
 		if (signature && json_object_get(sound, signature))
 			continue;
-		r = container_check_attachment(d->env, &d->store, v[i]->entry, &why);
+		env.plugin_env.bridge_checked = json_equal(v[i]->entry->conf, sound_conf);
+		r = container_check_attachment(&env, &d->store, v[i]->entry, &why);
+		if (r >= 0)
+			sound_conf = v[i]->entry->conf;
 		if (r == -ESTALE && report_incomplete_attachment(d, v[i]))
 			return true;
 		/* A CHECK that could not run, as for a container that has just ended, proves nothing. */

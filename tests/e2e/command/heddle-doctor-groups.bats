@@ -56,3 +56,31 @@ lose_link_local() {
 	is_found "$name" 'is on an internal network' sed -i "/ $port /s/ - internal.*//" "$NAMES/many"
 	is_found "$name" 'no IPv6 link-local address' lose_link_local "$name"
 }
+
+# count_checks: how many CHECKs doctor runs
+count_checks() {
+	in_ns host "${HEDDLE_IN[@]}" strace -f -v -s 256 -o "$BATS_TEST_TMPDIR/trace" -e trace=execve "${HEDDLE_CMD[@]}" doctor >&2 || :
+	grep -c '/bridge", .*"CNI_COMMAND=CHECK"' "$BATS_TEST_TMPDIR/trace"
+}
+
+@test "after an update, doctor runs one CHECK for each config, and still finds one broken container" {
+	local name port
+	strace -o /dev/null true || skip "machine: strace does not work"
+	heddle_ok network create --subnet 10.81.0.0/24 many
+	for name in c{10..26}; do
+		[[ $name != c18 ]] || heddle_ok network update --label a=b many
+		heddle_ok attach --network many --name "$name" "$(netns_path "$name")"
+	done
+	heddle_ok network update --allow-egress 192.0.2.1,example.com many
+	(($(count_checks) == 2))
+	heddle_ok ps --format '{{.Name}}'
+	name=$(tail -n 1 <<<"$out")
+	port=$(awk -v name="$name" '$6 == name { print $2 }' "$NAMES/many")
+
+	is_found "$name" 'no route to 0.0.0.0/0' in_ns "$name" ip route del default
+	# What an interrupted update leaves undone.
+	is_found "$name" 'bypass the allow-list' in_ns host sysctl -qw "net.ipv4.conf.$port.rp_filter=0"
+	is_found "$name" 'another egress list' sed -i -E "/ $port /s/example\.com/example.org/" "$NAMES/many"
+	heddle_ok network update -o ingress_rate=10mbit many
+	is_found "$name" 'no tbf qdisc' in_ns host tc qdisc del dev "$port" root
+}

@@ -421,10 +421,14 @@ static int handle_create_endpoint(const struct driver *d, const json_t *rq, json
 	r = driver_reserve_addresses(net, record, e);
 	if (r < 0)
 		address_holder_name_in_error(d->env, e);
-	if (r == 0 && (r = address_reuse_flush_and_announce(net, record, e)) < 0)
+	if (r == 0 && (r = address_reuse_flush_and_announce(d, net, record, e)) < 0)
 		release_addresses(net, record);
+	if (r == 0)
+		r = docker_endpoint_save(record, e);
+	if (r < 0)
+		address_reuse_abandon_flush(record->id);
 
-	return r < 0 ? r : docker_endpoint_save(record, e);
+	return r;
 }
 
 static void remove_ipv6_from_json_array(json_t *list, const char *key)
@@ -750,6 +754,7 @@ static int handle_endpoint_join(const struct driver *d, const json_t *rq, json_t
 	if (r == 0 && allocates)
 		record_allocated_ports(d, j.record);
 	if (r < 0 || (r = docker_endpoint_save(j.record, e)) < 0 ||
+	    (r = address_reuse_finish_flush(j.record, e)) < 0 ||
 	    (r = sandbox_add_endpoint(j.record->sandbox, j.record->id, e)) < 0)
 		return r;
 	if (j.record->gateway == DOCKER_GATEWAY_RETURNED && !ip_is_set(&j.record->ipv4.addr) &&
@@ -788,6 +793,8 @@ static int release_endpoint(const struct driver *d, const json_t *rq, bool may_j
 	const struct network *net;
 	int r = store_load(d->env, NULL, &store, e);
 
+	if (!may_join_again)
+		address_reuse_abandon_flush(id);
 	if (r < 0 || (r = detach_endpoint(d, id, record, &store, e)) < 0)
 		return r;
 	net = record ? store_network_by_name(&store, record->network) : NULL;

@@ -3,18 +3,23 @@
 #include "drivers/docker/flush-reused-address.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <libmnl/libmnl.h>
 #include <linux/if_packet.h>
 #include <linux/rtnetlink.h>
 #include <net/if.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
+#include "drivers/docker/driver.h"
 #include "host/networks/bridge.h"
 #include "lib/base/announce-frame.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/mac.h"
+#include "lib/base/memory.h"
 #include "lib/docker/endpoint-record.h"
 #include "lib/firewall/ports/conntrack-port-flush.h"
 #include "lib/kernel/link.h"
@@ -44,8 +49,21 @@ static int collect_conntrack_flow(const struct nlmsghdr *nlh, void *data)
 	return 0;
 }
 
-static int flush_conntrack(struct conntrack_search *s, struct err *e)
+static struct conntrack_search make_search(const struct docker_endpoint *endpoint)
 {
+	const struct ip_addr ips[] = { endpoint->ipv4.addr, endpoint->ipv6.addr };
+	struct conntrack_search s = { .n = 0 };
+
+	for (size_t i = 0; i < ARRAY_SIZE(ips); i++)
+		if (ip_is_set(&ips[i]))
+			s.ips[s.n++] = ips[i];
+
+	return s;
+}
+
+static int flush_conntrack(const struct docker_endpoint *endpoint, struct err *e)
+{
+	struct conntrack_search s = make_search(endpoint);
 	AUTO(nl_closep) struct nl *nl = NULL;
 	int r;
 
@@ -55,13 +73,65 @@ static int flush_conntrack(struct conntrack_search *s, struct err *e)
 	if (r < 0)
 		return r;
 	conntrack_put_dump(nl);
-	r = nl_query(nl, collect_conntrack_flow, s, e);
+	r = nl_query(nl, collect_conntrack_flow, &s, e);
 	if (r == 0)
-		r = conntrack_delete_queued(nl, &s->found, e);
-	free(s->found.list);
+		r = conntrack_delete_queued(nl, &s.found, e);
+	free(s.found.list);
 
 	/* The kernel has no ctnetlink. */
 	return r == -EOPNOTSUPP || r == -EINVAL ? 0 : r;
+}
+
+/* Return: the path of a file that exists until a flush has succeeded, and is locked while one runs. */
+static char *format_pending_path(const char *id)
+{
+	return xasprintf(DOCKER_ENDPOINT_DIR "/%s.flush", strchr(id, '/') ? "" : id);
+}
+
+/* Flush in a background process, or else at once.  The kernel walks all buckets of its table. */
+static int start_conntrack_flush(const struct driver *d, const struct docker_endpoint *endpoint,
+				 struct err *e)
+{
+	AUTO_FREE char *path = format_pending_path(endpoint->id);
+	AUTO_FD int pending = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+
+	if (pending < 0 || flock(pending, LOCK_EX) < 0)
+		return flush_conntrack(endpoint, e);
+	if (!driver_fork_background(d))
+		return 0;
+	if (flush_conntrack(endpoint, e) == 0)
+		(void)unlink(path);
+	_exit(0);
+}
+
+/* Wait for the background process.  Return: whether it has succeeded, or there was none. */
+static bool wait_for_flush(const char *path)
+{
+	AUTO_FD int pending = open(path, O_RDWR | O_CLOEXEC);
+
+	while (pending >= 0 && flock(pending, LOCK_EX) < 0 && errno == EINTR)
+		;
+
+	return access(path, F_OK) < 0 && errno == ENOENT;
+}
+
+int address_reuse_finish_flush(const struct docker_endpoint *endpoint, struct err *e)
+{
+	AUTO_FREE char *path = format_pending_path(endpoint->id);
+	const int r = wait_for_flush(path) ? 0 : flush_conntrack(endpoint, e);
+
+	if (r == 0)
+		(void)unlink(path);
+
+	return r;
+}
+
+void address_reuse_abandon_flush(const char *id)
+{
+	AUTO_FREE char *path = format_pending_path(id);
+
+	if (!wait_for_flush(path))
+		(void)unlink(path);
 }
 
 static void delete_neighbour(int bridge, const struct ip_addr *ip)
@@ -111,19 +181,15 @@ static void announce_address(int bridge, const struct ip_addr *ip, const uint8_t
 	send_announcement(fd, bridge, ip, mac);
 }
 
-int address_reuse_flush_and_announce(const struct network *net,
+int address_reuse_flush_and_announce(const struct driver *d, const struct network *net,
 				     const struct docker_endpoint *endpoint, struct err *e)
 {
-	const struct ip_addr ips[] = { endpoint->ipv4.addr, endpoint->ipv6.addr };
-	struct conntrack_search s = { .n = 0 };
+	const struct conntrack_search s = make_search(endpoint);
 	uint8_t bytes[MAC_LEN];
 	int bridge;
 
 	if (net->scope == NETWORK_SWARM || strcmp(net->driver, "macvlan") == 0)
 		return 0;
-	for (size_t i = 0; i < ARRAY_SIZE(ips); i++)
-		if (ip_is_set(&ips[i]))
-			s.ips[s.n++] = ips[i];
 	bridge = net->link ? (int)if_nametoindex(net->link) : 0;
 	for (size_t i = 0; bridge > 0 && i < s.n; i++) {
 		delete_neighbour(bridge, &s.ips[i]);
@@ -132,7 +198,7 @@ int address_reuse_flush_and_announce(const struct network *net,
 			announce_address(bridge, &s.ips[i], bytes);
 	}
 
-	return flush_conntrack(&s, e);
+	return start_conntrack_flush(d, endpoint, e);
 }
 
 bool address_reuse_needs_container_announcement(const struct network *net)

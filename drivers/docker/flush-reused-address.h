@@ -13,6 +13,7 @@
 #include <stdbool.h>
 
 struct docker_endpoint;
+struct driver;
 struct err;
 struct network;
 
@@ -21,12 +22,22 @@ struct network;
  * @endpoint:	of the new container, for which its addresses are held
  *
  * Does nothing on a macvlan, whose packets bypass the host, and on a network of the cluster, which
- * delays reuse.
+ * delays reuse.  The conntrack entries are deleted in the background: one of the next two functions
+ * must follow.
  *
  * Return: 0, or a negative errno if conntrack entries may be left.
  */
-int address_reuse_flush_and_announce(const struct network *net,
+int address_reuse_flush_and_announce(const struct driver *d, const struct network *net,
 				     const struct docker_endpoint *endpoint, struct err *e);
+
+/*
+ * Wait until the conntrack entries are gone, and repeat a flush that has failed or was killed.  Call
+ * it before the response to Join, which hands dockerd the interface.  Return: as above.
+ */
+int address_reuse_finish_flush(const struct docker_endpoint *endpoint, struct err *e);
+
+/* Wait for the flush of endpoint @id to end, lest it delete the flows of its addresses' next user. */
+void address_reuse_abandon_flush(const char *id);
 
 /* Whether neighbours miss that announcement, as on a macvlan or in a VLAN. */
 bool address_reuse_needs_container_announcement(const struct network *net);

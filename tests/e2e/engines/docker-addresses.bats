@@ -32,6 +32,24 @@ attached() {
 	in_container a "$1" ip -j address show eth0 scope global | jq -r '[.[0].addr_info[].local | values] | join(" ")'
 }
 
+flows() { on_host a conntrack -L 2>/dev/null | grep -cF "src=$1 " || :; }
+has_no_flows() { (($(flows "$1") == 0)); }
+add_old_flow() { on_host a conntrack -I -p udp -s "$1" -d 192.0.2.1 --sport 7 --dport 9 -t 600; }
+has_old_flow() { [[ $(on_host a conntrack -L -s "$1" -d 192.0.2.1 2>/dev/null) ]]; }
+
+# trace_driver OPTION…: attach strace to the driver's processes and their children, but not to the plugins; sets TRACER
+trace_driver() {
+	local pid pids=()
+	strace -o /dev/null true || skip "machine: strace does not work"
+	for pid in $(processes_of a); do
+		[[ $(cat "/proc/$pid/comm" 2>/dev/null) != heddle-docker ]] || pids+=("$pid")
+	done
+	strace -qq -f -b execve -o "$BATS_TEST_TMPDIR/trace" "$@" "${pids[@]/#/-p}" 3>&- 4>&- &
+	TRACER=$!
+	for pid in "${pids[@]}"; do wait_for eval "is_traced $pid || is_dead $pid"; done
+}
+untrace_driver() { kill "$TRACER" && { wait "$TRACER" || :; }; }
+
 @test "Docker gets the lowest free address, and other engines keep their round robin" {
 	local pool=10.48.0.0/24
 	heddle a network create --subnet $pool --aux-address router=10.48.0.3 web
@@ -80,7 +98,6 @@ attached() {
 
 @test "a reused address has no conntrack, neighbour or name entries of its previous container" {
 	local pool=10.48.0.0/24 bridge mac
-	flows() { on_host a conntrack -L 2>/dev/null | grep -cF "src=$1 " || :; }
 	mac_is() { [[ $(in_container a stays ip neighbour show 10.48.0.2) == *"$1"* ]]; }
 	heddle a network create --subnet $pool web
 	bridge=$(on_host a jq -r '.plugins[0].bridge' "$(conflist_path web)")
@@ -97,10 +114,63 @@ attached() {
 	[[ $(request $pool) == 10.48.0.2/24 ]]
 	mac=$(driver_call a NetworkDriver.CreateEndpoint '{"NetworkID": "n1", "EndpointID": "e1", "Interface": {"Address": "10.48.0.2/24"}}' |
 		jq -er .Interface.MacAddress)
-	(($(flows 10.48.0.2) == 0 && $(flows 10.48.0.3) > 0))
+	wait_for has_no_flows 10.48.0.2
+	(($(flows 10.48.0.3) > 0))
 	[[ -z $(on_host a ip neighbour show 10.48.0.2 dev "$bridge") ]]
 	wait_for mac_is "$mac"
 	[[ $(heddle a names) == *stays* && $(heddle a names) != *10.48.0.2* ]]
+}
+
+@test "dockerd: a container gets its interface only after a slow flush of the address's old flows" {
+	need_dockerd
+	docker_host a
+	network_new a web --subnet 10.48.0.0/24
+	network_new a back --subnet 10.49.0.0/24
+	add_old_flow 10.48.0.2
+	add_old_flow 10.49.0.2
+	trace_driver -P /proc/sys/net/netfilter/nf_conntrack_count -e trace=openat -e inject=openat:delay_exit=3s
+
+	run_tracked api web
+	not has_old_flow 10.48.0.2
+	has_old_flow 10.49.0.2
+	docker a network connect back api 3>&- &
+	wait_for at api ip link show eth1
+	not has_old_flow 10.49.0.2
+	wait $!
+	untrace_driver
+	[[ $(docker_ip a api web) == 10.48.0.2 && $(docker_ip a api back) == 10.49.0.2 ]]
+	(($(grep -c DELAYED "$BATS_TEST_TMPDIR/trace") >= 2))
+}
+
+@test "Join repeats a flush that has failed, and fails if the old flows stay" {
+	local id nth
+	join() { echo "{\"NetworkID\": \"n1\", \"EndpointID\": \"e$1\", \"SandboxKey\": \"/run/netns/dock$1\"}"; }
+	heddle a network create --disable-dns --subnet 10.48.0.0/24 web
+	driver_call a NetworkDriver.CreateNetwork '{"NetworkID": "n1", "Options": {"com.docker.network.generic": {"network": "web"}}}'
+	trace_driver -e trace=socket -e inject=socket:error=ENOBUFS
+	for id in 2 3; do
+		container_new a dock$id
+		add_old_flow 10.48.0.$id
+		driver_call a NetworkDriver.CreateEndpoint \
+			"{\"NetworkID\": \"n1\", \"EndpointID\": \"e$id\", \"Interface\": {\"Address\": \"10.48.0.$id/24\"}}" | jq_true .Interface
+	done
+	untrace_driver
+
+	has_old_flow 10.48.0.2
+	trace_driver -e trace=socket
+	driver_call a NetworkDriver.Join "$(join 2)" | jq_true .InterfaceName
+	untrace_driver
+	not has_old_flow 10.48.0.2
+
+	# Fail that socket of the next Join.
+	nth=$(awk '/socket\(/ { n[$1]++ } /NETLINK_NETFILTER/ { print n[$1]; exit }' "$BATS_TEST_TMPDIR/trace")
+	trace_driver -e trace=socket -e "inject=socket:error=ENOBUFS:when=$nth"
+	driver_refused a NetworkDriver.Join "$(join 3)" 'No buffer space available'
+	untrace_driver
+	grep 'NETLINK_NETFILTER.*INJECTED' "$BATS_TEST_TMPDIR/trace"
+	[[ $(driver_call a NetworkDriver.DeleteEndpoint '{"NetworkID": "n1", "EndpointID": "e3"}') == '{}' ]]
+	not on_host a ip link show hde3
+	[[ $(on_host a ls /run/heddle/docker) != *flush* ]]
 }
 
 @test "dockerd: a restart keeps the address, and other engines stay clear of Docker's own IPAM" {

@@ -237,6 +237,11 @@ struct lane {
 
 void world_open(void); /* a mount namespace of our own, an empty work directory */
 void world_close(void);
+/*
+ * Make @c use a copy of its plugins in the work directory.  A binary runs up to 8 % faster from a
+ * fresh copy than from the linker's file, so releases are compared by copies.
+ */
+void world_copy_plugins(struct contender *c);
 /* Lane @i of @sc. */
 void lane_open(struct lane *lane, const struct scenario *sc, size_t i);
 void lane_close(struct lane *lane);

@@ -14,6 +14,7 @@
 #include <jansson.h>
 #include <net/if.h>
 #include <sched.h>
+#include <spawn.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
@@ -21,6 +22,7 @@
 #include <sys/mount.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "tests/bench/bench.h"
@@ -86,6 +88,20 @@ void world_open(void)
 	/* What a plugin leaves running becomes our child, to be waited for. */
 	if (prctl(PR_SET_CHILD_SUBREAPER, 1) < 0)
 		die("become a subreaper");
+}
+
+void world_copy_plugins(struct contender *c)
+{
+	char *copy = grow(NULL, PATH_MAX);
+	char *const argv[] = { (char *)"cp", (char *)"-RL", (char *)c->dir, copy, NULL };
+	int status;
+	pid_t pid;
+
+	format(copy, PATH_MAX, "%s/plugins-%s", work, c->name);
+	errno = posix_spawnp(&pid, argv[0], NULL, NULL, argv, environ);
+	if (errno || waitpid(pid, &status, 0) < 0 || status != 0)
+		die("copy %s to %s", c->dir, copy);
+	c->dir = copy;
 }
 
 /* What is mounted ends with the process. */

@@ -8,6 +8,9 @@
 
 #include "tests/bench/bench.h"
 
+/* Single batches differ by more than releases do. */
+#define RELEASE_BATCHES 20
+
 struct options options = {
 	.rounds = 200,
 	.conf_dir = "tests/bench/conf",
@@ -25,7 +28,8 @@ static const char usage[] =
 	"  -r  the reference's plugins (/usr/lib/cni)\n"
 	"  -v  their version (that of the installed package)\n"
 	"  -a  the directory of netavark (none)\n"
-	"  -e  the plugins of an earlier release of ours (none)\n"
+	"  -e  the plugins of an earlier release of ours (none); copies both, runs 20 batches or "
+	"more\n"
 	"  -l  the least possible plugins (build/bench/least)\n"
 	"  -c  network configs (tests/bench/conf)\n"
 	"  -w  work directory, on which a tmpfs is mounted (build/bench/work)\n"
@@ -160,12 +164,15 @@ static void scenarios_run(void)
 	for (size_t i = 0; i < n_scenarios; i++) {
 		const struct scenario *sc = &scenarios[i];
 		unsigned int share = sc->rounds_per_round ? sc->rounds_per_round : 1;
+		unsigned int rounds = (options.rounds + share - 1) / share;
 
 		if (options.only && strcmp(options.only, sc->name) != 0)
 			continue;
 		any = true;
 		fprintf(stderr, "bench: %s\n", sc->title);
-		sc->run(sc, (options.rounds + share - 1) / share);
+		if (sc->width && contenders[EARLIER].dir && rounds < RELEASE_BATCHES)
+			rounds = RELEASE_BATCHES;
+		sc->run(sc, rounds);
 		if (!sc->width) /* batches record no memory */
 			facts_note_peak();
 	}
@@ -192,6 +199,10 @@ int main(int argc, char **argv)
 {
 	options_read(argc, argv);
 	world_open();
+	if (contenders[EARLIER].dir) {
+		world_copy_plugins(&contenders[HEDDLE]);
+		world_copy_plugins(&contenders[EARLIER]);
+	}
 	facts_begin();
 	scenarios_run();
 	facts_end();

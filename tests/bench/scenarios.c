@@ -193,6 +193,7 @@ const size_t n_scenarios = ARRAY_SIZE(scenarios);
 #define HEDDLE_EARLIER(scenario, step, variant)                                                    \
 	OVER(scenario, step, HEDDLE, variant), UNDER(scenario, step, EARLIER, variant),            \
 		.measure = CPU
+#define BATCH_EARLIER(scenario) OVER(scenario, ADD, HEDDLE, ""), UNDER(scenario, ADD, EARLIER, "")
 #define CHAIN_AMONG_ALONE(step)                                                                    \
 	OVER("chain", step, HEDDLE, AMONG), UNDER("chain", step, HEDDLE, ALONE)
 
@@ -246,6 +247,8 @@ const struct goal goals[] = {
 	  AT_MOST(1) },
 	{ "own network DEL, CPU time, heddle / earlier", HEDDLE_EARLIER("own", DEL, WHOLE),
 	  AT_MOST(1) },
+	{ "8 in parallel ADD, heddle / earlier", BATCH_EARLIER("parallel"), AT_MOST(1) },
+	{ "one after another ADD, heddle / earlier", BATCH_EARLIER("sequence"), AT_MOST(1) },
 	{ "Podman's chain ADD, reference / heddle", CHAIN_REF_HEDDLE(ADD), AT_LEAST(10) },
 	{ "Podman's chain DEL, reference / heddle", CHAIN_REF_HEDDLE(DEL), AT_LEAST(25) },
 	{ "Podman's chain ADD, 1,000 containers of 10 ports / none", CHAIN_AMONG_ALONE(ADD),

@@ -3,6 +3,7 @@
 #include "lib/cni/config-keys.h"
 
 #include <stdlib.h>
+#include <string.h>
 #include <strings.h>
 
 #include "lib/base/cleanup.h"
@@ -13,6 +14,7 @@
 #define OPAQUE_KEYS                                                                                \
 	" args auxAddresses capabilities labels nerdctlLabels options prevResult runtimeConfig "   \
 	"sysctl "
+#define RULE_KEYS " cidr from port protocol to "
 #define OWN_TYPES                                                                                  \
 	" bandwidth bridge dhcp dnsname dummy firewall host host-device host-local ipvlan "        \
 	"loopback "                                                                                \
@@ -79,22 +81,30 @@ static void normalize_object(json_t *object, bool is_foreign)
 
 	json_object_foreach_safe(object, next, key, value) {
 		usual = find_key(key, is_foreign);
-		if (usual && !json_object_get(object, usual)) {
+		if (!usual || strcmp(key, usual) == 0)
+			continue;
+		if (!json_object_get(object, usual))
 			(void)json_object_set(object, usual, value);
-			(void)json_object_del(object, key);
-		}
+		else if (word_in_list(RULE_KEYS, usual))
+			continue;
+		(void)json_object_del(object, key);
 	}
-	json_object_foreach(object, key, value)
-		if ((json_is_object(value) || json_is_array(value)) &&
-		    (usual = find_key(key, is_foreign)) && !word_in_list(OPAQUE_KEYS, usual))
+	json_object_foreach_safe(object, next, key, value) {
+		usual = find_key(key, is_foreign);
+		/* A rule without one of its keys is wider, so its parser has to see the null. */
+		if (usual && json_is_null(value) && !word_in_list(RULE_KEYS, usual))
+			(void)json_object_del(object, key);
+		else if (usual && !word_in_list(OPAQUE_KEYS, usual))
 			config_keys_normalize(value);
+	}
 }
 
 void config_keys_normalize(json_t *doc)
 {
 	for (size_t i = 0; i < json_array_size(doc); i++)
 		config_keys_normalize(json_array_get(doc, i));
-	normalize_object(doc, has_foreign_type(doc));
+	if (json_is_object(doc))
+		normalize_object(doc, has_foreign_type(doc));
 }
 
 void config_keys_normalize_own(json_t *doc)

@@ -14,7 +14,8 @@
  * config_keys_normalize() - rename the known keys of a conflist or a plugin's config
  * @doc: changed in place; may be NULL
  *
- * Of several spellings in one object, the usual one counts, or else the first.  Unknown keys stay,
+ * Of several spellings in one object, the usual one counts, or else the first.  The others are
+ * removed, and so is a key whose value is null, except in a firewall's rules.  Unknown keys stay,
  * and so do those of other projects' plugins, unless CNI defines them.  The contents of labels,
  * options, auxAddresses, sysctl, capabilities, args, runtimeConfig and prevResult are left alone.
  */

@@ -36,7 +36,11 @@ static void only_known_keys_are_renamed(void **)
 		  "auxAddresses':{'DNS':1}}" },
 		{ "{'Type':'other','MTU':1,'IPAM':{'Type':'host-local','Subnet':1}}",
 		  "{'type':'other','MTU':1,'ipam':{'type':'host-local','subnet':1}}" },
-		{ "{'MTU':1,'mtu':2,'Vlan':3,'VLAN':4}", "{'MTU':1,'mtu':2,'vlan':3,'VLAN':4}" },
+		{ "{'MTU':1,'mtu':2,'Vlan':3,'VLAN':4}", "{'mtu':2,'vlan':3}" },
+		{ "{'firewall':{'Egress':null,'hairpin':null,'HAIRPIN':true},'mine':null}",
+		  "{'firewall':{},'mine':null}" },
+		{ "{'egress':[{'To':'lan','Port':null},{'to':null}],'labels':{'name':null}}",
+		  "{'egress':[{'to':'lan','port':null},{'to':null}],'labels':{'name':null}}" },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {

@@ -11,6 +11,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/memory.h"
 #include "lib/base/text.h"
+#include "lib/cni/config-keys.h"
 #include "lib/network/conflist.h"
 #include "tests/unit/json_text.h"
 
@@ -80,6 +81,7 @@ static void assert_rows(const struct row *rows, size_t n)
 	for (size_t i = 0; i < n; i++) {
 		AUTO_JSON json_t *conf = json_of_text(rows[i].input);
 
+		config_keys_normalize(conf); /* as each reader of a config does */
 		assert_predicates(conf, rows[i].input, rows[i].predicates);
 	}
 }
@@ -137,15 +139,15 @@ static void malformed_and_foreign_conflists(void **)
 		  "same-bridge closes iptables" },
 		{ CHAINED("'backend': 'firewalld', 'firewalldZone': 'trusted'"), "" },
 		{ "{'plugins': [{'firewall': {}}, {'type': 'firewall', 'internal': true}]}", "" },
-		{ BUILT_IN("'egress': null, 'ingress': {'from': 'network'}"),
-		  "egress(set) ingress(set)" },
+		{ BUILT_IN("'egress': null, 'ingress': {'from': 'network'}"), "ingress(set)" },
 		{ BUILT_IN("'egress': ['to', 1]"), "egress(set restricts)" },
 		{ BUILT_IN("'internal': 'true', 'strict': 1, 'bindDNS': 'yes', 'allowMode': true"),
 		  "" },
 		{ BUILT_IN("'ingressPolicy': 2, 'unpublished': false, 'backend': []"), "" },
 		{ BUILT_IN("'ingressPolicy': 'isolated', 'hairpin': 1, 'unpublished': ''"),
 		  "isolated hairpin-key blocks-hairpin closes" },
-		{ BUILT_IN("'fastpath': null"), "fastpath forced" },
+		{ BUILT_IN("'fastpath': null, 'hairpin': null"), "" },
+		{ "{'plugins': [{'type': 'bridge', 'firewall': null}]}", "absent" },
 	};
 
 	assert_rows(rows, ARRAY_SIZE(rows));
@@ -162,6 +164,7 @@ static void example_and_stored_conflists(void **)
 		{ "conf-examples/overlay.conflist", "same-bridge closes" },
 		{ "conf-examples/parts.conflist", "same-bridge closes" },
 		{ "conf-examples/podman/lows-network.conflist", "" },
+		{ "tests/stored/block-routed-1.conflist", "same-bridge closes" },
 		{ "tests/stored/lenient-1.conflist", "same-bridge closes" },
 		{ "tests/stored/limits-1.conflist", "same-bridge closes" },
 		{ "tests/stored/routed-1.conflist", "same-bridge opens" },

@@ -387,6 +387,16 @@ static const char *skip_separators_and_comments(const char *at)
 	return at;
 }
 
+/* Replace Unicode's line breaks with newlines, so that no comment hides the entries after one. */
+static void replace_line_breaks(char *text)
+{
+	static const char *const breaks[] = { "\v", "\f", "\xc2\x85", "\u2028", "\u2029" };
+
+	for (size_t i = 0; i < ARRAY_SIZE(breaks); i++)
+		for (char *at = text; (at = strstr(at, breaks[i]));)
+			memset(at, '\n', strlen(breaks[i]));
+}
+
 int allow_list_parse(const char *text, enum allow_direction direction, struct allow_list *ret,
 		     struct err *e)
 {
@@ -395,6 +405,7 @@ int allow_list_parse(const char *text, enum allow_direction direction, struct al
 	size_t size = strlen(text);
 	const char *at;
 
+	replace_line_breaks(plain);
 	if (text_normalize(&plain, &size) < 0)
 		return err_cni(e, CNI_E_CONFIG, "the list is UTF-16: save the file as UTF-8");
 	at = skip_separators_and_comments(plain);

@@ -157,11 +157,10 @@ int text_normalize(char **text, size_t *len)
 	for (size_t i = 0; i < *len; i += size) {
 		const uint32_t c = utf8_decode_char(s + i, *len - i, &size);
 
-		if ((c == '\r' && i + 1 < *len && s[i + 1] != '\n') || c == '\v' || c == '\f' ||
-		    (size > 1 && (c == 0x85 || c == 0x2028 || c == 0x2029))) {
-			s[used++] = '\n';
-		} else if (is_unicode_space(c) && size > 1) {
+		if (is_unicode_space(c) && size > 1) {
 			s[used++] = ' ';
+		} else if (c == '\r' && i + 1 < *len && s[i + 1] != '\n') {
+			s[used++] = '\n';
 		} else if (!is_zero_width_char(c) || size == 1) {
 			memmove(s + used, s + i, size);
 			used += size;

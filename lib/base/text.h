@@ -35,8 +35,8 @@ int text_to_utf8(char **text, size_t *len);
 /**
  * text_normalize() - text_to_utf8(), then replace Unicode spaces with ASCII spaces
  *
- * Zero-width characters are dropped.  A lone carriage return, and Unicode's other line breaks, become
- * a newline.  For line-based files whose values cannot contain such characters.
+ * Zero-width characters are dropped, and a lone carriage return becomes a newline.  For line-based
+ * files whose values cannot contain such characters.
  */
 int text_normalize(char **text, size_t *len);
 

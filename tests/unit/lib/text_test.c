@@ -37,6 +37,7 @@ static void invisible_characters_in_a_text_file_are_ignored(void **state)
 		{ TEXT("\xff\xfe\x3d\xd8\x00\xde"), "\xf0\x9f\x98\x80" },
 		{ TEXT("name\xc2\xa0=\xe2\x80\x82n\xe2\x80\x8b\x31"), "name = n1" },
 		{ TEXT("Z\xc3\xbcrich \xe4"), "Z\xc3\xbcrich \xe4" },
+		{ TEXT("# one\fcomment\xc2\x85 to\u2028here"), "# one\fcomment\xc2\x85 to here" },
 		{ TEXT("cut \xe2\x80"), "cut \xe2\x80" },
 	};
 

@@ -188,6 +188,7 @@ zsh_completes() {
 	run_heddle version
 	assert_ok
 	[[ $out == "$("${HEDDLE_CMD[@]}" --version)" ]]
+	[[ $("$HEDDLE" --json version) == "$out" && $("$HEDDLE" --json --version) == "$out" ]]
 	heddle_ok version --json
 	assert_json '"heddle " + .Version == $text' --arg text "$("$HEDDLE" --version)"
 	run_heddle version now

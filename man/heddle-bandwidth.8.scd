@@ -66,8 +66,7 @@ device is left to remove, because the rest disappeared with the veth pair.
 If the config has none of the four rate and burst keys, the plugin reads them from _runtimeConfig.bandwidth_ (capability "bandwidth").
 
 Kubernetes' bandwidth annotations have no burst, so containerd and CRI-O pass a placeholder. A burst of 4294967295 bits or more in
-_runtimeConfig_ is therefore replaced by 0.1 seconds of the rate, and at least 128 KiB. A burst in the config is never replaced. CHECK also
-accepts a bucket of the placeholder's size, which releases up to 2.1.0 created.
+_runtimeConfig_ is therefore replaced by 0.1 seconds of the rate, and at least 128 KiB. A burst in the config is never replaced.
 
 # KERNEL
 

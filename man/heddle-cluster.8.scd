@@ -98,7 +98,7 @@ standard output is a terminal.
 	NOTES marks drained nodes, forgotten ones and holders of the cluster key. For the local node, NOTES also shows how long the node has been isolated, and any
 	reason why the node refuses new containers.
 
-	VERSION is that of the node's netd, or *unknown* if that netd or this host's is older than 2.1.0.
+	VERSION is that of the node's netd, or *unknown* if that netd or this host's is too old to tell.
 
 *node inspect*
 	Show a node and the ranges of addresses, VNIs and subnets that it allocates from.

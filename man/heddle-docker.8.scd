@@ -136,8 +136,8 @@ long as the endpoint exists. If that wait is killed, *heddle doctor* reports the
 reboot, heddle learns the names and the order of networks only once dockerd has started all containers. Until then Docker's resolver answers
 for Docker's containers, and a client that has a spare and is also on one of Docker's own networks prefers that network.
 
-For a container on another host, *heddle service ps* and *heddle names* may show the endpoint ID instead of Docker's container ID: if the
-container's names total more than about 300 characters, or if that host runs an earlier release.
+For a container on another host, *heddle service ps* and *heddle names* may show the endpoint ID instead of Docker's container ID if the
+container's names total more than about 300 characters.
 
 Only a container's first nine networks give it a route to 169.254.53.53, which keeps *--dns 169.254.53.53* working on internal networks.
 

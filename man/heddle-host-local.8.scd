@@ -138,7 +138,7 @@ can use the same directory, even concurrently, so you can switch a host from one
 
 If leases are deleted while their containers are running, the next ADD restores them before it allocates an address. ADD finds the lost
 addresses in _/run/cni/heddle.attached_, where heddle's plugins record every ADD. That record does not cover containers attached by another
-project's plugin. The record covers containers attached by an earlier release of heddle only after *heddle repair* has checked them. *heddle
+project's plugin. *heddle
 doctor* reports the missing leases of containers that are not in the record, if their CNI results are cached.
 
 A crash can leave a lease that is empty or contains only NUL bytes. The plugin removes such a lease when it next reads the leases.

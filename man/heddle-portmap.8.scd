@@ -104,8 +104,8 @@ DNAT cannot handle every client. heddle-ports, a userspace relay similar to dock
 - clients that connect to 127.0.0.1 while _route_localnet_ is off
 
 The relay serves ports that are published on all addresses, and clients of 127.0.0.1 also at a port that is published only there. If an
-IPv4-only container publishes a port on :: or on one IPv6 address, the relay serves IPv6 clients only, and only at that address. A container
-that a release before 2.2.0 started gets such a port at its next start. The relay takes only inbound connections that no rule has translated, and never intercepts reply packets. If
+IPv4-only container publishes a port on :: or on one IPv6 address, the relay serves IPv6 clients only, and only at that address. 
+The relay takes only inbound connections that no rule has translated, and never intercepts reply packets. If
 the container refuses a connection over IPv6, the relay tries the container's IPv4 address. Ports with conditions, ports with *snat* set to
 false, and the ports of pods are never relayed.
 
@@ -168,7 +168,6 @@ hooks do, which every packet of the host passes. They exist:
 
 - while a UDP port or a port of one IPv6 address is relayed, or _route_localnet_ is off
 - on older kernels, in user namespaces, and where the relay lacks CAP_BPF
-- after an upgrade from version 2.0.0, until the relay has exited with the last published port or the host has rebooted
 - once another tool's DNAT rule has sent an IPv6 client to a published port of the host itself. That first client is reset. Later ones
   reach the host's own listener, as they do over IPv4.
 

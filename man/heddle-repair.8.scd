@@ -98,12 +98,8 @@ larger MTU.
 
 ## After an upgrade
 
-Releases before 2.1.0 never lifted a restriction or changed an MTU, so their containers may differ from the file. The upgrade leaves them as they
-are: the watcher and *--automatic* only restore such a network, until its file changes again or you run *heddle repair* or *heddle network
-update*. *heddle-doctor*(8) has a note for it, and *heddle repair --dry-run* lists the differences.
-
-As in earlier releases, a new container gives the bridge the file's *internal* and *ingressPolicy*, and so does the repair after a flush of the
-ruleset.
+Containers that an earlier release attached may differ from the file. The watcher and *--automatic* then only restore them; see "Mixed
+releases" in _/usr/share/doc/heddle/upgrade.md_.
 
 # THE INSIDE OF A CONTAINER
 
@@ -154,9 +150,6 @@ there is evidence that heddle made it: heddle's veth in the cached result, the r
 an owner tag on an interface. The field _Origin_ of *heddle-ps*(8) shows the outcome. Naming such a container as _TARGET_ is an error.
 
 If another project's plugin made the interface and heddle's chained plugins, such as *portmap*, ran after it, only those that ran are repaired.
-
-heddle 2.0.0 added nftables elements for upstream's containers. *repair* without a target, and the watcher when it starts, remove these
-elements. Those of containers that have ended since are removed by *heddle-gc*(8).
 
 # OPTIONS
 

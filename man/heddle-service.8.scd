@@ -52,12 +52,11 @@ _SERVICE_ is a name, an ID or an ID prefix. A name consists of up to 63 letters,
 
 	_127.0.0.1:8080:80_ publishes the port at one address only, and _10.0.0.0/24:8080:80_ at each host's own addresses in that CIDR.
 	Write IPv6 in brackets; the long form has *host_ip=*. This selects the hosts' addresses, not the clients. A port number still belongs
-	to one service, at one address or CIDR. All nodes must run release 2.1.0 or later. An older node that joins afterwards does not
-	serve the port, and its tasks get no connections through it.
+	to one service, at one address or CIDR. A host follows changes of its addresses within 2 seconds.
 
 *--prefer-local*
 	Send a connection to the tasks on the host that the client is on, or has connected to. Other hosts' tasks are used while that host has
-	none that is healthy and not draining. All nodes must run release 2.1.0 or later.
+	none that is healthy and not draining.
 
 *--ip* _ADDRESS_
 	Use this free address of the network as the VIP. On a dual-stack network it can be given once for each family.
@@ -84,7 +83,7 @@ used, so that a misconfigured check cannot take the service down.
 
 By default, the container's own health check counts, if it has one. _heddle-docker-sync.service_ reports Docker's results, and
 _heddle-repair.service_ those of root's Podman. A check that the engine does not run, or whose status cannot be read twice in a row,
-counts as none. A service that release 2.0.0 created ignores these checks until its next *service update*.
+counts as none.
 
 With *--health-tcp* or *--health-http*, each host probes its own tasks instead. *service create* and *service update* accept these options:
 

@@ -202,13 +202,7 @@ automatically, because its holder has full control of the cluster.
 	With *--swarm*, *docker-join* prints the command that creates the network for Swarm services. Run the printed command once, on a Swarm
 	manager. Beforehand, run *heddle install --engine docker --swarm --write* on each host that will run tasks.
 
-You can also create a cluster network from Docker, on any one host:
-
-```
-docker network create -d heddle --ipam-driver heddle -o scope=swarm -o network=NAME NAME
-```
-
-Without *-o network*, the network's name in the cluster is *docker-* followed by the first twelve digits of Docker's network ID.
+_/usr/share/doc/heddle/docker.md_ shows how to create a cluster network from Docker.
 
 # EXIT STATUS
 

@@ -32,21 +32,10 @@ If you installed with *make install*, run the command yourself before you delete
 Besides its own devices (hb-..., hv..., heddle-wg...) and nftables tables, heddle changes the following, each only when a network needs it.
 _IFACE_ is the interface that leads to containers, usually a bridge. In the entry *accept_ra* = 2, _IFACE_ is an uplink.
 
-heddle enables IP forwarding for an address family when a container joins a non-internal network, or when a service publishes a port.
-Creating a network or booting the host does not enable forwarding. To mark the setting as its own, heddle sets the forwarding sysctl to 2,
-which the kernel treats like 1. Any other program that needs forwarding overwrites the 2 with 1, and heddle then never turns forwarding off.
-heddle preserves the forwarding settings that you have made for individual interfaces.
+heddle marks IP forwarding as its own by the value 2. If another program overwrites that with 1, heddle never turns forwarding off.
+_/usr/share/doc/heddle/nftables.md_ says when heddle enables it, and how it keeps the host from routing between its other networks.
 
-Forwarding is also enabled in three other cases:
-
-- A cluster node is a member of a network that is *unguarded* (*netd.conf*(5)) or not masqueraded. The node then acts as a router, even
-  without containers.
-- A cluster node is a *relay* for the cluster tunnel, on Linux before 6.17. In this case heddle enables only IPv6 forwarding.
-- A container joins an internal network whose conflist has a separate *firewall* plugin. The *bridge* plugin knows that a network is
-  internal only from its own key _firewall.internal_.
-
-A sysctl is restored only if it still has heddle's value and its previous value was recorded during this boot. *heddle-repair*(8) describes
-the transit filter, which keeps the host from routing between its other networks.
+A sysctl is restored only if it still has heddle's value and its previous value was recorded during this boot.
 
 ; generated from lib/kernel/host-settings.inc
 *net.ipv4.ip_forward* = 2

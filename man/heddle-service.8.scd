@@ -81,11 +81,13 @@ _SERVICE_ is a name, an ID or an ID prefix. A name consists of up to 63 letters,
 A task gets no connections before it has passed its health check, or while it is unhealthy. If no task is healthy, all unhealthy tasks are
 used, so that a misconfigured check cannot take the service down.
 
-By default, the container's own health check counts, if it has one. _heddle-docker-sync.service_ reports Docker's results, and
-_heddle-repair.service_ those of root's Podman. A check that the engine does not run, or whose status cannot be read twice in a row,
-counts as none.
+By default, the container's own health check counts, if it has one: _HEALTHCHECK_, *--health-cmd* or Compose's _healthcheck_.
+_heddle-docker-sync.service_ reports Docker's results, and _heddle-repair.service_ those of root's Podman. heddle ignores a check that the engine
+does not run (Podman without systemd). It also ignores one whose status it cannot read twice in a row, as with rootless Podman or another
+*--root*, and all checks 40 seconds after the reporting service has stopped.
 
-With *--health-tcp* or *--health-http*, each host probes its own tasks instead. *service create* and *service update* accept these options:
+With *--health-tcp* or *--health-http*, each host probes its own tasks instead, from its address on the network. Nothing runs inside the
+container, so a service has no *--health-cmd*. netd's log on the task's host says why a probe failed. *service create* and *service update* accept these options:
 
 *--health-tcp* _PORT_
 	A probe succeeds if this port accepts a TCP connection.
@@ -198,6 +200,7 @@ digest. Stopped tasks are replaced too, and are kept until a new one is ready. h
 *--order* *start-first*|*stop-first*
 	With *stop-first*, an old task is stopped before the new one starts, and is started again if the new one fails, unless it ran with *--rm*.
 	The default is *start-first*. The option is required if _COMMAND_ has a writable volume, a host port or a fixed address.
+	If *stop-first* replaces a service's only task, that task keeps getting connections while it drains, so a short *--timeout* is enough.
 
 *--start-timeout* _SECONDS_
 	How long a new task may take to become ready. Default: until its health check decides, or 60 without one.

@@ -81,16 +81,19 @@ restores those rules.
 
 ## Published ports
 
-With *podman run -p*, Podman listens on the host port as it does without heddle. With *heddle attach -p*, a process that runs as the user
-listens on the host port. While the user has a listener on the port and no other user does, heddle forwards connections straight to the
+With *podman run -p*, Podman listens on the host port as it does without heddle. With *heddle attach -p*, which does not need Podman 5, a process that runs as the user
+listens on the host port until the container exits or is detached.
+While the user has a listener on the port and no other user does, heddle forwards connections straight to the
 container with DNAT. The container therefore sees the client's real address. A user cannot take over a port that the host already forwards,
-whether to one of root's containers or by any other NAT rule.
+whether to one of root's containers or by any other NAT rule. Podman still proxies connections to 127.0.0.1, and some that arrive just as the
+container starts.
 
 ## Names
 
 Alice's container _db_ is named _db.alice.users_, both in DNS and in *heddle ps*, so it cannot take the name of anyone else's container.
 Aliases also get the suffix _.alice.users_. The Podman driver adds _alice.users_ to the container's search domains, so Alice's containers
 resolve each other by their short names. If a user name is not valid in DNS, the UID is used instead.
+*heddle attach* writes these DNS settings to the container's _/etc/resolv.conf_, unless that file already lists a server.
 
 ## Inspection
 

@@ -72,25 +72,18 @@ _runtimeConfig_ is therefore replaced by 0.1 seconds of the rate, and at least 1
 
 The plugin needs CONFIG_IFB, CONFIG_NET_SCH_TBF, CONFIG_NET_SCH_INGRESS, CONFIG_NET_CLS_U32 and CONFIG_NET_ACT_MIRRED.
 
-# DIFFERENCES FROM THE UPSTREAM PLUGIN
-
-- There is one ifb device per attachment, not one per container.
-- The queue limit does not overflow with large bursts.
-- CNI versions before 0.3.0 are supported. Results of those versions list no interfaces, so the veth pair must come from a heddle plugin.
-
 # EXIT STATUS
 
-0 on success. On failure the plugin exits with 1 and prints a CNI error object with one of these codes on standard output:
+0 on success. On failure the plugin exits with 1 and prints a CNI error object on standard output. *heddle*(8) lists the common codes.
+These have a meaning of their own here:
 
 |[ *Code*
 :< *Meaning*
 |  7
 :  invalid config, missing prevResult, or the interface is not a veth with its peer on the host
-|  100
-:  CHECK: the actual state differs from the expected state
-|  999
-:  any other error
 
 # SEE ALSO
 
 *heddle-bridge*(8), *tc-tbf*(8), *tc-mirred*(8)
+
+_/usr/share/doc/heddle/upstream.md_ lists the differences from the upstream plugin.

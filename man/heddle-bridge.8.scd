@@ -182,26 +182,7 @@ _/var/lib/cni/networks/NETWORK/_
 
 # EXIT STATUS
 
-0 on success. On failure the plugin exits with 1 and prints a CNI error object with one of these codes on standard output:
-
-|[ *Code*
-:< *Meaning*
-|  4
-:  invalid environment variable
-|  6
-:  the config cannot be decoded
-|  7
-:  invalid config
-|  8
-:  the network namespace is not usable
-|  11
-:  temporary failure; try again
-|  50
-:  STATUS: the plugin cannot serve ADD
-|  100
-:  CHECK: the actual state differs from the expected state
-|  999
-:  any other error
+0 on success. On failure the plugin exits with 1 and prints a CNI error object on standard output. *heddle*(8) lists the common codes.
 
 # SEE ALSO
 

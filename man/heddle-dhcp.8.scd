@@ -109,33 +109,20 @@ The option names are *host-name*, *user-class*, *vendor-class-identifier*, *dhcp
 	Longest interval between retransmissions. Default: 62s. The interval starts at half a second and doubles each time, up to this value or
 	*-timeout*, whichever is less.
 
-# DIFFERENCES FROM THE UPSTREAM PLUGIN
-
-- When a lease expires, the interface stays up, and the address is restored when a server responds again.
-- Without *-resendtimeout*, *-timeout* limits the whole ADD.
-- Leases survive a restart of the daemon.
-- The result includes the DNS servers and the domain.
-- heddle's plugin needs heddle's daemon. If another daemon listens on the socket, the error says so.
-
 # EXIT STATUS
 
-0 on success. On failure the plugin exits with 1 and prints a CNI error object with one of these codes on standard output:
+0 on success. On failure the plugin exits with 1 and prints a CNI error object on standard output. *heddle*(8) lists the common codes.
+These have a meaning of their own here:
 
 |[ *Code*
 :< *Meaning*
-|  4
-:  invalid environment variable
-|  6
-:  the config cannot be decoded
-|  7
-:  invalid config
 |  50
 :  STATUS: the daemon has not responded to any STATUS request since boot
-|  999
-:  any other error
 
 The daemon exits with 2 if an option is invalid.
 
 # SEE ALSO
 
 *heddle-host-local*(8), *heddle-static*(8), *heddle-macvlan*(8), *heddle-bridge*(8)
+
+_/usr/share/doc/heddle/upstream.md_ lists the differences from the upstream plugin.

@@ -242,32 +242,20 @@ _ingress_, _egress_ and _spoofchk_ use nftables even with this backend, because 
 
 If you change the backend later, DEL still finds and removes a container's iptables rules, except with iptables-legacy.
 
-# DIFFERENCES FROM THE UPSTREAM PLUGIN
-
-- There is an nftables backend, which runs no external program. That backend is the default unless firewalld is running.
-- A bridge's isolation rules are removed when the last container with an IP address leaves the bridge.
-- Isolation does not need _br_netfilter_.
-- Published ports are reachable even if the policy of FORWARD is DROP.
-
 # EXIT STATUS
 
-0 on success. On failure the plugin exits with 1 and prints a CNI error object with one of these codes on standard output:
+0 on success. On failure the plugin exits with 1 and prints a CNI error object on standard output. *heddle*(8) lists the common codes.
+These have a meaning of their own here:
 
 |[ *Code*
 :< *Meaning*
-|  4
-:  invalid environment variable
 |  7
 :  invalid config, or missing prevResult
-|  11
-:  temporary failure; try again
 |  50
 :  firewalld is not running
-|  100
-:  CHECK: the actual state differs from the expected state
-|  999
-:  any other error
 
 # SEE ALSO
 
 *heddle-bridge*(8), *heddle-portmap*(8), *nft*(8), _/usr/share/doc/heddle/nftables.md_
+
+_/usr/share/doc/heddle/upstream.md_ lists the differences from the upstream plugin.

@@ -162,24 +162,15 @@ tr -d - </proc/sys/kernel/random/uuid >/etc/machine-id
 
 # EXIT STATUS
 
-0 on success. On failure the plugin exits with 1 and prints a CNI error object with one of these codes on standard output:
+0 on success. On failure the plugin exits with 1 and prints a CNI error object on standard output. *heddle*(8) lists the common codes.
+These have a meaning of their own here:
 
 |[ *Code*
 :< *Meaning*
-|  4
-:  invalid environment variable
-|  6
-:  the config cannot be decoded
-|  7
-:  invalid config
 |  11
 :  the lock was not available within 10 seconds
 |  50
 :  ADD: a range set is exhausted. STATUS: leases cannot be written
-|  100
-:  CHECK: the actual state differs from the expected state
-|  999
-:  any other error
 
 # SEE ALSO
 

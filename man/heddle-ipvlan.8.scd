@@ -67,31 +67,14 @@ the addresses. GC searches all mounted network namespaces for the interfaces of 
 *dns* (object: nameservers, domain, search, options)
 	If any of its keys is set, the *dns* object replaces the DNS settings that IPAM returns.
 
-# DIFFERENCES FROM THE UPSTREAM PLUGIN
-
-GC and STATUS are implemented. A failed ADD leaves no interface behind.
-
 # EXIT STATUS
 
-0 on success. On failure the plugin exits with 1 and prints a CNI error object with one of these codes on standard output:
-
-|[ *Code*
-:< *Meaning*
-|  4
-:  invalid environment variable
-|  6
-:  the config cannot be decoded
-|  7
-:  invalid config
-|  8
-:  the network namespace is not usable
-|  100
-:  CHECK: the actual state differs from the expected state
-|  999
-:  any other error
+0 on success. On failure the plugin exits with 1 and prints a CNI error object on standard output. *heddle*(8) lists the common codes.
 
 If the kernel lacks the driver for this type of interface, the error names the missing driver.
 
 # SEE ALSO
 
 *heddle-macvlan*(8), *heddle-vlan*(8), *ip-link*(8)
+
+_/usr/share/doc/heddle/upstream.md_ lists the differences from the upstream plugin.

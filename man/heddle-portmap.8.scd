@@ -299,39 +299,26 @@ _/proc/sys/net/ipv4/conf/IFNAME/route_localnet_
 	_inet heddle_ then drops packets for 127.0.0.0/8 that arrive from outside. If the setting is 0 or cannot be written, heddle-ports relays
 	the clients of 127.0.0.1 instead.
 
-# DIFFERENCES FROM THE UPSTREAM PLUGIN
-
-- Publishing a port that is already taken is an error. Upstream lets the last container win.
-- Port ranges are supported.
-- With nftables, the mark bit is unused, and each network has its own conditions. Upstream applies the conditions of the last ADD to every
-  network.
-- Each attachment has its own ports, even if a container is attached to the same network twice.
-- DEL also deletes UDP conntrack entries.
-- DEL unpublishes the ports even without _runtimeConfig_.
-- DEL also removes rules that an earlier config or the upstream plugin created with the other backend. DEL removes iptables-legacy rules
-  only if _backend_ is "iptables".
-
 # EXIT STATUS
 
-0 on success. On failure the plugin exits with 1 and prints a CNI error object with one of these codes on standard output:
+0 on success. On failure the plugin exits with 1 and prints a CNI error object on standard output. *heddle*(8) lists the common codes.
+These have a meaning of their own here:
 
 |[ *Code*
 :< *Meaning*
 |  2
 :  the backend does not support a key
-|  4
-:  invalid environment variable
 |  5
 :  iptables failed
 |  7
 :  invalid config, missing prevResult, or another container's mapping for all addresses covers the port
 |  11
 :  the nftables ruleset kept changing concurrently; try again
-|  100
-:  CHECK: the actual state differs from the expected state
 |  999
 :  the port is taken, or any other error
 
 # SEE ALSO
 
 *heddle-bridge*(8), *heddle-firewall*(8), *nft*(8), *iptables*(8)
+
+_/usr/share/doc/heddle/upstream.md_ lists the differences from the upstream plugin.

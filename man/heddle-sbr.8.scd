@@ -62,13 +62,7 @@ are serialised with *flock*(2) on the namespace, the same lock that the upstream
 	Keep the on-link routes in the main table, with the interface's address as their preferred source, so that sockets that are not bound
 	to an address can still reach the subnet. If the interface has several addresses in a subnet, the first is used. Has no effect with *table*.
 
-# DIFFERENCES FROM THE UPSTREAM PLUGIN
-
-- DEL succeeds if the namespace is gone, and does not create a file at its path.
-- CHECK is implemented.
-- A configured gateway takes precedence over the interface's default route.
-- Link-local routes, and routes that match none of the addresses, stay in the main table.
-- *gateways* also works with *table*.
+# RULES WITHOUT A PROTOCOL
 
 The upstream plugin sets no protocol on its rules. DEL and CHECK therefore assume that a plain rule without a protocol belongs to the
 attachment if the rule's source is one of the attachment's addresses. To keep DEL from removing a rule of your own, give it a protocol: _ip
@@ -76,7 +70,8 @@ rule add ... protocol static_.
 
 # EXIT STATUS
 
-0 on success. On failure the plugin exits with 1 and prints a CNI error object with one of these codes on standard output:
+0 on success. On failure the plugin exits with 1 and prints a CNI error object on standard output. *heddle*(8) lists the common codes.
+These have a meaning of their own here:
 
 |[ *Code*
 :< *Meaning*
@@ -84,11 +79,9 @@ rule add ... protocol static_.
 :  invalid config, missing prevResult, or the interface has no address
 |  11
 :  the namespace lock was not available within 10 seconds
-|  100
-:  CHECK: the actual state differs from the expected state
-|  999
-:  any other error
 
 # SEE ALSO
 
 *heddle-bridge*(8), *ip-rule*(8), *ip-route*(8)
+
+_/usr/share/doc/heddle/upstream.md_ lists the differences from the upstream plugin.

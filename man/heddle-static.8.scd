@@ -62,20 +62,7 @@ The runtime can pass these:
 
 # EXIT STATUS
 
-0 on success. On failure the plugin exits with 1 and prints a CNI error object with one of these codes on standard output:
-
-|[ *Code*
-:< *Meaning*
-|  4
-:  invalid environment variable
-|  6
-:  the config cannot be decoded
-|  7
-:  invalid config
-|  100
-:  CHECK: the actual state differs from the expected state
-|  999
-:  any other error
+0 on success. On failure the plugin exits with 1 and prints a CNI error object on standard output. *heddle*(8) lists the common codes.
 
 # SEE ALSO
 

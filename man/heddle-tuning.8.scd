@@ -91,30 +91,20 @@ _dataDir_/CONTAINER-ID_IFNAME.json
 	with the additional keys _sysctl_ and _owner_, so heddle's plugin and the upstream plugin can read each other's files. DEL restores values
 	from a file that the upstream plugin wrote. GC skips the upstream plugin's files, because they do not record their network.
 
-# DIFFERENCES FROM THE UPSTREAM PLUGIN
-
-- DEL restores sysctls.
-- A failed ADD rolls back all of its changes.
-- CHECK accepts a promiscuous interface even if the config did not ask for one.
-- A slash is a separator only if it comes before the first dot in the key.
-
 # EXIT STATUS
 
-0 on success. On failure the plugin exits with 1 and prints a CNI error object with one of these codes on standard output:
+0 on success. On failure the plugin exits with 1 and prints a CNI error object on standard output. *heddle*(8) lists the common codes.
+These have a meaning of their own here:
 
 |[ *Code*
 :< *Meaning*
-|  4
-:  invalid environment variable
 |  5
 :  a file cannot be written
 |  7
 :  invalid config, missing prevResult, or a sysctl that does not exist, is refused or is not allowed
-|  100
-:  CHECK: the actual state differs from the expected state
-|  999
-:  any other error
 
 # SEE ALSO
 
 *heddle-bridge*(8), *sysctl*(8), *regex*(7)
+
+_/usr/share/doc/heddle/upstream.md_ lists the differences from the upstream plugin.

@@ -62,32 +62,14 @@ fails, *heddle repair* runs ADD again.
 *table* (1 to 4294967295, default: the lowest number that no VRF uses)
 	The VRF's routing table. If the VRF already exists with a different table, ADD fails.
 
-# DIFFERENCES FROM THE UPSTREAM PLUGIN
-
-- ADD moves all of the interface's routes to the VRF's table, including those that are not in the result.
-- DEL succeeds if the namespace is gone or the interface is not in a VRF.
-
 # EXIT STATUS
 
-0 on success. On failure the plugin exits with 1 and prints a CNI error object with one of these codes on standard output:
-
-|[ *Code*
-:< *Meaning*
-|  4
-:  invalid environment variable
-|  6
-:  the config cannot be decoded
-|  7
-:  invalid config
-|  8
-:  the network namespace is not usable
-|  100
-:  CHECK: the actual state differs from the expected state
-|  999
-:  any other error
+0 on success. On failure the plugin exits with 1 and prints a CNI error object on standard output. *heddle*(8) lists the common codes.
 
 If the kernel lacks the driver for this type of interface, the error names the missing driver.
 
 # SEE ALSO
 
 *heddle-sbr*(8), *ip-vrf*(8)
+
+_/usr/share/doc/heddle/upstream.md_ lists the differences from the upstream plugin.

@@ -131,6 +131,28 @@ The plugins implement every operation of CNI 0.1.0 to 1.1.0. Each plugin has its
 The plugins' pages describe the strict CHECK of *heddle check*, *repair* and *doctor*. An engine's CHECK fails only if the container's
 network is broken, because the engine may destroy the container on a failure.
 
+A plugin that fails exits with 1 and prints a CNI error object on standard output. These codes are common to the plugins; a plugin's page has
+its own.
+
+|[ *Code*
+:< *Meaning*
+|  4
+:  invalid environment variable
+|  6
+:  the config cannot be decoded
+|  7
+:  invalid config
+|  8
+:  the network namespace is not usable
+|  11
+:  temporary failure; try again
+|  50
+:  STATUS: the plugin cannot serve ADD
+|  100
+:  CHECK: the actual state differs from the expected state
+|  999
+:  any other error
+
 # GLOBAL OPTIONS
 
 Global options go before the command.

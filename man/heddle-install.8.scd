@@ -150,13 +150,10 @@ containers the host reaches. *--write* starts _heddle-host-names.service_, and w
 _/etc/systemd/system/multi-user.target.d/50-heddle-host-names.conf_, which starts it at boot. *--undo* reverts both, and so does the removal
 of heddle.
 
-The service creates the dummy interface _hv-host-names_, or an ifb on a kernel without that driver. There it answers the host's own queries at
-169.254.53.51 port 16, refuses other domains, and forwards nothing. If systemd-resolved runs, the service registers only the routing domain
-_~heddle.internal_ on that interface. Otherwise the command prints the lines for dnsmasq and unbound. Without systemd it changes nothing,
-and prints the command for your init system.
+Without systemd-resolved, the command prints the lines for dnsmasq and unbound. Without systemd it changes nothing, and prints the command for
+your init system.
 
-Docker's resolver and any DNS server on the host can forward these queries, so containers and other machines may learn the names and
-addresses. No new traffic is admitted.
+Containers and other machines may learn these names and addresses. _/usr/share/doc/heddle/names.md_ says how, and describes the service.
 
 # DRAINING ON STOP
 

@@ -104,7 +104,7 @@ DNAT cannot handle every client. heddle-ports, a userspace relay similar to dock
 - clients that connect to 127.0.0.1 while _route_localnet_ is off
 
 The relay serves ports that are published on all addresses, and clients of 127.0.0.1 also at a port that is published only there. If an
-IPv4-only container publishes a port on :: or on one IPv6 address, the relay serves IPv6 clients only, and only at that address. 
+IPv4-only container publishes a port on :: or on one IPv6 address, the relay serves IPv6 clients only, and only at that address.
 The relay takes only inbound connections that no rule has translated, and never intercepts reply packets. If
 the container refuses a connection over IPv6, the relay tries the container's IPv4 address. Ports with conditions, ports with *snat* set to
 false, and the ports of pods are never relayed.

@@ -190,11 +190,8 @@ repairs of that container by 1 to 30 seconds.
 
 ## The transit filter
 
-Containers need IP forwarding, but enabling it also lets the host route between its other interfaces. If the host did not forward before its
-first container, the watcher prevents such routing by dropping forwarded packets that neither come from nor go to a container. This transit
-filter applies only while the watcher runs, and is removed when *net.ipv4.ip_forward* is set to 1.
-
-A host with Docker also gets the filter, until dockerd starts and sets the policy of the FORWARD chain.
+While it runs, the watcher keeps the host from routing between its other interfaces, unless *net.ipv4.ip_forward* is 1. See "Between the host's
+own networks" in _/usr/share/doc/heddle/nftables.md_.
 
 # FILES
 

@@ -13,16 +13,7 @@ netd - heddle's daemon for multi-host networks
 
 # EXAMPLE
 
-Open TCP and UDP 4794 and UDP 4789 between the hosts. On the first host, here 10.0.0.1:
-
-```
-# netd init
-# systemctl enable --now heddle-netd
-# heddle token create
-heddle-join-1-Hn3…
-```
-
-On every other host:
+Prepare a host while netd is stopped, with a token from *heddle token create* on the member 10.0.0.1:
 
 ```
 # netd join - 10.0.0.1
@@ -30,13 +21,7 @@ Token: heddle-join-1-Hn3…
 # systemctl enable --now heddle-netd
 ```
 
-Then, on any one of them:
-
-```
-# heddle network create --driver overlay --scope swarm blau
-```
-
-To encrypt the network's traffic, add *-o encrypted*, and open UDP 51840 and 51841 too.
+_/usr/share/doc/heddle/cluster.md_ has the ports to open, and the steps to run a cluster.
 
 # DESCRIPTION
 

@@ -20,7 +20,7 @@
 #include "netd/loop/log.h"
 
 static const uint8_t families[] = { AF_INET, AF_INET6 };
-/* INPUT is for packets from the cluster-wide tunnel (vxlan-filter.c). */
+/* INPUT is for packets from WireGuard (vxlan-filter.c). */
 static const struct {
 	uint8_t family;
 	const char *name;

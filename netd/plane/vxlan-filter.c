@@ -254,7 +254,7 @@ int filter_ensure_wg_leak_guard(struct nl *nl, const struct plane_ports *open, b
 {
 	static const struct nft_set *const leak_guard_sets[] = { &encrypted, &members6, NULL };
 	static const struct nft_rule inside[] = {
-		{ "from a member, by the tunnel", BY "ip6 saddr . @th,96,24 @members6 accept" },
+		{ "from a member, by the tunnel", BY FROM_MEMBER6 ACCEPT },
 		/* Not counted: a new member's first packets can overtake its gossip. */
 		{ "by the tunnel, from a node that is not known as a member", BY "drop" },
 		{ "past the tunnel", "counter drop" },
@@ -289,7 +289,7 @@ int filter_ensure_wg_leak_guard(struct nl *nl, const struct plane_ports *open, b
 		{ leak_guard_chains[OUT], out + (open->netd ? 0 : 1) },
 		{ leak_guard_chains[IN], in + (open->netd ? 0 : 6), .marks = true },
 		{ leak_guard_chains[THROUGH], through + (open->relay ? 0 : 1), .marks = true },
-		{ leak_guard_chains[INSIDE], inside },
+		{ leak_guard_chains[INSIDE], inside, .marks = true },
 	};
 	const struct ruleset rs = { &filter_table, COMMENT, leak_guard_sets, all, CHAINS };
 	int r;

@@ -58,6 +58,7 @@ task() {
 
 	# Without a session the port works, and the commands say that it is unencrypted.
 	wireguard_blocked
+	on_host a sh -ec 'ip6tables-nft -A INPUT -i eth0 -j ACCEPT; ip6tables-nft -P INPUT DROP' # no rule for heddle-wg0
 	run heddle a service create --network vault -p 8080:80 -p 8080:80/udp shop
 	[[ $status -eq 0 && $output == *"warning: "*"unencrypted between this host and node b: WireGuard has no session"* ]]
 	status_says "unencrypted between this host and node b"

@@ -22,6 +22,7 @@
  *
  * The table is `inet heddle_overlay`; docs/internals/kernel.md explains it.
  */
+#include <assert.h>
 #include <errno.h>
 #include <net/if.h> /* before the kernel's */
 
@@ -40,6 +41,7 @@
 #include "lib/firewall/nft/table-names.h"
 #include "lib/kernel/missing-features.h"
 #include "netd/model/tunnel-address.h"
+#include "netd/node/underlay.h"
 #include "netd/plane/private.h"
 
 #define LOG_AREA "plane"
@@ -246,6 +248,16 @@ static const struct nft_chain leak_guard_chains[CHAINS] = {
 /* The mark makes third-party chains accept these packets too (lib/firewall/coexist/firewall-coexist.h). */
 #define ACCEPT "meta mark set meta mark | $mark accept"
 
+/*
+ * Connections of the routing mesh (services/ruleset.c) outlive their task, their port and the mesh's
+ * own chains.  Their packets would then follow the default route unencrypted.  On the task's host,
+ * they are those with a conntrack zone in only one direction.
+ */
+#define MESH_REQUEST "ct mark & 0x08000000 != 0 ct status dnat ct direction original "
+#define MESH_REPLY   "ct original zone != 0 ct reply zone 0 ct direction reply "
+#define PAST_BRIDGES "oifname != " PLANE_BRIDGE_PREFIX "* drop"
+static_assert(RULESET_PORT_CT_MARK == 0x08000000, "MESH_REQUEST");
+
 /* The largest container packet is 1,440 bytes when encrypted once, 1,400 without IPv6 header. */
 #define DOUBLE_ENCAP_LENGTH "1401-65535"
 
@@ -266,6 +278,9 @@ int filter_ensure_wg_leak_guard(struct nl *nl, const struct plane_ports *open, b
 	const struct nft_rule out[] = {
 		{ "sealed twice", twice },
 		{ "past the tunnel", ENCRYPTED "oifname != " TUNNEL_DEVICE_PREFIX "* counter drop" },
+		{ "to a service's task, past the mesh", MESH_REQUEST PAST_BRIDGES },
+		{ "from a service's task, past the mesh",
+		  MESH_REPLY "iifname " PLANE_BRIDGE_PREFIX "* " PAST_BRIDGES },
 		{ 0 },
 	}, in[] = {
 		/* First, as nearly all packets are containers'. */

@@ -70,6 +70,7 @@ static const struct field fields[] = {
 	{ "ct original ip6 saddr", CT_ORIGINAL, NFT_CT_SRC_IP6, 16 },
 	{ "ct original ip6 daddr", CT_ORIGINAL, NFT_CT_DST_IP6, 16 },
 	{ "ct original proto-dst", CT_ORIGINAL, NFT_CT_PROTO_DST, 2 },
+	{ "ct reply zone", CT_REPLY, NFT_CT_ZONE, 2 },
 	{ "ct reply ip saddr", CT_REPLY, NFT_CT_SRC_IP, 4 },
 	{ "ct reply ip6 saddr", CT_REPLY, NFT_CT_SRC_IP6, 16 },
 	{ "rt ip nexthop", RT, NFT_RT_NEXTHOP4, 4 },

@@ -219,8 +219,6 @@ static const struct nft_rule mesh_arrive[] = {
 #define ENCRYPT "meta mark set meta mark & 0xfbffffff"
 
 static const struct nft_rule mesh_abroad[] = {
-	/* Until conntrack is flushed, such packets would follow the default route unencrypted. */
-	{ "to a task that is gone", TO_TASK "oifname != " PLANE_BRIDGE_PREFIX "* drop" },
 	{ "to an encrypted network", TO_MESH "ip daddr @encrypted4 " ENCRYPT },
 	{ "to an encrypted network", TO_MESH "ip6 daddr @encrypted6 " ENCRYPT },
 	{ "from an encrypted network",

@@ -36,6 +36,9 @@ capture_start() {
 }
 captured() { grep -aq "$1" "$BATS_TEST_TMPDIR/wire"; }
 
+# has_sent_or_failed sport|dport PORT COMMAND…: no such TCP connection is established with an empty send queue
+has_sent_or_failed() { [[ $("${@:3}" ss -Htn state established "$1" = "$2" | awk '{ print $2 }') != 0 ]]; }
+
 # task NETWORK SERVICE: a container on host b
 task() {
 	container_attach b "$2-task" --network "$1" --alias "$2"
@@ -96,6 +99,40 @@ task() {
 
 	# The plain network's port stays as it was, which also proves the capture.
 	echoes last TCP:127.0.0.1:8081 on_host a
+	wait_for captured last
+	not captured secret
+}
+
+@test "an open connection sends no plain text after its service is removed" {
+	local client task
+	cluster_start a b
+	gateway_answers a b
+	heddle a network create --scope swarm -o encrypted vault
+	network_everywhere vault a b
+	container_attach b task --network vault --alias shop
+	container_attach a other --network vault # so that NAT stays in use
+	heddle a service create --network vault -p 8080:80 shop
+	wait_for has_switched a
+	wait_for has_switched b
+	cd "$BATS_TEST_TMPDIR"
+	mkfifo client task
+	exec {client}<>client {task}<>task
+	host_background b ip netns exec task socat "PIPE:$PWD/task,rdonly!!CREATE:$PWD/requests" TCP-LISTEN:80,nodelay
+	wait_for_server tcp 80 in_container b task
+	host_background a socat "PIPE:$PWD/client,rdonly!!CREATE:$PWD/replies" "TCP:$(host_ip a):8080,nodelay,retry=30"
+	echo hello >&"$client"
+	wait_for test -s requests
+
+	on_host a ip route replace default via "$(host_ip b)" # through the capture
+	capture_start
+	heddle a service rm shop
+	wait_for not on_host a ip link show hb-6d6573680000
+	wait_for not on_host b ip link show hb-6d6573680000
+	echo secret >&"$client"
+	echo secret >&"$task"
+	wait_for has_sent_or_failed dport 8080 on_host a
+	wait_for has_sent_or_failed sport 80 in_container b task
+	on_host a socat -u - "UDP:$(host_ip b):9" <<<last
 	wait_for captured last
 	not captured secret
 }

@@ -364,10 +364,7 @@ def main():
 	print("""
 Cilium's [scalability report](https://docs.cilium.io/en/stable/operations/performance/scalability/report/) used 1,000 nodes with 2 CPUs each
 and 50,000 pods. Cilium's agent took 438 MiB of memory on average, and 0.15 % of the CPUs before any pods were started. A new policy reached
-a pod in less than 600 ms. Cilium's agent also does the work of kube-proxy.
-
-No comparable report was found for Calico. In [a Calico issue](https://github.com/projectcalico/calico/issues/4129), a user reports that
-`calico-node` takes 195 to 301 MiB of memory on each of more than 20 nodes.""")
+a pod in less than 600 ms. Cilium's agent also does the work of kube-proxy.""")
 
 
 main()

@@ -17,7 +17,6 @@ import sys
 import time
 
 CONNECTIONS = 500
-GOAL = 1.05
 SERVER = "203.0.113.1", 443
 CIDRS = [f"198.51.100.{2 * i}:{1000 + i}" for i in range(99)]
 SETUPS = {
@@ -73,7 +72,7 @@ def main() -> None:
     rounds = int(sys.argv[2]) if len(sys.argv) > 2 else 41
     servers = [set_up(n, entries, os.path.abspath(sys.argv[1])) for n, entries in enumerate(SETUPS.values())]
     samples = [[measure(n, server) for n, server in enumerate(servers)] for _ in range(rounds + 1)][1:]
-    print(f"| list | CPU µs per connection | ratio (goal: at most {GOAL}) |\n|---|--:|--:|")
+    print("| list | CPU µs per connection | ratio |\n|---|--:|--:|")
     for n, name in enumerate(SETUPS):
         print(f"| {name} | {statistics.median(s[n] for s in samples):.1f} | {statistics.median(s[n] / s[0] for s in samples):.3f} |")
 

@@ -301,6 +301,8 @@ void facts_note_peak(void);
 
 void facts_write(FILE *f);
 void report_write(FILE *f);
+/* Writes each goal and whether it is reached.  Not part of the published report. */
+void report_write_goals(FILE *f);
 void plot_write(FILE *f);
 
 #endif

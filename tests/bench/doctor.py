@@ -20,7 +20,6 @@ sys.dont_write_bytecode = True
 from crowd import Host, spent  # noqa: E402
 from update import APART, LIST, attach  # noqa: E402
 
-GOAL_RATIO = 10  # for ten times the containers
 UPDATES = {"a label": ["--label", "a=1"], "an egress list": LIST}
 
 
@@ -63,7 +62,7 @@ def main() -> None:
     few, many = sorted(map(int, args.containers.split(",")))
     print(f"## Doctor after an update\n\nMade by `tests/bench/doctor.py -n {args.rounds}` on Linux {platform.release()} with "
           f"{os.cpu_count()} CPUs, at a load of {os.getloadavg()[0]:.0f}. Figures are medians of CPU time in seconds.\n"
-          f"The two hosts take turns. Goal: at most {GOAL_RATIO} times as much for ten times the containers.\n\n"
+          "The two hosts take turns.\n\n"
           f"| the update has added | {few} containers | {many} containers | ratio |\n|---|--:|--:|--:|", flush=True)
     hosts = [subprocess.Popen([APART, sys.executable, *sys.argv, "--host", str(size)], stdin=subprocess.PIPE,
                               stdout=subprocess.PIPE, text=True) for size in (few, many)]

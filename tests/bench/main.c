@@ -207,6 +207,7 @@ int main(int argc, char **argv)
 	scenarios_run();
 	facts_end();
 	report_write(stdout);
+	report_write_goals(stdout);
 	if (options.out_dir) {
 		output_write("bench.txt", report_write);
 		output_write("bench.svg", plot_write);

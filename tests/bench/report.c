@@ -69,7 +69,10 @@ void report_write(FILE *f)
 	for (size_t i = 0; i < n_scenarios; i++)
 		if (measured(&scenarios[i]))
 			scenario_write(f, &scenarios[i]);
+}
 
+void report_write_goals(FILE *f)
+{
 	fprintf(f, "\n%-58s %8s %8s   %s\n", "goals", "of pairs", "medians", "wanted");
 	for (size_t i = 0; i < n_goals; i++)
 		goal_write(f, &goals[i]);

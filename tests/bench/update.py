@@ -21,8 +21,6 @@ sys.dont_write_bytecode = True
 from crowd import Host, spent  # noqa: E402
 
 APART = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib/bin/apart")
-GOAL_MS = 20  # for each container: 2 s for 100
-GOAL_RATIO = 15  # for ten times the size
 LIST = ["--allow-egress", "192.0.2.0/24:443"]
 
 # A change, and its opposite.
@@ -92,9 +90,9 @@ def print_series(heddle: str, unit: str, sizes: list[int], rounds: int) -> None:
     print("\n| | " + " | ".join(f"{size} {unit}" for size in sizes) + " | ratio |\n|---|" + "--:|" * (len(sizes) + 1))
     for name, ratio in ratios.items():
         print(f"| {name} | " + " | ".join(f"{column[name]:.2f}" for column in columns) + f" | {ratio:.1f} |")
-    print(f"\nGoal: at most {GOAL_RATIO} times as much for ten times the {unit}. The highest ratio is {max(ratios.values()):.1f}.")
+    print(f"\nThe highest ratio is {max(ratios.values()):.1f}.")
     if unit == "containers":
-        print(f"Goal: under {GOAL_MS} ms for each container. The slowest row takes {max(columns[-1].values()) * 1000 / sizes[-1]:.1f} ms.")
+        print(f"The slowest row takes {max(columns[-1].values()) * 1000 / sizes[-1]:.1f} ms for each container.")
 
 
 def main() -> None:

@@ -111,8 +111,7 @@ static void report(const struct results *r, FILE *md, const char *dir)
 			results_quantile(r, p, TOTAL_MB, 0.5), results_sum(r, p, FALSE_DEATHS));
 	fprintf(md, "\n"
 		    "The Rapid paper measured up to 95 s for memberlist with 2,000 members on 100 "
-		    "machines. Rapid itself took 0.43 to 0.5 times as long as memberlist. The goal "
-		    "for heddle is less than 20 s, with at most 60 MB sent by the seed node.\n");
+		    "machines. Rapid itself took 0.43 to 0.5 times as long as memberlist.\n");
 }
 
 static struct experiment bootstrap = {

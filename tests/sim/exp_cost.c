@@ -59,10 +59,6 @@ static void report(const struct results *r, FILE *md, const char *dir)
 			points[p].seconds, results_quantile(r, p, CPU_S, 0.5),
 			results_max(r, p, PEAK_MIB), results_mean(r, p, EVENTS),
 			results_max(r, p, MEMBER_SIZE));
-	fprintf(md, "\n"
-		    "The goal is at most 60 s of CPU time for 1,000 members, and at most 10 "
-		    "minutes and 16 GiB for 10,000 members. An entry in the member table should "
-		    "take at most 64 bytes.\n");
 }
 
 static struct experiment cost = {

@@ -131,9 +131,6 @@ static void report(const struct results *r, FILE *md, const char *dir)
 			results_quantile(r, p, TOLD_ALL, 0.99),
 			results_quantile(r, p, REACHED, 0.5), results_quantile(r, p, REACHED, 0.99),
 			results_mean(r, p, BYTES));
-	fprintf(md, "\n"
-		    "The goal is that, without packet loss, the container is reachable within 100 "
-		    "ms (p99).\n");
 }
 
 static struct experiment first = {

@@ -91,8 +91,6 @@ static void report(const struct results *r, FILE *md, const char *dir)
 		fprintf(md, "| %s | %.0f | %.3f | %.0f | %.1f |\n", points[p].name,
 			results_sum(r, p, FALSE_DEATHS), results_mean(r, p, SUSPICIONS),
 			results_mean(r, p, BYTES_OUT), results_mean(r, p, STREAMED));
-	fprintf(md, "\n"
-		    "The goal is no false death in an hour at 1 %% packet loss.\n");
 }
 
 static struct experiment loss = {

@@ -102,10 +102,6 @@ static void report(const struct results *r, FILE *md, const char *dir)
 		else
 			fprintf(md, "– |\n");
 	}
-	fprintf(md, "\n"
-		    "The goal is that the row reaches all of 100, 1,000 and 10,000 members within "
-		    "a median of 0.33, 0.5 and 0.8 s respectively. With packet loss, the row must "
-		    "still reach every member, within 5 s (p99).\n");
 }
 
 static struct experiment rows = {

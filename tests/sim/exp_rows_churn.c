@@ -189,8 +189,7 @@ static void report(const struct results *r, FILE *md, const char *dir)
 		"| median | p99 | largest | overtaken | largest backlog of a node | datagrams, B/s "
 		"| streams, B/s | all nodes agree after the last change, s |\n"
 		"|---|---|---|---|---|---|---|---|\n"
-		"| %.3f | %.2f | %.2f | %.3f %% | %.0f | %.0f | %.0f | %.1f |\n\n"
-		"The goal is a p99 of at most 3 s, and a backlog that stays bounded.\n",
+		"| %.3f | %.2f | %.2f | %.3f %% | %.0f | %.0f | %.0f | %.1f |\n",
 		points[r->full].nodes, RATE, points[r->full].seconds, results_mean(r, 0, P50),
 		results_max(r, 0, P99), results_max(r, 0, MOST),
 		100 * results_mean(r, 0, OVERTAKEN), results_max(r, 0, BACKLOG),

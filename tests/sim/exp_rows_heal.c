@@ -344,8 +344,6 @@ static void report(const struct results *r, FILE *md, const char *dir)
 			results_quantile(r, p, TO_EQUAL, 0.5),
 			results_quantile(r, p, TO_EQUAL, 0.99), results_max(r, p, TO_EQUAL),
 			results_mean(r, p, STREAM_KB));
-	fprintf(md, "\n"
-		    "The goal is that all nodes agree within 10 s after the failure ends.\n");
 }
 
 static struct experiment heal = {

@@ -239,8 +239,6 @@ static void report(const struct results *r, FILE *md, const char *dir)
 		fprintf(md, "| %s | %.0f | %.0f | %.1f | %.2f |\n", points[p].name,
 			results_mean(r, p, BYTES), results_max(r, p, BYTES),
 			results_mean(r, p, MESSAGES), results_quantile(r, p, TO_EQUAL, 0.5));
-	fprintf(md, "\n"
-		    "The goal is to repair the row with at most 2,000 bytes.\n");
 }
 
 static struct experiment repair = {
@@ -354,9 +352,7 @@ static void report_join(const struct results *r, FILE *md, const char *dir)
 		"| keys and values, kB | received, kB, maximum | ratio to keys and values, maximum "
 		"| seconds, median | CPU, s, median | signatures, CPU-s, median |\n"
 		"|---|---|---|---|---|---|\n"
-		"| %.0f | %.0f | %.2f | %.1f | %.2f | %.3f |\n\n"
-		"The goal is that the node receives at most 1.3 times the size of the keys and "
-		"values, and verifies the signatures in at most 0.2 s of CPU time.\n",
+		"| %.0f | %.0f | %.2f | %.1f | %.2f | %.3f |\n",
 		OWNERS * JOIN_ROWS, OWNERS, VALUE, OWNERS, results_mean(r, 0, TABLE_KB),
 		results_max(r, 0, GOT_KB), results_max(r, 0, TIMES),
 		results_quantile(r, 0, TO_JOIN, 0.5), results_quantile(r, 0, CPU_S, 0.5),
@@ -440,10 +436,10 @@ static void report_memory(const struct results *r, FILE *md, const char *dir)
 		"| members and their profiles, KiB | total, KiB |\n"
 		"|---|---|\n"
 		"| %.0f | %.0f |\n\n"
-		"The goal is a total of at most %d KiB. The total excludes encryption sessions, "
-		"and whatever netd stores outside the protocol engine.\n",
+		"The total excludes encryption sessions, and whatever netd stores outside the "
+		"protocol engine.\n",
 		OWNERS, OWNERS * MEMORY_ROWS, VALUE, results_max(r, 0, MEMBERS_KB),
-		results_max(r, 0, ALL_KB), MEMORY_MOST);
+		results_max(r, 0, ALL_KB));
 }
 
 static struct experiment memory = {

@@ -19,6 +19,8 @@ import sys
 import tempfile
 import time
 
+from stamp import release
+
 
 class Host:
     """A network, and containers in namespaces of their own."""
@@ -83,7 +85,7 @@ def spent(call, *arguments):
 
 PAGE = """# A full host
 
-Made by `tests/bench/crowd.py`, {date}, on Linux {kernel} with {cpus} CPUs.
+Made by `tests/bench/crowd.py`, {date}, with {release} on Linux {kernel} with {cpus} CPUs.
 
 A new container is attached and detached {calls} times, on a network that already has the number of containers in the first column. As a
 baseline, `ip` adds a veth pair to the same bridge and deletes it, which is the minimum kernel work for a container. The `heddle` and `ip`
@@ -116,7 +118,7 @@ def busy():
 IDLE = """
 ## When nothing happens
 
-Made by `tests/bench/crowd.py -i`, {date}, on Linux {kernel} in a dedicated virtual machine.
+Made by `tests/bench/crowd.py -i`, {date}, with {release} on Linux {kernel} in a dedicated virtual machine.
 
 | containers | CPU time of the whole machine in 20 s |
 |--:|--:|"""
@@ -135,7 +137,7 @@ def idle(host, counts):
 PORTS = """
 ## With a published port
 
-Made by `tests/bench/crowd.py -p`, {date}, on Linux {kernel} with {cpus} CPUs, at a load of {load}.
+Made by `tests/bench/crowd.py -p`, {date}, with {release} on Linux {kernel} with {cpus} CPUs, at a load of {load}.
 
 | network | containers | `heddle attach -p`, wall time in ms | ratio | CPU time in ms | ratio |
 |---|--:|--:|--:|--:|--:|"""
@@ -189,7 +191,7 @@ def main():
             subprocess.run(["mount", "-t", "tmpfs", "tmpfs", place], check=True)
         counts = [int(count) for count in args.c.split(",")]
         if args.ports:
-            print(PORTS.format(date=time.strftime("%Y-%m-%d"), kernel=os.uname().release, cpus=os.cpu_count(),
+            print(PORTS.format(release=release(), date=time.strftime("%Y-%m-%d"), kernel=os.uname().release, cpus=os.cpu_count(),
                                load=round(os.getloadavg()[0])))
         hosts = [("with IPv6", Host(base, "six", args.heddle, ["--ipv6"]))] if args.ports else []
         hosts.append(("without IPv6", Host(base, "crowd", args.heddle, [])))
@@ -199,10 +201,10 @@ def main():
                 for kind, one in hosts:
                     ports(one, kind, counts, args.n)
             elif args.idle:
-                print(IDLE.format(date=time.strftime("%Y-%m-%d"), kernel=os.uname().release))
+                print(IDLE.format(release=release(), date=time.strftime("%Y-%m-%d"), kernel=os.uname().release))
                 idle(host, counts)
             else:
-                print(PAGE.format(date=time.strftime("%Y-%m-%d"), kernel=os.uname().release, cpus=os.cpu_count(), calls=args.n))
+                print(PAGE.format(release=release(), date=time.strftime("%Y-%m-%d"), kernel=os.uname().release, cpus=os.cpu_count(), calls=args.n))
                 table(host, counts, args.n)
         finally:
             for _, host in hosts:

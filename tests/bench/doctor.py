@@ -19,6 +19,7 @@ import sys
 sys.dont_write_bytecode = True
 from crowd import Host, spent  # noqa: E402
 from update import APART, LIST, attach  # noqa: E402
+from stamp import release  # noqa: E402
 
 UPDATES = {"a label": ["--label", "a=1"], "an egress list": LIST}
 
@@ -60,7 +61,7 @@ def main() -> None:
         serve(os.path.abspath(args.heddle), args.host)
         return
     few, many = sorted(map(int, args.containers.split(",")))
-    print(f"## Doctor after an update\n\nMade by `tests/bench/doctor.py -n {args.rounds}` on Linux {platform.release()} with "
+    print(f"## Doctor after an update\n\nMade by `tests/bench/doctor.py -n {args.rounds}` with {release()} on Linux {platform.release()} with "
           f"{os.cpu_count()} CPUs, at a load of {os.getloadavg()[0]:.0f}. Figures are medians of CPU time in seconds.\n"
           "The two hosts take turns.\n\n"
           f"| the update has added | {few} containers | {many} containers | ratio |\n|---|--:|--:|--:|", flush=True)

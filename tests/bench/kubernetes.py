@@ -23,6 +23,8 @@ import urllib.request
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from urllib.parse import parse_qs, urlsplit
 
+from stamp import release
+
 build = os.path.abspath(sys.argv[1])
 NODES, PODS, DAYS = (int(a) for a in sys.argv[2:] + ["500", "20000", "7"][len(sys.argv) - 2:])
 EACH = PODS // NODES  # pods of a node
@@ -34,7 +36,7 @@ KINDS = {"nodes": "/api/v1/nodes", "pods": "/api/v1/pods", "namespaces": "/api/v
 
 PAGE = """# A node in a large Kubernetes cluster
 
-Made by `make bench-kubernetes`, {date}, on Linux {kernel} with {cpus} CPUs, which were shared with other work.
+Made by `make bench-kubernetes`, {date}, with {release} on Linux {kernel} with {cpus} CPUs, at a load of {load:.0f}.
 
 The benchmark runs one node's agent, `heddle-kubernetes` with `network: routes`, against a mock API server. The API server has {nodes} nodes,
 {pods:,} pods of {size:.1f} kB each, and {policies} NetworkPolicies in {spaces} namespaces. {own} of the pods are real, and run on the measured node.
@@ -357,7 +359,8 @@ def main():
 		print(rows[-1], told - count, file=sys.stderr, flush=True)
 	rows.append(("peak memory, MiB", f"{max(agent.memory('VmHWM'), agent.most):.1f}"))
 
-	print(PAGE.format(date=time.strftime("%Y-%m-%d"), kernel=platform.release(), cpus=os.cpu_count(), nodes=NODES, pods=PODS, size=size / 1000,
+	print(PAGE.format(release=release(), load=os.getloadavg()[2],
+	                  date=time.strftime("%Y-%m-%d"), kernel=platform.release(), cpus=os.cpu_count(), nodes=NODES, pods=PODS, size=size / 1000,
 		own=len(own), spaces=SPACES, policies=SPACES * GUARDED, days=DAYS, each=EACH, share=-(-NODES // 7)))
 	for what, value in rows:
 		print(f"| {what} | {value} |")

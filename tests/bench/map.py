@@ -20,6 +20,8 @@ import sys
 import time
 import urllib.request
 
+from stamp import release
+
 BUILD = os.path.abspath(sys.argv[1])
 HEDDLE = [f"{BUILD}/heddle", "--cni-plugin-path", f"{BUILD}/plugins"]
 LIBC = ctypes.CDLL(None, use_errno=True)
@@ -136,7 +138,8 @@ def measure(page, talk, path):
 def bench():
     talk, first, page = Talk(), 0, Map()
     print("# `heddle map`\n")
-    print(f"Made by `make bench-map`, {time.strftime('%Y-%m-%d')}, on Linux {platform.release()} with {os.cpu_count()} CPUs, which were shared with other work.\n")
+    print(f"Made by `make bench-map`, {time.strftime('%Y-%m-%d')}, with {release()} on Linux {platform.release()} with {os.cpu_count()} CPUs, "
+          f"at a load of {os.getloadavg()[0]:.0f}.\n")
     print(f"Each network has {ROOM} containers, and each container has connections to {PEERS} others on its network. On every refresh, the map's web page\n"
           f"requests the list of all containers and their connections. With more than {CROWD} containers, a refresh reads the connections of only {CROWD}.\n"
           "The visible networks are read every time, and the other networks in rotation. The page waits ten times as long as the last refresh took, so\n"

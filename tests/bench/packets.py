@@ -25,6 +25,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "cluster"))
 from hosts import OWN_DIRECTORIES, Namespace  # noqa: E402
 from overlay import CLONE_NEWNET, LIBC  # noqa: E402
+from stamp import release  # noqa: E402
 
 SERVER, PUBLISHED = 80, 8080
 TIMEOUT_S = 120
@@ -378,7 +379,7 @@ def main():
         for host in hosts:
             host.set_br_netfilter(on)
         results.append(measure({key: path for key, path in paths.items() if on or key[0] in (NEIGHBOUR, OVERLAY)}, ends, options.rounds))
-    facts = f"{time.strftime('%Y-%m-%d')}, Linux {os.uname().release}, {options.rounds} rounds"
+    facts = f"{time.strftime('%Y-%m-%d')}, {release()}, Linux {os.uname().release}, {options.rounds} rounds"
     if not os.path.exists(f"{options.build}/plugins/heddle-fastpath"):
         facts += ", built without fastpath's BPF programs"
     if options.instructions:

@@ -22,6 +22,8 @@ import time
 import urllib.request
 from typing import Callable
 
+from stamp import release
+
 API = "http://127.0.0.1:6443"
 POLICIES = "/apis/networking.k8s.io/v1/namespaces/{}/networkpolicies"
 PODS = {"first": "10.244.0.2", "tenant": "10.244.0.3"}  # by namespace
@@ -132,8 +134,8 @@ def main() -> None:
                    dict(os.environ, POLICY_SIZE_APART="1"))
     rounds, n = map(int, sys.argv[2:] + ["7", "300"][len(sys.argv) - 2:])
     start_cluster()
-    print(f"## A large policy\n\nMade by `make bench-policy-size`, {time.strftime('%Y-%m-%d')}, on Linux {platform.release()} with {os.cpu_count()} CPUs. "
-          f"One rule has {n:,} peers and {n:,} ports,\nand then {10 * n:,} of each. The figures are what the agent gains until the policy is in "
+    print(f"## A large policy\n\nMade by `make bench-policy-size`, {time.strftime('%Y-%m-%d')}, with {release()} on Linux {platform.release()} "
+          f"with {os.cpu_count()} CPUs.\nOne rule has {n:,} peers and {n:,} ports,\nand then {10 * n:,} of each. The figures are what the agent gains until the policy is in "
           f"force: CPU time, with the kernel's work on its\ntransactions, and peak resident memory. They are medians of {rounds} interleaved rounds."
           "\n\n| peers and ports | CPU, ms | ratio | memory, MiB | ratio |\n|---|--:|--:|--:|--:|")
     for name, (make_peers, make_ports) in SHAPES.items():

@@ -19,6 +19,7 @@ import sys
 
 sys.dont_write_bytecode = True
 from crowd import Host, spent  # noqa: E402
+from stamp import release  # noqa: E402
 
 APART = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib/bin/apart")
 LIST = ["--allow-egress", "192.0.2.0/24:443"]
@@ -109,7 +110,7 @@ def main() -> None:
         sizes = sorted(map(int, getattr(args, args.series).split(",")))
         print_series(os.path.abspath(args.heddle), args.series, sizes, args.rounds)
         return
-    print(f"# Updating and repairing networks\n\nMade by `tests/bench/update.py -n {args.rounds}` on Linux {platform.release()} with "
+    print(f"# Updating and repairing networks\n\nMade by `tests/bench/update.py -n {args.rounds}` with {release()} on Linux {platform.release()} with "
           f"{os.cpu_count()} CPUs, at a load of {os.getloadavg()[0]:.0f}. Figures are medians of CPU time in seconds.\n"
           "Each container publishes a port. With several networks, each has two containers, and one network is updated.", flush=True)
     for unit in ("containers", "networks"):

@@ -18,6 +18,8 @@ import subprocess
 import sys
 import time
 
+from stamp import release
+
 ROUNDS = int(os.environ.get("ROUNDS", "15"))
 SAMPLE_S = 2
 CHUNK = 1 << 17
@@ -35,7 +37,7 @@ WAYS = {"pasta": ("pasta", 8011), "Podman's bridge": ("podman", 8012),
 
 PAGE = """# Containers of ordinary users
 
-Made by `make bench-users`, {date}, on Linux {kernel} with {cpus} CPUs, with {podman}.
+Made by `make bench-users`, {date}, with {release} on Linux {kernel} with {cpus} CPUs, with {podman}.
 
 Each round tests the four network setups in random order. For each setup, the benchmark starts a container and sends data to it from another
 machine on the LAN for {sample} s. The container then sends data back for the same time, and is removed. pasta is Podman's default for rootless
@@ -152,7 +154,7 @@ def main():
     with listen(outside, WORLD) as world:
         for _ in range(ROUNDS):
             rounds.append({way: once(way, outside, world) for way in random.sample(list(WAYS), len(WAYS))})
-    print(PAGE.format(date=time.strftime("%Y-%m-%d"), kernel=os.uname().release, cpus=os.cpu_count(), podman=podman("--version"),
+    print(PAGE.format(release=release(), date=time.strftime("%Y-%m-%d"), kernel=os.uname().release, cpus=os.cpu_count(), podman=podman("--version"),
                       sample=SAMPLE_S, rounds=ROUNDS, load=os.getloadavg()[2]))
     print("|  | `podman run`, ms | ratio | from the LAN, Gbit/s | ratio | CPU ms per 100 MB | ratio | to the LAN, Gbit/s | ratio | "
           "CPU ms per 100 MB | ratio |")

@@ -14,6 +14,7 @@ import collections
 import datetime
 import os
 import statistics
+import subprocess
 import sys
 import time
 
@@ -140,8 +141,9 @@ hosts' interfaces. Each round has these steps, in which all processes take part:
 
 def table(count, rounds, seconds, of):
     print("# A cluster of hosts: netd beside Serf\n")
-    print(f"Made by `make bench-cluster`, {datetime.date.today()}, on Linux {os.uname().release} with {os.cpu_count()} CPUs, in "
-          f"{seconds / 60:.0f} minutes.\nnetd and Serf ran alternately on {count} hosts, for {rounds} rounds each.\n{METHOD}")
+    version = subprocess.check_output([os.path.dirname(os.path.abspath(__file__)) + "/../../../release/version"], text=True).strip()
+    print(f"Made by `make bench-cluster`, {datetime.date.today()}, with heddle {version} on Linux {os.uname().release} "
+          f"with {os.cpu_count()} CPUs, in {seconds / 60:.0f} minutes.\nnetd and Serf ran alternately on {count} hosts, for {rounds} rounds each.\n{METHOD}")
     print("| | netd | Serf | netd ahead | busy, netd | busy, Serf |\n|---|--:|--:|---|--:|--:|")
     for row in ROWS:
         (netd, netd_busy), (serf, serf_busy) = cell(of[Netd][row]), cell(of[Serf][row])

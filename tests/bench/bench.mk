@@ -132,8 +132,8 @@ bench-netavark: deps-suite plugins heddle netavark netd man
 .PHONY: bench-users
 bench-users: deps-suite plugins heddle netavark netd man
 	@SUITE=$(or $(SUITE),trixie) tests/bench/users >$(BUILD)/users.md
-	@cp $(BUILD)/users.md docs/bench/users.md
-	@cat docs/bench/users.md
+	@cp $(BUILD)/users.md docs/bench/
+	@cat $(BUILD)/users.md
 
 # Linked statically to be small: the peak memory that the kernel reports for a plugin is never below its parent's.
 # CI runs no benchmark, but checks that their programs compile.

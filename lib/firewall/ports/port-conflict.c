@@ -313,11 +313,9 @@ static bool is_name_server_socket(const struct ip_addr *bound)
  * Whether a socket listens, or reserves its port for a container.  Podman 6 only binds a TCP port, and
  * so may any client.  netd cannot tell whose a socket is, and takes root's for Podman's if that runs.
  */
-static bool is_port_in_use(const struct listener_search *s, const struct inet_diag_msg *msg,
-			   const struct listener *l)
+static bool is_port_in_use(const struct listener_search *s, const struct listener *l)
 {
-	return s->proto != IPPROTO_TCP || msg->idiag_state == TCP_LISTEN || l->proxy_pid ||
-	       (l->uid == 0 && s->owners->lacks_conmon);
+	return !l->is_only_bound || l->proxy_pid || (l->uid == 0 && s->owners->lacks_conmon);
 }
 
 static int report_shadowed_socket(const struct nlmsghdr *nlh, void *data)
@@ -348,8 +346,9 @@ static int report_shadowed_socket(const struct nlmsghdr *nlh, void *data)
 			list_port_proxy_sockets(s->engine, s->owners);
 		}
 		s->has_owners = true;
+		l.is_only_bound = s->proto == IPPROTO_TCP && msg->idiag_state != TCP_LISTEN;
 		l.proxy_pid = find_socket_owner(s->owners, msg->idiag_inode);
-		if ((!l.proxy_pid || l.proxy_pid != s->engine) && is_port_in_use(s, msg, &l) &&
+		if ((!l.proxy_pid || l.proxy_pid != s->engine) && is_port_in_use(s, &l) &&
 		    s->fn(port, &l, s->data))
 			*reported |= bit;
 	}

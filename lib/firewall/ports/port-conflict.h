@@ -21,10 +21,11 @@
 struct err;
 
 struct listener {
-	pid_t proxy_pid; /* the port proxy that holds it for a container; 0: another process */
-	uint32_t inode;	 /* of its socket */
-	uid_t uid;	 /* the socket's owner */
-	bool is_local;	 /* bound to a loopback address */
+	pid_t proxy_pid;    /* the port proxy that holds it for a container; 0: another process */
+	uint32_t inode;	    /* of its socket */
+	uid_t uid;	    /* the socket's owner */
+	bool is_local;	    /* bound to a loopback address */
+	bool is_only_bound; /* a TCP socket that does not listen */
 };
 
 /* Return: true to skip the other listeners on this port. */

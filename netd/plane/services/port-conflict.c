@@ -39,7 +39,8 @@ static bool exempt_port_with_host_listener(const struct publish_port *port,
 {
 	struct listener_scan *look = data;
 
-	if (is_unprivileged_listener(l))
+	/* A socket that is only bound may be a client's, and Podman's DNAT precedes the service's anyway. */
+	if (l->is_only_bound || is_unprivileged_listener(l))
 		return false;
 	lb_add_desired_nft_element(&look->b->elements, &look->taken,
 				   l->is_local ? MAP_TAKEN_LOCAL : MAP_TAKEN, port->proto,

@@ -84,6 +84,22 @@ mesh_is_up() {
 	[[ $reply == "ok the service" ]]
 }
 
+# netd cannot tell a client's socket from one of Podman 6, whose DNAT comes first in any case.
+@test "mesh: a socket that is only bound takes no clients from a service" {
+	lab_of_ports
+	mkdir -p /run/libpod
+	background a python3 -c 'if 1:
+		import pathlib, signal, socket, sys
+		held = socket.socket()
+		held.bind(("", 8080))
+		pathlib.Path("/proc/self/comm").write_text("conmon")
+		pathlib.Path(sys.argv[1]).touch()
+		signal.pause()' "$BATS_TEST_TMPDIR/bound"
+	wait_for test -e "$BATS_TEST_TMPDIR/bound"
+	plane a flush
+	[[ $(tasks_reached a 10.99.0.1 25 tcp 8080) == "c1 c2" ]]
+}
+
 @test "mesh: a process bound to 127.0.0.1 keeps the port there, and the service gets all other addresses" {
 	lab_of_ports
 	background a socat TCP4-LISTEN:8080,bind=127.0.0.1,fork,reuseaddr 'SYSTEM:echo host'

@@ -206,7 +206,7 @@ starts the relay once the port is free.
 	- *reservedAllIPv4*, *reservedAllIPv6*: with *reserved*, true if the engine listens on all addresses of that family, whatever *hostIP* is.
 	- *afterServices*: true if the container is a Kubernetes pod, whatever CNI_ARGS has. *heddle repair* sets it for a pod without a cached result.
 	- *direct*: true if the engine forwards the port to the container's own address, as rootless Podman 6 can. The container's port is then
-	  open at that address too. heddle's Podman driver sets it.
+	  open at that address too, except to packets from other bridges. heddle's Podman driver sets it.
 
 *hostIP* (string, default: all addresses)
 	The default for mappings that have no _hostIP_.

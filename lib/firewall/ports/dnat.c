@@ -28,16 +28,18 @@ static const struct family {
 	const struct nft_set *published; /* every container that has ports */
 	const struct nft_set *keep_source;
 	const struct nft_set *masq_all;
-	const struct nft_set *direct;
+	const struct nft_set *direct, *forwarded;
 	const struct nft_set *any_reserved, *one_reserved;
 	const struct nft_set *any_pod, *one_pod;
 } families[] = {
 	{ &ruleset_port4, &ruleset_hostport4, &ruleset_gate4, &ruleset_hostgate4,
 	  &ruleset_published4, &ruleset_keepsource4, &ruleset_masqall4, &ruleset_direct4,
-	  &ruleset_reserved4, &ruleset_hostreserved4, &ruleset_pod4, &ruleset_hostpod4 },
+	  &ruleset_forwarded4, &ruleset_reserved4, &ruleset_hostreserved4, &ruleset_pod4,
+	  &ruleset_hostpod4 },
 	{ &ruleset_port6, &ruleset_hostport6, &ruleset_gate6, &ruleset_hostgate6,
 	  &ruleset_published6, &ruleset_keepsource6, &ruleset_masqall6, &ruleset_direct6,
-	  &ruleset_reserved6, &ruleset_hostreserved6, &ruleset_pod6, &ruleset_hostpod6 },
+	  &ruleset_forwarded6, &ruleset_reserved6, &ruleset_hostreserved6, &ruleset_pod6,
+	  &ruleset_hostpod6 },
 };
 
 #define TWINS RULESET_BOTH_FAMILIES
@@ -54,6 +56,7 @@ static const struct nft_set *const sets[] = {
 	TWINS(keepsource),
 	TWINS(spare),
 	TWINS(direct),
+	TWINS(forwarded),
 	TWINS(relay),
 	&ruleset_near6,
 	TWINS(outside),
@@ -147,8 +150,8 @@ static int compare_nft_element_keys(const void *a, const void *b)
 }
 
 /*
- * Lists the ports that are open at the container's own address, each once: those that the engine forwards
- * there, and those of a routed network.  The latter exclude loopback mappings, which only the host may use.
+ * Lists ports that are open at the container's own address, each once: with @is_routed those of a routed
+ * network, without the loopback mappings, which only the host may use; else those that the engine forwards.
  */
 static void list_direct_port_elements(struct owned_elements *ret, const struct family *f,
 				      const struct publish *p, const struct ip_addr *ip,
@@ -161,8 +164,9 @@ static void list_direct_port_elements(struct owned_elements *ret, const struct f
 		const struct publish_port *port = &p->ports[i];
 
 		if (port->host_ip.family == ip->family &&
-		    (port->direct || (is_routed && !ip_is_loopback(&port->host_ip))))
-			owned_elements_append(ret, f->direct, ip, port->proto, port->port);
+		    (is_routed ? !ip_is_loopback(&port->host_ip) : port->direct))
+			owned_elements_append(ret, is_routed ? f->direct : f->forwarded, ip,
+					      port->proto, port->port);
 	}
 	if (ret->n == n)
 		return;
@@ -314,8 +318,9 @@ static void list_dnat_elements(struct owned_elements *ret, const struct publish 
 			owned_elements_append(ret, f->keep_source, ip, p->ifname);
 		if (all || (p->snat && p->masq_all))
 			owned_elements_append(ret, f->masq_all, ip, p->ifname);
-		list_direct_port_elements(ret, f, p, ip,
-					  all || (ip->family == AF_INET ? p->direct4 : p->direct6));
+		if (all || (ip->family == AF_INET ? p->direct4 : p->direct6))
+			list_direct_port_elements(ret, f, p, ip, true);
+		list_direct_port_elements(ret, f, p, ip, false);
 	}
 }
 

@@ -81,6 +81,8 @@ SETS(keepsource, "published with snat off: not masqueraded for itself, neighbour
      IFNAME);
 SETS(masqall, "its clients come with the host's address", IFNAME);
 SETS(direct, "published at the container's own address: that address . its port", PROTO, PORT);
+SETS(forwarded, "its engine forwards to the container's own address: that address . its port",
+     PROTO, PORT);
 SET(relay4, "relayed for the host at 127.0.0.1, if need be", PROTO, PORT);
 SET(relay6, "relayed for the host over IPv6, to a container without IPv6", PROTO, PORT);
 SET(near6, "relayed for the host at ::1 and link-local addresses", PROTO, PORT);
@@ -178,6 +180,7 @@ const struct nft_set *const ruleset_inet_sets[] = {
 	TWINS(keepsource),
 	TWINS(masqall),
 	TWINS(direct),
+	TWINS(forwarded),
 	TWINS(admitted),
 	TWINS(lan),
 	TWINS(relay),

@@ -157,6 +157,8 @@ extern const struct nft_set ruleset_spare4, ruleset_spare6;
 extern const struct nft_set ruleset_masqall4, ruleset_masqall6;
 /* Ports that are open without translation, too: container address . proto . its port */
 extern const struct nft_set ruleset_direct4, ruleset_direct6;
+/* The same for an engine's forwarder, but not for its own containers: closed to packets from bridges. */
+extern const struct nft_set ruleset_forwarded4, ruleset_forwarded6;
 /*
  * Published ports, proto . port, that heddle-ports relays for the host's own clients: at 127.0.0.1,
  * and over IPv6 to a container without it (relay6) or with it (near6).

@@ -347,6 +347,17 @@ results_read() {
 	answers_at 80
 	answers_at 81
 	not answers_at 82 0.3
+	# A container on one of Podman's own networks.
+	on_host a sh -ec '
+		ip netns add own
+		ip link add podman1 up type bridge
+		ip address add 10.89.0.1/24 dev podman1
+		ip link add own0 up master podman1 type veth peer name eth0 netns own
+		ip -n own address add 10.89.0.2/24 dev eth0
+		ip -n own link set eth0 up
+		ip -n own route add default via 10.89.0.1'
+	wait_for in_container a own socat -u TCP4:10.89.0.1:8080,connect-timeout=5 -
+	fails_with 'timed out' in_container a own socat -u "TCP4:$ip:81,connect-timeout=0.5" -
 	rootless teardown
 	[[ -z $(nft_elements) ]] || fail "elements are left"
 }

@@ -15,10 +15,11 @@
 
 #define UNPUBLISHED "the block on unpublished ports"
 #define ISOLATION   "the isolation of networks"
+#define EGRESS_LIST "an egress list", "allow_own_sources", true
 
 /*
- * What heddle's chains protect.  Ingress lists have no row for the forward hook, because they are
- * also tested at another one.
+ * What heddle's chains protect.  The chains of an allow-list's first test have no row, because the second
+ * one repeats them (allow-rules.h).
  */
 static const struct protection {
 	const char *chains; /* a pattern for "FAMILY TABLE CHAIN" */
@@ -35,10 +36,18 @@ static const struct protection {
 	{ "inet heddle strict", ISOLATION, "strict" },
 	{ "inet heddle elsewhere*", UNPUBLISHED " of other hosts", "spanning spanning_tcp" },
 	{ "inet heddle loopback", "the protection of 127.0.0.0/8" },
-	{ "inet heddle allow_*_recheck_in", "the second test of an ingress list" },
+	{ "inet heddle allow_*_recheck_*", "the second test of an allow-list" },
+	{ "inet heddle allow_*_drop_*", "the second test of an allow-list" },
+	{ "inet heddle allow_*_published", EGRESS_LIST },
+	{ "inet heddle allow_*_scope", EGRESS_LIST },
+	{ "inet heddle allow_*_public", EGRESS_LIST },
+	{ "inet heddle allow_*_internet", EGRESS_LIST },
+	{ "inet heddle allow_*_lan", EGRESS_LIST },
+	{ "inet heddle " ACL_CHAIN_PATTERN, "an ACL" },
+	{ "inet " LB_TABLE " from-*", "a service's ingress list" },
 	{ "inet " LB_TABLE " clients-prerouting", "the second test of an ingress list" },
-	{ "inet heddle allow_*forward", "an egress list", "allow_own_sources allow_unknown", true },
-	{ "inet heddle allow_input", "an egress list", "allow_own_sources", true },
+	{ "inet heddle allow_*forward", "an egress ACL", "allow_unknown", true },
+	{ "inet heddle allow_*_out", "an egress ACL", "allow_unknown", true },
 	{ "inet heddle allow_prerouting", "an egress list's check of sources", "allow_own_sources",
 	  true },
 	{ "inet heddle *-forward", "the filter of host-access" },

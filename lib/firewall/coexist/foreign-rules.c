@@ -4,6 +4,7 @@
 
 #include <netinet/in.h> /* before the kernel's headers */
 
+#include <fnmatch.h>
 #include <libmnl/libmnl.h>
 #include <libnftnl/chain.h>
 #include <libnftnl/expr.h>
@@ -28,7 +29,7 @@
 struct own_chain {
 	struct foreign_rule place; /* family, table and chain */
 	uint32_t surplus;	   /* rules beyond the number in its comment */
-	bool is_base;
+	bool is_base, is_list;	   /* the latter: a regular chain of one allow-list or ACL */
 	struct listed_rule {
 		struct foreign_rule rule;
 		bool has_comment;
@@ -52,6 +53,13 @@ static const char *get_comment(const char *udata, uint32_t len)
 		       : "";
 }
 
+static bool is_list_chain(const char *name)
+{
+	return fnmatch("allow_????????????_*", name, 0) == 0 ||
+	       fnmatch("from-[0-9]*-[0-9]*", name, 0) == 0 ||
+	       fnmatch(ACL_CHAIN_PATTERN, name, 0) == 0;
+}
+
 static void append_own_chain(struct own_chains *all, const struct nftnl_chain *c)
 {
 	const char *table = nftnl_chain_get_str(c, NFTNL_CHAIN_TABLE);
@@ -63,7 +71,9 @@ static void append_own_chain(struct own_chains *all, const struct nftnl_chain *c
 
 	recorded = ruleset_parse_use_count(get_comment(udata, len));
 	own.is_base = nftnl_chain_is_set(c, NFTNL_CHAIN_HOOKNUM);
-	if (!is_permanent_host_table(table) || (!recorded && !own.is_base))
+	own.is_list = !recorded && !own.is_base &&
+		      is_list_chain(nftnl_chain_get_str(c, NFTNL_CHAIN_NAME));
+	if (!is_permanent_host_table(table) || (!recorded && !own.is_base && !own.is_list))
 		return;
 	snprintf(own.place.table, sizeof(own.place.table), "%s", table);
 	snprintf(own.place.chain, sizeof(own.place.chain), "%s",
@@ -164,7 +174,7 @@ static int parse_rule(const struct nlmsghdr *nlh, void *data)
 /*
  * Whether heddle did not write @one.  Handles only grow, so the surplus that rules without a comment do
  * not explain has the highest.  A regular chain's surplus may also be jumps to it, so there the handle
- * must lie beyond the consecutive ones of heddle's transaction, too.
+ * must lie beyond the consecutive ones of heddle's transaction, too.  A list's chain has only that sign.
  */
 static bool is_foreign(const struct own_chain *c, const struct listed_rule *one)
 {
@@ -172,11 +182,13 @@ static bool is_foreign(const struct own_chain *c, const struct listed_rule *one)
 	size_t explained = 0;
 
 	for (const struct listed_rule *x = c->rules; x < c->rules + c->n; x++) {
+		if (x > one && x->rule.handle < one->rule.handle)
+			return true;
 		explained += !x->has_comment || x->rule.handle > one->rule.handle;
 		is_later |= x->rule.handle + c->n <= one->rule.handle;
 	}
 
-	return !one->has_comment || (is_later && explained < c->surplus);
+	return !one->has_comment || (is_later && (c->is_list || explained < c->surplus));
 }
 
 static int search_chain(struct nl *nft, struct own_chain *c, struct foreign_rules *ret,
@@ -184,7 +196,10 @@ static int search_chain(struct nl *nft, struct own_chain *c, struct foreign_rule
 {
 	struct nlmsghdr *nlh = nl_put(nft, NFT_MESSAGE(NFT_MSG_GETRULE), NLM_F_DUMP,
 				      "list the rules of nftables chain %s", c->place.chain);
-	bool precedes_own_rule = false;
+	/* An egress list refuses what returns from its inner chains. */
+	bool precedes_own_rule = c->is_list && fnmatch("allow_*", c->place.chain, 0) == 0 &&
+				 !strstr(c->place.chain, "_drop_") &&
+				 !strstr(c->place.chain, "_out");
 	int r;
 
 	nft_put_nfgenmsg(nlh, c->place.family, 0);

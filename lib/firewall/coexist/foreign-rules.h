@@ -6,9 +6,9 @@
  * input.  heddle leaves such rules alone, because their program would add them again.
  *
  * Every rule that any release has written on the host has a comment, so a rule without one is foreign.
- * So are the newest rules of a chain that has more than its own comment records (ruleset.h).  The search
- * covers base chains and chains with such a record.  That leaves out `admin`, and the chains of one list
- * or policy, which their owner rewrites when they differ.
+ * So is a rule before an older one, as heddle only appends, and so are the newest rules of a chain that has
+ * more than its own comment records (ruleset.h).  The search covers base chains, chains with such a record,
+ * and those of allow-lists and ACLs.  That leaves out `admin`, and the chains of one service or NetworkPolicy.
  */
 #ifndef FOREIGN_RULES_H
 #define FOREIGN_RULES_H
@@ -17,6 +17,9 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+
+/* The names of ACLs' chains, for fnmatch(); see SHARED_CHAIN_ACLS. */
+#define ACL_CHAIN_PATTERN "[" SHARED_CHAIN_ACLS "][0-9a-f][0-9a-f][0-9a-f][0-9a-f]??????????"
 
 struct err;
 struct nl;

@@ -456,7 +456,7 @@ static int are_sets_current(struct nl *nft, const struct allow_rules *rules, con
 	return s->sets.n == rules->n_sets;
 }
 
-/* Return: 1 if each chain has its number of rules and jumps (a base chain may have more), 0, or an errno. */
+/* Return: 1 if each chain has its rules and jumps, 0, or an errno.  More are left (foreign-rules.h). */
 static int are_chains_current(struct nl *nft, const struct allow_rules *rules, struct err *e)
 {
 	struct nft_chain_lookup looks[ALLOW_CHAINS];
@@ -480,8 +480,7 @@ static int are_chains_current(struct nl *nft, const struct allow_rules *rules, s
 	allow_rules_put(&b, rules);
 	r = nft_get_chains(nft, looks, n, e);
 	for (size_t i = 0; r == 0 && i < n; i++)
-		if (!looks[i].found || looks[i].state.n_rules < uses[i].n ||
-		    (looks[i].state.n_rules > uses[i].n && !chains[i].type))
+		if (!looks[i].found || looks[i].state.n_rules < uses[i].n)
 			return 0;
 
 	return r < 0 ? r : 1;

@@ -20,7 +20,7 @@
 #include "lib/firewall/ruleset/ruleset.h"
 
 /* Raise it when the rules change, so that a repair replaces those of an earlier release. */
-#define RULES_VERSION 3
+#define RULES_VERSION 4
 
 #define MATCH_STRLEN 160
 
@@ -288,6 +288,10 @@ static bool needs_chain(const struct allow_lists *l, enum allow_chain_id id)
 	case ALLOW_CHAIN_RECHECK_IN:
 	case ALLOW_CHAIN_DROP_IN:
 		return l->ingress.is_set && !l->audit;
+	case ALLOW_CHAIN_RECHECK_OUT:
+	case ALLOW_CHAIN_RECHECK_HOST:
+	case ALLOW_CHAIN_DROP_OUT:
+		return l->egress.is_set && !l->audit;
 	case ALLOW_CHAIN_HOST:
 	case ALLOW_CHAIN_PUBLISHED:
 	case ALLOW_CHAIN_REFUSE_OUT:
@@ -300,10 +304,11 @@ static bool needs_chain(const struct allow_lists *l, enum allow_chain_id id)
 void allow_rules_init(struct allow_rules *ret, const struct allow_lists *lists, const char *bridge,
 		      const struct strlist *links)
 {
-	static const char *const names[ALLOW_CHAINS] = { "out",	       "in",	  "refuse_in",
-							 "recheck_in", "drop_in", "host",
-							 "published",  "scope",	  "public",
-							 "internet",   "lan",	  "refuse_out" };
+	static const char *const names[ALLOW_CHAINS] = {
+		"out",	"in",	      "refuse_in",   "recheck_in",   "drop_in",
+		"host", "published",  "scope",	     "public",	     "internet",
+		"lan",	"refuse_out", "recheck_out", "recheck_host", "drop_out"
+	};
 	const size_t sets_per_family = 8 + lists->egress.n;
 
 	*ret = (struct allow_rules){ .lists = lists, .bridge = bridge };
@@ -349,7 +354,8 @@ struct writer {
 	struct nft_chain chain;
 	enum allow_direction direction;
 	bool is_translated; /* DNAT may have changed the destination */
-	const char *refuse;
+	bool drops;	    /* it belongs to a recheck */
+	char refusal[ALLOW_OBJECT_STRLEN + sizeof("goto ")]; /* the verdict for a refused packet */
 };
 
 #define RULE(w, comment, ...) nft_add_rule((w)->b, &(w)->chain, (comment), __VA_ARGS__)
@@ -415,10 +421,9 @@ static void put_entry(const struct writer *w, const struct allow_entry *entry)
 		if (ip_is_set(&entry->cidr.addr) ? entry->cidr.addr.family != families[i]
 						 : i > 0 && !per_family)
 			continue;
-		RULE(w, allow_entry_format(entry, comment), "%s%s%s %s",
+		RULE(w, allow_entry_format(entry, comment), "%s%s%s",
 		     format_port_match(w, entry, families[i], port),
-		     format_peer_match(w, entry, families[i], peer), refuses ? "goto" : allow,
-		     refuses ? w->refuse : "");
+		     format_peer_match(w, entry, families[i], peer), refuses ? w->refusal : allow);
 	}
 }
 
@@ -451,8 +456,9 @@ static void put_box_lookups(const struct writer *w, const char *verdict)
 static void put_egress_addresses(const struct writer *w)
 {
 	put_entries(w, ALLOW_EXCEPT);
-	RULE(w, "to a published port", "ct status dnat goto %s",
+	RULE(w, "to a published port", "ct status dnat jump %s",
 	     w->r->chains[ALLOW_CHAIN_PUBLISHED]);
+	RULE(w, "not on the list", "ct status dnat %s", w->refusal);
 	put_box_lookups(w, "accept");
 	if (!acl_is_set(&w->r->boxes[ALLOW_EGRESS]))
 		put_entries(w, ALLOW_CIDR);
@@ -470,7 +476,7 @@ static void put_out_chain(struct writer *w)
 	put_entries(w, ALLOW_DEV);
 	if (*w->r->chains[ALLOW_CHAIN_SCOPE])
 		RULE(w, "internet, lan and names", "jump %s", w->r->chains[ALLOW_CHAIN_SCOPE]);
-	RULE(w, "not on the list", "goto %s", w->refuse);
+	RULE(w, "not on the list", "%s", w->refusal);
 }
 
 /* The DNS server's addresses are those of ruleset-inet.c. */
@@ -491,16 +497,16 @@ static void put_host_chain(struct writer *w)
 	}
 	put_egress_addresses(w);
 	put_entries(w, ALLOW_HOST);
-	RULE(w, "not on the list", "goto %s", w->refuse);
+	RULE(w, "not on the list", "%s", w->refusal);
 }
 
 static void put_published_chain(struct writer *w)
 {
 	w->is_translated = true;
+	snprintf(w->refusal, sizeof(w->refusal), "return");
 	put_entries(w, ALLOW_EXCEPT);
 	put_entries(w, ALLOW_HOST);
 	put_entries(w, ALLOW_CIDR);
-	RULE(w, "not on the list", "goto %s", w->refuse);
 }
 
 static void put_scope_chain(struct writer *w)
@@ -589,7 +595,7 @@ static void put_mesh_client_rules(const struct writer *w, const struct allow_lis
 		if (x->kind != ALLOW_EXCEPT && x->first_port)
 			RULE(w, allow_entry_format(x, comment), "iifname " RULESET_MESH " %sreturn",
 			     format_peer_match(w, x, x->cidr.addr.family, peer));
-	RULE(w, "not on the list", "iifname " RULESET_MESH " goto %s", w->refuse);
+	RULE(w, "not on the list", "iifname " RULESET_MESH " %s", w->refusal);
 }
 
 static void put_in_chain(struct writer *w)
@@ -613,16 +619,17 @@ static void put_in_chain(struct writer *w)
 			    !(has_boxes && is_box(x, ALLOW_INGRESS)))
 				put_entry(w, x);
 	}
-	RULE(w, "not on the list", "goto %s", w->refuse);
+	RULE(w, "not on the list", "%s", w->refusal);
 }
 
-static void put_recheck_chain(struct writer *w)
+/* Accepts what the list's first test never sees.  Tunnels and IPsec leave an input interface on their packets. */
+static void put_recheck_start(const struct writer *w)
 {
 	RULE(w, "a known connection", "ct state established,related accept");
-	RULE(w, "to another interface", "oifname != \"%s\" accept", w->r->bridge);
+	RULE(w, "of another network", "%s != \"%s\" accept",
+	     w->direction == ALLOW_INGRESS ? "oifname" : "iifname", w->r->bridge);
 	RULE(w, "from this host, or bridged", "iif 0 accept");
-	w->refuse = w->r->chains[ALLOW_CHAIN_DROP_IN];
-	put_in_chain(w);
+	RULE(w, "from a tunnel of this host", "fib saddr type local accept");
 }
 
 static void put_record_rules(const struct writer *w, uint8_t family)
@@ -685,7 +692,7 @@ static void put_refuse_chain(struct writer *w)
 		RULE(w, "audit mode", "%s", w->direction == ALLOW_EGRESS ? "accept" : "return");
 		return;
 	}
-	if (w->chain.name == w->r->chains[ALLOW_CHAIN_DROP_IN]) {
+	if (w->drops) {
 		RULE(w, "not on the list", "drop");
 		return;
 	}
@@ -697,7 +704,16 @@ static void put_refuse_chain(struct writer *w)
 
 struct nft_chain allow_rules_get_chain(const struct allow_rules *r, enum allow_chain_id id)
 {
-	/* Before every chain that changes the source address. */
+	/*
+	 * Before every chain that changes the source address.  A NAT chain sees only a connection's first
+	 * packet, and is no filter chain of the input hook, which has no other place.
+	 */
+	if (id == ALLOW_CHAIN_RECHECK_OUT || id == ALLOW_CHAIN_RECHECK_HOST)
+		return (struct nft_chain){ &ruleset_inet_table, r->chains[id], "nat",
+					   id == ALLOW_CHAIN_RECHECK_OUT ? NF_INET_POST_ROUTING
+									 : NF_INET_LOCAL_IN,
+					   NF_IP_PRI_CONNTRACK + 1 };
+
 	return (struct nft_chain){ &ruleset_inet_table, r->chains[id],
 				   id == ALLOW_CHAIN_RECHECK_IN ? "filter" : NULL,
 				   NF_INET_POST_ROUTING, NF_IP_PRI_RAW - 1 };
@@ -709,7 +725,7 @@ void allow_rules_put(struct nft_batch *b, const struct allow_rules *r)
 		[ALLOW_CHAIN_OUT] = put_out_chain,
 		[ALLOW_CHAIN_IN] = put_in_chain,
 		[ALLOW_CHAIN_REFUSE_IN] = put_refuse_chain,
-		[ALLOW_CHAIN_RECHECK_IN] = put_recheck_chain,
+		[ALLOW_CHAIN_RECHECK_IN] = put_in_chain,
 		[ALLOW_CHAIN_DROP_IN] = put_refuse_chain,
 		[ALLOW_CHAIN_HOST] = put_host_chain,
 		[ALLOW_CHAIN_PUBLISHED] = put_published_chain,
@@ -718,20 +734,31 @@ void allow_rules_put(struct nft_batch *b, const struct allow_rules *r)
 		[ALLOW_CHAIN_INTERNET] = put_internet_chain,
 		[ALLOW_CHAIN_LAN] = put_lan_chain,
 		[ALLOW_CHAIN_REFUSE_OUT] = put_refuse_chain,
+		[ALLOW_CHAIN_RECHECK_OUT] = put_out_chain,
+		[ALLOW_CHAIN_RECHECK_HOST] = put_host_chain,
+		[ALLOW_CHAIN_DROP_OUT] = put_refuse_chain,
 	};
 
 	for (enum allow_chain_id id = 0; id < ALLOW_CHAINS; id++) {
 		const bool is_ingress = id >= ALLOW_CHAIN_IN && id <= ALLOW_CHAIN_DROP_IN;
+		const enum allow_chain_id refuse = is_ingress ? ALLOW_CHAIN_REFUSE_IN
+							      : ALLOW_CHAIN_REFUSE_OUT;
+		const enum allow_chain_id drop = is_ingress ? ALLOW_CHAIN_DROP_IN
+							    : ALLOW_CHAIN_DROP_OUT;
 		struct writer w = {
 			.b = b,
 			.r = r,
 			.chain = allow_rules_get_chain(r, id),
 			.direction = is_ingress ? ALLOW_INGRESS : ALLOW_EGRESS,
-			.refuse = r->chains[is_ingress ? ALLOW_CHAIN_REFUSE_IN
-						       : ALLOW_CHAIN_REFUSE_OUT],
+			.drops = id > refuse,
 		};
 
-		if (*r->chains[id])
-			put[id](&w);
+		if (!*r->chains[id])
+			continue;
+		snprintf(w.refusal, sizeof(w.refusal), "goto %s",
+			 r->chains[w.drops ? drop : refuse]);
+		if (w.chain.type)
+			put_recheck_start(&w);
+		put[id](&w);
 	}
 }

@@ -7,18 +7,18 @@
  *
  *	out		forwarded from the bridge: own network, except, CIDRs, dev, then `scope`
  *	host		from the bridge to this host: neighbour discovery, DNS, except, CIDRs, host
- *	published	either of these after DNAT: entries match what the container dialled
+ *	published	either of these after DNAT: entries match what the container dialled; returns to refuse
  *	scope		sorts the destination by its prefix into `public` and `lan`
  *	public		a public address that is its own next hop is on a link of this host: `lan`
  *	internet	the ports of "internet" entries, and names
  *	lan		the ports of "lan" entries; unless it leads to containers, lan= names
  *	in		forwarded to the bridge: own network, except, clients and published ports
  *	refuse_out, refuse_in	record the connection, and reject it unless the mode is audit
- *	recheck_in	`in` again, as a base chain at postrouting; not in audit mode
- *	drop_in		its `refuse_in`, which drops: the kernel allows no reject at that hook
+ *	recheck_in, recheck_out, recheck_host	`in`, `out` and `host` again, as base chains; not in audit mode
+ *	drop_in, drop_out	their `refuse_…`, which drop: the kernel allows no reject at postrouting
  *
- * recheck_in keeps the list in force when another program, such as NetBird, inserts an accept into the
- * chains of the forward hook.  No shared map jumps to it, so that an earlier release can delete it.
+ * The rechecks keep a list in force when another program, such as NetBird, inserts an accept into the filter
+ * chains of the hooks forward and input.  No shared map jumps to them, so that an earlier release can delete them.
  *
  * A plain egress ACL (acl.h) has only `out`, with its boxes and a drop.
  */
@@ -60,6 +60,7 @@ static inline bool allow_lists_have_keywords(const struct allow_lists *l)
 	return l->egress.is_set || l->ingress.is_set;
 }
 
+/* In each direction, the chains of the rechecks follow the one that refuses. */
 enum allow_chain_id {
 	ALLOW_CHAIN_OUT,
 	ALLOW_CHAIN_IN,
@@ -73,6 +74,9 @@ enum allow_chain_id {
 	ALLOW_CHAIN_INTERNET,
 	ALLOW_CHAIN_LAN,
 	ALLOW_CHAIN_REFUSE_OUT,
+	ALLOW_CHAIN_RECHECK_OUT,
+	ALLOW_CHAIN_RECHECK_HOST,
+	ALLOW_CHAIN_DROP_OUT,
 	ALLOW_CHAINS
 };
 

@@ -32,7 +32,7 @@ static bool chain_has_all_rules(const struct shared_chain *c, const struct chain
 	nft_begin_counting_rules(&b, &use, 1);
 	c->put_rules(&b, c);
 
-	return view->n_rules == use.n;
+	return view->n_rules >= use.n;
 }
 
 static int read_chain_usage(struct nl *nl, const struct nft_chain *chain, struct chain_usage *ret,

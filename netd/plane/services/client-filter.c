@@ -55,12 +55,13 @@ static const struct nft_rule forward[] = {
 };
 
 /*
- * The same at a hook where NetBird inserts no accept for its interface.  Only virtual interfaces have a
- * kind.  Bridges are left out: the mesh is one, and its packets do not have their client's address yet.
+ * The same at a hook where NetBird inserts no accept for its interface.  Bridges are left out: the mesh is
+ * one, and its packets do not have their client's address yet.  `!= bridge` would miss physical interfaces.
  */
 static const struct nft_rule prerouting[] = {
-	{ "through a tunnel to a service of a network with a list",
-	  TO_TASK "meta iifkind != bridge " PUBLISHED_PORT "vmap @clients" },
+	{ "maybe from the mesh", "meta iifkind bridge accept" },
+	{ "to a service of a network with a list",
+	  TO_TASK "iifname != lo " PUBLISHED_PORT "vmap @clients" },
 	{ 0 },
 };
 
@@ -165,7 +166,7 @@ static void put_port_rules(struct nft_batch *batch, const struct nft_chain *chai
 	nft_add_rule(batch, chain, "not in the list", "%s", reject);
 }
 
-/* A chain of this process is rewritten only if it has lost or gained rules. */
+/* A chain of this process is rewritten only if it has lost rules. */
 static int ensure_port_chain(struct nl *nl, const struct kernel_service *s,
 			     const struct lb_port *port, struct err *e)
 {
@@ -179,7 +180,7 @@ static int ensure_port_chain(struct nl *nl, const struct kernel_service *s,
 
 		nft_begin_counting_rules(&batch, &all, 1);
 		put_port_rules(&batch, &chain, s, port);
-		if (n < 0 || (uint32_t)n == all.n)
+		if (n < 0 || (uint32_t)n >= all.n)
 			return n < 0 ? n : 0;
 	}
 	nft_begin_batch(&batch, nl, 0);

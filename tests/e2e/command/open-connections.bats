@@ -43,10 +43,13 @@ open_idle() {
 }
 # open_past_list ADDRESS: the same, although the list forbids it
 open_past_list() {
-	local handle
-	handle=$(in_ns host nft -ae insert rule inet heddle allow_forward accept | sed -n 's/.* # handle //p')
+	local chain
+	local -A handles
+	for chain in $(in_ns host nft list chains inet | grep -oE 'allow_(forward|\w+_recheck_out)'); do
+		handles[$chain]=$(in_ns host nft -ae insert rule inet heddle "$chain" accept | sed -n 's/.* # handle //p')
+	done
 	open_idle "$1"
-	in_ns host nft delete rule inet heddle allow_forward handle "$handle"
+	for chain in "${!handles[@]}"; do in_ns host nft delete rule inet heddle "$chain" handle "${handles[$chain]}"; done
 }
 has_ended() { [[ $out == *"ended $1 "* ]] || fail "$out"; }
 save_file() { cp "$CNI_CONF_DIR/zz-heddle-web.conflist" "$BATS_TEST_TMPDIR/$1"; }

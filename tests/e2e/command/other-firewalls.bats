@@ -67,8 +67,38 @@ findings() { heddle a doctor --json | jq -r --arg is "$1" '.[] | select(.check =
 		add rule inet heddle admin ip saddr 203.0.113.9 jump segments
 	END
 	[[ -z $(findings warning) && $(findings note | wc -l) -eq 5 ]]
-	on_host a nft insert rule inet heddle allow_forward tcp dport 25 accept comment '"mail"'
-	[[ $(findings warning) == *'bypass an egress list: `tcp dport 25 accept comment "mail"` in inet heddle allow_forward' ]]
+	on_host a nft insert rule inet heddle "allow_${WEB_BRIDGE#hb-}_recheck_out" tcp dport 25 accept comment '"mail"'
+	[[ $(findings warning) == *'second test of an allow-list: `tcp dport 25 accept comment "mail"` in '*_recheck_out ]]
+}
+
+@test "an egress list holds in spite of an accept in every filter chain; repair keeps a rule in the list's own chains" {
+	local chain=allow_${WEB_BRIDGE#hb-} to before
+	published_world --allow-egress 'internet,except=203.0.113.9,host:81'
+	container_serve a far PIPE 6
+	for to in 81 82; do daemon_start a "server-$to" socat "TCP6-LISTEN:$to,fork,reuseaddr" PIPE; done
+	wait_for passes far 192.0.2.10:82
+
+	accept_in_all_chains a "$WEB_BRIDGE"
+	for to in out host; do on_host a nft insert rule inet heddle "${chain}_$to" accept comment '"mine"'; done
+	for to in 203.0.113.1:80 '[2001:db8:f::1]:80' 10.60.0.1:81; do wait_for passes c1 "$to"; done
+	for to in 203.0.113.9:80 192.0.2.1:80 '[2001:db8::1]:80' 10.60.0.1:82 '[fd60::1]:82'; do is_silent c1 "$to"; done
+	fails_with 'heddle network update --allow-egress-add' heddle a why c1 192.0.2.1:80
+	[[ $(findings warning) != *'egress list'* && $(findings note) == *'"mine"` in '*"${chain}_host"* ]]
+
+	on_host a nft add rule inet heddle "${chain}_lan" tcp dport 80 accept
+	passes c1 192.0.2.1:80
+	[[ $(findings warning) == *'bypass an egress list: `tcp dport 80 accept` in '*_lan* ]]
+	before=$(on_host a nft -as list ruleset | grep -E 'mine|dport 80 accept')
+	heddle a repair
+	[[ $(on_host a nft -as list ruleset | grep -E 'mine|dport 80 accept') == "$before" ]]
+}
+
+@test "an ingress list does not apply to a tunnel from this host to a container" {
+	published_world --allow-ingress 192.0.2.0/24
+	container_attach a c2 --network web --ip 10.60.0.7
+	on_host a sh -ec 'ip link add vx up type vxlan id 7 remote 10.60.0.7 dstport 4790; ip address add 10.8.0.1/24 dev vx'
+	in_container a c2 sh -ec 'ip link add vx up type vxlan id 7 remote 10.60.0.1 dstport 4790; ip address add 10.8.0.2/24 dev vx'
+	on_host a ping -c 1 -w 10 10.8.0.2
 }
 
 @test "why names a rule that compares the whole mark, and its mask lets the packet pass" {

@@ -263,6 +263,10 @@ Each entry describes the state in which the check passes.
 *fixed-addresses*
 	No Docker container has a fixed address inside the range from which its heddle network assigns addresses. The findings are notes.
 
+*host-access*
+	No network's host access is withdrawn (*heddle-macvlan*(8)); that is a warning. A note names an address that Docker's own IPAM may give
+	to a container.
+
 *attachments*
 	Each attachment has all of its remaining kernel state. This check reports the findings of *heddle repair --dry-run* that no other check covers.
 	For a change inside a container it suggests *heddle repair* _NAME_, and says what that would reopen. A container that has only disabled

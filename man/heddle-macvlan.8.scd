@@ -98,9 +98,14 @@ gateway uses the first gateway of its address family.
 
 # HOST ACCESS
 
-With *hostAccess*, the network's first ADD gives the host a macvlan of its own on the master, named hv-_ID_ after the network's ID. That ADD
-fails if another machine answers for one of the addresses. Each container's address gets a host route through the device, which DEL and GC
-remove. The master and the host's other routes do not change.
+With *hostAccess*, the network's first ADD gives the host a macvlan of its own on the master, named hv-_ID_ after the network's ID. Each
+container's address gets a host route through the device, which DEL and GC remove. The master and the host's other routes do not change.
+If any of this fails, ADD prints a warning and succeeds.
+
+If one of the addresses is leased to a container, or another machine answers for it, host access is *withdrawn*: the device is deleted, and
+*heddle doctor* reports the holder. The LAN is probed when the device is created, and by each repair of the host. The next ADD or
+*heddle repair* that finds the addresses free creates the device again. *heddle repair --watch* tries that when the host's network state
+changes, at most once a minute.
 
 The device has *arp_ignore* 1, *arp_announce* 2 and *accept_ra* 0. The chains hv-_ID_-in and hv-_ID_-forward of the nftables table *inet heddle*
 accept IP packets for its addresses only from the containers' addresses, and forward nothing from or to it. They do not detect a machine that

@@ -14,13 +14,17 @@
  */
 #include <errno.h>
 #include <linux/if_link.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "ipam/delegate.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/json.h"
+#include "lib/base/well-known-paths.h"
 #include "lib/cni/plugin-env.h"
 #include "lib/host-access/device.h"
 #include "lib/host-access/routes.h"
+#include "lib/host-access/withdrawal.h"
 #include "lib/kernel/nl.h"
 #include "plugins/common/container-only-link.h"
 #include "plugins/common/rootless-macvlan-relay.h"
@@ -92,6 +96,7 @@ static int enable_pinned_forwarding(struct plugin_call *call, struct err *e)
 
 static int macvlan_read_conf(struct plugin_call *call, struct err *e)
 {
+	const char *leases = json_text(json_object_get(call->rq->conf.json, "ipam"), "dataDir");
 	struct macvlan *v = call->own;
 	int r = iface_plugin_read_runtime_mac(call, e);
 
@@ -116,6 +121,7 @@ static int macvlan_read_conf(struct plugin_call *call, struct err *e)
 					       "and an ipam type other than dhcp");
 	v->access.network = call->rq->network;
 	v->access.mtu = call->conf->mtu;
+	v->access.lease_dir = *leases ? leases : DEFAULT_LEASE_DIR;
 	if (v->pinned) {
 		v->in.kind = "veth";
 		v->in.after_ipam = enable_pinned_forwarding;
@@ -239,14 +245,37 @@ static int ensure_host_access(struct plugin_call *call, struct err *e)
 	return 0;
 }
 
+/* Only warns of a failure: the container's own network works without host access. */
+static int add_host_access(struct plugin_call *call, struct err *)
+{
+	struct err why = { 0 };
+
+	if (ensure_host_access(call, &why) < 0)
+		fprintf(stderr, "macvlan: this host does not reach container %s: %s\n",
+			call->rq->container_id, why.msg);
+
+	return 0;
+}
+
+/* A withdrawal is no failure of this attachment. */
+static int repair_host_access(struct plugin_call *call, struct err *e)
+{
+	struct err why = { 0 };
+	const int r = ensure_host_access(call, &why);
+
+	return r == -EADDRINUSE ? 0 : err_keep_first(0, e, r, &why);
+}
+
 /* An engine's config may be from before an update, and the container's own network works without. */
 static int check_host_access(struct plugin_call *call, struct err *e)
 {
 	const struct macvlan *v = call->own;
+	char reason[WITHDRAWAL_REASON_SIZE];
 	struct link dev;
 	int r = 0;
 
-	if (!host_access_is_enabled(&v->access) || !cni_check_is_strict(call->rq))
+	if (!host_access_is_enabled(&v->access) || !cni_check_is_strict(call->rq) ||
+	    withdrawal_find(&v->access, reason))
 		return 0;
 	CNI_CHECK_STEP(r, host_access_check(call->host, &v->access, &dev, e));
 	if (dev.index)
@@ -321,7 +350,7 @@ int main(void)
 				{ NULL, NULL, delete_mismatched_macvlan },
 				CONTAINER_LINK_STEPS,
 				{ NULL, macvlan_check_mode, repair_pinned_forwarding },
-				{ ensure_host_access, check_host_access, ensure_host_access },
+				{ add_host_access, check_host_access, repair_host_access },
 				{ 0 },
 			},
 	};

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* network-options - the checks "options" and "fixed-addresses": settings that do not do what they say */
+/* network-options - the checks "options", "fixed-addresses" and "host-access": settings that do not do what they say */
 #include <string.h>
 #include <unistd.h>
 
@@ -8,12 +8,14 @@
 #include "host/networks/ownership.h"
 #include "host/networks/docker-id-map.h"
 #include "host/networks/docker-options.h"
+#include "host/networks/host-access-option.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/json-reader.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/text.h"
 #include "lib/docker/dockerd-client.h"
+#include "lib/host-access/withdrawal.h"
 #include "lib/network/allow-options.h"
 #include "lib/network/conflist.h"
 #include "lib/network/driver-options.h"
@@ -197,6 +199,29 @@ int doctor_check_fixed_addresses(struct doctor *d, struct err *)
 						     sizeof(addresses));
 		if (*addresses)
 			doctor_report(d, CAUSE_FIXED_IN_RANGE, net->name, addresses);
+	}
+
+	return 0;
+}
+
+/* ---- host access ------------------------------------------------------------- */
+
+int doctor_check_host_access(struct doctor *d, struct err *)
+{
+	char reason[WITHDRAWAL_REASON_SIZE];
+
+	for (size_t i = 0; i < d->store.n; i++) {
+		const struct network *net = &d->store.networks[i];
+		const struct host_access a = network_get_host_access(net);
+
+		if (host_access_is_enabled(&a) && withdrawal_find(&a, reason)) {
+			doctor_report(d, CAUSE_HOST_ACCESS_WITHDRAWN, net->name, reason);
+			continue;
+		}
+		for (size_t f = 0; f < ARRAY_SIZE(a.addrs); f++)
+			if (network_can_docker_allocate(net, &a.addrs[f]))
+				doctor_report(d, CAUSE_HOST_ACCESS_IN_POOL, net->name,
+					      cause_arg_ip(&a.addrs[f]));
 	}
 
 	return 0;

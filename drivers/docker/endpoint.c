@@ -22,6 +22,7 @@
 #include "host/base/paths.h"
 #include "host/networks/docker-gwbridge.h"
 #include "host/networks/docker-mirror.h"
+#include "host/networks/host-access-option.h"
 #include "host/repair/docker-names.h"
 #include "ipam/address-reservation.h"
 #include "lib/base/cleanup.h"
@@ -474,6 +475,33 @@ static void allow_routed_sources(const struct network *net)
 		(void)json_object_set_new(firewall, "routedSources", json_true());
 }
 
+/*
+ * Withdraws host access if dockerd has given the container its address, @ip; after a refusal it would
+ * offer that address to every later container.  This process's copy of the conflist stops excluding it.
+ */
+static void yield_host_access_address(const struct network *net, const struct ip_addr *ip)
+{
+	const struct host_access a = network_get_host_access(net);
+	struct err why = { 0 };
+	struct ip_addr excluded;
+	const json_t *set;
+	size_t i;
+
+	if (!ip_is_set(ip) || !ip_equal(ip, &a.addrs[ip->family == AF_INET6]))
+		return;
+	/* The endpoint's reservation is a lease. */
+	(void)host_access_withdraw_if_taken(&a, false, &why);
+	json_array_foreach(json_object_get(network_get_ipam_config(net), "ranges"), i, set) {
+		json_t *list = json_object_get(json_array_get(set, 0), "exclude");
+
+		for (size_t k = json_array_size(list); k-- > 0;)
+			if (ip_parse(json_string_value(json_array_get(list, k)) ?: "", &excluded) ==
+				    0 &&
+			    ip_equal(&excluded, ip))
+				json_array_remove(list, k);
+	}
+}
+
 /* @allocates: the ADD allocates and publishes the container's ports */
 static int attach_endpoint(const struct join *j, bool allocates, struct err *e)
 {
@@ -494,6 +522,8 @@ static int attach_endpoint(const struct join *j, bool allocates, struct err *e)
 	if (ip_is_set(&record->ipv4.addr) && !ip_is_set(&record->ipv6.addr))
 		strip_ipv6_from_conflist(j->net);
 	allow_routed_sources(j->net);
+	yield_host_access_address(j->net, &record->ipv4.addr);
+	yield_host_access_address(j->net, &record->ipv6.addr);
 	specs.v[0].ifname = xstrdup(record->ifname);
 	if (allocates) {
 		wish.ports = j->ports;

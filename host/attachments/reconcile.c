@@ -6,6 +6,7 @@
 #include <linux/netlink.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "host/attachments/result-cache.h"
@@ -34,9 +35,11 @@
 #include "lib/firewall/fastpath/fastpath.h"
 #include "lib/firewall/ports/route-localnet.h"
 #include "lib/firewall/ruleset/ruleset.h"
+#include "lib/host-access/withdrawal.h"
 #include "lib/kernel/nl.h"
 
-#define CONFIG_TRIES 3 /* repairs of one attachment, while its network's config keeps changing */
+#define HOST_ACCESS_RETRY_S 60
+#define CONFIG_TRIES	    3 /* repairs of one attachment, while its network's config keeps changing */
 
 struct reconcile_pass {
 	struct store_snapshot networks;
@@ -296,19 +299,51 @@ int reconcile_container(const struct host_paths *env, const char *id,
 	return r < 0 ? r : 1;
 }
 
+/* Brings withdrawn host access back, with its containers' routes.  Return: 1 if so, 0, or an errno. */
+static int restore_host_access(const struct host_paths *env, const struct network *net,
+			       struct reconcile_report *report, struct err *e)
+{
+	AUTO(cache_clear) struct cache c = { 0 };
+	int r = network_restore_host_access(net, report->how == REPAIR_DRY_RUN, e);
+
+	if (r <= 0 || report->how == REPAIR_DRY_RUN)
+		return r;
+	r = cache_load_attachments(env, net->name, NULL, &c, e);
+	for (size_t i = 0; r >= 0 && i < c.n; i++)
+		r = reconcile_container(env, c.entries[i].container_id, report, e);
+
+	return r < 0 ? r : 1;
+}
+
 /* The device outlives the network's containers, and without its filter the LAN reaches its addresses. */
-static void reconcile_host_access_filter(const struct network *net, struct reconcile_report *report)
+static void reconcile_host_access(const struct host_paths *env, const struct network *net,
+				  struct reconcile_report *report)
 {
 	const struct host_access a = network_get_host_access(net);
+	const char *change = "its host access device had no filter";
+	char reason[WITHDRAWAL_REASON_SIZE];
+	AUTO_FREE char *withdrawn = NULL;
 	struct err why = { 0 };
-	int r;
+	time_t since;
+	int r = 0;
 
 	if (!host_access_is_enabled(&a))
 		return;
-	r = host_access_repair_filter(&a, report->how == REPAIR_DRY_RUN, &why);
+	if ((since = withdrawal_find(&a, reason))) {
+		change = "its host access was withdrawn, and the address is free again";
+		/* A try creates and deletes a link, which wakes the watcher. */
+		if (report->how != REPAIR_OURS || llabs(time(NULL) - since) >= HOST_ACCESS_RETRY_S)
+			r = restore_host_access(env, net, report, &why);
+	} else if ((r = host_access_repair_filter(&a, report->how == REPAIR_DRY_RUN, &why)) >= 0 &&
+		   host_access_withdraw_if_taken(&a, report->how == REPAIR_DRY_RUN, &why) ==
+			   -EADDRINUSE) {
+		withdrawn = xasprintf("its host access is withdrawn, because %s", why.msg);
+		change = withdrawn;
+		r = 1;
+	}
 	if (r != 0)
 		reconcile_add_network_row(r < 0 ? report->failed : report->repaired, net, "network",
-					  r < 0 ? why.msg : "its host access device had no filter");
+					  r < 0 ? why.msg : change);
 }
 
 /* A bridge with containers was restored by their repair, with the MAC address that they know. */
@@ -338,7 +373,7 @@ static int reconcile_network_devices(const struct host_paths *env, struct reconc
 			reconcile_add_network_row(state < 0 ? report->failed : report->repaired,
 						  net, "bridge",
 						  state < 0 ? why.msg : reasons[state]);
-		reconcile_host_access_filter(net, report);
+		reconcile_host_access(env, net, report);
 	}
 
 	return r < 0 ? r : 0;

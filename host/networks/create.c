@@ -620,6 +620,9 @@ static int complete_network_config(const struct host_paths *env, struct network_
 	    (r = network_check_host_access(s, NULL, &n->net, e)) < 0)
 		return r;
 	tunnel_warn_about_dns_servers(&n->net, n->net.dns_bound);
+	/* Docker's range is known only after it has created its entry. */
+	if (n->docker_id)
+		network_warn_about_host_access(NULL, &n->net);
 
 	return network_check_ipam_ranges(&n->net, e);
 }

@@ -5,13 +5,12 @@
 #include <errno.h>
 #include <linux/rtnetlink.h>
 #include <string.h>
-#include <unistd.h>
 
+#include "host/base/progress-and-warnings.h"
 #include "host/networks/store.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/json-reader.h"
-#include "lib/base/memory.h"
 #include "lib/kernel/host-settings.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"
@@ -26,21 +25,11 @@ struct host_access network_get_host_access(const struct network *net)
 {
 	const struct jnode key = jn_root(
 		json_object_get(conflist_find_plugin(net->conf, "macvlan"), HOST_ACCESS_KEY));
-	struct host_access a = { .network = net->name };
+	struct host_access a = { .network = net->name, .lease_dir = network_get_lease_dir(net) };
 
 	return key.json && host_access_parse_key(&key, &a, NULL) == 0
 		       ? a
 		       : (struct host_access){ .network = net->name };
-}
-
-/* A lease also covers a container that does not answer ARP, such as one that is starting. */
-static bool has_lease(const struct network *net, const struct ip_addr *ip)
-{
-	char text[IP_STRLEN];
-	AUTO_FREE char *path =
-		xasprintf("%s/%s/%s", network_get_lease_dir(net), net->name, ip_str(ip, text));
-
-	return access(path, F_OK) == 0;
 }
 
 /* Networks that share a subnet each have a range, and a device may not exist yet. */
@@ -57,7 +46,7 @@ static int check_unused_by_networks(const struct store *s, const struct network 
 
 		if (!subnet || other->config_only)
 			continue;
-		if (has_lease(other, ip))
+		if (host_access_is_leased(network_get_lease_dir(other), other->name, ip))
 			role = "leased to a container";
 		else if (is_other && ip_equal(&theirs.addrs[ip->family == AF_INET6], ip))
 			role = "the host access address";
@@ -137,6 +126,67 @@ static int check_against_host(const struct store *s, const struct network *net,
 	return host_access_validate(nl, &a, &parent, e);
 }
 
+int network_restore_host_access(const struct network *net, bool dry_run, struct err *e)
+{
+	const json_t *master =
+		json_object_get(conflist_find_plugin(net->conf, "macvlan"), "master");
+	const struct host_access a = network_get_host_access(net);
+	AUTO(route_list_clear) struct route_list routes = { 0 };
+	AUTO(nl_closep) struct nl *nl = NULL;
+	struct link parent = { 0 }, dev;
+	int r;
+
+	if ((r = nl_open(NETLINK_ROUTE, &nl, e)) < 0 ||
+	    (r = route_list_all(nl, 0, &routes, e)) < 0 ||
+	    (r = find_parent(nl, json_string_length(master) > 0 ? json_string_value(master) : NULL,
+			     &routes, &parent, e)) < 0)
+		return r;
+	/* Without a carrier, no probe could show that the address is free. */
+	if (!(parent.flags & IFF_RUNNING))
+		return 0;
+	r = dry_run ? host_access_validate(nl, &a, &parent, e)
+		    : host_access_ensure(nl, &a, &parent, &dev, e);
+
+	return r == -EADDRINUSE ? 0 : r < 0 ? r : 1;
+}
+
+static bool is_aux_address(const struct network_subnet *subnet, const struct ip_addr *ip)
+{
+	for (size_t i = 0; i < subnet->n_aux; i++)
+		if (ip_equal(&subnet->aux[i].addr, ip))
+			return true;
+
+	return false;
+}
+
+bool network_can_docker_allocate(const struct network *net, const struct ip_addr *ip)
+{
+	const struct network_subnet *s = ip_is_set(ip) ? network_find_subnet(net, ip) : NULL;
+
+	return net->from_top && s && !is_aux_address(s, ip) &&
+	       (!ip_is_set(&s->range.addr) || ip_net_contains(&s->range, ip));
+}
+
+void network_warn_about_host_access(const struct network *old, const struct network *net)
+{
+	const struct host_access was = old ? network_get_host_access(old)
+					   : (struct host_access){ 0 };
+	struct driver_options o;
+	char text[IP_STRLEN];
+
+	if (driver_options_parse(net, &o, NULL) < 0)
+		return;
+	/* Docker keeps the range and the auxiliary addresses with which it created the network. */
+	for (size_t f = 0; f < ARRAY_SIZE(o.host_access); f++)
+		if (network_can_docker_allocate(old ?: net, &o.host_access[f]) &&
+		    !ip_equal(&o.host_access[f], &was.addrs[f]))
+			notice_warn("Docker's own IPAM may give the host-access address %s to a "
+				    "container of network %s, which withdraws host access: choose "
+				    "an address outside Docker's --ip-range, or one of its "
+				    "--aux-address",
+				    ip_str(&o.host_access[f], text), net->name);
+}
+
 int network_check_host_access(const struct store *s, const struct network *old,
 			      const struct network *net, struct err *e)
 {
@@ -156,27 +206,26 @@ int network_check_host_access(const struct store *s, const struct network *old,
 
 static bool is_reserved(const struct network_subnet *subnet, const struct ip_addr *ip)
 {
-	for (size_t i = 0; i < subnet->n_aux; i++)
-		if (ip_equal(&subnet->aux[i].addr, ip))
-			return true;
-
-	return ip_equal(&subnet->gateway, ip) || ip_net_is_network(&subnet->subnet, ip) ||
-	       ip_net_is_broadcast(&subnet->subnet, ip);
+	return is_aux_address(subnet, ip) || ip_equal(&subnet->gateway, ip) ||
+	       ip_net_is_network(&subnet->subnet, ip) || ip_net_is_broadcast(&subnet->subnet, ip);
 }
 
 struct ip_addr network_suggest_host_access(const struct store *s, const struct network *net,
 					   const struct network_subnet *subnet)
 {
-	const struct ip_net *range = ip_is_set(&subnet->range.addr) ? &subnet->range
-								    : &subnet->subnet;
+	const struct ip_net *range =
+		ip_is_set(&subnet->range.addr) && !net->from_top ? &subnet->range : &subnet->subnet;
 	AUTO(nl_closep) struct nl *nl = NULL;
 	struct ip_addr ip = ip_net_last(range);
 
 	if (nl_open(NETLINK_ROUTE, &nl, NULL) < 0)
 		return (struct ip_addr){ 0 };
 	for (int i = 0; i < SUGGESTION_TRIES && ip_net_contains(range, &ip); i++) {
-		if (!is_reserved(subnet, &ip) && check_unused_by_networks(s, net, &ip, NULL) == 0 &&
-		    route_is_local_address(nl, &ip, NULL) == 0)
+		if (ip_is_set(&subnet->range.addr) && network_can_docker_allocate(net, &ip))
+			ip = ip_net_first(&subnet->range);
+		else if (!is_reserved(subnet, &ip) && !network_can_docker_allocate(net, &ip) &&
+			 check_unused_by_networks(s, net, &ip, NULL) == 0 &&
+			 route_is_local_address(nl, &ip, NULL) == 0)
 			return ip;
 		(void)ip_prev(&ip);
 	}

@@ -26,9 +26,22 @@ struct host_access network_get_host_access(const struct network *net);
 int network_check_host_access(const struct store *s, const struct network *old,
 			      const struct network *net, struct err *e);
 
+/* Whether Docker's own IPAM serves @net, and may give @ip to a container. */
+bool network_can_docker_allocate(const struct network *net, const struct ip_addr *ip);
+
+/* Warn if that holds for a host access address of @net that @old lacks.  @old: as above */
+void network_warn_about_host_access(const struct network *old, const struct network *net);
+
+/*
+ * Create the withdrawn device of @net again, without routes, if its addresses are free.  The caller
+ * holds store_lock().  @e must not be NULL.  Return: 1 if they are, 0, or an errno.
+ */
+int network_restore_host_access(const struct network *net, bool dry_run, struct err *e);
+
 /*
  * Suggest an address of @subnet, a subnet of @net: the highest of its range that nothing on this
- * host uses.  The LAN is not probed.  Return: unset if there is none.
+ * host uses; with Docker's own IPAM, the highest outside the range.  The LAN is not probed.
+ * Return: unset if there is none.
  */
 struct ip_addr network_suggest_host_access(const struct store *s, const struct network *net,
 					   const struct network_subnet *subnet);

@@ -307,8 +307,10 @@ int update_check_host(const struct host_paths *env, const struct store *s,
 		r = check_gwbridge_unused(env, old, e);
 	if (r == 0 && old->internal && !new->internal)
 		r = check_docker_can_open(env, s, old, e);
-	if (r == 0)
-		warn_about_stricter_networks(env, s, old, new);
+	if (r < 0)
+		return r;
+	warn_about_stricter_networks(env, s, old, new);
+	network_warn_about_host_access(old, new);
 
-	return r;
+	return 0;
 }

@@ -22,6 +22,7 @@
 #include "host/why/container-state.h"
 #include "host/why/docker-host-state.h"
 #include "host/why/fix-text.h"
+#include "host/why/macvlan-host-access.h"
 #include "host/why/other-networks.h"
 #include "host/why/probe.h"
 #include "host/why/read-file-run-command.h"
@@ -234,7 +235,7 @@ static bool blame_heddle_rule(struct why *w, const char *verb, const char *it)
 	const struct trace_drop *d = &w->packet.drop;
 
 	if (diagnose_diverted_source(w) || diagnose_closed_routed_subnet(w) ||
-	    diagnose_allow_list_rule(w) ||
+	    diagnose_allow_list_rule(w) || diagnose_host_access_filter(w) ||
 	    (!w->server.is_container &&
 	     (diagnose_internal_network(w) || diagnose_route_on_internal_network(w))) ||
 	    diagnose_port_on_internal_network(w) || diagnose_network_isolation(w, NULL, NULL) ||

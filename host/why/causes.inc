@@ -248,6 +248,15 @@ CAUSE(HOST_ACCESS_OTHER_ADDRESS, NULL, "{client} is on the macvlan network {1}, 
       "Connect to {2} instead.")
 CAUSE(HOST_ACCESS_NO_ROUTE, NULL, "the network {1} has the option host-access, but this host's route to {server} is missing",
       "heddle repair")
+WARN(HOST_ACCESS_WITHDRAWN, NULL, "host-access of network {1} is withdrawn, so this host and its containers do not reach each other: {2}",
+     "Free that address and run heddle repair, or choose another: heddle network update -o host-access=ADDRESS {1}")
+NOTE(HOST_ACCESS_IN_POOL, NULL, "Docker's own IPAM may give {2}, the host-access address of network {1}, to a container, which withdraws host access",
+     "Choose an address outside Docker's --ip-range: heddle network update -o host-access=ADDRESS {1}")
+CAUSE(HOST_ACCESS_NO_PORTS, NULL,
+      "{client} is on the macvlan network {1}, whose option host-access forwards nothing, so it does not lead to the published port of {server}",
+      "Connect both containers to one network.")
+CAUSE(HOST_ACCESS_DROPS, NULL, "{2} is routed to a container of the macvlan network {1}, whose option host-access forwards nothing",
+      "Connect both containers to one network. If that one is the name server of {client}, give it another with --dns.")
 CAUSE(HOST_ACCESS_NOT_FORWARDED, NULL,
       "{server} is on the macvlan network {1}, whose option host-access is only for this host itself, not for {client}",
       "Connect both containers to one network.")

@@ -9,6 +9,7 @@
 #include "host/why/why.h"
 #include "lib/base/text.h"
 #include "lib/cni/owner-tag.h"
+#include "lib/host-access/withdrawal.h"
 #include "lib/kernel/link.h"
 #include "lib/network/network.h"
 
@@ -56,6 +57,15 @@ static struct ip_addr suggest_option(const struct why *w, const struct network *
 	return added;
 }
 
+static bool diagnose_withdrawal(struct why *w, const struct network *net)
+{
+	const struct host_access a = network_get_host_access(net);
+	char reason[WITHDRAWAL_REASON_SIZE];
+
+	return withdrawal_find(&a, reason) &&
+	       why_blame(w, CAUSE_HOST_ACCESS_WITHDRAWN, net->name, reason);
+}
+
 bool diagnose_host_access_from_container(struct why *w, const struct link *link, const char *parent)
 {
 	const struct network *net = find_eligible_network(w, link);
@@ -66,7 +76,8 @@ bool diagnose_host_access_from_container(struct why *w, const struct link *link,
 		return false;
 	ip = get_configured_address(w, net);
 	if (ip_is_set(&ip))
-		return why_blame(w, CAUSE_HOST_ACCESS_OTHER_ADDRESS, net->name, cause_arg_ip(&ip));
+		return diagnose_withdrawal(w, net) ||
+		       why_blame(w, CAUSE_HOST_ACCESS_OTHER_ADDRESS, net->name, cause_arg_ip(&ip));
 	ip = suggest_option(w, net, value);
 
 	return ip_is_set(&ip) && why_blame(w, CAUSE_HOST_ACCESS_OFF_CLIENT, parent, net->name,
@@ -83,7 +94,8 @@ bool diagnose_host_access_to_container(struct why *w, const struct link *link, c
 		return false;
 	ip = get_configured_address(w, net);
 	if (ip_is_set(&ip))
-		return why_blame(w, CAUSE_HOST_ACCESS_NO_ROUTE, net->name);
+		return diagnose_withdrawal(w, net) ||
+		       why_blame(w, CAUSE_HOST_ACCESS_NO_ROUTE, net->name);
 	ip = suggest_option(w, net, value);
 
 	return ip_is_set(&ip) &&
@@ -96,4 +108,29 @@ bool diagnose_host_access_forwarding(struct why *w, const struct link *link)
 	const struct ip_addr ip = net ? get_configured_address(w, net) : (struct ip_addr){ 0 };
 
 	return ip_is_set(&ip) && why_blame(w, CAUSE_HOST_ACCESS_NOT_FORWARDED, net->name);
+}
+
+bool diagnose_host_access_port(struct why *w, const struct link *link)
+{
+	const struct network *net = find_eligible_network(w, link);
+	const struct ip_addr ip = net ? get_configured_address(w, net) : (struct ip_addr){ 0 };
+
+	/* The relay serves a port of the other family without forwarding. */
+	return ip_equal(&ip, &w->ip) && w->dnat_ip.family == ip.family &&
+	       why_blame(w, CAUSE_HOST_ACCESS_NO_PORTS, net->name);
+}
+
+bool diagnose_host_access_filter(struct why *w)
+{
+	const struct store *s = &w->store;
+	char chain[IFNAMSIZ + sizeof("-forward")];
+
+	for (const struct network *net = s->networks; net < s->networks + s->n; net++) {
+		host_access_format_ifname(net->name, chain);
+		if (strcmp(strcat(chain, "-forward"), w->packet.drop.chain) == 0)
+			return why_blame(w, CAUSE_HOST_ACCESS_DROPS, net->name,
+					 w->lost ?: "the packet");
+	}
+
+	return false;
 }

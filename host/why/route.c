@@ -381,6 +381,15 @@ static bool diagnose_macvlan_to_host(struct why *w)
 		why_blame(w, CAUSE_MACVLAN_OF_HOST, parent.name, cause_arg_ip(&own)));
 }
 
+/* Likewise to a published port, which host-access does not forward. */
+static bool diagnose_macvlan_to_port(struct why *w)
+{
+	struct link link;
+
+	return w->published && w->client.is_container && find_client_egress_link(w, &link) &&
+	       diagnose_host_access_port(w, &link);
+}
+
 /* The interface of the server that has the address which is asked for. */
 static bool find_server_interface(const struct why *w, struct link *ret)
 {
@@ -477,7 +486,7 @@ bool diagnose_target_address(struct why *w)
 	    (ip_is_loopback(&w->ip) || route_is_local_address(nl, &w->ip, NULL) > 0))
 		return !w->port ? why_blame(w, CAUSE_NO_PORT)
 				: diagnose_lan_overlap(w, &w->ip) || diagnose_macvlan_to_host(w) ||
-					  diagnose_host_port(w);
+					  diagnose_host_port(w) || diagnose_macvlan_to_port(w);
 	if (find_container_by_ip(w, &w->ip, &w->server))
 		return diagnose_host_to_macvlan(w);
 	snprintf(w->server.name, sizeof(w->server.name), "%.127s", w->host);

@@ -9,15 +9,18 @@
 #include <net/if_arp.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/json-reader.h"
 #include "lib/base/lock.h"
 #include "lib/base/mac.h"
+#include "lib/base/memory.h"
 #include "lib/cni/cni.h"
 #include "lib/cni/owner-tag.h"
 #include "lib/host-access/filter.h"
+#include "lib/host-access/withdrawal.h"
 #include "lib/interface/addr-conflict.h"
 #include "lib/kernel/addr.h"
 #include "lib/kernel/host-settings.h"
@@ -280,6 +283,40 @@ static int refuse_local_addresses(struct nl *nl, const struct ip_addr addrs[2], 
 	return r;
 }
 
+bool host_access_is_leased(const char *lease_dir, const char *network, const struct ip_addr *ip)
+{
+	char text[IP_STRLEN];
+	AUTO_FREE char *path = xasprintf("%s/%s/%s", lease_dir, network, ip_str(ip, text));
+
+	return access(path, F_OK) == 0;
+}
+
+static int refuse_leased_addresses(const struct host_access *a, struct err *e)
+{
+	char text[IP_STRLEN];
+
+	for (const struct ip_addr *ip = a->addrs; a->lease_dir && ip < a->addrs + 2; ip++)
+		if (ip_is_set(ip) && host_access_is_leased(a->lease_dir, a->network, ip))
+			return err_msg(e, EADDRINUSE, "%s is leased to a container",
+				       ip_str(ip, text));
+
+	return 0;
+}
+
+/* Whether @mac is this host's.  Each of its interfaces on the LAN answers ARP for the device's address. */
+static bool is_own_mac(struct nl *nl, const uint8_t *mac)
+{
+	AUTO(link_list_clear) struct link_list all = { 0 };
+
+	(void)link_list_all(nl, &all, NULL);
+	for (size_t i = 0; i < all.n; i++)
+		if (memcmp(all.list[i].mac, mac, MAC_LEN) == 0 &&
+		    !is_heddle_ifname(all.list[i].name))
+			return true;
+
+	return false;
+}
+
 /* @dev: is up.  Unlike the parent, it also reaches the other macvlans on this host. */
 static int probe_addresses(struct nl *nl, const struct link *dev, const struct link *parent,
 			   const struct ip_addr addrs[2], struct err *e)
@@ -296,6 +333,8 @@ static int probe_addresses(struct nl *nl, const struct link *dev, const struct l
 		return 0;
 	if ((r = link_wait_up(nl, dev->index, e)) < 0 || (r = addr_conflict_probe(&s, e)) <= 0)
 		return r;
+	if (is_own_mac(nl, s.holder))
+		return 0;
 
 	return err_msg(e, EADDRINUSE,
 		       "%s is in use by %s on the LAN of %s: choose an unused address",
@@ -339,7 +378,8 @@ int host_access_validate(struct nl *nl, const struct host_access *a, const struc
 	struct address_diff diff;
 	int r;
 
-	if ((r = host_access_find_device(nl, a->network, &dev, e)) < 0 ||
+	if ((r = refuse_leased_addresses(a, e)) < 0 ||
+	    (r = host_access_find_device(nl, a->network, &dev, e)) < 0 ||
 	    (r = compare_addresses(nl, a, &dev, &diff, e)) < 0 ||
 	    (r = refuse_local_addresses(nl, diff.missing, e)) < 0)
 		return r;
@@ -387,7 +427,19 @@ static int remove_device_and_filter(struct nl *nl, const char *name, struct err 
 {
 	const int r = delete_device(nl, name, e);
 
+	withdrawal_set(name, NULL);
+
 	return r < 0 ? r : host_access_filter_remove(name, e);
+}
+
+/* Records @conflict and deletes the device, in that order for a concurrent CHECK.  Return: -EADDRINUSE. */
+static int withdraw_device(struct nl *nl, const char *name, const struct err *conflict)
+{
+	withdrawal_set(name, conflict->msg);
+	if (delete_device(nl, name, NULL) == 0)
+		(void)host_access_filter_remove(name, NULL);
+
+	return -EADDRINUSE;
 }
 
 static int report_lock_timeout(struct err *e)
@@ -414,9 +466,14 @@ int host_access_ensure(struct nl *nl, const struct host_access *a, const struct 
 	if (r < 0 || (r = find_macvlan(nl, name, &dev, e)) < 0)
 		return r;
 	is_new = r == 0;
-	r = is_new ? create_device(nl, a, parent, &dev, e) : 0;
+	r = refuse_leased_addresses(a, e);
+	if (r == 0 && is_new)
+		r = create_device(nl, a, parent, &dev, e);
 	if (r == 0)
 		r = configure_device(nl, a, parent, &dev, e);
+	if (r == -EADDRINUSE)
+		return withdraw_device(nl, name, e);
+	withdrawal_set(name, NULL);
 	if (r < 0 && is_new)
 		(void)remove_device_and_filter(nl, name, NULL);
 	if (r < 0)
@@ -508,6 +565,26 @@ int host_access_repair_filter(const struct host_access *a, bool dry_run, struct 
 	r = dry_run ? 0 : host_access_filter_ensure(dev.name, a->addrs, e);
 
 	return r < 0 ? r : 1;
+}
+
+int host_access_withdraw_if_taken(const struct host_access *a, bool dry_run, struct err *e)
+{
+	AUTO_FD int lock = dry_run ? -1 : lock_acquire(LOCK_NAME, LOCK_MS);
+	AUTO(nl_closep) struct nl *nl = NULL;
+	struct link dev, parent;
+	int r = lock == -ETIMEDOUT ? report_lock_timeout(e) : nl_open(NETLINK_ROUTE, &nl, e);
+
+	if (r < 0 || (r = host_access_find_device(nl, a->network, &dev, e)) <= 0)
+		return r;
+	r = refuse_leased_addresses(a, e);
+	if (r == 0 && dev.flags & IFF_UP && dev.peer_netns_id < 0 &&
+	    link_get_by_index(nl, dev.peer, &parent, NULL) == 0)
+		r = probe_addresses(nl, &dev, &parent, a->addrs, e);
+	/* A probe that cannot be sent, as without privileges, proves nothing. */
+	if (r != -EADDRINUSE)
+		return 0;
+
+	return dry_run ? r : withdraw_device(nl, dev.name, e);
 }
 
 int host_access_remove_device(const char *ifname, struct err *e)

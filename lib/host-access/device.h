@@ -11,6 +11,8 @@
  *
  * A network's first ADD creates the device, and it stays when the last container leaves.  It is
  * named like an overlay's VXLAN device, which network managers are already told to leave alone.
+ * If another machine or a container has one of its addresses, it is withdrawn: deleted, with a record
+ * of the reason (withdrawal.h).
  */
 #ifndef HOST_ACCESS_DEVICE_H
 #define HOST_ACCESS_DEVICE_H
@@ -32,6 +34,7 @@ struct host_access {
 	const char *network;
 	struct ip_addr addrs[2]; /* IPv4, IPv6; unset: none */
 	uint32_t mtu;		 /* 0: the parent's */
+	const char *lease_dir;	 /* host-local's dataDir; NULL: leases are not compared */
 };
 
 static inline bool host_access_is_enabled(const struct host_access *a)
@@ -46,6 +49,9 @@ void host_access_format_ifname(const char *network, char ret[IFNAMSIZ]);
 
 /* Whether @link is the host access device of any network. */
 bool is_host_access_device(const struct link *link);
+
+/* Whether @ip is leased in @network.  That also covers a container that does not answer ARP yet. */
+bool host_access_is_leased(const char *lease_dir, const char *network, const struct ip_addr *ip);
 
 /* Look up the device of @network.  Return: 1, 0 if there is none, or an errno. */
 int host_access_find_device(struct nl *nl, const char *network, struct link *ret, struct err *e);
@@ -66,10 +72,11 @@ int host_access_validate(struct nl *nl, const struct host_access *a, const struc
  * host_access_ensure() - create or repair the device, with its addresses and filter
  * @parent: used if the device must be created
  * @ret: the device
+ * @e: must not be NULL
  *
  * A device with other addresses is replaced, and loses its routes.
  *
- * Return: 0, or an errno as host_access_validate().
+ * Return: 0, or an errno as host_access_validate().  After -EADDRINUSE the device is withdrawn.
  */
 int host_access_ensure(struct nl *nl, const struct host_access *a, const struct link *parent,
 		       struct link *ret, struct err *e);
@@ -91,6 +98,13 @@ int host_access_is_outdated(struct nl *nl, const struct host_access *a, struct e
  * Return: 1 if it was missing or differed; 0, also without a device; or an errno.
  */
 int host_access_repair_filter(const struct host_access *a, bool dry_run, struct err *e);
+
+/*
+ * Withdraw an existing device if one of its addresses is leased, or another machine answers for it.
+ * Return: -EADDRINUSE naming the holder if it is, or would be without @dry_run; 0; or another errno.
+ * @e must not be NULL.
+ */
+int host_access_withdraw_if_taken(const struct host_access *a, bool dry_run, struct err *e);
 
 /* Delete the device of @network with its routes and filter.  Return: 0, also without one; or an errno. */
 int host_access_remove(const char *network, struct err *e);

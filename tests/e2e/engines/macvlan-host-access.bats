@@ -110,6 +110,60 @@ strict_rp_filter() { on_host a sysctl -qw net.ipv4.conf.{all,default,eth0}.rp_fi
 	wait_for is_removed
 }
 
+doctor_says() { heddle a doctor --json | jq_true --arg text "$1" 'any(.check == "host-access" and (.finding | contains($text)))'; }
+
+@test "host access is withdrawn while Docker's own IPAM has given its address to a container" {
+	need_dockerd
+	docker_host a
+	docker a network create -d heddle -o parent=eth0 --subnet 10.99.0.0/24 --gateway 10.99.0.2 --ip-range 10.99.0.248/29 lan
+	run_on a one lan --stop-timeout 0
+	[[ $(docker_ip a one lan) == 10.99.0.248 ]]
+	fails_with 'host-access=10.99.0.247 lan' heddle a why host 10.99.0.248:80
+	[[ $(heddle a network update -o host-access=10.99.0.249 lan 2>&1) == *"warning: Docker's own IPAM may give"* ]]
+	doctor_says 'may give 10.99.0.249'
+
+	run_on a two lan --stop-timeout 0
+	run_on a three lan --stop-timeout 0
+	[[ $(docker_ip a two lan) == 10.99.0.249 ]]
+	heddle a repair
+	is_removed
+	doctor_says '10.99.0.249 is leased to a container'
+
+	docker a rm -f two
+	heddle a repair
+	has_routes '10.99.0.248 10.99.0.250'
+	[[ $(heddle a network update -o host-access=10.99.0.247 lan 2>&1) != *IPAM* ]]
+	not doctor_says ''
+}
+
+@test "host access is withdrawn while another machine has its address, and containers start" {
+	create_lan -o host-access=$ACCESS4
+	join c 201
+	listen a 80
+	on_host witness ip address add $ACCESS4/24 dev eth0
+	withdraws() { heddle a repair && is_removed; }
+	wait_for withdraws
+	doctor_says "$ACCESS4 is in use by "
+	fails_with 'host-access of network lan is withdrawn' heddle a why host 10.99.0.201:80
+
+	# As after a reboot, this ADD finds no device.
+	join d 202
+	wait_for connects witness 10.99.0.202 80
+	wait_for withdraws
+
+	on_host witness ip address delete $ACCESS4/24 dev eth0
+	not is_intact
+	heddle a repair
+	has_routes '10.99.0.201 10.99.0.202'
+	is_intact
+	not doctor_says ''
+
+	on_host witness ip address add $ACCESS4/24 dev eth0
+	wait_for withdraws
+	heddle a network update -o host-access=10.99.0.207 lan
+	both_ways c 10.99.0.201 10.99.0.207
+}
+
 @test "only the network's containers get in at the host access addresses, and nothing is forwarded" {
 	local mac address
 	create_lan -o host-access=$ACCESS4,$ACCESS6

@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* withdrawal - see withdrawal.h */
+#include "lib/host-access/withdrawal.h"
+
+#include <fcntl.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "lib/base/file.h"
+#include "lib/base/lock.h"
+#include "lib/base/memory.h"
+#include "lib/base/well-known-paths.h"
+#include "lib/host-access/device.h"
+
+/* Return: the record's path, owned by the caller.  Nested hosts may share this /run. */
+static char *format_path(const char *ifname)
+{
+	return xasprintf(CNI_RUN_DIR "/heddle.withdrawn-%llu-%s", (unsigned long long)own_netns(),
+			 ifname);
+}
+
+void withdrawal_set(const char *ifname, const char *reason)
+{
+	AUTO_FREE char *path = format_path(ifname), *temp = xasprintf("%s.tmp", path);
+	/* Without the advice that follows. */
+	const char *end = reason ? strstr(reason, ": ") ?: strchr(reason, '\0') : NULL;
+
+	if (!reason)
+		(void)unlink(path);
+	else if (file_make_dirs(CNI_RUN_DIR, 0755) == 0)
+		(void)file_replace(AT_FDCWD, &(struct file_new){ path, temp, reason,
+								 (size_t)(end - reason), 0644 });
+}
+
+time_t withdrawal_find(const struct host_access *a, char reason[WITHDRAWAL_REASON_SIZE])
+{
+	AUTO_FREE char *path = NULL, *word = NULL;
+	AUTO_FD int fd = -1;
+	char name[IFNAMSIZ];
+	struct ip_addr ip;
+	struct stat st;
+	ssize_t len;
+
+	host_access_format_ifname(a->network, name);
+	path = format_path(name);
+	fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+	if (fd < 0 || fstat(fd, &st) < 0 ||
+	    (len = read(fd, reason, WITHDRAWAL_REASON_SIZE - 1)) < 0)
+		return 0;
+	reason[len] = '\0';
+	word = xstrndup(reason, strcspn(reason, " "));
+
+	return ip_parse(word, &ip) == 0 && ip_equal(&ip, &a->addrs[ip.family == AF_INET6])
+		       ? st.st_mtime
+		       : 0;
+}

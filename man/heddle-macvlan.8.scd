@@ -80,6 +80,9 @@ The plugin implements versions 0.1.0 to 1.1.0 of the CNI specification, with ADD
 	The host's addresses on this network; see HOST ACCESS. They must be in the containers' subnet, and IPAM must not hand them out.
 	Requires bridge mode, and cannot be combined with *linkInContainer* or the dhcp plugin.
 
+*hostAccessForward* (boolean, default false)
+	With *hostAccess*, forward between the containers and the host's published ports and bridge containers; see HOST ACCESS.
+
 *ipam* (object)
 	The IPAM plugin and its configuration; see *heddle-host-local*(8) and *heddle-static*(8).
 	Without this key, or with an empty type, the container gets an interface but no address. The dhcp plugin is called while the interface is
@@ -112,6 +115,11 @@ accept IP packets for its addresses only from the containers' addresses, and for
 forges a container's address. After a flush of the ruleset, the LAN reaches the addresses until the next repair.
 If _net.ipv4.conf.all.arp_ignore_ is above 1, it overrides the device's value, and containers cannot resolve the
 IPv4 address.
+
+With *hostAccessForward*, two kinds of connections are forwarded: those from the containers that DNAT translates, and those to the containers
+from a bridge. The chain hv-_ID_-nat gives the latter the device's address as their source. A bridge's packet passes if
+*heddle-firewall*(8) has marked it, or if the bridge is called docker0, docker_gwbridge, podman_N_, or br- with 12 hex digits, as the engines'
+own are. A br- bridge that is newer than the filter passes after the next ADD or repair, which *heddle repair --watch* runs by itself.
 
 *heddle repair* restores all of this. The device stays when the last container leaves. It is deleted by the first repair or update after the key
 is removed, by *heddle network rm*, and by *heddle restore-host*.

@@ -86,6 +86,7 @@ static const struct jn_key conf_keys[] = {
 	{ "pinned", JN_BOOL, offsetof(struct macvlan, pinned) },
 	{ HOST_ACCESS_KEY, JN_CALL, offsetof(struct macvlan, access),
 	  .call = host_access_parse_key },
+	{ HOST_ACCESS_FORWARD_KEY, JN_BOOL, offsetof(struct macvlan, access.forwards) },
 	{ 0 },
 };
 

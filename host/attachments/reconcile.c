@@ -320,7 +320,7 @@ static void reconcile_host_access(const struct host_paths *env, const struct net
 				  struct reconcile_report *report)
 {
 	const struct host_access a = network_get_host_access(net);
-	const char *change = "its host access device had no filter";
+	const char *change = "the filter of its host access device was missing or outdated";
 	char reason[WITHDRAWAL_REASON_SIZE];
 	AUTO_FREE char *withdrawn = NULL;
 	struct err why = { 0 };

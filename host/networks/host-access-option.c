@@ -23,9 +23,12 @@
 
 struct host_access network_get_host_access(const struct network *net)
 {
-	const struct jnode key = jn_root(
-		json_object_get(conflist_find_plugin(net->conf, "macvlan"), HOST_ACCESS_KEY));
-	struct host_access a = { .network = net->name, .lease_dir = network_get_lease_dir(net) };
+	const json_t *plugin = conflist_find_plugin(net->conf, "macvlan");
+	const struct jnode key = jn_root(json_object_get(plugin, HOST_ACCESS_KEY));
+	struct host_access a = { .network = net->name,
+				 .lease_dir = network_get_lease_dir(net),
+				 .forwards = json_is_true(
+					 json_object_get(plugin, HOST_ACCESS_FORWARD_KEY)) };
 
 	return key.json && host_access_parse_key(&key, &a, NULL) == 0
 		       ? a

@@ -423,12 +423,14 @@ static int remove_outdated_host_access(const struct network_run *run, bool is_ch
 		reconcile_add_network_row(run->report->repaired, run->net, "network",
 					  "its host access device has an address that is no longer "
 					  "configured");
-	/* A device vanishes with its parent, but its filter does not. */
-	if (run->report->how == REPAIR_DRY_RUN ||
-	    (r == 0 && (!is_changed || host_access_is_enabled(&wanted))))
+	if (run->report->how == REPAIR_DRY_RUN || (r == 0 && !is_changed))
 		return 0;
+	/* A device vanishes with its parent, but its filter does not. */
+	if (r > 0 || !host_access_is_enabled(&wanted))
+		return host_access_remove(run->net->name, e);
+	r = run->attachments.n == 0 ? host_access_repair_filter(&wanted, false, e) : 0;
 
-	return host_access_remove(run->net->name, e);
+	return r < 0 ? r : 0;
 }
 
 static void refill_name_sets(const struct network_run *run)

@@ -253,13 +253,17 @@ WARN(HOST_ACCESS_WITHDRAWN, NULL, "host-access of network {1} is withdrawn, so t
 NOTE(HOST_ACCESS_IN_POOL, NULL, "Docker's own IPAM may give {2}, the host-access address of network {1}, to a container, which withdraws host access",
      "Choose an address outside Docker's --ip-range: heddle network update -o host-access=ADDRESS {1}")
 CAUSE(HOST_ACCESS_NO_PORTS, NULL,
-      "{client} is on the macvlan network {1}, whose option host-access forwards nothing, so it does not lead to the published port of {server}",
-      "Connect both containers to one network.")
-CAUSE(HOST_ACCESS_DROPS, NULL, "{2} is routed to a container of the macvlan network {1}, whose option host-access forwards nothing",
-      "Connect both containers to one network. If that one is the name server of {client}, give it another with --dns.")
+      "{client} is on the macvlan network {1}, whose option host-access forwards nothing, so it does not lead to the published port of "
+      "{server}; host-access-forward opens published ports to that network, and its containers to this host's bridge containers",
+      "heddle network update -o host-access-forward=true {1}")
 CAUSE(HOST_ACCESS_NOT_FORWARDED, NULL,
-      "{server} is on the macvlan network {1}, whose option host-access is only for this host itself, not for {client}",
-      "Connect both containers to one network.")
+      "{2} is on the macvlan network {1}, whose option host-access is only for this host itself, not for {client}; host-access-forward "
+      "opens that network to this host's bridge containers, and published ports to its containers",
+      "heddle network update -o host-access-forward=true {1}")
+CAUSE(HOST_ACCESS_DROPS, NULL,
+      "host-access of the macvlan network {1} does not forward for {client}: host-access-forward serves only containers on the bridges of "
+      "heddle, Docker and Podman",
+      "Connect both to one network. If {client} is on a new network of Docker, run heddle repair.")
 
 /* ---- target-listeners.c: the program that should answer --------------------------------------------------------------------- */
 

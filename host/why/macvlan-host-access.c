@@ -107,7 +107,10 @@ bool diagnose_host_access_forwarding(struct why *w, const struct link *link)
 	const struct network *net = w->client.is_container ? find_eligible_network(w, link) : NULL;
 	const struct ip_addr ip = net ? get_configured_address(w, net) : (struct ip_addr){ 0 };
 
-	return ip_is_set(&ip) && why_blame(w, CAUSE_HOST_ACCESS_NOT_FORWARDED, net->name);
+	return ip_is_set(&ip) &&
+	       (diagnose_withdrawal(w, net) ||
+		(!network_get_host_access(net).forwards &&
+		 why_blame(w, CAUSE_HOST_ACCESS_NOT_FORWARDED, net->name, w->server.name)));
 }
 
 bool diagnose_host_access_port(struct why *w, const struct link *link)
@@ -116,7 +119,8 @@ bool diagnose_host_access_port(struct why *w, const struct link *link)
 	const struct ip_addr ip = net ? get_configured_address(w, net) : (struct ip_addr){ 0 };
 
 	/* The relay serves a port of the other family without forwarding. */
-	return ip_equal(&ip, &w->ip) && w->dnat_ip.family == ip.family &&
+	return net && ip_equal(&ip, &w->ip) && w->dnat_ip.family == ip.family &&
+	       !network_get_host_access(net).forwards &&
 	       why_blame(w, CAUSE_HOST_ACCESS_NO_PORTS, net->name);
 }
 
@@ -127,9 +131,12 @@ bool diagnose_host_access_filter(struct why *w)
 
 	for (const struct network *net = s->networks; net < s->networks + s->n; net++) {
 		host_access_format_ifname(net->name, chain);
-		if (strcmp(strcat(chain, "-forward"), w->packet.drop.chain) == 0)
-			return why_blame(w, CAUSE_HOST_ACCESS_DROPS, net->name,
-					 w->lost ?: "the packet");
+		if (strcmp(strcat(chain, "-forward"), w->packet.drop.chain) != 0)
+			continue;
+		return network_get_host_access(net).forwards || !w->client.is_container
+			       ? why_blame(w, CAUSE_HOST_ACCESS_DROPS, net->name)
+			       : why_blame(w, CAUSE_HOST_ACCESS_NOT_FORWARDED, net->name,
+					   cause_arg_ip(&w->packet.last_to));
 	}
 
 	return false;

@@ -33,6 +33,7 @@
 #define PREFIX	     "hv-"
 #define PROBE_IFNAME PREFIX "000000000000"
 #define LOCK_NAME    "host access"
+#define FORWARDING   "net/ipv4/conf/%s/forwarding"
 #define LOCK_MS	     60000
 
 int host_access_parse_key(const struct jnode *n, void *access, struct err *e)
@@ -119,6 +120,11 @@ static int apply_settings(const struct host_access *a, const struct link *dev, s
 		if (dev->ipv6 || strcmp(s.family, "ipv4") == 0)
 			r = sysctl_set_required(s.value, e, "net/%s/conf/%s/%s", s.family,
 						dev->name, s.name);
+	/* With 0 it stands in for the filter after a ruleset flush.  IPv6 has only the global setting. */
+	if (r == 0 && a->forwards)
+		r = sysctl_set_required("1", e, FORWARDING, dev->name);
+	else if (r == 0)
+		(void)sysctl_set("0", NULL, FORWARDING, dev->name);
 
 	return r;
 }
@@ -134,6 +140,9 @@ static int check_settings(const struct host_access *a, const struct link *dev, s
 			r = cni_check_report_mismatch(e,
 						      "%s of the host access device %s is not %s",
 						      s.name, dev->name, s.value);
+	if (a->forwards && sysctl_equals("0", FORWARDING, dev->name))
+		r = cni_check_report_mismatch(e, "the host access device %s does not forward",
+					      dev->name);
 
 	return r;
 }
@@ -200,9 +209,8 @@ static int create_device(struct nl *nl, const struct host_access *a, const struc
 	r = create_macvlan(nl, name, parent, seed.hash, ret, e);
 	if (r < 0)
 		return r;
-	/* For IPv4 these stand in for the filter after a ruleset flush.  Other programs may reset them. */
+	/* For IPv4 this stands in for the filter after a ruleset flush.  Other programs may reset it. */
 	(void)sysctl_set("1", NULL, "net/ipv4/conf/%s/rp_filter", name);
-	(void)sysctl_set("0", NULL, "net/ipv4/conf/%s/forwarding", name);
 	/* Neighbour probes need the link-local address, which DAD would delay. */
 	(void)sysctl_set("0", NULL, "net/ipv6/conf/%s/accept_dad", name);
 
@@ -413,7 +421,7 @@ static int configure_device(struct nl *nl, const struct host_access *a, const st
 	}
 	if (r < 0 || (r = compare_addresses(nl, a, dev, &diff, e)) < 0 ||
 	    (r = refuse_local_addresses(nl, diff.missing, e)) < 0 ||
-	    (r = host_access_filter_ensure(dev->name, a->addrs, e)) < 0 ||
+	    (r = host_access_filter_ensure(dev->name, a, e)) < 0 ||
 	    (r = apply_settings(a, dev, e)) < 0 || (r = bring_up(nl, dev, e)) < 0)
 		return r;
 	if (is_any_missing(&diff) && ((r = probe_addresses(nl, dev, parent, diff.missing, e)) < 0 ||
@@ -530,7 +538,7 @@ int host_access_check(struct nl *nl, const struct host_access *a, struct link *r
 					      name, ret->mtu, mtu);
 	CNI_CHECK_STEP(r, check_addresses(nl, a, ret, e));
 	CNI_CHECK_STEP(r, check_settings(a, ret, e));
-	CNI_CHECK_STEP(r, host_access_filter_check(name, a->addrs, e));
+	CNI_CHECK_STEP(r, host_access_filter_check(name, a, false, e));
 
 	return r;
 }
@@ -560,9 +568,9 @@ int host_access_repair_filter(const struct host_access *a, bool dry_run, struct 
 	if (r < 0 || (r = host_access_find_device(nl, a->network, &dev, e)) <= 0 ||
 	    (r = host_access_is_outdated(nl, a, e)) != 0)
 		return r < 0 ? r : 0;
-	if (host_access_filter_check(dev.name, a->addrs, &difference) == 0)
+	if (host_access_filter_check(dev.name, a, true, &difference) == 0)
 		return 0;
-	r = dry_run ? 0 : host_access_filter_ensure(dev.name, a->addrs, e);
+	r = dry_run ? 0 : host_access_filter_ensure(dev.name, a, e);
 
 	return r < 0 ? r : 1;
 }

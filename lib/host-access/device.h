@@ -28,13 +28,15 @@ struct jnode;
 struct link;
 struct nl;
 
-#define HOST_ACCESS_KEY "hostAccess" /* of the macvlan plugin */
+#define HOST_ACCESS_KEY		"hostAccess" /* of the macvlan plugin */
+#define HOST_ACCESS_FORWARD_KEY "hostAccessForward"
 
 struct host_access {
 	const char *network;
 	struct ip_addr addrs[2]; /* IPv4, IPv6; unset: none */
 	uint32_t mtu;		 /* 0: the parent's */
 	const char *lease_dir;	 /* host-local's dataDir; NULL: leases are not compared */
+	bool forwards;		 /* for published ports and bridge containers (filter.h) */
 };
 
 static inline bool host_access_is_enabled(const struct host_access *a)

@@ -10,20 +10,27 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/hash-table.h"
 #include "lib/cni/cni.h"
 #include "lib/firewall/nft/nft-rule.h"
 #include "lib/firewall/nft/nft.h"
 #include "lib/firewall/ruleset/ruleset.h"
+#include "lib/host-access/device.h"
+#include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"
 
-#define PRIORITY_RAW (-300) /* before conntrack and DNAT */
+#define PRIORITY_RAW	(-300) /* before conntrack and DNAT */
+#define PRIORITY_MARKED (-8)   /* after the chain that marks containers' packets */
+#define PRIORITY_SNAT	99 /* before all masquerading, which would choose the parent's address */
 
-enum { CHAIN_IN, CHAIN_FORWARD, N_CHAINS };
+enum { CHAIN_IN, CHAIN_FORWARD, CHAIN_NAT, N_CHAINS };
 
 struct filter {
 	struct nl *nft;
 	const char *ifname;
-	const struct ip_addr *addrs;
+	const struct host_access *a;
+	uint32_t mark;
+	struct link_list links; /* the host's, if Docker's bridges count */
 	char names[N_CHAINS][32], comment[NFT_COMMENT_SIZE];
 	struct nft_chain chains[N_CHAINS];
 	struct nft_chain_lookup live[N_CHAINS];
@@ -32,36 +39,106 @@ struct filter {
 static void close_filter(struct filter *f)
 {
 	nl_close(f->nft);
+	link_list_clear(&f->links);
 }
 
-/* Fills in @f, and reads the state of its chains.  Their comment has the addresses. */
-static int open_filter(struct filter *f, struct err *e)
+/* Whether @link has the name of a Docker network's bridge.  "br-*" would also match a LAN's br-lan. */
+static bool is_docker_bridge(const struct link *link)
 {
+	return strcmp(link->kind, "bridge") == 0 && strncmp(link->name, "br-", 3) == 0 &&
+	       strspn(link->name + 3, "0123456789abcdef") == 12;
+}
+
+/* Reads what the forwarding rules depend on, and appends it to the comment. */
+static int read_forwarded_sources(struct filter *f, bool with_bridges, struct err *e)
+{
+	const size_t len = strlen(f->comment);
+	AUTO(nl_closep) struct nl *route = NULL;
+	uint32_t hash = 0;
+	int r = ruleset_get_mark(f->nft, 0, &f->mark, e);
+
+	if (r == 0 && with_bridges && (r = nl_open(NETLINK_ROUTE, &route, e)) == 0)
+		r = link_list_all(route, &f->links, e);
+	for (const struct link *link = f->links.list; link < f->links.list + f->links.n; link++)
+		if (is_docker_bridge(link))
+			hash ^= hash_table_fnv1a(link->name, strlen(link->name));
+	snprintf(f->comment + len, sizeof(f->comment) - len,
+		 with_bridges ? " forwards 0x%x, bridges %08x" : " forwards 0x%x", f->mark, hash);
+
+	return r;
+}
+
+/* Fills in @f, and reads the state of its chains.  Their comment has all that the rules depend on. */
+static int open_filter(struct filter *f, bool with_bridges, struct err *e)
+{
+	static const char *const suffixes[] = { "in", "forward", "nat" };
+	const struct nft_table *table = &ruleset_inet_table;
 	char text[IP_STRLEN];
 	size_t len = strlen(strcpy(f->comment, "host access"));
-	const int r = nl_open(NETLINK_NETFILTER, &f->nft, e);
+	int r = nl_open(NETLINK_NETFILTER, &f->nft, e);
 
-	for (size_t i = 0; f->addrs && i < 2; i++)
-		if (ip_is_set(&f->addrs[i]))
+	for (size_t i = 0; i < 2; i++)
+		if (ip_is_set(&f->a->addrs[i]))
 			len += (size_t)snprintf(f->comment + len, sizeof(f->comment) - len, " %s",
-						ip_str(&f->addrs[i], text));
+						ip_str(&f->a->addrs[i], text));
+	if (r == 0 && f->a->forwards)
+		r = read_forwarded_sources(f, with_bridges, e);
+	f->chains[CHAIN_IN] = (struct nft_chain){ table, f->names[CHAIN_IN], "filter",
+						  NF_INET_PRE_ROUTING, PRIORITY_RAW };
+	f->chains[CHAIN_FORWARD] =
+		(struct nft_chain){ table, f->names[CHAIN_FORWARD], "filter", NF_INET_FORWARD,
+				    f->a->forwards ? PRIORITY_MARKED : PRIORITY_RAW };
+	f->chains[CHAIN_NAT] = (struct nft_chain){ table, f->names[CHAIN_NAT], "nat",
+						   NF_INET_POST_ROUTING, PRIORITY_SNAT };
 	for (size_t i = 0; i < N_CHAINS; i++) {
-		snprintf(f->names[i], sizeof(f->names[i]), "%s-%s", f->ifname,
-			 i == CHAIN_IN ? "in" : "forward");
-		f->chains[i] =
-			(struct nft_chain){ &ruleset_inet_table, f->names[i], "filter",
-					    i == CHAIN_IN ? NF_INET_PRE_ROUTING : NF_INET_FORWARD,
-					    PRIORITY_RAW };
+		snprintf(f->names[i], sizeof(f->names[i]), "%s-%s", f->ifname, suffixes[i]);
 		f->live[i].chain = &f->chains[i];
 	}
 
 	return r < 0 ? r : nft_get_chains(f->nft, f->live, N_CHAINS, e);
 }
 
+static size_t count_wanted_chains(const struct filter *f)
+{
+	return f->a->forwards ? N_CHAINS : CHAIN_NAT;
+}
+
+static const char *const families[] = { "ip", "ip6" };
+
+/* An accept here overrides no drop of another chain, so allow-lists and isolation still decide. */
+static void add_forwarding_rules(struct nft_batch *b, const struct filter *f)
+{
+	static const char *const bridges[] = { "docker0", "docker_gwbridge", "podman*" };
+	const struct nft_chain *forward = &f->chains[CHAIN_FORWARD];
+	char text[IP_STRLEN];
+
+	nft_add_rule(b, forward, "to a published port", "iifname %s ct status dnat accept",
+		     f->ifname);
+	nft_add_rule(b, forward, "to a published port: replies",
+		     "oifname %s ct status dnat ct direction reply accept", f->ifname);
+	nft_add_rule(b, forward, "from a bridge container: replies",
+		     "iifname %s ct status snat ct direction reply accept", f->ifname);
+	nft_add_rule(b, forward, "from a bridge container", "oifname %s meta mark & %u != 0 accept",
+		     f->ifname, f->mark);
+	for (size_t i = 0; i < ARRAY_SIZE(bridges); i++)
+		nft_add_rule(b, forward, "from an engine's own bridge",
+			     "oifname %s iifname %s accept", f->ifname, bridges[i]);
+	for (const struct link *link = f->links.list; link < f->links.list + f->links.n; link++)
+		if (is_docker_bridge(link))
+			nft_add_rule(b, forward, "from an engine's own bridge",
+				     "oifname %s iifname %s accept", f->ifname, link->name);
+	for (size_t i = 0; i < 2; i++)
+		if (ip_is_set(&f->a->addrs[i]))
+			nft_add_rule(b, &f->chains[CHAIN_NAT],
+				     "replies can reach only this address",
+				     "oifname %s iif != 0 meta nfproto ipv%c snat %s to %s",
+				     f->ifname, "46"[i], families[i],
+				     ip_str(&f->a->addrs[i], text));
+}
+
 /* Linux accepts a local address on any interface, and the parent answers ARP for it. */
 static void add_rules(struct nft_batch *b, const struct filter *f)
 {
-	static const char *const families[] = { "ip", "ip6" };
 	static const struct nft_rule sources[] = {
 		{ "neighbour discovery", "icmpv6 type 135-136 accept" },
 		{ "host access is only for the network's containers",
@@ -73,19 +150,21 @@ static void add_rules(struct nft_batch *b, const struct filter *f)
 	char text[IP_STRLEN];
 
 	for (size_t i = 0; i < 2; i++)
-		if (ip_is_set(&f->addrs[i]))
+		if (ip_is_set(&f->a->addrs[i]))
 			nft_add_rule(b, in, "host access is only for the network's containers",
 				     "%s daddr %s iifname != %s iifname != lo drop", families[i],
-				     ip_str(&f->addrs[i], text), f->ifname);
+				     ip_str(&f->a->addrs[i], text), f->ifname);
 	nft_add_rule(b, in, "another interface", "iifname != %s accept", f->ifname);
 	nft_add_rules(b, in, sources, 0);
 	for (size_t i = 0; i < 2; i++)
-		if (ip_is_set(&f->addrs[i]))
+		if (ip_is_set(&f->a->addrs[i]))
 			nft_add_rule(b, in, "from a container", "%s daddr %s accept", families[i],
-				     ip_str(&f->addrs[i], text));
+				     ip_str(&f->a->addrs[i], text));
 	nft_add_rule(b, in, "not for the host access address", "drop");
-	nft_add_rule(b, forward, "host access forwards nothing", "iifname %s drop", f->ifname);
-	nft_add_rule(b, forward, "host access forwards nothing", "oifname %s drop", f->ifname);
+	if (f->a->forwards)
+		add_forwarding_rules(b, f);
+	nft_add_rule(b, forward, "not forwarded by host access", "iifname %s drop", f->ifname);
+	nft_add_rule(b, forward, "not forwarded by host access", "oifname %s drop", f->ifname);
 }
 
 /*
@@ -94,14 +173,17 @@ static void add_rules(struct nft_batch *b, const struct filter *f)
  */
 static const char *find_outdated_chain(const struct filter *f)
 {
-	struct nft_use uses[] = { { f->names[CHAIN_IN], 0 }, { f->names[CHAIN_FORWARD], 0 } };
+	struct nft_use uses[] = { { f->names[0], 0 }, { f->names[1], 0 }, { f->names[2], 0 } };
+	const size_t len = strlen(f->comment);
 	struct nft_batch count;
 
 	nft_begin_counting_rules(&count, uses, N_CHAINS);
 	add_rules(&count, f);
-	for (size_t i = 0; i < N_CHAINS; i++)
+	/* Unless the wanted comment names the bridges, a live one may go on with them. */
+	for (size_t i = 0; i < count_wanted_chains(f); i++)
 		if (!f->live[i].found || f->live[i].state.n_rules < uses[i].n ||
-		    strcmp(f->live[i].state.comment, f->comment) != 0)
+		    strncmp(f->live[i].state.comment, f->comment, len) != 0 ||
+		    !strchr(",", f->live[i].state.comment[len]))
 			return f->names[i];
 
 	return NULL;
@@ -114,18 +196,18 @@ static void delete_chains(struct nft_batch *b, const struct filter *f)
 			nft_del_chain(b, &f->chains[i]);
 }
 
-int host_access_filter_ensure(const char *ifname, const struct ip_addr addrs[2], struct err *e)
+int host_access_filter_ensure(const char *ifname, const struct host_access *a, struct err *e)
 {
-	AUTO(close_filter) struct filter f = { .ifname = ifname, .addrs = addrs };
+	AUTO(close_filter) struct filter f = { .ifname = ifname, .a = a };
 	struct nft_batch b;
-	int r = open_filter(&f, e);
+	int r = open_filter(&f, true, e);
 
 	if (r < 0 || !find_outdated_chain(&f))
 		return r;
 	nft_begin_batch(&b, f.nft, 0);
 	nft_add_table(&b, &ruleset_inet_table, RULESET_INET_COMMENT);
 	delete_chains(&b, &f);
-	for (size_t i = 0; i < N_CHAINS; i++)
+	for (size_t i = 0; i < count_wanted_chains(&f); i++)
 		nft_add_chain(&b, &f.chains[i], f.comment);
 	add_rules(&b, &f);
 	r = nft_commit(&b, e);
@@ -133,10 +215,11 @@ int host_access_filter_ensure(const char *ifname, const struct ip_addr addrs[2],
 	return r < 0 ? err_wrap(e, r, "install the filter of %s", ifname) : 0;
 }
 
-int host_access_filter_check(const char *ifname, const struct ip_addr addrs[2], struct err *e)
+int host_access_filter_check(const char *ifname, const struct host_access *a, bool with_bridges,
+			     struct err *e)
 {
-	AUTO(close_filter) struct filter f = { .ifname = ifname, .addrs = addrs };
-	const int r = open_filter(&f, e);
+	AUTO(close_filter) struct filter f = { .ifname = ifname, .a = a };
+	const int r = open_filter(&f, with_bridges, e);
 	const char *chain = r < 0 ? NULL : find_outdated_chain(&f);
 
 	return chain ? cni_check_report_mismatch(
@@ -146,12 +229,13 @@ int host_access_filter_check(const char *ifname, const struct ip_addr addrs[2], 
 
 int host_access_filter_remove(const char *ifname, struct err *e)
 {
-	AUTO(close_filter) struct filter f = { .ifname = ifname };
+	AUTO(close_filter) struct filter f = { .ifname = ifname, .a = &(struct host_access){ 0 } };
 	struct nft_batch b;
 	int r;
 
 	/* Other macvlan networks need neither nftables nor, for their removal, privileges. */
-	if (open_filter(&f, NULL) < 0 || (!f.live[CHAIN_IN].found && !f.live[CHAIN_FORWARD].found))
+	if (open_filter(&f, false, NULL) < 0 ||
+	    (!f.live[CHAIN_IN].found && !f.live[CHAIN_FORWARD].found && !f.live[CHAIN_NAT].found))
 		return 0;
 	nft_begin_batch(&b, f.nft, 0);
 	delete_chains(&b, &f);

@@ -330,6 +330,7 @@ static const struct mismatch_rule rules[] = {
 	  .order = " off auto lenient force ", .must_be_named = true },
 	{ "dns-servers", { "dnsServers" }, read_dns_servers },
 	{ "host-access", { "hostAccess" }, read_addresses },
+	{ "host-access-forward", { "hostAccessForward" }, read_bool, .order = " false true " },
 	{ "fastpath", { "firewall.fastpath" }, read_bool },
 	{ "ingress_rate", { "bandwidth.ingressRate", "bandwidth.ingressBurst" }, read_rate,
 	  .is_looser = has_higher_rate },

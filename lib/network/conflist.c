@@ -285,7 +285,7 @@ static bool is_aux_address(const struct network *net, const struct ip_addr *ip)
 	return false;
 }
 
-/* Adds the key hostAccess, and keeps its addresses from IPAM. */
+/* Adds the keys of host access, and keeps its addresses from IPAM. */
 static void set_host_access(json_t *plugin, const struct network *net,
 			    const struct driver_options *o)
 {
@@ -309,6 +309,8 @@ static void set_host_access(json_t *plugin, const struct network *net,
 	}
 	if (json_array_size(addrs) > 0)
 		json_object_set(plugin, "hostAccess", addrs);
+	if (o->host_access_forward)
+		json_object_set_new(plugin, "hostAccessForward", json_true());
 }
 
 static json_t *format_macvlan_plugin(const struct network *net, const struct driver_options *o,

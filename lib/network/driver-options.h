@@ -71,6 +71,7 @@ struct driver_options {
 	const char *allow_egress, *allow_ingress; /* allow-options.h; NULL: no list */
 	bool allow_audit;
 	struct ip_addr host_access[2]; /* the host's on a macvlan: IPv4, IPv6; unset: none */
+	bool host_access_forward;
 	/* Options of the Docker network driver. */
 	const char *cluster_network; /* the heddle network to join; NULL: not given */
 	bool is_swarm_scope;	     /* scope=swarm */

@@ -245,6 +245,13 @@ int option_parse_host_access(const struct option_arg *arg, struct err *e)
 	return 0;
 }
 
+int option_parse_local_bool(const struct option_arg *arg, struct err *e)
+{
+	return arg->net->scope == NETWORK_LOCAL
+		       ? option_parse_bool(arg, e)
+		       : report_invalid_value(arg, e, "only a local network can have it");
+}
+
 int option_parse_network_name(const struct option_arg *arg, struct err *e)
 {
 	if (!*arg->pair->value || strlen(arg->pair->value) > NETWORK_NAME_MAX)

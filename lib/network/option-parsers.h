@@ -61,6 +61,9 @@ option_parser option_parse_snat_address6;
 /* Into two of them, for IPv4 and IPv6. */
 option_parser option_parse_host_access;
 
+/* Into a bool; refused for a cluster's network. */
+option_parser option_parse_local_bool;
+
 /* Into an enum list_exposed. */
 option_parser option_parse_list_exposed;
 

@@ -218,6 +218,10 @@ static int validate_host_access(const struct network *net, struct err *e)
 	/* Callers report invalid options themselves. */
 	if (driver_options_parse(net, &o, NULL) < 0)
 		return 0;
+	if (o.host_access_forward && !ip_is_set(&o.host_access[0]) && !ip_is_set(&o.host_access[1]))
+		return err_msg(e, EINVAL,
+			       "host-access-forward needs host-access: give that option an "
+			       "address, or remove both");
 	for (const struct ip_addr *ip = o.host_access; ip < o.host_access + 2; ip++) {
 		const char *why = ip_is_set(ip) ? get_unusable_host_access_reason(net, ip) : NULL;
 

@@ -178,6 +178,8 @@ class Model:
             yield "from-host-udp", True, Echo(self.bed.host, address, PRIVATE_PORT, "udp", FRAGMENTED)
             yield "to-host", True, Echo(container.netns, HOST_ACCESS[family], HOST_PORT, seen_as=address)
             yield "lan-to-host", False, Echo(self.bed.router, HOST_ACCESS[family], HOST_PORT)
+            forwards = self.settings["access"] == "forward"
+            yield "from-bridge", forwards, Echo(self.bed.stranger.netns, address, PRIVATE_PORT, "tcp", BULK, seen_as=HOST_ACCESS[family])
 
     def inbound(self, container, family):
         """Connections to an unpublished port."""
@@ -225,6 +227,9 @@ class Model:
         # docs/networks.md: the host keeps the ports of a network that has become internal, until the container restarts.
         from_host = works or (None if self.is_internal and self.scenario.row["event"] == "update" else False)
         yield "from-host", from_host, echo(self.bed.host, host)
+        if self.has("access") and not is_alone and works:
+            yield "by-host-access", self.settings["access"] == "forward" or None, echo(self.peer.netns, HOST_ACCESS[family])
+            yield "lan-by-host-access", False, echo(self.bed.router, HOST_ACCESS[family], ROUTER[family])
         yield "from-stranger", works and not self.has_ingress_list or None, echo(self.bed.stranger.netns, host)
         if works and self.settings["kind"] == "bridge" and not self.is_internal and self.egress == OFF:
             # ip-masq in heddle-network(8): replies to an unmasqueraded neighbour bypass the NAT of another network's port.

@@ -165,11 +165,14 @@ assert_set_is_repaired() {
 	local port access PUBLISHED=
 	in_ns outside ip address add 10.76.0.254/24 dev eth0
 	attach_whole '.type = "macvlan" | .master = "wan0" | .ipam.routes = [{dst: "203.0.113.0/24", gw: "10.76.0.254"}]
-		| .hostAccess = ["10.76.0.250"] | del(.portmap, .firewall, .bridge, .isGateway, .ipMasq, .hairpinMode)'
+		| .hostAccess = ["10.76.0.250"] | .hostAccessForward = true
+		| del(.portmap, .firewall, .bridge, .isGateway, .ipMasq, .hairpinMode)'
 	access=$(outer ip -j link show type macvlan | jq -r '.[0].ifname')
 	repair_each_row macvlan '
 		check_host_access outer ip link set $access down
 		check_host_access outer ip route flush dev $access
+		check_host_access outer sysctl -qw net.ipv4.conf.$access.forwarding=0
+		check_host_access outer nft flush chain inet heddle $access-nat
 		iface_plugin_check_link inside ip link set eth0 down
 		iface_plugin_check_link inside ip address flush dev eth0
 		iface_plugin_check_link inside ip route flush table main

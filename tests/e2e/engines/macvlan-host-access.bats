@@ -199,6 +199,76 @@ doctor_says() { heddle a doctor --json | jq_true --arg text "$1" 'any(.check == 
 	wait_for connects witness $ACCESS4 80
 }
 
+@test "published ports and bridge containers are forwarded only with host-access-forward, and the LAN gains nothing" {
+	local address mac name
+	need_dockerd
+	docker_host a
+	create_lan -o host-access=$ACCESS4,$ACCESS6
+	heddle a network create --ipv6 web
+	heddle a network create --allow-egress none --allow-ingress 192.0.2.0/24 listed
+	join c 201
+	container_attach a app --network web -p 8080:80 -p 127.0.0.1:8081:80
+	container_attach a shut --network listed -p 8082:80
+	track_namespace app a app
+	track_namespace shut a shut
+	run_on a plain bridge --stop-timeout 0 -p 8083:80
+	track plain
+	for name in app shut plain; do listen $name 80; done
+	not connects c $ACCESS4 8080
+	not connects app 10.99.0.201 80
+	run_why_fix 'app 10.99.0.201:80' 'only for this host itself, not for app'
+	wait_for connects app 10.99.0.201 80
+	heddle a network update --opt-rm host-access-forward lan
+	[[ $(on_host a nft list chains) != *"$(device)-nat"* ]]
+	run_why_fix "c $ACCESS4:8080" 'forwards nothing, so it does not lead to the published port of app'
+
+	for address in $ACCESS4 $ACCESS6; do wait_for connects c "$address" 8080; done
+	wait_for connects c $ACCESS4 8083
+	wait_for arrives_from app 10.99.0.201 udp $ACCESS4
+	wait_for arrives_from app fd00:99::201 tcp $ACCESS6
+	wait_for arrives_from plain 10.99.0.201 tcp $ACCESS4
+	wait_for heddle a why c $ACCESS4:8080
+	wait_for heddle a why app 10.99.0.201:80
+	is_intact
+	not connects c $ACCESS4 8081
+	not connects c $ACCESS4 8082
+	not connects shut 10.99.0.201 80
+	at c ip route add "$(docker_ip a plain bridge)" via $ACCESS4
+	not connects c "$(docker_ip a plain bridge)" 80
+
+	docker a network create own
+	run_on a late own --stop-timeout 0
+	track late
+	heddle a repair
+	wait_for connects late 10.99.0.201 80
+
+	# The LAN gets no port at these addresses, by either MAC address.
+	for mac in "$(device)" eth0; do
+		mac=$(on_host a ip -j link show "$mac" | jq -r '.[0].address')
+		for address in $ACCESS4 $ACCESS6; do
+			on_host witness ip neighbour replace "$address" dev eth0 lladdr "$mac"
+			not connects witness "$address" 8080
+		done
+	done
+	# Nor does it get to the containers through the host, also from a bridge with a name like Docker's.
+	host_link a back witness back
+	on_host a sh -ec 'ip link add br-ace up type bridge; ip link set back master br-ace; ip address add 192.0.2.1/24 dev br-ace
+		iptables -P FORWARD ACCEPT'
+	on_host witness ip address add 192.0.2.2/24 dev back
+	heddle a repair
+	for address in 10.99.0.1 192.0.2.1; do
+		on_host witness ip route replace 10.99.0.201 via $address
+		not connects witness 10.99.0.201 80
+	done
+	# The filter is what stops it.
+	on_host a nft flush chain inet heddle "$(device)-forward"
+	wait_for connects witness 10.99.0.201 80
+
+	fails_with 'host-access-forward needs host-access' heddle a network update --opt-rm host-access lan
+	heddle a network update --opt-rm host-access --opt-rm host-access-forward lan
+	is_removed
+}
+
 @test "repair restores the host access device, its addresses, routes, sysctls and filter" {
 	local dev damage
 	create_lan -o host-access=$ACCESS4,$ACCESS6

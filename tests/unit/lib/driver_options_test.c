@@ -84,6 +84,7 @@ static void each_option_is_accepted_under_all_its_aliases(void **state)
 	assert_string_equal(parse_option("macvlan", "mode", "private").mode, "private");
 	assert_int_equal(
 		parse_option("macvlan", "host-access", "fd00::9,10.0.0.9").host_access[0].b[0], 10);
+	assert_true(parse_option("macvlan", "host-access-forward", "true").host_access_forward);
 	assert_int_equal(parse_option("overlay", mtu[0], "1400").mtu, 1400);
 	assert_int_equal(
 		parse_option("overlay", "com.docker.network.driver.overlay.vxlanid_list", "7").vni,
@@ -124,6 +125,7 @@ static void an_invalid_option_is_refused_with_dockers_message(void **state)
 		{ "bridge", "icc", "yes", "failed to parse icc value: yes (" },
 		{ "bridge", "com.docker.network.bridge.name", "a-name-too-long0", "a-name-too-l" },
 		{ "bridge", "com.docker.network.bridge.name", "a/b", "a/b" },
+		{ "macvlan", "host-access-forward", "maybe", "maybe" },
 		{ "macvlan", "host-access", "", "must be an unused IPv4 address" },
 		{ "macvlan", "host-access", "10.0.0.1,10.0.0.2", "or both with a comma" },
 		{ "macvlan", "mode", "l2", "failed to parse mode value: l2 (" },
@@ -175,9 +177,10 @@ static void the_error_for_an_unknown_option_lists_the_known_ones(void **state)
 
 	(void)state;
 	assert_int_equal(driver_options_parse(&net, &o, &err), -EINVAL);
-	assert_string_equal(err.details, "its options are com.docker.network.driver.mtu, mtu, "
-					 "com.docker.network.container_iface_prefix, parent, "
-					 "macvlan_mode, mode, host-access, list_exposed");
+	assert_string_equal(err.details,
+			    "its options are com.docker.network.driver.mtu, mtu, "
+			    "com.docker.network.container_iface_prefix, parent, "
+			    "macvlan_mode, mode, host-access, host-access-forward, list_exposed");
 }
 
 static void hyphens_for_underscores_get_a_suggestion(void **state)

@@ -31,7 +31,7 @@ ENGINE_BATS = $(strip $(filter-out $(addprefix tests/e2e/,plugins/% command/% ne
 BATS_PACKAGES = $(FIRST_TIER_PACKAGES) $(if $(LATER_BATS),$(DEPS) $(DEPS_UNITS) $(DEPS_TOOLS)) $(if $(ENGINE_BATS),$(DEPS_TEST)) \
                 $(if $(call matching,fastpath,$(LATER_BATS))$(HEDDLE_FASTPATH),$(DEPS_BPF)) \
                 $(if $(filter $(ARCHIVE_TESTS),$(BATS)),$(DEPS_ARCHIVE_TESTS)) \
-                $(if $(call matching,chromium|chromedriver,$(LATER_BATS)),$(DEPS_BROWSER))
+                $(if $(call matching,chromium|need_browser,$(LATER_BATS)),$(DEPS_BROWSER))
 
 .PHONY: deps-named
 deps-named:

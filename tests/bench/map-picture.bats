@@ -9,15 +9,17 @@
 
 load ../lib/host
 load ../lib/engine
+load ../lib/browser
 load ../e2e/engines/compose
 
 setup() {
 	need_dockerd
 	need_compose
+	need_browser
 	hosts_setup
 }
 teardown() {
-	[[ -z ${SESSION:-} || -n ${BATS_TEST_COMPLETED:-} ]] || js 'return document.body.innerText' >&2 || :
+	browser_teardown
 	docker_teardown
 	hosts_teardown
 }
@@ -52,8 +54,6 @@ write_stack() {
 	END
 }
 
-webdriver() { on_host a curl -sSf -m 60 "http://127.0.0.1:9515$1" ${2:+-d "$2"} | jq -r .value; }
-js() { webdriver "$SESSION/execute/sync" "$(jq -n --arg script "$1" '{ $script, args: [] }')"; }
 is_true() { [[ $(js "return $1") == true ]]; }
 
 @test "the README's picture" {
@@ -66,20 +66,14 @@ is_true() { [[ $(js "return $1") == true ]]; }
 	NETD_PIDS["client"]=$!
 	host_background a unshare --uts sh -c 'hostname server; exec "$@"' - "$HEDDLE" map >"$url" 2>/dev/null
 	NETD_PIDS["map"]=$!
-	# The browser exits with the driver.
-	host_background a unshare --pid --fork --kill-child --mount-proc chromedriver --port=9515 >/dev/null 2>&1
-	NETD_PIDS["driver"]=$!
+	browser_start on_host a
+	browser_resize 1160 696 1.5
 	wait_for test -s "$url"
-	wait_for eval '[[ $(webdriver /status) ]]'
-	SESSION=/session/$(webdriver /session '{"capabilities": {"alwaysMatch": {"goog:chromeOptions": {"args": ["--headless", "--no-sandbox",
-		"--disable-gpu", "--disable-background-networking", "--hide-scrollbars", "--user-data-dir='"$BATS_TEST_TMPDIR"'/browser"]}}}}' | jq -r .sessionId)
-	webdriver "$SESSION/goog/cdp/execute" '{"cmd": "Emulation.setDeviceMetricsOverride",
-		"params": {"width": 1160, "height": 696, "deviceScaleFactor": 1.5, "mobile": false}}'
-	webdriver "$SESSION/url" "{\"url\": \"$(<"$url")\"}"
+	browser_open "$(<"$url")"
 
 	wait_for is_true 'document.getElementById("news").innerText.includes("listens on 127.0.0.1 only")'
 	wait_for is_true 'document.querySelectorAll("#links .busy").length == 7 && !awaited.size'
 	js 'document.querySelector("#news button").click()'
 	wait_for is_true 'document.getElementById("panel").innerText.includes("It does not connect.")'
-	webdriver "$SESSION/screenshot" | base64 -d >"$BATS_TEST_DIRNAME/../../docs/heddle-map.png"
+	browser_screenshot "$BATS_TEST_DIRNAME/../../docs/heddle-map.png"
 }

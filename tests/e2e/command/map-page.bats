@@ -6,16 +6,21 @@
 # covers: cli/map/page/*
 
 load ../../lib/command
+load ../../lib/browser
 
 setup() {
-	command -v chromedriver >/dev/null || skip "chromium-driver is not installed"
+	need_browser
 	lab_setup
 	heddle_setup
 }
-teardown() { lab_teardown; }
+teardown() {
+	browser_teardown
+	lab_teardown
+}
 
 @test "the page shows blocked clients, lists, services, odd data and a stopped server, and searches 300 containers" {
 	background host "${HEDDLE_CMD[@]}" map >"$BATS_TEST_TMPDIR/url" 2>/dev/null
+	browser_start in_ns host
 	wait_for test -s "$BATS_TEST_TMPDIR/url"
-	in_ns host python3 "$BATS_TEST_DIRNAME/map_page.py" "$(<"$BATS_TEST_TMPDIR/url")" "$BATS_TEST_TMPDIR/chromium"
+	in_ns host python3 "$BATS_TEST_DIRNAME/map_page.py" "$(<"$BATS_TEST_TMPDIR/url")" "$BROWSER_URL"
 }

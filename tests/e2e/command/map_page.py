@@ -2,9 +2,9 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """map_page - tests the page of heddle map in one Chromium, against a server that replays responses
 
-	map_page.py URL PROFILE [TEST…]
+	map_page.py URL SESSION [TEST…]
 
-URL is that of a running `heddle map`, which supplies the page and its headers.  PROFILE is a directory for the browser.
+URL is that of a running `heddle map`, which supplies the page and its headers.  SESSION is the URL of a WebDriver session.
 HEDDLE_SCREENSHOTS=DIRECTORY keeps pictures, light and dark.
 """
 import base64
@@ -12,8 +12,6 @@ import hashlib
 import http.server
 import json
 import os
-import socket
-import subprocess
 import sys
 import threading
 import time
@@ -22,7 +20,7 @@ import urllib.parse
 import urllib.request
 
 URL, KEY = sys.argv[1].split("#")
-DRIVER_PORT = 9515
+SESSION = sys.argv[2]
 ENTER, ESCAPE = "\ue007", "\ue00c"
 
 
@@ -130,16 +128,11 @@ class Replay(http.server.BaseHTTPRequestHandler):
 
 class Page:
     def __init__(self, address):
-        self.address, self.session = address, ""
-        args = ["--headless", "--no-sandbox", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking",
-                "--disable-component-update", "--disable-sync", "--disable-software-rasterizer", "--disable-extensions",
-                "--disable-features=BackForwardCache,RenderDocument,SpareRendererForSitePerProcess", f"--user-data-dir={sys.argv[2]}"]
-        self.session = "/" + self.call("", {"capabilities": {"alwaysMatch": {"goog:chromeOptions": {"args": args}}}})["sessionId"]
+        self.address = address
         self.resize(1400)
 
-    def call(self, path, body=None, method=None):
-        request = urllib.request.Request(f"http://127.0.0.1:{DRIVER_PORT}/session{self.session}{path}",
-                                         None if body is None else json.dumps(body).encode(), method=method)
+    def call(self, path, body=None):
+        request = urllib.request.Request(SESSION + path, None if body is None else json.dumps(body).encode())
         try:
             return json.load(urllib.request.urlopen(request, timeout=120))["value"]
         except urllib.error.HTTPError as error:
@@ -332,22 +325,11 @@ def test_service_with_a_missing_task(page):
 def main():
     server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Replay)
     threading.Thread(target=server.serve_forever, daemon=True).start()
-    with subprocess.Popen(["chromedriver", f"--port={DRIVER_PORT}"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as driver:
-        page = None
-        try:
-            wait_for(lambda: socket.socket().connect_ex(("127.0.0.1", DRIVER_PORT)) == 0, "chromedriver")
-            page = Page(f"http://127.0.0.1:{server.server_port}/")
-            for name in sys.argv[3:] or [name for name in globals() if name.startswith("test_")]:
-                print(name, flush=True)
-                globals()[name](page)
-                assert "cannot be drawn" not in page.texts("#news")[0]
-        except AssertionError:
-            print(page and page.texts("header, aside"), file=sys.stderr)
-            raise
-        finally:
-            if page:
-                page.call("", method="DELETE")
-            driver.terminate()
+    page = Page(f"http://127.0.0.1:{server.server_port}/")
+    for name in sys.argv[3:] or [name for name in globals() if name.startswith("test_")]:
+        print(name, flush=True)
+        globals()[name](page)
+        assert "cannot be drawn" not in page.texts("#news")[0]
 
 
 main()

@@ -14,16 +14,17 @@
 
 load ../../lib/cluster
 load ../../lib/engine
+load ../../lib/browser
 load compose
 
 setup() {
 	need_dockerd
 	need_compose
-	command -v chromedriver >/dev/null || skip "chromium-driver is not installed"
+	need_browser
 	hosts_setup
 }
 teardown() {
-	[[ -z ${SESSION:-} || -n ${BATS_TEST_COMPLETED:-} ]] || js 'return document.body.innerText' >&2 || :
+	browser_teardown
 	docker_teardown
 	hosts_teardown
 }
@@ -47,11 +48,6 @@ write_stack() {
 	END
 }
 
-# webdriver PATH [BODY]; js SCRIPT: what it returns in the page
-webdriver() { on_host a curl -sSf -m 60 "http://127.0.0.1:9515$1" ${2:+-d "$2"} | jq -r .value; }
-js() { webdriver "$SESSION/execute/sync" "$(jq -n --arg script "$1" '{ $script, args: [] }')"; }
-text_of() { js "return [...document.querySelectorAll('$1')].map(e => e.innerText.replace(/\s+/g, ' ')).join('|')"; }
-shows() { [[ $(text_of "$1") == *"$2"* ]]; }
 choose() {
 	local name
 	js 'dispatchEvent(new KeyboardEvent("keydown", { key: "Escape" }))'
@@ -61,28 +57,22 @@ choose() {
 open_map() {
 	local url=$BATS_TEST_TMPDIR/url
 	host_background a "$HEDDLE" --cni-plugin-path "$PLUGINS" map >"$url" 2>/dev/null
-	NETD_PIDS["map"]=$!
-	# The browser exits with the driver.
-	host_background a unshare --pid --fork --kill-child --mount-proc chromedriver --port=9515 >/dev/null 2>&1
 	# shellcheck disable=SC2034 # hosts_teardown ends it
-	NETD_PIDS["driver"]=$!
+	NETD_PIDS["map"]=$!
+	browser_start on_host a
 	wait_for test -s "$url"
-	wait_for eval '[[ $(webdriver /status) ]]'
-	SESSION=/session/$(webdriver /session '{"capabilities": {"alwaysMatch": {"goog:chromeOptions": {"args": ["--headless", "--no-sandbox",
-		"--disable-gpu", "--disable-background-networking", "--user-data-dir='"$BATS_TEST_TMPDIR"'/browser"]}}}}' | jq -r .sessionId)
-	webdriver "$SESSION/url" "{\"url\": \"$(<"$url")\"}"
+	browser_open "$(<"$url")"
 }
 
 # fits_window NAME: at both sizes nothing is wider than the window or the panel, and no long ID is shown
 fits_window() {
 	local size
 	for size in 390x844 1400x900; do
-		webdriver "$SESSION/goog/cdp/execute" '{"cmd": "Emulation.setDeviceMetricsOverride",
-			"params": {"width": '"${size%x*}"', "height": '"${size#*x}"', "deviceScaleFactor": 1, "mobile": false}}'
-		[[ -z ${HEDDLE_SCREENSHOTS:-} ]] || webdriver "$SESSION/screenshot" | base64 -d >"$HEDDLE_SCREENSHOTS/$1-$size.png"
+		browser_resize "${size%x*}" "${size#*x}"
+		[[ -z ${HEDDLE_SCREENSHOTS:-} ]] || browser_screenshot "$HEDDLE_SCREENSHOTS/$1-$size.png"
 		[[ $(js 'return [document.documentElement, ...document.querySelectorAll("#panel, .card")].every(e => e.scrollWidth <= e.clientWidth)') == true ]]
 	done
-	[[ ! $(text_of body) =~ [0-9a-f]{13} ]]
+	[[ ! $(page_text body) =~ [0-9a-f]{13} ]]
 }
 
 @test "the map of a Compose stack on two hosts shows names, ports, a healthy pair, a host that dies, and a fault on Docker's own bridge" {
@@ -106,52 +96,52 @@ fits_window() {
 	wait_for heddle b doctor
 	open_map
 
-	wait_for 60 shows .card shop-mail-1
-	wait_for 60 shows .card 'service :9000'
-	shows .card ':8080 :8081'
-	shows '.room h2' '· encrypted'
-	[[ $(text_of '#news li') == 'Port 8081 leads to shop-proxy-1, where no program listens on 8080/tcp.' ]]
+	wait_for 60 page_shows .card shop-mail-1
+	wait_for 60 page_shows .card 'service :9000'
+	page_shows .card ':8080 :8081'
+	page_shows '.room h2' '· encrypted'
+	[[ $(page_text '#news li') == 'Port 8081 leads to shop-proxy-1, where no program listens on 8080/tcp.' ]]
 	[[ $(js 'return new Set([...document.querySelectorAll(".room")].map(r => r.style.getPropertyValue("--hue"))).size') == 3 ]]
 
 	# One container, with Docker's ID, its service and all its networks.
 	choose shop-app-1
-	shows '#panel' "Also named app ID $(docker a inspect -f '{{.ID}}' shop-app-1 | head -c 12) "
-	[[ $(text_of '#panel') == *shop_back*shop_front*vault*'Listens on 80'* ]]
+	page_shows '#panel' "Also named app ID $(docker a inspect -f '{{.ID}}' shop-app-1 | head -c 12) "
+	[[ $(page_text '#panel') == *shop_back*shop_front*vault*'Listens on 80'* ]]
 	fits_window container
 	js 'const f = document.getElementById("find"); f.value = "sql"; f.oninput()'
-	[[ $(text_of '.card b') == shop-db-1 ]]
+	[[ $(page_text '.card b') == shop-db-1 ]]
 
 	choose shop-app-1 shop-db-1
-	wait_for shows '#panel' 'shop-db-1 :5432 It connects. The same in a terminal heddle why shop-app-1 '
+	wait_for page_shows '#panel' 'shop-db-1 :5432 It connects. The same in a terminal heddle why shop-app-1 '
 	choose Outside shop-proxy-1
-	wait_for shows '#panel' 'It connects.'
-	[[ $(text_of '#panel form button') == '8080|8081|Try' ]]
+	wait_for page_shows '#panel' 'It connects.'
+	[[ $(page_text '#panel form button') == '8080|8081|Try' ]]
 	js 'document.querySelectorAll("#panel form button")[1].click()'
-	wait_for shows '#panel' 'It does not connect.'
+	wait_for page_shows '#panel' 'It does not connect.'
 
 	# The service reveals its task's port.  This host cannot know the other container's port.
 	choose shop-app-1 shop-api-1
-	wait_for shows '#panel' 'shop-api-1 :80 It connects.'
+	wait_for page_shows '#panel' 'shop-api-1 :80 It connects.'
 	fits_window pair
 	choose shop-app-1 shop-mail-1
-	shows '#panel' 'Which port?'
-	[[ -z $(text_of '#panel .no') ]]
+	page_shows '#panel' 'Which port?'
+	[[ -z $(page_text '#panel .no') ]]
 	fits_window port
 	js 'document.querySelector("#panel input").value = 25; document.querySelector("#panel form").requestSubmit()'
-	wait_for shows '#panel' 'shop-mail-1 :25 It connects.'
+	wait_for page_shows '#panel' 'shop-mail-1 :25 It connects.'
 
 	on_underlay ip link set b-eth0 down
-	wait_for 90 shows '#news' 'Host b is dead: 2 containers there are unreachable.'
+	wait_for 90 page_shows '#news' 'Host b is dead: 2 containers there are unreachable.'
 	choose shop-app-1 shop-mail-1
-	shows '#panel' 'shop-mail-1 is unreachable: its host, b, does not answer.'
+	page_shows '#panel' 'shop-mail-1 is unreachable: its host, b, does not answer.'
 	fits_window dead
 	# A page that is opened later has them, too.
-	webdriver "$SESSION/refresh" '{}'
-	wait_for 60 shows '#news' 'Host b is dead: 2 containers there are unreachable.'
+	webdriver /refresh '{}'
+	wait_for 60 page_shows '#news' 'Host b is dead: 2 containers there are unreachable.'
 	# Once, also after doctor has reported it.
 	wait_for eval '[[ $(js "return findings.length") != 0 ]]'
-	[[ $(text_of '#news li' | tr '|' '\n' | grep -vcE '^(Port 8081|[Ss]ervice api (refuses|has))') == 1 ]]
-	[[ $(text_of '.card.gone b' | tr '|' '\n' | sort | xargs) == 'shop-api-1 shop-mail-1' ]]
+	[[ $(page_text '#news li' | tr '|' '\n' | grep -vcE '^(Port 8081|[Ss]ervice api (refuses|has))') == 1 ]]
+	[[ $(page_text '.card.gone b' | tr '|' '\n' | sort | xargs) == 'shop-api-1 shop-mail-1' ]]
 
 	# A stack on Docker's own bridge, whose database listens only on its loopback address.
 	cat >"$BATS_TEST_TMPDIR/blog.yaml" <<-'END'
@@ -160,8 +150,8 @@ fits_window() {
 		  db: {image: bb, stop_signal: SIGKILL, command: [httpd, -f, -p, "127.0.0.1:5432"]}
 	END
 	compose a blog up --detach
-	wait_for 60 shows '#news' 'The connection from blog-web-1 to blog-db-1:5432 is refused. Cause: '
-	shows '#news' 'its program on port 5432 listens on 127.0.0.1 only. Fix: '
-	[[ $(text_of '.room h2' | tr '|' '\n' | grep "Docker's own") == blog_default* ]]
+	wait_for 60 page_shows '#news' 'The connection from blog-web-1 to blog-db-1:5432 is refused. Cause: '
+	page_shows '#news' 'its program on port 5432 listens on 127.0.0.1 only. Fix: '
+	[[ $(page_text '.room h2' | tr '|' '\n' | grep "Docker's own") == blog_default* ]]
 	fits_window docker
 }

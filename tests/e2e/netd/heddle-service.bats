@@ -8,9 +8,13 @@
 
 # shellcheck disable=SC2030,SC2031,SC2154 # bats runs each test in a subshell; tests/lib sets variables
 load ../../lib/cluster
+load ../../lib/browser
 
 setup() { hosts_setup; }
-teardown() { hosts_teardown; }
+teardown() {
+	browser_teardown
+	hosts_teardown
+}
 
 # service_start HOST…: a cluster of them, with the network web
 service_start() {
@@ -232,19 +236,11 @@ unsaid() { [[ $(on_host "$1" sh -c 'cat /run/heddle/names/*/web' | grep -c ' hel
 	wait_for states a "one Running (unhealthy)"
 }
 
-# browser PATH OPTION…: print the response of WebDriver on host b
-browser() {
-	local answer
-	answer=$(on_host b curl -sSf -m 60 "http://127.0.0.1:9515$1" "${@:2}") && jq .value <<<"$answer"
-}
-# has_line SESSION KEY: how the key of a line of the page begins
-has_line() {
-	browser "$1/execute/sync" -d '{"script": "return [...document.querySelectorAll(\"path[data-key]\")].map(p => p.dataset.key)", "args": []}' |
-		jq --arg key "$2" 'any(.[]; startswith($key))' | grep -qx true
-}
+# has_line KEY: how the key of a line of the page begins
+has_line() { [[ $(js "return [...document.querySelectorAll('path[data-key]')].some(p => p.dataset.key.startsWith('$1'))") == true ]]; }
 
 @test "heddle map shows a service, its client and its tasks" {
-	command -v chromedriver >/dev/null || skip "chromium-driver is not installed"
+	need_browser
 	service_start a b
 	heddle a service create --network web hello
 	task a one
@@ -252,7 +248,7 @@ has_line() {
 	container_new b client
 	heddle b attach --network web client
 	wait_for replicas b 2
-	local address c session url=$BATS_TEST_TMPDIR/url
+	local address c url=$BATS_TEST_TMPDIR/url
 	address=$(vip b)
 	for c in "a one" "b two"; do
 		# shellcheck disable=SC2086 # two words
@@ -266,17 +262,12 @@ has_line() {
 	linked() { heddle b links --format '{{.Client}} {{.ServerAddress}} {{.Status}}' | grep -qx "client $address open"; }
 	wait_for linked
 	on_host b setpriv --pdeathsig KILL "$HEDDLE" --cni-plugin-path "$PLUGINS" map >"$url" 2>/dev/null 3>&- &
+	# shellcheck disable=SC2034 # hosts_teardown ends it
 	NETD_PIDS["map"]=$!
 	wait_for test -s "$url"
-	# The browser ends with the driver.
-	on_host b setpriv --pdeathsig KILL unshare --pid --fork --kill-child --mount-proc chromedriver --port=9515 >/dev/null 2>&1 3>&- &
-	# shellcheck disable=SC2034 # hosts_teardown ends it
-	NETD_PIDS["driver"]=$!
-	wait_for browser /status
-	session=/session/$(browser /session -d '{"capabilities": {"alwaysMatch": {"goog:chromeOptions": {"args": ["--headless", "--no-sandbox",
-		"--disable-gpu", "--disable-background-networking", "--user-data-dir='"$BATS_TEST_TMPDIR"'/browser"]}}}}' | jq -r .sessionId)
-	browser "$session/url" -d "{\"url\": \"$(<"$url")\"}"
-	wait_for has_line "$session" "client web eth0 |service hello web  |81"
-	wait_for has_line "$session" "service hello web  |one"
-	wait_for has_line "$session" "service hello web  |two"
+	browser_start on_host b
+	browser_open "$(<"$url")"
+	wait_for has_line "client web eth0 |service hello web  |81"
+	wait_for has_line "service hello web  |one"
+	wait_for has_line "service hello web  |two"
 }

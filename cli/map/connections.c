@@ -107,7 +107,7 @@ unsigned int published_port_target(const char *text, const char *address, unsign
 	return (unsigned int)(strtoul(arrow + 2, NULL, 10) + port - first);
 }
 
-/* Translates a published port of this host to its container's address and port. */
+/* Translates a published TCP port of this host to its container's address and port. */
 static void resolve_published_port(const struct links *l, char server[IP_STRLEN],
 				   unsigned int *port)
 {
@@ -267,7 +267,7 @@ static int record_socket_connection(const struct nlmsghdr *nlh, void *data)
 	    match_health_probe(l, client, server, port))
 		return 0;
 	/* An unanswered connection keeps its original destination. */
-	if (!serves && !is_lost && m->idiag_state != LINKS_SYN_SENT)
+	if (!serves && !is_lost && m->idiag_state != LINKS_SYN_SENT && strcmp(l->proto, "tcp") == 0)
 		resolve_published_port(l, server, &port);
 	format_connection_key(client, server, port, l->proto, key);
 	format_connection_key(serves ? "0.0.0.0" : client, serves ? server : "0.0.0.0", 0, l->proto,

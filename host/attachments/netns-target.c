@@ -161,14 +161,14 @@ static int open_inspected_container(const char *engine, const char *ref, const j
 	return 0;
 }
 
-int netns_target_open_container(const char *text, struct target *ret, struct err *e)
+int netns_target_ask_engines(const char *text, bool with_podman, struct target *ret, struct err *e)
 {
 	static const char *const engines[] = { "podman", "docker", "nerdctl" };
 	int r = netns_target_open(text, ret, e);
 
 	if (r != -ENOENT || strchr(text, '/') || netns_target_is_pid(text))
 		return r;
-	for (size_t i = 0; i < ARRAY_SIZE(engines); i++) {
+	for (size_t i = with_podman ? 0 : 1; i < ARRAY_SIZE(engines); i++) {
 		const char *const argv[] = { engines[i], "container", "inspect", "--", text, NULL };
 		AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
 		AUTO_JSON json_t *list = NULL;
@@ -183,4 +183,9 @@ int netns_target_open_container(const char *text, struct target *ret, struct err
 	}
 
 	return r;
+}
+
+int netns_target_open_container(const char *text, struct target *ret, struct err *e)
+{
+	return netns_target_ask_engines(text, true, ret, e);
 }

@@ -53,5 +53,7 @@ int netns_create_anonymous(struct err *e);
  * Return: as netns_target_open(); -EINVAL for a container that does not run, or is on the host's network.
  */
 int netns_target_open_container(const char *text, struct target *ret, struct err *e);
+/* The same, but it runs Podman only @with_podman, as a first run creates Podman's storage. */
+int netns_target_ask_engines(const char *text, bool with_podman, struct target *ret, struct err *e);
 
 #endif

@@ -333,7 +333,8 @@ static int open_client_container_netns(struct why *w, struct err *e)
 		snprintf(w->client.name, sizeof(w->client.name), "%s", container_name(c.entries));
 		return 0;
 	}
-	if ((t.path || netns_target_open_container(w->from, &t, NULL) == 0) &&
+	if ((t.path ||
+	     netns_target_ask_engines(w->from, inventory_is_podman_in_use(), &t, NULL) == 0) &&
 	    why_open_netns(&w->client, t.path))
 		return 0;
 	similar = inventory_find_similar_name(w, w->from);

@@ -2,6 +2,7 @@
 /* container-inventory - see container-inventory.h */
 #include "host/why/container-inventory.h"
 
+#include <fcntl.h>
 #include <netinet/in.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,6 +11,7 @@
 
 #include "host/base/netd-request.h"
 #include "host/base/paths.h"
+#include "host/base/toml-edit.h"
 #include "host/why/causes.h"
 #include "host/why/read-file-run-command.h"
 #include "host/why/why.h"
@@ -234,11 +236,22 @@ static json_t *run_podman_json(const char *const argv[])
 	return text ? retain_json(json_load_lenient(text, strlen(text), NULL)) : NULL;
 }
 
-/* Running Podman would create its storage on a host where nobody has used it. */
-static bool is_podman_in_use(void)
+/* storage.conf and the storage itself prove nothing: packages ship the file, and CRI-O and Buildah use both. */
+bool inventory_is_podman_in_use(void)
 {
-	return host_is_rootless() || access(PODMAN_RUN_DIR, F_OK) == 0 ||
-	       access(PODMAN_STORAGE_DIR, F_OK) == 0 || access(PODMAN_STORAGE_CONF, F_OK) == 0;
+	static const struct toml_key key = { { "storage", "graphroot" }, 2 };
+	AUTO_FREE char *conf = why_read_file(PODMAN_STORAGE_CONF, NULL), *value = NULL;
+	AUTO_FD int storage = -1;
+	const char *root;
+
+	if (host_is_rootless() || access(PODMAN_RUN_DIR, F_OK) == 0)
+		return true;
+	(void)toml_get(conf, &key, &value, NULL);
+	root = value ? strtok_r(value, "\"'", &(char *){ NULL }) : NULL;
+	storage = open(root ?: PODMAN_STORAGE_DIR, O_PATH | O_CLOEXEC);
+
+	return storage >= 0 && (faccessat(storage, "db.sql", F_OK, 0) == 0 ||
+				faccessat(storage, "libpod", F_OK, 0) == 0);
 }
 
 /* Return: the number that Podman has listed, or -1 if it does not answer. */
@@ -249,7 +262,7 @@ static int load_podman_containers(bool with_stopped)
 				     NULL };
 	const char *argv[MAX_PER_ENGINE + 7] = { "timeout",   PODMAN_TIMEOUT, "podman",
 						 "container", "inspect",      "--" };
-	AUTO_FREE char *ids = is_podman_in_use() ? why_run_command(list) : NULL;
+	AUTO_FREE char *ids = inventory_is_podman_in_use() ? why_run_command(list) : NULL;
 	const json_t *all, *inspected;
 	char *rest = ids;
 	size_t n = 6, i;

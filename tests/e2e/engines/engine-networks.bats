@@ -90,3 +90,16 @@ host_state() {
 	gives /now '(.containers | map(.Name)) == ["cache"] and (.unseen | join(" ") | test("^Docker does not answer.*rootless Docker"))'
 	on_host a mv /run/moved.sock /run/docker.sock
 }
+
+@test "why runs Podman only if that has a database, as it would create one" {
+	host_mount_etc a
+	on_host a sh -ec 'mkdir -p /etc/containers /var/lib/containers/storage /var/lib/moved "$1"
+		mount -t tmpfs tmpfs /etc/containers
+		printf "[storage]\ngraphroot = \"/var/lib/moved\"\n" >/etc/containers/storage.conf
+		printf "#!/bin/sh\ntouch /run/podman-ran\n" >"$1/podman"; chmod +x "$1/podman"' - "$PODMAN5_PATH"
+	fails_with 'No such container' look why web db:80
+	on_host a test ! -e /run/podman-ran
+	on_host a touch /var/lib/moved/db.sql
+	fails_with 'No such container' look why web db:80
+	on_host a test -e /run/podman-ran
+}

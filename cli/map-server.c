@@ -265,6 +265,8 @@ static void handle_http_connection(const struct host_paths *env, const struct ma
 	alarm(RESPONSE_TIMEOUT_S);
 	if (dup2(fd, STDOUT_FILENO) < 0 || dup2(fd, STDERR_FILENO) < 0)
 		_exit(1);
+	if (fd > STDERR_FILENO)
+		close(fd);
 	if (strstr(request, "\r\n\r\n"))
 		dispatch_http_request(env, key, request);
 	exit(0);

@@ -23,7 +23,9 @@ From another machine, first: ssh -L 40513:127.0.0.1:40513 THIS-HOST
 
 It shows the containers on heddle's networks, and those on Docker's and rootful Podman's own networks, which are marked as such. heddle need
 not be installed for that: _bin/heddle_ of the static archive is enough. The page says so if it cannot show some containers: those of an
-engine that does not answer, those on a rootless engine's own networks, and those that use the host's network.
+engine that does not answer, those on a rootless engine's own networks, and those that use the host's network. While an engine is
+slow to answer, the page keeps its last answer, and says so. A container that has joined another's namespace, as in a pod, has no card: its
+connections appear as those of the other.
 
 ## Reading the map
 
@@ -35,7 +37,7 @@ An arrow points from the client of a connection to its server. For a connection 
 container behind that port. An arrow is animated while data flows, pale if the connection closed in the last minute, and red if the
 connection is refused or gets no reply. An incomplete handshake is not drawn, until it is retransmitted or two refreshes within 10 seconds
 see it; then it is red. Connections are read from the sockets in the containers' namespaces. UDP appears only for connected sockets, and is
-not animated.
+not animated. Its arrow does not prove that datagrams arrive: select the connection to test that.
 
 ## Problems
 
@@ -80,7 +82,7 @@ enter a port.
 
 ## Limits
 
-The page refreshes every 2 seconds, or less often with many containers, so that refreshing uses at most a tenth of one CPU. With more than 200
+The page pauses for 2 seconds between refreshes, or up to 10 with many containers, to use about a tenth of one CPU at most. With more than 200
 containers, the page refreshes the visible networks each time and the others in rotation.
 
 Failing connections are always drawn. In a network with more than 24 containers or 40 arrows, the others appear when you point at a container
@@ -91,7 +93,8 @@ namespaces, so the page shows a notice instead of connections.
 
 # SECURITY
 
-The page changes nothing. The page's connection tests send probes, as *heddle why* and *heddle doctor* do.
+The page changes nothing. The page's connection tests send probes, as *heddle why* and *heddle doctor* do. Their trace rules and
+interfaces end with the test. The kernel may load modules for them and for doctor's checks, such as nf_tables and macvlan, which stay loaded.
 
 The server listens only on 127.0.0.1. Every request for data needs the key that follows the _#_ in the URL. Each run of *heddle map*
 generates a new key. Keep the URL private: it reveals whatever *heddle ps* shows to the user who started the command.

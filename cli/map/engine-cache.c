@@ -4,8 +4,11 @@
 
 #include <fcntl.h>
 #include <net/if.h>
+#include <poll.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -17,7 +20,11 @@
 
 #define MAX_AGE_S	30
 #define SETTLE_S	3 /* an engine lists a container a moment after it has created its interfaces */
+#define RENEWAL_WAIT_S	4 /* well below the time after which the page counts as stale */
 #define MAX_CACHE_BYTES (64 << 20)
+
+/* Bytes of the cache's file.  Reading needs LOCK_CONTENT too, as all processes share one file offset. */
+enum cache_lock { LOCK_CONTENT, LOCK_RENEWAL };
 
 static int cache_fd = -1;
 
@@ -53,43 +60,107 @@ static json_int_t seconds_since_boot(void)
 	return now.tv_sec;
 }
 
-/* The caller holds the lock, because all processes share one file offset. */
-static json_t *read_or_renew(const struct host_paths *env)
+/* A POSIX lock belongs to the process; flock() would belong to the shared open file. */
+static void set_lock(enum cache_lock which, short type)
+{
+	(void)fcntl(cache_fd, F_SETLKW,
+		    &(struct flock){ .l_type = type, .l_start = which, .l_len = 1 });
+}
+
+/* Returns the cached answer; NULL if there is none. */
+static json_t *read_cache(void)
+{
+	AUTO_FREE char *text = NULL;
+
+	set_lock(LOCK_CONTENT, F_WRLCK);
+	if (lseek(cache_fd, 0, SEEK_SET) == 0)
+		(void)file_read(cache_fd, MAX_CACHE_BYTES, &text, NULL);
+	set_lock(LOCK_CONTENT, F_UNLCK);
+
+	return text ? json_loads(text, 0, NULL) : NULL;
+}
+
+static bool has_stamp(const json_t *kept, json_int_t stamp)
+{
+	return json_integer_value(json_object_get(kept, "stamp")) == stamp;
+}
+
+static bool is_fresh(const json_t *kept, json_int_t stamp)
+{
+	return has_stamp(kept, stamp) &&
+	       seconds_since_boot() < json_integer_value(json_object_get(kept, "expires"));
+}
+
+/* Asks the engines, unless another process has just done so.  The caller holds LOCK_RENEWAL. */
+static void renew_cache(const struct host_paths *env)
 {
 	const json_int_t stamp = get_change_stamp();
-	AUTO_FREE char *old = NULL, *text = NULL;
-	AUTO_JSON json_t *kept = NULL;
-	json_t *engines;
-	bool is_same;
+	AUTO_JSON json_t *kept = read_cache(), *engines = NULL;
+	AUTO_FREE char *text = NULL;
+	json_int_t expires;
 
-	if (lseek(cache_fd, 0, SEEK_SET) == 0 &&
-	    file_read(cache_fd, MAX_CACHE_BYTES, &old, NULL) == 0)
-		kept = json_loads(old, 0, NULL);
-	is_same = json_integer_value(json_object_get(kept, "stamp")) == stamp;
-	if (is_same && seconds_since_boot() < json_integer_value(json_object_get(kept, "expires")))
-		return MOVE_PTR(kept);
+	if (is_fresh(kept, stamp))
+		return;
 	engines = engine_networks_load_rows(env);
-	(void)json_object_update_new(engines, json_pack("{s:I, s:I}", "stamp", stamp, "expires",
-							seconds_since_boot() +
-								(is_same ? MAX_AGE_S : SETTLE_S)));
+	expires = seconds_since_boot() + (has_stamp(kept, stamp) ? MAX_AGE_S : SETTLE_S);
+	(void)json_object_update_new(engines,
+				     json_pack("{s:I, s:I}", "stamp", stamp, "expires", expires));
 	text = json_dumps(engines, JSON_COMPACT);
+	set_lock(LOCK_CONTENT, F_WRLCK);
 	if (text && ftruncate(cache_fd, 0) == 0 && lseek(cache_fd, 0, SEEK_SET) == 0)
 		(void)file_write(cache_fd, text, strlen(text));
+}
 
-	return engines;
+/*
+ * Runs renew_cache() in a child, and returns whether that has ended within RENEWAL_WAIT_S.  If not, the
+ * child goes on, so that an engine that hangs cannot hold up the response.
+ */
+static bool renew_cache_in_child(const struct host_paths *env)
+{
+	AUTO_FD int ended = -1;
+	int ends[2], status;
+	pid_t pid;
+
+	if (pipe2(ends, O_CLOEXEC) < 0)
+		return false;
+	ended = ends[0];
+	if ((pid = fork()) == 0) {
+		const int null = open("/dev/null", O_WRONLY | O_CLOEXEC);
+
+		/* They are the browser's connection, whose end is that of the response. */
+		if (null < 0 || dup2(null, STDOUT_FILENO) < 0 || dup2(null, STDERR_FILENO) < 0)
+			_exit(1);
+		alarm(RENEWAL_WAIT_S); /* so that children do not pile up behind one that hangs */
+		set_lock(LOCK_RENEWAL, F_WRLCK);
+		alarm(0);
+		renew_cache(env);
+		_exit(0);
+	}
+	close(ends[1]);
+
+	return pid > 0 &&
+	       poll(&(struct pollfd){ ended, POLLIN, 0 }, 1, RENEWAL_WAIT_S * 1000) > 0 &&
+	       waitpid(pid, &status, 0) == pid && status == 0;
 }
 
 json_t *engine_cache_get_rows(const struct host_paths *env)
 {
-	/* A POSIX lock belongs to the process; flock() would belong to the shared open file. */
-	struct flock lock = { .l_type = F_WRLCK };
-	json_t *engines;
+	json_t *kept;
+	bool is_renewed;
 
-	if (fcntl(cache_fd, F_SETLKW, &lock) < 0)
+	if (cache_fd < 0)
 		return engine_networks_load_rows(env);
-	engines = read_or_renew(env);
-	lock.l_type = F_UNLCK;
-	(void)fcntl(cache_fd, F_SETLK, &lock);
+	kept = read_cache();
+	if (is_fresh(kept, get_change_stamp()))
+		return kept;
+	json_decref(kept);
+	is_renewed = renew_cache_in_child(env);
+	kept = read_cache() ?: json_pack("{s:[]}", "unseen");
+	if (!is_renewed)
+		(void)json_array_append_new(
+			json_object_get(kept, "unseen"),
+			json_string("Docker or Podman is slow to answer, so the containers on its "
+				    "own networks may be missing or out of date"));
 
-	return engines;
+	return kept;
 }

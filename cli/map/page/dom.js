@@ -45,6 +45,7 @@ const formatBytes = n => n < 1000 ? `${Math.round(n)} B` : n < 1e6 ? `${(n / 1e3
 const withoutPrefix = address => address.replace(/\/.*/, '');
 const withPort = (address, port) => (address.includes(':') ? `[${address}]` : address) + (port ? ':' + port : '');
 const shortId = id => /^[0-9a-f]{64}$/.test(id) ? id.slice(0, 12) : id;
+const shellWord = text => /^[\w.:/-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 
 /* Ends a message with a full stop.  Its first word may be a name, so the case stays. */
 const sentence = text => /[.?!]$/.test(text) ? text : text + '.';

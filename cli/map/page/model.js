@@ -41,11 +41,11 @@ function whyName(c) {
 	return !isTaken && isPlainName(c.name) ? c.name : shortId(c.id);
 }
 
-/* Parses "8080->80/tcp".  The port is dead if the container is known to listen on no port of the target range. */
+/* Parses "8080->80/tcp".  The port is dead if the container is known to listen on no port of the target range.  SCTP's sockets are not read. */
 function parsePort(text, listens) {
 	const [from, to = ''] = text.split('->'), [, first, last, protocol] = to.match(/^(\d+)-?(\d*)\/(.*)/) || [];
 	const isInRange = port => port.endsWith('/' + protocol) && parseInt(port) >= +first && parseInt(port) <= +(last || first);
-	return { text: from, to, dead: !!listens && !!first && !Object.keys(listens).some(isInRange) };
+	return { text: from, to, dead: !!listens && !!first && protocol !== 'sctp' && !Object.keys(listens).some(isInRange) };
 }
 
 /* Returns the host's side of a published port, as "8080" or "5353/udp"; of a range, the first. */

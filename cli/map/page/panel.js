@@ -121,6 +121,7 @@ function findObstacle(from, to, port) {
 	if (to === outside) return 'To test a published port, select Outside first, and then the container.';
 	if (from.service) return 'A service cannot be the client. Select a container first, and then the service.';
 	if (from.node) return `${from.name} runs on ${from.node}: open the map there, or test the other direction.`;
+	if (from.engine && from.isClosed) return `This user may not enter the namespace of ${from.name}: run heddle map as root.`;
 	if (from === outside && !port) return to.node ? `${to.name} runs on ${to.node}, and the map there has its published ports.` : `No port of this host leads to ${to.name}.`;
 	return to.ips.length ? '' : `${to.name} has no address.`;
 }
@@ -135,7 +136,7 @@ function drawAnswer(answer) {
 /* Runs `heddle why` from card @from to @target, and shows the answer.  If the address works, it also tries @byName, unless that is null. */
 async function probe(title, from, target, byName, controls) {
 	const show = (...inside) => title.isConnected && showPanel(title, inside, controls);
-	const showAnswer = (answer, asked) => show(drawAnswer(answer), el('h3', '', 'The same in a terminal'), drawCommand(`heddle why ${whyName(from)} ${asked}`));
+	const showAnswer = (answer, asked) => show(drawAnswer(answer), el('h3', '', 'The same in a terminal'), drawCommand(`heddle why ${shellWord(whyName(from))} ${shellWord(asked)}`));
 	showPanel(title, el('p', 'faint', 'Sending a probe …'));
 	try {
 		const answer = await request('/why', whyName(from), target);
@@ -148,7 +149,7 @@ async function probe(title, from, target, byName, controls) {
 	}
 }
 
-/* Tests by the address on a shared network first, as a name can fail for reasons of its own. */
+/* Tests by address first, as a name can fail for reasons of its own: by one that the client fails to reach, else on a shared network. */
 function testPair(from, to, port = defaultPort(from, to)) {
 	const shared = cardsOf(to).find(c => cardsOf(from).some(o => o.network === c.network)), obstacle = findObstacle(from, to, port);
 	const title = drawPairTitle(from.name, to.name + (port && !obstacle ? ' :' + port : '')), reverse = button('action', () => testPair(to, from), 'Test the other direction');
@@ -159,7 +160,8 @@ function testPair(from, to, port = defaultPort(from, to)) {
 	if (!port) return showPanel(title, el('p', '', to.listens ? `No program of ${to.name} listens, so there is nothing to reach.`
 		: `Which port? This host cannot see the ports that ${to.name} listens on${to.node ? `, as it runs on ${to.node}` : ''}.`), controls);
 	const name = shared && from.id !== 'host' && dnsNames(shared).find(isPlainName);
-	probe(title, from, withPort(from === outside ? '' : (shared || to).ips[0], port), name && { name, target: withPort(name, port) }, controls);
+	const failing = links.find(l => l.failure && l.from.id === from.id && l.to.id === to.id && l.port === port);
+	probe(title, from, withPort(from === outside ? '' : failing?.server || (shared || to).ips[0], port), name && { name, target: withPort(name, port) }, controls);
 }
 
 /* Tests a connection that was seen.  A refusal by an allow-list comes with its cause, and needs no probe. */

@@ -6,18 +6,20 @@
  * opens the panel.  The levels error and warning are problems; note and unseen are not.
  */
 const MAX_DIAGNOSES = 10, DIAGNOSIS_MS = 30000; /* `heddle why` runs unasked for so many failing links, and again after this time */
+const MAX_RUNNING_DIAGNOSES = 2; /* a browser opens six connections to a server, and the refresh needs one */
 const LEVELS = ['error', 'warning', 'unseen', 'note'];
 
 const diagnoses = new Map(); /* by a link's key: { at, cause, cure } */
-let problems = [], brokenCards = new Set();
+let problems = [], brokenCards = new Set(), runningDiagnoses = 0;
 
 /* Returns the cause and cure of a failing link as far as they are known, and asks for them when that is due. */
 function diagnose(l) {
 	if (l.failure.list) return l.failure.list;
 	const known = diagnoses.get(l.key), isDue = known ? Date.now() - known.at > DIAGNOSIS_MS : diagnoses.size < MAX_DIAGNOSES;
-	if (isDue && l.from !== outside && !l.from.node && !staleReason) {
+	if (isDue && l.from !== outside && !l.from.node && !staleReason && runningDiagnoses < MAX_RUNNING_DIAGNOSES) {
 		diagnoses.set(l.key, { ...known, at: Date.now() });
-		request('/why', whyName(l.from), withPort(l.server, l.port)).then(answer => {
+		runningDiagnoses++;
+		request('/why', whyName(l.from), withPort(l.server, l.port)).finally(() => runningDiagnoses--).then(answer => {
 			diagnoses.set(l.key, { ...answer, at: Date.now() });
 			draw();
 		}, () => {}); /* the entry stays without a cause, and a click on it shows the error */

@@ -2,13 +2,15 @@
 /* refresh - polls the server, tracks whether the data is fresh and complete, and starts the page */
 const REFRESH_MS = 2000, CLUSTER_MS = 10000, NETWORKS_MS = 30000, DOCTOR_MS = 60000;
 const OVERDUE_MS = 10000; /* if a refresh takes longer, the page counts as stale */
+const NETWORKS_WAIT_MS = 3000; /* then a refresh goes on without the networks, for which an engine may take long */
+const MAX_PAUSES = 5; /* a slow step lengthens its pause at most so many times */
 const MAX_READ_CARDS = 200, MAX_READ_NETWORKS = 32; /* per refresh; the server takes no more names */
 
-const awaited = new Set(['/now', '/nodes', '/doctor']); /* sources whose data is still awaited */
+const awaited = new Set(['/now', '/networks', '/nodes', '/doctor']); /* sources whose data is still awaited */
 const unseen = new Map(); /* by source: sentences on what the map cannot see */
 const readAt = new Map(); /* by network: when its sockets were last read */
 let cluster = { nodes: [], hasTunnel: false, rows: [] }; /* the next refresh draws all of it at once */
-let staleReason = '', refreshedAt = 0, networksAt = 0, networksFor = '', isKeyRejected = false;
+let staleReason = '', refreshedAt = 0, networksAt = 0, networksFor = '', isLoadingNetworks = false, isKeyRejected = false;
 
 /* Returns the JSON of a route.  An error has the command's message, or isUnreachable if the server did not respond. */
 async function request(path, ...words) {
@@ -52,7 +54,7 @@ const sleep = ms => new Promise(resolve => setTimeout(resolve, ms));
 
 /*
  * Runs @step for ever while the page is visible, with a pause of at least @pause ms, and of @share times as long as it takes.
- * The shorter of the last two runs counts, as one stalled connection would otherwise pause the page for minutes.
+ * The shorter of the last two runs counts, as one stalled connection says nothing about the server's load.
  */
 async function repeat(step, pause, share) {
 	let previous = 0;
@@ -61,7 +63,7 @@ async function repeat(step, pause, share) {
 		const began = performance.now();
 		await step();
 		const took = performance.now() - began;
-		await sleep(Math.max(pause, share * Math.min(took, previous)));
+		await sleep(Math.min(MAX_PAUSES * pause, Math.max(pause, share * Math.min(took, previous))));
 		previous = took;
 	}
 }
@@ -94,9 +96,10 @@ function chooseNetworksToRead() {
 /* Reloads the networks if the containers have changed, and otherwise now and then, for their allow-lists. */
 async function loadNetworks(rows) {
 	const containers = rows.map(r => r.ID + r.Network).join();
-	if (networksAt && containers === networksFor && Date.now() - networksAt < NETWORKS_MS) return;
+	if (isLoadingNetworks || networksAt && containers === networksFor && Date.now() - networksAt < NETWORKS_MS) return;
+	isLoadingNetworks = true;
 	await loadSource('/networks', 'read the networks', async () => { networks = new Map((await request('/networks')).map(net => [net.Name, net])); });
-	[networksAt, networksFor] = [Date.now(), containers];
+	[networksAt, networksFor, isLoadingNetworks] = [Date.now(), containers, false];
 }
 
 async function refresh() {
@@ -104,7 +107,7 @@ async function refresh() {
 	try {
 		const now = await request('/now', ...read), time = Date.now();
 		for (const name of read) readAt.set(name, time);
-		await loadNetworks(now.containers || []);
+		await Promise.race([loadNetworks(now.containers || []), sleep(NETWORKS_WAIT_MS)]);
 		takeSnapshot(now, cluster, read, Math.max(1, time - refreshedAt) / 1000);
 		unseen.set('/now', now.unseen || []);
 		awaited.delete('/now');

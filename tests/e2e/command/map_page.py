@@ -32,6 +32,8 @@ class Host:
         self.routes = {"/now": self.now, "/networks": [], "/refused": {}, "/doctor": [], "/why": {"result": "connects"}}
         self.once = []  # responses of /now that precede self.now
         self.is_down = False
+        self.held = {}  # by path: an Event for which its requests wait
+        self.requests = []
         self.ips = {}
 
     def network(self, name, **more):
@@ -110,6 +112,9 @@ class Replay(http.server.BaseHTTPRequestHandler):
         host, path = self.host, self.path.split("?")[0]
         if host.is_down:
             return
+        host.requests.append(urllib.parse.unquote(self.path))
+        if path in host.held:
+            host.held[path].wait(120)
         if path == "/":
             with urllib.request.urlopen(URL + self.path[1:]) as page:
                 headers, body = page.headers.items(), page.read()
@@ -263,6 +268,29 @@ def test_server_is_gone(page):
     page.picture("stopped")
     host.is_down = False
     wait_for(lambda: page.texts("#stale") == [""], "the page to be live again")
+    host.held["/now"] = threading.Event()
+    page.wait("#stale", "heddle map does not respond. The page shows the state at ")
+    equal(page.texts("#summary"), ["The current state is unknown."])
+    host.held["/now"].set()
+    page.wait("#summary", "Nothing is broken.")
+
+
+def test_slow_engine_and_ipv6(page):
+    """The requests that ask an engine hang, with more failing connections than a browser has connections to a server."""
+    host = shop()
+    host.held = dict.fromkeys(["/networks", "/why"], threading.Event())
+    host.container("phone", ["shop_front"], ports=["3868->3868/sctp"])
+    for row, address in zip(host.now["containers"], ["fd00::2/64", "fd00::3/64"]):
+        row["Addresses"].append(address)
+    host.now["links"].update({f"fd00::2 fd00::3 {port}/tcp": [1, 1, 0, 0] for port in range(81, 89)})
+    page.open(host)
+    host.now["host"] = "later"
+    page.wait("#count", "later")
+    equal(page.texts("#summary"), ["8 problems"])
+    host.held["/why"].set()
+    wait_for(lambda: "/why?shop-proxy-1&[fd00::3]:88" in host.requests, "the last diagnosis")
+    page.click("//ul[@id='news']//button")
+    page.wait("#panel code", "heddle why shop-proxy-1 '[fd00::3]:81'")
 
 
 def test_search_among_300(page):

@@ -72,7 +72,7 @@ host_state() {
 	NETD_PIDS["map"]=$!
 	wait_for test -s "$BATS_TEST_TMPDIR/url"
 	URL=$(<"$BATS_TEST_TMPDIR/url")
-	gives /now '(.containers | length) == 4 and .unseen == [] and .links["10.71.0.3 10.71.0.2 80/tcp"][0] == 1'
+	wait_for gives /now '(.containers | length) == 4 and .unseen == [] and .links["10.71.0.3 10.71.0.2 80/tcp"][0] == 1'
 	gives /networks 'map(.Engine // empty) == ["docker", "podman", "docker"]'
 	gives '/why?client&10.71.0.2%3A80' '.result == "connects"'
 	gives '/why?plain&10.71.0.2%3A80' '.result == "fault"'
@@ -86,8 +86,14 @@ host_state() {
 	docker a rm -f plain
 	docker a run -d --network host bb sleep 600
 	wait_for gives /now '(.containers | length) == 3 and (.unseen | join(" ") | test("^1 container uses the host.s network"))'
+	# While dockerd hangs, the map has its last answer.  A new interface makes the map ask again.
+	kill -STOP "${DAEMON_PIDS[a/dockerd]}"
+	on_host a ip link add type veth
+	get /now >"$BATS_TEST_TMPDIR/now" || :
+	kill -CONT "${DAEMON_PIDS[a/dockerd]}"
+	jq_true '(.containers | length) == 3 and (.unseen[-1] | test("slow to answer"))' <"$BATS_TEST_TMPDIR/now"
 	on_host a sh -c 'mv /run/docker.sock /run/moved.sock; touch /run/docker.pid; mkdir -p /run/user/1000; touch /run/user/1000/docker.pid'
-	gives /now '(.containers | map(.Name)) == ["cache"] and (.unseen | join(" ") | test("^Docker does not answer.*rootless Docker"))'
+	wait_for gives /now '(.containers | map(.Name)) == ["cache"] and (.unseen | join(" ") | test("^Docker does not answer.*rootless Docker"))'
 	on_host a mv /run/moved.sock /run/docker.sock
 }
 

@@ -294,10 +294,10 @@ podman_asks() {
 }
 
 # page_lines HEADING: the commands of several hosts in that section of docs/cluster.md, "first#  heddle …"
-page_lines() { sed -n "/^## $1\$/,/^## /s/^\(first\|other\)#  */\1 /p" "$TOP_DIR/docs/cluster.md"; }
+page_lines() { sed -n "/^## $1\$/,/^## /s/^\(first\|second\)#  */\1 /p" "$TOP_DIR/docs/cluster.md"; }
 
-# page_names: the commands between the network's creation and the copy of the cluster key
-page_names() { page_lines Start | sed '1,/heddle network create/d; /heddle key seal/,$d'; }
+# page_names: the commands after the network's creation
+page_names() { page_lines Start | sed '/heddle network create/d'; }
 
 @test "a derived name resolves on other hosts, yields to an explicit one, and selects no service's tasks" {
 	local id
@@ -323,7 +323,7 @@ page_names() { page_lines Start | sed '1,/heddle network create/d; /heddle key s
 
 @test "the documented commands for multi-host DNS work and clean up" {
 	local host line
-	declare -A where=([first]=a [other]=b)
+	declare -A where=([first]=a [second]=b)
 	host_start a b
 	cluster_found a
 	cluster_join b a

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# The README's example: "one" of Docker, "two" of Podman and "three" of heddle attach on the network web, without --dns.
+# The example of docs/networks.md: "one" of Docker, "two" of Podman and "three" of heddle attach on the network web, without --dns.
 
 # shellcheck disable=SC2154 # lib/cluster.bash sets what it says
 

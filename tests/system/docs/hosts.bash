@@ -88,6 +88,12 @@ hosts_install() {
 	done
 }
 
+# hosts_services: start those that the packages start, as install.md says
+hosts_services() {
+	local host
+	for host in "${HOSTS[@]}"; do on_machine "$host" systemctl enable --now heddle-repair heddle-docker.socket heddle-docker-sync; done
+}
+
 hosts_down() {
 	hosts_teardown
 	machine_leave
@@ -134,10 +140,24 @@ hosts_docker() {
 	hosts_images docker
 }
 
+# hosts_containerd HOST: with the image busybox, and a /usr/local/bin/ctr that needs no overlayfs, CPU controller or PATH in the image
+hosts_containerd() {
+	busybox_root "$BATS_TEST_TMPDIR/files"
+	"$TOP_DIR/kubernetes/oci" busybox:latest "$BATS_TEST_TMPDIR/files" /bin/sh "$BATS_TEST_TMPDIR/image.tar"
+	on_machine "$1" systemctl start containerd
+	on_machine "$1" ctr image import --no-unpack - <"$BATS_TEST_TMPDIR/image.tar"
+	on_machine "$1" sh -c 'cat >/usr/local/bin/ctr && chmod +x /usr/local/bin/ctr' <<-'END'
+		#!/bin/sh
+		[ "$1" != run ] || { shift; set -- run --snapshotter native --cpu-shares 0 --env PATH=/bin "$@"; }
+		exec /usr/bin/ctr "$@"
+	END
+}
+
 # hosts_type_readme: on a host with engines, whose Podman may be one that needs a command first
 hosts_type_readme() {
 	[[ $(on_machine a podman --version) != *' 4.'* ]] || on_machine a heddle install --engine podman --write
-	TYPIST_HAS=engines hosts_type README.md
+	hosts_type README.md
+	TYPIST_HAS=engines hosts_type docs/networks.md -s 'Docker, Podman and a namespace'
 }
 
 # hosts_type PAGE [OPTION…]: its commands, on the hosts that are up

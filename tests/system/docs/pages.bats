@@ -58,9 +58,18 @@ teardown() { hosts_down; }
 
 @test "networks.md" {
 	hosts_up a
-	on_machine a systemctl enable --now heddle-docker.socket heddle-docker-sync # as install.md says
+	hosts_services
 	hosts_docker
-	hosts_type docs/networks.md
+	hosts_podman
+	TYPIST_HAS=engines hosts_type docs/networks.md
+}
+
+@test "start/plugins.md" {
+	hosts_up a
+	hosts_services
+	hosts_containerd a
+	TYPIST_PATH=/usr/local/bin:/usr/sbin:/usr/bin hosts_type docs/start/plugins.md
+	on_machine a dpkg --verify containerd | not grep config.toml
 }
 
 @test "names.md" {
@@ -69,10 +78,11 @@ teardown() { hosts_down; }
 	hosts_type docs/names.md
 }
 
-@test "podman.md" {
+@test "start/podman.md and podman.md" {
 	hosts_up a
 	hosts_cluster
 	hosts_images podman
+	[[ $SUITE == bookworm ]] || hosts_type docs/start/podman.md
 	hosts_type docs/podman.md
 }
 
@@ -81,18 +91,26 @@ teardown() { hosts_down; }
 	hosts_type docs/rootless.md
 }
 
-@test "docker.md" {
+@test "start/compose.md and docker.md" {
 	hosts_up a
 	hosts_cluster
 	hosts_docker
-	[[ $SUITE == bookworm ]] || hosts_images podman # podman-compose
+	if [[ $SUITE != bookworm ]]; then # which has no Compose 2
+		hosts_images podman          # podman-compose
+		hosts_type docs/start/compose.md
+		local TYPIST_DIR=/srv/shop
+	fi
 	hosts_type docs/docker.md
 }
 
-@test "cluster.md" {
+@test "start/cluster.md and cluster.md" {
 	WITH_PROGRAM=$(command -v wireguard-go)
-	hosts_up first other
+	hosts_up first second third
+	hosts_services
+	hosts_docker
+	hosts_type docs/start/cluster.md -s '2. Create the cluster' -s '3. Create a network and use it' -s '4. Copy the cluster key'
 	hosts_type docs/cluster.md
+	hosts_type docs/start/cluster.md -s 'Go back'
 }
 
 @test "services.md" {

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# readme - README's first screen, typed on a Debian as its installer leaves it: from the sources to a container of
+# readme - the README and the example of networks.md, typed on a Debian as its installer leaves it: from the sources to a container of
 # each engine, where heddle comes before the engines, and after them
 #
 #	make test-docs SUITE=trixie
@@ -76,7 +76,5 @@ apt_install() {
 	hosts_type_readme
 	on_machine a apt-get -qq purge heddle heddle-netd heddle-podman
 	apt_install '/srv/heddle/heddle*.deb'
-	# host-local would go on after the address that it gave out last.
-	on_machine a rm -r /var/lib/cni/networks/lab
 	hosts_type_readme
 }

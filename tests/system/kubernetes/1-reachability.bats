@@ -26,6 +26,16 @@ tainted() {
 	(($(kubectl get nodes -o json | jq '[.items[] | select(any(.spec.taints[]?; .key == "node.kubernetes.io/not-ready"))] | length') == $1))
 }
 
+# type_start_page: type docs/start/kubernetes.md on n1.  Its pod runs there too, since the next test needs nodes that never had one.
+type_start_page() {
+	on n1 sh -c 'mkdir -p /root/.kube && ln -sf /cluster/kubeconfig /root/.kube/config && cat >/root/heddle.yaml' <"$TOP_DIR/kubernetes/heddle.yaml"
+	on n1 ctr -n k8s.io images tag docker.io/library/probe:1 docker.io/library/nginx:alpine
+	kubectl cordon n2 n3
+	TYPIST_DIR=/root TYPIST_PATH=/usr/local/kubernetes:/usr/sbin:/usr/bin /usr/bin/python3 "$TOP_DIR/tests/system/docs/typist.py" \
+		"$TOP_DIR/docs/start/kubernetes.md" "first=$(machine_pid n1)" || dump_pods
+	kubectl uncordon n2 n3
+}
+
 @test "kubectl apply is enough: pods run afterwards, and not before" {
 	web n1 | kubectl apply -f - >/dev/null
 	plain_pod | kubectl apply -f - >/dev/null
@@ -34,9 +44,8 @@ tainted() {
 	((MINOR < 24)) || kubectl patch node n1 --subresource=status -p '{"status": {"conditions": [
 		{"type": "NetworkUnavailable", "status": "True", "reason": "CalicoIsDown"}]}}' >/dev/null
 	[[ $(kubectl get pod plain -o jsonpath='{.status.phase}') == Pending ]]
-	kubectl apply -f - <"$TOP_DIR/kubernetes/heddle.yaml"
+	type_start_page
 	wait_for 120 running 1 -l app=web || dump_pods
-	kubectl -n heddle rollout status daemonset/heddle --timeout=60s || dump_pods
 	wait_for 60 tainted 0
 	wait_for 60 running 1 -l app=plain || dump_pods
 }

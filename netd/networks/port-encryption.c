@@ -268,9 +268,9 @@ static char *describe_fault(const struct networks *nets, const struct member *m,
 json_t *port_encryption_faults_json(const struct networks *nets)
 {
 	const struct members *all = engine_members(cluster_gossip_engine(nets->c));
-	json_t *list = json_array();
+	json_t *list = nets->ports.is_wanted ? json_array() : NULL;
 
-	for (uint32_t i = 0; nets->ports.is_wanted && i < members_slot_count(all); i++) {
+	for (uint32_t i = 0; list && i < members_slot_count(all); i++) {
 		const struct member *m = members_at(all, i);
 		AUTO_FREE char *why = NULL, *message = NULL;
 		char id[NODE_ID_TEXT];

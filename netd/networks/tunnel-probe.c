@@ -432,7 +432,7 @@ static void handle_tunnel_list(void *ctx, struct control_call *call, const struc
 	list = json_array();
 	for (size_t i = 0; i < t->n; i++)
 		(void)json_array_append_new(list, tunnel_health_json(t, &t->v[i]));
-	control_reply(call, json_pack("{s:o, s:o*, s:o}", "tunnels", list, "encryption",
+	control_reply(call, json_pack("{s:o, s:o*, s:o*}", "tunnels", list, "encryption",
 				      encrypted_wireguard_status_json(nets), "portFaults",
 				      port_encryption_faults_json(nets)));
 }

@@ -111,7 +111,9 @@ task() {
 	network_everywhere vault a b
 	container_attach b task --network vault --alias shop
 	container_attach a other --network vault # so that NAT stays in use
-	heddle a service create --network vault -p 8080:80 shop
+	netd_ask a tunnel.list | jq_true 'has("portFaults") | not' # service create waits for this list
+	run heddle a service create --network vault -p 8080:80 shop
+	[[ $output == *unencrypted* ]] || has_switched a
 	wait_for has_switched a
 	wait_for has_switched b
 	cd "$BATS_TEST_TMPDIR"

@@ -11,11 +11,14 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/firewall/fastpath/fastpath-tc.h"
 #include "lib/firewall/lists/allow-bridge.h"
 #include "lib/kernel/addr.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
+#include "lib/kernel/tc.h"
+#include "lib/names/docker-dns.h"
 #include "lib/names/zone-file.h"
 #include "lib/network/conflist.h"
 #include "lib/network/network.h"
@@ -156,6 +159,28 @@ static char *describe_attachment_dns_name(const struct dns_zone *names,
 	return xstrdup("nameless");
 }
 
+/* Hash an element's set, and whether it maps to an address of @ep, as that of a published port must. */
+static uint64_t hash_element(const struct owned_element *x, const struct inventory_endpoint *ep)
+{
+	uint64_t h = fnv1a(x->set->name);
+
+	for (const struct ip_net *ip = ep->ips; ip < ep->ips + ep->n_ips; ip++)
+		h += memmem(x->data.b, x->data.len, ip->addr.b, ip_size(ip->addr.family)) != NULL;
+
+	return h;
+}
+
+/* Whether the port has a rate limit or lacks fastpath's programs, or Docker's DNS guard is wrong. */
+static bool needs_own_check(struct nl *host, const struct link *port,
+			    const struct cache_entry *entry)
+{
+	struct tc_tbf_state tbf;
+
+	return tc_get_tbf(host, port->index, &tbf, NULL) != 0 ||
+	       fastpath_tc_port_lacks_programs(host, port) ||
+	       docker_dns_guard_check(cache_entry_netns(entry), NULL) < 0;
+}
+
 char *group_compute_signature(struct nl *host, const struct network *net,
 			      const struct applied_config *applied, const struct dns_zone *names,
 			      const struct inventory_endpoint *ep)
@@ -168,13 +193,14 @@ char *group_compute_signature(struct nl *host, const struct network *net,
 
 	if (!is_plain_bridge_attachment(net, ep->entry) ||
 	    link_get(host, ep->host_ifname, &port, NULL) < 0 ||
-	    !(inside = describe_container_interface(net, ep)))
+	    !(inside = describe_container_interface(net, ep)) ||
+	    needs_own_check(host, &port, ep->entry))
 		return NULL;
 	name = describe_attachment_dns_name(names, ep);
 	json_array_foreach(ep->traces, i, trace)
 		records += fnv1a(json_text(trace, "kind"));
 	for (i = 0; i < ep->elements.n; i++)
-		records += fnv1a(ep->elements.list[i].set->name);
+		records += hash_element(&ep->elements.list[i], ep);
 
 	return xasprintf("%llx %llx %llx %zu %d %x %u %x %u %d %s %s",
 			 (unsigned long long)hash_config(net, applied, ep->entry),

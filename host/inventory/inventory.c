@@ -545,7 +545,7 @@ static int load_nft_elements(struct attachment_inventory *inv, struct nl *nl,
 		struct inventory_endpoint *ep = get_endpoint_by_owner_tag(inv, el->tag);
 		char key[NFT_KEY_STRLEN];
 
-		owned_elements_append_value(&ep->elements, el->set, &el->key, NULL);
+		owned_elements_append_value(&ep->elements, el->set, &el->key, &el->data);
 		add_port_from_dnat_element(ep, el);
 		r = endpoint_add_resource(ep, "element", nft_key_str(el->set, &el->key, key),
 					  el->set->name, e);

@@ -84,3 +84,38 @@ count_checks() {
 	heddle_ok network update -o ingress_rate=10mbit many
 	is_found "$name" 'no tbf qdisc' in_ns host tc qdisc del dev "$port" root
 }
+
+# redirect_port PORT ADDRESS: as a saved ruleset does to a container that has another address by now
+redirect_port() {
+	local element
+	element=$(in_ns host nft list map inet heddle port4 | grep -oP "tcp \. $1 comment \".*?\"")
+	in_ns host nft "delete element inet heddle port4 { tcp . $1 }; add element inet heddle port4 { $element : $2 . 80 }"
+}
+
+# pose_as_docker CONTAINER ADDRESS: write the driver's state of a container that should have the DNS guard
+pose_as_docker() {
+	local file
+	file=/run/heddle/docker-sandboxes/$(netns_name "$1")
+	on_host a mkdir -p "${file%/*}"
+	on_host a tee "$file" <<<"{\"names\": {\"many\": \"$2/24\"}}"
+}
+
+@test "grouping hides no wrong port, missing DNS guard, missing program or surplus limit" {
+	local name port address
+	heddle_ok network create --subnet 10.81.0.0/24 many
+	for name in c{10..26}; do heddle_attach "$name" many -p "80${name#c}:80"; done
+	heddle_ok ps --format '{{.Name}}'
+	name=$(tail -n 1 <<<"$out")
+	port=$(awk -v name="$name" '$6 == name { print $2 }' "$NAMES/many")
+	address=$(in_ns "$name" ip -4 -j address show eth0 | jq -r '.[].addr_info[].local')
+
+	heddle_ok network update -o fastpath=force many
+	is_found "$name" 'has the wrong value' redirect_port "80${name#c}" 10.81.0.99
+	# Not every machine can load the programs.
+	if [[ $(in_ns host tc filter show dev "$port" ingress) == *bpf* ]]; then
+		is_found "$name" 'lacks the BPF programs' in_ns host tc qdisc del dev "$port" clsact
+	fi
+	is_found "$name" 'no longer in the config' in_ns host tc qdisc add dev "$port" root handle 1: tbf rate 8mbit burst 25000 limit 50000
+	heddle_ok network update --dns-servers 192.0.2.53 many
+	is_found "$name" "Docker's resolver is not blocked" pose_as_docker "$name" "$address"
+}

@@ -101,8 +101,8 @@ Each entry describes the state in which the check passes.
 	Notes each container of Podman 5 or later whose *--dns*, or _dns:_ in Compose, has no effect on a network with heddle's DNS.
 
 *host-names*
-	After *heddle install --host-names --write*, the server for the host answers. A note says if the host's resolver does not query it; to
-	find out, the check looks up one container's name.
+	After *heddle install --host-names --write*, the server for the host answers, unless its unit is masked. A note says if the host's
+	resolver does not query it; to find out, the check looks up one container's name.
 
 *crio-gc*
 	While CRI-O is running, each conflist with containers from *heddle attach* sets _disableGC_. Without _disableGC_, CRI-O detaches those

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <net/if.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "cli/doctor/doctor.h"
@@ -13,12 +14,23 @@
 #include "lib/base/memory.h"
 #include "lib/kernel/netns.h"
 
+#define UNIT_MASK "/etc/systemd/system/heddle-host-names.service" /* a link to /dev/null */
+
+/* Whether the server should run.  Its unit cannot be disabled, so administrators mask it. */
+static bool is_turned_on(void)
+{
+	struct stat unit;
+
+	return if_nametoindex(HOST_NAMES_LINK) != 0 ||
+	       (access(HOST_NAMES_DROP_IN, F_OK) == 0 &&
+		!(stat(UNIT_MASK, &unit) == 0 && S_ISCHR(unit.st_mode)));
+}
+
 int doctor_check_host_names(struct doctor *d, struct err *e)
 {
 	AUTO_FD int self = -1;
 
-	if (geteuid() != 0 ||
-	    (access(HOST_NAMES_DROP_IN, F_OK) < 0 && if_nametoindex(HOST_NAMES_LINK) == 0))
+	if (geteuid() != 0 || !is_turned_on())
 		return 0;
 	self = netns_open_self(e);
 	if (self < 0)

@@ -87,12 +87,16 @@ start_dnsmasq() {
 	answers NXDOMAIN web.my-shop-default.heddle.internal
 }
 
-@test "doctor notes a resolver that does not query the server" {
+@test "doctor notes a resolver that does not query the server, and accepts a masked unit" {
 	host_mount_etc a
 	on_host a sh -c 'echo nameserver 127.0.0.1 >/etc/resolv.conf'
 	findings_are() { heddle a doctor --json | jq_true "map(select(.check == \"host-names\").severity) == $1"; }
 	heddle a network create shop
 	container_attach a web --network shop
+	findings_are '[]'
+	on_host a install -D /dev/null /etc/systemd/system/multi-user.target.d/50-heddle-host-names.conf
+	findings_are '["warning"]'
+	on_host a ln -s /dev/null /etc/systemd/system/heddle-host-names.service
 	findings_are '[]'
 	start_server
 	findings_are '["note"]'

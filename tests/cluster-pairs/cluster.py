@@ -169,6 +169,9 @@ class Cluster:
     def has_docker(self, host):
         return self.kind == "docker" and host == "h2"
 
+    def has_br_netfilter(self, host):
+        return self.kind == "brnf" or self.has_docker(host)
+
     def has_family(self, host, family):
         return family == 4 or not self.is_hidden(host)
 
@@ -231,7 +234,7 @@ class Cluster:
     # ---- hosts
 
     async def power_on(self, host):
-        await self.bed("power_on", host[1], self.last_byte[host], int(self.kind == "brnf" or self.has_docker(host)))
+        await self.bed("power_on", host[1], self.last_byte[host], int(self.has_br_netfilter(host)))
         self.pids[host] = await self.bed("pid_of_host", host)
         self.places[host] = Place(host, f"/proc/{self.pids[host]}/ns/net")
 

@@ -168,8 +168,10 @@ def service(cluster, net, c):
         # On its way to another host's port, a container is a client like any other, and nothing encrypts that.
         for host in cluster.up():
             if host == c.host or not cluster.is_hidden(host) and not cluster.cut:
+                # cluster.md, "MTU and subnets": br_netfilter loses IPv6 datagrams between the network's MTU and the link's.
+                mtu = mtu_of(net) if f == 6 and host != c.host and any(map(cluster.has_br_netfilter, (host, c.host))) else LINK_MTU
                 yield from flows(f"inside-port v{f} {c.role}>{host}", c.place, (cluster.address(host, f), net.port),
-                                 backends_of(cluster, net, host), path="mesh" if host == c.host else "other", port_host=host)
+                                 backends_of(cluster, net, host), mtu, path="mesh" if host == c.host else "other", port_host=host)
 
 
 def service_ports(cluster, net, host):

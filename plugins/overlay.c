@@ -24,6 +24,7 @@
 #include "ipam/requested-ips.h"
 #include "lib/cni/attachment.h"
 #include "lib/firewall/forward/antispoof.h"
+#include "lib/interface/ifb.h"
 #include "lib/kernel/bridge.h"
 #include "lib/kernel/forwarding.h"
 #include "lib/base/cleanup.h"
@@ -513,7 +514,7 @@ static int overlay_set_mtu(const struct plugin_call *call, uint32_t mtu, struct 
 {
 	const uint32_t fit = effective_mtu(call->result, mtu);
 	struct route want, old;
-	struct link link;
+	struct link link, ifb;
 	int r;
 
 	if (overlay_compare_mtu(call, mtu, NULL) == 0)
@@ -533,6 +534,8 @@ static int overlay_set_mtu(const struct plugin_call *call, uint32_t mtu, struct 
 		route_put_add(call->inside, &want);
 	if ((r = nl_commit(call->inside, e)) < 0)
 		return r;
+	if (ifb_find(call->host, call->rq, &ifb, NULL) > 0)
+		link_put_mtu(call->host, ifb.index, fit);
 	link_put_mtu(call->host, call->port.index, fit);
 
 	return nl_commit(call->host, e);

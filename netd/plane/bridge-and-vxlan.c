@@ -275,7 +275,7 @@ static void put_vxlan_linkinfo(struct nlmsghdr *req, const struct device_conf *c
 
 static unsigned int vxlan_bridge_port_flags(const struct device_conf *c)
 {
-	return LINK_PORT_NEIGH_SUPPRESS |
+	return LINK_PORT_NEIGH_SUPPRESS | (c->net->conf.floods_unicast ? LINK_PORT_FLOOD : 0) |
 	       (c->net->conf.multicast ? LINK_PORT_MCAST_FLOOD | LINK_PORT_BCAST_FLOOD : 0);
 }
 

@@ -72,6 +72,7 @@ struct plane_network {
 	bool blocks_tcp; /* otherwise: at least the unpublished TCP ports are closed */
 	enum fastpath_mode fastpath; /* the same for all networks */
 	bool multicast;		     /* flood broadcast and multicast (head-end replication) */
+	bool floods_unicast;	     /* the bridge passes unknown unicast to the VXLAN device */
 	bool antispoof;		     /* anti-spoofing of MAC, ARP, NDP and source address */
 	bool encrypted; /* WireGuard: VTEPs are addresses from netd/model/tunnel-address.h */
 	bool forwarding_optional; /* read-only sysctls are no error: the plugin enables forwarding */

@@ -98,6 +98,9 @@ void lb_add_desired_nft_element(struct nft_element_table *t, struct element_list
 
 /* The routing mesh's bridge. */
 #define MESH_BRIDGE RULESET_MESH
+/* Its VXLAN devices, named after the IDs in routing-mesh.c. */
+#define MESH_VXLAN	     "hv-6d6573680000"
+#define MESH_ENCRYPTED_VXLAN "hv-6d6573682d77"
 /* An SNAT source that no host owns (ruleset.c). */
 #define MESH_SOURCE4 MESH4("3")
 #define MESH_SOURCE6 MESH6("3")
@@ -106,8 +109,8 @@ void lb_add_desired_nft_element(struct nft_element_table *t, struct element_list
 int lb_ensure_vip_chains(struct nl *nl, struct err *e);
 /* Likewise for the chains of published ports. */
 int lb_ensure_routing_mesh_chains(struct nl *nl, struct err *e);
-/* Likewise for the netdev egress chain to other nodes. The mesh bridge must exist. */
-int lb_ensure_egress_chain(struct nl *nl, struct err *e);
+/* Create the netdev egress chains of the mesh's devices that exist. Return: 0 or an errno. */
+int lb_ensure_egress_chains(struct nl *nl, struct err *e);
 /* Delete the chains of published ports. Return: 0, even if they are missing, or an errno. */
 int lb_remove_routing_mesh_chains(struct nl *nl, struct err *e);
 

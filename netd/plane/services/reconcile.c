@@ -534,10 +534,14 @@ static void on_routing_change(void *ctx)
 	schedule_lb_reconcile(lb);
 }
 
-/* A recreated bridge has no addresses, and a bridge loses its IPv6 ones when it goes down. */
+/*
+ * A recreated bridge has no addresses, and a bridge loses its IPv6 ones when it goes down.  A
+ * recreated VXLAN device of the mesh may have no egress chain.
+ */
 static void on_link_event(void *ctx, const struct link *s, bool)
 {
-	if (strcmp(s->kind, "bridge") == 0 && is_heddle_ifname(s->name))
+	if ((strcmp(s->kind, "bridge") == 0 && is_heddle_ifname(s->name)) ||
+	    strcmp(s->name, MESH_VXLAN) == 0 || strcmp(s->name, MESH_ENCRYPTED_VXLAN) == 0)
 		on_address_event(ctx, s->index);
 }
 

@@ -303,6 +303,7 @@ static int configure_mesh_network(struct load_balancer *lb, struct err *e)
 				     .name = "mesh of published ports",
 				     .vni = MESH_VNI,
 				     .port = m->port,
+				     .floods_unicast = true,
 				     .no_forwarding = { !m->families[0], !m->families[1] },
 				     .n_subnets = 2 };
 	int r;
@@ -335,6 +336,7 @@ static int set_encrypted_device(struct load_balancer *lb, bool wanted, struct er
 				     .name = "mesh of encrypted networks' ports",
 				     .vni = MESH_VNI + 1,
 				     .port = m->port,
+				     .floods_unicast = true,
 				     .encrypted = true,
 				     .bridge_of = mesh_id };
 	int r;
@@ -650,7 +652,7 @@ static int ensure_routing_mesh(struct load_balancer *lb, struct err *e)
 	if (lb->mesh.served && bridge > 0) {
 		r = ensure_mesh_routing(lb, bridge, e);
 		r = err_keep_first(r, e, mesh_ensure_sysctls(lb, &next), &next);
-		r = err_keep_first(r, e, lb_ensure_egress_chain(lb->nft, &next), &next);
+		r = err_keep_first(r, e, lb_ensure_egress_chains(lb->nft, &next), &next);
 	}
 	made = lb_ensure_routing_mesh_chains(lb->nft, &next);
 	if (made > 0)

@@ -420,17 +420,27 @@ static const struct ruleset_chain mesh_chains[] = {
 	{ HOOK("mesh-abroad", "filter", POST_ROUTING, PRIORITY_AFTER_SNAT), mesh_abroad },
 };
 
+#define EGRESS(name, device_)                                                                      \
+	{                                                                                          \
+		&netdev_table, name, "filter", NF_NETDEV_EGRESS, .device = device_                 \
+	}
+
+/*
+ * Some fragments skip the bridge's chain.  An ifb device (egress_rate) flags each packet to skip the
+ * next egress hook, and if br_netfilter reassembles a datagram, only its first fragment loses that
+ * flag.  The bridge floods the others to both VXLAN devices, whose chains then set the MAC.  Only one
+ * of the devices has an FDB entry for it.
+ */
 static const struct ruleset_chain netdev_chains[] = {
-	{ { &netdev_table, "to-node", "filter", NF_NETDEV_EGRESS, .device = MESH_BRIDGE },
-	  to_node },
+	{ EGRESS("to-node", MESH_BRIDGE), to_node },
+	{ EGRESS("to-node-plain", MESH_VXLAN), to_node },
+	{ EGRESS("to-node-encrypted", MESH_ENCRYPTED_VXLAN), to_node },
 };
 
 #define NETDEV_COMMENT "published ports of heddle's netd"
 
 static const struct ruleset vips = RULESET(table, LB_TABLE_COMMENT, inet_maps, chains);
 static const struct ruleset mesh = RULESET(table, LB_TABLE_COMMENT, inet_maps, mesh_chains);
-static const struct ruleset to_nodes =
-	RULESET(netdev_table, NETDEV_COMMENT, netdev_maps, netdev_chains);
 
 static int ensure_nft_ruleset(struct nl *nl, const struct ruleset *rs, struct err *e)
 {
@@ -462,10 +472,19 @@ int lb_ensure_routing_mesh_chains(struct nl *nl, struct err *e)
 	return ensure_nft_ruleset(nl, &mesh, e);
 }
 
-int lb_ensure_egress_chain(struct nl *nl, struct err *e)
+int lb_ensure_egress_chains(struct nl *nl, struct err *e)
 {
-	return nft_explain_missing_feature(nl, FEATURE_EGRESS_HOOK,
-					   ensure_nft_ruleset(nl, &to_nodes, e), e);
+	int r = 0;
+
+	for (size_t i = 0; r >= 0 && i < ARRAY_SIZE(netdev_chains); i++) {
+		const struct ruleset one = { &netdev_table, NETDEV_COMMENT, netdev_maps,
+					     &netdev_chains[i], 1 };
+
+		if (if_nametoindex(netdev_chains[i].chain.device))
+			r = ensure_nft_ruleset(nl, &one, e);
+	}
+
+	return nft_explain_missing_feature(nl, FEATURE_EGRESS_HOOK, r < 0 ? r : 0, e);
 }
 
 int lb_remove_routing_mesh_chains(struct nl *nl, struct err *e)

@@ -249,6 +249,26 @@ answers_went_back() { in_container b "$1" nft -j list chain inet ways answer | j
 	wait_for has_only_default_route
 }
 
+@test "with br_netfilter and egress_rate, a task's fragments return through another host's published port" {
+	local address
+	services_start a b
+	client_add
+	on_host b sysctl -qw net.bridge.bridge-nf-call-ip{,6}tables=1 || skip "kernel: no br_netfilter"
+	heddle b network update -o egress_rate=100mbit web
+	heddle b service create --network web -p 8080:80/udp hello
+	container b t1 --alias hello
+	daemon_start b t1 ip netns exec t1 "$PY_DIR/tell.py" serve t1
+	wait_for_server udp 80 in_container b t1
+	settle a b
+	for address in "$(host_ip a)" "$(host_ip6 a)"; do
+		[[ $(on_host outside "$PY_DIR/tell.py" datagram 3000 "$address" 8080) == *" sent" ]] || fail "to $address"
+	done
+	# The ifb device follows the network's MTU.
+	heddle b network update -o mtu=1300 web
+	ifb_follows() { on_host b ip -json link show type ifb | jq_true 'any(.mtu == 1300)'; }
+	wait_for ifb_follows
+}
+
 @test "a task in two networks replies for each published port through the ingress network" {
 	local at port
 	services_start a b

@@ -136,9 +136,10 @@ static void make_node(struct nl *nl)
 	assert_done(filter_ensure_wg_leak_guard(nl, &ports, true, &lab_err));
 	assert_done(filter_ensure_arp_guard(nl, &lab_err));
 	free(lab_run("ip link add " MESH_BRIDGE " type bridge"));
+	free(lab_run("ip link add " MESH_VXLAN " type veth peer name " MESH_ENCRYPTED_VXLAN));
 	assert_done(lb_ensure_vip_chains(nl, &lab_err));
 	assert_done(lb_ensure_routing_mesh_chains(nl, &lab_err));
-	assert_done(lb_ensure_egress_chain(nl, &lab_err));
+	assert_done(lb_ensure_egress_chains(nl, &lab_err));
 	nft_begin_batch(&b, nl, 0);
 	for (size_t i = 0; i < ARRAY_SIZE(choices); i++)
 		lb_add_backend_chain(&all, &b, choices[i]);

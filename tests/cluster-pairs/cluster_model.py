@@ -71,6 +71,11 @@ def is_encrypted(net):
     return net.row["enc"] != OFF or has_tunnel(net.row)
 
 
+def needs_restart(net):
+    """heddle-doctor(8), several-networks: a container may keep its default route and its ports on a network that has become internal."""
+    return net.row["internal"] != OFF and any(c.has_second and not c.was_internal for c in net.containers.values())
+
+
 def mtu_of(net):
     """cluster.md, "MTU and subnets", and nat.md, "MTU"."""
     row = net.row

@@ -216,6 +216,8 @@ class Judge:
         alarms = [finding for finding in findings if finding["severity"] != "note"]
         if net not in wrong and not trouble.host:
             for error in errors:
+                if error["check"] == "several-networks" and model.needs_restart(net):
+                    continue
                 if is_about(error, net) or not wrong and not any(is_about(error, other) for other in self.cluster.nets):
                     faults[f"doctor {error['host']} {error['check']}"] = f"the row is right, but there is an error: {error['finding']}"
         if dead_ports and not any(is_about(finding, net) for finding in alarms) and not any(

@@ -618,8 +618,11 @@ static int donate_address_range(struct blocks *b, const struct owned_range *run,
 				  members_at(t, members_find(t, &successor.id))->generation, 0,
 				  false, now, &handle) < 0)
 		return 0;
-	if (ledger_append_entry_tlv(&b->ledger.entries[handle], &w))
-		engine_send_stream(b->engine, &successor, &w);
+	if (!ledger_append_entry_tlv(&b->ledger.entries[handle], &w))
+		return 1;
+	/* The state `left` ends a tunnel to this node, often before a new stream is open. */
+	engine_send_without_gossip(b->engine, &successor, &w);
+	engine_send_stream(b->engine, &successor, &w);
 
 	return 1;
 }

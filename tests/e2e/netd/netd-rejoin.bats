@@ -37,6 +37,24 @@ NAME_REFUSALS='heddle_netd_handshakes_total{outcome="name"}'
 	wait_for sees b c alive
 }
 
+@test "a node that leaves a cluster with a tunnel hands over all its addresses, also if no stream opens in time" {
+	local last
+	host_start a b
+	netd_start a
+	netd_run a init --tunnel
+	cluster_join b a
+	heddle a network create --scope swarm --subnet 10.20.0.0/24 web
+	network_everywhere web a b
+	# Each static address is a range of its own, so their grants need several datagrams.
+	for last in {10..26..2}; do
+		container_attach b "c$last" --network "web:ip=10.20.0.$last"
+		heddle b detach "c$last"
+	done
+	on_host a nft 'add table inet cut; add chain inet cut in { type filter hook input priority 0; }; add rule inet cut in meta l4proto tcp drop'
+	heddle b cluster leave
+	for last in {10..26..2}; do container_attach a "c$last" --network "web:ip=10.20.0.$last"; done
+}
+
 @test "a node that has just left does not get its name back from a live member, and stops retrying" {
 	local id
 	cluster_start a b

@@ -93,9 +93,14 @@ static struct mesh_node *next_mesh_node(const struct mesh *m, const struct mesh_
 	return n ? HASH_ENTRY(struct mesh_node, node, n) : NULL;
 }
 
-/* Reuse the node's zone, which live connections depend on, or find a free one. 0: none is free. */
+/*
+ * Return the zone that the kernel has for the node, or else a free one; 0 if none is free.  Live
+ * connections depend on it, so the search starts at a hash of the ID: a new process then finds the
+ * same zone although the ruleset has been flushed.
+ */
 static uint16_t allocate_conntrack_zone(const struct load_balancer *lb, const struct node_id *id)
 {
+	const uint32_t first = hash_table_fnv1a(id->b, sizeof(id->b)) % MESH_MARK_NODE_MASK;
 	uint8_t mac_of[6], data[ELEMENT_DATA];
 	struct nft_value mac;
 	uint16_t number;
@@ -106,9 +111,11 @@ static uint16_t allocate_conntrack_zone(const struct load_balancer *lb, const st
 		memcpy(&number, data, sizeof(number));
 		return number;
 	}
-	for (number = 1; number <= MESH_MARK_NODE_MASK; number++) {
-		const struct nft_value zone = LB_KEY(MAP_BACK, number);
+	for (uint32_t i = 0; i < MESH_MARK_NODE_MASK; i++) {
+		struct nft_value zone;
 
+		number = (uint16_t)(1 + (first + i) % MESH_MARK_NODE_MASK);
+		zone = LB_KEY(MAP_BACK, number);
 		if (!elements_has_nft_key(&lb->elements, MAP_BACK, &zone))
 			return number;
 	}

@@ -138,4 +138,7 @@ unused() {
 	plane_service_on a affinity tcp/8080:80 udp/53:5353
 	wait_for knows_return_path
 }
-knows_return_path() { in_ns a nft list map inet heddle_services back | grep -E '[{,] 1 : 0x04000001'; }
+knows_return_path() {
+	[[ $(in_ns a nft list map inet heddle_services back) =~ [{,]\ ([0-9]+)\ :\ (0x04000[0-9a-f]{3}) ]] &&
+		((BASH_REMATCH[1] == (BASH_REMATCH[2] & 0xfff)))
+}

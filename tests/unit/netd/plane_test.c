@@ -203,6 +203,32 @@ static void a_shared_vtep_stays_until_its_last_node_is_removed(void **state)
 	ev_loop_destroy(loop);
 }
 
+/* After a flush of the ruleset, nothing tells a new netd the zones of open connections. */
+static void a_conntrack_zone_does_not_depend_on_the_order_of_nodes(void **state)
+{
+	static const struct node_id ids[] = { { { 1 } }, { { 2 } } };
+	static const struct ip_addr vtep = { AF_INET, { 192, 0, 2, 1 } };
+	uint32_t marks[2][2];
+
+	(void)lab_nl(state);
+	for (int run = 0; run < 2; run++) {
+		struct ev_loop *loop = ev_loop_new(0);
+		struct load_balancer *b;
+		struct plane *p;
+
+		assert_done(plane_new(loop, NULL, &p, &lab_err));
+		assert_done(lb_new(loop, p, &b, &lab_err));
+		assert_done(routing_mesh_ref(b));
+		marks[run][run] = mesh_get_node_fwmark(b, &ids[run], &vtep);
+		marks[run][!run] = mesh_get_node_fwmark(b, &ids[!run], &vtep);
+		lb_free(b);
+		plane_free(p);
+		ev_loop_destroy(loop);
+	}
+	assert_int_not_equal(marks[0][0], marks[0][1]);
+	assert_memory_equal(marks[0], marks[1], sizeof(marks[0]));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -219,6 +245,9 @@ int main(void)
 						lab_setup, lab_teardown),
 		cmocka_unit_test_setup_teardown(a_shared_vtep_stays_until_its_last_node_is_removed,
 						lab_setup, lab_teardown),
+		cmocka_unit_test_setup_teardown(
+			a_conntrack_zone_does_not_depend_on_the_order_of_nodes, lab_setup,
+			lab_teardown),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -369,7 +369,7 @@ static const struct nft_rule mesh_source[] = {
  */
 static const struct nft_rule to_node[] = {
 	{ "to the node of the mark",
-	  ETHERNET "ether daddr set meta mark & 0x00000fff | 0x04000000 map @node" },
+	  ETHERNET "ether daddr set meta mark & 0x04000fff | 0x04000000 map @node" },
 	{ "or to its device for WireGuard",
 	  ETHERNET "ether daddr set meta mark & 0x04000fff map @node" },
 	{ "in VXLAN without a mark", "meta mark set 0" },

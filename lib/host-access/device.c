@@ -311,26 +311,30 @@ static int refuse_leased_addresses(const struct host_access *a, struct err *e)
 	return 0;
 }
 
-/* Whether @mac is this host's.  Each of its interfaces on the LAN answers ARP for the device's address. */
-static bool is_own_mac(struct nl *nl, const uint8_t *mac)
+/*
+ * Lists the interfaces that answer for this host: each one on the LAN answers ARP for the device's
+ * address.  Those that heddle has created answer for a container.
+ */
+static int list_own_links(struct nl *nl, struct link_list *ret, struct err *e)
 {
-	AUTO(link_list_clear) struct link_list all = { 0 };
+	const int r = link_list_all(nl, ret, e);
 
-	(void)link_list_all(nl, &all, NULL);
-	for (size_t i = 0; i < all.n; i++)
-		if (memcmp(all.list[i].mac, mac, MAC_LEN) == 0 &&
-		    !is_heddle_ifname(all.list[i].name))
-			return true;
+	for (size_t i = ret->n; i-- > 0;)
+		if (is_heddle_ifname(ret->list[i].name))
+			ret->list[i] = ret->list[--ret->n];
 
-	return false;
+	return r;
 }
 
 /* @dev: is up.  Unlike the parent, it also reaches the other macvlans on this host. */
 static int probe_addresses(struct nl *nl, const struct link *dev, const struct link *parent,
 			   const struct ip_addr addrs[2], struct err *e)
 {
+	AUTO(link_list_clear) struct link_list own = { 0 };
 	struct ip_net nets[2];
-	struct addr_conflict_search s = { .index = dev->index, .mac = dev->mac, .nets = nets };
+	struct addr_conflict_search s = {
+		.index = dev->index, .mac = dev->mac, .nets = nets, .own = &own
+	};
 	char text[IP_STRLEN], holder[MAC_STRLEN];
 	int r;
 
@@ -339,10 +343,9 @@ static int probe_addresses(struct nl *nl, const struct link *dev, const struct l
 			nets[s.n_nets++] = ip_host_net(&addrs[f]);
 	if (!(parent->flags & IFF_RUNNING))
 		return 0;
-	if ((r = link_wait_up(nl, dev->index, e)) < 0 || (r = addr_conflict_probe(&s, e)) <= 0)
+	if ((r = link_wait_up(nl, dev->index, e)) < 0 || (r = list_own_links(nl, &own, e)) < 0 ||
+	    (r = addr_conflict_probe(&s, e)) <= 0)
 		return r;
-	if (is_own_mac(nl, s.holder))
-		return 0;
 
 	return err_msg(e, EADDRINUSE,
 		       "%s is in use by %s on the LAN of %s: choose an unused address",

@@ -18,6 +18,7 @@
 struct cni_result;
 struct err;
 struct link;
+struct link_list;
 struct nl;
 
 struct addr_conflict_search {
@@ -25,8 +26,9 @@ struct addr_conflict_search {
 	const uint8_t *mac;	   /* its MAC address */
 	const struct ip_net *nets; /* the addresses, each with its subnet's length */
 	size_t n_nets;
-	const struct ip_net *found; /* out: the conflicting entry of @nets */
-	uint8_t holder[6];	    /* out: MAC of the host that uses it */
+	const struct link_list *own; /* as in struct dad_probe */
+	const struct ip_net *found;  /* out: the conflicting entry of @nets */
+	uint8_t holder[6];	     /* out: MAC of the host that uses it */
 };
 
 /**

@@ -17,6 +17,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/clock.h"
 #include "lib/base/err.h"
+#include "lib/kernel/link.h"
 
 struct arp_frame {
 	struct ether_header ether;
@@ -129,12 +130,21 @@ static bool frame_claims_address(const union probe_frame *f, size_t len, const u
 		memcmp(at + sizeof(option), own, ETH_ALEN) != 0);
 }
 
+static bool is_ignored_sender(const struct dad_probe *p, const uint8_t *from)
+{
+	for (size_t i = 0; p->own && i < p->own->n; i++)
+		if (memcmp(from, p->own->list[i].mac, ETH_ALEN) == 0)
+			return true;
+
+	return memcmp(from, p->mac, ETH_ALEN) == 0 ||
+	       (p->proxy && memcmp(from, p->proxy, ETH_ALEN) == 0);
+}
+
 static bool check_frame_for_ip_conflict(struct dad_probe *p, const union probe_frame *f, size_t len)
 {
 	const uint8_t *from = f->arp.ether.ether_shost;
 
-	if (len < sizeof(f->arp.ether) || memcmp(from, p->mac, ETH_ALEN) == 0 ||
-	    (p->proxy && memcmp(from, p->proxy, ETH_ALEN) == 0))
+	if (len < sizeof(f->arp.ether) || is_ignored_sender(p, from))
 		return false;
 	for (size_t i = 0; i < p->n_addrs; i++) {
 		if (!frame_claims_address(f, len, p->mac, &p->addrs[i]))

@@ -22,6 +22,7 @@
 #include "lib/base/ip.h"
 
 struct err;
+struct link_list;
 
 #define DAD_TRIES   3
 #define DAD_WAIT_MS 30 /* ms after each try */
@@ -32,8 +33,9 @@ struct dad_probe {
 	const uint8_t *proxy;  /* MAC of an ARP or NDP proxy to ignore; NULL: none */
 	struct ip_addr *addrs; /* borrowed */
 	size_t n_addrs;
-	size_t taken;	      /* out: index of the conflicting address */
-	uint8_t taken_mac[6]; /* out: MAC of the host that uses it */
+	const struct link_list *own; /* interfaces whose answers are ignored; NULL: none */
+	size_t taken;		     /* out: index of the conflicting address */
+	uint8_t taken_mac[6];	     /* out: MAC of the host that uses it */
 };
 
 /**

@@ -110,6 +110,7 @@ strict_rp_filter() { on_host a sysctl -qw net.ipv4.conf.{all,default,eth0}.rp_fi
 	wait_for is_removed
 }
 
+withdraws() { heddle a repair && is_removed; }
 doctor_says() { heddle a doctor --json | jq_true --arg text "$1" 'any(.check == "host-access" and (.finding | contains($text)))'; }
 
 @test "host access is withdrawn while Docker's own IPAM has given its address to a container" {
@@ -141,7 +142,6 @@ doctor_says() { heddle a doctor --json | jq_true --arg text "$1" 'any(.check == 
 	join c 201
 	listen a 80
 	on_host witness ip address add $ACCESS4/24 dev eth0
-	withdraws() { heddle a repair && is_removed; }
 	wait_for withdraws
 	doctor_says "$ACCESS4 is in use by "
 	fails_with 'host-access of network lan is withdrawn' heddle a why host 10.99.0.201:80
@@ -162,6 +162,20 @@ doctor_says() { heddle a doctor --json | jq_true --arg text "$1" 'any(.check == 
 	wait_for withdraws
 	heddle a network update -o host-access=10.99.0.207 lan
 	both_ways c 10.99.0.201 10.99.0.207
+}
+
+@test "the answer of the host's second interface on the LAN neither withdraws host access nor hides another machine's" {
+	create_lan -o host-access=$ACCESS4,$ACCESS6
+	join c 201
+	host_plug a eth1
+	wait_for has_carrier a eth1
+	heddle a repair
+	has_routes '10.99.0.201 fd00:99::201'
+
+	# IPv4 is probed first, so eth1 answers before the witness.
+	on_host witness ip address add $ACCESS6/64 dev eth0 nodad
+	wait_for withdraws
+	doctor_says "$ACCESS6 is in use by "
 }
 
 @test "only the network's containers get in at the host access addresses, and nothing is forwarded" {

@@ -573,7 +573,10 @@ int host_access_repair_filter(const struct host_access *a, bool dry_run, struct 
 		return r < 0 ? r : 0;
 	if (host_access_filter_check(dev.name, a, true, &difference) == 0)
 		return 0;
-	r = dry_run ? 0 : host_access_filter_ensure(dev.name, a, e);
+	if (dry_run)
+		return 1;
+	if ((r = host_access_filter_ensure(dev.name, a, e)) == 0)
+		r = apply_settings(a, &dev, e);
 
 	return r < 0 ? r : 1;
 }

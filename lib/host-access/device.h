@@ -96,7 +96,8 @@ int host_access_check(struct nl *nl, const struct host_access *a, struct link *r
 int host_access_is_outdated(struct nl *nl, const struct host_access *a, struct err *e);
 
 /*
- * Restore the filter of an existing device, which no plugin does while the network has no container.
+ * Restore the filter of an existing device, and with it the sysctls, which no plugin does while the
+ * network has no container.
  * Return: 1 if it was missing or differed; 0, also without a device; or an errno.
  */
 int host_access_repair_filter(const struct host_access *a, bool dry_run, struct err *e);

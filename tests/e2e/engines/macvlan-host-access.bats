@@ -315,6 +315,10 @@ has_routes() { [[ $(routes) == "$1" ]]; }
 	create_lan -o host-access=$ACCESS4,$ACCESS6
 	container_attach a c --network lan
 	heddle a detach c
+	heddle a network update -o host-access-forward=true lan
+	[[ $(on_host a sysctl -n "net.ipv4.conf.$(device).forwarding") == 1 ]]
+	heddle a network update --opt-rm host-access-forward lan
+	[[ $(on_host a sysctl -n "net.ipv4.conf.$(device).forwarding") == 0 ]]
 	listen a 80
 	on_host a nft flush ruleset
 	wait_for connects witness $ACCESS4 80

@@ -394,6 +394,8 @@ static const char *format_peer_match(const struct writer *w, const struct allow_
 	*buf = '\0';
 	if (entry->kind == ALLOW_DEV)
 		snprintf(buf, MATCH_STRLEN, "oifname \"%.15s\" ", entry->name);
+	else if (entry->kind == ALLOW_HOST && w->is_translated)
+		snprintf(buf, MATCH_STRLEN, "ct status dnat ");
 	else if (entry->kind == ALLOW_NAME)
 		snprintf(buf, MATCH_STRLEN, "%1$s daddr @%2$s update @%2$s { %1$s daddr } ",
 			 get_ip_word(family),
@@ -476,6 +478,9 @@ static void put_out_chain(struct writer *w)
 	put_entries(w, ALLOW_DEV);
 	if (*w->r->chains[ALLOW_CHAIN_SCOPE])
 		RULE(w, "internet, lan and names", "jump %s", w->r->chains[ALLOW_CHAIN_SCOPE]);
+	/* IPVS changes the destination between the two tests, and sets no DNAT status. */
+	if (w->drops)
+		RULE(w, "to a virtual server", "jump %s", w->r->chains[ALLOW_CHAIN_PUBLISHED]);
 	RULE(w, "not on the list", "%s", w->refusal);
 }
 

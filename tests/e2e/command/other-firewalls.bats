@@ -93,6 +93,21 @@ findings() { heddle a doctor --json | jq -r --arg is "$1" '.[] | select(.check =
 	[[ $(on_host a nft -as list ruleset | grep -E 'mine|dport 80 accept') == "$before" ]]
 }
 
+# Like IPVS, the rule `virtual` changes the destination after the first test, without DNAT.
+@test "the second test of an egress list accepts a listed virtual server, whose real server is not on the list" {
+	published_world --allow-egress '203.0.113.1:80,host'
+	on_host a nft -f - <<-END
+		table ip ipvs {
+			chain virtual { type filter hook postrouting priority -250; ip daddr 203.0.113.1 ip daddr set 203.0.113.2; }
+			chain reply { type filter hook prerouting priority -400; ip saddr 203.0.113.2 ip saddr set 203.0.113.1; }
+		}
+	END
+	container_serve a far PIPE 6
+	wait_for passes c1 203.0.113.1:80
+	accept_in_all_chains a "$WEB_BRIDGE"
+	is_silent c1 203.0.113.9:80
+}
+
 @test "an ingress list does not apply to a tunnel from this host to a container" {
 	published_world --allow-ingress 192.0.2.0/24
 	container_attach a c2 --network web --ip 10.60.0.7

@@ -30,11 +30,12 @@
 #include "lib/kernel/sysctl.h"
 #include "lib/network/network.h"
 
-#define PREFIX	     "hv-"
-#define PROBE_IFNAME PREFIX "000000000000"
-#define LOCK_NAME    "host access"
-#define FORWARDING   "net/ipv4/conf/%s/forwarding"
-#define LOCK_MS	     60000
+#define PREFIX		"hv-"
+#define PROBE_IFNAME	PREFIX "000000000000"
+#define LOCK_NAME	"host access"
+#define FORWARDING	"net/ipv4/conf/%s/forwarding"
+#define LOCK_MS		60000
+#define CONFLICT_PROBES 3 /* in a row: a proxy that answers late once looks like a holder */
 
 int host_access_parse_key(const struct jnode *n, void *access, struct err *e)
 {
@@ -343,9 +344,11 @@ static int probe_addresses(struct nl *nl, const struct link *dev, const struct l
 			nets[s.n_nets++] = ip_host_net(&addrs[f]);
 	if (!(parent->flags & IFF_RUNNING))
 		return 0;
-	if ((r = link_wait_up(nl, dev->index, e)) < 0 || (r = list_own_links(nl, &own, e)) < 0 ||
-	    (r = addr_conflict_probe(&s, e)) <= 0)
+	if ((r = link_wait_up(nl, dev->index, e)) < 0 || (r = list_own_links(nl, &own, e)) < 0)
 		return r;
+	for (int i = 0; i < CONFLICT_PROBES; i++)
+		if ((r = addr_conflict_probe(&s, e)) <= 0)
+			return r;
 
 	return err_msg(e, EADDRINUSE,
 		       "%s is in use by %s on the LAN of %s: choose an unused address",

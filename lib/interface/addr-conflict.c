@@ -70,13 +70,14 @@ static int detect_proxy_arp(const struct dad_probe *found, const struct ip_net *
 
 	for (int i = 0; r > 0 && i < PROXY_PROBES; i++) {
 		struct ip_addr sample = random_subnet_address(net);
-		struct dad_probe p = {
-			.index = found->index, .mac = found->mac, .addrs = &sample, .n_addrs = 1
-		};
+		/* A host that has the sample may answer before the proxy. */
+		struct dad_probe p = { .index = found->index,
+				       .mac = found->mac,
+				       .only = found->taken_mac,
+				       .addrs = &sample,
+				       .n_addrs = 1 };
 
 		r = dad_probe_run(&p, e);
-		if (r > 0)
-			r = memcmp(p.taken_mac, found->taken_mac, MAC_LEN) == 0;
 	}
 
 	return r;

@@ -132,6 +132,8 @@ static bool frame_claims_address(const union probe_frame *f, size_t len, const u
 
 static bool is_ignored_sender(const struct dad_probe *p, const uint8_t *from)
 {
+	if (p->only)
+		return memcmp(from, p->only, ETH_ALEN) != 0;
 	for (size_t i = 0; p->own && i < p->own->n; i++)
 		if (memcmp(from, p->own->list[i].mac, ETH_ALEN) == 0)
 			return true;

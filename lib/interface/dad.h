@@ -31,6 +31,7 @@ struct dad_probe {
 	int index;	       /* interface, up and operational, without these addresses */
 	const uint8_t *mac;    /* its MAC address */
 	const uint8_t *proxy;  /* MAC of an ARP or NDP proxy to ignore; NULL: none */
+	const uint8_t *only;   /* MAC of the only host whose answer counts; NULL: any */
 	struct ip_addr *addrs; /* borrowed */
 	size_t n_addrs;
 	const struct link_list *own; /* interfaces whose answers are ignored; NULL: none */

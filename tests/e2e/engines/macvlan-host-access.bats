@@ -178,6 +178,20 @@ doctor_says() { heddle a doctor --json | jq_true --arg text "$1" 'any(.check == 
 	doctor_says "$ACCESS6 is in use by "
 }
 
+@test "a router's proxy ARP does not withdraw host access, although the LAN's machines answer before it" {
+	create_lan -o host-access=$ACCESS4
+	join c 201
+	# Most of the addresses with which a proxy is recognised are then taken.
+	on_host witness sh -ec 'for net in 10.99.0.0/25 10.99.0.128/26; do ip route add local $net dev lo; done'
+	host_start router
+	daemon_start router proxy "$PY_DIR/proxy_arp.py" /proc/self/ns/net eth0 proxy
+	wait_for grep -qs ready "$BATS_TEST_TMPDIR/proxy-router.log"
+	for _ in 1 2 3; do
+		heddle a repair
+		has_routes 10.99.0.201
+	done
+}
+
 @test "only the network's containers get in at the host access addresses, and nothing is forwarded" {
 	local mac address
 	create_lan -o host-access=$ACCESS4,$ACCESS6

@@ -725,13 +725,19 @@ static void parse_reject_statement(struct parser *p)
 			  NFTNL_EXPR_REJECT_CODE, reset ? 0 : NFT_REJECT_ICMPX_PORT_UNREACH);
 }
 
-/* Clamp the TCP MSS to the route's MTU. */
-static void add_mss_clamp(struct parser *p)
+/* "rt mtu" or an operand: clamp the TCP MSS.  The kernel never raises it. */
+static void parse_mss_clamp(struct parser *p)
 {
-	PUT(p, "rt", { NFTNL_EXPR_RT_KEY, NFT_RT_TCPMSS }, REG(RT_DREG, 0));
-	PUT(p, "byteorder", REG(BYTEORDER_SREG, 0), REG(BYTEORDER_DREG, 0),
-	    { NFTNL_EXPR_BYTEORDER_OP, NFT_BYTEORDER_HTON }, { NFTNL_EXPR_BYTEORDER_LEN, 2 },
-	    { NFTNL_EXPR_BYTEORDER_SIZE, 2 });
+	static const struct field mss = { .source = PAYLOAD, .len = 2 };
+
+	if (accept_rule_tokens(p, "rt mtu")) {
+		PUT(p, "rt", { NFTNL_EXPR_RT_KEY, NFT_RT_TCPMSS }, REG(RT_DREG, 0));
+		PUT(p, "byteorder", REG(BYTEORDER_SREG, 0), REG(BYTEORDER_DREG, 0),
+		    { NFTNL_EXPR_BYTEORDER_OP, NFT_BYTEORDER_HTON },
+		    { NFTNL_EXPR_BYTEORDER_LEN, 2 }, { NFTNL_EXPR_BYTEORDER_SIZE, 2 });
+	} else {
+		parse_nft_operand(p, &mss, 0);
+	}
 	nftnl_expr_set_u8(PUT(p, "exthdr", REG(EXTHDR_SREG, 0), { NFTNL_EXPR_EXTHDR_OFFSET, 2 },
 			      { NFTNL_EXPR_EXTHDR_LEN, 2 },
 			      { NFTNL_EXPR_EXTHDR_OP, NFT_EXTHDR_OP_TCPOPT }),
@@ -796,8 +802,8 @@ static void parse_nft_statement(struct parser *p)
 {
 	const struct field *f[NFT_FIELDS];
 
-	if (accept_rule_tokens(p, "tcp option maxseg size set rt mtu"))
-		add_mss_clamp(p);
+	if (accept_rule_tokens(p, "tcp option maxseg size set"))
+		parse_mss_clamp(p);
 	else if (accept_rule_tokens(p, "add"))
 		parse_dynset_statement(p, NFT_DYNSET_OP_ADD);
 	else if (accept_rule_tokens(p, "update"))

@@ -15,7 +15,8 @@
  *			map @MAP: matches if the map has the key
  *	statement	FIELD set FIELD [. FIELD …] [& N] [| N] [map @MAP], or VALUE; counter
  *			add @SET { FIELDS }; update @MAP { FIELDS : FIELDS }
- *			limit rate over N/second; log prefix TEXT group N; tcp option maxseg size set rt mtu
+ *			limit rate over N/second; log prefix TEXT group N
+ *			tcp option maxseg size set rt mtu, or FIELDS map @MAP
  *	end		accept, drop, return, jump or goto CHAIN, masquerade, reject [with tcp reset]
  *			dnat or snat, ip or ip6, to ADDRESS [: PORT], each a VALUE or FIELDS [map @MAP]
  *			dnat ip addr . port to FIELDS map @MAP, which has both

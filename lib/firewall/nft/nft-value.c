@@ -35,6 +35,7 @@ static const struct field_format {
 	{ NFT_TYPE_GOTO, NAME, IFNAMSIZ },
 	{ NFT_TYPE_PROTO, NET, 1 },
 	{ NFT_TYPE_PORT, NET, 2 },
+	{ NFT_TYPE_RAW_MSS, NET, 2 },
 	{ NFT_TYPE_RAW_VNI, NET, 3 },
 	{ NFT_TYPE_RAW_ZONE, HOST, 2 },
 	{ NFT_TYPE_NONE, HOST, 0 },
@@ -259,7 +260,14 @@ uint8_t *nft_append_udata(uint8_t *to, uint8_t type, const void *value, size_t l
  * Source: the udata functions of nft's expressions, its enums expr_types and proto_bases, and
  * `nft --debug=netlink`.
  */
-enum { EXPR_PAYLOAD = 7, EXPR_META = 9, EXPR_CT = 12, EXPR_CONCAT = 13, EXPR_NUMGEN = 23 };
+enum {
+	EXPR_PAYLOAD = 7,
+	EXPR_EXTHDR = 8,
+	EXPR_META = 9,
+	EXPR_CT = 12,
+	EXPR_CONCAT = 13,
+	EXPR_NUMGEN = 23
+};
 #define BASE_TRANSPORT 3
 
 /* @words: the expression's attributes; for a payload its protocol and field. */
@@ -287,6 +295,8 @@ static struct nft_typeof field_to_typeof_expr(enum nft_type type, bool beside_ra
 		return (struct nft_typeof){ EXPR_META, { NFT_META_MARK }, 1 };
 	case NFT_TYPE_RAW_ZONE: /* ct zone, without a direction */
 		return (struct nft_typeof){ EXPR_CT, { NFT_CT_ZONE, UINT32_MAX }, 2 };
+	case NFT_TYPE_RAW_MSS: /* tcp option maxseg size: the option's kind, then its field */
+		return (struct nft_typeof){ EXPR_EXTHDR, { 2, 2, NFT_EXTHDR_OP_TCPOPT }, 3 };
 	default:
 		/* numgen random mod 65536: with jhash nft 1.0.6 crashes when it lists the set. */
 		return (struct nft_typeof){ EXPR_NUMGEN, { NFT_NG_RANDOM, 65536, 0 }, 3 };
@@ -349,7 +359,7 @@ static uint8_t *put_byteorder_udata(uint8_t *to, uint8_t type,
 
 uint8_t *nft_put_set_types(uint8_t *to, const struct nft_set *set)
 {
-	bool nameless = set->raw_bits;
+	bool nameless = set->raw_bits || set->data[0] == NFT_TYPE_RAW_MSS;
 
 	for (size_t i = 0; i < NFT_FIELDS; i++)
 		nameless |= set->key[i] == NFT_TYPE_RAW_SLOT || set->key[i] == NFT_TYPE_RAW_ZONE ||

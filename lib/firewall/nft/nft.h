@@ -51,6 +51,7 @@ enum nft_type {
 	NFT_TYPE_RAW_VNI = 4 | 0x300,  /* of VXLAN, 24 bits */
 	NFT_TYPE_RAW_SLOT = 4 | 0x400, /* the result of a hash: 0, 1 … */
 	NFT_TYPE_RAW_ZONE = 4 | 0x500, /* of conntrack, 16 bits */
+	NFT_TYPE_RAW_MSS = 4 | 0x600,  /* of TCP, 16 bits */
 	NFT_TYPE_VERDICT = 1,	       /* map data: jump to the named chain */
 	NFT_TYPE_GOTO = 1 | 0x100,     /* map data: goto the named chain */
 	NFT_TYPE_IPV4 = 7,

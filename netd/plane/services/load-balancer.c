@@ -117,10 +117,12 @@ static void add_published_port_nft_elements(struct service_build *w, const struc
 		WANT(w, MAP_PORT + f, port->proto, port->published, choice);
 }
 
+#define TCP4_HEADERS 40 /* bytes */
+
 /*
- * Map remote tasks to their node's fwmark. Every packet needs the mark, so tasks that get no new
- * connections are included. If a container has taken over an address from a dead node, the live one
- * must win, so it is added last.
+ * Map remote tasks to their node's fwmark and their MSS. Every packet needs the mark, so tasks that
+ * get no new connections are included. If a container has taken over an address from a dead node,
+ * the live one must win, so it is added last.
  */
 static void add_remote_backend_fwmarks(struct service_build *w, int family, bool alive)
 {
@@ -132,6 +134,8 @@ static void add_remote_backend_fwmarks(struct service_build *w, int family, bool
 			continue;
 		if (w->s->encrypted)
 			WANT(w, MAP_ENCRYPTED + family, &task->ips[family]);
+		if (family == 0 && w->s->mtu > TCP4_HEADERS)
+			WANT(w, MAP_MSS, &task->ips[0], w->s->mtu - TCP4_HEADERS);
 		WANT(w, MAP_AWAY + family, &task->ips[family],
 		     mesh_get_node_fwmark(w->b, &task->node, &task->vtep));
 	}

@@ -66,6 +66,7 @@ enum lb_map {
 	MAP_TAKEN_LOCAL,		   /* the same, listening only on 127.0.0.0/8 */
 	MAP_INTERNAL,			   /* bridge of an internal network */
 	MAP_ENCRYPTED_BRIDGE,		   /* bridge of an encrypted network */
+	MAP_MSS,			   /* remote task's IPv4 address : TCP MSS */
 	MAP_TARGET,			   /* protocol . published port : port of the tasks */
 	MAP_ZONE,			   /* MAC of a node : its conntrack zone */
 	MAP_BACK,			   /* zone : fwmark of that node */

@@ -70,6 +70,7 @@ MAP(set_internal, "internal", "bridges whose containers have no way to their cli
     TYPES(NFT_TYPE_IFNAME), NFT_TYPE_NONE);
 MAP(set_encrypted_bridges, "encrypted_bridges", "bridges of encrypted networks",
     TYPES(NFT_TYPE_IFNAME), NFT_TYPE_NONE);
+MAP(map_mss, "mss4", "remote task : TCP segment size that fits the mesh", IP4, NFT_TYPE_RAW_MSS);
 MAP(map_target, "port_target", "published port : port of the tasks", TYPES(PORT), NFT_TYPE_PORT);
 MAP(map_zone, "zone", "MAC of a node : zone of its connections", NFT_TYPE_MAC, NFT_TYPE_RAW_ZONE);
 MAP(map_back, "back", "zone : mark of the node", NFT_TYPE_RAW_ZONE, NFT_TYPE_MARK);
@@ -87,7 +88,7 @@ static const struct nft_set map_node = {
 	BOTH(map_vip), BOTH(map_task), BOTH(map_own), BOTH(set_self), BOTH(map_port),              \
 		BOTH(map_port_at), BOTH(map_behind), BOTH(map_away), BOTH(set_peer),               \
 		BOTH(set_routeless), BOTH(set_encrypted), &set_taken, &set_taken_local,            \
-		&set_internal, &set_encrypted_bridges, &map_target, &map_zone, &map_back
+		&set_internal, &set_encrypted_bridges, &map_mss, &map_target, &map_zone, &map_back
 
 static const struct nft_set *const inet_maps[] = { INET_MAPS, NULL };
 static const struct nft_set *const netdev_maps[] = { &map_node, NULL };
@@ -159,6 +160,7 @@ static const struct nft_rule back[] = {
 #define FROM_MESH "iifname " MESH_BRIDGE " "
 #define TO_MESH	  "oifname " MESH_BRIDGE " "
 #define ETHERNET  "meta iiftype 1 "
+#define CLAMP	  "tcp option maxseg size set "
 
 /* LB_CT_MARK, LB_CT_ASYMMETRIC.  A VPN may save a mark with these bits, but has no DNAT. */
 #define BY_PORT		 "ct mark & 0x08000000 != 0 ct status dnat "
@@ -247,6 +249,11 @@ static const struct nft_rule mesh_way[] = {
 	  BY_PORT "ct state new fib saddr . iif oif 0 ct mark set ct mark | 0x20000000" },
 	{ "by the way of the question", ASYMMETRIC_REPLY "ip saddr set ct original ip daddr" },
 	{ "by the way of the question", ASYMMETRIC_REPLY "ip6 saddr set ct original ip6 daddr" },
+	/*
+	 * The task's MTU may exceed this host's.  An IPv4 socket that is connected to a local
+	 * address can miss "fragmentation needed", and "rt mtu" would not see the mesh's route here.
+	 */
+	{ "requests that fit", FROM_MESH "tcp flags syn " CLAMP "ct reply ip saddr map @mss4" },
 	{ "to a client of another node",
 	  "ct direction reply meta mark set ct original zone map @back" },
 	{ "from this host's program, by another node",
@@ -269,7 +276,12 @@ static const struct nft_rule mesh_way[] = {
 			"ip6 saddr " HOST_ALIAS6 " ip6 saddr set ct original ip6 saddr"            \
 	}
 
-static const struct nft_rule mesh_home[] = { FROM_HOME, { 0 } };
+static const struct nft_rule mesh_home[] = {
+	FROM_HOME,
+	/* In POSTROUTING, which the SYNs of this host's programs pass too. */
+	{ "segments that fit", TO_MESH "tcp flags syn " CLAMP "rt mtu" },
+	{ 0 },
+};
 
 /* Third-party chains accept the mark (lib/firewall/coexist/firewall-coexist.h). */
 static const struct nft_rule mesh_onward[] = {
@@ -283,7 +295,6 @@ static const struct nft_rule mesh_onward[] = {
 	{ "through a published port", BY_PORT SET_MARK "$mark" },
 	{ "from another node", FROM_MESH SET_MARK "$mark" },
 	{ "to another node", TO_MESH SET_MARK "$mark" },
-	{ "segments that fit", TO_MESH "tcp flags syn tcp option maxseg size set rt mtu" },
 	{ 0 },
 };
 

@@ -138,3 +138,22 @@ task() {
 	wait_for captured last
 	not captured secret
 }
+
+# The task's host does not know the smaller MTU of a host that has no container in the network.
+@test "a program's first large request and reply pass at a host with a smaller MTU" {
+	local at large
+	large=$(printf 'large%.0s' {1..4000})
+	host_start a b
+	on_host a ip link set eth0 mtu 1440
+	cluster_found a
+	cluster_join b a
+	settle a b
+	heddle a network create --scope swarm -o encrypted vault
+	network_everywhere vault a b
+	task vault shop
+	heddle a service create --network vault -p 8080:80 shop
+	wait_for has_switched a
+	wait_for has_switched b
+	wait_for echoes small TCP:127.0.0.1:8080 on_host a
+	for at in "$(host_ip a)" 127.0.0.1; do echoes "$large" "TCP:$at:8080" on_host a; done
+}

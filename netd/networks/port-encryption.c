@@ -15,13 +15,16 @@
  *
  *	STORE_CLUSTER, "encrypted-port-peers": their IDs, concatenated
  */
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 
 #include "lib/base/cleanup.h"
 #include "lib/base/escape.h"
 #include "lib/base/memory.h"
 #include "lib/network/feature-bits.h"
+#include "netd/model/tunnel-address.h"
 #include "netd/networks/private.h"
 #include "netd/node/lmdb-store.h"
 #include "overlay/members/member-profile.h"
@@ -239,6 +242,20 @@ void port_encryption_update_peers(void *ctx)
 
 /* ---- status -------------------------------------------------------------------- */
 
+/*
+ * Whether this host's firewall drops the VXLAN packets for @m before they enter WireGuard, which a
+ * handshake does not show.  The peer discards the empty datagram without counting it.
+ */
+static bool is_vxlan_output_blocked(const struct networks *nets, const struct member *m)
+{
+	const struct ip_addr peer = tunnel_address_of_node(&m->profile->id);
+	AUTO_FD int fd = socket(AF_INET6, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+	struct sockaddr_storage to;
+	const socklen_t len = ip_to_sockaddr(&peer, (uint16_t)nets->d->config.vxlan_port, &to);
+
+	return fd >= 0 && sendto(fd, "", 0, 0, (struct sockaddr *)&to, len) < 0 && errno == EPERM;
+}
+
 /* Say what @m or this node lacks; the caller frees it.  @ret_pending: a moment may be enough */
 static char *describe_fault(const struct networks *nets, const struct member *m, bool *ret_pending)
 {
@@ -254,6 +271,12 @@ static char *describe_fault(const struct networks *nets, const struct member *m,
 	if (row && row->value_len > 1 && row_content(row).value[0] == 0)
 		return xasprintf("that node reports \"%.*s\"", row->value_len - 1,
 				 row_content(row).value + 1);
+	if (has_switched(&nets->ports, &m->profile->id) && has_session(nets, m))
+		return xasprintf(
+			"this host's firewall drops outgoing IPv6 inside WireGuard: accept "
+			"UDP port %u on " TUNNEL_DEVICE_PREFIX "0 and " TUNNEL_DEVICE_PREFIX
+			"1 in its output chain",
+			(unsigned int)nets->d->config.vxlan_port);
 	*ret_pending = true;
 	if (!row)
 		return xstrdup("that node has not published a WireGuard key yet: run heddle doctor "
@@ -280,7 +303,7 @@ json_t *port_encryption_faults_json(const struct networks *nets)
 		    cluster_is_local_node(nets->c, &m->profile->id))
 			continue;
 		dropped = has_switched(&nets->ports, &m->profile->id);
-		if (dropped && has_session(nets, m))
+		if (dropped && has_session(nets, m) && !is_vxlan_output_blocked(nets, m))
 			continue;
 		why = describe_fault(nets, m, &pending);
 		message =

@@ -89,6 +89,16 @@ task() {
 	container_attach a client --network vault
 	echoes secret "$port" in_container a client
 
+	# The session stays, but nothing enters it.
+	on_host a ip6tables-nft -P OUTPUT DROP
+	not echoes secret "$port" on_host outside
+	run heddle a doctor
+	[[ $status -ne 0 && $output == *"dropped between this host and node b"*"accept UDP port 4789 on heddle-wg0 and heddle-wg1"* ]]
+	on_host a ip6tables-nft -A OUTPUT -o heddle-wg+ -p udp --dport 4789 -j ACCEPT
+	has_switched a
+	wait_for echoes secret "$port" on_host outside
+	on_host a ip6tables-nft -P OUTPUT ACCEPT
+
 	wireguard_blocked
 	host_reboot a
 	wait_for status_says "dropped between this host and node b"

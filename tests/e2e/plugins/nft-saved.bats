@@ -23,7 +23,7 @@ publish() {
 	local config
 	config=$(prev=${results[$1]} chained firewall portmap '.name = $name | .runtimeConfig.portMappings = [
 		{hostPort: 7777, containerPort: 80, protocol: "tcp"},
-		{hostPort: 7779, containerPort: 80, protocol: "udp"},
+		{hostPort: 7779, containerPort: 80, protocol: "udp", direct: true},
 		{hostPort: 7778, containerPort: 80, protocol: "udp", hostIP: "203.0.113.1"},
 		{hostPort: 7778, containerPort: 80, protocol: "udp", hostIP: "2001:db8::1"}] | '"$3" --arg name "$2")
 	cni ADD portmap "$config" "$1" "$1" "${4:-eth0}"

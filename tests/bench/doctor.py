@@ -62,7 +62,8 @@ def main() -> None:
         return
     few, many = sorted(map(int, args.containers.split(",")))
     print(f"## Doctor after an update\n\nMade by `tests/bench/doctor.py -n {args.rounds}` with {release()} on Linux {platform.release()} with "
-          f"{os.cpu_count()} CPUs, at a load of {os.getloadavg()[0]:.0f}. Figures are medians of CPU time in seconds.\n"
+          f"{os.cpu_count()} CPUs, at a load of {os.getloadavg()[0]:.0f}, its own included.\n"
+          "Figures are medians of CPU time in seconds.\n"
           "The two hosts take turns.\n\n"
           f"| the update has added | {few} containers | {many} containers | ratio |\n|---|--:|--:|--:|", flush=True)
     hosts = [subprocess.Popen([APART, sys.executable, *sys.argv, "--host", str(size)], stdin=subprocess.PIPE,

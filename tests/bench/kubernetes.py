@@ -36,7 +36,7 @@ KINDS = {"nodes": "/api/v1/nodes", "pods": "/api/v1/pods", "namespaces": "/api/v
 
 PAGE = """# A node in a large Kubernetes cluster
 
-Made by `make bench-kubernetes`, {date}, with {release} on Linux {kernel} with {cpus} CPUs, at a load of {load:.0f}.
+Made by `make bench-kubernetes`, {date}, with {release} on Linux {kernel} with {cpus} CPUs, at a load of {load:.0f}, its own included.
 
 The benchmark runs one node's agent, `heddle-kubernetes` with `network: routes`, against a mock API server. The API server has {nodes} nodes,
 {pods:,} pods of {size:.1f} kB each, and {policies} NetworkPolicies in {spaces} namespaces. {own} of the pods are real, and run on the measured node.

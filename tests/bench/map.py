@@ -139,7 +139,7 @@ def bench():
     talk, first, page = Talk(), 0, Map()
     print("# `heddle map`\n")
     print(f"Made by `make bench-map`, {time.strftime('%Y-%m-%d')}, with {release()} on Linux {platform.release()} with {os.cpu_count()} CPUs, "
-          f"at a load of {os.getloadavg()[0]:.0f}.\n")
+          f"at a load of {os.getloadavg()[0]:.0f}, its own included.\n")
     print(f"Each network has {ROOM} containers, and each container has connections to {PEERS} others on its network. On every refresh, the map's web page\n"
           f"requests the list of all containers and their connections. With more than {CROWD} containers, a refresh reads the connections of only {CROWD}.\n"
           "The visible networks are read every time, and the other networks in rotation. The page waits ten times as long as the last refresh took, so\n"

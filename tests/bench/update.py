@@ -111,7 +111,8 @@ def main() -> None:
         print_series(os.path.abspath(args.heddle), args.series, sizes, args.rounds)
         return
     print(f"# Updating and repairing networks\n\nMade by `tests/bench/update.py -n {args.rounds}` with {release()} on Linux {platform.release()} with "
-          f"{os.cpu_count()} CPUs, at a load of {os.getloadavg()[0]:.0f}. Figures are medians of CPU time in seconds.\n"
+          f"{os.cpu_count()} CPUs, at a load of {os.getloadavg()[0]:.0f}, its own included.\n"
+          "Figures are medians of CPU time in seconds.\n"
           "Each container publishes a port. With several networks, each has two containers, and one network is updated.", flush=True)
     for unit in ("containers", "networks"):
         if getattr(args, unit):

@@ -111,7 +111,8 @@ The option names are *host-name*, *user-class*, *vendor-class-identifier*, *dhcp
 
 # EXIT STATUS
 
-0 on success. On failure the plugin exits with 1 and prints a CNI error object on standard output. *heddle*(8) lists the common codes.
+0 on success. On failure the plugin exits with 1 and prints a CNI error object on standard output.
+*heddle*(8), or _man/heddle.8.scd_ in the sources, lists the common codes.
 These have a meaning of their own here:
 
 |[ *Code*
@@ -125,4 +126,4 @@ The daemon exits with 2 if an option is invalid.
 
 *heddle-host-local*(8), *heddle-static*(8), *heddle-macvlan*(8), *heddle-bridge*(8)
 
-_/usr/share/doc/heddle/upstream.md_ lists the differences from the upstream plugin.
+_/usr/share/doc/heddle/upstream.md_, or _docs/upstream.md_ in the sources, lists the differences from the upstream plugin.

@@ -42,7 +42,8 @@ the addresses. GC searches all mounted network namespaces for the interfaces of 
 
 # EXIT STATUS
 
-0 on success. On failure the plugin exits with 1 and prints a CNI error object on standard output. *heddle*(8) lists the common codes.
+0 on success. On failure the plugin exits with 1 and prints a CNI error object on standard output.
+*heddle*(8), or _man/heddle.8.scd_ in the sources, lists the common codes.
 
 If the kernel lacks the driver for this type of interface, the error names the missing driver.
 
@@ -50,4 +51,4 @@ If the kernel lacks the driver for this type of interface, the error names the m
 
 *heddle-host-local*(8), *heddle-static*(8), *ip-link*(8)
 
-_/usr/share/doc/heddle/upstream.md_ lists the differences from the upstream plugin.
+_/usr/share/doc/heddle/upstream.md_, or _docs/upstream.md_ in the sources, lists the differences from the upstream plugin.

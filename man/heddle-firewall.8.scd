@@ -244,7 +244,8 @@ If you change the backend later, DEL still finds and removes a container's iptab
 
 # EXIT STATUS
 
-0 on success. On failure the plugin exits with 1 and prints a CNI error object on standard output. *heddle*(8) lists the common codes.
+0 on success. On failure the plugin exits with 1 and prints a CNI error object on standard output.
+*heddle*(8), or _man/heddle.8.scd_ in the sources, lists the common codes.
 These have a meaning of their own here:
 
 |[ *Code*
@@ -258,4 +259,4 @@ These have a meaning of their own here:
 
 *heddle-bridge*(8), *heddle-portmap*(8), *nft*(8), _/usr/share/doc/heddle/nftables.md_
 
-_/usr/share/doc/heddle/upstream.md_ lists the differences from the upstream plugin.
+_/usr/share/doc/heddle/upstream.md_, or _docs/upstream.md_ in the sources, lists the differences from the upstream plugin.

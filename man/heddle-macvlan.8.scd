@@ -126,7 +126,8 @@ is removed, by *heddle network rm*, and by *heddle restore-host*.
 
 # EXIT STATUS
 
-0 on success. On failure the plugin exits with 1 and prints a CNI error object on standard output. *heddle*(8) lists the common codes.
+0 on success. On failure the plugin exits with 1 and prints a CNI error object on standard output.
+*heddle*(8), or _man/heddle.8.scd_ in the sources, lists the common codes.
 These have a meaning of their own here:
 
 |[ *Code*

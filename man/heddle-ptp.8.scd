@@ -76,7 +76,8 @@ If the host already routes the container's address elsewhere, ADD fails and leav
 
 # EXIT STATUS
 
-0 on success. On failure the plugin exits with 1 and prints a CNI error object on standard output. *heddle*(8) lists the common codes.
+0 on success. On failure the plugin exits with 1 and prints a CNI error object on standard output.
+*heddle*(8), or _man/heddle.8.scd_ in the sources, lists the common codes.
 
 # SEE ALSO
 

@@ -62,7 +62,8 @@ The runtime can pass these:
 
 # EXIT STATUS
 
-0 on success. On failure the plugin exits with 1 and prints a CNI error object on standard output. *heddle*(8) lists the common codes.
+0 on success. On failure the plugin exits with 1 and prints a CNI error object on standard output.
+*heddle*(8), or _man/heddle.8.scd_ in the sources, lists the common codes.
 
 # SEE ALSO
 

@@ -109,7 +109,7 @@ $(BUILD)/serf/usr/bin/serf:
 	@mkdir -p $(BUILD)/serf
 	cd $(BUILD)/serf && apt-get -q download serf && dpkg-deb -x serf_*.deb . && rm serf_*.deb
 
-# The node agent's resource use in a Kubernetes cluster of 500 nodes and 20,000 pods: 10 minutes.
+# The node agent's resource use in a Kubernetes cluster of 500 nodes and 20,000 pods: 4 minutes.
 .PHONY: bench-kubernetes
 bench-kubernetes: deps-bench-overlay netd plugins $(BUILD)/heddle-kubernetes
 	@unshare --net --mount --propagation private tests/bench/kubernetes.py $(BUILD) >$(BUILD)/bench-kubernetes.md
@@ -128,7 +128,7 @@ bench-policy-size: $(BUILD)/heddle-kubernetes
 bench-netavark: deps-suite plugins heddle netavark netd man
 	@SUITE=$(or $(SUITE),trixie) tests/bench/netavark
 
-# Rootless containers against pasta and Podman's own bridge, with the Podman of another Debian release: 3 minutes.
+# Rootless containers against pasta and Podman's own bridge, with the Podman of another Debian release: 5 minutes.
 .PHONY: bench-users
 bench-users: deps-suite plugins heddle netavark netd man
 	@SUITE=$(or $(SUITE),trixie) tests/bench/users >$(BUILD)/users.md
@@ -153,7 +153,7 @@ build/bench/ask build/bench/steps: build/bench/%: build/obj/tests/bench/%.o
 	@mkdir -p $(@D)
 	$(CC) $(LDFLAGS) -o $@ $^
 
-# `heddle map` with 12, 300 and 1,000 containers, and with 300 of Docker's: 10 minutes.
+# `heddle map` with 12, 300 and 1,000 containers, and with 300 of Docker's: 4 minutes.
 .PHONY: bench-map
 bench-map: deps-bench-overlay heddle plugins
 	@tests/lib/bin/fetch docker-28

@@ -32,9 +32,11 @@ get() { on_host a curl -sSf -m 60 -H "X-Heddle-Key: ${URL#*#}" "${URL%/#*}$1" | 
 gives() { get "$1" | jq_true "$2"; }
 
 # Rules without their counters, links, addresses, routes, sysctls, the engines' networks, and heddle's files.
+# Links are without their operational state, which the kernel sets some time after a change of the carrier.
 host_state() {
 	on_host a sh -c 'nft --stateless list ruleset; iptables-save | grep -v "^#" | sed "s/\[[0-9:]*\]//"
-		ip -o link; ip -brief address; ip rule; ip -4 route show table all
+		ip -o link | sed "s/ state [A-Z]*//"; ip -brief address | sed -E "s/ +[A-Z]+ +/ /"
+		ip rule; ip -4 route show table all
 		grep -r . /proc/sys/net/ipv[46]/conf /proc/sys/net/bridge /proc/sys/net/ipv4/ip_*
 		find /run/heddle /run/cni /var/lib/cni /var/lib/heddle /etc/cni -ls' 2>/dev/null || :
 	docker_get a /networks | jq 'sort_by(.Name)'

@@ -637,10 +637,6 @@ static void parse_nft_match(struct parser *p, const struct field *const f[NFT_FI
 		nftnl_expr_set_u32(parse_set_lookup(p, 0), NFTNL_EXPR_LOOKUP_DREG, NFT_REG_VERDICT);
 		return;
 	}
-	if (accept_rule_tokens(p, "map")) {
-		parse_map_lookup(p, 0);
-		return;
-	}
 	negated = accept_rule_tokens(p, "!=") || accept_rule_tokens(p, "!");
 	(void)accept_rule_tokens(p, "==");
 	if (*p->at == '@') {

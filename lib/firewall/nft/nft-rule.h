@@ -12,7 +12,6 @@
  * addresses and names inserted.
  *
  *	match		FIELD [. FIELD …] [& N] [| N] [!=] VALUE, or @SET; vmap @MAP
- *			map @MAP: matches if the map has the key
  *	statement	FIELD set FIELD [. FIELD …] [& N] [| N] [map @MAP], or VALUE; counter
  *			add @SET { FIELDS }; update @MAP { FIELDS : FIELDS }
  *			limit rate over N/second; log prefix TEXT group N

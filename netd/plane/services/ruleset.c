@@ -237,6 +237,9 @@ static const struct nft_rule mesh_abroad[] = {
 		"to a task of another node", TO_TASK "meta mark set ip6 daddr map @away6"          \
 	}
 
+/* Ends the rule unless the connection came through the mesh. */
+#define TO_CLIENT_ELSEWHERE "ct direction reply meta mark set ct original zone map @back"
+
 static const struct nft_rule mesh_way[] = {
 	TO_TASK_ELSEWHERE,
 	/* Another node can define a network whose subnet contains any address of this host. */
@@ -254,16 +257,15 @@ static const struct nft_rule mesh_way[] = {
 	 * address can miss "fragmentation needed", and "rt mtu" would not see the mesh's route here.
 	 */
 	{ "requests that fit", FROM_MESH "tcp flags syn " CLAMP "ct reply ip saddr map @mss4" },
-	{ "to a client of another node",
-	  "ct direction reply meta mark set ct original zone map @back" },
+	{ "to a client of another node", TO_CLIENT_ELSEWHERE },
 	{ "from this host's program, by another node",
 	  FROM_MESH "ct direction original fib saddr type local ip saddr set " HOST_ALIAS4 },
 	{ "from this host's program, by another node",
 	  FROM_MESH "ct direction original fib saddr type local ip6 saddr set " HOST_ALIAS6 },
-	{ "the answer to it", "ct direction reply ct original zone map @back "
-			      "meta nfproto ipv4 fib daddr type local ip daddr set " HOST_ALIAS4 },
-	{ "the answer to it", "ct direction reply ct original zone map @back "
-			      "meta nfproto ipv6 fib daddr type local ip6 daddr set " HOST_ALIAS6 },
+	{ "the answer to it",
+	  TO_CLIENT_ELSEWHERE " meta nfproto ipv4 fib daddr type local ip daddr set " HOST_ALIAS4 },
+	{ "the answer to it", TO_CLIENT_ELSEWHERE
+	  " meta nfproto ipv6 fib daddr type local ip6 daddr set " HOST_ALIAS6 },
 	{ 0 },
 };
 

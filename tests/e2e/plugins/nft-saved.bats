@@ -132,6 +132,8 @@ unused() {
 	# It would restore what is flushed.
 	plane_stop a
 	load_back a
+	in_ns a "${PING_ONCE[@]}" 10.99.0.254
+	in_ns a "${PING_ONCE[@]}" fd99::254
 	reach_each_other c1 c2
 	plane_start a
 	announce_nodes a

@@ -257,7 +257,7 @@ static void set_fault(struct member_path *p, const struct profile *to, char *fau
 static bool has_path(const struct cluster *c, const struct member *m)
 {
 	return m->profile && m->state != MEMBER_LEFT && c->underlay && !c->d->self.tunnel &&
-	       !cluster_is_local_node(c, &m->profile->id);
+	       !node_id_equal(&m->profile->id, engine_id(c->engine));
 }
 
 static bool is_record_of(const struct cluster *c, const struct member_path *p,
@@ -437,6 +437,7 @@ void cluster_note_path_message(struct cluster *c, const struct node_id *id, ms_t
 void cluster_note_path_answer(struct cluster *c, const struct node_id *id,
 			      const struct packet_addrs *path, ms_t now)
 {
+	const struct members *t = engine_members(c->engine);
 	struct member_path *p = get_path_by_id(c, id);
 	AUTO(nl_closep) struct nl *nl = NULL;
 	const struct profile *to;
@@ -459,7 +460,7 @@ void cluster_note_path_answer(struct cluster *c, const struct node_id *id,
 	/* The way in can change without an event on this host, as after an ARP request. */
 	p->is_in_doubt = p->is_vxlan_lost;
 	p->probe_at = now + SILENT_RETRY_MS;
-	to = cluster_find_member(c, id)->profile;
+	to = members_at(t, members_find(t, id))->profile;
 	set_fault(p, to, describe_fault(c, nl, p, to));
 }
 

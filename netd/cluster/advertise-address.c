@@ -235,18 +235,12 @@ void cluster_close_sockets(struct cluster *c)
 	c->port = NULL;
 }
 
-int cluster_listen_and_pick_address(struct cluster *c, struct err *e)
+int cluster_pick_address(struct cluster *c, struct err *e)
 {
 	const bool tunnel = c->d->self.tunnel;
-	const struct config_addrs *all = &c->d->config.listen;
-	struct node_addr at = { .port = all->list[0].port };
-	int r = 0;
+	struct node_addr at = { .port = c->d->config.listen.list[0].port };
+	int r;
 
-	if (!c->port)
-		r = sockets_listen(c->d->loop, all->list, all->n, &cluster_sockets_ops, c, &c->port,
-				   e);
-	if (r < 0)
-		return r;
 	if (tunnel) {
 		at.ip = tunnel_address_of_node(&c->d->self.identity.id);
 		/* This creates the interface before it returns. */
@@ -359,7 +353,7 @@ static void reselect_advertise_address(struct cluster *c)
 	const struct node_addr was = c->addr;
 	struct err e = { 0 };
 
-	if (cluster_listen_and_pick_address(c, &e) < 0) {
+	if (cluster_pick_address(c, &e) < 0) {
 		log_address_kept(c, e.msg);
 	} else if (!node_addr_equal(&was, &c->addr)) {
 		announce_address(c);

@@ -356,10 +356,20 @@ static void on_gossip_tcp_accepted(void *ctx, int fd, const struct packet_addrs 
 	preauth_accept_conn(c->preauth, fd, path);
 }
 
-const struct sockets_ops cluster_sockets_ops = {
-	.datagram = on_gossip_datagram,
-	.accepted = on_gossip_tcp_accepted,
-};
+int cluster_listen_and_pick_address(struct cluster *c, struct err *e)
+{
+	static const struct sockets_ops ops = {
+		.datagram = on_gossip_datagram,
+		.accepted = on_gossip_tcp_accepted,
+	};
+	const struct config_addrs *all = &c->d->config.listen;
+	int r = 0;
+
+	if (!c->port)
+		r = sockets_listen(c->d->loop, all->list, all->n, &ops, c, &c->port, e);
+
+	return r < 0 ? r : cluster_pick_address(c, e);
+}
 
 /* ---- streams --------------------------------------------------------------------------- */
 

@@ -398,8 +398,10 @@ void boot_ready_declare_if_caught_up(struct cluster *c, ms_t now);
 /* ---- gossip-io.c ------------------------------------------------------------------- */
 
 extern const struct env_ops cluster_env;
-extern const struct sockets_ops cluster_sockets_ops;
 extern const struct streams_ops cluster_streams_ops;
+
+/* Open the sockets unless they are open, and call cluster_pick_address().  Return: as that function. */
+int cluster_listen_and_pick_address(struct cluster *c, struct err *e);
 
 /* Send a hello to a non-member.  A reply updates the times in its struct forgotten_node. */
 void cluster_probe_nonmember(struct cluster *c, const struct node_id *id,
@@ -420,10 +422,10 @@ void cluster_drop_queued_events(struct cluster *c);
 /* ---- advertise-address.c --------------------------------------------------------------- */
 
 /*
- * Open the sockets, and set @c->addr as for a node without members.  Return: 0; -EADDRNOTAVAIL: no
- * usable address; others.
+ * Set @c->addr as for a node without members.  The sockets must be open.  Return: 0; -EADDRNOTAVAIL:
+ * no usable address; others.
  */
-int cluster_listen_and_pick_address(struct cluster *c, struct err *e);
+int cluster_pick_address(struct cluster *c, struct err *e);
 /**
  * cluster_keep_advertised_address() - undo the choice of an address that no member has answered
  * @saved:	the result of cluster_load_advertise_address()

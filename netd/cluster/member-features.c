@@ -7,7 +7,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/json-reader.h"
-#include "netd/cluster/cluster.h"
+#include "netd/cluster/private.h"
 #include "overlay/members/member-profile.h"
 
 #define NAMES_SHOWN 4 /* in an error */
@@ -20,7 +20,7 @@ uint32_t cluster_local_features(void)
 
 json_t *cluster_list_members_lacking(const struct cluster *c, enum member_feature feature)
 {
-	const struct members *all = engine_members(cluster_gossip_engine(c));
+	const struct members *all = engine_members(c->engine);
 	json_t *names = json_array();
 
 	for (uint32_t i = 0; i < members_slot_count(all); i++) {

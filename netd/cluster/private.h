@@ -13,6 +13,7 @@
  *	method-params.c		parameter parsing
  *	join.c			joining, admitting others
  *	gossip-lifecycle.c		starting and stopping the engine
+ *	member-features.c		the features that members announce
  *	split-brain.c		split brain detection
  *	boot-ready.c		when containers may start after a reboot
  *	start-mode.c	telling a restart from a reboot

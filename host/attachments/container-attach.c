@@ -43,13 +43,6 @@
 
 /* ---- detaching ---------------------------------------------------------------------- */
 
-const char *container_name(const struct cache_entry *entry)
-{
-	const char *name = cache_entry_container_name(entry);
-
-	return name ? name : entry->container_id;
-}
-
 static struct chain_attachment attachment_from_cache_entry(const struct cache_entry *entry)
 {
 	return (struct chain_attachment){

@@ -104,9 +104,6 @@ int container_detach_by_id(const struct host_paths *env, const struct store *sto
 int container_check_attachment(const struct host_paths *env, const struct store *store,
 			       const struct cache_entry *entry, struct err *e);
 
-/* The engine's ID of the container.  For Docker, container_id differs for each network. */
-const char *container_engine_id(const struct cache_entry *entry);
-
 /**
  * container_find_attachments() - find the attachments of a container
  * @ref:	full ID, else name, else its namespace (netns-target.h), else a prefix of an ID
@@ -126,8 +123,5 @@ int container_not_found_error(const char *ref, struct err *e);
 /* As container_find_attachments().  Return: a descriptor that holds cache_lock_container(), or a negative errno. */
 int container_find_locked(const struct host_paths *env, const char *ref, struct cache *ret,
 			  struct err *e);
-
-/* The name of an entry's container, or its ID if it has no name. */
-const char *container_name(const struct cache_entry *entry);
 
 #endif

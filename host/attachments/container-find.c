@@ -20,13 +20,6 @@
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
 
-const char *container_engine_id(const struct cache_entry *entry)
-{
-	const char *id = json_string_value(json_object_get(entry->heddle, "container"));
-
-	return id && *id ? id : entry->container_id;
-}
-
 /* The ways in which a reference can match a container, in the order in which they are tried. */
 enum match_kind { BY_ID, BY_NAME, BY_NETNS, BY_PREFIX, BY_ALIAS, BY_DERIVED_NAME, N_MATCH_KINDS };
 

@@ -83,6 +83,20 @@ static void set_docker_name_arg(struct cache_entry *entry)
 		(void)json_array_append_new(entry->args, json_pack("[s, s]", "K8S_POD_NAME", name));
 }
 
+const char *container_name(const struct cache_entry *entry)
+{
+	const char *name = cache_entry_container_name(entry);
+
+	return name ? name : entry->container_id;
+}
+
+const char *container_engine_id(const struct cache_entry *entry)
+{
+	const char *id = json_string_value(json_object_get(entry->heddle, "container"));
+
+	return id && *id ? id : entry->container_id;
+}
+
 char *cache_entry_derive_name(const struct cache_entry *entry)
 {
 	AUTO_FREE char *args = NULL;

@@ -135,6 +135,10 @@ time_t cache_entry_attach_time(const struct cache_entry *entry);
  */
 const char *cache_entry_container_name(const struct cache_entry *entry);
 
+/* The name of an entry's container, or its ID if it has no name. */
+const char *container_name(const struct cache_entry *entry);
+/* The engine's ID of the container.  For Docker, container_id differs for each network. */
+const char *container_engine_id(const struct cache_entry *entry);
 /*
  * For a container without such a name, a derived one (lib/cni/container-name.h), which several
  * containers may share.  @entry may be NULL.  Return: owned by the caller; NULL: none.

@@ -10,8 +10,6 @@
 
 #include "cli/doctor/cluster-checks.h"
 #include "cli/print/subcommand-args.h"
-#include "host/why/compose-fix.h"
-#include "host/why/fix-text.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
@@ -31,58 +29,6 @@ static const struct doctor_check {
 #include "cli/doctor/checks.inc"
 #undef CHECK
 };
-
-bool doctor_has_error(const struct doctor *d, const char *const *names)
-{
-	const json_t *finding;
-	size_t i, k;
-
-	json_array_foreach(d->findings, i, finding) {
-		if (strcmp(json_text(finding, "severity"), "error") != 0)
-			continue;
-		for (k = 0; names && names[k]; k++)
-			if (strcmp(json_text(finding, "check"), names[k]) == 0)
-				return true;
-		if (!names)
-			return true;
-	}
-
-	return false;
-}
-
-static void add_finding(struct doctor *d, const char *check, const char *severity, const char *text,
-			const char *fix)
-{
-	AUTO_JSON json_t *message = escape_to_json_string(text);
-	AUTO_JSON json_t *safe_fix = escape_to_json_string(fix_get_safe_text(fix));
-	const json_t *finding;
-	size_t i;
-
-	json_array_foreach(d->findings, i, finding)
-		if (json_equal(json_object_get(finding, "finding"), message))
-			return;
-	json_array_append_new(d->findings,
-			      json_pack("{s:s, s:s, s:O, s:O, s:O}", "check",
-					check ? check : d->check, "severity", severity, "finding",
-					message, "fix", safe_fix, "mend", safe_fix));
-}
-
-void doctor_add_finding(struct doctor *d, const char *check, bool warning, const char *text,
-			const char *fix)
-{
-	add_finding(d, check, warning ? "warning" : "error", text, fix);
-}
-
-void doctor_report_cause(struct doctor *d, const char *check, enum cause cause,
-			 const char *const args[])
-{
-	AUTO_FREE char *text = cause_format_message(cause, false, NULL, args);
-	const struct why host = { .env = d->env, .store = d->store, .inventory = d->inventory };
-	AUTO_FREE char *fix = compose_format_fix(cause, &host, args)
-				      ?: cause_format_message(cause, true, NULL, args);
-
-	add_finding(d, check ? check : causes[cause].check, causes[cause].severity, text, fix);
-}
 
 static bool has_only_notes(const struct doctor *d)
 {

@@ -71,7 +71,7 @@ int driver_poll_and_reap(struct pollfd *fds, size_t n, int timeout_ms);
 int driver_find_network(const struct driver *d, const char *id, struct store *store,
 			const struct network **ret, bool *direct_ports, struct err *e);
 
-/* ---- endpoint.c ---------------------------------------------------------- */
+/* ---- record-lookup.c ----------------------------------------------------- */
 
 /* Keep an endpoint's addresses from other containers until its ADD.  Return: 0 or a negative errno. */
 int driver_reserve_addresses(const struct network *net, const struct docker_endpoint *record,

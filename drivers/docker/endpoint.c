@@ -38,7 +38,6 @@
 #include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
-#include "lib/names/zone-file.h"
 #include "lib/network/conflist.h"
 #include "lib/network/driver-options.h"
 #include "drivers/docker/flush-reused-address.h"
@@ -337,19 +336,6 @@ static void record_bound_ports(const struct join *j)
 
 /* ---- methods --------------------------------------------------------------- */
 
-int driver_reserve_addresses(const struct network *net, const struct docker_endpoint *record,
-			     struct err *e)
-{
-	int r = 0;
-
-	if (ip_is_set(&record->ipv4.addr))
-		r = reservation_add(net, &record->ipv4.addr, e);
-	if (r == 0 && ip_is_set(&record->ipv6.addr))
-		r = reservation_add(net, &record->ipv6.addr, e);
-
-	return r;
-}
-
 static void release_addresses(const struct network *net, const struct docker_endpoint *record)
 {
 	if (ip_is_set(&record->ipv4.addr))
@@ -624,22 +610,6 @@ static int choose_dns_route_prefix(const struct docker_endpoint_list *siblings)
 		len--;
 
 	return len >= 24 ? len : 0;
-}
-
-bool driver_has_dns_route(const struct docker_endpoint *record)
-{
-	return record->has_dns && record->dns_route_len > 0;
-}
-
-struct ip_net driver_get_dns_route(const struct docker_endpoint *record)
-{
-	const bool ipv4 = ip_is_set(&record->ipv4.addr);
-	struct ip_net net = { .len = (uint8_t)(record->dns_route_len + (ipv4 ? 0 : 96)) };
-
-	(void)ip_parse(ipv4 ? NAMES_ADDRESS : NAMES_ADDRESS6, &net.addr);
-	net.addr = ip_net_first(&net);
-
-	return net;
 }
 
 /* Record the next hops of the endpoint's default routes, in the families in which it has an address. */

@@ -76,25 +76,6 @@ void sandbox_load_endpoints(const char *path, struct docker_endpoint_list *list)
 	load_listed_endpoints(path, state, list);
 }
 
-char *sandbox_get_state_file(const char *path)
-{
-	const char *slash = strrchr(path, '/');
-
-	return xasprintf(SANDBOX_DIR "/%s", slash ? slash + 1 : path);
-}
-
-bool sandbox_has_interim_gateway(const struct docker_endpoint *endpoint)
-{
-	return endpoint->gateway == DOCKER_GATEWAY_RETURNED && endpoint->sets_default_route &&
-	       endpoint->port_allocator == DOCKER_PORTS_NONE;
-}
-
-bool sandbox_endpoint_is_external(const struct docker_endpoint *endpoint)
-{
-	return endpoint->gateway == DOCKER_GATEWAY_RETURNED || endpoint->sets_default_route ||
-	       endpoint->port_allocator != DOCKER_PORTS_NONE;
-}
-
 static void sandbox_clear(struct sandbox *s)
 {
 	free(s->interfaces);

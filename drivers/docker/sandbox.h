@@ -98,6 +98,8 @@ void sandbox_restart_resolvers(const struct driver *d);
 /* Append the records of a sandbox's endpoints to @list. */
 void sandbox_load_endpoints(const char *path, struct docker_endpoint_list *list);
 
+/* ---- record-lookup.c ----------------------------------------------------------- */
+
 /* Return: the path of a sandbox's state in SANDBOX_DIR, owned by the caller. */
 char *sandbox_get_state_file(const char *path);
 

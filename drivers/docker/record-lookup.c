@@ -1,0 +1,60 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* record-lookup - what follows from an endpoint's record or a sandbox's path; see driver.h and sandbox.h */
+#include <dirent.h>
+#include <string.h>
+
+#include "drivers/docker/driver.h"
+#include "drivers/docker/sandbox.h"
+#include "ipam/address-reservation.h"
+#include "lib/base/err.h"
+#include "lib/base/memory.h"
+#include "lib/docker/endpoint-record.h"
+#include "lib/names/zone-file.h"
+
+int driver_reserve_addresses(const struct network *net, const struct docker_endpoint *record,
+			     struct err *e)
+{
+	int r = 0;
+
+	if (ip_is_set(&record->ipv4.addr))
+		r = reservation_add(net, &record->ipv4.addr, e);
+	if (r == 0 && ip_is_set(&record->ipv6.addr))
+		r = reservation_add(net, &record->ipv6.addr, e);
+
+	return r;
+}
+
+struct ip_net driver_get_dns_route(const struct docker_endpoint *record)
+{
+	const bool ipv4 = ip_is_set(&record->ipv4.addr);
+	struct ip_net net = { .len = (uint8_t)(record->dns_route_len + (ipv4 ? 0 : 96)) };
+
+	(void)ip_parse(ipv4 ? NAMES_ADDRESS : NAMES_ADDRESS6, &net.addr);
+	net.addr = ip_net_first(&net);
+
+	return net;
+}
+
+bool driver_has_dns_route(const struct docker_endpoint *record)
+{
+	return record->has_dns && record->dns_route_len > 0;
+}
+
+bool sandbox_endpoint_is_external(const struct docker_endpoint *endpoint)
+{
+	return endpoint->gateway == DOCKER_GATEWAY_RETURNED || endpoint->sets_default_route ||
+	       endpoint->port_allocator != DOCKER_PORTS_NONE;
+}
+
+bool sandbox_has_interim_gateway(const struct docker_endpoint *endpoint)
+{
+	return endpoint->gateway == DOCKER_GATEWAY_RETURNED && endpoint->sets_default_route &&
+	       endpoint->port_allocator == DOCKER_PORTS_NONE;
+}
+
+char *sandbox_get_state_file(const char *path)
+{
+	const char *slash = strrchr(path, '/');
+
+	return xasprintf(SANDBOX_DIR "/%s", slash ? slash + 1 : path);
+}

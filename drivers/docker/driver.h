@@ -98,16 +98,6 @@ bool driver_find_container(const struct driver *d, const struct docker_endpoint 
  */
 void driver_finish_endpoint_join(const struct driver *d, const struct docker_endpoint *record);
 
-/**
- * driver_record_sandbox() - note in an endpoint's cached result that its interface is in the container
- * @inspect:	the container's response to `docker inspect`, or NULL
- * @entry:	changed in memory only; once it is written, repair works on the container
- *
- * Return: 1; 0 if dockerd has not finished configuring the interface; a negative errno.
- */
-int driver_record_sandbox(const struct docker_endpoint *record, int netns, const json_t *inspect,
-			  struct cache_entry *entry, struct err *e);
-
 enum driver_refresh_container {
 	REFRESH_NETWORKS, /* Docker has connected or disconnected a network; only outdated names */
 	REFRESH_NAMES,	  /* the container was renamed */

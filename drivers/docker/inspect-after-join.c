@@ -11,20 +11,18 @@
  * no restart policy retries it.
  */
 #include <errno.h>
-#include <linux/netlink.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 #include <unistd.h>
 
+#include "drivers/docker/record-sandbox.h"
 #include "host/attachments/result-cache.h"
 #include "host/attachments/container-attach.h"
 #include "host/health/engine-health.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/escape.h"
-#include "lib/base/ip-json.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/cni/netd-client.h"
@@ -34,8 +32,6 @@
 #include "lib/firewall/lists/allow-log.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"
-#include "lib/kernel/nl.h"
-#include "lib/kernel/route.h"
 #include "lib/names/zone-file.h"
 #include "drivers/docker/driver.h"
 #include "drivers/docker/flush-reused-address.h"
@@ -55,80 +51,6 @@ struct container_info {
 	const json_t *inspect; /* the response to `docker inspect`; NULL while it starts */
 };
 
-struct link_search {
-	const char *mac;
-	char name[IFNAMSIZ];
-};
-
-static int match_link_by_mac(const struct link *link, void *data)
-{
-	struct link_search *l = data;
-	char mac[MAC_STRLEN];
-
-	if (strcmp(mac_str(link->mac, mac), l->mac) == 0 && link->flags & IFF_UP)
-		snprintf(l->name, sizeof(l->name), "%s", link->name);
-
-	return 0;
-}
-
-/* Docker renames an interface before it sets it up.  Until then @ret has the name "". */
-static void find_container_link(const struct docker_endpoint *record, int netns,
-				struct link_search *ret)
-{
-	AUTO(nl_closep) struct nl *nl = NULL;
-
-	*ret = (struct link_search){ .mac = record->mac };
-	if (netns_nl_open(netns, NETLINK_ROUTE, &nl, NULL) == 0)
-		(void)link_each(nl, match_link_by_mac, ret, NULL);
-}
-
-/* Whether the namespace lacks the route to heddle-names that Join has asked dockerd to add. */
-static bool lacks_dns_route(const struct docker_endpoint *record, int netns)
-{
-	AUTO(route_list_clear) struct route_list routes = { 0 };
-	AUTO(nl_closep) struct nl *nl = NULL;
-	const struct ip_net to = driver_get_dns_route(record);
-
-	if (!driver_has_dns_route(record) ||
-	    !docker_endpoint_find_gateway(record, to.addr.family).family)
-		return false;
-	if (netns_nl_open(netns, NETLINK_ROUTE, &nl, NULL) == 0)
-		(void)route_list_all(nl, to.addr.family, &routes, NULL);
-	for (size_t i = 0; i < routes.n; i++)
-		if (ip_net_same(&routes.list[i].dst, &to) &&
-		    ip_net_contains(docker_endpoint_get_address(record), &routes.list[i].gw))
-			return false;
-
-	return true;
-}
-
-/* `docker inspect` blocks during a start or connect, so the endpoints that it lists are complete. */
-static bool is_endpoint_listed(const json_t *inspect, const struct docker_endpoint *record)
-{
-	const json_t *settings = json_object_get(inspect, "NetworkSettings"), *network;
-	const char *key;
-
-	json_object_foreach(json_object_get(settings, "Networks"), key, network)
-		if (strcmp(json_text(network, "EndpointID"), record->id) == 0)
-			return true;
-
-	return false;
-}
-
-static void set_cni_result_sandbox(struct cache_entry *entry, const char *path, const char *inside)
-{
-	json_t *iface;
-	size_t i;
-
-	free(entry->netns);
-	entry->netns = xstrdup(path);
-	json_array_foreach(json_object_get(entry->result, "interfaces"), i, iface)
-		if (json_object_get(iface, "sandbox")) {
-			json_object_set_new(iface, "sandbox", json_string(path));
-			json_object_set_new(iface, "name", json_string(inside));
-		}
-}
-
 /* Docker accepts aliases that are invalid in DNS, and lists some twice.  Return: a new array. */
 static json_t *filter_valid_dns_names(const json_t *names)
 {
@@ -146,75 +68,6 @@ static json_t *filter_valid_dns_names(const json_t *names)
 	}
 
 	return list;
-}
-
-/* In a CNI result, the unspecified gateway marks a connected route. */
-static json_t *make_subnet_route(const struct docker_endpoint *record)
-{
-	struct ip_net subnet = *docker_endpoint_get_address(record);
-
-	if (!ip_is_set(&subnet.addr))
-		return NULL;
-	subnet.addr = ip_net_first(&subnet);
-
-	return json_pack("{s:o, s:s}", "dst", ip_net_json(&subnet), "gw",
-			 subnet.addr.family == AF_INET ? "0.0.0.0" : "::");
-}
-
-/*
- * Default routes belong to the container, not to one endpoint (sandbox.h), so check and repair must
- * not expect them.  The route to heddle-names stays, as an empty route list marks an internal
- * network.  An endpoint without that route gets the route to its subnet instead.
- */
-static void replace_cni_result_routes(const struct docker_endpoint *record, json_t *result)
-{
-	const char separator = ip_is_set(&record->ipv4.addr) ? '.' : ':';
-	const json_t *ip, *gateway = NULL;
-	const struct ip_net to = driver_get_dns_route(record);
-	json_t *routes;
-	size_t i;
-
-	if (json_array_size(json_object_get(result, "routes")) == 0)
-		return;
-	json_array_foreach(json_object_get(result, "ips"), i, ip)
-		if (!gateway && strchr(json_text(ip, "gateway"), separator))
-			gateway = json_object_get(ip, "gateway");
-	routes = json_array();
-	if (gateway && driver_has_dns_route(record))
-		json_array_append_new(routes, json_pack("{s:o, s:O}", "dst", ip_net_json(&to), "gw",
-							gateway));
-	else if (gateway && record->has_dns)
-		json_array_append_new(routes, make_subnet_route(record));
-	json_object_set_new(result, "routes", routes);
-}
-
-int driver_record_sandbox(const struct docker_endpoint *record, int netns, const json_t *inspect,
-			  struct cache_entry *entry, struct err *e)
-{
-	const bool was_recorded = json_object_get(entry->heddle, "inside");
-	struct link_search link;
-	json_t *heddle;
-
-	find_container_link(record, netns, &link);
-	/* The container may have set the interface down since. */
-	if (!*link.name)
-		return was_recorded;
-	/* If dockerd has finished, it is the container that has deleted the route. */
-	if (!was_recorded && !is_endpoint_listed(inspect, record) && lacks_dns_route(record, netns))
-		return 0;
-	heddle = cache_make_metadata(container_name(entry), netns, e);
-	if (!heddle)
-		return -EIO;
-	json_object_update_missing(heddle, entry->heddle);
-	json_object_set_new(heddle, "inside", json_string(link.name));
-	if (!json_object_get(heddle, "container"))
-		json_object_set_new(heddle, "container", json_string(""));
-	json_decref(entry->heddle);
-	entry->heddle = heddle;
-	set_cni_result_sandbox(entry, record->sandbox, link.name);
-	replace_cni_result_routes(record, entry->result);
-
-	return 1;
 }
 
 /*

@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* record-sandbox - note in an endpoint's cached result that dockerd has configured its interface */
+#ifndef DOCKER_RECORD_SANDBOX_H
+#define DOCKER_RECORD_SANDBOX_H
+
+#include <jansson.h>
+#include <net/if.h>
+#include <stdbool.h>
+
+struct cache_entry;
+struct docker_endpoint;
+struct err;
+
+struct link_search {
+	const char *mac;
+	char name[IFNAMSIZ];
+};
+
+/* Find the endpoint's interface in @netns.  Docker renames it before it sets it up; until then @ret has the name "". */
+void find_container_link(const struct docker_endpoint *record, int netns, struct link_search *ret);
+
+/* Whether the namespace lacks the route to heddle-names that Join has asked dockerd to add. */
+bool lacks_dns_route(const struct docker_endpoint *record, int netns);
+
+/**
+ * driver_record_sandbox() - note in an endpoint's cached result that its interface is in the container
+ * @inspect:	the container's response to `docker inspect`, or NULL
+ * @entry:	changed in memory only; once it is written, repair works on the container
+ *
+ * Return: 1; 0 if dockerd has not finished configuring the interface; a negative errno.
+ */
+int driver_record_sandbox(const struct docker_endpoint *record, int netns, const json_t *inspect,
+			  struct cache_entry *entry, struct err *e);
+
+#endif

@@ -11,6 +11,7 @@
  * own header has its functions:
  *
  *	arguments-and-output.c		parses the query; formats causes and the verdict
+ *	cause-text.c			expands the placeholders of a cause's texts
  *	fix-text.c			makes the values in a suggested fix safe for a shell
  *	dns.c				name resolution, as the client does it
  *	confined-file-read.c		files that a container controls

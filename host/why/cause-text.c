@@ -1,0 +1,127 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* cause-text - the arguments and placeholders of a cause's texts; see causes.h */
+#include <ctype.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "host/attachments/netns-target.h"
+#include "host/why/causes.h"
+#include "host/why/fix-text.h"
+#include "host/why/probe.h"
+#include "host/why/why.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/memory.h"
+#include "lib/base/shell-word.h"
+#include "lib/firewall/ports/dnat.h"
+#include "lib/kernel/proc-walk.h"
+
+static char *next_cause_arg_buffer(void)
+{
+	static char rooms[16][IP_STRLEN + 2];
+	static unsigned int n;
+
+	return rooms[n++ % ARRAY_SIZE(rooms)];
+}
+
+const char *cause_arg_int(long long number)
+{
+	char *buf = next_cause_arg_buffer();
+
+	snprintf(buf, IP_STRLEN, "%lld", number);
+
+	return buf;
+}
+
+const char *cause_arg_ip(const struct ip_addr *ip)
+{
+	return ip_str(ip, next_cause_arg_buffer());
+}
+
+const char *cause_arg_target(const struct ip_addr *ip)
+{
+	char *buf = next_cause_arg_buffer(), text[IP_STRLEN];
+
+	snprintf(buf, IP_STRLEN + 2, ip->family == AF_INET6 ? "[%s]" : "%s", ip_str(ip, text));
+
+	return buf;
+}
+
+const char *netns_exec_prefix(const struct why *w, const struct why_end_point *at)
+{
+	AUTO_FREE pid_t *pids = NULL;
+	static char text[128];
+
+	if (!at->is_container)
+		return "";
+	if (!w->hide_rules && isalnum((unsigned char)*at->netns_name) &&
+	    shell_word_is_plain(at->netns_name))
+		snprintf(text, sizeof(text), "ip netns exec %s ", at->netns_name);
+	else /* The owner of a rootless container has all capabilities in its user namespace. */
+		snprintf(text, sizeof(text), "nsenter --target %d --net %s",
+			 proc_list_netns_pids(at->netns, &pids) > 0 ? pids[0] : 0,
+			 w->hide_rules ? "--user --preserve-credentials " : "");
+
+	return text;
+}
+
+/* The value of the placeholder whose name is the @len bytes at @key; NULL if it is unknown. */
+static const char *expand_placeholder(const char *key, size_t len, const struct why *w,
+				      const char *const args[])
+{
+	/* Not by cause_arg_ip() and cause_arg_int(), whose buffers hold @args. */
+	static char ip[IP_STRLEN], port[sizeof("65535")], vxlan[sizeof(port)];
+	const struct {
+		const char *key, *value;
+	} words[] = {
+		{ "client", w ? w->client.name : NULL },
+		{ "server", w ? w->server.name : NULL },
+		{ "host", w ? w->host : NULL },
+		{ "target", w ? w->target : NULL },
+		{ "ip", w ? ip_str(&w->ip, ip) : NULL },
+		{ "port", w ? port : NULL },
+		{ "vxlan", w ? vxlan : NULL },
+		{ "proto", w ? portmappings_proto_name(w->proto) : NULL },
+	};
+
+	snprintf(port, sizeof(port), "%d", w ? w->port : 0);
+	snprintf(vxlan, sizeof(vxlan), "%d", w ? w->packet.tunnel_port : 0);
+	if (len == 1 && *key >= '1' && *key <= '9')
+		return args[*key - '0'];
+	for (size_t i = 0; i < ARRAY_SIZE(words); i++)
+		if (strlen(words[i].key) == len && strncmp(words[i].key, key, len) == 0)
+			return words[i].value;
+
+	return NULL;
+}
+
+char *cause_expand_text(const char *text, bool is_fix, const struct why *w,
+			const char *const args[])
+{
+	char *ret = NULL;
+	size_t size;
+	FILE *to = xcheck_alloc(open_memstream(&ret, &size));
+
+	for (const char *at = text; *at;) {
+		const size_t len = *at == '{' ? strcspn(at + 1, "}") : 0;
+		const bool is_marked = len == 2 && at[1] == '=';
+		const char *word =
+			len > 0 ? expand_placeholder(at + 1 + is_marked, len - is_marked, w, args)
+				: NULL;
+
+		if (w && (strncmp(at, "{in-client} ", 12) == 0 ||
+			  strncmp(at, "{in-server} ", 12) == 0)) {
+			fputs(netns_exec_prefix(w, at[4] == 'c' ? &w->client : &w->server), to);
+			at += 12;
+			continue;
+		}
+		if (!word)
+			fputc(*at, to);
+		else if (is_fix && !is_marked && strcmp(text, "{1}") != 0)
+			fix_write_value(to, text, at, len + 2, word);
+		else
+			fputs(word, to);
+		at += word ? len + 2 : 1;
+	}
+
+	return xcheck_alloc(fclose(to) == 0 ? ret : NULL);
+}

@@ -5,7 +5,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "host/why/arguments-and-output.h"
 #include "host/why/causes.h"
 #include "host/why/container-inventory.h"
 #include "host/why/why.h"
@@ -28,20 +27,6 @@ const struct inventory_endpoint *find_attachment_by_ip(const struct why *w,
 		for (size_t k = 0; k < ep->n_ips && ep->state == INVENTORY_ALIVE; k++)
 			if (ip_equal(&ep->ips[k].addr, ip))
 				return ep;
-	}
-
-	return NULL;
-}
-
-const struct inventory_endpoint *next_container_attachment(const struct why *w, const char *name,
-							   size_t *at)
-{
-	while (*at < w->inventory.n) {
-		const struct inventory_endpoint *ep = w->inventory.v[(*at)++];
-
-		if (ep->state == INVENTORY_ALIVE &&
-		    (strcmp(ep->name, name) == 0 || strcmp(inventory_get_engine_id(ep), name) == 0))
-			return ep;
 	}
 
 	return NULL;

@@ -4,7 +4,6 @@
 #define WHY_ADDRESS_OWNER_H
 
 #include <stdbool.h>
-#include <stddef.h>
 
 struct inventory_endpoint;
 struct ip_addr;
@@ -12,12 +11,6 @@ struct network;
 struct why;
 struct why_end_point;
 
-/*
- * Iterates over the live attachments of a container, by name or ID. Start with *@at = 0; NULL at
- * the end.
- */
-const struct inventory_endpoint *next_container_attachment(const struct why *w, const char *name,
-							   size_t *at);
 /* An attachment that is in use and has the address; NULL: none. */
 const struct inventory_endpoint *find_attachment_by_ip(const struct why *w,
 						       const struct ip_addr *ip);

@@ -22,7 +22,6 @@
 #include "host/why/container-inventory.h"
 #include "host/why/container-state.h"
 #include "host/why/fix-text.h"
-#include "host/why/kubernetes-pod-query.h"
 #include "host/why/probe.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
@@ -42,7 +41,6 @@ const struct cause_row causes[] = {
 #define WARN(name, check, message, fix)	 [CAUSE_##name] = { check, message, fix, "warning" },
 #define NOTE(name, check, message, fix)	 [CAUSE_##name] = { check, message, fix, "note" },
 #include "host/why/causes.inc"
-#include "lib/base/well-known-paths.h"
 #undef CAUSE
 #undef WARN
 #undef NOTE
@@ -182,18 +180,6 @@ int why_parse_target(struct why *w, struct err *e)
 	snprintf(w->host, sizeof(w->host), "%s", host);
 
 	return 0;
-}
-
-bool why_open_netns(struct why_end_point *point, const char *netns)
-{
-	const char *name = netns ? strstr(netns, NAMED_NETNS_DIR "/") : NULL;
-
-	if (name && (name == netns || strncmp(netns, "/var", (size_t)(name - netns)) == 0))
-		snprintf(point->netns_name, sizeof(point->netns_name), "%s",
-			 name + strlen(NAMED_NETNS_DIR "/"));
-	point->netns = netns && *netns ? netns_open(netns, NULL) : -1;
-
-	return point->netns >= 0;
 }
 
 static int open_client_container_netns(struct why *w, struct err *e)

@@ -8,14 +8,11 @@
 
 struct err;
 struct why;
-struct why_end_point;
 
 /* Parses the target, and opens the client. Return: 0, or a negative errno if either is invalid. */
 int why_parse_query(struct why *w, struct err *e);
 /* Parses only the target: host, port and protocol. */
 int why_parse_target(struct why *w, struct err *e);
-/* Opens the namespace at path @netns for @point. Return: whether it exists. */
-bool why_open_netns(struct why_end_point *point, const char *netns);
 
 /* The verdict as {"result", "cause", "cure", "sentence"}. Return: owned by the caller. */
 json_t *verdict_to_json(const struct why *w);

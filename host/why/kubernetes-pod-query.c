@@ -4,7 +4,6 @@
 
 #include <errno.h>
 #include <netinet/in.h>
-#include <string.h>
 
 #include "host/why/arguments-and-output.h"
 #include "host/why/why.h"
@@ -15,14 +14,6 @@
 #include "lib/cni/pod-registry.h"
 
 #define PODS_MS 20000 /* the agent asks the API server */
-
-bool why_client_is_pod(const struct why *w)
-{
-	const char *slash = w->from ? strchr(w->from, '/') : NULL;
-
-	return slash && slash > w->from && slash[1] && !strchr(slash + 1, '/') &&
-	       access(POLICY_SOCKET, F_OK) == 0;
-}
 
 int why_query_pod_agent(struct why *w, struct err *e)
 {

@@ -3,13 +3,9 @@
 #ifndef WHY_KUBERNETES_POD_QUERY_H
 #define WHY_KUBERNETES_POD_QUERY_H
 
-#include <stdbool.h>
-
 struct err;
 struct why;
 
-/* Whether the client is "NAMESPACE/POD" and this host runs heddle's Kubernetes agent. */
-bool why_client_is_pod(const struct why *w);
 /* Has the agent answer the whole query. Return: 0, or a negative errno. */
 int why_query_pod_agent(struct why *w, struct err *e);
 

@@ -12,6 +12,7 @@
  *
  *	arguments-and-output.c		parses the query; formats causes and the verdict
  *	cause-text.c			expands the placeholders of a cause's texts
+ *	end-points.c			the namespaces and attachments of the client and the server
  *	fix-text.c			makes the values in a suggested fix safe for a shell
  *	dns.c				name resolution, as the client does it
  *	confined-file-read.c		files that a container controls
@@ -127,5 +128,20 @@ bool why_set_cause_unknown(struct why *w, const char *text);
 /* Prints a step's result, with --verbose only. */
 void why_print_verbose(const struct why *w, const char *fmt, ...)
 	__attribute__((format(printf, 2, 3)));
+
+/* ---- end-points.c ---------------------------------------------------------- */
+
+/* Opens the namespace at path @netns for @point. Return: whether it exists. */
+bool why_open_netns(struct why_end_point *point, const char *netns);
+
+/*
+ * Iterates over the live attachments of a container, by name or ID. Start with *@at = 0; NULL at
+ * the end.
+ */
+const struct inventory_endpoint *next_container_attachment(const struct why *w, const char *name,
+							   size_t *at);
+
+/* Whether the client is "NAMESPACE/POD" and this host runs heddle's Kubernetes agent. */
+bool why_client_is_pod(const struct why *w);
 
 #endif

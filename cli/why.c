@@ -23,6 +23,7 @@
 #include "host/why/probe-result.h"
 #include "host/why/probe.h"
 #include "host/why/probes-for-doctor-and-users.h"
+#include "host/why/query.h"
 #include "host/why/remote-node.h"
 #include "host/why/route.h"
 #include "host/why/service-vip.h"

@@ -10,7 +10,8 @@
  * remark to a connection that works.  This header has the state that they share, and each file's
  * own header has its functions:
  *
- *	arguments-and-output.c		parses the query; formats causes and the verdict
+ *	query.c				parses the query
+ *	arguments-and-output.c		formats causes and the verdict
  *	cause-text.c			expands the placeholders of a cause's texts
  *	end-points.c			the namespaces and attachments of the client and the server
  *	fix-text.c			makes the values in a suggested fix safe for a shell

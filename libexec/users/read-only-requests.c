@@ -13,6 +13,7 @@
 #include "host/inventory/inventory.h"
 #include "host/why/arguments-and-output.h"
 #include "host/why/probes-for-doctor-and-users.h"
+#include "host/why/query.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"

@@ -1,0 +1,204 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* query - see query.h */
+#include "host/why/query.h"
+
+#include <errno.h>
+#include <linux/nsfs.h>
+#include <netdb.h>
+#include <netinet/in.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/stat.h>
+
+#include "host/attachments/container-attach.h"
+#include "host/attachments/netns-target.h"
+#include "host/why/address-owner.h"
+#include "host/why/container-inventory.h"
+#include "host/why/container-state.h"
+#include "host/why/why.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/decimal.h"
+#include "lib/base/err.h"
+#include "lib/base/memory.h"
+#include "lib/kernel/netns.h"
+#include "lib/kernel/nl.h"
+#include "lib/kernel/route.h"
+
+/* Accepts a number or a name from services(5). */
+static bool parse_port(const char *text, struct why *w)
+{
+	const struct servent *service = getservbyname(text, NULL);
+	const int64_t port = decimal_parse_lenient(text, 1, UINT16_MAX);
+
+	if (service)
+		w->port = ntohs((uint16_t)service->s_port);
+	else if (port > 0)
+		w->port = (uint16_t)port;
+
+	return service || w->port;
+}
+
+/*
+ * "db:5432", "[fd00::3]:80", "10.1.0.3:53/udp", ":8080", "http://db/page"; for pods "shop/db:5432"
+ * and "shop/db"
+ */
+int why_parse_target(struct why *w, struct err *e)
+{
+	AUTO_FREE char *text = xstrdup(w->target);
+	char *host = text, *scheme = strstr(text, "://"), *at, *end, *port;
+
+	w->proto = IPPROTO_TCP;
+	if (scheme) {
+		*scheme = '\0';
+		host = scheme + strlen("://");
+		host[strcspn(host, "/?#")] = '\0';
+		at = strrchr(host, '@');
+		host = at ? at + 1 : host;
+		(void)parse_port(text, w);
+	}
+	end = strrchr(host, '/');
+	if (end && why_client_is_pod(w) && (strchr(end, ':') || !strchr(host, ':')))
+		end = NULL; /* the slash is part of NAMESPACE/NAME */
+	if (end && strcmp(end, "/udp") == 0)
+		w->proto = IPPROTO_UDP;
+	else if (end && end[1] && strcmp(end, "/tcp") != 0)
+		return err_msg(e, EINVAL, "%s: the port can only be followed by /tcp or /udp",
+			       w->target);
+	if (end)
+		*end = '\0';
+	port = strrchr(host, ':');
+	/* An IPv6 address without a port has colons, too. */
+	if (port && ip_parse(host, &w->ip) < 0) {
+		*port = '\0';
+		if (!parse_port(port + 1, w))
+			return err_msg(e, EINVAL,
+				       "%s: a target is NAME:PORT or ADDRESS:PORT, as db:5432",
+				       w->target);
+	}
+	if (*host == '[' && host[strlen(host) - 1] == ']') {
+		host[strlen(host) - 1] = '\0';
+		host++;
+	}
+	snprintf(w->host, sizeof(w->host), "%s", host);
+
+	return 0;
+}
+
+static int open_client_container_netns(struct why *w, struct err *e)
+{
+	AUTO(netns_target_close) struct target t = TARGET_NONE;
+	AUTO(cache_clear) struct cache c = { 0 };
+	const struct inventory_endpoint *ep = next_container_attachment(w, w->from, &(size_t){ 0 });
+	const bool is_cached = container_find_attachments(w->env, w->from, &c, NULL) == 0 &&
+			       c.n > 0;
+	const char *similar;
+	int r;
+
+	w->client.is_container = true;
+	if (ep && ((is_cached && why_open_netns(&w->client, c.entries[0].netns)) ||
+		   why_open_netns(&w->client, ep->netns)))
+		return 0;
+	/* A container without networks has no attachment, but may have a namespace. */
+	if (netns_target_open(w->from, &t, NULL) < 0 &&
+	    (r = why_open_client_container(w, e)) != -ENOENT)
+		return r;
+	if (is_cached && why_open_netns(&w->client, c.entries[0].netns)) {
+		snprintf(w->client.name, sizeof(w->client.name), "%s", container_name(c.entries));
+		return 0;
+	}
+	if ((t.path ||
+	     netns_target_ask_engines(w->from, inventory_is_podman_in_use(), &t, NULL) == 0) &&
+	    why_open_netns(&w->client, t.path))
+		return 0;
+	similar = inventory_find_similar_name(w, w->from);
+	if (similar)
+		return err_msg(e, ENOENT, "No such container: %s; did you mean %s?", w->from,
+			       similar);
+
+	return err_msg(e, ENOENT, "No such container: %s (there are also \"host\" and \"outside\")",
+		       w->from);
+}
+
+/* The client is a container, this host, "outside", or an address. */
+static int open_query_client(struct why *w, struct err *e)
+{
+	AUTO(nl_closep) struct nl *nl = NULL;
+	struct ip_addr ip;
+	const bool is_ip = ip_parse(w->from, &ip) == 0 && nl_open(NETLINK_ROUTE, &nl, e) == 0;
+
+	if (strcmp(w->from, "host") == 0 || strcmp(w->from, "localhost") == 0 ||
+	    (is_ip && route_is_local_address(nl, &ip, NULL) > 0)) {
+		snprintf(w->client.name, sizeof(w->client.name), "this host");
+		w->client.netns = netns_open_self(e);
+		return w->client.netns < 0 ? w->client.netns : 0;
+	}
+	if (is_ip && find_container_by_ip(w, &ip, &w->client))
+		return 0;
+	w->from_outside = is_ip || strcmp(w->from, "outside") == 0;
+	snprintf(w->client.name, sizeof(w->client.name), "%s",
+		 strcmp(w->from, "outside") == 0 ? "a machine outside" : w->from);
+	w->outside.ip = is_ip ? ip : (struct ip_addr){ 0 };
+	w->outside.is_guessed = !is_ip;
+
+	return w->from_outside ? 0 : open_client_container_netns(w, e);
+}
+
+/* Whether our user namespace owns @netns. It does not for a rootless engine with slirp4netns. */
+static bool userns_owns_netns(int netns)
+{
+	AUTO_FD int owner = ioctl(netns, NS_GET_USERNS);
+	struct stat its, own;
+
+	/*
+	 * A 64-bit Linux before 6.3 does not answer a 32-bit program.  A raw socket needs a
+	 * capability in the user namespace that owns ours, which a rootless engine lacks.
+	 */
+	if (owner < 0 && errno == ENOTTY) {
+		AUTO_FD int raw = socket(AF_INET, SOCK_RAW | SOCK_CLOEXEC, IPPROTO_RAW);
+
+		return raw >= 0;
+	}
+
+	return owner >= 0 && fstat(owner, &its) == 0 && stat("/proc/self/ns/user", &own) == 0 &&
+	       its.st_ino == own.st_ino;
+}
+
+/* The default client: "outside" for a port of this host, otherwise "host". */
+static const char *choose_default_client(const struct why *w)
+{
+	AUTO(nl_closep) struct nl *nl = NULL;
+	struct ip_addr ip;
+
+	return !*w->host || (ip_parse(w->host, &ip) == 0 && !ip_is_loopback(&ip) &&
+			     nl_open(NETLINK_ROUTE, &nl, NULL) == 0 &&
+			     route_is_local_address(nl, &ip, NULL) > 0)
+		       ? "outside"
+		       : "host";
+}
+
+int why_parse_query(struct why *w, struct err *e)
+{
+	int r;
+
+	w->client.netns = w->server.netns = -1;
+	w->self = netns_open_self(e);
+	if (w->self < 0)
+		return w->self;
+	if ((r = why_parse_target(w, e)) < 0 || (r = store_load(w->env, NULL, &w->store, e)) < 0 ||
+	    (r = inventory_load_attachments(w->env, &w->store, &w->inventory, e)) < 0)
+		return r;
+	if (!w->from)
+		w->from = choose_default_client(w);
+	r = open_query_client(w, e);
+	if (r < 0 || w->end != WHY_OPEN || !w->client.is_container || userns_owns_netns(w->self))
+		return r;
+	if (netns_enter(w->client.netns, NULL) < 0)
+		return err_msg(e, EPERM,
+			       "No such container: %s is not one of yours: run heddle why as root",
+			       w->from);
+	close(w->self);
+	w->self = netns_open_self(e);
+
+	return w->self < 0 ? w->self : 0;
+}

@@ -11,7 +11,6 @@
 
 #include "cli/commands.h"
 #include "host/users/users-daemon-client.h"
-#include "host/why/arguments-and-output.h"
 #include "host/why/causes.h"
 #include "host/why/client-interfaces.h"
 #include "host/why/container-inventory.h"
@@ -29,6 +28,7 @@
 #include "host/why/service-vip.h"
 #include "host/why/target-listeners.h"
 #include "host/why/tcp-handshake.h"
+#include "host/why/verdict.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"

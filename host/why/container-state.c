@@ -11,7 +11,6 @@
 #include <string.h>
 
 #include "host/networks/ownership.h"
-#include "host/why/arguments-and-output.h"
 #include "host/why/causes.h"
 #include "host/why/container-inventory.h"
 #include "host/why/host-port.h"

@@ -11,7 +11,7 @@
  * own header has its functions:
  *
  *	query.c				parses the query
- *	arguments-and-output.c		formats causes and the verdict
+ *	verdict.c			formats causes and the verdict
  *	cause-text.c			expands the placeholders of a cause's texts
  *	end-points.c			the namespaces and attachments of the client and the server
  *	fix-text.c			makes the values in a suggested fix safe for a shell

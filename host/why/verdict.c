@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* arguments-and-output - parse the client and the target, and format causes and the verdict; see why.h */
-#include "host/why/arguments-and-output.h"
+/* verdict - end the diagnosis with a cause, and format the verdict; see why.h */
+#include "host/why/verdict.h"
 
-#include <fcntl.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>

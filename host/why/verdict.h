@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* arguments-and-output - parse the query, and print the verdict */
-#ifndef WHY_ARGUMENTS_AND_OUTPUT_H
-#define WHY_ARGUMENTS_AND_OUTPUT_H
+/* verdict - the result of a diagnosis, as JSON and as text */
+#ifndef WHY_VERDICT_H
+#define WHY_VERDICT_H
 
 #include <jansson.h>
 #include <stdbool.h>

@@ -26,6 +26,7 @@
 #include "host/why/remote-node.h"
 #include "host/why/route.h"
 #include "host/why/service-vip.h"
+#include "host/why/target-address.h"
 #include "host/why/target-listeners.h"
 #include "host/why/tcp-handshake.h"
 #include "host/why/verdict.h"

@@ -3,7 +3,6 @@
 #include "host/why/route.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <netinet/in.h>
 #include <linux/rtnetlink.h>
 #include <stdio.h>
@@ -12,12 +11,9 @@
 #include "host/networks/bridge.h"
 #include "host/why/address-owner.h"
 #include "host/why/causes.h"
-#include "host/why/host-port.h"
 #include "host/why/macvlan-host-access.h"
 #include "host/why/probe-result.h"
 #include "host/why/probe.h"
-#include "host/why/service-vip.h"
-#include "host/why/subnet-overlap.h"
 #include "host/why/target-listeners.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
@@ -360,7 +356,7 @@ void note_asymmetric_routing(struct why *w)
 }
 
 /* The kernel does not deliver between a macvlan and its parent interface. */
-static bool diagnose_macvlan_to_host(struct why *w)
+bool diagnose_macvlan_to_host(struct why *w)
 {
 	AUTO(nl_closep) struct nl *inside = NULL, *nl = NULL;
 	struct link link, parent;
@@ -382,7 +378,7 @@ static bool diagnose_macvlan_to_host(struct why *w)
 }
 
 /* Likewise to a published port, which host-access does not forward. */
-static bool diagnose_macvlan_to_port(struct why *w)
+bool diagnose_macvlan_to_port(struct why *w)
 {
 	struct link link;
 
@@ -416,7 +412,7 @@ static bool is_routed_by_host(const struct why *w)
 }
 
 /* Likewise from the host to a macvlan container, if the route uses the parent interface. */
-static bool diagnose_host_to_macvlan(struct why *w)
+bool diagnose_host_to_macvlan(struct why *w)
 {
 	AUTO(nl_closep) struct nl *nl = NULL;
 	struct link link, parent;
@@ -437,75 +433,4 @@ static bool diagnose_host_to_macvlan(struct why *w)
 
 	return diagnose_host_access_to_container(w, &link, parent.name) ||
 	       why_blame(w, CAUSE_MACVLAN_TARGET, parent.name, cause_arg_ip(&own));
-}
-
-/* ---- the step ------------------------------------------------------------------------------------------------ */
-
-/* Creates the simulated client, with the given address or one in the target's subnet. */
-static bool open_simulated_client(struct why *w)
-{
-	struct err e = { 0 };
-
-	if (ip_is_set(&w->outside.ip) && w->outside.ip.family != w->ip.family)
-		return why_blame(w, CAUSE_NO_FAMILY, ip_family_name(w->ip.family));
-	if (!ip_is_set(&w->outside.ip))
-		w->outside.ip = pick_lan_neighbour_ip(&w->ip);
-	if (!ip_is_loopback(&w->ip) && diagnose_lan_overlap(w, &w->outside.ip))
-		return true;
-	if (simulated_host_create(w, &w->outside.ip, &e) < 0)
-		return why_set_cause_unknown(w, e.msg);
-	w->client.netns = fcntl(w->outside.netns, F_DUPFD_CLOEXEC, 3);
-
-	return false;
-}
-
-bool diagnose_target_address(struct why *w)
-{
-	AUTO(nl_closep) struct nl *inside = NULL, *nl = NULL;
-	const struct inventory_endpoint *ep;
-	const struct network *net;
-	char text[IP_NET_STRLEN];
-	const char *subnet;
-	struct link lo;
-	size_t at = 0;
-
-	if (w->from_outside && open_simulated_client(w))
-		return true;
-	if (w->is_service) {
-		why_select_service_task(w);
-		return false;
-	}
-	if (w->client.is_container && ip_is_loopback(&w->ip)) {
-		w->server = w->client;
-		w->server.netns = fcntl(w->client.netns, F_DUPFD_CLOEXEC, 3);
-		return netns_nl_open(w->client.netns, NETLINK_ROUTE, &inside, NULL) == 0 &&
-		       link_get(inside, "lo", &lo, NULL) == 0 && !(lo.flags & IFF_UP) &&
-		       why_blame(w, CAUSE_LO_DOWN);
-	}
-	if (nl_open(NETLINK_ROUTE, &nl, NULL) == 0 &&
-	    (ip_is_loopback(&w->ip) || route_is_local_address(nl, &w->ip, NULL) > 0))
-		return !w->port ? why_blame(w, CAUSE_NO_PORT)
-				: diagnose_lan_overlap(w, &w->ip) || diagnose_macvlan_to_host(w) ||
-					  diagnose_host_port(w) || diagnose_macvlan_to_port(w);
-	if (find_container_by_ip(w, &w->ip, &w->server))
-		return diagnose_host_to_macvlan(w);
-	snprintf(w->server.name, sizeof(w->server.name), "%.127s", w->host);
-	if (!w->port)
-		return why_blame(w, CAUSE_NO_PORT);
-
-	if (diagnose_lan_overlap(w, &w->ip))
-		return true;
-
-	/* An address of one of our subnets that no container has. */
-	net = find_network_by_ip(w, &w->ip);
-	if (!net || net->scope != NETWORK_LOCAL || strcmp(net->driver, "bridge") != 0 ||
-	    !inventory_find_live_endpoint(&w->inventory, net->name) ||
-	    route_find_connected_link(nl, &w->ip, NULL) <= 0)
-		return false;
-	subnet = ip_net_str(&network_find_subnet(net, &w->ip)->subnet, text);
-	while ((ep = next_container_attachment(w, w->client.name, &at)))
-		if (strcmp(ep->network, net->name) == 0)
-			return why_blame(w, CAUSE_ADDRESS_FREE, net->name, subnet);
-
-	return why_blame(w, CAUSE_SUBNET_OF_LAN, net->name, subnet);
 }

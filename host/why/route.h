@@ -10,8 +10,6 @@ struct ip_addr;
 struct link;
 struct why;
 
-bool diagnose_target_address(struct why *w); /* who has the target address? */
-
 /* The client's egress interface for the target. Return: whether it has a route. */
 bool find_client_egress_link(const struct why *w, struct link *ret);
 
@@ -37,5 +35,11 @@ bool diagnose_forwarding_route(struct why *w);
 bool diagnose_missing_host_route(struct why *w);
 /* The probe left via another interface than the one on the target's subnet, such as a VPN's. */
 bool diagnose_wrong_egress(struct why *w);
+
+/* The kernel separates a macvlan from its own host: the client is on one, and the target is this host or its published port. */
+bool diagnose_macvlan_to_host(struct why *w);
+bool diagnose_macvlan_to_port(struct why *w);
+/* The same for a target on a macvlan, which the client would reach through this host. */
+bool diagnose_host_to_macvlan(struct why *w);
 
 #endif

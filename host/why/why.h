@@ -24,6 +24,7 @@
  *	compose-fix.c			fixes for Compose's containers, as keys of compose.yaml
  *	client-interfaces.c		the client's interfaces
  *	address-owner.c			the attachment, container or network that has an address
+ *	target-address.c		who has the target's address
  *	service-vip.c			the task behind a service's address
  *	route.c				routes to the target and back
  *	neighbour-table.c		ARP and neighbour discovery

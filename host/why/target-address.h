@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* target-address - who has the target's address: this host, a container, a service or another machine; see why.h */
+#ifndef WHY_TARGET_ADDRESS_H
+#define WHY_TARGET_ADDRESS_H
+
+#include <stdbool.h>
+
+struct why;
+
+bool diagnose_target_address(struct why *w); /* who has the target address? */
+
+#endif

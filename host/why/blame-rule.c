@@ -50,7 +50,7 @@ static bool has_safe_names(const struct trace_drop *d)
 }
 
 /* Return: what `nft @option list chain` prints for the chain of @d, owned by the caller; or NULL. */
-static char *list_chain(const struct trace_drop *d, const char *option)
+static char *list_rules_of_chain(const struct trace_drop *d, const char *option)
 {
 	const char *const argv[] = {
 		"nft", option, "list", "chain", nft_family_name(d->family), d->table, d->chain, NULL
@@ -61,7 +61,7 @@ static char *list_chain(const struct trace_drop *d, const char *option)
 
 char *format_rule_text(const struct trace_drop *d)
 {
-	AUTO_FREE char *rules = d->policy ? NULL : list_chain(d, "-a");
+	AUTO_FREE char *rules = d->policy ? NULL : list_rules_of_chain(d, "-a");
 	char handle[40], *line, *rest = rules;
 
 	snprintf(handle, sizeof(handle), " # handle %llu", (unsigned long long)d->handle);
@@ -137,7 +137,7 @@ const char *match_local_source(const struct trace_drop *d)
  * The client's address as the rule @d sees it.  A guessed client stands for the LAN that it is in.
  * Return: owned by the caller.
  */
-static char *format_source(const struct why *w, const struct trace_drop *d)
+static char *format_source_at_rule(const struct why *w, const struct trace_drop *d)
 {
 	const struct packet *p = &w->packet;
 	/* The target's own firewall sees it after this host's SNAT. */
@@ -171,7 +171,7 @@ char *suggest_accept_rule(const struct why *w, const struct trace_drop *d, const
 	const unsigned int port = w->published && led ? p->last_port : p->port;
 	const char *proto = portmappings_proto_name(p->proto);
 	const char *family = to->family == AF_INET ? "ip" : "ip6";
-	AUTO_FREE char *insert = format_insert_rule_command(d), *from = format_source(w, d);
+	AUTO_FREE char *insert = format_insert_rule_command(d), *from = format_source_at_rule(w, d);
 	AUTO_FREE char *match = NULL, *answers = NULL;
 
 	if (iptables) {
@@ -292,7 +292,7 @@ static const char *get_isolating_engine(const struct why *w, const struct trace_
 static bool blame_network_policy(struct why *w, const char *verb, const char *it)
 {
 	const struct trace_drop *d = &w->packet.drop;
-	AUTO_FREE char *rules = w->hide_rules ? NULL : list_chain(d, "--stateless");
+	AUTO_FREE char *rules = w->hide_rules ? NULL : list_rules_of_chain(d, "--stateless");
 	char text[300] = "";
 	const char *at;
 
@@ -338,7 +338,7 @@ static bool diagnose_docker_policy(struct why *w, const char *it, const char *fi
 static bool blame_ufw(struct why *w, const char *verb)
 {
 	const struct trace_drop *d = &w->packet.drop;
-	AUTO_FREE char *from = format_source(w, d);
+	AUTO_FREE char *from = format_source_at_rule(w, d);
 
 	return why_blame(w, strcasestr(d->chain, "forward") ? CAUSE_UFW_FORWARD : CAUSE_UFW, verb,
 			 cause_arg_ip(&w->dnat_ip), cause_arg_int(w->dnat_port), d->chain,
@@ -427,7 +427,7 @@ static bool diagnose_whole_mark(struct why *w)
 		return false;
 	snprintf(others, sizeof(others), "0x%x", d->mark & ~bit);
 	snprintf(mask, sizeof(mask), "0x%x", ~bit);
-	rules = list_chain(d, "--stateless");
+	rules = list_rules_of_chain(d, "--stateless");
 	rest = rules;
 	for (const char *line; (line = strsep(&rest, "\n"));)
 		if (requires_whole_mark(line, d->mark & ~bit))
@@ -524,7 +524,7 @@ static char *suggest_nat_exemption(const struct why *w, const struct trace_drop 
 {
 	AUTO_FREE char *insert = format_insert_rule_command(d);
 	AUTO_FREE char *from = any_client ? xstrdup(to->family == AF_INET ? "0.0.0.0/0" : "::/0")
-					  : format_source(w, d);
+					  : format_source_at_rule(w, d);
 	const char *proto = portmappings_proto_name(w->packet.proto);
 	const char *family = to->family == AF_INET ? "ip" : "ip6";
 
@@ -589,8 +589,9 @@ void note_source_blocklist(struct why *w)
 	     i++) {
 		const struct trace_drop *d = &w->packet.chains[i];
 		/* Docker's own rules match the subnets of its internal networks, not clients. */
-		AUTO_FREE char *rules =
-			is_docker_chain(d->table, d->chain) ? NULL : list_chain(d, "--stateless");
+		AUTO_FREE char *rules = is_docker_chain(d->table, d->chain)
+						? NULL
+						: list_rules_of_chain(d, "--stateless");
 		char *rest = rules;
 
 		for (const char *line; (line = strsep(&rest, "\n"));)

@@ -7,40 +7,25 @@
  */
 #include "host/why/blame-rule.h"
 
-#include <net/if.h>
 #include <netinet/in.h>
 #include <ctype.h>
 #include <linux/netfilter.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "host/networks/bridge.h"
-#include "host/why/address-owner.h"
-#include "host/why/allow-list-steps.h"
 #include "host/why/causes.h"
-#include "host/why/container-inventory.h"
-#include "host/why/container-state.h"
-#include "host/why/docker-host-state.h"
 #include "host/why/fix-text.h"
-#include "host/why/macvlan-host-access.h"
-#include "host/why/other-networks.h"
 #include "host/why/probe.h"
 #include "host/why/read-file-run-command.h"
-#include "host/why/remote-node.h"
-#include "host/why/route.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/memory.h"
-#include "lib/firewall/lists/acl.h"
 #include "lib/firewall/nft/nft.h"
 #include "lib/firewall/ports/dnat.h"
 #include "lib/firewall/nft/table-names.h"
-#include "lib/firewall/ruleset/ruleset.h"
 #include "lib/kernel/addr.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
-#include "lib/network/driver-options.h"
-#include "lib/network/network.h"
 
 #define RULE_SHOWN 200 /* characters of a rule that may list thousands of addresses */
 
@@ -49,8 +34,7 @@ static bool has_safe_names(const struct trace_drop *d)
 	return fix_is_safe_nft_name(d->table) && fix_is_safe_nft_name(d->chain);
 }
 
-/* Return: what `nft @option list chain` prints for the chain of @d, owned by the caller; or NULL. */
-static char *list_rules_of_chain(const struct trace_drop *d, const char *option)
+char *list_rules_of_chain(const struct trace_drop *d, const char *option)
 {
 	const char *const argv[] = {
 		"nft", option, "list", "chain", nft_family_name(d->family), d->table, d->chain, NULL
@@ -81,17 +65,6 @@ char *format_rule_text(const struct trace_drop *d)
 	}
 
 	return NULL;
-}
-
-/* Whether the table of @d has @chain, which identifies the tool that set its policy. */
-static bool table_has_chain(const struct why *w, const struct trace_drop *d, const char *chain)
-{
-	const struct nft_table table = { d->family, d->table };
-	struct nft_chain_state state;
-	AUTO(nl_closep) struct nl *nl = NULL;
-
-	return netns_nl_open(w->self, NETLINK_NETFILTER, &nl, NULL) == 0 &&
-	       nft_get_chain(nl, &(struct nft_chain){ &table, chain }, &state, NULL) > 0;
 }
 
 bool is_iptables_chain(const struct trace_drop *d)
@@ -133,11 +106,7 @@ const char *match_local_source(const struct trace_drop *d)
 	return is_iptables_chain(d) ? " -m addrtype --src-type LOCAL" : " fib saddr type local";
 }
 
-/*
- * The client's address as the rule @d sees it.  A guessed client stands for the LAN that it is in.
- * Return: owned by the caller.
- */
-static char *format_source_at_rule(const struct why *w, const struct trace_drop *d)
+char *format_source_at_rule(const struct why *w, const struct trace_drop *d)
 {
 	const struct packet *p = &w->packet;
 	/* The target's own firewall sees it after this host's SNAT. */
@@ -191,284 +160,6 @@ char *suggest_accept_rule(const struct why *w, const struct trace_drop *d, const
 
 	return xasprintf("%s%s%s%s %s", d->policy ? answers : "", d->policy ? " && " : "", inside,
 			 insert, match);
-}
-
-/* ---- who owns the rule ----------------------------------------------------- */
-
-/* Client and server are on a network with enable_icc=false. */
-static bool diagnose_icc_off(struct why *w)
-{
-	const struct inventory_endpoint *server = find_attachment_by_ip(w, &w->dnat_ip), *client;
-	const struct network *net = server ? store_network_by_name(&w->store, server->network)
-					   : NULL;
-	struct driver_options o;
-	size_t at = 0;
-
-	if (!net || !w->client.is_container || driver_options_parse(net, &o, NULL) < 0 || o.icc)
-		return false;
-	while ((client = next_container_attachment(w, w->client.name, &at)))
-		if (strcmp(client->network, net->name) == 0)
-			return why_blame(w, CAUSE_ICC_OFF, net->name);
-
-	return false;
-}
-
-/* The chain of the option block-routed-except has the name of an ACL. */
-static bool diagnose_closed_routed_subnet(struct why *w)
-{
-	const struct packet *p = &w->packet;
-	char buf[IFNAMSIZ];
-
-	if (*p->drop.chain != ACL_ROUTED || !is_allow_list_rule(&p->drop))
-		return false;
-	for (const struct network *net = w->store.networks; net < w->store.networks + w->store.n;
-	     net++)
-		if (net->link && strcmp(network_gateway_ifname(net, buf), p->out) == 0)
-			return why_blame(w, CAUSE_ROUTED_SUBNET_CLOSED, net->name,
-					 cause_arg_ip(&p->last_to));
-
-	return false;
-}
-
-static bool blame_heddle_rule(struct why *w, const char *verb, const char *it)
-{
-	const struct trace_drop *d = &w->packet.drop;
-
-	if (diagnose_diverted_source(w) || diagnose_closed_routed_subnet(w) ||
-	    diagnose_allow_list_rule(w) || diagnose_host_access_filter(w) ||
-	    (!w->server.is_container &&
-	     (diagnose_internal_network(w) || diagnose_route_on_internal_network(w))) ||
-	    diagnose_port_on_internal_network(w) || diagnose_network_isolation(w, NULL, NULL) ||
-	    diagnose_icc_off(w))
-		return true;
-	if (w->from_outside && w->server.is_container && !w->published)
-		return why_blame(w, CAUSE_NOT_FROM_OUTSIDE);
-
-	return why_blame(w, CAUSE_RULE_OF_HEDDLE, verb, it, d->table, d->chain);
-}
-
-/* kube-proxy rejects packets for a Service without endpoints, and names it in the rule's comment. */
-static bool is_service_without_endpoints(struct why *w)
-{
-	const struct trace_drop *d = &w->packet.drop;
-	const char *const argv[] = { d->family == NFPROTO_IPV6 ? "ip6tables" : "iptables", "-w",
-				     "-S", d->chain, NULL };
-	AUTO_FREE char *to = xasprintf(" -d %s/", cause_arg_ip(&w->ip));
-	AUTO_FREE char *port = xasprintf(" --dport %u ", w->port);
-	AUTO_FREE char *rules =
-		!w->hide_rules && strncmp(d->chain, "KUBE-", 5) == 0 ? why_run_command(argv) : NULL;
-	char *rest = rules, namespace[64], name[64];
-
-	for (const char *line; (line = strsep(&rest, "\n"));) {
-		const char *comment = strstr(line, "--comment \"");
-
-		if (comment && strstr(comment, " has no endpoints\"") && strstr(line, port) &&
-		    (strstr(line, to) || !strstr(line, " -d ")) &&
-		    sscanf(comment, "--comment \"%63[^/]/%63[^: ]", namespace, name) == 2)
-			return why_blame(w, CAUSE_NO_ENDPOINTS, namespace, name);
-	}
-
-	return false;
-}
-
-/* The engine whose rules isolate its own networks; NULL: the rule is not one of those. */
-static const char *get_isolating_engine(const struct why *w, const struct trace_drop *d)
-{
-	if (strncasecmp(d->chain, "NETAVARK", 8) == 0 || strcmp(d->table, "netavark") == 0)
-		return "Podman";
-	if (is_docker_chain(d->table, d->chain))
-		return "Docker";
-
-	/* Since version 28 Docker protects each container of its bridges in the raw table. */
-	return strcmp(d->table, "raw") == 0 && strcmp(d->chain, "PREROUTING") == 0 &&
-			       w->server.is_container &&
-			       !next_container_attachment(w, w->server.name, &(size_t){ 0 }) &&
-			       strcmp(why_get_container_engine(w, &w->server), "docker") == 0
-		       ? "Docker"
-		       : NULL;
-}
-
-/* The chain's comment names its NetworkPolicies: "ingress of shop: clients, nothing". */
-static bool blame_network_policy(struct why *w, const char *verb, const char *it)
-{
-	const struct trace_drop *d = &w->packet.drop;
-	AUTO_FREE char *rules = w->hide_rules ? NULL : list_rules_of_chain(d, "--stateless");
-	char text[300] = "";
-	const char *at;
-
-	if (rules && (at = strstr(rules, "comment \"")))
-		(void)sscanf(at, "comment \"%299[^\"\n]", text);
-
-	return why_blame(w, CAUSE_POLICY, verb, it, *text ? text : d->chain);
-}
-
-/* dockerd rewrites its table, so the fix is never a rule in it. */
-static bool blame_docker_table(struct why *w, const char *verb, const char *it)
-{
-	const struct inventory_item *server =
-		w->server.is_container ? inventory_get_container(w, w->server.name) : NULL;
-	const struct inventory_item *client = why_get_client_container(w);
-	const char *shared = client && server && !w->published
-				     ? inventory_find_shared_network(client, server)
-				     : NULL;
-
-	return shared ? why_blame(w, CAUSE_ICC_OFF, shared)
-		      : why_blame(w, CAUSE_RULE_OF_DOCKER_TABLE, verb, it, w->packet.drop.chain);
-}
-
-/* The policy of iptables' FORWARD on a host with Docker.  Return: whether that has dropped the probe. */
-static bool diagnose_docker_policy(struct why *w, const char *it, const char *fix)
-{
-	const struct trace_drop *d = &w->packet.drop;
-	const bool is_heddles = next_container_attachment(w, w->client.name, &(size_t){ 0 }) ||
-				next_container_attachment(w, w->server.name, &(size_t){ 0 });
-
-	if (!d->policy || strcmp(d->chain, "FORWARD") != 0)
-		return false;
-	if (!is_heddles && (w->client.is_container || w->server.is_container) &&
-	    is_iptables_chain(d) && docker_has_nftables_backend(d->family))
-		return why_blame(w, CAUSE_DOCKER_POLICY_LEFT,
-				 d->family == NFPROTO_IPV6 ? "ip6tables" : "iptables");
-
-	return table_has_chain(w, d, "DOCKER-USER") &&
-	       (is_heddles ? why_blame(w, CAUSE_DOCKER_POLICY, it)
-			   : why_blame(w, CAUSE_DOCKER_POLICY_OTHER, fix, it));
-}
-
-static bool blame_ufw(struct why *w, const char *verb)
-{
-	const struct trace_drop *d = &w->packet.drop;
-	AUTO_FREE char *from = format_source_at_rule(w, d);
-
-	return why_blame(w, strcasestr(d->chain, "forward") ? CAUSE_UFW_FORWARD : CAUSE_UFW, verb,
-			 cause_arg_ip(&w->dnat_ip), cause_arg_int(w->dnat_port), d->chain,
-			 w->server.netns >= 0 && !w->server.is_container
-				 ? "this host"
-				 : cause_arg_ip(&w->dnat_ip),
-			 from);
-}
-
-/*
- * Reports a rule that a known program wrote. @fix: the default fix. Return: whether it is such a
- * rule.
- */
-static bool blame_program_owning_rule(struct why *w, const char *verb, const char *it,
-				      const char *fix)
-{
-	/* By prefix of chain or table. Those with a fix would overwrite an inserted rule. */
-	static const struct {
-		const char *prefix, *name, *fix;
-	} owners[] = {
-		{ "KUBE-NWPLCY", "a NetworkPolicy", "Allow the connection in a NetworkPolicy." },
-		{ "KUBE-", "Kubernetes",
-		  "Look at the service and its endpoints: kubectl get endpoints" },
-		{ "cali", "Calico", "Allow the connection in a NetworkPolicy." },
-		{ "f2b-", "fail2ban", "Remove the ban: fail2ban-client unban ADDRESS" },
-		{ "LIBVIRT_", "libvirt", NULL },
-	};
-	const struct trace_drop *d = &w->packet.drop;
-	const char *engine = get_isolating_engine(w, d);
-
-	if (is_service_without_endpoints(w) ||
-	    (engine && (diagnose_network_isolation(w, engine, d->chain) ||
-			(!w->server.is_container && diagnose_internal_network(w)))))
-		return true;
-	if (strcmp(d->table, POLICY_TABLE) == 0)
-		return blame_network_policy(w, verb, it);
-	if (is_heddle_table(d->table))
-		return blame_heddle_rule(w, verb, it);
-	if (strcmp(d->table, "firewalld") == 0)
-		return why_blame(w, CAUSE_FIREWALLD, verb, it, d->chain);
-	w->area = "forward-chains";
-	if (strncmp(d->chain, "ufw", 3) == 0 ||
-	    (d->policy && table_has_chain(w, d,
-					  d->family == NFPROTO_IPV6 ? "ufw6-before-forward"
-								    : "ufw-before-forward")))
-		return blame_ufw(w, verb);
-	if (diagnose_docker_policy(w, it, fix))
-		return true;
-	if (strcmp(d->table, DOCKER_TABLE) == 0)
-		return blame_docker_table(w, verb, it);
-	if (engine)
-		return why_blame(w, CAUSE_RULE_OF_PROGRAM, fix, engine, verb, it, d->chain);
-	for (size_t i = 0; i < ARRAY_SIZE(owners); i++)
-		if (strncmp(d->chain, owners[i].prefix, strlen(owners[i].prefix)) == 0 ||
-		    strncmp(d->table, owners[i].prefix, strlen(owners[i].prefix)) == 0)
-			return why_blame(w, CAUSE_RULE_OF_PROGRAM,
-					 owners[i].fix ? owners[i].fix : fix, owners[i].name, verb,
-					 it, d->chain);
-
-	return false;
-}
-
-/* Whether a line of `nft list` passes only packets whose whole mark is @mark. */
-static bool requires_whole_mark(const char *rule, uint32_t mark)
-{
-	const char *op = strcasestr(rule, " drop") || strcasestr(rule, " reject") ? "!= " : "";
-	/* nft pads the number, except in its translation of an iptables match. */
-	AUTO_FREE char *padded = xasprintf("mark %s0x%08x ", op, mark);
-	AUTO_FREE char *plain = xasprintf("mark %s0x%x ", op, mark);
-
-	return (strstr(rule, padded) || strstr(rule, plain)) && !strstr(rule, "ct mark");
-}
-
-/* Reports a rule of the dropping chain that would have passed the probe without heddle's bit. */
-static bool diagnose_whole_mark(struct why *w)
-{
-	const struct trace_drop *d = &w->packet.drop;
-	AUTO(nl_closep) struct nl *nl = NULL;
-	AUTO_FREE char *rules = NULL;
-	char *rest, others[16], mask[16];
-	uint32_t bit;
-
-	if (w->hide_rules || !d->mark || is_heddle_table(d->table) ||
-	    netns_nl_open(w->self, NETLINK_NETFILTER, &nl, NULL) < 0 ||
-	    ruleset_get_mark(nl, 0, &bit, NULL) < 0 || !(d->mark & bit))
-		return false;
-	snprintf(others, sizeof(others), "0x%x", d->mark & ~bit);
-	snprintf(mask, sizeof(mask), "0x%x", ~bit);
-	rules = list_rules_of_chain(d, "--stateless");
-	rest = rules;
-	for (const char *line; (line = strsep(&rest, "\n"));)
-		if (requires_whole_mark(line, d->mark & ~bit))
-			return why_blame(w, CAUSE_WHOLE_MARK, d->chain, d->table, others, mask,
-					 line + strspn(line, "\t "));
-
-	return false;
-}
-
-bool diagnose_dropping_rule(struct why *w)
-{
-	const struct packet *p = &w->packet;
-	const struct trace_drop *d = &p->drop;
-	const char *it = w->lost ? w->lost : d->is_reply ? "the reply" : "the packet", *verb;
-	const struct why_end_point *at =
-		w->client.is_container && d->netns_index == 0 ? &w->client
-		: w->server.is_container && d->netns_index > 0 &&
-				netns_same(p->namespaces[d->netns_index], w->server.netns)
-			? &w->server
-			: NULL;
-	AUTO_FREE char *text = NULL, *fix = NULL;
-
-	if (d->tunnel || is_dropped_by_vxlan_filter(d))
-		return diagnose_dropped_vxlan(w);
-	fix = suggest_accept_rule(w, d, at ? netns_exec_prefix(w, at) : "");
-	if (at)
-		return why_blame(w, CAUSE_RULE_INSIDE, fix, at->name,
-				 d->is_reply ? "the reply" : "the packet", d->chain, d->table,
-				 d->policy ? " (default policy)" : "");
-	text = w->hide_rules ? NULL : format_rule_text(d);
-	/* ICMP errors are rate-limited, so the rule's text counts too. */
-	verb = p->reply == PACKET_REPORTED || p->reply == PACKET_REFUSED ||
-			       (text && strcasestr(text, "reject"))
-		       ? "rejects"
-		       : "drops";
-
-	return diagnose_whole_mark(w) || blame_program_owning_rule(w, verb, it, fix) ||
-	       why_blame(w, CAUSE_RULE, fix,
-			 d->policy ? "the default policy of a chain" : "an administrator's rule",
-			 verb, it, nft_family_name(d->family), d->table, d->chain, text ? ": " : "",
-			 text ? text : "");
 }
 
 bool diagnose_dropped_pmtu_icmp(struct why *w, unsigned int bytes)

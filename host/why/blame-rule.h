@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* blame-rule - the rule that drops the probe, its owner, and a narrow fix; see why.h */
+/* blame-rule - a rule that drops or translates the probe, and a narrow fix; see why.h */
 #ifndef WHY_BLAME_RULE_H
 #define WHY_BLAME_RULE_H
 
@@ -10,12 +10,7 @@
 struct trace_drop;
 struct why;
 
-/* Reports the rule or chain policy in w->packet.drop as the cause. */
-bool diagnose_dropping_rule(struct why *w);
-/*
- * Likewise for a rule that drops the ICMP error of path MTU discovery. @bytes: the size that
- * passes.
- */
+/* Reports a rule that drops the ICMP error of path MTU discovery. @bytes: the size that passes. */
 bool diagnose_dropped_pmtu_icmp(struct why *w, unsigned int bytes);
 /* Report a rule that applies SNAT, DNAT or notrack to the probe. */
 bool diagnose_snat(struct why *w);
@@ -27,6 +22,13 @@ bool diagnose_hijacked_port(struct why *w, const char *container, bool any_clien
 /* It connects from a guessed address: notes a rule on the way that drops by source address. */
 void note_source_blocklist(struct why *w);
 
+/* Return: what `nft @option list chain` prints for the chain of @d, owned by the caller; or NULL. */
+char *list_rules_of_chain(const struct trace_drop *d, const char *option);
+/*
+ * The client's address as the rule @d sees it.  A guessed client stands for the LAN that it is in.
+ * Return: owned by the caller.
+ */
+char *format_source_at_rule(const struct why *w, const struct trace_drop *d);
 /* Finds the rule by its handle in nft's listing. Return: its text, owned by the caller, or NULL. */
 char *format_rule_text(const struct trace_drop *d);
 bool is_iptables_chain(const struct trace_drop *d);

@@ -32,6 +32,7 @@
 #include "host/why/confined-file-read.h"
 #include "host/why/container-inventory.h"
 #include "host/why/container-state.h"
+#include "host/why/dropping-rule.h"
 #include "host/why/engine-resolver-files.h"
 #include "host/why/fix-text.h"
 #include "host/why/probe-result.h"

@@ -9,7 +9,6 @@
 
 #include "host/attachments/container-attach.h"
 #include "host/attachments/result-cache.h"
-#include "host/why/address-owner.h"
 #include "host/why/allow-list-steps.h"
 #include "host/why/blame-rule.h"
 #include "host/why/causes.h"
@@ -17,6 +16,7 @@
 #include "host/why/container-state.h"
 #include "host/why/docker-host-state.h"
 #include "host/why/drop-counters.h"
+#include "host/why/dropping-rule.h"
 #include "host/why/incomplete-attachment.h"
 #include "host/why/mtu-black-hole.h"
 #include "host/why/neighbour-table.h"

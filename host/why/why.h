@@ -36,7 +36,8 @@
  *	probe-result.c			what a reply or a timeout means
  *	drop-counters.c			drops that nftrace cannot show
  *	mtu-black-hole.c		paths that drop large packets
- *	blame-rule.c			the rule that drops the probe, its owner, and a narrow fix
+ *	dropping-rule.c			who owns the rule that drops the probe
+ *	blame-rule.c			a rule that drops or translates the probe, and a narrow fix
  *	remote-node.c			a target on another host of the cluster
  *	indirect-node-path.c		why there is no direct path to that host
  *	tcp-handshake.c			a complete TCP connection, for --connect

@@ -17,7 +17,6 @@
 #include "host/why/blame-rule.h"
 #include "host/why/causes.h"
 #include "host/why/probe.h"
-#include "host/why/probes-for-doctor-and-users.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/json.h"

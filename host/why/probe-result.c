@@ -30,14 +30,10 @@
 #include "lib/base/err.h"
 #include "lib/interface/dad.h"
 #include "lib/kernel/link.h"
-#include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
 #include "lib/kernel/sysctl.h"
 #include "lib/network/network.h"
-
-#define ANSWER_MS  1000 /* timeout for the reply */
-#define ANSWER6_MS 2500 /* allows a second solicitation, after DAD on a new bridge */
 
 /* ---- the probe cannot be sent ---------------------------------------------- */
 
@@ -398,29 +394,6 @@ static bool diagnose_tcp_reset(struct why *w)
 }
 
 /* ---- the step ------------------------------------------------------------------------------------------------------- */
-
-void why_prepare_probe(struct why *w)
-{
-	const struct ip_addr simulated_sender = simulated_host_ip(w->ip.family);
-	struct packet *p = &w->packet;
-
-	*p = (struct packet){ .to = w->ip,
-			      .port = w->port,
-			      /* The load balancer hashes the source port: stay with one task. */
-			      .own_port = w->is_service ? p->from_port : 0,
-			      .proto = w->proto,
-			      .ms = w->ip.family == AF_INET6 ? ANSWER6_MS : ANSWER_MS,
-			      .simulated_sender = w->from_outside &&
-						  !ip_equal(&w->outside.ip, &simulated_sender),
-			      .ends_here = w->server.netns >= 0,
-			      .keep_on_host = w->keep_on_host };
-	p->namespaces[p->n_namespaces++] = w->client.netns;
-	if (!netns_same(w->client.netns, w->self))
-		p->namespaces[p->n_namespaces++] = w->self;
-	if (w->server.netns >= 0 && !netns_same(w->server.netns, w->self) &&
-	    !netns_same(w->server.netns, w->client.netns))
-		p->namespaces[p->n_namespaces++] = w->server.netns;
-}
 
 /* A UDP probe never reaches the server, so the return path is tested with a forged reply. */
 static bool check_udp_return_path(struct why *w)

@@ -12,9 +12,4 @@ bool diagnose_with_probe(struct why *w); /* sends the probe, and interprets the 
 /* An attachment of the container lacks something that `heddle repair` restores. */
 bool diagnose_incomplete_attachment(struct why *w, const char *container);
 
-/*
- * Initializes w->packet as the client would send it, traced in the client, the host and the server.
- */
-void why_prepare_probe(struct why *w);
-
 #endif

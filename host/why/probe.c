@@ -719,3 +719,36 @@ void simulated_host_destroy(struct why *w)
 		close(w->outside.netns);
 	w->outside.index = w->outside.netns = 0;
 }
+
+void why_prepare_probe(struct why *w)
+{
+	const struct ip_addr simulated_sender = simulated_host_ip(w->ip.family);
+	struct packet *p = &w->packet;
+
+	*p = (struct packet){ .to = w->ip,
+			      .port = w->port,
+			      /* The load balancer hashes the source port: stay with one task. */
+			      .own_port = w->is_service ? p->from_port : 0,
+			      .proto = w->proto,
+			      .ms = w->ip.family == AF_INET6 ? ANSWER6_MS : ANSWER_MS,
+			      .simulated_sender = w->from_outside &&
+						  !ip_equal(&w->outside.ip, &simulated_sender),
+			      .ends_here = w->server.netns >= 0,
+			      .keep_on_host = w->keep_on_host };
+	p->namespaces[p->n_namespaces++] = w->client.netns;
+	if (!netns_same(w->client.netns, w->self))
+		p->namespaces[p->n_namespaces++] = w->self;
+	if (w->server.netns >= 0 && !netns_same(w->server.netns, w->self) &&
+	    !netns_same(w->server.netns, w->client.netns))
+		p->namespaces[p->n_namespaces++] = w->server.netns;
+}
+
+void why_release_namespaces(struct why *w)
+{
+	const int fds[] = { w->self, w->client.netns, w->server.netns };
+
+	simulated_host_destroy(w);
+	for (size_t i = 0; i < ARRAY_SIZE(fds); i++)
+		if (fds[i] > 0)
+			close(fds[i]);
+}

@@ -14,6 +14,9 @@
 struct err;
 struct why;
 
+#define ANSWER_MS  1000 /* timeout for the reply */
+#define ANSWER6_MS 2500 /* allows a second solicitation, after DAD on a new bridge */
+
 #define PACKET_NAMESPACES 3
 #define PACKET_DEVICES	  2
 #define PACKET_PASSED	  16 /* the first ones are kept */
@@ -84,6 +87,10 @@ struct packet {
 };
 
 /*
+ * Initializes w->packet as the client would send it, traced in the client, the host and the server.
+ */
+void why_prepare_probe(struct why *w);
+/*
  * Sends the probe, and waits for a reply, a drop or the timeout. Return: 0, or a negative errno if
  * it cannot be traced.
  */
@@ -105,5 +112,7 @@ void simulated_host_destroy(struct why *w);
 struct ip_addr simulated_host_ip(uint8_t family); /* a documentation address */
 /* Another address in the subnet of @own; simulated_host_ip() if the subnet has no room. */
 struct ip_addr pick_lan_neighbour_ip(const struct ip_addr *own);
+
+void why_release_namespaces(struct why *w);
 
 #endif

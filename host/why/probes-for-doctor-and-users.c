@@ -156,13 +156,3 @@ int why_probe_user_connection(const struct host_paths *env, const struct store *
 
 	return 0;
 }
-
-void why_release_namespaces(struct why *w)
-{
-	const int fds[] = { w->self, w->client.netns, w->server.netns };
-
-	simulated_host_destroy(w);
-	for (size_t i = 0; i < ARRAY_SIZE(fds); i++)
-		if (fds[i] > 0)
-			close(fds[i]);
-}

@@ -49,6 +49,5 @@ int why_probe_user_connection(const struct host_paths *env, const struct store *
 			      const struct inventory_endpoint *from,
 			      const struct inventory_endpoint *to, const struct why *query,
 			      struct why *ret, struct err *e);
-void why_release_namespaces(struct why *w);
 
 #endif

@@ -12,7 +12,6 @@
 #include "host/why/address-owner.h"
 #include "host/why/causes.h"
 #include "host/why/macvlan-host-access.h"
-#include "host/why/probe-result.h"
 #include "host/why/probe.h"
 #include "host/why/target-listeners.h"
 #include "host/why/why.h"

@@ -9,7 +9,6 @@
 #include "host/base/service-port.h"
 #include "host/why/address-owner.h"
 #include "host/why/causes.h"
-#include "host/why/probe-result.h"
 #include "host/why/probe.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"

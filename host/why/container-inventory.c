@@ -467,6 +467,19 @@ const struct inventory_item *inventory_get_container(const struct why *w, const 
 	return get_local_container(name);
 }
 
+const struct inventory_item *why_get_client_container(const struct why *w)
+{
+	return w->client.is_container || w->client.pid ? inventory_get_container(w, w->client.name)
+						       : NULL;
+}
+
+const char *why_get_container_engine(const struct why *w, const struct why_end_point *point)
+{
+	const struct inventory_item *c = inventory_get_container(w, point->name);
+
+	return c ? c->engine : "heddle";
+}
+
 static bool json_array_has_string(const json_t *texts, const char *word)
 {
 	const json_t *text;

@@ -21,6 +21,7 @@
 #include "lib/base/ip.h"
 
 struct why;
+struct why_end_point;
 
 struct inventory_port {
 	struct ip_addr host_ip; /* unset: all addresses */
@@ -76,6 +77,10 @@ void inventory_add_remote_containers(const struct why *w);
 
 /* The container of this host with exactly this name or ID.  Return: NULL if there is none. */
 const struct inventory_item *inventory_get_container(const struct why *w, const char *name);
+/* Return: NULL if the client is no container. */
+const struct inventory_item *why_get_client_container(const struct why *w);
+/* Return: "docker", "podman" or "heddle", whose commands manage that container. */
+const char *why_get_container_engine(const struct why *w, const struct why_end_point *point);
 const struct inventory_item *inventory_get_container_by_ip(const struct why *w,
 							   const struct ip_addr *ip);
 /* The container whose network namespace @c uses: @c itself, unless it has joined another's. */

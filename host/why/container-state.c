@@ -26,19 +26,6 @@
 
 #define BY_SIGNAL 128 /* plus the signal's number: an exit status */
 
-const struct inventory_item *why_get_client_container(const struct why *w)
-{
-	return w->client.is_container || w->client.pid ? inventory_get_container(w, w->client.name)
-						       : NULL;
-}
-
-const char *why_get_container_engine(const struct why *w, const struct why_end_point *point)
-{
-	const struct inventory_item *c = inventory_get_container(w, point->name);
-
-	return c ? c->engine : "heddle";
-}
-
 /* ---- not running ---------------------------------------------------------------------------------- */
 
 bool container_exited_cleanly(const struct inventory_item *c)

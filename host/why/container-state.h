@@ -8,12 +8,7 @@
 struct err;
 struct inventory_item;
 struct why;
-struct why_end_point;
 
-/* Return: NULL if the client is no container. */
-const struct inventory_item *why_get_client_container(const struct why *w);
-/* Return: "docker", "podman" or "heddle", whose commands manage that container. */
-const char *why_get_container_engine(const struct why *w, const struct why_end_point *point);
 /*
  * Finds w->from in the inventory.  Return: 0, with a cause if it does not run; -ENOENT without a
  * message; -ENOTUNIQ.

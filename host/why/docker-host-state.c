@@ -9,9 +9,8 @@
 #include <linux/netlink.h>
 #include <string.h>
 
-#include "host/why/address-owner.h"
 #include "host/why/causes.h"
-#include "host/why/container-state.h"
+#include "host/why/container-inventory.h"
 #include "host/why/read-file-run-command.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"

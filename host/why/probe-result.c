@@ -13,6 +13,7 @@
 #include "host/why/blame-rule.h"
 #include "host/why/causes.h"
 #include "host/why/client-interfaces.h"
+#include "host/why/container-inventory.h"
 #include "host/why/container-state.h"
 #include "host/why/docker-host-state.h"
 #include "host/why/drop-counters.h"

@@ -7,10 +7,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "host/why/address-owner.h"
 #include "host/why/causes.h"
 #include "host/why/container-inventory.h"
-#include "host/why/container-state.h"
 #include "host/why/host-port.h"
 #include "host/why/incomplete-attachment.h"
 #include "host/why/read-file-run-command.h"

@@ -261,29 +261,6 @@ static bool explain_running_port_publisher(struct why *w, bool is_held)
 	return false;
 }
 
-const struct inventory_item *find_listening_container(const struct why *w)
-{
-	const struct inventory_item *client = why_get_client_container(w), *c, *found = NULL;
-	const struct ip_addr any = { .family = AF_INET };
-	struct port_listeners p;
-	size_t at = 0;
-
-	while ((c = inventory_next_container(w, &at))) {
-		AUTO_FD int netns = c->running && *c->netns ? netns_open(c->netns, NULL) : -1;
-
-		if (netns < 0 || inventory_get_netns_owner(w, c) != c || c == client ||
-		    netns_same(netns, w->self) ||
-		    (w->client.is_container && !inventory_find_shared_network(client, c)) ||
-		    why_find_listeners(netns, w->proto, w->port, &any, &p, NULL) < 0 || !p.any)
-			continue;
-		if (found)
-			return NULL;
-		found = c;
-	}
-
-	return found;
-}
-
 /* Nothing has the port, and no container requests it. */
 static bool explain_unpublished_port(struct why *w)
 {

@@ -14,7 +14,5 @@ bool diagnose_host_port(struct why *w); /* for a port of this host */
 bool diagnose_port_in_use(struct why *w, const struct inventory_item *c);
 /* It connects, but a container that requests this port of the host could not start. */
 void note_port_conflict(struct why *w);
-/* Return: the only container within the client's reach that listens on w->port, or NULL. */
-const struct inventory_item *find_listening_container(const struct why *w);
 
 #endif

@@ -9,7 +9,6 @@
 
 #include "host/why/causes.h"
 #include "host/why/container-inventory.h"
-#include "host/why/host-port.h"
 #include "host/why/incomplete-attachment.h"
 #include "host/why/read-file-run-command.h"
 #include "host/why/why.h"
@@ -171,6 +170,29 @@ static bool explain_paused_container(struct why *w)
 	return c && strcmp(c->status, "paused") == 0
 		       ? why_blame(w, CAUSE_PAUSED_BY_ENGINE, c->engine)
 		       : why_blame(w, CAUSE_PAUSED);
+}
+
+const struct inventory_item *find_listening_container(const struct why *w)
+{
+	const struct inventory_item *client = why_get_client_container(w), *c, *found = NULL;
+	const struct ip_addr any = { .family = AF_INET };
+	struct port_listeners p;
+	size_t at = 0;
+
+	while ((c = inventory_next_container(w, &at))) {
+		AUTO_FD int netns = c->running && *c->netns ? netns_open(c->netns, NULL) : -1;
+
+		if (netns < 0 || inventory_get_netns_owner(w, c) != c || c == client ||
+		    netns_same(netns, w->self) ||
+		    (w->client.is_container && !inventory_find_shared_network(client, c)) ||
+		    why_find_listeners(netns, w->proto, w->port, &any, &p, NULL) < 0 || !p.any)
+			continue;
+		if (found)
+			return NULL;
+		found = c;
+	}
+
+	return found;
 }
 
 /* A container connects to localhost, but probably means another container or the host. */

@@ -10,6 +10,7 @@
 #include "lib/base/ip.h"
 
 struct err;
+struct inventory_item;
 struct why;
 
 struct port_listeners {
@@ -27,5 +28,8 @@ bool diagnose_target_listener(struct why *w); /* does a program listen there? */
 /* Looks for listeners on @port and address @at in @netns. Return: 0 or a negative errno. */
 int why_find_listeners(int netns, uint8_t proto, uint16_t port, const struct ip_addr *at,
 		       struct port_listeners *ret, struct err *e);
+
+/* Return: the only container within the client's reach that listens on w->port, or NULL. */
+const struct inventory_item *find_listening_container(const struct why *w);
 
 #endif

@@ -15,6 +15,8 @@ struct why;
  */
 int why_open_client_container(struct why *w, struct err *e);
 bool diagnose_stopped_container(struct why *w, const struct inventory_item *c);
+/* The last start of @c failed because of a port of the host. */
+bool diagnose_port_in_use(struct why *w, const struct inventory_item *c);
 /* For a target that does not answer: in a crash loop it runs only for moments.  @c may be NULL. */
 bool diagnose_container_restart_loop(struct why *w, const struct inventory_item *c);
 /* Return: whether a stopped container exited cleanly, so that starting it should work. */

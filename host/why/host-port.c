@@ -16,11 +16,9 @@
 #include "host/why/causes.h"
 #include "host/why/container-inventory.h"
 #include "host/why/container-state.h"
-#include "host/why/docker-host-state.h"
 #include "host/why/ipv6-port-relay.h"
 #include "host/why/probe-result.h"
 #include "host/why/probe.h"
-#include "host/why/read-file-run-command.h"
 #include "host/why/service-vip.h"
 #include "host/why/target-listeners.h"
 #include "host/why/why.h"
@@ -98,79 +96,6 @@ static const struct inventory_port *find_container_port_mapping(const struct why
 	}
 
 	return other;
-}
-
-/* The process that listens on a port of this host.  Return: owned by the caller; NULL: none. */
-static char *find_process_on_host_port(const struct inventory_port *port)
-{
-	AUTO_FREE char *filter = xasprintf("sport = :%u", port->host_port);
-	const char *const argv[] = { "ss", "-Hlnp", port->proto == IPPROTO_UDP ? "-u" : "-t",
-				     filter, NULL };
-	AUTO_FREE char *sockets = why_run_command(argv);
-	const char *users = sockets ? strstr(sockets, "users:((\"") : NULL;
-	char address[64], name[64], pid[16];
-
-	if (!users || sscanf(sockets, "%*s %*s %*s %63s", address) != 1 ||
-	    sscanf(users, "users:((\"%63[^\"]\",pid=%15[0-9]", name, pid) != 2)
-		return NULL;
-
-	return xasprintf("%s (process %s, at %s)", name, pid, address);
-}
-
-static const struct inventory_item *
-find_container_publishing_port(const struct why *w, const struct inventory_port *port)
-{
-	const struct inventory_item *c;
-	size_t at = 0;
-
-	while ((c = inventory_next_container(w, &at)))
-		for (size_t i = 0; i < c->n_ports; i++)
-			if (c->ports[i].active && c->ports[i].host_port == port->host_port &&
-			    c->ports[i].proto == port->proto)
-				return c;
-
-	return NULL;
-}
-
-/* In the words of the kernel, dockerd and heddle.  Other errors have the port's number, too. */
-static bool is_port_conflict_error(const char *error)
-{
-	static const char *const words[] = { "in use", "already allocated", "is taken", "listens" };
-
-	for (size_t i = 0; i < ARRAY_SIZE(words); i++)
-		if (strstr(error, words[i]))
-			return true;
-
-	return false;
-}
-
-bool diagnose_port_in_use(struct why *w, const struct inventory_item *c)
-{
-	bool is_about_port = false;
-
-	for (size_t i = 0; i < c->n_ports; i++) {
-		const struct inventory_port *port = &c->ports[i];
-		const struct inventory_item *other;
-		AUTO_FREE char *holder = NULL;
-
-		if (!strstr(c->error, cause_arg_int(port->host_port)))
-			continue;
-		is_about_port = true;
-		other = find_container_publishing_port(w, port);
-		holder = other ? xasprintf("the container %s", other->name)
-			       : find_process_on_host_port(port);
-		if (holder)
-			return why_blame(w, CAUSE_PORT_IN_USE, c->name, c->engine,
-					 cause_arg_int(port->host_port),
-					 portmappings_proto_name(port->proto), holder);
-	}
-
-	if (c->n_ports > 0 && strcmp(c->engine, "docker") == 0 && docker_rules_are_flushed())
-		return why_blame(w, CAUSE_DOCKER_FLUSHED);
-
-	return is_about_port && is_port_conflict_error(c->error) &&
-	       why_blame(w, CAUSE_STOPPED, c->name, c->engine,
-			 "its port was in use, and is free now");
 }
 
 /* A container that requests the port, and does not run.  @failed: its start has failed. */

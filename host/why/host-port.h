@@ -5,13 +5,10 @@
 
 #include <stdbool.h>
 
-struct inventory_item;
 struct why;
 
 bool diagnose_host_port(struct why *w); /* for a port of this host */
 
-/* The last start of @c failed because of a port of the host. */
-bool diagnose_port_in_use(struct why *w, const struct inventory_item *c);
 /* It connects, but a container that requests this port of the host could not start. */
 void note_port_conflict(struct why *w);
 

@@ -19,6 +19,7 @@
 #include "cli/doctor/container-sample.h"
 #include "cli/doctor/doctor.h"
 #include "host/why/confined-file-read.h"
+#include "host/why/dns-query.h"
 #include "host/why/dns.h"
 #include "host/why/other-networks.h"
 #include "host/why/target-listeners.h"

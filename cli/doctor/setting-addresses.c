@@ -8,6 +8,7 @@
 #include "cli/doctor/doctor.h"
 #include "host/attachments/result-cache.h"
 #include "host/base/progress-and-warnings.h"
+#include "host/why/dns-query.h"
 #include "host/why/dns.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/dns-servers.h"

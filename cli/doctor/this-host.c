@@ -28,6 +28,7 @@
 #include "host/networks/bridge.h"
 #include "host/why/allow-list-steps.h"
 #include "host/why/blame-rule.h"
+#include "host/why/dns-query.h"
 #include "host/why/dns.h"
 #include "host/why/fix-text.h"
 #include "host/why/incomplete-attachment.h"

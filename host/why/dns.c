@@ -32,6 +32,7 @@
 #include "host/why/confined-file-read.h"
 #include "host/why/container-inventory.h"
 #include "host/why/container-state.h"
+#include "host/why/dns-query.h"
 #include "host/why/dropping-rule.h"
 #include "host/why/engine-resolver-files.h"
 #include "host/why/fix-text.h"
@@ -62,8 +63,6 @@
 
 #define MAX_FILE_BYTES	  (1 << 20) /* of a file */
 #define LOOKUP_TIMEOUT_MS 15000	    /* for all names of the search list, and their servers */
-#define QUERY_ATTEMPTS	  2
-#define QUERY_TIMEOUT_MS  1000 /* ms */
 
 struct resolver_result {
 	struct ip_addr ips[WHY_MAX_ADDRESSES]; /* in the order in which a program tries them */
@@ -206,73 +205,6 @@ bool dns_is_unknown_to_host(const char *name)
 	struct resolver_result result = { 0 };
 
 	return resolve_name(NULL, name, &result, NULL) == 0 && result.n == 0;
-}
-
-/* ---- a query to one server ------------------------------------------------- */
-
-struct probe_query {
-	const struct ip_addr *server;
-	uint16_t port;
-	uint8_t packet[DNS_HEADER + DNS_NAME_SIZE + 6];
-	size_t len;
-};
-
-static int send_dns_query(void *data, struct err *)
-{
-	const struct probe_query *q = data;
-	struct sockaddr_storage to;
-	const socklen_t to_len = ip_to_sockaddr(q->server, q->port, &to);
-	AUTO_FD int fd = socket(q->server->family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-	uint8_t answer[DNS_UDP_SIZE];
-
-	if (fd < 0 || connect(fd, (struct sockaddr *)&to, to_len) < 0)
-		return -ETIMEDOUT;
-	for (int i = 0; i < QUERY_ATTEMPTS; i++) {
-		struct pollfd wait = { .fd = fd, .events = POLLIN };
-		ssize_t len;
-
-		if (send(fd, q->packet, q->len, 0) < 0 || poll(&wait, 1, QUERY_TIMEOUT_MS) <= 0)
-			continue;
-		len = recv(fd, answer, sizeof(answer), 0);
-		if (len <= 0 || !dns_is_response_to(answer, (size_t)len, q->packet, q->len))
-			continue;
-		return dns_rcode(answer) == DNS_OK && dns_get16(answer + 6) == 0
-			       ? DNS_NXDOMAIN
-			       : dns_rcode(answer);
-	}
-
-	return -ETIMEDOUT;
-}
-
-int why_query_dns_server(int netns, const struct ip_addr *server, const char *name, int family)
-{
-	return why_query_dns_port(netns, server, 53, name, family);
-}
-
-int why_query_dns_port(int netns, const struct ip_addr *server, uint16_t port, const char *name,
-		       int family)
-{
-	struct probe_query q = { .server = server, .port = port, .packet = { [2] = 1, [5] = 1 } };
-	uint8_t *at = q.packet + DNS_HEADER;
-	size_t len;
-
-	if (strlen(name) >= DNS_NAME_SIZE - 2)
-		return DNS_NXDOMAIN;
-	(void)!getrandom(q.packet, 2, 0);
-	for (; *name; name += len + (name[len] == '.')) {
-		len = strcspn(name, ".");
-		if (len == 0 || len > DNS_LABEL_MAX)
-			return DNS_NXDOMAIN;
-		*at++ = (uint8_t)len;
-		memcpy(at, name, len);
-		at += len;
-	}
-	*at++ = 0;
-	dns_put16(at, family == AF_INET ? DNS_A : DNS_AAAA);
-	dns_put16(at + 2, DNS_IN);
-	q.len = (size_t)(at + 4 - q.packet);
-
-	return netns_run_inside(netns, send_dns_query, &q, NULL);
 }
 
 /* ---- why resolution fails -------------------------------------------------- */

@@ -18,14 +18,6 @@ bool diagnose_shadowed_name(struct why *w);
 bool dns_is_unknown_to_host(const char *name);
 
 /*
- * Sends one DNS query from @netns. Return: DNS_OK if it has an answer, another RCODE, or
- * -ETIMEDOUT.
- */
-int why_query_dns_server(int netns, const struct ip_addr *server, const char *name, int family);
-/* The same, to another port than 53. */
-int why_query_dns_port(int netns, const struct ip_addr *server, uint16_t port, const char *name,
-		       int family);
-/*
  * The address for ":8080": the source address of the default route, or else the host's first one.
  * Return: whether the host has one of @family.
  */

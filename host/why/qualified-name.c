@@ -10,7 +10,7 @@
 
 #include "host/why/container-inventory.h"
 #include "host/why/container-state.h"
-#include "host/why/dns.h"
+#include "host/why/dns-query.h"
 #include "host/why/service-vip.h"
 #include "host/why/why.h"
 #include "lib/names/host-names.h"

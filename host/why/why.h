@@ -16,6 +16,7 @@
  *	end-points.c			the namespaces and attachments of the client and the server
  *	fix-text.c			makes the values in a suggested fix safe for a shell
  *	dns.c				name resolution, as the client does it
+ *	dns-query.c			one query to one DNS server
  *	confined-file-read.c		files that a container controls
  *	read-file-run-command.c		files and commands of the host
  *	container-inventory.c		the containers of all engines, also stopped and remote ones

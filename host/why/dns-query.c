@@ -1,0 +1,85 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* dns-query - see dns-query.h */
+#include "host/why/dns-query.h"
+
+#include <errno.h>
+#include <ifaddrs.h>
+#include <poll.h>
+#include <sched.h>
+#include <string.h>
+#include <sys/mount.h>
+#include <sys/random.h>
+
+#include "host/why/probe.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/kernel/netns.h"
+#include "lib/names/dns-wire.h"
+
+#define QUERY_ATTEMPTS	 2
+#define QUERY_TIMEOUT_MS 1000 /* ms */
+
+struct probe_query {
+	const struct ip_addr *server;
+	uint16_t port;
+	uint8_t packet[DNS_HEADER + DNS_NAME_SIZE + 6];
+	size_t len;
+};
+
+static int send_dns_query(void *data, struct err *)
+{
+	const struct probe_query *q = data;
+	struct sockaddr_storage to;
+	const socklen_t to_len = ip_to_sockaddr(q->server, q->port, &to);
+	AUTO_FD int fd = socket(q->server->family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	uint8_t answer[DNS_UDP_SIZE];
+
+	if (fd < 0 || connect(fd, (struct sockaddr *)&to, to_len) < 0)
+		return -ETIMEDOUT;
+	for (int i = 0; i < QUERY_ATTEMPTS; i++) {
+		struct pollfd wait = { .fd = fd, .events = POLLIN };
+		ssize_t len;
+
+		if (send(fd, q->packet, q->len, 0) < 0 || poll(&wait, 1, QUERY_TIMEOUT_MS) <= 0)
+			continue;
+		len = recv(fd, answer, sizeof(answer), 0);
+		if (len <= 0 || !dns_is_response_to(answer, (size_t)len, q->packet, q->len))
+			continue;
+		return dns_rcode(answer) == DNS_OK && dns_get16(answer + 6) == 0
+			       ? DNS_NXDOMAIN
+			       : dns_rcode(answer);
+	}
+
+	return -ETIMEDOUT;
+}
+
+int why_query_dns_server(int netns, const struct ip_addr *server, const char *name, int family)
+{
+	return why_query_dns_port(netns, server, 53, name, family);
+}
+
+int why_query_dns_port(int netns, const struct ip_addr *server, uint16_t port, const char *name,
+		       int family)
+{
+	struct probe_query q = { .server = server, .port = port, .packet = { [2] = 1, [5] = 1 } };
+	uint8_t *at = q.packet + DNS_HEADER;
+	size_t len;
+
+	if (strlen(name) >= DNS_NAME_SIZE - 2)
+		return DNS_NXDOMAIN;
+	(void)!getrandom(q.packet, 2, 0);
+	for (; *name; name += len + (name[len] == '.')) {
+		len = strcspn(name, ".");
+		if (len == 0 || len > DNS_LABEL_MAX)
+			return DNS_NXDOMAIN;
+		*at++ = (uint8_t)len;
+		memcpy(at, name, len);
+		at += len;
+	}
+	*at++ = 0;
+	dns_put16(at, family == AF_INET ? DNS_A : DNS_AAAA);
+	dns_put16(at + 2, DNS_IN);
+	q.len = (size_t)(at + 4 - q.packet);
+
+	return netns_run_inside(netns, send_dns_query, &q, NULL);
+}

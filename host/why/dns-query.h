@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* dns-query - send one query to one DNS server */
+#ifndef WHY_DNS_QUERY_H
+#define WHY_DNS_QUERY_H
+
+#include <stdint.h>
+
+struct ip_addr;
+
+/*
+ * Sends one DNS query from @netns. Return: DNS_OK if it has an answer, another RCODE, or
+ * -ETIMEDOUT.
+ */
+int why_query_dns_server(int netns, const struct ip_addr *server, const char *name, int family);
+/* The same, to another port than 53. */
+int why_query_dns_port(int netns, const struct ip_addr *server, uint16_t port, const char *name,
+		       int family);
+
+#endif

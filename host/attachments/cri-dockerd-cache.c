@@ -54,9 +54,9 @@ static bool had_veth_peer(const struct cache_entry *entry, int netns)
 	       record.identity.inode && netns_identity_matches(&record.identity, netns) > 0;
 }
 
-bool cri_dockerd_accept_entry(struct cache_entry *entry)
+bool cri_dockerd_accept_entry(struct cache_entry *entry, const char *netns_path)
 {
-	AUTO_FD int netns = netns_open(cache_entry_netns(entry), NULL);
+	AUTO_FD int netns = netns_open(netns_path, NULL);
 	json_t *iface;
 	size_t i;
 

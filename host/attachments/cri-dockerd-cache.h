@@ -20,12 +20,13 @@ struct cache_entry;
 
 /**
  * cri_dockerd_accept_entry() - decide whether to use an entry of that directory
+ * @netns_path:	cache_entry_netns() of @entry
  *
  * An entry is used if its namespace holds the peer of its veth.  A running pod that has lost its veth
  * keeps its entry, so that gc spares it, but the path is removed from @entry, so that nothing enters it.
  *
  * Return: false if @entry is to be ignored; gc could never remove it.
  */
-bool cri_dockerd_accept_entry(struct cache_entry *entry);
+bool cri_dockerd_accept_entry(struct cache_entry *entry, const char *netns_path);
 
 #endif

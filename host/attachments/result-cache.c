@@ -586,6 +586,11 @@ static int read_matching_cache_entries(int fd, const char *network, const char *
 	return r;
 }
 
+static bool accept_cri_dockerd_entry(struct cache_entry *entry)
+{
+	return cri_dockerd_accept_entry(entry, cache_entry_netns(entry));
+}
+
 /* Adds cri-dockerd's entries to @c.  They replace those that a repair has rebuilt, and no others. */
 static int add_cri_dockerd_entries(const struct host_paths *env, const char *network,
 				   const char *container, size_t max, struct cache *c,
@@ -597,7 +602,7 @@ static int add_cri_dockerd_entries(const struct host_paths *env, const char *net
 
 	if (r < 0)
 		return r == -ENOENT ? 0 : r;
-	r = read_matching_cache_entries(r, network, container, cri_dockerd_accept_entry, max,
+	r = read_matching_cache_entries(r, network, container, accept_cri_dockerd_entry, max,
 					&pods);
 	if (r < 0)
 		return err_sys(e, -r, "read %s/" CRI_DOCKERD_RESULTS_SUBDIR, env->cache_dir);

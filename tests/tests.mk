@@ -314,9 +314,15 @@ SH_FILES  = $(sort $(shell find . \( -name .git -o -path ./build -o -name corpus
                 FILENAME ~ /\.(bash|bats)$$/ || /^\043!.*[\/ ](ba)?sh( |$$)|^\043 shellcheck shell=/ { print substr(FILENAME, 3); nextfile } \
                 FNR > 1 { nextfile }' {} +))
 changed   = $(if $(CHANGED),$(filter $(CHANGED_FILES),$(1)),$(1))
+PRODUCT_C_FILES = $(filter-out tests/%,$(C_FILES))
+.PHONY: lint-prepare
+# Lint reads the product's objects.
+lint-prepare: deps-lint
+	@$(AGAIN) --silent $(OVERLAY_GEN) $(PRODUCT_C_FILES:%.c=$(BUILD)/obj/%.o)
 # NODES=75000 gives the analyzer its full budget for each function.
-lint: deps-lint $(OVERLAY_GEN)
-	@tests/lint '$(HEDDLE_CPPFLAGS)' '$(call changed,$(C_FILES))' '$(call changed,$(H_FILES))' '$(call changed,$(SH_FILES))'
+lint: lint-prepare
+	@tests/lint '$(HEDDLE_CPPFLAGS)' '$(call changed,$(C_FILES))' '$(call changed,$(H_FILES))' '$(call changed,$(SH_FILES))' \
+		$(BUILD)/obj '$(PRODUCT_C_FILES)'
 
 .PHONY: format
 format:

@@ -4,7 +4,7 @@
 # A repair while dockerd configures a container's interface.  dockerd sets the interface up and then adds the route from Join's
 # response, and the start fails if that route exists.  The tests do dockerd's steps themselves, to run a repair between the two.
 #
-# covers: drivers/docker/endpoint.c host/attachments/{container-inside,reconcile}.*
+# covers: drivers/docker/{endpoint,record-sandbox}.* host/attachments/{container-inside,reconcile}.*
 
 # shellcheck disable=SC2154 # set by lib/cluster.bash
 

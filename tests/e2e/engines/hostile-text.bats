@@ -5,7 +5,7 @@
 #
 #	host a: web, peer, pod, closed, odd, and Docker's tool ── tunnel ── host b: db
 #
-# covers: host/why/{fix-text,blame-rule,compose-fix}.* lib/base/{escape,shell-word}.* cli/doctor/versions.c
+# covers: host/why/{fix-text,blame-rule,cause-text,compose-fix}.* lib/base/{escape,shell-word}.* cli/doctor/versions.c
 
 # shellcheck disable=SC2016,SC2154 # text for other shells; the libraries set some
 

@@ -3,7 +3,7 @@
 #
 # heddle why, with Docker, Compose and Podman containers.  See why-host.bash for the topology and for how to add a fault.
 #
-# covers: host/why/{blame-rule,causes,compose-fix,container-inventory,container-state,host-port,target-listeners}.*
+# covers: host/why/{blame-rule,causes,compose-fix,container-inventory,container-state,dropping-rule,host-port,target-listeners}.*
 
 # shellcheck disable=SC2154,SC2016 # the libraries set what they say; programs for other shells
 

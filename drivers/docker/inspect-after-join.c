@@ -346,8 +346,8 @@ static int wait_for_sandbox(const struct driver *d, const struct docker_endpoint
 			(void)sandbox_reconcile(d, path, SANDBOX_CREATED, NULL, NULL);
 		has_resolver = netns >= 0;
 		if (netns >= 0)
-			find_container_link(record, netns, &link);
-		is_configured = *link.name && !lacks_dns_route(record, netns);
+			sandbox_find_link(record, netns, &link);
+		is_configured = *link.name && !sandbox_lacks_dns_route(record, netns);
 		if (is_configured && !is_settled)
 			is_settled = sandbox_reconcile(d, path, SANDBOX_STARTING, NULL, NULL) != 0;
 		/* `docker inspect` waits for the rest of a slow start. */

@@ -33,7 +33,7 @@ static int match_link_by_mac(const struct link *link, void *data)
 	return 0;
 }
 
-void find_container_link(const struct docker_endpoint *record, int netns, struct link_search *ret)
+void sandbox_find_link(const struct docker_endpoint *record, int netns, struct link_search *ret)
 {
 	AUTO(nl_closep) struct nl *nl = NULL;
 
@@ -42,7 +42,7 @@ void find_container_link(const struct docker_endpoint *record, int netns, struct
 		(void)link_each(nl, match_link_by_mac, ret, NULL);
 }
 
-bool lacks_dns_route(const struct docker_endpoint *record, int netns)
+bool sandbox_lacks_dns_route(const struct docker_endpoint *record, int netns)
 {
 	AUTO(route_list_clear) struct route_list routes = { 0 };
 	AUTO(nl_closep) struct nl *nl = NULL;
@@ -135,12 +135,13 @@ int driver_record_sandbox(const struct docker_endpoint *record, int netns, const
 	struct link_search link;
 	json_t *heddle;
 
-	find_container_link(record, netns, &link);
+	sandbox_find_link(record, netns, &link);
 	/* The container may have set the interface down since. */
 	if (!*link.name)
 		return was_recorded;
 	/* If dockerd has finished, it is the container that has deleted the route. */
-	if (!was_recorded && !is_endpoint_listed(inspect, record) && lacks_dns_route(record, netns))
+	if (!was_recorded && !is_endpoint_listed(inspect, record) &&
+	    sandbox_lacks_dns_route(record, netns))
 		return 0;
 	heddle = cache_make_metadata(container_name(entry), netns, e);
 	if (!heddle)

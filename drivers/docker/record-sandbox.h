@@ -17,10 +17,10 @@ struct link_search {
 };
 
 /* Find the endpoint's interface in @netns.  Docker renames it before it sets it up; until then @ret has the name "". */
-void find_container_link(const struct docker_endpoint *record, int netns, struct link_search *ret);
+void sandbox_find_link(const struct docker_endpoint *record, int netns, struct link_search *ret);
 
 /* Whether the namespace lacks the route to heddle-names that Join has asked dockerd to add. */
-bool lacks_dns_route(const struct docker_endpoint *record, int netns);
+bool sandbox_lacks_dns_route(const struct docker_endpoint *record, int netns);
 
 /**
  * driver_record_sandbox() - note in an endpoint's cached result that its interface is in the container

@@ -333,6 +333,8 @@ static void announce_address(struct cluster *c)
 	cluster_save_advertise_address(c);
 	cluster_start_address_search(c);
 	cluster_update_underlay_members(c);
+	/* Gossip goes to the members' old addresses, and they may have moved too. */
+	c->seeds_are_due = true;
 	log_info("this node's address is %s now; it was %s", format_ip_and_port(&c->addr, new),
 		 format_ip_and_port(&was, old));
 }

@@ -115,7 +115,7 @@ int cluster_start(struct cluster *c, struct err *e);
 /* Stop without notifying other nodes, for a restart.  They do not notice a short one. */
 void cluster_stop(struct cluster *c);
 
-/* Contact the configured seeds, after they have changed. */
+/* Contact the configured seeds, until one of them responds. */
 void cluster_contact_seeds(struct cluster *c);
 
 enum cluster_phase cluster_phase(const struct cluster *c);

@@ -91,23 +91,31 @@ static void free_gossip_engine(struct cluster *c)
 	c->engine = NULL;
 }
 
-void cluster_contact_seeds(struct cluster *c)
+/* Join through the configured seeds; with @with_admitter also through the addresses of the join. */
+static void join_through_seeds(struct cluster *c, bool with_admitter)
 {
 	const struct config_addrs *seeds = &c->d->config.seeds;
+	const struct config_addrs *asked = &c->d->self.join_addrs;
+	struct node_addr all[2 * CONFIG_SEEDS_MAX];
 
+	memcpy(all, seeds->list, seeds->n * sizeof(*all));
+	memcpy(all + seeds->n, asked->list, asked->n * sizeof(*all));
+	engine_join_cluster(c->engine, all, seeds->n + (with_admitter ? asked->n : 0),
+			    cluster_now_ms(c));
+}
+
+void cluster_contact_seeds(struct cluster *c)
+{
 	if (c->phase != CLUSTER_UP)
 		return;
 	if (c->d->self.tunnel)
 		cluster_rekey_from_seeds(c);
 	else
-		engine_join_cluster(c->engine, seeds->list, seeds->n, cluster_now_ms(c));
+		join_through_seeds(c, members_count(engine_members(c->engine)) == 1);
 }
 
 static void start_gossip_engine(struct cluster *c, enum blocks_start how)
 {
-	const struct config_addrs *seeds = &c->d->config.seeds;
-	const struct config_addrs *asked = &c->d->self.join_addrs;
-	struct node_addr all[2 * CONFIG_SEEDS_MAX];
 	ms_t now = cluster_now_ms(c);
 
 	engine_start_gossip(c->engine, now);
@@ -130,13 +138,10 @@ static void start_gossip_engine(struct cluster *c, enum blocks_start how)
 		cluster_write_ready_marker(c);
 	boot_ready_on_gossip_start(c, how);
 	/* With a tunnel, peers are found by their adverts rather than by seed addresses. */
-	if (c->d->self.tunnel) {
+	if (c->d->self.tunnel)
 		cluster_start_advert_gossip(c);
-		return;
-	}
-	memcpy(all, seeds->list, seeds->n * sizeof(*all));
-	memcpy(all + seeds->n, asked->list, asked->n * sizeof(*all));
-	engine_join_cluster(c->engine, all, seeds->n + asked->n, now);
+	else
+		join_through_seeds(c, true);
 }
 
 /* Create and restore the engine: all steps that can fail, before anything is sent. */

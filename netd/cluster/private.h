@@ -273,7 +273,8 @@ struct cluster {
 	bool fresh;	  /* this process created the identity */
 	bool draining;
 	/* Set by events, and handled after all events have been dispatched. */
-	bool forgotten, key_in_use, members_changed;
+	bool forgotten, key_in_use, members_changed, seeds_are_due;
+	bool must_erase; /* this node has left, but the store still has its membership */
 	struct forgotten_node forgotten_nodes[CLUSTER_FORGOTTEN];
 	struct ev_timer split_brain_timer;
 	struct clone_check copy;

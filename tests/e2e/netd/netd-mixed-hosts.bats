@@ -224,6 +224,7 @@ moves_to() {
 	on_host "$1" ip address add "$2/24" dev eth0
 }
 knows_own_address() { netd_ask "$1" node.list | jq_true --arg at "$2:$NETD_PORT" 'any(.nodes[]; .self and .address == $at)' >/dev/null; }
+has_no_connection() { [[ -z $(on_host "$1" ss -Htn state established) ]]; }
 
 @test "after all hosts change address, a new seed reconnects them without a restart" {
 	host_start a b
@@ -239,6 +240,33 @@ knows_own_address() { netd_ask "$1" node.list | jq_true --arg at "$2:$NETD_PORT"
 	on_underlay ip link set b-eth0 up
 	netd_configure a 'seeds = 10.99.0.72'
 	netd_signal a HUP
+	wait_for knows_own_address a 10.99.0.71
+	wait_for knows_own_address b 10.99.0.72
+	wait_for all_see_all a b
+}
+
+@test "a host that moves after its seed has answered sends the seed its new address" {
+	host_start a b
+	together a b
+	on_underlay ip link set b-eth0 down
+	wait_for sees a b dead
+	wait_for sees b a dead
+	moves_to a 10.99.0.71
+	moves_to b 10.99.0.72
+	wait_for log_has a 'trying 10.99.0.71'
+	wait_for log_has b 'trying 10.99.0.72'
+	# Without UDP a gets no answer to its probes, so it joins with its old address.
+	on_host b nft "add table ip cut; add chain ip cut in { type filter hook input priority 0; }; add rule ip cut in udp dport $NETD_PORT drop"
+	on_underlay ip link set b-eth0 up
+	netd_configure a 'seeds = 10.99.0.72'
+	netd_signal a HUP
+	wait_for not sees b a dead
+	# The join's connection would carry the new address too.
+	on_underlay ip link set b-eth0 down
+	on_host b nft delete table ip cut
+	wait_for has_no_connection a
+	wait_for has_no_connection b
+	on_underlay ip link set b-eth0 up
 	wait_for knows_own_address a 10.99.0.71
 	wait_for knows_own_address b 10.99.0.72
 	wait_for all_see_all a b

@@ -130,34 +130,49 @@ static size_t append_member_addresses(const struct cluster *c, const struct memb
 				 : n;
 }
 
+/* Append the addresses of the other members that are dead, or of those that are not. */
+static size_t append_members_in_state(const struct cluster *c, bool dead, struct node_addr *list,
+				      size_t n)
+{
+	const struct members *t = engine_members(c->engine);
+	const uint32_t slots = members_slot_count(t), first = randombytes_uniform(slots);
+
+	for (uint32_t i = 0; i < slots && n < ADMIT_ADDRS_MAX; i++) {
+		const struct member *m = members_at(t, (first + i) % slots);
+
+		if (m->profile && (m->state == MEMBER_DEAD) == dead &&
+		    !node_id_equal(&m->profile->id, engine_id(c->engine)))
+			n = append_member_addresses(c, m, list, n);
+	}
+
+	return n;
+}
+
 /*
- * List the addresses to request keys from: first the node that should have them, then all others,
- * even dead ones, because after a long absence all look dead.  With a tunnel, the seeds and the
- * admitting member come before the others.
+ * List the addresses to request keys from: the node that should have them, the live members, the
+ * seeds, and the dead members, because after a long absence all look dead.  With a tunnel, the seeds
+ * and the admitting member come before the live members.
  */
 static size_t list_rekey_addresses(const struct cluster *c, struct node_addr list[ADMIT_ADDRS_MAX])
 {
 	const struct config_addrs *seeds = &c->d->config.seeds;
 	const struct members *t = engine_members(c->engine);
-	uint32_t slots = members_slot_count(t), first = randombytes_uniform(slots);
 	uint32_t best = members_find(t, &c->rekey_from);
 	size_t n = 0;
 
 	if (best != MEMBER_NONE && best != 0)
 		n = append_member_addresses(c, members_at(t, best), list, n);
-	for (size_t i = 0; c->d->self.tunnel && i < seeds->n && n < ADMIT_ADDRS_MAX; i++)
-		list[n++] = seeds->list[i];
-	if (c->d->self.tunnel)
+	if (!c->d->self.tunnel)
+		n = append_members_in_state(c, false, list, n);
+	for (size_t i = 0; i < seeds->n && n < ADMIT_ADDRS_MAX; i++)
+		if (!node_addr_equal(&seeds->list[i], &c->addr))
+			list[n++] = seeds->list[i];
+	if (c->d->self.tunnel) {
 		n = cluster_append_admitter_addrs(c, list, n, ADMIT_ADDRS_MAX);
-	for (uint32_t i = 0; i < slots && n < ADMIT_ADDRS_MAX; i++) {
-		uint32_t slot = (first + i) % slots;
-		const struct member *m = members_at(t, slot);
-
-		if (m->profile && !node_id_equal(&m->profile->id, engine_id(c->engine)))
-			n = append_member_addresses(c, m, list, n);
+		n = append_members_in_state(c, false, list, n);
 	}
 
-	return n;
+	return append_members_in_state(c, true, list, n);
 }
 
 /* A newer version may have arrived during the handshake: keep it, and take the keys it lists. */

@@ -271,3 +271,18 @@ has_no_connection() { [[ -z $(on_host "$1" ss -Htn state established) ]]; }
 	wait_for knows_own_address b 10.99.0.72
 	wait_for all_see_all a b
 }
+
+@test "a host that missed a key rotation and the others' move gets the key from its seed" {
+	host_start a b
+	together a b
+	netd_stop b
+	wait_for sees a b dead
+	for step in add use remove; do netd_ask a key.rotate "{\"step\": \"$step\"}"; done
+	netd_stop a
+	moves_to a 10.99.0.71
+	netd_configure a 'advertise = 10.99.0.71'
+	netd_start a
+	netd_configure b 'seeds = 10.99.0.71'
+	netd_start b
+	wait_for all_see_all a b
+}

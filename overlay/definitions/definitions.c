@@ -11,6 +11,9 @@
 #include "overlay/members/gossip-engine.h"
 #include "overlay/base/event.h"
 
+#define EARLIEST_VALID_TIME_S 1767225600 /* 2026-01-01 */
+#define CLOCK_SKEW_S	      86400	 /* tolerated between nodes */
+
 /* ---- the module ------------------------------------------------------------ */
 
 static void definitions_receive_cb(void *self, const struct origin *o, const struct tlv *tlv,
@@ -208,6 +211,17 @@ int definitions_add(struct definitions *d, uint8_t kind, const char *name, const
 	return 0;
 }
 
+/*
+ * The time to sign in a tombstone, or 0 if the clock is known to be behind.  Other nodes would drop
+ * a tombstone with such a date as expired; one without a date never expires.
+ */
+static uint64_t get_removal_time(const struct definitions *d, ms_t now)
+{
+	const uint64_t wall = definitions_wall_clock(d, now);
+
+	return wall < EARLIEST_VALID_TIME_S || wall + CLOCK_SKEW_S < d->latest ? 0 : wall;
+}
+
 int definitions_remove(struct definitions *d, const struct definition_id *id, ms_t now,
 		       struct err *e)
 {
@@ -222,7 +236,7 @@ int definitions_remove(struct definitions *d, const struct definition_id *id, ms
 	if (definition_is_irremovable(d->entries[handle].live->def.kind))
 		return err_sys(e, EPERM, "cannot remove a keyring version or a token revocation");
 	made = definition_removal_sign(engine_env(d->engine), engine_self(d->engine), id,
-				       definitions_wall_clock(d, now));
+				       get_removal_time(d, now));
 	r = definitions_insert_removal(d, made, &by, &handle);
 	if (r < 0)
 		return err_sys(e, -r, "cannot store the removal of the definition");

@@ -88,7 +88,7 @@ void definitions_set_cluster_key(struct definitions *d, const uint8_t key[NODE_K
 bool definitions_are_synced(const struct definitions *d);
 
 /**
- * definitions_set_clock() - set the time; call it at the start, and about each minute
+ * definitions_set_clock() - set the time; call it at the start, each minute and after a jump
  * @now_s:	seconds since 1970
  *
  * Removes expired entries.  Nothing expires before the first call.

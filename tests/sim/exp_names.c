@@ -44,7 +44,7 @@ static const struct {
 #define FACTS 512
 #define NODES 50
 #define NAMES 12
-#define EPOCH 1700000000 /* seconds since 1970 when a simulation begins */
+#define EPOCH 1800000000 /* seconds since 1970 when a simulation begins */
 
 /* Something that was added, as far as the one who did it was told. */
 struct fact {

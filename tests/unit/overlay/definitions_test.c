@@ -27,7 +27,7 @@
 
 #define RECORDS 128
 #define PEOPLE	3
-#define YEAR_S	(365 * 24 * 3600)
+#define TODAY_S 1800000000 /* in 2027 */
 
 struct kept {
 	uint16_t kind;
@@ -912,24 +912,46 @@ static void revoked_token_is_kept_until_it_has_expired(void **state)
 	assert_true(definitions_root_hash(d) == 0);
 }
 
+static void a_removal_by_a_clock_that_is_behind_never_expires(void **state)
+{
+	const uint64_t later = (uint64_t)TODAY_S + 2 * DEFINITIONS_TOMBSTONE_TTL_S;
+	struct signed_definition *newer = network_of(&people[0], "db", later);
+	struct definition_id id = add("web");
+
+	(void)state;
+	definitions_set_clock(d, 20, world->now);
+	assert_int_equal(definitions_remove(d, &id, world->now, NULL), 0);
+	definitions_set_clock(d, TODAY_S, world->now);
+	receive_definition(newer);
+	assert_int_equal(definitions_remove(d, &newer->def.id, world->now, NULL), 0);
+	/* A clock that is only an hour behind is trusted. */
+	definitions_set_clock(d, later - 3600, world->now);
+	id = add("dns");
+	assert_int_equal(definitions_remove(d, &id, world->now, NULL), 0);
+	assert_int_equal(definitions_counters(d)->removed, 3);
+	definitions_set_clock(d, 2 * later, world->now);
+	assert_int_equal(definitions_counters(d)->removed, 2);
+	free(newer);
+}
+
 static void removal_is_remembered_for_long_enough(void **state)
 {
 	struct definition_id id;
 	struct removal *late;
 
 	(void)state;
-	definitions_set_clock(d, YEAR_S, world->now);
+	definitions_set_clock(d, TODAY_S, world->now);
 	id = add("web");
 	world->now += 1000 * 60; /* the clock advances automatically */
 	assert_int_equal(definitions_remove(d, &id, world->now, NULL), 0);
-	definitions_set_clock(d, YEAR_S + 59 + DEFINITIONS_TOMBSTONE_TTL_S, world->now);
+	definitions_set_clock(d, TODAY_S + 59 + DEFINITIONS_TOMBSTONE_TTL_S, world->now);
 	assert_int_equal(definitions_counters(d)->removed, 1);
-	definitions_set_clock(d, YEAR_S + 60 + DEFINITIONS_TOMBSTONE_TTL_S, world->now);
+	definitions_set_clock(d, TODAY_S + 60 + DEFINITIONS_TOMBSTONE_TTL_S, world->now);
 	assert_int_equal(definitions_counters(d)->removed, 0);
 	assert_true(definitions_root_hash(d) == 0);
 	for (unsigned int i = 0; i < n_kept; i++)
 		assert_int_equal(disk[i].len, 0);
-	late = removed_by(&people[0], &id, YEAR_S);
+	late = removed_by(&people[0], &id, TODAY_S);
 	receive_removal(late);
 	assert_int_equal(definitions_counters(d)->expired, 1);
 	free(late);
@@ -1020,6 +1042,7 @@ int main(void)
 		TEST(revocation_is_final),
 		TEST(each_revoked_token_is_found),
 		TEST(revoked_token_is_kept_until_it_has_expired),
+		TEST(a_removal_by_a_clock_that_is_behind_never_expires),
 		TEST(removal_is_remembered_for_long_enough),
 		TEST(a_large_definition_is_announced_and_sent_on_request),
 		TEST(an_announced_definition_is_requested_once),

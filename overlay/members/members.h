@@ -70,7 +70,10 @@ size_t members_memory_size(const struct members *t);
 /* The address and id to send to. */
 struct peer member_peer(const struct member *m);
 
-/* Pick up to @max different random members that are alive or suspect, never this node. */
+/*
+ * Pick @max different random members that are alive or suspect, or all if there are fewer; never
+ * this node or @but, which may be NULL.  Return: how many.
+ */
 size_t members_pick_random_alive(struct members *t, size_t max, const struct node_id *but,
 				 struct peer *ret);
 

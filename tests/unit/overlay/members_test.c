@@ -71,6 +71,29 @@ static void claims_in_any_order_converge(void **state)
 	}
 }
 
+static void the_live_members_are_picked_among_many_that_have_left(void **state)
+{
+	struct person a = person_of(1), b = person_of(2);
+	struct world *w = world_new(NULL);
+	struct peer picked[3];
+
+	(void)state;
+	world_join(w, &a);
+	world_join(w, &b);
+	for (uint16_t i = 3; i < 60; i++) {
+		struct person p = person_of(i);
+
+		world_join(w, &p);
+		world_claim(w, &p, &p.id, (struct member_version){ 1, 0, MEMBER_LEFT }, NULL);
+	}
+	for (int round = 0; round < 100; round++) {
+		assert_int_equal(members_pick_random_alive(engine_members(w->e), 3, NULL, picked), 2);
+		assert_int_equal(members_pick_random_alive(engine_members(w->e), 1, &a.id, picked), 1);
+		assert_true(node_id_equal(&picked[0].id, &b.id));
+	}
+	world_free(w);
+}
+
 static void a_claim_about_an_unknown_id_is_counted_and_ignored(void **state)
 {
 	struct person p = person_of(1), stranger = person_of(2);
@@ -415,6 +438,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(claims_in_any_order_converge),
+		cmocka_unit_test(the_live_members_are_picked_among_many_that_have_left),
 		cmocka_unit_test(a_claim_about_an_unknown_id_is_counted_and_ignored),
 		cmocka_unit_test(a_forged_profile_is_counted_and_ignored),
 		cmocka_unit_test(a_profile_with_the_id_of_another_member_is_refused),

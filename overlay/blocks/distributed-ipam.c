@@ -317,7 +317,8 @@ static int blocks_encode_broadcast(void *self, uint32_t key, struct tlv_writer *
 {
 	const struct blocks *b = self;
 
-	return ledger_append_entry_tlv(&b->ledger.entries[key], w);
+	/* ledger_drop_forget() may have shortened the ledger. */
+	return key < b->ledger.n ? ledger_append_entry_tlv(&b->ledger.entries[key], w) : -ENOENT;
 }
 
 struct blocks *blocks_new(struct gossip_engine *e)
@@ -358,14 +359,28 @@ static bool is_member_forgotten_cb(void *ctx, const struct node_id *id, uint32_t
 	return ledger_is_forgotten(&b->ledger, id, generation, true);
 }
 
+static void rebuild_reply_cache(struct blocks *b)
+{
+	digest_set_clear(&b->reply_cache);
+	for (uint32_t i = 0; i < b->ledger.n; i++)
+		range_request_cache_reply(b, i);
+}
+
+static void on_nonmember_contact(void *ctx, const struct node_id *id, uint32_t generation, ms_t now)
+{
+	if (takeover_on_contact(ctx, id, generation, now))
+		rebuild_reply_cache(ctx);
+}
+
 void blocks_start_module(struct blocks *b, enum blocks_start how, ms_t now)
 {
 	members_set_forgotten_filter(engine_members(b->engine),
-				     (struct members_forgotten){
-					     .is_forgotten = is_member_forgotten_cb, .ctx = b });
+				     (struct members_forgotten){ .is_forgotten =
+									 is_member_forgotten_cb,
+								 .on_contact = on_nonmember_contact,
+								 .ctx = b });
 	(void)ledger_restore_finish(&b->ledger);
-	for (uint32_t i = 0; i < b->ledger.n; i++)
-		range_request_cache_reply(b, i);
+	rebuild_reply_cache(b);
 	b->started = true;
 	b->ready = how != BLOCKS_REBOOT;
 	if (!b->ready)

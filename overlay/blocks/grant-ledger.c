@@ -346,6 +346,39 @@ bool ledger_issuer_is_forgotten(const struct ledger *l, const struct forget *f, 
 	return ledger_is_forgotten(l, &f->issuer, f->issuer_generation, complete);
 }
 
+/* Rebuilds the ledger from copies of the other entries. */
+int ledger_drop_forget(struct ledger *l, uint32_t handle)
+{
+	const struct record gone = { .kind = RECORD_FORGET,
+				     .key = l->entries[handle].forget->id.b,
+				     .key_len = GRANT_ID_LEN };
+	struct ledger next = { .engine = l->engine, .own_sequence = l->own_sequence };
+	/* This also writes all lazy records, so every copy is durable. */
+	int r = ledger_persist_record(l, &gone, STORE_DURABLE);
+	uint32_t at;
+
+	if (r < 0)
+		return r;
+	for (uint32_t i = 0; i < l->n_forgets; i++) {
+		const struct ledger_entry *e = &l->entries[l->forgets[i]];
+
+		if (l->forgets[i] != handle &&
+		    insert_forget_entry(&next, e->forget, NULL, &at) == 0)
+			next.entries[at].is_history = e->is_history;
+	}
+	for (uint32_t i = 0; i < l->n; i++) {
+		const struct grant *grant = l->entries[i].grant;
+
+		if (grant)
+			(void)insert_grant_entry(&next, xmemdup(grant, sizeof(*grant) + grant->len),
+						 NULL, NULL);
+	}
+	ledger_clear(l);
+	*l = next;
+
+	return 0;
+}
+
 /* ---- loading from disk ----------------------------------------------------- */
 
 void ledger_restore_record(struct ledger *l, const struct record *r)

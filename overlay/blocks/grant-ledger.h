@@ -3,7 +3,7 @@
  * grant-ledger - the replicated set of grants and forgets
  *
  * A grow-only set (a CRDT), eventually consistent by gossip and anti-entropy (set-anti-entropy.h).  Entries
- * are never removed, and the state of a forget only increases.  Every entry has been verified and
+ * are never removed, except by ledger_drop_forget(), and the state of a forget only increases.  Every entry has been verified and
  * stored.  Its handle is local to this process; handles increase in arrival order, so a grant's
  * handle is higher than its parent's.
  */
@@ -22,7 +22,8 @@ struct gossip_engine;
 struct ledger_entry {
 	const struct grant *grant; /* NULL for a forget */
 	struct forget *forget;
-	bool durable; /* known to be persisted */
+	bool durable;	 /* known to be persisted */
+	bool is_history; /* a forget of a generation that was never in the member table */
 };
 
 struct ledger {
@@ -56,6 +57,15 @@ int ledger_persist_grant_chain(struct ledger *l, uint32_t handle);
 /* As ledger_add_grant(), for a forget.  -EEXIST if it is known in this or a higher state. */
 int ledger_add_forget(struct ledger *l, const struct forget *forget, enum durability how,
 		      uint32_t *ret);
+
+/**
+ * ledger_drop_forget() - delete a forget that has proved false, and the grants that it authorized
+ *
+ * All handles change, and pointers to range maps and grants become invalid.  No space disappears.
+ *
+ * Return: 0, or the error from store(), in which case nothing has changed.
+ */
+int ledger_drop_forget(struct ledger *l, uint32_t handle);
 
 /*
  * Load stored records with ledger_restore_record(), in any order, then call ledger_restore_finish(), which

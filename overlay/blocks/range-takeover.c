@@ -190,29 +190,47 @@ static bool query_forget_witnesses(struct blocks *b, struct forget *f)
 	return asked > 0;
 }
 
+/* Generations follow the clock, so this one began on a host whose clock was ahead, or never. */
+static bool generation_is_in_future(const struct blocks *b, uint32_t generation, ms_t now)
+{
+	return generation >
+	       (uint64_t)engine_own_generation(b->engine) + now / 1000 + MAX_CLOCK_SKEW_S;
+}
+
+static bool forget_subject_is_unknown(const struct blocks *b, const struct forget *f)
+{
+	return members_find(engine_members(b->engine), &f->subject) == MEMBER_NONE;
+}
+
 /*
- * Accept a forget only if the sender is a member, the issuer is or was one, and the generation is
- * plausible (generations follow the clock).
+ * Accept a forget only if the sender is a member and the issuer is or was one.  An issuer that left
+ * before this node joined is requested from the sender, and anti-entropy repeats the forget.
+ *
+ * The generation must be plausible, unless the subject is unknown here.  Such a forget is history:
+ * it evicts no member, and takeover_on_contact() drops it if it is false.
  *
  * A committed forget implies that every member acked.  If this node did not, it wants confirmation
  * from a member other than the issuer.  It trusts the issuer alone only if the subject is not
  * alive, no witness is alive, or this node is still recovering: the issuer may have forgotten all
  * other nodes while it was alone, and then none of them could confirm it.
  */
-static bool forget_is_acceptable(struct blocks *b, const struct node_id *from, struct forget *f,
+static bool forget_is_acceptable(struct blocks *b, const struct peer *sender, struct forget *f,
 				 ms_t now)
 {
 	const struct members *t = engine_members(b->engine);
 	const struct forget_ack *ack = find_own_forget_ack(b, f);
-	const uint32_t most =
-		engine_own_generation(b->engine) + (uint32_t)(now / 1000) + MAX_CLOCK_SKEW_S;
+	const struct node_id *from = &sender->id;
 	uint32_t last = 0;
 
-	(void)last_known_generation(b, &f->subject, &last);
-	if (members_find(t, from) == MEMBER_NONE || (f->generation > last && f->generation > most))
+	if (members_find(t, from) == MEMBER_NONE)
 		return false;
 	if (members_find(t, &f->issuer) == MEMBER_NONE &&
-	    !ledger_is_forgotten(&b->ledger, &f->issuer, 0, true))
+	    !ledger_is_forgotten(&b->ledger, &f->issuer, 0, true)) {
+		engine_request_member(b->engine, sender, &f->issuer, now);
+		return false;
+	}
+	if (generation_is_in_future(b, f->generation, now) && !forget_subject_is_unknown(b, f) &&
+	    (last_known_generation(b, &f->subject, &last) < 0 || f->generation > last))
 		return false;
 
 	return f->state != FORGET_COMPLETE || !b->ready || !node_id_equal(from, &f->issuer) ||
@@ -529,8 +547,51 @@ int blocks_forget_node(struct blocks *b, const struct node_id *id, ms_t now, str
 
 /* ---- engine hooks ---------------------------------------------------------- */
 
+/* Delete a forget from the ledger, and update the handles that this module holds. */
+static bool drop_forget_record(struct blocks *b, uint32_t handle)
+{
+	struct grant_id *ids = xcalloc(b->n_takeovers + 1, sizeof(*ids));
+	bool is_dropped;
+
+	for (uint32_t i = 0; i < b->n_takeovers; i++)
+		ids[i] = forget_record_at(b, b->takeovers[i].handle)->id;
+	is_dropped = ledger_drop_forget(&b->ledger, handle) == 0;
+	for (uint32_t i = 0; i < b->n_takeovers; i++)
+		b->takeovers[i].handle = ledger_find_forget(&b->ledger, &ids[i]);
+	free(ids);
+
+	return is_dropped;
+}
+
+bool takeover_on_contact(struct blocks *b, const struct node_id *id, uint32_t generation, ms_t now)
+{
+	bool any = false;
+
+	for (uint32_t i = b->ledger.n_forgets; i-- > 0;) {
+		const struct ledger_entry *e = &b->ledger.entries[b->ledger.forgets[i]];
+		const struct forget *f = e->forget;
+
+		if (e->is_history && node_id_equal(&f->subject, id) &&
+		    f->generation >= generation && generation_is_in_future(b, f->generation, now) &&
+		    !node_id_equal(&f->issuer, engine_id(b->engine)))
+			any |= drop_forget_record(b, b->ledger.forgets[i]);
+	}
+
+	return any;
+}
+
 void takeover_resume_all(struct blocks *b, ms_t now)
 {
+	const struct members *t = engine_members(b->engine);
+
+	/* The profile of a forgotten member stays on disk, so it is in the table until now. */
+	for (uint32_t i = 0; i < b->ledger.n_forgets; i++) {
+		struct ledger_entry *e = &b->ledger.entries[b->ledger.forgets[i]];
+		const uint32_t slot = members_find(t, &e->forget->subject);
+
+		e->is_history = slot == MEMBER_NONE ||
+				members_at(t, slot)->generation < e->forget->generation;
+	}
 	for (uint32_t i = 0; i < b->ledger.n_forgets; i++) {
 		uint32_t handle = b->ledger.forgets[i];
 		const struct forget *f = forget_record_at(b, handle);
@@ -644,11 +705,13 @@ static void handle_forget_record(struct blocks *b, const struct origin *o, const
 		engine_counters(b->engine)->bad_tlv += r != -EKEYREJECTED;
 		return;
 	}
-	if (!forget_is_acceptable(b, &o->from.id, &f, now))
+	if (!forget_is_acceptable(b, &o->from, &f, now))
 		return;
 	r = ledger_add_forget(&b->ledger, &f, STORE_DURABLE, &handle);
-	if (r == 0)
+	if (r == 0) {
+		b->ledger.entries[handle].is_history = forget_subject_is_unknown(b, &f);
 		blocks_gossip_ledger_entry(b, handle, now);
+	}
 	/* The disk lacked our own forget, so it may lack grants as well. */
 	if (r == 0 && node_id_equal(&f.issuer, self))
 		recovery_mark_disk_stale(b, now);

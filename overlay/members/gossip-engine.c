@@ -155,6 +155,12 @@ void engine_join_cluster(struct gossip_engine *e, const struct node_addr *seeds,
 	push_pull_join_cluster(e->sync, seeds, n, now);
 }
 
+void engine_request_member(struct gossip_engine *e, const struct peer *from,
+			   const struct node_id *id, ms_t now)
+{
+	push_pull_request_member(e->sync, from, id, now);
+}
+
 void engine_leave_cluster(struct gossip_engine *e, ms_t now)
 {
 	members_mark_self_left(e->members, now);

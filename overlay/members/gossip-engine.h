@@ -65,6 +65,13 @@ void engine_start_gossip(struct gossip_engine *e, ms_t now);
 void engine_join_cluster(struct gossip_engine *e, const struct node_addr *seeds, size_t n,
 			 ms_t now);
 
+/*
+ * Ask @from for the member @id, also if it has left.  If @from knows it, it is in the table a moment
+ * later.  There is no retry.
+ */
+void engine_request_member(struct gossip_engine *e, const struct peer *from,
+			   const struct node_id *id, ms_t now);
+
 /* Leave the cluster; run the engine until engine_has_left_cluster(), at most a few seconds. */
 void engine_leave_cluster(struct gossip_engine *e, ms_t now);
 bool engine_has_left_cluster(const struct gossip_engine *e);

@@ -80,6 +80,8 @@ size_t members_pick_random_alive(struct members *t, size_t max, const struct nod
 /* Decides whether a generation of a member is forgotten and must be refused. */
 struct members_forgotten {
 	bool (*is_forgotten)(void *ctx, const struct node_id *id, uint32_t generation);
+	/* Called first if a node that is not in the table sends its own profile; may be NULL. */
+	void (*on_contact)(void *ctx, const struct node_id *id, uint32_t generation, ms_t now);
 	void *ctx;
 };
 

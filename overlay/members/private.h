@@ -46,6 +46,7 @@ struct member_claim {
 	uint64_t from;
 	const uint8_t *profile; /* signed bytes, NULL: none */
 	size_t profile_len;
+	bool is_from_subject; /* the member itself has sent it */
 };
 
 struct members *members_new(struct gossip_engine *e);
@@ -123,6 +124,8 @@ struct push_pull *push_pull_new(struct gossip_engine *e, struct members *t);
 void push_pull_free(struct push_pull *s);
 void push_pull_start(struct push_pull *s, ms_t now);
 void push_pull_join_cluster(struct push_pull *s, const struct node_addr *seeds, size_t n, ms_t now);
+void push_pull_request_member(struct push_pull *s, const struct peer *from,
+			      const struct node_id *id, ms_t now);
 
 /* Compare the membership root in a peer's ping or ack, and start a push/pull if needed. */
 void push_pull_on_peer_root(struct push_pull *s, const struct origin *o, uint64_t root, ms_t now);

@@ -20,6 +20,9 @@
  * if it is small, else a sample, and never more than its token bucket allows.  The new node gets
  * the rest by comparisons with members of the sample.  Each comparison doubles the known part, so
  * thousands of nodes can join through one seed at once.
+ *
+ * Members that have left are not in the hashes, so a new node may never receive them.  A module that
+ * needs one requests it: a Sync whose hash for that id's range is wrong on purpose.
  */
 #include <stdlib.h>
 
@@ -39,10 +42,11 @@
 #define GOSSIP_SETTLE_MS 2000	     /* time that gossip needs to remove a difference */
 #define MATCHES_TO_CONVERGE                                                                        \
 	3 /* matching roots that end a divergence; fewer may all be from one partition */
-#define BACKOFF_MIN_MS 300 /* between exchanges while they bring changes */
-#define BACKOFF_MAX_MS 8000
-#define REPLY_RATE     (1500 * 1000) /* bytes per second of replies */
-#define REPLY_BURST    (2 * REPLY_RATE)
+#define BACKOFF_MIN_MS	300 /* between exchanges while they bring changes */
+#define BACKOFF_MAX_MS	8000
+#define LOOKUP_DELAY_MS 200	      /* collects the requests for members into one message */
+#define REPLY_RATE	(1500 * 1000) /* bytes per second of replies */
+#define REPLY_BURST	(2 * REPLY_RATE)
 
 /* What the peer's reply showed about a member in this node's table. */
 enum peer_knowledge { NOT_IN_REPLY = 0, PEER_HAS, PEER_LACKS };
@@ -69,6 +73,9 @@ struct push_pull {
 	uint8_t equal_in_row; /* number of successive equal roots */
 	int64_t tokens;
 	ms_t filled_at;
+	uint8_t lookup_ranges[MEMBER_BUCKETS / 8]; /* bitmap of the ranges to request */
+	struct peer lookup_peer;
+	ms_t lookup_at; /* when to request them; MS_NEVER: there are none */
 };
 
 /* ---- ranges --------------------------------------------------------------------- */
@@ -195,6 +202,33 @@ static void send_member_sync_request(struct push_pull *s, const struct peer *to,
 	message_batch_flush(&batch);
 }
 
+/* The nonce is 0, so the reply ends no exchange; its claims are merged like any others. */
+static void send_member_lookup(struct push_pull *s)
+{
+	member_Sync m = { .profiles = true, .buckets.size = 4 * MEMBER_BUCKETS };
+	struct message_batch batch;
+
+	hash_member_ranges(s->members, MEMBER_BUCKETS, m.buckets.bytes);
+	for (unsigned int i = 0; i < MEMBER_BUCKETS; i++)
+		m.buckets.bytes[4 * i] ^= bit_is_set(s->lookup_ranges, i);
+	memset(s->lookup_ranges, 0, sizeof(s->lookup_ranges));
+	s->lookup_at = MS_NEVER;
+	message_batch_init(&batch, s, &s->lookup_peer);
+	message_batch_append_tlv(&batch, TLV_SYNC, member_Sync_fields, &m);
+	message_batch_flush(&batch);
+}
+
+void push_pull_request_member(struct push_pull *s, const struct peer *from,
+			      const struct node_id *id, ms_t now)
+{
+	const unsigned int range = id_range_index(id, MEMBER_BUCKETS);
+
+	s->lookup_ranges[range / 8] |= (uint8_t)(1U << range % 8);
+	s->lookup_peer = *from;
+	if (s->lookup_at == MS_NEVER)
+		s->lookup_at = now + LOOKUP_DELAY_MS;
+}
+
 static void send_join_request(struct push_pull *s, ms_t now)
 {
 	const struct profile *own = members_at(s->members, MEMBER_SELF)->profile;
@@ -229,7 +263,7 @@ static void handle_join_request(struct push_pull *s, const struct origin *o, con
 				ms_t now)
 {
 	member_Join m = member_Join_init_zero;
-	struct member_claim claim = { .id = o->from.id };
+	struct member_claim claim = { .id = o->from.id, .is_from_subject = true };
 	member_Welcome welcome;
 	struct message_batch batch;
 
@@ -323,6 +357,7 @@ static void handle_member_sync_claim(struct push_pull *s, const struct origin *o
 
 	if (!members_decode_claim(t, part, &buf, &c))
 		return;
+	c.is_from_subject = node_id_equal(&c.id, &o->from.id);
 	/*
 	 * After a partition each half considers the other half dead.  A node that has just started
 	 * accepts the claim.
@@ -448,6 +483,8 @@ static void push_pull_tick(void *self, ms_t now)
 		s->in_progress = false;
 		update_push_pull_backoff(s, false, now);
 	}
+	if (now >= s->lookup_at)
+		send_member_lookup(s);
 	/* The seeds may be gone permanently, so keep syncing with known members meanwhile. */
 	if (s->joining && now >= s->join_at)
 		send_join_request(s, now);
@@ -468,6 +505,8 @@ static ms_t push_pull_deadline(const void *self)
 		other = s->requested_at + REPLY_TIMEOUT_MS;
 	else if (s->settling)
 		other = s->next;
+	if (s->lookup_at < other)
+		other = s->lookup_at;
 	return join < other ? join : other;
 }
 
@@ -488,6 +527,7 @@ struct push_pull *push_pull_new(struct gossip_engine *e, struct members *t)
 	s->members = t;
 	s->wait = BACKOFF_MIN_MS;
 	s->tokens = REPLY_BURST;
+	s->lookup_at = MS_NEVER;
 	return s;
 }
 

@@ -244,7 +244,7 @@ static bool update_member_profile_if_newer(struct members *t, uint32_t slot,
 	return true;
 }
 
-static uint32_t add_member_from_claim(struct members *t, const struct member_claim *c)
+static uint32_t add_member_from_claim(struct members *t, const struct member_claim *c, ms_t now)
 {
 	const struct profile *p;
 	uint32_t slot;
@@ -257,6 +257,8 @@ static uint32_t add_member_from_claim(struct members *t, const struct member_cla
 	p = verify_claim_profile(t, c);
 	if (!p)
 		return MEMBER_NONE;
+	if (c->is_from_subject && c->ver.state <= MEMBER_SUSPECT && t->forgotten.on_contact)
+		t->forgotten.on_contact(t->forgotten.ctx, &p->id, p->generation, now);
 	if (t->forgotten.is_forgotten &&
 	    t->forgotten.is_forgotten(t->forgotten.ctx, &p->id, p->generation)) {
 		members_release_profile(t, p);
@@ -396,7 +398,7 @@ bool members_merge_claim(struct members *t, const struct member_claim *c, bool g
 	if (!added && member_claim_is_redundant(&t->m[slot], c))
 		return confirm_suspicion(t, slot, c, now);
 	if (added)
-		slot = add_member_from_claim(t, c);
+		slot = add_member_from_claim(t, c, now);
 	if (slot == MEMBER_NONE)
 		return false;
 
@@ -556,6 +558,7 @@ static void receive_member_claim(void *self, const struct origin *o, const struc
 
 	if (!members_decode_claim(t, tlv, &buf, &c))
 		return;
+	c.is_from_subject = node_id_equal(&c.id, &o->from.id);
 	/*
 	 * A partition may be healing now, and the other side may still be gossiping that the
 	 * members on this side are dead.

@@ -87,8 +87,10 @@ static void the_live_members_are_picked_among_many_that_have_left(void **state)
 		world_claim(w, &p, &p.id, (struct member_version){ 1, 0, MEMBER_LEFT }, NULL);
 	}
 	for (int round = 0; round < 100; round++) {
-		assert_int_equal(members_pick_random_alive(engine_members(w->e), 3, NULL, picked), 2);
-		assert_int_equal(members_pick_random_alive(engine_members(w->e), 1, &a.id, picked), 1);
+		assert_int_equal(members_pick_random_alive(engine_members(w->e), 3, NULL, picked),
+				 2);
+		assert_int_equal(members_pick_random_alive(engine_members(w->e), 1, &a.id, picked),
+				 1);
 		assert_true(node_id_equal(&picked[0].id, &b.id));
 	}
 	world_free(w);

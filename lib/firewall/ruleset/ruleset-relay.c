@@ -155,7 +155,11 @@ static const struct nft_rule unserved[] = {
 	{ &ruleset_inet_table, #name, type, NF_INET_##hook, priority }, .lines = name
 
 static const struct ruleset_chain chains[] = {
-	{ HOOK(relay, "filter", PRE_ROUTING, NF_IP_PRI_NAT_DST + 10) },
+	/*
+	 * After firewalld's reverse path filter.  In recent kernels, `fib` does not exempt a loopback
+	 * packet that has a socket, so that filter would drop the clients at ::1.
+	 */
+	{ HOOK(relay, "filter", PRE_ROUTING, NF_IP_PRI_FILTER + 20) },
 	{ HOOK(relay_bridged, "filter", PRE_ROUTING, NF_IP_PRI_FIRST) },
 	{ CHAIN(relay_select) },
 	{ CHAIN(relay_outside) },

@@ -158,6 +158,15 @@ both_ways() {
 	assert_answer "host 8080 $OUTSIDE6"$'\n'"c1 80 $RELAYED" outside tcp "$WAN6" 9090 , tcp "$WAN6" 8080
 }
 
+@test "ports answer at ::1 beside firewalld's reverse path filter" {
+	need_sk_lookup
+	tcp_web
+	in_ns host nft 'table inet filter { chain rpfilter { type filter hook prerouting priority filter + 10;
+		meta nfproto ipv6 fib saddr . mark . iif oif missing drop; }; }'
+	check() { assert_answer "c1 80 10.75.0.1" host tcp ::1 8080; }
+	both_ways check
+}
+
 @test "an upgrade refuses no client, and the new program does without the hooks again" {
 	need_sk_lookup
 	local plugins=$BATS_TEST_TMPDIR/plugins old

@@ -4,6 +4,8 @@
  *
  * `heddle doctor` and `heddle why` use this to explain why NAT traversal between two hosts fails.
  */
+#include <errno.h>
+
 #include "lib/base/cleanup.h"
 #include "netd/loop/sockaddr.h"
 #include "netd/model/id-format.h"
@@ -57,6 +59,16 @@ static json_t *tunnel_path_to_json(const struct cluster *c, const struct member 
 	return o;
 }
 
+/* Sends an empty datagram to an address of the tunnel that no node has.  Return: whether a rule drops it. */
+static bool probe_tunnel_output_filter(const struct cluster *c)
+{
+	struct node_addr nobody = c->addr;
+
+	nobody.ip.b[15] ^= 1;
+
+	return sockets_send_datagram(c->port, &nobody, &c->addr.ip, NULL, 0) == -EPERM;
+}
+
 /*
  * If this node was admitted but no member has responded since, say which ports to open; otherwise
  * return NULL. The join has shown that TCP to the member works.
@@ -73,6 +85,12 @@ static json_t *unanswered_join_hint(const struct cluster *c)
 		return json_sprintf(
 			"this node was admitted to the cluster at %s, but no node has answered it "
 			"since: open UDP port %u on the machine with that address, and on this one",
+			at, c->addr.port);
+	if (probe_tunnel_output_filter(c))
+		return json_sprintf(
+			"this node was admitted to the cluster at %s, but this host's firewall "
+			"drops its outgoing packets: accept UDP and TCP port %u, and VXLAN, on the "
+			"interface " TUNNEL_ALL " in the chain OUTPUT",
 			at, c->addr.port);
 	if (tunnel_count_paths(c->tunnel).direct + tunnel_count_paths(c->tunnel).tcp > 0)
 		return json_sprintf("this node was admitted to the cluster at %s, but no node has "

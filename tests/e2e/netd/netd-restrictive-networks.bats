@@ -144,8 +144,12 @@ point_name_at() {
 	netd_run b join "$(token_create a)" kiln.example.org &
 	joining=$!
 	wait_for doctor_matches b 'open UDP and TCP port 4794 on the interface heddle-wg-all on the machine'
+	on_host b nft 'add table inet own; add chain inet own out { type filter hook output priority 0; }
+		add rule inet own out oifname "heddle-wg-all" drop'
+	wait_for doctor_matches b 'drops its outgoing packets: accept UDP and TCP port 4794, and VXLAN, on the interface heddle-wg-all'
 	kill -0 "$joining"
 	on_host a nft delete table inet own
+	on_host b nft insert rule inet own out 'oifname "heddle-wg-all" meta l4proto { tcp, udp } th dport { 4789, 4794 } accept'
 	wait "$joining"
 	assert_connected a b
 }

@@ -15,6 +15,7 @@
 #include "cli/network-log.h"
 #include "cli/network-option-flags.h"
 #include "host/attachments/reconcile.h"
+#include "host/engines/engine.h"
 #include "host/networks/bridge.h"
 #include "host/networks/draft-conf-dir.h"
 #include "host/networks/ownership.h"
@@ -39,10 +40,7 @@
 #include "lib/firewall/lists/allow-logger.h"
 #include "lib/network/allow-options.h"
 #include "lib/network/conflist.h"
-#include "lib/docker/dockerd-client.h"
 #include "lib/network/validate.h"
-
-#define DOCKER_TIMEOUT_MS 5000
 
 /* ---- command line ---------------------------------------------------------- */
 
@@ -376,13 +374,11 @@ static int find_network(const struct store *s, const char *name, const struct ne
 			struct err *e)
 {
 	const int r = store_find_network(s, name, ret, e);
-	AUTO_FREE char *path = xasprintf("/networks/%s", name);
 	AUTO_JSON json_t *entry = NULL;
 
-	if (r != -ENOENT || network_check_name(name, NULL) < 0 || !dockerd_is_running())
+	if (r != -ENOENT || network_check_name(name, NULL) < 0 ||
+	    engine_inspect_network(ENGINE_DOCKER, name, &entry) != ENGINE_ANSWERED)
 		return r;
-	dockerd_set_timeout(DOCKER_TIMEOUT_MS);
-	entry = dockerd_get_json(DOCKERD_SOCKET, path);
 	if (strcmp(json_text(entry, "Name"), name) == 0 &&
 	    strncmp(json_text(entry, "Driver"), "heddle", strlen("heddle")) != 0)
 		err_detail(

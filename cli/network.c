@@ -17,6 +17,7 @@
 #include "host/attachments/container-attach.h"
 #include "host/attachments/endpoint-spec.h"
 #include "host/attachments/netns-target.h"
+#include "host/engines/engine.h"
 #include "host/repair/forward-guard.h"
 #include "cli/commands.h"
 #include "cli/doctor/setting-addresses.h"
@@ -609,7 +610,7 @@ static int delegate_connect_to_dockerd(const char *verb, const char *network, co
 		for (size_t i = 0; i < spec->aliases.n; i++)
 			json_array_append_new(aliases, json_string(spec->aliases.v[i]));
 	}
-	if (dockerd_call(DOCKERD_SOCKET, "POST", what, body, &why) < 0 && !why)
+	if (engine_call_docker("POST", what, body, 0, &why) < 0 && !why)
 		return err_msg(e, EIO,
 			       "cannot %s Docker's container %.12s: dockerd does not respond "
 			       "at " DOCKERD_SOCKET "; check that it is running",

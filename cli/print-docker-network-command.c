@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "cli/commands.h"
+#include "host/engines/engine.h"
 #include "host/networks/engine-sync.h"
 #include "host/base/netd-request.h"
 #include "lib/base/cleanup.h"
@@ -55,10 +56,9 @@ static json_t *build_docker_create_argv(const json_t *doc, const char *name, boo
 /* If Docker has the network, builds a command that prints its ID, as `create` would. */
 static bool build_docker_inspect_argv(const char *name, json_t **ret)
 {
-	AUTO_FREE char *what = xasprintf("/networks/%s", name);
-	AUTO_JSON json_t *doc = dockerd_is_running() ? dockerd_get_json(DOCKERD_SOCKET, what)
-						     : NULL;
+	AUTO_JSON json_t *doc = NULL;
 
+	(void)engine_inspect_network(ENGINE_DOCKER, name, &doc);
 	if (doc)
 		*ret = json_pack("[s, s, s, s, s, s]", "docker", "network", "inspect", "--format",
 				 "{{.Id}}", name);

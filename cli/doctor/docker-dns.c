@@ -1,23 +1,21 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* docker-dns - the check "docker-dns": containers whose --dns, --link or service name does not work */
+#include "cli/doctor/ask-engines.h"
 #include "lib/names/docker-dns.h"
 
 #include <netinet/in.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "cli/doctor/doctor.h"
 #include "host/repair/list-verdict.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/json.h"
-#include "lib/base/memory.h"
 #include "lib/docker/dockerd-client.h"
 #include "lib/network/conflist.h"
 #include "lib/network/network.h"
 
-#define DOCKER_TIMEOUT_MS 5000
-#define DNS_PORT	  53
-#define COMPOSE		  "com.docker.compose."
+#define DNS_PORT 53
+#define COMPOSE	 "com.docker.compose."
 
 static bool may_restrict_dns(const struct network *net)
 {
@@ -104,8 +102,7 @@ static void check_servers(struct doctor *d, const json_t *container, const char 
 static void check_container(struct doctor *d, const char *id, const char *network,
 			    const json_t *daemon_servers)
 {
-	AUTO_FREE char *path = xasprintf("/containers/%s/json", id);
-	AUTO_JSON json_t *container = dockerd_get_json(DOCKERD_SOCKET, path);
+	AUTO_JSON json_t *container = doctor_inspect_docker_container(d, id);
 	const json_t *servers = json_object_get(json_object_get(container, "HostConfig"), "Dns");
 	const char *sandbox =
 		json_text(json_object_get(container, "NetworkSettings"), "SandboxKey");
@@ -142,13 +139,12 @@ static void check_service_name(struct doctor *d, const json_t *listed)
 {
 	const json_t *labels = json_object_get(listed, "Labels"), *endpoint;
 	const char *service = json_text(labels, COMPOSE "service"), *network, *name;
-	AUTO_FREE char *path = xasprintf("/containers/%s/json", json_text(listed, "Id"));
 	AUTO_JSON json_t *container = NULL;
 
 	/* Containers of `compose run` never have the name. */
 	if (strcmp(json_text(labels, COMPOSE "oneoff"), "False") != 0)
 		return;
-	container = dockerd_get_json(DOCKERD_SOCKET, path);
+	container = doctor_inspect_docker_container(d, json_text(listed, "Id"));
 	name = json_text(container, "Name");
 	name += *name == '/';
 	json_object_foreach(get_endpoints(container), network, endpoint) {
@@ -177,10 +173,9 @@ int doctor_check_docker_dns(struct doctor *d, struct err *)
 	for (i = 0; i < d->store.n; i++)
 		is_needed |= may_restrict_dns(&d->store.networks[i]) ||
 			     network_pairs_get(&d->store.networks[i].labels, COMPOSE "project");
-	if (!is_needed || geteuid() != 0 || !dockerd_is_running())
+	if (!is_needed)
 		return 0;
-	dockerd_set_timeout(DOCKER_TIMEOUT_MS);
-	containers = dockerd_get_json(DOCKERD_SOCKET, "/containers/json");
+	containers = doctor_list_docker_containers(d, ENGINE_RUNNING);
 	config = json_load_file(DOCKERD_CONFIG, 0, NULL);
 	json_array_foreach(containers, i, container) {
 		const char *network = find_restricting_network(d, container);

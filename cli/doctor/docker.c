@@ -6,6 +6,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "cli/doctor/ask-engines.h"
 #include "host/attachments/plugin-chain.h"
 #include "host/attachments/container-attach.h"
 #include "cli/doctor/doctor.h"
@@ -19,8 +20,6 @@
 #include "lib/base/json.h"
 #include "lib/base/well-known-paths.h"
 #include "lib/docker/dockerd-client.h"
-
-#define DOCKER_TIMEOUT_MS 5000
 
 static bool is_docker_driver_listening(void)
 {
@@ -134,12 +133,8 @@ int doctor_check_docker(struct doctor *d, struct err *)
 
 	check_adopted_containers(d);
 	check_container_names(d);
-	dockerd_set_timeout(DOCKER_TIMEOUT_MS);
-	/* Only root may connect to the driver. */
-	entries = geteuid() == 0 && dockerd_is_running()
-			  ? dockerd_get_json(DOCKERD_SOCKET, "/networks")
-			  : NULL;
-	if (!json_is_array(entries))
+	entries = doctor_list_docker_networks(d);
+	if (!entries)
 		return 0;
 	check_docker_network_mirrors(d, entries);
 	for (size_t i = 0; i < d->store.n; i++)

@@ -8,19 +8,11 @@
 #include "cli/doctor/failed-starts.h"
 
 #include <string.h>
-#include <unistd.h>
 
+#include "cli/doctor/ask-engines.h"
 #include "cli/doctor/doctor.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/json.h"
-#include "lib/base/memory.h"
-#include "lib/docker/dockerd-client.h"
-
-#define DOCKER_TIMEOUT_MS 5000
-
-/* {"status":["exited","created"]} */
-#define STOPPED_CONTAINERS                                                                         \
-	"/containers/json?all=1&filters=%7B%22status%22:%5B%22exited%22,%22created%22%5D%7D"
 
 /* @container: an entry of dockerd's list.  @networks: dockerd's list of networks */
 static bool is_on_heddle_network(const json_t *container, const json_t *networks)
@@ -53,8 +45,7 @@ static bool is_driver_error(const char *error)
 
 static void check_stopped_container(struct doctor *d, const char *id)
 {
-	AUTO_FREE char *path = xasprintf("/containers/%s/json", id);
-	AUTO_JSON json_t *c = dockerd_get_json(DOCKERD_SOCKET, path);
+	AUTO_JSON json_t *c = doctor_inspect_docker_container(d, id);
 	const json_t *state = json_object_get(c, "State");
 	const char *name = json_text(c, "Name"), *error = json_text(state, "Error");
 	const char *policy =
@@ -75,12 +66,9 @@ void doctor_report_failed_starts(struct doctor *d)
 	const json_t *container;
 	size_t i;
 
-	if (geteuid() != 0 || !dockerd_is_running())
-		return;
-	dockerd_set_timeout(DOCKER_TIMEOUT_MS);
-	stopped = dockerd_get_json(DOCKERD_SOCKET, STOPPED_CONTAINERS);
+	stopped = doctor_list_docker_containers(d, ENGINE_STOPPED);
 	if (json_array_size(stopped) > 0)
-		networks = dockerd_get_json(DOCKERD_SOCKET, "/networks");
+		networks = doctor_list_docker_networks(d);
 	json_array_foreach(stopped, i, container)
 		if (is_on_heddle_network(container, networks))
 			check_stopped_container(d, json_text(container, "Id"));

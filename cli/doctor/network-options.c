@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* network-options - the checks "options", "fixed-addresses" and "host-access": settings that do not do what they say */
 #include <string.h>
-#include <unistd.h>
 
+#include "cli/doctor/ask-engines.h"
 #include "cli/doctor/doctor.h"
 #include "cli/doctor/option-labels.h"
 #include "host/networks/ownership.h"
@@ -19,17 +19,6 @@
 #include "lib/network/allow-options.h"
 #include "lib/network/conflist.h"
 #include "lib/network/driver-options.h"
-
-#define DOCKER_TIMEOUT_MS 5000
-
-/* Return: owned by the caller; NULL if dockerd does not answer. */
-static json_t *query_dockerd(const char *path)
-{
-	dockerd_set_timeout(DOCKER_TIMEOUT_MS);
-
-	return geteuid() == 0 && dockerd_is_running() ? dockerd_get_json(DOCKERD_SOCKET, path)
-						      : NULL;
-}
 
 /* Return: the network behind Docker's entry @id; NULL if that is not heddle's. */
 static const struct network *find_linked_network(const struct doctor *d, const char *id)
@@ -127,7 +116,7 @@ static void check_default_vlan(struct doctor *d, const struct network *net)
 
 int doctor_check_network_options(struct doctor *d, struct err *)
 {
-	AUTO_JSON json_t *entries = query_dockerd("/networks");
+	AUTO_JSON json_t *entries = doctor_list_docker_networks(d);
 	const json_t *entry;
 	size_t i;
 
@@ -186,7 +175,7 @@ static void list_fixed_addresses_at_risk(const struct doctor *d, const json_t *c
 
 int doctor_check_fixed_addresses(struct doctor *d, struct err *)
 {
-	AUTO_JSON json_t *containers = query_dockerd("/containers/json?all=1");
+	AUTO_JSON json_t *containers = doctor_list_docker_containers(d, ENGINE_ALL);
 	const json_t *container;
 	size_t k;
 

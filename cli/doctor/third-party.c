@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/doctor/ask-engines.h"
 #include "cli/doctor/doctor.h"
 #include "host/gc/stale-host-state.h"
 #include "host/why/docker-host-state.h"
@@ -160,15 +161,33 @@ int doctor_check_docker_ipv6(struct doctor *d, struct err *e)
 
 /* ---- services of Docker's swarm ---------------------------------------------------------------------- */
 
-static bool text_has_line(const char *text, const char *line)
+/* Whether dockerd's list @entries has a network that heddle has registered as @name. */
+static bool has_mirror(const json_t *entries, const char *name)
 {
-	const size_t len = strlen(line);
+	const json_t *entry;
+	size_t i;
 
-	for (; *text; text += strcspn(text, "\n"), text += *text == '\n')
-		if (strcspn(text, "\n") == len && strncmp(text, line, len) == 0)
+	json_array_foreach(entries, i, entry)
+		if (strcmp(json_text(entry, "Name"), name) == 0 &&
+		    json_object_get(json_object_get(entry, "Labels"), DOCKER_MIRROR_LABEL))
 			return true;
 
 	return false;
+}
+
+/* A manager knows all networks of its swarm. */
+static void check_swarm_plugin_unneeded(struct doctor *d, const json_t *entries)
+{
+	const char *first = NULL;
+	const json_t *entry;
+	size_t i;
+
+	json_array_foreach(entries, i, entry)
+		if (strcmp(json_text(entry, "Driver"), SWARM_PLUGIN) == 0 &&
+		    (!first || strcmp(json_text(entry, "Name"), first) < 0))
+			first = json_text(entry, "Name");
+	if (first)
+		doctor_report(d, CAUSE_SWARM_MISSING, first);
 }
 
 /*
@@ -178,38 +197,26 @@ static bool text_has_line(const char *text, const char *line)
  */
 int doctor_check_docker_swarm(struct doctor *d, struct err *)
 {
-	static const char *const list_plugins[] = {
-		"docker", "plugin", "ls", "--format", "{{.Name}} {{.Enabled}}", NULL
-	};
-	static const char by_label[] = "label=" DOCKER_MIRROR_LABEL;
-	const char *list[] = { "docker", "network",  "ls",	  "--filter",
-			       by_label, "--format", "{{.Name}}", NULL };
-	AUTO_FREE char *plugins = NULL, *names = NULL;
+	AUTO_JSON json_t *plugin = NULL, *entries = NULL;
 	bool spans = false;
 
 	for (size_t i = 0; i < d->store.n; i++)
 		spans |= d->store.networks[i].scope == NETWORK_SWARM;
-	plugins = spans ? why_run_command(list_plugins) : NULL;
-	if (!plugins)
+	if (!spans || !doctor_has_answer(d, ENGINE_DOCKER,
+					 engine_inspect_docker_plugin(SWARM_PLUGIN, &plugin)))
 		return 0;
-	if (text_has_line(plugins, "heddle:swarm false")) {
+	if (plugin && !json_is_true(json_object_get(plugin, "Enabled"))) {
 		doctor_report(d, CAUSE_SWARM_DISABLED);
 		return 0;
 	}
-	if (!text_has_line(plugins, "heddle:swarm true")) {
-		/* A manager knows all networks of its swarm. */
-		list[4] = "driver=" SWARM_PLUGIN;
-		names = why_run_command(list);
-		if (names && *names)
-			doctor_report(d, CAUSE_SWARM_MISSING, strtok(names, "\n"));
-		return 0;
-	}
-	names = why_run_command(list);
-	for (size_t i = 0; names && i < d->store.n; i++) {
+	entries = doctor_list_docker_networks(d);
+	if (!plugin)
+		check_swarm_plugin_unneeded(d, entries);
+	for (size_t i = 0; plugin && entries && i < d->store.n; i++) {
 		const struct network *net = &d->store.networks[i];
 		AUTO_FREE char *name = xasprintf(SWARM_CONFIG_PREFIX "%s", net->name);
 
-		if (net->scope == NETWORK_SWARM && !text_has_line(names, name))
+		if (net->scope == NETWORK_SWARM && !has_mirror(entries, name))
 			doctor_report(d, CAUSE_SWARM_NETWORK, net->name, name);
 	}
 

@@ -15,6 +15,7 @@
 #include <sys/param.h>
 #include <unistd.h>
 
+#include "host/engines/engine.h"
 #include "host/health/engine-health.h"
 #include "host/networks/cluster-network.h"
 #include "host/networks/docker-mirror.h"
@@ -106,7 +107,7 @@ static void handle_docker_event(const struct driver *d, struct health_reporter *
 /* Returns when dockerd closes the event stream. */
 static void follow_docker_events(const struct driver *d, struct health_reporter *health, int files)
 {
-	AUTO(dockerd_closep) FILE *events = dockerd_open(d->dockerd, EVENTS);
+	AUTO(dockerd_closep) FILE *events = dockerd_open(d->dockerd, EVENTS, 0);
 	struct pollfd fds[] = { { .fd = files, .events = POLLIN }, { .events = POLLIN } };
 	AUTO_FREE char *line = NULL;
 	bool networks = true, adopted = false, reports_health = false;
@@ -122,6 +123,8 @@ static void follow_docker_events(const struct driver *d, struct health_reporter 
 	stale_endpoints_remove(d);
 	network_order_prune();
 	refresh_all_containers(d);
+	/* From here on, a container that blocks its inspection must not hold up the events. */
+	dockerd_set_timeout(ENGINE_DOCKER_TIMEOUT_MS);
 	for (;;) {
 		if (networks || (!adopted && adopt_can_read_netd_records(d))) {
 			adopted = adopt_all_docker_networks(d);

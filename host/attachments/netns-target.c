@@ -9,11 +9,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "host/engines/engine.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/file.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
-#include "lib/base/subprocess.h"
 #include "lib/base/well-known-paths.h"
 #include "lib/cni/cni.h"
 #include "lib/kernel/netns.h"
@@ -170,13 +170,13 @@ int netns_target_ask_engines(const char *text, bool with_podman, struct target *
 		return r;
 	for (size_t i = with_podman ? 0 : 1; i < ARRAY_SIZE(engines); i++) {
 		const char *const argv[] = { engines[i], "container", "inspect", "--", text, NULL };
-		AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
+		AUTO_FREE char *output = NULL;
 		AUTO_JSON json_t *list = NULL;
 
 		/* The engine may not be installed, or have no such container. */
-		if (subprocess_run(argv, "", &end, NULL) < 0 || end.status != 0)
+		if (engine_run_command(argv, &output) != ENGINE_ANSWERED)
 			continue;
-		list = json_loads(end.output, 0, NULL);
+		list = json_loads(output, 0, NULL);
 		if (json_array_size(list) > 0)
 			return open_inspected_container(engines[i], text, json_array_get(list, 0),
 							ret, e);

@@ -18,39 +18,23 @@
 
 #include "host/base/paths.h"
 #include "host/base/progress-and-warnings.h"
+#include "host/engines/engine.h"
 #include "host/health/engine-health.h"
 #include "lib/base/cleanup.h"
-#include "lib/base/json-lenient.h"
 #include "lib/base/memory.h"
-#include "lib/base/subprocess.h"
 #include "lib/base/well-known-paths.h"
 
-#define TIMED_OUT 124 /* timeout(1)'s exit status */
+#define INSPECT_TIMEOUT_S 10 /* netd expects a report every 15 s */
 
-/* Running Podman would create its storage on a host where nobody has used it. */
-static bool has_podman_run(void)
-{
-	return access(PODMAN_RUN_DIR, F_OK) == 0 || access("/run/containers/storage", F_OK) == 0;
-}
-
-/* Podman prints the containers that it knows, and fails for the others. */
+/* A health_reporter.inspect. */
 static json_t *inspect_with_podman(const json_t *ids, const void *)
 {
-	static const char *const command[] = { "timeout", "-k",	       "1",	  "10",
-					       "podman",  "container", "inspect", "--" };
-	AUTO_FREE const char **argv =
-		xcalloc(ARRAY_SIZE(command) + json_array_size(ids) + 1, sizeof(*argv));
-	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
+	json_t *all = NULL;
 
-	if (!has_podman_run())
-		return json_array();
-	memcpy(argv, command, sizeof(command));
-	for (size_t i = 0; i < json_array_size(ids); i++)
-		argv[ARRAY_SIZE(command) + i] = json_string_value(json_array_get(ids, i));
-	if (subprocess_run(argv, "", &end, NULL) < 0 || end.status == TIMED_OUT)
-		return NULL;
-
-	return json_load_lenient(end.output, strlen(end.output), NULL);
+	return engine_inspect_containers(ENGINE_PODMAN, ids, INSPECT_TIMEOUT_S, &all) ==
+			       ENGINE_ABSENT
+		       ? json_array()
+		       : all;
 }
 
 /* A new container gets no connections until it is reported, so its cached result ends the wait. */

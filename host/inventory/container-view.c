@@ -9,6 +9,7 @@
 
 #include "host/attachments/external-dns.h"
 #include "host/attachments/published-ports.h"
+#include "host/engines/engine.h"
 #include "host/inventory/inventory.h"
 #include "host/networks/store.h"
 #include "lib/base/cleanup.h"
@@ -16,7 +17,6 @@
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/text.h"
-#include "lib/docker/dockerd-client.h"
 #include "lib/firewall/ruleset/ruleset.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
@@ -26,8 +26,7 @@
 #include "lib/network/driver-options.h"
 #include "lib/network/network.h"
 
-#define DOCKER_TIMEOUT_MS 5000
-#define PORTS_NAMED	  16
+#define PORTS_NAMED 16
 
 static const uint8_t families[VIEW_FAMILIES] = { [VIEW_IPV4] = AF_INET, [VIEW_IPV6] = AF_INET6 };
 
@@ -203,9 +202,9 @@ static const struct inventory_endpoint *find_link_endpoint(const struct attachme
 
 static void read_docker_network(const char *name, const json_t *endpoint, struct view_attachment *a)
 {
-	AUTO_FREE char *path = xasprintf("/networks/%s", json_text(endpoint, "NetworkID"));
-	AUTO_JSON json_t *network = dockerd_get_json(DOCKERD_SOCKET, path);
+	AUTO_JSON json_t *network = NULL;
 
+	(void)engine_inspect_network(ENGINE_DOCKER, json_text(endpoint, "NetworkID"), &network);
 	a->network = xstrdup(name);
 	set_internal(a, json_is_true(json_object_get(network, "Internal")));
 	a->offers_route[VIEW_IPV4] |= *json_text(endpoint, "IPAddress") != '\0';
@@ -229,7 +228,6 @@ static void read_docker_ports(const json_t *settings, struct view_attachment *a)
 
 static void ask_dockerd(const char *id, struct container_view *view)
 {
-	AUTO_FREE char *path = xasprintf("/containers/%s/json", id);
 	AUTO_JSON json_t *container = NULL;
 	const json_t *settings, *endpoint;
 	bool has_foreign = false, has_ports = false;
@@ -239,10 +237,8 @@ static void ask_dockerd(const char *id, struct container_view *view)
 		has_foreign |= !view->v[i].ep && !view->v[i].is_tunnel;
 		has_ports |= json_array_size(view->v[i].ports) > 0;
 	}
-	if (!has_foreign || !dockerd_is_running())
+	if (!has_foreign || engine_inspect_docker_container(id, &container) != ENGINE_ANSWERED)
 		return;
-	dockerd_set_timeout(DOCKER_TIMEOUT_MS);
-	container = dockerd_get_json(DOCKERD_SOCKET, path);
 	settings = json_object_get(container, "NetworkSettings");
 	for (struct view_attachment *a = view->v; a < view->v + view->n; a++) {
 		json_object_foreach(json_object_get(settings, "Networks"), name, endpoint)

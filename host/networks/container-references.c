@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "host/engines/engine.h"
 #include "host/networks/docker-id-map.h"
 #include "host/networks/hook-attached-containers.h"
 #include "host/networks/store.h"
@@ -19,16 +20,10 @@
 #include "lib/base/json-lenient.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
-#include "lib/base/subprocess.h"
-#include "lib/base/well-known-paths.h"
-#include "lib/docker/dockerd-client.h"
 
-#define DOCKER_TIMEOUT_MS 10000
-#define TOOL_TIMEOUT	  "15" /* seconds; dockerd waits 30 s for its driver, which may be asking */
-#define NOT_INSTALLED	  127  /* the exit status of timeout(1) */
-#define LXC_DIR		  "/var/lib/lxc/"
-#define LXC_CONFIG_MAX	  ((size_t)1 << 20)
-#define NERDCTL_LABEL	  "nerdctl/networks="
+#define LXC_DIR	       "/var/lib/lxc/"
+#define LXC_CONFIG_MAX ((size_t)1 << 20)
+#define NERDCTL_LABEL  "nerdctl/networks="
 
 void references_clear(struct references *refs)
 {
@@ -57,18 +52,13 @@ static int check_network_unreferenced(const json_t *users, const char *key, cons
 
 /* ---- Docker --------------------------------------------------------------- */
 
-static json_t *query_dockerd(const char *what)
-{
-	dockerd_set_timeout(DOCKER_TIMEOUT_MS);
-
-	return dockerd_is_running() ? dockerd_get_json(DOCKERD_SOCKET, what) : NULL;
-}
-
 /* A container that has never run has no network ID yet, only the name or ID that the user typed. */
 static json_t *list_docker_references(void)
 {
-	AUTO_JSON json_t *all = query_dockerd("/containers/json?all=1");
-	json_t *users = json_is_array(all) ? json_object() : json_null();
+	AUTO_JSON json_t *all = NULL;
+	json_t *users = engine_list_containers(ENGINE_DOCKER, ENGINE_ALL, &all) == ENGINE_ANSWERED
+				? json_object()
+				: json_null();
 	const json_t *container, *endpoint;
 	const char *key = NULL;
 	size_t i;
@@ -112,8 +102,10 @@ static int check_docker_references(struct references *refs, const struct network
 
 	if (!docker_ids_has_network(refs->env, net->name))
 		return 0;
-	if (!refs->docker_entries)
-		refs->docker_entries = query_dockerd("/networks") ?: json_null();
+	/* A stopped dockerd has its containers too. */
+	if (!refs->docker_entries &&
+	    engine_list_networks(ENGINE_DOCKER, &refs->docker_entries) != ENGINE_ANSWERED)
+		refs->docker_entries = json_null();
 	if (!json_is_array(refs->docker_entries))
 		return check_network_unreferenced(json_null(), "", "Docker", e);
 	json_array_foreach(refs->docker_entries, i, entry) {
@@ -131,19 +123,12 @@ static int check_docker_references(struct references *refs, const struct network
 /* Return: the output, owned by the caller, "" if the program is not installed; NULL: it failed. */
 static char *run_engine_cli(const char *const argv[])
 {
-	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
+	char *output = NULL;
 
-	if (subprocess_run(argv, "", &end, NULL) < 0)
-		return NULL;
-	if (end.status == NOT_INSTALLED)
-		return xstrdup("");
-
-	return end.status == 0 ? MOVE_PTR(end.output) : NULL;
+	return engine_run_command(argv, &output) == ENGINE_ABSENT ? xstrdup("") : output;
 }
 
-#define RUN_TOOL(...)                                                                              \
-	run_engine_cli(                                                                            \
-		(const char *const[]){ "timeout", "-k", "1", TOOL_TIMEOUT, __VA_ARGS__, NULL })
+#define RUN_TOOL(...) run_engine_cli((const char *const[]){ __VA_ARGS__, NULL })
 
 static void add_container_references(json_t *users, const json_t *networks, const char *container)
 {
@@ -156,29 +141,14 @@ static void add_container_references(json_t *users, const json_t *networks, cons
 					    json_string(container ?: "?"));
 }
 
-/* Running Podman would create its storage on a host where nobody has used it. */
-static bool has_podman_state(const struct host_paths *env)
+static json_t *list_podman_references(void)
 {
-	AUTO_FREE char *own = xasprintf("%s/../db.sql", env->podman_dir ?: "/nonexistent");
-	AUTO_FREE char *older = xasprintf("%s/../libpod", env->podman_dir ?: "/nonexistent");
-
-	if (host_is_rootless())
-		return access(own, F_OK) == 0 || access(older, F_OK) == 0;
-
-	return access(PODMAN_STORAGE_DIR, F_OK) == 0 || access(PODMAN_STORAGE_CONF, F_OK) == 0;
-}
-
-static json_t *list_podman_references(const struct host_paths *env)
-{
-	AUTO_FREE char *text = has_podman_state(env)
-				       ? RUN_TOOL("podman", "ps", "--all", "--format", "json")
-				       : xstrdup("");
-	AUTO_JSON json_t *all = text && *text ? json_load_lenient(text, strlen(text), NULL) : NULL;
+	AUTO_JSON json_t *all = NULL;
 	const json_t *container;
 	json_t *users;
 	size_t i;
 
-	if (!text || (*text && !json_is_array(all)))
+	if (engine_list_containers(ENGINE_PODMAN, ENGINE_ALL, &all) == ENGINE_SILENT)
 		return json_null();
 	users = json_object();
 	json_array_foreach(all, i, container)
@@ -196,7 +166,7 @@ static int check_podman_references(struct references *refs, const struct network
 	int r;
 
 	if (!refs->podman)
-		refs->podman = list_podman_references(refs->env);
+		refs->podman = list_podman_references();
 	r = check_network_unreferenced(refs->podman, net->name, "Podman", e);
 	for (size_t i = 0; r == 0 && i < joined->n; i++)
 		if (ownership_has_name_or_alias(net, joined->v[i].value))

@@ -10,7 +10,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "host/networks/store.h"
 #include "host/base/paths.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
@@ -35,10 +34,8 @@ static bool crio_has_default_network(void)
 	AUTO(dockerd_closep) FILE *settings = NULL;
 	char line[256];
 
-	dockerd_set_timeout(TIMEOUT_MS);
-	settings =
-		dockerd_open(CRIO_SOCKET, "/config"); /* the dockerd HTTP client works here too */
-	dockerd_set_timeout(0);
+	/* The client for dockerd works here too. */
+	settings = dockerd_open(CRIO_SOCKET, "/config", TIMEOUT_MS);
 	while (settings && fgets(line, sizeof(line), settings)) {
 		const char *text = line + strspn(line, " \t");
 

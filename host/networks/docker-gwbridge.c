@@ -7,6 +7,7 @@
 #include <net/if.h>
 #include <unistd.h>
 
+#include "host/engines/engine.h"
 #include "host/networks/create.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
@@ -75,10 +76,8 @@ static bool is_gwbridge_reported_missing(void)
 {
 	AUTO_FREE char *why = NULL;
 
-	dockerd_set_timeout(PROBE_MS);
-
-	return dockerd_is_running() &&
-	       dockerd_call(DOCKERD_SOCKET, "GET", "/networks/" DOCKER_GWBRIDGE, NULL, &why) == 404;
+	return engine_is_running(ENGINE_DOCKER) &&
+	       engine_call_docker("GET", "/networks/" DOCKER_GWBRIDGE, NULL, PROBE_MS, &why) == 404;
 }
 
 /* dockerd accepts two networks of one name if they are created at the same time. */
@@ -93,8 +92,7 @@ static int create_gwbridge_once(const struct host_paths *env, struct err *e)
 		return err_sys(e, -r, "lock " DOCKER_ENDPOINT_DIR);
 	if (has_gwbridge_device() || (r = docker_gwbridge_make_request(env, &request, e)) < 0)
 		return r;
-	dockerd_set_timeout(CREATE_MS);
-	r = dockerd_call(DOCKERD_SOCKET, "POST", "/networks/create", request, &why);
+	r = engine_call_docker("POST", "/networks/create", request, CREATE_MS, &why);
 	docker_gwbridge_release_subnet(env, request);
 
 	return r < 0 || why ? err_msg(e, EIO, "dockerd: %s", why ?: "no response") : 0;
@@ -124,7 +122,6 @@ int docker_gwbridge_ensure(const struct host_paths *env, struct err *e)
 		r = create_gwbridge_once(env, e);
 	else
 		wait_for_other_creator();
-	dockerd_set_timeout(0);
 
 	return has_gwbridge_device() ? 1 : r;
 }

@@ -10,6 +10,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 
+#include "host/engines/engine.h"
 #include "host/networks/docker-id-map.h"
 #include "host/networks/draft-conf-dir.h"
 #include "host/networks/ownership.h"
@@ -28,7 +29,6 @@
 #include "lib/network/driver-options.h"
 #include "lib/network/conflist-metadata.h"
 
-#define TIMEOUT_MS 10000
 #define REMOVAL_MS 3000 /* from dockerd hiding an entry to its DeleteNetwork call */
 #define POLL_MS	   20
 
@@ -108,8 +108,9 @@ static int lock_docker_networks(const struct host_paths *env)
  */
 static bool has_swarm_plugin(void)
 {
-	AUTO_JSON json_t *plugin =
-		dockerd_get_json(DOCKERD_SOCKET, "/plugins/" SWARM_PLUGIN "/json");
+	AUTO_JSON json_t *plugin = NULL;
+
+	(void)engine_inspect_docker_plugin(SWARM_PLUGIN, &plugin);
 
 	return json_is_true(json_object_get(plugin, "Enabled"));
 }
@@ -125,13 +126,11 @@ static int docker_sync_open(struct sync_pass *p, const struct host_paths *env, s
 	*p = (struct sync_pass){ .env = env,
 				 .lock = -1,
 				 .refs = { .env = env, .store = &p->store } };
-	if (host_is_rootless() || is_draft_conf_dir(env) || !dockerd_is_running() ||
+	if (host_is_rootless() || is_draft_conf_dir(env) || !engine_is_running(ENGINE_DOCKER) ||
 	    access(PLUGIN_SOCKET, F_OK) < 0 || docker_mirror_is_disabled())
 		return 0;
-	dockerd_set_timeout(TIMEOUT_MS);
 	p->lock = lock_docker_networks(env);
-	p->entries = dockerd_get_json(DOCKERD_SOCKET, "/networks");
-	if (!json_is_array(p->entries))
+	if (engine_list_networks(ENGINE_DOCKER, &p->entries) != ENGINE_ANSWERED)
 		return 0;
 	p->has_swarm = has_swarm_plugin();
 	r = store_load_skip_bridge_subnet(env, &p->store, e);
@@ -267,9 +266,10 @@ static const json_t *find_docker_network(const struct sync_pass *p, const json_t
 /* Asks dockerd again.  Return: false also if it does not answer. */
 static bool is_unlisted_now(const struct sync_pass *p, const struct network *net)
 {
-	AUTO_JSON json_t *entries = dockerd_get_json(DOCKERD_SOCKET, "/networks");
+	AUTO_JSON json_t *entries = NULL;
 
-	return json_is_array(entries) && !find_docker_network(p, entries, net);
+	return engine_list_networks(ENGINE_DOCKER, &entries) == ENGINE_ANSWERED &&
+	       !find_docker_network(p, entries, net);
 }
 
 /* Whether the entry maps to network @name, and either has that name or created the network. */
@@ -311,14 +311,14 @@ static void transfer_network_ownership(const struct host_paths *env, const char 
 static void create_docker_network(const struct sync_pass *p, const struct network *net)
 {
 	AUTO_FREE char *name = format_docker_network_name(p, net), *why = NULL;
-	AUTO_FREE char *what = xasprintf("/networks/%s", name);
 	AUTO_JSON json_t *body = format_docker_network_json(p, net, name), *made = NULL;
 
-	(void)dockerd_call(DOCKERD_SOCKET, "POST", "/networks/create", body, &why);
+	(void)engine_call_docker("POST", "/networks/create", body, ENGINE_DOCKER_TIMEOUT_MS, &why);
 	if (why)
 		warn_once("cannot register network %s with Docker: %s", name, why);
 	else if (ownership_get_network_creator(net) == CREATOR_DOCKER &&
-		 (made = dockerd_get_json(DOCKERD_SOCKET, what)) && get_mirrored_network_name(made))
+		 engine_inspect_network(ENGINE_DOCKER, name, &made) == ENGINE_ANSWERED &&
+		 get_mirrored_network_name(made))
 		transfer_network_ownership(p->env, net->name, json_text(made, "Id"));
 }
 
@@ -331,7 +331,7 @@ static bool delete_docker_network(const struct sync_pass *p, const json_t *entry
 	int status = docker_ids_set_keep_marker(p->env, id, true, &e);
 
 	if (status == 0)
-		status = dockerd_call(DOCKERD_SOCKET, "DELETE", what, NULL, &why);
+		status = engine_call_docker("DELETE", what, NULL, ENGINE_DOCKER_TIMEOUT_MS, &why);
 	/* After a timeout dockerd may still be deleting, so the keep marker stays. */
 	if (status > 0)
 		(void)docker_ids_set_keep_marker(p->env, id, false, NULL);

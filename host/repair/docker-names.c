@@ -92,12 +92,12 @@ static int repair_name(const struct host_paths *env, const struct cache_entry *e
 	static const char lost[] = "its Docker container's name was unknown";
 	AUTO_JSON json_t *request = json_pack("{s:s}", "EndpointID", entry->container_id);
 	AUTO(cache_entry_clear) struct cache_entry now = { 0 };
-	AUTO_FREE char *why = NULL;
+	AUTO_JSON json_t *response = NULL;
 
 	if (report->how == REPAIR_DRY_RUN)
 		return reconcile_add_report_row(report->repaired, entry, lost, e);
-	dockerd_set_timeout(DRIVER_TIMEOUT_MS);
-	if (dockerd_call(PLUGIN_SOCKET, "POST", DOCKER_NAMES_METHOD, request, &why) < 0)
+	if (dockerd_request(PLUGIN_SOCKET, "POST", DOCKER_NAMES_METHOD, request, DRIVER_TIMEOUT_MS,
+			    &response) < 0)
 		return reconcile_add_report_row(report->left, entry,
 						"its Docker container's name is unknown, and "
 						"heddle-docker does not respond: start it",

@@ -12,6 +12,7 @@
 #include "host/attachments/live-settings.h"
 #include "host/attachments/result-cache.h"
 #include "host/base/progress-and-warnings.h"
+#include "host/engines/engine.h"
 #include "host/networks/container-references.h"
 #include "host/networks/docker-id-map.h"
 #include "host/networks/host-access-option.h"
@@ -30,8 +31,7 @@
 #include "lib/network/driver-options.h"
 #include "lib/network/network.h"
 
-#define VETH_MTU	  1500 /* the kernel's default */
-#define DOCKER_TIMEOUT_MS 10000
+#define VETH_MTU 1500 /* the kernel's default */
 
 static const struct link *find_link(const struct link_list *all, const char *name)
 {
@@ -263,21 +263,21 @@ static int check_docker_can_open(const struct host_paths *env, const struct stor
 {
 	AUTO(references_clear) struct references refs = { .env = env, .store = s };
 	AUTO_JSON json_t *entries = NULL;
+	enum engine_reply reply;
 	const json_t *entry;
 	size_t i;
 	int r = 0;
 
 	if (!docker_ids_has_network(env, net->name))
 		return 0;
-	if (!dockerd_is_running()) {
+	reply = engine_list_networks(ENGINE_DOCKER, &entries);
+	if (reply == ENGINE_ABSENT) {
 		notice_warn("Docker is not running: if it lists network %s as internal, its "
 			    "containers on it must be created again",
 			    net->name);
 		return 0;
 	}
-	dockerd_set_timeout(DOCKER_TIMEOUT_MS);
-	entries = dockerd_get_json(DOCKERD_SOCKET, "/networks");
-	if (!json_is_array(entries))
+	if (reply == ENGINE_SILENT)
 		return err_msg(
 			e, EAGAIN,
 			"cannot open network %s: Docker does not answer, so its entry cannot "

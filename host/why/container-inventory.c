@@ -2,43 +2,36 @@
 /* container-inventory - see container-inventory.h */
 #include "host/why/container-inventory.h"
 
-#include <fcntl.h>
 #include <netinet/in.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
-#include <unistd.h>
 
 #include "host/base/netd-request.h"
 #include "host/base/paths.h"
-#include "host/base/toml-edit.h"
+#include "host/engines/engine.h"
 #include "host/why/causes.h"
-#include "host/why/read-file-run-command.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
-#include "lib/base/json-lenient.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/text.h"
-#include "lib/base/well-known-paths.h"
 #include "lib/cni/container-name.h"
-#include "lib/docker/dockerd-client.h"
 #include "lib/firewall/ports/dnat.h"
 #include "lib/network/network.h"
 
-#define MAX_PER_ENGINE	  1024 /* containers; engines list the newest first */
-#define DOCKER_TIMEOUT_MS 10000
-#define PODMAN_TIMEOUT	  "20"	       /* seconds */
-#define JOINED		  "container:" /* the network mode of one that has joined another's namespace */
-#define SHORT_ID	  12
-#define RECENT_SECONDS	  60
+#define MAX_PER_ENGINE		  1024 /* containers; engines list the newest first */
+#define INSPECT_TIMEOUT_S(engine) ((engine) == ENGINE_PODMAN ? 20 : 10) /* all containers; each */
+#define JOINED			  "container:" /* the network mode of one that has joined another's namespace */
+#define SHORT_ID		  12
+#define RECENT_SECONDS		  60
 
 static struct {
 	struct inventory_item **items;
 	size_t n, capacity;
 	json_t *documents; /* own the texts of the items */
 	int64_t taken;	   /* of the struct attachment_inventory that it was loaded with */
-	const json_t *docker_networks, *podman_networks;
+	json_t *networks[N_ENGINES];
 	bool has_cluster;
 } inventory;
 
@@ -204,78 +197,24 @@ static void add_inspected_container(const char *engine, const json_t *inspected)
 	add_port_bindings(c, json_object_get(host, "PortBindings"), false);
 }
 
-/* The path is the three texts in a row.  Return: borrowed; NULL if dockerd does not answer. */
-static json_t *query_docker_api(const char *before, const char *word, const char *after)
+/* Return: the number that @engine has listed, or -1 if it does not answer. */
+static int load_engine_containers(enum engine engine, enum engine_selection which)
 {
-	AUTO_FREE char *path = xasprintf("%s%s%s", before, word, after);
+	AUTO_JSON json_t *listed = NULL, *ids = json_array();
+	const json_t *inspected;
+	json_t *all = NULL;
+	size_t i;
 
-	dockerd_set_timeout(DOCKER_TIMEOUT_MS);
-
-	return dockerd_is_running() ? retain_json(dockerd_get_json(DOCKERD_SOCKET, path)) : NULL;
-}
-
-/* Return: the number that dockerd has listed, or -1 if it does not answer. */
-static int load_docker_containers(bool with_stopped)
-{
-	const json_t *all = query_docker_api("/containers/json?all=", with_stopped ? "1" : "0", "");
-
-	for (size_t i = 0; i < json_array_size(all) && i < MAX_PER_ENGINE; i++)
-		add_inspected_container("docker",
-					query_docker_api("/containers/",
-							 json_text(json_array_get(all, i), "Id"),
-							 "/json"));
-
-	return all ? (int)json_array_size(all) : -1;
-}
-
-/* Return: its output, borrowed; NULL if it fails. */
-static json_t *run_podman_json(const char *const argv[])
-{
-	AUTO_FREE char *text = why_run_command(argv);
-
-	return text ? retain_json(json_load_lenient(text, strlen(text), NULL)) : NULL;
-}
-
-/* storage.conf and the storage itself prove nothing: packages ship the file, and CRI-O and Buildah use both. */
-bool inventory_is_podman_in_use(void)
-{
-	static const struct toml_key key = { { "storage", "graphroot" }, 2 };
-	AUTO_FREE char *conf = why_read_file(PODMAN_STORAGE_CONF, NULL), *value = NULL;
-	AUTO_FD int storage = -1;
-	const char *root;
-
-	if (host_is_rootless() || access(PODMAN_RUN_DIR, F_OK) == 0)
-		return true;
-	(void)toml_get(conf, &key, &value, NULL);
-	root = value ? strtok_r(value, "\"'", &(char *){ NULL }) : NULL;
-	storage = open(root ?: PODMAN_STORAGE_DIR, O_PATH | O_CLOEXEC);
-
-	return storage >= 0 && (faccessat(storage, "db.sql", F_OK, 0) == 0 ||
-				faccessat(storage, "libpod", F_OK, 0) == 0);
-}
-
-/* Return: the number that Podman has listed, or -1 if it does not answer. */
-static int load_podman_containers(bool with_stopped)
-{
-	const char *const list[] = { "timeout", PODMAN_TIMEOUT, "podman",
-				     "ps",	"--quiet",	with_stopped ? "--all" : NULL,
-				     NULL };
-	const char *argv[MAX_PER_ENGINE + 7] = { "timeout",   PODMAN_TIMEOUT, "podman",
-						 "container", "inspect",      "--" };
-	AUTO_FREE char *ids = inventory_is_podman_in_use() ? why_run_command(list) : NULL;
-	const json_t *all, *inspected;
-	char *rest = ids;
-	size_t n = 6, i;
-	int listed = 0;
-
-	for (const char *id; (id = strsep(&rest, "\n"));)
-		if (*id && listed++ < MAX_PER_ENGINE)
-			argv[n++] = id;
-	all = n > 6 ? run_podman_json(argv) : NULL;
+	if (engine_list_containers(engine, which, &listed) != ENGINE_ANSWERED)
+		return -1;
+	for (i = 0; i < json_array_size(listed) && i < MAX_PER_ENGINE; i++)
+		(void)json_array_append(ids, json_object_get(json_array_get(listed, i), "Id"));
+	(void)engine_inspect_containers(engine, ids, INSPECT_TIMEOUT_S(engine), &all);
+	all = retain_json(all);
 	json_array_foreach(all, i, inspected)
-		add_inspected_container("podman", inspected);
+		add_inspected_container(engine_get_command(engine), inspected);
 
-	return ids ? listed : -1;
+	return (int)json_array_size(listed);
 }
 
 /* ---- heddle's own records -------------------------------------------------------------------------- */
@@ -344,8 +283,8 @@ static void load_container_inventory(const struct why *w)
 		return;
 	start_empty_inventory(w);
 	if (!w->hide_rules) {
-		(void)load_docker_containers(true);
-		(void)load_podman_containers(true);
+		(void)load_engine_containers(ENGINE_DOCKER, ENGINE_ALL);
+		(void)load_engine_containers(ENGINE_PODMAN, ENGINE_ALL);
 	}
 	for (size_t i = 0; i < w->inventory.n; i++)
 		if (w->inventory.v[i]->state == INVENTORY_ALIVE &&
@@ -369,26 +308,33 @@ static void note_unseen_containers(json_t *unseen, const char *engine, int liste
 				     engine, n_read, listed));
 }
 
+/* Loads the running containers of @engine and, if there are any, its networks.  Return: as load_engine_containers(). */
+static int load_running_with_networks(enum engine engine)
+{
+	const int listed = load_engine_containers(engine, ENGINE_RUNNING);
+	json_t *networks = NULL;
+
+	if (listed > 0 && engine_list_networks(engine, &networks) != ENGINE_ANSWERED)
+		return -1;
+	inventory.networks[engine] = retain_json(networks);
+
+	return listed;
+}
+
 json_t *inventory_load_running_containers(const struct why *w)
 {
-	const char *const networks[] = { "timeout", PODMAN_TIMEOUT,  "podman", "network",
-					 "ls",	    "--format=json", NULL };
 	json_t *unseen = json_array();
 	size_t n_docker;
 	int listed;
 
 	start_empty_inventory(w);
-	listed = dockerd_is_running() ? load_docker_containers(false) : 0;
-	if (listed > 0 && !(inventory.docker_networks = query_docker_api("/networks", "", "")))
-		listed = -1;
+	listed = engine_is_running(ENGINE_DOCKER) ? load_running_with_networks(ENGINE_DOCKER) : 0;
 	n_docker = inventory.n;
 	note_unseen_containers(unseen, "Docker", listed, n_docker);
-	/* Podman has this directory once root has run it.  For another user it would start a helper. */
-	if (access(PODMAN_RUN_DIR, F_OK) < 0)
+	if (!engine_is_running(ENGINE_PODMAN))
 		return unseen;
-	listed = host_is_rootless() ? -1 : load_podman_containers(false);
-	if (listed > 0 && !(inventory.podman_networks = run_podman_json(networks)))
-		listed = -1;
+	/* For another user, Podman would list that user's containers, and start a helper. */
+	listed = host_is_rootless() ? -1 : load_running_with_networks(ENGINE_PODMAN);
 	note_unseen_containers(unseen, "Rootful Podman", listed, inventory.n - n_docker);
 
 	return unseen;
@@ -400,7 +346,7 @@ const json_t *inventory_get_engine_network(const char *engine, const char *name)
 	const json_t *network;
 	size_t i;
 
-	json_array_foreach(is_docker ? inventory.docker_networks : inventory.podman_networks, i,
+	json_array_foreach(inventory.networks[is_docker ? ENGINE_DOCKER : ENGINE_PODMAN], i,
 			   network)
 		if (strcmp(json_text(network, is_docker ? "Name" : "name"), name) == 0)
 			return network;
@@ -625,15 +571,14 @@ static bool is_macvlan_or_ipvlan(const char *driver)
 struct inventory_network inventory_get_network(const struct why *w, const struct inventory_item *c,
 					       const char *name)
 {
-	const char *const argv[] = { "timeout", PODMAN_TIMEOUT, "podman", "network",
-				     "inspect", "--",		name,	  NULL };
 	const bool is_docker = strcmp(c->engine, "docker") == 0;
+	AUTO_JSON json_t *inspected = NULL;
 	const struct network *net;
-	const json_t *inspected;
 
 	if (is_docker && strcmp(name, "bridge") == 0)
 		return (struct inventory_network){ .has_names = false };
-	inspected = is_docker && !w->hide_rules ? query_docker_api("/networks/", name, "") : NULL;
+	if (is_docker && !w->hide_rules)
+		(void)engine_inspect_network(ENGINE_DOCKER, name, &inspected);
 	if (inspected && strncmp(json_text(inspected, "Driver"), "heddle", strlen("heddle")) != 0)
 		return (struct inventory_network){
 			.internal = json_is_true(json_object_get(inspected, "Internal")),
@@ -643,8 +588,8 @@ struct inventory_network inventory_get_network(const struct why *w, const struct
 	if (store_find_network(&w->store, name, &net, NULL) == 0)
 		return (struct inventory_network){ true, net->internal, net->dns,
 						   is_macvlan_or_ipvlan(net->driver) };
-	inspected = strcmp(c->engine, "podman") == 0 ? json_array_get(run_podman_json(argv), 0)
-						     : NULL;
+	if (strcmp(c->engine, "podman") == 0)
+		(void)engine_inspect_network(ENGINE_PODMAN, name, &inspected);
 
 	return (struct inventory_network){
 		.internal = json_is_true(json_object_get(inspected, "internal")),

@@ -56,9 +56,6 @@ struct inventory_item {
 	size_t n_ports;
 };
 
-/* Whether root's Podman has run since boot or has a database, which running it would create.  True without root. */
-bool inventory_is_podman_in_use(void);
-
 /* Frees it; the next use loads it again. */
 void inventory_clear_containers(void);
 

@@ -13,6 +13,7 @@
 
 #include "host/attachments/container-attach.h"
 #include "host/attachments/netns-target.h"
+#include "host/engines/engine.h"
 #include "host/why/address-owner.h"
 #include "host/why/container-inventory.h"
 #include "host/why/container-state.h"
@@ -108,7 +109,7 @@ static int open_client_container_netns(struct why *w, struct err *e)
 		return 0;
 	}
 	if ((t.path ||
-	     netns_target_ask_engines(w->from, inventory_is_podman_in_use(), &t, NULL) == 0) &&
+	     netns_target_ask_engines(w->from, engine_is_podman_in_use(), &t, NULL) == 0) &&
 	    why_open_netns(&w->client, t.path))
 		return 0;
 	similar = inventory_find_similar_name(w, w->from);

@@ -3,13 +3,11 @@
 #include "host/why/read-file-run-command.h"
 
 #include <fcntl.h>
-#include <string.h>
 
 #include "lib/base/cleanup.h"
 #include "lib/base/file.h"
 #include "lib/base/memory.h"
 #include "lib/base/subprocess.h"
-#include "lib/docker/dockerd-client.h"
 
 #define MAX_FILE_BYTES (1 << 20) /* of a file */
 
@@ -24,10 +22,6 @@ char *why_read_file(const char *path, size_t *ret_len)
 char *why_run_command(const char *const argv[])
 {
 	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
-
-	/* A connection to its socket would make systemd start a stopped dockerd. */
-	if (strcmp(argv[0], "docker") == 0 && !dockerd_is_running())
-		return NULL;
 
 	return subprocess_run(argv, "", &end, NULL) == 0 && end.status == 0 ? MOVE_PTR(end.output)
 									    : NULL;

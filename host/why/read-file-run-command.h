@@ -7,10 +7,7 @@
 
 /* A file's text, "" if it cannot be read.  @ret_len: may be NULL.  Return: owned by the caller. */
 char *why_read_file(const char *path, size_t *ret_len);
-/*
- * Runs a program. Return: its output, owned by the caller; NULL if it fails, or if it is docker and
- * dockerd is not running.
- */
+/* Runs a program. Return: its output, owned by the caller; NULL if it fails. */
 char *why_run_command(const char *const argv[]);
 
 #endif

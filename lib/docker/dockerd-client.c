@@ -15,7 +15,7 @@
 #include "lib/base/memory.h"
 #include "lib/base/well-known-paths.h"
 
-static struct timeval timeout; /* 0: none */
+static int default_timeout_ms; /* 0: none */
 
 bool dockerd_is_running(void)
 {
@@ -39,7 +39,7 @@ bool dockerd_is_running(void)
 
 void dockerd_set_timeout(int ms)
 {
-	timeout = (struct timeval){ .tv_sec = ms / 1000, .tv_usec = ms % 1000 * 1000 };
+	default_timeout_ms = ms;
 }
 
 void dockerd_closep(FILE **f)
@@ -58,27 +58,50 @@ static bool is_valid_request_path(const char *what)
 	return true;
 }
 
-/*
- * Send a request, and read the response up to its body.  Return: NULL if @what is invalid, or dockerd
- * does not respond.
- */
-static FILE *send_dockerd_http_request(const char *socket_path, const char *method,
-				       const char *what, const char *body, int *status)
+/* Return: a connected socket; a negative errno. */
+static int connect_with_timeout(const char *socket_path, int timeout_ms)
 {
+	const struct timeval timeout = { .tv_sec = timeout_ms / 1000,
+					 .tv_usec = timeout_ms % 1000 * 1000 };
 	struct sockaddr_un at = { .sun_family = AF_UNIX };
 	AUTO_FD int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+
+	if (fd < 0)
+		return -errno;
+	if (strlen(socket_path) >= sizeof(at.sun_path))
+		return -ENAMETOOLONG;
+	strcpy(at.sun_path, socket_path);
+	/* The second limits connect(), which waits while the listen queue is full. */
+	if (timeout_ms > 0) {
+		(void)setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout));
+		(void)setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout));
+	}
+	if (connect(fd, (const struct sockaddr *)&at, sizeof(at)) < 0)
+		return errno == EAGAIN ? -ETIMEDOUT : -errno;
+
+	return MOVE_FD(fd);
+}
+
+/* Whether the last read of @f has failed because of the socket's timeout. */
+static bool has_timed_out(FILE *f)
+{
+	return ferror(f) && errno == EAGAIN;
+}
+
+/* Send a request, and read the response up to its body.  Return: as dockerd_request(). */
+static int open_response(const char *socket_path, const char *method, const char *what,
+			 const char *body, int timeout_ms, FILE **ret)
+{
+	AUTO_FD int fd = is_valid_request_path(what) ? connect_with_timeout(socket_path, timeout_ms)
+						     : -EINVAL;
 	AUTO(dockerd_closep) FILE *f = NULL;
 	AUTO_FREE char *line = NULL;
 	size_t size = 0;
+	int status;
 
-	if (fd < 0 || strlen(socket_path) >= sizeof(at.sun_path) || !is_valid_request_path(what))
-		return NULL;
-	strcpy(at.sun_path, socket_path);
-	if (timeout.tv_sec || timeout.tv_usec)
-		(void)setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout));
-	if (connect(fd, (const struct sockaddr *)&at, sizeof(at)) < 0 || !(f = fdopen(fd, "r+")))
-		return NULL;
-	(void)MOVE_FD(fd);
+	if (fd < 0)
+		return fd;
+	f = xcheck_alloc(fdopen(MOVE_FD(fd), "r+"));
 	fprintf(f, "%s %s HTTP/1.0\r\nHost: docker\r\n", method, what);
 	if (body)
 		fprintf(f, "Content-Type: application/json\r\nContent-Length: %zu\r\n",
@@ -86,28 +109,57 @@ static FILE *send_dockerd_http_request(const char *socket_path, const char *meth
 	fprintf(f, "\r\n%s", body ? body : "");
 	fflush(f);
 	if (getline(&line, &size, f) <= 0)
-		return NULL;
-	*status = (int)strtol(line + strcspn(line, " "), NULL, 10);
+		return has_timed_out(f) ? -ETIMEDOUT : -ECONNRESET;
+	status = (int)strtol(line + strcspn(line, " "), NULL, 10);
 	while (getline(&line, &size, f) > 0 && strcmp(line, "\r\n") != 0)
 		;
+	if (has_timed_out(f))
+		return -ETIMEDOUT;
+	if (status <= 0)
+		return -EPROTO;
+	*ret = MOVE_PTR(f);
 
-	return MOVE_PTR(f);
+	return status;
 }
 
-FILE *dockerd_open(const char *socket_path, const char *what)
+FILE *dockerd_open(const char *socket_path, const char *what, int timeout_ms)
 {
-	int status = 0;
-	FILE *f = send_dockerd_http_request(socket_path, "GET", what, NULL, &status);
+	AUTO(dockerd_closep) FILE *f = NULL;
 
-	if (f && status != 200)
-		dockerd_closep(&f);
+	return open_response(socket_path, "GET", what, NULL, timeout_ms, &f) == 200 ? MOVE_PTR(f)
+										    : NULL;
+}
 
-	return status == 200 ? f : NULL;
+int dockerd_request(const char *socket_path, const char *method, const char *what,
+		    const json_t *body, int timeout_ms, json_t **ret)
+{
+	AUTO_FREE char *text = body ? json_dumps(body, JSON_COMPACT) : NULL;
+	AUTO(dockerd_closep) FILE *f = NULL;
+	const int status = open_response(socket_path, method, what, text, timeout_ms, &f);
+	json_t *response = status > 0 ? json_load_lenient_file(f) : NULL;
+
+	if (status < 0)
+		return status;
+	if (!response && has_timed_out(f))
+		return -ETIMEDOUT;
+	*ret = response;
+
+	return status;
+}
+
+char *dockerd_describe_failure(int status, const json_t *response)
+{
+	if (status == -EINVAL)
+		return xstrdup("a name or ID cannot contain a space or a control character");
+
+	return status < 300
+		       ? NULL
+		       : xstrdup(json_string_value(json_object_get(response, "message")) ?: "");
 }
 
 json_t *dockerd_get_json(const char *socket_path, const char *what)
 {
-	AUTO(dockerd_closep) FILE *f = dockerd_open(socket_path, what);
+	AUTO(dockerd_closep) FILE *f = dockerd_open(socket_path, what, default_timeout_ms);
 
 	return f ? json_load_lenient_file(f) : NULL;
 }
@@ -115,25 +167,11 @@ json_t *dockerd_get_json(const char *socket_path, const char *what)
 int dockerd_call(const char *socket_path, const char *method, const char *what, const json_t *body,
 		 char **why)
 {
-	AUTO_FREE char *text = body ? json_dumps(body, JSON_COMPACT) : NULL;
-	int status = 0;
-	AUTO(dockerd_closep)
-	FILE *f = send_dockerd_http_request(socket_path, method, what, text, &status);
-	AUTO_JSON json_t *answer = NULL;
-	const char *message;
+	AUTO_JSON json_t *response = NULL;
+	const int status =
+		dockerd_request(socket_path, method, what, body, default_timeout_ms, &response);
 
-	*why = NULL;
-	if (!is_valid_request_path(what)) {
-		*why = xstrdup("a name or ID cannot contain a space or a control character");
-		return -EINVAL;
-	}
-	if (!f || status == 0)
-		return -EIO;
-	if (status < 300)
-		return status;
-	answer = json_load_lenient_file(f);
-	message = json_string_value(json_object_get(answer, "message"));
-	*why = xstrdup(message ? message : "");
+	*why = dockerd_describe_failure(status, response);
 
-	return status;
+	return status < 0 && status != -EINVAL ? -EIO : status;
 }

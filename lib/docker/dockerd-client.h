@@ -46,15 +46,31 @@
  */
 bool dockerd_is_running(void);
 
-/* Set this process's receive timeout for dockerd's responses.  0, the default, waits forever. */
-void dockerd_set_timeout(int ms);
+/**
+ * dockerd_request() - send a request, and read its response
+ * @body:	borrowed; NULL: none
+ * @timeout_ms:	for connecting, and for each read; 0: no limit
+ * @ret:	the response's body, owned by the caller; NULL if it is not JSON
+ *
+ * Return: the HTTP status; -ETIMEDOUT; -EINVAL for an invalid path; another negative errno.
+ */
+int dockerd_request(const char *socket_path, const char *method, const char *what,
+		    const json_t *body, int timeout_ms, json_t **ret);
+
+/* The message for a result of that function, owned by the caller; NULL on success, and without a response. */
+char *dockerd_describe_failure(int status, const json_t *response);
 
 /*
  * GET @what.  Return: a stream of the response body; NULL if there is no response, or its status is
  * not 200.
  */
-FILE *dockerd_open(const char *socket_path, const char *what);
+FILE *dockerd_open(const char *socket_path, const char *what, int timeout_ms);
 void dockerd_closep(FILE **f);
+
+/* ---- for Docker's driver; other programs use host/engines ------------------- */
+
+/* Set this process's timeout for the two functions below.  0, the default, waits forever. */
+void dockerd_set_timeout(int ms);
 
 /* GET @what as JSON.  Return: owned by the caller; NULL as above, or if the body is not JSON. */
 json_t *dockerd_get_json(const char *socket_path, const char *what);

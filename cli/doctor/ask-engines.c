@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* ask-engines - see ask-engines.h */
+#include "cli/doctor/ask-engines.h"
+
+#include <unistd.h>
+
+#include "cli/doctor/doctor.h"
+
+bool doctor_has_answer(struct doctor *, enum engine, enum engine_reply reply)
+{
+	return reply == ENGINE_ANSWERED;
+}
+
+/* The checks compare dockerd's answers with the driver's socket and records, which only root can open. */
+static bool may_ask_docker(struct doctor *)
+{
+	return geteuid() == 0;
+}
+
+json_t *doctor_list_docker_containers(struct doctor *d, enum engine_selection which)
+{
+	json_t *list = NULL;
+
+	if (may_ask_docker(d))
+		(void)doctor_has_answer(d, ENGINE_DOCKER,
+					engine_list_containers(ENGINE_DOCKER, which, &list));
+
+	return list;
+}
+
+json_t *doctor_list_docker_networks(struct doctor *d)
+{
+	json_t *list = NULL;
+
+	if (may_ask_docker(d))
+		(void)doctor_has_answer(d, ENGINE_DOCKER,
+					engine_list_networks(ENGINE_DOCKER, &list));
+
+	return list;
+}
+
+json_t *doctor_inspect_docker_container(struct doctor *d, const char *id)
+{
+	json_t *container = NULL;
+
+	(void)doctor_has_answer(d, ENGINE_DOCKER, engine_inspect_docker_container(id, &container));
+
+	return container;
+}

@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* ask-engines - a check's questions to Docker and Podman */
+#ifndef DOCTOR_ASK_ENGINES_H
+#define DOCTOR_ASK_ENGINES_H
+
+#include <jansson.h>
+#include <stdbool.h>
+
+#include "host/engines/engine.h"
+
+struct doctor;
+
+/* Return: whether @reply of @engine is an answer. */
+bool doctor_has_answer(struct doctor *d, enum engine engine, enum engine_reply reply);
+
+/* Return: dockerd's answer, owned by the caller; NULL without one, without root, or if there is no such container. */
+json_t *doctor_list_docker_containers(struct doctor *d, enum engine_selection which);
+json_t *doctor_list_docker_networks(struct doctor *d);
+json_t *doctor_inspect_docker_container(struct doctor *d, const char *id);
+
+#endif

@@ -1,0 +1,75 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* command - run an engine's command with a time limit; see engine.h */
+#include <stdio.h>
+#include <string.h>
+
+#include "host/engines/private.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/memory.h"
+#include "lib/base/subprocess.h"
+
+/* Exit statuses of timeout(1).  Its SIGKILL ends itself too, which subprocess_run() reports as -1. */
+#define TIMED_OUT     124
+#define KILLED	      137
+#define NOT_INSTALLED 127
+
+static int run_under_timeout(const char *const argv[], int timeout_s, struct subprocess_result *ret,
+			     struct err *e)
+{
+	char seconds[16];
+	const char *const prefix[] = { "timeout", "-k", "1", seconds };
+	AUTO_FREE const char **all = NULL;
+	size_t n = 0;
+
+	while (argv[n])
+		n++;
+	snprintf(seconds, sizeof(seconds), "%d", timeout_s);
+	all = xcalloc(ARRAY_SIZE(prefix) + n + 1, sizeof(*all));
+	memcpy(all, prefix, sizeof(prefix));
+	memcpy(all + ARRAY_SIZE(prefix), argv, n * sizeof(*argv));
+
+	return subprocess_run(all, "", ret, e);
+}
+
+enum engine_reply command_run_limited(const char *const argv[], int timeout_s, char **ret,
+				      int *status)
+{
+	const enum engine engine = strcmp(argv[0], "docker") == 0   ? ENGINE_DOCKER
+				   : strcmp(argv[0], "podman") == 0 ? ENGINE_PODMAN
+								    : N_ENGINES;
+	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
+	const bool is_tracked = engine != N_ENGINES;
+	struct err e = { 0 };
+
+	if (is_tracked && silence_is_remembered(engine))
+		return ENGINE_SILENT;
+	if (run_under_timeout(argv, timeout_s, &end, &e) < 0)
+		return is_tracked ? silence_record(engine, false, "%s", e.msg) : ENGINE_SILENT;
+	if (end.status == TIMED_OUT || end.status == KILLED || end.status < 0)
+		return is_tracked ? silence_record(engine, true, "%s does not answer within %d s",
+						   argv[0], timeout_s)
+				  : ENGINE_SILENT;
+	if (is_tracked)
+		silence_clear(engine);
+	if (end.status == NOT_INSTALLED)
+		return ENGINE_ABSENT;
+	*ret = MOVE_PTR(end.output);
+	*status = end.status;
+
+	return ENGINE_ANSWERED;
+}
+
+enum engine_reply engine_run_command(const char *const argv[], char **ret)
+{
+	AUTO_FREE char *output = NULL;
+	int status = 0;
+	const enum engine_reply reply =
+		command_run_limited(argv, ENGINE_COMMAND_TIMEOUT_S, &output, &status);
+
+	if (reply != ENGINE_ANSWERED || status != 0)
+		return reply == ENGINE_ABSENT ? reply : ENGINE_SILENT;
+	*ret = MOVE_PTR(output);
+
+	return ENGINE_ANSWERED;
+}

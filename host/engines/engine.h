@@ -1,0 +1,104 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * engine - ask Docker and Podman about their containers and networks
+ *
+ * Each question has a time limit, and one of three results.  Only ENGINE_ANSWERED sets an output; the
+ * caller owns it.  The answers are in the engine's own JSON.  No question starts a stopped dockerd
+ * through its socket unit, or makes Podman create its storage.
+ *
+ * Docker's driver has its own calls: it runs within dockerd's requests, and at boot before the API answers.
+ */
+#ifndef ENGINES_ENGINE_H
+#define ENGINES_ENGINE_H
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stddef.h>
+
+enum engine { ENGINE_DOCKER, ENGINE_PODMAN, N_ENGINES };
+
+enum engine_reply {
+	ENGINE_ANSWERED,
+	ENGINE_ABSENT, /* it is not installed, or dockerd is stopped, or Podman is not in use */
+	ENGINE_SILENT, /* it is there, but has timed out or failed: anything may depend on it */
+};
+
+enum engine_selection { ENGINE_RUNNING, ENGINE_STOPPED, ENGINE_ALL };
+
+/* ---- engine.c -------------------------------------------------------------- */
+
+/* Return: "docker" or "podman". */
+const char *engine_get_command(enum engine engine);
+
+/* Whether it can have running containers of root: dockerd runs, or root has run Podman since boot. */
+bool engine_is_running(enum engine engine);
+
+/* @ret: an array as from `ps`, the newest first.  Both engines give "Id" and "Names". */
+enum engine_reply engine_list_containers(enum engine engine, enum engine_selection which,
+					 json_t **ret);
+
+/**
+ * engine_inspect_containers() - describe containers, in the format of `docker inspect`
+ * @ids:	an array of IDs or names
+ * @timeout_s:	for one run of Podman, or for each request to dockerd
+ * @ret:	an array, without the containers that the engine has not described
+ */
+enum engine_reply engine_inspect_containers(enum engine engine, const json_t *ids, int timeout_s,
+					    json_t **ret);
+
+/* @ret: an array */
+enum engine_reply engine_list_networks(enum engine engine, json_t **ret);
+
+/* @ret: NULL if the engine has no network with this name or ID */
+enum engine_reply engine_inspect_network(enum engine engine, const char *name, json_t **ret);
+
+/* ---- docker.c -------------------------------------------------------------- */
+
+#define ENGINE_DOCKER_TIMEOUT_MS 10000
+
+/* @ret: NULL if Docker has no such container or plugin */
+enum engine_reply engine_inspect_docker_container(const char *id, json_t **ret);
+enum engine_reply engine_inspect_docker_plugin(const char *name, json_t **ret);
+
+/**
+ * engine_call_docker() - send any request to dockerd
+ * @body:	borrowed; NULL: none
+ * @timeout_ms:	0: no limit
+ * @why:	dockerd's error message, owned by the caller, "" if it has none; NULL on success
+ *
+ * Return: the HTTP status; -EIO if dockerd does not respond; -EINVAL, with @why, for an invalid @path.
+ */
+int engine_call_docker(const char *method, const char *path, const json_t *body, int timeout_ms,
+		       char **why);
+
+/* ---- podman.c -------------------------------------------------------------- */
+
+/* Whether this user's Podman can have containers, also stopped ones: it has run since boot, or has a database. */
+bool engine_is_podman_in_use(void);
+
+/* ---- command.c ------------------------------------------------------------- */
+
+/* dockerd waits 30 s for its driver, which may be asking. */
+#define ENGINE_COMMAND_TIMEOUT_S 15
+
+/**
+ * engine_run_command() - run the command of any engine, such as nerdctl or incus
+ * @argv:	ends with NULL
+ * @ret:	its standard output
+ *
+ * Return: ENGINE_ABSENT if it is not installed; ENGINE_SILENT if it fails, or after ENGINE_COMMAND_TIMEOUT_S.
+ */
+enum engine_reply engine_run_command(const char *const argv[], char **ret);
+
+/* ---- silence.c ------------------------------------------------------------- */
+
+/*
+ * Choose whether an engine that has timed out is asked again.  A short command turns this on, and so
+ * waits once.  It is off by default, as a program that keeps running needs it.
+ */
+void engine_remember_silence(bool remember);
+
+/* Return: why the last question to @engine had no answer, as a clause; NULL if it had one, or there was none. */
+const char *engine_describe_silence(enum engine engine);
+
+#endif

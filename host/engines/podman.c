@@ -1,0 +1,171 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* podman - whether Podman is in use, and its answers from the command podman; see engine.h */
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "host/base/paths.h"
+#include "host/base/toml-edit.h"
+#include "host/engines/private.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/file.h"
+#include "lib/base/json-lenient.h"
+#include "lib/base/memory.h"
+#include "lib/base/well-known-paths.h"
+
+#define CONF_MAX_BYTES (1 << 20)
+
+/* ---- whether it is in use -------------------------------------------------- */
+
+static bool exists_in(const char *dir, const char *name)
+{
+	AUTO_FREE char *path = dir ? xasprintf("%s/%s", dir, name) : NULL;
+
+	return path && access(path, F_OK) == 0;
+}
+
+/* SQLite's file is in the graph root or static_dir; BoltDB's is in static_dir, by default the former's libpod. */
+static bool has_database(const char *dir)
+{
+	return exists_in(dir, "db.sql") || exists_in(dir, "bolt_state.db") ||
+	       exists_in(dir, "libpod");
+}
+
+/* Whether the directory that @key of the TOML file @path names has a database.  @path: may be NULL */
+static bool names_database(const char *path, const struct toml_key *key)
+{
+	AUTO_FD int fd = path ? open(path, O_RDONLY | O_CLOEXEC) : -1;
+	AUTO_FREE char *text = NULL, *value = NULL;
+
+	if (fd >= 0 && file_read(fd, CONF_MAX_BYTES, &text, NULL) == 0)
+		(void)toml_get(text, key, &value, NULL);
+
+	return value && has_database(strtok_r(value, "\"'", &(char *){ NULL }));
+}
+
+static bool has_podman_run_since_boot(void)
+{
+	return access(PODMAN_RUN_DIR, F_OK) == 0;
+}
+
+/* storage.conf and the storage itself prove nothing: packages ship the file, and CRI-O and Buildah use both. */
+static bool is_used_by_root(void)
+{
+	static const struct toml_key graph_root = { { "storage", "graphroot" }, 2 };
+	static const struct toml_key static_dir = { { "engine", "static_dir" }, 2 };
+
+	/* Drop-in files may move the database anywhere. */
+	return has_podman_run_since_boot() || has_database(PODMAN_STORAGE_DIR) ||
+	       names_database(getenv("CONTAINERS_STORAGE_CONF"), &graph_root) ||
+	       names_database(PODMAN_STORAGE_CONF, &graph_root) ||
+	       names_database("/usr/share/containers/storage.conf", &graph_root) ||
+	       names_database("/etc/containers/containers.conf", &static_dir) ||
+	       exists_in("/etc/containers", "storage.conf.d") ||
+	       exists_in("/etc/containers", "storage.rootful.conf.d");
+}
+
+/* Its UID is 0 only in Podman's user namespace.  No package writes a user's storage.conf, so that file counts. */
+static bool is_used_by_user(void)
+{
+	struct host_paths defaults;
+	AUTO_FREE char *graph_root = NULL;
+
+	host_paths_init(&defaults);
+	graph_root = xasprintf("%.*s",
+			       (int)(strrchr(defaults.podman_dir, '/') - defaults.podman_dir),
+			       defaults.podman_dir);
+
+	return geteuid() == 0 || getenv("CONTAINERS_STORAGE_CONF") ||
+	       exists_in(getenv("XDG_RUNTIME_DIR"), "libpod") || has_database(graph_root) ||
+	       exists_in(getenv("XDG_CONFIG_HOME"), "containers/storage.conf") ||
+	       exists_in(getenv("HOME"), ".config/containers/storage.conf");
+}
+
+bool engine_is_podman_in_use(void)
+{
+	return host_is_rootless() ? is_used_by_user() : is_used_by_root();
+}
+
+/* ---- questions ------------------------------------------------------------- */
+
+/*
+ * Run a command that prints a JSON array.  @may_fail: `inspect` prints the objects that Podman knows, and
+ * fails for the others.
+ */
+static enum engine_reply ask_podman(const char *const argv[], int timeout_s, bool may_fail,
+				    json_t **ret)
+{
+	AUTO_FREE char *text = NULL;
+	AUTO_JSON json_t *list = NULL;
+	int status = 0;
+	const enum engine_reply reply =
+		engine_is_podman_in_use() ? command_run_limited(argv, timeout_s, &text, &status)
+					  : ENGINE_ABSENT;
+
+	if (reply != ENGINE_ANSWERED)
+		return reply;
+	list = *text || status != 0 ? json_load_lenient(text, strlen(text), NULL) : json_array();
+	if (status != 0 && (!may_fail || !json_is_array(list)))
+		return silence_record(ENGINE_PODMAN, false, "podman %s exits with status %d",
+				      argv[1], status);
+	if (!json_is_array(list))
+		return silence_record(ENGINE_PODMAN, false, "podman %s prints no JSON array",
+				      argv[1]);
+	*ret = MOVE_PTR(list);
+
+	return ENGINE_ANSWERED;
+}
+
+static enum engine_reply list_containers(enum engine_selection which, json_t **ret)
+{
+	static const char *const commands[][7] = {
+		[ENGINE_RUNNING] = { "podman", "ps", "--format=json" },
+		[ENGINE_STOPPED] = { "podman", "ps", "--format=json", "--all",
+				     "--filter=status=exited", "--filter=status=created" },
+		[ENGINE_ALL] = { "podman", "ps", "--format=json", "--all" },
+	};
+
+	return ask_podman(commands[which], ENGINE_COMMAND_TIMEOUT_S, false, ret);
+}
+
+static enum engine_reply inspect_containers(const json_t *ids, int timeout_s, json_t **ret)
+{
+	static const char *const command[] = { "podman", "container", "inspect", "--" };
+	AUTO_FREE const char **argv =
+		xcalloc(ARRAY_SIZE(command) + json_array_size(ids) + 1, sizeof(*argv));
+
+	memcpy(argv, command, sizeof(command));
+	for (size_t i = 0; i < json_array_size(ids); i++)
+		argv[ARRAY_SIZE(command) + i] = json_string_value(json_array_get(ids, i));
+
+	return ask_podman(argv, timeout_s, true, ret);
+}
+
+static enum engine_reply list_networks(json_t **ret)
+{
+	static const char *const argv[] = { "podman", "network", "ls", "--format=json", NULL };
+
+	return ask_podman(argv, ENGINE_COMMAND_TIMEOUT_S, false, ret);
+}
+
+static enum engine_reply inspect_network(const char *name, json_t **ret)
+{
+	const char *const argv[] = { "podman", "network", "inspect", "--", name, NULL };
+	AUTO_JSON json_t *list = NULL;
+	const enum engine_reply reply = ask_podman(argv, ENGINE_COMMAND_TIMEOUT_S, true, &list);
+
+	if (reply == ENGINE_ANSWERED)
+		*ret = json_incref(json_array_get(list, 0));
+
+	return reply;
+}
+
+const struct engine_ops podman_engine_ops = {
+	.command = "podman",
+	.is_running = has_podman_run_since_boot,
+	.list_containers = list_containers,
+	.inspect_containers = inspect_containers,
+	.list_networks = list_networks,
+	.inspect_network = inspect_network,
+};

@@ -24,6 +24,9 @@ warning  garbage: 3 leftover resources belong to c1 eth0 of home-network: its na
 fix. An *error* means that something is broken now; a *warning* is a leftover, or something that may break later; a *note* is advice
 about a host that works. Running a suggested command never interrupts traffic that currently works. Where a fix needs your decision, the suggested command only shows more information.
 
+A check that lacks something that it needs, such as an answer from dockerd or Podman, gets a note with the reason. The last line counts the
+checks that could not run completely. *doctor* waits once for an engine that does not answer: 10 seconds for dockerd, and 15 for Podman.
+
 *doctor* changes nothing on the host. Kernel features are tested in a temporary network namespace. To test connectivity, *doctor* sends
 a probe from a container and traces the probe as *heddle-why*(8) does. The probe is dropped before it leaves the host. Only a network's
 own DNS servers get a real query. To diagnose one

@@ -6,14 +6,20 @@
 
 #include "cli/doctor/doctor.h"
 
-bool doctor_has_answer(struct doctor *, enum engine, enum engine_reply reply)
+bool doctor_has_answer(struct doctor *d, enum engine engine, enum engine_reply reply)
 {
+	if (reply == ENGINE_SILENT)
+		doctor_skip_check(d, engine_describe_silence(engine));
+
 	return reply == ENGINE_ANSWERED;
 }
 
 /* The checks compare dockerd's answers with the driver's socket and records, which only root can open. */
-static bool may_ask_docker(struct doctor *)
+static bool may_ask_docker(struct doctor *d)
 {
+	if (geteuid() != 0 && engine_is_running(ENGINE_DOCKER))
+		doctor_skip_check(d, "only root can compare Docker's state with heddle's");
+
 	return geteuid() == 0;
 }
 

@@ -10,7 +10,7 @@
 
 struct doctor;
 
-/* Return: whether @reply of @engine is an answer. */
+/* Return: whether @reply of @engine is an answer.  Silence is noted as a check that could not run, as below. */
 bool doctor_has_answer(struct doctor *d, enum engine engine, enum engine_reply reply);
 
 /* Return: dockerd's answer, owned by the caller; NULL without one, without root, or if there is no such container. */

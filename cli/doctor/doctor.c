@@ -58,7 +58,7 @@ static void run_check(struct doctor *d, const struct doctor_check *check)
 
 	d->check = check->name;
 	if (check->run(d, &why) < 0)
-		doctor_report(d, CAUSE_CANNOT_LOOK, why.msg);
+		doctor_fail_check(d, why.msg);
 }
 
 /* Print @text escaped.  On a terminal it is wrapped between words, and indented deeper than a fix. */
@@ -95,6 +95,20 @@ void doctor_print_findings(const json_t *findings)
 		if (*fix)
 			escape_print_line(stdout, "         %s", fix);
 	}
+}
+
+static void print_summary(const struct doctor *d)
+{
+	if (has_only_notes(d))
+		printf("%zu checks, nothing found%s", ARRAY_SIZE(checks),
+		       json_array_size(d->findings) > 0 ? " apart from these notes" : "");
+	else if (d->n_skipped > 0)
+		printf("%zu checks", ARRAY_SIZE(checks));
+	else
+		return;
+	if (d->n_skipped > 0)
+		printf("; %zu could not run completely", d->n_skipped);
+	putchar('\n');
 }
 
 int doctor_run_cluster_checks(const struct host_paths *env, const json_t *nodes, json_t **ret,
@@ -146,10 +160,7 @@ int command_doctor(const struct host_paths *env, struct command_line *line, stru
 		return has_only_notes(&d) ? COMMAND_OK : COMMAND_FAILED;
 	}
 	doctor_print_findings(d.findings);
-	if (!has_only_notes(&d))
-		return COMMAND_FAILED;
-	printf("%zu checks, nothing found%s\n", ARRAY_SIZE(checks),
-	       json_array_size(d.findings) > 0 ? " apart from these notes" : "");
+	print_summary(&d);
 
-	return COMMAND_OK;
+	return has_only_notes(&d) ? COMMAND_OK : COMMAND_FAILED;
 }

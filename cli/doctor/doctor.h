@@ -28,6 +28,8 @@ struct doctor {
 	struct nl *route, *nft; /* of the host's namespace */
 	const char *check;	/* name of the running check */
 	bool is_full; /* doctor_check_state_dirs_writable() has found that nothing can be written */
+	const char *last_skipped; /* name of the last check that could not run */
+	size_t n_skipped;
 	json_t *findings;
 };
 
@@ -43,6 +45,11 @@ void doctor_report_cause(struct doctor *d, const char *check, enum cause cause,
 /* Likewise with a ready-made text and fix. @check: NULL for the running one. */
 void doctor_add_finding(struct doctor *d, const char *check, bool warning, const char *text,
 			const char *fix);
+
+/* The running check lacks something that it needs: note that once, with the @reason, and count it. */
+void doctor_skip_check(struct doctor *d, const char *reason);
+/* The same for a check that has failed, which is an error. */
+void doctor_fail_check(struct doctor *d, const char *reason);
 
 /* Reports another program that is bound to the VXLAN port. Return: 0 or a negative errno. */
 int doctor_check_vxlan_port(struct doctor *d, uint16_t port, struct err *e);

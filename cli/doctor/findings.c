@@ -61,3 +61,26 @@ void doctor_report_cause(struct doctor *d, const char *check, enum cause cause,
 
 	add_finding(d, check ? check : causes[cause].check, causes[cause].severity, text, fix);
 }
+
+/* Return: whether the running check was not counted yet. */
+static bool count_skipped_check(struct doctor *d)
+{
+	if (d->last_skipped == d->check)
+		return false;
+	d->last_skipped = d->check;
+	d->n_skipped++;
+
+	return true;
+}
+
+void doctor_skip_check(struct doctor *d, const char *reason)
+{
+	if (count_skipped_check(d))
+		doctor_report(d, CAUSE_CHECK_SKIPPED, d->check, reason);
+}
+
+void doctor_fail_check(struct doctor *d, const char *reason)
+{
+	(void)count_skipped_check(d);
+	doctor_report(d, CAUSE_CANNOT_LOOK, reason);
+}

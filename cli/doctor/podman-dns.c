@@ -4,6 +4,7 @@
 
 #include "cli/doctor/doctor.h"
 #include "cli/install/engine-config.h"
+#include "host/engines/engine.h"
 #include "host/why/container-inventory.h"
 #include "host/why/other-networks.h"
 #include "host/why/why.h"
@@ -35,6 +36,8 @@ int doctor_check_podman_dns(struct doctor *d, struct err *)
 		if (!net || !net->dns || net->internal || !is_podman_endpoint(ep))
 			continue;
 		c = inventory_get_container(&host, ep->container_id);
+		if (engine_describe_silence(ENGINE_PODMAN))
+			doctor_skip_check(d, engine_describe_silence(ENGINE_PODMAN));
 		server = c ? json_string_value(json_array_get(c->dns, 0)) : NULL;
 		if (!server || has_server(net, server))
 			continue;

@@ -405,6 +405,8 @@ int doctor_check_firewalld(struct doctor *d, struct err *e)
 	if (r <= 0 || !spans)
 		return r;
 	r = subprocess_run(argv, "", &end, e);
+	if (r == -ENOENT)
+		doctor_skip_check(d, "firewall-cmd is not installed");
 	/* A start or a reload reads the zone, if it is installed. */
 	if (r == 0 && end.status == in_none)
 		doctor_report(d,

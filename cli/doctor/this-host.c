@@ -640,7 +640,9 @@ static int check_network_egress(struct doctor *d, const struct network *net, uin
 
 		if (r < 0)
 			return r == -EAFNOSUPPORT ? 0 : r;
-		/* A missing kernel feature is a finding of the check "kernel". */
+		/* The check "kernel" has the fix for a missing feature. */
+		if (w.packet.failure == -ENOSYS)
+			doctor_skip_check(d, "this kernel cannot trace packets");
 		if (w.end == WHY_CONNECTS || w.packet.failure == -ENOSYS ||
 		    is_allow_list_rule(&w.packet.drop))
 			return 0;

@@ -4,6 +4,7 @@
 /* ---- cli/doctor/this-host.c: missing state, and failed probes ------------------------------------------------- */
 
 CAUSE(CANNOT_LOOK, NULL, "cannot run this check: {1}", "")
+NOTE(CHECK_SKIPPED, NULL, "the check {1} could not run completely: {2}", "")
 WARN(BRIDGE_HAS_MORE, NULL,
      "{1} has {2} in addition to {3}, the gateway of {4}, and a container may be given {2}: reserve that address with --aux-address, or "
      "remove it from {1}",

@@ -11,6 +11,7 @@
 #include "host/repair/forward-guard.h"
 #include "cli/doctor/doctor.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/engine-bridges.h"
 #include "lib/base/strlist.h"
 #include "lib/base/well-known-paths.h"
 #include "lib/firewall/coexist/firewall-coexist.h"
@@ -42,8 +43,8 @@ static bool is_container_facing_link(const struct link *link)
 	return is_heddle_ifname(link->name) || is_heddle_tunnel_ifname(link->name) ||
 	       word_in_list(" heddle-bridge heddle-pods heddle-shim ", link->name) ||
 	       (strcmp(link->kind, "bridge") == 0 &&
-		(link->arp_notify || strncmp(link->name, "docker", 6) == 0 ||
-		 strncmp(link->name, "br-", 3) == 0));
+		(link->arp_notify || engine_bridge_has_prefix(BRIDGE_OF_DOCKER, link->name) ||
+		 strncmp(link->name, HASHED_BRIDGE_PREFIX, 3) == 0));
 }
 
 /*

@@ -19,6 +19,7 @@
 #include "host/why/fix-text.h"
 #include "host/why/read-file-run-command.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/engine-bridges.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/subprocess.h"
@@ -68,8 +69,8 @@ static bool has_container_on_docker_bridge(struct doctor *d)
 	for (const struct link *l = links.list; l < links.list + links.n; l++)
 		if (strcmp(l->kind, "veth") == 0 && !is_heddle_ifname(l->name) && l->master &&
 		    if_indextoname((unsigned int)l->master, name) &&
-		    (strcmp(name, "docker0") == 0 ||
-		     (strncmp(name, "br-", 3) == 0 && strlen(name) == IFNAMSIZ - 1)))
+		    (strcmp(name, DOCKER_DEFAULT_BRIDGE) == 0 ||
+		     (strncmp(name, HASHED_BRIDGE_PREFIX, 3) == 0 && strlen(name) == IFNAMSIZ - 1)))
 			return true;
 
 	return false;

@@ -47,6 +47,7 @@
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/dns-servers.h"
+#include "lib/base/engine-bridges.h"
 #include "lib/base/err.h"
 #include "lib/base/file.h"
 #include "lib/base/memory.h"
@@ -577,11 +578,9 @@ static bool is_hosts_entry_stale(struct why *w, const struct ip_addr *listed)
 static bool is_ipv6_address_for_visitors(const struct why *w, const struct ip_addr *ip,
 					 const char *ifname)
 {
-	static const char *const bridges[] = { "docker", "br-", "podman", "cni" };
-
-	for (size_t i = 0; i < ARRAY_SIZE(bridges); i++)
-		if (strncmp(ifname, bridges[i], strlen(bridges[i])) == 0)
-			return false;
+	if (engine_bridge_has_prefix(BRIDGE_OF_ANY & ~BRIDGE_OF_NERDCTL, ifname) ||
+	    strncmp(ifname, HASHED_BRIDGE_PREFIX, 3) == 0)
+		return false;
 
 	return !ip_is_link_local(ip) && !find_network_by_ip(w, ip);
 }

@@ -12,6 +12,8 @@
 #include <stdbool.h>
 #include <stdio.h>
 
+#include "lib/base/engine-bridges.h" /* DOCKER_GWBRIDGE */
+
 #define DOCKERD_SOCKET	"/run/docker.sock"
 #define DOCKERD_PIDFILE "/run/docker.pid" /* exists while dockerd runs */
 #define DOCKERD_CONFIG	"/etc/docker/daemon.json"
@@ -32,9 +34,7 @@
 /* The label of the entries that heddle creates in Docker's list of networks. */
 #define DOCKER_MIRROR_LABEL "heddle.network"
 
-/* The bridge on which dockerd allocates the ports of containers whose networks give no gateway. */
-#define DOCKER_GWBRIDGE "docker_gwbridge"
-/* The alias of a container's interface on that bridge, after heddle-docker has set it down. */
+/* The alias of a container's interface on DOCKER_GWBRIDGE, after heddle-docker has set it down. */
 #define DOCKER_SPARE_ALIAS "unused: Docker lists the published ports by it"
 
 /* The cache directory of containers that netd of an earlier release attached (adopt-endpoint.c). */

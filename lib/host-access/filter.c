@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "lib/base/cleanup.h"
+#include "lib/base/engine-bridges.h"
 #include "lib/base/err.h"
 #include "lib/base/hash-table.h"
 #include "lib/cni/cni.h"
@@ -45,8 +46,7 @@ static void close_filter(struct filter *f)
 /* Whether @link has the name of a Docker network's bridge.  "br-*" would also match a LAN's br-lan. */
 static bool is_docker_bridge(const struct link *link)
 {
-	return strcmp(link->kind, "bridge") == 0 && strncmp(link->name, "br-", 3) == 0 &&
-	       strspn(link->name + 3, "0123456789abcdef") == 12;
+	return strcmp(link->kind, "bridge") == 0 && engine_bridge_is_hashed(link->name);
 }
 
 /* Reads what the forwarding rules depend on, and appends it to the comment. */
@@ -108,7 +108,8 @@ static const char *const families[] = { "ip", "ip6" };
 /* An accept here overrides no drop of another chain, so allow-lists and isolation still decide. */
 static void add_forwarding_rules(struct nft_batch *b, const struct filter *f)
 {
-	static const char *const bridges[] = { "docker0", "docker_gwbridge", "podman*" };
+	static const char *const bridges[] = { DOCKER_DEFAULT_BRIDGE, DOCKER_GWBRIDGE,
+					       PODMAN_BRIDGE_PREFIX "*" };
 	const struct nft_chain *forward = &f->chains[CHAIN_FORWARD];
 	char text[IP_STRLEN];
 

@@ -9,7 +9,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <fnmatch.h>
 #include <grp.h>
 #include <pwd.h>
 #include <stdio.h>
@@ -18,6 +17,7 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/decimal.h"
+#include "lib/base/engine-bridges.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
 #include "lib/base/file.h"
@@ -477,15 +477,8 @@ static int config_read_network_names(struct config *, void *member, const char *
 
 bool config_is_container_bridge_name(const char *ifname)
 {
-	static const char *const patterns[] = { "docker[0-9]*", "docker_gwbridge", "podman[0-9]*",
-						"cni[0-9]*", "cni-podman[0-9]*" };
-
-	for (size_t i = 0; i < ARRAY_SIZE(patterns); i++)
-		if (fnmatch(patterns[i], ifname, 0) == 0)
-			return true;
-
 	return is_heddle_ifname(ifname) ||
-	       (strncmp(ifname, "br-", 3) == 0 && strspn(ifname + 3, "0123456789abcdef") == 12);
+	       engine_bridge_has_name(BRIDGE_OF_ANY & ~BRIDGE_OF_NERDCTL, ifname);
 }
 
 static int config_read_trusted_interfaces(struct config *c, void *, const char *value,

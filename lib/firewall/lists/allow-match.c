@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "lib/base/cleanup.h"
+#include "lib/base/engine-bridges.h"
 #include "lib/firewall/lists/allow-rules.h"
 #include "lib/firewall/ruleset/ruleset.h"
 #include "lib/kernel/link.h"
@@ -23,11 +24,9 @@ static bool is_container_network(const struct link *link, const struct ip_addr *
 	struct nft_value key;
 	struct nft_elem elem;
 
-	if (allow_is_engine_bridge(link->name))
+	if (engine_bridge_has_prefix(BRIDGE_OF_ANY, link->name) ||
+	    strncmp(link->name, ALLOW_OWN_BRIDGE_PREFIX, strlen(ALLOW_OWN_BRIDGE_PREFIX)) == 0)
 		return true;
-	for (const char *const *prefix = allow_container_link_prefixes; *prefix; prefix++)
-		if (strncmp(link->name, *prefix, strlen(*prefix)) == 0)
-			return true;
 	if ((strcmp(link->kind, "bridge") != 0 && strcmp(link->kind, "veth") != 0) ||
 	    nl_open(NETLINK_NETFILTER, &nft, NULL) < 0)
 		return false;

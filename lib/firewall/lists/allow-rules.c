@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "lib/base/cleanup.h"
+#include "lib/base/engine-bridges.h"
 #include "lib/base/err.h"
 #include "lib/base/json-reader.h"
 #include "lib/base/memory.h"
@@ -26,22 +27,10 @@
 
 static const uint8_t families[] = { AF_INET, AF_INET6 };
 
-/* Docker's and nerdctl's other bridges have this prefix and twelve hexadecimal digits. */
-#define BRIDGE_PREFIX	"br-"
 #define LAN_BRIDGES_MAX 32 /* a rule has at most 128 expressions */
 
-const char *const allow_container_link_prefixes[] = { "hb-", "docker",	"podman",
-						      "cni", "nerdctl", NULL };
 const struct nft_set *const allow_container_link_sets[] = { &ruleset_shut,
 							    RULESET_BOTH_FAMILIES(foreign), NULL };
-
-bool allow_is_engine_bridge(const char *name)
-{
-	const size_t len = strlen(BRIDGE_PREFIX);
-
-	return strncmp(name, BRIDGE_PREFIX, len) == 0 &&
-	       strspn(name + len, "0123456789abcdef") == 12;
-}
 
 /*
  * nft cannot match the length of a name.  So the prefix is closed, which covers Docker's later
@@ -49,14 +38,14 @@ bool allow_is_engine_bridge(const char *name)
  */
 static char *format_engine_bridge_match(const struct strlist *links)
 {
-	char *match = xstrdup("oifname \"" BRIDGE_PREFIX "*\"");
+	char *match = xstrdup("oifname \"" HASHED_BRIDGE_PREFIX "*\"");
 
 	for (size_t i = 0, n = 0; i < links->n && n < LAN_BRIDGES_MAX; i++) {
 		const char *name = links->v[i];
 		AUTO_FREE char *before = NULL;
 
-		if (strncmp(name, BRIDGE_PREFIX, strlen(BRIDGE_PREFIX)) != 0 ||
-		    allow_is_engine_bridge(name) || strpbrk(name, "\"*"))
+		if (strncmp(name, HASHED_BRIDGE_PREFIX, strlen(HASHED_BRIDGE_PREFIX)) != 0 ||
+		    engine_bridge_is_hashed(name) || strpbrk(name, "\"*"))
 			continue;
 		before = match;
 		match = xasprintf("%s oifname != \"%s\"", before, name);
@@ -578,8 +567,9 @@ static void put_lan_chain(struct writer *w)
 	put_entries(w, ALLOW_LAN);
 	if (!allow_list_has_lan_names(&w->r->lists->egress))
 		return;
-	for (size_t i = 0; allow_container_link_prefixes[i]; i++)
-		RULE(w, comment, "oifname \"%s*\" return", allow_container_link_prefixes[i]);
+	RULE(w, comment, "oifname \"%s*\" return", ALLOW_OWN_BRIDGE_PREFIX);
+	for (const struct engine_bridge *b = engine_bridges; b->prefix; b++)
+		RULE(w, comment, "oifname \"%s*\" return", b->prefix);
 	RULE(w, comment, "%s return", w->r->engine_bridges);
 	for (size_t i = 0; allow_container_link_sets[i]; i++)
 		RULE(w, comment, "oifname @%s return", allow_container_link_sets[i]->name);

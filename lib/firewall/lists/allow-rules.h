@@ -81,15 +81,12 @@ enum allow_chain_id {
 };
 
 /*
- * Interfaces that lead to containers, which lan= names do not open: those whose names have these
- * prefixes, and those in these sets of ruleset.h.  Both arrays end with NULL.  The addresses of
+ * Interfaces that lead to containers, which lan= names do not open: those whose names have this prefix or
+ * one of engine-bridges.h, and those in these sets of ruleset.h, which end with NULL.  The addresses of
  * ruleset_admitted4 and ruleset_admitted6 are closed too, on any interface.
  */
-extern const char *const allow_container_link_prefixes[];
+#define ALLOW_OWN_BRIDGE_PREFIX "hb-"
 extern const struct nft_set *const allow_container_link_sets[];
-
-/* Whether @name is that of a bridge for a network of Docker or nerdctl, which is closed as well. */
-bool allow_is_engine_bridge(const char *name);
 
 /* A set with its name.  It points to itself, so it must not be copied. */
 struct allow_set {
@@ -122,7 +119,7 @@ void allow_init_dialled_set(struct allow_set *ret, const char *network, uint8_t 
 struct allow_rules {
 	const struct allow_lists *lists; /* NULL: none */
 	const char *bridge;
-	char *engine_bridges; /* the match for allow_is_engine_bridge(); NULL without lan= names */
+	char *engine_bridges; /* the match for engine_bridge_is_hashed(); NULL without lan= names */
 	char version
 		[9]; /* a hash of all that the rules depend on; in the names of the sets of boxes */
 	char chains[ALLOW_CHAINS][ALLOW_OBJECT_STRLEN]; /* "": not needed */

@@ -43,8 +43,7 @@ static bool is_container_facing_link(const struct link *link)
 	return is_heddle_ifname(link->name) || is_heddle_tunnel_ifname(link->name) ||
 	       word_in_list(" heddle-bridge heddle-pods heddle-shim ", link->name) ||
 	       (strcmp(link->kind, "bridge") == 0 &&
-		(link->arp_notify || engine_bridge_has_prefix(BRIDGE_OF_DOCKER, link->name) ||
-		 strncmp(link->name, HASHED_BRIDGE_PREFIX, 3) == 0));
+		(link->arp_notify || engine_bridge_has_prefix(BRIDGE_OF_DOCKER, link->name)));
 }
 
 /*

@@ -69,8 +69,7 @@ static bool has_container_on_docker_bridge(struct doctor *d)
 	for (const struct link *l = links.list; l < links.list + links.n; l++)
 		if (strcmp(l->kind, "veth") == 0 && !is_heddle_ifname(l->name) && l->master &&
 		    if_indextoname((unsigned int)l->master, name) &&
-		    (strcmp(name, DOCKER_DEFAULT_BRIDGE) == 0 ||
-		     (strncmp(name, HASHED_BRIDGE_PREFIX, 3) == 0 && strlen(name) == IFNAMSIZ - 1)))
+		    (strcmp(name, DOCKER_DEFAULT_BRIDGE) == 0 || engine_bridge_is_hashed(name)))
 			return true;
 
 	return false;

@@ -578,8 +578,7 @@ static bool is_hosts_entry_stale(struct why *w, const struct ip_addr *listed)
 static bool is_ipv6_address_for_visitors(const struct why *w, const struct ip_addr *ip,
 					 const char *ifname)
 {
-	if (engine_bridge_has_prefix(BRIDGE_OF_ANY & ~BRIDGE_OF_NERDCTL, ifname) ||
-	    strncmp(ifname, HASHED_BRIDGE_PREFIX, 3) == 0)
+	if (engine_bridge_has_prefix(BRIDGE_OF_ANY & ~BRIDGE_OF_NERDCTL, ifname))
 		return false;
 
 	return !ip_is_link_local(ip) && !find_network_by_ip(w, ip);

@@ -21,6 +21,7 @@
 #include "lib/cni/netd-join.h"
 #include "lib/base/version.h"
 #include "lib/base/well-known-paths.h"
+#include "netd/node/config-warnings.h"
 #include "netd/node/config.h"
 #include "netd/node/node-state.h"
 #include "netd/daemon.h"
@@ -102,10 +103,14 @@ static int netd_command_run_daemon(struct arguments *a, struct config *c, struct
 }
 
 /* The configuration has already been loaded and validated. */
-static int netd_command_check_config(struct arguments *a, struct config *, struct err *)
+static int netd_command_check_config(struct arguments *a, struct config *c, struct err *)
 {
 	const char *file = a->file ? a->file : NETD_CONF_FILE;
+	AUTO_FREE char *warnings = config_warnings_format(c);
+	char *rest = warnings;
 
+	for (const char *line; (line = strsep(&rest, "\n")) && *line;)
+		fprintf(stderr, "netd: warning: %s\n", line);
 	if (access(file, F_OK) == 0)
 		printf("%s is valid\n", file);
 	else

@@ -477,8 +477,7 @@ static int config_read_network_names(struct config *, void *member, const char *
 
 bool config_is_container_bridge_name(const char *ifname)
 {
-	return is_heddle_ifname(ifname) ||
-	       engine_bridge_has_name(BRIDGE_OF_ANY & ~BRIDGE_OF_NERDCTL, ifname);
+	return is_heddle_ifname(ifname) || engine_bridge_has_name(BRIDGE_OF_ANY, ifname);
 }
 
 static int config_read_trusted_interfaces(struct config *c, void *, const char *value,
@@ -492,7 +491,9 @@ static int config_read_trusted_interfaces(struct config *c, void *, const char *
 			return set_invalid_config_value_error(e,
 							      "\"%s\" is not an interface's name",
 							      name);
-		if (config_is_container_bridge_name(name))
+		/* Earlier releases accept nerdctl's, so it only gets a warning. */
+		if (config_is_container_bridge_name(name) &&
+		    !engine_bridge_has_name(BRIDGE_OF_NERDCTL, name))
 			return set_invalid_config_value_error(
 				e, "%s is an interface of containers, which could pose as members",
 				name);

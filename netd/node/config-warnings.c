@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* config-warnings - see config-warnings.h */
+#include "netd/node/config-warnings.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/memory.h"
+#include "netd/loop/log.h"
+#include "netd/node/config.h"
+
+#define LOG_AREA "config"
+
+char *config_warnings_format(const struct config *c)
+{
+	char *text = NULL;
+	size_t size;
+	FILE *to = xcheck_alloc(open_memstream(&text, &size));
+
+	for (size_t i = 0; i < c->n_trusted_interfaces; i++)
+		if (config_is_container_bridge_name(c->trusted_interfaces[i]))
+			fprintf(to,
+				"trusted-interfaces: %s is an interface of containers, which could "
+				"pose as members: remove it\n",
+				c->trusted_interfaces[i]);
+
+	return xcheck_alloc(fclose(to) == 0 ? text : NULL);
+}
+
+void config_warnings_log(const struct config *c)
+{
+	AUTO_FREE char *text = config_warnings_format(c);
+	char *rest = text;
+
+	for (const char *line; (line = strsep(&rest, "\n")) && *line;)
+		log_warning("%s", line);
+}
